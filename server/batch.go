@@ -39,10 +39,7 @@ func (s *Session) commit() {
 	if s.op.Tx != &tx.batch.Transaction {
 		s.op = store.Request{Op: store.Transact, Tx: &tx.batch.Transaction}
 	}
-	s.ticket.done.Store(false)
-	s.waiting = !s.env.Executor.Execute(&s.op, &s.res, s.ticket)
-	if !s.waiting {
-		s.executed()
+	if s.submit() {
 		s.replyTransaction()
 	}
 }
@@ -189,7 +186,10 @@ func (s *Session) replyAborted(status store.Status) {
 		s.line(refusal)
 		return
 	}
-	failed := b.commands[max(b.Failed, 1)-1]
+	request, failed := max(b.Failed, 1)-1, 1
+	if request < len(b.commands) { // one without commands needs room too, if it is to be prepared
+		failed = b.commands[request]
+	}
 	s.aborted(failed)
 	switch status {
 	case store.NoRoom:
@@ -207,7 +207,7 @@ func (s *Session) replyAborted(status store.Status) {
 	default:
 		s.eachQueued(func(command int) bool {
 			if command == failed {
-				s.op, s.res.Outcome = b.Requests[max(b.Failed, 1)-1], store.Outcome{Status: status}
+				s.op, s.res.Outcome = b.Requests[request], store.Outcome{Status: status}
 				s.encode()
 			}
 			return command < failed

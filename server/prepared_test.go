@@ -156,3 +156,25 @@ func TestUnlockWaits(t *testing.T) {
 	c.ask(t, "abort t\r\n", "OK\r\n")
 	other.expect(t, "UNLOCKED\r\nACKED\r\n")
 }
+
+// TestNoWaitAfterHalfClose: who will send nothing more does not begin to wait either.
+func TestNoWaitAfterHalfClose(t *testing.T) {
+	const held = "SERVER_ERROR key held by a prepared transaction\r\n"
+	db, _ := withHeld(t, func(c *weensydb.Config) { c.RequestTimeout = time.Hour })
+	c := dial(t, db.MemcacheAddr())
+	c.send(t, "get k0\r\nget k0\r\nbegin\r\nget k0\r\ncommit\r\n")
+	c.Conn.(*net.TCPConn).CloseWrite()
+	c.expect(t, held+held+"OK\r\nQUEUED\r\nABORTED 1 "+held)
+	c.expectEOF(t)
+}
+
+// TestEmptyPrepareRefused: a transaction of no commands needs room too, if it is prepared.
+func TestEmptyPrepareRefused(t *testing.T) {
+	db := openWith(t, func(c *weensydb.Config) { c.Memory, c.MaxItemSize = 64<<20, 1<<20 })
+	c := dial(t, db.MemcacheAddr())
+	for i := range 20 {
+		c.ask(t, fmt.Sprintf("set k%d 0 0 1000000\r\n%1000000s\r\n", i, ""), "STORED\r\n")
+	}
+	c.ask(t, "cache_memlimit 16\r\n", "OK\r\n")
+	c.ask(t, "begin\r\nprepare t\r\n", "OK\r\nABORTED 1 SERVER_ERROR out of memory storing object\r\n")
+}

@@ -278,6 +278,19 @@ func (s *Session) handle(now int64, sent []byte) {
 	}
 }
 
+// submit hands op to the Executor, and reports whether res has the result. Otherwise it waits.
+func (s *Session) submit() bool {
+	s.ticket.done.Store(false)
+	s.waiting = !s.env.Executor.Execute(&s.op, &s.res, s.ticket)
+	switch {
+	case !s.waiting:
+		s.executed()
+	case s.eof:
+		s.GiveUp()
+	}
+	return !s.waiting
+}
+
 // executed counts the effort of what was executed.
 func (s *Session) executed() { s.efforts -= 1 + s.res.Moved/pageSize }
 
@@ -291,16 +304,7 @@ func (s *Session) execute() {
 	}
 	for {
 		s.held = false
-		s.ticket.done.Store(false)
-		s.waiting = !s.env.Executor.Execute(&s.op, &s.res, s.ticket)
-		if s.waiting {
-			if s.eof {
-				s.env.Executor.Abandon(s.ticket)
-			}
-			return
-		}
-		s.executed()
-		if !s.reply() {
+		if !s.submit() || !s.reply() {
 			return
 		}
 		if s.held = s.efforts <= 0 || len(s.out)-s.taken >= highWater || !s.roomForReply(); s.held {

@@ -27,6 +27,7 @@ type weather struct {
 	table    *store.Table
 	session  *Session
 	random   *rand.Rand
+	scarce   bool // any request may be refused
 	lying    bool // broken: it says that all is stable
 
 	desk *desk // that the session shares, or nil
@@ -51,7 +52,10 @@ func (w *weather) Execute(req *store.Request, res *store.Result, t *Ticket) bool
 		}
 		return false
 	}
-	if c := req.Lock; c != nil {
+	if w.scarce && w.random.IntN(4) == 0 {
+		refusals := []store.Status{store.NoMemory, store.NoDisk, store.LogFailed, store.TimedOut}
+		res.Outcome, res.Position = store.Outcome{Status: refusals[w.random.IntN(len(refusals))]}, 0
+	} else if c := req.Lock; c != nil {
 		c.Waits = t != nil && w.random != nil && w.random.IntN(2) == 0
 		if c.Answer = (lock.Decision{Number: 7, TTL: c.TTL}); c.Waits {
 			w.pending = t.Complete
@@ -208,8 +212,8 @@ func checkWeather(d wire.Dialect, in string, seed uint64) error {
 	want, err1 := new(weather).answers(d, in, 64<<20)
 	random := rand.New(rand.NewPCG(seed, 1))
 	got, err2 := (&weather{random: random}).answers(d, in, 64<<20)
-	// With little memory the answers differ, but it comes to its end.
-	_, err3 := (&weather{random: random}).answers(d, in, int64(seed%(1<<18)))
+	// With little memory and refusals the answers differ, but it comes to its end.
+	_, err3 := (&weather{random: random, scarce: true}).answers(d, in, int64(seed%(1<<18)))
 	if got != want && err1 == nil && err2 == nil {
 		err2 = fmt.Errorf("got\n%.2000q, want\n%.2000q", got, want)
 	}
@@ -273,8 +277,10 @@ func FuzzSession(f *testing.F) {
 	f.Add("begin\r\nms YQ== 1 b\r\nx\r\ngets a b a\r\nma n N0 J5 v\r\ncommit\r\nbegin\r\nget a q\r\nquit\r\n", uint64(4), uint8(wire.Memcache))
 	f.Add("begin\r\nset a 1\r\nxget b\r\nprepare t\r\nprepared\r\nget a\r\nbegin\r\nget b\r\ncommit\r\ncommit t\r\nget a\r\nabort t\r\n", uint64(5), uint8(wire.Weensy))
 	f.Fuzz(func(t *testing.T, in string, seed uint64, d uint8) {
-		if strings.Contains(in, "stats") || strings.Contains(in, "lru_crawler") || strings.Contains(in, "cache_memlimit") {
-			t.Skip("these are about more than the requests")
+		for _, word := range []string{"stats", "lru_crawler", "cache_memlimit", "snapshot", "backup"} {
+			if strings.Contains(in, word) {
+				t.Skip("these are about more than the requests")
+			}
 		}
 		if err := checkWeather(wire.Dialect(d%2), in, seed); err != nil {
 			t.Fatal(err)

@@ -102,14 +102,15 @@
 // mailbox, to the end, and must find what is wrong with variants that break each of
 // these.
 //
-// # Later
+// # Between two phases
 //
-// A transaction over several machines has to keep a grant from ending between its
-// two phases. That is a mark on the grant, set and removed by two more effects, which
-// Next and Unlock respect.
+// A prepared transaction has promised that it can commit, so the grants that it is fenced
+// by must not end, nor the messages that it acknowledges come back. Pin stops their leases,
+// and who would end one is answered Bound. After Unpin the lease begins anew.
 //
 // # Reading the package
 //
 // request.go and effect.go say what goes in and out, table.go has the steps,
-// waiter.go the queues, grant.go and mailbox.go what each operation means.
+// waiter.go the queues, grant.go and mailbox.go what each operation means, pin.go what
+// prepared transactions add.
 package lock

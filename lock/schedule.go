@@ -10,7 +10,7 @@ type schedule[T timed] []T
 type timed interface{ when() *timer }
 
 type timer struct {
-	due    int64  // Unix ms
+	due    int64  // ms, by the owner's clock
 	number uint64 // a fence, a message's number, or the order of arrival
 	index  int    // in its schedule
 	pins   int    // so many prepared transactions depend on it

@@ -12,7 +12,7 @@ type Options struct {
 }
 
 // Table is the state of all locks and mailboxes. Its owner guards it with one
-// lock, and gives it the time, in Unix milliseconds.
+// lock, and gives it the time, in milliseconds since any moment.
 type Table struct {
 	options  Options
 	locks    map[string]*lock
@@ -102,7 +102,7 @@ func overdue(x timed) Decision {
 	return Decision{Effect: Effect{Kind: Returned, Names: m.box[:], Number: m.number}}
 }
 
-// Due returns when Next will have something to say, in Unix ms, if nothing else
+// Due returns when Next will have something to say, in ms, if nothing else
 // happens before; math.MaxInt64 if it will not.
 func (t *Table) Due() int64 {
 	if t.ready.Len() > 0 {

@@ -25,12 +25,15 @@ func TestReadme(t *testing.T) {
 	p := newPlayer(t, "PATH="+bin+string(filepath.ListSeparator)+os.Getenv("PATH"), dir)
 	p.env = append(p.env, "GOBIN="+bin)
 	blocks := blocksOf(string(mustRead(repository, "README.md")))
-	if !slices.ContainsFunc(blocks, func(b block) bool { return slices.Equal(b.lines, []string{"$ " + goTest}) }) {
-		t.Errorf("no block is just %s", goTest)
+	if !slices.Equal(blocks[0].lines, []string{"$ " + goTest}) || blocks[1].lines[0] != "$ go run ./cmd/weensydb serve" {
+		t.Errorf("it does not begin with %s and go run", goTest)
 	}
-	for _, b := range blocks {
-		if b.lang == "" || b.lang == "go" || slices.Equal(b.lines, []string{"$ " + goTest}) {
-			continue // a drawing; a part of an example, see below; or what runs this test
+	if err := p.run("go install ./cmd/weensydb", nil); err != nil { // it stands in for go run
+		t.Fatal(err)
+	}
+	for _, b := range blocks[1:] {
+		if b.lang == "" || b.lang == "go" {
+			continue // a drawing; or a part of an example, see below
 		}
 		if err := p.play(b); err != nil {
 			t.Fatalf("README.md %v", err)

@@ -99,7 +99,8 @@ func parseFrame(b, secret []byte) (f frame, err error) {
 		if len(rest) == 0 || len(rest) <= int(rest[0]) {
 			return f, errFrame
 		}
-		*word, rest = string(rest[1:1+rest[0]]), rest[1+rest[0]:]
+		end := 1 + int(rest[0])
+		*word, rest = string(rest[1:end]), rest[end:]
 	}
 	f.msg.From, f.msg.To, f.msg.Body = f.from.id, f.to.id, rest
 	return f, nil

@@ -68,7 +68,8 @@ func TestFrame(t *testing.T) {
 	longest := sample()
 	longest.from.id, longest.to.id = machine.NodeID(strings.Repeat("a", maxWord)), machine.NodeID(strings.Repeat("b", maxWord))
 	longest.msg.Kind, longest.msg.Body = strings.Repeat("c", maxWord), make([]byte, MaxBody)
-	if b := longest.encode(nil, nil); len(b) != maxFrame {
-		t.Errorf("the longest frame has %d bytes", len(b))
+	b = longest.encode(nil, nil)
+	if f, err := parseFrame(b, nil); len(b) != maxFrame || err != nil || f.msg.Kind != longest.msg.Kind {
+		t.Errorf("the longest frame has %d bytes (%v)", len(b), err)
 	}
 }

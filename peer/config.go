@@ -25,7 +25,7 @@ type Config struct {
 	Peers map[string]string
 
 	// Classic leaves out what the algorithm does about those who crash. Then a peer that is not
-	// there, or dies, holds up all others for ever.
+	// there, or dies, holds up all others for ever; and if it is started again two may get in.
 	Classic bool
 
 	// TTL is how long a peer keeps a lock without hearing from a majority. Others wait that

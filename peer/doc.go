@@ -22,9 +22,11 @@
 //	P1  one Grant of a lock is held at a time, among all peers; its holder is told by Lost
 //	    before another can have it, unless it sleeps
 //	P2  fences grow with every Grant of a lock
-//	P3  as long as a majority of the peers runs and hears each other, who waits gets the lock
+//	P3  as long as those who run are a majority and hear each other, who waits gets the lock; if
+//	    single links are broken, a majority with all its links goes on, and the others wait
 //
 // P1 cannot hold for a process that is stopped: what the lock protects should refuse fences that
 // are smaller than one that it has seen. With Config.Classic, P2 and P3 hold only if nobody dies
-// or leaves before all are done.
+// or leaves before all are done, and P1 only if such a one is not started again meanwhile: it has
+// forgotten whom it has replied to.
 package peer

@@ -43,7 +43,7 @@ When its command has ended, a peer stays until the others have had their turn, s
 
 If a peer dies, the others go on without it after the TTL, as long as they are a majority. If this one is cut off from the majority for as long, its lock is lost: the command is terminated, and killed after 5s. WEENSYDB_FENCE in its environment is a number that grows with every grant: what the command writes to can refuse smaller ones.
 
-With --no-views the algorithm is the one that was published in 1981: a peer that dies holds up all others for ever.
+With --no-views the algorithm is the one that was published in 1981: a peer that dies holds up all others for ever, and if it is started again two may get in.
 
 Exit codes of its own: 1 if there was no lock within --wait, or it was lost; 2 as always.`
 }

@@ -25,7 +25,7 @@
 //
 // One dead node blocks Classic for ever. A Member therefore asks not all nodes but
 // those of its View: numbered, and a majority of all nodes. Whoever misses a member, or
-// comes back, proposes a view of those that answer it. To propose is to adopt, and whoever
+// comes back, proposes a view of the members that answer it. To propose is to adopt, and whoever
 // hears of a newer view adopts it, too, and leaves the old one for ever. Nobody counts
 // votes: since all members have to reply in their view, nothing happens in it before
 // a majority has adopted it.
@@ -65,6 +65,13 @@
 // is no member, its lease comes from a majority, and one of those is in x's view. It has renewed
 // the lease before it came there: then V3 let x wait. Or afterwards: then V4 has ended it. And a
 // clock that is worse than 3 %, or a program that sleeps beyond its lease, meets the fence.
+//
+// If single links are broken, views follow each other until the members of one all hear each
+// other; who does not hear them all stays out. For five nodes TestBrokenLinks tries every case.
+// For many there is no such promise: to find that majority is to find a clique.
+//
+// Nodes may fail, but not lie. One that sends a clock or a view's number just below the largest
+// that is believed stops the group for good.
 //
 // A minority stands still: its State is BLOCKED, and names who is silent. It never goes on by
 // itself, since nobody can tell a dead majority from one behind a cut cable.

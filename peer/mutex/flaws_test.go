@@ -113,10 +113,9 @@ crash 2 after send 39 for 300µs
 		}
 		return m.Step(e)
 	}, `
-seed 927
-clog 3->1,2 at 0s for 130ms
-crash 3 after event 26 for 10ms
-crash 2 after event 44 for 800µs
+seed 3125
+pause 3 at 3ms for 13ms
+clog 1->2,3 at 10ms for 28.3ms
 `},
 	{"replies outlive their view", func(m *Member, e machine.Event) machine.Effects {
 		before := m.Clone().(*Member)

@@ -6,15 +6,30 @@ import (
 	"weensydb/machine"
 )
 
-// reform proposes a new view if this one does not do: a member does when another one is
-// silent, a node that is left out when all members answer it. Whom it proposes are those
-// that answer it, and to propose is to adopt: there is nobody to ask.
+// reform proposes a new view if this one does not do, and to propose is to adopt: there is nobody
+// to ask. It brings in others only if there is no majority without them. Somebody may have left
+// them out who does not hear them, and the two would undo each other's views for ever.
 func (m *Member) reform() {
-	alive := m.alive()
-	silent := slices.ContainsFunc(m.view.Members, func(id machine.NodeID) bool { return !slices.Contains(alive, id) })
-	if m.view.has(m.classic.self) == silent && len(alive) >= majority(m.classic.nodes) {
-		m.adopt(View{m.view.next(slices.Index(m.classic.nodes, m.classic.self)), alive})
+	if !m.discontent() {
+		return
 	}
+	self, nodes := m.classic.self, m.classic.nodes
+	members := slices.DeleteFunc(m.alive(), func(id machine.NodeID) bool { return id != self && !m.view.has(id) })
+	if len(members) < majority(nodes) {
+		members = m.alive()
+	}
+	if len(members) >= majority(nodes) {
+		m.adopt(View{m.view.next(slices.Index(nodes, self)), members})
+	}
+}
+
+// discontent holds for a member when another one is silent, and for a node that is left out when
+// all members have answered it: the word of a proposer that they are alive is not enough.
+func (m *Member) discontent() bool {
+	if m.view.has(m.classic.self) {
+		return slices.ContainsFunc(m.peers, func(p peer) bool { return m.view.has(p.ID) && p.Alive < m.now })
+	}
+	return !slices.ContainsFunc(m.peers, func(p peer) bool { return m.view.has(p.ID) && p.Answered+m.patience() < m.now })
 }
 
 // alive returns the nodes that have answered of late, and ourselves.

@@ -198,7 +198,7 @@ func (m *Manager) Commit(ctx context.Context, branches ...Branch) error {
 
 // Close aborts the transactions that are not decided, and closes the log. What is
 // committed and not confirmed the next Manager goes on with. It waits for the calls of
-// resources that are under way.
+// resources that are under way, and until each was asked once for what an earlier Manager has left.
 func (m *Manager) Close() error {
 	m.mu.Lock()
 	closed := m.closed

@@ -22,9 +22,12 @@ func (r *resolver) look() {
 	}
 }
 
+// loop asks until the Manager is closed. Close does not cut the first time short: a program that
+// never runs for long would leave keys held for ever.
 func (r *resolver) loop() {
-	for attempt, open := 0, true; open; {
-		err := r.resolve()
+	life := context.Background()
+	for attempt, open := 0, true; open; life = r.manager.life {
+		err := r.resolve(life)
 		if err == nil {
 			attempt, open = 0, r.manager.wait(r.manager.config.Poll, r.wanted)
 			continue
@@ -33,7 +36,7 @@ func (r *resolver) loop() {
 			return // closed while it was asked
 		}
 		if attempt == 0 {
-			r.manager.config.Logger.Warn("a resource does not say what it has prepared: asking on", "resource", r.name, "error", err)
+			r.manager.config.Logger.Warn("a resource does not say what it has prepared, or does not abort it: asking on", "resource", r.name, "error", err)
 		}
 		open = r.manager.pause(attempt)
 		attempt++
@@ -42,17 +45,23 @@ func (r *resolver) loop() {
 
 // resolve asks the resource once. A transaction that nobody has a record of is aborted:
 // that is the rule of presumed abort.
-func (r *resolver) resolve() error {
-	ctx, cancel := context.WithTimeout(r.manager.life, r.manager.config.Timeout)
+func (r *resolver) resolve(life context.Context) error {
+	ctx, cancel := context.WithTimeout(life, r.manager.config.Timeout)
 	defer cancel()
-	ids, err := r.resource.Prepared(ctx)
+	ids, failed := r.resource.Prepared(ctx)
+	if failed != nil {
+		return failed
+	}
 	for _, id := range ids {
-		if err == nil && r.manager.forgotten(id) {
-			err = r.manager.call(r.resource.Abort, id)
+		if !r.manager.forgotten(id) {
+			continue
 		}
-		if errors.Is(err, ErrHeuristic) {
-			err = nil // committed and forgotten since we asked
+		// ErrHeuristic: it was committed and forgotten since we asked.
+		if err := r.manager.call(r.resource.Abort, id); err != nil && !errors.Is(err, ErrHeuristic) {
+			if failed = err; r.manager.life.Err() != nil {
+				break // or Close might wait for a time-out of each
+			}
 		}
 	}
-	return err
+	return failed
 }

@@ -216,5 +216,5 @@ func (c *client) lost(err error) error {
 	if c.transaction {
 		return unreachable("%s: no reply, and the transaction is lost: %w", c.addr, cause(err))
 	}
-	return unreachable("%s: no reply, so a change may or may not have been made: %w", c.addr, cause(err))
+	return unreachable("%s: no reply; if a change was asked for, it may or may not have been made: %w", c.addr, cause(err))
 }

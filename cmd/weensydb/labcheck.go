@@ -70,9 +70,12 @@ func (c *labCheckCommand) check(ctx context.Context, s *session, one *lab.Scenar
 	}
 	r := search.Run(ctx)
 	bar.end()
-	fmt.Fprintf(s.stdout, "%s, %s: %s\n", one.Name, one.Outcome(), summary(r))
+	report := fmt.Sprintf("%s, %s: %s", one.Name, one.Outcome(), summary(r))
 	if r.First != nil {
-		fmt.Fprintf(s.stdout, "  %v\n  %s\n", lab.Judge(r.First), showCommand(one, r.First))
+		report += fmt.Sprintf("\n  %v\n  %s", lab.Judge(r.First), showCommand(one, r.First))
+	}
+	if err := s.say(report, nil); err != nil {
+		return err
 	}
 	if ctx.Err() != nil {
 		return refused("interrupted")

@@ -62,7 +62,8 @@ const killAfter = 5 * time.Second
 // runChild runs the other command until it ends. When life does, it is terminated, and
 // killed if it does not care. Signals reach it: those that a terminal sends it gets from
 // there, together with us. Without a terminal it is a group of processes of its own, so that
-// all that a shell has started ends with it.
+// all that a shell has started ends with it. At a terminal it has to stay in ours, which may read
+// there: then its descendants are looked for.
 //
 // The error is a failure with the exit status of the command, as shells know it.
 func (s *session) runChild(life context.Context, stdin io.Reader, env ...string) error {
@@ -73,7 +74,11 @@ func (s *session) runChild(life context.Context, stdin io.Reader, env ...string)
 	if grouped {
 		ownGroup(child)
 	}
-	child.Cancel = func() error { return terminate(child.Process, grouped) }
+	var started []*os.Process // by the command, when it was told to end
+	child.Cancel = func() error {
+		started = descendants(child.Process)
+		return terminate(child.Process, grouped)
+	}
 	child.WaitDelay = killAfter
 
 	signals := make(chan os.Signal, 8)
@@ -88,6 +93,9 @@ func (s *session) runChild(life context.Context, stdin io.Reader, env ...string)
 	close(ended)
 	if grouped && life.Err() != nil {
 		killGroup(child.Process)
+	}
+	for _, p := range started {
+		p.Kill()
 	}
 	if child.ProcessState.Success() {
 		return nil // what err may still say is of pipes

@@ -14,12 +14,17 @@ var endSignals = []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, sysc
 // ownGroup makes the command the first of a group of processes.
 func ownGroup(command *exec.Cmd) { command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }
 
-// send sends a signal to the process, or to its group.
+// send sends a signal to the group of the process, or to the process and its descendants.
 func send(to *os.Process, sig os.Signal, grouped bool) error {
 	if grouped {
 		return syscall.Kill(-to.Pid, sig.(syscall.Signal))
 	}
-	return to.Signal(sig)
+	others := descendants(to) // while it is there
+	err := to.Signal(sig)
+	for _, p := range others {
+		p.Signal(sig)
+	}
+	return err
 }
 
 func terminate(p *os.Process, grouped bool) error { return send(p, syscall.SIGTERM, grouped) }

@@ -39,10 +39,11 @@ func (e *engine) coordinate(req *store.Request, res *store.Result, t *server.Tic
 // transact executes a transaction, or ends one that was prepared. One with a fence or an ack
 // waits for the log as they do, and so does what is said of a prepared one.
 func (e *engine) transact(req *store.Request, res *store.Result, t *server.Ticket) (now bool) {
-	if req.Tx != nil {
-		req.Tx.Elapsed = e.elapsed()
-	} else {
+	switch {
+	case req.Tx == nil:
 		req.Elapsed = e.elapsed()
+	case coordinates(req):
+		req.Tx.Elapsed = e.elapsed()
 	}
 	e.table.Execute(req, e.Now(), res)
 	if req.Tx == nil && e.keeper != nil {

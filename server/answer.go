@@ -29,7 +29,7 @@ func (s *Session) answer() {
 		s.transfer = newTransfer(s.req.Op == wire.Backup, s.wake)
 		s.env.Executor.Snapshot(s.transfer)
 	case wire.Begin:
-		s.tx = &transaction{began: s.base + uint64(len(s.out)), recall: recalls.Get().(*recall)}
+		s.beginTransaction()
 		s.line("OK")
 	case wire.Commit, wire.Abort, wire.Prepare:
 		s.line(wire.ErrNoTransaction)

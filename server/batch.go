@@ -51,9 +51,8 @@ func (s *Session) newBatch() *batch {
 	}
 	b := batches.Get().(*batch)
 	b.cost = s.tx.requests * requestCost
-	now := s.env.Executor.Now()
 	s.eachQueued(func(command int) bool {
-		s.plan(now)
+		s.plan(s.tx.now)
 		for more := true; more; more = s.req.NextKey() {
 			s.op.Key = s.req.Key
 			if s.req.Meta.Base64 {
@@ -97,18 +96,6 @@ func (b *batch) free() {
 	b.Transaction = store.Transaction{Requests: b.Requests[:0], Outcomes: b.Outcomes[:0]}
 	b.commands, b.keys = b.commands[:0], b.keys[:0]
 	batches.Put(b)
-}
-
-// endTransaction forgets the transaction.
-func (s *Session) endTransaction() {
-	if b := s.tx.batch; b != nil {
-		s.env.Buffers.take(-b.cost)
-		b.free()
-	}
-	s.env.Buffers.giveBack(s.tx.queue)
-	s.tx.unlearn()
-	s.tx = nil
-	s.forget()
 }
 
 // repliesRoom is enough for all replies without their values.

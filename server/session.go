@@ -267,7 +267,7 @@ func (s *Session) more() bool {
 // handle begins the request that was just parsed, from the bytes in sent.
 func (s *Session) handle(now int64, sent []byte) {
 	switch {
-	case s.tx != nil && s.queue(sent):
+	case s.tx != nil && s.queue(now, sent):
 		s.mark(0)
 		s.efforts--
 	case !s.plan(now):

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"sync"
+
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -19,7 +21,34 @@ type transaction struct {
 	failed int    // the command that has doomed it, counted from 1, or 0
 	reason string // its answer
 
+	now   int64  // when commit came, in Unix ms: times to live count from then
 	batch *batch // while it is committed
+}
+
+// transactions are empty, and keep a queue that is not large: Buffers does not count those.
+var transactions = sync.Pool{New: func() any { return new(transaction) }}
+
+func (s *Session) beginTransaction() {
+	s.tx = transactions.Get().(*transaction)
+	s.tx.began, s.tx.recall = s.base+uint64(len(s.out)), recalls.Get().(*recall)
+}
+
+// endTransaction forgets the transaction.
+func (s *Session) endTransaction() {
+	tx := s.tx
+	if b := tx.batch; b != nil {
+		s.env.Buffers.take(-b.cost)
+		b.free()
+	}
+	if tx.large() {
+		s.env.Buffers.giveBack(tx.queue)
+		tx.queue = nil
+	}
+	tx.unlearn()
+	*tx = transaction{queue: tx.queue[:0]}
+	transactions.Put(tx)
+	s.tx = nil
+	s.forget()
 }
 
 // large reports whether there is one that holds memory which others may need: its client
@@ -28,7 +57,7 @@ func (tx *transaction) large() bool { return tx != nil && cap(tx.queue) > smallB
 
 // queue answers a request within a transaction. It reports false for one that is
 // answered as it always is.
-func (s *Session) queue(sent []byte) bool {
+func (s *Session) queue(now int64, sent []byte) bool {
 	tx := s.tx
 	switch s.req.Op {
 	case wire.Nothing, wire.Quit, wire.Hangup:
@@ -44,6 +73,7 @@ func (s *Session) queue(sent []byte) bool {
 			s.endTransaction()
 			return true
 		}
+		tx.now = now
 		s.commit()
 		return true
 	}

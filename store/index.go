@@ -70,6 +70,21 @@ func (x *index) set(slot int, e entry) {
 	binary.LittleEndian.PutUint64(p[i:i+slotSize], uint64(e))
 }
 
+// first returns where the first item with this tag is, or 0.
+func (x *index) first(tag uint32) location {
+	if x.count == 0 {
+		return 0
+	}
+	for slot := x.home(tag); ; slot++ {
+		switch e := x.get(slot); {
+		case e == 0 || e.tag() > tag:
+			return 0
+		case e.tag() == tag:
+			return e.location()
+		}
+	}
+}
+
 // full reports whether one more entry calls for a larger array.
 func (x *index) full() bool {
 	return (x.count+1)*maxLoadDen > (x.slots()-overhang)*maxLoadNum || x.slots() > 0 && x.get(x.slots()-overhang/4) != 0

@@ -6,6 +6,7 @@ type overlay struct {
 	cells      []cell
 	slots      []uint16 // finds cells by their hash: the number of one and 1, or 0
 	insertions int      // so many so far: an item that is deleted again has had an ID, too
+	fetched    byte     // keeps the compiler from leaving out what prefetch reads
 }
 
 type cell struct {
@@ -64,6 +65,7 @@ func (o *overlay) cell(key []byte, stripe int, tag uint32) int {
 // load fills the cells from the Table, whose stripes are locked.
 func (o *overlay) load(t *Table, now int64, floor uint64) {
 	o.insertions = 0
+	o.prefetch(t)
 	for i := range o.cells {
 		c := &o.cells[i]
 		*c = cell{key: c.key, stripe: c.stripe, tag: c.tag}
@@ -73,6 +75,28 @@ func (o *overlay) load(t *Table, now int64, floor uint64) {
 		}
 	}
 }
+
+// prefetch has the processor fetch what load will read. To find an item is to wait for memory
+// twice, for the index and for the item; in loops as short as these the waits of all keys
+// overlap.
+func (o *overlay) prefetch(t *Table) {
+	for i := range o.cells {
+		c := &o.cells[i]
+		if x := &t.stripes[c.stripe].index; x.count > 0 {
+			o.fetched += byte(x.get(x.home(c.tag)))
+		}
+	}
+	for i := range o.cells {
+		c := &o.cells[i]
+		if loc := t.stripes[c.stripe].index.first(c.tag); loc != 0 {
+			p := t.arena.at(loc.page())
+			o.fetched += p[loc.offset()] + p[min(loc.offset()+cacheLine, PageSize-1)]
+		}
+	}
+}
+
+// cacheLine is how many bytes a processor fetches at a time.
+const cacheLine = 64
 
 // current is the item as it is now, or nil. A request before may have made it expire.
 func (c *cell) current(now int64) *view {

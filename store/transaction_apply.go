@@ -19,7 +19,7 @@ func (w *work) ready(t *Table) bool {
 // place in the index: apply only has to fill it. It returns 0, or how many pages it
 // could not get; then nothing has happened.
 func (w *work) admit(t *Table) (short int) {
-	w.needs = [stripeCount]need{}
+	w.each(t, func(s *stripe) { w.needs[s.number] = need{} })
 	grown := 0 // bytes of items
 	for i := range w.overlay.cells {
 		c := &w.overlay.cells[i]

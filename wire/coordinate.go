@@ -17,9 +17,9 @@ var coordinations = [...]struct {
 	word string
 	op   Op
 }{
+	{"commit", Commit}, {"abort", Abort}, {"prepare", Prepare}, {"prepared", ListPrepared}, {"nowait", NoWait},
 	{"lock", Lock}, {"lockall", Lock}, {"renew", Renew}, {"unlock", Unlock}, {"locks", Locks}, {"fence", Fence},
 	{"send", Send}, {"recv", Receive}, {"take", Take}, {"ack", Ack},
-	{"commit", Commit}, {"abort", Abort}, {"prepare", Prepare}, {"prepared", ListPrepared}, {"nowait", NoWait},
 }
 
 // parseCoordination parses the requests about locks and mailboxes (DIALECT.md, "Locks",

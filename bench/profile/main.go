@@ -28,7 +28,11 @@ import (
 	"weensydb/load"
 )
 
-var length = flag.Duration("time", 5*time.Second, "how long each load is profiled")
+var (
+	length = flag.Duration("time", 5*time.Second, "how long each load is profiled")
+	only   = flag.String("only", "", "profile the loads that have this in their name")
+	keep   = flag.String("keep", "", "write the last profile to this `file`, for go tool pprof")
+)
 
 // loads are the rows, by name. The process that makes the load finds its own there.
 var loads = []struct {
@@ -39,6 +43,8 @@ var loads = []struct {
 	{"the same, pipeline 16", func(c *load.Config) { c.Pipeline = 16 }},
 	{"reads of 100 keys", func(c *load.Config) { c.Page, c.Reads = 100, 1 }},
 	{"values of 10 KB", func(c *load.Config) { c.ValueSize, c.Keys = "10000", 10_000 }},
+	{"transactions on 2 keys", func(c *load.Config) { c.Transaction, c.Reads = 2, 0 }},
+	{"transactions, pipeline 16", func(c *load.Config) { c.Transaction, c.Reads, c.Pipeline = 2, 0, 16 }},
 }
 
 // The process that makes the load is this program, told so by its environment.
@@ -67,6 +73,9 @@ func profileAll() error {
 	fmt.Printf("%s. Load average before: %s.\n\n", rival.Machine(), rival.LoadAverage())
 	fmt.Printf("| percent of the server's processor time | %s |\n|---%s|\n", strings.Join(parts, " | "), strings.Repeat("|---", len(parts)))
 	for _, l := range loads {
+		if !strings.Contains(l.name, *only) {
+			continue
+		}
 		shares, err := underLoad(l.name)
 		if err != nil {
 			return fmt.Errorf("%s: %w", l.name, err)
@@ -117,6 +126,11 @@ func underLoad(name string) (map[string]float64, error) {
 	stop.Close()
 	if err := generator.Wait(); err != nil {
 		return nil, err
+	}
+	if *keep != "" {
+		if err := os.WriteFile(*keep, b.Bytes(), 0o644); err != nil {
+			return nil, err
+		}
 	}
 	p, err := profile.Parse(&b)
 	if err != nil {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"math"
 	"math/bits"
 	"sync"
 	"sync/atomic"
@@ -51,13 +52,19 @@ const maxBuffer = 1 << 30
 
 // lend returns an empty buffer for at least n bytes, or nil if there is no room
 // for it.
-func (b *Buffers) lend(n int) []byte {
+func (b *Buffers) lend(n int) []byte { return b.lendWithin(b.limit.Load(), n) }
+
+// overdraw is lend beyond the bound, for bytes that are in memory anyway and must not be lost.
+// Others get nothing large until they are sent, so that no more of them can come in.
+func (b *Buffers) overdraw(n int) []byte { return b.lendWithin(math.MaxInt64, n) }
+
+func (b *Buffers) lendWithin(limit int64, n int) []byte {
 	if n > maxBuffer {
 		return nil
 	}
 	class := bits.Len(uint(max(n, smallBuffer) - 1))
 	size := 1 << class
-	if cost := charge(size); b.lent.Add(cost) > b.limit.Load() && cost > 0 {
+	if cost := charge(size); b.lent.Add(cost) > limit && cost > 0 {
 		b.lent.Add(-cost)
 		return nil
 	}

@@ -95,14 +95,20 @@ func (s *Session) encodeDone(d *lock.Decision) {
 // replyMessage answers a request that may bring a message, which needs room that was
 // not asked for before. It reports false if some output has to be taken first.
 func (s *Session) replyMessage() bool {
-	if s.owing = !s.reserve(len(s.op.Lock.Answer.Body) + replyRoom); s.owing {
-		if len(s.out) > s.taken {
-			return false
-		}
-		s.owing = false // nor will there ever be: a message that was lent comes back
-		s.line(wire.ErrNoMemoryGet)
-	} else {
+	need := len(s.op.Lock.Answer.Body) + replyRoom
+	switch s.owing = false; {
+	case s.reserve(need):
 		s.encodeCoordination()
+	case len(s.out) > s.taken:
+		s.owing = true
+		return false
+	case s.req.Op == wire.Receive: // the message is in no mailbox any more
+		old := s.out
+		s.moveOutput(s.env.Buffers.overdraw(need))
+		s.env.Buffers.giveBack(old)
+		s.encodeCoordination()
+	default: // one that was lent comes back
+		s.line(wire.ErrNoMemoryGet)
 	}
 	s.op.Lock.Answer.Body = nil // the Table may not count it any more, and op stays until the next request
 	s.mark(s.res.Position)

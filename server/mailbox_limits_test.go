@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"weensydb"
 )
@@ -89,5 +91,30 @@ func TestMailboxOfSilent(t *testing.T) {
 	t.Logf("of %d messages %d were left", messages, got)
 	if got < messages/4 {
 		t.Errorf("of %d messages only %d were left", messages, got)
+	}
+}
+
+// TestAwaitedMessageNeedsNoRoom: who has waited with recv gets the message although others have all
+// buffers by then. It has left its mailbox, and a refusal would lose it.
+func TestAwaitedMessageNeedsNoRoom(t *testing.T) {
+	const size = 600_000
+	var elapsed atomic.Int64
+	db := openWith(t, func(c *weensydb.Config) {
+		c.Memory, c.MaxItemSize = weensydb.MinMemory, 1<<20
+		c.Elapsed = func() time.Duration { return time.Duration(elapsed.Load()) }
+	})
+	c, receiver, body := dial(t, db.WeensyAddr()), dial(t, db.WeensyAddr()), strings.Repeat("b", size)
+	c.ask(t, fmt.Sprintf("send box %d\r\n%s", size, body), "SENT #1\r\n")
+	c.ask(t, "take box 60000\r\n", fmt.Sprintf("MESSAGE box %d #1 2\r\n%s\r\n", size, body))
+	receiver.ask(t, "hello\r\nrecv box 9999999\r\n", "ERROR\r\n") // it waits when this is answered
+	for line := "QUEUED"; strings.HasPrefix(line, "QUEUED"); {
+		hoarder := dial(t, db.WeensyAddr())
+		hoarder.ask(t, "begin\r\nset k 100000\r\n"+body[:100000], "OK\r\n")
+		line, _ = readLine(hoarder.in)
+	}
+	elapsed.Store(int64(time.Hour))
+	c.ask(t, "locks\r\n", "END\r\n") // it looks at the clock: the lease is over
+	if got, err := receiver.message(); got != body {
+		t.Errorf("a message of %d bytes (%v)", len(got), err)
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -76,7 +77,7 @@ func (d *smallDisk) fillLog(s *served) map[string]string {
 		for reply := ""; reply != outOfSpace; {
 			d.fill() // the log may have given back half of a segment
 			key := fmt.Sprintf("k%d", len(stored))
-			value := strings.Repeat("v", size)
+			value := noise(size) // or a snapshot might find room, and make more
 			reply = c.ask(fmt.Sprintf("set %s %d\r\n%s", key, size, value))
 			switch {
 			case strings.HasPrefix(reply, "STORED #"):
@@ -87,6 +88,15 @@ func (d *smallDisk) fillLog(s *served) map[string]string {
 		}
 	}
 	return stored
+}
+
+// noise returns letters that a snapshot cannot make fewer.
+func noise(n int) string {
+	b := make([]byte, n)
+	for i := range b {
+		b[i] = 'a' + rand.N[byte](26)
+	}
+	return string(b)
 }
 
 // changes are requests that need the log; %d in them is another number each time.

@@ -65,16 +65,16 @@ func (c *lockCommand) lock(ctx context.Context, mutex *weensydb.Mutex) (*weensyd
 // within waits for something of others' for so long, or tries once if that is 0. If it is in
 // vain, the error says for what that was.
 func within[T any](ctx context.Context, limit time.Duration, what string, inVain error, try, wait func(context.Context) (T, error)) (T, error) {
-	if limit <= 0 {
-		got, err := try(ctx)
-		if errors.Is(err, inVain) {
-			err = fmt.Errorf("%s: %w", what, inVain)
-		}
+	got, err := try(ctx) // a short wait may be over before the server has said anything
+	switch {
+	case !errors.Is(err, inVain):
 		return got, err
+	case limit <= 0:
+		return got, fmt.Errorf("%s: %w", what, inVain)
 	}
 	waiting, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	got, err := wait(waiting)
+	got, err = wait(waiting)
 	if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, weensydb.ErrUnknownOutcome) && ctx.Err() == nil {
 		err = fmt.Errorf("%s: %w, after %v", what, inVain, limit)
 	}

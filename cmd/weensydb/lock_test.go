@@ -60,6 +60,7 @@ func TestLock(t *testing.T) {
 	t.Setenv("WEENSYDB_SERVER", memcache)
 	play(t, []childStep{
 		{args: "lock a", script: `echo $WEENSYDB_FENCE`, stdout: `\d+\n`},
+		{args: "lock a --wait 1us", script: "true"},
 		{args: "lock a", script: `exit 7`, code: 7},
 		{args: "lock a", script: `kill -9 $$`, code: 137, stderr: "killed"},
 		{args: "lock a b --ttl 1h", script: `$weensydb locks`, stdout: `a (\d+) (1h0m0s|59m.*) 0\nb \d+ .* 0\n`},

@@ -19,6 +19,7 @@ func TestPreparedCommands(t *testing.T) {
 		{"txn --prepare t1 --server " + weensy, "set a 1\nset b 2\nget c", 0, "PREPARED #", ""},
 		{"txn --prepare t1 --server " + weensy, "set a 9", 1, "", "another transaction has this name"},
 		{"txn --prepare two\twords --server " + weensy, "set a 9", 2, "", "white space"},
+		{"txn --prepare  --server " + weensy, "set z 9", 2, "", "--prepare"}, // a script's variable is empty
 		{"prepared --server " + weensy, "", 0, "s b\nt1 ", ""},
 		{"prepared --server " + memcache, "", 0, "s c\n", ""},
 		{"get a --timeout 30ms --server " + weensy, "", 1, "", "key held by a prepared transaction"},

@@ -17,8 +17,8 @@ import (
 // and abort instead.
 type txnCommand struct {
 	target
-	File    string `arg:"" optional:"" name:"FILE" default:"-" help:"Commands, one a line. '-' is standard input."`
-	Prepare string `placeholder:"NAME" env:"-" help:"Make it durable under this name, but let it happen only with 'weensydb commit NAME'."`
+	File    string  `arg:"" optional:"" name:"FILE" default:"-" help:"Commands, one a line. '-' is standard input."`
+	Prepare *string `placeholder:"NAME" env:"-" help:"Make it durable under this name, but let it happen only with 'weensydb commit NAME'."`
 }
 
 func (*txnCommand) Help() string {
@@ -35,12 +35,18 @@ With --prepare it is one part of a transaction on several servers. Prepare all p
 }
 
 func (c *txnCommand) Run(s *session) error {
+	if c.Prepare != nil && c.name() == "" {
+		return misused("nothing has happened: the name after --prepare is empty")
+	}
 	script, err := c.open(s)
 	if err != nil {
 		return err
 	}
 	defer script.Close()
-	lines, err := io.ReadAll(io.LimitReader(script, maxValue))
+	lines, err := io.ReadAll(io.LimitReader(script, maxValue+1))
+	if len(lines) > maxValue {
+		err = errors.New("it is too long for a transaction")
+	}
 	if err != nil {
 		return misused("nothing has happened: %s: %w", c.File, err)
 	}
@@ -48,8 +54,8 @@ func (c *txnCommand) Run(s *session) error {
 	if err != nil {
 		return err
 	}
-	if c.Prepare != "" {
-		if err := conn.checkKeys(c.Prepare); err != nil {
+	if c.Prepare != nil {
+		if err := conn.checkKeys(c.name()); err != nil {
 			return err
 		}
 	}
@@ -59,6 +65,14 @@ func (c *txnCommand) Run(s *session) error {
 			return err
 		}
 	}
+}
+
+// name is that under which the transaction is prepared, or "" if it is to happen at once.
+func (c *txnCommand) name() string {
+	if c.Prepare == nil {
+		return ""
+	}
+	return *c.Prepare
 }
 
 // try executes the transaction, and reports whether nothing has happened only since a prepared one
@@ -86,7 +100,7 @@ func (c *txnCommand) try(s *session, conn *client, script []byte) (held bool, er
 			return false, &failure{exitCode(err), fmt.Errorf("nothing has happened: line %d: %w", n, err)}
 		}
 	}
-	failed, err := conn.finish(c.Prepare, s.stdout)
+	failed, err := conn.finish(c.name(), s.stdout)
 	if failed > 0 && failed <= len(queued) {
 		return strings.HasSuffix(err.Error(), wire.ErrHeld), refused("%w (%s)", err, queued[failed-1])
 	}

@@ -159,7 +159,7 @@ func (c Config) withDefaults() Config {
 // much memory, and of little space for little, in which a record of two items
 // has room, and that of the largest transaction.
 func segmentSize(memory, maxItemSize int64) int64 {
-	size := min(max(memory/8, 4<<20), 64<<20)
+	size := min(memory/8, 64<<20)
 	return max(size-size%stable.SectorSize, leastSegmentSize(maxItemSize), stable.LeastSegmentSize(store.MaxTransactionRecord))
 }
 

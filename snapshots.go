@@ -14,7 +14,8 @@ import (
 )
 
 // A snapshotter takes snapshots: when somebody asks for one, when the log has
-// grown, and at a stop. One is taken at a time; who asks meanwhile shares the next.
+// grown or has filled the disk, and at a stop. One is taken at a time; who asks
+// meanwhile shares the next.
 type snapshotter struct {
 	table       *store.Table
 	log         *stable.Log
@@ -64,7 +65,7 @@ func (s *snapshotter) start() {
 				return
 			case <-s.wanted:
 			case now := <-tick.C:
-				if now.Before(pause) || !s.grown() {
+				if now.Before(pause) || !s.grown() && !s.log.Cramped() {
 					continue
 				}
 			}

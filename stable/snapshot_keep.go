@@ -145,6 +145,13 @@ func (l *Log) SinceSnapshot() int64 {
 	return l.kept.bytes - l.kept.bytesNow
 }
 
+// Cramped reports whether the disk is full, and a snapshot would let a segment go.
+func (l *Log) Cramped() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.diskFull && len(l.kept.ends) > 0
+}
+
 // NewestSnapshot returns what is known of the newest snapshot. ok is false if
 // there is none.
 func (l *Log) NewestSnapshot() (info SnapshotInfo, ok bool) {

@@ -1,0 +1,36 @@
+package weensydb
+
+import (
+	"errors"
+	"syscall"
+	"testing"
+	"time"
+
+	"weensydb/sim"
+)
+
+// TestSnapshotMakesRoom: the disk has no room for the four segments after which a snapshot is due.
+// One is taken all the same, or a single item would fill the disk for ever.
+func TestSnapshotMakesRoom(t *testing.T) {
+	const segment, size = 1 << 20, 100 << 10
+	disk := sim.NewDisk(1)
+	disk.Refuse = func(op, name string) error {
+		if op == "create" && name == "new.tmp" && disk.Used() >= 2*segment {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+	db, err := Open(Config{fs: disk, MaxItemSize: 2 * size, SegmentSize: segment})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	for written, began := 0, time.Now(); written < 2*segment+size; time.Sleep(time.Millisecond) {
+		err := db.Set(t.Context(), "k", make([]byte, size))
+		if err == nil {
+			written += size
+		} else if !errors.Is(err, ErrNoDisk) || time.Since(began) > 30*time.Second {
+			t.Fatalf("after %d bytes: %v", written, err)
+		}
+	}
+}

@@ -109,7 +109,7 @@ func TestDeskWithoutMemory(t *testing.T) {
 	a := &deskClient{desk: d, memory: memory{dialect: wire.Memcache}}
 	b := &deskClient{desk: d, memory: memory{dialect: wire.Memcache}}
 	a.say("snapshot\r\n")
-	b.say("set a 0 0 900\r\n" + strings.Repeat("x", 900) + "\r\n" + strings.Repeat("get a\r\n", 3) + "recv box 1000\r\n")
+	b.say("set a 0 0 900\r\n" + strings.Repeat("x", 900) + "\r\n" + strings.Repeat("get a\r\n", 3) + "take box 1000 1000\r\n")
 	transfer := <-l.transfers
 	d.close()
 	e.Buffers.SetLimit(0)

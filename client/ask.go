@@ -13,7 +13,11 @@ import (
 // one reply says.
 func (cl *Client) ask(ctx context.Context, op string, c *call, keys ...string) error {
 	err := cl.do(ctx, c, keys)
-	if err == nil {
+	switch {
+	case err != nil:
+	case c.refusal != nil:
+		err = c.failure(c.refusal)
+	default:
 		err = c.answers[0].err
 	}
 	if err == nil {
@@ -41,7 +45,7 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 			return c.failure(err)
 		case c.err == nil && c.isHeld() && time.Since(began) < cl.config.Timeout-2*maxRetry:
 			if !retry.pause(ctx) {
-				return fmt.Errorf("%w: %w", ErrHeld, ctx.Err())
+				return c.failure(fmt.Errorf("%w: %w", ErrHeld, ctx.Err()))
 			}
 			continue
 		case c.err == nil:

@@ -50,6 +50,7 @@ func newClient(c Config) *Client {
 
 // Close waits until all that was sent is answered, at most Config.Timeout, and closes
 // the connections. Operations that were not sent, and all later ones, end with ErrClosed.
+// Those that wait for a lock or a message are told to end, and are not waited for.
 func (cl *Client) Close() error {
 	cl.end()
 	cl.lanes.Wait()

@@ -61,8 +61,8 @@ func (t network) atOnce(ctx context.Context, r *wire.Coordination, tried bool) (
 		return Answer{}, c.failure(c.refusal)
 	}
 	a, err := c.answers[0].coordination(r, c.sent)
-	if r.Op == wire.Ack && errors.Is(err, ErrLost) {
-		err = c.failure(err) // if it was tried before, that may have acknowledged the message
+	if err != nil {
+		err = c.failure(err) // if it was tried before, that may have happened, or still may
 	}
 	return a, err
 }

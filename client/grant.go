@@ -43,7 +43,12 @@ func (g *Grant) Fence() uint64 { return g.fence }
 // Lost is closed when the lock may be held by somebody else: before its lease ends on the
 // server, however long that has not answered; and also by Unlock and when the
 // database is closed. A process that was stopped learns of it when it goes on.
-func (g *Grant) Lost() <-chan struct{} { return g.held.Done() }
+func (g *Grant) Lost() <-chan struct{} {
+	if !time.Now().Before(*g.ends.Load()) {
+		g.end() // the timer may be late
+	}
+	return g.held.Done()
+}
 
 // Unlock gives the lock back, even if ctx has ended. It returns ErrLost if that was lost
 // before. If it fails otherwise the lock stays locked until its lease ends.
@@ -55,7 +60,7 @@ func (g *Grant) Unlock(ctx context.Context) error {
 	defer cancel()
 	r := &wire.Coordination{Op: wire.Unlock, Names: g.names[:1], Number: g.fence}
 	_, err := g.db.Coordinate(longer, longer, r)
-	if err == nil || held && errors.Is(err, ErrLost) { // then an earlier try was answered, and the answer lost
+	if err == nil || held && errors.Is(err, ErrLost) && errors.Is(err, ErrUnknownOutcome) { // then an earlier try was answered, and the answer lost
 		return nil
 	}
 	return &OpError{"Unlock", strings.Join(g.names, " "), err}
@@ -67,14 +72,15 @@ func (g *Grant) keep() {
 	r := &wire.Coordination{Op: wire.Renew, Names: g.names[:1], Number: g.fence, TTL: g.ttl}
 	soon := time.Duration(g.ttl) * time.Millisecond / 30
 	third := func() time.Duration { return time.Until(*g.ends.Load()) / 3 }
-	for pause := third(); ; {
+	for pause, aside := third(), false; ; {
 		select {
 		case <-time.After(pause):
 		case <-g.held.Done():
 			return
 		}
 		ctx, cancel := context.WithTimeout(g.held, max(third(), soon))
-		a, err := g.db.Coordinate(ctx, ctx, r)
+		a, err := g.renew(ctx, r, aside)
+		aside = !aside && err != nil && ctx.Err() != nil
 		cancel()
 		switch pause = soon; {
 		case errors.Is(err, ErrLost):
@@ -88,4 +94,13 @@ func (g *Grant) keep() {
 			pause = third()
 		}
 	}
+}
+
+// renew is one attempt. aside: over a new connection, since the shared ones may be dead
+// without knowing it.
+func (g *Grant) renew(ctx context.Context, r *wire.Coordination, aside bool) (Answer, error) {
+	if t, ok := g.db.(network); ok && aside {
+		return t.wait(ctx, ctx, r, false)
+	}
+	return g.db.Coordinate(ctx, ctx, r)
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
+	"sync/atomic"
 	"time"
 
 	"weensydb/wire"
@@ -75,7 +77,10 @@ func (b *Mailbox) take(ctx context.Context, op string, wait int64) (*Message, er
 func (b *Mailbox) ask(ctx context.Context, op string, r *wire.Coordination) (Answer, error) {
 	r.Names = b.name
 	a, err := ask(ctx, b.db, r)
-	if errors.Is(err, ErrBusy) {
+	switch {
+	case errors.Is(err, ErrBusy) && errors.Is(err, ErrUnknownOutcome):
+		err = fmt.Errorf("%w: %w", ErrUnknownOutcome, ErrEmpty)
+	case errors.Is(err, ErrBusy):
 		err = ErrEmpty
 	}
 	if err != nil {
@@ -90,7 +95,8 @@ type Message struct {
 
 	box           *Mailbox
 	number, token uint64
-	ends          time.Time // of the lease, at the earliest
+	ends          time.Time   // of the lease, at the earliest
+	tried         atomic.Bool // an Ack, or a transaction with one, may have removed it
 }
 
 // Ack removes the message for good, or returns ErrLost if it has come back to the
@@ -98,8 +104,10 @@ type Message struct {
 // as well, an answer was lost, and the message may be gone. With Tx.Ack, what was made of it
 // can be stored at the same instant.
 func (m *Message) Ack(ctx context.Context) error {
+	tried := m.tried.Swap(true)
 	_, err := m.box.ask(ctx, "Ack", &wire.Coordination{Op: wire.Ack, Number: m.number, Token: m.token})
-	if errors.Is(err, ErrLost) && time.Now().Before(m.ends) {
+	tried = tried || errors.Is(err, ErrUnknownOutcome)
+	if tried && errors.Is(err, ErrLost) && time.Now().Before(m.ends) {
 		return nil // only an Ack can have ended the lease: its answer was lost
 	}
 	return err

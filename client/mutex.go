@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -36,7 +37,8 @@ func NewMutex(db Coordinator, names ...string) *Mutex {
 }
 
 // Lock waits for the lock, behind those who came earlier, until ctx ends. A client's outlives
-// restarts of the server that take no longer than its Config.Timeout.
+// restarts of the server that take no longer than its Config.Timeout. The error is ErrLost if grants
+// are over, again and again, before they arrive.
 func (m *Mutex) Lock(ctx context.Context) (*Grant, error) {
 	g, err := m.lock(ctx, forever)
 	return g, m.failure("Lock", err)
@@ -59,9 +61,9 @@ func (m *Mutex) failure(op string, err error) error {
 // answer was lost.
 func (m *Mutex) lock(ctx context.Context, wait int64) (*Grant, error) {
 	r := &wire.Coordination{Op: wire.Lock, Names: m.names, TTL: milliseconds(m.TTL, defaultTTL), Wait: wait}
-	for {
+	for range lateGrants {
 		r.ID = rand.Text()
-		a, err := ask(ctx, m.db, r)
+		a, err := m.ask(ctx, r)
 		switch {
 		case errors.Is(err, ErrLost):
 			continue // it was granted, but the answer took longer than the lease
@@ -78,6 +80,25 @@ func (m *Mutex) lock(ctx context.Context, wait int64) (*Grant, error) {
 		}
 		return g, nil
 	}
+	return nil, fmt.Errorf("%w: answers take longer than its TTL", ErrLost)
+}
+
+// lateGrants is how many grants in a row may be over when they arrive.
+const lateGrants = 10
+
+// ask asks for the lock, and once more if the answer is too old to count on: the lease may be
+// over, and in a long wait the server's clock and this one part. The server knows r again, and
+// tells what is left of the lease.
+func (m *Mutex) ask(ctx context.Context, r *wire.Coordination) (Answer, error) {
+	asked, ttl := time.Now(), time.Duration(r.TTL)*time.Millisecond
+	a, err := ask(ctx, m.db, r)
+	if err != nil || ctx.Err() != nil || time.Since(asked) < ttl && time.Until(a.Ends) <= ttl {
+		return a, err
+	}
+	if a, err = ask(ctx, m.db, r); err != nil && !errors.Is(err, ErrUnknownOutcome) {
+		err = fmt.Errorf("%w: %w", ErrUnknownOutcome, err) // it was granted
+	}
+	return a, err
 }
 
 // giveBack ends what r, whose answer nobody awaits any more, may have been granted or may

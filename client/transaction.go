@@ -68,7 +68,10 @@ func (t network) finish(ctx context.Context, c *call, keys []string) error {
 	if err := t.do(ctx, c, keys); err != nil {
 		return err
 	}
-	return c.refusal
+	if c.refusal == nil || c.refusal == ErrAborted || c.refusal == ErrDecided {
+		return c.refusal
+	}
+	return c.failure(c.refusal) // if it was tried before, that may have prepared it
 }
 
 // begin makes the call a transaction.

@@ -129,6 +129,7 @@ func (tx *Tx) Fenced(g *Grant) {
 // stored once, however often it is taken. If the message has come back to its mailbox
 // already, the Update returns ErrLost, and nothing has happened.
 func (tx *Tx) Ack(m *Message) {
+	m.tried.Store(true)
 	tx.others = append(tx.others, Step{Kind: Consume, Key: m.box.name[0], Seen: m.number, Token: m.token})
 }
 

@@ -1,0 +1,131 @@
+package client_test
+
+import (
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weensydb"
+	"weensydb/client"
+)
+
+// openGaining opens a server whose clock can gain on that of its clients: theirs is slower, or
+// stands still in a laptop that is closed.
+func openGaining(t *testing.T) (db *weensydb.DB, gain func(time.Duration)) {
+	var ahead atomic.Int64
+	began := time.Now()
+	db, err := weensydb.Open(weensydb.Config{
+		Memcache: []string{"127.0.0.1:0"}, Memory: 256 << 20, Dir: t.TempDir(), Durability: "none", SegmentSize: 9 << 20,
+		Elapsed: func() time.Duration { return time.Since(began) + time.Duration(ahead.Load()) },
+	})
+	must(t, err)
+	t.Cleanup(func() { must(t, db.Close()) })
+	return db, func(d time.Duration) { ahead.Add(int64(d)) }
+}
+
+// mutexFor is the lock "a" with that TTL.
+func mutexFor(db database, ttl time.Duration) *client.Mutex {
+	m := db.Mutex("a")
+	m.TTL = ttl
+	return m
+}
+
+func seemsHeld(g *client.Grant) bool {
+	select {
+	case <-g.Lost():
+		return false
+	default:
+		return true
+	}
+}
+
+// TestClocksPartInTheWait: what the clocks have done before a lease does not make it longer.
+func TestClocksPartInTheWait(t *testing.T) {
+	db, gain := openGaining(t)
+	first := lock(t, mutexFor(db, 24*time.Hour))
+	cl := openMeddled(t, db, func(_ int, line string) fate {
+		if strings.HasPrefix(line, "renew") {
+			return severed // so that the lease ends
+		}
+		return passed
+	})
+	go func() {
+		for !strings.HasSuffix(tell(t, db, "locks\r\n"), " 1") { // until one waits
+			time.Sleep(time.Millisecond)
+		}
+		gain(time.Hour)
+		first.Unlock(t.Context())
+	}()
+	second, err := mutexFor(cl, 300*time.Millisecond).Lock(t.Context())
+	must(t, err)
+	_, err = db.Mutex("a").Lock(t.Context())
+	must(t, err)
+	if seemsHeld(second) {
+		t.Error("somebody else holds the lock, and Lost is not closed")
+	}
+}
+
+// TestGrantComesLate: an answer that has taken longer than its lease is no grant.
+func TestGrantComesLate(t *testing.T) {
+	db := openServer(t)
+	cl := openMeddled(t, db, atFirst("LOCKED", func(string) fate {
+		if _, err := mutexFor(db, time.Hour).Lock(t.Context()); err != nil {
+			t.Error(err)
+		}
+		return passed
+	}))
+	if g, err := mutexFor(cl, 50*time.Millisecond).TryLock(t.Context()); err == nil {
+		t.Errorf("granted while somebody else holds it; Lost is open: %v", seemsHeld(g))
+	}
+}
+
+// TestEveryGrantComesLate: Lock does not try for ever.
+func TestEveryGrantComesLate(t *testing.T) {
+	cl := openMeddled(t, openServer(t), func(_ int, line string) fate {
+		if strings.HasPrefix(line, "LOCKED") {
+			time.Sleep(10 * time.Millisecond) // the network's delay
+		}
+		return passed
+	})
+	_, err := mutexFor(cl, time.Millisecond).Lock(t.Context())
+	wantError(t, err, "Lock", "a", client.ErrLost)
+}
+
+// TestLostIsLost: PROTOCOL, "LOST means that your grant is over, whatever your clock says".
+func TestLostIsLost(t *testing.T) {
+	db, gain := openGaining(t)
+	cl, ctx := openClient(t, db.MemcacheAddr()), t.Context()
+	g := lock(t, mutexFor(cl, time.Hour))
+	must(t, db.Mailbox("box").Send(ctx, nil))
+	m, err := cl.Mailbox("box").Take(ctx)
+	must(t, err)
+	gain(2 * time.Hour)
+	lock(t, db.Mutex("a"))
+	_, err = db.Mailbox("box").TryTake(ctx)
+	must(t, err)
+	wantError(t, g.Unlock(ctx), "Unlock", "a", client.ErrLost)
+	wantError(t, m.Ack(ctx), "Ack", "box", client.ErrLost)
+}
+
+// TestRenewalGoesRound: a firewall has forgotten the connections that there are; new ones work.
+func TestRenewalGoesRound(t *testing.T) {
+	var forgotten atomic.Bool
+	renewed := make(chan struct{}, 100)
+	cl := openMeddled(t, openServer(t), func(conn int, line string) fate {
+		if conn == 0 && forgotten.Load() {
+			return dropped
+		}
+		if conn > 0 && strings.HasPrefix(line, "RENEWED") {
+			renewed <- struct{}{}
+		}
+		return passed
+	})
+	g := lock(t, mutexFor(cl, 8*time.Second))
+	forgotten.Store(true)
+	select {
+	case <-renewed:
+	case <-g.Lost():
+		t.Fatal("lost, though the server could be reached all the time")
+	}
+}

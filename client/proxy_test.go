@@ -1,0 +1,97 @@
+package client_test
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"weensydb"
+	"weensydb/client"
+)
+
+// A meddler sees each line, of either direction, on the connection of that number, counted
+// from 0. It may take its time, and says what becomes of the line.
+type meddler func(conn int, line string) fate
+
+type fate int
+
+const (
+	passed  fate = iota
+	dropped      // silently
+	severed      // the connection ends instead
+)
+
+// openMeddled opens a client with one shared connection, all of whose lines go through meddle.
+func openMeddled(t *testing.T, db *weensydb.DB, meddle meddler) *client.Client {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	var all sync.WaitGroup
+	all.Go(func() {
+		for n := 0; ; n++ {
+			near, err := l.Accept()
+			if err != nil {
+				return
+			}
+			far, err := net.Dial("tcp", db.MemcacheAddr())
+			if err != nil {
+				near.Close()
+				continue
+			}
+			all.Go(func() { meddle.carry(n, near, far) })
+			all.Go(func() { meddle.carry(n, far, near) })
+		}
+	})
+	t.Cleanup(func() {
+		l.Close()
+		all.Wait()
+	})
+	cl, err := client.Open(client.Config{Addr: l.Addr().String(), Conns: 1, Timeout: longWait})
+	must(t, err)
+	t.Cleanup(func() { cl.Close() })
+	return cl
+}
+
+func (meddle meddler) carry(n int, from, to net.Conn) {
+	defer from.Close()
+	defer to.Close()
+	for in := bufio.NewReader(from); ; {
+		line, err := in.ReadString('\n')
+		if err != nil {
+			return
+		}
+		switch meddle(n, line) {
+		case passed:
+			io.WriteString(to, line)
+		case severed:
+			return
+		}
+	}
+}
+
+// atFirst lets f decide about the first line with that prefix.
+func atFirst(prefix string, f func(line string) fate) meddler {
+	var seen atomic.Bool
+	return func(_ int, line string) fate {
+		if strings.HasPrefix(line, prefix) && !seen.Swap(true) {
+			return f(line)
+		}
+		return passed
+	}
+}
+
+// tell sends a request over a new connection, and returns the first line of the reply.
+func tell(t *testing.T, db *weensydb.DB, request string) string {
+	c, err := net.Dial("tcp", db.MemcacheAddr())
+	if err != nil {
+		t.Error(err)
+		return ""
+	}
+	defer c.Close()
+	io.WriteString(c, request)
+	line, _ := bufio.NewReader(c).ReadString('\n')
+	return strings.TrimSpace(line)
+}

@@ -23,7 +23,7 @@
 //	    before another can have it, unless it sleeps
 //	P2  fences grow with every Grant of a lock
 //	P3  as long as those who run are a majority and hear each other, who waits gets the lock; if
-//	    single links are broken, a majority with all its links goes on, and the others wait
+//	    single links are broken, they look for a majority with all its links, and the others wait
 //
 // P1 cannot hold for a process that is stopped: what the lock protects should refuse fences that
 // are smaller than one that it has seen. With Config.Classic, P2 and P3 hold only if nobody dies

@@ -67,8 +67,9 @@
 // clock that is worse than 3 %, or a program that sleeps beyond its lease, meets the fence.
 //
 // If single links are broken, views follow each other until the members of one all hear each
-// other; who does not hear them all stays out. For five nodes TestBrokenLinks tries every case.
-// For many there is no such promise: to find that majority is to find a clique.
+// other; who does not hear them all stays out. A member whom no majority answers cannot propose:
+// it says that it is lonely, and others leave it out. For five nodes TestBrokenLinks tries every set
+// of links, broken at random times. That is no proof: to find that majority is to find a clique.
 //
 // Nodes may fail, but not lie. One that sends a clock or a view's number just below the largest
 // that is believed stops the group for good.

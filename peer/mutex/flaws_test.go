@@ -14,7 +14,7 @@ type Flaw[C any] struct {
 	Name string
 	Step func(C, machine.Event) machine.Effects
 	// Story is a run that shows it, as a search has found it: for those that take one
-	// longer than a moment. TestFlaws with -runs=5000 finds it again.
+	// longer than a moment. TestFlaws with -runs=5000 searches again, for some minutes.
 	Story string
 }
 

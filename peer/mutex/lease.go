@@ -11,7 +11,9 @@ func (m *Member) renew(p *peer, s *presence) {
 	m.lose(func(l *lock) bool { return l.View < s.Joined }) // it has been in a view without us since
 	if s.Got.Life == m.life {
 		p.Answered = max(p.Answered, s.Got.Time)
-		p.Alive = max(p.Alive, s.Got.Time+m.patience())
+		if !s.Lonely { // it cannot propose a view without those whom it misses: we leave it out
+			p.Alive = max(p.Alive, s.Got.Time+m.patience())
+		}
 	}
 }
 

@@ -3,8 +3,10 @@ package mutex_test
 import (
 	"fmt"
 	"math/bits"
+	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"weensydb/machine"
 	"weensydb/peer/mutex"
@@ -22,8 +24,9 @@ func TestBrokenLinks(t *testing.T) {
 	if testing.Short() {
 		step *= 9
 	}
+	random := rand.New(rand.NewPCG(*seed, 0))
 	for broken := 0; broken < 1<<10; broken += step {
-		script, majority := breakLinks(s.Nodes, broken)
+		script, majority := breakLinks(s.Nodes, broken, random)
 		if !majority {
 			continue
 		}
@@ -33,15 +36,26 @@ func TestBrokenLinks(t *testing.T) {
 	}
 }
 
+// TestLonelyMembers: the view is 3, 4 and 5 when 4 and 5 lose each other. Neither has a majority to
+// propose, and 3 misses nobody.
+func TestLonelyMembers(t *testing.T) {
+	s := contend(views(5))
+	s.End = 30 * lease
+	s.Invariants = []sim.Invariant{oneHolder(s.Nodes), fencesGrow, goesOn(s)}
+	if failure, err := s.Replay("seed 1\ncut 1,2<->4,5 at 5ms; cut 4<->5 at 200ms"); failure != nil || err != nil {
+		t.Error(failure, err)
+	}
+}
+
 // breakLinks returns the script that cuts the links whose bits are set, and whether a majority is
 // left with all links among them.
-func breakLinks(nodes []machine.NodeID, broken int) (script string, majority bool) {
+func breakLinks(nodes []machine.NodeID, broken int, random *rand.Rand) (script string, majority bool) {
 	var cuts []string
 	var pairs []uint // a bit for each node
 	for i := range nodes {
 		for j := range i {
 			if broken&1 != 0 {
-				cuts = append(cuts, fmt.Sprintf("cut %s<->%s at 5ms", nodes[j], nodes[i]))
+				cuts = append(cuts, fmt.Sprintf("cut %s<->%s at %v", nodes[j], nodes[i], lease*time.Duration(random.IntN(12))/2))
 				pairs = append(pairs, 1<<i|1<<j)
 			}
 			broken >>= 1

@@ -130,10 +130,11 @@ func (m *Member) beat() {
 
 // effects adds to what the classic algorithm does the presence, and what the log has to know.
 func (m *Member) effects(timers []machine.Timer) machine.Effects {
+	lonely := len(m.classic.nodes)-len(m.silent()) < majority(m.classic.nodes)
 	for i := range m.classic.letters {
 		l := &m.classic.letters[i]
 		p := &m.peers[slices.IndexFunc(m.peers, func(p peer) bool { return p.ID == l.to })]
-		l.Presence = &presence{m.view, stamp{m.life, m.now}, p.Sent, p.Joined}
+		l.Presence = &presence{m.view, stamp{m.life, m.now}, p.Sent, p.Joined, lonely}
 	}
 	out := m.classic.effects()
 	out.Persist, out.Timers = m.save(), timers

@@ -32,7 +32,17 @@ func (m *Member) discontent() bool {
 	return !slices.ContainsFunc(m.peers, func(p peer) bool { return m.view.has(p.ID) && p.Answered+m.patience() < m.now })
 }
 
-// alive returns the nodes that have answered of late, and ourselves.
+// silent returns the nodes that have not answered of late.
+func (m *Member) silent() (ids []machine.NodeID) {
+	for _, p := range m.peers {
+		if max(p.Alive, p.Answered+m.patience()) < m.now {
+			ids = append(ids, p.ID)
+		}
+	}
+	return ids
+}
+
+// alive returns the nodes that have answered of late and were not lonely, and ourselves.
 func (m *Member) alive() []machine.NodeID {
 	return slices.DeleteFunc(slices.Clone(m.classic.nodes), func(id machine.NodeID) bool {
 		return slices.ContainsFunc(m.peers, func(p peer) bool { return p.ID == id && p.Alive < m.now })

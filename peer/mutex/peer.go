@@ -14,6 +14,7 @@ type presence struct {
 	Sent   stamp  `json:"sent"`             // now
 	Got    stamp  `json:"got"`              // the newest from the receiver
 	Joined uint64 `json:"joined,omitempty"` // the view since which the receiver has been a member of all that the sender was in
+	Lonely bool   `json:"lonely,omitempty"` // no majority answers the sender
 }
 
 // A stamp is a time of a node's clock. That begins anew with each life of the node.

@@ -79,7 +79,7 @@ func TestFlaws(t *testing.T) {
 
 func mustFind(t *testing.T, s *sim.Scenario, flaw string) {
 	t.Run(flaw, func(t *testing.T) {
-		r := sim.Search{Scenario: s, First: *seed, Runs: 5000}.Run(t.Context())
+		r := sim.Search{Scenario: s, First: *seed, Runs: 50000}.Run(t.Context())
 		if r.First == nil {
 			t.Fatalf("not found in %d runs, %v", r.Runs, r.Took)
 		}

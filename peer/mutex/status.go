@@ -1,8 +1,6 @@
 package mutex
 
 import (
-	"slices"
-
 	"weensydb/machine"
 	"weensydb/peer/clock"
 )
@@ -30,9 +28,7 @@ type MemberState struct {
 
 // State implements machine.Machine. It returns a MemberState.
 func (m *Member) State() any {
-	alive := m.alive()
-	silent := slices.DeleteFunc(slices.Clone(m.classic.nodes), func(id machine.NodeID) bool { return slices.Contains(alive, id) })
-	return MemberState{m.status(), silent, m.view, m.classic.clock, m.classic.clone().locks}
+	return MemberState{m.status(), m.silent(), m.view, m.classic.clock, m.classic.clone().locks}
 }
 
 func (m *Member) status() Status {

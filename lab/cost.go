@@ -14,7 +14,7 @@ const exactCost = "the exact cost"
 // and forced writes, not one more or less. Nothing is wrong with a message that is late.
 func costs(s *sim.Scenario, messages, writes int) *sim.Scenario {
 	s.Invariants = append(s.Invariants, sim.Invariant{Name: exactCost, Finally: func(w *sim.World) error {
-		wrong := slices.ContainsFunc(w.Script(), func(f sim.Fault) bool { return f.Do != sim.Delay })
+		wrong := slices.ContainsFunc(w.Script(), func(f sim.Fault) bool { return f.Do != sim.Delay || f.For > s.Faults.Delay })
 		if t := w.Tally(); !wrong && (t.Messages != messages || t.Syncs != writes) {
 			return fmt.Errorf("%d messages and %d forced writes, not %d and %d", t.Messages, t.Syncs, messages, writes)
 		}

@@ -3,6 +3,7 @@ package lab
 import (
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"weensydb/machine"
 	"weensydb/peer/mutex"
@@ -31,6 +32,11 @@ func (w writer) Step(e machine.Event) machine.Effects {
 		return machine.Effects{Send: []machine.Msg{{To: store, Kind: writeKind, Body: body}}}
 	}
 	return w.Machine.Step(e)
+}
+
+// Holds is that of the core, for M1.
+func (w writer) Holds(lock string, now time.Duration) bool {
+	return w.Machine.(*mutex.Member).Holds(lock, now)
 }
 
 // Clone is that of machine.Machine.
@@ -96,8 +102,8 @@ func File(careful bool) *sim.Scenario {
 	s.Invariants = append([]sim.Invariant{inOrder}, s.Invariants...)
 	entered := s.Done
 	s.Done = func(w *sim.World) bool {
-		f := w.Core(store).(*file)
-		return entered(w) && len(f.Fences)+f.Refused >= len(s.Commands)
+		f, up := w.Core(store).(*file)
+		return up && entered(w) && len(f.Fences)+f.Refused >= len(s.Commands)
 	}
 	return s
 }

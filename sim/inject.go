@@ -123,6 +123,7 @@ func (w *World) strike(n *node, what string, count int) {
 // crash ends a node's life, with its program and all that was not synced.
 func (w *World) crash(n *node, until time.Duration) {
 	if n.core == nil {
+		n.back = max(n.back, until)
 		return
 	}
 	n.log = n.log[:n.stable]

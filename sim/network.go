@@ -62,7 +62,9 @@ func (w *World) send(n *node, m machine.Msg) {
 		case Lose:
 			copies[0] = -1
 		case Delay:
-			copies[0] += f.For
+			if copies[0] >= 0 { // what is lost stays so
+				copies[0] += f.For
+			}
 		case Repeat:
 			copies[1] = f.For
 		}

@@ -33,7 +33,7 @@ func WriteMermaid(w io.Writer, t Trace) error {
 				more++
 			}
 		}
-		if more > 0 {
+		if more > 0 && e.Kind != Violation {
 			continue
 		}
 		over := everybody

@@ -105,7 +105,23 @@ func (c *labRunCommand) Run(s *session) error {
 		return misused("--fault: %w", err)
 	}
 	run, failure := one.World.Trace(c.Seed, faults)
+	for _, f := range faults {
+		if c.Fault != nil && missesMessage(f, run) {
+			fmt.Fprintf(s.stderr, "weensydb: '%v' has not happened: there was no such message\n", f)
+		}
+	}
 	return c.show(s, one, run, lab.Judge(failure))
+}
+
+// missesMessage reports whether f is about a message that was not sent in the run.
+func missesMessage(f sim.Fault, run trace.Trace) bool {
+	sent := 0
+	for _, e := range run.Events {
+		if m := e.Message; e.Kind == trace.Send && string(m.From) == f.From && string(m.To) == f.To && m.Kind == f.What {
+			sent++
+		}
+	}
+	return f.Do != sim.Crash && sent < f.Count
 }
 
 // traceFile is where and how a trace is written.

@@ -45,6 +45,8 @@ func TestLab(t *testing.T) {
 		{"lab explore two-phase-commit/fault-free --timeouts 1 --losses 1", exitOK, "green: all invariants hold"},
 		{"lab explore two-phase-commit/impatient-worker --timeouts 1", exitOK, "timer silence of 1\nred: C1 all or nothing"},
 		{"lab explore ricart-agrawala/one-entry --losses 1 --format mermaid", exitRefused, "sequenceDiagram"},
+		{"lab explore two-phase-commit/fault-free --states 5", exitOK, "no violation so far"},
+		{"lab explore two-phase-commit/coordinator-dead", exitOK, "no violation with these faults"},
 		{"lab explore two-phase-commit/fault-free --states 0", exitUsage, "states"},
 	} {
 		if o := invoke(t, "", strings.Fields(c.args)...); o.code != c.code || !strings.Contains(o.stdout+o.stderr, c.want) {
@@ -54,6 +56,24 @@ func TestLab(t *testing.T) {
 	for _, name := range []string{"two-phase-commit-fault-free.html", "run.json"} {
 		if info, err := os.Stat(name); err != nil || info.Size() < 1000 {
 			t.Errorf("%s: %v, %v", name, info, err)
+		}
+	}
+}
+
+// TestLabFaults: scripts whose faults meet each other, or nothing.
+func TestLabFaults(t *testing.T) {
+	for _, c := range []struct{ scenario, script, format, want string }{
+		{"ricart-agrawala/contention", "lose 1->2 request 1", "text", "there was no such message"},
+		{"ricart-agrawala/contention", "lose 1->2 REQUEST 1; delay 1->2 REQUEST 1 by 1ms", "text", "M3"},
+		{"two-phase-commit/coordinator-dead", "crash c after event 3 for 10ms; crash c at 5ms", "text", "blocked: "},
+		{"two-phase-commit/fault-free", "delay 1->c YES 1 by 30ms", "text", "green: "},
+		{"fences/refused-write", "crash file at 5ms for 1ms", "text", "green: "},
+		{"fences/refused-write", "pause 1 at 4ms for 1s; drift 1 by -90%", "text", "red: M1"},
+		{"membership-views/partition", "cut 3<->* at 2ms; drift 1 by 90%; drift 2 by 90%", "mermaid", "violated"},
+	} {
+		o := invoke(t, "", "lab", "run", c.scenario, "--fault", c.script, "--format", c.format)
+		if said := o.stdout + o.stderr; !strings.Contains(said, c.want) {
+			t.Errorf("%+v: it ends with\n%s", c, said[max(0, len(said)-300):])
 		}
 	}
 }

@@ -24,7 +24,7 @@ type labExploreCommand struct {
 }
 
 func (*labExploreCommand) Help() string {
-	return `Every order in which messages can arrive is played, and with faults every place where they can happen: up to so many in one run. States that are the same are gone on from once.
+	return `Every order in which messages can arrive is played, and with faults every place where they can happen: up to so many in one run. States that are the same are gone on from once. Nobody dies for good, and no disk lies; what has to be so in the end is judged where no timer is set any more.
 
   weensydb lab explore two-phase-commit/fault-free --crashes 1 --timeouts 1
 
@@ -50,15 +50,19 @@ func (c *labExploreCommand) Run(s *session) error {
 		return refused("interrupted")
 	}
 	verdict := lab.Judge(r.Failure)
-	if r.Failure != nil && (c.Format != "" || c.Out != "") {
+	switch {
+	case r.Failure == nil && !r.Complete:
+		return s.say("no violation so far", nil)
+	case r.Failure == nil && one.World.Expect != "":
+		return s.say(fmt.Sprintf("no violation with these faults; 'weensydb lab run %s' shows the one that it declares", one.Name), nil)
+	case r.Failure == nil:
+		return s.say(verdict.String(), nil)
+	case c.Format != "" || c.Out != "":
 		err = c.show(s, one, r.Failure.Trace(one.World), verdict)
-	} else {
-		if r.Failure != nil {
-			fmt.Fprintf(s.stdout, "  %s\n", strings.Join(r.Failure.Path, "\n  "))
-		}
-		err = s.say(verdict.String(), nil)
+	default:
+		err = s.say(fmt.Sprintf("  %s\n%v", strings.Join(r.Failure.Path, "\n  "), verdict), nil)
 	}
-	if err == nil && r.Failure != nil && r.Failure.Invariant != one.World.Expect {
+	if err == nil && r.Failure.Invariant != one.World.Expect {
 		err = refused("%s is declared %s, within its failure model", one.Name, one.Outcome())
 	}
 	return err

@@ -67,35 +67,35 @@ const killAfter = 5 * time.Second
 //
 // The error is a failure with the exit status of the command, as shells know it.
 func (s *session) runChild(life context.Context, stdin io.Reader, env ...string) error {
-	child := exec.CommandContext(life, s.child[0], s.child[1:]...)
+	child := exec.Command(s.child[0], s.child[1:]...)
 	child.Stdin, child.Stdout, child.Stderr = stdin, s.stdout, s.stderr
 	child.Env = append(os.Environ(), env...)
 	grouped := !isTerminal(s.stdin)
 	if grouped {
 		ownGroup(child)
 	}
-	var started []*os.Process // by the command, when it was told to end
-	child.Cancel = func() error {
-		started = descendants(child.Process)
-		return terminate(child.Process, grouped)
-	}
-	child.WaitDelay = killAfter
+	child.WaitDelay = killAfter // for its pipes
 
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, endSignals...)
 	defer signal.Stop(signals)
-	if err := child.Start(); err != nil { // also if life has ended, which is for the caller to say
+	err := life.Err() // which is for the caller to say
+	if err == nil {
+		err = child.Start()
+	}
+	if err != nil {
 		return misused("%w", err)
 	}
 	ended := make(chan struct{})
+	go func() {
+		err = child.Wait()
+		close(ended)
+	}()
 	go forward(signals, child.Process, grouped, ended)
-	err := child.Wait()
-	close(ended)
-	if grouped && life.Err() != nil {
-		killGroup(child.Process)
-	}
-	for _, p := range started {
-		p.Kill()
+	select {
+	case <-ended:
+	case <-life.Done():
+		endChild(child.Process, grouped, ended)
 	}
 	if child.ProcessState.Success() {
 		return nil // what err may still say is of pipes
@@ -104,6 +104,24 @@ func (s *session) runChild(life context.Context, stdin io.Reader, env ...string)
 		return &failure{code: child.ProcessState.ExitCode()}
 	}
 	return &failure{signalStatus(child.ProcessState), err}
+}
+
+// endChild terminates the command. When that has ended, or after killAfter, it kills all that is left.
+func endChild(child *os.Process, grouped bool, ended <-chan struct{}) {
+	family := descendants(child) // while it is there to tell
+	terminate(child, grouped)
+	select {
+	case <-ended:
+	case <-time.After(killAfter):
+		family = append(family, child)
+	}
+	for _, p := range append(family, descendants(family...)...) {
+		p.Kill()
+	}
+	if grouped {
+		killGroup(child)
+	}
+	<-ended
 }
 
 // forward passes signals on until the command has ended.

@@ -65,14 +65,20 @@ func (c *lockCommand) lock(ctx context.Context, mutex *weensydb.Mutex) (*weensyd
 // within waits for something of others' for so long, or tries once if that is 0. If it is in
 // vain, the error says for what that was.
 func within[T any](ctx context.Context, limit time.Duration, what string, inVain error, try, wait func(context.Context) (T, error)) (T, error) {
-	got, err := try(ctx) // a short wait may be over before the server has said anything
+	began, first := time.Now(), ctx
+	if limit > 0 {
+		var cancel context.CancelFunc
+		first, cancel = context.WithTimeout(ctx, max(limit, time.Second))
+		defer cancel()
+	}
+	got, err := try(first) // a short wait may be over before the server has said anything
 	switch {
 	case !errors.Is(err, inVain):
 		return got, err
 	case limit <= 0:
 		return got, fmt.Errorf("%s: %w", what, inVain)
 	}
-	waiting, cancel := context.WithTimeout(ctx, limit)
+	waiting, cancel := context.WithDeadline(ctx, began.Add(limit))
 	defer cancel()
 	got, err = wait(waiting)
 	if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, weensydb.ErrUnknownOutcome) && ctx.Err() == nil {

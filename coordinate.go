@@ -20,7 +20,7 @@ func (e *engine) coordinate(req *store.Request, res *store.Result, t *server.Tic
 	c.Now = e.elapsed()
 	c.Answered = func() { e.whenSynced(c.Position, t.Complete) }
 	t.Cancel = nil
-	e.table.Execute(req, e.Now(), res)
+	e.table.Execute(req, e.timeOf(req), res)
 	e.keeper.look()
 	switch {
 	case c.Waits: // unless it is answered already
@@ -45,7 +45,7 @@ func (e *engine) transact(req *store.Request, res *store.Result, t *server.Ticke
 	case coordinates(req):
 		req.Tx.Elapsed = e.elapsed()
 	}
-	e.table.Execute(req, e.Now(), res)
+	e.table.Execute(req, e.timeOf(req), res)
 	if req.Tx == nil && e.keeper != nil {
 		e.keeper.look() // the time of leases goes on
 	}

@@ -30,6 +30,15 @@ type engine struct {
 // Now reads the wall clock, but never goes back.
 func (e *engine) Now() int64 { return e.table.Clock(e.now().UnixMilli()) }
 
+// timeOf returns when req happens at the earliest. To read the clock for each request of a
+// pipeline would be a twentieth of all work.
+func (e *engine) timeOf(req *store.Request) int64 {
+	if req.Now != 0 {
+		return req.Now
+	}
+	return e.Now()
+}
+
 // Execute runs req at once, unless it has to wait for a lock or a message; or the log or
 // a snapshot has no room for the moment: then t waits, and the session tries again.
 // Without a ticket it is for the caller to wait and to try again.
@@ -44,7 +53,7 @@ func (e *engine) Execute(req *store.Request, res *store.Result, t *server.Ticket
 			return false
 		}
 	default:
-		e.table.Execute(req, e.Now(), res)
+		e.table.Execute(req, e.timeOf(req), res)
 	}
 	if !res.Status.Again() || t == nil {
 		return true

@@ -52,7 +52,7 @@ func (s *Session) newBatch() *batch {
 	b := batches.Get().(*batch)
 	b.cost = s.tx.requests * requestCost
 	s.eachQueued(func(command int) bool {
-		s.plan(s.tx.now)
+		s.plan(s.now())
 		for more := true; more; more = s.req.NextKey() {
 			s.op.Key = s.req.Key
 			if s.req.Meta.Base64 {

@@ -79,6 +79,7 @@ type Session struct {
 	ending   bool // no further request is executed
 	served   uint64
 	efforts  int       // that it may still make in this turn
+	instant  int64     // see now; 0 until it is asked for
 	transfer *Transfer // a snapshot that the client has asked for, or nil
 	tx       *transaction
 	owing    bool            // the message in op waits for room in out
@@ -176,8 +177,7 @@ func (s *Session) Step() Want {
 	}
 	s.settle()
 	defer func() { s.tx.unlearn() }() // the input may move now
-	s.efforts = effortsPerTurn
-	now := int64(0) // one for all requests of a turn
+	s.efforts, s.instant = effortsPerTurn, 0
 	for !s.ending {
 		switch {
 		case len(s.out)-s.taken >= highWater:
@@ -241,11 +241,7 @@ func (s *Session) Step() Want {
 			if !s.tx.large() {
 				s.served++
 			}
-			if now == 0 {
-				now = s.env.Executor.Now()
-				s.lastRequest.Store(now)
-			}
-			s.handle(now, s.in[s.begin-n:s.begin])
+			s.handle(s.in[s.begin-n : s.begin])
 		case n == 0 && s.eof:
 			s.ending = true
 		case n == 0:
@@ -264,10 +260,21 @@ func (s *Session) more() bool {
 	return len(s.in) > s.begin || s.pointed() || s.transfer != nil || s.dump > 0 || s.listing > 0 || s.locks != nil || s.prepared != nil
 }
 
+// now is the time of this turn, in Unix ms. One look at the clock does for all its requests: they
+// had arrived before, and are answered afterwards.
+func (s *Session) now() int64 {
+	if s.instant == 0 {
+		s.instant = s.env.Executor.Now()
+		s.lastRequest.Store(s.instant)
+	}
+	return s.instant
+}
+
 // handle begins the request that was just parsed, from the bytes in sent.
-func (s *Session) handle(now int64, sent []byte) {
+func (s *Session) handle(sent []byte) {
+	now := s.now()
 	switch {
-	case s.tx != nil && s.queue(now, sent):
+	case s.tx != nil && s.queue(sent):
 		s.mark(0)
 		s.efforts--
 	case !s.plan(now):
@@ -280,6 +287,7 @@ func (s *Session) handle(now int64, sent []byte) {
 
 // submit hands op to the Executor, and reports whether res has the result. Otherwise it waits.
 func (s *Session) submit() bool {
+	s.op.Now = s.now()
 	s.ticket.done.Store(false)
 	s.waiting = !s.env.Executor.Execute(&s.op, &s.res, s.ticket)
 	switch {

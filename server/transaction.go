@@ -21,7 +21,6 @@ type transaction struct {
 	failed int    // the command that has doomed it, counted from 1, or 0
 	reason string // its answer
 
-	now   int64  // when commit came, in Unix ms: times to live count from then
 	batch *batch // while it is committed
 }
 
@@ -57,7 +56,7 @@ func (tx *transaction) large() bool { return tx != nil && cap(tx.queue) > smallB
 
 // queue answers a request within a transaction. It reports false for one that is
 // answered as it always is.
-func (s *Session) queue(now int64, sent []byte) bool {
+func (s *Session) queue(sent []byte) bool {
 	tx := s.tx
 	switch s.req.Op {
 	case wire.Nothing, wire.Quit, wire.Hangup:
@@ -73,7 +72,6 @@ func (s *Session) queue(now int64, sent []byte) bool {
 			s.endTransaction()
 			return true
 		}
-		tx.now = now
 		s.commit()
 		return true
 	}

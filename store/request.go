@@ -80,6 +80,10 @@ type Request struct {
 	// the clock of locks; 0: it has not waited yet. For whoever executes it again.
 	GiveUp int64
 
+	// Now is a time since the request has arrived, if its maker has looked at the clock anyway;
+	// or 0. For whoever executes it.
+	Now int64
+
 	Elapsed int64 // ms, by the clock of locks: Commit and Abort
 
 	Tx   *Transaction  // Transact

@@ -138,12 +138,12 @@ func tokensKnown(flags []byte) bool {
 func (r *Request) parseFlags(flags []byte, before int) (err string) {
 	m := &r.Meta
 	m.used, m.Tokens = true, flags
-	if !tokensKnown(flags) || len(r.Key) > MaxKeyLen {
-		return ErrFormat
-	}
-	n := before
+	n, known := before, true
 	for tok, rest := nextToken(flags); len(tok) > 0; tok, rest = nextToken(rest) {
-		n++
+		n, known = n+1, known && isToken(tok[0])
+	}
+	if !known || len(r.Key) > MaxKeyLen {
+		return ErrFormat
 	}
 	if n > MaxMetaTokens {
 		return ErrManyFlags

@@ -43,6 +43,7 @@ var loads = []struct {
 	{"the same, pipeline 16", func(c *load.Config) { c.Pipeline = 16 }},
 	{"reads of 100 keys", func(c *load.Config) { c.Page, c.Reads = 100, 1 }},
 	{"values of 10 KB", func(c *load.Config) { c.ValueSize, c.Keys = "10000", 10_000 }},
+	{"values of 100 KB", func(c *load.Config) { c.ValueSize, c.Keys = "100000", 1000 }},
 	{"transactions on 2 keys", func(c *load.Config) { c.Transaction, c.Reads = 2, 0 }},
 	{"transactions, pipeline 16", func(c *load.Config) { c.Transaction, c.Reads, c.Pipeline = 2, 0, 16 }},
 }

@@ -184,7 +184,7 @@ func TestLinearizable(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			seed := newSeed(t)
 			for round := range rounds {
-				db := openWith(t, func(c *weensydb.Config) { c.Now = stoppedClock })
+				db := openWith(t, func(c *weensydb.Config) { c.Now, c.MaxItemSize, c.SegmentSize = stoppedClock, 64<<10, 256<<10 })
 				h, err := record(addresses{db.WeensyAddr(), db.MemcacheAddr()}, seed+uint64(round), of)
 				if err != nil {
 					t.Fatal(err)

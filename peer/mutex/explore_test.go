@@ -80,6 +80,9 @@ func TestExploreMember(t *testing.T) {
 		{2, 2, sim.Bounds{Timeouts: 1}},
 		{3, 1, sim.Bounds{}},
 	} {
+		if testing.Short() && c.bounds != (sim.Bounds{}) {
+			continue
+		}
 		s := entries(views(c.nodes), c.enter, 1)
 		s.New = func(id machine.NodeID) machine.Machine { return coarse{mutex.NewMember(id, s.Nodes, lease)} }
 		explore(t, sim.Exploration{Scenario: s, Bounds: c.bounds, Clocks: true}, fmt.Sprintf("%d of %d nodes enter, %+v", c.enter, c.nodes, c.bounds))

@@ -31,15 +31,6 @@ func mutexFor(db database, ttl time.Duration) *client.Mutex {
 	return m
 }
 
-func seemsHeld(g *client.Grant) bool {
-	select {
-	case <-g.Lost():
-		return false
-	default:
-		return true
-	}
-}
-
 // TestClocksPartInTheWait: what the clocks have done before a lease does not make it longer.
 func TestClocksPartInTheWait(t *testing.T) {
 	db, gain := openGaining(t)
@@ -61,7 +52,7 @@ func TestClocksPartInTheWait(t *testing.T) {
 	must(t, err)
 	_, err = db.Mutex("a").Lock(t.Context())
 	must(t, err)
-	if seemsHeld(second) {
+	if !isLost(second) {
 		t.Error("somebody else holds the lock, and Lost is not closed")
 	}
 }
@@ -76,7 +67,7 @@ func TestGrantComesLate(t *testing.T) {
 		return passed
 	}))
 	if g, err := mutexFor(cl, 50*time.Millisecond).TryLock(t.Context()); err == nil {
-		t.Errorf("granted while somebody else holds it; Lost is open: %v", seemsHeld(g))
+		t.Errorf("granted while somebody else holds it; Lost is open: %v", !isLost(g))
 	}
 }
 

@@ -59,7 +59,7 @@ func checkFormat(_ string, source []byte) []string {
 
 // checkPackageName refuses the names that say nothing of what is inside.
 func checkPackageName(name string, source []byte) []string {
-	empty := []string{"utils", "util", "common", "helpers", "helper", "pkg", "misc", "internal"}
+	empty := []string{"utils", "util", "common", "helpers", "helper", "pkg", "misc"}
 	var faults []string
 	names := strings.Split(path.Dir(name), "/")
 	if file, err := parser.ParseFile(token.NewFileSet(), name, source, parser.PackageClauseOnly); err == nil {

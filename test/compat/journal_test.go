@@ -1,0 +1,72 @@
+package compat
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb/commit/transaction"
+	"weensydb/peer"
+)
+
+// TestPeerLog checks that fencing tokens continue above those of the release.
+func TestPeerLog(t *testing.T) {
+	last, err := strconv.ParseUint(fixtureFile(t, "peer-fence"), 10, 64)
+	must(t, err)
+	dir := fixtureDir(t, "peer")
+	t.Chdir(t.TempDir()) // a socket path must be short
+	p, err := peer.Join(peer.Config{ID: "1", Peers: map[string]string{"1": "unix:socket"}, Dir: dir, TTL: time.Second})
+	must(t, err)
+	defer p.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	defer cancel()
+	grant, err := p.Mutex("a").Lock(ctx)
+	must(t, err)
+	if grant.Fence() <= last {
+		t.Errorf("fencing token %d, want more than %d", grant.Fence(), last)
+	}
+}
+
+// resource reports the decisions that it receives.
+type resource struct {
+	prepared  []string
+	decisions chan string
+}
+
+func (r resource) Prepared(context.Context) ([]string, error) { return r.prepared, nil }
+
+func (r resource) Commit(_ context.Context, id string) error {
+	r.decisions <- "commit " + id
+	return nil
+}
+
+func (r resource) Abort(_ context.Context, id string) error {
+	r.decisions <- "abort " + id
+	return nil
+}
+
+// TestManagerLog checks that logged decisions are delivered, and that the manager
+// recognizes an undecided transaction as its own and aborts it.
+func TestManagerLog(t *testing.T) {
+	pending := strings.Fields(fixtureFile(t, "manager-pending"))
+	undecided := strings.Replace(pending[0], "-1-", "-11-", 1)
+	r := resource{prepared: []string{undecided}, decisions: make(chan string, 100)}
+	m, err := transaction.Open(transaction.Config{Dir: fixtureDir(t, "manager"), Resources: map[string]transaction.Resource{"east": r}})
+	must(t, err)
+	defer m.Close()
+	for want := []string{"commit " + pending[0], "commit " + pending[1], "abort " + undecided}; len(want) > 0; {
+		select {
+		case got := <-r.decisions:
+			i := slices.Index(want, got)
+			if i < 0 {
+				t.Fatalf("got %q, want one of %q", got, want)
+			}
+			want = slices.Delete(want, i, i+1)
+		case <-time.After(timeout):
+			t.Fatalf("not delivered: %q", want)
+		}
+	}
+}

@@ -126,7 +126,19 @@ var brokenMail = []struct {
 				b := t.boxes["box"]
 				m := b.messages[d.Effect.Number]
 				b.ready.remove(m)
-				m.due = 1
+				m.due = int64(position)
+				b.ready.add(m)
+			}
+		}
+	}},
+	{"a message is never requeued", "M2", func(v *variant) {
+		v.apply = func(t *Table, d *Decision, position uint64, now int64) {
+			t.Apply(d, position, now)
+			if d.Effect.Kind == Returned {
+				b := t.boxes["box"]
+				m := b.messages[d.Effect.Number]
+				b.ready.remove(m)
+				m.due = int64(m.number)
 				b.ready.add(m)
 			}
 		}
@@ -179,7 +191,7 @@ func TestExploreCatches(t *testing.T) {
 
 func mustBreak(t *testing.T, invariant string, start func() scene, moves move) {
 	t.Helper()
-	states, _, path, fault := explore(start, moves, 12)
+	states, _, path, fault := explore(start, moves, 14)
 	if !strings.HasPrefix(fault, invariant) {
 		t.Fatalf("%d states and %q after %q, want %s broken", states, fault, path, invariant)
 	}

@@ -67,11 +67,12 @@
 //
 // # Order of messages
 //
-// What a mailbox gives out is always the oldest message that is there, and a
-// message that was lent and not acknowledged comes back to its old place. So one
-// receiver that acknowledges each message before it takes the next gets those of
-// every sender in the order sent, some of them twice. Several receivers begin them in order;
-// but if one does not acknowledge, the others have overtaken it.
+// A mailbox delivers messages in the order sent. The first two times that the lease
+// of a message expires, it returns to its old place, so a single receiver that
+// crashes and restarts still sees that order, with duplicates. From the third expiry
+// on it returns to the back of the queue: a message that hangs every receiver is
+// never dropped, but does not starve the others. Several receivers start messages
+// in order, and may finish them in any.
 //
 // # Time
 //
@@ -94,7 +95,7 @@
 //	L8  the effects, applied in order, give the same state again
 //	L9  a repeated request with an ID gets the grant or the place of the first
 //	M1  a message goes to one receiver at a time; once received or acknowledged, to none
-//	M2  what is given out is the oldest message there
+//	M2  what is given out is the oldest message there; a requeued one counts as new
 //	M3  a message is there until it is received or acknowledged
 //	M4  only its last taker acknowledges a message
 //

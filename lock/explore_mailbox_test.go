@@ -26,7 +26,7 @@ const (
 type mailbox struct {
 	stage
 	clients  [explorers]mailClient
-	messages []letter // that are not gone, oldest first
+	messages []letter // that are not gone, in the order of delivery
 }
 
 // mailClient is one client as it sees itself.
@@ -39,6 +39,7 @@ type mailClient struct {
 type letter struct {
 	number, token uint64 // token 0: it is there
 	since         int64  // when it was lent
+	expiries      int    // that returned it to its place
 }
 
 func newMailbox(v variant) *mailbox {
@@ -143,6 +144,11 @@ func (s *mailbox) done(d *Decision, n int) {
 	case Returned:
 		s.check(s.now > s.messages[i].since+lease, "L5: no lease ends early")
 		s.messages[i].token = 0
+		if l := s.messages[i]; l.expiries == requeueAfter-1 {
+			s.messages = append(slices.Delete(s.messages, i, i+1), l)
+		} else {
+			s.messages[i].expiries++
+		}
 	case Taken, Removed:
 		s.given(n, i, d)
 	}
@@ -178,6 +184,8 @@ func (s *mailbox) inspect() {
 			there++
 		}
 	}
+	slices.Sort(has)
+	slices.Sort(want)
 	s.check(slices.Equal(has, want), "M3: a message is there until it is received or acknowledged")
 	s.replayed()
 	if s.settled() {
@@ -197,6 +205,7 @@ func (s *mailbox) state() string {
 	}
 	slices.Sort(parts)
 	for _, l := range s.messages {
+		parts = append(parts, fmt.Sprint(l.expiries))
 		if l.token == 0 {
 			parts = append(parts, "there")
 		} else {

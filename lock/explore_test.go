@@ -191,7 +191,7 @@ func spell(s scene, path []move) (words []string) {
 }
 
 func TestExplore(t *testing.T) {
-	depth := 40 // more than it takes to see them all
+	depth := 80 // more than it takes to see them all
 	if testing.Short() {
 		depth = 8
 	}
@@ -209,7 +209,7 @@ func TestExplore(t *testing.T) {
 			if fault != "" {
 				t.Fatalf("%s, after %q", fault, path)
 			}
-			if far == 40 {
+			if far == 80 {
 				t.Error("there are more")
 			}
 		})

@@ -6,19 +6,30 @@ import "bytes"
 type box struct {
 	line
 	messages map[uint64]*message // all, by their numbers
-	ready    schedule[*message]  // those that are not lent, oldest first
+	ready    schedule[*message]  // those that are not lent, in the order of delivery
 	bytes    int64
 }
 
-// A message is in the ready schedule of its box, and then due at 0; or it is lent,
-// and then in that of the Table.
+// A message is in the ready schedule of its box, where due is its place in the
+// queue; or it is lent, and then in that of the Table.
 type message struct {
 	timer
 	box   [1]string // the name, as an effect wants it
 	body  []byte    // never changes: who has read it, or takes a snapshot, may keep it
 	token uint64    // 0: not lent
 	lease int64     // ms
+
+	// expiries counts the expired leases while there are fewer than requeueAfter, and
+	// is then the position of the last expiry, which is always larger. With a second
+	// field, a full database of an earlier release would exceed its memory limit.
+	expiries uint64
 }
+
+// requeueAfter is the number of expired leases from which on a message returns to
+// the back of its mailbox, so that it cannot starve the others.
+const requeueAfter = 3
+
+func (m *message) requeued() bool { return m.expiries >= requeueAfter }
 
 func (t *Table) decideSend(r *Request) Decision {
 	if a := t.answers.known[r.key()]; a != nil {
@@ -92,10 +103,13 @@ func (t *Table) take(e *Effect, position uint64, now int64) {
 	t.dues.add(m)
 }
 
-func (t *Table) giveBack(e *Effect) {
+func (t *Table) giveBack(e *Effect, position uint64) {
 	if m := t.message(e.Names[0], e.Number); m != nil && m.token != 0 {
 		t.dues.remove(m)
-		m.token, m.lease, m.due = 0, 0, 0
+		m.token, m.lease = 0, 0
+		if m.expiries++; m.requeued() {
+			m.expiries = position
+		}
 		t.boxes[e.Names[0]].putBack(m)
 	}
 }
@@ -116,8 +130,12 @@ func (t *Table) remove(e *Effect) {
 	t.memory -= m.cost()
 }
 
-// putBack puts m to its place: before all that were sent later.
+// putBack queues m by the position at which it was sent, or requeued.
 func (b *box) putBack(m *message) {
+	m.due = int64(m.number)
+	if m.requeued() {
+		m.due = int64(m.expiries)
+	}
 	b.ready.add(m)
 	b.open = true
 }

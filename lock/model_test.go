@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,7 +14,7 @@ import (
 type model struct {
 	now     int64
 	grants  []*modelGrant
-	boxes   map[string][]*modelMessage // by number
+	boxes   map[string][]*modelMessage // in the order of delivery
 	queue   []*modelWaiter             // by arrival
 	answers map[string]*modelAnswer
 }
@@ -30,6 +31,7 @@ type modelMessage struct {
 	number, token uint64
 	body          string
 	due, lease    int64
+	expiries      int
 }
 
 type modelWaiter struct {
@@ -180,9 +182,18 @@ func (m *model) pass() (late []int64) {
 		}
 	}
 	for _, box := range m.boxes {
-		for _, x := range box {
-			if x.due <= m.now {
-				x.token, x.due = 0, 0
+		byExpiry := func(a, b *modelMessage) int {
+			return cmp.Or(cmp.Compare(a.due, b.due), cmp.Compare(a.number, b.number))
+		}
+		for _, x := range slices.SortedFunc(slices.Values(box), byExpiry) {
+			if x.token == 0 || x.due > m.now {
+				continue
+			}
+			x.token, x.due = 0, 0
+			if x.expiries++; x.expiries >= requeueAfter {
+				i := slices.Index(box, x)
+				copy(box[i:], box[i+1:])
+				box[len(box)-1] = x
 			}
 		}
 	}
@@ -255,6 +266,9 @@ func describe(changes []Change) string {
 			for _, later := range changes[i:] {
 				if later.Effect.Kind == Taken && later.Effect.Number == c.Position {
 					token = later.Position
+				}
+				if later.Effect.Kind == Returned && later.Effect.Number == c.Position {
+					token = 0
 				}
 			}
 			lines = append(lines, fmt.Sprint("message ", e.Names[0], c.Position, string(e.Body), token))

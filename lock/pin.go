@@ -40,7 +40,7 @@ func (t *Table) pinnable(e *Effect) timed {
 // begin lets the lease of x begin anew.
 func (t *Table) begin(x timed, now int64) {
 	x.when().due = leaseEnd(x, now)
-	heap.Fix(&t.dues, x.when().index)
+	heap.Fix(&t.dues, int(x.when().index))
 }
 
 // leaseEnd is when the lease of x is over that begins now.

@@ -12,15 +12,15 @@ type timed interface{ when() *timer }
 type timer struct {
 	due    int64  // ms, by the owner's clock
 	number uint64 // a fence, a message's number, or the order of arrival
-	index  int    // in its schedule
-	pins   int    // so many prepared transactions depend on it
+	index  int32  // in its schedule
+	pins   int32  // so many prepared transactions depend on it
 }
 
 func (t *timer) when() *timer { return t }
 
 func (s *schedule[T]) add(x T) { heap.Push(s, x) }
 
-func (s *schedule[T]) remove(x T) { heap.Remove(s, x.when().index) }
+func (s *schedule[T]) remove(x T) { heap.Remove(s, int(x.when().index)) }
 
 // Methods for container/heap.
 
@@ -33,11 +33,11 @@ func (s schedule[T]) Less(i, j int) bool {
 
 func (s schedule[T]) Swap(i, j int) {
 	s[i], s[j] = s[j], s[i]
-	s[i].when().index, s[j].when().index = i, j
+	s[i].when().index, s[j].when().index = int32(i), int32(j)
 }
 
 func (s *schedule[T]) Push(x any) {
-	x.(T).when().index = len(*s)
+	x.(T).when().index = int32(len(*s))
 	*s = append(*s, x.(T))
 }
 

@@ -19,6 +19,7 @@ func (t *Table) State() []Change {
 	for _, b := range t.boxes {
 		for _, m := range b.messages {
 			changes = append(changes, Change{m.number, Effect{Kind: Sent, Names: m.box[:], Body: m.body}})
+			changes = m.appendExpiries(changes)
 			if m.token != 0 {
 				changes = append(changes, Change{m.token, Effect{Kind: Taken, Names: m.box[:], Number: m.number, TTL: m.lease}})
 			}
@@ -31,7 +32,22 @@ func (t *Table) State() []Change {
 	return changes
 }
 
-// stateSize is at least the number of changes in State.
+// appendExpiries appends the expired leases that determine the place of m. Only the
+// position of a requeueing matters; the others get the earliest possible ones.
+func (m *message) appendExpiries(changes []Change) []Change {
+	for n := uint64(1); n <= min(m.expiries, requeueAfter); n++ {
+		position := m.number + 2*n
+		if n == requeueAfter {
+			position = m.expiries
+		}
+		changes = append(changes,
+			Change{position - 1, Effect{Kind: Taken, Names: m.box[:], Number: m.number, TTL: 1}},
+			Change{position, Effect{Kind: Returned, Names: m.box[:], Number: m.number}})
+	}
+	return changes
+}
+
+// stateSize is at least the number of changes in State, not counting expired leases.
 func (t *Table) stateSize() int {
 	n := len(t.dues) + t.answers.aging.Len()
 	for _, b := range t.boxes {
@@ -42,7 +58,8 @@ func (t *Table) stateSize() int {
 
 // Compare orders changes as they happened.
 func (c Change) Compare(other Change) int {
-	return cmp.Or(cmp.Compare(c.Position, other.Position), cmp.Compare(c.Effect.Kind, other.Effect.Kind))
+	return cmp.Or(cmp.Compare(c.Position, other.Position), cmp.Compare(c.Effect.Kind, other.Effect.Kind),
+		cmp.Compare(c.Effect.Number, other.Effect.Number))
 }
 
 // Held describes a lock that somebody holds.

@@ -155,7 +155,7 @@ func (t *Table) change(e *Effect, position uint64, now int64) {
 	case Taken:
 		t.take(e, position, now)
 	case Returned:
-		t.giveBack(e)
+		t.giveBack(e, position)
 	case Removed:
 		t.remove(e)
 	case Answered:

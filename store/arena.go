@@ -25,6 +25,8 @@ const maxPages = 1 << 27
 // has handed out, what is ready to be, and what was given back and not yet
 // returned by Trim. Several Tables may share one.
 type Arena struct {
+	framePages int // pages per frame; see arena_trim.go
+
 	extents []*[extentPages]page // set once each, before its pages are handed out
 
 	low chan struct{} // see Low
@@ -32,7 +34,7 @@ type Arena struct {
 	growMu  lockcheck.Mutex // guards mapping, next and cold; the only lock that is held across a system call
 	mapping mapping
 	next    pageID   // the first page that was never handed out
-	cold    []pageID // free and returned to the system
+	cold    []pageID // free and returned to the system; the pages of a frame are consecutive
 
 	mu      lockcheck.Mutex // guards the rest; taken after growMu and after any stripe's lock
 	limit   int             // pages
@@ -40,6 +42,7 @@ type Arena struct {
 	used    int             // pages handed out
 	held    int             // what else counts as if it were pages; see hold
 	warm    []pageID        // free and ready
+	partial partialFrames   // free, but in frames that cannot be returned yet
 }
 
 // minReserve is enough to move items about that are smaller than a page, by all
@@ -53,11 +56,12 @@ func NewArena(limit, reserve int64) *Arena {
 	// Room to raise the limit later costs 8 bytes a MiB.
 	most := min(max(8*pages, 1<<17), maxPages)
 	a := &Arena{
-		extents: make([]*[extentPages]page, most/extentPages+1),
-		next:    1,
-		low:     make(chan struct{}, 1),
-		limit:   pages,
-		reserve: int(reserve/PageSize) + minReserve,
+		extents:    make([]*[extentPages]page, most/extentPages+1),
+		next:       1,
+		framePages: max(1, systemPageSize/PageSize),
+		low:        make(chan struct{}, 1),
+		limit:      pages,
+		reserve:    int(reserve/PageSize) + minReserve,
 	}
 	a.growMu.SetRank(rankGrow)
 	a.mu.SetRank(rankArena)
@@ -201,16 +205,10 @@ func (a *Arena) shortage(n int) int {
 	return max(0, a.used+a.held+n-(a.limit-a.reserve))
 }
 
-// freshPages gets some pages from the system: those that were returned to it,
-// or those of another extent. The caller holds growMu.
+// freshPages returns pages to make ready: those that Trim has taken, or else those
+// of another extent. The caller holds growMu.
 func (a *Arena) freshPages() (fresh []pageID) {
-	if n := min(len(a.cold), extentPages); n > 0 {
-		rest := len(a.cold) - n
-		fresh = append(fresh, a.cold[rest:]...)
-		a.cold = a.cold[:rest]
-		for _, id := range fresh {
-			touch(a.at(id)[:])
-		}
+	if fresh = a.reuseTrimmed(); len(fresh) > 0 {
 		return fresh
 	}
 	i := int(a.next / extentPages)
@@ -228,30 +226,6 @@ func (a *Arena) freshPages() (fresh []pageID) {
 	}
 	a.next += pageID(len(fresh))
 	return fresh
-}
-
-// trimPages bounds how many pages are returned at a time, since others wait for
-// the system meanwhile: some milliseconds.
-const trimPages = 8 * extentPages
-
-// Trim returns pages to the system that were given back, but for slack bytes,
-// and a little. It returns at most 16 MiB at a time. No stripe may be locked.
-func (a *Arena) Trim(slack int64) {
-	a.growMu.Lock()
-	defer a.growMu.Unlock()
-	a.mu.Lock()
-	n := min(len(a.warm)-int(slack/PageSize)-lowWater, trimPages)
-	var idle []pageID
-	if n > 0 {
-		// The oldest are at the front; those at the back are in the caches.
-		idle = append(idle, a.warm[:n]...)
-		a.warm = a.warm[:copy(a.warm, a.warm[n:])]
-	}
-	a.mu.Unlock()
-	for _, id := range idle {
-		discard(a.at(id)[:])
-	}
-	a.cold = append(a.cold, idle...)
 }
 
 // Close returns all memory to the system. Nothing that was handed out may be
@@ -274,7 +248,7 @@ func (a *Arena) Used() int64 {
 func (a *Arena) Resident() int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return int64(a.used+len(a.warm)) * PageSize
+	return int64(a.used+len(a.warm)+a.partial.pages) * PageSize
 }
 
 // Limit returns the bound, in bytes.

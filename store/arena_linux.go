@@ -2,6 +2,18 @@ package store
 
 import "golang.org/x/sys/unix"
 
-// preferHugePages asks for pages of 2 MiB, of which the processor can remember
-// where far more memory is. Not every system grants it.
-func preferHugePages(b []byte) { _ = unix.Madvise(b, unix.MADV_HUGEPAGE) }
+const discardAdvice = unix.MADV_DONTNEED
+
+// reuse makes discarded memory resident again.
+func reuse(b []byte) { touch(b) }
+
+// adviseHugePages asks for or declines huge pages, which reduce TLB misses. They
+// are always declined with system pages of 16 or 64 KiB: a huge page then has 32
+// or 512 MiB, so that touching one extent could exceed the memory limit.
+func adviseHugePages(b []byte, on bool) {
+	advice := unix.MADV_NOHUGEPAGE
+	if on && systemPageSize == 4<<10 {
+		advice = unix.MADV_HUGEPAGE
+	}
+	_ = madvise(b, advice)
+}

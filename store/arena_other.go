@@ -10,7 +10,12 @@ func (*mapping) extent() *[extentPages]page { return new([extentPages]page) }
 
 func (*mapping) close() {}
 
-func touch([]byte) {}
+func (*mapping) useHugePages(bool) {}
+
+// systemPageSize is irrelevant here, since discard releases nothing.
+const systemPageSize = PageSize
+
+func reuse([]byte) {}
 
 // discard does nothing: free pages are kept for reuse.
 func discard([]byte) {}

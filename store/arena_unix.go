@@ -20,10 +20,9 @@ const (
 
 	// chunkSize is what is reserved at a time, in bytes.
 	chunkSize = 64 * extentSize
-
-	// systemPage is at most the size of the system's pages, in bytes.
-	systemPage = 4 << 10
 )
+
+var systemPageSize = unix.Getpagesize() // bytes
 
 // extent returns zeroed memory, or nil. Its pages are there already, so that no
 // request has to wait for them.
@@ -47,8 +46,15 @@ func (m *mapping) reserve() bool {
 	m.chunks = append(m.chunks, b)
 	begin := -uintptr(unsafe.Pointer(unsafe.SliceData(b))) % extentSize
 	m.rest = b[begin : begin+chunkSize]
-	preferHugePages(m.rest)
+	adviseHugePages(b, true)
 	return true
+}
+
+// useHugePages sets whether the system may form new huge pages.
+func (m *mapping) useHugePages(on bool) {
+	for _, b := range m.chunks {
+		adviseHugePages(b, on)
+	}
 }
 
 // close gives all memory back.
@@ -61,11 +67,14 @@ func (m *mapping) close() {
 
 // touch makes the system provide the pages of b. What they hold is not needed.
 func touch(b []byte) {
-	for i := 0; i < len(b); i += systemPage {
+	for i := 0; i < len(b); i += systemPageSize {
 		b[i] = 0
 	}
 }
 
-// discard gives the memory of b back to the system; b stays usable. If the
-// system refuses, nothing is lost but memory.
-func discard(b []byte) { _ = unix.Madvise(b, unix.MADV_DONTNEED) }
+// madvise is a variable so that tests can imitate other page sizes.
+var madvise = unix.Madvise
+
+// discard returns b, which consists of whole system pages, to the system. If the
+// system refuses, the memory merely stays resident.
+func discard(b []byte) { _ = madvise(b, discardAdvice) }

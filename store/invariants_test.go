@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"maps"
 )
 
 // checkInvariants checks what doc.go numbers, over the whole Table, which must
@@ -44,6 +45,8 @@ func (t *Table) checkPages() error {
 		return nil
 	}
 	errs := []error{own("the arena", t.arena.warm...), own("the system", t.arena.cold...)}
+	partial := partialFrames{maps.Clone(t.arena.partial.free), t.arena.partial.pages}
+	errs = append(errs, own("a partial frame", partial.fill(nil, maxPages)...))
 	for i := range t.stripes {
 		s := &t.stripes[i]
 		if s.newest > t.last {

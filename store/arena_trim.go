@@ -1,0 +1,124 @@
+package store
+
+import (
+	"math/bits"
+	"unsafe"
+)
+
+// The system releases memory in units of its own page size, which is 16 or 64 KiB
+// on many arm64 machines, and rounds a shorter range up. A frame is the aligned
+// group of arena pages that share a system page, or a single arena page if system
+// pages are smaller. It is returned only when all of its pages are free.
+
+// frame returns the memory of the frame that starts with the given page.
+func (a *Arena) frame(first pageID) []byte {
+	return unsafe.Slice(&a.at(first)[0], a.framePages*PageSize)
+}
+
+// trimPages limits how many surplus pages one Trim handles, since requests that
+// need more memory wait for it: a few milliseconds.
+const trimPages = 8 * extentPages
+
+// Trim returns free pages to the system, except for slack bytes and a small
+// reserve. One call handles about 16 MiB. No stripe may be locked.
+func (a *Arena) Trim(slack int64) {
+	a.growMu.Lock()
+	defer a.growMu.Unlock()
+	frames := a.surplusFrames(int(slack/PageSize) + lowWater)
+	if len(frames) > 0 && len(a.cold) == 0 {
+		a.mapping.useHugePages(false) // or Linux fills the holes again to form huge pages
+	}
+	for _, first := range frames {
+		discard(a.frame(first))
+		for i := range pageID(a.framePages) {
+			a.cold = append(a.cold, first+i)
+		}
+	}
+}
+
+// surplusFrames removes entirely free frames from the arena, leaving keep pages
+// ready, and returns the first page of each.
+func (a *Arena) surplusFrames(keep int) (frames []pageID) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	surplus := len(a.warm) - keep
+	if surplus < a.framePages {
+		return nil
+	}
+	n := min(surplus, trimPages)
+	if a.framePages > 1 && n == surplus {
+		n = len(a.warm) // or each page that is kept could hold back a whole frame
+	}
+	limit := (surplus + a.partial.pages) / a.framePages
+	// The oldest are at the front; those at the back are in the CPU caches.
+	for _, id := range a.warm[:n] {
+		first := id - id%pageID(a.framePages)
+		if a.framePages == 1 {
+			frames = append(frames, id)
+		} else if a.partial.add(first, id) == a.framePages && len(frames) < limit {
+			a.partial.remove(first)
+			frames = append(frames, first)
+		}
+	}
+	a.warm = a.partial.fill(a.warm[:copy(a.warm, a.warm[n:])], keep)
+	return frames
+}
+
+// reuseTrimmed returns about an extent of the pages that Trim has taken,
+// preferring those that are still resident. The caller holds growMu.
+func (a *Arena) reuseTrimmed() []pageID {
+	a.mu.Lock()
+	pages := a.partial.fill(nil, extentPages)
+	a.mu.Unlock()
+	if len(pages) > 0 || len(a.cold) == 0 {
+		return pages
+	}
+	rest := max(0, len(a.cold)-extentPages)
+	pages, a.cold = append(pages, a.cold[rest:]...), a.cold[:rest]
+	for i := 0; i < len(pages); i += a.framePages {
+		reuse(a.frame(pages[i]))
+	}
+	if rest == 0 {
+		a.mapping.useHugePages(true)
+	}
+	return pages
+}
+
+// partialFrames is a set of free pages, grouped by frame.
+type partialFrames struct {
+	free  map[pageID]uint64 // by first page; bit i stands for page first+i
+	pages int
+}
+
+// add adds a page and returns how many pages of its frame are in the set.
+func (p *partialFrames) add(first, id pageID) int {
+	if p.free == nil {
+		p.free = map[pageID]uint64{}
+	}
+	p.free[first] |= 1 << (id - first)
+	p.pages++
+	return bits.OnesCount64(p.free[first])
+}
+
+// remove removes all pages of a frame.
+func (p *partialFrames) remove(first pageID) {
+	p.pages -= bits.OnesCount64(p.free[first])
+	if delete(p.free, first); p.pages == 0 {
+		p.free = nil // a map never shrinks
+	}
+}
+
+// fill moves pages to dst, a frame at a time, until dst has at least n. The order
+// is arbitrary: no result depends on where a page is.
+func (p *partialFrames) fill(dst []pageID, n int) []pageID {
+	for first, mask := range p.free {
+		if len(dst) >= n {
+			break
+		}
+		for ; mask != 0; mask &= mask - 1 {
+			dst = append(dst, first+pageID(bits.TrailingZeros64(mask)))
+		}
+		p.remove(first)
+	}
+	return dst
+}

@@ -17,8 +17,10 @@ func (cl *Client) ask(ctx context.Context, op string, c *call, keys ...string) e
 	case err != nil:
 	case c.refusal != nil:
 		err = c.failure(c.refusal)
+	case c.answers[0].err == ErrDecided: // a decision is final, so no attempt has succeeded
+		err = ErrDecided
 	default:
-		err = c.answers[0].err
+		err = c.failure(c.answers[0].err)
 	}
 	if err == nil {
 		return nil

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -103,12 +102,7 @@ func (c *call) release() {
 }
 
 // failure is what the caller is told if err is why there is no answer.
-func (c *call) failure(err error) error {
-	if c.harmless || !c.tried {
-		return err
-	}
-	return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
-}
+func (c *call) failure(err error) error { return unknownIf(c.tried && !c.harmless, err) }
 
 // queue makes the call ready for a connection, which is its second holder.
 func (c *call) queue() {

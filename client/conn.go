@@ -23,6 +23,8 @@ type conn struct {
 	transacts bool        // the server knows transactions
 	idle      func() bool // no reply is to come; nil: one always is
 
+	maxValue int // limit of a value in a reply, in bytes; 0 where none is expected
+
 	room  int    // bytes that are read at once
 	in    []byte // [begin:] is input that is not consumed
 	begin int
@@ -56,7 +58,11 @@ func dial(ctx context.Context, c *Config, room int) (*conn, error) {
 	}
 	defer context.AfterFunc(ctx, func() { nc.Close() })()
 	n := &conn{Conn: nc, timeout: c.Timeout, room: room}
-	if err := n.greet(); err != nil {
+	limit := time.AfterFunc(c.Timeout, func() { nc.Close() }) // also if bytes keep trickling in
+	if err = n.greet(); !limit.Stop() {
+		err = errSilent
+	}
+	if err != nil {
 		n.Close()
 		return nil, fmt.Errorf("%s: %w", c.Addr, err)
 	}
@@ -102,7 +108,7 @@ func (n *conn) greet() error {
 // next waits for a reply, which is valid until it is called again.
 func (n *conn) next(r *wire.Reply) error {
 	for {
-		size, err := wire.ParseReply(protocol, n.in[n.begin:], maxItemSize, r)
+		size, err := wire.ParseReply(protocol, n.in[n.begin:], n.maxValue, r)
 		n.begin += size
 		if err != nil || size > 0 {
 			return err

@@ -24,10 +24,11 @@ func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination)
 		if r.Wait == 0 || !errors.Is(err, ErrBusy) {
 			return a, err
 		}
-		a, err = t.wait(ctx, patience, r, tried)
+		tried = errors.Is(err, ErrUnknownOutcome)
+		a, err = t.wait(ctx, patience, r)
 		tried = tried || errors.Is(err, ErrUnknownOutcome)
 		if !isTrouble(err) || r.Op == wire.Receive && errors.Is(err, ErrUnknownOutcome) || !retry.pause(patience) {
-			return a, err
+			return a, unknownIf(tried, err)
 		}
 	}
 }
@@ -69,14 +70,17 @@ func (t network) atOnce(ctx context.Context, r *wire.Coordination, tried bool) (
 
 // wait carries out r on a connection of its own, which ends with the answer. To leave it
 // ends its side of the connection: then the server ends the wait, and answers truly.
-func (t network) wait(ctx, patience context.Context, r *wire.Coordination, tried bool) (Answer, error) {
-	c := newCoordination(r, tried)
+func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answer, error) {
+	c := newCoordination(r, false)
 	defer c.release()
 	n, err := dial(ctx, &t.config, waitRoom)
 	if err != nil {
-		return Answer{}, c.failure(err)
+		return Answer{}, err
 	}
 	defer n.Close()
+	if c.want == wire.ReplyMessage {
+		n.maxValue = maxItemSize
+	}
 	defer context.AfterFunc(ctx, func() { n.Close() })()
 	defer context.AfterFunc(patience, n.endRequests)()
 	defer context.AfterFunc(t.life, n.endRequests)()
@@ -84,7 +88,7 @@ func (t network) wait(ctx, patience context.Context, r *wire.Coordination, tried
 
 	sent := time.Now()
 	size, err := n.Write(c.request)
-	c.tried = c.tried || size > 0
+	c.tried = size > 0
 	var reply wire.Reply
 	if err == nil {
 		err = n.next(&reply)

@@ -52,18 +52,20 @@ func ask(ctx context.Context, db Coordinator, r *wire.Coordination) (Answer, err
 	}
 	longer, cancel := prolong(ctx)
 	defer cancel()
+	tried := false // an attempt was not answered
 	for retry := (backoff{firstRetry, maxPause}); ; retry.pause(ctx) {
 		if err := ctx.Err(); err != nil {
-			return Answer{}, err
+			return Answer{}, unknownIf(tried, err)
 		}
 		a, err := db.Coordinate(longer, ctx, r)
+		tried = tried || errors.Is(err, ErrUnknownOutcome)
 		switch {
 		case errors.Is(err, ErrBusy) && r.Wait == forever: // ctx has ended, or the server was stopped
 			continue
 		case err != nil && ctx.Err() != nil:
 			err = fmt.Errorf("%w: %w", ctx.Err(), err)
 		}
-		return a, err
+		return a, unknownIf(tried, err)
 	}
 }
 

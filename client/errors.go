@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"strconv"
 
 	"weensydb/wire"
 )
@@ -46,7 +47,8 @@ var (
 
 	// ErrUnknownOutcome: the operation was sent or executed, but the context
 	// ended, the connection broke or the storage failed before its result was
-	// known to last. It has happened, or will, or never does. Wraps the reason.
+	// known to last. It has happened, or will, or never does. Wraps the reason,
+	// which can be the rejection of a retry, so test for this error first.
 	ErrUnknownOutcome = errors.New("outcome unknown")
 
 	// ErrAborted: others went on changing what Update had read until its context
@@ -95,6 +97,15 @@ func (e *OpError) Error() string {
 }
 
 func (e *OpError) Unwrap() error { return e.Err }
+
+// unknownIf marks a non-nil err as an unknown outcome if an attempt was sent but not
+// answered: the failure of a later attempt says nothing about that one.
+func unknownIf(unanswered bool, err error) error {
+	if !unanswered || err == nil || errors.Is(err, ErrUnknownOutcome) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
+}
 
 // outcome is what a reply says in the words of this package. nil: it is done.
 func outcome(r *wire.Reply) error {
@@ -145,6 +156,9 @@ func refusal(line string) error {
 		return ErrDecided
 	case wire.ErrNotPrepared:
 		return ErrNotFound
+	}
+	if !strconv.CanBackquote(line) { // control characters
+		line = strconv.Quote(line)
 	}
 	return fmt.Errorf("the server says: %s", line)
 }

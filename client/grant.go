@@ -100,7 +100,7 @@ func (g *Grant) keep() {
 // without knowing it.
 func (g *Grant) renew(ctx context.Context, r *wire.Coordination, aside bool) (Answer, error) {
 	if t, ok := g.db.(network); ok && aside {
-		return t.wait(ctx, ctx, r, false)
+		return t.wait(ctx, ctx, r)
 	}
 	return g.db.Coordinate(ctx, ctx, r)
 }

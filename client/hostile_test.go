@@ -118,6 +118,7 @@ func TestOpenRefused(t *testing.T) {
 		{"too many", serveTalk(t, after(wire.ErrManyConns+"\r\n")), "Too many open connections"},
 		{"a memcached before 1.6", serveTalk(t, after("VERSION 1.5.6\r\nERROR\r\nERROR\r\nERROR\r\n")), "meta protocol"},
 		{"a web server", serveTalk(t, after("HTTP/1.1 400 Bad Request\r\n")), "not a reply"},
+		{"control characters", serveTalk(t, after("SERVER_ERROR \x1b[2J\r\n")), `\x1b[2J`},
 		{"an end", serveTalk(t, after("")), "EOF"},
 	} {
 		cl, err := Open(Config{Addr: c.addr, Timeout: longWait})
@@ -130,5 +131,53 @@ func TestOpenRefused(t *testing.T) {
 	}
 	if err := (Config{Conns: -1, Timeout: -1}).Validate(); err == nil || strings.Count(err.Error(), "\n") != 2 {
 		t.Errorf("three mistakes: %v", err)
+	}
+}
+
+// TestReplyLimits checks that lists and greetings are rejected at their limits,
+// without reading to their end.
+func TestReplyLimits(t *testing.T) {
+	prepared := func(cl *Client) error {
+		_, err := cl.Prepared(t.Context())
+		return err
+	}
+	all := func(cl *Client) error {
+		for _, err := range cl.All(t.Context(), "") {
+			return err
+		}
+		return nil
+	}
+	const huge = "VA 500000000\r\n"
+	for _, c := range []struct {
+		call  func(*Client) error
+		reply string
+		want  error
+	}{
+		{prepared, strings.Repeat("HELD t 1 k\r\n", 2048) + "END\r\n", nil},
+		{prepared, strings.Repeat("HELD t 1 k\r\n", 2049), errLongList},
+		{prepared, strings.Repeat("HELD t 1 k\r\nHELD u 1 k\r\n", 512) + "END\r\n", nil},
+		{prepared, strings.Repeat("HELD t 1\r\n", 1025), errLongList},
+		{prepared, "OK\r\n", wire.ErrReply},
+		{prepared, huge, wire.ErrReplyLength},
+		{all, "OK\r\nOK\r\n", wire.ErrReply},
+		{all, "key=" + strings.Repeat("k", 1000) + " size=1\r\n", wire.ErrReply},
+		{all, huge, wire.ErrReplyLength},
+	} {
+		cl := openInTime(t, Config{Addr: serveTalk(t, greeted(after(c.reply))), Conns: 1})
+		if err := c.call(cl); !errors.Is(err, c.want) {
+			t.Errorf("%.40q: got %v, want %v", c.reply, err, c.want)
+		}
+	}
+	if _, err := Open(Config{Addr: serveTalk(t, after(huge))}); !errors.Is(err, wire.ErrReplyLength) {
+		t.Errorf("a value in the greeting: %v", err)
+	}
+	trickle := func(_ *bufio.Reader, out io.Writer) (err error) {
+		for ; err == nil; time.Sleep(10 * time.Millisecond) {
+			_, err = io.WriteString(out, "x")
+		}
+		return err
+	}
+	if _, err := Open(Config{Addr: serveTalk(t, trickle), Timeout: 200 * time.Millisecond}); !isTrouble(err) {
+		t.Errorf("a trickling greeting: %v, want a timeout", err)
 	}
 }

@@ -26,6 +26,9 @@ const (
 	maxPages  = 4000     // that wait for the reader
 	pageKeys  = 100      // at most
 	pageBytes = 64 << 10 // of their items, unless one has more
+
+	// maxDumpedKey allows for binary keys, which memcached lists in base64.
+	maxDumpedKey = (wire.MaxKeyLen + 2) / 3 * 4
 )
 
 // listKeys asks for the keys. The list is to be closed.
@@ -63,13 +66,16 @@ func (l *keyList) receive(ctx context.Context, config *Config) error {
 	defer n.Close()
 	defer context.AfterFunc(ctx, func() { n.Close() })()
 	_, err = n.Write(protocol.AppendMetaDump(nil))
-	for err == nil {
+	for first := true; err == nil; first = false {
 		var r wire.Reply
 		if err = n.next(&r); err != nil {
 			break
 		}
 		switch r.Kind {
 		case wire.ReplyOK: // the list begins
+			if !first {
+				err = wire.ErrReply
+			}
 		case wire.ReplyDumped:
 			err = l.add(ctx, r.Line)
 		case wire.ReplyEnd:
@@ -118,7 +124,7 @@ func dumpedItem(line []byte) (key string, size int, err error) {
 			size, err = strconv.Atoi(string(value))
 		}
 	}
-	if err != nil || key == "" || size < 0 {
+	if err != nil || key == "" || len(key) > maxDumpedKey || size < 0 {
 		return "", 0, wire.ErrReply
 	}
 	return key, size, nil

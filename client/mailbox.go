@@ -60,7 +60,8 @@ func (b *Mailbox) TryReceive(ctx context.Context) ([]byte, error) {
 }
 
 // Take waits for a message until ctx ends, and borrows it: unless it is acknowledged
-// within the Lease, it comes back to its place, and somebody else gets it.
+// within the Lease, it is delivered again. It keeps its place in the queue twice, and
+// goes to the back from the third expiry on.
 func (b *Mailbox) Take(ctx context.Context) (*Message, error) { return b.take(ctx, "Take", forever) }
 
 // TryTake is Take if there is a message, and else returns ErrEmpty.
@@ -97,6 +98,7 @@ type Message struct {
 	number, token uint64
 	ends          time.Time   // of the lease, at the earliest
 	tried         atomic.Bool // an Ack, or a transaction with one, may have removed it
+	unknown       atomic.Bool // an Ack has returned ErrUnknownOutcome
 }
 
 // Ack removes the message for good, or returns ErrLost if it has come back to the
@@ -109,6 +111,11 @@ func (m *Message) Ack(ctx context.Context) error {
 	tried = tried || errors.Is(err, ErrUnknownOutcome)
 	if tried && errors.Is(err, ErrLost) && time.Now().Before(m.ends) {
 		return nil // only an Ack can have ended the lease: its answer was lost
+	}
+	if errors.Is(err, ErrUnknownOutcome) {
+		m.unknown.Store(true)
+	} else if err != nil && m.unknown.Load() {
+		err = &OpError{"Ack", m.box.name[0], unknownIf(true, errors.Unwrap(err))}
 	}
 	return err
 }

@@ -95,10 +95,8 @@ func (m *Mutex) ask(ctx context.Context, r *wire.Coordination) (Answer, error) {
 	if err != nil || ctx.Err() != nil || time.Since(asked) < ttl && time.Until(a.Ends) <= ttl {
 		return a, err
 	}
-	if a, err = ask(ctx, m.db, r); err != nil && !errors.Is(err, ErrUnknownOutcome) {
-		err = fmt.Errorf("%w: %w", ErrUnknownOutcome, err) // it was granted
-	}
-	return a, err
+	a, err = ask(ctx, m.db, r)
+	return a, unknownIf(true, err) // it was granted
 }
 
 // giveBack ends what r, whose answer nobody awaits any more, may have been granted or may

@@ -33,6 +33,7 @@ var errUnasked = errors.New("the server said something without being asked")
 
 func newPipeline(n *conn) *pipeline {
 	p := &pipeline{conn: n, sent: make(chan *call, maxSent), over: make(chan struct{})}
+	n.maxValue = maxItemSize
 	n.idle = func() bool { return p.head == nil && len(p.sent) == 0 }
 	return p
 }

@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"weensydb/wire"
@@ -80,11 +82,11 @@ func (cl *Client) listPrepared(ctx context.Context) (all []PreparedTx, err error
 		}
 		switch r.Kind {
 		case wire.ReplyHeld:
-			all = addHeld(all, &r)
+			all, err = addHeld(all, &r)
 		case wire.ReplyEnd:
 			return all, nil
 		default:
-			err = outcome(&r)
+			err = cmp.Or(outcome(&r), wire.ErrReply)
 		}
 	}
 	if ctx.Err() != nil {
@@ -93,13 +95,25 @@ func (cl *Client) listPrepared(ctx context.Context) (all []PreparedTx, err error
 	return nil, err
 }
 
+// The limits of a server, and so of the list that Prepared accepts.
+const (
+	maxPrepared     = 1024
+	maxPreparedKeys = 2 * 1024 // a transaction has 1024 requests of up to two keys
+)
+
+var errLongList = fmt.Errorf("%w: more than %d prepared transactions, or %d keys in one", wire.ErrReply, maxPrepared, maxPreparedKeys)
+
 // addHeld adds a line of the list, of which there is one for each key.
-func addHeld(all []PreparedTx, r *wire.Reply) []PreparedTx {
-	if n := len(all); n == 0 || all[n-1].Name != string(r.Data) {
+func addHeld(all []PreparedTx, r *wire.Reply) ([]PreparedTx, error) {
+	if n := len(all); n == 0 || all[n-1].Name != string(r.Data) || len(r.Key) == 0 {
 		all = append(all, PreparedTx{Name: string(r.Data), Age: time.Duration(r.TTL) * time.Millisecond})
 	}
-	if last := &all[len(all)-1]; len(r.Key) > 0 {
+	last := &all[len(all)-1]
+	if len(r.Key) > 0 {
 		last.Keys = append(last.Keys, string(r.Key))
 	}
-	return all
+	if len(all) > maxPrepared || len(last.Keys) > maxPreparedKeys {
+		return nil, errLongList
+	}
+	return all, nil
 }

@@ -68,9 +68,6 @@ func (t network) finish(ctx context.Context, c *call, keys []string) error {
 	if err := t.do(ctx, c, keys); err != nil {
 		return err
 	}
-	if c.refusal == nil || c.refusal == ErrAborted || c.refusal == ErrDecided {
-		return c.refusal
-	}
 	return c.failure(c.refusal) // if it was tried before, that may have prepared it
 }
 
@@ -122,7 +119,7 @@ func (c *call) acceptAtomic(r *wire.Reply) (last bool, err error) {
 	case c.received == 1 && r.Kind == wire.ReplyOK:
 		return false, nil
 	case c.received == 1:
-		return false, fmt.Errorf("begin: %s", r.Line) // and the rest is carried out, one by one
+		return false, fmt.Errorf("begin: %q", r.Line) // and the rest is carried out, one by one
 	case c.received < toCommit && (r.Kind == wire.ReplyQueued || isError(r)):
 		return false, nil
 	case c.received == toCommit && r.Kind == wire.ReplyAborted:

@@ -69,7 +69,7 @@ func Transact(ctx context.Context, t Transactor, name string, keys []string, f f
 		switch {
 		case err == nil:
 			return nil
-		case !errors.Is(err, ErrAborted):
+		case !errors.Is(err, ErrAborted), errors.Is(err, ErrUnknownOutcome):
 			return fail(err)
 		case !retry.pause(ctx):
 			return fail(fmt.Errorf("%w: %w", ErrAborted, ctx.Err()))

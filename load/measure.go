@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -53,6 +54,9 @@ func (p *Plan) measure(ctx context.Context, t Target, c Config, round int) (Resu
 		r.Take()
 	}
 	r.watch(ctx, p.Length, func(left time.Duration) { p.tell(round, t, (p.Length - left).Seconds(), r.Operations()) })
+	if c.Rate == 0 {
+		r.awaitFirst(ctx)
+	}
 	result, err := r.Stop()
 	if err != nil {
 		err = fmt.Errorf("%s: %w", t.Name, err)
@@ -63,6 +67,20 @@ func (p *Plan) measure(ctx context.Context, t Target, c Config, round int) (Resu
 func (p *Plan) tell(round int, t Target, seconds float64, operations int64) {
 	if p.Progress != nil {
 		p.Progress(round, t, seconds, operations)
+	}
+}
+
+// awaitFirst extends a round until it has measured an operation, so that a round
+// during which the process was not scheduled still has a result.
+func (r *Run) awaitFirst(ctx context.Context) {
+	for !slices.ContainsFunc(r.workers, (*worker).hasResult) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-r.Failed():
+			return
+		case <-time.After(time.Millisecond):
+		}
 	}
 }
 

@@ -26,7 +26,7 @@ func TestTurns(t *testing.T) {
 	}
 	c := DefaultConfig()
 	c.Connections, c.Reads, c.ValueSize = 1, 1, "3"
-	results, err := Measure(t.Context(), targets, c, Plan{Length: 10 * time.Millisecond, Rounds: 3})
+	results, err := Measure(t.Context(), targets, c, Plan{Length: time.Nanosecond, Rounds: 3}) // as if paused throughout
 	if err != nil {
 		t.Fatal(err)
 	}

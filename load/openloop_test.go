@@ -2,6 +2,7 @@ package load
 
 import (
 	"errors"
+	"net"
 	"testing"
 	"time"
 )
@@ -69,14 +70,24 @@ func TestRateIsKept(t *testing.T) {
 	}
 }
 
+// slowPoller has a reply after every wait, so that a pause of the process cannot
+// look like a silent server.
+type slowPoller struct{ *instant }
+
+func (slowPoller) add(c net.Conn) error { return c.Close() }
+func (slowPoller) close()               {}
+
+func (slowPoller) wait(time.Duration) ([]int32, error) {
+	time.Sleep(time.Millisecond)
+	return []int32{0}, nil
+}
+
 // TestServerThatDoesNotKeepUp: the load ends all the same, and says so.
 func TestServerThatDoesNotKeepUp(t *testing.T) {
 	c := DefaultConfig()
-	c.Connections, c.Rate, c.Reads, c.ValueSize, c.Patience = 1, 1e6, 1, "3", 50*time.Millisecond
-	r, err := Start(t.Context(), lines(t, func(line string) string {
-		time.Sleep(time.Millisecond)
-		return three(line)
-	}), c)
+	c.Connections, c.Rate, c.Reads, c.Patience = 1, 1e6, 0, 50*time.Millisecond
+	slow := func(int) (poller, error) { return slowPoller{&instant{answer: []byte("STORED\r\n")}}, nil }
+	r, err := start(t.Context(), lines(t, three), c, slow, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -119,6 +119,13 @@ func (w *worker) run() error {
 	}
 }
 
+// hasResult reports whether an operation has ended since the last Take.
+func (w *worker) hasResult() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.tally.latency.TotalCount() > 0 || w.tally.failed > 0
+}
+
 // finished reports whether nothing is to be asked any more.
 func (w *worker) finished() bool {
 	at := w.now

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/testutil"
 )
 
 // lock locks m, or ends the test.
@@ -108,11 +108,11 @@ func checkLockLeave(t *testing.T, db database) {
 	m.TTL = time.Hour
 	left := 0
 	var unlocks sync.WaitGroup
-	for range 50 {
+	for i := 0; i < 50 || left == 0 && i < 5000; i++ {
 		g := lock(t, m)
-		ctx, cancel := context.WithTimeout(t.Context(), rand.N(2*time.Millisecond))
+		ctx, cancel := context.WithTimeout(t.Context(), testutil.N(2*time.Millisecond))
 		unlocks.Go(func() {
-			time.Sleep(rand.N(2 * time.Millisecond))
+			time.Sleep(testutil.N(2 * time.Millisecond))
 			if err := g.Unlock(t.Context()); err != nil {
 				t.Error(err)
 			}
@@ -142,7 +142,10 @@ func checkRenewal(t *testing.T, db database) {
 			continue
 		case <-time.After(3 * m.TTL):
 		}
-		_, err := db.Mutex("a").TryLock(t.Context())
+		other, err := db.Mutex("a").TryLock(t.Context())
+		if err == nil { // the lease expired in a pause
+			must(t, other.Unlock(t.Context()))
+		}
 		if errors.Is(err, client.ErrBusy) && g.Unlock(t.Context()) == nil {
 			return
 		}

@@ -158,8 +158,11 @@ func checkHeld(t *testing.T, db database) {
 			time.Sleep(10 * time.Millisecond) // it does not matter if they do not wait yet
 			must(t, db.Close())
 		}
+		// A deadline can pass while a request is on the network.
+		_, remote := db.(*client.Client)
+		certain := !remote || want == client.ErrClosed
 		for range waiters {
-			if e := <-errs; !errors.Is(e.err, want) || errors.Is(e.err, client.ErrUnknownOutcome) {
+			if e := <-errs; !errors.Is(e.err, want) || certain && errors.Is(e.err, client.ErrUnknownOutcome) {
 				t.Errorf("%s: %v, want %v", e.name, e.err, want)
 			}
 		}

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"strings"
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/wire"
 )
 
@@ -106,10 +106,7 @@ func TestHostile(t *testing.T) {
 
 // TestOpenRefused: Open says what is wrong with the server.
 func TestOpenRefused(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	nobody := l.Addr().String()
-	l.Close()
+	nobody := testutil.ReserveAddr(t)
 	for _, c := range []struct{ name, addr, want string }{
 		{"nobody", nobody, "refused"},
 		{"no address", "11211", "neither host:port nor unix:/path"},

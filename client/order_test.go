@@ -3,11 +3,12 @@ package client
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // TestOrder: callers leave at random while their replies are on the way, and nobody
@@ -57,7 +58,7 @@ func leaveAtRandom(t *testing.T, forget bool) (late, wrong int64) {
 		callers.Go(func() {
 			for i := 0; goOn(); i++ {
 				key := fmt.Sprintf("%d/%d", id, i)
-				ctx, cancel := context.WithTimeout(t.Context(), rand.N(200*time.Microsecond))
+				ctx, cancel := context.WithTimeout(t.Context(), testutil.N(200*time.Microsecond))
 				item, err := cl.Get(ctx, key)
 				cancel()
 				switch {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/testutil"
 )
 
 // A counter counts what a goroutine has been told of its own key.
@@ -68,8 +68,8 @@ func TestRestart(t *testing.T) {
 // count increments, and sometimes looks at what has become of it.
 func (c *counter) count(t *testing.T, db *client.Client) error {
 	ctx, cancel := t.Context(), func() {}
-	if rand.N(8) == 0 {
-		ctx, cancel = context.WithTimeout(ctx, rand.N(time.Millisecond))
+	if testutil.N(8) == 0 {
+		ctx, cancel = context.WithTimeout(ctx, testutil.N(time.Millisecond))
 	}
 	defer cancel()
 	_, err := db.Increment(ctx, c.key, 1)
@@ -81,7 +81,7 @@ func (c *counter) count(t *testing.T, db *client.Client) error {
 	case !errors.Is(err, context.DeadlineExceeded):
 		return err
 	}
-	if rand.N(8) == 0 {
+	if testutil.N(8) == 0 {
 		return c.check(t, db)
 	}
 	return nil

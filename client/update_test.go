@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 
 	"weensydb/client"
+	"weensydb/internal/testutil"
 )
 
 // memory is a Transactor of a plain map.
@@ -98,8 +98,8 @@ func bank(ctx context.Context, db updater, clients, transfers int) error {
 
 // transfer moves some of an account to another. An account without money has no item.
 func transfer(ctx context.Context, db updater, keys []string) error {
-	from, to := keys[rand.N(accounts)], keys[rand.N(accounts)]
-	amount := rand.N(deposit)
+	from, to := keys[testutil.N(accounts)], keys[testutil.N(accounts)]
+	amount := testutil.N(deposit)
 	return db.Update(ctx, []string{from, to}, func(tx *client.Tx) error {
 		have, err := balance(tx, from)
 		if err != nil || have < amount {

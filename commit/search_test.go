@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"weensydb/commit"
+	"weensydb/internal/testutil"
 	"weensydb/machine"
 	"weensydb/sim"
 )
 
 var (
-	seed  = flag.Uint64("seed", 1, "the first seed of a search")
+	seed  = flag.Uint64("seed", testutil.DefaultSeed(), "the first seed of a search")
 	seeds = flag.Int("seeds", 500, "how many runs a scenario has in a search")
 )
 

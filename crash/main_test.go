@@ -5,11 +5,13 @@ import (
 	"math/rand/v2"
 	"os"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 var (
 	killsFlag = flag.Int("kills", 10, "how often each test kills the server")
-	seedFlag  = flag.Uint64("seed", 0, "of the random streams; 0 takes a new one")
+	seedFlag  = flag.Uint64("seed", testutil.DefaultSeed(), "of the random streams; 0 takes a new one")
 )
 
 // TestMain makes the test binary a server if a test has started it as one.

@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/trace"
 )
 
 var (
-	seed  = flag.Uint64("seed", 1, "the first seed of each scenario")
+	seed  = flag.Uint64("seed", testutil.DefaultSeed(), "the first seed of each scenario")
 	seeds = flag.Int("seeds", 500, "how many runs of each scenario there are; a fifth of the green ones with -short")
 )
 

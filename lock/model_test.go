@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
+
 	"pgregory.net/rapid"
 )
 
@@ -278,4 +280,7 @@ func describe(changes []Change) string {
 	return strings.Join(lines, "\n")
 }
 
-func TestModel(t *testing.T) { rapid.Check(t, checkModel) }
+func TestModel(t *testing.T) {
+	testutil.SeedRapid(t)
+	rapid.Check(t, checkModel)
+}

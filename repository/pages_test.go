@@ -1,13 +1,13 @@
 package repository
 
 import (
-	"maps"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // TestPages does what the pages of docs tell their reader to do, with real processes, some of
@@ -27,7 +27,9 @@ func TestPages(t *testing.T) {
 			dir := t.TempDir()
 			p := newPlayer(t, installed(t), filepath.Join(dir, "db"))
 			p.at = dir
-			maps.Copy(p.ports, freePorts(t, page.ports...))
+			for _, port := range page.ports {
+				p.ports[port] = strings.TrimPrefix(testutil.ReserveAddr(t), loopback)
+			}
 			t.Cleanup(func() {
 				if t.Failed() {
 					tellAndEnd(t, dir)
@@ -68,19 +70,4 @@ func tellAndEnd(t *testing.T, dir string) {
 	end := exec.Command("sh", "-c", "kill -KILL $(cat pids pid west/lock)") // as far as there are any
 	end.Dir = dir
 	end.Run()
-}
-
-// freePorts finds ports of this machine for those that a document names.
-func freePorts(t *testing.T, named ...string) map[string]string {
-	t.Helper()
-	free := map[string]string{}
-	for _, port := range named {
-		l, err := net.Listen("tcp", loopback+"0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close() // only now, so that each is another one
-		free[port] = strings.TrimPrefix(l.Addr().String(), loopback)
-	}
-	return free
 }

@@ -175,7 +175,7 @@ const longCommand = 2 * time.Minute
 
 func (p *player) run(command string, expected []string) error {
 	cmd := p.command(command)
-	cmd.WaitDelay = time.Second // what it has left behind may have its output
+	cmd.WaitDelay = 10 * time.Second // what it has left behind may have its output
 	late := time.AfterFunc(longCommand, func() { cmd.Process.Kill() })
 	defer late.Stop()
 	output, err := cmd.CombinedOutput()

@@ -73,9 +73,18 @@ func TestBusyLog(t *testing.T) {
 
 // TestSlowLogIsNotIdle: who waits for a reply, since the log is slow, does not idle.
 func TestSlowLogIsNotIdle(t *testing.T) {
+	for timeout := 200 * time.Millisecond; !checkSlowLogIsNotIdle(t, timeout); timeout *= 2 {
+		if timeout > 10*time.Second {
+			t.Fatal("the request was never executed")
+		}
+	}
+}
+
+// checkSlowLogIsNotIdle reports false if the timeout passed before the request arrived.
+func checkSlowLogIsNotIdle(t *testing.T, timeout time.Duration) bool {
 	l := newSlowLog()
 	config := testConfig(l)
-	config.IdleTimeout = 200 * time.Millisecond
+	config.IdleTimeout = timeout
 	_, replies, c := serveWith(t, config)
 	io.WriteString(c, "set a 0 0 1\r\nx\r\n")
 	idle, err := net.Dial("tcp", c.RemoteAddr().String())
@@ -87,12 +96,13 @@ func TestSlowLogIsNotIdle(t *testing.T) {
 		t.Fatalf("read %d bytes from a server that closes who idles (%v)", n, err)
 	}
 	if l.count() == 0 {
-		t.Skip("the machine paused: it did idle before it sent anything")
+		return false
 	}
 	l.sync(1)
 	if got, err := replies.ReadString('\n'); got != "STORED\r\n" {
 		t.Errorf("got %q %v", got, err)
 	}
+	return true
 }
 
 // serveOn starts a server over e and connects to it.

@@ -93,6 +93,8 @@ HD c<cas2> t<~60>
 > mn
 MN
 `
+	// For faults that show as silence: the line that waits in vain (its last occurrence).
+	unanswered := map[string]string{"an answer too many": "MN", "a close that does not come": "!closed", "nothing to skip to": "STARED"}
 	for _, c := range []struct{ name, old, new, fault string }{
 		{"right", "", "", ""},
 		{"another byte", "STORED\n>", "STORES\n>", "want"},
@@ -117,8 +119,10 @@ MN
 			if p.recording || *against != "" {
 				t.Skip("this is about our own server")
 			}
-			if c.fault != "" {
-				p.patience = 100 * time.Millisecond
+			for i, l := range talk.lines {
+				if source, ok := unanswered[c.name]; ok && l.source == source {
+					p.unanswered = i + 1
+				}
 			}
 			err = p.hold(talk, whole)
 			switch {
@@ -158,6 +162,7 @@ type peer struct {
 	clockRuns        bool // by itself, so that times are approximate
 	recording        bool
 	patience         time.Duration // how long an answer may take before it counts as missing
+	unanswered       int           // a line, from 1, that is known to wait in vain and gets a short timeout
 }
 
 // epoch is when the fake clocks begin.
@@ -237,7 +242,7 @@ type talkConn struct {
 	patience time.Duration
 }
 
-const patience = 10 * time.Second // see peer
+const patience = longWait // see peer
 
 // hold holds a conversation with p. Recording, it replaces c's answers.
 func (p *peer) hold(c *conversation, cut cutting) error {
@@ -257,6 +262,9 @@ func (p *peer) hold(c *conversation, cut cutting) error {
 			continue
 		}
 		recorded = append(recorded, l)
+		if i+1 == p.unanswered {
+			k.conn.patience = 100 * time.Millisecond
+		}
 		if err := k.do(c, i); err != nil {
 			return fmt.Errorf("%s:%d: %s: %w", c.name, i+1, l.source, err)
 		}
@@ -325,7 +333,7 @@ func (k *talk) send(s string) {
 // expect reads the answer that text describes. Bytes that cannot belong to it
 // are an error at once; lines before it are skipped if anything may precede.
 func (k *talk) expect(text string, anything bool) error {
-	k.conn.SetReadDeadline(time.Now().Add(k.peer.patience))
+	k.conn.SetReadDeadline(time.Now().Add(k.conn.patience))
 	if macro.MatchString(text) || anything {
 		for {
 			got, err := k.conn.in.ReadString('\n')

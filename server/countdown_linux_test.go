@@ -6,12 +6,14 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // TestCountdown holds a countdown against a sorted slice, while sockets come, go
 // and begin anew.
 func TestCountdown(t *testing.T) {
-	seed := rand.Uint64()
+	seed := testutil.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	var d countdown
 	var want []*sock

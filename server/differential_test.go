@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
+
 	"weensydb"
 )
 
@@ -19,7 +21,7 @@ var (
 	oracle  = flag.String("oracle", "/usr/bin/memcached", "the memcached program that ours is compared with")
 	subject = flag.String("subject", "", "a memcached program that stands in for ours")
 	streams = flag.Int("streams", 40, "how many random streams of each kind are compared")
-	seed    = flag.Uint64("seed", 1, "of the random streams; 0 takes one from the clock")
+	seed    = flag.Uint64("seed", testutil.DefaultSeed(), "of the random streams; 0 takes one from the clock")
 )
 
 // A comparison runs streams on both sides.

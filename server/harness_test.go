@@ -3,7 +3,6 @@ package server_test
 import (
 	"bufio"
 	"errors"
-	"flag"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -19,15 +18,9 @@ import (
 // loaded machine, since nothing is measured by it.
 const longWait = 30 * time.Second
 
-// newSeed is the one that -seed gives, or a new one. The default of -seed is for the
-// differential tests.
+// newSeed returns the seed of -seed, or a new one if that is 0.
 func newSeed(t *testing.T) uint64 {
-	n := uint64(0)
-	flag.Visit(func(f *flag.Flag) {
-		if f.Name == "seed" {
-			n = *seed
-		}
-	})
+	n := *seed
 	if n == 0 {
 		n = rand.Uint64() >> 16
 	}

@@ -2,11 +2,12 @@ package server_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 
 	"weensydb"
 )
@@ -30,7 +31,7 @@ func lease(t *testing.T, c *clocks, addr string, ttl int64) (lasted int64) {
 	holder.takeLock(t)
 	holder.Close() // it holds the lock all the same
 	for ; ; c.running.Add(1) {
-		c.wall.Store(50*year + rand.Int64N(20*year))
+		c.wall.Store(50*year + testutil.N[int64](20*year))
 		other.send(t, fmt.Sprintf("lock a %d\r\n", forLong))
 		switch line, err := readLine(other.in); {
 		case strings.HasPrefix(line, "LOCKED "):

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // needProgram skips the test without an external program, but not where
@@ -27,41 +29,28 @@ func needProgram(t testing.TB, path, debianPackage string) {
 // startMemcached runs a memcached on a free port until the test ends.
 func startMemcached(t testing.TB, program string) (addr string) {
 	t.Helper()
-	for attempt := 0; attempt < 10; attempt++ {
-		addr = freePort(t)
-		_, port, _ := net.SplitHostPort(addr)
-		// Its maintainer thread refers to items now and then, and what an incr or
-		// decr does to length and marks of an item depends on that.
-		args := []string{"-l", "127.0.0.1", "-p", port, "-U", "0", "-o", "no_lru_maintainer"}
-		if os.Geteuid() == 0 {
-			args = append(args, "-u", "root")
-		}
-		cmd := exec.Command(program, args...)
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		gone := make(chan error, 1)
-		go func() { gone <- cmd.Wait() }()
-		if answers(addr, gone) {
-			t.Cleanup(func() {
-				cmd.Process.Kill()
-				<-gone
-			})
-			return addr
-		}
-		cmd.Process.Kill() // the port was taken between our look and its
+	addr = testutil.ReserveAddr(t)
+	_, port, _ := net.SplitHostPort(addr)
+	// Its maintainer thread refers to items now and then, and what an incr or
+	// decr does to length and marks of an item depends on that.
+	args := []string{"-l", "127.0.0.1", "-p", port, "-U", "0", "-o", "no_lru_maintainer"}
+	if os.Geteuid() == 0 {
+		args = append(args, "-u", "root")
 	}
-	t.Fatalf("%s does not start", program)
-	return ""
-}
-
-func freePort(t testing.TB) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
+	cmd := exec.Command(program, args...)
+	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer l.Close()
-	return l.Addr().String()
+	gone := make(chan error, 1)
+	go func() { gone <- cmd.Wait() }()
+	t.Cleanup(func() {
+		cmd.Process.Kill()
+		<-gone
+	})
+	if !answers(addr, gone) {
+		t.Fatalf("%s does not start", program)
+	}
+	return addr
 }
 
 // answers waits until the memcached at addr answers, or its process is gone.

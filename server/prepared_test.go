@@ -107,7 +107,7 @@ func TestWaitForPreparedEnds(t *testing.T) {
 			var config weensydb.Config
 			db, clients := withHeld(t, func(c *weensydb.Config) {
 				if way == "time" {
-					c.RequestTimeout = 300 * time.Millisecond
+					c.RequestTimeout = time.Second // also limits the setup
 				}
 				config = *c
 			})

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/lock"
 	"weensydb/store"
 	"weensydb/wire"
@@ -252,7 +253,7 @@ func someRequests(d wire.Dialect, random *rand.Rand) string {
 }
 
 func TestSessionInAnyWeather(t *testing.T) {
-	first := rand.Uint64()
+	first := testutil.Seed(t)
 	for seed := first; seed != first+200; seed++ {
 		d := wire.Dialect(seed % 2)
 		if err := checkWeather(d, someRequests(d, rand.New(rand.NewPCG(seed, 0))), seed); err != nil {

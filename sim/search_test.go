@@ -7,10 +7,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 var (
-	seed = flag.Uint64("seed", 1, "the first seed of a search")
+	seed = flag.Uint64("seed", testutil.DefaultSeed(), "the first seed of a search")
 	runs = flag.Int("runs", 2000, "how many runs a search has")
 )
 

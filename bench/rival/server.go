@@ -89,7 +89,7 @@ func (s *Server) Fill(ctx context.Context, c load.Config) error {
 
 // Items returns how many items the server has.
 func (s *Server) Items() (int, error) {
-	n, err := s.ask(time.Second, s.count, s.counted)
+	n, err := s.ask(StartTimeout, s.count, s.counted)
 	if err != nil {
 		return 0, err
 	}

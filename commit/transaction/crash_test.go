@@ -2,10 +2,10 @@ package transaction_test
 
 import (
 	"context"
-	"math/rand/v2"
 	"sync/atomic"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -52,7 +52,7 @@ func crashEverywhere(t *testing.T, where string, forgets bool) (places, committe
 
 // crashAt reports whether there was such a place, and the balances afterwards, of 1 and 0.
 func crashAt(t *testing.T, where string, step int, forgets bool) (crashed bool, x, y int) {
-	a, b, disk := newAccount(1), newAccount(0), sim.NewDisk(rand.Uint64())
+	a, b, disk := newAccount(1), newAccount(0), sim.NewDisk(testutil.DefaultSeed()+uint64(step))
 	var dead atomic.Bool
 	var calls atomic.Int64
 	var next *sim.Disk

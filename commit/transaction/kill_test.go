@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"strconv"
 	"testing"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"weensydb"
 	"weensydb/client"
 	"weensydb/commit/transaction"
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -101,7 +101,7 @@ func TestKillBusy(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		enough := 1 + rand.N(100)
+		enough := 1 + testutil.N(100)
 		lines := bufio.NewScanner(output)
 		for range enough {
 			if !lines.Scan() {
@@ -135,7 +135,12 @@ func (r reviving) Commit(ctx context.Context, id string) error {
 // commit in vain.
 func TestServerKilled(t *testing.T) {
 	a, b := startServer(t, total), startServer(t, 0)
-	impatient, err := client.Open(client.Config{Addr: b.Listen, Timeout: 200 * time.Millisecond})
+	config := client.Config{Addr: b.Listen, Timeout: 200 * time.Millisecond}
+	impatient, err := client.Open(config)
+	for err != nil && config.Timeout < time.Minute { // the timeout also limits the greeting
+		config.Timeout *= 2
+		impatient, err = client.Open(config)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

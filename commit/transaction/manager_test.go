@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"math/rand/v2"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"weensydb/commit/transaction"
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/stable"
 )
@@ -195,7 +195,7 @@ func TestStorm(t *testing.T) {
 	a, b := newAccount(1000), newAccount(1000)
 	for _, x := range []*account{a, b} {
 		x.failWith(func(call string, done bool) error {
-			if rand.N(10) == 0 {
+			if testutil.N(10) == 0 {
 				return errAway
 			}
 			return nil
@@ -208,7 +208,7 @@ func TestStorm(t *testing.T) {
 	for range 8 {
 		wg.Go(func() {
 			for range 25 {
-				amount := rand.N(200) - 100
+				amount := testutil.N(200) - 100
 				err := m.Commit(t.Context(),
 					transaction.Branch{Resource: "a", Prepare: a.add(-amount)}, transaction.Branch{Resource: "b", Prepare: b.add(amount)})
 				if err == nil {

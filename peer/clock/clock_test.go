@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // happening is an event of a random run, with what the definition says of it.
@@ -50,7 +52,7 @@ func run(rng *rand.Rand, nodes, events int) []happening {
 // TestClocks: both clocks keep their promise in random runs, and the Lamport clock
 // does not keep the converse, which is why there are vectors.
 func TestClocks(t *testing.T) {
-	seed := rand.Uint64()
+	seed := testutil.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	misled := 0
 	for range 200 {

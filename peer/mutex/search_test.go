@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/machine"
 	"weensydb/peer/mutex"
 	"weensydb/sim"
@@ -12,7 +13,7 @@ import (
 
 var (
 	runs = flag.Int("runs", 500, "how many runs a search plays")
-	seed = flag.Uint64("seed", 1, "of the first run of a search")
+	seed = flag.Uint64("seed", testutil.DefaultSeed(), "of the first run of a search")
 )
 
 // inModel lets happen what the published algorithm is made for.

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/machine"
 )
 
 var (
-	seed  = flag.Uint64("seed", uint64(time.Now().UnixNano()), "of the faults; printed by a test that fails")
+	seed  = flag.Uint64("seed", testutil.DefaultSeed(), "of the faults; printed by a test that fails")
 	notes = flag.Int("notes", 100, "how many go over each faulty path; at most 1000")
 )
 

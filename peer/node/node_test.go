@@ -79,14 +79,18 @@ func TestPersistFirst(t *testing.T) {
 func TestTimers(t *testing.T) {
 	rang := make(chan any, 10)
 	n := start(t, Config{ID: "1", Nodes: addresses(t, "unix", 1), Notify: func(what any) { rang <- what }})
+	began := time.Now()
 	must(t, n.Do(machine.Effects{Timers: []machine.Timer{
 		{Name: "late", After: 30 * time.Millisecond}, {Name: "never", After: 10 * time.Millisecond}, {Name: "soon", After: time.Hour},
 		{Name: "never", After: -1}, {Name: "soon", After: 0},
 	}}))
-	for _, want := range []string{"soon", "late"} {
-		if what := <-rang; what != want {
-			t.Errorf("%v rings, want %s", what, want)
+	// After a pause both are due, and may ring in either order.
+	for want := map[any]time.Duration{"soon": 0, "late": 30 * time.Millisecond}; len(want) > 0; {
+		what := <-rang
+		if after, ok := want[what]; !ok || time.Since(began) < after {
+			t.Fatalf("%v rings after %v, want %v", what, time.Since(began), want)
 		}
+		delete(want, what)
 	}
 }
 

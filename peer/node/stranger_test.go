@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math/rand/v2"
 	"net"
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/machine"
 )
 
@@ -55,7 +55,7 @@ func TestStrangers(t *testing.T) {
 				refused = append(refused, c)
 			}
 			for range maxStrangers + 10 {
-				dialed(t, nodes["2"]).Write(forged[:rand.IntN(len(forged))])
+				dialed(t, nodes["2"]).Write(forged[:testutil.N(len(forged))])
 			}
 			if !exchange(t, a, b, texts(20)) {
 				t.Error("the peers are disturbed")

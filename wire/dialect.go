@@ -28,7 +28,7 @@ const (
 	// connection is closed. As memcached's.
 	MaxLine = 2048
 
-	// MaxGetLine is MaxLine for a line that begins with "get " or "gets ":
+	// MaxGetLine is MaxLine for a line that begins with "get ", "gets ", "gat " or "gats ":
 	// room for some 4,000 keys of the longest kind. memcached has no bound.
 	MaxGetLine = 1 << 20
 

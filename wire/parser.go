@@ -119,12 +119,22 @@ func (p *Parser) nextLine(in []byte, r *Request) (n int, ok bool) {
 func (p *Parser) maxLine(in []byte) int {
 	const several = "lockall"
 	switch {
-	case p.Dialect == Memcache && (bytes.HasPrefix(in, []byte("get ")) || bytes.HasPrefix(in, []byte("gets "))):
+	case p.Dialect == Memcache && isRetrieval(in):
 		return MaxGetLine
 	case isWord(in[:len(several)], several):
 		return MaxLocksLine
 	}
 	return MaxLine
+}
+
+// isRetrieval reports whether in starts with a command that takes any number of keys.
+func isRetrieval(in []byte) bool {
+	for _, command := range [...]string{"get ", "gets ", "gat ", "gats "} {
+		if bytes.HasPrefix(in, []byte(command)) {
+			return true
+		}
+	}
+	return false
 }
 
 func (p *Parser) hangup(r *Request, n int, why string) (int, bool) {

@@ -43,6 +43,8 @@ type Arena struct {
 	held    int             // what else counts as if it were pages; see hold
 	warm    []pageID        // free and ready
 	partial partialFrames   // free, but in frames that cannot be returned yet
+
+	retained retention
 }
 
 // minReserve is enough to move items about that are smaller than a page, by all

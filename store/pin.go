@@ -3,8 +3,8 @@ package store
 import "encoding/binary"
 
 // Pinned is a value where it lies in memory, so that a large one can be sent without a copy.
-// It stays as it is until Unpin, whatever becomes of its item. That should not take long:
-// its pages cannot be used for anything else, although nobody may count them any more.
+// It stays as it is until Unpin, whatever becomes of its item. Pages that outlive their item
+// are called retained; see Arena.ChargeRetained.
 type Pinned struct {
 	Parts [][]byte // the value, in pieces
 
@@ -22,6 +22,21 @@ func (a *Arena) pinsOf(id pageID) uint16 {
 }
 func (a *Arena) setPins(id pageID, n uint16) {
 	binary.LittleEndian.PutUint16(a.at(id)[pagePins:], n)
+}
+
+// maxPins is the maximum number of pins on the first page of a value. Its last page may be the
+// first of another value, and the sum must stay below givenBack.
+const maxPins = givenBack/2 - 1
+
+// streams reports whether the value of cur, which is longer than a page, is to be pinned for
+// Result.Stream.
+func (t *Table) streams(cur *view, req *Request, res *Result) bool {
+	if req.NoValue || res.Stream == nil {
+		return false
+	}
+	b := cur.value.blob
+	t.arena.part(&b)
+	return t.arena.pinsOf(b.page) < maxPins && res.Stream(cur.value.len())
 }
 
 // pin pins the value b, which is longer than a page, in the stripe s, which is locked.
@@ -46,7 +61,7 @@ func (p *Pinned) Unpin() {
 		pins := a.pinsOf(id) - 1
 		a.setPins(id, pins)
 		if pins == givenBack {
-			a.give(id)
+			a.freeRetained(id)
 		}
 	}
 	p.Parts, p.pages, p.table = p.Parts[:0], p.pages[:0], nil
@@ -66,6 +81,7 @@ func (a *Arena) pinned(b blob) bool {
 func (a *Arena) giveBack(id pageID) {
 	if pins := a.pinsOf(id); pins > 0 {
 		a.setPins(id, pins|givenBack)
+		a.retain(id)
 		return
 	}
 	a.give(id)

@@ -174,6 +174,10 @@ type Result struct {
 	Pin    bool
 	Pinned Pinned
 
+	// Stream, if set, is asked before Room about a value of n bytes that a Get could pin. If it
+	// returns true, Room is not called, Value is nil, and a Get that succeeds fills Pinned.
+	Stream func(n int) bool
+
 	// Moved is how many bytes of values were looked at or written for it, whatever came of it.
 	Moved int
 

@@ -176,7 +176,9 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result) (short int)
 		if cur != nil {
 			res.loc, res.Size = cur.loc, cur.size()+slotSize
 		}
-		if req.Op == Get && res.Status == OK && !t.fetch(s, cur, req, res) {
+		found := req.Op == Get && res.Status == OK
+		stream := found && cur != nil && cur.value.len() > PageSize && t.streams(cur, req, res)
+		if found && !stream && !t.fetch(s, cur, req, res) {
 			res.reset(res.Now)
 			res.Status, res.Position = NoRoom, max(s.newest, floor)
 			return 0
@@ -198,8 +200,13 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result) (short int)
 				continue // a flush came in between: what was decided may be wrong
 			}
 			saver.save(t, s, tag, cur)
+			if stream { // before apply, which may move the item
+				res.Pinned.pin(t, s, cur.value.blob)
+			}
 			res.loc = t.apply(s, slot, tag, cur, &res.effects[0], position)
 			res.learn()
+		} else if stream {
+			res.Pinned.pin(t, s, cur.value.blob)
 		}
 		s.touch(t.arena, req, res)
 		res.Position = max(s.newest, floor)

@@ -121,7 +121,7 @@ func appendMetaStatus(dst []byte, it *Item, withValue bool) []byte {
 	if !withValue {
 		return append(dst, "HD"...)
 	}
-	return strconv.AppendInt(append(dst, "VA "...), int64(len(it.Value)), 10)
+	return strconv.AppendInt(append(dst, "VA "...), int64(it.length()), 10)
 }
 
 func appendBool(dst []byte, b bool) []byte {

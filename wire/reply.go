@@ -67,7 +67,7 @@ func appendID(dst []byte, id uint64) []byte {
 // of a get that found its key.
 func AppendWeensyValue(dst, key []byte, it *Item) []byte {
 	dst = append(append(dst, "VALUE "...), key...)
-	dst = strconv.AppendUint(append(dst, ' '), uint64(len(it.Value)), 10)
+	dst = strconv.AppendUint(append(dst, ' '), uint64(it.length()), 10)
 	return append(appendID(dst, it.ID), "\r\n"...)
 }
 
@@ -75,7 +75,7 @@ func AppendWeensyValue(dst, key []byte, it *Item) []byte {
 func AppendValue(dst, key []byte, it *Item, withCAS bool) []byte {
 	dst = append(append(dst, "VALUE "...), key...)
 	dst = strconv.AppendUint(append(dst, ' '), uint64(it.Flags), 10)
-	dst = strconv.AppendUint(append(dst, ' '), uint64(len(it.Value)), 10)
+	dst = strconv.AppendUint(append(dst, ' '), uint64(it.length()), 10)
 	if withCAS {
 		dst = strconv.AppendUint(append(dst, ' '), it.CAS, 10)
 	}
@@ -146,4 +146,12 @@ func appendURI(dst, key []byte) []byte {
 		}
 	}
 	return dst
+}
+
+// length returns the value length that a reply announces. Value is nil if the caller streams it.
+func (it *Item) length() int {
+	if it.Value == nil {
+		return it.ValueLen
+	}
+	return len(it.Value)
 }

@@ -62,6 +62,7 @@ func (db *DB) nextPage(ctx context.Context, cursor *store.Cursor) (more bool, er
 		defer c.free()
 		c.res.Status, c.res.Holder = store.Held, cursor.Holder
 		if err = db.awaitRoom(ctx, c); err == nil {
+			db.engine.keys.Done(&c.req)
 			err = outcome[c.res.Status]
 		}
 	}

@@ -66,6 +66,9 @@ func (db *DB) perform(ctx context.Context, c *call) error {
 			err = db.execute(ctx, c)
 		}
 	}
+	if err != nil && c.req.GiveUp != 0 {
+		db.engine.keys.Done(&c.req) // it may have been woken, and not executed
+	}
 	if err == nil {
 		err = await(ctx, db.engine, db.Failed(), c.res.Position)
 	}

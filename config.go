@@ -74,9 +74,14 @@ type Config struct {
 	MaxItemSize int64
 
 	// MaxConns bounds the open connections of all listeners together; one more
+	// replaces the oldest that has been open for 2 s without sending a request, or
 	// is told so and closed. 0 means 10,000. Either is lowered to what the
 	// process's descriptor limit allows.
 	MaxConns int
+
+	// MaxConnsPerAddr limits the TCP connections from one IP address. 0 means
+	// no limit.
+	MaxConnsPerAddr int
 
 	// IdleTimeout closes a connection that has sent nothing for so long. 0
 	// means never.
@@ -211,6 +216,9 @@ func (c Config) Validate() error {
 	}
 	if c.MaxConns < 0 {
 		mistake("max conns %d is negative", c.MaxConns)
+	}
+	if c.MaxConnsPerAddr < 0 {
+		mistake("max conns per address %d is negative", c.MaxConnsPerAddr)
 	}
 	for _, d := range []struct {
 		name  string

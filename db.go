@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"sync"
 
+	"weensydb/internal/keyqueue"
 	"weensydb/lock"
 	"weensydb/lockcheck"
 	"weensydb/server"
@@ -82,6 +83,7 @@ func Open(c Config) (*DB, error) {
 		syncsSeldom: c.Durability != DurabilityAlways,
 		patience:    c.RequestTimeout,
 	}
+	engine.arena.ChargeRetained(engine.buffers.Retain)
 	log := &tableLog{}
 	options := store.Options{Log: log, Arena: engine.arena, MaxItemSize: int(c.MaxItemSize), Evict: c.Cache}
 	if c.Cache {
@@ -91,6 +93,7 @@ func Open(c Config) (*DB, error) {
 		options.Mailboxes = &lock.Options{MaxMessages: maxMessages, MaxBytes: max(items/mailboxShare, c.MaxItemSize)}
 	}
 	engine.table = store.New(options)
+	engine.keys = keyqueue.New(engine.table, turnTimeout)
 	db := &DB{config: c, engine: engine, sweeper: newSweeper(engine)}
 	db.life, db.end = context.WithCancel(context.Background())
 	db.closeMu.SetRank(lockcheck.Outermost)
@@ -103,18 +106,19 @@ func Open(c Config) (*DB, error) {
 		engine.keeper = newKeeper(engine.table, engine.elapsed)
 	}
 	db.server = server.New(server.Config{
-		Executor:       engine,
-		Buffers:        engine.buffers,
-		Logger:         c.Logger,
-		Version:        protocolVersion,
-		Cache:          c.Cache,
-		Threads:        runtime.GOMAXPROCS(0),
-		MaxItemSize:    int(c.MaxItemSize),
-		MaxConns:       c.MaxConns,
-		IdleTimeout:    c.IdleTimeout,
-		RequestTimeout: c.RequestTimeout,
-		WriteTimeout:   c.WriteTimeout,
-		Allow:          c.Allow,
+		Executor:        engine,
+		Buffers:         engine.buffers,
+		Logger:          c.Logger,
+		Version:         protocolVersion,
+		Cache:           c.Cache,
+		Threads:         runtime.GOMAXPROCS(0),
+		MaxItemSize:     int(c.MaxItemSize),
+		MaxConns:        c.MaxConns,
+		MaxConnsPerAddr: c.MaxConnsPerAddr,
+		IdleTimeout:     c.IdleTimeout,
+		RequestTimeout:  c.RequestTimeout,
+		WriteTimeout:    c.WriteTimeout,
+		Allow:           c.Allow,
 	})
 	if err := db.listen(); err != nil {
 		return nil, errors.Join(err, db.release())

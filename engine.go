@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/keyqueue"
 	"weensydb/server"
 	"weensydb/stable"
 	"weensydb/store"
@@ -21,10 +22,11 @@ type engine struct {
 	buffers   *server.Buffers // of the connections
 
 	maxItemSize int64
-	keeper      *keeper       // nil in a cache
-	elapsed     func() int64  // ms, by the clock of locks
-	patience    time.Duration // for a key that a prepared transaction holds
-	syncsSeldom bool          // a reply does not mean that the log is synced
+	keys        *keyqueue.Queues // of requests for held keys
+	keeper      *keeper          // nil in a cache
+	elapsed     func() int64     // ms, by the clock of locks
+	patience    time.Duration    // for a key that a prepared transaction holds
+	syncsSeldom bool             // a reply does not mean that the log is synced
 }
 
 // Now reads the wall clock, but never goes back.
@@ -43,17 +45,22 @@ func (e *engine) timeOf(req *store.Request) int64 {
 // a snapshot has no room for the moment: then t waits, and the session tries again.
 // Without a ticket it is for the caller to wait and to try again.
 func (e *engine) Execute(req *store.Request, res *store.Result, t *server.Ticket) bool {
+	now := true
 	switch {
 	case req.Op == store.Coordinate && e.keeper != nil:
-		if !e.coordinate(req, res, t) {
-			return false
-		}
+		now = e.coordinate(req, res, t)
+	case req.Op == store.Transact && req.GiveUp == 0 && e.keys.Defers(req.Tx):
+		res.Status, res.Position, res.Holder = store.Held, 0, nil
 	case req.Op == store.Transact, req.Op == store.Commit, req.Op == store.Abort:
-		if !e.transact(req, res, t) {
-			return false
-		}
+		now = e.transact(req, res, t)
 	default:
 		e.table.Execute(req, e.timeOf(req), res)
+	}
+	if req.GiveUp != 0 && !res.Status.Again() {
+		e.keys.Done(req)
+	}
+	if !now {
+		return false
 	}
 	if !res.Status.Again() || t == nil {
 		return true
@@ -68,7 +75,7 @@ func (e *engine) Execute(req *store.Request, res *store.Result, t *server.Ticket
 }
 
 // whenAgain calls wake when a request may be tried again that has not happened. If the wait can
-// be ended, which also calls wake, it sets cancel before that.
+// be ended, which also calls wake, it sets cancel.
 func (e *engine) whenAgain(req *store.Request, res *store.Result, cancel *func(), wake func()) {
 	switch res.Status {
 	case store.Held:

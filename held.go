@@ -8,28 +8,24 @@ import (
 	"weensydb/store"
 )
 
-// whenReleased calls wake when the prepared transaction has ended that holds a key of req; or,
-// when req has waited for Config.RequestTimeout in all, with the status TimedOut.
+// turnTimeout is how long the waiters for a key wait for the first of them to take it.
+const turnTimeout = time.Second
+
+// whenReleased calls wake when it is the turn of req to use a key that a prepared transaction held;
+// or, when req has waited for Config.RequestTimeout in all, with the status TimedOut.
 func (e *engine) whenReleased(req *store.Request, res *store.Result, cancel *func(), wake func()) {
 	now := e.elapsed()
 	if req.GiveUp == 0 {
-		req.GiveUp = now + e.patience.Milliseconds()
+		req.GiveUp = max(1, now+e.patience.Milliseconds())
 	}
-	w := new(store.Wait)
-	end := func() { e.table.GiveUp(w) }
-	timer := time.AfterFunc(time.Hour, end) // it is set when Ended, which stops it, knows it
-	w.Ended = func(inVain bool) {
-		timer.Stop()
-		if inVain {
+	holder := res.Holder
+	res.Holder = nil
+	*cancel = e.keys.Wait(req, holder, time.Duration(req.GiveUp-now)*time.Millisecond, func(timedOut bool) {
+		if timedOut {
 			res.Status = store.TimedOut
 		}
 		wake()
-	}
-	*cancel = end
-	holder := res.Holder
-	res.Holder = nil
-	timer.Reset(time.Duration(max(req.GiveUp-now, 0)) * time.Millisecond)
-	e.table.Await(w, holder)
+	})
 }
 
 // inVain is the error of who has waited for a key that is still held: why the wait has ended.

@@ -102,6 +102,9 @@ func (db *DB) wait(ctx, patience context.Context, req *store.Request) (began tim
 			req.Lock.Complete(res)
 		}
 	}
+	if err != nil && req.GiveUp != 0 {
+		db.engine.keys.Done(req) // it may have been woken, and not executed
+	}
 	if err == nil {
 		err = await(ctx, db.engine, db.Failed(), res.Position)
 	}

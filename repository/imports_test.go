@@ -53,18 +53,23 @@ var rooms = map[string]room{
 	},
 	".": {
 		imports: why{
-			"weensydb/client":    "items, options and errors are the same inside a program and on the network",
-			"weensydb/lockcheck": "the lock that Close waits for",
-			"weensydb/listen":    "sockets that somebody has left behind, and who can reach them",
-			"weensydb/lock":      "the limits of mailboxes, the list of locks",
-			"weensydb/server":    "sessions on the listeners",
-			"weensydb/stable":    "the log",
-			"weensydb/store":     "the Table that they share",
-			"weensydb/wire":      "which dialect a listener speaks, and which keys it can carry",
+			"weensydb/client":            "items, options and errors are the same inside a program and on the network",
+			"weensydb/lockcheck":         "the lock that Close waits for",
+			"weensydb/internal/keyqueue": "the order of requests for held keys",
+			"weensydb/listen":            "sockets that somebody has left behind, and who can reach them",
+			"weensydb/lock":              "the limits of mailboxes, the list of locks",
+			"weensydb/server":            "sessions on the listeners",
+			"weensydb/stable":            "the log",
+			"weensydb/store":             "the Table that they share",
+			"weensydb/wire":              "which dialect a listener speaks, and which keys it can carry",
 		},
 		tests: why{
 			"weensydb/sim": "a disk that loses what was not synced",
 		},
+	},
+	"internal/keyqueue": {
+		imports: why{"weensydb/store": "the requests and holders", "weensydb/lockcheck": "its lock"},
+		tests:   why{"weensydb/lock": "a Table with prepared transactions"},
 	},
 	"repository": {
 		tests: why{

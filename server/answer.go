@@ -67,28 +67,28 @@ func (s *Session) setMemory() {
 // dumpBucket puts one bucket of a dump into the output, and the end after the
 // last. A dump sees each item that is there all the time, once.
 func (s *Session) dumpBucket() {
-	short := false
+	if !s.require(s.dumpRoom) {
+		s.ending = !s.postpone() // a dump that is cut short must not look whole
+		return
+	}
+	var scratch []byte
+	written, needed := 0, 0
 	now := s.env.Executor.Now()
 	position := s.env.Executor.Scan(s.dump-1, func(key []byte, it *store.Item, size int) {
-		if short = short || !s.reserve(replyRoom); short {
-			return
+		scratch = s.appendDumpLine(scratch[:0], key, it, size, now)
+		if written == needed && s.reserve(len(scratch)+len("END\r\n")) {
+			s.out = append(s.out, scratch...)
+			written += len(scratch)
 		}
-		if s.req.Op == wire.MGDump {
-			s.out = wire.AppendMGDump(s.out, key)
-			return
-		}
-		w := wire.Item{
-			Expiry: -1, Accessed: it.LastAccess / 1000, Flags: it.Flags, CAS: it.CAS, Fetched: it.Fetched, Size: size,
-		}
-		if it.Expiry != store.Never {
-			w.Expiry = now/1000 + ttl(it.Expiry, now)
-		}
-		s.out = wire.AppendMetaDump(s.out, key, &w)
+		needed += len(scratch)
 	})
+	if written < needed { // scan the bucket again when all of it fits
+		s.out, s.dumpRoom = s.out[:len(s.out)-written], needed+replyRoom
+		return
+	}
 	s.dump++
+	s.dumpRoom = 0
 	switch {
-	case short || !s.reserve(replyRoom):
-		s.ending = true // a dump that is cut short must not look whole
 	case s.dump > store.Buckets && s.req.Op == wire.MGDump:
 		s.line("EN")
 		s.dump = 0
@@ -97,4 +97,17 @@ func (s *Session) dumpBucket() {
 		s.dump = 0
 	}
 	s.mark(position)
+}
+
+func (s *Session) appendDumpLine(to, key []byte, it *store.Item, size int, now int64) []byte {
+	if s.req.Op == wire.MGDump {
+		return wire.AppendMGDump(to, key)
+	}
+	w := wire.Item{
+		Expiry: -1, Accessed: it.LastAccess / 1000, Flags: it.Flags, CAS: it.CAS, Fetched: it.Fetched, Size: size,
+	}
+	if it.Expiry != store.Never {
+		w.Expiry = now/1000 + ttl(it.Expiry, now)
+	}
+	return wire.AppendMetaDump(to, key, &w)
 }

@@ -15,7 +15,7 @@ type batch struct {
 	store.Transaction
 	commands []int  // of each request: which one it belongs to, counted from 1
 	keys     []byte // that came as base64
-	cost     int    // bytes, in the budget of the buffers
+	cost     int64  // bytes, in the budget of the buffers
 }
 
 var batches = sync.Pool{New: func() any { return new(batch) }}
@@ -31,7 +31,7 @@ func (s *Session) commit() {
 	if tx.batch == nil {
 		tx.batch = s.newBatch()
 	}
-	if tx.batch == nil || !s.reserve(s.repliesRoom()) {
+	if tx.batch == nil || !s.require(s.repliesRoom()) {
 		s.res.Status, s.res.Position = store.NoRoom, 0
 		s.replyTransaction()
 		return
@@ -46,11 +46,12 @@ func (s *Session) commit() {
 
 // newBatch translates what was queued. It returns nil if there is no memory.
 func (s *Session) newBatch() *batch {
-	if !s.env.Buffers.take(s.tx.requests * requestCost) {
+	cost := int64(max(0, s.tx.requests*requestCost-smallBuffer))
+	if !s.acquire(cost) {
 		return nil
 	}
 	b := batches.Get().(*batch)
-	b.cost = s.tx.requests * requestCost
+	b.cost = cost
 	s.eachQueued(func(command int) bool {
 		s.plan(s.now())
 		for more := true; more; more = s.req.NextKey() {
@@ -104,7 +105,7 @@ func (s *Session) repliesRoom() int { return s.tx.requests*valueRoom + replyRoom
 // roomForAll makes room for the values of all replies, n bytes, behind that for their
 // words: while replies are put together, none reaches a value that is not used yet.
 func (s *Session) roomForAll(n int) []byte {
-	if !s.reserve(s.repliesRoom() + n) {
+	if !s.require(s.repliesRoom() + n) {
 		return nil
 	}
 	at := len(s.out) + s.repliesRoom()
@@ -112,12 +113,12 @@ func (s *Session) roomForAll(n int) []byte {
 }
 
 // replyTransaction answers a transaction that was executed, or could not be. If there
-// was no room for its replies, and some output is to be taken, it is held instead.
+// was no room for its replies, it is postponed if possible.
 func (s *Session) replyTransaction() {
 	status, b := s.res.Status, s.tx.batch
 	s.newest = max(s.newest, s.res.Position) // for whatever marks a part of the replies
 	switch {
-	case status == store.NoRoom && len(s.out) > s.taken:
+	case status == store.NoRoom && s.postpone():
 		s.held = true
 		return
 	case b == nil:

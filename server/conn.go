@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"net"
@@ -65,8 +66,28 @@ func newConn(s *Server, nc net.Conn, d wire.Dialect) *conn {
 	c.init(nc, s.env.Executor.Now())
 	c.session = newSession(d, &s.env, c.wake)
 	c.session.lastRequest = &c.lastRequest
+	c.session.interrupt = c.interruptWrite
+	limitSendBuffer(nc)
 	return c
 }
+
+// sendBuffer limits what the kernel queues for a connection of this driver, in bytes.
+const sendBuffer = 256 << 10
+
+// limitSendBuffer applies sendBuffer if nc is a TCP socket, or wraps one as TLS does.
+func limitSendBuffer(nc net.Conn) {
+	switch nc := nc.(type) {
+	case *net.TCPConn:
+		nc.SetWriteBuffer(sendBuffer)
+	case checkedConn:
+		limitSendBuffer(nc.Conn)
+	case interface{ NetConn() net.Conn }:
+		limitSendBuffer(nc.NetConn())
+	}
+}
+
+// interruptWrite makes a blocked write fail.
+func (c *conn) interruptWrite() { c.nc.SetWriteDeadline(longAgo) }
 
 // wake sees to it that the driver does not wait.
 //
@@ -93,8 +114,8 @@ func (c *conn) serve() { go c.run() }
 // run drives the session to its end.
 func (c *conn) run() {
 	defer c.server.removeConn(c)
-	defer c.session.Close()
 	err := c.loop()
+	c.session.Close()
 	switch {
 	case err == nil && c.server.stopped():
 		closeGently(c.nc, drainQuiet)
@@ -102,6 +123,8 @@ func (c *conn) run() {
 	case err == nil:
 		closeGently(c.nc, lingerTime)
 		return
+	case err == errReclaimed:
+		c.server.env.hangups.log(c.server.env.Logger, c.server.env.Executor.Now(), c.session.dialect, err.Error())
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		c.server.env.stats.kicked.Add(1)
 		c.server.env.Logger.Info("connection closed: it took too long", "connection", c.id, "remote", c.remote)
@@ -117,7 +140,8 @@ func (c *conn) loop() error {
 			c.deadline = true
 		}
 		want := c.session.Step()
-		if want != WantTurn || len(c.session.Output()) >= highWater {
+		c.noteRequests(c.session, 0)
+		if want != WantTurn || c.session.sendable() >= highWater {
 			if err := c.flush(); err != nil {
 				return err
 			}
@@ -129,6 +153,7 @@ func (c *conn) loop() error {
 			runtime.Gosched()
 		case WantFlush:
 			if c.session.Stuck() {
+				c.session.report(false)
 				c.await()
 			}
 		case WantInput:
@@ -165,30 +190,53 @@ func (c *conn) awaitBlindly() {
 // flush writes what may be sent. The client must take each piece within
 // WriteTimeout.
 func (c *conn) flush() error {
-	out := c.session.Output()
-	if len(out) == 0 {
-		return nil
+	s := c.session
+	if s.streaming() {
+		s.shrink()
 	}
-	for len(out) > 0 {
-		piece := out[:min(len(out), writePiece)]
+	for s.sendable() > 0 {
 		c.nc.SetWriteDeadline(time.Now().Add(c.server.env.WriteTimeout))
-		n, err := c.nc.Write(piece)
-		c.session.Sent(n)
+		s.report(true)
+		n, err := c.write()
+		s.Sent(n)
 		c.server.env.stats.written.Add(uint64(n))
+		if err != nil && s.mustRelease() {
+			return cmp.Or(s.release(), err)
+		}
 		if err != nil {
 			return err
 		}
-		out = out[n:]
 	}
 	return nil
+}
+
+// write writes one piece.
+func (c *conn) write() (int, error) {
+	if !c.session.streaming() {
+		out := c.session.Output()
+		return c.nc.Write(out[:min(len(out), writePiece)])
+	}
+	var pieces net.Buffers
+	c.session.pieces(writePiece, func(b []byte) { pieces = append(pieces, b) })
+	n, err := pieces.WriteTo(c.nc)
+	return int(n), err
 }
 
 // read waits for input, for a wake-up, or for the end of the time that the
 // client has.
 func (c *conn) read() error {
+	if c.session.waiting {
+		c.session.shrink()
+	}
 	room := c.session.Room()
+	if c.session.report(true); c.session.mustRelease() {
+		return c.session.release()
+	}
 	if len(room) == 0 {
 		switch {
+		case c.session.starved:
+			c.begun = time.Time{} // this wait does not count against the client
+			c.await()
 		case c.session.Waiting() && c.server.stopped() && !c.session.Ended():
 			c.session.EOF()
 		case c.session.Waiting():

@@ -93,26 +93,23 @@ func (s *Session) encodeDone(d *lock.Decision) {
 }
 
 // replyMessage answers a request that may bring a message, which needs room that was
-// not asked for before. It reports false if some output has to be taken first.
-func (s *Session) replyMessage() bool {
+// not asked for before. It leaves owing set if it has to be called again.
+func (s *Session) replyMessage() {
 	need := len(s.op.Lock.Answer.Body) + replyRoom
 	switch s.owing = false; {
-	case s.reserve(need):
+	case s.require(need):
 		s.encodeCoordination()
-	case len(s.out) > s.taken:
+	case s.req.Op == wire.Receive: // the message has left its mailbox, and must be charged here
+		s.forceRoom(need)
+		s.encodeCoordination()
+	case s.postpone():
 		s.owing = true
-		return false
-	case s.req.Op == wire.Receive: // the message is in no mailbox any more
-		old := s.out
-		s.moveOutput(s.env.Buffers.overdraw(need))
-		s.env.Buffers.giveBack(old)
-		s.encodeCoordination()
+		return
 	default: // one that was lent comes back
 		s.line(wire.ErrNoMemoryGet)
 	}
 	s.op.Lock.Answer.Body = nil // the Table may not count it any more, and op stays until the next request
 	s.mark(s.res.Position)
-	return true
 }
 
 // heldCost is what a lock takes in a list, in bytes; its name is that of the Table.
@@ -132,34 +129,33 @@ func (s *Session) beginList() {
 	s.newest = max(s.newest, position)
 }
 
-// canList takes the memory for a list of n elements, or answers that there is none, or nothing
-// to list.
+// canList takes the memory for a list of n elements, or else answers or postpones the request.
 func (s *Session) canList(n, cost int) bool {
 	switch {
 	case n == 0:
 		s.line("END")
-	case !s.env.Buffers.take(cost):
-		s.line(wire.ErrNoMemoryGet)
-	default:
-		s.listed = cost
+	case s.acquire(int64(cost)):
+		s.listed = int64(cost)
 		return true
+	default:
+		s.missing = max(s.missing, min(s.missing*9/8, s.env.Buffers.Limit()/2)) // the list may grow meanwhile
+		if s.repeat = s.postpone(); !s.repeat {
+			s.line(wire.ErrNoMemoryGet)
+		}
 	}
 	return false
 }
 
 // endList gives back the memory of the list.
 func (s *Session) endList() {
-	s.env.Buffers.take(-s.listed)
+	s.env.Buffers.refund(s.listed)
 	s.locks, s.prepared, s.told, s.listed = nil, nil, 0, 0
 }
 
 // listLocks puts some of the list into the output, and the end after the last.
 func (s *Session) listLocks() {
 	n := 0
-	for ; n < len(s.locks) && n < effortsPerTurn; n++ {
-		if s.ending = !s.reserve(replyRoom); s.ending {
-			return // a list that is cut short must not look whole
-		}
+	for ; n < len(s.locks) && n < effortsPerTurn && s.reserve(replyRoom); n++ {
 		l := &s.locks[n]
 		s.out = wire.AppendLock(s.out, l.Name, l.Fence, uint64(l.Left), uint64(l.Waiting))
 	}
@@ -167,7 +163,5 @@ func (s *Session) listLocks() {
 		return
 	}
 	s.endList()
-	if s.ending = !s.reserve(replyRoom); !s.ending {
-		s.line("END")
-	}
+	s.endLine()
 }

@@ -30,6 +30,7 @@ type memory struct {
 	dialect wire.Dialect
 	begun   bool   // the client has sent something
 	hurried bool   // see Ticket.Impatient
+	proven  bool   // see account.proven
 	newest  uint64 // see Session.newest
 	wait    *wait  // or nil
 }
@@ -50,7 +51,7 @@ func (d *desk) session(m *memory, c *client, wake func()) *Session {
 	} else {
 		s = newSession(m.dialect, d.env, nil)
 	}
-	s.dialect, s.newest = m.dialect, m.newest
+	s.dialect, s.newest, s.proven = m.dialect, m.newest, m.proven
 	s.parser.Reset(m.dialect, m.begun)
 	if w := m.wait; w != nil {
 		s.ticket, s.waiting, m.wait = w.ticket, true, nil
@@ -62,7 +63,7 @@ func (d *desk) session(m *memory, c *client, wake func()) *Session {
 		}
 		s.ticket.wake, s.ticket.Impatient = wake, m.hurried
 	}
-	s.wake, s.pins = wake, true
+	s.wake = wake
 	s.lastRequest = &c.lastRequest
 	return s
 }
@@ -71,12 +72,12 @@ func (d *desk) session(m *memory, c *client, wake func()) *Session {
 func (s *Session) atRest() bool {
 	queued := s.op.Lock != nil && s.op.Lock.Waits // a wait keeps all of that
 	return (!s.waiting || queued) && len(s.in) == s.begin && len(s.out) == s.taken && len(s.marks) == 0 && !s.parser.Swallowing() &&
-		!s.pointed() && !s.eof && !s.ending && s.tx == nil && s.transfer == nil && s.dump == 0 && s.listing == 0 && s.locks == nil && s.prepared == nil
+		s.claim == nil && !s.pointed() && !s.eof && !s.ending && s.tx == nil && s.transfer == nil && s.dump == 0 && s.listing == 0 && s.locks == nil && s.prepared == nil
 }
 
 // leave takes back a session that is at rest.
 func (d *desk) leave(s *Session, m *memory) {
-	m.newest, m.hurried = s.newest, s.ticket.Impatient
+	m.newest, m.hurried, m.proven = s.newest, s.ticket.Impatient, s.proven
 	if s.large {
 		s.forget() // what the last request points to has been given back
 		s.large = false
@@ -128,15 +129,20 @@ func (d *desk) take(from *[]byte) []byte {
 
 // clear takes back from s what it does not need for the bytes that it has.
 func (d *desk) clear(s *Session) {
-	s.fill(0)
+	if s.streaming() || s.waiting {
+		defer s.shrink()
+	}
 	if s.pointed() {
 		return
 	}
 	s.large = s.large || cap(s.in) > deskSize || cap(s.out) > deskSize
-	if rest := len(s.in) - s.begin; rest == 0 || rest <= smallBuffer && cap(s.in) > smallBuffer {
+	if rest := len(s.in) - s.begin; rest == 0 || rest < smallBuffer && cap(s.in) > smallBuffer {
 		old := s.in
 		s.in, s.begin = append(d.small(rest), s.in[s.begin:]...), 0
 		d.put(&d.in, old)
+		if rest > 0 && cap(old) > deskSize {
+			s.forget()
+		}
 	}
 	if rest := len(s.out) - s.taken; rest == 0 || rest <= smallBuffer && cap(s.out) > smallBuffer {
 		old := s.out

@@ -17,29 +17,11 @@ import (
 // exactly it is kept.
 const shortly = 200 * time.Millisecond
 
-// connections asks the server how many there are, this one included.
-func connections(t testing.TB, c *conn) (n int) {
-	t.Helper()
-	c.send(t, "stats\r\n")
-	for {
-		line, err := readLine(c.in)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if line == "END" {
-			return n
-		}
-		if value, ok := strings.CutPrefix(line, "STAT curr_connections "); ok {
-			fmt.Sscan(value, &n)
-		}
-	}
-}
-
 // expectConnections waits until the server has n connections, that of c among them.
 func expectConnections(t testing.TB, c *conn, n int) {
 	t.Helper()
 	eventually(t, func() error {
-		if now := connections(t, c); now != n {
+		if now := statOf(t, c, "curr_connections"); now != n {
 			return fmt.Errorf("%d connections, want %d", now, n)
 		}
 		return nil

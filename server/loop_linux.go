@@ -27,11 +27,12 @@ type loop struct {
 	asleep bool    // whoever wakes somebody has to end the wait
 	over   bool    // it is to end
 
-	desk    desk
-	vector  vector
-	socks   []*sock // by descriptor
-	eager   []*sock // that can go on at once, in the order of their turns
-	efforts int     // since other goroutines could run
+	desk       desk
+	vector     vector
+	sendQueues sendQueues
+	socks      []*sock // by descriptor
+	eager      []*sock // that can go on at once, in the order of their turns
+	efforts    int     // since other goroutines could run
 
 	clock    time.Duration // since began; 0: not asked for in this round
 	drainAt  time.Duration // when the server stops: until then it waits for input

@@ -107,11 +107,8 @@ func TestAwaitedMessageNeedsNoRoom(t *testing.T) {
 	c.ask(t, fmt.Sprintf("send box %d\r\n%s", size, body), "SENT #1\r\n")
 	c.ask(t, "take box 60000\r\n", fmt.Sprintf("MESSAGE box %d #1 2\r\n%s\r\n", size, body))
 	receiver.ask(t, "hello\r\nrecv box 9999999\r\n", "ERROR\r\n") // it waits when this is answered
-	for line := "QUEUED"; strings.HasPrefix(line, "QUEUED"); {
-		hoarder := dial(t, db.WeensyAddr())
-		hoarder.ask(t, "begin\r\nset k 100000\r\n"+body[:100000], "OK\r\n")
-		line, _ = readLine(hoarder.in)
-	}
+	stall(t, db, 12, setOf("k", bigSize)[:600_000])
+	expectPositive(t, dial(t, db.MemcacheAddr()), "buffer_waits")
 	elapsed.Store(int64(time.Hour))
 	c.ask(t, "locks\r\n", "END\r\n") // it looks at the clock: the lease is over
 	if got, err := receiver.message(); got != body {

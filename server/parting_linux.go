@@ -66,6 +66,10 @@ func (l *loop) close(c *sock) {
 		c.session.Close()
 		c.session = nil
 	}
+	if c.behind { // reset it, or the kernel would keep the replies that the client does not read
+		syscall.SetsockoptLinger(c.fd, syscall.SOL_SOCKET, syscall.SO_LINGER, &syscall.Linger{Onoff: 1})
+	}
+	delete(l.sendQueues.widened, c)
 	l.socks[c.fd] = nil
 	syscall.Close(c.fd)
 	c.fd = -1

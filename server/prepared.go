@@ -58,10 +58,7 @@ func (s *Session) beginPrepared() {
 func (s *Session) listPrepared() {
 	p := &s.prepared[0]
 	age := uint64(max(0, s.env.Executor.Now()-p.Since))
-	for n := 0; n < effortsPerTurn && (s.told < len(p.Keys) || s.told == 0); n++ {
-		if s.ending = !s.reserve(replyRoom); s.ending {
-			return // a list that is cut short must not look whole
-		}
+	for n := 0; n < effortsPerTurn && (s.told < len(p.Keys) || s.told == 0) && s.reserve(replyRoom); n++ {
 		key := ""
 		if len(p.Keys) > 0 {
 			key = p.Keys[s.told]
@@ -77,7 +74,5 @@ func (s *Session) listPrepared() {
 		return
 	}
 	s.endList()
-	if s.ending = !s.reserve(replyRoom); !s.ending {
-		s.line("END")
-	}
+	s.endLine()
 }

@@ -156,6 +156,12 @@ func (s *Session) encodeMetaGet() {
 // it copied to. If it is longer than all that waits to be sent, that moves up to it; unless
 // output was taken since, and it now lies elsewhere.
 func (s *Session) value(out []byte, end string) {
+	if len(s.res.Pinned.Parts) > 0 {
+		s.out = out
+		s.beginStream()
+		s.out = append(s.out, end...)
+		return
+	}
 	v, at := s.res.Value, len(s.out)+valueRoom
 	gap := at - len(out)
 	if s.tx != nil || len(v) <= len(out)-s.taken || &v[0] != &s.out[:cap(s.out)][at] {
@@ -164,9 +170,6 @@ func (s *Session) value(out []byte, end string) {
 	}
 	copy(out[s.taken+gap:len(out)+gap], out[s.taken:])
 	s.taken += gap
-	if len(s.res.Pinned.Parts) > 0 {
-		s.hole = at
-	}
 	s.base -= uint64(gap) // what is sent counts on from where it did
 	s.out = append(out[:len(out)+gap+len(v)], end...)
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"container/list"
 	"net"
 	"sync/atomic"
 	"unique"
@@ -13,6 +14,8 @@ type client struct {
 	remote      string
 	local       unique.Handle[string] // most have the same
 	lastRequest atomic.Int64          // Unix ms
+	active      atomic.Bool           // it has sent a request
+	newcomer    *list.Element         // in gate.newcomers, or nil; guarded by Server.mu
 }
 
 func (c *client) init(nc net.Conn, now int64) {

@@ -17,7 +17,7 @@ import (
 )
 
 // Config says what a Server serves and within which limits. Every field must be
-// set, but for Allow and IdleTimeout.
+// set, but for Allow, MaxConnsPerAddr and IdleTimeout.
 type Config struct {
 	Executor       Executor
 	Buffers        *Buffers
@@ -31,6 +31,8 @@ type Config struct {
 	RequestTimeout time.Duration
 	WriteTimeout   time.Duration
 	Allow          []netip.Prefix // empty: anyone
+
+	MaxConnsPerAddr int // TCP connections from one IP address; 0: no limit
 }
 
 // env is what all sessions of a Server share.
@@ -61,6 +63,7 @@ type Server struct {
 	drainEnd  time.Time // what has arrived by then is answered; set when closing is
 	listeners map[net.Listener]struct{}
 	roster    roster
+	gate      gate
 	nextConn  uint64
 }
 
@@ -86,6 +89,10 @@ func New(c Config) *Server {
 		done:      make(chan struct{}),
 		lingers:   make(chan struct{}, maxLingers),
 		listeners: map[net.Listener]struct{}{},
+	}
+	s.gate.leaving = map[peer]chan struct{}{}
+	if c.MaxConnsPerAddr > 0 {
+		s.gate.perAddr = map[string]int{}
 	}
 	s.env.stats.started = time.Now()
 	s.env.someConns = s.someConns
@@ -162,7 +169,10 @@ func (s *Server) accept(nc net.Conn, d wire.Dialect) {
 	if p == nil {
 		p = newConn(s, nc, d)
 	}
-	if !s.addConn(p) {
+	for !s.addConn(p) {
+		if s.dropSilent(p) {
+			continue
+		}
 		if s.stopped() {
 			nc.Close()
 			return
@@ -193,12 +203,13 @@ func (s *Server) allowed(nc net.Conn) bool {
 func (s *Server) addConn(p peer) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closing || s.roster.count() >= s.env.MaxConns {
+	if s.closing || s.roster.count() >= s.env.MaxConns || s.addrFullLocked(p) {
 		return false
 	}
 	s.nextConn++
 	p.about().id = s.nextConn
 	s.roster.add(p)
+	s.gate.add(p)
 	s.sessions.Add(1)
 	s.env.stats.conns.Add(1)
 	return true
@@ -207,6 +218,7 @@ func (s *Server) addConn(p peer) bool {
 func (s *Server) removeConn(p peer) {
 	s.mu.Lock()
 	s.roster.remove(p)
+	s.gate.remove(p)
 	s.mu.Unlock()
 	s.env.stats.conns.Add(-1)
 	s.sessions.Done()

@@ -82,23 +82,27 @@ type Session struct {
 	instant  int64     // see now; 0 until it is asked for
 	transfer *Transfer // a snapshot that the client has asked for, or nil
 	tx       *transaction
+	repeat   bool            // the request that was just parsed is postponed, and will be parsed again
 	owing    bool            // the message in op waits for room in out
 	locks    []lock.Held     // the rest of a list that is under way
 	prepared []store.Holding // the same
 	told     int             // how many keys of the first of these are in the output
-	listed   int             // bytes that such a list costs
+	listed   int64           // bytes that such a list costs
 	dump     int             // the next bucket of a dump that is under way, counted from 1
+	dumpRoom int             // bytes that this bucket was found to need, or 0
 	listing  int             // the next place of a list of connections, counted from 1
 
-	out    []byte // [taken:] is output that is not sent
-	taken  int
-	pins   bool   // the driver sends large values from where they lie: see pinned.go
-	hole   int    // where in out such a value belongs; 0: there is none
-	base   uint64 // how many bytes were ever sent before out[0]
-	free   uint64 // output up to here may be sent; counted as base is
-	marks  []mark
-	newest uint64 // the largest position that any reply so far looked at
-	stable uint64 // what the log had reached when last asked
+	out      []byte // [taken:] is output that is not sent
+	taken    int
+	stream   stream
+	flushing bool   // nothing is executed until all output is sent
+	base     uint64 // how many bytes were ever sent before out[0]
+	free     uint64 // output up to here may be sent; counted as base is
+	marks    []mark
+	newest   uint64 // the largest position that any reply so far looked at
+	stable   uint64 // what the log had reached when last asked
+
+	account
 
 	lastRequest *atomic.Int64 // Unix ms; the driver's, since statistics read it
 }
@@ -109,15 +113,13 @@ func newSession(d wire.Dialect, e *env, wake func()) *Session {
 	s := &Session{dialect: d, env: e, wake: wake, ticket: new(Ticket), lastRequest: new(atomic.Int64)}
 	s.parser = wire.Parser{Dialect: d, MaxItemSize: e.MaxItemSize}
 	s.ticket.wake = wake
-	s.res.Room = s.room
+	s.res.Room, s.res.Stream = s.room, s.mayStream
 	return s
 }
 
 // Close gives back what the session holds. Its driver calls it last.
 func (s *Session) Close() {
-	if s.waiting && !s.ticket.done.Load() {
-		s.env.Executor.Abandon(s.ticket)
-	}
+	s.GiveUp()
 	if s.transfer != nil {
 		s.endTransfer()
 	}
@@ -125,10 +127,11 @@ func (s *Session) Close() {
 		s.endTransaction()
 	}
 	s.endList()
-	s.res.Pinned.Unpin()
+	s.endStream()
 	s.env.Buffers.giveBack(s.in)
 	s.env.Buffers.giveBack(s.out)
 	s.in, s.out = nil, nil
+	s.dropClaim()
 }
 
 // Begun reports whether a request has begun to arrive and is not complete. A large
@@ -141,7 +144,7 @@ func (s *Session) Served() uint64 { return s.served }
 
 // Waiting reports whether a request waits for a condition.
 func (s *Session) Waiting() bool {
-	return s.waiting && !s.ticket.done.Load() || s.transfer != nil && !s.transfer.ready()
+	return s.waiting && !s.ticket.done.Load() || s.transfer != nil && !s.transfer.ready() || s.starved && !s.claim.granted.Load()
 }
 
 // pointed reports whether the request under way still points into the buffers, which then
@@ -152,7 +155,7 @@ func (s *Session) pointed() bool { return s.waiting && !s.apart() || s.held || s
 func (s *Session) apart() bool { return s.op.Lock != nil && s.op.Lock.Wait > 0 }
 
 // Stuck reports whether there is output and none of it may be sent yet.
-func (s *Session) Stuck() bool { return len(s.out) > s.taken && len(s.Output()) == 0 }
+func (s *Session) Stuck() bool { return len(s.out) > s.taken && s.sendable() == 0 }
 
 // EOF notes that the client sends no more. All that it sent is answered.
 func (s *Session) EOF() {
@@ -176,11 +179,11 @@ func (s *Session) Step() Want {
 		s.abort()
 	}
 	s.settle()
-	defer func() { s.tx.unlearn() }() // the input may move now
+	defer s.endStep()
 	s.efforts, s.instant = effortsPerTurn, 0
 	for !s.ending {
 		switch {
-		case len(s.out)-s.taken >= highWater:
+		case s.mustFlush():
 			return WantFlush
 		case s.efforts <= 0 && s.more():
 			s.env.stats.yields.Add(1)
@@ -189,25 +192,28 @@ func (s *Session) Step() Want {
 			return WantInput
 		case !s.roomForReply(): // who goes on may have given back what there was
 			return WantFlush
+		case s.starved:
+			s.collectGrant()
+			continue
 		case s.waiting:
 			s.waiting = false
 			s.op.Lock.Complete(&s.res)
 			if !s.res.Status.Again() {
 				s.executed()
 			}
-			if s.res.Status.Again() || s.reply() {
+			if s.res.Status.Again() {
 				s.execute()
+			} else if s.reply() {
+				s.held = true // the next key, once there is room
 			}
 			continue
 		case s.held:
-			if s.execute(); s.held {
+			if s.execute(); s.held && !s.starved {
 				return WantFlush
 			}
 			continue
 		case s.transfer != nil:
-			if !s.transferSome() {
-				return WantFlush
-			}
+			s.transferSome()
 			s.efforts--
 			continue
 		case s.dump > 0:
@@ -219,9 +225,7 @@ func (s *Session) Step() Want {
 			s.efforts--
 			continue
 		case s.owing:
-			if !s.replyMessage() {
-				return WantFlush
-			}
+			s.replyMessage()
 			continue
 		case s.locks != nil:
 			s.listLocks()
@@ -238,12 +242,17 @@ func (s *Session) Step() Want {
 		s.begin += n
 		switch {
 		case ok:
-			if !s.tx.large() {
+			if !s.tx.large() && !s.repeat {
 				s.served++
 			}
-			s.handle(s.in[s.begin-n : s.begin])
+			s.repeat = false
+			if s.handle(s.in[s.begin-n : s.begin]); s.repeat {
+				s.begin -= n
+			}
 		case n == 0 && s.eof:
 			s.ending = true
+		case n == 0 && len(s.in)-s.begin == max(cap(s.in), smallBuffer):
+			s.growInput()
 		case n == 0:
 			return WantInput
 		}
@@ -254,6 +263,15 @@ func (s *Session) Step() Want {
 	}
 	return WantClose
 }
+
+func (s *Session) endStep() {
+	s.tx.unlearn() // the input may move now
+	s.env.Buffers.refund(s.credit)
+	s.credit = 0
+}
+
+// mustFlush reports whether output has to be sent before anything more is executed.
+func (s *Session) mustFlush() bool { return s.flushing || len(s.out)-s.taken >= highWater }
 
 // more reports whether there is something to come back for: otherwise the replies can go out.
 func (s *Session) more() bool {
@@ -315,7 +333,7 @@ func (s *Session) execute() {
 		if !s.submit() || !s.reply() {
 			return
 		}
-		if s.held = s.efforts <= 0 || len(s.out)-s.taken >= highWater || !s.roomForReply(); s.held {
+		if s.held = s.efforts <= 0 || s.mustFlush() || !s.roomForReply(); s.held {
 			return
 		}
 	}
@@ -329,8 +347,8 @@ func (s *Session) reply() bool {
 	}
 	switch s.res.Status {
 	case store.NoRoom:
-		if s.held = len(s.out) > s.taken; s.held {
-			return false // it has not happened: once the output is taken, it may
+		if s.held = s.postpone(); s.held {
+			return false // it has not happened, and is executed again
 		}
 		s.line(wire.ErrNoMemoryGet)
 	case store.NoDisk:
@@ -364,9 +382,14 @@ func (s *Session) abort() {
 	if s.transfer != nil {
 		s.endTransfer()
 	}
+	if !s.streamReady() && !s.waiting {
+		s.endStream()
+	}
+	s.dropClaim()
 	s.out = s.out[:max(s.taken, int(s.free-s.base))]
 	s.marks, s.waiting, s.held, s.ending = nil, false, false, true
-	if unknown && s.reserve(replyRoom) {
+	if unknown {
+		s.forceRoom(replyRoom)
 		s.out = wire.AppendLine(s.out, wire.ErrOutcome)
 	}
 	s.free = s.base + uint64(len(s.out))
@@ -378,10 +401,9 @@ func (s *Session) room(n int) []byte {
 	if s.tx != nil {
 		return s.roomForAll(n)
 	}
-	if !s.reserve(valueRoom + n + valueRoom) {
+	if !s.require(valueRoom + n + valueRoom) {
 		return nil
 	}
 	at := len(s.out) + valueRoom
-	s.res.Pin = s.pins && len(s.out) == s.taken && n >= highWater && n <= maxPinned
 	return s.out[at : at : at+n]
 }

@@ -29,6 +29,7 @@ type weather struct {
 	session  *Session
 	random   *rand.Rand
 	scarce   bool // any request may be refused
+	crowded  bool // others hold the whole budget: every buffer has to be waited for
 	lying    bool // broken: it says that all is stable
 
 	desk *desk // that the session shares, or nil
@@ -110,7 +111,7 @@ func (w *weather) change() {
 func (w *weather) shareDesk(m *memory) {
 	s := w.session
 	w.desk.clear(s)
-	if s.atRest() {
+	if s.report(true); s.atRest() {
 		w.desk.leave(s, m)
 		w.session = w.desk.session(m, new(client), func() {})
 	}
@@ -164,6 +165,11 @@ func (w *weather) answers(d wire.Dialect, in string, limit int64) (string, error
 	w.table = store.New(store.Options{Log: store.NewCounter(0), Arena: arena, MaxItemSize: 1 << 17, Mailboxes: new(lock.Options)})
 	e := &env{Config: testConfig(w)}
 	e.MaxItemSize, e.Buffers = 1<<17, NewBuffers(limit)
+	arena.ChargeRetained(e.Buffers.Retain)
+	if w.crowded {
+		e.Buffers.lent.Store(limit)
+	}
+	others := e.Buffers.lent.Load()
 	s := newSession(d, e, func() {})
 	w.session = s
 	m, all := memory{dialect: d}, len(in)
@@ -174,11 +180,11 @@ func (w *weather) answers(d wire.Dialect, in string, limit int64) (string, error
 	for still, left := 0, len(in); still < 10_000; still++ {
 		want := s.Step()
 		var out []byte
-		s.pieces(func(b []byte) { out = append(out, b...) })
+		s.pieces(maxPiece, func(b []byte) { out = append(out, b...) })
 		out = out[:w.piece(len(out))]
 		said = append(said, out...)
 		s.Sent(len(out))
-		if err := w.checkSent(len(said)); err != nil {
+		if err := w.checkSent(int(s.base) + s.taken); err != nil {
 			return "", err
 		}
 		switch {
@@ -187,7 +193,7 @@ func (w *weather) answers(d wire.Dialect, in string, limit int64) (string, error
 			if w.desk != nil {
 				w.desk.close()
 			}
-			if lent := e.Buffers.lent.Load(); lent != 0 {
+			if lent := e.Buffers.lent.Load() - others; lent != 0 {
 				return "", fmt.Errorf("%d bytes of buffers are lent to nobody", lent)
 			}
 			return string(said), nil
@@ -212,7 +218,7 @@ func (w *weather) answers(d wire.Dialect, in string, limit int64) (string, error
 func checkWeather(d wire.Dialect, in string, seed uint64) error {
 	want, err1 := new(weather).answers(d, in, 64<<20)
 	random := rand.New(rand.NewPCG(seed, 1))
-	got, err2 := (&weather{random: random}).answers(d, in, 64<<20)
+	got, err2 := (&weather{random: random, crowded: seed&2 != 0}).answers(d, in, 64<<20)
 	// With little memory and refusals the answers differ, but it comes to its end.
 	_, err3 := (&weather{random: random, scarce: true}).answers(d, in, int64(seed%(1<<18)))
 	if got != want && err1 == nil && err2 == nil {

@@ -8,73 +8,102 @@ import (
 // Room returns where input may be read to, after Step wanted some. It is empty if
 // the session cannot take any before it has gone on.
 func (s *Session) Room() []byte {
-	if s.eof || s.ending {
+	if s.eof || s.ending || s.starved || s.backlogged() {
 		return nil
 	}
 	if s.pointed() {
 		return s.in[len(s.in):cap(s.in)]
 	}
-	rest := len(s.in) - s.begin
+	b, rest := s.env.Buffers, len(s.in)-s.begin
 	if rest == 0 {
 		s.in, s.begin = s.in[:0], 0
 		// A connection that idles from here on should not hold on to much.
-		if cap(s.in) > maxInput || cap(s.in) > smallBuffer && (!s.inFull || s.env.Buffers.scarce()) {
-			s.env.Buffers.giveBack(s.in)
+		if cap(s.in) > maxInput || cap(s.in) > smallBuffer && (!s.inFull || b.scarce()) {
+			b.giveBack(s.in)
 			s.in = nil
 			s.forget()
 		}
 	}
-	// A request that is larger than the buffer makes it grow by doubling, and
-	// only as bytes arrive: announcing a length costs the server nothing.
-	need := max(smallBuffer, min(s.parser.Need(), 2*rest))
-	if s.inFull {
-		need = max(need, min(2*cap(s.in), maxInput))
+	// While others wait, a pipeline must not carry its buffer from one request to the next.
+	contended := cap(s.in) > smallBuffer && b.contended()
+	switch {
+	case cap(s.in) == 0, contended && s.begin > 0 && rest <= smallBuffer:
+		s.moveInput(b.lend(rest))
+	case s.inFull && cap(s.in) < maxInput:
+		if larger := b.lend(2 * cap(s.in)); larger != nil {
+			s.moveInput(larger)
+		}
 	}
-	if need > cap(s.in) {
-		s.growInput(need)
-	} else if s.begin > 0 && len(s.in) == cap(s.in) {
+	if s.begin > 0 && len(s.in) == cap(s.in) {
 		s.in, s.begin = s.in[:copy(s.in[:rest], s.in[s.begin:])], 0
 	}
-	return s.in[len(s.in):cap(s.in)]
+	room := s.in[len(s.in):cap(s.in)]
+	if contended {
+		return room[:min(len(room), max(s.parser.Need()-rest, smallBuffer))]
+	}
+	return room
 }
+
+// backlogged reports whether a request waits for a lock or a message with more than smallBuffer
+// of input behind it. Nothing more is read, and the wait is limited to RequestTimeout.
+func (s *Session) backlogged() bool { return s.waiting && s.apart() && len(s.in)-s.begin > smallBuffer }
 
 // forget lets go of the last request, which is over. It points into buffers that have been
 // given back: as long as it does they stay in memory, and nobody counts them.
 func (s *Session) forget() {
-	if s.waiting {
+	if s.waiting || s.dump > 0 {
 		return // it is not over, and points to none
 	}
 	s.parser.Forget()
 	s.req, s.op = wire.Request{}, store.Request{}
-	s.res = store.Result{Room: s.res.Room, Pinned: s.res.Pinned} // nothing is, but it has memory for the next
+	s.res = store.Result{Room: s.res.Room, Stream: s.res.Stream, Pinned: s.res.Pinned}
 }
 
-// growInput moves the input to a larger buffer. If there is no memory for one
-// and the present one is full, the request that is being gathered is refused.
-func (s *Session) growInput(n int) {
-	larger := s.env.Buffers.lend(n)
-	if larger == nil {
-		if s.begin == 0 && len(s.in) == cap(s.in) && s.parser.Need() > len(s.in) {
-			s.parser.Shed()
-		} else if s.begin > 0 {
-			s.in, s.begin = s.in[:copy(s.in, s.in[s.begin:])], 0
-		}
-		return
+// growInput enlarges the input buffer, which an incomplete request fills. The buffer doubles as
+// bytes arrive, so that announcing a length costs the server nothing. When memory is scarce the
+// request gets all that it needs at once: many partial uploads would only block each other.
+func (s *Session) growInput() {
+	var larger []byte
+	if s.credit == 0 {
+		larger = s.env.Buffers.lend(2 * cap(s.in))
 	}
-	larger = append(larger, s.in[s.begin:]...)
-	s.env.Buffers.giveBack(s.in)
-	s.in, s.begin = larger, 0
+	if larger == nil {
+		larger = s.acquireBuffer(s.parser.Need())
+	}
+	if larger != nil {
+		s.moveInput(larger)
+		s.acquired = true
+	} else if !s.postpone() {
+		s.parser.Shed()
+	}
+}
+
+// moveInput replaces the input buffer. No request under way may point into it.
+func (s *Session) moveInput(to []byte) {
+	old := s.in
+	s.in, s.begin = append(to, old[s.begin:]...), 0
+	s.tx.unlearn()
+	s.env.Buffers.giveBack(old)
+	if cap(old) > cap(to) {
+		s.forget()
+	}
 }
 
 // Received notes that n bytes have been read to Room.
 func (s *Session) Received(n int) {
 	s.in = s.in[:len(s.in)+n]
+	s.moved += int64(n)
 	s.inFull = len(s.in) == cap(s.in)
 }
 
-// Output returns the bytes that may be sent now.
+// Output returns the next bytes that may be sent now. More may follow when they are Sent.
 func (s *Session) Output() []byte {
 	end := int(s.free - s.base)
+	if s.streamReady() {
+		if end = int(s.stream.at - s.base); end == s.taken {
+			return s.stream.parts[0]
+		}
+	}
 	if end <= s.taken {
 		return nil
 	}
@@ -83,13 +112,16 @@ func (s *Session) Output() []byte {
 
 // Sent notes that the first n bytes of Output have been sent.
 func (s *Session) Sent(n int) {
-	s.fill(n)
+	s.moved += int64(n)
+	if s.streaming() {
+		n -= s.streamSent(n)
+	}
 	s.taken += n
 	if s.taken < len(s.out) {
 		return
 	}
 	s.base += uint64(s.taken)
-	s.out, s.taken = s.out[:0], 0
+	s.out, s.taken, s.flushing = s.out[:0], 0, false
 	large := cap(s.out) > highWater || cap(s.out) > smallBuffer && s.env.Buffers.scarce()
 	if large && (!s.waiting || s.apart()) { // any other that waits counts on its room
 		s.env.Buffers.giveBack(s.out)
@@ -103,28 +135,54 @@ func (s *Session) roomForReply() bool {
 	return s.reserve(replyRoom) || len(s.out) == s.taken
 }
 
-// reserve makes room for n more bytes of output, if the budget allows it.
+// reserve makes room for n more bytes of output, unless memory is scarce.
 func (s *Session) reserve(n int) bool {
 	rest := len(s.out) - s.taken
 	if cap(s.out)-len(s.out) >= n {
 		return true
 	}
-	if cap(s.out) >= rest+n && s.taken >= cap(s.out)/2 {
-		s.moveOutput(s.out[:0])
-		return true
+	if cap(s.out) < rest+n || s.taken < cap(s.out)/2 {
+		if larger := s.env.Buffers.lend(rest + n); larger != nil {
+			s.replaceOutput(larger)
+			return true
+		}
 	}
-	larger := s.env.Buffers.lend(rest + n)
-	if larger == nil && cap(s.out) >= rest+n {
-		s.moveOutput(s.out[:0])
-		return true
-	}
-	if larger == nil {
+	if cap(s.out) < rest+n {
 		return false
 	}
-	old := s.out
-	s.moveOutput(larger)
-	s.env.Buffers.giveBack(old)
+	s.moveOutput(s.out[:0])
 	return true
+}
+
+// require is reserve for a reply that cannot be split. If it fails, the caller tries again after
+// postpone.
+func (s *Session) require(n int) bool {
+	if s.reserve(n) {
+		return true
+	}
+	if len(s.out) > s.taken {
+		return false
+	}
+	larger := s.acquireBuffer(n)
+	if larger != nil {
+		s.replaceOutput(larger)
+	}
+	return larger != nil
+}
+
+// forceRoom is reserve for output that cannot wait; see Buffers.force.
+func (s *Session) forceRoom(n int) {
+	if !s.reserve(n) {
+		s.replaceOutput(s.env.Buffers.force(len(s.out) - s.taken + n))
+		s.flushing = true
+	}
+}
+
+// replaceOutput moves the output to another buffer.
+func (s *Session) replaceOutput(to []byte) {
+	old := s.out
+	s.moveOutput(to)
+	s.env.Buffers.giveBack(old)
 }
 
 // moveOutput copies what is not sent to the front of to.

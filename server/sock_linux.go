@@ -2,6 +2,7 @@ package server
 
 import (
 	"net"
+	"sync/atomic"
 	"syscall"
 	"unsafe"
 
@@ -18,7 +19,8 @@ type sock struct {
 	fd     int      // -1: closed
 	wakeUp func()   // wake, made once
 
-	woken bool // it is in loop.woken, or has not arrived; guarded by loop.mu
+	dropped atomic.Bool // cut was called, from any goroutine
+	woken   bool        // it is in loop.woken, or has not arrived; guarded by loop.mu
 
 	known    bool  // to the poller
 	eager    bool  // it is in loop.eager: it could have gone on when its turn ended
@@ -51,7 +53,10 @@ func newSock(l *loop, nc net.Conn, d wire.Dialect) *sock {
 
 func (c *sock) wake() { c.loop.post(c) }
 
-func (c *sock) cut() { c.loop.post(c) } // the loop asks whether it is cut
+func (c *sock) cut() {
+	c.dropped.Store(true)
+	c.loop.post(c)
+}
 
 // serve passes c to its loop.
 func (c *sock) serve() {
@@ -102,17 +107,19 @@ func (c *sock) work() (more bool, err error) {
 			return c.writable, err
 		}
 	}
+	served := s.Served()
 	if err := c.step(); err != nil {
 		return false, err
 	}
-	if c.want != WantTurn || len(s.Output()) >= highWater {
+	c.noteRequests(s, served)
+	if c.want != WantTurn || s.sendable() >= highWater {
 		if err := c.write(); err != nil || c.behind {
 			return c.writable, err
 		}
 	}
 	switch c.want {
 	case WantInput:
-		return (c.readable || c.loop.draining && !s.Ended()) && !c.blind, nil
+		return (c.readable || c.loop.draining && !s.Ended()) && !c.blind && !s.starved, nil
 	case WantFlush:
 		return !s.Stuck(), nil
 	}
@@ -145,7 +152,7 @@ func (c *sock) read() (full bool, err error) {
 	if len(room) == 0 {
 		full = s.Waiting()
 		switch {
-		case full && draining && !s.Ended():
+		case full && draining && !s.Ended() && !s.starved:
 			s.EOF()
 		case full && c.ended:
 			s.GiveUp() // who may have gone does not wait for a lock or a message
@@ -183,18 +190,17 @@ func (c *sock) read() (full bool, err error) {
 
 // write writes once.
 func (c *sock) write() error {
-	out := c.session.Output()
-	if len(out) == 0 || !c.writable {
-		c.behind = len(out) > 0
+	pending := c.session.sendable()
+	if pending == 0 || !c.writable {
+		c.behind = pending > 0
 		return nil
 	}
-	piece := out[:min(len(out), maxPiece)]
-	var n int
+	n, offered := 0, min(pending, maxPiece)
 	var errno syscall.Errno
-	if c.session.hole > 0 {
-		n, errno = c.loop.vector.send(c.fd, c.session)
+	if c.session.streaming() {
+		n, offered, errno = c.loop.vector.send(c.fd, c.session)
 	} else {
-		n, errno = send(c.fd, piece)
+		n, errno = send(c.fd, c.session.Output()[:offered])
 	}
 	switch {
 	case errno == syscall.EAGAIN, errno == syscall.EINTR:
@@ -202,8 +208,8 @@ func (c *sock) write() error {
 	case errno != 0:
 		return errno
 	}
-	c.writable = n == len(piece) || errno == syscall.EINTR
-	c.behind = n < len(out)
+	c.writable = n == offered || errno == syscall.EINTR
+	c.behind = n < pending
 	c.owed -= n
 	c.session.Sent(n)
 	c.loop.server.env.stats.written.Add(uint64(n))

@@ -23,11 +23,18 @@ type stats struct {
 	flushes  atomic.Uint64
 	metas    atomic.Uint64
 	kicked   atomic.Uint64 // closed for idling, or for a request or a reply that took too long
+
+	silentKicks atomic.Uint64 // closed to make room for a new connection
+	bufferWaits atomic.Uint64
+	reclaimed   [len(reclaimStats)]atomic.Uint64
 }
 
 func (s *stats) reset() {
-	for _, c := range []*atomic.Uint64{&s.accepted, &s.rejected, &s.read, &s.written, &s.yields, &s.flushes, &s.metas, &s.kicked} {
+	for _, c := range []*atomic.Uint64{&s.accepted, &s.rejected, &s.read, &s.written, &s.yields, &s.flushes, &s.metas, &s.kicked, &s.silentKicks, &s.bufferWaits} {
 		c.Store(0)
+	}
+	for i := range s.reclaimed {
+		s.reclaimed[i].Store(0)
 	}
 }
 
@@ -56,17 +63,16 @@ func (s *Session) statistics() {
 		s.line(wire.ErrUnknown)
 		return
 	}
-	s.endStats()
+	s.endLine()
 }
 
-func (s *Session) endStats() {
-	if s.ending = s.ending || !s.reserve(len("END\r\n")); !s.ending {
-		s.line("END")
-	}
+// endLine ends a reply of several lines.
+func (s *Session) endLine() {
+	s.forceRoom(len("END\r\n"))
+	s.line("END")
 }
 
-// stat puts a line into the output. If there is no memory for it the connection
-// ends: the reply must not look whole.
+// stat puts a line into the output. Statistics never wait for memory.
 func (s *Session) stat(name string, value any) {
 	var text string
 	switch v := value.(type) {
@@ -77,9 +83,7 @@ func (s *Session) stat(name string, value any) {
 	default:
 		text = fmt.Sprint(v)
 	}
-	if s.ending = s.ending || !s.reserve(len("STAT  \r\n")+len(name)+len(text)); s.ending {
-		return
-	}
+	s.forceRoom(len("STAT  \r\n") + len(name) + len(text))
 	s.out = wire.AppendStat(s.out, name, text)
 }
 
@@ -126,6 +130,14 @@ func (s *Session) generalStats() {
 	s.stat("bytes", t.Live)
 	s.stat("evictions", t.Evictions)
 	s.stat("idle_kicks", e.stats.kicked.Load())
+	s.stat("silent_kicks", e.stats.silentKicks.Load())
+	s.stat("buffer_bytes", e.Buffers.lent.Load())
+	s.stat("buffer_limit", e.Buffers.Limit())
+	s.stat("buffer_waiters", e.Buffers.waiting.Load())
+	s.stat("buffer_waits", e.stats.bufferWaits.Load())
+	for reason := stallRequest; reason <= stallWait; reason++ {
+		s.stat(reclaimStats[reason], e.stats.reclaimed[reason].Load())
+	}
 	age := int64(0)
 	if t.PreparedSince != 0 {
 		age = max(0, e.Executor.Now()-t.PreparedSince)
@@ -195,7 +207,7 @@ func (s *Session) listConns() {
 	}
 	if s.listing = next + 1; next == 0 {
 		s.listing = 0
-		s.endStats()
+		s.endLine()
 	}
 	s.mark(0)
 }

@@ -36,7 +36,7 @@ func (s *Session) beginTransaction() {
 func (s *Session) endTransaction() {
 	tx := s.tx
 	if b := tx.batch; b != nil {
-		s.env.Buffers.take(-b.cost)
+		s.env.Buffers.refund(b.cost)
 		b.free()
 	}
 	if tx.large() {
@@ -75,14 +75,14 @@ func (s *Session) queue(sent []byte) bool {
 		s.commit()
 		return true
 	}
-	tx.commands++
 	tx.remember(&s.req)
-	if reason := s.enqueue(sent); reason != "" {
-		if tx.failed == 0 {
-			tx.failed, tx.reason = tx.commands, reason
-		}
-		s.env.Buffers.giveBack(tx.queue)
-		tx.queue = nil
+	reason := s.enqueue(sent)
+	if s.repeat {
+		tx.unlearn()
+		return true
+	}
+	if tx.commands++; reason != "" {
+		s.failTransaction(tx.commands, reason)
 		s.line(reason)
 		return true
 	}
@@ -90,7 +90,17 @@ func (s *Session) queue(sent []byte) bool {
 	return true
 }
 
-// enqueue adds the request to the queue, or says why it cannot be there.
+// failTransaction discards the queued commands. Commit then reports the first failure.
+func (s *Session) failTransaction(command int, reason string) {
+	tx := s.tx
+	if tx.failed == 0 {
+		tx.failed, tx.reason = command, reason
+	}
+	s.env.Buffers.giveBack(tx.queue)
+	tx.queue = nil
+}
+
+// enqueue adds the request to the queue, postpones it, or says why it cannot be there.
 func (s *Session) enqueue(sent []byte) (reason string) {
 	tx, r := s.tx, &s.req
 	n := 1
@@ -115,8 +125,9 @@ func (s *Session) enqueue(sent []byte) (reason string) {
 		return wire.ErrManyRequests
 	}
 	if len(tx.queue)+len(sent) > cap(tx.queue) {
-		larger := s.env.Buffers.lend(len(tx.queue) + len(sent))
+		larger := s.acquireBuffer(len(tx.queue) + len(sent))
 		if larger == nil {
+			s.repeat = s.postpone()
 			return wire.ErrNoMemory
 		}
 		larger = append(larger, tx.queue...)

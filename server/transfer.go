@@ -91,8 +91,7 @@ func (t *Transfer) ready() bool {
 }
 
 // transferSome puts what there is of a transfer, which is ready, into the output.
-// It reports false if there is no room before some output is taken.
-func (s *Session) transferSome() bool {
+func (s *Session) transferSome() {
 	t := s.transfer
 	t.mu.Lock()
 	failure, known, announced, piece := t.failure, t.known, t.announced, t.piece
@@ -103,9 +102,8 @@ func (s *Session) transferSome() bool {
 		s.ending = true // a backup that is cut short must not look whole
 		s.endTransfer()
 	case failure != "":
-		if s.ending = !s.reserve(len(failure) + replyRoom); !s.ending { // it may name a long path
-			s.line(failure)
-		}
+		s.forceRoom(len(failure) + replyRoom) // it may name a long path
+		s.line(failure)
 		s.endTransfer()
 	case !announced:
 		word := "SNAPSHOT"
@@ -114,7 +112,7 @@ func (s *Session) transferSome() bool {
 		}
 		s.out = wire.AppendSnapshot(s.out, word, t.position, t.size)
 	case piece != nil:
-		return s.takePiece(piece)
+		s.takePiece(piece)
 	default:
 		if t.WithBytes {
 			s.line("")
@@ -122,26 +120,20 @@ func (s *Session) transferSome() bool {
 		s.endTransfer()
 	}
 	s.mark(0)
-	return true
 }
 
-// takePiece copies a piece to the output.
-func (s *Session) takePiece(piece []byte) bool {
-	if !s.reserve(len(piece) + replyRoom) {
-		if len(s.out) > s.taken {
-			return false
-		}
-		s.ending = true // there is no memory, and a backup that is cut short must not look whole
-		s.endTransfer()
-		return true
+// takePiece copies a piece to the output, or as much as fits if memory is scarce.
+func (s *Session) takePiece(piece []byte) {
+	s.reserve(len(piece))
+	n := min(len(piece), cap(s.out)-len(s.out))
+	s.out = append(s.out, piece[:n]...)
+	if piece = piece[n:]; len(piece) == 0 {
+		piece = nil
+		defer s.transfer.release()
 	}
-	s.out = append(s.out, piece...)
-	s.mark(0)
 	s.transfer.mu.Lock()
-	s.transfer.piece = nil
+	s.transfer.piece = piece
 	s.transfer.mu.Unlock()
-	s.transfer.release()
-	return true
 }
 
 func (s *Session) endTransfer() {

@@ -11,7 +11,7 @@ func (l *loop) turn(c *sock) {
 	switch {
 	case c.fd < 0 || c.eager:
 		return
-	case !c.known && !l.admit(c) || l.server.cut.Load():
+	case !c.known && !l.admit(c) || l.server.cut.Load() || c.dropped.Load():
 		l.remove(c)
 		return
 	case c.rubble > 0:
@@ -23,10 +23,20 @@ func (l *loop) turn(c *sock) {
 	}
 	s := c.session
 	served := s.Served()
+	if s.mustRelease() {
+		c.readable, c.writable = true, true // the poller may not have reported progress yet
+	}
 	l.desk.lend(s)
 	more, err := c.work()
 	l.desk.clear(s)
+	if s.report(!more); err == nil && s.mustRelease() {
+		more, err = true, s.release()
+	}
 	switch {
+	case err == errReclaimed:
+		l.server.env.hangups.log(l.server.env.Logger, s.now(), s.dialect, err.Error())
+		l.remove(c)
+		return
 	case err != nil:
 		l.remove(c)
 		return
@@ -56,6 +66,7 @@ func (l *loop) admit(c *sock) bool {
 		l.socks = append(l.socks, nil)
 	}
 	l.socks[c.fd] = c
+	limitUnsent(c.fd, minUnsent)
 	return l.poller.add(c.fd) == nil
 }
 
@@ -65,11 +76,16 @@ func (l *loop) limit(c *sock, served bool) {
 	env, s := &l.server.env, c.session
 	switch {
 	case c.behind:
+		if c.readable && !c.writable && l.sendQueues.due == 0 {
+			l.sendQueues.due = l.now() + widenInterval
+		}
 		if c.in != &l.writes || c.owed <= 0 {
-			c.owed = min(len(s.Output()), writePiece)
+			c.owed = min(s.sendable(), writePiece)
 			l.restart(c, &l.writes, env.WriteTimeout)
 		}
-	case c.blind && s.Waiting():
+	case s.starved:
+		c.stopTiming()
+	case (c.blind || s.backlogged()) && s.Waiting():
 		if c.in != &l.blinds {
 			l.restart(c, &l.blinds, env.RequestTimeout)
 		}
@@ -94,6 +110,9 @@ func (l *loop) restart(c *sock, d *countdown, limit time.Duration) {
 // nextDue returns when the first time is over, or 0.
 func (l *loop) nextDue() time.Duration {
 	due := l.drainAt
+	if d := l.sendQueues.due; d != 0 && (due == 0 || d < due) {
+		due = d
+	}
 	for _, d := range [...]*countdown{&l.idle, &l.requests, &l.writes, &l.lingers, &l.blinds} {
 		if d.first != nil && (due == 0 || d.first.due < due) {
 			due = d.first.due
@@ -118,6 +137,9 @@ func (l *loop) expire() {
 	for c := l.blinds.pop(l.now()); c != nil; c = l.blinds.pop(l.now()) {
 		c.session.GiveUp() // that the client has gone would not be noticed
 		l.turn(c)
+	}
+	if due := l.sendQueues.due; due != 0 && l.now() >= due {
+		l.widen()
 	}
 	if l.drainAt != 0 && l.now() >= l.drainAt {
 		l.drainAt, l.draining = 0, true

@@ -9,7 +9,7 @@ import (
 )
 
 // TestUploadsAreCharged: values that are not complete count as memory. When
-// too many are under way, some are refused, their bodies swallowed, and small
+// too many have stalled, some are refused, their bodies swallowed, and small
 // requests go on as ever.
 func TestUploadsAreCharged(t *testing.T) {
 	const size = 1_000_000
@@ -34,6 +34,7 @@ func TestUploadsAreCharged(t *testing.T) {
 	if now, limit := occupied(), baseline+16<<20+64*memoryPerClient+memorySlack; now > limit {
 		t.Errorf("%d bytes in use with uploads under way, more than %d", now, limit)
 	}
+	expectPositive(t, small, "reclaimed_requests")
 	refused := 0
 	for i, c := range uploads {
 		_, onWeensy := at.of(i)

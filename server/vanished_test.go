@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"weensydb"
 )
@@ -73,26 +74,21 @@ func TestIdleTransaction(t *testing.T) {
 	small.ask(t, "commit\r\n", "STORED\r\nCOMMITTED #")
 }
 
-// TestMessageWithoutRoom: a message for which there is no room in the server's buffers is not
-// received: it is still there when others have given some back.
+// TestMessageWithoutRoom: recv waits for buffer memory, and the message is not lost.
 func TestMessageWithoutRoom(t *testing.T) {
 	db := openWith(t, nil)
 	c := dial(t, db.MemcacheAddr())
 	value := strings.Repeat("x", 900_000)
 	c.ask(t, fmt.Sprintf("send a %d\r\n%s\r\n", len(value), value), "SENT #1\r\n")
-	var greedy []*conn
-	for full := false; !full; {
-		g := dial(t, db.MemcacheAddr())
-		g.ask(t, fmt.Sprintf("begin\r\nset k 0 0 %d\r\n%s\r\n", len(value), value), "OK\r\n")
-		line, _ := readLine(g.in)
-		full = line != "QUEUED"
-		greedy = append(greedy, g)
-	}
-	c.ask(t, "cache_memlimit 8\r\n", "OK\r\n") // less than they hold
-	c.ask(t, "recv a\r\n", "SERVER_ERROR out of memory writing get response\r\n")
-	for _, g := range greedy {
-		g.Close()
-	}
-	expectConnections(t, c, 1)
+	stall(t, db, 12, setOf("k", bigSize)[:600_000])
+	expectPositive(t, c, "buffer_waits")
 	c.ask(t, "recv a\r\n", fmt.Sprintf("MESSAGE a %d #1\r\n%s\r\n", len(value), value))
+}
+
+// TestBackloggedWait: more than 2 KiB behind a wait limits it to RequestTimeout, even if the
+// server has read all of it.
+func TestBackloggedWait(t *testing.T) {
+	db := openWith(t, func(c *weensydb.Config) { c.RequestTimeout = time.Second })
+	c := dial(t, db.MemcacheAddr())
+	c.ask(t, "recv a 600000\r\n"+strings.Repeat("mn\r\n", 600), "EMPTY\r\nMN\r\n")
 }

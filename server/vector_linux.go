@@ -16,13 +16,16 @@ func (v *vector) add(b []byte) {
 	}
 }
 
-// send sends the output of a session that has a hole, with the value that belongs there.
-func (v *vector) send(fd int, s *Session) (int, syscall.Errno) {
+// send sends the output of a session that streams a value. It also returns how much it tried to send.
+func (v *vector) send(fd int, s *Session) (sent, offered int, _ syscall.Errno) {
 	lockcheck.NoneHeld("write")
-	s.pieces(v.add)
+	s.pieces(maxPiece, func(b []byte) {
+		v.add(b)
+		offered += len(b)
+	})
 	msg := syscall.Msghdr{Iov: &(*v)[0], Iovlen: uint64(len(*v))}
 	n, _, err := syscall.RawSyscall(syscall.SYS_SENDMSG, uintptr(fd), uintptr(unsafe.Pointer(&msg)), syscall.MSG_NOSIGNAL)
 	clear(*v) // it keeps nothing in memory
 	*v = (*v)[:0]
-	return int(n), err
+	return int(n), offered, err
 }

@@ -1,0 +1,165 @@
+package server
+
+import (
+	"cmp"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"weensydb/lockcheck"
+	"weensydb/store"
+)
+
+// admission is the queue of requests that wait for buffer memory.
+//
+// A stalled upload looks like a healthy one until it has been given memory, so in a first-come
+// queue a healthy client would wait for every stalled client ahead of it to be found out. Grants
+// therefore rotate between three waiters: the oldest, which rules out starvation; the newest,
+// which lets a client pass a backlog; and the oldest on a proven connection, one that has
+// completed a large request before.
+//
+// Waiters keep what they hold, such as the first half of a transaction, and could deadlock. So
+// one request at a time gets the overdraft, and is granted all that it needs until it completes.
+type admission struct {
+	waiting atomic.Int32 // len(queue)
+
+	mu        lockcheck.Mutex // guards the rest, and the claims
+	claims    map[*claim]struct{}
+	queue     []*claim // by arrival
+	queueHeld int64    // bytes held by the claims in queue
+	arrivals  uint64
+	grants    uint // selects the next waiter
+	overdraft *claim
+	suspicion int // reclaims, minus requests that completed after a wait on unproven connections
+	timer     *time.Timer
+}
+
+// A claim represents a session that waits for memory, or holds some while it waits for its client.
+type claim struct {
+	wake      func()
+	interrupt func() // ends a blocked write; nil if the driver never blocks
+
+	granted atomic.Bool // need has been charged for the session
+	revoked atomic.Bool // the session must release its memory
+
+	need      int64  // bytes
+	request   uint64 // Session.served when the request first waited
+	arrival   uint64 // orders the queue; 0 if no request has waited
+	queued    time.Time
+	suspicion int // admission.suspicion at arrival
+	proven    bool
+
+	usage
+	since   time.Time // the last progress
+	suspect bool      // suspectGrace applies
+}
+
+// usage is what a session holds, and what keeps it from releasing that.
+type usage struct {
+	held  int64 // bytes
+	pin   store.PinRef
+	stall stall
+}
+
+// A demand is a session's request for need more bytes.
+type demand struct {
+	need, held int64
+	request    uint64
+	proven     bool
+}
+
+// enqueue has c granted what it demands, now or later, and woken.
+func (b *Buffers) enqueue(c *claim, d demand) {
+	b.mu.Lock()
+	b.trackLocked(c)
+	if c.arrival == 0 || c.request != d.request { // a request that waits again keeps its place
+		b.arrivals++
+		c.arrival, c.queued, c.suspicion, c.suspect = b.arrivals, time.Now(), b.suspicion, false
+		if b.overdraft == c {
+			b.overdraft = nil
+		}
+	}
+	c.need, c.request, c.proven, c.usage = d.need, d.request, d.proven, usage{held: d.held}
+	c.revoked.Store(false)
+	c.granted.Store(b.overdraft == c)
+	if b.overdraft == c {
+		b.lent.Add(c.need)
+		b.mu.Unlock()
+		c.wake()
+		return
+	}
+	if len(b.queue) == 0 {
+		b.timer.Reset(busyInterval)
+	}
+	i, _ := b.findLocked(c)
+	b.queue = slices.Insert(b.queue, i, c)
+	b.queueHeld += c.held
+	b.dispatchAndUnlock()
+}
+
+// withdraw forgets c, whose session holds no memory any more.
+func (b *Buffers) withdraw(c *claim, completed bool) {
+	b.mu.Lock()
+	if i, found := b.findLocked(c); found {
+		b.dequeueLocked(i)
+	} else if c.granted.Swap(false) {
+		b.refund(c.need)
+	}
+	if completed && c.arrival != 0 && !c.proven {
+		b.suspicion--
+	}
+	if b.overdraft == c {
+		b.overdraft = nil
+	}
+	delete(b.claims, c)
+	b.dispatchAndUnlock()
+}
+
+func (b *Buffers) findLocked(c *claim) (int, bool) {
+	return slices.BinarySearchFunc(b.queue, c, func(x, y *claim) int { return cmp.Compare(x.arrival, y.arrival) })
+}
+
+func (b *Buffers) dequeueLocked(i int) {
+	b.queueHeld -= b.queue[i].held
+	b.queue = slices.Delete(b.queue, i, i+1)
+}
+
+// dispatchAndUnlock grants what fits, releases mu, and wakes the sessions.
+func (b *Buffers) dispatchAndUnlock() {
+	var granted []*claim
+	for len(b.queue) > 0 {
+		i := b.nextLocked()
+		c := b.queue[i]
+		if !b.take(c.need, b.admitLimit()) {
+			// Above the limit, wait for running requests to release memory first.
+			if b.overdraft != nil || b.lent.Load()-b.queueHeld > b.Limit() {
+				break
+			}
+			b.overdraft = c
+			b.lent.Add(c.need)
+		}
+		b.grants++
+		b.dequeueLocked(i)
+		c.suspect = b.suspectLocked(c)
+		c.granted.Store(true)
+		granted = append(granted, c)
+	}
+	b.waiting.Store(int32(len(b.queue)))
+	b.mu.Unlock()
+	for _, c := range granted {
+		c.wake()
+	}
+}
+
+// nextLocked returns the index of the waiter whose turn it is.
+func (b *Buffers) nextLocked() int {
+	switch b.grants % 3 {
+	case 0:
+		return 0
+	case 1:
+		if i := slices.IndexFunc(b.queue, func(c *claim) bool { return c.proven }); i >= 0 {
+			return i
+		}
+	}
+	return len(b.queue) - 1
+}

@@ -1,0 +1,190 @@
+package server
+
+import (
+	"errors"
+
+	"weensydb/wire"
+)
+
+// account is a session's state in the buffer budget.
+type account struct {
+	claim     *claim // or nil
+	interrupt func() // see claim.interrupt
+	starved   bool   // the claim is in the queue, or its grant has not been collected
+	missing   int64  // bytes that acquire last failed to get
+	credit    int64  // bytes granted and not yet used; refunded at the end of the step
+	moved     int64  // bytes received and sent since the last progress
+	acquired  bool   // a large request is under way
+	proven    bool   // a large request has completed; see admission
+	revoked   bool   // memory was reclaimed since the session last held none
+}
+
+// smallRequest is the most that a session may hold and still bypass the queue, in bytes.
+const smallRequest = 128 << 10
+
+// errReclaimed ends a connection whose unread replies were discarded.
+var errReclaimed = errors.New("the client does not read its replies, and others need the memory")
+
+// holding returns how many bytes the session is charged.
+func (s *Session) holding() int64 {
+	n := bufferCost(cap(s.in)) + bufferCost(cap(s.out)) + s.listed + s.stream.cost
+	if tx := s.tx; tx != nil {
+		if n += bufferCost(cap(tx.queue)); tx.batch != nil {
+			n += tx.batch.cost
+		}
+	}
+	return n
+}
+
+// acquire charges n bytes that the current request cannot do without. If it fails, the caller
+// tries again after postpone. It takes no lock, so it may be called with a stripe locked.
+func (s *Session) acquire(n int64) bool {
+	b := s.env.Buffers
+	switch {
+	case n <= s.credit:
+		s.credit -= n
+	case !b.contended() && b.take(n, b.admitLimit()):
+	case !s.tx.large() && s.holding()+n <= smallRequest && b.take(n, b.Limit()):
+	default:
+		s.missing = n
+		return false
+	}
+	return true
+}
+
+// acquireBuffer is acquire for a buffer of at least n bytes. It returns nil on failure.
+func (s *Session) acquireBuffer(n int) []byte {
+	if n > maxBuffer {
+		s.missing = 0
+		return nil
+	}
+	if !s.acquire(bufferCost(n)) {
+		return nil
+	}
+	return s.env.Buffers.allocate(n)
+}
+
+// postpone suspends the session after acquire has failed: until its output is sent, which frees
+// memory and shows that the client reads, or else until the memory is granted. It returns false
+// if the request exceeds the whole budget and must be refused.
+func (s *Session) postpone() bool {
+	if len(s.out) > s.taken {
+		s.flushing = true
+		return true
+	}
+	b, need, held := s.env.Buffers, s.missing, s.holding()
+	if s.missing = 0; need == 0 || held+need > b.Limit() {
+		return false
+	}
+	s.starved = true
+	s.env.stats.bufferWaits.Add(1)
+	b.enqueue(s.ownClaim(), demand{need: need, held: held, request: s.served, proven: s.proven})
+	return true
+}
+
+// collectGrant ends a wait for memory.
+func (s *Session) collectGrant() {
+	s.claim.granted.Store(false)
+	s.starved = false
+	s.credit += s.claim.need
+}
+
+func (s *Session) ownClaim() *claim {
+	if s.claim == nil {
+		s.claim = &claim{wake: s.wake, interrupt: s.interrupt}
+	}
+	return s.claim
+}
+
+// stall returns what the session is waiting for, given that it cannot run now.
+func (s *Session) stall() stall {
+	switch {
+	case s.sendable() > 0:
+		return stallReply
+	case s.waiting && s.ticket.Cancel != nil && !s.ticket.done.Load():
+		return stallWait
+	case s.waiting || s.transfer != nil || s.Stuck():
+		return notStalled
+	case s.tx.large():
+		return stallTransaction
+	case len(s.in)-s.begin >= smallBuffer:
+		return stallRequest
+	}
+	return stallIdle
+}
+
+// report tells the budget what the session holds. A driver calls it before it waits (blocked) or
+// lets others run.
+func (s *Session) report(blocked bool) {
+	if s.starved {
+		return
+	}
+	u := usage{held: s.holding(), pin: s.res.Pinned.Ref()}
+	if u.held == 0 && !s.streaming() {
+		if s.claim != nil {
+			s.env.Buffers.withdraw(s.claim, !s.revoked)
+		}
+		s.proven = !s.revoked && (s.proven || s.acquired)
+		s.claim, s.acquired, s.revoked, s.moved = nil, false, false, 0
+		return
+	}
+	if blocked {
+		u.stall = s.stall()
+	}
+	if u.stall == notStalled && s.claim == nil {
+		return
+	}
+	progressed := s.moved > (u.held+int64(s.stream.size))/progressShare
+	if progressed {
+		s.moved = 0
+	}
+	s.env.Buffers.report(s.ownClaim(), u, progressed)
+}
+
+// mustRelease reports whether the driver has to call release.
+func (s *Session) mustRelease() bool { return s.claim != nil && s.claim.revoked.Load() }
+
+// release gives up the memory of a stalled session at the least cost to its client. The session
+// then needs another step, unless the error says that the connection must be closed.
+func (s *Session) release() error {
+	s.claim.revoked.Store(false)
+	reason := s.stall()
+	switch reason {
+	case notStalled, stallIdle:
+		s.shrink()
+		return nil
+	case stallRequest:
+		s.parser.Shed()
+	case stallTransaction:
+		s.failTransaction(max(1, s.tx.commands), wire.ErrNoMemory)
+	case stallWait:
+		s.GiveUp()
+	}
+	s.revoked = true
+	s.env.stats.reclaimed[reason].Add(1)
+	if reason == stallReply {
+		return errReclaimed
+	}
+	return nil
+}
+
+// shrink moves input and output to smaller buffers where they fit, and where the current request
+// does not depend on the present ones.
+func (s *Session) shrink() {
+	b := s.env.Buffers
+	if rest := len(s.in) - s.begin; cap(s.in) > smallBuffer && !s.pointed() && rest <= cap(s.in)/2 {
+		s.moveInput(b.force(rest))
+		s.inFull = false
+	}
+	if rest := len(s.out) - s.taken; cap(s.out) > smallBuffer && (!s.pointed() || s.streaming()) && rest <= smallBuffer {
+		s.replaceOutput(b.lend(rest))
+	}
+}
+
+// dropClaim ends a wait for memory, if there is one, when the session ends.
+func (s *Session) dropClaim() {
+	if s.claim != nil {
+		s.env.Buffers.withdraw(s.claim, false)
+		s.claim, s.starved = nil, false
+	}
+}

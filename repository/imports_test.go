@@ -154,7 +154,15 @@ var rooms = map[string]room{
 			"github.com/anishathalye/porcupine": "checks histories for linearizability",
 		},
 	},
-	"bench/hitratio": {},
+	"bench/hitratio":    {},
+	"internal/testutil": {}, // all tests may import it
+	"test/compat": {
+		tests: why{
+			"weensydb":                    "opens the directories of a release",
+			"weensydb/peer":               "opens its peer log",
+			"weensydb/commit/transaction": "opens its transaction manager log",
+		},
+	},
 	"store": {
 		imports: why{
 			"weensydb/lock":         "the state of locks and mailboxes, which a Table owns",
@@ -328,7 +336,7 @@ func checkImports(tree fs.FS, table map[string]room) []string {
 			switch _, byCode := r.imports[imported]; {
 			case !isTest && r.never[imported] != "":
 				faults = append(faults, fmt.Sprintf("%s: imports %s, but %s", name, imported, r.never[imported]))
-			case isStandard(imported):
+			case isStandard(imported), isTest && imported == "weensydb/internal/testutil":
 			case byCode && isTest, isTest && imported == importPath(dir):
 			case byCode:
 				used[dir+" "+imported] = true

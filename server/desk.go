@@ -78,10 +78,6 @@ func (s *Session) atRest() bool {
 // leave takes back a session that is at rest.
 func (d *desk) leave(s *Session, m *memory) {
 	m.newest, m.hurried, m.proven = s.newest, s.ticket.Impatient, s.proven
-	if s.large {
-		s.forget() // what the last request points to has been given back
-		s.large = false
-	}
 	if s.waiting {
 		m.wait = &wait{s.ticket, s.req.Op, s.op.Lock}
 		s.ticket, s.waiting = nil, false
@@ -135,12 +131,10 @@ func (d *desk) clear(s *Session) {
 	if s.pointed() {
 		return
 	}
-	s.large = s.large || cap(s.in) > deskSize || cap(s.out) > deskSize
 	if rest := len(s.in) - s.begin; rest == 0 || rest < smallBuffer && cap(s.in) > smallBuffer {
 		old := s.in
 		s.in, s.begin = append(d.small(rest), s.in[s.begin:]...), 0
-		d.put(&d.in, old)
-		if rest > 0 && cap(old) > deskSize {
+		if d.put(&d.in, old); cap(old) > deskSize || cap(old) > smallBuffer && d.in == nil {
 			s.forget()
 		}
 	}
@@ -148,6 +142,7 @@ func (d *desk) clear(s *Session) {
 		old := s.out
 		s.moveOutput(d.small(rest))
 		d.put(&d.out, old)
+		s.res.Value = nil
 	}
 }
 

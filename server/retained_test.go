@@ -20,6 +20,8 @@ func TestIdleKeepsNothing(t *testing.T) {
 		{"set", set, "", "STORED"},
 		{"get", "get k\r\n", "", "END"},
 		{"transaction", "begin\r\n" + set + "get k\r\ncommit\r\n", "", "COMMITTED"},
+		{"incomplete request behind a set", set + "get", "", "STORED"},
+		{"failed transaction", "begin\r\nbad\r\n" + set, "", "QUEUED"},
 		{"message", send + "recv a\r\n", "", "x"},
 		{"awaited message", "recv a 100000\r\n", send, "x"},
 	} {

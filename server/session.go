@@ -72,7 +72,6 @@ type Session struct {
 	in       []byte // [begin:] is input that is not consumed
 	begin    int
 	inFull   bool // the last input filled the buffer: a larger one would do better
-	large    bool // it has had buffers that the desk does not keep
 	eof      bool
 	waiting  bool // the request in op waits for the ticket
 	held     bool // op waits for room in out

@@ -51,11 +51,11 @@ func (s *Session) backlogged() bool { return s.waiting && s.apart() && len(s.in)
 // forget lets go of the last request, which is over. It points into buffers that have been
 // given back: as long as it does they stay in memory, and nobody counts them.
 func (s *Session) forget() {
-	if s.waiting || s.dump > 0 {
+	if s.waiting {
 		return // it is not over, and points to none
 	}
 	s.parser.Forget()
-	s.req, s.op = wire.Request{}, store.Request{}
+	s.req, s.op = wire.Request{Op: s.req.Op}, store.Request{} // a dump goes on by its Op
 	s.res = store.Result{Room: s.res.Room, Stream: s.res.Stream, Pinned: s.res.Pinned}
 }
 
@@ -84,7 +84,7 @@ func (s *Session) moveInput(to []byte) {
 	s.in, s.begin = append(to, old[s.begin:]...), 0
 	s.tx.unlearn()
 	s.env.Buffers.giveBack(old)
-	if cap(old) > cap(to) {
+	if cap(old) > smallBuffer {
 		s.forget()
 	}
 }

@@ -17,6 +17,9 @@ import (
 // exactly it is kept.
 const shortly = 200 * time.Millisecond
 
+// beyondPauses is a limit that some clients of a test must stay within, even if the machine pauses.
+const beyondPauses = 1500 * time.Millisecond
+
 // expectConnections waits until the server has n connections, that of c among them.
 func expectConnections(t testing.TB, c *conn, n int) {
 	t.Helper()
@@ -69,21 +72,13 @@ func TestRequestTimeout(t *testing.T) {
 }
 
 func TestIdleTimeout(t *testing.T) {
-	db := openWith(t, func(c *weensydb.Config) { c.IdleTimeout = shortly })
+	db := openWith(t, func(c *weensydb.Config) { c.IdleTimeout = beyondPauses })
 	stop, busy := make(chan struct{}), sync.WaitGroup{}
+	c := dial(t, db.MemcacheAddr()) // older than the idle ones
 	busy.Go(func() {
-		c, err := connect(db.MemcacheAddr())
-		if err != nil {
-			t.Error(err)
-			return
-		}
-		defer c.Close()
-		for before, last := time.Now(), time.Now(); ; before, last = last, time.Now() {
+		for {
 			_, _ = c.Write([]byte("mn\r\n"))
 			line, err := readLine(c.in)
-			if err != nil && time.Since(before) > shortly {
-				return // the machine paused: it was idle
-			}
 			if line != "MN" {
 				t.Errorf("a client that is not idle: %q (%v)", line, err)
 				return
@@ -91,44 +86,39 @@ func TestIdleTimeout(t *testing.T) {
 			select {
 			case <-stop:
 				return
-			default:
+			case <-time.After(10 * time.Millisecond):
 			}
 		}
 	})
+	var idle []*conn
 	for _, addr := range []string{db.WeensyAddr(), db.MemcacheAddr()} {
-		dial(t, addr).expectEOF(t)
 		c := dial(t, addr)
-		c.send(t, "get k\r\n")
-		c.expect(t, "END\r\n")
+		c.ask(t, "get k\r\n", "END\r\n")
+		idle = append(idle, c, dial(t, addr))
+	}
+	for _, c := range idle {
 		c.expectEOF(t)
 	}
 	close(stop)
 	busy.Wait()
+	c.ask(t, "mn\r\n", "MN\r\n")
 }
 
 func TestWriteTimeout(t *testing.T) {
-	db := openWith(t, func(c *weensydb.Config) { c.WriteTimeout = shortly })
-	bystander := dial(t, db.MemcacheAddr())
-	bystander.ask(t, "set big 0 0 1000000\r\n"+strings.Repeat("b", 1_000_000)+"\r\n", "STORED\r\n")
+	db := openWith(t, func(c *weensydb.Config) { c.WriteTimeout = beyondPauses })
+	reader, reply := dial(t, db.MemcacheAddr()), valueOf("big", bigSize)
+	reader.ask(t, setOf("big", bigSize)+"get big\r\n", "STORED\r\n"+reply)
 	for _, addr := range []string{db.WeensyAddr(), db.MemcacheAddr()} {
-		c := dial(t, addr)
-		c.send(t, strings.Repeat("get big\r\n", 100))
-		expectConnections(t, bystander, 1)
+		dial(t, addr).send(t, strings.Repeat("get big\r\n", 100))
 	}
-	t.Run("one that takes them is not closed", func(t *testing.T) {
-		c := dial(t, db.MemcacheAddr())
-		reply := "VALUE big 0 1000000\r\n" + strings.Repeat("b", 1_000_000) + "\r\nEND\r\n"
-		for start, last := time.Now(), time.Now(); time.Since(start) < 3*shortly; last = time.Now() {
-			c.send(t, strings.Repeat("get big\r\n", 3))
-			got, err := c.take(3 * len(reply))
-			if err != nil && time.Since(last) > shortly {
-				t.Skip("the machine paused: it did not take them")
-			}
-			if got != strings.Repeat(reply, 3) {
-				t.Fatalf("%d bytes (%v)", len(got), err)
-			}
+	eventually(t, func() error {
+		reader.ask(t, "get big\r\nget big\r\n", reply+reply)
+		if n := statOf(t, reader, "idle_kicks"); n != 2 {
+			return fmt.Errorf("%d connections were closed, want 2", n)
 		}
+		return nil
 	})
+	expectConnections(t, reader, 1)
 }
 
 func TestMaxConns(t *testing.T) {

@@ -1,0 +1,78 @@
+# Shared by run and soak, whose arguments select steps by name.
+set -euo pipefail
+
+export CI=true                  # a test whose tool is missing fails instead of skipping
+export GORACE=atexit_sleep_ms=0 # or every child process sleeps a second before it exits
+
+# The browser driver is slow to compile for each system and build mode.
+lean=-tags=nobrowser
+
+selected=("$@")
+steps=()
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+# step NAME COMMAND... runs a command, and ends the script if it fails.
+step() {
+	local name=$1 began=$SECONDS status
+	shift
+	steps+=("$name")
+	[[ ${#selected[@]} = 0 || " ${selected[*]} " = *" $name "* ]] || return 0
+	echo "=== $name"
+	set +e # "command || ..." would disable -e inside the command
+	(
+		set -e
+		"$@"
+	)
+	status=$?
+	set -e
+	if [ $status != 0 ]; then
+		echo "FAILED: step $name after $((SECONDS - began)) s, with TEST_SEED=$TEST_SEED"
+		exit 1
+	fi
+	echo "--- ok: $name, $((SECONDS - began)) s"
+}
+
+finish() {
+	local name
+	for name in ${selected[@]+"${selected[@]}"}; do
+		if [[ " ${steps[*]} " != *" $name "* ]]; then
+			echo "FAILED: unknown step $name; the steps are: ${steps[*]}"
+			exit 2
+		fi
+	done
+	echo "=== passed in $SECONDS s, with TEST_SEED=$TEST_SEED"
+}
+
+# reported go test ... runs tests without the result cache and ends with a list of
+# the failures. Four packages run at a time, since many tests wait for children.
+reported() {
+	[ -x "$work/report" ] || go build -o "$work/report" ./test/report
+	GOFLAGS="${GOFLAGS-} -count=1 -p=4" "$@" -json | "$work/report"
+}
+
+# in_modules COMMAND... runs a command in every Go module.
+in_modules() {
+	local file
+	for file in $(find . -name go.mod -not -path '*/testdata/*' | sort); do
+		(cd "${file%/*}" && "$@")
+	done
+}
+
+# install_tools installs the programs that tests need, given as program:Debian package.
+install_tools() {
+	local missing=() tool
+	for tool in git:git gcc:build-essential ps:procps memcached:memcached memccapable:libmemcached-tools \
+		strace:strace fusermount3:fuse3 redis-server:redis-server chromium:chromium; do
+		command -v "${tool%:*}" >/dev/null || missing+=("${tool#*:}")
+	done
+	if [ ${#missing[@]} -gt 0 ]; then
+		if [ "$(id -u)" != 0 ]; then
+			echo "install these Debian packages, or run as root: ${missing[*]}"
+			return 1
+		fi
+		apt-get update -qq
+		DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" </dev/null
+	fi
+	in_modules go mod download
+}

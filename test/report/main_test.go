@@ -1,0 +1,41 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+// TestReport runs the go command on packages that fail in different ways.
+func TestReport(t *testing.T) {
+	cases := []struct{ name, source, detail, summary string }{
+		{"pass", `func TestA(*testing.T) {}`, "ok  \tm/pass", " passed, 5 failed"},
+		{"fail", `func TestA(t *testing.T) { t.Error("mismatch") }`, "mismatch", "FAILED: m/fail TestA\n"},
+		{"crash", `func TestA(*testing.T) { go panic("boom"); select {} }`, "panic: boom", "FAILED: m/crash TestA (running"},
+		{"hang", `func TestA(*testing.T) { select {} }`, "test timed out", "FAILED: m/hang TestA (running"},
+		{"build", `func TestA(*testing.T) { missing() }`, "undefined: missing", "FAILED: m/build (build failed)"},
+		{"setup", `func TestMain(*testing.M) { panic("early") }`, "panic: early", "FAILED: m/setup (outside"},
+	}
+	files := fstest.MapFS{"go.mod": {Data: []byte("module m\n")}}
+	for _, c := range cases {
+		files[c.name+"/a_test.go"] = &fstest.MapFile{Data: []byte("package a\nimport \"testing\"\n" + c.source)}
+	}
+	cmd := exec.Command("go", "test", "-json", "-vet=off", "-timeout=3s", "./...")
+	cmd.Dir = t.TempDir()
+	if err := os.CopyFS(cmd.Dir, files); err != nil {
+		t.Fatal(err)
+	}
+	events, err := cmd.CombinedOutput()
+	var out strings.Builder
+	if report(bytes.NewReader(events), &out) {
+		t.Errorf("no failure was reported; go test: %v", err)
+	}
+	for _, c := range cases {
+		if !strings.Contains(out.String(), c.detail) || !strings.Contains(out.String(), c.summary) {
+			t.Errorf("want %q and %q in:\n%s", c.detail, c.summary, &out)
+		}
+	}
+}

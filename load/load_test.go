@@ -23,7 +23,7 @@ var tried = map[string]func(*Config){
 	"ETC":            func(c *Config) { c.KeySize, c.ValueSize, c.Zipf, c.Reads = etc, etc, 0.99, 0.5 },
 	"pages":          func(c *Config) { c.Page = 100 },
 	"transactions":   func(c *Config) { c.Transaction, c.Reads = 2, 0.5 },
-	"a rate":         func(c *Config) { c.Rate = 20_000 },
+	"a rate":         func(c *Config) { c.Rate = 400 }, // low, so that the backlog of a pause clears
 	// More than the sockets have room for, in both directions at once.
 	"large values": func(c *Config) {
 		c.ValueSize, c.Keys, c.Pipeline, c.Connections, c.Reads = "100000-200000", 5, 16, 1, 0.5

@@ -62,4 +62,10 @@
 // what is sent behind a request that waits would wait, too. Everything else about locks and
 // mailboxes (mutex.go, grant.go, election.go, mailbox.go) is the same inside a program and
 // on the network: it asks a Coordinator.
+//
+// # Limits on replies
+//
+// A line may have 2 KiB and a value 512 MiB; memory is allocated as the bytes arrive.
+// Prepared accepts 1,024 transactions of 2,048 keys each. A reply beyond these limits
+// closes the connection and fails the call.
 package client

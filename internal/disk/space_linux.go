@@ -1,0 +1,44 @@
+package disk
+
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	zfsMagic  = 0x2fc12fc1
+	noCOWFlag = 0x00800000 // FS_NOCOW_FL in linux/fs.h
+)
+
+// Space returns the bytes available in dir, and whether overwriting a file there
+// can need new space. It returns 0, false if that is not known.
+func Space(dir string) (free int64, copyOnWrite bool) {
+	var s unix.Statfs_t
+	if unix.Statfs(dir, &s) != nil {
+		return 0, false
+	}
+	switch uint32(s.Type) {
+	case unix.BTRFS_SUPER_MAGIC, unix.BCACHEFS_SUPER_MAGIC, zfsMagic,
+		unix.XFS_SUPER_MAGIC: // after a reflink copy
+		copyOnWrite = true
+	}
+	return int64(s.Bavail) * int64(s.Bsize), copyOnWrite
+}
+
+// OverwriteInPlace turns off copy-on-write and compression for an empty file, as
+// chattr +C does, so that filling it reserves space. It has no effect on file
+// systems without that attribute.
+func OverwriteInPlace(f *os.File) {
+	fd := int(f.Fd())
+	const compressFlags = 0x4 | 0x400 // FS_COMPR_FL and FS_NOCOMP_FL; btrfs rejects either with noCOWFlag
+	flags, err := unix.IoctlGetUint32(fd, unix.FS_IOC_GETFLAGS)
+	if err != nil {
+		return
+	}
+	if flags&compressFlags != 0 {
+		flags &^= compressFlags
+		unix.IoctlSetPointerInt(fd, unix.FS_IOC_SETFLAGS, int(flags))
+	}
+	unix.IoctlSetPointerInt(fd, unix.FS_IOC_SETFLAGS, int(flags|noCOWFlag))
+}

@@ -1,0 +1,11 @@
+//go:build !(linux || darwin || freebsd)
+
+package disk
+
+import "os"
+
+// Space returns 0, false: files are assumed to be overwritten in place.
+func Space(string) (free int64, copyOnWrite bool) { return 0, false }
+
+// OverwriteInPlace does nothing: only Linux can turn off copy-on-write for a file.
+func OverwriteInPlace(*os.File) {}

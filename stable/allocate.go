@@ -2,6 +2,8 @@ package stable
 
 import (
 	"time"
+
+	"weensydb/internal/disk"
 )
 
 // After the disk was full, the allocator tries again after a time that grows
@@ -79,7 +81,7 @@ func (l *Log) addSegment() {
 	switch {
 	case err == nil:
 		l.gained(s)
-	case isFull(err):
+	case disk.IsFull(err):
 		l.ranFull(err)
 	case l.stopping(): // errStopped, or a failure that nobody needs any more
 	default:
@@ -100,6 +102,7 @@ func (l *Log) gained(s *segment) {
 	l.diskFull = false
 	wake := l.takeRooms()
 	l.mu.Unlock()
+	signal(l.wakeWriter) // to record the segment in the control file
 	if again {
 		l.options.Logger.Info("there is room on the disk again; the log goes on")
 	}

@@ -6,11 +6,31 @@ func (l *Log) claimLow() bool {
 	return l.control.positions-(l.next-1) < half || l.control.ids-(l.nextID-1) < half
 }
 
-// claim claims the next block. The numbers are given when it has been synced
-// (I3), and not before.
-func (l *Log) claim() error {
+// controlStale reports whether the control file has to be written.
+func (l *Log) controlStale() bool {
+	return l.claimLow() || l.uncut() || l.control.newest != l.newest || l.control.time != l.time
+}
+
+// updateControl writes the control file if it is stale.
+func (l *Log) updateControl() error {
 	l.mu.Lock()
-	c := l.claimed()
+	stale, claim := l.controlStale(), l.claimLow() || l.uncut()
+	l.mu.Unlock()
+	if !stale {
+		return nil
+	}
+	return l.retryWhileFull(func() error { return l.saveControl(claim) })
+}
+
+// saveControl writes the control file, and with claim also claims the next block.
+// The numbers are given when it has been synced (I3), and not before.
+func (l *Log) saveControl(claim bool) error {
+	l.mu.Lock()
+	c := l.control
+	if claim {
+		c = l.claimed()
+	}
+	c.newest, c.time = l.newest, l.time
 	l.mu.Unlock()
 	if err := c.save(l.controlFile); err != nil {
 		return err
@@ -31,7 +51,7 @@ func (l *Log) claim() error {
 func (l *Log) claimed() control {
 	c := l.control
 	c.clean, c.nextPosition, c.nextID, c.end = false, 0, 0, place{}
-	c.newest, c.cutoff = l.newest, l.kept.cutoff
+	c.cutoff = l.kept.cutoff
 	c.positions = max(c.positions, l.next-1+l.options.claimBlock)
 	c.ids = max(c.ids, l.nextID-1+l.options.claimBlock)
 	return c

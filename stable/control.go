@@ -31,6 +31,7 @@ type control struct {
 	newest    uint64 // segment known when this was written
 	positions uint64 // claimed up to this
 	ids       uint64 // claimed up to this
+	time      int64  // see Log.SaveTime
 
 	// After a clean stop:
 	nextPosition, nextID uint64
@@ -60,6 +61,8 @@ func (c *control) encode() []byte {
 	le.PutUint32(b[100:], c.cutoff.checksum)
 	le.PutUint64(b[104:], c.cutoff.last)
 	le.PutUint64(b[112:], c.cutoff.snapshot)
+	le.PutUint16(b[14:], uint16(c.time>>32))
+	le.PutUint32(b[120:], uint32(c.time))
 	le.PutUint32(b[124:], checksum(b[:124]))
 	return b
 }
@@ -78,6 +81,7 @@ func parseControl(b []byte) (c control, ok bool) {
 	c.end.offset = int64(le.Uint64(b[88:]))
 	c.end.checksum, c.cutoff.checksum = le.Uint32(b[96:]), le.Uint32(b[100:])
 	c.cutoff.last, c.cutoff.snapshot = le.Uint64(b[104:]), le.Uint64(b[112:])
+	c.time = int64(le.Uint16(b[14:]))<<32 | int64(le.Uint32(b[120:]))
 	return c, true
 }
 
@@ -86,7 +90,7 @@ func (c *control) save(file File) error {
 	c.write++
 	b := c.encode()
 	for i := range int64(2) {
-		if _, err := file.WriteAt(b, i*controlDistance); err != nil {
+		if err := overwrite(file, b, i*controlDistance); err != nil {
 			return err
 		}
 		if err := file.Sync(); err != nil {

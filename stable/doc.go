@@ -36,7 +36,7 @@
 //
 // All numbers are little-endian. All checksums are CRC-32C.
 //
-//	DIR/lock                  held while a process has the log open
+//	DIR/lock                  the ID of the process that has the log open; locked, as is DIR
 //	DIR/control               two copies of one block
 //	DIR/0000000000000001.log  segments, numbered without gaps
 //	DIR/0000000000000002.log
@@ -86,7 +86,9 @@
 //
 //	100 checksum of the header of the last batch before that segment, 4 bytes
 //	104 position of the last record before it
-//	112 position of the newest snapshot     120 zeros, 4    124 checksum of 0..123
+//	112 position of the newest snapshot     124 checksum of 0..123
+//
+//	the time of SaveTime: its upper 2 bytes at 14, after the flags, and 4 at 120
 //
 // A snapshot:
 //
@@ -214,7 +216,8 @@
 // # Locks
 //
 // Log.mu guards what is in memory, reopened.mu the list of the files that Read has
-// opened, SnapshotWriter.mu where its next block goes. None is held while the file
+// opened, SnapshotWriter.mu where its next block goes, watchedDir.mu the list of
+// watched files. None is held while the file
 // system is called, nor while somebody is woken, nor together with another: the build tag lockcheck checks it. A
 // caller may hold its own locks when it calls Reserve, Append, ID, Release or
 // Bounds; those never block. Read does.
@@ -234,6 +237,8 @@
 //	    called, byte for byte, or an error
 //	I10 a snapshot has its name only when it and the log up to its position were
 //	    synced; what it holds is dropped only when its name and the cutoff were
+//	I11 a batch is written only to a segment that the synced control file lists, so
+//	    a missing newest segment is detected
 //
 // # Reading the package
 //
@@ -245,5 +250,7 @@
 // of a disk. Of snapshots, snapshot.go and snapshot_block.go are the bytes,
 // snapshot_write.go and snapshot_keep.go make them and drop what they hold,
 // snapshot_read.go and snapshot_inspect.go read them, and snapshot_restore.go makes
-// a log of one.
+// a log of one. snapshot_stream.go writes and reads snapshots that are not files.
+// lock.go excludes other processes, monitor.go and watched.go detect their changes
+// to the files, and space.go handles full copy-on-write disks.
 package stable

@@ -8,10 +8,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
 
+	"weensydb/internal/disk"
 	"weensydb/lockcheck"
 )
 
@@ -45,66 +43,59 @@ type File = interface {
 	Size() (int64, error)
 }
 
-// Dir returns the directory at path, and makes it if it is not there. Its parent
-// must exist.
+// Dir returns the directory at path, and creates it and its parents if necessary.
 func Dir(path string) (FS, error) {
 	lockcheck.NoneHeld("mkdir")
-	err := os.Mkdir(path, 0o700)
-	if errors.Is(err, fs.ErrExist) {
-		return dir(path), nil
-	}
-	if err == nil {
-		err = syncDir(filepath.Dir(path))
-	}
-	return dir(path), err
+	err := disk.MakeDir(path)
+	return newDir(path), err
 }
 
 // dir is the FS of the operating system.
-type dir string
+type dir struct {
+	name string // as given, for messages
+	path string // independent of later changes of the working directory
+}
 
-func (d dir) Path(name string) string { return filepath.Join(string(d), name) }
+func newDir(path string) dir { return dir{path, disk.Abs(path)} }
 
-func (d dir) Open(name string) (File, error) { return openFile(d.Path(name), os.O_RDWR) }
+func (d dir) Path(name string) string   { return disk.Join(d.name, name) }
+func (d dir) locate(name string) string { return disk.Join(d.path, name) }
+
+func (d dir) Open(name string) (File, error) { return openFile(d.locate(name), os.O_RDWR) }
 
 func (d dir) Create(name string) (File, error) {
-	return openFile(d.Path(name), os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+	f, err := openRegular(d.locate(name), os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+	if err != nil {
+		return nil, err
+	}
+	if name == temporaryName { // a segment or the control file
+		disk.OverwriteInPlace(f)
+	}
+	return &diskFile{f}, nil
 }
 
 func openFile(path string, flags int) (File, error) {
-	f, err := os.OpenFile(path, flags, 0o600)
+	f, err := openRegular(path, flags)
 	if err != nil {
 		return nil, err // not f, which would be an interface that is not nil
 	}
 	return &diskFile{f}, nil
 }
 
-func (d dir) Rename(from, to string) error { return os.Rename(d.Path(from), d.Path(to)) }
-func (d dir) Remove(name string) error     { return os.Remove(d.Path(name)) }
-func (d dir) SyncDir() error               { return syncDir(string(d)) }
-
-// Lock leaves the number of the process in the file. Only people read it, so that
-// it does not matter if that fails.
-func (d dir) Lock() (io.Closer, error) {
-	lock, err := lockFile(d.Path(lockName))
-	if err == nil {
-		os.WriteFile(d.Path(lockName), fmt.Appendln(nil, os.Getpid()), 0o600)
+// openRegular refuses devices, which would discard data, and pipes, which would block.
+func openRegular(path string, flags int) (*os.File, error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
-	return lock, err
+	return os.OpenFile(path, flags, 0o600)
 }
 
-const lockName = "lock"
-
-// holder says who holds the lock at path, for people.
-func holder(path string) string {
-	b, _ := os.ReadFile(path)
-	if pid, err := strconv.Atoi(strings.TrimSpace(string(b))); err == nil {
-		return fmt.Sprintf("process %d", pid)
-	}
-	return "another process"
-}
+func (d dir) Rename(from, to string) error { return disk.Rename(d.locate(from), d.locate(to)) }
+func (d dir) Remove(name string) error     { return os.Remove(d.locate(name)) }
+func (d dir) SyncDir() error               { return disk.SyncDir(d.path) }
 
 func (d dir) List() ([]string, error) {
-	entries, err := os.ReadDir(string(d))
+	entries, err := os.ReadDir(d.path)
 	names := make([]string, len(entries))
 	for i, e := range entries {
 		names[i] = e.Name()

@@ -86,7 +86,7 @@ const (
 func Inspect(o InspectOptions) (*Inspection, error) {
 	directory := o.FS
 	if directory == nil {
-		directory = readOnly{dir(o.Dir)}
+		directory = readOnly{newDir(o.Dir)}
 	}
 	directory = checked(directory)
 	in := new(Inspection)

@@ -228,11 +228,11 @@ func TestInspect(t *testing.T) {
 		}
 		got := in.Control
 		want := Control{
-			Version: 1, Identity: got.Identity, Copies: 2, Clean: c.clean, Oldest: 1, Newest: 1, Positions: 1 << 20, IDs: 1 << 20,
+			Version: 1, Identity: got.Identity, Copies: 2, Clean: c.clean, Oldest: 1, Newest: 3, Positions: 1 << 20, IDs: 1 << 20,
 			NextPosition: 1<<20 + 1, NextID: 1<<20 + 1,
 		}
 		if c.clean {
-			want.Newest, want.NextPosition, want.NextID, want.EndSegment, want.EndOffset = 3, 7, 1, 2, two.Used
+			want.NextPosition, want.NextID, want.EndSegment, want.EndOffset = 7, 1, 2, two.Used
 		}
 		if c.file == controlName && !slices.Equal(c.change(make([]byte, 10)), make([]byte, 10)) {
 			want.Copies = 1

@@ -13,7 +13,7 @@ import (
 // lockFile locks the file at path. The system lets go of it when the process
 // ends, however it ends. The file stays: to remove it would let two processes
 // lock two files of one name.
-func lockFile(path string) (io.Closer, error) {
+func lockFile(path string) (*os.File, error) {
 	return flock(path, os.O_RDWR|os.O_CREATE, syscall.LOCK_EX)
 }
 
@@ -23,8 +23,8 @@ func lockToRead(path string) (io.Closer, error) {
 	return flock(path, os.O_RDONLY, syscall.LOCK_SH)
 }
 
-func flock(path string, flags, how int) (io.Closer, error) {
-	f, err := os.OpenFile(path, flags, 0o600)
+func flock(path string, flags, how int) (*os.File, error) {
+	f, err := openRegular(path, flags)
 	if err != nil {
 		return nil, err
 	}
@@ -33,6 +33,23 @@ func flock(path string, flags, how int) (io.Closer, error) {
 		err = fmt.Errorf("%w: %s holds %s", ErrInUse, holder(path), path)
 	}
 	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// lockDirectory locks the directory itself, if its file system allows that.
+func lockDirectory(d dir, exclusive bool) (io.Closer, error) {
+	f, err := os.Open(d.path)
+	if err != nil {
+		return nil, err
+	}
+	how := syscall.LOCK_SH
+	if exclusive {
+		how = syscall.LOCK_EX
+	}
+	if err := syscall.Flock(int(f.Fd()), how|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
+		err = fmt.Errorf("%w: %s holds %s", ErrInUse, holder(d.locate(lockName)), d.Path(lockName))
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil

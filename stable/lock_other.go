@@ -12,7 +12,7 @@ import (
 
 // lockFile makes the file at path, which must not exist. This system has no lock
 // that ends with the process: after a crash somebody has to remove the file.
-func lockFile(path string) (io.Closer, error) {
+func lockFile(path string) (*removeOnClose, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
 		return nil, fmt.Errorf("%w: %s exists; if no process has the directory open, remove it", ErrInUse, path)
@@ -20,7 +20,7 @@ func lockFile(path string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return removeOnClose{f}, nil
+	return &removeOnClose{f}, nil
 }
 
 // lockToRead refuses if the file at path exists, and makes none: a process that
@@ -34,4 +34,14 @@ func lockToRead(path string) (io.Closer, error) {
 
 type removeOnClose struct{ *os.File }
 
-func (f removeOnClose) Close() error { return errors.Join(f.File.Close(), os.Remove(f.Name())) }
+// Close leaves a file alone that has replaced this one.
+func (f removeOnClose) Close() error {
+	own, _ := f.Stat()
+	if named, _ := os.Stat(f.Name()); !os.SameFile(own, named) {
+		return f.File.Close()
+	}
+	return errors.Join(f.File.Close(), os.Remove(f.Name()))
+}
+
+// lockDirectory does nothing on this system.
+func lockDirectory(dir, bool) (io.Closer, error) { return noLock, nil }

@@ -15,6 +15,7 @@ import (
 type Log struct {
 	options  Options
 	fs       FS
+	watched  *watchedDir // nil unless fs is a directory of the operating system
 	lock     io.Closer
 	recovery Recovery
 	reopened reopened
@@ -32,6 +33,7 @@ type Log struct {
 	written     uint64 // position of the last record written
 	batches     int64  // written
 	woken       []func()
+	postponed   func() error // the writes of Open, while they find no space
 
 	mu       lockcheck.Mutex // guards the rest
 	err      error           // why nothing becomes stable any more
@@ -46,6 +48,11 @@ type Log struct {
 	retired  []*segment // nothing is added to them any more, but batches for them may be in memory
 	newest   uint64     // number of the newest segment
 	diskFull bool
+
+	lowSpace  bool    // see checkSpace
+	stall     *stall  // the current one, or the next
+	lastBatch excerpt // header of the last batch written, in segment kept.within
+	time      int64   // see SaveTime
 
 	next     uint64 // position
 	nextID   uint64
@@ -187,7 +194,8 @@ func (l *Log) Err() error {
 }
 
 // Failed returns a channel that is closed when the disk has refused a write or a
-// sync. That is final: a second sync may succeed although the data is lost.
+// sync, or another program has changed the files. That is final: a second
+// sync may succeed although the data is lost.
 func (l *Log) Failed() <-chan struct{} { return l.failed }
 
 // fail makes err final. Who waits for room is woken, to be told; who waits for
@@ -228,9 +236,13 @@ func (l *Log) Close() error {
 		signal(l.wakeWriter)
 		l.running.Wait()
 	}
+	l.checkFiles()
 	failure := l.Err()
-	if failure == nil {
-		failure = l.endCleanly()
+	if failure == nil && l.postponed == nil {
+		// Without space for the note, the next Open recovers as after a crash.
+		if err := l.endCleanly(); !l.canRetry(err) {
+			failure = err
+		}
 	}
 	l.mu.Lock()
 	if l.err == nil {

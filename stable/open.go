@@ -18,11 +18,16 @@ func Open(o Options) (*Log, error) {
 			return nil, err
 		}
 	}
+	var watched *watchedDir
+	if d, ok := directory.(dir); ok {
+		watched = &watchedDir{dir: d}
+		directory, o.freeSpace = watched, d.freeSpace()
+	}
 	directory = checked(directory)
 	l := &Log{
 		options: o, fs: directory, reopened: reopened{fs: directory}, gather: newGathering(&o), fill: newBatch(),
 		wakeWriter: make(chan struct{}, 1), wakeAllocator: make(chan struct{}, 1),
-		failed: make(chan struct{}), stop: make(chan struct{}),
+		failed: make(chan struct{}), stop: make(chan struct{}), watched: watched, stall: newStall(),
 	}
 	if l.lock, err = directory.Lock(); err != nil {
 		return nil, err
@@ -30,10 +35,13 @@ func Open(o Options) (*Log, error) {
 	if err := l.open(); err != nil {
 		return nil, errors.Join(err, l.release())
 	}
+	l.watch()
+	l.checkSpace()
 	if !o.manual {
 		l.running.Add(2)
 		go l.write()
 		go l.allocate()
+		l.running.Go(l.monitor)
 	}
 	return l, nil
 }
@@ -67,6 +75,25 @@ func (l *Log) open() error {
 		return err
 	}
 	if err := l.begun(); err != nil {
+		return err
+	}
+	return l.enableWrites(s)
+}
+
+// enableWrites cuts a torn tail and clears "clean" before a number is given. If
+// that finds no space it is left to the writer, and records are refused until then.
+func (l *Log) enableWrites(s *scan) error {
+	finish := func() error {
+		if err := s.cut(); err != nil {
+			return err
+		}
+		return l.saveControl(true)
+	}
+	if err := finish(); l.canRetry(err) {
+		l.postponed = finish
+		l.beginStall(err)
+		return nil
+	} else if err != nil {
 		return err
 	}
 	l.removeOld()
@@ -154,7 +181,7 @@ func (l *Log) settle(s *scan) error {
 			return err
 		}
 	}
-	return s.cut()
+	return nil
 }
 
 // adopt takes over the segments: those before the current one are not needed any
@@ -177,10 +204,11 @@ func (l *Log) adopt(s *scan) error {
 }
 
 // begun makes the first segment, if there is none and the disk allows it, and
-// takes "clean" back before a number is given.
+// sets the next numbers.
 func (l *Log) begun() error {
 	c := &l.control
 	l.next, l.nextID = c.goesOn()
+	l.time = c.time
 	l.leftOut = l.next != l.written+1
 	l.synced = l.next - 1
 	l.stable.Store(l.synced) // the numbers left out are of no record
@@ -190,14 +218,6 @@ func (l *Log) begun() error {
 	}
 	if l.segment == nil {
 		l.addSegment()
-		if l.err != nil {
-			return l.err
-		}
 	}
-	claimed := l.claimed()
-	if err := claimed.save(l.controlFile); err != nil {
-		return err
-	}
-	l.control = claimed
-	return nil
+	return l.err
 }

@@ -51,6 +51,9 @@ type Options struct {
 	// Progress is told how many bytes of how many Open has read. May be nil.
 	Progress func(done, total int64)
 
+	freeSpace     func() int64  // bytes; nil unless the file system is copy-on-write
+	checkInterval time.Duration // tests: instead of fileCheckInterval
+
 	claimBlock uint64 // how many numbers are claimed at a time; 1<<20
 	manual     bool   // tests: no goroutines, the test makes the steps
 	unchained  bool   // tests: a broken variant that accepts a batch without its chain

@@ -12,18 +12,24 @@ var errReadOnly = errors.New("stable: the directory is only looked at")
 // changed, and it may be on a medium that cannot be written.
 type readOnly struct{ dir }
 
-func (d readOnly) Open(name string) (File, error) { return openFile(d.Path(name), os.O_RDONLY) }
+func (d readOnly) Open(name string) (File, error) { return openFile(d.locate(name), os.O_RDONLY) }
 func (readOnly) Create(string) (File, error)      { return nil, errReadOnly }
 func (readOnly) Rename(string, string) error      { return errReadOnly }
 func (readOnly) Remove(string) error              { return errReadOnly }
 func (readOnly) SyncDir() error                   { return errReadOnly }
 
-// Lock keeps the directory from a Log, if there is a lock file. If there is none,
-// no Log has had the directory: it is a copy.
+// Lock excludes a Log, but not other readers. The lock file may be missing.
 func (d readOnly) Lock() (io.Closer, error) {
-	lock, err := lockToRead(d.Path("lock"))
-	if isMissing(err) {
-		return io.NopCloser(nil), nil
+	directory, err := lockDirectory(d.dir, false)
+	if err != nil {
+		return nil, err
 	}
-	return lock, err
+	file, err := lockToRead(d.locate(lockName))
+	switch {
+	case isMissing(err):
+		return directory, nil
+	case err != nil:
+		return nil, errors.Join(err, directory.Close())
+	}
+	return &dirLock{directory: directory, file: file}, nil
 }

@@ -99,6 +99,8 @@ func (l *Log) judge(r Reservation) Verdict {
 	switch {
 	case l.err != nil || l.closing:
 		return Broken
+	case l.outOfSpace():
+		return Full
 	case l.next+sum.records-1 > l.control.positions || l.nextID+sum.ids-1 > l.control.ids:
 		return Wait
 	case held > 0 && held+r.Bytes > l.options.MaxUnsynced:

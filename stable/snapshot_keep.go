@@ -3,6 +3,8 @@ package stable
 import (
 	"errors"
 	"fmt"
+
+	"weensydb/internal/disk"
 )
 
 // cutoff is where the log begins, as the control file says it.
@@ -36,11 +38,12 @@ type keeping struct {
 	within uint64        // the segment of the last batch written
 }
 
-// pass notes that segments have ended, since a batch was written in a later one.
-func (l *Log) pass(number uint64) {
+// pass notes that b was written, and that the segments before its own have ended.
+func (l *Log) pass(b *batch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for k := &l.kept; k.within < number; k.within++ {
+	l.lastBatch = excerpt{b.offset, batchHeaderSize, [batchHeaderSize]byte(b.data)}
+	for k := &l.kept; k.within < b.segment.number; k.within++ {
 		k.ends = append(k.ends, segmentEnd{k.within, l.written, l.chain})
 	}
 }
@@ -77,14 +80,17 @@ func (l *Log) published(info SnapshotInfo, bytes int64) error {
 	l.streams.forget(k.cutoff.oldest)
 	l.mu.Unlock()
 	if l.options.manual && l.kept.saved != nil {
-		if err := l.claim(); err != nil {
+		if err := l.updateControl(); err != nil {
 			l.fail(err)
 		}
 	} else {
 		signal(l.wakeWriter)
 	}
+	stall := l.nextStall()
 	select {
 	case <-saved:
+	case <-stall.begun:
+		return stall.err
 	case <-l.failed:
 		return l.Err()
 	}
@@ -119,7 +125,7 @@ func (l *Log) removeOld() {
 	if !removed {
 		return
 	}
-	if err := l.fs.SyncDir(); err != nil && !isFull(err) {
+	if err := l.fs.SyncDir(); err != nil && !disk.IsFull(err) {
 		l.fail(err)
 	}
 }
@@ -149,7 +155,7 @@ func (l *Log) SinceSnapshot() int64 {
 func (l *Log) Cramped() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.diskFull && len(l.kept.ends) > 0
+	return (l.diskFull || l.lowSpace) && len(l.kept.ends) > 0
 }
 
 // NewestSnapshot returns what is known of the newest snapshot. ok is false if

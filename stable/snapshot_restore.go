@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"weensydb/internal/disk"
 )
 
 // restoreGap is how many numbers a restored log leaves out: the server from which
@@ -85,14 +87,15 @@ func markFailed(fs FS) error {
 	return file.Close()
 }
 
-// checkEmpty allows what a Restore that was killed leaves, and the lock.
+// checkEmpty allows what a Restore that was killed leaves, the lock, and the entries
+// of a freshly formatted volume.
 func checkEmpty(fs FS) error {
 	names, err := fs.List()
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		if name != lockName && name != temporarySnapshot && name != temporaryName {
+		if name != lockName && name != temporarySnapshot && name != temporaryName && !disk.IsVolumeEntry(name) {
 			return fmt.Errorf("%w: there is %s", ErrNotEmpty, fs.Path(name))
 		}
 	}

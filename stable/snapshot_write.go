@@ -3,6 +3,7 @@ package stable
 import (
 	"errors"
 
+	"weensydb/internal/disk"
 	"weensydb/lockcheck"
 )
 
@@ -14,7 +15,7 @@ const snapshotStep = 4 << 20
 // the log waits for that.
 type SnapshotWriter struct {
 	log      *Log
-	file     File // closed by Commit and Abort
+	file     snapshotFile // closed by Commit and Abort
 	header   snapshotHeader
 	logBytes int64 // that were appended to the log when the snapshot began
 
@@ -35,10 +36,7 @@ func (l *Log) CreateSnapshot() (*SnapshotWriter, error) {
 	if err := l.beginSnapshot(); err != nil {
 		return nil, err
 	}
-	l.mu.Lock()
-	w := &SnapshotWriter{log: l, header: snapshotHeader{l.control.identity, random()}, logBytes: l.kept.bytes}
-	l.mu.Unlock()
-	w.at, w.number = snapshotHeaderSize, 1
+	w := l.newSnapshotWriter()
 	var err error
 	if w.file, err = l.fs.Create(temporarySnapshot); err == nil {
 		_, err = w.file.WriteAt(w.header.encode(), 0)
@@ -51,6 +49,12 @@ func (l *Log) CreateSnapshot() (*SnapshotWriter, error) {
 	return w, nil
 }
 
+func (l *Log) newSnapshotWriter() *SnapshotWriter {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return &SnapshotWriter{log: l, header: snapshotHeader{l.control.identity, random()}, logBytes: l.kept.bytes, at: snapshotHeaderSize, number: 1}
+}
+
 // beginSnapshot lets in one at a time, and none when the log ends.
 func (l *Log) beginSnapshot() error {
 	l.mu.Lock()
@@ -60,6 +64,8 @@ func (l *Log) beginSnapshot() error {
 		return l.err
 	case l.closing:
 		return ErrClosed
+	case l.stall.err != nil:
+		return l.stall.err
 	case l.kept.writing:
 		return ErrSnapshot
 	}
@@ -193,12 +199,15 @@ func (w *SnapshotWriter) Commit(position uint64, meta []byte) error {
 	if err == nil && !l.options.hasty {
 		err = l.Sync(position)
 	}
+	if err == nil && l.watched != nil {
+		err = w.checkFile()
+	}
 	if err == nil {
 		err = l.fs.Rename(temporarySnapshot, info.Name)
 	}
 	if err == nil {
 		err = l.fs.SyncDir()
-		if err != nil && !isFull(err) {
+		if err != nil && !disk.IsFull(err) {
 			l.fail(err)
 		}
 	}
@@ -209,6 +218,21 @@ func (w *SnapshotWriter) Commit(position uint64, meta []byte) error {
 	}
 	defer l.endSnapshot()
 	return l.published(info, w.logBytes)
+}
+
+// checkFile reads both ends of the finished file. If another program has emptied or
+// replaced it, it must not take the place of the log.
+func (w *SnapshotWriter) checkFile() error {
+	file, err := w.log.fs.Open(temporarySnapshot)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	s := &Snapshot{path: w.log.fs.Path(temporarySnapshot), file: file}
+	if err := s.check(); err != nil || s.salt != w.header.salt {
+		return errors.Join(changedError(s.path, "overwritten"), err)
+	}
+	return nil
 }
 
 // finish writes what comes behind the blocks, and syncs it all. Windows does not

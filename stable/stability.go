@@ -66,7 +66,9 @@ func (l *Log) awaitSync(position uint64, wake func()) (waits bool, err error) {
 
 // Sync returns when all records up to a position that were appended have been
 // synced, whatever the mode. If the log has failed or is closed before, the error
-// is what Err returns. It blocks, and must not be called with locks held.
+// is what Err returns. If a copy-on-write disk has no space for the records, Sync
+// returns that error, and they may still be synced later. It blocks,
+// and must not be called with locks held.
 func (l *Log) Sync(position uint64) error {
 	lockcheck.NoneHeld("sync")
 	if l.options.manual {
@@ -78,7 +80,10 @@ func (l *Log) Sync(position uint64) error {
 		return err
 	}
 	signal(l.wakeWriter)
+	stall := l.nextStall()
 	select {
+	case <-stall.begun:
+		return stall.err
 	case <-synced:
 		return nil
 	case <-l.failed:

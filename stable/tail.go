@@ -68,7 +68,7 @@ func (s *scan) cut() error {
 		}
 		for at, end := c.Offset, c.Offset+c.Bytes; at < end; {
 			n := min(end-at, int64(len(zeros)))
-			if _, err := seg.file.WriteAt(zeros[:n], at); err != nil {
+			if err := overwrite(seg.file, zeros[:n], at); err != nil {
 				return err
 			}
 			at += n

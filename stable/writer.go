@@ -5,6 +5,9 @@ import "time"
 // write is the writer: it writes batches, one at a time, and claims numbers.
 func (l *Log) write() {
 	defer l.running.Done()
+	if !l.finishOpen() {
+		return
+	}
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
@@ -34,7 +37,7 @@ func (l *Log) work() (work bool, patience time.Duration, goOn bool) {
 	switch {
 	case l.err != nil:
 		return false, 0, false
-	case len(l.sealed) > 0 || l.claimLow() || l.uncut() || l.released:
+	case len(l.sealed) > 0 || l.controlStale() || l.released:
 		return true, 0, true
 	case l.fill.records == 0:
 		return false, -1, !l.closing || l.kept.writing
@@ -58,20 +61,16 @@ func (l *Log) writeOut() {
 	}
 }
 
-// step writes the control file if there are few numbers or a snapshot, wakes who waits for room that was given
-// back, and writes a batch if there is one.
+// step writes the control file if it is stale, wakes the waiters for released room,
+// and writes a batch if there is one. The batch is taken first, so that the control
+// file lists its segment (I11).
 func (l *Log) step() {
-	l.mu.Lock()
-	low := l.claimLow() || l.uncut()
-	l.mu.Unlock()
-	if low {
-		if err := l.claim(); err != nil {
-			l.fail(err)
-			return
-		}
+	b := l.take()
+	if err := l.updateControl(); err != nil {
+		l.fail(err)
+		return
 	}
 	l.wakeRooms()
-	b := l.take()
 	if b == nil {
 		return
 	}
@@ -118,13 +117,13 @@ func (l *Log) take() *batch {
 func (l *Log) commit(b *batch) error {
 	must(b.first == l.written+1 || b.leftOut && b.first > l.written, "I2: batches are not in order")
 	sum := b.seal(l.chain)
-	if _, err := b.segment.file.WriteAt(b.data, b.offset); err != nil {
+	if err := l.retryWhileFull(func() error { return overwrite(b.segment.file, b.data, b.offset) }); err != nil {
 		return err
 	}
 	if err := b.segment.file.Sync(); err != nil {
 		return err
 	}
-	l.pass(b.segment.number)
+	l.pass(b)
 	l.chain, l.written, l.batches = sum, b.first+uint64(b.records)-1, l.batches+1
 	return nil
 }

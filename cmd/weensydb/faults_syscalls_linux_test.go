@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"weensydb/internal/disk"
 )
 
 // inject lets system calls of a process fail from now on, all of its threads'.
@@ -99,6 +102,9 @@ func TestRefusedSyscalls(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join(t.TempDir(), "data")
+			if _, retries := disk.Space(t.TempDir()); retries && c.fault == "pwrite64:error=ENOSPC" {
+				t.Skip("on a copy-on-write file system the write is retried")
+			}
 			s := startServer(t, dir)
 			stored := storeNumbers(t, s, dir)
 			inject(t, s.cmd.Process.Pid, c.fault)
@@ -144,10 +150,14 @@ func storeNumbers(t *testing.T, s *served, dir string) map[string]string {
 			t.Fatal(reply)
 		}
 	}
-	until(t, "the spare segment is there", func() bool {
-		_, err := os.Stat(filepath.Join(dir, "0000000000000002.log"))
-		return err == nil
+	until(t, "the control file lists the spare segment", func() bool {
+		const newest = 4096 + 40 // offset of the field in the second copy
+		b, err := os.ReadFile(filepath.Join(dir, "control"))
+		return err == nil && binary.LittleEndian.Uint64(b[newest:]) == 2
 	})
+	if reply := c.ask("touch k0 0\r\n"); reply != "TOUCHED" { // acknowledged after the control file's sync
+		t.Fatal(reply)
+	}
 	return stored
 }
 

@@ -159,3 +159,11 @@ func (j *journal) close() error {
 	}
 	return j.log.Close()
 }
+
+// failed returns a channel that is closed when the log has failed.
+func (j *journal) failed() <-chan struct{} {
+	if j == nil {
+		return nil
+	}
+	return j.log.Failed()
+}

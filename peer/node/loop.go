@@ -32,6 +32,8 @@ func (n *Node) run(first machine.Event) {
 			if name, ok := n.timers.take(); ok {
 				n.step(machine.Event{Timer: name})
 			}
+		case <-n.journal.failed():
+			n.end(n.journal.log.Err())
 		case <-n.alive.Done():
 		}
 	}

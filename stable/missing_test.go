@@ -1,0 +1,66 @@
+package stable
+
+import (
+	"errors"
+	"testing"
+
+	"weensydb/sim"
+)
+
+func noError(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func snapshotAll(l *Log) error {
+	w, err := l.CreateSnapshot()
+	if err != nil {
+		return err
+	}
+	return w.Commit(l.NextPosition()-1, nil)
+}
+
+// awaitSpare returns when the log has no more writes of its own to make.
+func awaitSpare(t *testing.T, l *Log) {
+	t.Helper()
+	eventually(t, "a recorded spare", func() bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return len(l.spares) > 0 && !l.controlStale()
+	})
+}
+
+func TestMissingFilesAreDamage(t *testing.T) {
+	segments := []string{segmentName(1), segmentName(2), segmentName(3)}
+	for _, clean := range []bool{false, true} {
+		for _, names := range [][]string{segments[2:], segments[1:], segments, segments[:1], {snapshotName(1)}, {controlName}} {
+			d := sim.NewDisk(1)
+			l := open(t, Options{FS: d, SegmentSize: 1 << 10, manual: true})
+			for i := range segments {
+				if i > 0 {
+					l.addSegment()
+				}
+				noError(t, l.Sync(l.Append(reserve(t, l, 800), 0, 0, 0, make(Bytes, 800))))
+				if i == 0 {
+					noError(t, snapshotAll(l))
+				}
+			}
+			if clean {
+				noError(t, l.Close())
+			}
+			d = d.Crash()
+			for _, name := range names {
+				noError(t, d.Remove(name))
+			}
+			_, inspected := Inspect(InspectOptions{FS: d})
+			_, opened := Open(Options{FS: d, Logger: quiet, manual: true})
+			for _, err := range []error{inspected, opened} {
+				if damage, ok := errors.AsType[*DamageError](err); !ok || damage.File != names[0] {
+					t.Errorf("clean=%v, without %v: %v", clean, names, err)
+				}
+			}
+		}
+	}
+}

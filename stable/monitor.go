@@ -1,0 +1,97 @@
+package stable
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"time"
+)
+
+// fileCheckInterval is how often the monitor compares the directory with what the
+// Log has written.
+const fileCheckInterval = 500 * time.Millisecond
+
+// monitor fails the Log when another program changes its files, restores the lock
+// file, and follows the free space of a copy-on-write file system.
+func (l *Log) monitor() {
+	var files, space <-chan time.Time
+	if l.watched != nil {
+		files = time.Tick(cmp.Or(l.options.checkInterval, fileCheckInterval))
+	}
+	if l.options.freeSpace != nil {
+		space = time.Tick(spaceCheckInterval)
+	}
+	for lockLost := false; ; {
+		select {
+		case <-l.stop:
+			return
+		case <-l.failed:
+			return
+		case <-space:
+			l.checkSpace()
+		case <-files:
+			// The lock file is restored one round late, so that it does not
+			// reappear in a directory that is being removed.
+			l.checkFiles()
+			before := lockLost
+			if lockLost = l.watched.lockFileLost(); lockLost && before && l.Err() == nil {
+				l.restoreLockFile()
+			}
+		}
+	}
+}
+
+// watch completes the expectations of a watched directory after recovery, which
+// has rewritten the control file.
+func (l *Log) watch() {
+	if l.watched == nil || l.postponed != nil {
+		return
+	}
+	if f := l.watched.expected()[controlName]; f != nil {
+		f.header.length = 8
+		binary.LittleEndian.PutUint64(f.header.bytes[:], l.control.identity)
+	}
+}
+
+// checkFiles fails the Log if a file that recovery would need has changed.
+func (l *Log) checkFiles() {
+	w := l.watched
+	if w == nil {
+		return
+	}
+	if err := w.checkDirectory(); err != nil {
+		l.fail(err)
+		return
+	}
+	l.mu.Lock()
+	current, batch, cut := l.kept.within, l.lastBatch, l.control.cutoff
+	l.mu.Unlock()
+	for name, f := range w.expected() {
+		number, isSegment := segmentNumber(name)
+		position, isSnapshot := snapshotPosition(name)
+		if isSegment && number < cut.oldest || isSnapshot && position < cut.snapshot {
+			continue
+		}
+		how := w.change(name, f, isSnapshot || isSegment && number < current)
+		// The previous excerpt is checked first, since the newest batch may have
+		// been written after the file was overwritten.
+		if how == "" && isSegment && number == current && f.batch != batch {
+			f.batch = batch
+			how = w.change(name, f, false)
+		}
+		if how != "" && w.expected()[name] == f { // otherwise the Log itself has just removed or replaced it
+			l.fail(changedError(w.Path(name), how))
+			return
+		}
+	}
+}
+
+// restoreLockFile is tried again after errors such as a full disk.
+func (l *Log) restoreLockFile() {
+	switch err := l.watched.held.takeFile(l.watched.dir); {
+	case err == nil:
+		l.options.Logger.Warn("the lock file was removed or replaced and has been restored", "file", l.fs.Path(lockName))
+	case errors.Is(err, ErrInUse):
+		l.fail(errors.Join(changedError(l.fs.Path(lockName), "replaced"), err))
+	}
+}

@@ -1,0 +1,97 @@
+package stable
+
+import (
+	"fmt"
+	"io"
+)
+
+// StreamSnapshot writes a snapshot to a stream instead of the directory, and so
+// needs no disk space. The Log keeps all its files. produce passes the blocks to
+// its argument, one call at a time, and returns what SnapshotWriter.Commit takes.
+//
+// The snapshot is completed when the Log is durable up to its position, or is
+// waiting for disk space to become so.
+func (l *Log) StreamSnapshot(to io.Writer, produce func(block func(raw []byte) error) (position uint64, meta []byte, err error)) error {
+	w := l.newSnapshotWriter()
+	w.file = sequentialFile{to}
+	if _, err := to.Write(w.header.encode()); err != nil {
+		return err
+	}
+	position, meta, err := produce(w.Block)
+	if err != nil {
+		return err
+	}
+	if err := l.Sync(position); err != nil && !l.canRetry(err) {
+		return err
+	}
+	_, err = w.finish(position, meta)
+	return err
+}
+
+// snapshotFile is what a SnapshotWriter needs of a File.
+type snapshotFile interface {
+	io.WriterAt
+	io.Closer
+	Sync() error
+}
+
+// sequentialFile is a snapshotFile for writes that come in order.
+type sequentialFile struct{ io.Writer }
+
+func (f sequentialFile) WriteAt(b []byte, _ int64) (int, error) { return f.Write(b) }
+func (sequentialFile) Sync() error                              { return nil }
+func (sequentialFile) Close() error                             { return nil }
+
+// LimitSnapshot returns a reader of the snapshot at the front of source. It ends
+// after the footer, or after an invalid header, without reading further. A block
+// of more than maxBlock bytes is refused before its payload is read. All other
+// checks are left to ReadSnapshot or RestoreTo.
+func LimitSnapshot(source io.Reader, maxBlock int64) io.Reader {
+	return &snapshotLimiter{source: source, maxBlock: maxBlock, next: snapshotHeaderSize}
+}
+
+type snapshotLimiter struct {
+	source   io.Reader
+	maxBlock int64
+	at, next int64  // offsets of the next byte and of the next block
+	header   []byte // read from source, and not returned yet
+	end      error  // returned when next is reached
+}
+
+func (r *snapshotLimiter) Read(b []byte) (n int, err error) {
+	if r.at == r.next && r.end == nil {
+		r.end = r.nextBlock()
+	}
+	switch {
+	case r.at == r.next:
+		return 0, r.end
+	case len(r.header) > 0:
+		n = copy(b, r.header)
+		r.header = r.header[n:]
+	default:
+		n, err = r.source.Read(b[:min(int64(len(b)), r.next-r.at)])
+	}
+	r.at += int64(n)
+	return n, err
+}
+
+// nextBlock reads a header. It returns io.EOF if no block follows this one.
+func (r *snapshotLimiter) nextBlock() error {
+	b := make([]byte, blockHeaderSize)
+	if _, err := io.ReadFull(r.source, b); err != nil {
+		return err
+	}
+	h, _, ok := parseBlockHeader(b)
+	if !ok {
+		r.header, r.next = b, r.next+blockHeaderSize
+		return io.EOF
+	}
+	if int64(h.raw) > r.maxBlock {
+		return &blockError{r.at, fmt.Sprintf("block %d has %d bytes, more than the limit of %d", h.number, h.raw, r.maxBlock)}
+	}
+	r.header, r.next = b, r.next+h.size()
+	if h.flags == blockIsFooter {
+		return io.EOF
+	}
+	return nil
+}

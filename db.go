@@ -41,6 +41,7 @@ type DB struct {
 	server    *server.Server
 	listeners []*listener
 	sweeper   *sweeper
+	clock     *wallClock
 	snapshots *snapshotter // nil in a cache
 	serving   sync.WaitGroup
 	closeOnce sync.Once
@@ -74,7 +75,6 @@ func Open(c Config) (*DB, error) {
 	c.lowerMaxConns()
 	items, buffers := split(c.Memory, c.MaxItemSize)
 	engine := &engine{
-		now:     c.Now,
 		arena:   store.NewArena(items, c.MaxItemSize),
 		buffers: server.NewBuffers(buffers),
 
@@ -94,7 +94,8 @@ func Open(c Config) (*DB, error) {
 	}
 	engine.table = store.New(options)
 	engine.keys = keyqueue.New(engine.table, turnTimeout)
-	db := &DB{config: c, engine: engine, sweeper: newSweeper(engine)}
+	db := &DB{config: c, engine: engine, sweeper: newSweeper(engine), clock: newWallClock(&c, engine.table)}
+	engine.now = db.clock.now
 	db.life, db.end = context.WithCancel(context.Background())
 	db.closeMu.SetRank(lockcheck.Outermost)
 	if !c.Cache {
@@ -136,6 +137,7 @@ const (
 
 // start serves the listeners, all of which are open.
 func (db *DB) start() {
+	db.clock.start()
 	go db.sweeper.run()
 	if db.engine.log != nil {
 		go db.watch()
@@ -164,6 +166,7 @@ func (db *DB) watch() {
 
 // release closes the log and gives back the memory. Nobody uses them any more.
 func (db *DB) release() error {
+	db.clock.stop()
 	var err error
 	if db.engine.log != nil {
 		err = db.engine.log.Close()

@@ -42,6 +42,9 @@ func (l *tableLog) Append(r store.Reservation, record *store.Record) (position u
 	return l.log.Append(stable.Reservation(r), 0, 0, store.RecordKind, record)
 }
 
+func (l *tableLog) SaveTime(ms int64) { l.log.SaveTime(ms) }
+func (l *tableLog) SavedTime() int64  { return l.log.SavedTime() }
+
 // replayRoom is how much more memory than allowed a replay may take: items may
 // lie less densely than they did, and those that are not needed any more are
 // found later.
@@ -98,7 +101,8 @@ func (db *DB) replay(r stable.Record) error {
 }
 
 // Failed returns a channel that is closed when the disk has refused a write or a
-// sync of the log. That is final: whatever had not been answered by then has an
+// sync of the log, or another program has removed or changed its files.
+// That is final: whatever had not been answered by then has an
 // unknown outcome, nothing more is taken, connections are closed, and the process
 // should end. A cache has no log and never fails.
 func (db *DB) Failed() <-chan struct{} {

@@ -56,7 +56,7 @@ func (db *DB) Prepared(ctx context.Context) ([]PreparedTx, error) {
 	now := db.engine.Now()
 	var all []PreparedTx
 	for _, p := range held {
-		all = append(all, PreparedTx{Name: p.Name, Age: time.Duration(now-p.Since) * time.Millisecond, Keys: append([]string(nil), p.Keys...)})
+		all = append(all, PreparedTx{Name: p.Name, Age: time.Duration(max(0, now-p.Since)) * time.Millisecond, Keys: append([]string(nil), p.Keys...)})
 	}
 	return all, nil
 }

@@ -30,6 +30,7 @@ func (t *Table) coordinate(req *Request, res *Result) {
 		return
 	}
 	t.locksMu.Lock()
+	res.Now = t.notAfterReset(res.Now)
 	answered := t.proceed(c.Now, nil)
 	status, former := t.decideCoordination(c, res)
 	if former != nil {

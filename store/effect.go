@@ -7,14 +7,15 @@ type Kind uint8
 
 // The kinds of effects.
 const (
-	Put       Kind = iota + 1 // the item is now this
-	Remove                    // the item is gone
-	FlushAt                   // a flush will happen at Item.Expiry; 0: none will
-	FlushIt                   // everything before this position is dead
-	Promise                   // what follows in the record is for the commit of the transaction Key; the value is its digest
-	Hold                      // in such a record: the key stays as it is, and is held
-	Committed                 // the transaction Key has happened
-	Aborted                   // the transaction Key never will
+	Put        Kind = iota + 1 // the item is now this
+	Remove                     // the item is gone
+	FlushAt                    // a flush will happen at Item.Expiry; 0: none will
+	FlushIt                    // everything before this position is dead
+	Promise                    // what follows in the record is for the commit of the transaction Key; the value is its digest
+	Hold                       // in such a record: the key stays as it is, and is held
+	Committed                  // the transaction Key has happened
+	Aborted                    // the transaction Key never will
+	ClockReset                 // the clock goes back from Item.Expiry to the time of the record; what had expired is gone
 
 	firstLock      = Kind(lock.Grant) // from here on they are those of package lock
 	removedMessage = Kind(lock.Removed)

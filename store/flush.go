@@ -24,7 +24,7 @@ func (t *Table) flushWhenDue(now int64) {
 	}
 	t.appendMu.Lock()
 	defer t.appendMu.Unlock()
-	t.flushWhenDueLocked(now) // another may have performed it, or replaced it, since
+	t.flushWhenDueLocked(t.notAfterReset(now)) // another may have performed it, or replaced it, since
 }
 
 // flushWhenDueLocked may find no room in the log. Then the flush is late: it

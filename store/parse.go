@@ -88,7 +88,7 @@ func (r *reader) effect(now int64) (e Effect) {
 	case Promise:
 		e.Key = r.key()
 		e.parts[0].bytes = r.bytes(r.uvarint())
-	case FlushAt:
+	case FlushAt, ClockReset:
 		e.Item.Expiry = int64(r.uvarint())
 	case FlushIt:
 	default:

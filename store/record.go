@@ -16,7 +16,7 @@ const RecordKind = 1
 //	          Put:      marks 1, key, ID uvarint, client flags uvarint if hasFlags,
 //	                    expiry uvarint if hasExpiry, CAS uvarint if ownCAS, value
 //	          Remove:   key
-//	          FlushAt:  expiry uvarint
+//	          FlushAt, ClockReset: expiry uvarint
 //	          FlushIt:  nothing
 //	          Promise:  key, value
 //	          Hold, Committed, Aborted: key
@@ -67,7 +67,7 @@ func (e *Effect) recordSize() int {
 		return 1 + 1 + len(e.Key)
 	case Promise:
 		return 1 + 1 + len(e.Key) + uvarintSize(uint64(e.ValueLen())) + e.ValueLen()
-	case FlushAt:
+	case FlushAt, ClockReset:
 		return 1 + uvarintSize(uint64(e.Item.Expiry))
 	}
 	return 1
@@ -94,7 +94,7 @@ func (r *Record) AppendTo(dst []byte) []byte {
 		case Promise:
 			dst = binary.AppendUvarint(appendKey(dst, e.Key), uint64(e.ValueLen()))
 			dst = e.AppendValue(dst)
-		case FlushAt:
+		case FlushAt, ClockReset:
 			dst = binary.AppendUvarint(dst, uint64(e.Item.Expiry))
 		}
 	}

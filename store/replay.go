@@ -35,6 +35,12 @@ func (t *Table) Replay(position uint64, record []byte) error {
 			r.rest = nil
 			continue
 		}
+		if e.Kind == ClockReset {
+			t.lockAll()
+			t.applyResetLocked(e.Item.Expiry, now, position)
+			t.unlockAll()
+			continue
+		}
 		if err := t.replay(position, &e); err != nil {
 			return err
 		}
@@ -147,6 +153,9 @@ func (t *Table) Resume(i Image) error {
 // ever have been given, perhaps to what was lost.
 func (t *Table) Restart(now int64, given uint64) {
 	t.given = given
+	if saver, ok := t.log.(TimeSaver); ok {
+		t.loggedTime = t.advance(saver.SavedTime())
+	}
 	if t.locks != nil {
 		t.pledgeAgain()
 		t.locks.Restart(now)

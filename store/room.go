@@ -83,7 +83,7 @@ func (t *Table) evictIn(s *stripe, now int64) (freed int) {
 	defer s.unlock(t)
 	before := s.pages()
 	if !s.compact(t, evictHalf) {
-		s.evict(t, now, t.floor.Load())
+		s.evict(t, t.notAfterReset(now), t.floor.Load())
 	}
 	return before - s.pages()
 }
@@ -91,7 +91,7 @@ func (t *Table) evictIn(s *stripe, now int64) (freed int) {
 // reclaim buries all dead items, if that was not tried a moment ago.
 func (t *Table) reclaim(now int64) bool {
 	last := t.reclaimed.Load()
-	if now-last < reclaimPause && last != 0 || !t.reclaimed.CompareAndSwap(last, now) {
+	if max(now-last, last-now) < reclaimPause && last != 0 || !t.reclaimed.CompareAndSwap(last, now) {
 		return false
 	}
 	before := t.arena.Used()
@@ -143,9 +143,13 @@ func (t *Table) sweepChunk(i int, now int64) (seen, dead int) {
 		s.clear(t.arena)
 		return 0, 0
 	}
+	now = t.notAfterReset(now)
 	low := uint32(i%perStripe) * tags
 	s.between(t.arena, low, low+tags, func(slot int, v *view) {
 		seen++
+		if v.expired(now) {
+			t.noteExpiry(v.Expiry)
+		}
 		if v.position < floor && t.saveBefore(s, low, v) || v.expired(now) {
 			s.bury(t.arena, slot, v)
 			dead++

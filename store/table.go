@@ -34,7 +34,7 @@ type Table struct {
 	evicting    bool
 	seed        maphash.Seed
 
-	clock     atomic.Int64  // the latest time that anything happened: time never goes back
+	clock     atomic.Int64  // the latest time that anything happened; see clock.go
 	floor     atomic.Uint64 // written under appendMu; see doc.go
 	flushDue  atomic.Int64  // when a delayed flush happens, or 0; written under appendMu
 	evictions atomic.Uint64
@@ -56,9 +56,13 @@ type Table struct {
 	notes    []note        // likewise, about prepared transactions
 	locksDue atomic.Int64  // when Proceed has to be called, by the clock of locks
 
-	appendMu lockcheck.Mutex // guards the rest, and the order of positions
-	last     uint64          // the newest position
-	given    uint64          // the newest that was given before the start, if that is later
+	wall       atomic.Pointer[func() int64] // set by ResetClock
+	lastExpiry atomic.Int64                 // the latest expiry time that has removed an item
+
+	appendMu   lockcheck.Mutex // guards the rest, and the order of positions
+	last       uint64          // the newest position
+	loggedTime int64           // a time that recovery is known to reach
+	given      uint64          // the newest that was given before the start, if that is later
 }
 
 // New returns an empty Table.
@@ -79,7 +83,7 @@ func New(o Options) *Table {
 }
 
 // Execute runs req at one instant and fills res. now is the caller's clock; the
-// Table's own never goes back.
+// Table's own goes back only through ResetClock.
 func (t *Table) Execute(req *Request, now int64, res *Result) {
 	res.reset(t.advance(now))
 	res.Moved = 0
@@ -98,22 +102,6 @@ func (t *Table) Execute(req *Request, now int64, res *Result) {
 		t.executeOne(req, res)
 	}
 }
-
-// advance moves the clock to now, if that is later, and returns it.
-func (t *Table) advance(now int64) int64 {
-	for {
-		last := t.clock.Load()
-		if now <= last {
-			return last
-		}
-		if t.clock.CompareAndSwap(last, now) {
-			return now
-		}
-	}
-}
-
-// Clock returns now, or the latest time that the Table has seen, if that is later.
-func (t *Table) Clock(now int64) int64 { return max(now, t.clock.Load()) }
 
 // instant gives res the time at which it happens and returns the floor that is in
 // force then. The stripes are locked: a request that waited for them while time
@@ -302,7 +290,7 @@ func (t *Table) append(res *Result, room Reservation, floor uint64) (position ui
 			e.Item.ID, room = t.log.NextID(room)
 		}
 	}
-	t.last = t.log.Append(room, &res.record)
+	t.last, t.loggedTime = t.log.Append(room, &res.record), res.Now
 	return t.last, t.snapshot.Load(), true
 }
 
@@ -380,6 +368,7 @@ func (s *stripe) alive(t *Table, key []byte, tag uint32, v *view, now int64, flo
 		}
 	case v.expired(now):
 		s.counters.Expired++
+		t.noteExpiry(v.Expiry)
 	default:
 		return slot, v
 	}

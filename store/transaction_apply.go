@@ -155,7 +155,7 @@ func (t *Table) appendAll(w *work, res *Result, room Reservation, floor uint64) 
 		t.log.Release(room)
 		return max(t.last, t.given), nil, true
 	}
-	t.last = t.log.Append(room, &res.record)
+	t.last, t.loggedTime = t.log.Append(room, &res.record), res.record.Now
 	return t.last, t.snapshot.Load(), true
 }
 

@@ -1,11 +1,13 @@
 package weensydb
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
 	"strings"
 
+	"weensydb/internal/disk"
 	"weensydb/server"
 	"weensydb/stable"
 	"weensydb/wire"
@@ -36,23 +38,65 @@ func (db *DB) Snapshot(ctx context.Context) error {
 }
 
 // Backup takes a Snapshot and writes its bytes to w. "weensydb restore" makes a
-// directory of them.
+// directory of them. If the disk has no space for the snapshot, it is written to w
+// only. It then fails if w blocks for several seconds while it holds up writes or
+// another snapshot.
 func (db *DB) Backup(ctx context.Context, w io.Writer) error {
-	if err := db.Snapshot(ctx); err != nil {
+	put := func(piece []byte) error {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		_, err := w.Write(piece)
+		return err
+	}
+	switch err := db.Snapshot(ctx); {
+	case disk.IsFull(err):
+		b := db.snapshots.stream()
+		defer b.Close()
+		defer context.AfterFunc(ctx, func() { b.pipe.CloseWithError(ctx.Err()) })()
+		return copyPieces(b, put)
+	case err != nil:
 		return err
 	}
 	s, err := db.engine.log.OpenSnapshot()
 	if err != nil {
 		return err
 	}
-	err = copyTo(s, func(piece []byte) error {
-		if err := ctx.Err(); err != nil {
+	return errors.Join(copyPieces(snapshotBytes(s), put), s.Close())
+}
+
+// snapshotBytes reads the file of s. One that was truncated gives an error.
+func snapshotBytes(s *stable.Snapshot) io.Reader {
+	return &exactReader{io.LimitedReader{R: io.NewSectionReader(s, 0, s.Size), N: s.Size}}
+}
+
+type exactReader struct{ io.LimitedReader }
+
+func (r *exactReader) Read(b []byte) (int, error) {
+	n, err := r.LimitedReader.Read(b)
+	if err == io.EOF && r.N > 0 {
+		err = io.ErrUnexpectedEOF
+	}
+	return n, err
+}
+
+// copyPieces passes all of source to put. A piece is put's until it is called again.
+func copyPieces(source io.Reader, put func(piece []byte) error) error {
+	var pieces [2][16 << 10]byte
+	for i := 0; ; {
+		n, err := source.Read(pieces[i][:])
+		if n > 0 {
+			if err := put(pieces[i][:n]); err != nil {
+				return err
+			}
+			i = 1 - i
+		}
+		if err == io.EOF {
+			return nil
+		} else if err != nil {
 			return err
 		}
-		_, err := w.Write(piece)
-		return err
-	})
-	return errors.Join(err, s.Close())
+	}
 }
 
 // Snapshot begins one for a client.
@@ -62,6 +106,10 @@ func (e *engine) Snapshot(t *server.Transfer) {
 		return
 	}
 	e.snapshots.request(func(err error) {
+		if t.WithBytes && disk.IsFull(err) {
+			e.snapshots.sending.Go(func() { e.snapshots.sendStream(t) })
+			return
+		}
 		if err != nil {
 			t.Fail("SERVER_ERROR no snapshot: " + oneLine(err))
 			return
@@ -84,18 +132,46 @@ func (s *snapshotter) send(t *server.Transfer) {
 	}
 	s.sending.Go(func() {
 		defer s.close(snapshot)
-		err := copyTo(snapshot, func(piece []byte) error {
-			if !t.Put(piece) {
-				return errGone
-			}
-			return nil
-		})
-		if err != nil {
-			t.Fail("SERVER_ERROR the backup is cut short") // the connection is closed
-			return
-		}
-		t.Done()
+		transmit(t, snapshotBytes(snapshot))
 	})
+}
+
+// sendStream sends a backup without using the disk. One that fits in a buffer is
+// announced as usual; for a larger one, position and size are announced as 0.
+func (s *snapshotter) sendStream(t *server.Transfer) {
+	b := s.stream()
+	defer b.Close()
+	limit := 0
+	if s.buffering.CompareAndSwap(false, true) {
+		defer s.buffering.Store(false)
+		limit = s.bound
+	}
+	head, err := io.ReadAll(io.LimitReader(b, int64(limit)+1))
+	switch {
+	case err != nil:
+		t.Fail("SERVER_ERROR no snapshot: " + oneLine(err))
+		return
+	case len(head) <= limit:
+		t.Announce(b.position, int64(len(head)))
+	default:
+		t.Announce(0, 0)
+	}
+	transmit(t, io.MultiReader(bytes.NewReader(head), b))
+}
+
+// transmit sends the bytes of a backup that has been announced.
+func transmit(t *server.Transfer, source io.Reader) {
+	err := copyPieces(source, func(piece []byte) error {
+		if !t.Put(piece) {
+			return errGone
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fail("SERVER_ERROR the backup is cut short") // the connection is closed
+		return
+	}
+	t.Done()
 }
 
 // oneLine makes a reply of an error.

@@ -72,6 +72,12 @@ func (s *imageSink) hasRoom() bool {
 	return s.bytes < s.bound
 }
 
+func (s *imageSink) hasWaiters() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.waits) > 0
+}
+
 // await returns when there is room for a bucket: half of it is for changes, which
 // must not wait for what can.
 func (s *imageSink) await() {

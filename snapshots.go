@@ -1,7 +1,6 @@
 package weensydb
 
 import (
-	"io"
 	"log/slog"
 	"runtime"
 	"sync"
@@ -30,6 +29,10 @@ type snapshotter struct {
 	running sync.WaitGroup
 	sending sync.WaitGroup // of backups
 
+	streams       chan *backupStream
+	queuedStreams atomic.Int32
+	buffering     atomic.Bool // a client has the one buffer of sendStream
+
 	mu       lockcheck.Mutex // guards the rest
 	requests []func(error)
 	stopped  bool
@@ -49,7 +52,7 @@ const (
 func newSnapshotter(e *engine, c *Config) *snapshotter {
 	return &snapshotter{
 		table: e.table, log: e.log, now: e.Now, logger: c.Logger, bound: int(maxUnsynced(c.Memory)), segmentSize: c.SegmentSize,
-		wanted: make(chan struct{}, 1), quit: make(chan struct{}),
+		wanted: make(chan struct{}, 1), quit: make(chan struct{}), streams: make(chan *backupStream),
 	}
 }
 
@@ -63,6 +66,9 @@ func (s *snapshotter) start() {
 			select {
 			case <-s.quit:
 				return
+			case b := <-s.streams:
+				s.produce(b)
+				continue
 			case <-s.wanted:
 			case now := <-tick.C:
 				if now.Before(pause) || !s.grown() && !s.log.Cramped() {
@@ -125,17 +131,7 @@ func (s *snapshotter) snapshot(workers int) error {
 	if err != nil {
 		return err
 	}
-	sink := newImageSink(s.bound, w.Block)
-	s.current.Store(sink)
-	var writers sync.WaitGroup
-	for range workers {
-		writers.Go(sink.drain)
-	}
-	image := s.table.Snapshot(s.now(), sink.sink())
-	sink.end()
-	writers.Wait()
-	s.current.Store(nil)
-	items, err := sink.failure()
+	image, items, err := s.capture(workers, w.Block)
 	if err != nil {
 		w.Abort()
 		return err
@@ -146,6 +142,22 @@ func (s *snapshotter) snapshot(workers int) error {
 	info, _ := s.log.NewestSnapshot()
 	s.logger.Info("snapshot taken", "position", info.Position, "items", items, "bytes", info.Size, "took", time.Since(began).Round(time.Millisecond).String())
 	return nil
+}
+
+// capture passes the Table's state to write, in blocks, from a number of goroutines.
+func (s *snapshotter) capture(workers int, write func(block []byte) error) (image store.Image, items int64, err error) {
+	sink := newImageSink(s.bound, write)
+	s.current.Store(sink)
+	var writers sync.WaitGroup
+	for range workers {
+		writers.Go(sink.drain)
+	}
+	image = s.table.Snapshot(s.now(), sink.sink())
+	sink.end()
+	writers.Wait()
+	s.current.Store(nil)
+	items, err = sink.failure()
+	return image, items, err
 }
 
 // whenRoom calls wake when a snapshot lets a change through that found no room.
@@ -205,22 +217,4 @@ func (db *DB) load(s *stable.Snapshot) error {
 		return err
 	}
 	return table.Resume(image)
-}
-
-// copyTo gives put the bytes of a snapshot, a piece at a time. The piece
-// is put's until it is called again.
-func copyTo(s *stable.Snapshot, put func(piece []byte) error) error {
-	const piece = 16 << 10
-	var pieces [2][piece]byte
-	for at, i := int64(0), 0; at < s.Size; i = 1 - i {
-		b := pieces[i][:min(piece, s.Size-at)]
-		if _, err := s.ReadAt(b, at); err != nil && err != io.EOF {
-			return err
-		}
-		if err := put(b); err != nil {
-			return err
-		}
-		at += int64(len(b))
-	}
-	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"net"
 	"os"
 	"os/signal"
@@ -107,6 +108,10 @@ func (s *session) download(c *client, to io.Writer, each eachBlock) (backup, err
 	size := int64(r.Number)
 	bytes := &body{client: c, left: size, size: size}
 	var source io.Reader = &counter{source: bytes, total: size, show: bar.show}
+	if size == 0 { // the server's disk is full: the backup ends with its footer
+		bytes.left, bytes.size = unknownSize, unknownSize
+		source = &counter{source: stable.LimitSnapshot(bytes, maxBackupBlock), total: -1, show: bar.show}
+	}
 	if to != nil {
 		source = io.TeeReader(source, to)
 	}
@@ -132,6 +137,8 @@ func (c *client) closeOnInterrupt() (stop func()) {
 	}
 }
 
+const unknownSize = math.MaxInt64
+
 // A body is the bytes that follow a reply, and the line end after them.
 type body struct {
 	client *client
@@ -154,15 +161,19 @@ func (b *body) Read(to []byte) (int, error) {
 // lost says that the bytes end too early. What there is of them is no backup.
 func (b *body) lost(err error) error {
 	c := b.client
+	received := fmt.Sprint(b.size - b.left)
+	if b.size != unknownSize {
+		received += fmt.Sprint(" of ", b.size)
+	}
 	switch {
 	case errors.Is(err, net.ErrClosed):
-		return refused("interrupted after %d of %d bytes", b.size-b.left, b.size)
+		return refused("interrupted after %s bytes", received)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		err = fmt.Errorf("it sent nothing for %v", c.timeout)
 	case errors.Is(err, io.EOF):
 		err = errors.New("it closed the connection")
 	}
-	return unreachable("%s: only %d of %d bytes came: %w", c.addr, b.size-b.left, b.size, cause(err))
+	return unreachable("%s: only %s bytes came: %w", c.addr, received, cause(err))
 }
 
 // end takes the line end.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"sync/atomic"
 
+	"weensydb"
 	"weensydb/stable"
 	"weensydb/store"
 )
@@ -15,11 +16,21 @@ import (
 // order.
 type eachBlock func() (item func(position uint64, r *store.Record) error, end func() error)
 
+// maxBackupBlock bounds a block of a backup, in bytes: it holds at most the
+// largest item and some small ones.
+const maxBackupBlock = weensydb.MaxMaxItemSize + 1<<20
+
+// limitBlocks enforces maxBackupBlock. Bytes after the footer are passed on, to be
+// reported as corruption.
+func limitBlocks(source io.Reader) io.Reader {
+	return io.MultiReader(stable.LimitSnapshot(source, maxBackupBlock), source)
+}
+
 // readBackup reads a backup from its front to its end, checks all of it, and gives
 // its items to each, if that is not nil. name is for people.
 func readBackup(source io.Reader, name string, each eachBlock) (b backup, err error) {
 	var items atomic.Int64
-	info, meta, err := stable.ReadSnapshot(source, name, workers(), func(block []byte) error {
+	info, meta, err := stable.ReadSnapshot(limitBlocks(source), name, workers(), func(block []byte) error {
 		n, err := readBlock(block, each)
 		items.Add(n)
 		return err

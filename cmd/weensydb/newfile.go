@@ -6,7 +6,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
+	"strings"
+
+	"weensydb/internal/disk"
 )
 
 // standard is the name that means standard input or output in the place of a file.
@@ -37,7 +39,16 @@ func createFile(name string, force bool) (*newFile, error) {
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, misused("%w", err)
 	}
-	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*.tmp")
+	const maxPrefix = 200 // bytes: file names have at most 255
+	_, base := filepath.Split(name)
+	if base == "" {
+		return nil, misused("%q is not the name of a file", name)
+	}
+	prefix := strings.ToValidUTF8(base[:min(len(base), maxPrefix)], "")
+	file, err := os.CreateTemp(disk.Parent(name), prefix+".*.tmp")
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, misused("%s: parent directory %s: no such file or directory", name, disk.Parent(name))
+	}
 	if err != nil {
 		return nil, misused("%w", err)
 	}
@@ -54,26 +65,13 @@ func (f *newFile) finish(err error) error {
 		err = closed
 	}
 	if err == nil {
-		err = os.Rename(f.File.Name(), f.name)
+		err = disk.Rename(f.File.Name(), f.name)
 	}
 	if err != nil {
 		os.Remove(f.File.Name())
 		return err
 	}
-	return syncDirectory(filepath.Dir(f.name))
-}
-
-// syncDirectory makes new names in a directory outlast a crash. Windows has no such
-// call, and needs none.
-func syncDirectory(name string) error {
-	if runtime.GOOS == "windows" {
-		return nil
-	}
-	dir, err := os.Open(name)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return disk.SyncDir(disk.Parent(f.name))
 }
 
 // An input is a file that is read, or standard input.

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 
+	"weensydb/internal/disk"
 	"weensydb/stable"
 )
 
@@ -34,7 +35,7 @@ func (c *restoreCommand) Run(s *session) error {
 	}
 	defer in.close()
 	source, end := s.watch("restoring", in)
-	info, err := stable.RestoreTo(stable.RestoreOptions{Dir: c.Dir, Path: in.name, Workers: workers()}, source)
+	info, err := stable.RestoreTo(stable.RestoreOptions{Dir: c.Dir, Path: in.name, Workers: workers()}, limitBlocks(source))
 	end()
 	switch {
 	case errors.Is(err, stable.ErrInUse):
@@ -55,7 +56,7 @@ func checkRestore(dir string) error {
 		return misused("%w", err)
 	}
 	for _, e := range entries { // a restore that was cut short leaves these
-		if name := e.Name(); name != "lock" && name != "snapshot.tmp" && name != "new.tmp" {
+		if name := e.Name(); name != "lock" && name != "snapshot.tmp" && name != "new.tmp" && !disk.IsVolumeEntry(name) {
 			return misused("%s is not empty: restore makes a new directory, and changes none that holds something (%s)", dir, name)
 		}
 	}

@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"weensydb/internal/testutil"
 
 	"weensydb"
 )
@@ -101,7 +102,7 @@ func TestExchangeStorm(t *testing.T) {
 	for range 4 {
 		all.Go(func() {
 			for range 2000 {
-				if err := db.Exchange(ctx, key(rand.IntN(keys)), key(rand.IntN(keys))); err != nil {
+				if err := db.Exchange(ctx, key(testutil.N(keys)), key(testutil.N(keys))); err != nil {
 					t.Error(err)
 				}
 			}

@@ -13,12 +13,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/store"
 )
 
 var (
-	seedFlag    = flag.Uint64("seed", 0, "the first seed that the crash tests run with; 0 takes a new one")
+	seedFlag    = flag.Uint64("seed", testutil.DefaultSeed(), "the first seed that the crash tests run with; 0 takes a new one")
 	crashesFlag = flag.Int("crashes", 0, "how many crashes the crash test makes; 0: 300, or 100 with -short")
 )
 

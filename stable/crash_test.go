@@ -9,8 +9,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
-	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -234,7 +234,7 @@ func survive(seed uint64, crashes int, mode Mode, prepare func(*world)) (w *worl
 func seed(t *testing.T) uint64 {
 	s := *seedFlag
 	if s == 0 {
-		s = uint64(time.Now().UnixNano()) >> 8 % 1e9
+		s = testutil.DefaultSeed()
 	}
 	t.Logf("-seed=%d", s)
 	return s

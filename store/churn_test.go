@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
-var seedFlag = flag.Uint64("seed", 0, "seed of the random tests; 0 takes a new one")
+var seedFlag = flag.Uint64("seed", testutil.DefaultSeed(), "seed of the random tests; 0 takes a new one")
 
 // newRand returns a generator whose seed is printed and can be given again.
 func newRand(t testing.TB) *rand.Rand {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
+
 	"pgregory.net/rapid"
 )
 
@@ -249,6 +251,7 @@ func drawRequest(r *rapid.T, now int64) *Request {
 
 // TestModel runs random requests against the Table and a plain map.
 func TestModel(t *testing.T) {
+	testutil.SeedRapid(t)
 	rapid.Check(t, func(r *rapid.T) {
 		tab := newTestTable(1<<30, 60, false)
 		m := &model{items: map[string]*modelItem{}, maxItem: 60}

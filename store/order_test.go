@@ -3,10 +3,10 @@
 package store
 
 import (
-	"math/rand/v2"
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/lockcheck"
 )
 
@@ -99,7 +99,7 @@ func TestLockOrderKept(t *testing.T) {
 		tab.ResetStats()
 		tab.arena.Close()
 	}
-	if err := stormy.round((*Table).Execute, (*Table).Snapshot, rand.Uint64()); err != nil {
+	if err := stormy.round((*Table).Execute, (*Table).Snapshot, testutil.Seed(t)); err != nil {
 		t.Error(err)
 	}
 }

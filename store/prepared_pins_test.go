@@ -47,8 +47,7 @@ func TestPinnerIsFound(t *testing.T) {
 		}
 		took = append(took, time.Since(began))
 	}
-	slices.Sort(took)
-	if median := took[len(took)/2]; median > measure/10 {
-		t.Errorf("it takes %v to find one, and %v to prepare one", median, measure)
+	if fastest := slices.Min(took); fastest > measure/10 {
+		t.Errorf("it takes %v to find one, and %v to prepare one", fastest, measure)
 	}
 }

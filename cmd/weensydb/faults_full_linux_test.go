@@ -3,12 +3,13 @@ package main
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 const outOfSpace = "SERVER_ERROR out of disk space"
@@ -94,7 +95,7 @@ func (d *smallDisk) fillLog(s *served) map[string]string {
 func noise(n int) string {
 	b := make([]byte, n)
 	for i := range b {
-		b[i] = 'a' + rand.N[byte](26)
+		b[i] = 'a' + testutil.N[byte](26)
 	}
 	return string(b)
 }

@@ -10,11 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
 var (
-	seed = flag.Uint64("seed", 0, "of the power cuts; 0: another one each time")
+	seed = flag.Uint64("seed", testutil.DefaultSeed(), "of the power cuts; 0: another one each time")
 	cuts = flag.Int("cuts", 8, "how often the power goes")
 )
 

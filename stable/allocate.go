@@ -1,6 +1,7 @@
 package stable
 
 import (
+	"syscall"
 	"time"
 
 	"weensydb/internal/disk"
@@ -74,6 +75,10 @@ func (l *Log) wantsSegment() (wanted, full bool) {
 // addSegment makes a segment. A full disk is no failure: it is tried again. Any
 // other refusal is final.
 func (l *Log) addSegment() {
+	if free := l.options.freeSpace; free != nil && free() < l.options.SegmentSize {
+		l.ranFull(syscall.ENOSPC) // an attempt would take the space that the writer needs
+		return
+	}
 	l.mu.Lock()
 	number, identity := l.newest+1, l.control.identity
 	l.mu.Unlock()

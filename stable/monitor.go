@@ -30,6 +30,7 @@ func (l *Log) monitor() {
 		case <-space:
 			l.checkSpace()
 		case <-files:
+			l.refreshSpace()
 			// The lock file is restored one round late, so that it does not
 			// reappear in a directory that is being removed.
 			l.checkFiles()

@@ -62,6 +62,16 @@ func (l *Log) checkSpace() {
 	}
 }
 
+// refreshSpace updates the file system's figure while the Log is short of space.
+func (l *Log) refreshSpace() {
+	l.mu.Lock()
+	short := l.lowSpace || l.diskFull
+	l.mu.Unlock()
+	if short {
+		disk.RefreshSpace(l.watched.path)
+	}
+}
+
 // A noSpaceError is a write, never a sync, that failed for lack of space.
 type noSpaceError struct{ error }
 

@@ -36,7 +36,7 @@ func mountBtrfs(t *testing.T) *smallDisk {
 	image, path := filepath.Join(t.TempDir(), "image"), t.TempDir()
 	runTool(t, "truncate", "-s", "128M", image)
 	runTool(t, "mkfs.btrfs", "-q", "-m", "single", image)
-	if out, err := exec.Command("mount", "-o", "loop", image, path).CombinedOutput(); err != nil {
+	if out, err := exec.Command("mount", "-o", "loop,commit=300", image, path).CombinedOutput(); err != nil {
 		t.Skipf("this test needs btrfs and loop devices in the kernel: %s", out)
 	}
 	t.Cleanup(func() { syscall.Unmount(path, syscall.MNT_DETACH) })
@@ -90,7 +90,6 @@ func TestFullBtrfs(t *testing.T) {
 				s = startServer(t, dir)
 			}
 			runTool(t, "rm", d.filler)
-			runTool(t, "sync", "-f", d.path)
 			c := call(t, s.memcache)
 			until(t, "writes resume", func() bool { return c.ask(set) == "STORED" })
 			stored["more"] = "more"

@@ -21,3 +21,6 @@ func Space(dir string) (free int64, copyOnWrite bool) {
 
 // OverwriteInPlace does nothing: only Linux can turn off copy-on-write for a file.
 func OverwriteInPlace(*os.File) {}
+
+// RefreshSpace does nothing: only btrfs needs it.
+func RefreshSpace(string) {}

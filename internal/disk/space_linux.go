@@ -26,6 +26,19 @@ func Space(dir string) (free int64, copyOnWrite bool) {
 	return int64(s.Bavail) * int64(s.Bsize), copyOnWrite
 }
 
+// RefreshSpace makes the space of deleted files visible to Space. Btrfs otherwise
+// reports it only after its next commit, by default up to 30 seconds later.
+func RefreshSpace(dir string) {
+	var s unix.Statfs_t
+	if unix.Statfs(dir, &s) != nil || uint32(s.Type) != unix.BTRFS_SUPER_MAGIC {
+		return
+	}
+	if d, err := os.Open(dir); err == nil {
+		unix.Syncfs(int(d.Fd())) // a failure only delays the update
+		d.Close()
+	}
+}
+
 // OverwriteInPlace turns off copy-on-write and compression for an empty file, as
 // chattr +C does, so that filling it reserves space. It has no effect on file
 // systems without that attribute.

@@ -9,3 +9,6 @@ func Space(string) (free int64, copyOnWrite bool) { return 0, false }
 
 // OverwriteInPlace does nothing: only Linux can turn off copy-on-write for a file.
 func OverwriteInPlace(*os.File) {}
+
+// RefreshSpace does nothing: only btrfs needs it.
+func RefreshSpace(string) {}

@@ -128,6 +128,10 @@ func TestRefusedSyscallsCatches(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	s := startServer(t, dir, "--durability", "interval")
 	storeNumbers(t, s, dir)
+	// A lock syncs the log; a pending sync would end the server before the requests.
+	if reply := call(t, s.memcache).ask("lock a 3600000\r\n"); !strings.HasPrefix(reply, "LOCKED") {
+		t.Fatal(reply)
+	}
 	inject(t, s.cmd.Process.Pid, refusedSyscalls[0].fault)
 	if len(unfounded(t, s)) == 0 {
 		t.Error("nothing was found")

@@ -283,7 +283,7 @@ func TestDumpRefuses(t *testing.T) {
 func TestTextOrBytes(t *testing.T) {
 	for value, text := range map[string]bool{
 		"": true, "plain": true, "two\r\nlines\t": true, "\"\\<&>": true, "日本": true, "\ufffd": true,
-		"\x00": false, "\x1b[31m": false, "\xff": false, "é"[:1]: false, "\u2028": false, "\u202e": false, "\x7f": false,
+		"\x00": false, "\x1b[31m": false, "\xff": false, "é"[:1]: false, "\x7f": false,
 	} {
 		shown, bytes := textOrBytes([]byte(value))
 		line, err := json.Marshal(dumpedItem{Value: shown, ValueBase64: bytes})

@@ -1,0 +1,90 @@
+// Package supervise runs a command under a lease, so that the lease covers every
+// process of the command and the supervisor is otherwise hard to notice.
+//
+// On Unix the command leads its own process group. The supervisor relays signals to
+// it, gives it the terminal when it needs one, stops when it is suspended, and
+// returns only when the group is empty. On other systems only the command's own
+// process is supervised.
+package supervise
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"os/signal"
+	"slices"
+	"time"
+)
+
+// A Supervisor handles the signals of a process that runs one command at a time.
+type Supervisor struct {
+	grace     time.Duration
+	ctx       context.Context
+	interrupt context.CancelFunc
+	signals   chan os.Signal // read by Run, or between commands by watch
+	unwatch   func()
+}
+
+// Status describes how a command ended.
+type Status struct {
+	Code   int       // as a shell reports it: 128+n after signal n
+	Signal os.Signal // the signal that killed the command, or nil
+
+	keyboard bool // the terminal sent Signal to the command's group only
+}
+
+// New starts handling signals. After a lease ends, its command has the grace
+// period to exit before it is killed.
+func New(grace time.Duration) *Supervisor {
+	s := &Supervisor{grace: grace, signals: make(chan os.Signal, 128)}
+	s.ctx, s.interrupt = context.WithCancel(context.Background())
+	s.subscribe()
+	s.watch()
+	return s
+}
+
+// Context is canceled when a signal asks this process to exit.
+func (s *Supervisor) Context() context.Context { return s.ctx }
+
+// Close stops handling signals.
+func (s *Supervisor) Close() {
+	s.unwatch()
+	signal.Stop(s.signals)
+	s.interrupt()
+}
+
+// Run runs cmd until all its processes have exited, and terminates them if the
+// lease ends first. An error means that cmd was not started.
+func (s *Supervisor) Run(lease context.Context, cmd *exec.Cmd) (Status, error) {
+	s.unwatch()
+	defer s.watch()
+	for _, ctx := range []context.Context{lease, s.ctx} {
+		if err := ctx.Err(); err != nil {
+			return Status{}, err
+		}
+	}
+	cmd.WaitDelay = s.grace // a daemon that left the group may keep a pipe open
+	return s.run(lease, cmd)
+}
+
+// watch consumes signals while no command runs.
+func (s *Supervisor) watch() {
+	stop := make(chan struct{})
+	s.unwatch = func() { stop <- struct{}{} }
+	go func() {
+		for {
+			select {
+			case sig := <-s.signals:
+				s.interruptOn(sig)
+			case <-stop:
+				return
+			}
+		}
+	}()
+}
+
+func (s *Supervisor) interruptOn(sig os.Signal) {
+	if slices.Contains(exitSignals, sig) && !IgnoredAtStart(sig) {
+		s.interrupt()
+	}
+}

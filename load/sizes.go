@@ -5,6 +5,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"weensydb/internal/quantity"
 )
 
 // sizes is a distribution of sizes. A key has the same size each time, so that
@@ -54,14 +56,14 @@ func newValueSizes(text string) (sizes, error) {
 	return s, nil
 }
 
-// parseSizes understands "100" and "10-1000".
+// parseSizes understands "100", "4Ki" and "10-1000".
 func parseSizes(text string, least, most int) (s sizes, err error) {
 	first, last, isRange := strings.Cut(text, "-")
 	if !isRange {
 		last = first
 	}
-	low, err1 := strconv.Atoi(first)
-	high, err2 := strconv.Atoi(last)
+	low, err1 := parseSize(first)
+	high, err2 := parseSize(last)
 	if err1 != nil || err2 != nil || low < least || high < low || high > most {
 		return s, fmt.Errorf("give %s, a number from %d to %d, or two such as %d-%d", etc, least, most, least+10, least+20)
 	}
@@ -70,6 +72,14 @@ func parseSizes(text string, least, most int) (s sizes, err error) {
 		s.of = func(hash uint64) int { return low + int(hash%span) }
 	}
 	return s, nil
+}
+
+func parseSize(text string) (int, error) {
+	if _, err := strconv.ParseFloat(text, 64); err == nil {
+		return strconv.Atoi(text) // there are no fractions of a byte
+	}
+	n, err := quantity.Size(text)
+	return int(min(n, math.MaxInt32)), err
 }
 
 // The ETC pool as Atikoglu and others fitted it ("Workload Analysis of a

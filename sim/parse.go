@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/quantity"
 	"weensydb/machine"
 )
 
@@ -48,7 +49,7 @@ func (s *Scenario) Parse(text string) (Script, error) {
 		if len(one) > maxLine {
 			return nil, fmt.Errorf("line %d is longer than %d bytes", line, maxLine)
 		}
-		one, _, _ = strings.Cut(one, "#")
+		one, _, _ = strings.Cut(strings.TrimPrefix(one, "\uFEFF"), "#")
 		for part := range strings.SplitSeq(one, ";") {
 			words := strings.Fields(part)
 			if len(words) == 0 {
@@ -158,7 +159,7 @@ func (s *Scenario) fill(f *Fault, name, word string) (err error) {
 }
 
 func parseTime(word string) (time.Duration, error) {
-	d, err := time.ParseDuration(word)
+	d, err := quantity.Duration(word)
 	if err != nil || d < 0 || d > maxDuration {
 		return 0, fmt.Errorf("%q is no time such as 5ms, of a day at most", word)
 	}

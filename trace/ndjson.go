@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"weensydb/internal/textio"
 )
 
 // What Read takes, in bytes.
@@ -14,6 +16,9 @@ const (
 	maxLine = 1 << 20
 	maxText = 1 << 28
 )
+
+// maxError limits an error that quotes input, in bytes.
+const maxError = 300
 
 // Write writes a trace in its canonical form: JSON, the Header on the first line
 // and an Event on each further one. The same trace gives the same bytes, which
@@ -36,9 +41,10 @@ func Write(w io.Writer, t Trace) error {
 }
 
 // Read reads what Write has written. An error names the line. A line may have
-// 1 MiB, and all together 256 MiB.
+// 1 MiB and 10,000 levels of nesting, and all together 256 MiB. A byte order mark
+// is ignored.
 func Read(r io.Reader) (Trace, error) {
-	limited := &io.LimitedReader{R: r, N: maxText}
+	limited := &io.LimitedReader{R: textio.NewReader(r), N: maxText}
 	lines := bufio.NewScanner(limited)
 	lines.Buffer(nil, maxLine)
 	var t Trace
@@ -46,10 +52,15 @@ func Read(r io.Reader) (Trace, error) {
 	number := 1
 	for ; lines.Scan(); number++ {
 		if err := t.readLine(lines.Bytes(), number, &c); err != nil {
+			if short := textio.Excerpt(err.Error(), maxError); short != err.Error() {
+				err = errors.New(short)
+			}
 			return Trace{}, fmt.Errorf("trace: line %d: %w", number, err)
 		}
 	}
 	switch {
+	case errors.Is(lines.Err(), bufio.ErrTooLong):
+		return Trace{}, fmt.Errorf("trace: line %d: %w: the limit is %d bytes", number, lines.Err(), maxLine)
 	case lines.Err() != nil:
 		return Trace{}, fmt.Errorf("trace: line %d: %w", number, lines.Err())
 	case limited.N == 0:

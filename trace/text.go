@@ -8,6 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"weensydb/internal/textio"
 	"weensydb/machine"
 )
 
@@ -39,7 +40,7 @@ func WriteText(w io.Writer, t Trace) error {
 		}
 		if e.State != nil {
 			state := fields(e.State)
-			what += "  " + changes(states[e.Node], state)
+			what += "  " + textio.Line(changes(states[e.Node], state))
 			states[e.Node] = state
 		}
 		fmt.Fprintf(columns, "%d\t%v\t%s\t%s\t%s\n", e.Seq, e.Time, oneLine(string(e.Node)), clock, strings.TrimSpace(what))

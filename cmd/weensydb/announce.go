@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"weensydb/internal/textio"
+
 	"github.com/docker/go-units"
 
 	"weensydb"
@@ -15,7 +17,7 @@ import (
 // announce prints what an operator asks first: where it listens, what a crash
 // can lose, how much memory it takes, where its files are, how to stop it.
 func (o *options) announce(out io.Writer, db *weensydb.DB) {
-	line := func(what, text string) { fmt.Fprintf(out, "  %-10s%s\n", what, text) }
+	line := func(what, text string) { fmt.Fprintf(out, "  %-10s%s\n", what, textio.Line(text)) }
 	fmt.Fprintf(out, "weensydb %s\n", weensydb.Version)
 	line("weensy", bound(db.WeensyAddr(), o.config.Weensy))
 	line("memcache", bound(db.MemcacheAddr(), o.config.Memcache))

@@ -31,7 +31,7 @@ type benchCommand struct {
 	Keys      int     `group:"Keys and values:" env:"-" placeholder:"N" default:"100000" help:"How many keys there are."`
 	Zipf      float64 `group:"Keys and values:" env:"-" placeholder:"S" default:"0" help:"Exponent of the keys' popularity, such as 0.99. 0: all are asked for alike."`
 	KeySize   string  `group:"Keys and values:" env:"-" placeholder:"SIZE" default:"16" help:"Bytes of a key: 16, 16-64, or etc."`
-	ValueSize string  `group:"Keys and values:" env:"-" placeholder:"SIZE" default:"100" help:"Bytes of a value: 100, 10-1000, or etc: as in Facebook's ETC pool."`
+	ValueSize string  `group:"Keys and values:" env:"-" placeholder:"SIZE" default:"100" help:"Bytes of a value: 100, 4Ki, 10-1000, or etc: as in Facebook's ETC pool."`
 	Fill      bool    `group:"Keys and values:" env:"-" negatable:"" default:"true" help:"Set every key before."`
 	Seed      uint64  `group:"Keys and values:" env:"-" placeholder:"N" default:"1" help:"Of what is drawn at random."`
 

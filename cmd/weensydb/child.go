@@ -3,13 +3,16 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
-	"os/signal"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
+
+	"weensydb/internal/supervise"
 
 	"github.com/alecthomas/kong"
 )
@@ -59,81 +62,30 @@ func (s *session) needChild(usage string) error {
 // killAfter is how long a command that is to end may take for it.
 const killAfter = 5 * time.Second
 
-// runChild runs the other command until it ends. When life does, it is terminated, and
-// killed if it does not care. Signals reach it: those that a terminal sends it gets from
-// there, together with us. Without a terminal it is a group of processes of its own, so that
-// all that a shell has started ends with it. At a terminal it has to stay in ours, which may read
-// there: then its descendants are looked for.
-//
-// The error is a failure with the exit status of the command, as shells know it.
-func (s *session) runChild(life context.Context, stdin io.Reader, env ...string) error {
+// supervise starts handling signals for runChild. The context ends when a signal asks
+// this process to exit.
+func (s *session) supervise() (ctx context.Context, stop func()) {
+	s.supervisor = supervise.New(killAfter)
+	return s.supervisor.Context(), s.supervisor.Close
+}
+
+// runChild runs the other command until its process group is empty, and terminates it if
+// the lease ends first. The error is a failure with the command's exit status.
+func (s *session) runChild(lease context.Context, stdin io.Reader, env ...string) error {
 	child := exec.Command(s.child[0], s.child[1:]...)
 	child.Stdin, child.Stdout, child.Stderr = stdin, s.stdout, s.stderr
 	child.Env = append(os.Environ(), env...)
-	grouped := !isTerminal(s.stdin)
-	if grouped {
-		ownGroup(child)
-	}
-	child.WaitDelay = killAfter // for its pipes
-
-	signals := make(chan os.Signal, 8)
-	signal.Notify(signals, endSignals...)
-	defer signal.Stop(signals)
-	err := life.Err() // which is for the caller to say
-	if err == nil {
-		err = child.Start()
-	}
-	if err != nil {
+	status, err := s.supervisor.Run(lease, child)
+	s.childStatus = status
+	switch {
+	case errors.Is(err, context.Canceled):
+		return explain(err)
+	case err != nil:
 		return misused("%w", err)
+	case status.Code == exitOK:
+		return nil
+	case status.Signal == nil, status.Signal == os.Interrupt, status.Signal == syscall.SIGPIPE: // shells print nothing either
+		return &failure{code: status.Code}
 	}
-	ended := make(chan struct{})
-	go func() {
-		err = child.Wait()
-		close(ended)
-	}()
-	go forward(signals, child.Process, grouped, ended)
-	select {
-	case <-ended:
-	case <-life.Done():
-		endChild(child.Process, grouped, ended)
-	}
-	if child.ProcessState.Success() {
-		return nil // what err may still say is of pipes
-	}
-	if child.ProcessState.Exited() {
-		return &failure{code: child.ProcessState.ExitCode()}
-	}
-	return &failure{signalStatus(child.ProcessState), err}
-}
-
-// endChild terminates the command. When that has ended, or after killAfter, it kills all that is left.
-func endChild(child *os.Process, grouped bool, ended <-chan struct{}) {
-	family := descendants(child) // while it is there to tell
-	terminate(child, grouped)
-	select {
-	case <-ended:
-	case <-time.After(killAfter):
-		family = append(family, child)
-	}
-	for _, p := range append(family, descendants(family...)...) {
-		p.Kill()
-	}
-	if grouped {
-		killGroup(child)
-	}
-	<-ended
-}
-
-// forward passes signals on until the command has ended.
-func forward(signals <-chan os.Signal, to *os.Process, grouped bool, ended <-chan struct{}) {
-	for {
-		select {
-		case sig := <-signals:
-			if grouped || sig != os.Interrupt {
-				send(to, sig, grouped)
-			}
-		case <-ended:
-			return
-		}
-	}
+	return &failure{status.Code, fmt.Errorf("signal: %v", status.Signal)}
 }

@@ -13,8 +13,11 @@ import (
 	"weensydb/wire"
 )
 
-// maxValue bounds a value, read or written, in bytes: no server has larger ones.
-const maxValue = 1 << 30
+// Limits of a value, in bytes.
+const (
+	maxValue    = 1 << 30   // in a reply: memcached's largest item
+	maxItemSize = 512 << 20 // on standard input: the largest --max-item-size
+)
 
 // A client is a connection to a server of either dialect, with one request
 // under way at a time.
@@ -72,7 +75,9 @@ func cause(err error) error {
 // detect asks for the version, which only a memcache listener tells. A weensy
 // listener answers ERROR, and nothing has happened.
 func (c *client) detect() error {
-	r, err := c.roundTrip(wire.Memcache.AppendVersion(nil))
+	c.conn.SetWriteDeadline(time.Now().Add(c.timeout))
+	c.conn.Write(wire.Memcache.AppendVersion(nil)) // a server that has already closed may have said why
+	r, err := c.receive()
 	switch {
 	case errors.Is(err, wire.ErrReply):
 		return unreachable("%s is no WeensyDB or memcached server: it answers in some other protocol", c.addr)
@@ -83,7 +88,7 @@ func (c *client) detect() error {
 	case r.Kind == wire.ReplyError && len(r.Rest) == 0:
 		c.dialect = wire.Weensy
 	default:
-		return refused("%s says: %s", c.addr, r.Line)
+		return refused("%s says: %w", c.addr, replyError(r.Line))
 	}
 	return nil
 }
@@ -92,11 +97,15 @@ func (c *client) detect() error {
 // would let the request wait, perhaps for longer than this client does, which would then
 // not know why.
 func (c *client) refuseWaits() error {
-	if c.dialect == wire.Memcache && !strings.Contains(c.version, "weensydb") {
+	if !c.isWeensyDB() {
 		return nil // there are none
 	}
 	_, err := c.roundTrip(c.dialect.AppendNoWait(nil)) // an older server answers ERROR
 	return err
+}
+
+func (c *client) isWeensyDB() bool {
+	return c.dialect == wire.Weensy || strings.Contains(c.version, "weensydb")
 }
 
 // alive reports whether the server has kept the connection open. Between
@@ -165,7 +174,7 @@ func (c *client) next(kinds ...wire.ReplyKind) (*wire.Reply, error) {
 
 func want(r *wire.Reply, kinds ...wire.ReplyKind) (*wire.Reply, error) {
 	if !slices.Contains(kinds, r.Kind) {
-		return nil, refused("%s", r.Line)
+		return nil, refused("%w", replyError(r.Line))
 	}
 	return r, nil
 }

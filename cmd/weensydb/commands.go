@@ -1,11 +1,12 @@
 package main
 
 import (
+	"errors"
 	"fmt"
-	"io"
 	"time"
 
 	"weensydb"
+	"weensydb/internal/textio"
 	"weensydb/wire"
 )
 
@@ -42,7 +43,7 @@ type getCommand struct {
 }
 
 func (*getCommand) Help() string {
-	return "The bytes of the value are printed as they are; a line end follows only on a terminal."
+	return "The bytes of the value are printed as they are. On a terminal, control characters are escaped and a newline follows."
 }
 
 func (c *getCommand) Run(s *session) error {
@@ -54,11 +55,7 @@ func (c *getCommand) Run(s *session) error {
 	if err != nil {
 		return err
 	}
-	if s.newline {
-		value = append(value, '\n')
-	}
-	_, err = s.stdout.Write(value)
-	return err
+	return printValue(s.stdout, value, s.newline)
 }
 
 type setCommand struct {
@@ -91,9 +88,9 @@ func (s *session) value(arg *string) ([]byte, error) {
 	if s.prompt {
 		return nil, misused("set wants a value after the key; in quotes, if it has blanks")
 	}
-	value, err := io.ReadAll(io.LimitReader(s.stdin, maxValue+1))
-	if err == nil && len(value) > maxValue {
-		err = misused("standard input holds more than %d bytes", maxValue)
+	value, err := textio.ReadBytes(s.stdin, maxItemSize)
+	if errors.Is(err, textio.LimitError(maxItemSize)) {
+		err = misused("standard input: %w", err)
 	}
 	return value, err
 }
@@ -101,7 +98,7 @@ func (s *session) value(arg *string) ([]byte, error) {
 // say prints a line, unless there is an error.
 func (s *session) say(line string, err error) error {
 	if err == nil {
-		_, err = fmt.Fprintln(s.stdout, line)
+		_, err = fmt.Fprintln(s.stdout, textio.Lines(line))
 	}
 	return err
 }

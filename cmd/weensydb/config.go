@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/docker/go-units"
+	"weensydb/internal/quantity"
+	"weensydb/internal/textio"
 
 	"weensydb"
 )
@@ -80,7 +81,7 @@ func (r *reader) mistake(format string, args ...any) {
 
 // wrong reports a setting by where it was found.
 func (r *reader) wrong(name, format string, args ...any) {
-	r.mistake("%s: %w", r.settings[name].label, fmt.Errorf(format, args...))
+	r.mistake("%s: %w", textio.Excerpt(r.settings[name].label, maxExcerpt), fmt.Errorf(format, args...))
 }
 
 func (r *reader) text(name string) string { return r.settings[name].texts[0] }
@@ -139,9 +140,8 @@ func (r *reader) size(name string, otherwise int64) int64 {
 	if text == "" {
 		return otherwise
 	}
-	n, err := units.RAMInBytes(text)
-	const most = 1 << 60 // what does not fit an int64 may come out as anything
-	if err != nil || n <= 0 || n > most {
+	n, err := quantity.Size(text)
+	if err != nil || n == 0 {
 		r.wrong(name, "write a size such as 512MiB or 4G")
 		return 0
 	}
@@ -163,10 +163,10 @@ func (r *reader) count(name string) int64 {
 }
 
 func (r *reader) duration(name string, zero bool) time.Duration {
-	d, err := time.ParseDuration(r.text(name))
+	d, err := quantity.Duration(r.text(name))
 	switch {
 	case err != nil:
-		r.wrong(name, "write a duration such as 30s, 5m or 1h30m")
+		r.wrong(name, "%w", err)
 	case d < 0 || d == 0 && !zero:
 		r.wrong(name, "write a duration above 0")
 	default:
@@ -178,12 +178,27 @@ func (r *reader) duration(name string, zero bool) time.Duration {
 func (r *reader) prefixes(name string) []netip.Prefix {
 	var prefixes []netip.Prefix
 	for _, text := range r.list(name) {
-		prefix, err := netip.ParsePrefix(text)
-		if err != nil {
-			r.wrong(name, "%q is no network: write it as 10.0.0.0/8 or 192.0.2.7/32", text)
-			continue
+		for part := range strings.SplitSeq(text, ",") {
+			prefix, err := parseNetwork(strings.TrimSpace(part))
+			if err != nil {
+				r.wrong(name, "%q is no network: write it as 10.0.0.0/8 or 192.0.2.7", part)
+				continue
+			}
+			prefixes = append(prefixes, prefix)
 		}
-		prefixes = append(prefixes, prefix.Masked())
 	}
 	return prefixes
+}
+
+// parseNetwork parses a CIDR block, or a single address as the block that holds only it.
+func parseNetwork(text string) (netip.Prefix, error) {
+	prefix, err := netip.ParsePrefix(text)
+	if addr, bad := netip.ParseAddr(strings.Trim(text, "[]")); bad == nil && addr.Zone() == "" {
+		prefix, err = addr.Prefix(addr.BitLen())
+	}
+	const mappedBits = 96 // of ::ffff:0:0/96; clients are matched by their IPv4 address
+	if prefix.Addr().Is4In6() && prefix.Bits() >= mappedBits {
+		prefix = netip.PrefixFrom(prefix.Addr().Unmap(), prefix.Bits()-mappedBits)
+	}
+	return prefix.Masked(), err
 }

@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
 
+	"weensydb/internal/textio"
 	"weensydb/stable"
 	"weensydb/store"
 )
@@ -42,12 +44,14 @@ type dumpedEffect struct {
 
 // dumpedLock is what an effect does to a lock or a mailbox.
 type dumpedLock struct {
-	Names      []string `json:"names,omitempty"`
-	Number     uint64   `json:"number,omitempty"` // the fence or the message; missing: the position
-	TTL        int64    `json:"ttl_ms,omitempty"`
-	RequestID  string   `json:"request_id,omitempty"`
-	Body       *string  `json:"body,omitempty"`
-	BodyBase64 []byte   `json:"body_base64,omitempty"`
+	Names           []string `json:"names,omitempty"`
+	NamesBase64     [][]byte `json:"names_base64,omitempty"`
+	Number          uint64   `json:"number,omitempty"` // the fence or the message; missing: the position
+	TTL             int64    `json:"ttl_ms,omitempty"`
+	RequestID       string   `json:"request_id,omitempty"`
+	RequestIDBase64 []byte   `json:"request_id_base64,omitempty"`
+	Body            *string  `json:"body,omitempty"`
+	BodyBase64      []byte   `json:"body_base64,omitempty"`
 }
 
 // dumpedItem is what a put leaves.
@@ -94,7 +98,7 @@ func (d *dump) record(e stable.Entry) error {
 		return err
 	}
 	line := dumpedRecord{e.Position, e.Segment, e.Offset, timeText(record.Now), dumpedAll(record.Effects, e.Position)}
-	encoder := json.NewEncoder(d.out)
+	encoder := json.NewEncoder(textio.JSONWriter{Writer: d.out})
 	encoder.SetEscapeHTML(false)
 	d.failed = encoder.Encode(line)
 	return d.failed
@@ -112,6 +116,15 @@ func dumped(e *store.Effect, position uint64) dumpedEffect {
 	if e.Lock != nil {
 		l := e.Lock
 		d.Kind, d.dumpedLock = l.Kind.String(), &dumpedLock{Names: l.Names, Number: l.Number, TTL: l.TTL, RequestID: l.ID}
+		if !isText([]byte(strings.Join(l.Names, " "))) {
+			d.Names = nil
+			for _, name := range l.Names {
+				d.NamesBase64 = append(d.NamesBase64, []byte(name))
+			}
+		}
+		if !isText([]byte(l.ID)) {
+			d.RequestID, d.RequestIDBase64 = "", []byte(l.ID)
+		}
 		if l.Body != nil {
 			d.Body, d.BodyBase64 = textOrBytes(l.Body)
 		}
@@ -164,11 +177,11 @@ func textOrBytes(b []byte) (*string, []byte) {
 	return &text, nil
 }
 
-// isText reports whether b is UTF-8 of printable characters, tabs and line ends.
+// isText reports whether b is UTF-8 without control characters other than tabs and line ends.
 func isText(b []byte) bool {
 	for len(b) > 0 {
 		r, n := utf8.DecodeRune(b)
-		if r == utf8.RuneError && n == 1 || !unicode.IsPrint(r) && r != '\t' && r != '\n' && r != '\r' {
+		if r == utf8.RuneError && n == 1 || unicode.IsControl(r) && r != '\t' && r != '\n' && r != '\r' {
 			return false
 		}
 		b = b[n:]

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"time"
 
 	"weensydb"
@@ -37,7 +36,7 @@ func (c *electCommand) Run(s *session) error {
 		return err
 	}
 	defer db.Close()
-	ctx, stop := signal.NotifyContext(context.Background(), endSignals...)
+	ctx, stop := s.supervise()
 	defer stop()
 	election := db.Election(c.Name)
 	election.TTL = c.TTL

@@ -3,6 +3,9 @@ package main
 import (
 	"errors"
 	"fmt"
+	"strings"
+
+	"weensydb/internal/textio"
 )
 
 // Exit codes; the help of the program lists them.
@@ -65,4 +68,24 @@ func joinMistakes(all []error, more ...error) []error {
 		}
 	}
 	return all
+}
+
+// Limits of what is printed for bad input, in bytes.
+const (
+	maxErrorText = 1000 // of an error
+	maxExcerpt   = 160  // of input that an error quotes
+)
+
+// errorText formats an error as short, safe text. It has several lines only if it wraps
+// joined errors; any other line break comes from input and is escaped.
+func errorText(err error) string {
+	count := 1
+	for inner := err; inner != nil; inner = errors.Unwrap(inner) {
+		count = max(count, len(joinMistakes(nil, inner)))
+	}
+	lines := strings.SplitN(err.Error(), "\n", count)
+	for i, line := range lines {
+		lines[i] = textio.Excerpt(line, maxErrorText)
+	}
+	return strings.Join(lines, "\n")
 }

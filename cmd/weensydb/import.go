@@ -1,12 +1,15 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
+	"time"
+
+	"weensydb/internal/textio"
 )
 
 type importCommand struct {
@@ -22,21 +25,25 @@ Kept: key, value, client flags, expiry to the second, CAS token, and the marks s
 
 From a memcached: keys, values, client flags and remaining times; its other clients go on meanwhile, and what they change may be moved as it was before or as it is after. It must allow lru_crawler metadump. The clocks of this machine and of the server should agree.
 
-What cannot be imported is told with the number of its line, and counted; the exit code is then 1.`
+Temporary errors of either server are retried. A line may have 8 MiB, or six times the server's item limit if that is more. What cannot be imported is told with the number of its line, and counted; the exit code is then 1.`
 }
 
 func (c *importCommand) Run(s *session) error {
 	if c.FromMemcached != "" && c.File != "" {
 		return misused("give FILE or --from-memcached, not both")
 	}
-	conn, err := s.connectMemcache(c.target, "import")
+	var conn *client
+	err := retry(c.Timeout, func() (err error) {
+		conn, err = s.connectMemcache(c.target, "import")
+		return err
+	})
 	if err != nil {
 		return err
 	}
 	if c.FromMemcached == conn.addr {
 		return misused("--from-memcached %s is the server that the items would go to; give another --server", c.FromMemcached)
 	}
-	conn.broken = true // it is used up: what follows does not leave it between two replies
+	evictedBefore := evictions(conn)
 	t := &tally{out: s.stderr}
 	if c.FromMemcached != "" {
 		err = s.moveMemcached(c, conn, t)
@@ -46,7 +53,16 @@ func (c *importCommand) Run(s *session) error {
 	if err != nil {
 		return err
 	}
+	t.evicted = evictions(conn) - evictedBefore
 	return t.report(s.stdout)
+}
+
+// evictions returns how many items a WeensyDB cache has evicted, or 0 if that is unknown.
+func evictions(c *client) (n int64) {
+	if c.isWeensyDB() {
+		n, _ = c.statistic("", "evictions")
+	}
+	return n
 }
 
 // ended adds to an error how far the import came before it.
@@ -66,96 +82,64 @@ func (s *session) importLines(name string, conn *client, t *tally) error {
 		return err
 	}
 	defer in.close()
+	addr, timeout := conn.addr, conn.timeout
 	to := newImporter(conn, t)
 	bar := newProgress("importing", s.stderr, slog.New(slog.DiscardHandler))
 	defer bar.end()
-	source := &counter{source: eager{in, to.out}, total: in.size, show: bar.show}
-	lines := &lineReader{in: bufio.NewReaderSize(source, 64<<10)}
+	lines := newLineReader(&counter{source: in, total: in.size, show: bar.show}, minItemLine)
+	lines.raise = func() int { return itemLineLimit(addr, timeout) }
 	return t.ended(to.finish(to.lines(lines)))
 }
 
-// eager sends what is ready before it waits for more.
-type eager struct {
-	io.Reader
-	out *bufio.Writer
-}
+// Limits of an import file.
+const (
+	minItemLine = 8 << 20 // bytes of a line that are always accepted
+	maxSkipped  = 1 << 30 // bytes of an oversized line that are read to find the next one
+	maxNonItems = 1000    // invalid lines before the first item; more mean the wrong file
+)
 
-func (e eager) Read(b []byte) (int, error) {
-	e.out.Flush() // its error comes again at the next write
-	return e.Reader.Read(b)
+// itemLineLimit is the longest line of an item that the server can store, or 0 if the
+// server does not say.
+func itemLineLimit(addr string, timeout time.Duration) int {
+	c, err := dialRetrying(addr, timeout)
+	if err != nil {
+		return 0
+	}
+	defer c.close()
+	size, _ := c.statistic("settings", "item_size_max")
+	return int(min(min(size, maxValue)*int64(unitEscapeLen)+4<<10, math.MaxInt32))
 }
 
 // lines puts the items of lines until there are no more.
 func (i *importer) lines(in *lineReader) error {
-	for {
+	for invalid, recognized := 0, false; recognized || invalid <= maxNonItems; {
 		line, err := in.next()
+		line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte(textio.BOM)))
 		name := itemName{line: in.number}
+		if limit, ok := err.(textio.LimitError); ok && isObject(line) {
+			if err = in.skip(maxSkipped); err == nil {
+				i.tally.refuse(name, "too large: "+limit.Error())
+				continue
+			}
+		}
 		switch {
 		case err == io.EOF:
 			return nil
-		case err == errLongLine:
-			i.tally.misread(name, err)
-			continue
 		case err != nil:
-			return err
-		case len(bytes.TrimSpace(line)) == 0:
+			return fmt.Errorf("%v: %w", name, err)
+		case len(line) == 0:
 			continue
 		}
 		it, err := parseItemLine(line)
 		name.key = string(it.key)
+		// The output of inspect may start with any number of locks and messages.
+		recognized = recognized || err == nil || bytes.HasPrefix(line, []byte(`{"position":`))
 		if err != nil {
 			i.tally.misread(name, err)
-			continue
-		}
-		if err := i.put(&it, name); err != nil {
+			invalid++
+		} else if err := i.put(&it, name); err != nil {
 			return err
 		}
 	}
-}
-
-// maxItemLine is longer than the line of any item: escapes double a value at most.
-const maxItemLine = 2*maxValue + 4<<10
-
-var errLongLine = fmt.Errorf("it is longer than %d bytes", maxItemLine)
-
-// A lineReader cuts its input into lines, and counts them.
-type lineReader struct {
-	in     *bufio.Reader
-	long   []byte // a line that the buffer of in does not hold
-	max    int    // bytes of a line; 0: maxItemLine
-	number int64  // of the line that next returned, from 1
-}
-
-// next returns the next line, which is valid until it is called again. Of one that is
-// too long the rest is skipped.
-func (l *lineReader) next() ([]byte, error) {
-	limit := l.max
-	if limit == 0 {
-		limit = maxItemLine
-	}
-	l.number++
-	l.long = l.long[:0]
-	tooLong := false
-	for {
-		part, err := l.in.ReadSlice('\n')
-		switch {
-		case err == nil && !tooLong && len(l.long) == 0:
-			return part, nil
-		case err != nil && err != bufio.ErrBufferFull && err != io.EOF:
-			return nil, err
-		}
-		if tooLong = tooLong || len(l.long)+len(part) > limit; !tooLong {
-			l.long = append(l.long, part...)
-		}
-		switch {
-		case err == bufio.ErrBufferFull:
-		case tooLong:
-			l.long = nil
-			return nil, errLongLine
-		case err == io.EOF && len(l.long) == 0:
-			return nil, io.EOF
-		default:
-			return l.long, nil
-		}
-	}
+	return fmt.Errorf("no item in the first %d lines: expected one JSON object per line, as export writes", maxNonItems)
 }

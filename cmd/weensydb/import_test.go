@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weensydb/internal/textio"
 )
 
 // comparable makes of an exported line what an import keeps: all but the ID, and the
@@ -237,11 +239,11 @@ func TestLineReader(t *testing.T) {
 		{long, []string{"!"}},
 		{long + "\n" + long + "\n", []string{"!", "!"}},
 	} {
-		l := &lineReader{in: bufio.NewReaderSize(strings.NewReader(c.input), 16), max: 40}
+		l := &lineReader{in: bufio.NewReaderSize(strings.NewReader(c.input), 16), limit: 40}
 		var got []string
 		for {
 			line, err := l.next()
-			if err == errLongLine {
+			if err == textio.LimitError(40) && l.skip(len(long)) == nil {
 				line = []byte("!")
 			} else if err != nil {
 				break

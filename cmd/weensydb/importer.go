@@ -1,123 +1,132 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
 	"sync"
-	"time"
 
+	"weensydb/internal/textio"
 	"weensydb/wire"
 )
 
-// An importer stores items in a server: requests go out while the replies to earlier
-// ones come in. It keeps no values, so that its memory is bounded.
+// An importer stores items in a server. One batch is sent while the next is collected.
 type importer struct {
-	client *client
-	out    *bufio.Writer
-	buf    []byte
-	sent   chan sentItem // whose replies are outstanding, in their order
-	over   chan struct{} // closed when no more replies are read
-	lost   error         // why, if the connection was lost; to be read after over
-	tally  *tally
+	target   *pipeline
+	weensyDB bool // the target is one
+	tally    *tally
+	over     chan struct{} // closed when the sending goroutine has ended
+
+	mu       sync.Mutex // guards the rest
+	changed  sync.Cond
+	batch    []queuedItem
+	keys     map[string]bool // of batch; unique, so that a retry cannot overwrite a later line
+	size     int             // of batch, in bytes
+	finished bool
+	lost     error // why sending has stopped
 }
 
-// sentItem is an item of which replies are outstanding.
-type sentItem struct {
-	name    itemName
-	replies int
+// A queuedItem has the requests that remain to store an item. Each is sent only after
+// the one before has succeeded.
+type queuedItem struct {
+	name      itemName
+	requests  [][]byte
+	shortened bool // its expiry is beyond the protocol's range
 }
 
-// outstanding bounds how many items are sent before the first is answered.
-const outstanding = 1024
+// Limits of a batch.
+const (
+	maxBatchItems = 1024
+	maxBatchSize  = 4 << 20 // bytes; the last item may exceed it
+)
 
 func newImporter(c *client, t *tally) *importer {
-	i := &importer{
-		client: c, out: bufio.NewWriterSize(deadlineWriter{c}, 64<<10),
-		sent: make(chan sentItem, outstanding), over: make(chan struct{}), tally: t,
-	}
-	go i.receive()
+	i := &importer{target: newPipeline(c), weensyDB: c.isWeensyDB(), tally: t, over: make(chan struct{}), keys: map[string]bool{}}
+	i.changed.L = &i.mu
+	go i.send()
 	return i
 }
 
-// deadlineWriter writes to a server that must not take forever.
-type deadlineWriter struct{ client *client }
-
-func (w deadlineWriter) Write(b []byte) (int, error) {
-	w.client.conn.SetWriteDeadline(time.Now().Add(w.client.timeout))
-	return w.client.conn.Write(b)
-}
-
-// put sends an item. An error says that the connection is lost, or soon will be.
+// put queues a copy of an item. An error means that the connection is lost.
 func (i *importer) put(it *movedItem, name itemName) error {
 	exptime, expired, late := it.exptime(unixMilli())
-	if expired {
+	switch {
+	case expired:
 		i.tally.expire()
 		return nil
+	case !i.weensyDB && !memcachedCanCarry(it.key):
+		i.tally.misread(name, errLongKey)
+		return nil
 	}
-	if late {
-		i.tally.shorten()
+	item := queuedItem{name, it.requests(exptime), late}
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	for i.lost == nil && (len(i.batch) >= maxBatchItems || i.size >= maxBatchSize || i.keys[name.key]) {
+		i.changed.Wait()
 	}
-	var replies int
-	i.buf, replies = appendItem(i.buf[:0], it, exptime)
-	next := sentItem{name, replies}
-	select {
-	case i.sent <- next:
-	default:
-		if err := i.out.Flush(); err != nil { // what is waited for must have been sent
-			return err
-		}
-		select {
-		case i.sent <- next:
-		case <-i.over:
-			return i.lost
-		}
-	}
-	_, err := i.out.Write(i.buf)
-	if cap(i.buf) > 1<<20 {
-		i.buf = nil
-	}
-	return err
+	i.batch, i.size, i.keys[name.key] = append(i.batch, item), i.size+len(it.value), true
+	i.changed.Broadcast()
+	return i.lost
 }
 
-// finish sends what is left, waits for all replies and reports what became of the
-// connection. err is what ended the work, or nil.
+// finish waits until all queued items are acknowledged. It returns the error of the
+// connection, or else err.
 func (i *importer) finish(err error) error {
-	if flushed := i.out.Flush(); err == nil {
-		err = flushed
-	}
-	close(i.sent)
+	i.mu.Lock()
+	i.finished = true
+	i.mu.Unlock()
+	i.changed.Broadcast()
 	<-i.over
-	if i.lost != nil {
-		return i.lost
-	}
-	return err
+	return cmp.Or(i.lost, err)
 }
 
-// receive takes the replies.
-func (i *importer) receive() {
+func (i *importer) send() {
 	defer close(i.over)
-	for it := range i.sent {
-		var refusal []byte
-		for range it.replies {
-			r, err := i.client.receive()
-			if err != nil {
-				i.lost = err
-				i.client.close()
-				return
-			}
-			if r.Kind != wire.ReplyMetaHeader && refusal == nil {
-				refusal = bytes.Clone(r.Line)
-			}
-		}
-		if refusal != nil {
-			i.tally.refuse(it.name, string(refusal))
-		} else {
-			i.tally.store()
-		}
+	for batch := i.nextBatch(nil); len(batch) > 0; {
+		batch = i.nextBatch(i.store(batch))
 	}
+}
+
+// nextBatch records the result of the last batch and waits for another. It returns nil at the end.
+func (i *importer) nextBatch(result error) (batch []queuedItem) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	defer i.changed.Broadcast()
+	if i.lost = result; i.lost != nil {
+		return nil
+	}
+	for len(i.batch) == 0 && !i.finished {
+		i.changed.Wait()
+	}
+	batch, i.batch, i.size = i.batch, nil, 0
+	clear(i.keys)
+	return batch
+}
+
+func (i *importer) store(batch []queuedItem) error {
+	var unfinished []queuedItem
+	calls := make([]batchCall, len(batch))
+	for n, it := range batch {
+		calls[n] = batchCall{request: it.requests[0], done: func(r *wire.Reply) error {
+			switch {
+			case r.Kind != wire.ReplyMetaHeader:
+				i.tally.refuse(it.name, string(r.Line))
+			case len(it.requests) > 1:
+				unfinished = append(unfinished, queuedItem{it.name, it.requests[1:], it.shortened})
+			default:
+				i.tally.store()
+				if it.shortened {
+					i.tally.shorten()
+				}
+			}
+			return nil
+		}}
+	}
+	if err := i.target.run(calls); err != nil || len(unfinished) == 0 {
+		return err
+	}
+	return i.store(unfinished)
 }
 
 // itemName is how an item is called when something is wrong with it.
@@ -129,11 +138,11 @@ type itemName struct {
 func (n itemName) String() string {
 	switch {
 	case n.line == 0:
-		return fmt.Sprintf("key %q", n.key)
+		return fmt.Sprintf("key %.251q", n.key)
 	case n.key == "":
 		return fmt.Sprintf("line %d", n.line)
 	}
-	return fmt.Sprintf("line %d, key %q", n.line, n.key)
+	return fmt.Sprintf("line %d, key %.251q", n.line, n.key)
 }
 
 // A tally counts what becomes of items, and tells of the first that fail.
@@ -147,6 +156,7 @@ type tally struct {
 	large   int64 // too large for the server
 	refused int64 // for other reasons
 	unread  int64 // could not be read
+	evicted int64 // by the target during the import
 }
 
 // maxTold bounds how many failures are told one by one.
@@ -181,7 +191,7 @@ func (t *tally) fail(n *int64, name itemName, why string) {
 	*n++
 	switch told := t.failuresLocked(); {
 	case told <= maxTold:
-		fmt.Fprintf(t.out, "weensydb: %v: %s\n", name, why)
+		fmt.Fprintf(t.out, "weensydb: %s: %s\n", textio.Excerpt(name.String(), 2*maxExcerpt), textio.Excerpt(why, maxExcerpt))
 	case told == maxTold+1:
 		fmt.Fprintln(t.out, "weensydb: further ones are only counted")
 	}
@@ -202,6 +212,7 @@ func (t *tally) report(out io.Writer) error {
 		{t.expired, "left out: expired"},
 		{t.gone, "left out: gone before they could be read"},
 		{t.short, "of those imported expire on 2038-01-19, the last day that the protocol knows, and not later"},
+		{t.evicted, "evicted by the cache during the import, possibly imported ones: raise its --memory"},
 		{t.large, "not imported: too large for the server"},
 		{t.refused, "not imported: refused by the server"},
 		{t.unread, "not imported: not readable"},

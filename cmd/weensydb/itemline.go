@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 	"unicode/utf8"
 
+	"weensydb/internal/textio"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -43,7 +45,7 @@ type lineWriter struct {
 // each is an eachBlock.
 func (w *lineWriter) each() (item func(uint64, *store.Record) error, end func() error) {
 	var lines bytes.Buffer
-	encoder := json.NewEncoder(&lines)
+	encoder := json.NewEncoder(textio.JSONWriter{Writer: &lines})
 	encoder.SetEscapeHTML(false)
 	item = func(position uint64, r *store.Record) error {
 		e := &r.Effects[0]
@@ -93,14 +95,17 @@ func parseItemLine(line []byte) (it movedItem, err error) {
 	if !utf8.Valid(line) {
 		return it, errNoUTF8 // it would be mended in silence
 	}
+	if err := checkItemJSON(line); err != nil {
+		return it, err
+	}
 	var l itemLine
 	decoder := json.NewDecoder(bytes.NewReader(line))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&l); err != nil {
-		return it, err
+		return it, explainJSON(err)
 	}
 	if _, err := decoder.Token(); err != io.EOF {
-		return it, errors.New("something follows the object")
+		return it, errors.New("something follows the object: " + oneObjectPerLine)
 	}
 	if it.key, err = either(l.Key, l.KeyBase64, errNoKey, errTwoKeys); err != nil {
 		return it, err
@@ -109,7 +114,7 @@ func parseItemLine(line []byte) (it movedItem, err error) {
 		return it, err
 	}
 	if l.Expiry != "" {
-		at, err := time.Parse(time.RFC3339, l.Expiry)
+		at, err := parseExpiry(l.Expiry)
 		if err != nil {
 			return it, fmt.Errorf("expiry %q is no time such as 2026-01-31T12:00:00Z", l.Expiry)
 		}
@@ -117,6 +122,18 @@ func parseItemLine(line []byte) (it movedItem, err error) {
 	}
 	it.flags, it.cas, it.stale, it.won = l.Flags, l.CAS, l.Stale, l.Won
 	return it, it.check()
+}
+
+// parseExpiry accepts RFC 3339, also with a space for the T, and the shorter zone offsets
+// that strftime and PostgreSQL write.
+func parseExpiry(text string) (at time.Time, err error) {
+	text = strings.ToUpper(strings.Replace(text, " ", "T", 1))
+	for _, zone := range []string{"Z07:00", "Z0700", "Z07"} {
+		if at, err = time.Parse("2006-01-02T15:04:05"+zone, text); err == nil {
+			break
+		}
+	}
+	return at, err
 }
 
 func either(text *string, b []byte, neither, both error) ([]byte, error) {

@@ -3,9 +3,9 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
+	"weensydb/internal/textio"
 	"weensydb/lab"
 	"weensydb/sim"
 	"weensydb/trace"
@@ -107,7 +107,7 @@ func (c *labRunCommand) Run(s *session) error {
 	run, failure := one.World.Trace(c.Seed, faults)
 	for _, f := range faults {
 		if c.Fault != nil && missesMessage(f, run) {
-			fmt.Fprintf(s.stderr, "weensydb: '%v' has not happened: there was no such message\n", f)
+			fmt.Fprintf(s.stderr, "weensydb: '%s' has not happened: there was no such message\n", textio.Line(f.String()))
 		}
 	}
 	return c.show(s, one, run, lab.Judge(failure))
@@ -165,19 +165,11 @@ func (c *labRunCommand) faults(one *lab.Scenario) (sim.Script, error) {
 	if !isFile {
 		return one.World.Parse(text)
 	}
-	file, err := os.Open(name)
+	text, err := textio.ReadFile(name, maxScript)
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
-	content, err := io.ReadAll(io.LimitReader(file, maxScript+1))
-	if err == nil && len(content) > maxScript {
-		err = fmt.Errorf("%s has more than %d bytes", name, maxScript)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return one.World.Parse(string(content))
+	return one.World.Parse(text)
 }
 
 // showCommand returns the command line that shows a run again.

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strings"
 
+	"weensydb/internal/textio"
 	"weensydb/wire"
 )
 
@@ -29,7 +30,7 @@ type keysCommand struct {
 }
 
 func (*keysCommand) Help() string {
-	return "A key a line, in no order. Keys that are set or deleted meanwhile may be listed or not. The server walks all its items for it, prefix or not. Only a memcache listener answers."
+	return "A key a line, in no order. A key with control characters or invalid UTF-8 is printed in double quotes, with escapes. Keys that are set or deleted meanwhile may be listed or not. The server walks all its items for it, prefix or not. Only a memcache listener answers."
 }
 
 func (c *keysCommand) Run(s *session) error {
@@ -39,7 +40,7 @@ func (c *keysCommand) Run(s *session) error {
 	}
 	out := bufio.NewWriter(s.stdout)
 	err = conn.keys(c.Prefix, func(key string) error {
-		_, err := fmt.Fprintln(out, key)
+		_, err := fmt.Fprintln(out, textio.Name(key))
 		return err
 	})
 	return cmp.Or(err, out.Flush())
@@ -103,7 +104,7 @@ func (c *statsCommand) Run(s *session) error {
 		return misused("stats %q: no such statistics", c.What)
 	}
 	err = conn.list(conn.dialect.AppendStats(nil, c.What), wire.ReplyStat, func(r *wire.Reply) error {
-		_, err := fmt.Fprintf(s.stdout, "%s\n", r.Rest)
+		_, err := fmt.Fprintln(s.stdout, textio.Line(string(r.Rest)))
 		return err
 	})
 	if err != nil && c.What != "" {

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os/signal"
 	"strings"
 	"time"
 
 	"weensydb"
 	network "weensydb/client"
+	"weensydb/internal/textio"
 	"weensydb/wire"
 )
 
@@ -24,7 +24,7 @@ type lockCommand struct {
 }
 
 func (*lockCommand) Help() string {
-	return `What follows '--' runs while the lock is held, and the exit status is its own.
+	return `What follows '--' runs while the lock is held, and the exit status is its own. Signals are relayed to it. The lock is released when its whole process group has exited.
 
   weensydb lock nightly --wait 0 -- ./backup.sh
 
@@ -44,7 +44,7 @@ func (c *lockCommand) Run(s *session) error {
 		return err
 	}
 	defer db.Close()
-	ctx, stop := signal.NotifyContext(context.Background(), endSignals...)
+	ctx, stop := s.supervise()
 	defer stop()
 	mutex := db.Mutex(c.Names...)
 	mutex.TTL = c.TTL
@@ -173,7 +173,7 @@ func (c *locksCommand) Run(s *session) error {
 		}
 	}
 	return conn.list(conn.dialect.AppendLocks(nil, c.Prefix), wire.ReplyLock, func(r *wire.Reply) error {
-		_, err := fmt.Fprintf(s.stdout, "%s %d %v %d\n", r.Key, r.ID, time.Duration(r.TTL)*time.Millisecond, r.Number)
+		_, err := fmt.Fprintf(s.stdout, "%s %d %v %d\n", textio.Name(string(r.Key)), r.ID, time.Duration(r.TTL)*time.Millisecond, r.Number)
 		return err
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"os/signal"
 	"time"
 
 	"weensydb"
@@ -71,12 +70,7 @@ func (c *recvCommand) Run(s *session) error {
 	if err != nil {
 		return err
 	}
-	body := bytes.Clone(r.Data)
-	if s.newline {
-		body = append(body, '\n')
-	}
-	_, err = s.stdout.Write(body)
-	return err
+	return printValue(s.stdout, r.Data, s.newline)
 }
 
 // takeCommand gives a message to another command.
@@ -88,11 +82,11 @@ type takeCommand struct {
 }
 
 func (*takeCommand) Help() string {
-	return `What follows '--' gets the oldest message on its standard input. If it succeeds, the message is gone; otherwise it comes back to its place when the lease is over, and so it does if this program dies.
+	return `What follows '--' gets the oldest message on its standard input. If it succeeds, the message is gone; otherwise it is delivered again after the lease expires, as it is if this program dies.
 
   while weensydb take orders -- ./ship.sh; do :; done
 
-A command that takes longer than the lease is terminated. The exit status is its own.`
+If any process in its group outlasts the lease, the group is terminated, and killed after 5s. The exit status is its own.`
 }
 
 func (c *takeCommand) Run(s *session) error {
@@ -104,7 +98,7 @@ func (c *takeCommand) Run(s *session) error {
 		return err
 	}
 	defer db.Close()
-	ctx, stop := signal.NotifyContext(context.Background(), endSignals...)
+	ctx, stop := s.supervise()
 	defer stop()
 	box := db.Mailbox(c.Box)
 	box.Lease = c.Lease

@@ -12,8 +12,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"reflect"
 	"regexp"
 	"slices"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -52,6 +54,9 @@ func main() {
 	s := newSession(os.Stdin, os.Stdout, os.Stderr)
 	code := run(os.Args[1:], s)
 	s.close()
+	if code == s.childStatus.Code {
+		s.childStatus.Raise()
+	}
 	os.Exit(code)
 }
 
@@ -74,7 +79,7 @@ func run(args []string, s *session) int {
 	case selects(ctx, "serve"):
 		return s.report(p.Serve.serve(s, ctx, joinMistakes(mistakes, err)))
 	case err != nil:
-		fmt.Fprintf(s.stderr, "weensydb: %v\n%s\n", err, seeHelp(ctx))
+		fmt.Fprintf(s.stderr, "weensydb: %s\n%s\n", errorText(err), seeHelp(ctx))
 		return exitUsage
 	}
 	return s.report(ctx.Run(s))
@@ -95,6 +100,8 @@ func newParser(grammar any, s *session, about string, options ...kong.Option) *k
 		kong.Help(printHelp),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
 		kong.ValueFormatter(describe),
+		kong.KindMapper(reflect.String, kong.MapperFunc(decodeString)),
+		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(decodeDuration)),
 		kong.Vars{
 			"version":  weensydb.Version,
 			"timeout":  defaultTimeout.String(),

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"slices"
 	"strconv"
@@ -25,16 +24,9 @@ type memcachedSource struct {
 	list, items *client
 	keys        *os.File // the beginnings of the lines of the list: "key=K exp=T"
 	count       int64
-	timed       bool          // some expire
-	behind      int64         // see readClock
-	asked       chan batch    // whose items are on their way
-	quit        chan struct{} // closed when nothing more is wanted
-}
-
-// A batch is what is asked for at once.
-type batch struct {
-	keys []listedKey
-	at   int64 // Unix ms at which it was asked for
+	timed       bool  // some expire
+	behind      int64 // see readClock
+	byLRU       bool  // the keys were listed along the LRU queues
 }
 
 type listedKey struct {
@@ -43,7 +35,7 @@ type listedKey struct {
 }
 
 // askedKeys is how many items are asked for at once.
-const askedKeys = 64
+const askedKeys = 512
 
 // moveMemcached imports the items of a memcached.
 func (s *session) moveMemcached(c *importCommand, conn *client, t *tally) error {
@@ -54,6 +46,9 @@ func (s *session) moveMemcached(c *importCommand, conn *client, t *tally) error 
 	defer m.close()
 	if err := m.listKeys(s.newCountBar("listing keys")); err != nil {
 		return err
+	}
+	if m.byLRU {
+		fmt.Fprintln(s.stderr, "weensydb: warning: this memcached lists keys in LRU order and can omit items that are in use; stop its clients or import again")
 	}
 	if err := m.readClock(); err != nil {
 		return err
@@ -70,9 +65,9 @@ func (s *session) newCountBar(doing string) *progress {
 }
 
 func openMemcached(addr string, timeout time.Duration) (*memcachedSource, error) {
-	m := &memcachedSource{asked: make(chan batch, 1), quit: make(chan struct{})}
+	m := &memcachedSource{}
 	for _, c := range []**client{&m.list, &m.items} {
-		conn, err := dial(addr, timeout)
+		conn, err := dialRetrying(addr, timeout)
 		if err != nil {
 			if m.list != nil {
 				m.list.close()
@@ -86,12 +81,13 @@ func openMemcached(addr string, timeout time.Duration) (*memcachedSource, error)
 		}
 	}
 	var err error
-	m.keys, err = os.CreateTemp("", "weensydb-keys-*")
+	if m.keys, err = os.CreateTemp("", "weensydb-keys-*"); err == nil {
+		os.Remove(m.keys.Name()) // so that a signal leaves nothing; Windows refuses until close
+	}
 	return m, err
 }
 
 func (m *memcachedSource) close() {
-	close(m.quit)
 	m.list.close()
 	m.items.close()
 	m.keys.Close()
@@ -103,21 +99,26 @@ func (m *memcachedSource) close() {
 // overtake the reader.
 func (m *memcachedSource) listKeys(bar *progress) error {
 	defer bar.end()
-	out := bufio.NewWriterSize(m.keys, 256<<10)
-	err := m.dump("lru_crawler metadump hash\r\n", out, bar)
-	if err == errUnknownWay {
-		err = m.dump("lru_crawler metadump all\r\n", out, bar)
-	}
-	if err == nil {
-		err = out.Flush()
-	}
-	return err
+	return m.list.retry(func() error {
+		if !m.byLRU {
+			if err := m.dump("lru_crawler metadump hash\r\n", bar); err != errUnknownWay {
+				return err
+			}
+			m.byLRU = true
+		}
+		return m.dump("lru_crawler metadump all\r\n", bar)
+	})
 }
 
 // errUnknownWay: the server does not list its keys in this way.
 var errUnknownWay = errors.New("lru_crawler metadump is not known")
 
-func (m *memcachedSource) dump(request string, to *bufio.Writer, bar *progress) error {
+func (m *memcachedSource) dump(request string, bar *progress) error {
+	m.count = 0
+	if err := m.keys.Truncate(0); err != nil { // a retry lists all keys again
+		return err
+	}
+	to := bufio.NewWriterSize(io.NewOffsetWriter(m.keys, 0), 256<<10)
 	r, err := m.dumpBegins(request)
 	for ; err == nil && r.Kind == wire.ReplyDumped; r, err = m.list.receive() {
 		words := bytes.SplitN(r.Line, []byte(" "), 3)
@@ -133,38 +134,30 @@ func (m *memcachedSource) dump(request string, to *bufio.Writer, bar *progress) 
 		return err
 	}
 	if r.Kind != wire.ReplyEnd {
-		return refused("%s: the list of keys ends with %s", m.list.addr, r.Line)
+		return refused("%s: the list of keys ends with %w", m.list.addr, replyError(r.Line))
 	}
-	return nil
+	return to.Flush()
 }
-
-// crawlerPause is how long it waits for another dump to end before it asks again.
-const crawlerPause = 100 * time.Millisecond
 
 // dumpBegins asks for a list and returns its first line.
 func (m *memcachedSource) dumpBegins(request string) (*wire.Reply, error) {
-	for end := time.Now().Add(m.list.timeout); ; time.Sleep(crawlerPause) {
-		r, err := m.list.roundTrip([]byte(request))
-		if err == nil && r.Kind == wire.ReplyOK {
-			r, err = m.list.receive()
-		}
-		switch {
-		case errors.Is(err, wire.ErrReply):
-			return m.refusal(err)
-		case err != nil:
-			return nil, err
-		case r.Kind == wire.ReplyDumped || r.Kind == wire.ReplyEnd:
-			return r, nil
-		case r.Kind != wire.ReplyBusy || time.Now().After(end):
-			return nil, refused("%s does not list its keys: %s", m.list.addr, r.Line)
-		}
+	r, err := m.list.roundTrip([]byte(request))
+	if err == nil && r.Kind == wire.ReplyOK {
+		r, err = m.list.receive()
 	}
+	switch {
+	case errors.Is(err, wire.ErrReply):
+		return m.refusal(err)
+	case err == nil && r.Kind != wire.ReplyDumped && r.Kind != wire.ReplyEnd:
+		return nil, refused("%s does not list its keys: %w", m.list.addr, replyError(r.Line))
+	}
+	return r, err
 }
 
 // refusal takes a line that only this request is answered with.
 func (m *memcachedSource) refusal(err error) (*wire.Reply, error) {
 	line, _, _ := bytes.Cut(m.list.in[m.list.start:], []byte("\r\n"))
-	m.list.start += len(line) + 2
+	m.list.start, m.list.broken = min(m.list.start+len(line)+2, len(m.list.in)), false
 	switch word, _, _ := strings.Cut(string(line), " "); word {
 	case "BADCLASS":
 		return nil, errUnknownWay
@@ -172,39 +165,6 @@ func (m *memcachedSource) refusal(err error) (*wire.Reply, error) {
 		return &wire.Reply{Kind: wire.ReplyEnd}, nil
 	}
 	return nil, err
-}
-
-// ask asks for the items of the keys that were listed.
-func (m *memcachedSource) ask() error {
-	if _, err := m.keys.Seek(0, io.SeekStart); err != nil {
-		return err
-	}
-	lines := bufio.NewScanner(m.keys)
-	for {
-		var request []byte
-		var keys []listedKey
-		for len(keys) < askedKeys && lines.Scan() {
-			l, err := m.listed(lines.Bytes())
-			if err != nil {
-				return err
-			}
-			if keys = append(keys, l); canCarry([]byte(l.key)) {
-				request = appendFetch(request, []byte(l.key))
-			}
-		}
-		if len(keys) == 0 {
-			return lines.Err()
-		}
-		select {
-		case m.asked <- batch{keys, unixMilli()}:
-		case <-m.quit:
-			return nil
-		}
-		m.items.conn.SetWriteDeadline(time.Now().Add(m.items.timeout))
-		if _, err := m.items.conn.Write(request); err != nil {
-			return unreachable("%s: %w", m.items.addr, cause(err))
-		}
-	}
 }
 
 // listed takes a line of the list apart.
@@ -219,50 +179,37 @@ func (m *memcachedSource) listed(line []byte) (l listedKey, err error) {
 	return l, nil
 }
 
-// eagerConn sends what is ready for the target before it waits for the source.
-type eagerConn struct {
-	net.Conn
-	to *importer
-}
-
-func (c eagerConn) Read(b []byte) (int, error) {
-	c.to.out.Flush() // its error comes again at the next write
-	return c.Conn.Read(b)
-}
-
-// move asks for the items, and takes them as they come.
+// move fetches the listed items in batches and passes them on.
 func (m *memcachedSource) move(to *importer, bar *progress) error {
 	defer bar.end()
-	m.items.conn = eagerConn{m.items.conn, to}
-	failed := make(chan error, 1)
-	go func() {
-		defer close(m.asked)
-		failed <- m.ask()
-	}()
-	done := int64(0)
-	for b := range m.asked {
-		for _, l := range b.keys {
-			if err := m.take(l, b.at, to); err != nil {
+	source := newPipeline(m.items)
+	lines := bufio.NewScanner(m.keys) // dump has not moved the file offset
+	for done := int64(0); ; bar.show(done, m.count) {
+		var calls []batchCall
+		for asked := unixMilli(); len(calls) < askedKeys && lines.Scan(); done++ {
+			l, err := m.listed(lines.Bytes())
+			if err != nil {
 				return err
 			}
-			done++
+			key := []byte(l.key)
+			if !canCarry(key) || !m.items.isWeensyDB() && !memcachedCanCarry(key) {
+				to.tally.misread(itemName{key: l.key}, errLongKey)
+				continue
+			}
+			calls = append(calls, batchCall{request: appendFetch(nil, key), done: func(r *wire.Reply) error { return l.take(r, asked, to) }})
 		}
-		bar.show(done, m.count)
+		if len(calls) == 0 {
+			return lines.Err()
+		}
+		if err := source.run(calls); err != nil {
+			return err
+		}
 	}
-	return <-failed
 }
 
-// take receives the item of a key, which was asked for at a time.
-func (m *memcachedSource) take(l listedKey, asked int64, to *importer) error {
+// take handles the reply for a key that was requested at the time asked, in Unix ms.
+func (l listedKey) take(r *wire.Reply, asked int64, to *importer) error {
 	name := itemName{key: l.key}
-	if !canCarry([]byte(l.key)) {
-		to.tally.misread(name, errLongKey)
-		return nil
-	}
-	r, err := m.items.receive()
-	if err != nil {
-		return err
-	}
 	switch r.Kind {
 	case wire.ReplyMetaMiss:
 		to.tally.miss()

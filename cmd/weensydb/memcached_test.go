@@ -111,7 +111,7 @@ func fillMemcached(t *testing.T, addr string, n int, random *rand.Rand) map[stri
 		case 2:
 			ttl = time.Now().Unix() + maxRelative + random.Int64N(10_000_000) // absolute
 		}
-		request, _ := appendItem(nil, &it, ttl)
+		request := it.requests(ttl)[0]
 		request = bytes.Replace(request, []byte("\r\n"), []byte(" q\r\n"), 1)
 		if _, err := out.Write(request); err != nil {
 			t.Fatal(err)
@@ -249,7 +249,7 @@ func exportReader(t *testing.T, addr string) *lineReader {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { in.Close() })
-	return &lineReader{in: bufio.NewReaderSize(in, 64<<10)}
+	return newLineReader(in, minItemLine)
 }
 
 // TestImportMemcachedTimes: what memcached says is left of an item's time is left of
@@ -403,6 +403,7 @@ func twoScripts(t *testing.T, first, second []string) (addr string) {
 	}
 	t.Cleanup(func() { listener.Close() })
 	go func() {
+		defer listener.Close()
 		for _, replies := range [][]string{first, second} {
 			conn, err := listener.Accept()
 			if err != nil {

@@ -25,13 +25,8 @@ func (m *memcachedSource) readClock() error {
 	}
 	first := int64(0)
 	for end := time.Now().Add(2 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
-		clock, here := int64(0), unixMilli()
-		err := m.list.list(m.list.dialect.AppendStats(nil, ""), wire.ReplyStat, func(r *wire.Reply) error {
-			if value, ok := bytes.CutPrefix(r.Rest, []byte("time ")); ok {
-				clock, _ = strconv.ParseInt(string(value), 10, 64)
-			}
-			return nil
-		})
+		here := unixMilli()
+		clock, err := m.list.statistic("", "time")
 		switch {
 		case err != nil:
 			return err
@@ -48,6 +43,9 @@ func (m *memcachedSource) readClock() error {
 // fetched takes an item from the reply to appendFetch.
 func fetched(l listedKey, r *wire.Reply, asked, now int64) (it movedItem, err error) {
 	it = movedItem{key: []byte(l.key), value: r.Data}
+	if !bytes.Contains(r.Rest, []byte(" f")) || !bytes.Contains(r.Rest, []byte(" t")) {
+		return it, errors.New("the reply lacks the client flags or the TTL")
+	}
 	for _, word := range strings.Fields(string(r.Rest))[1:] {
 		switch word[0] {
 		case 'f':
@@ -74,9 +72,9 @@ const clockSlack = 1000
 func (l *listedKey) expires(left, asked, now int64) int64 {
 	moment := l.expiry - left*1000 // at which so much was left
 	switch {
-	case left < 0:
+	case left == -1:
 		return store.Never
-	case left == 0 || left == math.MaxUint32: // which is some versions' -1
+	case left <= 0 || left > math.MaxInt32: // a negative TTL, printed as unsigned
 		return now
 	case moment > asked-1000-clockSlack && moment <= now+clockSlack:
 		return toSecond(l.expiry)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/base64"
 	"errors"
 	"math"
@@ -18,14 +19,24 @@ var errLongKey = errors.New("the key has bytes that the protocol carries as base
 
 // canCarry reports whether a request can name the key.
 func canCarry(key []byte) bool {
-	return wire.CheckKey(wire.Memcache, key) == nil || base64.StdEncoding.EncodedLen(len(key)) <= wire.MaxKeyLen
+	return wire.CheckKey(wire.Memcache, key) == nil || fitsBase64(key)
 }
+
+// memcachedCanCarry is canCarry for memcached, some versions of which end a request
+// line at a NUL.
+func memcachedCanCarry(key []byte) bool { return isPlainKey(key) || fitsBase64(key) }
+
+func isPlainKey(key []byte) bool {
+	return wire.CheckKey(wire.Memcache, key) == nil && bytes.IndexByte(key, 0) < 0
+}
+
+func fitsBase64(key []byte) bool { return base64.StdEncoding.EncodedLen(len(key)) <= wire.MaxKeyLen }
 
 // appendMetaKey appends a key, and the flag that says that it is base64, if it must
 // be.
 func appendMetaKey(dst []byte, word string, key []byte) (request []byte, flag string) {
 	dst = append(dst, word...)
-	if wire.CheckKey(wire.Memcache, key) == nil {
+	if isPlainKey(key) || !fitsBase64(key) {
 		return append(dst, key...), ""
 	}
 	return base64.StdEncoding.AppendEncode(dst, key), " b"
@@ -59,11 +70,12 @@ func (it *movedItem) exptime(now int64) (exptime int64, expired, late bool) {
 	return min(at, maxAbsolute), false, at > maxAbsolute
 }
 
-// appendItem appends what stores an item with all that marks it, and says how many
-// replies that has. No other request can store a mark: so the item is invalidated to
+// requests returns the requests that store an item and its marks, in order.
+// No other request can store a mark: so the item is invalidated to
 // become stale, and then read by somebody who is told to renew it.
-func appendItem(dst []byte, it *movedItem, exptime int64) (requests []byte, replies int) {
-	dst, b64 := appendMetaKey(dst, "ms ", it.key)
+func (it *movedItem) requests(exptime int64) (requests [][]byte) {
+	const overhead = 80 // bytes of the longest flags
+	dst, b64 := appendMetaKey(make([]byte, 0, 2*len(it.key)+len(it.value)+overhead), "ms ", it.key)
 	dst = strconv.AppendInt(append(dst, ' '), int64(len(it.value)), 10)
 	dst = append(dst, b64...)
 	if it.flags != 0 {
@@ -77,24 +89,24 @@ func appendItem(dst []byte, it *movedItem, exptime int64) (requests []byte, repl
 	}
 	dst = it.appendCAS(dst, " E")
 	dst = append(append(append(dst, "\r\n"...), it.value...), "\r\n"...)
-	replies = 1
+	requests = append(requests, dst)
 	if it.stale {
-		dst, b64 = appendMetaKey(dst, "md ", it.key)
-		dst = it.appendCAS(append(append(dst, b64...), " I"...), " C") // not if the item was refused
+		dst, b64 = appendMetaKey(nil, "md ", it.key)
+		dst = it.appendCAS(append(append(dst, b64...), " I"...), " C") // not if another client has replaced it
 		dst = append(it.appendCAS(dst, " E"), "\r\n"...)
-		replies++
+		requests = append(requests, dst)
 	}
 	if it.won {
-		dst, b64 = appendMetaKey(dst, "mg ", it.key)
+		dst, b64 = appendMetaKey(nil, "mg ", it.key)
 		dst = append(dst, b64...)
 		if !it.stale {
 			dst = strconv.AppendInt(append(dst, " R"...), math.MaxInt32, 10)
 			dst = strconv.AppendInt(append(dst, " T"...), exptime, 10)
 		}
 		dst = append(dst, "\r\n"...)
-		replies++
+		requests = append(requests, dst)
 	}
-	return dst, replies
+	return requests
 }
 
 func (it *movedItem) appendCAS(dst []byte, flag string) []byte {

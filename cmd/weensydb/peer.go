@@ -8,9 +8,10 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"os/signal"
 	"time"
 
+	"weensydb/internal/logqueue"
+	"weensydb/internal/textio"
 	"weensydb/peer"
 	"weensydb/stable"
 )
@@ -53,6 +54,11 @@ func (c *peerCommand) Run(s *session) error {
 	if err != nil {
 		return err
 	}
+	ctx, stop := s.supervise()
+	defer stop()
+	log := logqueue.New(os.Stderr) // a stalled reader must not delay replies to other peers
+	defer log.Close()
+	config.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	p, err := peer.Join(config)
 	switch {
 	case isInUse(err), errors.Is(err, stable.ErrInUse):
@@ -60,8 +66,6 @@ func (c *peerCommand) Run(s *session) error {
 	case err != nil:
 		return refused("%w", err)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), endSignals...)
-	defer stop()
 	if len(s.child) == 0 {
 		fmt.Fprintf(s.stderr, "Peer %s answers the others until Ctrl-C.\n", c.ID)
 		p.Leave(ctx) // it wants no lock: who would wait only for that may go
@@ -89,7 +93,6 @@ func (c *peerCommand) config() (config peer.Config, err error) {
 	}
 	config = peer.Config{
 		ID: c.ID, Peers: c.Peers, Classic: !c.Views, TTL: c.TTL, Dir: c.Dir, Insecure: c.Insecure,
-		Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
 	}
 	if c.Dir == "" {
 		config.Dir = "weensydb-peer-" + c.ID
@@ -138,7 +141,7 @@ func (s *session) tellAway(p *peer.Peer, what string) (stop func()) {
 			}
 			text := what + "\n"
 			if err := p.Away(); err != nil {
-				text += err.Error() + "\n"
+				text += textio.Lines(err.Error()) + "\n"
 			}
 			if text != last {
 				io.WriteString(s.stderr, text)

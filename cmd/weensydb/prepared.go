@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/textio"
 	"weensydb/wire"
 )
 
@@ -89,7 +90,7 @@ func (c *preparedCommand) Run(s *session) error {
 		return err
 	}
 	return conn.list(conn.dialect.AppendListPrepared(nil), wire.ReplyHeld, func(r *wire.Reply) error {
-		_, err := fmt.Fprintln(s.stdout, strings.TrimRight(fmt.Sprintf("%s %v %s", r.Data, time.Duration(r.TTL)*time.Millisecond, r.Key), " "))
+		_, err := fmt.Fprintln(s.stdout, strings.TrimRight(fmt.Sprintf("%s %v %s", textio.Name(string(r.Data)), time.Duration(r.TTL)*time.Millisecond, textio.Name(string(r.Key))), " "))
 		return err
 	})
 }

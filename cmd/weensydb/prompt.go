@@ -1,7 +1,7 @@
 package main
 
 import (
-	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -22,7 +22,7 @@ type cliCommand struct {
 func (*cliCommand) Help() string {
 	return `Type 'help' for the commands, 'quit' or Ctrl-D to leave. Words are separated by blanks; quotes and backslashes work as in a shell, and \n, \r, \t stand for themselves in C.
 
-If standard input is no terminal, its lines are the commands; the exit code is then that of the first one that failed, and the others are run all the same.`
+If standard input is no terminal, its lines are the commands; the exit code is then that of the first one that failed, and the others are run all the same. Lines that begin with # are skipped. A line over 64 MiB, or 20 invalid commands in a row, end the script.`
 }
 
 func (c *cliCommand) Run(s *session) error {
@@ -64,6 +64,7 @@ type prompt struct {
 	timeout time.Duration     // of commands that do not give their own
 	model   *kong.Application // of the grammar, for completion and hints
 	first   error             // of the commands that failed
+	invalid int               // consecutive lines that were not valid commands
 }
 
 // newPrompt makes a prompt whose commands go to t, unless they say otherwise.
@@ -98,6 +99,9 @@ func (s *session) execute(k *kong.Kong, line, advice string) error {
 	if len(words) == 0 {
 		return nil
 	}
+	if err := checkWords(words); err != nil {
+		return misused("%w", err)
+	}
 	ctx, done, err := parse(k, words)
 	switch {
 	case done:
@@ -117,7 +121,10 @@ func (p *prompt) do(line string) (quit bool) {
 	case errors.Is(err, errQueued):
 		err = p.session.say("QUEUED", nil)
 	}
-	p.session.report(err)
+	p.invalid++
+	if p.session.report(err) != exitUsage {
+		p.invalid = 0
+	}
 	if p.first == nil {
 		p.first = err
 	}
@@ -127,17 +134,23 @@ func (p *prompt) do(line string) (quit bool) {
 // readLines takes commands from what is no terminal. Their errors have been
 // printed when it returns: its own is for the exit code, and has no text.
 func (p *prompt) readLines(in io.Reader) error {
-	lines := bufio.NewReader(in)
+	lines := newLineReader(in, maxCommandText)
 	for {
-		line, err := lines.ReadString('\n')
-		if line != "" && p.do(line) {
-			break
-		}
-		if errors.Is(err, io.EOF) {
+		line, err := lines.next()
+		if err == io.EOF {
 			break
 		}
 		if err != nil {
-			return err
+			return misused("line %d: %w", lines.number, err)
+		}
+		if lines.number == 1 && !bytes.HasSuffix(line, []byte("\n")) && bytes.ContainsRune(line, '\r') { // CR line ends
+			return p.readLines(bytes.NewReader(bytes.ReplaceAll(line, []byte("\r"), []byte("\n"))))
+		}
+		if command := commandOf(string(line)); command != "" && p.do(command) {
+			break
+		}
+		if p.invalid == maxTold {
+			return misused("line %d: stopped after %d invalid commands in a row", lines.number, maxTold)
 		}
 	}
 	for _, c := range p.session.clients {

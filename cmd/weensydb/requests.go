@@ -13,7 +13,7 @@ import (
 func (c *client) checkKeys(keys ...string) error {
 	for _, key := range keys {
 		if err := wire.CheckKey(c.dialect, []byte(key)); err != nil {
-			return misused("key %q: %w", key, err)
+			return misused("key %.251q: %w", key, err)
 		}
 	}
 	return nil

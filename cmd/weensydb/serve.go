@@ -3,12 +3,17 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"os/signal"
 	"runtime"
 	"runtime/debug"
 	"syscall"
+	"time"
+
+	"weensydb/internal/logqueue"
+	"weensydb/internal/supervise"
 
 	"github.com/alecthomas/kong"
 
@@ -39,15 +44,15 @@ type serveCommand struct {
 	TLSKey      string   `name:"tls-key" group:"Security:" placeholder:"F" help:"TLS key. Not in this version yet."`
 	TLSClientCA string   `name:"tls-client-ca" group:"Security:" placeholder:"F" help:"TLS certificates of those who sign clients'. Not in this version yet."`
 	AuthFile    string   `group:"Security:" placeholder:"F" help:"File of users and passwords. Not in this version yet."`
-	Allow       []string `group:"Security:" placeholder:"CIDR" sep:"none" help:"Only these networks may connect over TCP, 127.0.0.0/8 being this machine; may be repeated."`
+	Allow       []string `group:"Security:" placeholder:"CIDR" sep:"none" help:"Only these networks or addresses may connect over TCP, 127.0.0.0/8 being this machine; may be repeated."`
 	Insecure    onOff    `group:"Security:" help:"Permit listening beyond loopback, although there is neither TLS nor authentication."`
-	Config      string   `placeholder:"FILE" help:"A TOML file with settings by their flags' names."`
+	Config      string   `placeholder:"FILE" help:"A TOML file with settings by their flags' names; at most 256 KiB."`
 }
 
 func (*serveCommand) Help() string {
-	return `A flag wins over its environment variable, that one over the file. Lists in variables are separated by commas. A SIZE is 512MiB or 4G, in powers of two; a duration D is 30s, 5m or 1h30m.
+	return `A flag wins over its environment variable, that one over the file. Lists in variables are separated by commas. A SIZE is 512MiB, 512Mi or 4G, in powers of two; a duration D is 30s, 5m, 1h30m or 1d.
 
-All mistakes are reported at once, with exit code 2. SIGINT (Ctrl-C) and SIGTERM answer what has arrived and stop, with exit code 0; a second signal stops at once.`
+All mistakes are reported at once, with exit code 2. SIGINT (Ctrl-C), SIGTERM and SIGQUIT answer what has arrived and stop, with exit code 0; a second signal stops at once. SIGHUP is ignored.`
 }
 
 // serve runs a server until it is stopped. mistakes are those found so far.
@@ -56,14 +61,33 @@ func (*serveCommand) serve(s *session, ctx *kong.Context, mistakes []error) erro
 	settings, wrong := gather(flags, givenFlags(ctx), os.LookupEnv)
 	opts, more := settings.options()
 	if mistakes = append(append(mistakes, wrong...), more...); len(mistakes) > 0 {
+		if hidden := len(mistakes) - maxTold; hidden > 1 {
+			mistakes = append(mistakes[:maxTold], fmt.Errorf("%d more errors", hidden))
+		}
 		return &failure{exitUsage, errors.Join(mistakes...)}
 	}
-	// Notified before the listeners open, so that no signal finds the default.
+	// Notified before the listeners open, and until the exit, so that no signal finds the default.
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	defer signal.Stop(signals)
+	if supervise.IgnoredAtStart(syscall.SIGQUIT) {
+		signal.Ignore(syscall.SIGQUIT)
+	} else {
+		signal.Notify(signals, syscall.SIGQUIT)
+	}
+	ignoreDaemonSignals()
 
-	log := slog.New(slog.NewTextHandler(s.stderr, nil))
+	// The final error goes through the queue too, or a stalled reader would block the exit.
+	out := logqueue.New(s.stderr)
+	defer out.Close()
+	if err := runServer(opts, signals, out, isTerminal(s.stderr)); err != nil {
+		return &failure{code: (&session{stderr: out}).report(err)}
+	}
+	return nil
+}
+
+// runServer opens the database and serves until a signal or a storage failure.
+func runServer(opts *options, signals <-chan os.Signal, out io.Writer, terminal bool) error {
+	log := slog.New(slog.NewTextHandler(out, nil))
 	opts.config.Logger = log
 	if opts.threads > 0 { // otherwise the runtime follows the control group's limit
 		runtime.GOMAXPROCS(opts.threads)
@@ -71,11 +95,13 @@ func (*serveCommand) serve(s *session, ctx *kong.Context, mistakes []error) erro
 	if opts.gcLimit > 0 {
 		debug.SetMemoryLimit(opts.gcLimit)
 	}
-	db, err := openUnlessStopped(opts.config, signals, newProgress("recovering", s.stderr, log))
+	recovery := newProgress("recovering", out, log)
+	recovery.bars = terminal
+	db, err := openUnlessStopped(opts.config, signals, recovery)
 	if err != nil {
 		return explainOpen(err, opts.config)
 	}
-	opts.announce(s.stderr, db)
+	opts.announce(out, db)
 	for _, warning := range opts.warnings {
 		log.Warn(warning)
 	}
@@ -104,6 +130,10 @@ func openUnlessStopped(config weensydb.Config, signals <-chan os.Signal, p *prog
 	}
 }
 
+// duplicateWindow is how long further signals count as the first one. timeout(1), for
+// example, signals its child and then the whole process group.
+const duplicateWindow = 200 * time.Millisecond
+
 // wait blocks until a signal, or until the storage fails, and then until the
 // server has stopped or there is another signal.
 func wait(db *weensydb.DB, signals <-chan os.Signal, log *slog.Logger, opts *options) error {
@@ -112,19 +142,28 @@ func wait(db *weensydb.DB, signals <-chan os.Signal, log *slog.Logger, opts *opt
 	case <-db.Failed():
 		log.Error("stopping: the storage has failed; whatever was not answered has an unknown outcome", "err", db.Err())
 	case got = <-signals:
-		log.Info("stopping: answering what has arrived; another signal stops at once",
+		log.Info("stopping: answering what has arrived",
 			"signal", got.String(), "drain_timeout", opts.config.DrainTimeout.String())
 	}
 	closed := make(chan error, 1)
 	go func() { closed <- db.Close() }()
-	select {
-	case err := <-closed:
-		if err != nil {
-			return fmt.Errorf("stopping: %w", err)
+	for window := time.After(duplicateWindow); ; {
+		select {
+		case err := <-closed:
+			if err != nil {
+				return fmt.Errorf("stopping: %w", err)
+			}
+			log.Info("stopped")
+			return nil
+		case <-window:
+			for window = nil; len(signals) > 0; {
+				<-signals
+			}
+			log.Info("still stopping; another signal stops at once")
+		case got = <-signals:
+			if window == nil {
+				return fmt.Errorf("stopped at once by a second signal (%v)", got)
+			}
 		}
-		log.Info("stopped")
-		return nil
-	case got = <-signals:
-		return fmt.Errorf("stopped at once by a second signal (%v)", got)
 	}
 }

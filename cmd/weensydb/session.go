@@ -5,7 +5,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
+
+	"golang.org/x/term"
+
+	"weensydb/internal/supervise"
+	"weensydb/internal/textio"
 )
 
 const defaultTimeout = 10 * time.Second
@@ -22,7 +28,9 @@ type session struct {
 	server  string // what the prompt's --server says
 	queues  bool   // the commands are one transaction, so they have one server
 
-	child []string // the command line of the command that this one runs
+	child       []string // the command line of the command that this one runs
+	supervisor  *supervise.Supervisor
+	childStatus supervise.Status // of its last run
 
 	clients map[string]*client // the open connections, by address
 }
@@ -67,7 +75,7 @@ func (s *session) connect(t target, otherwise string) (*client, error) {
 		if c.transaction {
 			return nil, unreachable("the connection to %s was lost, and the transaction with it: nothing has happened", addr)
 		}
-		fmt.Fprintf(s.stderr, "The connection to %s was lost; connecting again.\n", addr)
+		fmt.Fprintf(s.stderr, "The connection to %s was lost; connecting again.\n", textio.Line(addr))
 	}
 	c, err := dial(addr, t.Timeout)
 	if err == nil {
@@ -103,7 +111,7 @@ func (s *session) report(err error) int {
 		prefix = ""
 	}
 	for _, e := range joinMistakes(nil, err) {
-		fmt.Fprintf(s.stderr, "%s%v\n", prefix, e)
+		fmt.Fprintf(s.stderr, "%s%s\n", prefix, errorText(e))
 	}
 	return exitCode(err)
 }
@@ -111,13 +119,18 @@ func (s *session) report(err error) int {
 // isTerminal reports whether a person is at the other end of f.
 func isTerminal(f any) bool {
 	file, ok := f.(*os.File)
-	if !ok {
-		return false
+	return ok && term.IsTerminal(int(file.Fd()))
+}
+
+// printValue writes a stored value: exactly, except that a terminal gets its control
+// characters escaped.
+func printValue(out io.Writer, value []byte, newline bool) error {
+	if isTerminal(out) {
+		value = []byte(textio.Lines(string(value)))
 	}
-	info, err := file.Stat()
-	if err != nil || info.Mode()&os.ModeCharDevice == 0 {
-		return false
+	if newline {
+		value = append(slices.Clip(value), '\n')
 	}
-	null, err := os.Stat(os.DevNull) // a character device, too
-	return err != nil || !os.SameFile(info, null)
+	_, err := out.Write(value)
+	return err
 }

@@ -8,7 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/BurntSushi/toml"
+	"weensydb/internal/textio"
+
 	"github.com/alecthomas/kong"
 )
 
@@ -79,8 +80,8 @@ func givenFlags(ctx *kong.Context) map[string][]string {
 
 // readFile reads the file of --config: keys are flags' names.
 func readFile(path string, flags []*kong.Flag) (map[string][]string, []error) {
-	var content map[string]any
-	if _, err := toml.DecodeFile(path, &content); err != nil {
+	content, err := decodeConfig(path)
+	if err != nil {
 		return nil, []error{fmt.Errorf("--config %s: %w", path, err)}
 	}
 	found := map[string][]string{}
@@ -88,7 +89,7 @@ func readFile(path string, flags []*kong.Flag) (map[string][]string, []error) {
 	for _, key := range slices.Sorted(maps.Keys(content)) {
 		i := slices.IndexFunc(flags, func(f *kong.Flag) bool { return f.Name == key && key != "config" && key != "help" })
 		if i < 0 {
-			mistakes = append(mistakes, fmt.Errorf("%s: %s: there is no such setting", path, key))
+			mistakes = append(mistakes, fmt.Errorf("%s: %s: there is no such setting", path, textio.Excerpt(key, maxExcerpt)))
 			continue
 		}
 		texts, err := textsOf(content[key], flags[i].IsSlice())

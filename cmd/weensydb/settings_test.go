@@ -157,7 +157,7 @@ func TestMistakes(t *testing.T) {
 		{args: []string{"--auth-file", "f"}, want: "--auth-file f: authentication is not in this version yet"},
 		{args: []string{"--dir", ""}, want: "there is no directory for the log"},
 		{args: []string{"--durability", "sometimes"}, want: "--durability sometimes: write always, interval or none"},
-		{args: []string{"--allow", "10.0.0.1"}, want: `--allow 10.0.0.1: "10.0.0.1" is no network`},
+		{args: []string{"--allow", "10.0.1"}, want: `--allow 10.0.1: "10.0.1" is no network`},
 		{args: []string{"--cache=perhaps"}, want: "--cache perhaps: write true or false"},
 		{env: variables{"WEENSYDB_INSECURE": "perhaps"}, want: "WEENSYDB_INSECURE=perhaps: write true or false"},
 		{args: []string{"--memroy", "4G"}, want: "--memroy: there is no such flag; did you mean --memory?"},
@@ -189,7 +189,7 @@ func TestMistakes(t *testing.T) {
 func TestAllMistakesAtOnce(t *testing.T) {
 	args := []string{
 		"--memroy", "4G", "--max-conns", "0", "now", "--weensy", "0.0.0.0:99999", "--cache=perhaps", "--tls-cert", "c.pem",
-		"--config", "FILE", "--allow", "10.0.0.1", "--dir",
+		"--config", "FILE", "--allow", "10.0.1", "--dir",
 	}
 	env := variables{"WEENSYDB_MEMORY": "5x", "WEENSYDB_DURABILITY": "never"}
 	file := "bogus = 1\nwrite-timeout = \"never\"\nthreads = -1\n"

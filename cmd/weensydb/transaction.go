@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
 
+	"weensydb/internal/textio"
 	"weensydb/wire"
 )
 
@@ -17,7 +17,7 @@ import (
 // and abort instead.
 type txnCommand struct {
 	target
-	File    string  `arg:"" optional:"" name:"FILE" default:"-" help:"Commands, one a line. '-' is standard input."`
+	File    string  `arg:"" optional:"" name:"FILE" default:"-" help:"Commands, one a line; at most 64 MiB. '-' is standard input."`
 	Prepare *string `placeholder:"NAME" env:"-" help:"Make it durable under this name, but let it happen only with 'weensydb commit NAME'."`
 }
 
@@ -38,15 +38,15 @@ func (c *txnCommand) Run(s *session) error {
 	if c.Prepare != nil && c.name() == "" {
 		return misused("nothing has happened: the name after --prepare is empty")
 	}
-	script, err := c.open(s)
+	if c.File == "" {
+		return misused("the file name is empty; write - for standard input")
+	}
+	script, err := s.openInput(c.File)
 	if err != nil {
 		return err
 	}
-	defer script.Close()
-	lines, err := io.ReadAll(io.LimitReader(script, maxValue+1))
-	if len(lines) > maxValue {
-		err = errors.New("it is too long for a transaction")
-	}
+	defer script.close()
+	lines, err := textio.ReadText(script.Reader, maxCommandText)
 	if err != nil {
 		return misused("nothing has happened: %s: %w", c.File, err)
 	}
@@ -77,7 +77,7 @@ func (c *txnCommand) name() string {
 
 // try executes the transaction, and reports whether nothing has happened only since a prepared one
 // holds a key.
-func (c *txnCommand) try(s *session, conn *client, script []byte) (held bool, err error) {
+func (c *txnCommand) try(s *session, conn *client, script string) (held bool, err error) {
 	if err := conn.begin(); err != nil {
 		return false, err
 	}
@@ -85,12 +85,12 @@ func (c *txnCommand) try(s *session, conn *client, script []byte) (held bool, er
 	within.prompt, within.server, within.queues = true, c.Server, true // its values are in the lines
 	n := 0
 	var queued []string // where, and what
-	for line := range strings.Lines(string(script)) {
+	for line := range strings.Lines(script) {
 		n++
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+		if line = commandOf(line); line == "" {
 			continue
 		}
-		queued = append(queued, fmt.Sprintf("line %d: %s", n, line))
+		queued = append(queued, fmt.Sprintf("line %d: %s", n, textio.Excerpt(line, maxExcerpt)))
 		k := newParser(new(queuedCommands), &within, "The commands of a transaction.", kong.Vars{"timeout": c.Timeout.String()})
 		err := within.execute(k, line, "")
 		if err == nil {
@@ -116,18 +116,6 @@ type queuedCommands struct {
 // conditionCommands make sense in a transaction only.
 type conditionCommands struct {
 	Fence fenceCommand `cmd:"" group:"Transactions:" help:"Let nothing happen unless a lock is held."`
-}
-
-// open returns the script.
-func (c *txnCommand) open(s *session) (io.ReadCloser, error) {
-	if c.File == "-" {
-		return io.NopCloser(s.stdin), nil
-	}
-	file, err := os.Open(c.File)
-	if err != nil {
-		return nil, misused("%w", err)
-	}
-	return file, nil
 }
 
 // transactionCommands are those that only a prompt has: a transaction belongs to its
@@ -185,7 +173,7 @@ func (c *client) finish(name string, out io.Writer) (failed int, err error) {
 			}
 			text = []byte("NOT_FOUND")
 		}
-		if _, err := fmt.Fprintf(out, "%s\n", text); err != nil || r.Kind == wire.ReplyCommitted || r.Kind == wire.ReplyPrepared {
+		if err := printValue(out, text, true); err != nil || r.Kind == wire.ReplyCommitted || r.Kind == wire.ReplyPrepared {
 			return 0, err
 		}
 	}

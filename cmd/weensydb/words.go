@@ -2,13 +2,49 @@ package main
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
+	"unicode"
+
+	"weensydb/internal/textio"
+)
+
+// Limits of the commands that txn and cli read.
+const (
+	maxCommandText = 64 << 20 // bytes of a txn script, or of a line of cli
+	maxWords       = 64       // of a command
+	maxWord        = 4 << 10  // bytes of a word that is not a value
 )
 
 var (
-	errQuote  = errors.New("a quote is not closed")
-	errEscape = errors.New(`a backslash stands before one of n r t " \ or a blank`)
+	errManyWords = fmt.Errorf("more than %d words: put a value with spaces in quotes", maxWords)
+	errLongWord  = fmt.Errorf("a word that is not a value has more than %d bytes", maxWord)
+	errQuote     = errors.New("a quote is not closed")
+	errEscape    = errors.New(`a backslash stands before one of n r t " \ or a blank`)
 )
+
+// commandOf returns the command in a line of a script, or "" for a blank line or a
+// comment. Spaces at the end are left to splitWords, since they may belong to a value.
+func commandOf(line string) string {
+	line = strings.TrimLeftFunc(strings.TrimPrefix(line, textio.BOM), unicode.IsSpace)
+	if strings.HasPrefix(line, "#") {
+		return ""
+	}
+	return strings.TrimRight(line, "\r\n")
+}
+
+// checkWords keeps long words from kong, which would spend seconds looking for a
+// similar command or flag.
+func checkWords(words []string) error {
+	takesValue := slices.Contains([]string{"set", "cas", "send"}, words[0])
+	for i, word := range words {
+		if len(word) > maxWord && (!takesValue || isFlag(word) && !slices.Contains(words[:i], "--")) {
+			return errLongWord
+		}
+	}
+	return nil
+}
 
 // splitWords cuts a line typed at the prompt into words, as a shell does.
 // Within single quotes everything is meant as it stands. A backslash makes the
@@ -20,6 +56,8 @@ func splitWords(line string) ([]string, error) {
 	within, begun := byte(0), false // the quote that is open; a word has begun
 	for i := 0; i < len(line); i++ {
 		switch c := line[i]; {
+		case len(words) == maxWords && !isBlank(c):
+			return nil, errManyWords
 		case c == '\\' && within != '\'':
 			i++
 			escaped, ok := unescape(line, i)

@@ -1,0 +1,162 @@
+package main
+
+import (
+	"bufio"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weensydb"
+	"weensydb/wire"
+)
+
+// interfere is a proxy that answers the first request with the prefix itself, and then
+// closes that connection if hangUp is set. Values must not contain line feeds.
+func interfere(t *testing.T, server, prefix, reply string, hangUp bool) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var used atomic.Bool
+	t.Cleanup(func() {
+		if listener.Close(); !used.Load() {
+			t.Errorf("no request started with %q", prefix)
+		}
+	})
+	relay := func(conn net.Conn) {
+		defer conn.Close()
+		upstream, err := net.Dial("tcp", server)
+		if err != nil {
+			return
+		}
+		defer upstream.Close()
+		go io.Copy(conn, upstream)
+		for lines := bufio.NewScanner(conn); lines.Scan(); {
+			if !strings.HasPrefix(lines.Text(), prefix) || used.Swap(true) {
+				io.WriteString(upstream, lines.Text()+"\r\n")
+				continue
+			}
+			if prefix == "ms" {
+				lines.Scan()
+			}
+			if io.WriteString(conn, reply+"\r\n"); hangUp {
+				return
+			}
+		}
+	}
+	go func() {
+		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+			go relay(conn)
+		}
+	}()
+	return listener.Addr().String()
+}
+
+func TestImportRetries(t *testing.T) {
+	_, source := open(t)
+	_, target := open(t)
+	invoke(t, "set a 1\nset b 2", "cli", "--server", source)
+	for _, c := range []struct {
+		prefix, reply    string
+		atTarget, hangUp bool
+	}{
+		{"version", "ERROR Too many open connections", false, true},
+		{"version", "ERROR Too many open connections", true, true},
+		{"lru_crawler", "BUSY currently processing crawler request", false, false},
+		{"lru_crawler", "OK\r\nERROR locked try again later", false, false},
+		{"lru_crawler", "key=a exp=-1\nERROR locked try again later", false, true},
+		{"lru_crawler", "ERROR an unknown error happened", false, false},
+		{"mg", "SERVER_ERROR out of memory writing get response", false, false},
+		{"mg", "SERVER_ERROR out of memory reading request", false, true},
+		{"mg", "SERVER_ERROR refcount overflow during fetch", false, false},
+		{"mg", "SERVER_ERROR backend failure", false, false},
+		{"ms", "SERVER_ERROR Out of memory during read", true, true},
+		{"ms", wire.ErrHeld, true, false},
+	} {
+		from, to := source, target
+		if c.atTarget {
+			to = interfere(t, to, c.prefix, c.reply, c.hangUp)
+		} else {
+			from = interfere(t, from, c.prefix, c.reply, c.hangUp)
+		}
+		o := invoke(t, "", "import", "--from-memcached", from, "--server", to)
+		got := invoke(t, "get a\nget b\ndelete a\ndelete b", "cli", "--server", target).stdout
+		if o != (outcome{0, "2 items imported\n", ""}) || !strings.HasPrefix(got, "1\n2\n") {
+			t.Errorf("%+v: %+v, stored %q", c, o, got)
+		}
+	}
+}
+
+func TestBackoffGivesUpOnce(t *testing.T) {
+	b, tries := backoff{timeout: 40 * time.Millisecond}, 0
+	for _, want := range []int{4, 6} {
+		if err := b.run(func() error { tries++; return replyError(wire.ErrNoMemory) }); err == nil || tries != want {
+			t.Errorf("%v after %d tries, want %d", err, tries, want)
+		}
+	}
+}
+
+func TestImportAltersNothing(t *testing.T) {
+	_, target := open(t)
+	conn := connect(t, target)
+	invoke(t, `{"key":"k","value":"1"}`+"\n"+`{"key":"k","value":"2"}`, "import", "--server", interfere(t, target, "ms", wire.ErrNoMemory, false))
+	talk(t, conn, "mg k v\r\n", "VA 1\r\n2\r\n") // the retry did not overtake the later line
+	invoke(t, `{"key":"k","value":"3","stale":true}`, "import", "--server", interfere(t, target, "ms", wire.ErrTooLarge, false))
+	talk(t, conn, "mg k v\r\n", "VA 1\r\n2\r\n") // the rejected item's mark is not on the old one
+
+	for fields, want := range map[string]string{
+		`"value":"","expiry":"2030-01-01 12:00:00.5+0100"`: "<nil>",
+		`"value":"","expiry":"2030-01-01T12:00:00"`:        "is no time",
+		`"value":"","flags":"7"`:                           `"flags" must be an unsigned`,
+		`"value":"\ud83d"`:                                 "unpaired surrogate",
+		`"value":"\ude00\ud83d"`:                           "unpaired surrogate",
+		`"value":"a","value":"b"`:                          "duplicate field",
+		`"value":"a","\u004bey":"b"`:                       "duplicate field",
+		`"value":"\ud83d\ude00 \\ud83d \"key\":"`:          "<nil>",
+	} {
+		if _, err := parseItemLine([]byte(`{"key":"k",` + fields + "}")); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %v, want %s", fields, err, want)
+		}
+	}
+}
+
+func TestImportEveryKeyByte(t *testing.T) {
+	source := startMemcached(t)
+	_, target := open(t)
+	from, to := connectTo(t, source), connect(t, target)
+	key := func(i int) string { return base64.StdEncoding.EncodeToString([]byte{'a', byte(i), 'z'}) }
+	for i := range 256 {
+		talk(t, from, fmt.Sprintf("ms %s 3 b\r\n%03d\r\n", key(i), i), "HD\r\n")
+	}
+	if o := invoke(t, "", "import", "--from-memcached", source, "--server", target); o.stdout != "256 items imported\n" {
+		t.Fatalf("%+v", o)
+	}
+	for i := range 256 {
+		talk(t, to, "mg "+key(i)+" b v\r\n", fmt.Sprintf("VA 3\r\n%03d\r\n", i))
+	}
+}
+
+func TestImportLargeItems(t *testing.T) {
+	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 16 << 20, MaxItemSize: 3 << 19})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	line := func(key int, text string, n int) string {
+		return fmt.Sprintf(`{"key":"%d","value":"%s"}`+"\n", key, strings.Repeat(text, n))
+	}
+	lines := []string{line(0, "v", 10<<20), line(1, `\u0000`, minItemLine/6+1)} // above and below the raised limit
+	for i := range 12 {
+		lines = append(lines, line(2+i, "v", 1<<20))
+	}
+	o := invoke(t, strings.Join(lines, ""), "import", "--server", db.MemcacheAddr())
+	if !regexp.MustCompile(`^13 items imported\n\d+ evicted .*\n1 not imported: too large`).MatchString(o.stdout) {
+		t.Errorf("%+v", o)
+	}
+}

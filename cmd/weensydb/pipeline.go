@@ -1,0 +1,100 @@
+package main
+
+import (
+	"errors"
+	"net"
+	"time"
+
+	"weensydb/wire"
+)
+
+// A pipeline sends batches of idempotent requests, each of which has one reply, and
+// resends those that get a transient one.
+type pipeline struct {
+	client  *client
+	backoff backoff
+}
+
+func newPipeline(c *client) *pipeline { return &pipeline{c, backoff{timeout: c.timeout}} }
+
+// A batchCall is a request of a batch. done receives its final reply, which is valid until
+// done returns.
+type batchCall struct {
+	request []byte
+	done    func(*wire.Reply) error
+	refusal string // the last transient reply
+}
+
+// run completes the calls, which must be independent of each other.
+func (p *pipeline) run(calls []batchCall) error {
+	var fatal error
+	p.backoff.run(func() error {
+		if calls, fatal = p.attempt(calls); fatal != nil || len(calls) == 0 {
+			return nil
+		}
+		return replyError(calls[0].refusal)
+	})
+	for i := 0; i < len(calls) && fatal == nil; i++ {
+		fatal = calls[i].done(&wire.Reply{Kind: wire.ReplyServerError, Line: []byte(calls[i].refusal)})
+	}
+	return fatal
+}
+
+// attempt sends each call once and returns those to retry.
+func (p *pipeline) attempt(calls []batchCall) (again []batchCall, err error) {
+	c := p.client
+	if len(calls) == 0 {
+		return nil, nil
+	}
+	if err := c.reconnect(); err != nil && calls[0].refusal == "" {
+		return nil, err
+	} else if err != nil {
+		return calls, nil
+	}
+	defer p.send(calls)()
+	for i, one := range calls {
+		r, err := c.receive()
+		if err != nil {
+			// memcached closes the connection after some out-of-memory replies.
+			if len(again) > 0 {
+				one.refusal = again[0].refusal
+			}
+			if one.refusal == "" || errors.Is(err, wire.ErrReply) {
+				return nil, err
+			}
+			for _, rest := range calls[i:] {
+				again = append(again, batchCall{rest.request, rest.done, one.refusal})
+			}
+			break
+		}
+		if retryWindow(string(r.Line), c.timeout) > 0 {
+			again = append(again, batchCall{one.request, one.done, string(r.Line)})
+		} else if err := one.done(r); err != nil {
+			c.broken = true
+			return nil, err
+		}
+	}
+	return again, nil
+}
+
+// send writes in the background, because a server stops reading while its replies are
+// not read. A failed write shows as a missing reply.
+func (p *pipeline) send(calls []batchCall) (wait func()) {
+	requests := make(net.Buffers, len(calls))
+	for i := range calls {
+		requests[i] = calls[i].request
+	}
+	c, sent := p.client, make(chan struct{})
+	c.conn.SetWriteDeadline(time.Time{}) // the reader has the deadline
+	go func() {
+		defer close(sent)
+		requests.WriteTo(c.conn)
+	}()
+	return func() {
+		if c.broken {
+			c.close()
+		}
+		c.conn.SetWriteDeadline(time.Now().Add(c.timeout))
+		<-sent
+	}
+}

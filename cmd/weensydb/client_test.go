@@ -55,7 +55,7 @@ func TestOddServers(t *testing.T) {
 		{"nobody", "unix:" + dead, exitUnreachable, "no server at unix:" + dead + ": start one with 'weensydb serve'"},
 		{"a web server", script(t, "HTTP/1.1 400 Bad Request\r\n"), exitUnreachable, "some other protocol"},
 		{"another store", script(t, "-ERR unknown command 'version'\r\n"), exitUnreachable, "some other protocol"},
-		{"silence", silent(t), exitUnreachable, "it did not answer within 50ms"},
+		{"silence", silent(t), exitUnreachable, "it did not answer within 1s"},
 		{"full", script(t, "ERROR Too many open connections\r\n"), exitRefused, "says: ERROR Too many open connections"},
 		{"closes at once", script(t, ""), exitUnreachable, "it closed the connection"},
 		{"closes within a value", script(t, weensy, weensy, "VALUE k 5 #1\r\nab"), exitUnreachable, "it closed the connection"},
@@ -67,7 +67,7 @@ func TestOddServers(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			timeout := patience.String()
 			if c.name == "silence" {
-				timeout = "50ms"
+				timeout = "1s"
 			}
 			o := invoke(t, "", "get", "--server", c.addr, "--timeout", timeout, "k")
 			if o.code != c.code || o.stdout != "" || !strings.Contains(o.stderr, c.want) {

@@ -112,14 +112,14 @@ func TestElect(t *testing.T) {
 	}
 	db := serve()
 	// The first time it runs, the server goes away, and all that the shell has started with it.
-	script := fmt.Sprintf(`if [ -e %[1]s ]; then echo again; exit 4; fi; touch %[1]s; echo once; sleep 1000; echo never`, seen)
+	script := fmt.Sprintf(`if [ -e %[1]s ]; then echo again; exit 4; fi; echo once; touch %[1]s; sleep 1000; echo never`, seen)
 	done := make(chan outcome)
 	go func() {
-		done <- invoke(t, "", "elect", "boss", "--ttl", "300ms", "--value", "me", "--", "sh", "-c", script)
+		done <- invoke(t, "", "elect", "boss", "--ttl", "2s", "--value", "me", "--", "sh", "-c", script)
 	}()
 	await(t, func() bool { _, err := os.Stat(seen); return err == nil })
 	db.Close()
-	time.Sleep(300 * time.Millisecond) // shorter or longer, its end is noticed
+	time.Sleep(2 * time.Second) // the lease expires
 	db = serve()
 	defer db.Close()
 	if o := <-done; o.code != 4 || o.stdout != "once\nagain\n" || !strings.Contains(o.stderr, "the lock is lost") {

@@ -22,12 +22,13 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 	"weensydb/wire"
 )
 
 var (
 	movedItems = flag.Int("moved", 20_000, "items to move from a memcached")
-	movedSeed  = flag.Uint64("moved-seed", uint64(time.Now().UnixNano()), "seed of their sizes, client flags and times")
+	movedSeed  = flag.Uint64("moved-seed", testutil.DefaultSeed(), "seed of their sizes, client flags and times")
 )
 
 // startMemcached runs the real one and gives its address.

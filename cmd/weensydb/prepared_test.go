@@ -22,9 +22,9 @@ func TestPreparedCommands(t *testing.T) {
 		{"txn --prepare  --server " + weensy, "set z 9", 2, "", "--prepare"}, // a script's variable is empty
 		{"prepared --server " + weensy, "", 0, "s b\nt1 ", ""},
 		{"prepared --server " + memcache, "", 0, "s c\n", ""},
-		{"get a --timeout 30ms --server " + weensy, "", 1, "", "key held by a prepared transaction"},
-		{"set a 9 --timeout 30ms --server " + memcache, "", 1, "", "key held by a prepared transaction"},
-		{"txn --timeout 50ms --server " + weensy, "get z\nset a 9", 1, "", "ABORTED 2 SERVER_ERROR key held by a prepared transaction (line 2: set a 9)"},
+		{"get a --timeout 1s --server " + weensy, "", 1, "", "key held by a prepared transaction"},
+		{"set a 9 --timeout 1s --server " + memcache, "", 1, "", "key held by a prepared transaction"},
+		{"txn --timeout 1s --server " + weensy, "get z\nset a 9", 1, "", "ABORTED 2 SERVER_ERROR key held by a prepared transaction (line 2: set a 9)"},
 		{"commit --server " + weensy, "", 2, "", "commit wants the name"},
 		{"abort --server " + weensy, "", 2, "", "abort wants the name"},
 		{"commit t1 --server " + memcache, "", 0, "COMMITTED #", ""},

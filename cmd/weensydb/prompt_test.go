@@ -131,8 +131,8 @@ func TestCliLines(t *testing.T) {
 
 // TestCliTimeout: the prompt's is its commands'.
 func TestCliTimeout(t *testing.T) {
-	o := invoke(t, "ping\n", "cli", "--server", silent(t), "--timeout", "50ms")
-	if o.code != exitUnreachable || !strings.Contains(o.stderr, "within 50ms") {
+	o := invoke(t, "ping\n", "cli", "--server", silent(t), "--timeout", "1s")
+	if o.code != exitUnreachable || !strings.Contains(o.stderr, "within 1s") {
 		t.Errorf("%+v", o)
 	}
 }

@@ -37,20 +37,21 @@ func (s settings) options() (*options, []error) {
 	usable := usableMemory()
 	o := &options{threads: int(r.count("threads")), gcLimit: collectorLimit(usable)}
 	o.config = weensydb.Config{
-		Weensy:         r.addresses("weensy"),
-		Memcache:       r.addresses("memcache"),
-		Dir:            r.text("dir"),
-		Durability:     r.durability(),
-		Cache:          r.onOff("cache"),
-		Memory:         r.size("memory", defaultMemory(usable)),
-		MaxItemSize:    r.size("max-item-size", 0),
-		MaxConns:       int(r.count("max-conns")),
-		IdleTimeout:    r.duration("idle-timeout", true),
-		RequestTimeout: r.duration("request-timeout", false),
-		WriteTimeout:   r.duration("write-timeout", false),
-		DrainTimeout:   r.duration("drain-timeout", false),
-		Allow:          r.prefixes("allow"),
-		Insecure:       r.onOff("insecure"),
+		Weensy:          r.addresses("weensy"),
+		Memcache:        r.addresses("memcache"),
+		Dir:             r.text("dir"),
+		Durability:      r.durability(),
+		Cache:           r.onOff("cache"),
+		Memory:          r.size("memory", defaultMemory(usable)),
+		MaxItemSize:     r.size("max-item-size", 0),
+		MaxConnsPerAddr: int(r.optionalCount("max-conns-per-addr")),
+		MaxConns:        int(r.count("max-conns")),
+		IdleTimeout:     r.duration("idle-timeout", true),
+		RequestTimeout:  r.duration("request-timeout", false),
+		WriteTimeout:    r.duration("write-timeout", false),
+		DrainTimeout:    r.duration("drain-timeout", false),
+		Allow:           r.prefixes("allow"),
+		Insecure:        r.onOff("insecure"),
 	}
 	r.refuseAbsent()
 	if len(o.config.Weensy)+len(o.config.Memcache) == 0 {
@@ -146,6 +147,14 @@ func (r *reader) size(name string, otherwise int64) int64 {
 		return 0
 	}
 	return n
+}
+
+// optionalCount is count for a limit that 0 turns off.
+func (r *reader) optionalCount(name string) int64 {
+	if r.text(name) == "0" {
+		return 0
+	}
+	return r.count(name)
 }
 
 // count reads a number above 0; an empty text stands for 0.

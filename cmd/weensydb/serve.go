@@ -36,6 +36,7 @@ type serveCommand struct {
 	MaxItemSize string   `group:"Storage:" placeholder:"SIZE" default:"1MiB" help:"Bound of a key and its value together."`
 	Threads     string   `group:"Limits:" placeholder:"N" help:"Threads that run the program at once. Default: the processors."`
 	MaxConns    string   `group:"Limits:" placeholder:"N" default:"10000" help:"Open connections of all listeners; lowered to the limit of descriptors."`
+	PerAddr     string   `name:"max-conns-per-addr" group:"Limits:" placeholder:"N" default:"0" help:"Maximum open TCP connections from one IP address; 0: no limit."`
 	IdleTimeout string   `group:"Limits:" placeholder:"D" default:"0" help:"Close a connection that has sent nothing for so long; 0: never."`
 	Request     string   `name:"request-timeout" group:"Limits:" placeholder:"D" default:"30s" help:"Close a connection whose request, once begun, is not complete after so long."`
 	Write       string   `name:"write-timeout" group:"Limits:" placeholder:"D" default:"30s" help:"Close a connection that has not taken a reply after so long."`

@@ -94,13 +94,13 @@ func TestPrecedence(t *testing.T) {
 func TestEverySetting(t *testing.T) {
 	opts, mistakes := configure(t, []string{
 		"--weensy", "unix:/w", "--memcache", "127.0.0.1:1", "--memcache=[::1]:2", "--http", "", "--dir", "d", "--durability", "none",
-		"--cache", "--memory", "512MiB", "--max-item-size", "2m", "--threads", "3", "--max-conns", "4", "--idle-timeout", "5s",
+		"--cache", "--memory", "512MiB", "--max-item-size", "2m", "--threads", "3", "--max-conns", "4", "--max-conns-per-addr", "2", "--idle-timeout", "5s",
 		"--request-timeout", "6s", "--write-timeout", "7s", "--drain-timeout", "8s", "--tls-cert", "", "--tls-key=", "--tls-client-ca", "",
 		"--auth-file", "", "--allow", "10.0.0.1/8", "--allow", "::1/128", "--insecure",
 	}, nil, "")
 	want := weensydb.Config{
 		Weensy: []string{"unix:/w"}, Memcache: []string{"127.0.0.1:1", "[::1]:2"}, Dir: "d", Durability: weensydb.DurabilityNone,
-		Cache: true, Memory: 512 << 20, MaxItemSize: 2 << 20, MaxConns: 4, IdleTimeout: 5 * time.Second,
+		Cache: true, Memory: 512 << 20, MaxItemSize: 2 << 20, MaxConns: 4, MaxConnsPerAddr: 2, IdleTimeout: 5 * time.Second,
 		RequestTimeout: 6 * time.Second, WriteTimeout: 7 * time.Second, DrainTimeout: 8 * time.Second,
 		Allow: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("::1/128")}, Insecure: true,
 	}

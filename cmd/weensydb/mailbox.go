@@ -82,7 +82,7 @@ type takeCommand struct {
 }
 
 func (*takeCommand) Help() string {
-	return `What follows '--' gets the oldest message on its standard input. If it succeeds, the message is gone; otherwise it is delivered again after the lease expires, as it is if this program dies.
+	return `What follows '--' gets the oldest message on its standard input. If it succeeds, the message is gone; otherwise it is delivered again after the lease expires, as it is if this program dies. From the third expiry on, it goes to the back of the mailbox.
 
   while weensydb take orders -- ./ship.sh; do :; done
 

@@ -45,8 +45,8 @@ type Config struct {
 	// Memcache are the addresses of memcached's text and meta protocols.
 	Memcache []string
 
-	// Dir is the directory of the log. It is made if it is not there; its parent
-	// must exist. One process at a time has it. A cache needs none.
+	// Dir is the directory of the log. It is created if necessary, with its
+	// parents. One process at a time has it. A cache needs none.
 	Dir string
 
 	// Durability says what a reply promises. "" means DurabilityAlways.

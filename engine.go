@@ -29,7 +29,7 @@ type engine struct {
 	syncsSeldom bool             // a reply does not mean that the log is synced
 }
 
-// Now reads the wall clock, but never goes back.
+// Now reads the wall clock, but goes back only when wallClock resets the Table.
 func (e *engine) Now() int64 { return e.table.Clock(e.now().UnixMilli()) }
 
 // timeOf returns when req happens at the earliest. To read the clock for each request of a

@@ -29,6 +29,7 @@ type room struct {
 var rooms = map[string]room{
 	"cmd/weensydb": {
 		imports: why{
+			"weensydb/internal/disk":            "durable output files; the entries of an empty volume",
 			"weensydb":                          "serve opens a database",
 			"weensydb/stable":                   "inspect reads a directory; which of its errors serve can explain",
 			"weensydb/store":                    "inspect shows what the records say; which of its errors serve can explain",
@@ -53,6 +54,7 @@ var rooms = map[string]room{
 	},
 	".": {
 		imports: why{
+			"weensydb/internal/disk":     "a backup is streamed when the disk is full",
 			"weensydb/client":            "items, options and errors are the same inside a program and on the network",
 			"weensydb/lockcheck":         "the lock that Close waits for",
 			"weensydb/internal/keyqueue": "the order of requests for held keys",
@@ -191,8 +193,15 @@ var rooms = map[string]room{
 			"math/rand/v2": "no randomness decides anything",
 		},
 	},
+	"internal/disk": {
+		imports: why{
+			"golang.org/x/sys/unix":    "free space and file attributes",
+			"golang.org/x/sys/windows": "write-through renames",
+		},
+	},
 	"stable": {
 		imports: why{
+			"weensydb/internal/disk":           "directories, renames and free space on each platform",
 			"weensydb/lockcheck":               "its lock, and that none is held at a file call",
 			"github.com/klauspost/compress/s2": "the blocks of a snapshot are shorter, at hundreds of MB a second",
 		},

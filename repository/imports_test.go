@@ -158,6 +158,7 @@ var rooms = map[string]room{
 	},
 	"bench/hitratio":    {},
 	"internal/testutil": {}, // all tests may import it
+	"test/report":       {},
 	"test/compat": {
 		tests: why{
 			"weensydb":                    "opens the directories of a release",

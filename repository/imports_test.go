@@ -29,6 +29,12 @@ type room struct {
 var rooms = map[string]room{
 	"cmd/weensydb": {
 		imports: why{
+			"weensydb/internal/logqueue":  "a server log that never blocks",
+			"weensydb/internal/quantity":  "sizes and durations in flags",
+			"weensydb/internal/supervise": "the commands of lock, elect, take and peer",
+			"weensydb/internal/textio":    "input limits, encodings and escaping",
+			"golang.org/x/term":           "whether a stream is a terminal",
+
 			"weensydb/internal/disk":            "durable output files; the entries of an empty volume",
 			"weensydb":                          "serve opens a database",
 			"weensydb/stable":                   "inspect reads a directory; which of its errors serve can explain",
@@ -73,6 +79,11 @@ var rooms = map[string]room{
 		imports: why{"weensydb/store": "the requests and holders", "weensydb/lockcheck": "its lock"},
 		tests:   why{"weensydb/lock": "a Table with prepared transactions"},
 	},
+	"internal/logqueue":     {},
+	"internal/quantity":     {imports: why{"github.com/docker/go-units": "parses sizes"}},
+	"internal/supervise":    {imports: why{"golang.org/x/sys/unix": "process groups and the terminal"}},
+	"internal/testutil/pty": {imports: why{"golang.org/x/sys/unix": "opens a pseudo-terminal"}},
+	"internal/textio":       {imports: why{"github.com/docker/go-units": "formats limits"}},
 	"repository": {
 		tests: why{
 			"weensydb": "PROTOCOL.md's examples are played to it",
@@ -112,6 +123,7 @@ var rooms = map[string]room{
 	},
 	"load": {
 		imports: why{
+			"weensydb/internal/quantity":              "sizes such as 4Ki",
 			"github.com/HdrHistogram/hdrhistogram-go": "latencies of every operation, in little memory",
 			"golang.org/x/sys/unix":                   "epoll, so that the generator takes little of the machine",
 		},
@@ -292,8 +304,9 @@ var rooms = map[string]room{
 	},
 	"trace": {
 		imports: why{
-			"weensydb/machine":    "what nodes and messages are",
-			"weensydb/peer/clock": "each event has its logical times",
+			"weensydb/internal/textio": "byte order marks and escaping",
+			"weensydb/machine":         "what nodes and messages are",
+			"weensydb/peer/clock":      "each event has its logical times",
 		},
 		tests: why{
 			"github.com/chromedp/chromedp":        "drives a Chromium in which the page is tried",
@@ -305,8 +318,9 @@ var rooms = map[string]room{
 	},
 	"sim": {
 		imports: why{
-			"weensydb/machine": "the cores that live in the world",
-			"weensydb/trace":   "what a run looked like",
+			"weensydb/internal/quantity": "durations in fault scripts",
+			"weensydb/machine":           "the cores that live in the world",
+			"weensydb/trace":             "what a run looked like",
 		},
 		never: why{
 			"net": "nothing leaves the world",
@@ -346,7 +360,7 @@ func checkImports(tree fs.FS, table map[string]room) []string {
 			switch _, byCode := r.imports[imported]; {
 			case !isTest && r.never[imported] != "":
 				faults = append(faults, fmt.Sprintf("%s: imports %s, but %s", name, imported, r.never[imported]))
-			case isStandard(imported), isTest && imported == "weensydb/internal/testutil":
+			case isStandard(imported), isTest && strings.HasPrefix(imported, "weensydb/internal/testutil"):
 			case byCode && isTest, isTest && imported == importPath(dir):
 			case byCode:
 				used[dir+" "+imported] = true

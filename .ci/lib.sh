@@ -48,7 +48,7 @@ finish() {
 # the failures. Four packages run at a time, since many tests wait for children.
 reported() {
 	[ -x "$work/report" ] || go build -o "$work/report" ./test/report
-	GOFLAGS="${GOFLAGS-} -count=1 -p=4 -vet=off" "$@" -json | "$work/report"
+	GOFLAGS="${GOFLAGS-} -count=1 -p=4 -vet=off -timeout=20m" "$@" -json | "$work/report"
 }
 
 # in_modules COMMAND... runs a command in every Go module.

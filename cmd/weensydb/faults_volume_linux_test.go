@@ -170,3 +170,22 @@ func TestSegmentRemovedUnderLoad(t *testing.T) {
 		}
 	})
 }
+
+func TestInspectEscapesControlCharacters(t *testing.T) {
+	const controls = "\x1b\a\u009b\u202e"
+	dir := filepath.Join(t.TempDir(), controls+"\nforged")
+	s := startServer(t, dir)
+	succeed(t, "set", "--server", s.memcache, "k\u009b", controls)
+	s.stop()
+	runTool(t, "truncate", "-s", "100", dir+"/0000000000000001.log")
+	for _, args := range [][]string{
+		{"verify", dir}, {"inspect", dir}, {"inspect", "--records", dir},
+		{"verify", dir + "/control"}, {"inspect", dir + "/control"}, {"restore", "-", dir},
+	} {
+		o := invoke(t, "", args...)
+		out := o.stdout + o.stderr
+		if !strings.Contains(out, `\nforged`) || strings.ContainsAny(out, controls) {
+			t.Errorf("%q prints %q", args, out)
+		}
+	}
+}

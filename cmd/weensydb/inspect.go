@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"weensydb/internal/textio"
 	"weensydb/stable"
 	"weensydb/store"
 )
@@ -117,11 +118,11 @@ func verdict(in *stable.Inspection, err error) string {
 	found := in.Recovery
 	switch {
 	case isDamage(err):
-		return "damaged: " + strings.Join(faults, "; ")
+		return "damaged: " + textio.Line(strings.Join(faults, "; "))
 	case err != nil: // of a newer version, or the disk refuses
-		return "not readable: " + strings.Join(faults, "; ")
+		return "not readable: " + textio.Line(strings.Join(faults, "; "))
 	case found.Cut.Bytes > 0:
-		return fmt.Sprintf("whole up to a torn tail of %d bytes at byte %d of %s, which the next start cuts: %s", found.Cut.Bytes, found.Cut.Offset, found.Cut.File, counted(found))
+		return fmt.Sprintf("whole up to a torn tail of %d bytes at byte %d of %s, which the next start cuts: %s", found.Cut.Bytes, found.Cut.Offset, textio.Line(found.Cut.File), counted(found))
 	}
 	return "whole: " + counted(found)
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 
 	"weensydb/internal/disk"
+	"weensydb/internal/textio"
 	"weensydb/stable"
 )
 
@@ -57,7 +58,7 @@ func checkRestore(dir string) error {
 	}
 	for _, e := range entries { // a restore that was cut short leaves these
 		if name := e.Name(); name != "lock" && name != "snapshot.tmp" && name != "new.tmp" && !disk.IsVolumeEntry(name) {
-			return misused("%s is not empty: restore makes a new directory, and changes none that holds something (%s)", dir, name)
+			return misused("%s is not empty: restore makes a new directory, and changes none that holds something (%s)", textio.Line(dir), textio.Line(name))
 		}
 	}
 	return nil
@@ -138,9 +139,9 @@ func backupVerdict(b *backup, err error) string {
 	var damage *backupDamage
 	switch {
 	case errors.As(err, &damage):
-		return "damaged: " + cmp.Or(damage.name, b.Name) + " " + damage.where()
+		return "damaged: " + textio.Line(cmp.Or(damage.name, b.Name)+" "+damage.where())
 	case err != nil:
-		return "not readable: " + err.Error()
+		return "not readable: " + textio.Line(err.Error())
 	}
 	return fmt.Sprintf("whole: %s in %s", plural(b.items, "item", "items"), plural(b.Blocks, "block", "blocks"))
 }

@@ -28,7 +28,7 @@ func Join(dir, name string) string {
 
 // Parent returns path without its last element, or "." if there is only one.
 func Parent(path string) string {
-	parent, _ := filepath.Split(strings.TrimRight(path, "/"+separator))
+	parent, _ := filepath.Split(trimSeparators(path))
 	if parent == "" {
 		return "."
 	}
@@ -74,7 +74,7 @@ func makeDir(path string, sync func(dir string) error) error {
 	if err := makeDir(Parent(path), sync); err != nil {
 		return err
 	}
-	if target, err := os.Readlink(strings.TrimRight(path, "/"+separator)); err == nil {
+	if target, err := os.Readlink(trimSeparators(path)); err == nil {
 		return fmt.Errorf("%s is a symbolic link to %s, which does not exist", path, target)
 	}
 	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
@@ -93,4 +93,8 @@ func IsVolumeEntry(name string) bool {
 		return true
 	}
 	return false
+}
+
+func trimSeparators(path string) string {
+	return strings.TrimRight(filepath.FromSlash(path), separator)
 }

@@ -39,6 +39,7 @@ type queue struct {
 
 type waiter struct {
 	req      *store.Request
+	name     string // see nameOf
 	deadline int64
 	wake     func(timedOut bool)
 	timer    *time.Timer // ends the wait, and later the turn
@@ -57,7 +58,7 @@ func New(t *store.Table, turnTimeout time.Duration) *Queues {
 // wake is called once, possibly before Wait returns: when req should be executed again, or with
 // timedOut after timeout or cancel. After that execution, call Wait again or Done.
 func (qs *Queues) Wait(req *store.Request, holder *store.Prepared, timeout time.Duration, wake func(timedOut bool)) (cancel func()) {
-	w := &waiter{req: req, deadline: req.GiveUp, wake: wake}
+	w := &waiter{req: req, name: nameOf(req), deadline: req.GiveUp, wake: wake}
 	var calls actions
 	defer calls.run()
 	qs.mu.Lock()
@@ -109,11 +110,35 @@ func (qs *Queues) Done(req *store.Request) {
 	defer calls.run()
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
-	if w := qs.turns[req]; w != nil {
-		if req.Tx != nil && req.Tx.Name != "" {
-			w.queue.served = req.Tx.Name
+	w := qs.turns[req]
+	if name := nameOf(req); name != "" {
+		qs.wakeRepeatsLocked(name, &calls)
+		if w != nil {
+			w.queue.served = name
 		}
+	}
+	if w != nil {
 		qs.passLocked(w.queue, &calls)
+	}
+}
+
+// nameOf returns the name under which req prepares a transaction, or "".
+func nameOf(req *store.Request) string {
+	if req.Tx == nil {
+		return ""
+	}
+	return req.Tx.Name
+}
+
+// wakeRepeatsLocked wakes the other copies of a prepare, which would wait for their own transaction.
+func (qs *Queues) wakeRepeatsLocked(name string, calls *actions) {
+	for _, q := range qs.queues {
+		for at := q.waiters.Front(); at != nil; {
+			w := at.Value.(*waiter)
+			if at = at.Next(); w.name == name {
+				q.wake(w, false, calls)
+			}
+		}
 	}
 }
 

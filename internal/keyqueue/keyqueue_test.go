@@ -115,6 +115,10 @@ func TestHandOff(t *testing.T) {
 			r.prepare("b", "k")
 			r.finish(t, "a", "b", "b", "c")
 		},
+		"nor does one that is queued already": func(t *testing.T, r *rig) {
+			r.prepare("b", "k")
+			r.finish(t, "a", "b", "b", "c")
+		},
 		"a waiter leaves": func(t *testing.T, r *rig) {
 			r.cancels["b"]()
 			r.finish(t, "a", "c")

@@ -16,10 +16,12 @@ import (
 // queue a healthy client would wait for every stalled client ahead of it to be found out. Grants
 // therefore rotate between three waiters: the oldest, which rules out starvation; the newest,
 // which lets a client pass a backlog; and the oldest on a proven connection, one that has
-// completed a large request before.
+// completed a large request before. The last two are express lanes with one request each, so that
+// a stream of stalled newcomers cannot keep the backlog from draining.
 //
 // Waiters keep what they hold, such as the first half of a transaction, and could deadlock. So
 // one request at a time gets the overdraft, and is granted all that it needs until it completes.
+// It is never queued, so the waiters together hold no more than the limit.
 type admission struct {
 	waiting atomic.Int32 // len(queue)
 
@@ -29,8 +31,10 @@ type admission struct {
 	queueHeld int64    // bytes held by the claims in queue
 	arrivals  uint64
 	grants    uint // selects the next waiter
+	peak      int  // the longest that queue has been since it was last empty
 	overdraft *claim
-	suspicion int // reclaims, minus requests that completed after a wait on unproven connections
+	express   [2]*claim // by lane
+	suspicion int       // reclaims, minus requests that completed after a wait on unproven connections
 	timer     *time.Timer
 }
 
@@ -43,15 +47,14 @@ type claim struct {
 	revoked atomic.Bool // the session must release its memory
 
 	need      int64  // bytes
-	request   uint64 // Session.served when the request first waited
 	arrival   uint64 // orders the queue; 0 if no request has waited
 	queued    time.Time
 	suspicion int // admission.suspicion at arrival
 	proven    bool
 
 	usage
-	since   time.Time // the last progress
-	suspect bool      // suspectGrace applies
+	since time.Time     // the last progress
+	grace time.Duration // replaces the usual grace period; see backlogGraceLocked
 }
 
 // usage is what a session holds, and what keeps it from releasing that.
@@ -64,7 +67,6 @@ type usage struct {
 // A demand is a session's request for need more bytes.
 type demand struct {
 	need, held int64
-	request    uint64
 	proven     bool
 }
 
@@ -72,14 +74,12 @@ type demand struct {
 func (b *Buffers) enqueue(c *claim, d demand) {
 	b.mu.Lock()
 	b.trackLocked(c)
-	if c.arrival == 0 || c.request != d.request { // a request that waits again keeps its place
+	if c.arrival == 0 || d.held == 0 { // a request that waits again keeps its place
 		b.arrivals++
-		c.arrival, c.queued, c.suspicion, c.suspect = b.arrivals, time.Now(), b.suspicion, false
-		if b.overdraft == c {
-			b.overdraft = nil
-		}
+		c.arrival, c.queued, c.suspicion, c.grace = b.arrivals, time.Now(), b.suspicion, 0
 	}
-	c.need, c.request, c.proven, c.usage = d.need, d.request, d.proven, usage{held: d.held}
+	b.yieldLocked(c, d.held == 0)
+	c.need, c.proven, c.usage = d.need, d.proven, usage{held: d.held}
 	c.revoked.Store(false)
 	c.granted.Store(b.overdraft == c)
 	if b.overdraft == c {
@@ -90,10 +90,12 @@ func (b *Buffers) enqueue(c *claim, d demand) {
 	}
 	if len(b.queue) == 0 {
 		b.timer.Reset(busyInterval)
+		b.peak = 0
 	}
 	i, _ := b.findLocked(c)
 	b.queue = slices.Insert(b.queue, i, c)
 	b.queueHeld += c.held
+	b.peak = max(b.peak, len(b.queue))
 	b.dispatchAndUnlock()
 }
 
@@ -108,11 +110,19 @@ func (b *Buffers) withdraw(c *claim, completed bool) {
 	if completed && c.arrival != 0 && !c.proven {
 		b.suspicion--
 	}
-	if b.overdraft == c {
-		b.overdraft = nil
-	}
+	b.yieldLocked(c, true)
 	delete(b.claims, c)
 	b.dispatchAndUnlock()
+}
+
+// yieldLocked frees the express lane of c, and its overdraft if its request has finished.
+func (b *Buffers) yieldLocked(c *claim, finished bool) {
+	if i := slices.Index(b.express[:], c); i >= 0 {
+		b.express[i] = nil
+	}
+	if finished && b.overdraft == c {
+		b.overdraft = nil
+	}
 }
 
 func (b *Buffers) findLocked(c *claim) (int, bool) {
@@ -128,19 +138,21 @@ func (b *Buffers) dequeueLocked(i int) {
 func (b *Buffers) dispatchAndUnlock() {
 	var granted []*claim
 	for len(b.queue) > 0 {
-		i := b.nextLocked()
+		i, lane := b.nextLocked()
 		c := b.queue[i]
 		if !b.take(c.need, b.admitLimit()) {
 			// Above the limit, wait for running requests to release memory first.
-			if b.overdraft != nil || b.lent.Load()-b.queueHeld > b.Limit() {
+			if b.overdraft != nil || b.lent.Load()-b.queueHeld > b.ceiling() {
 				break
 			}
 			b.overdraft = c
 			b.lent.Add(c.need)
 		}
-		b.grants++
+		if b.grants++; lane != oldestLane {
+			b.express[lane] = c
+		}
 		b.dequeueLocked(i)
-		c.suspect = b.suspectLocked(c)
+		c.grace = b.backlogGraceLocked(c)
 		c.granted.Store(true)
 		granted = append(granted, c)
 	}
@@ -151,15 +163,23 @@ func (b *Buffers) dispatchAndUnlock() {
 	}
 }
 
+const (
+	provenLane = iota
+	newestLane
+	oldestLane
+	lanes
+)
+
 // nextLocked returns the index of the waiter whose turn it is.
-func (b *Buffers) nextLocked() int {
-	switch b.grants % 3 {
-	case 0:
-		return 0
-	case 1:
+func (b *Buffers) nextLocked() (i, lane int) {
+	turn := b.grants % lanes
+	if turn == provenLane && b.express[provenLane] == nil {
 		if i := slices.IndexFunc(b.queue, func(c *claim) bool { return c.proven }); i >= 0 {
-			return i
+			return i, provenLane
 		}
 	}
-	return len(b.queue) - 1
+	if turn != oldestLane && b.express[newestLane] == nil && len(b.queue) > 1 {
+		return len(b.queue) - 1, newestLane
+	}
+	return 0, oldestLane
 }

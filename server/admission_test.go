@@ -147,7 +147,7 @@ func TestBacklog(t *testing.T) {
 					return true
 				})
 			}
-			if took := time.Since(start); slow && revoked != 4 || !slow && took > 6*stallGrace {
+			if took := time.Since(start); slow && revoked != 4 || !slow && took > 12*stallGrace {
 				t.Errorf("slow=%t: %d revoked in %v", slow, revoked, took)
 			}
 		})
@@ -171,5 +171,42 @@ func TestDripIsNoProgress(t *testing.T) {
 				t.Errorf("at %d bytes per step, reclaimed is %t", perStep, !want)
 			}
 		})
+	}
+}
+
+func TestOverdraftEndsWithItsMemory(t *testing.T) {
+	exhausted(t, func(t *testing.T, b *Buffers, holders []*claim) {
+		waiter := ask(b, false)
+		b.refund(mib)
+		b.report(holders[3], usage{stall: stallReply}, true) // it only streams now
+		hold(t, b, waiter)
+	})
+}
+
+func TestReadersKeepTheirShare(t *testing.T) {
+	exhausted(t, func(t *testing.T, b *Buffers, holders []*claim) {
+		for _, c := range holders[:3] {
+			b.report(c, usage{held: mib, stall: stallReply}, false)
+		}
+		for range 10 {
+			ask(b, false)
+		}
+		if got := revokedAfter(readerGrace/2, holders); !slices.Equal(got, []int{0, 3}) {
+			t.Errorf("revoked %v, want [0 3]", got)
+		}
+		if got := revokedAfter(readerGrace, holders); len(got) != 4 {
+			t.Errorf("revoked %v, want all", got)
+		}
+	})
+}
+
+func TestRetainedValuesBlockNobody(t *testing.T) {
+	s := newTestSession(newSlowLog())
+	b := s.env.Buffers
+	b.Retain(2 * b.Limit())
+	c := ask(b, false)
+	leave(b, hold(t, b, c))
+	if !s.acquire(4<<10) || s.mayStream(minStream) {
+		t.Error("want small requests admitted, and no new stream")
 	}
 }

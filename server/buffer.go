@@ -51,6 +51,10 @@ func (b *Buffers) Retain(delta int64) {
 // admitLimit is the usage up to which a request of any size is admitted.
 func (b *Buffers) admitLimit() int64 { return b.Limit() / 4 * 3 }
 
+// ceiling is the usage up to which small requests and the overdraft are admitted. It leaves out
+// retained values, which a slow reader can keep for long; Session.mayStream bounds those.
+func (b *Buffers) ceiling() int64 { return b.Limit() + b.retained.Load() }
+
 // contended reports whether any request is waiting for memory.
 func (b *Buffers) contended() bool { return b.waiting.Load() > 0 }
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -14,6 +15,7 @@ const (
 	stallReply                    // the client to read
 	stallTransaction              // the next command of a transaction
 	stallWait                     // a lock, a message or a held key
+	stallQueued                   // the same, for a small request that is still in optional buffers; never reclaimed
 	stallIdle                     // the next request; it holds only optional buffers
 )
 
@@ -28,8 +30,13 @@ const (
 	// It outlasts a TCP retransmission or a garbage collection in the client.
 	stallGrace = time.Second
 
-	// suspectGrace replaces stallGrace within a backlog of stalled clients; see suspectLocked.
-	suspectGrace = 25 * time.Millisecond
+	// readerGrace replaces stallGrace for unread replies while they take at most half of the
+	// budget. A receive window reopens in large steps, so a steady reader looks stalled in between.
+	readerGrace = 10 * time.Second
+
+	// The clients in a backlog of stalled ones share backlogGrace, and get at least minGrace each.
+	backlogGrace = 25 * time.Second
+	minGrace     = 25 * time.Millisecond
 
 	// progressShare defines progress: transferring 1/64 of the memory held. A client cannot keep
 	// a large buffer by sending single bytes.
@@ -40,11 +47,18 @@ const (
 	quietInterval = 250 * time.Millisecond
 )
 
-// suspectLocked reports whether c, about to be granted, is part of a backlog in which most
-// clients turned out to be stalled. At stallGrace for each, a thousand of them would take
-// minutes to clear. A healthy client has had time to fill its socket while it waited.
-func (b *Buffers) suspectLocked(c *claim) bool {
-	return !c.proven && c.arrival != b.arrivals && b.suspicion-c.suspicion >= 2 && time.Since(c.queued) > 2*stallGrace
+// backlogGraceLocked returns a shorter grace period if c, about to be granted, is part of a backlog
+// in which most clients turned out to be stalled, or else 0. At stallGrace for each, a thousand of
+// them would take minutes to clear. A healthy client has filled its socket while it waited.
+func (b *Buffers) backlogGraceLocked(c *claim) time.Duration {
+	long := 2 * stallGrace
+	if c.proven {
+		long *= 2
+	}
+	if c.arrival == b.arrivals || b.suspicion-c.suspicion < 2 || time.Since(c.queued) <= long {
+		return 0
+	}
+	return min(max(backlogGrace/time.Duration(b.peak), minGrace), stallGrace)
 }
 
 // trackLocked registers c. The timer runs as long as there are claims.
@@ -64,7 +78,10 @@ func (b *Buffers) report(c *claim, u usage, progressed bool) {
 		c.since = time.Now()
 		c.revoked.Store(false)
 	}
-	c.usage = u
+	if c.usage = u; u.held == 0 || u.stall == stallQueued {
+		b.yieldLocked(c, true)
+		c.grace = 0
+	}
 	b.dispatchAndUnlock()
 }
 
@@ -87,21 +104,28 @@ func (b *Buffers) tick() {
 // A candidate is a copy of a stalled claim's state.
 type candidate struct {
 	usage
-	claim *claim
-	since time.Time
+	claim  *claim
+	since  time.Time
+	reader bool // within readerGrace
 }
 
 // reclaim revokes the claims that have stalled longest until their memory covers the deficit.
 func (b *Buffers) reclaim(now time.Time) {
-	stalled, deficit := b.stalled(now)
+	stalled, deficit, excess := b.stalled(now)
 	slices.SortFunc(stalled, func(x, y candidate) int { return x.since.Compare(y.since) })
 	for _, c := range stalled {
 		if deficit <= 0 {
 			return
 		}
+		if c.reader && excess <= 0 {
+			continue
+		}
 		// A retained value does not lower the deficit: it stays until its last reader is gone.
 		if (c.held > 0 || c.pin.Retained()) && b.revoke(c) {
 			deficit -= c.held
+			if c.stall == stallReply {
+				excess -= c.held
+			}
 			if c.stall == stallReply && c.claim.interrupt != nil {
 				c.claim.interrupt()
 			}
@@ -110,28 +134,34 @@ func (b *Buffers) reclaim(now time.Time) {
 	}
 }
 
-// stalled returns the claims whose grace period is over, and how many bytes are missing.
-func (b *Buffers) stalled(now time.Time) (stalled []candidate, deficit int64) {
+// stalled returns the claims whose grace period is over, how many bytes are missing, and by how
+// many readers exceed their share of the budget.
+func (b *Buffers) stalled(now time.Time) (stalled []candidate, deficit, excess int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.queue) == 0 && b.lent.Load() <= b.Limit() {
-		return nil, 0
+		return nil, 0, 0
 	}
 	deficit = b.lent.Load() - b.admitLimit()
 	for _, c := range b.queue {
 		deficit += c.need
 	}
-	retained := b.retained.Load() > 0
+	retained := b.retained.Load()
+	excess = retained - b.Limit()/2
 	for c := range b.claims {
-		grace := stallGrace
-		if c.suspect {
-			grace = suspectGrace
+		if c.stall == stallReply || c.stall == stallQueued {
+			excess += c.held
 		}
-		if c.stall != notStalled && (c.held > 0 || retained) && (c.stall == stallIdle || now.Sub(c.since) >= grace) {
-			stalled = append(stalled, candidate{c.usage, c, c.since})
+		if c.stall == notStalled || c.stall == stallQueued || c.held+retained == 0 {
+			continue
+		}
+		if age := now.Sub(c.since); c.stall == stallIdle || age >= cmp.Or(c.grace, stallGrace) {
+			blocking := b.overdraft == c || slices.Contains(b.express[:], c)
+			reader := c.stall == stallReply && age < readerGrace && c.grace == 0 && !blocking
+			stalled = append(stalled, candidate{c.usage, c, c.since, reader})
 		}
 	}
-	return stalled, deficit
+	return stalled, deficit, excess
 }
 
 // revoke marks the claim, unless it has made progress since it was copied.

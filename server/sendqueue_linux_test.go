@@ -53,10 +53,16 @@ func TestWriteAllThenRead(t *testing.T) {
 		requests = 15 // its send buffer is fixed
 	}
 	db := openWith(t, func(c *weensydb.Config) { c.Cache, c.Dir = true, "" })
-	for range 6 { // together, more than the allowance
-		c := dial(t, db.MemcacheAddr())
-		c.Conn.(*net.TCPConn).SetWriteBuffer(64 << 10)
-		c.send(t, strings.Repeat(setOf("k", 15_000)+"get k\r\n", requests)+strings.Repeat(setOf("pad", 100_000), 100))
-		c.expect(t, strings.Repeat("STORED\r\n"+valueOf("k", 15_000), requests)+strings.Repeat("STORED\r\n", 100))
+	request := strings.Repeat(setOf("k", 15_000)+"get k\r\n", requests) + strings.Repeat(setOf("pad", 100_000), 100)
+	reply := strings.Repeat("STORED\r\n"+valueOf("k", 15_000), requests) + strings.Repeat("STORED\r\n", 100)
+	stall(t, db, 2, setOf("k", 15_000)+strings.Repeat("get k\r\n", 20_000))
+	clients := map[string]func(*testing.T){}
+	for i := range 8 { // together, more than the allowance
+		clients[fmt.Sprint(i)] = func(t *testing.T) {
+			c := dial(t, db.MemcacheAddr())
+			c.Conn.(*net.TCPConn).SetWriteBuffer(64 << 10)
+			c.ask(t, request, reply)
+		}
 	}
+	concurrently(t, clients)
 }

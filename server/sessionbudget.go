@@ -44,7 +44,7 @@ func (s *Session) acquire(n int64) bool {
 	case n <= s.credit:
 		s.credit -= n
 	case !b.contended() && b.take(n, b.admitLimit()):
-	case !s.tx.large() && s.holding()+n <= smallRequest && b.take(n, b.Limit()):
+	case !s.tx.large() && s.holding()+n <= smallRequest && b.take(n, b.ceiling()):
 	default:
 		s.missing = n
 		return false
@@ -61,6 +61,7 @@ func (s *Session) acquireBuffer(n int) []byte {
 	if !s.acquire(bufferCost(n)) {
 		return nil
 	}
+	s.acquired = s.acquired || n > smallBuffer
 	return s.env.Buffers.allocate(n)
 }
 
@@ -78,7 +79,7 @@ func (s *Session) postpone() bool {
 	}
 	s.starved = true
 	s.env.stats.bufferWaits.Add(1)
-	b.enqueue(s.ownClaim(), demand{need: need, held: held, request: s.served, proven: s.proven})
+	b.enqueue(s.ownClaim(), demand{need: need, held: held, proven: s.proven})
 	return true
 }
 
@@ -102,6 +103,9 @@ func (s *Session) stall() stall {
 	case s.sendable() > 0:
 		return stallReply
 	case s.waiting && s.ticket.Cancel != nil && !s.ticket.done.Load():
+		if !s.acquired && !s.tx.large() && len(s.in)-s.begin+len(s.op.Value) <= smallBuffer && s.holding() <= 3*deskSize {
+			return stallQueued
+		}
 		return stallWait
 	case s.waiting || s.transfer != nil || s.Stuck():
 		return notStalled
@@ -150,7 +154,7 @@ func (s *Session) release() error {
 	s.claim.revoked.Store(false)
 	reason := s.stall()
 	switch reason {
-	case notStalled, stallIdle:
+	case notStalled, stallQueued, stallIdle:
 		s.shrink()
 		return nil
 	case stallRequest:

@@ -69,6 +69,7 @@ func stallSorts() []stallSort {
 		{"partial upload", setOf("k", bigSize)[:600_000], "reclaimed_requests"},
 		{"partial line", "get" + strings.Repeat(" key", 150_000), "reclaimed_requests"},
 		{"open transaction", "begin\r\n" + strings.Repeat(setOf("k", 50_000), 12), "reclaimed_transactions"},
+		{"transaction after an upload", setOf("k", 600_000) + "begin\r\n" + setOf("k", 600_000), "reclaimed_transactions"},
 		{"upload to a held key", setOf("held", 600_000), "reclaimed_waits"},
 		{"lock wait after an upload", setOf("k", 600_000) + "lock L 1000 600000\r\n" + strings.Repeat("mn\r\n", 600), ""},
 	}
@@ -179,7 +180,7 @@ func TestPromptClientsWait(t *testing.T) {
 	}
 }
 
-// Readers of unchanged items use no buffer memory, so they may take their time under pressure.
+// Readers of unchanged items, and small requests for a held key, are not reclaimed under pressure.
 func TestPausedReadersAreStreamedTo(t *testing.T) {
 	db, c := openForStalls(t)
 	var readers []*conn
@@ -188,8 +189,12 @@ func TestPausedReadersAreStreamedTo(t *testing.T) {
 		readers = append(readers, dial(t, db.MemcacheAddr()))
 		readers[i].ask(t, fmt.Sprintf("get k%d\r\n", i), "V")
 	}
+	waiter := dial(t, db.MemcacheAddr())
+	waiter.ask(t, "mn\r\nget held\r\n", "MN\r\n")
 	stall(t, db, 12, setOf("k", bigSize)[:600_000])
 	expectPositive(t, c, "reclaimed_requests")
+	c.ask(t, "abort t\r\n", "OK\r\n")
+	waiter.expect(t, "END\r\n")
 	for i, reader := range readers {
 		reader.expect(t, valueOf(fmt.Sprint("k", i), bigSize)[1:])
 	}

@@ -58,7 +58,9 @@ func (l *Log) awaitSync(position uint64, wake func()) (waits bool, err error) {
 	case position <= l.synced:
 		return false, nil
 	case l.err == nil:
-		l.hurry = true
+		if b := l.flight; b == nil || position >= b.first+uint64(b.records) {
+			l.hurry = true // otherwise it would apply to a later batch, which nobody waits for
+		}
 		l.syncs = append(l.syncs, stabilityWaiter{position, wake})
 	}
 	return true, l.err

@@ -166,8 +166,10 @@ func TestKilledThenPowerCut(t *testing.T) {
 		disk := sim.NewDisk(seed)
 		var hold atomic.Bool
 		syncing, gone := make(chan struct{}, 1), make(chan struct{})
+		first := disk
+		written := func() bool { return strings.Contains(string(first.Content("0000000000000001.log")), "unsynced") }
 		disk.Hold = func(op, _ string) {
-			if op == "sync" && hold.CompareAndSwap(true, false) {
+			if op == "sync" && hold.Load() && written() && hold.CompareAndSwap(true, false) {
 				syncing <- struct{}{}
 				<-gone
 			}
@@ -178,7 +180,7 @@ func TestKilledThenPowerCut(t *testing.T) {
 		s := startServer(t, dir)
 		until(t, "the spare segment is there", func() bool { return disk.Content("0000000000000002.log") != nil })
 		hold.Store(true)
-		if _, err := io.WriteString(connect(t, s.memcache), "set k 0 0 1\r\nx\r\n"); err != nil {
+		if _, err := io.WriteString(connect(t, s.memcache), "set k 0 0 8\r\nunsynced\r\n"); err != nil {
 			t.Fatal(err)
 		}
 		select {
@@ -194,12 +196,12 @@ func TestKilledThenPowerCut(t *testing.T) {
 
 		dir, unmount = mountDisk(t, disk)
 		s = startServer(t, dir)
-		call(t, s.memcache).wantValue("k", "x")
+		call(t, s.memcache).wantValue("k", "unsynced")
 		s.kill()
 		unmount()
 		dir, unmount = mountDisk(t, disk.Crash())
 		s = startServer(t, dir)
-		call(t, s.memcache).wantValue("k", "x")
+		call(t, s.memcache).wantValue("k", "unsynced")
 		s.stop()
 		unmount()
 	}

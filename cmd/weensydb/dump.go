@@ -149,6 +149,8 @@ func dumped(e *store.Effect, position uint64) dumpedEffect {
 		if e.Item.Expiry != store.Never {
 			d.At = timeText(e.Item.Expiry)
 		}
+	case store.ClockReset:
+		d.Kind, d.Key, d.At = "clock_reset", nil, timeText(e.Item.Expiry)
 	case store.FlushIt:
 		d.Kind, d.Key = "flush", nil
 	}

@@ -187,7 +187,7 @@ func (s *Session) Step() Want {
 		case s.efforts <= 0 && s.more():
 			s.env.stats.yields.Add(1)
 			return WantTurn
-		case s.Waiting():
+		case (s.waiting || s.starved || s.transfer != nil) && s.Waiting(): // mostly without a call
 			return WantInput
 		case !s.roomForReply(): // who goes on may have given back what there was
 			return WantFlush

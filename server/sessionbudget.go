@@ -120,7 +120,7 @@ func (s *Session) stall() stall {
 // report tells the budget what the session holds. A driver calls it before it waits (blocked) or
 // lets others run.
 func (s *Session) report(blocked bool) {
-	if s.starved {
+	if s.starved || s.claim == nil && s.in == nil && s.out == nil && s.tx == nil && s.listed == 0 && !s.acquired {
 		return
 	}
 	u := usage{held: s.holding(), pin: s.res.Pinned.Ref()}

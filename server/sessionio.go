@@ -132,15 +132,14 @@ func (s *Session) Sent(n int) {
 // roomForReply reports whether any reply without a value fits, so that the next
 // request may be executed.
 func (s *Session) roomForReply() bool {
-	return s.reserve(replyRoom) || len(s.out) == s.taken
+	return s.reserve(replyRoom) // it succeeds if there is no output
 }
 
 // reserve makes room for n more bytes of output, unless memory is scarce.
-func (s *Session) reserve(n int) bool {
+func (s *Session) reserve(n int) bool { return cap(s.out)-len(s.out) >= n || s.growOutput(n) }
+
+func (s *Session) growOutput(n int) bool {
 	rest := len(s.out) - s.taken
-	if cap(s.out)-len(s.out) >= n {
-		return true
-	}
 	if cap(s.out) < rest+n || s.taken < cap(s.out)/2 {
 		if larger := s.env.Buffers.lend(rest + n); larger != nil {
 			s.replaceOutput(larger)

@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"os/signal"
 	"runtime"
-	"slices"
 	"syscall"
 	"time"
 )
@@ -63,7 +62,11 @@ func (j *job) start(cmd *exec.Cmd) error {
 	cmd.SysProcAttr = attr
 	// Ignored signals stay ignored across the start, so that the command inherits
 	// that. Afterwards they are relayed too, since it may install handlers for them.
-	signal.Notify(j.signals, slices.DeleteFunc(slices.Clone(catchable), IgnoredAtStart)...)
+	for _, sig := range catchable { // one by one: Notify takes an empty list for all signals
+		if !IgnoredAtStart(sig) {
+			signal.Notify(j.signals, sig)
+		}
+	}
 	err := cmd.Start()
 	signal.Notify(j.signals, catchable...)
 	if err == nil {

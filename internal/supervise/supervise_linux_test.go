@@ -129,6 +129,14 @@ func TestInheritedDispositions(t *testing.T) {
 	}
 }
 
+func TestAllSignalsIgnored(t *testing.T) {
+	setup := "trap ''"
+	for _, sig := range catchable {
+		setup += fmt.Sprintf(" %d", sig)
+	}
+	startScript(t, setup, "echo ready; kill -HUP $$; echo alive").expect("alive")
+}
+
 func TestWaitsForWorkers(t *testing.T) {
 	const worker = `sh -c 'trap "sleep 0.2; : >finished; exit" TERM; ` + idle + `'`
 	for _, text := range []string{worker + "; :", worker + " &", "setsid " + worker + "; :"} {

@@ -21,7 +21,7 @@ type importer struct {
 	mu       sync.Mutex // guards the rest
 	changed  sync.Cond
 	batch    []queuedItem
-	keys     map[string]bool // of batch; unique, so that a retry cannot overwrite a later line
+	keys     map[string]bool // of items in batch with several requests, which a later line must wait for
 	size     int             // of batch, in bytes
 	finished bool
 	lost     error // why sending has stopped
@@ -65,7 +65,7 @@ func (i *importer) put(it *movedItem, name itemName) error {
 	for i.lost == nil && (len(i.batch) >= maxBatchItems || i.size >= maxBatchSize || i.keys[name.key]) {
 		i.changed.Wait()
 	}
-	i.batch, i.size, i.keys[name.key] = append(i.batch, item), i.size+len(it.value), true
+	i.batch, i.size, i.keys[name.key] = append(i.batch, item), i.size+len(it.value), len(item.requests) > 1
 	i.changed.Broadcast()
 	return i.lost
 }
@@ -107,11 +107,13 @@ func (i *importer) nextBatch(result error) (batch []queuedItem) {
 func (i *importer) store(batch []queuedItem) error {
 	var unfinished []queuedItem
 	calls := make([]batchCall, len(batch))
+	stored := make(map[string]int, len(batch)) // by key, the last index that the server accepted
 	for n, it := range batch {
 		calls[n] = batchCall{request: it.requests[0], done: func(r *wire.Reply) error {
 			switch {
 			case r.Kind != wire.ReplyMetaHeader:
 				i.tally.refuse(it.name, string(r.Line))
+				return nil
 			case len(it.requests) > 1:
 				unfinished = append(unfinished, queuedItem{it.name, it.requests[1:], it.shortened})
 			default:
@@ -120,7 +122,14 @@ func (i *importer) store(batch []queuedItem) error {
 					i.tally.shorten()
 				}
 			}
+			stored[it.name.key] = n
 			return nil
+		}, superseded: func() bool { // a retry must not overwrite a later line
+			replaced := stored[it.name.key] > n
+			if replaced {
+				i.tally.store()
+			}
+			return replaced
 		}}
 	}
 	if err := i.target.run(calls); err != nil || len(unfinished) == 0 {

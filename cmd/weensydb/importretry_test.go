@@ -126,6 +126,33 @@ func TestImportAltersNothing(t *testing.T) {
 	}
 }
 
+// TestImportBatchesRepeatedKeys: a batch for each repetition would cost an fsync each.
+func TestImportBatchesRepeatedKeys(t *testing.T) {
+	_, target := open(t)
+	for _, hangUp := range []bool{false, true} {
+		c, err := dial(interfere(t, target, "ms", wire.ErrNoMemory, hangUp), patience)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.close()
+		i := &importer{target: newPipeline(c), tally: &tally{out: io.Discard}, keys: map[string]bool{}}
+		i.changed.L = &i.mu
+		key := fmt.Sprint(hangUp)
+		var queued atomic.Int32
+		go func() {
+			for _, value := range []string{"1", "2"} {
+				i.put(&movedItem{key: []byte(key), value: []byte(value)}, itemName{key: key})
+				queued.Add(1)
+			}
+		}()
+		await(t, func() bool { return queued.Load() == 2 })
+		if err := i.store(i.batch); err != nil || i.tally.stored != 2 {
+			t.Errorf("%d stored: %v", i.tally.stored, err)
+		}
+		talk(t, connect(t, target), "mg "+key+" v\r\n", "VA 1\r\n2\r\n")
+	}
+}
+
 func TestImportEveryKeyByte(t *testing.T) {
 	source := startMemcached(t)
 	_, target := open(t)

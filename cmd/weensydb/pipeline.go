@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"net"
+	"slices"
 	"time"
 
 	"weensydb/wire"
@@ -23,9 +24,12 @@ type batchCall struct {
 	request []byte
 	done    func(*wire.Reply) error
 	refusal string // the last transient reply
+
+	// superseded, if set, is asked before a retry. If it returns true, the call is dropped.
+	superseded func() bool
 }
 
-// run completes the calls, which must be independent of each other.
+// run completes the calls. A retried call takes effect after later ones that succeeded.
 func (p *pipeline) run(calls []batchCall) error {
 	var fatal error
 	p.backoff.run(func() error {
@@ -63,18 +67,20 @@ func (p *pipeline) attempt(calls []batchCall) (again []batchCall, err error) {
 				return nil, err
 			}
 			for _, rest := range calls[i:] {
-				again = append(again, batchCall{rest.request, rest.done, one.refusal})
+				rest.refusal = one.refusal
+				again = append(again, rest)
 			}
 			break
 		}
 		if retryWindow(string(r.Line), c.timeout) > 0 {
-			again = append(again, batchCall{one.request, one.done, string(r.Line)})
+			one.refusal = string(r.Line)
+			again = append(again, one)
 		} else if err := one.done(r); err != nil {
 			c.broken = true
 			return nil, err
 		}
 	}
-	return again, nil
+	return slices.DeleteFunc(again, func(c batchCall) bool { return c.superseded != nil && c.superseded() }), nil
 }
 
 // send writes in the background, because a server stops reading while its replies are

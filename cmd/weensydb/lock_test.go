@@ -99,6 +99,28 @@ func TestMailbox(t *testing.T) {
 	})
 }
 
+func TestTakeWithHangingWorker(t *testing.T) {
+	needShell(t)
+	_, memcache := open(t)
+	t.Setenv("WEENSYDB_SERVER", memcache)
+	hang := childStep{args: "take box --lease 50ms", script: "sleep 1000 & wait", code: 1, stderr: "longer than the lease"}
+	// A lock that outlasts the lease shows that the server has expired the lease too.
+	expire := func() {
+		talk(t, connect(t, memcache), "lock timer 60\r\n", "LOCKED")
+		play(t, []childStep{{args: "lock timer", script: "true"}})
+	}
+	invoke(t, "", "send", "box", "hangs")
+	invoke(t, "", "send", "box", "next")
+	for range 3 {
+		play(t, []childStep{hang})
+		expire()
+	}
+	play(t, []childStep{
+		{args: "take box --wait 0", script: "cat", stdout: "next"},
+		{args: "take box --wait 0", script: "cat", stdout: "hangs"},
+	})
+}
+
 func TestElect(t *testing.T) {
 	needShell(t)
 	addr, dir, seen := "unix:"+filepath.Join(shortDir(t), "s"), t.TempDir(), filepath.Join(t.TempDir(), "seen")

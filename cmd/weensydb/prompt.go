@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/alecthomas/kong"
 	"github.com/reeflective/readline"
+
+	"weensydb/internal/textio"
 )
 
 // cliCommand is the prompt. On a terminal it has history, completion and a hint
@@ -143,7 +143,7 @@ func (p *prompt) readLines(in io.Reader) error {
 		if err != nil {
 			return misused("line %d: %w", lines.number, err)
 		}
-		if lines.number == 1 && !bytes.HasSuffix(line, []byte("\n")) && bytes.ContainsRune(line, '\r') { // CR line ends
+		if lines.number == 1 && textio.HasCRLineEnds(line) {
 			return p.readLines(bytes.NewReader(bytes.ReplaceAll(line, []byte("\r"), []byte("\n"))))
 		}
 		if command := commandOf(string(line)); command != "" && p.do(command) {
@@ -191,22 +191,4 @@ func (p *prompt) converse() error {
 			return nil
 		}
 	}
-}
-
-// historyFile is where the prompt remembers what was typed. It may hold values,
-// so nobody else may read it. It is made if it is missing.
-func historyFile() (string, error) {
-	dir, err := os.UserConfigDir()
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(dir, "weensydb", "history")
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return "", err
-	}
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDONLY, 0o600)
-	if err != nil {
-		return "", err
-	}
-	return path, file.Close()
 }

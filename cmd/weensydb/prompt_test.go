@@ -213,3 +213,48 @@ func TestHistoryFile(t *testing.T) {
 		}
 	}
 }
+
+func TestHistoryLimits(t *testing.T) {
+	for _, name := range []string{"HOME", "XDG_CONFIG_HOME", "AppData"} {
+		t.Setenv(name, t.TempDir())
+	}
+	entry := func(command string) string { return `{"block":"` + command + "\"}\n" }
+	old := entry(strings.Repeat("x", 1000))
+	for name, c := range map[string]struct {
+		before string
+		kept   int
+	}{
+		"small file": {old, 1},
+		"large file": {strings.Repeat(old, 2000), maxHistory / len(old)},
+		"long line":  {old + entry(strings.Repeat("x", 64<<10)), 1},
+	} {
+		path, err := historyFile()
+		if err == nil {
+			err = os.WriteFile(path, []byte(c.before+entry("last")), 0o600)
+		}
+		if err == nil {
+			_, err = historyFile()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := os.ReadFile(path); string(got) != strings.Repeat(old, c.kept)+entry("last") {
+			t.Errorf("%s: %d bytes are left, want %d entries", name, len(got), c.kept+1)
+		}
+	}
+}
+
+func TestQuotedCarriageReturn(t *testing.T) {
+	_, memcache := open(t)
+	t.Setenv("WEENSYDB_SERVER", memcache)
+	for _, command := range []string{"cli", "txn"} {
+		for script, want := range map[string]string{
+			"set k \"a\rb\"": "a\rb", "set k '#\\'\rset k c": "c", "set k \"\\\"\rd\"": "\"\rd", "# it's\rset k e": "e",
+		} {
+			o := invoke(t, script, command)
+			if got := invoke(t, "", "get", "k").stdout; got != want || o.code != exitOK {
+				t.Errorf("%s %q stored %q: %+v", command, script, got, o)
+			}
+		}
+	}
+}

@@ -36,6 +36,7 @@ func Open(o Options) (*Log, error) {
 		return nil, errors.Join(err, l.release())
 	}
 	l.watch()
+	l.fillHoles()
 	l.checkSpace()
 	if !o.manual {
 		l.running.Add(2)

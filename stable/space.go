@@ -40,6 +40,18 @@ func (d dir) freeSpace() func() int64 {
 	}
 }
 
+// fillHoles reserves the space of the files that will be overwritten. A sparse copy
+// of the directory has holes in place of their zeros.
+func (l *Log) fillHoles() {
+	if l.watched == nil {
+		return
+	}
+	disk.FillHoles(l.watched.locate(controlName))
+	for n := l.kept.within; n <= l.newest; n++ {
+		disk.FillHoles(l.watched.locate(segmentName(n)))
+	}
+}
+
 // checkSpace sets whether records are refused for lack of the margin.
 func (l *Log) checkSpace() {
 	o := &l.options

@@ -71,6 +71,10 @@ func (w *watchedDir) rememberAll() error {
 		_, isSegment := segmentNumber(name)
 		_, isSnapshot := snapshotPosition(name)
 		if err == nil && (isSegment || isSnapshot || name == controlName) {
+			// On overlayfs, the first open for writing can change the inode number.
+			if file, err := w.Open(name); err == nil {
+				file.Close()
+			}
 			err = ignoreMissing(w.remember(name)) // recovery reports what is missing
 		}
 	}

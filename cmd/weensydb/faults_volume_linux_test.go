@@ -143,6 +143,37 @@ func TestBackupOfFullDisk(t *testing.T) {
 	}
 }
 
+// TestDirectoryInLowerLayer serves a directory that is part of a container image.
+// Files with several links get new inode numbers when they are copied up.
+func TestDirectoryInLowerLayer(t *testing.T) {
+	root, merged := mountSmallDisk(t, "64m").path, t.TempDir()
+	s := startServer(t, root+"/lower")
+	stored := storeNoise(t, s, 1)
+	s.stop()
+	runTool(t, "cp", "-al", root+"/lower", root+"/links")
+	runTool(t, "mkdir", root+"/upper", root+"/work")
+	options := fmt.Sprintf("lowerdir=%[1]s/lower,upperdir=%[1]s/upper,workdir=%[1]s/work,index=off", root)
+	if err := syscall.Mount("overlay", merged, "overlay", 0, options); err != nil {
+		t.Skipf("this test needs overlayfs in the kernel: %v", err)
+	}
+	t.Cleanup(func() { syscall.Unmount(merged, syscall.MNT_DETACH) })
+	s = startServer(t, merged)
+	wantAll(t, s, stored)
+	s.stop() // checks the files
+}
+
+func TestSparseCopyOnFullDisk(t *testing.T) {
+	d, dir := mountSmallDisk(t, "20m"), t.TempDir()
+	s := startServer(t, dir)
+	storeNumbers(t, s, dir)
+	s.stop()
+	runTool(t, "cp", "-r", "--sparse=always", dir+"/.", d.path)
+	s = startServer(t, d.path)
+	d.fill()
+	wantAll(t, s, storeNoise(t, s, 3))
+	s.stop()
+}
+
 func TestPathSpellings(t *testing.T) {
 	root := t.TempDir()
 	runTool(t, "mkdir", "-p", root+"/real/sub", root+"/real/backups")

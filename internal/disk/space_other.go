@@ -12,3 +12,6 @@ func OverwriteInPlace(*os.File) {}
 
 // RefreshSpace does nothing: only btrfs needs it.
 func RefreshSpace(string) {}
+
+// FillHoles does nothing on this system.
+func FillHoles(string) {}

@@ -30,7 +30,7 @@ func (l *Log) saveControl(claim bool) error {
 	if claim {
 		c = l.claimed()
 	}
-	c.newest, c.time = l.newest, l.time
+	c.newest, c.time, c.legacy = l.newest, l.time, false
 	l.mu.Unlock()
 	if err := c.save(l.controlFile); err != nil {
 		return err

@@ -25,6 +25,7 @@ type place struct {
 type control struct {
 	version   uint32 // of the format, as it was read
 	clean     bool
+	legacy    bool   // written by a release without I11: newest may be too low
 	write     uint64 // rises with each write
 	identity  uint64
 	cutoff    cutoff
@@ -54,6 +55,9 @@ func (c *control) encode() []byte {
 	if c.clean {
 		le.PutUint32(b[12:], 1)
 	}
+	if !c.legacy {
+		b[12] |= 2
+	}
 	for i, v := range []uint64{c.write, c.identity, c.cutoff.oldest, c.newest, c.positions, c.ids, c.nextPosition, c.nextID, c.end.segment, uint64(c.end.offset)} {
 		le.PutUint64(b[16+8*i:], v)
 	}
@@ -75,6 +79,7 @@ func parseControl(b []byte) (c control, ok bool) {
 	}
 	c.version = le.Uint32(b[8:])
 	c.clean = le.Uint32(b[12:])&1 != 0
+	c.legacy = b[12]&2 == 0
 	for i, p := range []*uint64{&c.write, &c.identity, &c.cutoff.oldest, &c.newest, &c.positions, &c.ids, &c.nextPosition, &c.nextID, &c.end.segment} {
 		*p = le.Uint64(b[16+8*i:])
 	}

@@ -82,6 +82,11 @@ type Recovery struct {
 	Records  int64
 	Last     uint64 // position of the last record, which may be in the snapshot only, or 0
 	Cut      Cut    // the torn tail
+
+	// MayLackSegments reports that an earlier release, which did not record every
+	// new segment, left the log unclosed and without a spare segment. Either it
+	// had not been able to create one, or the newest segments are lost.
+	MayLackSegments bool
 }
 
 // Cut is a torn tail that was overwritten with zeros. Its Bytes are 0 if there

@@ -2,6 +2,8 @@ package stable
 
 import (
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 
 	"weensydb/sim"
@@ -60,6 +62,30 @@ func TestMissingFilesAreDamage(t *testing.T) {
 				if damage, ok := errors.AsType[*DamageError](err); !ok || damage.File != names[0] {
 					t.Errorf("clean=%v, without %v: %v", clean, names, err)
 				}
+			}
+		}
+	}
+}
+
+func TestLegacyLogWithoutSpare(t *testing.T) {
+	for _, c := range []struct{ legacy, spare, want bool }{{true, false, true}, {true, true, false}, {false, false, false}} {
+		d := sim.NewDisk(1)
+		l := open(t, Options{FS: d, SegmentSize: 1 << 10, manual: true})
+		noError(t, l.Sync(l.Append(reserve(t, l, 800), 0, 0, 0, make(Bytes, 800))))
+		if c.spare {
+			l.addSegment()
+		}
+		l.control.legacy = c.legacy
+		noError(t, l.control.save(l.controlFile))
+		for _, want := range []bool{c.want, false} { // Open upgrades the control file
+			d = d.Crash()
+			in, err := Inspect(InspectOptions{FS: d})
+			noError(t, err)
+			var log strings.Builder
+			_, err = Open(Options{FS: d, Logger: slog.New(slog.NewTextHandler(&log, nil)), manual: true})
+			noError(t, err)
+			if in.Recovery.MayLackSegments != want || strings.Contains(log.String(), "may be missing") != want {
+				t.Errorf("%+v: want %v, got %+v and %q", c, want, in.Recovery, &log)
 			}
 		}
 	}

@@ -157,6 +157,10 @@ func checkRestored(fs FS) error {
 func (l *Log) report(s *scan) {
 	s.found.Clean, s.found.Snapshot = l.control.clean, s.snapshot
 	l.recovery = s.found
+	if s.found.MayLackSegments {
+		l.options.Logger.Warn("the newest segments may be missing: an earlier release left the log unclosed and without a spare segment",
+			"last segment", l.fs.Path(s.segments[s.current].name), "last position", s.last)
+	}
 	if c := s.found.Cut; c.Bytes > 0 {
 		l.options.Logger.Warn("the end of the log was torn: a batch was being written when the process or the machine stopped; nobody was told that it is durable; it is overwritten with zeros",
 			"file", c.File, "offset", c.Offset, "bytes", c.Bytes, "last position", s.last)

@@ -167,6 +167,7 @@ func (s *scan) checkEnd(c *control) error {
 	case s.last < s.snapshot:
 		return &DamageError{s.fs.Path(snapshotName(s.snapshot)), 0, fmt.Sprintf("the log ends with position %d, but it was durable up to there before this snapshot got its name", s.last)}
 	case !c.clean:
+		s.found.MayLackSegments = c.legacy && s.current == len(s.segments)-1
 		return nil
 	case s.found.Cut.Bytes > 0:
 		return &DamageError{s.found.Cut.File, s.found.Cut.Offset, "there is something behind the end at which the log was closed"}

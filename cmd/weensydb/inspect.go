@@ -121,6 +121,8 @@ func verdict(in *stable.Inspection, err error) string {
 		return "damaged: " + textio.Line(strings.Join(faults, "; "))
 	case err != nil: // of a newer version, or the disk refuses
 		return "not readable: " + textio.Line(strings.Join(faults, "; "))
+	case found.MayLackSegments && found.Cut.Bytes == 0:
+		return "readable, but the newest segments may be missing (an earlier release left no spare segment): " + counted(found)
 	case found.Cut.Bytes > 0:
 		return fmt.Sprintf("whole up to a torn tail of %d bytes at byte %d of %s, which the next start cuts: %s", found.Cut.Bytes, found.Cut.Offset, textio.Line(found.Cut.File), counted(found))
 	}

@@ -137,7 +137,8 @@ func (s *snapshotter) send(t *server.Transfer) {
 }
 
 // sendStream sends a backup without using the disk. One that fits in a buffer is
-// announced as usual; for a larger one, position and size are announced as 0.
+// announced as usual; for a larger one, position and size are announced as 0,
+// if the client has allowed that. Any other client would take it for an empty file.
 func (s *snapshotter) sendStream(t *server.Transfer) {
 	b := s.stream()
 	defer b.Close()
@@ -153,8 +154,11 @@ func (s *snapshotter) sendStream(t *server.Transfer) {
 		return
 	case len(head) <= limit:
 		t.Announce(b.position, int64(len(head)))
-	default:
+	case t.Unsized:
 		t.Announce(0, 0)
+	default:
+		t.Fail(`SERVER_ERROR no snapshot: the disk is full; use "backup stream"`)
+		return
 	}
 	transmit(t, io.MultiReader(bytes.NewReader(head), b))
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -27,6 +28,7 @@ func (s *Session) answer() {
 		s.dump = 1
 	case wire.Snapshot, wire.Backup:
 		s.transfer = newTransfer(s.req.Op == wire.Backup, s.wake)
+		s.transfer.Unsized = bytes.EqualFold(s.req.Arg, []byte("stream"))
 		s.env.Executor.Snapshot(s.transfer)
 	case wire.Begin:
 		s.beginTransaction()

@@ -11,6 +11,8 @@ import (
 type Transfer struct {
 	// WithBytes says that the bytes are wanted.
 	WithBytes bool
+	// Unsized says that the client accepts a backup whose size is announced as 0.
+	Unsized bool
 
 	wake  func()
 	taken chan struct{} // holds one token: the piece has been taken, or nobody will

@@ -54,6 +54,7 @@ func (p *Parser) parseMemcache(line []byte, r *Request) {
 		r.Op = Snapshot
 	case "backup":
 		r.Op = Backup
+		r.Arg, _ = nextToken(rest)
 	case "begin":
 		r.Op = Begin
 	case "quit":

@@ -42,6 +42,7 @@ func (p *Parser) parseWeensy(line []byte, r *Request) {
 		r.Op = Snapshot
 	case isWord(word, "backup"):
 		r.Op = Backup
+		r.Arg, _ = nextWord(rest)
 	case isWord(word, "begin"):
 		r.Op = Begin
 	case len(bytes.TrimLeft(line, "\r\v\f")) == 0:

@@ -100,7 +100,7 @@ type backup struct {
 func (s *session) download(c *client, to io.Writer, each eachBlock) (backup, error) {
 	stop := c.closeOnInterrupt()
 	defer stop()
-	r, err := c.ask(c.dialect.AppendBackup(nil), wire.ReplyBackup)
+	r, err := c.ask([]byte("backup stream\r\n"), wire.ReplyBackup) // earlier servers ignore the option
 	if err != nil {
 		return backup{}, err
 	}

@@ -117,7 +117,7 @@ func wantReserved(t *testing.T, path string) {
 // TestBackupOfFullDisk takes a backup that fits the server's buffer and one that
 // does not, and restores each to a freshly formatted volume.
 func TestBackupOfFullDisk(t *testing.T) {
-	for items, announced := range map[int]string{3: "BACKUP 104 3", 50: "BACKUP 0 0"} {
+	for items, announced := range map[int]string{3: "BACKUP 104 3", 50: "SERVER_ERROR no snapshot"} {
 		d := mountSmallDisk(t, "20m")
 		s := startServer(t, d.path)
 		storeNumbers(t, s, d.path)
@@ -130,7 +130,7 @@ func TestBackupOfFullDisk(t *testing.T) {
 		}
 		c.conn.Close()
 		succeed(t, "backup", "--server", s.weensy, file)
-		if n := strings.Count(succeed(t, "export", "--server", s.weensy), "\n"); n != 100 {
+		if n := strings.Count(succeed(t, "export", "--server", s.memcache), "\n"); n != 100 {
 			t.Errorf("%d items were exported", n)
 		}
 		s.stop()

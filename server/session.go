@@ -174,7 +174,7 @@ func (s *Session) Ended() bool { return s.eof }
 
 // Step executes what can be executed and says what the session needs next.
 func (s *Session) Step() Want {
-	if s.env.aborted.Load() && !s.ending {
+	if s.env.aborted.Load() && (!s.ending || len(s.marks) > 0) {
 		s.abort()
 	}
 	s.settle()

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"math/rand"
 	"os"
 	"path/filepath"
 	"strings"
@@ -94,8 +95,9 @@ func (d *smallDisk) fillLog(s *served) map[string]string {
 // noise returns letters that a snapshot cannot make fewer.
 func noise(n int) string {
 	b := make([]byte, n)
+	rand.New(rand.NewSource(testutil.N[int64](1 << 62))).Read(b)
 	for i := range b {
-		b[i] = 'a' + testutil.N[byte](26)
+		b[i] = 'a' + b[i]%26
 	}
 	return string(b)
 }

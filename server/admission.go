@@ -15,8 +15,8 @@ import (
 // A stalled upload looks like a healthy one until it has been given memory, so in a first-come
 // queue a healthy client would wait for every stalled client ahead of it to be found out. Grants
 // therefore rotate between three waiters: the oldest, which rules out starvation; the newest,
-// which lets a client pass a backlog; and the oldest on a proven connection, one that has
-// completed a large request before. The last two are express lanes with one request each, so that
+// which lets a client pass a backlog; and the one on the most proven connection, which has
+// completed the most large requests. The last two are express lanes with one request each, so that
 // a stream of stalled newcomers cannot keep the backlog from draining.
 //
 // Waiters keep what they hold, such as the first half of a transaction, and could deadlock. So
@@ -50,7 +50,7 @@ type claim struct {
 	arrival   uint64 // orders the queue; 0 if no request has waited
 	queued    time.Time
 	suspicion int // admission.suspicion at arrival
-	proven    bool
+	proven    uint8
 
 	usage
 	since time.Time     // the last progress
@@ -67,7 +67,7 @@ type usage struct {
 // A demand is a session's request for need more bytes.
 type demand struct {
 	need, held int64
-	proven     bool
+	proven     uint8
 }
 
 // enqueue has c granted what it demands, now or later, and woken.
@@ -107,7 +107,7 @@ func (b *Buffers) withdraw(c *claim, completed bool) {
 	} else if c.granted.Swap(false) {
 		b.refund(c.need)
 	}
-	if completed && c.arrival != 0 && !c.proven {
+	if completed && c.arrival != 0 && c.proven == 0 {
 		b.suspicion--
 	}
 	b.yieldLocked(c, true)
@@ -174,7 +174,8 @@ const (
 func (b *Buffers) nextLocked() (i, lane int) {
 	turn := b.grants % lanes
 	if turn == provenLane && b.express[provenLane] == nil {
-		if i := slices.IndexFunc(b.queue, func(c *claim) bool { return c.proven }); i >= 0 {
+		if best := slices.MaxFunc(b.queue, func(x, y *claim) int { return cmp.Compare(x.proven, y.proven) }); best.proven > 0 {
+			i, _ = b.findLocked(best)
 			return i, provenLane
 		}
 	}

@@ -10,7 +10,7 @@ import (
 const mib = 1 << 20
 
 // ask queues a claim for 1 MiB.
-func ask(b *Buffers, proven bool) *claim {
+func ask(b *Buffers, proven uint8) *claim {
 	c := &claim{wake: func() {}}
 	b.enqueue(c, demand{need: mib, proven: proven})
 	return c
@@ -40,7 +40,7 @@ func exhausted(t *testing.T, test func(t *testing.T, b *Buffers, holders []*clai
 		b := NewBuffers(4 * mib)
 		var holders []*claim
 		for range 4 {
-			holders = append(holders, hold(t, b, ask(b, false)))
+			holders = append(holders, hold(t, b, ask(b, 0)))
 			time.Sleep(time.Millisecond)
 		}
 		test(t, b, holders)
@@ -64,7 +64,7 @@ func TestReclaimsLongestStalled(t *testing.T) {
 		if got := revokedAfter(time.Minute, holders); got != nil {
 			t.Errorf("revoked %v without pressure", got)
 		}
-		waiter := ask(b, false)
+		waiter := ask(b, 0)
 		if got := revokedAfter(stallGrace, holders); !slices.Equal(got, []int{1, 2}) || waiter.granted.Load() {
 			t.Errorf("revoked %v, want [1 2]", got)
 		}
@@ -75,7 +75,7 @@ func TestReclaimsLongestStalled(t *testing.T) {
 
 func TestProgressIsNotReclaimed(t *testing.T) {
 	exhausted(t, func(t *testing.T, b *Buffers, holders []*claim) {
-		ask(b, false)
+		ask(b, 0)
 		b.report(holders[0], usage{held: mib}, false) // it waits for the disk
 		for range 10 {
 			if got := revokedAfter(stallGrace*9/10, holders); got != nil {
@@ -92,7 +92,7 @@ func TestGrantOrder(t *testing.T) {
 	exhausted(t, func(t *testing.T, b *Buffers, holders []*claim) {
 		var waiters []*claim
 		for i := range 100 {
-			waiters = append(waiters, ask(b, i == 50))
+			waiters = append(waiters, ask(b, map[int]uint8{20: 1, 50: 2, 70: 2}[i]))
 		}
 		leave(b, holders[1:]...)
 		for i, c := range waiters {
@@ -128,7 +128,7 @@ func TestBacklog(t *testing.T) {
 	for _, slow := range []bool{false, true} {
 		exhausted(t, func(t *testing.T, b *Buffers, claims []*claim) {
 			for range 200 {
-				claims = append(claims, ask(b, false))
+				claims = append(claims, ask(b, 0))
 			}
 			start, revoked := time.Now(), 0
 			for b.contended() {
@@ -176,7 +176,7 @@ func TestDripIsNoProgress(t *testing.T) {
 
 func TestOverdraftEndsWithItsMemory(t *testing.T) {
 	exhausted(t, func(t *testing.T, b *Buffers, holders []*claim) {
-		waiter := ask(b, false)
+		waiter := ask(b, 0)
 		b.refund(mib)
 		b.report(holders[3], usage{stall: stallReply}, true) // it only streams now
 		hold(t, b, waiter)
@@ -189,7 +189,7 @@ func TestReadersKeepTheirShare(t *testing.T) {
 			b.report(c, usage{held: mib, stall: stallReply}, false)
 		}
 		for range 10 {
-			ask(b, false)
+			ask(b, 0)
 		}
 		if got := revokedAfter(readerGrace/2, holders); !slices.Equal(got, []int{0, 3}) {
 			t.Errorf("revoked %v, want [0 3]", got)
@@ -204,7 +204,7 @@ func TestRetainedValuesBlockNobody(t *testing.T) {
 	s := newTestSession(newSlowLog())
 	b := s.env.Buffers
 	b.Retain(2 * b.Limit())
-	c := ask(b, false)
+	c := ask(b, 0)
 	leave(b, hold(t, b, c))
 	if !s.acquire(4<<10) || s.mayStream(minStream) {
 		t.Error("want small requests admitted, and no new stream")

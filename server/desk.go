@@ -30,7 +30,7 @@ type memory struct {
 	dialect wire.Dialect
 	begun   bool   // the client has sent something
 	hurried bool   // see Ticket.Impatient
-	proven  bool   // see account.proven
+	proven  uint8  // see account.proven
 	newest  uint64 // see Session.newest
 	wait    *wait  // or nil
 }

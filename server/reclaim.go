@@ -52,7 +52,7 @@ const (
 // them would take minutes to clear. A healthy client has filled its socket while it waited.
 func (b *Buffers) backlogGraceLocked(c *claim) time.Duration {
 	long := 2 * stallGrace
-	if c.proven {
+	if c.proven > 0 {
 		long *= 2
 	}
 	if c.arrival == b.arrivals || b.suspicion-c.suspicion < 2 || time.Since(c.queued) <= long {

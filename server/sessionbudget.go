@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"math"
 
 	"weensydb/wire"
 )
@@ -15,7 +16,7 @@ type account struct {
 	credit    int64  // bytes granted and not yet used; refunded at the end of the step
 	moved     int64  // bytes received and sent since the last progress
 	acquired  bool   // a large request is under way
-	proven    bool   // a large request has completed; see admission
+	proven    uint8  // how many large requests have completed; see admission
 	revoked   bool   // memory was reclaimed since the session last held none
 }
 
@@ -128,7 +129,11 @@ func (s *Session) report(blocked bool) {
 		if s.claim != nil {
 			s.env.Buffers.withdraw(s.claim, !s.revoked)
 		}
-		s.proven = !s.revoked && (s.proven || s.acquired)
+		if s.revoked {
+			s.proven = 0
+		} else if s.acquired && s.proven < math.MaxUint8 {
+			s.proven++
+		}
 		s.claim, s.acquired, s.revoked, s.moved = nil, false, false, 0
 		return
 	}

@@ -46,6 +46,22 @@ func openCoordinating(t *testing.T, c Config) *DB {
 	return db
 }
 
+// TestCrashLosesUnsyncedWrites is the control for the two tests below. It may need several tries,
+// because the log also syncs pending records when it adds a segment in the background.
+func TestCrashLosesUnsyncedWrites(t *testing.T) {
+	for range 20 {
+		disk := sim.NewDisk(1)
+		db := openCoordinating(t, Config{Durability: DurabilityNone, fs: disk})
+		tellnet(t, db, "lock a 60000\r\n", 1)
+		tellnet(t, db, "set item 1\r\nx", 1)
+		db = openCoordinating(t, Config{Durability: DurabilityNone, fs: disk.Crash()})
+		if tellnet(t, db, "get item\r\n", 1) == "END" {
+			return
+		}
+	}
+	t.Error("the disk has lost nothing")
+}
+
 // TestCoordinationIsSynced: what was answered about a lock or a message is on the disk,
 // also in the modes in which a crash of the machine may lose what was answered about
 // items.
@@ -58,16 +74,12 @@ func TestCoordinationIsSynced(t *testing.T) {
 			held := tellnet(t, db, "lock b 60000\r\n", 1)
 			tellnet(t, db, "unlock a 1\r\n", 1)
 			sent := tellnet(t, db, "send box 2\r\nHi", 1)
-			tellnet(t, db, "set item 1\r\nx", 1)
 			db = openCoordinating(t, Config{Durability: mode, fs: disk.Crash()})
 			if got := tellnet(t, db, "locks\r\n", 2); held != "LOCKED 2 60000 0" || !strings.HasPrefix(got, "LOCK b 2 ") {
 				t.Errorf("%s, but after the crash: %s", held, got)
 			}
 			if got := tellnet(t, db, "recv box\r\n", 2); sent != "SENT #4" || got != "MESSAGE box 2 #4; Hi" {
 				t.Errorf("%s, but after the crash: %s", sent, got)
-			}
-			if got := tellnet(t, db, "get item\r\n", 1); mode == DurabilityNone && got != "END" {
-				t.Errorf("the disk has lost nothing: %s", got) // then this test shows nothing
 			}
 		})
 	}
@@ -84,7 +96,6 @@ func TestPreparedIsSynced(t *testing.T) {
 				return tellnet(t, db, "begin\r\nset "+key+" 1\r\nx\r\nprepare "+name+"\r\n", 4)
 			}
 			said := []string{prepare("t1", "a"), prepare("t2", "b"), prepare("t3", "c"), tellnet(t, db, "commit t1\r\n", 1), tellnet(t, db, "abort t2\r\n", 1)}
-			tellnet(t, db, "set item 1\r\nx", 1)
 			db = openCoordinating(t, Config{Durability: mode, fs: disk.Crash()})
 			got := tellnet(t, db, "prepared\r\nnowait\r\nget a\r\nget b\r\nget c\r\ncommit t1\r\ncommit t2\r\ncommit t3\r\nget c\r\n", 13)
 			const want = "HELD t3 AGE c; END; OK; VALUE a 1 #1; x; END; END; SERVER_ERROR key held by a prepared transaction; " +
@@ -93,9 +104,6 @@ func TestPreparedIsSynced(t *testing.T) {
 			got = regexp.MustCompile(`aborted; COMMITTED #\d+`).ReplaceAllString(got, "aborted; COMMITTED #N")
 			if got != want {
 				t.Errorf("before the crash: %q\nafter it %s\nwant     %s", said, got, want)
-			}
-			if got := tellnet(t, db, "get item\r\n", 1); mode == DurabilityNone && got != "END" {
-				t.Errorf("the disk has lost nothing: %s", got) // then this test shows nothing
 			}
 		})
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -33,6 +34,23 @@ func (c *deskClient) say(in string) string {
 	return out
 }
 
+// keyInOtherStripe returns a key whose reads do not wait for writes to key. Each Table hashes keys
+// with a seed of its own, so no fixed key will do. It leaves key absent and the log stable.
+func keyInOtherStripe(l *slowLog, key string) string {
+	position := func(op store.Op, key string) uint64 {
+		var res store.Result
+		l.table.Execute(&store.Request{Op: op, Key: []byte(key)}, l.Now(), &res)
+		return res.Position
+	}
+	position(store.Set, key)
+	l.sync(position(store.Delete, key))
+	for i := 0; ; i++ {
+		if other := strconv.Itoa(i); position(store.Get, other) < l.Stable() {
+			return other
+		}
+	}
+}
+
 // TestDesk: two clients share a session when they have nothing under way, and
 // neither notices.
 func TestDesk(t *testing.T) {
@@ -41,6 +59,7 @@ func TestDesk(t *testing.T) {
 	d := &desk{env: e}
 	a := &deskClient{desk: d, memory: memory{dialect: wire.Memcache}}
 	b := &deskClient{desk: d, memory: memory{dialect: wire.Weensy}}
+	getOther := "get " + keyInOtherStripe(l, "a") + "\r\n"
 	for i, step := range []struct {
 		client   *deskClient
 		in, out  string
@@ -53,9 +72,9 @@ func TestDesk(t *testing.T) {
 		{b, "GET b\r\n", "END\r\n", 1},
 		{a, "b\r\n", "END\r\n", 0},
 		{a, "set a 0 0 1 noreply\r\nx\r\n", "", 0},
-		{b, "get b\r\n", "END\r\n", 0},
+		{b, getOther, "END\r\n", 0},
 		{a, "mn\r\n", "", 1}, // the set is not stable
-		{b, "get b\r\n", "END\r\n", 1},
+		{b, getOther, "END\r\n", 1},
 	} {
 		if got := step.client.say(step.in); got != step.out {
 			t.Fatalf("step %d: %q is answered with %q, want %q", i, step.in, got, step.out)
@@ -70,7 +89,7 @@ func TestDesk(t *testing.T) {
 			t.Fatalf("step %d: %d sessions are held, want %d", i, held, step.sessions)
 		}
 	}
-	l.sync(1)
+	l.sync(l.Stable() + 1)
 	if got := a.say(""); got != "MN\r\n" || a.session != nil {
 		t.Fatalf("when all is stable: %q", got)
 	}

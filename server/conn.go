@@ -21,6 +21,7 @@ type conn struct {
 	server  *Server
 	nc      net.Conn
 	session *Session
+	queue   *connQueue
 
 	deadline bool   // the read deadline is set, or wake may have set it
 	served   uint64 // how many requests the session had served when last asked
@@ -67,22 +68,28 @@ func newConn(s *Server, nc net.Conn, d wire.Dialect) *conn {
 	c.session = newSession(d, &s.env, c.wake)
 	c.session.lastRequest = &c.lastRequest
 	c.session.interrupt = c.interruptWrite
-	limitSendBuffer(nc)
+	c.queue = newConnQueue(c)
 	return c
 }
 
-// sendBuffer limits what the kernel queues for a connection of this driver, in bytes.
-const sendBuffer = 256 << 10
-
-// limitSendBuffer applies sendBuffer if nc is a TCP socket, or wraps one as TLS does.
-func limitSendBuffer(nc net.Conn) {
+// tcpSocket returns the TCP socket that nc is or wraps, as TLS does, or else nil.
+func tcpSocket(nc net.Conn) *net.TCPConn {
 	switch nc := nc.(type) {
 	case *net.TCPConn:
-		nc.SetWriteBuffer(sendBuffer)
+		return nc
 	case checkedConn:
-		limitSendBuffer(nc.Conn)
+		return tcpSocket(nc.Conn)
 	case interface{ NetConn() net.Conn }:
-		limitSendBuffer(nc.NetConn())
+		return tcpSocket(nc.NetConn())
+	}
+	return nil
+}
+
+// reset closes the TCP socket and discards its unsent replies, which the kernel would otherwise keep.
+func (c *conn) reset() {
+	if tcp := tcpSocket(c.nc); tcp != nil {
+		tcp.SetLinger(0)
+		tcp.Close()
 	}
 }
 
@@ -115,6 +122,7 @@ func (c *conn) serve() { go c.run() }
 func (c *conn) run() {
 	defer c.server.removeConn(c)
 	err := c.loop()
+	behind := c.session.sendable() > 0
 	c.session.Close()
 	switch {
 	case err == nil && c.server.stopped():
@@ -128,6 +136,9 @@ func (c *conn) run() {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		c.server.env.stats.kicked.Add(1)
 		c.server.env.Logger.Info("connection closed: it took too long", "connection", c.id, "remote", c.remote)
+	}
+	if behind {
+		c.reset()
 	}
 	c.nc.Close()
 }
@@ -197,7 +208,9 @@ func (c *conn) flush() error {
 	for s.sendable() > 0 {
 		c.nc.SetWriteDeadline(time.Now().Add(c.server.env.WriteTimeout))
 		s.report(true)
+		c.queue.beginWrite()
 		n, err := c.write()
+		c.queue.endWrite()
 		s.Sent(n)
 		c.server.env.stats.written.Add(uint64(n))
 		if err != nil && s.mustRelease() {

@@ -1,12 +1,13 @@
 package server
 
 import (
+	"slices"
 	"syscall"
 	"time"
 	"unsafe"
 )
 
-// sendQueues limits what the kernel queues for a loop's connections. By default that is up to
+// sendQueues limits what the kernel queues for a driver's connections. By default that is up to
 // 4 MiB for each client that does not read. TCP_NOTSENT_LOWAT limits only the bytes that are not
 // in flight, so unlike SO_SNDBUF it costs no throughput on a long path.
 //
@@ -15,9 +16,16 @@ import (
 // sending, out of an allowance as large as the buffer budget. It is raised all the way at once:
 // clients that each had a part of what they need would deadlock together.
 type sendQueues struct {
-	widened map[*sock]*wideQueue
+	widened map[sender]*wideQueue
 	newest  bool          // whether the newest or the oldest blocked connection is next
-	due     time.Duration // when to call widen, by the loop's clock; 0: never
+	due     time.Duration // when to call widen, by the driver's clock; 0: never
+}
+
+// A sender is a TCP connection of either driver.
+type sender interface {
+	about() *client
+	setUnsentLimit(bytes int)
+	unacknowledged() int // bytes; 0 once the connection is closed
 }
 
 // A wideQueue is the last observed state of a connection that uses the allowance.
@@ -40,57 +48,59 @@ const (
 // limitUnsent has no effect on a Unix socket, whose send buffer is small and fixed.
 func limitUnsent(fd, n int) { syscall.SetsockoptInt(fd, syscall.IPPROTO_TCP, tcpNotSentLowat, n) }
 
-// sendQueueSize returns how many bytes the client has not acknowledged.
-func sendQueueSize(fd int) int {
+// queueSize returns the bytes in a socket's send queue (TIOCOUTQ) or receive queue (TIOCINQ).
+func queueSize(fd int, queue uintptr) int {
 	var n int32
-	syscall.Syscall(syscall.SYS_IOCTL, uintptr(fd), syscall.TIOCOUTQ, uintptr(unsafe.Pointer(&n)))
+	syscall.Syscall(syscall.SYS_IOCTL, uintptr(fd), queue, uintptr(unsafe.Pointer(&n)))
 	return int(n)
 }
 
-// widen raises the limit of connections that are blocked in both directions, as far as the allowance
-// goes. The kernel then reports them as writable.
-func (l *loop) widen() {
-	q := &l.sendQueues
+// widen raises the limit of the connections in blocked, which is sorted oldest first, as far as the
+// allowance goes. The kernel then reports them as writable. If some are left waiting, it may return
+// a stalled connection for the caller to reset.
+func (q *sendQueues) widen(blocked []sender, allowance int, now time.Duration) sender {
 	q.due = 0
 	if q.widened == nil {
-		q.widened = map[*sock]*wideQueue{}
+		q.widened = map[sender]*wideQueue{}
 	}
-	slots := max(1, int(l.server.env.Buffers.Limit())/maxUnsent/len(l.server.loops.all))
-	stalled := l.observeWidened()
-	for c := l.nextBlocked(); c != nil; c = l.nextBlocked() {
-		if len(q.widened) >= slots {
-			if q.due = l.now() + widenInterval; stalled != nil {
-				l.server.env.stats.reclaimed[stallReply].Add(1)
-				stalled.behind = true // discard its queue
-				l.remove(stalled)
-			}
-			return
+	stalled := q.observe(now)
+	blocked = slices.DeleteFunc(blocked, func(c sender) bool { return q.widened[c] != nil })
+	for len(blocked) > 0 {
+		if len(q.widened) >= max(1, allowance/maxUnsent) {
+			q.due = now + widenInterval
+			return stalled
 		}
-		limitUnsent(c.fd, maxUnsent)
-		q.widened[c], q.newest = &wideQueue{since: l.now()}, !q.newest
+		i := 0
+		if q.newest {
+			i = len(blocked) - 1
+		}
+		blocked[i].setUnsentLimit(maxUnsent)
+		q.widened[blocked[i]], q.newest = &wideQueue{since: now}, !q.newest
+		blocked = slices.Delete(blocked, i, i+1)
 	}
+	return nil
 }
 
-// observeWidened resets the limit of the connections whose clients have started to read. It returns
+// observe resets the limit of the connections whose clients have started to read. It returns
 // the one that has stalled longest, if that is beyond wideGrace.
-func (l *loop) observeWidened() (stalled *sock) {
-	oldest := l.now() - wideGrace
-	for c, w := range l.sendQueues.widened {
-		queued, lastRequest := sendQueueSize(c.fd), c.lastRequest.Load()
+func (q *sendQueues) observe(now time.Duration) (stalled sender) {
+	oldest := now - wideGrace
+	for c, w := range q.widened {
+		queued, lastRequest := c.unacknowledged(), c.about().lastRequest.Load()
 		if queued < w.queued || queued <= minUnsent {
-			limitUnsent(c.fd, minUnsent)
+			c.setUnsentLimit(minUnsent)
 			w.narrowed = true
 		}
 		if w.narrowed {
-			l.sendQueues.due = l.now() + widenInterval
+			q.due = now + widenInterval
 		}
 		switch {
 		case w.narrowed && queued <= 4*minUnsent:
-			delete(l.sendQueues.widened, c)
+			delete(q.widened, c)
 		case queued != w.queued || lastRequest != w.lastRequest && !w.narrowed:
-			w.queued, w.lastRequest, w.since = queued, lastRequest, l.now()
-		case w.narrowed && l.now()-w.since > stallGrace: // it has stopped reading again
-			limitUnsent(c.fd, maxUnsent)
+			w.queued, w.lastRequest, w.since = queued, lastRequest, now
+		case w.narrowed && now-w.since > stallGrace: // it has stopped reading again
+			c.setUnsentLimit(maxUnsent)
 			w.narrowed = false
 		case w.since < oldest:
 			stalled, oldest = c, w.since
@@ -99,12 +109,21 @@ func (l *loop) observeWidened() (stalled *sock) {
 	return stalled
 }
 
-// nextBlocked returns a TCP connection that waits for the allowance, or nil.
-func (l *loop) nextBlocked() (found *sock) {
-	for c := l.writes.first; c != nil && (found == nil || l.sendQueues.newest); c = c.next {
-		if c.readable && !c.writable && l.sendQueues.widened[c] == nil && c.ip() != "" {
-			found = c
+func (c *sock) setUnsentLimit(n int) { limitUnsent(c.fd, n) }
+func (c *sock) unacknowledged() int  { return queueSize(c.fd, syscall.TIOCOUTQ) }
+
+// widen offers the loop's share of the allowance to its TCP connections that are blocked in both directions.
+func (l *loop) widen() {
+	var blocked []sender
+	for c := l.writes.first; c != nil; c = c.next {
+		if c.readable && !c.writable && c.ip() != "" {
+			blocked = append(blocked, c)
 		}
 	}
-	return found
+	share := int(l.server.env.Buffers.Limit()) / len(l.server.loops.all)
+	if stalled, ok := l.sendQueues.widen(blocked, share, l.now()).(*sock); ok {
+		l.server.env.stats.reclaimed[stallReply].Add(1)
+		stalled.behind = true // discard its queue
+		l.remove(stalled)
+	}
 }

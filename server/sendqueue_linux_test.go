@@ -1,20 +1,27 @@
 package server_test
 
 import (
+	"bufio"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"net"
-	"net/netip"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
-
-	"weensydb"
 )
 
-func TestSendQueuesAreBounded(t *testing.T) {
-	const clients = 30
-	db, c := openForStalls(t)
-	stall(t, db, clients, strings.Repeat("get medium\r\n", 150))
+func TestSendQueuesAreBounded(t *testing.T) { overTCPAndTLS(t, checkSendQueues) }
+
+func checkSendQueues(t *testing.T, c *conn, connect func() *conn) {
+	const clients, limit = 30, 512 << 10 // of 1.8 MB of replies each
+	var port int
+	for range clients {
+		stalled := connect()
+		stalled.send(t, strings.Repeat("get medium\r\n", 90)) // in one TLS record
+		port = stalled.RemoteAddr().(*net.TCPAddr).Port
+	}
 	before := 0
 	eventually(t, func() error {
 		now := statOf(t, c, "get_hits")
@@ -22,47 +29,75 @@ func TestSendQueuesAreBounded(t *testing.T) {
 			before = now
 			return fmt.Errorf("still executing, after %d gets", now)
 		}
+		if queued := longestSendQueue(t, port); queued == 0 || queued > limit { // bytes in flight count until they are acknowledged
+			return fmt.Errorf("the longest send queue holds %d bytes, want 1 to %d", queued, limit)
+		}
 		return nil
 	})
+}
+
+// longestSendQueue returns the most unacknowledged bytes of any socket with this local port.
+func longestSendQueue(t *testing.T, port int) (longest int) {
 	sockets, err := os.ReadFile("/proc/net/tcp")
 	if err != nil {
 		t.Fatal(err)
 	}
-	limit, found := 128<<10, 0
-	if *portable {
-		limit = 640 << 10
-	}
-	local := fmt.Sprintf(":%04X", netip.MustParseAddrPort(db.MemcacheAddr()).Port())
 	for line := range strings.Lines(string(sockets)) {
-		if fields, queued := strings.Fields(line), 0; strings.HasSuffix(fields[1], local) {
-			found++
-			if _, err := fmt.Sscanf(fields[4], "%x:", &queued); err != nil || queued > limit {
-				t.Errorf("a send queue holds %d bytes (%v), want at most %d", queued, err, limit)
+		if fields, queued := strings.Fields(line), 0; strings.HasSuffix(fields[1], fmt.Sprintf(":%04X", port)) {
+			if _, err := fmt.Sscanf(fields[4], "%x:", &queued); err != nil {
+				t.Fatal(err)
 			}
+			longest = max(longest, queued)
 		}
 	}
-	if found == 0 {
-		t.Error("the server's sockets are not listed")
-	}
+	return longest
 }
 
 // A client may send a long pipeline before it reads the first reply.
 func TestWriteAllThenRead(t *testing.T) {
-	requests := 100
-	if *portable {
-		requests = 15 // its send buffer is fixed
-	}
-	db := openWith(t, func(c *weensydb.Config) { c.Cache, c.Dir = true, "" })
-	request := strings.Repeat(setOf("k", 15_000)+"get k\r\n", requests) + strings.Repeat(setOf("pad", 100_000), 100)
-	reply := strings.Repeat("STORED\r\n"+valueOf("k", 15_000), requests) + strings.Repeat("STORED\r\n", 100)
-	stall(t, db, 2, setOf("k", 15_000)+strings.Repeat("get k\r\n", 20_000))
-	clients := map[string]func(*testing.T){}
-	for i := range 8 { // together, more than the allowance
-		clients[fmt.Sprint(i)] = func(t *testing.T) {
-			c := dial(t, db.MemcacheAddr())
-			c.Conn.(*net.TCPConn).SetWriteBuffer(64 << 10)
-			c.ask(t, request, reply)
+	request := strings.Repeat(setOf("k", 15_000)+"get k\r\n", 100) + strings.Repeat(setOf("pad", 100_000), 100)
+	reply := strings.Repeat("STORED\r\n"+valueOf("k", 15_000), 100) + strings.Repeat("STORED\r\n", 100)
+	overTCPAndTLS(t, func(t *testing.T, _ *conn, connect func() *conn) {
+		for range 2 { // these never read, and use up the allowance
+			go connect().Write([]byte(strings.Repeat("get medium\r\n", 20_000)))
 		}
+		clients := map[string]func(*testing.T){}
+		for i := range 6 {
+			c := connect()
+			clients[fmt.Sprint(i)] = func(t *testing.T) { c.ask(t, request, reply) }
+		}
+		concurrently(t, clients)
+	})
+}
+
+// overTCPAndTLS runs a test on both drivers. Its connect function returns a client with small socket buffers.
+func overTCPAndTLS(t *testing.T, test func(t *testing.T, control *conn, connect func() *conn)) {
+	small := func(t *testing.T, addr string) *conn {
+		c := dial(t, addr)
+		c.Conn.(*net.TCPConn).SetReadBuffer(128 << 10)
+		c.Conn.(*net.TCPConn).SetWriteBuffer(64 << 10)
+		return c
 	}
-	concurrently(t, clients)
+	concurrently(t, map[string]func(*testing.T){
+		"tcp": func(t *testing.T) {
+			db, control := openForStalls(t)
+			test(t, control, func() *conn { return small(t, db.MemcacheAddr()) })
+		},
+		"tls": func(t *testing.T) {
+			db, control := openForStalls(t)
+			donor := httptest.NewTLSServer(nil) // only for its certificate
+			donor.Close()
+			roots := x509.NewCertPool()
+			roots.AddCert(donor.Certificate())
+			l, err := tls.Listen("tcp", "127.0.0.1:0", donor.TLS)
+			if err != nil {
+				t.Fatal(err)
+			}
+			go db.Serve(l)
+			test(t, control, func() *conn {
+				c := tls.Client(small(t, l.Addr().String()).Conn, &tls.Config{RootCAs: roots, ServerName: "127.0.0.1"})
+				return &conn{c, bufio.NewReader(c)}
+			})
+		},
+	})
 }

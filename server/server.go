@@ -57,6 +57,8 @@ type Server struct {
 	openLoops sync.Once
 	loops     loops
 
+	connQueues connQueues
+
 	mu        lockcheck.Mutex // guards the rest; drainEnd is read without, once done is closed
 	closing   bool
 	looping   bool      // the loops run

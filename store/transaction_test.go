@@ -186,11 +186,14 @@ func TestTransactionRefused(t *testing.T) {
 	var res Result
 	var requests []Request
 	tab.reclaim(linearNow) // it does not do so again at once
-	for i := range 70 {
+	for i := range 80 { // too much, even if all keys share a stripe
 		requests = append(requests, Request{Op: Set, Key: fmt.Append(nil, i), Value: make([]byte, 100_000)})
 	}
 	if transact(tab, &res, requests...); res.Status != NoMemory {
 		t.Fatalf("status %d", res.Status)
+	}
+	if used := tab.arena.Used(); used > 0 {
+		t.Errorf("%d bytes are used after the refusal", used)
 	}
 	if tab.Execute(&requests[0], linearNow, &res); res.Status != OK {
 		t.Errorf("status %d of another request: %d bytes are used", res.Status, tab.arena.Used())

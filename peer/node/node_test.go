@@ -102,7 +102,9 @@ func TestReplaced(t *testing.T) {
 	newer := start(t, Config{ID: "2", Nodes: map[machine.NodeID]string{"1": nodes["1"], "2": "127.0.0.1:0"}})
 	must(t, newer.Do(note{"1", "it is me"}))
 	must(t, newer.Flush(t.Context()))
-	must(t, older.Do(note{"1", "it was me"}))
+	if err := older.Do(note{"1", "it was me"}); !errors.Is(err, ErrReplaced) { // node 1 may have told it already
+		must(t, err)
+	}
 	<-older.Life().Done()
 	if err := context.Cause(older.Life()); !errors.Is(err, ErrReplaced) {
 		t.Errorf("the older one: %v", err)

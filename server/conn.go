@@ -124,6 +124,9 @@ func (c *conn) run() {
 	err := c.loop()
 	behind := c.session.sendable() > 0
 	c.session.Close()
+	if err == nil {
+		err = c.queue.drain()
+	}
 	switch {
 	case err == nil && c.server.stopped():
 		closeGently(c.nc, drainQuiet)

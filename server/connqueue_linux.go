@@ -1,6 +1,7 @@
 package server
 
 import (
+	"os"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -15,20 +16,21 @@ type connQueues struct {
 	queues sendQueues // used only by poll
 
 	mu      lockcheck.Mutex // guards the rest, and connQueue.listed
-	slow    []*connQueue    // connections with a slow write, oldest first
+	slow    []*connQueue    // connections with a slow write
 	polling bool
 }
 
-// pollInterval is longer than widenInterval because a poll makes a system call per slow connection.
+// pollInterval is longer than widenInterval because a poll makes system calls for each slow connection.
 const pollInterval = 100 * time.Millisecond
 
 // A connQueue is the send queue of a conn. It is nil if the conn has no TCP socket.
 type connQueue struct {
 	*conn
-	raw     syscall.RawConn
-	timer   *time.Timer // fires during a slow write
-	writing atomic.Bool
-	listed  bool // in connQueues.slow
+	raw       syscall.RawConn
+	timer     *time.Timer // fires during a slow write
+	writing   atomic.Bool
+	slowSince atomic.Int64 // when the timer last fired, as uptime
+	listed    bool         // in connQueues.slow
 }
 
 func newConnQueue(c *conn) *connQueue {
@@ -75,7 +77,26 @@ func (q *connQueue) endWrite() {
 	}
 }
 
+// drain waits until the client has read most of a widened queue, which would leave the allowance
+// if the socket were closed. It fails after WriteTimeout without progress.
+func (q *connQueue) drain() error {
+	var deadline time.Time
+	for last := 0; q != nil && !q.server.stopped(); time.Sleep(pollInterval) {
+		switch queued := q.unacknowledged(); {
+		case queued <= drainedQueue:
+			return nil
+		case queued != last:
+			last, deadline = queued, time.Now().Add(q.server.env.WriteTimeout)
+		case time.Now().After(deadline):
+			q.reset()
+			return os.ErrDeadlineExceeded
+		}
+	}
+	return nil
+}
+
 func (qs *connQueues) add(q *connQueue) {
+	q.slowSince.Store(int64(time.Since(q.server.env.stats.started)))
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
 	if !q.listed {
@@ -102,10 +123,10 @@ func (qs *connQueues) poll(e *env) {
 	if !active {
 		return
 	}
-	var blocked []sender
+	var blocked []blockedSender
 	for _, q := range slow {
 		if q.size(syscall.TIOCINQ) > 0 {
-			blocked = append(blocked, q)
+			blocked = append(blocked, blockedSender{q, time.Duration(q.slowSince.Load())})
 		}
 	}
 	if stalled, ok := qs.queues.widen(blocked, int(e.Buffers.Limit()), time.Since(e.stats.started)).(*connQueue); ok {

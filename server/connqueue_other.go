@@ -12,3 +12,4 @@ type (
 func newConnQueue(*conn) *connQueue { return nil }
 func (*connQueue) beginWrite()      {}
 func (*connQueue) endWrite()        {}
+func (*connQueue) drain() error     { return nil }

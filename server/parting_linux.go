@@ -32,10 +32,29 @@ func (l *loop) linger(c *sock) {
 	case errno == syscall.EAGAIN:
 		c.readable = false
 	case n <= 0 && errno != syscall.EINTR, n >= c.rubble:
-		l.remove(c)
+		l.endLinger(c)
 	default:
 		c.rubble -= max(n, 0)
 		l.again(c)
+	}
+}
+
+// endLinger closes a lingering connection, unless its send queue is still widened: the kernel would
+// keep that queue outside the allowance.
+func (l *loop) endLinger(c *sock) {
+	q := &l.sendQueues
+	if q.widened[c] != nil {
+		q.observe(l.now())
+	}
+	switch w := q.widened[c]; {
+	case w == nil || w.queued <= drainedQueue || l.server.stopped():
+		l.remove(c)
+	case l.now()-w.since > l.server.env.WriteTimeout:
+		c.behind = true // discard its queue
+		l.kick(c)
+	default:
+		c.readable = false
+		l.restart(c, &l.lingers, lingerTime)
 	}
 }
 

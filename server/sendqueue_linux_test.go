@@ -8,11 +8,15 @@ import (
 	"net"
 	"net/http/httptest"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
+	"time"
+
+	"weensydb"
 )
 
-func TestSendQueuesAreBounded(t *testing.T) { overTCPAndTLS(t, checkSendQueues) }
+func TestSendQueuesAreBounded(t *testing.T) { overTCPAndTLS(t, time.Hour, checkSendQueues) }
 
 func checkSendQueues(t *testing.T, c *conn, connect func() *conn) {
 	const clients, limit = 30, 512 << 10 // of 1.8 MB of replies each
@@ -57,7 +61,7 @@ func longestSendQueue(t *testing.T, port int) (longest int) {
 func TestWriteAllThenRead(t *testing.T) {
 	request := strings.Repeat(setOf("k", 15_000)+"get k\r\n", 100) + strings.Repeat(setOf("pad", 100_000), 100)
 	reply := strings.Repeat("STORED\r\n"+valueOf("k", 15_000), 100) + strings.Repeat("STORED\r\n", 100)
-	overTCPAndTLS(t, func(t *testing.T, _ *conn, connect func() *conn) {
+	overTCPAndTLS(t, time.Hour, func(t *testing.T, _ *conn, connect func() *conn) {
 		for range 2 { // these never read, and use up the allowance
 			go connect().Write([]byte(strings.Repeat("get medium\r\n", 20_000)))
 		}
@@ -70,8 +74,65 @@ func TestWriteAllThenRead(t *testing.T) {
 	})
 }
 
+func TestStalledPipelinesAreReset(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for the grace period of ten seconds")
+	}
+	t.Parallel()
+	overTCPAndTLS(t, time.Hour, func(t *testing.T, control *conn, connect func() *conn) {
+		clients := 4*runtime.GOMAXPROCS(0) + 4 // more than there are shares
+		ended := make(chan error, clients)
+		request := []byte(strings.Repeat("get medium\r\n", 1000))
+		for range clients {
+			c := connect()
+			go func() {
+				var err error
+				for err == nil {
+					_, err = c.Write(request)
+				}
+				ended <- err
+			}()
+		}
+		if err := <-ended; isTimeout(err) {
+			t.Fatal("no connection was reset")
+		}
+		expectPositive(t, control, "reclaimed_replies")
+	})
+}
+
+// Replies that are still queued at quit are delivered, or discarded after the write timeout.
+func TestQuitWithQueuedReplies(t *testing.T) {
+	request := strings.Repeat("get medium\r\n", 60) + setOf("pad", bigSize) + "quit\r\n"
+	t.Run("read", func(t *testing.T) {
+		overTCPAndTLS(t, time.Hour, func(t *testing.T, _ *conn, connect func() *conn) {
+			c := connect()
+			c.ask(t, request, strings.Repeat(valueOf("medium", 20_000), 60)+"STORED\r\n")
+			c.expectEOF(t)
+		})
+	})
+	t.Run("unread", func(t *testing.T) {
+		overTCPAndTLS(t, time.Second, func(t *testing.T, control *conn, connect func() *conn) {
+			c := connect()
+			c.Write([]byte(request)) // on a slow machine, the timeout may end it
+			eventually(t, func() error {
+				if queued := longestSendQueue(t, c.RemoteAddr().(*net.TCPAddr).Port); queued > 100_000 {
+					return fmt.Errorf("%d bytes are queued", queued)
+				}
+				return nil
+			})
+			expectPositive(t, control, "idle_kicks")
+		})
+	})
+}
+
 // overTCPAndTLS runs a test on both drivers. Its connect function returns a client with small socket buffers.
-func overTCPAndTLS(t *testing.T, test func(t *testing.T, control *conn, connect func() *conn)) {
+func overTCPAndTLS(t *testing.T, writeTimeout time.Duration, test func(t *testing.T, control *conn, connect func() *conn)) {
+	open := func(t *testing.T) (*weensydb.DB, *conn) {
+		db := openWith(t, func(c *weensydb.Config) { c.Cache, c.Dir, c.WriteTimeout = true, "", writeTimeout })
+		control := dial(t, db.MemcacheAddr())
+		control.ask(t, setOf("medium", 20_000), "STORED\r\n")
+		return db, control
+	}
 	small := func(t *testing.T, addr string) *conn {
 		c := dial(t, addr)
 		c.Conn.(*net.TCPConn).SetReadBuffer(128 << 10)
@@ -80,11 +141,11 @@ func overTCPAndTLS(t *testing.T, test func(t *testing.T, control *conn, connect 
 	}
 	concurrently(t, map[string]func(*testing.T){
 		"tcp": func(t *testing.T) {
-			db, control := openForStalls(t)
+			db, control := open(t)
 			test(t, control, func() *conn { return small(t, db.MemcacheAddr()) })
 		},
 		"tls": func(t *testing.T) {
-			db, control := openForStalls(t)
+			db, control := open(t)
 			donor := httptest.NewTLSServer(nil) // only for its certificate
 			donor.Close()
 			roots := x509.NewCertPool()

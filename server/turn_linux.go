@@ -132,7 +132,7 @@ func (l *loop) expire() {
 		}
 	}
 	for c := l.lingers.pop(l.now()); c != nil; c = l.lingers.pop(l.now()) {
-		l.remove(c)
+		l.endLinger(c)
 	}
 	for c := l.blinds.pop(l.now()); c != nil; c = l.blinds.pop(l.now()) {
 		c.session.GiveUp() // that the client has gone would not be noticed

@@ -220,9 +220,9 @@ func TestReclaimedTransaction(t *testing.T) {
 	victim.ask(t, setOf("b", 1)+"commit\r\nget a b\r\n", "QUEUED\r\nABORTED 1 SERVER_ERROR out of memory storing object\r\nEND\r\n")
 }
 
-// BenchmarkBesideStalled reports a healthy client's latency beside 1,000 stalled clients: the p99
-// of a small get, its ratio to the quiet value, and the longest round of a 100 KB and a 1 MB set
-// and get. Use -benchtime 20000x.
+// BenchmarkBesideStalled reports a healthy client's latency beside 1,000 stalled clients: the longest
+// round of a 100 KB and a 1 MB set and get, and the p99 of a small get as a ratio to the quiet value,
+// both while their requests are arriving and afterwards. Use -benchtime 20000x.
 func BenchmarkBesideStalled(b *testing.B) {
 	p99 := func(n int, f func()) time.Duration {
 		times := make([]time.Duration, n)
@@ -250,10 +250,15 @@ func BenchmarkBesideStalled(b *testing.B) {
 			quiet := p99(b.N, small)
 			stall(b, db, 1000, sort.sends)
 			large := p99(20, func() { largeRoundTrips(b, c) })
+			arriving := p99(b.N, small)
+			for read := 0; statOf(b, c, "bytes_read") > read+100; time.Sleep(2 * time.Second) {
+				read = statOf(b, c, "bytes_read")
+			}
 			beside := p99(b.N, small)
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(float64(beside.Microseconds()), "small-p99-µs")
 			b.ReportMetric(float64(beside)/float64(quiet), "x-quiet")
+			b.ReportMetric(float64(arriving)/float64(quiet), "x-quiet-arriving")
 			b.ReportMetric(float64(large.Milliseconds()), "large-max-ms")
 		})
 	}

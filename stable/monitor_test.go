@@ -153,3 +153,17 @@ func TestPipeInPlaceOfFile(t *testing.T) {
 		wantFailure(t, err, "not a regular file")
 	}
 }
+
+// TestWorkingDirectoryMoves covers both new and existing data directories.
+func TestWorkingDirectoryMoves(t *testing.T) {
+	for path, moved := range map[string]string{".": "current", "new/data": "current", "../data": "release"} {
+		root := t.TempDir()
+		noError(t, os.Mkdir(root+"/release", 0o700))
+		noError(t, os.Symlink("release", root+"/current"))
+		t.Chdir(root + "/current")
+		l := openPopulated(t, path, time.Hour)
+		noError(t, os.Rename(root+"/"+moved, root+"/old"))
+		noError(t, snapshotAll(l))
+		noError(t, l.Close())
+	}
+}

@@ -36,7 +36,8 @@ func Parent(path string) string {
 }
 
 // Abs returns an absolute path of an existing directory, or path itself if the
-// directory cannot be reached from the root.
+// directory cannot be reached from the root. A relative path is resolved, so that
+// the result does not depend on the name of the working directory or on links to it.
 func Abs(path string) string {
 	if filepath.IsAbs(path) {
 		return path
@@ -45,6 +46,8 @@ func Abs(path string) string {
 	abs = Join(abs, path)
 	if runtime.GOOS == "windows" {
 		abs, err = filepath.Abs(path)
+	} else if err == nil {
+		abs, err = filepath.EvalSymlinks(abs)
 	}
 	if _, unreachable := os.Stat(abs); err != nil || unreachable != nil {
 		return path

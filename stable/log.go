@@ -28,7 +28,7 @@ type Log struct {
 	stable        atomic.Uint64
 
 	// Only for the writer (and Open and Close, when there is none):
-	controlFile File
+	controlFile File   // the monitor also reads it
 	chain       uint32 // checksum of the header of the last batch written
 	written     uint64 // position of the last record written
 	batches     int64  // written

@@ -42,16 +42,32 @@ func (l *Log) monitor() {
 	}
 }
 
-// watch completes the expectations of a watched directory after recovery, which
-// has rewritten the control file.
+// watch completes the expectations of a watched directory after recovery.
 func (l *Log) watch() {
-	if l.watched == nil || l.postponed != nil {
+	if l.watched == nil {
 		return
 	}
-	if f := l.watched.expected()[controlName]; f != nil {
+	files := l.watched.expected()
+	for number, batch := range l.lastBatches() {
+		if f := files[segmentName(number)]; f != nil {
+			f.batch = batch
+		}
+	}
+	if f := files[controlName]; f != nil && l.postponed == nil { // recovery has rewritten it
 		f.header.length = 8
 		binary.LittleEndian.PutUint64(f.header.bytes[:], l.control.identity)
 	}
+}
+
+// lastBatches returns the header of the last batch of each segment, by number.
+func (l *Log) lastBatches() map[uint64]excerpt {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	batches := map[uint64]excerpt{l.kept.within: l.lastBatch}
+	for _, end := range l.kept.ends {
+		batches[end.number] = end.batch
+	}
+	return batches
 }
 
 // checkFiles fails the Log if a file that recovery would need has changed.
@@ -65,8 +81,9 @@ func (l *Log) checkFiles() {
 		return
 	}
 	l.mu.Lock()
-	current, batch, cut := l.kept.within, l.lastBatch, l.control.cutoff
+	current, saved := l.kept.within, l.control
 	l.mu.Unlock()
+	batches, cut := l.lastBatches(), saved.cutoff
 	for name, f := range w.expected() {
 		number, isSegment := segmentNumber(name)
 		position, isSnapshot := snapshotPosition(name)
@@ -76,7 +93,7 @@ func (l *Log) checkFiles() {
 		how := w.change(name, f, isSnapshot || isSegment && number < current)
 		// The previous excerpt is checked first, since the newest batch may have
 		// been written after the file was overwritten.
-		if how == "" && isSegment && number == current && f.batch != batch {
+		if batch, ok := batches[number]; how == "" && isSegment && ok && f.batch != batch {
 			f.batch = batch
 			how = w.change(name, f, false)
 		}
@@ -84,6 +101,11 @@ func (l *Log) checkFiles() {
 			l.fail(changedError(w.Path(name), how))
 			return
 		}
+	}
+	// A concurrent write can only raise the counter, or make a copy invalid.
+	c, whole, _ := readControl(l.fs, l.controlFile)
+	if whole == 2 && (c.write < saved.write || c.identity != saved.identity) {
+		l.fail(changedError(w.Path(controlName), "overwritten"))
 	}
 }
 

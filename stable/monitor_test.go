@@ -74,6 +74,40 @@ func TestSegmentRolledBack(t *testing.T) {
 	}
 }
 
+// TestOlderCopyOverFile overwrites a file that the monitor has not checked yet.
+func TestOlderCopyOverFile(t *testing.T) {
+	for title, c := range map[string]struct {
+		name          string
+		before, after int // records written before and after the file is overwritten
+		restart       bool
+	}{
+		"idle after restart":         {segmentName(2), 1, 0, true},
+		"written after restart":      {segmentName(2), 1, 1, true},
+		"full segment":               {segmentName(2), 8, 0, false},
+		"full segment after restart": {segmentName(2), 8, 0, true},
+		"control":                    {controlName, 8, 0, false},
+		"control after restart":      {controlName, 0, 0, true},
+	} {
+		t.Run(title, func(t *testing.T) {
+			dir := t.TempDir()
+			l := openPopulated(t, dir, time.Hour)
+			path := l.fs.Path(c.name)
+			older, err := os.ReadFile(path)
+			noError(t, err)
+			produce(t, l, 1, c.before)
+			if c.restart {
+				noError(t, l.Close())
+				l = open(t, Options{Dir: dir, SegmentSize: 1 << 10, checkInterval: time.Hour})
+			}
+			awaitSpare(t, l)
+			noError(t, os.WriteFile(path, older, 0o600))
+			noError(t, os.Chtimes(path, time.Time{}, time.Unix(1, 0)))
+			produce(t, l, 1, c.after)
+			wantFailure(t, l.Close(), c.name+" was overwritten")
+		})
+	}
+}
+
 func TestDirectoryReplaced(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "data")
 	first := openPopulated(t, path, time.Hour)

@@ -14,9 +14,10 @@ type scan struct {
 	found    Recovery
 	seen     []Segment // what was found in each
 
-	end     place  // behind the last valid batch
-	current int    // index of the segment of end
-	last    uint64 // position of the last record
+	end     place   // behind the last valid batch
+	current int     // index of the segment of end
+	last    uint64  // position of the last record
+	header  excerpt // of the last batch in the segment being read
 	streams streams
 	total   int64 // bytes of all segments
 
@@ -39,6 +40,7 @@ func (s *scan) run() error {
 	for i, seg := range s.segments {
 		s.window.segment, s.window.buffer, s.window.at = seg, s.window.buffer[:0], 0
 		s.seen = append(s.seen, Segment{Name: seg.name, Number: seg.number, Size: seg.size, Used: segmentHeaderSize})
+		s.header = excerpt{}
 		behind, err := s.segment(i)
 		if err != nil {
 			return err
@@ -46,7 +48,7 @@ func (s *scan) run() error {
 		if err := s.behind(i, behind); err != nil {
 			return err
 		}
-		s.ends = append(s.ends, segmentEnd{seg.number, s.last, s.end.checksum})
+		s.ends = append(s.ends, segmentEnd{seg.number, s.last, s.end.checksum, s.header})
 		s.done += seg.size
 		s.progress(0)
 	}
@@ -75,6 +77,8 @@ func (s *scan) segment(i int) (behind int64, err error) {
 		if err := s.deliver(i, at, h, payload); err != nil {
 			return at, err
 		}
+		s.header = excerpt{offset: at, length: batchHeaderSize}
+		h.encode(s.header.bytes[:])
 		at = align(at + batchHeaderSize + int64(h.length))
 		s.seen[i].add(&h, at)
 		s.end, s.current = place{seg.number, at, sum}, i

@@ -18,8 +18,9 @@ type cutoff struct {
 // segmentEnd is where a segment ends to which nothing is added any more.
 type segmentEnd struct {
 	number   uint64
-	last     uint64 // position of the last record in it, or before it
-	checksum uint32 // of the header of the last batch
+	last     uint64  // position of the last record in it, or before it
+	checksum uint32  // of the header of the last batch
+	batch    excerpt // header of its last batch; empty if it has none
 }
 
 // keeping is what the log knows of the snapshots, and of which segments are needed.
@@ -42,10 +43,11 @@ type keeping struct {
 func (l *Log) pass(b *batch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.lastBatch = excerpt{b.offset, batchHeaderSize, [batchHeaderSize]byte(b.data)}
 	for k := &l.kept; k.within < b.segment.number; k.within++ {
-		k.ends = append(k.ends, segmentEnd{k.within, l.written, l.chain})
+		k.ends = append(k.ends, segmentEnd{k.within, l.written, l.chain, l.lastBatch})
+		l.lastBatch = excerpt{}
 	}
+	l.lastBatch = excerpt{b.offset, batchHeaderSize, [batchHeaderSize]byte(b.data)}
 }
 
 // cut moves the cutoff to a snapshot: it drops the segments in which there is no

@@ -36,7 +36,6 @@ func Open(o Options) (*Log, error) {
 		return nil, errors.Join(err, l.release())
 	}
 	l.watch()
-	l.fillHoles()
 	l.checkSpace()
 	if !o.manual {
 		l.running.Add(2)
@@ -81,10 +80,14 @@ func (l *Log) open() error {
 	return l.enableWrites(s)
 }
 
-// enableWrites cuts a torn tail and clears "clean" before a number is given. If
-// that finds no space it is left to the writer, and records are refused until then.
+// enableWrites fills holes, cuts a torn tail and clears "clean" before a number is
+// given. If that finds no space it is left to the writer, and records are refused
+// until then.
 func (l *Log) enableWrites(s *scan) error {
 	finish := func() error {
+		if err := l.fillHoles(s.segments[s.current:]); err != nil {
+			return err
+		}
 		if err := s.cut(); err != nil {
 			return err
 		}

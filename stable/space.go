@@ -2,6 +2,7 @@ package stable
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"time"
 
@@ -40,16 +41,25 @@ func (d dir) freeSpace() func() int64 {
 	}
 }
 
+var errSparse = errors.New("cannot allocate the holes of a sparse file")
+
 // fillHoles reserves the space of the files that will be overwritten. A sparse copy
-// of the directory has holes in place of their zeros.
-func (l *Log) fillHoles() {
+// of the directory has holes in place of their zeros. It fails only on a full disk
+// to which the measures above do not apply.
+func (l *Log) fillHoles(segments []*segment) error {
 	if l.watched == nil {
-		return
+		return nil
 	}
-	disk.FillHoles(l.watched.locate(controlName))
-	for n := l.kept.within; n <= l.newest; n++ {
-		disk.FillHoles(l.watched.locate(segmentName(n)))
+	names := []string{controlName}
+	for _, s := range segments {
+		names = append(names, s.name)
 	}
+	for _, name := range names {
+		if err := disk.FillHoles(l.watched.locate(name)); disk.IsFull(err) && l.options.freeSpace == nil {
+			return fmt.Errorf("%w: %s: %w", errSparse, l.fs.Path(name), err)
+		}
+	}
+	return nil
 }
 
 // checkSpace sets whether records are refused for lack of the margin.
@@ -100,7 +110,7 @@ func overwrite(file File, b []byte, at int64) error {
 
 // canRetry reports whether err is expected on this file system and can pass.
 func (l *Log) canRetry(err error) bool {
-	return err != nil && l.options.freeSpace != nil && errors.As(err, new(noSpaceError))
+	return err != nil && (errors.Is(err, errSparse) || l.options.freeSpace != nil && errors.As(err, new(noSpaceError)))
 }
 
 // A stall is a period in which the writer waits for space.

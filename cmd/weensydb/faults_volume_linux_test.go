@@ -174,6 +174,30 @@ func TestSparseCopyOnFullDisk(t *testing.T) {
 	s.stop()
 }
 
+func TestSparseCopyOnDiskFullAtStart(t *testing.T) {
+	d, dir := mountSmallDisk(t, "24m"), t.TempDir()
+	s := startServer(t, dir)
+	stored := storeNumbers(t, s, dir)
+	s.stop()
+	runTool(t, "cp", "-r", "--sparse=always", dir+"/.", d.path)
+	d.fill()
+	startServer(t, d.path).stop()
+	s = startServer(t, d.path)
+	c, value := call(t, s.memcache), noise(100_000)
+	set := fmt.Sprintf("set more 0 0 %d\r\n%s\r\n", len(value), value)
+	if reply := c.ask(set); reply != outOfSpace {
+		t.Fatalf("got %q, want %q", reply, outOfSpace)
+	}
+	wantAll(t, s, stored)
+	d.giveBack(20 << 20)
+	until(t, "writes resume", func() bool { return c.ask(set) == "STORED" })
+	stored["more"] = value
+	s.kill()
+	s = startServer(t, d.path)
+	wantAll(t, s, stored)
+	s.stop()
+}
+
 func TestPathSpellings(t *testing.T) {
 	root := t.TempDir()
 	runTool(t, "mkdir", "-p", root+"/real/sub", root+"/real/backups")

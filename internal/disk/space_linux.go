@@ -56,16 +56,20 @@ func OverwriteInPlace(f *os.File) {
 	unix.IoctlSetPointerInt(fd, unix.FS_IOC_SETFLAGS, int(flags|noCOWFlag))
 }
 
-// FillHoles allocates the holes of a sparse file, if the file system can and has
-// the space. The content does not change.
-func FillHoles(path string) {
+// FillHoles allocates the holes of a sparse file. The content does not change.
+func FillHoles(path string) error {
 	var s unix.Stat_t
-	if unix.Stat(path, &s) != nil || s.Blocks*512 >= s.Size {
-		return
+	if err := unix.Stat(path, &s); err != nil || s.Blocks*512 >= s.Size {
+		return err
 	}
-	if f, err := os.OpenFile(path, os.O_WRONLY, 0); err == nil {
-		for unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, s.Size) == unix.EINTR {
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	for {
+		if err := unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, s.Size); err != unix.EINTR {
+			return err
 		}
-		f.Close()
 	}
 }

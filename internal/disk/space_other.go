@@ -14,4 +14,4 @@ func OverwriteInPlace(*os.File) {}
 func RefreshSpace(string) {}
 
 // FillHoles does nothing on this system.
-func FillHoles(string) {}
+func FillHoles(string) error { return nil }

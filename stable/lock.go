@@ -62,13 +62,19 @@ func (l *dirLock) takeFile(d dir) error {
 
 // holder describes the process whose ID is in the lock file at path.
 func holder(path string) string {
+	if pid := holderID(path); pid > 0 {
+		return fmt.Sprintf("process %d", pid)
+	}
+	return "another process"
+}
+
+// holderID returns the process ID in the lock file at path, or 0.
+func holderID(path string) int {
 	var b []byte
 	if f, err := openRegular(path, os.O_RDONLY); err == nil {
 		b, _ = io.ReadAll(io.LimitReader(f, 32))
 		f.Close()
 	}
-	if pid, err := strconv.Atoi(strings.TrimSpace(string(b))); err == nil {
-		return fmt.Sprintf("process %d", pid)
-	}
-	return "another process"
+	pid, _ := strconv.Atoi(strings.TrimSpace(string(b)))
+	return pid
 }

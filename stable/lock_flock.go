@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"syscall"
+
+	"weensydb/internal/disk"
 )
 
 // lockFile locks the file at path. The system lets go of it when the process
@@ -48,9 +50,16 @@ func lockDirectory(d dir, exclusive bool) (io.Closer, error) {
 	if exclusive {
 		how = syscall.LOCK_EX
 	}
-	if err := syscall.Flock(int(f.Fd()), how|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
-		err = fmt.Errorf("%w: %s holds %s", ErrInUse, holder(d.locate(lockName)), d.Path(lockName))
-		return nil, errors.Join(err, f.Close())
+	if err = disk.LockDir(f, exclusive); err != nil && !errors.Is(err, syscall.EWOULDBLOCK) {
+		err = syscall.Flock(int(f.Fd()), how|syscall.LOCK_NB)
 	}
-	return f, nil
+	if !errors.Is(err, syscall.EWOULDBLOCK) {
+		return f, nil
+	}
+	// The lock file may be missing, or left by a process that has exited.
+	err = fmt.Errorf("%w: another process holds a lock on %s", ErrInUse, d.name)
+	if pid := holderID(d.locate(lockName)); pid > 0 && syscall.Kill(pid, 0) != syscall.ESRCH {
+		err = fmt.Errorf("%w: process %d holds %s", ErrInUse, pid, d.Path(lockName))
+	}
+	return nil, errors.Join(err, f.Close())
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -175,6 +176,30 @@ func TestLockFileRemoved(t *testing.T) {
 		}
 		noError(t, l.Close())
 	}
+}
+
+func TestForeignFlockOnDirectory(t *testing.T) {
+	path := t.TempDir()
+	foreign, err := os.Open(path)
+	noError(t, err)
+	defer foreign.Close()
+	noError(t, syscall.Flock(int(foreign.Fd()), syscall.LOCK_EX))
+	if runtime.GOOS == "linux" { // elsewhere the flock itself is the conflict
+		l := openPopulated(t, path, time.Hour)
+		noError(t, os.Remove(l.fs.Path(lockName)))
+	}
+	_, err = Open(Options{Dir: path, Logger: quiet})
+	wantFailure(t, err, "another process holds a lock on "+path)
+}
+
+func TestExitedProcessIsNotBlamed(t *testing.T) {
+	path := t.TempDir()
+	reader, err := readOnly{newDir(path)}.Lock()
+	noError(t, err)
+	defer reader.Close()
+	noError(t, os.WriteFile(filepath.Join(path, lockName), []byte("2147483647\n"), 0o600))
+	_, err = Open(Options{Dir: path, Logger: quiet})
+	wantFailure(t, err, "another process holds a lock on "+path)
 }
 
 func TestPipeInPlaceOfFile(t *testing.T) {

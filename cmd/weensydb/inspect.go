@@ -85,7 +85,7 @@ func (s *session) remark(in *stable.Inspection, err error) error {
 	if err != nil {
 		return refused("%s", verdict(in, err))
 	}
-	if in.Recovery.Cut.Bytes > 0 {
+	if in.Recovery.Cut.Bytes > 0 || in.Recovery.MayLackSegments {
 		fmt.Fprintln(s.stderr, "weensydb:", verdict(in, nil))
 	}
 	return nil
@@ -121,12 +121,15 @@ func verdict(in *stable.Inspection, err error) string {
 		return "damaged: " + textio.Line(strings.Join(faults, "; "))
 	case err != nil: // of a newer version, or the disk refuses
 		return "not readable: " + textio.Line(strings.Join(faults, "; "))
-	case found.MayLackSegments && found.Cut.Bytes == 0:
-		return "readable, but the newest segments may be missing (an earlier release left no spare segment): " + counted(found)
-	case found.Cut.Bytes > 0:
-		return fmt.Sprintf("whole up to a torn tail of %d bytes at byte %d of %s, which the next start cuts: %s", found.Cut.Bytes, found.Cut.Offset, textio.Line(found.Cut.File), counted(found))
 	}
-	return "whole: " + counted(found)
+	state, tail, warning := "whole", "", ""
+	if found.Cut.Bytes > 0 {
+		tail = fmt.Sprintf(" up to a torn tail of %d bytes at byte %d of %s, which the next start cuts", found.Cut.Bytes, found.Cut.Offset, textio.Line(found.Cut.File))
+	}
+	if found.MayLackSegments {
+		state, warning = "readable", ", but the newest segments may be missing (an earlier release left no spare segment)"
+	}
+	return state + tail + warning + ": " + counted(found)
 }
 
 func counted(found stable.Recovery) string {

@@ -9,7 +9,7 @@ import (
 	"os/signal"
 )
 
-var exitSignals = []os.Signal{os.Interrupt}
+var idleExitSignals = []os.Signal{os.Interrupt}
 
 // IgnoredAtStart reports whether this process inherited sig as ignored.
 func IgnoredAtStart(os.Signal) bool { return false }
@@ -17,7 +17,7 @@ func IgnoredAtStart(os.Signal) bool { return false }
 // Raise does nothing: only Unix processes die by signals.
 func (Status) Raise() {}
 
-func (s *Supervisor) subscribe() { signal.Notify(s.signals, exitSignals...) }
+func (s *Supervisor) subscribe() { signal.Notify(s.signals, idleExitSignals...) }
 
 // run relays nothing, because a console sends Ctrl-C to all its processes.
 func (s *Supervisor) run(lease context.Context, cmd *exec.Cmd) (Status, error) {

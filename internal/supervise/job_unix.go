@@ -121,7 +121,7 @@ func (j *job) wait(lease context.Context) {
 // kill helper processes that do not expect them.
 func (j *job) relay(sig syscall.Signal) {
 	if sig != syscall.SIGHUP { // which often means "reload"; see leaderExited
-		j.interruptOn(sig)
+		j.interruptOn(sig, exitSignals)
 	}
 	switch sig {
 	case syscall.SIGPIPE: // indistinguishable from the result of this process's own writes
@@ -151,7 +151,7 @@ func (j *job) leaderExited(status syscall.WaitStatus) {
 		keyboard := hadTerminal && sig != j.relayed && (sig == syscall.SIGINT || sig == syscall.SIGQUIT)
 		j.status = Status{Code: 128 + int(sig), Signal: sig, keyboard: keyboard}
 		if keyboard || sig == j.relayed {
-			j.interruptOn(sig)
+			j.interruptOn(sig, exitSignals)
 		}
 	}
 	if j.terminating { // the next holder may already be running

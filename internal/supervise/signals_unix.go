@@ -13,6 +13,10 @@ var (
 	exitSignals = []os.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM}
 	stopSignals = []os.Signal{syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU}
 
+	// idleExitSignals apply while no command runs. SIGALRM means that the caller's
+	// time limit has passed, so the command must not start later.
+	idleExitSignals = append([]os.Signal{syscall.SIGALRM}, exitSignals...)
+
 	catchable, ignored = classifySignals()
 )
 
@@ -39,7 +43,7 @@ func IgnoredAtStart(sig os.Signal) bool { return slices.Contains(ignored, sig) }
 // subscribe sets the dispositions that apply while no command runs. SIGPIPE is
 // caught so that a closed standard error cannot kill the holder of a lease.
 func (s *Supervisor) subscribe() {
-	signal.Notify(s.signals, exitSignals...)
+	signal.Notify(s.signals, idleExitSignals...)
 	signal.Notify(s.signals, syscall.SIGPIPE)
 	for _, sig := range stopSignals {
 		restoreDefault(sig.(syscall.Signal))

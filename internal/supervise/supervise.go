@@ -75,7 +75,7 @@ func (s *Supervisor) watch() {
 		for {
 			select {
 			case sig := <-s.signals:
-				s.interruptOn(sig)
+				s.interruptOn(sig, idleExitSignals)
 			case <-stop:
 				return
 			}
@@ -83,8 +83,8 @@ func (s *Supervisor) watch() {
 	}()
 }
 
-func (s *Supervisor) interruptOn(sig os.Signal) {
-	if slices.Contains(exitSignals, sig) && !IgnoredAtStart(sig) {
+func (s *Supervisor) interruptOn(sig os.Signal, among []os.Signal) {
+	if slices.Contains(among, sig) && !IgnoredAtStart(sig) {
 		s.interrupt()
 	}
 }

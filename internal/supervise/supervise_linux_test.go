@@ -188,11 +188,27 @@ func TestLeaseEnd(t *testing.T) {
 func TestContext(t *testing.T) {
 	s := New(time.Hour)
 	defer s.Close()
-	for _, sig := range []string{"HUP", "TERM"} {
+	for _, sig := range []string{"HUP", "ALRM", "TERM"} {
 		_, err := s.Run(t.Context(), exec.Command("sh", "-c", "trap exit $0; kill -$0 $PPID; "+idle, sig))
 		if err != nil || (s.Context().Err() != nil) != (sig == "TERM") {
 			t.Errorf("%s: %v, context: %v", sig, err, s.Context().Err())
 		}
+	}
+}
+
+func TestSignalsWhileIdle(t *testing.T) {
+	s := New(time.Hour)
+	defer s.Close()
+	for _, sig := range []os.Signal{unix.SIGUSR1, unix.SIGUSR2, unix.SIGWINCH} {
+		if s.interruptOn(sig, idleExitSignals); s.Context().Err() != nil {
+			t.Fatalf("%v ended the wait", sig)
+		}
+	}
+	syscall.Kill(os.Getpid(), unix.SIGALRM)
+	select {
+	case <-s.Context().Done():
+	case <-time.After(deadline):
+		t.Error("SIGALRM did not end the wait")
 	}
 }
 

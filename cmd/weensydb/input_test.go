@@ -120,8 +120,24 @@ func TestFileEncodings(t *testing.T) {
 	if o := invoke(t, "# comment\rset k v\r", "cli"); o.stdout != "STORED\n" {
 		t.Errorf("CR line ends: %+v", o)
 	}
+	if got, err := decodeConfig(inputFile(t, "# it's\rdir = 'd'\r")); got["dir"] != "d" {
+		t.Errorf("CR line ends, config: %v, %v", got, err)
+	}
 	if invoke(t, "set \xe9 caf\xe9", "txn"); invoke(t, "", "get", "\xe9").stdout != "caf\xe9" {
 		t.Error("Latin-1 bytes were changed")
+	}
+}
+
+func TestCarriageReturnWithinCommand(t *testing.T) {
+	_, memcache := open(t)
+	t.Setenv("WEENSYDB_SERVER", memcache)
+	for _, command := range []string{"txn", "cli"} {
+		for script, want := range map[string]string{"set a#1 \"x\ry\"": "x\ry", "set a#1\r v": "v", "\rset a#1 '#\r'\r": "#\r"} {
+			o := invoke(t, script, command)
+			if got := invoke(t, "", "get", "a#1").stdout; o.code != exitOK || got != want {
+				t.Errorf("%s, %q: stored %q: %+v", command, script, got, o)
+			}
+		}
 	}
 }
 

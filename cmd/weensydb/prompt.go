@@ -9,8 +9,6 @@ import (
 
 	"github.com/alecthomas/kong"
 	"github.com/reeflective/readline"
-
-	"weensydb/internal/textio"
 )
 
 // cliCommand is the prompt. On a terminal it has history, completion and a hint
@@ -143,7 +141,7 @@ func (p *prompt) readLines(in io.Reader) error {
 		if err != nil {
 			return misused("line %d: %w", lines.number, err)
 		}
-		if lines.number == 1 && textio.HasCRLineEnds(line) {
+		if lines.number == 1 && hasCRLineEnds(string(line)) {
 			return p.readLines(bytes.NewReader(bytes.ReplaceAll(line, []byte("\r"), []byte("\n"))))
 		}
 		if command := commandOf(string(line)); command != "" && p.do(command) {

@@ -50,6 +50,9 @@ func (c *txnCommand) Run(s *session) error {
 	if err != nil {
 		return misused("nothing has happened: %s: %w", c.File, err)
 	}
+	if hasCRLineEnds(lines) {
+		lines = strings.ReplaceAll(lines, "\r", "\n")
+	}
 	conn, err := s.connect(c.target, defaultWeensy)
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"unicode"
@@ -32,6 +33,20 @@ func commandOf(line string) string {
 		return ""
 	}
 	return strings.TrimRight(line, "\r\n")
+}
+
+// hasCRLineEnds reports whether the lines of a script end in CR alone. In a script that
+// is one valid command as it stands, a CR separates words or is part of a value.
+func hasCRLineEnds(script string) bool {
+	if strings.Contains(script, "\n") || !strings.Contains(script, "\r") {
+		return false
+	}
+	words, err := splitWords(commandOf(script))
+	if err != nil || len(words) == 0 || checkWords(words) != nil {
+		return true
+	}
+	_, _, err = parse(newParser(new(promptGrammar), &session{stdout: io.Discard, stderr: io.Discard}, ""), words)
+	return err != nil
 }
 
 // checkWords keeps long words from kong, which would spend seconds looking for a

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/docker/go-units"
 )
@@ -59,49 +60,27 @@ func remaining(r io.Reader) int64 {
 	return max(0, info.Size()-offset)
 }
 
-// ReadText reads at most limit bytes and decodes them as NewReader does. It converts
-// CR line ends to LF.
+// ReadText reads at most limit bytes and decodes them as NewReader does.
 func ReadText(r io.Reader, limit int) (string, error) {
 	raw, err := ReadBytes(r, limit)
 	if err != nil {
 		return "", err
 	}
 	text, err := io.ReadAll(NewReader(bytes.NewReader(raw)))
-	if HasCRLineEnds(text) {
-		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
-	}
 	return string(text), err
 }
 
-// HasCRLineEnds reports whether text has no line feed, and a carriage return that is
-// not part of a quoted value.
-func HasCRLineEnds(text []byte) bool {
-	if bytes.IndexByte(text, '\n') >= 0 {
-		return false
-	}
-	var quote byte
-	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
-		case c == '\\' && quote != '\'':
-			i++
-		case c == quote:
-			quote = 0
-		case quote != 0:
-		case c == '"' || c == '\'':
-			quote = c
-		case c == '\r' || c == '#': // quotes mean nothing in a comment
-			return bytes.IndexByte(text[i:], '\r') >= 0
-		}
-	}
-	return false
-}
-
-// ReadFile is ReadText for a named file.
+// ReadFile is ReadText for a named file in a format that has no CR within values. In a
+// file without any LF, it converts CR to LF.
 func ReadFile(name string, limit int) (string, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return "", err
 	}
 	defer file.Close()
-	return ReadText(file, limit)
+	text, err := ReadText(file, limit)
+	if !strings.Contains(text, "\n") {
+		text = strings.ReplaceAll(text, "\r", "\n")
+	}
+	return text, err
 }

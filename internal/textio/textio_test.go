@@ -30,9 +30,6 @@ func TestDecoding(t *testing.T) {
 			t.Errorf("%q: %v", in, err)
 		}
 	}
-	if got, _ := ReadText(strings.NewReader("# a\rb"), 100); got != "# a\nb" {
-		t.Errorf("CR line ends: %q", got)
-	}
 }
 
 func TestEscaping(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 type importer struct {
 	target   *pipeline
 	weensyDB bool // the target is one
+	cache    bool // the target is memcached or a WeensyDB cache
 	tally    *tally
 	over     chan struct{} // closed when the sending goroutine has ended
 
@@ -42,10 +43,18 @@ const (
 )
 
 func newImporter(c *client, t *tally) *importer {
-	i := &importer{target: newPipeline(c), weensyDB: c.isWeensyDB(), tally: t, over: make(chan struct{}), keys: map[string]bool{}}
+	i := &importer{target: newPipeline(c), weensyDB: c.isWeensyDB(), cache: isCache(c), tally: t, over: make(chan struct{}), keys: map[string]bool{}}
 	i.changed.L = &i.mu
 	go i.send()
 	return i
+}
+
+func isCache(c *client) bool {
+	if !c.isWeensyDB() {
+		return true
+	}
+	evicts, _ := c.statisticText("settings", "evictions")
+	return evicts != "off"
 }
 
 // put queues a copy of an item. An error means that the connection is lost.
@@ -112,7 +121,7 @@ func (i *importer) store(batch []queuedItem) error {
 		calls[n] = batchCall{request: it.requests[0], done: func(r *wire.Reply) error {
 			switch {
 			case r.Kind != wire.ReplyMetaHeader:
-				i.tally.refuse(it.name, string(r.Line))
+				i.refused(it.name, string(r.Line))
 				return nil
 			case len(it.requests) > 1:
 				unfinished = append(unfinished, queuedItem{it.name, it.requests[1:], it.shortened})
@@ -136,6 +145,16 @@ func (i *importer) store(batch []queuedItem) error {
 		return err
 	}
 	return i.store(unfinished)
+}
+
+// refused reports the target's final refusal of an item. When a cache cannot allocate
+// an item, it deletes the old one so as not to serve stale data.
+func (i *importer) refused(name itemName, reply string) {
+	if i.cache && (strings.Contains(reply, "too large") || strings.Contains(reply, "out of memory")) {
+		i.tally.count(&i.tally.deleted)
+		reply += "; the cache deletes any earlier value of this key"
+	}
+	i.tally.refuse(name, reply)
 }
 
 // itemName is how an item is called when something is wrong with it.
@@ -166,6 +185,7 @@ type tally struct {
 	refused int64 // for other reasons
 	unread  int64 // could not be read
 	evicted int64 // by the target during the import
+	deleted int64 // refusals at which the target deleted the key, if it existed
 }
 
 // maxTold bounds how many failures are told one by one.
@@ -225,6 +245,7 @@ func (t *tally) report(out io.Writer) error {
 		{t.large, "not imported: too large for the server"},
 		{t.refused, "not imported: refused by the server"},
 		{t.unread, "not imported: not readable"},
+		{t.deleted, "of those not imported made the cache delete any earlier value of the key, even one counted as imported"},
 	} {
 		if l.n > 0 {
 			fmt.Fprintln(out, l.n, l.text)

@@ -153,6 +153,51 @@ func TestImportBatchesRepeatedKeys(t *testing.T) {
 	}
 }
 
+func TestImportReportsDeletedValues(t *testing.T) {
+	cache, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 16 << 20, MaxItemSize: 1 << 10})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cache.Close()
+	_, durable := openIn(t, t.TempDir())
+	full := startMemcached(t, "-M", "-m", "2")
+	for size := 1; size <= 64<<10; size *= 2 { // each size class takes a page
+		invoke(t, strings.Repeat("v", size), "set", fmt.Sprint(size), "--server", full)
+	}
+	for i := range 4 {
+		invoke(t, strings.Repeat("v", 400<<10), "set", fmt.Sprint("large", i), "--server", full)
+	}
+	for _, c := range []struct {
+		target, reply string
+		size          int
+		deleted       bool
+	}{
+		{cache.MemcacheAddr(), "too large", 2 << 10, true},
+		{durable, "too large", 1 << 20, false},
+		{full, "too large", 1 << 20, true},
+		{full, "out of memory", 400 << 10, true},
+	} {
+		conn, err := dial(c.target, patience)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.close()
+		var out strings.Builder
+		i := newImporter(conn, &tally{out: &out})
+		i.target.backoff.waited = shortRetry
+		for _, size := range []int{1, c.size} {
+			i.put(&movedItem{key: []byte("d"), value: make([]byte, size)}, itemName{key: "d"})
+		}
+		if err := i.finish(nil); err != nil || i.tally.report(&out) == nil || i.tally.stored != 1 || !strings.Contains(out.String(), c.reply) {
+			t.Fatalf("%+v: %v\n%s", c, err, &out)
+		}
+		gone := invoke(t, "", "get", "d", "--server", c.target).code != exitOK
+		if gone != c.deleted || (strings.Count(out.String(), "any earlier value") == 2) != gone {
+			t.Errorf("%+v: gone: %v\n%s", c, gone, &out)
+		}
+	}
+}
+
 func TestImportEveryKeyByte(t *testing.T) {
 	source := startMemcached(t)
 	_, target := open(t)

@@ -110,14 +110,20 @@ func (c *client) retry(try func() error) error {
 }
 
 // statistic returns one number of a stats reply, or 0 if the server omits it.
-func (c *client) statistic(group, name string) (n int64, err error) {
+func (c *client) statistic(group, name string) (int64, error) {
+	text, err := c.statisticText(group, name)
+	n, _ := strconv.ParseInt(text, 10, 64)
+	return n, err
+}
+
+func (c *client) statisticText(group, name string) (text string, err error) {
 	err = c.retry(func() error {
 		return c.list(c.dialect.AppendStats(nil, group), wire.ReplyStat, func(r *wire.Reply) error {
 			if value, ok := strings.CutPrefix(string(r.Rest), name+" "); ok {
-				n, _ = strconv.ParseInt(value, 10, 64)
+				text = value
 			}
 			return nil
 		})
 	})
-	return n, err
+	return text, err
 }

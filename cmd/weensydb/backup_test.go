@@ -18,7 +18,11 @@ import (
 // openIn opens a database in a directory and gives its memcache address.
 func openIn(t *testing.T, dir string) (db *weensydb.DB, memcache string) {
 	t.Helper()
-	db, err := weensydb.Open(weensydb.Config{Weensy: []string{"127.0.0.1:0"}, Memcache: []string{"127.0.0.1:0"}, Dir: dir})
+	c := weensydb.Config{Weensy: []string{"127.0.0.1:0"}, Memcache: []string{"127.0.0.1:0"}, Dir: dir}
+	if testing.Short() {
+		c.SegmentSize = 4 << 20
+	}
+	db, err := weensydb.Open(c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -232,7 +236,7 @@ func TestBackupLost(t *testing.T) {
 	whole := invoke(t, "", "backup", "--server", memcache, "-").stdout
 	const weensy = "ERROR\r\n" // to version, and to nowait
 	reply := func(size int, bytes string) string { return fmt.Sprintf("BACKUP 17 %d\r\n%s", size, bytes) }
-	for _, c := range []struct {
+	for _, c := range sample([]struct {
 		name, reply string
 		code        int
 		want        string
@@ -248,7 +252,7 @@ func TestBackupLost(t *testing.T) {
 		{"too short", reply(len(whole)-1, whole[:len(whole)-1]+"\r\n"), exitRefused, "is damaged: at byte"},
 		{"too long", reply(len(whole)+1, whole+"x\r\n"), exitRefused, "something follows the footer"},
 		{"nonsense", "BACKUP x\r\n", exitUnreachable, "not a reply"},
-	} {
+	}) {
 		t.Run(c.name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "f")
 			for _, command := range []string{"backup", "export"} {

@@ -33,7 +33,7 @@ func TestBench(t *testing.T) {
 
 func TestBenchSaysWhatIsWrong(t *testing.T) {
 	weensy, _ := open(t)
-	for _, c := range []struct {
+	for _, c := range sample([]struct {
 		args []string
 		code int
 		want []string
@@ -43,7 +43,7 @@ func TestBenchSaysWhatIsWrong(t *testing.T) {
 		{[]string{"--server", script(t, "HTTP/1.1 400 Bad Request\r\n")}, exitUnreachable, []string{"no protocol that is known"}},
 		{[]string{"--server", weensy, "--time", "50ms", "--no-fill", "--value-size", "2000000", "--reads", "0"}, exitRefused, []string{"SERVER_ERROR object too large"}},
 		{[]string{"--server", weensy, "--time", "50ms", "--value-size", "2000000", "--keys", "10"}, exitRefused, []string{"10 of 10 keys were not set: SERVER_ERROR object too large"}},
-	} {
+	}) {
 		got := invoke(t, "", append([]string{"bench"}, c.args...)...)
 		for _, want := range c.want {
 			if got.code != c.code || !strings.Contains(got.stderr, want) {

@@ -47,7 +47,7 @@ func silent(t *testing.T) (addr string) {
 func TestOddServers(t *testing.T) {
 	const weensy = "ERROR\r\n" // the dialect's answer to version, and that of an older server to nowait
 	dead := filepath.Join(shortDir(t), "s")
-	for _, c := range []struct {
+	for _, c := range sample([]struct {
 		name, addr string
 		code       int
 		want       string
@@ -63,7 +63,7 @@ func TestOddServers(t *testing.T) {
 		{"nonsense", script(t, weensy, weensy, "VALUE k x #1\r\n"), exitUnreachable, "not a reply"},
 		{"out of memory", script(t, weensy, weensy, "SERVER_ERROR out of memory writing get response\r\n"), exitRefused, "SERVER_ERROR out of memory"},
 		{"no end", script(t, weensy, weensy, "VALUE k 1 #1\r\nx\r\nSTORED #1\r\n"), exitRefused, "STORED #1"},
-	} {
+	}) {
 		t.Run(c.name, func(t *testing.T) {
 			timeout := patience.String()
 			if c.name == "silence" {

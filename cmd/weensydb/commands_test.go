@@ -16,12 +16,8 @@ import (
 // open opens a database and gives its two addresses.
 func open(t *testing.T) (weensy, memcache string) {
 	t.Helper()
-	db, err := weensydb.Open(weensydb.Config{Weensy: []string{"127.0.0.1:0"}, Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { db.Close() })
-	return db.WeensyAddr(), db.MemcacheAddr()
+	db, memcache := openIn(t, t.TempDir())
+	return db.WeensyAddr(), memcache
 }
 
 var itemID = regexp.MustCompile(` #\d+`)

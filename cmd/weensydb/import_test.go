@@ -82,7 +82,7 @@ func TestExportImport(t *testing.T) {
 // are imported all the same.
 func TestImportLines(t *testing.T) {
 	_, memcache := openIn(t, t.TempDir())
-	for _, c := range []struct{ line, want string }{
+	for _, c := range sample([]struct{ line, want string }{
 		{`{"key":"k","value":"v"}`, ""},
 		{"", ""},
 		{`{"key_base64":"AP8=","value_base64":"AP8=","flags":7,"cas":9,"stale":true,"won":true,"expiry":"2199-01-01T00:00:00+01:00"}`, ""},
@@ -104,7 +104,7 @@ func TestImportLines(t *testing.T) {
 		{`{"key":"` + strings.Repeat(" ", 200) + `","value":"v"}`, "is too long for that"},
 		{"{\"key\":\"k\",\"value\":\"\xff\"}", "it is not UTF-8"},
 		{`{"key":"k","value":"` + strings.Repeat("v", 2<<20) + `"}`, "SERVER_ERROR object too large for cache"},
-	} {
+	}) {
 		input := "\n" + c.line + "\n" + `{"key":"last","value":"x"}`
 		o := invoke(t, input, "import", "--server", memcache)
 		switch {
@@ -138,7 +138,7 @@ func TestImportLines(t *testing.T) {
 // TestImportMistakes: command lines that cannot work.
 func TestImportMistakes(t *testing.T) {
 	weensy, memcache := open(t)
-	for _, c := range []struct {
+	for _, c := range sample([]struct {
 		args []string
 		code int
 		want string
@@ -151,7 +151,7 @@ func TestImportMistakes(t *testing.T) {
 		{[]string{"--server", memcache, "--from-memcached", "x:1", "f"}, exitUsage, "not both"},
 		{[]string{"--server", memcache, "--from-memcached", "localhost"}, exitUsage, "write host:port"},
 		{[]string{"--server", memcache, "--from-memcached", "unix:/no/such"}, exitUnreachable, "--from-memcached: no server at unix:/no/such"},
-	} {
+	}) {
 		o := invoke(t, "", append([]string{"import"}, c.args...)...)
 		if o.code != c.code || !strings.Contains(o.stderr, c.want) {
 			t.Errorf("%q: %+v, want %d and %q", c.args, o, c.code, c.want)

@@ -62,7 +62,7 @@ func TestImportRetries(t *testing.T) {
 	_, source := open(t)
 	_, target := open(t)
 	invoke(t, "set a 1\nset b 2", "cli", "--server", source)
-	for _, c := range []struct {
+	for _, c := range sample([]struct {
 		prefix, reply    string
 		atTarget, hangUp bool
 	}{
@@ -78,7 +78,7 @@ func TestImportRetries(t *testing.T) {
 		{"mg", "SERVER_ERROR backend failure", false, false},
 		{"ms", "SERVER_ERROR Out of memory during read", true, true},
 		{"ms", wire.ErrHeld, true, false},
-	} {
+	}) {
 		from, to := source, target
 		if c.atTarget {
 			to = interfere(t, to, c.prefix, c.reply, c.hangUp)
@@ -215,6 +215,9 @@ func TestImportEveryKeyByte(t *testing.T) {
 }
 
 func TestImportLargeItems(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs 30 MiB of JSON to exceed the limits")
+	}
 	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 16 << 20, MaxItemSize: 3 << 19})
 	if err != nil {
 		t.Fatal(err)

@@ -40,7 +40,7 @@ func TestOversizedInput(t *testing.T) {
 	}
 	defer huge.Close()
 	long := strings.Repeat("x", 100_000)
-	for _, c := range []struct {
+	for _, c := range sample([]struct {
 		args  string
 		stdin io.Reader
 		want  string
@@ -58,7 +58,7 @@ func TestOversizedInput(t *testing.T) {
 		{"import", strings.NewReader(strings.Repeat("[", 1000)), "8 levels"},
 		{"import", strings.NewReader(`{"` + long + `":1}`), "unknown field"},
 		{"import", strings.NewReader(`{"value":"","key":"` + long + `"}`), "250 bytes"},
-	} {
+	}) {
 		var out strings.Builder
 		s := newSession(c.stdin, &out, &out)
 		if code := run(strings.Fields(c.args), s); code == exitOK || out.Len() > 4096 || !strings.Contains(out.String(), c.want) {
@@ -131,7 +131,7 @@ func TestFileEncodings(t *testing.T) {
 func TestCarriageReturnWithinCommand(t *testing.T) {
 	_, memcache := open(t)
 	t.Setenv("WEENSYDB_SERVER", memcache)
-	for _, command := range []string{"txn", "cli"} {
+	for _, command := range sample([]string{"txn", "cli"}) {
 		for script, want := range map[string]string{"set a#1 \"x\ry\"": "x\ry", "set a#1\r v": "v", "\rset a#1 '#\r'\r": "#\r"} {
 			o := invoke(t, script, command)
 			if got := invoke(t, "", "get", "a#1").stdout; o.code != exitOK || got != want {

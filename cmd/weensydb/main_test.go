@@ -2,7 +2,9 @@ package main
 
 import (
 	"bytes"
+	"flag"
 	"os"
+	"runtime/debug"
 	"strings"
 	"testing"
 )
@@ -20,7 +22,22 @@ func TestMain(m *testing.M) {
 			os.Unsetenv(name)
 		}
 	}
+	if flag.Parse(); testing.Short() {
+		// Under the race detector sync.Pool drops objects, and each command line
+		// leaves megabytes of garbage from kong's regular expressions.
+		debug.SetGCPercent(400)
+	}
 	os.Exit(m.Run())
+}
+
+// sample returns all cases, or with -short every fourth. They must be independent.
+func sample[T any](cases []T) (some []T) {
+	for i, c := range cases {
+		if !testing.Short() || i%4 == 0 {
+			some = append(some, c)
+		}
+	}
+	return some
 }
 
 // outcome is what a command line did.
@@ -40,7 +57,7 @@ func invoke(t *testing.T, stdin string, args ...string) outcome {
 }
 
 func TestHelp(t *testing.T) {
-	for _, c := range []struct {
+	for _, c := range sample([]struct {
 		args []string
 		want []string
 	}{
@@ -53,7 +70,7 @@ func TestHelp(t *testing.T) {
 		{[]string{"take", "--help"}, []string{"[flags] -- COMMAND ARG..."}},
 		{[]string{"keys", "--help"}, []string{"Default: 127.0.0.1:11211"}},
 		{[]string{"--version"}, []string{"0."}},
-	} {
+	}) {
 		o := invoke(t, "", c.args...)
 		words := strings.Join(strings.Fields(o.stdout), " ") // however it is wrapped
 		for _, want := range c.want {

@@ -361,7 +361,7 @@ func TestImportRefused(t *testing.T) {
 // TestOddMemcacheds: sources that do not what they should.
 func TestOddMemcacheds(t *testing.T) {
 	const version, line = "VERSION 1.6.18\r\n", "key=k exp=-1 la=1 cas=1 fetch=no cls=1 size=1\n"
-	for _, c := range []struct {
+	for _, c := range sample([]struct {
 		name        string
 		list, items []string // replies of the two connections, after the version
 		code        int
@@ -384,7 +384,7 @@ func TestOddMemcacheds(t *testing.T) {
 		{"the list ends early", []string{line}, []string{"VA 1 t-1 f0\r\nv\r\n"}, exitUnreachable, "closed the connection"},
 		{"a value ends early", []string{line + "END\r\n"}, []string{"VA 10 t-1 f0\r\nv"}, exitUnreachable, "closed the connection"},
 		{"no such thing", []string{"ERROR\r\n"}, nil, exitRefused, "does not list its keys: ERROR"},
-	} {
+	}) {
 		t.Run(c.name, func(t *testing.T) {
 			_, to := openIn(t, t.TempDir())
 			from := twoScripts(t, append([]string{version}, c.list...), append([]string{version}, c.items...))

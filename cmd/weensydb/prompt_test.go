@@ -247,7 +247,7 @@ func TestHistoryLimits(t *testing.T) {
 func TestQuotedCarriageReturn(t *testing.T) {
 	_, memcache := open(t)
 	t.Setenv("WEENSYDB_SERVER", memcache)
-	for _, command := range []string{"cli", "txn"} {
+	for _, command := range sample([]string{"cli", "txn"}) {
 		for script, want := range map[string]string{
 			"set k \"a\rb\"": "a\rb", "set k '#\\'\rset k c": "c", "set k \"\\\"\rd\"": "\"\rd", "# it's\rset k e": "e",
 		} {

@@ -125,7 +125,7 @@ func TestWarnings(t *testing.T) {
 
 // TestMistakes lists each mistake alone, in the three places.
 func TestMistakes(t *testing.T) {
-	for _, c := range []struct {
+	for _, c := range sample([]struct {
 		args []string
 		env  variables
 		file string
@@ -173,7 +173,7 @@ func TestMistakes(t *testing.T) {
 		{file: "memory = [\"4G\"]", want: "FILE: memory: it has one value"},
 		{file: "memory = 4.5", want: "FILE: memory: 4.5 is neither"},
 		{file: "allow = [1]", want: "FILE: allow: 1 is no text"},
-	} {
+	}) {
 		if c.file != "" {
 			c.args = append(c.args, "--config", "FILE")
 		}

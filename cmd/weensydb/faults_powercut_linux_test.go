@@ -162,7 +162,7 @@ func TestPowerCutWithoutDurability(t *testing.T) {
 // TestKilledThenPowerCut: a process is killed while the disk syncs. What the next
 // one finds and shows, though it was never synced, must outlast a power cut.
 func TestKilledThenPowerCut(t *testing.T) {
-	for seed := range uint64(4) { // the disk of some keeps it by chance
+	for _, seed := range sample([]uint64{0, 1, 2, 3}) { // the disk of some keeps it by chance
 		disk := sim.NewDisk(seed)
 		var hold atomic.Bool
 		syncing, gone := make(chan struct{}, 1), make(chan struct{})

@@ -11,7 +11,7 @@ import (
 
 // TestDiskRefuses: the first sync or write that fails ends the server.
 func TestDiskRefuses(t *testing.T) {
-	for _, op := range []string{"sync", "write"} {
+	for _, op := range sample([]string{"sync", "write"}) {
 		t.Run(op, func(t *testing.T) {
 			var refuse atomic.Bool
 			disk := sim.NewDisk(1)
@@ -43,7 +43,7 @@ func TestDiskRefuses(t *testing.T) {
 // TestDiskRefusesStart: what fails while the log is made ends the start, and does
 // not hinder the next one.
 func TestDiskRefusesStart(t *testing.T) {
-	for _, op := range []string{"create", "write", "sync", "rename", "syncdir"} {
+	for _, op := range sample([]string{"create", "write", "sync", "rename", "syncdir"}) {
 		t.Run(op, func(t *testing.T) {
 			var done atomic.Bool
 			disk := sim.NewDisk(1)

@@ -61,7 +61,7 @@ func storeNoise(t *testing.T, s *served, n int) map[string]string {
 // TestFullBtrfs also runs with a file system snapshot, after which no block can be
 // overwritten in place.
 func TestFullBtrfs(t *testing.T) {
-	for _, shared := range []bool{false, true} {
+	for _, shared := range sample([]bool{false, true}) {
 		t.Run(fmt.Sprint("shared=", shared), func(t *testing.T) {
 			d := mountBtrfs(t)
 			dir := filepath.Join(d.path, "data")

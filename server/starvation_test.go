@@ -109,11 +109,15 @@ func largeRoundTrips(t testing.TB, c *conn) {
 // Beside stalled clients of any sort, a healthy one completes every large request, and buffer
 // memory stays bounded.
 func TestStalledClients(t *testing.T) {
+	n := *stalledClients
+	if testing.Short() {
+		n = 16
+	}
 	tests := map[string]func(*testing.T){}
 	for _, sort := range stallSorts() {
 		tests[sort.name] = func(t *testing.T) {
 			db, c := openForStalls(t)
-			clients := stall(t, db, *stalledClients, sort.sends)
+			clients := stall(t, db, n, sort.sends)
 			rounds, limit := 0, statOf(t, c, "buffer_limit")
 			eventually(t, func() error {
 				largeRoundTrips(t, c)
@@ -137,7 +141,7 @@ func TestStalledClients(t *testing.T) {
 			})
 		}
 	}
-	if *stalledClients <= 100 && !testing.Short() {
+	if n <= 100 && !testing.Short() {
 		concurrently(t, tests)
 		return
 	}

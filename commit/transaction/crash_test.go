@@ -37,17 +37,22 @@ const firstSegment = "0000000000000001.log"
 // crashEverywhere returns how many places to crash there are, after how many the transfer
 // happens, and after how many half of it.
 func crashEverywhere(t *testing.T, where string, forgets bool) (places, committed, halves int) {
-	for ; ; places++ {
-		crashed, x, y := crashAt(t, where, places, forgets)
-		switch {
-		case !crashed:
-			return places, committed, halves
+	// The log may still be creating its spare segment, so the number of disk operations varies, and
+	// one run that ends before its step does not end the search.
+	const misses = 20
+	for step := 0; step < places+misses; step++ {
+		crashed, x, y := crashAt(t, where, step, forgets)
+		if !crashed {
+			continue
+		}
+		switch places++; {
 		case x+y != 1:
 			halves++
 		case y == 1:
 			committed++
 		}
 	}
+	return places, committed, halves
 }
 
 // crashAt reports whether there was such a place, and the balances afterwards, of 1 and 0.

@@ -268,6 +268,35 @@ func TestSessionInAnyWeather(t *testing.T) {
 	}
 }
 
+// lateLog is a slowLog that reports a lack of room later, through the ticket.
+type lateLog struct{ *slowLog }
+
+func (l lateLog) Execute(req *store.Request, res *store.Result, t *Ticket) bool {
+	if l.slowLog.Execute(req, res, t); res.Status != store.NoRoom {
+		return true
+	}
+	l.waiting = append(l.waiting, t)
+	return false
+}
+
+// A get that found no room behind other replies is retried, even if those are sent before the result arrives.
+func TestLateResultWithoutRoom(t *testing.T) {
+	l := lateLog{newSlowLog()}
+	l.sync(1)
+	e := &env{Config: testConfig(l)}
+	e.Buffers.lent.Store(e.Buffers.Limit() / 2) // no optional buffers
+	s := newSession(wire.Memcache, e, func() {})
+	defer s.Close()
+	value := strings.Repeat("v", 900)
+	reply := "VALUE k 0 900\r\n" + value + "\r\nEND\r\n"
+	if got := drive(s, "set k 0 0 900 noreply\r\n"+value+"\r\nget k\r\nget k\r\n"); got != reply {
+		t.Fatalf("before the second result: %.60q", got)
+	}
+	if l.grant(); drive(s, "") != reply {
+		t.Error("the second get did not return the value")
+	}
+}
+
 // TestLyingWeatherIsNoticed is the broken variant: a log that says too early
 // that it is stable.
 func TestLyingWeatherIsNoticed(t *testing.T) {

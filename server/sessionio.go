@@ -160,6 +160,7 @@ func (s *Session) require(n int) bool {
 		return true
 	}
 	if len(s.out) > s.taken {
+		s.missing = max(1, bufferCost(n)) // in case the output is sent before postpone is called
 		return false
 	}
 	larger := s.acquireBuffer(n)

@@ -68,6 +68,11 @@ func (t *tally) add(o tally) {
 	t.snapshots += o.snapshots
 }
 
+// complete reports whether every kind of event has occurred.
+func (t *tally) complete() bool {
+	return min(t.lost, t.cut, t.replies, t.busy, t.full, t.snapshots) > 0
+}
+
 // diskOperation waits to go on.
 type diskOperation struct {
 	what string
@@ -369,13 +374,19 @@ func TestLyingDisk(t *testing.T) {
 					crashes = 100
 				}
 			}
-			began := time.Now()
-			sum, err := survive(t, firstSeed(t), crashes, mode, nil)
+			began, seed := time.Now(), firstSeed(t)
+			sum, err := survive(t, seed, crashes, mode, nil)
+			// Few worlds fill their disk, and the seed alone does not decide which.
+			for err == nil && crashes >= 300 && !sum.complete() && sum.crashes < 10*crashes {
+				var more tally
+				more, err = survive(t, seed+uint64(sum.crashes/crashesOfWorld), crashesOfWorld, mode, nil)
+				sum.add(more)
+			}
 			if err != nil {
 				t.Fatal(err)
 			}
 			t.Logf("%.0f crashes per second, %+v", float64(sum.crashes)/time.Since(began).Seconds(), sum)
-			if crashes >= 300 && (sum.lost == 0 || sum.cut == 0 || sum.replies == 0 || sum.busy == 0 || sum.full == 0 || sum.snapshots == 0) {
+			if crashes >= 300 && !sum.complete() {
 				t.Error("the test does not test")
 			}
 		})

@@ -255,7 +255,8 @@ func BenchmarkBesideStalled(b *testing.B) {
 			stall(b, db, 1000, sort.sends)
 			large := p99(20, func() { largeRoundTrips(b, c) })
 			arriving := p99(b.N, small)
-			for read := 0; statOf(b, c, "bytes_read") > read+100; time.Sleep(2 * time.Second) {
+			deadline := time.Now().Add(time.Minute) // some backlogs are reclaimed at one client per second
+			for read := 0; statOf(b, c, "bytes_read") > read+100 && time.Now().Before(deadline); time.Sleep(2 * time.Second) {
 				read = statOf(b, c, "bytes_read")
 			}
 			beside := p99(b.N, small)

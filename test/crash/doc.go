@@ -38,7 +38,7 @@
 //
 // # By hand
 //
-//	go test ./crash -kills 300 -timeout 30m
+//	go test ./test/crash -kills 300 -timeout 30m
 //
 // kills more often. -seed repeats the requests of a run; their interleaving is
 // the machine's.

@@ -20,7 +20,7 @@ func TestMain(m *testing.M) {
 }
 
 func run(m *testing.M) int {
-	err := os.Chdir("..") // where the documents are, and the reader of them
+	err := os.Chdir("../..") // where the documents are, and the reader of them
 	if err == nil {
 		// By its full name: go test does not know of the Chdir, and would take documents that
 		// have changed for what it has tested already.

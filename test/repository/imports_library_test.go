@@ -1,0 +1,222 @@
+package repository
+
+// libraryImports covers the database, its client and the protocol libraries.
+var libraryImports = map[string]room{
+	".": {
+		imports: why{
+			"weensydb/internal/disk":     "a backup is streamed when the disk is full",
+			"weensydb/client":            "items, options and errors are the same inside a program and on the network",
+			"weensydb/lockcheck":         "the lock that Close waits for",
+			"weensydb/internal/keyqueue": "the order of requests for held keys",
+			"weensydb/listen":            "sockets that somebody has left behind, and who can reach them",
+			"weensydb/lock":              "the limits of mailboxes, the list of locks",
+			"weensydb/server":            "sessions on the listeners",
+			"weensydb/stable":            "the log",
+			"weensydb/store":             "the Table that they share",
+			"weensydb/wire":              "which dialect a listener speaks, and which keys it can carry",
+		},
+		tests: why{
+			"weensydb/sim": "a disk that loses what was not synced",
+		},
+	},
+	"internal/keyqueue": {
+		imports: why{"weensydb/store": "the requests and holders", "weensydb/lockcheck": "its lock"},
+		tests:   why{"weensydb/lock": "a Table with prepared transactions"},
+	},
+	"client": {
+		imports: why{
+			"weensydb/wire": "requests to bytes, bytes to replies",
+		},
+		tests: why{
+			"weensydb":           "the server, and the database that a program has in it: one suite runs against both",
+			"go.uber.org/goleak": "no goroutine stays behind",
+		},
+	},
+	"server": {
+		imports: why{
+			"weensydb/lockcheck": "its lock, and that none is held at a socket call",
+			"weensydb/wire":      "bytes to requests, results to bytes",
+			"weensydb/store":     "what a request asks of the Table",
+			"weensydb/lock":      "what it asks of locks and mailboxes",
+		},
+		tests: why{
+			"weensydb":                                "system tests open the whole database",
+			"github.com/anishathalye/porcupine":       "checks histories for linearizability",
+			"github.com/bradfitz/gomemcache/memcache": "a client that people use",
+			"go.uber.org/goleak":                      "no goroutine stays behind",
+		},
+	},
+	"load": {
+		imports: why{
+			"weensydb/internal/quantity":              "sizes such as 4Ki",
+			"github.com/HdrHistogram/hdrhistogram-go": "latencies of every operation, in little memory",
+			"golang.org/x/sys/unix":                   "epoll, so that the generator takes little of the machine",
+		},
+		tests: why{
+			"weensydb": "the server that it is tried on",
+		},
+	},
+	"store": {
+		imports: why{
+			"weensydb/lock":         "the state of locks and mailboxes, which a Table owns",
+			"weensydb/lockcheck":    "locks that have an order",
+			"golang.org/x/sys/unix": "memory that the collector does not know",
+		},
+		tests: why{
+			"github.com/anishathalye/porcupine": "checks histories for linearizability",
+			"pgregory.net/rapid":                "the model test shrinks what it finds",
+		},
+		never: why{
+			"net":          "a Table knows no socket",
+			"os":           "a Table knows no file",
+			"math/rand/v2": "no randomness decides anything",
+		},
+	},
+	"lock": {
+		tests: why{
+			"pgregory.net/rapid": "the model test shrinks what it finds",
+		},
+		never: why{
+			"net":          "it knows no client",
+			"os":           "it knows no file",
+			"time":         "time is passed in",
+			"sync":         "its owner guards it",
+			"math/rand/v2": "no randomness decides anything",
+		},
+	},
+	"internal/disk": {
+		imports: why{
+			"golang.org/x/sys/unix":    "free space and file attributes",
+			"golang.org/x/sys/windows": "write-through renames",
+		},
+	},
+	"stable": {
+		imports: why{
+			"weensydb/internal/disk":           "directories, renames and free space on each platform",
+			"weensydb/lockcheck":               "its lock, and that none is held at a file call",
+			"github.com/klauspost/compress/s2": "the blocks of a snapshot are shorter, at hundreds of MB a second",
+		},
+		tests: why{
+			"weensydb/sim": "a disk that loses what was not synced",
+		},
+		never: why{
+			"net": "a log knows no socket",
+		},
+	},
+	"listen":     {},
+	"machine":    {},
+	"peer/clock": {},
+	"commit": {
+		imports: why{
+			"weensydb/machine": "its coordinator and its worker are protocol cores",
+		},
+		tests: why{
+			"weensydb/lab": "the world in which they are searched and explored, and its invariants",
+			"weensydb/sim": "the searches and explorations",
+		},
+		never: why{
+			"net":          "messages in, messages out",
+			"os":           "the log is an effect",
+			"sync":         "a core has one owner",
+			"math/rand/v2": "no randomness decides anything",
+		},
+	},
+	"lab": {
+		imports: why{
+			"weensydb/commit":     "a protocol that it shows",
+			"weensydb/peer/mutex": "another one",
+			"weensydb/machine":    "the cores of both, and flaws around them",
+			"weensydb/sim":        "the worlds",
+			"weensydb/trace":      "what a run looks like",
+		},
+	},
+	"commit/transaction": {
+		imports: why{
+			"weensydb/commit":  "all decisions are those of its coordinator",
+			"weensydb/machine": "how the coordinator is driven",
+			"weensydb/stable":  "the log of decisions",
+			"weensydb/client":  "a WeensyDB is a resource",
+		},
+		tests: why{
+			"weensydb":           "the servers between which a transfer is killed",
+			"weensydb/sim":       "a disk that loses what was not synced",
+			"go.uber.org/goleak": "no goroutine stays behind",
+		},
+	},
+	"peer/node": {
+		imports: why{
+			"weensydb/machine": "what it runs",
+			"weensydb/stable":  "what a machine persists",
+			"weensydb/listen":  "sockets that somebody has left behind, and who can reach them",
+		},
+		tests: why{
+			"weensydb/peer/mutex": "a protocol whose messages can be counted",
+			"weensydb/sim":        "a disk that refuses",
+			"go.uber.org/goleak":  "no goroutine stays behind",
+		},
+	},
+	"peer/mutex": {
+		imports: why{
+			"weensydb/machine":    "it is two cores",
+			"weensydb/peer/clock": "requests are ordered by Lamport's clock",
+		},
+		tests: why{
+			"weensydb/sim": "the world in which they are tried",
+		},
+		never: why{
+			"net":          "a core knows no socket",
+			"os":           "a core knows no file",
+			"sync":         "a core has one goroutine",
+			"math/rand/v2": "no randomness decides anything",
+		},
+	},
+	"peer": {
+		imports: why{
+			"weensydb/machine":    "the company is one, around that of the lock",
+			"weensydb/peer/mutex": "how the peers agree",
+			"weensydb/peer/node":  "it runs them over sockets",
+		},
+		tests: why{
+			"go.uber.org/goleak": "no goroutine stays behind",
+		},
+	},
+	"trace": {
+		imports: why{
+			"weensydb/internal/textio": "byte order marks and escaping",
+			"weensydb/machine":         "what nodes and messages are",
+			"weensydb/peer/clock":      "each event has its logical times",
+		},
+		tests: why{
+			"github.com/chromedp/chromedp":        "drives a Chromium in which the page is tried",
+			"github.com/chromedp/chromedp/kb":     "the keys that are pressed",
+			"github.com/chromedp/cdproto/log":     "what the browser complains of",
+			"github.com/chromedp/cdproto/network": "the page asks no network for anything",
+			"github.com/chromedp/cdproto/runtime": "exceptions of the page",
+		},
+	},
+	"sim": {
+		imports: why{
+			"weensydb/internal/quantity": "durations in fault scripts",
+			"weensydb/machine":           "the cores that live in the world",
+			"weensydb/trace":             "what a run looked like",
+		},
+		never: why{
+			"net": "nothing leaves the world",
+			"os":  "nothing leaves the world",
+		},
+	},
+	"lockcheck": {
+		never: why{
+			"net": "locks only",
+			"os":  "locks only",
+		},
+	},
+	"wire": {
+		never: why{
+			"net":  "bytes in, bytes out: no I/O",
+			"os":   "bytes in, bytes out: no I/O",
+			"time": "no clock",
+			"sync": "no state to share",
+		},
+	},
+}

@@ -1,0 +1,67 @@
+package repository
+
+// toolImports covers test suites, benchmarks, examples and build tools.
+var toolImports = map[string]room{
+	"internal/testutil/pty": {imports: why{"golang.org/x/sys/unix": "opens a pseudo-terminal"}},
+	"test/repository": {
+		tests: why{
+			"weensydb": "PROTOCOL.md's examples are played to it",
+		},
+	},
+	"examples/embed": { // a module of its own
+		imports: why{"weensydb": "it embeds the database"},
+	},
+	"examples/transfer": {
+		imports: why{
+			"weensydb/client":             "the two databases",
+			"weensydb/commit/transaction": "what it shows",
+		},
+	},
+	"bench/rival": { // this and the next ones are a module of its own
+		imports: why{
+			"weensydb/load":         "a server is a target",
+			"golang.org/x/sys/unix": "each has its processor",
+		},
+	},
+	"bench/durable": {
+		imports: why{
+			"weensydb/bench/rival":              "starts the servers",
+			"weensydb/load":                     "the load on them",
+			"github.com/hanwen/go-fuse/v2/fs":   "the disk whose syncs are slow",
+			"github.com/hanwen/go-fuse/v2/fuse": "how it is mounted",
+			"golang.org/x/sys/unix":             "what the standard library does not ask of a disk",
+		},
+	},
+	"bench/profile": { // of the module of bench
+		imports: why{
+			"weensydb":                        "the server that is profiled",
+			"weensydb/bench/rival":            "which processor it has",
+			"weensydb/load":                   "the load on it",
+			"github.com/google/pprof/profile": "reads what Go's profiler writes",
+		},
+	},
+	"bench/matrix": {
+		imports: why{
+			"weensydb/bench/rival":  "starts the servers",
+			"weensydb/load":         "the load on them",
+			"golang.org/x/sys/unix": "the echo server",
+		},
+	},
+	"test/crash": {
+		tests: why{
+			"weensydb":                          "the server that is killed",
+			"weensydb/client":                   "transfers by two prepared transactions",
+			"github.com/anishathalye/porcupine": "checks histories for linearizability",
+		},
+	},
+	"bench/hitratio":    {},
+	"internal/testutil": {}, // all tests may import it
+	"test/report":       {},
+	"test/compat": {
+		tests: why{
+			"weensydb":                    "opens the directories of a release",
+			"weensydb/peer":               "opens its peer log",
+			"weensydb/commit/transaction": "opens its transaction manager log",
+		},
+	},
+}

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"weensydb/internal/keyqueue"
+	"weensydb/internal/version"
 	"weensydb/lock"
 	"weensydb/lockcheck"
 	"weensydb/server"
@@ -19,11 +20,11 @@ import (
 )
 
 // Version of the database.
-const Version = "0.1.0"
+const Version = version.Source
 
 // protocolVersion is what the version command answers: first the memcached whose
 // protocol is spoken, since clients decide by it what they may send.
-const protocolVersion = "1.6.45-weensydb-" + Version
+var protocolVersion = "1.6.45-weensydb-" + version.String()
 
 // DB is an open database with its listeners, if it has any. Its methods may be
 // called from any goroutine.

@@ -5,6 +5,7 @@ var libraryImports = map[string]room{
 	".": {
 		imports: why{
 			"weensydb/internal/disk":     "a backup is streamed when the disk is full",
+			"weensydb/internal/version":  "the reply to version",
 			"weensydb/client":            "items, options and errors are the same inside a program and on the network",
 			"weensydb/lockcheck":         "the lock that Close waits for",
 			"weensydb/internal/keyqueue": "the order of requests for held keys",
@@ -19,6 +20,7 @@ var libraryImports = map[string]room{
 			"weensydb/sim": "a disk that loses what was not synced",
 		},
 	},
+	"internal/version": {},
 	"internal/keyqueue": {
 		imports: why{"weensydb/store": "the requests and holders", "weensydb/lockcheck": "its lock"},
 		tests:   why{"weensydb/lock": "a Table with prepared transactions"},

@@ -11,7 +11,7 @@ import (
 // Config says which server a Client speaks to, and within which limits. Only Addr
 // must be set.
 type Config struct {
-	// Addr is the server's listener for memcached's protocols, as "host:port" or
+	// Addr is the address of either listener of the server, as "host:port" or
 	// "unix:/path": 127.0.0.1:11211 unless "weensydb serve" was told otherwise.
 	Addr string
 

@@ -41,7 +41,7 @@ const (
 var (
 	errSilent  = errors.New("the server does not answer")
 	errOld     = errors.New("the server does not know the meta protocol, as memcached does since 1.6")
-	errDialect = errors.New("this listener speaks the WeensyDB dialect: give the address of the one for memcached's protocols")
+	errDialect = errors.New("this listener speaks only the WeensyDB dialect: upgrade the server or use the address of its memcache listener")
 )
 
 // dial connects, and makes sure that the server speaks memcached's protocol. room is that
@@ -59,7 +59,10 @@ func dial(ctx context.Context, c *Config, room int) (*conn, error) {
 	defer context.AfterFunc(ctx, func() { nc.Close() })()
 	n := &conn{Conn: nc, timeout: c.Timeout, room: room}
 	limit := time.AfterFunc(c.Timeout, func() { nc.Close() }) // also if bytes keep trickling in
-	if err = n.greet(); !limit.Stop() {
+	if err = n.greet(); err == errDialect && n.switchProtocol() {
+		err = n.greet()
+	}
+	if !limit.Stop() {
 		err = errSilent
 	}
 	if err != nil {
@@ -103,6 +106,21 @@ func (n *conn) greet() error {
 		n.transacts = n.transacts && r.Kind == wire.ReplyOK
 	}
 	return n.next(&r) // an older server does not know nowait, nor prepared transactions
+}
+
+// switchProtocol asks a dialect listener, which has rejected the first request of the
+// greeting, for memcached's protocol. It reports whether the server agreed.
+func (n *conn) switchProtocol() bool {
+	if _, err := n.Write(wire.Weensy.AppendProtocol(nil, protocol)); err != nil {
+		return false
+	}
+	var r wire.Reply
+	for range 5 { // mn, begin, abort, nowait, protocol
+		if n.next(&r) != nil {
+			return false
+		}
+	}
+	return r.Kind == wire.ReplyOK
 }
 
 // next waits for a reply, which is valid until it is called again.

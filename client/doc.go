@@ -10,7 +10,7 @@
 //	item, err := db.Get(ctx, "hello")
 //
 // The server is "weensydb serve", or a program that embeds the database and has a
-// listener for memcached's protocols. The package depends on the standard library only.
+// listener. The package depends on the standard library only.
 //
 // # Several items
 //

@@ -44,6 +44,12 @@ func (s *Session) answer() {
 		s.line("OK")
 	case wire.ListPrepared:
 		s.beginPrepared()
+	case wire.Help:
+		s.help()
+	case wire.Protocol:
+		s.dialect = wire.Dialect(s.req.Delta)
+		s.parser.Dialect = s.dialect
+		s.line("OK")
 	case wire.Quit:
 		s.ending = true
 	case wire.Hangup:

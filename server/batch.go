@@ -71,21 +71,25 @@ func (s *Session) newBatch() *batch {
 	return b
 }
 
-// eachQueued makes s.req each queued request in turn, until f returns false.
+// eachQueued makes s.req each queued request in turn, and s.dialect the one in which it
+// was sent, until f returns false.
 func (s *Session) eachQueued(f func(command int) bool) {
+	defer func() { s.dialect = s.parser.Dialect }()
 	if r := s.tx.recall; r != nil {
 		for i := range r.n {
-			if s.req = r.requests[i]; !f(i + 1) {
+			if s.req, s.dialect = r.requests[i], s.tx.dialects[i]; !f(i + 1) {
 				return
 			}
 		}
 		return
 	}
-	p := wire.Parser{Dialect: s.dialect, MaxItemSize: s.env.MaxItemSize}
-	for in, command := s.tx.queue, 1; len(in) > 0; command++ {
+	p := wire.Parser{MaxItemSize: s.env.MaxItemSize}
+	in := s.tx.queue
+	for i, d := range s.tx.dialects {
+		s.dialect, p.Dialect = d, d
 		n, _ := p.Next(in, &s.req)
 		in = in[n:]
-		if !f(command) {
+		if !f(i + 1) {
 			return
 		}
 	}

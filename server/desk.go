@@ -77,7 +77,7 @@ func (s *Session) atRest() bool {
 
 // leave takes back a session that is at rest.
 func (d *desk) leave(s *Session, m *memory) {
-	m.newest, m.hurried, m.proven = s.newest, s.ticket.Impatient, s.proven
+	m.dialect, m.newest, m.hurried, m.proven = s.dialect, s.newest, s.ticket.Impatient, s.proven
 	if s.waiting {
 		m.wait = &wait{s.ticket, s.req.Op, s.op.Lock}
 		s.ticket, s.waiting = nil, false

@@ -11,9 +11,10 @@ import (
 // has not come at once, parsed again at commit: until then it costs nothing but its bytes.
 // If a request has doomed it they are forgotten.
 type transaction struct {
-	began    uint64 // where its replies begin; counted as Session.base is
-	queue    []byte // lent by Buffers
-	name     string // of one that is to be prepared
+	began    uint64         // where its replies begin; counted as Session.base is
+	queue    []byte         // lent by Buffers
+	dialects []wire.Dialect // of each command in queue
+	name     string         // of one that is to be prepared
 	commands int
 	requests int // of the Table: a get has one for each key
 	recall   *recall
@@ -44,7 +45,7 @@ func (s *Session) endTransaction() {
 		tx.queue = nil
 	}
 	tx.unlearn()
-	*tx = transaction{queue: tx.queue[:0]}
+	*tx = transaction{queue: tx.queue[:0], dialects: tx.dialects[:0]}
 	transactions.Put(tx)
 	s.tx = nil
 	s.forget()
@@ -59,7 +60,7 @@ func (tx *transaction) large() bool { return tx != nil && cap(tx.queue) > smallB
 func (s *Session) queue(sent []byte) bool {
 	tx := s.tx
 	switch s.req.Op {
-	case wire.Nothing, wire.Quit, wire.Hangup:
+	case wire.Nothing, wire.Quit, wire.Hangup, wire.Help, wire.Protocol:
 		return false
 	case wire.Abort:
 		s.endTransaction()
@@ -97,7 +98,7 @@ func (s *Session) failTransaction(command int, reason string) {
 		tx.failed, tx.reason = command, reason
 	}
 	s.env.Buffers.giveBack(tx.queue)
-	tx.queue = nil
+	tx.queue, tx.dialects = nil, nil
 }
 
 // enqueue adds the request to the queue, postpones it, or says why it cannot be there.
@@ -135,6 +136,7 @@ func (s *Session) enqueue(sent []byte) (reason string) {
 		tx.queue = larger
 	}
 	tx.queue = append(tx.queue, sent...)
+	tx.dialects = append(tx.dialects, s.dialect)
 	tx.requests += n
 	return ""
 }

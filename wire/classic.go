@@ -59,7 +59,8 @@ func (p *Parser) parseMemcache(line []byte, r *Request) {
 		r.Op = Begin
 	case "quit":
 		r.Op = Quit
-	case "commit", "abort", "prepare", "prepared", "nowait", "lock", "lockall", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack":
+	case "commit", "abort", "prepare", "prepared", "nowait", "lock", "lockall", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack",
+		"help", "protocol":
 		p.parseCoordination(word, rest, r)
 	default:
 		p.parseAdmin(line, r)

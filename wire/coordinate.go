@@ -12,7 +12,7 @@ const (
 )
 
 // coordinations are the words of the requests about locks and mailboxes, and of those that
-// end transactions: the same on both listeners.
+// end transactions or concern the connection: the same on both listeners.
 var coordinations = [...]struct {
 	word string
 	op   Op
@@ -20,6 +20,7 @@ var coordinations = [...]struct {
 	{"commit", Commit}, {"abort", Abort}, {"prepare", Prepare}, {"prepared", ListPrepared}, {"nowait", NoWait},
 	{"lock", Lock}, {"lockall", Lock}, {"renew", Renew}, {"unlock", Unlock}, {"locks", Locks}, {"fence", Fence},
 	{"send", Send}, {"recv", Receive}, {"take", Take}, {"ack", Ack},
+	{"help", Help}, {"protocol", Protocol},
 }
 
 // parseCoordination parses the requests about locks and mailboxes (DIALECT.md, "Locks",
@@ -61,6 +62,10 @@ func (p *Parser) coordinate(w *words, r *Request) {
 		r.Key, r.Delta, r.Exptime = w.name(), w.lease(), w.wait()
 	case Ack:
 		r.Key, r.Delta, r.Compare = w.name(), w.number(math.MaxUint64), w.number(math.MaxUint64)
+	case Help:
+		w.rest = nil // "help set" gets the list too
+	case Protocol:
+		r.Delta = uint64(w.protocol())
 	case Prepare:
 		r.Key = w.name()
 	case Commit, Abort:
@@ -161,6 +166,16 @@ func (w *words) id() []byte {
 	id := w.next()
 	w.bad = w.bad || len(id) > 0 && CheckKey(w.dialect, id) != nil
 	return id
+}
+
+// protocol takes the name of a Dialect.
+func (w *words) protocol() Dialect {
+	name := w.next()
+	if isWord(name, Memcache.String()) {
+		return Memcache
+	}
+	w.bad = w.bad || !isWord(name, Weensy.String())
+	return Weensy
 }
 
 // NextName takes the next name from the Keys of a Lock, or returns nil.

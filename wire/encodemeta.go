@@ -126,6 +126,11 @@ func (d Dialect) AppendAbortPrepared(dst []byte, name string) []byte {
 // transaction holds its key, lest it keep those behind it waiting. The reply is ReplyOK.
 func (d Dialect) AppendNoWait(dst []byte) []byte { return appendLine(dst, "nowait") }
 
+// AppendProtocol asks a WeensyDB server to use another Dialect for the rest of the connection.
+func (d Dialect) AppendProtocol(dst []byte, to Dialect) []byte {
+	return appendLine(dst, "protocol "+to.String())
+}
+
 // AppendListPrepared asks for a ReplyHeld for each key that a prepared transaction holds, or
 // one for a transaction that holds none, and ReplyEnd.
 func (d Dialect) AppendListPrepared(dst []byte) []byte { return appendLine(dst, "prepared") }

@@ -56,6 +56,8 @@ const (
 	Ack                      // Delta: the message's number; Compare: its token
 	Quit                     // the server closes once all before it is answered
 	Hangup                   // the server closes with a log line: Err says why
+	Help                     // list the commands
+	Protocol                 // Delta: the Dialect of the requests that follow
 	opCount
 )
 
@@ -63,7 +65,7 @@ var opNames = [opCount]string{
 	"nothing", "error", "get", "set", "add", "replace", "append", "prepend", "cas", "compare-set", "delete", "incr", "decr",
 	"touch", "exch", "flush_all", "mg", "ms", "md", "ma", "me", "mn", "stats", "version", "verbosity", "cache_memlimit",
 	"metadump", "mgdump", "snapshot", "backup", "begin", "commit", "abort", "prepare", "commit", "abort", "prepared", "nowait",
-	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup",
+	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup", "help", "protocol",
 }
 
 // String returns the word of the protocol.

@@ -1,0 +1,80 @@
+package server
+
+import (
+	"strings"
+
+	"weensydb/wire"
+)
+
+const weensyHelp = `Items:
+  get KEY                 read a value
+  set KEY LEN             store the LEN bytes that follow this line
+  cas KEY OLDLEN NEWLEN   compare and swap; the old and the new bytes follow
+  delete KEY              delete an item
+  exch KEY1 KEY2          swap two values
+`
+
+const memcacheHelp = `Items (LEN bytes and a line end follow a command with LEN):
+  get|gets KEY...
+  gat|gats EXPTIME KEY...
+  set|add|replace|append|prepend KEY FLAGS EXPTIME LEN
+  cas KEY FLAGS EXPTIME LEN TOKEN
+  incr|decr KEY N
+  touch KEY EXPTIME
+  delete KEY
+  exch KEY1 KEY2
+Meta commands:
+  mg|md|ma|me KEY [FLAG...]
+  ms KEY LEN [FLAG...]
+  mn
+Administration:
+  stats [settings|items|slabs|sizes|conns|reset]
+  lru_crawler metadump|mgdump all
+  flush_all [DELAY]
+  cache_memlimit MIB
+  verbosity N
+  version
+`
+
+const sharedHelp = `Transactions:
+  begin                   queue the commands that follow
+  commit|abort [TXID]     end the open transaction, or a prepared one
+  prepare TXID            prepare the open transaction for two-phase commit
+  prepared                list the keys that prepared transactions hold
+  nowait                  fail instead of waiting for such keys
+  fence NAME TOKEN        commit only if this lock is still held
+Locks:
+  lock NAME TTL_MS [WAIT_MS [REQUEST_ID]]
+  lockall N NAME... TTL_MS [WAIT_MS [REQUEST_ID]]
+  renew NAME TOKEN TTL_MS
+  unlock NAME TOKEN
+  locks [PREFIX]
+Mailboxes:
+  send BOX LEN [REQUEST_ID]
+  recv BOX [WAIT_MS]
+  take BOX LEASE_MS [WAIT_MS]
+  ack BOX N TOKEN
+Other:
+  snapshot                write a snapshot to the data directory
+  backup [stream]         receive a snapshot, as binary data
+  protocol NAME           switch this connection to weensy or memcache
+  help                    print this list
+  quit                    close the connection
+END
+`
+
+// helpReplies fit in a small buffer, so help works when the buffer budget is used up.
+var helpReplies = [...]string{
+	wire.Weensy:   strings.ReplaceAll(weensyHelp+sharedHelp, "\n", "\r\n"),
+	wire.Memcache: strings.ReplaceAll(memcacheHelp+sharedHelp, "\n", "\r\n"),
+}
+
+// help lists the commands of the connection's protocol.
+func (s *Session) help() {
+	reply := helpReplies[s.dialect]
+	if s.require(len(reply)) {
+		s.out = append(s.out, reply...)
+	} else if s.repeat = s.postpone(); !s.repeat {
+		s.line(wire.ErrNoMemoryGet)
+	}
+}

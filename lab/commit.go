@@ -62,7 +62,7 @@ func agree(w *sim.World) error {
 		}
 	}
 	if len(first) > 1 {
-		return fmt.Errorf("%s has committed, and %s aborted", first[commit.Commit], first[commit.Abort])
+		return fmt.Errorf("node %s committed but node %s aborted", first[commit.Commit], first[commit.Abort])
 	}
 	return nil
 }
@@ -74,7 +74,7 @@ func allVoted(w *sim.World) error {
 	}
 	for _, id := range c.State().(commit.CoordinatorState).Workers {
 		if !logged(w, id, commit.Ready) {
-			return fmt.Errorf("the coordinator has committed, and %s never promised to", id)
+			return fmt.Errorf("the coordinator committed but worker %s never prepared", id)
 		}
 	}
 	return nil
@@ -98,7 +98,7 @@ func saidIsLogged(w *sim.World) error {
 			continue // presumed abort
 		}
 		if !logged(w, m.From, state) {
-			return fmt.Errorf("%s has said %s, and its log does not know", m.From, m.Kind)
+			return fmt.Errorf("node %s sent %s before logging it", m.From, m.Kind)
 		}
 	}
 	return nil
@@ -117,7 +117,7 @@ func logged(w *sim.World, id machine.NodeID, state string) bool {
 func mindKept(before, after machine.Machine) error {
 	b, a := stateOf(before), stateOf(after)
 	if b != a && (b == commit.Commit || b == commit.Abort) {
-		return fmt.Errorf("from %s to %s", b, a)
+		return fmt.Errorf("state changed from %s to %s", b, a)
 	}
 	return nil
 }
@@ -143,12 +143,12 @@ func allDecide(w *sim.World) error {
 		case state == commit.Ready:
 			return undecided(w, id, core.State().(commit.WorkerState))
 		case state != commit.Commit && state != commit.Abort && (id != coordinator || state == commit.Wait):
-			return fmt.Errorf("%s is still in %s", id, state)
+			return fmt.Errorf("node %s is still in %s", id, state)
 		}
 	}
 	if c, ok := w.Core(coordinator).(*commit.Coordinator); ok {
 		if s := c.State().(commit.CoordinatorState); s.State == commit.Commit && len(s.Silent) > 0 {
-			return errors.New("the coordinator cannot forget")
+			return errors.New("the coordinator has not finished the transaction")
 		}
 	}
 	return nil
@@ -160,5 +160,5 @@ func undecided(w *sim.World, id machine.NodeID, s commit.WorkerState) error {
 	if s.Blocked {
 		since = fmt.Sprintf(", blocked for %v so far", w.Clock(id)-s.Since)
 	}
-	return fmt.Errorf("%s is still in READY%s, and holds %v", id, since, s.Locks)
+	return fmt.Errorf("node %s is still in READY%s, and holds %v", id, since, s.Locks)
 }

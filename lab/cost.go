@@ -16,7 +16,7 @@ func costs(s *sim.Scenario, messages, writes int) *sim.Scenario {
 	s.Invariants = append(s.Invariants, sim.Invariant{Name: exactCost, Finally: func(w *sim.World) error {
 		wrong := slices.ContainsFunc(w.Script(), func(f sim.Fault) bool { return f.Do != sim.Delay || f.For > s.Faults.Delay })
 		if t := w.Tally(); !wrong && (t.Messages != messages || t.Syncs != writes) {
-			return fmt.Errorf("%d messages and %d forced writes, not %d and %d", t.Messages, t.Syncs, messages, writes)
+			return fmt.Errorf("%d messages and %d forced writes, expected %d and %d", t.Messages, t.Syncs, messages, writes)
 		}
 		return nil
 	}})

@@ -13,19 +13,19 @@ func (s *Scenario) Explain() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s\n\n", s.Name, s.Line)
 	b.WriteString(wrap("", s.Lesson))
-	fmt.Fprintf(&b, "\nIt is %s", s.Outcome())
+	fmt.Fprintf(&b, "\nExpected outcome: %s", s.Outcome())
 	if s.World.Expect != "" {
-		fmt.Fprintf(&b, ", for this does not hold: %s", s.World.Expect)
+		fmt.Fprintf(&b, ", violating the invariant %q", s.World.Expect)
 	}
 	b.WriteString(".\n\n")
 	if s.Faults != "" {
-		b.WriteString("What goes wrong:\n")
+		b.WriteString("Injected faults:\n")
 		for line := range strings.Lines(s.Faults + "\n") {
 			b.WriteString("  " + line)
 		}
 		b.WriteString("\n")
 	}
-	fmt.Fprintf(&b, "See it:\n  weensydb lab run %s\n  weensydb lab run %s --format html\n  weensydb lab check %s\n\n%s\n", s.Name, s.Name, s.Name, s.Protocol.Title)
+	fmt.Fprintf(&b, "Commands:\n  weensydb lab run %s\n  weensydb lab run %s --format html\n  weensydb lab check %s\n\n%s\n", s.Name, s.Name, s.Name, s.Protocol.Title)
 	for _, f := range s.Protocol.Facts {
 		b.WriteString(wrap(fmt.Sprintf("  %-16s", f.Name), f.Text))
 	}

@@ -6,27 +6,35 @@ const oldWrite = "pause 1 at 9ms for 100ms"
 
 var fences = &Protocol{
 	Name:   "fences",
-	Title:  "What no lock can promise, and the number that helps",
+	Title:  "Fencing tokens: rejecting writes from a stale lock holder",
 	Leases: true,
 	Facts: []Fact{
-		{"states", "those of membership-views. The file knows the fences of what was written."},
-		{"messages", "WRITE: the holder of the lock changes the file; with the fence that it was granted. REFUSE: somebody has written with a larger one."},
-		{"cost", "a number in each write, and one comparison."},
-		{"failure model", "that of membership-views. Above all: a program, or a message, can stand still for any time without noticing."},
-		{"what breaks it", "a file that cannot say no."},
-		{"the cure", "what the lock protects refuses old fences."},
+		{"states", "As in membership-views. The file records the fencing token of each write."},
+		{"messages", "WRITE: the lock holder updates the file and includes its fencing token. REFUSE: the file " +
+			"has already seen a larger token."},
+		{"cost", "One token and one comparison per write."},
+		{"failure model", "As in membership-views. In particular, a process can pause, and a message can be delayed, " +
+			"for any length of time."},
+		{"limitations", "A resource that cannot reject writes is protected only by the lease."},
+		{"remedy", "The protected resource rejects stale fencing tokens."},
 		{"source", "M. Burrows, The Chubby Lock Service for Loosely-Coupled Distributed Systems, 2006, section 2.4 (sequencers)."},
 	},
 	Scenarios: []Scenario{
 		{
-			Name: "late-write", Line: "a holder sleeps beyond its lease, and overwrites the next one's work",
-			Lesson: "Node 1 has the lock, works for 6 ms, and wants to write. Just then it stands still, for 100 ms. Its lease runs out, 2 and 3 enter one after the other, and write. Then 1 wakes up: for it no time has passed, so it writes. It learns that its lease is over a moment later, and too late. There was never more than one holder; the lock has not failed.\n\nNo lease is long enough, and looking at the clock before each write only makes the gap smaller.",
+			Name: "late-write", Line: "a paused holder outlives its lease and overwrites newer data",
+			Lesson: "Node 1 holds the lock, works for 6 ms, and pauses for 100 ms just before its write. Its " +
+				"lease expires, and nodes 2 and 3 each acquire the lock and write. Node 1 then resumes and " +
+				"writes before it notices the expiry. The lock worked correctly: there was never more than " +
+				"one valid lease.\n\nA longer lease, or a clock check before each write, narrows this race but " +
+				"cannot remove it.",
 			Faults: oldWrite,
 			World:  in(sim.Model{Pauses: 3, Clogs: 2}, short(File(false)), noLateWrite),
 		},
 		{
-			Name: "refused-write", Line: "the same, but the file refuses old fences",
-			Lesson: "Every grant has a fence, larger than all before. The holder sends it with what it writes, and the file refuses a smaller one than it has seen. The late WRITE of 1 comes back as REFUSE. WeensyDB does that for what is in it: docs/locks.md.",
+			Name: "refused-write", Line: "the file rejects the stale holder's write",
+			Lesson: "Every grant has a monotonically increasing fencing token. The holder sends it with each " +
+				"write, and the file rejects a token smaller than the largest it has seen, so node 1's late " +
+				"WRITE gets REFUSE. WeensyDB checks tokens for its own items; see docs/locks.md.",
 			Faults: oldWrite,
 			World:  in(sim.Model{Pauses: 3, Clogs: 2}, short(File(true)), ""),
 		},

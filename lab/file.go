@@ -116,7 +116,7 @@ var inOrder = sim.Invariant{Name: noLateWrite, Always: func(w *sim.World) error 
 		return nil
 	}
 	if n := len(f.Fences); n > 1 && f.Fences[n-1] < f.Fences[n-2] {
-		return fmt.Errorf("the holder with fence %d writes over what %d has written", f.Fences[n-1], f.Fences[n-2])
+		return fmt.Errorf("a write with fencing token %d overwrote one with token %d", f.Fences[n-1], f.Fences[n-2])
 	}
 	return nil
 }}

@@ -28,7 +28,7 @@ func Find(name string) (*Scenario, error) {
 			}
 		}
 	}
-	return nil, fmt.Errorf("there is no scenario %q; did you mean %s?", name, strings.Join(like(name), " or "))
+	return nil, fmt.Errorf("unknown scenario %q; did you mean %s?", name, strings.Join(like(name), " or "))
 }
 
 // like returns names that a person may have meant: those that this is a part of, or the

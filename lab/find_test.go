@@ -29,7 +29,7 @@ func TestExplain(t *testing.T) {
 		for _, f := range p.Facts {
 			names += f.Name + ", "
 		}
-		if names != "states, messages, cost, failure model, what breaks it, the cure, source, " {
+		if names != "states, messages, cost, failure model, limitations, remedy, source, " {
 			t.Errorf("%s: %s", p.Name, names)
 		}
 		for i := range p.Scenarios {

@@ -90,7 +90,7 @@ func entered(w *sim.World, id machine.NodeID) (n int) {
 
 var oneHolder = sim.Invariant{Name: oneAtATime, Always: func(w *sim.World) error {
 	if all := holders(w); len(all) > 1 {
-		return fmt.Errorf("%v are in their critical sections", all)
+		return fmt.Errorf("nodes %v are in their critical sections", all)
 	}
 	return nil
 }}
@@ -116,7 +116,7 @@ var fencesGrow = sim.Invariant{Name: newerFence, Always: func(w *sim.World) erro
 		case last == nil:
 			last = &grant
 		case grant.Fence >= last.Fence:
-			return fmt.Errorf("%d comes after %d", last.Fence, grant.Fence)
+			return fmt.Errorf("fencing token %d was granted after %d", last.Fence, grant.Fence)
 		default:
 			return nil
 		}
@@ -129,7 +129,7 @@ func allEnter(s *sim.Scenario, entries int) sim.Invariant {
 	return sim.Invariant{Name: progress, Finally: func(w *sim.World) error {
 		up := slices.DeleteFunc(waiting(w, s, entries), func(id machine.NodeID) bool { return w.Core(id) == nil })
 		if len(up) > 0 {
-			return fmt.Errorf("%v wait for ever", up)
+			return fmt.Errorf("nodes %v wait forever", up)
 		}
 		return nil
 	}}

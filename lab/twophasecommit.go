@@ -10,66 +10,94 @@ import (
 
 var twoPhaseCommit = &Protocol{
 	Name:  "two-phase-commit",
-	Title: "Two-phase commit: everywhere or nowhere",
+	Title: "Two-phase commit: atomic commit across nodes",
 	Facts: []Fact{
-		{"states", "coordinator: INIT, WAIT (for votes), COMMIT or ABORT. Worker: INIT, READY (it has voted YES, keeps its locks, and does what it is told), COMMIT or ABORT."},
-		{"messages", "PREPARE: can you commit? YES, NO: the votes. COMMIT, ABORT: the decision. ACK: done. INQUIRE: I am READY; in which state are you?"},
-		{"cost", "3N messages for N workers, and N acknowledgements: 4N. Forced writes: 2 at each worker, 1 at the coordinator. An ABORT costs the coordinator none: who finds no record says ABORT (presumed abort)."},
-		{"failure model", "Messages are lost, late and doubled; nodes crash and come back with their logs."},
-		{"what breaks it", "A coordinator that does not come back, when all workers are READY: they wait, with their locks. A disk that loses what it has synced: half a transaction."},
-		{"the cure", "Workers ask each other, which helps if one of them knows, or has not voted. Where it does not, no protocol of two phases can help: the coordinator has to be replicated."},
+		{"states", "Coordinator: INIT, WAIT (for votes), COMMIT or ABORT. Worker (participant): INIT, READY (it " +
+			"has voted YES and holds its locks until the decision), COMMIT or ABORT."},
+		{"messages", "PREPARE requests a vote. YES and NO are votes. COMMIT and ABORT announce the decision, and " +
+			"ACK acknowledges it. INQUIRE: a READY worker asks for another node's state."},
+		{"cost", "3N messages for N workers, and N acknowledgements: 4N. Forced writes: 2 at each worker, 1 " +
+			"at the coordinator. The coordinator does not log an abort, because a missing record means " +
+			"ABORT (presumed abort)."},
+		{"failure model", "Messages may be lost, delayed and duplicated. Nodes crash and restart with their logs " +
+			"intact."},
+		{"limitations", "If the coordinator fails permanently while all workers are READY, they block and keep their " +
+			"locks. A disk that loses fsynced data breaks atomicity."},
+		{"remedy", "Workers query each other, which helps if one knows the decision or has not voted. The " +
+			"remaining case requires a replicated coordinator."},
 		{"source", "J. Gray, Notes on Data Base Operating Systems, 1978; C. Mohan, B. Lindsay and R. Obermarck, Transaction Management in the R* Distributed Database Management System, 1986."},
 	},
 	Scenarios: []Scenario{
 		{
-			Name: "fault-free", Line: "two workers vote YES, and both commit",
-			Lesson: "The coordinator asks both to PREPARE. Each writes to its log that it is READY, and only then says YES: from now on it can commit, whatever happens, and may not abort. With the last YES the coordinator writes COMMIT to its log. That is the moment at which the transaction happens. 4N = 8 messages, and 2N+1 = 5 forced writes: the invariant \"the exact cost\" counts them.",
-			World:  in(sim.Model{Delay: 3 * time.Millisecond}, costs(Transaction(2), 8, 5), ""),
+			Name: "fault-free", Line: "two workers vote YES and both commit",
+			Lesson: "The coordinator sends PREPARE to both workers. Each logs a prepare record before it votes " +
+				"YES; from then on it must be able to commit and may not abort on its own. After the last " +
+				"YES, the coordinator logs COMMIT. That write is the commit point. The invariant \"the exact " +
+				"cost\" checks for 4N = 8 messages and 2N+1 = 5 forced writes.",
+			World: in(sim.Model{Delay: 3 * time.Millisecond}, costs(Transaction(2), 8, 5), ""),
 		},
 		{
-			Name: "refusal", Line: "one worker cannot, so nobody does",
-			Lesson: "Worker 2 gives up before it is asked, and votes NO. One NO is enough: the coordinator aborts, and tells 1. It writes nothing for that: who asks about a transaction of which there is no record is told ABORT.",
-			World:  in(storm, refused(Transaction(2)), ""),
+			Name: "refusal", Line: "one worker votes NO and the transaction aborts",
+			Lesson: "Worker 2 cancels before PREPARE arrives and votes NO. One NO is enough: the coordinator " +
+				"aborts and notifies worker 1. It logs nothing, because it answers ABORT for any transaction " +
+				"that has no record.",
+			World: in(storm, refused(Transaction(2)), ""),
 		},
 		{
-			Name: "lost-message", Line: "any message may be lost, and is made up for",
-			Lesson: "Here the YES of worker 1 is lost. The coordinator waits for 20 ms, and aborts. Lose another one: a lost PREPARE or vote means ABORT, a lost COMMIT or ACK is made up for, since the coordinator says COMMIT until all have acknowledged it.",
+			Name: "lost-message", Line: "the protocol tolerates the loss of any message",
+			Lesson: "Worker 1's YES is lost, so the coordinator times out after 20 ms and aborts. Try dropping " +
+				"other messages. A lost PREPARE or vote causes an abort. A lost COMMIT or ACK only causes a " +
+				"delay, because the coordinator resends COMMIT until every worker acknowledges it.",
 			Faults: "lose 1->c YES 1",
 			World:  in(sim.Model{Loss: 0.5}, Transaction(2), ""),
 		},
 		{
-			Name: "worker-crash", Line: "a worker votes and crashes, and its log remembers",
-			Lesson: "Worker 2 votes YES and crashes. Its log says READY, so it has promised to commit; when it is back it asks, and is told COMMIT. Had it voted before its log knew, it would come back in INIT, and abort what 1 has committed.",
+			Name: "worker-crash", Line: "a worker votes, crashes and recovers from its log",
+			Lesson: "Worker 2 votes YES and crashes. It recovers in READY from its prepare record, asks for the " +
+				"decision and receives COMMIT. If it had voted before logging, it would restart in INIT and " +
+				"abort a transaction that worker 1 has committed.",
 			Faults: "crash 2 after send YES 1 for 50ms",
 			World:  in(sim.Model{Crashes: 4}, Transaction(2), ""),
 		},
 		{
-			Name: "asked-in-init", Line: "a worker that has not voted is asked, and aborts: nobody needs the coordinator",
-			Lesson: "The coordinator crashes when only worker 1 has got its PREPARE. 1 is READY and must not decide by itself; it asks 2 (whose clock is slow, or it would have given up before). 2 has not voted, so nobody can have committed. It aborts, writes that down, and only then answers.",
+			Name: "asked-in-init", Line: "workers abort without the coordinator because one has not voted",
+			Lesson: "The coordinator crashes after sending PREPARE only to worker 1. Worker 1 is READY and " +
+				"cannot decide alone, so it queries worker 2, whose slow clock has kept it from timing out. " +
+				"Worker 2 has not voted, so no node can have committed. It logs an abort and then replies.",
 			Faults: "crash c after send 1\ndrift 2 by -50%",
 			World:  in(sim.Model{Drift: 0.5}, Transaction(2), ""),
 		},
 		{
-			Name: "coordinator-away", Line: "the coordinator is away when all are READY: they wait for it",
-			Lesson: "Both workers have voted, and the coordinator crashes with one vote in hand. 1 and 2 ask each other, and neither knows: they are blocked, and each still has its account locked. After 60 ms the coordinator is back. Its log has no COMMIT, so it aborts. The notice Decided says for how long each was blocked.",
+			Name: "coordinator-away", Line: "READY workers block until the coordinator restarts",
+			Lesson: "Both workers have voted, and the coordinator crashes after receiving one vote. The workers " +
+				"query each other, but neither knows the decision, so both block with their accounts locked. " +
+				"The coordinator restarts after 60 ms, finds no COMMIT record and aborts. Each Decided event " +
+				"shows how long the worker was blocked.",
 			Faults: "crash c after event 3 for 60ms",
 			World:  in(storm, Transaction(2), ""),
 		},
 		{
-			Name: "coordinator-dead", Line: "it never comes back, and they wait for ever, with their locks",
-			Lesson: "As in coordinator-away, but nobody comes back. Did the coordinator commit, and tell somebody, before it died? The workers cannot know. Either decision may be wrong, so they wait, with their accounts locked: the price of two phases. The cure is a coordinator that does not die: one that is replicated.",
+			Name: "coordinator-dead", Line: "the coordinator fails and the workers keep their locks forever",
+			Lesson: "As in coordinator-away, but the coordinator never restarts. The workers cannot know whether " +
+				"it committed before it failed. Either decision could be wrong, so they block with their " +
+				"accounts locked. This is inherent in two-phase commit; the remedy is to replicate the " +
+				"coordinator.",
 			Faults: "crash c after event 3",
 			World:  in(sim.Model{Deaths: 1}, brief(Transaction(2)), decision),
 		},
 		{
-			Name: "impatient-worker", Line: "a worker in READY aborts by itself, and half a transaction happens",
-			Lesson: "What if a worker did not wait? This one aborts when it has heard nothing for 20 ms. The COMMIT to 2 is lost; 1 commits, and 2 aborts: the money has left the one account, and has not arrived at the other.",
+			Name: "impatient-worker", Line: "a READY worker aborts on a timeout and breaks atomicity",
+			Lesson: "These workers incorrectly abort after 20 ms without a message. The COMMIT to worker 2 is " +
+				"lost, so worker 1 commits and worker 2 aborts. One account is debited and the other is " +
+				"never credited.",
 			Faults: "lose c->2 COMMIT 1",
 			World:  in(storm, impatient(Transaction(2)), agreement),
 		},
 		{
-			Name: "lying-disk", Line: "a disk loses what it has synced, and half a transaction happens",
-			Lesson: "The disk of the coordinator says that COMMIT is stable, and it is not. 1 is told, and commits. The coordinator crashes, comes back, finds no record, and tells 2 what that means: ABORT. No protocol survives a disk that lies; see what yours does when the power fails.",
+			Name: "lying-disk", Line: "a disk loses fsynced data and breaks atomicity",
+			Lesson: "The coordinator's disk acknowledges the fsync of the COMMIT record without storing it. " +
+				"Worker 1 commits. The coordinator then crashes, restarts, finds no record and sends ABORT " +
+				"to worker 2. The protocol depends on fsync, so test how your disks behave on power loss.",
 			Faults: "lie c at 0s for 20ms\nlose c->2 COMMIT 1\ncrash c after send 4 for 10ms",
 			World:  in(sim.Model{Crashes: 3, Lies: 2, Loss: 0.3}, only(agreement, Transaction(2)), agreement),
 		},

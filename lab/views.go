@@ -8,39 +8,50 @@ import (
 
 var views = &Protocol{
 	Name:   "membership-views",
-	Title:  "The same with views of who is there: the others go on",
+	Title:  "Membership views: mutual exclusion that tolerates failures",
 	Leases: true,
 	Facts: []Fact{
-		{"states", "those of Ricart and Agrawala, and for each node: OPEN, SETTLING (a lease has to end, or a view to arrive), EXCLUDED, BLOCKED (no majority answers)."},
-		{"messages", "REQUEST and REPLY, again and again until they are answered; BEAT: I am here. Each carries the sender's view: a number, and who is in it."},
-		{"cost", "2(N-1) messages an entry, and 8N(N-1) beats a lease. A view is written to disk before anybody hears of it."},
-		{"failure model", "Messages may be late, doubled and lost; nodes crash and restart, stand still, and are cut off; clocks are up to 3 % wrong. A majority must be able to talk to each other for anybody to enter."},
-		{"what breaks it", "The loss of a majority: all wait. And a holder that sleeps beyond its lease does not know it until it wakes: see fences."},
-		{"the cure", "For a lost majority there is none: two halves that both went on would both enter."},
+		{"states", "Those of Ricart and Agrawala, plus a membership state: OPEN, SETTLING (waiting for a lease " +
+			"to expire or a view to arrive), EXCLUDED, BLOCKED (no majority is reachable)."},
+		{"messages", "REQUEST and REPLY, retransmitted until answered, and the heartbeat BEAT. Each carries the " +
+			"sender's view: a number and a list of members."},
+		{"cost", "2(N-1) messages per entry and 8N(N-1) heartbeats per lease. A view is logged before it is " +
+			"announced."},
+		{"failure model", "Messages may be delayed, duplicated and lost. Nodes crash, restart, pause and are " +
+			"partitioned. Clocks drift by up to 3%. Progress requires a connected majority."},
+		{"limitations", "Without a majority, every node blocks. A holder that pauses beyond its lease does not " +
+			"notice until it resumes; see fences."},
+		{"remedy", "None for a lost majority: if both sides of a partition continued, both could hold the lock."},
 		{"source", "The algorithm of 1981, with views as in K. Birman and T. Joseph, Exploiting Virtual Synchrony in Distributed Systems, 1987, and leases as in C. Gray and D. Cheriton, Leases, 1989."},
 	},
 	Scenarios: []Scenario{
 		{
-			Name: "dead-peer", Line: "one node is dead; the others leave it out, and go on",
-			Lesson: "As in ricart-agrawala/dead-peer, node 3 is dead. After a lease without a word from it the others agree on a view without it, and need no REPLY of it any more.",
+			Name: "dead-peer", Line: "the majority excludes a failed node and continues",
+			Lesson: "As in ricart-agrawala/dead-peer, node 3 fails. After one lease period without a message " +
+				"from it, the others agree on a view that excludes it and no longer need its REPLY.",
 			Faults: "crash 3 at 2ms",
 			World:  in(sim.Model{Deaths: 1}, short(Views(3, 1)), ""),
 		},
 		{
-			Name: "partition", Line: "a minority is cut off and stands still; the majority goes on",
-			Lesson: "Node 3 can talk to nobody for 120 ms. It says BLOCKED: it cannot know whether the others are dead, or enter without it. They do. When the cut has healed, 3 comes back by a new view.",
+			Name: "partition", Line: "a partitioned minority blocks while the majority continues",
+			Lesson: "Node 3 is partitioned for 120 ms. It reports BLOCKED, because it cannot tell whether the " +
+				"others have failed or are continuing without it. When the partition heals, node 3 rejoins " +
+				"in a new view.",
 			Faults: "cut 3<->* at 2ms for 120ms",
 			World:  in(sim.Model{Cuts: 2}, short(Views(3, 1)), ""),
 		},
 		{
-			Name: "storm", Line: "loss, delay, crashes and cuts, all at once, until the storm is over",
-			Lesson: "Everything that the failure model allows. While it lasts perhaps nobody enters, but never two; and when it is over all do.",
+			Name: "storm", Line: "message loss, delays, crashes and partitions combined",
+			Lesson: "This stress test combines every fault in the failure model. While faults occur, progress " +
+				"may stop, but mutual exclusion holds. Once they end, every node acquires the lock.",
 			Faults: "lose 1->2 REQUEST 1\ncrash 2 at 5ms for 30ms\ncut 1->3 at 20ms for 40ms\nrepeat 3->1 REPLY 1 by 50ms",
 			World:  in(sim.Model{Loss: 0.3, Repeat: 0.3, Delay: 20 * time.Millisecond, Drift: 0.03, Crashes: 2, Pauses: 1, Cuts: 1}, short(Views(3, 1)), ""),
 		},
 		{
-			Name: "lost-majority", Line: "two of three are dead, and the last one waits for them",
-			Lesson: "Node 1 hears from nobody. For all it knows the two others are well, and one of them holds the lock. So it waits. No protocol can do better without somebody who knows for certain who is dead.",
+			Name: "lost-majority", Line: "two of three nodes fail and the third blocks",
+			Lesson: "Node 1 receives no messages. The other two could be alive behind a partition, with one " +
+				"holding the lock, so it must wait. No protocol can do better without a perfect failure " +
+				"detector.",
 			Faults: "crash 2 at 0s\ncrash 3 at 0s",
 			World:  in(sim.Model{Deaths: 2}, short(Views(3, 1)), progress),
 		},

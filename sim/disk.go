@@ -12,7 +12,7 @@ import (
 var ErrCrashed = errors.New("sim: the disk has crashed")
 
 // errCrashing is the ErrCrashed of the operation at which it happens.
-var errCrashing = fmt.Errorf("%w just now", ErrCrashed)
+var errCrashing = fmt.Errorf("%w during this operation", ErrCrashed)
 
 // File is an open file: the same type as stable.File, by the same words. Neither
 // package imports the other, so that stable's tests can have a Disk.

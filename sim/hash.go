@@ -16,7 +16,7 @@ func hash(v any) uint64 { return hashValue(reflect.ValueOf(v), maxDepth) }
 
 func hashValue(v reflect.Value, depth int) uint64 {
 	if depth == 0 {
-		panic(fmt.Sprintf("sim: a %v that has no end", v.Type()))
+		panic(fmt.Sprintf("sim: cannot hash %v: cyclic or nested too deeply", v.Type()))
 	}
 	h := uint64(v.Kind())
 	switch v.Kind() {

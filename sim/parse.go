@@ -70,7 +70,7 @@ func (s *Scenario) Parse(text string) (Script, error) {
 
 // parse reads one fault. If no form fits, the error is of the one that fits longest.
 func (s *Scenario) parse(words []string) (Fault, error) {
-	furthest, reason := 0, errors.New("unknown: there are lose, delay, repeat, crash, pause, cut, clog, lie and drift")
+	furthest, reason := 0, errors.New("unknown fault: expected lose, delay, repeat, crash, pause, cut, clog, lie or drift")
 	for _, form := range forms {
 		f, fits, err := s.match(strings.Fields(form), words)
 		if err == nil {
@@ -97,14 +97,14 @@ func (s *Scenario) match(form, words []string) (f Fault, fits int, err error) {
 		case name == strings.ToUpper(name):
 			err = s.fill(&f, name, words[i])
 		case name != words[i]:
-			err = fmt.Errorf("%q in place of %q", words[i], name)
+			err = fmt.Errorf("found %q, expected %q", words[i], name)
 		}
 		if err != nil {
 			return f, i, err
 		}
 	}
 	if len(words) > len(form) {
-		err = fmt.Errorf("%q is too much", words[len(form)])
+		err = fmt.Errorf("unexpected %q", words[len(form)])
 	}
 	return f, len(form), err
 }
@@ -132,12 +132,12 @@ func (s *Scenario) fill(f *Fault, name, word string) (err error) {
 	case "EFFECT":
 		f.What = word
 		if !slices.Contains(effectNames[:], word) {
-			return fmt.Errorf("%q is none of %s", word, strings.Join(effectNames[:], ", "))
+			return fmt.Errorf("%q is not one of %s", word, strings.Join(effectNames[:], ", "))
 		}
 	case "COUNT":
 		n, err := strconv.ParseUint(word, 10, 64)
 		if err != nil || n == 0 || n > maxCount {
-			return fmt.Errorf("%q is no number from 1 to %d", word, maxCount)
+			return fmt.Errorf("%q is not a number from 1 to %d", word, maxCount)
 		}
 		f.Count = int(n)
 	case "MOMENT":
@@ -145,13 +145,13 @@ func (s *Scenario) fill(f *Fault, name, word string) (err error) {
 	case "LENGTH":
 		f.For, err = parseTime(word)
 		if err == nil && f.For == 0 && f.Do != Delay && f.Do != Repeat { // 0 is how a Fault says for ever
-			err = fmt.Errorf("%q is no length; without one it is for ever", word)
+			err = fmt.Errorf("%q is not a positive duration; omit it for a permanent fault", word)
 		}
 	case "PERCENT":
 		number, ok := strings.CutSuffix(word, "%")
 		drift, err := strconv.ParseFloat(number, 64)
 		if !ok || err != nil || !(math.Abs(drift) <= maxDrift) { // it may be no number
-			return fmt.Errorf("%q is no percentage from -%d%% to %d%%", word, maxDrift, maxDrift)
+			return fmt.Errorf("%q is not a percentage from -%d%% to %d%%", word, maxDrift, maxDrift)
 		}
 		f.Drift = drift
 	}
@@ -161,7 +161,7 @@ func (s *Scenario) fill(f *Fault, name, word string) (err error) {
 func parseTime(word string) (time.Duration, error) {
 	d, err := quantity.Duration(word)
 	if err != nil || d < 0 || d > maxDuration {
-		return 0, fmt.Errorf("%q is no time such as 5ms, of a day at most", word)
+		return 0, fmt.Errorf("%q is not a duration from 0 to 24h, such as 5ms", word)
 	}
 	return d, nil
 }
@@ -173,7 +173,7 @@ func (s *Scenario) known(names string, several bool) error {
 	}
 	for name := range strings.SplitSeq(names, ",") {
 		if !slices.Contains(s.Nodes, machine.NodeID(name)) {
-			return fmt.Errorf("there is no node %q in %v", name, s.Nodes)
+			return fmt.Errorf("unknown node %q: the nodes are %v", name, s.Nodes)
 		}
 		if !several && name != names {
 			return fmt.Errorf("%q is more than one node", names)

@@ -51,5 +51,5 @@ func (w *World) describe(c choice) string {
 	default:
 		what = fmt.Sprintf("restart of %s", w.nodes[w.target(h)].id)
 	}
-	return what + [...]string{"", ", which is lost", ", which will come again"}[c.how]
+	return what + [...]string{"", ", which is lost", ", which is duplicated"}[c.how]
 }

@@ -114,7 +114,7 @@ func (r Result) Err(s *Scenario) error {
 	case r.First == nil && s.Expect == "":
 		return nil
 	case r.First == nil:
-		return fmt.Errorf("%s: %q held in all of %d runs, and should not", s.Title, s.Expect, r.Runs)
+		return fmt.Errorf("%s: %q held in all %d runs, but a violation was expected", s.Title, s.Expect, r.Runs)
 	case r.First.Invariant == s.Expect:
 		return nil
 	}

@@ -86,7 +86,7 @@ func TestExpect(t *testing.T) {
 		err    string
 	}{
 		{sound, "", ""},
-		{sound, "each once", "held in all of"},
+		{sound, "each once", "held in all"},
 		{gullible, "each once", ""},
 		{gullible, "", "does not hold"},
 		{gullible, "totals grow", "does not hold"},

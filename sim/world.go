@@ -249,7 +249,7 @@ func (w *World) index(id machine.NodeID) int {
 			return i
 		}
 	}
-	panic(fmt.Sprintf("there is no node %q", id))
+	panic(fmt.Sprintf("unknown node %q", id))
 }
 
 func (w *World) node(id machine.NodeID) *node { return &w.nodes[w.index(id)] }

@@ -72,7 +72,7 @@ func TestEnd(t *testing.T) {
 		t.Error(f)
 	}
 	s.Commands = []Command{{Node: "1", Do: "go"}}
-	if f := NewWorld(s).Run(0); f == nil || !strings.Contains(f.Error(), `there is no node "nobody"`) {
+	if f := NewWorld(s).Run(0); f == nil || !strings.Contains(f.Error(), `unknown node "nobody"`) {
 		t.Error(f)
 	}
 	steps := 0

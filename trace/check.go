@@ -40,14 +40,14 @@ type checker struct {
 func (c *checker) header(h Header) error {
 	switch {
 	case h.Version != 1:
-		return fmt.Errorf("version %d, not 1", h.Version)
+		return fmt.Errorf("unsupported version %d, expected 1", h.Version)
 	case len(h.Nodes) == 0 || len(h.Nodes) > maxNodes:
-		return fmt.Errorf("%d nodes, not 1 to %d", len(h.Nodes), maxNodes)
+		return fmt.Errorf("%d nodes, expected 1 to %d", len(h.Nodes), maxNodes)
 	}
 	c.nodes, c.count, c.last = map[machine.NodeID]int{}, make([]uint64, len(h.Nodes)), make([]clock.Vector, len(h.Nodes))
 	for i, n := range h.Nodes {
 		if n == "" || c.has(n) {
-			return fmt.Errorf("node %q is without a name, or there twice", n)
+			return fmt.Errorf("empty or duplicate node name %q", n)
 		}
 		c.nodes[n] = i
 	}
@@ -63,17 +63,17 @@ func (c *checker) event(e Event) error {
 	withMessage := slices.Contains([]Kind{Send, Receive, Lose}, e.Kind)
 	switch {
 	case e.Seq != c.seq+1:
-		return fmt.Errorf("its number is %d", e.Seq)
+		return fmt.Errorf("unexpected sequence number %d", e.Seq)
 	case e.Time < c.time:
-		return fmt.Errorf("%v is before the last event", e.Time)
+		return fmt.Errorf("time %v is before the previous event", e.Time)
 	case e.Node != "" && !c.has(e.Node):
-		return fmt.Errorf("there is no node %q", e.Node)
+		return fmt.Errorf("unknown node %q", e.Node)
 	case e.Kind == "":
-		return errors.New("it has no kind")
+		return errors.New("missing event kind")
 	case withMessage != (e.Message != nil):
-		return fmt.Errorf("%s, and message: %t", e.Kind, e.Message != nil)
+		return fmt.Errorf("event kind %s does not match its message field (present: %t)", e.Kind, e.Message != nil)
 	case withMessage && !(c.has(e.Message.From) && c.has(e.Message.To)):
-		return fmt.Errorf("a message from %q to %q", e.Message.From, e.Message.To)
+		return fmt.Errorf("unknown node in a message from %q to %q", e.Message.From, e.Message.To)
 	}
 	c.seq, c.time = e.Seq, e.Time
 	return c.vector(e)
@@ -84,7 +84,7 @@ func (c *checker) event(e Event) error {
 func (c *checker) vector(e Event) error {
 	if e.Node == "" {
 		if e.Vector != nil {
-			return errors.New("it has a vector, and no node")
+			return errors.New("vector clock without a node")
 		}
 		return nil
 	}
@@ -95,7 +95,7 @@ func (c *checker) vector(e Event) error {
 		sound = sound && n <= c.count[node]
 	}
 	if !sound {
-		return fmt.Errorf("the vector %v cannot follow %v", e.Vector, c.last[i])
+		return fmt.Errorf("vector clock %v cannot follow %v", e.Vector, c.last[i])
 	}
 	c.last[i] = e.Vector
 	return nil

@@ -53,7 +53,7 @@ func WriteMermaid(w io.Writer, t Trace) error {
 		}
 	}
 	if more > 0 {
-		fmt.Fprintf(buffered, "    Note over %s: %s\n", everybody, mermaidText(fmt.Sprintf("cut here: %d more messages", more)))
+		fmt.Fprintf(buffered, "    Note over %s: %s\n", everybody, mermaidText(fmt.Sprintf("truncated: %d more messages", more)))
 	}
 	return buffered.Flush()
 }

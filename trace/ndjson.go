@@ -64,9 +64,9 @@ func Read(r io.Reader) (Trace, error) {
 	case lines.Err() != nil:
 		return Trace{}, fmt.Errorf("trace: line %d: %w", number, lines.Err())
 	case limited.N == 0:
-		return Trace{}, fmt.Errorf("trace: line %d: it is longer than %d bytes", number, maxText)
+		return Trace{}, fmt.Errorf("trace: line %d: input is longer than %d bytes", number, maxText)
 	case number == 1:
-		return Trace{}, errors.New("trace: line 1: there is none")
+		return Trace{}, errors.New("trace: line 1: missing header")
 	}
 	return t, nil
 }
@@ -99,7 +99,7 @@ func decode(line []byte, into any) error {
 		return err
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return errors.New("there is more behind the object")
+		return errors.New("unexpected data after the JSON object")
 	}
 	return nil
 }

@@ -20,16 +20,16 @@ func TestRead(t *testing.T) {
 	}
 	header, events, _ := strings.Cut(text, "\n")
 	for name, c := range map[string]struct{ text, fault string }{
-		"empty":           {"", "line 1: there is none"},
+		"empty":           {"", "line 1: missing header"},
 		"no JSON":         {"seq\n", "line 1: invalid character"},
 		"a header only":   {header, ""},
 		"no header":       {events, "line 1: json: unknown field"},
-		"an old version":  {`{"version":0,"nodes":["1"]}`, "line 1: version 0"},
+		"an old version":  {`{"version":0,"nodes":["1"]}`, "line 1: unsupported version 0"},
 		"a typing error":  {strings.Replace(text, `"kind":"start"`, `"kid":"start"`, 1), `line 2: json: unknown field "kid"`},
 		"half a line":     {text[:len(text)/2], "unexpected EOF"},
-		"two in a line":   {header + header, "line 1: there is more"},
+		"two in a line":   {header + header, "line 1: unexpected data"},
 		"a line is lost":  {strings.Replace(text, "\n", "\n\n", 1), "line 2: EOF"},
-		"an event twice":  {text + `{"seq":1,"kind":"start"}`, "line 45: its number is 1"},
+		"an event twice":  {text + `{"seq":1,"kind":"start"}`, "line 45: unexpected sequence number 1"},
 		"a line too long": {header + "\n" + strings.Repeat(" ", 1<<20), "line 2: bufio.Scanner: token too long"},
 	} {
 		_, err := trace.Read(strings.NewReader(c.text))

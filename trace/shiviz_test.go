@@ -73,7 +73,7 @@ func TestShiViz(t *testing.T) {
 	}
 	log := written(t, "shiviz", sample())
 	for name, broken := range map[string]string{
-		"an event is missing":  strings.Replace(log, "1 {\"1\":2}\nis asked: lock\n", "", 1),
+		"an event is missing":  strings.Replace(log, "1 {\"1\":2}\ncommand: lock\n", "", 1),
 		"a clock runs ahead":   strings.Replace(log, `2 {"1":3,"2":2}`, `2 {"1":9,"2":2}`, 1),
 		"an event is no event": strings.Replace(log, "1 {", "1  {", 1),
 		"a clock goes back":    strings.Replace(log, `2 {"1":4,"2":7,"3":5}`, `2 {"1":2,"2":7,"3":5}`, 1),

@@ -124,7 +124,7 @@ func (r *Recorder) changed(node int, state any) any {
 	}
 	text, err := json.Marshal(state)
 	if err != nil {
-		panic("a state that is no JSON: " + err.Error()) // the contract of machine.Machine
+		panic("cannot encode state as JSON: " + err.Error()) // the contract of machine.Machine
 	}
 	if string(text) == r.states[node] {
 		return nil

@@ -12,7 +12,7 @@ func (e Event) String() string {
 	case Start:
 		return "starts"
 	case Command:
-		return "is asked: " + e.Text
+		return "command: " + e.Text
 	case Send:
 		return fmt.Sprintf("sends %s to %s", m.Kind, m.To)
 	case Receive:
@@ -24,13 +24,13 @@ func (e Event) String() string {
 	case Persist:
 		return "syncs its log"
 	case Notify:
-		return "says: " + e.Text
+		return "reports: " + e.Text
 	case Crash:
 		return "crashes"
 	case Pause:
-		return "stands still"
+		return "pauses"
 	case Resume:
-		return "goes on"
+		return "resumes"
 	case Violation:
 		return "violated: " + e.Text
 	case Cut:

@@ -78,7 +78,7 @@ func add(account string, amount int64) func(*client.Tx) error {
 			return err
 		}
 		if balance += amount; balance < 0 {
-			return fmt.Errorf("%s has not enough", account)
+			return fmt.Errorf("%s has insufficient funds", account)
 		}
 		return tx.Set(account, strconv.AppendInt(nil, balance, 10))
 	}

@@ -75,16 +75,16 @@ function words(e) {
   const m = e.message, text = e.text ?? "";
   switch (e.kind) {
     case "start": return ["starts", "", ""];
-    case "command": return ["is asked: ", text, ""];
+    case "command": return ["command: ", text, ""];
     case "send": return ["sends ", m.kind, ` to ${m.to}`];
     case "receive": return ["receives ", m.kind, ` from ${m.from}`];
     case "lose": return ["", m.kind, ` from ${m.from} to ${m.to} is lost`];
     case "timer": return ["timer: ", text, ""];
     case "persist": return ["syncs its log", "", ""];
-    case "notify": return ["says: ", text, ""];
+    case "notify": return ["reports: ", text, ""];
     case "crash": return ["", "crashes", ""];
-    case "pause": return ["", "stands still", ""];
-    case "resume": return ["", "goes on", ""];
+    case "pause": return ["", "pauses", ""];
+    case "resume": return ["", "resumes", ""];
     case "violation": return ["violated: ", text, ""];
     case "cut": return ["", text, ""];
     case "heal": return ["healed: ", text, ""];

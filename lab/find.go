@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/agnivade/levenshtein"
 )
 
 // Names returns the names of all scenarios, in their order.
@@ -32,27 +34,14 @@ func Find(name string) (*Scenario, error) {
 }
 
 // like returns names that a person may have meant: those that this is a part of, or the
-// one with nearly the same letters.
+// nearest one by edit distance.
 func like(name string) []string {
 	const some = 3
 	names := Names()
 	if parts := slices.DeleteFunc(slices.Clone(names), func(n string) bool { return !strings.Contains(n, name) }); len(parts) > 0 {
 		return parts[:min(len(parts), some)]
 	}
-	return []string{slices.MinFunc(names, func(a, b string) int { return cmp.Compare(difference(a, name), difference(b, name)) })}
-}
-
-// difference counts the letters that one of two words has and the other has not.
-func difference(a, b string) (sum int) {
-	var count [256]int
-	for i := range len(a) {
-		count[a[i]]++
-	}
-	for i := range len(b) {
-		count[b[i]]--
-	}
-	for _, n := range count {
-		sum += max(n, -n)
-	}
-	return sum
+	return []string{slices.MinFunc(names, func(a, b string) int {
+		return cmp.Compare(levenshtein.ComputeDistance(a, name), levenshtein.ComputeDistance(b, name))
+	})}
 }

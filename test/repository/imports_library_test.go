@@ -130,6 +130,8 @@ var libraryImports = map[string]room{
 			"weensydb/machine":    "the cores of both, and flaws around them",
 			"weensydb/sim":        "the worlds",
 			"weensydb/trace":      "what a run looks like",
+
+			"github.com/agnivade/levenshtein": "suggestions for a misspelled scenario",
 		},
 	},
 	"commit/transaction": {

@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"weensydb/internal/freeport"
 	"weensydb/load"
 )
 
@@ -34,12 +35,12 @@ const StartTimeout = 30 * time.Second
 // Start starts r with its data in dir, and returns when it answers. It runs on the
 // processors of the calling thread: see On.
 func (r Rival) Start(dir string, timeout time.Duration) (*Server, error) {
-	listener, err := net.Listen("tcp4", "127.0.0.1:0")
+	addr, release, err := freeport.Reserve()
 	if err != nil {
 		return nil, err
 	}
-	listener.Close() // the port is free now, and nobody else is likely to get it
-	s := &Server{Rival: r, addr: listener.Addr().String(), exited: make(chan struct{})}
+	defer release() // by then the server holds the port, or has exited
+	s := &Server{Rival: r, addr: addr, exited: make(chan struct{})}
 	_, port, _ := net.SplitHostPort(s.addr)
 	args := r.args(dir, port)
 	s.cmd = exec.Command(args[0], args[1:]...)

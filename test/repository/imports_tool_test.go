@@ -19,8 +19,9 @@ var toolImports = map[string]room{
 	},
 	"bench/rival": { // this and the next ones are a module of its own
 		imports: why{
-			"weensydb/load":         "a server is a target",
-			"golang.org/x/sys/unix": "each has its processor",
+			"weensydb/internal/freeport": "a port for each server",
+			"weensydb/load":              "a server is a target",
+			"golang.org/x/sys/unix":      "each has its processor",
 		},
 	},
 	"bench/durable": {
@@ -55,8 +56,11 @@ var toolImports = map[string]room{
 		},
 	},
 	"bench/hitratio":    {},
-	"internal/testutil": {}, // all tests may import it
-	"test/report":       {},
+	"internal/freeport": {},
+	"internal/testutil": { // all tests may import it
+		imports: why{"weensydb/internal/freeport": "ports for tests"},
+	},
+	"test/report": {},
 	"test/compat": {
 		tests: why{
 			"weensydb":                    "opens the directories of a release",

@@ -35,6 +35,7 @@ func (l *Log) saveControl(claim bool) error {
 	if err := c.save(l.controlFile); err != nil {
 		return err
 	}
+	l.warnOfExhaustion(&c)
 	l.mu.Lock()
 	l.control = c
 	if l.kept.saved != nil && !l.uncut() {

@@ -34,6 +34,7 @@ type Log struct {
 	batches     int64  // written
 	woken       []func()
 	postponed   func() error // the writes of Open, while they find no space
+	fewNumbers  bool         // see warnOfExhaustion
 
 	mu       lockcheck.Mutex // guards the rest
 	err      error           // why nothing becomes stable any more

@@ -13,6 +13,7 @@ const (
 	// Full: the disk is full. The log tries on by itself, and later reservations
 	// succeed when there is room. Or a segment cannot hold the record beside all that
 	// is pledged, which may be so for days: nobody should wait for that.
+	// Or all 2^48 positions or IDs are used, which is permanent.
 	Full
 	// TooBig: no segment can hold such a record, or no claim so many IDs.
 	TooBig
@@ -99,7 +100,7 @@ func (l *Log) judge(r Reservation) Verdict {
 	switch {
 	case l.err != nil || l.closing:
 		return Broken
-	case l.outOfSpace():
+	case l.outOfSpace(), l.exhausted(sum):
 		return Full
 	case l.next+sum.records-1 > l.control.positions || l.nextID+sum.ids-1 > l.control.ids:
 		return Wait

@@ -29,8 +29,8 @@ type RestoreOptions struct {
 // is checked; an error leaves no log, and lets none begin there: Open gives ErrRestore
 // until a restore has succeeded. The log has an identity of its own, and its
 // numbers are above those that were given before the backup was taken, and above 2^40
-// more. The error is ErrNotEmpty if the directory holds anything, and a *DamageError
-// if the backup is not what was written.
+// more. The error is ErrNotEmpty if the directory holds anything, a *DamageError
+// if the backup is not what was written, and ErrExhausted if its numbers are too high.
 func RestoreTo(o RestoreOptions, backup io.Reader) (SnapshotInfo, error) {
 	directory := o.FS
 	if directory == nil {
@@ -107,6 +107,9 @@ func checkEmpty(fs FS) error {
 func restoreSnapshot(file File, identity uint64, o *RestoreOptions, backup io.Reader) (info SnapshotInfo, err error) {
 	to := &stepWriter{file: file}
 	info, err = VerifySnapshot(io.TeeReader(backup, to), o.Path, o.Workers)
+	if err == nil {
+		err = info.CheckRestorable()
+	}
 	if err != nil {
 		return info, err
 	}

@@ -62,6 +62,9 @@ func (c *backupCommand) Run(s *session) error {
 	if err == nil {
 		b, err = s.download(conn, to, nil)
 	}
+	if err == nil {
+		s.warnIfNotRestorable(&b)
+	}
 	if file == nil {
 		return err
 	}

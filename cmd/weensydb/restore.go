@@ -41,10 +41,21 @@ func (c *restoreCommand) Run(s *session) error {
 	switch {
 	case errors.Is(err, stable.ErrInUse):
 		return refused("%s is in use by a server", c.Dir)
+	case errors.Is(err, stable.ErrExhausted):
+		return refused("%s is intact but cannot be restored: %w. %s", in.name, err, importAdvice)
 	case err != nil:
 		return explainBackup(in.name, err)
 	}
 	return s.say(fmt.Sprintf("%s: position %d, %d bytes; start it with 'weensydb serve --dir %s'", c.Dir, info.Position, info.Size, c.Dir), nil)
+}
+
+const importAdvice = "To load its items, start a server in a new directory and run 'weensydb inspect --records FILE | weensydb import'"
+
+// warnIfNotRestorable warns of an intact backup that restore would refuse.
+func (s *session) warnIfNotRestorable(b *backup) {
+	if err := b.CheckRestorable(); err != nil {
+		fmt.Fprintf(s.stderr, "weensydb: warning: this backup cannot be restored: %v. %s\n", err, importAdvice)
+	}
 }
 
 // checkRestore reports why a directory cannot be made.
@@ -85,6 +96,9 @@ func (c *verifyCommand) Run(s *session) error {
 	}
 	if !isDir {
 		b, err := s.readBackupFile(c.Path, nil)
+		if err == nil {
+			s.warnIfNotRestorable(&b)
+		}
 		return s.conclude(backupVerdict(&b, err), err)
 	}
 	in, err := s.inspect(c.Path, &dump{silent: true}, true)

@@ -29,7 +29,11 @@ func (s *Session) answer() {
 	case wire.Snapshot, wire.Backup:
 		s.transfer = newTransfer(s.req.Op == wire.Backup, s.wake)
 		s.transfer.Unsized = bytes.EqualFold(s.req.Arg, []byte("stream"))
-		s.env.Executor.Snapshot(s.transfer)
+		if s.transfer.WithBytes {
+			s.env.startBackup(s.transfer)
+		} else {
+			s.env.Executor.Snapshot(s.transfer)
+		}
 	case wire.Begin:
 		s.beginTransaction()
 		s.line("OK")

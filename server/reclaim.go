@@ -14,7 +14,7 @@ const (
 	stallRequest                  // the rest of a request
 	stallReply                    // the client to read
 	stallTransaction              // the next command of a transaction
-	stallWait                     // a lock, a message or a held key
+	stallWait                     // a lock, a message, a held key or the end of another backup
 	stallQueued                   // the same, for a small request that is still in optional buffers; never reclaimed
 	stallIdle                     // the next request; it holds only optional buffers
 )

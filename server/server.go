@@ -40,6 +40,7 @@ type env struct {
 	Config
 	stats     stats
 	hangups   hangups
+	backups   backups
 	someConns func(place int, found []*client) (n, next int) // see roster.some
 	aborted   atomic.Bool                                    // the log has failed; see Session.abort
 }

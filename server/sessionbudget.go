@@ -108,6 +108,11 @@ func (s *Session) stall() stall {
 			return stallQueued
 		}
 		return stallWait
+	case s.transfer != nil && s.transfer.queued.Load():
+		if !s.acquired && len(s.in)-s.begin <= smallBuffer && s.holding() <= 3*deskSize {
+			return stallQueued
+		}
+		return stallWait
 	case s.waiting || s.transfer != nil || s.Stuck():
 		return notStalled
 	case s.tx.large():
@@ -168,6 +173,9 @@ func (s *Session) release() error {
 		s.failTransaction(max(1, s.tx.commands), wire.ErrNoMemory)
 	case stallWait:
 		s.GiveUp()
+		if s.transfer != nil && s.env.backups.withdraw(s.transfer) {
+			s.transfer.Fail(errManyBackups)
+		}
 	}
 	s.revoked = true
 	s.env.stats.reclaimed[reason].Add(1)

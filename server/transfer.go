@@ -1,6 +1,9 @@
 package server
 
 import (
+	"sync/atomic"
+	"time"
+
 	"weensydb/lockcheck"
 	"weensydb/wire"
 )
@@ -17,6 +20,9 @@ type Transfer struct {
 	wake  func()
 	taken chan struct{} // holds one token: the piece has been taken, or nobody will
 
+	ended  func()      // called, perhaps repeatedly, when the database has finished; see backups
+	queued atomic.Bool // it is in backups.waiting
+
 	mu        lockcheck.Mutex // guards the rest
 	failure   string          // the line that says why there is no more
 	known     bool            // position and size are
@@ -24,12 +30,13 @@ type Transfer struct {
 	position  uint64
 	size      int64
 	piece     []byte
-	over      bool // the last piece has been put
-	closed    bool // the session has gone
+	offered   time.Time // when piece was put
+	over      bool      // the last piece has been put
+	closed    bool      // the session has gone, or the transfer was cancelled
 }
 
 func newTransfer(withBytes bool, wake func()) *Transfer {
-	return &Transfer{WithBytes: withBytes, wake: wake, taken: make(chan struct{}, 1)}
+	return &Transfer{WithBytes: withBytes, wake: wake, ended: func() {}, taken: make(chan struct{}, 1)}
 }
 
 // Announce tells which snapshot it is, and its size in bytes.
@@ -44,13 +51,17 @@ func (t *Transfer) Announce(position uint64, size int64) {
 // false if the session has gone.
 func (t *Transfer) Put(piece []byte) bool {
 	t.mu.Lock()
-	t.piece = piece
+	t.piece, t.offered = piece, time.Now()
 	t.mu.Unlock()
 	t.wake()
 	<-t.taken
 	t.mu.Lock()
-	defer t.mu.Unlock()
-	return !t.closed
+	closed := t.closed
+	t.mu.Unlock()
+	if closed {
+		t.ended()
+	}
+	return !closed
 }
 
 // Done says that all pieces have been put.
@@ -58,6 +69,7 @@ func (t *Transfer) Done() {
 	t.mu.Lock()
 	t.over = true
 	t.mu.Unlock()
+	t.ended()
 	t.wake()
 }
 
@@ -67,6 +79,7 @@ func (t *Transfer) Fail(line string) {
 	t.mu.Lock()
 	t.failure = line
 	t.mu.Unlock()
+	t.ended()
 	t.wake()
 }
 
@@ -76,6 +89,22 @@ func (t *Transfer) close() {
 	t.closed = true
 	t.mu.Unlock()
 	t.release()
+}
+
+// blockedSince returns when the piece was put that the session has not taken, if there is one.
+func (t *Transfer) blockedSince() (time.Time, bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.offered, t.piece != nil && !t.closed
+}
+
+// cancel makes Put fail. The session closes the connection when its output has been sent.
+func (t *Transfer) cancel() {
+	t.mu.Lock()
+	t.failure, t.piece, t.closed = errManyBackups, nil, true
+	t.mu.Unlock()
+	t.release()
+	t.wake()
 }
 
 func (t *Transfer) release() {
@@ -139,6 +168,7 @@ func (s *Session) takePiece(piece []byte) {
 }
 
 func (s *Session) endTransfer() {
+	s.env.backups.withdraw(s.transfer)
 	s.transfer.close()
 	s.transfer = nil
 }

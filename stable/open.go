@@ -167,7 +167,7 @@ func (l *Log) report(s *scan) {
 	if c := s.found.Cut; c.Bytes > 0 {
 		l.options.Logger.Warn("the end of the log was torn: a batch was being written when the process or the machine stopped; nobody was told that it is durable; it is overwritten with zeros",
 			"file", c.File, "offset", c.Offset, "bytes", c.Bytes, "last position", s.last)
-	} else if !l.control.clean && s.last > 0 {
+	} else if !l.control.clean && s.last > 0 && len(s.segments) > 0 { // a restore leaves no segment
 		l.options.Logger.Info("the log was not closed, and its last batch is whole", "last position", s.last)
 	}
 }

@@ -3,6 +3,8 @@ package stable
 import (
 	"bytes"
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 
 	"weensydb/sim"
@@ -30,5 +32,20 @@ func TestRestoreFails(t *testing.T) {
 			t.Error("restored again:", err)
 		}
 		open(t, Options{FS: d, SegmentSize: 4 << 10}).Close()
+	}
+}
+
+func TestFirstOpenAfterRestoreReportsNoCrash(t *testing.T) {
+	s, name := snapshotSample(t)
+	d := sim.NewDisk(1)
+	_, err := RestoreTo(RestoreOptions{FS: d}, bytes.NewReader(s.disk.Content(name)))
+	noError(t, err)
+	for _, crashed := range []bool{false, true} {
+		var log strings.Builder
+		open(t, Options{FS: d, SegmentSize: 4 << 10, manual: true, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		if strings.Contains(log.String(), "was not closed") != crashed {
+			t.Errorf("crashed=%v, but the server log is %q", crashed, &log)
+		}
+		d = d.Crash()
 	}
 }

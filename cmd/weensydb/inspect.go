@@ -73,7 +73,7 @@ func explainInspect(dir string, in *stable.Inspection, err error) error {
 	case errors.Is(err, stable.ErrInUse):
 		return refused("%s is in use: stop the server first, or inspect a copy of the directory (%w)", dir, err)
 	case errors.Is(err, stable.ErrNoLog):
-		return misused("%s is no directory of a server: there is no log in it", dir)
+		return misused("%s contains no database: there is no log in it", dir)
 	case in.Control.Copies == 0 && !isDamage(err): // nothing could be read
 		return err
 	}

@@ -161,7 +161,7 @@ segment                    bytes        used   batches     records       first  
 			for _, name := range []string{"control", firstSegment, "0000000000000002.log", "0000000000000010.snap"} {
 				remove(t, dir, name)
 			}
-		}, 2, "", "weensydb: DIR is no directory of a server: there is no log in it\n"},
+		}, 2, "", "weensydb: DIR contains no database: there is no log in it\n"},
 		{"no directory", true, func(t *testing.T, dir string) { remove(t, dir, "") }, 2, "", "weensydb: DIR: there is no such file or directory\n"},
 		{"a file", true, func(t *testing.T, dir string) {
 			remove(t, dir, "")

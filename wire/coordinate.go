@@ -44,6 +44,10 @@ func (p *Parser) parseCoordination(word, rest []byte, r *Request) {
 }
 
 func (p *Parser) coordinate(w *words, r *Request) {
+	if (r.Op == Help || r.Op == Protocol) && endsLikeHTTP(w.rest) {
+		p.refuseHTTP(r)
+		return
+	}
 	switch r.Op {
 	case Lock:
 		r.Keys = w.names()

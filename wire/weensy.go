@@ -49,11 +49,15 @@ func (p *Parser) parseWeensy(line []byte, r *Request) {
 		// White space only: nothing to answer.
 	default:
 		p.parseCoordination(word, rest, r)
-		last := rest[bytes.LastIndexAny(rest, " \t")+1:]
-		if r.Op == Error && bytes.HasPrefix(last, []byte("HTTP/")) {
+		if r.Op == Error && endsLikeHTTP(rest) {
 			p.refuseHTTP(r)
 		}
 	}
+}
+
+// endsLikeHTTP reports whether the last word of line is an HTTP version.
+func endsLikeHTTP(line []byte) bool {
+	return bytes.HasPrefix(line[bytes.LastIndexAny(line, " \t")+1:], []byte("HTTP/"))
 }
 
 // weensyKeys parses the one or two keys that are all of a request.

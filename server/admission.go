@@ -34,7 +34,7 @@ type admission struct {
 	peak      int  // the longest that queue has been since it was last empty
 	overdraft *claim
 	express   [2]*claim // by lane
-	suspicion int       // reclaims, minus requests that completed after a wait on unproven connections
+	suspicion int       // reclaims, minus requests on unproven connections that waited their turn and completed
 	timer     *time.Timer
 }
 
@@ -51,6 +51,7 @@ type claim struct {
 	queued    time.Time
 	suspicion int // admission.suspicion at arrival
 	proven    uint8
+	passed    bool // its last grant passed the queue, so its outcome says nothing about those in it
 
 	usage
 	since time.Time     // the last progress
@@ -107,7 +108,7 @@ func (b *Buffers) withdraw(c *claim, completed bool) {
 	} else if c.granted.Swap(false) {
 		b.refund(c.need)
 	}
-	if completed && c.arrival != 0 && c.proven == 0 {
+	if completed && c.arrival != 0 && c.proven == 0 && !c.passed {
 		b.suspicion--
 	}
 	b.yieldLocked(c, true)
@@ -152,6 +153,7 @@ func (b *Buffers) dispatchAndUnlock() {
 			b.express[lane] = c
 		}
 		b.dequeueLocked(i)
+		c.passed = lane == newestLane
 		c.grace = b.backlogGraceLocked(c)
 		c.granted.Store(true)
 		granted = append(granted, c)

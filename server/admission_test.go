@@ -154,6 +154,42 @@ func TestBacklog(t *testing.T) {
 	}
 }
 
+// Healthy requests that pass a backlog of stalled clients do not keep it from being cleared quickly.
+func TestBacklogBesideNewcomers(t *testing.T) {
+	exhausted(t, func(t *testing.T, b *Buffers, holders []*claim) {
+		for _, c := range holders[:3] {
+			b.report(c, usage{held: mib}, false) // not stalled: only the overdraft changes hands
+		}
+		claims := slices.Clone(holders[3:])
+		for range 200 {
+			claims = append(claims, ask(b, 0))
+		}
+		healthy, revoked := ask(b, 0), 0
+		for start := time.Now(); time.Since(start) < 8*stallGrace; time.Sleep(5 * busyInterval) {
+			synctest.Wait()
+			claims = slices.DeleteFunc(claims, func(c *claim) bool {
+				if c.granted.Load() {
+					hold(t, b, c)
+				}
+				if !c.revoked.Load() {
+					return false
+				}
+				revoked++
+				leave(b, c)
+				return true
+			})
+			for healthy.granted.Load() {
+				done := hold(t, b, healthy)
+				healthy = ask(b, 0)
+				leave(b, done)
+			}
+		}
+		if revoked < 20 {
+			t.Errorf("%d stalled clients were revoked in 8 grace periods, want at least 20", revoked)
+		}
+	})
+}
+
 func TestDripIsNoProgress(t *testing.T) {
 	for perStep, want := range map[int]bool{1: true, 4 << 10: false} {
 		synctest.Test(t, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weensydb/internal/textio"
+	"weensydb/internal/version"
 
 	"github.com/docker/go-units"
 
@@ -18,7 +19,7 @@ import (
 // can lose, how much memory it takes, where its files are, how to stop it.
 func (o *options) announce(out io.Writer, db *weensydb.DB) {
 	line := func(what, text string) { fmt.Fprintf(out, "  %-10s%s\n", what, textio.Line(text)) }
-	fmt.Fprintf(out, "weensydb %s\n", weensydb.Version)
+	fmt.Fprintf(out, "weensydb %s\n", version.String())
 	line("weensy", bound(db.WeensyAddr(), o.config.Weensy))
 	line("memcache", bound(db.MemcacheAddr(), o.config.Memcache))
 	line("mode", o.promise())

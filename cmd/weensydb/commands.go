@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"weensydb"
 	"weensydb/internal/textio"
+	"weensydb/internal/version"
 	"weensydb/wire"
 )
 
@@ -194,7 +194,7 @@ func (*versionCommand) Help() string {
 }
 
 func (c *versionCommand) Run(s *session) error {
-	if err := s.say("client "+weensydb.Version, nil); err != nil {
+	if err := s.say("client "+version.String(), nil); err != nil {
 		return err
 	}
 	conn, err := s.connectMemcache(c.target, "version")

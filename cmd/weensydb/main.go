@@ -20,6 +20,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"weensydb"
+	"weensydb/internal/version"
 )
 
 // program is the grammar of the command line.
@@ -103,7 +104,7 @@ func newParser(grammar any, s *session, about string, options ...kong.Option) *k
 		kong.KindMapper(reflect.String, kong.MapperFunc(decodeString)),
 		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(decodeDuration)),
 		kong.Vars{
-			"version":  weensydb.Version,
+			"version":  version.String(),
 			"timeout":  defaultTimeout.String(),
 			"patience": "10m",         // of commands for which a server writes all that it has
 			"listener": defaultWeensy, // commands that need the other one set it themselves

@@ -8,6 +8,7 @@ var commandImports = map[string]room{
 			"weensydb/internal/quantity":  "sizes and durations in flags",
 			"weensydb/internal/supervise": "the commands of lock, elect, take and peer",
 			"weensydb/internal/textio":    "input limits, encodings and escaping",
+			"weensydb/internal/version":   "the version of this build",
 			"golang.org/x/term":           "whether a stream is a terminal",
 
 			"weensydb/internal/disk":            "durable output files; the entries of an empty volume",

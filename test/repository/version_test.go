@@ -1,0 +1,47 @@
+package repository
+
+import (
+	"bufio"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"weensydb/internal/testutil"
+)
+
+// TestStampedVersion checks that the linker's stamp reaches every place that shows a version.
+func TestStampedVersion(t *testing.T) {
+	dir := t.TempDir()
+	output := func(name string, args ...string) string {
+		t.Helper()
+		out, err := exec.Command(name, args...).CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s %q: %v\n%s", name, args, err, out)
+		}
+		return string(out)
+	}
+	output("go", "build", "-ldflags", "-s -X weensydb/internal/version.stamp=7.8.9", "-o", dir, "./cmd/weensydb")
+	program, addr := filepath.Join(dir, "weensydb"), testutil.ReserveAddr(t)
+
+	server := exec.Command(program, "serve", "--cache", "--memory=64M", "--weensy=", "--memcache="+addr)
+	stderr, err := server.StderrPipe()
+	if err == nil {
+		err = server.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Wait()
+	defer server.Process.Kill()
+	defer time.AfterFunc(time.Minute, func() { server.Process.Kill() }).Stop()
+	if banner, err := bufio.NewReader(stderr).ReadString('\n'); banner != "weensydb 7.8.9\n" {
+		t.Fatalf("serve prints %q, %v", banner, err)
+	}
+	if got := output(program, "version", "--server", addr, "--timeout=1m"); got != "client 7.8.9\nserver 1.6.45-weensydb-7.8.9\n" {
+		t.Errorf("version prints %q", got)
+	}
+	if got := output(program, "--version"); got != "7.8.9\n" {
+		t.Errorf("--version prints %q", got)
+	}
+}

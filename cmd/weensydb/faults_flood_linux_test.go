@@ -17,6 +17,7 @@ func TestFlood(t *testing.T) {
 	const limited = `ulimit -n 200 && exec "$0" "$@"`
 	s := awaitServer(startAs(t, exec.Command("sh", append([]string{"-c", limited, os.Args[0]}, serveOn(t.TempDir())...)...)))
 	c := call(t, s.memcache)
+	c.ask("version\r\n") // a silent connection would be dropped to make room for the flood
 	var flood sync.WaitGroup
 	begun, enough := make(chan struct{}), make(chan struct{})
 	flood.Go(func() {

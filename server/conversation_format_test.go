@@ -74,7 +74,7 @@ func parseConversation(name, source string) (*conversation, error) {
 		}
 		c.lines = append(c.lines, l)
 	}
-	if !strings.HasPrefix(source, "# DIALECT.md") && !strings.HasPrefix(source, "# MEMCACHED.md") {
+	if !strings.HasPrefix(source, "# DIALECT.md") && !strings.HasPrefix(source, "# MEMCACHED.md") && !strings.HasPrefix(source, "# PROTOCOL.md") {
 		return nil, fmt.Errorf("%s: its first line does not name a section of a reference page", name)
 	}
 	if c.listener == "" {

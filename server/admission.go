@@ -19,6 +19,10 @@ import (
 // completed the most large requests. The last two are express lanes with one request each, so that
 // a stream of stalled newcomers cannot keep the backlog from draining.
 //
+// Clients that keep returning as the newest would pass a healthy waiter until the whole backlog has
+// drained. So every other grant of that lane goes to a sweep, which moves from the newest waiter
+// towards the backlog, and starts over when it meets a stalled client.
+//
 // Waiters keep what they hold, such as the first half of a transaction, and could deadlock. So
 // one request at a time gets the overdraft, and is granted all that it needs until it completes.
 // It is never queued, so the waiters together hold no more than the limit.
@@ -34,6 +38,8 @@ type admission struct {
 	peak      int  // the longest that queue has been since it was last empty
 	overdraft *claim
 	express   [2]*claim // by lane
+	sweeping  bool      // whether the sweep has the next turn in the newest lane
+	swept     uint64    // the arrival that the sweep has reached; 0 starts it at the newest
 	suspicion int       // reclaims, minus requests on unproven connections that waited their turn and completed
 	timer     *time.Timer
 }
@@ -93,7 +99,7 @@ func (b *Buffers) enqueue(c *claim, d demand) {
 		b.timer.Reset(busyInterval)
 		b.peak = 0
 	}
-	i, _ := b.findLocked(c)
+	i, _ := b.findLocked(c.arrival)
 	b.queue = slices.Insert(b.queue, i, c)
 	b.queueHeld += c.held
 	b.peak = max(b.peak, len(b.queue))
@@ -103,7 +109,7 @@ func (b *Buffers) enqueue(c *claim, d demand) {
 // withdraw forgets c, whose session holds no memory any more.
 func (b *Buffers) withdraw(c *claim, completed bool) {
 	b.mu.Lock()
-	if i, found := b.findLocked(c); found {
+	if i, found := b.findLocked(c.arrival); found {
 		b.dequeueLocked(i)
 	} else if c.granted.Swap(false) {
 		b.refund(c.need)
@@ -126,8 +132,8 @@ func (b *Buffers) yieldLocked(c *claim, finished bool) {
 	}
 }
 
-func (b *Buffers) findLocked(c *claim) (int, bool) {
-	return slices.BinarySearchFunc(b.queue, c, func(x, y *claim) int { return cmp.Compare(x.arrival, y.arrival) })
+func (b *Buffers) findLocked(arrival uint64) (int, bool) {
+	return slices.BinarySearchFunc(b.queue, arrival, func(c *claim, a uint64) int { return cmp.Compare(c.arrival, a) })
 }
 
 func (b *Buffers) dequeueLocked(i int) {
@@ -153,7 +159,12 @@ func (b *Buffers) dispatchAndUnlock() {
 			b.express[lane] = c
 		}
 		b.dequeueLocked(i)
-		c.passed = lane == newestLane
+		if c.passed = lane == newestLane; c.passed {
+			if b.sweeping {
+				b.swept = c.arrival
+			}
+			b.sweeping = !b.sweeping
+		}
 		c.grace = b.backlogGraceLocked(c)
 		c.granted.Store(true)
 		granted = append(granted, c)
@@ -177,11 +188,14 @@ func (b *Buffers) nextLocked() (i, lane int) {
 	turn := b.grants % lanes
 	if turn == provenLane && b.express[provenLane] == nil {
 		if best := slices.MaxFunc(b.queue, func(x, y *claim) int { return cmp.Compare(x.proven, y.proven) }); best.proven > 0 {
-			i, _ = b.findLocked(best)
+			i, _ = b.findLocked(best.arrival)
 			return i, provenLane
 		}
 	}
 	if turn != oldestLane && b.express[newestLane] == nil && len(b.queue) > 1 {
+		if i, _ = b.findLocked(b.swept + 1); b.sweeping && i > 1 {
+			return i - 1, newestLane
+		}
 		return len(b.queue) - 1, newestLane
 	}
 	return 0, oldestLane

@@ -190,6 +190,48 @@ func TestBacklogBesideNewcomers(t *testing.T) {
 	})
 }
 
+// A healthy waiter behind a stalled backlog is served although newer clients keep arriving.
+func TestNewcomersDoNotStarveWaiter(t *testing.T) {
+	exhausted(t, func(t *testing.T, b *Buffers, holders []*claim) {
+		var stalled, healthy []*claim
+		for range 1000 {
+			stalled = append(stalled, ask(b, 0))
+		}
+		for range 10 {
+			healthy = append(healthy, ask(b, 0))
+		}
+		for _, c := range holders[:3] {
+			b.report(c, usage{held: mib}, false) // not stalled: only the overdraft changes hands
+		}
+		stalled = append(stalled, holders[3])
+		served := make([]int, len(healthy))
+		for slices.Min(served) < 3 {
+			if len(stalled) < 700 {
+				t.Fatalf("the healthy clients were served %v times while 300 stalled ones were", served)
+			}
+			time.Sleep(busyInterval)
+			synctest.Wait()
+			stalled = slices.DeleteFunc(stalled, func(c *claim) bool {
+				if c.granted.Load() {
+					hold(t, b, c)
+				}
+				revoked := c.revoked.Load()
+				if revoked {
+					leave(b, c)
+				}
+				return revoked
+			})
+			for i, c := range healthy {
+				if c.granted.Load() {
+					healthy[i] = ask(b, 0)
+					leave(b, hold(t, b, c))
+					served[i]++
+				}
+			}
+		}
+	})
+}
+
 func TestDripIsNoProgress(t *testing.T) {
 	for perStep, want := range map[int]bool{1: true, 4 << 10: false} {
 		synctest.Test(t, func(t *testing.T) {

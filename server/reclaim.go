@@ -173,6 +173,9 @@ func (b *Buffers) revoke(c candidate) bool {
 	}
 	if !c.claim.revoked.Swap(true) && c.stall != stallIdle {
 		b.suspicion++
+		if b.swept == c.claim.arrival {
+			b.swept = 0
+		}
 	}
 	return true
 }

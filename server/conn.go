@@ -241,7 +241,7 @@ func (c *conn) write() (int, error) {
 // read waits for input, for a wake-up, or for the end of the time that the
 // client has.
 func (c *conn) read() error {
-	if c.session.waiting {
+	if c.session.waiting || c.session.inputOversized() {
 		c.session.shrink()
 	}
 	room := c.session.Room()

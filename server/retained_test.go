@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"weensydb"
 )
@@ -26,7 +27,10 @@ func TestIdleKeepsNothing(t *testing.T) {
 		{"awaited message", "recv a 100000\r\n", send, "x"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			db := openWith(t, func(c *weensydb.Config) { c.Memory = 256 << 20 })
+			db := openWith(t, func(c *weensydb.Config) {
+				c.Memory = 256 << 20
+				c.RequestTimeout = time.Hour // closing the connections would free the memory too
+			})
 			other := dial(t, db.MemcacheAddr())
 			other.ask(t, set, "STORED\r\n")
 			before := heap()

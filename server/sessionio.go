@@ -48,6 +48,12 @@ func (s *Session) Room() []byte {
 // of input behind it. Nothing more is read, and the wait is limited to RequestTimeout.
 func (s *Session) backlogged() bool { return s.waiting && s.apart() && len(s.in)-s.begin > smallBuffer }
 
+// inputOversized reports whether the buffer of a large request holds only the start of the next.
+func (s *Session) inputOversized() bool {
+	rest := len(s.in) - s.begin
+	return cap(s.in) > maxInput && 0 < rest && rest < smallBuffer
+}
+
 // forget lets go of the last request, which is over. It points into buffers that have been
 // given back: as long as it does they stay in memory, and nobody counts them.
 func (s *Session) forget() {

@@ -3,7 +3,7 @@
 // Command matrix compares WeensyDB with memcached and Redis, and writes the result
 // into a document, with a picture:
 //
-//	go run ./matrix -rounds 7 -write ../BENCHMARKS.md
+//	go run ./matrix -rounds 7 -write ../docs/benchmarks.md
 //
 // All servers of a row run side by side on one processor, and take turns at the
 // load, which has the other processor: what disturbs the machine disturbs all of

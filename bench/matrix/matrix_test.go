@@ -46,7 +46,7 @@ func sound() report {
 }
 
 func TestReplace(t *testing.T) {
-	document := filepath.Join(t.TempDir(), "BENCHMARKS.md")
+	document := filepath.Join(t.TempDir(), "benchmarks.md")
 	write := func(text string) {
 		if err := os.WriteFile(document, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

@@ -6,19 +6,19 @@ import (
 	"testing"
 )
 
-// TestDestroy does what OPERATIONS.md tells its reader to do to lose a server's
+// TestDestroy does what docs/operations.md tells its reader to do to lose a server's
 // directory and to get it back, and compares what is printed.
 func TestDestroy(t *testing.T) {
 	t.Parallel()
-	blocks := blocksOf(section(string(mustRead(repository, "OPERATIONS.md")), "Destroy it and get it back"))
+	blocks := blocksOf(section(string(mustRead(repository, "docs/operations.md")), "Destroy it and get it back"))
 	if len(blocks) == 0 {
-		t.Fatal("OPERATIONS.md has no such section")
+		t.Fatal("docs/operations.md has no such section")
 	}
 	p := newPlayer(t, installed(t), filepath.Join(t.TempDir(), "data"))
 	restored := false
 	for _, b := range blocks {
 		if err := p.play(b); err != nil {
-			t.Fatalf("OPERATIONS.md, in its section, %v", err)
+			t.Fatalf("docs/operations.md, in its section, %v", err)
 		}
 		if p.server != nil {
 			p.env = append(p.env, "WEENSYDB_SERVER="+p.translate("127.0.0.1:6162"))

@@ -5,7 +5,7 @@ var toolImports = map[string]room{
 	"internal/testutil/pty": {imports: why{"golang.org/x/sys/unix": "opens a pseudo-terminal"}},
 	"test/repository": {
 		tests: why{
-			"weensydb": "PROTOCOL.md's examples are played to it",
+			"weensydb": "docs/protocol.md's examples are played to it",
 		},
 	},
 	"examples/embed": { // a module of its own

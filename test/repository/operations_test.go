@@ -18,23 +18,23 @@ import (
 	"weensydb"
 )
 
-// TestOperationsFlags: OPERATIONS.md has a row for each flag of serve, with its
+// TestOperationsFlags: docs/operations.md has a row for each flag of serve, with its
 // default, and for none that serve does not have.
 func TestOperationsFlags(t *testing.T) {
 	help := runProgram(t, "serve", "--help")
-	for _, fault := range compareFlags(string(mustRead(repository, "OPERATIONS.md")), help) {
+	for _, fault := range compareFlags(string(mustRead(repository, "docs/operations.md")), help) {
 		t.Error(fault)
 	}
 }
 
 // TestOperationsFile: the program has nothing to say against the settings file
-// of OPERATIONS.md. A mistake in a flag keeps it from starting, and since all
+// of docs/operations.md. A mistake in a flag keeps it from starting, and since all
 // mistakes are reported at once, it must be the only one.
 func TestOperationsFile(t *testing.T) {
-	blocks := blocksOf(string(mustRead(repository, "OPERATIONS.md")))
+	blocks := blocksOf(string(mustRead(repository, "docs/operations.md")))
 	i := slices.IndexFunc(blocks, func(b block) bool { return b.lang == "toml" })
 	if i < 0 {
-		t.Fatal("OPERATIONS.md shows no file")
+		t.Fatal("docs/operations.md shows no file")
 	}
 	file := filepath.Join(t.TempDir(), "weensydb.toml")
 	for _, broken := range []bool{false, true} {
@@ -63,7 +63,7 @@ func runProgram(t *testing.T, args ...string) string {
 	return string(output)
 }
 
-// TestOperationsStatistics: OPERATIONS.md names each statistic, and none that
+// TestOperationsStatistics: docs/operations.md names each statistic, and none that
 // stats does not show.
 func TestOperationsStatistics(t *testing.T) {
 	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
@@ -84,7 +84,7 @@ func TestOperationsStatistics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, fault := range compareStatistics(string(mustRead(repository, "OPERATIONS.md")), string(reply)) {
+	for _, fault := range compareStatistics(string(mustRead(repository, "docs/operations.md")), string(reply)) {
 		t.Error(fault)
 	}
 }
@@ -132,12 +132,12 @@ func compareFlags(operations, help string) []string {
 			continue
 		}
 		if !ok {
-			faults = append(faults, "OPERATIONS.md does not explain "+flag)
+			faults = append(faults, "docs/operations.md does not explain "+flag)
 			continue
 		}
 		found := defaultOfHelp.FindStringSubmatch(strings.Join(strings.Fields(help[at[0]:end]), " "))
 		if found != nil && !strings.Contains(row, found[1]) {
-			faults = append(faults, fmt.Sprintf("OPERATIONS.md does not give %s's default, %s", flag, found[1]))
+			faults = append(faults, fmt.Sprintf("docs/operations.md does not give %s's default, %s", flag, found[1]))
 		}
 	}
 	for flag := range rows {
@@ -153,7 +153,7 @@ func compareStatistics(operations, reply string) []string {
 	for _, line := range strings.Split(reply, "\r\n") {
 		if words := strings.Fields(line); len(words) > 1 && words[0] == "STAT" {
 			if _, ok := rows[words[1]]; !ok {
-				faults = append(faults, "OPERATIONS.md does not explain "+words[1])
+				faults = append(faults, "docs/operations.md does not explain "+words[1])
 			}
 			delete(rows, words[1])
 		}

@@ -16,11 +16,11 @@ import (
 	"weensydb"
 )
 
-// TestProtocolExamples plays the examples of PROTOCOL.md, each on an empty
+// TestProtocolExamples plays the examples of docs/protocol.md, each on an empty
 // database.
 func TestProtocolExamples(t *testing.T) {
 	examples := 0
-	for _, b := range blocksOf(string(mustRead(repository, "PROTOCOL.md"))) {
+	for _, b := range blocksOf(string(mustRead(repository, "docs/protocol.md"))) {
 		if b.lang == "" {
 			continue
 		}
@@ -36,12 +36,12 @@ func TestProtocolExamples(t *testing.T) {
 				timeout: 30 * time.Second,
 			}
 			if err := p.play(b); err != nil {
-				t.Errorf("PROTOCOL.md %v", err)
+				t.Errorf("docs/protocol.md %v", err)
 			}
 		})
 	}
 	if examples == 0 {
-		t.Error("PROTOCOL.md has no examples")
+		t.Error("docs/protocol.md has no examples")
 	}
 }
 
@@ -53,7 +53,7 @@ func portOf(t *testing.T, addr string) string {
 	return port
 }
 
-// TestProtocolErrors: every error line that the code has stands in PROTOCOL.md.
+// TestProtocolErrors: every error line that the code has stands in docs/protocol.md.
 func TestProtocolErrors(t *testing.T) {
 	var lines []string
 	for _, name := range goFiles(repository) {
@@ -64,7 +64,7 @@ func TestProtocolErrors(t *testing.T) {
 	if len(lines) < 20 {
 		t.Fatalf("found no more error lines in the code than %q", lines)
 	}
-	for _, fault := range missingLines(string(mustRead(repository, "PROTOCOL.md")), lines) {
+	for _, fault := range missingLines(string(mustRead(repository, "docs/protocol.md")), lines) {
 		t.Error(fault)
 	}
 }
@@ -103,7 +103,7 @@ func missingLines(document string, lines []string) []string {
 	var faults []string
 	for _, line := range lines {
 		if !strings.Contains(document, "`"+line+"`") {
-			faults = append(faults, fmt.Sprintf("PROTOCOL.md does not explain %q", line))
+			faults = append(faults, fmt.Sprintf("docs/protocol.md does not explain %q", line))
 		}
 	}
 	return faults

@@ -10,10 +10,10 @@ import (
 	"testing"
 )
 
-// TestOperationsRecovery: OPERATIONS.md explains everything that the log says to
+// TestOperationsRecovery: docs/operations.md explains everything that the log says to
 // an operator: its log lines, its errors, and every reason of a damage.
 func TestOperationsRecovery(t *testing.T) {
-	doc := string(mustRead(repository, "OPERATIONS.md"))
+	doc := string(mustRead(repository, "docs/operations.md"))
 	n := 0
 	for _, file := range goFiles(repository) {
 		if strings.HasSuffix(file, "_test.go") || !strings.HasPrefix(file, "stable/") && file != "log.go" && file != "snapshots.go" && file != "store/replay.go" {
@@ -22,7 +22,7 @@ func TestOperationsRecovery(t *testing.T) {
 		for _, message := range messagesIn(t, file) {
 			n++
 			if !explains(doc, message) {
-				t.Errorf("OPERATIONS.md does not explain %q (%s)", message, file)
+				t.Errorf("docs/operations.md does not explain %q (%s)", message, file)
 			}
 		}
 	}

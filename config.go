@@ -26,6 +26,12 @@ const (
 	DurabilityNone Durability = "none"
 )
 
+var modes = map[Durability]stable.Mode{
+	DurabilityAlways:   stable.Always,
+	DurabilityInterval: stable.Interval,
+	DurabilityNone:     stable.None,
+}
+
 // Limits that Validate enforces, and that the defaults respect.
 const (
 	MinMemory      = 16 << 20  // bytes: every stripe of the Table needs some pages
@@ -116,8 +122,6 @@ type Config struct {
 	// Elapsed is how long something has been running: the leases of locks last by
 	// it, for the wall clock can jump. nil means that of the machine; tests set it.
 	Elapsed func() time.Duration
-
-	fs stable.FS // tests: the directory, instead of Dir
 }
 
 // DefaultConfig is what "weensydb serve" starts from.
@@ -198,7 +202,7 @@ func (c Config) Validate() error {
 	if _, known := modes[c.Durability]; !known && c.Durability != "" {
 		mistake("durability %q is none of always, interval, none", c.Durability)
 	}
-	if c.Dir == "" && c.fs == nil && !c.Cache {
+	if c.Dir == "" && !c.Cache {
 		mistake("there is no directory for the log: name one, or make it a cache")
 	}
 	if c.Memory != 0 && c.Memory < MinMemory {

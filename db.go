@@ -3,20 +3,16 @@ package weensydb
 import (
 	"context"
 	"errors"
-	"fmt"
+	"io"
 	"log/slog"
-	"math/rand/v2"
-	"net"
 	"runtime"
 	"sync"
 
-	"weensydb/internal/keyqueue"
+	"weensydb/internal/engine"
+	"weensydb/internal/rlimit"
 	"weensydb/internal/version"
-	"weensydb/lock"
-	"weensydb/lockcheck"
 	"weensydb/server"
-	"weensydb/store"
-	"weensydb/wire"
+	"weensydb/stable"
 )
 
 // Version of the database.
@@ -38,30 +34,13 @@ var protocolVersion = "1.6.45-weensydb-" + version.String()
 // copied, in and out. An operation that fails returns an *OpError.
 type DB struct {
 	config    Config
-	engine    *engine
+	engine    *engine.Local
 	server    *server.Server
 	listeners []*listener
-	sweeper   *sweeper
-	clock     *wallClock
-	snapshots *snapshotter // nil in a cache
 	serving   sync.WaitGroup
+	drained   chan struct{} // closed when the server has shut down
 	closeOnce sync.Once
 	closeErr  error
-
-	// closeMu guards closed. A method holds it for reading while it is in the
-	// Table, whose memory Close gives back, and not while it waits for anything.
-	closeMu lockcheck.RWMutex
-	closed  bool
-
-	life    context.Context // ends when Close begins
-	end     context.CancelFunc
-	waiting sync.WaitGroup // methods that wait for a lock or a message: Close waits for them
-}
-
-// listener is an address that is listened on.
-type listener struct {
-	net.Listener
-	dialect wire.Dialect
 }
 
 // Open opens the database, and the listeners that c names: none, if Weensy and
@@ -72,44 +51,16 @@ func Open(c Config) (*DB, error) {
 		return nil, err
 	}
 	c = c.withDefaults()
-	c.Logger = checkedLogger(c.Logger)
+	c.Logger = engine.CheckedLogger(c.Logger)
 	c.lowerMaxConns()
-	items, buffers := split(c.Memory, c.MaxItemSize)
-	engine := &engine{
-		arena:   store.NewArena(items, c.MaxItemSize),
-		buffers: server.NewBuffers(buffers),
-
-		maxItemSize: c.MaxItemSize,
-		elapsed:     func() int64 { return c.Elapsed().Milliseconds() },
-		syncsSeldom: c.Durability != DurabilityAlways,
-		patience:    c.RequestTimeout,
+	local, err := c.openEngine()
+	if err != nil {
+		return nil, err
 	}
-	engine.arena.ChargeRetained(engine.buffers.Retain)
-	log := &tableLog{}
-	options := store.Options{Log: log, Arena: engine.arena, MaxItemSize: int(c.MaxItemSize), Evict: c.Cache}
-	if c.Cache {
-		// A base below 2^48 leaves room for counting and keeps tokens short.
-		options.Log = store.NewCounter(rand.Uint64N(1 << 48))
-	} else {
-		options.Mailboxes = &lock.Options{MaxMessages: maxMessages, MaxBytes: max(items/mailboxShare, c.MaxItemSize)}
-	}
-	engine.table = store.New(options)
-	engine.keys = keyqueue.New(engine.table, turnTimeout)
-	db := &DB{config: c, engine: engine, sweeper: newSweeper(engine), clock: newWallClock(&c, engine.table)}
-	engine.now = db.clock.now
-	db.life, db.end = context.WithCancel(context.Background())
-	db.closeMu.SetRank(lockcheck.Outermost)
-	if !c.Cache {
-		if err := db.openLog(log); err != nil {
-			engine.arena.Close()
-			return nil, err
-		}
-		engine.table.Restart(engine.elapsed(), engine.log.NextPosition()-1)
-		engine.keeper = newKeeper(engine.table, engine.elapsed)
-	}
+	db := &DB{config: c, engine: local, drained: make(chan struct{})}
 	db.server = server.New(server.Config{
-		Executor:        engine,
-		Buffers:         engine.buffers,
+		Executor:        local.Engine,
+		Buffers:         local.Buffers(),
 		Logger:          c.Logger,
 		Version:         protocolVersion,
 		Cache:           c.Cache,
@@ -123,28 +74,30 @@ func Open(c Config) (*DB, error) {
 		Allow:           c.Allow,
 	})
 	if err := db.listen(); err != nil {
-		return nil, errors.Join(err, db.release())
+		return nil, errors.Join(err, local.Close())
 	}
 	db.start()
 	return db, nil
 }
 
-// Limits of a mailbox: what it holds at most, and that it has at most an eighth of the
-// memory of the items.
-const (
-	maxMessages  = 1 << 20
-	mailboxShare = 8
-)
+// openEngine recovers the data, or creates an empty cache.
+func (c *Config) openEngine() (*engine.Local, error) {
+	settings := engine.Config{
+		Memory: c.Memory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout,
+		Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger,
+	}
+	if c.Cache {
+		return engine.NewCache(settings), nil
+	}
+	return engine.Open(settings, stable.Options{
+		Dir: c.Dir, SegmentSize: c.SegmentSize, Mode: modes[c.Durability], Progress: c.Progress,
+	})
+}
 
 // start serves the listeners, all of which are open.
 func (db *DB) start() {
-	db.clock.start()
-	go db.sweeper.run()
-	if db.engine.log != nil {
-		go db.watch()
-		db.snapshots.start()
-		go db.engine.keeper.run()
-	}
+	db.engine.Start()
+	go db.watch()
 	for _, l := range db.listeners {
 		db.serving.Add(1)
 		go func() {
@@ -159,21 +112,10 @@ func (db *DB) start() {
 // watch ends all sessions when the log fails.
 func (db *DB) watch() {
 	select {
-	case <-db.engine.log.Failed():
+	case <-db.Failed():
 		db.server.Abort()
-	case <-db.sweeper.quit:
+	case <-db.drained:
 	}
-}
-
-// release closes the log and gives back the memory. Nobody uses them any more.
-func (db *DB) release() error {
-	db.clock.stop()
-	var err error
-	if db.engine.log != nil {
-		err = db.engine.log.Close()
-	}
-	db.engine.arena.Close()
-	return err
 }
 
 // Close stops accepting, answers what connections have sent, closes them, makes
@@ -184,41 +126,38 @@ func (db *DB) release() error {
 // ErrClosed; those under way end first.
 func (db *DB) Close() error {
 	db.closeOnce.Do(func() {
-		db.closeMu.Lock()
-		db.closed = true
-		db.closeMu.Unlock()
-		db.end()
-		db.waiting.Wait()
+		db.engine.Calls.Close()
 		ctx, cancel := context.WithTimeout(context.Background(), db.config.DrainTimeout)
 		defer cancel()
 		db.closeErr = db.server.Shutdown(ctx)
 		db.serving.Wait()
-		db.sweeper.stop()
-		if db.snapshots != nil {
-			db.engine.keeper.stop()
-			db.snapshots.stop()
-		}
-		db.closeErr = errors.Join(db.closeErr, db.release())
+		close(db.drained)
+		db.closeErr = errors.Join(db.closeErr, db.engine.Close())
 	})
 	return db.closeErr
 }
 
-// WeensyAddr returns the first address of the WeensyDB dialect as it was bound,
-// in the form of Config.Weensy, or "" if there is none.
-func (db *DB) WeensyAddr() string { return db.firstAddr(wire.Weensy) }
+// Failed returns a channel that is closed when the disk has refused a write or a
+// sync of the log, or another program has removed or changed its files.
+// That is final: whatever had not been answered by then has an
+// unknown outcome, nothing more is taken, connections are closed, and the process
+// should end. A cache has no log and never fails.
+func (db *DB) Failed() <-chan struct{} { return db.engine.Failed() }
 
-// MemcacheAddr returns the first address of memcached's protocols as it was
-// bound, in the form of Config.Memcache, or "" if there is none.
-func (db *DB) MemcacheAddr() string { return db.firstAddr(wire.Memcache) }
+// Err returns why the database has failed, or nil if it has not.
+func (db *DB) Err() error { return db.engine.Err() }
 
-func (db *DB) firstAddr(d wire.Dialect) string {
-	for _, l := range db.listeners {
-		if l.dialect == d {
-			return formatAddr(l.Addr())
-		}
-	}
-	return ""
-}
+// Snapshot writes all that there is to the directory, at one instant and while
+// the database goes on, so that the log can be cut and the next Open is faster. It
+// happens by itself when the log has grown, and at Close. If ctx ends, the
+// snapshot may be taken all the same.
+func (db *DB) Snapshot(ctx context.Context) error { return db.engine.TakeSnapshot(ctx) }
+
+// Backup takes a Snapshot and writes its bytes to w. "weensydb restore" makes a
+// directory of them. If the disk has no space for the snapshot, it is written to w
+// only. It then fails if w blocks for several seconds while it holds up writes or
+// another snapshot.
+func (db *DB) Backup(ctx context.Context, w io.Writer) error { return db.engine.Backup(ctx, w) }
 
 // MaxConns returns the bound on connections that is in force: Config.MaxConns,
 // or less if the process may not open so many descriptors.
@@ -230,7 +169,7 @@ const reservedDescriptors = 64
 // lowerMaxConns makes sure that no connection takes the descriptor that another, or a
 // segment of the log, needs: without one the log would fail.
 func (c *Config) lowerMaxConns() {
-	limit := descriptorLimit()
+	limit := rlimit.Descriptors()
 	most := limit - reservedDescriptors - server.SpareDescriptors(runtime.GOMAXPROCS(0))
 	if limit <= 0 || c.MaxConns <= most {
 		return
@@ -240,17 +179,3 @@ func (c *Config) lowerMaxConns() {
 		slog.Int("max_conns", lowered), slog.Int("descriptors", limit))
 	c.MaxConns = lowered
 }
-
-// A ListenError says which address could not be listened on. It unwraps to the
-// system's error, such as syscall.EADDRINUSE.
-type ListenError struct {
-	Listener string // weensy or memcache
-	Address  string // as in Config
-	Err      error
-}
-
-func (e *ListenError) Error() string {
-	return fmt.Sprintf("%s: cannot listen on %s: %v", e.Listener, e.Address, e.Err)
-}
-
-func (e *ListenError) Unwrap() error { return e.Err }

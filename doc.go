@@ -1,10 +1,9 @@
-// Package weensydb is a key-value database: inside a Go program, on the network
-// for clients of memcached's text and meta protocols, and under telnet.
+// Package weensydb is a durable key-value database that a Go program can embed and
+// serve to memcached clients.
 //
 // # Embedding
 //
-// Open with a Config that names no listener gives a database that is only the
-// program's own:
+// With no listener in the Config, the database is private to the program:
 //
 //	db, err := weensydb.Open(weensydb.Config{Dir: "data", Memory: 256 << 20})
 //	...
@@ -12,43 +11,21 @@
 //	err = db.Set(ctx, "hello", []byte("Hi"), weensydb.TTL(time.Hour))
 //	item, err := db.Get(ctx, "hello")
 //
-// Every operation is atomic. To change items by what is in them, one or several,
-// give Update a function that decides. Increment counts, Exchange swaps the values
-// of two keys, GetMulti reads several, All goes through the items. Mutex, Election and
-// Mailbox are for programs that work together.
+// Every operation is atomic, and by default a write is fsynced to the write-ahead log
+// before it returns. [DB.Update] runs a transaction over several keys, and [DB.All]
+// iterates over the items. [DB.Mutex], [DB.Election] and [DB.Mailbox] coordinate
+// processes.
 //
-// An operation that fails returns an *OpError, in which errors.Is finds one of
-// ErrNotFound, ErrExists, ErrNotStored, ErrNotNumber, ErrNoMemory, ErrTooLarge,
-// ErrKey, ErrNoDisk, ErrFailed, ErrUnknownOutcome, ErrAborted, ErrClosed, or the
-// context's error; and of locks and mailboxes ErrBusy, ErrLost, ErrEmpty, ErrFull,
-// ErrNoLog.
+// A failed operation returns an [*OpError]. It wraps one of this package's errors, such
+// as [ErrNotFound], or the error of the context.
 //
 // Package client has the same methods for a database on the network.
 //
 // # Serving
 //
-// Config.Memcache and Config.Weensy name addresses to listen on; DefaultConfig
-// gives those that "weensydb serve" starts from. Serve and ServeWeensy take a
-// listener that the program has made. All of them, and the program's own calls,
-// see the same data. Package weensydb depends on the standard library and one that compresses.
+// Config.Memcache and Config.Weensy list the addresses to listen on; [DefaultConfig]
+// returns those of "weensydb serve". [DB.Serve] and [DB.ServeWeensy] take a listener
+// that the program has opened. Network clients and the program see the same data.
 //
-// # The life of a request
-//
-//	bytes --> wire (parse) --> server (session, limits) --+
-//	             DB.Get, DB.Set, ... (limits) ------------+--> engine (clock, budgets)
-//	                                                                |
-//	                                                                v
-//	                                          store.Table: decide, admit, append, apply
-//	                                                                |
-//	                                                                v
-//	                                          stable: batch, one sync for many
-//	                                                                |
-//	             DB.Get, DB.Set, ... return (position reached) <-+--+
-//	bytes <-- wire (reply) <-- server (position reached) <-------+
-//
-// Package wire is pure: bytes to requests, results to bytes. Package server runs
-// a session per connection and keeps one client from hurting another. Package
-// store is the synchronised state, package stable the log that a crash cannot
-// take back. ARCHITECTURE.md tells the same story at length, with the order of
-// locks and who may import whom.
+// docs/architecture.md describes the implementation.
 package weensydb

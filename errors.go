@@ -2,7 +2,6 @@ package weensydb
 
 import (
 	"weensydb/client"
-	"weensydb/store"
 )
 
 // What an operation can end with; errors.Is finds them in an OpError. But for
@@ -82,23 +81,3 @@ var (
 // An OpError says which operation, Op, failed on which Key, and why: Err is one
 // of the errors above or that of the context, and what it unwraps to.
 type OpError = client.OpError
-
-// outcome is the error that a status stands for.
-var outcome = [...]error{
-	store.OK:         nil,
-	store.NotFound:   ErrNotFound,
-	store.NotStored:  ErrNotStored,
-	store.Exists:     ErrExists,
-	store.NonNumeric: ErrNotNumber,
-	store.NoMemory:   ErrNoMemory,
-	store.NoDisk:     ErrNoDisk,
-	store.LogFailed:  ErrFailed,
-	store.TooLarge:   ErrTooLarge,
-	store.Lost:       ErrLost,
-	store.NoLog:      ErrNoLog,
-	store.Held:       nil, // no longer
-	store.TimedOut:   ErrHeld,
-	store.NameUsed:   ErrDecided,
-	store.TooMany:    ErrNoMemory,
-	store.Decided:    ErrDecided,
-}

@@ -3,12 +3,9 @@ package weensydb
 import (
 	"bytes"
 	"context"
-	"fmt"
-	"time"
 
 	"weensydb/client"
 	"weensydb/lock"
-	"weensydb/server"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -48,12 +45,12 @@ func (db *DB) Election(name string) *Election { return client.NewElection(embedd
 func (db *DB) Mailbox(name string) *Mailbox { return client.NewMailbox(embedded{db}, name) }
 
 // Life ends when the database begins to close.
-func (e embedded) Life() context.Context { return e.db.life }
+func (e embedded) Life() context.Context { return e.db.engine.Calls.Life() }
 
 // Coordinate answers r when the log is synced up to all that the answer rests on.
 func (e embedded) Coordinate(ctx, patience context.Context, r *wire.Coordination) (client.Answer, error) {
 	req := store.Request{Op: store.Coordinate, Key: []byte(r.Names[0]), Value: r.Body, Lock: coordination(r)}
-	began, err := e.db.wait(ctx, patience, &req)
+	began, err := e.db.engine.Calls.Wait(ctx, patience, &req)
 	if err != nil {
 		return client.Answer{}, err
 	}
@@ -75,74 +72,4 @@ func coordination(r *wire.Coordination) *store.Coordination {
 var lockOps = [...]lock.Op{
 	wire.Lock: lock.Lock, wire.Renew: lock.Renew, wire.Unlock: lock.Unlock, wire.Fence: lock.Fence,
 	wire.Send: lock.Send, wire.Receive: lock.Receive, wire.Take: lock.Take, wire.Ack: lock.Ack,
-}
-
-// wait is perform for a request about locks or mailboxes, or a transaction with one: it may
-// have to wait for more than room. began is when it was executed the last time.
-func (db *DB) wait(ctx, patience context.Context, req *store.Request) (began time.Time, err error) {
-	// Close gives the memory back when nobody is here any more. To hold closeMu until then
-	// would be to hold a lock while others are woken.
-	db.closeMu.RLock()
-	closed := db.closed
-	if !closed {
-		db.waiting.Add(1)
-		defer db.waiting.Done()
-	}
-	db.closeMu.RUnlock()
-	if closed {
-		return began, ErrClosed
-	}
-	if err := check(req, db.config.MaxItemSize); err != nil {
-		return began, err
-	}
-	res := new(store.Result) // it is the Table's if ctx ends first
-	for err == nil && (began.IsZero() || res.Status.Again()) {
-		began = time.Now()
-		if err = db.executeWaiting(ctx, patience, req, res); err == nil {
-			req.Lock.Complete(res)
-		}
-	}
-	if err != nil && req.GiveUp != 0 {
-		db.engine.keys.Done(req) // it may have been woken, and not executed
-	}
-	if err == nil {
-		err = await(ctx, db.engine, db.Failed(), res.Position)
-	}
-	if err == nil {
-		err = outcome[res.Status]
-	}
-	if err == ErrHeld {
-		err = db.inVain(ctx)
-	}
-	return began, err
-}
-
-// executeWaiting lets the Table answer req, and waits until it has. When patience ends, or
-// Close begins, it ends the wait, and the answer says whether that was in time.
-func (db *DB) executeWaiting(ctx, patience context.Context, req *store.Request, res *store.Result) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	answered := make(chan struct{})
-	t := server.NewTicket(func() { close(answered) })
-	if db.engine.Execute(req, res, t) {
-		return nil
-	}
-	select {
-	case <-answered:
-		return nil
-	case <-db.Failed():
-	case <-ctx.Done():
-	case <-patience.Done():
-	case <-db.life.Done():
-	}
-	db.engine.Abandon(t)
-	select {
-	case <-answered:
-		return nil
-	case <-db.Failed():
-		return fmt.Errorf("%w: %w", ErrUnknownOutcome, ErrFailed)
-	case <-ctx.Done():
-		return fmt.Errorf("%w: %w", ErrUnknownOutcome, ctx.Err())
-	}
 }

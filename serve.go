@@ -1,9 +1,13 @@
 package weensydb
 
 import (
+	"errors"
 	"fmt"
 	"net"
+	"strings"
 
+	"weensydb/listen"
+	"weensydb/lockcheck"
 	"weensydb/wire"
 )
 
@@ -21,11 +25,86 @@ func (db *DB) ServeWeensy(l net.Listener) error { return db.serve(l, wire.Weensy
 
 func (db *DB) serve(l net.Listener, d wire.Dialect) error {
 	db.server.Serve(l, d) // ends for one reason only, and does not say for which
-	db.closeMu.RLock()
-	defer db.closeMu.RUnlock()
 	err := net.ErrClosed
-	if db.closed {
+	if db.engine.Calls.Closed() {
 		err = ErrClosed
 	}
 	return fmt.Errorf("serve %s on %s: %w", d, formatAddr(l.Addr()), err)
 }
+
+// listen opens all listeners, or none.
+func (db *DB) listen() error {
+	lockcheck.NoneHeld("listen")
+	var errs []error
+	open := func(addrs []string, d wire.Dialect) {
+		for _, addr := range addrs {
+			l, err := listenOn(addr)
+			if err != nil {
+				errs = append(errs, &ListenError{Listener: d.String(), Address: addr, Err: err})
+				continue
+			}
+			db.listeners = append(db.listeners, &listener{l, d})
+		}
+	}
+	open(db.config.Weensy, wire.Weensy)
+	open(db.config.Memcache, wire.Memcache)
+	if len(errs) > 0 {
+		for _, l := range db.listeners {
+			l.Close()
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func listenOn(addr string) (net.Listener, error) {
+	path, ok := strings.CutPrefix(addr, "unix:")
+	if !ok {
+		return net.Listen("tcp", addr)
+	}
+	return listen.Unix(path)
+}
+
+// formatAddr writes an address in the form of Config.
+func formatAddr(a net.Addr) string {
+	if a.Network() == "unix" {
+		return "unix:" + a.String()
+	}
+	return a.String()
+}
+
+// listener is an address that is listened on.
+type listener struct {
+	net.Listener
+	dialect wire.Dialect
+}
+
+// WeensyAddr returns the first address of the WeensyDB dialect as it was bound,
+// in the form of Config.Weensy, or "" if there is none.
+func (db *DB) WeensyAddr() string { return db.firstAddr(wire.Weensy) }
+
+// MemcacheAddr returns the first address of memcached's protocols as it was
+// bound, in the form of Config.Memcache, or "" if there is none.
+func (db *DB) MemcacheAddr() string { return db.firstAddr(wire.Memcache) }
+
+func (db *DB) firstAddr(d wire.Dialect) string {
+	for _, l := range db.listeners {
+		if l.dialect == d {
+			return formatAddr(l.Addr())
+		}
+	}
+	return ""
+}
+
+// A ListenError says which address could not be listened on. It unwraps to the
+// system's error, such as syscall.EADDRINUSE.
+type ListenError struct {
+	Listener string // weensy or memcache
+	Address  string // as in Config
+	Err      error
+}
+
+func (e *ListenError) Error() string {
+	return fmt.Sprintf("%s: cannot listen on %s: %v", e.Listener, e.Address, e.Err)
+}
+
+func (e *ListenError) Unwrap() error { return e.Err }

@@ -4,22 +4,44 @@ package repository
 var libraryImports = map[string]room{
 	".": {
 		imports: why{
+			"weensydb/internal/engine":  "executes the requests",
+			"weensydb/internal/rlimit":  "the descriptor limit lowers MaxConns",
+			"weensydb/internal/version": "the reply to version",
+			"weensydb/client":           "items, options and errors are the same inside a program and on the network",
+			"weensydb/lockcheck":        "no lock is held while a listener is opened",
+			"weensydb/listen":           "sockets that somebody has left behind, and who can reach them",
+			"weensydb/lock":             "requests about locks and mailboxes",
+			"weensydb/server":           "sessions on the listeners",
+			"weensydb/stable":           "the options of the write-ahead log",
+			"weensydb/store":            "requests and results",
+			"weensydb/wire":             "which dialect a listener speaks",
+		},
+	},
+	"internal/engine": {
+		imports: why{
 			"weensydb/internal/disk":     "a backup is streamed when the disk is full",
-			"weensydb/internal/version":  "the reply to version",
-			"weensydb/client":            "items, options and errors are the same inside a program and on the network",
-			"weensydb/lockcheck":         "the lock that Close waits for",
 			"weensydb/internal/keyqueue": "the order of requests for held keys",
-			"weensydb/listen":            "sockets that somebody has left behind, and who can reach them",
+			"weensydb/client":            "the errors of a Caller",
+			"weensydb/lockcheck":         "the lock that Close waits for",
 			"weensydb/lock":              "the limits of mailboxes, the list of locks",
-			"weensydb/server":            "sessions on the listeners",
-			"weensydb/stable":            "the log",
-			"weensydb/store":             "the Table that they share",
-			"weensydb/wire":              "which dialect a listener speaks, and which keys it can carry",
+			"weensydb/server":            "it is the Executor of sessions",
+			"weensydb/stable":            "the write-ahead log of a single node",
+			"weensydb/store":             "the Table",
+			"weensydb/wire":              "which keys are valid",
 		},
 		tests: why{
 			"weensydb/sim": "a disk that loses what was not synced",
 		},
 	},
+	"test/embedded": {
+		tests: why{
+			"weensydb":           "the API under test",
+			"weensydb/lockcheck": "Open refuses to run under a lock",
+			"weensydb/stable":    "reads backups",
+			"weensydb/store":     "reads the items in them",
+		},
+	},
+	"internal/rlimit":  {},
 	"internal/version": {},
 	"internal/keyqueue": {
 		imports: why{"weensydb/store": "the requests and holders", "weensydb/lockcheck": "its lock"},

@@ -1,0 +1,179 @@
+package engine
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"strings"
+
+	"weensydb/client"
+	"weensydb/internal/disk"
+	"weensydb/server"
+	"weensydb/stable"
+)
+
+// TakeSnapshot writes a snapshot to the directory. If ctx ends first, the snapshot may
+// still be written.
+func (l *Local) TakeSnapshot(ctx context.Context) error {
+	switch {
+	case l.Calls.Closed():
+		return client.ErrClosed
+	case l.wal == nil:
+		return client.ErrNoLog
+	}
+	done := make(chan error, 1)
+	l.wal.snapshots.request(func(err error) { done <- err })
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// Backup takes a snapshot and copies it to w. On a full disk it is written to w only.
+func (l *Local) Backup(ctx context.Context, w io.Writer) error {
+	put := func(piece []byte) error {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		_, err := w.Write(piece)
+		return err
+	}
+	switch err := l.TakeSnapshot(ctx); {
+	case disk.IsFull(err):
+		b := l.wal.snapshots.stream()
+		defer b.Close()
+		defer context.AfterFunc(ctx, func() { b.pipe.CloseWithError(ctx.Err()) })()
+		return copyPieces(b, put)
+	case err != nil:
+		return err
+	}
+	s, err := l.wal.log.OpenSnapshot()
+	if err != nil {
+		return err
+	}
+	return errors.Join(copyPieces(snapshotBytes(s), put), s.Close())
+}
+
+// snapshotBytes reads the file of s. One that was truncated gives an error.
+func snapshotBytes(s *stable.Snapshot) io.Reader {
+	return &exactReader{io.LimitedReader{R: io.NewSectionReader(s, 0, s.Size), N: s.Size}}
+}
+
+type exactReader struct{ io.LimitedReader }
+
+func (r *exactReader) Read(b []byte) (int, error) {
+	n, err := r.LimitedReader.Read(b)
+	if err == io.EOF && r.N > 0 {
+		err = io.ErrUnexpectedEOF
+	}
+	return n, err
+}
+
+// copyPieces passes all of source to put. A piece is put's until it is called again.
+func copyPieces(source io.Reader, put func(piece []byte) error) error {
+	var pieces [2][16 << 10]byte
+	for i := 0; ; {
+		n, err := source.Read(pieces[i][:])
+		if n > 0 {
+			if err := put(pieces[i][:n]); err != nil {
+				return err
+			}
+			i = 1 - i
+		}
+		if err == io.EOF {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+}
+
+// transfer starts a snapshot for a client.
+func (s *snapshotter) transfer(t *server.Transfer) {
+	s.request(func(err error) {
+		if t.WithBytes && disk.IsFull(err) {
+			s.sending.Go(func() { s.sendStream(t) })
+			return
+		}
+		if err != nil {
+			t.Fail("SERVER_ERROR no snapshot: " + oneLine(err))
+			return
+		}
+		s.send(t)
+	})
+}
+
+// send tells t of the newest snapshot, and has its bytes sent if they are wanted.
+func (s *snapshotter) send(t *server.Transfer) {
+	snapshot, err := s.log.OpenSnapshot()
+	if err != nil {
+		t.Fail("SERVER_ERROR no snapshot: " + oneLine(err))
+		return
+	}
+	t.Announce(snapshot.Position, snapshot.Size)
+	if !t.WithBytes {
+		s.close(snapshot)
+		return
+	}
+	s.sending.Go(func() {
+		defer s.close(snapshot)
+		transmit(t, snapshotBytes(snapshot))
+	})
+}
+
+// sendStream sends a backup without using the disk. One that fits in a buffer is
+// announced as usual; for a larger one, position and size are announced as 0,
+// if the client has allowed that. Any other client would take it for an empty file.
+func (s *snapshotter) sendStream(t *server.Transfer) {
+	b := s.stream()
+	defer b.Close()
+	limit := 0
+	if s.buffering.CompareAndSwap(false, true) {
+		defer s.buffering.Store(false)
+		limit = s.bound
+	}
+	head, err := io.ReadAll(io.LimitReader(b, int64(limit)+1))
+	switch {
+	case err != nil:
+		t.Fail("SERVER_ERROR no snapshot: " + oneLine(err))
+		return
+	case len(head) <= limit:
+		t.Announce(b.position, int64(len(head)))
+	case t.Unsized:
+		t.Announce(0, 0)
+	default:
+		t.Fail(`SERVER_ERROR no snapshot: the disk is full; use "backup stream"`)
+		return
+	}
+	transmit(t, io.MultiReader(bytes.NewReader(head), b))
+}
+
+// transmit sends the bytes of a backup that has been announced.
+func transmit(t *server.Transfer, source io.Reader) {
+	err := copyPieces(source, func(piece []byte) error {
+		if !t.Put(piece) {
+			return errGone
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fail("SERVER_ERROR the backup is cut short") // the connection is closed
+		return
+	}
+	t.Done()
+}
+
+// oneLine makes a reply of an error.
+func oneLine(err error) string { return strings.NewReplacer("\r", " ", "\n", " ").Replace(err.Error()) }
+
+// errGone: the client of a backup has gone.
+var errGone = errors.New("the client has gone")
+
+func (s *snapshotter) close(snapshot *stable.Snapshot) {
+	if err := snapshot.Close(); err != nil {
+		s.logger.Warn("a snapshot cannot be closed", "err", err)
+	}
+}

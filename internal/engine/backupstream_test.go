@@ -1,0 +1,58 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weensydb/client"
+)
+
+func TestBackupOnFullDisk(t *testing.T) {
+	withSimDB(t, false, func(s *simDB) {
+		s.set("a", 0)
+		s.set("b", time.Hour)
+		s.disk.SetCapacity(1)
+		s.restore()
+		s.open()
+		s.wantKeys("a", "b")
+	})
+}
+
+// TestStalledBackupStream checks that a reader that stops blocks nobody for good.
+func TestStalledBackupStream(t *testing.T) {
+	const items = 30
+	value := make([]byte, 100<<10)
+	writeAll := func(s *simDB) {
+		for i := range items {
+			s.ok(s.do(setRequest(fmt.Sprint(i), value)))
+		}
+	}
+	for name, c := range map[string]struct {
+		meanwhile func(*simDB)
+		want      error
+	}{
+		"nothing":  {func(*simDB) { time.Sleep(3 * streamTimeout) }, nil},
+		"writes":   {writeAll, errSlowBackup},
+		"snapshot": {func(s *simDB) { s.ok(s.TakeSnapshot(s.t.Context())) }, errSlowBackup},
+		"close":    {(*simDB).stop, client.ErrClosed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSimDB(t, false, func(s *simDB) {
+				writeAll(s)
+				b := s.wal.snapshots.stream()
+				defer b.Close()
+				_, err := io.CopyN(io.Discard, b, 70)
+				s.ok(err)
+				synctest.Wait()
+				c.meanwhile(s)
+				if _, err := io.Copy(io.Discard, b); !errors.Is(err, c.want) {
+					s.t.Errorf("got %v, want %v", err, c.want)
+				}
+			})
+		})
+	}
+}

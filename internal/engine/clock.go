@@ -1,0 +1,109 @@
+package engine
+
+import (
+	"log/slog"
+	"sync"
+	"time"
+
+	"weensydb/lockcheck"
+	"weensydb/store"
+)
+
+const (
+	// clockTolerance is how far the wall clock may be behind the Table's, in ms.
+	// Up to there, expiry waits for it to catch up; beyond, the Table's is reset.
+	clockTolerance = 2000
+
+	clockSaveInterval = time.Second
+)
+
+// A wallClock reads Config.Now, and resets the Table's clock when it finds that
+// the time was set back.
+type wallClock struct {
+	source  func() time.Time
+	table   *store.Table
+	logger  *slog.Logger
+	quit    chan struct{}
+	running sync.WaitGroup
+
+	mu       lockcheck.Mutex // guards the rest; held during a reset, before the Table's locks
+	stopped  bool
+	deferred bool // a reset has found no room in the log
+}
+
+func newWallClock(c *Config, table *store.Table) *wallClock {
+	clock := &wallClock{source: c.Now, table: table, logger: c.Logger, stopped: true}
+	clock.mu.SetRank(lockcheck.Outermost + 1)
+	return clock
+}
+
+// now resets the Table's clock before it returns, so that the first request after
+// a correction already gets the right expiry time.
+func (c *wallClock) now() time.Time {
+	t := c.source()
+	if c.table.Clock(0)-t.UnixMilli() > clockTolerance {
+		c.correct()
+	}
+	return t
+}
+
+func (c *wallClock) millis() int64 { return max(0, c.source().UnixMilli()) }
+
+// correct logs from another goroutine, because its caller may be an event loop.
+func (c *wallClock) correct() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	// The Table's clock is read first here. In the other order, a goroutine that
+	// is paused between the two readings would look like a step back.
+	if c.stopped || c.table.Clock(0)-c.millis() <= clockTolerance {
+		return
+	}
+	reset, ok := c.table.ResetClock(c.millis)
+	switch {
+	case ok:
+		c.running.Go(func() { c.report(reset) })
+	case !c.deferred:
+		c.running.Go(func() {
+			c.logger.Warn("the system clock is behind the database clock; expiry is suspended until the log accepts writes")
+		})
+	}
+	c.deferred = !ok
+}
+
+func (c *wallClock) report(r store.Reset) {
+	date := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
+	logger := c.logger.With("from", date(r.From), "to", date(r.To), "items_with_expiry", r.Expiring)
+	if r.FlushDue != 0 {
+		logger = logger.With("flush_all_at", date(r.FlushDue))
+	}
+	logger.Warn("the system clock was set back; the database clock follows it, expired items stay expired, and other expiry times keep their dates")
+}
+
+// start is called after recovery.
+func (c *wallClock) start() {
+	c.mu.Lock()
+	c.stopped, c.quit = false, make(chan struct{})
+	c.mu.Unlock()
+	c.correct()
+	c.running.Wait() // for its log line
+	c.running.Go(func() {
+		for tick := time.Tick(clockSaveInterval); ; {
+			select {
+			case <-tick:
+				c.table.SaveClock()
+			case <-c.quit:
+				return
+			}
+		}
+	})
+}
+
+// stop is called before the log is closed. Afterwards, now only reads the time.
+func (c *wallClock) stop() {
+	c.mu.Lock()
+	c.stopped = true
+	c.mu.Unlock()
+	close(c.quit)
+	c.running.Wait()
+	c.table.SaveClock()
+}

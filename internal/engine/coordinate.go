@@ -1,0 +1,150 @@
+package engine
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weensydb/lock"
+	"weensydb/server"
+	"weensydb/store"
+)
+
+// coordinate executes a request about locks or mailboxes. It waits for its turn, if it
+// has to, and then until the log is synced: that is so in every mode, for who holds a
+// lock acts on it at once.
+func (e *Engine) coordinate(req *store.Request, res *store.Result, t *server.Ticket) (now bool) {
+	c := req.Lock
+	c.Now = e.elapsed()
+	c.Answered = func() {
+		c.Position = e.log.Barrier(c.Position)
+		e.whenSynced(c.Position, t.Complete)
+	}
+	t.Cancel = nil
+	e.apply(req, res)
+	e.keeper.look()
+	switch {
+	case c.Waits: // unless it is answered already
+		t.Cancel = func() {
+			e.table.Abandon(c, e.elapsed())
+			e.keeper.look() // others may have been granted a lease
+		}
+		return false
+	case res.Status == store.OK && e.syncsSeldom:
+		e.whenSynced(res.Position, t.Complete)
+		return false
+	}
+	return true
+}
+
+// transact executes a transaction, or ends one that was prepared. One with a fence or an ack
+// waits for the log as they do, and so does what is said of a prepared one.
+func (e *Engine) transact(req *store.Request, res *store.Result, t *server.Ticket) (now bool) {
+	switch {
+	case req.Tx == nil:
+		req.Elapsed = e.elapsed()
+	case Coordinates(req):
+		req.Tx.Elapsed = e.elapsed()
+	}
+	e.apply(req, res)
+	if req.Tx == nil && e.keeper != nil {
+		e.keeper.look() // the time of leases goes on
+	}
+	if e.keeper == nil || !e.syncsSeldom || res.Status.Again() || !Coordinates(req) {
+		return true
+	}
+	t.Cancel = nil
+	e.whenSynced(res.Position, t.Complete)
+	return false
+}
+
+// Coordinates reports whether others act on the answer to a transaction at once.
+func Coordinates(req *store.Request) bool {
+	return req.Tx == nil || req.Tx.Name != "" ||
+		slices.ContainsFunc(req.Tx.Requests, func(r store.Request) bool { return r.Op == store.Coordinate })
+}
+
+// whenSynced calls wake when the log is synced up to position. In the mode that syncs
+// before every reply that is for the reply to await.
+func (e *Engine) whenSynced(position uint64, wake func()) {
+	if e.syncsSeldom {
+		e.log.WhenSynced(position, wake)
+		return
+	}
+	wake()
+}
+
+// Prepared lists the transactions that are prepared, oldest first.
+func (e *Engine) Prepared() (all []store.Holding, position uint64) {
+	all, position = e.table.Prepared()
+	slices.SortFunc(all, func(a, b store.Holding) int { return cmp.Compare(a.Position, b.Position) })
+	return all, e.log.Barrier(position)
+}
+
+// Locks lists the locks that are held.
+func (e *Engine) Locks(prefix string) (held []lock.Held, position uint64) {
+	held, position = e.table.Locks(prefix, e.elapsed())
+	return held, e.log.Barrier(position)
+}
+
+// A keeper ends leases and waits whose time has come.
+type keeper struct {
+	table   *store.Table
+	elapsed func() int64
+
+	next    atomic.Int64  // when it looks again, by the clock of locks
+	earlier chan struct{} // holds one token: it should look before
+	quit    chan struct{}
+	running sync.WaitGroup
+}
+
+// keeperPause is how long it waits at least, lest it try all the time while the log has
+// no room, in ms.
+const keeperPause = 5
+
+func newKeeper(t *store.Table, elapsed func() int64) *keeper {
+	k := &keeper{table: t, elapsed: elapsed, earlier: make(chan struct{}, 1)}
+	k.next.Store(math.MaxInt64)
+	return k
+}
+
+// look makes it look earlier than it would, if there is reason to.
+func (k *keeper) look() {
+	if k.table.LocksDue() < k.next.Load() {
+		select {
+		case k.earlier <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (k *keeper) start() {
+	k.quit = make(chan struct{})
+	k.running.Go(k.run)
+}
+
+func (k *keeper) run() {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		k.next.Store(math.MaxInt64) // whoever changes something from now on will tell
+		due := k.table.Proceed(k.elapsed())
+		k.next.Store(due)
+		pause := min(max(due-k.elapsed(), keeperPause), math.MaxInt64/int64(time.Millisecond))
+		timer.Reset(time.Duration(pause) * time.Millisecond)
+		select {
+		case <-timer.C:
+		case <-k.earlier:
+		case <-k.quit:
+			return
+		}
+	}
+}
+
+func (k *keeper) stop() {
+	close(k.quit)
+	k.running.Wait()
+}

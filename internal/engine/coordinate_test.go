@@ -1,0 +1,71 @@
+package engine
+
+import (
+	"bufio"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb/sim"
+	"weensydb/stable"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+// TestFencedTransactionIsSynced: a transaction that has to do with locks or mailboxes is on
+// disk before it is answered, in every mode, as they are.
+func TestFencedTransactionIsSynced(t *testing.T) {
+	for seed := range uint64(5) {
+		disk := sim.NewDisk(seed)
+		db := openNode(t, wire.Memcache, stable.Options{FS: disk, Mode: stable.None})
+		c, err := net.Dial("tcp", db.addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		c.SetDeadline(time.Now().Add(30 * time.Second))
+		in := bufio.NewReader(c)
+		expect := func(request string, last string) {
+			t.Helper()
+			fmt.Fprint(c, request)
+			for line := ""; !strings.HasPrefix(line, last); {
+				if line, err = in.ReadString('\n'); err != nil || strings.HasPrefix(line, "ABORTED") {
+					t.Fatal(line, err)
+				}
+			}
+		}
+		expect("lock a 10000\r\n", "LOCKED 1 ")
+		expect("begin\r\nfence a 1\r\nset k 0 0 1\r\nx\r\ncommit\r\n", "COMMITTED")
+		after := openNode(t, wire.Memcache, stable.Options{FS: disk.Crash(), Mode: stable.None})
+		if err := do(t.Context(), after.Calls, getRequest("k")); err != nil {
+			t.Fatalf("seed %d: after a crash: %v", seed, err)
+		}
+	}
+}
+
+// TestTransactionNumbers: the number of a transaction is not smaller than that of one before,
+// also if a crash has lost what had made it large.
+func TestTransactionNumbers(t *testing.T) {
+	disk := sim.NewDisk(1)
+	db := openNode(t, wire.Memcache, stable.Options{FS: disk, Mode: stable.None})
+	number := func(db node) uint64 {
+		tx := store.Transaction{Requests: make([]store.Request, 1), Outcomes: make([]store.Outcome, 1)}
+		tx.Requests[0].Key = []byte("k")
+		var res store.Result
+		if db.Execute(&store.Request{Op: store.Transact, Tx: &tx}, &res, nil); res.Status != store.OK {
+			t.Fatal(res.Status)
+		}
+		return tx.Number
+	}
+	for range 100 {
+		if err := do(t.Context(), db.Calls, setRequest("k", nil)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	before := number(db)
+	if after := number(openNode(t, wire.Memcache, stable.Options{FS: disk.Crash(), Mode: stable.None})); after < before {
+		t.Errorf("%d comes after %d", after, before)
+	}
+}

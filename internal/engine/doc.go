@@ -1,0 +1,16 @@
+// Package engine executes requests: it joins a store.Table to a log, a clock and a
+// memory budget. Network sessions reach it as a server.Executor, and goroutines
+// through a Caller.
+//
+// An Engine knows its log only as the Log interface, and owns neither the log nor its
+// recovery. Its owner does the following:
+//
+//  1. New creates the Engine.
+//  2. Recover, with Load and Table.Replay, restores the stored state.
+//  3. Start begins expiry and leases. Requests may follow. Capture copies the state for
+//     a snapshot at any time.
+//  4. Stop ends the background work, and Free releases the memory.
+//
+// Local is that owner for a single node. It adds the write-ahead log of package stable,
+// decides when to take snapshots, and sends backups.
+package engine

@@ -1,0 +1,249 @@
+package engine
+
+import (
+	"log/slog"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"weensydb/internal/keyqueue"
+	"weensydb/lock"
+	"weensydb/server"
+	"weensydb/store"
+)
+
+// Config holds the settings of an Engine. Every field must be set.
+type Config struct {
+	Memory      int64         // bytes, for items and connection buffers together
+	MaxItemSize int64         // bytes
+	KeyTimeout  time.Duration // of a wait for a key that a prepared transaction holds
+
+	Now     func() time.Time     // the wall clock, for expiry
+	Elapsed func() time.Duration // a monotonic clock, for leases
+	Logger  *slog.Logger
+}
+
+// Engine executes requests on a Table whose changes go to a Log. It implements
+// server.Executor.
+type Engine struct {
+	table   *store.Table
+	log     Log
+	logger  *slog.Logger
+	arena   *store.Arena    // of the items
+	buffers *server.Buffers // of the connections
+	clock   *wallClock
+	sweeper *sweeper
+	keeper  *keeper                   // nil in a cache
+	sink    atomic.Pointer[imageSink] // of the snapshot in progress, or nil
+
+	cache       bool
+	maxItemSize int64
+	maxUnsynced int64            // bytes
+	keys        *keyqueue.Queues // of requests for held keys
+	elapsed     func() int64     // ms, by the clock of locks
+	patience    time.Duration    // for a key that a prepared transaction holds
+	syncsSeldom bool             // a reply does not mean that the log is synced
+}
+
+// Limits of a mailbox: what it holds at most, and that it has at most an eighth of the
+// memory of the items.
+const (
+	maxMessages  = 1 << 20
+	mailboxShare = 8
+)
+
+// New returns an Engine with an empty Table. With a nil log it is a cache: it evicts
+// items when it is full, and has no locks or mailboxes.
+func New(c Config, log Log) *Engine {
+	items, buffers := split(c.Memory, c.MaxItemSize)
+	e := &Engine{
+		log:     log,
+		logger:  c.Logger,
+		arena:   store.NewArena(items, c.MaxItemSize),
+		buffers: server.NewBuffers(buffers),
+
+		cache:       log == nil,
+		maxItemSize: c.MaxItemSize,
+		maxUnsynced: maxUnsynced(c.Memory),
+		elapsed:     func() int64 { return c.Elapsed().Milliseconds() },
+		patience:    c.KeyTimeout,
+	}
+	e.arena.ChargeRetained(e.buffers.Retain)
+	options := store.Options{Log: log, Arena: e.arena, MaxItemSize: int(c.MaxItemSize), Evict: e.cache}
+	if e.cache {
+		// A base below 2^48 leaves room for counting and keeps tokens short.
+		counter := store.NewCounter(rand.Uint64N(1 << 48))
+		options.Log, e.log = counter, cacheLog{counter}
+	} else {
+		options.Mailboxes = &lock.Options{MaxMessages: maxMessages, MaxBytes: max(items/mailboxShare, c.MaxItemSize)}
+	}
+	e.syncsSeldom = e.log.Lazy()
+	e.table = store.New(options)
+	e.keys = keyqueue.New(e.table, turnTimeout)
+	e.clock = newWallClock(&c, e.table)
+	e.sweeper = &sweeper{engine: e}
+	if !e.cache {
+		e.keeper = newKeeper(e.table, e.elapsed)
+	}
+	return e
+}
+
+// Start makes the Engine ready for requests, after recovery. Every lease gets its
+// full length again. last is the highest position that the log may have issued.
+// Start may be called again after Stop, as for each term of a leader.
+func (e *Engine) Start(last uint64) {
+	if !e.cache {
+		e.table.Restart(e.elapsed(), last)
+	}
+	e.clock.start()
+	e.sweeper.start()
+	if !e.cache {
+		e.keeper.start()
+	}
+}
+
+// Stop ends the background work of Start. Unless a request is executed, nothing is
+// appended to the log afterwards.
+func (e *Engine) Stop() {
+	e.sweeper.stop()
+	if !e.cache {
+		e.keeper.stop()
+	}
+	e.clock.stop()
+}
+
+// Free releases the memory of the Table. No call may be in progress or follow.
+func (e *Engine) Free() { e.arena.Close() }
+
+// Table returns the Table, for recovery.
+func (e *Engine) Table() *store.Table { return e.table }
+
+// Buffers returns the memory budget of the connections.
+func (e *Engine) Buffers() *server.Buffers { return e.buffers }
+
+// Now reads the wall clock, but goes back only when wallClock resets the Table.
+func (e *Engine) Now() int64 { return e.table.Clock(e.clock.now().UnixMilli()) }
+
+// timeOf returns when req happens at the earliest. To read the clock for each request of a
+// pipeline would be a twentieth of all work.
+func (e *Engine) timeOf(req *store.Request) int64 {
+	if req.Now != 0 {
+		return req.Now
+	}
+	return e.Now()
+}
+
+// Execute runs req at once, unless it has to wait for a lock or a message; or the log or
+// a snapshot has no room for the moment: then t waits, and the session tries again.
+// Without a ticket it is for the caller to wait and to try again.
+func (e *Engine) Execute(req *store.Request, res *store.Result, t *server.Ticket) bool {
+	now := true
+	switch {
+	case req.Op == store.Coordinate && e.keeper != nil:
+		now = e.coordinate(req, res, t)
+	case req.Op == store.Transact && req.GiveUp == 0 && e.keys.Defers(req.Tx):
+		res.Status, res.Position, res.Holder = store.Held, 0, nil
+	case req.Op == store.Transact, req.Op == store.Commit, req.Op == store.Abort:
+		now = e.transact(req, res, t)
+	default:
+		e.apply(req, res)
+	}
+	if req.GiveUp != 0 && !res.Status.Again() {
+		e.keys.Done(req)
+	}
+	if !now {
+		return false
+	}
+	if !res.Status.Again() || t == nil {
+		return true
+	}
+	if res.Status == store.Held && t.Impatient {
+		res.Status, res.Holder = store.TimedOut, nil
+		return true
+	}
+	t.Cancel = nil
+	e.whenAgain(req, res, &t.Cancel, t.Complete)
+	return false
+}
+
+// apply runs req on the Table, and sets the position that its reply waits for.
+func (e *Engine) apply(req *store.Request, res *store.Result) {
+	e.table.Execute(req, e.timeOf(req), res)
+	res.Position = e.log.Barrier(res.Position)
+}
+
+// whenAgain calls wake when a request may be tried again that has not happened. If the wait can
+// be ended, which also calls wake, it sets cancel.
+func (e *Engine) whenAgain(req *store.Request, res *store.Result, cancel *func(), wake func()) {
+	switch res.Status {
+	case store.Held:
+		e.whenReleased(req, res, cancel, wake)
+	case store.SnapshotBusy:
+		e.whenSnapshotRoom(wake)
+	default:
+		e.log.WhenRoom(res.RecordSize, res.Inserts, wake)
+	}
+}
+
+// Abandon ends a wait for a lock, a message or a key. One for the log ends by itself.
+func (e *Engine) Abandon(t *server.Ticket) {
+	if t.Cancel != nil {
+		t.Cancel()
+	}
+}
+
+// Stable is what the log has reached.
+func (e *Engine) Stable() uint64 { return e.log.Stable() }
+
+// WhenStable calls wake when the log has reached position. It never does if the
+// log fails before.
+func (e *Engine) WhenStable(position uint64, wake func()) { e.log.WhenStable(position, wake) }
+
+// Scan visits the items of a bucket.
+func (e *Engine) Scan(bucket int, visit func(key []byte, it *store.Item, size int)) (position uint64) {
+	return e.log.Barrier(e.table.Scan(bucket, e.Now(), visit))
+}
+
+// Next moves a Cursor on.
+func (e *Engine) Next(c *store.Cursor) bool {
+	more := e.table.Next(c, e.Now())
+	c.Position = e.log.Barrier(c.Position)
+	return more
+}
+
+// Snapshot begins one for a client.
+func (e *Engine) Snapshot(t *server.Transfer) { e.log.Snapshot(t) }
+
+// Stats tells of the Table; its limit is the whole memory.
+func (e *Engine) Stats() store.Stats {
+	s := e.table.Stats()
+	s.Limit = e.arena.Limit() + e.buffers.Limit()
+	return s
+}
+
+// ResetStats sets the counters of the Table to zero.
+func (e *Engine) ResetStats() { e.table.ResetStats() }
+
+// SetMemory changes the bound on items and buffers together.
+func (e *Engine) SetMemory(n int64) {
+	items, buffers := split(n, e.maxItemSize)
+	e.arena.SetLimit(items)
+	e.buffers.SetLimit(buffers)
+}
+
+// maxBuffers bounds the part of the memory that is for connections' buffers,
+// unless a single large item needs more.
+const maxBuffers = 512 << 20
+
+// split divides the memory. The buffers have a part of their own, so that a full
+// database can still be read, and greedy clients cannot push items out. It has
+// room for one item of the largest kind on its way in and out: while a buffer
+// grows there are two, and sizes are powers of two.
+func split(memory, maxItemSize int64) (items, buffers int64) {
+	buffers = max(min(memory/8, maxBuffers), min(4*maxItemSize, memory/2))
+	return memory - buffers, buffers
+}
+
+// maxUnsynced bounds the bytes that wait for the disk: small beside the memory,
+// and enough for what comes during a sync.
+func maxUnsynced(memory int64) int64 { return min(max(memory/16, 1<<20), 16<<20) }

@@ -1,0 +1,27 @@
+package engine
+
+import (
+	"time"
+
+	"weensydb/store"
+)
+
+// turnTimeout is how long the waiters for a key wait for the first of them to take it.
+const turnTimeout = time.Second
+
+// whenReleased calls wake when it is the turn of req to use a key that a prepared transaction held;
+// or, when req has waited for Config.RequestTimeout in all, with the status TimedOut.
+func (e *Engine) whenReleased(req *store.Request, res *store.Result, cancel *func(), wake func()) {
+	now := e.elapsed()
+	if req.GiveUp == 0 {
+		req.GiveUp = max(1, now+e.patience.Milliseconds())
+	}
+	holder := res.Holder
+	res.Holder = nil
+	*cancel = e.keys.Wait(req, holder, time.Duration(req.GiveUp-now)*time.Millisecond, func(timedOut bool) {
+		if timedOut {
+			res.Status = store.TimedOut
+		}
+		wake()
+	})
+}

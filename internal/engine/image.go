@@ -1,0 +1,78 @@
+package engine
+
+import (
+	"runtime"
+	"sync"
+	"sync/atomic"
+
+	"weensydb/stable"
+	"weensydb/store"
+)
+
+// Capture passes the Table's state to write, in blocks, from a number of goroutines.
+// Requests continue meanwhile. Only one Capture may run at a time.
+func (e *Engine) Capture(workers int, write func(block []byte) error) (image store.Image, items int64, err error) {
+	sink := newImageSink(int(e.maxUnsynced), write)
+	e.sink.Store(sink)
+	var writers sync.WaitGroup
+	for range workers {
+		writers.Go(sink.drain)
+	}
+	image = e.table.Snapshot(e.Now(), sink.sink())
+	sink.end()
+	writers.Wait()
+	e.sink.Store(nil)
+	items, err = sink.failure()
+	return image, items, err
+}
+
+// whenSnapshotRoom calls wake when a snapshot lets a change through that found no room.
+func (e *Engine) whenSnapshotRoom(wake func()) {
+	if sink := e.sink.Load(); sink != nil {
+		sink.whenRoom(wake)
+		return
+	}
+	wake()
+}
+
+// replayRoom is how much more memory than allowed a replay may take: items may
+// lie less densely than they did, and those that are not needed any more are
+// found later.
+func replayRoom(items int64) int64 { return items + items/8 + 64<<20 }
+
+// Recover calls read, which fills the Table through Load and Table.Replay, with a
+// raised memory limit.
+func (e *Engine) Recover(read func() error) error {
+	items := e.arena.Limit()
+	e.arena.SetLimit(replayRoom(items))
+	err := read()
+	e.arena.SetLimit(items)
+	if used := e.arena.Used(); err == nil && used > items {
+		e.logger.Warn("the data takes more memory than is allowed: what needs more is refused until some is deleted", "used", used, "allowed", items)
+	}
+	return err
+}
+
+// Load reads the items of a snapshot into the empty Table. image is from the snapshot's
+// metadata. progress may be nil.
+func (e *Engine) Load(image store.Image, s *stable.Snapshot, progress func(done, total int64)) error {
+	var done atomic.Int64
+	turn := make(chan struct{}, 1) // to report: the others go on
+	err := s.Blocks(runtime.GOMAXPROCS(0), func(block []byte) error {
+		err := store.Items(block, e.table.Restore)
+		done.Add(int64(len(block)))
+		select {
+		case turn <- struct{}{}:
+			if progress != nil {
+				progress(done.Load(), s.Raw)
+			}
+			<-turn
+		default:
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return e.table.Resume(image)
+}

@@ -1,0 +1,73 @@
+package engine
+
+import "weensydb/stable"
+
+// Local is the Engine of a single node, with its write-ahead log and snapshots, or
+// a cache.
+type Local struct {
+	*Engine
+	Calls *Caller
+
+	wal     *wal // nil in a cache
+	started bool
+}
+
+// NewCache returns a Local without a log.
+func NewCache(c Config) *Local {
+	e := New(c, nil)
+	return &Local{Engine: e, Calls: NewCaller(e)}
+}
+
+// Open opens a write-ahead log and recovers its data. It sets the MaxUnsynced, Logger,
+// OnSnapshot and OnRecord of o itself.
+func Open(c Config, o stable.Options) (*Local, error) {
+	log := &wal{lazy: o.Mode != stable.Always}
+	e := New(c, log)
+	if err := log.open(e, o); err != nil {
+		e.Free()
+		return nil, err
+	}
+	return &Local{Engine: e, Calls: NewCaller(e), wal: log}, nil
+}
+
+// Start makes l ready for requests and starts taking snapshots.
+func (l *Local) Start() {
+	l.started = true
+	if l.wal == nil {
+		l.Engine.Start(0)
+		return
+	}
+	l.Engine.Start(l.wal.log.NextPosition() - 1)
+	l.wal.snapshots.start()
+}
+
+// Close closes Calls, makes the log durable, closes it and releases the memory. Other
+// users of the Engine must have finished. It returns the error of a failed log. It is
+// called once.
+func (l *Local) Close() error {
+	defer l.Free()
+	l.Calls.Close()
+	if l.started {
+		l.Stop()
+	}
+	if l.wal == nil {
+		return nil
+	}
+	if l.started {
+		l.wal.snapshots.stop()
+	}
+	return l.wal.log.Close()
+}
+
+// Failed returns a channel that is closed when the log fails.
+func (l *Local) Failed() <-chan struct{} { return l.log.Failed() }
+
+// Err returns why the log has failed, or nil.
+func (l *Local) Err() error {
+	select {
+	case <-l.Failed():
+		return l.wal.log.Err()
+	default:
+		return nil
+	}
+}

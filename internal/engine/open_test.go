@@ -1,0 +1,91 @@
+package engine
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"sync"
+	"testing"
+	"time"
+
+	"weensydb/server"
+	"weensydb/stable"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+const (
+	minMemory = 16 << 20
+
+	// Fits the largest transaction.
+	defaultSegment = 9 << 20
+)
+
+var modes = map[string]stable.Mode{"always": stable.Always, "interval": stable.Interval, "none": stable.None}
+
+func testConfig() Config {
+	began := time.Now()
+	return Config{
+		Memory: minMemory, MaxItemSize: 1 << 20, KeyTimeout: 30 * time.Second,
+		Now: time.Now, Elapsed: func() time.Duration { return time.Since(began) }, Logger: slog.New(slog.DiscardHandler),
+	}
+}
+
+// start opens a Local and starts it.
+func start(c Config, o stable.Options) (*Local, error) {
+	l, err := Open(c, o)
+	if err == nil {
+		l.Start()
+	}
+	return l, err
+}
+
+// do executes req, and waits until its result is stable.
+func do(ctx context.Context, caller *Caller, req store.Request) error {
+	return caller.Perform(ctx, &Call{Request: req})
+}
+
+func setRequest(key string, value []byte) store.Request {
+	return store.Request{Op: store.Set, Key: []byte(key), Value: value}
+}
+
+func getRequest(key string) store.Request { return store.Request{Op: store.Get, Key: []byte(key)} }
+
+// A node is a Local that is served on loopback.
+type node struct {
+	*Local
+	addr string
+}
+
+// openNode serves a directory until the test ends.
+func openNode(t *testing.T, d wire.Dialect, o stable.Options) node {
+	t.Helper()
+	o.SegmentSize = defaultSegment
+	l, err := start(testConfig(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	return node{l, serve(t, l.Engine, d)}
+}
+
+// serve returns the address on which e is served until the test ends.
+func serve(t *testing.T, e *Engine, d wire.Dialect) string {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := server.New(server.Config{
+		Executor: e, Buffers: e.Buffers(), Logger: e.logger, Threads: 1, MaxItemSize: int(e.maxItemSize),
+		MaxConns: 100, RequestTimeout: time.Minute, WriteTimeout: time.Minute,
+	})
+	var serving sync.WaitGroup
+	serving.Go(func() { s.Serve(listener, d) })
+	t.Cleanup(func() {
+		s.Abort()
+		s.Shutdown(context.Background())
+		serving.Wait()
+	})
+	return listener.Addr().String()
+}

@@ -1,0 +1,165 @@
+package engine
+
+import (
+	"log/slog"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weensydb/client"
+	"weensydb/lockcheck"
+	"weensydb/stable"
+)
+
+// A snapshotter takes snapshots: when somebody asks for one, when the log has
+// grown or has filled the disk, and at a stop. One is taken at a time; who asks
+// meanwhile shares the next.
+type snapshotter struct {
+	engine      *Engine
+	log         *stable.Log
+	logger      *slog.Logger
+	bound       int   // bytes of items in memory that are not written
+	segmentSize int64 // bytes
+
+	wanted  chan struct{} // holds one token
+	quit    chan struct{}
+	running sync.WaitGroup
+	sending sync.WaitGroup // of backups
+
+	streams       chan *backupStream
+	queuedStreams atomic.Int32
+	buffering     atomic.Bool // a client has the one buffer of sendStream
+
+	mu       lockcheck.Mutex // guards the rest
+	requests []func(error)
+	stopped  bool
+}
+
+const (
+	// snapshotPause is how often it looks whether the log has grown.
+	snapshotPause = time.Second
+
+	// snapshotRetry is how long it waits after one has failed, unless asked.
+	snapshotRetry = time.Minute
+
+	// leastLog is how many segments the log has at least before it is cut.
+	leastLog = 4
+)
+
+func newSnapshotter(e *Engine, log *stable.Log, segmentSize int64) *snapshotter {
+	return &snapshotter{
+		engine: e, log: log, logger: e.logger, bound: int(e.maxUnsynced), segmentSize: segmentSize,
+		wanted: make(chan struct{}, 1), quit: make(chan struct{}), streams: make(chan *backupStream),
+	}
+}
+
+// start begins to look at the log.
+func (s *snapshotter) start() {
+	s.running.Go(func() {
+		tick := time.NewTicker(snapshotPause)
+		defer tick.Stop()
+		var pause time.Time // no attempt by itself before
+		for {
+			select {
+			case <-s.quit:
+				return
+			case b := <-s.streams:
+				s.produce(b)
+				continue
+			case <-s.wanted:
+			case now := <-tick.C:
+				if now.Before(pause) || !s.grown() && !s.log.Cramped() {
+					continue
+				}
+			}
+			if err := s.take(1); err != nil {
+				pause = time.Now().Add(snapshotRetry)
+			}
+		}
+	})
+}
+
+// grown reports whether the log has become longer than the snapshot: a start
+// would read as much again.
+func (s *snapshotter) grown() bool {
+	newest, _ := s.log.NewestSnapshot()
+	return s.log.SinceSnapshot() > max(leastLog*s.segmentSize, newest.Size)
+}
+
+// request has one taken of what there is now, and done called, from another
+// goroutine.
+func (s *snapshotter) request(done func(error)) {
+	s.mu.Lock()
+	stopped := s.stopped
+	if !stopped {
+		s.requests = append(s.requests, done)
+	}
+	s.mu.Unlock()
+	if stopped {
+		done(client.ErrClosed)
+		return
+	}
+	select {
+	case s.wanted <- struct{}{}:
+	default:
+	}
+}
+
+// take takes one, with a number of goroutines that compress and write, and tells
+// who has asked for it before.
+func (s *snapshotter) take(workers int) error {
+	s.mu.Lock()
+	requests := s.requests
+	s.requests = nil
+	s.mu.Unlock()
+	err := s.snapshot(workers)
+	if err != nil {
+		s.logger.Warn("no snapshot: the log stays as long as it is", "err", err)
+	}
+	for _, done := range requests {
+		done(err)
+	}
+	return err
+}
+
+func (s *snapshotter) snapshot(workers int) error {
+	began := time.Now()
+	w, err := s.log.CreateSnapshot()
+	if err != nil {
+		return err
+	}
+	image, items, err := s.engine.Capture(workers, w.Block)
+	if err != nil {
+		w.Abort()
+		return err
+	}
+	if err := w.Commit(image.Position, image.AppendTo(nil)); err != nil {
+		return err
+	}
+	info, _ := s.log.NewestSnapshot()
+	s.logger.Info("snapshot taken", "position", info.Position, "items", items, "bytes", info.Size, "took", time.Since(began).Round(time.Millisecond).String())
+	return nil
+}
+
+// stop ends it, after a last snapshot if a start would have to read much of the
+// log without. Nothing changes any more.
+func (s *snapshotter) stop() {
+	s.mu.Lock()
+	s.stopped = true
+	s.mu.Unlock()
+	close(s.quit)
+	s.running.Wait()
+	s.sending.Wait()
+	newest, _ := s.log.NewestSnapshot()
+	s.mu.Lock()
+	asked := len(s.requests) > 0
+	s.mu.Unlock()
+	if since := s.log.SinceSnapshot(); s.log.Err() == nil && (asked || since > newest.Size/stopShare) {
+		s.take(runtime.GOMAXPROCS(0))
+	}
+}
+
+// stopShare: at a stop a log is left that is at most this part of the snapshot,
+// since to write all for a few changes would take longer than to read them.
+const stopShare = 8

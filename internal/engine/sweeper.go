@@ -1,0 +1,67 @@
+package engine
+
+import (
+	"sync"
+	"time"
+
+	"weensydb/store"
+)
+
+// sweeper reclaims the memory of items that have expired.
+type sweeper struct {
+	engine  *Engine
+	quit    chan struct{}
+	running sync.WaitGroup
+}
+
+// How fast the sweeper is. A round takes 10 s, or 10 s for each million items, and at most
+// some hundredths of a processor. It works for so short a time at once that a request that
+// comes meanwhile, and there is but one thread, hardly notices.
+const (
+	sweepPause   = 100 * time.Millisecond
+	sweepBuckets = store.Buckets / 100
+	sweepItems   = 500 // 50 µs, if none of them is in the processor's cache
+
+	trimPause = 100 * time.Millisecond
+	trimSlack = 8 << 20 // bytes that are not given back to the system
+)
+
+// pauseAfter returns how long the sweeper pauses when it has seen so many items, of which
+// some were dead.
+func pauseAfter(seen, dead int) time.Duration {
+	switch {
+	case seen < sweepItems:
+		return sweepPause
+	case dead > seen/4: // it is worth some time: more become dead than a round finds
+		return time.Millisecond
+	}
+	return 5 * time.Millisecond
+}
+
+func (s *sweeper) start() {
+	s.quit = make(chan struct{})
+	s.running.Go(s.run)
+}
+
+func (s *sweeper) run() {
+	sweep, trim := time.NewTimer(sweepPause), time.NewTicker(trimPause)
+	defer sweep.Stop()
+	defer trim.Stop()
+	for {
+		select {
+		case <-sweep.C:
+			sweep.Reset(pauseAfter(s.engine.table.Sweep(s.engine.Now(), sweepBuckets, sweepItems)))
+		case <-trim.C:
+			s.engine.arena.Trim(trimSlack)
+		case <-s.engine.arena.Low():
+			s.engine.arena.Provide()
+		case <-s.quit:
+			return
+		}
+	}
+}
+
+func (s *sweeper) stop() {
+	close(s.quit)
+	s.running.Wait()
+}

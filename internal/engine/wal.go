@@ -1,0 +1,90 @@
+package engine
+
+import (
+	"fmt"
+	"log/slog"
+
+	"weensydb/server"
+	"weensydb/stable"
+	"weensydb/store"
+)
+
+// wal is the Log of a single node: a write-ahead log on its own disk.
+type wal struct {
+	log       *stable.Log
+	lazy      bool
+	snapshots *snapshotter
+}
+
+var verdicts = [...]store.Status{
+	stable.OK:     store.OK,
+	stable.Wait:   store.LogBusy,
+	stable.Full:   store.NoDisk,
+	stable.TooBig: store.TooLarge, // a transaction in small segments: see Config.segmentSize
+	stable.Broken: store.LogFailed,
+}
+
+func (l *wal) Reserve(size, inserts int) (store.Reservation, store.Status) {
+	r, verdict := l.log.Reserve(size, inserts)
+	return store.Reservation(r), verdicts[verdict]
+}
+
+func (l *wal) Pledge(size int) (store.Reservation, store.Status) {
+	r, verdict := l.log.Pledge(size)
+	return store.Reservation(r), verdicts[verdict]
+}
+
+func (l *wal) Redeem(r store.Reservation) { l.log.Redeem(stable.Reservation(r)) }
+
+func (l *wal) Release(r store.Reservation) { l.log.Release(stable.Reservation(r)) }
+
+func (l *wal) NextID(r store.Reservation) (uint64, store.Reservation) {
+	id, rest := l.log.ID(stable.Reservation(r))
+	return id, store.Reservation(rest)
+}
+
+func (l *wal) Append(r store.Reservation, record *store.Record) (position uint64) {
+	return l.log.Append(stable.Reservation(r), 0, 0, store.RecordKind, record)
+}
+
+func (l *wal) SaveTime(ms int64) { l.log.SaveTime(ms) }
+func (l *wal) SavedTime() int64  { return l.log.SavedTime() }
+
+func (l *wal) Barrier(position uint64) uint64          { return position }
+func (l *wal) Stable() uint64                          { return l.log.Stable() }
+func (l *wal) WhenStable(position uint64, wake func()) { l.log.WhenStable(position, wake) }
+func (l *wal) Lazy() bool                              { return l.lazy }
+func (l *wal) WhenSynced(position uint64, wake func()) { l.log.WhenSynced(position, wake) }
+func (l *wal) WhenRoom(size, inserts int, wake func()) { l.log.WhenRoom(size, inserts, wake) }
+func (l *wal) Failed() <-chan struct{}                 { return l.log.Failed() }
+func (l *wal) Snapshot(t *server.Transfer)             { l.snapshots.transfer(t) }
+
+// open opens the log and recovers the Table of e from it.
+func (l *wal) open(e *Engine, o stable.Options) error {
+	o.MaxUnsynced, o.Logger = e.maxUnsynced, e.logger
+	o.OnSnapshot = func(s *stable.Snapshot) error {
+		image, err := store.ParseImage(s.Meta)
+		if err != nil {
+			return err
+		}
+		return e.Load(image, s, o.Progress)
+	}
+	o.OnRecord = func(r stable.Record) error {
+		if r.Stream != 0 || r.Kind != store.RecordKind {
+			return fmt.Errorf("its kind, %d of stream %d, is not known", r.Kind, r.Stream)
+		}
+		return e.table.Replay(r.Position, r.Payload)
+	}
+	err := e.Recover(func() (err error) {
+		l.log, err = stable.Open(o)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("open %s: %w", o.Dir, err)
+	}
+	l.snapshots = newSnapshotter(e, l.log, o.SegmentSize)
+	if r := l.log.Recovery(); r.Records > 0 || r.Snapshot > 0 {
+		e.logger.Info("recovered from the log", slog.Int64("records", r.Records), slog.Uint64("snapshot", r.Snapshot), slog.Uint64("position", r.Last), slog.Int("segments", r.Segments), slog.Bool("clean", r.Clean))
+	}
+	return nil
+}

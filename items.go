@@ -1,0 +1,239 @@
+package weensydb
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"math"
+	"strings"
+	"time"
+
+	"weensydb/client"
+	"weensydb/internal/engine"
+	"weensydb/store"
+)
+
+// Get returns the item of key, or ErrNotFound.
+func (db *DB) Get(ctx context.Context, key string) (Item, error) {
+	return db.get(ctx, engine.NewCall("Get", store.Get, key))
+}
+
+// GetMulti returns the items of those keys that have one. Each is read by itself:
+// for all as of one instant use Update.
+func (db *DB) GetMulti(ctx context.Context, keys ...string) (map[string]Item, error) {
+	items := make(map[string]Item, len(keys))
+	for _, key := range keys {
+		item, err := db.get(ctx, engine.NewCall("GetMulti", store.Get, key))
+		switch {
+		case err == nil:
+			items[key] = item
+		case !errors.Is(err, ErrNotFound):
+			return nil, &OpError{Op: "GetMulti", Key: strings.Join(keys, " "), Err: errors.Unwrap(err)}
+		}
+	}
+	return items, nil
+}
+
+// GetAndTouch returns the item of key, as it is once it expires after ttl. See
+// TTL for what 0 and less mean.
+func (db *DB) GetAndTouch(ctx context.Context, key string, ttl time.Duration) (Item, error) {
+	c := engine.NewCall("GetAndTouch", store.Get, key)
+	c.Request.Touch, c.Request.Expiry = true, expiryIn(ttl, db.engine.Now())
+	return db.get(ctx, c)
+}
+
+// Set stores value under key, whatever is there.
+func (db *DB) Set(ctx context.Context, key string, value []byte, options ...Option) error {
+	return db.put(ctx, engine.NewCall("Set", store.Set, key), value, options)
+}
+
+// Add stores value under key if there is no item, and else returns ErrNotStored.
+func (db *DB) Add(ctx context.Context, key string, value []byte, options ...Option) error {
+	return db.put(ctx, engine.NewCall("Add", store.Add, key), value, options)
+}
+
+// Replace stores value under key if there is an item, and else returns
+// ErrNotStored.
+func (db *DB) Replace(ctx context.Context, key string, value []byte, options ...Option) error {
+	return db.put(ctx, engine.NewCall("Replace", store.Replace, key), value, options)
+}
+
+// CompareAndSwap stores item's value, flags and expiry under item's key if the
+// CAS token there is still item's: if nothing has changed since Get returned
+// item. Otherwise it returns ErrExists, or ErrNotFound if there is no item.
+func (db *DB) CompareAndSwap(ctx context.Context, item Item) error {
+	c := engine.NewCall("CompareAndSwap", store.Set, item.Key)
+	c.Request.HasCompare, c.Request.Compare = true, item.CAS
+	c.Request.Value, c.Request.Flags, c.Request.Expiry = item.Value, item.Flags, expiryAt(item.Expiry)
+	return db.finish(ctx, c)
+}
+
+// Delete removes the item of key, or returns ErrNotFound.
+func (db *DB) Delete(ctx context.Context, key string) error {
+	return db.finish(ctx, engine.NewCall("Delete", store.Delete, key))
+}
+
+// Increment adds delta to the decimal number that is the value of key, and
+// returns the sum, which wraps around at 2^64. It returns ErrNotFound or
+// ErrNotNumber if there is nothing to add to.
+func (db *DB) Increment(ctx context.Context, key string, delta uint64) (uint64, error) {
+	return db.count(ctx, engine.NewCall("Increment", store.Incr, key), delta)
+}
+
+// Decrement subtracts delta from the decimal number that is the value of key,
+// and returns the difference, or 0 if that is less. The value keeps its length,
+// filled up with blanks, as memcached's clients know it.
+func (db *DB) Decrement(ctx context.Context, key string, delta uint64) (uint64, error) {
+	return db.count(ctx, engine.NewCall("Decrement", store.Decr, key), delta)
+}
+
+// Exchange swaps the values and flags of two keys at one instant. IDs and
+// expiries stay where they are. It returns ErrNotFound if either is absent.
+func (db *DB) Exchange(ctx context.Context, key1, key2 string) error {
+	c := engine.NewCall("Exchange", store.Exchange, key1)
+	c.SetKey2(key2)
+	return db.finish(ctx, c)
+}
+
+// Touch makes the item of key expire after ttl, or returns ErrNotFound. See TTL
+// for what 0 and less mean.
+func (db *DB) Touch(ctx context.Context, key string, ttl time.Duration) error {
+	c := engine.NewCall("Touch", store.Touch, key)
+	c.Request.Expiry = expiryIn(ttl, db.engine.Now())
+	return db.finish(ctx, c)
+}
+
+func (db *DB) get(ctx context.Context, c *engine.Call) (Item, error) {
+	defer c.Free()
+	if err := db.engine.Calls.Do(ctx, c); err != nil {
+		return Item{}, err
+	}
+	return newItem(c.Key(), c.Result.Value, &c.Result.Item), nil
+}
+
+func (db *DB) put(ctx context.Context, c *engine.Call, value []byte, options []Option) error {
+	p := client.NewProperties(options)
+	c.Request.Value, c.Request.Flags, c.Request.Expiry = value, p.Flags, expiryOf(&p, db.engine.Now())
+	return db.finish(ctx, c)
+}
+
+func (db *DB) count(ctx context.Context, c *engine.Call, delta uint64) (uint64, error) {
+	defer c.Free()
+	c.Request.Delta = delta
+	if err := db.engine.Calls.Do(ctx, c); err != nil {
+		return 0, err
+	}
+	return c.Result.Number, nil
+}
+
+// finish is Do for a call that gives nothing but its end.
+func (db *DB) finish(ctx context.Context, c *engine.Call) error {
+	defer c.Free()
+	return db.engine.Calls.Do(ctx, c)
+}
+
+// All goes through the items whose keys begin with prefix: with "", through all.
+//
+// The order is arbitrary, but the same every time until the database is closed.
+// An item that is there from the beginning to the end is seen once, as it was at
+// some instant in between; one that comes or goes meanwhile may be seen or not.
+// No lock is held while the loop's body runs, which may do with the database
+// what it likes. Memory is needed for one item and some 64 KiB, however many
+// there are. Being seen by All does not keep an item in a cache.
+//
+// If ctx ends or the database is closed, the last pair is an error.
+func (db *DB) All(ctx context.Context, prefix string) iter.Seq2[Item, error] {
+	return func(yield func(Item, error) bool) {
+		cursor := store.Cursor{Prefix: prefix}
+		for {
+			more, err := db.engine.Calls.NextPage(ctx, &cursor)
+			if err != nil {
+				yield(Item{}, &OpError{Op: "All", Key: prefix, Err: err})
+				return
+			}
+			if !more {
+				return
+			}
+			for i := range cursor.Page {
+				if err := ctx.Err(); err != nil {
+					yield(Item{}, &OpError{Op: "All", Key: prefix, Err: err})
+					return
+				}
+				it := &cursor.Page[i]
+				if !yield(newItem(it.Key, it.Value, &it.Item), nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// What a program says and hears is the same whether the database is in it or on
+// the network: package client has the words, and these are other names for them.
+
+// Item is a value and what is known of it: its Key, Value, Flags, Expiry, CAS
+// token and ID, as client.Item tells. It is a copy, the caller's own.
+type Item = client.Item
+
+// An Option is a property of an item that is stored: Flags, TTL or ExpireAt.
+// Without any, the item has flags 0 and does not expire, whatever the one before
+// it did.
+type Option = client.Option
+
+// Flags gives the item client flags.
+func Flags(flags uint32) Option { return client.Flags(flags) }
+
+// TTL makes the item expire after d, rounded up to a millisecond. 0 means that
+// it never does, a negative d that it is over already.
+func TTL(d time.Duration) Option { return client.TTL(d) }
+
+// ExpireAt makes the item expire at t, rounded up to a millisecond. The zero
+// Time means that it never does.
+func ExpireAt(t time.Time) Option { return client.ExpireAt(t) }
+
+// newItem is an item in the words of the caller. value is not copied.
+func newItem(key string, value []byte, it *store.Item) Item {
+	item := Item{Key: key, Value: value, Flags: it.Flags, CAS: it.CAS, ID: it.ID}
+	if it.Expiry != store.Never {
+		item.Expiry = time.UnixMilli(it.Expiry)
+	}
+	return item
+}
+
+// What the store can express, in Unix ms: from just after 1970, so as not to be
+// store.Never, to the year 10889.
+const (
+	minExpiry = 1
+	maxExpiry = 1<<48 - 1
+)
+
+// expiryOf is when an item with these properties expires that is stored now.
+func expiryOf(p *client.Properties, now int64) int64 {
+	if p.TTL != 0 {
+		return expiryIn(p.TTL, now)
+	}
+	return expiryAt(p.Expiry)
+}
+
+func expiryIn(d time.Duration, now int64) int64 {
+	ms := d.Milliseconds()
+	switch {
+	case d == 0:
+		return store.Never
+	case d < 0:
+		return minExpiry
+	case d%time.Millisecond > 0:
+		ms++
+	}
+	return min(max(now, 0)+ms, maxExpiry)
+}
+
+func expiryAt(t time.Time) int64 {
+	if t.IsZero() {
+		return store.Never
+	}
+	const maxSeconds = math.MaxInt64/1000 - 1 // lest milliseconds overflow
+	s := min(max(t.Unix(), 0), maxSeconds)
+	ms := s*1000 + int64((t.Nanosecond()+999_999)/1_000_000)
+	return min(max(ms, minExpiry), maxExpiry)
+}

@@ -83,7 +83,7 @@ func TestEveryGrantComesLate(t *testing.T) {
 	wantError(t, err, "Lock", "a", client.ErrLost)
 }
 
-// TestLostIsLost: PROTOCOL, "LOST means that your grant is over, whatever your clock says".
+// TestLostIsLost: LOST ends a grant regardless of the client's clock (docs/protocol.md#locks).
 func TestLostIsLost(t *testing.T) {
 	db, gain := openGaining(t)
 	cl, ctx := openClient(t, db.MemcacheAddr()), t.Context()

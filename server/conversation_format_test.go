@@ -9,7 +9,7 @@ import (
 )
 
 // A conversation is a text file under testdata. Its first comment names the
-// section of the reference page that it shows. Its lines are
+// section of the protocol page that it shows. Its lines are
 //
 //	listener: memcache   where the first connection goes: weensy or memcache
 //	cache: yes           the database is opened as a cache
@@ -65,6 +65,9 @@ type line struct {
 	step   time.Duration
 }
 
+// citation is how a conversation starts. test/repository checks that the section exists.
+var citation = regexp.MustCompile(`^# docs/protocol[a-z-]*\.md#[a-z]`)
+
 func parseConversation(name, source string) (*conversation, error) {
 	c := &conversation{name: name}
 	for i, s := range strings.Split(strings.TrimSuffix(source, "\n"), "\n") {
@@ -74,8 +77,8 @@ func parseConversation(name, source string) (*conversation, error) {
 		}
 		c.lines = append(c.lines, l)
 	}
-	if !strings.HasPrefix(source, "# DIALECT.md") && !strings.HasPrefix(source, "# MEMCACHED.md") && !strings.HasPrefix(source, "# PROTOCOL.md") {
-		return nil, fmt.Errorf("%s: its first line does not name a section of a reference page", name)
+	if !citation.MatchString(source) {
+		return nil, fmt.Errorf("%s: its first line does not name a section of a protocol page", name)
 	}
 	if c.listener == "" {
 		return nil, fmt.Errorf("%s: no listener", name)

@@ -23,8 +23,8 @@ var coordinations = [...]struct {
 	{"help", Help}, {"protocol", Protocol},
 }
 
-// parseCoordination parses the requests about locks and mailboxes (DIALECT.md, "Locks",
-// "Mailboxes"), those that end transactions, and all that nobody knows. What comes behind the last word is ignored
+// parseCoordination parses the requests about locks and mailboxes (docs/protocol.md#locks,
+// docs/protocol.md#mailboxes), those that end transactions, and all that nobody knows. What comes behind the last word is ignored
 // on Weensy, as everywhere there, and an error on Memcache.
 func (p *Parser) parseCoordination(word, rest []byte, r *Request) {
 	for i := range coordinations {

@@ -14,8 +14,8 @@
 //	get K\r\n                       ms K LEN flag*\r\n
 //	                                <LEN bytes>\r\n
 //
-// A line ends in \n, with or without \r before it. See PROTOCOL.md for every
-// request and reply.
+// A line ends in \n, with or without \r before it. See docs/protocol.md and the
+// pages that it links to for every request and reply.
 //
 // # Reading the package
 //

@@ -16,11 +16,19 @@ import (
 	"weensydb"
 )
 
-// TestProtocolExamples plays the examples of docs/protocol.md, each on an empty
+var protocolPages = []string{"docs/protocol.md", "docs/protocol-weensy.md", "docs/protocol-memcached.md"}
+
+// TestProtocolExamples plays the examples of the protocol pages, each on an empty
 // database.
 func TestProtocolExamples(t *testing.T) {
+	for _, page := range protocolPages {
+		t.Run(path.Base(page), func(t *testing.T) { playProtocolPage(t, page) })
+	}
+}
+
+func playProtocolPage(t *testing.T, page string) {
 	examples := 0
-	for _, b := range blocksOf(string(mustRead(repository, "docs/protocol.md"))) {
+	for _, b := range blocksOf(string(mustRead(repository, page))) {
 		if b.lang == "" {
 			continue
 		}
@@ -36,12 +44,12 @@ func TestProtocolExamples(t *testing.T) {
 				timeout: 30 * time.Second,
 			}
 			if err := p.play(b); err != nil {
-				t.Errorf("docs/protocol.md %v", err)
+				t.Errorf("%s %v", page, err)
 			}
 		})
 	}
 	if examples == 0 {
-		t.Error("docs/protocol.md has no examples")
+		t.Errorf("%s has no examples", page)
 	}
 }
 
@@ -53,7 +61,7 @@ func portOf(t *testing.T, addr string) string {
 	return port
 }
 
-// TestProtocolErrors: every error line that the code has stands in docs/protocol.md.
+// TestProtocolErrors: every error line that the code has is on a protocol page.
 func TestProtocolErrors(t *testing.T) {
 	var lines []string
 	for _, name := range goFiles(repository) {
@@ -64,7 +72,11 @@ func TestProtocolErrors(t *testing.T) {
 	if len(lines) < 20 {
 		t.Fatalf("found no more error lines in the code than %q", lines)
 	}
-	for _, fault := range missingLines(string(mustRead(repository, "docs/protocol.md")), lines) {
+	var pages []byte
+	for _, page := range protocolPages {
+		pages = append(pages, mustRead(repository, page)...)
+	}
+	for _, fault := range missingLines(string(pages), lines) {
 		t.Error(fault)
 	}
 }
@@ -75,7 +87,7 @@ func TestProtocolErrorsCatches(t *testing.T) {
 	wantFault(t, missingLines("`ERROR` and `CLIENT_ERROR bc`", lines), "CLIENT_ERROR b")
 }
 
-var errorLine = regexp.MustCompile(`^(ERROR$|(ERROR|CLIENT_ERROR|SERVER_ERROR:?) .|MEMLIMIT_)`)
+var errorLine = regexp.MustCompile(`^(ERROR$|(ERROR|CLIENT_ERROR|SERVER_ERROR:?) .|MEMLIMIT_|BADCLASS )`)
 
 // errorLines lists the string literals of a Go file that are error lines.
 func errorLines(source []byte) []string {
@@ -103,7 +115,7 @@ func missingLines(document string, lines []string) []string {
 	var faults []string
 	for _, line := range lines {
 		if !strings.Contains(document, "`"+line+"`") {
-			faults = append(faults, fmt.Sprintf("docs/protocol.md does not explain %q", line))
+			faults = append(faults, fmt.Sprintf("no protocol page explains %q", line))
 		}
 	}
 	return faults

@@ -7,14 +7,12 @@ import (
 	"io"
 	"net"
 	"strings"
-	"sync"
 	"testing"
-	"time"
+
+	"weensydb/internal/testutil"
 )
 
-// longWait is how long a test waits for what must happen: long enough for a
-// loaded machine, since nothing is measured by it.
-const longWait = 30 * time.Second
+const longWait = testutil.Timeout
 
 // must ends the test on an error.
 func must(t testing.TB, err error) {
@@ -29,36 +27,7 @@ type talk func(in *bufio.Reader, out io.Writer) error
 
 // serveTalk lets speak answer every connection until the test ends.
 func serveTalk(t testing.TB, speak talk) (addr string) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	var talks sync.WaitGroup
-	var mu sync.Mutex // guards conns
-	conns := []net.Conn{}
-	talks.Go(func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			mu.Lock()
-			conns = append(conns, c)
-			mu.Unlock()
-			talks.Go(func() {
-				defer c.Close()
-				speak(bufio.NewReader(c), c)
-			})
-		}
-	})
-	t.Cleanup(func() {
-		l.Close()
-		mu.Lock()
-		for _, c := range conns {
-			c.Close()
-		}
-		mu.Unlock()
-		talks.Wait()
-	})
-	return l.Addr().String()
+	return testutil.Serve(t, func(c net.Conn) { speak(bufio.NewReader(c), c) })
 }
 
 // greeted is a talk that begins as a server does that knows transactions.

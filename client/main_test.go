@@ -3,17 +3,15 @@ package client_test
 import (
 	"os"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/testutil"
 )
 
-// longWait is how long a test waits for what must happen: long enough for a
-// loaded machine, since nothing is measured by it.
-const longWait = 30 * time.Second
+const longWait = testutil.Timeout
 
 // TestMain makes the test binary a server, or a client, if a test has started it as one, and makes
 // sure that no goroutine stays behind.

@@ -9,6 +9,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // A meteredConn counts its writes, and may break within one.
@@ -43,11 +45,7 @@ func queueCalls(t *testing.T, cl *Client, n int, do func(i int) error) []chan er
 	for i := range ends {
 		ends[i] = make(chan error, 1)
 		go func() { ends[i] <- do(i) }()
-		for deadline := time.Now().Add(longWait); len(cl.calls) <= i; time.Sleep(time.Microsecond) {
-			if time.Now().After(deadline) {
-				t.Fatal("a call is not queued")
-			}
-		}
+		testutil.Eventually(t, "the call is queued", func() bool { return len(cl.calls) > i })
 	}
 	return ends
 }

@@ -11,6 +11,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/testutil"
 )
 
 // A meddler sees each line, of either direction, on the connection of that number, counted
@@ -27,29 +28,19 @@ const (
 
 // openMeddled opens a client with one shared connection, all of whose lines go through meddle.
 func openMeddled(t *testing.T, db *weensydb.DB, meddle meddler) *client.Client {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	var all sync.WaitGroup
-	all.Go(func() {
-		for n := 0; ; n++ {
-			near, err := l.Accept()
-			if err != nil {
-				return
-			}
-			far, err := net.Dial("tcp", db.MemcacheAddr())
-			if err != nil {
-				near.Close()
-				continue
-			}
-			all.Go(func() { meddle.carry(n, near, far) })
-			all.Go(func() { meddle.carry(n, far, near) })
+	var accepted atomic.Int32
+	addr := testutil.Serve(t, func(near net.Conn) {
+		n := int(accepted.Add(1)) - 1
+		far, err := net.Dial("tcp", db.MemcacheAddr())
+		if err != nil {
+			return
 		}
+		var replies sync.WaitGroup
+		replies.Go(func() { meddle.carry(n, far, near) })
+		meddle.carry(n, near, far)
+		replies.Wait()
 	})
-	t.Cleanup(func() {
-		l.Close()
-		all.Wait()
-	})
-	cl, err := client.Open(client.Config{Addr: l.Addr().String(), Conns: 1, Timeout: longWait})
+	cl, err := client.Open(client.Config{Addr: addr, Conns: 1, Timeout: longWait})
 	must(t, err)
 	t.Cleanup(func() { cl.Close() })
 	return cl

@@ -104,9 +104,8 @@ func (c *counter) check(t *testing.T, db *client.Client) error {
 func waitForMore(t *testing.T, n *atomic.Int64, more int64) {
 	t.Helper()
 	begin := n.Load()
-	for deadline := time.Now().Add(longWait); n.Load() < begin+more; time.Sleep(time.Millisecond) {
-		if t.Failed() || time.Now().After(deadline) {
-			t.Fatalf("only %d operations more", n.Load()-begin)
-		}
+	testutil.Poll(func() bool { return n.Load() >= begin+more || t.Failed() })
+	if n.Load() < begin+more {
+		t.Fatalf("only %d operations more", n.Load()-begin)
 	}
 }

@@ -45,13 +45,14 @@ func TestWrongAnswers(t *testing.T) {
 		{name: "no number", answer: func(line string) string { return strings.Replace(three(line), "0 3", "0 x", 1) }, err: "the server answered"},
 		{name: "an endless line", answer: func(string) string { return strings.Repeat("x", maxLine+1) }, err: "no line is that long"},
 		{name: "the end", answer: func(string) string { return "" }, err: "closed a connection"},
-		{name: "silence", answer: func(string) string { <-t.Context().Done(); return "" }, err: "no reply for"},
+		{name: "silence", err: "no reply for"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			config := DefaultConfig()
 			config.Connections, config.Reads, config.ValueSize = 3, 1, "3"
 			if c.name == "silence" {
 				config.Patience = 10 * time.Millisecond
+				c.answer = func(string) string { <-t.Context().Done(); return "" }
 			}
 			r, err := Start(t.Context(), lines(t, c.answer), config)
 			if err != nil {

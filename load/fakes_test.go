@@ -9,29 +9,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // serve runs a server that does the same on each connection.
 func serve(t *testing.T, session func(in *bufio.Reader, out *bufio.Writer)) (address string) {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { listener.Close() })
-	go func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			go func() {
-				defer conn.Close()
-				session(bufio.NewReader(conn), bufio.NewWriter(conn))
-			}()
-		}
-	}()
-	return listener.Addr().String()
+	return testutil.Serve(t, func(conn net.Conn) { session(bufio.NewReader(conn), bufio.NewWriter(conn)) })
 }
 
 // lines is a server that answers each line, until the answer is empty.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // pollers are tried alike, so that the one of other systems is tested on Linux.
@@ -80,13 +81,14 @@ func succeed(t *testing.T, name string, r *Run, n int64) {
 // await returns when it is so, or the load has failed, or after a long time, when
 // what is wanted is missing.
 func await(r *Run, so func() bool) {
-	for deadline := time.Now().Add(30 * time.Second); !so() && time.Now().Before(deadline); {
+	testutil.Poll(func() bool {
 		select {
 		case <-r.Failed():
-			return
-		case <-time.After(time.Millisecond):
+			return true
+		default:
+			return so()
 		}
-	}
+	})
 }
 
 // TestFill: every key is there, and only those.

@@ -8,13 +8,13 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
+
+	"weensydb/internal/testutil"
 )
 
-// longWait is how long a test waits for what must happen, on a loaded machine.
-const longWait = 30 * time.Second
+const longWait = testutil.Timeout
 
 // TestMain makes the test binary a peer, if a test has started it as one.
 func TestMain(m *testing.M) {

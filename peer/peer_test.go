@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/peer"
 	"weensydb/peer/mutex"
 )
@@ -32,16 +33,6 @@ func join(t testing.TB, network string, count int, change func(*peer.Config)) []
 		all = append(all, p)
 	}
 	return all
-}
-
-// await waits until done holds.
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(longWait); !done(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("in vain: %s", what)
-		}
-	}
 }
 
 func lock(t *testing.T, p *peer.Peer) *peer.Grant {
@@ -100,7 +91,7 @@ func TestCutOff(t *testing.T) {
 	if err := g.Unlock(t.Context()); !errors.Is(err, peer.ErrLost) {
 		t.Errorf("Unlock: %v", err)
 	}
-	await(t, "somebody is away", func() bool { return all[0].Away() != nil })
+	testutil.Eventually(t, "somebody is away", func() bool { return all[0].Away() != nil })
 }
 
 // TestMisfits: peers that were not given the same settings have no lock together, and say why.
@@ -120,7 +111,7 @@ func TestMisfits(t *testing.T) {
 				}
 			})
 			for _, p := range all {
-				await(t, "it says why", func() bool { return p.Away() != nil && strings.Contains(p.Away().Error(), "other settings") })
+				testutil.Eventually(t, "it says why", func() bool { return p.Away() != nil && strings.Contains(p.Away().Error(), "other settings") })
 			}
 			soon, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 			defer cancel()

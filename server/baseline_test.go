@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // What the process holds, server and clients together.
@@ -32,7 +33,7 @@ func openAtRest(t *testing.T, adjust func(*weensydb.Config)) *weensydb.DB {
 		c.Dir = dir
 		adjust(c)
 	})
-	eventually(t, func() error {
+	testutil.Retry(t, func() error {
 		if segments, _ := filepath.Glob(filepath.Join(dir, "*.log")); len(segments) < 2 {
 			return fmt.Errorf("the log has made %q, and none ahead", segments)
 		}
@@ -66,7 +67,7 @@ func occupied() int64 {
 // expectReturnTo waits until the process holds no more than before.
 func expectReturnTo(t *testing.T, before holding) {
 	t.Helper()
-	eventually(t, func() error {
+	testutil.Retry(t, func() error {
 		now := holds()
 		if now.goroutines > before.goroutines || now.descriptors > before.descriptors || now.heap > before.heap+leftover {
 			return fmt.Errorf("holds %+v, more than before: %+v", now, before)

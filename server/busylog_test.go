@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -132,12 +133,12 @@ func TestBusyLogAtTheEnd(t *testing.T) {
 	l := &busyLog{slowLog: newSlowLog(), busy: true}
 	srv, replies, c := serveOn(t, l)
 	io.WriteString(c, "set a 0 0 1\r\nx\r\n")
-	l.awaitWaiting()
+	l.awaitWaiting(t)
 	ended := make(chan error)
 	go func() { ended <- srv.Shutdown(t.Context()) }()
 	<-srv.done
 	l.makeRoom(false)
-	l.awaitCount(1)
+	l.awaitCount(t, 1)
 	l.sync(1)
 	if got, err := io.ReadAll(replies); string(got) != "STORED\r\n" || err != nil {
 		t.Errorf("got %q %v", got, err)
@@ -148,19 +149,19 @@ func TestBusyLogAtTheEnd(t *testing.T) {
 }
 
 // awaitWaiting returns when a request waits for a condition.
-func (l *slowLog) awaitWaiting() {
-	for done := false; !done; time.Sleep(50 * time.Microsecond) {
+func (l *slowLog) awaitWaiting(t *testing.T) {
+	t.Helper()
+	testutil.Eventually(t, "a request waits", func() bool {
 		l.mu.Lock()
-		done = len(l.waiting) > 0
-		l.mu.Unlock()
-	}
+		defer l.mu.Unlock()
+		return len(l.waiting) > 0
+	})
 }
 
 // awaitCount returns when so many requests have been executed.
-func (l *slowLog) awaitCount(n int) {
-	for l.count() < n {
-		time.Sleep(50 * time.Microsecond)
-	}
+func (l *slowLog) awaitCount(t *testing.T, n int) {
+	t.Helper()
+	testutil.Eventually(t, "the requests are executed", func() bool { return l.count() >= n })
 }
 
 // TestAbort: when the log has failed, what is stable is still said, what waits is
@@ -183,7 +184,7 @@ func TestAbort(t *testing.T) {
 			l := newSlowLog()
 			srv, replies, conn := serveOn(t, l)
 			io.WriteString(conn, c.send)
-			l.awaitCount(c.executed)
+			l.awaitCount(t, c.executed)
 			if c.executed == 2 && c.want == "STORED\r\n"+unknown {
 				l.sync(1)
 			}

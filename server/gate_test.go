@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 const tooManyConns = "ERROR Too many open connections\r\n"
@@ -15,7 +16,7 @@ const tooManyConns = "ERROR Too many open connections\r\n"
 // admitted connects until the server answers a request.
 func admitted(t *testing.T, db *weensydb.DB) (c *conn) {
 	t.Helper()
-	eventually(t, func() error {
+	testutil.Retry(t, func() error {
 		c = dial(t, db.MemcacheAddr())
 		c.Write([]byte("mn\r\n"))
 		if line, err := readLine(c.in); line != "MN" {

@@ -12,11 +12,10 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
-// longWait is how long a test waits for what must happen: long enough for a
-// loaded machine, since nothing is measured by it.
-const longWait = 30 * time.Second
+const longWait = testutil.Timeout
 
 // newSeed returns the seed of -seed, or a new one if that is 0.
 func newSeed(t *testing.T) uint64 {
@@ -149,20 +148,4 @@ func watchdog(limit time.Duration) (stop func() bool) {
 		debug.SetTraceback("all")
 		panic("nothing moves: see the goroutines")
 	}).Stop
-}
-
-// eventually polls until holds says nothing is wrong any more.
-func eventually(t testing.TB, holds func() error) {
-	t.Helper()
-	deadline := time.Now().Add(longWait)
-	for {
-		err := holds()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("still after %v: %v", longWait, err)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
 }

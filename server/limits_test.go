@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // The limits on a connection: each closes the one that breaks it, and no other.
@@ -23,7 +24,7 @@ const beyondPauses = 1500 * time.Millisecond
 // expectConnections waits until the server has n connections, that of c among them.
 func expectConnections(t testing.TB, c *conn, n int) {
 	t.Helper()
-	eventually(t, func() error {
+	testutil.Retry(t, func() error {
 		if now := statOf(t, c, "curr_connections"); now != n {
 			return fmt.Errorf("%d connections, want %d", now, n)
 		}
@@ -60,7 +61,7 @@ func TestRequestTimeout(t *testing.T) {
 	t.Run("bytes that trickle in do not prolong it", func(t *testing.T) {
 		c := dial(t, db.MemcacheAddr())
 		c.send(t, "set k 0 0 1000000\r\n")
-		eventually(t, func() error {
+		testutil.Retry(t, func() error {
 			if _, err := c.Write([]byte("x")); err == nil {
 				return fmt.Errorf("it still takes bytes")
 			}
@@ -111,7 +112,7 @@ func TestWriteTimeout(t *testing.T) {
 	for _, addr := range []string{db.WeensyAddr(), db.MemcacheAddr()} {
 		dial(t, addr).send(t, strings.Repeat("get big\r\n", 100))
 	}
-	eventually(t, func() error {
+	testutil.Retry(t, func() error {
 		reader.ask(t, "get big\r\nget big\r\n", reply+reply)
 		if n := statOf(t, reader, "idle_kicks"); n != 2 {
 			return fmt.Errorf("%d connections were closed, want 2", n)
@@ -143,7 +144,7 @@ func TestMaxConns(t *testing.T) {
 		c.ask(t, "get k\r\n", "END\r\n")
 	}
 	admitted[0].Close()
-	eventually(t, func() error {
+	testutil.Retry(t, func() error {
 		c := dial(t, db.MemcacheAddr())
 		c.send(t, "get k\r\n")
 		line, err := readLine(c.in)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // TestIdleKeepsNothing: a connection that idles does not keep alive what its last request
@@ -47,7 +48,7 @@ func TestIdleKeepsNothing(t *testing.T) {
 				runtime.GC() // so that buffers are not used again
 				runtime.GC()
 			}
-			eventually(t, func() error {
+			testutil.Retry(t, func() error {
 				if grown := heap() - before; grown > clients*size/4 {
 					return fmt.Errorf("%d idle clients keep %d bytes", clients, grown)
 				}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 func TestSendQueuesAreBounded(t *testing.T) { overTCPAndTLS(t, time.Hour, checkSendQueues) }
@@ -27,7 +28,7 @@ func checkSendQueues(t *testing.T, c *conn, connect func() *conn) {
 		port = stalled.RemoteAddr().(*net.TCPAddr).Port
 	}
 	before := 0
-	eventually(t, func() error {
+	testutil.Retry(t, func() error {
 		now := statOf(t, c, "get_hits")
 		if now < clients || now != before {
 			before = now
@@ -114,7 +115,7 @@ func TestQuitWithQueuedReplies(t *testing.T) {
 		overTCPAndTLS(t, time.Second, func(t *testing.T, control *conn, connect func() *conn) {
 			c := connect()
 			c.Write([]byte(request)) // on a slow machine, the timeout may end it
-			eventually(t, func() error {
+			testutil.Retry(t, func() error {
 				if queued := longestSendQueue(t, c.RemoteAddr().(*net.TCPAddr).Port); queued > 100_000 {
 					return fmt.Errorf("%d bytes are queued", queued)
 				}

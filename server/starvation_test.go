@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 var stalledClients = flag.Int("stalled", 40, "stalled clients of each sort in TestStalledClients")
@@ -119,7 +120,7 @@ func TestStalledClients(t *testing.T) {
 			db, c := openForStalls(t)
 			clients := stall(t, db, n, sort.sends)
 			rounds, limit := 0, statOf(t, c, "buffer_limit")
-			eventually(t, func() error {
+			testutil.Retry(t, func() error {
 				largeRoundTrips(t, c)
 				if n := statOf(t, c, "buffer_bytes"); n > 2*limit {
 					t.Fatalf("%d bytes of buffers with a limit of %d", n, limit)
@@ -133,7 +134,7 @@ func TestStalledClients(t *testing.T) {
 				stalled.Close()
 			}
 			c.ask(t, "abort t\r\n", "OK\r\n")
-			eventually(t, func() error {
+			testutil.Retry(t, func() error {
 				if n := statOf(t, c, "buffer_bytes"); n > limit/2 {
 					return fmt.Errorf("%d bytes of buffers after the clients have left", n)
 				}
@@ -206,7 +207,7 @@ func TestPausedReadersAreStreamedTo(t *testing.T) {
 
 func expectPositive(t *testing.T, c *conn, stat string) {
 	t.Helper()
-	eventually(t, func() error {
+	testutil.Retry(t, func() error {
 		if statOf(t, c, stat) == 0 {
 			return fmt.Errorf("%s is 0", stat)
 		}

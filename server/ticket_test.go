@@ -266,9 +266,7 @@ func TestDriverIsWoken(t *testing.T) {
 	for i := uint64(1); i <= 200; i++ {
 		before := l.count()
 		c.Write([]byte("set a 0 0 1\r\nx\r\n"))
-		for l.count() == before {
-			time.Sleep(50 * time.Microsecond)
-		}
+		l.awaitCount(t, before+1)
 		go l.sync(i) // races with the driver going back to read
 		if line, err := replies.ReadString('\n'); err != nil || line != "STORED\r\n" {
 			t.Fatalf("request %d: %q %v", i, line, err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // TestVanishedBehindMuch: who waits for a lock, has sent more behind that request than the
@@ -57,14 +58,14 @@ func TestIdleTransaction(t *testing.T) {
 	}
 	slow := dial(t, db.MemcacheAddr())
 	slow.send(t, "begin\r\nset k 0 0 5000\r\n"+value[:5000]+"\r\n")
-	eventually(t, func() error {
+	testutil.Retry(t, func() error {
 		if _, err := slow.Write([]byte("get k\r\n")); err == nil {
 			return fmt.Errorf("it can be prolonged")
 		}
 		return nil
 	})
 	c := dial(t, db.MemcacheAddr())
-	eventually(t, func() error {
+	testutil.Retry(t, func() error {
 		c.send(t, fmt.Sprintf("set k 0 0 %d\r\n%s\r\n", len(value), value))
 		if line, err := readLine(c.in); line != "STORED" {
 			return fmt.Errorf("another client's set: %s %v", line, err)

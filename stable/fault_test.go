@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -24,7 +25,7 @@ func TestFailure(t *testing.T) {
 					return nil
 				}
 				l := open(t, Options{FS: d, SegmentSize: 1 << 10, claimBlock: 16})
-				eventually(t, "a spare", func() bool { wanted, _ := l.wantsSegment(); return !wanted })
+				testutil.Eventually(t, "a spare", func() bool { wanted, _ := l.wantsSegment(); return !wanted })
 				produce(t, l, 1, 1)
 				refusing.Store(true)
 				var woken atomic.Int64
@@ -109,7 +110,7 @@ func TestDiskFull(t *testing.T) {
 	}
 	fillUp(l)
 	d.SetCapacity(capacity + 10*size)
-	eventually(t, "room again", func() bool {
+	testutil.Eventually(t, "room again", func() bool {
 		room, v := l.Reserve(100, 0)
 		l.Release(room)
 		return v == OK

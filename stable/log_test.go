@@ -10,19 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/lockcheck"
 	"weensydb/sim"
 )
-
-// eventually waits for a condition.
-func eventually(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("not in time:", what)
-		}
-	}
-}
 
 func open(t testing.TB, o Options) *Log {
 	t.Helper()
@@ -234,7 +225,7 @@ func TestInterval(t *testing.T) {
 	if l.Stable() != p {
 		t.Error("not stable at once")
 	}
-	eventually(t, "synced", func() bool { return bytes.Contains(d.Stable(segmentName(1)), []byte("abc")) })
+	testutil.Eventually(t, "synced", func() bool { return bytes.Contains(d.Stable(segmentName(1)), []byte("abc")) })
 	l.Close()
 }
 

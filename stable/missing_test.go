@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -27,7 +28,7 @@ func snapshotAll(l *Log) error {
 // awaitSpare returns when the log has no more writes of its own to make.
 func awaitSpare(t *testing.T, l *Log) {
 	t.Helper()
-	eventually(t, "a recorded spare", func() bool {
+	testutil.Eventually(t, "a recorded spare", func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		return len(l.spares) > 0 && !l.controlStale()

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // openPopulated opens a log with a snapshot, closed segments, a current one and a spare.
@@ -50,7 +52,7 @@ func TestChangedFileFailsLog(t *testing.T) {
 			t.Run(how+" "+name, func(t *testing.T) {
 				l := openPopulated(t, t.TempDir(), time.Millisecond)
 				noError(t, change(l.fs.Path(name)))
-				eventually(t, "the log fails", func() bool { return l.Err() != nil })
+				testutil.Eventually(t, "the log fails", func() bool { return l.Err() != nil })
 				wantFailure(t, l.Close(), name+" was ")
 			})
 		}
@@ -171,7 +173,7 @@ func TestLockFileRemoved(t *testing.T) {
 				}
 			}
 			if interval < time.Hour {
-				eventually(t, "the lock file is back", func() bool { return holder(lock) == fmt.Sprint("process ", os.Getpid()) })
+				testutil.Eventually(t, "the lock file is back", func() bool { return holder(lock) == fmt.Sprint("process ", os.Getpid()) })
 			}
 		}
 		noError(t, l.Close())

@@ -3,6 +3,7 @@ package stable
 import (
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -12,7 +13,7 @@ func TestPledgesLeaveNoRoom(t *testing.T) {
 	const size = 1 << 12
 	l := open(t, Options{FS: sim.NewDisk(1), SegmentSize: size})
 	defer l.Close()
-	eventually(t, "a spare", func() bool { wanted, _ := l.wantsSegment(); return !wanted })
+	testutil.Eventually(t, "a spare", func() bool { wanted, _ := l.wantsSegment(); return !wanted })
 	var pledges []Reservation
 	for range 3 {
 		r, v := l.Pledge(100)

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -62,7 +63,7 @@ func TestReopened(t *testing.T) {
 	for i := range uint64(n) {
 		waitStable(l, l.Append(reserve(t, l, 400), 1, i, 0, make(Bytes, 400)))
 	}
-	eventually(t, "a segment ahead, and the others closed", func() bool {
+	testutil.Eventually(t, "a segment ahead, and the others closed", func() bool {
 		wanted, _ := l.wantsSegment()
 		return !wanted && files.Load() == 2
 	})
@@ -132,7 +133,7 @@ func TestReadConcurrently(t *testing.T) {
 				})
 			}
 			writers.Wait()
-			eventually(t, "reads", func() bool { return reads.Load() > 1000 || t.Failed() })
+			testutil.Eventually(t, "reads", func() bool { return reads.Load() > 1000 || t.Failed() })
 			if err := l.Close(); err != nil {
 				t.Error(err)
 			}

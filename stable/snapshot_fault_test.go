@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -49,7 +50,7 @@ func TestSnapshotFaults(t *testing.T) {
 			o := Options{FS: d, SegmentSize: 1 << 10}
 			l := open(t, o)
 			ready := func() { // nobody else is at the disk
-				eventually(t, "a spare", func() bool { wanted, _ := l.wantsSegment(); return !wanted })
+				testutil.Eventually(t, "a spare", func() bool { wanted, _ := l.wantsSegment(); return !wanted })
 			}
 			produce(t, l, 1, 9)
 			if err := snapshotOf(l, "old"); err != nil {
@@ -120,7 +121,7 @@ func TestSnapshotDiskFull(t *testing.T) {
 	d := sim.NewDisk(1)
 	l := open(t, Options{FS: d, SegmentSize: 1 << 10})
 	produce(t, l, 1, 20)
-	eventually(t, "a spare", func() bool { wanted, _ := l.wantsSegment(); return !wanted })
+	testutil.Eventually(t, "a spare", func() bool { wanted, _ := l.wantsSegment(); return !wanted })
 	used := d.Used()
 	for room := range int64(300) {
 		d.SetCapacity(used + room)

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -426,7 +427,7 @@ func TestSnapshotClose(t *testing.T) {
 	}
 	closed := make(chan error, 1)
 	go func() { closed <- l.Close() }()
-	eventually(t, "blocks fail", func() bool { return w.Block([]byte("x")) == ErrClosed })
+	testutil.Eventually(t, "blocks fail", func() bool { return w.Block([]byte("x")) == ErrClosed })
 	if len(closed) > 0 {
 		t.Error("Close did not wait")
 	}

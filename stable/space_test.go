@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -48,7 +49,7 @@ func (d *cowDisk) open(t *testing.T) *Log {
 
 func awaitVerdict(t *testing.T, l *Log, want Verdict) {
 	t.Helper()
-	eventually(t, "verdict "+want.String(), func() bool {
+	testutil.Eventually(t, "verdict "+want.String(), func() bool {
 		r, v := l.Reserve(1, 0)
 		l.Release(r)
 		return v == want

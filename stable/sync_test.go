@@ -3,6 +3,7 @@ package stable
 import (
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -20,7 +21,7 @@ func TestSyncBehindSealed(t *testing.T) {
 		}
 		synced := make(chan struct{})
 		l.WhenSynced(last, func() { close(synced) })
-		eventually(t, "the sync that was asked for", func() bool {
+		testutil.Eventually(t, "the sync that was asked for", func() bool {
 			select {
 			case <-synced:
 				return true

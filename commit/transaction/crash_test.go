@@ -95,7 +95,7 @@ func crashAt(t *testing.T, where string, step int, forgets bool) (crashed bool, 
 	b.failWith(nil)
 	m = open(t, next, a, b)
 	defer m.Close()
-	await(t, "everything ended", func() bool { _, p := a.state(); _, q := b.state(); return p+q == 0 })
+	testutil.Eventually(t, "everything ended", func() bool { _, p := a.state(); _, q := b.state(); return p+q == 0 })
 	x, _ = a.state()
 	y, _ = b.state()
 	return true, x, y

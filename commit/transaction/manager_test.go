@@ -29,20 +29,10 @@ func open(t *testing.T, disk stable.FS, a, b transaction.Resource) *transaction.
 	return m
 }
 
-// await waits until a condition holds.
-func await(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for begin := time.Now(); !holds(); time.Sleep(time.Millisecond) {
-		if time.Since(begin) > time.Minute {
-			t.Fatalf("after a minute: not %s", what)
-		}
-	}
-}
-
 // want waits until nothing is prepared, and compares the balances.
 func want(t *testing.T, a, b *account, balanceA, balanceB int) {
 	t.Helper()
-	await(t, "everything ended", func() bool {
+	testutil.Eventually(t, "everything ended", func() bool {
 		_, p := a.state()
 		_, q := b.state()
 		return p+q == 0
@@ -181,7 +171,7 @@ func TestUnknownOutcome(t *testing.T) {
 	broken.Store(false)
 	m = open(t, disk.Kill(), a, b)
 	defer m.Close()
-	await(t, "everything ended", func() bool { _, p := a.state(); _, q := b.state(); return p+q == 0 })
+	testutil.Eventually(t, "everything ended", func() bool { _, p := a.state(); _, q := b.state(); return p+q == 0 })
 	x, _ := a.state()
 	y, _ := b.state()
 	if x+y != 100 {

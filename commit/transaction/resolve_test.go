@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"weensydb/commit/transaction"
+	"weensydb/internal/testutil"
 )
 
 // leftBehind returns the Config of a Manager that was closed while n transactions, which it could
@@ -82,5 +83,5 @@ func TestStuckAbort(t *testing.T) {
 	close(may)
 	c.Resources["a"] = distant{a, may, slices.Min(ids)}
 	mustOpen(t, c)
-	await(t, "only one is prepared", func() bool { _, prepared := a.state(); return prepared == 1 })
+	testutil.Eventually(t, "only one is prepared", func() bool { _, prepared := a.state(); return prepared == 1 })
 }

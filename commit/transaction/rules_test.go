@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weensydb/commit/transaction"
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/stable"
 )
@@ -144,7 +145,7 @@ func TestStrangers(t *testing.T) {
 			return err
 		}
 		asked := a.count("prepared")
-		await(t, "both managers have asked", func() bool { return a.count("prepared") > asked+10 })
+		testutil.Eventually(t, "both managers have asked", func() bool { return a.count("prepared") > asked+10 })
 		if _, prepared := a.state(); prepared != 1 {
 			return fmt.Errorf("%s was aborted", id)
 		}

@@ -1,4 +1,5 @@
-// Package testutil provides seeds and ports to the tests of all packages.
+// Package testutil provides seeds, ports, polling and fake servers to the tests of all
+// packages.
 package testutil
 
 import (

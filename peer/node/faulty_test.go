@@ -39,11 +39,7 @@ func faulty(t *testing.T, text string, seed uint64) string {
 		t.Cleanup(func() { conn.Close(); p.running.Wait() })
 		return "udp:" + conn.LocalAddr().String()
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	p.running.Go(func() { p.streams(l) })
-	t.Cleanup(func() { l.Close(); p.running.Wait() })
-	return l.Addr().String()
+	return testutil.Serve(t, p.stream)
 }
 
 func (p *faultyPath) below(n int) int {
@@ -52,26 +48,21 @@ func (p *faultyPath) below(n int) int {
 	return p.rand.IntN(n)
 }
 
-// streams lets through some bytes of each connection, in both directions.
-func (p *faultyPath) streams(l net.Listener) {
-	for {
-		near, err := l.Accept()
-		if err != nil {
-			return
-		}
-		far, err := net.Dial(p.to.network, p.to.place)
-		if err != nil {
-			near.Close()
-			continue
-		}
-		for _, c := range [][2]net.Conn{{near, far}, {far, near}} {
-			p.running.Go(func() {
-				io.CopyN(c[0], c[1], int64(p.below(3000)))
-				near.Close()
-				far.Close()
-			})
-		}
+// stream lets through some bytes of a connection, in both directions.
+func (p *faultyPath) stream(near net.Conn) {
+	far, err := net.Dial(p.to.network, p.to.place)
+	if err != nil {
+		return
 	}
+	var both sync.WaitGroup
+	for _, c := range [][2]net.Conn{{near, far}, {far, near}} {
+		both.Go(func() {
+			io.CopyN(c[0], c[1], int64(p.below(3000)))
+			near.Close()
+			far.Close()
+		})
+	}
+	both.Wait()
 }
 
 // datagrams passes them on for one sender, and what comes back.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/machine"
 )
 
@@ -36,7 +37,7 @@ func TestExchange(t *testing.T) {
 			nodes := addresses(t, network, 2)
 			a := start(t, Config{ID: "1", Nodes: nodes, Secret: []byte("0123456789abcdef")})
 			must(t, a.Do(note{"2", "early"})) // there is no 2 yet
-			await(t, "node 1 knows that 2 is away", func() bool { return a.Owing()["2"].Why != nil })
+			testutil.Eventually(t, "node 1 knows that 2 is away", func() bool { return a.Owing()["2"].Why != nil })
 			b := start(t, Config{ID: "2", Nodes: nodes, Secret: []byte("0123456789abcdef")})
 			must(t, b.Do(note{"1", "early"}))
 			must(t, a.Flush(t.Context()))

@@ -11,32 +11,21 @@ import (
 	"runtime"
 	"slices"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
+	"weensydb/internal/testutil"
 	"weensydb/machine"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// longWait is how long a test waits for what must happen, on a loaded machine.
-const longWait = 30 * time.Second
+const longWait = testutil.Timeout
 
 func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// await waits until done holds.
-func await(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(longWait); !done(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("in vain: %s", what)
-		}
 	}
 }
 

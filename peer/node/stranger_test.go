@@ -129,7 +129,7 @@ func TestMisfits(t *testing.T) {
 				for _, n := range []*Node{a, b} {
 					to := map[machine.NodeID]machine.NodeID{"1": "2", "2": "1"}[n.config.ID]
 					must(t, n.Do(note{to, "never"}))
-					await(t, fmt.Sprintf("%s knows why: %v", n.config.ID, c.why), func() bool { return errors.Is(n.Owing()[to].Why, c.why) })
+					testutil.Eventually(t, fmt.Sprintf("%s knows why: %v", n.config.ID, c.why), func() bool { return errors.Is(n.Owing()[to].Why, c.why) })
 				}
 				if len(got(t, a))+len(got(t, b)) > 0 {
 					t.Error("one has listened to the other")

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // A caller is a client that outlives servers: they all have the same address.
@@ -19,11 +21,8 @@ var errSilent = errors.New("no server answers")
 // ask sends a request and returns the last of so many lines of its reply. After an error,
 // which means that the server has died, it connects again.
 func (c *caller) ask(request string, lines int) (reply string, err error) {
-	for deadline := time.Now().Add(longWait); c.conn == nil; time.Sleep(time.Millisecond) {
-		c.conn, err = connect(c.addr)
-		if err != nil && time.Now().After(deadline) {
-			return "", fmt.Errorf("%w: %w", errSilent, err)
-		}
+	if c.conn == nil && !testutil.Poll(func() bool { c.conn, err = connect(c.addr); return err == nil }) {
+		return "", fmt.Errorf("%w: %w", errSilent, err)
 	}
 	c.conn.SetDeadline(time.Now().Add(longWait))
 	if _, err := c.conn.Write([]byte(request)); err != nil {

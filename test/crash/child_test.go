@@ -16,14 +16,13 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // ordersVariable is the environment variable that makes the test binary a server.
 const ordersVariable = "WEENSYDB_CRASH_SERVER"
 
-// longWait is how long a test waits for what must happen: long enough for a
-// loaded machine, since nothing is measured by it.
-const longWait = 30 * time.Second
+const longWait = testutil.Timeout
 
 // orders say how a server is opened. They pass through the environment as JSON.
 type orders struct {

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // TestCrash: nothing acknowledged is lost, nothing else is half there, and no
@@ -90,10 +90,8 @@ func killedAfter(o orders, op operation, holds func() bool) (got answer, err err
 	if got, err = line.ask(op); err != nil {
 		return got, err
 	}
-	for deadline := time.Now().Add(longWait); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			return got, fmt.Errorf("after %v: still waiting", longWait)
-		}
+	if !testutil.Poll(holds) {
+		return got, fmt.Errorf("after %v: still waiting", longWait)
 	}
 	return got, nil
 }

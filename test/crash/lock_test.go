@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // startLocks lets clients loose on two locks and an item each for groups of three.
@@ -40,20 +41,21 @@ func (l *lockLoad) stop(histories []*lockHistory, done chan error) error {
 }
 
 // await waits for more replies, while all clients go on.
-func (l *lockLoad) await(more int64, done chan error) error {
-	deadline := time.Now().Add(longWait)
-	for enough := l.replies.Load() + more; l.replies.Load() < enough; time.Sleep(time.Millisecond) {
+func (l *lockLoad) await(more int64, done chan error) (ended error) {
+	enough := l.replies.Load() + more
+	if !testutil.Poll(func() bool {
 		select {
 		case err := <-done:
 			done <- nil // stop counts them
-			return fmt.Errorf("a client has ended: %w", err)
+			ended = fmt.Errorf("a client has ended: %w", err)
+			return true
 		default:
+			return l.replies.Load() >= enough
 		}
-		if time.Now().After(deadline) {
-			return fmt.Errorf("%w: %d replies in %v", errSilent, l.replies.Load(), longWait)
-		}
+	}) {
+		return fmt.Errorf("%w: %d replies in %v", errSilent, l.replies.Load(), longWait)
 	}
-	return nil
+	return ended
 }
 
 // killsOfMode is how often a test kills the server in each of the three modes.

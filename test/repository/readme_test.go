@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // goTest is the test command. The README and .ci/run give the same; run by
@@ -176,24 +178,11 @@ func TestPorts(t *testing.T) {
 // echoServer answers each line with itself until one says quit, and gives its
 // port.
 func echoServer(t *testing.T) (port string) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { listener.Close() })
-	go func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			lines := bufio.NewScanner(conn)
-			for lines.Scan() && lines.Text() != "quit" {
-				conn.Write([]byte(lines.Text() + "\r\n"))
-			}
-			conn.Close()
+	_, port, _ = net.SplitHostPort(testutil.Serve(t, func(conn net.Conn) {
+		lines := bufio.NewScanner(conn)
+		for lines.Scan() && lines.Text() != "quit" {
+			conn.Write([]byte(lines.Text() + "\r\n"))
 		}
-	}()
-	_, port, _ = net.SplitHostPort(listener.Addr().String())
+	}))
 	return port
 }

@@ -1,0 +1,67 @@
+// Package admin implements the backup, restore, verify and inspect commands.
+package admin
+
+import (
+	"fmt"
+	"io"
+
+	"weensydb/internal/cli/backupfile"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/files"
+	"weensydb/internal/cli/plural"
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/cli/session"
+)
+
+// BackupCommand writes a backup of a running server to a file.
+type BackupCommand struct {
+	session.Target
+	File  string `arg:"" name:"FILE" help:"Where the backup goes; '-' is standard output."`
+	Force bool   `env:"-" help:"Replace FILE if it exists."`
+}
+
+// Help returns the detailed help text.
+func (*BackupCommand) Help() string {
+	return `The backup is what the server held at one instant. Every checksum is verified before FILE appears under its name, and it is then on the disk.
+
+weensydb restore FILE DIR makes a directory of it that a server can start with. A cache (--cache) has no backup.`
+}
+
+// Run executes the command.
+func (c *BackupCommand) Run(s *session.Session) error {
+	to, file, err := createOutput(s, c.File, c.Force)
+	if err != nil {
+		return err
+	}
+	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	var b backupfile.Backup
+	if err == nil {
+		b, err = backupfile.Download(s, conn, to, nil)
+	}
+	if err == nil {
+		warnIfNotRestorable(s, &b)
+	}
+	if file == nil {
+		return err
+	}
+	if err = file.Finish(err); err != nil {
+		return err
+	}
+	return s.Say(fmt.Sprintf("%s: position %d, %d bytes, %s: verified", c.File, b.Position, b.Size, plural.Of(b.Items, "item", "items")), nil)
+}
+
+// createOutput begins the file of that name, or gives standard output and no file.
+// Bytes are no sight for a person.
+func createOutput(s *session.Session, name string, force bool) (io.Writer, *files.NewFile, error) {
+	if name == files.Standard {
+		if session.IsTerminal(s.Stdout) {
+			return nil, nil, exit.Misused("standard output is a terminal: give the name of a file")
+		}
+		return s.Stdout, nil, nil
+	}
+	file, err := files.CreateFile(name, force)
+	if err != nil {
+		return nil, nil, err
+	}
+	return file, file, nil
+}

@@ -1,0 +1,69 @@
+package admin
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"weensydb/internal/cli/backupfile"
+	"weensydb/internal/migrate"
+	"weensydb/internal/textio"
+	"weensydb/stable"
+	"weensydb/store"
+)
+
+// A dump prints the items of a snapshot and the records of the log, a line of JSON
+// each. It keeps none of them.
+type dump struct {
+	silent bool // understand the records only
+	out    *bufio.Writer
+	failed error // of out
+}
+
+// dumpedRecord is a line.
+type dumpedRecord struct {
+	Position uint64                 `json:"position"`
+	Segment  uint64                 `json:"segment"` // where its batch is
+	Offset   int64                  `json:"offset"`
+	Time     string                 `json:"time"`
+	Effects  []migrate.DumpedEffect `json:"effects"`
+}
+
+// snapshot prints the items of a snapshot.
+func (d *dump) snapshot(s *stable.Snapshot) error {
+	w := &migrate.LineWriter{Inspect: true, Out: d.out}
+	each := w.Each
+	if d.silent {
+		each = nil
+	}
+	_, err := store.ParseImage(s.Meta)
+	err = errors.Join(err, s.Blocks(backupfile.Workers(), func(block []byte) error {
+		_, err := backupfile.ReadBlock(block, each)
+		return err
+	}))
+	if d.failed = w.Failed; d.failed != nil {
+		return d.failed
+	}
+	return err
+}
+
+// record prints a record. An error that is not d.failed says that the record
+// makes no sense.
+func (d *dump) record(e stable.Entry) error {
+	if e.Stream != 0 || e.Kind != store.RecordKind {
+		return fmt.Errorf("its kind, %d of stream %d, is not known", e.Kind, e.Stream)
+	}
+	if d.failed != nil {
+		return d.failed
+	}
+	record, err := store.ParseRecord(e.Payload)
+	if err != nil || d.silent {
+		return err
+	}
+	line := dumpedRecord{e.Position, e.Segment, e.Offset, migrate.TimeText(record.Now), migrate.DumpedAll(record.Effects, e.Position)}
+	encoder := json.NewEncoder(textio.JSONWriter{Writer: d.out})
+	encoder.SetEscapeHTML(false)
+	d.failed = encoder.Encode(line)
+	return d.failed
+}

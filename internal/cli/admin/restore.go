@@ -1,0 +1,172 @@
+package admin
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+
+	"weensydb/internal/cli/backupfile"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/files"
+	"weensydb/internal/cli/plural"
+	"weensydb/internal/cli/progress"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/disk"
+	"weensydb/internal/textio"
+	"weensydb/stable"
+)
+
+// RestoreCommand creates a data directory from a backup.
+type RestoreCommand struct {
+	File string `arg:"" name:"FILE" help:"What weensydb backup has written; '-' is standard input."`
+	Dir  string `arg:"" name:"DIR" help:"The directory to make. If it is there it must be empty."`
+}
+
+// Help returns the detailed help text.
+func (*RestoreCommand) Help() string {
+	return `weensydb serve --dir DIR then has what the server held when the backup was taken. All of it is verified; if something is wrong, no server starts in DIR until a restore has succeeded.
+
+IDs, positions and CAS tokens go on far above all that the old server can have given since, so that none is given twice.`
+}
+
+// Run executes the command.
+func (c *RestoreCommand) Run(s *session.Session) error {
+	if err := checkRestore(c.Dir); err != nil {
+		return err
+	}
+	in, err := files.OpenInput(s, c.File)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	source, end := watch(s, "restoring", in)
+	info, err := stable.RestoreTo(stable.RestoreOptions{Dir: c.Dir, Path: in.Name, Workers: backupfile.Workers()}, backupfile.LimitBlocks(source))
+	end()
+	switch {
+	case errors.Is(err, stable.ErrInUse):
+		return exit.Refused("%s is in use by a server", c.Dir)
+	case errors.Is(err, stable.ErrExhausted):
+		return exit.Refused("%s is intact but cannot be restored: %w. %s", in.Name, err, importAdvice)
+	case err != nil:
+		return backupfile.Explain(in.Name, err)
+	}
+	return s.Say(fmt.Sprintf("%s: position %d, %d bytes; start it with 'weensydb serve --dir %s'", c.Dir, info.Position, info.Size, c.Dir), nil)
+}
+
+const importAdvice = "To load its items, start a server in a new directory and run 'weensydb inspect --records FILE | weensydb import'"
+
+// warnIfNotRestorable warns of an intact backup that restore would refuse.
+func warnIfNotRestorable(s *session.Session, b *backupfile.Backup) {
+	if err := b.CheckRestorable(); err != nil {
+		fmt.Fprintf(s.Stderr, "weensydb: warning: this backup cannot be restored: %v. %s\n", err, importAdvice)
+	}
+}
+
+// checkRestore reports why a directory cannot be made.
+func checkRestore(dir string) error {
+	entries, err := os.ReadDir(dir)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return nil
+	case err != nil:
+		return exit.Misused("%w", err)
+	}
+	for _, e := range entries { // a restore that was cut short leaves these
+		if name := e.Name(); name != "lock" && name != "snapshot.tmp" && name != "new.tmp" && !disk.IsVolumeEntry(name) {
+			return exit.Misused("%s is not empty: restore makes a new directory, and changes none that holds something (%s)", textio.Line(dir), textio.Line(name))
+		}
+	}
+	return nil
+}
+
+// watch shows a bar while in is read.
+func watch(s *session.Session, doing string, in *files.Input) (source io.Reader, end func()) {
+	bar := progress.New(doing, s.Stderr, slog.New(slog.DiscardHandler))
+	return bufio.NewReaderSize(&progress.Counter{Source: in, Total: in.Size, Show: bar.Show}, 256<<10), bar.End
+}
+
+// VerifyCommand checks a backup or a data directory without contacting a server.
+type VerifyCommand struct {
+	Path string `arg:"" name:"PATH" help:"A backup ('-' is standard input), or the directory of a server that was stopped."`
+}
+
+// Help returns the detailed help text.
+func (*VerifyCommand) Help() string {
+	return "Every checksum is verified, and nothing is changed. The answer is a line: whole, or damaged, and where. weensydb inspect tells more."
+}
+
+// Run executes the command.
+func (c *VerifyCommand) Run(s *session.Session) error {
+	isDir, err := checkPath(c.Path)
+	if err != nil {
+		return err
+	}
+	if !isDir {
+		b, err := readBackupFile(s, c.Path, nil)
+		if err == nil {
+			warnIfNotRestorable(s, &b)
+		}
+		return conclude(s, backupVerdict(&b, err), err)
+	}
+	in, err := inspect(s, c.Path, &dump{silent: true}, true)
+	if err := explainInspect(c.Path, in, err); err != nil {
+		return err
+	}
+	return conclude(s, verdict(in, err), err)
+}
+
+// conclude prints the verdict. err is what it is about.
+func conclude(s *session.Session, verdict string, err error) error {
+	if exit.Code(err) == exit.CodeUsage {
+		return err
+	}
+	if printed := s.Say(verdict, nil); printed != nil || err == nil {
+		return exit.Ended(printed)
+	}
+	return &exit.Failure{Code: exit.CodeRefused, Err: nil} // the verdict says why
+}
+
+// checkPath reports whether there is a directory, or a file.
+func checkPath(path string) (isDir bool, err error) {
+	if path == files.Standard {
+		return false, nil
+	}
+	info, err := os.Stat(path)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return false, exit.Misused("%s: there is no such file or directory", path)
+	case err != nil:
+		return false, exit.Misused("%w", err)
+	}
+	return info.IsDir(), nil
+}
+
+// readBackupFile reads a backup, and gives its items to each.
+func readBackupFile(s *session.Session, path string, each backupfile.EachBlock) (backupfile.Backup, error) {
+	in, err := files.OpenInput(s, path)
+	if err != nil {
+		return backupfile.Backup{}, err
+	}
+	defer in.Close()
+	source, end := watch(s, "verifying", in)
+	defer end()
+	b, err := backupfile.Read(source, in.Name, each)
+	b.Name = in.Name
+	return b, err
+}
+
+// backupVerdict is the one line that tells whether a backup is whole.
+func backupVerdict(b *backupfile.Backup, err error) string {
+	var damage *backupfile.Damage
+	switch {
+	case errors.As(err, &damage):
+		return "damaged: " + textio.Line(cmp.Or(damage.Name, b.Name)+" "+damage.Where())
+	case err != nil:
+		return "not readable: " + textio.Line(err.Error())
+	}
+	return fmt.Sprintf("whole: %s in %s", plural.Of(b.Items, "item", "items"), plural.Of(b.Blocks, "block", "blocks"))
+}

@@ -1,0 +1,110 @@
+// Package backupfile reads and verifies backups, from a file or from a running server.
+package backupfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"runtime"
+	"sync/atomic"
+
+	"weensydb"
+	"weensydb/internal/cli/exit"
+	"weensydb/stable"
+	"weensydb/store"
+)
+
+// EachBlock is called at the start of a block. It returns a function for each item and
+// one for the end of the block. Blocks are read concurrently, in no order.
+type EachBlock func() (item func(position uint64, r *store.Record) error, end func() error)
+
+// maxBackupBlock bounds a block of a backup, in bytes: it holds at most the
+// largest item and some small ones.
+const maxBackupBlock = weensydb.MaxMaxItemSize + 1<<20
+
+// LimitBlocks enforces maxBackupBlock. Bytes after the footer are passed on, to be
+// reported as corruption.
+func LimitBlocks(source io.Reader) io.Reader {
+	return io.MultiReader(stable.LimitSnapshot(source, maxBackupBlock), source)
+}
+
+// Read verifies a whole backup and passes its items to each, which may be nil. Errors
+// refer to the backup by name.
+func Read(source io.Reader, name string, each EachBlock) (b Backup, err error) {
+	var items atomic.Int64
+	info, meta, err := stable.ReadSnapshot(LimitBlocks(source), name, Workers(), func(block []byte) error {
+		n, err := ReadBlock(block, each)
+		items.Add(n)
+		return err
+	})
+	b.SnapshotInfo, b.Items = info, items.Load()
+	if err == nil {
+		b.Image, err = store.ParseImage(meta)
+	}
+	return b, Explain(name, err)
+}
+
+// ReadBlock decodes a block, passes its records to each, which may be nil, and counts
+// the items.
+func ReadBlock(block []byte, each EachBlock) (items int64, err error) {
+	item := func(uint64, *store.Record) error { return nil }
+	end := func() error { return nil }
+	if each != nil {
+		item, end = each()
+	}
+	err = store.Items(block, func(position uint64, b []byte) error {
+		r, err := store.ParseRecord(b)
+		switch {
+		case err != nil:
+			return err
+		case r.Effects[0].Kind == store.Remove || r.Effects[0].Kind == store.Put && len(r.Effects) > 1:
+			return store.ErrRecord
+		case r.Effects[0].Kind == store.Put: // the others are locks, mailboxes and prepared transactions
+			items++
+		}
+		return item(position, &r)
+	})
+	return items, errors.Join(err, end())
+}
+
+// Explain wraps an error that indicates corruption in a Damage, and returns others
+// unchanged.
+func Explain(name string, err error) error {
+	if !IsDamage(err) {
+		return err
+	}
+	return &exit.Failure{Code: exit.CodeRefused, Err: &Damage{name, err}}
+}
+
+// Damage is the error for a corrupt backup.
+type Damage struct {
+	Name  string
+	cause error
+}
+
+func (d *Damage) Error() string { return d.Name + " is damaged: " + d.Where() }
+func (d *Damage) Unwrap() error { return d.cause }
+
+// Where describes the corruption and its offset, without the backup's name.
+func (d *Damage) Where() string {
+	var damage *stable.DamageError
+	if errors.As(d.cause, &damage) {
+		return fmt.Sprintf("at byte %d: %s", damage.Offset, damage.Reason)
+	}
+	return d.cause.Error()
+}
+
+// Backup summarizes a backup that has been read.
+type Backup struct {
+	stable.SnapshotInfo
+	Image store.Image
+	Items int64
+}
+
+// Workers returns the number of goroutines that verify and decode blocks.
+func Workers() int { return runtime.GOMAXPROCS(0) }
+
+// IsDamage reports whether err indicates corrupt data.
+func IsDamage(err error) bool {
+	return errors.As(err, new(*stable.DamageError)) || errors.Is(err, store.ErrRecord)
+}

@@ -1,0 +1,58 @@
+// Package child runs the command after "--" for lock, elect, take and peer, and turns
+// its result into an exit code.
+package child
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"syscall"
+	"time"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/grammar"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/supervise"
+)
+
+// Need returns a usage error if the command line has no command after "--".
+func Need(s *session.Session, usage string) error {
+	if len(s.Child) == 0 {
+		return exit.Misused("there is no command to run: weensydb %s%s", usage, grammar.Runs)
+	}
+	return nil
+}
+
+// killAfter is how long a command that is to end may take for it.
+const killAfter = 5 * time.Second
+
+// Supervise starts handling signals for Run. The context ends when a signal asks this
+// process to exit.
+func Supervise(s *session.Session) (ctx context.Context, stop func()) {
+	s.Supervisor = supervise.New(killAfter)
+	return s.Supervisor.Context(), s.Supervisor.Close
+}
+
+// Run runs the child until its process group is empty, and terminates it if the lease
+// ends first. The error carries the child's exit status.
+func Run(lease context.Context, s *session.Session, stdin io.Reader, env ...string) error {
+	cmd := exec.Command(s.Child[0], s.Child[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, s.Stdout, s.Stderr
+	cmd.Env = append(os.Environ(), env...)
+	status, err := s.Supervisor.Run(lease, cmd)
+	s.ChildStatus = status
+	switch {
+	case errors.Is(err, context.Canceled):
+		return Explain(err)
+	case err != nil:
+		return exit.Misused("%w", err)
+	case status.Code == exit.CodeOK:
+		return nil
+	case status.Signal == nil, status.Signal == os.Interrupt, status.Signal == syscall.SIGPIPE: // shells print nothing either
+		return &exit.Failure{Code: status.Code}
+	}
+	return &exit.Failure{Code: status.Code, Err: fmt.Errorf("signal: %v", status.Signal)}
+}

@@ -1,0 +1,64 @@
+package child
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"weensydb"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/session"
+)
+
+// A grant is a lock that is held: a server's, or one that peers agree on.
+type grant interface {
+	Fence() uint64
+	Lost() <-chan struct{}
+	Unlock(context.Context) error
+}
+
+// RunLocked is RunHeld followed by the release of the lock.
+func RunLocked(ctx context.Context, s *session.Session, grant grant) error {
+	err := RunHeld(s, grant)
+	if lost := grant.Unlock(ctx); err == nil {
+		err = Explain(lost)
+	}
+	return err
+}
+
+// RunHeld runs the child with WEENSYDB_FENCE set, and terminates it if the lock is lost.
+func RunHeld(s *session.Session, grant grant) error {
+	held, end := context.WithCancel(context.Background())
+	defer end()
+	go func() {
+		select {
+		case <-grant.Lost():
+			end()
+		case <-held.Done():
+		}
+	}()
+	err := Run(held, s, s.Stdin, fmt.Sprintf("WEENSYDB_FENCE=%d", grant.Fence()))
+	if held.Err() != nil {
+		return exit.Refused("the lock is %w before %s had ended", weensydb.ErrLost, s.Child[0])
+	}
+	return err
+}
+
+// Explain assigns an exit code to an error from the Go client or a peer.
+func Explain(err error) error {
+	var away *net.OpError
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, weensydb.ErrKey):
+		return exit.Misused("%w", err)
+	case errors.Is(err, weensydb.ErrUnknownOutcome), errors.As(err, &away):
+		return exit.Unreachable("%w", err)
+	case errors.Is(err, context.Canceled):
+		return exit.Refused("interrupted: %w", err)
+	case errors.Is(err, context.DeadlineExceeded):
+		return exit.Refused("not in time: %w", err)
+	}
+	return exit.Refused("%w", err)
+}

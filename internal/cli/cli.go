@@ -1,0 +1,117 @@
+// Package cli is the weensydb program: the root of the grammar, dispatch and shell
+// completion. Each group of commands is a subpackage.
+//
+// A command is a struct that kong fills from the command line (fields and tags are
+// its flags and arguments) and a Run method that takes a *session.Session. To add
+// one, add a field to program. The same structs drive the help, the prompt and
+// completion.
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/alecthomas/kong"
+
+	"weensydb/internal/cli/admin"
+	"weensydb/internal/cli/bench"
+	"weensydb/internal/cli/coordinate"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/grammar"
+	"weensydb/internal/cli/kv"
+	"weensydb/internal/cli/lab"
+	"weensydb/internal/cli/migration"
+	"weensydb/internal/cli/peer"
+	"weensydb/internal/cli/serve"
+	"weensydb/internal/cli/session"
+)
+
+// program is the grammar of the command line.
+type program struct {
+	Serve   serve.Command        `cmd:"" group:"Server:" help:"Run a server until it is stopped."`
+	Restore admin.RestoreCommand `cmd:"" group:"Server:" help:"Make a directory of a backup."`
+	Verify  admin.VerifyCommand  `cmd:"" group:"Server:" help:"Check a backup, or the directory of a server that was stopped."`
+	Inspect admin.InspectCommand `cmd:"" group:"Server:" help:"Look into a backup, or the directory of a server that was stopped."`
+	kv.ClientCommands
+	Lock   coordinate.LockCommand  `cmd:"" set:"listener=${memcache}" group:"Between clients:" help:"Run a command while holding a lock."`
+	Elect  coordinate.ElectCommand `cmd:"" set:"listener=${memcache}" group:"Between clients:" help:"Run a command whenever this is the leader."`
+	Take   coordinate.TakeCommand  `cmd:"" set:"listener=${memcache}" group:"Between clients:" help:"Let a command work on a message: it is gone if that succeeds."`
+	Peer   peer.Command            `cmd:"" group:"Between clients:" help:"Run a command while no other peer does, without a server."`
+	Txn    kv.TxnCommand           `cmd:"" group:"Transactions:" help:"Execute commands as one transaction: all or nothing."`
+	Backup admin.BackupCommand     `cmd:"" set:"timeout=${patience}" group:"Data in and out:" help:"Write all that a server has to a file, while it goes on."`
+	Export migration.ExportCommand `cmd:"" set:"timeout=${patience}" group:"Data in and out:" help:"Print all items of a server, as lines of JSON."`
+	//lint:ignore SA5008 kong takes several of set
+	Import     migration.ImportCommand `cmd:"" set:"listener=${memcache}" set:"timeout=1m" group:"Data in and out:" help:"Store exported items, or those of a memcached, in a server."`
+	Bench      bench.Command           `cmd:"" group:"About a server:" help:"Put a load on a server, or on two in turn, and measure it."`
+	Lab        lab.Command             `cmd:"" group:"To learn from:" help:"Watch distributed protocols at work, and break them."`
+	Cli        kv.PromptCommand        `cmd:"" group:"Interactive use:" help:"Open a prompt for the commands above."`
+	Completion completionCommand       `cmd:"" group:"Interactive use:" help:"Print a completion script for a shell."`
+
+	Version kong.VersionFlag `env:"-" help:"Print the version of this program."`
+}
+
+const description = `WeensyDB: a key-value database that you can telnet to and that memcached's clients know.
+
+Exit codes: 0 done; 1 the server said no (not found, changed meanwhile, refused), serve failed, damage was found, or not everything was imported; 2 the command line or the configuration is wrong; 3 the server cannot be reached.`
+
+// Main runs the command line of this process and exits.
+func Main() {
+	s := session.New(os.Stdin, os.Stdout, os.Stderr)
+	code := run(os.Args[1:], s)
+	s.Close()
+	if code == s.ChildStatus.Code {
+		s.ChildStatus.Raise()
+	}
+	os.Exit(code)
+}
+
+// Run executes one command line on the given streams and returns the exit code.
+func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	s := session.New(stdin, stdout, stderr)
+	defer s.Close()
+	return run(args, s)
+}
+
+func run(args []string, s *session.Session) int {
+	var p program
+	k := newProgramParser(&p, s)
+	if len(args) == 0 {
+		args = []string{"--help"}
+	}
+	if args[0] == "help" { // as at the prompt
+		args = append(slices.Clone(args[1:]), "--help")
+	}
+	args, s.Child = grammar.CutChild(args)
+	args, mistakes := serve.CheckArguments(k, args)
+	ctx, done, err := grammar.Parse(k, args)
+	switch {
+	case done:
+		return exit.CodeOK
+	case selects(ctx, "serve"):
+		return s.Report(p.Serve.Serve(s, ctx, exit.JoinMistakes(mistakes, err)))
+	case err != nil:
+		fmt.Fprintf(s.Stderr, "weensydb: %s\n%s\n", exit.ErrorText(err), seeHelp(ctx))
+		return exit.CodeUsage
+	}
+	return s.Report(ctx.Run(s))
+}
+
+// newProgramParser makes the parser of the command line.
+func newProgramParser(p *program, s *session.Session) *kong.Kong {
+	return grammar.NewParser(p, s, description, kong.DefaultEnvars("WEENSYDB"))
+}
+
+// selects reports whether the command line names the command.
+func selects(ctx *kong.Context, command string) bool {
+	return ctx != nil && ctx.Selected() != nil && ctx.Selected().Name == command
+}
+
+func seeHelp(ctx *kong.Context) string {
+	if ctx == nil || ctx.Selected() == nil {
+		return "See 'weensydb --help'."
+	}
+	path := ctx.Selected().FullPath()
+	return fmt.Sprintf("Usage: %s%s\nSee '%s --help'.", path, grammar.Wants(ctx.Selected()), path)
+}

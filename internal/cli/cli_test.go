@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/grammar"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/testutil/clitest"
+	"weensydb/load"
+)
+
+func TestMain(m *testing.M) { clitest.Main(m, Main, Run) }
+
+func TestHelp(t *testing.T) {
+	for _, c := range clitest.Sample([]struct {
+		args []string
+		want []string
+	}{
+		{nil, []string{"Exit codes", "serve", "completion"}},
+		{[]string{"--help"}, []string{"Exit codes"}},
+		{[]string{"help"}, []string{"Exit codes"}},
+		{[]string{"help", "lab", "run"}, []string{"weensydb lab run <NAME>"}},
+		{[]string{"serve", "--help"}, []string{"Default: 127.0.0.1:6162.", "[$WEENSYDB_MAX_ITEM_SIZE]", "All mistakes are reported at once"}},
+		{[]string{"get", "--help"}, []string{"<KEY>", "Default: 127.0.0.1:6162", "Default: 10s", "[$WEENSYDB_SERVER]"}},
+		{[]string{"take", "--help"}, []string{"[flags] -- COMMAND ARG..."}},
+		{[]string{"keys", "--help"}, []string{"Default: 127.0.0.1:11211"}},
+		{[]string{"--version"}, []string{"0."}},
+	}) {
+		o := clitest.Invoke(t, "", c.args...)
+		words := strings.Join(strings.Fields(o.Stdout), " ") // however it is wrapped
+		for _, want := range c.want {
+			if o.Code != exit.CodeOK || !strings.Contains(words, want) {
+				t.Errorf("%q: exit code %d, %q is not in\n%s%s", c.args, o.Code, want, o.Stdout, o.Stderr)
+			}
+		}
+	}
+}
+
+func TestUsageMistakes(t *testing.T) {
+	for _, c := range []struct {
+		args []string
+		want string
+	}{
+		{[]string{"bogus"}, "unexpected argument bogus"},
+		{[]string{"get"}, "Usage: weensydb get KEY"},
+		{[]string{"set", "k", "v", "w"}, "unexpected argument w"},
+		{[]string{"lock"}, "Usage: weensydb lock NAME -- COMMAND"},
+		{[]string{"peer", "mutex"}, "Usage: weensydb peer --id=ID --peers=ID=ADDR,... WHAT -- COMMAND"},
+		{[]string{"lab", "run"}, "Usage: weensydb lab run NAME"},
+		{[]string{"set", "temperature", "-15"}, "a value that begins with '-' goes after '--'"},
+		{[]string{"bench", "--timeout", "0s"}, "--timeout 0s: give a time above 0"},
+		{[]string{"get", "--bogus", "k"}, "unknown flag --bogus"},
+		{[]string{"incr", "k", "x"}, "N"},
+		{[]string{"incr", "k", "--", "-1"}, "N"},
+		{[]string{"get", "--timeout", "0s", "k"}, "--timeout 0s: give a time above 0"},
+		{[]string{"get", "--server", "localhost", "k"}, "write host:port or unix:/path"},
+		{[]string{"completion", "tcsh"}, `"bash","zsh","fish"`},
+	} {
+		o := clitest.Invoke(t, "", c.args...)
+		if o.Code != exit.CodeUsage || !strings.Contains(o.Stderr, c.want) {
+			t.Errorf("%q: exit code %d, want %d; %q is not in\n%s", c.args, o.Code, exit.CodeUsage, c.want, o.Stderr)
+		}
+	}
+}
+
+func TestFlagSpellings(t *testing.T) {
+	var p program
+	if _, _, err := grammar.Parse(newProgramParser(&p, &session.Session{}), strings.Fields("lock a --ttl 1d --wait 1w")); err != nil || p.Lock.TTL != 24*time.Hour || *p.Lock.Wait != 168*time.Hour {
+		t.Errorf("%+v: %v", p.Lock, err)
+	}
+	bench := load.DefaultConfig()
+	if bench.ValueSize = "1Ki-4k"; bench.Validate() != nil {
+		t.Error(bench.Validate())
+	}
+}

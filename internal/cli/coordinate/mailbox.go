@@ -1,0 +1,131 @@
+package coordinate
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"time"
+
+	"weensydb"
+	"weensydb/internal/cli/child"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/cli/session"
+	"weensydb/wire"
+)
+
+// SendCommand appends a message to a mailbox.
+type SendCommand struct {
+	session.Target
+	Box   string  `arg:"" name:"BOX" help:"The mailbox."`
+	Value *string `arg:"" optional:"" name:"MESSAGE" help:"The message. If it is missing or '-', standard input is read."`
+}
+
+// Run executes the command.
+func (c *SendCommand) Run(s *session.Session) error {
+	body, err := s.Value(c.Value)
+	if err != nil {
+		return err
+	}
+	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	if err != nil {
+		return err
+	}
+	if err := conn.CheckKeys(c.Box); err != nil {
+		return err
+	}
+	request := wire.Coordination{Op: wire.Send, Names: []string{c.Box}, Body: body}
+	return s.Say(conn.Line(conn.Dialect.AppendCoordination(nil, &request), wire.ReplySent))
+}
+
+// patient is how long a command waits for a message.
+type patient struct {
+	Wait *time.Duration `placeholder:"D" help:"How long to wait for a message; 0 is not at all. Without it, as long as it takes."`
+}
+
+// limit is that time, bounded by what the server knows.
+func (p patient) limit() time.Duration {
+	const longest = wire.MaxTime * time.Millisecond
+	if p.Wait == nil {
+		return longest
+	}
+	return min(max(*p.Wait, 0), longest)
+}
+
+// RecvCommand removes the oldest message from a mailbox and prints it.
+type RecvCommand struct {
+	session.Target
+	patient
+	Box string `arg:"" name:"BOX" help:"The mailbox."`
+}
+
+// Help returns the detailed help text.
+func (*RecvCommand) Help() string {
+	return "If this program dies before the message is printed, it is lost: 'weensydb take' loses none."
+}
+
+// Run executes the command.
+func (c *RecvCommand) Run(s *session.Session) error {
+	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	if err != nil {
+		return err
+	}
+	if err := conn.CheckKeys(c.Box); err != nil {
+		return err
+	}
+	conn.Timeout += c.limit()
+	request := wire.Coordination{Op: wire.Receive, Names: []string{c.Box}, Wait: c.limit().Milliseconds()}
+	r, err := conn.Ask(conn.Dialect.AppendCoordination(nil, &request), wire.ReplyMessage)
+	if err != nil {
+		return err
+	}
+	return session.PrintValue(s.Stdout, r.Data, s.Newline)
+}
+
+// TakeCommand passes a message to a command and acknowledges it if the command succeeds.
+type TakeCommand struct {
+	session.Target
+	patient
+	Box   string        `arg:"" name:"BOX" help:"The mailbox."`
+	Lease time.Duration `placeholder:"D" default:"1m" help:"How long the command may take."`
+}
+
+// Help returns the detailed help text.
+func (*TakeCommand) Help() string {
+	return `What follows '--' gets the oldest message on its standard input. If it succeeds, the message is gone; otherwise it is delivered again after the lease expires, as it is if this program dies. From the third expiry on, it goes to the back of the mailbox.
+
+  while weensydb take orders -- ./ship.sh; do :; done
+
+If any process in its group outlasts the lease, the group is terminated, and killed after 5s. The exit status is its own.`
+}
+
+// Run executes the command.
+func (c *TakeCommand) Run(s *session.Session) error {
+	if err := cmp.Or(child.Need(s, "take "+c.Box), session.Above0("--lease", c.Lease)); err != nil {
+		return err
+	}
+	db, err := open(s, c.Target, "take")
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	ctx, stop := child.Supervise(s)
+	defer stop()
+	box := db.Mailbox(c.Box)
+	box.Lease = c.Lease
+	lease, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	message, err := within(ctx, c.limit(), "take "+c.Box, weensydb.ErrEmpty, box.TryTake, box.Take)
+	if err != nil {
+		return child.Explain(err)
+	}
+	defer time.AfterFunc(c.Lease, cancel).Stop()
+	err = child.Run(lease, s, bytes.NewReader(message.Body))
+	switch {
+	case lease.Err() != nil:
+		return exit.Refused("%s took longer than the lease: the message has come back", s.Child[0])
+	case err != nil:
+		return err
+	}
+	return child.Explain(message.Ack(context.WithoutCancel(ctx))) // what a signal has ended well is done, too
+}

@@ -1,0 +1,49 @@
+package files
+
+import (
+	"io"
+	"os"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/session"
+)
+
+// Input is a file opened for reading, or standard input.
+type Input struct {
+	io.Reader
+	Name string // for people
+	Size int64  // in bytes; -1: it is not known
+	file *os.File
+}
+
+// OpenInput opens the named file, or standard input if the name is Standard or empty.
+func OpenInput(s *session.Session, name string) (*Input, error) {
+	if name == Standard || name == "" {
+		in := &Input{Reader: s.Stdin, Name: "standard input", Size: -1}
+		if file, ok := s.Stdin.(*os.File); ok {
+			in.Size = SizeOf(file)
+		}
+		return in, nil
+	}
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, exit.Misused("%w", err)
+	}
+	return &Input{file, name, SizeOf(file), file}, nil
+}
+
+// SizeOf returns the size of a regular file, or -1 for any other kind.
+func SizeOf(file *os.File) int64 {
+	info, err := file.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return -1
+	}
+	return info.Size()
+}
+
+// Close closes the file. Standard input stays open.
+func (in *Input) Close() {
+	if in.file != nil {
+		in.file.Close() // nothing was written: its error tells nothing
+	}
+}

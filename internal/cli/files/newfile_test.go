@@ -1,0 +1,46 @@
+package files
+
+import (
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil/clitest"
+)
+
+// TestCreateFile: what is no regular file is left alone, and a link leads to where it did.
+func TestCreateFile(t *testing.T) {
+	dir := clitest.ShortDir(t)
+	target, link, socket := filepath.Join(dir, "target"), filepath.Join(dir, "link"), filepath.Join(dir, "socket")
+	if err := os.WriteFile(target, []byte("old"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink("target", link); err != nil {
+		t.Skip(err) // Windows lets only some do it
+	}
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	if _, err := CreateFile(socket, true); exit.Code(err) != exit.CodeUsage || !strings.Contains(err.Error(), "no regular file") {
+		t.Errorf("a socket: %v", err)
+	}
+	file, err := CreateFile(link, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	file.WriteString("new")
+	if err := file.Finish(nil); err != nil {
+		t.Fatal(err)
+	}
+	if text, err := os.ReadFile(target); string(text) != "new" {
+		t.Errorf("behind the link is %q, %v", text, err)
+	}
+	if to, err := os.Readlink(link); to != "target" {
+		t.Errorf("the link leads to %q, %v", to, err)
+	}
+}

@@ -1,0 +1,200 @@
+package kv
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/alecthomas/kong"
+	"github.com/reeflective/readline"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/grammar"
+	"weensydb/internal/cli/lines"
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/cli/session"
+)
+
+// PromptCommand is the prompt. On a terminal it has history, completion and hints;
+// otherwise it reads commands from a script.
+type PromptCommand struct {
+	session.Target
+}
+
+// Help returns the detailed help text.
+func (*PromptCommand) Help() string {
+	return `Type 'help' for the commands, 'quit' or Ctrl-D to leave. Words are separated by blanks; quotes and backslashes work as in a shell, and \n, \r, \t stand for themselves in C.
+
+If standard input is no terminal, its lines are the commands; the exit code is then that of the first one that failed, and the others are run all the same. Lines that begin with # are skipped. A line over 64 MiB, or 20 invalid commands in a row, end the script.`
+}
+
+// Run executes the command.
+func (c *PromptCommand) Run(s *session.Session) error {
+	p := newPrompt(s, c.Target)
+	if session.IsTerminal(s.Stdin) {
+		return p.converse()
+	}
+	return p.readLines(s.Stdin)
+}
+
+// promptGrammar is what can be typed at the prompt.
+type promptGrammar struct {
+	ClientCommands
+	transactionCommands
+	Help helpCommand `cmd:"" group:"The prompt:" help:"Show the commands, or how to use one."`
+	Quit quitCommand `cmd:"" aliases:"exit" group:"The prompt:" help:"Leave."`
+}
+
+type helpCommand struct {
+	Command string `arg:"" optional:"" name:"COMMAND" help:"The command to explain."`
+}
+
+type quitCommand struct{}
+
+var errQuit = errors.New("quit")
+
+func (*quitCommand) Run() error { return errQuit }
+
+func (c *helpCommand) Run(p *prompt) error {
+	if c.Command == "" {
+		return p.execute("--help")
+	}
+	return p.execute(c.Command + " --help")
+}
+
+// A prompt executes lines.
+type prompt struct {
+	session *session.Session
+	timeout time.Duration     // of commands that do not give their own
+	model   *kong.Application // of the grammar, for completion and hints
+	first   error             // of the commands that failed
+	invalid int               // consecutive lines that were not valid commands
+}
+
+// newPrompt makes a prompt whose commands go to t, unless they say otherwise.
+func newPrompt(outer *session.Session, t session.Target) *prompt {
+	s := *outer
+	s.Prompt, s.Newline, s.Server = true, true, t.Server
+	p := &prompt{session: &s, timeout: t.Timeout}
+	p.model = p.newParser().Model
+	return p
+}
+
+// newParser makes a parser for one line: kong leaves marks in the model of what
+// it has parsed.
+func (p *prompt) newParser() *kong.Kong {
+	k := grammar.NewParser(new(promptGrammar), p.session, "The commands of the prompt.",
+		kong.Vars{"timeout": p.timeout.String()}, kong.Bind(p))
+	k.Model.Name = "weensydb>" // what its help shows before a command
+	return k
+}
+
+// execute runs one line.
+func (p *prompt) execute(line string) error {
+	return execute(p.session, p.newParser(), line, " (type 'help')")
+}
+
+// execute runs one line of a grammar. advice is for those who cannot use it.
+func execute(s *session.Session, k *kong.Kong, line, advice string) error {
+	words, err := splitWords(line)
+	if err != nil {
+		return exit.Misused("%w", err)
+	}
+	if len(words) == 0 {
+		return nil
+	}
+	if err := checkWords(words); err != nil {
+		return exit.Misused("%w", err)
+	}
+	ctx, done, err := grammar.Parse(k, words)
+	switch {
+	case done:
+		return nil
+	case err != nil:
+		return exit.Misused("%w%s", err, advice)
+	}
+	return ctx.Run(s)
+}
+
+// do runs one line, reports what went wrong, and reports whether it said quit.
+func (p *prompt) do(line string) (quit bool) {
+	err := p.execute(line)
+	switch {
+	case errors.Is(err, errQuit):
+		return true
+	case errors.Is(err, remote.ErrQueued):
+		err = p.session.Say("QUEUED", nil)
+	}
+	p.invalid++
+	if p.session.Report(err) != exit.CodeUsage {
+		p.invalid = 0
+	}
+	if p.first == nil {
+		p.first = err
+	}
+	return false
+}
+
+// readLines takes commands from what is no terminal. Their errors have been
+// printed when it returns: its own is for the exit code, and has no text.
+func (p *prompt) readLines(in io.Reader) error {
+	script := lines.NewReader(in, maxCommandText)
+	for {
+		line, err := script.Next()
+		if err == io.EOF {
+			break
+		}
+		if err != nil {
+			return exit.Misused("line %d: %w", script.Number, err)
+		}
+		if script.Number == 1 && hasCRLineEnds(string(line)) {
+			return p.readLines(bytes.NewReader(bytes.ReplaceAll(line, []byte("\r"), []byte("\n"))))
+		}
+		if command := commandOf(string(line)); command != "" && p.do(command) {
+			break
+		}
+		if p.invalid == exit.MaxTold {
+			return exit.Misused("line %d: stopped after %d invalid commands in a row", script.Number, exit.MaxTold)
+		}
+	}
+	for _, c := range p.session.Clients {
+		if c.Transaction && p.first == nil {
+			return exit.Refused("the transaction was not committed: nothing of it has happened")
+		}
+	}
+	if p.first == nil {
+		return nil
+	}
+	return &exit.Failure{Code: exit.Code(p.first)}
+}
+
+// converse takes commands from a person.
+func (p *prompt) converse() error {
+	shell := readline.NewShell()
+	shell.Prompt.Primary(func() string { return "weensydb> " })
+	shell.Completer = func(line []rune, cursor int) readline.Completions {
+		return readline.CompleteValuesDescribed(p.complete(string(line[:cursor]))...)
+	}
+	shell.Hint.SetProvider(func(line []rune, _ int) []rune { return []rune(p.hint(string(line))) })
+	if file, err := historyFile(); err == nil { // otherwise only this prompt's lines are remembered
+		if history, err := readline.NewHistoryFromFile(file); err == nil {
+			shell.History.Add("file", history)
+		}
+	}
+	fmt.Fprintln(p.session.Stdout, "Type 'help' for the commands, 'quit' to leave.")
+	for {
+		line, err := shell.Readline()
+		switch {
+		case errors.Is(err, readline.ErrInterrupt):
+			continue
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		case p.do(line):
+			return nil
+		}
+	}
+}

@@ -1,0 +1,184 @@
+// Package lab implements the lab command, a front end to the protocol laboratory.
+package lab
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/files"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/textio"
+	"weensydb/lab"
+	"weensydb/sim"
+	"weensydb/trace"
+)
+
+// Command groups the subcommands of lab.
+type Command struct {
+	List    labListCommand    `cmd:"" default:"1" help:"List the scenarios."`
+	Explain labExplainCommand `cmd:"" help:"Tell what happens in a scenario, and what there is to know of its protocol."`
+	Run     labRunCommand     `cmd:"" help:"Show a run of a scenario."`
+	Check   labCheckCommand   `cmd:"" help:"Play many runs, each with its own faults, and judge them."`
+	Explore labExploreCommand `cmd:"" help:"Play every order in which things can happen, and judge it."`
+}
+
+// Help returns the detailed help text.
+func (*Command) Help() string {
+	return `Each scenario is a protocol in a small world, and a lesson. It says what it comes to. green: all invariants hold. blocked: nothing bad happens, but somebody waits for ever. red: something bad happens.
+
+  weensydb lab
+  weensydb lab explain two-phase-commit/coordinator-dead
+  weensydb lab run two-phase-commit/coordinator-dead --format html
+
+docs/laboratory.md is a walk through it.`
+}
+
+type labListCommand struct{}
+
+func (*labListCommand) Run(s *session.Session) error {
+	width := 0
+	for _, name := range lab.Names() {
+		width = max(width, len(name))
+	}
+	var list strings.Builder
+	for _, p := range lab.Protocols {
+		fmt.Fprintf(&list, "%s\n", p.Title)
+		for i := range p.Scenarios {
+			one := &p.Scenarios[i]
+			fmt.Fprintf(&list, "  %-*s  %-7s  %s\n", width, one.Name, one.Outcome(), one.Line)
+		}
+	}
+	_, err := io.WriteString(s.Stdout, list.String())
+	return err
+}
+
+// scenarioName is the argument that all other commands of the laboratory take.
+type scenarioName struct {
+	Name string `arg:"" name:"NAME" words:"SCENARIOS" help:"The scenario, such as ricart-agrawala/dead-peer."`
+}
+
+func (n scenarioName) find() (*lab.Scenario, error) {
+	one, err := lab.Find(n.Name)
+	if err != nil {
+		err = exit.Misused("%w", err)
+	}
+	return one, err
+}
+
+type labExplainCommand struct{ scenarioName }
+
+func (c *labExplainCommand) Run(s *session.Session) error {
+	one, err := c.find()
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(s.Stdout, one.Explain())
+	return err
+}
+
+type labRunCommand struct {
+	scenarioName
+	Seed  uint64  `env:"-" default:"1" placeholder:"N" help:"What is left to chance follows from it."`
+	Fault *string `env:"-" placeholder:"SCRIPT" help:"What goes wrong, in place of what the scenario has: 'crash 2 at 5ms; lose 1->3 REPLY 1', or @FILE. An empty one is no faults."`
+	traceFile
+}
+
+func (*labRunCommand) Help() string {
+	return `The run is the same each time: it follows from the scenario, the seed and the faults. The faults of a script:
+
+  lose 1->2 REQUEST 1            the first REQUEST from 1 to 2 is lost
+  delay 1->2 REQUEST 1 by 5ms    it comes so much later
+  repeat 1->2 REQUEST 1 by 5ms   it comes again, so much later
+  crash 2 at 12ms for 20ms       2 is down; for ever if no time is given
+  crash 2 after send REPLY 1     after send 3, event 3, persist 3 or notify 3, too
+  pause 2 at 12ms for 20ms       2 stands still, and knows nothing of it
+  cut 1,2<->3 at 12ms for 20ms   what is sent between them is lost
+  clog 1->* at 12ms for 20ms     what 1 sends is held back till the end
+  drift 2 by -10%                the clock of 2 is slow
+  lie 2 at 0s for 20ms           the disk of 2 only pretends to sync`
+}
+
+func (c *labRunCommand) Run(s *session.Session) error {
+	one, err := c.find()
+	if err != nil {
+		return err
+	}
+	faults, err := c.faults(one)
+	if err != nil {
+		return exit.Misused("--fault: %w", err)
+	}
+	run, failure := one.World.Trace(c.Seed, faults)
+	for _, f := range faults {
+		if c.Fault != nil && missesMessage(f, run) {
+			fmt.Fprintf(s.Stderr, "weensydb: '%s' has not happened: there was no such message\n", textio.Line(f.String()))
+		}
+	}
+	return c.show(s, one, run, lab.Judge(failure))
+}
+
+// missesMessage reports whether f is about a message that was not sent in the run.
+func missesMessage(f sim.Fault, run trace.Trace) bool {
+	sent := 0
+	for _, e := range run.Events {
+		if m := e.Message; e.Kind == trace.Send && string(m.From) == f.From && string(m.To) == f.To && m.Kind == f.What {
+			sent++
+		}
+	}
+	return f.Do != sim.Crash && sent < f.Count
+}
+
+// traceFile is where and how a trace is written.
+type traceFile struct {
+	Format string `env:"-" placeholder:"FORMAT" enum:",text,html,shiviz,perfetto,mermaid,ndjson" default:"" help:"One of text, html, shiviz, perfetto, mermaid, ndjson. Default: what the name of --out ends in, or text."`
+	Out    string `env:"-" placeholder:"FILE" help:"Where to write it; '-' is standard output. Default: that, or a file in this directory for html."`
+}
+
+// show writes a trace, and what the run has come to, unless a program reads it.
+func (f traceFile) show(s *session.Session, one *lab.Scenario, run trace.Trace, verdict lab.Verdict) error {
+	format, name := lab.FormatOf(f.Format, f.Out), f.Out
+	if name == "" && format.Name == "html" {
+		name = strings.ReplaceAll(one.Name, "/", "-") + format.Extension
+	}
+	if name == "" || name == files.Standard {
+		if err := format.Write(s.Stdout, run); err != nil || format.Name != "text" {
+			return err
+		}
+		return s.Say("\n"+verdict.String(), nil)
+	}
+	file, err := files.CreateFile(name, true)
+	if err != nil {
+		return err
+	}
+	if err := file.Finish(format.Write(file, run)); err != nil {
+		return err
+	}
+	return s.Say(fmt.Sprintf("%v\n%s is for %s", verdict, name, format.For), nil)
+}
+
+// maxScript is how long a script can be, in bytes.
+const maxScript = 1 << 20
+
+// faults are those of the command line, or of the scenario.
+func (c *labRunCommand) faults(one *lab.Scenario) (sim.Script, error) {
+	text := one.Faults
+	if c.Fault != nil {
+		text = *c.Fault
+	}
+	name, isFile := strings.CutPrefix(text, "@")
+	if !isFile {
+		return one.World.Parse(text)
+	}
+	text, err := textio.ReadFile(name, maxScript)
+	if err != nil {
+		return nil, err
+	}
+	return one.World.Parse(text)
+}
+
+// showCommand returns the command line that shows a run again.
+func showCommand(one *lab.Scenario, f *sim.Failure) string {
+	script := strings.ReplaceAll(strings.TrimSpace(f.Script.String()), "\n", "; ")
+	return fmt.Sprintf("weensydb lab run %s --seed %d --fault '%s'", one.Name, f.Seed, script)
+}

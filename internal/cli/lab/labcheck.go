@@ -1,0 +1,102 @@
+package lab
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/progress"
+	"weensydb/internal/cli/session"
+	"weensydb/lab"
+	"weensydb/load"
+	"weensydb/sim"
+)
+
+// everyScenario is the name that means all of them.
+const everyScenario = "all"
+
+type labCheckCommand struct {
+	Name  string `arg:"" name:"NAME" words:"all,SCENARIOS" help:"The scenario, such as ricart-agrawala/dead-peer; or all."`
+	Seeds int    `env:"-" default:"1000" placeholder:"N" help:"How many runs."`
+	Seed  uint64 `env:"-" default:"1" placeholder:"N" help:"That of the first run."`
+}
+
+func (*labCheckCommand) Help() string {
+	return `What goes wrong in a run follows from its seed, within the failure model of the scenario. Of the runs in which an invariant does not hold the first one is told, with as few faults as possible and the command that shows it.
+
+Exit code 0 says that every scenario gave what it declares: a green one no violation, the others the one that is their lesson.`
+}
+
+func (c *labCheckCommand) Run(s *session.Session) error {
+	if c.Seeds < 1 {
+		return exit.Misused("--seeds %d: give at least 1", c.Seeds)
+	}
+	names := []string{c.Name}
+	if c.Name == everyScenario {
+		names = lab.Names()
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	wrong := 0
+	for _, name := range names {
+		one, err := scenarioName{name}.find()
+		if err != nil {
+			return err
+		}
+		if err := c.check(ctx, s, one); err != nil {
+			s.Report(err)
+			wrong++
+		}
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	if wrong > 0 {
+		return &exit.Failure{Code: exit.CodeRefused} // it has been told
+	}
+	return nil
+}
+
+// check plays the runs of one scenario, and prints what they gave.
+func (c *labCheckCommand) check(ctx context.Context, s *session.Session, one *lab.Scenario) error {
+	bar := progress.New(one.Name, s.Stderr, slog.New(slog.DiscardHandler))
+	bar.Items = true
+	search := sim.Search{Scenario: one.World, First: c.Seed, Runs: c.Seeds, Count: true, States: true}
+	search.Progress = func(r sim.Result) {
+		bar.Doing = fmt.Sprintf("%s: %s", one.Name, summary(r))
+		bar.Show(int64(r.Runs), int64(c.Seeds))
+	}
+	r := search.Run(ctx)
+	bar.End()
+	report := fmt.Sprintf("%s, %s: %s", one.Name, one.Outcome(), summary(r))
+	if r.First != nil {
+		report += fmt.Sprintf("\n  %v\n  %s", lab.Judge(r.First), showCommand(one, r.First))
+	}
+	if err := s.Say(report, nil); err != nil {
+		return err
+	}
+	if ctx.Err() != nil {
+		return exit.Refused("interrupted")
+	}
+	switch {
+	case r.Err(one.World) == nil:
+		return nil
+	case r.First == nil:
+		return exit.Refused("%s is declared %s, and no run was: try more --seeds", one.Name, one.Outcome())
+	}
+	return exit.Refused("%s is declared %s, and gave something else", one.Name, one.Outcome())
+}
+
+// summary says what runs have come to so far.
+func summary(r sim.Result) string {
+	rate := load.Number(float64(r.Runs)/max(r.Took, time.Microsecond).Seconds(), 0)
+	return fmt.Sprintf("%s runs, %s a second, %s states, %s violations", number(r.Runs), rate, number(r.States), number(r.Failures))
+}
+
+// number writes a count for people.
+func number(n int) string { return load.Number(float64(n), 0) }

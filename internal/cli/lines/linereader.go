@@ -1,0 +1,69 @@
+// Package lines reads numbered lines of limited length, for scripts and import files.
+package lines
+
+import (
+	"bufio"
+	"bytes"
+	"io"
+
+	"weensydb/internal/textio"
+)
+
+// Reader splits text into numbered lines of limited length.
+type Reader struct {
+	in     *bufio.Reader
+	limit  int        // bytes of a line
+	Raise  func() int // if set, asked once for a higher limit when a line exceeds limit
+	Number int64      // of the line that next returned, from 1
+	within bool       // the rest of an oversized line is unread
+}
+
+// NewReader returns a Reader for lines of up to limit bytes. It decodes UTF-16 input.
+func NewReader(in io.Reader, limit int) *Reader {
+	return &Reader{in: bufio.NewReaderSize(textio.NewReader(in), 64<<10), limit: limit}
+}
+
+// Next returns the next line, which is valid until the next call. For an oversized line
+// it returns the beginning and a textio.LimitError.
+func (l *Reader) Next() ([]byte, error) {
+	l.Number++
+	var parts [][]byte
+	for size := 0; ; {
+		part, err := l.in.ReadSlice('\n')
+		if l.within = err == bufio.ErrBufferFull; l.within {
+			part = bytes.Clone(part)
+		} else if err != nil && (err != io.EOF || size+len(part) == 0) {
+			return nil, err
+		}
+		parts, size = append(parts, part), size+len(part)
+		if size > l.limit && l.Raise != nil && IsObject(parts[0]) {
+			l.limit, l.Raise = max(l.limit, l.Raise()), nil
+		}
+		switch {
+		case size > l.limit:
+			return parts[0], textio.LimitError(l.limit)
+		case l.within:
+		case len(parts) == 1:
+			return part, nil
+		default:
+			return bytes.Join(parts, nil), nil
+		}
+	}
+}
+
+// Skip discards the rest of an oversized line, unless that exceeds limit bytes too.
+func (l *Reader) Skip(limit int) error {
+	for size := 0; l.within; {
+		part, err := l.in.ReadSlice('\n')
+		if l.within = err == bufio.ErrBufferFull; !l.within && err != io.EOF {
+			return err
+		}
+		if size += len(part); size > limit {
+			return textio.LimitError(l.limit)
+		}
+	}
+	return nil
+}
+
+// IsObject reports whether a line starts like a JSON object.
+func IsObject(line []byte) bool { return bytes.HasPrefix(bytes.TrimSpace(line), []byte("{")) }

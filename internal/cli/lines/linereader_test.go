@@ -1,0 +1,57 @@
+package lines
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"weensydb/internal/textio"
+)
+
+// TestLineReader: lines that the buffer does not hold, and those that are too long.
+func TestLineReader(t *testing.T) {
+	long := strings.Repeat("x", 100)
+	for _, c := range []struct {
+		input string
+		want  []string // "!" stands for a line that is too long
+	}{
+		{"", nil},
+		{"a", []string{"a"}},
+		{"a\n", []string{"a\n"}},
+		{"\n\na\n\nb", []string{"\n", "\n", "a\n", "\n", "b"}},
+		{long[:39] + "\n" + long[:16] + "\nz", []string{long[:39] + "\n", long[:16] + "\n", "z"}},
+		{"a\n" + long + "\nb\n", []string{"a\n", "!", "b\n"}},
+		{long, []string{"!"}},
+		{long + "\n" + long + "\n", []string{"!", "!"}},
+	} {
+		l := &Reader{in: bufio.NewReaderSize(strings.NewReader(c.input), 16), limit: 40}
+		var got []string
+		for {
+			line, err := l.Next()
+			if err == textio.LimitError(40) && l.Skip(len(long)) == nil {
+				line = []byte("!")
+			} else if err != nil {
+				break
+			}
+			if got = append(got, string(line)); l.Number != int64(len(got)) {
+				t.Errorf("%q: line %d has number %d", c.input, len(got), l.Number)
+			}
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%q: %q, want %q", c.input, got, c.want)
+		}
+	}
+	failing := &Reader{in: bufio.NewReader(io.MultiReader(strings.NewReader("a"), brokenFile{}))}
+	if _, err := failing.Next(); err != errBrokenFile {
+		t.Errorf("a file that cannot be read: %v", err)
+	}
+}
+
+type brokenFile struct{}
+
+var errBrokenFile = errors.New("broken")
+
+func (brokenFile) Read([]byte) (int, error) { return 0, errBrokenFile }

@@ -1,0 +1,65 @@
+package migration
+
+import (
+	"bufio"
+	"cmp"
+	"fmt"
+
+	"weensydb/internal/cli/backupfile"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/files"
+	"weensydb/internal/cli/plural"
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/migrate"
+	"weensydb/store"
+)
+
+// ExportCommand writes all items of a server as JSON lines.
+type ExportCommand struct {
+	session.Target
+	File  string `arg:"" optional:"" name:"FILE" help:"Where the lines go. If it is missing or '-': standard output."`
+	Force bool   `env:"-" help:"Replace FILE if it exists."`
+}
+
+// Help returns the detailed help text.
+func (*ExportCommand) Help() string {
+	return `A line of JSON for each item, in no order: what the server held at one instant. Keys and values that are no text are in key_base64 and value_base64. Items that had just expired may be among them; import leaves them out. Locks, messages and prepared transactions are not exported: a backup has them.
+
+A cache (--cache) cannot be exported; weensydb import --from-memcached reads one.`
+}
+
+// Run executes the command.
+func (c *ExportCommand) Run(s *session.Session) error {
+	to, file := s.Stdout, (*files.NewFile)(nil)
+	if name := cmp.Or(c.File, files.Standard); name != files.Standard {
+		var err error
+		if file, err = files.CreateFile(name, c.Force); err != nil {
+			return err
+		}
+		to = file
+	}
+	b, err := export(s, c.Target, bufio.NewWriterSize(to, 64<<10))
+	if file != nil {
+		if err = file.Finish(err); err == nil {
+			err = s.Say(fmt.Sprintf("%s: %s of position %d", c.File, plural.Of(b.Items, "item", "items"), b.Position), nil)
+		}
+	}
+	if err == nil && b.Image.FlushDue != store.Never {
+		fmt.Fprintf(s.Stderr, "weensydb: a flush_all is due at %s, which no line tells\n", migrate.TimeText(b.Image.FlushDue))
+	}
+	return exit.Ended(err)
+}
+
+func export(s *session.Session, t session.Target, out *bufio.Writer) (backupfile.Backup, error) {
+	conn, err := s.Connect(t, remote.DefaultWeensy)
+	if err != nil {
+		return backupfile.Backup{}, err
+	}
+	w := &migrate.LineWriter{Out: out}
+	b, err := backupfile.Download(s, conn, nil, w.Each)
+	if w.Failed != nil {
+		return b, w.Failed
+	}
+	return b, cmp.Or(err, out.Flush())
+}

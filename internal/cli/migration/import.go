@@ -1,0 +1,101 @@
+// Package migration implements the import and export commands, front ends to package
+// migrate.
+package migration
+
+import (
+	"fmt"
+	"log/slog"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/files"
+	"weensydb/internal/cli/progress"
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/migrate"
+)
+
+// ImportCommand stores the items of an export, or of a running memcached, in a server.
+type ImportCommand struct {
+	session.Target
+	File          string `arg:"" optional:"" name:"FILE" help:"What weensydb export has written. If it is missing or '-': standard input."`
+	FromMemcached string `env:"-" placeholder:"ADDR" help:"Move the items of a running memcached, or of a cache, instead: host:port or unix:/path."`
+}
+
+// Help returns the detailed help text.
+func (*ImportCommand) Help() string {
+	return `Items are set in a running server, on its memcache listener. What is there under another key stays. An import that was interrupted can be started again: it sets the same items again.
+
+Kept: key, value, client flags, expiry to the second, CAS token, and the marks stale and won. New: the item's ID and its last access. A line is an object with key (or key_base64) and value (or value_base64); flags, expiry, cas, stale and won may be missing.
+
+From a memcached: keys, values, client flags and remaining times; its other clients go on meanwhile, and what they change may be moved as it was before or as it is after. It must allow lru_crawler metadump. The clocks of this machine and of the server should agree.
+
+Temporary errors of either server are retried. A line may have 8 MiB, or six times the server's item limit if that is more. What cannot be imported is told with the number of its line, and counted; the exit code is then 1.`
+}
+
+// Run executes the command.
+func (c *ImportCommand) Run(s *session.Session) error {
+	if c.FromMemcached != "" && c.File != "" {
+		return exit.Misused("give FILE or --from-memcached, not both")
+	}
+	var conn *remote.Client
+	err := migrate.Retry(c.Timeout, func() (err error) {
+		conn, err = s.ConnectMemcache(c.Target, "import")
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if c.FromMemcached == conn.Addr {
+		return exit.Misused("--from-memcached %s is the server that the items would go to; give another --server", c.FromMemcached)
+	}
+	evictedBefore := migrate.Evictions(conn)
+	t := &migrate.Tally{Out: s.Stderr}
+	if c.FromMemcached != "" {
+		err = moveMemcached(s, c, conn, t)
+	} else {
+		err = importLines(s, c.File, conn, t)
+	}
+	if err != nil {
+		return err
+	}
+	t.Evicted = migrate.Evictions(conn) - evictedBefore
+	return t.Report(s.Stdout)
+}
+
+// importLines imports a file of lines.
+func importLines(s *session.Session, name string, conn *remote.Client, t *migrate.Tally) error {
+	in, err := files.OpenInput(s, name)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	bar := progress.New("importing", s.Stderr, slog.New(slog.DiscardHandler))
+	defer bar.End()
+	return migrate.ImportLines(&progress.Counter{Source: in, Total: in.Size, Show: bar.Show}, conn, t)
+}
+
+// moveMemcached imports the items of a memcached.
+func moveMemcached(s *session.Session, c *ImportCommand, conn *remote.Client, t *migrate.Tally) error {
+	m, err := migrate.OpenMemcached("--from-memcached", c.FromMemcached, c.Timeout)
+	if err != nil {
+		return err
+	}
+	defer m.Close()
+	if err := m.ListKeys(newCountBar(s, "listing keys")); err != nil {
+		return err
+	}
+	if m.ByLRU {
+		fmt.Fprintln(s.Stderr, "weensydb: warning: this memcached lists keys in LRU order and can omit items that are in use; stop its clients or import again")
+	}
+	if err := m.ReadClock(); err != nil {
+		return err
+	}
+	return m.ImportItems(conn, t, newCountBar(s, "importing"))
+}
+
+// newCountBar is a bar that counts items.
+func newCountBar(s *session.Session, doing string) *progress.Progress {
+	bar := progress.New(doing, s.Stderr, slog.New(slog.DiscardHandler))
+	bar.Items = true
+	return bar
+}

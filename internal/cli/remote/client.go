@@ -1,0 +1,289 @@
+// Package remote is the command line's connection to a WeensyDB or memcached server. Its
+// errors carry exit codes.
+package remote
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/wire"
+)
+
+// Limits of a value, in bytes.
+const (
+	MaxValue    = 1 << 30   // in a reply: memcached's largest item
+	MaxItemSize = 512 << 20 // on standard input: the largest --max-item-size
+)
+
+// Client is a connection to a server of either dialect, with one request in flight at a
+// time.
+type Client struct {
+	Addr    string
+	Conn    net.Conn
+	Dialect wire.Dialect
+	Version string // of a memcache listener's server
+	Timeout time.Duration
+
+	in     []byte // received; consumed up to start
+	start  int
+	taken  int // bytes from start on that reply occupies
+	reply  wire.Reply
+	Broken bool
+	Heard  time.Time // when the server said something last
+
+	Transaction bool // requests are queued
+}
+
+// Dial connects to addr and detects the server's dialect.
+func Dial(addr string, timeout time.Duration) (*Client, error) {
+	network, at := "tcp", addr
+	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
+		network, at = "unix", path
+	} else if _, _, err := net.SplitHostPort(addr); err != nil {
+		return nil, exit.Misused("--server %s: write host:port or unix:/path", addr)
+	}
+	conn, err := net.DialTimeout(network, at, timeout)
+	if err != nil {
+		return nil, exit.Unreachable("no server at %s: start one with 'weensydb serve' or give its address with --server (%w)", addr, Cause(err))
+	}
+	c := &Client{Addr: addr, Conn: conn, Timeout: timeout}
+	if err := c.detect(); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// Cause returns the innermost error of a network operation, without the addresses.
+func Cause(err error) error {
+	var syscallErr *os.SyscallError
+	var opErr *net.OpError
+	switch {
+	case errors.As(err, &syscallErr):
+		return syscallErr.Err
+	case errors.As(err, &opErr):
+		return opErr.Err
+	}
+	return err
+}
+
+// detect asks for the version, which only a memcache listener tells. A weensy
+// listener answers ERROR, and nothing has happened.
+func (c *Client) detect() error {
+	c.Conn.SetWriteDeadline(time.Now().Add(c.Timeout))
+	c.Conn.Write(wire.Memcache.AppendVersion(nil)) // a server that has already closed may have said why
+	r, err := c.Receive()
+	switch {
+	case errors.Is(err, wire.ErrReply):
+		return exit.Unreachable("%s is no WeensyDB or memcached server: it answers in some other protocol", c.Addr)
+	case err != nil:
+		return err
+	case r.Kind == wire.ReplyVersion:
+		c.Dialect, c.Version = wire.Memcache, string(r.Rest)
+	case r.Kind == wire.ReplyError && len(r.Rest) == 0:
+		c.Dialect = wire.Weensy
+	default:
+		return exit.Refused("%s says: %w", c.Addr, ReplyError(r.Line))
+	}
+	return nil
+}
+
+// RefuseWaits asks the server to reject a request for a key that a prepared transaction
+// holds. Otherwise the request could wait until the client times out, with no
+// explanation.
+func (c *Client) RefuseWaits() error {
+	if !c.IsWeensyDB() {
+		return nil // there are none
+	}
+	_, err := c.RoundTrip(c.Dialect.AppendNoWait(nil)) // an older server answers ERROR
+	return err
+}
+
+// IsWeensyDB reports whether the server is WeensyDB rather than memcached.
+func (c *Client) IsWeensyDB() bool {
+	return c.Dialect == wire.Weensy || strings.Contains(c.Version, "weensydb")
+}
+
+// Alive reports whether the server has kept the connection open. No data is expected
+// between requests, so anything readable means a close or an error.
+func (c *Client) Alive() bool {
+	if c.Broken || c.start+c.taken < len(c.in) {
+		return false
+	}
+	if time.Since(c.Heard) < aliveWait {
+		return true // to look takes as long: a script of many lines would crawl
+	}
+	// A deadline that has passed would make Read fail before it looked.
+	c.Conn.SetReadDeadline(time.Now().Add(aliveWait))
+	var one [1]byte
+	_, err := c.Conn.Read(one[:])
+	return errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// aliveWait is long enough for a busy machine to get from setting the deadline to
+// looking, and too short for a person.
+const aliveWait = 20 * time.Millisecond
+
+// Close closes the connection.
+func (c *Client) Close() { c.Conn.Close() }
+
+// RoundTrip sends a request and waits for its first reply.
+func (c *Client) RoundTrip(request []byte) (*wire.Reply, error) {
+	c.Conn.SetWriteDeadline(time.Now().Add(c.Timeout))
+	if _, err := c.Conn.Write(request); err != nil {
+		return nil, c.lost(err)
+	}
+	return c.Receive()
+}
+
+// Ask sends a request and returns its first reply, or an error with the server's text if
+// the reply is not one of the kinds. It retries while a prepared transaction holds a
+// key.
+func (c *Client) Ask(request []byte, kinds ...wire.ReplyKind) (*wire.Reply, error) {
+	r, err := c.RoundTrip(request)
+	for began := time.Now(); err == nil && string(r.Line) == wire.ErrHeld && time.Since(began) < c.Timeout; {
+		time.Sleep(HeldPause)
+		r, err = c.RoundTrip(request)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if c.Transaction {
+		if _, err := want(r, wire.ReplyQueued); err != nil {
+			return nil, err
+		}
+		return nil, ErrQueued
+	}
+	return want(r, kinds...)
+}
+
+// HeldPause is the delay before Ask retries. Most transactions end within it.
+const HeldPause = 20 * time.Millisecond
+
+// next waits for a further reply, which must be one of the kinds.
+func (c *Client) next(kinds ...wire.ReplyKind) (*wire.Reply, error) {
+	r, err := c.Receive()
+	if err != nil {
+		return nil, err
+	}
+	return want(r, kinds...)
+}
+
+func want(r *wire.Reply, kinds ...wire.ReplyKind) (*wire.Reply, error) {
+	if !slices.Contains(kinds, r.Kind) {
+		return nil, exit.Refused("%w", ReplyError(r.Line))
+	}
+	return r, nil
+}
+
+// Receive waits for the next reply, which is valid until the next call.
+func (c *Client) Receive() (*wire.Reply, error) {
+	c.start += c.taken
+	c.taken = 0
+	for {
+		n, err := wire.ParseReply(c.Dialect, c.in[c.start:], MaxValue, &c.reply)
+		if err == nil && n > 0 {
+			c.taken = n
+			return &c.reply, nil
+		}
+		if err == nil {
+			err = c.read()
+		}
+		if err != nil {
+			return nil, c.lost(err)
+		}
+	}
+}
+
+// read waits for more bytes.
+func (c *Client) read() error {
+	c.in = c.in[:copy(c.in, c.in[c.start:])]
+	c.start = 0
+	c.in = slices.Grow(c.in, 4<<10)
+	c.Conn.SetReadDeadline(time.Now().Add(c.Timeout))
+	n, err := c.Conn.Read(c.in[len(c.in):cap(c.in)])
+	c.in = c.in[:len(c.in)+n]
+	if n > 0 {
+		c.Heard = time.Now()
+		return nil
+	}
+	return err
+}
+
+// lost says that the connection is of no more use, and why.
+func (c *Client) lost(err error) error {
+	c.Broken = true
+	switch {
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		err = fmt.Errorf("it did not answer within %v", c.Timeout)
+	case errors.Is(err, io.EOF):
+		err = errors.New("it closed the connection")
+	}
+	if c.Transaction {
+		return exit.Unreachable("%s: no reply, and the transaction is lost: %w", c.Addr, Cause(err))
+	}
+	return exit.Unreachable("%s: no reply; if a change was asked for, it may or may not have been made: %w", c.Addr, Cause(err))
+}
+
+// CloseOnInterrupt closes the connection on SIGINT or SIGTERM until stop is called, so
+// that the command can clean up.
+func (c *Client) CloseOnInterrupt() (stop func()) {
+	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	disarm := context.AfterFunc(ctx, c.Close)
+	return func() {
+		disarm()
+		cancel()
+	}
+}
+
+// Take reads raw bytes that follow a reply.
+func (c *Client) Take(to []byte) (int, error) {
+	c.start += c.taken
+	c.taken = 0
+	if c.start < len(c.in) {
+		n := copy(to, c.in[c.start:])
+		c.start += n
+		return n, nil
+	}
+	c.Conn.SetReadDeadline(time.Now().Add(c.Timeout))
+	return c.Conn.Read(to)
+}
+
+// DefaultHTTP is the address reserved for the console.
+const DefaultHTTP = "127.0.0.1:6163"
+
+// Reserve grows the receive buffer by n bytes.
+func (c *Client) Reserve(n int) { c.in = slices.Grow(c.in, n) }
+
+// SkipLine returns and discards a line that Receive could not parse, and makes the
+// connection usable again.
+func (c *Client) SkipLine() string {
+	line, _, _ := bytes.Cut(c.in[c.start:], []byte("\r\n"))
+	c.start, c.Broken = min(c.start+len(line)+2, len(c.in)), false
+	return string(line)
+}
+
+// ReplyError is a line with which a server rejected a request.
+type ReplyError string
+
+func (e ReplyError) Error() string { return string(e) }
+
+// Default addresses of the two listeners.
+const (
+	DefaultWeensy   = "127.0.0.1:6162"
+	DefaultMemcache = "127.0.0.1:11211"
+)
+
+// ErrQueued is the result of a request that was queued in a transaction.
+var ErrQueued = errors.New("QUEUED")

@@ -1,0 +1,223 @@
+package remote
+
+import (
+	"bytes"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/wire"
+)
+
+// The requests of the client commands, in whatever dialect the server speaks.
+// Each returns what the server said, or an error with its words.
+
+// CheckKeys returns a usage error if a key is invalid in the server's dialect.
+func (c *Client) CheckKeys(keys ...string) error {
+	for _, key := range keys {
+		if err := wire.CheckKey(c.Dialect, []byte(key)); err != nil {
+			return exit.Misused("key %.251q: %w", key, err)
+		}
+	}
+	return nil
+}
+
+// value gets an item; nil says that there is none. It asks for a CAS token if
+// the dialect has them.
+func (c *Client) value(key string) (*wire.Reply, error) {
+	request := c.Dialect.AppendGet(nil, key)
+	if c.Dialect == wire.Memcache {
+		request = c.Dialect.AppendGets(nil, key)
+	}
+	r, err := c.Ask(request, wire.ReplyValue, wire.ReplyEnd)
+	if err != nil || r.Kind == wire.ReplyEnd {
+		return nil, err
+	}
+	item := *r
+	item.Data = bytes.Clone(r.Data)
+	_, err = c.next(wire.ReplyEnd)
+	return &item, err
+}
+
+// Get returns the value of a key. A missing key is an error.
+func (c *Client) Get(key string) ([]byte, error) {
+	if err := c.CheckKeys(key); err != nil {
+		return nil, err
+	}
+	item, err := c.value(key)
+	switch {
+	case err != nil:
+		return nil, err
+	case item == nil:
+		return nil, exit.Refused("NOT_FOUND")
+	}
+	return item.Data, nil
+}
+
+// Line sends a request and returns its reply line, which must be of the given kind.
+func (c *Client) Line(request []byte, kind wire.ReplyKind) (string, error) {
+	r, err := c.Ask(request, kind)
+	if err != nil {
+		return "", err
+	}
+	return string(r.Line), nil
+}
+
+// Set stores a value and returns the reply line.
+func (c *Client) Set(key string, value []byte) (string, error) {
+	if err := c.CheckKeys(key); err != nil {
+		return "", err
+	}
+	return c.Line(c.Dialect.AppendSet(nil, key, value), wire.ReplyStored)
+}
+
+// Delete deletes a key and returns the reply line.
+func (c *Client) Delete(key string) (string, error) {
+	if err := c.CheckKeys(key); err != nil {
+		return "", err
+	}
+	return c.Line(c.Dialect.AppendDelete(nil, key), wire.ReplyDeleted)
+}
+
+// Exchange swaps the values of two keys and returns the reply line.
+func (c *Client) Exchange(key1, key2 string) (string, error) {
+	if err := c.CheckKeys(key1, key2); err != nil {
+		return "", err
+	}
+	return c.Line(c.Dialect.AppendExchange(nil, key1, key2), wire.ReplyExchanged)
+}
+
+// CompareSet stores value if the key holds old. The memcache dialect compares CAS
+// tokens, so there the client compares the value and the token detects a concurrent
+// change.
+func (c *Client) CompareSet(key string, old, value []byte) (string, error) {
+	if err := c.CheckKeys(key); err != nil {
+		return "", err
+	}
+	if c.Dialect == wire.Weensy {
+		return c.Line(c.Dialect.AppendCompareSet(nil, key, old, value), wire.ReplyStored)
+	}
+	if c.Transaction {
+		return "", exit.Misused("in a transaction, cas needs the weensy listener, such as --server %s", DefaultWeensy)
+	}
+	item, err := c.value(key)
+	switch {
+	case err != nil:
+		return "", err
+	case item == nil:
+		return "", exit.Refused("NOT_FOUND")
+	case !bytes.Equal(item.Data, old):
+		return "", exit.Refused("EXISTS")
+	}
+	return c.Line(c.Dialect.AppendCAS(nil, key, item.Flags, value, item.CAS), wire.ReplyStored)
+}
+
+// Incr adds delta to the number at key and returns the sum.
+func (c *Client) Incr(key string, delta uint64) (uint64, error) {
+	if err := c.CheckKeys(key); err != nil {
+		return 0, err
+	}
+	switch {
+	case c.Dialect == wire.Weensy && c.Transaction:
+		return 0, exit.Misused("in a transaction, incr needs the memcache listener, such as --server %s", DefaultMemcache)
+	case c.Dialect == wire.Weensy:
+		return c.incrByCompareSet(key, delta)
+	}
+	r, err := c.Ask(c.Dialect.AppendIncr(nil, key, delta), wire.ReplyNumber)
+	if err != nil {
+		return 0, err
+	}
+	return r.Number, nil
+}
+
+// incrAttempts bounds the loop below. Each failed attempt means that somebody
+// else's change succeeded.
+const incrAttempts = 1000
+
+// incrByCompareSet is incr on Weensy, which has none: it reads the number and
+// replaces it if nobody else has meanwhile.
+func (c *Client) incrByCompareSet(key string, delta uint64) (uint64, error) {
+	for range incrAttempts {
+		item, err := c.value(key)
+		if err != nil {
+			return 0, err
+		}
+		if item == nil {
+			return 0, exit.Refused("NOT_FOUND")
+		}
+		sum, text, ok := incremented(item.Data, delta)
+		if !ok {
+			return 0, exit.Refused(wire.ErrNonNumeric)
+		}
+		r, err := c.Ask(c.Dialect.AppendCompareSet(nil, key, item.Data, text), wire.ReplyStored, wire.ReplyExists)
+		if err != nil {
+			return 0, err
+		}
+		if r.Kind == wire.ReplyStored {
+			return sum, nil
+		}
+	}
+	return 0, exit.Refused("%s was changed by others during all of %d attempts", key, incrAttempts)
+}
+
+// incremented adds as memcached's incr does: it wraps at 2^64, and a sum with
+// fewer digits is padded with blanks to the old length.
+func incremented(value []byte, delta uint64) (sum uint64, text []byte, ok bool) {
+	n, ok := wire.ParseCounter(value)
+	if !ok {
+		return 0, nil, false
+	}
+	sum = n + delta
+	text = strconv.AppendUint(nil, sum, 10)
+	for len(text) < len(value) {
+		text = append(text, ' ')
+	}
+	return sum, text, true
+}
+
+// Keys calls found for each key with the prefix.
+func (c *Client) Keys(prefix string, found func(key string) error) error {
+	return c.List(c.Dialect.AppendMetaDump(nil), wire.ReplyDumped, func(r *wire.Reply) error {
+		key, err := DumpedKey(r.Line)
+		if err != nil || !strings.HasPrefix(key, prefix) {
+			return err
+		}
+		return found(key)
+	})
+}
+
+// List sends a request and calls each for every line of the kind, up to END. It returns
+// the first error of each after all lines are read.
+func (c *Client) List(request []byte, kind wire.ReplyKind, each func(*wire.Reply) error) error {
+	var failed error
+	r, err := c.Ask(request, kind, wire.ReplyEnd, wire.ReplyOK)
+	if err == nil && r.Kind == wire.ReplyOK { // newer versions begin a dump with it
+		r, err = c.next(kind, wire.ReplyEnd)
+	}
+	for err == nil && r.Kind == kind {
+		if failed == nil {
+			failed = each(r)
+		}
+		r, err = c.next(kind, wire.ReplyEnd)
+	}
+	if err != nil {
+		return err
+	}
+	return failed
+}
+
+// DumpedKey returns the key in a metadump line, "key=a%20b exp=-1 ...".
+func DumpedKey(line []byte) (string, error) {
+	field, _, _ := bytes.Cut(line, []byte(" "))
+	return url.PathUnescape(strings.TrimPrefix(string(field), "key="))
+}
+
+// Begin starts a transaction. Later requests return ErrQueued.
+func (c *Client) Begin() error {
+	if _, err := c.Line(c.Dialect.AppendBegin(nil), wire.ReplyOK); err != nil {
+		return err
+	}
+	c.Transaction = true
+	return nil
+}

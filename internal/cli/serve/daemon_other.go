@@ -1,0 +1,6 @@
+//go:build !unix
+
+package serve
+
+// ignoreDaemonSignals does nothing: only Unix has these signals.
+func ignoreDaemonSignals() {}

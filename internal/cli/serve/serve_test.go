@@ -1,0 +1,37 @@
+package serve
+
+import (
+	"bytes"
+	"log/slog"
+	"os"
+	"syscall"
+	"testing"
+
+	"weensydb"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/testutil/clitest"
+)
+
+func TestAnnounceSeveral(t *testing.T) {
+	if got := bound("127.0.0.1:40000", []string{"127.0.0.1:0", "unix:/x"}); got != "127.0.0.1:40000 unix:/x" {
+		t.Errorf("%q", got)
+	}
+	var out bytes.Buffer
+	if (&session.Session{Stderr: &out}).Report(nil) != exit.CodeOK || out.Len() > 0 {
+		t.Errorf("no error is reported as %q", out.String())
+	}
+}
+
+func TestServeDuplicateSignal(t *testing.T) {
+	db, err := weensydb.Open(clitest.Small(t.TempDir()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	signals := make(chan os.Signal, 2)
+	signals <- syscall.SIGTERM
+	signals <- syscall.SIGTERM
+	if err := wait(db, signals, slog.New(slog.DiscardHandler), &options{}); err != nil {
+		t.Error(err)
+	}
+}

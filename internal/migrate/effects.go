@@ -1,0 +1,137 @@
+package migrate
+
+import (
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"weensydb/store"
+)
+
+// DumpedEffect is the JSON form of one effect of a log record.
+type DumpedEffect struct {
+	Kind      string  `json:"kind"`
+	Key       *string `json:"key,omitempty"`
+	KeyBase64 []byte  `json:"key_base64,omitempty"`
+	At        string  `json:"at,omitempty"` // of flush_at; missing: none will happen
+	*dumpedItem
+	*dumpedLock
+}
+
+// dumpedLock is what an effect does to a lock or a mailbox.
+type dumpedLock struct {
+	Names           []string `json:"names,omitempty"`
+	NamesBase64     [][]byte `json:"names_base64,omitempty"`
+	Number          uint64   `json:"number,omitempty"` // the fence or the message; missing: the position
+	TTL             int64    `json:"ttl_ms,omitempty"`
+	RequestID       string   `json:"request_id,omitempty"`
+	RequestIDBase64 []byte   `json:"request_id_base64,omitempty"`
+	Body            *string  `json:"body,omitempty"`
+	BodyBase64      []byte   `json:"body_base64,omitempty"`
+}
+
+// dumpedItem is what a put leaves.
+type dumpedItem struct {
+	Flags       uint32  `json:"flags"`
+	Expiry      string  `json:"expiry,omitempty"` // missing: never
+	ID          uint64  `json:"id"`
+	CAS         uint64  `json:"cas"`
+	Stale       bool    `json:"stale,omitempty"`
+	Won         bool    `json:"won,omitempty"`
+	Value       *string `json:"value,omitempty"`
+	ValueBase64 []byte  `json:"value_base64,omitempty"`
+}
+
+// DumpedAll converts the effects of the record at a log position to their JSON form.
+func DumpedAll(effects []store.Effect, position uint64) (all []DumpedEffect) {
+	for i := range effects {
+		all = append(all, dumped(&effects[i], position))
+	}
+	return all
+}
+
+func dumped(e *store.Effect, position uint64) DumpedEffect {
+	var d DumpedEffect
+	if e.Lock != nil {
+		l := e.Lock
+		d.Kind, d.dumpedLock = l.Kind.String(), &dumpedLock{Names: l.Names, Number: l.Number, TTL: l.TTL, RequestID: l.ID}
+		if !isText([]byte(strings.Join(l.Names, " "))) {
+			d.Names = nil
+			for _, name := range l.Names {
+				d.NamesBase64 = append(d.NamesBase64, []byte(name))
+			}
+		}
+		if !isText([]byte(l.ID)) {
+			d.RequestID, d.RequestIDBase64 = "", []byte(l.ID)
+		}
+		if l.Body != nil {
+			d.Body, d.BodyBase64 = textOrBytes(l.Body)
+		}
+		return d
+	}
+	d.Key, d.KeyBase64 = textOrBytes(e.Key)
+	switch e.Kind {
+	case store.Put:
+		d.Kind, d.dumpedItem = "put", dumpedPut(e, position)
+	case store.Remove:
+		d.Kind = "remove"
+	case store.Promise:
+		d.Kind = "prepared" // what follows in its record has not happened
+	case store.Hold:
+		d.Kind = "held"
+	case store.Committed:
+		d.Kind = "committed"
+	case store.Aborted:
+		d.Kind = "aborted"
+	case store.FlushAt:
+		d.Kind, d.Key = "flush_at", nil
+		if e.Item.Expiry != store.Never {
+			d.At = TimeText(e.Item.Expiry)
+		}
+	case store.ClockReset:
+		d.Kind, d.Key, d.At = "clock_reset", nil, TimeText(e.Item.Expiry)
+	case store.FlushIt:
+		d.Kind, d.Key = "flush", nil
+	}
+	return d
+}
+
+func dumpedPut(e *store.Effect, position uint64) *dumpedItem {
+	it := &dumpedItem{Flags: e.Item.Flags, ID: e.Item.ID, CAS: e.Item.CAS, Stale: e.Item.Stale, Won: e.Item.Won}
+	if e.FreshCAS {
+		it.CAS = position
+	}
+	if e.Item.Expiry != store.Never {
+		it.Expiry = TimeText(e.Item.Expiry)
+	}
+	it.Value, it.ValueBase64 = textOrBytes(e.AppendValue(nil))
+	return it
+}
+
+// textOrBytes gives b as a text if a person can read it, and otherwise as bytes,
+// which become base64.
+func textOrBytes(b []byte) (*string, []byte) {
+	if !isText(b) {
+		return nil, b
+	}
+	text := string(b)
+	return &text, nil
+}
+
+// isText reports whether b is UTF-8 without control characters other than tabs and line ends.
+func isText(b []byte) bool {
+	for len(b) > 0 {
+		r, n := utf8.DecodeRune(b)
+		if r == utf8.RuneError && n == 1 || unicode.IsControl(r) && r != '\t' && r != '\n' && r != '\r' {
+			return false
+		}
+		b = b[n:]
+	}
+	return true
+}
+
+// TimeText formats Unix milliseconds in RFC 3339.
+func TimeText(ms int64) string {
+	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z07:00")
+}

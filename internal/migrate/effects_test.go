@@ -1,0 +1,48 @@
+package migrate
+
+import (
+	"encoding/json"
+	"errors"
+	"strings"
+	"testing"
+
+	"weensydb/internal/testutil/clitest"
+)
+
+func TestExportKeepsText(t *testing.T) {
+	_, server := clitest.OpenIn(t, t.TempDir())
+	clitest.Invoke(t, "€\u2028\u202e", "set", "k", "--server", server)
+	if o := clitest.Invoke(t, "", "export", "--server", server); !strings.Contains(o.Stdout, `"value":"€\u2028\u202e"`) {
+		t.Errorf("%+v", o)
+	}
+	for value, want := range map[string]bool{
+		"10\u00a0EUR": true, "山田\u3000太郎": true, "👩\u200d💻": true, "\ufeffa\u00ad\ue000\ufffd\r\n": true,
+		"\x1b": false, "\x7f": false, "\u009b": false, "\xff": false,
+	} {
+		if text, _ := textOrBytes([]byte(value)); (text != nil) != want {
+			t.Errorf("%q: exported as text: %v", value, !want)
+		}
+	}
+}
+
+// TestTextOrBytes: what cannot be shown as it is becomes base64, and comes back
+// from JSON as it was.
+func TestTextOrBytes(t *testing.T) {
+	for value, text := range map[string]bool{
+		"": true, "plain": true, "two\r\nlines\t": true, "\"\\<&>": true, "日本": true, "\ufffd": true,
+		"\x00": false, "\x1b[31m": false, "\xff": false, "é"[:1]: false, "\x7f": false,
+	} {
+		shown, bytes := textOrBytes([]byte(value))
+		line, err := json.Marshal(dumpedItem{Value: shown, ValueBase64: bytes})
+		var back dumpedItem
+		if err = errors.Join(err, json.Unmarshal(line, &back)); err != nil {
+			t.Fatal(err)
+		}
+		switch {
+		case (shown != nil) != text:
+			t.Errorf("%q: text is %v", value, !text)
+		case text && *back.Value != value, !text && string(back.ValueBase64) != value:
+			t.Errorf("%q: %s", value, line)
+		}
+	}
+}

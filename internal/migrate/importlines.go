@@ -1,0 +1,75 @@
+package migrate
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"math"
+	"time"
+
+	"weensydb/internal/cli/lines"
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/textio"
+)
+
+// ImportLines stores the items of an export, one JSON object per line, through conn.
+func ImportLines(source io.Reader, conn *remote.Client, t *Tally) error {
+	addr, timeout := conn.Addr, conn.Timeout
+	to := newImporter(conn, t)
+	in := lines.NewReader(source, minItemLine)
+	in.Raise = func() int { return itemLineLimit(addr, timeout) }
+	return t.ended(to.finish(to.lines(in)))
+}
+
+// Limits of an import file.
+const (
+	minItemLine = 8 << 20 // bytes of a line that are always accepted
+	maxSkipped  = 1 << 30 // bytes of an oversized line that are read to find the next one
+	maxNonItems = 1000    // invalid lines before the first item; more mean the wrong file
+)
+
+// itemLineLimit is the longest line of an item that the server can store, or 0 if the
+// server does not say.
+func itemLineLimit(addr string, timeout time.Duration) int {
+	c, err := dialRetrying(addr, timeout)
+	if err != nil {
+		return 0
+	}
+	defer c.Close()
+	size, _ := statistic(c, "settings", "item_size_max")
+	return int(min(min(size, remote.MaxValue)*int64(unitEscapeLen)+4<<10, math.MaxInt32))
+}
+
+// lines puts the items of lines until there are no more.
+func (i *importer) lines(in *lines.Reader) error {
+	for invalid, recognized := 0, false; recognized || invalid <= maxNonItems; {
+		line, err := in.Next()
+		line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte(textio.BOM)))
+		name := itemName{line: in.Number}
+		if limit, ok := err.(textio.LimitError); ok && lines.IsObject(line) {
+			if err = in.Skip(maxSkipped); err == nil {
+				i.tally.refuse(name, "too large: "+limit.Error())
+				continue
+			}
+		}
+		switch {
+		case err == io.EOF:
+			return nil
+		case err != nil:
+			return fmt.Errorf("%v: %w", name, err)
+		case len(line) == 0:
+			continue
+		}
+		it, err := parseItemLine(line)
+		name.key = string(it.key)
+		// The output of inspect may start with any number of locks and messages.
+		recognized = recognized || err == nil || bytes.HasPrefix(line, []byte(`{"position":`))
+		if err != nil {
+			i.tally.misread(name, err)
+			invalid++
+		} else if err := i.put(&it, name); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("no item in the first %d lines: expected one JSON object per line, as export writes", maxNonItems)
+}

@@ -1,0 +1,160 @@
+package migrate
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+	"unicode/utf8"
+
+	"weensydb/internal/textio"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+// An itemLine is an item as a line of JSON: what export prints and import reads.
+type itemLine struct {
+	Position  uint64  `json:"position,omitempty"` // of its newest change; only inspect tells
+	Accessed  string  `json:"accessed,omitempty"` // the same
+	Key       *string `json:"key,omitempty"`
+	KeyBase64 []byte  `json:"key_base64,omitempty"`
+	dumpedItem
+}
+
+// An otherLine is what a snapshot says of a lock, a mailbox or a prepared transaction.
+type otherLine struct {
+	Position uint64 `json:"position"`
+	DumpedEffect
+	Effects []DumpedEffect `json:"effects,omitempty"` // of a prepared transaction: what it will do
+}
+
+// LineWriter prints the items of backup blocks as JSON lines. It buffers only the blocks
+// in progress.
+type LineWriter struct {
+	Inspect bool // tell the position and the last access, too
+
+	mu     sync.Mutex // guards the rest
+	Out    io.Writer
+	Failed error // of out
+}
+
+// Each starts a block; it is a backupfile.EachBlock.
+func (w *LineWriter) Each() (item func(uint64, *store.Record) error, end func() error) {
+	var lines bytes.Buffer
+	encoder := json.NewEncoder(textio.JSONWriter{Writer: &lines})
+	encoder.SetEscapeHTML(false)
+	item = func(position uint64, r *store.Record) error {
+		e := &r.Effects[0]
+		switch {
+		case e.Kind != store.Put && w.Inspect:
+			return encoder.Encode(otherLine{position, dumped(e, position), DumpedAll(r.Effects[1:], position)})
+		case e.Kind != store.Put:
+			return nil // export is about items
+		}
+		line := itemLine{dumpedItem: *dumpedPut(e, position)}
+		line.Key, line.KeyBase64 = textOrBytes(e.Key)
+		if w.Inspect {
+			line.Position, line.Accessed = position, TimeText(r.Now)
+		}
+		return encoder.Encode(line)
+	}
+	end = func() error {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if w.Failed == nil {
+			_, w.Failed = w.Out.Write(lines.Bytes())
+		}
+		return w.Failed
+	}
+	return item, end
+}
+
+// A movedItem is an item on its way into a server.
+type movedItem struct {
+	key, value []byte
+	flags      uint32
+	expiry     int64 // Unix ms, or store.Never
+	cas        uint64
+	stale, won bool
+}
+
+var (
+	errNoUTF8   = errors.New("it is not UTF-8: write other bytes as key_base64 and value_base64")
+	errNoKey    = errors.New("it has no key")
+	errTwoKeys  = errors.New("it has both key and key_base64")
+	errNoValue  = errors.New("it has no value")
+	errTwoValue = errors.New("it has both value and value_base64")
+)
+
+// parseItemLine is the inverse of what a LineWriter prints.
+func parseItemLine(line []byte) (it movedItem, err error) {
+	if !utf8.Valid(line) {
+		return it, errNoUTF8 // it would be mended in silence
+	}
+	if err := checkItemJSON(line); err != nil {
+		return it, err
+	}
+	var l itemLine
+	decoder := json.NewDecoder(bytes.NewReader(line))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&l); err != nil {
+		return it, explainJSON(err)
+	}
+	if _, err := decoder.Token(); err != io.EOF {
+		return it, errors.New("something follows the object: " + oneObjectPerLine)
+	}
+	if it.key, err = either(l.Key, l.KeyBase64, errNoKey, errTwoKeys); err != nil {
+		return it, err
+	}
+	if it.value, err = either(l.Value, l.ValueBase64, errNoValue, errTwoValue); err != nil {
+		return it, err
+	}
+	if l.Expiry != "" {
+		at, err := parseExpiry(l.Expiry)
+		if err != nil {
+			return it, fmt.Errorf("expiry %q is no time such as 2026-01-31T12:00:00Z", l.Expiry)
+		}
+		it.expiry = max(1, at.UnixMilli()) // 0 would mean never
+	}
+	it.flags, it.cas, it.stale, it.won = l.Flags, l.CAS, l.Stale, l.Won
+	return it, it.check()
+}
+
+// parseExpiry accepts RFC 3339, also with a space for the T, and the shorter zone offsets
+// that strftime and PostgreSQL write.
+func parseExpiry(text string) (at time.Time, err error) {
+	text = strings.ToUpper(strings.Replace(text, " ", "T", 1))
+	for _, zone := range []string{"Z07:00", "Z0700", "Z07"} {
+		if at, err = time.Parse("2006-01-02T15:04:05"+zone, text); err == nil {
+			break
+		}
+	}
+	return at, err
+}
+
+func either(text *string, b []byte, neither, both error) ([]byte, error) {
+	switch {
+	case text == nil && b == nil:
+		return nil, neither
+	case text != nil && b != nil:
+		return nil, both
+	case text != nil:
+		return []byte(*text), nil
+	}
+	return b, nil
+}
+
+// check reports what no server would take.
+func (it *movedItem) check() error {
+	if n := len(it.key); n == 0 || n > wire.MaxKeyLen {
+		return fmt.Errorf("a key has 1 to %d bytes, not %d", wire.MaxKeyLen, n)
+	}
+	if !canCarry(it.key) {
+		return errLongKey
+	}
+	return nil
+}

@@ -1,0 +1,211 @@
+package migrate
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/remote"
+	"weensydb/wire"
+)
+
+// MemcachedSource reads all items of a running memcached: first the keys, into a
+// temporary file, and then the items. memcached holds locks while it waits for a slow
+// reader of the key list, which would block its other clients, including this one.
+type MemcachedSource struct {
+	list, items *remote.Client
+	keys        *os.File // the beginnings of the lines of the list: "key=K exp=T"
+	count       int64
+	timed       bool  // some expire
+	behind      int64 // see ReadClock
+	ByLRU       bool  // the keys were listed along the LRU queues
+}
+
+// Progress displays how many keys or items have been processed.
+type Progress interface {
+	Show(done, total int64) // a total of -1 is unknown
+	End()
+}
+
+type listedKey struct {
+	key    string
+	expiry int64 // Unix ms by the clock of this machine, when it was listed; or store.Never
+}
+
+// askedKeys is how many items are asked for at once.
+const askedKeys = 512
+
+// OpenMemcached connects to the server whose items are to be read. Errors refer to it by
+// label.
+func OpenMemcached(label, addr string, timeout time.Duration) (*MemcachedSource, error) {
+	m := &MemcachedSource{}
+	for _, c := range []**remote.Client{&m.list, &m.items} {
+		conn, err := dialRetrying(addr, timeout)
+		if err != nil {
+			if m.list != nil {
+				m.list.Close()
+			}
+			return nil, fmt.Errorf("%s: %w", label, err)
+		}
+		conn.Reserve(256 << 10)
+		if *c = conn; conn.Dialect != wire.Memcache {
+			conn.Close()
+			return nil, exit.Misused("%s %s speaks the WeensyDB dialect; give the address of the memcache listener", label, addr)
+		}
+	}
+	var err error
+	if m.keys, err = os.CreateTemp("", "weensydb-keys-*"); err == nil {
+		os.Remove(m.keys.Name()) // so that a signal leaves nothing; Windows refuses until close
+	}
+	return m, err
+}
+
+// Close closes the connections and removes the temporary file.
+func (m *MemcachedSource) Close() {
+	m.list.Close()
+	m.items.Close()
+	m.keys.Close()
+	os.Remove(m.keys.Name())
+}
+
+// ListKeys fetches the key list. A walk of the hash table lists each key once. Older
+// versions can only walk the LRU queues, where an item may overtake the reader.
+func (m *MemcachedSource) ListKeys(bar Progress) error {
+	defer bar.End()
+	return retry(m.list, func() error {
+		if !m.ByLRU {
+			if err := m.dump("lru_crawler metadump hash\r\n", bar); err != errUnknownWay {
+				return err
+			}
+			m.ByLRU = true
+		}
+		return m.dump("lru_crawler metadump all\r\n", bar)
+	})
+}
+
+// errUnknownWay: the server does not list its keys in this way.
+var errUnknownWay = errors.New("lru_crawler metadump is not known")
+
+func (m *MemcachedSource) dump(request string, bar Progress) error {
+	m.count = 0
+	if err := m.keys.Truncate(0); err != nil { // a retry lists all keys again
+		return err
+	}
+	to := bufio.NewWriterSize(io.NewOffsetWriter(m.keys, 0), 256<<10)
+	r, err := m.dumpBegins(request)
+	for ; err == nil && r.Kind == wire.ReplyDumped; r, err = m.list.Receive() {
+		words := bytes.SplitN(r.Line, []byte(" "), 3)
+		line := bytes.Join(words[:min(2, len(words))], []byte(" "))
+		if _, err := to.Write(append(line, '\n')); err != nil {
+			return err
+		}
+		m.timed = m.timed || len(words) > 1 && string(words[1]) != "exp=-1"
+		m.count++
+		bar.Show(m.count, -1)
+	}
+	if err != nil {
+		return err
+	}
+	if r.Kind != wire.ReplyEnd {
+		return exit.Refused("%s: the list of keys ends with %w", m.list.Addr, remote.ReplyError(r.Line))
+	}
+	return to.Flush()
+}
+
+// dumpBegins asks for a list and returns its first line.
+func (m *MemcachedSource) dumpBegins(request string) (*wire.Reply, error) {
+	r, err := m.list.RoundTrip([]byte(request))
+	if err == nil && r.Kind == wire.ReplyOK {
+		r, err = m.list.Receive()
+	}
+	switch {
+	case errors.Is(err, wire.ErrReply):
+		return m.refusal(err)
+	case err == nil && r.Kind != wire.ReplyDumped && r.Kind != wire.ReplyEnd:
+		return nil, exit.Refused("%s does not list its keys: %w", m.list.Addr, remote.ReplyError(r.Line))
+	}
+	return r, err
+}
+
+// refusal takes a line that only this request is answered with.
+func (m *MemcachedSource) refusal(err error) (*wire.Reply, error) {
+	switch word, _, _ := strings.Cut(m.list.SkipLine(), " "); word {
+	case "BADCLASS":
+		return nil, errUnknownWay
+	case "NOTSTARTED": // there are no items
+		return &wire.Reply{Kind: wire.ReplyEnd}, nil
+	}
+	return nil, err
+}
+
+// listed takes a line of the list apart.
+func (m *MemcachedSource) listed(line []byte) (l listedKey, err error) {
+	if l.key, err = remote.DumpedKey(line); err != nil {
+		return l, fmt.Errorf("a key in the list cannot be read: %w", err)
+	}
+	_, word, _ := strings.Cut(string(line), " exp=")
+	if at, err := strconv.ParseInt(word, 10, 64); err == nil && at > 0 {
+		l.expiry = at*1000 + m.behind
+	}
+	return l, nil
+}
+
+// ImportItems stores the listed items through conn. Call it after ListKeys and ReadClock.
+func (m *MemcachedSource) ImportItems(conn *remote.Client, t *Tally, bar Progress) error {
+	to := newImporter(conn, t)
+	return t.ended(to.finish(m.move(to, bar)))
+}
+
+// move fetches the listed items in batches and passes them on.
+func (m *MemcachedSource) move(to *importer, bar Progress) error {
+	defer bar.End()
+	source := newPipeline(m.items)
+	lines := bufio.NewScanner(m.keys) // dump has not moved the file offset
+	for done := int64(0); ; bar.Show(done, m.count) {
+		var calls []batchCall
+		for asked := unixMilli(); len(calls) < askedKeys && lines.Scan(); done++ {
+			l, err := m.listed(lines.Bytes())
+			if err != nil {
+				return err
+			}
+			key := []byte(l.key)
+			if !canCarry(key) || !m.items.IsWeensyDB() && !memcachedCanCarry(key) {
+				to.tally.misread(itemName{key: l.key}, errLongKey)
+				continue
+			}
+			calls = append(calls, batchCall{request: appendFetch(nil, key), done: func(r *wire.Reply) error { return l.take(r, asked, to) }})
+		}
+		if len(calls) == 0 {
+			return lines.Err()
+		}
+		if err := source.run(calls); err != nil {
+			return err
+		}
+	}
+}
+
+// take handles the reply for a key that was requested at the time asked, in Unix ms.
+func (l listedKey) take(r *wire.Reply, asked int64, to *importer) error {
+	name := itemName{key: l.key}
+	switch r.Kind {
+	case wire.ReplyMetaMiss:
+		to.tally.miss()
+	case wire.ReplyMetaValue:
+		it, err := fetched(l, r, asked, unixMilli())
+		if err != nil {
+			to.tally.misread(name, err)
+			return nil
+		}
+		return to.put(&it, name)
+	default:
+		to.tally.misread(name, errors.New(string(r.Line)))
+	}
+	return nil
+}

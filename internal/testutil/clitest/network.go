@@ -1,0 +1,105 @@
+package clitest
+
+import (
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Script starts a server that sends one reply for each read and closes the connection
+// after the last.
+func Script(t *testing.T, replies ...string) (addr string) {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { listener.Close() })
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			for _, reply := range replies {
+				if _, err := conn.Read(make([]byte, 1<<10)); err != nil {
+					break
+				}
+				io.WriteString(conn, reply)
+			}
+			conn.Close()
+		}
+	}()
+	return listener.Addr().String()
+}
+
+// Silent starts a server that never replies.
+func Silent(t *testing.T) (addr string) {
+	return Listen(t, "127.0.0.1:0") // the system accepts, nobody answers
+}
+
+// Await waits until done returns true.
+func Await(t *testing.T, done func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(Patience); !done(); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("it does not happen")
+		}
+	}
+}
+
+// ConnectTo is Connect for an address that may be unix:/path.
+func ConnectTo(t *testing.T, addr string) net.Conn {
+	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
+		conn, err := net.Dial("unix", path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { conn.Close() })
+		conn.SetDeadline(time.Now().Add(Patience))
+		return conn
+	}
+	return Connect(t, addr)
+}
+
+// Patience is the timeout for operations that normally take milliseconds.
+const Patience = 30 * time.Second // for what takes milliseconds
+
+// Connect opens a TCP connection that is closed when the test ends.
+func Connect(t *testing.T, addr string) net.Conn {
+	t.Helper()
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	if err := conn.SetDeadline(time.Now().Add(Patience)); err != nil {
+		t.Fatal(err)
+	}
+	return conn
+}
+
+// Talk sends a request and checks the bytes that follow.
+func Talk(t *testing.T, conn net.Conn, send, want string) {
+	t.Helper()
+	if _, err := io.WriteString(conn, send); err != nil {
+		t.Fatal(err)
+	}
+	got := make([]byte, len(want))
+	if n, err := io.ReadFull(conn, got); err != nil || string(got) != want {
+		t.Fatalf("%q is answered with %q (%v), want %q", send, got[:n], err, want)
+	}
+}
+
+// Listen occupies an address until the test ends.
+func Listen(t *testing.T, addr string) string {
+	t.Helper()
+	listener, err := net.Listen("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { listener.Close() })
+	return listener.Addr().String()
+}

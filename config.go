@@ -58,10 +58,10 @@ type Config struct {
 	// Durability says what a reply promises. "" means DurabilityAlways.
 	Durability Durability
 
-	// SegmentSize of new files of the log, in bytes. One is kept ahead, so that
-	// a new database takes twice as much. 0 means an eighth of Memory, up to
-	// 64 MiB, and more if two of the largest items, or the largest transaction,
-	// need it. In smaller segments large transactions are refused.
+	// SegmentSize is the size of new files of the write-ahead log, in bytes. One spare
+	// segment is allocated ahead. With 0, segments start at 4 MiB and grow with the log to
+	// an eighth of Memory, at most 64 MiB, or to what the largest transaction or two of
+	// the largest items need. A transaction that does not fit in a segment is refused.
 	SegmentSize int64
 
 	// Progress is told how many bytes of how many Open has read of the snapshot,
@@ -163,6 +163,9 @@ func (c Config) withDefaults() Config {
 	}
 	return c
 }
+
+// firstSegmentSize is where segments start unless Config.SegmentSize fixes their size.
+const firstSegmentSize = 4 << 20
 
 // segmentSize returns the default size of the log's files: that of few files for
 // much memory, and of little space for little, in which a record of two items

@@ -50,10 +50,12 @@ func Open(c Config) (*DB, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
+	minSegment := c.SegmentSize
+	setDefault(&minSegment, firstSegmentSize)
 	c = c.withDefaults()
 	c.Logger = engine.CheckedLogger(c.Logger)
 	c.lowerMaxConns()
-	local, err := c.openEngine()
+	local, err := c.openEngine(minSegment)
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +83,7 @@ func Open(c Config) (*DB, error) {
 }
 
 // openEngine recovers the data, or creates an empty cache.
-func (c *Config) openEngine() (*engine.Local, error) {
+func (c *Config) openEngine(minSegment int64) (*engine.Local, error) {
 	settings := engine.Config{
 		Memory: c.Memory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout,
 		Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger,
@@ -90,7 +92,7 @@ func (c *Config) openEngine() (*engine.Local, error) {
 		return engine.NewCache(settings), nil
 	}
 	return engine.Open(settings, stable.Options{
-		Dir: c.Dir, SegmentSize: c.SegmentSize, Mode: modes[c.Durability], Progress: c.Progress,
+		Dir: c.Dir, MinSegmentSize: minSegment, SegmentSize: c.SegmentSize, Mode: modes[c.Durability], Progress: c.Progress,
 	})
 }
 

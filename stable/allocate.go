@@ -59,30 +59,55 @@ func (l *Log) stopping() bool {
 	}
 }
 
-// wantsSegment reports whether there is no spare that holds the largest record,
+// wantsSegment reports whether there is no spare that has the required size,
 // and whether the disk was full when last one was made.
 func (l *Log) wantsSegment() (wanted, full bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range l.spares {
-		if s.size >= l.options.SegmentSize {
+		if s.size >= l.spareSize {
 			return false, l.diskFull
 		}
 	}
 	return !l.closing && l.err == nil, l.diskFull
 }
 
+// nextSegmentSize is twice the size of the newest snapshot and of the records since Open,
+// within the limits. The caller holds l.mu.
+func (l *Log) nextSegmentSize() int64 {
+	return l.segmentFor(max(l.spareSize, 2*(l.kept.newest.Size+l.kept.bytes)))
+}
+
+// segmentFor rounds size up to a segment size: MinSegmentSize times a power of two, or
+// SegmentSize.
+func (l *Log) segmentFor(size int64) int64 {
+	n := l.options.MinSegmentSize
+	for n < size {
+		n *= 2
+	}
+	return min(n, l.options.SegmentSize)
+}
+
+// requireSpare has the allocator provide a spare with space for so many bytes of batches.
+// The caller holds l.mu.
+func (l *Log) requireSpare(bytes int64) {
+	if size := l.segmentFor(segmentHeaderSize + bytes); size > l.spareSize {
+		l.spareSize = size
+		signal(l.wakeAllocator)
+	}
+}
+
 // addSegment makes a segment. A full disk is no failure: it is tried again. Any
 // other refusal is final.
 func (l *Log) addSegment() {
-	if free := l.options.freeSpace; free != nil && free() < l.options.SegmentSize {
+	l.mu.Lock()
+	number, identity, size := l.newest+1, l.control.identity, l.nextSegmentSize()
+	l.mu.Unlock()
+	if free := l.options.freeSpace; free != nil && free() < size {
 		l.ranFull(syscall.ENOSPC) // an attempt would take the space that the writer needs
 		return
 	}
-	l.mu.Lock()
-	number, identity := l.newest+1, l.control.identity
-	l.mu.Unlock()
-	s, err := makeSegment(l.fs, identity, number, l.options.SegmentSize, l.stopping)
+	s, err := makeSegment(l.fs, identity, number, size, l.stopping)
 	switch {
 	case err == nil:
 		l.gained(s)

@@ -47,6 +47,9 @@ func newWorld(seed uint64, mode Mode) *world {
 		SegmentSize: 2 << 10, MaxUnsynced: 3 << 10, Mode: mode, Logger: quiet,
 		claimBlock: 16, manual: true,
 	}
+	if seed%3 == 0 { // segments grow, and a large record passes over those that are too small
+		w.options.MinSegmentSize, w.options.SegmentSize = 1<<10, 8<<10
+	}
 	return w
 }
 

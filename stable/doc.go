@@ -16,7 +16,7 @@
 //
 //	position  the number of a record; from 1, rising by one
 //	batch     the records of one write and one sync
-//	segment   a file of fixed size, full of zeros before it is used
+//	segment   a file that is created at its full size, filled with zeros
 //	spare     a segment in which there is no batch yet
 //	claim     a promise on disk that numbers up to some limit may have been given
 //	control   the file of the claims, and of where a clean stop ended the log

@@ -50,6 +50,8 @@ type Log struct {
 	newest   uint64     // number of the newest segment
 	diskFull bool
 
+	spareSize int64 // one spare must have at least this size; see requireSpare
+
 	lowSpace  bool    // see checkSpace
 	stall     *stall  // the current one, or the next
 	lastBatch excerpt // header of the last batch written, in segment kept.within

@@ -31,6 +31,10 @@ type Options struct {
 	// SegmentSize of new segments, in bytes; a multiple of SectorSize. It bounds the size
 	// of a record (see MaxPayload), and one segment is kept ahead. Default 64 MiB.
 	SegmentSize int64
+	// MinSegmentSize, if not 0, lets a small log use little space: segments start at this
+	// size, in bytes, and grow to SegmentSize with the log or when a record needs it. It is
+	// a multiple of SectorSize.
+	MinSegmentSize int64
 	// Mode of durability. Default Always.
 	Mode Mode
 	// Interval of mode Interval. Default one second.
@@ -78,6 +82,9 @@ func (o Options) complete() (Options, error) {
 	if o.SegmentSize == 0 {
 		o.SegmentSize = defaultSegmentSize
 	}
+	if o.MinSegmentSize == 0 || o.MinSegmentSize > o.SegmentSize {
+		o.MinSegmentSize = o.SegmentSize
+	}
 	if o.Interval == 0 {
 		o.Interval = time.Second
 	}
@@ -96,6 +103,8 @@ func (o Options) complete() (Options, error) {
 	}
 	if o.SegmentSize < minSegmentSize || o.SegmentSize > MaxSegmentSize || o.SegmentSize%SectorSize != 0 {
 		errs = append(errs, fmt.Errorf("stable: segment size %d is not a multiple of %d from %d to %d", o.SegmentSize, SectorSize, minSegmentSize, MaxSegmentSize))
+	} else if o.MinSegmentSize < minSegmentSize || o.MinSegmentSize%SectorSize != 0 {
+		errs = append(errs, fmt.Errorf("stable: minimum segment size %d must be a multiple of %d and at least %d", o.MinSegmentSize, SectorSize, minSegmentSize))
 	}
 	if o.Mode < Always || o.Mode > None {
 		errs = append(errs, fmt.Errorf("stable: unknown mode %d", o.Mode))

@@ -112,6 +112,7 @@ func (l *Log) judge(r Reservation) Verdict {
 	case l.diskFull, l.pledged.bytes+r.Bytes > l.options.SegmentSize-segmentHeaderSize:
 		return Full
 	}
+	l.requireSpare(l.pledged.bytes + r.Bytes)
 	return Wait
 }
 

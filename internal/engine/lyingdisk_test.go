@@ -99,6 +99,9 @@ func newWorld(seed uint64, mode stable.Mode, f *flaw) *world {
 	w.config = testConfig()
 	w.config.MaxItemSize, w.config.Now = modelMaxItem, func() time.Time { return time.UnixMilli(w.clock.Load()) }
 	w.options = stable.Options{Mode: mode, SegmentSize: stable.LeastSegmentSize(store.MaxRecordSize(modelMaxItem))}
+	if seed%2 == 0 {
+		w.options.MinSegmentSize = 1 << 10
+	}
 	return w
 }
 

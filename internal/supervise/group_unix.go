@@ -3,12 +3,10 @@
 package supervise
 
 import (
-	"bytes"
-	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"syscall"
+
+	"github.com/prometheus/procfs"
 )
 
 // A group is the process group of a command. Once it is told to terminate, it also
@@ -98,7 +96,7 @@ func (g *group) hasMembers() bool {
 // A process is an entry of /proc.
 type process struct {
 	pid, parent, group int
-	started            string // distinguishes processes that had the same pid
+	started            uint64 // distinguishes processes that had the same pid
 	zombie, stopped    bool
 }
 
@@ -109,27 +107,32 @@ func (p process) running() bool {
 	return ok && p.same(now) && !now.zombie
 }
 
+// processes lists all processes, except those that exit meanwhile or cannot be read.
 func processes() (all []process) {
-	entries, _ := os.ReadDir("/proc")
+	entries, _ := procfs.AllProcs()
 	for _, entry := range entries {
-		if pid, err := strconv.Atoi(entry.Name()); err == nil {
-			if p, ok := readProcess(pid); ok {
-				all = append(all, p)
-			}
+		if p, ok := readEntry(entry); ok {
+			all = append(all, p)
 		}
 	}
 	return all
 }
 
 func readProcess(pid int) (p process, ok bool) {
-	const state, parent, group, threads, started = 0, 1, 2, 17, 19 // fields after the name; see proc(5)
-	stat, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
-	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-	if len(fields) <= started {
+	entry, err := procfs.NewProc(pid)
+	if err != nil {
 		return p, false
 	}
-	p = process{pid: pid, started: fields[started], stopped: fields[state] == "T", zombie: fields[state] == "Z" && fields[threads] == "1"}
-	p.parent, _ = strconv.Atoi(fields[parent])
-	p.group, _ = strconv.Atoi(fields[group])
-	return p, true
+	return readEntry(entry)
+}
+
+func readEntry(entry procfs.Proc) (p process, ok bool) {
+	stat, err := entry.Stat()
+	if err != nil {
+		return p, false
+	}
+	return process{
+		pid: stat.PID, parent: stat.PPID, group: stat.PGRP, started: stat.Starttime,
+		stopped: stat.State == "T", zombie: stat.State == "Z" && stat.NumThreads == 1,
+	}, true
 }

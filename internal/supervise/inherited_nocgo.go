@@ -25,6 +25,7 @@ func inheritedIgnore(sig syscall.Signal) bool {
 }
 
 // ignoredMask has bit n-1 set if signal n is ignored. It is 0 without Linux's /proc.
+// Package procfs does not parse this field.
 var ignoredMask = sync.OnceValue(func() (mask uint64) {
 	status, _ := os.ReadFile("/proc/self/status")
 	_, rest, _ := strings.Cut(string(status), "\nSigIgn:")

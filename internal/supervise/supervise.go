@@ -9,10 +9,12 @@ package supervise
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"os/signal"
 	"slices"
+	"syscall"
 	"time"
 )
 
@@ -31,6 +33,28 @@ type Status struct {
 	Signal os.Signal // the signal that killed the command, or nil
 
 	keyboard bool // the terminal sent Signal to the command's group only
+}
+
+// Err describes the signal that killed the command. It is nil if a shell would print
+// nothing: after an exit, SIGINT or SIGPIPE.
+func (st Status) Err() error {
+	if st.Signal == nil || st.Signal == os.Interrupt || st.Signal == syscall.SIGPIPE {
+		return nil
+	}
+	return fmt.Errorf("signal: %v", st.Signal)
+}
+
+// Lease returns a lease for Run that ends when lost is closed or end is called.
+func Lease(lost <-chan struct{}) (lease context.Context, end context.CancelFunc) {
+	lease, end = context.WithCancel(context.Background())
+	go func() {
+		select {
+		case <-lost:
+			end()
+		case <-lease.Done():
+		}
+	}()
+	return lease, end
 }
 
 // New starts handling signals. After a lease ends, its command has the grace

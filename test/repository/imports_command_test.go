@@ -188,7 +188,11 @@ var commandImports = map[string]room{
 		},
 	},
 	"internal/cli/plural": {},
-	"internal/cli/ports":  {},
+	"internal/cli/ports": {
+		imports: why{
+			"github.com/prometheus/procfs": "reads /proc",
+		},
+	},
 	"internal/cli/progress": {
 		imports: why{
 			"github.com/docker/go-units":        "sizes such as 512MiB",
@@ -254,7 +258,8 @@ var commandImports = map[string]room{
 	},
 	"internal/supervise": {
 		imports: why{
-			"golang.org/x/sys/unix": "process groups and the terminal",
+			"github.com/prometheus/procfs": "reads /proc",
+			"golang.org/x/sys/unix":        "process groups and the terminal",
 		},
 	},
 	"internal/testutil/clitest": {

@@ -5,11 +5,9 @@ package child
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
-	"syscall"
 	"time"
 
 	"weensydb/internal/cli/exit"
@@ -51,8 +49,6 @@ func Run(lease context.Context, s *session.Session, stdin io.Reader, env ...stri
 		return exit.Misused("%w", err)
 	case status.Code == exit.CodeOK:
 		return nil
-	case status.Signal == nil, status.Signal == os.Interrupt, status.Signal == syscall.SIGPIPE: // shells print nothing either
-		return &exit.Failure{Code: status.Code}
 	}
-	return &exit.Failure{Code: status.Code, Err: fmt.Errorf("signal: %v", status.Signal)}
+	return &exit.Failure{Code: status.Code, Err: status.Err()}
 }

@@ -9,6 +9,7 @@ import (
 	"weensydb"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/supervise"
 )
 
 // A grant is a lock that is held: a server's, or one that peers agree on.
@@ -29,15 +30,8 @@ func RunLocked(ctx context.Context, s *session.Session, grant grant) error {
 
 // RunHeld runs the child with WEENSYDB_FENCE set, and terminates it if the lock is lost.
 func RunHeld(s *session.Session, grant grant) error {
-	held, end := context.WithCancel(context.Background())
+	held, end := supervise.Lease(grant.Lost())
 	defer end()
-	go func() {
-		select {
-		case <-grant.Lost():
-			end()
-		case <-held.Done():
-		}
-	}()
 	err := Run(held, s, s.Stdin, fmt.Sprintf("WEENSYDB_FENCE=%d", grant.Fence()))
 	if held.Err() != nil {
 		return exit.Refused("the lock is %w before %s had ended", weensydb.ErrLost, s.Child[0])

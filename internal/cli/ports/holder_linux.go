@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/prometheus/procfs"
 )
 
 // Holder returns the local process that listens on a TCP port, or empty strings.
@@ -37,7 +39,8 @@ func Holder(addr string) (pid, name string) {
 }
 
 // listeningInodes picks from a table in the form of /proc/net/tcp (proc_net(5))
-// the sockets that listen on a port.
+// the sockets that listen on a port. procfs.NetTCP is deprecated, and rejects the
+// whole table if one line is malformed.
 func listeningInodes(table []byte, port uint16) []string {
 	const listen = "0A"
 	var inodes []string
@@ -56,17 +59,15 @@ func listeningInodes(table []byte, port uint16) []string {
 
 // ownerOf finds a process that has a descriptor of the target.
 func ownerOf(target string) (pid, name string) {
-	descriptors, _ := filepath.Glob("/proc/[0-9]*/fd/*")
-	for _, descriptor := range descriptors {
-		if at, err := os.Readlink(descriptor); err != nil || at != target {
+	processes, _ := procfs.AllProcs()
+	for _, p := range processes {
+		// Both calls fail for a process that has exited or cannot be inspected.
+		if targets, _ := p.FileDescriptorTargets(); !slices.Contains(targets, target) {
 			continue
 		}
-		process := filepath.Dir(filepath.Dir(descriptor))
-		comm, err := os.ReadFile(filepath.Join(process, "comm"))
-		if err != nil {
-			continue
+		if name, err := p.Comm(); err == nil {
+			return strconv.Itoa(p.PID), name
 		}
-		return filepath.Base(process), strings.TrimSpace(string(comm))
 	}
 	return "", ""
 }

@@ -13,8 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anishathalye/porcupine"
-
+	"weensydb/internal/testutil/linear"
 	"weensydb/lock"
 	"weensydb/server"
 	"weensydb/store"
@@ -168,11 +167,11 @@ func expectViolation(t *testing.T, torn store.Op) {
 		t.Fatalf("without concurrency nothing is wrong with it, but: %v", err)
 	}
 	for try := range brokenTries {
-		var found *violation
+		var found *linear.Violation
 		if err := judge(t, torn, first+uint64(try), contended); !errors.As(err, &found) {
 			continue
 		}
-		if found.result != porcupine.Illegal {
+		if found.Undecided() {
 			t.Fatal(found)
 		}
 		t.Logf("found in history %d", try+1)
@@ -189,7 +188,7 @@ func judge(t *testing.T, torn store.Op, seed uint64, of shape) error {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return h.check()
+	return h.Check()
 }
 
 func TestBrokenExchIsCaughtByStorm(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+
+	"weensydb/internal/testutil/linear"
 )
 
 // A sighting is what a client last saw of a key, for requests that compare.
@@ -15,7 +17,7 @@ type sighting struct {
 // A historian is one client of a history. Over its life it uses several
 // connections, each to one of the listeners.
 type historian struct {
-	history *history
+	history *linear.History
 	at      addresses
 	kinds   []groupKind
 	author  int // of its values
@@ -71,26 +73,26 @@ func (c *historian) reconnect() (err error) {
 
 // perform sends the request and reads its reply. One that has none is over when
 // the reply to a later mn has come.
-func (c *historian) perform(op operation) (err error) {
-	request := op.encode()
-	if op.noreply {
+func (c *historian) perform(op linear.Op) (err error) {
+	request := op.Encode()
+	if op.NoReply {
 		request += "mn\r\n"
 	}
-	call, got := c.history.now(), answer{unknown: op.noreply}
+	call, got := c.history.Now(), linear.Answer{Unknown: op.NoReply}
 	if _, err := c.conn.Write([]byte(request)); err != nil {
 		return err
 	}
-	if !op.noreply {
-		got, err = op.readAnswer(c.conn.in)
+	if !op.NoReply {
+		got, err = op.ReadAnswer(c.conn.in)
 	} else if line, err := readLine(c.conn.in); err != nil || line != "MN" {
 		return fmt.Errorf("%q (%v) for MN", line, err)
 	}
 	if err != nil {
 		return err
 	}
-	c.history.add(c.id, op, call, got, c.history.now())
-	for i, part := range got.single(op) {
-		c.notice(op.single()[i], part)
+	c.history.Add(c.id, op, call, got)
+	for part, got := range op.Replies(got) {
+		c.notice(part, got)
 	}
 	return nil
 }
@@ -98,68 +100,68 @@ func (c *historian) perform(op operation) (err error) {
 // vanish loses the connection while op is under way: the client goes on
 // without knowing what became of it. If not all of it was sent, nothing did:
 // then the history has no such request, and any effect of it is a violation.
-func (c *historian) vanish(op operation) {
-	request := op.encode()
+func (c *historian) vanish(op linear.Op) {
+	request := op.Encode()
 	cut := c.chance(50)
 	if cut {
 		request = request[:1+c.rng.IntN(len(request)-1)]
-	} else if slices.ContainsFunc(op.single(), func(part operation) bool { return part.token != 0 }) {
+	} else if slices.ContainsFunc(op.Requests(), func(part linear.Op) bool { return part.Token != 0 }) {
 		return // the model must know whether a comparison succeeded
 	}
-	call := c.history.now()
+	call := c.history.Now()
 	_, _ = c.conn.Write([]byte(request)) // whether it arrives is left open either way
 	c.hangUp()
 	if !cut {
-		c.history.add(c.id, op, call, answer{unknown: true}, never)
-		c.id = c.history.newClient()
+		c.history.AddLost(c.id, op, call)
+		c.id = c.history.NewClient()
 	}
 }
 
 // notice remembers what an answer shows, for later comparisons.
-func (c *historian) notice(op operation, got answer) {
-	if got.status != isDone || got.unknown {
+func (c *historian) notice(op linear.Op, got linear.Answer) {
+	if got.Status != linear.Done || got.Unknown {
 		return
 	}
-	s := c.seen[op.keyName()]
+	s := c.seen[op.KeyName()]
 	switch {
-	case got.value != nil && op.verb == askGet:
-		s.value = *got.value
-	case op.verb == askStore && op.mode == 'S', op.verb == askSwapValue:
-		s.value = op.value
+	case got.Value != nil && op.Verb == linear.Get:
+		s.value = *got.Value
+	case op.Verb == linear.Store && op.Mode == linear.ModeSet, op.Verb == linear.SwapValue:
+		s.value = op.Value
 	}
-	if got.token != nil {
-		s.token = *got.token
+	if got.Token != 0 {
+		s.token = got.Token
 	}
-	c.seen[op.keyName()] = s
+	c.seen[op.KeyName()] = s
 }
 
 // compose makes up a request that the connection's listener takes, or a transaction.
-func (c *historian) compose() operation {
+func (c *historian) compose() linear.Op {
 	group := c.rng.IntN(len(c.kinds))
 	kind := c.kinds[group]
 	if kind.joined && c.chance(25) {
-		return c.composeTransaction(group)
+		return linear.ComposeTransaction(c.rng, func() linear.Op { return c.composeSingle(group) })
 	}
 	op := c.composeSingle(group)
 	if kind.flush && !c.onWeensy && c.chance(4) {
-		op = operation{verb: askFlush, dialect: inClassic, group: group}
+		op = linear.Op{Verb: linear.Flush, Dialect: linear.Classic, Group: group}
 	}
-	if op.dialect == inClassic && op.token == 0 && op.verb != askGet {
-		op.noreply = c.chance(5)
+	if op.Dialect == linear.Classic && op.Token == 0 && op.Verb != linear.Get {
+		op.NoReply = c.chance(5)
 	}
 	return op
 }
 
 // composeSingle makes up a request on one key, or an exch.
-func (c *historian) composeSingle(group int) operation {
-	op := operation{group: group}
+func (c *historian) composeSingle(group int) linear.Op {
+	op := linear.Op{Group: group}
 	kind := c.kinds[group]
-	op.key, op.other = c.rng.IntN(kind.keys), c.rng.IntN(kind.keys)
+	op.Key, op.Other = c.rng.IntN(kind.keys), c.rng.IntN(kind.keys)
 	switch {
 	case kind.joined && c.chance(20):
-		op.verb, op.dialect = askExch, inClassic
+		op.Verb, op.Dialect = linear.Exch, linear.Classic
 		if c.onWeensy {
-			op.dialect = inWeensy
+			op.Dialect = linear.Weensy
 		}
 	case c.onWeensy:
 		c.composeWeensy(&op)
@@ -181,19 +183,19 @@ func (c *historian) newValue(kind groupKind) string {
 	return fmt.Sprintf("v%d.%d", c.author, c.written)
 }
 
-func (c *historian) composeWeensy(op *operation) {
-	op.dialect = inWeensy
-	op.value = c.newValue(c.kinds[op.group])
+func (c *historian) composeWeensy(op *linear.Op) {
+	op.Dialect = linear.Weensy
+	op.Value = c.newValue(c.kinds[op.Group])
 	switch n := c.rng.IntN(100); {
 	case n < 35:
-		op.verb = askGet
+		op.Verb = linear.Get
 	case n < 60:
-		op.verb, op.mode = askStore, 'S'
+		op.Verb, op.Mode = linear.Store, linear.ModeSet
 	case n < 75:
-		op.verb = askRemove
+		op.Verb = linear.Remove
 	default:
-		op.verb = askSwapValue
-		op.old = c.seen[op.keyName()].value
+		op.Verb = linear.SwapValue
+		op.Old = c.seen[op.KeyName()].value
 	}
 }
 
@@ -208,80 +210,80 @@ func (c *historian) ttl() int64 {
 	return 100 + c.rng.Int64N(100_000)
 }
 
-func (c *historian) composeClassic(op *operation) {
-	kind := c.kinds[op.group]
-	op.dialect = inClassic
-	op.value, op.flags, op.ttl = c.newValue(kind), c.rng.Uint32(), c.ttl()
+func (c *historian) composeClassic(op *linear.Op) {
+	kind := c.kinds[op.Group]
+	op.Dialect = linear.Classic
+	op.Value, op.Flags, op.TTL = c.newValue(kind), c.rng.Uint32(), c.ttl()
 	switch n := c.rng.IntN(100); {
 	case n < 30:
-		op.verb, op.showToken, op.touch = askGet, c.chance(70), c.chance(20)
+		op.Verb, op.ShowToken, op.Touch = linear.Get, c.chance(70), c.chance(20)
 	case n < 45:
-		op.verb, op.mode, op.token = askStore, 'S', c.seen[op.keyName()].token
+		op.Verb, op.Mode, op.Token = linear.Store, linear.ModeSet, c.seen[op.KeyName()].token
 	case n < 65:
-		op.verb, op.mode = askStore, c.storeMode(kind)
+		op.Verb, op.Mode = linear.Store, c.storeMode(kind)
 	case n < 72:
-		op.verb = askRemove
+		op.Verb = linear.Remove
 	case n < 80:
-		op.verb = askTouch
+		op.Verb = linear.Touch
 	default:
-		op.verb, op.delta, op.down = askCount, 1+c.rng.Uint64N(9), c.chance(30)
+		op.Verb, op.Delta, op.Down = linear.Count, 1+c.rng.Uint64N(9), c.chance(30)
 	}
 }
 
 // storeMode is one of the five, as ms has them. Text is not attached to
 // counters: digits that follow digits would no longer be unique.
-func (c *historian) storeMode(kind groupKind) byte {
+func (c *historian) storeMode(kind groupKind) linear.Mode {
 	if kind.counters {
-		return "SER"[c.rng.IntN(3)]
+		return linear.Mode(c.rng.IntN(int(linear.ModeAppend)))
 	}
-	return "SERAP"[c.rng.IntN(5)]
+	return linear.Mode(c.rng.IntN(int(linear.ModePrepend) + 1))
 }
 
-func (c *historian) composeMeta(op *operation) {
-	kind := c.kinds[op.group]
-	op.dialect = inMeta
-	op.value, op.flags, op.ttl = c.newValue(kind), c.rng.Uint32(), max(c.ttl(), 0)
+func (c *historian) composeMeta(op *linear.Op) {
+	kind := c.kinds[op.Group]
+	op.Dialect = linear.Meta
+	op.Value, op.Flags, op.TTL = c.newValue(kind), c.rng.Uint32(), max(c.ttl(), 0)
 	if c.chance(40) {
-		op.token = c.seen[op.keyName()].token
+		op.Token = c.seen[op.KeyName()].token
 	}
 	if c.chance(20) {
-		op.newToken = clientTokens + uint64(c.author)<<32 + uint64(c.written)
+		op.NewToken = linear.ClientTokens + uint64(c.author)<<32 + uint64(c.written)
 	}
 	switch n := c.rng.IntN(100); {
 	case n < 35:
-		op.verb, op.token = askGet, 0
+		op.Verb, op.Token = linear.Get, 0
 		c.composeMetaGet(op, kind)
 	case n < 60:
-		op.verb, op.mode = askStore, c.storeMode(kind)
-		op.stale = kind.marks && c.chance(30)
-		if (op.mode == 'A' || op.mode == 'P') && c.chance(30) {
-			op.create = 1000
+		op.Verb, op.Mode = linear.Store, c.storeMode(kind)
+		op.Stale = kind.marks && c.chance(30)
+		if (op.Mode == linear.ModeAppend || op.Mode == linear.ModePrepend) && c.chance(30) {
+			op.Create = 1000
 		}
 	case n < 80:
-		op.verb = askRemove
-		op.drop = !kind.counters && c.chance(20)
-		op.stale = kind.marks && c.chance(50)
-		op.touch = op.stale && c.chance(50)
+		op.Verb = linear.Remove
+		op.Drop = !kind.counters && c.chance(20)
+		op.Stale = kind.marks && c.chance(50)
+		op.Touch = op.Stale && c.chance(50)
 	default:
-		op.verb, op.delta, op.down = askCount, 1+c.rng.Uint64N(9), c.chance(30)
+		op.Verb, op.Delta, op.Down = linear.Count, 1+c.rng.Uint64N(9), c.chance(30)
 		if kind.counters && c.chance(40) {
-			op.create, op.initial = 500, 1_000_000_000*uint64(c.author+1)+1000*uint64(c.written)
+			op.Create, op.Initial = 500, 1_000_000_000*uint64(c.author+1)+1000*uint64(c.written)
 		}
 	}
 }
 
 // composeMetaGet adds at most one of the flags that change the item: how they
 // combine is left to the conversations.
-func (c *historian) composeMetaGet(op *operation, kind groupKind) {
+func (c *historian) composeMetaGet(op *linear.Op, kind groupKind) {
 	switch n := c.rng.IntN(100); {
 	case n < 20:
-		op.touch = true
+		op.Touch = true
 	case kind.marks && n < 40:
-		op.create = 700
+		op.Create = 700
 	case kind.marks && n < 60:
-		op.recache = 50_000
+		op.Recache = 50_000
 	}
-	if op.create == 0 {
-		op.newToken = 0
+	if op.Create == 0 {
+		op.NewToken = 0
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil/linear"
 )
 
 const (
@@ -94,11 +95,11 @@ func (b *bank) open() error {
 		return err
 	}
 	defer line.hangUp()
-	var sets []operation
+	var sets []linear.Op
 	for key := range accounts {
-		sets = append(sets, operation{verb: askSet, onWeensy: true, group: accountGroup, key: key, value: fmt.Sprint(deposit)})
+		sets = append(sets, linear.Op{Verb: linear.Store, Dialect: linear.Weensy, Group: accountGroup, Key: key, Value: fmt.Sprint(deposit)})
 	}
-	_, err = line.ask(operation{verb: askTransact, onWeensy: true, parts: &sets})
+	_, err = line.ask(linear.Op{Verb: linear.Transact, Dialect: linear.Weensy, Parts: &sets})
 	return err
 }
 
@@ -136,7 +137,7 @@ func (b *bank) business() error {
 	}
 	b.child.kill()
 	for range left {
-		if e := <-done; errors.Is(e, errTotal) || errors.Is(e, errUnexpected) {
+		if e := <-done; errors.Is(e, errTotal) || errors.Is(e, linear.ErrUnexpected) {
 			err = errors.Join(err, e)
 		}
 	}
@@ -160,11 +161,11 @@ func (b *bank) work(line *line, rng *rand.Rand) error {
 }
 
 // balance is what a read of an account shows.
-func balance(got answer) (int, error) {
-	if got.value == nil {
+func balance(got linear.Answer) (int, error) {
+	if got.Value == nil {
 		return 0, fmt.Errorf("%w: an account is gone", errTotal)
 	}
-	n, err := strconv.Atoi(*got.value)
+	n, err := strconv.Atoi(*got.Value)
 	if err != nil {
 		err = fmt.Errorf("%w: %w", errTotal, err)
 	}
@@ -173,10 +174,11 @@ func balance(got answer) (int, error) {
 
 // transfer reads two accounts, and changes them if nobody has meanwhile.
 func (b *bank) transfer(line *line, rng *rand.Rand) (done bool, err error) {
-	from := operation{verb: askGet, onWeensy: rng.IntN(2) == 0, meta: rng.IntN(2) == 0, group: accountGroup, key: rng.IntN(accounts)}
+	from := linear.Op{Verb: linear.Get, Dialect: dialect(rng.IntN(2) == 0, rng.IntN(2) == 0), Group: accountGroup, Key: rng.IntN(accounts)}
+	from.ShowToken = from.Dialect == linear.Classic
 	to := from
-	to.key = (from.key + 1 + rng.IntN(accounts-1)) % accounts
-	pair := []operation{from, to}
+	to.Key = (from.Key + 1 + rng.IntN(accounts-1)) % accounts
+	pair := []linear.Op{from, to}
 	found, err := ask(line, pair, rng.IntN(2) == 0)
 	if err != nil {
 		return false, err
@@ -192,24 +194,24 @@ func (b *bank) transfer(line *line, rng *rand.Rand) (done bool, err error) {
 	balances[1] += amount
 	for i, got := range found {
 		change := &pair[i]
-		if change.verb = askCas; change.onWeensy {
-			change.verb = askSwapValue
+		if change.Verb = linear.Store; change.Dialect == linear.Weensy {
+			change.Verb = linear.SwapValue
 		}
-		change.value, change.old, change.token = fmt.Sprint(balances[i]), *got.value, got.token
+		change.Value, change.Old, change.Token = fmt.Sprint(balances[i]), *got.Value, got.Token
 	}
 	changed, err := ask(line, pair, !b.torn)
-	return changed != nil && changed[0].status == isDone, err
+	return changed != nil && changed[0].Status == linear.Done, err
 }
 
 // ask sends requests, as a transaction or one by one. Of a transaction that was
 // aborted there are no answers.
-func ask(line *line, ops []operation, together bool) (answers []answer, err error) {
+func ask(line *line, ops []linear.Op, together bool) (answers []linear.Answer, err error) {
 	if together {
-		got, err := line.ask(operation{verb: askTransact, onWeensy: ops[0].onWeensy, parts: &ops})
-		if err != nil || got.parts == nil {
+		got, err := line.ask(linear.Op{Verb: linear.Transact, Dialect: ops[0].Dialect, Parts: &ops})
+		if err != nil || got.Parts == nil {
 			return nil, err
 		}
-		return *got.parts, nil
+		return *got.Parts, nil
 	}
 	for _, op := range ops {
 		got, err := line.ask(op)
@@ -223,9 +225,9 @@ func ask(line *line, ops []operation, together bool) (answers []answer, err erro
 
 // audit adds up all accounts, as they are at one instant.
 func (b *bank) audit(line *line, onWeensy bool) error {
-	var reads []operation
+	var reads []linear.Op
 	for key := range accounts {
-		reads = append(reads, operation{verb: askGet, onWeensy: onWeensy, group: accountGroup, key: key})
+		reads = append(reads, linear.Op{Verb: linear.Get, Dialect: dialect(onWeensy, false), Group: accountGroup, Key: key})
 	}
 	found, err := ask(line, reads, true)
 	if err != nil {

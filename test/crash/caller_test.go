@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/linear"
 )
 
 // A caller is a client that outlives servers: they all have the same address.
@@ -35,7 +36,7 @@ func (c *caller) ask(request string, lines int) (reply string, err error) {
 // rest returns the last of so many lines more.
 func (c *caller) rest(lines int) (reply string, err error) {
 	for range lines {
-		if reply, err = readLine(c.conn.in); err != nil {
+		if reply, err = linear.ReadLine(c.conn.in); err != nil {
 			c.hangUp()
 			if errors.Is(err, os.ErrDeadlineExceeded) {
 				err = fmt.Errorf("%w: %w", errSilent, err)

@@ -5,88 +5,87 @@ import (
 	"os"
 	"testing"
 
-	"github.com/anishathalye/porcupine"
-
 	"weensydb"
+	"weensydb/internal/testutil/linear"
 )
 
 // Broken variants: the harness must catch each.
 
 // liars are clients that lie now and then.
 var liars = map[string]liar{
-	"an acknowledged write is dropped": func(c *client, op operation) (answer, bool, error) {
-		return answer{}, op.verb == askSet && c.chance(10), nil
+	"an acknowledged write is dropped": func(c *client, op linear.Op) (linear.Answer, bool, error) {
+		return linear.Answer{}, op.Verb == linear.Store && op.Mode == linear.ModeSet && op.Token == 0 && c.chance(10), nil
 	},
-	"half an exchange": func(c *client, op operation) (answer, bool, error) {
-		if op.verb != askExch || op.key == op.other || c.chance(50) {
-			return answer{}, false, nil
+	"half an exchange": func(c *client, op linear.Op) (linear.Answer, bool, error) {
+		if op.Verb != linear.Exch || op.Key == op.Other || c.chance(50) {
+			return linear.Answer{}, false, nil
 		}
-		got, err := c.line.ask(operation{verb: askGet, onWeensy: true, group: op.group, key: op.other})
-		if err != nil || got.status != isDone {
-			return answer{}, false, err
+		got, err := c.line.ask(linear.Op{Verb: linear.Get, Dialect: linear.Weensy, Group: op.Group, Key: op.Other})
+		if err != nil || got.Status != linear.Done {
+			return linear.Answer{}, false, err
 		}
-		_, err = c.line.ask(operation{verb: askSet, onWeensy: true, group: op.group, key: op.key, value: *got.value})
-		return answer{}, true, err
+		_, err = c.line.ask(linear.Op{Verb: linear.Store, Dialect: linear.Weensy, Group: op.Group, Key: op.Key, Value: *got.Value})
+		return linear.Answer{}, true, err
 	},
-	"half a transaction": func(c *client, op operation) (answer, bool, error) {
-		if op.verb != askTransact || len(*op.parts) < 2 {
-			return answer{}, false, nil
+	"half a transaction": func(c *client, op linear.Op) (linear.Answer, bool, error) {
+		if op.Verb != linear.Transact || len(*op.Parts) < 2 {
+			return linear.Answer{}, false, nil
 		}
-		half := (*op.parts)[:len(*op.parts)/2]
-		op.parts = &half
+		half := (*op.Parts)[:len(*op.Parts)/2]
+		op.Parts = &half
 		got, err := c.line.ask(op)
-		return answer{status: got.status, failed: got.failed}, true, err
+		return linear.Answer{Status: got.Status, Failed: got.Failed}, true, err
 	},
-	"a miss told as a hit": func(c *client, op operation) (answer, bool, error) {
-		if op.verb != askGet {
-			return answer{}, false, nil
+	"a miss told as a hit": func(c *client, op linear.Op) (linear.Answer, bool, error) {
+		if op.Verb != linear.Get {
+			return linear.Answer{}, false, nil
 		}
 		got, err := c.line.ask(op)
-		if last := c.seen[op.key].value; got.status == isNotFound && last != "" {
-			got = answer{value: &last}
+		if last := c.seen[op.Key].value; got.Status == linear.NotFound && last != "" {
+			got = linear.Answer{Value: &last}
 		}
 		return got, true, err
 	},
-	"a hit told as a miss": func(c *client, op operation) (answer, bool, error) {
-		if op.verb != askGet || !c.chance(20) {
-			return answer{}, false, nil
+	"a hit told as a miss": func(c *client, op linear.Op) (linear.Answer, bool, error) {
+		if op.Verb != linear.Get || !c.chance(20) {
+			return linear.Answer{}, false, nil
 		}
 		_, err := c.line.ask(op)
-		return answer{status: isNotFound}, true, err
+		return linear.Answer{Status: linear.NotFound}, true, err
 	},
-	"a refusal that was none": func(c *client, op operation) (answer, bool, error) {
-		if op.verb != askAdd {
-			return answer{}, false, nil
+	"a refusal that was none": func(c *client, op linear.Op) (linear.Answer, bool, error) {
+		if op.Mode != linear.ModeAdd {
+			return linear.Answer{}, false, nil
 		}
 		_, err := c.line.ask(op)
-		return answer{status: isNotStored}, true, err
+		return linear.Answer{Status: linear.NotStored}, true, err
 	},
-	"counted twice": func(c *client, op operation) (answer, bool, error) {
-		if op.verb != askCount {
-			return answer{}, false, nil
+	"counted twice": func(c *client, op linear.Op) (linear.Answer, bool, error) {
+		if op.Verb != linear.Count {
+			return linear.Answer{}, false, nil
 		}
 		got, err := c.line.ask(op)
-		if err == nil && got.status == isDone {
+		if err == nil && got.Status == linear.Done {
 			_, err = c.line.ask(op)
 		}
 		return got, true, err
 	},
-	"a flush of all but one key": func(c *client, op operation) (answer, bool, error) {
-		if op.verb != askFlush {
-			return answer{}, false, nil
+	"a flush of all but one key": func(c *client, op linear.Op) (linear.Answer, bool, error) {
+		if op.Verb != linear.Flush {
+			return linear.Answer{}, false, nil
 		}
 		for group, kind := range groups {
 			for key := range kind.keys {
-				remove := operation{verb: askRemove, group: group, key: key}
+				remove := linear.Op{Verb: linear.Remove, Group: group, Key: key}
 				if group+key == 0 {
-					remove = operation{verb: askSet, key: key, value: "spared;"}
+					remove = linear.Op{Verb: linear.Store, Key: key, Value: "spared;"}
 				}
 				if _, err := c.line.ask(remove); err != nil {
-					return answer{}, false, err
+					return linear.Answer{}, false, err
 				}
 			}
 		}
-		return answer{}, true, nil
+		return linear.Answer{}, true, nil
 	},
 }
 
@@ -110,15 +109,15 @@ func TestCatchesLies(t *testing.T) {
 // wantViolation wants the checker to have decided, and against the history.
 func wantViolation(t *testing.T, err error) {
 	t.Helper()
-	var found *violation
-	if !errors.As(err, &found) || found.result != porcupine.Illegal {
+	var found *linear.Violation
+	if !errors.As(err, &found) || found.Undecided() {
 		t.Errorf("want a violation, got %v", err)
 	}
 }
 
 // talk records a history without a crash and checks it.
 func (tr *trial) talk(t *testing.T, replies int64) error {
-	tr.begin(make([]groupState, len(groups)))
+	tr.begin(make([]linear.Group, len(groups)))
 	c, err := start(tr.orders)
 	if err != nil {
 		return err
@@ -179,7 +178,7 @@ func TestCatchesRollback(t *testing.T) {
 		return nil
 	}
 	err := tr.run(t, 5)
-	var found *violation
+	var found *linear.Violation
 	if !errors.Is(err, errNumber) && !errors.Is(err, errNoStart) && !errors.As(err, &found) {
 		t.Errorf("nobody noticed: %v", err)
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
+
+	"weensydb/internal/testutil/linear"
 )
 
 // A groupKind says which requests a group of keys gets.
@@ -37,12 +39,12 @@ type client struct {
 	rng   *rand.Rand
 	flush bool // it sends flush_all now and then
 	lie   liar // nil: it tells the truth
-	seen  [groupSize]sighting
+	seen  [linear.GroupSize]sighting
 }
 
 // A load is all clients of one life of a server.
 type load struct {
-	history *history
+	history *linear.History
 	stopped atomic.Bool   // clients end after the request under way
 	replies atomic.Int64  // that have come
 	enough  int64         // replies
@@ -51,10 +53,10 @@ type load struct {
 }
 
 // A liar tells an untruth about one request: the history gets what it returns.
-type liar func(c *client, op operation) (got answer, lied bool, err error)
+type liar func(c *client, op linear.Op) (got linear.Answer, lied bool, err error)
 
 // startLoad starts the clients.
-func startLoad(h *history, at addresses, rng *rand.Rand, enough int64, lie liar) (*load, error) {
+func startLoad(h *linear.History, at addresses, rng *rand.Rand, enough int64, lie liar) (*load, error) {
 	l := &load{history: h, enough: enough, reached: make(chan struct{}), done: make(chan error, loadClients)}
 	var clients []*client
 	for range clientsPerGroup {
@@ -64,7 +66,7 @@ func startLoad(h *history, at addresses, rng *rand.Rand, enough int64, lie liar)
 				return nil, err
 			}
 			clients = append(clients, &client{
-				load: l, id: h.newClient(), group: group, kind: kind, line: line,
+				load: l, id: h.NewClient(), group: group, kind: kind, line: line,
 				lie: lie, flush: len(clients) == 0,
 				rng: rand.New(rand.NewPCG(rng.Uint64(), rng.Uint64())),
 			})
@@ -91,27 +93,27 @@ func (c *client) run() error {
 
 // perform sends the request, reads its reply, and writes down both. Without a
 // reply nobody knows what became of it.
-func (c *client) perform(op operation) error {
+func (c *client) perform(op linear.Op) error {
 	h := c.load.history
-	call := h.now()
-	got, lied, err := answer{}, false, error(nil)
+	call := h.Now()
+	got, lied, err := linear.Answer{}, false, error(nil)
 	if c.lie != nil {
 		got, lied, err = c.lie(c, op)
 	}
 	if !lied && err == nil {
 		got, err = c.line.ask(op)
 	}
-	if errors.Is(err, errUnexpected) {
+	if errors.Is(err, linear.ErrUnexpected) {
 		return err
 	}
 	if err != nil {
-		got = answer{unknown: true}
-	}
-	h.add(c.id, op, call, got)
-	if err != nil {
+		h.AddLost(c.id, op, call)
 		return err
 	}
-	_ = op.single(got, c.notice) // it has none
+	h.Add(c.id, op, call, got)
+	for part, got := range op.Replies(got) {
+		c.notice(part, got)
+	}
 	if c.load.replies.Add(1) == c.load.enough {
 		close(c.load.reached)
 	}
@@ -119,21 +121,20 @@ func (c *client) perform(op operation) error {
 }
 
 // notice remembers what an answer shows.
-func (c *client) notice(op operation, got answer) error {
-	if got.status != isDone || op.verb == askFlush {
-		return nil
+func (c *client) notice(op linear.Op, got linear.Answer) {
+	if got.Status != linear.Done || op.Verb == linear.Flush {
+		return
 	}
-	s := &c.seen[op.key]
+	s := &c.seen[op.Key]
 	switch {
-	case got.value != nil:
-		s.value = *got.value
-	case op.value != "":
-		s.value = op.value
+	case got.Value != nil:
+		s.value = *got.Value
+	case op.Value != "":
+		s.value = op.Value
 	}
-	if got.token != 0 {
-		s.token = got.token
+	if got.Token != 0 {
+		s.token = got.Token
 	}
-	return nil
 }
 
 // authored numbers the values, which are all different.
@@ -155,23 +156,35 @@ func (c *client) newValue() string {
 }
 
 // compose makes up a request, or a transaction.
-func (c *client) compose() operation {
+func (c *client) compose() linear.Op {
 	switch n := c.rng.IntN(1000); {
 	case n < 40 && c.flush:
-		return operation{verb: askFlush, group: everywhere}
+		return linear.Op{Verb: linear.Flush}
 	case n < 200:
-		return c.composeTransaction()
+		onWeensy := c.chance(40)
+		return linear.ComposeTransaction(c.rng, func() linear.Op { return c.composeSingle(onWeensy) })
 	}
 	return c.composeSingle(c.chance(40))
 }
 
+// dialect chooses a dialect of one listener or the other.
+func dialect(onWeensy, meta bool) linear.Dialect {
+	switch {
+	case onWeensy:
+		return linear.Weensy
+	case meta:
+		return linear.Meta
+	}
+	return linear.Classic
+}
+
 // composeSingle makes up a request on one key, or an exch.
-func (c *client) composeSingle(onWeensy bool) operation {
-	op := operation{onWeensy: onWeensy, group: c.group, key: c.rng.IntN(c.kind.keys)}
+func (c *client) composeSingle(onWeensy bool) linear.Op {
+	op := linear.Op{Dialect: dialect(onWeensy, false), Group: c.group, Key: c.rng.IntN(c.kind.keys)}
 	switch {
 	case c.chance(15):
-		op.verb, op.other = askExch, c.rng.IntN(c.kind.keys)
-	case op.onWeensy:
+		op.Verb, op.Other = linear.Exch, c.rng.IntN(c.kind.keys)
+	case onWeensy:
 		c.composeWeensy(&op)
 	default:
 		c.composeMemcache(&op)
@@ -179,45 +192,47 @@ func (c *client) composeSingle(onWeensy bool) operation {
 	return op
 }
 
-func (c *client) composeWeensy(op *operation) {
+func (c *client) composeWeensy(op *linear.Op) {
 	switch n := c.rng.IntN(100); {
 	case n < 30:
-		op.verb = askGet
+		op.Verb = linear.Get
 	case n < 65:
-		op.verb, op.value = askSet, c.newValue()
+		op.Verb, op.Value = linear.Store, c.newValue()
 	case n < 80:
-		op.verb = askRemove
+		op.Verb = linear.Remove
 	default:
-		op.verb, op.value, op.old = askSwapValue, c.newValue(), c.seen[op.key].value
+		op.Verb, op.Value, op.Old = linear.SwapValue, c.newValue(), c.seen[op.Key].value
 	}
 }
 
-func (c *client) composeMemcache(op *operation) {
-	op.meta = c.chance(50)
-	write := func(v verb) {
-		op.verb, op.value, op.flags, op.life = v, c.newValue(), c.rng.Uint32(), c.rng.IntN(3)
+func (c *client) composeMemcache(op *linear.Op) {
+	op.Dialect = dialect(false, c.chance(50))
+	ttl := c.rng.Int64N(3) * linear.LongTTL
+	write := func() {
+		op.Verb, op.Value, op.Flags, op.TTL = linear.Store, c.newValue(), c.rng.Uint32(), ttl
 	}
 	counting := c.kind.counters || c.chance(20)
 	switch n := c.rng.IntN(100); {
 	case n < 25:
-		op.verb = askGet
+		op.Verb, op.ShowToken = linear.Get, true
 	case n < 40:
-		write(askSet)
+		write()
 	case n < 50:
-		write(askAdd)
-	case n < 65 && c.seen[op.key].token != 0:
-		write(askCas)
-		op.token = c.seen[op.key].token
+		write()
+		op.Dialect, op.Mode = linear.Classic, linear.ModeAdd
+	case n < 65 && c.seen[op.Key].token != 0:
+		write()
+		op.Token = c.seen[op.Key].token
 	case n < 72:
-		op.verb = askRemove
+		op.Verb, op.Dialect = linear.Remove, linear.Classic
 	case n < 82:
-		op.verb, op.life = askTouch, c.rng.IntN(3)
+		op.Verb, op.Dialect, op.TTL = linear.Touch, linear.Classic, ttl
 		if c.chance(10) {
-			op.life = -1
+			op.TTL = -1
 		}
 	case counting:
-		op.verb, op.delta, op.down = askCount, 1+c.rng.Uint64N(9), c.chance(30)
+		op.Verb, op.Delta, op.Down = linear.Count, 1+c.rng.Uint64N(9), c.chance(30)
 	default:
-		write(askSet)
+		write()
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/linear"
 )
 
 // TestCrash: nothing acknowledged is lost, nothing else is half there, and no
@@ -65,18 +66,18 @@ func TestLedger(t *testing.T) {
 func TestInterval(t *testing.T) {
 	o := orders{Dir: newDir(t), Durability: weensydb.DurabilityInterval}
 	const value = "written without being asked to"
-	set := operation{verb: askSet, onWeensy: true, value: value}
+	set := linear.Op{Verb: linear.Store, Dialect: linear.Weensy, Value: value}
 	if _, err := killedAfter(o, set, func() bool { return inFiles(t, o.Dir, value) }); err != nil {
 		t.Fatal(err)
 	}
-	got, err := killedAfter(o, operation{verb: askGet}, func() bool { return true })
-	if err != nil || got.value == nil || *got.value != value {
+	got, err := killedAfter(o, linear.Op{Verb: linear.Get}, func() bool { return true })
+	if err != nil || got.Value == nil || *got.Value != value {
 		t.Errorf("got %v (%v), want %q", got, err, value)
 	}
 }
 
 // killedAfter is the reply of a server that is killed when holds does.
-func killedAfter(o orders, op operation, holds func() bool) (got answer, err error) {
+func killedAfter(o orders, op linear.Op, holds func() bool) (got linear.Answer, err error) {
 	c, err := start(o)
 	if err != nil {
 		return got, err

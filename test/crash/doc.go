@@ -15,7 +15,7 @@
 // # What is checked
 //
 //	histories  some rounds together, as clients saw them, must be linearizable
-//	           (history_test.go, model_test.go). A request that had no reply when
+//	           (internal/testutil/linear). A request that had no reply when
 //	           the server died has happened by then or will never happen, and a
 //	           flush happens to all groups of keys or to none
 //	numbers    no item ID and no CAS token is given twice, and new ones are
@@ -33,8 +33,8 @@
 //
 // Each rule has broken variants that it must catch: clients that lie, a server
 // that replies before it writes, a directory that is replaced by an older copy of
-// itself (catches_test.go), and cases made by hand (handmade_test.go,
-// judge_test.go).
+// itself (catches_test.go), and cases made by hand (judge_test.go, and
+// the tests of internal/testutil/linear).
 //
 // # By hand
 //

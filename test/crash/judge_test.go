@@ -4,22 +4,24 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+
+	"weensydb/internal/testutil/linear"
 )
 
 // TestJudge holds the rules of the ledger against what a crash must not do.
 func TestJudge(t *testing.T) {
 	insert := func(key int, token uint64) entry {
-		return entry{operation{verb: askSet, meta: true, key: key, value: "v"}, answer{token: token}}
+		return entry{linear.Op{Verb: linear.Store, Dialect: linear.Meta, Key: key, Value: "v"}, linear.Answer{Token: token}}
 	}
 	count := func(sum string, token uint64) entry {
-		return entry{operation{verb: askCount, meta: true, delta: 5}, answer{value: &sum, token: token}}
+		return entry{linear.Op{Verb: linear.Count, Dialect: linear.Meta, Delta: 5}, linear.Answer{Value: &sum, Token: token}}
 	}
 	unknown := func(e entry) entry {
-		e.got = answer{unknown: true}
+		e.got = linear.Answer{Unknown: true}
 		return e
 	}
-	found := func(value string, token uint64) answer { return answer{value: &value, token: token} }
-	missing := answer{status: isNotFound}
+	found := func(value string, token uint64) linear.Answer { return linear.Answer{Value: &value, Token: token} }
+	missing := linear.Answer{Status: linear.NotFound}
 	// A sound case, which each test makes unsound: two insertions of which the
 	// second was cut off and is lost, two counts of which the second was cut off.
 	type scene struct {
@@ -40,7 +42,7 @@ func TestJudge(t *testing.T) {
 		}},
 		{"a lossy server lost something between", false, func(s *scene) { s.lossy, s.journals[1] = true, missing }},
 		{"a lossy server has the later of two", false, func(s *scene) {
-			s.lossy, s.sent[0].got.token, s.journals[1], s.journals[2] = true, 0, missing, found("v", 25)
+			s.lossy, s.sent[0].got.Token, s.journals[1], s.journals[2] = true, 0, missing, found("v", 25)
 		}},
 		{"a lossy server lost a count between", false, func(s *scene) { s.lossy, s.counters[0], s.journals[2] = true, found("10", 15), found("v", 25) }},
 		{"a lossy server counted without the position", false, func(s *scene) {
@@ -63,10 +65,10 @@ func TestJudge(t *testing.T) {
 			s := scene{
 				sent: []entry{insert(1, 20), count("15", 21), unknown(insert(2, 0)), unknown(count("", 0))},
 				survey: survey{
-					ring:     []answer{found("x", 3), found("y", 3)},
-					counters: []answer{found("15", 21)},
-					journals: map[int]answer{1: found("v", 20), 2: missing},
-					deleted:  []answer{missing},
+					ring:     []linear.Answer{found("x", 3), found("y", 3)},
+					counters: []linear.Answer{found("15", 21)},
+					journals: map[int]linear.Answer{1: found("v", 20), 2: missing},
+					deleted:  []linear.Answer{missing},
 				},
 			}
 			test.spoil(&s)
@@ -97,7 +99,7 @@ func TestNumbers(t *testing.T) {
 		{"a token that is not larger", false, func(n *numbers) error { return n.noteToken(49, "k", "w") }},
 		{"a token of two exchanged keys", true, func(n *numbers) error { return n.noteToken(50, "other", "w") }},
 		{"a token of more keys than a group has", false, func(n *numbers) (err error) {
-			for i := range groupSize {
+			for i := range linear.GroupSize {
 				err = errors.Join(err, n.noteToken(50, fmt.Sprint("other", i), "w"))
 			}
 			return err

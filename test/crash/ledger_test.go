@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil/linear"
 )
 
 // A ledger is one directory and the servers that live in it one after the
@@ -21,7 +22,7 @@ type ledger struct {
 	numbers *numbers
 	ring    map[string]bool
 	sums    [counterKeys]uint64 // as they were read last
-	deleted []operation         // reads of what was deleted last
+	deleted []linear.Op         // reads of what was deleted last
 	figures
 	kept, lost int // insertions that were acknowledged
 }
@@ -87,16 +88,16 @@ func (l *ledger) open() error {
 		return err
 	}
 	defer line.hangUp()
-	var ops []operation
+	var ops []linear.Op
 	for key := range ringKeys {
 		value := fmt.Sprintf("ring %d*%d;", key, 1000*key)
 		l.ring[value] = true
-		ops = append(ops, operation{verb: askSet, meta: true, group: ringGroup, key: key, value: value, flags: uint32(key)})
+		ops = append(ops, linear.Op{Verb: linear.Store, Dialect: linear.Meta, Group: ringGroup, Key: key, Value: value, Flags: uint32(key)})
 	}
 	for key := range counterKeys {
-		ops = append(ops, operation{verb: askSet, meta: true, group: counterGroup, key: key, value: "0"})
+		ops = append(ops, linear.Op{Verb: linear.Store, Dialect: linear.Meta, Group: counterGroup, Key: key, Value: "0"})
 	}
-	_, err = line.askBurst(ops, func(operation, answer) {})
+	_, err = line.askBurst(ops, func(linear.Op, linear.Answer) {})
 	return err
 }
 
@@ -129,7 +130,7 @@ func (l *ledger) load() (sent [][]entry, err error) {
 	time.Sleep(time.Duration(l.rng.IntN(3000)) * time.Microsecond) // the moment is to be a random one
 	l.child.kill()
 	for range all {
-		if err := <-done; errors.Is(err, errUnexpected) {
+		if err := <-done; errors.Is(err, linear.ErrUnexpected) {
 			return nil, err
 		}
 	}
@@ -166,16 +167,16 @@ func (l *ledger) audit(sent [][]entry, lossy bool) error {
 		return err
 	}
 	for key, got := range s.counters {
-		fmt.Sscan(*got.value, &l.sums[key])
+		fmt.Sscan(*got.Value, &l.sums[key])
 	}
 	for _, of := range sent {
 		for _, e := range of {
 			switch {
-			case e.got.unknown:
+			case e.got.Unknown:
 				l.pending++
-			case e.op.verb == askSet && s.journals[e.op.key].status == isDone:
+			case e.op.Verb == linear.Store && s.journals[e.op.Key].Status == linear.Done:
 				l.kept++
-			case e.op.verb == askSet:
+			case e.op.Verb == linear.Store:
 				l.lost++
 			}
 		}
@@ -186,18 +187,20 @@ func (l *ledger) audit(sent [][]entry, lossy bool) error {
 
 // survey reads all that the server holds.
 func (l *ledger) survey(line *line, sent [][]entry) (s survey, err error) {
-	read := func(group, key int) operation { return operation{verb: askGet, meta: true, group: group, key: key} }
-	keys := func(group, n int) (ops []operation) {
+	read := func(group, key int) linear.Op {
+		return linear.Op{Verb: linear.Get, Dialect: linear.Meta, Group: group, Key: key}
+	}
+	keys := func(group, n int) (ops []linear.Op) {
 		for key := range n {
 			ops = append(ops, read(group, key))
 		}
 		return ops
 	}
-	var journals []operation
+	var journals []linear.Op
 	for _, of := range sent {
 		for _, e := range of {
-			if e.op.verb == askSet {
-				journals = append(journals, read(e.op.group, e.op.key))
+			if e.op.Verb == linear.Store {
+				journals = append(journals, read(e.op.Group, e.op.Key))
 			}
 		}
 	}
@@ -205,28 +208,28 @@ func (l *ledger) survey(line *line, sent [][]entry) (s survey, err error) {
 	counters, err2 := l.read(line, keys(counterGroup, counterKeys))
 	deleted, err3 := l.read(line, l.deleted)
 	found, err4 := l.read(line, journals)
-	s = survey{ring: ring, counters: counters, deleted: deleted, journals: map[int]answer{}}
+	s = survey{ring: ring, counters: counters, deleted: deleted, journals: map[int]linear.Answer{}}
 	for i, got := range found {
-		s.journals[journals[i].key] = got
+		s.journals[journals[i].Key] = got
 	}
 	return s, errors.Join(err1, err2, err3, err4)
 }
 
 // read reads keys on both listeners and notes their numbers.
-func (l *ledger) read(line *line, ops []operation) (all []answer, err error) {
+func (l *ledger) read(line *line, ops []linear.Op) (all []linear.Answer, err error) {
 	for some := range slices.Chunk(ops, burst) {
-		note := func(op operation, got answer) { err = errors.Join(err, l.numbers.note(op, got)) }
+		note := func(op linear.Op, got linear.Answer) { err = errors.Join(err, l.numbers.note(op, got)) }
 		answers, err1 := line.askBurst(some, note)
 		onWeensy := slices.Clone(some)
 		for i := range onWeensy {
-			onWeensy[i].onWeensy = true
+			onWeensy[i].Dialect = linear.Weensy
 		}
 		named, err2 := line.askBurst(onWeensy, note)
 		if err = errors.Join(err, err1, err2); err != nil {
 			return nil, err
 		}
 		for i, got := range answers {
-			if got.status != named[i].status {
+			if got.Status != named[i].Status {
 				return nil, fmt.Errorf("%w: the listeners disagree on %v: %v and %v", errAudit, some[i], got, named[i])
 			}
 		}
@@ -243,17 +246,17 @@ func (l *ledger) clear(sent [][]entry) error {
 	}
 	defer line.hangUp()
 	l.deleted = nil
-	var removes []operation
+	var removes []linear.Op
 	for _, of := range sent {
 		for _, e := range of {
-			if e.op.verb == askSet {
-				removes = append(removes, operation{verb: askRemove, onWeensy: true, group: e.op.group, key: e.op.key})
-				l.deleted = append(l.deleted, operation{verb: askGet, meta: true, group: e.op.group, key: e.op.key})
+			if e.op.Verb == linear.Store {
+				removes = append(removes, linear.Op{Verb: linear.Remove, Dialect: linear.Weensy, Group: e.op.Group, Key: e.op.Key})
+				l.deleted = append(l.deleted, linear.Op{Verb: linear.Get, Dialect: linear.Meta, Group: e.op.Group, Key: e.op.Key})
 			}
 		}
 	}
 	for some := range slices.Chunk(removes, burst) {
-		if _, err := line.askBurst(some, func(operation, answer) {}); err != nil {
+		if _, err := line.askBurst(some, func(linear.Op, linear.Answer) {}); err != nil {
 			return err
 		}
 	}
@@ -288,9 +291,9 @@ func (l *ledger) mark() (id, token uint64, err error) {
 		return 0, 0, err
 	}
 	defer line.hangUp()
-	set := operation{verb: askSet, onWeensy: true, group: markGroup, key: int(authored.Add(1)), value: "mark"}
-	get := operation{verb: askGet, group: markGroup, key: set.key}
+	set := linear.Op{Verb: linear.Store, Dialect: linear.Weensy, Group: markGroup, Key: int(authored.Add(1)), Value: "mark"}
+	get := linear.Op{Verb: linear.Get, Group: markGroup, Key: set.Key, ShowToken: true}
 	named, err1 := line.ask(set)
 	seen, err2 := line.ask(get)
-	return named.id, seen.token, errors.Join(err1, err2, l.numbers.note(set, named), l.numbers.note(get, seen))
+	return named.ID, seen.Token, errors.Join(err1, err2, l.numbers.note(set, named), l.numbers.note(get, seen))
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"weensydb/internal/testutil/linear"
 )
 
 var errLocks = errors.New("locks")
@@ -175,10 +177,10 @@ func (r lockRequest) understand(reply string, sent int64) (got lockReply, err er
 	case r.verb == doRenew:
 		_, err = fmt.Sscanf(reply, "RENEWED %d", &left)
 	case reply != "UNLOCKED":
-		err = errUnexpected
+		err = linear.ErrUnexpected
 	}
 	if err != nil {
-		return got, fmt.Errorf("%+v: %w: %q", r, errors.Join(errUnexpected, err), reply)
+		return got, fmt.Errorf("%+v: %w: %q", r, errors.Join(linear.ErrUnexpected, err), reply)
 	}
 	got.until = sent + (waited+left)*int64(time.Millisecond)
 	return got, nil
@@ -205,7 +207,7 @@ func (c *lockClient) write(name int, fence uint64) error {
 	case got.refused:
 		c.load.refused.Add(1)
 	case err == nil && !strings.HasPrefix(reply, "STORED "):
-		return fmt.Errorf("%+v: %w: %q", r, errUnexpected, reply)
+		return fmt.Errorf("%+v: %w: %q", r, linear.ErrUnexpected, reply)
 	}
 	c.add(r, call, &got)
 	return nil
@@ -228,7 +230,7 @@ func (c *lockClient) read() error {
 	}
 	var got lockReply
 	if _, err := fmt.Sscan(reply, &got.value); err != nil {
-		return fmt.Errorf("%w: %q", errUnexpected, reply)
+		return fmt.Errorf("%w: %q", linear.ErrUnexpected, reply)
 	}
 	c.rest(1) // END
 	c.add(lockRequest{verb: doRead}, call, &got)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"weensydb/internal/testutil/linear"
 )
 
 // The sequential specification of locks: two of them, and an item that their holders
@@ -153,7 +155,7 @@ func expiries(entries []porcupine.Operation) (over []porcupine.Operation) {
 // checkLocks returns an error unless the model explains the history.
 func checkLocks(entries []porcupine.Operation) error {
 	all := append(slices.Clone(entries), expiries(entries)...)
-	result := porcupine.CheckOperationsTimeout(lockModel, all, checkLimit)
+	result := porcupine.CheckOperationsTimeout(lockModel, all, linear.CheckLimit)
 	if result == porcupine.Ok {
 		return nil
 	}

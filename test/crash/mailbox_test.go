@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil/linear"
 )
 
 // An office is clients that send messages, and clients that do what the messages ask
@@ -37,7 +39,7 @@ func (o *office) send(c *caller) error {
 				reply, err = c.ask(request, 1)
 			}
 			if !strings.HasPrefix(reply, "SENT #") {
-				return fmt.Errorf("%w: %q (%w)", errUnexpected, reply, err)
+				return fmt.Errorf("%w: %q (%w)", linear.ErrUnexpected, reply, err)
 			}
 		}
 	}
@@ -56,7 +58,7 @@ func (o *office) work(c *caller) error {
 		if n, _ := fmt.Sscanf(reply, "MESSAGE tasks %d #%d %d", &length, &number, &token); n == 3 {
 			_, err = c.rest(1)
 		} else if errors.Is(err, errSilent) || err == nil && reply != "EMPTY" {
-			return fmt.Errorf("%w: %q (%w)", errUnexpected, reply, err)
+			return fmt.Errorf("%w: %q (%w)", linear.ErrUnexpected, reply, err)
 		} else {
 			continue
 		}

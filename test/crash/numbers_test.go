@@ -3,6 +3,8 @@ package crash_test
 import (
 	"errors"
 	"fmt"
+
+	"weensydb/internal/testutil/linear"
 )
 
 // errNumber is an ID or a token that cannot be.
@@ -62,7 +64,7 @@ func (n *numbers) noteToken(token uint64, key, value string) error {
 		return fmt.Errorf("%w: token %d was of %s = %s and is now of %s", errNumber, token, key, before, value)
 	}
 	values[key] = value
-	if len(values) > groupSize {
+	if len(values) > linear.GroupSize {
 		return fmt.Errorf("%w: token %d belongs to more keys than a transaction has: %v", errNumber, token, values)
 	}
 	n.maxTok = max(n.maxTok, token)
@@ -70,18 +72,25 @@ func (n *numbers) noteToken(token uint64, key, value string) error {
 }
 
 // note notes what an answer shows.
-func (n *numbers) note(op operation, got answer) error { return op.single(got, n.noteSingle) }
+func (n *numbers) note(op linear.Op, got linear.Answer) error {
+	for op, got := range op.Replies(got) {
+		if err := n.noteSingle(op, got); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
-func (n *numbers) noteSingle(op operation, got answer) error {
-	if err := n.noteID(got.id, op.keyName()); err != nil {
+func (n *numbers) noteSingle(op linear.Op, got linear.Answer) error {
+	if err := n.noteID(got.ID, op.KeyName()); err != nil {
 		return err
 	}
-	if err := n.noteID(got.otherID, keyName(op.group, op.other)); err != nil {
+	if err := n.noteID(got.OtherID, linear.KeyName(op.Group, op.Other)); err != nil {
 		return err
 	}
-	value := op.value
-	if got.value != nil {
-		value = *got.value
+	value := op.Value
+	if got.Value != nil {
+		value = *got.Value
 	}
-	return n.noteToken(got.token, op.keyName(), value)
+	return n.noteToken(got.Token, op.KeyName(), value)
 }

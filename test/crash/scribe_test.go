@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
+
+	"weensydb/internal/testutil/linear"
 )
 
 // The keys of the ledger, by groups.
@@ -21,8 +23,8 @@ const burst = 16
 
 // An entry is a request and its reply, which may be unknown.
 type entry struct {
-	op  operation
-	got answer
+	op  linear.Op
+	got linear.Answer
 }
 
 // A scribe sends requests in bursts, now to the one listener and now to the
@@ -47,9 +49,9 @@ type tally struct {
 func (s *scribe) run() error {
 	defer s.line.hangUp()
 	for {
-		answers, err := s.line.askBurst(s.compose(), func(op operation, got answer) {
+		answers, err := s.line.askBurst(s.compose(), func(op linear.Op, got linear.Answer) {
 			s.sent = append(s.sent, entry{op, got})
-			if !got.unknown && s.tally.replies.Add(1) == s.tally.enough {
+			if !got.Unknown && s.tally.replies.Add(1) == s.tally.enough {
 				close(s.tally.reached)
 			}
 		})
@@ -57,8 +59,8 @@ func (s *scribe) run() error {
 			return err
 		}
 		for _, got := range answers {
-			if got.status != isDone {
-				return fmt.Errorf("%w: %v", errUnexpected, got)
+			if got.Status != linear.Done {
+				return fmt.Errorf("%w: %v", linear.ErrUnexpected, got)
 			}
 		}
 	}
@@ -66,18 +68,18 @@ func (s *scribe) run() error {
 
 // askBurst sends requests, all to one listener, and then reads the replies.
 // Those that do not come are unknown.
-func (l *line) askBurst(ops []operation, each func(operation, answer)) (answers []answer, err error) {
+func (l *line) askBurst(ops []linear.Op, each func(linear.Op, linear.Answer)) (answers []linear.Answer, err error) {
 	requests := ""
 	for _, op := range ops {
-		requests += op.encode()
+		requests += op.Encode()
 	}
 	c := l.conn(ops[0])
 	_, err = c.Write([]byte(requests))
 	for _, op := range ops {
-		got := answer{unknown: true}
+		got := linear.Answer{Unknown: true}
 		if err == nil {
-			if got, err = op.readAnswer(c.in); err != nil {
-				got = answer{unknown: true}
+			if got, err = op.ReadAnswer(c.in); err != nil {
+				got = linear.Answer{Unknown: true}
 			}
 		}
 		each(op, got)
@@ -87,19 +89,19 @@ func (l *line) askBurst(ops []operation, each func(operation, answer)) (answers 
 }
 
 // compose makes up a burst.
-func (s *scribe) compose() (ops []operation) {
+func (s *scribe) compose() (ops []linear.Op) {
 	onWeensy, kind := s.rng.IntN(2) == 0, s.rng.IntN(3)
 	for range 1 + s.rng.IntN(burst) {
-		op := operation{onWeensy: onWeensy, meta: true}
+		op := linear.Op{Dialect: dialect(onWeensy, kind != 1)}
 		switch {
 		case kind == 0 && !onWeensy:
-			op.verb, op.group, op.key, op.delta = askCount, counterGroup, s.rng.IntN(counterKeys), 1+s.rng.Uint64N(9)
-			op.meta = s.rng.IntN(2) == 0
+			op.Verb, op.Group, op.Key, op.Delta = linear.Count, counterGroup, s.rng.IntN(counterKeys), 1+s.rng.Uint64N(9)
+			op.Dialect = dialect(false, s.rng.IntN(2) == 0)
 		case kind == 1:
-			op.verb, op.group, op.key, op.other = askExch, ringGroup, s.rng.IntN(ringKeys), s.rng.IntN(ringKeys)
+			op.Verb, op.Group, op.Key, op.Other = linear.Exch, ringGroup, s.rng.IntN(ringKeys), s.rng.IntN(ringKeys)
 		default:
 			n := int(authored.Add(1))
-			op.verb, op.group, op.key, op.value = askSet, s.author, n, s.value(n)
+			op.Verb, op.Group, op.Key, op.Value = linear.Store, s.author, n, s.value(n)
 		}
 		ops = append(ops, op)
 	}

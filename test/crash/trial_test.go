@@ -4,9 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil/linear"
 )
 
 // livesPerHistory bounds the histories.
@@ -24,7 +25,7 @@ type trial struct {
 	end     func(*child, *load) error // ends every life; nil: SIGKILL, mostly
 
 	child   *child
-	history *history
+	history *linear.History
 	noted   int // entries of history that are in numbers
 	numbers *numbers
 	figures
@@ -56,10 +57,10 @@ func (tr *trial) run(t *testing.T, ends int) error {
 		}
 	}()
 	tr.numbers = newNumbers()
-	tr.begin(make([]groupState, len(groups)))
+	tr.begin(make([]linear.Group, len(groups)))
 	_, err := tr.start()
 	for life := 1; err == nil && tr.kills < ends && (tr.end == nil || life <= ends); life++ {
-		var held []groupState
+		var held []linear.Group
 		if held, err = tr.live(); err == nil && life%livesPerHistory == 0 {
 			err = tr.check()
 			tr.begin(held)
@@ -69,17 +70,17 @@ func (tr *trial) run(t *testing.T, ends int) error {
 }
 
 // begin begins a history with what the server holds.
-func (tr *trial) begin(held []groupState) { tr.history, tr.noted = newHistory(held), 0 }
+func (tr *trial) begin(held []linear.Group) { tr.history, tr.noted = linear.NewHistory(held), 0 }
 
 // check checks the history.
 func (tr *trial) check() error {
 	defer func(start time.Time) { tr.checking += time.Since(start) }(time.Now())
-	tr.longest = max(tr.longest, len(tr.history.entries))
-	return tr.history.check()
+	tr.longest = max(tr.longest, tr.history.Len())
+	return tr.history.Check()
 }
 
 // live puts load on the server until it ends, and starts another.
-func (tr *trial) live() (held []groupState, err error) {
+func (tr *trial) live() (held []linear.Group, err error) {
 	began := time.Now()
 	l, err := startLoad(tr.history, tr.child.addresses, tr.rng, 1+tr.rng.Int64N(mostReplies), tr.lie)
 	if err != nil {
@@ -100,13 +101,13 @@ func (tr *trial) live() (held []groupState, err error) {
 		return nil, err
 	}
 	for range loadClients {
-		if err := <-l.done; errors.Is(err, errUnexpected) {
+		if err := <-l.done; errors.Is(err, linear.ErrUnexpected) {
 			return nil, err
 		}
 	}
 	tr.loading += time.Since(began)
 	tr.replies += int(l.replies.Load())
-	tr.pending += tr.history.dead()
+	tr.pending += tr.history.Crashed()
 	if err := tr.note(); err != nil {
 		return nil, err
 	}
@@ -134,7 +135,7 @@ func (tr *trial) stop(c *child, _ *load) error {
 
 // start starts a server, perhaps after some that were killed while they
 // started, and reads all that it holds.
-func (tr *trial) start() (held []groupState, err error) {
+func (tr *trial) start() (held []linear.Group, err error) {
 	began := time.Now()
 	for tr.end == nil && tr.rng.IntN(4) == 0 {
 		c, err := spawn(tr.orders)
@@ -157,51 +158,45 @@ func (tr *trial) start() (held []groupState, err error) {
 	}
 	tr.numbers.known()
 	for group := range held { // a new number is larger than all that were ever seen
-		for key := range held[group] {
-			it := &held[group][key]
-			it.id.floor, it.token.floor = tr.numbers.maxID, tr.numbers.maxTok
-		}
+		held[group].SetFloors(tr.numbers.maxID, tr.numbers.maxTok)
 	}
 	return held, err
 }
 
 // read reads every key on both listeners, as a client of the history that is
 // alone with the server.
-func (tr *trial) read() ([]groupState, error) {
+func (tr *trial) read() ([]linear.Group, error) {
 	line, err := tr.child.dial()
 	if err != nil {
 		return nil, err
 	}
 	defer line.hangUp()
-	id := tr.history.newClient()
-	ask := func(op operation) (answer, error) {
-		call := tr.history.now()
+	id := tr.history.NewClient()
+	ask := func(op linear.Op) (linear.Answer, error) {
+		call := tr.history.Now()
 		got, err := line.ask(op)
 		if err == nil {
-			tr.history.add(id, op, call, got)
+			tr.history.Add(id, op, call, got)
 		}
 		return got, err
 	}
-	held := make([]groupState, len(groups))
+	held := make([]linear.Group, len(groups))
 	for group, kind := range groups {
 		for key := range kind.keys {
-			op := operation{verb: askGet, meta: true, group: group, key: key}
+			op := linear.Op{Verb: linear.Get, Dialect: linear.Meta, Group: group, Key: key}
 			whole, err := ask(op)
 			if err != nil {
 				return nil, err
 			}
-			op.onWeensy = true
+			op.Dialect = linear.Weensy
 			named, err := ask(op)
 			if err != nil {
 				return nil, err
 			}
-			if whole.status != isDone || named.status != isDone {
+			if whole.Status != linear.Done || named.Status != linear.Done {
 				continue // that both say so is for the checker
 			}
-			held[group][key] = item{
-				there: true, value: *whole.value, flags: *whole.flags, life: *whole.life,
-				id: number{value: named.id}, token: number{value: whole.token},
-			}
+			held[group].Restore(key, whole, named)
 		}
 	}
 	return held, nil
@@ -209,11 +204,10 @@ func (tr *trial) read() ([]groupState, error) {
 
 // note tells numbers of what the history shows.
 func (tr *trial) note() error {
-	for _, e := range slices.Clip(tr.history.entries[tr.noted:]) {
-		if err := tr.numbers.note(e.Input.(operation), e.Output.(answer)); err != nil {
+	for ; tr.noted < tr.history.Len(); tr.noted++ {
+		if err := tr.numbers.note(tr.history.At(tr.noted)); err != nil {
 			return err
 		}
-		tr.noted++
 	}
 	return nil
 }

@@ -64,8 +64,7 @@ var libraryImports = map[string]room{
 			"weensydb/lock":      "what it asks of locks and mailboxes",
 		},
 		tests: why{
-			"weensydb":                                "system tests open the whole database",
-			"github.com/anishathalye/porcupine":       "checks histories for linearizability",
+			"weensydb": "system tests open the whole database",
 			"github.com/bradfitz/gomemcache/memcache": "a client that people use",
 			"go.uber.org/goleak":                      "no goroutine stays behind",
 		},

@@ -60,6 +60,9 @@ var toolImports = map[string]room{
 	"internal/testutil": { // all tests may import it
 		imports: why{"weensydb/internal/freeport": "ports for tests"},
 	},
+	"internal/testutil/linear": {
+		imports: why{"github.com/anishathalye/porcupine": "searches for a linearization"},
+	},
 	"test/report": {},
 	"test/compat": {
 		tests: why{

@@ -1,63 +1,61 @@
-package server_test
+package linear
 
 import (
 	"bufio"
 	"errors"
 	"strings"
 	"testing"
-
-	"github.com/anishathalye/porcupine"
 )
 
 // An episode is one request of a history made by hand, and the time that it
 // took. A reply of "" was lost.
 type episode struct {
 	call, back int64
-	op         operation
+	op         Op
 	reply      string
 }
 
 // after is an episode that follows all before it.
-func after(op operation, reply string) episode { return episode{op: op, reply: reply} }
+func after(op Op, reply string) episode { return episode{op: op, reply: reply} }
 
 // during is one that is under way from call to back.
-func during(call, back int64, op operation, reply string) episode {
+func during(call, back int64, op Op, reply string) episode {
 	return episode{call: call, back: back, op: op, reply: reply}
 }
 
 // duringTransaction is during for a transaction.
-func duringTransaction(call, back int64, reply string, parts ...operation) episode {
+func duringTransaction(call, back int64, reply string, parts ...Op) episode {
 	op, reply := opTransact(reply, parts...)
 	return during(call, back, op, reply)
 }
 
-func opSet(key int, value string) operation {
-	return operation{verb: askStore, dialect: inWeensy, mode: 'S', key: key, value: value}
+func opSet(key int, value string) Op {
+	return Op{Verb: Store, Dialect: Weensy, Key: key, Value: value}
 }
 
-func opMetaSet(key int, value string) operation {
-	return operation{verb: askStore, dialect: inMeta, mode: 'S', key: key, value: value}
+func opMetaSet(key int, value string) Op {
+	return Op{Verb: Store, Dialect: Meta, Key: key, Value: value}
 }
 
-func opGet(key int) operation { return operation{verb: askGet, dialect: inWeensy, key: key} }
+func opGet(key int) Op { return Op{Verb: Get, Dialect: Weensy, Key: key} }
 
-func opGets(key int) operation {
-	return operation{verb: askGet, dialect: inClassic, key: key, showToken: true}
+func opGets(key int) Op {
+	return Op{Verb: Get, Dialect: Classic, Key: key, ShowToken: true}
 }
 
-func opDelete(key int) operation { return operation{verb: askRemove, dialect: inWeensy, key: key} }
+func opDelete(key int) Op { return Op{Verb: Remove, Dialect: Weensy, Key: key} }
 
-func opIncr(delta uint64) operation {
-	return operation{verb: askCount, dialect: inClassic, delta: delta}
+func opIncr(delta uint64) Op {
+	return Op{Verb: Count, Dialect: Classic, Delta: delta}
 }
 
-func opExch(key, other int) operation {
-	return operation{verb: askExch, dialect: inWeensy, key: key, other: other}
+func opExch(key, other int) Op {
+	return Op{Verb: Exch, Dialect: Weensy, Key: key, Other: other}
 }
 
 // opTransact is a transaction with what commit is answered.
-func opTransact(reply string, parts ...operation) (operation, string) {
-	return operation{verb: askTransact, parts: &parts}, "OK\r\n" + strings.Repeat("QUEUED\r\n", len(parts)) + reply
+func opTransact(reply string, parts ...Op) (Op, string) {
+	return Op{Verb: Transact, Parts: &parts}, "OK\r\n" + strings.Repeat("QUEUED\r\n", len(parts)) + reply
 }
 
 const miss = "END\r\n"
@@ -178,12 +176,12 @@ func TestModel(t *testing.T) {
 		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			var found *violation
-			err := play(t, append(initial[:2:2], test.episodes...)).check()
+			var found *Violation
+			err := play(t, append(initial[:2:2], test.episodes...)).Check()
 			switch {
 			case test.legal && err != nil:
 				t.Error(err)
-			case !test.legal && (err == nil || errors.As(err, &found) && found.result != porcupine.Illegal):
+			case !test.legal && (err == nil || errors.As(err, &found) && found.Undecided()):
 				t.Errorf("want a violation, got %v", err)
 			}
 		})
@@ -192,8 +190,8 @@ func TestModel(t *testing.T) {
 
 // play makes a history of the episodes. Those without a time follow one another,
 // episode i at 100 i; the times of the others count from 200, when both keys are set.
-func play(t *testing.T, episodes []episode) *history {
-	h := &history{}
+func play(t *testing.T, episodes []episode) *History {
+	h := NewHistory(make([]Group, 1))
 	for i, e := range episodes {
 		call, back := 200+e.call, e.back
 		switch back {
@@ -203,14 +201,39 @@ func play(t *testing.T, episodes []episode) *history {
 		default:
 			back += 200
 		}
-		got := answer{unknown: e.reply == ""}
-		if !got.unknown {
-			var err error
-			if got, err = e.op.readAnswer(bufio.NewReader(strings.NewReader(e.reply))); err != nil {
-				t.Fatal(err)
-			}
-		}
-		h.add(i, e.op, call, got, back)
+		h.add(i, e.op, call, parse(t, e.op, e.reply), back)
 	}
 	return h
+}
+
+// parse reads a reply. One that is empty was lost.
+func parse(t *testing.T, op Op, reply string) Answer {
+	if reply == "" {
+		return Answer{Unknown: true}
+	}
+	got, err := op.ReadAnswer(bufio.NewReader(strings.NewReader(reply)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return got
+}
+
+// TestTruncatedReplies: a reply that a crash cuts off is a connection error, so that
+// crash tests can tell it from a wrong reply.
+func TestTruncatedReplies(t *testing.T) {
+	op, reply := opTransact("VALUE g0k0 0 1 7\r\na\r\nEND\r\nHD c8 kg0k1\r\nCOMMITTED #9\r\n", opGets(0), opMetaSet(1, "b"))
+	read := func(reply string) error {
+		_, err := op.ReadAnswer(bufio.NewReader(strings.NewReader(reply)))
+		return err
+	}
+	for n := range len(reply) {
+		if err := read(reply[:n]); err == nil || errors.Is(err, ErrUnexpected) {
+			t.Errorf("%q: got %v, want a connection error", reply[:n], err)
+		}
+	}
+	for right, wrong := range map[string]string{"OK": "QUEUED", " 1 7": " x 7", " 7": " 0", "END": "EN", "c8": "c", "#9": "9"} {
+		if err := read(strings.Replace(reply, right, wrong, 1)); !errors.Is(err, ErrUnexpected) {
+			t.Errorf("%q for %q: got %v, want ErrUnexpected", wrong, right, err)
+		}
+	}
 }

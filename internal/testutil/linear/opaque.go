@@ -1,8 +1,8 @@
-package server_test
+package linear
 
-// clientTokens is where the CAS tokens that clients choose (meta flag E) start;
+// ClientTokens is where the CAS tokens that clients choose (meta flag E) start;
 // the server's own stay far below, so that the two cannot meet.
-const clientTokens = 1 << 60
+const ClientTokens = 1 << 60
 
 // An opaque is a number of the server's choice, of which a new one is larger
 // than all before it.
@@ -15,7 +15,7 @@ type opaque struct {
 // fresh is the opaque number after the server chose a new one.
 func (o opaque) fresh() opaque {
 	floor := o.floor
-	if o.known && o.value < clientTokens {
+	if o.known && o.value < ClientTokens {
 		floor = max(floor, o.value)
 	}
 	return opaque{floor: floor}
@@ -26,7 +26,7 @@ func (o opaque) learn(v uint64) (opaque, bool) {
 	switch {
 	case o.known:
 		return o, o.value == v
-	case v > o.floor && v < clientTokens:
+	case v > o.floor && v < ClientTokens:
 		return opaque{known: true, value: v, floor: o.floor}, true
 	}
 	return o, false

@@ -50,7 +50,7 @@ func contests() []contest {
 
 func weensyAlways() rival.Rival { return programs.Weensy("weensydb always", "--durability", "always") }
 func weensyNone() rival.Rival   { return programs.Weensy("weensydb none", "--durability", "none") }
-func redisMemory() rival.Rival  { return programs.RedisServer("redis without a file") }
+func redisMemory() rival.Rival  { return programs.RedisServer("redis without persistence") }
 func redisSyncing(when string) rival.Rival {
 	return programs.RedisServer("redis "+when, "--appendonly", "yes", "--appendfsync", when, "--auto-aof-rewrite-percentage", "0")
 }
@@ -131,11 +131,11 @@ func (c contest) print(results [][]result) {
 		{"operations/s", func(r result) float64 { return r.Rate }, 0},
 		{"p50, ms", func(r result) float64 { return r.Latency.P50 / 1e3 }, 2},
 		{"p99, ms", func(r result) float64 { return r.Latency.P99 / 1e3 }, 2},
-		{"server, µs", func(r result) float64 { return r.ServerCPU }, 2},
-		{"generator, µs", func(r result) float64 { return r.OwnCPU }, 2},
-		{"others, %", func(r result) float64 { return r.others }, 1},
-		{"slow disk, µs", func(r result) float64 { return r.disk }, 2},
-		{"operations a sync", func(r result) float64 { return r.perSync }, 1},
+		{"server CPU, µs", func(r result) float64 { return r.ServerCPU }, 2},
+		{"generator CPU, µs", func(r result) float64 { return r.OwnCPU }, 2},
+		{"other processes, % CPU", func(r result) float64 { return r.others }, 1},
+		{"slow disk CPU, µs", func(r result) float64 { return r.disk }, 2},
+		{"operations per fsync", func(r result) float64 { return r.perSync }, 1},
 	}
 	if !c.slow {
 		columns = columns[:len(columns)-2]
@@ -161,10 +161,10 @@ func (c contest) print(results [][]result) {
 		}
 		fmt.Println(strings.Join(cells, " | "), "|")
 	}
-	fmt.Println("\n| ratio | operations/s | p99 | server's time |\n|---|---|---|---|")
+	fmt.Println("\n| ratio | throughput | p99 | server CPU time |\n|---|---|---|---|")
 	for _, pair := range c.against {
 		a, b := pair[0], pair[1]
-		fmt.Printf("| %s to %s", c.rivals[a].Name, c.rivals[b].Name)
+		fmt.Printf("| %s / %s", c.rivals[a].Name, c.rivals[b].Name)
 		for _, j := range []int{0, 2, 3} {
 			fmt.Printf(" | %s", samples[a][j].Ratios(samples[b][j]).Show(2))
 		}

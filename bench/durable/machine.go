@@ -29,7 +29,7 @@ func heading(dir string) (string, error) {
 	var b strings.Builder
 	fmt.Fprintf(&b, "```\n$ cd bench && go run ./durable %s\n```\n\n", rival.Command(os.Args[1:]...))
 	fmt.Fprintf(&b, "%s, %s; write and fdatasync of 4 KiB: %.2f ms.\n%s.\n", rival.Machine(), kind, ms(took), programs.Versions())
-	fmt.Fprintf(&b, "%d connections, values of %d bytes, %s keys; %d rounds of %v, %v of warm-up each; median (least to most). Processor time is that of one operation.\n",
+	fmt.Fprintf(&b, "%d connections, values of %d bytes, %s keys; %d rounds of %v, %v of warm-up each; median (minimum to maximum). CPU time is per operation.\n",
 		*connections, *size, load.Number(float64(*keys), 0), *rounds, *length, *warm)
 	return b.String(), nil
 }
@@ -47,7 +47,7 @@ func slowHeading(dir string) (string, error) {
 			return "", err
 		}
 	}
-	return fmt.Sprintf("Slow syncs: a FUSE file system over the same disk. Write and fdatasync of 4 KiB: %.2f ms below it, %.2f ms through it without a wait, %.2f ms with the wait until %v have passed.\n",
+	return fmt.Sprintf("Slow fsync: a FUSE file system on the same disk. Write and fdatasync of 4 KiB: %.2f ms directly, %.2f ms through FUSE, %.2f ms when delayed to %v.\n",
 		ms(below), ms(took[0]), ms(took[1]), *syncTime), nil
 }
 
@@ -80,7 +80,7 @@ func fileSystem(dir string) (string, error) {
 	}
 	switch name, ok := names[int64(s.Type)]; {
 	case s.Type == unix.TMPFS_MAGIC || s.Type == unix.RAMFS_MAGIC:
-		return "", fmt.Errorf("%s is in memory, where a sync costs nothing; give a folder on a disk with -dir", dir)
+		return "", fmt.Errorf("%s is in memory, where fsync costs nothing; use -dir to choose a directory on a disk", dir)
 	case name == "ext4" && !hasJournal(dir):
 		return "ext4 without a journal", nil
 	case ok:

@@ -29,22 +29,22 @@ import (
 )
 
 var (
-	within      = flag.String("dir", ".", "keep the data in a new folder in this `folder`; not in memory")
-	rounds      = flag.Int("rounds", 7, "how often each server takes its turn")
-	length      = flag.Duration("time", 3*time.Second, "how long it is measured each time")
-	warm        = flag.Duration("warm", time.Second, "how long the load is on before that")
-	only        = flag.String("only", "", "play only the contests whose name contains this: Sets, Sets with slow syncs, Gets, Recovery, Snapshots")
-	connections = flag.Int("connections", 50, "clients at a time")
-	pipelines   = flag.String("pipelines", "1,16", "how many requests a client sends before it waits; a `list`")
-	keys        = flag.Int("keys", 100_000, "how many keys there are")
-	size        = flag.Int("size", 100, "of a value, in bytes")
-	threads     = flag.Int("threads", 1, "of the generator")
-	seed        = flag.Uint64("seed", 1, "of the keys that are asked for")
-	syncTime    = flag.Duration("sync", 5*time.Millisecond, "what a slow sync takes; 0 leaves that contest out")
-	recoverN    = flag.Int("recover", 1_000_000, "how many items of 1,000 bytes are recovered; 0 leaves that out")
-	snapshotN   = flag.Int("snapshot", 1_000_000, "how many items of 1,000 bytes a snapshot is taken of; 0 leaves that out")
+	within      = flag.String("dir", ".", "create the data directory in this `directory`, which must be on a disk")
+	rounds      = flag.Int("rounds", 7, "number of rounds per server")
+	length      = flag.Duration("time", 3*time.Second, "measurement time per round")
+	warm        = flag.Duration("warm", time.Second, "warm-up time per round")
+	only        = flag.String("only", "", "run only the benchmarks whose name contains this: Sets, Sets with slow syncs, Gets, Recovery, Snapshots")
+	connections = flag.Int("connections", 50, "number of concurrent clients")
+	pipelines   = flag.String("pipelines", "1,16", "comma-separated `list` of pipeline depths")
+	keys        = flag.Int("keys", 100_000, "number of keys")
+	size        = flag.Int("size", 100, "value size in bytes")
+	threads     = flag.Int("threads", 1, "number of load generator threads")
+	seed        = flag.Uint64("seed", 1, "random seed for choosing keys")
+	syncTime    = flag.Duration("sync", 5*time.Millisecond, "duration of a slow fsync; 0 skips that benchmark")
+	recoverN    = flag.Int("recover", 1_000_000, "number of 1,000-byte items to recover; 0 skips that benchmark")
+	snapshotN   = flag.Int("snapshot", 1_000_000, "number of 1,000-byte items in a snapshot; 0 skips that benchmark")
 	saverName   = flag.String("saver", "", "take snapshots only with the servers whose name contains this")
-	rate        = flag.Int("rate", 20_000, "operations a second meanwhile")
+	rate        = flag.Int("rate", 20_000, "operations per second during snapshots")
 	programs    rival.Programs
 )
 
@@ -136,7 +136,7 @@ func parsePipelines(list string) (depths []int, err error) {
 	for field := range strings.SplitSeq(list, ",") {
 		n, err := strconv.Atoi(strings.TrimSpace(field))
 		if err != nil || n < 1 || n > 1000 {
-			return nil, fmt.Errorf("-pipelines %s: %q is no number from 1 to 1000", list, field)
+			return nil, fmt.Errorf("-pipelines %s: %q is not a number from 1 to 1000", list, field)
 		}
 		depths = append(depths, n)
 	}

@@ -29,7 +29,7 @@ const (
 func recoverAll(ctx context.Context, dir string) error {
 	fmt.Printf("\nRecovery of %s items of %d bytes after kill -9. Load average before: %s.\n\n",
 		load.Number(float64(*recoverN), 0), recoverSize, rival.LoadAverage())
-	fmt.Println("| | files, GB | from the disk, s | s/GB | from the page cache, s | s/GB | processor, s |")
+	fmt.Println("| | files, GB | from disk, s | s/GB | from page cache, s | s/GB | CPU time, s |")
 	fmt.Println("|---|---|---|---|---|---|---|")
 	for _, r := range []rival.Rival{weensyAlways(), redisSyncing("always")} {
 		if err := recoverOne(ctx, dir, r); err != nil {
@@ -90,7 +90,7 @@ func restart(r rival.Rival, dir string, n int) (answered, processor time.Duratio
 	items, err2 := s.Items()
 	s.End(syscall.SIGKILL)
 	if err2 == nil && items != n {
-		err2 = fmt.Errorf("%d items came back of %d", items, n)
+		err2 = fmt.Errorf("recovered %d of %d items", items, n)
 	}
 	return answered, processor, errors.Join(err, err2)
 }

@@ -76,7 +76,7 @@ func mountSlow(dir string, sync time.Duration) (*slowDisk, error) {
 	}
 	if _, err := d.syncs(); err != nil {
 		d.unmount()
-		return nil, fmt.Errorf("no slow disk (it needs /dev/fuse, and root or the Debian package fuse3; -sync 0 leaves it out): %w", err)
+		return nil, fmt.Errorf("cannot mount the slow disk (it needs /dev/fuse, and root or the Debian package fuse3; -sync 0 skips it): %w", err)
 	}
 	return d, nil
 }

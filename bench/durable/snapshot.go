@@ -41,9 +41,9 @@ func savers() []saver {
 // snapshotAll measures what a snapshot costs those who use the server meanwhile,
 // and then how long one takes to load.
 func snapshotAll(ctx context.Context, dir string) error {
-	fmt.Printf("\nSnapshots of %s items of %d bytes, half of them compressible, under an open loop of %s operations/s, half of them sets, on %d connections; %v of it before each snapshot are quiet. Load average before: %s.\n\n",
+	fmt.Printf("\nSnapshots of %s items of %d bytes, each half compressible, under an open-loop load of %s operations/s (50%% sets) on %d connections; the baseline is the %v before each snapshot. Load average before: %s.\n\n",
 		load.Number(float64(*snapshotN), 0), snapshotSize, load.Number(float64(*rate), 0), *connections, *length, rival.LoadAverage())
-	fmt.Println("| | | p50, ms | p99, ms | p99.9, ms | most, ms | p99.9 to quiet | took, s | file, GB | resident before, MB | most, MB | more, % | load average |")
+	fmt.Println("| | | p50, ms | p99, ms | p99.9, ms | maximum, ms | p99.9 / baseline | duration, s | file, GB | resident before, MB | peak, MB | increase, % | load average |")
 	fmt.Println("|---|---|---|---|---|---|---|---|---|---|---|---|---|")
 	var loading []string
 	for _, r := range savers() {
@@ -56,8 +56,8 @@ func snapshotAll(ctx context.Context, dir string) error {
 		}
 		loading = append(loading, line)
 	}
-	fmt.Printf("\nStart from that snapshot, after a clean end, until it answers; GB of keys and values.\n\n")
-	fmt.Println("| | from the disk, s | s/GB | from the page cache, s | s/GB | processor, s |")
+	fmt.Printf("\nTime from startup to the first reply, from a snapshot after a clean shutdown; GB counts keys and values.\n\n")
+	fmt.Println("| | from disk, s | s/GB | from page cache, s | s/GB | CPU time, s |")
 	fmt.Println("|---|---|---|---|---|---|")
 	fmt.Print(strings.Join(loading, ""))
 	return nil
@@ -170,7 +170,7 @@ func settle(ctx context.Context, r *load.Run) error {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("it does not keep up with %d operations/s", *rate)
+			return fmt.Errorf("the server cannot sustain %d operations/s", *rate)
 		}
 	}
 }
@@ -184,7 +184,7 @@ func forgetMost(pid int) error {
 func (r saver) size(dir string) (int64, error) {
 	names, err := filepath.Glob(filepath.Join(dir, r.files))
 	if err != nil || len(names) != 1 {
-		return 0, fmt.Errorf("%s: there is not one file but %d (error: %v)", r.files, len(names), err)
+		return 0, fmt.Errorf("%s: expected one file, found %d (error: %v)", r.files, len(names), err)
 	}
 	info, err := os.Stat(names[0])
 	if err != nil {
@@ -213,7 +213,7 @@ func printSaves(name string, saves []save, file int64, average string) {
 	row := func(label string, s []load.Sample) {
 		fmt.Printf("| %s | %s | %s | %s | %s |", label, s[0].Show(2), s[1].Show(2), s[2].Show(2), s[3].Show(1))
 	}
-	row(name+" | quiet", quiet)
+	row(name+" | baseline", quiet)
 	fmt.Println(" | | | | | | |")
 	row(" | snapshot", during)
 	fmt.Printf(" %s | %s | %.2f | %s | %s | %s | %s |\n",

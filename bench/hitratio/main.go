@@ -22,11 +22,11 @@ import (
 
 var (
 	memory    = flag.Int("memory", 64, "memory of each server, in MiB")
-	seeds     = flag.Int("seeds", 3, "how many streams of each kind to play")
-	firstSeed = flag.Uint64("seed", 1, "the first of the seeds")
-	only      = flag.String("only", "", "play only the workloads whose name contains this")
+	seeds     = flag.Int("seeds", 3, "number of seeds per workload")
+	firstSeed = flag.Uint64("seed", 1, "first seed")
+	only      = flag.String("only", "", "run only the workloads whose name contains this")
 	memcached = flag.String("memcached", "memcached", "the `program` to compare with")
-	source    = flag.String("source", "..", "the `folder` of WeensyDB's source")
+	source    = flag.String("source", "..", "WeensyDB's source `directory`")
 )
 
 func main() {
@@ -179,7 +179,7 @@ func (t *tournament) play(r rival, sz sizes, keys []uint64) (ratio float64, err 
 		return 0, fmt.Errorf("%s: %w", r.name, err)
 	}
 	if refused := before.refused + o.refused; refused > 0 {
-		fmt.Fprintf(os.Stderr, "%s refused %d sets\n", r.name, refused)
+		fmt.Fprintf(os.Stderr, "%s rejected %d sets\n", r.name, refused)
 	}
 	return float64(o.hits) / float64(o.requests), nil
 }

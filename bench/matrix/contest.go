@@ -38,21 +38,21 @@ func contests() []contest {
 	}
 	pipeline := func(c *load.Config) { c.Pipeline = 16 }
 	return []contest{
-		{name: "nothing but reads", rivals: append(caches, echoServer()), aim: 1.05, change: func(c *load.Config) { c.Reads = 1 }},
-		{name: "9 reads to 1 set", rivals: caches, aim: 1.05},
+		{name: "reads only", rivals: append(caches, echoServer()), aim: 1.05, change: func(c *load.Config) { c.Reads = 1 }},
+		{name: "90% reads", rivals: caches, aim: 1.05},
 		// Debian's memcached 1.6.18 has a write for each classic get of a pipeline, and one
 		// for all if they are meta commands: those are its best.
-		{name: "9 to 1, pipeline 16, meta", rivals: caches, aim: 0.85, change: pipeline, meta: true},
-		{name: "reads of 100 keys", rivals: caches, aim: 0.8, change: func(c *load.Config) { c.Page, c.Reads = 100, 1 }},
-		{name: "values of 10 KB", rivals: caches, change: func(c *load.Config) { c.ValueSize, c.Keys = "10000", 10_000 }},
-		{name: "values of 100 KB", rivals: caches, change: func(c *load.Config) { c.ValueSize, c.Keys = "100000", 1000 }},
+		{name: "90% reads, pipeline 16, meta", rivals: caches, aim: 0.85, change: pipeline, meta: true},
+		{name: "100-key reads", rivals: caches, aim: 0.8, change: func(c *load.Config) { c.Page, c.Reads = 100, 1 }},
+		{name: "10 KB values", rivals: caches, change: func(c *load.Config) { c.ValueSize, c.Keys = "10000", 10_000 }},
+		{name: "100 KB values", rivals: caches, change: func(c *load.Config) { c.ValueSize, c.Keys = "100000", 1000 }},
 		{name: "one hot key", rivals: caches, change: func(c *load.Config) { c.Keys = 1 }},
 		{name: "ETC values, Zipf keys", rivals: caches, change: func(c *load.Config) { c.ValueSize, c.KeySize, c.Zipf = "etc", "etc", 0.99 }},
-		{name: "transactions on 2 keys", rivals: memory, change: pair},
+		{name: "2-key transactions", rivals: memory, change: pair},
 		{name: "transactions, pipeline 16", rivals: memory, change: func(c *load.Config) { pair(c); pipeline(c) }},
 		{name: "durable sets", rivals: durable, change: func(c *load.Config) { c.Reads = 0 }},
 		{name: "durable sets, pipeline 16", rivals: durable, change: func(c *load.Config) { c.Reads = 0; pipeline(c) }},
-		{name: "durable transactions on 2 keys", rivals: durable, change: pair},
+		{name: "durable 2-key transactions", rivals: durable, change: pair},
 		{name: "durable transactions, pipeline 16", rivals: durable, change: func(c *load.Config) { pair(c); pipeline(c) }},
 	}
 }

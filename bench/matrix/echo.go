@@ -93,7 +93,7 @@ func answer(fd int, b []byte) error {
 		return unix.Close(fd)
 	}
 	if written, err := unix.Write(fd, b[:n]); err != nil || written < n {
-		return fmt.Errorf("a write took %d bytes of %d (error: %v)", written, n, err)
+		return fmt.Errorf("short write: %d of %d bytes (error: %v)", written, n, err)
 	}
 	return nil
 }

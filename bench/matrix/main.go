@@ -28,18 +28,18 @@ import (
 
 var (
 	programs    rival.Programs
-	within      = flag.String("dir", ".", "keep the data in a new folder in this `folder`; not in memory")
-	document    = flag.String("write", "", "replace the tables in this `file`, and the picture beside it")
-	rounds      = flag.Int("rounds", 7, "how often each server takes its turn")
-	length      = flag.Duration("time", 2*time.Second, "how long it is measured each time")
-	warm        = flag.Duration("warm", 500*time.Millisecond, "how long the load is on before that")
-	only        = flag.String("only", "", "only the rows whose name contains this; strain: idle connections and large stores")
-	connections = flag.Int("connections", 50, "clients at a time")
-	keys        = flag.Int("keys", 100_000, "how many keys there are, with small values")
-	idle        = flag.Int("idle", 10_000, "how many connections are idle while clients are served; 0 leaves that out")
-	items       = flag.Int("items", 10_000_000, "how many items a large store has; 0 leaves it out")
-	pace        = flag.Float64("rate", 20_000, "operations a second meanwhile")
-	seed        = flag.Uint64("seed", 1, "of the keys that are asked for")
+	within      = flag.String("dir", ".", "create the data directory in this `directory`, which must be on a disk")
+	document    = flag.String("write", "", "replace the tables in this `file`, and the chart in the same directory")
+	rounds      = flag.Int("rounds", 7, "number of rounds per server")
+	length      = flag.Duration("time", 2*time.Second, "measurement time per round")
+	warm        = flag.Duration("warm", 500*time.Millisecond, "warm-up time per round")
+	only        = flag.String("only", "", "run only the workloads whose name contains this; strain selects idle connections and large stores")
+	connections = flag.Int("connections", 50, "number of concurrent clients")
+	keys        = flag.Int("keys", 100_000, "number of keys in workloads with small values")
+	idle        = flag.Int("idle", 10_000, "number of idle connections; 0 skips that test")
+	items       = flag.Int("items", 10_000_000, "number of items in the large store; 0 skips that test")
+	pace        = flag.Float64("rate", 20_000, "operations per second in those two tests")
+	seed        = flag.Uint64("seed", 1, "random seed for choosing keys")
 )
 
 // Whoever the processors are for.

@@ -68,8 +68,8 @@ func TestReplace(t *testing.T) {
 		t.Errorf("%s (error: %v)", text, err)
 	}
 	for _, want := range []string{
-		"| reads | weensydb to memcached | 1.05 (1.00 to 1.10) | 1.00 (1.00 to 1.00) | 0.53 (0.50 to 0.55) | 1.05 | 105 : 100 | 10.50 : 20.00 |\n",
-		"**What we lose**: sets & more (operations/s, processor time).\n",
+		"| reads | memcached | 1.05 (1.00 to 1.10) | 1.00 (1.00 to 1.00) | 0.53 (0.50 to 0.55) | 1.05 | 105 : 100 | 10.50 : 20.00 |\n",
+		"**Where WeensyDB loses**: sets & more (throughput, CPU time).\n",
 	} {
 		if strings.Count(text, want) != 1 {
 			t.Errorf("%q is not there once:\n%s", want, text)
@@ -93,7 +93,7 @@ func TestReplace(t *testing.T) {
 			texts += string(data)
 		}
 	}
-	if !strings.Contains(texts, "sets & more, to Redis") || !strings.Contains(texts, "0.53 (0.50 to 0.55)") {
+	if !strings.Contains(texts, "sets & more vs. Redis") || !strings.Contains(texts, "0.53 (0.50 to 0.55)") {
 		t.Error(texts)
 	}
 }

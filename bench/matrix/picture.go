@@ -36,7 +36,7 @@ func (r report) draw(w io.Writer) error {
 		s := row.ratio(cpu)
 		low, high := slices.Min(s), min(slices.Max(s), most) // an outlier is cut
 		bars = append(bars, bar{
-			Y: 40 + i*barHeight, Label: row.Name + ", to " + row.Other, Text: s.Show(2),
+			Y: 40 + i*barHeight, Label: row.Name + " vs. " + row.Other, Text: s.Show(2),
 			Width: s.Median() * scale, Low: barsAt + low*scale, Range: (high - low) * scale, Better: s.Median() <= 1,
 		})
 	}
@@ -48,7 +48,7 @@ func (r report) draw(w io.Writer) error {
 
 var drawing = template.Must(template.New("").Parse(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 860 {{.Height}}" font-family="sans-serif" font-size="12">
 <rect width="860" height="{{.Height}}" fill="white"/>
-<text x="10" y="20" font-size="14">Server's processor time for one operation: WeensyDB's to the other's. Shorter is better.</text>
+<text x="10" y="20" font-size="14">Server CPU time per operation, WeensyDB relative to the other server. Shorter is better.</text>
 {{range .Bars}}<text x="10" y="{{.Y}}" dy="13">{{.Label}}</text>
 <rect x="{{$.At}}" y="{{.Y}}" width="{{printf "%.1f" .Width}}" height="16" fill="{{if .Better}}#3a7d5c{{else}}#b5651d{{end}}"/>
 <rect x="{{printf "%.1f" .Low}}" y="{{.Y}}" transform="translate(0 7)" width="{{printf "%.1f" .Range}}" height="2" fill="black"/>

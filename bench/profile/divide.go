@@ -9,7 +9,7 @@ import (
 )
 
 // parts are what processor time is spent on, in the order of the table.
-var parts = []string{"kernel", "copies", "wire", "table", "server", "Go's runtime"}
+var parts = []string{"kernel", "copies", "wire", "table", "server", "Go runtime"}
 
 // rooms are the packages whose time is that of a part, with what they call.
 var rooms = []struct{ prefix, part string }{
@@ -50,5 +50,5 @@ func partOf(s *profile.Sample) string {
 			}
 		}
 	}
-	return "Go's runtime"
+	return "Go runtime"
 }

@@ -18,7 +18,7 @@ func TestPartOf(t *testing.T) {
 		{"wire", []string{"bytes.IndexByte", "weensydb/wire.(*Parser).nextLine", "weensydb/server.(*Session).Step"}},
 		{"table", []string{"weensydb/store.(*stripe).find", "weensydb.(*engine).Execute"}},
 		{"server", []string{"weensydb/server.(*Session).Step"}},
-		{"Go's runtime", []string{"runtime.schedule", "runtime.mcall"}},
+		{"Go runtime", []string{"runtime.schedule", "runtime.mcall"}},
 	} {
 		s := &profile.Sample{}
 		for _, name := range c.stack {

@@ -29,8 +29,8 @@ import (
 )
 
 var (
-	length = flag.Duration("time", 5*time.Second, "how long each load is profiled")
-	only   = flag.String("only", "", "profile the loads that have this in their name")
+	length = flag.Duration("time", 5*time.Second, "profiling time per workload")
+	only   = flag.String("only", "", "profile only the workloads whose name contains this")
 	keep   = flag.String("keep", "", "write the last profile to this `file`, for go tool pprof")
 )
 
@@ -39,12 +39,12 @@ var loads = []struct {
 	name   string
 	change func(*load.Config)
 }{
-	{"9 reads to 1 set", func(*load.Config) {}},
-	{"the same, pipeline 16", func(c *load.Config) { c.Pipeline = 16 }},
-	{"reads of 100 keys", func(c *load.Config) { c.Page, c.Reads = 100, 1 }},
-	{"values of 10 KB", func(c *load.Config) { c.ValueSize, c.Keys = "10000", 10_000 }},
-	{"values of 100 KB", func(c *load.Config) { c.ValueSize, c.Keys = "100000", 1000 }},
-	{"transactions on 2 keys", func(c *load.Config) { c.Transaction, c.Reads = 2, 0 }},
+	{"90% reads", func(*load.Config) {}},
+	{"90% reads, pipeline 16", func(c *load.Config) { c.Pipeline = 16 }},
+	{"100-key reads", func(c *load.Config) { c.Page, c.Reads = 100, 1 }},
+	{"10 KB values", func(c *load.Config) { c.ValueSize, c.Keys = "10000", 10_000 }},
+	{"100 KB values", func(c *load.Config) { c.ValueSize, c.Keys = "100000", 1000 }},
+	{"2-key transactions", func(c *load.Config) { c.Transaction, c.Reads = 2, 0 }},
 	{"transactions, pipeline 16", func(c *load.Config) { c.Transaction, c.Reads, c.Pipeline = 2, 0, 16 }},
 }
 
@@ -72,7 +72,7 @@ func profileAll() error {
 		return err
 	}
 	fmt.Printf("%s. Load average before: %s.\n\n", rival.Machine(), rival.LoadAverage())
-	fmt.Printf("| percent of the server's processor time | %s |\n|---%s|\n", strings.Join(parts, " | "), strings.Repeat("|---", len(parts)))
+	fmt.Printf("| Share of server CPU time, %% | %s |\n|---%s|\n", strings.Join(parts, " | "), strings.Repeat("|---", len(parts)))
 	for _, l := range loads {
 		if !strings.Contains(l.name, *only) {
 			continue
@@ -116,7 +116,7 @@ func underLoad(name string) (map[string]float64, error) {
 		return nil, err
 	}
 	if _, err := ready.Read(make([]byte, 1)); err != nil {
-		return nil, fmt.Errorf("the load has not begun: %w", err)
+		return nil, fmt.Errorf("the load generator did not start: %w", err)
 	}
 	var b bytes.Buffer
 	if err := pprof.StartCPUProfile(&b); err != nil {

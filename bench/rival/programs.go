@@ -24,8 +24,8 @@ type Programs struct {
 
 // Flags declares the flags that set p.
 func (p *Programs) Flags(flags *flag.FlagSet) {
-	flags.StringVar(&p.WeensyDB, "weensydb", "", "the WeensyDB `program`; empty: built from the source")
-	flags.StringVar(&p.Source, "source", "..", "the `folder` of WeensyDB's source")
+	flags.StringVar(&p.WeensyDB, "weensydb", "", "the WeensyDB `program`; built from source if empty")
+	flags.StringVar(&p.Source, "source", "..", "WeensyDB's source `directory`")
 	flags.StringVar(&p.Memory, "memory", "2G", "the --memory of WeensyDB")
 	flags.StringVar(&p.Redis, "redis", "redis-server", "the Redis `program`")
 	flags.StringVar(&p.Memcached, "memcached", "memcached", "the memcached `program`")

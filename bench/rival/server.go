@@ -60,10 +60,10 @@ func (r Rival) Start(dir string, timeout time.Duration) (*Server, error) {
 		}
 		select {
 		case <-s.exited:
-			return nil, fmt.Errorf("%s ended: %q\n%s", r.Name, args, s.stderr.Bytes())
+			return nil, fmt.Errorf("%s exited: %q\n%s", r.Name, args, s.stderr.Bytes())
 		case <-deadline:
 			s.End(syscall.SIGKILL)
-			return nil, fmt.Errorf("%s does not answer: %w, %q\n%s", r.Name, err, answer, s.stderr.Bytes())
+			return nil, fmt.Errorf("%s is not responding: %w, %q\n%s", r.Name, err, answer, s.stderr.Bytes())
 		case <-time.After(time.Millisecond):
 		}
 	}

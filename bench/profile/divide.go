@@ -13,7 +13,8 @@ var parts = []string{"kernel", "copies", "wire", "table", "server", "Go runtime"
 
 // rooms are the packages whose time is that of a part, with what they call.
 var rooms = []struct{ prefix, part string }{
-	{"weensydb/wire.", "wire"}, {"weensydb/store.", "table"}, {"weensydb/lockcheck.", "table"}, {"weensydb/server.", "server"}, {"weensydb.", "server"},
+	{"weensydb/wire.", "wire"}, {"weensydb/store.", "table"}, {"weensydb/lockcheck.", "table"}, {"weensydb/server.", "server"},
+	{"weensydb/internal/engine.", "server"}, {"weensydb.", "server"},
 }
 
 // divide returns the share of each part in the samples of a profile.

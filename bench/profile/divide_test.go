@@ -16,8 +16,9 @@ func TestPartOf(t *testing.T) {
 		{"kernel", []string{"internal/runtime/syscall.Syscall6", "weensydb/server.send"}},
 		{"copies", []string{"runtime.memmove", "weensydb/store.(*Arena).append"}},
 		{"wire", []string{"bytes.IndexByte", "weensydb/wire.(*Parser).nextLine", "weensydb/server.(*Session).Step"}},
-		{"table", []string{"weensydb/store.(*stripe).find", "weensydb.(*engine).Execute"}},
+		{"table", []string{"weensydb/store.(*stripe).find", "weensydb/internal/engine.(*Engine).Execute"}},
 		{"server", []string{"weensydb/server.(*Session).Step"}},
+		{"server", []string{"weensydb/internal/engine.(*sweeper).run"}},
 		{"Go runtime", []string{"runtime.schedule", "runtime.mcall"}},
 	} {
 		s := &profile.Sample{}

@@ -3,7 +3,8 @@ package lock
 import (
 	"encoding/binary"
 	"errors"
-	"math/bits"
+
+	"weensydb/internal/binread"
 )
 
 // ErrEffect is what ParseEffect returns for bytes that are no effect.
@@ -52,21 +53,19 @@ func (e *Effect) Size() int {
 		}
 	}
 	if has&hasNumber != 0 {
-		n += uvarintSize(e.Number)
+		n += binread.UvarintSize(e.Number)
 	}
 	if has&hasTTL != 0 {
-		n += uvarintSize(uint64(e.TTL))
+		n += binread.UvarintSize(uint64(e.TTL))
 	}
 	if has&hasID != 0 {
-		n += uvarintSize(uint64(len(e.ID))) + len(e.ID)
+		n += binread.UvarintSize(uint64(len(e.ID))) + len(e.ID)
 	}
 	if has&hasBody != 0 {
-		n += uvarintSize(uint64(len(e.Body))) + len(e.Body)
+		n += binread.UvarintSize(uint64(len(e.Body))) + len(e.Body)
 	}
 	return n
 }
-
-func uvarintSize(v uint64) int { return (bits.Len64(v|1) + 6) / 7 }
 
 // AppendTo appends e as bytes to dst.
 func (e *Effect) AppendTo(dst []byte) []byte {
@@ -96,81 +95,46 @@ func (e *Effect) AppendTo(dst []byte) []byte {
 // ParseEffect takes an effect from the front of b and returns what follows it.
 // The body points into b.
 func ParseEffect(b []byte) (e Effect, rest []byte, err error) {
-	r := reader{rest: b}
-	e.Kind = Kind(r.byte())
+	r := binread.Reader{Rest: b}
+	e.Kind = Kind(r.Byte())
 	if int(e.Kind) >= len(fields) || fields[e.Kind] == 0 {
 		return Effect{}, nil, ErrEffect
 	}
 	has := fields[e.Kind]
 	if has&hasNames != 0 {
-		e.Names = r.names()
-		r.bad = r.bad || len(e.Names) > 1 && e.Kind != Grant
+		e.Names = readNames(&r)
+		r.Bad = r.Bad || len(e.Names) > 1 && e.Kind != Grant
 	}
 	if has&hasNumber != 0 {
-		e.Number = r.uvarint()
+		e.Number = r.Uvarint()
 	}
 	if has&hasTTL != 0 {
-		ttl := r.uvarint()
-		r.bad = r.bad || ttl == 0 || ttl > MaxTTL
+		ttl := r.Uvarint()
+		r.Bad = r.Bad || ttl == 0 || ttl > MaxTTL
 		e.TTL = int64(ttl)
 	}
 	if has&hasID != 0 {
-		e.ID = string(r.bytes(r.uvarint()))
-		r.bad = r.bad || e.Kind != Answered && !isWord(e.ID) || e.Kind == Answered && (e.ID == "" || len(e.ID) > maxKey)
+		e.ID = string(r.Bytes(r.Uvarint()))
+		r.Bad = r.Bad || e.Kind != Answered && !isWord(e.ID) || e.Kind == Answered && (e.ID == "" || len(e.ID) > maxKey)
 	}
 	if has&hasBody != 0 {
-		e.Body = r.bytes(r.uvarint())
+		e.Body = r.Bytes(r.Uvarint())
 	}
-	if r.bad {
+	if r.Bad {
 		return Effect{}, nil, ErrEffect
 	}
-	return e, r.rest, nil
+	return e, r.Rest, nil
 }
 
-// A reader takes bytes apart. After the first mistake it returns zeros.
-type reader struct {
-	rest []byte
-	bad  bool
-}
-
-func (r *reader) byte() byte {
-	b := r.bytes(1)
-	if b == nil {
-		return 0
-	}
-	return b[0]
-}
-
-func (r *reader) uvarint() uint64 {
-	n, k := binary.Uvarint(r.rest)
-	if k <= 0 {
-		r.bad, r.rest = true, nil
-		return 0
-	}
-	r.rest = r.rest[k:]
-	return n
-}
-
-// bytes takes n bytes, or nil if there are not that many.
-func (r *reader) bytes(n uint64) []byte {
-	if n > uint64(len(r.rest)) {
-		r.bad, r.rest = true, nil
-		return nil
-	}
-	b := r.rest[:n:n]
-	r.rest = r.rest[n:]
-	return b
-}
-
-func (r *reader) names() []string {
-	n := int(r.byte())
-	if r.bad = r.bad || n == 0 || n > MaxNames; r.bad {
+func readNames(r *binread.Reader) []string {
+	n := int(r.Byte())
+	if r.Bad = r.Bad || n == 0 || n > MaxNames; r.Bad {
 		return nil
 	}
 	names := make([]string, n)
 	for i := range names {
-		names[i] = string(r.bytes(uint64(r.byte())))
-		r.bad = r.bad || names[i] == "" || !isWord(names[i])
+		names[i] = string(r.Bytes(uint64(r.Byte())))
+		r.Bad = r.Bad || names[i] == "" || !isWord(names[i])
 	}
 	return names
 }

@@ -21,9 +21,9 @@ func (i *Image) AppendTo(dst []byte) []byte {
 
 // ParseImage is the inverse of AppendTo.
 func ParseImage(b []byte) (Image, error) {
-	r := reader{rest: b}
-	i := Image{r.uvarint(), r.uvarint(), int64(r.uvarint()), int64(r.uvarint())}
-	if r.bad || len(r.rest) > 0 {
+	r := newReader(b)
+	i := Image{r.Uvarint(), r.Uvarint(), int64(r.Uvarint()), int64(r.Uvarint())}
+	if r.Bad || len(r.Rest) > 0 {
 		return Image{}, ErrRecord
 	}
 	return i, nil
@@ -39,18 +39,18 @@ func AppendItem(dst []byte, position uint64, r *Record) []byte {
 
 // Items calls f for each item of a block. The record points into it.
 func Items(block []byte, f func(position uint64, record []byte) error) error {
-	r := reader{rest: block}
-	for r.more() {
-		position := r.uvarint()
-		record := r.bytes(r.uvarint())
-		if r.bad {
+	r := newReader(block)
+	for r.More() {
+		position := r.Uvarint()
+		record := r.Bytes(r.Uvarint())
+		if r.Bad {
 			break
 		}
 		if err := f(position, record); err != nil {
 			return err
 		}
 	}
-	if r.bad {
+	if r.Bad {
 		return ErrRecord
 	}
 	return nil

@@ -1,9 +1,9 @@
 package store
 
 import (
-	"encoding/binary"
 	"errors"
 
+	"weensydb/internal/binread"
 	"weensydb/lock"
 )
 
@@ -12,15 +12,15 @@ var ErrRecord = errors.New("store: not a record of a database, but perhaps of a 
 
 // ParseRecord reads a record. Its keys and values point into b.
 func ParseRecord(b []byte) (Record, error) {
-	r := reader{rest: b}
-	rec := Record{Now: int64(r.uvarint())}
-	for r.more() {
+	r := newReader(b)
+	rec := Record{Now: int64(r.Uvarint())}
+	for r.More() {
 		if len(rec.Effects) == maxEffects {
 			return Record{}, ErrRecord
 		}
 		rec.Effects = append(rec.Effects, r.effect(rec.Now))
 	}
-	if r.bad || len(rec.Effects) == 0 {
+	if r.Bad || len(rec.Effects) == 0 {
 		return Record{}, ErrRecord
 	}
 	return rec, nil
@@ -30,56 +30,23 @@ func ParseRecord(b []byte) (Record, error) {
 // long as the shortest as bytes.
 const maxEffects = 1 << 12
 
-// A reader takes a record apart. After the first mistake it returns zeros.
-type reader struct {
-	rest []byte
-	bad  bool
-}
+// A reader takes a record apart.
+type reader struct{ binread.Reader }
 
-// more reports whether there is more to take, and all was well so far.
-func (r *reader) more() bool { return !r.bad && len(r.rest) > 0 }
-
-func (r *reader) byte() byte {
-	b := r.bytes(1)
-	if b == nil {
-		return 0
-	}
-	return b[0]
-}
-
-func (r *reader) uvarint() uint64 {
-	n, k := binary.Uvarint(r.rest)
-	if k <= 0 {
-		r.bad, r.rest = true, nil
-		return 0
-	}
-	r.rest = r.rest[k:]
-	return n
-}
-
-// bytes takes n bytes, or nil if there are not that many.
-func (r *reader) bytes(n uint64) []byte {
-	if n > uint64(len(r.rest)) {
-		r.bad, r.rest = true, nil
-		return nil
-	}
-	b := r.rest[:n:n]
-	r.rest = r.rest[n:]
-	return b
-}
+func newReader(b []byte) reader { return reader{binread.Reader{Rest: b}} }
 
 func (r *reader) key() []byte {
-	n := r.byte()
-	r.bad = r.bad || n == 0 || n > MaxKeyLen
-	return r.bytes(uint64(n))
+	n := r.Byte()
+	r.Bad = r.Bad || n == 0 || n > MaxKeyLen
+	return r.Bytes(uint64(n))
 }
 
 // effect takes the next effect.
 func (r *reader) effect(now int64) (e Effect) {
-	if len(r.rest) > 0 && Kind(r.rest[0]) >= firstLock {
+	if len(r.Rest) > 0 && Kind(r.Rest[0]) >= firstLock {
 		return r.lock()
 	}
-	e.Kind = Kind(r.byte())
+	e.Kind = Kind(r.Byte())
 	switch e.Kind {
 	case Put:
 		r.put(&e, now)
@@ -87,41 +54,41 @@ func (r *reader) effect(now int64) (e Effect) {
 		e.Key = r.key()
 	case Promise:
 		e.Key = r.key()
-		e.parts[0].bytes = r.bytes(r.uvarint())
+		e.parts[0].bytes = r.Bytes(r.Uvarint())
 	case FlushAt, ClockReset:
-		e.Item.Expiry = int64(r.uvarint())
+		e.Item.Expiry = int64(r.Uvarint())
 	case FlushIt:
 	default:
-		r.bad = true
+		r.Bad = true
 	}
 	return e
 }
 
 // lock takes an effect on locks and mailboxes.
 func (r *reader) lock() Effect {
-	e, rest, err := lock.ParseEffect(r.rest)
+	e, rest, err := lock.ParseEffect(r.Rest)
 	if err != nil {
-		r.bad, r.rest = true, nil
+		r.Bad, r.Rest = true, nil
 		return Effect{}
 	}
-	r.rest = rest
+	r.Rest = rest
 	return Effect{Kind: Kind(e.Kind), Lock: &e}
 }
 
 func (r *reader) put(e *Effect, now int64) {
-	marks := r.byte()
+	marks := r.Byte()
 	e.Key = r.key()
 	e.Item = Item{
-		ID: r.uvarint(), Stale: marks&isStale != 0, Won: marks&isWon != 0, LastAccess: now,
+		ID: r.Uvarint(), Stale: marks&isStale != 0, Won: marks&isWon != 0, LastAccess: now,
 	}
 	if marks&hasFlags != 0 {
-		e.Item.Flags = uint32(r.uvarint())
+		e.Item.Flags = uint32(r.Uvarint())
 	}
 	if marks&hasExpiry != 0 {
-		e.Item.Expiry = int64(r.uvarint())
+		e.Item.Expiry = int64(r.Uvarint())
 	}
 	if e.FreshCAS = marks&ownCAS == 0; !e.FreshCAS {
-		e.Item.CAS = r.uvarint()
+		e.Item.CAS = r.Uvarint()
 	}
-	e.parts[0].bytes = r.bytes(r.uvarint())
+	e.parts[0].bytes = r.Bytes(r.Uvarint())
 }

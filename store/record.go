@@ -2,7 +2,8 @@ package store
 
 import (
 	"encoding/binary"
-	"math/bits"
+
+	"weensydb/internal/binread"
 )
 
 // RecordKind is the kind of a Record in a log that others share.
@@ -33,7 +34,7 @@ type Record struct {
 
 // Size returns the length of r as bytes.
 func (r *Record) Size() int {
-	n := uvarintSize(uint64(r.Now))
+	n := binread.UvarintSize(uint64(r.Now))
 	for i := range r.Effects {
 		n += r.Effects[i].recordSize()
 	}
@@ -51,29 +52,27 @@ func (e *Effect) recordSize() int {
 	}
 	switch e.Kind {
 	case Put:
-		n := 1 + 1 + 1 + len(e.Key) + uvarintSize(e.Item.ID)
+		n := 1 + 1 + 1 + len(e.Key) + binread.UvarintSize(e.Item.ID)
 		if e.Item.Flags != 0 {
-			n += uvarintSize(uint64(e.Item.Flags))
+			n += binread.UvarintSize(uint64(e.Item.Flags))
 		}
 		if e.Item.Expiry != Never {
-			n += uvarintSize(uint64(e.Item.Expiry))
+			n += binread.UvarintSize(uint64(e.Item.Expiry))
 		}
 		if e.ownCAS() {
-			n += uvarintSize(e.Item.CAS)
+			n += binread.UvarintSize(e.Item.CAS)
 		}
 		v := e.ValueLen()
-		return n + uvarintSize(uint64(v)) + v
+		return n + binread.UvarintSize(uint64(v)) + v
 	case Remove, Hold, Committed, Aborted:
 		return 1 + 1 + len(e.Key)
 	case Promise:
-		return 1 + 1 + len(e.Key) + uvarintSize(uint64(e.ValueLen())) + e.ValueLen()
+		return 1 + 1 + len(e.Key) + binread.UvarintSize(uint64(e.ValueLen())) + e.ValueLen()
 	case FlushAt, ClockReset:
-		return 1 + uvarintSize(uint64(e.Item.Expiry))
+		return 1 + binread.UvarintSize(uint64(e.Item.Expiry))
 	}
 	return 1
 }
-
-func uvarintSize(v uint64) int { return (bits.Len64(v|1) + 6) / 7 }
 
 // AppendTo appends r as bytes to dst. The effects of a request may be asked only
 // until Append of the Log returns.

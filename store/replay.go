@@ -16,12 +16,12 @@ var ErrMemory = errors.New("store: the data does not fit into the memory that is
 // replayed in the order of their positions, before anything else happens. The
 // errors are ErrRecord and ErrMemory.
 func (t *Table) Replay(position uint64, record []byte) error {
-	r := reader{rest: record}
-	now := int64(r.uvarint())
+	r := newReader(record)
+	now := int64(r.Uvarint())
 	n := 0
-	for ; r.more(); n++ {
+	for ; r.More(); n++ {
 		e := r.effect(now)
-		if r.bad {
+		if r.Bad {
 			break
 		}
 		if e.isNote() { // what follows it belongs to it
@@ -32,7 +32,7 @@ func (t *Table) Replay(position uint64, record []byte) error {
 			if err := t.replayNote(position, &rec); err != nil {
 				return err
 			}
-			r.rest = nil
+			r.Rest = nil
 			continue
 		}
 		if e.Kind == ClockReset {
@@ -45,7 +45,7 @@ func (t *Table) Replay(position uint64, record []byte) error {
 			return err
 		}
 	}
-	if r.bad || n == 0 {
+	if r.Bad || n == 0 {
 		return ErrRecord
 	}
 	t.advance(now)
@@ -111,13 +111,13 @@ func (t *Table) replayLock(position uint64, e *lock.Effect) error {
 // called from several goroutines, before anything else happens. The errors are
 // those of Replay.
 func (t *Table) Restore(position uint64, record []byte) error {
-	r := reader{rest: record}
-	now := int64(r.uvarint())
+	r := newReader(record)
+	now := int64(r.Uvarint())
 	e := r.effect(now)
 	switch {
-	case !r.bad && e.isNote():
+	case !r.Bad && e.isNote():
 		return t.restoreNote(position, record)
-	case r.bad || len(r.rest) > 0:
+	case r.Bad || len(r.Rest) > 0:
 		return ErrRecord
 	case e.Lock != nil:
 		e.Lock.Body = bytes.Clone(e.Lock.Body)

@@ -1,10 +1,12 @@
 package node
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 
+	"weensydb/internal/binread"
 	"weensydb/machine"
 	"weensydb/stable"
 )
@@ -141,14 +143,13 @@ func (j *journal) restore(meta []byte) error {
 	if len(meta) < 8 {
 		return errors.New("the snapshot is none of a node")
 	}
-	j.life, meta = binary.LittleEndian.Uint64(meta), meta[8:]
-	for len(meta) > 0 {
-		size, n := binary.Uvarint(meta)
-		if n <= 0 || size > uint64(len(meta)-n) {
+	j.life = binary.LittleEndian.Uint64(meta)
+	for r := (binread.Reader{Rest: meta[8:]}); r.More(); {
+		record := r.Bytes(r.Uvarint())
+		if r.Bad {
 			return errors.New("the snapshot is none of a node")
 		}
-		j.recovered = append(j.recovered, append([]byte{}, meta[n:n+int(size)]...))
-		meta = meta[n+int(size):]
+		j.recovered = append(j.recovered, bytes.Clone(record))
 	}
 	return nil
 }

@@ -81,9 +81,10 @@ var libraryImports = map[string]room{
 	},
 	"store": {
 		imports: why{
-			"weensydb/lock":         "the state of locks and mailboxes, which a Table owns",
-			"weensydb/lockcheck":    "locks that have an order",
-			"golang.org/x/sys/unix": "memory that the collector does not know",
+			"weensydb/internal/binread": "parses records",
+			"weensydb/lock":             "the state of locks and mailboxes, which a Table owns",
+			"weensydb/lockcheck":        "locks that have an order",
+			"golang.org/x/sys/unix":     "memory that the collector does not know",
 		},
 		tests: why{
 			"github.com/anishathalye/porcupine": "checks histories for linearizability",
@@ -95,7 +96,9 @@ var libraryImports = map[string]room{
 			"math/rand/v2": "no randomness decides anything",
 		},
 	},
+	"internal/binread": {},
 	"lock": {
+		imports: why{"weensydb/internal/binread": "parses effects"},
 		tests: why{
 			"pgregory.net/rapid": "the model test shrinks what it finds",
 		},
@@ -170,9 +173,10 @@ var libraryImports = map[string]room{
 	},
 	"peer/node": {
 		imports: why{
-			"weensydb/machine": "what it runs",
-			"weensydb/stable":  "what a machine persists",
-			"weensydb/listen":  "sockets that somebody has left behind, and who can reach them",
+			"weensydb/internal/binread": "parses snapshot metadata",
+			"weensydb/machine":          "what it runs",
+			"weensydb/stable":           "what a machine persists",
+			"weensydb/listen":           "sockets that somebody has left behind, and who can reach them",
 		},
 		tests: why{
 			"weensydb/peer/mutex": "a protocol whose messages can be counted",

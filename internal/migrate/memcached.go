@@ -29,9 +29,12 @@ type MemcachedSource struct {
 }
 
 // Progress displays how many keys or items have been processed.
-type Progress interface {
-	Show(done, total int64) // a total of -1 is unknown
-	End()
+//
+// It is not an interface: converting a progress bar to one makes the linker keep all
+// of the bar's methods, including an HTTP server.
+type Progress struct {
+	Show func(done, total int64) // a total of -1 is unknown
+	End  func()
 }
 
 type listedKey struct {

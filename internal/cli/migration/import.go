@@ -94,8 +94,8 @@ func moveMemcached(s *session.Session, c *ImportCommand, conn *remote.Client, t 
 }
 
 // newCountBar is a bar that counts items.
-func newCountBar(s *session.Session, doing string) *progress.Progress {
+func newCountBar(s *session.Session, doing string) migrate.Progress {
 	bar := progress.New(doing, s.Stderr, slog.New(slog.DiscardHandler))
 	bar.Items = true
-	return bar
+	return migrate.Progress{Show: bar.Show, End: bar.End}
 }

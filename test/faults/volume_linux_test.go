@@ -109,7 +109,7 @@ func wantReserved(t *testing.T, path string) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err == nil {
-		_, err = f.WriteAt(make([]byte, 4<<20), 1<<20)
+		_, err = f.WriteAt(make([]byte, 3<<20), 1<<20) // to the end of a first segment
 		err = errors.Join(err, f.Sync(), f.Close())
 	}
 	if err != nil {

@@ -198,28 +198,28 @@ func (c Config) Validate() error {
 			errs = append(errs, err)
 		}
 		if seen[addr] && !strings.HasSuffix(addr, ":0") {
-			mistake("address %q is given twice", addr)
+			mistake("address %q is given more than once", addr)
 		}
 		seen[addr] = true
 	}
 	if _, known := modes[c.Durability]; !known && c.Durability != "" {
-		mistake("durability %q is none of always, interval, none", c.Durability)
+		mistake("invalid durability %q: must be always, interval or none", c.Durability)
 	}
 	if c.Dir == "" && !c.Cache {
-		mistake("there is no directory for the log: name one, or make it a cache")
+		mistake("no data directory: set one, or enable cache mode")
 	}
 	if c.Memory != 0 && c.Memory < MinMemory {
-		mistake("memory of %d bytes is below the least, %d MiB", c.Memory, MinMemory>>20)
+		mistake("memory limit of %d bytes is below the minimum of %d MiB", c.Memory, MinMemory>>20)
 	}
 	if c.MaxItemSize != 0 && (c.MaxItemSize < MinMaxItemSize || c.MaxItemSize > MaxMaxItemSize) {
-		mistake("max item size %d is outside %d to %d bytes", c.MaxItemSize, int64(MinMaxItemSize), int64(MaxMaxItemSize))
+		mistake("max item size %d must be between %d and %d bytes", c.MaxItemSize, int64(MinMaxItemSize), int64(MaxMaxItemSize))
 	}
 	d := c.withDefaults()
 	if (c.Memory == 0 || c.Memory >= MinMemory) && d.MaxItemSize > d.Memory/8 {
-		mistake("max item size %d is more than an eighth of memory %d", d.MaxItemSize, d.Memory)
+		mistake("max item size %d exceeds one eighth of the memory limit %d", d.MaxItemSize, d.Memory)
 	}
 	if least := leastSegmentSize(d.MaxItemSize); c.SegmentSize != 0 && (d.SegmentSize < least || d.SegmentSize > stable.MaxSegmentSize || d.SegmentSize%stable.SectorSize != 0) {
-		mistake("segment size %d is not a multiple of %d from %d to %d", c.SegmentSize, stable.SectorSize, least, int64(stable.MaxSegmentSize))
+		mistake("segment size %d must be a multiple of %d between %d and %d", c.SegmentSize, stable.SectorSize, least, int64(stable.MaxSegmentSize))
 	}
 	if c.MaxConns < 0 {
 		mistake("max conns %d is negative", c.MaxConns)
@@ -245,7 +245,7 @@ func (c Config) Validate() error {
 func (c Config) checkAddress(addr string) error {
 	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
 		if path == "" {
-			return fmt.Errorf("address %q names no socket: write unix:/path", addr)
+			return fmt.Errorf("address %q has no socket path: use unix:/path", addr)
 		}
 		return nil
 	}
@@ -254,7 +254,7 @@ func (c Config) checkAddress(addr string) error {
 		return fmt.Errorf("address %q is neither host:port nor unix:/path: %w", addr, err)
 	}
 	if !c.Insecure && !listen.IsLoopback(host) {
-		return fmt.Errorf("address %q is reachable from other machines, and there is neither TLS nor authentication: listen on 127.0.0.1, or say --insecure", addr)
+		return fmt.Errorf("address %q is reachable from other machines without TLS or authentication: listen on 127.0.0.1, or pass --insecure", addr)
 	}
 	return nil
 }

@@ -177,7 +177,7 @@ func (c *Config) lowerMaxConns() {
 		return
 	}
 	lowered := max(1, most)
-	c.Logger.Warn("max conns lowered to what the descriptor limit allows",
+	c.Logger.Warn("max conns lowered to fit the file descriptor limit",
 		slog.Int("max_conns", lowered), slog.Int("descriptors", limit))
 	c.MaxConns = lowered
 }

@@ -39,7 +39,7 @@ func (c Config) Validate() error {
 	var errs []error
 	if path, ok := strings.CutPrefix(c.Addr, "unix:"); ok {
 		if path == "" {
-			errs = append(errs, fmt.Errorf("address %q names no socket: write unix:/path", c.Addr))
+			errs = append(errs, fmt.Errorf("address %q has no socket path: use unix:/path", c.Addr))
 		}
 	} else if _, _, err := net.SplitHostPort(c.Addr); err != nil {
 		errs = append(errs, fmt.Errorf("address %q is neither host:port nor unix:/path: %w", c.Addr, err))

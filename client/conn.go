@@ -39,8 +39,8 @@ const (
 )
 
 var (
-	errSilent  = errors.New("the server does not answer")
-	errOld     = errors.New("the server does not know the meta protocol, as memcached does since 1.6")
+	errSilent  = errors.New("the server is not responding")
+	errOld     = errors.New("the server does not support the meta protocol, which requires memcached 1.6 or later")
 	errDialect = errors.New("this listener speaks only the WeensyDB dialect: upgrade the server or use the address of its memcache listener")
 )
 

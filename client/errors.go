@@ -53,14 +53,14 @@ var (
 
 	// ErrAborted: others went on changing what Update had read until its context
 	// ended. Wraps the context's error.
-	ErrAborted = errors.New("aborted by the changes of others")
+	ErrAborted = errors.New("aborted by conflicting writes")
 
 	// ErrBusy: TryLock found that somebody else holds the lock, or waits for it.
-	ErrBusy = errors.New("somebody else has it")
+	ErrBusy = errors.New("the lock is held or has waiters")
 
 	// ErrLost: the lock is not held any more, or the message has come back to its
 	// mailbox: the lease was over.
-	ErrLost = errors.New("lost: the lease was over")
+	ErrLost = errors.New("lost: the lease expired")
 
 	// ErrEmpty: TryReceive or TryTake found no message.
 	ErrEmpty = errors.New("the mailbox is empty")
@@ -70,14 +70,14 @@ var (
 
 	// ErrNoLog: the database is a cache. It has no log, and so no locks, mailboxes,
 	// snapshots or prepared transactions.
-	ErrNoLog = errors.New("a cache has no locks, mailboxes, snapshots and prepared transactions")
+	ErrNoLog = errors.New("a cache has no locks, mailboxes, snapshots or prepared transactions")
 
 	// ErrHeld: a prepared transaction holds the key, and has not ended in time.
 	ErrHeld = errors.New("a prepared transaction holds the key")
 
 	// ErrDecided: the prepared transaction has ended the other way, or its name is that of
 	// another.
-	ErrDecided = errors.New("the transaction was decided otherwise")
+	ErrDecided = errors.New("the transaction already has a different outcome")
 
 	// ErrClosed: the database, or the client of one, is closed.
 	ErrClosed = errors.New("already closed")
@@ -160,5 +160,5 @@ func refusal(line string) error {
 	if !strconv.CanBackquote(line) { // control characters
 		line = strconv.Quote(line)
 	}
-	return fmt.Errorf("the server says: %s", line)
+	return fmt.Errorf("server error: %s", line)
 }

@@ -110,7 +110,7 @@ func TestOpenRefused(t *testing.T) {
 	for _, c := range []struct{ name, addr, want string }{
 		{"nobody", nobody, "refused"},
 		{"no address", "11211", "neither host:port nor unix:/path"},
-		{"no path", "unix:", "names no socket"},
+		{"no path", "unix:", "has no socket path"},
 		{"the other dialect", serveTalk(t, after("ERROR\r\n")), "WeensyDB dialect"},
 		{"too many", serveTalk(t, after(wire.ErrManyConns+"\r\n")), "Too many open connections"},
 		{"a memcached before 1.6", serveTalk(t, after("VERSION 1.5.6\r\nERROR\r\nERROR\r\nERROR\r\n")), "meta protocol"},

@@ -31,7 +31,7 @@ func TestPausedHolder(t *testing.T) {
 	must(t, holder.Process.Signal(syscall.SIGCONT))
 	goOn()
 	expect("unfenced: <nil>")
-	expect(`fenced: Update "fenced": lost: the lease was over`)
+	expect(`fenced: Update "fenced": lost: the lease expired`)
 	expect("lost")
 	for key, want := range map[string]string{"unfenced": "the sleeper", "fenced": "the heir"} {
 		if it, err := db.Get(t.Context(), key); err != nil || string(it.Value) != want {

@@ -80,7 +80,7 @@ func (m *Mutex) lock(ctx context.Context, wait int64) (*Grant, error) {
 		}
 		return g, nil
 	}
-	return nil, fmt.Errorf("%w: answers take longer than its TTL", ErrLost)
+	return nil, fmt.Errorf("%w: replies take longer than the TTL", ErrLost)
 }
 
 // lateGrants is how many grants in a row may be over when they arrive.

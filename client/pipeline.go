@@ -29,7 +29,7 @@ const (
 	maxBatch = 64 << 10
 )
 
-var errUnasked = errors.New("the server said something without being asked")
+var errUnasked = errors.New("the server sent an unsolicited reply")
 
 func newPipeline(n *conn) *pipeline {
 	p := &pipeline{conn: n, sent: make(chan *call, maxSent), over: make(chan struct{})}

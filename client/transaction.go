@@ -13,7 +13,7 @@ import (
 // go out together, and nobody else's come between them.
 type network struct{ *Client }
 
-var errNoTransactions = errors.New("the server is no WeensyDB: it knows no transactions, locks and mailboxes")
+var errNoTransactions = errors.New("the server is not WeensyDB: it does not support transactions, locks or mailboxes")
 
 // ReadAll is a transaction of reads: they see one instant.
 func (t network) ReadAll(ctx context.Context, keys []string) (map[string]Item, error) {

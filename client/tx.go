@@ -56,7 +56,7 @@ const (
 )
 
 // errNoToken: only a client of the meta protocol can make such an item, with E0.
-var errNoToken = errors.New("its CAS token is 0, with which nothing can be compared")
+var errNoToken = errors.New("its CAS token is 0, which cannot be compared")
 
 // newTx begins a transaction on keys, of which those in items have an item.
 func newTx(keys []string, items map[string]Item) *Tx {
@@ -137,7 +137,7 @@ func (tx *Tx) Ack(m *Message) {
 func (tx *Tx) entry(op, key string) (*entry, error) {
 	e := tx.byKey[key]
 	if e == nil {
-		return nil, &OpError{op, key, fmt.Errorf("%w: it is not among those of Update", ErrKey)}
+		return nil, &OpError{op, key, fmt.Errorf("%w: it is not one of the keys passed to Update", ErrKey)}
 	}
 	return e, nil
 }

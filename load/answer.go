@@ -21,7 +21,7 @@ func (w *worker) take(c *conn, in []byte) error {
 		}
 		i := bytes.IndexByte(in, '\n')
 		if i < 0 && len(in) > maxLine {
-			return fmt.Errorf("the server answered %.100q: no line is that long", in)
+			return fmt.Errorf("the server answered %.100q: the line is too long", in)
 		}
 		if i < 0 {
 			break
@@ -62,7 +62,7 @@ func (w *worker) answer(c *conn, line []byte) error {
 				continue
 			}
 			if length != w.values.draw(a.key) {
-				w.fail(c, "a value of another length")
+				w.fail(c, "wrong value length")
 			}
 			c.size, c.left = length, length+len(lineEnd)
 			return nil
@@ -102,7 +102,7 @@ func (w *worker) check(c *conn, part []byte) {
 	same, w.room = isPart(body, c.awaited[c.next].key, at, w.room)
 	at += len(body)
 	if rest := part[len(body):]; !same || len(rest) > 0 && lineEnd[at-c.size:][:len(rest)] != string(rest) {
-		w.fail(c, "another value than was set")
+		w.fail(c, "wrong value")
 	}
 	if c.left -= len(part); c.left == 0 {
 		w.got(c)

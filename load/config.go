@@ -53,7 +53,7 @@ func (c *Config) Validate() error {
 	var mistakes []error
 	within := func(name string, n, low, high float64) {
 		if !(low <= n && n <= high) { // also false for NaN
-			mistakes = append(mistakes, fmt.Errorf("%s %v: give a number from %v to %v", name, n, low, high))
+			mistakes = append(mistakes, fmt.Errorf("%s %v: must be from %v to %v", name, n, low, high))
 		}
 	}
 	within("connections", float64(c.Connections), 1, maxConnections)
@@ -73,13 +73,13 @@ func (c *Config) Validate() error {
 		mistakes = append(mistakes, fmt.Errorf("threads %d: more than the %d connections", c.Threads, c.Connections))
 	}
 	if c.Page > 1 && c.Transaction > 0 {
-		mistakes = append(mistakes, errors.New("page and transaction: a transaction reads its keys one by one; give one of the two"))
+		mistakes = append(mistakes, errors.New("page and transaction cannot be combined: a transaction reads its keys one by one"))
 	}
 	if c.Patience <= 0 {
-		mistakes = append(mistakes, fmt.Errorf("patience %v: give a time above 0", c.Patience))
+		mistakes = append(mistakes, fmt.Errorf("patience %v: the timeout must be positive", c.Patience))
 	}
 	if size := float64(c.Pipeline) * float64(max(c.Page, c.Transaction)) * float64(values.mean); size > maxBatch {
-		mistakes = append(mistakes, fmt.Errorf("pipeline, page and value size: a connection would have %.0f MiB under way, more than %d", size/(1<<20), maxBatch>>20))
+		mistakes = append(mistakes, fmt.Errorf("pipeline, page and value size: a connection would have %.0f MiB in flight, more than %d", size/(1<<20), maxBatch>>20))
 	}
 	return errors.Join(mistakes...)
 }

@@ -66,7 +66,7 @@ func start(ctx context.Context, t Target, c Config, newPoller func(int) (poller,
 	}
 	g := grammars[t.Protocol]
 	if g == nil {
-		return nil, fmt.Errorf("protocol %q: give one of %v", t.Protocol, Protocols())
+		return nil, fmt.Errorf("protocol %q: must be one of %v", t.Protocol, Protocols())
 	}
 	if err := g.can(&c); err != nil {
 		return nil, err

@@ -65,7 +65,7 @@ func parseSizes(text string, least, most int) (s sizes, err error) {
 	low, err1 := parseSize(first)
 	high, err2 := parseSize(last)
 	if err1 != nil || err2 != nil || low < least || high < low || high > most {
-		return s, fmt.Errorf("give %s, a number from %d to %d, or two such as %d-%d", etc, least, most, least+10, least+20)
+		return s, fmt.Errorf("must be %s, a number from %d to %d, or a range such as %d-%d", etc, least, most, least+10, least+20)
 	}
 	s = sizes{low: low, high: high, mean: (low + high) / 2}
 	if span := uint64(high-low) + 1; span > 1 {

@@ -65,7 +65,7 @@ func TestETC(t *testing.T) {
 
 func TestSizesRefused(t *testing.T) {
 	for _, text := range []string{"", "x", "-1", "5-", "9-5", "1-2-3", "ETC", "600000000"} {
-		if _, err := newValueSizes(text); err == nil || !strings.Contains(err.Error(), "give etc, a number from 0 to") {
+		if _, err := newValueSizes(text); err == nil || !strings.Contains(err.Error(), "must be etc, a number from 0 to") {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

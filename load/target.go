@@ -50,11 +50,11 @@ func Detect(ctx context.Context, address string) (Protocol, error) {
 	case strings.HasPrefix(line, "-"):
 		return Redis, nil
 	default:
-		return "", fmt.Errorf("%s speaks no protocol that is known here: it answered %.100q to 'version'", address, line)
+		return "", fmt.Errorf("%s uses an unknown protocol: it answered %.100q to 'version'", address, line)
 	}
 }
 
-var errShort = errors.New("the line has no end")
+var errShort = errors.New("unterminated line")
 
 // dial connects to host:port or unix:/path.
 func dial(ctx context.Context, address string) (net.Conn, error) {

@@ -85,7 +85,7 @@ func (w *worker) clock() int64 { return int64(time.Since(w.began)) }
 
 // ErrBehind says that operations became due faster than they were answered. The
 // slowest are not in the Result.
-var ErrBehind = errors.New("the server does not keep up")
+var ErrBehind = errors.New("the server cannot sustain the rate")
 
 // run works until all that is due before w.until is answered.
 func (w *worker) run() error {
@@ -101,7 +101,7 @@ func (w *worker) run() error {
 			}
 		}
 		if end := w.until.Load(); w.now > end && w.now-end > int64(w.Patience) {
-			return fmt.Errorf("%w: %v after the end something that was due is not answered", ErrBehind, w.Patience)
+			return fmt.Errorf("%w: requests are still unanswered %v after the end of the run", ErrBehind, w.Patience)
 		}
 		ready, err := w.wait(w.pause())
 		if err != nil {

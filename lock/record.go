@@ -8,7 +8,7 @@ import (
 )
 
 // ErrEffect is what ParseEffect returns for bytes that are no effect.
-var ErrEffect = errors.New("lock: not an effect")
+var ErrEffect = errors.New("lock: malformed effect record")
 
 // An effect as bytes is its kind and those of its fields that the kind has, in
 // this order:

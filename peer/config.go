@@ -62,7 +62,7 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("a TTL of %v is not between %v and %v", c.TTL, minTTL, maxTTL))
 	}
 	if c.Dir == "" && !c.Classic {
-		errs = append(errs, errors.New("there is no directory: a peer that forgets what it has promised when it crashes is a danger to the others"))
+		errs = append(errs, errors.New("no directory: a peer needs durable state to keep mutual exclusion after a crash"))
 	}
 	return errors.Join(errs...)
 }

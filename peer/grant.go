@@ -114,4 +114,4 @@ func (g *Grant) Unlock(context.Context) error {
 	return nil
 }
 
-var errUnlocked = errors.New("it was unlocked")
+var errUnlocked = errors.New("the lock was released")

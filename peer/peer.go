@@ -59,7 +59,7 @@ func Join(c Config) (*Peer, error) {
 	// Who wants no lock would never learn of it, and the others would wait for its answers.
 	if state, err := n.State(); err == nil && isForeign(state) {
 		n.Close()
-		return nil, fmt.Errorf("join as %s: %s: %w. If the peers are others now, stop them all, and give each a new directory", c.ID, c.Dir, mutex.ErrForeign)
+		return nil, fmt.Errorf("join as %s: %s: %w. If the membership has changed, stop all peers and give each a new directory", c.ID, c.Dir, mutex.ErrForeign)
 	}
 	return p, nil
 }
@@ -117,7 +117,7 @@ func (p *Peer) Away() error {
 	var errs []error
 	for _, id := range slices.Sorted(maps.Keys(owing)) {
 		if d := owing[id]; d.Why != nil && time.Since(d.Since) > awayAfter {
-			errs = append(errs, fmt.Errorf("peer %s does not answer: %w", id, d.Why))
+			errs = append(errs, fmt.Errorf("peer %s is not responding: %w", id, d.Why))
 		}
 	}
 	return errors.Join(errs...)
@@ -176,7 +176,7 @@ func (p *Peer) Close() error {
 	p.over.Stop()
 	p.node.Flush(ctx) // who has not taken it by now is not there
 	if err := p.node.Close(); err != nil {
-		return fmt.Errorf("the peer had ended: %w", err)
+		return fmt.Errorf("the peer had stopped: %w", err)
 	}
 	return nil
 }

@@ -111,7 +111,9 @@ func TestMisfits(t *testing.T) {
 				}
 			})
 			for _, p := range all {
-				testutil.Eventually(t, "it says why", func() bool { return p.Away() != nil && strings.Contains(p.Away().Error(), "other settings") })
+				testutil.Eventually(t, "it says why", func() bool {
+					return p.Away() != nil && strings.Contains(p.Away().Error(), "different members or settings")
+				})
 			}
 			soon, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 			defer cancel()
@@ -170,7 +172,7 @@ func TestTurns(t *testing.T) {
 
 func TestValidate(t *testing.T) {
 	err := peer.Config{ID: "x", Peers: map[string]string{"1": "nowhere"}, TTL: -1}.Validate()
-	for _, want := range []string{`"x" has no address`, `"nowhere"`, "a TTL of -1ns", "no directory"} {
+	for _, want := range []string{`"x" is not in the list of nodes`, `"nowhere"`, "a TTL of -1ns", "no directory"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}

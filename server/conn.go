@@ -138,7 +138,7 @@ func (c *conn) run() {
 		c.server.env.hangups.log(c.server.env.Logger, c.server.env.Executor.Now(), c.session.dialect, err.Error())
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		c.server.env.stats.kicked.Add(1)
-		c.server.env.Logger.Info("connection closed: it took too long", "connection", c.id, "remote", c.remote)
+		c.server.env.Logger.Info("connection closed: timeout", "connection", c.id, "remote", c.remote)
 	}
 	if behind {
 		c.reset()

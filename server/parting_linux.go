@@ -65,7 +65,7 @@ func (l *loop) kick(c *sock) {
 	env := &l.server.env
 	env.stats.kicked.Add(1)
 	go func() {
-		env.Logger.Info("connection closed: it took too long", "connection", c.id, "remote", c.remote)
+		env.Logger.Info("connection closed: timeout", "connection", c.id, "remote", c.remote)
 		l.server.removeConn(c)
 	}()
 }

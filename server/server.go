@@ -284,7 +284,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		c.cut()
 	}
 	<-all
-	s.env.Logger.Warn("closed connections that did not take their replies in time", "connections", len(conns))
+	s.env.Logger.Warn("closed connections that did not read their replies in time", "connections", len(conns))
 	return ctx.Err()
 }
 

@@ -24,7 +24,7 @@ type account struct {
 const smallRequest = 128 << 10
 
 // errReclaimed ends a connection whose unread replies were discarded.
-var errReclaimed = errors.New("the client does not read its replies, and others need the memory")
+var errReclaimed = errors.New("the client is not reading its replies, and other clients need the memory")
 
 // holding returns how many bytes the session is charged.
 func (s *Session) holding() int64 {

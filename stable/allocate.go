@@ -134,7 +134,7 @@ func (l *Log) gained(s *segment) {
 	l.mu.Unlock()
 	signal(l.wakeWriter) // to record the segment in the control file
 	if again {
-		l.options.Logger.Info("there is room on the disk again; the log goes on")
+		l.options.Logger.Info("disk space is available again; writes resume")
 	}
 	wakeAll(wake)
 }
@@ -147,7 +147,7 @@ func (l *Log) ranFull(err error) {
 	wake := l.takeRooms()
 	l.mu.Unlock()
 	if first {
-		l.options.Logger.Warn("the disk is full: no segment for the log; records are refused until there is room", "err", err)
+		l.options.Logger.Warn("the disk is full: cannot create a log segment; writes that need it are refused", "err", err)
 	}
 	wakeAll(wake)
 }

@@ -129,7 +129,7 @@ func openControl(fs FS, files int) (file File, c control, whole int, err error) 
 	case isMissing(err) && files == 0:
 		return nil, c, 0, fmt.Errorf("%w: %s is missing", ErrNoLog, fs.Path(controlName))
 	case isMissing(err):
-		return nil, c, 0, &DamageError{fs.Path(controlName), 0, "there are segments or snapshots, but this file is missing"}
+		return nil, c, 0, &DamageError{fs.Path(controlName), 0, "the file is missing, but segments or snapshots exist"}
 	case err != nil:
 		return nil, c, 0, err
 	}
@@ -165,7 +165,7 @@ func readControl(fs FS, file File) (c control, whole int, err error) {
 		}
 	}
 	if whole == 0 {
-		return c, 0, &DamageError{fs.Path(controlName), 0, "neither of its two copies is valid"}
+		return c, 0, &DamageError{fs.Path(controlName), 0, "both copies are invalid"}
 	}
 	return c, whole, nil
 }

@@ -13,17 +13,17 @@ var (
 	// ErrNoLog: there is no log in the directory.
 	ErrNoLog = errors.New("stable: there is no log in the directory")
 	// ErrNoRecord: the stream has no record at the index.
-	ErrNoRecord = errors.New("stable: the stream has no record there")
+	ErrNoRecord = errors.New("stable: the stream has no record at that index")
 	// ErrSnapshot: another snapshot is being written.
-	ErrSnapshot = errors.New("stable: a snapshot is being written already")
+	ErrSnapshot = errors.New("stable: a snapshot is already in progress")
 	// ErrNoSnapshot: the log has none.
 	ErrNoSnapshot = errors.New("stable: there is no snapshot")
 	// ErrNotEmpty: there is something where a backup should go.
 	ErrNotEmpty = errors.New("stable: the directory is not empty")
 	// ErrRestore: a restore into the directory has failed, or was cut short.
-	ErrRestore = errors.New("stable: a backup was to be restored here, and that did not succeed: restore it again, or remove the directory")
+	ErrRestore = errors.New("stable: the directory holds an incomplete restore: restore the backup again, or remove the directory")
 	// ErrVersion: a file was written by a newer version of this program.
-	ErrVersion = errors.New("stable: the format is newer than this program knows")
+	ErrVersion = errors.New("stable: the data format is newer than this version supports")
 )
 
 // A DamageError says that the disk does not hold what it had promised to hold.
@@ -35,7 +35,7 @@ type DamageError struct {
 }
 
 func (e *DamageError) Error() string {
-	return fmt.Sprintf("stable: %s is damaged at byte %d: %s. Nothing was changed. Records that had been promised to be stable may be lost: "+
+	return fmt.Sprintf("stable: %s is damaged at byte %d: %s. Nothing was changed. Acknowledged writes may be lost: "+
 		"check the disk, keep a copy of the directory, and restore it from a backup, or move it away to start empty", e.File, e.Offset, e.Reason)
 }
 

@@ -214,11 +214,11 @@ func (l *Log) fail(err error) {
 		l.mu.Unlock()
 		return
 	}
-	l.err = fmt.Errorf("stable: the log has failed for good: %w", err)
+	l.err = fmt.Errorf("stable: the write-ahead log has failed permanently: %w", err)
 	l.stabs, l.syncs = nil, nil
 	wake := l.takeRooms()
 	l.mu.Unlock()
-	l.options.Logger.Error("the stable log has failed; nothing becomes durable any more", "err", err)
+	l.options.Logger.Error("the write-ahead log has failed; no further writes can be made durable", "err", err)
 	close(l.failed)
 	signal(l.wakeWriter)
 	signal(l.wakeAllocator)

@@ -142,7 +142,7 @@ func (l *Log) openControl() (numbers []uint64, err error) {
 		return nil, err
 	}
 	if whole < 2 {
-		l.options.Logger.Warn("one of the two copies in the control file of the log was not valid; it is written anew from the other", "file", l.fs.Path(controlName))
+		l.options.Logger.Warn("one copy in the control file was invalid; it is rewritten from the other", "file", l.fs.Path(controlName))
 	}
 	return l.control.checkNumbers(l.fs, numbers)
 }
@@ -166,10 +166,10 @@ func (l *Log) report(s *scan) {
 			"last segment", l.fs.Path(s.segments[s.current].name), "last position", s.last)
 	}
 	if c := s.found.Cut; c.Bytes > 0 {
-		l.options.Logger.Warn("the end of the log was torn: a batch was being written when the process or the machine stopped; nobody was told that it is durable; it is overwritten with zeros",
+		l.options.Logger.Warn("discarding a torn write at the end of the log: the batch was incomplete at the crash and was never reported as durable",
 			"file", c.File, "offset", c.Offset, "bytes", c.Bytes, "last position", s.last)
 	} else if !l.control.clean && s.last > 0 && len(s.segments) > 0 { // a restore leaves no segment
-		l.options.Logger.Info("the log was not closed, and its last batch is whole", "last position", s.last)
+		l.options.Logger.Info("the log was not closed cleanly; its last batch is intact", "last position", s.last)
 	}
 }
 

@@ -102,7 +102,7 @@ func (o Options) complete() (Options, error) {
 		errs = append(errs, errors.New("stable: no directory"))
 	}
 	if o.SegmentSize < minSegmentSize || o.SegmentSize > MaxSegmentSize || o.SegmentSize%SectorSize != 0 {
-		errs = append(errs, fmt.Errorf("stable: segment size %d is not a multiple of %d from %d to %d", o.SegmentSize, SectorSize, minSegmentSize, MaxSegmentSize))
+		errs = append(errs, fmt.Errorf("stable: segment size %d must be a multiple of %d between %d and %d", o.SegmentSize, SectorSize, minSegmentSize, MaxSegmentSize))
 	} else if o.MinSegmentSize < minSegmentSize || o.MinSegmentSize%SectorSize != 0 {
 		errs = append(errs, fmt.Errorf("stable: minimum segment size %d must be a multiple of %d and at least %d", o.MinSegmentSize, SectorSize, minSegmentSize))
 	}
@@ -110,7 +110,7 @@ func (o Options) complete() (Options, error) {
 		errs = append(errs, fmt.Errorf("stable: unknown mode %d", o.Mode))
 	}
 	if o.Interval < 0 || o.MaxUnsynced < 0 {
-		errs = append(errs, errors.New("stable: a negative interval or bound"))
+		errs = append(errs, errors.New("stable: Interval and MaxUnsynced must not be negative"))
 	}
 	return o, errors.Join(errs...)
 }

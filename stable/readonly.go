@@ -6,7 +6,7 @@ import (
 	"os"
 )
 
-var errReadOnly = errors.New("stable: the directory is only looked at")
+var errReadOnly = errors.New("stable: the directory is open read-only")
 
 // readOnly is the FS of somebody who looks at a directory: nothing in it is
 // changed, and it may be on a medium that cannot be written.

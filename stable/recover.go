@@ -72,7 +72,7 @@ func (s *scan) segment(i int) (behind int64, err error) {
 			return at, err
 		}
 		if s.found.Cut.Bytes > 0 {
-			return at, s.damage(i, at, "a batch follows one in %s that is not whole", s.found.Cut.File)
+			return at, s.damage(i, at, "a batch follows an incomplete batch in %s", s.found.Cut.File)
 		}
 		if err := s.deliver(i, at, h, payload); err != nil {
 			return at, err
@@ -131,11 +131,11 @@ func (s *scan) deliver(i int, at int64, h batchHeader, payload []byte) error {
 	for n := range h.records {
 		r, rest, ok := parseRecord(payload)
 		if !ok {
-			return s.damage(i, at, "record %d of the batch makes no sense, although the checksum is right", n)
+			return s.damage(i, at, "record %d of the batch is malformed despite a valid checksum", n)
 		}
 		r.Position = h.first + uint64(n)
 		if !s.index(&r, payload[:len(payload)-len(rest)], end-int64(len(payload))) {
-			return s.damage(i, at, "index %d of stream %d leaves a gap, although the checksum is right", r.Index, r.Stream)
+			return s.damage(i, at, "index %d of stream %d leaves a gap despite a valid checksum", r.Index, r.Stream)
 		}
 		size := int64(len(payload) - len(rest))
 		payload = rest
@@ -150,7 +150,7 @@ func (s *scan) deliver(i int, at int64, h batchHeader, payload []byte) error {
 		}
 	}
 	if len(payload) > 0 || h.records == 0 {
-		return s.damage(i, at, "the batch holds something else than its records, although the checksum is right")
+		return s.damage(i, at, "the batch does not match its record count despite a valid checksum")
 	}
 	s.last = h.first + uint64(h.records) - 1
 	s.found.Batches++
@@ -167,18 +167,18 @@ func (s *scan) checkEnd(c *control) error {
 	}
 	switch {
 	case s.last > c.positions:
-		return &DamageError{s.fs.Path(controlName), 48, fmt.Sprintf("positions up to %d are claimed, but the log has %d: the file is from an earlier time", c.positions, s.last)}
+		return &DamageError{s.fs.Path(controlName), 48, fmt.Sprintf("positions up to %d are claimed, but the log has %d: the file is stale", c.positions, s.last)}
 	case s.last < s.snapshot:
-		return &DamageError{s.fs.Path(snapshotName(s.snapshot)), 0, fmt.Sprintf("the log ends with position %d, but it was durable up to there before this snapshot got its name", s.last)}
+		return &DamageError{s.fs.Path(snapshotName(s.snapshot)), 0, fmt.Sprintf("the log ends at position %d, before the position of this snapshot", s.last)}
 	case !c.clean:
 		s.found.MayLackSegments = c.legacy && s.current == len(s.segments)-1
 		return nil
 	case s.found.Cut.Bytes > 0:
-		return &DamageError{s.found.Cut.File, s.found.Cut.Offset, "there is something behind the end at which the log was closed"}
+		return &DamageError{s.found.Cut.File, s.found.Cut.Offset, "data follows the point at which the log was closed"}
 	case s.end != c.end:
 		return &DamageError{file, at, fmt.Sprintf("the log ends here, but it was closed at byte %d of %s", c.end.offset, segmentName(c.end.segment))}
 	case c.nextPosition <= s.last:
-		return &DamageError{s.fs.Path(controlName), 64, "the next position is one that the log has"}
+		return &DamageError{s.fs.Path(controlName), 64, "the next position is already in the log"}
 	}
 	return nil
 }

@@ -175,15 +175,15 @@ func (s *Snapshot) check() error {
 	}
 	f, ok := parseFooter(payload)
 	if !ok || end.flags != blockIsFooter || f.at != at || f.blocks+1 != end.number {
-		return &blockError{at, "the footer makes no sense, although its checksum is right"}
+		return &blockError{at, "the footer is malformed despite a valid checksum"}
 	}
 	s.SnapshotInfo, s.salt = f.describe(h.identity), h.salt
-	meta, payload, err := s.block(h.salt, f.meta, at, fmt.Sprintf("block %d, the meta,", f.blocks))
+	meta, payload, err := s.block(h.salt, f.meta, at, fmt.Sprintf("block %d, the metadata,", f.blocks))
 	if err != nil {
 		return err
 	}
 	if meta.flags != blockIsMeta || meta.number != f.blocks || f.meta+meta.size() != at {
-		return &blockError{f.meta, "the meta makes no sense, although its checksum is right"}
+		return &blockError{f.meta, "the metadata is malformed despite a valid checksum"}
 	}
 	s.Meta = payload
 	return nil
@@ -197,14 +197,14 @@ func (s *Snapshot) block(salt uint64, at, end int64, what string) (h blockHeader
 	}
 	h, _, ok := parseBlockHeader(b)
 	if !ok || h.salt != salt || int64(h.stored) > end-at-blockHeaderSize || h.stored > MaxMeta {
-		return h, nil, &blockError{at, "the header of " + what + " is not valid, or the file does not end where it ended"}
+		return h, nil, &blockError{at, "the header of " + what + " is not valid, or the file's length has changed"}
 	}
 	payload = make([]byte, h.stored)
 	if _, err := s.file.ReadAt(payload, at+blockHeaderSize); err != nil {
 		return h, nil, err
 	}
 	if checksum(payload) != h.payloadSum {
-		return h, nil, &blockError{at, what + " is not what was written"}
+		return h, nil, &blockError{at, what + " is corrupt"}
 	}
 	return h, payload, nil
 }

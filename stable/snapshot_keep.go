@@ -110,7 +110,7 @@ func (l *Log) removeOld() {
 	l.reopened.drop(c.oldest)
 	names, err := l.fs.List()
 	if err != nil {
-		l.options.Logger.Warn("the files of the log that are not needed any more cannot be listed; they stay", "err", err)
+		l.options.Logger.Warn("cannot list obsolete log files; they are kept", "err", err)
 		return
 	}
 	removed := false
@@ -119,7 +119,7 @@ func (l *Log) removeOld() {
 			continue
 		}
 		if err := ignoreMissing(l.fs.Remove(name)); err != nil {
-			l.options.Logger.Warn("a file of the log that is not needed any more cannot be removed; it stays", "file", l.fs.Path(name), "err", err)
+			l.options.Logger.Warn("cannot remove an obsolete log file; it is kept", "file", l.fs.Path(name), "err", err)
 			continue
 		}
 		removed = true
@@ -230,7 +230,7 @@ func (c *control) newestSnapshot(fs FS) (*Snapshot, error) {
 	case s.Identity != c.identity:
 		err = &DamageError{s.path, 16, "the snapshot belongs to another log"}
 	case s.Position > c.positions:
-		err = &DamageError{fs.Path(controlName), 48, fmt.Sprintf("positions up to %d are claimed, but there is a snapshot at %d: the file is from an earlier time", c.positions, s.Position)}
+		err = &DamageError{fs.Path(controlName), 48, fmt.Sprintf("positions up to %d are claimed, but there is a snapshot at %d: the file is stale", c.positions, s.Position)}
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.Close())

@@ -65,7 +65,7 @@ func (r *blockReader) work(turn chan struct{}, stop <-chan struct{}, f func(raw 
 		}
 		raw, ok := h.unpack(buffer, stored.Bytes())
 		if !ok {
-			return &blockError{at, fmt.Sprintf("block %d is not what was written", h.number)}
+			return &blockError{at, fmt.Sprintf("block %d is corrupt", h.number)}
 		}
 		if h.flags == blockCompressed {
 			buffer = raw
@@ -95,13 +95,13 @@ func (r *blockReader) next(stored *bytes.Buffer) (h blockHeader, more bool, err 
 		payload, ok := h.unpack(nil, stored.Bytes())
 		switch {
 		case !ok:
-			err = &blockError{at, fmt.Sprintf("block %d is not what was written", h.number)}
+			err = &blockError{at, fmt.Sprintf("block %d is corrupt", h.number)}
 		case h.flags == blockIsMeta && r.meta == nil:
 			r.metaAt, r.meta = at, append([]byte{}, payload...)
 		case h.flags == blockIsFooter && r.meta != nil:
 			err = r.end(at, &h, payload)
 		default:
-			err = &blockError{at, fmt.Sprintf("block %d is not one that comes here", h.number)}
+			err = &blockError{at, fmt.Sprintf("block %d has an unexpected type", h.number)}
 		}
 		if err != nil {
 			r.done = true
@@ -122,7 +122,7 @@ func (r *blockReader) take(stored *bytes.Buffer) (h blockHeader, err error) {
 	case !ok:
 		return h, &blockError{r.at, fmt.Sprintf("the header of block %d is not valid", r.number)}
 	case h.salt != r.salt || h.number != r.number || h.previous != r.previous:
-		return h, &blockError{r.at, fmt.Sprintf("this is not block %d", r.number)}
+		return h, &blockError{r.at, fmt.Sprintf("expected block %d", r.number)}
 	case r.known && h.size() > r.left:
 		return h, r.short(io.ErrUnexpectedEOF)
 	}
@@ -149,12 +149,12 @@ func (r *blockReader) short(err error) error {
 func (r *blockReader) end(at int64, h *blockHeader, payload []byte) error {
 	f, ok := parseFooter(payload)
 	if !ok || f.at != at || f.meta != r.metaAt || f.raw != r.raw || f.blocks+1 != h.number {
-		return &blockError{at, fmt.Sprintf("block %d, the footer, is not of these blocks", h.number)}
+		return &blockError{at, fmt.Sprintf("block %d, the footer, does not match the preceding blocks", h.number)}
 	}
 	var b [1]byte
 	switch n, err := io.ReadFull(r.source, b[:]); {
 	case n > 0:
-		return &blockError{r.at, "something follows the footer"}
+		return &blockError{r.at, "data follows the footer"}
 	case err != io.EOF:
 		return err
 	}

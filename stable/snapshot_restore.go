@@ -96,7 +96,7 @@ func checkEmpty(fs FS) error {
 	}
 	for _, name := range names {
 		if name != lockName && name != temporarySnapshot && name != temporaryName && !disk.IsVolumeEntry(name) {
-			return fmt.Errorf("%w: there is %s", ErrNotEmpty, fs.Path(name))
+			return fmt.Errorf("%w: it contains %s", ErrNotEmpty, fs.Path(name))
 		}
 	}
 	return nil

@@ -182,7 +182,7 @@ func (w *SnapshotWriter) Abort() {
 		err = errors.Join(err, e) // Open removes it
 	}
 	if err != nil && l.goesOn() == nil {
-		l.options.Logger.Warn("a snapshot failed; the log goes on, and keeps all that it has", "err", err)
+		l.options.Logger.Warn("a snapshot failed; the write-ahead log is unaffected", "err", err)
 	}
 	l.endSnapshot()
 }

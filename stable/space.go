@@ -80,7 +80,7 @@ func (l *Log) checkSpace() {
 		signal(l.wakeWriter)
 		o.Logger.Warn("the disk is full: writes are refused until there is free space", "free", free, "required", margin)
 	case changed:
-		o.Logger.Info("there is room on the disk again; the log goes on")
+		o.Logger.Info("disk space is available again; writes resume")
 	}
 }
 
@@ -162,7 +162,7 @@ func (l *Log) retryWhileFull(write func() error) error {
 		l.mu.Lock()
 		l.stall = newStall()
 		l.mu.Unlock()
-		l.options.Logger.Info("there is room on the disk again; the log goes on")
+		l.options.Logger.Info("disk space is available again; writes resume")
 	}
 	return err
 }

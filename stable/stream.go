@@ -206,7 +206,7 @@ func (l *Log) readBack(p locator) ([]byte, error) {
 		return nil, err
 	}
 	if checksum(b) != p.checksum {
-		return nil, &DamageError{l.fs.Path(segmentName(uint64(p.segment))), int64(p.offset), "a record of a stream is not what was written"}
+		return nil, &DamageError{l.fs.Path(segmentName(uint64(p.segment))), int64(p.offset), "a stream record is corrupt"}
 	}
 	return b, nil
 }

@@ -8,7 +8,7 @@ func (s *scan) behind(i int, at int64) error {
 		return err
 	}
 	if s.found.Cut.Bytes > 0 {
-		return s.damage(i, at, "there is something in a segment behind %s, in which a batch is not whole", s.found.Cut.File)
+		return s.damage(i, at, "the segment has data, but the earlier segment %s ends in an incomplete batch", s.found.Cut.File)
 	}
 	if err := s.judgeTail(i, at, last); err != nil {
 		return err
@@ -25,7 +25,7 @@ func (s *scan) judgeTail(i int, at, last int64) error {
 		return err
 	}
 	if !ok {
-		return s.damage(i, at, "no batch fits here, and yet there is something")
+		return s.damage(i, at, "unexpected data at the end of the segment")
 	}
 	h, _, ok := parseBatchHeader(b, s.segments[i].salt)
 	switch {
@@ -38,7 +38,7 @@ func (s *scan) judgeTail(i int, at, last int64) error {
 	case int64(h.length) > s.segments[i].size-at-batchHeaderSize:
 		return s.damage(i, at, "the batch is longer than its segment")
 	case last > at+batchHeaderSize+int64(h.length):
-		return s.damage(i, at, "the batch is not whole, but something was written behind it at a later time")
+		return s.damage(i, at, "the batch is incomplete, but later data follows it")
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func (s *scan) findBatch(i int, from int64) error {
 			return err
 		}
 		if h, _, ok := parseBatchHeader(b, s.segments[i].salt); ok && h.first > s.last {
-			return s.damage(i, from-batchAlign, "the batch is not whole, but one that was written later follows at byte %d", at)
+			return s.damage(i, from-batchAlign, "the batch is incomplete, but a later batch follows at byte %d", at)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // ErrRecord is what ParseRecord and Replay return for bytes that are no record.
-var ErrRecord = errors.New("store: not a record of a database, but perhaps of a peer or a coordinator")
+var ErrRecord = errors.New("store: not a database record; the log may belong to a peer or a transaction manager")
 
 // ParseRecord reads a record. Its keys and values point into b.
 func ParseRecord(b []byte) (Record, error) {

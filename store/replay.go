@@ -10,7 +10,7 @@ import (
 
 // ErrMemory is what Replay returns if the limit on memory is below what the
 // records leave: it has to be raised.
-var ErrMemory = errors.New("store: the data does not fit into the memory that is allowed")
+var ErrMemory = errors.New("store: the data does not fit in the memory limit")
 
 // Replay makes a record true again that was appended at position. Records are
 // replayed in the order of their positions, before anything else happens. The

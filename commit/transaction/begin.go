@@ -23,7 +23,7 @@ func (m *Manager) begin(ctx context.Context, branches []Branch) (*run, error) {
 	select {
 	case m.slots <- struct{}{}:
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%d transactions are under way: %w", cap(m.slots), context.Cause(ctx))
+		return nil, fmt.Errorf("%d transactions are in progress: %w", cap(m.slots), context.Cause(ctx))
 	case <-m.life.Done():
 		return nil, ErrClosed
 	}
@@ -120,7 +120,7 @@ func (m *Manager) forget(r *run) {
 	}
 	if m.journal.long() {
 		if err := m.journal.cut(); err != nil {
-			m.config.Logger.Warn("the log of transactions cannot be cut", "error", err)
+			m.config.Logger.Warn("cannot truncate the transaction log", "error", err)
 		}
 	}
 }

@@ -97,11 +97,11 @@ func (b *branch) commit(r *run) error {
 			return nil
 		}
 		if errors.Is(err, ErrHeuristic) {
-			b.complain(r, "a resource has aborted what is committed elsewhere", err)
+			b.complain(r, "a resource aborted a transaction that is committed elsewhere", err)
 			return fmt.Errorf("resource %q: %w", b.name, err)
 		}
 		if attempt == 0 {
-			r.manager.config.Logger.Warn("a resource does not commit: trying on", "resource", b.name, "transaction", r.id, "error", err)
+			r.manager.config.Logger.Warn("a resource failed to commit; retrying", "resource", b.name, "transaction", r.id, "error", err)
 		}
 		if !r.manager.pause(attempt) {
 			return errGivenUp
@@ -113,7 +113,7 @@ func (b *branch) commit(r *run) error {
 func (b *branch) abort(r *run) {
 	err := r.manager.call(b.resource.Abort, r.id)
 	if errors.Is(err, ErrHeuristic) {
-		b.complain(r, "a resource has committed what is aborted elsewhere", err)
+		b.complain(r, "a resource committed a transaction that is aborted elsewhere", err)
 		return
 	}
 	b.left = err != nil

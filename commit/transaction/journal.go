@@ -57,7 +57,7 @@ func openJournal(c Config) (*journal, error) {
 		Dir: c.Dir, FS: c.FS, SegmentSize: segmentSize, Logger: c.Logger, OnSnapshot: j.load, OnRecord: j.replay,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("open the log of transactions: %w", err)
+		return nil, fmt.Errorf("open the transaction log: %w", err)
 	}
 	if j.name == "" {
 		err = j.baptize()
@@ -91,13 +91,13 @@ func (j *journal) replay(r stable.Record) error {
 	case committed:
 		var e entry
 		if err := json.Unmarshal(r.Payload, &e); err != nil {
-			return fmt.Errorf("a decision: %w", err)
+			return fmt.Errorf("invalid decision record: %w", err)
 		}
 		j.committed[e.ID] = e.Decision
 	case forgotten:
 		delete(j.committed, string(r.Payload))
 	default:
-		return fmt.Errorf("a record of kind %d", r.Kind)
+		return fmt.Errorf("unknown record kind %d", r.Kind)
 	}
 	return nil
 }
@@ -137,7 +137,7 @@ func (j *journal) reserve(ctx context.Context, payload, ids int) (room, error) {
 				return r, context.Cause(ctx)
 			}
 		default:
-			return r, errors.Join(fmt.Errorf("the log of transactions: %v", verdict), j.log.Err())
+			return r, errors.Join(fmt.Errorf("transaction log: %v", verdict), j.log.Err())
 		}
 	}
 }

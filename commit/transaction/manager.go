@@ -21,7 +21,7 @@ var (
 	ErrAborted = errors.New("the transaction is aborted")
 	// ErrPending: the transaction is committed, but a resource has not confirmed it yet.
 	// The Manager goes on, also after a restart.
-	ErrPending = errors.New("the transaction is committed, but not everywhere yet")
+	ErrPending = errors.New("the transaction is committed, but some resources have not applied it yet")
 	// ErrUnknownOutcome: the log has failed while the decision was written. The next Manager
 	// that opens the log commits or aborts, everywhere the same.
 	ErrUnknownOutcome = errors.New("outcome unknown")
@@ -29,7 +29,7 @@ var (
 	// decided. So half of the transaction has happened, and only people can repair that. A
 	// Resource returns it, and the Logger is told. Commit returns it if the decision was to commit;
 	// if it was to abort, Commit has already returned ErrAborted.
-	ErrHeuristic = errors.New("half of the transaction has happened: a resource has decided by itself")
+	ErrHeuristic = errors.New("the transaction is only partly committed: a resource decided independently")
 	// ErrClosed: the Manager has been closed.
 	ErrClosed = errors.New("the transaction manager is closed")
 )
@@ -97,7 +97,7 @@ func (c Config) complete() (Config, error) {
 		}
 	}
 	if c.Timeout < 0 || c.Poll < 0 || c.MaxTransactions < 0 {
-		faults = append(faults, errors.New("a time-out, an interval or a number of transactions below 0"))
+		faults = append(faults, errors.New("timeouts, intervals and transaction limits must not be negative"))
 	}
 	c.Timeout = cmp.Or(c.Timeout, 10*time.Second)
 	c.Poll = cmp.Or(c.Poll, time.Minute)

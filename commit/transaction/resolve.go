@@ -36,7 +36,7 @@ func (r *resolver) loop() {
 			return // closed while it was asked
 		}
 		if attempt == 0 {
-			r.manager.config.Logger.Warn("a resource does not say what it has prepared, or does not abort it: asking on", "resource", r.name, "error", err)
+			r.manager.config.Logger.Warn("cannot list or abort the prepared transactions of a resource; retrying", "resource", r.name, "error", err)
 		}
 		open = r.manager.pause(attempt)
 		attempt++

@@ -170,10 +170,10 @@ func transmit(t *server.Transfer, source io.Reader) {
 func oneLine(err error) string { return strings.NewReplacer("\r", " ", "\n", " ").Replace(err.Error()) }
 
 // errGone: the client of a backup has gone.
-var errGone = errors.New("the client has gone")
+var errGone = errors.New("the client disconnected")
 
 func (s *snapshotter) close(snapshot *stable.Snapshot) {
 	if err := snapshot.Close(); err != nil {
-		s.logger.Warn("a snapshot cannot be closed", "err", err)
+		s.logger.Warn("cannot close a snapshot", "err", err)
 	}
 }

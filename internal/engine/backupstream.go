@@ -13,7 +13,7 @@ import (
 // it holds up a write or another snapshot.
 const streamTimeout = 5 * time.Second
 
-var errSlowBackup = errors.New("the backup was cancelled: the disk is full, and its reader was holding up other requests")
+var errSlowBackup = errors.New("the backup was cancelled: the disk is full, and a slow reader was blocking other requests")
 
 // A backupStream is a snapshot that goes straight to its reader, because the disk
 // has no space for it. The reader must close it.

@@ -48,7 +48,7 @@ func (e *Engine) Recover(read func() error) error {
 	err := read()
 	e.arena.SetLimit(items)
 	if used := e.arena.Used(); err == nil && used > items {
-		e.logger.Warn("the data takes more memory than is allowed: what needs more is refused until some is deleted", "used", used, "allowed", items)
+		e.logger.Warn("the data exceeds the memory limit: writes that need more memory are refused until items are deleted", "used", used, "allowed", items)
 	}
 	return err
 }

@@ -115,7 +115,7 @@ func (s *snapshotter) take(workers int) error {
 	s.mu.Unlock()
 	err := s.snapshot(workers)
 	if err != nil {
-		s.logger.Warn("no snapshot: the log stays as long as it is", "err", err)
+		s.logger.Warn("cannot take a snapshot; the write-ahead log is not truncated", "err", err)
 	}
 	for _, done := range requests {
 		done(err)

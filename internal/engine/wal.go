@@ -71,7 +71,7 @@ func (l *wal) open(e *Engine, o stable.Options) error {
 	}
 	o.OnRecord = func(r stable.Record) error {
 		if r.Stream != 0 || r.Kind != store.RecordKind {
-			return fmt.Errorf("its kind, %d of stream %d, is not known", r.Kind, r.Stream)
+			return fmt.Errorf("unknown record kind %d in stream %d", r.Kind, r.Stream)
 		}
 		return e.table.Replay(r.Position, r.Payload)
 	}

@@ -35,11 +35,11 @@ type Lost struct {
 
 // Why a lock is not, or no more, the caller's.
 var (
-	ErrLost    = errors.New("the lease is over: too few nodes have answered in time")
-	ErrBusy    = errors.New("another caller of this node has the lock, or waits for it")
-	ErrMany    = errors.New("this node wants too many locks at a time")
-	ErrName    = errors.New("a lock's name has 1 to 250 bytes of UTF-8")
-	ErrForeign = errors.New("the node's log is that of another node, or of another group: one with other names, or more or fewer of them")
+	ErrLost    = errors.New("the lease expired: too few nodes replied in time")
+	ErrBusy    = errors.New("another caller on this node holds the lock or is waiting for it")
+	ErrMany    = errors.New("this node has too many concurrent lock requests")
+	ErrName    = errors.New("a lock name must be 1 to 250 bytes of UTF-8")
+	ErrForeign = errors.New("the log belongs to another node, or to a group with different members")
 )
 
 const (

@@ -23,12 +23,12 @@ func parseAddress(text string) (address, error) {
 	}
 	if a.network == "unix" {
 		if a.place == "" {
-			return a, fmt.Errorf("address %q names no socket: write unix:/path", text)
+			return a, fmt.Errorf("address %q has no socket path: use unix:/path", text)
 		}
 		return a, nil
 	}
 	if _, _, err := net.SplitHostPort(a.place); err != nil {
-		return a, fmt.Errorf("address %q is none of host:port, udp:host:port and unix:/path: %w", text, err)
+		return a, fmt.Errorf("address %q must be host:port, udp:host:port or unix:/path: %w", text, err)
 	}
 	return a, nil
 }

@@ -66,25 +66,25 @@ func (c Config) Validate() error {
 	var errs []error
 	mistake := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if _, ok := c.Nodes[c.ID]; !ok {
-		mistake("node %q has no address among those of the nodes", c.ID)
+		mistake("node %q is not in the list of nodes", c.ID)
 	}
 	if len(c.Nodes) > maxNodes {
-		mistake("%d nodes are more than %d", len(c.Nodes), maxNodes)
+		mistake("%d nodes exceed the limit of %d", len(c.Nodes), maxNodes)
 	}
 	for id, text := range c.Nodes {
 		if id == "" || len(id) > maxWord {
-			mistake("the ID %q has not 1 to %d bytes", id, maxWord)
+			mistake("the ID %q must be 1 to %d bytes long", id, maxWord)
 		}
 		at, err := parseAddress(text)
 		if err != nil {
 			mistake("node %s: %w", id, err)
 		} else if id == c.ID && !at.isLocal() && len(c.Secret) == 0 && !c.Insecure {
-			mistake("node %s: address %q is reachable from other machines, and anybody there could pass for a peer: "+
-				"listen on 127.0.0.1, give all nodes a secret, or say --insecure", id, text)
+			mistake("node %s: address %q is reachable from other machines, which could impersonate a peer: "+
+				"listen on 127.0.0.1, give all nodes a secret, or pass --insecure", id, text)
 		}
 	}
 	if n := len(c.Secret); n > 0 && n < leastSecret {
-		mistake("a secret of %d bytes can be guessed: give it %d or more", n, leastSecret)
+		mistake("a secret of %d bytes is too short: the minimum is %d", n, leastSecret)
 	}
 	return errors.Join(errs...)
 }

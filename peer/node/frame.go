@@ -49,9 +49,9 @@ const (
 const MaxBody = maxFrame - leastFrame - 3*maxWord
 
 var (
-	errFrame   = errors.New("no frame of a peer")
-	errVersion = errors.New("the frame is of another version of WeensyDB")
-	errSecret  = errors.New("the frame is damaged, or made with another secret")
+	errFrame   = errors.New("not a peer protocol frame")
+	errVersion = errors.New("the frame has an unsupported protocol version")
+	errSecret  = errors.New("the frame is corrupt or uses a different secret")
 )
 
 // encode appends f to dst, sealed with the secret.

@@ -61,7 +61,7 @@ func (j *journal) replay(kind byte, payload []byte) error {
 	case kind == lifeRecord && len(payload) == 8:
 		j.life = binary.LittleEndian.Uint64(payload)
 	default:
-		return fmt.Errorf("a record of kind %d is none of a node: is the directory another program's?", kind)
+		return fmt.Errorf("invalid peer record of kind %d: the directory may belong to another program", kind)
 	}
 	return nil
 }
@@ -93,7 +93,7 @@ func (j *journal) append(kind byte, records ...[]byte) error {
 	for _, r := range records {
 		room, err := j.reserve(len(r))
 		if err != nil {
-			return fmt.Errorf("the node's log takes no record of %d bytes: %w", len(r), err)
+			return fmt.Errorf("cannot append a record of %d bytes to the node's log: %w", len(r), err)
 		}
 		last = j.log.Append(room, 0, 0, kind, stable.Bytes(r))
 	}
@@ -129,7 +129,7 @@ func (j *journal) cut(records [][]byte) error {
 		meta = append(binary.AppendUvarint(meta, uint64(len(r))), r...)
 	}
 	if len(meta) > stable.MaxMeta {
-		return fmt.Errorf("what the machine has to remember has %d bytes, more than %d", len(meta), stable.MaxMeta)
+		return fmt.Errorf("the node's state of %d bytes exceeds the limit of %d", len(meta), stable.MaxMeta)
 	}
 	snapshot, err := j.log.CreateSnapshot()
 	if err != nil {
@@ -141,13 +141,13 @@ func (j *journal) cut(records [][]byte) error {
 // restore is the inverse of cut.
 func (j *journal) restore(meta []byte) error {
 	if len(meta) < 8 {
-		return errors.New("the snapshot is none of a node")
+		return errors.New("invalid peer snapshot: truncated or malformed metadata")
 	}
 	j.life = binary.LittleEndian.Uint64(meta)
 	for r := (binread.Reader{Rest: meta[8:]}); r.More(); {
 		record := r.Bytes(r.Uvarint())
 		if r.Bad {
-			return errors.New("the snapshot is none of a node")
+			return errors.New("invalid peer snapshot: truncated or malformed metadata")
 		}
 		j.recovered = append(j.recovered, bytes.Clone(record))
 	}

@@ -34,7 +34,7 @@ const (
 
 var (
 	errSilent = errors.New("no answer")
-	errHungUp = errors.New("it has closed the connection; its log may say why")
+	errHungUp = errors.New("the peer closed the connection; see its log for the reason")
 )
 
 func (l *link) run(ctx context.Context) {

@@ -69,7 +69,7 @@ func (n *Node) step(e machine.Event) {
 func (n *Node) send(m machine.Msg) {
 	l := n.links[m.To]
 	if l == nil || len(m.Body) > MaxBody || len(m.Kind) > maxWord {
-		n.config.Logger.Error("a message that no link takes was dropped", "to", string(m.To), "kind", m.Kind, "bytes", len(m.Body))
+		n.config.Logger.Error("dropped a message that cannot be sent", "to", string(m.To), "kind", m.Kind, "bytes", len(m.Body))
 		return
 	}
 	m.From, m.ID = n.config.ID, rand.Uint64()>>11 // what a float64 can hold: people look at it with JavaScript

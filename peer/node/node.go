@@ -18,7 +18,7 @@ var (
 	ErrClosed = errors.New("the node is closed")
 	// ErrReplaced: the peers know a later start of a node with this ID. There are two of them; or
 	// the clock of this machine was set back, which does no harm to a node with a Config.Dir.
-	ErrReplaced = errors.New("another process has begun as this node")
+	ErrReplaced = errors.New("another process has started with this node's ID")
 )
 
 // epoch is when the clock of the machines began.

@@ -116,13 +116,13 @@ func TestReplaced(t *testing.T) {
 
 func TestValidate(t *testing.T) {
 	for want, c := range map[string]Config{
-		"has no address":       {ID: "3", Nodes: map[machine.NodeID]string{"1": "127.0.0.1:1"}},
-		"names no socket":      {ID: "1", Nodes: map[machine.NodeID]string{"1": "unix:"}},
-		"none of host:port":    {ID: "1", Nodes: map[machine.NodeID]string{"1": "udp:7"}},
-		"reachable from other": {ID: "1", Nodes: map[machine.NodeID]string{"1": "udp::7"}},
-		"can be guessed":       {ID: "1", Nodes: map[machine.NodeID]string{"1": "127.0.0.1:1"}, Secret: []byte("weensy")},
-		`the ID "" has not 1`:  {ID: "", Nodes: map[machine.NodeID]string{"": "127.0.0.1:1"}},
-		"257 nodes are more":   {ID: "1", Nodes: many(257)},
+		"is not in the list of nodes": {ID: "3", Nodes: map[machine.NodeID]string{"1": "127.0.0.1:1"}},
+		"has no socket path":          {ID: "1", Nodes: map[machine.NodeID]string{"1": "unix:"}},
+		"must be host:port":           {ID: "1", Nodes: map[machine.NodeID]string{"1": "udp:7"}},
+		"reachable from other":        {ID: "1", Nodes: map[machine.NodeID]string{"1": "udp::7"}},
+		"is too short":                {ID: "1", Nodes: map[machine.NodeID]string{"1": "127.0.0.1:1"}, Secret: []byte("weensy")},
+		`the ID "" must be 1`:         {ID: "", Nodes: map[machine.NodeID]string{"": "127.0.0.1:1"}},
+		"257 nodes exceed":            {ID: "1", Nodes: many(257)},
 	} {
 		if err := c.Validate(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)

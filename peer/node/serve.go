@@ -65,7 +65,7 @@ func (n *Node) serveStreams(l net.Listener) {
 // false when the node has ended.
 func (n *Node) goesOn(err error) bool {
 	if n.alive.Err() == nil {
-		n.config.Logger.Error("the listener has trouble", "err", err)
+		n.config.Logger.Error("the listener reported an error", "err", err)
 	}
 	select {
 	case <-time.After(maxPause):
@@ -141,9 +141,9 @@ func (n *Node) open(b []byte) (frame, error) {
 	case err != nil:
 		return f, err
 	case f.group != n.group:
-		return f, fmt.Errorf("%w: node %s has been given other nodes, or other settings, than node %s", errNodes, f.from.id, n.config.ID)
+		return f, fmt.Errorf("%w: node %s has different members or settings than node %s", errNodes, f.from.id, n.config.ID)
 	case f.to.id != n.config.ID || n.links[f.from.id] == nil:
-		return f, fmt.Errorf("%w: node %s looks for node %s at the address of node %s", errNodes, f.from.id, f.to.id, n.config.ID)
+		return f, fmt.Errorf("%w: node %s expects node %s at the address of node %s", errNodes, f.from.id, f.to.id, n.config.ID)
 	case f.to.life > n.life:
 		n.end(ErrReplaced)
 		return f, ErrReplaced
@@ -151,7 +151,7 @@ func (n *Node) open(b []byte) (frame, error) {
 	return f, nil
 }
 
-var errNodes = errors.New("the nodes do not fit together")
+var errNodes = errors.New("the node configurations do not match")
 
 // complainEvery is how often a log hears of callers at most: a stranger can come again at once.
 const complainEvery = time.Minute
@@ -164,6 +164,6 @@ func (n *Node) complain(from net.Addr, err error) {
 	}
 	last, now := n.complained.Load(), int64(time.Since(epoch))
 	if (last == 0 || now > last+int64(complainEvery)) && n.complained.CompareAndSwap(last, now) {
-		n.config.Logger.Warn("a caller was not served", "from", from.String(), "err", err)
+		n.config.Logger.Warn("rejected a connection", "from", from.String(), "err", err)
 	}
 }

@@ -193,7 +193,7 @@ func TestFullDisk(t *testing.T) {
 	c := call(t, s.memcache)
 	until(t, "writes go on by themselves", func() bool { return c.ask("set more 0 0 4\r\nmore\r\n") == "STORED" })
 	stored["more"] = "more"
-	if stderr := s.stop(); !strings.Contains(stderr, "there is room on the disk again") {
+	if stderr := s.stop(); !strings.Contains(stderr, "disk space is available again") {
 		t.Errorf("it says nothing of the room:\n%s", stderr)
 	}
 	s = startServer(t, dir)

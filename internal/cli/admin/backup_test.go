@@ -192,7 +192,7 @@ func TestBackupLost(t *testing.T) {
 		{"no line end", reply(len(whole), whole), exit.CodeUnreachable, "it closed the connection"},
 		{"another end", reply(len(whole), whole+"??"), exit.CodeUnreachable, "followed by something else"},
 		{"too short", reply(len(whole)-1, whole[:len(whole)-1]+"\r\n"), exit.CodeRefused, "is damaged: at byte"},
-		{"too long", reply(len(whole)+1, whole+"x\r\n"), exit.CodeRefused, "something follows the footer"},
+		{"too long", reply(len(whole)+1, whole+"x\r\n"), exit.CodeRefused, "data follows the footer"},
 		{"nonsense", "BACKUP x\r\n", exit.CodeUnreachable, "not a reply"},
 	}) {
 		t.Run(c.name, func(t *testing.T) {

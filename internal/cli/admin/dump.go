@@ -52,7 +52,7 @@ func (d *dump) snapshot(s *stable.Snapshot) error {
 // makes no sense.
 func (d *dump) record(e stable.Entry) error {
 	if e.Stream != 0 || e.Kind != store.RecordKind {
-		return fmt.Errorf("its kind, %d of stream %d, is not known", e.Kind, e.Stream)
+		return fmt.Errorf("unknown record kind %d in stream %d", e.Kind, e.Stream)
 	}
 	if d.failed != nil {
 		return d.failed

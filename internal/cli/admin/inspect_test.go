@@ -143,13 +143,13 @@ segment                    bytes        used   batches     records       first  
 				"\nwhole up to a torn tail of 4 bytes at byte 728 of DIR/0000000000000001.log, which the next start cuts: 10 records in 10 batches\n", ""},
 		{"damage", false, func(t *testing.T, dir string) { overwrite(t, dir, firstSegment, 150, "damage") }, 1,
 			unclean + "0000000000000001.log       16384         136         1           1           1           1  damaged\n" +
-				"\ndamaged: DIR/0000000000000001.log at byte 136: the batch is not whole, but one that was written later follows at byte 208\n", ""},
+				"\ndamaged: DIR/0000000000000001.log at byte 136: the batch is incomplete, but a later batch follows at byte 208\n", ""},
 		{"one copy of the control file", true, func(t *testing.T, dir string) { overwrite(t, dir, "control", 20, "damage") }, 0,
 			strings.Replace(clean, "both copies are valid", "one of its two copies is damaged; the next start writes it anew from the other", 1), ""},
 		{"both copies", true, func(t *testing.T, dir string) {
 			overwrite(t, dir, "control", 20, "damage")
 			overwrite(t, dir, "control", 4116, "damage")
-		}, 1, "damaged: DIR/control at byte 0: neither of its two copies is valid\n", ""},
+		}, 1, "damaged: DIR/control at byte 0: both copies are invalid\n", ""},
 		{"a segment is missing", true, func(t *testing.T, dir string) { remove(t, dir, firstSegment) }, 1,
 			clean[:strings.Index(clean, firstSegment)] + "\ndamaged: DIR/0000000000000001.log at byte 0: the file is missing\n", ""},
 		{"no log", true, func(t *testing.T, dir string) {
@@ -254,7 +254,7 @@ func TestVerdict(t *testing.T) {
 		{nil, "whole: 2 records in 1 batch"},
 		{errors.Join(damage("a"), damage("b")), "damaged: a at byte 7: why; b at byte 7: why"},
 		{fmt.Errorf("record 3: %w", store.ErrRecord), "damaged: record 3: " + store.ErrRecord.Error()},
-		{fmt.Errorf("%w: a has version 2", stable.ErrVersion), "not readable: stable: the format is newer than this program knows: a has version 2"},
+		{fmt.Errorf("%w: a has version 2", stable.ErrVersion), "not readable: stable: the data format is newer than this version supports: a has version 2"},
 		{syscall.EIO, "not readable: " + syscall.EIO.Error()},
 	} {
 		if got := verdict(&stable.Inspection{Recovery: stable.Recovery{Records: 2, Batches: 1}}, c.err); got != c.want {

@@ -43,7 +43,7 @@ func TestBenchSaysWhatIsWrong(t *testing.T) {
 	}{
 		{[]string{"--reads", "2", "--value-size", "x", "--time", "0s", "--threads", "60"}, exit.CodeUsage, []string{"reads 2", "value size x", "--time 0s", "threads 60"}},
 		{[]string{"--server", "unix:/nowhere"}, exit.CodeUnreachable, []string{"unix:/nowhere"}},
-		{[]string{"--server", clitest.Script(t, "HTTP/1.1 400 Bad Request\r\n")}, exit.CodeUnreachable, []string{"no protocol that is known"}},
+		{[]string{"--server", clitest.Script(t, "HTTP/1.1 400 Bad Request\r\n")}, exit.CodeUnreachable, []string{"an unknown protocol"}},
 		{[]string{"--server", weensy, "--time", "50ms", "--no-fill", "--value-size", "2000000", "--reads", "0"}, exit.CodeRefused, []string{"SERVER_ERROR object too large"}},
 		{[]string{"--server", weensy, "--time", "50ms", "--value-size", "2000000", "--keys", "10"}, exit.CodeRefused, []string{"10 of 10 keys were not set: SERVER_ERROR object too large"}},
 	}) {

@@ -27,8 +27,8 @@ func TestLock(t *testing.T) {
 		{Args: "lock a", Script: `kill -9 $$`, Code: 137, Stderr: "killed"},
 		{Args: "lock a b --ttl 1h", Script: `$weensydb locks`, Stdout: `a (\d+) (1h0m0s|59m.*) 0\nb \d+ .* 0\n`},
 		{Args: "locks"}, // all were given back
-		{Args: "lock a", Script: `$weensydb lock a --wait 0 -- echo never`, Code: 1, Stderr: "weensydb: lock a: somebody else has it"},
-		{Args: "lock a", Script: `$weensydb lock a --wait 10ms -- echo never`, Code: 1, Stderr: "somebody else has it, after 10ms"},
+		{Args: "lock a", Script: `$weensydb lock a --wait 0 -- echo never`, Code: 1, Stderr: "weensydb: lock a: the lock is held or has waiters"},
+		{Args: "lock a", Script: `$weensydb lock a --wait 10ms -- echo never`, Code: 1, Stderr: "the lock is held or has waiters, after 10ms"},
 		{Args: "lock a", Script: `printf 'fence a\nset k 1\n' | $weensydb txn`, Stdout: `FENCED\nSTORED\nCOMMITTED #\d+\n`},
 		{Args: "lock a", Script: `printf 'fence a 1\nset k 2\n' | $weensydb txn`, Code: 1, Stderr: "ABORTED 1 STALE"},
 		{Args: "get k", Stdout: "1"},

@@ -74,7 +74,7 @@ func startPeer(t *testing.T, says string, args ...string) (end func() (int, stri
 func TestPeerWaits(t *testing.T) {
 	clitest.NeedShell(t)
 	t.Setenv("WEENSYDB_PEERS", fmt.Sprintf("1=unix:%[1]s/1,2=unix:%[1]s/2", clitest.ShortDir(t)))
-	end := startPeer(t, "peer 2 does not answer", "--id=1", "--no-views", "--", "echo", "never")
+	end := startPeer(t, "peer 2 is not responding", "--id=1", "--no-views", "--", "echo", "never")
 	if code, rest := end(); code != exit.CodeRefused || !strings.Contains(rest, "interrupted") {
 		t.Errorf("exit code %d, %s", code, rest)
 	}
@@ -122,15 +122,15 @@ func TestPeerMistakes(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, args := range map[string]string{
-		"--peers":             "peer mutex --id 1",
-		`"3" has no address`:  "peer mutex --id 3 --peers 1=:7,2=localhost:8",
-		"none of host:port":   "peer mutex --id 1 --peers 1=seven",
-		"say --insecure":      "peer mutex --id 1 --peers 1=:7,2=localhost:8",
-		"--wait 0s":           "peer mutex --id 1 --peers 1=localhost:7 --wait 0s",
-		"a TTL of 1ms":        "peer mutex --id 1 --peers 1=localhost:7 --ttl 1ms",
-		"--secret-file":       "peer mutex --id 1 --peers 1=:7 --secret-file /no/such/file",
-		"empty is empty":      "peer mutex --id 1 --peers 1=localhost:7 --secret-file empty",
-		`must be one of "mut`: "peer queue --id 1 --peers 1=localhost:7",
+		"--peers":                         "peer mutex --id 1",
+		`"3" is not in the list of nodes`: "peer mutex --id 3 --peers 1=:7,2=localhost:8",
+		"must be host:port":               "peer mutex --id 1 --peers 1=seven",
+		"pass --insecure":                 "peer mutex --id 1 --peers 1=:7,2=localhost:8",
+		"--wait 0s":                       "peer mutex --id 1 --peers 1=localhost:7 --wait 0s",
+		"a TTL of 1ms":                    "peer mutex --id 1 --peers 1=localhost:7 --ttl 1ms",
+		"--secret-file":                   "peer mutex --id 1 --peers 1=:7 --secret-file /no/such/file",
+		"empty is empty":                  "peer mutex --id 1 --peers 1=localhost:7 --secret-file empty",
+		`must be one of "mut`:             "peer queue --id 1 --peers 1=localhost:7",
 	} {
 		if o := clitest.Invoke(t, "", strings.Fields(args)...); o.Code != exit.CodeUsage || !strings.Contains(o.Stderr, want) {
 			t.Errorf("%s: %+v, want %q", args, o, want)

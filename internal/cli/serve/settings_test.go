@@ -146,11 +146,11 @@ func TestMistakes(t *testing.T) {
 		{args: []string{"--memory", "5x"}, want: "--memory 5x: write a size such as 512MiB or 4G"},
 		{env: variables{"WEENSYDB_MEMORY": "-1"}, want: "WEENSYDB_MEMORY=-1: write a size"},
 		{file: "memory = \"9999999999999P\"", want: "FILE: memory = 9999999999999P: write a size"},
-		{args: []string{"--memory", "1M", "--max-item-size", "64k"}, want: "memory of 1048576 bytes is below the least"},
-		{args: []string{"--memory", "512"}, want: "memory of 512 bytes is below the least, 16 MiB"},
-		{args: []string{"--memory", "16G", "--max-item-size", "1G"}, want: "max item size 1073741824 is outside"},
+		{args: []string{"--memory", "1M", "--max-item-size", "64k"}, want: "memory limit of 1048576 bytes is below the minimum"},
+		{args: []string{"--memory", "512"}, want: "memory limit of 512 bytes is below the minimum of 16 MiB"},
+		{args: []string{"--memory", "16G", "--max-item-size", "1G"}, want: "max item size 1073741824 must be between"},
 		{args: []string{"--max-item-size", "0"}, want: "--max-item-size 0: write a size"},
-		{args: []string{"--memory", "16m", "--max-item-size", "5m"}, want: "max item size 5242880 is more than"},
+		{args: []string{"--memory", "16m", "--max-item-size", "5m"}, want: "max item size 5242880 exceeds"},
 		{args: []string{"--threads", "two"}, want: "--threads two: write a whole number above 0"},
 		{args: []string{"--max-conns", "0"}, want: "--max-conns 0: write a whole number above 0"},
 		{args: []string{"--idle-timeout=-1s"}, want: "--idle-timeout -1s: write a duration above 0"},
@@ -159,15 +159,15 @@ func TestMistakes(t *testing.T) {
 		{args: []string{"--weensy", "6162"}, want: `address "6162" is neither host:port nor unix:/path`},
 		{args: []string{"--weensy", "127.0.0.1:x"}, want: `a port is a number up to 65535, not "x"`},
 		{args: []string{"--memcache", "127.0.0.1:65536"}, want: `a port is a number up to 65535, not "65536"`},
-		{args: []string{"--memcache", "0.0.0.0:11211"}, want: "say --insecure"},
-		{args: []string{"--memcache", "127.0.0.1:6162"}, want: "given twice"},
+		{args: []string{"--memcache", "0.0.0.0:11211"}, want: "pass --insecure"},
+		{args: []string{"--memcache", "127.0.0.1:6162"}, want: "given more than once"},
 		{args: []string{"--memcache", "", "--weensy", ""}, want: "both off"},
 		{args: []string{"--http", "127.0.0.1:8080"}, want: "--http 127.0.0.1:8080: the console is not in this version yet"},
 		{env: variables{"WEENSYDB_TLS_CERT": "c.pem"}, want: "WEENSYDB_TLS_CERT=c.pem: TLS is not in this version yet; leave it out"},
 		{args: []string{"--tls-key", "k.pem"}, want: "--tls-key k.pem: TLS"},
 		{args: []string{"--tls-client-ca", "c.pem"}, want: "--tls-client-ca c.pem: TLS"},
 		{args: []string{"--auth-file", "f"}, want: "--auth-file f: authentication is not in this version yet"},
-		{args: []string{"--dir", ""}, want: "there is no directory for the log"},
+		{args: []string{"--dir", ""}, want: "no data directory"},
 		{args: []string{"--durability", "sometimes"}, want: "--durability sometimes: write always, interval or none"},
 		{args: []string{"--allow", "10.0.1"}, want: `--allow 10.0.1: "10.0.1" is no network`},
 		{args: []string{"--cache=perhaps"}, want: "--cache perhaps: write true or false"},
@@ -206,7 +206,7 @@ func TestAllMistakesAtOnce(t *testing.T) {
 	env := variables{"WEENSYDB_MEMORY": "5x", "WEENSYDB_DURABILITY": "never"}
 	file := "bogus = 1\nwrite-timeout = \"never\"\nthreads = -1\n"
 	want := []string{
-		"--memroy", "now", "--max-conns 0", "not \"99999\"", "say --insecure", "--cache perhaps", "--tls-cert", "--allow", "--dir: a value is missing",
+		"--memroy", "now", "--max-conns 0", "not \"99999\"", "pass --insecure", "--cache perhaps", "--tls-cert", "--allow", "--dir: a value is missing",
 		"WEENSYDB_MEMORY=5x", "WEENSYDB_DURABILITY=never", "FILE: bogus", "FILE: write-timeout = never", "FILE: threads = -1",
 	}
 	_, mistakes := configure(t, args, env, file)

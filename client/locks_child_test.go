@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"testing"
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/testutil"
 )
 
 // TestLockOutlivesRestart: the server is killed and started again while one client holds a
@@ -29,7 +29,7 @@ func TestLockOutlivesRestart(t *testing.T) {
 		}
 		next <- g
 	}()
-	server.kill()
+	server.Kill()
 	server.start(t)
 	select {
 	case <-next:
@@ -53,7 +53,7 @@ func TestLostWithServer(t *testing.T) {
 	m := openClient(t, socketOf(server.dir)).Mutex("a")
 	m.TTL = 200 * time.Millisecond
 	g := lock(t, m)
-	server.kill()
+	server.Kill()
 	waitLost(t, g)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
@@ -62,16 +62,15 @@ func TestLostWithServer(t *testing.T) {
 	}
 }
 
-// holderVariable makes the test binary a client of the server at that address, which holds
+// holderRole is a client of the server at that address, which holds
 // a lock, waits for a line, and then writes as if it still held it.
-const holderVariable = "WEENSYDB_CLIENT_HOLDER"
+const holderRole = testutil.Role[string]("WEENSYDB_CLIENT_HOLDER")
 
-func hold(addr string) (exitCode int) {
+func hold(addr string) error {
 	ctx := context.Background()
 	db, err := client.Open(client.Config{Addr: addr, Timeout: longWait})
 	if err != nil {
-		fmt.Println(err)
-		return 1
+		return err
 	}
 	m := db.Mutex("job")
 	m.TTL = time.Second
@@ -88,35 +87,5 @@ func hold(addr string) (exitCode int) {
 	fmt.Println("fenced:", err)
 	<-g.Lost()
 	fmt.Println("lost")
-	return 0
-}
-
-// startHolder starts such a client, and returns when it holds the lock. expect wants the
-// next line that it says.
-func startHolder(t *testing.T, addr string) (command *exec.Cmd, goOn func(), expect func(line string)) {
-	self, err := os.Executable()
-	must(t, err)
-	command = exec.Command(self)
-	command.Env = append(os.Environ(), holderVariable+"="+addr)
-	command.Stderr = os.Stderr
-	stdin, err := command.StdinPipe()
-	must(t, err)
-	stdout, err := command.StdoutPipe()
-	must(t, err)
-	must(t, command.Start())
-	late := time.AfterFunc(2*longWait, func() { command.Process.Kill() })
-	t.Cleanup(func() {
-		late.Stop()
-		command.Process.Kill()
-		command.Wait() // its error may be the signal
-	})
-	lines := bufio.NewScanner(stdout)
-	expect = func(line string) {
-		t.Helper()
-		if !lines.Scan() || lines.Text() != line {
-			t.Errorf("the holder says %q, want %q", lines.Text(), line)
-		}
-	}
-	expect("holding <nil>")
-	return command, func() { fmt.Fprintln(stdin) }, expect
+	return nil
 }

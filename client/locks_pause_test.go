@@ -5,6 +5,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"syscall"
 	"testing"
 	"time"
@@ -18,7 +19,8 @@ import (
 // is refused.
 func TestPausedHolder(t *testing.T) {
 	server := openServer(t)
-	holder, goOn, expect := startHolder(t, server.MemcacheAddr())
+	holder := holderRole.Start(t, server.MemcacheAddr())
+	holder.Expect(t, "holding <nil>")
 	must(t, holder.Process.Signal(syscall.SIGSTOP))
 	db := openClient(t, server.MemcacheAddr())
 	heir := lock(t, db.Mutex("job"))
@@ -29,10 +31,10 @@ func TestPausedHolder(t *testing.T) {
 		}))
 	}
 	must(t, holder.Process.Signal(syscall.SIGCONT))
-	goOn()
-	expect("unfenced: <nil>")
-	expect(`fenced: Update "fenced": lost: the lease expired`)
-	expect("lost")
+	fmt.Fprintln(holder.Stdin)
+	holder.Expect(t, "unfenced: <nil>")
+	holder.Expect(t, `fenced: Update "fenced": lost: the lease expired`)
+	holder.Expect(t, "lost")
 	for key, want := range map[string]string{"unfenced": "the sleeper", "fenced": "the heir"} {
 		if it, err := db.Get(t.Context(), key); err != nil || string(it.Value) != want {
 			t.Errorf("%s is %q, %v, want %q", key, it.Value, err, want)
@@ -53,7 +55,7 @@ func TestSilentServer(t *testing.T) {
 	short := db.Mutex("short")
 	short.TTL = 200 * time.Millisecond
 	g := lock(t, short)
-	must(t, server.command.Process.Signal(syscall.SIGSTOP))
+	must(t, server.Process.Signal(syscall.SIGSTOP))
 	waitLost(t, g)
 
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
@@ -63,7 +65,7 @@ func TestSilentServer(t *testing.T) {
 	if _, err := long.Lock(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a Lock that nobody answers: %v", err)
 	}
-	must(t, server.command.Process.Signal(syscall.SIGCONT))
+	must(t, server.Process.Signal(syscall.SIGCONT))
 	must(t, lock(t, long).Unlock(t.Context()))
 }
 
@@ -82,12 +84,12 @@ func TestSilentServerQueue(t *testing.T) {
 		left <- err
 	}()
 	time.Sleep(50 * time.Millisecond) // on a busy machine it may not wait yet: that is the test above
-	must(t, server.command.Process.Signal(syscall.SIGSTOP))
+	must(t, server.Process.Signal(syscall.SIGSTOP))
 	cancel()
 	if err := <-left; !errors.Is(err, context.Canceled) {
 		t.Errorf("who leaves the queue is told %v", err)
 	}
-	must(t, server.command.Process.Signal(syscall.SIGCONT))
+	must(t, server.Process.Signal(syscall.SIGCONT))
 	must(t, holder.Unlock(t.Context()))
 	must(t, lock(t, m).Unlock(t.Context()))
 }

@@ -1,7 +1,6 @@
 package client_test
 
 import (
-	"os"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -16,12 +15,8 @@ const longWait = testutil.Timeout
 // TestMain makes the test binary a server, or a client, if a test has started it as one, and makes
 // sure that no goroutine stays behind.
 func TestMain(m *testing.M) {
-	if dir := os.Getenv(childVariable); dir != "" {
-		os.Exit(serve(dir))
-	}
-	if addr := os.Getenv(holderVariable); addr != "" {
-		os.Exit(hold(addr))
-	}
+	serverRole.Main(serve)
+	holderRole.Main(hold)
 	goleak.VerifyTestMain(m)
 }
 

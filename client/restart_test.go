@@ -51,7 +51,7 @@ func TestRestart(t *testing.T) {
 	}
 	for range kills {
 		waitForMore(t, &done, 1000)
-		server.kill()
+		server.Kill()
 		server.start(t)
 	}
 	waitForMore(t, &done, 1000)

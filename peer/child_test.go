@@ -1,25 +1,23 @@
 package peer_test
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/peer"
 )
 
-// childVariable makes the test binary a peer that counts in a file; it holds a job as JSON.
-const childVariable = "WEENSYDB_PEER_CHILD"
+// counterRole is a peer that counts in a file.
+const counterRole = testutil.Role[job]("WEENSYDB_PEER_CHILD")
 
 // A job is what such a peer has to do.
 type job struct {
@@ -30,11 +28,7 @@ type job struct {
 	Stuck    bool   // in the end say so, and keep the lock
 }
 
-func work(text string) error {
-	var j job
-	if err := json.Unmarshal([]byte(text), &j); err != nil {
-		return err
-	}
+func work(j job) error {
 	ctx := context.Background()
 	p, err := peer.Join(j.Config)
 	if err != nil {
@@ -84,43 +78,6 @@ func number(file string) (int, error) {
 	return strconv.Atoi(strings.TrimSpace(string(text)))
 }
 
-// A child is a peer in a process of its own.
-type child struct {
-	command *exec.Cmd
-	stdout  *bufio.Scanner
-}
-
-// startChild starts one that is killed at the end of the test, at the latest.
-func startChild(t *testing.T, j job) *child {
-	t.Helper()
-	text, err := json.Marshal(j)
-	must(t, err)
-	self, err := os.Executable()
-	must(t, err)
-	c := &child{command: exec.Command(self)}
-	c.command.Env = append(os.Environ(), childVariable+"="+string(text))
-	c.command.Stderr = os.Stderr
-	stdout, err := c.command.StdoutPipe()
-	must(t, err)
-	c.stdout = bufio.NewScanner(stdout)
-	must(t, c.command.Start())
-	late := time.AfterFunc(2*longWait, func() { c.command.Process.Kill() })
-	t.Cleanup(func() {
-		late.Stop()
-		c.command.Process.Kill()
-		c.command.Wait() // its error may be the signal
-	})
-	return c
-}
-
-// says waits for the next line of the child.
-func (c *child) says(t *testing.T, want string) {
-	t.Helper()
-	if !c.stdout.Scan() || c.stdout.Text() != want {
-		t.Fatalf("the child says %q, want %q", c.stdout.Text(), want)
-	}
-}
-
 // jobs are those of peers that count together.
 func jobs(t *testing.T, network string, peers, count int) []job {
 	t.Helper()
@@ -140,13 +97,13 @@ func jobs(t *testing.T, network string, peers, count int) []job {
 // count has five processes count, and returns the sum.
 func count(t *testing.T, all []job) int {
 	t.Helper()
-	var children []*child
+	var children []*testutil.Child
 	for _, j := range all {
-		children = append(children, startChild(t, j))
+		children = append(children, counterRole.Start(t, j))
 	}
 	for _, c := range children {
-		c.says(t, "done")
-		must(t, c.command.Wait())
+		c.Expect(t, "done")
+		must(t, c.Stop())
 	}
 	n, err := number(all[0].File)
 	must(t, err)
@@ -232,20 +189,20 @@ func killLast(t *testing.T, all []job, patience time.Duration) (sum int) {
 	t.Helper()
 	last := len(all) - 1
 	all[last].Count, all[last].Stuck = 2, true
-	var children []*child
+	var children []*testutil.Child
 	for _, j := range all {
-		children = append(children, startChild(t, j))
+		children = append(children, counterRole.Start(t, j))
 	}
-	children[last].says(t, "stuck")
-	must(t, children[last].command.Process.Kill())
+	children[last].Expect(t, "stuck")
+	must(t, children[last].Process.Kill())
 	late := time.AfterFunc(patience, func() {
 		for _, c := range children {
-			c.command.Process.Kill()
+			c.Process.Kill()
 		}
 	})
 	defer late.Stop()
 	for _, c := range children[:last] {
-		c.command.Wait() // if it was killed, the sum tells
+		c.Stop() // if it was killed, the sum tells
 	}
 	sum, err := number(all[0].File)
 	must(t, err)

@@ -1,7 +1,6 @@
 package transaction_test
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -54,12 +53,12 @@ func killEverywhere(t *testing.T, hasty bool) (killed, moved int, err error) {
 	order := errand{Dir: t.TempDir(), Servers: []string{a.Listen, b.Listen}, Hasty: hasty}
 	for {
 		order.Settle, order.Dies = false, killed+1
-		died := order.command(t).Run() != nil
+		died := errandRole.Command(order).Run() != nil
 		if !died {
 			return killed, moved, nil
 		}
 		order.Settle = true
-		_ = order.command(t).Run() // it may die, or not live so long
+		_ = errandRole.Command(order).Run() // it may die, or not live so long
 		order.Dies = 0
 		killed++
 		if err := audit(t, order, a, b); err != nil {
@@ -73,7 +72,7 @@ func killEverywhere(t *testing.T, hasty bool) (killed, moved int, err error) {
 func audit(t *testing.T, order errand, a, b *server) error {
 	t.Helper()
 	order.Settle = true
-	if err := order.command(t).Run(); err != nil {
+	if err := errandRole.Command(order).Run(); err != nil {
 		return err
 	}
 	if left := prepared(t, a) + prepared(t, b); left > 0 {
@@ -93,23 +92,14 @@ func TestKillBusy(t *testing.T) {
 	for range 5 {
 		busy := order
 		busy.Busy = true
-		cmd := busy.command(t)
-		output, err := cmd.StdoutPipe()
-		if err == nil {
-			err = cmd.Start()
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		coordinator := errandRole.Start(t, busy)
 		enough := 1 + testutil.N(100)
-		lines := bufio.NewScanner(output)
 		for range enough {
-			if !lines.Scan() {
-				t.Fatalf("the coordinator has ended: %v", cmd.Wait())
+			if _, err := coordinator.ReadLine(); err != nil {
+				t.Fatalf("the coordinator has ended: %v", coordinator.Stop())
 			}
 		}
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait() // its error is the signal
+		coordinator.Kill()
 		if err := audit(t, order, a, b); err != nil {
 			t.Fatalf("killed after %d transfers: %v", enough, err)
 		}
@@ -154,7 +144,7 @@ func TestServerKilled(t *testing.T) {
 	err = m.Commit(t.Context(),
 		transaction.Branch{Resource: "a", Prepare: add(a, -30)},
 		transaction.Branch{Resource: "b", Prepare: func(ctx context.Context, id string) error {
-			defer b.kill()
+			defer b.process.Kill()
 			return add(b, 30)(ctx, id)
 		}})
 	if err != nil || missed < 2 {

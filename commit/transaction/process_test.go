@@ -1,15 +1,12 @@
 package transaction_test
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"sync/atomic"
@@ -21,11 +18,12 @@ import (
 	"weensydb"
 	"weensydb/client"
 	"weensydb/commit/transaction"
+	"weensydb/internal/testutil"
 	"weensydb/stable"
 )
 
-// errandVariable makes the test binary another program, which does an errand.
-const errandVariable = "WEENSYDB_TRANSACTION_ERRAND"
+// errandRole makes the test binary another program, which does an errand.
+const errandRole = testutil.Role[errand]("WEENSYDB_TRANSACTION_ERRAND")
 
 // An errand is what a process is there for. It passes through the environment as JSON.
 type errand struct {
@@ -44,40 +42,13 @@ type errand struct {
 }
 
 func TestMain(m *testing.M) {
-	if text := os.Getenv(errandVariable); text != "" {
-		var e errand
-		err := json.Unmarshal([]byte(text), &e)
-		switch {
-		case err != nil:
-		case e.Listen != "":
-			err = e.serve()
-		default:
-			err = e.coordinate()
+	errandRole.Main(func(e errand) error {
+		if e.Listen != "" {
+			return e.serve()
 		}
-		if err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		os.Exit(0)
-	}
+		return e.coordinate()
+	})
 	goleak.VerifyTestMain(m)
-}
-
-// command returns the process that does e.
-func (e errand) command(t *testing.T) *exec.Cmd {
-	t.Helper()
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, err := json.Marshal(e)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.CommandContext(t.Context(), self)
-	cmd.Env = append(os.Environ(), errandVariable+"="+string(text))
-	cmd.Stderr = os.Stderr
-	return cmd
 }
 
 // serve runs a server until its standard input ends, which also happens if the test dies.
@@ -98,24 +69,18 @@ func (e errand) serve() error {
 type server struct {
 	*client.Client
 	errand
-	process *exec.Cmd
+	process *testutil.Child
 }
 
 // startServer starts a server whose account has this balance.
 func startServer(t *testing.T, balance int) *server {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "weensydb") // the path of a socket must be short
-	if err != nil {
-		t.Fatal(err)
-	}
+	dir := testutil.SocketDir(t)
 	s := &server{errand: errand{Listen: "unix:" + filepath.Join(dir, "socket"), Dir: filepath.Join(dir, "db")}}
 	s.start(t)
-	t.Cleanup(func() {
-		s.Close()
-		s.kill()
-		os.RemoveAll(dir)
-	})
+	var err error
 	if s.Client, err = client.Open(client.Config{Addr: s.Listen}); err == nil {
+		t.Cleanup(func() { s.Close() })
 		err = s.Set(t.Context(), "account", strconv.AppendInt(nil, int64(balance), 10))
 	}
 	if err != nil {
@@ -127,27 +92,8 @@ func startServer(t *testing.T, balance int) *server {
 // start starts the process, and returns when it listens.
 func (s *server) start(t *testing.T) {
 	t.Helper()
-	s.process = s.command(t)
-	_, err := s.process.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	output, err := s.process.StdoutPipe()
-	if err == nil {
-		err = s.process.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	if line, err := bufio.NewReader(output).ReadString('\n'); line != "ready\n" {
-		t.Fatalf("the server says %q, %v", line, err)
-	}
-}
-
-// kill ends the process as a crash does.
-func (s *server) kill() {
-	_ = s.process.Process.Kill()
-	_ = s.process.Wait() // its error is the signal
+	s.process = errandRole.Start(t, s.errand)
+	s.process.Expect(t, "ready")
 }
 
 // coordinate is the coordinator's process.

@@ -1,5 +1,5 @@
-// Package testutil provides seeds, ports, polling and fake servers to the tests of all
-// packages.
+// Package testutil provides seeds, ports, polling, fake servers and child processes
+// to the tests of all packages.
 package testutil
 
 import (

@@ -2,13 +2,7 @@ package node
 
 import (
 	"encoding/json"
-	"fmt"
 	"log/slog"
-	"math/rand/v2"
-	"net"
-	"os"
-	"path/filepath"
-	"runtime"
 	"slices"
 	"testing"
 
@@ -89,36 +83,7 @@ func got(t testing.TB, n *Node) []string {
 }
 
 // addresses finds places for nodes "1", "2", ...
-func addresses(t testing.TB, network string, count int) map[machine.NodeID]string {
-	t.Helper()
-	host := "127.0.0.1"
-	if runtime.GOOS == "linux" { // nobody else takes the port before the node does
-		host = fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(254), rand.IntN(256), 1+rand.IntN(254))
-	}
-	// The path of a socket must be short.
-	dir, err := os.MkdirTemp("", "node")
-	must(t, err)
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	all := map[machine.NodeID]string{}
-	for i := 1; i <= count; i++ {
-		id := machine.NodeID(fmt.Sprint(i))
-		switch network {
-		case "unix":
-			all[id] = "unix:" + filepath.Join(dir, string(id))
-		case "udp":
-			c, err := net.ListenPacket("udp", host+":0")
-			must(t, err)
-			defer c.Close()
-			all[id] = "udp:" + c.LocalAddr().String()
-		default:
-			l, err := net.Listen("tcp", host+":0")
-			must(t, err)
-			defer l.Close()
-			all[id] = l.Addr().String()
-		}
-	}
-	return all
-}
+var addresses = testutil.PeerAddrs[machine.NodeID]
 
 // start starts a node with a notebook, until the test ends.
 func start(t testing.TB, c Config) *Node {

@@ -59,7 +59,7 @@ func (b *bank) run(t *testing.T, kills int) (err error) {
 	defer func() {
 		t.Logf("%d kills; %d transfers, %d with a conflict, %d audits", kills, b.transfers.Load(), b.conflicts.Load(), b.audits.Load())
 		if b.child != nil {
-			b.child.kill()
+			b.child.Kill()
 		}
 	}()
 	if b.child, err = start(b.orders); err != nil {
@@ -135,7 +135,7 @@ func (b *bank) business() error {
 	case err = <-done:
 		left--
 	}
-	b.child.kill()
+	b.child.Kill()
 	for range left {
 		if e := <-done; errors.Is(e, errTotal) || errors.Is(e, linear.ErrUnexpected) {
 			err = errors.Join(err, e)

@@ -122,7 +122,7 @@ func (tr *trial) talk(t *testing.T, replies int64) error {
 	if err != nil {
 		return err
 	}
-	defer c.kill()
+	defer c.Kill()
 	tr.child = c
 	l, err := startLoad(tr.history, c.addresses, tr.rng, replies, tr.lie)
 	if err != nil {

@@ -1,7 +1,6 @@
 package crash_test
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -10,7 +9,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -19,8 +17,8 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// ordersVariable is the environment variable that makes the test binary a server.
-const ordersVariable = "WEENSYDB_CRASH_SERVER"
+// serverRole makes the test binary a server.
+const serverRole = testutil.Role[orders]("WEENSYDB_CRASH_SERVER")
 
 const longWait = testutil.Timeout
 
@@ -56,21 +54,13 @@ func (o orders) config() weensydb.Config {
 
 // serve is the server's process. It ends in order when its standard input does,
 // which also happens when the test dies.
-func serve(text string) (exitCode int) {
-	fail := func(err error) int {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	var o orders
-	if err := json.Unmarshal([]byte(text), &o); err != nil {
-		return fail(err)
-	}
+func serve(o orders) error {
 	db, err := weensydb.Open(o.config())
 	if err != nil {
-		return fail(err)
+		return err
 	}
 	if err := json.NewEncoder(os.Stdout).Encode(addresses{db.WeensyAddr(), db.MemcacheAddr()}); err != nil {
-		return fail(err)
+		return err
 	}
 	if o.Snapshots {
 		go func() {
@@ -79,45 +69,25 @@ func serve(text string) (exitCode int) {
 		}()
 	}
 	io.Copy(io.Discard, os.Stdin) // until the end, however it comes
-	if err := db.Close(); err != nil {
-		return fail(err)
-	}
-	return 0
+	return db.Close()
 }
 
 // A child is a server in a process of its own.
 type child struct {
 	addresses
-	command *exec.Cmd
-	stdin   io.Closer
-	stdout  *bufio.Reader
-	stderr  *bytes.Buffer // may be read when the process has ended
+	*testutil.Child
+	stderr *bytes.Buffer // may be read when the process has ended
 }
 
 var errNoStart = errors.New("the server did not start")
 
 // spawn starts a server and does not wait until it listens.
-func spawn(o orders) (*child, error) {
-	text, err := json.Marshal(o)
-	if err != nil {
-		return nil, err
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	c := &child{command: exec.Command(self), stderr: &bytes.Buffer{}}
-	c.command.Env = append(os.Environ(), ordersVariable+"="+string(text))
-	c.command.Stderr = c.stderr
-	if c.stdin, err = c.command.StdinPipe(); err != nil {
-		return nil, err
-	}
-	stdout, err := c.command.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
-	c.stdout = bufio.NewReader(stdout)
-	return c, c.command.Start()
+func spawn(o orders) (c *child, err error) {
+	c = &child{stderr: &bytes.Buffer{}}
+	cmd := serverRole.Command(o)
+	cmd.Stderr = c.stderr
+	c.Child, err = testutil.StartChild(cmd)
+	return c, err
 }
 
 // start starts a server and waits until it listens. The error of one that
@@ -127,31 +97,20 @@ func start(o orders) (*child, error) {
 	if err != nil {
 		return nil, err
 	}
-	late := time.AfterFunc(longWait, func() { c.command.Process.Kill() })
-	defer late.Stop()
-	line, err := c.stdout.ReadBytes('\n')
+	line, err := c.ReadLine()
 	if err == nil {
-		err = json.Unmarshal(line, &c.addresses)
+		err = json.Unmarshal([]byte(line), &c.addresses)
 	}
 	if err != nil {
-		c.kill()
+		c.Kill()
 		return nil, fmt.Errorf("%w (%w): %s", errNoStart, err, c.stderr)
 	}
 	return c, nil
 }
 
-// kill ends the process with SIGKILL and waits until it is gone.
-func (c *child) kill() {
-	c.command.Process.Kill()
-	c.command.Wait() // its error is the signal
-}
-
 // stop ends the process in order.
 func (c *child) stop() error {
-	late := time.AfterFunc(longWait, func() { c.command.Process.Kill() })
-	defer late.Stop()
-	c.stdin.Close()
-	if err := c.command.Wait(); err != nil {
+	if err := c.Stop(); err != nil {
 		return fmt.Errorf("an orderly stop: %w: %s", err, c.stderr)
 	}
 	return nil

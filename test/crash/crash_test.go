@@ -82,7 +82,7 @@ func killedAfter(o orders, op linear.Op, holds func() bool) (got linear.Answer, 
 	if err != nil {
 		return got, err
 	}
-	defer c.kill()
+	defer c.Kill()
 	line, err := c.dial()
 	if err != nil {
 		return got, err

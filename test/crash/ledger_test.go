@@ -36,7 +36,7 @@ func (l *ledger) run(t *testing.T, kills int) error {
 			l.kills, l.replies, l.pending, l.kept, l.lost, l.loading.Round(time.Millisecond),
 			l.starting.Round(time.Millisecond), l.slowestStart.Round(time.Millisecond), l.checking.Round(time.Millisecond))
 		if l.child != nil {
-			l.child.kill()
+			l.child.Kill()
 		}
 	}()
 	l.numbers, l.ring = newNumbers(), map[string]bool{}
@@ -128,7 +128,7 @@ func (l *ledger) load() (sent [][]entry, err error) {
 		return nil, fmt.Errorf("while the server should live: %w", err)
 	}
 	time.Sleep(time.Duration(l.rng.IntN(3000)) * time.Microsecond) // the moment is to be a random one
-	l.child.kill()
+	l.child.Kill()
 	for range all {
 		if err := <-done; errors.Is(err, linear.ErrUnexpected) {
 			return nil, err

@@ -83,7 +83,7 @@ func TestLocks(t *testing.T) {
 				if err = l.await(1+rng.Int64N(200), done); err != nil {
 					break
 				}
-				c.kill()
+				c.Kill()
 				if c, err = start(o); err != nil {
 					t.Fatal(err)
 				}
@@ -92,7 +92,7 @@ func TestLocks(t *testing.T) {
 				err = l.await(100, done)
 			}
 			err = errors.Join(err, l.stop(histories, done))
-			c.kill()
+			c.Kill()
 			t.Logf("%d requests, %d grants, %d given back too late, %d writes refused", l.replies.Load(), l.granted.Load(), l.over.Load(), l.refused.Load())
 			if err != nil {
 				t.Fatal(err)
@@ -141,7 +141,7 @@ func TestCatchesLocks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer c.kill()
+	defer c.Kill()
 	rng := newRand(t)
 	for name, twist := range twists {
 		t.Run(name, func(t *testing.T) {

@@ -148,7 +148,7 @@ func (o *office) run(orders orders, kills int, rng *rand.Rand) error {
 	if err != nil {
 		return err
 	}
-	defer func() { server.kill() }()
+	defer func() { server.Kill() }()
 	o.received = map[string]int{}
 	boss := &caller{addr: server.Memcache}
 	defer boss.hangUp()
@@ -168,7 +168,7 @@ func (o *office) run(orders orders, kills int, rng *rand.Rand) error {
 	deadline := time.Now().Add(2 * longWait)
 	for ; err == nil && !o.done(boss); time.Sleep(time.Millisecond) {
 		if kills > 0 && rng.IntN(20) == 0 {
-			server.kill()
+			server.Kill()
 			next, failed := start(orders)
 			if err = failed; err == nil {
 				server = next

@@ -16,9 +16,7 @@ var (
 
 // TestMain makes the test binary a server if a test has started it as one.
 func TestMain(m *testing.M) {
-	if orders := os.Getenv(ordersVariable); orders != "" {
-		os.Exit(serve(orders))
-	}
+	serverRole.Main(serve)
 	os.Exit(m.Run())
 }
 

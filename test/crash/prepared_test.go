@@ -78,7 +78,7 @@ func (c *clearing) run(t *testing.T, kills int) error {
 	defer func() {
 		t.Logf("%d kills, %d transfers", kills, c.transfers.Load())
 		if c.child != nil {
-			c.child.kill()
+			c.child.Kill()
 		}
 	}()
 	if err := c.open(); err != nil {
@@ -150,7 +150,7 @@ func (c *clearing) business(keys []string) error {
 	case <-reached:
 		time.Sleep(time.Duration(c.rng.IntN(3000)) * time.Microsecond) // the moment is to be a random one
 	}
-	c.child.kill()
+	c.child.Kill()
 	cancel()
 	group.Wait()
 	return err

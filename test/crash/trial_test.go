@@ -53,7 +53,7 @@ func (tr *trial) run(t *testing.T, ends int) error {
 	defer func() {
 		t.Log(tr.figures)
 		if tr.child != nil {
-			tr.child.kill()
+			tr.child.Kill()
 		}
 	}()
 	tr.numbers = newNumbers()
@@ -122,7 +122,7 @@ func (tr *trial) live() (held []linear.Group, err error) {
 // kill kills the server at some moment between the last reply and the next ones.
 func (tr *trial) kill(c *child, _ *load) error {
 	time.Sleep(time.Duration(tr.rng.IntN(3000)) * time.Microsecond)
-	c.kill()
+	c.Kill()
 	tr.kills++
 	return nil
 }
@@ -143,7 +143,7 @@ func (tr *trial) start() (held []linear.Group, err error) {
 			return nil, err
 		}
 		time.Sleep(time.Duration(tr.rng.Int64N(int64(tr.slowestStart*3/2 + 5*time.Millisecond))))
-		c.kill()
+		c.Kill()
 		tr.early++
 	}
 	last := time.Now()

@@ -7,6 +7,7 @@ replace weensydb => ..
 require (
 	github.com/google/pprof v0.0.0-20261207092506-5fc685c84086
 	github.com/hanwen/go-fuse/v2 v2.12.1
+	github.com/prometheus/procfs v0.23.0
 	golang.org/x/sys v0.49.0
 	weensydb v0.0.0-00010101000000-000000000000
 )

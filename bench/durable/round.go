@@ -5,11 +5,11 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"runtime"
-	"strings"
 	"time"
+
+	"github.com/prometheus/procfs"
 
 	"weensydb/bench/rival"
 	"weensydb/load"
@@ -91,12 +91,11 @@ func summary(before, after reading, measured load.Result) result {
 // machineTime returns what all processors have worked so far, for anybody,
 // and what the host took of them.
 func machineTime() (time.Duration, error) {
-	stat, err := os.ReadFile("/proc/stat")
+	proc, err := procfs.NewDefaultFS()
 	if err != nil {
 		return 0, err
 	}
-	line, _, _ := strings.Cut(string(stat), "\n")
-	var user, nice, system, idle, wait, irq, softirq, steal int64
-	_, err = fmt.Sscanf(line, "cpu %d %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &wait, &irq, &softirq, &steal)
-	return time.Duration(user+nice+system+irq+softirq+steal) * load.Jiffy, err
+	stat, err := proc.Stat()
+	cpu := stat.CPUTotal
+	return time.Duration((cpu.User + cpu.Nice + cpu.System + cpu.IRQ + cpu.SoftIRQ + cpu.Steal) * float64(time.Second)), err
 }

@@ -137,7 +137,7 @@ func saveOnce(ctx context.Context, s *rival.Server, r *load.Run) (v save, err er
 		return v, err
 	}
 	v.quiet = r.Take().Latency
-	if v.before, err = s.Resident("VmRSS"); err != nil {
+	if v.before, _, err = s.Resident(); err != nil {
 		return v, err
 	}
 	if err := forgetMost(s.PID()); err != nil {
@@ -150,7 +150,7 @@ func saveOnce(ctx context.Context, s *rival.Server, r *load.Run) (v save, err er
 	if err != nil {
 		return v, err
 	}
-	if v.most, err = s.Resident("VmHWM"); err != nil {
+	if _, v.most, err = s.Resident(); err != nil {
 		return v, err
 	}
 	copied, err := s.Copied()

@@ -8,9 +8,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
+
+	"github.com/prometheus/procfs"
 )
 
 // A rival is a server program and the arguments that make it a cache.
@@ -90,15 +91,10 @@ func (s *server) stop() {
 // resident returns how much memory the process has in use, in MiB, or 0 where
 // the system has no /proc.
 func (s *server) resident() int {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.cmd.Process.Pid))
+	process, err := procfs.NewProc(s.cmd.Process.Pid)
 	if err != nil {
 		return 0
 	}
-	_, rest, _ := strings.Cut(string(status), "VmRSS:")
-	fields := strings.Fields(rest)
-	if len(fields) == 0 {
-		return 0
-	}
-	kib, _ := strconv.Atoi(fields[0])
-	return kib >> 10
+	status, _ := process.NewStatus() // zero after an error
+	return int(status.VmRSS >> 20)
 }

@@ -83,7 +83,7 @@ func (s *strain) connect(ctx context.Context, laden, free *rival.Server) error {
 	if _, err := load.Measure(ctx, []load.Target{laden.Target()}, c, load.Plan{Length: briefly, Rounds: 1}); err != nil {
 		return err
 	}
-	before, err := laden.Resident("VmRSS")
+	before, _, err := laden.Resident()
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (s *strain) connect(ctx context.Context, laden, free *rival.Server) error {
 			return err
 		}
 	}
-	after, err := laden.Resident("VmRSS")
+	after, _, err := laden.Resident()
 	if err != nil {
 		return err
 	}

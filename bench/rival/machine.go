@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"runtime"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -20,7 +19,7 @@ func Machine() string {
 	var u unix.Utsname
 	unix.Uname(&u)
 	return fmt.Sprintf("%s. %d processors, %s, Linux %s", time.Now().UTC().Format(time.DateOnly),
-		runtime.NumCPU(), firstOf("/proc/cpuinfo", "model name"), unix.ByteSliceToString(u.Release[:]))
+		runtime.NumCPU(), cpuModel(), unix.ByteSliceToString(u.Release[:]))
 }
 
 // Versions says of what.
@@ -51,17 +50,18 @@ func version(program, mark string) string {
 
 // LoadAverage returns that of the last minute.
 func LoadAverage() string {
-	content, _ := os.ReadFile("/proc/loadavg")
-	average, _, _ := strings.Cut(string(content), " ")
-	return average
+	if proc, err := procfs.NewDefaultFS(); err == nil {
+		if average, err := proc.LoadAvg(); err == nil {
+			return fmt.Sprintf("%.2f", average.Load1)
+		}
+	}
+	return "unknown"
 }
 
-// firstOf returns the value of the first line of a file that begins with a name.
-func firstOf(file, name string) string {
-	content, _ := os.ReadFile(file)
-	for line := range strings.Lines(string(content)) {
-		if label, value, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(label) == name {
-			return strings.TrimSpace(value)
+func cpuModel() string {
+	if proc, err := procfs.NewDefaultFS(); err == nil {
+		if cpus, _ := proc.CPUInfo(); len(cpus) > 0 && cpus[0].ModelName != "" {
+			return cpus[0].ModelName
 		}
 	}
 	return "unknown"
@@ -99,10 +99,9 @@ func On(processor int, f func() error) error {
 func Stay(processor int) error {
 	var only unix.CPUSet
 	only.Set(processor)
-	threads, err := filepath.Glob("/proc/self/task/*")
+	threads, err := procfs.AllThreads(os.Getpid())
 	for _, thread := range threads {
-		id, _ := strconv.Atoi(filepath.Base(thread))
-		if err := unix.SchedSetaffinity(id, &only); err != nil {
+		if err := unix.SchedSetaffinity(thread.PID, &only); err != nil {
 			return fmt.Errorf("processor %d: %w", processor, err)
 		}
 	}

@@ -61,7 +61,7 @@ func TestServers(t *testing.T) {
 					t.Errorf("%+v (error: %v)", results, err)
 				}
 			}
-			if bytes, err := s.Resident("VmRSS"); err != nil || bytes < 1<<20 {
+			if bytes, _, err := s.Resident(); err != nil || bytes < 1<<20 {
 				t.Errorf("%d bytes resident (error: %v)", bytes, err)
 			}
 		})

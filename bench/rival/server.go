@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/prometheus/procfs"
+
 	"weensydb/internal/freeport"
 	"weensydb/load"
 )
@@ -163,10 +165,15 @@ func (s *Server) End(signal os.Signal) {
 	<-s.exited
 }
 
-// Resident returns a line of /proc/PID/status, in bytes: VmRSS is the resident
-// memory, VmHWM the most that it was.
-func (s *Server) Resident(name string) (int64, error) {
-	text := firstOf(fmt.Sprintf("/proc/%d/status", s.PID()), name)
-	n, err := strconv.ParseInt(strings.TrimSuffix(text, " kB"), 10, 64)
-	return n << 10, err
+// Resident returns the server's resident memory and its peak, in bytes.
+func (s *Server) Resident() (now, peak int64, err error) {
+	process, err := procfs.NewProc(s.PID())
+	if err != nil {
+		return 0, 0, err
+	}
+	status, err := process.NewStatus()
+	if err == nil && status.VmRSS == 0 { // it has exited, and is not yet reaped
+		err = fmt.Errorf("process %d has no resident memory", s.PID())
+	}
+	return int64(status.VmRSS), int64(status.VmHWM), err
 }

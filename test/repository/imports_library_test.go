@@ -71,6 +71,7 @@ var libraryImports = map[string]room{
 	},
 	"load": {
 		imports: why{
+			"github.com/prometheus/procfs":            "CPU time of a process",
 			"weensydb/internal/quantity":              "sizes such as 4Ki",
 			"github.com/HdrHistogram/hdrhistogram-go": "latencies of every operation, in little memory",
 			"golang.org/x/sys/unix":                   "epoll, so that the generator takes little of the machine",

@@ -19,13 +19,15 @@ var toolImports = map[string]room{
 	},
 	"bench/rival": { // this and the next ones are a module of its own
 		imports: why{
-			"weensydb/internal/freeport": "a port for each server",
-			"weensydb/load":              "a server is a target",
-			"golang.org/x/sys/unix":      "each has its processor",
+			"weensydb/internal/freeport":   "a port for each server",
+			"github.com/prometheus/procfs": "memory, threads and load average",
+			"weensydb/load":                "a server is a target",
+			"golang.org/x/sys/unix":        "each has its processor",
 		},
 	},
 	"bench/durable": {
 		imports: why{
+			"github.com/prometheus/procfs":      "CPU time of the machine",
 			"weensydb/bench/rival":              "starts the servers",
 			"weensydb/load":                     "the load on them",
 			"github.com/hanwen/go-fuse/v2/fs":   "the disk whose syncs are slow",
@@ -55,7 +57,7 @@ var toolImports = map[string]room{
 			"github.com/anishathalye/porcupine": "checks histories for linearizability",
 		},
 	},
-	"bench/hitratio":    {},
+	"bench/hitratio":    {imports: why{"github.com/prometheus/procfs": "resident memory"}},
 	"internal/freeport": {},
 	"internal/testutil": { // all tests may import it
 		imports: why{"weensydb/internal/freeport": "ports for tests"},

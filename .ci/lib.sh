@@ -63,7 +63,8 @@ in_modules() {
 install_tools() {
 	local missing=() tool
 	for tool in git:git gcc:build-essential ps:procps memcached:memcached memccapable:libmemcached-tools \
-		strace:strace mkfs.btrfs:btrfs-progs fusermount3:fuse3 redis-server:redis-server chromium:chromium; do
+		strace:strace mkfs.btrfs:btrfs-progs fusermount3:fuse3 redis-server:redis-server chromium:chromium \
+		deb-systemd-helper:init-system-helpers; do
 		command -v "${tool%:*}" >/dev/null || missing+=("${tool#*:}")
 	done
 	if [ ${#missing[@]} -gt 0 ]; then

@@ -50,6 +50,14 @@ var toolImports = map[string]room{
 			"golang.org/x/sys/unix": "the echo server",
 		},
 	},
+	"deploy": { // a module of its own
+		imports: why{
+			"weensydb/internal/version":           "the default version",
+			"github.com/goreleaser/nfpm/v2":       "describes a package",
+			"github.com/goreleaser/nfpm/v2/deb":   "writes Debian packages",
+			"github.com/goreleaser/nfpm/v2/files": "lists a package's contents",
+		},
+	},
 	"test/crash": {
 		tests: why{
 			"weensydb":                          "the server that is killed",

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -162,31 +163,18 @@ func TestImportMistakes(t *testing.T) {
 // flaky is a server of the memcache listener that answers so many stores, and then
 // closes.
 func flaky(t *testing.T, stores int) (addr string) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { listener.Close() })
-	go func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return
+	return testutil.Serve(t, func(conn net.Conn) {
+		lines := bufio.NewScanner(conn)
+		for left := stores; left > 0 && lines.Scan(); {
+			switch {
+			case strings.HasPrefix(lines.Text(), "version"):
+				io.WriteString(conn, "VERSION 1.6.99\r\n")
+			case strings.HasPrefix(lines.Text(), "ms "):
+				io.WriteString(conn, "HD\r\n")
+				left--
 			}
-			lines := bufio.NewScanner(conn)
-			for left := stores; left > 0 && lines.Scan(); {
-				switch {
-				case strings.HasPrefix(lines.Text(), "version"):
-					io.WriteString(conn, "VERSION 1.6.99\r\n")
-				case strings.HasPrefix(lines.Text(), "ms "):
-					io.WriteString(conn, "HD\r\n")
-					left--
-				}
-			}
-			conn.Close()
 		}
-	}()
-	return listener.Addr().String()
+	})
 }
 
 // TestImportServerGone: it is told how many items the server had taken, and nothing

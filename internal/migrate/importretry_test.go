@@ -15,6 +15,7 @@ import (
 	"weensydb"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/wire"
 )
@@ -22,18 +23,13 @@ import (
 // interfere is a proxy that answers the first request with the prefix itself, and then
 // closes that connection if hangUp is set. Values must not contain line feeds.
 func interfere(t *testing.T, server, prefix, reply string, hangUp bool) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
 	var used atomic.Bool
 	t.Cleanup(func() {
-		if listener.Close(); !used.Load() {
+		if !used.Load() {
 			t.Errorf("no request started with %q", prefix)
 		}
 	})
-	relay := func(conn net.Conn) {
-		defer conn.Close()
+	return testutil.Serve(t, func(conn net.Conn) {
 		upstream, err := net.Dial("tcp", server)
 		if err != nil {
 			return
@@ -52,13 +48,7 @@ func interfere(t *testing.T, server, prefix, reply string, hangUp bool) string {
 				return
 			}
 		}
-	}
-	go func() {
-		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-			go relay(conn)
-		}
-	}()
-	return listener.Addr().String()
+	})
 }
 
 func TestImportRetries(t *testing.T) {
@@ -148,7 +138,7 @@ func TestImportBatchesRepeatedKeys(t *testing.T) {
 				queued.Add(1)
 			}
 		}()
-		clitest.Await(t, func() bool { return queued.Load() == 2 })
+		testutil.Eventually(t, "two requests are queued", func() bool { return queued.Load() == 2 })
 		if err := i.store(i.batch); err != nil || i.tally.stored != 2 {
 			t.Errorf("%d stored: %v", i.tally.stored, err)
 		}

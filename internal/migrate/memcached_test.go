@@ -44,7 +44,7 @@ func startMemcached(t *testing.T, args ...string) (addr string) {
 	} else if err != nil {
 		t.Skip("memcached is missing (Debian package memcached)")
 	}
-	socket := filepath.Join(clitest.ShortDir(t), "m")
+	socket := filepath.Join(testutil.SocketDir(t), "m")
 	cmd := exec.Command(path, append([]string{"-s", socket, "-u", "nobody", "-t", "2"}, args...)...)
 	if os.Getuid() == 0 {
 		cmd.Args[4] = "root"
@@ -56,16 +56,14 @@ func startMemcached(t *testing.T, args ...string) (addr string) {
 		cmd.Process.Kill()
 		cmd.Wait()
 	})
-	for end := time.Now().Add(clitest.Patience); ; time.Sleep(time.Millisecond) {
+	testutil.Retry(t, func() error {
 		conn, err := net.Dial("unix", socket)
-		if err == nil {
-			conn.Close()
-			return "unix:" + socket
+		if err != nil {
+			return err
 		}
-		if time.Now().After(end) {
-			t.Fatal(err)
-		}
-	}
+		return conn.Close()
+	})
+	return "unix:" + socket
 }
 
 // movedValue is what is known of an item without keeping it.

@@ -12,13 +12,14 @@ import (
 	"testing"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/pty"
 )
 
 // startOnSocket starts a server whose output goes to out, and connects to it.
 func startOnSocket(t *testing.T, out *os.File) (*exec.Cmd, net.Conn) {
-	socket := filepath.Join(clitest.ShortDir(t), "s")
+	socket := filepath.Join(testutil.SocketDir(t), "s")
 	ctx, cancel := context.WithTimeout(t.Context(), clitest.Patience)
 	t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, os.Args[0], "serve", "--cache", "--memory=16Mi", "--weensy=", "--memcache=unix:"+socket)
@@ -26,7 +27,7 @@ func startOnSocket(t *testing.T, out *os.File) (*exec.Cmd, net.Conn) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	clitest.Await(t, func() bool { return clitest.Invoke(t, "", "ping", "--server", "unix:"+socket).Code == exit.CodeOK })
+	testutil.Eventually(t, "the server answers", func() bool { return clitest.Invoke(t, "", "ping", "--server", "unix:"+socket).Code == exit.CodeOK })
 	return cmd, clitest.ConnectTo(t, "unix:"+socket)
 }
 

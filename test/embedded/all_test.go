@@ -8,9 +8,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // keysOf are the keys that All gives, in its order.
@@ -143,7 +143,7 @@ func TestAllWhileWriting(t *testing.T) {
 	}
 	for range 5 {
 		before := written.Load()
-		waitFor(t, func() bool { return written.Load() > before+500 })
+		testutil.Eventually(t, "500 more writes", func() bool { return written.Load() > before+500 })
 		var got []string
 		for _, key := range keysOf(t, db, "") {
 			if key[0] == 's' {
@@ -157,14 +157,4 @@ func TestAllWhileWriting(t *testing.T) {
 	}
 	quit.Store(true)
 	writers.Wait()
-}
-
-// waitFor waits until something holds.
-func waitFor(t *testing.T, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(longWait); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("it does not come about")
-		}
-	}
 }

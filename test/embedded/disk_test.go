@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // segmentBytes returns the number and total size of the segments in dir.
@@ -39,7 +40,7 @@ func TestSmallDatabaseUsesLittleDisk(t *testing.T) {
 				for _, key := range []string{"a", "b", "c"} {
 					must(t, db.Set(t.Context(), key, []byte("value")))
 				}
-				waitFor(t, func() bool { n, _ := segmentBytes(t, c.config.Dir); return n >= 2 })
+				testutil.Eventually(t, "two segments", func() bool { n, _ := segmentBytes(t, c.config.Dir); return n >= 2 })
 				must(t, db.Close())
 				if _, size := segmentBytes(t, c.config.Dir); size != c.want {
 					t.Fatalf("the segments have %d bytes, want %d", size, c.want)

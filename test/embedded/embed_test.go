@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // goCommand runs the go command in a folder and returns what it prints.
@@ -106,7 +108,7 @@ func TestExampleEmbed(t *testing.T) {
 	_, err = io.WriteString(stdin, "to be or not to be\n")
 	must(t, err)
 	client := dialLoopback(t, tcpAddr(addr))
-	waitFor(t, func() bool { return askValue(t, client, "be") == "2" })
+	testutil.Eventually(t, "the word is counted twice", func() bool { return askValue(t, client, "be") == "2" })
 	converse(t, client, "incr be 5\r\n", "7\r\n")
 	stdin.Close()
 	rest, err := io.ReadAll(out)

@@ -177,7 +177,7 @@ func TestFullDisk(t *testing.T) {
 	wantRefusals(t, s)
 	wantAll(t, s, stored)
 	s.Expect(`WARN.*the disk is full`)
-	until(t, "others have the room of a segment that was begun", func() bool {
+	testutil.Eventually(t, "others have the room of a segment that was begun", func() bool {
 		_, err := os.Stat(filepath.Join(dir, "new.tmp"))
 		return os.IsNotExist(err)
 	})
@@ -191,7 +191,7 @@ func TestFullDisk(t *testing.T) {
 
 	d.giveBack(10 << 20)
 	c := call(t, s.memcache)
-	until(t, "writes go on by themselves", func() bool { return c.ask("set more 0 0 4\r\nmore\r\n") == "STORED" })
+	testutil.Eventually(t, "writes go on by themselves", func() bool { return c.ask("set more 0 0 4\r\nmore\r\n") == "STORED" })
 	stored["more"] = "more"
 	if stderr := s.stop(); !strings.Contains(stderr, "disk space is available again") {
 		t.Errorf("it says nothing of the room:\n%s", stderr)
@@ -218,7 +218,7 @@ func TestFullDiskFirstStart(t *testing.T) {
 		t.Errorf("without a segment a set is answered with %q, a get with %q", set, get)
 	}
 	d.giveBack(10 << 20)
-	until(t, "writes begin by themselves", func() bool { return strings.HasPrefix(c.ask("set k 1\r\nx"), "STORED #") })
+	testutil.Eventually(t, "writes begin by themselves", func() bool { return strings.HasPrefix(c.ask("set k 1\r\nx"), "STORED #") })
 	s.kill()
 	s = startServer(t, dir)
 	call(t, s.memcache).wantValue("k", "x")

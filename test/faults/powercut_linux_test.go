@@ -45,7 +45,7 @@ func loaded(t *testing.T, s *served, tenants []*tenant, enough int64, end func()
 		conn := clitest.Connect(t, addr)
 		running.Go(func() { c.load(t, conn, &replies) })
 	}
-	until(t, "there are enough replies", func() bool { return replies.Load() >= enough || t.Failed() })
+	testutil.Eventually(t, "there are enough replies", func() bool { return replies.Load() >= enough || t.Failed() })
 	end()
 	running.Wait()
 }
@@ -180,7 +180,7 @@ func TestKilledThenPowerCut(t *testing.T) {
 		letGo := sync.OnceFunc(func() { close(gone) })
 		t.Cleanup(letGo) // before it is unmounted, whatever fails
 		s := startServer(t, dir)
-		until(t, "the spare segment is there", func() bool { return disk.Content("0000000000000002.log") != nil })
+		testutil.Eventually(t, "the spare segment is there", func() bool { return disk.Content("0000000000000002.log") != nil })
 		hold.Store(true)
 		if _, err := io.WriteString(clitest.Connect(t, s.memcache), "set k 0 0 8\r\nunsynced\r\n"); err != nil {
 			t.Fatal(err)

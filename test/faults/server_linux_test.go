@@ -138,15 +138,3 @@ func (c *caller) value(key string) (value string, there bool) {
 	}
 	return value, there
 }
-
-// until polls until what is said holds.
-func until(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(clitest.Patience)
-	for !holds() {
-		if time.Now().After(deadline) {
-			t.Fatal("it never came that " + what)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-}

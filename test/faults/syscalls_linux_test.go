@@ -19,6 +19,7 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/disk"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -27,7 +28,7 @@ import (
 func inject(t *testing.T, pid int, fault string) {
 	t.Helper()
 	name, _, _ := strings.Cut(fault, ":")
-	until(t, "strace follows every thread", func() bool {
+	testutil.Eventually(t, "strace follows every thread", func() bool {
 		strace := attach(t, pid, "-e", "trace="+name, "-e", "inject="+fault)
 		if allTraced(t, pid) {
 			return true
@@ -156,7 +157,7 @@ func storeNumbers(t *testing.T, s *served, dir string) map[string]string {
 			t.Fatal(reply)
 		}
 	}
-	until(t, "the control file lists the spare segment", func() bool {
+	testutil.Eventually(t, "the control file lists the spare segment", func() bool {
 		const newest = 4096 + 40 // offset of the field in the second copy
 		b, err := os.ReadFile(filepath.Join(dir, "control"))
 		return err == nil && binary.LittleEndian.Uint64(b[newest:]) == 2

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -94,7 +95,7 @@ func TestFullBtrfs(t *testing.T) {
 			}
 			runTool(t, "rm", d.filler)
 			c := call(t, s.memcache)
-			until(t, "writes resume", func() bool { return c.ask(set) == "STORED" })
+			testutil.Eventually(t, "writes resume", func() bool { return c.ask(set) == "STORED" })
 			stored["more"] = "more"
 			s.kill()
 			s = startServer(t, dir)
@@ -193,7 +194,7 @@ func TestSparseCopyOnDiskFullAtStart(t *testing.T) {
 	}
 	wantAll(t, s, stored)
 	d.giveBack(20 << 20)
-	until(t, "writes resume", func() bool { return c.ask(set) == "STORED" })
+	testutil.Eventually(t, "writes resume", func() bool { return c.ask(set) == "STORED" })
 	stored["more"] = value
 	s.kill()
 	s = startServer(t, d.path)

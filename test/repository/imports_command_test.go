@@ -264,6 +264,7 @@ var commandImports = map[string]room{
 	},
 	"internal/testutil/clitest": {
 		imports: why{
+			"weensydb/internal/testutil": "fake servers and the timeout",
 			"weensydb":                   "the database, its configuration and its errors",
 			"weensydb/internal/cli/exit": "exit codes",
 			"weensydb/internal/textio":   "input limits, encodings and escaping",

@@ -17,11 +17,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"weensydb"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/stable"
 	"weensydb/store"
@@ -65,15 +65,7 @@ func newDirectory(t *testing.T, clean bool) (dir string) {
 // awaitFile waits until there is a file.
 func awaitFile(t *testing.T, name string) {
 	t.Helper()
-	for end := time.Now().Add(clitest.Patience); ; time.Sleep(time.Millisecond) {
-		_, err := os.Stat(name)
-		if err == nil {
-			return
-		}
-		if !errors.Is(err, fs.ErrNotExist) || time.Now().After(end) {
-			t.Fatal(err)
-		}
-	}
+	testutil.Retry(t, func() error { _, err := os.Stat(name); return err })
 }
 
 // overwrite writes to a file of a directory.

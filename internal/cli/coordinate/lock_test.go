@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -85,7 +86,7 @@ func TestTakeWithHangingWorker(t *testing.T) {
 
 func TestElect(t *testing.T) {
 	clitest.NeedShell(t)
-	addr, dir, seen := "unix:"+filepath.Join(clitest.ShortDir(t), "s"), t.TempDir(), filepath.Join(t.TempDir(), "seen")
+	addr, dir, seen := "unix:"+filepath.Join(testutil.SocketDir(t), "s"), t.TempDir(), filepath.Join(t.TempDir(), "seen")
 	t.Setenv("WEENSYDB_SERVER", addr)
 	serve := func() *weensydb.DB {
 		db, err := weensydb.Open(weensydb.Config{Memcache: []string{addr}, Dir: dir})
@@ -101,7 +102,7 @@ func TestElect(t *testing.T) {
 	go func() {
 		done <- clitest.Invoke(t, "", "elect", "boss", "--ttl", "2s", "--value", "me", "--", "sh", "-c", script)
 	}()
-	clitest.Await(t, func() bool { _, err := os.Stat(seen); return err == nil })
+	testutil.Eventually(t, "the command has started", func() bool { _, err := os.Stat(seen); return err == nil })
 	db.Close()
 	time.Sleep(2 * time.Second) // the lease expires
 	db = serve()

@@ -8,12 +8,12 @@ import (
 	"testing"
 
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil"
 )
 
 // TestCreateFile: what is no regular file is left alone, and a link leads to where it did.
 func TestCreateFile(t *testing.T) {
-	dir := clitest.ShortDir(t)
+	dir := testutil.SocketDir(t)
 	target, link, socket := filepath.Join(dir, "target"), filepath.Join(dir, "link"), filepath.Join(dir, "socket")
 	if err := os.WriteFile(target, []byte("old"), 0o600); err != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -13,7 +14,7 @@ import (
 // be.
 func TestOddServers(t *testing.T) {
 	const weensy = "ERROR\r\n" // the dialect's answer to version, and that of an older server to nowait
-	dead := filepath.Join(clitest.ShortDir(t), "s")
+	dead := filepath.Join(testutil.SocketDir(t), "s")
 	for _, c := range clitest.Sample([]struct {
 		name, addr string
 		code       int

@@ -11,6 +11,7 @@ import (
 	"weensydb"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -177,7 +178,7 @@ func TestListing(t *testing.T) {
 }
 
 func TestUnixSocket(t *testing.T) {
-	addr := "unix:" + filepath.Join(clitest.ShortDir(t), "s")
+	addr := "unix:" + filepath.Join(testutil.SocketDir(t), "s")
 	db, err := weensydb.Open(weensydb.Config{Weensy: []string{addr}, Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"weensydb"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -157,7 +158,7 @@ func TestCliHelp(t *testing.T) {
 // TestReconnect: a server that went away is noticed before a command is sent to
 // it, and the command goes to its successor.
 func TestReconnect(t *testing.T) {
-	addr := "unix:" + filepath.Join(clitest.ShortDir(t), "s")
+	addr := "unix:" + filepath.Join(testutil.SocketDir(t), "s")
 	open := func() *weensydb.DB {
 		db, err := weensydb.Open(weensydb.Config{Weensy: []string{addr}, Dir: t.TempDir(), DrainTimeout: time.Second})
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -22,7 +23,7 @@ import (
 // are done.
 func TestPeer(t *testing.T) {
 	clitest.NeedShell(t)
-	dir := clitest.ShortDir(t)
+	dir := testutil.SocketDir(t)
 	t.Setenv("WEENSYDB_PEERS", fmt.Sprintf("1=unix:%[1]s/1,2=unix:%[1]s/2,3=unix:%[1]s/3", dir))
 	within := filepath.Join(dir, "within")
 	script := fmt.Sprintf(`mkdir %[1]s || exit 99; sleep 0.05; rmdir %[1]s; echo fence $WEENSYDB_FENCE`, within)
@@ -73,7 +74,7 @@ func startPeer(t *testing.T, says string, args ...string) (end func() (int, stri
 // TestPeerWaits: a peer says for whom it waits, and a signal ends it.
 func TestPeerWaits(t *testing.T) {
 	clitest.NeedShell(t)
-	t.Setenv("WEENSYDB_PEERS", fmt.Sprintf("1=unix:%[1]s/1,2=unix:%[1]s/2", clitest.ShortDir(t)))
+	t.Setenv("WEENSYDB_PEERS", fmt.Sprintf("1=unix:%[1]s/1,2=unix:%[1]s/2", testutil.SocketDir(t)))
 	end := startPeer(t, "peer 2 is not responding", "--id=1", "--no-views", "--", "echo", "never")
 	if code, rest := end(); code != exit.CodeRefused || !strings.Contains(rest, "interrupted") {
 		t.Errorf("exit code %d, %s", code, rest)
@@ -89,7 +90,7 @@ func TestPeerWaits(t *testing.T) {
 // double, and give way to a signal.
 func TestPeerWitness(t *testing.T) {
 	clitest.NeedShell(t)
-	dir := clitest.ShortDir(t)
+	dir := testutil.SocketDir(t)
 	t.Setenv("WEENSYDB_PEERS", fmt.Sprintf("1=unix:%[1]s/1,2=unix:%[1]s/2,3=unix:%[1]s/3", dir))
 	peer := func(id string) []string { return []string{"--id", id, "--dir", filepath.Join(dir, "dir"+id)} }
 	command := func(id string, more ...string) clitest.Outcome {

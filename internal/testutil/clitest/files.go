@@ -10,17 +10,6 @@ import (
 	"weensydb/internal/textio"
 )
 
-// ShortDir returns a temporary directory whose path is short enough for a Unix socket.
-func ShortDir(t *testing.T) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "w")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
-}
-
 // InputFile returns the name of a temporary file with the given content.
 func InputFile(t *testing.T, content string) string {
 	t.Helper()

@@ -6,48 +6,27 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // Script starts a server that sends one reply for each read and closes the connection
 // after the last.
 func Script(t *testing.T, replies ...string) (addr string) {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { listener.Close() })
-	go func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
+	return testutil.Serve(t, func(conn net.Conn) {
+		for _, reply := range replies {
+			if _, err := conn.Read(make([]byte, 1<<10)); err != nil {
 				return
 			}
-			for _, reply := range replies {
-				if _, err := conn.Read(make([]byte, 1<<10)); err != nil {
-					break
-				}
-				io.WriteString(conn, reply)
-			}
-			conn.Close()
+			io.WriteString(conn, reply)
 		}
-	}()
-	return listener.Addr().String()
+	})
 }
 
 // Silent starts a server that never replies.
 func Silent(t *testing.T) (addr string) {
 	return Listen(t, "127.0.0.1:0") // the system accepts, nobody answers
-}
-
-// Await waits until done returns true.
-func Await(t *testing.T, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(Patience); !done(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("it does not happen")
-		}
-	}
 }
 
 // ConnectTo is Connect for an address that may be unix:/path.
@@ -65,7 +44,7 @@ func ConnectTo(t *testing.T, addr string) net.Conn {
 }
 
 // Patience is the timeout for operations that normally take milliseconds.
-const Patience = 30 * time.Second // for what takes milliseconds
+const Patience = testutil.Timeout
 
 // Connect opens a TCP connection that is closed when the test ends.
 func Connect(t *testing.T, addr string) net.Conn {

@@ -30,22 +30,22 @@ import (
 
 // program is the grammar of the command line.
 type program struct {
-	Serve   serve.Command        `cmd:"" group:"Server:" help:"Run a server until it is stopped."`
-	Restore admin.RestoreCommand `cmd:"" group:"Server:" help:"Make a directory of a backup."`
-	Verify  admin.VerifyCommand  `cmd:"" group:"Server:" help:"Check a backup, or the directory of a server that was stopped."`
-	Inspect admin.InspectCommand `cmd:"" group:"Server:" help:"Look into a backup, or the directory of a server that was stopped."`
+	Serve   serve.Command        `cmd:"" group:"Server:" help:"Run a server."`
+	Restore admin.RestoreCommand `cmd:"" group:"Server:" help:"Create a data directory from a backup."`
+	Verify  admin.VerifyCommand  `cmd:"" group:"Server:" help:"Check a backup or data directory for corruption."`
+	Inspect admin.InspectCommand `cmd:"" group:"Server:" help:"Show the contents of a backup or data directory."`
 	kv.ClientCommands
 	Lock   coordinate.LockCommand  `cmd:"" set:"listener=${memcache}" group:"Between clients:" help:"Run a command while holding a lock."`
 	Elect  coordinate.ElectCommand `cmd:"" set:"listener=${memcache}" group:"Between clients:" help:"Run a command whenever this is the leader."`
 	Take   coordinate.TakeCommand  `cmd:"" set:"listener=${memcache}" group:"Between clients:" help:"Let a command work on a message: it is gone if that succeeds."`
-	Peer   peer.Command            `cmd:"" group:"Between clients:" help:"Run a command while no other peer does, without a server."`
+	Peer   peer.Command            `cmd:"" group:"Between clients:" help:"Run a command under a lock shared by peers, without a server."`
 	Txn    kv.TxnCommand           `cmd:"" group:"Transactions:" help:"Execute commands as one transaction: all or nothing."`
-	Backup admin.BackupCommand     `cmd:"" set:"timeout=${patience}" group:"Data in and out:" help:"Write all that a server has to a file, while it goes on."`
+	Backup admin.BackupCommand     `cmd:"" set:"timeout=${patience}" group:"Data in and out:" help:"Back up a running server to a file."`
 	Export migration.ExportCommand `cmd:"" set:"timeout=${patience}" group:"Data in and out:" help:"Print all items of a server, as lines of JSON."`
 	//lint:ignore SA5008 kong takes several of set
 	Import     migration.ImportCommand `cmd:"" set:"listener=${memcache}" set:"timeout=1m" group:"Data in and out:" help:"Store exported items, or those of a memcached, in a server."`
-	Bench      bench.Command           `cmd:"" group:"About a server:" help:"Put a load on a server, or on two in turn, and measure it."`
-	Lab        lab.Command             `cmd:"" group:"To learn from:" help:"Watch distributed protocols at work, and break them."`
+	Bench      bench.Command           `cmd:"" group:"About a server:" help:"Measure the throughput and latency of a server, or compare two."`
+	Lab        lab.Command             `cmd:"" group:"To learn from:" help:"Simulate distributed protocols and inject faults."`
 	Cli        kv.PromptCommand        `cmd:"" group:"Interactive use:" help:"Open a prompt for the commands above."`
 	Completion completionCommand       `cmd:"" group:"Interactive use:" help:"Print a completion script for a shell."`
 

@@ -30,8 +30,8 @@ func TestServe(t *testing.T) {
 			c := clitest.Start(t, "serve", "--weensy", "127.0.0.1:0", "--memcache", "127.0.0.1:0", "--memory", "64m")
 			weensy := c.Expect(`^  weensy +(127\.0\.0\.1:\d+)$`)
 			memcache := c.Expect(`^  memcache +(127\.0\.0\.1:\d+)$`)
-			c.Expect(`^  mode +durability always: a crash loses nothing`)
-			c.Expect(`^  memory +64MiB; an item up to 1MiB`)
+			c.Expect(`^  mode +durability always: a crash loses no acknowledged write`)
+			c.Expect(`^  memory +64MiB; max item size 1MiB`)
 			dir := c.Expect(`^  directory +(.*weensydb-data)$`)
 			c.Expect(fmt.Sprintf(`^  stop .*Ctrl-C, or SIGTERM to process %d`, c.Cmd.Process.Pid))
 			clitest.Talk(t, clitest.Connect(t, weensy), "set k 5\r\nhello", "STORED #1\r\n")
@@ -73,7 +73,7 @@ func TestServeSecondSignal(t *testing.T) {
 	clitest.Talk(t, conn, fmt.Sprintf("set k %d\r\n%s", size, strings.Repeat("x", size)), "STORED #1\r\n")
 	clitest.Talk(t, conn, strings.Repeat("get k\r\n", gets), "VALUE k")
 	c.Signal(syscall.SIGTERM)
-	c.Expect("another signal stops at once")
+	c.Expect("send another signal to exit immediately")
 	c.Signal(syscall.SIGTERM)
 	code, stderr := c.Exit()
 	if code != exit.CodeRefused || !strings.Contains(stderr, "second signal") {
@@ -105,7 +105,7 @@ func TestServeAddressesInUse(t *testing.T) {
 func TestServeChildMistakes(t *testing.T) {
 	c := clitest.Start(t, "serve", "--memory", "5x")
 	code, stderr := c.Exit()
-	if want := "weensydb: --memory 5x: write a size such as 512MiB or 4G\n"; code != exit.CodeUsage || stderr != want {
+	if want := "weensydb: --memory 5x: must be a size such as 512MiB or 4G\n"; code != exit.CodeUsage || stderr != want {
 		t.Errorf("exit code %d, %q, want %q", code, stderr, want)
 	}
 }

@@ -16,15 +16,15 @@ import (
 // BackupCommand writes a backup of a running server to a file.
 type BackupCommand struct {
 	session.Target
-	File  string `arg:"" name:"FILE" help:"Where the backup goes; '-' is standard output."`
+	File  string `arg:"" name:"FILE" help:"Output file; '-' is standard output."`
 	Force bool   `env:"-" help:"Replace FILE if it exists."`
 }
 
 // Help returns the detailed help text.
 func (*BackupCommand) Help() string {
-	return `The backup is what the server held at one instant. Every checksum is verified before FILE appears under its name, and it is then on the disk.
+	return `The backup is a consistent snapshot, taken while the server keeps serving. FILE appears only after every checksum has been verified and the data has been fsynced.
 
-weensydb restore FILE DIR makes a directory of it that a server can start with. A cache (--cache) has no backup.`
+To restore it, run 'weensydb restore FILE DIR'. A cache (--cache) cannot be backed up.`
 }
 
 // Run executes the command.
@@ -55,7 +55,7 @@ func (c *BackupCommand) Run(s *session.Session) error {
 func createOutput(s *session.Session, name string, force bool) (io.Writer, *files.NewFile, error) {
 	if name == files.Standard {
 		if session.IsTerminal(s.Stdout) {
-			return nil, nil, exit.Misused("standard output is a terminal: give the name of a file")
+			return nil, nil, exit.Misused("standard output is a terminal: specify a file name")
 		}
 		return s.Stdout, nil, nil
 	}

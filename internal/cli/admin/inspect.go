@@ -20,15 +20,15 @@ import (
 
 // InspectCommand describes a data directory or a backup without contacting a server.
 type InspectCommand struct {
-	Path    string `arg:"" name:"PATH" help:"The directory of a server that was stopped, or a copy of it; or a backup, '-' being standard input."`
-	Records bool   `env:"-" help:"Print every item of the snapshot or backup and every record instead, as a line of JSON each."`
+	Path    string `arg:"" name:"PATH" help:"A backup ('-' is standard input), or a data directory that no server is using."`
+	Records bool   `env:"-" help:"Print every item and log record as a line of JSON, instead of the summary."`
 }
 
 // Help returns the detailed help text.
 func (*InspectCommand) Help() string {
-	return `All that a start verifies is verified, and nothing is changed. The last line is the verdict: whole; or whole up to a torn tail, which the next start cuts; or damaged, which a start refuses.
+	return `Runs the same checks as recovery and modifies nothing. The last line is the result: "whole" (intact), "whole up to a torn tail" (recovery will discard an incomplete last write), or "damaged" (corrupt; the server will not start).
 
-With --records the verdict goes to standard error, unless all is whole. Keys and values that are no text are in key_base64 and value_base64.`
+With --records, any result other than "whole" goes to standard error. Keys and values that are not text appear as key_base64 and value_base64.`
 }
 
 // Run executes the command.
@@ -78,7 +78,7 @@ func explainInspect(dir string, in *stable.Inspection, err error) error {
 	case errors.Is(err, stable.ErrInUse):
 		return exit.Refused("%s is in use: stop the server first, or inspect a copy of the directory (%w)", dir, err)
 	case errors.Is(err, stable.ErrNoLog):
-		return exit.Misused("%s contains no database: there is no log in it", dir)
+		return exit.Misused("%s contains no database: no write-ahead log found", dir)
 	case in.Control.Copies == 0 && !backupfile.IsDamage(err): // nothing could be read
 		return err
 	}
@@ -116,7 +116,7 @@ func verdict(in *stable.Inspection, err error) string {
 	}
 	state, tail, warning := "whole", "", ""
 	if found.Cut.Bytes > 0 {
-		tail = fmt.Sprintf(" up to a torn tail of %d bytes at byte %d of %s, which the next start cuts", found.Cut.Bytes, found.Cut.Offset, textio.Line(found.Cut.File))
+		tail = fmt.Sprintf(" up to a torn tail of %d bytes at byte %d of %s, which recovery will discard", found.Cut.Bytes, found.Cut.Offset, textio.Line(found.Cut.File))
 	}
 	if found.MayLackSegments {
 		state, warning = "readable", ", but the newest segments may be missing (an earlier release left no spare segment)"
@@ -143,7 +143,7 @@ func report(out io.Writer, in *stable.Inspection) {
 	}
 	line("log", "%016x, format %d", c.Identity, c.Version)
 	if c.Copies < 2 {
-		line("control", "one of its two copies is damaged; the next start writes it anew from the other")
+		line("control", "one of its two copies is damaged; recovery will rewrite it from the other")
 	} else {
 		line("control", "both copies are valid")
 	}
@@ -153,7 +153,7 @@ func report(out io.Writer, in *stable.Inspection) {
 	case c.Newest == 0:
 		line("stopped", "never: no server has run on it yet")
 	default:
-		line("stopped", "not cleanly: killed, or the machine went down")
+		line("stopped", "not cleanly: the process or the machine crashed")
 	}
 	line("claimed", "positions up to %d, IDs up to %d", c.Positions, c.IDs)
 	line("next", "position %d, ID %d", c.NextPosition, c.NextID)

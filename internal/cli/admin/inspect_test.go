@@ -113,7 +113,7 @@ whole: a snapshot of position 10, and a log of 10 records in 10 batches
 `
 	const unclean = `log       LOG, format 1
 control   both copies are valid
-stopped   not cleanly: killed, or the machine went down
+stopped   not cleanly: the process or the machine crashed
 claimed   positions up to 1048576, IDs up to 1048576
 next      position 1048577, ID 1048577
 
@@ -132,12 +132,12 @@ segment                    bytes        used   batches     records       first  
 		{"unclean", false, nil, 0, unclean + current + spare + "\nwhole: 10 records in 10 batches\n", ""},
 		{"a torn tail", false, func(t *testing.T, dir string) { overwrite(t, dir, firstSegment, 728, "torn") }, 0,
 			unclean + strings.Replace(current, "current", "torn: 4 bytes from byte 728 on", 1) + spare +
-				"\nwhole up to a torn tail of 4 bytes at byte 728 of DIR/0000000000000001.log, which the next start cuts: 10 records in 10 batches\n", ""},
+				"\nwhole up to a torn tail of 4 bytes at byte 728 of DIR/0000000000000001.log, which recovery will discard: 10 records in 10 batches\n", ""},
 		{"damage", false, func(t *testing.T, dir string) { overwrite(t, dir, firstSegment, 150, "damage") }, 1,
 			unclean + "0000000000000001.log       16384         136         1           1           1           1  damaged\n" +
 				"\ndamaged: DIR/0000000000000001.log at byte 136: the batch is incomplete, but a later batch follows at byte 208\n", ""},
 		{"one copy of the control file", true, func(t *testing.T, dir string) { overwrite(t, dir, "control", 20, "damage") }, 0,
-			strings.Replace(clean, "both copies are valid", "one of its two copies is damaged; the next start writes it anew from the other", 1), ""},
+			strings.Replace(clean, "both copies are valid", "one of its two copies is damaged; recovery will rewrite it from the other", 1), ""},
 		{"both copies", true, func(t *testing.T, dir string) {
 			overwrite(t, dir, "control", 20, "damage")
 			overwrite(t, dir, "control", 4116, "damage")
@@ -148,8 +148,8 @@ segment                    bytes        used   batches     records       first  
 			for _, name := range []string{"control", firstSegment, "0000000000000002.log", "0000000000000010.snap"} {
 				remove(t, dir, name)
 			}
-		}, 2, "", "weensydb: DIR contains no database: there is no log in it\n"},
-		{"no directory", true, func(t *testing.T, dir string) { remove(t, dir, "") }, 2, "", "weensydb: DIR: there is no such file or directory\n"},
+		}, 2, "", "weensydb: DIR contains no database: no write-ahead log found\n"},
+		{"no directory", true, func(t *testing.T, dir string) { remove(t, dir, "") }, 2, "", "weensydb: DIR: no such file or directory\n"},
 		{"a file", true, func(t *testing.T, dir string) {
 			remove(t, dir, "")
 			if err := os.WriteFile(dir, nil, 0o600); err != nil {
@@ -212,7 +212,7 @@ func TestInspectRecords(t *testing.T) {
 	dir := newDirectory(t, false)
 	overwrite(t, dir, firstSegment, 728, "torn")
 	o := inspected(t, dir, "--records")
-	if o.Code != 0 || o.Stderr != "weensydb: whole up to a torn tail of 4 bytes at byte 728 of DIR/0000000000000001.log, which the next start cuts: 10 records in 10 batches\n" {
+	if o.Code != 0 || o.Stderr != "weensydb: whole up to a torn tail of 4 bytes at byte 728 of DIR/0000000000000001.log, which recovery will discard: 10 records in 10 batches\n" {
 		t.Errorf("exit code %d: %s", o.Code, o.Stderr)
 	}
 	lines := strings.Split(strings.TrimSuffix(o.Stdout, "\n"), "\n")

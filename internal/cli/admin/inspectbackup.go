@@ -42,7 +42,7 @@ func reportBackup(out io.Writer, b *backupfile.Backup) {
 	line("position", "%d", b.Position)
 	line("taken", "%s", migrate.TimeText(b.Image.Clock))
 	line("claimed", "positions up to %d, IDs up to %d", b.Positions, b.IDs)
-	line("blocks", "%d, of %d bytes before they were compressed", b.Blocks, b.Raw)
+	line("blocks", "%d, of %d bytes before compression", b.Blocks, b.Raw)
 	line("bytes", "%d", b.Size)
 	if b.Image.FlushDue != store.Never {
 		line("flush_all", "at %s", migrate.TimeText(b.Image.FlushDue))

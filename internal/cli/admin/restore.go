@@ -22,15 +22,15 @@ import (
 
 // RestoreCommand creates a data directory from a backup.
 type RestoreCommand struct {
-	File string `arg:"" name:"FILE" help:"What weensydb backup has written; '-' is standard input."`
-	Dir  string `arg:"" name:"DIR" help:"The directory to make. If it is there it must be empty."`
+	File string `arg:"" name:"FILE" help:"Backup to restore; '-' is standard input."`
+	Dir  string `arg:"" name:"DIR" help:"Data directory to create. If it exists, it must be empty."`
 }
 
 // Help returns the detailed help text.
 func (*RestoreCommand) Help() string {
-	return `weensydb serve --dir DIR then has what the server held when the backup was taken. All of it is verified; if something is wrong, no server starts in DIR until a restore has succeeded.
+	return `Verifies the backup and writes it to DIR. Start the server with 'weensydb serve --dir DIR'. If the restore fails, no server starts in DIR until another restore succeeds.
 
-IDs, positions and CAS tokens go on far above all that the old server can have given since, so that none is given twice.`
+Item IDs, log positions and CAS tokens continue far above any that the original server can have issued, so none is reused.`
 }
 
 // Run executes the command.
@@ -77,7 +77,7 @@ func checkRestore(dir string) error {
 	}
 	for _, e := range entries { // a restore that was cut short leaves these
 		if name := e.Name(); name != "lock" && name != "snapshot.tmp" && name != "new.tmp" && !disk.IsVolumeEntry(name) {
-			return exit.Misused("%s is not empty: restore makes a new directory, and changes none that holds something (%s)", textio.Line(dir), textio.Line(name))
+			return exit.Misused("%s is not empty: restore needs a new or empty directory (found %s)", textio.Line(dir), textio.Line(name))
 		}
 	}
 	return nil
@@ -91,12 +91,12 @@ func watch(s *session.Session, doing string, in *files.Input) (source io.Reader,
 
 // VerifyCommand checks a backup or a data directory without contacting a server.
 type VerifyCommand struct {
-	Path string `arg:"" name:"PATH" help:"A backup ('-' is standard input), or the directory of a server that was stopped."`
+	Path string `arg:"" name:"PATH" help:"A backup ('-' is standard input), or a data directory that no server is using."`
 }
 
 // Help returns the detailed help text.
 func (*VerifyCommand) Help() string {
-	return "Every checksum is verified, and nothing is changed. The answer is a line: whole, or damaged, and where. weensydb inspect tells more."
+	return `Verifies every checksum and modifies nothing. Prints one line: "whole" if the data is intact, or "damaged" with the location of the corruption. Use 'weensydb inspect' for details.`
 }
 
 // Run executes the command.
@@ -138,7 +138,7 @@ func checkPath(path string) (isDir bool, err error) {
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return false, exit.Misused("%s: there is no such file or directory", path)
+		return false, exit.Misused("%s: no such file or directory", path)
 	case err != nil:
 		return false, exit.Misused("%w", err)
 	}

@@ -81,11 +81,11 @@ func (b *body) lost(err error) error {
 	case errors.Is(err, net.ErrClosed):
 		return exit.Refused("interrupted after %s bytes", received)
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		err = fmt.Errorf("it sent nothing for %v", c.Timeout)
+		err = fmt.Errorf("the server sent nothing for %v", c.Timeout)
 	case errors.Is(err, io.EOF):
-		err = errors.New("it closed the connection")
+		err = errors.New("the server closed the connection")
 	}
-	return exit.Unreachable("%s: only %s bytes came: %w", c.Addr, received, remote.Cause(err))
+	return exit.Unreachable("%s: received only %s bytes: %w", c.Addr, received, remote.Cause(err))
 }
 
 // end takes the line end.
@@ -98,7 +98,7 @@ func (b *body) end() error {
 		}
 	}
 	if string(line[:]) != "\r\n" {
-		return exit.Unreachable("%s: the backup is followed by something else", b.client.Addr)
+		return exit.Unreachable("%s: unexpected data after the backup", b.client.Addr)
 	}
 	return nil
 }

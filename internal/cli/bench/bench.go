@@ -23,39 +23,39 @@ import (
 // Command runs a load against one or two servers and reports the results.
 type Command struct {
 	session.Target
-	VS    string `name:"vs" group:"Targets:" placeholder:"ADDR" env:"-" help:"Another server: the two take turns, and the ratio is told."`
-	Meta  bool   `group:"Targets:" env:"-" help:"Speak memcached's meta commands to servers that know them."`
-	PID   int    `name:"pid" group:"Targets:" placeholder:"N" env:"-" help:"Process whose processor time is told. Default: the one that listens there, on Linux."`
-	VSPID int    `name:"vs-pid" group:"Targets:" placeholder:"N" env:"-" help:"The same of the other server."`
+	VS    string `name:"vs" group:"Targets:" placeholder:"ADDR" env:"-" help:"Second server to compare with. The two are measured in alternating rounds."`
+	Meta  bool   `group:"Targets:" env:"-" help:"Use memcached's meta commands on servers that support them."`
+	PID   int    `name:"pid" group:"Targets:" placeholder:"N" env:"-" help:"Server process whose CPU time is reported. Default: on Linux, the local process that listens on the address."`
+	VSPID int    `name:"vs-pid" group:"Targets:" placeholder:"N" env:"-" help:"Like --pid, for the --vs server."`
 
-	Reads       float64 `group:"What is asked for:" env:"-" placeholder:"SHARE" default:"0.9" help:"Share of the operations that read; the others set."`
-	Page        int     `group:"What is asked for:" env:"-" placeholder:"N" default:"1" help:"Keys that a read asks for at once."`
-	Transaction int     `group:"What is asked for:" env:"-" placeholder:"N" default:"0" help:"Each operation is a transaction that reads, or sets, so many keys. 0: none is."`
-	Locks       bool    `group:"What is asked for:" env:"-" help:"Each operation takes a lock and releases it."`
+	Reads       float64 `group:"Workload:" env:"-" placeholder:"FRACTION" default:"0.9" help:"Fraction of operations that are reads; the rest are sets."`
+	Page        int     `group:"Workload:" env:"-" placeholder:"N" default:"1" help:"Keys per read."`
+	Transaction int     `group:"Workload:" env:"-" placeholder:"N" default:"0" help:"Make each operation a transaction that reads or sets this many keys; 0 disables transactions."`
+	Locks       bool    `group:"Workload:" env:"-" help:"Make each operation acquire and release a lock."`
 
-	Keys      int     `group:"Keys and values:" env:"-" placeholder:"N" default:"100000" help:"How many keys there are."`
-	Zipf      float64 `group:"Keys and values:" env:"-" placeholder:"S" default:"0" help:"Exponent of the keys' popularity, such as 0.99. 0: all are asked for alike."`
-	KeySize   string  `group:"Keys and values:" env:"-" placeholder:"SIZE" default:"16" help:"Bytes of a key: 16, 16-64, or etc."`
-	ValueSize string  `group:"Keys and values:" env:"-" placeholder:"SIZE" default:"100" help:"Bytes of a value: 100, 4Ki, 10-1000, or etc: as in Facebook's ETC pool."`
-	Fill      bool    `group:"Keys and values:" env:"-" negatable:"" default:"true" help:"Set every key before."`
-	Seed      uint64  `group:"Keys and values:" env:"-" placeholder:"N" default:"1" help:"Of what is drawn at random."`
+	Keys      int     `group:"Keys and values:" env:"-" placeholder:"N" default:"100000" help:"Number of distinct keys."`
+	Zipf      float64 `group:"Keys and values:" env:"-" placeholder:"S" default:"0" help:"Zipf exponent of key popularity, such as 0.99; 0 is uniform."`
+	KeySize   string  `group:"Keys and values:" env:"-" placeholder:"SIZE" default:"16" help:"Key size in bytes: 16, 16-64, or etc."`
+	ValueSize string  `group:"Keys and values:" env:"-" placeholder:"SIZE" default:"100" help:"Value size in bytes: 100, 4Ki, 10-1000, or etc (the distribution of Facebook's ETC pool)."`
+	Fill      bool    `group:"Keys and values:" env:"-" negatable:"" default:"true" help:"Set every key before measuring."`
+	Seed      uint64  `group:"Keys and values:" env:"-" placeholder:"N" default:"1" help:"Random seed."`
 
-	Connections int     `group:"Clients:" env:"-" short:"c" placeholder:"N" default:"50" help:"Clients at a time."`
-	Pipeline    int     `group:"Clients:" env:"-" short:"P" placeholder:"N" default:"1" help:"Operations that a client sends before it waits."`
-	Threads     int     `group:"Clients:" env:"-" placeholder:"N" default:"1" help:"Threads that do this."`
-	Rate        float64 `group:"Clients:" env:"-" placeholder:"N" default:"0" help:"Operations a second that are due, whether the server keeps up or not. 0: as many as it answers."`
+	Connections int     `group:"Clients:" env:"-" short:"c" placeholder:"N" default:"50" help:"Number of concurrent connections."`
+	Pipeline    int     `group:"Clients:" env:"-" short:"P" placeholder:"N" default:"1" help:"Operations that a connection sends before it waits for replies."`
+	Threads     int     `group:"Clients:" env:"-" placeholder:"N" default:"1" help:"Load generator threads."`
+	Rate        float64 `group:"Clients:" env:"-" placeholder:"N" default:"0" help:"Fixed arrival rate in operations per second (open loop); 0 sends as fast as the server replies."`
 
-	Time   time.Duration `group:"Measuring:" env:"-" placeholder:"D" default:"10s" help:"How long each server is measured, in all rounds together."`
-	Warm   time.Duration `group:"Measuring:" env:"-" placeholder:"D" default:"500ms" help:"How long the load is on before each round."`
-	Rounds int           `group:"Measuring:" env:"-" placeholder:"N" help:"In how many parts it is measured. Default: 1, or 5 with --vs."`
-	JSON   bool          `name:"json" group:"Measuring:" env:"-" help:"Print the result as JSON."`
+	Time   time.Duration `group:"Measurement:" env:"-" placeholder:"D" default:"10s" help:"Total measurement time per server, over all rounds."`
+	Warm   time.Duration `group:"Measurement:" env:"-" placeholder:"D" default:"500ms" help:"Warm-up time before each round."`
+	Rounds int           `group:"Measurement:" env:"-" placeholder:"N" help:"Number of rounds. Default: 1, or 5 with --vs."`
+	JSON   bool          `name:"json" group:"Measurement:" env:"-" help:"Print the result as JSON."`
 }
 
 // Help returns the detailed help text.
 func (*Command) Help() string {
-	return `Each reply is checked, values to the byte. The server may be a WeensyDB, a memcached or a Redis; which, is found out. The keys are k000... and stay there.
+	return `Detects whether the server is WeensyDB, memcached or Redis, and verifies every reply, including the value. It writes keys named k000... and does not delete them.
 
-Without --rate the clients wait for replies, so that a server that stalls is asked less. With it the latency of an operation counts from when it was due, and a stall shows in all that were due meanwhile.
+Without --rate, clients wait for replies, so a stalled server receives fewer requests and the stall barely affects the percentiles. With --rate, latency is measured from each operation's scheduled time, so a stall counts against every operation it delays.
 
   weensydb bench
   weensydb bench --server 127.0.0.1:11211 --pipeline 16 --value-size etc --zipf 0.99
@@ -63,7 +63,7 @@ Without --rate the clients wait for replies, so that a server that stalls is ask
   weensydb bench --page 521 --reads 1
   weensydb bench --transaction 2 --reads 0 --vs 127.0.0.1:6379
 
-Exit code 1 says that the server refused operations, or gave wrong values. Ctrl-C prints what was measured so far.`
+Exits with code 1 if the server rejected operations or returned wrong values. Ctrl-C prints the results so far.`
 }
 
 // Run executes the command.
@@ -145,7 +145,7 @@ func (c *Command) read() (load.Config, load.Plan, error) {
 	}
 	mistakes := exit.JoinMistakes(nil, config.Validate())
 	if rounds < 1 || c.Time <= 0 || c.Warm < 0 {
-		mistakes = append(mistakes, fmt.Errorf("--rounds %d --time %v --warm %v: give at least one round and some time", c.Rounds, c.Time, c.Warm))
+		mistakes = append(mistakes, fmt.Errorf("--rounds %d --time %v --warm %v: rounds and time must be positive, and warm-up must not be negative", c.Rounds, c.Time, c.Warm))
 	}
 	if len(mistakes) > 0 {
 		return config, load.Plan{}, &exit.Failure{Code: exit.CodeUsage, Err: errors.Join(mistakes...)}
@@ -165,7 +165,7 @@ func (c *Command) targets(ctx context.Context, s *session.Session) ([]load.Targe
 		protocol, err := load.Detect(asking, t.Address)
 		cancel()
 		if err != nil {
-			return nil, exit.Unreachable("no answer from a server at %s: %w", t.Address, remote.Cause(err))
+			return nil, exit.Unreachable("no response from a server at %s: %w", t.Address, remote.Cause(err))
 		}
 		if protocol == load.Classic && c.Meta {
 			protocol = load.Meta

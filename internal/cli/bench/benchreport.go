@@ -73,7 +73,7 @@ func (b *benchReport) print(out io.Writer, asJSON bool) error {
 	}
 	for i, t := range b.Targets {
 		if sum := load.Sum(b.Results[i]); sum.Misses > 0 {
-			fmt.Fprintf(out, "%s: %s keys were not there, or locked by another client\n", t.Name, load.Number(float64(sum.Misses), 0))
+			fmt.Fprintf(out, "%s: %s keys were missing or locked by another client\n", t.Name, load.Number(float64(sum.Misses), 0))
 		}
 	}
 	return nil

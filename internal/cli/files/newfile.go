@@ -29,11 +29,11 @@ func CreateFile(name string, force bool) (*NewFile, error) {
 	info, err := os.Stat(name)
 	switch {
 	case err == nil && info.IsDir():
-		return nil, exit.Misused("%s is a directory: give the name of a file in it", name)
+		return nil, exit.Misused("%s is a directory: specify a file name", name)
 	case err == nil && !info.Mode().IsRegular():
-		return nil, exit.Misused("%s is no regular file: give another name, or - for standard output", name)
+		return nil, exit.Misused("%s is not a regular file: use a different name, or - for standard output", name)
 	case err == nil && !force:
-		return nil, exit.Misused("%s exists: give another name, or --force", name)
+		return nil, exit.Misused("%s exists: use a different name, or --force to replace it", name)
 	case err == nil:
 		if name, err = filepath.EvalSymlinks(name); err != nil {
 			return nil, exit.Misused("%w", err)
@@ -44,7 +44,7 @@ func CreateFile(name string, force bool) (*NewFile, error) {
 	const maxPrefix = 200 // bytes: file names have at most 255
 	_, base := filepath.Split(name)
 	if base == "" {
-		return nil, exit.Misused("%q is not the name of a file", name)
+		return nil, exit.Misused("%q is not a valid file name", name)
 	}
 	prefix := strings.ToValidUTF8(base[:min(len(base), maxPrefix)], "")
 	file, err := os.CreateTemp(disk.Parent(name), prefix+".*.tmp")

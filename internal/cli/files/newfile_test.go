@@ -11,7 +11,7 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// TestCreateFile: what is no regular file is left alone, and a link leads to where it did.
+// TestCreateFile: what is not a regular file is left alone, and a link leads to where it did.
 func TestCreateFile(t *testing.T) {
 	dir := testutil.SocketDir(t)
 	target, link, socket := filepath.Join(dir, "target"), filepath.Join(dir, "link"), filepath.Join(dir, "socket")
@@ -26,7 +26,7 @@ func TestCreateFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	if _, err := CreateFile(socket, true); exit.Code(err) != exit.CodeUsage || !strings.Contains(err.Error(), "no regular file") {
+	if _, err := CreateFile(socket, true); exit.Code(err) != exit.CodeUsage || !strings.Contains(err.Error(), "not a regular file") {
 		t.Errorf("a socket: %v", err)
 	}
 	file, err := CreateFile(link, true)

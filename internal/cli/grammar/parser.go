@@ -42,7 +42,7 @@ func NewParser(grammar any, s *session.Session, about string, options ...kong.Op
 			"dir":      weensydb.DefaultConfig().Dir,
 		},
 	}, options...)...)
-	k.Model.HelpFlag.Help = "Print this."
+	k.Model.HelpFlag.Help = "Show this help."
 	return k
 }
 
@@ -69,7 +69,7 @@ func Parse(k *kong.Kong, args []string) (ctx *kong.Context, done bool, err error
 		ctx = parseErr.Context
 	}
 	if belowZero.MatchString(fmt.Sprint(err)) {
-		err = errors.New("a value that begins with '-' goes after '--'")
+		err = errors.New("a value that starts with '-' must follow '--'")
 	}
 	return ctx, false, err
 }

@@ -18,21 +18,21 @@ import (
 // Command groups the subcommands of lab.
 type Command struct {
 	List    labListCommand    `cmd:"" default:"1" help:"List the scenarios."`
-	Explain labExplainCommand `cmd:"" help:"Tell what happens in a scenario, and what there is to know of its protocol."`
-	Run     labRunCommand     `cmd:"" help:"Show a run of a scenario."`
-	Check   labCheckCommand   `cmd:"" help:"Play many runs, each with its own faults, and judge them."`
-	Explore labExploreCommand `cmd:"" help:"Play every order in which things can happen, and judge it."`
+	Explain labExplainCommand `cmd:"" help:"Describe a scenario and its protocol."`
+	Run     labRunCommand     `cmd:"" help:"Run a scenario once and show its trace."`
+	Check   labCheckCommand   `cmd:"" help:"Run a scenario many times with random fault injection."`
+	Explore labExploreCommand `cmd:"" help:"Explore every interleaving of a scenario (model checking)."`
 }
 
 // Help returns the detailed help text.
 func (*Command) Help() string {
-	return `Each scenario is a protocol in a small world, and a lesson. It says what it comes to. green: all invariants hold. blocked: nothing bad happens, but somebody waits for ever. red: something bad happens.
+	return `Each scenario runs a protocol in a deterministic simulation and declares its expected result: green (all invariants hold), blocked (a liveness violation) or red (a safety violation).
 
   weensydb lab
   weensydb lab explain two-phase-commit/coordinator-dead
   weensydb lab run two-phase-commit/coordinator-dead --format html
 
-docs/laboratory.md is a walk through it.`
+See docs/laboratory.md for a tutorial.`
 }
 
 type labListCommand struct{}
@@ -56,7 +56,7 @@ func (*labListCommand) Run(s *session.Session) error {
 
 // scenarioName is the argument that all other commands of the laboratory take.
 type scenarioName struct {
-	Name string `arg:"" name:"NAME" words:"SCENARIOS" help:"The scenario, such as ricart-agrawala/dead-peer."`
+	Name string `arg:"" name:"NAME" words:"SCENARIOS" help:"Scenario name, such as ricart-agrawala/dead-peer."`
 }
 
 func (n scenarioName) find() (*lab.Scenario, error) {
@@ -80,24 +80,24 @@ func (c *labExplainCommand) Run(s *session.Session) error {
 
 type labRunCommand struct {
 	scenarioName
-	Seed  uint64  `env:"-" default:"1" placeholder:"N" help:"What is left to chance follows from it."`
-	Fault *string `env:"-" placeholder:"SCRIPT" help:"What goes wrong, in place of what the scenario has: 'crash 2 at 5ms; lose 1->3 REPLY 1', or @FILE. An empty one is no faults."`
+	Seed  uint64  `env:"-" default:"1" placeholder:"N" help:"Random seed; the same seed reproduces the same run."`
+	Fault *string `env:"-" placeholder:"SCRIPT" help:"Faults to inject instead of the scenario's own: 'crash 2 at 5ms; lose 1->3 REPLY 1', or @FILE. An empty script injects none."`
 	traceFile
 }
 
 func (*labRunCommand) Help() string {
-	return `The run is the same each time: it follows from the scenario, the seed and the faults. The faults of a script:
+	return `The scenario, the seed and the faults determine the run. A fault script can contain:
 
-  lose 1->2 REQUEST 1            the first REQUEST from 1 to 2 is lost
-  delay 1->2 REQUEST 1 by 5ms    it comes so much later
-  repeat 1->2 REQUEST 1 by 5ms   it comes again, so much later
-  crash 2 at 12ms for 20ms       2 is down; for ever if no time is given
-  crash 2 after send REPLY 1     after send 3, event 3, persist 3 or notify 3, too
-  pause 2 at 12ms for 20ms       2 stands still, and knows nothing of it
-  cut 1,2<->3 at 12ms for 20ms   what is sent between them is lost
-  clog 1->* at 12ms for 20ms     what 1 sends is held back till the end
-  drift 2 by -10%                the clock of 2 is slow
-  lie 2 at 0s for 20ms           the disk of 2 only pretends to sync`
+  lose 1->2 REQUEST 1            drop the first REQUEST from 1 to 2
+  delay 1->2 REQUEST 1 by 5ms    deliver it 5ms late
+  repeat 1->2 REQUEST 1 by 5ms   deliver a duplicate 5ms later
+  crash 2 at 12ms for 20ms       crash node 2; without 'for' it never restarts
+  crash 2 after send REPLY 1     also: after send 3, event 3, persist 3, notify 3
+  pause 2 at 12ms for 20ms       pause node 2 without its knowledge
+  cut 1,2<->3 at 12ms for 20ms   partition the network between these nodes
+  clog 1->* at 12ms for 20ms     hold messages from 1 until the interval ends
+  drift 2 by -10%                slow the clock of node 2
+  lie 2 at 0s for 20ms           make fsync on node 2 succeed without persisting`
 }
 
 func (c *labRunCommand) Run(s *session.Session) error {
@@ -112,7 +112,7 @@ func (c *labRunCommand) Run(s *session.Session) error {
 	run, failure := one.World.Trace(c.Seed, faults)
 	for _, f := range faults {
 		if c.Fault != nil && missesMessage(f, run) {
-			fmt.Fprintf(s.Stderr, "weensydb: '%s' has not happened: there was no such message\n", textio.Line(f.String()))
+			fmt.Fprintf(s.Stderr, "weensydb: '%s' had no effect: no such message was sent\n", textio.Line(f.String()))
 		}
 	}
 	return c.show(s, one, run, lab.Judge(failure))
@@ -131,8 +131,8 @@ func missesMessage(f sim.Fault, run trace.Trace) bool {
 
 // traceFile is where and how a trace is written.
 type traceFile struct {
-	Format string `env:"-" placeholder:"FORMAT" enum:",text,html,shiviz,perfetto,mermaid,ndjson" default:"" help:"One of text, html, shiviz, perfetto, mermaid, ndjson. Default: what the name of --out ends in, or text."`
-	Out    string `env:"-" placeholder:"FILE" help:"Where to write it; '-' is standard output. Default: that, or a file in this directory for html."`
+	Format string `env:"-" placeholder:"FORMAT" enum:",text,html,shiviz,perfetto,mermaid,ndjson" default:"" help:"One of text, html, shiviz, perfetto, mermaid, ndjson. Default: chosen by the extension of --out, otherwise text."`
+	Out    string `env:"-" placeholder:"FILE" help:"Output file; '-' is standard output. Default: standard output, or for html a file in the current directory."`
 }
 
 // show writes a trace, and what the run has come to, unless a program reads it.
@@ -154,7 +154,7 @@ func (f traceFile) show(s *session.Session, one *lab.Scenario, run trace.Trace, 
 	if err := file.Finish(format.Write(file, run)); err != nil {
 		return err
 	}
-	return s.Say(fmt.Sprintf("%v\n%s is for %s", verdict, name, format.For), nil)
+	return s.Say(fmt.Sprintf("%v\nwrote %s for %s", verdict, name, format.For), nil)
 }
 
 // maxScript is how long a script can be, in bytes.

@@ -37,13 +37,13 @@ func TestLab(t *testing.T) {
 		{"lab run two-phase-commit/fault-free --format pdf", exit.CodeUsage, "--format"},
 		{"lab run two-phase-commit/fault-free --out no/such/directory.html", exit.CodeUsage, "no/such"},
 		{"lab run two-phase-commit/fault-free --format mermaid", exit.CodeOK, "sequenceDiagram"},
-		{"lab run two-phase-commit/fault-free --format html", exit.CodeOK, "two-phase-commit-fault-free.html is for a browser"},
-		{"lab run two-phase-commit/fault-free --out run.json", exit.CodeOK, "run.json is for https://ui.perfetto.dev"},
+		{"lab run two-phase-commit/fault-free --format html", exit.CodeOK, "wrote two-phase-commit-fault-free.html for a browser"},
+		{"lab run two-phase-commit/fault-free --out run.json", exit.CodeOK, "wrote run.json for https://ui.perfetto.dev"},
 		{"lab check two-phase-commit/fault-free --seeds 50 --seed 3", exit.CodeOK, "green: 50 runs"},
 		{"lab check ricart-agrawala/lost-message --seeds 50", exit.CodeOK, "weensydb lab run ricart-agrawala/lost-message --seed 2 --fault 'lose"},
-		{"lab check ricart-agrawala/lost-message --seeds 1", exit.CodeRefused, "no run was: try more --seeds"},
+		{"lab check ricart-agrawala/lost-message --seeds 1", exit.CodeRefused, "no run found the violation: try more --seeds"},
 		{"lab check all --seeds 0", exit.CodeUsage, "--seeds 0"},
-		{"lab explore two-phase-commit/fault-free", exit.CodeOK, "22 states, and these are all"},
+		{"lab explore two-phase-commit/fault-free", exit.CodeOK, "22 states, search complete"},
 		{"lab explore two-phase-commit/fault-free --timeouts 1 --losses 1", exit.CodeOK, "green: all invariants hold"},
 		{"lab explore two-phase-commit/impatient-worker --timeouts 1", exit.CodeOK, "timer silence of 1\nred: C1 all or nothing"},
 		{"lab explore ricart-agrawala/one-entry --losses 1 --format mermaid", exit.CodeRefused, "sequenceDiagram"},
@@ -65,7 +65,7 @@ func TestLab(t *testing.T) {
 // TestLabFaults: scripts whose faults meet each other, or nothing.
 func TestLabFaults(t *testing.T) {
 	for _, c := range []struct{ scenario, script, format, want string }{
-		{"ricart-agrawala/contention", "lose 1->2 request 1", "text", "there was no such message"},
+		{"ricart-agrawala/contention", "lose 1->2 request 1", "text", "no such message was sent"},
 		{"ricart-agrawala/contention", "lose 1->2 REQUEST 1; delay 1->2 REQUEST 1 by 1ms", "text", "M3"},
 		{"two-phase-commit/coordinator-dead", "crash c after event 3 for 10ms; crash c at 5ms", "text", "blocked: "},
 		{"two-phase-commit/fault-free", "delay 1->c YES 1 by 30ms", "text", "green: "},
@@ -106,7 +106,7 @@ func TestLabCheckCatches(t *testing.T) {
 	defer func() { one.World.Expect = expected }()
 	one.World.Expect = ""
 	o := clitest.Invoke(t, "", "lab", "check", "all", "--seeds", "100")
-	if o.Code != exit.CodeRefused || !strings.Contains(o.Stderr, one.Name+" is declared green, and gave something else") {
+	if o.Code != exit.CodeRefused || !strings.Contains(o.Stderr, one.Name+" is declared green, but had a different result") {
 		t.Errorf("%+v", o)
 	}
 	if n := strings.Count(o.Stdout, " runs, "); n != len(lab.Names()) {

@@ -21,20 +21,20 @@ import (
 const everyScenario = "all"
 
 type labCheckCommand struct {
-	Name  string `arg:"" name:"NAME" words:"all,SCENARIOS" help:"The scenario, such as ricart-agrawala/dead-peer; or all."`
-	Seeds int    `env:"-" default:"1000" placeholder:"N" help:"How many runs."`
-	Seed  uint64 `env:"-" default:"1" placeholder:"N" help:"That of the first run."`
+	Name  string `arg:"" name:"NAME" words:"all,SCENARIOS" help:"Scenario name, such as ricart-agrawala/dead-peer, or 'all'."`
+	Seeds int    `env:"-" default:"1000" placeholder:"N" help:"Number of runs."`
+	Seed  uint64 `env:"-" default:"1" placeholder:"N" help:"Random seed of the first run."`
 }
 
 func (*labCheckCommand) Help() string {
-	return `What goes wrong in a run follows from its seed, within the failure model of the scenario. Of the runs in which an invariant does not hold the first one is told, with as few faults as possible and the command that shows it.
+	return `Each run's seed selects faults within the scenario's failure model. The first run that violates an invariant is reduced to the faults it needs, and printed with a command that reproduces it.
 
-Exit code 0 says that every scenario gave what it declares: a green one no violation, the others the one that is their lesson.`
+Exits with code 0 if every scenario has its declared result: no violation for a green one, and the declared violation for the others.`
 }
 
 func (c *labCheckCommand) Run(s *session.Session) error {
 	if c.Seeds < 1 {
-		return exit.Misused("--seeds %d: give at least 1", c.Seeds)
+		return exit.Misused("--seeds %d: must be at least 1", c.Seeds)
 	}
 	names := []string{c.Name}
 	if c.Name == everyScenario {
@@ -87,9 +87,9 @@ func (c *labCheckCommand) check(ctx context.Context, s *session.Session, one *la
 	case r.Err(one.World) == nil:
 		return nil
 	case r.First == nil:
-		return exit.Refused("%s is declared %s, and no run was: try more --seeds", one.Name, one.Outcome())
+		return exit.Refused("%s is declared %s, but no run found the violation: try more --seeds", one.Name, one.Outcome())
 	}
-	return exit.Refused("%s is declared %s, and gave something else", one.Name, one.Outcome())
+	return exit.Refused("%s is declared %s, but had a different result", one.Name, one.Outcome())
 }
 
 // summary says what runs have come to so far.

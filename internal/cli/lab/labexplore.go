@@ -18,22 +18,22 @@ import (
 
 type labExploreCommand struct {
 	scenarioName
-	Crashes  int `env:"-" default:"0" placeholder:"N" help:"Nodes that crash and restart, after anything they do."`
-	Timeouts int `env:"-" default:"0" placeholder:"N" help:"Timers that run out, however early."`
-	Losses   int `env:"-" default:"0" placeholder:"N" help:"Messages that are lost."`
-	Repeats  int `env:"-" default:"0" placeholder:"N" help:"Messages that come twice."`
-	States   int `env:"-" default:"1000000" placeholder:"N" help:"End after so many."`
+	Crashes  int `env:"-" default:"0" placeholder:"N" help:"Maximum crashes with restart in one run, tried after every action."`
+	Timeouts int `env:"-" default:"0" placeholder:"N" help:"Maximum timeouts in one run, which may fire early."`
+	Losses   int `env:"-" default:"0" placeholder:"N" help:"Maximum lost messages in one run."`
+	Repeats  int `env:"-" default:"0" placeholder:"N" help:"Maximum duplicated messages in one run."`
+	States   int `env:"-" default:"1000000" placeholder:"N" help:"Stop after this many states."`
 	traceFile
 }
 
 func (*labExploreCommand) Help() string {
-	return `Every order in which messages can arrive is played, and with faults every place where they can happen: up to so many in one run. States that are the same are gone on from once. Nobody dies for good, and no disk lies; what has to be so in the end is judged where no timer is set any more.
+	return `Explores every order of message delivery and every placement of the given numbers of faults. Identical states are expanded once. Crashed nodes always restart, and fsync is reliable. Liveness is checked in states with no pending timer.
 
   weensydb lab explore two-phase-commit/fault-free --crashes 1 --timeouts 1
 
-The violation that is nearest to the beginning is told, step by step, and shown as by run if --format or --out is given.
+Prints the shortest path to a violation. With --format or --out, writes it as a trace, like 'lab run'.
 
-Exit code 1 says that there is a violation which the scenario does not declare.`
+Exits with code 1 if it finds a violation that the scenario does not declare.`
 }
 
 func (c *labExploreCommand) Run(s *session.Session) error {
@@ -42,13 +42,13 @@ func (c *labExploreCommand) Run(s *session.Session) error {
 		return err
 	}
 	if min(c.Crashes, c.Timeouts, c.Losses, c.Repeats) < 0 || c.States < 1 {
-		return exit.Misused("numbers of faults begin at 0, and that of states at 1")
+		return exit.Misused("fault counts must not be negative, and --states must be at least 1")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	r := c.explore(ctx, s, one)
-	all := map[bool]string{true: "these are all", false: "there are more"}[r.Complete]
-	fmt.Fprintf(s.Stdout, "%s: %s states, and %s; the farthest is %d steps away\n", one.Name, number(r.States), all, r.Deepest)
+	all := map[bool]string{true: "search complete", false: "search incomplete"}[r.Complete]
+	fmt.Fprintf(s.Stdout, "%s: %s states, %s, maximum depth %d\n", one.Name, number(r.States), all, r.Deepest)
 	if r.Failure == nil && ctx.Err() != nil {
 		return exit.Refused("interrupted")
 	}
@@ -57,7 +57,7 @@ func (c *labExploreCommand) Run(s *session.Session) error {
 	case r.Failure == nil && !r.Complete:
 		return s.Say("no violation so far", nil)
 	case r.Failure == nil && one.World.Expect != "":
-		return s.Say(fmt.Sprintf("no violation with these faults; 'weensydb lab run %s' shows the one that it declares", one.Name), nil)
+		return s.Say(fmt.Sprintf("no violation with these faults; 'weensydb lab run %s' shows the declared one", one.Name), nil)
 	case r.Failure == nil:
 		return s.Say(verdict.String(), nil)
 	case c.Format != "" || c.Out != "":
@@ -66,7 +66,7 @@ func (c *labExploreCommand) Run(s *session.Session) error {
 		err = s.Say(fmt.Sprintf("  %s\n%v", strings.Join(r.Failure.Path, "\n  "), verdict), nil)
 	}
 	if err == nil && r.Failure.Invariant != one.World.Expect {
-		err = exit.Refused("%s is declared %s, within its failure model", one.Name, one.Outcome())
+		err = exit.Refused("%s is declared %s within its failure model, but has an undeclared violation", one.Name, one.Outcome())
 	}
 	return err
 }

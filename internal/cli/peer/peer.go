@@ -23,36 +23,36 @@ import (
 
 // Command runs a command while no other peer does.
 type Command struct {
-	What string `arg:"" name:"WHAT" enum:"mutex" help:"What they agree on: 'mutex', who runs its command."`
+	What string `arg:"" name:"WHAT" enum:"mutex" help:"Coordination primitive; only 'mutex' is available."`
 
-	ID         string            `name:"id" required:"" env:"-" placeholder:"ID" help:"Which of the peers this is."`
-	Peers      map[string]string `required:"" mapsep:"," placeholder:"ID=ADDR,..." help:"All peers, this one too, the same for each: host:port, udp:host:port or unix:/path."`
-	SecretFile string            `env:"-" placeholder:"FILE" help:"What all peers know and nobody else, 16 bytes or more."`
-	Insecure   bool              `env:"-" help:"Permit listening beyond loopback without a secret."`
-	Dir        string            `env:"-" placeholder:"DIR" help:"Where this peer keeps what it has promised. Default: weensydb-peer-ID."`
+	ID         string            `name:"id" required:"" env:"-" placeholder:"ID" help:"ID of this peer in --peers."`
+	Peers      map[string]string `required:"" mapsep:"," placeholder:"ID=ADDR,..." help:"All peers, including this one; the same list on every peer. ADDR is host:port, udp:host:port or unix:/path."`
+	SecretFile string            `env:"-" placeholder:"FILE" help:"File with a shared secret of at least 16 bytes that authenticates messages."`
+	Insecure   bool              `env:"-" help:"Allow a non-loopback listen address without a secret."`
+	Dir        string            `env:"-" placeholder:"DIR" help:"Directory for this peer's protocol state. Default: weensydb-peer-ID."`
 
-	Algorithm string         `env:"-" enum:"ricart-agrawala" placeholder:"NAME" default:"ricart-agrawala" help:"How they agree."`
-	Views     bool           `env:"-" negatable:"" default:"true" help:"Go on without peers that are silent, if a majority is there. The same for all."`
-	TTL       time.Duration  `env:"-" placeholder:"D" default:"5s" help:"How long a silent peer holds up the others, with views. The same for all."`
-	Wait      *time.Duration `env:"-" placeholder:"D" help:"How long to wait for the lock. Without it, as long as it takes."`
-	Name      string         `env:"-" placeholder:"NAME" default:"mutex" help:"The lock, if there are several."`
+	Algorithm string         `env:"-" enum:"ricart-agrawala" placeholder:"NAME" default:"ricart-agrawala" help:"Mutual exclusion algorithm."`
+	Views     bool           `env:"-" negatable:"" default:"true" help:"Continue without unresponsive peers while a majority is reachable. Must match on all peers."`
+	TTL       time.Duration  `env:"-" placeholder:"D" default:"5s" help:"How long an unresponsive peer can block the others, with views. Must match on all peers."`
+	Wait      *time.Duration `env:"-" placeholder:"D" help:"Maximum time to wait for the lock; unlimited if omitted."`
+	Name      string         `env:"-" placeholder:"NAME" default:"mutex" help:"Name of the lock."`
 }
 
 // Help returns the detailed help text.
 func (*Command) Help() string {
-	return `Each peer runs what follows '--' while no other does, and exits with its status. There is no server. Run this in three shells, with --id 1, 2 and 3:
+	return `Runs the command after '--' while holding a lock shared by a fixed group of peers, and exits with the command's status. Try it in three shells, with --id 1, 2 and 3:
 
   export WEENSYDB_PEERS=1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003
 
   weensydb peer mutex --id 1 -- sh -c 'echo $WEENSYDB_FENCE; sleep 3'
 
-When its command has ended, a peer stays until the others have had their turn, since the algorithm needs its answers; Ctrl-C ends it at once. Without a command it only answers the others, until Ctrl-C.
+After its command ends, a peer keeps running until the others have finished, because they need its replies; Ctrl-C exits immediately. Without a command, it only replies to the others until Ctrl-C.
 
-If a peer dies, the others go on without it after the TTL, as long as they are a majority. If this one is cut off from the majority for as long, its lock is lost: the command is terminated, and killed after 5s. WEENSYDB_FENCE in its environment is a number that grows with every grant: what the command writes to can refuse smaller ones.
+If a peer dies, the others continue after the TTL, provided they are a majority. A peer that is partitioned from the majority for one TTL loses the lock: its command is terminated, and killed after 5s. The command's environment has a monotonically increasing fencing token in WEENSYDB_FENCE, so that a resource can reject writes from a stale holder.
 
-With --no-views the algorithm is the one that was published in 1981: a peer that dies holds up all others for ever, and if it is started again two may get in.
+--no-views runs the algorithm as published in 1981: a dead peer blocks all others forever, and a restarted peer can break mutual exclusion.
 
-Exit codes of its own: 1 if there was no lock within --wait, or it was lost; 2 as always.`
+Other exit codes: 1 if the lock was lost or not acquired within --wait; 2 for a usage error.`
 }
 
 // Run executes the command.
@@ -69,12 +69,12 @@ func (c *Command) Run(s *session.Session) error {
 	p, err := peer.Join(config)
 	switch {
 	case ports.IsInUse(err), errors.Is(err, stable.ErrInUse):
-		return exit.Refused("%w: is peer %s running already? Each has an --id of its own", err, c.ID)
+		return exit.Refused("%w: is peer %s already running? Each peer needs its own --id", err, c.ID)
 	case err != nil:
 		return exit.Refused("%w", err)
 	}
 	if len(s.Child) == 0 {
-		fmt.Fprintf(s.Stderr, "Peer %s answers the others until Ctrl-C.\n", c.ID)
+		fmt.Fprintf(s.Stderr, "Peer %s is replying to the other peers; press Ctrl-C to exit.\n", c.ID)
 		p.Leave(ctx) // it wants no lock: who would wait only for that may go
 		select {
 		case <-ctx.Done():
@@ -85,7 +85,7 @@ func (c *Command) Run(s *session.Session) error {
 	if err = c.runAlone(ctx, s, p); err != nil {
 		err = &exit.Failure{Code: s.Report(err)} // told now: the others may need us for long
 	}
-	quiet := tellAway(s, p, "This peer is done, and stays until the others are, too; Ctrl-C ends it now.")
+	quiet := tellAway(s, p, "Waiting for the other peers to finish; press Ctrl-C to exit now.")
 	p.Leave(ctx) // if it is interrupted, that was asked for
 	quiet()
 	return errors.Join(err, child.Explain(p.Close()))
@@ -118,7 +118,7 @@ func (c *Command) config() (config peer.Config, err error) {
 // runAlone runs the command with the lock.
 func (c *Command) runAlone(ctx context.Context, s *session.Session, p *peer.Peer) error {
 	if c.Wait != nil {
-		waiting, cancel := context.WithTimeoutCause(ctx, *c.Wait, fmt.Errorf("it was not free within %v", *c.Wait))
+		waiting, cancel := context.WithTimeoutCause(ctx, *c.Wait, fmt.Errorf("not acquired within %v", *c.Wait))
 		defer cancel()
 		ctx = waiting
 	}
@@ -170,7 +170,7 @@ func readSecret(name string) ([]byte, error) {
 	defer f.Close()
 	secret, err := io.ReadAll(io.LimitReader(f, maxSecret+1))
 	if err == nil && len(secret) > maxSecret {
-		err = fmt.Errorf("%s has more than %d bytes", name, maxSecret)
+		err = fmt.Errorf("%s is larger than %d bytes", name, maxSecret)
 	}
 	secret = bytes.TrimSpace(secret)
 	if err == nil && len(secret) == 0 { // no secret at all is something else

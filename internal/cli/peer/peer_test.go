@@ -80,7 +80,7 @@ func TestPeerWaits(t *testing.T) {
 		t.Errorf("exit code %d, %s", code, rest)
 	}
 	// What went wrong is told before it waits for the others, and once.
-	end = startPeer(t, "not free within 10ms", "--id=1", "--no-views", "--wait=10ms", "--", "echo", "never")
+	end = startPeer(t, "not acquired within 10ms", "--id=1", "--no-views", "--wait=10ms", "--", "echo", "never")
 	if code, rest := end(); code != exit.CodeRefused || strings.Contains(rest, "weensydb: ") {
 		t.Errorf("exit code %d, %s", code, rest)
 	}
@@ -98,16 +98,16 @@ func TestPeerWitness(t *testing.T) {
 	}
 	var ends []func() (int, string)
 	for _, id := range []string{"2", "3"} {
-		ends = append(ends, startPeer(t, "answers the others", peer(id)...))
+		ends = append(ends, startPeer(t, "is replying to the other peers", peer(id)...))
 	}
 	if o := command("1", "--", "echo", "alone"); o.Code != 0 || o.Stdout != "alone\n" {
 		t.Errorf("%+v", o)
 	}
-	if o := command("2", "--", "echo", "never"); o.Code != exit.CodeRefused || !strings.Contains(o.Stderr, "is peer 2 running already?") {
+	if o := command("2", "--", "echo", "never"); o.Code != exit.CodeRefused || !strings.Contains(o.Stderr, "is peer 2 already running?") {
 		t.Errorf("%+v", o)
 	}
 	// Peer 1 has promised something to nobody knows whom: for a TTL it must not lock.
-	if o := command("1", "--wait", "10ms", "--", "echo", "never"); o.Code != exit.CodeRefused || !strings.Contains(o.Stderr, "not free within 10ms") {
+	if o := command("1", "--wait", "10ms", "--", "echo", "never"); o.Code != exit.CodeRefused || !strings.Contains(o.Stderr, "not acquired within 10ms") {
 		t.Errorf("%+v", o)
 	}
 	for _, end := range ends {

@@ -22,20 +22,20 @@ func (o *options) announce(out io.Writer, db *weensydb.DB) {
 	line("weensy", bound(db.WeensyAddr(), o.config.Weensy))
 	line("memcache", bound(db.MemcacheAddr(), o.config.Memcache))
 	line("mode", o.promise())
-	line("memory", units.BytesSize(float64(o.config.Memory))+"; an item up to "+units.BytesSize(float64(o.config.MaxItemSize)))
+	line("memory", units.BytesSize(float64(o.config.Memory))+"; max item size "+units.BytesSize(float64(o.config.MaxItemSize)))
 	line("directory", o.directory())
-	line("stop", fmt.Sprintf("Ctrl-C, or SIGTERM to process %d; within %v", os.Getpid(), o.config.DrainTimeout))
+	line("stop", fmt.Sprintf("Ctrl-C, or SIGTERM to process %d; drain timeout %v", os.Getpid(), o.config.DrainTimeout))
 }
 
 // promise says what the mode is, and what a crash can lose.
 func (o *options) promise() string {
 	if o.config.Cache {
-		return "cache: evicts when full; in memory only, so a stop or a crash loses everything"
+		return "cache: evicts when full; in memory only, so a restart or crash loses all data"
 	}
 	return map[weensydb.Durability]string{
-		weensydb.DurabilityAlways:   "durability always: a crash loses nothing that was answered",
-		weensydb.DurabilityInterval: "durability interval: a crash may lose the last second",
-		weensydb.DurabilityNone:     "durability none: a crash may lose anything; a stop loses nothing",
+		weensydb.DurabilityAlways:   "durability always: a crash loses no acknowledged write",
+		weensydb.DurabilityInterval: "durability interval: a crash can lose the last second of writes",
+		weensydb.DurabilityNone:     "durability none: a crash can lose all writes since startup; a clean shutdown loses none",
 	}[o.config.Durability]
 }
 

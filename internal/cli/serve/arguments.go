@@ -27,9 +27,9 @@ func CheckArguments(k *kong.Kong, args []string) (sound []string, mistakes []err
 		next := !valued && i+1 < len(args) && !grammar.IsFlag(args[i+1]) // a value may follow
 		switch {
 		case !grammar.IsFlag(name):
-			mistakes = append(mistakes, fmt.Errorf("%s: serve takes flags only", args[i]))
+			mistakes = append(mistakes, fmt.Errorf("%s: unexpected argument: serve accepts only flags", args[i]))
 		case known < 0:
-			mistakes = append(mistakes, fmt.Errorf("%s: there is no such flag%s", name, cmp.Or(similar(name, flags), ": see 'weensydb serve --help'")))
+			mistakes = append(mistakes, fmt.Errorf("%s: unknown flag%s", name, cmp.Or(similar(name, flags), ": see 'weensydb serve --help'")))
 			if next {
 				i++
 			}
@@ -39,7 +39,7 @@ func CheckArguments(k *kong.Kong, args []string) (sound []string, mistakes []err
 			sound = append(sound, args[i], args[i+1])
 			i++
 		default:
-			mistakes = append(mistakes, fmt.Errorf("%s: a value is missing", name))
+			mistakes = append(mistakes, fmt.Errorf("%s: missing value", name))
 		}
 	}
 	return sound, mistakes

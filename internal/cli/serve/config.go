@@ -53,7 +53,7 @@ func (s settings) options() (*options, []error) {
 	}
 	r.refuseAbsent()
 	if len(o.config.Weensy)+len(o.config.Memcache) == 0 {
-		r.mistake("--weensy and --memcache are both off: nobody could connect")
+		r.mistake("--weensy and --memcache are both disabled: at least one listener is required")
 	}
 	r.mistakes = exit.JoinMistakes(r.mistakes, o.config.Validate())
 	o.warn(usable)
@@ -66,11 +66,11 @@ func (r *reader) refuseAbsent() {
 		{"tls-cert", "TLS"}, {"tls-key", "TLS"}, {"tls-client-ca", "TLS"}, {"auth-file", "authentication"},
 	} {
 		if r.text(absent.name) != "" {
-			r.wrong(absent.name, "%s is not in this version yet; leave it out", absent.feature)
+			r.wrong(absent.name, "%s is not supported yet; remove this setting", absent.feature)
 		}
 	}
 	if http := r.text("http"); http != "" && http != remote.DefaultHTTP {
-		r.wrong("http", "the console is not in this version yet; leave it out")
+		r.wrong("http", "the web console is not supported yet; remove this setting")
 	}
 }
 
@@ -106,7 +106,7 @@ func (r *reader) addresses(name string) []string {
 			continue
 		}
 		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
-			r.wrong(name, "a port is a number up to 65535, not %q", port)
+			r.wrong(name, "invalid port %q: must be a number from 0 to 65535", port)
 		}
 	}
 	return addrs
@@ -117,7 +117,7 @@ func (r *reader) durability() weensydb.Durability {
 	case weensydb.DurabilityAlways, weensydb.DurabilityInterval, weensydb.DurabilityNone:
 		return d
 	}
-	r.wrong("durability", "write always, interval or none")
+	r.wrong("durability", "must be always, interval or none")
 	return weensydb.DurabilityAlways
 }
 
@@ -128,7 +128,7 @@ func (r *reader) onOff(name string) bool {
 	}
 	on, err := strconv.ParseBool(text)
 	if err != nil {
-		r.wrong(name, "write true or false")
+		r.wrong(name, "must be true or false")
 	}
 	return on
 }
@@ -141,7 +141,7 @@ func (r *reader) size(name string, otherwise int64) int64 {
 	}
 	n, err := quantity.Size(text)
 	if err != nil || n == 0 {
-		r.wrong(name, "write a size such as 512MiB or 4G")
+		r.wrong(name, "must be a size such as 512MiB or 4G")
 		return 0
 	}
 	return n
@@ -163,7 +163,7 @@ func (r *reader) count(name string) int64 {
 	}
 	n, err := strconv.ParseInt(text, 10, 32)
 	if err != nil || n <= 0 {
-		r.wrong(name, "write a whole number above 0")
+		r.wrong(name, "must be a positive integer")
 		return 0
 	}
 	return n
@@ -175,7 +175,7 @@ func (r *reader) duration(name string, zero bool) time.Duration {
 	case err != nil:
 		r.wrong(name, "%w", err)
 	case d < 0 || d == 0 && !zero:
-		r.wrong(name, "write a duration above 0")
+		r.wrong(name, "must be a positive duration")
 	default:
 		return d
 	}
@@ -188,7 +188,7 @@ func (r *reader) prefixes(name string) []netip.Prefix {
 		for part := range strings.SplitSeq(text, ",") {
 			prefix, err := parseNetwork(strings.TrimSpace(part))
 			if err != nil {
-				r.wrong(name, "%q is no network: write it as 10.0.0.0/8 or 192.0.2.7", part)
+				r.wrong(name, "invalid network %q: use a form such as 10.0.0.0/8 or 192.0.2.7", part)
 				continue
 			}
 			prefixes = append(prefixes, prefix)

@@ -30,9 +30,9 @@ func explainOpen(err error, config weensydb.Config) error {
 		var listen *weensydb.ListenError
 		switch {
 		case errors.Is(err, stable.ErrInUse):
-			all[i] = fmt.Errorf("%w; stop that one, or give another --dir", err)
+			all[i] = fmt.Errorf("%w; stop that process, or use a different --dir", err)
 		case errors.Is(err, store.ErrMemory):
-			all[i] = fmt.Errorf("%w: give more with --memory, now %s", err, units.BytesSize(float64(config.Memory)))
+			all[i] = fmt.Errorf("%w: increase --memory, currently %s", err, units.BytesSize(float64(config.Memory)))
 		}
 		if errors.As(err, &listen) && ports.IsInUse(err) {
 			by := ""
@@ -58,7 +58,7 @@ func isFree(addr string) bool {
 // advice is the flag and value that would work, and marks the address as taken.
 func advice(flag, addr string, taken map[string]bool) string {
 	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
-		return fmt.Sprintf("give another path, such as --%s unix:%s.2", flag, path)
+		return fmt.Sprintf("use a different path, such as --%s unix:%s.2", flag, path)
 	}
 	host, text, _ := net.SplitHostPort(addr)
 	port, _ := strconv.Atoi(text)
@@ -70,5 +70,5 @@ func advice(flag, addr string, taken map[string]bool) string {
 			return fmt.Sprintf("--%s %s is free", flag, candidate)
 		}
 	}
-	return fmt.Sprintf("--%s %s takes any port that is free", flag, net.JoinHostPort(host, "0"))
+	return fmt.Sprintf("--%s %s selects any free port", flag, net.JoinHostPort(host, "0"))
 }

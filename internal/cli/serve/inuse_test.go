@@ -37,7 +37,7 @@ func TestAdvice(t *testing.T) {
 
 // TestAdviceEnd: above the last port there is none.
 func TestAdviceEnd(t *testing.T) {
-	if got, want := advice("weensy", "127.0.0.1:65535", map[string]bool{}), "--weensy 127.0.0.1:0 takes any port that is free"; got != want {
+	if got, want := advice("weensy", "127.0.0.1:65535", map[string]bool{}), "--weensy 127.0.0.1:0 selects any free port"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -46,7 +46,7 @@ func collectorLimit(usable int64) int64 {
 // warn collects what an operator should know although it is no mistake.
 func (o *options) warn(usable int64) {
 	if usable > 0 && o.config.Memory > usable/4*3 {
-		o.warnings = append(o.warnings, fmt.Sprintf("--memory %s is more than three quarters of the %s that the process may use",
+		o.warnings = append(o.warnings, fmt.Sprintf("--memory %s exceeds three quarters of the %s available to the process",
 			units.BytesSize(float64(o.config.Memory)), units.BytesSize(float64(usable))))
 	}
 }

@@ -28,36 +28,36 @@ import (
 // environment and the file and records the source of each, and config.go parses them and
 // reports every error.
 type Command struct {
-	Weensy   []string `group:"Listeners:" placeholder:"ADDR" sep:"none" default:"${listener}" help:"Listen with the WeensyDB dialect; may be repeated; empty: off."`
-	Memcache []string `group:"Listeners:" placeholder:"ADDR" sep:"none" default:"${memcache}" help:"Listen with memcached's text and meta protocols; may be repeated; empty: off."`
-	HTTP     string   `name:"http" group:"Listeners:" placeholder:"ADDR" default:"${http}" help:"The console. It is not in this version yet and nothing listens there: only the default and empty are accepted."`
+	Weensy   []string `group:"Listeners:" placeholder:"ADDR" sep:"none" default:"${listener}" help:"Listen address for the WeensyDB dialect. Repeatable; an empty value disables it."`
+	Memcache []string `group:"Listeners:" placeholder:"ADDR" sep:"none" default:"${memcache}" help:"Listen address for memcached's text and meta protocols. Repeatable; an empty value disables it."`
+	HTTP     string   `name:"http" group:"Listeners:" placeholder:"ADDR" default:"${http}" help:"Reserved for the web console. Nothing listens here; only the default or an empty value is accepted."`
 
-	Dir         string   `group:"Storage:" placeholder:"DIR" default:"${dir}" help:"Directory of the log; made if it is not there. One server at a time has it."`
-	Durability  string   `group:"Storage:" placeholder:"MODE" default:"always" help:"What a crash can take back: always: nothing that was answered; interval: at most the last second; none: anything since the last stop."`
-	Cache       onOff    `group:"Storage:" help:"Be a cache: evict when full. Otherwise a full store refuses new values and keeps the old ones."`
-	Memory      string   `group:"Storage:" placeholder:"SIZE" help:"Bound of the items and the connections' buffers together, such as 512MiB or 4G. Default: half of what the process may use."`
-	MaxItemSize string   `group:"Storage:" placeholder:"SIZE" default:"1MiB" help:"Bound of a key and its value together."`
-	Threads     string   `group:"Limits:" placeholder:"N" help:"Threads that run the program at once. Default: the processors."`
-	MaxConns    string   `group:"Limits:" placeholder:"N" default:"10000" help:"Open connections of all listeners; lowered to the limit of descriptors."`
-	PerAddr     string   `name:"max-conns-per-addr" group:"Limits:" placeholder:"N" default:"0" help:"Maximum open TCP connections from one IP address; 0: no limit."`
-	IdleTimeout string   `group:"Limits:" placeholder:"D" default:"0" help:"Close a connection that has sent nothing for so long; 0: never."`
-	Request     string   `name:"request-timeout" group:"Limits:" placeholder:"D" default:"30s" help:"Close a connection whose request, once begun, is not complete after so long."`
-	Write       string   `name:"write-timeout" group:"Limits:" placeholder:"D" default:"30s" help:"Close a connection that has not taken a reply after so long."`
-	Drain       string   `name:"drain-timeout" group:"Limits:" placeholder:"D" default:"10s" help:"How long a stop waits for connections to be answered."`
-	TLSCert     string   `name:"tls-cert" group:"Security:" placeholder:"F" help:"TLS certificate. Not in this version yet."`
-	TLSKey      string   `name:"tls-key" group:"Security:" placeholder:"F" help:"TLS key. Not in this version yet."`
-	TLSClientCA string   `name:"tls-client-ca" group:"Security:" placeholder:"F" help:"TLS certificates of those who sign clients'. Not in this version yet."`
-	AuthFile    string   `group:"Security:" placeholder:"F" help:"File of users and passwords. Not in this version yet."`
-	Allow       []string `group:"Security:" placeholder:"CIDR" sep:"none" help:"Only these networks or addresses may connect over TCP, 127.0.0.0/8 being this machine; may be repeated."`
-	Insecure    onOff    `group:"Security:" help:"Permit listening beyond loopback, although there is neither TLS nor authentication."`
-	Config      string   `placeholder:"FILE" help:"A TOML file with settings by their flags' names; at most 256 KiB."`
+	Dir         string   `group:"Storage:" placeholder:"DIR" default:"${dir}" help:"Data directory, created if missing. Only one server can use it at a time."`
+	Durability  string   `group:"Storage:" placeholder:"MODE" default:"always" help:"When the write-ahead log is fsynced: always (before each reply), interval (a crash can lose the last second) or none (a crash can lose everything since startup)."`
+	Cache       onOff    `group:"Storage:" help:"Run as a cache: keep nothing on disk, and evict items when memory is full. Without it, a full server rejects writes that need memory."`
+	Memory      string   `group:"Storage:" placeholder:"SIZE" help:"Memory limit for items and connection buffers, such as 512MiB or 4G. Default: half of RAM or of the cgroup limit."`
+	MaxItemSize string   `group:"Storage:" placeholder:"SIZE" default:"1MiB" help:"Maximum combined size of a key and its value."`
+	Threads     string   `group:"Limits:" placeholder:"N" help:"Maximum number of threads that run at once. Default: the number of CPUs."`
+	MaxConns    string   `group:"Limits:" placeholder:"N" default:"10000" help:"Maximum open connections on all listeners; lowered to fit the file descriptor limit."`
+	PerAddr     string   `name:"max-conns-per-addr" group:"Limits:" placeholder:"N" default:"0" help:"Maximum open TCP connections from one IP address; 0 means no limit."`
+	IdleTimeout string   `group:"Limits:" placeholder:"D" default:"0" help:"Close a connection that sends nothing for this long; 0 means never."`
+	Request     string   `name:"request-timeout" group:"Limits:" placeholder:"D" default:"30s" help:"Close a connection that takes longer than this to send one request."`
+	Write       string   `name:"write-timeout" group:"Limits:" placeholder:"D" default:"30s" help:"Close a connection that does not read a reply within this time."`
+	Drain       string   `name:"drain-timeout" group:"Limits:" placeholder:"D" default:"10s" help:"How long shutdown waits for pending requests."`
+	TLSCert     string   `name:"tls-cert" group:"Security:" placeholder:"F" help:"TLS certificate. Not supported yet."`
+	TLSKey      string   `name:"tls-key" group:"Security:" placeholder:"F" help:"TLS private key. Not supported yet."`
+	TLSClientCA string   `name:"tls-client-ca" group:"Security:" placeholder:"F" help:"CA certificates for verifying clients. Not supported yet."`
+	AuthFile    string   `group:"Security:" placeholder:"F" help:"File of users and passwords. Not supported yet."`
+	Allow       []string `group:"Security:" placeholder:"CIDR" sep:"none" help:"Accept TCP connections only from these networks or addresses; add 127.0.0.0/8 for local clients. Repeatable."`
+	Insecure    onOff    `group:"Security:" help:"Allow non-loopback listen addresses, although there is no TLS or authentication."`
+	Config      string   `placeholder:"FILE" help:"TOML configuration file, with flag names as keys; at most 256 KiB."`
 }
 
 // Help returns the detailed help text.
 func (*Command) Help() string {
-	return `A flag wins over its environment variable, that one over the file. Lists in variables are separated by commas. A SIZE is 512MiB, 512Mi or 4G, in powers of two; a duration D is 30s, 5m, 1h30m or 1d.
+	return `Flags override environment variables, which override the configuration file. In a variable, commas separate the items of a list. A SIZE is 512MiB, 512Mi or 4G, in powers of two; a duration D is 30s, 5m, 1h30m or 1d. All configuration errors are reported together, with exit code 2.
 
-All mistakes are reported at once, with exit code 2. SIGINT (Ctrl-C), SIGTERM and SIGQUIT answer what has arrived and stop, with exit code 0; a second signal stops at once. SIGHUP is ignored.`
+On SIGINT (Ctrl-C), SIGTERM or SIGQUIT the server finishes pending requests and exits with code 0. A second signal exits immediately. SIGHUP is ignored.`
 }
 
 // Serve runs a server until it is stopped. mistakes are the errors found while parsing.
@@ -145,9 +145,9 @@ func wait(db *weensydb.DB, signals <-chan os.Signal, log *slog.Logger, opts *opt
 	var got os.Signal
 	select {
 	case <-db.Failed():
-		log.Error("stopping: the storage has failed; whatever was not answered has an unknown outcome", "err", db.Err())
+		log.Error("stopping: storage has failed; the outcome of unacknowledged requests is unknown", "err", db.Err())
 	case got = <-signals:
-		log.Info("stopping: answering what has arrived",
+		log.Info("stopping: finishing pending requests",
 			"signal", got.String(), "drain_timeout", opts.config.DrainTimeout.String())
 	}
 	closed := make(chan error, 1)
@@ -164,10 +164,10 @@ func wait(db *weensydb.DB, signals <-chan os.Signal, log *slog.Logger, opts *opt
 			for window = nil; len(signals) > 0; {
 				<-signals
 			}
-			log.Info("still stopping; another signal stops at once")
+			log.Info("still stopping; send another signal to exit immediately")
 		case got = <-signals:
 			if window == nil {
-				return fmt.Errorf("stopped at once by a second signal (%v)", got)
+				return fmt.Errorf("shutdown aborted by a second signal (%v)", got)
 			}
 		}
 	}

@@ -90,7 +90,7 @@ func readFile(path string, flags []*kong.Flag) (map[string][]string, []error) {
 	for _, key := range slices.Sorted(maps.Keys(content)) {
 		i := slices.IndexFunc(flags, func(f *kong.Flag) bool { return f.Name == key && key != "config" && key != "help" })
 		if i < 0 {
-			mistakes = append(mistakes, fmt.Errorf("%s: %s: there is no such setting", path, textio.Excerpt(key, exit.MaxExcerpt)))
+			mistakes = append(mistakes, fmt.Errorf("%s: %s: unknown setting", path, textio.Excerpt(key, exit.MaxExcerpt)))
 			continue
 		}
 		texts, err := textsOf(content[key], flags[i].IsSlice())
@@ -114,17 +114,17 @@ func textsOf(value any, many bool) ([]string, error) {
 		return []string{strconv.FormatBool(v)}, nil
 	case []any:
 		if !many {
-			return nil, fmt.Errorf("it has one value, not a list")
+			return nil, fmt.Errorf("must be a single value, not a list")
 		}
 		texts := []string{}
 		for _, element := range v {
 			text, ok := element.(string)
 			if !ok {
-				return nil, fmt.Errorf("%v is no text: put it in quotes", element)
+				return nil, fmt.Errorf("%v is not a string: put it in quotes", element)
 			}
 			texts = append(texts, text)
 		}
 		return texts, nil
 	}
-	return nil, fmt.Errorf("%v is neither a text, a whole number, true, false nor a list of texts", value)
+	return nil, fmt.Errorf("%v is not a string, an integer, a boolean or a list of strings", value)
 }

@@ -152,7 +152,7 @@ func TestMemccapable(t *testing.T) {
 	}
 }
 
-// monitored are the statistics that monitoring reads (docs/operations.md).
+// monitored are the statistics that monitoring reads (docs/statistics.md).
 var monitored = []string{
 	"pid", "uptime", "time", "version", "pointer_size", "curr_connections", "total_connections", "rejected_connections",
 	"cmd_get", "cmd_set", "cmd_flush", "cmd_touch", "cmd_meta", "get_hits", "get_misses", "get_expired", "get_flushed",

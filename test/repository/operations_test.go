@@ -18,23 +18,23 @@ import (
 	"weensydb"
 )
 
-// TestOperationsFlags: docs/operations.md has a row for each flag of serve, with its
+// TestOperationsFlags: docs/configuration.md has a row for each flag of serve, with its
 // default, and for none that serve does not have.
 func TestOperationsFlags(t *testing.T) {
 	help := runProgram(t, "serve", "--help")
-	for _, fault := range compareFlags(string(mustRead(repository, "docs/operations.md")), help) {
+	for _, fault := range compareFlags(string(mustRead(repository, "docs/configuration.md")), help) {
 		t.Error(fault)
 	}
 }
 
 // TestOperationsFile: the program has nothing to say against the settings file
-// of docs/operations.md. A mistake in a flag keeps it from starting, and since all
+// of docs/configuration.md. A mistake in a flag keeps it from starting, and since all
 // mistakes are reported at once, it must be the only one.
 func TestOperationsFile(t *testing.T) {
-	blocks := blocksOf(string(mustRead(repository, "docs/operations.md")))
+	blocks := blocksOf(string(mustRead(repository, "docs/configuration.md")))
 	i := slices.IndexFunc(blocks, func(b block) bool { return b.lang == "toml" })
 	if i < 0 {
-		t.Fatal("docs/operations.md shows no file")
+		t.Fatal("docs/configuration.md shows no file")
 	}
 	file := filepath.Join(t.TempDir(), "weensydb.toml")
 	for _, broken := range []bool{false, true} {
@@ -63,7 +63,7 @@ func runProgram(t *testing.T, args ...string) string {
 	return string(output)
 }
 
-// TestOperationsStatistics: docs/operations.md names each statistic, and none that
+// TestOperationsStatistics: docs/statistics.md names each statistic, and none that
 // stats does not show.
 func TestOperationsStatistics(t *testing.T) {
 	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
@@ -84,7 +84,7 @@ func TestOperationsStatistics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, fault := range compareStatistics(string(mustRead(repository, "docs/operations.md")), string(reply)) {
+	for _, fault := range compareStatistics(string(mustRead(repository, "docs/statistics.md")), string(reply)) {
 		t.Error(fault)
 	}
 }
@@ -117,8 +117,8 @@ var (
 	defaultOfHelp = regexp.MustCompile(`Default: (.*?)\.(?: |$)`)
 )
 
-func compareFlags(operations, help string) []string {
-	rows := firstColumn(section(operations, "Settings"))
+func compareFlags(page, help string) []string {
+	rows := firstColumn(section(page, "Flags"))
 	var faults []string
 	entries := flagOfHelp.FindAllStringSubmatchIndex(help, -1)
 	for i, at := range entries {
@@ -132,12 +132,12 @@ func compareFlags(operations, help string) []string {
 			continue
 		}
 		if !ok {
-			faults = append(faults, "docs/operations.md does not explain "+flag)
+			faults = append(faults, "docs/configuration.md does not explain "+flag)
 			continue
 		}
 		found := defaultOfHelp.FindStringSubmatch(strings.Join(strings.Fields(help[at[0]:end]), " "))
 		if found != nil && !strings.Contains(row, found[1]) {
-			faults = append(faults, fmt.Sprintf("docs/operations.md does not give %s's default, %s", flag, found[1]))
+			faults = append(faults, fmt.Sprintf("docs/configuration.md does not give %s's default, %s", flag, found[1]))
 		}
 	}
 	for flag := range rows {
@@ -147,13 +147,13 @@ func compareFlags(operations, help string) []string {
 	return faults
 }
 
-func compareStatistics(operations, reply string) []string {
-	rows := firstColumn(section(operations, "Statistics"))
+func compareStatistics(page, reply string) []string {
+	rows := firstColumn(page)
 	var faults []string
 	for _, line := range strings.Split(reply, "\r\n") {
 		if words := strings.Fields(line); len(words) > 1 && words[0] == "STAT" {
 			if _, ok := rows[words[1]]; !ok {
-				faults = append(faults, "docs/operations.md does not explain "+words[1])
+				faults = append(faults, "docs/statistics.md does not explain "+words[1])
 			}
 			delete(rows, words[1])
 		}
@@ -166,7 +166,7 @@ func compareStatistics(operations, reply string) []string {
 }
 
 func TestOperationsCatches(t *testing.T) {
-	const settings = "# O\n\n## Settings\n\n| flag | default |\n|---|---|\n| `--memory SIZE` | `512MiB` |\n| `--a F` `--b F` | none |\n\n## Next\n\n| `--not-a-flag` |\n"
+	const settings = "# O\n\n## Flags\n\n| flag | default |\n|---|---|\n| `--memory SIZE` | `512MiB` |\n| `--a F` `--b F` | none |\n\n## Next\n\n| `--not-a-flag` |\n"
 	const help = "Flags:\n  -h, --help    Help.\n  --memory=SIZE    Bound. Default:\n                   512MiB. [$X]\n  --a=F   A.\n  --[no-]b   B.\n"
 	wantFault(t, compareFlags(settings, help), "")
 	wantFault(t, compareFlags(settings, help+"  --c=F   C.\n"), "does not explain --c")

@@ -10,19 +10,20 @@ import (
 	"testing"
 )
 
-// TestOperationsRecovery: docs/operations.md explains everything that the log says to
-// an operator: its log lines, its errors, and every reason of a damage.
+// TestOperationsRecovery checks that the manual explains every log message and corruption
+// reason of the storage layer. Those about the clock are in docs/operations.md, the rest
+// in docs/durability.md.
 func TestOperationsRecovery(t *testing.T) {
-	doc := string(mustRead(repository, "docs/operations.md"))
+	doc := string(mustRead(repository, "docs/durability.md")) + section(string(mustRead(repository, "docs/operations.md")), "The system clock")
 	n := 0
 	for _, file := range goFiles(repository) {
-		if strings.HasSuffix(file, "_test.go") || !strings.HasPrefix(file, "stable/") && file != "log.go" && file != "snapshots.go" && file != "store/replay.go" {
+		if strings.HasSuffix(file, "_test.go") || !strings.HasPrefix(file, "stable/") && !strings.HasPrefix(file, "internal/engine/") && file != "store/replay.go" {
 			continue
 		}
 		for _, message := range messagesIn(t, file) {
 			n++
 			if !explains(doc, message) {
-				t.Errorf("docs/operations.md does not explain %q (%s)", message, file)
+				t.Errorf("docs/durability.md does not explain %q (%s)", message, file)
 			}
 		}
 	}

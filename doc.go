@@ -27,5 +27,5 @@
 // returns those of "weensydb serve". [DB.Serve] and [DB.ServeWeensy] take a listener
 // that the program has opened. Network clients and the program see the same data.
 //
-// docs/architecture.md describes the implementation.
+// docs/go.md is a guide to both packages.
 package weensydb

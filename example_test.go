@@ -74,6 +74,30 @@ func ExampleDB_CompareAndSwap() {
 	// Output: Ada, Grace
 }
 
+// The draft is never in both places, or in neither, even after a crash.
+func ExampleDB_Update() {
+	ctx := context.Background()
+	db, done := openTemporary()
+	defer done()
+	db.Set(ctx, "inbox", []byte("draft"))
+
+	err := db.Update(ctx, []string{"inbox", "archive"}, func(tx *weensydb.Tx) error {
+		item, err := tx.Get("inbox")
+		if err != nil {
+			return err
+		}
+		return errors.Join(tx.Set("archive", item.Value), tx.Delete("inbox"))
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	items, _ := db.GetMulti(ctx, "inbox", "archive")
+	for key, item := range items {
+		fmt.Printf("%s: %s\n", key, item.Value)
+	}
+	// Output: archive: draft
+}
+
 // Counters are decimal numbers, as memcached's clients know them. The first one
 // to count adds the item.
 func ExampleDB_Increment() {

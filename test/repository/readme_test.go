@@ -27,8 +27,8 @@ func TestReadme(t *testing.T) {
 	p := newPlayer(t, "PATH="+bin+string(filepath.ListSeparator)+os.Getenv("PATH"), dir)
 	p.env = append(p.env, "GOBIN="+bin)
 	blocks := blocksOf(string(mustRead(repository, "README.md")))
-	if !slices.Equal(blocks[0].lines, []string{"$ " + goTest}) || blocks[1].lines[0] != "$ go run ./cmd/weensydb serve" {
-		t.Errorf("it does not begin with %s and go run", goTest)
+	if !slices.Equal(blocks[0].lines, []string{"$ go install ./cmd/weensydb", "$ " + goTest}) || blocks[1].lines[0] != "$ go run ./cmd/weensydb serve" {
+		t.Errorf("it does not begin with go install, %s and go run", goTest)
 	}
 	if err := p.run("go install ./cmd/weensydb", nil); err != nil { // it stands in for go run
 		t.Fatal(err)
@@ -66,6 +66,11 @@ func TestReadmeGo(t *testing.T) {
 	if n == 0 {
 		t.Error("README.md shows no Go")
 	}
+}
+
+func TestGoGuide(t *testing.T) {
+	t.Parallel()
+	newPlayer(t, installed(t), t.TempDir()).playPage(t, "docs/go.md", "example_test.go")
 }
 
 // checkExcerpt looks for the lines of b in source, in their order, whatever the

@@ -35,26 +35,26 @@ type program struct {
 	Verify  admin.VerifyCommand  `cmd:"" group:"Server:" help:"Check a backup or data directory for corruption."`
 	Inspect admin.InspectCommand `cmd:"" group:"Server:" help:"Show the contents of a backup or data directory."`
 	kv.ClientCommands
-	Lock   coordinate.LockCommand  `cmd:"" set:"listener=${memcache}" group:"Between clients:" help:"Run a command while holding a lock."`
-	Elect  coordinate.ElectCommand `cmd:"" set:"listener=${memcache}" group:"Between clients:" help:"Run a command whenever this is the leader."`
-	Take   coordinate.TakeCommand  `cmd:"" set:"listener=${memcache}" group:"Between clients:" help:"Let a command work on a message: it is gone if that succeeds."`
-	Peer   peer.Command            `cmd:"" group:"Between clients:" help:"Run a command under a lock shared by peers, without a server."`
-	Txn    kv.TxnCommand           `cmd:"" group:"Transactions:" help:"Execute commands as one transaction: all or nothing."`
-	Backup admin.BackupCommand     `cmd:"" set:"timeout=${patience}" group:"Data in and out:" help:"Back up a running server to a file."`
-	Export migration.ExportCommand `cmd:"" set:"timeout=${patience}" group:"Data in and out:" help:"Print all items of a server, as lines of JSON."`
+	Lock   coordinate.LockCommand  `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while holding a lock."`
+	Elect  coordinate.ElectCommand `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while elected leader."`
+	Take   coordinate.TakeCommand  `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Pass a message to a command, and acknowledge it if the command succeeds."`
+	Peer   peer.Command            `cmd:"" group:"Coordination:" help:"Run a command under a lock shared by peers, without a server."`
+	Txn    kv.TxnCommand           `cmd:"" group:"Transactions:" help:"Run a script of commands as one atomic transaction."`
+	Backup admin.BackupCommand     `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Back up a running server to a file."`
+	Export migration.ExportCommand `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Write all items of a server as JSON lines."`
 	//lint:ignore SA5008 kong takes several of set
-	Import     migration.ImportCommand `cmd:"" set:"listener=${memcache}" set:"timeout=1m" group:"Data in and out:" help:"Store exported items, or those of a memcached, in a server."`
+	Import     migration.ImportCommand `cmd:"" set:"listener=${memcache}" set:"timeout=1m" group:"Backup and migration:" help:"Load items from an export or from a running memcached."`
 	Bench      bench.Command           `cmd:"" group:"About a server:" help:"Measure the throughput and latency of a server, or compare two."`
-	Lab        lab.Command             `cmd:"" group:"To learn from:" help:"Simulate distributed protocols and inject faults."`
-	Cli        kv.PromptCommand        `cmd:"" group:"Interactive use:" help:"Open a prompt for the commands above."`
-	Completion completionCommand       `cmd:"" group:"Interactive use:" help:"Print a completion script for a shell."`
+	Lab        lab.Command             `cmd:"" group:"Laboratory:" help:"Simulate distributed protocols and inject faults."`
+	Cli        kv.PromptCommand        `cmd:"" group:"Interactive use:" help:"Open an interactive prompt, or run a script of commands."`
+	Completion completionCommand       `cmd:"" group:"Interactive use:" help:"Print a shell completion script."`
 
 	Version kong.VersionFlag `env:"-" help:"Print the version of this program."`
 }
 
-const description = `WeensyDB: a key-value database that you can telnet to and that memcached's clients know.
+const description = `WeensyDB: a durable key-value database for memcached clients, with transactions, locks and mailboxes.
 
-Exit codes: 0 done; 1 the server said no (not found, changed meanwhile, refused), serve failed, damage was found, or not everything was imported; 2 the command line or the configuration is wrong; 3 the server cannot be reached.`
+Exit codes: 0 success; 1 the request was rejected (key not found, condition not met, server error), serve failed, corruption was found, or an import was incomplete; 2 usage or configuration error; 3 the server is unreachable.`
 
 // Main runs the command line of this process and exits.
 func Main() {

@@ -66,11 +66,11 @@ func dumped(e *store.Effect, position uint64) DumpedEffect {
 			d.RequestID, d.RequestIDBase64 = "", []byte(l.ID)
 		}
 		if l.Body != nil {
-			d.Body, d.BodyBase64 = textOrBytes(l.Body)
+			d.Body, d.BodyBase64 = TextOrBytes(l.Body)
 		}
 		return d
 	}
-	d.Key, d.KeyBase64 = textOrBytes(e.Key)
+	d.Key, d.KeyBase64 = TextOrBytes(e.Key)
 	switch e.Kind {
 	case store.Put:
 		d.Kind, d.dumpedItem = "put", dumpedPut(e, position)
@@ -105,13 +105,13 @@ func dumpedPut(e *store.Effect, position uint64) *dumpedItem {
 	if e.Item.Expiry != store.Never {
 		it.Expiry = TimeText(e.Item.Expiry)
 	}
-	it.Value, it.ValueBase64 = textOrBytes(e.AppendValue(nil))
+	it.Value, it.ValueBase64 = TextOrBytes(e.AppendValue(nil))
 	return it
 }
 
-// textOrBytes gives b as a text if a person can read it, and otherwise as bytes,
-// which become base64.
-func textOrBytes(b []byte) (*string, []byte) {
+// TextOrBytes returns b as a string if it is readable text, and otherwise as bytes,
+// which JSON encodes in base64.
+func TextOrBytes(b []byte) (*string, []byte) {
 	if !isText(b) {
 		return nil, b
 	}

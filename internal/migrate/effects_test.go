@@ -19,7 +19,7 @@ func TestExportKeepsText(t *testing.T) {
 		"10\u00a0EUR": true, "山田\u3000太郎": true, "👩\u200d💻": true, "\ufeffa\u00ad\ue000\ufffd\r\n": true,
 		"\x1b": false, "\x7f": false, "\u009b": false, "\xff": false,
 	} {
-		if text, _ := textOrBytes([]byte(value)); (text != nil) != want {
+		if text, _ := TextOrBytes([]byte(value)); (text != nil) != want {
 			t.Errorf("%q: exported as text: %v", value, !want)
 		}
 	}
@@ -32,7 +32,7 @@ func TestTextOrBytes(t *testing.T) {
 		"": true, "plain": true, "two\r\nlines\t": true, "\"\\<&>": true, "日本": true, "\ufffd": true,
 		"\x00": false, "\x1b[31m": false, "\xff": false, "é"[:1]: false, "\x7f": false,
 	} {
-		shown, bytes := textOrBytes([]byte(value))
+		shown, bytes := TextOrBytes([]byte(value))
 		line, err := json.Marshal(dumpedItem{Value: shown, ValueBase64: bytes})
 		var back dumpedItem
 		if err = errors.Join(err, json.Unmarshal(line, &back)); err != nil {

@@ -88,22 +88,22 @@ func TestImportLines(t *testing.T) {
 		{"", ""},
 		{`{"key_base64":"AP8=","value_base64":"AP8=","flags":7,"cas":9,"stale":true,"won":true,"expiry":"2199-01-01T00:00:00+01:00"}`, ""},
 		{`{"key":"k","value":"v"`, "unexpected EOF"},
-		{`{"key":"k","value":"v"} {}`, "something follows the object"},
+		{`{"key":"k","value":"v"} {}`, "unexpected data after the object"},
 		{`["k"]`, "cannot unmarshal array"},
 		{`{"key":"k","value":"v","flag":7}`, `unknown field "flag"`},
 		{`{"key":"k","value":7}`, "cannot unmarshal number"},
 		{`{"key":"k","value":"v","flags":4294967296}`, "cannot unmarshal number 4294967296"},
 		{`{"key":"k","value":"v","flags":-1}`, "cannot unmarshal number -1"},
-		{`{"key":"k","value":"v","expiry":"tomorrow"}`, `expiry "tomorrow" is no time such as 2026`},
-		{`{"value":"v"}`, "it has no key"},
-		{`{"key":"k"}`, `key "k": it has no value`},
+		{`{"key":"k","value":"v","expiry":"tomorrow"}`, `invalid expiry "tomorrow": expected a time such as 2026`},
+		{`{"value":"v"}`, "missing key"},
+		{`{"key":"k"}`, `key "k": missing value`},
 		{`{"key":"k","key_base64":"aw==","value":"v"}`, "both key and key_base64"},
 		{`{"key":"k","value":"v","value_base64":"dg=="}`, "both value and value_base64"},
 		{`{"key":"k","value_base64":"!"}`, "illegal base64"},
-		{`{"key":"","value":"v"}`, "a key has 1 to 250 bytes, not 0"},
-		{`{"key":"` + strings.Repeat("k", 251) + `","value":"v"}`, "a key has 1 to 250 bytes, not 251"},
-		{`{"key":"` + strings.Repeat(" ", 200) + `","value":"v"}`, "is too long for that"},
-		{"{\"key\":\"k\",\"value\":\"\xff\"}", "it is not UTF-8"},
+		{`{"key":"","value":"v"}`, "a key must have 1 to 250 bytes, not 0"},
+		{`{"key":"` + strings.Repeat("k", 251) + `","value":"v"}`, "a key must have 1 to 250 bytes, not 251"},
+		{`{"key":"` + strings.Repeat(" ", 200) + `","value":"v"}`, "exceeds the key length limit"},
+		{"{\"key\":\"k\",\"value\":\"\xff\"}", "invalid UTF-8"},
 		{`{"key":"k","value":"` + strings.Repeat("v", 2<<20) + `"}`, "SERVER_ERROR object too large for cache"},
 	}) {
 		input := "\n" + c.line + "\n" + `{"key":"last","value":"x"}`
@@ -144,11 +144,11 @@ func TestImportMistakes(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{"--server", weensy}, exit.CodeUsage, "speaks the WeensyDB dialect"},
+		{[]string{"--server", clitest.WithoutProtocol(t, weensy)}, exit.CodeUsage, "import needs the memcache listener"},
 		{[]string{"--server", memcache, "/no/such"}, exit.CodeUsage, "no such file"},
 		{[]string{"--server", memcache, t.TempDir()}, exit.CodeRefused, "is a directory"},
-		{[]string{"--server", memcache, "--from-memcached", memcache}, exit.CodeUsage, "is the server that the items would go to"},
-		{[]string{"--server", memcache, "--from-memcached", weensy}, exit.CodeUsage, "speaks the WeensyDB dialect"},
+		{[]string{"--server", memcache, "--from-memcached", memcache}, exit.CodeUsage, "is also the target server"},
+		{[]string{"--server", memcache, "--from-memcached", clitest.WithoutProtocol(t, weensy)}, exit.CodeUsage, "import needs the memcache listener"},
 		{[]string{"--server", memcache, "--from-memcached", "x:1", "f"}, exit.CodeUsage, "not both"},
 		{[]string{"--server", memcache, "--from-memcached", "localhost"}, exit.CodeUsage, "write host:port"},
 		{[]string{"--server", memcache, "--from-memcached", "unix:/no/such"}, exit.CodeUnreachable, "--from-memcached: no server at unix:/no/such"},
@@ -183,7 +183,7 @@ func TestImportServerGone(t *testing.T) {
 	line := `{"key":"k","value":"` + strings.Repeat("v", 1000) + `"}` + "\n"
 	for _, lines := range []int{8, 10_000} {
 		o := clitest.Invoke(t, strings.Repeat(line, lines), "import", "--server", flaky(t, 7))
-		if o.Code != exit.CodeUnreachable || o.Stdout != "" || !strings.Contains(o.Stderr, "the import has ended early: 7 items imported") {
+		if o.Code != exit.CodeUnreachable || o.Stdout != "" || !strings.Contains(o.Stderr, "the import ended early: 7 items imported") {
 			t.Errorf("%d lines: %+v", lines, o)
 		}
 	}
@@ -245,8 +245,8 @@ func FuzzItemLine(f *testing.F) {
 			return
 		}
 		l := itemLine{dumpedItem: dumpedItem{Flags: it.flags, CAS: it.cas, Stale: it.stale, Won: it.won}}
-		l.Key, l.KeyBase64 = textOrBytes(it.key)
-		l.Value, l.ValueBase64 = textOrBytes(it.value)
+		l.Key, l.KeyBase64 = TextOrBytes(it.key)
+		l.Value, l.ValueBase64 = TextOrBytes(it.value)
 		again, err := json.Marshal(l)
 		if err != nil {
 			t.Fatal(err)

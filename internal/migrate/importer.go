@@ -225,7 +225,7 @@ func (t *Tally) fail(n *int64, name itemName, why string) {
 	case told <= exit.MaxTold:
 		fmt.Fprintf(t.Out, "weensydb: %s: %s\n", textio.Excerpt(name.String(), 2*exit.MaxExcerpt), textio.Excerpt(why, exit.MaxExcerpt))
 	case told == exit.MaxTold+1:
-		fmt.Fprintln(t.Out, "weensydb: further ones are only counted")
+		fmt.Fprintln(t.Out, "weensydb: further failures are counted but not shown")
 	}
 }
 
@@ -276,5 +276,5 @@ func (t *Tally) ended(err error) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return errors.Join(err, fmt.Errorf("the import has ended early: %s imported; start it again, and it sets them again", plural.Of(t.stored, "item", "items")))
+	return errors.Join(err, fmt.Errorf("the import ended early: %s imported; it is safe to run it again", plural.Of(t.stored, "item", "items")))
 }

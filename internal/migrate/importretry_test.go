@@ -105,7 +105,7 @@ func TestImportAltersNothing(t *testing.T) {
 
 	for fields, want := range map[string]string{
 		`"value":"","expiry":"2030-01-01 12:00:00.5+0100"`: "<nil>",
-		`"value":"","expiry":"2030-01-01T12:00:00"`:        "is no time",
+		`"value":"","expiry":"2030-01-01T12:00:00"`:        "invalid expiry",
 		`"value":"","flags":"7"`:                           `"flags" must be an unsigned`,
 		`"value":"\ud83d"`:                                 "unpaired surrogate",
 		`"value":"\ude00\ud83d"`:                           "unpaired surrogate",
@@ -153,7 +153,7 @@ func TestImportReportsDeletedValues(t *testing.T) {
 	}
 	defer cache.Close()
 	_, durable := clitest.OpenIn(t, t.TempDir())
-	full := startMemcached(t, "-M", "-m", "2")
+	full := clitest.Memcached(t, "-M", "-m", "2")
 	for size := 1; size <= 64<<10; size *= 2 { // each size class takes a page
 		clitest.Invoke(t, strings.Repeat("v", size), "set", fmt.Sprint(size), "--server", full)
 	}
@@ -192,7 +192,7 @@ func TestImportReportsDeletedValues(t *testing.T) {
 }
 
 func TestImportEveryKeyByte(t *testing.T) {
-	source := startMemcached(t)
+	source := clitest.Memcached(t)
 	_, target := clitest.Open(t)
 	from, to := clitest.ConnectTo(t, source), clitest.Connect(t, target)
 	key := func(i int) string { return base64.StdEncoding.EncodeToString([]byte{'a', byte(i), 'z'}) }

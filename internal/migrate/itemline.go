@@ -56,7 +56,7 @@ func (w *LineWriter) Each() (item func(uint64, *store.Record) error, end func() 
 			return nil // export is about items
 		}
 		line := itemLine{dumpedItem: *dumpedPut(e, position)}
-		line.Key, line.KeyBase64 = textOrBytes(e.Key)
+		line.Key, line.KeyBase64 = TextOrBytes(e.Key)
 		if w.Inspect {
 			line.Position, line.Accessed = position, TimeText(r.Now)
 		}
@@ -83,11 +83,11 @@ type movedItem struct {
 }
 
 var (
-	errNoUTF8   = errors.New("it is not UTF-8: write other bytes as key_base64 and value_base64")
-	errNoKey    = errors.New("it has no key")
-	errTwoKeys  = errors.New("it has both key and key_base64")
-	errNoValue  = errors.New("it has no value")
-	errTwoValue = errors.New("it has both value and value_base64")
+	errNoUTF8   = errors.New("invalid UTF-8: write binary data as key_base64 and value_base64")
+	errNoKey    = errors.New("missing key")
+	errTwoKeys  = errors.New("both key and key_base64 are set")
+	errNoValue  = errors.New("missing value")
+	errTwoValue = errors.New("both value and value_base64 are set")
 )
 
 // parseItemLine is the inverse of what a LineWriter prints.
@@ -105,7 +105,7 @@ func parseItemLine(line []byte) (it movedItem, err error) {
 		return it, explainJSON(err)
 	}
 	if _, err := decoder.Token(); err != io.EOF {
-		return it, errors.New("something follows the object: " + oneObjectPerLine)
+		return it, errors.New("unexpected data after the object: " + oneObjectPerLine)
 	}
 	if it.key, err = either(l.Key, l.KeyBase64, errNoKey, errTwoKeys); err != nil {
 		return it, err
@@ -116,7 +116,7 @@ func parseItemLine(line []byte) (it movedItem, err error) {
 	if l.Expiry != "" {
 		at, err := parseExpiry(l.Expiry)
 		if err != nil {
-			return it, fmt.Errorf("expiry %q is no time such as 2026-01-31T12:00:00Z", l.Expiry)
+			return it, fmt.Errorf("invalid expiry %q: expected a time such as 2026-01-31T12:00:00Z", l.Expiry)
 		}
 		it.expiry = max(1, at.UnixMilli()) // 0 would mean never
 	}
@@ -151,7 +151,7 @@ func either(text *string, b []byte, neither, both error) ([]byte, error) {
 // check reports what no server would take.
 func (it *movedItem) check() error {
 	if n := len(it.key); n == 0 || n > wire.MaxKeyLen {
-		return fmt.Errorf("a key has 1 to %d bytes, not %d", wire.MaxKeyLen, n)
+		return fmt.Errorf("a key must have 1 to %d bytes, not %d", wire.MaxKeyLen, n)
 	}
 	if !canCarry(it.key) {
 		return errLongKey

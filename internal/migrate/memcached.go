@@ -58,10 +58,7 @@ func OpenMemcached(label, addr string, timeout time.Duration) (*MemcachedSource,
 			return nil, fmt.Errorf("%s: %w", label, err)
 		}
 		conn.Reserve(256 << 10)
-		if *c = conn; conn.Dialect != wire.Memcache {
-			conn.Close()
-			return nil, exit.Misused("%s %s speaks the WeensyDB dialect; give the address of the memcache listener", label, addr)
-		}
+		*c = conn
 	}
 	var err error
 	if m.keys, err = os.CreateTemp("", "weensydb-keys-*"); err == nil {
@@ -93,8 +90,8 @@ func (m *MemcachedSource) ListKeys(bar Progress) error {
 	})
 }
 
-// errUnknownWay: the server does not list its keys in this way.
-var errUnknownWay = errors.New("lru_crawler metadump is not known")
+// errUnknownWay: the server cannot list its keys in this way.
+var errUnknownWay = errors.New("lru_crawler metadump is not supported")
 
 func (m *MemcachedSource) dump(request string, bar Progress) error {
 	m.count = 0
@@ -117,7 +114,7 @@ func (m *MemcachedSource) dump(request string, bar Progress) error {
 		return err
 	}
 	if r.Kind != wire.ReplyEnd {
-		return exit.Refused("%s: the list of keys ends with %w", m.list.Addr, remote.ReplyError(r.Line))
+		return exit.Refused("%s: the key listing failed with %w", m.list.Addr, remote.ReplyError(r.Line))
 	}
 	return to.Flush()
 }
@@ -132,7 +129,7 @@ func (m *MemcachedSource) dumpBegins(request string) (*wire.Reply, error) {
 	case errors.Is(err, wire.ErrReply):
 		return m.refusal(err)
 	case err == nil && r.Kind != wire.ReplyDumped && r.Kind != wire.ReplyEnd:
-		return nil, exit.Refused("%s does not list its keys: %w", m.list.Addr, remote.ReplyError(r.Line))
+		return nil, exit.Refused("%s cannot list its keys: %w", m.list.Addr, remote.ReplyError(r.Line))
 	}
 	return r, err
 }
@@ -151,7 +148,7 @@ func (m *MemcachedSource) refusal(err error) (*wire.Reply, error) {
 // listed takes a line of the list apart.
 func (m *MemcachedSource) listed(line []byte) (l listedKey, err error) {
 	if l.key, err = remote.DumpedKey(line); err != nil {
-		return l, fmt.Errorf("a key in the list cannot be read: %w", err)
+		return l, fmt.Errorf("invalid key in the key listing: %w", err)
 	}
 	_, word, _ := strings.Cut(string(line), " exp=")
 	if at, err := strconv.ParseInt(word, 10, 64); err == nil && at > 0 {

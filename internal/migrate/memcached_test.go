@@ -13,7 +13,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -34,37 +33,6 @@ var (
 	movedItems = flag.Int("moved", 20_000, "items to move from a memcached")
 	movedSeed  = flag.Uint64("moved-seed", testutil.DefaultSeed(), "seed of their sizes, client flags and times")
 )
-
-// startMemcached runs the real one and gives its address.
-func startMemcached(t *testing.T, args ...string) (addr string) {
-	t.Helper()
-	path, err := exec.LookPath("memcached")
-	if err != nil && os.Getenv("CI") == "true" {
-		t.Fatal("memcached is missing (Debian package memcached)")
-	} else if err != nil {
-		t.Skip("memcached is missing (Debian package memcached)")
-	}
-	socket := filepath.Join(testutil.SocketDir(t), "m")
-	cmd := exec.Command(path, append([]string{"-s", socket, "-u", "nobody", "-t", "2"}, args...)...)
-	if os.Getuid() == 0 {
-		cmd.Args[4] = "root"
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-	})
-	testutil.Retry(t, func() error {
-		conn, err := net.Dial("unix", socket)
-		if err != nil {
-			return err
-		}
-		return conn.Close()
-	})
-	return "unix:" + socket
-}
 
 // movedValue is what is known of an item without keeping it.
 type movedValue struct {
@@ -192,7 +160,7 @@ func TestImportMemcached(t *testing.T) {
 		*movedItems = min(*movedItems, 4000)
 	}
 	t.Logf("-moved %d -moved-seed %d", *movedItems, *movedSeed)
-	from := startMemcached(t, "-m", "2048")
+	from := clitest.Memcached(t, "-m", "2048")
 	want := fillMemcached(t, from, *movedItems, rand.New(rand.NewPCG(*movedSeed, 0)))
 	db, err := weensydb.Open(weensydb.Config{
 		Weensy: []string{"127.0.0.1:0"}, Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir(), Memory: 2 << 30, SegmentSize: 8 << 20, Durability: weensydb.DurabilityInterval,
@@ -258,7 +226,7 @@ func exportReader(t *testing.T, addr string) *lines.Reader {
 // TestImportMemcachedTimes: what memcached says is left of an item's time is left of
 // it afterwards, within a second.
 func TestImportMemcachedTimes(t *testing.T) {
-	from := startMemcached(t)
+	from := clitest.Memcached(t)
 	_, to := clitest.OpenIn(t, t.TempDir())
 	times := []int64{10, 1000, maxRelative, time.Now().Unix() + 2*maxRelative}
 	conn := clitest.ConnectTo(t, from)
@@ -325,7 +293,7 @@ func TestImportFromCache(t *testing.T) {
 
 // TestImportRefused: what the target does not take is told, and the rest is moved.
 func TestImportRefused(t *testing.T) {
-	from := startMemcached(t)
+	from := clitest.Memcached(t)
 	conn := clitest.ConnectTo(t, from)
 	big := strings.Repeat("v", 5000)
 	clitest.Talk(t, conn, fmt.Sprintf("set big 0 0 %d\r\n%s\r\n", len(big), big), "STORED\r\n")
@@ -365,14 +333,14 @@ func TestOddMemcacheds(t *testing.T) {
 		{"just expired", []string{line + "END\r\n"}, []string{"VA 1 t4294967295 f0\r\nv\r\n"}, exit.CodeOK, "1 left out: expired"},
 		{"flags that are none", []string{line + "END\r\n"}, []string{"VA 1 t-1 fx\r\nv\r\n"}, exit.CodeUnreachable, "not a reply of this protocol"},
 		{"no memory", []string{line + "END\r\n"}, []string{"SERVER_ERROR out of memory writing get response\r\n"}, exit.CodeRefused, "1 not imported: not readable"},
-		{"a key that no request can carry", []string{"key=" + strings.Repeat("%20", 200) + " exp=-1\nEND\r\n"}, nil, exit.CodeRefused, "too long for that"},
-		{"a key that is no key", []string{"key=%zz exp=-1\nEND\r\n"}, nil, exit.CodeRefused, "cannot be read"},
-		{"not allowed", []string{"ERROR metadump not allowed\r\n"}, nil, exit.CodeRefused, "does not list its keys: ERROR metadump not allowed"},
+		{"a key that no request can carry", []string{"key=" + strings.Repeat("%20", 200) + " exp=-1\nEND\r\n"}, nil, exit.CodeRefused, "exceeds the key length limit"},
+		{"a key that is no key", []string{"key=%zz exp=-1\nEND\r\n"}, nil, exit.CodeRefused, "invalid key in the key listing"},
+		{"not allowed", []string{"ERROR metadump not allowed\r\n"}, nil, exit.CodeRefused, "cannot list its keys: ERROR metadump not allowed"},
 		{"switched off", []string{"CLIENT_ERROR lru crawler disabled\r\n"}, nil, exit.CodeRefused, "lru crawler disabled"},
-		{"another line within", []string{line + "ERROR x\r\n"}, []string{"VA 1 t-1 f0\r\nv\r\n"}, exit.CodeRefused, "the list of keys ends with ERROR x"},
+		{"another line within", []string{line + "ERROR x\r\n"}, []string{"VA 1 t-1 f0\r\nv\r\n"}, exit.CodeRefused, "the key listing failed with ERROR x"},
 		{"the list ends early", []string{line}, []string{"VA 1 t-1 f0\r\nv\r\n"}, exit.CodeUnreachable, "closed the connection"},
 		{"a value ends early", []string{line + "END\r\n"}, []string{"VA 10 t-1 f0\r\nv"}, exit.CodeUnreachable, "closed the connection"},
-		{"no such thing", []string{"ERROR\r\n"}, nil, exit.CodeRefused, "does not list its keys: ERROR"},
+		{"no such thing", []string{"ERROR\r\n"}, nil, exit.CodeRefused, "cannot list its keys: ERROR"},
 	}) {
 		t.Run(c.name, func(t *testing.T) {
 			_, to := clitest.OpenIn(t, t.TempDir())

@@ -15,7 +15,7 @@ import (
 // The meta requests with which items are moved.
 
 // errLongKey: memcached's protocol bounds a key as it is written.
-var errLongKey = errors.New("the key has bytes that the protocol carries as base64 only, and is too long for that")
+var errLongKey = errors.New("the key needs base64 encoding, which exceeds the key length limit")
 
 // canCarry reports whether a request can name the key.
 func canCarry(key []byte) bool {

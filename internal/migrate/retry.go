@@ -70,10 +70,16 @@ func Retry(timeout time.Duration, try func() error) error {
 	return (&backoff{timeout: timeout}).run(try)
 }
 
-// dialRetrying is remote.Dial for a server that may be at its connection limit.
+// dialRetrying connects in memcached's protocol to a server that may be at its
+// connection limit.
 func dialRetrying(addr string, timeout time.Duration) (c *remote.Client, err error) {
 	err = Retry(timeout, func() error {
-		c, err = remote.Dial(addr, timeout)
+		if c, err = remote.Dial(addr, timeout); err != nil {
+			return err
+		}
+		if err = c.Require(wire.Memcache, "import"); err != nil {
+			c.Close()
+		}
 		return err
 	})
 	return c, err

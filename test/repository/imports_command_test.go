@@ -23,6 +23,7 @@ var commandImports = map[string]room{
 			"weensydb/internal/cli/session":    "streams and connections",
 		},
 		tests: why{
+			"weensydb":      "a server to test against",
 			"weensydb/load": "sizes in its configuration",
 		},
 	},
@@ -86,9 +87,9 @@ var commandImports = map[string]room{
 			"weensydb/client":               "leases that renew themselves",
 			"weensydb/internal/cli/child":   "the command after --",
 			"weensydb/internal/cli/exit":    "exit codes",
+			"weensydb/internal/cli/listing": "lists as text or JSON",
 			"weensydb/internal/cli/remote":  "the connection to a server",
 			"weensydb/internal/cli/session": "streams and connections",
-			"weensydb/internal/textio":      "input limits, encodings and escaping",
 			"weensydb/wire":                 "requests and replies",
 		},
 		tests: why{
@@ -127,8 +128,11 @@ var commandImports = map[string]room{
 			"weensydb/internal/cli/files":      "input and output files",
 			"weensydb/internal/cli/grammar":    "parsing and help",
 			"weensydb/internal/cli/lines":      "lines of limited length",
+			"weensydb/internal/cli/listing":    "lists as text or JSON",
 			"weensydb/internal/cli/remote":     "the connection to a server",
 			"weensydb/internal/cli/session":    "streams and connections",
+			"weensydb/internal/migrate":        "the JSON form of values",
+			"weensydb/internal/quantity":       "TTLs",
 			"weensydb/internal/textio":         "input limits, encodings and escaping",
 			"weensydb/internal/version":        "the version of this build",
 			"weensydb/wire":                    "requests and replies",
@@ -157,6 +161,12 @@ var commandImports = map[string]room{
 	"internal/cli/lines": {
 		imports: why{
 			"weensydb/internal/textio": "input limits, encodings and escaping",
+		},
+	},
+	"internal/cli/listing": {
+		imports: why{
+			"weensydb/internal/migrate": "the JSON form of keys",
+			"weensydb/internal/textio":  "input limits, encodings and escaping",
 		},
 	},
 	"internal/cli/migration": {
@@ -272,6 +282,7 @@ var commandImports = map[string]room{
 	},
 	"test/cli": {
 		tests: why{
+			"weensydb":                     "a server to test against",
 			"weensydb/internal/cli":        "runs command lines",
 			"weensydb/internal/cli/exit":   "exit codes",
 			"weensydb/internal/cli/remote": "the connection to a server",

@@ -18,6 +18,7 @@ func TestPages(t *testing.T) {
 		program string   // of which the page shows a part
 		ports   []string // that it names, beside those of a server
 	}{
+		{"cli", "", nil},
 		{"locks", "example_test.go", nil},
 		{"peers", "peer/example_test.go", []string{"7001", "7002", "7003"}},
 		{"transfers", "examples/transfer/main.go", nil},

@@ -19,7 +19,7 @@ import (
 // Need returns a usage error if the command line has no command after "--".
 func Need(s *session.Session, usage string) error {
 	if len(s.Child) == 0 {
-		return exit.Misused("there is no command to run: weensydb %s%s", usage, grammar.Runs)
+		return exit.Misused("no command to run: weensydb %s%s", usage, grammar.Runs)
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func RunHeld(s *session.Session, grant grant) error {
 	defer end()
 	err := Run(held, s, s.Stdin, fmt.Sprintf("WEENSYDB_FENCE=%d", grant.Fence()))
 	if held.Err() != nil {
-		return exit.Refused("the lock is %w before %s had ended", weensydb.ErrLost, s.Child[0])
+		return exit.Refused("the lock is %w while %s was running", weensydb.ErrLost, s.Child[0])
 	}
 	return err
 }
@@ -52,7 +52,7 @@ func Explain(err error) error {
 	case errors.Is(err, context.Canceled):
 		return exit.Refused("interrupted: %w", err)
 	case errors.Is(err, context.DeadlineExceeded):
-		return exit.Refused("not in time: %w", err)
+		return exit.Refused("timed out: %w", err)
 	}
 	return exit.Refused("%w", err)
 }

@@ -16,18 +16,18 @@ import (
 // ElectCommand runs a command while this process is the elected leader.
 type ElectCommand struct {
 	session.Target
-	Name  string        `arg:"" name:"NAME" help:"The election: a lock, and the key that holds the leader's value."`
-	TTL   time.Duration `placeholder:"D" default:"15s" help:"How long it stays the leader if this program dies."`
-	Value string        `placeholder:"TEXT" help:"What the key says of this candidate. Without it, host and process."`
+	Name  string        `arg:"" name:"NAME" help:"The election: the name of a lock, and of the key that holds the leader's value."`
+	TTL   time.Duration `placeholder:"D" default:"15s" help:"Lease: how long leadership lasts if this process dies."`
+	Value string        `placeholder:"TEXT" help:"The value to publish as leader. Default: HOSTNAME:PID."`
 }
 
 // Help returns the detailed help text.
 func (*ElectCommand) Help() string {
-	return `Of all that run this with the same NAME, one runs what follows '--'; when it dies, another does.
+	return `Among all candidates with the same NAME, only the leader runs the command after '--'. If the leader dies, another candidate takes over.
 
   weensydb elect scheduler --value "$(hostname):8080" -- ./scheduler
 
-If the leader is one no more, because the server was away for longer than the TTL, its command is terminated, killed after 5s, and runs again when it is elected again. When the command ends by itself, so does this, with its exit status. WEENSYDB_FENCE in its environment is the epoch: see 'weensydb lock --help'. 'weensydb get NAME' tells who was elected last.`
+If leadership is lost, because the server was unavailable for longer than the TTL, the command is terminated, killed after 5s, and restarted on re-election. If the command exits by itself, elect exits with its status. WEENSYDB_FENCE holds the epoch, a fencing token; see 'weensydb lock --help'. 'weensydb get NAME' prints the value of the most recent leader.`
 }
 
 // Run executes the command.

@@ -13,31 +13,31 @@ import (
 	network "weensydb/client"
 	"weensydb/internal/cli/child"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
 	"weensydb/wire"
 )
 
 // LockCommand runs a command while holding a lock.
 type LockCommand struct {
 	session.Target
-	Names []string       `arg:"" name:"NAME" help:"The lock; several are locked together, or none is."`
-	TTL   time.Duration  `placeholder:"D" default:"15s" help:"How long it stays locked if this program dies."`
-	Wait  *time.Duration `placeholder:"D" help:"How long to wait for it; 0 is not at all. Without it, as long as it takes."`
+	Names []string       `arg:"" name:"NAME" help:"The lock. Several locks are acquired atomically."`
+	TTL   time.Duration  `placeholder:"D" default:"15s" help:"Lease: how long the lock stays held if this process dies."`
+	Wait  *time.Duration `placeholder:"D" help:"How long to wait for the lock; 0 fails at once if it is held. Default: no limit."`
 }
 
 // Help returns the detailed help text.
 func (*LockCommand) Help() string {
-	return `What follows '--' runs while the lock is held, and the exit status is its own. Signals are relayed to it. The lock is released when its whole process group has exited.
+	return `Runs the command after '--' while holding the lock, relays signals to it, and exits with its status. The lock is released when the command's whole process group has exited.
 
   weensydb lock nightly --wait 0 -- ./backup.sh
 
-If the lock is lost, because the server was away for longer than the TTL, the command is terminated, and killed after 5s. WEENSYDB_FENCE in its environment is a number that grows with every grant of the lock. With it the command can make sure that nothing of what it writes comes too late:
+If the lock is lost, because the server was unavailable for longer than the TTL, the command is terminated, and killed after 5s. The command receives a monotonically increasing fencing token in WEENSYDB_FENCE. With 'fence', its writes are rejected once it no longer holds the lock:
 
   printf 'fence nightly\nset last-backup monday\n' | weensydb txn
 
-Exit codes of its own: 1 if somebody else holds the lock, or it was lost; 2 and 3 as always.`
+The exit code is 1 if the lock was not acquired in time or was lost, 2 for a usage error, and 3 if the server is unreachable.`
 }
 
 // Run executes the command.
@@ -93,9 +93,9 @@ func within[T any](ctx context.Context, limit time.Duration, what string, inVain
 	return got, err
 }
 
-// open returns a client of the command's server, which must be a memcache listener.
+// open returns a Go client for the command's server.
 func open(s *session.Session, t session.Target, command string) (*network.Client, error) {
-	conn, err := s.ConnectMemcache(t, command)
+	conn, err := s.ConnectWeensyDB(t, command)
 	if err != nil {
 		return nil, err
 	}
@@ -109,12 +109,13 @@ func open(s *session.Session, t session.Target, command string) (*network.Client
 // LocksCommand lists the locks that are held.
 type LocksCommand struct {
 	session.Target
-	Prefix string `arg:"" optional:"" name:"PREFIX" help:"Only locks whose names begin with it."`
+	listing.Format
+	Prefix string `arg:"" optional:"" name:"PREFIX" help:"List only locks whose names have this prefix."`
 }
 
 // Help returns the detailed help text.
 func (*LocksCommand) Help() string {
-	return "A lock a line, in the order of the names: NAME FENCE, how long it stays locked if its holder is not heard of any more, and how many wait for it."
+	return "Prints one line per lock, sorted by name: the name, the fencing token, the remaining lease and the number of waiters."
 }
 
 // Run executes the command.
@@ -128,22 +129,34 @@ func (c *LocksCommand) Run(s *session.Session) error {
 			return err
 		}
 	}
-	return conn.List(conn.Dialect.AppendLocks(nil, c.Prefix), wire.ReplyLock, func(r *wire.Reply) error {
-		_, err := fmt.Fprintf(s.Stdout, "%s %d %v %d\n", textio.Name(string(r.Key)), r.ID, time.Duration(r.TTL)*time.Millisecond, r.Number)
-		return err
-	})
+	out := c.Array(s.Stdout)
+	return out.End(conn.List(conn.Dialect.AppendLocks(nil, c.Prefix), wire.ReplyLock, func(r *wire.Reply) error {
+		return out.Add(lockEntry{listing.NameOf(string(r.Key)), r.ID, r.TTL, r.Number})
+	}))
+}
+
+// A lockEntry is a lock that is held.
+type lockEntry struct {
+	listing.Name
+	Fence   uint64 `json:"fence"`
+	TTLMS   int64  `json:"ttl_ms"`
+	Waiters uint64 `json:"waiters"`
+}
+
+func (e lockEntry) String() string {
+	return fmt.Sprintf("%v %d %v %d", e.Name, e.Fence, time.Duration(e.TTLMS)*time.Millisecond, e.Waiters)
 }
 
 // FenceCommand makes a transaction conditional on a fencing token.
 type FenceCommand struct {
 	session.Target
 	Name  string `arg:"" name:"NAME" help:"The lock."`
-	Fence uint64 `arg:"" name:"FENCE" env:"WEENSYDB_FENCE" help:"The number of the grant. It can be left out if WEENSYDB_FENCE has it."`
+	Fence uint64 `arg:"" name:"FENCE" env:"WEENSYDB_FENCE" help:"The fencing token. May be omitted if WEENSYDB_FENCE is set."`
 }
 
 // Help returns the detailed help text.
 func (*FenceCommand) Help() string {
-	return "Only in a transaction: nothing of it happens unless the lock is held with exactly this number."
+	return "Valid only in a transaction, which aborts unless the lock is held with exactly this fencing token."
 }
 
 // Run executes the command.

@@ -38,7 +38,7 @@ func TestLock(t *testing.T) {
 		{Args: "lock a", Code: 2, Stderr: "weensydb lock a -- COMMAND"},
 		{Args: "lock a --ttl 0s", Script: "true", Code: 2, Stderr: "--ttl 0s"},
 		{Args: "lock a -- /no/such/program", Code: 2, Stderr: "/no/such/program"},
-		{Args: "lock a --server " + weensy, Script: "true", Code: 2, Stderr: "memcache listener"},
+		{Args: "lock a --server " + weensy, Script: "echo held", Stdout: "held\n"},
 	})
 }
 

@@ -18,7 +18,7 @@ import (
 type SendCommand struct {
 	session.Target
 	Box   string  `arg:"" name:"BOX" help:"The mailbox."`
-	Value *string `arg:"" optional:"" name:"MESSAGE" help:"The message. If it is missing or '-', standard input is read."`
+	Value *string `arg:"" optional:"" name:"MESSAGE" help:"The message. If omitted or '-', it is read from standard input."`
 }
 
 // Run executes the command.
@@ -31,7 +31,8 @@ func (c *SendCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	if err := conn.CheckKeys(c.Box); err != nil {
+	// memcached would execute the message as a request.
+	if err := cmp.Or(conn.CheckKeys(c.Box), conn.RequireWeensyDB("send")); err != nil {
 		return err
 	}
 	request := wire.Coordination{Op: wire.Send, Names: []string{c.Box}, Body: body}
@@ -40,7 +41,7 @@ func (c *SendCommand) Run(s *session.Session) error {
 
 // patient is how long a command waits for a message.
 type patient struct {
-	Wait *time.Duration `placeholder:"D" help:"How long to wait for a message; 0 is not at all. Without it, as long as it takes."`
+	Wait *time.Duration `placeholder:"D" help:"How long to wait for a message; 0 fails at once if there is none. Default: no limit."`
 }
 
 // limit is that time, bounded by what the server knows.
@@ -61,7 +62,7 @@ type RecvCommand struct {
 
 // Help returns the detailed help text.
 func (*RecvCommand) Help() string {
-	return "If this program dies before the message is printed, it is lost: 'weensydb take' loses none."
+	return "Delivery is at most once: the message is lost if this process dies before printing it. 'weensydb take' delivers at least once."
 }
 
 // Run executes the command.
@@ -87,16 +88,16 @@ type TakeCommand struct {
 	session.Target
 	patient
 	Box   string        `arg:"" name:"BOX" help:"The mailbox."`
-	Lease time.Duration `placeholder:"D" default:"1m" help:"How long the command may take."`
+	Lease time.Duration `placeholder:"D" default:"1m" help:"Visibility timeout: how long the command may run before the message is redelivered."`
 }
 
 // Help returns the detailed help text.
 func (*TakeCommand) Help() string {
-	return `What follows '--' gets the oldest message on its standard input. If it succeeds, the message is gone; otherwise it is delivered again after the lease expires, as it is if this program dies. From the third expiry on, it goes to the back of the mailbox.
+	return `Leases the oldest message and passes it to the command after '--' on standard input. If the command succeeds, the message is acknowledged and removed. If the command fails or this process dies, the message is redelivered when the lease expires. From the third expiry on, it moves to the back of the mailbox.
 
   while weensydb take orders -- ./ship.sh; do :; done
 
-If any process in its group outlasts the lease, the group is terminated, and killed after 5s. The exit status is its own.`
+If any process in the command's group outlasts the lease, the group is terminated, and killed after 5s. Otherwise the exit status is the command's.`
 }
 
 // Run executes the command.
@@ -123,7 +124,7 @@ func (c *TakeCommand) Run(s *session.Session) error {
 	err = child.Run(lease, s, bytes.NewReader(message.Body))
 	switch {
 	case lease.Err() != nil:
-		return exit.Refused("%s took longer than the lease: the message has come back", s.Child[0])
+		return exit.Refused("%s took longer than the lease: the message will be redelivered", s.Child[0])
 	case err != nil:
 		return err
 	}

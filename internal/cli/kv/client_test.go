@@ -24,7 +24,7 @@ func TestOddServers(t *testing.T) {
 		{"a web server", clitest.Script(t, "HTTP/1.1 400 Bad Request\r\n"), exit.CodeUnreachable, "some other protocol"},
 		{"another store", clitest.Script(t, "-ERR unknown command 'version'\r\n"), exit.CodeUnreachable, "some other protocol"},
 		{"silence", clitest.Silent(t), exit.CodeUnreachable, "it did not answer within 1s"},
-		{"full", clitest.Script(t, "ERROR Too many open connections\r\n"), exit.CodeRefused, "says: ERROR Too many open connections"},
+		{"full", clitest.Script(t, "ERROR Too many open connections\r\n"), exit.CodeRefused, "rejected the connection: ERROR Too many open connections"},
 		{"closes at once", clitest.Script(t, ""), exit.CodeUnreachable, "it closed the connection"},
 		{"closes within a value", clitest.Script(t, weensy, weensy, "VALUE k 5 #1\r\nab"), exit.CodeUnreachable, "it closed the connection"},
 		{"a value without end", clitest.Script(t, weensy, weensy, "VALUE k 99999999999 #1\r\n"), exit.CodeUnreachable, "longer than the limit"},

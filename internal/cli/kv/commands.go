@@ -16,61 +16,47 @@ import (
 // ClientCommands are the commands available both in the shell and at the prompt.
 type ClientCommands struct {
 	itemCommands
-	Locks    coordinate.LocksCommand `cmd:"" group:"Between clients:" help:"Print the locks that are held."`
-	Send     coordinate.SendCommand  `cmd:"" group:"Between clients:" help:"Put a message into a mailbox."`
-	Recv     coordinate.RecvCommand  `cmd:"" group:"Between clients:" help:"Remove the oldest message from a mailbox and print it."`
-	Commit   commitCommand           `cmd:"" group:"Transactions:" help:"Let a transaction happen, all of it at one instant."`
-	Abort    abortCommand            `cmd:"" group:"Transactions:" help:"End a transaction of which nothing happens."`
-	Prepared preparedCommand         `cmd:"" group:"Transactions:" help:"Print the prepared transactions, and the keys that they hold."`
-	Keys     keysCommand             `cmd:"" set:"listener=${memcache}" group:"About a server:" help:"Print all keys, or those with a prefix."`
+	Locks    coordinate.LocksCommand `cmd:"" group:"Coordination:" help:"List the locks that are held."`
+	Send     coordinate.SendCommand  `cmd:"" group:"Coordination:" help:"Append a message to a mailbox (a message queue)."`
+	Recv     coordinate.RecvCommand  `cmd:"" group:"Coordination:" help:"Remove the oldest message from a mailbox and print it."`
+	Commit   commitCommand           `cmd:"" group:"Transactions:" help:"Commit a transaction atomically."`
+	Abort    abortCommand            `cmd:"" group:"Transactions:" help:"Abort a transaction and discard its changes."`
+	Prepared preparedCommand         `cmd:"" group:"Transactions:" help:"List the prepared transactions and the keys that they hold."`
+	Keys     keysCommand             `cmd:"" set:"listener=${memcache}" group:"About a server:" help:"List all keys, or those with a prefix."`
 	Stats    statsCommand            `cmd:"" set:"listener=${memcache}" group:"About a server:" help:"Print a server's statistics."`
-	Snapshot snapshotCommand         `cmd:"" set:"timeout=${patience}" group:"About a server:" help:"Have a server write all that it has to its disk."`
-	Ping     pingCommand             `cmd:"" group:"About a server:" help:"Ask whether a server answers."`
+	Snapshot snapshotCommand         `cmd:"" set:"timeout=${patience}" group:"About a server:" help:"Write a snapshot to the server's data directory."`
+	Ping     pingCommand             `cmd:"" group:"About a server:" help:"Check that a server responds."`
 	Version  versionCommand          `cmd:"" set:"listener=${memcache}" group:"About a server:" help:"Print the versions of this program and of a server."`
 }
 
 // itemCommands are those that can be in a transaction.
 type itemCommands struct {
-	Get    getCommand    `cmd:"" group:"Items:" help:"Print the value of a key."`
+	Get    getCommand    `cmd:"" group:"Items:" help:"Print the values of one or more keys."`
 	Set    setCommand    `cmd:"" group:"Items:" help:"Store a value."`
+	Add    addCommand    `cmd:"" group:"Items:" help:"Store a value only if the key does not exist."`
 	Delete deleteCommand `cmd:"" group:"Items:" help:"Delete a key."`
-	Exch   exchCommand   `cmd:"" group:"Items:" help:"Swap the values of two keys in one atomic step."`
-	Cas    casCommand    `cmd:"" group:"Items:" help:"Store a value if the old one is still there (compare and set)."`
-	Incr   incrCommand   `cmd:"" group:"Items:" help:"Add to a number and print the sum."`
-}
-
-type getCommand struct {
-	session.Target
-	Key string `arg:"" name:"KEY" help:"The key."`
-}
-
-func (*getCommand) Help() string {
-	return "The bytes of the value are printed as they are. On a terminal, control characters are escaped and a newline follows."
-}
-
-func (c *getCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
-	if err != nil {
-		return err
-	}
-	value, err := conn.Get(c.Key)
-	if err != nil {
-		return err
-	}
-	return session.PrintValue(s.Stdout, value, s.Newline)
+	Exch   exchCommand   `cmd:"" group:"Items:" help:"Swap the values of two keys atomically."`
+	Cas    casCommand    `cmd:"" group:"Items:" help:"Store a value only if the current value matches (compare-and-set)."`
+	Incr   incrCommand   `cmd:"" group:"Items:" help:"Increment a number and print the result."`
+	Decr   decrCommand   `cmd:"" group:"Items:" help:"Decrement a number and print the result."`
+	Touch  touchCommand  `cmd:"" group:"Items:" help:"Change or remove the expiry of a key."`
+	TTL    ttlCommand    `cmd:"" name:"ttl" group:"Items:" help:"Print the remaining time to live of a key."`
 }
 
 type setCommand struct {
 	session.Target
-	Key   string  `arg:"" name:"KEY" help:"The key: 1 to 250 bytes without white space."`
-	Value *string `arg:"" optional:"" name:"VALUE" help:"The value. If it is missing or '-', standard input is read."`
+	Key   string     `arg:"" name:"KEY" help:"The key: 1 to 250 bytes without white space."`
+	Value *string    `arg:"" optional:"" name:"VALUE" help:"The value. If omitted or '-', it is read from standard input."`
+	TTL   timeToLive `name:"ttl" placeholder:"D" env:"-" help:"Time to live, such as 90s, 12h or 7d; rounded up to a second. Default: no expiry."` // WEENSYDB_TTL belongs to lock and elect
 }
 
 func (*setCommand) Help() string {
-	return "A value that begins with '-' goes after '--': weensydb set -- temperature -5"
+	return "Replaces any existing value and its expiry. Put a value that begins with '-' after '--': weensydb set -- temperature -5"
 }
 
-func (c *setCommand) Run(s *session.Session) error {
+func (c *setCommand) Run(s *session.Session) error { return c.store(s, (*remote.Client).Set) }
+
+func (c *setCommand) store(s *session.Session, request func(*remote.Client, string, []byte, time.Duration) (string, error)) error {
 	value, err := s.Value(c.Value)
 	if err != nil {
 		return err
@@ -79,7 +65,17 @@ func (c *setCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	return s.Say(conn.Set(c.Key, value))
+	return s.Say(request(conn, c.Key, value, time.Duration(c.TTL)))
+}
+
+type addCommand setCommand
+
+func (*addCommand) Help() string {
+	return "If the key exists, nothing changes: the reply is NOT_STORED and the exit code is 1."
+}
+
+func (c *addCommand) Run(s *session.Session) error {
+	return (*setCommand)(c).store(s, (*remote.Client).Add)
 }
 
 type deleteCommand struct {
@@ -97,12 +93,12 @@ func (c *deleteCommand) Run(s *session.Session) error {
 
 type exchCommand struct {
 	session.Target
-	Key1 string `arg:"" name:"KEY1" help:"One key."`
-	Key2 string `arg:"" name:"KEY2" help:"The other one."`
+	Key1 string `arg:"" name:"KEY1" help:"The first key."`
+	Key2 string `arg:"" name:"KEY2" help:"The second key."`
 }
 
 func (*exchCommand) Help() string {
-	return "If either key is missing, nothing is changed. IDs and expiry stay with the keys."
+	return "If either key is missing, nothing changes. Each key keeps its item ID and expiry."
 }
 
 func (c *exchCommand) Run(s *session.Session) error {
@@ -116,12 +112,12 @@ func (c *exchCommand) Run(s *session.Session) error {
 type casCommand struct {
 	session.Target
 	Key string `arg:"" name:"KEY" help:"The key."`
-	Old string `arg:"" name:"OLD" help:"The value that must be there."`
+	Old string `arg:"" name:"OLD" help:"The expected current value."`
 	New string `arg:"" name:"NEW" help:"The value to store."`
 }
 
 func (*casCommand) Help() string {
-	return "The answer is EXISTS if another value is there. On a memcache listener it is gets and cas, so the item loses its expiry."
+	return "If the current value differs, the reply is EXISTS and the exit code is 1. The new value has no expiry."
 }
 
 func (c *casCommand) Run(s *session.Session) error {
@@ -134,8 +130,8 @@ func (c *casCommand) Run(s *session.Session) error {
 
 type incrCommand struct {
 	session.Target
-	Key string `arg:"" name:"KEY" help:"The key; its value must be a number, 0 to 2^64-1."`
-	N   uint64 `arg:"" optional:"" default:"1" name:"N" help:"What to add; the sum wraps at 2^64."`
+	Key string `arg:"" name:"KEY" help:"The key. Its value must be a decimal number from 0 to 2^64-1."`
+	N   uint64 `arg:"" optional:"" default:"1" name:"N" help:"The amount to add. The result wraps at 2^64."`
 }
 
 func (c *incrCommand) Run(s *session.Session) error {
@@ -145,6 +141,25 @@ func (c *incrCommand) Run(s *session.Session) error {
 	}
 	sum, err := conn.Incr(c.Key, c.N)
 	return s.Say(fmt.Sprint(sum), err)
+}
+
+type decrCommand struct {
+	session.Target
+	Key string `arg:"" name:"KEY" help:"The key. Its value must be a decimal number from 0 to 2^64-1."`
+	N   uint64 `arg:"" optional:"" default:"1" name:"N" help:"The amount to subtract. The result stops at 0."`
+}
+
+func (*decrCommand) Help() string {
+	return "As in memcached, a result with fewer digits is stored padded with spaces to the previous length."
+}
+
+func (c *decrCommand) Run(s *session.Session) error {
+	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	if err != nil {
+		return err
+	}
+	rest, err := conn.Decr(c.Key, c.N)
+	return s.Say(fmt.Sprint(rest), err)
 }
 
 type pingCommand struct {
@@ -169,7 +184,7 @@ type versionCommand struct {
 }
 
 func (*versionCommand) Help() string {
-	return "Only a memcache listener tells the server's version. This program's alone: weensydb --version"
+	return "To print only this program's version, without a server: weensydb --version"
 }
 
 func (c *versionCommand) Run(s *session.Session) error {
@@ -188,7 +203,7 @@ type snapshotCommand struct {
 }
 
 func (*snapshotCommand) Help() string {
-	return "What it writes is a snapshot in its directory: all of one instant, while it goes on. It takes one by itself when the log has grown, and when it stops. 'weensydb backup' brings one here."
+	return "The snapshot is a consistent copy of the data, written while the server keeps serving. The server also takes one when the write-ahead log has grown, and at shutdown. To download a snapshot, use 'weensydb backup'."
 }
 
 func (c *snapshotCommand) Run(s *session.Session) error {

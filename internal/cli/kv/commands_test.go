@@ -92,9 +92,10 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// TestIncrRace: no addition is lost, although the dialect has none.
+// TestIncrRace: no addition is lost, even where incr is emulated.
 func TestIncrRace(t *testing.T) {
 	weensy, _ := clitest.Open(t)
+	weensy = clitest.WithoutProtocol(t, weensy)
 	if o := clitest.Invoke(t, "", "set", "--server", weensy, "n", "0"); o.Code != exit.CodeOK {
 		t.Fatal(o)
 	}
@@ -122,7 +123,7 @@ func TestIncrRace(t *testing.T) {
 	}
 }
 
-// TestListing: what only a memcache listener tells.
+// TestListing covers keys, stats and version.
 func TestListing(t *testing.T) {
 	weensy, memcache := clitest.Open(t)
 	c, err := remote.Dial(weensy, clitest.Patience)
@@ -135,7 +136,7 @@ func TestListing(t *testing.T) {
 		want = append(want, fmt.Sprintf("many:%d", i))
 	}
 	for _, key := range want {
-		if _, err := c.Set(key, []byte("v")); err != nil {
+		if _, err := c.Set(key, []byte("v"), 0); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -166,9 +167,9 @@ func TestListing(t *testing.T) {
 		{[]string{"stats", "--server", memcache, "bogus"}, exit.CodeRefused, "stats bogus: ERROR"},
 		{[]string{"stats", "--server", memcache, "a\nb"}, exit.CodeUsage, "no such statistics"},
 		{[]string{"version", "--server", memcache}, exit.CodeOK, "client " + weensydb.Version + "\nserver 1.6.45-weensydb-" + weensydb.Version + "\n"},
-		{[]string{"keys", "--server", weensy}, exit.CodeUsage, "give the address of the memcache listener, such as --server 127.0.0.1:11211"},
-		{[]string{"stats", "--server", weensy}, exit.CodeUsage, "--server 127.0.0.1:11211"},
-		{[]string{"version", "--server", weensy}, exit.CodeUsage, "--server 127.0.0.1:11211"},
+		{[]string{"keys", "--server", weensy}, exit.CodeOK, "many:499\n"},
+		{[]string{"stats", "--server", weensy}, exit.CodeOK, fmt.Sprintf("\ncurr_items %d\n", len(want))},
+		{[]string{"version", "--server", weensy}, exit.CodeOK, "\nserver 1.6.45-weensydb-"},
 	} {
 		o := clitest.Invoke(t, "", c.args...)
 		if o.Code != c.code || !strings.Contains(o.Stdout+o.Stderr, c.want) {

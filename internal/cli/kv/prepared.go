@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
 	"weensydb/wire"
 )
 
@@ -17,18 +17,33 @@ import (
 type (
 	prepareCommand struct {
 		session.Target
-		Name string `arg:"" name:"NAME" help:"What it is called from now on."`
+		Name string `arg:"" name:"NAME" help:"A unique name for the transaction."`
 	}
 	commitCommand struct {
 		session.Target
-		Name string `arg:"" optional:"" name:"NAME" help:"The name of a prepared transaction. At the prompt it may be missing: then it is what is queued."`
+		Name string `arg:"" optional:"" name:"NAME" help:"The name of a prepared transaction. At the prompt, omit it to end the open transaction."`
 	}
 	abortCommand    commitCommand
-	preparedCommand struct{ session.Target }
+	preparedCommand struct {
+		session.Target
+		listing.Format
+	}
 )
 
+var errTransactionLost = exit.Unreachable("the connection was lost, and the transaction with it: nothing was changed")
+
+// connectToEnd returns the connection for a command that ends the open transaction, which
+// it does even if the connection was lost.
+func connectToEnd(s *session.Session, t session.Target) (*remote.Client, error) {
+	conn, err := s.Connect(t, remote.DefaultWeensy)
+	if err != nil && s.DropLostTransaction() {
+		err = errTransactionLost
+	}
+	return conn, err
+}
+
 func (c *prepareCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := connectToEnd(s, c.Target)
 	if err != nil {
 		return err
 	}
@@ -40,7 +55,7 @@ func (c *prepareCommand) Run(s *session.Session) error {
 }
 
 func (*commitCommand) Help() string {
-	return "This can be repeated, and gives the same answer. 'weensydb prepared' lists the transactions."
+	return "Committing a prepared transaction is safe to repeat. 'weensydb prepared' lists the prepared transactions."
 }
 
 func (c *commitCommand) Run(s *session.Session) error {
@@ -56,17 +71,19 @@ func (c *commitCommand) Run(s *session.Session) error {
 }
 
 func (*abortCommand) Help() string {
-	return "If it is not prepared yet, it cannot be from now on. This can be repeated. 'weensydb prepared' lists the transactions."
+	return "Aborting a prepared transaction is safe to repeat. If NAME has not been prepared yet, a later attempt to prepare it is rejected. 'weensydb prepared' lists the prepared transactions."
 }
 
 func (c *abortCommand) Run(s *session.Session) error {
 	conn, err := (*commitCommand)(c).connect(s, "abort")
+	if err == errTransactionLost {
+		return s.Say("OK", nil)
+	}
 	if err != nil {
 		return err
 	}
 	if c.Name == "" {
-		conn.Transaction = false
-		return s.Say(conn.Line(conn.Dialect.AppendAbort(nil), wire.ReplyOK))
+		return s.Say(conn.Abort())
 	}
 	return s.Say(conn.Line(conn.Dialect.AppendAbortPrepared(nil, c.Name), wire.ReplyOK))
 }
@@ -74,17 +91,20 @@ func (c *abortCommand) Run(s *session.Session) error {
 // connect returns a connection if the command makes sense there.
 func (c *commitCommand) connect(s *session.Session, command string) (*remote.Client, error) {
 	if c.Name == "" && !s.Prompt {
-		return nil, exit.Misused("%s wants the name of a prepared transaction: see 'weensydb prepared'", command)
+		return nil, exit.Misused("%s needs the name of a prepared transaction: see 'weensydb prepared'", command)
+	}
+	if c.Name == "" {
+		return connectToEnd(s, c.Target)
 	}
 	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
-	if err == nil && c.Name != "" {
+	if err == nil {
 		err = conn.CheckKeys(c.Name)
 	}
 	return conn, err
 }
 
 func (*preparedCommand) Help() string {
-	return "A line for each key that a prepared transaction holds, oldest first: the transaction's NAME, its age, KEY. Others wait for these keys. Whoever has prepared it knows how it is to end; if nobody is left to do so, 'weensydb commit NAME' or 'weensydb abort NAME' ends it by hand."
+	return "Prints one line per held key, oldest transaction first: NAME AGE KEY. Other clients wait for these keys. The coordinator that prepared a transaction normally ends it; if the coordinator is lost, use 'weensydb commit NAME' or 'weensydb abort NAME'."
 }
 
 func (c *preparedCommand) Run(s *session.Session) error {
@@ -92,8 +112,41 @@ func (c *preparedCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	return conn.List(conn.Dialect.AppendListPrepared(nil), wire.ReplyHeld, func(r *wire.Reply) error {
-		_, err := fmt.Fprintln(s.Stdout, strings.TrimRight(fmt.Sprintf("%s %v %s", textio.Name(string(r.Data)), time.Duration(r.TTL)*time.Millisecond, textio.Name(string(r.Key))), " "))
+	out := c.Array(s.Stdout)
+	var entry *preparedEntry // the server lists the keys of a transaction consecutively
+	err = conn.List(conn.Dialect.AppendListPrepared(nil), wire.ReplyHeld, func(r *wire.Reply) (err error) {
+		if name := listing.NameOf(string(r.Data)); entry == nil || entry.Name.String() != name.String() {
+			if entry != nil {
+				err = out.Add(entry)
+			}
+			entry = &preparedEntry{Name: name, AgeMS: r.TTL, Keys: []listing.Key{}}
+		}
+		if len(r.Key) > 0 {
+			entry.Keys = append(entry.Keys, listing.KeyOf(string(r.Key)))
+		}
 		return err
 	})
+	if err == nil && entry != nil {
+		err = out.Add(entry)
+	}
+	return out.End(err)
+}
+
+// A preparedEntry is a prepared transaction. As text it has a line for each key.
+type preparedEntry struct {
+	listing.Name
+	AgeMS int64         `json:"age_ms"`
+	Keys  []listing.Key `json:"keys"`
+}
+
+func (e *preparedEntry) String() string {
+	head := fmt.Sprintf("%v %v", e.Name, time.Duration(e.AgeMS)*time.Millisecond)
+	if len(e.Keys) == 0 {
+		return head
+	}
+	lines := make([]string, len(e.Keys))
+	for i, key := range e.Keys {
+		lines[i] = head + " " + key.String()
+	}
+	return strings.Join(lines, "\n")
 }

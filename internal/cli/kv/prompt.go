@@ -25,9 +25,9 @@ type PromptCommand struct {
 
 // Help returns the detailed help text.
 func (*PromptCommand) Help() string {
-	return `Type 'help' for the commands, 'quit' or Ctrl-D to leave. Words are separated by blanks; quotes and backslashes work as in a shell, and \n, \r, \t stand for themselves in C.
+	return `Type 'help' for the commands, and 'quit' or Ctrl-D to exit. Quotes and backslashes work as in a shell; \n, \r and \t stand for a line feed, a carriage return and a tab. The prompt shows (txn) while a transaction is open.
 
-If standard input is no terminal, its lines are the commands; the exit code is then that of the first one that failed, and the others are run all the same. Lines that begin with # are skipped. A line over 64 MiB, or 20 invalid commands in a row, end the script.`
+If standard input is not a terminal, it is read as a script with one command per line. The script continues after a failed command, and the exit code is that of the first failure. Lines that begin with # are skipped. A line over 64 MiB, or 20 invalid commands in a row, end the script.`
 }
 
 // Run executes the command.
@@ -43,12 +43,12 @@ func (c *PromptCommand) Run(s *session.Session) error {
 type promptGrammar struct {
 	ClientCommands
 	transactionCommands
-	Help helpCommand `cmd:"" group:"The prompt:" help:"Show the commands, or how to use one."`
-	Quit quitCommand `cmd:"" aliases:"exit" group:"The prompt:" help:"Leave."`
+	Help helpCommand `cmd:"" group:"Prompt:" help:"List the commands, or describe one."`
+	Quit quitCommand `cmd:"" aliases:"exit" group:"Prompt:" help:"Exit the prompt."`
 }
 
 type helpCommand struct {
-	Command string `arg:"" optional:"" name:"COMMAND" help:"The command to explain."`
+	Command string `arg:"" optional:"" name:"COMMAND" help:"The command to describe."`
 }
 
 type quitCommand struct{}
@@ -159,21 +159,42 @@ func (p *prompt) readLines(in io.Reader) error {
 			return exit.Misused("line %d: stopped after %d invalid commands in a row", script.Number, exit.MaxTold)
 		}
 	}
-	for _, c := range p.session.Clients {
-		if c.Transaction && p.first == nil {
-			return exit.Refused("the transaction was not committed: nothing of it has happened")
-		}
-	}
 	if p.first == nil {
-		return nil
+		return p.uncommitted()
 	}
 	return &exit.Failure{Code: exit.Code(p.first)}
+}
+
+// uncommitted returns an error if leaving the prompt discards a transaction.
+func (p *prompt) uncommitted() error {
+	for _, c := range p.session.Clients {
+		if c.Transaction != nil {
+			return exit.Refused("the transaction was not committed: its changes were discarded")
+		}
+	}
+	return nil
+}
+
+// text returns the prompt string, which shows whether a transaction is open and whether
+// it can still commit.
+func (p *prompt) text() string {
+	text := "weensydb> "
+	for _, c := range p.session.Clients {
+		switch {
+		case c.Transaction == nil:
+		case c.Transaction.Failed || c.Broken:
+			return "weensydb(txn failed)> "
+		default:
+			text = "weensydb(txn)> "
+		}
+	}
+	return text
 }
 
 // converse takes commands from a person.
 func (p *prompt) converse() error {
 	shell := readline.NewShell()
-	shell.Prompt.Primary(func() string { return "weensydb> " })
+	shell.Prompt.Primary(p.text)
 	shell.Completer = func(line []rune, cursor int) readline.Completions {
 		return readline.CompleteValuesDescribed(p.complete(string(line[:cursor]))...)
 	}
@@ -183,17 +204,16 @@ func (p *prompt) converse() error {
 			shell.History.Add("file", history)
 		}
 	}
-	fmt.Fprintln(p.session.Stdout, "Type 'help' for the commands, 'quit' to leave.")
+	fmt.Fprintln(p.session.Stdout, "Type 'help' for the commands, 'quit' to exit.")
 	for {
 		line, err := shell.Readline()
 		switch {
 		case errors.Is(err, readline.ErrInterrupt):
 			continue
-		case errors.Is(err, io.EOF):
-			return nil
-		case err != nil:
+		case err != nil && !errors.Is(err, io.EOF):
 			return err
-		case p.do(line):
+		case err != nil || p.do(line):
+			p.session.Report(p.uncommitted())
 			return nil
 		}
 	}

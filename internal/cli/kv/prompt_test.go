@@ -65,7 +65,9 @@ func TestComplete(t *testing.T) {
 		{"help s", []string{"send", "set", "snapshot", "stats"}},
 		{"stats s", []string{"settings", "slabs", "sizes"}},
 		{"stats items ", nil},
-		{"get --", []string{"--server", "--timeout"}},
+		{"get --", []string{"--server", "--timeout", "--json"}},
+		{"add k v --t", []string{"--timeout", "--ttl"}},
+		{"t", []string{"touch", "ttl"}},
 		{"get k", nil},
 		{"bogus --", nil},
 	} {
@@ -95,8 +97,8 @@ func TestHint(t *testing.T) {
 		"s":              "set  send  stats  snapshot",
 		"set":            "set KEY [VALUE]: Store a value.",
 		"set k v":        "set KEY [VALUE]: Store a value.",
-		" exch a":        "exch KEY1 KEY2: Swap the values of two keys in one atomic step.",
-		"exit":           "quit: Leave.",
+		" exch a":        "exch KEY1 KEY2: Swap the values of two keys atomically.",
+		"exit":           "quit: Exit the prompt.",
 		"bogus":          "",
 		"bogus argument": "no such command: type 'help'",
 	} {
@@ -119,11 +121,11 @@ func TestCliLines(t *testing.T) {
 		{"bogus\nget missing\n", "", "unexpected argument bogus (type 'help')\nNOT_FOUND\n", exit.CodeUsage},
 		{"get k\nquit\nget k\n", "-\n", "", exit.CodeOK},
 		{"exit\nget k\n", "", "", exit.CodeOK},
-		{"set k\n", "", "set wants a value after the key; in quotes, if it has blanks\n", exit.CodeUsage},
-		{"get k\nget\n", "-\n", "expected \"<KEY>\" (type 'help')\n", exit.CodeUsage},
-		{"set k v\nset k\n", "STORED #1\n", "set wants a value after the key; in quotes, if it has blanks\n", exit.CodeUsage},
+		{"set k\n", "", "a value is required; put it in quotes if it contains spaces\n", exit.CodeUsage},
+		{"get k\nget\n", "-\n", "expected \"<KEY> ...\" (type 'help')\n", exit.CodeUsage},
+		{"set k v\nset k\n", "STORED #1\n", "a value is required; put it in quotes if it contains spaces\n", exit.CodeUsage},
 		{"set k -\n", "STORED #1\n", "", exit.CodeOK},
-		{"get 'k\n", "", "a quote is not closed\n", exit.CodeUsage},
+		{"get 'k\n", "", "unterminated quote\n", exit.CodeUsage},
 		{"keys --server " + memcache + "\n", "k\n", "", exit.CodeOK},
 	} {
 		o := clitest.Invoke(t, c.lines, "cli", "--server", weensy)

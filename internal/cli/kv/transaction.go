@@ -23,19 +23,17 @@ import (
 // instead.
 type TxnCommand struct {
 	session.Target
-	File    string  `arg:"" optional:"" name:"FILE" default:"-" help:"Commands, one a line; at most 64 MiB. '-' is standard input."`
-	Prepare *string `placeholder:"NAME" env:"-" help:"Make it durable under this name, but let it happen only with 'weensydb commit NAME'."`
+	File    string  `arg:"" optional:"" name:"FILE" default:"-" help:"A script with one command per line, at most 64 MiB; '-' is standard input."`
+	Prepare *string `placeholder:"NAME" env:"-" help:"Prepare the transaction under this name instead of committing it; 'weensydb commit NAME' applies it."`
 }
 
 // Help returns the detailed help text.
 func (*TxnCommand) Help() string {
-	return `The lines are those of the prompt: get, set, delete, exch, cas, incr, fence. Words are separated by blanks; quotes work as in a shell; lines that begin with # are skipped. Either all of them happen, at one instant, and their answers are printed, or none: then the answer says which one failed.
+	return `The script may use get, set, add, delete, exch, cas, incr, decr, touch, ttl and fence, written as at the prompt. Quoting works as in a shell, and lines that begin with # are skipped. Either all commands are applied atomically and their results are printed, or none is applied and the error names the line that failed.
 
   printf 'cas stock 5 4\nset order-17 paid\n' | weensydb txn
 
-incr needs the memcache listener (--server 127.0.0.1:11211), cas the other one.
-
-With --prepare it is one part of a transaction on several servers. Prepare all parts first; others wait for their keys meanwhile. If all succeed, commit all, otherwise abort all:
+With --prepare, the script is one part of a two-phase commit across servers. Prepare every part first; other clients wait for the keys involved. If all parts are prepared, commit them all; otherwise abort them all:
 
   weensydb txn --server A --prepare t7 from && weensydb txn --server B --prepare t7 to
   weensydb commit t7 --server A; weensydb commit t7 --server B`
@@ -44,7 +42,7 @@ With --prepare it is one part of a transaction on several servers. Prepare all p
 // Run executes the command.
 func (c *TxnCommand) Run(s *session.Session) error {
 	if c.Prepare != nil && c.name() == "" {
-		return exit.Misused("nothing has happened: the name after --prepare is empty")
+		return exit.Misused("nothing was changed: the name after --prepare is empty")
 	}
 	if c.File == "" {
 		return exit.Misused("the file name is empty; write - for standard input")
@@ -56,7 +54,7 @@ func (c *TxnCommand) Run(s *session.Session) error {
 	defer script.Close()
 	lines, err := textio.ReadText(script.Reader, maxCommandText)
 	if err != nil {
-		return exit.Misused("nothing has happened: %s: %w", c.File, err)
+		return exit.Misused("nothing was changed: %s: %w", c.File, err)
 	}
 	if hasCRLineEnds(lines) {
 		lines = strings.ReplaceAll(lines, "\r", "\n")
@@ -93,22 +91,24 @@ func (c *TxnCommand) try(s *session.Session, conn *remote.Client, script string)
 		return false, err
 	}
 	within := *s
-	within.Prompt, within.Server, within.Queues = true, c.Server, true // its values are in the lines
+	within.Prompt, within.Server, within.Queues = true, conn.Addr, true // its values are in the lines
 	n := 0
-	var queued []string // where, and what
+	var queued []string // the script line of each request
 	for line := range strings.Lines(script) {
 		n++
 		if line = commandOf(line); line == "" {
 			continue
 		}
-		queued = append(queued, fmt.Sprintf("line %d: %s", n, textio.Excerpt(line, exit.MaxExcerpt)))
 		k := grammar.NewParser(new(queuedCommands), &within, "The commands of a transaction.", kong.Vars{"timeout": c.Timeout.String()})
 		err := execute(&within, k, line, "")
 		if err == nil {
-			err = exit.Misused("it asks for help")
+			err = exit.Misused("--help is not allowed in a transaction")
 		}
 		if !errors.Is(err, remote.ErrQueued) {
-			return false, &exit.Failure{Code: exit.Code(err), Err: fmt.Errorf("nothing has happened: line %d: %w", n, err)}
+			return false, &exit.Failure{Code: exit.Code(err), Err: fmt.Errorf("nothing was changed: line %d: %w", n, err)}
+		}
+		for len(queued) < conn.Transaction.Len() { // get queues a request for each key
+			queued = append(queued, fmt.Sprintf("line %d: %s", n, textio.Excerpt(line, exit.MaxExcerpt)))
 		}
 	}
 	failed, err := finish(conn, c.name(), s.Stdout)
@@ -126,15 +126,15 @@ type queuedCommands struct {
 
 // conditionCommands make sense in a transaction only.
 type conditionCommands struct {
-	Fence coordinate.FenceCommand `cmd:"" group:"Transactions:" help:"Let nothing happen unless a lock is held."`
+	Fence coordinate.FenceCommand `cmd:"" group:"Transactions:" help:"Abort the transaction unless a lock is held with a given fencing token."`
 }
 
 // transactionCommands are those that only a prompt has: a transaction belongs to its
 // connection.
 type transactionCommands struct {
 	conditionCommands
-	Begin   beginCommand   `cmd:"" group:"Transactions:" help:"Queue the commands that follow."`
-	Prepare prepareCommand `cmd:"" group:"Transactions:" help:"Make what is queued durable, but let it happen only with 'commit NAME'."`
+	Begin   beginCommand   `cmd:"" group:"Transactions:" help:"Start a transaction: queue the following commands until commit or abort."`
+	Prepare prepareCommand `cmd:"" group:"Transactions:" help:"Prepare the open transaction for two-phase commit; 'commit NAME' applies it."`
 }
 
 type beginCommand struct{ session.Target }
@@ -147,35 +147,8 @@ func (c *beginCommand) Run(s *session.Session) error {
 	return s.Say("OK", conn.Begin())
 }
 
-// finish commits the transaction, or prepares it if there is a name, and prints its answers. If
-// one of its requests failed, it returns which, counted from 1.
+// finish commits the transaction, or prepares it if there is a name, and prints the
+// results. If a request failed, it returns its number, counted from 1.
 func finish(c *remote.Client, name string, out io.Writer) (failed int, err error) {
-	c.Transaction = false
-	request := c.Dialect.AppendCommit(nil)
-	if name != "" {
-		request = c.Dialect.AppendPrepare(nil, name)
-	}
-	r, err := c.RoundTrip(request)
-	found := false // a value, whose END is to come
-	for ; err == nil; r, err = c.Receive() {
-		text := r.Line
-		switch r.Kind {
-		case wire.ReplyAborted:
-			return int(r.Number), exit.Refused("%s", r.Line)
-		case wire.ReplyError, wire.ReplyClientError, wire.ReplyServerError: // there was no transaction, or nobody knows
-			return 0, exit.Refused("%s", r.Line)
-		case wire.ReplyValue:
-			text, found = r.Data, true
-		case wire.ReplyEnd:
-			if found {
-				found = false
-				continue
-			}
-			text = []byte("NOT_FOUND")
-		}
-		if err := session.PrintValue(out, text, true); err != nil || r.Kind == wire.ReplyCommitted || r.Kind == wire.ReplyPrepared {
-			return 0, err
-		}
-	}
-	return 0, err
+	return c.Finish(name, func(result []byte) error { return session.PrintValue(out, result, true) })
 }

@@ -19,17 +19,19 @@ func TestTxn(t *testing.T) {
 		code                 int
 		stdout, stderr       string
 	}{
-		{"writes and reads", weensy, "# the stock\nset stock 5\n\n  set \"a name\" x\n", 2, "", `nothing has happened: line 4: key "a name"`},
+		{"writes and reads", weensy, "# the stock\nset stock 5\n\n  set \"a name\" x\n", 2, "", `nothing was changed: line 4: key "a name"`},
 		{"nothing was done", weensy, "get stock", 0, "NOT_FOUND\nCOMMITTED #", ""},
 		{"all", weensy, "set stock 5\nget stock\ncas stock 5 4\nget stock\n", 0, "STORED #1\n5\nSTORED #1\n4\nCOMMITTED #", ""},
 		{"none", weensy, "set stock 9\ncas stock 5 4\nset other 1", 1, "", "ABORTED 2 EXISTS (line 2: cas stock 5 4)"},
-		{"what is no command", weensy, "set stock 9\nsat stock 8", 2, "", "nothing has happened: line 2: "},
-		{"what is not for items", weensy, "set stock 9\nkeys", 2, "", "nothing has happened: line 2: unexpected argument keys"},
-		{"a number, on weensy", weensy, "incr stock", 2, "", "incr needs the memcache listener"},
+		{"what is no command", weensy, "set stock 9\nsat stock 8", 2, "", "nothing was changed: line 2: "},
+		{"what is not for items", weensy, "set stock 9\nkeys", 2, "", "nothing was changed: line 2: unexpected argument keys"},
+		{"a number, on weensy", weensy, "incr stock 0", 0, "4\nCOMMITTED #", ""},
 		{"a number", memcache, "incr stock 3\nexch stock stock", 0, "7\nEXCHANGED\nCOMMITTED #", ""},
-		{"a value, on memcache", memcache, "cas stock 7 8", 2, "", "cas needs the weensy listener"},
-		{"another server", weensy, "set stock 9 --server " + memcache, 2, "", "nothing has happened: line 1: --server"},
+		{"a value, on memcache", memcache, "cas stock 7 7", 0, "STORED\nCOMMITTED #", ""},
+		{"another server", weensy, "set stock 9 --server " + memcache, 2, "", "nothing was changed: line 1: --server"},
 		{"nothing was done there, either", memcache, "get stock", 0, "7\nCOMMITTED #", ""},
+		{"the line after a get of several keys", weensy, "get a b c\nadd stock 1", 1, "", "ABORTED 4 NOT_STORED (line 2: add stock 1)"},
+		{"CR after a get", weensy, "get stock\rget stock", 0, "7\n7\nCOMMITTED #", ""},
 		{"nothing at all", weensy, "", 0, "COMMITTED #", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -94,6 +96,12 @@ func TestPromptTransaction(t *testing.T) {
 	stderr.Reset()
 	if p.do("set a 2"); !strings.Contains(stderr.String(), "and the transaction with it") {
 		t.Errorf("after the connection was lost: %q", stderr.String())
+	}
+	stdout.Reset()
+	p.do("set a 3") // belongs to the lost transaction too
+	p.do("commit")
+	if p.do("get a"); stdout.String() != "1\n" || strings.Count(stderr.String(), "and the transaction with it") != 3 {
+		t.Errorf("the rest of a lost transaction: %q, %q", stdout.String(), stderr.String())
 	}
 }
 

@@ -23,8 +23,8 @@ const (
 var (
 	errManyWords = fmt.Errorf("more than %d words: put a value with spaces in quotes", maxWords)
 	errLongWord  = fmt.Errorf("a word that is not a value has more than %d bytes", maxWord)
-	errQuote     = errors.New("a quote is not closed")
-	errEscape    = errors.New(`a backslash stands before one of n r t " \ or a blank`)
+	errQuote     = errors.New("unterminated quote")
+	errEscape    = errors.New(`a backslash must be followed by n, r, t, a quote, a backslash or a space`)
 )
 
 // commandOf returns the command in a line of a script, or "" for a blank line or a
@@ -47,14 +47,15 @@ func hasCRLineEnds(script string) bool {
 	if err != nil || len(words) == 0 || checkWords(words) != nil {
 		return true
 	}
-	_, _, err = grammar.Parse(grammar.NewParser(new(promptGrammar), &session.Session{Stdout: io.Discard, Stderr: io.Discard}, ""), words)
-	return err != nil
+	var parsed promptGrammar
+	_, _, err = grammar.Parse(grammar.NewParser(&parsed, &session.Session{Stdout: io.Discard, Stderr: io.Discard}, ""), words)
+	return err != nil || len(parsed.Get.Keys) > 1 // get would take the following lines for keys
 }
 
 // checkWords keeps long words from kong, which would spend seconds looking for a
 // similar command or flag.
 func checkWords(words []string) error {
-	takesValue := slices.Contains([]string{"set", "cas", "send"}, words[0])
+	takesValue := slices.Contains([]string{"set", "add", "cas", "send"}, words[0])
 	for i, word := range words {
 		if len(word) > maxWord && (!takesValue || grammar.IsFlag(word) && !slices.Contains(words[:i], "--")) {
 			return errLongWord

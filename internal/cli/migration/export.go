@@ -18,15 +18,15 @@ import (
 // ExportCommand writes all items of a server as JSON lines.
 type ExportCommand struct {
 	session.Target
-	File  string `arg:"" optional:"" name:"FILE" help:"Where the lines go. If it is missing or '-': standard output."`
+	File  string `arg:"" optional:"" name:"FILE" help:"The output file. If omitted or '-', standard output."`
 	Force bool   `env:"-" help:"Replace FILE if it exists."`
 }
 
 // Help returns the detailed help text.
 func (*ExportCommand) Help() string {
-	return `A line of JSON for each item, in no order: what the server held at one instant. Keys and values that are no text are in key_base64 and value_base64. Items that had just expired may be among them; import leaves them out. Locks, messages and prepared transactions are not exported: a backup has them.
+	return `Writes a consistent snapshot of all items, one JSON object per line, in no particular order. Keys and values that are not text appear as key_base64 and value_base64. Recently expired items may be included; import skips them. Locks, messages and prepared transactions are not exported; a backup includes them.
 
-A cache (--cache) cannot be exported; weensydb import --from-memcached reads one.`
+A cache (--cache) cannot be exported. To copy one, use weensydb import --from-memcached.`
 }
 
 // Run executes the command.
@@ -46,7 +46,7 @@ func (c *ExportCommand) Run(s *session.Session) error {
 		}
 	}
 	if err == nil && b.Image.FlushDue != store.Never {
-		fmt.Fprintf(s.Stderr, "weensydb: a flush_all is due at %s, which no line tells\n", migrate.TimeText(b.Image.FlushDue))
+		fmt.Fprintf(s.Stderr, "weensydb: warning: a flush_all is scheduled for %s; the export does not record it\n", migrate.TimeText(b.Image.FlushDue))
 	}
 	return exit.Ended(err)
 }

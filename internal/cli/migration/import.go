@@ -17,19 +17,19 @@ import (
 // ImportCommand stores the items of an export, or of a running memcached, in a server.
 type ImportCommand struct {
 	session.Target
-	File          string `arg:"" optional:"" name:"FILE" help:"What weensydb export has written. If it is missing or '-': standard input."`
-	FromMemcached string `env:"-" placeholder:"ADDR" help:"Move the items of a running memcached, or of a cache, instead: host:port or unix:/path."`
+	File          string `arg:"" optional:"" name:"FILE" help:"A file written by weensydb export. If omitted or '-', standard input."`
+	FromMemcached string `env:"-" placeholder:"ADDR" help:"Copy the items of a running memcached or WeensyDB cache instead: host:port or unix:/path."`
 }
 
 // Help returns the detailed help text.
 func (*ImportCommand) Help() string {
-	return `Items are set in a running server, on its memcache listener. What is there under another key stays. An import that was interrupted can be started again: it sets the same items again.
+	return `Stores items in a running server. Items with the same key are overwritten, and other items are unchanged. An interrupted import can safely be run again.
 
-Kept: key, value, client flags, expiry to the second, CAS token, and the marks stale and won. New: the item's ID and its last access. A line is an object with key (or key_base64) and value (or value_base64); flags, expiry, cas, stale and won may be missing.
+Keys, values, client flags, expiry (to the second), CAS tokens, and the stale and won marks are preserved. Item IDs and last access times are not. Each line is a JSON object with key (or key_base64) and value (or value_base64); flags, expiry, cas, stale and won are optional.
 
-From a memcached: keys, values, client flags and remaining times; its other clients go on meanwhile, and what they change may be moved as it was before or as it is after. It must allow lru_crawler metadump. The clocks of this machine and of the server should agree.
+--from-memcached copies keys, values, client flags and remaining TTLs. The source stays online, so an item that changes during the import may be copied in either state. The source must allow lru_crawler metadump. The clocks of this machine and the target server should agree.
 
-Temporary errors of either server are retried. A line may have 8 MiB, or six times the server's item limit if that is more. What cannot be imported is told with the number of its line, and counted; the exit code is then 1.`
+Transient errors from either server are retried. The limit for a line is 8 MiB or six times the server's item size limit, whichever is larger. Items that cannot be imported are reported with their line numbers and counted, and the exit code is 1.`
 }
 
 // Run executes the command.
@@ -46,7 +46,7 @@ func (c *ImportCommand) Run(s *session.Session) error {
 		return err
 	}
 	if c.FromMemcached == conn.Addr {
-		return exit.Misused("--from-memcached %s is the server that the items would go to; give another --server", c.FromMemcached)
+		return exit.Misused("--from-memcached %s is also the target server; name a different target with --server", c.FromMemcached)
 	}
 	evictedBefore := migrate.Evictions(conn)
 	t := &migrate.Tally{Out: s.Stderr}

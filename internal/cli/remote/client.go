@@ -29,11 +29,14 @@ const (
 // Client is a connection to a server of either dialect, with one request in flight at a
 // time.
 type Client struct {
-	Addr    string
-	Conn    net.Conn
-	Dialect wire.Dialect
-	Version string // of a memcache listener's server
-	Timeout time.Duration
+	Addr     string
+	Conn     net.Conn
+	Listener wire.Dialect // the protocol in which the connection started
+	Dialect  wire.Dialect // the current protocol
+	Version  string       // of the server; at a dialect listener, empty until the first Switch
+	Timeout  time.Duration
+
+	probed, switches bool // whether the server has been asked to switch protocols, and can
 
 	in     []byte // received; consumed up to start
 	start  int
@@ -42,7 +45,7 @@ type Client struct {
 	Broken bool
 	Heard  time.Time // when the server said something last
 
-	Transaction bool // requests are queued
+	Transaction *Transaction // if not nil, requests are queued
 }
 
 // Dial connects to addr and detects the server's dialect.
@@ -55,15 +58,28 @@ func Dial(addr string, timeout time.Duration) (*Client, error) {
 	}
 	conn, err := net.DialTimeout(network, at, timeout)
 	if err != nil {
-		return nil, exit.Unreachable("no server at %s: start one with 'weensydb serve' or give its address with --server (%w)", addr, Cause(err))
+		return nil, exit.Unreachable("%w", &DialError{addr, Cause(err)})
 	}
 	c := &Client{Addr: addr, Conn: conn, Timeout: timeout}
 	if err := c.detect(); err != nil {
 		conn.Close()
 		return nil, err
 	}
+	c.Listener = c.Dialect
 	return c, nil
 }
+
+// DialError is the error of a Dial that could not connect.
+type DialError struct {
+	Addr string
+	Err  error
+}
+
+func (e *DialError) Error() string {
+	return fmt.Sprintf("no server at %s: start one with 'weensydb serve' or give its address with --server (%v)", e.Addr, e.Err)
+}
+
+func (e *DialError) Unwrap() error { return e.Err }
 
 // Cause returns the innermost error of a network operation, without the addresses.
 func Cause(err error) error {
@@ -86,7 +102,7 @@ func (c *Client) detect() error {
 	r, err := c.Receive()
 	switch {
 	case errors.Is(err, wire.ErrReply):
-		return exit.Unreachable("%s is no WeensyDB or memcached server: it answers in some other protocol", c.Addr)
+		return exit.Unreachable("%s is not a WeensyDB or memcached server: it replied in some other protocol", c.Addr)
 	case err != nil:
 		return err
 	case r.Kind == wire.ReplyVersion:
@@ -94,7 +110,7 @@ func (c *Client) detect() error {
 	case r.Kind == wire.ReplyError && len(r.Rest) == 0:
 		c.Dialect = wire.Weensy
 	default:
-		return exit.Refused("%s says: %w", c.Addr, ReplyError(r.Line))
+		return exit.Refused("%s rejected the connection: %w", c.Addr, ReplyError(r.Line))
 	}
 	return nil
 }
@@ -112,7 +128,7 @@ func (c *Client) RefuseWaits() error {
 
 // IsWeensyDB reports whether the server is WeensyDB rather than memcached.
 func (c *Client) IsWeensyDB() bool {
-	return c.Dialect == wire.Weensy || strings.Contains(c.Version, "weensydb")
+	return c.Listener == wire.Weensy || strings.Contains(c.Version, "weensydb")
 }
 
 // Alive reports whether the server has kept the connection open. No data is expected
@@ -140,11 +156,26 @@ func (c *Client) Close() { c.Conn.Close() }
 
 // RoundTrip sends a request and waits for its first reply.
 func (c *Client) RoundTrip(request []byte) (*wire.Reply, error) {
-	c.Conn.SetWriteDeadline(time.Now().Add(c.Timeout))
-	if _, err := c.Conn.Write(request); err != nil {
-		return nil, c.lost(err)
+	if err := c.send(request); err != nil {
+		return nil, err
 	}
 	return c.Receive()
+}
+
+func (c *Client) send(request []byte) error {
+	c.Conn.SetWriteDeadline(time.Now().Add(c.Timeout))
+	if _, err := c.Conn.Write(request); err != nil {
+		return c.lost(err)
+	}
+	return nil
+}
+
+// exchange sends a request that is never queued. Its reply must be one of the kinds.
+func (c *Client) exchange(request []byte, kinds ...wire.ReplyKind) (*wire.Reply, error) {
+	if err := c.send(request); err != nil {
+		return nil, err
+	}
+	return c.next(kinds...)
 }
 
 // Ask sends a request and returns its first reply, or an error with the server's text if
@@ -159,13 +190,15 @@ func (c *Client) Ask(request []byte, kinds ...wire.ReplyKind) (*wire.Reply, erro
 	if err != nil {
 		return nil, err
 	}
-	if c.Transaction {
-		if _, err := want(r, wire.ReplyQueued); err != nil {
-			return nil, err
+	if t := c.Transaction; t != nil {
+		if r.Kind != wire.ReplyQueued {
+			t.Failed = true
+			return nil, c.rejected(r)
 		}
+		t.queued = append(t.queued, queuedRequest{dialect: c.Dialect})
 		return nil, ErrQueued
 	}
-	return want(r, kinds...)
+	return c.want(r, kinds...)
 }
 
 // HeldPause is the delay before Ask retries. Most transactions end within it.
@@ -177,14 +210,22 @@ func (c *Client) next(kinds ...wire.ReplyKind) (*wire.Reply, error) {
 	if err != nil {
 		return nil, err
 	}
-	return want(r, kinds...)
+	return c.want(r, kinds...)
 }
 
-func want(r *wire.Reply, kinds ...wire.ReplyKind) (*wire.Reply, error) {
+func (c *Client) want(r *wire.Reply, kinds ...wire.ReplyKind) (*wire.Reply, error) {
 	if !slices.Contains(kinds, r.Kind) {
-		return nil, exit.Refused("%w", ReplyError(r.Line))
+		return nil, c.rejected(r)
 	}
 	return r, nil
+}
+
+// rejected returns the error for a reply that is not a success.
+func (c *Client) rejected(r *wire.Reply) error {
+	if string(r.Line) == wire.ErrUnknown && !c.IsWeensyDB() {
+		return exit.Refused("%w: %s is memcached %s, which does not support this request", ReplyError(r.Line), c.Addr, c.Version)
+	}
+	return exit.Refused("%w", ReplyError(r.Line))
 }
 
 // Receive waits for the next reply, which is valid until the next call.
@@ -230,10 +271,10 @@ func (c *Client) lost(err error) error {
 	case errors.Is(err, io.EOF):
 		err = errors.New("it closed the connection")
 	}
-	if c.Transaction {
+	if c.Transaction != nil {
 		return exit.Unreachable("%s: no reply, and the transaction is lost: %w", c.Addr, Cause(err))
 	}
-	return exit.Unreachable("%s: no reply; if a change was asked for, it may or may not have been made: %w", c.Addr, Cause(err))
+	return exit.Unreachable("%s: no reply; a requested change may or may not have been applied: %w", c.Addr, Cause(err))
 }
 
 // CloseOnInterrupt closes the connection on SIGINT or SIGTERM until stop is called, so
@@ -279,11 +320,8 @@ type ReplyError string
 
 func (e ReplyError) Error() string { return string(e) }
 
-// Default addresses of the two listeners.
-const (
+// Default addresses of the two listeners. Tests replace them with servers of their own.
+var (
 	DefaultWeensy   = "127.0.0.1:6162"
 	DefaultMemcache = "127.0.0.1:11211"
 )
-
-// ErrQueued is the result of a request that was queued in a transaction.
-var ErrQueued = errors.New("QUEUED")

@@ -2,9 +2,11 @@ package remote
 
 import (
 	"bytes"
+	"fmt"
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"weensydb/internal/cli/exit"
 	"weensydb/wire"
@@ -22,6 +24,21 @@ func (c *Client) CheckKeys(keys ...string) error {
 	}
 	return nil
 }
+
+// requireFor is Require for a request about a key, which must be valid both at the
+// listener and in d.
+func (c *Client) requireFor(d wire.Dialect, what, key string) error {
+	if err := c.CheckKeys(key); err != nil {
+		return err
+	}
+	if err := c.Require(d, what); err != nil {
+		return err
+	}
+	return c.CheckKeys(key)
+}
+
+// NotFound is printed for a missing key.
+const NotFound = "NOT_FOUND"
 
 // value gets an item; nil says that there is none. It asks for a CAS token if
 // the dialect has them.
@@ -50,9 +67,24 @@ func (c *Client) Get(key string) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case item == nil:
-		return nil, exit.Refused("NOT_FOUND")
+		return nil, exit.Refused(NotFound)
 	}
 	return item.Data, nil
+}
+
+// Lookup passes the value of a valid key to show; in a transaction, at commit.
+func (c *Client) Lookup(key string, show func(value []byte, found bool) error) error {
+	item, err := c.value(key)
+	switch {
+	case err == ErrQueued:
+		c.Transaction.onCommit(func(r *wire.Reply) error { return show(r.Data, r.Kind == wire.ReplyValue) })
+		return err
+	case err != nil:
+		return err
+	case item == nil:
+		return show(nil, false)
+	}
+	return show(item.Data, true)
 }
 
 // Line sends a request and returns its reply line, which must be of the given kind.
@@ -64,12 +96,29 @@ func (c *Client) Line(request []byte, kind wire.ReplyKind) (string, error) {
 	return string(r.Line), nil
 }
 
-// Set stores a value and returns the reply line.
-func (c *Client) Set(key string, value []byte) (string, error) {
+// Set stores a value and returns the reply line. A ttl of 0 means no expiry.
+func (c *Client) Set(key string, value []byte, ttl time.Duration) (string, error) {
+	if ttl != 0 {
+		return c.store("set", "set --ttl", key, value, ttl)
+	}
 	if err := c.CheckKeys(key); err != nil {
 		return "", err
 	}
 	return c.Line(c.Dialect.AppendSet(nil, key, value), wire.ReplyStored)
+}
+
+// Add is Set for a key that must not exist yet.
+func (c *Client) Add(key string, value []byte, ttl time.Duration) (string, error) {
+	return c.store("add", "add", key, value, ttl)
+}
+
+// store sends a storage request of memcached's classic protocol.
+func (c *Client) store(verb, what, key string, value []byte, ttl time.Duration) (string, error) {
+	exptime, err := c.expiring(what, key, ttl)
+	if err != nil {
+		return "", err
+	}
+	return c.Line(fmt.Appendf(nil, "%s %s 0 %d %d\r\n%s\r\n", verb, key, exptime, len(value), value), wire.ReplyStored)
 }
 
 // Delete deletes a key and returns the reply line.
@@ -90,23 +139,23 @@ func (c *Client) Exchange(key1, key2 string) (string, error) {
 
 // CompareSet stores value if the key holds old. The memcache dialect compares CAS
 // tokens, so there the client compares the value and the token detects a concurrent
-// change.
+// change. A transaction cannot read before it commits, so it always uses the dialect.
 func (c *Client) CompareSet(key string, old, value []byte) (string, error) {
 	if err := c.CheckKeys(key); err != nil {
 		return "", err
 	}
-	if c.Dialect == wire.Weensy {
+	if c.Dialect == wire.Weensy || c.Transaction != nil {
+		if err := c.requireFor(wire.Weensy, "in a transaction, cas", key); err != nil {
+			return "", err
+		}
 		return c.Line(c.Dialect.AppendCompareSet(nil, key, old, value), wire.ReplyStored)
-	}
-	if c.Transaction {
-		return "", exit.Misused("in a transaction, cas needs the weensy listener, such as --server %s", DefaultWeensy)
 	}
 	item, err := c.value(key)
 	switch {
 	case err != nil:
 		return "", err
 	case item == nil:
-		return "", exit.Refused("NOT_FOUND")
+		return "", exit.Refused(NotFound)
 	case !bytes.Equal(item.Data, old):
 		return "", exit.Refused("EXISTS")
 	}
@@ -118,13 +167,28 @@ func (c *Client) Incr(key string, delta uint64) (uint64, error) {
 	if err := c.CheckKeys(key); err != nil {
 		return 0, err
 	}
+	switched, err := c.Switch(wire.Memcache)
 	switch {
-	case c.Dialect == wire.Weensy && c.Transaction:
-		return 0, exit.Misused("in a transaction, incr needs the memcache listener, such as --server %s", DefaultMemcache)
-	case c.Dialect == wire.Weensy:
-		return c.incrByCompareSet(key, delta)
+	case err != nil:
+		return 0, err
+	case switched:
+		return c.number(c.Dialect.AppendIncr(nil, key, delta))
+	case c.Transaction != nil:
+		return 0, c.Require(wire.Memcache, "in a transaction, incr")
 	}
-	r, err := c.Ask(c.Dialect.AppendIncr(nil, key, delta), wire.ReplyNumber)
+	return c.incrByCompareSet(key, delta)
+}
+
+// Decr subtracts delta from the number at key, stopping at 0, and returns the result.
+func (c *Client) Decr(key string, delta uint64) (uint64, error) {
+	if err := c.requireFor(wire.Memcache, "decr", key); err != nil {
+		return 0, err
+	}
+	return c.number(c.Dialect.AppendDecr(nil, key, delta))
+}
+
+func (c *Client) number(request []byte) (uint64, error) {
+	r, err := c.Ask(request, wire.ReplyNumber)
 	if err != nil {
 		return 0, err
 	}
@@ -135,8 +199,8 @@ func (c *Client) Incr(key string, delta uint64) (uint64, error) {
 // else's change succeeded.
 const incrAttempts = 1000
 
-// incrByCompareSet is incr on Weensy, which has none: it reads the number and
-// replaces it if nobody else has meanwhile.
+// incrByCompareSet emulates incr on a dialect listener that cannot switch protocols.
+// The item loses its expiry and client flags.
 func (c *Client) incrByCompareSet(key string, delta uint64) (uint64, error) {
 	for range incrAttempts {
 		item, err := c.value(key)
@@ -144,7 +208,7 @@ func (c *Client) incrByCompareSet(key string, delta uint64) (uint64, error) {
 			return 0, err
 		}
 		if item == nil {
-			return 0, exit.Refused("NOT_FOUND")
+			return 0, exit.Refused(NotFound)
 		}
 		sum, text, ok := incremented(item.Data, delta)
 		if !ok {
@@ -158,7 +222,7 @@ func (c *Client) incrByCompareSet(key string, delta uint64) (uint64, error) {
 			return sum, nil
 		}
 	}
-	return 0, exit.Refused("%s was changed by others during all of %d attempts", key, incrAttempts)
+	return 0, exit.Refused("key %s was changed concurrently in each of %d attempts", key, incrAttempts)
 }
 
 // incremented adds as memcached's incr does: it wraps at 2^64, and a sum with
@@ -211,13 +275,4 @@ func (c *Client) List(request []byte, kind wire.ReplyKind, each func(*wire.Reply
 func DumpedKey(line []byte) (string, error) {
 	field, _, _ := bytes.Cut(line, []byte(" "))
 	return url.PathUnescape(strings.TrimPrefix(string(field), "key="))
-}
-
-// Begin starts a transaction. Later requests return ErrQueued.
-func (c *Client) Begin() error {
-	if _, err := c.Line(c.Dialect.AppendBegin(nil), wire.ReplyOK); err != nil {
-		return err
-	}
-	c.Transaction = true
-	return nil
 }

@@ -3,7 +3,6 @@
 package session
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -17,7 +16,6 @@ import (
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/supervise"
 	"weensydb/internal/textio"
-	"weensydb/wire"
 )
 
 // DefaultTimeout is the default of --timeout.
@@ -39,6 +37,7 @@ type Session struct {
 	ChildStatus supervise.Status // of its last run
 
 	Clients map[string]*remote.Client // the open connections, by address
+	routes  map[route]string          // the default addresses that have been chosen
 }
 
 // New returns a session with no open connections.
@@ -47,46 +46,8 @@ func New(stdin io.Reader, stdout, stderr io.Writer) *Session {
 		Stdin: stdin, Stdout: stdout, Stderr: stderr,
 		Newline: IsTerminal(stdout),
 		Clients: map[string]*remote.Client{},
+		routes:  map[route]string{},
 	}
-}
-
-// Target holds the flags that select a server. Commands embed it.
-type Target struct {
-	Server  string        `placeholder:"ADDR" help:"Address of the server: host:port or unix:/path. Default: ${listener}."`
-	Timeout time.Duration `placeholder:"D" default:"${timeout}" help:"How long to wait for the server."`
-}
-
-// Connect returns a connection to the command's server, or to otherwise if none is
-// named. A connection that has closed since the last command is replaced.
-func (s *Session) Connect(t Target, otherwise string) (*remote.Client, error) {
-	if err := Above0("--timeout", t.Timeout); err != nil {
-		return nil, err
-	}
-	if s.Queues && t.Server != "" {
-		return nil, exit.Misused("--server %s: a transaction has one server; name it before the script", t.Server)
-	}
-	addr := cmp.Or(t.Server, s.Server, otherwise)
-	if c := s.Clients[addr]; c != nil {
-		if c.Alive() {
-			c.Timeout = t.Timeout
-			return c, nil
-		}
-		c.Close()
-		delete(s.Clients, addr)
-		if c.Transaction {
-			return nil, exit.Unreachable("the connection to %s was lost, and the transaction with it: nothing has happened", addr)
-		}
-		fmt.Fprintf(s.Stderr, "The connection to %s was lost; connecting again.\n", textio.Line(addr))
-	}
-	c, err := remote.Dial(addr, t.Timeout)
-	if err == nil {
-		err = c.RefuseWaits()
-	}
-	if err != nil {
-		return nil, err
-	}
-	s.Clients[addr] = c
-	return c, nil
 }
 
 // Above0 returns a usage error unless the flag's duration is positive.
@@ -142,7 +103,7 @@ func (s *Session) Value(arg *string) ([]byte, error) {
 		return []byte(*arg), nil
 	}
 	if s.Prompt {
-		return nil, exit.Misused("set wants a value after the key; in quotes, if it has blanks")
+		return nil, exit.Misused("a value is required; put it in quotes if it contains spaces")
 	}
 	value, err := textio.ReadBytes(s.Stdin, remote.MaxItemSize)
 	if errors.Is(err, textio.LimitError(remote.MaxItemSize)) {
@@ -157,16 +118,4 @@ func (s *Session) Say(line string, err error) error {
 		_, err = fmt.Fprintln(s.Stdout, textio.Lines(line))
 	}
 	return err
-}
-
-// What only a memcache listener answers: lists of keys and statistics.
-
-// ConnectMemcache is Connect for a command that needs the memcache listener.
-func (s *Session) ConnectMemcache(t Target, command string) (*remote.Client, error) {
-	c, err := s.Connect(t, remote.DefaultMemcache)
-	if err == nil && c.Dialect != wire.Memcache {
-		err = exit.Misused("%s: %s speaks the WeensyDB dialect; give the address of the memcache listener, such as --server %s",
-			command, c.Addr, remote.DefaultMemcache)
-	}
-	return c, err
 }

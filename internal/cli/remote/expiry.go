@@ -1,0 +1,87 @@
+package remote
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/wire"
+)
+
+// maxRelative is the longest TTL that memcached's protocol reads as seconds from now.
+// A larger number is a 32-bit Unix time.
+const maxRelative = 30 * 24 * time.Hour
+
+// Exptime converts a TTL to the protocol's expiry time, rounding up to a second. A TTL
+// of 0 means no expiry.
+func Exptime(ttl time.Duration, now time.Time) (int64, error) {
+	switch {
+	case ttl < 0:
+		return 0, errors.New("a TTL must not be negative")
+	case ttl <= maxRelative:
+		return int64((ttl + time.Second - 1) / time.Second), nil
+	}
+	at := now.Add(ttl).Add(time.Second - 1).Unix()
+	if at > math.MaxInt32 {
+		return 0, errors.New("the TTL ends after 2038-01-19, the latest expiry that the protocol supports")
+	}
+	return at, nil
+}
+
+// expiring prepares a request that sets a TTL, and returns its expiry time.
+func (c *Client) expiring(what, key string, ttl time.Duration) (int64, error) {
+	exptime, err := Exptime(ttl, time.Now())
+	if err != nil {
+		return 0, exit.Misused("%w", err)
+	}
+	return exptime, c.requireFor(wire.Memcache, what, key)
+}
+
+// Touch sets a new TTL and returns the reply line.
+func (c *Client) Touch(key string, ttl time.Duration) (string, error) {
+	exptime, err := c.expiring("touch", key, ttl)
+	if err != nil {
+		return "", err
+	}
+	return c.Line(c.Dialect.AppendTouch(nil, key, exptime), wire.ReplyTouched)
+}
+
+// NoExpiry is the remaining time of an item that does not expire.
+const NoExpiry = -1
+
+// TTL passes the remaining seconds of a key to show; in a transaction, at commit.
+func (c *Client) TTL(key string, show func(seconds int64, found bool) error) error {
+	if err := c.requireFor(wire.Memcache, "ttl", key); err != nil {
+		return err
+	}
+	// me is preferred, because mg takes the right to refresh a stale item from the
+	// application. memcached 1.6.18 reports the time in me with the wrong sign.
+	request := "me " + key + "\r\n"
+	if !c.IsWeensyDB() {
+		request = "mg " + key + " t u\r\n"
+	}
+	handle := func(r *wire.Reply) error {
+		if r.Kind != wire.ReplyMetaDebug {
+			return show(r.TTL, r.Kind == wire.ReplyMetaHeader)
+		}
+		_, fields, _ := strings.Cut(string(r.Rest), " exp=")
+		number, _, _ := strings.Cut(fields, " ")
+		seconds, err := strconv.ParseInt(number, 10, 64)
+		if err != nil {
+			return fmt.Errorf("%s: no TTL in the reply %q", c.Addr, r.Line)
+		}
+		return show(seconds, true)
+	}
+	r, err := c.Ask([]byte(request), wire.ReplyMetaDebug, wire.ReplyMetaHeader, wire.ReplyMetaMiss)
+	switch err {
+	case nil:
+		return handle(r)
+	case ErrQueued:
+		c.Transaction.onCommit(handle)
+	}
+	return err
+}

@@ -1,0 +1,110 @@
+package remote
+
+import (
+	"bytes"
+	"errors"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/wire"
+)
+
+// ErrQueued is the result of a request that was queued in a transaction.
+var ErrQueued = errors.New("QUEUED")
+
+// Transaction is the client's record of an open transaction.
+type Transaction struct {
+	Failed bool // the server rejected a request, so a commit will abort
+	queued []queuedRequest
+}
+
+// A queuedRequest says how to read the reply that a request gets at commit.
+type queuedRequest struct {
+	dialect wire.Dialect
+	handle  func(*wire.Reply) error // nil: the default of Finish
+}
+
+// Len returns the number of queued requests.
+func (t *Transaction) Len() int { return len(t.queued) }
+
+// onCommit sets the handler for the reply to the request that was queued last.
+func (t *Transaction) onCommit(handle func(*wire.Reply) error) {
+	t.queued[len(t.queued)-1].handle = handle
+}
+
+// Begin starts a transaction. Later requests return ErrQueued.
+func (c *Client) Begin() error {
+	if err := c.probe(); err != nil {
+		return err
+	}
+	if _, err := c.Line(c.Dialect.AppendBegin(nil), wire.ReplyOK); err != nil {
+		return err
+	}
+	c.Transaction = new(Transaction)
+	return nil
+}
+
+// Abort discards the open transaction and returns the reply line.
+func (c *Client) Abort() (string, error) {
+	c.Transaction = nil
+	return c.Line(c.Dialect.AppendAbort(nil), wire.ReplyOK)
+}
+
+// Finish commits the transaction, or prepares it if name is not empty. It passes each
+// result that has no handler of its own, and then the final line, to show. If the
+// transaction aborted, failed is the number of the request that caused it, from 1.
+func (c *Client) Finish(name string, show func([]byte) error) (failed int, err error) {
+	var queued []queuedRequest
+	if c.Transaction != nil {
+		queued, c.Transaction = c.Transaction.queued, nil
+	}
+	request := c.Dialect.AppendCommit(nil)
+	if name != "" {
+		request = c.Dialect.AppendPrepare(nil, name)
+	}
+	if err := c.send(request); err != nil {
+		return 0, err
+	}
+	defer func(current wire.Dialect) { c.Dialect = current }(c.Dialect)
+	for _, q := range append(queued, queuedRequest{dialect: c.Dialect}) {
+		c.Dialect = q.dialect // a reply uses the protocol of its request
+		r, err := c.Receive()
+		if err != nil {
+			return 0, err
+		}
+		switch r.Kind {
+		case wire.ReplyAborted:
+			return int(r.Number), c.rejected(r)
+		case wire.ReplyError, wire.ReplyClientError, wire.ReplyServerError: // no transaction, or outcome unknown
+			return 0, c.rejected(r)
+		case wire.ReplyCommitted, wire.ReplyPrepared:
+			return 0, show(r.Line)
+		}
+		if err := c.result(r, q, show); err != nil {
+			c.Broken = true // replies remain unread
+			return 0, err
+		}
+	}
+	c.Broken = true
+	return 0, exit.Unreachable("%s: the transaction has more replies than requests", c.Addr)
+}
+
+// result handles the reply to one queued request.
+func (c *Client) result(r *wire.Reply, q queuedRequest, show func([]byte) error) (err error) {
+	switch {
+	case q.handle != nil:
+		err = q.handle(r)
+	case r.Kind == wire.ReplyValue:
+		err = show(r.Data)
+	case r.Kind == wire.ReplyEnd:
+		err = show([]byte(NotFound))
+	case r.Kind == wire.ReplyStored && c.Listener == wire.Memcache: // which prints no item IDs
+		word, _, _ := bytes.Cut(r.Line, []byte(" "))
+		err = show(word)
+	default:
+		err = show(r.Line)
+	}
+	if err == nil && r.Kind == wire.ReplyValue {
+		_, err = c.next(wire.ReplyEnd)
+	}
+	return err
+}

@@ -1,0 +1,143 @@
+package session
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/textio"
+	"weensydb/wire"
+)
+
+// Target holds the flags that select a server. Commands embed it.
+type Target struct {
+	Server  string        `placeholder:"ADDR" help:"Address of either listener of the server: host:port or unix:/path. Default: ${listener}."`
+	Timeout time.Duration `placeholder:"D" default:"${timeout}" help:"How long to wait for the server."`
+}
+
+// Connect returns a connection to the command's server, in the protocol of its listener.
+// If no server is named, it uses the default address preferred, or else a WeensyDB server
+// at the other default address.
+func (s *Session) Connect(t Target, preferred string) (*remote.Client, error) {
+	return s.connect(t, route{preferred: preferred})
+}
+
+// ConnectMemcache is Connect for a command that uses memcached's protocol.
+func (s *Session) ConnectMemcache(t Target, command string) (*remote.Client, error) {
+	c, err := s.Connect(t, remote.DefaultMemcache)
+	if err != nil {
+		return nil, err
+	}
+	return c, c.Require(wire.Memcache, command)
+}
+
+// ConnectWeensyDB is ConnectMemcache for a command that memcached does not support.
+func (s *Session) ConnectWeensyDB(t Target, command string) (*remote.Client, error) {
+	c, err := s.connect(t, route{preferred: remote.DefaultMemcache, weensyDBOnly: true})
+	if err != nil {
+		return nil, err
+	}
+	return c, cmp.Or(c.RequireWeensyDB(command), c.Require(wire.Memcache, command))
+}
+
+// A route says how a command finds its server if none is named.
+type route struct {
+	preferred    string // the default address that is tried first
+	weensyDBOnly bool   // memcached at that address is passed over
+}
+
+func (s *Session) connect(t Target, r route) (*remote.Client, error) {
+	if err := Above0("--timeout", t.Timeout); err != nil {
+		return nil, err
+	}
+	if s.Queues && t.Server != "" {
+		return nil, exit.Misused("--server %s: a transaction uses one server; pass --server to txn instead", t.Server)
+	}
+	if addr := cmp.Or(t.Server, s.Server, s.routes[r]); addr != "" {
+		return s.open(addr, t.Timeout)
+	}
+	c, err := s.find(r, t.Timeout)
+	if err == nil {
+		s.routes[r] = c.Addr // a prompt stays with this server, even while it is down
+	}
+	return c, err
+}
+
+// find connects to a default address. The preferred one wins if its server can run the
+// command. The other one is used only if it is WeensyDB, and with a notice, because it may
+// belong to a different server.
+func (s *Session) find(r route, timeout time.Duration) (*remote.Client, error) {
+	c, err := s.open(r.preferred, timeout)
+	if err == nil && c.IsWeensyDB() || err != nil && !noListener(err) {
+		return c, err
+	}
+	addr := remote.DefaultWeensy
+	if r.preferred == addr {
+		addr = remote.DefaultMemcache
+	}
+	other, otherErr := s.open(addr, timeout)
+	switch {
+	case otherErr == nil && !other.IsWeensyDB() && err != nil:
+		return nil, fmt.Errorf("%w; %s is memcached, which is used only if --server names it", err, addr)
+	case otherErr != nil || !other.IsWeensyDB():
+		return c, err
+	case err == nil && !r.weensyDBOnly:
+		s.Report(fmt.Errorf("using memcached at %s; for the WeensyDB server, set WEENSYDB_SERVER=%s", r.preferred, addr))
+		return c, nil
+	}
+	s.Report(fmt.Errorf("no WeensyDB server at %s; using %s (set WEENSYDB_SERVER to choose)", r.preferred, addr))
+	return other, nil
+}
+
+// noListener reports whether a connection was refused. A server that is slow or rejects
+// the client is still there.
+func noListener(err error) bool {
+	dial, ok := errors.AsType[*remote.DialError](err)
+	return ok && !os.IsTimeout(dial.Err)
+}
+
+// open returns the connection to addr. One that has closed since the last command is
+// replaced, unless it had an open transaction: the remaining commands of that transaction
+// must not run on their own, so they fail until DropLostTransaction is called.
+func (s *Session) open(addr string, timeout time.Duration) (*remote.Client, error) {
+	if c := s.Clients[addr]; c != nil {
+		if c.Alive() {
+			c.Timeout = timeout
+			_, err := c.Switch(c.Listener)
+			return c, err
+		}
+		c.Close()
+		if c.Broken = true; c.Transaction != nil {
+			return nil, exit.Unreachable("the connection to %s was lost, and the transaction with it: nothing was changed; type 'abort' to continue", addr)
+		}
+		delete(s.Clients, addr)
+		fmt.Fprintf(s.Stderr, "The connection to %s was lost; connecting again.\n", textio.Line(addr))
+	}
+	c, err := remote.Dial(addr, timeout)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.RefuseWaits(); err != nil {
+		c.Close()
+		return nil, err
+	}
+	s.Clients[addr] = c
+	return c, nil
+}
+
+// DropLostTransaction forgets transactions whose connection is broken, and reports whether
+// there were any.
+func (s *Session) DropLostTransaction() (dropped bool) {
+	for addr, c := range s.Clients {
+		if c.Broken && c.Transaction != nil {
+			c.Close()
+			delete(s.Clients, addr)
+			dropped = true
+		}
+	}
+	return dropped
+}

@@ -1,0 +1,65 @@
+package clitest
+
+import (
+	"bytes"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"weensydb/internal/testutil"
+)
+
+// Memcached starts a real memcached on a Unix socket and returns its address.
+func Memcached(t *testing.T, args ...string) (addr string) {
+	t.Helper()
+	path, err := exec.LookPath("memcached")
+	if err != nil && os.Getenv("CI") == "true" {
+		t.Fatal("memcached is missing (Debian package memcached)")
+	} else if err != nil {
+		t.Skip("memcached is missing (Debian package memcached)")
+	}
+	socket := filepath.Join(testutil.SocketDir(t), "m")
+	cmd := exec.Command(path, append([]string{"-s", socket, "-u", "nobody", "-t", "2"}, args...)...)
+	if os.Getuid() == 0 {
+		cmd.Args[4] = "root"
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		cmd.Process.Kill()
+		cmd.Wait()
+	})
+	testutil.Retry(t, func() error {
+		conn, err := net.Dial("unix", socket)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
+	return "unix:" + socket
+}
+
+// WithoutProtocol returns the address of a proxy that makes the TCP listener at addr
+// behave like one of a version without the protocol request.
+func WithoutProtocol(t *testing.T, addr string) string {
+	return testutil.Serve(t, func(client net.Conn) {
+		server, err := net.Dial("tcp", addr)
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		defer server.Close()
+		go io.Copy(client, server)
+		for buf := make([]byte, 64<<10); ; {
+			n, err := client.Read(buf) // the request is short, and sent on its own
+			if err != nil {
+				return
+			}
+			server.Write(bytes.Replace(buf[:n], []byte("protocol "), []byte("unknown "), 1))
+		}
+	})
+}

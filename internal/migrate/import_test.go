@@ -148,6 +148,8 @@ func TestImportMistakes(t *testing.T) {
 		{[]string{"--server", memcache, "/no/such"}, exit.CodeUsage, "no such file"},
 		{[]string{"--server", memcache, t.TempDir()}, exit.CodeRefused, "is a directory"},
 		{[]string{"--server", memcache, "--from-memcached", memcache}, exit.CodeUsage, "is also the target server"},
+		{[]string{"--server", weensy, "--from-memcached", memcache}, exit.CodeUsage, "is also the target server"},
+		{[]string{"--server", memcache, "--from-memcached", weensy}, exit.CodeUsage, "is also the target server"},
 		{[]string{"--server", memcache, "--from-memcached", clitest.WithoutProtocol(t, weensy)}, exit.CodeUsage, "import needs the memcache listener"},
 		{[]string{"--server", memcache, "--from-memcached", "x:1", "f"}, exit.CodeUsage, "not both"},
 		{[]string{"--server", memcache, "--from-memcached", "localhost"}, exit.CodeUsage, "write host:port"},

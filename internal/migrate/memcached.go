@@ -75,6 +75,24 @@ func (m *MemcachedSource) Close() {
 	os.Remove(m.keys.Name())
 }
 
+// IsServerOf reports whether the source is the WeensyDB server at the other end of a TCP
+// connection, which may have reached it through another address. If in doubt, it is not.
+func (m *MemcachedSource) IsServerOf(conn *remote.Client) (listed bool) {
+	if !m.list.IsWeensyDB() || !conn.IsWeensyDB() || conn.Conn.LocalAddr().Network() != "tcp" {
+		return false
+	}
+	source, _ := statistic(m.list, "", "pid")
+	if target, _ := statistic(conn, "", "pid"); source != target {
+		return false
+	}
+	m.list.List(wire.Memcache.AppendStats(nil, "conns"), wire.ReplyStat, func(r *wire.Reply) error {
+		_, addr, _ := strings.Cut(string(r.Rest), ":addr ")
+		listed = listed || strings.HasSuffix(addr, conn.Conn.LocalAddr().String())
+		return nil
+	})
+	return listed
+}
+
 // ListKeys fetches the key list. A walk of the hash table lists each key once. Older
 // versions can only walk the LRU queues, where an item may overtake the reader.
 func (m *MemcachedSource) ListKeys(bar Progress) error {

@@ -113,6 +113,7 @@ func KeyOf(key string) (k Key) {
 	return k
 }
 
+// String formats the key for a line of text.
 func (k Key) String() string {
 	if k.Text == nil {
 		return textio.Name(string(k.Base64))
@@ -129,4 +130,5 @@ type Name struct {
 // NameOf returns the entry for a name.
 func NameOf(name string) Name { return Name(KeyOf(name)) }
 
+// String formats the name for a line of text.
 func (n Name) String() string { return Key(n).String() }

@@ -46,7 +46,7 @@ func (c *ImportCommand) Run(s *session.Session) error {
 		return err
 	}
 	if c.FromMemcached == conn.Addr {
-		return exit.Misused("--from-memcached %s is also the target server; name a different target with --server", c.FromMemcached)
+		return c.sameServer()
 	}
 	evictedBefore := migrate.Evictions(conn)
 	t := &migrate.Tally{Out: s.Stderr}
@@ -60,6 +60,10 @@ func (c *ImportCommand) Run(s *session.Session) error {
 	}
 	t.Evicted = migrate.Evictions(conn) - evictedBefore
 	return t.Report(s.Stdout)
+}
+
+func (c *ImportCommand) sameServer() error {
+	return exit.Misused("--from-memcached %s is also the target server; name a different target with --server", c.FromMemcached)
 }
 
 // importLines imports a file of lines.
@@ -81,6 +85,9 @@ func moveMemcached(s *session.Session, c *ImportCommand, conn *remote.Client, t 
 		return err
 	}
 	defer m.Close()
+	if m.IsServerOf(conn) {
+		return c.sameServer()
+	}
 	if err := m.ListKeys(newCountBar(s, "listing keys")); err != nil {
 		return err
 	}

@@ -92,12 +92,12 @@ func (*labRunCommand) Help() string {
   delay 1->2 REQUEST 1 by 5ms    deliver it 5ms late
   repeat 1->2 REQUEST 1 by 5ms   deliver a duplicate 5ms later
   crash 2 at 12ms for 20ms       crash node 2; without 'for' it never restarts
-  crash 2 after send REPLY 1     also: after send 3, event 3, persist 3, notify 3
+  crash 2 after send REPLY 1     or after send 3, event 3, persist 3, notify 3
   pause 2 at 12ms for 20ms       pause node 2 without its knowledge
   cut 1,2<->3 at 12ms for 20ms   partition the network between these nodes
   clog 1->* at 12ms for 20ms     hold messages from 1 until the interval ends
   drift 2 by -10%                slow the clock of node 2
-  lie 2 at 0s for 20ms           make fsync on node 2 succeed without persisting`
+  lie 2 at 0s for 20ms           make fsync on node 2 a no-op`
 }
 
 func (c *labRunCommand) Run(s *session.Session) error {

@@ -26,7 +26,7 @@ type Command struct {
 	What string `arg:"" name:"WHAT" enum:"mutex" help:"Coordination primitive; only 'mutex' is available."`
 
 	ID         string            `name:"id" required:"" env:"-" placeholder:"ID" help:"ID of this peer in --peers."`
-	Peers      map[string]string `required:"" mapsep:"," placeholder:"ID=ADDR,..." help:"All peers, including this one; the same list on every peer. ADDR is host:port, udp:host:port or unix:/path."`
+	Peers      map[string]string `required:"" mapsep:"," placeholder:"ID=ADDR,..." help:"All peers, including this one; the IDs must match on all peers. ADDR is host:port, udp:host:port or unix:/path."`
 	SecretFile string            `env:"-" placeholder:"FILE" help:"File with a shared secret of at least 16 bytes that authenticates messages."`
 	Insecure   bool              `env:"-" help:"Allow a non-loopback listen address without a secret."`
 	Dir        string            `env:"-" placeholder:"DIR" help:"Directory for this peer's protocol state. Default: weensydb-peer-ID."`

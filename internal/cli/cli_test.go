@@ -51,11 +51,11 @@ func TestUsageMistakes(t *testing.T) {
 		{[]string{"peer", "mutex"}, "Usage: weensydb peer --id=ID --peers=ID=ADDR,... WHAT -- COMMAND"},
 		{[]string{"lab", "run"}, "Usage: weensydb lab run NAME"},
 		{[]string{"set", "temperature", "-15"}, "a value that starts with '-' must follow '--'"},
-		{[]string{"bench", "--timeout", "0s"}, "--timeout 0s: give a time above 0"},
+		{[]string{"bench", "--timeout", "0s"}, "--timeout 0s: the duration must be greater than 0"},
 		{[]string{"get", "--bogus", "k"}, "unknown flag --bogus"},
 		{[]string{"incr", "k", "x"}, "N"},
 		{[]string{"incr", "k", "--", "-1"}, "N"},
-		{[]string{"get", "--timeout", "0s", "k"}, "--timeout 0s: give a time above 0"},
+		{[]string{"get", "--timeout", "0s", "k"}, "--timeout 0s: the duration must be greater than 0"},
 		{[]string{"get", "--server", "localhost", "k"}, "write host:port or unix:/path"},
 		{[]string{"completion", "tcsh"}, `"bash","zsh","fish"`},
 	} {

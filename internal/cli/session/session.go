@@ -53,7 +53,7 @@ func New(stdin io.Reader, stdout, stderr io.Writer) *Session {
 // Above0 returns a usage error unless the flag's duration is positive.
 func Above0(flag string, d time.Duration) error {
 	if d <= 0 {
-		return exit.Misused("%s %v: give a time above 0", flag, d)
+		return exit.Misused("%s %v: the duration must be greater than 0", flag, d)
 	}
 	return nil
 }

@@ -218,6 +218,7 @@ var commandImports = map[string]room{
 	},
 	"internal/cli/serve": {
 		imports: why{
+			"github.com/agnivade/levenshtein":                "suggestions for a misspelled flag",
 			"github.com/BurntSushi/toml":                     "the file of --config",
 			"github.com/KimMachineGun/automemlimit/memlimit": "the memory that a control group leaves the process",
 			"github.com/alecthomas/kong":                     "flags, environment, help",

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/agnivade/levenshtein"
 	"github.com/alecthomas/kong"
 
 	"weensydb/internal/cli/grammar"
@@ -56,29 +57,17 @@ func flagsOf(k *kong.Kong, command string) []*kong.Flag {
 	return flags
 }
 
-// similar names the flag that was perhaps meant: one with the same letters in
-// another order, one more or one less.
-func similar(name string, flags []*kong.Flag) string {
+// similar suggests the closest flag that is at most two edits from name.
+func similar(name string, flags []*kong.Flag) (hint string) {
+	best := 3
 	for _, flag := range flags {
-		if long := "--" + flag.Name; len(name) > 3 && nearly(long, name) {
-			return "; did you mean " + long + "?"
+		long := "--" + flag.Name
+		if len(name) <= 3 || len(name) > len(long)+2 {
+			continue
+		}
+		if d := levenshtein.ComputeDistance(long, name); d < best {
+			best, hint = d, "; did you mean "+long+"?"
 		}
 	}
-	return ""
-}
-
-// nearly reports whether the letters of two words differ by at most one.
-func nearly(a, b string) bool {
-	var count [256]int
-	for i := range len(a) {
-		count[a[i]]++
-	}
-	for i := range len(b) {
-		count[b[i]]--
-	}
-	differences := 0
-	for _, n := range count {
-		differences += max(n, -n)
-	}
-	return differences <= 1
+	return hint
 }

@@ -213,7 +213,7 @@ func ExampleDB_Mutex() {
 		return tx.Set("report", []byte("all is well"))
 	})
 	if errors.Is(err, weensydb.ErrLost) {
-		log.Fatal("somebody else makes the report by now")
+		log.Fatal("the lease expired and another process holds the lock")
 	}
 	item, _ := db.Get(ctx, "report")
 	fmt.Printf("%s\n", item.Value)

@@ -12,8 +12,8 @@ import (
 )
 
 var (
-	errSize     = errors.New("write a size such as 512MiB or 4G")
-	errDuration = errors.New("write a duration such as 30s, 5m, 1h30m or 1d")
+	errSize     = errors.New("must be a size such as 512MiB or 4G")
+	errDuration = errors.New("must be a duration such as 30s, 5m, 1h30m or 1d")
 )
 
 // Size parses a number of bytes. 512M, 512MB, 512Mi and 512MiB all mean 512<<20.

@@ -144,6 +144,7 @@ var commandImports = map[string]room{
 	},
 	"internal/cli/lab": {
 		imports: why{
+			"weensydb/internal/cli/listing":  "lists as JSON",
 			"weensydb/internal/cli/exit":     "exit codes",
 			"weensydb/internal/cli/files":    "input and output files",
 			"weensydb/internal/cli/progress": "progress bars",

@@ -29,8 +29,8 @@ func TestExpiry(t *testing.T) {
 		{Args: "set k v --ttl=-1s", Code: 2, Stderr: "must not be negative"},
 		{Args: "touch k -- -0.1ns", Code: 2, Stderr: "must not be negative"},
 		{Args: "add l v --ttl 5000w", Code: 2, Stderr: "2038-01-19"},
-		{Args: "touch k 99999999999999999999s", Code: 2, Stderr: "write a duration"},
-		{Args: "touch k 60", Code: 2, Stderr: "write a duration"},
+		{Args: "touch k 99999999999999999999s", Code: 2, Stderr: "must be a duration"},
+		{Args: "touch k 60", Code: 2, Stderr: "must be a duration"},
 		{Args: "set k v --ttl=", Code: 2, Stderr: "--ttl"},
 		{Args: "ttl k", Stdout: `never\n`},
 	})

@@ -8,6 +8,7 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
+	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/textio"
 	"weensydb/lab"
@@ -35,9 +36,35 @@ func (*Command) Help() string {
 See docs/laboratory.md for a tutorial.`
 }
 
-type labListCommand struct{}
+type labListCommand struct{ listing.Format }
 
-func (*labListCommand) Run(s *session.Session) error {
+// listedScenario is an entry of lab list --json.
+type listedScenario struct {
+	Name     string `json:"name"`
+	Protocol string `json:"protocol"`
+	Outcome  string `json:"outcome"`
+	Summary  string `json:"summary"`
+}
+
+func (l listedScenario) String() string { return l.Name }
+
+func (c *labListCommand) listJSON(out io.Writer) error {
+	list := c.Array(out)
+	for _, p := range lab.Protocols {
+		for i := range p.Scenarios {
+			one := &p.Scenarios[i]
+			if err := list.Add(listedScenario{one.Name, p.Title, fmt.Sprint(one.Outcome()), one.Line}); err != nil {
+				return err
+			}
+		}
+	}
+	return list.End(nil)
+}
+
+func (c *labListCommand) Run(s *session.Session) error {
+	if c.JSON {
+		return c.listJSON(s.Stdout)
+	}
 	width := 0
 	for _, name := range lab.Names() {
 		width = max(width, len(name))

@@ -26,6 +26,7 @@ func TestLab(t *testing.T) {
 	}{
 		{"lab", exit.CodeOK, "two-phase-commit/coordinator-dead  blocked"},
 		{"lab list", exit.CodeOK, "Ricart and Agrawala"},
+		{"lab list --json", exit.CodeOK, "[\n" + `{"name":"ricart-agrawala/one-entry","protocol":"Ricart and Agrawala: mutual exclusion without a coordinator","outcome":"green","summary":"one node`},
 		{"lab explain two-phase-commit/fault-free", exit.CodeOK, "4N. Forced writes: 2 at each"},
 		{"lab explain dead-peer", exit.CodeUsage, "did you mean ricart-agrawala/dead-peer or membership-views/dead-peer?"},
 		{"lab run two-phase-commit/coordinator-dead", exit.CodeOK, "blocked for 40ms so far, and holds [account 1]"},

@@ -107,6 +107,6 @@ func restore(log [][]byte, state any) {
 		return
 	}
 	if err := json.Unmarshal(log[len(log)-1], state); err != nil {
-		panic("commit: a log of somebody else's: " + err.Error())
+		panic("commit: invalid log record: " + err.Error())
 	}
 }

@@ -79,12 +79,12 @@ func (w *worker) answer(c *conn, line []byte) error {
 			w.got(c)
 			return nil
 		case hasPrefix(line, w.begins[value]):
-			return fmt.Errorf("the server sent a value that was not asked for: %.100q", line)
+			return fmt.Errorf("the server sent an unrequested value: %.100q", line)
 		default:
 			return w.refused(c, line)
 		}
 	}
-	return fmt.Errorf("the server answered more than was asked: %.100q", line)
+	return fmt.Errorf("the server sent an unsolicited reply: %.100q", line)
 }
 
 const lineEnd = "\r\n"

@@ -40,8 +40,8 @@ func TestWrongAnswers(t *testing.T) {
 		{name: "another length", answer: func(line string) string {
 			return strings.Replace(strings.Replace(three(line), "0 3", "0 2", 1), "\r\nEND", "END", 1)
 		}, failure: "wrong value length"},
-		{name: "another key", answer: func(string) string { return three("get k999999999999999") }, err: "was not asked for"},
-		{name: "twice", answer: func(line string) string { return three(line) + three(line) }, err: "more than was asked"},
+		{name: "another key", answer: func(string) string { return three("get k999999999999999") }, err: "unrequested value"},
+		{name: "twice", answer: func(line string) string { return three(line) + three(line) }, err: "unsolicited reply"},
 		{name: "no number", answer: func(line string) string { return strings.Replace(three(line), "0 3", "0 x", 1) }, err: "the server answered"},
 		{name: "an endless line", answer: func(string) string { return strings.Repeat("x", maxLine+1) }, err: "the line is too long"},
 		{name: "the end", answer: func(string) string { return "" }, err: "closed a connection"},

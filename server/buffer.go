@@ -110,7 +110,7 @@ func (b *Buffers) giveBack(buf []byte) {
 		return
 	}
 	if cap(buf) < smallBuffer || cap(buf)&(cap(buf)-1) != 0 {
-		panic("server: a buffer that was not lent is given back")
+		panic("server: released a buffer that was not borrowed")
 	}
 	b.refund(bufferCost(cap(buf)))
 	kept := buf // with &buf, a call that gives back nothing would allocate too

@@ -4,8 +4,8 @@ import "errors"
 
 // What is wrong with a key that CheckKey refuses.
 var (
-	ErrKeyLength = errors.New("a key has 1 to 250 bytes")
-	ErrKeyBytes  = errors.New("a key has no white space and no control characters")
+	ErrKeyLength = errors.New("a key must have 1 to 250 bytes")
+	ErrKeyBytes  = errors.New("a key must not contain white space or control characters")
 )
 
 // CheckKey reports whether key can be sent as it is in a request of d: 1 to 250

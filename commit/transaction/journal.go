@@ -147,7 +147,7 @@ func (j *journal) reserve(ctx context.Context, payload, ids int) (room, error) {
 func (j *journal) decide(id string, decision []byte, r room) error {
 	e, err := json.Marshal(entry{id, decision})
 	if err != nil {
-		panic("a decision that is no JSON: " + err.Error()) // see commit.CoordinatorState
+		panic("cannot encode a decision as JSON: " + err.Error()) // see commit.CoordinatorState
 	}
 	j.mu.Lock()
 	j.committed[id] = decision

@@ -1,5 +1,5 @@
-// Command embed counts the words of its standard input in a database of its own.
-// Until the input ends, memcached clients may look on, or join in.
+// Command embed counts the words of its standard input in an embedded database.
+// Until the input ends, memcached clients can read and change the counters.
 package main
 
 import (
@@ -27,7 +27,7 @@ func run(ctx context.Context) error {
 		return err
 	}
 	defer db.Close()
-	fmt.Println("memcached clients may ask", db.MemcacheAddr())
+	fmt.Println("serving memcached clients on", db.MemcacheAddr())
 
 	words := bufio.NewScanner(os.Stdin)
 	words.Split(bufio.ScanWords)
@@ -42,8 +42,8 @@ func run(ctx context.Context) error {
 	return report(ctx, db)
 }
 
-// count adds one to a word's number. A client may come in between the two steps;
-// then it takes another turn.
+// count increments a word's counter, creating it if necessary. It retries if a client
+// creates the counter between the two steps.
 func count(ctx context.Context, db *weensydb.DB, word string) error {
 	for {
 		_, err := db.Increment(ctx, word, 1)
@@ -57,8 +57,8 @@ func count(ctx context.Context, db *weensydb.DB, word string) error {
 	}
 }
 
-// report prints the words in the order in which they came first: that of their
-// IDs.
+// report prints the words in order of first occurrence, which is the order of their
+// item IDs.
 func report(ctx context.Context, db *weensydb.DB) error {
 	var items []weensydb.Item
 	for item, err := range db.All(ctx, "") {

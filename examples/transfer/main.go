@@ -1,10 +1,9 @@
-// Transfer moves money from one WeensyDB to another: from the account alice of the first
-// to the account bob of the second.
+// Transfer moves money from the account alice on one WeensyDB server to the account bob
+// on another.
 //
 //	transfer 127.0.0.1:11211 192.0.2.7:11211 30
 //
-// Whatever crashes meanwhile, the money is in one of the two, and never in both or none.
-// docs/transfers.md tells more.
+// The transfer is atomic, even if this program or a server crashes. See docs/transfers.md.
 package main
 
 import (
@@ -50,7 +49,7 @@ func transfer(ctx context.Context, eastAddr, westAddr string, amount int64) (err
 	defer west.Close()
 
 	manager, err := transaction.Open(transaction.Config{
-		Dir:       "transfers", // its log: keep it
+		Dir:       "transfers", // the decision log; must survive restarts
 		Resources: map[string]transaction.Resource{"east": transaction.On(east), "west": transaction.On(west)},
 	})
 	if err != nil {

@@ -48,7 +48,7 @@ func TestUsageMistakes(t *testing.T) {
 		{[]string{"get"}, "Usage: weensydb get KEY"},
 		{[]string{"set", "k", "v", "w"}, "unexpected argument w"},
 		{[]string{"lock"}, "Usage: weensydb lock NAME -- COMMAND"},
-		{[]string{"peer", "mutex"}, "Usage: weensydb peer --id=ID --peers=ID=ADDR,... WHAT -- COMMAND"},
+		{[]string{"peer", "mutex"}, "Usage: weensydb peer --id=ID --peers=ID=ADDR,... PRIMITIVE -- COMMAND"},
 		{[]string{"lab", "run"}, "Usage: weensydb lab run NAME"},
 		{[]string{"set", "temperature", "-15"}, "a value that starts with '-' must follow '--'"},
 		{[]string{"bench", "--timeout", "0s"}, "--timeout 0s: the duration must be greater than 0"},
@@ -56,7 +56,7 @@ func TestUsageMistakes(t *testing.T) {
 		{[]string{"incr", "k", "x"}, "N"},
 		{[]string{"incr", "k", "--", "-1"}, "N"},
 		{[]string{"get", "--timeout", "0s", "k"}, "--timeout 0s: the duration must be greater than 0"},
-		{[]string{"get", "--server", "localhost", "k"}, "write host:port or unix:/path"},
+		{[]string{"get", "--server", "localhost", "k"}, "must be host:port or unix:/path"},
 		{[]string{"completion", "tcsh"}, `"bash","zsh","fish"`},
 	} {
 		o := clitest.Invoke(t, "", c.args...)

@@ -152,7 +152,7 @@ func TestImportMistakes(t *testing.T) {
 		{[]string{"--server", memcache, "--from-memcached", weensy}, exit.CodeUsage, "is also the target server"},
 		{[]string{"--server", memcache, "--from-memcached", clitest.WithoutProtocol(t, weensy)}, exit.CodeUsage, "import needs the memcache listener"},
 		{[]string{"--server", memcache, "--from-memcached", "x:1", "f"}, exit.CodeUsage, "not both"},
-		{[]string{"--server", memcache, "--from-memcached", "localhost"}, exit.CodeUsage, "write host:port"},
+		{[]string{"--server", memcache, "--from-memcached", "localhost"}, exit.CodeUsage, "must be host:port"},
 		{[]string{"--server", memcache, "--from-memcached", "unix:/no/such"}, exit.CodeUnreachable, "--from-memcached: no server at unix:/no/such"},
 	}) {
 		o := clitest.Invoke(t, "", append([]string{"import"}, c.args...)...)

@@ -243,7 +243,7 @@ func (t *Tally) Report(out io.Writer) error {
 	}{
 		{t.expired, "left out: expired"},
 		{t.gone, "left out: gone before they could be read"},
-		{t.short, "of those imported expire on 2038-01-19, the last day that the protocol knows, and not later"},
+		{t.short, "of those imported expire on 2038-01-19, the latest expiry that the protocol supports"},
 		{t.Evicted, "evicted by the cache during the import, possibly imported ones: raise its --memory"},
 		{t.large, "not imported: too large for the server"},
 		{t.refused, "not imported: refused by the server"},

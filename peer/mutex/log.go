@@ -45,7 +45,7 @@ func (m *Member) Compact() [][]byte {
 	}
 	text, err := json.Marshal(r)
 	if err != nil {
-		panic("a record that is no JSON: " + err.Error()) // it has numbers and names only
+		panic("cannot encode a record as JSON: " + err.Error()) // it has numbers and names only
 	}
 	return [][]byte{text}
 }

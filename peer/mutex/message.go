@@ -50,7 +50,7 @@ func read(m *machine.Msg) (c content, ok bool) {
 func (l *letter) message(from machine.NodeID, at clock.Lamport) machine.Msg {
 	body, err := json.Marshal(l.content)
 	if err != nil {
-		panic("a message that is no JSON: " + err.Error()) // it has numbers and names only
+		panic("cannot encode a message as JSON: " + err.Error()) // it has numbers and names only
 	}
 	return machine.Msg{From: from, To: l.to, Kind: l.kind, Clock: uint64(at), Body: body}
 }

@@ -101,7 +101,7 @@ func TestExampleEmbed(t *testing.T) {
 	out := bufio.NewReader(stdout)
 	first, err := out.ReadString('\n')
 	must(t, err)
-	addr, ok := strings.CutPrefix(strings.TrimSpace(first), "memcached clients may ask ")
+	addr, ok := strings.CutPrefix(strings.TrimSpace(first), "serving memcached clients on ")
 	if !ok {
 		t.Fatalf("it begins with %q", first)
 	}

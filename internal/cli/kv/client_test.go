@@ -21,8 +21,8 @@ func TestOddServers(t *testing.T) {
 		want       string
 	}{
 		{"nobody", "unix:" + dead, exit.CodeUnreachable, "no server at unix:" + dead + ": start one with 'weensydb serve'"},
-		{"a web server", clitest.Script(t, "HTTP/1.1 400 Bad Request\r\n"), exit.CodeUnreachable, "some other protocol"},
-		{"another store", clitest.Script(t, "-ERR unknown command 'version'\r\n"), exit.CodeUnreachable, "some other protocol"},
+		{"a web server", clitest.Script(t, "HTTP/1.1 400 Bad Request\r\n"), exit.CodeUnreachable, "an unknown protocol"},
+		{"another store", clitest.Script(t, "-ERR unknown command 'version'\r\n"), exit.CodeUnreachable, "an unknown protocol"},
 		{"silence", clitest.Silent(t), exit.CodeUnreachable, "it did not answer within 1s"},
 		{"full", clitest.Script(t, "ERROR Too many open connections\r\n"), exit.CodeRefused, "rejected the connection: ERROR Too many open connections"},
 		{"closes at once", clitest.Script(t, ""), exit.CodeUnreachable, "it closed the connection"},

@@ -22,11 +22,11 @@ type ClientCommands struct {
 	Commit   commitCommand           `cmd:"" group:"Transactions:" help:"Commit a transaction atomically."`
 	Abort    abortCommand            `cmd:"" group:"Transactions:" help:"Abort a transaction and discard its changes."`
 	Prepared preparedCommand         `cmd:"" group:"Transactions:" help:"List the prepared transactions and the keys that they hold."`
-	Keys     keysCommand             `cmd:"" set:"listener=${memcache}" group:"About a server:" help:"List all keys, or those with a prefix."`
-	Stats    statsCommand            `cmd:"" set:"listener=${memcache}" group:"About a server:" help:"Print a server's statistics."`
-	Snapshot snapshotCommand         `cmd:"" set:"timeout=${patience}" group:"About a server:" help:"Write a snapshot to the server's data directory."`
-	Ping     pingCommand             `cmd:"" group:"About a server:" help:"Check that a server responds."`
-	Version  versionCommand          `cmd:"" set:"listener=${memcache}" group:"About a server:" help:"Print the versions of this program and of a server."`
+	Keys     keysCommand             `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"List all keys, or those with a prefix."`
+	Stats    statsCommand            `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"Print a server's statistics."`
+	Snapshot snapshotCommand         `cmd:"" set:"timeout=${patience}" group:"Administration:" help:"Write a snapshot to the server's data directory."`
+	Ping     pingCommand             `cmd:"" group:"Administration:" help:"Check that a server responds."`
+	Version  versionCommand          `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"Print the versions of this program and of a server."`
 }
 
 // itemCommands are those that can be in a transaction.
@@ -36,7 +36,7 @@ type itemCommands struct {
 	Add    addCommand    `cmd:"" group:"Items:" help:"Store a value only if the key does not exist."`
 	Delete deleteCommand `cmd:"" group:"Items:" help:"Delete a key."`
 	Exch   exchCommand   `cmd:"" group:"Items:" help:"Swap the values of two keys atomically."`
-	Cas    casCommand    `cmd:"" group:"Items:" help:"Store a value only if the current value matches (compare-and-set)."`
+	Cas    casCommand    `cmd:"" group:"Items:" help:"Store a value only if the current value matches (compare-and-swap)."`
 	Incr   incrCommand   `cmd:"" group:"Items:" help:"Increment a number and print the result."`
 	Decr   decrCommand   `cmd:"" group:"Items:" help:"Decrement a number and print the result."`
 	Touch  touchCommand  `cmd:"" group:"Items:" help:"Change or remove the expiry of a key."`
@@ -203,7 +203,7 @@ type snapshotCommand struct {
 }
 
 func (*snapshotCommand) Help() string {
-	return "The snapshot is a consistent copy of the data, written while the server keeps serving. The server also takes one when the write-ahead log has grown, and at shutdown. To download a snapshot, use 'weensydb backup'."
+	return "The snapshot is a consistent copy of the data, written while the server keeps serving. The server also takes one when the write-ahead log has grown. To download a snapshot, use 'weensydb backup'."
 }
 
 func (c *snapshotCommand) Run(s *session.Session) error {

@@ -32,7 +32,7 @@ func (c *keysCommand) Run(s *session.Session) error {
 type statsCommand struct {
 	session.Target
 	listing.Format
-	What string `arg:"" optional:"" name:"WHAT" words:"settings,items,slabs,sizes,conns,reset" help:"One of settings, items, slabs, sizes, conns, reset. Default: the general statistics."`
+	What string `arg:"" optional:"" name:"GROUP" words:"settings,items,slabs,sizes,conns,reset" help:"One of settings, items, slabs, sizes, conns, reset. Default: the general statistics."`
 }
 
 func (*statsCommand) Help() string {

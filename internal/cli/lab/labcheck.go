@@ -95,7 +95,7 @@ func (c *labCheckCommand) check(ctx context.Context, s *session.Session, one *la
 // summary says what runs have come to so far.
 func summary(r sim.Result) string {
 	rate := load.Number(float64(r.Runs)/max(r.Took, time.Microsecond).Seconds(), 0)
-	return fmt.Sprintf("%s runs, %s a second, %s states, %s violations", number(r.Runs), rate, number(r.States), number(r.Failures))
+	return fmt.Sprintf("%s runs, %s per second, %s states, %s violations", number(r.Runs), rate, number(r.States), number(r.Failures))
 }
 
 // number writes a count for people.

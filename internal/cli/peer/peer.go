@@ -23,7 +23,7 @@ import (
 
 // Command runs a command while no other peer does.
 type Command struct {
-	What string `arg:"" name:"WHAT" enum:"mutex" help:"Coordination primitive; only 'mutex' is available."`
+	What string `arg:"" name:"PRIMITIVE" enum:"mutex" help:"Coordination primitive; only 'mutex' is available."`
 
 	ID         string            `name:"id" required:"" env:"-" placeholder:"ID" help:"ID of this peer in --peers."`
 	Peers      map[string]string `required:"" mapsep:"," placeholder:"ID=ADDR,..." help:"All peers, including this one; the IDs must match on all peers. ADDR is host:port, udp:host:port or unix:/path."`

@@ -54,7 +54,7 @@ func Dial(addr string, timeout time.Duration) (*Client, error) {
 	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
 		network, at = "unix", path
 	} else if _, _, err := net.SplitHostPort(addr); err != nil {
-		return nil, exit.Misused("--server %s: write host:port or unix:/path", addr)
+		return nil, exit.Misused("--server %s: must be host:port or unix:/path", addr)
 	}
 	conn, err := net.DialTimeout(network, at, timeout)
 	if err != nil {
@@ -102,7 +102,7 @@ func (c *Client) detect() error {
 	r, err := c.Receive()
 	switch {
 	case errors.Is(err, wire.ErrReply):
-		return exit.Unreachable("%s is not a WeensyDB or memcached server: it replied in some other protocol", c.Addr)
+		return exit.Unreachable("%s is not a WeensyDB or memcached server: it replied in an unknown protocol", c.Addr)
 	case err != nil:
 		return err
 	case r.Kind == wire.ReplyVersion:

@@ -99,6 +99,8 @@ func (t *Table) replayNote(position uint64, r *Record) error {
 // the log has none they take it when they end.
 func (t *Table) pledgeAgain() {
 	for _, p := range t.ledger.open {
-		p.pledge, _ = t.pledge(p.Name, &Result{})
+		if p.pledge == (Reservation{}) { // it has one if this is not the first Restart
+			p.pledge, _ = t.pledge(p.Name, &Result{})
+		}
 	}
 }

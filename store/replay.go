@@ -148,14 +148,19 @@ func (t *Table) Resume(i Image) error {
 	return t.resumeNotes()
 }
 
-// Restart is called once all has been replayed. It lets the time of leases run, by the
+// Restart is called when all has been replayed. It lets the time of leases run, by the
 // clock of locks: each has its full length again. given is the newest position that may
-// ever have been given, perhaps to what was lost.
+// ever have been given, perhaps to what was lost. It may be called again later, also
+// during a Snapshot.
 func (t *Table) Restart(now int64, given uint64) {
+	t.locksMu.Lock()
+	defer t.locksMu.Unlock()
+	t.appendMu.Lock()
 	t.given = given
 	if saver, ok := t.log.(TimeSaver); ok {
 		t.loggedTime = t.advance(saver.SavedTime())
 	}
+	t.appendMu.Unlock()
 	if t.locks != nil {
 		t.pledgeAgain()
 		t.locks.Restart(now)

@@ -142,7 +142,7 @@ func (e *Engine) Execute(req *store.Request, res *store.Result, t *server.Ticket
 	case req.Op == store.Coordinate && e.keeper != nil:
 		now = e.coordinate(req, res, t)
 	case req.Op == store.Transact && req.GiveUp == 0 && e.keys.Defers(req.Tx):
-		res.Status, res.Position, res.Holder = store.Held, 0, nil
+		res.Status, res.Position, res.Holder = store.Held, e.log.Barrier(0), nil
 	case req.Op == store.Transact, req.Op == store.Commit, req.Op == store.Abort:
 		now = e.transact(req, res, t)
 	default:

@@ -20,7 +20,7 @@ func (e *Engine) whenReleased(req *store.Request, res *store.Result, cancel *fun
 	res.Holder = nil
 	*cancel = e.keys.Wait(req, holder, time.Duration(req.GiveUp-now)*time.Millisecond, func(timedOut bool) {
 		if timedOut {
-			res.Status = store.TimedOut
+			res.Status, res.Position = store.TimedOut, max(res.Position, e.log.Barrier(0))
 		}
 		wake()
 	})

@@ -7,7 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weensydb/client"
 	"weensydb/lock"
+	"weensydb/server"
 	"weensydb/store"
 )
 
@@ -21,6 +23,8 @@ type roundLog struct {
 	complete uint64 // rounds
 	waiters  []func()
 	records  []loggedRecord
+
+	pledges atomic.Int32 // not yet redeemed
 }
 
 type loggedRecord struct {
@@ -41,6 +45,13 @@ func (l *roundLog) Append(r store.Reservation, record *store.Record) uint64 {
 	l.records = append(l.records, loggedRecord{position, record.AppendTo(nil)})
 	return position
 }
+
+func (l *roundLog) Pledge(size int) (store.Reservation, store.Status) {
+	l.pledges.Add(1)
+	return store.Reservation{Bytes: int64(size)}, store.OK
+}
+
+func (l *roundLog) Redeem(store.Reservation) { l.pledges.Add(-1) }
 
 func (l *roundLog) Barrier(position uint64) uint64 {
 	open := l.Stable() + 1
@@ -122,6 +133,12 @@ func (l leader) lock(ttl, wait time.Duration) lock.Status {
 	return c.Answer.Status
 }
 
+// prepare returns a request that prepares a write of the key "k".
+func prepare(name string) store.Request {
+	tx := &store.Transaction{Name: name, Requests: []store.Request{setRequest("k", nil)}, Outcomes: make([]store.Outcome, 1)}
+	return store.Request{Op: store.Transact, Tx: tx}
+}
+
 // earlyResults lists the kinds of result that do not wait for their round.
 func earlyResults(t *testing.T, log *roundLog) (early []string) {
 	withLeader(t, log, func(l leader) {
@@ -182,6 +199,56 @@ func TestEveryResultAwaitsItsRoundCatches(t *testing.T) {
 	if early := earlyResults(t, log); len(early) != 11 {
 		t.Errorf("with positions in place of rounds, only these returned early: %q", early)
 	}
+}
+
+// TestHeldAwaitsItsRound covers the refusals that the Engine makes without the Table.
+func TestHeldAwaitsItsRound(t *testing.T) {
+	withLeader(t, newRoundLog(), func(l leader) {
+		ctx := l.t.Context()
+		l.awaitsRound(func() { do(ctx, l.calls, prepare("first")) })
+
+		failed := make(chan error, 1)
+		go func() { failed <- do(ctx, l.calls, getRequest("k")) }()
+		synctest.Wait()
+		l.log.completeRound()
+		time.Sleep(testConfig().KeyTimeout)
+		if !l.awaitsRound(func() {
+			if err := <-failed; err != client.ErrHeld {
+				l.t.Errorf("the read got %v", err)
+			}
+		}) {
+			l.t.Error("a timeout returned before its round")
+		}
+
+		// A new prepare is deferred while a woken waiter has its turn.
+		waiter := getRequest("k")
+		l.Execute(&waiter, new(store.Result), server.NewTicket(func() {}))
+		l.awaitsRound(func() { do(ctx, l.calls, store.Request{Op: store.Abort, Key: []byte("first")}) })
+		req, res := prepare("second"), store.Result{}
+		if l.Execute(&req, &res, &server.Ticket{Impatient: true}); res.Status != store.TimedOut || res.Position <= l.Stable() {
+			l.t.Errorf("a deferred prepare: status %v, round %d, of which %d are complete", res.Status, res.Position, l.Stable())
+		}
+		l.keys.Done(&waiter)
+	})
+}
+
+// TestPreparedAcrossTerms starts terms while a snapshot is taken, for the race detector.
+func TestPreparedAcrossTerms(t *testing.T) {
+	withLeader(t, newRoundLog(), func(l leader) {
+		l.awaitsRound(func() { do(l.t.Context(), l.calls, prepare("p")) })
+		l.awaitsRound(func() { l.lock(time.Minute, 0) })
+		var capture sync.WaitGroup
+		capture.Go(func() { l.Capture(1, func([]byte) error { return nil }) })
+		for range 2 {
+			l.Stop()
+			l.Start(2)
+		}
+		capture.Wait()
+		l.awaitsRound(func() { do(l.t.Context(), l.calls, store.Request{Op: store.Commit, Key: []byte("p")}) })
+		if n := l.log.pledges.Load(); n != 0 {
+			l.t.Errorf("%d pledges outlive the transaction", n)
+		}
+	})
 }
 
 // TestNextTerm stops and starts an Engine, as a leader does between terms.

@@ -75,6 +75,11 @@ func (l *Log) wantsSegment() (wanted, full bool) {
 // nextSegmentSize is twice the size of the newest snapshot and of the records since Open,
 // within the limits. The caller holds l.mu.
 func (l *Log) nextSegmentSize() int64 {
+	if l.diskFull && len(l.kept.ends) == 0 {
+		// No snapshot can free a segment until the log has left this one. A small segment
+		// lets it, and keeps the remaining space for the snapshot.
+		return l.spareSize
+	}
 	return l.segmentFor(max(l.spareSize, 2*(l.kept.newest.Size+l.kept.bytes)))
 }
 

@@ -53,6 +53,34 @@ func TestSegmentsGrow(t *testing.T) {
 	}
 }
 
+// TestGrowthOnSmallDisk writes to a disk that has space for only one segment of the final size.
+func TestGrowthOnSmallDisk(t *testing.T) {
+	d := sim.NewDisk(1)
+	l := growingLog(t, d)
+	defer l.Close()
+	d.SetCapacity(d.Used() + 40<<10)
+	for i := range 2000 {
+		r, v := l.Reserve(100, 0)
+		if v != OK {
+			t.Fatalf("record %d: %v, with segments of %v KiB", i, v, segmentSizes(t, d))
+		}
+		position := l.Append(r, 0, 0, 0, Bytes(make([]byte, 100)))
+		l.step()
+		if l.Cramped() {
+			w, err := l.CreateSnapshot()
+			if err == nil {
+				err = w.Commit(position, nil)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		if wanted, _ := l.wantsSegment(); wanted {
+			l.addSegment()
+		}
+	}
+}
+
 func TestLargeRecordInSmallSegments(t *testing.T) {
 	d := sim.NewDisk(1)
 	l := growingLog(t, d)

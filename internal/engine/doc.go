@@ -11,6 +11,10 @@
 //     a snapshot at any time.
 //  4. Stop ends the background work, and Free releases the memory.
 //
+// Steps 3 and 4 can repeat, with exactly one Stop for each Start. Stop does not end waiting
+// requests, and a barrier does not identify its term: before the next Start, the owner must
+// abort the sessions and Callers of the previous one.
+//
 // Local is that owner for a single node. It adds the write-ahead log of package stable,
 // decides when to take snapshots, and sends backups.
 package engine

@@ -47,7 +47,9 @@ func (p *Parser) parseMemcache(line []byte, r *Request) {
 		p.classicExchange(rest, r)
 	case "stats":
 		r.Op = Stats
-		r.Arg, _ = nextToken(rest)
+		r.Arg, r.Keys = nextToken(rest)
+	case "auth":
+		p.parseAuth(rest, r)
 	case "version":
 		r.Op = Version
 	case "snapshot":

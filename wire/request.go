@@ -29,7 +29,7 @@ const (
 	MetaArith                // Meta
 	MetaDebug                //
 	MetaNoop                 //
-	Stats                    // Arg
+	Stats                    // Arg: the first word; Keys: the other words, see NextKey
 	Version                  //
 	Verbosity                //
 	MemLimit                 // Delta: megabytes
@@ -58,6 +58,8 @@ const (
 	Hangup                   // the server closes with a log line: Err says why
 	Help                     // list the commands
 	Protocol                 // Delta: the Dialect of the requests that follow
+	Auth                     // Key: the user; Value: the password
+	Mechanisms               // list the SASL mechanisms
 	opCount
 )
 
@@ -66,10 +68,14 @@ var opNames = [opCount]string{
 	"touch", "exch", "flush_all", "mg", "ms", "md", "ma", "me", "mn", "stats", "version", "verbosity", "cache_memlimit",
 	"metadump", "mgdump", "snapshot", "backup", "begin", "commit", "abort", "prepare", "commit", "abort", "prepared", "nowait",
 	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup", "help", "protocol",
+	"auth", "mechanisms",
 }
 
 // String returns the word of the protocol.
 func (op Op) String() string { return opNames[op] }
+
+// Valid reports whether op is one of the constants above.
+func (op Op) Valid() bool { return op < opCount }
 
 // Request is one parsed request. Its slices point into the input or into the
 // Request itself and are valid until either is used again. One Request serves a

@@ -45,6 +45,8 @@ func (p *Parser) parseWeensy(line []byte, r *Request) {
 		r.Arg, _ = nextWord(rest)
 	case isWord(word, "begin"):
 		r.Op = Begin
+	case isWord(word, "auth"):
+		p.parseAuth(rest, r)
 	case len(bytes.TrimLeft(line, "\r\v\f")) == 0:
 		// White space only: nothing to answer.
 	default:

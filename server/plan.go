@@ -10,6 +10,9 @@ import (
 func (s *Session) plan(now int64) bool {
 	r, op := &s.req, &s.op
 	*op = store.Request{Key: r.Key, Value: r.Value, Flags: r.Flags}
+	if s.binary() {
+		s.planBinary(now)
+	}
 	switch r.Op {
 	case wire.Get:
 		op.Op = store.Get

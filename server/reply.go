@@ -1,6 +1,8 @@
 package server
 
 import (
+	"cmp"
+
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -25,6 +27,8 @@ func (s *Session) encode() {
 	switch {
 	case r.Op == wire.Error:
 		s.errorLine(r.Err) // op was the removal of an old value
+	case s.binary():
+		s.encodeBinary()
 	case s.op.Lock != nil:
 		s.encodeCoordination()
 	case r.Op == wire.CommitPrepared || r.Op == wire.AbortPrepared:
@@ -158,7 +162,9 @@ func (s *Session) encodeMetaGet() {
 func (s *Session) value(out []byte, end string) {
 	if len(s.res.Pinned.Parts) > 0 {
 		s.out = out
-		s.beginStream()
+		if s.beginStream(); end == "" {
+			s.moveLastByte()
+		}
 		s.out = append(s.out, end...)
 		return
 	}
@@ -201,8 +207,41 @@ func ttl(expiry, now int64) int64 {
 	return max(0, (expiry-now+999)/1000)
 }
 
-// line puts a line into the output, which has room.
-func (s *Session) line(line string) { s.out = wire.AppendLine(s.out, line) }
+// line puts a line, or its binary equivalent, into the output, which has room.
+func (s *Session) line(line string) {
+	if s.binary() {
+		s.out = s.parser.Packet.AppendLine(s.out, line)
+		return
+	}
+	s.out = wire.AppendLine(s.out, line)
+}
+
+// rowOverhead is the most that appendRow adds to the lengths of its arguments: a binary header.
+const rowOverhead = 24
+
+// appendRow appends one row of a stats reply: the line "word name text", or a binary statistic.
+func (s *Session) appendRow(dst []byte, word, name, text string) []byte {
+	if s.binary() {
+		return s.parser.Packet.AppendStat(dst, cmp.Or(name, word), text)
+	}
+	dst = append(append(append(dst, word...), ' '), name...)
+	return wire.AppendLine(append(dst, ' '), text)
+}
+
+// putRow puts a row into the output without waiting for memory.
+func (s *Session) putRow(word, name, text string) {
+	s.forceRoom(len(word) + len(name) + len(text) + rowOverhead)
+	s.out = s.appendRow(s.out, word, name, text)
+}
+
+// putStat puts a statistic into the output.
+func (s *Session) putStat(name, text string) { s.putRow("STAT", name, text) }
+
+// putEnd ends a stats reply.
+func (s *Session) putEnd() {
+	s.forceRoom(rowOverhead)
+	s.line("END")
+}
 
 // errorLine answers with an error, unless the client asked for no reply.
 func (s *Session) errorLine(err string) {

@@ -1,6 +1,6 @@
 package wire
 
-// A Dialect is one of the two grammars that a listener can speak.
+// A Dialect is one of the grammars that a listener can speak.
 type Dialect uint8
 
 const (
@@ -8,6 +8,9 @@ const (
 	Weensy Dialect = iota
 	// Memcache is memcached's classic and meta text: a body ends in \r\n.
 	Memcache
+	// Binary is memcached's binary protocol. A Parser changes from Memcache to Binary if the
+	// first byte of a connection is 0x80. The request encoders and reply parsers are for text only.
+	Binary
 )
 
 // String returns the name that flags, logs and statistics use.

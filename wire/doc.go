@@ -22,4 +22,5 @@
 // parser.go cuts input into lines and bodies; weensy.go, classic.go and meta.go
 // parse the lines; request.go is what they fill. reply.go and metareply.go are
 // the server's answers. encode.go and replies.go are the client's side.
+// binary.go and binaryreply.go are the server's side of memcached's binary protocol.
 package wire

@@ -20,6 +20,9 @@ type Parser struct {
 	// exceed it is swallowed and never gathered.
 	MaxItemSize int
 
+	// Packet identifies the latest request on Binary, for its replies.
+	Packet Packet
+
 	begun   bool   // a byte has been seen: the binary protocol shows in the first
 	shed    bool   // see Shed
 	doomed  bool   // the next result is a Hangup
@@ -33,7 +36,7 @@ type Parser struct {
 // Reset prepares p for the next request of another connection, which has sent
 // something before, or not. Nothing of a request may be under way.
 func (p *Parser) Reset(d Dialect, begun bool) {
-	p.Dialect, p.begun = d, begun
+	p.Dialect, p.begun, p.Packet = d, begun, Packet{opcode: opNoop}
 	p.shed, p.doomed, p.scanned, p.line, p.body, p.swallow = false, false, 0, 0, 0, 0
 }
 
@@ -43,6 +46,9 @@ func (p *Parser) Reset(d Dialect, begun bool) {
 func (p *Parser) Next(in []byte, r *Request) (n int, ok bool) {
 	switch {
 	case p.doomed:
+		if p.Dialect == Binary {
+			return p.hangup(r, 0, "a binary request has invalid lengths")
+		}
 		return p.hangup(r, 0, "line too long")
 	case p.swallow > 0:
 		n = int(min(uint64(len(in)), p.swallow))
@@ -52,9 +58,12 @@ func (p *Parser) Next(in []byte, r *Request) (n int, ok bool) {
 		return 0, false
 	case !p.begun:
 		p.begun = true
-		if p.Dialect == Memcache && in[0] == 0x80 {
-			return p.hangup(r, len(in), "the client speaks memcached's binary protocol: set it to the text (ASCII) or the meta protocol")
+		if p.Dialect == Memcache && in[0] == requestMagic {
+			p.Dialect = Binary
 		}
+	}
+	if p.Dialect == Binary {
+		return p.nextPacket(in, r)
 	}
 	if p.line == 0 {
 		return p.nextLine(in, r)
@@ -189,7 +198,7 @@ func (p *Parser) takeBody(body []byte, r *Request) {
 	case r.Op == CompareSet:
 		r.Old, r.Value = body[:r.Delta:r.Delta], body[r.Delta:]
 		r.Delta = 0
-	case p.Dialect == Weensy || len(body) == 0:
+	case p.Dialect != Memcache || len(body) == 0:
 		r.Value = body
 	case string(body[len(body)-2:]) != "\r\n":
 		r.fail(ErrDataChunk)

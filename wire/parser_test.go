@@ -127,7 +127,7 @@ func TestParser(t *testing.T) {
 		}},
 		{Memcache, " flush_all 5 noreply\r\nexch a noreply\r\nfoo HTTP/1.1\r\n", []string{
 			"flush_all exptime=5 noreply=true", `exch key="a" key2="noreply"`, "hangup err=the client speaks HTTP"}},
-		{Memcache, "\x80\x01", []string{"hangup err=the client speaks memcached's binary protocol: set it to the text (ASCII) or the meta protocol"}},
+		{Memcache, "\x80\x0a" + strings.Repeat("\x00", 22), []string{"mn"}},
 	} {
 		for _, step := range []int{1, 2, 3, 7, 1 << 20} {
 			got, rest := parseAll(c.dialect, c.in, step)

@@ -1,0 +1,74 @@
+package server
+
+import (
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+// binary reports whether the client speaks memcached's binary protocol.
+func (s *Session) binary() bool { return s.parser.Dialect == wire.Binary }
+
+// planBinary adds to op what the classic text commands cannot express: a CAS token on any write,
+// and the initial value of a counter.
+func (s *Session) planBinary(now int64) {
+	s.dialect = wire.Binary // the parser has detected it; a desk keeps it between requests
+	r, op := &s.req, &s.op
+	switch r.Op {
+	case wire.Incr, wire.Decr:
+		op.Vivify, op.Initial, op.VivifyExpiry = r.Meta.Vivify, r.Meta.Initial, expiry(r.Meta.VivifyTTL, now)
+		fallthrough
+	case wire.Append, wire.Prepend, wire.Delete:
+		op.HasCompare, op.Compare = r.Compare != 0, r.Compare
+	}
+}
+
+// encodeBinary is encode for the binary protocol.
+func (s *Session) encodeBinary() {
+	r, res, p := &s.req, &s.res, s.parser.Packet
+	switch {
+	case r.Op == wire.Get && res.Status == store.OK:
+		s.value(p.AppendHit(s.out, r.Key, res.Item.Flags, res.Item.CAS, res.ValueLen), "")
+	case r.Op == wire.Get && res.Status == store.NotFound:
+		s.out = p.AppendMiss(s.out, r.Key)
+	case res.Status != store.OK:
+		s.line(classicStatus(r.Op, res.Status))
+	case r.Op == wire.Touch:
+		s.out = p.AppendHit(s.out, nil, res.Item.Flags, res.Item.CAS, 0)
+	case r.Op == wire.Incr || r.Op == wire.Decr:
+		s.out = p.AppendCounter(s.out, res.Number, res.Item.CAS)
+	case r.Op == wire.Delete || r.Op == wire.FlushAll:
+		s.out = p.AppendOK(s.out, 0)
+	default:
+		s.out = p.AppendOK(s.out, res.Item.CAS)
+	}
+}
+
+// acknowledgeQuit answers quit, which has a reply only in the binary protocol.
+func (s *Session) acknowledgeQuit() {
+	if s.binary() {
+		s.line("OK")
+	}
+}
+
+// outcomeUnknown reports that the log has failed with requests in flight. A binary client gets
+// the error in place of the first discarded reply, or else as the reply to its latest request.
+func (s *Session) outcomeUnknown(discarded []byte) {
+	if s.binary() && len(discarded) > 0 {
+		s.parser.Packet = wire.PacketOf(discarded)
+	}
+	s.forceRoom(replyRoom)
+	s.line(wire.ErrOutcome)
+}
+
+// moveLastByte moves the last byte of the streamed value to the output. The drivers need output
+// after a stream to know that the reply is incomplete, and a binary reply ends with its value.
+func (s *Session) moveLastByte() {
+	st := &s.stream
+	last := &st.parts[len(st.parts)-1]
+	n := len(*last) - 1
+	s.out = append(s.out, (*last)[n])
+	if *last = (*last)[:n]; n == 0 {
+		st.parts = st.parts[:len(st.parts)-1]
+	}
+	st.left--
+}

@@ -3,6 +3,7 @@ package weensydb
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -72,6 +73,9 @@ type Config struct {
 	// full store refuses new values and keeps the old ones.
 	Cache bool
 
+	// NoEviction makes a full Cache refuse writes instead of evicting.
+	NoEviction bool
+
 	// Memory bounds the items and the connections' buffers together, in bytes.
 	// 0 means 64 MiB, as in memcached.
 	Memory int64
@@ -109,9 +113,28 @@ type Config struct {
 	// are closed at once.
 	Allow []netip.Prefix
 
-	// Insecure permits listening beyond loopback with neither TLS nor
-	// authentication.
+	// Security, if not nil, adds TLS and users to all listeners, including those
+	// passed to Serve and ServeWeensy.
+	Security *Security
+
+	// Insecure permits listening beyond loopback although clients need neither
+	// a login nor a certificate.
 	Insecure bool
+
+	// SocketMode holds the permission bits of Unix sockets. 0 leaves them to the
+	// umask.
+	SocketMode fs.FileMode
+
+	// DisableFlush refuses flush_all from network clients.
+	DisableFlush bool
+
+	// DisableDump refuses the network requests that list keys: dumps, backups,
+	// and the statistics that name keys.
+	DisableDump bool
+
+	// SlowThreshold is the latency from which a request enters the slow log. 0
+	// means 10 ms.
+	SlowThreshold time.Duration
 
 	// Logger receives what an operator should know. nil discards it.
 	Logger *slog.Logger
@@ -221,6 +244,9 @@ func (c Config) Validate() error {
 	if least := leastSegmentSize(d.MaxItemSize); c.SegmentSize != 0 && (d.SegmentSize < least || d.SegmentSize > stable.MaxSegmentSize || d.SegmentSize%stable.SectorSize != 0) {
 		mistake("segment size %d must be a multiple of %d between %d and %d", c.SegmentSize, stable.SectorSize, least, int64(stable.MaxSegmentSize))
 	}
+	if c.SocketMode&^fs.ModePerm != 0 {
+		mistake("socket mode %#o must be between 0 and 0777", uint32(c.SocketMode))
+	}
 	if c.MaxConns < 0 {
 		mistake("max conns %d is negative", c.MaxConns)
 	}
@@ -232,7 +258,7 @@ func (c Config) Validate() error {
 		value time.Duration
 	}{
 		{"idle timeout", c.IdleTimeout}, {"request timeout", c.RequestTimeout},
-		{"write timeout", c.WriteTimeout}, {"drain timeout", c.DrainTimeout},
+		{"write timeout", c.WriteTimeout}, {"drain timeout", c.DrainTimeout}, {"slow threshold", c.SlowThreshold},
 	} {
 		if d.value < 0 {
 			mistake("%s %v is negative", d.name, d.value)
@@ -253,8 +279,8 @@ func (c Config) checkAddress(addr string) error {
 	if err != nil {
 		return fmt.Errorf("address %q is neither host:port nor unix:/path: %w", addr, err)
 	}
-	if !c.Insecure && !listen.IsLoopback(host) {
-		return fmt.Errorf("address %q is reachable from other machines without TLS or authentication: listen on 127.0.0.1, or pass --insecure", addr)
+	if g := c.Security.guard(); !c.Insecure && !g.HasUsers() && !g.HasClientCA() && !listen.IsLoopback(host) {
+		return fmt.Errorf("address %q is reachable from other machines without authentication: listen on 127.0.0.1, or pass --auth-file, --tls-client-ca or --insecure", addr)
 	}
 	return nil
 }

@@ -74,6 +74,11 @@ func Open(c Config) (*DB, error) {
 		RequestTimeout:  c.RequestTimeout,
 		WriteTimeout:    c.WriteTimeout,
 		Allow:           c.Allow,
+		Guard:           c.Security.guard(),
+		NoEviction:      c.NoEviction,
+		DisableFlush:    c.DisableFlush,
+		DisableDump:     c.DisableDump,
+		SlowThreshold:   c.SlowThreshold,
 	})
 	if err := db.listen(); err != nil {
 		return nil, errors.Join(err, local.Close())
@@ -85,7 +90,7 @@ func Open(c Config) (*DB, error) {
 // openEngine recovers the data, or creates an empty cache.
 func (c *Config) openEngine(minSegment int64) (*engine.Local, error) {
 	settings := engine.Config{
-		Memory: c.Memory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout,
+		Memory: c.Memory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,
 		Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger,
 	}
 	if c.Cache {

@@ -3,6 +3,7 @@ package weensydb
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"strings"
 
@@ -17,7 +18,8 @@ import (
 //
 // Any stream will do, such as TLS or a pipe. Config's limits hold, with those of
 // other listeners. Where l listens is the caller's decision: Config.Insecure is
-// not asked.
+// not asked. If Config.Security has a certificate, Serve adds TLS itself, unless
+// l is a Unix socket.
 func (db *DB) Serve(l net.Listener) error { return db.serve(l, wire.Memcache) }
 
 // ServeWeensy is Serve for the WeensyDB dialect.
@@ -38,7 +40,7 @@ func (db *DB) listen() error {
 	var errs []error
 	open := func(addrs []string, d wire.Dialect) {
 		for _, addr := range addrs {
-			l, err := listenOn(addr)
+			l, err := listenOn(addr, db.config.SocketMode)
 			if err != nil {
 				errs = append(errs, &ListenError{Listener: d.String(), Address: addr, Err: err})
 				continue
@@ -56,12 +58,12 @@ func (db *DB) listen() error {
 	return errors.Join(errs...)
 }
 
-func listenOn(addr string) (net.Listener, error) {
+func listenOn(addr string, mode fs.FileMode) (net.Listener, error) {
 	path, ok := strings.CutPrefix(addr, "unix:")
 	if !ok {
 		return net.Listen("tcp", addr)
 	}
-	return listen.Unix(path)
+	return listen.UnixMode(path, mode)
 }
 
 // formatAddr writes an address in the form of Config.

@@ -3,11 +3,14 @@
 package listen
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"net"
 	"net/netip"
 	"os"
+	"runtime"
+	"strings"
 	"syscall"
 )
 
@@ -16,11 +19,30 @@ const wsaRefused = syscall.Errno(10061)
 
 // Unix listens on the socket of that path. One that a process which was killed has left
 // there is removed first.
-func Unix(path string) (net.Listener, error) {
+func Unix(path string) (net.Listener, error) { return UnixMode(path, 0) }
+
+// UnixMode is Unix for a socket with the given permission bits; 0 leaves them to the umask.
+// On Linux, the socket has no wider permissions at any moment.
+func UnixMode(path string, mode fs.FileMode) (net.Listener, error) {
+	if mode != 0 && strings.HasPrefix(path, "@") && runtime.GOOS == "linux" {
+		return nil, errors.New("an abstract socket has no permissions")
+	}
 	if err := removeDead(path); err != nil {
 		return nil, err
 	}
-	return net.Listen("unix", path)
+	if mode == 0 {
+		return net.Listen("unix", path)
+	}
+	config := net.ListenConfig{Control: restrict(mode)}
+	l, err := config.Listen(context.Background(), "unix", path)
+	if err != nil {
+		return nil, err
+	}
+	if err := os.Chmod(path, mode); err != nil {
+		l.Close()
+		return nil, err
+	}
+	return l, nil
 }
 
 // removeDead removes a socket on which nobody listens. One that answers is left

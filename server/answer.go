@@ -54,7 +54,10 @@ func (s *Session) answer() {
 		s.dialect = wire.Dialect(s.req.Delta)
 		s.parser.Dialect = s.dialect
 		s.line("OK")
+	case wire.Auth, wire.Mechanisms:
+		s.answerLogin()
 	case wire.Quit:
+		s.acknowledgeQuit()
 		s.ending = true
 	case wire.Hangup:
 		s.env.hangups.log(s.env.Logger, s.lastRequest.Load(), s.dialect, s.req.Err)

@@ -53,7 +53,9 @@ func (s *Session) newBatch() *batch {
 	b := batches.Get().(*batch)
 	b.cost = cost
 	s.eachQueued(func(command int) bool {
-		s.plan(s.now())
+		if s.plan(s.now()); s.env.users {
+			s.restrict()
+		}
 		for more := true; more; more = s.req.NextKey() {
 			s.op.Key = s.req.Key
 			if s.req.Meta.Base64 {

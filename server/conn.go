@@ -64,9 +64,9 @@ var longAgo = time.Unix(1, 0)
 
 func newConn(s *Server, nc net.Conn, d wire.Dialect) *conn {
 	c := &conn{server: s, nc: nc, wakings: make(chan struct{}, 1)}
-	c.init(nc, s.env.Executor.Now())
+	c.init(nc, &s.env)
 	c.session = newSession(d, &s.env, c.wake)
-	c.session.lastRequest = &c.lastRequest
+	c.session.lastRequest, c.session.login = &c.lastRequest, c.login
 	c.session.interrupt = c.interruptWrite
 	c.queue = newConnQueue(c)
 	return c
@@ -112,7 +112,11 @@ func (c *conn) wake() {
 
 func (c *conn) cut() {
 	c.closed.Store(true)
-	c.nc.Close()
+	if t := transportOf(c.nc); t != nil {
+		t.Close() // closing TLS writes an alert, which may block
+	} else {
+		c.nc.Close()
+	}
 	c.wake()
 }
 
@@ -121,6 +125,11 @@ func (c *conn) serve() { go c.run() }
 // run drives the session to its end.
 func (c *conn) run() {
 	defer c.server.removeConn(c)
+	if c.server.env.handshake(c.nc, &c.client) != nil {
+		c.session.Close()
+		closeGently(transportOf(c.nc).Conn, drainQuiet) // or a reset could discard the alert
+		return
+	}
 	err := c.loop()
 	behind := c.session.sendable() > 0
 	c.session.Close()

@@ -64,7 +64,7 @@ func (d *desk) session(m *memory, c *client, wake func()) *Session {
 		s.ticket.wake, s.ticket.Impatient = wake, m.hurried
 	}
 	s.wake = wake
-	s.lastRequest = &c.lastRequest
+	s.lastRequest, s.login = &c.lastRequest, c.login
 	return s
 }
 
@@ -85,7 +85,7 @@ func (d *desk) leave(s *Session, m *memory) {
 	} else {
 		s.ticket.wake = nil
 	}
-	s.wake, s.lastRequest = nil, nil
+	s.wake, s.lastRequest, s.login = nil, nil, nil
 	if len(d.sessions) < deskSessions {
 		d.sessions = append(d.sessions, s)
 	}

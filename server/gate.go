@@ -23,9 +23,9 @@ type newcomer struct {
 }
 
 // noteRequests marks c as active if its session has started a request since served, or is
-// receiving a large one.
+// receiving a large one. A client that must log in stays silent until it has.
 func (c *client) noteRequests(s *Session, served uint64) {
-	if !c.active.Load() && (s.served != served || len(s.in) >= smallBuffer) {
+	if !c.active.Load() && (s.served != served || len(s.in) >= smallBuffer) && !s.anonymous() {
 		c.active.Store(true)
 	}
 }

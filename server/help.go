@@ -58,6 +58,7 @@ Other:
   snapshot                write a snapshot to the data directory
   backup [stream]         receive a snapshot, as binary data
   protocol NAME           switch this connection to weensy or memcache
+  auth USER PASSWORD      log in
   help                    print this list
   quit                    close the connection
 END

@@ -32,7 +32,7 @@ func TestHelpMatchesParser(t *testing.T) {
 			}
 		}
 	}
-	for op := range wire.Protocol + 1 {
+	for op := range wire.Auth + 1 {
 		if !listed[op] {
 			t.Errorf("help does not list %v", op)
 		}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"unsafe"
 
 	"weensydb/store"
@@ -23,6 +24,9 @@ func (s *Session) encodeSettled() {
 		s.line(wire.ErrNotPrepared)
 	case s.res.Status == store.NoMemory:
 		s.line(wire.ErrNoMemory)
+	case s.res.Status == store.Denied:
+		s.env.logins.denied.Add(1)
+		s.line(wire.ErrDenied)
 	case committed: // also if it should have been aborted
 		s.out = wire.AppendID(s.out, "COMMITTED", s.res.Number)
 	case s.req.Op == wire.AbortPrepared:
@@ -40,6 +44,11 @@ func (s *Session) beginPrepared() {
 	}
 	s.efforts = 0 // it looks at all of them
 	all, position := s.env.Executor.Prepared()
+	if s.env.users && s.login.grant.Restricted() {
+		all = slices.DeleteFunc(all, func(h store.Holding) bool {
+			return slices.ContainsFunc(h.Keys, func(key string) bool { return !s.login.grant.Permits([]byte(key)) })
+		})
+	}
 	cost := 0
 	for i := range all { // they stay in memory for it, also when they have ended
 		cost += int(unsafe.Sizeof(all[i])) + len(all[i].Name)

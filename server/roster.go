@@ -16,11 +16,13 @@ type client struct {
 	lastRequest atomic.Int64          // Unix ms
 	active      atomic.Bool           // it has sent a request
 	newcomer    *list.Element         // in gate.newcomers, or nil; guarded by Server.mu
+	login       *login                // nil without TLS and users
 }
 
-func (c *client) init(nc net.Conn, now int64) {
+func (c *client) init(nc net.Conn, e *env) {
 	c.remote, c.local = address(nc.RemoteAddr()), unique.Make(address(nc.LocalAddr()))
-	c.lastRequest.Store(now)
+	c.lastRequest.Store(e.Executor.Now())
+	c.login = e.newLogin(c, nc)
 }
 
 // address writes an address as memcached does: with its network first.

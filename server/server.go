@@ -12,12 +12,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/auth"
 	"weensydb/lockcheck"
 	"weensydb/wire"
 )
 
 // Config says what a Server serves and within which limits. Every field must be
-// set, but for Allow, MaxConnsPerAddr and IdleTimeout.
+// set, but for IdleTimeout, and Allow and those that follow it.
 type Config struct {
 	Executor       Executor
 	Buffers        *Buffers
@@ -33,11 +34,20 @@ type Config struct {
 	Allow          []netip.Prefix // empty: anyone
 
 	MaxConnsPerAddr int // TCP connections from one IP address; 0: no limit
+
+	Guard         *auth.Guard   // TLS and users; nil: neither
+	NoEviction    bool          // for statistics: a Cache does not evict
+	DisableFlush  bool          // refuse flush_all
+	DisableDump   bool          // refuse the requests that list keys
+	SlowThreshold time.Duration // of the slow log; 0: the default
 }
 
 // env is what all sessions of a Server share.
 type env struct {
 	Config
+	users     bool // clients must log in
+	guarded   bool // some request may be refused; see Session.authorize
+	logins    logins
 	stats     stats
 	hangups   hangups
 	backups   backups
@@ -93,6 +103,8 @@ func New(c Config) *Server {
 		lingers:   make(chan struct{}, maxLingers),
 		listeners: map[net.Listener]struct{}{},
 	}
+	s.env.users = c.Guard.HasUsers()
+	s.env.guarded = s.env.users || c.DisableFlush || c.DisableDump
 	s.gate.leaving = map[peer]chan struct{}{}
 	if c.MaxConnsPerAddr > 0 {
 		s.gate.perAddr = map[string]int{}
@@ -106,7 +118,12 @@ func New(c Config) *Server {
 func (s *Server) Serve(l net.Listener, d wire.Dialect) error {
 	l = checked(l)
 	defer l.Close()
-	s.openLoops.Do(func() { s.loops.open(s) })
+	s.openLoops.Do(func() {
+		s.loops.open(s)
+		if s.env.users {
+			go s.followReloads(s.env.Guard.Reloaded())
+		}
+	})
 	if !s.addListener(l) {
 		return ErrClosed
 	}
@@ -168,6 +185,7 @@ func (s *Server) accept(nc net.Conn, d wire.Dialect) {
 		nc.Close()
 		return
 	}
+	nc = s.env.secure(nc)
 	p := s.loops.take(nc, d)
 	if p == nil {
 		p = newConn(s, nc, d)
@@ -185,6 +203,7 @@ func (s *Server) accept(nc net.Conn, d wire.Dialect) {
 		return
 	}
 	s.env.stats.accepted.Add(1)
+	s.startDeadline(p)
 	p.serve()
 }
 
@@ -219,6 +238,7 @@ func (s *Server) addConn(p peer) bool {
 }
 
 func (s *Server) removeConn(p peer) {
+	p.about().login.stopDeadline()
 	s.mu.Lock()
 	s.roster.remove(p)
 	s.gate.remove(p)
@@ -230,10 +250,17 @@ func (s *Server) removeConn(p peer) {
 // refuse tells a client that there are too many, and closes.
 func (s *Server) refuse(nc net.Conn) {
 	nc.SetDeadline(time.Now().Add(lingerTime))
-	nc.Write(wire.AppendLine(nil, wire.ErrManyConns)) // fits the empty send buffer
+	line := wire.AppendLine(nil, wire.ErrManyConns)
+	handshakes := isTLS(nc) // a write would wait for the client
+	if !handshakes {
+		nc.Write(line) // fits the empty send buffer
+	}
 	select {
 	case s.lingers <- struct{}{}:
 		go func() {
+			if handshakes {
+				nc.Write(line)
+			}
 			closeGently(nc, lingerTime)
 			<-s.lingers
 		}()

@@ -104,6 +104,7 @@ type Session struct {
 	account
 
 	lastRequest *atomic.Int64 // Unix ms; the driver's, since statistics read it
+	login       *login        // the driver's too; set if the server has users
 }
 
 // newSession returns a session that calls wake, from any goroutine, when a wait
@@ -119,6 +120,9 @@ func newSession(d wire.Dialect, e *env, wake func()) *Session {
 // Close gives back what the session holds. Its driver calls it last.
 func (s *Session) Close() {
 	s.GiveUp()
+	if s.hashing() {
+		s.login.attempt.Cancel()
+	}
 	if s.transfer != nil {
 		s.endTransfer()
 	}
@@ -143,7 +147,8 @@ func (s *Session) Served() uint64 { return s.served }
 
 // Waiting reports whether a request waits for a condition.
 func (s *Session) Waiting() bool {
-	return s.waiting && !s.ticket.done.Load() || s.transfer != nil && !s.transfer.ready() || s.starved && !s.claim.granted.Load()
+	return s.waiting && !s.ticket.done.Load() || s.transfer != nil && !s.transfer.ready() || s.starved && !s.claim.granted.Load() ||
+		s.hashing()
 }
 
 // pointed reports whether the request under way still points into the buffers, which then
@@ -177,6 +182,9 @@ func (s *Session) Step() Want {
 	if s.env.aborted.Load() && (!s.ending || len(s.marks) > 0) {
 		s.abort()
 	}
+	if s.env.users && s.login.grant != s.login.user.Load().Grant() {
+		s.regrant()
+	}
 	s.settle()
 	defer s.endStep()
 	s.efforts, s.instant = effortsPerTurn, 0
@@ -187,7 +195,7 @@ func (s *Session) Step() Want {
 		case s.efforts <= 0 && s.more():
 			s.env.stats.yields.Add(1)
 			return WantTurn
-		case (s.waiting || s.starved || s.transfer != nil) && s.Waiting(): // mostly without a call
+		case (s.waiting || s.starved || s.transfer != nil || s.repeat) && s.Waiting(): // mostly without a call
 			return WantInput
 		case !s.roomForReply(): // who goes on may have given back what there was
 			return WantFlush
@@ -250,6 +258,8 @@ func (s *Session) Step() Want {
 			}
 		case n == 0 && s.eof:
 			s.ending = true
+		case n == 0 && len(s.in)-s.begin >= maxLoginInput && s.anonymous():
+			s.refuseLongRequest()
 		case n == 0 && len(s.in)-s.begin == max(cap(s.in), smallBuffer):
 			s.growInput()
 		case n == 0:
@@ -273,8 +283,11 @@ func (s *Session) endStep() {
 func (s *Session) mustFlush() bool { return s.flushing || len(s.out)-s.taken >= highWater }
 
 // more reports whether there is something to come back for: otherwise the replies can go out.
-func (s *Session) more() bool {
-	return len(s.in) > s.begin || s.pointed() || s.transfer != nil || s.dump > 0 || s.listing > 0 || s.locks != nil || s.prepared != nil
+func (s *Session) more() bool { return len(s.in) > s.begin || s.inProgress() }
+
+// inProgress reports whether a request has begun to execute and is not fully answered.
+func (s *Session) inProgress() bool {
+	return s.pointed() || s.transfer != nil || s.dump > 0 || s.listing > 0 || s.locks != nil || s.prepared != nil
 }
 
 // now is the time of this turn, in Unix ms. One look at the clock does for all its requests: they
@@ -291,6 +304,7 @@ func (s *Session) now() int64 {
 func (s *Session) handle(sent []byte) {
 	now := s.now()
 	switch {
+	case s.env.guarded && !s.authorize():
 	case s.tx != nil && s.queue(sent):
 		s.mark(0)
 		s.efforts--
@@ -298,6 +312,9 @@ func (s *Session) handle(sent []byte) {
 		s.answer()
 		s.efforts--
 	default:
+		if s.env.users {
+			s.restrict()
+		}
 		s.execute()
 	}
 }
@@ -385,11 +402,12 @@ func (s *Session) abort() {
 		s.endStream()
 	}
 	s.dropClaim()
-	s.out = s.out[:max(s.taken, int(s.free-s.base))]
+	kept := max(s.taken, int(s.free-s.base))
+	discarded := s.out[kept:]
+	s.out = s.out[:kept]
 	s.marks, s.waiting, s.held, s.ending = nil, false, false, true
 	if unknown {
-		s.forceRoom(replyRoom)
-		s.out = wire.AppendLine(s.out, wire.ErrOutcome)
+		s.outcomeUnknown(discarded)
 	}
 	s.free = s.base + uint64(len(s.out))
 }

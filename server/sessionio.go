@@ -14,6 +14,9 @@ func (s *Session) Room() []byte {
 	if s.pointed() {
 		return s.in[len(s.in):cap(s.in)]
 	}
+	if s.anonymous() {
+		return s.loginRoom()
+	}
 	b, rest := s.env.Buffers, len(s.in)-s.begin
 	if rest == 0 {
 		s.in, s.begin = s.in[:0], 0

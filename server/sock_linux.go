@@ -46,7 +46,7 @@ const readsPerTurn = 3
 
 func newSock(l *loop, nc net.Conn, d wire.Dialect) *sock {
 	c := &sock{loop: l, nc: nc, fd: -1, woken: true, writable: true, memory: memory{dialect: d}}
-	c.init(nc, l.server.env.Executor.Now())
+	c.init(nc, &l.server.env)
 	c.wakeUp = c.wake
 	return c
 }

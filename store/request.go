@@ -86,6 +86,10 @@ type Request struct {
 
 	Elapsed int64 // ms, by the clock of locks: Commit and Abort
 
+	// Permits, if set, makes Commit and Abort fail with Denied unless it accepts every key, lock
+	// and mailbox of the transaction. It is called with locks held.
+	Permits func(name []byte) bool
+
 	Tx   *Transaction  // Transact
 	Lock *Coordination // Coordinate
 }
@@ -115,6 +119,7 @@ const (
 	Lost                       // of a Coordinate in a transaction: not held, or not lent, by the one who asks; nothing changed
 	NoLog                      // locks and mailboxes need a log, and there is none
 	TooLarge                   // of a transaction: it reads or changes more than MaxTransaction bytes; nothing changed
+	Denied                     // of a Commit or an Abort: see Request.Permits; nothing changed
 )
 
 // Again reports whether the request has not happened, but will if it is executed

@@ -10,21 +10,24 @@ const (
 	ErrNoDump          = "CLIENT_ERROR dumps not allowed"
 	ErrDenied          = "CLIENT_ERROR permission denied"
 	ErrNoAuth          = "CLIENT_ERROR authentication is not enabled"
+	ErrManyLogins      = "SERVER_ERROR too many logins from this address"
 )
 
 // parseAuth parses "USER PASSWORD". The password is the rest of the line.
 func (p *Parser) parseAuth(rest []byte, r *Request) {
-	if !r.SetCredentials(bytes.TrimLeft(rest, " \t")) {
+	r.Op = Auth
+	r.Key, r.Arg, _ = bytes.Cut(bytes.TrimLeft(rest, " \t"), []byte(" "))
+	if len(r.Key) == 0 || len(r.Arg) == 0 {
 		r.fail(p.formatError())
 	}
 }
 
-// SetCredentials makes r an Auth for text, which is a user name, a space and a password. It
-// reports whether text has that form.
-func (r *Request) SetCredentials(text []byte) bool {
-	r.Op = Auth
-	r.Key, r.Value, _ = bytes.Cut(text, []byte(" "))
-	return len(r.Key) > 0 && len(r.Value) > 0
+// Password returns the password of an Auth: the end of a text line, or part of a binary body.
+func (r *Request) Password() []byte {
+	if len(r.Arg) > 0 {
+		return r.Arg
+	}
+	return r.Value
 }
 
 // AppendAuth logs in, on either listener. The reply is ReplyOK or an error. The user name

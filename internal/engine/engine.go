@@ -12,11 +12,12 @@ import (
 	"weensydb/store"
 )
 
-// Config holds the settings of an Engine. Every field must be set.
+// Config holds the settings of an Engine. Every field but NoEviction must be set.
 type Config struct {
 	Memory      int64         // bytes, for items and connection buffers together
 	MaxItemSize int64         // bytes
 	KeyTimeout  time.Duration // of a wait for a key that a prepared transaction holds
+	NoEviction  bool          // a full cache refuses writes
 
 	Now     func() time.Time     // the wall clock, for expiry
 	Elapsed func() time.Duration // a monotonic clock, for leases
@@ -69,7 +70,7 @@ func New(c Config, log Log) *Engine {
 		patience:    c.KeyTimeout,
 	}
 	e.arena.ChargeRetained(e.buffers.Retain)
-	options := store.Options{Log: log, Arena: e.arena, MaxItemSize: int(c.MaxItemSize), Evict: e.cache}
+	options := store.Options{Log: log, Arena: e.arena, MaxItemSize: int(c.MaxItemSize), Evict: e.cache && !c.NoEviction}
 	if e.cache {
 		// A base below 2^48 leaves room for counting and keeps tokens short.
 		counter := store.NewCounter(rand.Uint64N(1 << 48))

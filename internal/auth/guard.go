@@ -1,0 +1,139 @@
+// Package auth holds a server's certificates and users: it loads and reloads their files,
+// verifies passwords, and says what each user may do. Package server enforces the result.
+// docs/security.md describes the behavior.
+package auth
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Files names what a Guard loads. Any may be empty.
+type Files struct {
+	TLSCert, TLSKey, TLSClientCA string
+	AuthFile                     string // see ParseUsers
+	PasswordFile                 string // memcached's user:password lines
+}
+
+// A Guard holds the current certificates and users. A nil Guard has neither.
+type Guard struct {
+	files  Files
+	state  atomic.Pointer[state]
+	hasher hasher
+
+	reloading sync.Mutex
+	failed    atomic.Bool
+}
+
+// A state is the result of one load.
+type state struct {
+	tls       *tls.Config // or nil
+	directory *directory  // or nil
+	replaced  chan struct{}
+}
+
+// Load reads the files and reports the errors of all of them.
+func Load(f Files) (*Guard, error) {
+	s, err := load(f)
+	if err != nil {
+		return nil, err
+	}
+	g := &Guard{files: f}
+	g.hasher.jobs, g.hasher.sources = map[credentials]*job{}, map[netip.Prefix]*source{}
+	g.state.Store(s)
+	return g, nil
+}
+
+func load(f Files) (*state, error) {
+	config, tlsErr := loadTLS(f)
+	users, usersErr := loadUsers(f)
+	return &state{config, users, make(chan struct{})}, errors.Join(tlsErr, usersErr)
+}
+
+// Reload reads the files again. Nothing changes if any of them is invalid, or holds a new
+// certificate that has expired.
+func (g *Guard) Reload() error {
+	if g == nil {
+		return nil
+	}
+	g.reloading.Lock()
+	defer g.reloading.Unlock()
+	old := g.state.Load()
+	s, err := load(g.files)
+	if err == nil && s.tls != nil && !leaf(s.tls).Equal(leaf(old.tls)) {
+		err = g.checkValidity(s.tls)
+	}
+	if g.failed.Store(err != nil); err != nil {
+		return err
+	}
+	if s.directory != nil {
+		s.directory.succeed(old.directory)
+	}
+	g.state.Store(s)
+	close(old.replaced)
+	return nil
+}
+
+// Reloaded returns a channel that is closed after the next successful reload.
+func (g *Guard) Reloaded() <-chan struct{} {
+	if g == nil {
+		return nil
+	}
+	return g.state.Load().replaced
+}
+
+// ReloadFailed reports whether the last reload failed.
+func (g *Guard) ReloadFailed() bool { return g != nil && g.failed.Load() }
+
+// HasUsers reports whether clients must log in. A reload does not change that.
+func (g *Guard) HasUsers() bool {
+	return g != nil && (g.files.AuthFile != "" || g.files.PasswordFile != "")
+}
+
+// HasUser reports whether there is a user of that name.
+func (g *Guard) HasUser(name []byte) bool {
+	return g.HasUsers() && g.state.Load().directory.users[string(name)] != nil
+}
+
+// Hashes returns how many passwords have been hashed.
+func (g *Guard) Hashes() uint64 {
+	if g == nil {
+		return 0
+	}
+	return g.hasher.hashes.Load()
+}
+
+// expiryWarning is how long before a certificate expires Warnings mentions it.
+const expiryWarning = 14 * 24 * time.Hour
+
+// Warnings returns what an operator should know about the current files.
+func (g *Guard) Warnings() []string {
+	if g == nil {
+		return nil
+	}
+	var warnings []string
+	s := g.state.Load()
+	if s.tls != nil {
+		if err := g.checkValidity(s.tls); err != nil {
+			warnings = append(warnings, err.Error()+": clients will reject it")
+		} else if expiry := g.CertificateExpiry(); time.Until(expiry) < expiryWarning {
+			warnings = append(warnings, fmt.Sprintf("TLS certificate %s expires at %s", g.files.TLSCert, expiry.Format(time.RFC3339)))
+		}
+	}
+	if s.directory != nil && len(s.directory.users) == 0 {
+		warnings = append(warnings, "the auth file has no users: nobody can log in")
+	}
+	for _, name := range []string{g.files.TLSKey, g.files.AuthFile, g.files.PasswordFile} {
+		if info, err := os.Stat(name); err == nil && info.Mode()&0o006 != 0 && runtime.GOOS != "windows" {
+			warnings = append(warnings, fmt.Sprintf("%s is accessible to all users of this machine (mode %04o)", name, info.Mode().Perm()))
+		}
+	}
+	return warnings
+}

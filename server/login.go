@@ -1,0 +1,233 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"net"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"weensydb/internal/auth"
+	"weensydb/wire"
+)
+
+// Limits of a connection that has not logged in.
+const (
+	// loginTimeout covers the TLS handshake and the login, unless RequestTimeout is shorter.
+	loginTimeout = 10 * time.Second
+
+	// maxLoginInput is how much input is read ahead, in bytes. Any login fits.
+	maxLoginInput = smallBuffer / 2
+
+	// maxAnonymous is how many requests are answered. Their replies fit in a small buffer.
+	maxAnonymous = 16
+)
+
+// A login is the authentication state of a connection to a server with TLS or users.
+type login struct {
+	user     atomic.Pointer[auth.User] // or nil
+	pending  atomic.Bool               // the handshake or the login is not complete
+	deadline *time.Timer
+
+	// The rest belongs to the session.
+	client    *client
+	grant     *auth.Grant   // of user, as of this turn
+	attempt   *auth.Attempt // of the request at the front of the input, or nil
+	textLogin bool          // a set may be memcached's ASCII login
+	requests  uint8         // before the login
+}
+
+// logins counts and logs what access control refuses.
+type logins struct {
+	attempts, failures atomic.Uint64 // of logins by password
+	denied             atomic.Uint64 // requests beyond a user's rights
+	handshakeErrors    atomic.Uint64
+	timeouts           atomic.Uint64
+
+	logged, unlogged atomic.Int64 // when the last line was written, in Unix ms; events since
+}
+
+// log reports a refused client at most once a second, without waiting for the log.
+func (l *logins) log(e *env, message string, c *client, detail slog.Attr) {
+	last, now := l.logged.Load(), time.Now().UnixMilli()
+	if last <= now && now < last+hangupPause || !l.logged.CompareAndSwap(last, now) {
+		l.unlogged.Add(1)
+		return
+	}
+	go e.Logger.LogAttrs(context.Background(), slog.LevelWarn, message,
+		slog.String("remote", c.remote), detail, slog.Int64("others", l.unlogged.Swap(0)))
+}
+
+// newLogin returns the state of a new connection, or nil if it needs no handshake or login.
+func (e *env) newLogin(c *client, nc net.Conn) *login {
+	if !e.users && !e.Guard.Secures(nc.LocalAddr()) {
+		return nil
+	}
+	l := &login{client: c, textLogin: true}
+	l.pending.Store(true)
+	return l
+}
+
+// startDeadline closes p unless it logs in in time.
+func (s *Server) startDeadline(p peer) {
+	c := p.about()
+	if c.login == nil {
+		return
+	}
+	limit := min(loginTimeout, s.env.RequestTimeout)
+	c.login.deadline = time.AfterFunc(limit, func() {
+		if c.login.pending.Load() {
+			s.env.logins.timeouts.Add(1)
+			s.env.logins.log(&s.env, "connection closed: no login in time", c, slog.Duration("timeout", limit))
+			p.cut()
+		}
+	})
+}
+
+// complete ends the limits that apply before a login. u is nil on a server without users.
+func (l *login) complete(u *auth.User) {
+	l.user.Store(u)
+	l.grant = u.Grant()
+	l.stopDeadline()
+}
+
+func (l *login) stopDeadline() {
+	if l != nil && l.pending.Swap(false) && l.deadline != nil {
+		l.deadline.Stop()
+	}
+}
+
+// userName returns the name of the user that c has logged in as, or "".
+func (c *client) userName() string {
+	if c.login == nil || c.login.user.Load() == nil {
+		return ""
+	}
+	return c.login.user.Load().Name
+}
+
+// followReloads wakes the logged-in connections after each reload, so that waiting and idle
+// ones also notice revoked rights.
+func (s *Server) followReloads(reloaded <-chan struct{}) {
+	for {
+		select {
+		case <-s.done:
+			return
+		case <-reloaded:
+		}
+		reloaded = s.env.Guard.Reloaded()
+		for _, p := range s.connsNow() {
+			if p.about().userName() != "" {
+				p.wake()
+			}
+		}
+	}
+}
+
+// anonymous reports whether the client must still log in.
+func (s *Session) anonymous() bool { return s.env.users && s.login.pending.Load() }
+
+// hashing reports whether a login waits for its password to be checked.
+func (s *Session) hashing() bool {
+	return s.env.users && s.login.attempt != nil && !s.login.attempt.Done()
+}
+
+// loginRoom is Room before a login.
+func (s *Session) loginRoom() []byte {
+	rest := len(s.in) - s.begin
+	if cap(s.in) == 0 {
+		s.moveInput(s.env.Buffers.lend(rest))
+	}
+	s.in, s.begin = s.in[:copy(s.in[:rest], s.in[s.begin:])], 0
+	return s.in[rest:max(rest, maxLoginInput)]
+}
+
+// isTextLogin reports whether the request is memcached's ASCII login: a set whose value is
+// "user password". A client that has logged in by certificate may send one as its first request,
+// and its password must not be stored as an item.
+func (s *Session) isTextLogin() bool {
+	name, password, _ := bytes.Cut(s.req.Value, []byte(" "))
+	is := s.req.Op == wire.Set && s.parser.Dialect == wire.Memcache && len(name) > 0 && len(password) > 0
+	if !s.anonymous() {
+		is = is && s.env.Guard.HasUser(name)
+		s.login.textLogin = is
+	}
+	return is
+}
+
+// logIn executes an Auth or an ASCII login, and leaves its reply in the request. It returns
+// false if the password must be hashed: the request is then parsed again when that is done.
+func (s *Session) logIn() bool {
+	r, l := &s.req, s.login
+	name, password, reply := r.Key, r.Password(), "OK"
+	if r.Op == wire.Set {
+		name, password, _ = bytes.Cut(r.Value, []byte(" "))
+		reply = "STORED"
+	}
+	var user *auth.User
+	if l.attempt == nil {
+		user, l.attempt = s.env.Guard.Login(strings.Trim(l.client.ip(), "[]"), name, password, s.wake)
+	}
+	failure := wire.ErrAuthFailure
+	if a := l.attempt; a != nil {
+		if s.repeat = !a.Done(); s.repeat {
+			return false
+		}
+		if user, l.attempt = a.User(), nil; a.Busy() {
+			failure = wire.ErrManyLogins
+		}
+	}
+	l.textLogin = false
+	if user == nil && r.Op == wire.Set && !s.anonymous() && failure == wire.ErrAuthFailure {
+		return true // an ordinary value after all
+	}
+	s.env.logins.attempts.Add(1)
+	if user != nil {
+		l.complete(user)
+		r.Op, r.Err = wire.Auth, reply
+		return true
+	}
+	s.env.logins.failures.Add(1)
+	known := "(unknown)" // what was sent may be a password or an application's data
+	if s.env.Guard.HasUser(name) {
+		known = string(name)
+	}
+	s.env.logins.log(s.env, "login failed", l.client, slog.String("user", known))
+	s.refuse(failure)
+	r.NoReply, s.ending = false, true // nothing that was sent behind it is executed
+	return true
+}
+
+// refuseAnonymous answers a request from a connection that has no rights.
+func (s *Session) refuseAnonymous() {
+	if s.ending {
+		return // its login has failed
+	}
+	r, l := &s.req, s.login
+	l.requests++
+	s.ending = l.requests >= maxAnonymous || !s.anonymous()
+	// Binary clients ask for the version before they log in.
+	if rules[r.Op].scope != public && (r.Op != wire.Version || !s.binary()) {
+		s.refuse(wire.ErrUnauthenticated)
+	}
+}
+
+// refuseLongRequest ends a connection whose request is too long to be a login.
+func (s *Session) refuseLongRequest() {
+	s.line(wire.ErrUnauthenticated)
+	s.mark(0)
+	s.ending = true
+}
+
+// answerLogin replies to an Auth that has succeeded, or to Mechanisms.
+func (s *Session) answerLogin() {
+	switch {
+	case !s.env.users:
+		s.line(wire.ErrNoAuth)
+	case s.req.Op == wire.Mechanisms:
+		s.line("PLAIN")
+	case !s.req.NoReply:
+		s.line(s.req.Err)
+	}
+}

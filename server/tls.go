@@ -1,0 +1,86 @@
+package server
+
+import (
+	"crypto/tls"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+)
+
+// maxHandshake is how much a client may send for its TLS handshake, in bytes. It is ample for a
+// certificate chain. crypto/tls alone would buffer 256 KiB for a client that has proved nothing.
+const maxHandshake = 32 << 10
+
+var errLongHandshake = errors.New("the handshake is too long")
+
+// A transport is the connection under TLS.
+type transport struct {
+	net.Conn
+	left int // bytes that may still be read for the handshake; negative after it
+}
+
+func (t *transport) Read(b []byte) (int, error) {
+	switch {
+	case t.left < 0:
+		return t.Conn.Read(b)
+	case t.left == 0:
+		return 0, errLongHandshake
+	}
+	n, err := t.Conn.Read(b[:min(len(b), t.left)])
+	t.left -= n
+	return n, err
+}
+
+// NetConn returns the underlying connection.
+func (t *transport) NetConn() net.Conn { return t.Conn }
+
+// secure adds TLS to a new connection, if the server has it.
+func (e *env) secure(nc net.Conn) net.Conn {
+	if !e.Guard.Secures(nc.LocalAddr()) {
+		return nc
+	}
+	return e.Guard.Server(&transport{nc, maxHandshake})
+}
+
+// isTLS reports whether nc uses TLS, the server's own or that of its listener.
+func isTLS(nc net.Conn) bool {
+	if c, ok := nc.(checkedConn); ok {
+		nc = c.Conn
+	}
+	_, ok := nc.(*tls.Conn)
+	return ok
+}
+
+// transportOf returns what is under a connection from secure, or nil.
+func transportOf(nc net.Conn) *transport {
+	if tc, ok := nc.(*tls.Conn); ok {
+		t, _ := tc.NetConn().(*transport)
+		return t
+	}
+	return nil
+}
+
+// handshake completes the TLS handshake of a connection from secure, and logs in the user that
+// the client's certificate names.
+func (e *env) handshake(nc net.Conn, c *client) error {
+	t := transportOf(nc)
+	if t == nil {
+		return nil
+	}
+	tc := nc.(*tls.Conn)
+	if err := tc.Handshake(); err != nil {
+		if t.left == maxHandshake && errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) {
+			return err // a port probe, or the server has closed it
+		}
+		e.logins.handshakeErrors.Add(1)
+		e.logins.log(e, "TLS handshake failed", c, slog.String("error", err.Error()))
+		return err
+	}
+	t.left = -1
+	state := tc.ConnectionState()
+	if user := e.Guard.CertificateUser(&state); user != nil || !e.users {
+		c.login.complete(user)
+	}
+	return nil
+}

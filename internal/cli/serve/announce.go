@@ -1,11 +1,15 @@
 package serve
 
 import (
+	"cmp"
+	"context"
 	"fmt"
-	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/docker/go-units"
 
@@ -16,37 +20,60 @@ import (
 
 // announce prints what an operator asks first: where it listens, what a crash
 // can lose, how much memory it takes, where its files are, how to stop it.
-func (o *options) announce(out io.Writer, db *weensydb.DB) {
-	line := func(what, text string) { fmt.Fprintf(out, "  %-10s%s\n", what, textio.Line(text)) }
-	fmt.Fprintf(out, "weensydb %s\n", version.String())
-	line("weensy", bound(db.WeensyAddr(), o.config.Weensy))
-	line("memcache", bound(db.MemcacheAddr(), o.config.Memcache))
-	line("mode", o.promise())
-	line("memory", units.BytesSize(float64(o.config.Memory))+"; max item size "+units.BytesSize(float64(o.config.MaxItemSize)))
-	line("directory", o.directory())
-	line("stop", fmt.Sprintf("Ctrl-C, or SIGTERM to process %d; drain timeout %v", os.Getpid(), o.config.DrainTimeout))
+func (p *process) announce(db *weensydb.DB, http string, own []string) {
+	memcache := bound(db.MemcacheAddr(), p.Config.Memcache)
+	if len(own) > 0 {
+		memcache = strings.Join(slices.Concat(p.Config.Memcache, own), " ")
+	}
+	lines := [][2]string{
+		{"weensy", bound(db.WeensyAddr(), p.Config.Weensy)},
+		{"memcache", memcache},
+		{"http", cmp.Or(http, "off")},
+		{"mode", p.promise()},
+		{"memory", units.BytesSize(float64(p.Config.Memory)) + "; max item size " + units.BytesSize(float64(p.Config.MaxItemSize))},
+		{"directory", p.directory()},
+		{"security", p.protection()},
+		{"stop", fmt.Sprintf("Ctrl-C, or SIGTERM to process %d; drain timeout %v", os.Getpid(), p.Config.DrainTimeout)},
+	}
+	if p.JSON {
+		record := slog.NewRecord(time.Now(), slog.LevelInfo, "started", 0)
+		record.Add("version", version.String(), "pid", os.Getpid())
+		for _, line := range lines {
+			record.Add(line[0], line[1])
+		}
+		p.log.Handler().Handle(context.Background(), record) // at any log level
+		return
+	}
+	fmt.Fprintf(p.log.out, "weensydb %s\n", version.String())
+	for _, line := range lines {
+		fmt.Fprintf(p.log.out, "  %-10s%s\n", line[0], textio.Line(line[1]))
+	}
 }
 
 // promise says what the mode is, and what a crash can lose.
-func (o *options) promise() string {
-	if o.config.Cache {
-		return "cache: evicts when full; in memory only, so a restart or crash loses all data"
+func (o *Options) promise() string {
+	if o.Config.Cache {
+		full := "evicts"
+		if o.Config.NoEviction {
+			full = "rejects writes"
+		}
+		return "cache: " + full + " when full; in memory only, so a restart or crash loses all data"
 	}
 	return map[weensydb.Durability]string{
 		weensydb.DurabilityAlways:   "durability always: a crash loses no acknowledged write",
 		weensydb.DurabilityInterval: "durability interval: a crash can lose the last second of writes",
 		weensydb.DurabilityNone:     "durability none: a crash can lose all writes since startup; a clean shutdown loses none",
-	}[o.config.Durability]
+	}[o.Config.Durability]
 }
 
-func (o *options) directory() string {
-	if o.config.Cache {
+func (o *Options) directory() string {
+	if o.Config.Cache {
 		return "none: nothing is written to disk"
 	}
-	if dir, err := filepath.Abs(o.config.Dir); err == nil {
+	if dir, err := filepath.Abs(o.Config.Dir); err == nil {
 		return dir
 	}
-	return o.config.Dir
+	return o.Config.Dir
 }
 
 // bound lists a dialect's addresses. The first is the one that was bound, which

@@ -1,9 +1,12 @@
 package serve
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,14 +18,6 @@ import (
 	"weensydb/internal/textio"
 )
 
-// options are what serve does.
-type options struct {
-	config   weensydb.Config
-	threads  int   // 0: leave the scheduler alone
-	gcLimit  int64 // bytes; 0: leave the collector alone
-	warnings []string
-}
-
 // A reader understands settings and collects mistakes.
 type reader struct {
 	settings settings
@@ -30,17 +25,16 @@ type reader struct {
 }
 
 // options understands the settings, all of them, and lists what is wrong.
-func (s settings) options() (*options, []error) {
+func (s settings) options() (*Options, []error) {
 	r := &reader{settings: s}
-	usable := usableMemory()
-	o := &options{threads: int(r.count("threads")), gcLimit: collectorLimit(usable)}
-	o.config = weensydb.Config{
+	o := &Options{Threads: int(r.count("threads")), Pprof: r.onOff("pprof"), JSON: r.isJSON()}
+	o.Config = weensydb.Config{
 		Weensy:          r.addresses("weensy"),
 		Memcache:        r.addresses("memcache"),
 		Dir:             r.text("dir"),
 		Durability:      r.durability(),
 		Cache:           r.onOff("cache"),
-		Memory:          r.size("memory", defaultMemory(usable)),
+		Memory:          r.size("memory", defaultMemory(usableMemory())),
 		MaxItemSize:     r.size("max-item-size", 0),
 		MaxConnsPerAddr: int(r.optionalCount("max-conns-per-addr")),
 		MaxConns:        int(r.count("max-conns")),
@@ -50,28 +44,74 @@ func (s settings) options() (*options, []error) {
 		DrainTimeout:    r.duration("drain-timeout", false),
 		Allow:           r.prefixes("allow"),
 		Insecure:        r.onOff("insecure"),
+		SocketMode:      r.socketMode(),
+		SlowThreshold:   r.duration("slow-threshold", false),
 	}
-	r.refuseAbsent()
-	if len(o.config.Weensy)+len(o.config.Memcache) == 0 {
+	if len(o.Config.Weensy)+len(o.Config.Memcache) == 0 {
 		r.mistake("--weensy and --memcache are both disabled: at least one listener is required")
 	}
-	r.mistakes = exit.JoinMistakes(r.mistakes, o.config.Validate())
-	o.warn(usable)
-	return o, r.mistakes
+	files := weensydb.SecurityFiles{
+		TLSCert: r.text("tls-cert"), TLSKey: r.text("tls-key"), TLSClientCA: r.text("tls-client-ca"), AuthFile: r.text("auth-file"),
+	}
+	r.mistakes = exit.JoinMistakes(r.mistakes, o.LoadSecurity(files))
+	// The address checks follow what was asked for, so that a broken file is one error.
+	checked := o.Config
+	checked.Insecure = checked.Insecure || files.AuthFile != "" || files.TLSClientCA != ""
+	r.http(o, checked.Insecure)
+	return o, exit.JoinMistakes(r.mistakes, checked.Validate())
 }
 
-// refuseAbsent names what is asked for and does not exist yet.
-func (r *reader) refuseAbsent() {
-	for _, absent := range []struct{ name, feature string }{
-		{"tls-cert", "TLS"}, {"tls-key", "TLS"}, {"tls-client-ca", "TLS"}, {"auth-file", "authentication"},
-	} {
-		if r.text(absent.name) != "" {
-			r.wrong(absent.name, "%s is not supported yet; remove this setting", absent.feature)
+// http sets the HTTP listener. The default address is optional even if it is named,
+// because earlier versions accepted it there without listening on it.
+func (r *reader) http(o *Options, mayExpose bool) {
+	if r.settings["http"].given || !r.settings["weensy"].given && !r.settings["memcache"].given {
+		o.HTTP = strings.TrimSpace(r.text("http"))
+	}
+	o.httpOptional = o.HTTP == remote.DefaultHTTP
+	if o.HTTP != "" {
+		if err := CheckHTTP(o.HTTP, mayExpose); err != nil {
+			r.wrong("http", "%w", err)
 		}
 	}
-	if http := r.text("http"); http != "" && http != remote.DefaultHTTP {
-		r.wrong("http", "the web console is not supported yet; remove this setting")
+	if slices.Contains(slices.Concat(o.Config.Weensy, o.Config.Memcache), o.HTTP) && !strings.HasSuffix(o.HTTP, ":0") {
+		if o.httpOptional {
+			o.Warnings = append(o.Warnings, "the HTTP listener is off: another listener has its address, "+o.HTTP)
+			o.HTTP = ""
+		} else {
+			r.wrong("http", "another listener has this address")
+		}
 	}
+	if o.Pprof && o.HTTP == "" {
+		r.wrong("pprof", "needs an HTTP listener: set --http")
+	}
+}
+
+func (r *reader) isJSON() bool {
+	format := r.text("log-format")
+	if format != "text" && format != "json" {
+		r.wrong("log-format", "must be text or json")
+	}
+	return format == "json"
+}
+
+func (r *reader) socketMode() fs.FileMode {
+	if r.text("socket-mode") == "" {
+		return 0
+	}
+	mode, err := ParseSocketMode(r.text("socket-mode"))
+	if err != nil {
+		r.wrong("socket-mode", "%w", err)
+	}
+	return mode
+}
+
+// ParseSocketMode parses the permissions of a Unix socket, as chmod writes them.
+func ParseSocketMode(text string) (fs.FileMode, error) {
+	mode, err := strconv.ParseUint(text, 8, 9)
+	if err != nil || mode == 0 {
+		return 0, errors.New("must be octal permissions from 1 to 777, such as 0660")
+	}
+	return fs.FileMode(mode), nil
 }
 
 func (r *reader) mistake(format string, args ...any) {

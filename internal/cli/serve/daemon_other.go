@@ -2,5 +2,7 @@
 
 package serve
 
-// ignoreDaemonSignals does nothing: only Unix has these signals.
-func ignoreDaemonSignals() {}
+import "os"
+
+// handleDaemonSignals does nothing: only Unix has these signals.
+func handleDaemonSignals(chan<- os.Signal) {}

@@ -30,7 +30,7 @@ func TestConfigLimits(t *testing.T) {
 
 func TestSettingSpellings(t *testing.T) {
 	opts, mistakes := configure(t, strings.Fields("--memory 512Mi --idle-timeout 1d --allow 127.0.0.1 --allow ::1,::ffff:10.0.0.0/104"), nil, "")
-	c := opts.config
+	c := opts.Config
 	if got := fmt.Sprint(c.Memory>>20, c.IdleTimeout, c.Allow, mistakes); got != "512 24h0m0s [127.0.0.1/32 ::1/128 10.0.0.0/8] []" {
 		t.Error(got)
 	}

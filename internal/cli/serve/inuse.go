@@ -21,7 +21,7 @@ import (
 // explainOpen adds to the errors of Open what would work, and who holds an
 // address that is in use.
 func explainOpen(err error, config weensydb.Config) error {
-	taken := map[string]bool{remote.DefaultHTTP: true} // by the console, one day
+	taken := map[string]bool{remote.DefaultHTTP: true}
 	for _, addr := range slices.Concat(config.Weensy, config.Memcache) {
 		taken[addr] = true
 	}

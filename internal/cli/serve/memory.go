@@ -44,9 +44,9 @@ func collectorLimit(usable int64) int64 {
 }
 
 // warn collects what an operator should know although it is no mistake.
-func (o *options) warn(usable int64) {
-	if usable > 0 && o.config.Memory > usable/4*3 {
-		o.warnings = append(o.warnings, fmt.Sprintf("--memory %s exceeds three quarters of the %s available to the process",
-			units.BytesSize(float64(o.config.Memory)), units.BytesSize(float64(usable))))
+func (o *Options) warn(usable int64) {
+	if usable > 0 && o.Config.Memory > usable/4*3 {
+		o.Warnings = append(o.Warnings, fmt.Sprintf("the memory limit of %s exceeds three quarters of the %s available to the process",
+			units.BytesSize(float64(o.Config.Memory)), units.BytesSize(float64(usable))))
 	}
 }

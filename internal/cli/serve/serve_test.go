@@ -31,7 +31,9 @@ func TestServeDuplicateSignal(t *testing.T) {
 	signals := make(chan os.Signal, 2)
 	signals <- syscall.SIGTERM
 	signals <- syscall.SIGTERM
-	if err := wait(db, signals, slog.New(slog.DiscardHandler), &options{}); err != nil {
+	p := &process{Options: &Options{}, log: &serverLog{Logger: slog.New(slog.DiscardHandler)}, signals: signals}
+	p.waitForStop(db)
+	if err := p.stop(db); err != nil {
 		t.Error(err)
 	}
 }

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -18,6 +19,7 @@ import (
 type setting struct {
 	texts []string // several only for a flag that can be repeated
 	label string   // where it was found, for messages: "--memory 5x", "WEENSYDB_MEMORY=5x"
+	given bool     // by a flag, a variable or the file
 }
 
 // settings are all of serve's, by the flag's name.
@@ -40,14 +42,14 @@ func gather(flags []*kong.Flag, given map[string][]string, lookup func(string) (
 	for _, flag := range flags {
 		env := flag.Envs[0]
 		if texts, ok := given[flag.Name]; ok {
-			all[flag.Name] = setting{texts, "--" + flag.Name + " " + strings.Join(texts, " ")}
+			all[flag.Name] = setting{texts, "--" + flag.Name + " " + strings.Join(texts, " "), true}
 		} else if text, ok := lookup(env); ok && (text != "" || flag.IsSlice() || flag.Name == "http") {
 			// Where empty means off it counts; elsewhere it is as good as none.
-			all[flag.Name] = setting{split(flag, text), env + "=" + text}
+			all[flag.Name] = setting{split(flag, text), env + "=" + text, true}
 		} else if texts, ok := fromFile[flag.Name]; ok {
-			all[flag.Name] = setting{texts, path + ": " + flag.Name + " = " + strings.Join(texts, ", ")}
+			all[flag.Name] = setting{texts, path + ": " + flag.Name + " = " + strings.Join(texts, ", "), true}
 		} else {
-			all[flag.Name] = setting{split(flag, flag.Default), "--" + flag.Name}
+			all[flag.Name] = setting{split(flag, flag.Default), "--" + flag.Name, false}
 		}
 	}
 	return all, mistakes
@@ -94,6 +96,9 @@ func readFile(path string, flags []*kong.Flag) (map[string][]string, []error) {
 			continue
 		}
 		texts, err := textsOf(content[key], flags[i].IsSlice())
+		if _, isNumber := content[key].(int64); isNumber && key == "socket-mode" {
+			err = errors.New(`must be in quotes, such as "0660"`) // 0o660 and 432 are the same TOML value
+		}
 		if err != nil {
 			mistakes = append(mistakes, fmt.Errorf("%s: %s: %w", path, key, err))
 			continue

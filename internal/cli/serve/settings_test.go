@@ -18,6 +18,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/grammar"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -29,7 +30,7 @@ type serveOnly struct {
 
 // configure understands a command line of serve as the program does, without
 // serving. FILE in an argument stands for a file with the content.
-func configure(t *testing.T, args []string, env map[string]string, file string) (*options, []error) {
+func configure(t *testing.T, args []string, env map[string]string, file string) (*Options, []error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "weensydb.toml")
 	if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
@@ -49,6 +50,7 @@ func configure(t *testing.T, args []string, env map[string]string, file string) 
 	ctx, _, err := grammar.Parse(k, args)
 	settings, wrong := gather(ctx.Selected().Flags, givenFlags(ctx), lookup)
 	opts, more := settings.options()
+	opts.warn(usableMemory())
 	mistakes = exit.JoinMistakes(mistakes, err, errors.Join(wrong...), errors.Join(more...))
 	for i, mistake := range mistakes {
 		mistakes[i] = errors.New(strings.ReplaceAll(mistake.Error(), path, "FILE"))
@@ -94,7 +96,7 @@ func TestPrecedence(t *testing.T) {
 			if len(mistakes) > 0 {
 				t.Fatal(mistakes)
 			}
-			got := values{opts.config.Memory, opts.config.Weensy, opts.config.Cache, opts.config.IdleTimeout, opts.config.MaxConns}
+			got := values{opts.Config.Memory, opts.Config.Weensy, opts.Config.Cache, opts.Config.IdleTimeout, opts.Config.MaxConns}
 			if !reflect.DeepEqual(got, c.want) {
 				t.Errorf("got %+v, want %+v", got, c.want)
 			}
@@ -109,29 +111,74 @@ func TestEverySetting(t *testing.T) {
 		"--cache", "--memory", "512MiB", "--max-item-size", "2m", "--threads", "3", "--max-conns", "4", "--max-conns-per-addr", "2", "--idle-timeout", "5s",
 		"--request-timeout", "6s", "--write-timeout", "7s", "--drain-timeout", "8s", "--tls-cert", "", "--tls-key=", "--tls-client-ca", "",
 		"--auth-file", "", "--allow", "10.0.0.1/8", "--allow", "::1/128", "--insecure",
+		"--socket-mode", "0660", "--slow-threshold", "9ms", "--log-format", "json",
 	}, nil, "")
 	want := weensydb.Config{
 		Weensy: []string{"unix:/w"}, Memcache: []string{"127.0.0.1:1", "[::1]:2"}, Dir: "d", Durability: weensydb.DurabilityNone,
 		Cache: true, Memory: 512 << 20, MaxItemSize: 2 << 20, MaxConns: 4, MaxConnsPerAddr: 2, IdleTimeout: 5 * time.Second,
 		RequestTimeout: 6 * time.Second, WriteTimeout: 7 * time.Second, DrainTimeout: 8 * time.Second,
 		Allow: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("::1/128")}, Insecure: true,
+		SocketMode: 0o660, SlowThreshold: 9 * time.Millisecond,
 	}
-	if len(mistakes) > 0 || !reflect.DeepEqual(opts.config, want) || opts.threads != 3 {
-		t.Errorf("%v\ngot  %+v, %d threads\nwant %+v", mistakes, opts.config, opts.threads, want)
+	if len(mistakes) > 0 || !reflect.DeepEqual(opts.Config, want) || opts.Threads != 3 || !opts.JSON {
+		t.Errorf("%v\ngot  %+v, %d threads\nwant %+v", mistakes, opts.Config, opts.Threads, want)
 	}
-	if len(opts.warnings) > 0 {
-		t.Errorf("a cache warns: %q", opts.warnings)
+	if len(opts.Warnings) > 0 {
+		t.Errorf("a cache warns: %q", opts.Warnings)
+	}
+}
+
+func TestHTTPListener(t *testing.T) {
+	const standard = "127.0.0.1:6163"
+	for _, c := range []struct {
+		args     string
+		env      variables
+		file     string
+		want     string
+		optional bool
+	}{
+		{want: standard, optional: true},
+		{args: "--cache --pprof", want: standard, optional: true},
+		{args: "--memcache=127.0.0.1:11211"},
+		{args: "--weensy="},
+		{env: variables{"WEENSYDB_WEENSY": ""}},
+		{args: "--config=FILE", file: `weensy = ["127.0.0.1:6162"]`},
+		{args: "--http="},
+		{env: variables{"WEENSYDB_HTTP": ""}},
+		{args: "--weensy= --http=" + standard, want: standard, optional: true},
+		{args: "--weensy=" + standard + " --http=" + standard, optional: true},
+		{args: "--http=127.0.0.1:1", want: "127.0.0.1:1"},
+		{args: "--http=:1 --insecure", want: ":1"},
+		{args: "--http=:1 --auth-file=FILE", file: "a - read *", want: ":1"},
+	} {
+		opts, mistakes := configure(t, strings.Fields(c.args), c.env, c.file)
+		if len(mistakes) > 0 || opts.HTTP != c.want || opts.httpOptional != c.optional {
+			t.Errorf("%+v: got %q, optional %v, %v", c, opts.HTTP, opts.httpOptional, mistakes)
+		}
+	}
+}
+
+func TestPasswordWarnings(t *testing.T) {
+	pair := certs.NewCA(t).Issue("server")
+	addrs := []string{"127.0.0.1:1", "unix:1", "", "0.0.0.0:2"}
+	for args, want := range map[string]int{
+		"": 0, "--auth-file=FILE": 1, "--auth-file=FILE --tls-cert=" + pair.CertFile + " --tls-key=" + pair.KeyFile: 0,
+	} {
+		opts, mistakes := configure(t, strings.Fields(args), nil, "a - read *")
+		if got := opts.passwordWarnings(addrs); len(mistakes) > 0 || len(got) != want || want > 0 && !strings.HasPrefix(got[0], "0.0.0.0:2 ") {
+			t.Errorf("%q: %q, %v", args, got, mistakes)
+		}
 	}
 }
 
 func TestWarnings(t *testing.T) {
 	opts, mistakes := configure(t, nil, nil, "")
-	if len(mistakes) > 0 || len(opts.warnings) > 0 || opts.config.Durability != weensydb.DurabilityAlways {
-		t.Errorf("%v, durability %s, warnings %q", mistakes, opts.config.Durability, opts.warnings)
+	if len(mistakes) > 0 || len(opts.Warnings) > 0 || opts.Config.Durability != weensydb.DurabilityAlways {
+		t.Errorf("%v, durability %s, warnings %q", mistakes, opts.Config.Durability, opts.Warnings)
 	}
 	opts, mistakes = configure(t, []string{"--memory", fmt.Sprint(usableMemory()), "--cache"}, nil, "")
-	if len(mistakes) > 0 || len(opts.warnings) != 1 || !strings.Contains(opts.warnings[0], "three quarters") {
-		t.Errorf("%v, warnings %q", mistakes, opts.warnings)
+	if len(mistakes) > 0 || len(opts.Warnings) != 1 || !strings.Contains(opts.Warnings[0], "three quarters") {
+		t.Errorf("%v, warnings %q", mistakes, opts.Warnings)
 	}
 }
 
@@ -159,14 +206,24 @@ func TestMistakes(t *testing.T) {
 		{args: []string{"--weensy", "6162"}, want: `address "6162" is neither host:port nor unix:/path`},
 		{args: []string{"--weensy", "127.0.0.1:x"}, want: `invalid port "x": must be a number from 0 to 65535`},
 		{args: []string{"--memcache", "127.0.0.1:65536"}, want: `invalid port "65536": must be a number from 0 to 65535`},
-		{args: []string{"--memcache", "0.0.0.0:11211"}, want: "pass --insecure"},
+		{args: []string{"--memcache", "0.0.0.0:11211"}, want: "or --insecure"},
 		{args: []string{"--memcache", "127.0.0.1:6162"}, want: "given more than once"},
 		{args: []string{"--memcache", "", "--weensy", ""}, want: "both disabled"},
-		{args: []string{"--http", "127.0.0.1:8080"}, want: "--http 127.0.0.1:8080: the web console is not supported yet"},
-		{env: variables{"WEENSYDB_TLS_CERT": "c.pem"}, want: "WEENSYDB_TLS_CERT=c.pem: TLS is not supported yet; remove this setting"},
-		{args: []string{"--tls-key", "k.pem"}, want: "--tls-key k.pem: TLS"},
-		{args: []string{"--tls-client-ca", "c.pem"}, want: "--tls-client-ca c.pem: TLS"},
-		{args: []string{"--auth-file", "f"}, want: "--auth-file f: authentication is not supported yet"},
+		{args: []string{"--http", "8080"}, want: "--http 8080: must be host:port"},
+		{args: []string{"--http", "unix:8080"}, want: "--http unix:8080: must be host:port"},
+		{args: []string{"--http", ":8080"}, want: "--http :8080: reachable from other machines"},
+		{args: []string{"--http", "127.0.0.1:6162"}, want: "another listener has this address"},
+		{args: []string{"--pprof", "--weensy="}, want: "--pprof true: needs an HTTP listener"},
+		{env: variables{"WEENSYDB_TLS_CERT": "c.pem"}, want: "TLS needs both"},
+		{args: []string{"--tls-key", "k.pem"}, want: "TLS needs both"},
+		{args: []string{"--tls-client-ca", "c.pem"}, want: "TLS needs both"},
+		{args: []string{"--auth-file", "FILE.missing", "--memcache", ":1", "--http", ":2"}, want: "FILE.missing"},
+		{args: []string{"--socket-mode", "0"}, want: "--socket-mode 0: must be octal"},
+		{args: []string{"--socket-mode", "1777"}, want: "--socket-mode 1777: must be octal"},
+		{args: []string{"--socket-mode", "680"}, want: "--socket-mode 680: must be octal"},
+		{file: "socket-mode = 0o660", want: "FILE: socket-mode: must be in quotes"},
+		{args: []string{"--log-format", "xml"}, want: "--log-format xml: must be text or json"},
+		{args: []string{"--slow-threshold", "0"}, want: "--slow-threshold 0: must be a positive duration"},
 		{args: []string{"--dir", ""}, want: "no data directory"},
 		{args: []string{"--durability", "sometimes"}, want: "--durability sometimes: must be always, interval or none"},
 		{args: []string{"--allow", "10.0.1"}, want: `--allow 10.0.1: invalid network "10.0.1"`},
@@ -208,7 +265,7 @@ func TestAllMistakesAtOnce(t *testing.T) {
 	env := variables{"WEENSYDB_MEMORY": "5x", "WEENSYDB_DURABILITY": "never"}
 	file := "bogus = 1\nwrite-timeout = \"never\"\nthreads = -1\n"
 	want := []string{
-		"--memroy", "now:", "--max-conns 0", "port \"99999\"", "pass --insecure", "--cache perhaps", "--tls-cert", "--allow", "--dir: missing value",
+		"--memroy", "now:", "--max-conns 0", "port \"99999\"", "or --insecure", "--cache perhaps", "TLS needs both", "--allow", "--dir: missing value",
 		"WEENSYDB_MEMORY=5x", "WEENSYDB_DURABILITY=never", "FILE: bogus", "FILE: write-timeout = never", "FILE: threads = -1",
 	}
 	_, mistakes := configure(t, args, env, file)

@@ -1,0 +1,216 @@
+package serve
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"os/signal"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"syscall"
+	"time"
+
+	"weensydb"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/progress"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/supervise"
+)
+
+// Options describe a server process. The caller has validated them.
+type Options struct {
+	Config   weensydb.Config
+	Threads  int        // 0: the runtime follows the cgroup's limit
+	HTTP     string     // address of the HTTP listener; "": none
+	Pprof    bool       // serve the profiler there
+	JSON     bool       // log as JSON
+	Level    slog.Level // of the least important message that is logged
+	Warnings []string   // logged after the banner
+
+	// Listen, if set, opens more memcache listeners after recovery.
+	Listen func() ([]net.Listener, error)
+
+	// Listening, if set, is called once all listeners are open. flush waits until the
+	// messages logged so far are written.
+	Listening func(log *slog.Logger, flush func())
+
+	httpOptional bool // a failure to listen on HTTP is only a warning
+}
+
+// A process is a running server.
+type process struct {
+	*Options
+	log     *serverLog
+	signals chan os.Signal // those that stop it
+	systemd notifier
+}
+
+// Reject reports configuration errors in the log's format, and returns the exit status.
+func (o *Options) Reject(s *session.Session, mistakes []error) error {
+	if hidden := len(mistakes) - exit.MaxTold; hidden > 1 {
+		mistakes = append(mistakes[:exit.MaxTold], fmt.Errorf("%d more errors", hidden))
+	}
+	err := &exit.Failure{Code: exit.CodeUsage, Err: errors.Join(mistakes...)}
+	if !o.JSON {
+		return err
+	}
+	log := o.newLog(s.Stderr)
+	defer log.out.Close()
+	return log.report(err)
+}
+
+// Run serves until a signal or a storage failure. It reports its own error, and returns the
+// exit status.
+func (o *Options) Run(s *session.Session) error {
+	p := &process{Options: o, signals: make(chan os.Signal, 2)}
+	// Notified before the listeners open, and until the exit, so that no signal finds the default.
+	signal.Notify(p.signals, os.Interrupt, syscall.SIGTERM)
+	if supervise.IgnoredAtStart(syscall.SIGQUIT) {
+		signal.Ignore(syscall.SIGQUIT)
+	} else {
+		signal.Notify(p.signals, syscall.SIGQUIT)
+	}
+	reloads := make(chan os.Signal, 1)
+	handleDaemonSignals(reloads)
+
+	// The final error goes through the queue too, or a stalled reader would block the exit.
+	p.log = o.newLog(s.Stderr)
+	defer p.log.out.Close()
+	o.Config.Logger = p.log.Logger
+	go func() { // on its own, so that a reload delays neither recovery nor shutdown
+		for range reloads {
+			p.reload()
+		}
+	}()
+	if o.Threads > 0 {
+		runtime.GOMAXPROCS(o.Threads)
+	}
+	usable := usableMemory()
+	o.warn(usable)
+	if limit := collectorLimit(usable); limit > 0 {
+		debug.SetMemoryLimit(limit)
+	}
+	recovery := progress.New("recovering", p.log.out, p.log.Logger)
+	recovery.Bars = session.IsTerminal(s.Stderr) && !o.JSON
+	return p.log.report(p.serve(recovery))
+}
+
+// serve opens the HTTP listener, recovers the database, opens the other listeners and waits.
+func (p *process) serve(recovery *progress.Progress) error {
+	web, webAddr, err := p.serveHTTP()
+	if err != nil {
+		return explainOpen(err, p.Config)
+	}
+	if web != nil {
+		defer web.Close()
+	}
+	db, err := p.openUnlessStopped(recovery)
+	if err != nil {
+		return explainOpen(err, p.Config)
+	}
+	own, err := p.serveOwn(db)
+	if err != nil {
+		return errors.Join(explainOpen(err, p.Config), db.Close())
+	}
+	if web != nil {
+		web.SetDB(db)
+	}
+	p.announce(db, webAddr, own)
+	addrs := slices.Concat(p.Config.Weensy, p.Config.Memcache, own, []string{p.HTTP})
+	for _, warning := range slices.Concat(p.Warnings, p.securityWarnings(), p.passwordWarnings(addrs)) {
+		p.log.Warn(warning)
+	}
+	if p.Listening != nil {
+		p.Listening(p.log.Logger, p.log.flush)
+	}
+	p.systemd.ready()
+
+	p.waitForStop(db)
+	p.systemd.stopping(p.Config.DrainTimeout)
+	if web != nil {
+		web.Drain()
+	}
+	return p.stop(db)
+}
+
+// openUnlessStopped opens the database. A signal ends the wait for a long recovery: the
+// process may end at any moment of it.
+func (p *process) openUnlessStopped(recovery *progress.Progress) (*weensydb.DB, error) {
+	type result struct {
+		db  *weensydb.DB
+		err error
+	}
+	config := p.Config
+	config.Progress = func(done, total int64) {
+		recovery.Show(done, total)
+		p.systemd.recovering(done, total)
+	}
+	opened := make(chan result, 1)
+	go func() {
+		db, err := weensydb.Open(config)
+		recovery.End()
+		opened <- result{db, err}
+	}()
+	select {
+	case r := <-opened:
+		return r.db, r.err
+	case got := <-p.signals:
+		return nil, fmt.Errorf("stopped by a signal (%v) during recovery", got)
+	}
+}
+
+// serveOwn serves the listeners of Options.Listen until db closes, and returns their addresses.
+func (p *process) serveOwn(db *weensydb.DB) (addrs []string, err error) {
+	if p.Listen == nil {
+		return nil, nil
+	}
+	listeners, err := p.Listen()
+	for _, l := range listeners {
+		addrs = append(addrs, l.Addr().String())
+		go db.Serve(l)
+	}
+	return addrs, err
+}
+
+// waitForStop blocks until a signal, or until the storage fails.
+func (p *process) waitForStop(db *weensydb.DB) {
+	select {
+	case <-db.Failed():
+		p.log.Error("stopping: storage has failed; the outcome of unacknowledged requests is unknown", "err", db.Err())
+	case got := <-p.signals:
+		p.log.Info("stopping: finishing pending requests",
+			"signal", got.String(), "drain_timeout", p.Config.DrainTimeout.String())
+	}
+}
+
+// duplicateWindow is how long further signals count as the first one. timeout(1), for
+// example, signals its child and then the whole process group.
+const duplicateWindow = 200 * time.Millisecond
+
+// stop closes the database, and waits until that is done or there is another signal.
+func (p *process) stop(db *weensydb.DB) error {
+	closed := make(chan error, 1)
+	go func() { closed <- db.Close() }()
+	for window := time.After(duplicateWindow); ; {
+		select {
+		case err := <-closed:
+			if err != nil {
+				return fmt.Errorf("stopping: %w", err)
+			}
+			p.log.Info("stopped")
+			return nil
+		case <-window:
+			for window = nil; len(p.signals) > 0; {
+				<-p.signals
+			}
+			p.log.Info("still stopping; send another signal to exit immediately")
+		case got := <-p.signals:
+			if window == nil {
+				return fmt.Errorf("shutdown aborted by a second signal (%v)", got)
+			}
+		}
+	}
+}

@@ -22,18 +22,22 @@ import (
 	"weensydb/internal/cli/grammar"
 	"weensydb/internal/cli/kv"
 	"weensydb/internal/cli/lab"
+	"weensydb/internal/cli/memcached"
 	"weensydb/internal/cli/migration"
 	"weensydb/internal/cli/peer"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/cli/user"
 )
 
 // program is the grammar of the command line.
 type program struct {
-	Serve   serve.Command        `cmd:"" group:"Server:" help:"Run a server."`
-	Restore admin.RestoreCommand `cmd:"" group:"Server:" help:"Create a data directory from a backup."`
-	Verify  admin.VerifyCommand  `cmd:"" group:"Server:" help:"Check a backup or data directory for corruption."`
-	Inspect admin.InspectCommand `cmd:"" group:"Server:" help:"Show the contents of a backup or data directory."`
+	Serve     serve.Command        `cmd:"" group:"Server:" help:"Run a server."`
+	Memcached memcached.Command    `cmd:"" group:"Server:" help:"Run a server with memcached's command line."`
+	User      user.Command         `cmd:"" group:"Server:" help:"Add, list or remove the users of an auth file."`
+	Restore   admin.RestoreCommand `cmd:"" group:"Server:" help:"Create a data directory from a backup."`
+	Verify    admin.VerifyCommand  `cmd:"" group:"Server:" help:"Check a backup or data directory for corruption."`
+	Inspect   admin.InspectCommand `cmd:"" group:"Server:" help:"Show the contents of a backup or data directory."`
 	kv.ClientCommands
 	Lock   coordinate.LockCommand  `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while holding a lock."`
 	Elect  coordinate.ElectCommand `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while elected leader."`
@@ -59,7 +63,11 @@ Exit codes: 0 success; 1 the request was rejected (key not found, condition not 
 // Main runs the command line of this process and exits.
 func Main() {
 	s := session.New(os.Stdin, os.Stdout, os.Stderr)
-	code := run(os.Args[1:], s)
+	args := os.Args[1:]
+	if memcached.IsProgramName(os.Args[0]) {
+		args = slices.Insert(slices.Clone(args), 0, memcached.Name)
+	}
+	code := run(args, s)
 	s.Close()
 	if code == s.ChildStatus.Code {
 		s.ChildStatus.Raise()
@@ -75,14 +83,17 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 }
 
 func run(args []string, s *session.Session) int {
-	var p program
-	k := newProgramParser(&p, s)
 	if len(args) == 0 {
 		args = []string{"--help"}
 	}
 	if args[0] == "help" { // as at the prompt
 		args = append(slices.Clone(args[1:]), "--help")
 	}
+	if args[0] == memcached.Name {
+		return s.Report(memcached.Run(s, args[1:]))
+	}
+	var p program
+	k := newProgramParser(&p, s)
 	args, s.Child = grammar.CutChild(args)
 	args, mistakes := serve.CheckArguments(k, args)
 	ctx, done, err := grammar.Parse(k, args)

@@ -1,0 +1,64 @@
+package memcached
+
+import (
+	"fmt"
+	"strings"
+)
+
+const about = `Usage: weensydb memcached [flags]
+
+Run a server with memcached's command line. It is a cache unless --dir is given, and opens only the
+listeners that the flags name. WEENSYDB_ variables do not apply. If the program is named memcached,
+it runs this command. SIGHUP reloads the certificates and the users.
+
+Flags:
+`
+
+// help describes every flag and extended option. Its first line is the version, as in memcached.
+func help() string {
+	var honored, options strings.Builder
+	var ignored, refused []string
+	list := func(t treatment, names ...string) {
+		if t.ignored != "" {
+			ignored = append(ignored, names...)
+		} else {
+			refused = append(refused, names...)
+		}
+	}
+	for _, f := range flags {
+		switch {
+		case f.apply == nil:
+			list(f.treatment, "-"+string(f.short))
+		case f.short == 0:
+			fmt.Fprintf(&honored, "      %-22s%s\n", "--"+f.long+" "+f.value, f.help)
+		default:
+			fmt.Fprintf(&honored, "  -%c, %-22s%s\n", f.short, "--"+f.long+" "+f.value, f.help)
+		}
+	}
+	for _, g := range extended {
+		if g.apply == nil {
+			list(g.treatment, strings.Fields(g.names)...)
+			continue
+		}
+		for name := range strings.FieldsSeq(g.names) {
+			fmt.Fprintf(&options, "  %-26s%s\n", name, g.help)
+		}
+	}
+	return versionLine() + about + honored.String() +
+		"\nExtended options, as -o NAME=VALUE:\n" + options.String() +
+		"\nAccepted without effect, with a notice:" + wrap(ignored) +
+		"\nRefused:" + wrap(refused)
+}
+
+// wrap fills indented lines with words.
+func wrap(words []string) string {
+	const width = 100
+	text, column := "", width
+	for _, word := range words {
+		if column+1+len(word) > width {
+			text, column = text+"\n ", 1
+		}
+		text, column = text+" "+word, column+1+len(word)
+	}
+	return text + "\n"
+}

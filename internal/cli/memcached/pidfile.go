@@ -1,0 +1,39 @@
+package memcached
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"weensydb/internal/textio"
+)
+
+func pidLine() string { return fmt.Sprintln(os.Getpid()) }
+
+// writePIDFile replaces the file atomically. It never writes through a link, and never
+// replaces anything but a regular file.
+func writePIDFile(name string) error {
+	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file", name)
+	}
+	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*")
+	if err != nil {
+		return err
+	}
+	_, err = file.WriteString(pidLine())
+	if err = errors.Join(err, file.Chmod(0o644), file.Close()); err == nil {
+		err = os.Rename(file.Name(), name)
+	}
+	if err != nil {
+		os.Remove(file.Name())
+	}
+	return err
+}
+
+// removePIDFile removes the file unless another process has replaced it.
+func removePIDFile(name string) {
+	if text, _ := textio.ReadFile(name, 64); text == pidLine() {
+		os.Remove(name)
+	}
+}

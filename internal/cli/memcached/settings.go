@@ -1,0 +1,162 @@
+package memcached
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/docker/go-units"
+
+	"weensydb"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/serve"
+)
+
+// settings are what the flags ask for.
+type settings struct {
+	config     weensydb.Config
+	files      weensydb.SecurityFiles
+	listen     []address
+	port       int
+	socket     string
+	http       string
+	itemMemory int64 // bytes
+
+	threads, verbosity, idleSeconds, verifyMode int
+	daemon, sasl, tls, json                     bool
+	user, users, pidFile, logFile               string
+
+	print    func() string // the output of -h, -V or -i, which replaces the server
+	place    string        // of the flag that is being applied
+	notices  []string
+	mistakes []error
+}
+
+// parse reads a command line. The flags of --config files come first, so that the others
+// override them.
+func parse(args []string) *settings {
+	s := &settings{port: 11211, itemMemory: 64 << 20, config: weensydb.Config{MaxConns: 1024, MaxItemSize: 1 << 20, SocketMode: 0o700}}
+	var uses []use
+	uses, s.mistakes = getopt(args, "")
+	for _, u := range uses {
+		if u.flag.long == "config" {
+			s.readConfig(u)
+		}
+	}
+	for _, u := range uses {
+		s.apply(u)
+	}
+	return s
+}
+
+func (s *settings) apply(u use) {
+	s.place = u.place
+	s.treat(u.flag.treatment, u.label, u.value)
+}
+
+func (s *settings) treat(t treatment, label, value string) {
+	switch {
+	case t.ignored != "":
+		s.notices = append(s.notices, label+" has no effect: "+t.ignored)
+	case t.refused != "":
+		s.wrong(label, errors.New("not supported: "+t.refused))
+	default:
+		s.wrong(label, t.apply(s, value))
+	}
+}
+
+// wrong records err, if any.
+func (s *settings) wrong(label string, err error) {
+	if err != nil {
+		s.mistakes = append(s.mistakes, fmt.Errorf("%s: %w", label, err))
+	}
+}
+
+// options checks the settings against each other, loads the security files, and returns the
+// server to run. It is valid only if there are no mistakes.
+func (s *settings) options(getenv func(string) string) *serve.Options {
+	o := &serve.Options{Config: s.config, Threads: s.threads, HTTP: s.http, JSON: s.json, Level: slog.LevelWarn}
+	o.Config.Cache = o.Config.Dir == ""
+	o.Config.IdleTimeout = time.Duration(s.idleSeconds) * time.Second
+	o.Config.DrainTimeout = weensydb.DefaultConfig().DrainTimeout
+	if o.Config.Cache && o.Config.Durability != "" {
+		s.wrong("--durability", errors.New("needs --dir"))
+	}
+	o.Config.Durability = cmp.Or(o.Config.Durability, weensydb.DurabilityAlways)
+	if s.verbosity > 0 {
+		o.Level = slog.LevelInfo
+	}
+	if s.verbosity > 1 {
+		s.notices = append(s.notices, "-vv has the effect of -v: requests are not logged")
+	}
+	if s.logFile != "" && !s.daemon {
+		s.notices = append(s.notices, "logfile has no effect without -d on the command line: the log goes to standard error")
+	}
+
+	var items int64
+	if o.Config.Memory, items = memoryLimit(s.itemMemory, o.Config.MaxItemSize); items > s.itemMemory {
+		s.notices = append(s.notices, fmt.Sprintf("-m %d is raised to %s, the minimum for a max item size of %s",
+			s.itemMemory>>20, units.BytesSize(float64(items)), units.BytesSize(float64(o.Config.MaxItemSize))))
+	}
+
+	s.chooseUsers(getenv)
+	if s.checkTLS() {
+		s.mistakes = exit.JoinMistakes(s.mistakes, o.LoadSecurity(s.files))
+	}
+	authenticates := s.users != "" || s.files.TLSClientCA != ""
+	if s.http != "" {
+		s.wrong("--http "+s.http, serve.CheckHTTP(s.http, authenticates || o.Config.Insecure))
+	}
+	s.chooseListeners(o, authenticates)
+	s.mistakes = exit.JoinMistakes(s.mistakes, o.Config.Validate())
+	o.Warnings = s.notices
+	return o
+}
+
+// chooseListeners follows memcached: -s disables TCP, and so does -p 0, even for an address
+// with its own port.
+func (s *settings) chooseListeners(o *serve.Options, authenticates bool) {
+	switch {
+	case s.socket != "":
+		o.Config.Memcache = []string{"unix:" + s.socket}
+		if len(s.listen) > 0 {
+			s.notices = append(s.notices, "-l has no effect: -s disables TCP")
+		}
+		return
+	case s.port == 0:
+		s.wrong("-p 0", errors.New("disables TCP, so -s is required"))
+		return
+	}
+	if len(s.listen) == 0 {
+		s.listen = []address{{"127.0.0.1", defaultPort}}
+	}
+	var addrs []address
+	for _, a := range s.listen {
+		if a.port == defaultPort {
+			a.port = max(s.port, 0)
+		}
+		if slices.Contains(addrs, a) {
+			continue
+		}
+		addrs = append(addrs, a)
+		if !authenticates && serve.IsExposed(a.String()) {
+			s.notices = append(s.notices, a.String()+" is reachable from other machines without authentication: anyone who can connect can read and write all data")
+		}
+	}
+	o.Listen = func() ([]net.Listener, error) { return listenOn(addrs) }
+}
+
+// memoryLimit returns the Config.Memory that leaves the wanted memory for items beside the
+// connection buffers, and the memory for items, which is more if a minimum applies.
+func memoryLimit(wanted, maxItemSize int64) (limit, items int64) {
+	const maxBuffers = 512 << 20 // the engine takes an eighth up to this, or room for four items
+	limit = wanted + max(min(wanted/7, maxBuffers), 4*maxItemSize)
+	if least := max(weensydb.MinMemory, 8*maxItemSize); limit < least {
+		return least, least - max(least/8, 4*maxItemSize)
+	}
+	return limit, wanted
+}

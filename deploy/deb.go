@@ -15,8 +15,8 @@ import (
 )
 
 const description = `key-value database for memcached clients
-WeensyDB speaks the memcached text and meta protocols, and adds durable
-writes, transactions, locks with fencing tokens and message queues.
+WeensyDB speaks the memcached text, meta and binary protocols, and adds
+durable writes, transactions, locks with fencing tokens and message queues.
 This package has the server, the command-line client and a systemd service.`
 
 // deb builds the Debian package for t.

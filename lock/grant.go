@@ -93,6 +93,7 @@ func (t *Table) grant(e *Effect, position uint64, now int64) {
 	}
 	t.dues.add(g)
 	t.memory += g.cost()
+	t.grants++
 }
 
 func (t *Table) renew(e *Effect, now int64) {
@@ -110,6 +111,7 @@ func (t *Table) end(e *Effect, position uint64, now int64) {
 	}
 	t.dues.remove(g)
 	t.memory -= g.cost()
+	t.grants--
 	t.age(g.answer, position, now)
 	for _, name := range g.names {
 		l := t.locks[name]

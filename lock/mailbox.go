@@ -89,6 +89,8 @@ func (t *Table) send(e *Effect, position uint64, now int64) {
 	b.messages[position] = m
 	b.bytes += int64(len(m.body))
 	t.memory += m.cost()
+	t.messages++
+	t.messageBytes += int64(len(m.body))
 	b.putBack(m)
 	t.age(t.answer(key(Send, e.Names, e.ID), position), position, now)
 }
@@ -128,6 +130,8 @@ func (t *Table) remove(e *Effect) {
 	delete(b.messages, m.number)
 	b.bytes -= int64(len(m.body))
 	t.memory -= m.cost()
+	t.messages--
+	t.messageBytes -= int64(len(m.body))
 }
 
 // putBack queues m by the position at which it was sent, or requeued.

@@ -26,6 +26,9 @@ type Table struct {
 	newest   uint64
 	memory   int64
 	latest   int64 // the latest time at which anything happened: it never goes back
+
+	grants, messages int // see Stats
+	messageBytes     int64
 }
 
 // New returns an empty Table.

@@ -54,6 +54,9 @@ type Options struct {
 	OnRecord func(Record) error
 	// Progress is told how many bytes of how many Open has read. May be nil.
 	Progress func(done, total int64)
+	// OnSync is called by the writer with the size of each batch and the time that its
+	// write and fsync took. It must not block. May be nil.
+	OnSync func(bytes int, took time.Duration)
 
 	freeSpace     func() int64  // bytes; nil unless the file system is copy-on-write
 	checkInterval time.Duration // tests: instead of fileCheckInterval

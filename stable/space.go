@@ -183,5 +183,13 @@ func (l *Log) finishOpen() bool {
 	return err == nil
 }
 
+// Full reports whether the log is short of disk space. Writes are then refused, at the
+// latest when the current segment is used up.
+func (l *Log) Full() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.diskFull || l.outOfSpace()
+}
+
 // outOfSpace reports whether measure 2 or 3 is in force. The caller holds l.mu.
 func (l *Log) outOfSpace() bool { return l.lowSpace || l.stall.err != nil }

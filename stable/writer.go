@@ -79,7 +79,11 @@ func (l *Log) step() {
 		l.fail(err)
 		return
 	}
-	l.committed(b, time.Since(began))
+	took := time.Since(began)
+	if l.options.OnSync != nil {
+		l.options.OnSync(len(b.data), took)
+	}
+	l.committed(b, took)
 }
 
 // wakeRooms wakes who waits for room, if some was given back.

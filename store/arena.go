@@ -140,6 +140,13 @@ func (a *Arena) holds(n int64) bool {
 	return a.roomLocked(pagesOf(n), adding)
 }
 
+// free returns how many bytes the limit leaves for new items.
+func (a *Arena) free() int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return int64(max(0, a.limit-a.reserve-a.used-a.held)) * PageSize
+}
+
 func pagesOf(n int64) int { return int((n + PageSize - 1) / PageSize) }
 
 // give takes back a page that was handed out.

@@ -64,6 +64,7 @@ func (s *stripe) judge(t *Table, which int, v *view, now int64, floor uint64) {
 	}
 	if v.position < floor || v.expired(now) {
 		t.snapshot.Load().save(t, s, tag, v) // whether there is room or not
+		s.counters.countReclaimed(v, now)
 		s.bury(t.arena, slot, v)
 		return
 	}
@@ -81,6 +82,7 @@ func (s *stripe) judge(t *Table, which int, v *view, now int64, floor uint64) {
 		s.ghosts.add(tag)
 	}
 	t.evictions.Add(1)
+	s.countEviction(v, now)
 	t.snapshot.Load().save(t, s, tag, v)
 	s.bury(t.arena, slot, v)
 }

@@ -140,6 +140,7 @@ func (t *Table) sweepChunk(i int, now int64) (seen, dead int) {
 	defer s.unlock(t)
 	floor := t.floor.Load()
 	if s.newest < floor && t.snapshot.Load() == nil {
+		s.counters.Reclaimed += uint64(s.index.count)
 		s.clear(t.arena)
 		return 0, 0
 	}
@@ -151,6 +152,7 @@ func (t *Table) sweepChunk(i int, now int64) (seen, dead int) {
 			t.noteExpiry(v.Expiry)
 		}
 		if v.position < floor && t.saveBefore(s, low, v) || v.expired(now) {
+			s.counters.countReclaimed(v, now)
 			s.bury(t.arena, slot, v)
 			dead++
 		}
@@ -204,6 +206,15 @@ func (s *stripe) shrink(t *Table) {
 // bucket from 0 to Buckets-1; it sees every item that is there all the time,
 // once.
 func (t *Table) Scan(bucket int, now int64, visit func(key []byte, it *Item, size int)) (position uint64) {
+	return t.scan(bucket, now, func(v *view) { visit(v.key, &v.Item, v.size()+slotSize) })
+}
+
+// ScanLengths is like Scan, but passes the length of the value instead of the item's size.
+func (t *Table) ScanLengths(bucket int, now int64, visit func(key []byte, it *Item, length int)) (position uint64) {
+	return t.scan(bucket, now, func(v *view) { visit(v.key, &v.Item, v.value.len()) })
+}
+
+func (t *Table) scan(bucket int, now int64, visit func(*view)) (position uint64) {
 	t.advance(now)
 	s := &t.stripes[bucket/bucketCount]
 	s.mu.Lock()
@@ -212,7 +223,7 @@ func (t *Table) Scan(bucket int, now int64, visit func(key []byte, it *Item, siz
 	floor := t.instant(&at)
 	s.bucket(t.arena, bucket%bucketCount, func(_ int, v *view) {
 		if v.position >= floor && !v.expired(at.Now) {
-			visit(v.key, &v.Item, v.size()+slotSize)
+			visit(v)
 		}
 	})
 	return max(s.newest, floor)

@@ -1,5 +1,7 @@
 package store
 
+import "weensydb/lock"
+
 // Counters count operations since the start or the last reset.
 type Counters struct {
 	GetHits, GetMisses       uint64
@@ -12,6 +14,11 @@ type Counters struct {
 	DecrHits, DecrMisses     uint64
 	TouchHits, TouchMisses   uint64
 	Stored                   uint64 // items ever stored
+
+	Reclaimed        uint64 // expired or flushed items that were freed without a lookup
+	ExpiredUnfetched uint64 // expired items that were freed and had never been read
+	EvictedUnfetched uint64 // evicted items that had never been read
+	EvictedExpiring  uint64 // evicted items that had an expiry time
 }
 
 // count counts an operation that was carried out.
@@ -80,6 +87,32 @@ func (c *Counters) add(o *Counters) {
 	c.TouchHits += o.TouchHits
 	c.TouchMisses += o.TouchMisses
 	c.Stored += o.Stored
+	c.Reclaimed += o.Reclaimed
+	c.ExpiredUnfetched += o.ExpiredUnfetched
+	c.EvictedUnfetched += o.EvictedUnfetched
+	c.EvictedExpiring += o.EvictedExpiring
+}
+
+// countReclaimed counts a dead item that is freed without a lookup.
+func (c *Counters) countReclaimed(v *view, now int64) {
+	c.Reclaimed++
+	if !v.Fetched && v.expired(now) {
+		c.ExpiredUnfetched++
+	}
+}
+
+// An eviction holds the times, in Unix ms, of a stripe's latest eviction and of the last
+// access to its item.
+type eviction struct{ at, accessed int64 }
+
+func (s *stripe) countEviction(v *view, now int64) {
+	s.evicted = eviction{now, v.LastAccess}
+	if !v.Fetched {
+		s.counters.EvictedUnfetched++
+	}
+	if v.Expiry != Never {
+		s.counters.EvictedExpiring++
+	}
 }
 
 // Stats is a view of the whole Table. Its parts are each exact, but not of the
@@ -92,13 +125,21 @@ type Stats struct {
 	Evictions uint64
 	Limit     int64
 
+	IndexBytes  int64  // the part of Bytes that the index occupies
+	Free        int64  // bytes that new items can take before the limit is reached
+	Refused     uint64 // writes and transactions that failed with NoMemory
+	EvictedIdle int64  // seconds that the latest evicted item had gone without access
+
+	Locks lock.Stats
+
 	Prepared      int   // transactions
 	PreparedSince int64 // since when the oldest of them waits, in Unix ms, or 0
 }
 
 // Stats adds up the stripes, one lock at a time.
 func (t *Table) Stats() Stats {
-	st := Stats{Evictions: t.evictions.Load(), Limit: t.arena.Limit()}
+	st := Stats{Evictions: t.evictions.Load(), Limit: t.arena.Limit(), Free: t.arena.free(), Refused: t.refused.Load()}
+	var latest eviction
 	for i := range t.stripes {
 		s := &t.stripes[i]
 		s.mu.Lock()
@@ -106,10 +147,18 @@ func (t *Table) Stats() Stats {
 		st.Items += int64(s.index.count)
 		st.Bytes += int64(s.pages()) * PageSize
 		st.Live += s.log.live()
+		st.IndexBytes += int64(len(s.index.ids)) * PageSize
+		if s.evicted.at > latest.at {
+			latest = s.evicted
+		}
 		s.mu.Unlock()
 	}
+	st.EvictedIdle = max(0, latest.at/1000-latest.accessed/1000)
 	t.locksMu.Lock()
 	defer t.locksMu.Unlock()
+	if t.locks != nil {
+		st.Locks = t.locks.Stats()
+	}
 	st.Prepared = len(t.ledger.open)
 	for _, p := range t.ledger.open {
 		if st.PreparedSince == 0 || p.Since < st.PreparedSince {
@@ -117,6 +166,33 @@ func (t *Table) Stats() Stats {
 		}
 	}
 	return st
+}
+
+// OldestAccess returns the earliest last access, in Unix ms, among the items that have been
+// in their chains the longest; a cache considers these for eviction next. It returns now if
+// there are none.
+func (t *Table) OldestAccess(now int64) int64 {
+	oldest := now
+	for i := range t.stripes {
+		s := &t.stripes[i]
+		s.mu.Lock()
+		for _, c := range &s.log.chains {
+			if c.tail == 0 {
+				continue
+			}
+			s.log.items(t.arena, c.tail, func(loc location, v *view) bool {
+				_, tag := t.place(v.key)
+				_, indexed := s.slotOf(tag, loc)
+				alive := indexed && v.position >= t.floor.Load() && !v.expired(now)
+				if alive {
+					oldest = min(oldest, v.LastAccess)
+				}
+				return !alive
+			})
+		}
+		s.mu.Unlock()
+	}
+	return oldest
 }
 
 // ResetStats sets the counters to 0. What is stored stays counted.
@@ -128,6 +204,7 @@ func (t *Table) ResetStats() {
 		s.mu.Unlock()
 	}
 	t.evictions.Store(0)
+	t.refused.Store(0)
 }
 
 // SetMemory changes the bound on memory, in bytes. In a cache the next writes evict down

@@ -12,6 +12,7 @@ type stripe struct {
 	newest   uint64               // position of the newest change of any key in it
 	holders  map[string]*Prepared // of the keys that a prepared transaction holds; nil if there are none
 	counters Counters
+	evicted  eviction
 	ghosts   ghosts              // see evict.go
 	scanned  view                // for between alone, which would otherwise make garbage all the time
 	saved    [bucketCount]uint32 // the snapshot for which each bucket was saved last

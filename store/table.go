@@ -38,6 +38,7 @@ type Table struct {
 	floor     atomic.Uint64 // written under appendMu; see doc.go
 	flushDue  atomic.Int64  // when a delayed flush happens, or 0; written under appendMu
 	evictions atomic.Uint64
+	refused   atomic.Uint64            // see Stats
 	hand      atomic.Uint32            // the stripe in which to make room next
 	swept     atomic.Uint32            // the stripe to sweep next
 	reclaimed atomic.Int64             // when a full Table last looked for dead items
@@ -368,6 +369,9 @@ func (s *stripe) alive(t *Table, key []byte, tag uint32, v *view, now int64, flo
 		}
 	case v.expired(now):
 		s.counters.Expired++
+		if !v.Fetched {
+			s.counters.ExpiredUnfetched++
+		}
 		t.noteExpiry(v.Expiry)
 	default:
 		return slot, v
@@ -381,6 +385,7 @@ func (v *view) expired(now int64) bool { return v.Expiry != Never && v.Expiry <=
 // refuse answers a request for which there is no memory. In a cache the value
 // that a set should have replaced goes, since it is known to be old.
 func (t *Table) refuse(i int, tag uint32, req *Request, res *Result) {
+	t.refused.Add(1)
 	op := Peek
 	if t.evicting && req.Op == Set {
 		op = Delete

@@ -142,6 +142,7 @@ func (t *Table) runAll(w *work, tx *Transaction, res *Result) {
 			res.reset(res.Now)
 			res.Status, res.Position = NoMemory, position
 			tx.Failed = w.firstWrite()
+			t.refused.Add(1)
 			return
 		}
 	}

@@ -2,7 +2,8 @@ package server
 
 import (
 	"bytes"
-	"weensydb/store"
+	"math"
+
 	"weensydb/wire"
 )
 
@@ -25,7 +26,7 @@ func (s *Session) answer() {
 		s.statistics()
 	case wire.MetaDump, wire.MGDump:
 		s.line("OK")
-		s.dump = 1
+		s.beginDump(math.MaxUint64)
 	case wire.Snapshot, wire.Backup:
 		s.transfer = newTransfer(s.req.Op == wire.Backup, s.wake)
 		s.transfer.Unsized = bytes.EqualFold(s.req.Arg, []byte("stream"))
@@ -77,52 +78,4 @@ func (s *Session) setMemory() {
 		s.env.Executor.SetMemory(int64(mb) << 20)
 		s.errorLine("OK")
 	}
-}
-
-// dumpBucket puts one bucket of a dump into the output, and the end after the
-// last. A dump sees each item that is there all the time, once.
-func (s *Session) dumpBucket() {
-	if !s.require(s.dumpRoom) {
-		s.ending = !s.postpone() // a dump that is cut short must not look whole
-		return
-	}
-	var scratch []byte
-	written, needed := 0, 0
-	now := s.env.Executor.Now()
-	position := s.env.Executor.Scan(s.dump-1, func(key []byte, it *store.Item, size int) {
-		scratch = s.appendDumpLine(scratch[:0], key, it, size, now)
-		if written == needed && s.reserve(len(scratch)+len("END\r\n")) {
-			s.out = append(s.out, scratch...)
-			written += len(scratch)
-		}
-		needed += len(scratch)
-	})
-	if written < needed { // scan the bucket again when all of it fits
-		s.out, s.dumpRoom = s.out[:len(s.out)-written], needed+replyRoom
-		return
-	}
-	s.dump++
-	s.dumpRoom = 0
-	switch {
-	case s.dump > store.Buckets && s.req.Op == wire.MGDump:
-		s.line("EN")
-		s.dump = 0
-	case s.dump > store.Buckets:
-		s.line("END")
-		s.dump = 0
-	}
-	s.mark(position)
-}
-
-func (s *Session) appendDumpLine(to, key []byte, it *store.Item, size int, now int64) []byte {
-	if s.req.Op == wire.MGDump {
-		return wire.AppendMGDump(to, key)
-	}
-	w := wire.Item{
-		Expiry: -1, Accessed: it.LastAccess / 1000, Flags: it.Flags, CAS: it.CAS, Fetched: it.Fetched, Size: size,
-	}
-	if it.Expiry != store.Never {
-		w.Expiry = now/1000 + ttl(it.Expiry, now)
-	}
-	return wire.AppendMetaDump(to, key, &w)
 }

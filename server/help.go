@@ -28,7 +28,9 @@ Meta commands:
   ms KEY LEN [FLAG...]
   mn
 Administration:
-  stats [settings|items|slabs|sizes|conns|reset]
+  stats [settings|items|slabs|sizes|conns|slowlog|hotkeys|reset]
+  stats detail on|off|dump
+  stats cachedump 1 LIMIT
   lru_crawler metadump|mgdump all
   flush_all [DELAY]
   cache_memlimit MIB

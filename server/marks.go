@@ -47,6 +47,9 @@ func (s *Session) settle() {
 		return
 	}
 	s.marks = s.marks[:copy(s.marks, s.marks[n:])]
+	if len(s.meter.pending) > 0 {
+		s.recordStable()
+	}
 	if len(s.marks) > 0 {
 		s.env.Executor.WhenStable(s.marks[0].position, s.wake)
 	}

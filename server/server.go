@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -53,6 +54,7 @@ type env struct {
 	backups   backups
 	someConns func(place int, found []*client) (n, next int) // see roster.some
 	aborted   atomic.Bool                                    // the log has failed; see Session.abort
+	server    *Server                                        // nil in tests of a Session
 }
 
 // Server accepts connections and drives their sessions.
@@ -74,7 +76,7 @@ type Server struct {
 	closing   bool
 	looping   bool      // the loops run
 	drainEnd  time.Time // what has arrived by then is answered; set when closing is
-	listeners map[net.Listener]struct{}
+	listeners map[net.Listener]wire.Dialect
 	roster    roster
 	gate      gate
 	nextConn  uint64
@@ -101,7 +103,7 @@ func New(c Config) *Server {
 		portable:  portableOnly,
 		done:      make(chan struct{}),
 		lingers:   make(chan struct{}, maxLingers),
-		listeners: map[net.Listener]struct{}{},
+		listeners: map[net.Listener]wire.Dialect{},
 	}
 	s.env.users = c.Guard.HasUsers()
 	s.env.guarded = s.env.users || c.DisableFlush || c.DisableDump
@@ -110,7 +112,7 @@ func New(c Config) *Server {
 		s.gate.perAddr = map[string]int{}
 	}
 	s.env.stats.started = time.Now()
-	s.env.someConns = s.someConns
+	s.env.someConns, s.env.server = s.someConns, s
 	return s
 }
 
@@ -124,7 +126,7 @@ func (s *Server) Serve(l net.Listener, d wire.Dialect) error {
 			go s.followReloads(s.env.Guard.Reloaded())
 		}
 	})
-	if !s.addListener(l) {
+	if !s.addListener(l, d) {
 		return ErrClosed
 	}
 	defer s.removeListener(l)
@@ -139,6 +141,7 @@ func (s *Server) Serve(l net.Listener, d wire.Dialect) error {
 			return ErrClosed
 		default:
 			// Out of descriptors, most likely: wait for some to be closed.
+			s.env.stats.pauses.Add(1)
 			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
 			s.env.Logger.Warn("cannot accept a connection", "error", err, "pause", pause)
 			select {
@@ -149,13 +152,13 @@ func (s *Server) Serve(l net.Listener, d wire.Dialect) error {
 	}
 }
 
-func (s *Server) addListener(l net.Listener) bool {
+func (s *Server) addListener(l net.Listener, d wire.Dialect) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing {
 		return false
 	}
-	s.listeners[l] = struct{}{}
+	s.listeners[l] = d
 	if !s.looping {
 		s.looping = true
 		s.loops.start()
@@ -167,6 +170,23 @@ func (s *Server) removeListener(l net.Listener) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.listeners, l)
+}
+
+// memcacheAddrs returns the addresses of the memcache listeners, sorted.
+func (e *env) memcacheAddrs() (addrs []net.Addr) {
+	if e.server == nil {
+		return nil
+	}
+	e.server.mu.Lock()
+	listeners := maps.Clone(e.server.listeners)
+	e.server.mu.Unlock()
+	for l, d := range listeners {
+		if d == wire.Memcache {
+			addrs = append(addrs, l.Addr())
+		}
+	}
+	slices.SortFunc(addrs, func(a, b net.Addr) int { return strings.Compare(a.String(), b.String()) })
+	return addrs
 }
 
 func (s *Server) stopped() bool {
@@ -181,7 +201,7 @@ func (s *Server) stopped() bool {
 // accept starts a session for c, or refuses it.
 func (s *Server) accept(nc net.Conn, d wire.Dialect) {
 	if !s.allowed(nc) {
-		s.env.stats.rejected.Add(1)
+		s.env.stats.barred.Add(1)
 		nc.Close()
 		return
 	}

@@ -89,7 +89,9 @@ type Session struct {
 	listed   int64           // bytes that such a list costs
 	dump     int             // the next bucket of a dump that is under way, counted from 1
 	dumpRoom int             // bytes that this bucket was found to need, or 0
-	listing  int             // the next place of a list of connections, counted from 1
+	dumpLeft uint64          // items that the dump may still list
+	listing  int             // where list goes on; 0 if no statistics are being listed
+	list     func(*Session)  // puts the next few of them into the output
 
 	out      []byte // [taken:] is output that is not sent
 	taken    int
@@ -102,9 +104,11 @@ type Session struct {
 	stable   uint64 // what the log had reached when last asked
 
 	account
+	meter meter
 
 	lastRequest *atomic.Int64 // Unix ms; the driver's, since statistics read it
 	login       *login        // the driver's too; set if the server has users
+	client      *client       // the driver's too; nil without a driver
 }
 
 // newSession returns a session that calls wake, from any goroutine, when a wait
@@ -113,6 +117,7 @@ func newSession(d wire.Dialect, e *env, wake func()) *Session {
 	s := &Session{dialect: d, env: e, wake: wake, ticket: new(Ticket), lastRequest: new(atomic.Int64)}
 	s.parser = wire.Parser{Dialect: d, MaxItemSize: e.MaxItemSize}
 	s.ticket.wake = wake
+	s.meter.tally, s.meter.skip = e.stats.tally(), nextSample()
 	s.res.Room, s.res.Stream = s.room, s.mayStream
 	return s
 }
@@ -186,6 +191,9 @@ func (s *Session) Step() Want {
 		s.regrant()
 	}
 	s.settle()
+	if len(s.in)-s.begin > s.meter.unread {
+		s.meter.noteArrival()
+	}
 	defer s.endStep()
 	s.efforts, s.instant = effortsPerTurn, 0
 	for !s.ending {
@@ -203,6 +211,9 @@ func (s *Session) Step() Want {
 			s.collectGrant()
 			continue
 		case s.waiting:
+			if s.queued() {
+				s.resumeTiming()
+			}
 			s.waiting = false
 			s.op.Lock.Complete(&s.res)
 			if !s.res.Status.Again() {
@@ -228,7 +239,8 @@ func (s *Session) Step() Want {
 			s.efforts--
 			continue
 		case s.listing > 0:
-			s.listConns()
+			s.list(s)
+			s.mark(0)
 			s.efforts--
 			continue
 		case s.owing:
@@ -274,6 +286,9 @@ func (s *Session) Step() Want {
 }
 
 func (s *Session) endStep() {
+	if s.meter.unread = len(s.in) - s.begin; s.meter.counted|s.meter.open.ops != 0 {
+		s.measure()
+	}
 	s.tx.unlearn() // the input may move now
 	s.env.Buffers.refund(s.credit)
 	s.credit = 0
@@ -303,8 +318,14 @@ func (s *Session) now() int64 {
 // handle begins the request that was just parsed, from the bytes in sent.
 func (s *Session) handle(sent []byte) {
 	now := s.now()
+	if s.env.guarded && !s.authorize() {
+		return
+	}
+	s.meter.count(&s.req)
+	if s.req.Op == wire.Error {
+		s.env.stats.countError(s.req.Err)
+	}
 	switch {
-	case s.env.guarded && !s.authorize():
 	case s.tx != nil && s.queue(sent):
 		s.mark(0)
 		s.efforts--
@@ -316,6 +337,9 @@ func (s *Session) handle(sent []byte) {
 			s.restrict()
 		}
 		s.execute()
+	}
+	if s.repeat {
+		s.meter.uncount()
 	}
 }
 
@@ -378,6 +402,7 @@ func (s *Session) reply() bool {
 			s.replyMessage()
 			return false
 		}
+		s.observeKey(&s.op, s.res.Status)
 		s.encode()
 		s.mark(s.res.Position)
 		return s.nextKey()

@@ -2,50 +2,46 @@ package server
 
 import (
 	"fmt"
+	"math"
+	"net"
 	"os"
 	"strconv"
-	"sync/atomic"
+	"strings"
 	"time"
 
+	"weensydb/internal/rusage"
+	"weensydb/store"
 	"weensydb/wire"
 )
 
-// stats count what the server does, since the start or the last reset.
-type stats struct {
-	started time.Time
+// A baseline holds the counters at the last "stats reset", by name.
+type baseline map[string]uint64
 
-	conns    atomic.Int64 // open now
-	accepted atomic.Uint64
-	rejected atomic.Uint64
-	read     atomic.Uint64 // bytes
-	written  atomic.Uint64 // bytes
-	yields   atomic.Uint64
-	flushes  atomic.Uint64
-	metas    atomic.Uint64
-	kicked   atomic.Uint64 // closed for idling, or for a request or a reply that took too long
-
-	silentKicks atomic.Uint64 // closed to make room for a new connection
-	bufferWaits atomic.Uint64
-	reclaimed   [len(reclaimStats)]atomic.Uint64
+// loadBaseline must be called before the counters are read, so that none is below it.
+func (s *stats) loadBaseline() baseline {
+	if b := s.baseline.Load(); b != nil {
+		return *b
+	}
+	return nil
 }
 
-func (s *stats) reset() {
-	for _, c := range []*atomic.Uint64{&s.accepted, &s.rejected, &s.read, &s.written, &s.yields, &s.flushes, &s.metas, &s.kicked, &s.silentKicks, &s.bufferWaits} {
-		c.Store(0)
-	}
-	for i := range s.reclaimed {
-		s.reclaimed[i].Store(0)
-	}
+func (e *env) resetStats() {
+	b := baseline{}
+	e.eachStat(func(string, any) {}, func(name string, n uint64) { b[name] = n })
+	e.stats.baseline.Store(&b)
+	e.stats.slow.clear()
+	e.stats.hot.clear(time.Since(epoch))
+	e.stats.detail.clear()
 }
 
 // statistics answers stats and its variants.
 func (s *Session) statistics() {
 	switch string(s.req.Arg) {
 	case "":
-		s.generalStats()
+		b := s.env.stats.loadBaseline()
+		s.env.eachStat(s.stat, func(name string, n uint64) { s.stat(name, n-b[name]) })
 	case "reset":
-		s.env.Executor.ResetStats()
-		s.env.stats.reset()
+		s.env.resetStats()
 		s.line("RESET")
 		return
 	case "settings":
@@ -56,21 +52,29 @@ func (s *Session) statistics() {
 		s.slabsStats()
 	case "sizes":
 		s.stat("sizes_status", "disabled")
+	case "hotkeys":
+		s.hotKeyStats()
 	case "conns":
-		s.listing = 1
+		s.listing, s.list = 1, (*Session).listConns
+		return
+	case "slowlog":
+		s.listing, s.list = math.MaxInt, (*Session).listSlow
+		return
+	case "detail":
+		s.detailStats()
+		return
+	case "cachedump":
+		s.beginCacheDump()
 		return
 	default:
 		s.line(wire.ErrUnknown)
 		return
 	}
-	s.endLine()
+	s.putEnd()
 }
 
 // endLine ends a reply of several lines.
-func (s *Session) endLine() {
-	s.forceRoom(len("END\r\n"))
-	s.line("END")
-}
+func (s *Session) endLine() { s.putEnd() }
 
 // stat puts a line into the output. Statistics never wait for memory.
 func (s *Session) stat(name string, value any) {
@@ -83,109 +87,189 @@ func (s *Session) stat(name string, value any) {
 	default:
 		text = fmt.Sprint(v)
 	}
-	s.forceRoom(len("STAT  \r\n") + len(name) + len(text))
-	s.out = wire.AppendStat(s.out, name, text)
+	s.putStat(name, text)
 }
 
-func (s *Session) generalStats() {
-	e, t := s.env, s.env.Executor.Stats()
-	now := time.Now()
-	s.stat("pid", os.Getpid())
-	s.stat("uptime", int64(now.Sub(e.stats.started).Seconds()))
-	s.stat("time", now.Unix())
-	s.stat("version", e.Version)
-	s.stat("pointer_size", strconv.IntSize)
-	s.stat("max_connections", e.MaxConns)
-	s.stat("curr_connections", e.stats.conns.Load())
-	s.stat("total_connections", e.stats.accepted.Load())
-	s.stat("rejected_connections", e.stats.rejected.Load())
-	s.stat("cmd_get", t.GetHits+t.GetMisses)
-	s.stat("cmd_set", t.Sets)
-	s.stat("cmd_flush", e.stats.flushes.Load())
-	s.stat("cmd_touch", t.TouchHits+t.TouchMisses)
-	s.stat("cmd_meta", e.stats.metas.Load())
-	s.stat("get_hits", t.GetHits)
-	s.stat("get_misses", t.GetMisses)
-	s.stat("get_expired", t.Expired)
-	s.stat("get_flushed", t.Flushed)
-	s.stat("delete_misses", t.DeleteMisses)
-	s.stat("delete_hits", t.DeleteHits)
-	s.stat("incr_misses", t.IncrMisses)
-	s.stat("incr_hits", t.IncrHits)
-	s.stat("decr_misses", t.DecrMisses)
-	s.stat("decr_hits", t.DecrHits)
-	s.stat("cas_misses", t.CASMisses)
-	s.stat("cas_hits", t.CASHits)
-	s.stat("cas_badval", t.CASBad)
-	s.stat("touch_hits", t.TouchHits)
-	s.stat("touch_misses", t.TouchMisses)
-	s.stat("bytes_read", e.stats.read.Load())
-	s.stat("bytes_written", e.stats.written.Load())
-	s.stat("limit_maxbytes", t.Limit)
-	s.stat("accepting_conns", 1)
-	s.stat("threads", e.Threads)
-	s.stat("conn_yields", e.stats.yields.Load())
-	s.stat("curr_items", t.Items)
-	s.stat("total_items", t.Stored)
-	s.stat("bytes", t.Live)
-	s.stat("evictions", t.Evictions)
-	s.stat("idle_kicks", e.stats.kicked.Load())
-	s.stat("silent_kicks", e.stats.silentKicks.Load())
-	s.stat("buffer_bytes", e.Buffers.lent.Load())
-	s.stat("buffer_limit", e.Buffers.Limit())
-	s.stat("buffer_waiters", e.Buffers.waiting.Load())
-	s.stat("buffer_waits", e.stats.bufferWaits.Load())
+// eachStat reports the general statistics: to counter those that "stats reset" clears, and to
+// value the others.
+func (e *env) eachStat(value func(name string, v any), counter func(name string, n uint64)) {
+	t, now := e.Executor.Stats(), time.Now()
+	value("pid", os.Getpid())
+	value("uptime", int64(now.Sub(e.stats.started).Seconds()))
+	value("time", now.Unix())
+	value("version", e.Version)
+	value("pointer_size", strconv.IntSize)
+	if user, system, ok := rusage.CPU(); ok {
+		value("rusage_user", fmt.Sprintf("%.6f", user.Seconds()))
+		value("rusage_system", fmt.Sprintf("%.6f", system.Seconds()))
+	}
+	value("max_connections", e.MaxConns)
+	value("curr_connections", e.stats.conns.Load())
+	counter("total_connections", e.stats.accepted.Load())
+	counter("rejected_connections", e.stats.rejected.Load()+e.stats.barred.Load())
+	e.eachRequestStat(&t, counter)
+	counter("bytes_read", e.stats.read.Load())
+	counter("bytes_written", e.stats.written.Load())
+	value("limit_maxbytes", t.Limit)
+	value("accepting_conns", 1)
+	counter("listen_disabled_num", e.stats.pauses.Load())
+	value("threads", e.Threads)
+	counter("conn_yields", e.stats.yields.Load())
+	value("hash_bytes", t.IndexBytes)
+	value("curr_items", t.Items)
+	counter("total_items", t.Stored)
+	value("bytes", t.Live)
+	counter("evictions", t.Evictions)
+	counter("evicted_unfetched", t.EvictedUnfetched)
+	counter("evicted_nonzero", t.EvictedExpiring)
+	counter("expired_unfetched", t.ExpiredUnfetched)
+	counter("reclaimed", t.Reclaimed)
+	counter("detail_dropped", e.stats.detail.dropped.Load())
+	counter("idle_kicks", e.stats.kicked.Load())
+	counter("silent_kicks", e.stats.silentKicks.Load())
+	value("buffer_bytes", e.Buffers.lent.Load())
+	value("buffer_limit", e.Buffers.Limit())
+	value("buffer_waiters", e.Buffers.waiting.Load())
+	counter("buffer_waits", e.stats.bufferWaits.Load())
 	for reason := stallRequest; reason <= stallWait; reason++ {
-		s.stat(reclaimStats[reason], e.stats.reclaimed[reason].Load())
+		counter(reclaimStats[reason], e.stats.reclaimed[reason].Load())
 	}
 	age := int64(0)
 	if t.PreparedSince != 0 {
 		age = max(0, e.Executor.Now()-t.PreparedSince)
 	}
-	s.stat("prepared_transactions", t.Prepared)
-	s.stat("prepared_oldest_ms", age)
+	value("prepared_transactions", t.Prepared)
+	value("prepared_oldest_ms", age)
+}
+
+func (e *env) eachRequestStat(t *store.Stats, counter func(name string, n uint64)) {
+	counter("cmd_get", t.GetHits+t.GetMisses)
+	counter("cmd_set", t.Sets)
+	counter("cmd_flush", e.stats.flushes.Load())
+	counter("cmd_touch", t.TouchHits+t.TouchMisses)
+	counter("cmd_meta", e.stats.metas.Load())
+	counter("get_hits", t.GetHits)
+	counter("get_misses", t.GetMisses)
+	counter("get_expired", t.Expired)
+	counter("get_flushed", t.Flushed)
+	counter("delete_misses", t.DeleteMisses)
+	counter("delete_hits", t.DeleteHits)
+	counter("incr_misses", t.IncrMisses)
+	counter("incr_hits", t.IncrHits)
+	counter("decr_misses", t.DecrMisses)
+	counter("decr_hits", t.DecrHits)
+	counter("cas_misses", t.CASMisses)
+	counter("cas_hits", t.CASHits)
+	counter("cas_badval", t.CASBad)
+	counter("touch_hits", t.TouchHits)
+	counter("touch_misses", t.TouchMisses)
+	counter("store_too_large", e.stats.tooLarge.Load())
+	counter("store_no_memory", t.Refused+e.stats.noBuffer.Load())
+	counter("slow_requests", e.stats.slowRequests.Load())
+	counter("auth_cmds", e.logins.attempts.Load())
+	counter("auth_errors", e.logins.failures.Load())
+	counter("auth_timeouts", e.logins.timeouts.Load())
+	counter("denied_requests", e.logins.denied.Load())
+	counter("ssl_handshake_errors", e.logins.handshakeErrors.Load())
 }
 
 // settingsStats tells the limits by the names that memcached has for them.
 func (s *Session) settingsStats() {
 	e := s.env
 	evictions := "off"
-	if e.Cache {
+	if e.Cache && !e.NoEviction {
 		evictions = "on"
 	}
 	s.stat("maxbytes", e.Executor.Stats().Limit)
 	s.stat("maxconns", e.MaxConns)
+	s.listenerStats()
 	s.stat("evictions", evictions)
+	s.stat("shutdown_command", "no")
 	s.stat("num_threads", e.Threads)
+	s.stat("stat_key_prefix", prefixDelimiter)
+	s.stat("detail_enabled", yesNo(e.stats.detail.on.Load()))
 	s.stat("reqs_per_event", effortsPerTurn)
 	s.stat("cas_enabled", "yes")
-	s.stat("binding_protocol", "ascii")
-	s.stat("auth_enabled_ascii", "no")
+	s.stat("binding_protocol", "auto-negotiate")
+	s.stat("auth_enabled_sasl", yesNo(e.Guard.HasUsers()))
+	s.stat("auth_enabled_ascii", yesNo(e.Guard.HasUsers()))
 	s.stat("item_size_max", e.MaxItemSize)
+	s.stat("maxconns_fast", "yes")
 	s.stat("idle_timeout", int64(e.IdleTimeout.Seconds()))
-	s.stat("flush_enabled", "yes")
-	s.stat("dump_enabled", "yes")
+	s.stat("flush_enabled", yesNo(!e.DisableFlush))
+	s.stat("dump_enabled", yesNo(!e.DisableDump))
+	s.stat("track_sizes", "no")
+	s.stat("ssl_enabled", yesNo(e.Guard.HasTLS()))
+	s.stat("slow_threshold_us", e.slowThreshold().Microseconds())
+}
+
+func yesNo(yes bool) string {
+	if yes {
+		return "yes"
+	}
+	return "no"
+}
+
+// listenerStats describes the memcache listeners. NULL is memcached's word for none.
+func (s *Session) listenerStats() {
+	port, socket := 0, "NULL"
+	var interfaces []string
+	for _, a := range s.env.memcacheAddrs() {
+		switch a := a.(type) {
+		case *net.TCPAddr:
+			if interfaces = append(interfaces, a.String()); port == 0 {
+				port = a.Port
+			}
+		case *net.UnixAddr:
+			socket = escapeIfUnsafe(a.Name)
+		}
+	}
+	if interfaces == nil {
+		interfaces = []string{"NULL"}
+	}
+	s.stat("tcpport", port)
+	s.stat("udpport", 0)
+	s.stat("inter", strings.Join(interfaces, ","))
+	s.stat("domain_socket", socket)
 }
 
 // itemsStats tells of the one class that all items are in.
 func (s *Session) itemsStats() {
+	b := s.env.stats.loadBaseline()
 	t := s.env.Executor.Stats()
 	s.stat("items:1:number", t.Items)
+	if e, ok := s.env.Executor.(inspector); ok {
+		s.efforts = 0 // it reads two pages of every stripe
+		oldest := e.OldestAccess()
+		s.stat("items:1:age", max(0, s.env.Executor.Now()/1000-oldest/1000))
+	}
 	s.stat("items:1:mem_requested", t.Live)
-	s.stat("items:1:evicted", t.Evictions)
+	s.stat("items:1:evicted", t.Evictions-b["evictions"])
+	s.stat("items:1:evicted_nonzero", t.EvictedExpiring-b["evicted_nonzero"])
+	s.stat("items:1:evicted_time", t.EvictedIdle)
+	s.stat("items:1:outofmemory", t.Refused+s.env.stats.noBuffer.Load()-b["store_no_memory"])
+	s.stat("items:1:reclaimed", t.Reclaimed-b["reclaimed"])
+	s.stat("items:1:expired_unfetched", t.ExpiredUnfetched-b["expired_unfetched"])
+	s.stat("items:1:evicted_unfetched", t.EvictedUnfetched-b["evicted_unfetched"])
 }
 
+// slabsStats describes the memory as one class, whose chunk is an item of average size.
 func (s *Session) slabsStats() {
+	b := s.env.stats.loadBaseline()
 	t := s.env.Executor.Stats()
+	if t.Items > 0 {
+		size := max(1, t.Live/t.Items)
+		s.stat("1:chunk_size", size)
+		s.stat("1:total_pages", (t.Bytes-t.IndexBytes)/store.PageSize)
+		s.stat("1:total_chunks", t.Items+t.Free/size)
+		s.stat("1:free_chunks", t.Free/size)
+	}
 	s.stat("1:used_chunks", t.Items)
-	s.stat("1:get_hits", t.GetHits)
-	s.stat("1:cmd_set", t.Sets)
-	s.stat("1:delete_hits", t.DeleteHits)
-	s.stat("1:incr_hits", t.IncrHits)
-	s.stat("1:decr_hits", t.DecrHits)
-	s.stat("1:cas_hits", t.CASHits)
-	s.stat("1:cas_badval", t.CASBad)
-	s.stat("1:touch_hits", t.TouchHits)
+	s.env.eachRequestStat(&t, func(name string, n uint64) {
+		if strings.HasSuffix(name, "_hits") || name == "cmd_set" || name == "cas_badval" {
+			s.stat("1:"+name, n-b[name])
+		}
+	})
 	s.stat("active_slabs", 1)
 	s.stat("total_malloced", t.Bytes)
 }
@@ -201,13 +285,15 @@ func (s *Session) listConns() {
 	now := s.env.Executor.Now()
 	for _, c := range found[:n] {
 		prefix := strconv.FormatUint(c.id, 10) + ":"
-		s.stat(prefix+"addr", c.remote)
+		s.stat(prefix+"addr", escapeIfUnsafe(c.remote))
 		s.stat(prefix+"listen_addr", c.local.Value())
 		s.stat(prefix+"secs_since_last_cmd", (now-c.lastRequest.Load())/1000)
+		if user := c.userName(); user != "" {
+			s.stat(prefix+"user", escape(user))
+		}
 	}
 	if s.listing = next + 1; next == 0 {
 		s.listing = 0
-		s.endLine()
+		s.putEnd()
 	}
-	s.mark(0)
 }

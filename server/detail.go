@@ -1,0 +1,116 @@
+package server
+
+import (
+	"bytes"
+	"fmt"
+	"sync/atomic"
+
+	"weensydb/lockcheck"
+	"weensydb/store"
+)
+
+const (
+	prefixDelimiter = ":"
+	maxPrefixes     = 1024 // further prefixes are not counted
+	prefixesPerStep = 10
+)
+
+// detail counts operations by key prefix, for "stats detail".
+type detail struct {
+	on      atomic.Bool
+	dropped atomic.Uint64 // operations on prefixes beyond maxPrefixes
+
+	mu       lockcheck.Mutex
+	index    map[string]int // into prefixes
+	prefixes []prefixCounts // in the order of first use
+}
+
+type prefixCounts struct {
+	prefix                    string
+	gets, hits, sets, deletes uint64
+}
+
+func (d *detail) add(req *store.Request, status store.Status) {
+	prefix, _, found := bytes.Cut(req.Key, []byte(prefixDelimiter))
+	var n prefixCounts
+	switch req.Op {
+	case store.Get:
+		if n.gets = 1; status == store.OK {
+			n.hits = 1
+		}
+	case store.Set, store.Add, store.Replace, store.Append, store.Prepend, store.CompareSet:
+		n.sets = 1
+	case store.Delete:
+		n.deletes = 1
+	default:
+		return
+	}
+	if !found {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	p := d.findLocked(prefix)
+	if p == nil {
+		d.dropped.Add(1)
+		return
+	}
+	p.gets, p.hits, p.sets, p.deletes = p.gets+n.gets, p.hits+n.hits, p.sets+n.sets, p.deletes+n.deletes
+}
+
+// findLocked returns the counts of a prefix. It returns nil for a new one if the table is full.
+func (d *detail) findLocked(prefix []byte) *prefixCounts {
+	if i, ok := d.index[string(prefix)]; ok {
+		return &d.prefixes[i]
+	}
+	i := len(d.prefixes)
+	if i == maxPrefixes {
+		return nil
+	}
+	if d.index == nil {
+		d.index = map[string]int{}
+	}
+	d.prefixes = append(d.prefixes, prefixCounts{prefix: string(prefix)})
+	d.index[d.prefixes[i].prefix] = i
+	return &d.prefixes[i]
+}
+
+func (d *detail) clear() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.index, d.prefixes = nil, nil
+}
+
+// some fills found with the prefixes from start on, and returns their number.
+func (d *detail) some(start int, found []prefixCounts) int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return copy(found, d.prefixes[min(start, len(d.prefixes)):])
+}
+
+// detailStats answers "stats detail".
+func (s *Session) detailStats() {
+	s.req.NextKey()
+	switch word := string(s.req.Key); word {
+	case "on", "off":
+		s.env.stats.detail.on.Store(word == "on")
+		s.line("OK")
+	case "dump":
+		s.listing, s.list = 1, (*Session).listPrefixes
+	default:
+		s.line("CLIENT_ERROR usage: stats detail on|off|dump")
+	}
+}
+
+// listPrefixes lists some prefixes. s.listing is the next one, counted from 1.
+func (s *Session) listPrefixes() {
+	var found [prefixesPerStep]prefixCounts
+	n := s.env.stats.detail.some(s.listing-1, found[:])
+	for _, p := range found[:n] {
+		s.putRow("PREFIX", escapeIfUnsafe(p.prefix), fmt.Sprintf("get %d hit %d set %d del %d", p.gets, p.hits, p.sets, p.deletes))
+	}
+	if s.listing += n; n < len(found) {
+		s.listing = 0
+		s.putEnd()
+	}
+}

@@ -1,0 +1,220 @@
+package server
+
+import (
+	"math/bits"
+	"sync/atomic"
+	"time"
+
+	"weensydb/internal/counters"
+	"weensydb/wire"
+)
+
+// epoch is the origin of the monotonic times of meters and event loops.
+var epoch = time.Now()
+
+// maxOps bounds wire.Op, so that a set of them fits a uint64.
+const maxOps = 64
+
+// A requestKind selects a latency histogram.
+type requestKind uint8
+
+const (
+	otherKind requestKind = iota
+	readKind
+	writeKind
+	coordinationKind
+)
+
+var kindNames = [...]string{otherKind: "other", readKind: "read", writeKind: "write", coordinationKind: "coordination"}
+
+// kinds also says which requests have a Key that the slow log may show: all but otherKind.
+var kinds = [maxOps]requestKind{
+	wire.Get: readKind, wire.MetaGet: readKind, wire.MetaDebug: readKind,
+
+	wire.Set: writeKind, wire.Add: writeKind, wire.Replace: writeKind, wire.Append: writeKind, wire.Prepend: writeKind,
+	wire.CAS: writeKind, wire.CompareSet: writeKind, wire.Delete: writeKind, wire.Incr: writeKind, wire.Decr: writeKind,
+	wire.Touch: writeKind, wire.Exchange: writeKind, wire.FlushAll: writeKind,
+	wire.MetaSet: writeKind, wire.MetaDelete: writeKind, wire.MetaArith: writeKind,
+	wire.Commit: writeKind, wire.Prepare: writeKind, wire.CommitPrepared: writeKind, wire.AbortPrepared: writeKind,
+
+	wire.Lock: coordinationKind, wire.Renew: coordinationKind, wire.Unlock: coordinationKind, wire.Fence: coordinationKind,
+	wire.Send: coordinationKind, wire.Receive: coordinationKind, wire.Take: coordinationKind, wire.Ack: coordinationKind,
+}
+
+// A tally holds request counts and latencies. A server has many, and each session adds to
+// one of them, so that two threads rarely write to the same cache line.
+type tally struct {
+	commands [maxOps]atomic.Uint64
+	latency  [len(kindNames)]counters.Histogram
+}
+
+// A span is a group of requests that are timed together: those of one turn.
+type span struct {
+	arrived  time.Duration // since epoch
+	executed time.Duration // since epoch
+	position uint64        // that the last reply waits for
+	ops      uint64        // a bit for each wire.Op; 0 if the span is empty
+	requests [len(kindNames)]uint32
+	keyLen   uint8
+	key      [wire.MaxKeyLen]byte // of the first request that has one
+}
+
+// maxSpans limits the spans of a session that wait for the log. Further ones extend the last.
+const maxSpans = 16
+
+// A meter counts and times the requests of a session. A request costs it a few plain
+// stores; the clock and the tally are used once per turn. A session that is at rest has
+// nothing in its meter that belongs to its connection.
+type meter struct {
+	tally    *tally
+	polled   time.Duration // when the event loop began its round; 0 without a loop
+	received time.Duration // when the latest input arrived
+	unread   int           // bytes of input that the last turn left
+	skip     int           // keys until the next sample; see observeKey
+
+	counted uint64 // a bit for each nonzero element of counts
+	counts  [maxOps]uint16
+	last    wire.Op
+	open    span   // requests of this turn, or one that is left from an earlier turn
+	pending []span // executed, and waiting for the log; only while the session has marks
+}
+
+// noteArrival is called when input has arrived, or a requested wait has ended.
+func (m *meter) noteArrival() {
+	if m.received = m.polled; m.received == 0 {
+		m.received = time.Since(epoch)
+	}
+}
+
+// count counts a request that was just parsed.
+func (m *meter) count(r *wire.Request) {
+	op := r.Op % maxOps
+	m.counts[op]++
+	m.counted |= 1 << op
+	m.last = op
+	if m.open.keyLen == 0 {
+		m.open.nameAfter(r)
+	}
+}
+
+// uncount undoes count for a request that is postponed, and will be parsed again.
+func (m *meter) uncount() {
+	if m.counts[m.last]--; m.counts[m.last] == 0 {
+		m.counted &^= 1 << m.last
+	}
+}
+
+func (p *span) nameAfter(r *wire.Request) {
+	if kinds[r.Op%maxOps] != otherKind {
+		p.keyLen = uint8(copy(p.key[:], r.Key))
+	}
+}
+
+func (p *span) add(op wire.Op, n uint32) {
+	p.ops |= 1 << op
+	p.requests[kinds[op]] += n
+}
+
+// restart makes p empty. Its requests arrived at the given time.
+func (p *span) restart(arrived time.Duration) {
+	p.arrived, p.ops, p.keyLen, p.requests = arrived, 0, 0, [len(kindNames)]uint32{}
+}
+
+// resumeTiming is called when a request that asked to wait for a lock or a message has its
+// answer. The wait is not latency, neither for it nor for the requests behind it.
+func (s *Session) resumeTiming() {
+	m := &s.meter
+	m.noteArrival()
+	if m.counted == 0 {
+		m.open.restart(m.received)
+		m.open.add(s.req.Op, 1)
+		m.open.nameAfter(&s.req)
+		m.last = s.req.Op
+	}
+}
+
+// measure ends a turn that had requests.
+func (s *Session) measure() {
+	m := &s.meter
+	if m.open.ops == 0 {
+		m.open.arrived = m.received
+	}
+	unfinished := s.waiting || s.held || s.owing
+	if unfinished && m.counted == 0 && !s.queued() {
+		return // the same request as in the last turn
+	}
+	for ; m.counted != 0; m.counted &= m.counted - 1 {
+		op := wire.Op(bits.TrailingZeros64(m.counted)) % maxOps
+		m.tally.commands[op].Add(uint64(m.counts[op]))
+		m.open.add(op, uint32(m.counts[op]))
+		m.counts[op] = 0
+	}
+	if !unfinished {
+		s.endSpan()
+		m.open.restart(0)
+		return
+	}
+	// The replies before the last request do not wait for it.
+	if m.open.requests[kinds[m.last]]--; m.open.size() > 0 {
+		s.endSpan()
+	}
+	m.open.restart(m.received)
+	if !s.queued() {
+		m.open.add(m.last, 1)
+		if s.tx == nil {
+			m.open.nameAfter(&s.req)
+		}
+	}
+}
+
+// queued reports whether the request is in the queue of a lock or a mailbox.
+func (s *Session) queued() bool { return s.waiting && s.op.Lock != nil && s.op.Lock.Waits }
+
+func (p *span) size() (n uint32) {
+	for _, requests := range p.requests {
+		n += requests
+	}
+	return n
+}
+
+// endSpan records the open span, or keeps a copy until its replies may be sent.
+func (s *Session) endSpan() {
+	m, p := &s.meter, &s.meter.open
+	p.executed = time.Since(epoch)
+	if len(s.marks) == 0 {
+		s.record(p, p.executed)
+		return
+	}
+	p.position = s.marks[len(s.marks)-1].position
+	if len(m.pending) < maxSpans {
+		m.pending = append(m.pending, *p)
+		return
+	}
+	last := &m.pending[maxSpans-1]
+	last.position, last.ops = p.position, last.ops|p.ops
+	for kind, n := range p.requests {
+		last.requests[kind] += n
+	}
+}
+
+// recordStable records the spans whose replies no longer wait for the log.
+func (s *Session) recordStable() {
+	m, n := &s.meter, 0
+	now := time.Since(epoch)
+	for ; n < len(m.pending) && (m.pending[n].position <= s.stable || len(s.marks) == 0); n++ {
+		s.record(&m.pending[n], now)
+	}
+	m.pending = m.pending[:copy(m.pending, m.pending[n:])]
+}
+
+func (s *Session) record(p *span, now time.Duration) {
+	took := now - p.arrived
+	for kind, n := range &p.requests {
+		if n > 0 {
+			s.meter.tally.latency[kind].Observe(took, uint64(n))
+		}
+	}
+	if took >= s.env.slowThreshold() {
+		s.logSlow(p, now)
+	}
+}

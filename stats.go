@@ -1,0 +1,15 @@
+package weensydb
+
+import (
+	"io"
+
+	"weensydb/internal/counters"
+)
+
+func init() {
+	counters.FromDB = func(db io.Closer) *counters.DB { return db.(*DB).counters() }
+}
+
+func (db *DB) counters() *counters.DB {
+	return &counters.DB{Table: db.engine.Stats(), Log: db.engine.LogCounters(), Now: db.engine.Now(), Server: db.server.Counters()}
+}

@@ -1,0 +1,84 @@
+package metrics
+
+import "weensydb/internal/counters"
+
+func (o output) requests(db *counters.DB) {
+	s, t := &db.Server, &db.Table
+	for command, n := range s.Commands {
+		o.counter("commands_total", "Requests received from clients.", n, "command", command)
+	}
+	for kind, d := range s.Latency {
+		o.histogram("request_duration_seconds", "Time from the arrival of a request until its reply may be sent.", d, "kind", kind)
+	}
+	o.counter("slow_requests_total", "Requests that took at least the slow threshold.", s.SlowRequests)
+	for operation, n := range map[string][2]uint64{
+		"get": {t.GetHits, t.GetMisses}, "delete": {t.DeleteHits, t.DeleteMisses}, "touch": {t.TouchHits, t.TouchMisses},
+		"incr": {t.IncrHits, t.IncrMisses}, "decr": {t.DecrHits, t.DecrMisses}, "cas": {t.CASHits, t.CASMisses},
+	} {
+		o.counter("hits_total", "Operations that found their key.", n[0], "operation", operation)
+		o.counter("misses_total", "Operations that did not find their key.", n[1], "operation", operation)
+	}
+	o.counter("cas_conflicts_total", "Compare-and-swap requests whose token or value did not match.", t.CASBad)
+	for reason, n := range map[string]uint64{"too_large": s.TooLarge, "no_memory": s.NoMemory + t.Refused} {
+		o.counter("refused_writes_total", "Writes that were refused for their size or for lack of memory.", n, "reason", reason)
+	}
+}
+
+func (o output) memory(db *counters.DB) {
+	s, t := &db.Server, &db.Table
+	o.gauge("memory_limit_bytes", "Memory limit for items and connection buffers together.", t.Limit)
+	o.gauge("memory_allocated_bytes", "Memory in the pages of items and their index.", t.Bytes)
+	o.gauge("memory_free_bytes", "Memory left for new items.", t.Free)
+	o.gauge("items", "Items stored now.", t.Items)
+	o.gauge("item_bytes", "Memory used by items, including their headers.", t.Live)
+	o.counter("stored_items_total", "Items stored.", t.Stored)
+	o.counter("evictions_total", "Items evicted to free memory.", t.Evictions)
+	o.counter("expired_items_total", "Expired or flushed items whose memory was freed.", t.Expired+t.Flushed+t.Reclaimed)
+	o.gauge("buffer_bytes", "Memory in use in the buffer budget.", s.BufferBytes)
+	o.gauge("buffer_limit_bytes", "Size of the buffer budget.", s.BufferLimit)
+	o.gauge("buffer_waiters", "Requests waiting for buffer memory.", s.BufferWaiters)
+}
+
+func (o output) connections(s *counters.Server) {
+	o.gauge("connections", "Open client connections.", s.Connections)
+	o.gauge("connections_limit", "Maximum number of client connections.", s.MaxConnections)
+	o.counter("accepted_connections_total", "Client connections accepted.", s.Accepted)
+	for reason, n := range s.Shed {
+		o.counter("shed_clients_total", "Clients that the server refused, disconnected or interrupted.", n, "reason", reason)
+	}
+	o.counter("received_bytes_total", "Bytes received from clients.", s.BytesRead)
+	o.counter("sent_bytes_total", "Bytes sent to clients.", s.BytesWritten)
+	o.counter("logins_total", "Login attempts with a password.", s.Logins)
+	o.counter("login_failures_total", "Login attempts that failed.", s.LoginFailures)
+	o.counter("denied_requests_total", "Requests refused by access control.", s.Denied)
+	o.counter("tls_handshake_errors_total", "TLS handshakes that failed.", s.HandshakeErrors)
+}
+
+func (o output) log(l *counters.Log) {
+	o.gauge("wal_position", "Position of the newest record in the write-ahead log.", int64(l.Position))
+	o.counter("wal_written_bytes_total", "Bytes written to the write-ahead log.", l.Written)
+	o.gauge("wal_since_snapshot_bytes", "Bytes of the write-ahead log after the newest snapshot.", l.SinceSnapshot)
+	o.histogram("wal_fsync_duration_seconds", "Time to write and fsync one batch of records.", l.Syncs)
+	o.flag("wal_disk_full", "1 while the write-ahead log is short of disk space.", l.Full)
+	o.flag("wal_failed", "1 after a storage failure.", l.Failed)
+	o.counter("snapshots_total", "Snapshots written.", l.Snapshots)
+	o.counter("snapshot_failures_total", "Snapshots that could not be written.", l.SnapshotFailures)
+	o.flag("snapshot_failed", "1 if the last attempt to write a snapshot failed.", l.SnapshotFailed)
+	o.gauge("snapshot_size_bytes", "Size of the newest snapshot.", l.SnapshotBytes)
+	o.seconds("snapshot_duration_seconds", "Time that the last successful snapshot took.", l.SnapshotTook.Seconds())
+}
+
+func (o output) coordination(db *counters.DB) {
+	t := &db.Table
+	o.gauge("locks", "Locks held.", int64(t.Locks.Grants))
+	o.gauge("waiters", "Requests waiting for a lock or a message.", int64(t.Locks.Waiters))
+	o.gauge("mailboxes", "Mailboxes with a message or a waiter.", int64(t.Locks.Mailboxes))
+	o.gauge("messages", "Messages in all mailboxes.", int64(t.Locks.Messages))
+	o.gauge("message_bytes", "Size of the messages in all mailboxes.", t.Locks.MessageBytes)
+	o.gauge("prepared_transactions", "Transactions that are prepared and not yet committed or aborted.", int64(t.Prepared))
+	age := int64(0)
+	if t.PreparedSince != 0 {
+		age = max(0, db.Now-t.PreparedSince)
+	}
+	o.seconds("prepared_oldest_age_seconds", "Age of the oldest prepared transaction, or 0.", float64(age)/1000)
+}

@@ -1,0 +1,99 @@
+// Package metrics exports the counters of a database to Prometheus. docs/monitoring.md lists
+// the metrics. Label values are constants of the program, never text from a client.
+package metrics
+
+import (
+	"runtime"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"weensydb/internal/counters"
+	"weensydb/internal/version"
+)
+
+// State is everything that one scrape reports.
+type State struct {
+	DB    *counters.DB // nil until recovery has finished
+	Ready bool
+
+	HasTLS, HasUsers  bool
+	CertificateExpiry int64 // Unix seconds
+	ReloadFailed      bool
+}
+
+// NewRegistry returns a registry with the metrics of the Go runtime, the process and the
+// database. It calls read once per scrape, possibly from several goroutines at once.
+func NewRegistry(read func() State) *prometheus.Registry {
+	r := prometheus.NewRegistry()
+	r.MustRegister(collector(read), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return r
+}
+
+type collector func() State
+
+// Describe sends nothing, because the set of metrics depends on the state.
+func (collector) Describe(chan<- *prometheus.Desc) {}
+
+func (read collector) Collect(ch chan<- prometheus.Metric) {
+	s, out := read(), output(ch)
+	out.gauge("build_info", "Always 1. The labels identify the build.", 1, "version", version.String(), "goversion", runtime.Version())
+	out.flag("ready", "1 while /readyz reports success.", s.Ready)
+	if s.HasTLS {
+		out.gauge("tls_certificate_expiry_timestamp_seconds", "When the server certificate expires.", s.CertificateExpiry)
+	}
+	if s.HasTLS || s.HasUsers {
+		out.flag("reload_failed", "1 if the last reload of certificates and users failed.", s.ReloadFailed)
+	}
+	if s.DB == nil {
+		return
+	}
+	out.requests(s.DB)
+	out.memory(s.DB)
+	out.connections(&s.DB.Server)
+	if s.DB.Log != nil {
+		out.log(s.DB.Log)
+		out.coordination(s.DB)
+	}
+}
+
+// An output receives the metrics of a scrape. Its methods take labels as pairs of name and value.
+type output chan<- prometheus.Metric
+
+func describe(name, help string, labels []string) *prometheus.Desc {
+	named := prometheus.Labels{}
+	for i := 0; i < len(labels); i += 2 {
+		named[labels[i]] = labels[i+1]
+	}
+	return prometheus.NewDesc("weensydb_"+name, help, nil, named)
+}
+
+func (o output) counter(name, help string, n uint64, labels ...string) {
+	o <- prometheus.MustNewConstMetric(describe(name, help, labels), prometheus.CounterValue, float64(n))
+}
+
+func (o output) gauge(name, help string, n int64, labels ...string) {
+	o <- prometheus.MustNewConstMetric(describe(name, help, labels), prometheus.GaugeValue, float64(n))
+}
+
+func (o output) seconds(name, help string, seconds float64) {
+	o <- prometheus.MustNewConstMetric(describe(name, help, nil), prometheus.GaugeValue, seconds)
+}
+
+func (o output) flag(name, help string, set bool) {
+	if set {
+		o.gauge(name, help, 1)
+	} else {
+		o.gauge(name, help, 0)
+	}
+}
+
+func (o output) histogram(name, help string, d counters.Distribution, labels ...string) {
+	buckets, count := map[float64]uint64{}, uint64(0)
+	for i, bound := range counters.Bounds {
+		count += d.Counts[i]
+		buckets[bound.Seconds()] = count
+	}
+	count += d.Counts[len(counters.Bounds)]
+	o <- prometheus.MustNewConstHistogram(describe(name, help, labels), count, float64(d.Micros)/1e6, buckets)
+}

@@ -70,7 +70,11 @@ func (s *Session) authorize() bool {
 		switch l := s.login; {
 		case l.grant == nil:
 			s.refuseAnonymous()
-		case !s.permitted(l.grant):
+		case s.permitted(l.grant):
+		case r.Op == wire.Prepare && s.tx != nil: // it ends the transaction all the same
+			s.env.logins.denied.Add(1)
+			s.failTransaction(max(1, s.tx.commands), wire.ErrDenied)
+		default:
 			s.env.logins.denied.Add(1)
 			s.refuse(wire.ErrDenied)
 		}

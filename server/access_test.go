@@ -166,6 +166,8 @@ func TestDeniedRequestsHaveNoEffect(t *testing.T) {
 		"OK\r\nQUEUED\r\n"+denied+wire.ErrTransaction+"\r\nABORTED 2 "+denied+denied)
 	root.ask(t, "get a:k b:k\r\n", "VALUE a:k 0 1\r\n1\r\nVALUE b:k 0 1\r\n2\r\nEND\r\n")
 
+	db.as(t, "reader").ask(t, "begin\r\nget a:k\r\nprepare t\r\nmn\r\n", "OK\r\nQUEUED\r\nABORTED 1 "+denied+"MN\r\n")
+
 	// A reader does not take the right to renew a stale item.
 	root.ask(t, "md a:k I\r\n", "HD\r\n")
 	db.as(t, "reader").ask(t, "mg a:k\r\nbegin\r\nmg a:k\r\ncommit\r\n", "HD X\r\nOK\r\nQUEUED\r\nHD X\r\nCOMMITTED")

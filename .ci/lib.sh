@@ -59,14 +59,20 @@ in_modules() {
 	done
 }
 
-# install_tools installs the programs that tests need, given as program:Debian package.
+# install_tools installs the programs that tests need, given as program:Debian package,
+# and the Debian packages of client libraries.
 install_tools() {
 	local missing=() tool
 	for tool in git:git gcc:build-essential ps:procps memcached:memcached memccapable:libmemcached-tools \
 		strace:strace mkfs.btrfs:btrfs-progs fusermount3:fuse3 redis-server:redis-server chromium:chromium \
-		deb-systemd-helper:init-system-helpers; do
+		deb-systemd-helper:init-system-helpers php:php-cli ruby:ruby perl:perl; do
 		command -v "${tool%:*}" >/dev/null || missing+=("${tool#*:}")
 	done
+	if command -v dpkg-query >/dev/null; then
+		for tool in php-memcached ruby-dalli python3-pylibmc python3-pymemcache libsasl2-modules; do
+			[ "$(dpkg-query -W -f '${db:Status-Status}' "$tool" 2>/dev/null)" = installed ] || missing+=("$tool")
+		done
+	fi
 	if [ ${#missing[@]} -gt 0 ]; then
 		if [ "$(id -u)" != 0 ]; then
 			echo "install these Debian packages, or run as root: ${missing[*]}"
@@ -75,5 +81,17 @@ install_tools() {
 		apt-get update -qq
 		DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" </dev/null
 	fi
+	command -v promtool >/dev/null || install_promtool
 	in_modules go mod download
+}
+
+# install_promtool copies promtool out of Debian's prometheus package, since installing the package starts a server.
+install_promtool() {
+	if [ "$(id -u)" != 0 ]; then
+		echo "install promtool (Debian package prometheus), or run as root"
+		return 1
+	fi
+	apt-get update -qq
+	(cd "$work" && apt-get download -qq prometheus && dpkg-deb -x prometheus_*.deb prometheus)
+	install "$work/prometheus/usr/bin/promtool" /usr/local/bin/
 }

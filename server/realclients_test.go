@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -137,19 +136,6 @@ func gomemcacheTime(t *testing.T, c *memcache.Client, clock *fakeClock) {
 	clock.Advance(time.Second)
 	_, err = c.Get("short")
 	wantError(t, "get when it has expired", err, memcache.ErrCacheMiss)
-}
-
-// TestMemccapable runs libmemcached's test of servers, its ASCII part.
-func TestMemccapable(t *testing.T) {
-	needProgram(t, "memccapable", "libmemcached-tools")
-	host, port, err := net.SplitHostPort(openDB(t, weensydb.Config{}).MemcacheAddr())
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := exec.Command("memccapable", "-h", host, "-p", port, "-a").CombinedOutput()
-	if err != nil {
-		t.Errorf("memccapable: %v\n%s", err, out)
-	}
 }
 
 // monitored are the statistics that monitoring reads (docs/statistics.md).

@@ -1,0 +1,156 @@
+package clients
+
+import (
+	"context"
+	"net"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"weensydb/internal/auth/authtest"
+	"weensydb/internal/cli"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/certs"
+	"weensydb/internal/testutil/clitest"
+)
+
+func TestMain(m *testing.M) { clitest.Main(m, cli.Main, cli.Run) }
+
+const (
+	python        = "/usr/bin/python3" // Debian's modules are installed for this one only
+	memcachedTool = "/usr/share/memcached/scripts/memcached-tool"
+)
+
+// serve starts a durable server and returns the address of its memcached listener.
+func serve(t *testing.T, flags ...string) (host, port string) {
+	t.Helper()
+	c := clitest.Start(t, append([]string{"serve", "--weensy", "", "--memcache", "127.0.0.1:0", "--memory", "64m"}, flags...)...)
+	return "127.0.0.1", c.Expect(`^  memcache +127\.0\.0\.1:(\d+)`)
+}
+
+// run returns the standard output of a command, which must succeed.
+func run(t *testing.T, command ...string) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
+	defer cancel()
+	var stderr strings.Builder
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%q: %v\n%s%s", command, err, out, &stderr)
+	}
+	return string(out)
+}
+
+// needLibrary is testutil.NeedTools for a library, which is installed if probe succeeds.
+func needLibrary(t *testing.T, debianPackage string, probe ...string) {
+	t.Helper()
+	if err := exec.Command(probe[0], probe[1:]...).Run(); err == nil {
+		return
+	}
+	if os.Getenv("CI") == "true" {
+		t.Fatalf("Debian's package %s is not installed", debianPackage)
+	}
+	t.Skipf("Debian's package %s is not installed", debianPackage)
+}
+
+// TestLibraries runs each script in testdata against a server without users, and one with users.
+func TestLibraries(t *testing.T) {
+	t.Parallel()
+	php := []string{"php", "--ri", "memcached"}
+	for _, c := range []struct {
+		script, debianPackage string
+		probe                 []string // its first word runs the script
+		login, tls            bool
+	}{
+		{"session.php", "php-memcached", php, true, false},
+		{"api.php", "php-memcached", php, false, false},
+		{"dalli.rb", "ruby-dalli", []string{"ruby", "-rdalli", "-e", ""}, true, false},
+		{"with_pylibmc.py", "python3-pylibmc", []string{python, "-c", "import pylibmc"}, true, false},
+		{"with_pymemcache.py", "python3-pymemcache", []string{python, "-c", "import pymemcache"}, true, true},
+	} {
+		t.Run(c.script, func(t *testing.T) {
+			t.Parallel()
+			needLibrary(t, c.debianPackage, c.probe...)
+			var flags, args []string
+			if c.tls {
+				ca := certs.NewCA(t)
+				own := ca.Issue("server")
+				flags, args = []string{"--tls-cert", own.CertFile, "--tls-key", own.KeyFile}, []string{ca.CertFile}
+			}
+			check := func(t *testing.T) {
+				host, port := serve(t, flags...)
+				if out := run(t, append([]string{c.probe[0], "testdata/" + c.script, host, port}, args...)...); !strings.HasSuffix(out, "passed\n") {
+					t.Errorf("the script printed:\n%s", out)
+				}
+			}
+			t.Run("open", check)
+			if c.login {
+				flags = append(flags, "--auth-file", authtest.File(t, "alice secret read,write,admin"))
+				args = append(args, "alice", "secret")
+				t.Run("login", check)
+			}
+		})
+	}
+}
+
+func TestMemccapable(t *testing.T) {
+	t.Parallel()
+	testutil.NeedTools(t, "memccapable")
+	host, port := serve(t)
+	out := run(t, "memccapable", "-h", host, "-p", port, "-t", "30")
+	for _, want := range []string{`ascii set +\[pass\]`, `binary set +\[pass\]`, "All tests passed"} {
+		if !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("no %q in:\n%s", want, out)
+		}
+	}
+}
+
+// serveItems starts a server that holds the items "one" and "two".
+func serveItems(t *testing.T) (addr string) {
+	addr = net.JoinHostPort(serve(t))
+	clitest.Talk(t, clitest.Connect(t, addr), "set one 5 0 1\r\n1\r\nset two 0 0 2\r\n22\r\n", "STORED\r\nSTORED\r\n")
+	return addr
+}
+
+func TestLibmemcachedTools(t *testing.T) {
+	t.Parallel()
+	testutil.NeedTools(t, "memcdump", "memcstat", "memccat")
+	servers := "--servers=" + serveItems(t)
+	if keys := strings.Fields(run(t, "memcdump", servers)); !slices.Equal(slices.Sorted(slices.Values(keys)), []string{"one", "two"}) {
+		t.Errorf("memcdump lists %q", keys)
+	}
+	for _, flags := range [][]string{{servers}, {servers, "--binary"}} {
+		if out := run(t, append([]string{"memcstat"}, flags...)...); !strings.Contains(out, "curr_items: 2\n") {
+			t.Errorf("memcstat %s:\n%s", flags, out)
+		}
+		if out := run(t, slices.Concat([]string{"memccat"}, flags, []string{"two"})...); out != "22\n" {
+			t.Errorf("memccat %s: %q", flags, out)
+		}
+	}
+}
+
+func TestMemcachedTool(t *testing.T) {
+	t.Parallel()
+	testutil.NeedTools(t, memcachedTool, "perl")
+	addr := serveItems(t)
+	for mode, patterns := range map[string][]string{
+		"display":  {`(?m)^ +1 +\S+ +\d+s +[1-9]\d* +2 `},
+		"stats":    {`curr_items +2\s`, `rusage_user +\d`},
+		"settings": {`maxbytes +67108864\s`, `binding_protocol +auto-negotiate`},
+		"sizes":    {`sizes_status +disabled`},
+		"keys":     {`key=one exp=-1 `, `key=two exp=-1 `},
+		"dump":     {"add one 5 0 1\r\n1\r\n", "add two 0 0 2\r\n22\r\n"},
+	} {
+		out := run(t, memcachedTool, addr, mode)
+		for _, pattern := range patterns {
+			if !regexp.MustCompile(pattern).MatchString(out) {
+				t.Errorf("%s: no %q in:\n%s", mode, pattern, out)
+			}
+		}
+	}
+}

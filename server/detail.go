@@ -94,6 +94,7 @@ func (s *Session) detailStats() {
 	switch word := string(s.req.Key); word {
 	case "on", "off":
 		s.env.stats.detail.on.Store(word == "on")
+		s.followDetail()
 		s.line("OK")
 	case "dump":
 		s.listing, s.list = 1, (*Session).listPrefixes

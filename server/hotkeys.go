@@ -25,26 +25,34 @@ const (
 // key has the same chance, whatever the pattern of requests and the life of connections.
 func nextSample() int { return int(rand.ExpFloat64() * (sampleInterval - 0.5)) }
 
-// observeKey is called for each key of a request that was executed.
-func (s *Session) observeKey(req *store.Request, status store.Status) {
-	if s.meter.skip--; s.meter.skip < 0 || s.env.stats.detail.on.Load() {
-		s.recordKey(req, status)
+// observeKey is called with each key that was executed in op, and its outcome in res.
+func (s *Session) observeKey() {
+	if s.meter.skip--; s.meter.skip < 0 {
+		s.recordKey()
 	}
 }
 
-func (s *Session) recordKey(req *store.Request, status store.Status) {
-	sampled := s.meter.skip < 0
-	if sampled {
+// followDetail makes observeKey skip no key while "stats detail" is on.
+func (s *Session) followDetail() {
+	if s.env.stats.detail.on.Load() {
+		s.meter.skip = 0
+	}
+}
+
+func (s *Session) recordKey() {
+	stats := &s.env.stats
+	detailed := stats.detail.on.Load()
+	if s.meter.skip = 0; !detailed {
 		s.meter.skip = nextSample()
 	}
-	if req.Op >= store.Flush || s.req.Op == wire.Error { // not a request for an item
+	if s.op.Op >= store.Flush || s.req.Op == wire.Error { // not a request for an item
 		return
 	}
-	if sampled {
-		s.env.stats.hot.add(req.Key, s.meter.received)
+	if detailed {
+		stats.detail.add(&s.op, s.res.Status)
 	}
-	if d := &s.env.stats.detail; d.on.Load() {
-		d.add(req, status)
+	if !detailed || rand.IntN(sampleInterval) == 0 {
+		stats.hot.add(s.op.Key, s.meter.received)
 	}
 }
 

@@ -72,9 +72,10 @@ type meter struct {
 	unread   int           // bytes of input that the last turn left
 	skip     int           // keys until the next sample; see observeKey
 
-	counted uint64 // a bit for each nonzero element of counts
+	last    wire.Op // of the latest request
+	run     uint16  // consecutive requests of that operation that are not in counts yet
+	counted uint64  // a bit for each operation of this turn
 	counts  [maxOps]uint16
-	last    wire.Op
 	open    span   // requests of this turn, or one that is left from an earlier turn
 	pending []span // executed, and waiting for the log; only while the session has marks
 }
@@ -87,22 +88,35 @@ func (m *meter) noteArrival() {
 }
 
 // count counts a request that was just parsed.
-func (m *meter) count(r *wire.Request) {
-	op := r.Op % maxOps
-	m.counts[op]++
-	m.counted |= 1 << op
-	m.last = op
-	if m.open.keyLen == 0 {
-		m.open.nameAfter(r)
+func (s *Session) count() {
+	if m := &s.meter; m.run == 0 || m.last != s.req.Op {
+		s.beginRun()
+	}
+	s.meter.run++
+}
+
+func (s *Session) beginRun() {
+	m := &s.meter
+	m.endRun()
+	if m.last = s.req.Op; m.open.keyLen == 0 {
+		m.open.nameAfter(&s.req)
+	}
+	if m.last == wire.Error {
+		s.env.stats.countError(s.req.Err)
+		m.last = wire.Nothing // which has the same name; the next error must come here too
 	}
 }
 
-// uncount undoes count for a request that is postponed, and will be parsed again.
-func (m *meter) uncount() {
-	if m.counts[m.last]--; m.counts[m.last] == 0 {
-		m.counted &^= 1 << m.last
+func (m *meter) endRun() {
+	if m.run > 0 {
+		m.counts[m.last%maxOps] += m.run
+		m.counted |= 1 << (m.last % maxOps)
+		m.run = 0
 	}
 }
+
+// busy reports whether there are requests to be measured.
+func (m *meter) busy() bool { return uint64(m.run)|m.counted|m.open.ops != 0 }
 
 func (p *span) nameAfter(r *wire.Request) {
 	if kinds[r.Op%maxOps] != otherKind {
@@ -111,8 +125,8 @@ func (p *span) nameAfter(r *wire.Request) {
 }
 
 func (p *span) add(op wire.Op, n uint32) {
-	p.ops |= 1 << op
-	p.requests[kinds[op]] += n
+	p.ops |= 1 << (op % maxOps)
+	p.requests[kinds[op%maxOps]] += n
 }
 
 // restart makes p empty. Its requests arrived at the given time.
@@ -125,7 +139,7 @@ func (p *span) restart(arrived time.Duration) {
 func (s *Session) resumeTiming() {
 	m := &s.meter
 	m.noteArrival()
-	if m.counted == 0 {
+	if !m.busy() {
 		m.open.restart(m.received)
 		m.open.add(s.req.Op, 1)
 		m.open.nameAfter(&s.req)
@@ -136,6 +150,7 @@ func (s *Session) resumeTiming() {
 // measure ends a turn that had requests.
 func (s *Session) measure() {
 	m := &s.meter
+	m.endRun()
 	if m.open.ops == 0 {
 		m.open.arrived = m.received
 	}

@@ -194,6 +194,7 @@ func (s *Session) Step() Want {
 	if len(s.in)-s.begin > s.meter.unread {
 		s.meter.noteArrival()
 	}
+	s.followDetail()
 	defer s.endStep()
 	s.efforts, s.instant = effortsPerTurn, 0
 	for !s.ending {
@@ -286,7 +287,7 @@ func (s *Session) Step() Want {
 }
 
 func (s *Session) endStep() {
-	if s.meter.unread = len(s.in) - s.begin; s.meter.counted|s.meter.open.ops != 0 {
+	if s.meter.unread = len(s.in) - s.begin; s.meter.busy() {
 		s.measure()
 	}
 	s.tx.unlearn() // the input may move now
@@ -321,10 +322,7 @@ func (s *Session) handle(sent []byte) {
 	if s.env.guarded && !s.authorize() {
 		return
 	}
-	s.meter.count(&s.req)
-	if s.req.Op == wire.Error {
-		s.env.stats.countError(s.req.Err)
-	}
+	s.count()
 	switch {
 	case s.tx != nil && s.queue(sent):
 		s.mark(0)
@@ -339,7 +337,7 @@ func (s *Session) handle(sent []byte) {
 		s.execute()
 	}
 	if s.repeat {
-		s.meter.uncount()
+		s.meter.run-- // it is counted when it is parsed again
 	}
 }
 
@@ -402,7 +400,7 @@ func (s *Session) reply() bool {
 			s.replyMessage()
 			return false
 		}
-		s.observeKey(&s.op, s.res.Status)
+		s.observeKey()
 		s.encode()
 		s.mark(s.res.Position)
 		return s.nextKey()

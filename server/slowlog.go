@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -94,7 +95,7 @@ func (s *Session) listSlow() {
 func (p *span) commands() string {
 	var names []string
 	for op := wire.Op(0); op.Valid(); op++ {
-		if p.ops&(1<<op) != 0 {
+		if p.ops&(1<<op) != 0 && !slices.Contains(names, commandName(op)) {
 			names = append(names, commandName(op))
 		}
 	}

@@ -86,6 +86,16 @@ func (s *Server) startDeadline(p peer) {
 	})
 }
 
+// cutPending closes the connections that have not logged in, when the server stops: it would
+// otherwise wait for their passwords to be hashed.
+func (s *Server) cutPending() {
+	for _, p := range s.connsNow() {
+		if l := p.about().login; l != nil && l.pending.Load() {
+			p.cut()
+		}
+	}
+}
+
 // complete ends the limits that apply before a login. u is nil on a server without users.
 func (l *login) complete(u *auth.User) {
 	l.user.Store(u)
@@ -108,11 +118,12 @@ func (c *client) userName() string {
 }
 
 // followReloads wakes the logged-in connections after each reload, so that waiting and idle
-// ones also notice revoked rights.
+// ones also notice revoked rights. It runs until the server stops.
 func (s *Server) followReloads(reloaded <-chan struct{}) {
 	for {
 		select {
 		case <-s.done:
+			s.cutPending()
 			return
 		case <-reloaded:
 		}

@@ -161,6 +161,7 @@ func (s *Session) replyCommitted() {
 			if s.op.Lock != nil {
 				s.op.Lock.Answer.Status = lock.OK
 			}
+			s.observeKey()
 			s.encode()
 			i++
 		}

@@ -163,5 +163,5 @@ func (s *Session) listLocks() {
 		return
 	}
 	s.endList()
-	s.endLine()
+	s.putEnd()
 }

@@ -64,7 +64,7 @@ func (d *desk) session(m *memory, c *client, wake func()) *Session {
 		s.ticket.wake, s.ticket.Impatient = wake, m.hurried
 	}
 	s.wake = wake
-	s.lastRequest, s.login = &c.lastRequest, c.login
+	s.lastRequest, s.login, s.client = &c.lastRequest, c.login, c
 	return s
 }
 
@@ -85,7 +85,7 @@ func (d *desk) leave(s *Session, m *memory) {
 	} else {
 		s.ticket.wake = nil
 	}
-	s.wake, s.lastRequest, s.login = nil, nil, nil
+	s.wake, s.lastRequest, s.login, s.client = nil, nil, nil, nil
 	if len(d.sessions) < deskSessions {
 		d.sessions = append(d.sessions, s)
 	}

@@ -52,7 +52,7 @@ type Executor interface {
 	Prepared() (all []store.Holding, position uint64)
 
 	Stats() store.Stats
-	ResetStats()
+	ResetStats() // not called by a Server, whose "stats reset" keeps a baseline instead
 
 	// SetMemory changes the bound on memory, in bytes.
 	SetMemory(n int64)

@@ -32,7 +32,6 @@ type login struct {
 	deadline *time.Timer
 
 	// The rest belongs to the session.
-	client    *client
 	grant     *auth.Grant   // of user, as of this turn
 	attempt   *auth.Attempt // of the request at the front of the input, or nil
 	textLogin bool          // a set may be memcached's ASCII login
@@ -61,11 +60,11 @@ func (l *logins) log(e *env, message string, c *client, detail slog.Attr) {
 }
 
 // newLogin returns the state of a new connection, or nil if it needs no handshake or login.
-func (e *env) newLogin(c *client, nc net.Conn) *login {
+func (e *env) newLogin(nc net.Conn) *login {
 	if !e.users && !e.Guard.Secures(nc.LocalAddr()) {
 		return nil
 	}
-	l := &login{client: c, textLogin: true}
+	l := &login{textLogin: true}
 	l.pending.Store(true)
 	return l
 }
@@ -178,7 +177,7 @@ func (s *Session) logIn() bool {
 	}
 	var user *auth.User
 	if l.attempt == nil {
-		user, l.attempt = s.env.Guard.Login(strings.Trim(l.client.ip(), "[]"), name, password, s.wake)
+		user, l.attempt = s.env.Guard.Login(strings.Trim(s.client.ip(), "[]"), name, password, s.wake)
 	}
 	failure := wire.ErrAuthFailure
 	if a := l.attempt; a != nil {
@@ -204,7 +203,7 @@ func (s *Session) logIn() bool {
 	if s.env.Guard.HasUser(name) {
 		known = string(name)
 	}
-	s.env.logins.log(s.env, "login failed", l.client, slog.String("user", known))
+	s.env.logins.log(s.env, "login failed", s.client, slog.String("user", known))
 	s.refuse(failure)
 	r.NoReply, s.ending = false, true // nothing that was sent behind it is executed
 	return true

@@ -52,7 +52,7 @@ func newLoop(s *Server) (*loop, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &loop{server: s, poller: p, began: time.Now(), desk: desk{env: &s.env}}, nil
+	return &loop{server: s, poller: p, began: epoch, desk: desk{env: &s.env}}, nil
 }
 
 func (l *loop) run() {

@@ -83,5 +83,5 @@ func (s *Session) listPrepared() {
 		return
 	}
 	s.endList()
-	s.endLine()
+	s.putEnd()
 }

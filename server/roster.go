@@ -22,7 +22,7 @@ type client struct {
 func (c *client) init(nc net.Conn, e *env) {
 	c.remote, c.local = address(nc.RemoteAddr()), unique.Make(address(nc.LocalAddr()))
 	c.lastRequest.Store(e.Executor.Now())
-	c.login = e.newLogin(c, nc)
+	c.login = e.newLogin(nc)
 }
 
 // address writes an address as memcached does: with its network first.

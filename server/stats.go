@@ -73,9 +73,6 @@ func (s *Session) statistics() {
 	s.putEnd()
 }
 
-// endLine ends a reply of several lines.
-func (s *Session) endLine() { s.putEnd() }
-
 // stat puts a line into the output. Statistics never wait for memory.
 func (s *Session) stat(name string, value any) {
 	var text string

@@ -22,6 +22,7 @@ func (l *loop) turn(c *sock) {
 		c.session = l.desk.session(&c.memory, &c.client, c.wakeUp)
 	}
 	s := c.session
+	s.meter.polled = l.now()
 	served := s.Served()
 	if s.mustRelease() {
 		c.readable, c.writable = true, true // the poller may not have reported progress yet

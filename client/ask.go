@@ -50,6 +50,8 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 				return c.failure(fmt.Errorf("%w: %w", ErrHeld, ctx.Err()))
 			}
 			continue
+		case c.err == nil && len(c.answers) == 0 && isRejected(c.refusal):
+			return c.failure(c.refusal)
 		case c.err == nil:
 			return nil
 		case c.unsent:

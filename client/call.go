@@ -145,7 +145,7 @@ func (c *call) fail(err error, unsent bool) {
 	c.finish()
 }
 
-// refuse tells the caller that the server does not know such a request, which was not sent.
+// refuse tells the caller that the request was not executed, and will not be.
 func (c *call) refuse(err error) {
 	c.refusal = err
 	c.finish()

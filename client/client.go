@@ -15,16 +15,18 @@ import (
 // connection is replaced, and the operation goes on. Once it is sent, a read may be sent
 // again; anything else fails with ErrUnknownOutcome, and may still happen.
 type Client struct {
-	config  Config
+	config  *Config    // a pointer, so that printing a Client does not show the password
 	calls   chan *call // for whichever connection comes first
 	lanes   sync.WaitGroup
 	life    context.Context // ends with Close
 	end     context.CancelFunc
 	trouble atomic.Pointer[error] // why the newest connection could not be made, or has ended; nil: it lives
+	live    liveConns
 }
 
 // Open connects to the server that c names. It fails if nobody is there, or somebody
-// who speaks another protocol. All mistakes of c are reported at once.
+// who speaks another protocol, and with ErrAuth if the login or a certificate is rejected.
+// All mistakes of c are reported at once.
 func Open(c Config) (*Client, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
@@ -43,7 +45,7 @@ func Open(c Config) (*Client, error) {
 }
 
 func newClient(c Config) *Client {
-	cl := &Client{config: c, calls: make(chan *call, maxSent)}
+	cl := &Client{config: &c, calls: make(chan *call, maxSent)}
 	cl.life, cl.end = context.WithCancel(context.Background())
 	return cl
 }
@@ -71,18 +73,24 @@ func (cl *Client) keepConnected(n *conn) {
 	for cl.life.Err() == nil {
 		var err error
 		if n == nil {
-			n, err = dial(cl.life, &cl.config, inputRoom)
+			n, err = dial(cl.life, cl.config, inputRoom)
 		}
 		if err == nil {
 			cl.trouble.Store(nil)
 			begun := time.Now()
+			cl.live.add(1)
 			err = newPipeline(n).serve(cl.calls, cl.life)
+			cl.live.add(-1)
 			if time.Since(begun) > maxPause {
 				retry.bound = firstPause // it was a good one
 			}
 		}
+		rejected := n == nil && isRejected(err)
 		n = nil
-		cl.trouble.Store(&err)
+		if cl.trouble.Store(&err); rejected {
+			cl.whileRejected(err)
+			continue
+		}
 		retry.pause(cl.life)
 	}
 }

@@ -1,11 +1,14 @@
 package client
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"strings"
 	"time"
+
+	"weensydb/internal/handshake"
 )
 
 // Config says which server a Client speaks to, and within which limits. Only Addr
@@ -23,6 +26,30 @@ type Config struct {
 	// context would: while there is no connection, and for a reply. 30 s if it is
 	// 0. Very large values over slow networks need more.
 	Timeout time.Duration
+
+	// TLS, if not nil, encrypts every connection. Its ServerName defaults to the host
+	// in Addr; set Certificates for mutual TLS. Do not modify it after Open.
+	TLS *tls.Config `json:"-"`
+
+	// User and Password, if set, log in on every connection. Without TLS they are sent
+	// in plain text. The name has no spaces or control characters, and the password no
+	// line breaks. Packages fmt, log/slog and encoding/json do not print the password.
+	User     string `json:",omitempty"`
+	Password string `json:"-"`
+}
+
+// Format prints c as fmt prints any struct, but with the password hidden.
+func (c Config) Format(f fmt.State, verb rune) {
+	if c.Password != "" {
+		c.Password = "(hidden)"
+	}
+	type fields Config // without this method
+	text := fmt.Sprintf(fmt.FormatString(f, verb), fields(c))
+	fmt.Fprint(f, strings.Replace(text, "client.fields{", "client.Config{", 1))
+}
+
+func (c *Config) handshake() handshake.Options {
+	return handshake.Options{TLS: c.TLS, User: c.User, Password: c.Password}
 }
 
 // What fields of Config are if they are 0.
@@ -50,7 +77,7 @@ func (c Config) Validate() error {
 	if c.Timeout < 0 {
 		errs = append(errs, fmt.Errorf("timeout %v is negative", c.Timeout))
 	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, c.handshake().Check(c.Addr))...)
 }
 
 // withDefaults fills in what is 0.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/handshake"
 	"weensydb/wire"
 )
 
@@ -59,17 +60,30 @@ func dial(ctx context.Context, c *Config, room int) (*conn, error) {
 	defer context.AfterFunc(ctx, func() { nc.Close() })()
 	n := &conn{Conn: nc, timeout: c.Timeout, room: room}
 	limit := time.AfterFunc(c.Timeout, func() { nc.Close() }) // also if bytes keep trickling in
-	if err = n.greet(); err == errDialect && n.switchProtocol() {
-		err = n.greet()
-	}
+	err = n.open(c)
 	if !limit.Stop() {
 		err = errSilent
 	}
 	if err != nil {
-		n.Close()
+		nc.Close()
 		return nil, fmt.Errorf("%s: %w", c.Addr, err)
 	}
 	return n, nil
+}
+
+// open performs the TLS handshake, the login and the greeting.
+func (n *conn) open(c *Config) error {
+	ready, err := c.handshake().Run(n.Conn, c.Addr)
+	if err == nil {
+		n.Conn = ready
+		if err = n.greet(); err == errDialect && n.switchProtocol() {
+			err = n.greet()
+		}
+	}
+	if c.TLS == nil && handshake.Closed(err) {
+		return fmt.Errorf("the server closed the connection; if it uses TLS, set Config.TLS: %w", err)
+	}
+	return handshake.Classify(err)
 }
 
 // greet asks what the server is, and whether it knows transactions: one that does
@@ -78,9 +92,7 @@ func dial(ctx context.Context, c *Config, room int) (*conn, error) {
 func (n *conn) greet() error {
 	hello := protocol.AppendNoop(protocol.AppendVersion(nil))
 	hello = protocol.AppendNoWait(protocol.AppendAbort(protocol.AppendBegin(hello)))
-	if _, err := n.Write(hello); err != nil {
-		return err
-	}
+	n.Write(hello) // a server that has already closed may have said why
 	var r wire.Reply
 	if err := n.next(&r); err != nil {
 		return err

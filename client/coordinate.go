@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -73,7 +74,7 @@ func (t network) atOnce(ctx context.Context, r *wire.Coordination, tried bool) (
 func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answer, error) {
 	c := newCoordination(r, false)
 	defer c.release()
-	n, err := dial(ctx, &t.config, waitRoom)
+	n, err := dial(ctx, t.config, waitRoom)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -106,7 +107,11 @@ func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answ
 // freePort makes Close reset a connection on which all has been said. Otherwise the system
 // would keep its port for a minute, and many waits could soon use up all ports.
 func (n *conn) freePort() {
-	if tcp, ok := n.Conn.(*net.TCPConn); ok {
+	socket := n.Conn
+	if secure, ok := socket.(*tls.Conn); ok {
+		socket = secure.NetConn()
+	}
+	if tcp, ok := socket.(*net.TCPConn); ok {
 		tcp.SetLinger(0)
 	}
 }
@@ -120,6 +125,9 @@ func (n *conn) endRequests() {
 
 // isTrouble reports whether err is the connection's, and says nothing of the request.
 func isTrouble(err error) bool {
+	if isRejected(err) {
+		return false
+	}
 	var failed net.Error
 	return errors.Is(err, ErrUnknownOutcome) || errors.Is(err, io.EOF) || errors.Is(err, errSilent) || errors.As(err, &failed)
 }

@@ -12,6 +12,13 @@
 // The server is "weensydb serve", or a program that embeds the database and has a
 // listener. The package depends on the standard library only.
 //
+// # TLS and users
+//
+// Config.TLS, Config.User and Config.Password apply to every connection. A rejected login or
+// certificate is ErrAuth, and a request beyond the user's rights ErrDenied; neither is retried.
+// If the server starts to reject new connections and none is left, operations fail at once, and
+// trigger at most one attempt per connection and second.
+//
 // # Several items
 //
 // GetMulti reads many keys in one round trip. Update changes several at one instant,
@@ -29,10 +36,10 @@
 //
 // An operation that fails returns an *OpError, in which errors.Is finds one of
 // ErrNotFound, ErrExists, ErrNotStored, ErrNotNumber, ErrNoMemory, ErrTooLarge, ErrKey,
-// ErrNoDisk, ErrFailed, ErrAborted, ErrClosed, the context's error or that of the
-// connection; and of locks and mailboxes ErrBusy, ErrLost, ErrEmpty, ErrFull, ErrNoLog. If
-// ErrUnknownOutcome is among them, nobody knows whether the operation has happened or still
-// will. Otherwise it has not.
+// ErrNoDisk, ErrFailed, ErrAborted, ErrAuth, ErrDenied, ErrClosed, the context's error or
+// that of the connection; and of locks and mailboxes ErrBusy, ErrLost, ErrEmpty, ErrFull,
+// ErrNoLog. If ErrUnknownOutcome is among them, nobody knows whether the operation has
+// happened or still will. Otherwise it has not.
 //
 // # Other than inside a program
 //

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"weensydb/internal/handshake"
 	"weensydb/wire"
 )
 
@@ -78,6 +79,15 @@ var (
 	// ErrDecided: the prepared transaction has ended the other way, or its name is that of
 	// another.
 	ErrDecided = errors.New("the transaction already has a different outcome")
+
+	// ErrAuth: the server rejected the login or requires one, or the TLS handshake failed
+	// because either side rejected the other's certificate or the server does not use TLS.
+	// The request was not executed, and the client does not retry it.
+	ErrAuth = handshake.ErrAuth
+
+	// ErrDenied: the user's rights or key prefixes do not allow the request. Nothing of it
+	// was executed, nor of its transaction, and the client does not retry it.
+	ErrDenied = errors.New("permission denied")
 
 	// ErrClosed: the database, or the client of one, is closed.
 	ErrClosed = errors.New("already closed")
@@ -154,6 +164,12 @@ func refusal(line string) error {
 		return ErrHeld
 	case wire.ErrNameUsed, wire.ErrWasAborted:
 		return ErrDecided
+	case wire.ErrUnauthenticated:
+		return handshake.ErrRequired
+	case wire.ErrDenied:
+		return ErrDenied
+	case wire.ErrNoDump:
+		return fmt.Errorf("%w: the server does not allow dumps", ErrDenied)
 	case wire.ErrNotPrepared:
 		return ErrNotFound
 	}

@@ -80,12 +80,15 @@ func (g *Grant) keep() {
 		}
 		ctx, cancel := context.WithTimeout(g.held, max(third(), soon))
 		a, err := g.renew(ctx, r, aside)
+		rejected := isRejected(err) && !aside // the shared connections may outlive a password
 		aside = !aside && err != nil && ctx.Err() != nil
 		cancel()
 		switch pause = soon; {
 		case errors.Is(err, ErrLost):
 			g.end()
 			return
+		case rejected:
+			return // the lease runs out
 		case err == nil && !g.over.Stop():
 			return // it came too late: Lost is closed
 		case err == nil:

@@ -38,7 +38,7 @@ func (cl *Client) listKeys(ctx context.Context, prefix string) *keyList {
 	go func() {
 		defer close(l.pages)
 		defer context.AfterFunc(cl.life, cancel)()
-		l.err = l.receive(listing, &cl.config)
+		l.err = l.receive(listing, cl.config)
 		switch {
 		case l.err == nil:
 		case ctx.Err() != nil:

@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"time"
 
+	"weensydb/internal/handshake"
 	"weensydb/wire"
 )
 
@@ -163,6 +164,11 @@ func (p *pipeline) deliver(r *wire.Reply) error {
 		default:
 			return errUnasked
 		}
+	}
+	if string(r.Line) == wire.ErrUnauthenticated && p.head.received == 0 && len(p.head.answers) == 0 {
+		p.head.refuse(handshake.ErrRequired)
+		p.head = nil
+		return handshake.ErrRequired // the user was removed: only a new connection can log in
 	}
 	last, err := p.head.accept(r)
 	if last {

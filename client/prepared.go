@@ -68,7 +68,7 @@ func (cl *Client) listPrepared(ctx context.Context) (all []PreparedTx, err error
 	if err := cl.check(ctx, nil); err != nil {
 		return nil, err
 	}
-	n, err := dial(ctx, &cl.config, inputRoom)
+	n, err := dial(ctx, cl.config, inputRoom)
 	if err != nil {
 		return nil, err
 	}

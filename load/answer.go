@@ -19,6 +19,16 @@ func (w *worker) take(c *conn, in []byte) error {
 			in = in[n:]
 			continue
 		}
+		if w.binary {
+			n, err := w.answerFrame(c, in)
+			if err != nil {
+				return err
+			}
+			if in = in[n:]; n == 0 {
+				break
+			}
+			continue
+		}
 		i := bytes.IndexByte(in, '\n')
 		if i < 0 && len(in) > maxLine {
 			return fmt.Errorf("the server answered %.100q: the line is too long", in)
@@ -61,10 +71,7 @@ func (w *worker) answer(c *conn, line []byte) error {
 				w.got(c)
 				continue
 			}
-			if length != w.values.draw(a.key) {
-				w.fail(c, "wrong value length")
-			}
-			c.size, c.left = length, length+len(lineEnd)
+			w.expectValue(c, length)
 			return nil
 		case a.reply == locked && fits:
 			w.release(c, line)
@@ -93,10 +100,20 @@ func hasPrefix(line []byte, with string) bool {
 	return len(line) >= len(with) && string(line[:len(with)]) == with
 }
 
+// expectValue makes the next bytes the value of the awaited key.
+func (w *worker) expectValue(c *conn, length int) {
+	if length != w.values.draw(c.awaited[c.next].key) {
+		w.fail(c, "wrong value length")
+	}
+	if c.size, c.left = length, length+len(w.trailer()); c.left == 0 {
+		w.got(c)
+	}
+}
+
 // check holds what came of a value, and of the line end after it, against what
 // was set.
 func (w *worker) check(c *conn, part []byte) {
-	at := c.size + len(lineEnd) - c.left
+	at := c.size + len(w.trailer()) - c.left
 	body := part[:min(len(part), max(0, c.size-at))]
 	var same bool
 	same, w.room = isPart(body, c.awaited[c.next].key, at, w.room)

@@ -19,5 +19,6 @@
 // allocated for an operation.
 //
 // It does not use package wire: a generator that shared the server's parser would
-// share its mistakes. protocol.go is all that it knows of the protocols.
+// share its mistakes. protocol.go and binary.go are all that it knows of the protocols.
+// Only the TLS handshake and the login are those of the other clients.
 package load

@@ -43,16 +43,19 @@ func TestLoads(t *testing.T) {
 		{Address: db.WeensyAddr(), Protocol: Weensy},
 		{Address: db.MemcacheAddr(), Protocol: Classic},
 		{Address: db.MemcacheAddr(), Protocol: Meta},
+		{Address: db.MemcacheAddr(), Protocol: Binary},
 		{Address: redis(t), Protocol: Redis},
 	}
 	for _, target := range targets {
-		if detected, err := Detect(t.Context(), target.Address); err != nil || detected != target.Protocol && target.Protocol != Meta {
+		if detected, err := Detect(t.Context(), target.Address); err != nil || detected != target.Protocol && target.Protocol != Meta && target.Protocol != Binary {
 			t.Errorf("%s is taken for %q (error: %v)", target.Protocol, detected, err)
 		}
 		for name, set := range tried {
 			c := DefaultConfig()
 			c.Connections, c.Keys = 5, 200
-			set(&c)
+			if set(&c); c.Transaction > 0 && target.Protocol == Binary {
+				continue
+			}
 			if err := Fill(t.Context(), target, c); err != nil {
 				t.Fatalf("%s, %s: %v", target.Protocol, name, err)
 			}

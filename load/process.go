@@ -17,6 +17,9 @@ func ProcessorTime(pid int) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
+	if exact, ok := exactProcessorTime(pid); ok {
+		return exact, nil
+	}
 	stat, err := process.Stat()
 	return time.Duration(stat.UTime+stat.STime) * Jiffy, err
 }

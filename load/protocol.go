@@ -18,6 +18,7 @@ const (
 	Weensy  Protocol = "weensy"
 	Classic Protocol = "memcache"
 	Meta    Protocol = "meta"
+	Binary  Protocol = "binary"
 	Redis   Protocol = "redis"
 	Echo    Protocol = "echo"
 )
@@ -40,7 +41,7 @@ const (
 
 // grammar is a protocol as far as a load needs it. In requests %k is the key, %l
 // its length, %n the length of the value, %v the value, %c a count of words, %f a
-// fence.
+// fence, and %G and %S are the headers of a binary get and set.
 type grammar struct {
 	set          template
 	get          template // of one key
@@ -55,6 +56,7 @@ type grammar struct {
 	length int             // of the words behind that, which one is the length of a value
 	named  bool            // the first of these is the key
 	miss   string          // the line instead of a value
+	binary bool            // replies are frames, not lines
 }
 
 var grammars = map[Protocol]*grammar{
@@ -74,6 +76,7 @@ var grammars = map[Protocol]*grammar{
 		begins: [replies]string{stored: "HD", value: "VA "},
 		miss:   "EN",
 	}),
+	Binary: {set: parse("%S%k%v"), get: parse("%G%k"), binary: true},
 	Redis: {
 		set: parse("*3\r\n$3\r\nSET\r\n$%l\r\n%k\r\n$%n\r\n%v\r\n"), get: parse("*2\r\n$3\r\nGET\r\n$%l\r\n%k\r\n"),
 		page: parse("*%c\r\n$4\r\nMGET\r\n"), each: parse("$%l\r\n%k\r\n"),
@@ -143,9 +146,21 @@ func (t template) append(b []byte, r *request) []byte {
 			b = strconv.AppendInt(b, int64(r.count), 10)
 		case 'f':
 			b = append(b, r.fence...)
+		case 'G':
+			b = appendHeader(b, opGet, 0, r)
+		case 'S':
+			b = appendHeader(b, opSet, 8, r) // flags and expiry
 		}
 	}
 	return b
+}
+
+// trailer is what follows a value.
+func (g *grammar) trailer() string {
+	if g.binary {
+		return ""
+	}
+	return lineEnd
 }
 
 // valueLength takes the length of a value from the line before it, and the key if

@@ -76,8 +76,11 @@ func start(ctx context.Context, t Target, c Config, newPoller func(int) (poller,
 		n := (c.Connections + i) / c.Threads // the remainder goes to the last ones
 		p, err := newPoller(n)
 		if err == nil {
+			if t.security().TLS != nil {
+				p = &tlsPoller{poller: p}
+			}
 			r.workers = append(r.workers, newWorker(c, g, i, n, p))
-			err = r.workers[i].connect(ctx, t.Address)
+			err = r.workers[i].connect(ctx, t)
 		}
 		if err != nil {
 			r.close()

@@ -2,12 +2,16 @@ package load
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"strings"
 	"time"
+
+	"weensydb/internal/handshake"
 )
 
 // A Target is a server to be measured.
@@ -16,30 +20,50 @@ type Target struct {
 	Address  string   `json:"address"`       // host:port or unix:/path
 	Protocol Protocol `json:"protocol"`      // see Detect
 	PID      int      `json:"pid,omitempty"` // whose processor time is counted; 0: nobody's
+
+	Security *Security `json:"-"` // nil: no TLS and no login
+}
+
+// Security selects TLS and a login for every connection to a Target.
+type Security struct {
+	TLS            *tls.Config // nil: no TLS. The server name defaults to the host of the address.
+	User, Password string      // empty: no login. The Binary protocol uses SASL PLAIN.
+}
+
+func (t Target) security() handshake.Options {
+	if t.Security == nil {
+		return handshake.Options{}
+	}
+	return handshake.Options(*t.Security)
 }
 
 // Detect asks a server which protocol it speaks: Weensy, Classic or Redis. The
 // question changes nothing anywhere.
 func Detect(ctx context.Context, address string) (Protocol, error) {
-	conn, err := dial(ctx, address)
-	if err != nil {
-		return "", err
-	}
-	defer conn.Close()
+	return Target{Address: address}.Detect(ctx)
+}
+
+// Detect is the function Detect for a server that needs t.Security.
+func (t Target) Detect(ctx context.Context) (Protocol, error) {
+	address := t.Address
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		deadline = time.Now().Add(10 * time.Second)
 	}
-	conn.SetDeadline(deadline)
-	if _, err := conn.Write([]byte("version\r\n")); err != nil {
+	t.Protocol = "" // the question is text
+	conn, err := t.dial(ctx, time.Until(deadline))
+	if err != nil {
 		return "", err
 	}
+	defer conn.Close()
+	conn.SetDeadline(deadline)
+	conn.Write([]byte("version\r\n")) // a server that has already closed may have said why
 	answer := make([]byte, 512)
 	n := 0
 	for !bytes.Contains(answer[:n], []byte("\n")) {
 		more, err := conn.Read(answer[n:])
 		if n += more; more == 0 {
-			return "", fmt.Errorf("%s: no answer to 'version': %w", address, errors.Join(err, errShort))
+			return "", fmt.Errorf("%s: no answer to 'version': %w", address, errors.Join(handshake.Classify(err), errShort))
 		}
 	}
 	switch line := string(answer[:n]); {
@@ -47,6 +71,8 @@ func Detect(ctx context.Context, address string) (Protocol, error) {
 		return Classic, nil
 	case line == "ERROR\r\n":
 		return Weensy, nil
+	case line == "CLIENT_ERROR unauthenticated\r\n":
+		return "", handshake.ErrRequired
 	case strings.HasPrefix(line, "-"):
 		return Redis, nil
 	default:
@@ -56,11 +82,35 @@ func Detect(ctx context.Context, address string) (Protocol, error) {
 
 var errShort = errors.New("unterminated line")
 
-// dial connects to host:port or unix:/path.
-func dial(ctx context.Context, address string) (net.Conn, error) {
-	network := "tcp"
+// dial connects and logs in. The server has so long for the handshake and the login.
+func (t Target) dial(ctx context.Context, timeout time.Duration) (net.Conn, error) {
+	options := t.security()
+	if err := options.Check(t.Address); err != nil {
+		return nil, err
+	}
+	network, address := "tcp", t.Address
 	if path, ok := strings.CutPrefix(address, "unix:"); ok {
 		network, address = "unix", path
 	}
-	return new(net.Dialer).DialContext(ctx, network, address)
+	socket, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { socket.Close() })()
+	socket.SetDeadline(time.Now().Add(timeout))
+	conn := socket
+	if options.TLS != nil {
+		conn = &carrier{Conn: socket}
+	}
+	if t.Protocol != Binary {
+		conn, err = options.Run(conn, t.Address)
+	} else if conn, err = (handshake.Options{TLS: options.TLS}).Run(conn, t.Address); err == nil && options.User != "" {
+		err = logInSASL(conn, options.User, options.Password)
+	}
+	if err != nil {
+		socket.Close()
+		return nil, cmp.Or(ctx.Err(), err)
+	}
+	socket.SetDeadline(time.Time{})
+	return conn, nil
 }

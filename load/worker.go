@@ -58,9 +58,9 @@ func newWorker(c Config, g *grammar, i, n int, p poller) *worker {
 }
 
 // connect opens as many connections as there is room for.
-func (w *worker) connect(ctx context.Context, address string) error {
+func (w *worker) connect(ctx context.Context, t Target) error {
 	for len(w.idle) < cap(w.idle) {
-		conn, err := dial(ctx, address)
+		conn, err := t.dial(ctx, w.Patience)
 		if err != nil {
 			return err
 		}

@@ -1,0 +1,56 @@
+package load
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"weensydb"
+	"weensydb/internal/auth/authtest"
+	"weensydb/internal/handshake"
+	"weensydb/internal/testutil/certs"
+)
+
+func TestTLSAndLogin(t *testing.T) {
+	t.Parallel()
+	ca := certs.NewCA(t)
+	pair := ca.Issue("server")
+	security, err := weensydb.LoadSecurity(weensydb.SecurityFiles{
+		TLSCert: pair.CertFile, TLSKey: pair.KeyFile, AuthFile: authtest.File(t, "bench secret read,write k", "other secret read,write x"),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 128 << 20, Security: security})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	for _, protocol := range []Protocol{Classic, Binary} {
+		target := Target{Address: db.MemcacheAddr(), Protocol: protocol, Security: &Security{ca.Client(), "bench", "secret"}}
+		c := DefaultConfig()
+		for _, name := range []string{"pipeline", "large values"} {
+			c = DefaultConfig()
+			c.Connections, c.Keys = 2, 50
+			tried[name](&c)
+			if err := Fill(t.Context(), target, c); err != nil {
+				t.Fatalf("%s, %s: %v", protocol, name, err)
+			}
+			for kind, newPoller := range pollers {
+				r, err := start(t.Context(), target, c, newPoller, false)
+				if err != nil {
+					t.Fatal(err)
+				}
+				succeed(t, fmt.Sprintf("%s, %s, %s poller", protocol, name, kind), r, 40)
+			}
+		}
+		target.Security.User = "other"
+		if err := Fill(t.Context(), target, c); !errors.Is(err, ErrRefused) {
+			t.Errorf("%s, keys outside the user's prefix: %v", protocol, err)
+		}
+		target.Security.Password = "wrong"
+		if _, err := Start(t.Context(), target, c); !errors.Is(err, handshake.ErrRejected) {
+			t.Errorf("%s, a wrong password: %v", protocol, err)
+		}
+	}
+}

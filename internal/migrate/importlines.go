@@ -14,10 +14,10 @@ import (
 
 // ImportLines stores the items of an export, one JSON object per line, through conn.
 func ImportLines(source io.Reader, conn *remote.Client, t *Tally) error {
-	addr, timeout := conn.Addr, conn.Timeout
+	addr, security, timeout := conn.Addr, conn.Security, conn.Timeout
 	to := newImporter(conn, t)
 	in := lines.NewReader(source, minItemLine)
-	in.Raise = func() int { return itemLineLimit(addr, timeout) }
+	in.Raise = func() int { return itemLineLimit(addr, security, timeout) }
 	return t.ended(to.finish(to.lines(in)))
 }
 
@@ -30,8 +30,8 @@ const (
 
 // itemLineLimit is the longest line of an item that the server can store, or 0 if the
 // server does not say.
-func itemLineLimit(addr string, timeout time.Duration) int {
-	c, err := dialRetrying(addr, timeout)
+func itemLineLimit(addr string, security remote.Security, timeout time.Duration) int {
+	c, err := dialRetrying(addr, security, timeout)
 	if err != nil {
 		return 0
 	}

@@ -47,10 +47,10 @@ const askedKeys = 512
 
 // OpenMemcached connects to the server whose items are to be read. Errors refer to it by
 // label.
-func OpenMemcached(label, addr string, timeout time.Duration) (*MemcachedSource, error) {
+func OpenMemcached(label, addr string, security remote.Security, timeout time.Duration) (*MemcachedSource, error) {
 	m := &MemcachedSource{}
 	for _, c := range []**remote.Client{&m.list, &m.items} {
-		conn, err := dialRetrying(addr, timeout)
+		conn, err := dialRetrying(addr, security, timeout)
 		if err != nil {
 			if m.list != nil {
 				m.list.Close()

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"bufio"
 	"errors"
 	"net"
 	"slices"
@@ -95,7 +96,11 @@ func (p *pipeline) send(calls []batchCall) (wait func()) {
 	c.Conn.SetWriteDeadline(time.Time{}) // the reader has the deadline
 	go func() {
 		defer close(sent)
-		requests.WriteTo(c.Conn)
+		if c.Security.TLS == nil {
+			requests.WriteTo(c.Conn)
+		} else {
+			writeRecords(c.Conn, requests)
+		}
 	}()
 	return func() {
 		if c.Broken {
@@ -104,4 +109,17 @@ func (p *pipeline) send(calls []batchCall) (wait func()) {
 		c.Conn.SetWriteDeadline(time.Now().Add(c.Timeout))
 		<-sent
 	}
+}
+
+// writeRecords packs whole requests into TLS records. memcached 1.6.18 overlooks the requests
+// that share a record with the end of a value.
+func writeRecords(conn net.Conn, requests [][]byte) {
+	out := bufio.NewWriterSize(conn, 16<<10) // the largest record
+	for _, request := range requests {
+		if len(request) > out.Available() {
+			out.Flush()
+		}
+		out.Write(request) // bypasses the buffer if it is larger
+	}
+	out.Flush()
 }

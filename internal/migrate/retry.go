@@ -72,9 +72,9 @@ func Retry(timeout time.Duration, try func() error) error {
 
 // dialRetrying connects in memcached's protocol to a server that may be at its
 // connection limit.
-func dialRetrying(addr string, timeout time.Duration) (c *remote.Client, err error) {
+func dialRetrying(addr string, security remote.Security, timeout time.Duration) (c *remote.Client, err error) {
 	err = Retry(timeout, func() error {
-		if c, err = remote.Dial(addr, timeout); err != nil {
+		if c, err = security.Dial(addr, timeout); err != nil {
 			return err
 		}
 		if err = c.Require(wire.Memcache, "import"); err != nil {
@@ -91,7 +91,7 @@ func reconnect(c *remote.Client) error {
 		return nil
 	}
 	c.Close()
-	fresh, err := dialRetrying(c.Addr, c.Timeout)
+	fresh, err := dialRetrying(c.Addr, c.Security, c.Timeout)
 	if err == nil {
 		*c = *fresh
 	}

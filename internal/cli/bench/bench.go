@@ -17,16 +17,20 @@ import (
 	"weensydb/internal/cli/ports"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/handshake"
 	"weensydb/load"
 )
 
 // Command runs a load against one or two servers and reports the results.
 type Command struct {
 	session.Target
-	VS    string `name:"vs" group:"Targets:" placeholder:"ADDR" env:"-" help:"Second server to compare with. The two are measured in alternating rounds."`
-	Meta  bool   `group:"Targets:" env:"-" help:"Use memcached's meta commands on servers that support them."`
-	PID   int    `name:"pid" group:"Targets:" placeholder:"N" env:"-" help:"Server process whose CPU time is reported. Default: on Linux, the local process that listens on the address."`
-	VSPID int    `name:"vs-pid" group:"Targets:" placeholder:"N" env:"-" help:"Like --pid, for the --vs server."`
+	VS     string `name:"vs" group:"Targets:" placeholder:"ADDR" env:"-" help:"Second server to compare with. The two are measured in alternating rounds."`
+	Meta   bool   `group:"Targets:" env:"-" xor:"protocol" help:"Use memcached's meta commands on servers that support them."`
+	Binary bool   `group:"Targets:" env:"-" xor:"protocol" help:"Use memcached's binary protocol, which has no transactions or locks."`
+	PID    int    `name:"pid" group:"Targets:" placeholder:"N" env:"-" help:"Server process whose CPU time is reported. Default: on Linux, the local process that listens on the address."`
+	VSPID  int    `name:"vs-pid" group:"Targets:" placeholder:"N" env:"-" help:"Like --pid, for the --vs server."`
+
+	VSAccess session.Access `embed:"" prefix:"vs-" envprefix:"WEENSYDB_VS_" set:"password=WEENSYDB_VS_PASSWORD" group:"TLS and login for --vs:"`
 
 	Reads       float64 `group:"Workload:" env:"-" placeholder:"FRACTION" default:"0.9" help:"Fraction of operations that are reads; the rest are sets."`
 	Page        int     `group:"Workload:" env:"-" placeholder:"N" default:"1" help:"Keys per read."`
@@ -120,7 +124,7 @@ func (c *Command) run(ctx context.Context, s *session.Session) error {
 
 // benchFailure tells a server that says no from one that went away.
 func benchFailure(err error) error {
-	for _, no := range []error{load.ErrUnsupported, load.ErrBehind, load.ErrRefused, context.Canceled} {
+	for _, no := range []error{load.ErrUnsupported, load.ErrBehind, load.ErrRefused, handshake.ErrRejected, handshake.ErrNoUsers, context.Canceled} {
 		if errors.Is(err, no) {
 			return exit.Refused("%w", err)
 		}
@@ -155,27 +159,46 @@ func (c *Command) read() (load.Config, load.Plan, error) {
 
 // targets finds out what the servers speak, and which processes they are.
 func (c *Command) targets(ctx context.Context, s *session.Session) ([]load.Target, error) {
-	all := []load.Target{{Address: cmp.Or(c.Server, s.Server, remote.DefaultWeensy), PID: c.PID}}
-	if c.VS != "" {
-		all = append(all, load.Target{Address: c.VS, PID: c.VSPID})
+	address := remote.DefaultWeensy
+	if c.Binary {
+		address = remote.DefaultMemcache
 	}
-	for i := range all {
-		t := &all[i]
-		asking, cancel := context.WithTimeout(ctx, c.Timeout)
-		protocol, err := load.Detect(asking, t.Address)
-		cancel()
-		if err != nil {
-			return nil, exit.Unreachable("no response from a server at %s: %w", t.Address, remote.Cause(err))
-		}
-		if protocol == load.Classic && c.Meta {
-			protocol = load.Meta
-		}
-		t.Protocol, t.Name = protocol, fmt.Sprintf("%s (%s)", t.Address, protocol)
-		if t.PID == 0 {
-			t.PID = localProcess(t.Address)
-		}
+	first, err := c.target(ctx, s, cmp.Or(c.Server, s.Server, address), c.PID, s.Access, "")
+	if err != nil || c.VS == "" {
+		return []load.Target{first}, err
 	}
-	return all, nil
+	second, err := c.target(ctx, s, c.VS, c.VSPID, c.VSAccess, "vs-")
+	return []load.Target{first, second}, err
+}
+
+// target describes one server. prefix is that of its TLS and login flags.
+func (c *Command) target(ctx context.Context, s *session.Session, address string, pid int, access session.Access, prefix string) (load.Target, error) {
+	t := load.Target{Address: address, PID: pid}
+	security, err := s.Load(access, prefix)
+	if err = cmp.Or(err, security.CheckAddr(address)); err != nil {
+		return t, err
+	}
+	t.Security = (*load.Security)(&security.Options)
+	asking, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	t.Protocol, err = t.Detect(asking)
+	switch {
+	case c.Binary && security.User != "" && handshake.Closed(err): // memcached with SASL accepts no text
+		t.Protocol = load.Binary
+	case err != nil:
+		return t, cmp.Or(security.Explain(address, err), exit.Unreachable("no response from a server at %s: %w", address, remote.Cause(err)))
+	case c.Binary && t.Protocol == load.Weensy:
+		return t, exit.Misused("--binary needs a memcache listener, such as %s, but %s is a dialect listener", remote.DefaultMemcache, address)
+	case c.Binary && t.Protocol == load.Classic:
+		t.Protocol = load.Binary
+	case c.Meta && t.Protocol == load.Classic:
+		t.Protocol = load.Meta
+	}
+	t.Name = fmt.Sprintf("%s (%s)", address, t.Protocol)
+	if t.PID == 0 {
+		t.PID = localProcess(address)
+	}
+	return t, nil
 }
 
 // localProcess finds the process behind an address of this machine's own; 0: it

@@ -7,8 +7,11 @@ import (
 	"net"
 
 	"weensydb"
+	"weensydb/client"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/handshake"
 	"weensydb/internal/supervise"
 )
 
@@ -42,13 +45,16 @@ func RunHeld(s *session.Session, grant grant) error {
 // Explain assigns an exit code to an error from the Go client or a peer.
 func Explain(err error) error {
 	var away *net.OpError
+	var rejected *handshake.TLSError
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, weensydb.ErrKey):
 		return exit.Misused("%w", err)
-	case errors.Is(err, weensydb.ErrUnknownOutcome), errors.As(err, &away):
+	case errors.Is(err, weensydb.ErrUnknownOutcome), errors.As(err, &away), errors.As(err, &rejected):
 		return exit.Unreachable("%w", err)
+	case errors.Is(err, client.ErrDenied):
+		return exit.Refused("%w: %s", err, remote.DeniedAdvice)
 	case errors.Is(err, context.Canceled):
 		return exit.Refused("interrupted: %w", err)
 	case errors.Is(err, context.DeadlineExceeded):

@@ -99,9 +99,12 @@ func open(s *session.Session, t session.Target, command string) (*network.Client
 	if err != nil {
 		return nil, err
 	}
-	db, err := network.Open(network.Config{Addr: conn.Addr, Timeout: t.Timeout, Conns: 1})
+	security := conn.Security
+	db, err := network.Open(network.Config{
+		Addr: conn.Addr, Timeout: t.Timeout, Conns: 1, TLS: security.TLS, User: security.User, Password: security.Password,
+	})
 	if err != nil {
-		return nil, exit.Unreachable("%w", err)
+		return nil, cmp.Or(security.Explain(conn.Addr, err), exit.Unreachable("%w", err))
 	}
 	return db, nil
 }

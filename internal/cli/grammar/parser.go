@@ -42,6 +42,9 @@ func NewParser(grammar any, s *session.Session, about string, options ...kong.Op
 			"dir":      weensydb.DefaultConfig().Dir,
 		},
 	}, options...)...)
+	if !s.Prompt { // its commands, and those of a transaction, use the settings of the command line
+		addAccess(k.Model.Node, accessFlags(&s.Access))
+	}
 	k.Model.HelpFlag.Help = "Show this help."
 	return k
 }

@@ -6,6 +6,9 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
+
+	"github.com/reeflective/readline"
 
 	"weensydb/internal/cli/files"
 )
@@ -58,4 +61,16 @@ func recentHistory(path string) (recent []byte, trimmed bool, err error) {
 		}
 	}
 	return recent, int64(len(recent)) < size, err
+}
+
+// discreetHistory omits the lines in which a user has tried to give a password.
+type discreetHistory struct{ readline.History }
+
+var loginAttempt = regexp.MustCompile(`(?i)^\s*auth\s|\s--password`)
+
+func (h discreetHistory) Write(line string) (int, error) {
+	if loginAttempt.MatchString(line) {
+		return h.Len(), nil
+	}
+	return h.History.Write(line)
 }

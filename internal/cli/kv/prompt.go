@@ -2,9 +2,11 @@ package kv
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -32,6 +34,13 @@ If standard input is not a terminal, it is read as a script with one command per
 
 // Run executes the command.
 func (c *PromptCommand) Run(s *session.Session) error {
+	security, err := s.Security() // a password is read before the line editor starts
+	if err != nil {
+		return err
+	}
+	if security.IsSet() {
+		c.Server = cmp.Or(c.Server, remote.DefaultWeensy)
+	}
 	p := newPrompt(s, c.Target)
 	if session.IsTerminal(s.Stdin) {
 		return p.converse()
@@ -104,6 +113,9 @@ func execute(s *session.Session, k *kong.Kong, line, advice string) error {
 	}
 	if len(words) == 0 {
 		return nil
+	}
+	if strings.EqualFold(words[0], "auth") {
+		return exit.Misused("there is no auth command: log in with --user on the command line")
 	}
 	if err := checkWords(words); err != nil {
 		return exit.Misused("%w", err)
@@ -201,7 +213,7 @@ func (p *prompt) converse() error {
 	shell.Hint.SetProvider(func(line []rune, _ int) []rune { return []rune(p.hint(string(line))) })
 	if file, err := historyFile(); err == nil { // otherwise only this prompt's lines are remembered
 		if history, err := readline.NewHistoryFromFile(file); err == nil {
-			shell.History.Add("file", history)
+			shell.History.Add("file", discreetHistory{history})
 		}
 	}
 	fmt.Fprintln(p.session.Stdout, "Type 'help' for the commands, 'quit' to exit.")

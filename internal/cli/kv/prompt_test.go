@@ -63,7 +63,7 @@ func TestComplete(t *testing.T) {
 		{"qu", []string{"quit"}},
 		{"bogus", nil},
 		{"help s", []string{"send", "set", "snapshot", "stats"}},
-		{"stats s", []string{"settings", "slabs", "sizes"}},
+		{"stats s", []string{"settings", "slabs", "sizes", "slowlog"}},
 		{"stats items ", nil},
 		{"get --", []string{"--server", "--timeout", "--json"}},
 		{"add k v --t", []string{"--timeout", "--ttl"}},

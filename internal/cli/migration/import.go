@@ -19,6 +19,8 @@ type ImportCommand struct {
 	session.Target
 	File          string `arg:"" optional:"" name:"FILE" help:"A file written by weensydb export. If omitted or '-', standard input."`
 	FromMemcached string `env:"-" placeholder:"ADDR" help:"Copy the items of a running memcached or WeensyDB cache instead: host:port or unix:/path."`
+
+	From session.Access `embed:"" prefix:"from-" envprefix:"WEENSYDB_FROM_" set:"password=WEENSYDB_FROM_PASSWORD" group:"TLS and login for --from-memcached:"`
 }
 
 // Help returns the detailed help text.
@@ -27,7 +29,7 @@ func (*ImportCommand) Help() string {
 
 Keys, values, client flags, expiry (to the second), CAS tokens, and the stale and won marks are preserved. Item IDs and last access times are not. Each line is a JSON object with key (or key_base64) and value (or value_base64); flags, expiry, cas, stale and won are optional.
 
---from-memcached copies keys, values, client flags and remaining TTLs. The source stays online, so an item that changes during the import may be copied in either state. The source must allow lru_crawler metadump. The clocks of this machine and the target server should agree.
+--from-memcached copies keys, values, client flags and remaining TTLs. The source stays online, so an item that changes during the import may be copied in either state. The source must allow lru_crawler metadump. It has its own TLS and login flags, and never gets the target's credentials. The clocks of this machine and the target server should agree.
 
 Transient errors from either server are retried. The limit for a line is 8 MiB or six times the server's item size limit, whichever is larger. Items that cannot be imported are reported with their line numbers and counted, and the exit code is 1.`
 }
@@ -80,7 +82,11 @@ func importLines(s *session.Session, name string, conn *remote.Client, t *migrat
 
 // moveMemcached imports the items of a memcached.
 func moveMemcached(s *session.Session, c *ImportCommand, conn *remote.Client, t *migrate.Tally) error {
-	m, err := migrate.OpenMemcached("--from-memcached", c.FromMemcached, c.Timeout)
+	security, err := s.Load(c.From, "from-")
+	if err != nil {
+		return err
+	}
+	m, err := migrate.OpenMemcached("--from-memcached", c.FromMemcached, security, c.Timeout)
 	if err != nil {
 		return err
 	}

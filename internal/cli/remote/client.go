@@ -4,6 +4,7 @@ package remote
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/handshake"
 	"weensydb/wire"
 )
 
@@ -35,6 +37,7 @@ type Client struct {
 	Dialect  wire.Dialect // the current protocol
 	Version  string       // of the server; at a dialect listener, empty until the first Switch
 	Timeout  time.Duration
+	Security Security
 
 	probed, switches bool // whether the server has been asked to switch protocols, and can
 
@@ -48,8 +51,14 @@ type Client struct {
 	Transaction *Transaction // if not nil, requests are queued
 }
 
-// Dial connects to addr and detects the server's dialect.
-func Dial(addr string, timeout time.Duration) (*Client, error) {
+// Dial connects to addr, without TLS or a login, and detects the server's dialect.
+func Dial(addr string, timeout time.Duration) (*Client, error) { return Security{}.Dial(addr, timeout) }
+
+// Dial connects to addr, logs in and detects the server's dialect.
+func (s Security) Dial(addr string, timeout time.Duration) (*Client, error) {
+	if err := s.CheckAddr(addr); err != nil {
+		return nil, err
+	}
 	network, at := "tcp", addr
 	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
 		network, at = "unix", path
@@ -60,8 +69,11 @@ func Dial(addr string, timeout time.Duration) (*Client, error) {
 	if err != nil {
 		return nil, exit.Unreachable("%w", &DialError{addr, Cause(err)})
 	}
-	c := &Client{Addr: addr, Conn: conn, Timeout: timeout}
-	if err := c.detect(); err != nil {
+	c := &Client{Addr: addr, Timeout: timeout, Security: s}
+	if c.Conn, err = s.start(conn, addr, timeout); err == nil {
+		err = c.detect()
+	}
+	if err != nil {
 		conn.Close()
 		return nil, err
 	}
@@ -99,12 +111,14 @@ func Cause(err error) error {
 func (c *Client) detect() error {
 	c.Conn.SetWriteDeadline(time.Now().Add(c.Timeout))
 	c.Conn.Write(wire.Memcache.AppendVersion(nil)) // a server that has already closed may have said why
-	r, err := c.Receive()
+	r, err := c.receive()
 	switch {
 	case errors.Is(err, wire.ErrReply):
 		return exit.Unreachable("%s is not a WeensyDB or memcached server: it replied in an unknown protocol", c.Addr)
 	case err != nil:
-		return err
+		return cmp.Or(c.Security.Explain(c.Addr, err), c.lost(err))
+	case string(r.Line) == wire.ErrUnauthenticated:
+		return c.Security.Explain(c.Addr, handshake.ErrRequired)
 	case r.Kind == wire.ReplyVersion:
 		c.Dialect, c.Version = wire.Memcache, string(r.Rest)
 	case r.Kind == wire.ReplyError && len(r.Rest) == 0:
@@ -225,15 +239,34 @@ func (c *Client) rejected(r *wire.Reply) error {
 	if string(r.Line) == wire.ErrUnknown && !c.IsWeensyDB() {
 		return exit.Refused("%w: %s is memcached %s, which does not support this request", ReplyError(r.Line), c.Addr, c.Version)
 	}
-	return exit.Refused("%w", ReplyError(r.Line))
+	switch line := ReplyError(r.Line); {
+	case line == wire.ErrUnauthenticated:
+		c.Broken = true // only a new connection logs in
+		return exit.Refused("%w: the user has been removed or changed, or the server now requires --%suser", line, c.Security.Prefix)
+	case strings.HasSuffix(string(line), wire.ErrDenied): // also after ABORTED
+		return exit.Refused("%w: %s", line, DeniedAdvice)
+	default:
+		return exit.Refused("%w", line)
+	}
 }
 
 // Receive waits for the next reply, which is valid until the next call.
 func (c *Client) Receive() (*wire.Reply, error) {
+	r, err := c.receive()
+	if err != nil {
+		return nil, c.lost(err)
+	}
+	return r, nil
+}
+
+func (c *Client) receive() (*wire.Reply, error) {
 	c.start += c.taken
 	c.taken = 0
 	for {
 		n, err := wire.ParseReply(c.Dialect, c.in[c.start:], MaxValue, &c.reply)
+		if err != nil {
+			n, err = c.parseRow(err)
+		}
 		if err == nil && n > 0 {
 			c.taken = n
 			return &c.reply, nil
@@ -242,9 +275,21 @@ func (c *Client) Receive() (*wire.Reply, error) {
 			err = c.read()
 		}
 		if err != nil {
-			return nil, c.lost(err)
+			return nil, err
 		}
 	}
+}
+
+// parseRow reads a line of "stats detail dump" or "stats cachedump" as a statistic. For
+// any other input it returns unknown.
+func (c *Client) parseRow(unknown error) (int, error) {
+	line, _, whole := bytes.Cut(c.in[c.start:], []byte("\r\n"))
+	word, rest, _ := bytes.Cut(line, []byte(" "))
+	if !whole || string(word) != "PREFIX" && string(word) != "ITEM" {
+		return 0, unknown
+	}
+	c.reply = wire.Reply{Kind: wire.ReplyStat, Line: line, Rest: rest}
+	return len(line) + len("\r\n"), nil
 }
 
 // read waits for more bytes.

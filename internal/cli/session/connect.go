@@ -57,6 +57,17 @@ func (s *Session) connect(t Target, r route) (*remote.Client, error) {
 	if s.Queues && t.Server != "" {
 		return nil, exit.Misused("--server %s: a transaction uses one server; pass --server to txn instead", t.Server)
 	}
+	security, err := s.Security()
+	if err != nil {
+		return nil, err
+	}
+	if security.IsSet() {
+		// Credentials go to one address: never to a fallback, nor to one typed at the prompt.
+		if s.Server != "" && t.Server != "" && t.Server != s.Server {
+			return nil, exit.Misused("--server %s: this prompt's TLS and login settings are for %s; start another prompt", t.Server, s.Server)
+		}
+		return s.open(cmp.Or(t.Server, s.Server, r.preferred), t.Timeout)
+	}
 	if addr := cmp.Or(t.Server, s.Server, s.routes[r]); addr != "" {
 		return s.open(addr, t.Timeout)
 	}
@@ -117,7 +128,7 @@ func (s *Session) open(addr string, timeout time.Duration) (*remote.Client, erro
 		delete(s.Clients, addr)
 		fmt.Fprintf(s.Stderr, "The connection to %s was lost; connecting again.\n", textio.Line(addr))
 	}
-	c, err := remote.Dial(addr, timeout)
+	c, err := s.security.Dial(addr, timeout)
 	if err != nil {
 		return nil, err
 	}

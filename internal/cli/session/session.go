@@ -32,12 +32,15 @@ type Session struct {
 	Server  string // what the prompt's --server says
 	Queues  bool   // the commands are one transaction, so they have one server
 
+	Access Access // the TLS and login flags of the command line
+
 	Child       []string // the command line of the command that this one runs
 	Supervisor  *supervise.Supervisor
 	ChildStatus supervise.Status // of its last run
 
-	Clients map[string]*remote.Client // the open connections, by address
-	routes  map[route]string          // the default addresses that have been chosen
+	Clients  map[string]*remote.Client // the open connections, by address
+	routes   map[route]string          // the default addresses that have been chosen
+	security *remote.Security          // nil until it is loaded
 }
 
 // New returns a session with no open connections.

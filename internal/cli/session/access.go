@@ -1,0 +1,119 @@
+package session
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/textio"
+)
+
+// Access holds the TLS and login flags for one server. Package grammar adds them to
+// every command that has --server; a command with a second server embeds them with a prefix.
+// The variables of the key pair differ from the flags because serve uses WEENSYDB_TLS_CERT
+// and WEENSYDB_TLS_KEY for its own.
+type Access struct {
+	TLS           *bool  `name:"tls" negatable:"" env:"TLS" help:"Use TLS. The other TLS flags imply it."`
+	TLSCA         string `name:"tls-ca" placeholder:"F" env:"TLS_CA" help:"CA certificates that verify the server, instead of the system's."`
+	TLSCert       string `name:"tls-cert" placeholder:"F" env:"TLS_CLIENT_CERT" help:"Client certificate, for mutual TLS."`
+	TLSKey        string `name:"tls-key" placeholder:"F" env:"TLS_CLIENT_KEY" help:"Its private key, unless the certificate file holds it."`
+	TLSServerName string `name:"tls-server-name" placeholder:"NAME" env:"TLS_SERVER_NAME" help:"Name expected in the server's certificate. Default: the host in the address."`
+	User          string `placeholder:"NAME" env:"USER" help:"User to log in as."`
+	PasswordFile  string `placeholder:"F" env:"PASSWORD_FILE" help:"File with the password. Default: ${password}, or else a prompt at the terminal."`
+}
+
+// maxSecretFile limits the files of Access, in bytes. A system's CA bundle has about 200 KiB.
+const maxSecretFile = 4 << 20
+
+// Security returns the settings for the command's own server. They are loaded once per
+// session, so a prompt or a transaction keeps those of its command line.
+func (s *Session) Security() (remote.Security, error) {
+	if s.security == nil {
+		security, err := s.Load(s.Access, "")
+		if err != nil {
+			return security, err
+		}
+		s.security = &security
+	}
+	return *s.security, nil
+}
+
+// Load reads the files and the password that a names. prefix is that of its flags, such as
+// "from-".
+func (s *Session) Load(a Access, prefix string) (security remote.Security, err error) {
+	security.Prefix, security.User = prefix, a.User
+	if security.TLS, err = a.loadTLS("--" + prefix); err != nil {
+		return security, err
+	}
+	if a.User != "" {
+		security.Password, err = s.password(a, prefix)
+	} else if a.PasswordFile != "" {
+		err = exit.Misused("--%spassword-file needs --%[1]suser", prefix)
+	}
+	if err != nil {
+		return security, err
+	}
+	if err := security.Check(""); err != nil {
+		return security, exit.Misused("--%suser: %w", prefix, err)
+	}
+	return security, nil
+}
+
+// loadTLS returns nil if TLS is off. dashes is what the names of the flags begin with.
+func (a Access) loadTLS(dashes string) (*tls.Config, error) {
+	on := cmp.Or(a.TLSCA, a.TLSCert, a.TLSKey, a.TLSServerName) != ""
+	if a.TLS != nil {
+		on = *a.TLS
+	}
+	if !on {
+		return nil, nil
+	}
+	// memcached 1.6.18 stalls if a pipelined value spans two records, so they are kept large.
+	config := &tls.Config{ServerName: a.TLSServerName, DynamicRecordSizingDisabled: true}
+	if a.TLSCA != "" {
+		pem, err := readSecret(dashes+"tls-ca", a.TLSCA)
+		if err != nil {
+			return nil, err
+		}
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM([]byte(pem)) {
+			return nil, exit.Misused("%stls-ca: %s holds no certificate in PEM format", dashes, a.TLSCA)
+		}
+	}
+	if a.TLSCert == "" && a.TLSKey != "" {
+		return nil, exit.Misused("%stls-key needs %[1]stls-cert", dashes)
+	}
+	if a.TLSCert != "" {
+		pair, err := a.loadKeyPair(dashes)
+		if err != nil {
+			return nil, err
+		}
+		// Also if the server asks for another issuer: its answer then says what is wrong.
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
+	}
+	return config, nil
+}
+
+func (a Access) loadKeyPair(dashes string) (pair tls.Certificate, err error) {
+	cert, err := readSecret(dashes+"tls-cert", a.TLSCert)
+	key := cert
+	if err == nil && a.TLSKey != "" {
+		key, err = readSecret(dashes+"tls-key", a.TLSKey)
+	}
+	if err != nil {
+		return pair, err
+	}
+	if pair, err = tls.X509KeyPair([]byte(cert), []byte(key)); err != nil {
+		return pair, exit.Misused("%stls-cert and %[1]stls-key must be a certificate and its unencrypted key in PEM format: %w", dashes, err)
+	}
+	return pair, nil
+}
+
+func readSecret(flag, name string) (string, error) {
+	text, err := textio.ReadFile(name, maxSecretFile)
+	if err != nil {
+		return "", exit.Misused("%s: %w", flag, err)
+	}
+	return text, nil
+}

@@ -49,6 +49,7 @@ func (p *Programs) Build(dir string) error {
 type Rival struct {
 	Name     string
 	Protocol load.Protocol
+	Security *load.Security // how clients connect; nil: no TLS and no login
 	words
 	args func(dir, port string) []string // the program is the first
 }
@@ -76,7 +77,7 @@ var redisWords = words{
 // Weensy is "weensydb serve" with more arguments. It has a directory, unless it is
 // a --cache.
 func (p *Programs) Weensy(name string, more ...string) Rival {
-	return Rival{name, load.Classic, textWords, func(dir, port string) []string {
+	return Rival{name, load.Classic, nil, textWords, func(dir, port string) []string {
 		args := []string{p.WeensyDB, "serve", "--memcache", "127.0.0.1:" + port, "--weensy", "", "--memory", p.Memory}
 		if !strings.Contains(strings.Join(more, " "), "--cache") {
 			args = append(args, "--dir", filepath.Join(dir, "weensydb"))
@@ -87,14 +88,14 @@ func (p *Programs) Weensy(name string, more ...string) Rival {
 
 // RedisServer is a Redis with more arguments. It writes nothing unless they say so.
 func (p *Programs) RedisServer(name string, more ...string) Rival {
-	return Rival{name, load.Redis, redisWords, func(dir, port string) []string {
+	return Rival{name, load.Redis, nil, redisWords, func(dir, port string) []string {
 		return append([]string{p.Redis, "--bind", "127.0.0.1", "--port", port, "--dir", dir, "--save", ""}, more...)
 	}}
 }
 
 // MemcachedServer is a memcached with more arguments.
 func (p *Programs) MemcachedServer(name string, more ...string) Rival {
-	return Rival{name, load.Classic, textWords, func(_, port string) []string {
+	return Rival{name, load.Classic, nil, textWords, func(_, port string) []string {
 		args := []string{p.Memcached, "-l", "127.0.0.1", "-p", port, "-U", "0"}
 		if os.Getuid() == 0 {
 			args = append(args, "-u", "root") // it asks for that
@@ -105,5 +106,5 @@ func (p *Programs) MemcachedServer(name string, more ...string) Rival {
 
 // Other is any program that answers a get as protocol does.
 func Other(name string, protocol load.Protocol, args func(port string) []string) Rival {
-	return Rival{name, protocol, words{ping: "version\r\n", pong: "version"}, func(_, port string) []string { return args(port) }}
+	return Rival{name, protocol, nil, words{ping: "version\r\n", pong: "version"}, func(_, port string) []string { return args(port) }}
 }

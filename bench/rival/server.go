@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"weensydb/internal/freeport"
+	"weensydb/internal/handshake"
 	"weensydb/load"
 )
 
@@ -73,7 +74,7 @@ func (r Rival) Start(dir string, timeout time.Duration) (*Server, error) {
 
 // Target is the server as package load sees it.
 func (s *Server) Target() load.Target {
-	return load.Target{Name: s.Name, Address: s.addr, Protocol: s.Protocol, PID: s.PID()}
+	return load.Target{Name: s.Name, Address: s.addr, Protocol: s.Protocol, PID: s.PID(), Security: s.Security}
 }
 
 // PID is that of the process.
@@ -99,15 +100,31 @@ func (s *Server) Items() (int, error) {
 	return strconv.Atoi(n)
 }
 
+// dial returns a connection that is ready for requests, and that ends after the timeout.
+func (s *Server) dial(timeout time.Duration) (net.Conn, error) {
+	socket, err := net.Dial("tcp4", s.addr)
+	if err != nil {
+		return nil, err
+	}
+	socket.SetDeadline(time.Now().Add(timeout))
+	if s.Security == nil {
+		return socket, nil
+	}
+	conn, err := handshake.Options(*s.Security).Run(socket, s.addr)
+	if err != nil {
+		socket.Close()
+	}
+	return conn, err
+}
+
 // ask sends request on a connection of its own and returns what stands behind
 // prefix, in the first line that has it.
 func (s *Server) ask(patience time.Duration, request, prefix string) (rest string, err error) {
-	conn, err := net.Dial("tcp4", s.addr)
+	conn, err := s.dial(patience)
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(patience))
 	if _, err := conn.Write([]byte(request)); err != nil {
 		return "", err
 	}

@@ -1,0 +1,82 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"weensydb/bench/rival"
+	"weensydb/load"
+)
+
+// A workload is a server and the requests that it gets.
+type workload struct {
+	setup
+	protocol load.Protocol
+	pipeline int // 0: a new connection for each request
+}
+
+// A row divides the CPU time of one workload by that of another.
+type row struct {
+	name              string
+	measured, against workload
+	target            string // the highest acceptable ratio, if there is one
+}
+
+func allRows() (rows []row) {
+	var (
+		ours, theirs       = setup{}, setup{memcached: true}
+		oursTLS, theirsTLS = setup{tls: true}, setup{memcached: true, tls: true}
+	)
+	for _, pipeline := range []int{1, 16} {
+		suffix, best := "", load.Classic
+		if pipeline > 1 {
+			// memcached 1.6.18 makes a write for each classic get of a pipeline, but one for all meta gets.
+			suffix, best = fmt.Sprint(", pipeline ", pipeline), load.Meta
+		}
+		text := func(s setup) workload { return workload{s, load.Classic, pipeline} }
+		rows = append(rows,
+			row{"WeensyDB, binary : text" + suffix, workload{ours, load.Binary, pipeline}, text(ours), "1.00"},
+			row{"memcached, binary : text" + suffix, workload{theirs, load.Binary, pipeline}, text(theirs), ""},
+			row{"TLS, WeensyDB : memcached" + suffix, workload{oursTLS, best, pipeline}, workload{theirsTLS, best, pipeline}, "1.10"},
+			row{"metrics, hot keys and authorization : baseline" + suffix, text(setup{login: true, scraped: true}), text(setup{baseline: true}), "1.03"},
+		)
+	}
+	reconnect := func(name string, s setup) row {
+		other := s
+		other.memcached = true
+		return row{"connection per request" + name + ", WeensyDB : memcached", workload{setup: s}, workload{setup: other}, ""}
+	}
+	return append(rows, reconnect("", ours), reconnect(" with a login", setup{login: true}), reconnect(" with TLS", oursTLS))
+}
+
+// turn starts the workload's server, if it is not running, and returns its measurement.
+func (b *benchmark) turn(ctx context.Context, w workload) (rival.Turn, error) {
+	s, err := b.server(ctx, w.setup)
+	if err != nil {
+		return rival.Turn{}, err
+	}
+	if w.pipeline == 0 {
+		return rival.Turn{On: s.Server, Measure: func(ctx context.Context, _ int) ([]load.Result, error) { return b.reconnect(ctx, s) }}, nil
+	}
+	target, config := s.Target(), b.config
+	target.Protocol, config.Pipeline = w.protocol, w.pipeline
+	if w.scraped {
+		return s.whileScraped(target, config, b.plan), nil
+	}
+	return s.Load(target, config, b.plan), nil
+}
+
+const tableHead = "| Comparison | CPU time ratio | Target | CPU time, µs | Operations/s |\n|---|---|---|---|---|\n"
+
+// format returns the row of the table.
+func (r row) format(measured, against []load.Result) string {
+	cpu := func(r load.Result) float64 { return r.ServerCPU }
+	rate := func(r load.Result) float64 { return r.Rate }
+	both := func(of func(load.Result) float64, decimals int) string {
+		return load.Number(load.SampleOf(measured, of).Median(), decimals) + " : " + load.Number(load.SampleOf(against, of).Median(), decimals)
+	}
+	ratio := load.SampleOf(measured, cpu).Ratios(load.SampleOf(against, cpu))
+	return fmt.Sprintf("| %s | %s | %s | %s | %s |", r.name, ratio.Show(2), r.target, both(cpu, 2), both(rate, 0))
+}

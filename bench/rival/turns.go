@@ -1,0 +1,62 @@
+//go:build linux
+
+package rival
+
+import (
+	"context"
+	"errors"
+	"syscall"
+
+	"weensydb/load"
+)
+
+// A Turn is one measurement of a server. Several turns may share a server.
+type Turn struct {
+	On      *Server
+	Measure func(ctx context.Context, round int) ([]load.Result, error)
+}
+
+// Load returns the turn that puts a load on s for one round of p.
+func (s *Server) Load(t load.Target, c load.Config, p load.Plan) Turn {
+	p.Rounds = 1
+	return Turn{s, func(ctx context.Context, round int) ([]load.Result, error) {
+		c := c
+		c.Seed += uint64(round)
+		results, err := load.Measure(ctx, []load.Target{t}, c, p)
+		return results[0], err
+	}}
+}
+
+// TakeTurns measures each turn once per round, in alternating order, and returns the results
+// by turn and round. The other servers share the CPU and are stopped meanwhile, because their
+// background work would count: memcached's maintenance threads wake a thousand times a second.
+func TakeTurns(ctx context.Context, turns []Turn, rounds int) ([][]load.Result, error) {
+	results := make([][]load.Result, len(turns))
+	for round := range rounds {
+		for i := range turns {
+			if round%2 == 1 {
+				i = len(turns) - 1 - i
+			}
+			err := signalOthers(turns, turns[i].On, syscall.SIGSTOP)
+			if err == nil {
+				var result []load.Result
+				result, err = turns[i].Measure(ctx, round)
+				results[i] = append(results[i], result...)
+			}
+			if err = errors.Join(err, signalOthers(turns, turns[i].On, syscall.SIGCONT), ctx.Err()); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return results, nil
+}
+
+// signalOthers sends a signal to all servers but one.
+func signalOthers(turns []Turn, but *Server, s syscall.Signal) (err error) {
+	for _, t := range turns {
+		if t.On != but {
+			err = errors.Join(err, syscall.Kill(t.On.PID(), s))
+		}
+	}
+	return err
+}

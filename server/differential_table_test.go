@@ -232,6 +232,8 @@ var differences = []difference{
 		request: like(`(slabs|lru|lru_crawler|stats) .*`), ours: like(`ERROR\r\n`), theirs: like(any)},
 	{name: "a get with a key that is too long has no effect", reason: design, diverges: true,
 		request: like(`(get|gat)s? .*[^ ]{251,}.*`), ours: like(badFormat + any), theirs: like(badFormat + any)},
+	{name: "the key length limit applies after decoding", reason: design, diverges: true,
+		request: like(`m[gsdae] +[^ ]{251,336} (.* )?b.*`), ours: like(any), theirs: like(badFormat + any)},
 	{name: "no seconds left", reason: design, reduce: func(a string) string { return rawKeys(wrapped.ReplaceAllString(a, " t0")) },
 		request: like(`m[ga] .* [TN].*`), ours: like(any), theirs: like(any)},
 	{name: "the form of a key", reason: design, reduce: rawKeys,

@@ -23,9 +23,12 @@ func (d Dialect) String() string {
 
 // Limits of the grammar itself; those an operator sets are fields of Parser.
 const (
-	// MaxKeyLen is the longest key, in bytes; with the meta flag b, also the
-	// longest encoded form.
+	// MaxKeyLen is the longest key, in bytes.
 	MaxKeyLen = 250
+
+	// maxEncodedKey is the length of the longest key in base64. memcached limits the encoded form
+	// to MaxKeyLen, which leaves text clients no way to name some keys of binary clients.
+	maxEncodedKey = (MaxKeyLen + 2) / 3 * 4
 
 	// MaxLine is how many bytes without \n a request line may have before the
 	// connection is closed. As memcached's.

@@ -18,8 +18,8 @@ func (d Dialect) AppendFetch(dst []byte, key string) []byte {
 }
 
 // AppendPeek is AppendFetch without counting as an access, and for any key: what
-// CheckKey forbids goes as base64, which makes it longer than it may be if it has
-// more than 187 bytes.
+// CheckKey forbids goes as base64, which memcached refuses for a key of
+// more than 186 bytes.
 func (d Dialect) AppendPeek(dst []byte, key string) []byte {
 	if dst = append(dst, "mg "...); CheckKey(d, []byte(key)) == nil {
 		return append(append(dst, key...), " u"+fetched...)

@@ -109,16 +109,22 @@ func (p *Parser) metaDebug(rest []byte, r *Request) {
 	r.Op = MetaDebug
 	key, flags := nextToken(rest)
 	r.Key = key
-	if len(key) == 0 || len(key) > MaxKeyLen || !tokensKnown(flags) {
+	flag, _ := nextToken(flags)
+	if len(key) == 0 || !keyFits(key, string(flag) == "b") || !tokensKnown(flags) {
 		r.fail(ErrFormat)
 		return
 	}
-	if flag, _ := nextToken(flags); string(flag) == "b" {
+	if string(flag) == "b" {
 		r.Meta.used, r.Meta.Base64 = true, true
 		if !r.decodeKey() {
 			r.fail(ErrFormat)
 		}
 	}
+}
+
+// keyFits reports whether a key as it was sent, in base64 or not, is within the length limit.
+func keyFits(key []byte, encoded bool) bool {
+	return len(key) <= MaxKeyLen || encoded && len(key) <= maxEncodedKey
 }
 
 // tokensKnown reports whether every flag begins with a byte that memcached's
@@ -138,11 +144,11 @@ func tokensKnown(flags []byte) bool {
 func (r *Request) parseFlags(flags []byte, before int) (err string) {
 	m := &r.Meta
 	m.used, m.Tokens = true, flags
-	n, known := before, true
+	n, known, encoded := before, true, false
 	for tok, rest := nextToken(flags); len(tok) > 0; tok, rest = nextToken(rest) {
-		n, known = n+1, known && isToken(tok[0])
+		n, known, encoded = n+1, known && isToken(tok[0]), encoded || tok[0] == 'b'
 	}
-	if !known || len(r.Key) > MaxKeyLen {
+	if !known || !keyFits(r.Key, encoded) {
 		return ErrFormat
 	}
 	if n > MaxMetaTokens {
@@ -245,7 +251,7 @@ func parseArgInt32(arg []byte) (int64, bool) {
 // skips bytes that are not of the alphabet; unlike it, it wants the padding to
 // be right.
 func (r *Request) decodeKey() bool {
-	var clean [MaxKeyLen]byte
+	var clean [maxEncodedKey]byte
 	n := 0
 	for _, c := range r.Key {
 		if c-'0' <= 9 || c|0x20 >= 'a' && c|0x20 <= 'z' || c == '+' || c == '/' || c == '=' {
@@ -258,5 +264,5 @@ func (r *Request) decodeKey() bool {
 	}
 	n, err := base64.StdEncoding.Decode(r.keybuf[:], clean[:n])
 	r.Key = r.keybuf[:n]
-	return err == nil && n > 0
+	return err == nil && n > 0 && n <= MaxKeyLen
 }

@@ -1,6 +1,9 @@
 package wire
 
-import "math"
+import (
+	"encoding/base64"
+	"math"
+)
 
 // coordinationKind looks up the first word of a reply about locks, mailboxes or prepared
 // transactions.
@@ -47,7 +50,7 @@ func (r *Reply) parseCoordination(limit int) (length int, err error) {
 		r.Key, r.ID = w.name(), w.number(math.MaxUint64)
 		r.TTL, r.Number = int64(w.number(MaxTime)), w.number(math.MaxUint64)
 	case ReplyHeld:
-		r.Data, r.TTL, r.Key = w.name(), int64(w.number(math.MaxInt64)), w.id()
+		r.Data, r.TTL, r.Key = w.name(), int64(w.number(math.MaxInt64)), w.heldKey()
 	case ReplySent:
 		r.ID = w.itemID()
 	case ReplyMessage:
@@ -69,4 +72,15 @@ func (w *words) itemID() uint64 {
 	id, ok := parseID(w.next())
 	w.bad = w.bad || !ok
 	return id
+}
+
+// heldKey takes what ends a HELD line: nothing, a key, or a key in base64 and the word b.
+func (w *words) heldKey() []byte {
+	word, rest := nextToken(w.rest)
+	if string(rest) != " b" {
+		return w.id()
+	}
+	key, err := base64.StdEncoding.AppendDecode(nil, word)
+	w.rest, w.bad = nil, w.bad || err != nil || len(key) > MaxKeyLen
+	return key
 }

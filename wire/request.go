@@ -101,7 +101,7 @@ type Request struct {
 
 	Meta Meta
 
-	keybuf [MaxKeyLen]byte // a decoded key
+	keybuf [maxEncodedKey / 4 * 3]byte // a decoded key
 }
 
 // reset empties r but for its key buffer, which needs no emptying.

@@ -5,6 +5,9 @@ import (
 	"net"
 	"strconv"
 	"strings"
+
+	"weensydb"
+	"weensydb/internal/httpapi"
 )
 
 // CheckHTTP validates the address of the HTTP listener. mayExpose permits one that other
@@ -21,4 +24,22 @@ func CheckHTTP(addr string, mayExpose bool) error {
 		return errors.New("reachable from other machines without authentication: listen on 127.0.0.1, configure users or a client CA, or pass --insecure")
 	}
 	return nil
+}
+
+// serveHTTP starts the HTTP listener and returns its address, or nil if there is none.
+func (p *process) serveHTTP() (*httpapi.Server, string, error) {
+	if p.HTTP == "" {
+		return nil, "", nil
+	}
+	l, err := net.Listen("tcp", p.HTTP)
+	if err != nil {
+		err = &weensydb.ListenError{Listener: "http", Address: p.HTTP, Err: err}
+		if p.httpOptional {
+			p.Warnings = append(p.Warnings, "the HTTP listener is off: "+explainOpen(err, p.Config).Error())
+			err = nil
+		}
+		return nil, "", err
+	}
+	options := httpapi.Options{Guard: p.guard(), Pprof: p.Pprof, Allow: p.Config.Allow, Logger: p.log.Logger}
+	return httpapi.Serve(l, options), l.Addr().String(), nil
 }

@@ -100,8 +100,12 @@ func (o *Options) Run(s *session.Session) error {
 
 // serve opens the HTTP listener, recovers the database, opens the other listeners and waits.
 func (p *process) serve(recovery *progress.Progress) error {
-	if p.HTTP != "" && !p.httpOptional {
-		return exit.Misused("--http is not supported yet")
+	web, webAddr, err := p.serveHTTP()
+	if err != nil {
+		return explainOpen(err, p.Config)
+	}
+	if web != nil {
+		defer web.Close()
 	}
 	db, err := p.openUnlessStopped(recovery)
 	if err != nil {
@@ -111,7 +115,10 @@ func (p *process) serve(recovery *progress.Progress) error {
 	if err != nil {
 		return errors.Join(explainOpen(err, p.Config), db.Close())
 	}
-	p.announce(db, "", own)
+	if web != nil {
+		web.SetDB(db)
+	}
+	p.announce(db, webAddr, own)
 	addrs := slices.Concat(p.Config.Weensy, p.Config.Memcache, own, []string{p.HTTP})
 	for _, warning := range slices.Concat(p.Warnings, p.securityWarnings(), p.passwordWarnings(addrs)) {
 		p.log.Warn(warning)
@@ -123,6 +130,9 @@ func (p *process) serve(recovery *progress.Progress) error {
 
 	p.waitForStop(db)
 	p.systemd.stopping(p.Config.DrainTimeout)
+	if web != nil {
+		web.Drain()
+	}
 	return p.stop(db)
 }
 

@@ -150,13 +150,15 @@ func (s *settings) chooseListeners(o *serve.Options, authenticates bool) {
 	o.Listen = func() ([]net.Listener, error) { return listenOn(addrs) }
 }
 
-// memoryLimit returns the Config.Memory that leaves the wanted memory for items beside the
-// connection buffers, and the memory for items, which is more if a minimum applies.
+// memoryLimit returns the Config.Memory that leaves the wanted memory for items, and the memory
+// for items, which is more if a minimum applies. The engine keeps space to move one item, and
+// for connection buffers an eighth of the limit or space for four items.
 func memoryLimit(wanted, maxItemSize int64) (limit, items int64) {
-	const maxBuffers = 512 << 20 // the engine takes an eighth up to this, or room for four items
-	limit = wanted + max(min(wanted/7, maxBuffers), 4*maxItemSize)
+	const maxBuffers = 512 << 20 // caps the eighth
+	arena := wanted + maxItemSize
+	limit = arena + max(min(arena/7, maxBuffers), 4*maxItemSize)
 	if least := max(weensydb.MinMemory, 8*maxItemSize); limit < least {
-		return least, least - max(least/8, 4*maxItemSize)
+		return least, least - max(least/8, 4*maxItemSize) - maxItemSize
 	}
 	return limit, wanted
 }

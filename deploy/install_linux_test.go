@@ -52,6 +52,10 @@ func TestInstall(t *testing.T) {
 
 	// With the options of the package build, Go reuses what that has compiled.
 	cached := sh.with("CGO_ENABLED=0", "GOFLAGS=-trimpath -modcacherw -buildvcs=false", "GOWORK=off")
+	t.Run("image", func(t *testing.T) {
+		t.Parallel()
+		testImage(t, cached.in(filepath.Join(sh.dir, "weensydb")))
+	})
 	t.Run("git URL", func(t *testing.T) {
 		t.Parallel()
 		bin := t.TempDir()

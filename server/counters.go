@@ -1,6 +1,7 @@
 package server
 
 import (
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -11,8 +12,9 @@ import (
 // stats count what the server has done since it started. The counters never go back:
 // "stats reset" only moves the baseline from which the stats command reports them.
 type stats struct {
-	started  time.Time
-	baseline atomic.Pointer[baseline]
+	started   time.Time
+	unmetered bool // only BenchmarkOverhead sets it
+	baseline  atomic.Pointer[baseline]
 
 	conns    atomic.Int64 // open now
 	accepted atomic.Uint64
@@ -40,8 +42,13 @@ type stats struct {
 	detail    detail // last: its switch is read for every key, and must not share a cache line with a counter
 }
 
-// tally returns the tally for a new session.
-func (s *stats) tally() *tally { return &s.tallies[s.nextTally.Add(1)%uint32(len(s.tallies))] }
+// newMeter returns the meter of a new session.
+func (s *stats) newMeter() meter {
+	if s.unmetered {
+		return meter{skip: math.MaxInt}
+	}
+	return meter{tally: &s.tallies[s.nextTally.Add(1)%uint32(len(s.tallies))], skip: nextSample()}
+}
 
 // countError counts the writes that the parser has refused.
 func (s *stats) countError(line string) {

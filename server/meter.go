@@ -66,14 +66,15 @@ const maxSpans = 16
 // stores; the clock and the tally are used once per turn. A session that is at rest has
 // nothing in its meter that belongs to its connection.
 type meter struct {
-	tally    *tally
+	tally    *tally        // nil if stats.unmetered
 	polled   time.Duration // when the event loop began its round; 0 without a loop
 	received time.Duration // when the latest input arrived
 	unread   int           // bytes of input that the last turn left
 	skip     int           // keys until the next sample; see observeKey
 
-	last    wire.Op // of the latest request
-	run     uint16  // consecutive requests of that operation that are not in counts yet
+	running wire.Op // of the current run of equal requests
+	run     uint16  // its length; it is not in counts yet
+	last    wire.Op // of the latest request in counts or open
 	counted uint64  // a bit for each operation of this turn
 	counts  [maxOps]uint16
 	open    span   // requests of this turn, or one that is left from an earlier turn
@@ -89,7 +90,7 @@ func (m *meter) noteArrival() {
 
 // count counts a request that was just parsed.
 func (s *Session) count() {
-	if m := &s.meter; m.run == 0 || m.last != s.req.Op {
+	if s.meter.running != s.req.Op {
 		s.beginRun()
 	}
 	s.meter.run++
@@ -98,25 +99,32 @@ func (s *Session) count() {
 func (s *Session) beginRun() {
 	m := &s.meter
 	m.endRun()
-	if m.last = s.req.Op; m.open.keyLen == 0 {
-		m.open.nameAfter(&s.req)
-	}
-	if m.last == wire.Error {
+	if s.req.Op == wire.Error {
 		s.env.stats.countError(s.req.Err)
-		m.last = wire.Nothing // which has the same name; the next error must come here too
+		return // it is counted as Nothing, under the same name, so the next error comes here too
+	}
+	if m.running = s.req.Op; m.open.keyLen == 0 {
+		m.open.nameAfter(&s.req)
 	}
 }
 
 func (m *meter) endRun() {
 	if m.run > 0 {
-		m.counts[m.last%maxOps] += m.run
-		m.counted |= 1 << (m.last % maxOps)
-		m.run = 0
+		m.last = m.running % maxOps
+		m.counts[m.last] += m.run
+		m.counted |= 1 << m.last
 	}
+	m.running, m.run = wire.Nothing, 0
+}
+
+// uncount undoes count for a request that is postponed, and will be parsed again.
+func (m *meter) uncount() {
+	m.run--
+	m.endRun()
 }
 
 // busy reports whether there are requests to be measured.
-func (m *meter) busy() bool { return uint64(m.run)|m.counted|m.open.ops != 0 }
+func (m *meter) busy() bool { return uint64(m.run)|m.counted|m.open.ops != 0 && m.tally != nil }
 
 func (p *span) nameAfter(r *wire.Request) {
 	if kinds[r.Op%maxOps] != otherKind {

@@ -117,7 +117,7 @@ func newSession(d wire.Dialect, e *env, wake func()) *Session {
 	s := &Session{dialect: d, env: e, wake: wake, ticket: new(Ticket), lastRequest: new(atomic.Int64)}
 	s.parser = wire.Parser{Dialect: d, MaxItemSize: e.MaxItemSize}
 	s.ticket.wake = wake
-	s.meter.tally, s.meter.skip = e.stats.tally(), nextSample()
+	s.meter = e.stats.newMeter()
 	s.res.Room, s.res.Stream = s.room, s.mayStream
 	return s
 }
@@ -337,7 +337,7 @@ func (s *Session) handle(sent []byte) {
 		s.execute()
 	}
 	if s.repeat {
-		s.meter.run-- // it is counted when it is parsed again
+		s.meter.uncount()
 	}
 }
 

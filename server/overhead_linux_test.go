@@ -1,0 +1,159 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"weensydb/internal/auth"
+	"weensydb/internal/auth/authtest"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+// BenchmarkOverhead compares the CPU time per get of two servers on loopback. "on" measures
+// requests, samples hot keys and checks a user with a key prefix; "off" does none of that.
+// An iteration is one short round on each, so that both see the same noise. The client's own
+// CPU time is not included.
+func BenchmarkOverhead(b *testing.B) {
+	for _, pipeline := range []int{1, 16} {
+		b.Run(fmt.Sprint("pipeline=", pipeline), func(b *testing.B) {
+			runtime.LockOSThread()
+			defer runtime.UnlockOSThread()
+			sides := [2]*overheadClient{newOverheadClient(b, false, pipeline), newOverheadClient(b, true, pipeline)}
+			var off, on, ratios []float64
+			for i := 0; b.Loop(); i++ {
+				var took [2]float64
+				took[i%2] = sides[i%2].round(b)
+				took[1-i%2] = sides[1-i%2].round(b)
+				off, on, ratios = append(off, took[0]), append(on, took[1]), append(ratios, took[1]/took[0])
+			}
+			median := func(v []float64) float64 { slices.Sort(v); return v[len(v)/2] }
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(median(off), "off-cpu-ns/get")
+			b.ReportMetric(median(on), "on-cpu-ns/get")
+			b.ReportMetric(100*(median(ratios)-1), "overhead-%")
+		})
+	}
+}
+
+// clockedTable reads the clock as the engine does.
+type clockedTable struct{ tableExecutor }
+
+func (*clockedTable) Now() int64 { return time.Now().UnixMilli() }
+
+// An overheadClient uses blocking system calls, so that all its CPU time is its thread's.
+type overheadClient struct {
+	fds      []int
+	requests [][]byte // one pipeline for each connection
+	reply    []byte
+	pipeline int
+}
+
+func newOverheadClient(b *testing.B, on bool, pipeline int) *overheadClient {
+	const conns, valueSize = 32, 100
+	port := serveOverhead(b, on)
+	c := &overheadClient{pipeline: pipeline}
+	value := strings.Repeat("x", valueSize)
+	for i := range conns {
+		fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
+		if err != nil {
+			b.Fatal(err)
+		}
+		b.Cleanup(func() { syscall.Close(fd) })
+		if err := syscall.Connect(fd, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}); err != nil {
+			b.Fatal(err)
+		}
+		if on {
+			exchange(b, fd, "auth app secret\r\n", "OK\r\n")
+		}
+		var gets, replies string
+		for j := range pipeline {
+			key := fmt.Sprintf("app:%06d:%05d", i, j)
+			exchange(b, fd, fmt.Sprintf("set %s 0 0 %d\r\n%s\r\n", key, valueSize, value), "STORED\r\n")
+			gets += "get " + key + "\r\n"
+			replies += fmt.Sprintf("VALUE %s 0 %d\r\n%s\r\nEND\r\n", key, valueSize, value)
+		}
+		exchange(b, fd, gets, replies)
+		c.fds, c.requests, c.reply = append(c.fds, fd), append(c.requests, []byte(gets)), make([]byte, len(replies))
+	}
+	return c
+}
+
+func serveOverhead(b *testing.B, on bool) (port int) {
+	arena := store.NewArena(64<<20, 1<<10)
+	config := testConfig(&clockedTable{tableExecutor{table: store.New(store.Options{Log: store.NewCounter(1), Arena: arena, MaxItemSize: 1 << 10})}})
+	config.MaxConns, config.Threads, config.Buffers = 100, 1, NewBuffers(64<<20)
+	if on {
+		var err error
+		if config.Guard, err = auth.Load(auth.Files{AuthFile: authtest.File(b, "app secret read,write app:")}); err != nil {
+			b.Fatal(err)
+		}
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		b.Fatal(err)
+	}
+	s := New(config)
+	s.env.stats.unmetered = !on
+	go s.Serve(l, wire.Memcache)
+	b.Cleanup(func() {
+		s.Shutdown(context.Background())
+		arena.Close()
+	})
+	return l.Addr().(*net.TCPAddr).Port
+}
+
+func exchange(b *testing.B, fd int, request, want string) {
+	got := make([]byte, len(want))
+	sendAll(b, fd, []byte(request))
+	if receiveAll(b, fd, got); string(got) != want {
+		b.Fatalf("%q: got %q, want %q", request, got, want)
+	}
+}
+
+func sendAll(b *testing.B, fd int, data []byte) {
+	if n, err := syscall.Write(fd, data); n != len(data) {
+		b.Fatal(n, err)
+	}
+}
+
+func receiveAll(b *testing.B, fd int, into []byte) {
+	for len(into) > 0 {
+		n, err := syscall.Read(fd, into)
+		if n <= 0 && err != syscall.EINTR {
+			b.Fatal(n, err)
+		}
+		into = into[max(0, n):]
+	}
+}
+
+// round returns the server's CPU time per get, in nanoseconds.
+func (c *overheadClient) round(b *testing.B) float64 {
+	const sweeps = 20
+	before := otherThreadsCPU()
+	for range sweeps {
+		for i, fd := range c.fds {
+			sendAll(b, fd, c.requests[i])
+		}
+		for _, fd := range c.fds {
+			receiveAll(b, fd, c.reply)
+		}
+	}
+	return float64(otherThreadsCPU()-before) / float64(sweeps*len(c.fds)*c.pipeline)
+}
+
+func otherThreadsCPU() int64 {
+	var process, thread unix.Timespec
+	unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &process)
+	unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &thread)
+	return process.Nano() - thread.Nano()
+}

@@ -40,18 +40,18 @@ func Run(s *session.Session, args []string) error {
 	if len(set.mistakes) > 0 {
 		return opts.Reject(s, set.mistakes)
 	}
-	parent := daemonParent()
-	if set.daemon && parent == nil {
-		return startDaemon(s)
-	}
-	if parent != nil {
+	var parent *parent
+	if set.daemon {
+		if parent = daemonParent(); parent == nil {
+			return opts.Fail(s, startDaemon(s))
+		}
 		if err := parent.chooseLog(set.logFile, set.verbosity > 0); err != nil {
-			return err
+			return opts.Fail(s, err)
 		}
 	}
 	notice, err := switchUser(set.user)
 	if err != nil {
-		return err
+		return opts.Fail(s, err)
 	}
 	if notice != "" {
 		opts.Warnings = append(opts.Warnings, notice)

@@ -58,7 +58,7 @@ func isFree(addr string) bool {
 // advice is the flag and value that would work, and marks the address as taken.
 func advice(flag, addr string, taken map[string]bool) string {
 	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
-		return fmt.Sprintf("use a different path, such as --%s unix:%s.2", flag, path)
+		return fmt.Sprintf("use a different path, such as %s.2", path)
 	}
 	host, text, _ := net.SplitHostPort(addr)
 	port, _ := strconv.Atoi(text)

@@ -53,7 +53,11 @@ func (o *Options) Reject(s *session.Session, mistakes []error) error {
 	if hidden := len(mistakes) - exit.MaxTold; hidden > 1 {
 		mistakes = append(mistakes[:exit.MaxTold], fmt.Errorf("%d more errors", hidden))
 	}
-	err := &exit.Failure{Code: exit.CodeUsage, Err: errors.Join(mistakes...)}
+	return o.Fail(s, &exit.Failure{Code: exit.CodeUsage, Err: errors.Join(mistakes...)})
+}
+
+// Fail is Reject for any other error that keeps the server from running. err may be nil.
+func (o *Options) Fail(s *session.Session, err error) error {
 	if !o.JSON {
 		return err
 	}

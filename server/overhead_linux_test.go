@@ -28,7 +28,11 @@ func BenchmarkOverhead(b *testing.B) {
 		b.Run(fmt.Sprint("pipeline=", pipeline), func(b *testing.B) {
 			runtime.LockOSThread()
 			defer runtime.UnlockOSThread()
-			sides := [2]*overheadClient{newOverheadClient(b, false, pipeline), newOverheadClient(b, true, pipeline)}
+			// One Table serves both, because its layout in memory matters more than what is measured.
+			arena := store.NewArena(64<<20, 1<<10)
+			b.Cleanup(arena.Close)
+			table := &clockedTable{tableExecutor{table: store.New(store.Options{Log: store.NewCounter(1), Arena: arena, MaxItemSize: 1 << 10})}}
+			sides := [2]*overheadClient{newOverheadClient(b, table, false, pipeline), newOverheadClient(b, table, true, pipeline)}
 			var off, on, ratios []float64
 			for i := 0; b.Loop(); i++ {
 				var took [2]float64
@@ -58,9 +62,9 @@ type overheadClient struct {
 	pipeline int
 }
 
-func newOverheadClient(b *testing.B, on bool, pipeline int) *overheadClient {
+func newOverheadClient(b *testing.B, e Executor, on bool, pipeline int) *overheadClient {
 	const conns, valueSize = 32, 100
-	port := serveOverhead(b, on)
+	port := serveOverhead(b, e, on)
 	c := &overheadClient{pipeline: pipeline}
 	value := strings.Repeat("x", valueSize)
 	for i := range conns {
@@ -88,9 +92,8 @@ func newOverheadClient(b *testing.B, on bool, pipeline int) *overheadClient {
 	return c
 }
 
-func serveOverhead(b *testing.B, on bool) (port int) {
-	arena := store.NewArena(64<<20, 1<<10)
-	config := testConfig(&clockedTable{tableExecutor{table: store.New(store.Options{Log: store.NewCounter(1), Arena: arena, MaxItemSize: 1 << 10})}})
+func serveOverhead(b *testing.B, e Executor, on bool) (port int) {
+	config := testConfig(e)
 	config.MaxConns, config.Threads, config.Buffers = 100, 1, NewBuffers(64<<20)
 	if on {
 		var err error
@@ -105,10 +108,7 @@ func serveOverhead(b *testing.B, on bool) (port int) {
 	s := New(config)
 	s.env.stats.unmetered = !on
 	go s.Serve(l, wire.Memcache)
-	b.Cleanup(func() {
-		s.Shutdown(context.Background())
-		arena.Close()
-	})
+	b.Cleanup(func() { s.Shutdown(context.Background()) })
 	return l.Addr().(*net.TCPAddr).Port
 }
 

@@ -43,6 +43,9 @@ func Fill(ctx context.Context, t Target, c Config) error {
 	const batch = 64 << 10 // bytes
 	c.Rate, c.Reads, c.Transaction, c.Locks = 0, 0, 0, false
 	c.Pipeline = min(max(batch/(values.mean+1), 1), 100)
+	if t.security().TLS != nil {
+		c.Pipeline = 1 // memcached 1.6.18 stalls if a pipelined value spans two TLS records
+	}
 	r, err := start(ctx, t, c, newPoller, true)
 	if err != nil {
 		return err

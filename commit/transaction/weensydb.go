@@ -20,7 +20,9 @@ type Database interface {
 	Prepared(ctx context.Context) ([]client.PreparedTx, error)
 }
 
-// On returns db as a Resource.
+// On returns db as a Resource. A commit or abort that fails with client.ErrDenied or
+// client.ErrAuth leaves the transaction prepared: the Manager logs a warning and retries with
+// backoff, so it ends once the user's rights are restored.
 func On(db Database) Resource { return database{db} }
 
 type database struct{ db Database }

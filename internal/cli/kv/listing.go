@@ -72,7 +72,8 @@ func (c *statsCommand) Run(s *session.Session) error {
 	out := c.Object(s.Stdout)
 	err = conn.List(request, wire.ReplyStat, func(r *wire.Reply) error {
 		name, value, _ := strings.Cut(string(r.Rest), " ")
-		return out.AddField(name, value, name == "version" || name == "libevent" || strings.HasSuffix(name, ":key")) // may look like numbers
+		// These may look like numbers.
+		return out.AddField(name, value, name == "version" || name == "libevent" || strings.HasSuffix(name, ":key") || strings.HasSuffix(name, ":user"))
 	})
 	if err != nil && what != "" {
 		err = fmt.Errorf("stats %s: %w", what, err)

@@ -21,10 +21,14 @@ func TestPages(t *testing.T) {
 		{"cli", "", nil},
 		{"locks", "example_test.go", nil},
 		{"peers", "peer/example_test.go", []string{"7001", "7002", "7003"}},
+		{"security", "", nil},
 		{"transfers", "examples/transfer/main.go", nil},
 	} {
 		t.Run(page.name, func(t *testing.T) {
 			t.Parallel() // it waits most of the time
+			if page.name == "security" {
+				testutil.NeedTools(t, "openssl")
+			}
 			dir := t.TempDir()
 			p := newPlayer(t, installed(t), filepath.Join(dir, "db"))
 			p.at = dir

@@ -49,7 +49,7 @@ type Config struct {
 	// "unix:/path". An empty list opens no such listener.
 	Weensy []string
 
-	// Memcache are the addresses of memcached's text and meta protocols.
+	// Memcache are the addresses of memcached's text, meta and binary protocols.
 	Memcache []string
 
 	// Dir is the directory of the log. It is created if necessary, with its

@@ -12,7 +12,7 @@ import (
 	"weensydb/wire"
 )
 
-// Serve speaks memcached's text and meta protocols on a listener of the
+// Serve speaks memcached's protocols on a listener of the
 // caller's, until l or the database is closed; it closes l. What it returns then
 // wraps net.ErrClosed or ErrClosed.
 //

@@ -5,6 +5,7 @@
 //
 //	driver                 reads bytes into the session's buffer
 //	Session.Step           parses a request (package wire)
+//	Session.authorize      refuses what the user may not do
 //	Session.plan           translates it for the database
 //	Executor.Execute       runs it at one instant, or lets it wait for a condition
 //	Session.encode         puts the reply into the session's output
@@ -13,7 +14,7 @@
 //	driver                 writes it
 //
 // A Session is a state machine that does not know its driver: no goroutine, no
-// socket, no clock. There are two drivers. On Linux event loops have all plain
+// socket, no clock. There are two drivers. On Linux event loops have all
 // sockets (loop_linux.go: a round; sock_linux.go: a turn of a connection; desk.go:
 // what the connections of a loop share). The portable one is a goroutine per
 // connection (conn.go). To the Server both kinds of connection are peers

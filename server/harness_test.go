@@ -37,6 +37,7 @@ func openWith(t testing.TB, adjust func(*weensydb.Config)) *weensydb.DB {
 		Dir:          t.TempDir(),
 		Memory:       64 << 20,
 		DrainTimeout: 5 * time.Second,
+		Security:     overTLS.server,
 	}
 	if adjust != nil {
 		adjust(&config)
@@ -83,6 +84,9 @@ func connect(addr string) (*conn, error) {
 		return nil, err
 	}
 	wrapped := &conn{c, bufio.NewReader(c)}
+	if overTLS.client != nil && network == "tcp" {
+		wrapped = withTLS(wrapped, overTLS.client)
+	}
 	return wrapped, wrapped.extend()
 }
 

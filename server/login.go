@@ -85,13 +85,13 @@ func (s *Server) startDeadline(p peer) {
 	})
 }
 
-// cutPending closes the connections that have not logged in, when the server stops: it would
-// otherwise wait for their passwords to be hashed.
-func (s *Server) cutPending() {
-	for _, p := range s.connsNow() {
-		if l := p.about().login; l != nil && l.pending.Load() {
-			p.cut()
-		}
+// stop tells p that the server is stopping. A connection that has not logged in is closed at
+// once: the server would otherwise wait for its handshake, or for its password to be hashed.
+func stop(p peer) {
+	if l := p.about().login; l != nil && l.pending.Load() {
+		p.cut()
+	} else {
+		p.wake()
 	}
 }
 
@@ -122,7 +122,6 @@ func (s *Server) followReloads(reloaded <-chan struct{}) {
 	for {
 		select {
 		case <-s.done:
-			s.cutPending()
 			return
 		case <-reloaded:
 		}

@@ -40,6 +40,7 @@ type loop struct {
 
 	idle, requests, writes, lingers, blinds countdown
 	rubbish                                 [16 << 10]byte // what is read after the end
+	plaintext                               [tlsPiece]byte // see tlsSocket.send
 }
 
 // effortPerYield is after how many turns, or pages of memory read or written, a loop

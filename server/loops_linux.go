@@ -1,6 +1,7 @@
 package server
 
 import (
+	"crypto/tls"
 	"net"
 	"sync"
 
@@ -44,8 +45,12 @@ func (ls *loops) stop() {
 }
 
 // take returns nc as a connection of the loop that has the fewest, or nil if it is
-// not a socket and nothing else.
+// neither a plain socket nor one with the server's own TLS.
 func (ls *loops) take(nc net.Conn, d wire.Dialect) peer {
+	var secure *tls.Conn
+	if t := transportOf(nc); t != nil {
+		secure, nc = nc.(*tls.Conn), t.Conn
+	}
 	if c, ok := nc.(checkedConn); ok {
 		nc = c.Conn // a loop checks its calls itself
 	}
@@ -67,5 +72,9 @@ func (ls *loops) take(nc net.Conn, d wire.Dialect) peer {
 			least = l
 		}
 	}
-	return newSock(least, nc, d)
+	c := newSock(least, nc, d)
+	if secure != nil {
+		c.tls = &tlsSocket{Conn: nc, tls: secure}
+	}
+	return c
 }

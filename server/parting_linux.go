@@ -8,6 +8,9 @@ func (l *loop) part(c *sock) {
 	c.session.Close()
 	c.session = nil
 	c.stopTiming()
+	if c.tls != nil {
+		c.tls.tls.CloseWrite()
+	}
 	if syscall.Shutdown(c.fd, syscall.SHUT_WR) != nil {
 		l.remove(c)
 		return

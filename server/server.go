@@ -352,7 +352,7 @@ func (s *Server) stopAccepting() {
 		l.Close()
 	}
 	for _, c := range s.connsNow() {
-		c.wake()
+		stop(c)
 	}
 }
 

@@ -15,9 +15,10 @@ import (
 type sock struct {
 	client
 	loop   *loop
-	nc     net.Conn // until it is the loop's
-	fd     int      // -1: closed
-	wakeUp func()   // wake, made once
+	nc     net.Conn   // until it is the loop's
+	fd     int        // -1: closed
+	wakeUp func()     // wake, made once
+	tls    *tlsSocket // or nil; the pointer does not change
 
 	dropped atomic.Bool // cut was called, from any goroutine
 	woken   bool        // it is in loop.woken, or has not arrived; guarded by loop.mu
@@ -55,19 +56,33 @@ func (c *sock) wake() { c.loop.post(c) }
 
 func (c *sock) cut() {
 	c.dropped.Store(true)
+	if c.tls != nil {
+		c.tls.Conn.Close() // ends a handshake
+	}
 	c.loop.post(c)
 }
 
 // serve passes c to its loop.
 func (c *sock) serve() {
-	fd, err := takeDescriptor(c.nc)
+	if c.tls != nil {
+		go c.serveTLS()
+	} else if c.takeOver(c.nc) {
+		c.loop.arrive(c)
+	}
+}
+
+// takeOver gives c the descriptor of nc, or else removes c.
+func (c *sock) takeOver(nc net.Conn) bool {
+	fd, err := takeDescriptor(nc)
 	if err != nil {
-		c.loop.server.env.Logger.Warn("cannot take over a connection", "error", err)
+		if !c.dropped.Load() {
+			c.loop.server.env.Logger.Warn("cannot take over a connection", "error", err)
+		}
 		c.loop.server.removeConn(c)
-		return
+		return false
 	}
 	c.fd, c.nc = fd, nil
-	c.loop.arrive(c)
+	return true
 }
 
 // takeDescriptor returns a descriptor of nc's socket, and closes nc, with which the
@@ -160,12 +175,19 @@ func (c *sock) read() (full bool, err error) {
 		return full, nil
 	}
 	room = room[:min(len(room), maxPiece)]
-	n, errno := receive(c.fd, room)
+	var n int
+	var more bool
+	var errno syscall.Errno
+	if c.tls != nil {
+		n, more, errno = c.tls.receive(room)
+	} else {
+		n, errno = receive(c.fd, room)
+	}
 	switch {
 	case n > 0:
 		s.Received(n)
 		c.memory.begun = true
-		filled := n == len(room)
+		filled := n == len(room) || more
 		c.readable = filled || c.ended || c.urgent // else it was all there is
 		c.urgent = c.urgent && filled
 		c.loop.server.env.stats.read.Add(uint64(n))
@@ -197,9 +219,12 @@ func (c *sock) write() error {
 	}
 	n, offered := 0, min(pending, maxPiece)
 	var errno syscall.Errno
-	if c.session.streaming() {
+	switch {
+	case c.tls != nil:
+		n, offered, errno = c.tls.send(c.session, c.loop.plaintext[:])
+	case c.session.streaming():
 		n, offered, errno = c.loop.vector.send(c.fd, c.session)
-	} else {
+	default:
 		n, errno = send(c.fd, c.session.Output()[:offered])
 	}
 	switch {

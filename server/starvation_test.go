@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -92,7 +91,7 @@ func stall(t testing.TB, db *weensydb.DB, n int, text string) (clients []*conn) 
 	request := []byte(text)
 	for range n {
 		c := dial(t, db.MemcacheAddr())
-		c.Conn.(*net.TCPConn).SetReadBuffer(32 << 10)
+		c.tcp().SetReadBuffer(32 << 10)
 		go c.Write(request) // the server may not take all of it
 		clients = append(clients, c)
 	}

@@ -8,8 +8,9 @@ import (
 	"net"
 )
 
-// maxHandshake is how much a client may send for its TLS handshake, in bytes. It is ample for a
-// certificate chain. crypto/tls alone would buffer 256 KiB for a client that has proved nothing.
+// maxHandshake is how much a client may send for its TLS handshake, and again for its login, in
+// bytes. It is ample for a certificate chain. crypto/tls alone would buffer 256 KiB for a client
+// that has proved nothing.
 const maxHandshake = 32 << 10
 
 var errLongHandshake = errors.New("the handshake is too long")
@@ -17,12 +18,13 @@ var errLongHandshake = errors.New("the handshake is too long")
 // A transport is the connection under TLS.
 type transport struct {
 	net.Conn
-	left int // bytes that may still be read for the handshake; negative after it
+	login *login // nil if the connection is refused
+	left  int    // bytes that may still be read until the login is complete
 }
 
 func (t *transport) Read(b []byte) (int, error) {
 	switch {
-	case t.left < 0:
+	case t.login != nil && !t.login.pending.Load():
 		return t.Conn.Read(b)
 	case t.left == 0:
 		return 0, errLongHandshake
@@ -40,7 +42,7 @@ func (e *env) secure(nc net.Conn) net.Conn {
 	if !e.Guard.Secures(nc.LocalAddr()) {
 		return nc
 	}
-	return e.Guard.Server(&transport{nc, maxHandshake})
+	return e.Guard.Server(&transport{Conn: nc, left: maxHandshake})
 }
 
 // isTLS reports whether nc uses TLS, the server's own or that of its listener.
@@ -77,7 +79,7 @@ func (e *env) handshake(nc net.Conn, c *client) error {
 		e.logins.log(e, "TLS handshake failed", c, slog.String("error", err.Error()))
 		return err
 	}
-	t.left = -1
+	t.login, t.left = c.login, maxHandshake
 	state := tc.ConnectionState()
 	if user := e.Guard.CertificateUser(&state); user != nil || !e.users {
 		c.login.complete(user)

@@ -35,7 +35,7 @@ func loadTLS(f Files) (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("TLS certificate %s and key %s: %w", f.TLSCert, f.TLSKey, err)
 	}
-	config := &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
+	config := &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12, DynamicRecordSizingDisabled: true}
 	if f.TLSClientCA != "" {
 		config.ClientAuth = tls.RequireAndVerifyClientCert
 		if _, config.ClientCAs, err = readCertificates(f.TLSClientCA); err != nil {

@@ -1,13 +1,8 @@
 package user
 
 import (
-	"errors"
-	"fmt"
 	"os"
-	"os/signal"
 	"strings"
-
-	"golang.org/x/term"
 
 	"weensydb/internal/auth"
 	"weensydb/internal/cli/exit"
@@ -28,43 +23,17 @@ func readPassword(s *session.Session, name string) (string, error) {
 		}
 		return password, nil
 	}
-	password, err := ask(s, "Password for "+name+": ")
+	terminal := s.Stdin.(*os.File)
+	password, err := session.ReadHidden(terminal, s.Stderr, "Password for "+name+": ")
 	if err != nil {
 		return "", err
 	}
 	if err := auth.CheckPassword(password); err != nil {
 		return "", exit.Misused("%w", err)
 	}
-	again, err := ask(s, "Repeat the password: ")
+	again, err := session.ReadHidden(terminal, s.Stderr, "Repeat the password: ")
 	if err == nil && again != password {
 		err = exit.Misused("the passwords do not match")
 	}
 	return password, err
-}
-
-// ask reads a line without echo. It restores the terminal after Ctrl-C.
-func ask(s *session.Session, prompt string) (string, error) {
-	fd := int(s.Stdin.(*os.File).Fd())
-	state, err := term.GetState(fd)
-	if err != nil {
-		return "", err
-	}
-	interrupted := make(chan os.Signal, 1)
-	signal.Notify(interrupted, os.Interrupt)
-	defer signal.Stop(interrupted)
-	fmt.Fprint(s.Stderr, prompt)
-	defer fmt.Fprintln(s.Stderr)
-	var line []byte
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		line, err = term.ReadPassword(fd)
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return string(line), err
-	case <-interrupted:
-		return "", errors.Join(errors.New("interrupted"), term.Restore(fd, state))
-	}
 }

@@ -1,0 +1,164 @@
+package server_test
+
+import (
+	"bufio"
+	"crypto/tls"
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/certs"
+)
+
+// overTLS makes openWith and connect use TLS while it is set.
+var overTLS struct {
+	server *weensydb.Security
+	client *tls.Config
+}
+
+var slowTLS = flag.Bool("slow-tls", false, "also repeat the tests of timeouts and stalled clients with TLS")
+
+// TestDriverOverTLS repeats some tests of a driver with TLS.
+func TestDriverOverTLS(t *testing.T) {
+	ca := certs.NewCA(t)
+	pair := ca.Issue("server")
+	security, err := weensydb.LoadSecurity(weensydb.SecurityFiles{TLSCert: pair.CertFile, TLSKey: pair.KeyFile})
+	if err != nil {
+		t.Fatal(err)
+	}
+	overTLS.server, overTLS.client = security, ca.Client()
+	t.Cleanup(func() { overTLS.server, overTLS.client = nil, nil })
+	tests := map[string]func(*testing.T){
+		"RequestTimeout": TestRequestTimeout,
+		"DrainAnswers":   TestDrainAnswers,
+		"DrainUnderLoad": TestDrainUnderLoad,
+		"LockWaitAtStop": TestLockWaitAtStop,
+	}
+	if *slowTLS {
+		tests["IdleTimeout"], tests["WriteTimeout"], tests["LockRush"] = TestIdleTimeout, TestWriteTimeout, TestLockRush
+		tests["StalledClients"], tests["PromptClients"] = TestStalledClients, TestPromptClientsWait
+	}
+	for name, test := range tests {
+		t.Run(name, test)
+	}
+}
+
+// A fragmenter writes a few bytes at a time, so that TLS records arrive in parts.
+type fragmenter struct{ net.Conn }
+
+func (f fragmenter) Write(b []byte) (int, error) {
+	for i := 0; i < len(b); i += 3 {
+		if _, err := f.Conn.Write(b[i:min(i+3, len(b))]); err != nil {
+			return i, err
+		}
+	}
+	return len(b), nil
+}
+
+func TestTLSRecordBoundaries(t *testing.T) {
+	t.Parallel()
+	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, nil)
+	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+		config := db.tls.Clone()
+		config.MaxVersion = version
+		c := withTLS(&conn{Conn: fragmenter{dial(t, db.MemcacheAddr()).Conn}}, config)
+		for range 20 {
+			c.ask(t, "ms k 2\r\nhi\r\nmg k v\r\n", "HD\r\nVA 2\r\nhi\r\n")
+		}
+
+		// A record for each byte, and then the end of input, all in one packet.
+		raw := dial(t, db.MemcacheAddr()).Conn
+		held := &heldWrites{Conn: raw}
+		tc := tls.Client(held, config)
+		c = &conn{tc, bufio.NewReader(tc)}
+		c.ask(t, "mn\r\n", "MN\r\n")
+		held.holding = true
+		for _, b := range []byte(strings.Repeat("mn\r\n", 200)) {
+			tc.Write([]byte{b})
+		}
+		tc.CloseWrite()
+		raw.SetDeadline(time.Now().Add(longWait))
+		raw.Write(held.bytes)
+		if got, err := io.ReadAll(tc); string(got) != strings.Repeat("MN\r\n", 200) || err != nil {
+			t.Errorf("%d bytes, %v", len(got), err)
+		}
+
+		// Plain text in place of a record ends the connection.
+		raw = dial(t, db.MemcacheAddr()).Conn
+		c = withTLS(&conn{Conn: raw}, config)
+		c.ask(t, "mn\r\n", "MN\r\n")
+		io.WriteString(raw, "delete k\r\n")
+		c.expectEOF(t)
+		db.dial(t, db.MemcacheAddr()).ask(t, "mg k\r\n", "HD\r\n")
+	}
+}
+
+// heldWrites collects what is written while holding is set.
+type heldWrites struct {
+	net.Conn
+	holding bool
+	bytes   []byte
+}
+
+func (h *heldWrites) Write(b []byte) (int, error) {
+	if !h.holding {
+		return h.Conn.Write(b)
+	}
+	h.bytes = append(h.bytes, b...)
+	return len(b), nil
+}
+
+// TestTLSBackPressure reads only when the server can write no more, so that it has to keep
+// encrypted output and resume.
+func TestTLSBackPressure(t *testing.T) {
+	t.Parallel()
+	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, nil)
+	watcher := db.dial(t, db.MemcacheAddr())
+	for _, size := range []int{5000, 300_000} { // copied and streamed
+		var value strings.Builder
+		for i := 0; value.Len() < size; i++ {
+			fmt.Fprintf(&value, "%09d ", i)
+		}
+		c, n := db.dial(t, db.MemcacheAddr()), 12_000_000/size
+		c.ask(t, fmt.Sprintf("ms k %d\r\n%s\r\n", size, &value), "HD\r\n")
+		c.send(t, strings.Repeat("mg k v\r\n", n))
+		last := ""
+		testutil.Eventually(t, "the server to block", func() bool {
+			hits := last
+			watcher.send(t, "stats\r\n")
+			for line := ""; line != "END"; line, _ = readLine(watcher.in) {
+				if strings.HasPrefix(line, "STAT get_hits") {
+					last = line
+				}
+			}
+			return hits == last
+		})
+		for range n {
+			c.expect(t, fmt.Sprintf("VA %d\r\n%s\r\n", size, &value))
+		}
+	}
+}
+
+func TestShutdownEndsHandshakes(t *testing.T) {
+	t.Parallel()
+	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, nil)
+	io.WriteString(dial(t, db.MemcacheAddr()), "\x16\x03")
+	db.dial(t, db.MemcacheAddr()).ask(t, "mn\r\n", "MN\r\n") // both have been accepted
+	if err := db.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
+// tcp returns the socket of c, which may be under TLS.
+func (c *conn) tcp() *net.TCPConn {
+	if tc, ok := c.Conn.(*tls.Conn); ok {
+		return tc.NetConn().(*net.TCPConn)
+	}
+	return c.Conn.(*net.TCPConn)
+}

@@ -102,7 +102,6 @@ func TestImportLines(t *testing.T) {
 		{`{"key":"k","value_base64":"!"}`, "illegal base64"},
 		{`{"key":"","value":"v"}`, "a key must have 1 to 250 bytes, not 0"},
 		{`{"key":"` + strings.Repeat("k", 251) + `","value":"v"}`, "a key must have 1 to 250 bytes, not 251"},
-		{`{"key":"` + strings.Repeat(" ", 200) + `","value":"v"}`, "exceeds the key length limit"},
 		{"{\"key\":\"k\",\"value\":\"\xff\"}", "invalid UTF-8"},
 		{`{"key":"k","value":"` + strings.Repeat("v", 2<<20) + `"}`, "SERVER_ERROR object too large for cache"},
 	}) {
@@ -259,4 +258,17 @@ func FuzzItemLine(f *testing.F) {
 			t.Errorf("%q: %q: %v", line, again, err)
 		}
 	})
+}
+
+// TestLongBinaryKey moves a key that only a binary client or base64 can name.
+func TestLongBinaryKey(t *testing.T) {
+	t.Parallel()
+	_, first := clitest.Open(t)
+	_, second := clitest.Open(t)
+	key := `"key":"` + strings.Repeat(" ", 250) + `"`
+	clitest.Invoke(t, "{"+key+`,"value":"v"}`, "import", "--server", first)
+	o := clitest.Invoke(t, "", "import", "--server", second, "--from-memcached", first)
+	if lines := clitest.Exported(t, second); o.Code != 0 || len(lines) != 1 || !strings.Contains(lines[0], key) {
+		t.Errorf("%+v, and the export is %q", o, lines)
+	}
 }

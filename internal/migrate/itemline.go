@@ -153,8 +153,5 @@ func (it *movedItem) check() error {
 	if n := len(it.key); n == 0 || n > wire.MaxKeyLen {
 		return fmt.Errorf("a key must have 1 to %d bytes, not %d", wire.MaxKeyLen, n)
 	}
-	if !canCarry(it.key) {
-		return errLongKey
-	}
 	return nil
 }

@@ -194,7 +194,7 @@ func (m *MemcachedSource) move(to *importer, bar Progress) error {
 				return err
 			}
 			key := []byte(l.key)
-			if !canCarry(key) || !m.items.IsWeensyDB() && !memcachedCanCarry(key) {
+			if !m.items.IsWeensyDB() && !memcachedCanCarry(key) {
 				to.tally.misread(itemName{key: l.key}, errLongKey)
 				continue
 			}

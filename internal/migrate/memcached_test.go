@@ -411,7 +411,7 @@ func TestFetchRequest(t *testing.T) {
 	if string(request) != "mg YSBi b t f v\r\n" {
 		t.Errorf("%q", request)
 	}
-	if !canCarry(bytes.Repeat([]byte("k"), wire.MaxKeyLen)) || canCarry(bytes.Repeat([]byte(" "), 190)) {
+	if !memcachedCanCarry(bytes.Repeat([]byte("k"), wire.MaxKeyLen)) || memcachedCanCarry(bytes.Repeat([]byte(" "), 190)) {
 		t.Error("keys that can be carried")
 	}
 }

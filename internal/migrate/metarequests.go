@@ -17,13 +17,8 @@ import (
 // errLongKey: memcached's protocol bounds a key as it is written.
 var errLongKey = errors.New("the key needs base64 encoding, which exceeds the key length limit")
 
-// canCarry reports whether a request can name the key.
-func canCarry(key []byte) bool {
-	return wire.CheckKey(wire.Memcache, key) == nil || fitsBase64(key)
-}
-
-// memcachedCanCarry is canCarry for memcached, some versions of which end a request
-// line at a NUL.
+// memcachedCanCarry reports whether a request to memcached can name the key. Some versions
+// end a request line at a NUL. WeensyDB takes any key in base64.
 func memcachedCanCarry(key []byte) bool { return isPlainKey(key) || fitsBase64(key) }
 
 func isPlainKey(key []byte) bool {
@@ -36,7 +31,7 @@ func fitsBase64(key []byte) bool { return base64.StdEncoding.EncodedLen(len(key)
 // be.
 func appendMetaKey(dst []byte, word string, key []byte) (request []byte, flag string) {
 	dst = append(dst, word...)
-	if isPlainKey(key) || !fitsBase64(key) {
+	if isPlainKey(key) || !fitsBase64(key) && wire.CheckKey(wire.Memcache, key) == nil {
 		return append(dst, key...), ""
 	}
 	return base64.StdEncoding.AppendEncode(dst, key), " b"

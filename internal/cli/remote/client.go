@@ -346,7 +346,7 @@ func (c *Client) Take(to []byte) (int, error) {
 	return c.Conn.Read(to)
 }
 
-// DefaultHTTP is the address reserved for the console.
+// DefaultHTTP is the default address of the HTTP listener.
 const DefaultHTTP = "127.0.0.1:6163"
 
 // Reserve grows the receive buffer by n bytes.

@@ -9,7 +9,8 @@ import (
 // the Table at all.
 func (s *Session) plan(now int64) bool {
 	r, op := &s.req, &s.op
-	*op = store.Request{Key: r.Key, Value: r.Value, Flags: r.Flags}
+	*op = store.Request{} // a literal with fields would be built on the stack and copied
+	op.Key, op.Value, op.Flags = r.Key, r.Value, r.Flags
 	if s.binary() {
 		s.planBinary(now)
 	}

@@ -47,7 +47,7 @@ func (s *stats) newMeter() meter {
 	if s.unmetered {
 		return meter{skip: math.MaxInt}
 	}
-	return meter{tally: &s.tallies[s.nextTally.Add(1)%uint32(len(s.tallies))], skip: nextSample()}
+	return meter{tally: &s.tallies[s.nextTally.Add(1)%uint32(len(s.tallies))], skip: firstSample()}
 }
 
 // countError counts the writes that the parser has refused.

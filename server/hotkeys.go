@@ -21,9 +21,13 @@ const (
 	hotMinSamples  = 3 // fewer are likely to be chance
 )
 
-// nextSample returns the number of keys to skip. The distribution is geometric, so that every
-// key has the same chance, whatever the pattern of requests and the life of connections.
-func nextSample() int { return int(rand.ExpFloat64() * (sampleInterval - 0.5)) }
+// nextSample returns the number of keys between two samples. It is random, so that every key has
+// the same chance whatever the pattern of requests.
+func nextSample() int { return rand.IntN(2*sampleInterval - 1) }
+
+// firstSample is nextSample for a new session. It is distributed like the remainder of an interval,
+// so that short connections are sampled as often as long ones.
+func firstSample() int { return min(nextSample(), nextSample()) }
 
 // observeKey is called with each key that was executed in op, and its outcome in res.
 func (s *Session) observeKey() {

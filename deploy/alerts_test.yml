@@ -1,0 +1,196 @@
+# Run with: promtool test rules alerts_test.yml
+# In each test, the instance "bad" must raise the alert and the instance "good" must not.
+rule_files: [alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{instance="bad",job="weensydb"}', values: 0x30}
+      - {series: 'up{instance="good",job="weensydb"}', values: 1 0 1x28}
+    alert_rule_test:
+      - alertname: WeensyDBDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: critical, job: weensydb}
+            exp_annotations:
+              summary: Prometheus cannot scrape the server.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_ready{instance="bad"}', values: 0x30}
+      - {series: 'weensydb_ready{instance="good"}', values: 0x10 1x20}
+    alert_rule_test:
+      - alertname: WeensyDBNotReady
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: The server is still recovering or shutting down.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_wal_failed{instance="bad"}', values: 0x19 1}
+      - {series: 'weensydb_wal_failed{instance="good"}', values: 0x30}
+    alert_rule_test:
+      - alertname: WeensyDBStorageFailed
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: critical}
+            exp_annotations:
+              summary: The write-ahead log has failed, and the server is stopping.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_wal_disk_full{instance="bad"}', values: 1x30}
+      - {series: 'weensydb_wal_disk_full{instance="good"}', values: 0x30}
+    alert_rule_test:
+      - alertname: WeensyDBDiskFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: critical}
+            exp_annotations:
+              summary: The write-ahead log is out of disk space.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_snapshot_failed{instance="bad"}', values: 1x30}
+      - {series: 'weensydb_snapshot_failed{instance="good"}', values: 0x10 1x20}
+    alert_rule_test:
+      - alertname: WeensyDBSnapshotsFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: Snapshots fail, so the write-ahead log is not truncated.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_wal_fsync_duration_seconds_bucket{instance="bad",le="0.1"}', values: 0+900x30}
+      - {series: 'weensydb_wal_fsync_duration_seconds_bucket{instance="bad",le="0.25"}', values: 0+1000x30}
+      - {series: 'weensydb_wal_fsync_duration_seconds_bucket{instance="bad",le="+Inf"}', values: 0+1000x30}
+      - {series: 'weensydb_wal_fsync_duration_seconds_bucket{instance="good",le="0.1"}', values: 0+995x30}
+      - {series: 'weensydb_wal_fsync_duration_seconds_bucket{instance="good",le="0.25"}', values: 0+1000x30}
+      - {series: 'weensydb_wal_fsync_duration_seconds_bucket{instance="good",le="+Inf"}', values: 0+1000x30}
+    alert_rule_test:
+      - alertname: WeensyDBSlowFsync
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: The 99th percentile of fsync exceeds 100 ms.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_request_duration_seconds_bucket{instance="bad",kind="read",le="0.1"}', values: 0+900x30}
+      - {series: 'weensydb_request_duration_seconds_bucket{instance="bad",kind="read",le="0.25"}', values: 0+1000x30}
+      - {series: 'weensydb_request_duration_seconds_bucket{instance="bad",kind="read",le="+Inf"}', values: 0+1000x30}
+      - {series: 'weensydb_request_duration_seconds_bucket{instance="good",kind="read",le="0.1"}', values: 0+990x30}
+      - {series: 'weensydb_request_duration_seconds_bucket{instance="good",kind="read",le="0.25"}', values: 0+1000x30}
+      - {series: 'weensydb_request_duration_seconds_bucket{instance="good",kind="read",le="+Inf"}', values: 0+1000x30}
+    alert_rule_test:
+      - alertname: WeensyDBSlowRequests
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: More than 5% of requests take over 100 ms.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_memory_free_bytes{instance="bad"}', values: 5x30}
+      - {series: 'weensydb_memory_limit_bytes{instance="bad"}', values: 100x30}
+      - {series: 'weensydb_wal_position{instance="bad"}', values: 0x30}
+      - {series: 'weensydb_memory_free_bytes{instance="good"}', values: 0x30}
+      - {series: 'weensydb_memory_limit_bytes{instance="good"}', values: 100x30}
+    alert_rule_test:
+      - alertname: WeensyDBMemoryNearlyFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: Less than 10% of the memory is free. A full database refuses writes.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_refused_writes_total{instance="bad",reason="no_memory"}', values: 0+1x30}
+      - {series: 'weensydb_refused_writes_total{instance="good",reason="too_large"}', values: 0+1x30}
+    alert_rule_test:
+      - alertname: WeensyDBWritesRefused
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: critical, reason: no_memory}
+            exp_annotations:
+              summary: Writes are refused for lack of memory.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_connections{instance="bad"}', values: 95x30}
+      - {series: 'weensydb_connections_limit{instance="bad"}', values: 100x30}
+      - {series: 'weensydb_connections{instance="good"}', values: 85x30}
+      - {series: 'weensydb_connections_limit{instance="good"}', values: 100x30}
+    alert_rule_test:
+      - alertname: WeensyDBConnectionsNearLimit
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: More than 90% of the connections are in use.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_shed_clients_total{instance="bad",reason="reclaimed_replies"}', values: 0+1x30}
+      - {series: 'weensydb_shed_clients_total{instance="good",reason="timeout"}', values: 0+1x30}
+    alert_rule_test:
+      - alertname: WeensyDBSheddingClients
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: Clients are shed for lack of connections or buffer memory.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_prepared_oldest_age_seconds{instance="bad"}', values: 0+60x30}
+      - {series: 'weensydb_prepared_oldest_age_seconds{instance="good"}', values: 2x30}
+    alert_rule_test:
+      - alertname: WeensyDBPreparedTransactionStuck
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: critical}
+            exp_annotations:
+              summary: A prepared transaction has held its keys for over 5 minutes.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_login_failures_total{instance="bad"}', values: 0+10x30}
+      - {series: 'weensydb_login_failures_total{instance="good"}', values: 0+1x30}
+    alert_rule_test:
+      - alertname: WeensyDBLoginFailures
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: More than 6 logins a minute fail.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_tls_certificate_expiry_timestamp_seconds{instance="bad"}', values: 1000000x30}
+      - {series: 'weensydb_tls_certificate_expiry_timestamp_seconds{instance="good"}', values: 2000000x30}
+    alert_rule_test:
+      - alertname: WeensyDBCertificateExpiring
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: The TLS certificate expires within 14 days.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_reload_failed{instance="bad"}', values: 1x30}
+      - {series: 'weensydb_reload_failed{instance="good"}', values: 1x3 0x27}
+    alert_rule_test:
+      - alertname: WeensyDBReloadFailed
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: A reload failed. The previous certificates and users are still in use.

@@ -1,0 +1,188 @@
+package httpapi
+
+import (
+	"bufio"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weensydb"
+	"weensydb/internal/auth"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/certs"
+)
+
+// scrape returns the values by series, without the prefix weensydb_.
+func (s *site) scrape(t *testing.T) map[string]float64 {
+	t.Helper()
+	status, body := s.get("/metrics")
+	if status != 200 {
+		t.Fatal(status, body)
+	}
+	values := map[string]float64{}
+	for _, m := range regexp.MustCompile(`(?m)^weensydb_(.*) (\S+)$`).FindAllStringSubmatch(body, -1) {
+		values[m[1]], _ = strconv.ParseFloat(m[2], 64)
+	}
+	return values
+}
+
+func (s *site) wantMetrics(t *testing.T, want map[string]float64) {
+	t.Helper()
+	got := s.scrape(t)
+	for series, value := range want {
+		if n, ok := got[series]; !ok || n != value {
+			t.Errorf("%s is %v (present: %v), want %v", series, n, ok, value)
+		}
+	}
+}
+
+// converse sends requests on a new connection, and returns the replies.
+func converse(t *testing.T, db *weensydb.DB, requests string) string {
+	c := dial(t, db.MemcacheAddr())
+	io.WriteString(c, requests+"quit\r\n")
+	replies, err := io.ReadAll(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(replies)
+}
+
+func TestMetricsFollowTheDatabase(t *testing.T) {
+	t.Parallel()
+	var seconds atomic.Int64
+	s := serve(t, Options{})
+	db := open(t, weensydb.Config{
+		Dir: t.TempDir(), Memcache: []string{"127.0.0.1:0"}, Now: func() time.Time { return time.Unix(2e9+seconds.Load(), 0) },
+	})
+	s.SetDB(db)
+	converse(t, db, "set a 0 0 1\r\nx\r\nget a b c\r\nget a\r\nsecret\r\nlock l 600000\r\nlock m 600000\r\n"+
+		"send box 3\r\nabc\r\nsend box 2\r\nde\r\nsend box 1\r\nf\r\nrecv box\r\nbegin\r\nset b 0 0 1\r\nx\r\nprepare tx\r\n")
+	waiter := dial(t, db.MemcacheAddr())
+	io.WriteString(waiter, "mn\r\nlock l 1000 600000\r\n")
+	bufio.NewReader(waiter).ReadString('\n')
+	seconds.Add(90)
+	if err := db.Snapshot(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s.wantMetrics(t, map[string]float64{
+		`commands_total{command="get"}`: 2, `commands_total{command="set"}`: 2, `commands_total{command="lock"}`: 3,
+		`commands_total{command="invalid"}`: 1, `commands_total{command="delete"}`: 0,
+		`request_duration_seconds_count{kind="read"}`: 2, `request_duration_seconds_count{kind="write"}`: 3,
+		`request_duration_seconds_count{kind="coordination"}`: 6,
+		`hits_total{operation="get"}`:                         2, `misses_total{operation="get"}`: 2, "items": 1, "memory_limit_bytes": 32 << 20,
+		"accepted_connections_total": 2, "locks": 2, "waiters": 1, "mailboxes": 1, "messages": 2, "message_bytes": 3,
+		"prepared_transactions": 1, "prepared_oldest_age_seconds": 90,
+		"wal_position": 8, "wal_disk_full": 0, "snapshots_total": 1, "snapshot_failures_total": 0, "snapshot_failed": 0,
+	})
+	before := s.scrape(t)
+	for _, series := range []string{"wal_written_bytes_total", "wal_fsync_duration_seconds_count", "snapshot_size_bytes", "memory_free_bytes", "sent_bytes_total"} {
+		if before[series] <= 0 {
+			t.Errorf("%s is %v", series, before[series])
+		}
+	}
+
+	if replies := converse(t, db, "stats reset\r\nstats\r\nabort tx\r\nunlock m 3\r\n"); !strings.Contains(replies, "STAT get_hits 0\r\n") {
+		t.Errorf("after a reset: %s", replies)
+	}
+	s.wantMetrics(t, map[string]float64{"locks": 1, "prepared_transactions": 0, "prepared_oldest_age_seconds": 0})
+	for series, n := range s.scrape(t) {
+		if counter := regexp.MustCompile(`_(total|bucket|count|sum)\b`).MatchString(series); counter && n < before[series] {
+			t.Errorf("stats reset took %s from %v to %v", series, before[series], n)
+		}
+	}
+}
+
+// fullSite returns a site that has every metric.
+func fullSite(t *testing.T) (s *site, keyFile string, expiry time.Time) {
+	ca := certs.NewCA(t)
+	expiry = time.Now().Add(time.Hour)
+	own := ca.IssueUntil("server", expiry)
+	s = serve(t, Options{Guard: guard(t, auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile})})
+	s.tls = ca.Client()
+	s.SetDB(open(t, weensydb.Config{Dir: t.TempDir()}))
+	return s, own.KeyFile, expiry
+}
+
+func TestCertificateMetrics(t *testing.T) {
+	t.Parallel()
+	s, keyFile, expiry := fullSite(t)
+	s.wantMetrics(t, map[string]float64{"tls_certificate_expiry_timestamp_seconds": float64(expiry.Unix()), "reload_failed": 0})
+	os.Remove(keyFile)
+	s.options.Guard.Reload()
+	s.wantMetrics(t, map[string]float64{"reload_failed": 1})
+}
+
+const (
+	alertsFile = "../../deploy/alerts.yml"
+	alertTests = "../../deploy/alerts_test.yml"
+	manualPage = "../../docs/monitoring.md"
+)
+
+func TestPromtool(t *testing.T) {
+	t.Parallel()
+	testutil.NeedTools(t, "promtool")
+	s, _, _ := fullSite(t)
+	_, body := s.get("/metrics")
+	if !strings.Contains(body, "\ngo_goroutines ") {
+		t.Fatalf("no Go metrics in %.200q", body)
+	}
+	for _, args := range [][]string{{"check", "metrics"}, {"check", "rules", alertsFile}, {"test", "rules", alertTests}} {
+		cmd := exec.Command("promtool", args...)
+		cmd.Stdin = strings.NewReader(body)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("promtool %v: %v\n%s", args, err, out)
+		}
+	}
+}
+
+// find returns the distinct first submatches of pattern, sorted.
+func find(pattern, text string) []string {
+	found := map[string]bool{}
+	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+		found[m[1]] = true
+	}
+	return slices.Sorted(maps.Keys(found))
+}
+
+func TestMetricsAndAlertsAreDocumented(t *testing.T) {
+	t.Parallel()
+	read := func(name string) string {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	within := func(some, all []string, fault string) {
+		t.Helper()
+		if len(some) == 0 {
+			t.Errorf("found nothing to check for %q", fault)
+		}
+		for _, name := range some {
+			if !slices.Contains(all, name) {
+				t.Errorf("%s %s", name, fault)
+			}
+		}
+	}
+	s, _, _ := fullSite(t)
+	_, body := s.get("/metrics")
+	page, rules := read(manualPage), read(alertsFile)
+	const metric, alert = `\b(weensydb_\w+)`, `\b(WeensyDB[A-Z]\w+)`
+	exported := find(`# TYPE `+metric, body)
+	within(exported, find(metric, page), "is not documented")
+	within(find(metric, page), exported, "is documented, but not exported")
+	within(find(`(?:reason|kind|operation)="(\w+)"`, body), find("`(\\w+)`", page), "is a label value that is not documented")
+	within(find(metric, rules), find(`(?m)^`+metric, body), "is in a rule, but not exported")
+	within(find(`reason=~?"(\w+)`, rules), find(`reason="(\w+)"`, body), "is a reason in a rule, but not exported")
+	within(find(alert, rules), find(alert, page), "is not documented")
+	within(find(alert, page), find(alert, rules), "is documented, but has no rule")
+	within(find(alert, rules), find(alert, read(alertTests)), "has no test")
+}

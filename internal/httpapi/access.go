@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+	"time"
 
 	"weensydb/internal/auth"
 )
@@ -70,12 +71,21 @@ func (s *Server) login(req *http.Request) *auth.Grant {
 		ip, _, _ := net.SplitHostPort(req.RemoteAddr)
 		s.logins.Add(1)
 		if user = s.options.Guard.Authenticate(req.Context(), ip, name, password); user == nil {
-			s.loginFailures.Add(1)
+			s.noteLoginFailure(req.RemoteAddr)
 		}
 	} else if req.TLS != nil {
 		user = s.options.Guard.CertificateUser(req.TLS)
 	}
 	return user.Grant()
+}
+
+// noteLoginFailure logs at most one line a second. It omits the user name, which may be a
+// misplaced password.
+func (s *Server) noteLoginFailure(remote string) {
+	s.loginFailures.Add(1)
+	if now := time.Now().Unix(); s.failureLogged.Swap(now) != now {
+		s.options.Logger.Warn("HTTP login failed", "remote", remote)
+	}
 }
 
 // foreignHost reports whether req reached a loopback address under a DNS name other than

@@ -46,6 +46,7 @@ type Server struct {
 	draining atomic.Bool
 
 	logins, loginFailures, denied, handshakeErrors atomic.Uint64
+	failureLogged                                  atomic.Int64 // Unix seconds
 }
 
 // Serve starts serving l in the background, with TLS if o.Guard has a certificate.

@@ -34,8 +34,9 @@ const (
 	opSASLStep = 0x22
 )
 
-// errLengths answers a header whose extras and key are longer than its body.
-const errLengths = "CLIENT_ERROR inconsistent lengths"
+// errLengths is the error for a header whose extras and key are longer than its body. It has no
+// text form: see Packet.failure.
+const errLengths = "inconsistent lengths"
 
 // A binaryCommand describes the requests with one opcode.
 type binaryCommand struct {

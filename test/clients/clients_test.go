@@ -101,12 +101,15 @@ func TestLibraries(t *testing.T) {
 func TestMemccapable(t *testing.T) {
 	t.Parallel()
 	testutil.NeedTools(t, "memccapable")
-	host, port := serve(t)
-	out := run(t, "memccapable", "-h", host, "-p", port, "-t", "30")
-	for _, want := range []string{`ascii set +\[pass\]`, `binary set +\[pass\]`, "All tests passed"} {
-		if !regexp.MustCompile(want).MatchString(out) {
-			t.Errorf("no %q in:\n%s", want, out)
-		}
+	for protocol, flag := range map[string]string{"ascii": "-a", "binary": "-b"} {
+		t.Run(protocol, func(t *testing.T) {
+			t.Parallel()
+			host, port := serve(t)
+			out := run(t, "memccapable", "-h", host, "-p", port, "-t", "30", flag)
+			if !regexp.MustCompile(`(?s)` + protocol + ` set +\[pass\].*All tests passed`).MatchString(out) {
+				t.Errorf("memccapable printed:\n%s", out)
+			}
+		})
 	}
 }
 

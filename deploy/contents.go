@@ -39,9 +39,9 @@ func (r *release) compile(t target, work string) (file, error) {
 	return program, nil
 }
 
-// docs lists the license and the manual, without hidden files.
+// docs lists the license, the manual and the alert rules, without hidden files.
 func (r *release) docs() (docs []file, err error) {
-	for _, top := range []string{"LICENSE", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "docs"} {
+	for _, top := range []string{"LICENSE", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "docs", "deploy/alerts.yml"} {
 		err := fs.WalkDir(os.DirFS(r.source), top, func(name string, entry fs.DirEntry, err error) error {
 			if err == nil && entry.Type().IsRegular() && !strings.Contains(name, "/.") {
 				docs = append(docs, file{name, filepath.Join(r.source, name), 0o644})

@@ -34,7 +34,7 @@ func testDeb(t *testing.T, dist shell) {
 	sh.play(t, install)
 	const enabled = "etc/systemd/system/multi-user.target.wants/weensydb.service"
 	inRoot.run(t, "test -L "+enabled)
-	inRoot.run(t, `cd usr/share; for f in doc/weensydb/copyright doc/weensydb/README.md doc/weensydb/docs/install.md \
+	inRoot.run(t, `cd usr/share; for f in doc/weensydb/copyright doc/weensydb/README.md doc/weensydb/docs/install.md doc/weensydb/deploy/alerts.yml \
 		bash-completion/completions/weensydb zsh/vendor-completions/_weensydb fish/vendor_completions.d/weensydb.fish
 		do grep -i weensydb $f; done`)
 

@@ -2,9 +2,12 @@ package client_test
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log"
+	"os"
 	"strconv"
 	"time"
 
@@ -88,4 +91,23 @@ func ExampleClient_Update() {
 	// <nil>
 	// alice has only 7
 	// 7 8
+}
+
+// This client verifies the server against a private CA, and logs in.
+func ExampleOpen_tls() {
+	pem, err := os.ReadFile("ca.pem")
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(pem) {
+		log.Fatal("no certificate in ca.pem: ", err)
+	}
+	db, err := client.Open(client.Config{
+		Addr:     "localhost:11211",
+		TLS:      &tls.Config{RootCAs: roots},
+		User:     "alice",
+		Password: os.Getenv("WEENSYDB_PASSWORD"),
+	})
+	if err != nil {
+		log.Fatal(err) // ErrAuth for a wrong password or certificate
+	}
+	defer db.Close()
 }

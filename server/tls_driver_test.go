@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
 )
 
@@ -120,28 +119,22 @@ func TestTLSBackPressure(t *testing.T) {
 	t.Parallel()
 	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, nil)
 	watcher := db.dial(t, db.MemcacheAddr())
-	for _, size := range []int{5000, 300_000} { // copied and streamed
-		var value strings.Builder
-		for i := 0; value.Len() < size; i++ {
-			fmt.Fprintf(&value, "%09d ", i)
+	var digits strings.Builder
+	for i := range 40_000 {
+		fmt.Fprintf(&digits, "%09d ", i)
+	}
+	for size := 5000; size < digits.Len(); size += 24_000 { // for some size, it is the last piece that blocks
+		value, n := digits.String()[:size], 1
+		if size < 32<<10 { // copied, not streamed
+			n = 200
 		}
-		c, n := db.dial(t, db.MemcacheAddr()), 12_000_000/size
-		c.ask(t, fmt.Sprintf("ms k %d\r\n%s\r\n", size, &value), "HD\r\n")
+		c := db.dial(t, db.MemcacheAddr())
+		c.ask(t, fmt.Sprintf("ms k %d\r\n%s\r\n", size, value), "HD\r\n")
 		c.send(t, strings.Repeat("mg k v\r\n", n))
-		last := ""
-		testutil.Eventually(t, "the server to block", func() bool {
-			hits := last
-			watcher.send(t, "stats\r\n")
-			for line := ""; line != "END"; line, _ = readLine(watcher.in) {
-				if strings.HasPrefix(line, "STAT get_hits") {
-					last = line
-				}
-			}
-			return hits == last
-		})
-		for range n {
-			c.expect(t, fmt.Sprintf("VA %d\r\n%s\r\n", size, &value))
+		for range 30 { // each lets the server take another turn
+			watcher.ask(t, "mn\r\n", "MN\r\n")
 		}
+		c.expect(t, strings.Repeat(fmt.Sprintf("VA %d\r\n%s\r\n", size, value), n))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/engine"
 	"weensydb/listen"
 	"weensydb/stable"
 	"weensydb/store"
@@ -35,9 +36,9 @@ var modes = map[Durability]stable.Mode{
 
 // Limits that Validate enforces, and that the defaults respect.
 const (
-	MinMemory      = 16 << 20  // bytes: every stripe of the Table needs some pages
-	MinMaxItemSize = 1 << 10   // bytes: as memcached's -I
-	MaxMaxItemSize = 512 << 20 // bytes: the largest buffer holds an item and its request
+	MinMemory      = engine.MinMemory // bytes: every stripe of the Table needs some pages
+	MinMaxItemSize = 1 << 10          // bytes: as memcached's -I
+	MaxMaxItemSize = 512 << 20        // bytes: the largest buffer holds an item and its request
 )
 
 // Config says how a database is opened. It must have a Dir or be a Cache; the zero
@@ -79,6 +80,10 @@ type Config struct {
 	// Memory bounds the items and the connections' buffers together, in bytes.
 	// 0 means 64 MiB, as in memcached.
 	Memory int64
+
+	// MemoryForItems makes Memory the limit for items alone, like memcached's -m.
+	// The buffers are added to it, and a value that is too low is raised.
+	MemoryForItems bool
 
 	// MaxItemSize bounds key and value together, in bytes. 0 means 1 MiB.
 	MaxItemSize int64
@@ -187,6 +192,16 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
+// withTotalMemory resolves MemoryForItems. items is 0 without it.
+func (c Config) withTotalMemory() (resolved Config, items int64) {
+	if c.MemoryForItems && c.Memory >= 0 {
+		d := c.withDefaults()
+		c.Memory, items = engine.MemoryFor(d.Memory, d.MaxItemSize)
+		c.MemoryForItems = false
+	}
+	return c, items
+}
+
 // firstSegmentSize is where segments start unless Config.SegmentSize fixes their size.
 const firstSegmentSize = 4 << 20
 
@@ -212,6 +227,7 @@ func setDefault[T comparable](field *T, value T) {
 
 // Validate reports every mistake at once, joined, each naming its field.
 func (c Config) Validate() error {
+	c, _ = c.withTotalMemory()
 	var errs []error
 	mistake := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 

@@ -50,12 +50,13 @@ func Open(c Config) (*DB, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
+	c, itemMemory := c.withTotalMemory()
 	minSegment := c.SegmentSize
 	setDefault(&minSegment, firstSegmentSize)
 	c = c.withDefaults()
 	c.Logger = engine.CheckedLogger(c.Logger)
 	c.lowerMaxConns()
-	local, err := c.openEngine(minSegment)
+	local, err := c.openEngine(minSegment, itemMemory)
 	if err != nil {
 		return nil, err
 	}
@@ -88,9 +89,9 @@ func Open(c Config) (*DB, error) {
 }
 
 // openEngine recovers the data, or creates an empty cache.
-func (c *Config) openEngine(minSegment int64) (*engine.Local, error) {
+func (c *Config) openEngine(minSegment, itemMemory int64) (*engine.Local, error) {
 	settings := engine.Config{
-		Memory: c.Memory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,
+		Memory: c.Memory, ItemMemory: itemMemory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,
 		Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger,
 	}
 	if c.Cache {

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"log/slog"
 	"math/rand/v2"
 	"sync/atomic"
@@ -12,12 +13,13 @@ import (
 	"weensydb/store"
 )
 
-// Config holds the settings of an Engine. Every field but NoEviction must be set.
+// Config holds the settings of an Engine. Every field but NoEviction and ItemMemory must be set.
 type Config struct {
 	Memory      int64         // bytes, for items and connection buffers together
 	MaxItemSize int64         // bytes
 	KeyTimeout  time.Duration // of a wait for a key that a prepared transaction holds
 	NoEviction  bool          // a full cache refuses writes
+	ItemMemory  int64         // if not 0, Memory came from MemoryFor, and Stats and SetMemory deal in memory for items
 
 	Now     func() time.Time     // the wall clock, for expiry
 	Elapsed func() time.Duration // a monotonic clock, for leases
@@ -36,6 +38,8 @@ type Engine struct {
 	sweeper *sweeper
 	keeper  *keeper                   // nil in a cache
 	sink    atomic.Pointer[imageSink] // of the snapshot in progress, or nil
+
+	itemMemory atomic.Int64 // see Config.ItemMemory
 
 	cache       bool
 	maxItemSize int64
@@ -69,6 +73,7 @@ func New(c Config, log Log) *Engine {
 		elapsed:     func() int64 { return c.Elapsed().Milliseconds() },
 		patience:    c.KeyTimeout,
 	}
+	e.itemMemory.Store(c.ItemMemory)
 	e.arena.ChargeRetained(e.buffers.Retain)
 	options := store.Options{Log: log, Arena: e.arena, MaxItemSize: int(c.MaxItemSize), Evict: e.cache && !c.NoEviction}
 	if e.cache {
@@ -215,18 +220,23 @@ func (e *Engine) Next(c *store.Cursor) bool {
 // Snapshot begins one for a client.
 func (e *Engine) Snapshot(t *server.Transfer) { e.log.Snapshot(t) }
 
-// Stats tells of the Table; its limit is the whole memory.
+// Stats tells of the Table; its limit is the whole memory, or Config.ItemMemory.
 func (e *Engine) Stats() store.Stats {
 	s := e.table.Stats()
-	s.Limit = e.arena.Limit() + e.buffers.Limit()
+	s.Limit = cmp.Or(e.itemMemory.Load(), e.arena.Limit()+e.buffers.Limit())
 	return s
 }
 
 // ResetStats sets the counters of the Table to zero.
 func (e *Engine) ResetStats() { e.table.ResetStats() }
 
-// SetMemory changes the bound on items and buffers together.
+// SetMemory changes the limit that Stats reports.
 func (e *Engine) SetMemory(n int64) {
+	if e.itemMemory.Load() != 0 {
+		var items int64
+		n, items = MemoryFor(n, e.maxItemSize)
+		e.itemMemory.Store(items)
+	}
 	items, buffers := split(n, e.maxItemSize)
 	e.arena.SetLimit(items)
 	e.buffers.SetLimit(buffers)
@@ -243,6 +253,21 @@ const maxBuffers = 512 << 20
 func split(memory, maxItemSize int64) (items, buffers int64) {
 	buffers = max(min(memory/8, maxBuffers), min(4*maxItemSize, memory/2))
 	return memory - buffers, buffers
+}
+
+// MinMemory is the lowest Config.Memory: every stripe of the Table needs some pages.
+const MinMemory = 16 << 20
+
+// MemoryFor returns the Config.Memory that leaves the wanted memory for items, and the memory for
+// items, which is more if a minimum applies. It adds the buffers of split and space to move one item.
+func MemoryFor(wanted, maxItemSize int64) (memory, items int64) {
+	arena := wanted + maxItemSize
+	memory = arena + max(min(arena/7, maxBuffers), 4*maxItemSize)
+	if least := max(MinMemory, 8*maxItemSize); memory < least {
+		arena, _ = split(least, maxItemSize)
+		return least, arena - maxItemSize
+	}
+	return memory, wanted
 }
 
 // maxUnsynced bounds the bytes that wait for the disk: small beside the memory,

@@ -26,7 +26,7 @@ func (o output) requests(db *counters.DB) {
 
 func (o output) memory(db *counters.DB) {
 	s, t := &db.Server, &db.Table
-	o.gauge("memory_limit_bytes", "Memory limit for items and connection buffers together.", t.Limit)
+	o.gauge("memory_limit_bytes", "The configured memory limit.", t.Limit)
 	o.gauge("memory_allocated_bytes", "Memory in the pages of items and their index.", t.Bytes)
 	o.gauge("memory_free_bytes", "Memory left for new items.", t.Free)
 	o.gauge("items", "Items stored now.", t.Items)

@@ -38,7 +38,7 @@ func goCommand(t *testing.T, dir string, arguments ...string) string {
 
 // allowed is what a program that embeds the database depends on: packages of
 // these modules, the standard library aside.
-var allowed = []string{"weensydb", "golang.org/x/sys", "github.com/klauspost/compress"}
+var allowed = []string{"weensydb", "golang.org/x/sys", "golang.org/x/crypto", "github.com/klauspost/compress", "github.com/docker/go-units"}
 
 // checkDependencies looks at lines of "module package".
 func checkDependencies(list string) (faults []string) {

@@ -57,7 +57,7 @@ func FuzzConfig(f *testing.F) {
 		}
 		c := s.config
 		c.Cache, c.Durability = true, ""
-		c.Memory, _ = memoryLimit(s.itemMemory, c.MaxItemSize)
+		c.Memory, c.MemoryForItems = s.itemMemory, true
 		if err := c.Validate(); err != nil || s.daemon {
 			t.Errorf("daemon %v, %v", s.daemon, err)
 		}

@@ -14,6 +14,7 @@ import (
 	"weensydb"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/serve"
+	"weensydb/internal/engine"
 )
 
 // settings are what the flags ask for.
@@ -97,8 +98,8 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 		s.notices = append(s.notices, "logfile has no effect without -d on the command line: the log goes to standard error")
 	}
 
-	var items int64
-	if o.Config.Memory, items = memoryLimit(s.itemMemory, o.Config.MaxItemSize); items > s.itemMemory {
+	_, items := engine.MemoryFor(s.itemMemory, o.Config.MaxItemSize)
+	if o.Config.Memory, o.Config.MemoryForItems = items, true; items > s.itemMemory {
 		s.notices = append(s.notices, fmt.Sprintf("-m %d is raised to %s, the minimum for a max item size of %s",
 			s.itemMemory>>20, units.BytesSize(float64(items)), units.BytesSize(float64(o.Config.MaxItemSize))))
 	}
@@ -148,17 +149,4 @@ func (s *settings) chooseListeners(o *serve.Options, authenticates bool) {
 		}
 	}
 	o.Listen = func() ([]net.Listener, error) { return listenOn(addrs) }
-}
-
-// memoryLimit returns the Config.Memory that leaves the wanted memory for items, and the memory
-// for items, which is more if a minimum applies. The engine keeps space to move one item, and
-// for connection buffers an eighth of the limit or space for four items.
-func memoryLimit(wanted, maxItemSize int64) (limit, items int64) {
-	const maxBuffers = 512 << 20 // caps the eighth
-	arena := wanted + maxItemSize
-	limit = arena + max(min(arena/7, maxBuffers), 4*maxItemSize)
-	if least := max(weensydb.MinMemory, 8*maxItemSize); limit < least {
-		return least, least - max(least/8, 4*maxItemSize) - maxItemSize
-	}
-	return limit, wanted
 }

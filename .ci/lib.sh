@@ -65,7 +65,8 @@ install_tools() {
 	local missing=() tool
 	for tool in git:git gcc:build-essential ps:procps memcached:memcached memccapable:libmemcached-tools \
 		strace:strace mkfs.btrfs:btrfs-progs fusermount3:fuse3 redis-server:redis-server chromium:chromium \
-		deb-systemd-helper:init-system-helpers php:php-cli ruby:ruby perl:perl; do
+		deb-systemd-helper:init-system-helpers php:php-cli ruby:ruby perl:perl openssl:openssl ip:iproute2 \
+		systemd-analyze:systemd; do
 		command -v "${tool%:*}" >/dev/null || missing+=("${tool#*:}")
 	done
 	if command -v dpkg-query >/dev/null; then

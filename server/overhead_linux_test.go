@@ -19,34 +19,44 @@ import (
 	"weensydb/wire"
 )
 
-// BenchmarkOverhead compares the CPU time per get of two servers on loopback. "on" measures
-// requests, samples hot keys and checks a user with a key prefix; "off" does none of that.
-// An iteration is one short round on each, so that both see the same noise. The client's own
-// CPU time is not included.
+// features are what a server in BenchmarkOverhead has switched on.
+type features struct {
+	name    string
+	metrics bool // request counts, latency, the slow log and hot keys
+	users   bool // authorization of a user with a key prefix
+}
+
+// BenchmarkOverhead compares the CPU time per get of two servers on loopback: one with some
+// features on, and one with all off. The case "control" shows the noise of the method.
 func BenchmarkOverhead(b *testing.B) {
-	for _, pipeline := range []int{1, 16} {
-		b.Run(fmt.Sprint("pipeline=", pipeline), func(b *testing.B) {
-			runtime.LockOSThread()
-			defer runtime.UnlockOSThread()
-			// One Table serves both, because its layout in memory matters more than what is measured.
-			arena := store.NewArena(64<<20, 1<<10)
-			b.Cleanup(arena.Close)
-			table := &clockedTable{tableExecutor{table: store.New(store.Options{Log: store.NewCounter(1), Arena: arena, MaxItemSize: 1 << 10})}}
-			sides := [2]*overheadClient{newOverheadClient(b, table, false, pipeline), newOverheadClient(b, table, true, pipeline)}
-			var off, on, ratios []float64
-			for i := 0; b.Loop(); i++ {
-				var took [2]float64
-				took[i%2] = sides[i%2].round(b)
-				took[1-i%2] = sides[1-i%2].round(b)
-				off, on, ratios = append(off, took[0]), append(on, took[1]), append(ratios, took[1]/took[0])
-			}
-			median := func(v []float64) float64 { slices.Sort(v); return v[len(v)/2] }
-			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(median(off), "off-cpu-ns/get")
-			b.ReportMetric(median(on), "on-cpu-ns/get")
-			b.ReportMetric(100*(median(ratios)-1), "overhead-%")
-		})
+	for _, on := range []features{{name: "control"}, {"metrics", true, false}, {"metrics+users", true, true}} {
+		for _, pipeline := range []int{1, 16} {
+			b.Run(fmt.Sprintf("%s/pipeline=%d", on.name, pipeline), func(b *testing.B) { compareOverhead(b, on, pipeline) })
+		}
 	}
+}
+
+// compareOverhead runs one short round on each server per iteration, so that both see the same
+// noise. The client's own CPU time is not included.
+func compareOverhead(b *testing.B, on features, pipeline int) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	// One Table serves both, because its layout in memory matters more than what is measured.
+	arena := store.NewArena(64<<20, 1<<10)
+	b.Cleanup(arena.Close)
+	table := &clockedTable{tableExecutor{table: store.New(store.Options{Log: store.NewCounter(1), Arena: arena, MaxItemSize: 1 << 10})}}
+	sides := [2]*overheadClient{newOverheadClient(b, table, features{}, pipeline), newOverheadClient(b, table, on, pipeline)}
+	var base, ratios []float64
+	for i := 0; b.Loop(); i++ {
+		var took [2]float64
+		took[i%2] = sides[i%2].round(b)
+		took[1-i%2] = sides[1-i%2].round(b)
+		base, ratios = append(base, took[0]), append(ratios, took[1]/took[0])
+	}
+	median := func(v []float64) float64 { slices.Sort(v); return v[len(v)/2] }
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(median(base), "off-cpu-ns/get")
+	b.ReportMetric(100*(median(ratios)-1), "overhead-%")
 }
 
 // clockedTable reads the clock as the engine does.
@@ -62,7 +72,7 @@ type overheadClient struct {
 	pipeline int
 }
 
-func newOverheadClient(b *testing.B, e Executor, on bool, pipeline int) *overheadClient {
+func newOverheadClient(b *testing.B, e Executor, on features, pipeline int) *overheadClient {
 	const conns, valueSize = 32, 100
 	port := serveOverhead(b, e, on)
 	c := &overheadClient{pipeline: pipeline}
@@ -76,7 +86,7 @@ func newOverheadClient(b *testing.B, e Executor, on bool, pipeline int) *overhea
 		if err := syscall.Connect(fd, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}); err != nil {
 			b.Fatal(err)
 		}
-		if on {
+		if on.users {
 			exchange(b, fd, "auth app secret\r\n", "OK\r\n")
 		}
 		var gets, replies string
@@ -92,10 +102,10 @@ func newOverheadClient(b *testing.B, e Executor, on bool, pipeline int) *overhea
 	return c
 }
 
-func serveOverhead(b *testing.B, e Executor, on bool) (port int) {
+func serveOverhead(b *testing.B, e Executor, on features) (port int) {
 	config := testConfig(e)
 	config.MaxConns, config.Threads, config.Buffers = 100, 1, NewBuffers(64<<20)
-	if on {
+	if on.users {
 		var err error
 		if config.Guard, err = auth.Load(auth.Files{AuthFile: authtest.File(b, "app secret read,write app:")}); err != nil {
 			b.Fatal(err)
@@ -106,7 +116,7 @@ func serveOverhead(b *testing.B, e Executor, on bool) (port int) {
 		b.Fatal(err)
 	}
 	s := New(config)
-	s.env.stats.unmetered = !on
+	s.env.stats.unmetered = !on.metrics
 	go s.Serve(l, wire.Memcache)
 	b.Cleanup(func() { s.Shutdown(context.Background()) })
 	return l.Addr().(*net.TCPAddr).Port

@@ -59,6 +59,27 @@ var rules = [256]rule{
 	wire.Snapshot: {nameless, auth.Admin}, wire.Backup: {nameless, auth.Admin},
 }
 
+// routineByRights has, for each set of rights, a bit for each operation on a key that they allow
+// with any arguments.
+var routineByRights = func() (ops [(readWrite | auth.Admin) + 1]uint64) {
+	for op := wire.Op(0); op.Valid(); op++ {
+		strictest := ruleOf(&wire.Request{Op: op, Touch: true, Meta: wire.Meta{HasTouch: true}})
+		for rights := range auth.Rights(len(ops)) {
+			if (strictest.scope == oneKey || strictest.scope == manyKeys) && rights&strictest.rights == strictest.rights {
+				ops[rights] |= 1 << op
+			}
+		}
+	}
+	return ops
+}()
+
+// routine reports whether the request is in routineByRights, and has one permitted key. That is
+// most of the traffic, and it needs neither authorize nor restrict.
+func (s *Session) routine() bool {
+	l, r := s.login, &s.req
+	return l != nil && l.routine>>(r.Op%maxOps)&1 != 0 && len(r.Keys) == 0 && l.grant.Permits(r.Key)
+}
+
 // authorize is the one access check. It turns a request that is not allowed into its error
 // reply. It returns false if the request has to wait for a password check.
 func (s *Session) authorize() bool {
@@ -180,7 +201,7 @@ func (s *Session) restrict() {
 func (s *Session) regrant() {
 	l := s.login
 	old := l.grant
-	l.grant = l.user.Load().Grant()
+	l.setGrant(l.user.Load().Grant())
 	switch {
 	case l.grant.Covers(old):
 	case s.waiting || s.inProgress():

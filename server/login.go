@@ -33,6 +33,7 @@ type login struct {
 
 	// The rest belongs to the session.
 	grant     *auth.Grant   // of user, as of this turn
+	routine   uint64        // see routineByRights; 0 while textLogin is set
 	attempt   *auth.Attempt // of the request at the front of the input, or nil
 	textLogin bool          // a set may be memcached's ASCII login
 	requests  uint8         // before the login
@@ -98,8 +99,20 @@ func stop(p peer) {
 // complete ends the limits that apply before a login. u is nil on a server without users.
 func (l *login) complete(u *auth.User) {
 	l.user.Store(u)
-	l.grant = u.Grant()
+	l.setGrant(u.Grant())
 	l.stopDeadline()
+}
+
+func (l *login) setGrant(g *auth.Grant) {
+	if l.grant, l.routine = g, 0; g != nil && !l.textLogin {
+		l.routine = routineByRights[g.Rights]
+	}
+}
+
+// endTextLogin notes that a set can no longer be a login.
+func (l *login) endTextLogin() {
+	l.textLogin = false
+	l.setGrant(l.grant)
 }
 
 func (l *login) stopDeadline() {
@@ -159,8 +172,9 @@ func (s *Session) isTextLogin() bool {
 	name, password, _ := bytes.Cut(s.req.Value, []byte(" "))
 	is := s.req.Op == wire.Set && s.parser.Dialect == wire.Memcache && len(name) > 0 && len(password) > 0
 	if !s.anonymous() {
-		is = is && s.env.Guard.HasUser(name)
-		s.login.textLogin = is
+		if is = is && s.env.Guard.HasUser(name); !is {
+			s.login.endTextLogin()
+		}
 	}
 	return is
 }
@@ -187,7 +201,7 @@ func (s *Session) logIn() bool {
 			failure = wire.ErrManyLogins
 		}
 	}
-	l.textLogin = false
+	l.endTextLogin()
 	if user == nil && r.Op == wire.Set && !s.anonymous() && failure == wire.ErrAuthFailure {
 		return true // an ordinary value after all
 	}

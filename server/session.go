@@ -319,7 +319,8 @@ func (s *Session) now() int64 {
 // handle begins the request that was just parsed, from the bytes in sent.
 func (s *Session) handle(sent []byte) {
 	now := s.now()
-	if s.env.guarded && !s.authorize() {
+	checked := s.env.guarded && !s.routine()
+	if checked && !s.authorize() {
 		return
 	}
 	s.count()
@@ -331,7 +332,7 @@ func (s *Session) handle(sent []byte) {
 		s.answer()
 		s.efforts--
 	default:
-		if s.env.users {
+		if checked && s.env.users {
 			s.restrict()
 		}
 		s.execute()

@@ -63,7 +63,11 @@ func (g *Grant) Permits(name []byte) bool {
 		return false
 	}
 	for _, prefix := range g.Prefixes {
-		if len(name) >= len(prefix) && string(name[:len(prefix)]) == prefix {
+		n := 0 // for a short prefix, this is faster than the call that == makes
+		for n < len(prefix) && n < len(name) && name[n] == prefix[n] {
+			n++
+		}
+		if n == len(prefix) {
 			return true
 		}
 	}

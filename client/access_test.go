@@ -18,8 +18,8 @@ import (
 
 	"weensydb"
 	"weensydb/client"
-	"weensydb/internal/auth/authtest"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/internal/auth/authtest"
 	"weensydb/internal/handshake"
+	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/internal/auth/authtest"
+	"weensydb/internal/testutil/authtest"
 	"weensydb/wire"
 )
 

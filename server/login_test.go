@@ -15,8 +15,8 @@ import (
 
 	"weensydb"
 	"weensydb/internal/auth"
-	"weensydb/internal/auth/authtest"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/authtest"
 	"weensydb/wire"
 )
 

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weensydb/internal/auth"
-	"weensydb/internal/auth/authtest"
+	"weensydb/internal/testutil/authtest"
 	"weensydb/store"
 	"weensydb/wire"
 )

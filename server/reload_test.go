@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/internal/auth/authtest"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 	"weensydb/wire"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/auth/authtest"
+	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 	"weensydb/wire"
 )

@@ -19,11 +19,11 @@ import (
 	"github.com/alecthomas/kong"
 
 	"weensydb"
-	"weensydb/internal/auth/authtest"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clitest"
 )

@@ -17,8 +17,8 @@ import (
 
 	"weensydb"
 	"weensydb/internal/auth"
-	"weensydb/internal/auth/authtest"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 )
 

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/auth/authtest"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clitest"
 )

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"weensydb/internal/auth/authtest"
 	"weensydb/internal/cli"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clitest"
 )

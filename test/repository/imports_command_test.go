@@ -9,6 +9,8 @@ var commandImports = map[string]room{
 	},
 	"internal/cli": {
 		imports: why{
+			"weensydb/internal/cli/user":       "a command group",
+			"weensydb/internal/cli/memcached":  "a command group",
 			"github.com/alecthomas/kong":       "flags, environment, help",
 			"weensydb/internal/cli/admin":      "a command group",
 			"weensydb/internal/cli/bench":      "a command group",
@@ -23,8 +25,10 @@ var commandImports = map[string]room{
 			"weensydb/internal/cli/session":    "streams and connections",
 		},
 		tests: why{
-			"weensydb":      "a server to test against",
-			"weensydb/load": "sizes in its configuration",
+			"weensydb/internal/cli/remote": "connections and their errors",
+			"golang.org/x/sys/unix":        "system calls that package syscall lacks",
+			"weensydb":                     "a server to test against",
+			"weensydb/load":                "sizes in its configuration",
 		},
 	},
 	"internal/cli/admin": {
@@ -62,6 +66,7 @@ var commandImports = map[string]room{
 	},
 	"internal/cli/bench": {
 		imports: why{
+			"weensydb/internal/handshake":   "TLS and login as a client",
 			"weensydb/internal/cli/exit":    "exit codes",
 			"weensydb/internal/cli/ports":   "addresses in use",
 			"weensydb/internal/cli/remote":  "the connection to a server",
@@ -74,6 +79,9 @@ var commandImports = map[string]room{
 	},
 	"internal/cli/child": {
 		imports: why{
+			"weensydb/internal/handshake":   "TLS and login as a client",
+			"weensydb/internal/cli/remote":  "connections and their errors",
+			"weensydb/client":               "its errors and configuration",
 			"weensydb":                      "the database, its configuration and its errors",
 			"weensydb/internal/cli/exit":    "exit codes",
 			"weensydb/internal/cli/grammar": "parsing and help",
@@ -213,12 +221,17 @@ var commandImports = map[string]room{
 	},
 	"internal/cli/remote": {
 		imports: why{
-			"weensydb/internal/cli/exit": "exit codes",
-			"weensydb/wire":              "requests and replies",
+			"weensydb/internal/handshake": "TLS and login as a client",
+			"weensydb/internal/cli/exit":  "exit codes",
+			"weensydb/wire":               "requests and replies",
 		},
 	},
 	"internal/cli/serve": {
 		imports: why{
+			"weensydb/listen":                                "the loopback check",
+			"weensydb/internal/httpapi":                      "the HTTP listener",
+			"weensydb/internal/auth":                         "certificates, users and rights",
+			"github.com/coreos/go-systemd/v22/daemon":        "sd_notify",
 			"github.com/agnivade/levenshtein":                "suggestions for a misspelled flag",
 			"github.com/BurntSushi/toml":                     "the file of --config",
 			"github.com/KimMachineGun/automemlimit/memlimit": "the memory that a control group leaves the process",
@@ -303,4 +316,33 @@ var commandImports = map[string]room{
 	"internal/logqueue": {},
 	"internal/quantity": {imports: why{"github.com/docker/go-units": "parses sizes"}},
 	"internal/textio":   {imports: why{"github.com/docker/go-units": "formats limits"}},
+	"internal/cli/memcached": {
+		imports: why{
+			"weensydb/internal/version":     "the version of the build",
+			"weensydb/internal/textio":      "reading files and escaping text",
+			"weensydb/internal/quantity":    "sizes and durations",
+			"weensydb/internal/engine":      "the memory that -m needs",
+			"weensydb/internal/cli/session": "standard streams",
+			"weensydb/internal/cli/serve":   "the server loop",
+			"weensydb/internal/cli/exit":    "errors and exit codes",
+			"weensydb/internal/auth":        "certificates, users and rights",
+			"weensydb":                      "the database and its configuration",
+			"golang.org/x/sys/unix":         "system calls that package syscall lacks",
+			"github.com/docker/go-units":    "sizes in messages",
+		},
+	},
+	"internal/cli/user": {
+		imports: why{
+			"weensydb/internal/textio":      "reading files and escaping text",
+			"weensydb/internal/cli/session": "standard streams",
+			"weensydb/internal/cli/listing": "lists as text or JSON",
+			"weensydb/internal/cli/files":   "atomic replacement of a file",
+			"weensydb/internal/cli/exit":    "errors and exit codes",
+			"weensydb/internal/auth":        "certificates, users and rights",
+		},
+		tests: why{
+			"weensydb/internal/cli": "runs command lines",
+			"golang.org/x/sys/unix": "system calls that package syscall lacks",
+		},
+	},
 }

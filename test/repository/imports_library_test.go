@@ -4,21 +4,24 @@ package repository
 var libraryImports = map[string]room{
 	".": {
 		imports: why{
-			"weensydb/internal/engine":  "executes the requests",
-			"weensydb/internal/rlimit":  "the descriptor limit lowers MaxConns",
-			"weensydb/internal/version": "the reply to version",
-			"weensydb/client":           "items, options and errors are the same inside a program and on the network",
-			"weensydb/lockcheck":        "no lock is held while a listener is opened",
-			"weensydb/listen":           "sockets that somebody has left behind, and who can reach them",
-			"weensydb/lock":             "requests about locks and mailboxes",
-			"weensydb/server":           "sessions on the listeners",
-			"weensydb/stable":           "the options of the write-ahead log",
-			"weensydb/store":            "requests and results",
-			"weensydb/wire":             "which dialect a listener speaks",
+			"weensydb/internal/counters": "counters for monitoring",
+			"weensydb/internal/auth":     "certificates, users and rights",
+			"weensydb/internal/engine":   "executes the requests",
+			"weensydb/internal/rlimit":   "the descriptor limit lowers MaxConns",
+			"weensydb/internal/version":  "the reply to version",
+			"weensydb/client":            "items, options and errors are the same inside a program and on the network",
+			"weensydb/lockcheck":         "no lock is held while a listener is opened",
+			"weensydb/listen":            "sockets that somebody has left behind, and who can reach them",
+			"weensydb/lock":              "requests about locks and mailboxes",
+			"weensydb/server":            "sessions on the listeners",
+			"weensydb/stable":            "the options of the write-ahead log",
+			"weensydb/store":             "requests and results",
+			"weensydb/wire":              "which dialect a listener speaks",
 		},
 	},
 	"internal/engine": {
 		imports: why{
+			"weensydb/internal/counters": "counters for monitoring",
 			"weensydb/internal/disk":     "a backup is streamed when the disk is full",
 			"weensydb/internal/keyqueue": "the order of requests for held keys",
 			"weensydb/client":            "the errors of a Caller",
@@ -49,7 +52,8 @@ var libraryImports = map[string]room{
 	},
 	"client": {
 		imports: why{
-			"weensydb/wire": "requests to bytes, bytes to replies",
+			"weensydb/internal/handshake": "TLS and login as a client",
+			"weensydb/wire":               "requests to bytes, bytes to replies",
 		},
 		tests: why{
 			"weensydb":           "the server, and the database that a program has in it: one suite runs against both",
@@ -58,19 +62,24 @@ var libraryImports = map[string]room{
 	},
 	"server": {
 		imports: why{
-			"weensydb/lockcheck": "its lock, and that none is held at a socket call",
-			"weensydb/wire":      "bytes to requests, results to bytes",
-			"weensydb/store":     "what a request asks of the Table",
-			"weensydb/lock":      "what it asks of locks and mailboxes",
+			"weensydb/internal/rusage":   "CPU time in stats",
+			"weensydb/internal/counters": "counters for monitoring",
+			"weensydb/internal/auth":     "certificates, users and rights",
+			"weensydb/lockcheck":         "its lock, and that none is held at a socket call",
+			"weensydb/wire":              "bytes to requests, results to bytes",
+			"weensydb/store":             "what a request asks of the Table",
+			"weensydb/lock":              "what it asks of locks and mailboxes",
 		},
 		tests: why{
-			"weensydb": "system tests open the whole database",
+			"golang.org/x/sys/unix": "system calls that package syscall lacks",
+			"weensydb":              "system tests open the whole database",
 			"github.com/bradfitz/gomemcache/memcache": "a client that people use",
 			"go.uber.org/goleak":                      "no goroutine stays behind",
 		},
 	},
 	"load": {
 		imports: why{
+			"weensydb/internal/handshake":             "TLS and login as a client",
 			"github.com/prometheus/procfs":            "CPU time of a process",
 			"weensydb/internal/quantity":              "sizes such as 4Ki",
 			"github.com/HdrHistogram/hdrhistogram-go": "latencies of every operation, in little memory",
@@ -249,4 +258,39 @@ var libraryImports = map[string]room{
 			"sync": "no state to share",
 		},
 	},
+	"internal/auth": {
+		imports: why{
+			"weensydb/lockcheck":         "its lock",
+			"weensydb/internal/textio":   "reading files and escaping text",
+			"golang.org/x/crypto/argon2": "password hashes",
+		},
+	},
+	"internal/counters": {
+		imports: why{
+			"weensydb/store": "the Table's statistics",
+		},
+	},
+	"internal/handshake": {
+		imports: why{
+			"weensydb/wire": "requests and replies",
+		},
+	},
+	"internal/httpapi": {
+		imports: why{
+			"weensydb/internal/metrics":  "the Prometheus collector",
+			"weensydb/internal/counters": "counters for monitoring",
+			"weensydb/internal/auth":     "certificates, users and rights",
+			"weensydb":                   "the database and its configuration",
+			"github.com/prometheus/client_golang/prometheus/promhttp": "Prometheus metrics",
+		},
+	},
+	"internal/metrics": {
+		imports: why{
+			"weensydb/internal/version":                                 "the version of the build",
+			"weensydb/internal/counters":                                "counters for monitoring",
+			"github.com/prometheus/client_golang/prometheus/collectors": "Prometheus metrics",
+			"github.com/prometheus/client_golang/prometheus":            "Prometheus metrics",
+		},
+	},
+	"internal/rusage": {},
 }

@@ -19,6 +19,7 @@ var toolImports = map[string]room{
 	},
 	"bench/rival": { // this and the next ones are a module of its own
 		imports: why{
+			"weensydb/internal/handshake":  "TLS and login as a client",
 			"weensydb/internal/freeport":   "a port for each server",
 			"github.com/prometheus/procfs": "memory, threads and load average",
 			"weensydb/load":                "a server is a target",
@@ -79,6 +80,26 @@ var toolImports = map[string]room{
 			"weensydb":                    "opens the directories of a release",
 			"weensydb/peer":               "opens its peer log",
 			"weensydb/commit/transaction": "opens its transaction manager log",
+		},
+	},
+	"bench/overhead": {
+		imports: why{
+			"weensydb/load":               "generates the load",
+			"weensydb/internal/handshake": "TLS and login as a client",
+			"weensydb/internal/freeport":  "a port for each server",
+			"weensydb/bench/rival":        "starts and measures the servers",
+		},
+	},
+	"internal/testutil/authtest": {
+		imports: why{
+			"weensydb/internal/auth": "certificates, users and rights",
+		},
+	},
+	"internal/testutil/certs":  {},
+	"internal/testutil/packet": {},
+	"test/clients": {
+		tests: why{
+			"weensydb/internal/cli": "runs command lines",
 		},
 	},
 }

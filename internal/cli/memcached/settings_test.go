@@ -15,9 +15,9 @@ import (
 
 	"weensydb"
 	"weensydb/internal/auth"
-	"weensydb/internal/auth/authtest"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clitest"
 )

@@ -64,6 +64,9 @@ func (t *Table) decideHeld(r *Request, now int64) Decision {
 	if g == nil {
 		return Decision{Status: Lost}
 	}
+	if r.Permits != nil && slices.ContainsFunc(g.names, func(name string) bool { return !r.Permits([]byte(name)) }) {
+		return Decision{Status: Denied}
+	}
 	d := Decision{Number: g.number, TTL: g.left(now)}
 	switch r.Op {
 	case Renew:

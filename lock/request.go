@@ -34,6 +34,9 @@ type Request struct {
 	Wait   int64    // Lock, Receive, Take: how long Table.Wait may last, in ms
 	ID     string   // a repeated request with the same names and ID gets the answer (Lock, Send) or the place in the queue of the first
 	Body   []byte   // Send
+
+	// Permits, if set, must accept every lock of the grant that Renew, Unlock or Fence refers to.
+	Permits func(name []byte) bool
 }
 
 // Valid reports whether r keeps to the limits. Decide answers Invalid if it does
@@ -63,6 +66,7 @@ const (
 	Full                  // the mailbox has no room: nothing changed
 	Invalid               // the request breaks a limit: nothing changed
 	Bound                 // a prepared transaction depends on it: nothing changed, ask again when that has ended
+	Denied                // see Request.Permits: nothing changed
 )
 
 // A Decision is the answer to a request, and what has to be logged and applied

@@ -16,6 +16,7 @@ const (
 	oneKey                 // Key
 	twoKeys                // Key and Key2
 	manyKeys               // Key and Keys
+	lockGrant              // Key, and the other locks of its grant; see Session.restrict
 	lockNames              // Keys
 	listing                // Arg, a prefix
 	heldKeys               // those of a prepared transaction; see Session.restrict and beginPrepared
@@ -50,8 +51,8 @@ var rules = [256]rule{
 	wire.Prepare: {nameless, auth.Write}, wire.CommitPrepared: {heldKeys, auth.Write}, wire.AbortPrepared: {heldKeys, auth.Write},
 	wire.ListPrepared: {heldKeys, auth.Read},
 
-	wire.Lock: {lockNames, auth.Write}, wire.Renew: {oneKey, auth.Write}, wire.Unlock: {oneKey, auth.Write},
-	wire.Fence: {oneKey, auth.Write}, wire.Locks: {listing, auth.Read},
+	wire.Lock: {lockNames, auth.Write}, wire.Renew: {lockGrant, auth.Write}, wire.Unlock: {lockGrant, auth.Write},
+	wire.Fence: {lockGrant, auth.Write}, wire.Locks: {listing, auth.Read},
 	wire.Send: {oneKey, auth.Write}, wire.Receive: {oneKey, readWrite}, wire.Take: {oneKey, readWrite}, wire.Ack: {oneKey, auth.Write},
 
 	wire.Stats: {nameless, auth.Admin}, wire.FlushAll: {nameless, auth.Admin}, wire.MemLimit: {nameless, auth.Admin},
@@ -123,7 +124,7 @@ func (s *Session) permitted(g *auth.Grant) bool {
 		return true
 	}
 	switch rule.scope {
-	case oneKey:
+	case oneKey, lockGrant:
 		return g.Permits(r.Key)
 	case twoKeys:
 		return g.Permits(r.Key) && g.Permits(r.Key2)
@@ -191,8 +192,19 @@ func listsKeys(r *wire.Request) bool {
 func (s *Session) restrict() {
 	g := s.login.grant
 	s.op.MayWin = s.op.MayWin && g.Has(auth.Write) // a reader could not renew the item
-	if (s.op.Op == store.Commit || s.op.Op == store.Abort) && g.Restricted() {
+	switch {
+	case !g.Restricted():
+	case s.op.Op == store.Commit, s.op.Op == store.Abort:
 		s.op.Permits = g.Permits
+	case s.op.Op == store.Coordinate:
+		s.op.Lock.Permits = g.Permits
+	}
+}
+
+// followGrant is called at the start of a turn, also of one that only writes.
+func (s *Session) followGrant() {
+	if s.env.users && s.login.grant != s.login.user.Load().Grant() {
+		s.regrant()
 	}
 }
 
@@ -204,6 +216,8 @@ func (s *Session) regrant() {
 	l.setGrant(l.user.Load().Grant())
 	switch {
 	case l.grant.Covers(old):
+	case s.queued():
+		s.EOF() // it leaves the queue; a lock or a message that it already has is delivered
 	case s.waiting || s.inProgress():
 		s.abort()
 	case l.grant == nil:

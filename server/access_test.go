@@ -192,13 +192,23 @@ func TestPreparedTransactionsFollowTheirKeys(t *testing.T) {
 	token := strings.Fields(a.firstLine(t, "lock a:lock 60000\r\n"))[1]
 	prepare("fenced", "fence a:lock "+token+"\r\nset shared:f 0 0 1\r\nx\r\n")
 	prepare("common", "set shared:c 0 0 1\r\nx\r\n")
-	b.ask(t, "abort fenced\r\nabort common\r\n", denied+"OK\r\n")
+	b.ask(t, "abort fenced\r\nabort common\r\nprepared\r\n", denied+"OK\r\nEND\r\n")
 
 	a.ask(t, "abort fenced\r\n", "OK\r\n")
 	if got := a.firstLine(t, "prepared\r\n"); !strings.Contains(got, "mixed") {
 		t.Errorf("its own user sees %q", got)
 	}
 	db.as(t, "a").ask(t, "commit mixed\r\n", "COMMITTED")
+}
+
+func TestLocksTakenTogetherNeedAllPrefixes(t *testing.T) {
+	t.Parallel()
+	db := openWithUsers(t, nil)
+	a, b := db.as(t, "a"), db.as(t, "b")
+	lock := "shared:l " + strings.Fields(a.firstLine(t, "lockall 2 shared:l a:l 60000\r\n"))[1]
+	b.ask(t, "renew "+lock+" 999999\r\nunlock "+lock+"\r\nlock shared:l 1\r\n", denied+denied+"BUSY\r\n")
+	b.ask(t, "begin\r\nfence "+lock+"\r\nprepare pin\r\n", "OK\r\nQUEUED\r\nABORTED 1 "+denied)
+	a.ask(t, "unlock "+lock+"\r\n", "UNLOCKED\r\n")
 }
 
 func TestDisabledCommands(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/auth"
 	"weensydb/wire"
 )
 
@@ -30,7 +31,8 @@ type conn struct {
 
 	closed  atomic.Bool // the server has closed nc
 	woken   atomic.Bool
-	wakings chan struct{} // of one: for the waits that do not read
+	queued  atomic.Pointer[auth.Grant] // of a request that is in a queue while a write may block
+	wakings chan struct{}              // of one: for the waits that do not read
 }
 
 const (
@@ -96,6 +98,13 @@ func (c *conn) reset() {
 // interruptWrite makes a blocked write fail.
 func (c *conn) interruptWrite() { c.nc.SetWriteDeadline(longAgo) }
 
+// interruptIfRevoked ends a connection that cannot take a turn to leave its queue after a reload.
+func (c *conn) interruptIfRevoked() {
+	if old := c.queued.Load(); old != nil && !c.login.user.Load().Grant().Covers(old) {
+		c.interruptWrite()
+	}
+}
+
 // wake sees to it that the driver does not wait.
 //
 // The driver sets its read deadline, then looks at woken, then reads. If it
@@ -104,6 +113,7 @@ func (c *conn) interruptWrite() { c.nc.SetWriteDeadline(longAgo) }
 func (c *conn) wake() {
 	c.woken.Store(true)
 	c.nc.SetReadDeadline(longAgo)
+	c.interruptIfRevoked()
 	select {
 	case c.wakings <- struct{}{}:
 	default:
@@ -220,8 +230,13 @@ func (c *conn) flush() error {
 	for s.sendable() > 0 {
 		c.nc.SetWriteDeadline(time.Now().Add(c.server.env.WriteTimeout))
 		s.report(true)
+		if s.env.users && s.queued() {
+			c.queued.Store(c.login.grant)
+			c.interruptIfRevoked()
+		}
 		c.queue.beginWrite()
 		n, err := c.write()
+		c.queued.Store(nil)
 		c.queue.endWrite()
 		s.Sent(n)
 		c.server.env.stats.written.Add(uint64(n))

@@ -46,11 +46,16 @@ type logins struct {
 	handshakeErrors    atomic.Uint64
 	timeouts           atomic.Uint64
 
+	failureLog, handshakeLog, timeoutLog refusalLog
+}
+
+// A refusalLog limits one kind of message.
+type refusalLog struct {
 	logged, unlogged atomic.Int64 // when the last line was written, in Unix ms; events since
 }
 
 // log reports a refused client at most once a second, without waiting for the log.
-func (l *logins) log(e *env, message string, c *client, detail slog.Attr) {
+func (l *refusalLog) log(e *env, message string, c *client, detail slog.Attr) {
 	last, now := l.logged.Load(), time.Now().UnixMilli()
 	if last <= now && now < last+hangupPause || !l.logged.CompareAndSwap(last, now) {
 		l.unlogged.Add(1)
@@ -80,7 +85,7 @@ func (s *Server) startDeadline(p peer) {
 	c.login.deadline = time.AfterFunc(limit, func() {
 		if c.login.pending.Load() {
 			s.env.logins.timeouts.Add(1)
-			s.env.logins.log(&s.env, "connection closed: no login in time", c, slog.Duration("timeout", limit))
+			s.env.logins.timeoutLog.log(&s.env, "connection closed: no login in time", c, slog.Duration("timeout", limit))
 			p.cut()
 		}
 	})
@@ -172,7 +177,7 @@ func (s *Session) isTextLogin() bool {
 	name, password, _ := bytes.Cut(s.req.Value, []byte(" "))
 	is := s.req.Op == wire.Set && s.parser.Dialect == wire.Memcache && len(name) > 0 && len(password) > 0
 	if !s.anonymous() {
-		if is = is && s.env.Guard.HasUser(name); !is {
+		if is = is && s.env.Guard.HasPassword(name); !is {
 			s.login.endTextLogin()
 		}
 	}
@@ -197,14 +202,12 @@ func (s *Session) logIn() bool {
 		if s.repeat = !a.Done(); s.repeat {
 			return false
 		}
+		s.meter.noteArrival() // the wait for the hash is not the latency of a request
 		if user, l.attempt = a.User(), nil; a.Busy() {
 			failure = wire.ErrManyLogins
 		}
 	}
 	l.endTextLogin()
-	if user == nil && r.Op == wire.Set && !s.anonymous() && failure == wire.ErrAuthFailure {
-		return true // an ordinary value after all
-	}
 	s.env.logins.attempts.Add(1)
 	if user != nil {
 		l.complete(user)
@@ -213,10 +216,10 @@ func (s *Session) logIn() bool {
 	}
 	s.env.logins.failures.Add(1)
 	known := "(unknown)" // what was sent may be a password or an application's data
-	if s.env.Guard.HasUser(name) {
+	if s.env.Guard.HasPassword(name) {
 		known = string(name)
 	}
-	s.env.logins.log(s.env, "login failed", s.client, slog.String("user", known))
+	s.env.logins.failureLog.log(s.env, "login failed", s.client, slog.String("user", known))
 	s.refuse(failure)
 	r.NoReply, s.ending = false, true // nothing that was sent behind it is executed
 	return true
@@ -229,7 +232,7 @@ func (s *Session) refuseAnonymous() {
 	}
 	r, l := &s.req, s.login
 	l.requests++
-	s.ending = l.requests >= maxAnonymous || !s.anonymous()
+	s.ending = l.requests >= maxAnonymous || !s.anonymous() || s.parser.Swallowing()
 	// Binary clients ask for the version before they log in.
 	if rules[r.Op].scope != public && (r.Op != wire.Version || !s.binary()) {
 		s.refuse(wire.ErrUnauthenticated)

@@ -153,7 +153,7 @@ func TestNothingRunsBehindAFailedLogin(t *testing.T) {
 func TestLimitsBeforeLogin(t *testing.T) {
 	t.Parallel()
 	db := openWithUsers(t, nil)
-	for _, start := range []string{"get ", "set k 0 0 500000\r\n", "lockall 64 "} {
+	for _, start := range []string{"get ", "set k 0 0 500000\r\n", "set k 0 0 50000000\r\n", "lockall 64 "} {
 		c := dial(t, db.MemcacheAddr())
 		c.ask(t, start+strings.Repeat("k", 1100), unauthenticated)
 		c.expectEOF(t)

@@ -45,9 +45,7 @@ func (s *Session) beginPrepared() {
 	s.efforts = 0 // it looks at all of them
 	all, position := s.env.Executor.Prepared()
 	if s.env.users && s.login.grant.Restricted() {
-		all = slices.DeleteFunc(all, func(h store.Holding) bool {
-			return slices.ContainsFunc(h.Keys, func(key string) bool { return !s.login.grant.Permits([]byte(key)) })
-		})
+		all = slices.DeleteFunc(all, func(h store.Holding) bool { return !h.Within(s.login.grant.Permits) })
 	}
 	cost := 0
 	for i := range all { // they stay in memory for it, also when they have ended

@@ -14,7 +14,6 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
-	"weensydb/wire"
 )
 
 func TestReloadAppliesToOpenConnections(t *testing.T) {
@@ -48,7 +47,7 @@ func TestReloadAppliesToOpenConnections(t *testing.T) {
 	conns["a"].ask(t, "commit\r\nget a:k\r\n", "ABORTED 1 "+denied+"END\r\n")
 	conns["reader"].expectEOF(t)
 	conns["admin"].expectEOF(t)
-	conns["b"].expect(t, wire.ErrOutcome+"\r\n")
+	conns["b"].expect(t, "BUSY\r\n")
 	conns["b"].expectEOF(t)
 	waiters("1")
 	widened.Close()
@@ -58,6 +57,30 @@ func TestReloadAppliesToOpenConnections(t *testing.T) {
 	for _, cached := range []string{"reader", "admin"} {
 		dial(t, db.MemcacheAddr()).ask(t, "auth "+cached+" secret\r\n", authFailure)
 	}
+}
+
+// TestReloadEndsTheWaitOfABlockedClient revokes a waiter whose earlier replies do not fit in its
+// socket. At which reply that happens depends on the system, so there are many clients.
+func TestReloadEndsTheWaitOfABlockedClient(t *testing.T) {
+	t.Parallel()
+	db := openWithUsers(t, nil)
+	root := db.as(t, "root")
+	root.ask(t, "set k 0 0 20000\r\n"+strings.Repeat("x", 20000)+"\r\nlock l 600000\r\n", "STORED\r\nLOCKED")
+	readLine(root.in)
+	waiters := func() string {
+		defer root.expect(t, "END\r\n")
+		return strings.Fields(root.firstLine(t, "locks\r\n"))[4]
+	}
+	for gets := 1; gets < 24; gets++ {
+		c := db.as(t, "app")
+		c.send(t, strings.Repeat("get k\r\n", gets)+"lock l 1000 600000\r\n")
+		for range gets { // each lets the server take another turn
+			waiters()
+		}
+	}
+	testutil.Eventually(t, "waiters", func() bool { return waiters() != "0" })
+	db.reloadUsers(t, "root secret read,write")
+	testutil.Eventually(t, "no waiters", func() bool { return waiters() == "0" })
 }
 
 func TestReloadEndsADump(t *testing.T) {

@@ -187,9 +187,7 @@ func (s *Session) Step() Want {
 	if s.env.aborted.Load() && (!s.ending || len(s.marks) > 0) {
 		s.abort()
 	}
-	if s.env.users && s.login.grant != s.login.user.Load().Grant() {
-		s.regrant()
-	}
+	s.followGrant()
 	s.settle()
 	if len(s.in)-s.begin > s.meter.unread {
 		s.meter.noteArrival()
@@ -271,7 +269,7 @@ func (s *Session) Step() Want {
 			}
 		case n == 0 && s.eof:
 			s.ending = true
-		case n == 0 && len(s.in)-s.begin >= maxLoginInput && s.anonymous():
+		case n == 0 && s.anonymous() && len(s.in)-s.begin >= maxLoginInput:
 			s.refuseLongRequest()
 		case n == 0 && len(s.in)-s.begin == max(cap(s.in), smallBuffer):
 			s.growInput()

@@ -118,6 +118,7 @@ func (c *sock) notice(events uint32) {
 func (c *sock) work() (more bool, err error) {
 	s := c.session
 	if c.behind {
+		s.followGrant()
 		if err := c.write(); err != nil || c.behind {
 			return c.writable, err
 		}
@@ -179,7 +180,7 @@ func (c *sock) read() (full bool, err error) {
 	var more bool
 	var errno syscall.Errno
 	if c.tls != nil {
-		n, more, errno = c.tls.receive(room)
+		n, more, errno = c.tls.receive(room, c.ended || c.urgent)
 	} else {
 		n, errno = receive(c.fd, room)
 	}

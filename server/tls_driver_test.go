@@ -98,6 +98,19 @@ func TestTLSRecordBoundaries(t *testing.T) {
 	}
 }
 
+// TestTLSEndsWithinARecord sends part of a record and the end of input at almost the same time.
+func TestTLSEndsWithinARecord(t *testing.T) {
+	t.Parallel()
+	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, nil)
+	for range 50 {
+		c := db.dial(t, db.MemcacheAddr())
+		c.ask(t, "mn\r\n", "MN\r\n")
+		c.tcp().Write([]byte("\x17\x03\x03\x01\x00abcdef"))
+		c.tcp().CloseWrite()
+		c.expectEOF(t)
+	}
+}
+
 // heldWrites collects what is written while holding is set.
 type heldWrites struct {
 	net.Conn

@@ -17,6 +17,7 @@ type tlsSocket struct {
 	fd       int
 
 	drained bool          // the last read took all that the kernel had
+	ended   bool          // a short read proves nothing: the end of input may follow it
 	errno   syscall.Errno // of a failed write
 	unsent  []byte        // encrypted
 	owed    int           // bytes of the session's output that unsent stands for
@@ -38,7 +39,7 @@ func (t *tlsSocket) Read(b []byte) (int, error) {
 	for !t.drained {
 		switch n, errno := receive(t.fd, b); {
 		case n > 0:
-			t.drained = n < len(b)
+			t.drained = n < len(b) && !t.ended
 			return n, nil
 		case n == 0:
 			return 0, io.EOF
@@ -89,8 +90,8 @@ func (t *tlsSocket) offer(b []byte) []byte {
 
 // receive is the function receive, with decryption. more reports that input may be left although
 // room is not full.
-func (t *tlsSocket) receive(room []byte) (n int, more bool, errno syscall.Errno) {
-	t.drained = false
+func (t *tlsSocket) receive(room []byte, ended bool) (n int, more bool, errno syscall.Errno) {
+	t.drained, t.ended = false, ended
 	var err error
 	for i := 0; i < recordsPerRead && n < len(room) && err == nil; i++ {
 		var m int

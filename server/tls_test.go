@@ -115,9 +115,11 @@ func TestClientCertificates(t *testing.T) {
 	with(ca.Issue("stranger")).ask(t, "mn\r\nauth app secret\r\nmn\r\n", unauthenticated+"OK\r\nMN\r\n")
 	with(ca.Issue("stranger")).ask(t, "auth machine -\r\n", authFailure)
 
-	// An ASCII login after a certificate is no item, but a value that resembles one is.
+	// An ASCII login after a certificate is not stored, even if its password is wrong.
 	with(ca.Issue("app")).ask(t, asciiLogin("app secret")+"mg auth\r\n", "STORED\r\nEN\r\n")
-	with(ca.Issue("app")).ask(t, asciiLogin("app store")+"mg auth v\r\n", "STORED\r\nVA 9\r\napp store\r\n")
+	with(ca.Issue("app")).ask(t, asciiLogin("root stale"), authFailure)
+	with(ca.Issue("app")).ask(t, "mg auth\r\n"+asciiLogin("app store")+"mg auth v\r\n", "EN\r\nSTORED\r\nVA 9\r\napp store\r\n")
+	with(ca.Issue("app")).ask(t, asciiLogin("machine room")+"mg auth s\r\n", "STORED\r\nHD s12\r\n")
 
 	db.reloadUsers(t, "root secret read,write,admin")
 	machine.expectEOF(t)

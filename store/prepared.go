@@ -2,6 +2,7 @@ package store
 
 import (
 	"container/list"
+	"slices"
 	"unsafe"
 
 	"weensydb/lock"
@@ -26,6 +27,13 @@ type Holding struct {
 	Position uint64   // of its record: the CAS token of all that it will store
 	Since    int64    // Unix ms
 	Keys     []string // that it holds
+	Locks    []string // the locks and mailboxes that it depends on
+}
+
+// Within reports whether permits accepts all of the transaction's keys, locks and mailboxes.
+func (h *Holding) Within(permits func(name []byte) bool) bool {
+	refused := func(name string) bool { return !permits([]byte(name)) }
+	return !slices.ContainsFunc(h.Keys, refused) && !slices.ContainsFunc(h.Locks, refused)
 }
 
 // Limits of prepared transactions.
@@ -106,7 +114,7 @@ func newPrepared(position uint64, now int64, effects []Effect) *Prepared {
 			if p.pins == nil {
 				p.pins = map[uint64]bool{}
 			}
-			p.pins[e.Lock.Number] = true
+			p.pins[e.Lock.Number], p.Locks = true, append(p.Locks, e.Lock.Names...)
 			continue
 		}
 		at := len(own)

@@ -119,7 +119,7 @@ const (
 	Lost                       // of a Coordinate in a transaction: not held, or not lent, by the one who asks; nothing changed
 	NoLog                      // locks and mailboxes need a log, and there is none
 	TooLarge                   // of a transaction: it reads or changes more than MaxTransaction bytes; nothing changed
-	Denied                     // of a Commit or an Abort: see Request.Permits; nothing changed
+	Denied                     // see Request.Permits and lock.Request.Permits; nothing changed
 )
 
 // Again reports whether the request has not happened, but will if it is executed

@@ -1,10 +1,6 @@
 package store
 
-import (
-	"slices"
-
-	"weensydb/lock"
-)
+import "weensydb/lock"
 
 // settle ends a prepared transaction: with Commit it happens, with Abort it never does. Both
 // can be asked again. An Abort of a name that nobody knows is remembered, too, so that a
@@ -45,7 +41,7 @@ func (t *Table) trySettle(w *work, p *Prepared, req *Request, res *Result, waiti
 	if p == nil && t.settled(req, res) {
 		return 0, false
 	}
-	if p != nil && req.Permits != nil && !p.permitted(req.Permits) {
+	if p != nil && req.Permits != nil && !p.Within(req.Permits) {
 		res.Status, res.Position = Denied, p.Position
 		return 0, false
 	}
@@ -82,13 +78,6 @@ func (t *Table) trySettle(w *work, p *Prepared, req *Request, res *Result, waiti
 	}
 	*waiting = t.release(p, end, req.Elapsed)
 	return 0, false
-}
-
-// permitted reports whether permits accepts every key, lock and mailbox of p.
-func (p *Prepared) permitted(permits func([]byte) bool) bool {
-	refused := func(name string) bool { return !permits([]byte(name)) }
-	return !slices.ContainsFunc(p.Keys, refused) &&
-		!slices.ContainsFunc(p.effects, func(e Effect) bool { return e.Lock != nil && slices.ContainsFunc(e.Lock.Names, refused) })
 }
 
 // settled answers for a transaction that is not prepared, and reports whether that is all.

@@ -72,6 +72,8 @@ func (t *Table) decideLockStep(w *work, c *Coordination, res *Result) Status {
 	case d.Status == lock.Bound:
 		res.Holder = t.ledger.pinner(&c.Request)
 		return Held
+	case d.Status == lock.Denied:
+		return Denied
 	case d.Status != lock.OK:
 		return Lost
 	case d.Effect.Kind == 0 && w.prepares:

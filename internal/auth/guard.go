@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net/netip"
 	"os"
 	"runtime"
 	"sync"
@@ -46,7 +45,7 @@ func Load(f Files) (*Guard, error) {
 		return nil, err
 	}
 	g := &Guard{files: f}
-	g.hasher.jobs, g.hasher.sources = map[credentials]*job{}, map[netip.Prefix]*source{}
+	g.hasher.init()
 	g.state.Store(s)
 	return g, nil
 }
@@ -97,9 +96,13 @@ func (g *Guard) HasUsers() bool {
 	return g != nil && (g.files.AuthFile != "" || g.files.PasswordFile != "")
 }
 
-// HasUser reports whether there is a user of that name.
-func (g *Guard) HasUser(name []byte) bool {
-	return g.HasUsers() && g.state.Load().directory.users[string(name)] != nil
+// HasPassword reports whether there is a user of that name who can log in by password.
+func (g *Guard) HasPassword(name []byte) bool {
+	if !g.HasUsers() {
+		return false
+	}
+	u := g.state.Load().directory.users[string(name)]
+	return u != nil && u.secret != ""
 }
 
 // Hashes returns how many passwords have been hashed.

@@ -76,13 +76,18 @@ func TestLoginsTakeTurns(t *testing.T) {
 	for _, a := range storm[10:] {
 		a.Cancel()
 	}
+	for i := range 3 {
+		login("2001:db8::1", fmt.Sprint("unknown", i), "password")
+	}
 	login("2001:db8::1", "bob", "password")
 	login("192.0.2.1", "carol", "password")
+	right := login("2001:db8::1", "alice", "password")
+	right.wake = func() { order = append(order, "right") }
 	run()
-	if len(order) != 12 || g.Hashes() != 12 || !slices.Equal(order[:4], []string{"alice", "carol", "bob", "alice"}) {
+	if g.Hashes() != 16 || !slices.Equal(order[:6], []string{"right", "carol", "unknown2", "bob", "alice", "unknown1"}) {
 		t.Errorf("%d hashes, in the order %v", g.Hashes(), order)
 	}
-	if h := &g.hasher; len(h.jobs)+len(h.sources)+len(h.turns) > 0 {
+	if h := &g.hasher; len(h.jobs)+len(h.lanes)+len(h.sources)+len(h.turns) > 0 {
 		t.Error("the queue is not empty")
 	}
 }

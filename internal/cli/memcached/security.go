@@ -34,6 +34,25 @@ func (s *settings) chooseUsers(getenv func(string) string) {
 	}
 }
 
+// checkEnvironment refuses a variable that would secure serve, if no flag does the same here. A
+// container that is switched to this command would otherwise lose its protection silently.
+func (s *settings) checkEnvironment(getenv func(string) string) {
+	for _, v := range []struct {
+		name, instead string
+		covered       bool
+	}{
+		{"WEENSYDB_AUTH_FILE", "pass -Y", s.users != ""},
+		{"WEENSYDB_TLS_CERT", "pass -Z", s.tls},
+		{"WEENSYDB_TLS_CLIENT_CA", "pass -o ssl_verify_mode=2", s.verifyMode > 1},
+		{"WEENSYDB_ALLOW", "use weensydb serve", false},
+		{"WEENSYDB_CONFIG", "use weensydb serve", false},
+	} {
+		if getenv(v.name) != "" && !v.covered {
+			s.wrong(v.name, fmt.Errorf("this command does not read the variable: %s, or unset it", v.instead))
+		}
+	}
+}
+
 // checkTLS reports whether -Z and the ssl options agree, and completes the files.
 func (s *settings) checkTLS() bool {
 	before, f := len(s.mistakes), &s.files

@@ -105,6 +105,7 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 	}
 
 	s.chooseUsers(getenv)
+	s.checkEnvironment(getenv)
 	if s.checkTLS() {
 		s.mistakes = exit.JoinMistakes(s.mistakes, o.LoadSecurity(s.files))
 	}
@@ -114,7 +115,7 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 	}
 	s.chooseListeners(o, authenticates)
 	s.mistakes = exit.JoinMistakes(s.mistakes, o.Config.Validate())
-	o.Warnings = s.notices
+	o.Warnings = append(o.Warnings, s.notices...)
 	return o
 }
 
@@ -134,6 +135,7 @@ func (s *settings) chooseListeners(o *serve.Options, authenticates bool) {
 	}
 	if len(s.listen) == 0 {
 		s.listen = []address{{"127.0.0.1", defaultPort}}
+		o.Warnings = append(o.Warnings, "without -l, only this machine or container can connect; memcached's default is -l 0.0.0.0,::")
 	}
 	var addrs []address
 	for _, a := range s.listen {

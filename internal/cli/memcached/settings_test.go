@@ -28,6 +28,16 @@ func configure(line string) (*settings, *serve.Options) {
 	return s, s.options(func(string) string { return "" })
 }
 
+func TestSecurityVariablesAreNotIgnored(t *testing.T) {
+	for _, name := range []string{"WEENSYDB_AUTH_FILE", "WEENSYDB_TLS_CERT", "WEENSYDB_TLS_CLIENT_CA", "WEENSYDB_ALLOW", "WEENSYDB_CONFIG"} {
+		s := parse(nil)
+		s.options(func(asked string) string { return map[string]string{name: "x"}[asked] })
+		if !strings.Contains(fmt.Sprint(s.mistakes), name) {
+			t.Errorf("%s: %v", name, s.mistakes)
+		}
+	}
+}
+
 func TestGetopt(t *testing.T) {
 	for line, want := range map[string]string{
 		"-vv|-m64":                "v= v= m=64",

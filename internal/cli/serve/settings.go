@@ -84,6 +84,9 @@ func givenFlags(ctx *kong.Context) map[string][]string {
 // readFile reads the file of --config: keys are flags' names.
 func readFile(path string, flags []*kong.Flag) (map[string][]string, []error) {
 	content, err := decodeConfig(path)
+	if err != nil && strings.HasSuffix(path, "memcached.conf") {
+		err = fmt.Errorf("%w; for memcached's format, use 'weensydb memcached --config'", err)
+	}
 	if err != nil {
 		return nil, []error{fmt.Errorf("--config %s: %w", path, err)}
 	}

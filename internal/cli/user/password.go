@@ -19,7 +19,7 @@ func readPassword(s *session.Session, name string) (string, error) {
 		}
 		password := strings.TrimRight(text, "\r\n")
 		if err := auth.CheckPassword(password); err != nil {
-			return "", exit.Misused("standard input must hold the password, on one line: %w", err)
+			return "", exit.Misused("standard input must hold the password, on one line (or use --keep-password or --no-password): %w", err)
 		}
 		return password, nil
 	}

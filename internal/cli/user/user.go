@@ -34,9 +34,10 @@ See docs/security.md.`
 type addCommand struct {
 	Name string `arg:"" help:"The user's name."`
 	File
-	Rights     *string  `env:"-" placeholder:"LIST" help:"Any of read, write and admin, separated by commas. Default: read,write, or the user's current rights."`
-	Prefix     []string `env:"-" placeholder:"P" sep:"none" help:"Limit the user to keys, locks and mailboxes that start with P. Repeatable; * means all. Default: all, or the user's current prefixes."`
-	NoPassword bool     `env:"-" help:"Set no password: the user logs in with a client certificate whose common name is NAME."`
+	Rights       *string  `env:"-" placeholder:"LIST" help:"Any of read, write and admin, separated by commas. Default: read,write, or the user's current rights."`
+	Prefix       []string `env:"-" placeholder:"P" sep:"none" help:"Limit the user to keys, locks and mailboxes that start with P. Repeatable; * means all. Default: all, or the user's current prefixes."`
+	KeepPassword bool     `env:"-" xor:"password" help:"Change only the rights or prefixes of an existing user."`
+	NoPassword   bool     `env:"-" xor:"password" help:"Set no password: the user logs in with a client certificate whose common name is NAME."`
 }
 
 // Help returns the detailed help text.
@@ -61,10 +62,18 @@ func (c *addCommand) Run(s *session.Session) error {
 	err = c.edit(true, func(u *users) (err error) {
 		old = u.find(c.Name)
 		e, err = c.entry(old)
-		e.Hash = hash
+		if e.Hash = hash; c.KeepPassword {
+			if old == nil {
+				return c.noUser(c.Name)
+			}
+			e.Hash = old.Hash
+		}
 		u.put(old, e.String())
 		return err
 	})
+	if slices.ContainsFunc(c.Prefix, func(p string) bool { return strings.Contains(p, ",") }) {
+		fmt.Fprintln(s.Stderr, "weensydb: note: a comma is part of a prefix; repeat --prefix to give several")
+	}
 	verb := "added"
 	if old != nil {
 		verb = "updated"
@@ -98,7 +107,7 @@ func (c *addCommand) entry(old *auth.Entry) (e auth.Entry, err error) {
 // hash asks for the password. An unchanged one keeps its hash, so that the server keeps the
 // user's connections open.
 func (c *addCommand) hash(s *session.Session, old *auth.Entry) (*auth.Hash, error) {
-	if c.NoPassword {
+	if c.NoPassword || c.KeepPassword {
 		return nil, nil
 	}
 	password, err := readPassword(s, c.Name)

@@ -58,6 +58,8 @@ func TestEdit(t *testing.T) {
 		t.Errorf("the same password has a new hash: %s", read(file))
 	}
 	edit(t, file, "new\n", "add shop", 0, "updated shop: read on prefix shop: a,b\n")
+	edit(t, file, "", "add shop --keep-password --prefix c", 0, "updated shop: read on prefix c\n")
+	edit(t, file, "", "add other --keep-password", 1, "no user")
 	if logIn(t, file, "shop", "new") == nil || strings.Contains(read(file), hash) {
 		t.Error("the password has not changed")
 	}

@@ -30,6 +30,8 @@ func TestTurns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	mu.Lock() // a server may still be answering the last request
+	defer mu.Unlock()
 	if want := []string{"a", "b", "c", "b", "a", "b", "c"}; !slices.Equal(order, want) { // c and a have two turns at once
 		t.Errorf("%q, want %q", order, want)
 	}

@@ -1,0 +1,62 @@
+package cluster
+
+// Roles of a node in a NodeStatus.
+const (
+	Leader      = "leader"
+	Follower    = "follower" // a voter that does not lead, also during an election
+	Learner     = "learner"
+	Unreachable = "unreachable"
+)
+
+// Status describes a cluster, as one node sees it.
+type Status struct {
+	Cluster  string       `json:"cluster"` // the cluster ID, in hexadecimal
+	Version  int          `json:"version"` // the format that the cluster writes
+	Leader   uint64       `json:"leader"`  // 0 if there is none
+	Nodes    []NodeStatus `json:"nodes"`
+	Warnings []string     `json:"warnings,omitempty"`
+}
+
+// NodeStatus describes a node. Of an unreachable one, only ID, Address, Role, Voter and Error are known.
+type NodeStatus struct {
+	ID      uint64 `json:"id"`
+	Address string `json:"address"`
+	Role    string `json:"role"`
+	Voter   bool   `json:"voter"`
+	Error   string `json:"error,omitempty"` // why it is unreachable, or not ready
+
+	Ready    bool   `json:"ready"`
+	Leader   uint64 `json:"leader"` // that it follows, or 0
+	Term     uint64 `json:"term"`
+	Commit   uint64 `json:"commit"`   // the last entry that it knows to be committed
+	Applied  uint64 `json:"applied"`  // the last entry in its Table
+	Lag      uint64 `json:"lag"`      // entries that the leader has committed and it has not applied
+	Position uint64 `json:"position"` // the last position in its Table
+
+	Progress *Progress `json:"progress,omitempty"`
+
+	Items      int64    `json:"items"`
+	Memory     int64    `json:"memory"` // its limit, in bytes
+	DiskFull   bool     `json:"disk_full"`
+	SkewMillis int64    `json:"skew_ms"` // how far its clock is ahead of the leader's; on the leader, the largest difference
+	Release    string   `json:"release"`
+	MaxVersion int      `json:"max_version"`
+	Keys       []string `json:"keys"`  // fingerprints of the cluster keys, the presented one first
+	Users      string   `json:"users"` // digest of its users
+
+	// Counted since the process started.
+	Elections         uint64 `json:"elections"`      // that it began
+	LeaderChanges     uint64 `json:"leader_changes"` // that it saw
+	Rebuilds          uint64 `json:"rebuilds"`       // of its Table, after it was deposed
+	Rounds            uint64 `json:"rounds"`         // that it completed as the leader
+	SnapshotsSent     uint64 `json:"snapshots_sent"`
+	SnapshotsReceived uint64 `json:"snapshots_received"`
+	Relays            int64  `json:"relays"` // open client connections that it relays
+}
+
+// Progress describes a long operation of a node.
+type Progress struct {
+	Activity string `json:"activity"` // "receiving a snapshot" or "loading a snapshot"
+	Done     int64  `json:"done"`     // bytes
+	Total    int64  `json:"total"`
+}

@@ -1,0 +1,39 @@
+// Package replica is the deterministic core of a cluster node: Raft, rounds, the life of the
+// Table, snapshots and membership. It has no goroutines and does no I/O. A node and the simulator
+// run the same code, each with its own Host and Storage.
+//
+// The owner calls methods of a Replica from one goroutine. After one or more events it calls
+// Advance, and it calls Advance again at the returned deadline or when Config.Wake asks for it.
+//
+// # The leader replicates effects
+//
+// The leader's Table is that of a single node with another log, Rounds. It decides, admits,
+// appends and applies a write at once, and the reply waits for the commit. Followers apply
+// committed records and decide nothing. Replicating requests instead would need a deterministic
+// Table, but admission depends on a random hash seed, grants on waiters, and leases on a local clock.
+//
+// Work proceeds in rounds, one in flight at a time, under these rules:
+//
+//  1. A round's records are one Raft entry, headed by the format version, the first position, the
+//     next item ID and the Table's clock. A position out of sequence stops the replica.
+//  2. Positions and item IDs are counters of the cluster, not Raft indexes. Uncommitted numbers
+//     reach no client and may be issued again.
+//  3. Every result, including a miss, a refusal or a grant to a waiter, waits for the round that
+//     is open after it was computed.
+//  4. A round completes when its entry is committed. With nothing to log, it uses one ReadIndex
+//     instead. Both prove leadership, so reads are linearizable.
+//  5. A round is also an entry if it is the first of its term, if an ID was issued, or if an
+//     expiry later than the logged clock has taken effect. Otherwise a successor with a slower
+//     clock would revive expired items.
+//  6. A leader serves only after it has applied the empty entry of its term. Every lease then gets
+//     its full length again, so it ends late but never early.
+//  7. A round is proposed once, and is proposed and completed only in its own term. If Raft drops
+//     it, Raft is restarted from the log, because the library has no call to step down.
+//  8. A deposed leader aborts its sessions. It keeps its Table if everything in it is known to be
+//     committed, and otherwise rebuilds it from the snapshot and the log. Meanwhile it votes and
+//     appends, but does not campaign.
+//  9. A planned transfer stops admission and completes all rounds first, so it needs no rebuild.
+//     If it fails, admission resumes.
+//
+// There are no lease reads: the library's lease counts ticks, so a paused leader would serve stale data.
+package replica

@@ -1,0 +1,74 @@
+package replica
+
+import (
+	"math"
+	"time"
+
+	"go.etcd.io/raft/v3"
+)
+
+// The library draws its election timeouts from a global source, which a simulation cannot seed.
+// Only leaders therefore call Tick, and the other nodes keep the timers in this file.
+
+const never = time.Duration(math.MaxInt64)
+
+// between returns a random duration from d to twice d.
+func (r *Replica) between(d time.Duration) time.Duration {
+	return d + time.Duration(r.random.Int64N(int64(d)))
+}
+
+func (r *Replica) postponeElection() {
+	r.heard, r.campaignAt = r.now, r.now+r.between(r.config.Timeout)
+	if r.rounds.full.Load() { // a node with disk space should win
+		r.campaignAt += r.config.Timeout
+	}
+}
+
+func (r *Replica) mayCampaign() bool {
+	return !r.retiring && !r.rebuilding && r.lead == nil && r.members().Votes(r.config.ID)
+}
+
+// advanceElection forgets a silent leader, and campaigns. It returns its next deadline.
+func (r *Replica) advanceElection() time.Duration {
+	if r.raft == nil || r.role == raft.StateLeader {
+		return never
+	}
+	if r.leader != raft.None {
+		if forgetAt := r.heard + r.config.Timeout; r.now < forgetAt {
+			return forgetAt
+		}
+		_ = r.raft.ForgetLeader() // it fails only for unknown messages
+	}
+	if !r.mayCampaign() || len(r.pending) > 0 {
+		return never
+	}
+	if m := r.members(); r.role == raft.StateFollower && len(m.Voters) == 1 && len(m.Outgoing) == 0 {
+		r.campaignAt = r.now
+	}
+	if r.now >= r.campaignAt {
+		// A pre-vote disturbs nobody, so it is repeated soon.
+		r.campaignAt = r.now + r.between(r.config.Timeout/4)
+		_ = r.raft.Campaign()
+	}
+	return r.campaignAt
+}
+
+// setRole follows a change of Raft's state.
+func (r *Replica) setRole(role raft.StateType, leader uint64) {
+	if r.role == raft.StateLeader && role != raft.StateLeader {
+		r.postponeElection()
+		r.depose()
+		r.failRequests()
+	}
+	if role == raft.StateCandidate && r.role != role {
+		r.counts.Elections++
+		r.campaignAt = r.now + r.between(r.config.Timeout/2)
+	}
+	if leader != r.leader && leader != raft.None {
+		r.counts.LeaderChanges++
+		r.config.Logger.Info("leader elected", "leader", leader, "term", r.state.Term)
+	} else if leader != r.leader && r.err == nil && r.transfer == nil {
+		r.config.Logger.Info("no leader", "term", r.state.Term)
+	}
+	r.role, r.leader = role, leader
+}

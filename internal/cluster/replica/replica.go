@@ -1,0 +1,360 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/store"
+)
+
+// Errors that stop a Replica.
+var (
+	ErrRemoved = errors.New("this node was removed from the cluster")
+	ErrLostLog = errors.New("this node has lost log entries that it had acknowledged, so its directory is damaged or an old copy; " +
+		"empty the directory and start the node with --join")
+)
+
+const (
+	ticksPerTimeout = 10
+	stallTimeouts   = 5 // how long a leader waits for its own disk
+)
+
+// A Replica is one member of a Raft group, with its Table.
+type Replica struct {
+	config Config
+	random *rand.Rand
+	rounds Rounds
+	err    error
+	now    time.Duration // read at each Advance
+
+	raft      *raft.RawNode // nil during a restart, until the pending writes are durable
+	role      raft.StateType
+	leader    uint64
+	state     group.HardState
+	committed uint64 // the last entry that Raft has delivered; it is durable here
+	writes    uint64 // the number of the last one
+	pending   []pendingWrite
+	probed    bool // a heartbeat response has arrived since the last Advance
+
+	nextTick   time.Duration
+	heard      time.Duration // from the leader, or when a vote was granted
+	campaignAt time.Duration
+	retiring   bool
+
+	table      *store.Table // nil until a Load has finished
+	cursor     group.Cursor
+	job        Job  // in progress, if it has a Kind
+	rebuilding bool // from a Load until the Table has caught up
+	applyAt    time.Duration
+	installing uint64 // the write of a received snapshot, until it is durable
+
+	memberships []membershipAt // since the Table's cursor, oldest first
+	peers       map[uint64]*peer
+	lead        *leadership // while the Table holds the state of one
+	transfer    *transfer
+	requests    []*request
+	snapshots   snapshots
+	counts      Counts
+}
+
+// A pendingWrite holds the messages that wait for a write to be durable.
+type pendingWrite struct {
+	number    uint64
+	since     time.Duration
+	responses []*pb.Message
+}
+
+// New returns a Replica in the state that its Storage has. The first Advance starts a Load.
+func New(c Config) (*Replica, error) {
+	hard, _, err := c.Storage.InitialState()
+	if err != nil {
+		return nil, err
+	}
+	newest := c.Storage.Newest()
+	r := &Replica{
+		config: c, random: rand.New(rand.NewPCG(c.Seed, c.ID)), now: c.Now(),
+		state:     group.HardState{Term: hard.GetTerm(), Vote: hard.GetVote(), Commit: hard.GetCommit()},
+		committed: newest.Cursor.Index, rebuilding: true,
+		memberships: []membershipAt{{newest.Cursor.Index, newest.Membership}},
+		peers:       map[uint64]*peer{},
+	}
+	r.rounds.wake, r.rounds.eager = c.Wake, c.Without == 3
+	r.startRaft()
+	return r, r.err
+}
+
+// raftStorage gives a restarted Raft the state that the Replica has reached.
+type raftStorage struct {
+	raft.Storage
+	replica *Replica
+}
+
+func (s raftStorage) InitialState() (*pb.HardState, *pb.ConfState, error) {
+	state := s.replica.state
+	return &pb.HardState{Term: &state.Term, Vote: &state.Vote, Commit: &state.Commit}, s.replica.members().ConfState(), nil
+}
+
+func (r *Replica) startRaft() {
+	r.raft, r.err = raft.NewRawNode(&raft.Config{
+		ID: r.config.ID, Storage: raftStorage{r.config.Storage, r}, Applied: r.committed,
+		ElectionTick: ticksPerTimeout, HeartbeatTick: 1,
+		AsyncStorageWrites: true, PreVote: true, CheckQuorum: true, StepDownOnRemoval: true,
+		DisableProposalForwarding: true, ReadOnlyOption: raft.ReadOnlySafe,
+		MaxSizePerMsg: group.RoundBytes, MaxInflightMsgs: 256, MaxInflightBytes: 4 << 20,
+		Logger: raftLogger{r.config.Logger},
+	})
+	r.postponeElection()
+}
+
+// restartRaft steps down by discarding Raft's state, as a crash would.
+func (r *Replica) restartRaft(reason string) {
+	r.config.Logger.Warn("giving up leadership", "reason", reason, "term", r.state.Term)
+	r.raft = nil
+	for i := range r.pending {
+		r.pending[i].responses = nil
+	}
+	r.setRole(raft.StateFollower, raft.None)
+}
+
+// Rounds returns the log that every Table of the Replica uses.
+func (r *Replica) Rounds() *Rounds { return &r.rounds }
+
+// Err returns why the Replica has stopped, or nil. A stopped Replica ignores all events.
+func (r *Replica) Err() error { return r.err }
+
+// Stop stops the Replica, for example because its disk has failed.
+func (r *Replica) Stop(err error) {
+	if r.err == nil {
+		r.err, r.raft = err, nil
+		r.setRole(raft.StateFollower, raft.None)
+		r.endTransfer(err)
+		r.cancelSnapshot(err)
+	}
+}
+
+// Receive takes a message from a peer.
+func (r *Replica) Receive(m *pb.Message) {
+	if r.raft == nil {
+		return
+	}
+	r.now = r.config.Now()
+	if m.GetTerm() >= r.state.Term {
+		switch m.GetType() {
+		case pb.MsgHeartbeat:
+			// A heartbeat commits only what this node has acknowledged. Raft would panic.
+			if last, _ := r.config.Storage.LastIndex(); m.GetCommit() > last {
+				r.Stop(fmt.Errorf("%w (the leader knows of entry %d, and the log ends at %d)", ErrLostLog, m.GetCommit(), last))
+				return
+			}
+			r.postponeElection()
+		case pb.MsgApp, pb.MsgSnap:
+			r.postponeElection()
+		case pb.MsgTimeoutNow:
+			if !r.mayCampaign() {
+				return
+			}
+		case pb.MsgHeartbeatResp:
+			r.probed = true
+		}
+	}
+	p := r.peer(m.GetFrom())
+	p.seen, p.seenAt = true, r.now
+	r.step(m)
+}
+
+// step ignores errors: they only say that the sender is not a member.
+func (r *Replica) step(m *pb.Message) { _ = r.raft.Step(m) }
+
+// Unreachable reports that messages to a peer were lost.
+func (r *Replica) Unreachable(id uint64) {
+	if r.raft != nil {
+		r.raft.ReportUnreachable(id)
+	}
+}
+
+// Synced reports that the Writes up to a number are durable.
+func (r *Replica) Synced(number uint64) {
+	for len(r.pending) > 0 && r.pending[0].number <= number {
+		responses := r.pending[0].responses
+		r.pending[0].responses = nil
+		r.pending = r.pending[1:]
+		r.respond(responses)
+	}
+	if r.installing <= number {
+		r.installing = 0
+	}
+}
+
+func (r *Replica) respond(responses []*pb.Message) {
+	for _, m := range responses {
+		switch {
+		case r.raft == nil:
+		case m.GetTo() == r.config.ID:
+			r.step(m)
+		default:
+			r.config.Host.Send(m)
+		}
+	}
+}
+
+// Advance does everything that the events since the last call, and the time, have made possible.
+// It returns the time of Config.Now at which it must be called again.
+func (r *Replica) Advance() (deadline time.Duration) {
+	r.now = r.config.Now()
+	if r.raft == nil && r.err == nil && len(r.pending) == 0 {
+		r.startRaft()
+	}
+	r.drain()
+	if r.now >= r.nextTick && r.err == nil {
+		r.nextTick = r.now + r.heartbeat()
+		r.tick()
+	}
+	for again := true; again && r.err == nil; again = r.drain() {
+		deadline = min(r.nextTick, r.advanceElection(), r.advanceRound())
+		r.advanceRequests()
+		r.advanceTransfer()
+		r.advanceTable()
+		r.advanceSnapshot()
+	}
+	r.probed = false
+	if r.err != nil {
+		return r.now + r.config.Timeout
+	}
+	return deadline
+}
+
+func (r *Replica) heartbeat() time.Duration { return r.config.Timeout / ticksPerTimeout }
+
+// tick runs once per heartbeat interval. Only a leader ticks Raft; see election.go.
+func (r *Replica) tick() {
+	r.rounds.full.Store(r.config.Storage.Full())
+	r.tickSnapshot()
+	if r.role != raft.StateLeader {
+		return
+	}
+	// Its heartbeats would keep the others from electing a leader that can write.
+	if len(r.pending) > 0 && r.now-r.pending[0].since > stallTimeouts*r.config.Timeout {
+		r.restartRaft("the disk does not complete writes")
+		return
+	}
+	r.raft.Tick()
+	r.drain()
+	if r.leading() {
+		r.tickRound()
+		r.tickMembers()
+		r.tickTransfer()
+	}
+}
+
+// drain carries out what Raft has ready, and reports whether there was anything.
+func (r *Replica) drain() (worked bool) {
+	for r.raft != nil && r.raft.HasReady() {
+		worked = true
+		ready := r.raft.Ready()
+		before := r.state
+		if h := ready.HardState; !raft.IsEmptyHardState(h) {
+			r.state = group.HardState{Term: h.GetTerm(), Vote: h.GetVote(), Commit: h.GetCommit()}
+		}
+		if r.lead != nil && r.lead.term != r.state.Term {
+			r.depose()
+		}
+		if s := ready.SoftState; s != nil {
+			r.setRole(s.RaftState, s.Lead)
+		}
+		for _, m := range ready.Messages {
+			switch {
+			case r.raft == nil:
+			case m.GetType() == pb.MsgStorageAppend:
+				r.save(m, before.Term != r.state.Term || before.Vote != r.state.Vote)
+			case m.GetType() == pb.MsgStorageApply:
+				r.deliver(m.GetEntries())
+				r.respond(m.GetResponses())
+			case m.GetType() == pb.MsgSnap:
+				r.sendSnapshot(m)
+			case !r.redundant(m, ready.CommittedEntries):
+				r.config.Host.Send(m)
+			}
+		}
+		for _, read := range ready.ReadStates {
+			r.confirmed(read.RequestCtx)
+		}
+	}
+	return worked
+}
+
+// redundant reports whether m only announces the commit of a round. The next entry or heartbeat
+// does that too, which halves the number of messages.
+func (r *Replica) redundant(m *pb.Message, committed []*pb.Entry) bool {
+	if m.GetType() != pb.MsgApp || len(m.GetEntries()) > 0 || r.probed || !r.leading() {
+		return false
+	}
+	if len(committed) == 0 {
+		return m.GetIndex() == r.lead.lastRound
+	}
+	return len(committed) == 1 && isRound(committed[0]) && m.GetIndex() == committed[0].GetIndex()
+}
+
+func isRound(e *pb.Entry) bool { return e.GetType() == pb.EntryNormal && len(e.GetData()) > 0 }
+
+// save stores what m asks for. Its responses wait for that write and all earlier ones.
+func (r *Replica) save(m *pb.Message, voted bool) {
+	w := group.Write{Entries: m.GetEntries(), State: r.state}
+	if snapshot := m.GetSnapshot(); !raft.IsEmptySnap(snapshot) {
+		checkpoint, err := group.ParseCheckpoint(snapshot.GetData())
+		if err != nil {
+			r.Stop(err)
+			return
+		}
+		w.Install = &checkpoint
+	}
+	if len(w.Entries) > 0 || w.Install != nil || voted {
+		r.writes++
+		w.Number = r.writes
+		r.pending = append(r.pending, pendingWrite{number: w.Number, since: r.now})
+		r.config.Storage.Save(w)
+	}
+	if w.Install != nil {
+		r.installed(w.Install)
+	}
+	for _, response := range m.GetResponses() {
+		if response.GetType() == pb.MsgVoteResp && !response.GetReject() && response.GetTo() != r.config.ID {
+			r.postponeElection()
+		}
+	}
+	if len(r.pending) == 0 {
+		r.respond(m.GetResponses())
+		return
+	}
+	last := &r.pending[len(r.pending)-1]
+	if last.responses == nil {
+		last.responses = m.GetResponses()
+	} else if len(last.responses) < maxResponses || len(w.Entries) > 0 {
+		last.responses = append(last.responses, m.GetResponses()...)
+	}
+}
+
+// maxResponses bounds the messages that wait for one write, while a disk is full or stalled.
+const maxResponses = 1024
+
+// deliver takes committed entries. Raft counts them as applied at once; the Table follows
+// at its own pace, in table.go.
+func (r *Replica) deliver(entries []*pb.Entry) {
+	for _, e := range entries {
+		if r.raft == nil {
+			return
+		}
+		r.committed = e.GetIndex()
+		if e.GetType() == pb.EntryConfChangeV2 {
+			r.applyMembership(e)
+		}
+		if r.lead != nil {
+			r.leaderCommitted(e)
+		}
+	}
+}

@@ -1,0 +1,194 @@
+package replica
+
+import (
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/store"
+)
+
+type snapshotPhase int
+
+const (
+	idle snapshotPhase = iota
+	capturing
+	committing // a leader waits for the commit of all that it has captured
+	publishing
+)
+
+const (
+	// retryTimeouts is the pause after a failed snapshot, unless a client asks for one.
+	retryTimeouts = 10
+
+	// deferTimeouts bounds how long a leader keeps its log for a follower that is catching up.
+	deferTimeouts = 300
+)
+
+// snapshots is the state of the snapshot in progress. There is one at a time, and requests that
+// arrive meanwhile share the next.
+type snapshots struct {
+	phase      snapshotPhase
+	checkpoint group.Checkpoint
+	round      uint64 // that must complete, while committing
+	cancelled  error
+	served     []func(error) // by the one in progress
+
+	wanted   bool
+	waiting  []func(error)
+	retryAt  time.Duration
+	deferred int // ticks
+}
+
+// Snapshot takes a snapshot of the present state, and calls done with the result.
+func (r *Replica) Snapshot(done func(error)) {
+	if r.err != nil {
+		done(r.err)
+		return
+	}
+	r.snapshots.waiting = append(r.snapshots.waiting, done)
+}
+
+func (r *Replica) tickSnapshot() {
+	s := &r.snapshots
+	if s.phase != idle || !r.config.Storage.Overdue() {
+		return
+	}
+	// Dropping the log would send that follower back to the start, perhaps forever.
+	if s.deferred < deferTimeouts*ticksPerTimeout && !r.rounds.full.Load() && r.followerCatchingUp() {
+		s.deferred++
+		return
+	}
+	s.wanted = true
+}
+
+func (r *Replica) followerCatchingUp() bool {
+	if !r.leading() {
+		return false
+	}
+	progress := r.progress()
+	for _, m := range r.members().Members {
+		p := progress[m.ID]
+		if m.ID != r.config.ID && r.alive(m.ID) && !r.peer(m.ID).Full && (p.State == tracker.StateSnapshot || p.Match < r.lead.marks[0]) {
+			return true
+		}
+	}
+	return false
+}
+
+func (r *Replica) advanceSnapshot() {
+	s := &r.snapshots
+	switch {
+	case r.err != nil:
+	case s.phase == committing && r.rounds.Stable() >= s.round:
+		s.phase = publishing
+		r.config.Host.Publish(s.checkpoint)
+	case s.phase != idle, len(s.waiting) == 0 && (!s.wanted || r.now < s.retryAt):
+	case r.rebuilding || r.installing != 0 || r.lead != nil && r.lead.deposed:
+	case r.cursor.Index >= r.config.Storage.Newest().Cursor.Index:
+		*s = snapshots{
+			phase: capturing, served: s.waiting,
+			checkpoint: group.Checkpoint{Cursor: r.cursor, Membership: r.membersAt(r.cursor.Index)},
+		}
+		r.config.Host.Capture()
+	}
+}
+
+// Captured reports the end of Host.Capture.
+func (r *Replica) Captured(image store.Image, err error) {
+	s := &r.snapshots
+	s.checkpoint.Image = image
+	switch {
+	case s.cancelled != nil:
+		if err == nil {
+			r.config.Host.Discard()
+		}
+		r.endSnapshot(s.cancelled)
+	case err != nil:
+		r.Published(err)
+	case r.lead != nil:
+		// The image has uncommitted records, and lacks items whose expiry is not logged yet.
+		s.phase, s.round = committing, r.rounds.force()
+	default:
+		s.phase = publishing
+		r.config.Host.Publish(s.checkpoint)
+	}
+}
+
+// Published reports the end of Host.Publish.
+func (r *Replica) Published(err error) {
+	if err != nil {
+		r.config.Logger.Warn("cannot take a snapshot; the write-ahead log is not truncated", "err", err)
+		r.snapshots.retryAt = r.config.Now() + retryTimeouts*r.config.Timeout
+	}
+	r.endSnapshot(err)
+}
+
+func (r *Replica) endSnapshot(err error) {
+	s := &r.snapshots
+	served := s.served
+	s.phase, s.served, s.cancelled = idle, nil, nil
+	for _, done := range served {
+		done(err)
+	}
+}
+
+// cancelSnapshot drops a snapshot that may hold uncommitted state, and fails all requests.
+func (r *Replica) cancelSnapshot(err error) {
+	s := &r.snapshots
+	s.served, s.waiting = append(s.served, s.waiting...), nil
+	for _, done := range s.served {
+		done(err)
+	}
+	s.served = nil
+	switch s.phase {
+	case capturing:
+		s.cancelled = err
+		r.config.Host.CancelCapture()
+	case committing:
+		s.phase = idle
+		r.config.Host.Discard()
+	}
+}
+
+// sendSnapshot sends the newest snapshot, unless Raft would reject it for not listing its receiver.
+func (r *Replica) sendSnapshot(m *pb.Message) {
+	newest := r.config.Storage.Newest()
+	if _, listed := newest.Membership.Find(m.GetTo()); listed {
+		r.config.Host.SendSnapshot(m)
+		return
+	}
+	r.snapshots.wanted = r.snapshots.wanted || r.snapshots.phase == idle
+	r.SnapshotSent(m.GetTo(), false)
+}
+
+// SnapshotSent reports the end of Host.SendSnapshot.
+func (r *Replica) SnapshotSent(to uint64, ok bool) {
+	status := raft.SnapshotFailure
+	if ok {
+		status = raft.SnapshotFinish
+	}
+	if r.raft != nil {
+		r.raft.ReportSnapshot(to, status)
+	}
+}
+
+// ReceiveSnapshot takes a MsgSnap whose snapshot the Storage has received. It reports whether a
+// Write has installed it; otherwise the caller discards it.
+func (r *Replica) ReceiveSnapshot(m *pb.Message) (installed bool) {
+	before := r.counts.SnapshotsInstalled
+	r.Receive(m)
+	r.drain()
+	return r.counts.SnapshotsInstalled != before
+}
+
+// installed follows the Write that installs a snapshot. The Table is loaded once that is durable.
+func (r *Replica) installed(c *group.Checkpoint) {
+	r.counts.SnapshotsInstalled++
+	r.installing, r.committed, r.rebuilding = r.writes, c.Cursor.Index, true
+	r.memberships = []membershipAt{{c.Cursor.Index, c.Membership}}
+	r.counts.Memberships++
+}

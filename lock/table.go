@@ -174,6 +174,7 @@ func (t *Table) change(e *Effect, position uint64, now int64) {
 // Restart gives every lease its full time again, and every answer, from now on: what
 // was replayed knows no time, and nothing may end early.
 func (t *Table) Restart(now int64) {
+	now = max(now, t.latest)
 	for _, x := range t.dues {
 		x.when().due = leaseEnd(x, now)
 	}

@@ -41,6 +41,7 @@ type Arena struct {
 	reserve int             // pages that are for moving items when the limit is reached
 	used    int             // pages handed out
 	held    int             // what else counts as if it were pages; see hold
+	excess  int             // pages above the limit that moving items may use; see exceed
 	warm    []pageID        // free and ready
 	partial partialFrames   // free, but in frames that cannot be returned yet
 
@@ -118,7 +119,7 @@ const (
 func (a *Arena) roomLocked(n int, c claim) bool {
 	switch c {
 	case moving:
-		return a.used+a.held+n <= a.limit
+		return a.used+a.held+n <= a.limit+a.excess
 	case promised:
 		return true
 	}
@@ -170,7 +171,7 @@ func (a *Arena) grow(n int) bool {
 		if !room {
 			want = a.reserve
 		}
-		want = min(want, a.limit-a.used-a.held)
+		want = min(want, a.limit+a.excess-a.used-a.held)
 		a.mu.Unlock()
 		if ready >= want {
 			return room && ready >= n
@@ -205,6 +206,15 @@ func (a *Arena) supply(n int) bool {
 		a.warm = append(a.warm, fresh...)
 		a.mu.Unlock()
 	}
+}
+
+// exceed is supply for a follower, which cannot refuse a record. It keeps the reserve available
+// above the new usage, because nothing could be compacted otherwise.
+func (a *Arena) exceed(n int) bool {
+	a.mu.Lock()
+	a.excess = max(0, a.used+a.held+n+a.reserve-a.limit)
+	a.mu.Unlock()
+	return a.supply(n)
 }
 
 // shortage returns how many pages have to be given back before n can be taken.

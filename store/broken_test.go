@@ -204,7 +204,7 @@ func unseen(t *Table, _ int64, sink Sink) Image {
 		for b := range bucketCount {
 			s := &t.stripes[i]
 			s.mu.Lock()
-			snap.saveBucket(t, s, b)
+			snap.saveBucket(t, s, b, &Record{Effects: make([]Effect, 1)})
 			s.mu.Unlock()
 		}
 	}

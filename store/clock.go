@@ -117,6 +117,15 @@ type TimeSaver interface {
 	SavedTime() int64
 }
 
+// expires reports whether v has expired, and notes it if so. Its stripe is locked.
+func (t *Table) expires(v *view, now int64) bool {
+	if !v.expired(now) {
+		return false
+	}
+	t.noteExpiry(v.Expiry)
+	return true
+}
+
 // noteExpiry records that an item has expired. Its stripe is locked.
 func (t *Table) noteExpiry(expiry int64) {
 	for {

@@ -85,7 +85,7 @@ func (t *Table) copyPage(c *Cursor) {
 			c.Page = slices.DeleteFunc(c.Page, func(it Copied) bool { return it.tag == last })
 			return
 		}
-		if v.position >= floor && !v.expired(now) {
+		if v.position >= floor && !t.expires(&v, now) {
 			value := t.arena.append(make([]byte, 0, v.value.len()), v.value)
 			c.Page = append(c.Page, Copied{v.Item, string(v.key), value, last})
 			copied += len(v.key) + len(value)

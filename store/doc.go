@@ -59,7 +59,7 @@
 //
 // # Locks
 //
-// In this order, each once: the snapshot lock; stripes in ascending order; that of
+// In this order, each once: the snapshot lock; that of Apply; stripes in ascending order; that of
 // locks, mailboxes and prepared transactions; the append lock; the arena's grow lock
 // and then its own. Nothing is called with a
 // stripe locked that could block. rank.go has the order as numbers; the build
@@ -86,5 +86,6 @@
 // operation means; table.go is the four steps, transaction.go those of many requests
 // at once, prepare.go and settle.go those of a transaction that waits in between; index.go, item.go, pages.go and
 // log.go are the memory; room.go, compact.go and evict.go make room in it;
-// pin.go lets values be sent from there; snapshot.go sees the state of one instant.
+// pin.go lets values be sent from there; snapshot.go sees the state of one instant;
+// follow.go has what replication adds.
 package store

@@ -62,7 +62,7 @@ func (s *stripe) judge(t *Table, which int, v *view, now int64, floor uint64) {
 	if !ok {
 		return
 	}
-	if v.position < floor || v.expired(now) {
+	if v.position < floor || t.expires(v, now) {
 		t.snapshot.Load().save(t, s, tag, v) // whether there is room or not
 		s.counters.countReclaimed(v, now)
 		s.bury(t.arena, slot, v)

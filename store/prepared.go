@@ -130,8 +130,7 @@ func newPrepared(position uint64, now int64, effects []Effect) *Prepared {
 	return p
 }
 
-// hold makes p one that is open. The stripes of its keys are locked, and locksMu; or nobody
-// else is there yet.
+// hold makes p one that is open. The stripes of its keys are locked, and locksMu.
 func (t *Table) hold(p *Prepared) {
 	for _, key := range p.Keys {
 		i, _ := t.place([]byte(key))
@@ -201,13 +200,13 @@ func endedSize(name string) int64 { return endedCost + int64(len(name)) }
 // pinner returns the transaction that depends on the grant or the message of r: no two of these
 // have the same number. All requests about locks wait meanwhile, so it does not look into the
 // effects: there can be a million.
-func (l *ledger) pinner(r *lock.Request) *Prepared {
+func (l *ledger) pinner(r *lock.Request) (oldest *Prepared) {
 	for _, p := range l.open {
-		if p.pins[r.Number] {
-			return p
+		if p.pins[r.Number] && (oldest == nil || p.Position < oldest.Position) {
+			oldest = p
 		}
 	}
-	return nil
+	return oldest
 }
 
 // holder returns the transaction that holds key, or nil. The stripe is locked.
@@ -218,12 +217,12 @@ func (s *stripe) holder(key []byte) *Prepared {
 	return s.holders[string(key)]
 }
 
-// Prepared returns the transactions that are prepared, in no order, and the position that
+// Prepared returns the transactions that are prepared, oldest first, and the position that
 // this rests on.
 func (t *Table) Prepared() (all []Holding, position uint64) {
 	t.locksMu.Lock()
 	defer t.locksMu.Unlock()
-	for _, p := range t.ledger.open {
+	for _, p := range t.ledger.oldestFirst() {
 		all = append(all, p.Holding)
 	}
 	return all, t.ledger.newest

@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 )
 
@@ -14,10 +15,12 @@ type note struct {
 // state returns the notes that lead to the present state, for a snapshot. What they point to
 // never changes.
 func (l *ledger) state() (open []*Prepared, ended []ended) {
-	for _, p := range l.open {
-		open = append(open, p)
-	}
-	return open, slices.Clone(l.order)
+	return l.oldestFirst(), slices.Clone(l.order)
+}
+
+// oldestFirst returns the open transactions in the order of their positions.
+func (l *ledger) oldestFirst() []*Prepared {
+	return slices.SortedFunc(maps.Values(l.open), func(a, b *Prepared) int { return cmp.Compare(a.Position, b.Position) })
 }
 
 // prepared gives the transactions that are prepared, and what is remembered of others.
@@ -51,7 +54,7 @@ func (t *Table) restoreNote(position uint64, record []byte) error {
 func (t *Table) resumeNotes() error {
 	slices.SortFunc(t.notes, func(a, b note) int { return cmp.Compare(a.position, b.position) })
 	for i := range t.notes {
-		if err := t.replayNote(t.notes[i].position, &t.notes[i].record); err != nil {
+		if err := t.replayNote(t.notes[i].position, &t.notes[i].record, withinLimit); err != nil {
 			return err
 		}
 	}
@@ -59,25 +62,26 @@ func (t *Table) resumeNotes() error {
 	return nil
 }
 
-// replayNote makes true again what a record says of a prepared transaction. Nobody else is
-// there yet, so that no lock is needed.
-func (t *Table) replayNote(position uint64, r *Record) error {
+// replayNote makes true again what a record says of a prepared transaction.
+func (t *Table) replayNote(position uint64, r *Record, b bound) error {
 	if t.locks == nil {
 		return ErrRecord
 	}
 	first := &r.Effects[0]
 	if first.Kind == Promise {
-		t.hold(newPrepared(position, r.Now, r.Effects))
-		if !t.arena.holds(0) && !t.makeRoom(0, t.clock.Load()) {
-			return ErrMemory
-		}
-		return nil
+		p := newPrepared(position, r.Now, r.Effects)
+		t.withKeysLocked(p, func() { t.hold(p) })
+		return t.fitHeld(b)
 	}
 	end := ending{first.Kind == Committed, position}
+	t.locksMu.Lock()
 	p := t.ledger.open[string(first.Key)]
 	if p == nil {
 		t.ledger.remember(string(first.Key), end)
 		t.chargeLocks()
+	}
+	t.locksMu.Unlock()
+	if p == nil {
 		return nil
 	}
 	if end.committed {
@@ -86,19 +90,36 @@ func (t *Table) replayNote(position uint64, r *Record) error {
 				continue
 			}
 			e.settle(p, t.floor.Load())
-			if err := t.replay(position, &e); err != nil {
+			if err := t.replay(position, &e, b); err != nil {
 				return err
 			}
 		}
 	}
-	t.release(p, end, 0)
+	var waiting []func()
+	t.withKeysLocked(p, func() {
+		if p.pledge != (Reservation{}) { // from a term in which this Table led
+			t.withdraw(p.pledge)
+		}
+		waiting = t.release(p, end, 0)
+	})
+	callAll(waiting)
 	return nil
+}
+
+// withKeysLocked calls f with locksMu and the stripes of p's keys locked.
+func (t *Table) withKeysLocked(p *Prepared, f func()) {
+	w := works.Get().(*work)
+	defer w.free()
+	w.placeKeys(t, p)
+	w.lock(t)
+	defer w.unlock(t)
+	f()
 }
 
 // pledgeAgain takes the room for the records that will end the transactions, as prepare did. If
 // the log has none they take it when they end.
 func (t *Table) pledgeAgain() {
-	for _, p := range t.ledger.open {
+	for _, p := range t.ledger.oldestFirst() {
 		if p.pledge == (Reservation{}) { // it has one if this is not the first Restart
 			p.pledge, _ = t.pledge(p.Name, &Result{})
 		}

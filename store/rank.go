@@ -7,7 +7,8 @@ import "weensydb/lockcheck"
 // and behind them the log's, which has no rank.
 const (
 	rankSnapshot = lockcheck.Outermost + 1
-	rankStripe   = rankSnapshot + 1 // and the stripe's index
+	rankApply    = rankSnapshot + 1
+	rankStripe   = rankApply + 1 // and the stripe's index
 	rankLocks    = rankStripe + stripeCount
 	rankAppend   = rankLocks + 1
 	rankGrow     = rankAppend + 1

@@ -16,6 +16,22 @@ var ErrMemory = errors.New("store: the data does not fit in the memory limit")
 // replayed in the order of their positions, before anything else happens. The
 // errors are ErrRecord and ErrMemory.
 func (t *Table) Replay(position uint64, record []byte) error {
+	err := t.replayRecord(position, record, withinLimit)
+	if err == nil {
+		t.last = position
+	}
+	return err
+}
+
+// A bound says how much memory replayed records may take.
+type bound bool
+
+const (
+	withinLimit bound = false
+	beyondLimit bound = true // as much as the system provides
+)
+
+func (t *Table) replayRecord(position uint64, record []byte, b bound) error {
 	r := newReader(record)
 	now := int64(r.Uvarint())
 	n := 0
@@ -29,7 +45,7 @@ func (t *Table) Replay(position uint64, record []byte) error {
 			if err != nil {
 				return err
 			}
-			if err := t.replayNote(position, &rec); err != nil {
+			if err := t.replayNote(position, &rec, b); err != nil {
 				return err
 			}
 			r.Rest = nil
@@ -41,7 +57,7 @@ func (t *Table) Replay(position uint64, record []byte) error {
 			t.unlockAll()
 			continue
 		}
-		if err := t.replay(position, &e); err != nil {
+		if err := t.replay(position, &e, b); err != nil {
 			return err
 		}
 	}
@@ -49,62 +65,81 @@ func (t *Table) Replay(position uint64, record []byte) error {
 		return ErrRecord
 	}
 	t.advance(now)
-	t.last = position
 	return nil
 }
 
-func (t *Table) replay(position uint64, e *Effect) error {
+func (t *Table) replay(position uint64, e *Effect, b bound) error {
 	if e.Lock != nil {
-		return t.replayLock(position, e.Lock)
+		return t.replayLock(position, e.Lock, b)
 	}
 	if e.Kind == FlushAt || e.Kind == FlushIt {
+		t.appendMu.Lock()
+		defer t.appendMu.Unlock()
 		t.applyFlush(e, position)
 		return nil
 	}
 	i, tag := t.place(e.Key)
-	for {
-		short := t.replayOne(&t.stripes[i], tag, position, e)
-		if short == 0 {
+	for how, awaited := adding, false; ; {
+		short, busy := t.replayOne(&t.stripes[i], tag, position, e, how, awaited)
+		switch {
+		case busy != nil:
+			busy.sink.Await()
+			awaited = true
+		case short == 0:
 			return nil
-		}
-		if !t.makeRoom(short, t.clock.Load()) {
+		case how == adding && t.makeRoom(short, t.clock.Load()):
+		case b == beyondLimit && t.arena.exceed(short):
+			how = promised
+		default:
 			return ErrMemory
 		}
 	}
 }
 
 // replayOne is admit and apply. The item that is there may be dead: the record
-// knows better.
-func (t *Table) replayOne(s *stripe, tag uint32, position uint64, e *Effect) (short int) {
+// knows better. It changes nothing if pages are short, or if a snapshot is busy
+// and has not been awaited yet.
+func (t *Table) replayOne(s *stripe, tag uint32, position uint64, e *Effect, how claim, awaited bool) (short int, busy *snapshot) {
 	s.mu.Lock()
 	defer s.unlock(t)
-	var v view
-	cur := &v
+	cur := &s.scanned
 	slot, ok := s.find(t.arena, e.Key, tag, cur)
 	if !ok {
 		cur = nil
 	}
 	if e.Kind == Remove && cur == nil {
-		return 0 // it had died by itself
+		return 0, nil // it had died by itself
 	}
-	if short := t.admit(s, tag, cur, e, adding); short > 0 {
-		return short
+	snap := t.snapshot.Load()
+	if !awaited && !snap.ready(s, tag, cur) {
+		return 0, snap
 	}
+	if short := t.admit(s, tag, cur, e, how); short > 0 {
+		return short, nil
+	}
+	snap.save(t, s, tag, cur)
 	t.apply(s, slot, tag, cur, e, position)
-	return 0
+	return 0, nil
 }
 
 // replayLock makes an effect on locks or mailboxes true again.
-func (t *Table) replayLock(position uint64, e *lock.Effect) error {
+func (t *Table) replayLock(position uint64, e *lock.Effect, b bound) error {
 	if t.locks == nil {
 		return ErrRecord
 	}
+	t.locksMu.Lock()
 	t.locks.Replay(e, position)
 	t.chargeLocks()
-	if !t.arena.holds(0) && !t.makeRoom(0, t.clock.Load()) {
-		return ErrMemory
+	t.locksMu.Unlock()
+	return t.fitHeld(b)
+}
+
+// fitHeld makes room for what chargeLocks has counted. The caller holds no lock.
+func (t *Table) fitHeld(b bound) error {
+	if t.arena.holds(0) || t.makeRoom(0, t.clock.Load()) || b == beyondLimit && t.arena.exceed(0) {
+		return nil
 	}
-	return nil
+	return ErrMemory
 }
 
 // Restore puts back an item of a snapshot, as Sink.Item was given it. It may be
@@ -128,7 +163,7 @@ func (t *Table) Restore(position uint64, record []byte) error {
 	case e.Kind != Put:
 		return ErrRecord
 	}
-	return t.replay(position, &e)
+	return t.replay(position, &e, withinLimit)
 }
 
 // Resume takes over what a snapshot holds beside the items, after they have been
@@ -140,7 +175,7 @@ func (t *Table) Resume(i Image) error {
 	t.advance(i.Clock)
 	slices.SortFunc(t.restored, lock.Change.Compare) // their order was lost
 	for j := range t.restored {
-		if err := t.replayLock(t.restored[j].Position, &t.restored[j].Effect); err != nil {
+		if err := t.replayLock(t.restored[j].Position, &t.restored[j].Effect, withinLimit); err != nil {
 			return err
 		}
 	}

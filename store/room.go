@@ -114,7 +114,13 @@ func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
 	now = t.advance(now)
 	t.flushWhenDue(now)
 	for n <<= chunkBits; n > 0 && seen < items; n-- {
-		s, d := t.sweepChunk(int(t.swept.Add(1)%(Buckets<<chunkBits)), now)
+		i := int(t.swept.Add(1) % (Buckets << chunkBits))
+		if i%perStripe == 0 && n >= perStripe && t.stripes[i/perStripe].unused() {
+			t.swept.Add(perStripe - 1)
+			n -= perStripe - 1
+			continue
+		}
+		s, d := t.sweepChunk(i, now)
 		seen, dead = seen+s, dead+d
 	}
 	if t.evicting && t.arena.shortage(0) > 0 { // the limit was lowered
@@ -128,12 +134,21 @@ func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
 // half a millisecond.
 const chunkBits = 4
 
+// perStripe is the number of chunks in a stripe.
+const perStripe = bucketCount << chunkBits
+
+// unused reports whether the stripe holds no memory, so that a sweep can skip it.
+func (s *stripe) unused() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.pages() == 0
+}
+
 // sweepPages bounds how many pages a sweep empties with a lock held.
 const sweepPages = 8
 
 // sweepChunk buries the dead items of a chunk, counted from 0, of all buckets.
 func (t *Table) sweepChunk(i int, now int64) (seen, dead int) {
-	const perStripe = bucketCount << chunkBits
 	const tags = 1 << tagBits / perStripe
 	s := &t.stripes[i/perStripe]
 	s.mu.Lock()
@@ -148,10 +163,7 @@ func (t *Table) sweepChunk(i int, now int64) (seen, dead int) {
 	low := uint32(i%perStripe) * tags
 	s.between(t.arena, low, low+tags, func(slot int, v *view) {
 		seen++
-		if v.expired(now) {
-			t.noteExpiry(v.Expiry)
-		}
-		if v.position < floor && t.saveBefore(s, low, v) || v.expired(now) {
+		if v.position < floor && t.saveBefore(s, low, v) || t.expires(v, now) {
 			s.counters.countReclaimed(v, now)
 			s.bury(t.arena, slot, v)
 			dead++
@@ -222,7 +234,7 @@ func (t *Table) scan(bucket int, now int64, visit func(*view)) (position uint64)
 	var at Result
 	floor := t.instant(&at)
 	s.bucket(t.arena, bucket%bucketCount, func(_ int, v *view) {
-		if v.position >= floor && !v.expired(at.Now) {
+		if v.position >= floor && !t.expires(v, at.Now) {
 			visit(v)
 		}
 	})

@@ -29,7 +29,8 @@ type Sink struct {
 	// with a lock held.
 	Room func() bool
 
-	// Await returns when there is room for a bucket. Called without a lock.
+	// Await returns when there is room for a bucket. Called without a lock. Apply calls it too,
+	// concurrently, and possibly just after Snapshot has returned.
 	Await func()
 }
 
@@ -57,6 +58,7 @@ func (t *Table) Snapshot(now int64, sink Sink) Image {
 	// all of them or learns of the snapshot when it is appended. Locks, mailboxes and prepared
 	// transactions are copied at once, since they are few.
 	var locks []lock.Change
+	t.applyMu.Lock()
 	t.locksMu.Lock()
 	t.appendMu.Lock()
 	snap.image = Image{t.last, t.floor.Load(), t.flushDue.Load(), t.clock.Load()}
@@ -67,15 +69,17 @@ func (t *Table) Snapshot(now int64, sink Sink) Image {
 	}
 	open, ended := t.ledger.state()
 	t.locksMu.Unlock()
+	t.applyMu.Unlock()
 
 	sink.locks(locks)
 	sink.prepared(open, ended)
+	r := &Record{Effects: make([]Effect, 1)}
 	for i := range t.stripes {
 		s := &t.stripes[i]
 		for b := range bucketCount {
 			sink.Await()
 			s.mu.Lock()
-			snap.saveBucket(t, s, b)
+			snap.saveBucket(t, s, b, r)
 			s.mu.Unlock()
 		}
 	}
@@ -126,9 +130,8 @@ func (t *Table) saveBefore(s *stripe, tag uint32, v *view) bool {
 	return true
 }
 
-// saveBucket saves what is left of a bucket. The stripe is locked.
-func (n *snapshot) saveBucket(t *Table, s *stripe, bucket int) {
-	r := &Record{Effects: make([]Effect, 1)}
+// saveBucket saves what is left of a bucket, using r. The stripe is locked.
+func (n *snapshot) saveBucket(t *Table, s *stripe, bucket int, r *Record) {
 	s.bucket(t.arena, bucket, func(_ int, v *view) {
 		if v.position <= n.image.Position && v.position >= n.image.Floor {
 			n.add(t, r, v)

@@ -14,7 +14,7 @@ type stripe struct {
 	counters Counters
 	evicted  eviction
 	ghosts   ghosts              // see evict.go
-	scanned  view                // for between alone, which would otherwise make garbage all the time
+	scanned  view                // for between and replayOne, which would otherwise make garbage all the time
 	saved    [bucketCount]uint32 // the snapshot for which each bucket was saved last
 	_        [64]byte            // keeps the lock of one stripe out of the next one's cache line
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"hash/maphash"
 	"math"
 	"sync/atomic"
@@ -23,6 +24,10 @@ type Options struct {
 
 	// Mailboxes bounds each mailbox. There are none, and no locks, if it is nil.
 	Mailboxes *lock.Options
+
+	// Hash, if set, replaces the randomly seeded hash of keys, which makes the order of scans and
+	// the use of memory repeatable. It is for tests: clients could make its keys collide.
+	Hash func(key []byte) uint64
 }
 
 // Table is the synchronised state of the database. All methods may be called
@@ -33,6 +38,7 @@ type Table struct {
 	maxItemSize int
 	evicting    bool
 	seed        maphash.Seed
+	hash        func(key []byte) uint64 // nil: maphash with seed
 
 	clock     atomic.Int64  // the latest time that anything happened; see clock.go
 	floor     atomic.Uint64 // written under appendMu; see doc.go
@@ -50,6 +56,8 @@ type Table struct {
 	snapshotMu lockcheck.Mutex // guards epoch; held while a snapshot is taken, before all other locks
 	epoch      uint32
 
+	applyMu lockcheck.Mutex // held by Apply, so that a snapshot begins between two records
+
 	locksMu  lockcheck.Mutex // guards locks, which is nil if there are none, ledger, restored and notes; taken after the stripes
 	locks    *lock.Table
 	ledger   ledger        // of prepared transactions
@@ -58,7 +66,7 @@ type Table struct {
 	locksDue atomic.Int64  // when Proceed has to be called, by the clock of locks
 
 	wall       atomic.Pointer[func() int64] // set by ResetClock
-	lastExpiry atomic.Int64                 // the latest expiry time that has removed an item
+	lastExpiry atomic.Int64                 // the latest expiry time that has taken effect
 
 	appendMu   lockcheck.Mutex // guards the rest, and the order of positions
 	last       uint64          // the newest position
@@ -68,8 +76,9 @@ type Table struct {
 
 // New returns an empty Table.
 func New(o Options) *Table {
-	t := &Table{log: o.Log, arena: o.Arena, maxItemSize: o.MaxItemSize, evicting: o.Evict, seed: maphash.MakeSeed()}
+	t := &Table{log: o.Log, arena: o.Arena, maxItemSize: o.MaxItemSize, evicting: o.Evict, seed: maphash.MakeSeed(), hash: o.Hash}
 	t.snapshotMu.SetRank(rankSnapshot)
+	t.applyMu.SetRank(rankApply)
 	t.locksMu.SetRank(rankLocks)
 	t.appendMu.SetRank(rankAppend)
 	t.locksDue.Store(math.MaxInt64)
@@ -121,7 +130,12 @@ func (t *Table) instant(res *Result) (floor uint64) {
 // place returns the stripe of a key and its tag in the index. They are different
 // bits of one hash.
 func (t *Table) place(key []byte) (stripe int, tag uint32) {
-	h := maphash.Bytes(t.seed, key)
+	var h uint64
+	if t.hash == nil {
+		h = maphash.Bytes(t.seed, key)
+	} else {
+		h = t.hash(bytes.Clone(key)) // a copy, so that keys do not escape to the heap
+	}
 	return int(h % stripeCount), uint32(h >> (64 - tagBits))
 }
 

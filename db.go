@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log/slog"
-	"runtime"
 	"sync"
 
 	"weensydb/internal/engine"
-	"weensydb/internal/rlimit"
+	"weensydb/internal/setup"
 	"weensydb/internal/version"
 	"weensydb/server"
 	"weensydb/stable"
@@ -36,7 +34,7 @@ type DB struct {
 	config    Config
 	engine    *engine.Local
 	server    *server.Server
-	listeners []*listener
+	listeners setup.Listeners
 	serving   sync.WaitGroup
 	drained   chan struct{} // closed when the server has shut down
 	closeOnce sync.Once
@@ -50,38 +48,17 @@ func Open(c Config) (*DB, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
-	c, itemMemory := c.withTotalMemory()
 	minSegment := c.SegmentSize
 	setDefault(&minSegment, firstSegmentSize)
-	c = c.withDefaults()
-	c.Logger = engine.CheckedLogger(c.Logger)
-	c.lowerMaxConns()
-	local, err := c.openEngine(minSegment, itemMemory)
+	c, settings := c.resolve(1)
+	local, err := c.openEngine(settings.Engine, minSegment)
 	if err != nil {
 		return nil, err
 	}
 	db := &DB{config: c, engine: local, drained: make(chan struct{})}
-	db.server = server.New(server.Config{
-		Executor:        local.Engine,
-		Buffers:         local.Buffers(),
-		Logger:          c.Logger,
-		Version:         protocolVersion,
-		Cache:           c.Cache,
-		Threads:         runtime.GOMAXPROCS(0),
-		MaxItemSize:     int(c.MaxItemSize),
-		MaxConns:        c.MaxConns,
-		MaxConnsPerAddr: c.MaxConnsPerAddr,
-		IdleTimeout:     c.IdleTimeout,
-		RequestTimeout:  c.RequestTimeout,
-		WriteTimeout:    c.WriteTimeout,
-		Allow:           c.Allow,
-		Guard:           c.Security.guard(),
-		NoEviction:      c.NoEviction,
-		DisableFlush:    c.DisableFlush,
-		DisableDump:     c.DisableDump,
-		SlowThreshold:   c.SlowThreshold,
-	})
-	if err := db.listen(); err != nil {
+	settings.Server.Executor, settings.Server.Buffers = local.Engine, local.Buffers()
+	db.server = server.New(settings.Server)
+	if db.listeners, err = settings.Listen(); err != nil {
 		return nil, errors.Join(err, local.Close())
 	}
 	db.start()
@@ -89,11 +66,7 @@ func Open(c Config) (*DB, error) {
 }
 
 // openEngine recovers the data, or creates an empty cache.
-func (c *Config) openEngine(minSegment, itemMemory int64) (*engine.Local, error) {
-	settings := engine.Config{
-		Memory: c.Memory, ItemMemory: itemMemory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,
-		Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger,
-	}
+func (c *Config) openEngine(settings engine.Config, minSegment int64) (*engine.Local, error) {
 	if c.Cache {
 		return engine.NewCache(settings), nil
 	}
@@ -110,7 +83,7 @@ func (db *DB) start() {
 		db.serving.Add(1)
 		go func() {
 			defer db.serving.Done()
-			if err := db.server.Serve(l.Listener, l.dialect); !errors.Is(err, server.ErrClosed) {
+			if err := db.server.Serve(l.Listener, l.Dialect); !errors.Is(err, server.ErrClosed) {
 				db.config.Logger.Error("listener failed", "address", l.Addr().String(), "error", err)
 			}
 		}()
@@ -170,20 +143,3 @@ func (db *DB) Backup(ctx context.Context, w io.Writer) error { return db.engine.
 // MaxConns returns the bound on connections that is in force: Config.MaxConns,
 // or less if the process may not open so many descriptors.
 func (db *DB) MaxConns() int { return db.config.MaxConns }
-
-// reservedDescriptors are kept for listeners, files and what the runtime needs.
-const reservedDescriptors = 64
-
-// lowerMaxConns makes sure that no connection takes the descriptor that another, or a
-// segment of the log, needs: without one the log would fail.
-func (c *Config) lowerMaxConns() {
-	limit := rlimit.Descriptors()
-	most := limit - reservedDescriptors - server.SpareDescriptors(runtime.GOMAXPROCS(0))
-	if limit <= 0 || c.MaxConns <= most {
-		return
-	}
-	lowered := max(1, most)
-	c.Logger.Warn("max conns lowered to fit the file descriptor limit",
-		slog.Int("max_conns", lowered), slog.Int("descriptors", limit))
-	c.MaxConns = lowered
-}

@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 
+	"weensydb/internal/setup"
 	"weensydb/listen"
 	"weensydb/lockcheck"
 	"weensydb/wire"
@@ -31,31 +32,30 @@ func (db *DB) serve(l net.Listener, d wire.Dialect) error {
 	if db.engine.Calls.Closed() {
 		err = ErrClosed
 	}
-	return fmt.Errorf("serve %s on %s: %w", d, formatAddr(l.Addr()), err)
+	return fmt.Errorf("serve %s on %s: %w", d, setup.FormatAddr(l.Addr()), err)
 }
 
 // listen opens all listeners, or none.
-func (db *DB) listen() error {
+func (c Config) listen() (listeners setup.Listeners, err error) {
 	lockcheck.NoneHeld("listen")
 	var errs []error
 	open := func(addrs []string, d wire.Dialect) {
 		for _, addr := range addrs {
-			l, err := listenOn(addr, db.config.SocketMode)
+			l, err := listenOn(addr, c.SocketMode)
 			if err != nil {
 				errs = append(errs, &ListenError{Listener: d.String(), Address: addr, Err: err})
 				continue
 			}
-			db.listeners = append(db.listeners, &listener{l, d})
+			listeners = append(listeners, setup.Listener{Listener: l, Dialect: d})
 		}
 	}
-	open(db.config.Weensy, wire.Weensy)
-	open(db.config.Memcache, wire.Memcache)
+	open(c.Weensy, wire.Weensy)
+	open(c.Memcache, wire.Memcache)
 	if len(errs) > 0 {
-		for _, l := range db.listeners {
-			l.Close()
-		}
+		listeners.Close()
+		return nil, errors.Join(errs...)
 	}
-	return errors.Join(errs...)
+	return listeners, nil
 }
 
 func listenOn(addr string, mode fs.FileMode) (net.Listener, error) {
@@ -66,36 +66,13 @@ func listenOn(addr string, mode fs.FileMode) (net.Listener, error) {
 	return listen.UnixMode(path, mode)
 }
 
-// formatAddr writes an address in the form of Config.
-func formatAddr(a net.Addr) string {
-	if a.Network() == "unix" {
-		return "unix:" + a.String()
-	}
-	return a.String()
-}
-
-// listener is an address that is listened on.
-type listener struct {
-	net.Listener
-	dialect wire.Dialect
-}
-
 // WeensyAddr returns the first address of the WeensyDB dialect as it was bound,
 // in the form of Config.Weensy, or "" if there is none.
-func (db *DB) WeensyAddr() string { return db.firstAddr(wire.Weensy) }
+func (db *DB) WeensyAddr() string { return db.listeners.First(wire.Weensy) }
 
 // MemcacheAddr returns the first address of memcached's protocols as it was
 // bound, in the form of Config.Memcache, or "" if there is none.
-func (db *DB) MemcacheAddr() string { return db.firstAddr(wire.Memcache) }
-
-func (db *DB) firstAddr(d wire.Dialect) string {
-	for _, l := range db.listeners {
-		if l.dialect == d {
-			return formatAddr(l.Addr())
-		}
-	}
-	return ""
-}
+func (db *DB) MemcacheAddr() string { return db.listeners.First(wire.Memcache) }
 
 // A ListenError says which address could not be listened on. It unwraps to the
 // system's error, such as syscall.EADDRINUSE.

@@ -14,7 +14,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The server is still recovering or shutting down.
+          summary: The server is not ready for requests.
 
       - alert: WeensyDBStorageFailed
         expr: weensydb_wal_failed == 1
@@ -103,3 +103,30 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A reload failed. The previous certificates and users are still in use.
+
+      - alert: WeensyDBNoLeader
+        expr: weensydb_cluster_has_leader == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The node has no leader and serves no requests.
+
+      - alert: WeensyDBFrequentLeaderChanges
+        expr: increase(weensydb_cluster_leader_changes_total[15m]) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: The leader has changed more than 5 times in 15 minutes.
+
+      - alert: WeensyDBNodeLagging
+        expr: weensydb_cluster_lag_entries > 1000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The node is more than 1,000 entries behind the leader.
+
+      - alert: WeensyDBClockSkew
+        expr: abs(weensydb_cluster_clock_skew_seconds) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The clocks of the nodes differ by more than 1 second.

@@ -24,7 +24,7 @@ tests:
         exp_alerts:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
-              summary: The server is still recovering or shutting down.
+              summary: The server is not ready for requests.
 
   - interval: 1m
     input_series:
@@ -194,3 +194,51 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: A reload failed. The previous certificates and users are still in use.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_cluster_has_leader{instance="bad"}', values: 1x10 0x20}
+      - {series: 'weensydb_cluster_has_leader{instance="good"}', values: 1x19 0 1x10}
+    alert_rule_test:
+      - alertname: WeensyDBNoLeader
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: critical}
+            exp_annotations:
+              summary: The node has no leader and serves no requests.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_cluster_leader_changes_total{instance="bad"}', values: 0+1x30}
+      - {series: 'weensydb_cluster_leader_changes_total{instance="good"}', values: 1x10 2 3 4x18}
+    alert_rule_test:
+      - alertname: WeensyDBFrequentLeaderChanges
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: The leader has changed more than 5 times in 15 minutes.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_cluster_lag_entries{instance="bad"}', values: 5000x30}
+      - {series: 'weensydb_cluster_lag_entries{instance="good"}', values: 3x15 5000x15}
+    alert_rule_test:
+      - alertname: WeensyDBNodeLagging
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: The node is more than 1,000 entries behind the leader.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_cluster_clock_skew_seconds{instance="bad"}', values: -2x30}
+      - {series: 'weensydb_cluster_clock_skew_seconds{instance="good"}', values: 0.2x30}
+    alert_rule_test:
+      - alertname: WeensyDBClockSkew
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: The clocks of the nodes differ by more than 1 second.

@@ -107,7 +107,7 @@ func fullSite(t *testing.T) (s *site, keyFile string, expiry time.Time) {
 	own := ca.IssueUntil("server", expiry)
 	s = serve(t, Options{Guard: guard(t, auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile})})
 	s.tls = ca.Client()
-	s.SetDB(open(t, weensydb.Config{Dir: t.TempDir()}))
+	s.SetNode(fakeNode{db: open(t, weensydb.Config{Dir: t.TempDir()})})
 	return s, own.KeyFile, expiry
 }
 
@@ -179,7 +179,7 @@ func TestMetricsAndAlertsAreDocumented(t *testing.T) {
 	exported := find(`# TYPE `+metric, body)
 	within(exported, find(metric, page), "is not documented")
 	within(find(metric, page), exported, "is documented, but not exported")
-	within(find(`(?:reason|kind|operation)="(\w+)"`, body), find("`(\\w+)`", page), "is a label value that is not documented")
+	within(find(`(?:reason|kind|operation|role)="(\w+)"`, body), find("`(\\w+)`", page), "is a label value that is not documented")
 	within(find(metric, rules), find(`(?m)^`+metric, body), "is in a rule, but not exported")
 	within(find(`reason=~?"(\w+)`, rules), find(`reason="(\w+)"`, body), "is a reason in a rule, but not exported")
 	within(find(alert, rules), find(alert, page), "is not documented")

@@ -15,6 +15,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/auth"
+	"weensydb/internal/cluster"
 	"weensydb/internal/counters"
 	"weensydb/internal/metrics"
 )
@@ -25,6 +26,8 @@ type Options struct {
 	Pprof  bool           // serve /debug/pprof/
 	Allow  []netip.Prefix // networks that may connect; empty: all
 	Logger *slog.Logger   // nil: slog.Default
+
+	KeyReloadFailed func() bool // of the cluster key; may be nil
 }
 
 const (
@@ -42,7 +45,7 @@ type Server struct {
 	gate    *gate
 	stopped chan struct{}
 
-	db       atomic.Pointer[weensydb.DB]
+	db       atomic.Pointer[source]
 	draining atomic.Bool
 
 	logins, loginFailures, denied, handshakeErrors atomic.Uint64
@@ -71,7 +74,27 @@ func Serve(l net.Listener, o Options) *Server {
 
 // SetDB reports that recovery has finished. The Server is ready from now on, until Drain
 // is called or the storage fails.
-func (s *Server) SetDB(db *weensydb.DB) { s.db.Store(db) }
+func (s *Server) SetDB(db *weensydb.DB) {
+	s.db.Store(&source{err: db.Err, counters: func() *counters.DB { return counters.FromDB(db) }})
+}
+
+// A Node is a member of a cluster, as *cluster.Node implements it.
+type Node interface {
+	Err() error
+	NotReady() string
+	Counters() *counters.DB
+	Status() cluster.NodeStatus
+}
+
+// SetNode is SetDB for a member of a cluster, which is ready only while it has a leader.
+func (s *Server) SetNode(n Node) { s.db.Store(&source{err: n.Err, counters: n.Counters, node: n}) }
+
+// A source is the database that a Server reports on.
+type source struct {
+	err      func() error
+	counters func() *counters.DB
+	node     Node // nil for a single node
+}
 
 // Drain reports that the database is shutting down.
 func (s *Server) Drain() { s.draining.Store(true) }
@@ -87,12 +110,16 @@ func (s *Server) Close() error {
 // notReady returns why the database does not accept requests, or "" if it does.
 func (s *Server) notReady() string {
 	switch db := s.db.Load(); {
-	case db != nil && db.Err() != nil:
+	case db != nil && errors.Is(db.err(), cluster.ErrRemoved):
+		return "removed from the cluster"
+	case db != nil && db.err() != nil:
 		return "storage failed"
 	case s.draining.Load():
 		return "shutting down"
 	case db == nil:
 		return "recovering"
+	case db.node != nil:
+		return db.node.NotReady()
 	}
 	return ""
 }
@@ -103,8 +130,14 @@ func (s *Server) state() metrics.State {
 		Ready: s.notReady() == "", HasTLS: g.HasTLS(), HasUsers: g.HasUsers(),
 		CertificateExpiry: g.CertificateExpiry().Unix(), ReloadFailed: g.ReloadFailed(),
 	}
+	if failed := s.options.KeyReloadFailed; failed != nil && failed() {
+		state.ReloadFailed = true
+	}
 	if db := s.db.Load(); db != nil {
-		state.DB = counters.FromDB(db)
+		if db.node != nil {
+			state.Node = new(db.node.Status())
+		}
+		state.DB = db.counters()
 		c := &state.DB.Server
 		c.Logins += s.logins.Load()
 		c.LoginFailures += s.loginFailures.Load()

@@ -8,13 +8,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"weensydb/internal/cluster"
 	"weensydb/internal/counters"
 	"weensydb/internal/version"
 )
 
 // State is everything that one scrape reports.
 type State struct {
-	DB    *counters.DB // nil until recovery has finished
+	DB    *counters.DB        // nil until recovery has finished
+	Node  *cluster.NodeStatus // nil for a single node
 	Ready bool
 
 	HasTLS, HasUsers  bool
@@ -42,8 +44,11 @@ func (read collector) Collect(ch chan<- prometheus.Metric) {
 	if s.HasTLS {
 		out.gauge("tls_certificate_expiry_timestamp_seconds", "When the server certificate expires.", s.CertificateExpiry)
 	}
-	if s.HasTLS || s.HasUsers {
-		out.flag("reload_failed", "1 if the last reload of certificates and users failed.", s.ReloadFailed)
+	if s.HasTLS || s.HasUsers || s.Node != nil {
+		out.flag("reload_failed", "1 if the last reload of certificates, users or the cluster key failed.", s.ReloadFailed)
+	}
+	if s.Node != nil {
+		out.cluster(s.Node)
 	}
 	if s.DB == nil {
 		return
@@ -80,11 +85,11 @@ func (o output) seconds(name, help string, seconds float64) {
 	o <- prometheus.MustNewConstMetric(describe(name, help, nil), prometheus.GaugeValue, seconds)
 }
 
-func (o output) flag(name, help string, set bool) {
+func (o output) flag(name, help string, set bool, labels ...string) {
 	if set {
-		o.gauge(name, help, 1)
+		o.gauge(name, help, 1, labels...)
 	} else {
-		o.gauge(name, help, 0)
+		o.gauge(name, help, 0, labels...)
 	}
 }
 

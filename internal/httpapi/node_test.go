@@ -1,0 +1,65 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"weensydb"
+	"weensydb/internal/cluster"
+	"weensydb/internal/counters"
+)
+
+// A fakeNode has a fixed status, and the counters of a single node.
+type fakeNode struct {
+	db       *weensydb.DB
+	err      error
+	notReady string
+	status   cluster.NodeStatus
+}
+
+func (n fakeNode) Err() error                 { return n.err }
+func (n fakeNode) NotReady() string           { return n.notReady }
+func (n fakeNode) Counters() *counters.DB     { return counters.FromDB(n.db) }
+func (n fakeNode) Status() cluster.NodeStatus { return n.status }
+
+func TestReadinessOfANode(t *testing.T) {
+	t.Parallel()
+	s := serve(t, Options{})
+	for _, c := range []struct {
+		node   fakeNode
+		status int
+		body   string
+	}{
+		{fakeNode{}, 200, "ok\n"},
+		{fakeNode{notReady: "no leader"}, 503, "no leader\n"},
+		{fakeNode{err: fmt.Errorf("node 2: %w", cluster.ErrRemoved)}, 503, "removed from the cluster\n"},
+		{fakeNode{err: errors.New("fsync")}, 503, "storage failed\n"},
+	} {
+		s.SetNode(c.node)
+		if status, body := s.get("/readyz"); status != c.status || body != c.body {
+			t.Errorf("%+v: %d %q", c, status, body)
+		}
+	}
+}
+
+func TestMetricsOfANode(t *testing.T) {
+	t.Parallel()
+	s, db := serve(t, Options{KeyReloadFailed: func() bool { return true }}), open(t, weensydb.Config{Cache: true})
+	s.SetNode(fakeNode{db: db, status: cluster.NodeStatus{
+		ID: 2, Role: cluster.Follower, Leader: 3, Term: 4, Commit: 50, Applied: 45, Lag: 6, SkewMillis: -1500,
+		Elections: 7, LeaderChanges: 8, Rebuilds: 9, Rounds: 10, SnapshotsSent: 11, SnapshotsReceived: 12, Relays: 13,
+	}})
+	s.wantMetrics(t, map[string]float64{
+		"ready": 1, "reload_failed": 1, "cluster_node_id": 2, `cluster_role{role="follower"}`: 1, `cluster_role{role="leader"}`: 0,
+		"cluster_has_leader": 1, "cluster_term": 4, "cluster_commit_index": 50, "cluster_applied_index": 45, "cluster_lag_entries": 6,
+		"cluster_clock_skew_seconds": -1.5, "cluster_elections_total": 7, "cluster_leader_changes_total": 8, "cluster_rebuilds_total": 9,
+		"cluster_rounds_total": 10, "cluster_snapshots_sent_total": 11, "cluster_snapshots_received_total": 12, "cluster_relayed_connections": 13,
+	})
+	s.SetNode(fakeNode{db: db, notReady: "no leader"})
+	s.wantMetrics(t, map[string]float64{"ready": 0, "cluster_has_leader": 0})
+	s.SetDB(db)
+	if _, ok := s.scrape(t)["cluster_term"]; ok {
+		t.Error("a single node exports cluster metrics")
+	}
+}

@@ -17,6 +17,7 @@ import (
 
 	"weensydb/internal/cli/admin"
 	"weensydb/internal/cli/bench"
+	"weensydb/internal/cli/cluster"
 	"weensydb/internal/cli/coordinate"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/grammar"
@@ -34,6 +35,7 @@ import (
 type program struct {
 	Serve     serve.Command        `cmd:"" group:"Server:" help:"Run a server."`
 	Memcached memcached.Command    `cmd:"" group:"Server:" help:"Run a server with memcached's command line."`
+	Cluster   cluster.Command      `cmd:"" group:"Server:" help:"Create, inspect and change a replicated cluster."`
 	User      user.Command         `cmd:"" group:"Server:" help:"Add, list or remove the users of an auth file."`
 	Restore   admin.RestoreCommand `cmd:"" group:"Server:" help:"Create a data directory from a backup."`
 	Verify    admin.VerifyCommand  `cmd:"" group:"Server:" help:"Check a backup or data directory for corruption."`

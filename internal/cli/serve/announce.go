@@ -20,13 +20,13 @@ import (
 
 // announce prints what an operator asks first: where it listens, what a crash
 // can lose, how much memory it takes, where its files are, how to stop it.
-func (p *process) announce(db *weensydb.DB, http string, own []string) {
-	memcache := bound(db.MemcacheAddr(), p.Config.Memcache)
-	if len(own) > 0 {
-		memcache = strings.Join(slices.Concat(p.Config.Memcache, own), " ")
+func (p *process) announce(db *instance, http string) {
+	memcache := bound(db.memcache, p.Config.Memcache)
+	if len(db.own) > 0 {
+		memcache = strings.Join(slices.Concat(p.Config.Memcache, db.own), " ")
 	}
 	lines := [][2]string{
-		{"weensy", bound(db.WeensyAddr(), p.Config.Weensy)},
+		{"weensy", bound(db.weensy, p.Config.Weensy)},
 		{"memcache", memcache},
 		{"http", cmp.Or(http, "off")},
 		{"mode", p.promise()},
@@ -34,6 +34,9 @@ func (p *process) announce(db *weensydb.DB, http string, own []string) {
 		{"directory", p.directory()},
 		{"security", p.protection()},
 		{"stop", fmt.Sprintf("Ctrl-C, or SIGTERM to process %d; drain timeout %v", os.Getpid(), p.Config.DrainTimeout)},
+	}
+	if db.membership != "" {
+		lines = slices.Insert(lines, 3, [2]string{"cluster", db.membership})
 	}
 	if p.JSON {
 		record := slog.NewRecord(time.Now(), slog.LevelInfo, "started", 0)
@@ -52,6 +55,9 @@ func (p *process) announce(db *weensydb.DB, http string, own []string) {
 
 // promise says what the mode is, and what a crash can lose.
 func (o *Options) promise() string {
+	if o.member != nil {
+		return "replicated: a write is acknowledged once a majority of the voters has fsynced it"
+	}
 	if o.Config.Cache {
 		full := "evicts"
 		if o.Config.NoEviction {

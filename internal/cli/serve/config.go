@@ -34,7 +34,7 @@ func (s settings) options() (*Options, []error) {
 		Dir:             r.text("dir"),
 		Durability:      r.durability(),
 		Cache:           r.onOff("cache"),
-		Memory:          r.size("memory", defaultMemory(usableMemory())),
+		Memory:          r.size("memory", DefaultMemory()),
 		MaxItemSize:     r.size("max-item-size", 0),
 		MaxConnsPerAddr: int(r.optionalCount("max-conns-per-addr")),
 		MaxConns:        int(r.count("max-conns")),
@@ -58,6 +58,7 @@ func (s settings) options() (*Options, []error) {
 	checked := o.Config
 	checked.Insecure = checked.Insecure || files.AuthFile != "" || files.TLSClientCA != ""
 	r.http(o, checked.Insecure)
+	r.member(o)
 	return o, exit.JoinMistakes(r.mistakes, checked.Validate())
 }
 

@@ -41,5 +41,8 @@ func (p *process) serveHTTP() (*httpapi.Server, string, error) {
 		return nil, "", err
 	}
 	options := httpapi.Options{Guard: p.guard(), Pprof: p.Pprof, Allow: p.Config.Allow, Logger: p.log.Logger}
+	if p.member != nil {
+		options.KeyReloadFailed = p.member.reloadFailed.Load
+	}
 	return httpapi.Serve(l, options), l.Addr().String(), nil
 }

@@ -57,6 +57,9 @@ func isFree(addr string) bool {
 
 // advice is the flag and value that would work, and marks the address as taken.
 func advice(flag, addr string, taken map[string]bool) string {
+	if flag == "cluster" { // a member cannot change its address
+		return "stop that process, or give each node its own --cluster address"
+	}
 	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
 		return fmt.Sprintf("use a different path, such as %s.2", path)
 	}

@@ -34,6 +34,9 @@ func defaultMemory(usable int64) int64 {
 	return max(usable/2, weensydb.MinMemory)
 }
 
+// DefaultMemory returns the default of --memory.
+func DefaultMemory() int64 { return defaultMemory(usableMemory()) }
+
 // collectorLimit is where the collector begins to work harder rather than let
 // the process be killed. 0, for no limit, if the operator has set his own.
 func collectorLimit(usable int64) int64 {

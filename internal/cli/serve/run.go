@@ -17,6 +17,8 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/cluster"
+	"weensydb/internal/httpapi"
 	"weensydb/internal/supervise"
 )
 
@@ -37,7 +39,8 @@ type Options struct {
 	// messages logged so far are written.
 	Listening func(log *slog.Logger, flush func())
 
-	httpOptional bool // a failure to listen on HTTP is only a warning
+	member       *member // nil for a single node
+	httpOptional bool    // a failure to listen on HTTP is only a warning
 }
 
 // A process is a running server.
@@ -46,6 +49,22 @@ type process struct {
 	log     *serverLog
 	signals chan os.Signal // those that stop it
 	systemd notifier
+}
+
+// A database is a *weensydb.DB or a *cluster.Node.
+type database interface {
+	Failed() <-chan struct{}
+	Err() error
+	Close() error
+}
+
+// An instance is a database whose listeners are open.
+type instance struct {
+	database
+	weensy, memcache string   // the first address of each dialect, as it was bound
+	own              []string // the addresses of Options.Listen
+	membership       string   // for the banner; "" for a single node
+	monitor          func(*httpapi.Server)
 }
 
 // Reject reports configuration errors in the log's format, and returns the exit status.
@@ -113,17 +132,13 @@ func (p *process) serve(recovery *progress.Progress) error {
 	}
 	db, err := p.openUnlessStopped(recovery)
 	if err != nil {
-		return explainOpen(err, p.Config)
-	}
-	own, err := p.serveOwn(db)
-	if err != nil {
-		return errors.Join(explainOpen(err, p.Config), db.Close())
+		return &exit.Failure{Code: exit.Code(err), Err: explainOpen(err, p.Config)}
 	}
 	if web != nil {
-		web.SetDB(db)
+		db.monitor(web)
 	}
-	p.announce(db, webAddr, own)
-	addrs := slices.Concat(p.Config.Weensy, p.Config.Memcache, own, []string{p.HTTP})
+	p.announce(db, webAddr)
+	addrs := slices.Concat(p.Config.Weensy, p.Config.Memcache, db.own, []string{p.HTTP})
 	for _, warning := range slices.Concat(p.Warnings, p.securityWarnings(), p.passwordWarnings(addrs)) {
 		p.log.Warn(warning)
 	}
@@ -137,14 +152,18 @@ func (p *process) serve(recovery *progress.Progress) error {
 	if web != nil {
 		web.Drain()
 	}
-	return p.stop(db)
+	err = p.stop(db)
+	if p.member != nil && db.Err() != nil {
+		return p.explainMember(db.Err())
+	}
+	return err
 }
 
 // openUnlessStopped opens the database. A signal ends the wait for a long recovery: the
 // process may end at any moment of it.
-func (p *process) openUnlessStopped(recovery *progress.Progress) (*weensydb.DB, error) {
+func (p *process) openUnlessStopped(recovery *progress.Progress) (*instance, error) {
 	type result struct {
-		db  *weensydb.DB
+		db  *instance
 		err error
 	}
 	config := p.Config
@@ -152,9 +171,13 @@ func (p *process) openUnlessStopped(recovery *progress.Progress) (*weensydb.DB, 
 		recovery.Show(done, total)
 		p.systemd.recovering(done, total)
 	}
+	open := p.openSingle
+	if p.member != nil {
+		open = p.openMember
+	}
 	opened := make(chan result, 1)
 	go func() {
-		db, err := weensydb.Open(config)
+		db, err := open(config)
 		recovery.End()
 		opened <- result{db, err}
 	}()
@@ -164,6 +187,22 @@ func (p *process) openUnlessStopped(recovery *progress.Progress) (*weensydb.DB, 
 	case got := <-p.signals:
 		return nil, fmt.Errorf("stopped by a signal (%v) during recovery", got)
 	}
+}
+
+// openSingle opens the database of a single node and its listeners.
+func (p *process) openSingle(config weensydb.Config) (*instance, error) {
+	db, err := weensydb.Open(config)
+	if err != nil {
+		return nil, explainSingle(err, config.Dir)
+	}
+	own, err := p.serveOwn(db)
+	if err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return &instance{
+		database: db, weensy: db.WeensyAddr(), memcache: db.MemcacheAddr(), own: own,
+		monitor: func(web *httpapi.Server) { web.SetDB(db) },
+	}, nil
 }
 
 // serveOwn serves the listeners of Options.Listen until db closes, and returns their addresses.
@@ -179,11 +218,18 @@ func (p *process) serveOwn(db *weensydb.DB) (addrs []string, err error) {
 	return addrs, err
 }
 
-// waitForStop blocks until a signal, or until the storage fails.
-func (p *process) waitForStop(db *weensydb.DB) {
+// waitForStop blocks until a signal, or until the database fails.
+func (p *process) waitForStop(db database) {
 	select {
 	case <-db.Failed():
-		p.log.Error("stopping: storage has failed; the outcome of unacknowledged requests is unknown", "err", db.Err())
+		switch err := db.Err(); {
+		case errors.Is(err, cluster.ErrRemoved):
+			p.log.Info("stopping: this node is no longer a member")
+		case p.member != nil:
+			p.log.Error("stopping: this node has failed; the outcome of unacknowledged requests is unknown", "err", err)
+		default:
+			p.log.Error("stopping: storage has failed; the outcome of unacknowledged requests is unknown", "err", err)
+		}
 	case got := <-p.signals:
 		p.log.Info("stopping: finishing pending requests",
 			"signal", got.String(), "drain_timeout", p.Config.DrainTimeout.String())
@@ -195,7 +241,7 @@ func (p *process) waitForStop(db *weensydb.DB) {
 const duplicateWindow = 200 * time.Millisecond
 
 // stop closes the database, and waits until that is done or there is another signal.
-func (p *process) stop(db *weensydb.DB) error {
+func (p *process) stop(db database) error {
 	closed := make(chan error, 1)
 	go func() { closed <- db.Close() }()
 	for window := time.After(duplicateWindow); ; {

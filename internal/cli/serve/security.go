@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -66,19 +67,39 @@ func IsExposed(addr string) bool {
 	return err == nil && !strings.HasPrefix(addr, "unix:") && !listen.IsLoopback(host)
 }
 
-// reload reads the certificates and the users again.
+// reload reads the certificates, the users and the cluster key again.
 func (p *process) reload() {
 	p.systemd.reloading()
-	var err error
-	if p.Config.Security == nil {
+	if p.Config.Security == nil && p.member == nil {
 		p.log.Info("nothing to reload: no certificates or users are configured")
-	} else if err = p.Config.Security.Reload(); err != nil {
-		p.log.Error("reload failed; the previous certificates and users stay in effect", "err", err)
-	} else {
-		p.log.Info("reloaded certificates and users")
-		for _, warning := range p.securityWarnings() {
-			p.log.Warn(warning)
-		}
 	}
-	p.systemd.reloaded(err)
+	p.systemd.reloaded(errors.Join(p.reloadSecurity(), p.reloadKey()))
+}
+
+func (p *process) reloadSecurity() error {
+	if p.Config.Security == nil {
+		return nil
+	}
+	if err := p.Config.Security.Reload(); err != nil {
+		p.log.Error("reload failed; the previous certificates and users stay in effect", "err", err)
+		return err
+	}
+	p.log.Info("reloaded certificates and users")
+	for _, warning := range p.securityWarnings() {
+		p.log.Warn(warning)
+	}
+	return nil
+}
+
+func (p *process) reloadKey() error {
+	if p.member == nil {
+		return nil
+	}
+	err := p.member.key.Reload()
+	if p.member.reloadFailed.Store(err != nil); err != nil {
+		p.log.Error("reload failed; the previous cluster key stays in effect", "err", err)
+		return err
+	}
+	p.log.Info("reloaded the cluster key", "fingerprints", strings.Join(p.member.key.Fingerprints(), " "))
+	return nil
 }

@@ -38,6 +38,11 @@ type Command struct {
 	AuthFile    string   `group:"Security:" placeholder:"F" help:"File of users, written by 'weensydb user'. Clients must log in."`
 	Allow       []string `group:"Security:" placeholder:"CIDR" sep:"none" help:"Accept TCP connections only from these networks or addresses; add 127.0.0.0/8 for local clients. Repeatable."`
 	Insecure    onOff    `group:"Security:" help:"Allow non-loopback listen addresses without --auth-file or --tls-client-ca."`
+	Cluster     string   `group:"Cluster:" placeholder:"ADDR" help:"Run as a member of a cluster, and listen here for the other nodes and for 'weensydb cluster'."`
+	ClusterKey  string   `group:"Cluster:" placeholder:"FILE" help:"Key file of the cluster, written by 'weensydb cluster init'."`
+	Join        string   `group:"Cluster:" placeholder:"ADDR" help:"Peer address of any member, through which an empty directory joins. Ignored once the directory is a member."`
+	Advertise   string   `group:"Cluster:" placeholder:"ADDR" help:"Address at which the other nodes reach this one. It is stored at the first start. Default: the value of --cluster."`
+	Election    string   `name:"election-timeout" group:"Cluster:" placeholder:"D" default:"1s" help:"How long followers wait for a silent leader before an election. Use the same value on every node."`
 	LogFormat   string   `group:"Monitoring:" placeholder:"FORMAT" default:"text" help:"Format of standard error: text or json."`
 	Slow        string   `name:"slow-threshold" group:"Monitoring:" placeholder:"D" default:"10ms" help:"Record requests that take longer than this in the slow log."`
 	Pprof       onOff    `group:"Monitoring:" help:"Serve Go's profiler under /debug/pprof/ on the HTTP listener."`
@@ -48,7 +53,9 @@ type Command struct {
 func (*Command) Help() string {
 	return `Flags override environment variables, which override the configuration file. In a variable, commas separate the items of a list. A SIZE is 512MiB, 512Mi or 4G, in powers of two; a duration D is 30s, 5m, 1h30m or 1d. All configuration errors are reported together, with exit code 2.
 
-On SIGINT (Ctrl-C), SIGTERM or SIGQUIT the server finishes pending requests and exits with code 0. A second signal exits immediately. SIGHUP reloads the certificates and the users.`
+On SIGINT (Ctrl-C), SIGTERM or SIGQUIT the server finishes pending requests and exits with code 0. A second signal exits immediately. SIGHUP reloads the certificates, the users and the cluster key.
+
+The leader of a cluster transfers leadership before it stops. A node that is removed from its cluster exits with code 2. See 'weensydb cluster --help'.`
 }
 
 // Serve runs a server until it is stopped. mistakes are the errors found while parsing.

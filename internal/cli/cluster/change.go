@@ -1,0 +1,125 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/cluster"
+)
+
+type transferCommand struct {
+	ID *uint64 `arg:"" name:"ID" optional:"" help:"The voter that should lead. Default: the leader chooses one."`
+	Remote
+}
+
+// Help returns the detailed help text.
+func (*transferCommand) Help() string {
+	return `The leader finishes its pending requests, hands over and closes all client connections. A leader also does this by itself on SIGTERM.`
+}
+
+func (c *transferCommand) Run(s *session.Session) error {
+	var to uint64
+	if c.ID != nil {
+		if to = *c.ID; to == 0 {
+			return errNodeZero
+		}
+	}
+	return c.call(func(ctx context.Context, admin cluster.Admin) error {
+		leader, err := admin.Transfer(ctx, to)
+		return s.Say(fmt.Sprintf("node %d is the leader", leader), err)
+	})
+}
+
+var errNodeZero = exit.Misused("node IDs start at 1; see 'weensydb cluster status'")
+
+type removeCommand struct {
+	ID uint64 `arg:"" name:"ID" help:"The node's ID, as 'weensydb cluster status' shows it."`
+	Remote
+}
+
+// Help returns the detailed help text.
+func (*removeCommand) Help() string {
+	return `The node stops if it is running, and its directory can never be a member again.
+
+The number of voters stays 1, 3 or 5. A learner that has caught up takes the place of a removed voter; if there is none, another voter becomes a learner. To replace a node, let the new one join first.`
+}
+
+func (c *removeCommand) Run(s *session.Session) error {
+	if c.ID == 0 {
+		return errNodeZero
+	}
+	return c.call(func(ctx context.Context, admin cluster.Admin) error {
+		before, err := admin.Status(ctx)
+		if err != nil {
+			return err
+		}
+		// The removed node stops, so it can neither answer nor describe the result.
+		admin.Addr = otherNode(before, c.ID, admin.Addr)
+		if err := s.Say(fmt.Sprintf("removed node %d", c.ID), admin.Remove(ctx, c.ID)); err != nil {
+			return err
+		}
+		after, err := admin.Status(ctx)
+		if err != nil {
+			warn(s, fmt.Sprintf("cannot list the remaining nodes: %v", err))
+			return nil
+		}
+		return reportVoters(s, after)
+	})
+}
+
+// otherNode returns addr, unless that is the address of node id and another node is reachable.
+func otherNode(status cluster.Status, id uint64, addr string) string {
+	other, same := addr, false
+	for _, n := range status.Nodes {
+		if n.ID == id {
+			same = n.Address == addr
+		} else if n.Role != cluster.Unreachable {
+			other = n.Address
+		}
+	}
+	if same {
+		return other
+	}
+	return addr
+}
+
+func reportVoters(s *session.Session, status cluster.Status) error {
+	var voters, learners []string
+	for _, n := range status.Nodes {
+		if id := strconv.FormatUint(n.ID, 10); n.Voter {
+			voters = append(voters, id)
+		} else {
+			learners = append(learners, id)
+		}
+	}
+	line := "voters: " + strings.Join(voters, ", ")
+	if len(learners) > 0 {
+		line += "; learners: " + strings.Join(learners, ", ")
+	}
+	err := s.Say(line, nil)
+	if tolerance(status) < 1 {
+		warn(s, "the cluster does not tolerate the failure of a voter now; add nodes with 'weensydb serve --join'")
+	}
+	return err
+}
+
+type upgradeCommand struct{ Remote }
+
+// Help returns the detailed help text.
+func (*upgradeCommand) Help() string {
+	return `Run it after every node has been restarted with a new release. Until then the cluster writes the old format, and nodes can return to the old release. Afterwards they cannot.`
+}
+
+func (c *upgradeCommand) Run(s *session.Session) error {
+	return c.call(func(ctx context.Context, admin cluster.Admin) error {
+		from, to, err := admin.Upgrade(ctx)
+		if from == to {
+			return s.Say(fmt.Sprintf("the cluster already uses format %d, the newest that every node supports", to), err)
+		}
+		return s.Say(fmt.Sprintf("upgraded the cluster from format %d to %d", from, to), err)
+	})
+}

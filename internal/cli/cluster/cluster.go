@@ -1,0 +1,89 @@
+// Package cluster implements the cluster command, which creates and administers a cluster.
+package cluster
+
+import (
+	"context"
+	"errors"
+	"net"
+	"time"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/serve"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/cluster"
+)
+
+// Command groups the subcommands of cluster.
+type Command struct {
+	Init     initCommand     `cmd:"" help:"Create a cluster from an empty directory or from the data of a single node."`
+	Status   statusCommand   `cmd:"" help:"Show the role and state of every node."`
+	Transfer transferCommand `cmd:"" set:"timeout=30s" help:"Make another node the leader."`
+	Remove   removeCommand   `cmd:"" set:"timeout=30s" help:"Remove a node from the cluster."`
+	Upgrade  upgradeCommand  `cmd:"" set:"timeout=30s" help:"Switch to the newest data format that every node supports."`
+	Key      keyCommand      `cmd:"" help:"Replace the cluster key, in three steps."`
+	Recover  recoverCommand  `cmd:"" help:"Create a new cluster from one survivor, after a majority is lost for good."`
+}
+
+// Help returns the detailed help text.
+func (*Command) Help() string {
+	return `A cluster of 3 nodes survives the loss of one, and a cluster of 5 the loss of two. Clients connect to any node. To create one, run on the first machine:
+
+  weensydb cluster init --cluster db1:6164 --cluster-key cluster.key
+  weensydb serve --cluster db1:6164 --cluster-key cluster.key
+
+Copy cluster.key to each other machine, and run there:
+
+  weensydb serve --cluster db2:6164 --cluster-key cluster.key --join db1:6164
+
+See docs/cluster.md.`
+}
+
+// KeyFile holds the --cluster-key flag. Commands embed it.
+type KeyFile struct {
+	ClusterKey string `required:"" placeholder:"FILE" help:"Key file of the cluster."`
+}
+
+// Remote holds the flags of the commands that talk to a running cluster.
+type Remote struct {
+	Cluster string `required:"" placeholder:"ADDR" help:"Peer address of any node."`
+	KeyFile
+	Timeout time.Duration `placeholder:"D" default:"${timeout}" help:"How long to wait for the result."`
+}
+
+// call runs do within the timeout, and gives its error an exit code.
+func (r *Remote) call(do func(context.Context, cluster.Admin) error) error {
+	mistakes := []error{session.Above0("--timeout", r.Timeout), wrong("--cluster", r.Cluster, serve.CheckPeerListener(r.Cluster))}
+	key, err := serve.LoadKey(r.ClusterKey)
+	if err := misused(append(mistakes, wrong("--cluster-key", r.ClusterKey, err))...); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), r.Timeout)
+	defer cancel()
+	var dial *net.OpError
+	switch err := do(ctx, cluster.Admin{Addr: r.Cluster, Key: key}); {
+	case err == nil:
+		return nil
+	case errors.As(err, &dial) && dial.Op == "dial":
+		return exit.Unreachable("cannot reach %s: %w; --cluster must be the peer address of a running node", r.Cluster, dial.Err)
+	case ctx.Err() != nil:
+		return exit.Unreachable("no result from %s within %v: %w", r.Cluster, r.Timeout, err)
+	default:
+		return err
+	}
+}
+
+// wrong returns err, if any, as an error in the value of a flag.
+func wrong(flag, value string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return exit.Misused("%s %s: %w", flag, value, err)
+}
+
+// misused joins usage errors. It returns nil if all are nil.
+func misused(mistakes ...error) error {
+	if err := errors.Join(mistakes...); err != nil {
+		return &exit.Failure{Code: exit.CodeUsage, Err: err}
+	}
+	return nil
+}

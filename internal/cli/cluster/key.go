@@ -1,0 +1,60 @@
+package cluster
+
+import (
+	"fmt"
+	"strings"
+
+	"weensydb/internal/cli/serve"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/cli/shellword"
+	"weensydb/internal/cluster/transport"
+)
+
+type keyCommand struct {
+	Add    addKeyCommand    `cmd:"" help:"Step 1: add a new key, which nodes accept but do not use yet."`
+	Switch switchKeyCommand `cmd:"" help:"Step 2: use the new key, and still accept the old one."`
+	Retire retireKeyCommand `cmd:"" help:"Step 3: remove the old key."`
+}
+
+// Help returns the detailed help text.
+func (*keyCommand) Help() string {
+	return `Each step edits one copy of the key file. Copy the result to every node and send each SIGHUP, or restart them one by one, before the next step. The cluster stays available throughout.`
+}
+
+type (
+	addKeyCommand    struct{ KeyFile }
+	switchKeyCommand struct{ KeyFile }
+	retireKeyCommand struct{ KeyFile }
+)
+
+func (c *addKeyCommand) Run(s *session.Session) error {
+	return c.step(s, transport.AddKey, "added a new key", "switch")
+}
+
+func (c *switchKeyCommand) Run(s *session.Session) error {
+	return c.step(s, transport.SwitchKey, "switched to the new key", "retire")
+}
+
+func (c *retireKeyCommand) Run(s *session.Session) error {
+	return c.step(s, transport.RetireKey, "retired the old key", "")
+}
+
+// step runs one step of a rotation and prints the next, if there is one.
+func (f *KeyFile) step(s *session.Session, edit func(path string) error, done, next string) error {
+	if _, err := serve.LoadKey(f.ClusterKey); err != nil {
+		return wrong("--cluster-key", f.ClusterKey, err)
+	}
+	if err := edit(f.ClusterKey); err != nil {
+		return err
+	}
+	key, err := transport.LoadKey(f.ClusterKey)
+	if err != nil {
+		return err
+	}
+	text := fmt.Sprintf("%s; %s now holds %s\nCopy it to every node and send each SIGHUP. ", done, f.ClusterKey, strings.Join(key.Fingerprints(), " and "))
+	if next == "" {
+		return s.Say(text+"That completes the rotation.", nil)
+	}
+	return s.Say(text+"When 'weensydb cluster status' shows these keys for all nodes, run:\n  "+
+		shellword.Join("weensydb", "cluster", "key", next, "--cluster-key", f.ClusterKey), nil)
+}

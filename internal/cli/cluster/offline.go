@@ -1,0 +1,166 @@
+package cluster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+
+	"weensydb"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/progress"
+	"weensydb/internal/cli/serve"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/cli/shellword"
+	"weensydb/internal/cluster/storage"
+	"weensydb/internal/cluster/transport"
+	"weensydb/internal/quantity"
+	"weensydb/internal/textio"
+	"weensydb/stable"
+	"weensydb/store"
+)
+
+// Directory holds the flags of the commands that rewrite the directory of a stopped node.
+type Directory struct {
+	Dir    string `placeholder:"DIR" default:"${dir}" help:"Data directory. No server may be using it."`
+	Memory string `placeholder:"SIZE" help:"Memory limit for loading the data, as for serve. Default: half of RAM or of the cgroup limit."`
+}
+
+// options returns the options of the directory. An empty maxItemSize becomes 0.
+func (d *Directory) options(s *session.Session, maxItemSize string) (storage.Options, error) {
+	memory, badMemory := size("--memory", d.Memory, serve.DefaultMemory())
+	item, badItem := size("--max-item-size", maxItemSize, 0)
+	logger := slog.New(slog.NewTextHandler(s.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	invalid := weensydb.Config{Dir: d.Dir, Memory: memory, MaxItemSize: item}.Validate()
+	return storage.Options{Dir: d.Dir, Memory: memory, MaxItemSize: item, Logger: logger}, errors.Join(badMemory, badItem, invalid)
+}
+
+func size(flag, text string, otherwise int64) (int64, error) {
+	if text == "" {
+		return otherwise, nil
+	}
+	n, err := quantity.Size(text)
+	if err != nil || n == 0 {
+		return otherwise, wrong(flag, text, errors.New("must be a size such as 512MiB or 4G"))
+	}
+	return n, nil
+}
+
+// explain adds what to do to an error of the directory.
+func (d *Directory) explain(err error) error {
+	switch {
+	case errors.Is(err, stable.ErrInUse):
+		return exit.Refused("%s is in use by a server: stop it first", d.Dir)
+	case errors.Is(err, store.ErrMemory):
+		return exit.Refused("%w: increase --memory", err)
+	}
+	return err
+}
+
+// watch shows the progress of o until end is called.
+func watch(s *session.Session, doing string, o *storage.Options) (end func()) {
+	bar := progress.New(doing, s.Stderr, slog.New(slog.NewTextHandler(s.Stderr, nil)))
+	o.Progress = bar.Show
+	return bar.End
+}
+
+type initCommand struct {
+	Cluster string `required:"" placeholder:"ADDR" help:"Address on which this node will listen for the other nodes."`
+	KeyFile
+	Advertise string `placeholder:"ADDR" help:"Address at which the other nodes reach this one. Default: the value of --cluster."`
+	Directory
+	MaxItemSize string `placeholder:"SIZE" default:"1MiB" help:"Maximum combined size of a key and its value. Every node must be started with this value."`
+}
+
+// Help returns the detailed help text.
+func (*initCommand) Help() string {
+	return `Makes DIR the first node of a new cluster, and writes the key file if it does not exist. Run it once, on one machine; the other nodes start with 'weensydb serve --join'.
+
+The data of a stopped single node is converted in place, with its CAS tokens, locks and prepared transactions. After an interruption, run the command again. The way back to a single node is a backup and a restore.`
+}
+
+func (c *initCommand) Run(s *session.Session) error {
+	o, err := c.options(s, c.MaxItemSize)
+	if err := misused(c.checkAddresses(), err); err != nil {
+		return err
+	}
+	created, err := c.ensureKey()
+	if err != nil {
+		return wrong("--cluster-key", c.ClusterKey, err)
+	}
+	end := watch(s, "converting", &o)
+	id, err := storage.Init(o, cmp.Or(c.Advertise, c.Cluster))
+	end()
+	if err != nil {
+		if created { // a new key beside an existing member would be mistaken for its key
+			os.Remove(c.ClusterKey)
+		}
+		return c.explain(err)
+	}
+	if created {
+		fmt.Fprintf(s.Stdout, "wrote the cluster key to %s; keep it secret\n", textio.Line(c.ClusterKey))
+	}
+	common := []string{"--cluster-key", c.ClusterKey}
+	if o.MaxItemSize != weensydb.DefaultConfig().MaxItemSize {
+		common = append(common, "--max-item-size", c.MaxItemSize)
+	}
+	return s.Say(fmt.Sprintf("%s is node %d of the new cluster %016x. Start it:\n  %s %s\nThen copy the key to two or four other machines, and run on each:\n  weensydb serve --dir DIR --cluster HOST:PORT %[5]s --join %s",
+		c.Dir, id.Node, id.Cluster, shellword.Join("weensydb", "serve", "--dir", c.Dir, "--cluster", c.Cluster), shellword.Join(common...), shellword.Join(id.Address)), nil)
+}
+
+func (c *initCommand) checkAddresses() error {
+	listen := serve.CheckPeerListener(c.Cluster)
+	if c.Advertise != "" {
+		return errors.Join(wrong("--cluster", c.Cluster, listen), wrong("--advertise", c.Advertise, serve.CheckPeerAddress(c.Advertise)))
+	}
+	if listen == nil && serve.CheckPeerAddress(c.Cluster) != nil {
+		listen = serve.ErrWildcard
+	}
+	return wrong("--cluster", c.Cluster, listen)
+}
+
+// ensureKey checks the key file, or writes it if it is missing.
+func (c *initCommand) ensureKey() (created bool, err error) {
+	if _, err = transport.LoadKey(c.ClusterKey); !errors.Is(err, fs.ErrNotExist) {
+		return false, err
+	}
+	_, err = transport.CreateKey(c.ClusterKey)
+	return err == nil, err
+}
+
+type recoverCommand struct {
+	Directory
+	Advertise string `placeholder:"ADDR" help:"New peer address of this node. Default: its current one."`
+}
+
+// Help returns the detailed help text.
+func (*recoverCommand) Help() string {
+	return `Use this only if a majority of the voters is lost for good. Stop all remaining nodes, and run it on the one with the most recent data. DIR becomes the only node of a new cluster, with all that its log holds.
+
+Acknowledged writes that had not reached this node are lost, and writes that were never acknowledged may take effect. The other nodes must not run again with their old data: empty their directories, and start them with --join.`
+}
+
+func (c *recoverCommand) Run(s *session.Session) error {
+	o, err := c.options(s, "")
+	if c.Advertise != "" {
+		err = errors.Join(err, wrong("--advertise", c.Advertise, serve.CheckPeerAddress(c.Advertise)))
+	}
+	if err := misused(err); err != nil {
+		return err
+	}
+	end := watch(s, "recovering", &o)
+	r, err := storage.Recover(o, c.Advertise)
+	end()
+	if errors.Is(err, storage.ErrEmpty) || errors.Is(err, storage.ErrSingleNode) {
+		return exit.Misused("%s is not a member of a cluster: --dir must be the directory of a surviving node", c.Dir)
+	}
+	if err != nil {
+		return c.explain(err)
+	}
+	fmt.Fprintf(s.Stderr, "weensydb: warning: acknowledged writes that had not reached node %d are lost\n", r.Before.Node)
+	fmt.Fprintln(s.Stderr, "weensydb: warning: stop all other nodes of the old cluster and empty their directories, or clients may reach two clusters")
+	return s.Say(fmt.Sprintf("%s is node %d of the new cluster %016x, with the log of cluster %016x up to entry %d.\nStart it at %s, then start the emptied nodes with --join %[6]s.",
+		c.Dir, r.Identity.Node, r.Identity.Cluster, r.Before.Cluster, r.Last.Index, r.Identity.Address), nil)
+}

@@ -1,0 +1,139 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/docker/go-units"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/listing"
+	"weensydb/internal/cli/plural"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/cluster"
+	"weensydb/internal/textio"
+)
+
+type statusCommand struct {
+	Remote
+	listing.Format
+}
+
+// Help returns the detailed help text.
+func (*statusCommand) Help() string {
+	return `Asks one node, which asks the others. It works without a quorum. LAG is the number of committed entries that a node has not applied, and SKEW is how far its clock is ahead of the leader's.
+
+Exit codes: 0 the cluster has a leader, even if some nodes are unreachable; 1 it has none, or the key was refused; 3 the node at --cluster is unreachable. With --json, the exit code is 0 whenever a status is printed.`
+}
+
+func (c *statusCommand) Run(s *session.Session) error {
+	return c.call(func(ctx context.Context, admin cluster.Admin) error {
+		status, err := admin.Status(ctx)
+		if err != nil {
+			return err
+		}
+		return c.print(s, status)
+	})
+}
+
+func (c *statusCommand) print(s *session.Session, status cluster.Status) error {
+	if c.JSON {
+		return json.NewEncoder(textio.JSONWriter{Writer: s.Stdout}).Encode(status)
+	}
+	if _, err := fmt.Fprint(s.Stdout, summary(status), "\n", table(status)); err != nil {
+		return exit.Ended(err)
+	}
+	for _, warning := range status.Warnings {
+		warn(s, warning)
+	}
+	if status.Leader == 0 {
+		return exit.Refused("the cluster has no leader and serves no requests")
+	}
+	return nil
+}
+
+func warn(s *session.Session, text string) {
+	fmt.Fprintf(s.Stderr, "weensydb: warning: %s\n", textio.Line(text))
+}
+
+func countVoters(status cluster.Status) (all, reachable int64) {
+	for _, n := range status.Nodes {
+		if n.Voter {
+			all++
+			if n.Role != cluster.Unreachable {
+				reachable++
+			}
+		}
+	}
+	return all, reachable
+}
+
+// tolerance returns how many more voters can fail. It is negative without a quorum.
+func tolerance(status cluster.Status) int64 {
+	all, reachable := countVoters(status)
+	return reachable - (all/2 + 1)
+}
+
+func summary(status cluster.Status) string {
+	all, reachable := countVoters(status)
+	margin := "no quorum"
+	switch n := tolerance(status); {
+	case n > 0:
+		margin = "tolerates " + plural.Of(n, "failure", "failures")
+	case n == 0:
+		margin = "tolerates no failure"
+	}
+	return fmt.Sprintf("cluster %s, format %d: %d of %s reachable, %s",
+		textio.Line(status.Cluster), status.Version, reachable, plural.Of(all, "voter", "voters"), margin)
+}
+
+func table(status cluster.Status) string {
+	var text strings.Builder
+	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "ID\tADDRESS\tROLE\tTERM\tAPPLIED\tLAG\tSKEW\tITEMS\tRELEASE\tSTATE")
+	showKeys := isRotating(status)
+	for _, n := range status.Nodes {
+		cells := []string{fmt.Sprint(n.ID), n.Address, n.Role, "-", "-", "-", "-", "-", "-", state(n)}
+		if n.Role != cluster.Unreachable {
+			copy(cells[3:], []string{fmt.Sprint(n.Term), fmt.Sprint(n.Applied), fmt.Sprint(n.Lag), fmt.Sprint(n.SkewMillis, "ms"), fmt.Sprint(n.Items), n.Release})
+			if showKeys {
+				cells[9] += "; keys " + strings.Join(n.Keys, " and ")
+			}
+		}
+		for i := range cells {
+			cells[i] = strings.ReplaceAll(textio.Line(cells[i]), "\t", " ")
+		}
+		fmt.Fprintln(w, strings.Join(cells, "\t"))
+	}
+	w.Flush()
+	return text.String()
+}
+
+// isRotating reports whether any node holds two keys.
+func isRotating(status cluster.Status) bool {
+	return slices.ContainsFunc(status.Nodes, func(n cluster.NodeStatus) bool { return len(n.Keys) > 1 })
+}
+
+func state(n cluster.NodeStatus) string {
+	var parts []string
+	switch p := n.Progress; {
+	case p != nil && p.Total > 0:
+		parts = append(parts, fmt.Sprintf("%s: %d%% of %s", p.Activity, p.Done*100/p.Total, units.BytesSize(float64(p.Total))))
+	case p != nil:
+		parts = append(parts, p.Activity)
+	case n.Error != "":
+		parts = append(parts, n.Error)
+	case n.Ready:
+		parts = append(parts, "ready")
+	default:
+		parts = append(parts, "not ready")
+	}
+	if n.DiskFull {
+		parts = append(parts, "disk full")
+	}
+	return strings.Join(parts, "; ")
+}

@@ -1,0 +1,103 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"weensydb"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/shellword"
+	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/storage"
+	"weensydb/internal/cluster/transport"
+	"weensydb/internal/httpapi"
+	"weensydb/internal/setup"
+	"weensydb/server"
+	"weensydb/stable"
+	"weensydb/wire"
+)
+
+// relayDescriptors is the number of file descriptors of a client connection on a follower: its
+// own, and that of the connection to the leader.
+const relayDescriptors = 2
+
+// openMember starts a member of a cluster and opens its client listeners.
+func (p *process) openMember(config weensydb.Config) (*instance, error) {
+	m, settings := p.member, setup.FromConfig(config, relayDescriptors)
+	if m.joining { // a node that cannot serve must not become a member
+		probe, err := settings.Listen()
+		if err != nil {
+			return nil, err
+		}
+		probe.Close()
+	}
+	peers, err := net.Listen("tcp", m.listen)
+	if err != nil {
+		return nil, &weensydb.ListenError{Listener: "cluster", Address: m.listen, Err: err}
+	}
+	node, err := cluster.Start(context.Background(), cluster.Config{
+		Dir: config.Dir, Listener: peers, Advertise: m.advertise, Join: m.join, Key: m.key,
+		ElectionTimeout: m.electionTimeout, DrainTimeout: config.DrainTimeout,
+		Engine: settings.Engine, Server: settings.Server, Progress: config.Progress,
+	})
+	if err != nil {
+		return nil, p.explainMember(err)
+	}
+	listeners, err := settings.Listen()
+	if err != nil {
+		return nil, errors.Join(err, node.Close())
+	}
+	for _, l := range listeners {
+		go func() {
+			if err := node.Serve(l.Listener, l.Dialect); !errors.Is(err, server.ErrClosed) {
+				p.log.Error("listener failed", "address", l.Addr().String(), "error", err)
+			}
+		}()
+	}
+	status := node.Status()
+	membership := fmt.Sprintf("node %d at %s", status.ID, status.Address)
+	if status.Address != m.listen {
+		membership += "; listening on " + m.listen
+	}
+	return &instance{
+		database: node, weensy: listeners.First(wire.Weensy), memcache: listeners.First(wire.Memcache), membership: membership,
+		monitor: func(web *httpapi.Server) { web.SetNode(node) },
+	}, nil
+}
+
+// explainMember adds what to do to an error of a member. An error that a restart cannot fix gets
+// the exit code of a configuration error, after which systemd does not restart the service.
+func (p *process) explainMember(err error) error {
+	var refusal *transport.Refusal
+	refused := errors.As(err, &refusal)
+	switch dir := p.Config.Dir; {
+	case errors.Is(err, cluster.ErrRemoved), refused && refusal.Cause == transport.Removed:
+		return exit.Misused("%w; to add the machine again, empty %s and start it with --join", cluster.ErrRemoved, dir)
+	case errors.Is(err, storage.ErrEmpty):
+		return exit.Misused("%s is not a member of a cluster: add --join with the address of a member, or create a new cluster with '%s'", dir, p.initCommand())
+	case errors.Is(err, storage.ErrSingleNode):
+		return exit.Misused("%s holds the data of a single node: convert it to a new cluster with '%s', or use an empty directory with --join", dir, p.initCommand())
+	case refused:
+		return exit.Misused("%w", err)
+	}
+	return err
+}
+
+// initCommand returns the command that creates a cluster with the settings of this process.
+func (p *process) initCommand() string {
+	words := []string{"weensydb", "cluster", "init", "--dir", p.Config.Dir, "--cluster", p.member.listen, "--cluster-key", p.member.keyFile}
+	if p.member.advertise != "" && p.member.advertise != p.member.listen {
+		words = append(words, "--advertise", p.member.advertise)
+	}
+	return shellword.Join(words...)
+}
+
+// explainSingle adds what to do to the error of a single node in the directory of a member.
+func explainSingle(err error, dir string) error {
+	if errors.Is(err, stable.ErrVersion) {
+		return fmt.Errorf("%w; if %s is a member of a cluster, add --cluster and --cluster-key", err, dir)
+	}
+	return err
+}

@@ -1,0 +1,140 @@
+package serve
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"weensydb"
+	"weensydb/internal/cluster/transport"
+	"weensydb/internal/disk"
+	"weensydb/internal/textio"
+)
+
+// Limits of --election-timeout. The leader sends a heartbeat every tenth of it.
+const (
+	minElectionTimeout = 50 * time.Millisecond
+	maxElectionTimeout = time.Minute
+)
+
+// member holds the settings of a member of a cluster.
+type member struct {
+	listen, advertise, join string
+	keyFile                 string
+	key                     *transport.Key
+	electionTimeout         time.Duration
+	joining                 bool        // the directory is empty
+	reloadFailed            atomic.Bool // of the key
+}
+
+// member reads the cluster settings into o.
+func (r *reader) member(o *Options) {
+	text := func(name string) string { return strings.TrimSpace(r.text(name)) }
+	if text("cluster") == "" {
+		// Not cluster-key, which an administrator's shell may export for 'weensydb cluster'.
+		for _, name := range []string{"join", "advertise", "election-timeout"} {
+			if r.settings[name].given && text(name) != "" {
+				r.wrong(name, "needs --cluster")
+			}
+		}
+		if strings.HasPrefix(r.settings["cluster-key"].label, "--") && text("cluster-key") != "" {
+			r.wrong("cluster-key", "needs --cluster")
+		}
+		return
+	}
+	m := &member{
+		listen: text("cluster"), advertise: text("advertise"), join: text("join"), keyFile: r.text("cluster-key"),
+		electionTimeout: r.duration("election-timeout", false),
+	}
+	o.member = m
+	m.joining = m.join != "" && isEmpty(o.Config.Dir)
+	if o.Config.Cache {
+		r.wrong("cache", "a member of a cluster keeps its data on disk: remove this setting or --cluster")
+	}
+	if o.Config.Durability != weensydb.DurabilityAlways {
+		r.wrong("durability", "must be always with --cluster")
+	}
+	if d := m.electionTimeout; d != 0 && (d < minElectionTimeout || d > maxElectionTimeout) {
+		r.wrong("election-timeout", "must be between %v and %v", minElectionTimeout, maxElectionTimeout)
+	}
+	r.peerAddresses(m, slices.Concat(o.Config.Weensy, o.Config.Memcache, []string{o.HTTP}))
+	var err error
+	if m.keyFile == "" {
+		r.wrong("cluster", "needs --cluster-key, the file that 'weensydb cluster init' wrote")
+	} else if m.key, err = LoadKey(m.keyFile); err != nil {
+		r.wrong("cluster-key", "%w", err)
+	}
+}
+
+// peerAddresses checks the addresses of m. others are those of the other listeners.
+func (r *reader) peerAddresses(m *member, others []string) {
+	switch err := CheckPeerListener(m.listen); {
+	case err != nil:
+		r.wrong("cluster", "%w", err)
+	case slices.Contains(others, m.listen):
+		r.wrong("cluster", "another listener has this address")
+	case m.joining && m.advertise == "" && CheckPeerAddress(m.listen) != nil:
+		r.wrong("cluster", "%w", ErrWildcard)
+	}
+	if err := CheckPeerAddress(m.advertise); m.advertise != "" && err != nil {
+		r.wrong("advertise", "%w", err)
+	}
+	if m.joining {
+		m.advertise = cmp.Or(m.advertise, m.listen) // as given, so that a host name stays one
+	}
+	switch err := CheckPeerAddress(m.join); {
+	case m.join != "" && err != nil:
+		r.wrong("join", "%w", err)
+	case m.joining && m.join == m.advertise:
+		r.wrong("join", "this is the node's own address: name another member, or create a cluster with 'weensydb cluster init'")
+	}
+}
+
+// ErrWildcard is the error for a new member whose listen address says nothing about its host.
+var ErrWildcard = errors.New("other nodes cannot connect to a wildcard address: add --advertise HOST:PORT")
+
+// CheckPeerListener validates the listen address of a peer port.
+func CheckPeerListener(addr string) error {
+	_, port, err := net.SplitHostPort(addr)
+	n, bad := strconv.ParseUint(port, 10, 16)
+	if err != nil || bad != nil || n == 0 || strings.HasPrefix(addr, "unix:") || strings.ContainsAny(addr, " ,/") || textio.Line(addr) != addr {
+		return errors.New("must be one host:port, with a port from 1 to 65535")
+	}
+	return nil
+}
+
+// CheckPeerAddress validates an address at which other machines connect to a peer port.
+func CheckPeerAddress(addr string) error {
+	if err := CheckPeerListener(addr); err != nil {
+		return err
+	}
+	host, _, _ := net.SplitHostPort(addr)
+	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
+		return errors.New("must name one host, not a wildcard address")
+	}
+	return nil
+}
+
+// LoadKey reads the file of --cluster-key.
+func LoadKey(path string) (*transport.Key, error) {
+	key, err := transport.LoadKey(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("no such file: copy it from a member, or create a cluster with 'weensydb cluster init'")
+	}
+	return key, err
+}
+
+// isEmpty reports whether dir is missing or has no data.
+func isEmpty(dir string) bool {
+	entries, _ := os.ReadDir(dir)
+	return !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lock" && !disk.IsVolumeEntry(e.Name()) })
+}

@@ -51,7 +51,7 @@ func (c *control) encode() []byte {
 	b := make([]byte, controlSize)
 	le := binary.LittleEndian
 	copy(b, controlMagic)
-	le.PutUint32(b[8:], formatVersion)
+	le.PutUint32(b[8:], versionOf(c.cutoff.member))
 	if c.clean {
 		le.PutUint32(b[12:], 1)
 	}
@@ -78,6 +78,7 @@ func parseControl(b []byte) (c control, ok bool) {
 		return c, false
 	}
 	c.version = le.Uint32(b[8:])
+	c.cutoff.member = c.version == memberVersion
 	c.clean = le.Uint32(b[12:])&1 != 0
 	c.legacy = b[12]&2 == 0
 	for i, p := range []*uint64{&c.write, &c.identity, &c.cutoff.oldest, &c.newest, &c.positions, &c.ids, &c.nextPosition, &c.nextID, &c.end.segment} {
@@ -106,8 +107,8 @@ func (c *control) save(file File) error {
 }
 
 // createControl makes the control file of a new log.
-func createControl(fs FS) (File, control, error) {
-	c := control{version: formatVersion, identity: random(), cutoff: cutoff{oldest: 1}}
+func createControl(fs FS, member bool) (File, control, error) {
+	c := control{version: versionOf(member), identity: random(), cutoff: cutoff{oldest: 1, member: member}}
 	file, err := c.create(fs)
 	return file, c, err
 }
@@ -157,8 +158,8 @@ func readControl(fs FS, file File) (c control, whole int, err error) {
 		if !ok {
 			continue
 		}
-		if copied.version > formatVersion {
-			return c, whole, fmt.Errorf("%w: %s has version %d, not %d", ErrVersion, fs.Path(controlName), copied.version, formatVersion)
+		if copied.version > memberVersion {
+			return c, whole, fmt.Errorf("%w: %s has version %d, not %d", ErrVersion, fs.Path(controlName), copied.version, memberVersion)
 		}
 		if whole++; copied.write >= c.write {
 			c = copied

@@ -272,7 +272,7 @@ func TestMissing(t *testing.T) {
 func TestNewerVersion(t *testing.T) {
 	s := newSample(t, true)
 	_, _, err := s.with(segmentName(1), func(b []byte) []byte {
-		b[8]++
+		b[8] = memberVersion + 1
 		sum := checksum(b[:60])
 		copy(b[60:], []byte{byte(sum), byte(sum >> 8), byte(sum >> 16), byte(sum >> 24)})
 		return b
@@ -281,7 +281,7 @@ func TestNewerVersion(t *testing.T) {
 		t.Error("segment:", err)
 	}
 	_, _, err = s.with(controlName, func(b []byte) []byte {
-		b[8]++
+		b[8] = memberVersion + 1
 		sum := checksum(b[:124])
 		copy(b[124:], []byte{byte(sum), byte(sum >> 8), byte(sum >> 16), byte(sum >> 24)})
 		return b

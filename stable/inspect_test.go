@@ -252,7 +252,7 @@ func (s Segment) as(state SegmentState) Segment {
 func TestInspectNewer(t *testing.T) {
 	newer := func(sum int) func([]byte) []byte {
 		return func(b []byte) []byte {
-			b[8]++
+			b[8] = memberVersion + 1
 			c := checksum(b[:sum])
 			copy(b[sum:], []byte{byte(c), byte(c >> 8), byte(c >> 16), byte(c >> 24)})
 			return b

@@ -52,10 +52,11 @@ type Log struct {
 
 	spareSize int64 // one spare must have at least this size; see requireSpare
 
-	lowSpace  bool    // see checkSpace
-	stall     *stall  // the current one, or the next
-	lastBatch excerpt // header of the last batch written, in segment kept.within
-	time      int64   // see SaveTime
+	lowSpace   bool    // see checkSpace
+	nearlyFull bool    // see checkSpace
+	stall      *stall  // the current one, or the next
+	lastBatch  excerpt // header of the last batch written, in segment kept.within
+	time       int64   // see SaveTime
 
 	next     uint64 // position
 	nextID   uint64

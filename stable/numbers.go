@@ -18,8 +18,11 @@ const (
 var ErrExhausted = errors.New("stable: too few positions or IDs are left for another restore")
 
 // CheckRestorable returns an error that wraps ErrExhausted if RestoreTo would refuse
-// the snapshot because of its positions or IDs.
+// the snapshot because of its positions or IDs. It also refuses a member's snapshot.
 func (s *SnapshotInfo) CheckRestorable() error {
+	if s.Member {
+		return errMemberSnapshot
+	}
 	if used := max(s.Positions, s.IDs); used > maxRestorable {
 		return fmt.Errorf("%w (%d of 2^48 are used, and each restore skips 2^40)", ErrExhausted, used)
 	}

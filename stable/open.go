@@ -111,6 +111,9 @@ func (l *Log) load() (position uint64, err error) {
 	if s == nil {
 		return 0, err
 	}
+	if s.Member && !l.options.Member {
+		return 0, errors.Join(ErrMember, s.Close())
+	}
 	read := l.options.OnSnapshot
 	if read == nil {
 		read = (*Snapshot).verify
@@ -135,11 +138,14 @@ func (l *Log) openControl() (numbers []uint64, err error) {
 		if err := checkRestored(l.fs); err != nil {
 			return nil, err
 		}
-		l.controlFile, l.control, err = createControl(l.fs)
+		l.controlFile, l.control, err = createControl(l.fs, l.options.Member)
 		whole = 2 // it was written just now
 	}
 	if err != nil {
 		return nil, err
+	}
+	if l.control.cutoff.member && !l.options.Member {
+		return nil, ErrMember
 	}
 	if whole < 2 {
 		l.options.Logger.Warn("one copy in the control file was invalid; it is rewritten from the other", "file", l.fs.Path(controlName))

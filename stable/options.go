@@ -57,6 +57,10 @@ type Options struct {
 	// OnSync is called by the writer with the size of each batch and the time that its
 	// write and fsync took. It must not block. May be nil.
 	OnSync func(bytes int, took time.Duration)
+	// Member opens the log of a cluster member, which has format version 2. A log of
+	// version 1 is opened too, and has version 2 from its next snapshot on. Without
+	// Member, Open refuses version 2 with ErrMember.
+	Member bool
 
 	freeSpace     func() int64  // bytes; nil unless the file system is copy-on-write
 	checkInterval time.Duration // tests: instead of fileCheckInterval

@@ -36,6 +36,9 @@ type SnapshotInfo struct {
 	// Positions and IDs were claimed up to these when it was written: no greater
 	// number had been given.
 	Positions, IDs uint64
+
+	// Member reports that a log with Options.Member wrote it. It is not a backup.
+	Member bool
 }
 
 // Snapshot is a snapshot that can be read. Meta is the caller's.
@@ -74,13 +77,16 @@ func listSnapshots(fs FS) (positions []uint64, err error) {
 }
 
 // snapshotHeader is the header of a snapshot. The salt is in each of its blocks.
-type snapshotHeader struct{ identity, salt uint64 }
+type snapshotHeader struct {
+	identity, salt uint64
+	member         bool
+}
 
 func (h snapshotHeader) encode() []byte {
 	b := make([]byte, snapshotHeaderSize)
 	le := binary.LittleEndian
 	copy(b, snapshotMagic)
-	le.PutUint32(b[8:], formatVersion)
+	le.PutUint32(b[8:], versionOf(h.member))
 	le.PutUint64(b[16:], h.identity)
 	le.PutUint64(b[24:], h.salt)
 	le.PutUint32(b[60:], checksum(b[:60]))
@@ -92,10 +98,10 @@ func parseSnapshotHeader(b []byte, path string) (h snapshotHeader, err error) {
 	switch {
 	case string(b[:8]) != snapshotMagic || le.Uint32(b[60:]) != checksum(b[:60]):
 		return h, &blockError{0, "the header of the snapshot is not valid"}
-	case le.Uint32(b[8:]) > formatVersion:
-		return h, fmt.Errorf("%w: %s has version %d, not %d", ErrVersion, path, le.Uint32(b[8:]), formatVersion)
+	case le.Uint32(b[8:]) > memberVersion:
+		return h, fmt.Errorf("%w: %s has version %d, not %d", ErrVersion, path, le.Uint32(b[8:]), memberVersion)
 	}
-	return snapshotHeader{le.Uint64(b[16:]), le.Uint64(b[24:])}, nil
+	return snapshotHeader{le.Uint64(b[16:]), le.Uint64(b[24:]), le.Uint32(b[8:]) == memberVersion}, nil
 }
 
 // footer is the payload of the last block. It proves that all is there: the
@@ -126,10 +132,10 @@ func parseFooter(b []byte) (f footer, ok bool) {
 }
 
 // describe makes of a footer what people are told.
-func (f *footer) describe(identity uint64) SnapshotInfo {
+func (f *footer) describe(h snapshotHeader) SnapshotInfo {
 	return SnapshotInfo{
-		Name: snapshotName(f.position), Position: f.position, Identity: identity, Size: f.at + blockHeaderSize + footerSize,
-		Blocks: int64(f.blocks) - 1, Raw: int64(f.raw), Positions: f.positions, IDs: f.ids,
+		Name: snapshotName(f.position), Position: f.position, Identity: h.identity, Size: f.at + blockHeaderSize + footerSize,
+		Blocks: int64(f.blocks) - 1, Raw: int64(f.raw), Positions: f.positions, IDs: f.ids, Member: h.member,
 	}
 }
 
@@ -177,7 +183,7 @@ func (s *Snapshot) check() error {
 	if !ok || end.flags != blockIsFooter || f.at != at || f.blocks+1 != end.number {
 		return &blockError{at, "the footer is malformed despite a valid checksum"}
 	}
-	s.SnapshotInfo, s.salt = f.describe(h.identity), h.salt
+	s.SnapshotInfo, s.salt = f.describe(h), h.salt
 	meta, payload, err := s.block(h.salt, f.meta, at, fmt.Sprintf("block %d, the metadata,", f.blocks))
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ type cutoff struct {
 	oldest   uint64 // segment
 	last     uint64 // position of the last record before that segment, or of a snapshot that was restored
 	checksum uint32 // of the header of the last batch before it
+	member   bool   // the log has format version 2
 }
 
 // segmentEnd is where a segment ends to which nothing is added any more.
@@ -54,6 +55,7 @@ func (l *Log) pass(b *batch) {
 // later record. The one with the last batch stays.
 func (k *keeping) cut(position uint64) {
 	k.cutoff.snapshot = position
+	k.cutoff.member = k.cutoff.member || k.newest.Member
 	n := 0
 	for ; n < len(k.ends) && k.ends[n].last <= position; n++ {
 		e := k.ends[n]
@@ -157,7 +159,7 @@ func (l *Log) SinceSnapshot() int64 {
 func (l *Log) Cramped() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return (l.diskFull || l.lowSpace) && len(l.kept.ends) > 0
+	return (l.diskFull || l.lowSpace || l.nearlyFull) && len(l.kept.ends) > 0
 }
 
 // NewestSnapshot returns what is known of the newest snapshot. ok is false if

@@ -183,7 +183,7 @@ func ReadSnapshot(source io.Reader, path string, workers int, f func(raw []byte)
 	if err := r.run(workers, f); err != nil {
 		return SnapshotInfo{}, nil, damageOf(path, err)
 	}
-	return r.footer.describe(h.identity), r.meta, nil
+	return r.footer.describe(h), r.meta, nil
 }
 
 // verify reads all blocks, and so checks them.

@@ -143,7 +143,7 @@ func TestSnapshotTruncate(t *testing.T) {
 func TestSnapshotNewer(t *testing.T) {
 	s, name := snapshotSample(t)
 	_, _, err := s.with(name, func(b []byte) []byte {
-		b[8]++
+		b[8] = memberVersion + 1
 		binary.LittleEndian.PutUint32(b[60:], checksum(b[:60]))
 		return b
 	})
@@ -168,7 +168,7 @@ func TestSnapshotForeign(t *testing.T) {
 // hostile is a file with a block header that promises too much.
 func hostile(h blockHeader, payload []byte) []byte {
 	h.salt, h.number, h.payloadSum = 7, 1, checksum(payload)
-	b := snapshotHeader{1, 7}.encode()
+	b := snapshotHeader{identity: 1, salt: 7}.encode()
 	b = append(b, zeros[:blockHeaderSize]...)
 	h.encode(b[snapshotHeaderSize:])
 	return append(b, payload...)

@@ -52,7 +52,7 @@ func (l *Log) CreateSnapshot() (*SnapshotWriter, error) {
 func (l *Log) newSnapshotWriter() *SnapshotWriter {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return &SnapshotWriter{log: l, header: snapshotHeader{l.control.identity, random()}, logBytes: l.kept.bytes, at: snapshotHeaderSize, number: 1}
+	return &SnapshotWriter{log: l, header: snapshotHeader{l.control.identity, random(), l.options.Member}, logBytes: l.kept.bytes, at: snapshotHeaderSize, number: 1}
 }
 
 // beginSnapshot lets in one at a time, and none when the log ends.
@@ -257,5 +257,5 @@ func (w *SnapshotWriter) finish(position uint64, meta []byte) (info SnapshotInfo
 	}
 	err = w.file.Close()
 	w.file = nil
-	return f.describe(w.header.identity), err
+	return f.describe(w.header), err
 }

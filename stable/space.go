@@ -25,6 +25,10 @@ const (
 	// spaceSlack is added to the margin, in bytes: a full file system can report
 	// some free space that it cannot allocate.
 	spaceSlack = 2 << 20
+
+	// memberSlack is how many bytes earlier a member's log reports Full than it refuses
+	// records. A leader that refuses writes still has to log a few small entries.
+	memberSlack = 4 << 20
 )
 
 // freeSpace returns a function that reads the free bytes of d, or nil if its file
@@ -73,6 +77,7 @@ func (l *Log) checkSpace() {
 	l.mu.Lock()
 	changed := low != l.lowSpace
 	l.lowSpace = low
+	l.nearlyFull = o.Member && free < margin+memberSlack
 	l.hurry = l.hurry || changed && low // write what is in memory while it still fits
 	l.mu.Unlock()
 	switch {
@@ -87,7 +92,7 @@ func (l *Log) checkSpace() {
 // refreshSpace updates the file system's figure while the Log is short of space.
 func (l *Log) refreshSpace() {
 	l.mu.Lock()
-	short := l.lowSpace || l.diskFull
+	short := l.lowSpace || l.nearlyFull || l.diskFull
 	l.mu.Unlock()
 	if short {
 		disk.RefreshSpace(l.watched.path)
@@ -188,7 +193,7 @@ func (l *Log) finishOpen() bool {
 func (l *Log) Full() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.diskFull || l.outOfSpace()
+	return l.diskFull || l.nearlyFull || l.outOfSpace()
 }
 
 // outOfSpace reports whether measure 2 or 3 is in force. The caller holds l.mu.

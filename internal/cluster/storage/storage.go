@@ -1,15 +1,15 @@
-// Package storage keeps the Raft log and the snapshots of one replica in a stable.Log.
 package storage
 
 import (
+	"cmp"
 	"errors"
-	"io"
 	"log/slog"
+	"sync"
+	"sync/atomic"
 	"time"
 
-	pb "go.etcd.io/raft/v3/raftpb"
-
 	"weensydb/internal/cluster/group"
+	"weensydb/lockcheck"
 	"weensydb/stable"
 )
 
@@ -18,7 +18,7 @@ type Options struct {
 	Dir         string
 	FS          stable.FS // instead of Dir, for tests
 	Memory      int64     // the node's memory limit; it sizes segments and the cache of entries
-	MaxItemSize int64     // Open refuses one that differs from the Identity's
+	MaxItemSize int64     // Open refuses one that differs from the Identity's, unless it is 0
 	Logger      *slog.Logger
 
 	Progress func(done, total int64)             // of Open, Init and Recover; may be nil
@@ -27,6 +27,47 @@ type Options struct {
 	// Synced is told that all Writes up to a number are durable. It is called from any goroutine,
 	// possibly within Save, with rising numbers and no lock held. It must not block.
 	Synced func(number uint64)
+
+	sizes *sizes // tests: instead of those derived from Memory
+}
+
+// sizes are the limits of a Storage, in bytes.
+type sizes struct {
+	firstSegment, segment int64
+	unsynced              int64 // records that wait for a sync
+	recent                int64 // entries that stay in memory
+	tail                  int64 // entries that stay in the log after a snapshot
+}
+
+// complete fills in the defaults. MaxItemSize is known.
+func (o *Options) complete() {
+	o.Memory = cmp.Or(o.Memory, 64<<20)
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.Synced == nil {
+		o.Synced = func(uint64) {}
+	}
+	if o.sizes == nil {
+		segment := min(o.Memory/8, 64<<20)
+		o.sizes = &sizes{
+			firstSegment: 4 << 20,
+			segment:      max(segment-segment%stable.SectorSize, stable.LeastSegmentSize(maxRecordHeader+group.MaxEntry(o.MaxItemSize))),
+			unsynced:     min(max(o.Memory/16, 4<<20), 16<<20),
+			recent:       min(o.Memory/32, 8<<20),
+			tail:         min(o.Memory/8, 16<<20),
+		}
+	}
+}
+
+// logOptions uses mode None, in which the log never waits for more records: it syncs when
+// WhenSynced asks for it, so all records of a Write share one batch.
+func (o *Options) logOptions() stable.Options {
+	return stable.Options{
+		Dir: o.Dir, FS: o.FS, Member: true, Mode: stable.None,
+		MinSegmentSize: o.sizes.firstSegment, SegmentSize: o.sizes.segment, MaxUnsynced: o.sizes.unsynced,
+		Logger: o.Logger, Progress: o.Progress, OnSync: o.OnSync,
+	}
 }
 
 // Errors of Open. Neither changes or creates anything.
@@ -35,116 +76,99 @@ var (
 	ErrSingleNode = errors.New("the directory belongs to a single node")
 )
 
+// ErrMember is the error of Create and Init for the directory of a member.
+var ErrMember = errors.New("the directory is already a member of a cluster")
+
 // Storage is the durable state of a replica. It implements raft.Storage, and is safe for
 // concurrent use.
-type Storage struct{}
+type Storage struct {
+	options  Options
+	identity group.Identity
+	log      *stable.Log
 
-// Open opens the directory of a member. It reads the log, but not the blocks of the snapshot.
-func Open(o Options) (*Storage, error) { panic("todo") }
+	wake     chan struct{} // holds one token, for drain
+	stop     chan struct{} // closed by Close
+	failed   chan struct{} // closed by fail
+	running  sync.WaitGroup
+	onSynced func() // s.synced, allocated once
 
-// Create makes an empty directory that of a new member, which has no snapshot or entries.
-func Create(o Options, id group.Identity) (*Storage, error) { panic("todo") }
+	// writing is set while there is a Writer or a Received, until its effect is complete. So
+	// compactions and installations never overlap.
+	writing atomic.Bool
 
-// Init turns an empty directory, or that of a stopped single node, into a cluster of one voter.
-func Init(o Options, address string) (group.Identity, error) { panic("todo") }
+	mu     lockcheck.Mutex // guards the rest; taken before the locks of log
+	err    error
+	closed bool
 
-// Recovered describes the result of Recover.
-type Recovered struct {
-	Identity group.Identity // the new one
-	Before   group.Identity
-	Last     group.Cursor // the end of the old log
+	// The state as of the last Save.
+	outline  outline
+	recent   recent
+	state    group.HardState
+	newest   group.Checkpoint
+	stream   uint64
+	received *Received // until a Save takes it
+
+	backlog  []write
+	position uint64 // of the last record appended
+	payload  record // being appended; a field, so that it is not allocated each time
+
+	syncing           []uint64 // for each sync that was requested, the last Write that it completes
+	durable, reported uint64   // numbers of Writes
+	reporting         bool     // a goroutine is calling Options.Synced
 }
 
-// Recover makes a new cluster of one voter from the whole log of a stopped member. An empty
-// address keeps the old one, and a MaxItemSize of 0 the old limit.
-func Recover(o Options, address string) (Recovered, error) { panic("todo") }
-
 // Identity returns the member that the directory belongs to.
-func (s *Storage) Identity() group.Identity { panic("todo") }
+func (s *Storage) Identity() group.Identity { return s.identity }
 
-// InitialState returns the state of the last Save, with a commit index between the snapshot's
-// and the last index, and the configuration of Newest.
-func (s *Storage) InitialState() (*pb.HardState, *pb.ConfState, error) { panic("todo") }
-
-// Entries implements raft.Storage.
-func (s *Storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) { panic("todo") }
-
-// Term implements raft.Storage.
-func (s *Storage) Term(i uint64) (uint64, error) { panic("todo") }
-
-// FirstIndex implements raft.Storage.
-func (s *Storage) FirstIndex() (uint64, error) { panic("todo") }
-
-// LastIndex implements raft.Storage.
-func (s *Storage) LastIndex() (uint64, error) { panic("todo") }
-
-// Snapshot implements raft.Storage, with Newest.
-func (s *Storage) Snapshot() (*pb.Snapshot, error) { panic("todo") }
-
-// Newest returns the checkpoint of the newest snapshot, which is zero if there is none. A
-// snapshot that Save installs counts at once.
-func (s *Storage) Newest() group.Checkpoint { panic("todo") }
-
-// Save makes w visible at once and durable later. It never blocks: on a full disk, w waits in
-// memory. It is called from one goroutine.
-func (s *Storage) Save(w group.Write) { panic("todo") }
-
-// Full reports whether the disk is short of space. It does not block, and is cheap.
-func (s *Storage) Full() bool { panic("todo") }
-
-// Overdue reports whether a snapshot should be taken, because the log has outgrown the last
-// one, or because a snapshot would free space on a full disk.
-func (s *Storage) Overdue() bool { panic("todo") }
-
-// SinceSnapshot returns the bytes of log after the newest snapshot, and that snapshot's size.
-func (s *Storage) SinceSnapshot() (log, snapshot int64) { panic("todo") }
+// Full reports whether the disk is short of space. It does not block, and is cheap. When it
+// becomes true, there is normally still room for small entries.
+func (s *Storage) Full() bool { return s.log.Full() }
 
 // Failed returns a channel that is closed when the disk has failed, or an entry is corrupt.
-func (s *Storage) Failed() <-chan struct{} { panic("todo") }
+func (s *Storage) Failed() <-chan struct{} { return s.failed }
 
 // Err returns why the Storage has failed, or nil.
-func (s *Storage) Err() error { panic("todo") }
+func (s *Storage) Err() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.err
+}
+
+// fail makes err final, unless there is an earlier one.
+func (s *Storage) fail(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failLocked(err)
+}
+
+func (s *Storage) failLocked(err error) {
+	if s.err == nil {
+		s.err = err
+		close(s.failed)
+	}
+}
 
 // Close makes the Writes durable, as far as the disk has space, and releases the directory.
 // Writers and Received snapshots that no Save has taken must have ended.
-func (s *Storage) Close() error { panic("todo") }
-
-// OpenSnapshot opens the newest durable snapshot, or returns stable.ErrNoSnapshot. Its bytes
-// are what Receive takes.
-func (s *Storage) OpenSnapshot() (*stable.Snapshot, group.Checkpoint, error) { panic("todo") }
-
-// A Writer writes a snapshot of the local Table. Its use ends with Publish or Abort.
-type Writer struct{}
-
-// CreateSnapshot returns stable.ErrSnapshot while there is another Writer, or a Received.
-func (s *Storage) CreateSnapshot() (*Writer, error) { panic("todo") }
-
-// Block writes a block. It may be called from several goroutines.
-func (w *Writer) Block(raw []byte) error { panic("todo") }
-
-// Publish makes the snapshot durable and drops the log before it, except for a bounded tail. The
-// entry of c is committed and durable, and not before that of Newest.
-func (w *Writer) Publish(c group.Checkpoint) error { panic("todo") }
-
-// Abort discards the snapshot.
-func (w *Writer) Abort() { panic("todo") }
-
-// Received is a verified snapshot from another node. Its use ends with Discard, or with a Save
-// whose Install is its Checkpoint.
-type Received struct{ Checkpoint group.Checkpoint }
-
-// Receive reads and verifies a snapshot. It returns stable.ErrSnapshot as CreateSnapshot does.
-func (s *Storage) Receive(source io.Reader) (*Received, error) { panic("todo") }
-
-// Discard removes the snapshot.
-func (r *Received) Discard() { panic("todo") }
-
-// A Backup is the newest snapshot in the format of a single node, for "weensydb restore".
-type Backup struct {
-	io.ReadCloser
-	Position uint64
-	Size     int64
+func (s *Storage) Close() error {
+	s.mu.Lock()
+	again := s.closed
+	s.closed = true
+	s.mu.Unlock()
+	if again {
+		return stable.ErrClosed
+	}
+	close(s.stop)
+	s.running.Wait()
+	s.mu.Lock()
+	left := s.backlog
+	s.backlog = nil
+	s.mu.Unlock()
+	for _, w := range left {
+		if w.install != nil {
+			w.install.writer.Abort()
+		}
+	}
+	err := s.log.Close()
+	return cmp.Or(s.Err(), err)
 }
-
-// OpenBackup opens the newest durable snapshot as a Backup.
-func (s *Storage) OpenBackup() (*Backup, error) { panic("todo") }

@@ -1,0 +1,176 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"runtime"
+	"time"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/engine"
+	"weensydb/stable"
+	"weensydb/store"
+)
+
+// Create makes an empty directory that of a new member, which has no snapshot or entries.
+func Create(o Options, id group.Identity) (*Storage, error) {
+	if err := checkIdentity(id); err != nil {
+		return nil, err
+	}
+	if o.MaxItemSize = cmp.Or(o.MaxItemSize, id.MaxItemSize); o.MaxItemSize != id.MaxItemSize {
+		return nil, fmt.Errorf("max item size %d differs from the cluster's, which is %d", o.MaxItemSize, id.MaxItemSize)
+	}
+	if _, err := o.probe(); !errors.Is(err, ErrEmpty) {
+		return nil, cmp.Or(err, ErrMember)
+	}
+	o.complete()
+	logOptions := o.logOptions()
+	logOptions.OnSnapshot = func(*stable.Snapshot) error { return ErrMember }
+	logOptions.OnRecord = func(stable.Record) error { return errNoSnapshot }
+	log, err := stable.Open(logOptions)
+	if err != nil {
+		return nil, err
+	}
+	w, err := log.CreateSnapshot()
+	if err == nil {
+		m := meta{Identity: id, Stream: 1}
+		err = w.Commit(0, m.encode())
+	}
+	if err := errors.Join(err, log.Close()); err != nil {
+		return nil, err
+	}
+	return Open(o)
+}
+
+// Init turns an empty directory, or that of a stopped single node, into a cluster of one voter.
+func Init(o Options, address string) (group.Identity, error) {
+	id := group.Identity{Cluster: newClusterID(), Node: 1, Address: address, MaxItemSize: cmp.Or(o.MaxItemSize, 1<<20)}
+	if err := checkIdentity(id); err != nil {
+		return group.Identity{}, err
+	}
+	if _, err := o.probe(); !errors.Is(err, ErrEmpty) && !errors.Is(err, ErrSingleNode) {
+		return group.Identity{}, cmp.Or(err, ErrMember)
+	}
+	o.MaxItemSize = id.MaxItemSize
+	o.complete()
+	e := o.newEngine(id.MaxItemSize)
+	defer e.Free()
+	log, err := o.openSingleNode(e)
+	if err != nil {
+		return group.Identity{}, err
+	}
+	e.Table().Follow(e.Table().Clock(log.SavedTime()))
+	start := group.Cursor{Position: log.NextPosition() - 1}
+	if start.NextID, err = nextID(log); err == nil {
+		err = o.found(log, e, id, 1, start, group.FirstVersion)
+	}
+	if err := errors.Join(err, log.Close()); err != nil {
+		return group.Identity{}, err
+	}
+	return id, nil
+}
+
+func newClusterID() uint64 { return 1 + rand.Uint64N(math.MaxUint64) }
+
+// newEngine returns an Engine whose clock only follows the data that it loads.
+func (o *Options) newEngine(maxItemSize int64) *engine.Engine {
+	return engine.NewOffline(engine.Config{
+		Memory: o.Memory, MaxItemSize: maxItemSize, Logger: o.Logger,
+		Now: func() time.Time { return time.UnixMilli(0) }, Elapsed: func() time.Duration { return 0 },
+	})
+}
+
+// openSingleNode recovers the data of a single node into e. The directory keeps version 1.
+func (o *Options) openSingleNode(e *engine.Engine) (log *stable.Log, err error) {
+	logOptions := o.logOptions()
+	logOptions.OnSnapshot = func(s *stable.Snapshot) error {
+		if s.Member {
+			return ErrMember
+		}
+		image, err := store.ParseImage(s.Meta)
+		if err != nil {
+			return err
+		}
+		return e.Load(image, s, o.Progress)
+	}
+	logOptions.OnRecord = func(r stable.Record) error {
+		if r.Stream != 0 || r.Kind != store.RecordKind {
+			return fmt.Errorf("unknown record kind %d in stream %d", r.Kind, r.Stream)
+		}
+		return e.Table().Replay(r.Position, r.Payload)
+	}
+	err = e.Recover(func() (err error) {
+		log, err = stable.Open(logOptions)
+		return err
+	})
+	return log, err
+}
+
+// nextID takes an item ID from a single node's log. It is above all that the node has issued.
+func nextID(log *stable.Log) (uint64, error) {
+	for {
+		switch room, verdict := log.Reserve(0, 1); verdict {
+		case stable.OK:
+			id, room := log.ID(room)
+			log.Release(room)
+			return id, nil
+		case stable.Wait:
+			ready := make(chan struct{})
+			log.WhenRoom(0, 1, func() { close(ready) })
+			<-ready
+		default:
+			return 0, cmp.Or(log.Err(), errors.New("the disk is full, or all positions are used"))
+		}
+	}
+}
+
+// found replaces the whole log with the first snapshot of a new cluster. It holds the data of e,
+// with the counters of start, and id is the only voter.
+func (o *Options) found(log *stable.Log, e *engine.Engine, id group.Identity, stream uint64, start group.Cursor, version int) error {
+	w, err := log.CreateSnapshot()
+	if err != nil {
+		return err
+	}
+	image, _, err := e.Capture(runtime.GOMAXPROCS(0), func(block []byte) error {
+		if err := checkSizes(block, id.MaxItemSize); err != nil {
+			return err
+		}
+		return w.Block(block)
+	})
+	if err != nil {
+		w.Abort()
+		return err
+	}
+	c := group.Checkpoint{
+		Cursor:     group.Cursor{Index: 1, Term: 1, Position: start.Position, NextID: start.NextID, Clock: image.Clock},
+		Membership: group.Alone(group.Member{ID: id.Node, Address: id.Address, Memory: o.Memory, MaxVersion: group.MaxVersion}),
+		Image:      image,
+	}
+	c.Membership.Version = version
+	m := meta{id, group.HardState{Term: 1, Commit: 1}, stream, pointOf(&c), c}
+	return w.Commit(log.Recovery().Last, m.encode())
+}
+
+// checkSizes refuses data that was stored under a higher limit. Entries and blocks with it
+// would exceed what the other members accept.
+func checkSizes(block []byte, maxItemSize int64) error {
+	return store.Items(block, func(_ uint64, b []byte) error {
+		if int64(len(b)) <= maxItemSize {
+			return nil
+		}
+		r, err := store.ParseRecord(b)
+		if err != nil {
+			return err
+		}
+		if e := &r.Effects[0]; e.Kind == store.Put && int64(e.ValueLen()) > maxItemSize {
+			return fmt.Errorf("the value of %q has %d bytes: raise the max item size, which is %d", e.Key, e.ValueLen(), maxItemSize)
+		}
+		if len(b) > group.MaxEntry(maxItemSize)-group.RoundBytes {
+			return fmt.Errorf("a message or prepared transaction has %d bytes: raise the max item size, which is %d", len(b), maxItemSize)
+		}
+		return nil
+	})
+}

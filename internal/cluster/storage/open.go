@@ -1,0 +1,111 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/lockcheck"
+	"weensydb/stable"
+)
+
+// Open opens the directory of a member. It reads the log, but not the blocks of the snapshot.
+func Open(o Options) (*Storage, error) {
+	id, err := o.probe()
+	if err != nil {
+		return nil, err
+	}
+	if o.MaxItemSize = cmp.Or(o.MaxItemSize, id.MaxItemSize); o.MaxItemSize != id.MaxItemSize {
+		return nil, fmt.Errorf("max item size %d differs from the cluster's, which is %d", o.MaxItemSize, id.MaxItemSize)
+	}
+	o.complete()
+	var r replay
+	logOptions := o.logOptions()
+	logOptions.OnSnapshot = r.snapshot
+	logOptions.OnRecord = func(from stable.Record) error {
+		_, err := r.record(from)
+		return err
+	}
+	log, err := stable.Open(logOptions)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.finish(); err != nil {
+		return nil, errors.Join(err, log.Close())
+	}
+	s := &Storage{
+		options: o, identity: r.meta.Identity, log: log,
+		wake: make(chan struct{}, 1), stop: make(chan struct{}), failed: make(chan struct{}),
+		outline: r.outline, state: r.state, newest: r.meta.Checkpoint, stream: r.meta.Stream, position: log.Recovery().Last,
+	}
+	s.mu.SetRank(lockcheck.Outermost + 2)
+	s.onSynced = s.synced
+	s.running.Go(s.drain)
+	return s, nil
+}
+
+// probe returns the identity of a member, or ErrEmpty or ErrSingleNode. It changes nothing.
+func (o *Options) probe() (group.Identity, error) {
+	member, b, err := stable.Probe(stable.Options{Dir: o.Dir, FS: o.FS})
+	switch {
+	case errors.Is(err, stable.ErrNoLog):
+		return group.Identity{}, ErrEmpty
+	case err != nil:
+		return group.Identity{}, err
+	case !member:
+		return group.Identity{}, ErrSingleNode
+	case b == nil:
+		return group.Identity{}, ErrEmpty
+	}
+	m, err := parseMeta(b)
+	return m.Identity, err
+}
+
+// A replay follows the snapshot and the records of a member's directory.
+type replay struct {
+	meta    meta
+	outline outline
+	state   group.HardState
+}
+
+var errNoSnapshot = errors.New("the snapshot of the cluster member is missing")
+
+func (r *replay) snapshot(s *stable.Snapshot) (err error) {
+	if r.meta, err = parseMeta(s.Meta); err != nil {
+		return err
+	}
+	r.outline, r.state = newOutline(r.meta.Base), r.meta.State
+	return nil
+}
+
+// record returns the parsed record, which is valid as long as the payload.
+func (r *replay) record(from stable.Record) (record, error) {
+	if r.meta.Stream == 0 {
+		return record{}, errNoSnapshot
+	}
+	rec, err := parseRecord(from)
+	switch {
+	case err != nil:
+		return rec, err
+	case rec.entry == nil:
+	case from.Stream != r.meta.Stream:
+		return rec, fmt.Errorf("entry %d is in stream %d instead of %d", from.Index, from.Stream, r.meta.Stream)
+	default:
+		err = r.outline.add(rec.entry)
+	}
+	r.state = group.HardState{Term: rec.state.Term, Vote: rec.state.Vote, Commit: max(r.state.Commit, rec.state.Commit)}
+	return rec, err
+}
+
+// finish checks that the log reaches the snapshot and the commit index.
+func (r *replay) finish() error {
+	if r.meta.Stream == 0 {
+		return errNoSnapshot
+	}
+	if c := pointOf(&r.meta.Checkpoint); !r.outline.has(c) || r.state.Commit > r.outline.last() {
+		return fmt.Errorf("the log ends at entry %d and lacks committed entries up to %d: empty the directory and join the cluster again",
+			r.outline.last(), max(c.Index, r.state.Commit))
+	}
+	return nil
+}

@@ -1,0 +1,116 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/stable"
+	"weensydb/store"
+)
+
+// Received is a verified snapshot from another node. Its use ends with Discard, or with a Save
+// whose Install is its Checkpoint.
+type Received struct {
+	Checkpoint group.Checkpoint
+
+	writer *Writer
+}
+
+// Receive reads and verifies a snapshot. It returns stable.ErrSnapshot as CreateSnapshot does.
+// It does not read beyond the end of the snapshot.
+func (s *Storage) Receive(source io.Reader) (*Received, error) {
+	w, err := s.CreateSnapshot()
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.copySnapshot(w, source)
+	if err != nil {
+		w.Abort()
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.received = &Received{c, w}
+	return s.received, nil
+}
+
+func (s *Storage) copySnapshot(w *Writer, source io.Reader) (c group.Checkpoint, err error) {
+	// A block is well below RoundBytes before its last record, so MaxEntry bounds it too.
+	source = stable.LimitSnapshot(source, int64(group.MaxEntry(s.identity.MaxItemSize)))
+	info, b, err := stable.ReadSnapshot(source, "the received snapshot", 2, func(block []byte) error {
+		if err := checkRecords(block); err != nil {
+			return err
+		}
+		return w.Block(block)
+	})
+	if damage, ok := errors.AsType[*stable.DamageError](err); ok { // its advice is about local files
+		return c, fmt.Errorf("the received snapshot is invalid at byte %d: %s", damage.Offset, damage.Reason)
+	} else if err != nil {
+		return c, err
+	}
+	if !info.Member {
+		return c, errors.New("the received snapshot is not from a cluster member")
+	}
+	m, err := parseMeta(b)
+	switch {
+	case err != nil:
+		return c, err
+	case m.Identity.Cluster != s.identity.Cluster:
+		return c, fmt.Errorf("the received snapshot is from cluster %016x, not %016x", m.Identity.Cluster, s.identity.Cluster)
+	case m.Checkpoint.Cursor.Index == 0:
+		return c, errors.New("the received snapshot has no checkpoint")
+	}
+	return m.Checkpoint, nil
+}
+
+// checkRecords checks that the records of a block are well-formed.
+func checkRecords(block []byte) error {
+	return store.Items(block, func(_ uint64, b []byte) error {
+		_, err := store.ParseRecord(b)
+		return err
+	})
+}
+
+// Discard removes the snapshot. It does nothing once a Save has taken it.
+func (r *Received) Discard() {
+	s := r.writer.storage
+	s.mu.Lock()
+	pending := s.received == r
+	if pending {
+		s.received = nil
+	}
+	s.mu.Unlock()
+	if pending {
+		r.writer.Abort()
+	}
+}
+
+// An installation is a received snapshot that a Save has taken.
+type installation struct {
+	writer *Writer
+	meta   meta
+}
+
+// beginInstall replaces the log in memory with the received snapshot. The backlog is dropped:
+// the snapshot replaces its entries too, and they may be waiting for the space that it frees.
+// Its Writes are reported with the installing one. The caller holds s.mu.
+func (s *Storage) beginInstall(state group.HardState) *installation {
+	r := s.received
+	base := pointOf(&r.Checkpoint)
+	s.received, s.newest, s.stream = nil, r.Checkpoint, s.stream+1
+	s.outline, s.recent, s.backlog = newOutline(base), recent{}, nil
+	state.Commit = base.Index
+	return &installation{r.writer, meta{s.identity, state, s.stream, base, r.Checkpoint}}
+}
+
+// commit publishes the snapshot in place of all records, the last of which is at position.
+func (i *installation) commit(position uint64) error {
+	s := i.writer.storage
+	defer s.endSnapshot()
+	if err := i.writer.writer.Commit(position, i.meta.encode()); err != nil && !s.isNewest(&i.meta) {
+		return err
+	}
+	return nil
+}

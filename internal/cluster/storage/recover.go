@@ -1,0 +1,117 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/engine"
+	"weensydb/stable"
+)
+
+// recoveryGap is how many positions and IDs Recover skips, as a restore does: the lost members
+// may have issued numbers that the survivor never saw.
+const recoveryGap = 1 << 40
+
+// Recovered describes the result of Recover.
+type Recovered struct {
+	Identity group.Identity // the new one
+	Before   group.Identity
+	Last     group.Cursor // the end of the old log
+}
+
+// Recover makes a new cluster of one voter from the whole log of a stopped member. An empty
+// address keeps the old one, and a MaxItemSize of 0 the old limit.
+func Recover(o Options, address string) (Recovered, error) {
+	maxItemSize := o.MaxItemSize
+	o.MaxItemSize = 0
+	s, err := Open(o)
+	if err != nil {
+		return Recovered{}, err
+	}
+	r, err := s.recover(address, maxItemSize)
+	if err := errors.Join(err, s.Close()); err != nil {
+		return Recovered{}, err
+	}
+	return r, nil
+}
+
+func (s *Storage) recover(address string, maxItemSize int64) (r Recovered, err error) {
+	r.Before = s.identity
+	r.Identity = group.Identity{
+		Cluster: newClusterID(), Node: r.Before.Node,
+		Address: cmp.Or(address, r.Before.Address), MaxItemSize: cmp.Or(maxItemSize, r.Before.MaxItemSize),
+	}
+	if err := checkIdentity(r.Identity); err != nil {
+		return r, err
+	}
+	e := s.options.newEngine(max(r.Before.MaxItemSize, r.Identity.MaxItemSize))
+	defer e.Free()
+	var members group.Membership
+	err = e.Recover(func() (err error) {
+		r.Last, members, err = s.applyAll(e)
+		return err
+	})
+	if err != nil {
+		return r, err
+	}
+	used := stable.SnapshotInfo{Positions: max(r.Last.Position, r.Last.Through), IDs: r.Last.NextID}
+	if used.CheckRestorable() != nil {
+		return r, fmt.Errorf("too few positions or IDs are left: %d of 2^48 are used, and a recovery skips 2^40", max(used.Positions, used.IDs))
+	}
+	r.Identity.Node = max(members.LastID, r.Before.Node) + 1
+	start := group.Cursor{Position: used.Positions + recoveryGap, NextID: used.IDs + recoveryGap}
+	return r, s.options.found(s.log, e, r.Identity, s.stream+1, start, members.Version)
+}
+
+// applyAll loads the snapshot into e and applies all entries, committed or not. Of the
+// Membership, only Version and LastID are current.
+func (s *Storage) applyAll(e *engine.Engine) (cursor group.Cursor, members group.Membership, err error) {
+	snapshot, c, err := s.OpenSnapshot()
+	if errors.Is(err, stable.ErrNoSnapshot) {
+		err = errors.New("this member has not received any data from its cluster: recover another one")
+	}
+	if err != nil {
+		return cursor, members, err
+	}
+	if err := errors.Join(e.Load(c.Image, snapshot, s.options.Progress), snapshot.Close()); err != nil {
+		return cursor, members, err
+	}
+	cursor, members = c.Start(), c.Membership
+	for last, _ := s.LastIndex(); cursor.Index < last; {
+		entries, err := s.Entries(cursor.Index+1, last+1, group.RoundBytes)
+		if err != nil {
+			return cursor, members, cmp.Or(s.Err(), err)
+		}
+		for _, entry := range entries {
+			if err := errors.Join(cursor.Apply(e.Table(), entry), noteChange(&members, entry)); err != nil {
+				return cursor, members, err
+			}
+		}
+	}
+	return cursor, members, nil
+}
+
+// noteChange raises the Version and LastID of m to those of a configuration change.
+func noteChange(m *group.Membership, e *pb.Entry) error {
+	if e.GetType() != pb.EntryConfChangeV2 {
+		return nil
+	}
+	var change pb.ConfChangeV2
+	if err := proto.Unmarshal(e.GetData(), &change); err != nil {
+		return fmt.Errorf("entry %d: %w", e.GetIndex(), err)
+	}
+	if len(change.GetContext()) == 0 { // the end of a joint configuration
+		return nil
+	}
+	next, err := group.ParseMembership(change.GetContext())
+	if err != nil {
+		return fmt.Errorf("entry %d: %w", e.GetIndex(), err)
+	}
+	m.Version, m.LastID = max(m.Version, next.Version), max(m.LastID, next.LastID)
+	return nil
+}

@@ -1,0 +1,166 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/stable"
+)
+
+// leastLog is how many segments of log make a snapshot overdue, however small the last one is.
+const leastLog = 4
+
+// Overdue reports whether a snapshot should be taken, because the log has outgrown the last
+// one, or because a snapshot would free space on a full disk.
+func (s *Storage) Overdue() bool {
+	if log, snapshot := s.SinceSnapshot(); log > max(leastLog*s.options.sizes.segment, snapshot) {
+		return true
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.log.Cramped() && min(s.state.Commit, s.firstUnwritten()-1) > s.outline.base().Index
+}
+
+// SinceSnapshot returns the bytes of log after the newest snapshot, and that snapshot's size.
+func (s *Storage) SinceSnapshot() (log, snapshot int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if info, _ := s.log.NewestSnapshot(); s.newest.Cursor.Index > 0 {
+		snapshot = info.Size
+	}
+	return s.outline.bytes(s.newest.Cursor.Index, s.outline.last()), snapshot
+}
+
+// OpenSnapshot opens the newest durable snapshot, or returns stable.ErrNoSnapshot. Its bytes
+// are what Receive takes.
+func (s *Storage) OpenSnapshot() (*stable.Snapshot, group.Checkpoint, error) {
+	snapshot, err := s.log.OpenSnapshot()
+	if err != nil {
+		return nil, group.Checkpoint{}, err
+	}
+	m, err := parseMeta(snapshot.Meta)
+	if err == nil && m.Checkpoint.Cursor.Index == 0 {
+		err = stable.ErrNoSnapshot
+	}
+	if err != nil {
+		snapshot.Close() // it was only read
+		return nil, group.Checkpoint{}, err
+	}
+	return snapshot, m.Checkpoint, nil
+}
+
+// A Writer writes a snapshot of the local Table. Its use ends with Publish or Abort.
+type Writer struct {
+	storage *Storage
+	writer  *stable.SnapshotWriter
+}
+
+// CreateSnapshot returns stable.ErrSnapshot while there is another Writer, or a Received.
+func (s *Storage) CreateSnapshot() (*Writer, error) {
+	if !s.writing.CompareAndSwap(false, true) {
+		return nil, stable.ErrSnapshot
+	}
+	w, err := s.log.CreateSnapshot()
+	if err != nil {
+		s.endSnapshot()
+		return nil, err
+	}
+	return &Writer{s, w}, nil
+}
+
+func (s *Storage) endSnapshot() { s.writing.Store(false) }
+
+// Block writes a block. It may be called from several goroutines.
+func (w *Writer) Block(raw []byte) error { return w.writer.Block(raw) }
+
+// Abort discards the snapshot.
+func (w *Writer) Abort() {
+	w.writer.Abort()
+	w.storage.endSnapshot()
+}
+
+// Publish makes the snapshot durable and drops the log before it, except for a bounded tail. The
+// entry of c is committed and durable, and not before that of Newest.
+func (w *Writer) Publish(c group.Checkpoint) error {
+	s := w.storage
+	c.Cursor.Through = 0 // as after Open
+	m, position, err := s.planCompaction(&c)
+	if err != nil {
+		w.Abort()
+		return err
+	}
+	defer s.endSnapshot()
+	err = w.writer.Commit(position, m.encode())
+	if err != nil && !s.isNewest(&m) { // on a full disk, Commit can fail after its effect
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.newest = c
+	s.outline.compact(m.Base)
+	s.recent.evict(m.Base.Index+1, 0)
+	return nil
+}
+
+// planCompaction returns the meta of a snapshot at c, and the position of its base. The log is
+// durable up to its end when it returns.
+func (s *Storage) planCompaction(c *group.Checkpoint) (m meta, position uint64, err error) {
+	tail := s.options.sizes.tail
+	if s.Full() {
+		tail = 0
+	}
+	s.mu.Lock()
+	p, oldBase, end := pointOf(c), s.outline.base(), s.position
+	if p.Index == 0 || p.Index < s.newest.Cursor.Index || p.Index >= s.firstUnwritten() || !s.outline.has(p) {
+		s.mu.Unlock()
+		return m, 0, fmt.Errorf("entry %d of term %d is not in the log after the newest snapshot", p.Index, p.Term)
+	}
+	state := group.HardState{Term: s.state.Term, Vote: s.state.Vote, Commit: p.Index}
+	m = meta{s.identity, state, s.stream, s.outline.baseFor(p.Index, tail), *c}
+	s.mu.Unlock()
+
+	info, _ := s.log.NewestSnapshot()
+	if position = info.Position; m.Base != oldBase {
+		if _, position, err = s.read(m.Stream, m.Base); err != nil {
+			return m, 0, err
+		}
+	}
+	return m, position, s.log.Sync(end)
+}
+
+// isNewest reports whether the log goes on from a snapshot with the meta m.
+func (s *Storage) isNewest(m *meta) bool {
+	snapshot, err := s.log.OpenSnapshot()
+	if err != nil {
+		return false
+	}
+	defer snapshot.Close()
+	return bytes.Equal(snapshot.Meta, m.encode())
+}
+
+// A Backup is the newest snapshot in the format of a single node, for "weensydb restore".
+type Backup struct {
+	io.ReadCloser
+	Position uint64
+	Size     int64
+}
+
+// OpenBackup opens the newest durable snapshot as a Backup.
+func (s *Storage) OpenBackup() (*Backup, error) {
+	snapshot, c, err := s.OpenSnapshot()
+	if err != nil {
+		return nil, err
+	}
+	r, size, err := snapshot.AsBackup(c.Image.Position, max(c.Cursor.Position, c.Image.Position), c.Cursor.NextID, c.Image.AppendTo(nil))
+	if err != nil {
+		return nil, errors.Join(err, snapshot.Close())
+	}
+	type readCloser struct {
+		io.Reader
+		io.Closer
+	}
+	return &Backup{readCloser{r, snapshot}, c.Image.Position, size}, nil
+}

@@ -1,5 +1,5 @@
-// Package freeport reserves loopback ports for the servers that tests and
-// benchmarks start as other processes.
+// Package freeport reserves loopback ports for the servers that tests, benchmarks
+// and the cluster demo start as other processes.
 package freeport
 
 import (

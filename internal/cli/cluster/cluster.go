@@ -15,6 +15,7 @@ import (
 
 // Command groups the subcommands of cluster.
 type Command struct {
+	Demo     demoCommand     `cmd:"" help:"Run three local nodes to try a cluster, until Ctrl-C."`
 	Init     initCommand     `cmd:"" help:"Create a cluster from an empty directory or from the data of a single node."`
 	Status   statusCommand   `cmd:"" help:"Show the role and state of every node."`
 	Transfer transferCommand `cmd:"" set:"timeout=30s" help:"Make another node the leader."`
@@ -26,7 +27,7 @@ type Command struct {
 
 // Help returns the detailed help text.
 func (*Command) Help() string {
-	return `A cluster of 3 nodes survives the loss of one, and a cluster of 5 the loss of two. Clients connect to any node. To create one, run on the first machine:
+	return `A cluster of 3 nodes survives the loss of one, and a cluster of 5 the loss of two. Clients connect to any node. To try one, run 'weensydb cluster demo'. To create one, run on the first machine:
 
   weensydb cluster init --cluster db1:6164 --cluster-key cluster.key
   weensydb serve --cluster db1:6164 --cluster-key cluster.key

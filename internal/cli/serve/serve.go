@@ -66,5 +66,6 @@ func (*Command) Serve(s *session.Session, ctx *kong.Context, mistakes []error) e
 	if mistakes = exit.JoinMistakes(mistakes, append(wrong, more...)...); len(mistakes) > 0 {
 		return opts.Reject(s, mistakes)
 	}
+	followTether(s.Stdin)
 	return opts.Run(s)
 }

@@ -62,8 +62,8 @@ func (r *Remote) call(do func(context.Context, cluster.Admin) error) error {
 	defer cancel()
 	var dial *net.OpError
 	switch err := do(ctx, cluster.Admin{Addr: r.Cluster, Key: key}); {
-	case err == nil:
-		return nil
+	case err == nil, errors.As(err, new(*exit.Failure)):
+		return err
 	case errors.As(err, &dial) && dial.Op == "dial":
 		return exit.Unreachable("cannot reach %s: %w; --cluster must be the peer address of a running node", r.Cluster, dial.Err)
 	case ctx.Err() != nil:

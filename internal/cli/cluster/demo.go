@@ -116,16 +116,8 @@ func (d *demo) start(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return d.await(ctx, allVoteAndServe)
-}
-
-func allVoteAndServe(status cluster.Status) bool {
-	for _, n := range status.Nodes {
-		if !n.Voter || !n.Ready {
-			return false
-		}
-	}
-	return status.Leader != 0
+	ready := goal{voters: demoNodes, keys: d.key.Fingerprints()}
+	return d.await(ctx, func(s cluster.Status) bool { return ready.missing(s) == nil })
 }
 
 // await waits until the status satisfies done, or a node exits.

@@ -55,6 +55,6 @@ func (f *KeyFile) step(s *session.Session, edit func(path string) error, done, n
 	if next == "" {
 		return s.Say(text+"That completes the rotation.", nil)
 	}
-	return s.Say(text+"When 'weensydb cluster status' shows these keys for all nodes, run:\n  "+
+	return s.Say(text+"When 'weensydb cluster status' shows these keys in this order for all nodes, run:\n  "+
 		shellword.Join("weensydb", "cluster", "key", next, "--cluster-key", f.ClusterKey), nil)
 }

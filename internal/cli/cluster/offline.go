@@ -53,6 +53,8 @@ func (d *Directory) explain(err error) error {
 	switch {
 	case errors.Is(err, stable.ErrInUse):
 		return exit.Refused("%s is in use by a server: stop it first", d.Dir)
+	case errors.Is(err, storage.ErrMember):
+		return exit.Refused("%s is already a member of a cluster: start it with 'weensydb serve --cluster'", d.Dir)
 	case errors.Is(err, store.ErrMemory):
 		return exit.Refused("%w: increase --memory", err)
 	}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -21,23 +22,35 @@ import (
 type statusCommand struct {
 	Remote
 	listing.Format
+	Wait *uint8 `env:"-" placeholder:"N" help:"First wait, up to --timeout, until there are N voters and each is ready, has caught up and has loaded this key file."`
 }
 
 // Help returns the detailed help text.
 func (*statusCommand) Help() string {
 	return `Asks one node, which asks the others. It works without a quorum. LAG is the number of committed entries that a node has not applied, and SKEW is how far its clock is ahead of the leader's.
 
-Exit codes: 0 the cluster has a leader, even if some nodes are unreachable; 1 it has none, or the key was refused; 3 the node at --cluster is unreachable. With --json, the exit code is 0 whenever a status is printed.`
+Exit codes: 0 the cluster has a leader, even if some nodes are unreachable; 1 it has none, --wait timed out, or the key was refused; 3 the node at --cluster is unreachable. With --json, a missing leader is reported only in the output.`
 }
 
 func (c *statusCommand) Run(s *session.Session) error {
+	if c.Wait != nil && !slices.Contains([]uint8{1, 3, 5}, *c.Wait) {
+		return exit.Misused("--wait %d: a cluster has 1, 3 or 5 voters", *c.Wait)
+	}
 	return c.call(func(ctx context.Context, admin cluster.Admin) error {
-		status, err := admin.Status(ctx)
-		if err != nil {
+		status, err := c.fetch(ctx, admin)
+		if len(status.Nodes) == 0 {
 			return err
 		}
-		return c.print(s, status)
+		return cmp.Or(err, c.print(s, status))
 	})
+}
+
+func (c *statusCommand) fetch(ctx context.Context, admin cluster.Admin) (cluster.Status, error) {
+	if c.Wait == nil {
+		return admin.Status(ctx)
+	}
+	g := goal{voters: int64(*c.Wait), keys: admin.Key.Fingerprints()}
+	return g.await(ctx, admin.Status)
 }
 
 func (c *statusCommand) print(s *session.Session, status cluster.Status) error {

@@ -96,8 +96,8 @@ func (p *process) initCommand() string {
 
 // explainSingle adds what to do to the error of a single node in the directory of a member.
 func explainSingle(err error, dir string) error {
-	if errors.Is(err, stable.ErrVersion) {
-		return fmt.Errorf("%w; if %s is a member of a cluster, add --cluster and --cluster-key", err, dir)
+	if errors.Is(err, stable.ErrMember) {
+		return exit.Misused("%s belongs to a member of a cluster: start it with 'weensydb serve --cluster ADDR --cluster-key FILE'", dir)
 	}
 	return err
 }

@@ -40,14 +40,12 @@ type member struct {
 func (r *reader) member(o *Options) {
 	text := func(name string) string { return strings.TrimSpace(r.text(name)) }
 	if text("cluster") == "" {
-		// Not cluster-key, which an administrator's shell may export for 'weensydb cluster'.
-		for _, name := range []string{"join", "advertise", "election-timeout"} {
-			if r.settings[name].given && text(name) != "" {
+		for _, name := range []string{"join", "advertise", "cluster-key", "election-timeout"} {
+			// The last two are harmless in the environment or a file that other commands share.
+			counts := name == "join" || name == "advertise" || strings.HasPrefix(r.settings[name].label, "--")
+			if counts && r.settings[name].given && text(name) != "" {
 				r.wrong(name, "needs --cluster")
 			}
-		}
-		if strings.HasPrefix(r.settings["cluster-key"].label, "--") && text("cluster-key") != "" {
-			r.wrong("cluster-key", "needs --cluster")
 		}
 		return
 	}

@@ -1,0 +1,108 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"reflect"
+	"strings"
+	"testing"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/cluster"
+)
+
+func healthy() cluster.Status {
+	status := cluster.Status{Cluster: "00ab", Version: 2, Leader: 1}
+	for i, address := range []string{"a:1", "b:1", "c:1"} {
+		status.Nodes = append(status.Nodes, cluster.NodeStatus{
+			ID: uint64(i + 1), Address: address, Role: cluster.Follower, Voter: true, Ready: true,
+			Leader: 1, Term: 4, Commit: 90, Applied: 90, Items: 7, Release: "1.0", Keys: []string{"old"},
+		})
+	}
+	status.Nodes[0].Role = cluster.Leader
+	return status
+}
+
+func TestStatusOutput(t *testing.T) {
+	status := healthy()
+	status.Nodes[0].Keys = []string{"old", "new"}
+	status.Nodes[1].DiskFull, status.Nodes[1].SkewMillis = true, -12
+	status.Nodes[2] = cluster.NodeStatus{ID: 3, Address: "c:1", Role: cluster.Unreachable, Voter: true, Error: "refused\x1b[2J"}
+	status.Nodes = append(status.Nodes, cluster.NodeStatus{
+		ID: 4, Address: "d:1", Role: cluster.Learner, Term: 4, Lag: 90, Release: "1.1", Keys: []string{"old"},
+		Progress: &cluster.Progress{Activity: "receiving a snapshot", Done: 1 << 20, Total: 4 << 20},
+	})
+	status.Warnings = []string{"the users differ"}
+	const want = `cluster 00ab, format 2: 2 of 3 voters reachable, tolerates no failure
+ID  ADDRESS  ROLE         TERM  APPLIED  LAG  SKEW   ITEMS  RELEASE  STATE
+1   a:1      leader       4     90       0    0ms    7      1.0      ready; keys old and new
+2   b:1      follower     4     90       0    -12ms  7      1.0      ready; disk full; keys old
+3   c:1      unreachable  -     -        -    -      -      -        refused\x1b[2J
+4   d:1      learner      4     0        90   0ms    0      1.1      receiving a snapshot: 25% of 4MiB; keys old
+weensydb: warning: the users differ
+`
+	var c statusCommand
+	var out bytes.Buffer
+	s := session.New(nil, &out, &out)
+	if err := c.print(s, status); err != nil || out.String() != want {
+		t.Errorf("%v\n%s", err, &out)
+	}
+
+	out.Reset()
+	status.Leader, status.Nodes[0].Role = 0, cluster.Unreachable
+	if err := c.print(s, status); exit.Code(err) != exit.CodeRefused || !strings.Contains(out.String(), "1 of 3 voters reachable, no quorum") {
+		t.Errorf("%v\n%s", err, &out)
+	}
+
+	out.Reset()
+	c.JSON = true
+	var decoded cluster.Status
+	if err := errors.Join(c.print(s, status), json.Unmarshal(out.Bytes(), &decoded)); err != nil || !reflect.DeepEqual(decoded, status) {
+		t.Errorf("%v\n%s", err, &out)
+	}
+}
+
+func TestWaitNamesWhatIsMissing(t *testing.T) {
+	for want, change := range map[string]func(*cluster.Status){
+		"there is no leader":       func(s *cluster.Status) { s.Nodes[0].Role = cluster.Unreachable },
+		"the cluster has 2 voters": func(s *cluster.Status) { s.Nodes[2].Voter = false },
+		"node 3 is unreachable":    func(s *cluster.Status) { s.Nodes[2].Role = cluster.Unreachable },
+		"node 2 is not ready":      func(s *cluster.Status) { s.Nodes[1].Ready = false },
+		"node 2 has not caught up": func(s *cluster.Status) { s.Nodes[1].Applied-- },
+		"node 3 has not loaded":    func(s *cluster.Status) { s.Nodes[2].Keys = []string{"old", "new"} },
+	} {
+		status, g := healthy(), goal{voters: 3, keys: []string{"old"}}
+		change(&status)
+		ctx, cancel := context.WithCancel(t.Context())
+		last, err := g.await(ctx, func(context.Context) (cluster.Status, error) {
+			cancel()
+			return status, nil
+		})
+		if exit.Code(err) != exit.CodeRefused || !strings.Contains(err.Error(), want) || len(last.Nodes) != 3 {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestWaitEndsUnderLoad(t *testing.T) {
+	status, g, calls := healthy(), goal{voters: 3, keys: []string{"old"}}, 0
+	_, err := g.await(t.Context(), func(context.Context) (cluster.Status, error) {
+		if calls++; calls == 1 {
+			return cluster.Status{}, errors.New("connection refused")
+		}
+		if calls > 3 {
+			t.Fatal("it waits for a lag of 0")
+		}
+		for i := range status.Nodes { // every node stays 10 entries behind
+			status.Nodes[i].Applied = status.Nodes[i].Commit
+			status.Nodes[i].Commit += 10
+		}
+		return status, nil
+	})
+	if err != nil || calls != 3 {
+		t.Errorf("after %d calls: %v", calls, err)
+	}
+}

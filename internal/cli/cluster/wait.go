@@ -1,0 +1,69 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/plural"
+	"weensydb/internal/cluster"
+)
+
+const waitPoll = 50 * time.Millisecond
+
+// A goal is the state that status --wait waits for.
+type goal struct {
+	voters int64
+	keys   []string // fingerprints
+	commit uint64   // the leader's commit index when it was first seen; under load the lag is never 0
+}
+
+// missing returns what status lacks, or nil.
+func (g *goal) missing(status cluster.Status) error {
+	leader := slices.IndexFunc(status.Nodes, func(n cluster.NodeStatus) bool { return n.ID == status.Leader && n.Role == cluster.Leader })
+	if leader < 0 {
+		return errors.New("there is no leader")
+	}
+	if g.commit == 0 {
+		g.commit = status.Nodes[leader].Commit
+	}
+	if all, _ := countVoters(status); all != g.voters {
+		return fmt.Errorf("the cluster has %s", plural.Of(all, "voter", "voters"))
+	}
+	for _, n := range status.Nodes {
+		switch {
+		case !n.Voter:
+		case n.Role == cluster.Unreachable:
+			return fmt.Errorf("node %d is unreachable", n.ID)
+		case !n.Ready:
+			return fmt.Errorf("node %d is not ready", n.ID)
+		case n.Applied < g.commit:
+			return fmt.Errorf("node %d has not caught up", n.ID)
+		case !slices.Equal(n.Keys, g.keys):
+			return fmt.Errorf("node %d has not loaded this version of the key file", n.ID)
+		}
+	}
+	return nil
+}
+
+// await polls until the goal is reached or ctx ends. It returns the last status, which has no
+// nodes if none was received.
+func (g *goal) await(ctx context.Context, ask func(context.Context) (cluster.Status, error)) (last cluster.Status, err error) {
+	for pause := waitPoll; ; pause = min(pause+waitPoll/5, time.Second) {
+		status, failed := ask(ctx)
+		if failed == nil {
+			if last, err = status, g.missing(status); err == nil {
+				return last, nil
+			}
+			err = exit.Refused("timed out waiting for %s: %w", plural.Of(g.voters, "voter", "voters"), err)
+		} else if err == nil || ctx.Err() == nil { // keep the reason that preceded the timeout
+			last, err = cluster.Status{}, failed
+		}
+		if !sleep(ctx, pause) {
+			return last, err
+		}
+	}
+}

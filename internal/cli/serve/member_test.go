@@ -1,0 +1,70 @@
+package serve
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb/internal/cluster/transport"
+)
+
+func newKey(t *testing.T) string {
+	path := filepath.Join(t.TempDir(), "cluster.key")
+	if _, err := transport.CreateKey(path); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestMemberSettingsFromEverySource(t *testing.T) {
+	env := map[string]string{"WEENSYDB_CLUSTER_KEY": newKey(t), "WEENSYDB_DIR": t.TempDir()}
+	o, mistakes := configure(t, []string{"--config", "FILE", "--cluster", "db2.example:6164"}, env, "join = \"db1.example:6164\"\nelection-timeout = \"2s\"")
+	if len(mistakes) > 0 { // no --insecure, although the peer port is not on loopback
+		t.Fatal(mistakes)
+	}
+	if m := o.member; m.advertise != "db2.example:6164" || m.join != "db1.example:6164" || m.electionTimeout != 2*time.Second || m.key == nil {
+		t.Errorf("%+v", m)
+	}
+	if o, mistakes = configure(t, nil, env, ""); o.member != nil || len(mistakes) > 0 {
+		t.Errorf("a key in the environment affects a single node: %v", mistakes)
+	}
+}
+
+func TestMemberMistakes(t *testing.T) {
+	key, empty := newKey(t), t.TempDir()
+	for _, c := range []struct {
+		args string
+		want []string // a part of each error
+	}{
+		{"--join a:1 --advertise b:1 --cluster-key KEY --election-timeout 2s", []string{"--join a:1: needs --cluster", "--advertise", "--cluster-key", "--election-timeout"}},
+		{"--cluster a:1 --cache --durability none --election-timeout 1ms", []string{"--cache", "must be always", "between 50ms and 1m", "needs --cluster-key"}},
+		{"--cluster a:1 --cluster-key KEY.missing", []string{"copy it from a member"}},
+		{"--cluster a:1 --cluster-key FILE", []string{"--cluster-key FILE: "}},
+		{"--cluster a --advertise 0.0.0.0:1 --join a:1,b:1 --cluster-key KEY", []string{"--cluster a: must be one host:port", "not a wildcard", "--join a:1,b:1: must be one"}},
+		{"--cluster a:0 --cluster-key KEY", []string{"a port from 1 to 65535"}},
+		{"--cluster 127.0.0.1:11211 --cluster-key KEY", []string{"another listener has this address"}},
+		{"--cluster :1 --join a:1 --cluster-key KEY", []string{"add --advertise"}},
+		{"--cluster [::]:1 --join a:1 --cluster-key KEY", []string{"add --advertise"}},
+		{"--cluster :1 --advertise b:1 --join a:1 --cluster-key KEY", nil},
+		{"--cluster a:1 --join a:1 --cluster-key KEY", []string{"the node's own address"}},
+	} {
+		args := append(strings.Fields(c.args), "--dir", empty)
+		for i := range args {
+			args[i] = strings.Replace(args[i], "KEY", key, 1)
+		}
+		_, mistakes := configure(t, args, nil, "not a key")
+		ok := len(mistakes) == len(c.want)
+		for i := 0; ok && i < len(c.want); i++ {
+			ok = strings.Contains(mistakes[i].Error(), c.want[i])
+		}
+		if !ok {
+			t.Errorf("%s:\n%v\nwant %q", c.args, errors.Join(mistakes...), c.want)
+		}
+	}
+	if entries, _ := os.ReadDir(empty); len(entries) > 0 {
+		t.Errorf("checking the settings created %v", entries)
+	}
+}

@@ -1,0 +1,130 @@
+package cli
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
+)
+
+// expect runs a command line, and checks its exit code and that its output matches pattern.
+func expect(t *testing.T, args string, code int, pattern string) clitest.Outcome {
+	t.Helper()
+	o := clitest.Invoke(t, "", strings.Fields(args)...)
+	if o.Code != code || !regexp.MustCompile(pattern).MatchString(o.Stdout+o.Stderr) {
+		t.Fatalf("%s: %+v, want exit code %d and %q", args, o, code, pattern)
+	}
+	return o
+}
+
+// startServer starts serve with free client ports.
+func startServer(t *testing.T, args string) *clitest.Child {
+	return clitest.Start(t, strings.Fields("serve --weensy= --memcache 127.0.0.1:0 --memory 64MiB "+args)...)
+}
+
+func expectRefusal(t *testing.T, args string, want ...string) {
+	t.Helper()
+	code, stderr := startServer(t, args).Exit()
+	for _, part := range want {
+		if code != exit.CodeUsage || !strings.Contains(stderr, part) {
+			t.Errorf("serve %s: exit code %d, want %d and %q in\n%s", args, code, exit.CodeUsage, part, stderr)
+		}
+	}
+}
+
+func fetch(t *testing.T, url string) string {
+	t.Helper()
+	response, err := http.Get(url)
+	check(t, err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	check(t, err)
+	return string(body)
+}
+
+func TestClusterCommandMistakes(t *testing.T) {
+	t.Parallel()
+	dir, key, peer := filepath.Join(t.TempDir(), "db"), filepath.Join(t.TempDir(), "key"), testutil.ReserveAddr(t)
+	flags := " --cluster " + peer + " --cluster-key " + key
+	expect(t, "cluster init --dir "+dir+" --cluster :6164 --memory 1x --cluster-key "+key, exit.CodeUsage, `add --advertise.*\n.*--memory 1x`)
+	expect(t, "cluster recover --dir "+dir, exit.CodeUsage, `not a member of a cluster`)
+	expect(t, "cluster status"+flags, exit.CodeUsage, `--cluster-key .*: no such file`)
+	for _, path := range []string{dir, key} {
+		if _, err := os.Stat(path); err == nil {
+			t.Errorf("a failed command created %s", path)
+		}
+	}
+
+	expect(t, "cluster init --dir "+dir+flags, exit.CodeOK, `wrote the cluster key`)
+	expect(t, "cluster init --dir "+dir+flags+".2", exit.CodeRefused, `already a member`)
+	if _, err := os.Stat(key + ".2"); err == nil {
+		t.Error("a failed init left a key that belongs to no cluster")
+	}
+	expect(t, "cluster status"+flags, exit.CodeUnreachable, `cannot reach `+peer)
+	expect(t, "cluster status --wait 2"+flags, exit.CodeUsage, `1, 3 or 5 voters`)
+	expect(t, "cluster status --timeout 100ms --cluster-key "+key+" --cluster "+clitest.Silent(t), exit.CodeUnreachable, `no result .* within 100ms`)
+	expect(t, "cluster transfer 0"+flags, exit.CodeUsage, `IDs start at 1`)
+	expect(t, "cluster key retire --cluster-key "+key, exit.CodeRefused, `weensydb: `)
+}
+
+// TestServeConvertedDirectory follows the advice of each error, from a single node to a member.
+func TestServeConvertedDirectory(t *testing.T) {
+	t.Parallel()
+	dir, key, peer := t.TempDir(), filepath.Join(t.TempDir(), "key"), testutil.ReserveAddr(t)
+	peer = strings.Replace(peer, "127.0.0.1", "localhost", 1)
+	flags := " --cluster " + peer + " --cluster-key " + key
+	create := "cluster init --dir " + dir + flags + " --max-item-size 2MiB"
+	member := "--dir " + dir + flags + " --max-item-size 2MiB"
+	expect(t, "cluster init --dir "+t.TempDir()+flags, exit.CodeOK, ``) // for the key
+	expectRefusal(t, member, "add --join", "'weensydb "+create+"'")
+
+	single := startServer(t, "--dir "+dir)
+	expect(t, "set k v --server "+single.Expect(`^  memcache +(.*)$`), exit.CodeOK, `STORED`)
+	expect(t, create, exit.CodeRefused, `in use by a server: stop it first`)
+	single.Signal(syscall.SIGTERM)
+	single.Exit()
+	expectRefusal(t, member, "the data of a single node", "'weensydb "+create+"'")
+
+	expect(t, create, exit.CodeOK, "\n  weensydb serve "+regexp.QuoteMeta(member)+"\n")
+	expectRefusal(t, "--dir "+dir, "'weensydb serve --cluster")
+	expectRefusal(t, "--dir "+dir+flags, "--max-item-size: ", "2MiB")
+
+	node := startServer(t, member+" --http 127.0.0.1:0 --log-format json")
+	var banner struct{ Memcache, HTTP, Cluster string }
+	check(t, json.Unmarshal([]byte(node.Expect(`.*"msg":"started".*`)), &banner))
+	if banner.Cluster != "node 1 at "+peer {
+		t.Errorf("%+v", banner)
+	}
+	expect(t, "cluster status --wait 1 --json"+flags, exit.CodeOK, `"nodes":\[\{"id":1,"address":"`+peer+`","role":"leader"`)
+	expect(t, "get k --server "+banner.Memcache, exit.CodeOK, `^v$`)
+	if ready := fetch(t, "http://"+banner.HTTP+"/readyz"); ready != "ok\n" {
+		t.Errorf("/readyz: %s", ready)
+	}
+
+	expect(t, "cluster init --dir "+t.TempDir()+flags+".other", exit.CodeOK, ``)
+	expect(t, "cluster status"+flags+".other", exit.CodeRefused, `key`)
+	expectRefusal(t, "--cluster "+testutil.ReserveAddr(t)+" --join "+peer+" --cluster-key "+key+".other", "key")
+
+	check(t, os.WriteFile(key, []byte("damaged"), 0o600))
+	node.Signal(syscall.SIGHUP)
+	node.Expect(`the previous cluster key stays in effect`)
+	metrics := fetch(t, "http://"+banner.HTTP+"/metrics")
+	for _, line := range []string{`weensydb_cluster_role{role="leader"} 1`, "weensydb_items 1", "weensydb_reload_failed 1"} {
+		if !strings.Contains(metrics, "\n"+line+"\n") {
+			t.Errorf("/metrics lacks %s", line)
+		}
+	}
+	node.Signal(syscall.SIGTERM)
+	if code, stderr := node.Exit(); code != exit.CodeOK {
+		t.Errorf("exit code %d:\n%s", code, stderr)
+	}
+}

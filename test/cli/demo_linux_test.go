@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
+)
+
+// startDemo starts cluster demo in tmp, with settings in its environment that it must ignore. It
+// returns the process IDs of the nodes.
+func startDemo(t *testing.T, tmp string) (demo *clitest.Child, pids []string) {
+	const script = `TMPDIR=$1 WEENSYDB_CACHE=true exec "$0" cluster demo --restart-delay 3s >&2`
+	demo = clitest.StartAs(t, exec.Command("sh", "-c", script, os.Args[0], tmp))
+	for id := 1; id <= 3; id++ {
+		pids = append(pids, demo.Expect(fmt.Sprintf(`^  %d +(\d+) +(?:leader|follower) `, id)))
+	}
+	return demo, pids
+}
+
+// isRunning reports whether a process exists and is not a zombie.
+func isRunning(pid string) bool {
+	stat, err := os.ReadFile("/proc/" + pid + "/stat")
+	return err == nil && !strings.Contains(string(stat), ") Z ")
+}
+
+// TestDemo runs the commands that the demo suggests.
+func TestDemo(t *testing.T) {
+	t.Parallel()
+	tmp := t.TempDir()
+	demo, pids := startDemo(t, tmp)
+	suggested := func(command string) string {
+		return demo.Expect(`^  ` + regexp.QuoteMeta(os.Args[0]) + ` (` + command + ` .*)`)
+	}
+	expect(t, suggested("set"), exit.CodeOK, `STORED`)
+	expect(t, suggested("get"), exit.CodeOK, `^hello$`)
+	leader, err := strconv.Atoi(demo.Expect(`^  kill -9 (\d+)$`))
+	check(t, err)
+	get, status, lock := suggested("get"), suggested("cluster status"), suggested("lock")
+
+	check(t, syscall.Kill(leader, syscall.SIGKILL))
+	expect(t, get, exit.CodeOK, `^hello$`)
+	expect(t, status, exit.CodeOK, ` leader `)
+	expect(t, strings.Replace(lock, "sleep 60", "true", 1), exit.CodeOK, ``)
+	demo.Expect(`^node 1 has stopped \(signal: killed\)`)
+	pids = append(pids, demo.Expect(`^restarted node 1 as process (\d+)$`))
+	expect(t, status+" --wait 3 --timeout 1m", exit.CodeOK, `3 of 3 voters`)
+
+	demo.Signal(os.Interrupt)
+	if code, output := demo.Exit(); code != exit.CodeOK {
+		t.Errorf("exit code %d:\n%s", code, output)
+	}
+	for _, pid := range pids {
+		if isRunning(pid) {
+			t.Errorf("process %s outlives the demo", pid)
+		}
+	}
+	if left, err := os.ReadDir(tmp); err != nil || len(left) > 0 {
+		t.Errorf("the demo leaves %v (%v)", left, err)
+	}
+}
+
+func TestDemoNodesEndWhenItIsKilled(t *testing.T) {
+	t.Parallel()
+	demo, pids := startDemo(t, t.TempDir())
+	demo.Signal(syscall.SIGKILL)
+	for _, pid := range pids {
+		testutil.Eventually(t, "the end of process "+pid, func() bool { return !isRunning(pid) })
+	}
+}

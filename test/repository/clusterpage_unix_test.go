@@ -1,0 +1,102 @@
+//go:build unix
+
+package repository
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"weensydb/internal/testutil"
+)
+
+// TestClusterPage runs the commands of docs/cluster.md. They share one shell, because they use
+// its variables and jobs.
+func TestClusterPage(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	p := &player{ports: map[string]string{}}
+	for _, port := range []string{"7001", "7002", "7003", "11211", "11212", "11213"} {
+		p.ports[port] = strings.TrimPrefix(testutil.ReserveAddr(t), loopback)
+	}
+	sh := startShell(t, dir, installed(t), "WEENSYDB_ELECTION_TIMEOUT=500ms", "WEENSYDB_MEMORY=64MiB", "WEENSYDB_TIMEOUT=30s")
+	commands := 0
+	for _, b := range blocksOf(string(mustRead(repository, "docs/cluster.md"))) {
+		if b.lang != "console" {
+			continue
+		}
+		for _, step := range strings.Split("\n"+strings.Join(b.lines, "\n"), "\n$ ")[1:] {
+			lines := strings.Split(step, "\n")
+			output, err := sh.run(p.translate(lines[0]))
+			if err == nil {
+				err = p.compare(output, lines[1:])
+			}
+			if commands++; err != nil {
+				logs, _ := filepath.Glob(filepath.Join(dir, "*.log"))
+				for _, name := range logs {
+					log, _ := os.ReadFile(name)
+					t.Logf("%s:\n%s", filepath.Base(name), log)
+				}
+				t.Fatalf("docs/cluster.md, block at line %d: %s: %v\n%s", b.line, lines[0], err, output)
+			}
+		}
+	}
+	if commands == 0 {
+		t.Error("docs/cluster.md has no commands")
+	}
+}
+
+// A shell runs commands one after another in the same process.
+type shell struct {
+	in     io.Writer
+	pipe   *os.File
+	output *bufio.Reader // of pipe
+}
+
+// startShell starts a shell in dir. It is killed with its jobs at the end of the test.
+func startShell(t *testing.T, dir string, env ...string) *shell {
+	output, input, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer input.Close()
+	cmd := exec.Command("sh")
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, append(os.Environ(), env...), input, input
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	in, err := cmd.StdinPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+		cmd.Wait()
+		output.Close()
+	})
+	fmt.Fprintln(in, "trap 'kill -s KILL 0' EXIT") // in case the test binary dies
+	return &shell{in, output, bufio.NewReader(output)}
+}
+
+// run returns the output of a command line.
+func (s *shell) run(command string) (string, error) {
+	const end = "end of command\n"
+	fmt.Fprintf(s.in, "{ %s\n} </dev/null; printf '%s'\n", command, end)
+	s.pipe.SetReadDeadline(time.Now().Add(time.Minute))
+	var output string
+	for !strings.HasSuffix(output, end) {
+		line, err := s.output.ReadString('\n')
+		if output += line; err != nil {
+			return output, err
+		}
+	}
+	return strings.TrimSuffix(output, end), nil
+}

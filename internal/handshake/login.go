@@ -24,6 +24,9 @@ type ReplyError string
 
 func (e ReplyError) Error() string { return fmt.Sprintf("the server answered %.200q", string(e)) }
 
+// Is reports whether target is ErrNoLeader and the reply means that.
+func (e ReplyError) Is(target error) bool { return target == ErrNoLeader && IsNoLeader([]byte(e)) }
+
 // Limits in bytes. A login fits into what a server reads from an anonymous client.
 const (
 	maxUser     = 250

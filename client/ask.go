@@ -29,7 +29,8 @@ func (cl *Client) ask(ctx context.Context, op string, c *call, keys ...string) e
 }
 
 // do sends c, whose request names keys, and waits until it is answered. If the
-// connection breaks, what was not sent goes over another. What was sent is sent again
+// connection breaks, what was not sent, or was declined by a node that does not lead, goes
+// over another. What was sent is sent again
 // only if it is a read, or has an ID: a Set, say, that has happened before somebody
 // else's must not happen again after it. While a prepared transaction holds a key it is asked
 // again and again.
@@ -59,7 +60,10 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 		}
 		c.tried = true
 		// That all connections break together explains no more than so many failures.
-		if sent++; !c.harmless && !c.known || sent > cl.config.Conns+1 {
+		if !cl.isFailover(c.err) {
+			sent++
+		}
+		if !c.harmless && !c.known || sent > cl.config.Conns+1 {
 			return c.failure(c.err)
 		}
 	}

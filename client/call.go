@@ -47,7 +47,7 @@ type call struct {
 	received int       // replies, of a transaction
 	refusal  error     // why the transaction has not happened, or what is ours was not sent
 	err      error     // why there are no answers
-	unsent   bool      // with err: the server has seen nothing of it
+	unsent   bool      // with err: the server has executed nothing of it, and will not
 	offset   uint64    // of request in all that the connection sends
 	sent     time.Time // if it is known: the last time
 

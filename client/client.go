@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weensydb/internal/handshake"
 )
 
 // Client speaks to a server. Its methods may be called from any goroutine: they share
@@ -22,21 +24,28 @@ type Client struct {
 	end     context.CancelFunc
 	trouble atomic.Pointer[error] // why the newest connection could not be made, or has ended; nil: it lives
 	live    liveConns
+	cluster *handshake.Tracker // nil if there is one address
 }
 
 // Open connects to the server that c names. It fails if nobody is there, or somebody
 // who speaks another protocol, and with ErrAuth if the login or a certificate is rejected.
+// It waits up to Config.Timeout for a cluster to elect a leader.
 // All mistakes of c are reported at once.
 func Open(c Config) (*Client, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
 	c = c.withDefaults()
-	first, err := dial(context.Background(), &c, inputRoom)
+	cl := newClient(c)
+	var first *conn
+	err := cl.acrossFailover(cl.life, func() (err error) {
+		first, err = cl.connect(cl.life, inputRoom)
+		return err
+	})
 	if err != nil {
+		cl.Close()
 		return nil, err
 	}
-	cl := newClient(c)
 	cl.lanes.Go(func() { cl.keepConnected(first) })
 	for range c.Conns - 1 {
 		cl.lanes.Go(func() { cl.keepConnected(nil) })
@@ -47,6 +56,9 @@ func Open(c Config) (*Client, error) {
 func newClient(c Config) *Client {
 	cl := &Client{config: &c, calls: make(chan *call, maxSent)}
 	cl.life, cl.end = context.WithCancel(context.Background())
+	if addrs := handshake.Split(c.Addr); len(addrs) > 1 {
+		cl.cluster = c.handshake().Track(addrs, c.Timeout)
+	}
 	return cl
 }
 
@@ -57,6 +69,9 @@ func (cl *Client) Close() error {
 	cl.end()
 	cl.lanes.Wait()
 	cl.refuseQueued()
+	if cl.cluster != nil {
+		cl.cluster.Close()
+	}
 	return nil
 }
 
@@ -73,13 +88,13 @@ func (cl *Client) keepConnected(n *conn) {
 	for cl.life.Err() == nil {
 		var err error
 		if n == nil {
-			n, err = dial(cl.life, cl.config, inputRoom)
+			n, err = cl.connect(cl.life, inputRoom)
 		}
 		if err == nil {
 			cl.trouble.Store(nil)
 			begun := time.Now()
 			cl.live.add(1)
-			err = newPipeline(n).serve(cl.calls, cl.life)
+			err = cl.serve(n)
 			cl.live.add(-1)
 			if time.Since(begun) > maxPause {
 				retry.bound = firstPause // it was a good one
@@ -90,6 +105,9 @@ func (cl *Client) keepConnected(n *conn) {
 		if cl.trouble.Store(&err); rejected {
 			cl.whileRejected(err)
 			continue
+		}
+		if cl.isFailover(err) {
+			retry.bound = min(retry.bound, failoverPause)
 		}
 		retry.pause(cl.life)
 	}

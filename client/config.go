@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -16,6 +17,8 @@ import (
 type Config struct {
 	// Addr is the address of either listener of the server, as "host:port" or
 	// "unix:/path": 127.0.0.1:11211 unless "weensydb serve" was told otherwise.
+	// For a cluster, list its nodes with commas between them: the client follows the
+	// leader. All addresses must belong to one cluster; keys are not distributed over them.
 	Addr string
 
 	// Conns is how many connections are kept open; all goroutines share them. 4
@@ -23,12 +26,12 @@ type Config struct {
 	Conns int
 
 	// Timeout is how long an operation waits for the server at most, even if its
-	// context would: while there is no connection, and for a reply. 30 s if it is
-	// 0. Very large values over slow networks need more.
+	// context would: while there is no connection or no leader, and for a reply.
+	// 30 s if it is 0. Very large values over slow networks need more.
 	Timeout time.Duration
 
 	// TLS, if not nil, encrypts every connection. Its ServerName defaults to the host
-	// in Addr; set Certificates for mutual TLS. Do not modify it after Open.
+	// of each address; set Certificates for mutual TLS. Do not modify it after Open.
 	TLS *tls.Config `json:"-"`
 
 	// User and Password, if set, log in on every connection. Without TLS they are sent
@@ -64,12 +67,16 @@ const maxItemSize = 512 << 20
 // Validate reports every mistake at once, joined, each naming its field.
 func (c Config) Validate() error {
 	var errs []error
-	if path, ok := strings.CutPrefix(c.Addr, "unix:"); ok {
-		if path == "" {
-			errs = append(errs, fmt.Errorf("address %q has no socket path: use unix:/path", c.Addr))
+	var access error // reported once, since most of it is the same for all addresses
+	for _, addr := range handshake.Split(c.Addr) {
+		if path, ok := strings.CutPrefix(addr, "unix:"); ok {
+			if path == "" {
+				errs = append(errs, fmt.Errorf("address %q has no socket path: use unix:/path", addr))
+			}
+		} else if _, _, err := net.SplitHostPort(addr); err != nil {
+			errs = append(errs, fmt.Errorf("address %q is neither host:port nor unix:/path: %w", addr, err))
 		}
-	} else if _, _, err := net.SplitHostPort(c.Addr); err != nil {
-		errs = append(errs, fmt.Errorf("address %q is neither host:port nor unix:/path: %w", c.Addr, err))
+		access = cmp.Or(access, c.handshake().Check(addr))
 	}
 	if c.Conns < 0 {
 		errs = append(errs, fmt.Errorf("conns %d is negative", c.Conns))
@@ -77,7 +84,7 @@ func (c Config) Validate() error {
 	if c.Timeout < 0 {
 		errs = append(errs, fmt.Errorf("timeout %v is negative", c.Timeout))
 	}
-	return errors.Join(append(errs, c.handshake().Check(c.Addr))...)
+	return errors.Join(append(errs, access)...)
 }
 
 // withDefaults fills in what is 0.

@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"weensydb/internal/handshake"
@@ -23,6 +22,9 @@ type conn struct {
 	timeout   time.Duration
 	transacts bool        // the server knows transactions
 	idle      func() bool // no reply is to come; nil: one always is
+
+	node    *handshake.Node // nil if the client has one address
+	unwatch func() bool     // detaches the connection from node
 
 	maxValue int // limit of a value in a reply, in bytes; 0 where none is expected
 
@@ -48,12 +50,9 @@ var (
 // dial connects, and makes sure that the server speaks memcached's protocol. room is that
 // of the connection.
 func dial(ctx context.Context, c *Config, room int) (*conn, error) {
-	network, at := "tcp", c.Addr
-	if path, ok := strings.CutPrefix(c.Addr, "unix:"); ok {
-		network, at = "unix", path
-	}
-	dialer := net.Dialer{Timeout: c.Timeout}
-	nc, err := dialer.DialContext(ctx, network, at)
+	dialing, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	nc, err := handshake.Dial(dialing, c.Addr)
 	if err != nil {
 		return nil, err
 	}
@@ -76,10 +75,17 @@ func (n *conn) open(c *Config) error {
 	ready, err := c.handshake().Run(n.Conn, c.Addr)
 	if err == nil {
 		n.Conn = ready
-		if err = n.greet(); err == errDialect && n.switchProtocol() {
-			err = n.greet()
+		if err = n.greet(); err == errDialect {
+			if err = n.switchProtocol(); err == nil {
+				err = n.greet()
+			}
 		}
 	}
+	return c.explain(err)
+}
+
+// explain adds the likely cause to an error at the start of a connection.
+func (c *Config) explain(err error) error {
 	if c.TLS == nil && handshake.Closed(err) {
 		return fmt.Errorf("the server closed the connection; if it uses TLS, set Config.TLS: %w", err)
 	}
@@ -121,18 +127,21 @@ func (n *conn) greet() error {
 }
 
 // switchProtocol asks a dialect listener, which has rejected the first request of the
-// greeting, for memcached's protocol. It reports whether the server agreed.
-func (n *conn) switchProtocol() bool {
-	if _, err := n.Write(wire.Weensy.AppendProtocol(nil, protocol)); err != nil {
-		return false
-	}
+// greeting, for memcached's protocol. It returns errDialect if the server does not agree.
+func (n *conn) switchProtocol() error {
+	n.Write(wire.Weensy.AppendProtocol(nil, protocol)) // a failure shows in the replies
 	var r wire.Reply
 	for range 5 { // mn, begin, abort, nowait, protocol
-		if n.next(&r) != nil {
-			return false
+		if err := n.next(&r); err == handshake.ErrNoLeader {
+			return err
+		} else if err != nil {
+			return errDialect
 		}
 	}
-	return r.Kind == wire.ReplyOK
+	if r.Kind != wire.ReplyOK {
+		return errDialect
+	}
+	return nil
 }
 
 // next waits for a reply, which is valid until it is called again.
@@ -140,6 +149,9 @@ func (n *conn) next(r *wire.Reply) error {
 	for {
 		size, err := wire.ParseReply(protocol, n.in[n.begin:], n.maxValue, r)
 		n.begin += size
+		if size > 0 && r.Kind == wire.ReplyServerError {
+			return n.lastWord(r.Line)
+		}
 		if err != nil || size > 0 {
 			return err
 		}

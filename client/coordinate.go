@@ -8,6 +8,7 @@ import (
 	"net"
 	"time"
 
+	"weensydb/internal/handshake"
 	"weensydb/wire"
 )
 
@@ -28,7 +29,11 @@ func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination)
 		tried = errors.Is(err, ErrUnknownOutcome)
 		a, err = t.wait(ctx, patience, r)
 		tried = tried || errors.Is(err, ErrUnknownOutcome)
-		if !isTrouble(err) || r.Op == wire.Receive && errors.Is(err, ErrUnknownOutcome) || !retry.pause(patience) {
+		failover := t.isFailover(err) || isUnavailable(err)
+		if failover {
+			retry.bound = min(retry.bound, failoverPause)
+		}
+		if !isTrouble(err) && !failover || r.Op == wire.Receive && errors.Is(err, ErrUnknownOutcome) || !retry.pause(patience) {
 			return a, unknownIf(tried, err)
 		}
 	}
@@ -74,7 +79,7 @@ func (t network) atOnce(ctx context.Context, r *wire.Coordination, tried bool) (
 func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answer, error) {
 	c := newCoordination(r, false)
 	defer c.release()
-	n, err := dial(ctx, t.config, waitRoom)
+	n, err := t.connect(ctx, waitRoom)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -85,6 +90,9 @@ func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answ
 	defer context.AfterFunc(ctx, func() { n.Close() })()
 	defer context.AfterFunc(patience, n.endRequests)()
 	defer context.AfterFunc(t.life, n.endRequests)()
+	if n.node != nil {
+		defer context.AfterFunc(n.node.Replaced, n.endRequests)()
+	}
 	n.idle = func() bool { return t.life.Err() == nil } // the answer takes as long as it takes
 
 	sent := time.Now()
@@ -98,6 +106,7 @@ func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answ
 		err = c.keep(&reply)
 	}
 	if err != nil {
+		c.tried = c.tried && !errors.Is(err, handshake.ErrNoLeader)
 		return Answer{}, c.failure(err)
 	}
 	n.freePort()
@@ -107,13 +116,17 @@ func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answ
 // freePort makes Close reset a connection on which all has been said. Otherwise the system
 // would keep its port for a minute, and many waits could soon use up all ports.
 func (n *conn) freePort() {
-	socket := n.Conn
-	if secure, ok := socket.(*tls.Conn); ok {
-		socket = secure.NetConn()
-	}
-	if tcp, ok := socket.(*net.TCPConn); ok {
+	if tcp, ok := n.socket().(*net.TCPConn); ok {
 		tcp.SetLinger(0)
 	}
+}
+
+// socket returns the connection below TLS.
+func (n *conn) socket() net.Conn {
+	if secure, ok := n.Conn.(*tls.Conn); ok {
+		return secure.NetConn()
+	}
+	return n.Conn
 }
 
 // endRequests ends the client's side of the connection.
@@ -129,7 +142,8 @@ func isTrouble(err error) bool {
 		return false
 	}
 	var failed net.Error
-	return errors.Is(err, ErrUnknownOutcome) || errors.Is(err, io.EOF) || errors.Is(err, errSilent) || errors.As(err, &failed)
+	return errors.Is(err, ErrUnknownOutcome) || errors.Is(err, io.EOF) || errors.Is(err, errSilent) || errors.As(err, &failed) ||
+		errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, handshake.ErrNoLeader) || errors.Is(err, errDeposed)
 }
 
 // coordination is the answer to r, which was sent at that time.

@@ -12,6 +12,14 @@
 // The server is "weensydb serve", or a program that embeds the database and has a
 // listener. The package depends on the standard library only.
 //
+// # Clusters
+//
+// Config.Addr may list the nodes of a cluster. The client follows the leader, and sends again
+// what a node has declined to execute, so a planned change of leader fails no call. When a
+// leader is lost, a write that it may have executed returns ErrUnknownOutcome, unless the
+// server can recognize a repetition. Locks and leases outlast a failover that is shorter than
+// two thirds of their TTL.
+//
 // # TLS and users
 //
 // Config.TLS, Config.User and Config.Password apply to every connection. A rejected login or
@@ -63,7 +71,7 @@
 // is. A caller whose context ends leaves; its reply is read in its turn, and dropped.
 // methods.go has the operations, ask.go how one is sent until it is answered, call.go
 // what caller and connection share, pipeline.go the connection, tx.go and update.go
-// transactions.
+// transactions, failover.go the change of leader.
 //
 // Whoever waits for a lock or a message has a connection of its own (coordinate.go), since
 // what is sent behind a request that waits would wait, too. Everything else about locks and

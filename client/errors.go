@@ -43,7 +43,8 @@ var (
 	ErrNoDisk = errors.New("out of disk space")
 
 	// ErrFailed: the disk has refused a write or a sync of the log, which is
-	// final.
+	// final. A client with one address also reports it, with ErrUnknownOutcome, when
+	// a cluster's leader is deposed: the reply is the same.
 	ErrFailed = errors.New("storage has failed")
 
 	// ErrUnknownOutcome: the operation was sent or executed, but the context

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"net/url"
 	"strconv"
@@ -18,8 +19,9 @@ type keyList struct {
 	err    error         // why there are no more, once pages is closed; nil: that were all
 
 	// The receiver's.
-	page []string // to be put
-	room int      // bytes of items that it still has
+	page  []string // to be put
+	room  int      // bytes of items that it still has
+	begun bool     // a key has been taken
 }
 
 const (
@@ -38,7 +40,15 @@ func (cl *Client) listKeys(ctx context.Context, prefix string) *keyList {
 	go func() {
 		defer close(l.pages)
 		defer context.AfterFunc(cl.life, cancel)()
-		l.err = l.receive(listing, cl.config)
+		var broken error // after the first key, which a new listing would repeat
+		l.err = cl.acrossFailover(listing, func() error {
+			err := l.receive(listing, cl)
+			if l.begun {
+				broken, err = err, nil
+			}
+			return err
+		})
+		l.err = cmp.Or(l.err, broken)
 		switch {
 		case l.err == nil:
 		case ctx.Err() != nil:
@@ -58,8 +68,8 @@ func (l *keyList) close() {
 }
 
 // receive takes the list from a connection of its own.
-func (l *keyList) receive(ctx context.Context, config *Config) error {
-	n, err := dial(ctx, config, inputRoom)
+func (l *keyList) receive(ctx context.Context, cl *Client) error {
+	n, err := cl.connect(ctx, inputRoom)
 	if err != nil {
 		return err
 	}
@@ -93,7 +103,7 @@ func (l *keyList) add(ctx context.Context, line []byte) error {
 	if err != nil || !strings.HasPrefix(key, l.prefix) {
 		return err
 	}
-	l.page = append(l.page, key)
+	l.page, l.begun = append(l.page, key), true
 	if l.room -= size; l.room > 0 && len(l.page) < pageKeys {
 		return nil
 	}

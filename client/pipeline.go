@@ -28,6 +28,9 @@ const (
 
 	// maxBatch is how many bytes are written at once, unless one request is longer.
 	maxBatch = 64 << 10
+
+	// lastReplies is how long the reader may go on after a write has failed.
+	lastReplies = time.Second
 )
 
 var errUnasked = errors.New("the server sent an unsolicited reply")
@@ -55,11 +58,13 @@ func (p *pipeline) serve(calls <-chan *call, life context.Context) error {
 	close(p.over)
 	<-writer
 	close(p.sent)
+	declined := errors.Is(err, handshake.ErrNoLeader)
 	if p.head != nil {
-		p.head.fail(err, false)
+		// A transaction that has only been queued has no answers yet.
+		p.head.fail(err, declined && (p.head.harmless || len(p.head.answers) == 0))
 	}
 	for c := range p.sent {
-		c.fail(err, c.offset >= p.written)
+		c.fail(err, declined || c.offset >= p.written)
 	}
 	return err
 }
@@ -84,7 +89,12 @@ func (p *pipeline) write(calls <-chan *call, closing <-chan struct{}) {
 		size, err := p.Write(out)
 		p.written += uint64(size)
 		if err != nil {
-			p.Close() // which the reader notices, and tells everybody
+			// The replies that have arrived may say which requests were not executed.
+			select {
+			case <-p.over:
+			case <-time.After(lastReplies):
+				p.Close() // which the reader notices, and tells everybody
+			}
 			return
 		}
 		if cap(out) > 2*maxBatch {

@@ -56,7 +56,11 @@ func (cl *Client) settle(ctx context.Context, op, name string, c *call) error {
 
 // Prepared returns the transactions that are prepared, oldest first.
 func (cl *Client) Prepared(ctx context.Context) ([]PreparedTx, error) {
-	all, err := cl.listPrepared(ctx)
+	var all []PreparedTx
+	err := cl.acrossFailover(ctx, func() (err error) {
+		all, err = cl.listPrepared(ctx)
+		return err
+	})
 	if err != nil {
 		return nil, &OpError{"Prepared", "", err}
 	}
@@ -68,7 +72,7 @@ func (cl *Client) listPrepared(ctx context.Context) (all []PreparedTx, err error
 	if err := cl.check(ctx, nil); err != nil {
 		return nil, err
 	}
-	n, err := dial(ctx, cl.config, inputRoom)
+	n, err := cl.connect(ctx, inputRoom)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,132 @@
+package client_test
+
+import (
+	"errors"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"weensydb/client"
+	"weensydb/internal/testutil"
+)
+
+// wantValue checks the value of a key.
+func wantValue(t *testing.T, cl *client.Client, key, want string) {
+	t.Helper()
+	if item, err := cl.Get(t.Context(), key); err != nil || string(item.Value) != want {
+		t.Errorf("%s is %q, %v; want %q", key, item.Value, err, want)
+	}
+}
+
+// TestDeclinedRequestsAreResent changes the leader in the middle of every kind of call, with
+// a list of addresses and with a single one.
+func TestDeclinedRequestsAreResent(t *testing.T) {
+	t.Parallel()
+	for _, listed := range []bool{true, false} {
+		cluster := testutil.NewFakeCluster(t, openServer(t).MemcacheAddr())
+		addr, ctx := cluster.Addrs[1], t.Context()
+		if listed {
+			addr = cluster.List()
+		}
+		cluster.FailAt("mn", testutil.Resign) // in the greeting
+		cl := openClient(t, addr)
+		must(t, cl.Set(ctx, "n", []byte("0")))
+		appendX := func(tx *client.Tx) error {
+			item, _ := tx.Get("log")
+			return tx.Set("log", append(item.Value, 'x'))
+		}
+		update := func() error { return cl.Update(ctx, []string{"log"}, appendX) }
+		for _, step := range []struct {
+			at   string
+			call func() error
+		}{
+			{"incr", func() error { _, err := cl.Increment(ctx, "n", 1); return err }},
+			{"mg b", func() error { _, err := cl.GetMulti(ctx, "a", "b"); return err }},
+			{"ms log", update},
+			{"commit", update},
+			{"prepare t", func() error { return cl.Prepare(ctx, "t", []string{"log"}, appendX) }},
+			{"prepared", func() error { _, err := cl.Prepared(ctx); return err }},
+			{"commit t", func() error { return cl.CommitPrepared(ctx, "t") }},
+			{"send", func() error { return cl.Mailbox("box").Send(ctx, []byte("m")) }},
+			{"recv", func() error { _, err := cl.Mailbox("box").Receive(ctx); return err }},
+			{"lru_crawler", func() (err error) {
+				for _, err = range cl.All(ctx, "") {
+				}
+				return err
+			}},
+		} {
+			cluster.FailAt(step.at, testutil.Resign)
+			if err := step.call(); err != nil || !cluster.Failed() {
+				t.Errorf("%s at %s: %v; leader changed: %v", step.at, addr, err, cluster.Failed())
+			}
+		}
+		var callers sync.WaitGroup
+		cluster.FailAt("incr", testutil.Resign)
+		for range 50 {
+			callers.Go(func() {
+				if _, err := cl.Increment(ctx, "n", 1); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		callers.Wait()
+		wantValue(t, cl, "n", "51")
+		wantValue(t, cl, "log", "xxx")
+	}
+}
+
+// TestUnknownOutcomeAtFailover checks that a lost leader makes a read repeat, and a write not.
+func TestUnknownOutcomeAtFailover(t *testing.T) {
+	t.Parallel()
+	cluster := testutil.NewFakeCluster(t, openServer(t).MemcacheAddr())
+	cl, ctx := openClient(t, cluster.List()), t.Context()
+	for _, fault := range []testutil.Fault{testutil.Crash, testutil.Depose} {
+		must(t, cl.Set(ctx, "n", []byte("0")))
+		cluster.FailAt("incr", fault)
+		if _, err := cl.Increment(ctx, "n", 1); !errors.Is(err, client.ErrUnknownOutcome) || errors.Is(err, client.ErrFailed) {
+			t.Errorf("fault %d: %v, want an unknown outcome", fault, err)
+		}
+		cluster.FailAt("mg n", fault)
+		wantValue(t, cl, "n", "1")
+
+		cluster.FailAt("lock", fault)
+		grant, err := cl.Mutex("m").TryLock(ctx)
+		must(t, err)
+		cluster.FailAt("unlock", fault)
+		must(t, grant.Unlock(ctx))
+	}
+}
+
+// TestFrozenLeaderIsGivenUp has a timeout that never expires, so only the other address's
+// answer can end the wait of a read, and that of a waiter for a lock.
+func TestFrozenLeaderIsGivenUp(t *testing.T) {
+	t.Parallel()
+	db := openServer(t)
+	cluster := testutil.NewFakeCluster(t, db.MemcacheAddr())
+	cl, err := client.Open(client.Config{Addr: cluster.List(), Timeout: time.Hour})
+	must(t, err)
+	defer cl.Close()
+	must(t, cl.Set(t.Context(), "k", []byte("v")))
+	held, err := db.Mutex("m").Lock(t.Context())
+	must(t, err)
+	var waiter sync.WaitGroup
+	waiter.Go(func() {
+		if _, err := cl.Mutex("m").Lock(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+	testutil.Eventually(t, "a waiter", func() bool { return strings.HasSuffix(tell(t, db, "locks\r\n"), " 1") })
+	cluster.FailAt("mg k", testutil.Freeze)
+	wantValue(t, cl, "k", "v")
+	must(t, held.Unlock(t.Context()))
+	waiter.Wait()
+}
+
+func TestValidateList(t *testing.T) {
+	for list, ok := range map[string]bool{"a:1, b:2": true, "unix:/a,b": true, "a:1,": false, "a:1,b": false, "a:1,unix:": false} {
+		if err := (client.Config{Addr: list}).Validate(); (err == nil) != ok {
+			t.Errorf("%q: %v", list, err)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/remote"
+	"weensydb/internal/handshake"
 	"weensydb/wire"
 )
 
@@ -15,7 +16,7 @@ import (
 const shortRetry = 3 * time.Second
 
 // retryWindow returns how long an import retries a request after this reply; 0 means
-// that the reply is final. Except for ErrHeld, the replies are memcached's.
+// that the reply is final. Except for ErrHeld and a change of leader, the replies are memcached's.
 func retryWindow(reply string, timeout time.Duration) time.Duration {
 	is := func(prefix string) bool {
 		return len(reply) >= len(prefix) && strings.EqualFold(reply[:len(prefix)], prefix)
@@ -25,7 +26,8 @@ func retryWindow(reply string, timeout time.Duration) time.Duration {
 		is("ERROR locked try again later"), // the hash table is growing
 		is("ERROR Too many open connections"),
 		is("SERVER_ERROR refcount overflow"),
-		is(wire.ErrHeld):
+		is(wire.ErrHeld),
+		handshake.IsNoLeader([]byte(reply)):
 		return timeout
 	case is("SERVER_ERROR out of memory"), // has many endings
 		is("ERROR an unknown error happened"), // the crawler could not start

@@ -178,6 +178,10 @@ func (c *Command) target(ctx context.Context, s *session.Session, address string
 	if err = cmp.Or(err, security.CheckAddr(address)); err != nil {
 		return t, err
 	}
+	if address, err = security.Leader(ctx, address, c.Timeout); err != nil {
+		return t, err
+	}
+	t.Address = address
 	t.Security = (*load.Security)(&security.Options)
 	asking, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()

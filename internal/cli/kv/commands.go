@@ -176,7 +176,7 @@ func (c *pingCommand) Run(s *session.Session) error {
 		return err
 	}
 	took := float64(time.Since(began)) / float64(time.Millisecond)
-	return s.Say(fmt.Sprintf("%s answered in %.3f ms, in the %v dialect", conn.Addr, took, conn.Dialect), nil)
+	return s.Say(fmt.Sprintf("%s answered in %.3f ms, in the %v dialect", conn.Node, took, conn.Dialect), nil)
 }
 
 type versionCommand struct {

@@ -5,12 +5,14 @@ package migration
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/handshake"
 	"weensydb/internal/migrate"
 )
 
@@ -47,7 +49,7 @@ func (c *ImportCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	if c.FromMemcached == conn.Addr {
+	if slices.Contains(handshake.Split(conn.Addr), c.FromMemcached) {
 		return c.sameServer()
 	}
 	evictedBefore := migrate.Evictions(conn)

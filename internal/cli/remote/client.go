@@ -31,7 +31,8 @@ const (
 // Client is a connection to a server of either dialect, with one request in flight at a
 // time.
 type Client struct {
-	Addr     string
+	Addr     string // as given: one address or a list
+	Node     string // the address of Conn
 	Conn     net.Conn
 	Listener wire.Dialect // the protocol in which the connection started
 	Dialect  wire.Dialect // the current protocol
@@ -40,6 +41,14 @@ type Client struct {
 	Security Security
 
 	probed, switches bool // whether the server has been asked to switch protocols, and can
+
+	cluster     *handshake.Tracker // nil if Addr is one address
+	replaced    context.Context    // ends when cluster has chosen another node
+	detach      func() bool        // keeps cluster from closing Conn
+	dialTimeout time.Duration
+	interrupt   context.Context // set during CloseOnInterrupt
+	disarm      func() bool     // keeps interrupt from closing Conn
+	noWait      bool            // RefuseWaits was called
 
 	in     []byte // received; consumed up to start
 	start  int
@@ -54,26 +63,21 @@ type Client struct {
 // Dial connects to addr, without TLS or a login, and detects the server's dialect.
 func Dial(addr string, timeout time.Duration) (*Client, error) { return Security{}.Dial(addr, timeout) }
 
-// Dial connects to addr, logs in and detects the server's dialect.
-func (s Security) Dial(addr string, timeout time.Duration) (*Client, error) {
-	if err := s.CheckAddr(addr); err != nil {
-		return nil, err
-	}
-	network, at := "tcp", addr
-	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
-		network, at = "unix", path
-	} else if _, _, err := net.SplitHostPort(addr); err != nil {
-		return nil, exit.Misused("--server %s: must be host:port or unix:/path", addr)
-	}
-	conn, err := net.DialTimeout(network, at, timeout)
+// dialNode connects to one address, logs in and detects the server's dialect.
+func (s Security) dialNode(ctx context.Context, addr string, timeout time.Duration) (*Client, error) {
+	dialing, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	conn, err := handshake.Dial(dialing, addr)
 	if err != nil {
 		return nil, exit.Unreachable("%w", &DialError{addr, Cause(err)})
 	}
-	c := &Client{Addr: addr, Timeout: timeout, Security: s}
+	detach := context.AfterFunc(ctx, func() { conn.Close() })
+	c := &Client{Addr: addr, Node: addr, Timeout: timeout, Security: s, dialTimeout: timeout, detach: detach}
 	if c.Conn, err = s.start(conn, addr, timeout); err == nil {
 		err = c.detect()
 	}
 	if err != nil {
+		detach()
 		conn.Close()
 		return nil, err
 	}
@@ -137,6 +141,7 @@ func (c *Client) RefuseWaits() error {
 		return nil // there are none
 	}
 	_, err := c.RoundTrip(c.Dialect.AppendNoWait(nil)) // an older server answers ERROR
+	c.noWait = true
 	return err
 }
 
@@ -146,18 +151,22 @@ func (c *Client) IsWeensyDB() bool {
 }
 
 // Alive reports whether the server has kept the connection open. No data is expected
-// between requests, so anything readable means a close or an error.
+// between requests, so anything readable means a close or an error. A connection that has
+// ended with a change of leader counts as alive: the next request replaces it.
 func (c *Client) Alive() bool {
-	if c.Broken || c.start+c.taken < len(c.in) {
-		return false
+	if unread := c.in[c.start+c.taken:]; c.Broken || len(unread) > 0 {
+		return !c.Broken && handshake.IsNoLeader(bytes.TrimSpace(unread))
 	}
 	if time.Since(c.Heard) < aliveWait {
 		return true // to look takes as long: a script of many lines would crawl
 	}
 	// A deadline that has passed would make Read fail before it looked.
 	c.Conn.SetReadDeadline(time.Now().Add(aliveWait))
-	var one [1]byte
-	_, err := c.Conn.Read(one[:])
+	var unread [64]byte
+	n, err := c.Conn.Read(unread[:])
+	if c.in = append(c.in, unread[:n]...); n > 0 {
+		return c.Alive()
+	}
 	return errors.Is(err, os.ErrDeadlineExceeded)
 }
 
@@ -166,30 +175,30 @@ func (c *Client) Alive() bool {
 const aliveWait = 20 * time.Millisecond
 
 // Close closes the connection.
-func (c *Client) Close() { c.Conn.Close() }
-
-// RoundTrip sends a request and waits for its first reply.
-func (c *Client) RoundTrip(request []byte) (*wire.Reply, error) {
-	if err := c.send(request); err != nil {
-		return nil, err
+func (c *Client) Close() {
+	if c.cluster != nil {
+		c.detach()
+		c.cluster.Close()
 	}
-	return c.Receive()
+	c.Conn.Close()
 }
 
-func (c *Client) send(request []byte) error {
-	c.Conn.SetWriteDeadline(time.Now().Add(c.Timeout))
-	if _, err := c.Conn.Write(request); err != nil {
-		return c.lost(err)
+// RoundTrip sends a request and waits for its first reply. It follows a change of leader.
+func (c *Client) RoundTrip(request []byte) (*wire.Reply, error) {
+	r, err := c.deliver(request, c.Transaction, c.Dialect)
+	if t := c.Transaction; t != nil && err == nil {
+		t.sent = append(t.sent, sentRequest{c.Dialect, request})
 	}
-	return nil
+	return r, err
 }
 
 // exchange sends a request that is never queued. Its reply must be one of the kinds.
 func (c *Client) exchange(request []byte, kinds ...wire.ReplyKind) (*wire.Reply, error) {
-	if err := c.send(request); err != nil {
+	r, err := c.RoundTrip(request)
+	if err != nil {
 		return nil, err
 	}
-	return c.next(kinds...)
+	return c.want(r, kinds...)
 }
 
 // Ask sends a request and returns its first reply, or an error with the server's text if
@@ -315,20 +324,25 @@ func (c *Client) lost(err error) error {
 		err = fmt.Errorf("it did not answer within %v", c.Timeout)
 	case errors.Is(err, io.EOF):
 		err = errors.New("it closed the connection")
+	case errors.Is(err, net.ErrClosed) && c.cluster != nil:
+		err = errors.New("the connection was given up")
 	}
 	if c.Transaction != nil {
-		return exit.Unreachable("%s: no reply, and the transaction is lost: %w", c.Addr, Cause(err))
+		return exit.Unreachable("%s: no reply, and the transaction is lost: %w", c.Node, Cause(err))
 	}
-	return exit.Unreachable("%s: no reply; a requested change may or may not have been applied: %w", c.Addr, Cause(err))
+	return exit.Unreachable("%s: no reply; a requested change may or may not have been applied: %w", c.Node, Cause(err))
 }
 
 // CloseOnInterrupt closes the connection on SIGINT or SIGTERM until stop is called, so
 // that the command can clean up.
 func (c *Client) CloseOnInterrupt() (stop func()) {
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	disarm := context.AfterFunc(ctx, c.Close)
+	c.interrupt = ctx
+	conn := c.Conn
+	c.disarm = context.AfterFunc(ctx, func() { conn.Close() })
 	return func() {
-		disarm()
+		c.interrupt = nil
+		c.disarm()
 		cancel()
 	}
 }
@@ -364,6 +378,9 @@ func (c *Client) SkipLine() string {
 type ReplyError string
 
 func (e ReplyError) Error() string { return string(e) }
+
+// Is reports whether target is handshake.ErrNoLeader and the line means that.
+func (e ReplyError) Is(target error) bool { return handshake.ReplyError(e).Is(target) }
 
 // Default addresses of the two listeners. Tests replace them with servers of their own.
 var (

@@ -22,10 +22,12 @@ type Security struct {
 // IsSet reports whether s has TLS or a login.
 func (s Security) IsSet() bool { return s.TLS != nil || s.User != "" }
 
-// CheckAddr returns a usage error if s cannot be used with addr.
-func (s Security) CheckAddr(addr string) error {
-	if s.Check(addr) != nil { // the credentials were checked when they were loaded
-		return exit.Misused("%s: WeensyDB does not use TLS on Unix sockets: omit the TLS flags or add --no-%stls; for a TLS proxy, give --%[2]stls-server-name", addr, s.Prefix)
+// CheckAddr returns a usage error if s cannot be used with an address of the list.
+func (s Security) CheckAddr(list string) error {
+	for _, addr := range handshake.Split(list) {
+		if s.Check(addr) != nil { // the credentials were checked when they were loaded
+			return exit.Misused("%s: WeensyDB does not use TLS on Unix sockets: omit the TLS flags or add --no-%stls; for a TLS proxy, give --%[2]stls-server-name", addr, s.Prefix)
+		}
 	}
 	return nil
 }

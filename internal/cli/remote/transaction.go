@@ -15,6 +15,13 @@ var ErrQueued = errors.New("QUEUED")
 type Transaction struct {
 	Failed bool // the server rejected a request, so a commit will abort
 	queued []queuedRequest
+	sent   []sentRequest // from begin on, to be repeated after a change of leader
+}
+
+// A sentRequest has one reply, in this dialect.
+type sentRequest struct {
+	dialect wire.Dialect
+	request []byte
 }
 
 // A queuedRequest says how to read the reply that a request gets at commit.
@@ -36,17 +43,26 @@ func (c *Client) Begin() error {
 	if err := c.probe(); err != nil {
 		return err
 	}
-	if _, err := c.Line(c.Dialect.AppendBegin(nil), wire.ReplyOK); err != nil {
+	begin := c.Dialect.AppendBegin(nil)
+	if _, err := c.Line(begin, wire.ReplyOK); err != nil {
 		return err
 	}
-	c.Transaction = new(Transaction)
+	c.Transaction = &Transaction{sent: []sentRequest{{c.Dialect, begin}}}
 	return nil
 }
 
 // Abort discards the open transaction and returns the reply line.
 func (c *Client) Abort() (string, error) {
+	t := c.Transaction
 	c.Transaction = nil
-	return c.Line(c.Dialect.AppendAbort(nil), wire.ReplyOK)
+	r, err := c.deliver(c.Dialect.AppendAbort(nil), t, c.Dialect)
+	if err == nil {
+		r, err = c.want(r, wire.ReplyOK)
+	}
+	if err != nil {
+		return "", err
+	}
+	return string(r.Line), nil
 }
 
 // Finish commits the transaction, or prepares it if name is not empty. It passes each
@@ -54,20 +70,22 @@ func (c *Client) Abort() (string, error) {
 // transaction aborted, failed is the number of the request that caused it, from 1.
 func (c *Client) Finish(name string, show func([]byte) error) (failed int, err error) {
 	var queued []queuedRequest
-	if c.Transaction != nil {
-		queued, c.Transaction = c.Transaction.queued, nil
+	t := c.Transaction
+	if t != nil {
+		queued, c.Transaction = t.queued, nil
 	}
 	request := c.Dialect.AppendCommit(nil)
 	if name != "" {
 		request = c.Dialect.AppendPrepare(nil, name)
 	}
-	if err := c.send(request); err != nil {
-		return 0, err
-	}
+	queued = append(queued, queuedRequest{dialect: c.Dialect})
+	r, err := c.deliver(request, t, queued[0].dialect)
 	defer func(current wire.Dialect) { c.Dialect = current }(c.Dialect)
-	for _, q := range append(queued, queuedRequest{dialect: c.Dialect}) {
+	for i, q := range queued {
 		c.Dialect = q.dialect // a reply uses the protocol of its request
-		r, err := c.Receive()
+		if i > 0 {
+			r, err = c.Receive()
+		}
 		if err != nil {
 			return 0, err
 		}

@@ -18,6 +18,8 @@ func (s *Session) answer() {
 		s.line("MN")
 	case wire.Version:
 		s.line("VERSION " + s.env.Version)
+	case wire.Role:
+		s.role()
 	case wire.Verbosity:
 		s.errorLine("OK")
 	case wire.MemLimit:

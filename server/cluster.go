@@ -1,8 +1,126 @@
 package server
 
-import "context"
+import (
+	"context"
+	"net"
+	"unique"
+
+	"weensydb/internal/handover"
+	"weensydb/lock"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+// Adopt serves a connection that a cluster node has accepted. With a nil Origin, the connection
+// is treated like one from a listener. If the Server has stopped, Adopt returns false and leaves
+// nc untouched.
+func (s *Server) Adopt(nc net.Conn, d wire.Dialect, o *handover.Origin) bool {
+	s.startLoops()
+	if o == nil {
+		return s.accept(nc, d)
+	}
+	socket := handover.SocketOf(nc)
+	if socket != nil {
+		socket.Conn = &transport{Conn: socket.Conn, left: maxHandshake}
+	}
+	p := s.newPeer(nc, d)
+	s.env.identify(p, o)
+	if s.admit(p, nc, o.Accepted) {
+		return true
+	}
+	if socket != nil {
+		socket.Conn = transportOf(nc).Conn
+	}
+	return false
+}
+
+// identify makes p the connection of the client that o describes.
+func (e *env) identify(p peer, o *handover.Origin) {
+	c := p.about()
+	c.remote, c.local, c.relay, c.adopted = o.Remote, unique.Make(o.Local), o.Relay, true
+	c.login = &login{textLogin: true}
+	c.login.pending.Store(true)
+	if user := e.Guard.NamedUser(o.User); user != nil || !e.users {
+		c.login.complete(user)
+	}
+	if portable, ok := p.(*conn); ok {
+		portable.session.login = c.login
+	}
+}
 
 // Resign is Shutdown for a leader that hands over. Each session answers the requests that it has
 // executed, and then sends "SERVER_ERROR not leader", which tells the client that none of its
 // other requests was executed.
-func (s *Server) Resign(ctx context.Context) error { return s.Shutdown(ctx) }
+func (s *Server) Resign(ctx context.Context) error {
+	s.env.resigned.Store(true)
+	return s.Shutdown(ctx)
+}
+
+// Dismiss ends the sessions whose Origin has the same Relay as o, in the way that Resign does.
+// It does not wait for them.
+func (s *Server) Dismiss(o *handover.Origin) {
+	for _, p := range s.connsNow() {
+		if c := p.about(); c.relay == o.Relay {
+			c.dismissed.Store(true)
+			p.wake()
+		}
+	}
+}
+
+// role answers the request of that name.
+func (s *Session) role() {
+	if s.client != nil && s.client.relay != 0 {
+		s.line(wire.RoleFollower)
+	} else {
+		s.line(wire.RoleLeader)
+	}
+}
+
+// leaving reports whether the session must not begin another request.
+func (s *Session) leaving() bool {
+	return s.env.resigned.Load() || s.client != nil && s.client.dismissed.Load()
+}
+
+// leave ends the session and returns true, unless a request has to be completed first.
+func (s *Session) leave() bool {
+	line := wire.ErrNotLeader
+	switch {
+	case s.waiting:
+		if s.GiveUp(); !s.waitedInVain() {
+			return false
+		}
+		s.waiting = false
+	case s.transfer != nil: // it could delay the next leader for minutes
+		if s.transfer.announced {
+			line = ""
+		} else if !s.transfer.WithBytes {
+			line = wire.ErrOutcome
+		}
+		s.endTransfer()
+	case s.dump > 0:
+		line = ""
+	case s.inProgress():
+		return false
+	}
+	if line != "" && !s.binary() {
+		if s.unanswered {
+			line = wire.ErrOutcome
+		}
+		s.forceRoom(replyRoom)
+		s.line(line)
+		s.mark(0)
+	}
+	s.ending = true
+	return true
+}
+
+// waitedInVain reports whether a wait has ended without an effect or any part of a reply.
+func (s *Session) waitedInVain() bool {
+	switch {
+	case !s.ticket.done.Load():
+		return false
+	case s.queued():
+		return s.op.Lock.Answer.Status == lock.Busy
+	}
+	return s.res.Status == store.TimedOut && !s.laterKey
+}

@@ -48,6 +48,10 @@ const (
 	// keep the server from stopping.
 	drainQuiet = 50 * time.Millisecond
 
+	// resignLinger replaces drainQuiet for a client that is still sending when its session resigns.
+	// Closing earlier would reset the connection, and could discard the last line.
+	resignLinger = 250 * time.Millisecond
+
 	// drainReads is how often a connection is read after that moment, for what
 	// the kernel holds already: more than its buffer can be, in maxInput.
 	drainReads = 256
@@ -147,6 +151,9 @@ func (c *conn) run() {
 		err = c.queue.drain()
 	}
 	switch {
+	case err == nil && c.server.env.resigned.Load():
+		closeAfterResign(c.nc)
+		return
 	case err == nil && c.server.stopped():
 		closeGently(c.nc, drainQuiet)
 		return
@@ -356,4 +363,18 @@ func closeGently(nc net.Conn, within time.Duration) {
 		io.CopyN(io.Discard, nc, lingerBytes)
 	}
 	nc.Close()
+}
+
+// closeAfterResign is closeGently for a client that may have any amount of input under way.
+func closeAfterResign(nc net.Conn) {
+	defer nc.Close()
+	if half, ok := nc.(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
+		return
+	}
+	for _, within := range [...]time.Duration{drainQuiet, resignLinger} {
+		nc.SetReadDeadline(time.Now().Add(within))
+		if n, err := io.Copy(io.Discard, nc); n == 0 || err == nil {
+			return
+		}
+	}
 }

@@ -27,12 +27,13 @@ const (
 
 // A memory is what remains of a session that is at rest.
 type memory struct {
-	dialect wire.Dialect
-	begun   bool   // the client has sent something
-	hurried bool   // see Ticket.Impatient
-	proven  uint8  // see account.proven
-	newest  uint64 // see Session.newest
-	wait    *wait  // or nil
+	dialect    wire.Dialect
+	begun      bool   // the client has sent something
+	hurried    bool   // see Ticket.Impatient
+	proven     uint8  // see account.proven
+	unanswered bool   // see Session.unanswered
+	newest     uint64 // see Session.newest
+	wait       *wait  // or nil
 }
 
 // A wait for a lock or a message can last for hours: this is all that is kept of it.
@@ -51,7 +52,7 @@ func (d *desk) session(m *memory, c *client, wake func()) *Session {
 	} else {
 		s = newSession(m.dialect, d.env, nil)
 	}
-	s.dialect, s.newest, s.proven = m.dialect, m.newest, m.proven
+	s.dialect, s.newest, s.proven, s.unanswered = m.dialect, m.newest, m.proven, m.unanswered
 	s.parser.Reset(m.dialect, m.begun)
 	if w := m.wait; w != nil {
 		s.ticket, s.waiting, m.wait = w.ticket, true, nil
@@ -78,6 +79,7 @@ func (s *Session) atRest() bool {
 // leave takes back a session that is at rest.
 func (d *desk) leave(s *Session, m *memory) {
 	m.dialect, m.newest, m.hurried, m.proven = s.dialect, s.newest, s.ticket.Impatient, s.proven
+	m.unanswered = s.unanswered
 	if s.waiting {
 		m.wait = &wait{s.ticket, s.req.Op, s.op.Lock}
 		s.ticket, s.waiting = nil, false

@@ -61,6 +61,7 @@ Other:
   backup [stream]         receive a snapshot, as binary data
   protocol NAME           switch this connection to weensy or memcache
   auth USER PASSWORD      log in
+  role                    show whether this node is the leader
   help                    print this list
   quit                    close the connection
 END

@@ -78,7 +78,7 @@ func (e *env) newLogin(nc net.Conn) *login {
 // startDeadline closes p unless it logs in in time.
 func (s *Server) startDeadline(p peer) {
 	c := p.about()
-	if c.login == nil {
+	if c.login == nil || !c.login.pending.Load() {
 		return
 	}
 	limit := min(loginTimeout, s.env.RequestTimeout)
@@ -93,8 +93,15 @@ func (s *Server) startDeadline(p peer) {
 
 // stop tells p that the server is stopping. A connection that has not logged in is closed at
 // once: the server would otherwise wait for its handshake, or for its password to be hashed.
-func stop(p peer) {
-	if l := p.about().login; l != nil && l.pending.Load() {
+// After Resign it gets its last line like any other, or is closed when the drain ends.
+func (s *Server) stop(p peer) {
+	l := p.about().login
+	if l != nil && s.env.resigned.Load() {
+		p.wake()
+		if l.pending.Load() {
+			time.AfterFunc(resignLinger, p.cut)
+		}
+	} else if l != nil && l.pending.Load() {
 		p.cut()
 	} else {
 		p.wake()

@@ -15,8 +15,12 @@ func (s *Session) mark(position uint64) {
 	s.newest = max(s.newest, position)
 	end := s.base + uint64(len(s.out))
 	n := len(s.marks)
+	if end == s.free || n > 0 && end == s.marks[n-1].end {
+		s.unanswered = s.unanswered || position != 0
+		return
+	}
+	s.unanswered = false
 	switch {
-	case end == s.free || n > 0 && end == s.marks[n-1].end:
 	case n == 0 && s.newest <= s.stable:
 		s.free = end
 	case n > 0 && s.marks[n-1].position == s.newest:

@@ -1,6 +1,9 @@
 package server
 
-import "syscall"
+import (
+	"math"
+	"syscall"
+)
 
 // part begins to close a connection in which all is said. As closeGently, it closes
 // the sending side first, and drops what the client still sends for a while.
@@ -21,6 +24,9 @@ func (l *loop) part(c *sock) {
 	}
 	l.lingers.add(c, l.now()+within)
 	c.rubble, c.readable = lingerBytes, true
+	if l.server.env.resigned.Load() {
+		c.rubble = math.MaxInt // as closeAfterResign
+	}
 	l.linger(c)
 }
 
@@ -37,6 +43,9 @@ func (l *loop) linger(c *sock) {
 	case n <= 0 && errno != syscall.EINTR, n >= c.rubble:
 		l.endLinger(c)
 	default:
+		if c.rubble == math.MaxInt {
+			l.restart(c, &l.lingers, resignLinger)
+		}
 		c.rubble -= max(n, 0)
 		l.again(c)
 	}

@@ -12,7 +12,7 @@ func (s *Session) nextKey() bool {
 	if s.req.Op != wire.Get || s.dialect != wire.Memcache {
 		return false
 	}
-	if !s.req.NextKey() {
+	if s.laterKey = s.req.NextKey(); !s.laterKey {
 		s.out = append(s.out, "END\r\n"...)
 		s.mark(0)
 		return false

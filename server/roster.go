@@ -16,6 +16,9 @@ type client struct {
 	lastRequest atomic.Int64          // Unix ms
 	active      atomic.Bool           // it has sent a request
 	newcomer    *list.Element         // in gate.newcomers, or nil; guarded by Server.mu
+	relay       uint64                // see handover.Origin
+	adopted     bool                  // it has an Origin
+	dismissed   atomic.Bool           // see Server.Dismiss
 	login       *login                // nil without TLS and users
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weensydb/internal/auth"
+	"weensydb/internal/handover"
 	"weensydb/lockcheck"
 	"weensydb/wire"
 )
@@ -54,6 +55,7 @@ type env struct {
 	backups   backups
 	someConns func(place int, found []*client) (n, next int) // see roster.some
 	aborted   atomic.Bool                                    // the log has failed; see Session.abort
+	resigned  atomic.Bool                                    // see Server.Resign
 	server    *Server                                        // nil in tests of a Session
 }
 
@@ -67,14 +69,13 @@ type Server struct {
 	cut      atomic.Bool   // connections are to be closed at once
 	portable bool          // there are no loops
 
-	openLoops sync.Once
-	loops     loops
+	openLoops, closeLoops sync.Once
+	loops                 loops
 
 	connQueues connQueues
 
 	mu        lockcheck.Mutex // guards the rest; drainEnd is read without, once done is closed
 	closing   bool
-	looping   bool      // the loops run
 	drainEnd  time.Time // what has arrived by then is answered; set when closing is
 	listeners map[net.Listener]wire.Dialect
 	roster    roster
@@ -120,12 +121,7 @@ func New(c Config) *Server {
 func (s *Server) Serve(l net.Listener, d wire.Dialect) error {
 	l = checked(l)
 	defer l.Close()
-	s.openLoops.Do(func() {
-		s.loops.open(s)
-		if s.env.users {
-			go s.followReloads(s.env.Guard.Reloaded())
-		}
-	})
+	s.startLoops()
 	if !s.addListener(l, d) {
 		return ErrClosed
 	}
@@ -136,7 +132,9 @@ func (s *Server) Serve(l net.Listener, d wire.Dialect) error {
 		switch {
 		case err == nil:
 			pause = 0
-			s.accept(c, d)
+			if !s.accept(c, d) {
+				c.Close()
+			}
 		case s.stopped(), errors.Is(err, net.ErrClosed):
 			return ErrClosed
 		default:
@@ -159,11 +157,18 @@ func (s *Server) addListener(l net.Listener, d wire.Dialect) bool {
 		return false
 	}
 	s.listeners[l] = d
-	if !s.looping {
-		s.looping = true
-		s.loops.start()
-	}
 	return true
+}
+
+// startLoops starts what connections need, unless that was done or Shutdown has returned.
+func (s *Server) startLoops() {
+	s.openLoops.Do(func() {
+		s.loops.open(s)
+		s.loops.start()
+		if s.env.users {
+			go s.followReloads(s.env.Guard.Reloaded())
+		}
+	})
 }
 
 func (s *Server) removeListener(l net.Listener) {
@@ -198,48 +203,47 @@ func (s *Server) stopped() bool {
 	}
 }
 
-// accept starts a session for c, or refuses it.
-func (s *Server) accept(nc net.Conn, d wire.Dialect) {
-	if !s.allowed(nc) {
+// accept starts a session for nc, or refuses it. It does neither, and returns false, if the server
+// has stopped.
+func (s *Server) accept(nc net.Conn, d wire.Dialect) bool {
+	if !handover.Allowed(s.env.Allow, nc) {
 		s.env.stats.barred.Add(1)
 		nc.Close()
-		return
+		return true
 	}
 	nc = s.env.secure(nc)
-	p := s.loops.take(nc, d)
-	if p == nil {
-		p = newConn(s, nc, d)
+	return s.admit(s.newPeer(nc, d), nc, nil)
+}
+
+func (s *Server) newPeer(nc net.Conn, d wire.Dialect) peer {
+	if p := s.loops.take(nc, d); p != nil {
+		return p
 	}
-	for !s.addConn(p) {
-		if s.dropSilent(p) {
-			continue
-		}
-		if s.stopped() {
-			nc.Close()
-			return
-		}
+	return newConn(s, nc, d)
+}
+
+// admit is the part of accept that applies the connection limits. It calls taken, if that is
+// set, before it uses nc.
+func (s *Server) admit(p peer, nc net.Conn, taken func()) bool {
+	added := s.addConn(p)
+	for !added && s.dropSilent(p) {
+		added = s.addConn(p)
+	}
+	if !added && s.stopped() {
+		return false
+	}
+	if taken != nil {
+		taken()
+	}
+	if !added {
 		s.env.stats.rejected.Add(1)
 		s.refuse(nc)
-		return
+		return true
 	}
 	s.env.stats.accepted.Add(1)
 	s.startDeadline(p)
 	p.serve()
-}
-
-// allowed reports whether the peer is in one of the allowed networks.
-func (s *Server) allowed(nc net.Conn) bool {
-	addr, ok := nc.RemoteAddr().(*net.TCPAddr)
-	if !ok || len(s.env.Allow) == 0 {
-		return true
-	}
-	ip := addr.AddrPort().Addr().Unmap().WithZone("")
-	for _, prefix := range s.env.Allow {
-		if prefix.Contains(ip) {
-			return true
-		}
-	}
-	return false
+	return true
 }
 
 func (s *Server) addConn(p peer) bool {
@@ -337,13 +341,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 
 // stopLoops ends the loops, if they run: there are no connections, and will be none.
 func (s *Server) stopLoops() {
-	s.mu.Lock()
-	looping := s.looping
-	s.looping = false
-	s.mu.Unlock()
-	if looping {
-		s.loops.stop()
-	}
+	s.openLoops.Do(func() {})
+	s.closeLoops.Do(s.loops.stop)
 }
 
 // stopAccepting closes the listeners and tells all connections.
@@ -352,7 +351,7 @@ func (s *Server) stopAccepting() {
 		l.Close()
 	}
 	for _, c := range s.connsNow() {
-		stop(c)
+		s.stop(c)
 	}
 }
 

@@ -103,6 +103,9 @@ type Session struct {
 	newest   uint64 // the largest position that any reply so far looked at
 	stable   uint64 // what the log had reached when last asked
 
+	unanswered bool // a request was executed after the last reply, as with noreply
+	laterKey   bool // op is not the first key of its get
+
 	account
 	meter meter
 
@@ -195,8 +198,11 @@ func (s *Session) Step() Want {
 	s.followDetail()
 	defer s.endStep()
 	s.efforts, s.instant = effortsPerTurn, 0
+	leaving := s.leaving()
 	for !s.ending {
 		switch {
+		case leaving && s.leave():
+			continue
 		case s.mustFlush():
 			return WantFlush
 		case s.efforts <= 0 && s.more():
@@ -405,6 +411,7 @@ func (s *Session) reply() bool {
 		return s.nextKey()
 	}
 	s.mark(s.res.Position)
+	s.laterKey = false
 	return false
 }
 

@@ -6,6 +6,8 @@ import (
 	"io"
 	"log/slog"
 	"net"
+
+	"weensydb/internal/handover"
 )
 
 // maxHandshake is how much a client may send for its TLS handshake, and again for its login, in
@@ -54,13 +56,18 @@ func isTLS(nc net.Conn) bool {
 	return ok
 }
 
-// transportOf returns what is under a connection from secure, or nil.
+// transportOf returns what is under a connection from secure or Adopt, or nil.
 func transportOf(nc net.Conn) *transport {
-	if tc, ok := nc.(*tls.Conn); ok {
-		t, _ := tc.NetConn().(*transport)
-		return t
+	tc, ok := nc.(*tls.Conn)
+	if !ok {
+		return nil
 	}
-	return nil
+	under := tc.NetConn()
+	if socket, ok := under.(*handover.Socket); ok {
+		under = socket.Conn
+	}
+	t, _ := under.(*transport)
+	return t
 }
 
 // handshake completes the TLS handshake of a connection from secure, and logs in the user that
@@ -80,6 +87,9 @@ func (e *env) handshake(nc net.Conn, c *client) error {
 		return err
 	}
 	t.login, t.left = c.login, maxHandshake
+	if c.adopted {
+		return nil // its Origin names the user
+	}
 	state := tc.ConnectionState()
 	if user := e.Guard.CertificateUser(&state); user != nil || !e.users {
 		c.login.complete(user)

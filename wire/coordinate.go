@@ -20,7 +20,7 @@ var coordinations = [...]struct {
 	{"commit", Commit}, {"abort", Abort}, {"prepare", Prepare}, {"prepared", ListPrepared}, {"nowait", NoWait},
 	{"lock", Lock}, {"lockall", Lock}, {"renew", Renew}, {"unlock", Unlock}, {"locks", Locks}, {"fence", Fence},
 	{"send", Send}, {"recv", Receive}, {"take", Take}, {"ack", Ack},
-	{"help", Help}, {"protocol", Protocol},
+	{"help", Help}, {"protocol", Protocol}, {"role", Role},
 }
 
 // parseCoordination parses the requests about locks and mailboxes (docs/protocol.md#locks,

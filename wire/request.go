@@ -60,6 +60,7 @@ const (
 	Protocol                 // Delta: the Dialect of the requests that follow
 	Auth                     // Key: the user; Value: the password
 	Mechanisms               // list the SASL mechanisms
+	Role                     // ask whether the connection is relayed
 	opCount
 )
 
@@ -68,7 +69,7 @@ var opNames = [opCount]string{
 	"touch", "exch", "flush_all", "mg", "ms", "md", "ma", "me", "mn", "stats", "version", "verbosity", "cache_memlimit",
 	"metadump", "mgdump", "snapshot", "backup", "begin", "commit", "abort", "prepare", "commit", "abort", "prepared", "nowait",
 	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup", "help", "protocol",
-	"auth", "mechanisms",
+	"auth", "mechanisms", "role",
 }
 
 // String returns the word of the protocol.

@@ -98,10 +98,23 @@ func (g *Guard) CertificateExpiry() time.Time {
 // CertificateUser returns the user that is named by the common name of a verified client
 // certificate, or nil.
 func (g *Guard) CertificateUser(c *tls.ConnectionState) *User {
-	if !g.HasUsers() || !g.HasClientCA() || c == nil || len(c.VerifiedChains) == 0 {
+	return g.NamedUser(g.CertificateName(c))
+}
+
+// CertificateName returns the common name of a verified client certificate, or "".
+func (g *Guard) CertificateName(c *tls.ConnectionState) string {
+	if !g.HasClientCA() || c == nil || len(c.VerifiedChains) == 0 {
+		return ""
+	}
+	return c.VerifiedChains[0][0].Subject.CommonName
+}
+
+// NamedUser returns the user with a name from CertificateName, or nil.
+func (g *Guard) NamedUser(name string) *User {
+	if !g.HasUsers() || name == "" {
 		return nil
 	}
-	return g.state.Load().directory.users[c.VerifiedChains[0][0].Subject.CommonName]
+	return g.state.Load().directory.users[name]
 }
 
 // Secures reports whether connections to an address use TLS: all do but Unix sockets.

@@ -56,6 +56,8 @@ func (u *User) knows(d digest) bool {
 type directory struct {
 	users map[string]*User
 	decoy *Hash // checked in place of a missing hash, so that timing does not reveal names
+
+	digest string // see Guard.UsersDigest
 }
 
 // ReadFile returns the text of a file of users or certificates. It refuses anything but a
@@ -94,6 +96,7 @@ func loadUsers(f Files) (*directory, error) {
 
 func (d *directory) addUsers(text string) error {
 	entries, err := ParseUsers(text)
+	d.digest = digestOfUsers(entries)
 	for _, e := range slices.Backward(entries) {
 		u := &User{Name: e.Name, hash: e.Hash}
 		if e.Hash != nil {
@@ -108,6 +111,8 @@ func (d *directory) addUsers(text string) error {
 // addPasswords gives each user all rights, as memcached does.
 func (d *directory) addPasswords(text string) error {
 	passwords, err := parsePasswords(text)
+	d.digest = digestOfPasswords(passwords)
+
 	if host, err := os.Hostname(); err == nil { // Cyrus SASL stores names with the host as their realm
 		for name, list := range passwords {
 			if short, ok := strings.CutSuffix(name, "@"+host); ok && passwords[short] == nil {

@@ -1,0 +1,87 @@
+// Package handover describes the client connections that a cluster node accepts in one place
+// and serves in another. It is shared by package server and the packages of the cluster.
+package handover
+
+import (
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+)
+
+// An Origin describes a client that has passed the allow list and the TLS handshake already.
+type Origin struct {
+	Remote string `json:"remote"`         // the client's address, as "network:address"
+	Local  string `json:"local"`          // the address that it connected to
+	User   string `json:"user,omitempty"` // the common name of its verified certificate
+	Relay  uint64 `json:"relay"`          // identifies the process that relays it; 0 if none does
+
+	// Accepted, if set, is called when the server takes the connection, before it reads or writes.
+	Accepted func() `json:"-"`
+}
+
+// A Socket is the connection under TLS. The server replaces Conn, so that an event loop can take
+// over an established TLS connection.
+type Socket struct{ net.Conn }
+
+// NetConn returns the underlying connection.
+func (s *Socket) NetConn() net.Conn { return s.Conn }
+
+// SocketOf returns the Socket under c, or nil if c is not TLS over a Socket.
+func SocketOf(c net.Conn) *Socket {
+	if tc, ok := c.(*tls.Conn); ok {
+		s, _ := tc.NetConn().(*Socket)
+		return s
+	}
+	return nil
+}
+
+// Raw returns the connection under all layers of c. Closing it never blocks, unlike closing TLS.
+func Raw(c net.Conn) net.Conn {
+	for {
+		layer, ok := c.(interface{ NetConn() net.Conn })
+		if !ok {
+			return c
+		}
+		c = layer.NetConn()
+	}
+}
+
+// Allowed reports whether the peer of c is in one of the networks. An empty list allows anyone,
+// and clients of a Unix socket are always allowed.
+func Allowed(networks []netip.Prefix, c net.Conn) bool {
+	addr, ok := c.RemoteAddr().(*net.TCPAddr)
+	if !ok || len(networks) == 0 {
+		return true
+	}
+	ip := addr.AddrPort().Addr().Unmap().WithZone("")
+	return slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Contains(ip) })
+}
+
+// MaxHandshake is how much a peer may send for its TLS handshake, in bytes.
+const MaxHandshake = 32 << 10
+
+// Handshake completes the handshake of a connection over a Socket. It reads at most
+// MaxHandshake bytes, where crypto/tls alone would buffer 256 KiB for an unknown peer.
+func Handshake(c *tls.Conn) error {
+	s := SocketOf(c)
+	raw := s.Conn
+	s.Conn = &limited{raw, MaxHandshake}
+	defer func() { s.Conn = raw }()
+	return c.Handshake()
+}
+
+type limited struct {
+	net.Conn
+	left int
+}
+
+func (l *limited) Read(b []byte) (int, error) {
+	if l.left == 0 {
+		return 0, errors.New("the handshake is too long")
+	}
+	n, err := l.Conn.Read(b[:min(len(b), l.left)])
+	l.left -= n
+	return n, err
+}

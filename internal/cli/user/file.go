@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/auth"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
+	"weensydb/internal/disk"
 )
 
 // File holds the flag that names the auth file. Commands embed it.
@@ -97,7 +98,7 @@ func (f File) rewrite(out *os.File, create bool, change func(*users) error) erro
 		return exit.Refused("%s would exceed the limit of %d MiB", f.AuthFile, auth.MaxFile>>20)
 	}
 	if info, err := os.Stat(f.AuthFile); err == nil {
-		if err := errors.Join(copyOwner(out, info), out.Chmod(info.Mode().Perm())); err != nil {
+		if err := errors.Join(disk.CopyOwner(out, info), out.Chmod(info.Mode().Perm())); err != nil {
 			return exit.Refused("cannot keep the owner and mode of %s: %w", f.AuthFile, err)
 		}
 	}

@@ -1,6 +1,6 @@
 //go:build unix
 
-package user
+package disk
 
 import (
 	"io/fs"
@@ -8,9 +8,9 @@ import (
 	"syscall"
 )
 
-// copyOwner gives f the owner and group of old, so that the server can still read a file that
+// CopyOwner gives f the owner and group of old, so that the server can still read a file that
 // root has edited.
-func copyOwner(f *os.File, old fs.FileInfo) error {
+func CopyOwner(f *os.File, old fs.FileInfo) error {
 	stat := old.Sys().(*syscall.Stat_t)
 	return f.Chown(int(stat.Uid), int(stat.Gid))
 }

@@ -1,0 +1,109 @@
+package transport
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"weensydb/internal/handover"
+)
+
+// handshakeTimeout covers connecting and the TLS handshake, and again the exchange of hellos.
+const handshakeTimeout = 5 * time.Second
+
+// A conn is a connection of the peer port. It carries frames: a length of 4 bytes, big-endian,
+// and that many bytes.
+type conn struct {
+	*tls.Conn
+	raw net.Conn
+	key *Key
+}
+
+func newConn(raw net.Conn, key *Key, side func(net.Conn, *tls.Config) *tls.Conn) *conn {
+	return &conn{side(&handover.Socket{Conn: raw}, key.config(raw)), raw, key}
+}
+
+// close never blocks, and may be called repeatedly and from any goroutine.
+func (c *conn) close() {
+	c.raw.Close()
+	c.key.forget(c.raw)
+}
+
+// closeGently lets the peer read what was sent, which a reset could discard.
+func (c *conn) closeGently(within time.Duration) {
+	if half, ok := c.raw.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+		c.raw.SetReadDeadline(time.Now().Add(within))
+		io.Copy(io.Discard, c.raw)
+	}
+	c.close()
+}
+
+// release returns the connection for a new owner.
+func (c *conn) release() net.Conn {
+	c.key.forget(c.raw)
+	return c.Conn
+}
+
+// connect resolves addr, connects to it and completes the TLS handshake.
+func connect(ctx context.Context, key *Key, addr string) (*conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	raw, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	c := newConn(raw, key, tls.Client)
+	if err := c.HandshakeContext(ctx); err != nil {
+		c.close()
+		if refusal, ok := errors.AsType[*Refusal](err); ok {
+			return nil, refusal
+		}
+		return nil, fmt.Errorf("%s does not answer as the peer port of a cluster node: %w", addr, err)
+	}
+	return c, nil
+}
+
+const frameHeader = 4 // bytes
+
+func (c *conn) writeFrame(b []byte) error {
+	frame := binary.BigEndian.AppendUint32(make([]byte, 0, frameHeader+len(b)), uint32(len(b)))
+	_, err := c.Write(append(frame, b...))
+	return err
+}
+
+// errInvalid marks what a correct peer never sends.
+var errInvalid = errors.New("invalid message")
+
+// readFrame returns the next frame in new memory. It reads nothing beyond it.
+func readFrame(r io.Reader, limit int) ([]byte, error) {
+	var header [frameHeader]byte
+	if _, err := io.ReadFull(r, header[:]); err != nil {
+		return nil, err
+	}
+	n := binary.BigEndian.Uint32(header[:])
+	if int64(n) > int64(limit) {
+		return nil, fmt.Errorf("%w: a frame of %d bytes exceeds the limit of %d", errInvalid, n, limit)
+	}
+	b := make([]byte, n)
+	_, err := io.ReadFull(r, b)
+	return b, err
+}
+
+func (c *conn) writeHello(h *hello) error {
+	b, _ := json.Marshal(h) // it has only numbers and strings
+	return c.writeFrame(b)
+}
+
+func (c *conn) readHello() (h hello, err error) {
+	b, err := readFrame(c, maxHello)
+	if err == nil {
+		err = json.Unmarshal(b, &h)
+	}
+	return h, err
+}

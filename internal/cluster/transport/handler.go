@@ -1,0 +1,89 @@
+package transport
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/cluster/group"
+)
+
+// A Report is what a node tells each peer about itself at regular intervals.
+type Report struct {
+	Clock      int64  `json:"clock"` // Unix milliseconds when it was sent
+	Commit     uint64 `json:"commit"`
+	Memory     int64  `json:"memory"`
+	MaxVersion int    `json:"max_version"`
+	Full       bool   `json:"full"`  // its disk
+	Ready      bool   `json:"ready"` // it could lead
+	Users      string `json:"users"` // digest of its users
+}
+
+// A Cause says why a handshake was refused.
+type Cause string
+
+// The causes of a Refusal.
+const (
+	WrongKey     Cause = "key"
+	WrongCluster Cause = "cluster"
+	WrongNode    Cause = "node"    // another node answers at the address
+	Copied       Cause = "copied"  // two processes claim one node ID
+	Removed      Cause = "removed" // the dialing node is no longer a member
+	WrongVersion Cause = "version"
+	WrongLimit   Cause = "limit"
+)
+
+// A Refusal is the error of a handshake. Its text names the cause and both values.
+type Refusal struct {
+	Cause Cause
+	Text  string
+}
+
+func (r *Refusal) Error() string { return r.Text }
+
+func refuse(cause Cause, format string, args ...any) *Refusal {
+	return &Refusal{cause, fmt.Sprintf(format, args...)}
+}
+
+// A Handler receives what arrives. Its methods are called from many goroutines, and may block
+// the connection that they are called for.
+type Handler interface {
+	// Membership returns the current membership. The handshake refuses removed nodes, nodes that
+	// advertise another address than their member's, and those that lack its Version. It accepts
+	// IDs above LastID, because this node may lag.
+	Membership() group.Membership
+
+	// Message delivers a message that passed validation. The Handler may keep it.
+	Message(m *pb.Message)
+
+	// Report delivers a peer's Report, and OwnReport returns the one to send.
+	Report(from uint64, r Report)
+	OwnReport() Report
+
+	// Unreachable reports that messages to a peer were lost, with the reason, which may be a
+	// *Refusal. It is called after every failed dial, and never within Send.
+	Unreachable(id uint64, err error)
+
+	// Snapshot receives a MsgSnap and the bytes of its snapshot. The result goes to the sender.
+	Snapshot(m *pb.Message, size int64, body io.Reader) error
+
+	// Relay takes over a connection from DialRelay.
+	Relay(c net.Conn)
+
+	// Call answers a request from the function Call.
+	Call(ctx context.Context, request []byte) []byte
+}
+
+// Options configure a Transport.
+type Options struct {
+	Key      *Key
+	Identity group.Identity
+	Handler  Handler
+	Logger   *slog.Logger
+	Timeout  time.Duration // the election timeout: redials, reports and dead connections scale with it
+}

@@ -1,0 +1,194 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/textio"
+)
+
+// protocol is the version of what is sent on the peer port. A later one must keep the hello.
+const protocol = 1
+
+const maxHello = 8 << 10 // bytes
+
+// A kind is the purpose of a connection.
+type kind string
+
+const (
+	kindRaft     kind = "raft"
+	kindSnapshot kind = "snapshot"
+	kindRelay    kind = "relay"
+	kindCall     kind = "call"
+	kindProbe    kind = "probe" // only asks who answers
+)
+
+// A hello is the first frame in each direction, as JSON. The dialing side sends first.
+type hello struct {
+	group.Identity
+	Protocol   int    `json:"protocol"`
+	Version    int    `json:"version"` // of the cluster, as far as the sender knows
+	MaxVersion int    `json:"max_version"`
+	Nonce      uint64 `json:"nonce"` // identifies the process
+
+	Kind kind   `json:"kind,omitempty"` // from the dialing side
+	To   uint64 `json:"to,omitempty"`
+
+	Cause Cause  `json:"cause,omitempty"` // from the accepting side, if it refuses
+	Text  string `json:"text,omitempty"`
+}
+
+func (t *Transport) hello(k kind, to uint64) *hello {
+	return &hello{
+		Identity: t.Identity, Protocol: protocol, Version: t.Handler.Membership().Version, MaxVersion: group.MaxVersion,
+		Nonce: t.nonce, Kind: k, To: to,
+	}
+}
+
+// greet exchanges hellos on the dialing side. It closes c if that fails.
+func (c *conn) greet(ctx context.Context, own *hello) (hello, error) {
+	stop := context.AfterFunc(ctx, c.close)
+	c.SetDeadline(time.Now().Add(handshakeTimeout))
+	c.writeHello(own) // if this fails, the read has the reason
+	answer, err := c.readHello()
+	c.SetDeadline(time.Time{})
+	addr := c.RemoteAddr()
+	switch op, _ := errors.AsType[*net.OpError](err); {
+	case !stop():
+		err = fmt.Errorf("handshake with %s: %w", addr, ctx.Err())
+	case op != nil && op.Op == "remote error": // in TLS 1.3, the client's certificate is checked last
+		err = refuse(WrongKey, "wrong cluster key: %s does not accept key %s from %s", addr, c.key.Fingerprints()[0], c.key.path)
+	case err != nil:
+		err = fmt.Errorf("handshake with %s: %w", addr, err)
+	case answer.Cause != "":
+		err = &Refusal{answer.Cause, textio.Line(answer.Text)}
+	case own.To != 0 && (answer.Cluster != own.Cluster || answer.Node != own.To):
+		err = refuse(WrongNode, "node %d answers at %s, not node %d", answer.Node, addr, own.To)
+	}
+	if err != nil {
+		c.close()
+	}
+	return answer, err
+}
+
+// dial opens a connection and exchanges hellos.
+func dial(ctx context.Context, key *Key, addr string, own *hello) (*conn, hello, error) {
+	c, err := connect(ctx, key, addr)
+	if err != nil {
+		return nil, hello{}, err
+	}
+	answer, err := c.greet(ctx, own)
+	return c, answer, err
+}
+
+// dialPeer opens a connection other than the one for Raft messages.
+func (t *Transport) dialPeer(ctx context.Context, k kind, id uint64) (*conn, error) {
+	addr := t.Address(id)
+	if addr == "" {
+		return nil, fmt.Errorf("node %d has no known address", id)
+	}
+	c, _, err := dial(ctx, t.Key, addr, t.hello(k, id))
+	return c, err
+}
+
+// probe returns the hello of the process that answers at addr.
+func (t *Transport) probe(ctx context.Context, addr string) (hello, error) {
+	c, answer, err := dial(ctx, t.Key, addr, t.hello(kindProbe, 0))
+	if err == nil {
+		c.close()
+	}
+	return answer, err
+}
+
+// CheckUnique dials the node's advertised address, and returns a *Refusal if another process
+// answers there. It returns nil if nothing answers.
+func (t *Transport) CheckUnique(ctx context.Context) error {
+	own := t.Identity
+	ctx, cancel := context.WithTimeout(ctx, t.silence())
+	defer cancel()
+	other, err := t.probe(ctx, own.Address)
+	switch refusal, refused := errors.AsType[*Refusal](err); {
+	case refused:
+		return refuse(refusal.Cause, "another process answers at %s, the address of node %d: %s", own.Address, own.Node, refusal.Text)
+	case err != nil || other.Nonce == t.nonce:
+		return nil
+	case other.Cluster != own.Cluster:
+		return refuse(WrongCluster, "a node of cluster %016x answers at %s, the address of node %d of cluster %016x",
+			other.Cluster, own.Address, own.Node, own.Cluster)
+	case other.Node != own.Node:
+		return refuse(WrongNode, "node %d answers at %s, the address of node %d", other.Node, own.Address, own.Node)
+	}
+	return alreadyRunning(own.Node, own.Address)
+}
+
+func alreadyRunning(id uint64, addr string) *Refusal {
+	return refuse(Copied, "node %d is already running at %s: a copy of its data directory cannot be used", id, addr)
+}
+
+// check decides whether to accept a connection. It changes nothing.
+func (t *Transport) check(h *hello) *Refusal {
+	own := t.Identity
+	switch {
+	case h.Kind == kindProbe:
+		return nil
+	case h.Protocol != protocol:
+		return refuse(WrongVersion, "node %d uses version %d of the peer protocol, not version %d", own.Node, protocol, h.Protocol)
+	case h.Cluster != own.Cluster && (h.Kind != kindCall || h.Cluster != 0):
+		return refuse(WrongCluster, "the node at %s belongs to cluster %016x, not to cluster %016x", own.Address, own.Cluster, h.Cluster)
+	case h.Kind == kindCall:
+		return nil
+	case h.Kind != kindRaft && h.Kind != kindSnapshot && h.Kind != kindRelay:
+		return refuse(WrongVersion, "node %d does not support connections of kind %.20q", own.Node, h.Kind)
+	case h.To != own.Node:
+		return refuse(WrongNode, "node %d answers at %s, not node %d", own.Node, own.Address, h.To)
+	case h.Node == 0 || h.Address == "":
+		return refuse(WrongNode, "the dialing node has no ID or no address")
+	case h.Node == own.Node:
+		return alreadyRunning(own.Node, own.Address)
+	}
+	m := t.Handler.Membership()
+	switch member, listed := m.Find(h.Node); {
+	case m.Removed(h.Node):
+		return removed(h.Node)
+	case listed && member.Address != h.Address:
+		return refuse(Copied, "node %d has the address %s, not %s: a copy of its data directory cannot be used",
+			h.Node, member.Address, h.Address)
+	case h.MaxVersion < m.Version:
+		return lacksVersion(h.Node, h.MaxVersion, m.Version)
+	case group.MaxVersion < h.Version:
+		return lacksVersion(own.Node, group.MaxVersion, h.Version)
+	case h.MaxItemSize != own.MaxItemSize:
+		return refuse(WrongLimit, "the maximum item size is %d bytes on node %d, but %d bytes on node %d",
+			own.MaxItemSize, own.Node, h.MaxItemSize, h.Node)
+	}
+	return t.checkProcess(h)
+}
+
+func removed(id uint64) *Refusal { return refuse(Removed, "node %d was removed from the cluster", id) }
+
+func lacksVersion(id uint64, has, needs int) *Refusal {
+	return refuse(WrongVersion, "the cluster uses format version %d, but node %d supports only up to version %d", needs, id, has)
+}
+
+// checkProcess tells a restarted node from a copy, when a new process claims a known ID. The real
+// node is the one that answers at the address.
+func (t *Transport) checkProcess(h *hello) *Refusal {
+	l := t.link(h.Node)
+	if l == nil {
+		return nil
+	}
+	if known := l.nonce.Load(); known == 0 || known == h.Nonce {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(t.ctx, t.silence()/2)
+	defer cancel()
+	other, err := t.probe(ctx, l.addr)
+	if err == nil && other.Cluster == h.Cluster && other.Node == h.Node && other.Nonce != h.Nonce {
+		return alreadyRunning(h.Node, l.addr)
+	}
+	return nil
+}

@@ -1,0 +1,103 @@
+package transport
+
+import (
+	"testing"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/testutil"
+)
+
+func TestHandshakeRefusals(t *testing.T) {
+	t.Parallel()
+	a, b := newPairOfNodes(t)
+	m := membershipOf(a, b)
+	m.LastID = 3
+	a.start(t, m)
+	b.start(t, m)
+	reach(t, b, a, 1)
+	for _, c := range []struct {
+		change func(*hello)
+		cause  Cause
+		text   string
+	}{
+		{func(h *hello) { h.Protocol++ }, WrongVersion, "version 1 of the peer protocol, not version 2"},
+		{func(h *hello) { h.Kind = "other" }, WrongVersion, `kind "other"`},
+		{func(h *hello) { h.Cluster = 0 }, WrongCluster, "00c1, not to cluster 0000000000000000"},
+		{func(h *hello) { h.To = 9 }, WrongNode, "node 1 answers at " + a.addr() + ", not node 9"},
+		{func(h *hello) { h.Node = 0 }, WrongNode, "no ID"},
+		{func(h *hello) { h.Node = 1 }, Copied, "node 1 is already running"},
+		{func(h *hello) { h.Node = 3 }, Removed, "node 3 was removed"},
+		{func(h *hello) { h.Address = "127.0.0.1:1" }, Copied, b.addr() + ", not 127.0.0.1:1"},
+		{func(h *hello) { h.Nonce++ }, Copied, "node 2 is already running at " + b.addr()},
+		{func(h *hello) { h.MaxVersion = 1 }, WrongVersion, "node 2 supports only up to version 1"},
+		{func(h *hello) { h.Version = group.MaxVersion + 1 }, WrongVersion, "node 1 supports only"},
+		{func(h *hello) { h.MaxItemSize = 5 }, WrongLimit, "1048576 bytes on node 1, but 5 bytes on node 2"},
+	} {
+		for _, k := range []kind{kindRaft, kindRelay} {
+			h := b.hello(k, 1)
+			c.change(h)
+			_, _, err := dial(t.Context(), b.Key, a.addr(), h)
+			if err := checkRefusal(err, c.cause, c.text); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+	reach(t, b, a, 2)
+	if a.Address(2) != b.addr() || a.link(2).nonce.Load() != b.nonce {
+		t.Error("a refused node has displaced node 2")
+	}
+	if n := a.logged("peer connection refused"); n == 0 || n > 3 {
+		t.Errorf("%d refusals were logged", n)
+	}
+}
+
+func TestWrongKey(t *testing.T) {
+	t.Parallel()
+	a, b := newNode(t, newKey(t), 1), newNode(t, newKey(t), 2)
+	startPair(t, a, b)
+	b.awaitRefusal(t, 1, WrongKey, "presents key "+a.Key.Fingerprints()[0])
+	testutil.Eventually(t, "node 1 logs it", func() bool { return a.logged("the same cluster key") > 0 })
+}
+
+// A replaced disk leaves two members with one address.
+func TestFormerNodeAtTheSameAddress(t *testing.T) {
+	t.Parallel()
+	key := newKey(t)
+	a, b := newNode(t, key, 1), newNode(t, key, 3)
+	m := membershipOf(a, b)
+	m.Members = append(m.Members, group.Member{ID: 2, Address: b.addr()})
+	a.start(t, m)
+	b.start(t, m)
+	a.awaitRefusal(t, 2, WrongNode, "node 3 answers")
+	b.awaitRefusal(t, 2, WrongNode, "node 3 answers")
+	reach(t, a, b, 1)
+	reach(t, b, a, 1)
+}
+
+func TestCheckUnique(t *testing.T) {
+	t.Parallel()
+	a, _ := newPairOfNodes(t)
+	patiently(a)
+	if err := a.start(t, group.Membership{}).CheckUnique(t.Context()); err != nil {
+		t.Errorf("with itself at the address: %v", err)
+	}
+	for cause, change := range map[Cause]func(*Options){
+		Copied:       func(*Options) {},
+		WrongNode:    func(o *Options) { o.Identity.Node = 2 },
+		WrongCluster: func(o *Options) { o.Identity.Cluster++ },
+		WrongKey:     func(o *Options) { o.Key = newKey(t) },
+		"":           func(o *Options) { o.Identity.Address = testutil.ReserveAddr(t) },
+	} {
+		other := newNode(t, a.Key, 1)
+		other.opts.Identity = a.Identity
+		patiently(other)
+		change(&other.opts)
+		err := other.start(t, group.Membership{}).CheckUnique(t.Context())
+		if cause != "" {
+			err = checkRefusal(err, cause, a.addr())
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	}
+}

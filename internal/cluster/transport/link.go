@@ -1,0 +1,212 @@
+package transport
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// A link sends Raft messages and reports to one peer, and keeps a connection open for them.
+type link struct {
+	t     *Transport
+	id    uint64
+	addr  string
+	queue queue
+
+	ctx    context.Context
+	cancel context.CancelFunc
+	redial chan struct{} // has a token when the peer has connected to this node
+
+	nonce   atomic.Uint64 // of the peer's process, or 0
+	current atomic.Pointer[outbound]
+}
+
+// An outbound is an established connection of a link.
+type outbound struct {
+	*conn
+	nonce uint64
+	heard atomic.Pointer[time.Time] // the last acknowledgement
+}
+
+var errQueueFull = errors.New("the send queue is full")
+
+func newLink(t *Transport, id uint64, addr string) *link {
+	l := &link{t: t, id: id, addr: addr, redial: make(chan struct{}, 1)}
+	l.queue.ready = make(chan struct{}, 1)
+	l.ctx, l.cancel = context.WithCancel(t.ctx)
+	return l
+}
+
+// peerConnected notes that the peer is reachable. A connection to its former process, or one that
+// has been silent, is replaced at once.
+func (l *link) peerConnected(nonce uint64) {
+	l.nonce.Store(nonce)
+	if o := l.current.Load(); o != nil {
+		if o.nonce == nonce && time.Since(*o.heard.Load()) < l.t.silence()/2 {
+			return
+		}
+		o.close()
+	}
+	signal(l.redial)
+}
+
+func (l *link) run() {
+	for {
+		o, err := l.open()
+		if err == nil {
+			err = l.serve(o)
+		}
+		if l.ctx.Err() != nil {
+			return
+		}
+		l.queue.take(nil) // Raft sends again what is still needed
+		l.t.Handler.Unreachable(l.id, err)
+		pause := l.t.Timeout / 10
+		if _, refused := errors.AsType[*Refusal](err); refused {
+			pause = l.t.Timeout / 2
+		}
+		select {
+		case <-time.After(pause):
+		case <-l.redial:
+		case <-l.ctx.Done():
+			return
+		}
+	}
+}
+
+func (l *link) open() (*outbound, error) {
+	c, err := l.connect()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(l.ctx, l.t.silence())
+	defer cancel()
+	answer, err := c.greet(ctx, l.t.hello(kindRaft, l.id))
+	if err != nil {
+		return nil, err
+	}
+	l.nonce.Store(answer.Nonce)
+	o := &outbound{conn: c, nonce: answer.Nonce}
+	o.heard.Store(new(time.Now()))
+	return o, nil
+}
+
+// connect returns the result of the first of several overlapping attempts. A slow network or
+// resolver gets its time, and yet the end of a partition is noticed soon.
+func (l *link) connect() (*conn, error) {
+	type result struct {
+		c   *conn
+		err error
+	}
+	results := make(chan result)
+	var attempts sync.WaitGroup
+	defer attempts.Wait()
+	ctx, cancel := context.WithCancel(l.ctx)
+	defer cancel()
+	again := time.NewTicker(l.t.silence() / 4)
+	defer again.Stop()
+	for {
+		attempts.Go(func() {
+			c, err := connect(ctx, l.t.Key, l.addr)
+			select {
+			case results <- result{c, err}:
+			case <-ctx.Done():
+				if err == nil {
+					c.close()
+				}
+			}
+		})
+		select {
+		case r := <-results:
+			return r.c, r.err
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-l.redial:
+		case <-again.C:
+			if stale, _ := l.queue.take(nil); len(stale) > 0 {
+				l.t.Handler.Unreachable(l.id, fmt.Errorf("no answer from %s", l.addr))
+			}
+		}
+	}
+}
+
+// serve sends on o until it fails or the link ends.
+func (l *link) serve(o *outbound) error {
+	l.current.Store(o)
+	defer l.current.Store(nil)
+	stop := context.AfterFunc(l.ctx, func() { time.AfterFunc(flushTime, o.close) })
+	defer stop()
+	dead := make(chan struct{})
+	var cause error
+	go func() {
+		defer close(dead)
+		cause = o.watch(l.t.silence())
+		o.close() // ends a blocked write
+	}()
+	if l.send(o, dead) == nil {
+		o.CloseWrite() // the peer closes when it has read everything
+	} else {
+		o.close()
+	}
+	<-dead
+	return fmt.Errorf("connection to %s lost: %w", l.addr, cause)
+}
+
+// watch reads acknowledgements until they stop.
+func (o *outbound) watch(silence time.Duration) error {
+	var acks [64]byte
+	for {
+		o.SetReadDeadline(time.Now().Add(silence))
+		if _, err := o.Read(acks[:]); err != nil {
+			return err
+		}
+		o.heard.Store(new(time.Now()))
+	}
+}
+
+// send writes all that is queued in one batch at a time. It returns nil when the link has ended
+// or the connection is dead.
+func (l *link) send(o *outbound, dead <-chan struct{}) error {
+	out := bufio.NewWriterSize(o, 64<<10)
+	reports := time.NewTicker(l.t.Timeout / 4)
+	defer reports.Stop()
+	l.report(out)
+	var batch []*pb.Message
+	for ended := false; ; {
+		var dropped bool
+		batch, dropped = l.queue.take(batch)
+		for _, m := range batch {
+			writeMessage(out, m)
+		}
+		clear(batch)
+		if err := out.Flush(); err != nil || ended {
+			return err
+		}
+		if dropped {
+			l.t.Handler.Unreachable(l.id, errQueueFull)
+		}
+		select {
+		case <-l.queue.ready:
+		case <-reports.C:
+			l.report(out)
+		case <-l.ctx.Done():
+			ended = true
+		case <-dead:
+			return nil
+		}
+	}
+}
+
+func (l *link) report(out *bufio.Writer) {
+	r := l.t.Handler.OwnReport()
+	if r.Clock == 0 {
+		r.Clock = time.Now().UnixMilli()
+	}
+	writeReport(out, r)
+}

@@ -1,0 +1,206 @@
+package transport
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"weensydb/internal/handover"
+	"weensydb/internal/textio"
+)
+
+func (t *Transport) listen() {
+	for {
+		raw, err := t.listener.Accept()
+		switch {
+		case err == nil:
+			t.strangers.add(raw)
+			t.tasks.Go(func() { t.accept(raw) })
+		case t.ctx.Err() != nil || errors.Is(err, net.ErrClosed):
+			return
+		default: // most likely out of file descriptors
+			t.warn("cannot accept a peer connection", t.listener.Addr(), err)
+			time.Sleep(50 * time.Millisecond)
+		}
+	}
+}
+
+// accept serves one connection of the peer port.
+func (t *Transport) accept(raw net.Conn) {
+	c := newConn(raw, t.Key, tls.Server)
+	stop := context.AfterFunc(t.ctx, c.close)
+	defer stop()
+	h, ok := t.welcome(c)
+	switch {
+	case !ok:
+	case h.Kind == kindRaft:
+		t.receive(c, &h)
+	case h.Kind == kindSnapshot:
+		t.receiveSnapshot(c, h.Node)
+	case h.Kind == kindCall:
+		t.answerCall(c, stop)
+	case h.Kind == kindRelay && stop():
+		t.Handler.Relay(c.release())
+		return
+	}
+	c.close()
+}
+
+// welcome is the accepting side of the handshake.
+func (t *Transport) welcome(c *conn) (h hello, ok bool) {
+	c.SetDeadline(time.Now().Add(handshakeTimeout))
+	err := handover.Handshake(c.Conn)
+	if err != nil && !errors.Is(err, io.EOF) && t.ctx.Err() == nil {
+		t.warn("peer connection failed the TLS handshake: check that it uses the same cluster key", c.RemoteAddr(), err)
+		c.closeGently(flushTime)
+	}
+	if t.strangers.remove(c.raw); err != nil {
+		return h, false
+	}
+	if h, err = c.readHello(); err != nil {
+		return h, false
+	}
+	answer, refusal := t.hello("", 0), t.check(&h)
+	if refusal != nil {
+		answer.Cause, answer.Text = refusal.Cause, refusal.Text
+		if refusal.Cause != WrongNode { // that is normal while a replaced node is still a member
+			t.warn("peer connection refused", c.RemoteAddr(), refusal)
+		}
+	}
+	c.SetDeadline(time.Now().Add(handshakeTimeout))
+	err = c.writeHello(answer)
+	c.SetDeadline(time.Time{})
+	return h, err == nil && refusal == nil
+}
+
+// receive delivers the messages and reports of a peer until its connection ends.
+func (t *Transport) receive(c *conn, h *hello) {
+	if !t.register(c, h) {
+		return
+	}
+	defer t.unregister(c, h.Node)
+	in := bufio.NewReaderSize(&acknowledger{c: c, interval: t.Timeout / 8, silence: t.silence()}, 16<<10)
+	for {
+		frame, err := readFrame(in, t.maxFrame)
+		if err == nil {
+			err = t.deliver(frame, h.Node)
+		}
+		if errors.Is(err, errInvalid) {
+			t.warn("peer connection closed", c.RemoteAddr(), err)
+		}
+		if err != nil {
+			return
+		}
+	}
+}
+
+// register makes c the connection from a peer, in place of any earlier one.
+func (t *Transport) register(c *conn, h *hello) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if member, listed := t.membership.Find(h.Node); t.membership.Removed(h.Node) || listed && member.Address != h.Address {
+		return false // the membership has changed since the handshake
+	}
+	l := t.linkLocked(h.Node, h.Address)
+	if l == nil {
+		return false
+	}
+	if old := t.inbound[h.Node]; old != nil {
+		old.close()
+	}
+	t.inbound[h.Node] = c
+	l.peerConnected(h.Nonce)
+	return true
+}
+
+func (t *Transport) unregister(c *conn, id uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.inbound[id] == c {
+		delete(t.inbound, id)
+	}
+}
+
+// An acknowledger reads from a connection. At intervals it sends a byte back, which shows the
+// sender that its data arrives, even in the middle of a large frame.
+type acknowledger struct {
+	c                 *conn
+	interval, silence time.Duration
+	last              time.Time
+}
+
+func (a *acknowledger) Read(b []byte) (int, error) {
+	if now := time.Now(); now.Sub(a.last) >= a.interval {
+		a.last = now
+		a.c.SetDeadline(now.Add(a.interval + a.silence))
+		a.c.Write([]byte{0}) // after a failure there may still be messages to read
+	}
+	return a.c.Read(b)
+}
+
+const (
+	maxStrangers = 128
+
+	// strangerGrace is how long a TLS handshake may take before it can lose its place to another.
+	strangerGrace = 250 * time.Millisecond
+)
+
+// strangers are the connections that have not authenticated yet, oldest first.
+type strangers struct {
+	mu  sync.Mutex
+	all []stranger
+}
+
+type stranger struct {
+	net.Conn
+	since time.Time
+}
+
+// add waits for a free place, or closes the oldest connection when its grace period is over.
+func (s *strangers) add(c net.Conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for len(s.all) >= maxStrangers && time.Since(s.all[0].since) < strangerGrace {
+		s.mu.Unlock()
+		time.Sleep(time.Millisecond)
+		s.mu.Lock()
+	}
+	if len(s.all) >= maxStrangers {
+		s.all[0].Close()
+		s.all = slices.Delete(s.all, 0, 1)
+	}
+	s.all = append(s.all, stranger{c, time.Now()})
+}
+
+func (s *strangers) remove(c net.Conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.all = slices.DeleteFunc(s.all, func(other stranger) bool { return other.Conn == c })
+}
+
+// warningInterval is the least time between two log lines with the same message.
+const warningInterval = 10 * time.Second
+
+type warnings struct {
+	mu   sync.Mutex
+	last map[string]time.Time
+}
+
+func (t *Transport) warn(message string, remote net.Addr, err error) {
+	w := &t.warnings
+	w.mu.Lock()
+	due := time.Since(w.last[message]) >= warningInterval
+	if due {
+		w.last[message] = time.Now()
+	}
+	w.mu.Unlock()
+	if due {
+		t.Logger.Warn(message, "remote", remote.String(), "error", textio.Excerpt(err.Error(), 500))
+	}
+}

@@ -1,0 +1,11 @@
+//go:build !unix
+
+package disk
+
+import (
+	"io/fs"
+	"os"
+)
+
+// CopyOwner does nothing: on Windows, a new file inherits its directory's access control list.
+func CopyOwner(*os.File, fs.FileInfo) error { return nil }

@@ -4,9 +4,16 @@ package relay
 
 import (
 	"context"
+	"errors"
+	"log/slog"
+	"math/rand/v2"
 	"net"
+	"net/netip"
+	"sync"
+	"sync/atomic"
 	"time"
 
+	"weensydb/internal/handover"
 	"weensydb/server"
 	"weensydb/wire"
 )
@@ -27,20 +34,127 @@ type Route struct {
 }
 
 // A Front owns the client listeners across changes of leader. It is safe for concurrent use.
-type Front struct{}
+type Front struct {
+	config Config
+	id     uint64 // see handover.Origin.Relay
+
+	ctx    context.Context // ends when Shutdown begins
+	cancel context.CancelFunc
+	tasks  sync.WaitGroup // added to under mu, and only until ctx ends
+
+	view     atomic.Pointer[view] // replaced under mu
+	refusals chan struct{}        // a token for each refused connection that is still open
+
+	relays            atomic.Int64
+	relayed, noLeader atomic.Uint64
+	warned            atomic.Int64 // when the last warning was logged, in Unix seconds
+
+	mu   sync.Mutex
+	gate gate
+}
+
+// A view is a Route with a context that ends when it is replaced.
+type view struct {
+	Route
+	ctx    context.Context
+	cancel context.CancelFunc
+}
+
+// routeGrace is how long a former leader has to send its last replies.
+const routeGrace = 500 * time.Millisecond
 
 // New returns a Front without a leader.
-func New(c Config) *Front { panic("todo") }
+func New(c Config) *Front {
+	if c.Server.Logger == nil {
+		c.Server.Logger = slog.New(slog.DiscardHandler)
+	}
+	f := &Front{config: c, id: rand.Uint64() | 1, refusals: make(chan struct{}, maxRefusals)}
+	f.ctx, f.cancel = context.WithCancel(context.Background())
+	f.gate = gate{clients: map[*client]struct{}{}, perAddr: map[netip.Addr]int{}}
+	f.view.Store(f.newView(Route{}))
+	return f
+}
+
+func (f *Front) newView(r Route) *view {
+	v := &view{Route: r}
+	v.ctx, v.cancel = context.WithCancel(f.ctx)
+	return v
+}
 
 // Serve accepts connections until Shutdown, closes l and returns server.ErrClosed.
-func (f *Front) Serve(l net.Listener, d wire.Dialect) error { panic("todo") }
+func (f *Front) Serve(l net.Listener, d wire.Dialect) error {
+	defer l.Close()
+	if !f.begin() {
+		return server.ErrClosed
+	}
+	defer f.tasks.Done()
+	defer context.AfterFunc(f.ctx, func() { l.Close() })()
+	for pause := time.Duration(0); ; {
+		nc, err := l.Accept()
+		switch {
+		case err == nil:
+			pause = 0
+			if local := f.view.Load().Local; local == nil || !local.Adopt(nc, d, nil) {
+				f.admit(nc, d)
+			}
+		case f.ctx.Err() != nil || errors.Is(err, net.ErrClosed):
+			return server.ErrClosed
+		default: // most likely out of file descriptors
+			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
+			f.warn("cannot accept a connection", l.Addr(), err)
+			select {
+			case <-time.After(pause):
+			case <-f.ctx.Done():
+			}
+		}
+	}
+}
+
+// begin counts a task that Shutdown waits for. It returns false if Shutdown has begun.
+func (f *Front) begin() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.ctx.Err() != nil {
+		return false
+	}
+	f.tasks.Add(1)
+	return true
+}
+
+// warn logs at most one line per second.
+func (f *Front) warn(message string, addr net.Addr, err error) {
+	if now := time.Now().Unix(); f.warned.Swap(now) != now {
+		f.config.Server.Logger.Warn(message, "address", addr.String(), "error", err)
+	}
+}
 
 // SetRoute directs new and waiting connections, and ends the relays to a former leader. It does
 // not block.
-func (f *Front) SetRoute(r Route) { panic("todo") }
+func (f *Front) SetRoute(r Route) {
+	if r.Local != nil {
+		r.Leader = 0
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	old := f.view.Load()
+	if old.Route == r {
+		return
+	}
+	f.view.Store(f.newView(r))
+	old.cancel()
+	if old.Leader != 0 {
+		time.AfterFunc(routeGrace, func() { f.endRelays(old.Leader) })
+	}
+}
 
-// Accept takes over a connection from another node's Dial. It is never relayed again.
-func (f *Front) Accept(c net.Conn) { panic("todo") }
+// endRelays disconnects from a node, unless it has become the leader again.
+func (f *Front) endRelays(node uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.view.Load().Leader != node {
+		f.gate.disconnect(node)
+	}
+}
 
 // Counters are the statistics of a Front.
 type Counters struct {
@@ -50,8 +164,51 @@ type Counters struct {
 }
 
 // Counters returns the current statistics.
-func (f *Front) Counters() Counters { panic("todo") }
+func (f *Front) Counters() Counters {
+	return Counters{Relays: f.relays.Load(), Relayed: f.relayed.Load(), NoLeader: f.noLeader.Load()}
+}
 
 // Shutdown closes the listeners and drains the relays, until ctx ends. Sessions on a local
-// Server are not its concern.
-func (f *Front) Shutdown(ctx context.Context) error { panic("todo") }
+// Server are not its concern. Config.Dial must work until it returns.
+func (f *Front) Shutdown(ctx context.Context) error {
+	f.mu.Lock()
+	f.cancel()
+	leaders := f.gate.leaders()
+	f.mu.Unlock()
+	var dismissals sync.WaitGroup
+	defer dismissals.Wait()
+	dismissing, cancel := context.WithCancel(ctx)
+	defer cancel()
+	for node := range leaders {
+		dismissals.Go(func() { f.dismiss(dismissing, node) })
+	}
+	stop := context.AfterFunc(ctx, func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		for c := range f.gate.clients {
+			c.cut()
+		}
+	})
+	f.tasks.Wait()
+	if !stop() && len(leaders) > 0 {
+		return ctx.Err()
+	}
+	return nil
+}
+
+// dismiss asks a leader to end the sessions of this Front: only the leader knows which requests
+// it has executed. If that fails, the relays are closed without a last line.
+func (f *Front) dismiss(ctx context.Context, node uint64) {
+	up, err := f.open(ctx, node, &request{Origin: handover.Origin{Relay: f.id}, Dismiss: true})
+	if err == nil {
+		handover.Raw(up).Close()
+		return
+	}
+	select {
+	case <-time.After(routeGrace): // the node may be ending them already
+	case <-ctx.Done():
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.gate.disconnect(node)
+}

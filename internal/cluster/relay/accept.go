@@ -1,0 +1,108 @@
+package relay
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"io"
+	"math"
+	"net"
+	"time"
+
+	"weensydb/internal/handover"
+	"weensydb/wire"
+)
+
+// A request begins a connection between two Fronts: a length of 2 bytes, big-endian, and JSON.
+// The answer is the byte accepted, or a close. The client's bytes follow only after it.
+type request struct {
+	handover.Origin
+	Dialect wire.Dialect `json:"dialect"`
+	Dismiss bool         `json:"dismiss,omitempty"` // end the sessions of Origin.Relay instead
+}
+
+const accepted = 1
+
+const (
+	// acceptWait is how long a node that does not serve yet keeps another node's request.
+	acceptWait = 250 * time.Millisecond
+
+	// openTimeout covers a dial, a request and its answer.
+	openTimeout = 3 * time.Second
+)
+
+var errDeclined = errors.New("the node does not serve clients")
+
+// open sends a request to a node, and returns the connection if the node accepts it.
+func (f *Front) open(ctx context.Context, node uint64, r *request) (net.Conn, error) {
+	b, _ := json.Marshal(r) // it has only numbers and strings
+	if len(b) > math.MaxUint16 {
+		return nil, errors.New("the name in the client certificate is too long")
+	}
+	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+	defer cancel()
+	up, err := f.config.Dial(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	raw := handover.Raw(up)
+	stop := context.AfterFunc(ctx, func() { raw.Close() })
+	var answer [1]byte
+	if _, err = up.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(b))), b...)); err == nil {
+		io.ReadFull(up, answer[:])
+	}
+	if !stop() || answer[0] != accepted {
+		raw.Close()
+		return nil, errDeclined
+	}
+	return up, nil
+}
+
+func readRequest(c io.Reader) (r request, ok bool) {
+	var length [2]byte
+	if _, err := io.ReadFull(c, length[:]); err != nil {
+		return r, false
+	}
+	b := make([]byte, binary.BigEndian.Uint16(length[:]))
+	if _, err := io.ReadFull(c, b); err != nil || json.Unmarshal(b, &r) != nil {
+		return r, false
+	}
+	return r, r.Relay != 0 && (r.Dialect == wire.Weensy || r.Dialect == wire.Memcache)
+}
+
+// Accept takes over a connection from another node's Dial. It is never relayed again.
+func (f *Front) Accept(c net.Conn) {
+	raw := handover.Raw(c)
+	c.SetDeadline(time.Now().Add(openTimeout))
+	r, ok := readRequest(c)
+	r.Accepted = func() {
+		c.Write([]byte{accepted}) // the send buffer is empty; after a failure the session ends by itself
+		c.SetDeadline(time.Time{})
+	}
+	switch local := f.view.Load().Local; {
+	case ok && !r.Dismiss && f.adopt(c, &r):
+		return
+	case ok && r.Dismiss && local != nil:
+		local.Dismiss(&r.Origin)
+		r.Accepted()
+	}
+	raw.Close()
+}
+
+// adopt passes c to the local Server, if there is one within acceptWait.
+func (f *Front) adopt(c net.Conn, r *request) bool {
+	timeout := time.After(acceptWait)
+	for f.ctx.Err() == nil {
+		v := f.view.Load()
+		if v.Local != nil && v.Local.Adopt(c, r.Dialect, &r.Origin) {
+			return true
+		}
+		select {
+		case <-v.ctx.Done():
+		case <-timeout:
+			return false
+		}
+	}
+	return false
+}

@@ -2,13 +2,16 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 
+	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/transport"
 )
 
 // ErrRemoved is why a node stops when it is no longer a member.
-var ErrRemoved = errors.New("this node was removed from the cluster")
+var ErrRemoved = replica.ErrRemoved
 
 // An Admin administers a cluster through the peer port of any node, which forwards changes to
 // the leader.
@@ -18,14 +21,65 @@ type Admin struct {
 }
 
 // Status describes every member. It works without a quorum.
-func (a Admin) Status(ctx context.Context) (Status, error) { panic("todo") }
+func (a Admin) Status(ctx context.Context) (Status, error) {
+	answer, err := exchange(ctx, a.Key, a.Addr, 0, &call{})
+	return answer.Status, err
+}
 
 // Transfer makes another voter the leader, and returns it. With 0 the leader chooses.
-func (a Admin) Transfer(ctx context.Context, to uint64) (leader uint64, err error) { panic("todo") }
+func (a Admin) Transfer(ctx context.Context, to uint64) (leader uint64, err error) {
+	answer, err := a.change(ctx, replica.Transfer, to)
+	return answer.ID, err
+}
 
 // Remove removes a node. A learner that has caught up takes a voter's place; if there is none,
 // another voter becomes a learner, so that the number of voters stays odd.
-func (a Admin) Remove(ctx context.Context, id uint64) error { panic("todo") }
+func (a Admin) Remove(ctx context.Context, id uint64) error {
+	_, err := a.change(ctx, replica.Remove, id)
+	return err
+}
 
 // Upgrade commits the newest format version that every member supports.
-func (a Admin) Upgrade(ctx context.Context) (from, to int, err error) { panic("todo") }
+func (a Admin) Upgrade(ctx context.Context) (from, to int, err error) {
+	answer, err := a.change(ctx, replica.Upgrade, 0)
+	return answer.From, answer.To, err
+}
+
+func (a Admin) change(ctx context.Context, kind replica.RequestKind, id uint64) (answer, error) {
+	return exchange(ctx, a.Key, a.Addr, 0, &call{Change: &replica.Request{Kind: kind, ID: id}})
+}
+
+// A call is a request on the peer port, as JSON. Without a Change it asks for the status.
+type call struct {
+	Change      *replica.Request `json:"change,omitempty"`
+	MaxItemSize int64            `json:"max_item_size,omitempty"` // of a joining node
+	Forwarded   bool             `json:"forwarded,omitempty"`     // the receiver asks no other node
+}
+
+// An answer is the reply to a call.
+type answer struct {
+	Error   string `json:"error,omitempty"`
+	Retry   bool   `json:"retry,omitempty"` // the error is the lack of a leader
+	Cluster uint64 `json:"cluster"`
+
+	Status Status `json:"status,omitzero"`
+	ID     uint64 `json:"id,omitempty"`
+	From   int    `json:"from,omitempty"`
+	To     int    `json:"to,omitempty"`
+}
+
+// exchange makes a call. The answer's Error is also returned as an error.
+func exchange(ctx context.Context, key *transport.Key, addr string, cluster uint64, q *call) (a answer, err error) {
+	request, _ := json.Marshal(q) // it has only numbers and strings
+	reply, err := transport.Call(ctx, key, addr, cluster, request)
+	if err != nil {
+		return a, err
+	}
+	if err := json.Unmarshal(reply, &a); err != nil {
+		return answer{}, fmt.Errorf("invalid answer from %s: %w", addr, err)
+	}
+	if a.Error != "" {
+		return a, errors.New(a.Error)
+	}
+	return a, nil
+}

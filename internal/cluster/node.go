@@ -1,13 +1,24 @@
-// Package cluster runs one node of a replicated WeensyDB.
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
 	"net"
+	"sync"
+	"sync/atomic"
 	"time"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/relay"
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/counters"
 	"weensydb/internal/engine"
 	"weensydb/server"
 	"weensydb/wire"
@@ -34,28 +45,163 @@ type Config struct {
 }
 
 // A Node is a running member of a cluster. It is safe for concurrent use.
-type Node struct{}
+type Node struct {
+	config    Config
+	logger    *slog.Logger
+	identity  group.Identity
+	storage   *storage.Storage
+	transport *transport.Transport
+	front     *relay.Front
+
+	replica *replica.Replica // only for the loop, except its Rounds
+	inbox   chan *pb.Message
+	events  chan func()
+	wakeup  chan struct{} // holds one token
+	synced  atomic.Uint64
+	began   time.Time     // the zero of the Replica's clock
+	looped  chan struct{} // closed when the loop has ended
+
+	table     tableWorker
+	snapshots snapshotter
+	view      view
+	syncs     engine.SyncStats
+
+	loaded  chan struct{} // closed when the first Table is there, or there is nothing to load
+	failed  chan struct{}
+	err     error // set before failed is closed
+	life    context.Context
+	end     context.CancelFunc
+	running sync.WaitGroup
+
+	closeOnce sync.Once
+	closeErr  error
+}
 
 // Start opens the directory, or joins a cluster, and loads the data. It does not wait for a leader.
-func Start(ctx context.Context, c Config) (*Node, error) { panic("todo") }
+func Start(ctx context.Context, c Config) (*Node, error) {
+	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, DefaultElectionTimeout)
+	c.Engine.Replicated = true
+	n := &Node{
+		config: c, logger: c.Engine.Logger,
+		inbox: make(chan *pb.Message, 64), events: make(chan func(), 16), wakeup: make(chan struct{}, 1),
+		loaded: make(chan struct{}), failed: make(chan struct{}), looped: make(chan struct{}), began: time.Now(),
+	}
+	if err := n.openStorage(ctx); err != nil {
+		return nil, errors.Join(err, c.Listener.Close())
+	}
+	if err := n.assemble(); err != nil {
+		return nil, errors.Join(err, c.Listener.Close(), n.storage.Close())
+	}
+	// A copy must find its original before its Raft says anything.
+	err := n.transport.CheckUnique(ctx)
+	if err != nil {
+		close(n.looped)
+	} else {
+		n.running.Go(n.loop)
+		n.running.Go(n.table.run)
+		n.running.Go(n.snapshots.run)
+		select {
+		case <-n.loaded:
+			return n, nil
+		case <-n.failed:
+			err = n.err
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
+	}
+	_ = n.release() // it repeats err, or follows from it
+	return nil, err
+}
+
+// assemble creates the parts of a node whose storage is open.
+func (n *Node) assemble() (err error) {
+	c := &n.config
+	n.identity = n.storage.Identity()
+	n.replica, err = replica.New(replica.Config{
+		ID: n.identity.Node, Memory: c.Engine.Memory, MaxVersion: group.MaxVersion, Timeout: c.ElectionTimeout,
+		Now: func() time.Duration { return time.Since(n.began) }, Seed: rand.Uint64(),
+		Storage: n.storage, Host: host{n}, Logger: n.logger, Wake: n.wake,
+	})
+	if err != nil {
+		return err
+	}
+	n.life, n.end = context.WithCancel(context.Background())
+	n.table.node, n.table.jobs = n, make(chan replica.Job, 1)
+	n.snapshots.node, n.snapshots.steps, n.snapshots.sending = n, make(chan func(), 4), map[uint64]context.CancelFunc{}
+	n.view.membership, n.view.status, n.view.peers = n.replica.Membership(), n.replica.Status(), map[uint64]*peerView{}
+	n.table.memory.Store(n.view.membership.Memory(c.Engine.Memory))
+	if n.storage.Newest().Cursor.Index == 0 {
+		close(n.loaded)
+	}
+	n.front = relay.New(relay.Config{
+		Server: c.Server, Wait: n.leaderWait(),
+		Dial: func(ctx context.Context, id uint64) (net.Conn, error) { return n.transport.DialRelay(ctx, id) },
+	})
+	ready := make(chan struct{})
+	defer close(ready)
+	n.transport = transport.Start(c.Listener, transport.Options{
+		Key: c.Key, Identity: n.identity, Handler: handler{n, ready}, Logger: n.logger, Timeout: c.ElectionTimeout,
+	})
+	return nil
+}
+
+// leaderWait is how long a new connection or an administrator waits for a leader.
+func (n *Node) leaderWait() time.Duration { return max(5*time.Second, 3*n.config.ElectionTimeout) }
 
 // Serve accepts clients on l until Close, closes l and returns server.ErrClosed.
-func (n *Node) Serve(l net.Listener, d wire.Dialect) error { panic("todo") }
+func (n *Node) Serve(l net.Listener, d wire.Dialect) error { return n.front.Serve(l, d) }
 
 // Close transfers leadership if the node leads, drains its clients and stops it.
-func (n *Node) Close() error { panic("todo") }
+func (n *Node) Close() error {
+	n.closeOnce.Do(func() {
+		n.retire()
+		n.closeErr = n.release()
+	})
+	return n.closeErr
+}
+
+// retire returns when the node has handed over, or cannot.
+func (n *Node) retire() {
+	retired := make(chan struct{})
+	n.post(func() {
+		n.view.retired = retired
+		n.replica.Retire()
+	})
+	select {
+	case <-retired:
+	case <-n.failed:
+	case <-time.After(n.config.DrainTimeout + 5*n.config.ElectionTimeout):
+	}
+}
+
+// release stops everything, without a transfer.
+func (n *Node) release() error {
+	drain, cancel := context.WithTimeout(context.Background(), n.config.DrainTimeout)
+	defer cancel()
+	err := n.front.Shutdown(drain)
+	n.end()
+	err = errors.Join(err, n.transport.Close())
+	n.running.Wait()
+	n.table.free()
+	if failure := n.Err(); failure != nil && !errors.Is(failure, ErrRemoved) {
+		_ = n.storage.Close() // its error is the same, or follows from it
+		return failure
+	}
+	return errors.Join(err, n.storage.Close())
+}
 
 // Failed returns a channel that is closed when the node cannot go on. It must still be closed.
-func (n *Node) Failed() <-chan struct{} { panic("todo") }
+func (n *Node) Failed() <-chan struct{} { return n.failed }
 
 // Err returns why the node has failed, or nil. It wraps ErrRemoved if the node was removed.
-func (n *Node) Err() error { panic("todo") }
+func (n *Node) Err() error {
+	select {
+	case <-n.failed:
+		return n.err
+	default:
+		return nil
+	}
+}
 
-// NotReady returns why the node cannot serve clients, such as "no leader", or "" if it can.
-func (n *Node) NotReady() string { panic("todo") }
-
-// Status describes this node, without asking others.
-func (n *Node) Status() NodeStatus { panic("todo") }
-
-// Counters returns the statistics of the local Table, log and sessions.
-func (n *Node) Counters() *counters.DB { panic("todo") }
+// errStopping is the result of whatever Close interrupts.
+var errStopping = fmt.Errorf("the node is stopping: %w", replica.ErrNotLeader)

@@ -1,5 +1,7 @@
 package cluster
 
+import "fmt"
+
 // Roles of a node in a NodeStatus.
 const (
 	Leader      = "leader"
@@ -59,4 +61,58 @@ type Progress struct {
 	Activity string `json:"activity"` // "receiving a snapshot" or "loading a snapshot"
 	Done     int64  `json:"done"`     // bytes
 	Total    int64  `json:"total"`
+}
+
+// maxSkewMillis is the clock difference above which Status warns.
+const maxSkewMillis = 500
+
+// compare fills in what follows from the nodes' own reports.
+func (s *Status) compare() {
+	var leader *NodeStatus
+	for i := range s.Nodes {
+		if n := &s.Nodes[i]; n.Role == Leader && (leader == nil || n.Term > leader.Term) {
+			leader = n
+		}
+	}
+	if leader == nil {
+		s.warn("there is no leader, so nothing is served")
+	} else {
+		s.Leader = leader.ID
+	}
+	voters := 0
+	for i := range s.Nodes {
+		n := &s.Nodes[i]
+		if n.Voter {
+			voters++
+		}
+		if n.DiskFull {
+			s.warn("the disk of node %d is full", n.ID)
+		}
+		if n.Role != Unreachable && leader != nil && n != leader {
+			s.compareWith(leader, n)
+		}
+	}
+	if voters == 1 {
+		s.warn("there is only one voter, so the cluster does not survive its loss; learners are promoted in pairs")
+	}
+}
+
+func (s *Status) compareWith(leader, n *NodeStatus) {
+	if n.Role == Leader { // it has not heard of the new term yet
+		n.Role, n.Ready, n.Error = Follower, false, "deposed"
+	}
+	n.Lag = max(leader.Commit, n.Applied) - n.Applied
+	if abs(n.SkewMillis) > maxSkewMillis {
+		s.warn("the clock of node %d differs from the leader's by %d ms; expiry follows the leader's clock", n.ID, n.SkewMillis)
+	}
+	if n.Users != leader.Users {
+		s.warn("node %d has other users than the leader; only the leader's apply", n.ID)
+	}
+	if n.Memory != leader.Memory {
+		s.warn("the memory limits of node %d and the leader differ; the smallest applies", n.ID)
+	}
+}
+
+func (s *Status) warn(format string, args ...any) {
+	s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...))
 }

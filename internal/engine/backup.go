@@ -99,7 +99,7 @@ func (s *snapshotter) transfer(t *server.Transfer) {
 			return
 		}
 		if err != nil {
-			t.Fail("SERVER_ERROR no snapshot: " + oneLine(err))
+			FailBackup(t, err)
 			return
 		}
 		s.send(t)
@@ -110,7 +110,7 @@ func (s *snapshotter) transfer(t *server.Transfer) {
 func (s *snapshotter) send(t *server.Transfer) {
 	snapshot, err := s.log.OpenSnapshot()
 	if err != nil {
-		t.Fail("SERVER_ERROR no snapshot: " + oneLine(err))
+		FailBackup(t, err)
 		return
 	}
 	t.Announce(snapshot.Position, snapshot.Size)
@@ -138,7 +138,7 @@ func (s *snapshotter) sendStream(t *server.Transfer) {
 	head, err := io.ReadAll(io.LimitReader(b, int64(limit)+1))
 	switch {
 	case err != nil:
-		t.Fail("SERVER_ERROR no snapshot: " + oneLine(err))
+		FailBackup(t, err)
 		return
 	case len(head) <= limit:
 		t.Announce(b.position, int64(len(head)))

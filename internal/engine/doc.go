@@ -16,5 +16,6 @@
 // abort the sessions and Callers of the previous one.
 //
 // Local is that owner for a single node. It adds the write-ahead log of package stable,
-// decides when to take snapshots, and sends backups.
+// decides when to take snapshots, and sends backups. Package cluster is the owner for a replica,
+// which calls Follow between its terms.
 package engine

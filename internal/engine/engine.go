@@ -13,12 +13,13 @@ import (
 	"weensydb/store"
 )
 
-// Config holds the settings of an Engine. Every field but NoEviction and ItemMemory must be set.
+// Config holds the settings of an Engine. Every field but NoEviction, Replicated and ItemMemory must be set.
 type Config struct {
 	Memory      int64         // bytes, for items and connection buffers together
 	MaxItemSize int64         // bytes
 	KeyTimeout  time.Duration // of a wait for a key that a prepared transaction holds
 	NoEviction  bool          // a full cache refuses writes
+	Replicated  bool          // the Table may follow a leader, so a snapshot must not advance its clock
 	ItemMemory  int64         // if not 0, Memory came from MemoryFor, and Stats and SetMemory deal in memory for items
 
 	Now     func() time.Time     // the wall clock, for expiry
@@ -42,6 +43,7 @@ type Engine struct {
 	itemMemory atomic.Int64 // see Config.ItemMemory
 
 	cache       bool
+	replicated  bool
 	maxItemSize int64
 	maxUnsynced int64            // bytes
 	keys        *keyqueue.Queues // of requests for held keys
@@ -68,6 +70,7 @@ func New(c Config, log Log) *Engine {
 		buffers: server.NewBuffers(buffers),
 
 		cache:       log == nil,
+		replicated:  c.Replicated,
 		maxItemSize: c.MaxItemSize,
 		maxUnsynced: maxUnsynced(c.Memory),
 		elapsed:     func() int64 { return c.Elapsed().Milliseconds() },
@@ -102,7 +105,7 @@ func (e *Engine) Start(last uint64) {
 		e.table.Restart(e.elapsed(), last)
 	}
 	e.clock.start()
-	e.sweeper.start()
+	e.sweeper.start(e.Now)
 	if !e.cache {
 		e.keeper.start()
 	}

@@ -18,7 +18,11 @@ func (e *Engine) Capture(workers int, write func(block []byte) error) (image sto
 	for range workers {
 		writers.Go(sink.drain)
 	}
-	image = e.table.Snapshot(e.Now(), sink.sink())
+	now := e.Now
+	if e.replicated {
+		now = loggedTime
+	}
+	image = e.table.Snapshot(now(), sink.sink())
 	sink.end()
 	writers.Wait()
 	e.sink.Store(nil)

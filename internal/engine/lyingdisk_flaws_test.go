@@ -81,7 +81,7 @@ var flaws = []flaw{
 			}
 			e := w.db.Engine
 			e.sweeper.stop() // it has the other Table
-			defer e.sweeper.start()
+			defer e.sweeper.start(e.Now)
 			e.table = store.New(store.Options{Log: e.log, Arena: e.arena, MaxItemSize: modelMaxItem})
 			skipped := w.rng.IntN(len(records))
 			for i, r := range records {

@@ -21,7 +21,7 @@ type snapshotter struct {
 	logger      *slog.Logger
 	bound       int   // bytes of items in memory that are not written
 	segmentSize int64 // bytes
-	stats       snapshotStats
+	stats       SnapshotStats
 
 	wanted  chan struct{} // holds one token
 	quit    chan struct{}
@@ -116,7 +116,7 @@ func (s *snapshotter) take(workers int) error {
 	s.mu.Unlock()
 	began := time.Now()
 	err := s.snapshot(workers)
-	s.stats.record(time.Since(began), err)
+	s.stats.Record(time.Since(began), err)
 	if err != nil {
 		s.logger.Warn("cannot take a snapshot; the write-ahead log is not truncated", "err", err)
 	}

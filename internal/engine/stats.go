@@ -8,25 +8,27 @@ import (
 	"weensydb/store"
 )
 
-// syncStats counts the batches of the write-ahead log.
-type syncStats struct {
+// SyncStats counts the batches of the write-ahead log.
+type SyncStats struct {
 	written atomic.Uint64 // bytes
 	took    counters.Histogram
 }
 
-func (s *syncStats) record(bytes int, took time.Duration) {
+// Record counts a batch.
+func (s *SyncStats) Record(bytes int, took time.Duration) {
 	s.written.Add(uint64(bytes))
 	s.took.Observe(took, 1)
 }
 
-// snapshotStats counts the attempts to write a snapshot.
-type snapshotStats struct {
+// SnapshotStats counts the attempts to write a snapshot.
+type SnapshotStats struct {
 	taken, failures atomic.Uint64
 	took            atomic.Int64 // the last one that succeeded
 	failed          atomic.Bool  // the last one
 }
 
-func (s *snapshotStats) record(took time.Duration, err error) {
+// Record counts an attempt.
+func (s *SnapshotStats) Record(took time.Duration, err error) {
 	s.failed.Store(err != nil)
 	if err != nil {
 		s.failures.Add(1)
@@ -49,14 +51,20 @@ func (l *Local) LogCounters() *counters.Log {
 	if l.wal == nil {
 		return nil
 	}
-	log, snapshots := l.wal.log, &l.wal.snapshots.stats
+	log := l.wal.log
 	newest, _ := log.NewestSnapshot()
+	c := NewLogCounters(&l.wal.syncs, &l.wal.snapshots.stats)
+	c.Position, c.SinceSnapshot, c.SnapshotBytes = log.NextPosition()-1, log.SinceSnapshot(), newest.Size
+	c.Full, c.Failed = log.Full(), l.Err() != nil
+	return c
+}
+
+// NewLogCounters returns the counters of a log that its statistics determine.
+func NewLogCounters(syncs *SyncStats, snapshots *SnapshotStats) *counters.Log {
 	c := &counters.Log{
-		Position: log.NextPosition() - 1, Written: l.wal.syncs.written.Load(), SinceSnapshot: log.SinceSnapshot(),
-		Full: log.Full(), Failed: l.Err() != nil,
-		Snapshots: snapshots.taken.Load(), SnapshotFailures: snapshots.failures.Load(), SnapshotBytes: newest.Size,
+		Written: syncs.written.Load(), Snapshots: snapshots.taken.Load(), SnapshotFailures: snapshots.failures.Load(),
 		SnapshotTook: time.Duration(snapshots.took.Load()), SnapshotFailed: snapshots.failed.Load(),
 	}
-	c.Syncs.Add(&l.wal.syncs.took)
+	c.Syncs.Add(&syncs.took)
 	return c
 }

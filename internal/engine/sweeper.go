@@ -38,19 +38,19 @@ func pauseAfter(seen, dead int) time.Duration {
 	return 5 * time.Millisecond
 }
 
-func (s *sweeper) start() {
+func (s *sweeper) start(now func() int64) {
 	s.quit = make(chan struct{})
-	s.running.Go(s.run)
+	s.running.Go(func() { s.run(now) })
 }
 
-func (s *sweeper) run() {
+func (s *sweeper) run(now func() int64) {
 	sweep, trim := time.NewTimer(sweepPause), time.NewTicker(trimPause)
 	defer sweep.Stop()
 	defer trim.Stop()
 	for {
 		select {
 		case <-sweep.C:
-			sweep.Reset(pauseAfter(s.engine.table.Sweep(s.engine.Now(), sweepBuckets, sweepItems)))
+			sweep.Reset(pauseAfter(s.engine.table.Sweep(now(), sweepBuckets, sweepItems)))
 		case <-trim.C:
 			s.engine.arena.Trim(trimSlack)
 		case <-s.engine.arena.Low():

@@ -14,7 +14,7 @@ type wal struct {
 	log       *stable.Log
 	lazy      bool
 	snapshots *snapshotter
-	syncs     syncStats
+	syncs     SyncStats
 }
 
 var verdicts = [...]store.Status{
@@ -62,7 +62,7 @@ func (l *wal) Snapshot(t *server.Transfer)             { l.snapshots.transfer(t)
 
 // open opens the log and recovers the Table of e from it.
 func (l *wal) open(e *Engine, o stable.Options) error {
-	o.MaxUnsynced, o.Logger, o.OnSync = e.maxUnsynced, e.logger, l.syncs.record
+	o.MaxUnsynced, o.Logger, o.OnSync = e.maxUnsynced, e.logger, l.syncs.Record
 	o.OnSnapshot = func(s *stable.Snapshot) error {
 		image, err := store.ParseImage(s.Meta)
 		if err != nil {

@@ -1,0 +1,140 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/engine"
+)
+
+// Call answers an administrator, a joining node, or a member that forwards for them.
+func (h handler) Call(ctx context.Context, request []byte) []byte {
+	<-h.assembled
+	var q call
+	var a answer
+	switch err := json.Unmarshal(request, &q); {
+	case err != nil:
+		a.Error = "invalid request: " + err.Error()
+	case q.Change == nil && q.Forwarded:
+		a.Status.Nodes = []NodeStatus{h.Status()}
+	case q.Change == nil:
+		a.Status = h.survey(ctx)
+	case q.Forwarded:
+		a = h.submit(ctx, &q)
+	default:
+		a = h.forward(ctx, q)
+	}
+	a.Cluster = h.identity.Cluster
+	reply, _ := json.Marshal(a) // it has only numbers and strings
+	return reply
+}
+
+// forward has the leader make a change, and follows changes of leader.
+func (n *Node) forward(ctx context.Context, q call) answer {
+	q.Forwarded = true
+	for giveUp := time.Now().Add(n.leaderWait()); ; {
+		a := answer{Error: "no leader: the cluster has no quorum, or an election is in progress", Retry: true}
+		if status, _ := n.view.current(); status.Leader == n.identity.Node {
+			a = n.submit(ctx, &q)
+		} else if status.Leader != 0 {
+			a = n.askLeader(ctx, status.Leader, &q)
+		}
+		if q.Change.Kind == replica.Remove && q.Change.ID == n.identity.Node && errors.Is(n.Err(), ErrRemoved) {
+			return answer{ID: q.Change.ID}
+		}
+		if !a.Retry || time.Now().After(giveUp) || !sleep(ctx, n.config.ElectionTimeout/20) {
+			return a
+		}
+	}
+}
+
+// askLeader forwards a call. It gives up on a frozen leader once that has been replaced.
+func (n *Node) askLeader(ctx context.Context, leader uint64, q *call) answer {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		for sleep(ctx, 3*n.config.ElectionTimeout) {
+			if status, _ := n.view.current(); status.Leader != leader {
+				cancel()
+			}
+		}
+	}()
+	a, err := exchange(ctx, n.config.Key, n.transport.Address(leader), n.identity.Cluster, q)
+	if err != nil && a.Error == "" {
+		return answer{Error: fmt.Sprintf("cannot reach the leader, node %d: %v", leader, err), Retry: true}
+	}
+	return a
+}
+
+// submit makes a change, if this node leads.
+func (n *Node) submit(ctx context.Context, q *call) answer {
+	if q.Change.Kind == replica.Join {
+		if err := n.checkJoiner(q.Change.Member, q.MaxItemSize); err != nil {
+			return answer{Error: err.Error()}
+		}
+	}
+	outcome, ok := await(ctx, n, func(done func(replica.Outcome)) { n.replica.Submit(*q.Change, done) })
+	if !ok {
+		outcome.Err = errStopping
+	}
+	if outcome.Err != nil {
+		return answer{Error: outcome.Err.Error(), Retry: errors.Is(outcome.Err, replica.ErrNotLeader)}
+	}
+	return answer{ID: outcome.ID, From: outcome.From, To: outcome.To}
+}
+
+// checkJoiner refuses a node whose limits do not suit the cluster.
+func (n *Node) checkJoiner(m group.Member, maxItemSize int64) error {
+	if maxItemSize != n.identity.MaxItemSize {
+		return fmt.Errorf("the cluster's --max-item-size is %d bytes, but the joining node's is %d", n.identity.MaxItemSize, maxItemSize)
+	}
+	if stats, _ := n.table.stats(); m.Memory < engine.MinMemory || engine.ItemsMemory(m.Memory, maxItemSize) < stats.Bytes {
+		return fmt.Errorf("the cluster's items take %d bytes, which the joining node's --memory of %d bytes cannot hold", stats.Bytes, m.Memory)
+	}
+	return CheckAddress(m.Address)
+}
+
+// survey asks every member for its status.
+func (n *Node) survey(ctx context.Context) Status {
+	members := n.view.members()
+	if len(members.Members) == 0 { // it has not received its first snapshot
+		members.Members = []group.Member{{ID: n.identity.Node, Address: n.identity.Address}}
+	}
+	status := Status{Cluster: fmt.Sprintf("%016x", n.identity.Cluster), Version: members.Version, Nodes: make([]NodeStatus, len(members.Members))}
+	ctx, cancel := context.WithTimeout(ctx, max(n.config.ElectionTimeout, DefaultElectionTimeout))
+	defer cancel()
+	var asking sync.WaitGroup
+	for i, m := range members.Members {
+		asking.Go(func() {
+			node, err := n.statusOf(ctx, m)
+			if err != nil {
+				node = NodeStatus{ID: m.ID, Address: m.Address, Role: Unreachable, Voter: members.Votes(m.ID), Error: err.Error()}
+			}
+			status.Nodes[i] = node
+		})
+	}
+	asking.Wait()
+	status.compare()
+	return status
+}
+
+func (n *Node) statusOf(ctx context.Context, m group.Member) (NodeStatus, error) {
+	if m.ID == n.identity.Node {
+		return n.Status(), nil
+	}
+	a, err := exchange(ctx, n.config.Key, m.Address, n.identity.Cluster, &call{Forwarded: true})
+	if err != nil {
+		return NodeStatus{}, err
+	}
+	if i := slices.IndexFunc(a.Status.Nodes, func(s NodeStatus) bool { return s.ID == m.ID }); i >= 0 {
+		return a.Status.Nodes[i], nil
+	}
+	return NodeStatus{}, errors.New("another node has taken its address")
+}

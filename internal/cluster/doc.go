@@ -1,0 +1,11 @@
+// Package cluster runs one node of a replicated WeensyDB, and administers a cluster.
+//
+// A Node connects the deterministic core in package replica to its storage, its peers and its
+// clients. Its goroutines are:
+//
+//	the loop          owns the Replica; everything else reaches it through Node.post
+//	the table worker  runs the Replica's jobs, and owns the Engine and the Server of each term
+//	the snapshotter   captures and publishes snapshots
+//
+// Storage, transport and relay have goroutines of their own.
+package cluster

@@ -1,0 +1,66 @@
+package cluster
+
+import (
+	"errors"
+	"io"
+	"net"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/transport"
+)
+
+// handler implements transport.Handler.
+type handler struct {
+	*Node
+	assembled <-chan struct{} // closed when Node.transport is set
+}
+
+func (h handler) Membership() group.Membership { return h.view.members() }
+func (h handler) Relay(c net.Conn)             { h.front.Accept(c) }
+
+func (h handler) Message(m *pb.Message) {
+	select {
+	case h.inbox <- m:
+	case <-h.life.Done():
+	}
+}
+
+func (h handler) Snapshot(m *pb.Message, size int64, body io.Reader) error {
+	return h.snapshots.receive(m, size, body)
+}
+
+func (h handler) OwnReport() transport.Report {
+	status, caughtUp := h.view.current()
+	report := transport.Report{
+		Clock: h.config.Engine.Now().UnixMilli(), Commit: status.Commit, MaxVersion: group.MaxVersion,
+		Full: h.storage.Full(), Ready: caughtUp && !status.Retiring && h.Err() == nil, Users: h.config.Server.Guard.UsersDigest(),
+	}
+	if caughtUp { // a limit that the data does not fit in must not bind the others
+		report.Memory = h.config.Engine.Memory
+	}
+	return report
+}
+
+func (h handler) Report(from uint64, r transport.Report) {
+	if h.view.report(from, r, h.config.Engine.Now().UnixMilli(), h.config.Server.Guard.UsersDigest()) {
+		h.logger.Warn("another node has different users; only the leader's apply", "node", from)
+	}
+	h.post(func() {
+		h.replica.Report(from, replica.Peer{Memory: r.Memory, MaxVersion: r.MaxVersion, Full: r.Full, Busy: !r.Ready})
+	})
+}
+
+func (h handler) Unreachable(id uint64, err error) {
+	var refusal *transport.Refusal
+	errors.As(err, &refusal)
+	h.view.refused(id, refusal)
+	h.post(func() {
+		if refusal != nil && refusal.Cause == transport.Removed {
+			h.replica.Stop(ErrRemoved)
+		}
+		h.replica.Unreachable(id)
+	})
+}

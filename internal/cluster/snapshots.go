@@ -1,0 +1,171 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"io"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/storage"
+	"weensydb/internal/engine"
+	"weensydb/store"
+)
+
+// A snapshotter writes, sends and receives snapshots.
+type snapshotter struct {
+	node  *Node
+	steps chan func() // run in order
+
+	cancelled atomic.Bool
+	stats     engine.SnapshotStats
+	sent      atomic.Uint64
+
+	// Only for the steps:
+	writer *storage.Writer // from a capture until it is published or discarded
+	began  time.Time
+	items  int64
+
+	sending map[uint64]context.CancelFunc // by receiver; only for the loop
+}
+
+var errCancelled = errors.New("the snapshot was cancelled")
+
+func (s *snapshotter) run() {
+	for {
+		select {
+		case step := <-s.steps:
+			step()
+		case <-s.node.life.Done():
+			s.discard()
+			return
+		}
+	}
+}
+
+func (s *snapshotter) capture() {
+	n := s.node
+	s.cancelled.Store(false)
+	s.steps <- func() {
+		var image store.Image
+		var err error
+		s.began = time.Now()
+		if s.writer, err = n.storage.CreateSnapshot(); err == nil {
+			image, s.items, err = n.table.engine.Capture(1, s.block)
+		}
+		if err != nil {
+			if s.discard(); err != errCancelled {
+				s.stats.Record(0, err)
+			}
+		}
+		n.post(func() { n.replica.Captured(image, err) })
+	}
+}
+
+func (s *snapshotter) block(raw []byte) error {
+	if s.cancelled.Load() {
+		return errCancelled
+	}
+	return s.writer.Block(raw)
+}
+
+func (s *snapshotter) discard() {
+	if s.writer != nil {
+		s.writer.Abort()
+		s.writer = nil
+	}
+}
+
+func (s *snapshotter) publish(c group.Checkpoint) {
+	n := s.node
+	s.steps <- func() {
+		err := s.writer.Publish(c)
+		s.writer = nil
+		took := time.Since(s.began)
+		if s.stats.Record(took, err); err == nil {
+			_, size := n.storage.SinceSnapshot()
+			n.logger.Info("snapshot taken", "index", c.Cursor.Index, "position", c.Image.Position, "items", s.items, "bytes", size, "took", took.Round(time.Millisecond).String())
+		}
+		n.post(func() { n.replica.Published(err) })
+	}
+}
+
+// send starts to send the newest snapshot. If one is on its way to that node, its result counts.
+func (s *snapshotter) send(m *pb.Message) {
+	n, to := s.node, m.GetTo()
+	if s.sending[to] != nil {
+		return
+	}
+	ctx, cancel := context.WithCancel(n.life)
+	s.sending[to] = cancel
+	n.running.Go(func() {
+		defer cancel()
+		err := s.transmit(ctx, m)
+		if err == nil {
+			s.sent.Add(1)
+		} else if ctx.Err() == nil {
+			n.logger.Warn("cannot send a snapshot", "node", to, "err", err)
+			sleep(ctx, n.config.ElectionTimeout) // Raft would try again at the next heartbeat
+		}
+		n.post(func() {
+			delete(s.sending, to)
+			n.replica.SnapshotSent(to, err == nil)
+		})
+	})
+}
+
+func (s *snapshotter) transmit(ctx context.Context, m *pb.Message) error {
+	n := s.node
+	snapshot, checkpoint, err := n.storage.OpenSnapshot()
+	if err != nil {
+		return err
+	}
+	defer snapshot.Close()
+	n.logger.Info("sending a snapshot", "node", m.GetTo(), "index", checkpoint.Cursor.Index, "bytes", snapshot.Size)
+	m.Snapshot = checkpoint.Snapshot()
+	return n.transport.SendSnapshot(ctx, m, snapshot.Size, io.NewSectionReader(snapshot, 0, snapshot.Size))
+}
+
+func (s *snapshotter) stopSending() {
+	for _, cancel := range s.sending {
+		cancel()
+	}
+}
+
+// receive stores and verifies a snapshot, and only then shows it to Raft.
+func (s *snapshotter) receive(m *pb.Message, size int64, body io.Reader) error {
+	n := s.node
+	n.logger.Info("receiving a snapshot", "from", m.GetFrom(), "bytes", size)
+	progress := n.view.begin("receiving a snapshot", n.logger)
+	defer progress.end()
+	received, err := n.storage.Receive(&progressReader{source: body, progress: progress, total: size})
+	if err != nil {
+		return err
+	}
+	m.Snapshot = received.Checkpoint.Snapshot()
+	var installed atomic.Bool
+	_, ok := await(n.life, n, func(done func(struct{})) {
+		installed.Store(n.replica.ReceiveSnapshot(m))
+		done(struct{}{})
+	})
+	if !ok {
+		<-n.looped // the loop may be installing it
+	}
+	if !installed.Load() {
+		received.Discard()
+	}
+	return nil
+}
+
+// sleep reports false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

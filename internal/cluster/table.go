@@ -1,0 +1,246 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/engine"
+	"weensydb/server"
+	"weensydb/store"
+)
+
+// A tableWorker runs the jobs of the Replica.
+type tableWorker struct {
+	node *Node
+	jobs chan replica.Job
+
+	server   atomic.Pointer[server.Server] // from a Lead until the end of a Resign or Abort
+	unfollow func()                        // set while the Engine follows
+	backups  sync.WaitGroup
+
+	// mu guards engine and leading. Other goroutines hold it for reading while they use the
+	// Table, whose memory a Load frees. The snapshotter need not: no Load overlaps with a capture.
+	mu      sync.RWMutex
+	engine  *engine.Engine // nil until a Load has finished
+	leading bool
+	memory  atomic.Int64 // the smallest limit among the members
+}
+
+func (w *tableWorker) run() {
+	n := w.node
+	for {
+		select {
+		case job := <-w.jobs:
+			result := w.do(job)
+			if errors.Is(result.Err, store.ErrMemory) {
+				result.Err = fmt.Errorf("the cluster's data does not fit in this node's memory limit of %d bytes; raise --memory: %w", n.config.Engine.Memory, result.Err)
+			}
+			n.post(func() { n.replica.Finished(result) })
+		case <-n.life.Done():
+			return
+		}
+	}
+}
+
+func (w *tableWorker) do(job replica.Job) replica.Result {
+	switch timeout := w.node.config.ElectionTimeout; job.Kind {
+	case replica.Load:
+		return w.load()
+	case replica.Apply:
+		if w.unfollow == nil {
+			w.unfollow = w.engine.Follow()
+		}
+		return job.Apply(w.node.storage, w.engine.Table())
+	case replica.Lead:
+		w.lead(job.Cursor.Position)
+	case replica.Resign:
+		w.stopLeading((*server.Server).Resign, w.resignTimeout())
+	case replica.Abort:
+		w.stopLeading(abort, timeout/4)
+	}
+	return replica.Result{}
+}
+
+// resignTimeout bounds the wait for slow clients. It is short if it holds up a successor.
+func (w *tableWorker) resignTimeout() time.Duration {
+	n := w.node
+	if len(n.view.members().Voters) == 1 {
+		return n.config.DrainTimeout
+	}
+	return max(n.config.ElectionTimeout, DefaultElectionTimeout)
+}
+
+func abort(s *server.Server, ctx context.Context) error {
+	s.Abort()
+	return s.Shutdown(ctx)
+}
+
+// load replaces the Table by that of the newest snapshot.
+func (w *tableWorker) load() replica.Result {
+	n, began := w.node, time.Now()
+	w.free()
+	snapshot, checkpoint, err := n.storage.OpenSnapshot()
+	if err != nil {
+		return replica.Result{Err: err}
+	}
+	defer snapshot.Close()
+	first := !isClosed(n.loaded)
+	progress := n.view.begin("loading a snapshot", n.logger)
+	defer progress.end()
+	e := engine.New(n.config.Engine, roundLog{n.replica.Rounds(), w})
+	err = e.Recover(func() error {
+		return e.Load(checkpoint.Image, snapshot, func(done, total int64) {
+			if progress.show(done, total); first && n.config.Progress != nil {
+				n.config.Progress(done, total)
+			}
+		})
+	})
+	if err != nil {
+		e.Free()
+		return replica.Result{Err: fmt.Errorf("cannot load the snapshot: %w", err)}
+	}
+	n.logger.Info("snapshot loaded", "index", checkpoint.Cursor.Index, "items", e.Stats().Items, "took", time.Since(began).Round(time.Millisecond).String())
+	w.mu.Lock()
+	w.engine, w.unfollow = e, e.Follow()
+	w.mu.Unlock()
+	if first {
+		close(n.loaded)
+	}
+	return replica.Result{Table: e.Table(), Cursor: checkpoint.Start()}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// free releases the Table. It is called by the worker, or after it has ended.
+func (w *tableWorker) free() {
+	w.stopLeading(abort, 0)
+	w.stopFollowing()
+	w.backups.Wait()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.engine != nil {
+		w.engine.Free()
+		w.engine = nil
+	}
+}
+
+func (w *tableWorker) stopFollowing() {
+	if w.unfollow != nil {
+		w.unfollow()
+		w.unfollow = nil
+	}
+}
+
+func (w *tableWorker) lead(position uint64) {
+	n := w.node
+	w.stopFollowing()
+	w.setLeading(true)
+	w.engine.Start(position)
+	config := n.config.Server
+	config.Executor, config.Buffers = executor{w.engine, w}, w.engine.Buffers()
+	w.server.Store(server.New(config))
+}
+
+func (w *tableWorker) stopLeading(stop func(*server.Server, context.Context) error, timeout time.Duration) {
+	s := w.server.Load()
+	if s == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	_ = stop(s, ctx) // the Server logs the connections that it had to cut
+	w.server.Store(nil)
+	w.engine.Stop()
+	w.setLeading(false)
+}
+
+// setLeading also sets the memory limit. A leader admits only what every member can hold.
+func (w *tableWorker) setLeading(leading bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.leading = leading; leading {
+		w.engine.SetMemory(w.memory.Load())
+	} else {
+		w.engine.SetMemory(w.node.config.Engine.Memory)
+	}
+}
+
+// setMemory follows a change of membership.
+func (w *tableWorker) setMemory(limit int64) {
+	if w.memory.Swap(limit) == limit {
+		return
+	}
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	if w.leading {
+		w.engine.SetMemory(limit)
+	}
+}
+
+// stats returns the statistics and the clock of the Table, which are zero while there is none.
+func (w *tableWorker) stats() (store.Stats, int64) {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	if w.engine == nil {
+		return store.Stats{Limit: w.node.config.Engine.Memory}, 0
+	}
+	stats := w.engine.Stats()
+	if !w.leading { // its limit is raised, and does not bind
+		stats.Limit = w.memory.Load()
+		stats.Free = max(0, engine.ItemsMemory(stats.Limit, w.node.config.Engine.MaxItemSize)-stats.Bytes)
+	}
+	return stats, w.engine.Table().Clock(0)
+}
+
+// An executor is the Engine as the sessions of one term see it.
+type executor struct {
+	*engine.Engine
+	worker *tableWorker
+}
+
+// SetMemory cannot raise the limit above that of any member.
+func (e executor) SetMemory(n int64) { e.Engine.SetMemory(min(n, e.worker.memory.Load())) }
+
+// roundLog completes replica.Rounds to an engine.Log.
+type roundLog struct {
+	*replica.Rounds
+	worker *tableWorker
+}
+
+func (roundLog) Lazy() bool                             { return false }
+func (l roundLog) WhenSynced(round uint64, wake func()) { l.WhenStable(round, wake) }
+func (l roundLog) Failed() <-chan struct{}              { return l.worker.node.failed }
+
+// Snapshot takes a snapshot for a client, and sends it in the format of a single node.
+func (l roundLog) Snapshot(t *server.Transfer) {
+	n := l.worker.node
+	l.worker.backups.Go(func() {
+		err, ok := await(n.life, n, n.replica.Snapshot)
+		if !ok {
+			err = errStopping
+		}
+		if err != nil {
+			engine.FailBackup(t, err)
+			return
+		}
+		backup, err := n.storage.OpenBackup()
+		if err != nil {
+			engine.FailBackup(t, err)
+			return
+		}
+		defer backup.Close()
+		engine.SendBackup(t, backup.Position, backup.Size, backup)
+	})
+}

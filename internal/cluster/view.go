@@ -1,0 +1,186 @@
+package cluster
+
+import (
+	"slices"
+	"sync"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/transport"
+	"weensydb/internal/counters"
+	"weensydb/internal/engine"
+	"weensydb/internal/version"
+)
+
+// A view is what the node knows about itself and its peers, for other goroutines than the loop.
+type view struct {
+	retired chan struct{} // to be closed when the Replica has retired; only for the loop
+
+	mu         sync.Mutex // guards the rest
+	status     replica.Status
+	membership group.Membership
+	caughtUp   bool // since its last Load, it has applied what the leader had committed
+	peers      map[uint64]*peerView
+	operation  *operation
+}
+
+type peerView struct {
+	commit     uint64
+	reported   bool
+	offsets    []int64 // of its clock, in the last reports, in ms
+	otherUsers bool
+	refusal    *transport.Refusal // of the last attempt to reach it
+}
+
+// skewSamples is how many reports give a clock offset. Delay only lowers it, so the highest is best.
+const skewSamples = 8
+
+func (p *peerView) offset() int64 {
+	if len(p.offsets) == 0 {
+		return 0
+	}
+	return slices.Max(p.offsets)
+}
+
+func (v *view) peer(id uint64) *peerView {
+	if v.peers[id] == nil {
+		v.peers[id] = new(peerView)
+	}
+	return v.peers[id]
+}
+
+func (v *view) update(status replica.Status, r *replica.Replica) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if status.Memberships != v.status.Memberships {
+		v.membership = r.Membership()
+	}
+	v.status = status
+	v.checkCaughtUp()
+}
+
+func (v *view) checkCaughtUp() {
+	switch s := &v.status; {
+	case s.Rebuilding:
+		v.caughtUp = false
+	case s.Serving:
+		v.caughtUp = true
+	case !v.caughtUp && s.Leader != 0:
+		leader := v.peer(s.Leader)
+		v.caughtUp = leader.reported && s.Applied >= leader.commit
+	}
+}
+
+// report notes a peer's report, and returns true if its users have begun to differ.
+func (v *view) report(from uint64, r transport.Report, clock int64, users string) (differs bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	p := v.peer(from)
+	p.offsets = append(p.offsets[max(0, len(p.offsets)+1-skewSamples):], r.Clock-clock)
+	differs = r.Users != users && !p.otherUsers
+	p.commit, p.reported, p.otherUsers, p.refusal = r.Commit, true, r.Users != users, nil
+	v.checkCaughtUp()
+	return differs
+}
+
+func (v *view) refused(id uint64, refusal *transport.Refusal) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.peer(id).refusal = refusal
+}
+
+func (v *view) current() (status replica.Status, caughtUp bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.status, v.caughtUp
+}
+
+func (v *view) members() group.Membership {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.membership
+}
+
+// NotReady returns why the node cannot serve clients, such as "no leader", or "" if it can.
+func (n *Node) NotReady() string {
+	status, caughtUp := n.view.current()
+	switch {
+	case n.Err() != nil:
+		return "stopped"
+	case status.Retiring:
+		return "shutting down"
+	case status.Leader == 0:
+		return "no leader"
+	case !caughtUp:
+		return "catching up"
+	case status.Leader == n.identity.Node && !status.Serving:
+		return "changing leader"
+	}
+	return ""
+}
+
+// Status describes this node, without asking others.
+func (n *Node) Status() NodeStatus {
+	stats, _ := n.table.stats()
+	s := NodeStatus{
+		ID: n.identity.Node, Address: n.identity.Address, Error: n.NotReady(),
+		Items: stats.Items, Memory: n.config.Engine.Memory, DiskFull: n.storage.Full(),
+		Release: version.String(), MaxVersion: group.MaxVersion,
+		Keys: n.config.Key.Fingerprints(), Users: n.config.Server.Guard.UsersDigest(),
+		SnapshotsSent: n.snapshots.sent.Load(), Relays: n.front.Counters().Relays,
+	}
+	s.Ready = s.Error == ""
+	n.view.describe(&s)
+	return s
+}
+
+func (v *view) describe(s *NodeStatus) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	r := &v.status
+	s.Voter, s.Leader, s.Term, s.Commit, s.Applied, s.Position = r.Voter, r.Leader, r.Term, r.Commit, r.Applied, r.Position
+	s.Elections, s.LeaderChanges, s.Rebuilds, s.Rounds, s.SnapshotsReceived = r.Elections, r.LeaderChanges, r.Rebuilds, r.Rounds, r.SnapshotsInstalled
+	if v.operation != nil {
+		s.Progress = new(v.operation.Progress)
+	}
+	if s.Role = Learner; r.Voter {
+		s.Role = Follower
+	}
+	switch r.Leader {
+	case s.ID:
+		s.Role = Leader
+		for _, m := range v.membership.Members {
+			if offset := v.peer(m.ID).offset(); abs(offset) > abs(s.SkewMillis) {
+				s.SkewMillis = -offset
+			}
+		}
+	case 0:
+		for _, m := range v.membership.Members {
+			if refusal := v.peer(m.ID).refusal; refusal != nil {
+				s.Error += ": " + refusal.Text
+				break
+			}
+		}
+	default:
+		leader := v.peer(r.Leader)
+		s.SkewMillis, s.Lag = -leader.offset(), max(leader.commit, r.Commit, r.Applied)-r.Applied
+	}
+}
+
+func abs(n int64) int64 { return max(n, -n) }
+
+// Counters returns the statistics of the local Table, log and sessions. Those of the sessions
+// begin anew with each term.
+func (n *Node) Counters() *counters.DB {
+	status, _ := n.view.current()
+	log := engine.NewLogCounters(&n.syncs, &n.snapshots.stats)
+	log.SinceSnapshot, log.SnapshotBytes = n.storage.SinceSnapshot()
+	log.Position, log.Full, log.Failed = status.Position, n.storage.Full(), n.storage.Err() != nil
+	c := &counters.DB{Log: log, Server: counters.Server{MaxConnections: int64(n.config.Server.MaxConns)}}
+	c.Table, c.Now = n.table.stats()
+	c.Now = max(c.Now, n.config.Engine.Now().UnixMilli())
+	if s := n.table.server.Load(); s != nil {
+		c.Server = s.Counters()
+	}
+	return c
+}

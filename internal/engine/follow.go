@@ -1,0 +1,40 @@
+package engine
+
+import (
+	"io"
+
+	"weensydb/server"
+)
+
+// Follow starts the background work of a replica that applies a leader's records: it reclaims
+// expired items by the Table's own clock, and allows the extra memory of a recovery. It returns
+// the function that ends this, which must be called before Start or Free.
+func (e *Engine) Follow() (stop func()) {
+	items := e.arena.Limit()
+	e.arena.SetLimit(replayRoom(items))
+	e.sweeper.start(loggedTime)
+	return func() {
+		e.sweeper.stop()
+		e.arena.SetLimit(items)
+	}
+}
+
+// loggedTime is the time to give to a Table whose clock must not advance.
+func loggedTime() int64 { return 0 }
+
+// ItemsMemory returns the part of Config.Memory that holds items.
+func ItemsMemory(memory, maxItemSize int64) int64 {
+	items, _ := split(memory, maxItemSize)
+	return items
+}
+
+// SendBackup announces a snapshot to t, and sends its bytes if t wants them. It blocks.
+func SendBackup(t *server.Transfer, position uint64, size int64, source io.Reader) {
+	t.Announce(position, size)
+	if t.WithBytes {
+		transmit(t, &exactReader{io.LimitedReader{R: source, N: size}})
+	}
+}
+
+// FailBackup tells t why there is no snapshot.
+func FailBackup(t *server.Transfer, err error) { t.Fail("SERVER_ERROR no snapshot: " + oneLine(err)) }

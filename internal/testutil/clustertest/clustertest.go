@@ -1,0 +1,209 @@
+// Package clustertest runs the nodes of a cluster inside a test's process, on loopback.
+package clustertest
+
+import (
+	"fmt"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb"
+	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/storage"
+	"weensydb/internal/cluster/transport"
+	"weensydb/internal/setup"
+	"weensydb/internal/testutil"
+)
+
+// ElectionTimeout is short, but long enough that a busy machine seldom causes an election.
+const ElectionTimeout = 500 * time.Millisecond
+
+// A Cluster is a set of Members with one key. Its methods belong to the test's goroutine.
+type Cluster struct {
+	Members []*Member
+	Key     *transport.Key
+	KeyFile string
+
+	t      testing.TB
+	adjust func(*weensydb.Config)
+}
+
+// A Member is a directory and its addresses, which stay the same across restarts.
+type Member struct {
+	*cluster.Node // nil while it is stopped
+
+	Config weensydb.Config // with Dir, and one address in Weensy and Memcache
+	Peer   string
+	Join   string
+
+	cluster *Cluster
+}
+
+// New returns a Cluster without members. adjust may be nil.
+func New(t testing.TB, adjust func(*weensydb.Config)) *Cluster {
+	t.Helper()
+	c := &Cluster{t: t, adjust: adjust, KeyFile: filepath.Join(t.TempDir(), "cluster.key")}
+	var err error
+	if c.Key, err = transport.CreateKey(c.KeyFile); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// Start starts a cluster of 1, 3 or 5 voters, and waits until all are ready. adjust may be nil.
+func Start(t testing.TB, voters int, adjust func(*weensydb.Config)) *Cluster {
+	t.Helper()
+	c := New(t, adjust)
+	c.Add().Init()
+	for len(c.Members) < voters {
+		c.Add()
+	}
+	for _, m := range c.Members {
+		m.Start()
+	}
+	c.AwaitVoters(voters)
+	return c
+}
+
+// Add adds a stopped Member with an empty directory, which joins through the first one.
+func (c *Cluster) Add() *Member {
+	t := c.t
+	m := &Member{cluster: c, Peer: testutil.ReserveAddr(t), Config: weensydb.Config{
+		Dir: t.TempDir(), Memory: 64 << 20, Weensy: []string{testutil.ReserveAddr(t)}, Memcache: []string{testutil.ReserveAddr(t)},
+	}}
+	m.Config.Logger = slog.New(slog.NewTextHandler(t.Output(), nil)).With("member", len(c.Members))
+	if c.adjust != nil {
+		c.adjust(&m.Config)
+	}
+	if len(c.Members) > 0 {
+		m.Join = c.Members[0].Peer
+	}
+	c.Members = append(c.Members, m)
+	t.Cleanup(func() {
+		if m.Node != nil {
+			m.Close()
+		}
+	})
+	return m
+}
+
+// StorageOptions returns the options of the Member's directory.
+func (m *Member) StorageOptions() storage.Options {
+	e := setup.FromConfig(m.Config, 2).Engine
+	return storage.Options{Dir: m.Config.Dir, Memory: e.Memory, MaxItemSize: e.MaxItemSize, Logger: e.Logger}
+}
+
+// Init makes the Member's directory a cluster of one voter.
+func (m *Member) Init() {
+	m.cluster.t.Helper()
+	if _, err := storage.Init(m.StorageOptions(), m.Peer); err != nil {
+		m.cluster.t.Fatal(err)
+	}
+}
+
+// Start starts the Member.
+func (m *Member) Start() {
+	m.cluster.t.Helper()
+	if err := m.TryStart(m.cluster.Key); err != nil {
+		m.cluster.t.Fatal(err)
+	}
+}
+
+// TryStart starts the Member with a key, and returns why that failed.
+func (m *Member) TryStart(key *transport.Key) error {
+	settings := setup.FromConfig(m.Config, 2)
+	peer, err := net.Listen("tcp", m.Peer)
+	if err != nil {
+		return err
+	}
+	node, err := cluster.Start(m.cluster.t.Context(), cluster.Config{
+		Dir: m.Config.Dir, Listener: peer, Join: m.Join, Key: key, Engine: settings.Engine, Server: settings.Server,
+		ElectionTimeout: ElectionTimeout, DrainTimeout: 5 * time.Second,
+	})
+	if err != nil {
+		return err
+	}
+	m.Node = node
+	listeners, err := settings.Listen()
+	for _, l := range listeners {
+		go node.Serve(l.Listener, l.Dialect)
+	}
+	return err
+}
+
+// Stop stops the Member as SIGTERM would.
+func (m *Member) Stop() {
+	m.cluster.t.Helper()
+	if err := m.Close(); err != nil {
+		m.cluster.t.Errorf("closing the node at %s: %v", m.Peer, err)
+	}
+	m.Node = nil
+}
+
+// Admin administers the cluster through the Member.
+func (m *Member) Admin() cluster.Admin { return cluster.Admin{Addr: m.Peer, Key: m.cluster.Key} }
+
+// MemcacheAddrs returns the memcache addresses of all Members, separated by commas.
+func (c *Cluster) MemcacheAddrs() string {
+	var addrs []string
+	for _, m := range c.Members {
+		addrs = append(addrs, m.Config.Memcache[0])
+	}
+	return strings.Join(addrs, ",")
+}
+
+// Leader waits for a Member that leads and is ready.
+func (c *Cluster) Leader() *Member {
+	c.t.Helper()
+	return c.await(cluster.Leader)
+}
+
+// Follower waits for a voter that follows and is ready.
+func (c *Cluster) Follower() *Member {
+	c.t.Helper()
+	return c.await(cluster.Follower)
+}
+
+func (c *Cluster) await(role string) (found *Member) {
+	c.t.Helper()
+	testutil.Eventually(c.t, "a ready "+role, func() bool {
+		for _, m := range c.Members {
+			if m.Node == nil {
+				continue
+			}
+			if s := m.Status(); s.Role == role && s.Ready {
+				found = m
+				return true
+			}
+		}
+		return false
+	})
+	return found
+}
+
+// AwaitVoters waits until the cluster has so many voters, and all its members are ready.
+func (c *Cluster) AwaitVoters(want int) (status cluster.Status) {
+	c.t.Helper()
+	testutil.Retry(c.t, func() (err error) {
+		if status, err = c.Leader().Admin().Status(c.t.Context()); err != nil {
+			return err
+		}
+		voters := 0
+		for _, n := range status.Nodes {
+			if !n.Ready {
+				return fmt.Errorf("node %d is not ready: %s", n.ID, n.Error)
+			}
+			if n.Voter {
+				voters++
+			}
+		}
+		if voters != want {
+			return fmt.Errorf("%d voters, want %d", voters, want)
+		}
+		return nil
+	})
+	return status
+}

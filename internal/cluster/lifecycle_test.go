@@ -179,8 +179,10 @@ func TestFiveVotersSurviveTwoStops(t *testing.T) {
 	}
 	wantValue(t, cl, "k0", "v")
 	wantValue(t, cl, "k1", "v")
-	_, _, err := c.Leader().Admin().Upgrade(t.Context())
-	wantError(t, err, "is unreachable")
+	testutil.Eventually(t, "an upgrade is refused while members are down", func() bool {
+		_, _, err := c.Leader().Admin().Upgrade(t.Context())
+		return err != nil && strings.Contains(err.Error(), "is unreachable")
+	})
 }
 
 func TestRecoverFromLostQuorum(t *testing.T) {

@@ -33,8 +33,21 @@ func (n *Node) post(f func()) bool {
 // loop owns the Replica.
 func (n *Node) loop() {
 	defer close(n.looped)
+	n.transport.SetMembership(n.replica.Membership())
+	for !n.drive() {
+		n.replica.Stop(n.storage.Err())
+	}
+}
+
+// drive runs the Replica until the node stops. It returns false if Raft has panicked because the
+// storage could not read an entry: the library has no other way to report that.
+func (n *Node) drive() (done bool) {
+	defer func() {
+		if !done && n.storage.Err() != nil && n.replica.Err() == nil {
+			recover()
+		}
+	}()
 	r := n.replica
-	n.transport.SetMembership(r.Membership())
 	timer, armed := time.NewTimer(0), time.Duration(0)
 	defer timer.Stop()
 	stopped, diskFailed := n.life.Done(), n.storage.Failed()
@@ -55,7 +68,7 @@ func (n *Node) loop() {
 			r.Stop(n.storage.Err())
 		case <-stopped:
 			r.Stop(errStopping)
-			return
+			return true
 		}
 		r.Synced(n.synced.Load())
 		if deadline := r.Advance(); deadline != armed {

@@ -67,8 +67,8 @@ var scripts = []struct {
 	{false, lines("flush_all\nget a b c p\nset z 0 0 1\nz\ngets z\nnonsense\n")},
 }
 
-// local matches what differs between two servers: ages and times.
-var local = regexp.MustCompile(`(HELD \S+|LOCK \S+ \d+|la=) ?\d+`)
+// local matches what differs between two servers: ages, and the marks that reads leave.
+var local = regexp.MustCompile(`(HELD \S+ |LOCK \S+ \d+ |la=|fetch=)\w+`)
 
 // unordered sorts the lines of a dump, whose order depends on the hash seed.
 func unordered(replies string) string {
@@ -160,7 +160,7 @@ func TestFollowerAppliesTLSAndUsers(t *testing.T) {
 	ca := certs.NewCA(t)
 	pair, users := ca.Issue("server"), authtest.File(t, "ann secret read,write app:", "bob - read")
 	c := clustertest.Start(t, 3, func(config *weensydb.Config) {
-		security, err := weensydb.LoadSecurity(weensydb.SecurityFiles{TLSCert: pair.CertFile, TLSKey: pair.KeyFile, TLSClientCA: ca.File, AuthFile: users})
+		security, err := weensydb.LoadSecurity(weensydb.SecurityFiles{TLSCert: pair.CertFile, TLSKey: pair.KeyFile, TLSClientCA: ca.CertFile, AuthFile: users})
 		check(t, err)
 		config.Security = security
 	})

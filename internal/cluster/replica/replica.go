@@ -173,6 +173,7 @@ func (r *Replica) step(m *pb.Message) { _ = r.raft.Step(m) }
 
 // Unreachable reports that messages to a peer were lost.
 func (r *Replica) Unreachable(id uint64) {
+	r.peer(id).seen = false
 	if r.raft != nil {
 		r.raft.ReportUnreachable(id)
 	}

@@ -72,7 +72,8 @@ func Start(t testing.TB, voters int, adjust func(*weensydb.Config)) *Cluster {
 func (c *Cluster) Add() *Member {
 	t := c.t
 	m := &Member{cluster: c, Peer: testutil.ReserveAddr(t), Config: weensydb.Config{
-		Dir: t.TempDir(), Memory: 64 << 20, Weensy: []string{testutil.ReserveAddr(t)}, Memcache: []string{testutil.ReserveAddr(t)},
+		Dir: t.TempDir(), Memory: 64 << 20, MaxConns: 500,
+		Weensy: []string{testutil.ReserveAddr(t)}, Memcache: []string{testutil.ReserveAddr(t)},
 	}}
 	m.Config.Logger = slog.New(slog.NewTextHandler(t.Output(), nil)).With("member", len(c.Members))
 	if c.adjust != nil {

@@ -29,6 +29,7 @@ type room struct {
 // import that is missing here fails, and so does an entry that nothing uses.
 var rooms = func() map[string]room {
 	all := maps.Clone(libraryImports)
+	maps.Copy(all, clusterImports)
 	maps.Copy(all, commandImports)
 	maps.Copy(all, toolImports)
 	return all

@@ -1,0 +1,5 @@
+package repository
+
+// clusterImports covers replication.
+var clusterImports = map[string]room{
+}

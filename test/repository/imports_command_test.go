@@ -9,6 +9,7 @@ var commandImports = map[string]room{
 	},
 	"internal/cli": {
 		imports: why{
+			"weensydb/internal/cli/cluster":    "the cluster command",
 			"weensydb/internal/cli/user":       "a command group",
 			"weensydb/internal/cli/memcached":  "a command group",
 			"github.com/alecthomas/kong":       "flags, environment, help",
@@ -180,6 +181,7 @@ var commandImports = map[string]room{
 	},
 	"internal/cli/migration": {
 		imports: why{
+			"weensydb/internal/handshake":      "finding the leader among several addresses",
 			"weensydb/internal/cli/backupfile": "reads backups",
 			"weensydb/internal/cli/exit":       "exit codes",
 			"weensydb/internal/cli/files":      "input and output files",
@@ -228,6 +230,14 @@ var commandImports = map[string]room{
 	},
 	"internal/cli/serve": {
 		imports: why{
+			"weensydb/wire":                                  "the dialects and their replies",
+			"weensydb/server":                                "the Server that runs sessions",
+			"weensydb/internal/setup":                        "the defaults, limits and listeners that a Config resolves to",
+			"weensydb/internal/disk":                         "durable file replacement and full disks",
+			"weensydb/internal/cluster/transport":            "the cluster key and the peer port",
+			"weensydb/internal/cluster/storage":              "a member's directory",
+			"weensydb/internal/cluster":                      "a cluster node and its status",
+			"weensydb/internal/cli/shellword":                "commands that it prints for the user to run",
 			"weensydb/listen":                                "the loopback check",
 			"weensydb/internal/httpapi":                      "the HTTP listener",
 			"weensydb/internal/auth":                         "certificates, users and rights",
@@ -268,6 +278,7 @@ var commandImports = map[string]room{
 	},
 	"internal/migrate": {
 		imports: why{
+			"weensydb/internal/handshake":  "finding the leader among several addresses",
 			"weensydb/internal/cli/exit":   "exit codes",
 			"weensydb/internal/cli/lines":  "lines of limited length",
 			"weensydb/internal/cli/plural": "counts in messages",
@@ -333,6 +344,7 @@ var commandImports = map[string]room{
 	},
 	"internal/cli/user": {
 		imports: why{
+			"weensydb/internal/disk":        "durable file replacement and full disks",
 			"weensydb/internal/textio":      "reading files and escaping text",
 			"weensydb/internal/cli/session": "standard streams",
 			"weensydb/internal/cli/listing": "lists as text or JSON",
@@ -345,4 +357,29 @@ var commandImports = map[string]room{
 			"golang.org/x/sys/unix": "system calls that package syscall lacks",
 		},
 	},
+	"internal/cli/cluster": {
+		imports: why{
+			"weensydb/store":                      "the Table and its records",
+			"weensydb/stable":                     "the write-ahead log and its snapshots",
+			"weensydb/internal/textio":            "input limits and output escaping",
+			"weensydb/internal/quantity":          "sizes and durations",
+			"weensydb/internal/freeport":          "free loopback ports",
+			"weensydb/internal/cluster/transport": "the cluster key and the peer port",
+			"weensydb/internal/cluster/storage":   "a member's directory",
+			"weensydb/internal/cluster":           "a cluster node and its status",
+			"weensydb/internal/cli/shellword":     "commands that it prints for the user to run",
+			"weensydb/internal/cli/session":       "standard streams",
+			"weensydb/internal/cli/serve":         "the settings of a server",
+			"weensydb/internal/cli/progress":      "progress bars",
+			"weensydb/internal/cli/plural":        "counts in messages",
+			"weensydb/internal/cli/listing":       "tables as text or JSON",
+			"weensydb/internal/cli/exit":          "errors and exit codes",
+			"weensydb":                            "the database and its Config",
+			"github.com/docker/go-units":          "sizes",
+		},
+		tests: why{
+			"weensydb/internal/cli": "runs the command line",
+		},
+	},
+	"internal/cli/shellword": {},
 }

@@ -4,6 +4,7 @@ package repository
 var libraryImports = map[string]room{
 	".": {
 		imports: why{
+			"weensydb/internal/setup":    "the defaults, limits and listeners that a Config resolves to",
 			"weensydb/internal/counters": "counters for monitoring",
 			"weensydb/internal/auth":     "certificates, users and rights",
 			"weensydb/internal/engine":   "executes the requests",
@@ -62,6 +63,7 @@ var libraryImports = map[string]room{
 	},
 	"server": {
 		imports: why{
+			"weensydb/internal/handover": "passing an accepted connection to a Server",
 			"weensydb/internal/rusage":   "CPU time in stats",
 			"weensydb/internal/counters": "counters for monitoring",
 			"weensydb/internal/auth":     "certificates, users and rights",
@@ -97,6 +99,7 @@ var libraryImports = map[string]room{
 			"golang.org/x/sys/unix":     "memory that the collector does not know",
 		},
 		tests: why{
+			"weensydb/internal/cluster/group":   "entries, membership and checkpoints",
 			"github.com/anishathalye/porcupine": "checks histories for linearizability",
 			"pgregory.net/rapid":                "the model test shrinks what it finds",
 		},
@@ -277,6 +280,7 @@ var libraryImports = map[string]room{
 	},
 	"internal/httpapi": {
 		imports: why{
+			"weensydb/internal/cluster":  "a cluster node and its status",
 			"weensydb/internal/metrics":  "the Prometheus collector",
 			"weensydb/internal/counters": "counters for monitoring",
 			"weensydb/internal/auth":     "certificates, users and rights",
@@ -286,6 +290,7 @@ var libraryImports = map[string]room{
 	},
 	"internal/metrics": {
 		imports: why{
+			"weensydb/internal/cluster":                                 "a cluster node and its status",
 			"weensydb/internal/version":                                 "the version of the build",
 			"weensydb/internal/counters":                                "counters for monitoring",
 			"github.com/prometheus/client_golang/prometheus/collectors": "Prometheus metrics",

@@ -102,4 +102,14 @@ var toolImports = map[string]room{
 			"weensydb/internal/cli": "runs command lines",
 		},
 	},
+	"internal/testutil/clustertest": {
+		imports: why{
+			"weensydb/internal/testutil":          "polling, seeds and ports",
+			"weensydb/internal/setup":             "the defaults, limits and listeners that a Config resolves to",
+			"weensydb/internal/cluster/transport": "the cluster key and the peer port",
+			"weensydb/internal/cluster/storage":   "a member's directory",
+			"weensydb/internal/cluster":           "a cluster node and its status",
+			"weensydb":                            "the database and its Config",
+		},
+	},
 }

@@ -20,7 +20,8 @@ import (
 // waits in the server, which gives up a client that takes nothing for long.
 //
 // If ctx ends, the client is closed or a connection breaks, the last pair is an
-// error.
+// error. With several addresses the client remembers the first 400,000 keys, and up to
+// there it continues at the next leader.
 func (cl *Client) All(ctx context.Context, prefix string) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
 		list := cl.listKeys(ctx, prefix)

@@ -86,11 +86,14 @@ func (cl *Client) serve(n *conn) error {
 }
 
 // acrossFailover repeats try, which must change nothing, while it fails because the leader
-// is changing. It starts no attempt after Config.Timeout.
+// is changing. It starts no attempt later than Config.Timeout after the first failure.
 func (cl *Client) acrossFailover(ctx context.Context, try func() error) error {
-	began, retry := time.Now(), backoff{firstPause, failoverPause}
-	for {
+	var began time.Time
+	for retry := (backoff{firstPause, failoverPause}); ; {
 		err := try()
+		if began.IsZero() {
+			began = time.Now()
+		}
 		if isUnavailable(err) || !cl.isFailover(err) || time.Since(began) >= cl.config.Timeout {
 			return err
 		}

@@ -1,9 +1,14 @@
 package client_test
 
 import (
+	"bufio"
+	"cmp"
 	"errors"
+	"io"
+	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -128,5 +133,32 @@ func TestValidateList(t *testing.T) {
 		if err := (client.Config{Addr: list}).Validate(); (err == nil) != ok {
 			t.Errorf("%q: %v", list, err)
 		}
+	}
+}
+
+// TestAllContinuesAtNextLeader has a first listing that breaks, and a second in another order.
+func TestAllContinuesAtNextLeader(t *testing.T) {
+	t.Parallel()
+	var listings atomic.Int32
+	node := testutil.Serve(t, func(c net.Conn) {
+		for in := bufio.NewScanner(c); in.Scan(); {
+			verb, _, _ := strings.Cut(in.Text(), " ")
+			if verb == "lru_crawler" && listings.Add(1) == 1 {
+				io.WriteString(c, "key=a size=1\nkey=b size=1\nkey=")
+				return
+			}
+			io.WriteString(c, cmp.Or(map[string]string{
+				"role": "ROLE leader", "version": "VERSION 1.6.45", "mn": "MN", "mg": "VA 1 f0 c1 t-1\r\nv",
+				"lru_crawler": "key=c size=1\nkey=b size=1\nkey=a size=1\nEND",
+			}[verb], "OK")+"\r\n")
+		}
+	})
+	var keys []string
+	for item, err := range openClient(t, node+","+node).All(t.Context(), "") {
+		must(t, err)
+		keys = append(keys, item.Key)
+	}
+	if got := strings.Join(keys, ""); got != "abc" {
+		t.Errorf("got the keys %q", got)
 	}
 }

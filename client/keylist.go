@@ -19,15 +19,21 @@ type keyList struct {
 	err    error         // why there are no more, once pages is closed; nil: that were all
 
 	// The receiver's.
-	page  []string // to be put
-	room  int      // bytes of items that it still has
-	begun bool     // a key has been taken
+	page []string // to be put
+	room int      // bytes of items that it still has
+
+	// seen are the keys taken so far, which a listing at the next leader skips. It is nil with
+	// one address. final is set once a key was taken that it does not hold.
+	seen  map[string]bool
+	final bool
 }
 
 const (
 	maxPages  = 4000     // that wait for the reader
 	pageKeys  = 100      // at most
 	pageBytes = 64 << 10 // of their items, unless one has more
+
+	maxSeen = maxPages * pageKeys
 
 	// maxDumpedKey allows for binary keys, which memcached lists in base64.
 	maxDumpedKey = (wire.MaxKeyLen + 2) / 3 * 4
@@ -40,10 +46,13 @@ func (cl *Client) listKeys(ctx context.Context, prefix string) *keyList {
 	go func() {
 		defer close(l.pages)
 		defer context.AfterFunc(cl.life, cancel)()
-		var broken error // after the first key, which a new listing would repeat
+		if cl.cluster != nil {
+			l.seen = map[string]bool{}
+		}
+		var broken error // after keys that a new listing would repeat
 		l.err = cl.acrossFailover(listing, func() error {
 			err := l.receive(listing, cl)
-			if l.begun {
+			if l.final {
 				broken, err = err, nil
 			}
 			return err
@@ -100,10 +109,15 @@ func (l *keyList) receive(ctx context.Context, cl *Client) error {
 // add takes a key from a line of the list.
 func (l *keyList) add(ctx context.Context, line []byte) error {
 	key, size, err := dumpedItem(line)
-	if err != nil || !strings.HasPrefix(key, l.prefix) {
+	if err != nil || !strings.HasPrefix(key, l.prefix) || l.seen[key] {
 		return err
 	}
-	l.page, l.begun = append(l.page, key), true
+	if l.seen != nil && len(l.seen) < maxSeen {
+		l.seen[key] = true
+	} else {
+		l.final = true
+	}
+	l.page = append(l.page, key)
 	if l.room -= size; l.room > 0 && len(l.page) < pageKeys {
 		return nil
 	}

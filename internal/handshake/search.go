@@ -18,7 +18,7 @@ var ErrNoLeader = errors.New("the cluster has no leader, or its leader is changi
 
 // IsNoLeader reports whether a reply line means ErrNoLeader.
 func IsNoLeader(line []byte) bool {
-	return string(line) == "SERVER_ERROR not leader" || string(line) == "SERVER_ERROR no leader"
+	return string(line) == wire.ErrNotLeader || string(line) == wire.ErrNoLeader
 }
 
 const (
@@ -185,9 +185,9 @@ func askRole(conn net.Conn) (leads bool, err error) {
 	switch {
 	case err != nil:
 		return false, err
-	case reply == "ROLE leader":
+	case reply == wire.RoleLeader:
 		return true, nil
-	case reply == "ROLE follower", reply == wire.ErrUnknown: // the latter is a server without replication
+	case reply == wire.RoleFollower, reply == wire.ErrUnknown: // the latter is a server without replication
 		return false, nil
 	case reply == wire.ErrUnauthenticated:
 		return false, ErrRequired

@@ -27,7 +27,7 @@ func (m *Manager) begin(ctx context.Context, branches []Branch) (*run, error) {
 	case <-m.life.Done():
 		return nil, ErrClosed
 	}
-	id, room, err := m.journal.begin(ctx, workers)
+	id, room, err := m.decisions.begin(ctx, workers)
 	if err != nil {
 		<-m.slots
 		return nil, err
@@ -108,7 +108,12 @@ func (m *Manager) start(r *run, first ...machine.Event) bool {
 // forget ends a transaction of which nothing is left to do, but perhaps at a resource
 // that did not hear of its Abort.
 func (m *Manager) forget(r *run) {
-	m.journal.forget(r.id)
+	m.decisions.forget(r.id)
+	m.handOver(r)
+}
+
+// handOver leaves what remains of a transaction to the resolvers.
+func (m *Manager) handOver(r *run) {
 	m.mu.Lock()
 	delete(m.live, r.id)
 	m.mu.Unlock()
@@ -118,8 +123,8 @@ func (m *Manager) forget(r *run) {
 			m.resolvers[string(name)].look()
 		}
 	}
-	if m.journal.long() {
-		if err := m.journal.cut(); err != nil {
+	if j, local := m.decisions.(*journal); local && j.long() {
+		if err := j.cut(); err != nil {
 			m.config.Logger.Warn("cannot truncate the transaction log", "error", err)
 		}
 	}

@@ -33,6 +33,15 @@
 // All decisions are those of a commit.Coordinator; this package gives it a log,
 // timers, and resources in place of workers.
 //
+// # Managers that replace each other
+//
+// With Config.Store in place of Config.Dir the decisions are items in a WeensyDB, usually a
+// cluster, and no transaction depends on one Manager. Commit creates a record before step 1, and
+// step 2 changes it to COMMIT if it is still undecided. Every Manager looks up the transactions
+// that its resources have prepared. Once one is overdue, it commits it if the record says so, and
+// otherwise changes the record to ABORT and aborts it. Only one of the two changes can succeed,
+// so a slow Manager and its successor never disagree.
+//
 // # Other than XA
 //
 // A resource of the XA standard is asked to prepare what a transaction has done there
@@ -43,5 +52,6 @@
 // # Reading the package
 //
 // manager.go is the interface; run.go drives a Coordinator, branch.go speaks to a
-// resource for it; resolve.go ends what was left prepared; journal.go is the log.
+// resource for it; resolve.go ends what was left prepared; journal.go is the log,
+// store.go its shared alternative, and sweep.go removes old records from that.
 package transaction

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"strings"
 	"sync"
 
+	"weensydb/commit"
 	"weensydb/machine"
 	"weensydb/stable"
 )
@@ -176,3 +178,16 @@ func (j *journal) unfinished() map[string]json.RawMessage {
 	defer j.mu.Unlock()
 	return maps.Clone(j.committed)
 }
+
+// verdict aborts a transaction of this log. One that is not under way is not in the log
+// either, and so it is aborted, or committed everywhere.
+func (j *journal) verdict(_ context.Context, id string) (string, error) {
+	if strings.HasPrefix(id, j.name+"-") {
+		return commit.Abort, nil
+	}
+	return commit.Wait, nil
+}
+
+func (j *journal) release(r room) { j.log.Release(r) }
+
+func (j *journal) close() error { return j.log.Close() }

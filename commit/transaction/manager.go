@@ -3,10 +3,10 @@ package transaction
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 	"time"
 	"unicode/utf8"
@@ -23,7 +23,8 @@ var (
 	// The Manager goes on, also after a restart.
 	ErrPending = errors.New("the transaction is committed, but some resources have not applied it yet")
 	// ErrUnknownOutcome: the log has failed while the decision was written. The next Manager
-	// that opens the log commits or aborts, everywhere the same.
+	// that opens the log commits or aborts, everywhere the same. With a Store, it has not
+	// answered in time, and any Manager does so once it does.
 	ErrUnknownOutcome = errors.New("outcome unknown")
 	// ErrHeuristic: a resource has ended its part by itself, or somebody by hand, and not as it was
 	// decided. So half of the transaction has happened, and only people can repair that. A
@@ -35,7 +36,7 @@ var (
 )
 
 // Resource is something that can prepare. It is called from several goroutines, but
-// not twice at a time for the same transaction.
+// not twice at a time for the same transaction by one Manager.
 type Resource interface {
 	// Commit makes what was prepared under id happen. If there is nothing it was
 	// committed before, and the error is nil. After an error it is called again.
@@ -65,6 +66,14 @@ type Config struct {
 	Dir string
 	// FS is the directory behind an interface. Default: Dir of this machine.
 	FS stable.FS
+	// Store keeps the decisions in place of Dir. Any number of Managers may share it, and each
+	// finishes the transactions that another has not finished within twice its Timeout. The
+	// Manager does not close it.
+	Store Store
+	// Prefix begins the keys of the decisions in Store, such as "transfers/", and is required
+	// with it. Managers with the same Store and Prefix must use each name in Resources for the
+	// same resource.
+	Prefix string
 	// Resources by their names. These are in the log: a resource keeps its name. They are also the
 	// order in which all transactions prepare, so that no two wait for each other: programs that
 	// share resources give them names in the same order. A database has one name: under two it would
@@ -74,7 +83,7 @@ type Config struct {
 	// afterwards. Default 10 s.
 	Timeout time.Duration
 	// Poll is how often a resource is asked what it has prepared, if there is no special
-	// reason to. Default one minute.
+	// reason to. Default one minute, or 5 s with a Store.
 	Poll time.Duration
 	// MaxTransactions is how many are under way at a time; more wait. Those count that are
 	// committed and not confirmed. Default 1000.
@@ -85,8 +94,18 @@ type Config struct {
 
 func (c Config) complete() (Config, error) {
 	var faults []error
-	if c.Dir == "" && c.FS == nil {
-		faults = append(faults, errors.New("no directory for the log"))
+	switch local := c.Dir != "" || c.FS != nil; {
+	case c.Store == nil && !local:
+		faults = append(faults, errors.New("no directory for the log, and no store"))
+	case c.Store != nil && local:
+		faults = append(faults, errors.New("decisions are kept in a directory or in a store, not in both"))
+	case c.Store == nil && c.Prefix != "":
+		faults = append(faults, errors.New("a prefix needs a store"))
+	case c.Store != nil && (c.Prefix == "" || len(c.Prefix) > maxPrefix):
+		faults = append(faults, fmt.Errorf("a store needs a prefix of 1 to %d bytes", maxPrefix))
+	}
+	if c.Store != nil {
+		c.Poll = cmp.Or(c.Poll, 5*time.Second)
 	}
 	if len(c.Resources) == 0 || len(c.Resources) > commit.MaxWorkers {
 		faults = append(faults, fmt.Errorf("%d resources, want 1 to %d", len(c.Resources), commit.MaxWorkers))
@@ -113,7 +132,7 @@ const maxName = 64
 type Manager struct {
 	config    Config
 	opened    time.Time
-	journal   *journal
+	decisions decisions
 	resolvers map[string]*resolver // by the name of the resource
 	slots     chan struct{}        // one for each transaction that is under way
 
@@ -127,28 +146,37 @@ type Manager struct {
 }
 
 // Open opens the log, or makes it, and goes on with the transactions in it. The error lists
-// all mistakes of c; or it is that of stable.Open, such as stable.ErrInUse.
+// all mistakes of c; or it is that of stable.Open, such as stable.ErrInUse, or that of the Store.
 func Open(c Config) (*Manager, error) {
 	c, err := c.complete()
 	if err != nil {
 		return nil, err
 	}
-	journal, err := openJournal(c)
+	m := &Manager{config: c, opened: time.Now(), resolvers: map[string]*resolver{}, live: map[string]bool{}}
+	var unfinished map[string]json.RawMessage
+	if c.Store != nil {
+		m.decisions, err = openRegister(c)
+	} else if j, failed := openJournal(c); failed == nil {
+		m.decisions, unfinished = j, j.unfinished()
+	} else {
+		err = failed
+	}
 	if err != nil {
 		return nil, err
 	}
-	m := &Manager{config: c, journal: journal, opened: time.Now(), resolvers: map[string]*resolver{}, live: map[string]bool{}}
 	m.life, m.end = context.WithCancel(context.Background())
-	if err := m.resume(); err != nil {
+	if err := m.resume(unfinished); err != nil {
 		m.end()
-		return nil, errors.Join(err, journal.log.Close())
+		return nil, errors.Join(err, m.decisions.close())
+	}
+	if g, shared := m.decisions.(*register); shared {
+		m.running.Go(func() { m.keepSweeping(g) })
 	}
 	return m, nil
 }
 
 // resume goes on with what is committed, and looks for what was left behind.
-func (m *Manager) resume() error {
-	unfinished := m.journal.unfinished()
+func (m *Manager) resume(unfinished map[string]json.RawMessage) error {
 	m.slots = make(chan struct{}, max(m.config.MaxTransactions, len(unfinished)))
 	var runs []*run
 	for id, decision := range unfinished {
@@ -209,13 +237,12 @@ func (m *Manager) Close() error {
 	}
 	m.end()
 	m.running.Wait()
-	return m.journal.log.Close()
+	return m.decisions.close()
 }
 
-// forgotten holds for a transaction of this log that is not under way. It is not in the
-// log either, and so it is aborted, or committed everywhere.
-func (m *Manager) forgotten(id string) bool {
+// isLive reports whether the Manager is running the transaction.
+func (m *Manager) isLive(id string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return strings.HasPrefix(id, m.journal.name+"-") && !m.live[id]
+	return m.live[id]
 }

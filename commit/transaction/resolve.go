@@ -3,10 +3,13 @@ package transaction
 import (
 	"context"
 	"errors"
+
+	"weensydb/commit"
 )
 
 // A resolver ends what was left prepared at a resource: by an earlier Manager that had not
-// decided, by an Abort that did not arrive, or by a Prepare that arrived after it.
+// decided, by an Abort that did not arrive, or by a Prepare that arrived after it. With a
+// Store it also finishes the overdue transactions of other Managers.
 type resolver struct {
 	manager  *Manager
 	name     string
@@ -53,15 +56,33 @@ func (r *resolver) resolve(life context.Context) error {
 		return failed
 	}
 	for _, id := range ids {
-		if !r.manager.forgotten(id) {
-			continue
-		}
-		// ErrHeuristic: it was committed and forgotten since we asked.
-		if err := r.manager.call(r.resource.Abort, id); err != nil && !errors.Is(err, ErrHeuristic) {
+		if err := r.end(life, id); err != nil {
 			if failed = err; r.manager.life.Err() != nil {
 				break // or Close might wait for a time-out of each
 			}
 		}
 	}
 	return failed
+}
+
+// end commits or aborts a prepared transaction, unless somebody is still running it.
+func (r *resolver) end(life context.Context, id string) error {
+	if r.manager.isLive(id) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(life, r.manager.config.Timeout)
+	defer cancel()
+	verdict, err := r.manager.decisions.verdict(ctx, id)
+	switch verdict {
+	case commit.Abort:
+		if err = r.manager.call(r.resource.Abort, id); errors.Is(err, ErrHeuristic) {
+			return nil // it was committed and forgotten since we asked
+		}
+	case commit.Commit:
+		if err = r.manager.call(r.resource.Commit, id); errors.Is(err, ErrHeuristic) {
+			r.manager.config.Logger.Error("a resource aborted a transaction that is committed elsewhere", "resource", r.name, "transaction", id, "error", err)
+			return nil
+		}
+	}
+	return err
 }

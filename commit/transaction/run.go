@@ -3,6 +3,7 @@ package transaction
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -101,8 +102,12 @@ func (r *run) step(e machine.Event) {
 	e.Now = time.Since(r.manager.opened)
 	effects := r.core.Step(e)
 	for _, record := range effects.Persist {
-		if err := r.manager.journal.decide(r.id, record, r.room); err != nil {
-			r.over = true // and it stays live: nobody may abort it
+		switch err := r.manager.decisions.decide(r.id, record, r.room); {
+		case errors.Is(err, errNotCommitted):
+			r.overrule(err)
+			return
+		case err != nil:
+			r.over = true // with a journal it stays live: nobody may abort it
 			r.decide(fmt.Errorf("%w: %w", ErrUnknownOutcome, err))
 			return
 		}
@@ -122,11 +127,20 @@ func (r *run) step(e machine.Event) {
 	}
 }
 
+// overrule aborts a transaction that the core wanted to commit. Nobody has been told of that.
+func (r *run) overrule(reason error) {
+	for _, b := range r.branches {
+		b.send(machine.Msg{Kind: commit.Abort})
+	}
+	r.over, r.forgotten = true, true
+	r.decide(fmt.Errorf("%w: %w", ErrAborted, reason))
+}
+
 func (r *run) notice(notice any) {
 	switch n := notice.(type) {
 	case commit.Decided:
 		if n.State == commit.Abort {
-			r.manager.journal.log.Release(r.room)
+			r.manager.decisions.release(r.room)
 			r.decide(fmt.Errorf("%w: %w", ErrAborted, r.why))
 			return
 		}
@@ -153,5 +167,7 @@ func (r *run) finish() {
 	r.serving.Wait()
 	if r.forgotten {
 		r.manager.forget(r)
+	} else if r.manager.config.Store != nil {
+		r.manager.handOver(r)
 	}
 }

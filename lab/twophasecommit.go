@@ -24,7 +24,7 @@ var twoPhaseCommit = &Protocol{
 		{"limitations", "If the coordinator fails permanently while all workers are READY, they block and keep their " +
 			"locks. A disk that loses fsynced data breaks atomicity."},
 		{"remedy", "Workers query each other, which helps if one knows the decision or has not voted. The " +
-			"remaining case requires a replicated coordinator."},
+			"remaining case requires a replicated decision: see the scenario shared-decision."},
 		{"source", "J. Gray, Notes on Data Base Operating Systems, 1978; C. Mohan, B. Lindsay and R. Obermarck, Transaction Management in the R* Distributed Database Management System, 1986."},
 	},
 	Scenarios: []Scenario{
@@ -81,9 +81,28 @@ var twoPhaseCommit = &Protocol{
 			Lesson: "As in coordinator-away, but the coordinator never restarts. The workers cannot know whether " +
 				"it committed before it failed. Either decision could be wrong, so they block with their " +
 				"accounts locked. This is inherent in two-phase commit; the remedy is to replicate the " +
-				"coordinator.",
+				"decision, as in shared-decision.",
 			Faults: "crash c after event 3",
 			World:  in(sim.Model{Deaths: 1}, brief(Transaction(2)), decision),
+		},
+		{
+			Name: "shared-decision", Line: "the coordinator fails and another manager finishes its transaction",
+			Lesson: "As in coordinator-dead, but the decision is kept in a store (s) that stands for a replicated " +
+				"cluster. The coordinator sends PROPOSE to record COMMIT, and crashes for good. After a grace " +
+				"period a second manager (m) finds the READY workers and sends TERMINATE, which aborts only an " +
+				"undecided transaction. The store answers COMMIT, and m tells the workers. If c crashes before " +
+				"it proposes, they abort. Progress needs the store and one manager.",
+			Faults: "crash c after send PROPOSE 1",
+			World:  in(fatalStorm(), sharedDecision(2, false), ""),
+		},
+		{
+			Name: "late-manager", Line: "a store forgets an abort, accepts a late commit and breaks atomicity",
+			Lesson: "This store incorrectly records COMMIT whenever it has no record. The coordinator's PROPOSE " +
+				"messages are lost, so the second manager aborts the transaction, and the store forgets it. " +
+				"Then a PROPOSE arrives and succeeds. The correct store, in shared-decision, creates the record " +
+				"before any worker prepares and accepts COMMIT only while that record exists.",
+			Faults: "lose c->s PROPOSE 1\nlose c->s PROPOSE 2",
+			World:  in(storm, only(agreement, sharedDecision(2, true)), agreement),
 		},
 		{
 			Name: "impatient-worker", Line: "a READY worker aborts on a timeout and breaks atomicity",
@@ -107,6 +126,13 @@ var twoPhaseCommit = &Protocol{
 // storm is the failure model of the protocol.
 var storm = sim.Model{
 	Loss: 0.3, Repeat: 0.3, Delay: 2 * patience, Drift: 0.3, Crashes: 4, Pauses: 2, Cuts: 2, Clogs: 2,
+}
+
+// fatalStorm is storm with one node that never restarts.
+func fatalStorm() sim.Model {
+	model := storm
+	model.Deaths = 1
+	return model
 }
 
 // brief ends a world in which somebody asks for ever.

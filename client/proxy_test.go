@@ -76,7 +76,11 @@ func atFirst(prefix string, f func(line string) fate) meddler {
 
 // tell sends a request over a new connection, and returns the first line of the reply.
 func tell(t *testing.T, db *weensydb.DB, request string) string {
-	c, err := net.Dial("tcp", db.MemcacheAddr())
+	return tellAt(t, db.MemcacheAddr(), request)
+}
+
+func tellAt(t *testing.T, addr, request string) string {
+	c, err := net.Dial("tcp", addr)
 	if err != nil {
 		t.Error(err)
 		return ""

@@ -153,3 +153,30 @@ func TestSignals(t *testing.T) {
 	clitest.Invoke(t, "", "send", "box", "hello")
 	terminated(t, 0, "take", "box", "--lease", "1h")
 }
+
+// TestFailover loses the leader at each request of the commands that run a child.
+func TestFailover(t *testing.T) {
+	clitest.NeedShell(t)
+	_, memcache := clitest.Open(t)
+	cluster := testutil.NewFakeCluster(t, memcache)
+	t.Setenv("WEENSYDB_SERVER", cluster.List())
+	for _, c := range []struct {
+		at    string
+		fault testutil.Fault
+		step  clitest.ChildStep
+	}{
+		{"lock a", testutil.Crash, clitest.ChildStep{Args: "lock a --wait 0", Script: "true"}},
+		{"unlock a", testutil.Depose, clitest.ChildStep{Args: "lock a --wait 0", Script: "true"}},
+		{"commit", testutil.Resign, clitest.ChildStep{Args: "elect a", Script: "echo once", Stdout: "once\n"}},
+		{"commit", testutil.Resign, clitest.ChildStep{Args: "lock a", Script: `echo fence a | $weensydb txn`, Stdout: `FENCED\nCOMMITTED #\d+\n`}},
+		{"send", testutil.Resign, clitest.ChildStep{Args: "send box one", Stdout: `SENT #\d+\n`}},
+		{"ack", testutil.Crash, clitest.ChildStep{Args: "take box", Script: "cat", Stdout: "one"}},
+		{"recv", testutil.Resign, clitest.ChildStep{Args: "recv box --wait 0", Code: 1, Stderr: "EMPTY"}},
+		{"locks", testutil.Crash, clitest.ChildStep{Args: "locks"}},
+	} {
+		cluster.FailAt(c.at, c.fault)
+		if clitest.Play(t, []clitest.ChildStep{c.step}); !cluster.Failed() {
+			t.Errorf("%s: no request began with %q", c.step.Args, c.at)
+		}
+	}
+}

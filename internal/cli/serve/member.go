@@ -91,6 +91,9 @@ func (p *process) initCommand() string {
 	if p.member.advertise != "" && p.member.advertise != p.member.listen {
 		words = append(words, "--advertise", p.member.advertise)
 	}
+	if size := p.Config.MaxItemSize; size != weensydb.DefaultConfig().MaxItemSize {
+		words = append(words, "--max-item-size", sizeText(size))
+	}
 	return shellword.Join(words...)
 }
 

@@ -43,7 +43,7 @@ func TestMemberMistakes(t *testing.T) {
 		{"--cluster a:1 --cache --durability none --election-timeout 1ms", []string{"--cache", "must be always", "between 50ms and 1m", "needs --cluster-key"}},
 		{"--cluster a:1 --cluster-key KEY.missing", []string{"copy it from a member"}},
 		{"--cluster a:1 --cluster-key FILE", []string{"--cluster-key FILE: "}},
-		{"--cluster a --advertise 0.0.0.0:1 --join a:1,b:1 --cluster-key KEY", []string{"--cluster a: must be one host:port", "not a wildcard", "--join a:1,b:1: must be one"}},
+		{"--cluster a --advertise 0.0.0.0:1 --join a:1,b:1 --cluster-key KEY", []string{"--cluster a: must be one host:port", "the wildcard address", "--join a:1,b:1: must be one"}},
 		{"--cluster a:0 --cluster-key KEY", []string{"a port from 1 to 65535"}},
 		{"--cluster 127.0.0.1:11211 --cluster-key KEY", []string{"another listener has this address"}},
 		{"--cluster :1 --join a:1 --cluster-key KEY", []string{"add --advertise"}},

@@ -3,20 +3,21 @@ package serve
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net"
-	"net/netip"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/docker/go-units"
+
 	"weensydb"
+	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/disk"
+	"weensydb/internal/quantity"
 	"weensydb/internal/textio"
 )
 
@@ -54,7 +55,11 @@ func (r *reader) member(o *Options) {
 		electionTimeout: r.duration("election-timeout", false),
 	}
 	o.member = m
-	m.joining = m.join != "" && isEmpty(o.Config.Dir)
+	id, err := storage.ReadIdentity(o.Config.Dir) // the start reports its other errors
+	m.joining = m.join != "" && errors.Is(err, storage.ErrEmpty)
+	if size := o.Config.MaxItemSize; err == nil && size != 0 && size != id.MaxItemSize {
+		r.wrong("max-item-size", "must be %s, the value with which the cluster was created", sizeText(id.MaxItemSize))
+	}
 	if o.Config.Cache {
 		r.wrong("cache", "a member of a cluster keeps its data on disk: remove this setting or --cluster")
 	}
@@ -65,7 +70,6 @@ func (r *reader) member(o *Options) {
 		r.wrong("election-timeout", "must be between %v and %v", minElectionTimeout, maxElectionTimeout)
 	}
 	r.peerAddresses(m, slices.Concat(o.Config.Weensy, o.Config.Memcache, []string{o.HTTP}))
-	var err error
 	if m.keyFile == "" {
 		r.wrong("cluster", "needs --cluster-key, the file that 'weensydb cluster init' wrote")
 	} else if m.key, err = LoadKey(m.keyFile); err != nil {
@@ -115,24 +119,23 @@ func CheckPeerAddress(addr string) error {
 	if err := CheckPeerListener(addr); err != nil {
 		return err
 	}
-	host, _, _ := net.SplitHostPort(addr)
-	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
-		return errors.New("must name one host, not a wildcard address")
-	}
-	return nil
+	return cluster.CheckAddress(addr)
 }
 
 // LoadKey reads the file of --cluster-key.
 func LoadKey(path string) (*transport.Key, error) {
 	key, err := transport.LoadKey(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("no such file: copy it from a member, or create a cluster with 'weensydb cluster init'")
+		err = errors.New("no such file: copy it from a member, or create a cluster with 'weensydb cluster init'")
 	}
 	return key, err
 }
 
-// isEmpty reports whether dir is missing or has no data.
-func isEmpty(dir string) bool {
-	entries, _ := os.ReadDir(dir)
-	return !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lock" && !disk.IsVolumeEntry(e.Name()) })
+// sizeText returns a size exactly, in a form that the flags accept.
+func sizeText(n int64) string {
+	text := units.BytesSize(float64(n))
+	if parsed, err := quantity.Size(text); err != nil || parsed != n {
+		return strconv.FormatInt(n, 10)
+	}
+	return text
 }

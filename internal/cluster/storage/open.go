@@ -45,6 +45,9 @@ func Open(o Options) (*Storage, error) {
 	return s, nil
 }
 
+// ReadIdentity returns the member that dir belongs to, or an error of Open. It changes nothing.
+func ReadIdentity(dir string) (group.Identity, error) { return (&Options{Dir: dir}).probe() }
+
 // probe returns the identity of a member, or ErrEmpty or ErrSingleNode. It changes nothing.
 func (o *Options) probe() (group.Identity, error) {
 	member, b, err := stable.Probe(stable.Options{Dir: o.Dir, FS: o.FS})

@@ -123,6 +123,10 @@
 //
 // Magic, version and checksum of a header stay where they are in every version.
 //
+// The version is 1, except in the control file and the snapshots of a cluster member
+// (Options.Member), where it is 2 with the same layout. A log has version 2 as soon as
+// its control file or its newest snapshot has, so one rename converts it.
+//
 // # Damage and torn tails
 //
 // One batch is in flight: batch n+1 is written when batch n has been synced, so
@@ -253,5 +257,6 @@
 // snapshot_read.go and snapshot_inspect.go read them, and snapshot_restore.go makes
 // a log of one. snapshot_stream.go writes and reads snapshots that are not files.
 // lock.go excludes other processes, monitor.go and watched.go detect their changes
-// to the files, and space.go handles full copy-on-write disks.
+// to the files, and space.go handles full copy-on-write disks. member.go has what
+// only the log of a cluster member needs.
 package stable

@@ -17,16 +17,12 @@ import (
 
 // Create makes an empty directory that of a new member, which has no snapshot or entries.
 func Create(o Options, id group.Identity) (*Storage, error) {
-	if err := checkIdentity(id); err != nil {
+	if err := o.completeFor(id); err != nil {
 		return nil, err
-	}
-	if o.MaxItemSize = cmp.Or(o.MaxItemSize, id.MaxItemSize); o.MaxItemSize != id.MaxItemSize {
-		return nil, fmt.Errorf("max item size %d differs from the cluster's, which is %d", o.MaxItemSize, id.MaxItemSize)
 	}
 	if _, err := o.probe(); !errors.Is(err, ErrEmpty) {
 		return nil, cmp.Or(err, ErrMember)
 	}
-	o.complete()
 	logOptions := o.logOptions()
 	logOptions.OnSnapshot = func(*stable.Snapshot) error { return ErrMember }
 	logOptions.OnRecord = func(stable.Record) error { return errNoSnapshot }
@@ -48,14 +44,12 @@ func Create(o Options, id group.Identity) (*Storage, error) {
 // Init turns an empty directory, or that of a stopped single node, into a cluster of one voter.
 func Init(o Options, address string) (group.Identity, error) {
 	id := group.Identity{Cluster: newClusterID(), Node: 1, Address: address, MaxItemSize: cmp.Or(o.MaxItemSize, 1<<20)}
-	if err := checkIdentity(id); err != nil {
+	if err := o.completeFor(id); err != nil {
 		return group.Identity{}, err
 	}
 	if _, err := o.probe(); !errors.Is(err, ErrEmpty) && !errors.Is(err, ErrSingleNode) {
 		return group.Identity{}, cmp.Or(err, ErrMember)
 	}
-	o.MaxItemSize = id.MaxItemSize
-	o.complete()
 	e := o.newEngine(id.MaxItemSize)
 	defer e.Free()
 	log, err := o.openSingleNode(e)
@@ -65,7 +59,7 @@ func Init(o Options, address string) (group.Identity, error) {
 	e.Table().Follow(e.Table().Clock(log.SavedTime()))
 	start := group.Cursor{Position: log.NextPosition() - 1}
 	if start.NextID, err = nextID(log); err == nil {
-		err = o.found(log, e, id, 1, start, group.FirstVersion)
+		err = o.startCluster(log, e, id, 1, start, group.FirstVersion)
 	}
 	if err := errors.Join(err, log.Close()); err != nil {
 		return group.Identity{}, err
@@ -127,9 +121,9 @@ func nextID(log *stable.Log) (uint64, error) {
 	}
 }
 
-// found replaces the whole log with the first snapshot of a new cluster. It holds the data of e,
+// startCluster replaces the whole log with the first snapshot of a new cluster. It holds the data of e,
 // with the counters of start, and id is the only voter.
-func (o *Options) found(log *stable.Log, e *engine.Engine, id group.Identity, stream uint64, start group.Cursor, version int) error {
+func (o *Options) startCluster(log *stable.Log, e *engine.Engine, id group.Identity, stream uint64, start group.Cursor, version int) error {
 	w, err := log.CreateSnapshot()
 	if err != nil {
 		return err

@@ -106,6 +106,9 @@ func (m *model) step() {
 	case n < 10: // a new leader rewrites the uncommitted suffix
 		m.now.state.Term, m.now.state.Vote = m.now.state.Term+1, 0
 		m.write(nil, m.between(m.now.state.Commit, m.now.last())+1, 1+m.rng.IntN(3))
+	case n < 12 && m.now.state.Vote == 0:
+		m.now.state.Vote = 1 + m.rng.Uint64N(3)
+		m.write(nil, m.now.last()+1, 0)
 	case n < 12:
 		m.now.state.Term, m.now.state.Vote = m.now.state.Term+1, m.rng.Uint64N(3)
 		m.write(nil, m.now.last()+1, 0)

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 
@@ -12,14 +11,37 @@ import (
 
 // Open opens the directory of a member. It reads the log, but not the blocks of the snapshot.
 func Open(o Options) (*Storage, error) {
+	s, err := open(o)
+	return s, explain(err)
+}
+
+const rejoinAdvice = "move the directory away and join the cluster again with an empty one"
+
+// A damageError is a stable.DamageError with the advice for a member. Restoring a backup or
+// cutting the log would make it forget votes and entries that the others rely on.
+type damageError struct{ *stable.DamageError }
+
+func (e damageError) Unwrap() error { return e.DamageError }
+
+func (e damageError) Error() string {
+	return fmt.Sprintf("%s is damaged at byte %d: %s. Nothing was changed. Check the disk, then %s", e.File, e.Offset, e.Reason, rejoinAdvice)
+}
+
+func explain(err error) error {
+	if damage, ok := errors.AsType[*stable.DamageError](err); ok {
+		return damageError{damage}
+	}
+	return err
+}
+
+func open(o Options) (*Storage, error) {
 	id, err := o.probe()
 	if err != nil {
 		return nil, err
 	}
-	if o.MaxItemSize = cmp.Or(o.MaxItemSize, id.MaxItemSize); o.MaxItemSize != id.MaxItemSize {
-		return nil, fmt.Errorf("max item size %d differs from the cluster's, which is %d", o.MaxItemSize, id.MaxItemSize)
+	if err := o.completeFor(id); err != nil {
+		return nil, err
 	}
-	o.complete()
 	var r replay
 	logOptions := o.logOptions()
 	logOptions.OnSnapshot = r.snapshot
@@ -107,8 +129,8 @@ func (r *replay) finish() error {
 		return errNoSnapshot
 	}
 	if c := pointOf(&r.meta.Checkpoint); !r.outline.has(c) || r.state.Commit > r.outline.last() {
-		return fmt.Errorf("the log ends at entry %d and lacks committed entries up to %d: empty the directory and join the cluster again",
-			r.outline.last(), max(c.Index, r.state.Commit))
+		return fmt.Errorf("the log ends at entry %d and lacks committed entries up to %d: %s",
+			r.outline.last(), max(c.Index, r.state.Commit), rejoinAdvice)
 	}
 	return nil
 }

@@ -65,7 +65,7 @@ func (s *Storage) recover(address string, maxItemSize int64) (r Recovered, err e
 	}
 	r.Identity.Node = max(members.LastID, r.Before.Node) + 1
 	start := group.Cursor{Position: used.Positions + recoveryGap, NextID: used.IDs + recoveryGap}
-	return r, s.options.found(s.log, e, r.Identity, s.stream+1, start, members.Version)
+	return r, s.options.startCluster(s.log, e, r.Identity, s.stream+1, start, members.Version)
 }
 
 // applyAll loads the snapshot into e and applies all entries, committed or not. Of the

@@ -3,6 +3,7 @@ package storage
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -39,8 +40,14 @@ type sizes struct {
 	tail                  int64 // entries that stay in the log after a snapshot
 }
 
-// complete fills in the defaults. MaxItemSize is known.
-func (o *Options) complete() {
+// completeFor checks o against the identity of its directory, and fills in the defaults.
+func (o *Options) completeFor(id group.Identity) error {
+	if err := checkIdentity(id); err != nil {
+		return err
+	}
+	if o.MaxItemSize = cmp.Or(o.MaxItemSize, id.MaxItemSize); o.MaxItemSize != id.MaxItemSize {
+		return fmt.Errorf("max item size %d differs from the cluster's, which is %d", o.MaxItemSize, id.MaxItemSize)
+	}
 	o.Memory = cmp.Or(o.Memory, 64<<20)
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -54,10 +61,11 @@ func (o *Options) complete() {
 			firstSegment: 4 << 20,
 			segment:      max(segment-segment%stable.SectorSize, stable.LeastSegmentSize(maxRecordHeader+group.MaxEntry(o.MaxItemSize))),
 			unsynced:     min(max(o.Memory/16, 4<<20), 16<<20),
-			recent:       min(o.Memory/32, 8<<20),
+			recent:       min(max(o.Memory/32, 2<<20), 8<<20),
 			tail:         min(o.Memory/8, 16<<20),
 		}
 	}
+	return nil
 }
 
 // logOptions uses mode None, in which the log never waits for more records: it syncs when

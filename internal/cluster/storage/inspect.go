@@ -1,0 +1,76 @@
+package storage
+
+import (
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/binread"
+	"weensydb/internal/cluster/group"
+	"weensydb/stable"
+)
+
+// An Inspector makes the checks of Open on what stable.Inspect reads from a member's directory.
+type Inspector struct{ replay replay }
+
+// NewInspector begins with the newest snapshot. It does not read its blocks.
+func NewInspector(s *stable.Snapshot) (*Inspector, error) {
+	i := new(Inspector)
+	if err := i.replay.snapshot(s); err != nil {
+		return nil, err
+	}
+	return i, nil
+}
+
+// A Change is a store.Record in an entry.
+type Change struct {
+	Index, Term uint64 // of the entry
+	Position    uint64 // in the group
+	Record      []byte
+}
+
+// Record checks the next record of the log, and passes each change in it that the snapshot
+// lacks to f. That includes entries that are not committed, or that later ones replace.
+func (i *Inspector) Record(from stable.Record, f func(Change) error) error {
+	r, err := i.replay.record(from)
+	if err != nil || r.entry.GetType() != pb.EntryNormal || len(r.entry.GetData()) == 0 {
+		return err
+	}
+	h, records, err := group.ParseEntry(r.entry.GetData())
+	if err != nil {
+		return err
+	}
+	c, b := &i.replay.meta.Checkpoint, binread.Reader{Rest: records}
+	for n := range h.Records {
+		change := Change{from.Index, r.entry.GetTerm(), h.First + n, b.Bytes(b.Uvarint())}
+		if b.Bad {
+			break
+		}
+		if change.Index > c.Cursor.Index && change.Position > c.Image.Position {
+			if err := f(change); err != nil {
+				return err
+			}
+		}
+	}
+	if b.Bad || b.More() {
+		return group.ErrEntry
+	}
+	return nil
+}
+
+// Finish is called after the last record. It checks that the log is complete.
+func (i *Inspector) Finish() error { return i.replay.finish() }
+
+// A Summary describes the directory of a member.
+type Summary struct {
+	Identity    group.Identity
+	State       group.HardState  // the stored commit index can be behind the true one
+	Checkpoint  group.Checkpoint // zero if no snapshot has been received
+	First, Last uint64           // indexes of the entries; First is Last+1 if there are none
+	LastTerm    uint64           // of the entry at Last
+}
+
+// Summary describes what has been read so far.
+func (i *Inspector) Summary() Summary {
+	r := &i.replay
+	last := r.outline.at(r.outline.last())
+	return Summary{r.meta.Identity, r.state, r.meta.Checkpoint, r.outline.base().Index + 1, last.Index, last.Term}
+}

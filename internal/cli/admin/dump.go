@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"weensydb/internal/cli/backupfile"
+	"weensydb/internal/cluster/storage"
 	"weensydb/internal/migrate"
 	"weensydb/internal/textio"
 	"weensydb/stable"
@@ -19,11 +20,15 @@ type dump struct {
 	silent bool // understand the records only
 	out    *bufio.Writer
 	failed error // of out
+
+	member *storage.Inspector // nil unless the directory is that of a cluster member
 }
 
 // dumpedRecord is a line.
 type dumpedRecord struct {
 	Position uint64                 `json:"position"`
+	Index    uint64                 `json:"index,omitempty"` // of its entry, in a cluster
+	Term     uint64                 `json:"term,omitempty"`
 	Segment  uint64                 `json:"segment"` // where its batch is
 	Offset   int64                  `json:"offset"`
 	Time     string                 `json:"time"`
@@ -37,7 +42,12 @@ func (d *dump) snapshot(s *stable.Snapshot) error {
 	if d.silent {
 		each = nil
 	}
-	_, err := store.ParseImage(s.Meta)
+	var err error
+	if s.Member {
+		d.member, err = storage.NewInspector(s)
+	} else {
+		_, err = store.ParseImage(s.Meta)
+	}
 	err = errors.Join(err, s.Blocks(backupfile.Workers(), func(block []byte) error {
 		_, err := backupfile.ReadBlock(block, each)
 		return err
@@ -51,17 +61,27 @@ func (d *dump) snapshot(s *stable.Snapshot) error {
 // record prints a record. An error that is not d.failed says that the record
 // makes no sense.
 func (d *dump) record(e stable.Entry) error {
+	if d.member != nil {
+		return d.member.Record(e.Record, func(c storage.Change) error {
+			return d.print(dumpedRecord{Position: c.Position, Index: c.Index, Term: c.Term, Segment: e.Segment, Offset: e.Offset}, c.Record)
+		})
+	}
 	if e.Stream != 0 || e.Kind != store.RecordKind {
 		return fmt.Errorf("unknown record kind %d in stream %d", e.Kind, e.Stream)
 	}
+	return d.print(dumpedRecord{Position: e.Position, Segment: e.Segment, Offset: e.Offset}, e.Payload)
+}
+
+// print completes a line with the contents of a record, and prints it.
+func (d *dump) print(line dumpedRecord, payload []byte) error {
 	if d.failed != nil {
 		return d.failed
 	}
-	record, err := store.ParseRecord(e.Payload)
+	record, err := store.ParseRecord(payload)
 	if err != nil || d.silent {
 		return err
 	}
-	line := dumpedRecord{e.Position, e.Segment, e.Offset, migrate.TimeText(record.Now), migrate.DumpedAll(record.Effects, e.Position)}
+	line.Time, line.Effects = migrate.TimeText(record.Now), migrate.DumpedAll(record.Effects, line.Position)
 	encoder := json.NewEncoder(textio.JSONWriter{Writer: d.out})
 	encoder.SetEscapeHTML(false)
 	d.failed = encoder.Encode(line)

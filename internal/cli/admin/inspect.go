@@ -50,10 +50,11 @@ func (c *InspectCommand) Run(s *session.Session) error {
 		return err
 	}
 	if c.Records {
-		return cmp.Or(exit.Ended(out.Flush()), remark(s, in, err))
+		return cmp.Or(exit.Ended(out.Flush()), remark(s, d, in, err))
 	}
+	d.reportMember(out)
 	report(out, in)
-	fmt.Fprintln(out, verdict(in, err))
+	fmt.Fprintln(out, d.verdict(in, err))
 	if flushed := out.Flush(); flushed != nil || err == nil {
 		return exit.Ended(flushed)
 	}
@@ -69,6 +70,9 @@ func inspect(s *session.Session, dir string, d *dump, withBar bool) (*stable.Ins
 	}
 	in, err := stable.Inspect(o)
 	bar.End()
+	if err == nil && d.member != nil {
+		err = d.member.Finish()
+	}
 	return in, err
 }
 
@@ -86,12 +90,12 @@ func explainInspect(dir string, in *stable.Inspection, err error) error {
 }
 
 // remark tells on standard error what the records alone do not.
-func remark(s *session.Session, in *stable.Inspection, err error) error {
+func remark(s *session.Session, d *dump, in *stable.Inspection, err error) error {
 	if err != nil {
-		return exit.Refused("%s", verdict(in, err))
+		return exit.Refused("%s", d.verdict(in, err))
 	}
 	if in.Recovery.Cut.Bytes > 0 || in.Recovery.MayLackSegments {
-		fmt.Fprintln(s.Stderr, "weensydb:", verdict(in, nil))
+		fmt.Fprintln(s.Stderr, "weensydb:", d.verdict(in, nil))
 	}
 	return nil
 }

@@ -391,7 +391,7 @@ func TestInspectWarnsOfMissingSegments(t *testing.T) {
 	for _, torn := range []int64{0, 40} {
 		in := &stable.Inspection{Recovery: stable.Recovery{MayLackSegments: true, Cut: stable.Cut{Bytes: torn}}}
 		var stderr strings.Builder
-		err := remark((&session.Session{Stderr: &stderr}), in, nil)
+		err := remark((&session.Session{Stderr: &stderr}), new(dump), in, nil)
 		if got := stderr.String(); err != nil || !strings.Contains(got, "may be missing") || strings.Contains(got, "torn tail") != (torn > 0) {
 			t.Errorf("%d torn bytes: %q, %v", torn, got, err)
 		}

@@ -112,11 +112,12 @@ func (c *VerifyCommand) Run(s *session.Session) error {
 		}
 		return conclude(s, backupVerdict(&b, err), err)
 	}
-	in, err := inspect(s, c.Path, &dump{silent: true}, true)
+	d := &dump{silent: true}
+	in, err := inspect(s, c.Path, d, true)
 	if err := explainInspect(c.Path, in, err); err != nil {
 		return err
 	}
-	return conclude(s, verdict(in, err), err)
+	return conclude(s, d.verdict(in, err), err)
 }
 
 // conclude prints the verdict. err is what it is about.

@@ -38,7 +38,9 @@ func Read(source io.Reader, name string, each EachBlock) (b Backup, err error) {
 		return err
 	})
 	b.SnapshotInfo, b.Items = info, items.Load()
-	if err == nil {
+	if info.Member {
+		err = info.CheckRestorable() // it says that this is not a backup
+	} else if err == nil {
 		b.Image, err = store.ParseImage(meta)
 	}
 	return b, Explain(name, err)

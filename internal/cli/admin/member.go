@@ -1,0 +1,53 @@
+package admin
+
+import (
+	"fmt"
+	"io"
+
+	"weensydb/internal/cli/backupfile"
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/textio"
+	"weensydb/stable"
+)
+
+// verdict adds to the result for a directory what applies to a cluster member.
+func (d *dump) verdict(in *stable.Inspection, err error) string {
+	line := verdict(in, err)
+	switch {
+	case backupfile.IsDamage(err) && (d.member != nil || in.Control.Version >= group.FirstVersion):
+		return line + "; this is a cluster member: move the directory away and join the cluster again with an empty one"
+	case err != nil || d.member == nil:
+		return line
+	}
+	m := d.member.Summary()
+	return fmt.Sprintf("%s; node %d of cluster %016x, up to entry %d of term %d", line, m.Identity.Node, m.Identity.Cluster, m.Last, m.LastTerm)
+}
+
+// reportMember prints the identity and the Raft state of a cluster member.
+func (d *dump) reportMember(out io.Writer) {
+	if d.member == nil {
+		return
+	}
+	line := func(what, format string, args ...any) {
+		fmt.Fprintf(out, "%-10s%s\n", what, fmt.Sprintf(format, args...))
+	}
+	m := d.member.Summary()
+	line("cluster", "%016x, max item size %d", m.Identity.Cluster, m.Identity.MaxItemSize)
+	line("node", "%d at %s", m.Identity.Node, textio.Line(m.Identity.Address))
+	if m.State.Vote == 0 {
+		line("term", "%d", m.State.Term)
+	} else {
+		line("term", "%d, voted for node %d", m.State.Term, m.State.Vote)
+	}
+	if c := m.Checkpoint; c.Cursor.Index == 0 {
+		line("snapshot", "none received yet")
+	} else {
+		line("snapshot", "entry %d of term %d, position %d, voters %v", c.Cursor.Index, c.Cursor.Term, c.Image.Position, c.Membership.Voters)
+	}
+	if m.First > m.Last {
+		line("entries", "none")
+	} else {
+		line("entries", "%d to %d, committed at least up to %d", m.First, m.Last, m.State.Commit)
+	}
+	fmt.Fprintln(out)
+}

@@ -54,6 +54,11 @@ func TestDemo(t *testing.T) {
 	pids = append(pids, demo.Expect(`^restarted node 1 as process (\d+)$`))
 	expect(t, status+" --wait 3 --timeout 1m", exit.CodeOK, `3 of 3 voters`)
 
+	// Through the node itself, which stops before the remaining voters can be listed.
+	flags := strings.TrimPrefix(status, "cluster status")
+	expect(t, "cluster remove 2"+flags, exit.CodeOK, `^removed node 2\nvoters: [13]; learners: [13]\n.*does not tolerate`)
+	demo.Expect(`^node 2 has stopped for good: this node was removed`)
+
 	demo.Signal(os.Interrupt)
 	if code, output := demo.Exit(); code != exit.CodeOK {
 		t.Errorf("exit code %d:\n%s", code, output)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -16,6 +17,9 @@ import (
 
 	"weensydb/internal/testutil"
 )
+
+// skewWarning matches what a busy machine can cause by delaying a report.
+var skewWarning = regexp.MustCompile(`weensydb: warning: the clock of node .*\n`)
 
 // TestClusterPage runs the commands of docs/cluster.md. They share one shell, because they use
 // its variables and jobs.
@@ -36,7 +40,7 @@ func TestClusterPage(t *testing.T) {
 			lines := strings.Split(step, "\n")
 			output, err := sh.run(p.translate(lines[0]))
 			if err == nil {
-				err = p.compare(output, lines[1:])
+				err = p.compare(skewWarning.ReplaceAllString(output, ""), lines[1:])
 			}
 			if commands++; err != nil {
 				logs, _ := filepath.Glob(filepath.Join(dir, "*.log"))

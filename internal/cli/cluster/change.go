@@ -3,8 +3,10 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
@@ -57,34 +59,39 @@ func (c *removeCommand) Run(s *session.Session) error {
 		if err != nil {
 			return err
 		}
-		// The removed node stops, so it can neither answer nor describe the result.
-		admin.Addr = otherNode(before, c.ID, admin.Addr)
 		if err := s.Say(fmt.Sprintf("removed node %d", c.ID), admin.Remove(ctx, c.ID)); err != nil {
 			return err
 		}
-		after, err := admin.Status(ctx)
-		if err != nil {
-			warn(s, fmt.Sprintf("cannot list the remaining nodes: %v", err))
+		after, ok := statusWithout(ctx, admin, before, c.ID)
+		if !ok {
+			warn(s, "cannot list the remaining nodes; see 'weensydb cluster status'")
 			return nil
 		}
 		return reportVoters(s, after)
 	})
 }
 
-// otherNode returns addr, unless that is the address of node id and another node is reachable.
-func otherNode(status cluster.Status, id uint64, addr string) string {
-	other, same := addr, false
-	for _, n := range status.Nodes {
-		if n.ID == id {
-			same = n.Address == addr
-		} else if n.Role != cluster.Unreachable {
-			other = n.Address
+// statusWithout returns the status from a node that has applied the removal of id. The node at
+// admin.Addr may lag, or be the one that was removed.
+func statusWithout(ctx context.Context, admin cluster.Admin, before cluster.Status, id uint64) (cluster.Status, bool) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	addrs := []string{admin.Addr}
+	for _, n := range before.Nodes {
+		if n.ID != id && n.Role != cluster.Unreachable {
+			addrs = append(addrs, n.Address)
 		}
 	}
-	if same {
-		return other
+	for i := 0; ; i++ {
+		admin.Addr = addrs[i%len(addrs)]
+		status, err := admin.Status(ctx)
+		if err == nil && !slices.ContainsFunc(status.Nodes, func(n cluster.NodeStatus) bool { return n.ID == id }) {
+			return status, true
+		}
+		if !sleep(ctx, waitPoll) {
+			return status, false
+		}
 	}
-	return addr
 }
 
 func reportVoters(s *session.Session, status cluster.Status) error {

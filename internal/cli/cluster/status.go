@@ -64,7 +64,7 @@ func (c *statusCommand) print(s *session.Session, status cluster.Status) error {
 		warn(s, warning)
 	}
 	if status.Leader == 0 {
-		return exit.Refused("the cluster has no leader and serves no requests")
+		return &exit.Failure{Code: exit.CodeRefused} // a warning has said so
 	}
 	return nil
 }

@@ -114,6 +114,16 @@ func TestServeConvertedDirectory(t *testing.T) {
 	expect(t, "cluster status"+flags+".other", exit.CodeRefused, `key`)
 	expectRefusal(t, "--cluster "+testutil.ReserveAddr(t)+" --join "+peer+" --cluster-key "+key+".other", "key")
 
+	// A node that cannot store data or listen does not become a member.
+	dangling := filepath.Join(t.TempDir(), "link")
+	check(t, os.Symlink(filepath.Join(dangling+".missing", "db"), dangling))
+	for _, fault := range []string{"--dir " + dangling, "--weensy " + banner.Memcache} {
+		joiner := startServer(t, fault+" --max-item-size 2MiB --cluster "+testutil.ReserveAddr(t)+" --cluster-key "+key+" --join "+peer)
+		if code, stderr := joiner.Exit(); code != exit.CodeRefused || strings.Contains(stderr, "joined") {
+			t.Errorf("%s: exit code %d:\n%s", fault, code, stderr)
+		}
+	}
+
 	check(t, os.WriteFile(key, []byte("damaged"), 0o600))
 	node.Signal(syscall.SIGHUP)
 	node.Expect(`the previous cluster key stays in effect`)

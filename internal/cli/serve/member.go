@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 
 	"weensydb"
 	"weensydb/internal/cli/exit"
@@ -12,6 +13,7 @@ import (
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
+	"weensydb/internal/disk"
 	"weensydb/internal/httpapi"
 	"weensydb/internal/setup"
 	"weensydb/server"
@@ -26,12 +28,10 @@ const relayDescriptors = 2
 // openMember starts a member of a cluster and opens its client listeners.
 func (p *process) openMember(config weensydb.Config) (*instance, error) {
 	m, settings := p.member, setup.FromConfig(config, relayDescriptors)
-	if m.joining { // a node that cannot serve must not become a member
-		probe, err := settings.Listen()
-		if err != nil {
+	if m.joining {
+		if err := checkCanServe(config.Dir, settings); err != nil {
 			return nil, err
 		}
-		probe.Close()
 	}
 	peers, err := net.Listen("tcp", m.listen)
 	if err != nil {
@@ -65,6 +65,22 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 		database: node, weensy: listeners.First(wire.Weensy), memcache: listeners.First(wire.Memcache), membership: membership,
 		monitor: func(web *httpapi.Server) { web.SetNode(node) },
 	}, nil
+}
+
+// checkCanServe tries the directory and the listeners of a new node. One that failed after joining
+// would stay in the cluster as an unreachable learner.
+func checkCanServe(dir string, settings setup.Settings) error {
+	if err := disk.MakeDir(dir); err != nil {
+		return err
+	}
+	lock, err := os.OpenFile(disk.Join(dir, "lock"), os.O_WRONLY|os.O_CREATE, 0o600) // an empty directory may have it
+	if err != nil {
+		return err
+	}
+	lock.Close()
+	listeners, err := settings.Listen()
+	listeners.Close()
+	return err
 }
 
 // explainMember adds what to do to an error of a member. An error that a restart cannot fix gets

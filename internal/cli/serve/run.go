@@ -185,6 +185,9 @@ func (p *process) openUnlessStopped(recovery *progress.Progress) (*instance, err
 	case r := <-opened:
 		return r.db, r.err
 	case got := <-p.signals:
+		if p.member != nil && p.member.joining {
+			return nil, fmt.Errorf("stopped by a signal (%v) while joining the cluster", got)
+		}
 		return nil, fmt.Errorf("stopped by a signal (%v) during recovery", got)
 	}
 }

@@ -41,7 +41,7 @@ type Command struct {
 	Cluster     string   `group:"Cluster:" placeholder:"ADDR" help:"Run as a member of a cluster, and listen here for the other nodes and for 'weensydb cluster'."`
 	ClusterKey  string   `group:"Cluster:" placeholder:"FILE" help:"Key file of the cluster, written by 'weensydb cluster init'."`
 	Join        string   `group:"Cluster:" placeholder:"ADDR" help:"Peer address of any member, through which an empty directory joins. Ignored once the directory is a member."`
-	Advertise   string   `group:"Cluster:" placeholder:"ADDR" help:"Address at which the other nodes reach this one. It is stored at the first start. Default: the value of --cluster."`
+	Advertise   string   `group:"Cluster:" placeholder:"ADDR" help:"Address at which the other nodes reach this one. It is stored at the first start. Default: the address of the peer port."`
 	Election    string   `name:"election-timeout" group:"Cluster:" placeholder:"D" default:"1s" help:"How long followers wait for a silent leader before an election. Use the same value on every node."`
 	LogFormat   string   `group:"Monitoring:" placeholder:"FORMAT" default:"text" help:"Format of standard error: text or json."`
 	Slow        string   `name:"slow-threshold" group:"Monitoring:" placeholder:"D" default:"10ms" help:"Record requests that take longer than this in the slow log."`

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/bench/rival"
 	"weensydb/load"
 )
 
@@ -52,10 +53,10 @@ func TestFileSystemInMemoryIsRefused(t *testing.T) {
 	if _, err := os.Stat("/dev/shm"); err != nil {
 		t.Skip("this test needs a file system in memory at /dev/shm, which Linux has and others have not")
 	}
-	if _, err := fileSystem("/dev/shm"); err == nil || !strings.Contains(err.Error(), "in memory") {
+	if _, err := rival.FileSystem("/dev/shm"); err == nil || !strings.Contains(err.Error(), "in memory") {
 		t.Error(err)
 	}
-	if name, err := fileSystem("/nowhere"); err == nil {
+	if name, err := rival.FileSystem("/nowhere"); err == nil {
 		t.Error(name)
 	}
 }
@@ -67,7 +68,7 @@ func TestSlowDisk(t *testing.T) {
 		t.Skip("this test needs leave to mount a FUSE file system (root, or Debian package fuse3): ", err)
 	}
 	defer disk.unmount()
-	took, err := timeSync(disk.mount)
+	took, err := rival.TimeSync(disk.mount)
 	if err != nil || took < sync {
 		t.Errorf("a sync took %v, want %v at least (error: %v)", took, sync, err)
 	}

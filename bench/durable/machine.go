@@ -5,11 +5,8 @@ package main
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"weensydb/bench/rival"
 	"weensydb/load"
@@ -18,11 +15,11 @@ import (
 // heading says by which command, where, when, and with what the figures were
 // made.
 func heading(dir string) (string, error) {
-	kind, err := fileSystem(dir)
+	kind, err := rival.FileSystem(dir)
 	if err != nil {
 		return "", err
 	}
-	took, err := timeSync(dir)
+	took, err := rival.TimeSync(dir)
 	if err != nil {
 		return "", err
 	}
@@ -37,7 +34,7 @@ func heading(dir string) (string, error) {
 // slowHeading says what a slow disk does to a sync beside what it should: how
 // long one takes when it waits for nothing, and when it waits.
 func slowHeading(dir string) (string, error) {
-	below, err := timeSync(dir)
+	below, err := rival.TimeSync(dir)
 	if err != nil {
 		return "", err
 	}
@@ -62,44 +59,7 @@ func timeSlowSync(dir string, sync time.Duration) (time.Duration, error) {
 		return 0, err
 	}
 	defer disk.unmount()
-	return timeSync(disk.mount)
+	return rival.TimeSync(disk.mount)
 }
 
 func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
-
-// fileSystem names the file system of dir, and refuses one in memory: nothing
-// is durable there, and a sync takes no time.
-func fileSystem(dir string) (string, error) {
-	var s unix.Statfs_t
-	if err := unix.Statfs(dir, &s); err != nil {
-		return "", fmt.Errorf("%s: %w", dir, err)
-	}
-	names := map[int64]string{
-		unix.EXT4_SUPER_MAGIC: "ext4", unix.XFS_SUPER_MAGIC: "xfs", unix.BTRFS_SUPER_MAGIC: "btrfs",
-		unix.OVERLAYFS_SUPER_MAGIC: "overlayfs", unix.F2FS_SUPER_MAGIC: "f2fs",
-	}
-	switch name, ok := names[int64(s.Type)]; {
-	case s.Type == unix.TMPFS_MAGIC || s.Type == unix.RAMFS_MAGIC:
-		return "", fmt.Errorf("%s is in memory, where fsync costs nothing; use -dir to choose a directory on a disk", dir)
-	case name == "ext4" && !hasJournal(dir):
-		return "ext4 without a journal", nil
-	case ok:
-		return name, nil
-	}
-	return fmt.Sprintf("file system %#x", s.Type), nil
-}
-
-// hasJournal reports whether the ext4 of dir has a journal, as almost all have:
-// without one, the sync of a file that has grown is cheaper.
-func hasJournal(dir string) bool {
-	var s unix.Stat_t
-	if unix.Stat(dir, &s) != nil {
-		return true
-	}
-	device, err := os.Readlink(fmt.Sprintf("/sys/dev/block/%d:%d", unix.Major(s.Dev), unix.Minor(s.Dev)))
-	if err != nil {
-		return true
-	}
-	task, err := os.ReadFile(filepath.Join("/sys/fs/ext4", filepath.Base(device), "journal_task"))
-	return err != nil || !strings.HasPrefix(string(task), "<none>")
-}

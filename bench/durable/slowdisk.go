@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -19,8 +18,6 @@ import (
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
-
-	"weensydb/load"
 )
 
 // A slowDisk is a FUSE file system that shows a directory as it is, except that
@@ -197,37 +194,4 @@ func sleepUntil(t time.Time) {
 		wait := unix.NsecToTimespec(int64(left))
 		unix.Nanosleep(&wait, nil) // interrupted: look at the clock again
 	}
-}
-
-// timeSync returns the median of what a write of 4 KiB and its fdatasync take in
-// dir, in a file that has its size.
-func timeSync(dir string) (time.Duration, error) {
-	f, err := os.CreateTemp(dir, "sync")
-	if err != nil {
-		return 0, err
-	}
-	defer os.Remove(f.Name())
-	defer f.Close()
-	block := []byte(strings.Repeat("x", 4096))
-	const blocks = 200
-	for i := range blocks {
-		if _, err := f.WriteAt(block, int64(i*len(block))); err != nil {
-			return 0, err
-		}
-	}
-	if err := f.Sync(); err != nil {
-		return 0, err
-	}
-	var took load.Sample
-	for i := range blocks {
-		began := time.Now()
-		if _, err := f.WriteAt(block, int64(i*len(block))); err != nil {
-			return 0, err
-		}
-		if err := unix.Fdatasync(int(f.Fd())); err != nil {
-			return 0, err
-		}
-		took = append(took, float64(time.Since(began)))
-	}
-	return time.Duration(took.Median()), nil
 }

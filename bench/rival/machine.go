@@ -24,12 +24,16 @@ func Machine() string {
 
 // Versions says of what.
 func (p *Programs) Versions() string {
+	return fmt.Sprintf("%s; redis-server %s; memcached %s", p.Revision(), version(p.Redis, "v="), version(p.Memcached, ""))
+}
+
+// Revision names the commit of WeensyDB's source and the version of Go.
+func (p *Programs) Revision() string {
 	commit, err := exec.Command("git", "-C", p.Source, "describe", "--always", "--dirty").Output()
 	if err != nil {
 		commit = []byte("of unknown revision")
 	}
-	return fmt.Sprintf("WeensyDB %s, %s; redis-server %s; memcached %s", strings.TrimSpace(string(commit)), runtime.Version(),
-		version(p.Redis, "v="), version(p.Memcached, ""))
+	return fmt.Sprintf("WeensyDB %s, %s", strings.TrimSpace(string(commit)), runtime.Version())
 }
 
 // version returns the word behind mark of what a program says to --version; empty:

@@ -24,11 +24,16 @@ type Programs struct {
 
 // Flags declares the flags that set p.
 func (p *Programs) Flags(flags *flag.FlagSet) {
+	p.WeensyFlags(flags)
+	flags.StringVar(&p.Redis, "redis", "redis-server", "the Redis `program`")
+	flags.StringVar(&p.Memcached, "memcached", "memcached", "the memcached `program`")
+}
+
+// WeensyFlags declares only the flags for WeensyDB.
+func (p *Programs) WeensyFlags(flags *flag.FlagSet) {
 	flags.StringVar(&p.WeensyDB, "weensydb", "", "the WeensyDB `program`; built from source if empty")
 	flags.StringVar(&p.Source, "source", "..", "WeensyDB's source `directory`")
 	flags.StringVar(&p.Memory, "memory", "2G", "the --memory of WeensyDB")
-	flags.StringVar(&p.Redis, "redis", "redis-server", "the Redis `program`")
-	flags.StringVar(&p.Memcached, "memcached", "memcached", "the memcached `program`")
 }
 
 // Build builds WeensyDB in dir, unless a program was given.

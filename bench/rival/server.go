@@ -4,19 +4,15 @@ package rival
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
-	"os"
-	"os/exec"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/prometheus/procfs"
 
 	"weensydb/internal/freeport"
 	"weensydb/internal/handshake"
@@ -26,10 +22,8 @@ import (
 // Server is a rival that runs.
 type Server struct {
 	Rival
-	addr   string
-	cmd    *exec.Cmd
-	stderr bytes.Buffer
-	exited chan struct{}
+	*Process
+	addr string
 }
 
 // StartTimeout bounds how long a server without data may take until it answers.
@@ -43,18 +37,12 @@ func (r Rival) Start(dir string, timeout time.Duration) (*Server, error) {
 		return nil, err
 	}
 	defer release() // by then the server holds the port, or has exited
-	s := &Server{Rival: r, addr: addr, exited: make(chan struct{})}
+	s := &Server{Rival: r, addr: addr}
 	_, port, _ := net.SplitHostPort(s.addr)
 	args := r.args(dir, port)
-	s.cmd = exec.Command(args[0], args[1:]...)
-	s.cmd.Stderr = &s.stderr
-	if err := s.cmd.Start(); err != nil {
+	if s.Process, err = Launch(args, io.Discard); err != nil {
 		return nil, err
 	}
-	go func() {
-		s.cmd.Wait() // how it ends does not matter any more
-		close(s.exited)
-	}()
 	deadline := time.After(timeout)
 	for {
 		answer, err := s.ask(time.Second, s.ping, s.pong)
@@ -63,10 +51,10 @@ func (r Rival) Start(dir string, timeout time.Duration) (*Server, error) {
 		}
 		select {
 		case <-s.exited:
-			return nil, fmt.Errorf("%s exited: %q\n%s", r.Name, args, s.stderr.Bytes())
+			return nil, fmt.Errorf("%s exited: %q\n%s", r.Name, args, s.Log())
 		case <-deadline:
 			s.End(syscall.SIGKILL)
-			return nil, fmt.Errorf("%s is not responding: %w, %q\n%s", r.Name, err, answer, s.stderr.Bytes())
+			return nil, fmt.Errorf("%s is not responding: %w, %q\n%s", r.Name, err, answer, s.Log())
 		case <-time.After(time.Millisecond):
 		}
 	}
@@ -76,9 +64,6 @@ func (r Rival) Start(dir string, timeout time.Duration) (*Server, error) {
 func (s *Server) Target() load.Target {
 	return load.Target{Name: s.Name, Address: s.addr, Protocol: s.Protocol, PID: s.PID(), Security: s.Security}
 }
-
-// PID is that of the process.
-func (s *Server) PID() int { return s.cmd.Process.Pid }
 
 // Fill sets each key of c, and has them counted.
 func (s *Server) Fill(ctx context.Context, c load.Config) error {
@@ -174,23 +159,4 @@ func (s *Server) Copied() (int64, error) {
 		return 0, err
 	}
 	return strconv.ParseInt(text, 10, 64)
-}
-
-// End sends a signal and waits for the end.
-func (s *Server) End(signal os.Signal) {
-	s.cmd.Process.Signal(signal)
-	<-s.exited
-}
-
-// Resident returns the server's resident memory and its peak, in bytes.
-func (s *Server) Resident() (now, peak int64, err error) {
-	process, err := procfs.NewProc(s.PID())
-	if err != nil {
-		return 0, 0, err
-	}
-	status, err := process.NewStatus()
-	if err == nil && status.VmRSS == 0 { // it has exited, and is not yet reaped
-		err = fmt.Errorf("process %d has no resident memory", s.PID())
-	}
-	return int64(status.VmRSS), int64(status.VmHWM), err
 }

@@ -11,6 +11,7 @@ import (
 )
 
 // A Turn is one measurement of a server. Several turns may share a server.
+// If no turn has a server, no process is stopped.
 type Turn struct {
 	On      *Server
 	Measure func(ctx context.Context, round int) ([]load.Result, error)

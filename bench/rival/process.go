@@ -1,0 +1,65 @@
+//go:build linux
+
+package rival
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+
+	"github.com/prometheus/procfs"
+)
+
+// A Process is a running server program.
+type Process struct {
+	cmd    *exec.Cmd
+	stderr bytes.Buffer
+	exited chan struct{}
+}
+
+// Launch starts the program args[0], and copies its standard error to log.
+func Launch(args []string, log io.Writer) (*Process, error) {
+	p := &Process{cmd: exec.Command(args[0], args[1:]...), exited: make(chan struct{})}
+	p.cmd.Stderr = io.MultiWriter(&p.stderr, log)
+	if err := p.cmd.Start(); err != nil {
+		return nil, err
+	}
+	go func() {
+		p.cmd.Wait() // how it ends does not matter any more
+		close(p.exited)
+	}()
+	return p, nil
+}
+
+// Exited is closed when the process has exited.
+func (p *Process) Exited() <-chan struct{} { return p.exited }
+
+// Log waits for the process to exit and returns its standard error.
+func (p *Process) Log() string {
+	<-p.exited
+	return p.stderr.String()
+}
+
+// PID is that of the process.
+func (p *Process) PID() int { return p.cmd.Process.Pid }
+
+// End sends a signal and waits for the end.
+func (p *Process) End(signal os.Signal) {
+	p.cmd.Process.Signal(signal)
+	<-p.exited
+}
+
+// Resident returns the server's resident memory and its peak, in bytes.
+func (p *Process) Resident() (now, peak int64, err error) {
+	process, err := procfs.NewProc(p.PID())
+	if err != nil {
+		return 0, 0, err
+	}
+	status, err := process.NewStatus()
+	if err == nil && status.VmRSS == 0 { // it has exited, and is not yet reaped
+		err = fmt.Errorf("process %d has no resident memory", p.PID())
+	}
+	return int64(status.VmRSS), int64(status.VmHWM), err
+}

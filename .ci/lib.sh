@@ -82,17 +82,18 @@ install_tools() {
 		apt-get update -qq
 		DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" </dev/null
 	fi
-	command -v promtool >/dev/null || install_promtool
+	command -v promtool >/dev/null || extract_tool promtool prometheus
+	command -v etcd >/dev/null || extract_tool etcd etcd-server
 	in_modules go mod download
 }
 
-# install_promtool copies promtool out of Debian's prometheus package, since installing the package starts a server.
-install_promtool() {
+# extract_tool PROGRAM PACKAGE copies a program out of a Debian package, since installing the package starts a server.
+extract_tool() {
 	if [ "$(id -u)" != 0 ]; then
-		echo "install promtool (Debian package prometheus), or run as root"
+		echo "install $1 (Debian package $2), or run as root"
 		return 1
 	fi
 	apt-get update -qq
-	(cd "$work" && apt-get download -qq prometheus && dpkg-deb -x prometheus_*.deb prometheus)
-	install "$work/prometheus/usr/bin/promtool" /usr/local/bin/
+	(cd "$work" && apt-get download -qq "$2" && dpkg-deb -x "$2"_*.deb "$2")
+	install "$work/$2/usr/bin/$1" /usr/local/bin/
 }

@@ -1,0 +1,158 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"strconv"
+)
+
+// A system is a cluster of either kind.
+type system interface {
+	processes() *group
+	create(ctx context.Context) error
+	leader(ctx context.Context) (*node, error)
+	dial(ctx context.Context, addr string) (connection, error)
+
+	// tidy does the maintenance that is due after a round.
+	tidy(ctx context.Context, leader *node) error
+}
+
+// A connection is a client with one TCP connection. Several callers may use it at once.
+type connection interface {
+	io.Closer
+	set(ctx context.Context, key string, value []byte) error
+	get(ctx context.Context, key string) ([]byte, error)
+
+	// update reads two keys in one request, and writes both in a second if neither has changed.
+	update(ctx context.Context, keys [2]string, values [2][]byte) error
+
+	// lockCycle acquires and releases a lock, in two requests.
+	lockCycle(ctx context.Context, name string) error
+}
+
+// A dataSet is a number of keys with values of one size.
+type dataSet struct{ keys, size int }
+
+const (
+	keySize = 16
+	tagSize = 4 // a value begins with the number of its key; the rest is random
+)
+
+func key(i int) string {
+	var buf [keySize]byte
+	digits := strconv.AppendInt(buf[:0], 1e15+int64(i), 10)
+	digits[0] = 'k'
+	return string(digits)
+}
+
+// A caller performs one operation at a time.
+type caller struct {
+	id      int
+	conn    connection
+	data    dataSet
+	random  *rand.ChaCha8
+	buffers [2][]byte
+}
+
+// An operation is what a row counts.
+type operation func(c *caller, ctx context.Context) error
+
+// value returns a new incompressible value for key i, in one of the buffers.
+func (c *caller) value(buffer, i int) []byte {
+	value := c.buffers[buffer]
+	binary.BigEndian.PutUint32(value, uint32(i))
+	c.random.Read(value[tagSize:])
+	return value
+}
+
+func (c *caller) anyKey() int { return int(c.random.Uint64() % uint64(c.data.keys)) }
+
+func (c *caller) set(ctx context.Context) error {
+	i := c.anyKey()
+	return c.conn.set(ctx, key(i), c.value(0, i))
+}
+
+func (c *caller) get(ctx context.Context) error {
+	i := c.anyKey()
+	value, err := c.conn.get(ctx, key(i))
+	if err == nil && (len(value) != c.data.size || binary.BigEndian.Uint32(value) != uint32(i)) {
+		return errors.New("wrong value")
+	}
+	return err
+}
+
+func (c *caller) transact(ctx context.Context) error {
+	i, j := 2*c.id, 2*c.id+1
+	return c.conn.update(ctx, [2]string{key(i), key(j)}, [2][]byte{c.value(0, i), c.value(1, j)})
+}
+
+func (c *caller) lock(ctx context.Context) error {
+	return c.conn.lockCycle(ctx, "lock-"+key(c.id))
+}
+
+// A pool is a set of callers, spread evenly over their connections.
+type pool struct {
+	callers []*caller
+	conns   []connection
+}
+
+func newPool(ctx context.Context, s system, addr string, callers, connections int, data dataSet) (*pool, error) {
+	p := &pool{}
+	for range connections {
+		conn, err := s.dial(ctx, addr)
+		if err != nil {
+			p.close()
+			return nil, err
+		}
+		p.conns = append(p.conns, conn)
+	}
+	for id := range callers {
+		var seed [32]byte
+		binary.BigEndian.PutUint64(seed[:], rand.Uint64())
+		p.callers = append(p.callers, &caller{id, p.conns[id%connections], data, rand.NewChaCha8(seed),
+			[2][]byte{make([]byte, data.size), make([]byte, data.size)}})
+	}
+	return p, nil
+}
+
+func (p *pool) close() {
+	for _, conn := range p.conns {
+		conn.Close()
+	}
+}
+
+// fill sets every key once.
+func fill(ctx context.Context, s system, data dataSet) error {
+	const callers, connections = 256, 2
+	leader, err := s.leader(ctx)
+	if err != nil {
+		return err
+	}
+	p, err := newPool(ctx, s, leader.client, callers, connections, data)
+	if err != nil {
+		return err
+	}
+	defer p.close()
+	done := make(chan error)
+	for _, c := range p.callers {
+		go func() {
+			var err error
+			for i := c.id; i < data.keys && err == nil; i += callers {
+				err = c.conn.set(ctx, key(i), c.value(0, i))
+			}
+			done <- err
+		}()
+	}
+	for range callers {
+		if failure := <-done; failure != nil && err == nil {
+			err = fmt.Errorf("filling %s: %w", s.processes().name, failure)
+		}
+	}
+	return err
+}

@@ -1,0 +1,103 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb/bench/rival"
+	"weensydb/internal/testutil"
+)
+
+const positive = `[\d,.]*[1-9][\d,.]*`
+
+// quick runs the benchmark against real clusters, and checks that its output matches each pattern.
+func quick(t *testing.T, only []string, patterns ...string) {
+	t.Helper()
+	var out strings.Builder
+	args := []string{"-quick", "-source", "../..", "-memory", "64M", "-dir", t.TempDir(), "-only", strings.Join(only, ",")}
+	if err := run(t.Context(), args, &out, io.Discard); errors.Is(err, rival.ErrInMemory) {
+		t.Skip(err)
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	for _, pattern := range patterns {
+		if !regexp.MustCompile(pattern).MatchString(out.String()) {
+			t.Errorf("no match for %s in\n%s", pattern, &out)
+		}
+	}
+}
+
+func TestQuickComparison(t *testing.T) {
+	testutil.NeedTools(t, "etcd")
+	t.Parallel()
+	var names []string
+	patterns := []string{`; etcd 3\.\d+`, `follower : leader \| WeensyDB \| etcd \|\n.*\n\| sets \| [\d,.]+ \| [\d,.]+ \|`}
+	for _, r := range allRows() {
+		names = append(names, r.name())
+		patterns = append(patterns, `\| `+r.name()+` \| `+positive+` : `+positive+` \| [\d,.]+ \| `+r.target+` \| `+positive+` : `+positive)
+	}
+	quick(t, names, patterns...)
+}
+
+func TestQuickRecovery(t *testing.T) {
+	t.Parallel()
+	quick(t, []string{"catch-up", "failover"}, `catches up \| `+positive+` \| `+positive, `\| new node \| `+positive, `acknowledged write \| `+positive)
+}
+
+func TestFailedOperationsAreCounted(t *testing.T) {
+	refused := errors.New("refused")
+	calls := 0
+	failed := make(chan struct{})
+	p := &pool{callers: []*caller{{}}}
+	traffic := p.start(t.Context(), func(*caller, context.Context) error {
+		if calls++; calls <= 3 {
+			return refused
+		} else if calls == 4 {
+			close(failed)
+		}
+		return nil
+	})
+	<-failed
+	traffic.take() // failures during the warm-up count too
+	if err := traffic.stop(); !errors.Is(err, refused) || !strings.Contains(err.Error(), ": 3,") {
+		t.Errorf("got %v, want 3 failures", err)
+	}
+}
+
+func TestPercentiles(t *testing.T) {
+	traffic := &traffic{tallies: make([]tally, 2)}
+	for i := 200; i > 0; i-- {
+		traffic.tallies[i%2].add(time.Duration(i)*time.Microsecond, nil)
+	}
+	if r := traffic.take(); r.Operations != 200 || r.Latency.P50 != 100 || r.Latency.P99 != 198 || r.Latency.Most != 200 {
+		t.Errorf("%+v", r)
+	}
+	if r := traffic.take(); r.Operations != 0 {
+		t.Errorf("%d operations were counted twice", r.Operations)
+	}
+}
+
+func TestInvalidFlags(t *testing.T) {
+	for args, want := range map[string]string{
+		"-only set":                    `"set" is not one of sets,`,
+		"-servers redis":               `"redis" is not one of`,
+		"-servers etcd -only failover": "only for weensydb",
+		"-rounds 0":                    "must be positive",
+		"-keys 100":                    "two keys",
+		"-size 3":                      "at least 4",
+		"-full 0":                      "-full",
+		"-profile p -time 500ms":       "at least 1s",
+		"-etcd /nowhere/etcd":          "give its path with -etcd",
+	} {
+		if err := run(t.Context(), strings.Fields(args), io.Discard, io.Discard); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", args, err, want)
+		}
+	}
+}

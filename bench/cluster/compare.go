@@ -1,0 +1,156 @@
+//go:build linux
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"weensydb/bench/rival"
+	"weensydb/load"
+)
+
+// A row is one workload of the comparison.
+type row struct {
+	kind        string // a key of operations
+	unpipelined bool   // each caller has its own connection
+	follower    bool   // the connections go to a follower
+	target      string // the lowest acceptable throughput ratio, if there is one
+}
+
+var operations = map[string]operation{
+	"sets": (*caller).set, "gets": (*caller).get, "transactions": (*caller).transact, "locks": (*caller).lock,
+}
+
+// allRows returns the rows, with each follower row next to the leader row that it is compared with.
+func allRows() []row {
+	return []row{
+		{kind: "sets", target: "8"},
+		{kind: "sets", follower: true},
+		{kind: "gets", target: "15"},
+		{kind: "gets", follower: true},
+		{kind: "transactions", target: "5"},
+		{kind: "locks", target: "5"},
+		{kind: "sets", unpipelined: true, target: "4"},
+		{kind: "sets", unpipelined: true, follower: true},
+		{kind: "gets", unpipelined: true, target: "4"},
+		{kind: "gets", unpipelined: true, follower: true},
+	}
+}
+
+func (r row) name() string {
+	name := r.kind
+	if r.unpipelined {
+		name += "-unpipelined"
+	}
+	if r.follower {
+		name += "-follower"
+	}
+	return name
+}
+
+// compare measures the rows on the selected systems, which take turns, and prints the tables.
+func (b *benchmark) compare(ctx context.Context) (err error) {
+	var systems []system
+	if b.withOurs {
+		systems = append(systems, b.newWeensy(b.programs.Memory))
+	}
+	if b.withEtcd {
+		systems = append(systems, b.newEtcd())
+	}
+	var names []string
+	for _, s := range systems {
+		defer s.processes().stop(&err)
+		if err := s.create(ctx); err != nil {
+			return err
+		}
+		if err := fill(ctx, s, b.data); err != nil {
+			return err
+		}
+		names = append(names, s.processes().name)
+	}
+	var turns []rival.Turn
+	for _, r := range b.rows {
+		for _, s := range systems {
+			// The idle cluster keeps running: stopping its processes could cause an election.
+			turns = append(turns, rival.Turn{Measure: func(ctx context.Context, round int) ([]load.Result, error) {
+				label := fmt.Sprintf("round %d, %s, %s", round+1, r.name(), s.processes().name)
+				result, err := b.turn(ctx, s, r, round)
+				if err != nil {
+					return nil, fmt.Errorf("%s: %w", label, err)
+				}
+				fmt.Fprintf(b.progress, "%s: %s/s\n", label, load.Number(result.Rate, 0))
+				return []load.Result{result}, nil
+			}})
+		}
+	}
+	all, err := rival.TakeTurns(ctx, turns, b.plan.Rounds)
+	if err != nil {
+		return err
+	}
+	results := map[row][][]load.Result{}
+	for i, r := range b.rows {
+		results[r] = all[i*len(systems):][:len(systems)]
+	}
+	b.printComparison(names, results)
+	return nil
+}
+
+// turn measures one round of a row, on new connections.
+func (b *benchmark) turn(ctx context.Context, s system, r row, round int) (result load.Result, err error) {
+	leader, err := s.leader(ctx)
+	if err != nil {
+		return result, err
+	}
+	target, connections := leader, b.connections
+	if r.follower {
+		target = s.processes().follower(leader)
+	}
+	if r.unpipelined {
+		connections = b.callers
+	}
+	p, err := newPool(ctx, s, target.client, b.callers, connections, b.data)
+	if err != nil {
+		return result, err
+	}
+	t := p.start(ctx, operations[r.kind])
+	sleep(ctx, b.plan.Warm) // measure reports an interruption
+	finish := func() error { return nil }
+	if ours, ok := s.(*weensyCluster); ok && ours.pprof {
+		finish = b.profile(ctx, ours, leader, fmt.Sprint(r.name(), "-", round+1))
+	}
+	result, err = b.measure(ctx, t, s.processes())
+	err = cmp.Or(err, t.stop(), finish())
+	p.close()
+	if err != nil {
+		return result, err
+	}
+	if err := s.tidy(ctx, leader); err != nil {
+		return result, err
+	}
+	// This also lets the followers finish their work before the next turn.
+	after, err := s.leader(ctx)
+	if err == nil && after != leader {
+		err = fmt.Errorf("the leader changed from %s to %s", leader.name, after.name)
+	}
+	return result, err
+}
+
+// measure returns the results of t for one round, with the CPU time of g and of this process.
+func (b *benchmark) measure(ctx context.Context, t *traffic, g *group) (load.Result, error) {
+	cpu := func() (nodes, own time.Duration, err error) {
+		nodes, nodesErr := g.cpuTime()
+		own, ownErr := load.ProcessorTime(os.Getpid())
+		return nodes, own, cmp.Or(nodesErr, ownErr)
+	}
+	t.take()
+	nodesBefore, ownBefore, beforeErr := cpu()
+	r, err := t.measure(ctx, b.plan.Length)
+	nodes, own, afterErr := cpu()
+	r.ServerCPU = float64((nodes - nodesBefore).Microseconds()) / float64(r.Operations)
+	r.OwnCPU = float64((own - ownBefore).Microseconds()) / float64(r.Operations)
+	return r, cmp.Or(err, beforeErr, afterErr)
+}

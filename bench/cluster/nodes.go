@@ -1,0 +1,130 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"weensydb/bench/rival"
+	"weensydb/internal/freeport"
+	"weensydb/load"
+)
+
+const (
+	voters   = 3
+	patience = 3 * time.Minute // for a cluster to reach an expected state
+	logLines = 10              // of each node, in an error
+)
+
+// A node is one server process of a cluster.
+type node struct {
+	*rival.Process // nil before the first start
+	name           string
+	client, peer   string // addresses
+	http           string // only WeensyDB listens here
+	args           []string
+}
+
+// A group is the processes, ports and data directory of a cluster.
+type group struct {
+	name     string
+	dir      string
+	logs     io.Writer
+	nodes    []*node
+	releases []func()
+}
+
+// add reserves the ports of a new node.
+func (g *group) add() (*node, error) {
+	n := &node{name: fmt.Sprint("node", len(g.nodes)+1)}
+	for _, addr := range []*string{&n.client, &n.peer, &n.http} {
+		reserved, release, err := freeport.Reserve()
+		if err != nil {
+			return nil, err
+		}
+		*addr, g.releases = reserved, append(g.releases, release)
+	}
+	g.nodes = append(g.nodes, n)
+	return n, nil
+}
+
+// start starts or restarts a node.
+func (g *group) start(n *node) (err error) {
+	n.Process, err = rival.Launch(n.args, g.logs)
+	return err
+}
+
+// stop kills the nodes and deletes their data. It appends the end of each log to a non-nil *failure.
+func (g *group) stop(failure *error) {
+	for _, n := range g.nodes {
+		if n.Process == nil {
+			continue
+		}
+		n.End(syscall.SIGKILL)
+		if log := strings.TrimSpace(n.Log()); *failure != nil && log != "" {
+			lines := strings.Split(log, "\n")
+			*failure = fmt.Errorf("%w\n\n%s %s:\n%s", *failure, g.name, n.name, strings.Join(lines[max(0, len(lines)-logLines):], "\n"))
+		}
+	}
+	for _, release := range g.releases {
+		release()
+	}
+	os.RemoveAll(g.dir)
+}
+
+// await calls check until it succeeds, a node exits or patience runs out.
+func (g *group) await(ctx context.Context, interval time.Duration, check func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for {
+		err := check()
+		if err == nil {
+			return nil
+		}
+		for _, n := range g.nodes {
+			select {
+			case <-n.Exited():
+				return fmt.Errorf("%s %s has exited", g.name, n.name)
+			default:
+			}
+		}
+		if ended := sleep(ctx, interval); ended != nil {
+			return fmt.Errorf("%s: %w: %w", g.name, ended, err)
+		}
+	}
+}
+
+// follower returns a node other than the leader.
+func (g *group) follower(leader *node) *node {
+	if g.nodes[0] == leader {
+		return g.nodes[1]
+	}
+	return g.nodes[0]
+}
+
+// cpuTime returns the CPU time that all nodes have used.
+func (g *group) cpuTime() (sum time.Duration, err error) {
+	for _, n := range g.nodes {
+		used, err := load.ProcessorTime(n.PID())
+		if err != nil {
+			return 0, fmt.Errorf("%s %s: %w", g.name, n.name, err)
+		}
+		sum += used
+	}
+	return sum, nil
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}

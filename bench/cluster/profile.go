@@ -1,0 +1,78 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"runtime/pprof"
+	"time"
+)
+
+// profile starts CPU profiles of the nodes and of this process, for the whole seconds of one
+// round. The function that it returns waits until they are written.
+func (b *benchmark) profile(ctx context.Context, c *weensyCluster, leader *node, name string) (finish func() error) {
+	length := b.plan.Length.Truncate(time.Second)
+	sources := map[string]func(io.Writer) error{"callers": func(w io.Writer) error {
+		if err := pprof.StartCPUProfile(w); err != nil {
+			return err
+		}
+		defer pprof.StopCPUProfile()
+		return sleep(ctx, length)
+	}}
+	for _, n := range c.nodes {
+		role := "follower2"
+		switch n {
+		case leader:
+			role = "leader"
+		case c.follower(leader):
+			role = "follower1" // the one that relays
+		}
+		sources[role] = func(w io.Writer) error {
+			return download(ctx, w, fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", n.http, length/time.Second))
+		}
+	}
+	done := make(chan error, len(sources))
+	for role, source := range sources {
+		go func() { done <- save(filepath.Join(b.profiles, name+"-"+role+".prof"), source) }()
+	}
+	return func() (err error) {
+		for range sources {
+			err = errors.Join(err, <-done)
+		}
+		return err
+	}
+}
+
+func save(path string, source func(io.Writer) error) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(source(f), f.Close())
+}
+
+func download(ctx context.Context, w io.Writer, url string) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return err
+	}
+	reply, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return err
+	}
+	defer reply.Body.Close()
+	if reply.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s", url, reply.Status)
+	}
+	_, err = io.Copy(w, reply.Body)
+	return err
+}

@@ -1,0 +1,182 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"weensydb/client"
+)
+
+// A weensyCluster is a WeensyDB cluster with default settings, administered by its command line.
+type weensyCluster struct {
+	group
+	program, memory string
+	pprof           bool
+}
+
+func (b *benchmark) newWeensy(memory string) *weensyCluster {
+	return &weensyCluster{
+		group:   group{name: "WeensyDB", dir: filepath.Join(b.dir, "ours"), logs: b.logs},
+		program: b.programs.WeensyDB, memory: memory, pprof: b.profiles != "",
+	}
+}
+
+func (c *weensyCluster) processes() *group { return &c.group }
+
+func (c *weensyCluster) keyFile() string { return filepath.Join(c.dir, "cluster.key") }
+
+func (c *weensyCluster) create(ctx context.Context) error {
+	if err := os.Mkdir(c.dir, 0o700); err != nil {
+		return err
+	}
+	for range voters {
+		if _, err := c.grow(ctx); err != nil {
+			return err
+		}
+		if len(c.nodes) == 1 { // the others join through it
+			if _, err := c.leader(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	_, err := c.leader(ctx)
+	return err
+}
+
+// grow starts a new node, which founds the cluster or joins it.
+func (c *weensyCluster) grow(ctx context.Context) (*node, error) {
+	n, err := c.add()
+	if err != nil {
+		return nil, err
+	}
+	dir := filepath.Join(c.dir, n.name)
+	n.args = []string{c.program, "serve", "--dir", dir, "--memory", c.memory, "--memcache", n.client, "--weensy", "",
+		"--http", n.http, "--cluster", n.peer, "--cluster-key", c.keyFile()}
+	if c.pprof {
+		n.args = append(n.args, "--pprof")
+	}
+	if len(c.nodes) > 1 {
+		n.args = append(n.args, "--join", c.nodes[0].peer)
+	} else if _, err := c.admin(ctx, "init", "--dir", dir); err != nil {
+		return nil, err
+	}
+	return n, c.start(n)
+}
+
+// admin runs "weensydb cluster" against the first node.
+func (c *weensyCluster) admin(ctx context.Context, args ...string) ([]byte, error) {
+	cmd := exec.CommandContext(ctx, c.program, slices.Concat([]string{"cluster"}, args, []string{"--cluster", c.nodes[0].peer, "--cluster-key", c.keyFile()})...)
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("weensydb cluster %s: %w: %s", args[0], err, strings.TrimSpace(stderr.String()))
+	}
+	return out, nil
+}
+
+// status is the part of "weensydb cluster status --json" that the benchmark uses.
+type status struct {
+	Leader uint64
+	Nodes  []nodeStatus
+}
+
+type nodeStatus struct {
+	ID, Commit, Applied uint64
+	Address             string
+	Ready               bool
+	Items               int
+	Snapshots           int `json:"snapshots_received"`
+}
+
+// of returns the status of n, which is zero if n is not a member.
+func (s status) of(n *node) nodeStatus {
+	if i := slices.IndexFunc(s.Nodes, func(m nodeStatus) bool { return m.Address == n.peer }); i >= 0 {
+		return s.Nodes[i]
+	}
+	return nodeStatus{}
+}
+
+func (c *weensyCluster) status(ctx context.Context, args ...string) (s status, err error) {
+	out, err := c.admin(ctx, append([]string{"status", "--json"}, args...)...)
+	if err == nil {
+		err = json.Unmarshal(out, &s)
+	}
+	return s, err
+}
+
+// leader waits until all voters are ready and have caught up.
+func (c *weensyCluster) leader(ctx context.Context) (leader *node, err error) {
+	err = c.await(ctx, 20*time.Millisecond, func() error {
+		s, err := c.status(ctx, "--wait", fmt.Sprint(min(len(c.nodes), voters)))
+		if err != nil {
+			return err
+		}
+		for _, leader = range c.nodes {
+			if s.Leader != 0 && s.of(leader).ID == s.Leader {
+				return nil
+			}
+		}
+		return errors.New("no leader")
+	})
+	return leader, err
+}
+
+// addresses returns the client addresses of the voters, as client.Config.Addr takes them.
+func (c *weensyCluster) addresses() string {
+	var all []string
+	for _, n := range c.nodes[:voters] {
+		all = append(all, n.client)
+	}
+	return strings.Join(all, ",")
+}
+
+func (c *weensyCluster) tidy(context.Context, *node) error { return nil }
+
+func (c *weensyCluster) dial(_ context.Context, addr string) (connection, error) {
+	db, err := client.Open(client.Config{Addr: addr, Conns: 1})
+	return weensyConnection{db}, err
+}
+
+type weensyConnection struct{ *client.Client }
+
+func (c weensyConnection) set(ctx context.Context, key string, value []byte) error {
+	return c.Set(ctx, key, value)
+}
+
+func (c weensyConnection) get(ctx context.Context, key string) ([]byte, error) {
+	item, err := c.Get(ctx, key)
+	return item.Value, err
+}
+
+func (c weensyConnection) update(ctx context.Context, keys [2]string, values [2][]byte) error {
+	return c.Update(ctx, keys[:], func(tx *client.Tx) error {
+		for i, key := range keys {
+			if _, err := tx.Get(key); err != nil { // makes the write conditional
+				return err
+			}
+			if err := tx.Set(key, values[i]); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (c weensyConnection) lockCycle(ctx context.Context, name string) error {
+	grant, err := c.Mutex(name).Lock(ctx)
+	if err != nil {
+		return err
+	}
+	return grant.Unlock(ctx)
+}

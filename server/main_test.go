@@ -48,6 +48,10 @@ func TestPortableDriver(t *testing.T) {
 		"LockWaitAtStop":   TestLockWaitAtStop,
 		"Prepared":         TestWaitForPrepared,
 		"PreparedInVain":   TestWaitForPreparedEnds,
+		"Resign":           TestResignEndsEverySession,
+		"ResignUnderLoad":  TestResignUnderLoad,
+		"Dismiss":          TestDismissEndsOneRelay,
+		"AbortFrozen":      TestAbortWithAFrozenLog,
 	} {
 		t.Run(name, test)
 	}

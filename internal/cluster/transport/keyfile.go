@@ -31,10 +31,13 @@ func readKeyFile(path string) ([]tls.Certificate, error) {
 		return nil, fmt.Errorf("cluster key %s is not a regular file", path)
 	}
 	text, err := textio.ReadFile(path, maxKeyFile)
-	if err != nil {
+	if _, named := errors.AsType[*os.PathError](err); named {
 		return nil, fmt.Errorf("cluster key: %w", err)
 	}
-	pairs, err := parseKeyFile(text)
+	var pairs []tls.Certificate
+	if err == nil {
+		pairs, err = parseKeyFile(text)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cluster key %s: %w", path, err)
 	}

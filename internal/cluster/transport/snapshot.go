@@ -60,9 +60,10 @@ func (t *Transport) SendSnapshot(ctx context.Context, m *pb.Message, size int64,
 	if err != nil && (out.err == nil || errors.Is(out.err, os.ErrDeadlineExceeded)) {
 		c.close()
 		<-result
-		return fmt.Errorf("sending a snapshot to node %d: %w", m.GetTo(), err)
+	} else {
+		err = <-result
 	}
-	if err = <-result; err != nil {
+	if err != nil {
 		return fmt.Errorf("sending a snapshot to node %d: %w", m.GetTo(), cmp.Or(ctx.Err(), err))
 	}
 	return nil

@@ -64,7 +64,10 @@ func connect(ctx context.Context, key *Key, addr string) (*conn, error) {
 		if refusal, ok := errors.AsType[*Refusal](err); ok {
 			return nil, refusal
 		}
-		return nil, fmt.Errorf("%s does not answer as the peer port of a cluster node: %w", addr, err)
+		if _, notTLS := errors.AsType[tls.RecordHeaderError](err); notTLS {
+			return nil, fmt.Errorf("%s is not the peer port of a cluster node: %w", addr, err)
+		}
+		return nil, fmt.Errorf("no answer from %s: %w", addr, err)
 	}
 	return c, nil
 }

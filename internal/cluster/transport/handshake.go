@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	"weensydb/internal/cluster/group"
@@ -57,10 +58,10 @@ func (c *conn) greet(ctx context.Context, own *hello) (hello, error) {
 	answer, err := c.readHello()
 	c.SetDeadline(time.Time{})
 	addr := c.RemoteAddr()
-	switch op, _ := errors.AsType[*net.OpError](err); {
+	switch {
 	case !stop():
 		err = fmt.Errorf("handshake with %s: %w", addr, ctx.Err())
-	case op != nil && op.Op == "remote error": // in TLS 1.3, the client's certificate is checked last
+	case keyRejected(err): // in TLS 1.3, the client's certificate is checked last
 		err = refuse(WrongKey, "wrong cluster key: %s does not accept key %s from %s", addr, c.key.Fingerprints()[0], c.key.path)
 	case err != nil:
 		err = fmt.Errorf("handshake with %s: %w", addr, err)
@@ -73,6 +74,13 @@ func (c *conn) greet(ctx context.Context, own *hello) (hello, error) {
 		c.close()
 	}
 	return answer, err
+}
+
+// keyRejected reports whether err is the alert of a peer that does not accept our certificate.
+// crypto/tls does not export the type of an alert that it receives.
+func keyRejected(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "remote error" && strings.Contains(op.Err.Error(), "bad certificate")
 }
 
 // dial opens a connection and exchanges hellos.
@@ -184,11 +192,24 @@ func (t *Transport) checkProcess(h *hello) *Refusal {
 	if known := l.nonce.Load(); known == 0 || known == h.Nonce {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(t.ctx, t.silence()/2)
+	patience := t.silence() / 2
+	if t.connected(h.Node) {
+		patience = handshakeTimeout
+	}
+	ctx, cancel := context.WithTimeout(t.ctx, patience)
 	defer cancel()
-	other, err := t.probe(ctx, l.addr)
-	if err == nil && other.Cluster == h.Cluster && other.Node == h.Node && other.Nonce != h.Nonce {
+	switch other, err := t.probe(ctx, l.addr); {
+	case err == nil && other.Cluster == h.Cluster && other.Node == h.Node && other.Nonce != h.Nonce:
 		return alreadyRunning(h.Node, l.addr)
+	case err != nil && t.connected(h.Node) && l.nonce.Load() != h.Nonce: // not Copied, since that connection may be dead
+		return refuse(WrongNode, "another process is still connected as node %d, and %s does not answer", h.Node, l.addr)
 	}
 	return nil
+}
+
+// connected reports whether a node has a connection to this one.
+func (t *Transport) connected(id uint64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.inbound[id] != nil
 }

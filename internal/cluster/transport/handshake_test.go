@@ -1,6 +1,8 @@
 package transport
 
 import (
+	"io"
+	"net"
 	"testing"
 
 	"weensydb/internal/cluster/group"
@@ -12,6 +14,7 @@ func TestHandshakeRefusals(t *testing.T) {
 	a, b := newPairOfNodes(t)
 	m := membershipOf(a, b)
 	m.LastID = 3
+	patiently(a, b)
 	a.start(t, m)
 	b.start(t, m)
 	reach(t, b, a, 1)
@@ -99,5 +102,36 @@ func TestCheckUnique(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+func TestNewProcessCannotDisplaceAConnectedOne(t *testing.T) {
+	t.Parallel()
+	a, b := newPairOfNodes(t)
+	patiently(a, b)
+	startPair(t, a, b)
+	reach(t, b, a, 1)
+	b.port.Close() // node 1 cannot ask who is at the address
+	h := b.hello(kindRaft, 1)
+	h.Nonce++
+	_, _, err := dial(t.Context(), b.Key, a.addr(), h)
+	must(t, checkRefusal(err, WrongNode, "still connected as node 2"))
+	reach(t, b, a, 2)
+}
+
+func TestAbandonedDialIsNotLogged(t *testing.T) {
+	t.Parallel()
+	a, _ := newPairOfNodes(t)
+	a.start(t, group.Membership{})
+	for _, sent := range []string{"", "\x16\x03\x01\x02", "version\r\n"} {
+		c, err := net.Dial("tcp", a.addr())
+		must(t, err)
+		io.WriteString(c, sent)
+		c.(*net.TCPConn).CloseWrite()
+		io.Copy(io.Discard, c)
+		c.Close()
+	}
+	if a.logged("WARN") != 1 || a.logged("must use a client port") != 1 {
+		t.Errorf("%d warnings, want only the one about a client", a.logged("WARN"))
 	}
 }

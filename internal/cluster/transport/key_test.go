@@ -131,6 +131,8 @@ func TestReloadClosesConnectionsOfARetiredKey(t *testing.T) {
 	must(t, old.Reload())
 	reach(t, a, b, 2)
 	a.Close()
+	key.mu.Lock()
+	defer key.mu.Unlock()
 	if len(key.conns) > 0 {
 		t.Errorf("the key still tracks %d connections", len(key.conns))
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"io"
 	"net"
 	"slices"
 	"sync"
@@ -56,9 +55,11 @@ func (t *Transport) accept(raw net.Conn) {
 func (t *Transport) welcome(c *conn) (h hello, ok bool) {
 	c.SetDeadline(time.Now().Add(handshakeTimeout))
 	err := handover.Handshake(c.Conn)
-	if err != nil && !errors.Is(err, io.EOF) && t.ctx.Err() == nil {
+	if _, refused := errors.AsType[*Refusal](err); refused || keyRejected(err) {
 		t.warn("peer connection failed the TLS handshake: check that it uses the same cluster key", c.RemoteAddr(), err)
 		c.closeGently(flushTime)
+	} else if _, notTLS := errors.AsType[tls.RecordHeaderError](err); notTLS {
+		t.warn("a connection to the peer port does not use TLS: clients must use a client port", c.RemoteAddr(), err)
 	}
 	if t.strangers.remove(c.raw); err != nil {
 		return h, false

@@ -83,6 +83,16 @@ func TestCloseSendsWhatIsQueued(t *testing.T) {
 	testutil.Eventually(t, "the last message arrives", func() bool { return b.received(2) })
 }
 
+func TestClosedPeerIsUnreachableAtOnce(t *testing.T) {
+	t.Parallel()
+	a, b := newPairOfNodes(t)
+	patiently(a, b)
+	startPair(t, a, b)
+	reach(t, a, b, 1)
+	b.Close()
+	testutil.Eventually(t, "node 2 is unreachable", func() bool { return a.lastError(2) != nil })
+}
+
 func TestQueueIsBounded(t *testing.T) {
 	for _, c := range []struct {
 		m    *pb.Message

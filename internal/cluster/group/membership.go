@@ -10,11 +10,12 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Format versions. Version 1 is the data directory of a single node.
-const (
-	FirstVersion = 2 // the first version with replication
-	MaxVersion   = 2 // the newest version that this program reads and writes
-)
+// FirstVersion is the first format version with replication. Version 1 is that of a single node.
+const FirstVersion = 2
+
+// MaxVersion is the newest format version that this program reads and writes. Only the test of
+// an upgrade changes it.
+var MaxVersion = 2
 
 // An Identity binds a data directory to one member of one cluster. It never changes.
 type Identity struct {

@@ -1,0 +1,187 @@
+package replica
+
+import (
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/store"
+)
+
+func wantRefusal(t *testing.T, err error, text string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), text) {
+		t.Fatalf("error %v, want one with %q", err, text)
+	}
+}
+
+func TestReadsNeedAQuorumButNoEntry(t *testing.T) {
+	n := newNetwork(t, 3)
+	leader := n.leader(nil)
+	written := leader.written
+	leader.do(store.Get, "k", store.NotFound)
+	if leader.written != written {
+		t.Error("a read was logged")
+	}
+	n.isolate(leader)
+	_, answered := leader.execute(store.Get, "k")
+	n.leader(leader)
+	n.heal()
+	if n.pass(3 * timeout); *answered {
+		t.Error("an isolated leader answered a read")
+	}
+}
+
+func TestPositionOutOfSequenceStopsTheReplica(t *testing.T) {
+	n := newNetwork(t, 3)
+	leader := n.leader(nil)
+	leader.rounds.position++
+	_, answered := leader.execute(store.Set, "k")
+	n.until("the leader stops", func() bool { return leader.Err() != nil })
+	wantRefusal(t, leader.Err(), "out of sequence")
+	if *answered || leader.Status().Serving {
+		t.Error("it goes on serving")
+	}
+}
+
+func TestDroppedProposalIsNeverAnswered(t *testing.T) {
+	n := newNetwork(t, 3)
+	leader := n.leader(nil)
+	n.drop = func(m *pb.Message) bool { return m.GetType() == pb.MsgTimeoutNow }
+	leader.raft.TransferLeader(n.others(leader)[0].config.ID) // behind the Replica's back
+	_, answered := leader.execute(store.Set, "k")
+	n.until("the leader rebuilds", func() bool { return leader.Status().Rebuilds == 1 })
+	n.leader(nil).do(store.Get, "k", store.NotFound)
+	if *answered {
+		t.Error("the write was acknowledged")
+	}
+}
+
+func TestRebuildingNodeVotesButDoesNotCampaign(t *testing.T) {
+	n := newNetwork(t, 3)
+	old := n.leader(nil)
+	old.slowLoad = true
+	n.isolate(old)
+	old.execute(store.Set, "lost")
+	second := n.leader(old)
+	n.heal()
+	n.until("it follows", func() bool { return old.Status().Leader == second.config.ID && old.Status().Rebuilds == 1 })
+	elections := old.Status().Elections
+	old.Receive(&pb.Message{Type: pb.MsgTimeoutNow.Enum(), From: &second.config.ID, To: &old.config.ID, Term: new(second.Status().Term)})
+	n.isolate(second)
+	third := n.leader(second)
+	third.do(store.Set, "k", store.OK) // with the old leader's vote and log
+	if third == old || old.Status().Elections != elections {
+		t.Fatal("it campaigned without a Table")
+	}
+	old.slowLoad = false
+	n.pass(timeout)
+	n.check(n.ask(third, Request{Kind: Transfer, ID: old.config.ID}).Err)
+	n.leader(second)
+	old.do(store.Get, "lost", store.NotFound)
+	old.do(store.Get, "k", store.OK)
+}
+
+func TestFailedTransferResumesAdmission(t *testing.T) {
+	n := newNetwork(t, 3)
+	leader := n.leader(nil)
+	term := leader.Status().Term
+	n.drop = func(m *pb.Message) bool { return m.GetType() == pb.MsgTimeoutNow }
+	_, answered := leader.execute(store.Set, "before")
+	wantRefusal(t, n.ask(leader, Request{Kind: Transfer}).Err, "did not take over")
+	if n.leader(nil) != leader || leader.Status().Term != term || !*answered {
+		t.Fatalf("status %+v, answered %v", leader.Status(), *answered)
+	}
+	leader.do(store.Set, "after", store.OK)
+}
+
+func TestStalledLeaderMakesWay(t *testing.T) {
+	n := newNetwork(t, 3)
+	stalled := n.leader(nil)
+	stalled.stalled = true
+	_, answered := stalled.execute(store.Set, "k")
+	if n.pass(4 * timeout); !stalled.Status().Serving {
+		t.Fatal("it gave up early")
+	}
+	next := n.leader(stalled)
+	next.do(store.Set, "other", store.OK)
+	stalled.stalled = false
+	n.until("it catches up", func() bool { return stalled.Status().Position == next.Status().Position })
+	if *answered {
+		t.Error("a round completed outside its term")
+	}
+}
+
+func TestFullLeaderTransfersIfItCan(t *testing.T) {
+	n := newNetwork(t, 3)
+	leader := n.leader(nil)
+	for _, x := range n.nodes {
+		x.full = true
+	}
+	n.pass(3 * timeout)
+	leader.do(store.Set, "k", store.NoDisk)
+	leader.do(store.Get, "k", store.NotFound)
+	roomy := n.others(leader)[1]
+	roomy.full = false
+	if n.leader(leader) != roomy {
+		t.Fatal("a full node leads")
+	}
+	roomy.do(store.Set, "k", store.OK)
+}
+
+func TestRemovalDemotesAnUnreachableVoter(t *testing.T) {
+	n := newNetwork(t, 5)
+	leader := n.leader(nil)
+	others := n.others(leader)
+	down := others[0].config.ID
+	n.isolate(others[0])
+	n.pass(timeout)
+	n.check(n.ask(leader, Request{Kind: Remove, ID: others[1].config.ID}).Err)
+	if m := leader.Membership(); len(m.Voters) != 3 || len(m.Learners) != 1 || m.Learners[0] != down {
+		t.Fatalf("membership %+v, want the unreachable node %d demoted", m, down)
+	}
+	leader.do(store.Set, "k", store.OK)
+}
+
+func TestJoinIsRepeatableAndNeedsAFreeAddress(t *testing.T) {
+	n := newNetwork(t, 3)
+	leader := n.leader(nil)
+	join := func(address string, token uint64, version int) Outcome {
+		return n.ask(leader, Request{Kind: Join, Member: group.Member{Address: address, Token: token, MaxVersion: version}})
+	}
+	wantRefusal(t, join("b", 1, 2).Err, "belongs to node 2")
+	wantRefusal(t, join("x", 1, 1).Err, "format version")
+	for _, c := range []struct{ token, id uint64 }{{1, 4}, {1, 4}, {2, 5}} {
+		if got := join("x", c.token, 2); got.Err != nil || got.ID != c.id {
+			t.Fatalf("token %d gives %+v, want ID %d", c.token, got, c.id)
+		}
+	}
+	if m := leader.Membership(); len(m.Members) != 4 || !m.Removed(4) {
+		t.Fatalf("the first attempt is still in %+v", m)
+	}
+}
+
+func TestUpgradeWaitsForEveryMember(t *testing.T) {
+	defer func(v int) { group.MaxVersion = v }(group.MaxVersion)
+	group.MaxVersion = 3
+	n := newNetwork(t, 3)
+	leader := n.leader(nil)
+	for i, x := range n.nodes {
+		x.config.MaxVersion = 3
+		n.pass(timeout)
+		want := 2 + i/2
+		got := n.ask(leader, Request{Kind: Upgrade})
+		if got != (Outcome{From: 2, To: want}) {
+			t.Fatalf("with %d new nodes: %+v", i+1, got)
+		}
+		leader.do(store.Set, "k", store.OK)
+		last, _ := leader.LastIndex()
+		entries, err := leader.Entries(last, last+1, 0)
+		n.check(err)
+		if h, _, _ := group.ParseEntry(entries[0].GetData()); h.Version != want {
+			t.Fatalf("with %d new nodes an entry has version %d", i+1, h.Version)
+		}
+	}
+}

@@ -88,6 +88,13 @@ func TestDatabase(t *testing.T) {
 			run(t, "", program, "verify", dir)
 		})
 	}
+	t.Run("member", func(t *testing.T) {
+		dir := extract(t, version2, "member")
+		run(t, "", program, "verify", dir)
+		run(t, "", program, "inspect", "--records", dir)
+		run(t, "", program, "cluster", "recover", "--dir", dir, "--memory=16M") // it applies the log
+		checkMember(t, dir)
+	})
 	t.Run("backup", func(t *testing.T) {
 		backup, dir := fixtureFile(t, "backup"), filepath.Join(t.TempDir(), "restored")
 		run(t, backup, program, "verify", "-")

@@ -19,16 +19,21 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func fixtures(t *testing.T) fs.FS {
-	archive, err := zip.OpenReader("testdata/884233e.zip")
+// The commits that wrote the fixtures of each format version.
+const version1, version2 = "884233e", "fdf94fd"
+
+func fixtures(t *testing.T, commit string) fs.FS {
+	archive, err := zip.OpenReader("testdata/" + commit + ".zip")
 	must(t, err)
 	t.Cleanup(func() { archive.Close() })
 	return archive
 }
 
-// fixtureDir extracts a directory and returns its path.
-func fixtureDir(t *testing.T, name string) string {
-	tree, err := fs.Sub(fixtures(t), name)
+// fixtureDir extracts a directory of version 1 and returns its path.
+func fixtureDir(t *testing.T, name string) string { return extract(t, version1, name) }
+
+func extract(t *testing.T, commit, name string) string {
+	tree, err := fs.Sub(fixtures(t, commit), name)
 	must(t, err)
 	dir := filepath.Join(t.TempDir(), name)
 	must(t, os.CopyFS(dir, tree))
@@ -37,7 +42,7 @@ func fixtureDir(t *testing.T, name string) string {
 
 // fixtureFile returns the contents of a file.
 func fixtureFile(t *testing.T, name string) string {
-	content, err := fs.ReadFile(fixtures(t), name)
+	content, err := fs.ReadFile(fixtures(t, version1), name)
 	must(t, err)
 	return string(content)
 }

@@ -23,6 +23,17 @@ var ctx = context.Background()
 func main() {
 	workload := strings.NewReplacer("\n", "\r\n", "LARGE", strings.Repeat("0123456789", 2000), "BINARY", "\x00\xff\r\n").
 		Replace(string(must(os.ReadFile(os.Args[1]))))
+	if len(os.Args) > 2 {
+		member("member", workload)
+	} else {
+		version1(workload)
+	}
+	archive := zip.NewWriter(os.Stdout)
+	check(archive.AddFS(os.DirFS(".")))
+	check(archive.Close())
+}
+
+func version1(workload string) {
 	database("clean", workload, os.Interrupt)
 	database("killed", workload, os.Kill)
 	database("killed-no-snapshot", strings.Replace(workload, "snapshot\r\n", "", 1), os.Kill)
@@ -30,9 +41,16 @@ func main() {
 	check(os.RemoveAll("source"))
 	peerLog()
 	managerLog()
-	archive := zip.NewWriter(os.Stdout)
-	check(archive.AddFS(os.DirFS(".")))
-	check(archive.Close())
+}
+
+// member sends the workload to a new cluster of one node, and kills it.
+func member(dir, workload string) {
+	l := must(net.Listen("tcp", "127.0.0.1:0"))
+	check(l.Close())
+	check(os.Setenv("WEENSYDB_CLUSTER", l.Addr().String()))
+	check(os.Setenv("WEENSYDB_CLUSTER_KEY", "../key"))
+	check(exec.Command("weensydb", "cluster", "init", "--dir", dir, "--memory=16M", "--max-item-size=64K").Run())
+	database(dir, workload, os.Kill)
 }
 
 // database sends the workload to a new server, runs the commands, each with its

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Usage: generate.sh COMMIT
+# Usage: generate.sh COMMIT [cluster]
 # Writes COMMIT.zip: every stored format, as written by the code of that commit.
+# With "cluster", it holds the directory of a cluster member instead.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 source=$(mktemp -d)
@@ -17,5 +18,5 @@ cp "$here/generate.go" generate
 go build -o bin/ ./cmd/weensydb ./generate
 mkdir out
 cd out
-PATH=$source/bin:$PATH generate "$here/workload.txt" >"$source/out.zip"
+PATH=$source/bin:$PATH generate "$here/workload.txt" "${@:2}" >"$source/out.zip"
 mv "$source/out.zip" "$here/$1.zip"

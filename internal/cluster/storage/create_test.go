@@ -16,6 +16,7 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/engine"
 	"weensydb/internal/testutil"
+	"weensydb/lockcheck"
 	"weensydb/sim"
 	"weensydb/stable"
 	"weensydb/store"
@@ -28,8 +29,11 @@ func testOptions(d *sim.Disk) Options {
 // atEveryCrash runs an operation on a new disk with a crash or a kill at each of its steps in
 // turn, and then undisturbed. check gets what is left, and whether the operation succeeded.
 func atEveryCrash(t *testing.T, prepare func(*sim.Disk) *sim.Disk, run func(*sim.Disk) error, check func(d *sim.Disk, done bool)) {
-	seed := testutil.Seed(t)
-	for step, crashed := 0, true; crashed; step++ {
+	seed, stride := testutil.Seed(t), 1
+	if testing.Short() || lockcheck.Enabled {
+		stride = 11
+	}
+	for step, crashed := 0, true; crashed; step += stride {
 		d := prepare(sim.NewDisk(seed + uint64(step)))
 		d.CrashAfter(step)
 		err := run(d)

@@ -129,13 +129,12 @@ func TestPublishKeepsTail(t *testing.T) {
 	m := newMember(t, sim.NewDisk(1), testIdentity)
 	m.extend(200, 104)
 	m.settle()
-	used := m.disk.Used()
 	if !m.Overdue() {
 		t.Error("a long log is not overdue")
 	}
 	must(t, m.publish(checkpointAt(198, 1)))
-	if m.disk.Used() > used/2 {
-		t.Errorf("%d of %d bytes are still used", m.disk.Used(), used)
+	if _, err := m.disk.Open("0000000000000004.log"); err == nil {
+		t.Error("a segment before the tail was kept")
 	}
 	for range 2 {
 		first, _ := m.FirstIndex()

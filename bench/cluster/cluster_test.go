@@ -18,10 +18,10 @@ import (
 const positive = `[\d,.]*[1-9][\d,.]*`
 
 // quick runs the benchmark against real clusters, and checks that its output matches each pattern.
-func quick(t *testing.T, only []string, patterns ...string) {
-	t.Helper()
+func quick(t *testing.T, program string, only []string, patterns ...string) {
+	t.Parallel()
 	var out strings.Builder
-	args := []string{"-quick", "-source", "../..", "-memory", "64M", "-dir", t.TempDir(), "-only", strings.Join(only, ",")}
+	args := []string{"-quick", "-weensydb", program, "-memory", "64M", "-dir", t.TempDir(), "-only", strings.Join(only, ",")}
 	if err := run(t.Context(), args, &out, io.Discard); errors.Is(err, rival.ErrInMemory) {
 		t.Skip(err)
 	} else if err != nil {
@@ -34,21 +34,25 @@ func quick(t *testing.T, only []string, patterns ...string) {
 	}
 }
 
-func TestQuickComparison(t *testing.T) {
-	testutil.NeedTools(t, "etcd")
-	t.Parallel()
-	var names []string
-	patterns := []string{`; etcd 3\.\d+`, `follower : leader \| WeensyDB \| etcd \|\n.*\n\| sets \| [\d,.]+ \| [\d,.]+ \|`}
-	for _, r := range allRows() {
-		names = append(names, r.name())
-		patterns = append(patterns, `\| `+r.name()+` \| `+positive+` : `+positive+` \| [\d,.]+ \| `+r.target+` \| `+positive+` : `+positive)
+func TestQuick(t *testing.T) {
+	programs := rival.Programs{Source: "../.."}
+	if err := programs.Build(t.TempDir()); err != nil {
+		t.Fatal(err)
 	}
-	quick(t, names, patterns...)
-}
-
-func TestQuickRecovery(t *testing.T) {
-	t.Parallel()
-	quick(t, []string{"catch-up", "failover"}, `catches up \| `+positive+` \| `+positive, `\| new node \| `+positive, `acknowledged write \| `+positive)
+	t.Run("comparison", func(t *testing.T) {
+		testutil.NeedTools(t, "etcd")
+		var names []string
+		patterns := []string{`; etcd 3\.\d+`, `follower : leader \| WeensyDB \| etcd \|\n.*\n\| sets \| [\d,.]+ \| [\d,.]+ \|`}
+		for _, r := range allRows() {
+			names = append(names, r.name())
+			patterns = append(patterns, `\| `+r.name()+` \| `+positive+` : `+positive+` \| [\d,.]+ \| `+r.target+` \| `+positive+` : `+positive)
+		}
+		quick(t, programs.WeensyDB, names, patterns...)
+	})
+	t.Run("recovery", func(t *testing.T) {
+		quick(t, programs.WeensyDB, []string{"catch-up", "failover"},
+			`catches up \| `+positive+` \| `+positive, `\| new node \| `+positive, `acknowledged write \| `+positive)
+	})
 }
 
 func TestFailedOperationsAreCounted(t *testing.T) {

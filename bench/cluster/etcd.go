@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -71,8 +72,13 @@ func etcdClient(addr string) (*clientv3.Client, error) {
 }
 
 func etcdStatus(ctx context.Context, n *node) (*clientv3.StatusResponse, error) {
-	// After a refused connection, gRPC waits a second before it tries again.
-	ctx, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
+	// gRPC would wait a second or more after a refused connection.
+	probe, err := net.Dial("tcp", n.client)
+	if err != nil {
+		return nil, err
+	}
+	probe.Close()
+	ctx, cancel := context.WithTimeout(ctx, replyPatience)
 	defer cancel()
 	db, err := etcdClient(n.client)
 	if err != nil {

@@ -38,7 +38,7 @@ type benchmark struct {
 	data                 dataSet
 
 	megabytes int     // of values, for catch-up and failover
-	full      float64 // the share of --memory that they take
+	full      float64 // the share of the memory for items that they take
 	kills     int
 
 	rows               []row
@@ -76,7 +76,7 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	flags.IntVar(&b.data.keys, "keys", 10_000, "number of keys in the comparison")
 	flags.IntVar(&b.data.size, "size", 100, "value size in the comparison, in bytes")
 	flags.IntVar(&b.megabytes, "data", 1000, "`megabytes` of values stored for catch-up and failover")
-	flags.Float64Var(&b.full, "full", 0.95, "`share` of --memory that the items take in catch-up and failover")
+	flags.Float64Var(&b.full, "full", 0.95, "`share` of the memory for items that is used in catch-up and failover")
 	flags.IntVar(&b.kills, "kills", 5, "number of times that the leader is killed")
 	flags.StringVar(&b.profiles, "profile", "", "write CPU profiles of the WeensyDB nodes and the callers, for each row and round, to this `directory`")
 	verbose := flags.Bool("verbose", false, "copy the logs of the nodes to standard error")

@@ -17,7 +17,8 @@ import (
 const (
 	largeValue   = 1000 // bytes
 	itemOverhead = 34   // bytes of memory per item, beyond its key and such a value
-	minMemory    = 64 << 20
+	minRoom      = 56 << 20
+	maxBuffers   = 512 << 20
 	catchUpPoll  = 250 * time.Millisecond
 )
 
@@ -32,7 +33,8 @@ type largeCluster struct {
 func (b *benchmark) measureRecovery(ctx context.Context) (err error) {
 	data := dataSet{keys: b.megabytes * (1e6 / largeValue), size: largeValue}
 	need := float64(data.keys) * (keySize + largeValue + itemOverhead)
-	mebibytes := max(int64(need/b.full), minMemory)>>20 + 1
+	room := max(int64(need/b.full), minRoom)
+	mebibytes := (room+min(room/7, maxBuffers))>>20 + 1 // an eighth of --memory is for connection buffers
 	c := largeCluster{b.newWeensy(fmt.Sprint(mebibytes, "MiB")), data, mebibytes << 20}
 	defer c.stop(&err)
 	if err := c.create(ctx); err != nil {
@@ -43,8 +45,8 @@ func (b *benchmark) measureRecovery(ctx context.Context) (err error) {
 	if err := fill(ctx, c, data); err != nil {
 		return err
 	}
-	fmt.Fprintf(b.out, "\n%s items with incompressible values of %s bytes, stored in %.1f s, take %.0f%% of `--memory %s`.\n",
-		load.Number(float64(data.keys), 0), load.Number(largeValue, 0), time.Since(began).Seconds(), 100*need/float64(c.limit), c.memory)
+	fmt.Fprintf(b.out, "\n%s items with incompressible values of %s bytes, stored in %.1f s, take %.0f%% of the memory for items with `--memory %s`.\n",
+		load.Number(float64(data.keys), 0), load.Number(largeValue, 0), time.Since(began).Seconds(), 100*need/float64(room), c.memory)
 	if b.catchUp {
 		if err := b.measureCatchUp(ctx, c); err != nil {
 			return fmt.Errorf("catch-up: %w", err)

@@ -1,0 +1,137 @@
+//go:build linux
+
+package cluster
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"weensydb/client"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
+)
+
+var faultsFlag = flag.Int("faults", 0, "inject this many random faults in TestFaults, and a tenth as many in TestFullDisks, instead of one of each kind")
+
+// A nemesis injects faults into a cluster under load.
+type nemesis struct {
+	*testbed
+	network *network
+	load    *load
+	rng     *rand.Rand
+	db      *client.Client // for its own requests
+
+	items   items
+	locks   locks
+	tasks   tasks
+	letters letters
+
+	snapshots sync.Mutex // held to keep the workload from asking for snapshots
+}
+
+// A fault disturbs a healthy cluster, and then removes the cause.
+type fault struct {
+	name   string
+	inject func(n *nemesis, leader, follower *node)
+}
+
+func TestFaults(t *testing.T) {
+	t.Parallel()
+	startNemesis(t, func(*node) {}).run(faults, *faultsFlag)
+}
+
+func startNemesis(t *testing.T, prepare func(*node)) *nemesis {
+	testutil.Seed(t)
+	n := &nemesis{network: newNetwork(), rng: newRand()}
+	n.testbed = startTestbed(t, 200*time.Millisecond, func(node *node) {
+		n.network.attach(t, node)
+		prepare(node)
+	})
+	n.db, n.tasks.db, n.locks.began = n.client(), n.client(), time.Now()
+	first, second := n.client(), n.client()
+
+	pause := 40 * time.Millisecond
+	if *faultsFlag > 0 {
+		pause = 10 * time.Millisecond
+	}
+	l := &load{bed: n.testbed}
+	for _, node := range n.nodes {
+		l.repeat(pause/2, n.items.overText(l.session(node)))
+	}
+	l.repeat(pause, n.items.overClient(first))
+	l.repeat(pause, n.items.overClient(second))
+	l.repeat(2*pause, n.locks.overText(l.session(n.nodes...)))
+	l.repeat(2*pause, n.locks.overText(l.session(n.nodes...)))
+	l.repeat(2*pause, n.locks.overClient(first))
+	l.repeat(2*pause, n.tasks.send)
+	l.repeat(pause, n.tasks.work)
+	l.repeat(pause, n.tasks.work)
+	l.repeat(2*pause, n.letters.send(l.session(n.nodes...)))
+	l.repeat(pause, n.letters.receive(l.session(n.nodes...)))
+	s := l.session(n.nodes...)
+	l.repeat(50*time.Millisecond, func(rng *rand.Rand) (bool, error) {
+		if rng.IntN(20) == 0 && n.snapshots.TryLock() {
+			defer n.snapshots.Unlock()
+			s.ask("snapshot\r\n", "SNAPSHOT ") // it fails when the leader changes or its disk is full
+		}
+		return true, nil
+	})
+	n.load = l
+	return n
+}
+
+// run injects count random faults, or each kind once, and then checks everything.
+func (n *nemesis) run(kinds []fault, count int) {
+	defer n.load.stop()
+	plan := clitest.Sample(kinds)
+	if count > 0 {
+		for plan = nil; len(plan) < count; {
+			plan = append(plan, kinds...)
+		}
+	}
+	n.rng.Shuffle(len(plan), func(i, j int) { plan[i], plan[j] = plan[j], plan[i] })
+	began, counts := time.Now(), map[string]int{}
+	n.load.advance()
+	for _, f := range plan {
+		leader := n.settle()
+		follower := n.others(leader)[n.rng.IntN(2)]
+		n.logf("%s; leader: %s, follower: %s", f.name, leader.name, follower.name)
+		f.inject(n, leader, follower)
+		counts[f.name]++
+		n.load.advance()
+	}
+	n.settle()
+	n.load.stop()
+	n.verify()
+
+	var text strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(counts)) {
+		fmt.Fprintf(&text, "\n%4d %s", counts[name], name)
+	}
+	o := &n.items.outcomes
+	n.t.Logf("%d faults in %v; requests for items: %d answered, %d refused, %d unknown; %d lock events, %d tasks, %d letters%s",
+		len(plan), time.Since(began).Round(time.Second), o[answered].Load(), o[refused].Load(), o[unknown].Load(),
+		len(n.locks.events), len(n.tasks.sent), n.letters.sent, &text)
+}
+
+func (n *nemesis) verify() {
+	s := n.load.session(n.nodes...)
+	for _, err := range []error{n.items.verify(s), n.locks.verify(s), n.tasks.verify(), n.letters.verify(s)} {
+		if err != nil {
+			n.t.Error(err)
+		}
+	}
+	if left, err := n.db.Prepared(context.Background()); err != nil || len(left) > 0 {
+		n.t.Errorf("prepared transactions are left: %v, %v", left, err)
+	}
+	s.close()
+	n.compareReplicas()
+}

@@ -1,0 +1,200 @@
+//go:build linux
+
+package cluster
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
+)
+
+// memory is every node's limit. It makes log segments 4 MiB long.
+const memory = 32 << 20
+
+// A node is a data directory and addresses, which successive processes use.
+type node struct {
+	t                    *testing.T
+	name, dir, log, key  string
+	peer, memcache, http string
+	advertise            string
+	flags                []string // added to every start
+
+	pid    atomic.Int64 // 0 while no process should be running
+	cmd    *exec.Cmd
+	exited chan struct{}
+	logged int // bytes in log before the last start
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// lacks skips a test that this machine cannot run. With CI=true, it fails the test instead.
+func lacks(t *testing.T, what string, err error) {
+	t.Helper()
+	if os.Getenv("CI") == "true" {
+		t.Fatalf("this test needs %s: %v", what, err)
+	}
+	t.Skipf("this test needs %s: %v", what, err)
+}
+
+// newNode does not start a process. If the test fails, it prints the end of the node's log.
+func newNode(t *testing.T, name, key string) *node {
+	root := t.TempDir()
+	n := &node{
+		t: t, name: name, dir: filepath.Join(root, "data"), log: filepath.Join(root, "log"), key: key,
+		peer: testutil.ReserveAddr(t), memcache: testutil.ReserveAddr(t), http: testutil.ReserveAddr(t),
+	}
+	n.advertise = n.peer
+	t.Cleanup(func() {
+		if t.Failed() {
+			lines := strings.Split(n.output(), "\n")
+			t.Logf("end of the log of %s:\n%s", name, strings.Join(lines[max(0, len(lines)-100):], "\n"))
+		}
+	})
+	return n
+}
+
+func (n *node) peerFlags() []string {
+	return []string{"--dir", n.dir, "--cluster", n.peer, "--advertise", n.advertise, "--cluster-key", n.key, "--memory", fmt.Sprint(memory)}
+}
+
+// found makes the directory the first node of a new cluster.
+func (n *node) found() {
+	n.t.Helper()
+	if o := clitest.Invoke(n.t, "", append([]string{"cluster", "init"}, n.peerFlags()...)...); o.Code != 0 {
+		n.t.Fatalf("cluster init: %+v", o)
+	}
+}
+
+func (n *node) start(flags ...string) {
+	n.t.Helper()
+	log, err := os.OpenFile(n.log, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	check(n.t, err)
+	defer log.Close()
+	n.logged = len(n.output())
+	args := append([]string{"serve", "--weensy=", "--memcache", n.memcache, "--http", n.http, "--log-format", "json"}, n.peerFlags()...)
+	cmd, exited := exec.Command(os.Args[0], append(append(args, n.flags...), flags...)...), make(chan struct{})
+	cmd.Env, cmd.Stderr = append(os.Environ(), clitest.AsProgram+"=yes"), log
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	check(n.t, cmd.Start())
+	n.cmd, n.exited = cmd, exited
+	n.pid.Store(int64(cmd.Process.Pid))
+	go func() {
+		cmd.Wait() // its error is the exit code
+		close(exited)
+	}()
+	n.t.Cleanup(func() {
+		cmd.Process.Kill() // fails if it has ended
+		<-exited
+	})
+}
+
+func (n *node) output() string {
+	text, _ := os.ReadFile(n.log) // it is missing before the first start
+	return string(text)
+}
+
+// crashed reports whether a process that should be running has ended.
+func (n *node) crashed() bool {
+	select {
+	case <-n.exited:
+		return n.pid.Load() != 0
+	default:
+		return false
+	}
+}
+
+func (n *node) signal(s syscall.Signal) {
+	n.t.Helper()
+	if err := n.cmd.Process.Signal(s); err != nil {
+		n.t.Fatalf("%s: %v: %v", n.name, s, err)
+	}
+}
+
+// wait returns the exit code of the process, and what it has logged.
+func (n *node) wait() (code int, output string) {
+	n.t.Helper()
+	select {
+	case <-n.exited:
+	case <-time.After(testutil.Timeout):
+		n.signal(syscall.SIGABRT) // for its stacks
+		<-n.exited
+		n.t.Fatalf("%s does not exit:\n%s", n.name, n.output()[n.logged:])
+	}
+	n.pid.Store(0)
+	output = n.output()[n.logged:]
+	if strings.Contains(output, "DATA RACE") || strings.Contains(output, "\ngoroutine ") {
+		n.t.Fatalf("%s has crashed:\n%s", n.name, output)
+	}
+	return n.cmd.ProcessState.ExitCode(), output
+}
+
+func (n *node) kill() {
+	n.t.Helper()
+	n.signal(syscall.SIGKILL)
+	n.wait()
+}
+
+func (n *node) stop() {
+	n.t.Helper()
+	n.signal(syscall.SIGTERM)
+	if code, _ := n.wait(); code != 0 {
+		n.t.Fatalf("%s exits with code %d after SIGTERM", n.name, code)
+	}
+}
+
+// refuses starts the node and expects it to exit with an error that has all the given parts.
+func (n *node) refuses(flags []string, parts ...string) {
+	n.t.Helper()
+	n.start(flags...)
+	code, output := n.wait()
+	for _, part := range parts {
+		if code <= 0 || !strings.Contains(output, part) {
+			n.t.Fatalf("%s exits with code %d, want an error with %q:\n%s", n.name, code, part, output)
+		}
+	}
+}
+
+var web = http.Client{Timeout: testutil.Timeout, Transport: new(http.Transport)}
+
+// get returns the body of an HTTP endpoint, or "" unless its status is 200.
+func (n *node) get(path string) string {
+	response, err := web.Get("http://" + n.http + path)
+	if err != nil {
+		return ""
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err != nil || response.StatusCode != http.StatusOK {
+		return ""
+	}
+	return string(body)
+}
+
+func (n *node) ready() bool { return n.get("/readyz") != "" }
+
+// metric returns the value of weensydb_cluster_NAME, or 0 if the node does not answer.
+func (n *node) metric(name string) int {
+	_, rest, _ := strings.Cut(n.get("/metrics"), "\nweensydb_cluster_"+name+" ")
+	line, _, _ := strings.Cut(rest, "\n")
+	value, _ := strconv.ParseFloat(line, 64)
+	return int(value)
+}
+
+func (n *node) leads() bool { return n.ready() && n.metric(`role{role="leader"}`) == 1 }

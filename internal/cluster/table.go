@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/storage"
 	"weensydb/internal/engine"
 	"weensydb/server"
 	"weensydb/store"
@@ -102,7 +103,7 @@ func (w *tableWorker) load() replica.Result {
 	})
 	if err != nil {
 		e.Free()
-		return replica.Result{Err: fmt.Errorf("cannot load the snapshot: %w", err)}
+		return replica.Result{Err: fmt.Errorf("cannot load the snapshot: %w", storage.Explain(err))}
 	}
 	n.logger.Info("snapshot loaded", "index", checkpoint.Cursor.Index, "items", e.Stats().Items, "took", time.Since(began).Round(time.Millisecond).String())
 	w.mu.Lock()

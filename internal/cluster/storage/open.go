@@ -12,7 +12,7 @@ import (
 // Open opens the directory of a member. It reads the log, but not the blocks of the snapshot.
 func Open(o Options) (*Storage, error) {
 	s, err := open(o)
-	return s, explain(err)
+	return s, Explain(err)
 }
 
 const rejoinAdvice = "move the directory away and join the cluster again with an empty one"
@@ -27,7 +27,8 @@ func (e damageError) Error() string {
 	return fmt.Sprintf("%s is damaged at byte %d: %s. Nothing was changed. Check the disk, then %s", e.File, e.Offset, e.Reason, rejoinAdvice)
 }
 
-func explain(err error) error {
+// Explain replaces the advice of a stable.DamageError by that for a member.
+func Explain(err error) error {
 	if damage, ok := errors.AsType[*stable.DamageError](err); ok {
 		return damageError{damage}
 	}

@@ -89,7 +89,7 @@ func (s *Storage) read(stream uint64, p point) (e *pb.Entry, position uint64, er
 		r, err = parseRecord(from)
 	}
 	if err != nil {
-		s.fail(fmt.Errorf("cannot read entry %d of the log: %w", p.Index, explain(err)))
+		s.fail(fmt.Errorf("cannot read entry %d of the log: %w", p.Index, Explain(err)))
 		return nil, 0, err
 	}
 	if r.entry.GetTerm() != p.Term { // a concurrent Save has replaced it

@@ -11,7 +11,7 @@
 // if it was executed. A request without a reply may take effect at any later time, or never.
 // At the end all data is read again, and the nodes' directories are compared.
 //
-//	go test ./test/cluster -run 'Faults|FullDisks' -faults 500 -timeout 30m -v
+//	go test ./test/cluster -faults 500 -parallel 4 -timeout 30m -v
 //
-// injects 500 random faults instead of one of each kind.
+// injects at least 500 faults instead of one of each kind, and prints their counts.
 package cluster

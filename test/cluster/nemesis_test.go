@@ -19,7 +19,7 @@ import (
 	"weensydb/internal/testutil/clitest"
 )
 
-var faultsFlag = flag.Int("faults", 0, "inject this many random faults in TestFaults, and a tenth as many in TestFullDisks, instead of one of each kind")
+var faultsFlag = flag.Int("faults", 0, "inject at least this many faults in TestFaults, and a tenth as many in TestFullDisks, instead of one of each kind")
 
 // A nemesis injects faults into a cluster under load.
 type nemesis struct {
@@ -45,7 +45,16 @@ type fault struct {
 
 func TestFaults(t *testing.T) {
 	t.Parallel()
-	startNemesis(t, func(*node) {}).run(faults, *faultsFlag)
+	clusters := 1
+	if *faultsFlag > 0 { // most of the time goes into waiting
+		clusters = 2
+	}
+	for i := range clusters {
+		t.Run(fmt.Sprint("cluster", i+1), func(t *testing.T) {
+			t.Parallel()
+			startNemesis(t, func(*node) {}).run(faults, (*faultsFlag+1)/2)
+		})
+	}
 }
 
 func startNemesis(t *testing.T, prepare func(*node)) *nemesis {
@@ -88,7 +97,7 @@ func startNemesis(t *testing.T, prepare func(*node)) *nemesis {
 	return n
 }
 
-// run injects count random faults, or each kind once, and then checks everything.
+// run injects at least count faults, or else each kind once, in random order, and then checks everything.
 func (n *nemesis) run(kinds []fault, count int) {
 	defer n.load.stop()
 	plan := clitest.Sample(kinds)

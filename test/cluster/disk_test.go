@@ -5,7 +5,7 @@ package cluster
 import (
 	"bytes"
 	"errors"
-	"os"
+	"fmt"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -51,28 +51,29 @@ func TestFullDisks(t *testing.T) {
 	startNemesis(t, mountSmallDisk).run(kinds, (*faultsFlag+9)/10)
 }
 
+const diskSize = 64 << 20
+
 // mountSmallDisk puts the node's directory on a tmpfs.
 func mountSmallDisk(n *node) {
 	path := n.t.TempDir()
-	if err := syscall.Mount("tmpfs", path, "tmpfs", 0, "size=48m"); err != nil {
+	if err := syscall.Mount("tmpfs", path, "tmpfs", 0, fmt.Sprint("size=", diskSize)); err != nil {
 		lacks(n.t, "root that may mount a tmpfs", err)
 	}
 	n.t.Cleanup(func() { syscall.Unmount(path, syscall.MNT_DETACH) })
 	n.dir = filepath.Join(path, "data")
 }
 
-func (n *node) filler() string { return filepath.Join(filepath.Dir(n.dir), "filler") }
+// resizeDisk fails with EINVAL if more than size bytes are in use.
+func (n *node) resizeDisk(size int64) error {
+	return syscall.Mount("tmpfs", filepath.Dir(n.dir), "tmpfs", syscall.MS_REMOUNT, fmt.Sprint("size=", size))
+}
 
-// takeSpace takes all free space of the node's disk.
+// takeSpace shrinks the node's disk to what is in use.
 func (n *node) takeSpace() {
-	f, err := os.OpenFile(n.filler(), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-	check(n.t, err)
-	defer f.Close()
-	for block := make([]byte, 256<<10); err == nil; {
-		_, err = f.Write(block)
-	}
-	if !errors.Is(err, syscall.ENOSPC) {
-		n.t.Fatal(err)
+	var fs syscall.Statfs_t
+	check(n.t, syscall.Statfs(n.dir, &fs))
+	if err := n.resizeDisk(int64(fs.Blocks-fs.Bfree) * int64(fs.Bsize)); !errors.Is(err, syscall.EINVAL) {
+		check(n.t, err)
 	}
 }
 
@@ -98,7 +99,7 @@ func (n *nemesis) fillDisk(nodes ...*node) {
 
 func (n *nemesis) freeDisk(nodes ...*node) {
 	for _, node := range nodes {
-		check(n.t, os.Remove(node.filler()))
+		check(n.t, node.resizeDisk(diskSize))
 	}
 	n.store("bulk", nil)
 }

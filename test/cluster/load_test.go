@@ -91,5 +91,5 @@ func insist(s *session, request string, last ...string) (lines []string, sent ti
 
 // impatient returns the context for one operation of the Go client.
 func impatient() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), patience)
+	return context.WithTimeout(context.Background(), patience())
 }

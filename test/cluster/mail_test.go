@@ -34,10 +34,10 @@ func (w *tasks) send(*rand.Rand) (bool, error) {
 }
 
 func (w *tasks) work(*rand.Rand) (bool, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience/4)
+	ctx, cancel := context.WithTimeout(context.Background(), patience()/4)
 	defer cancel()
 	box := w.db.Mailbox("tasks")
-	box.Lease = patience / 2
+	box.Lease = patience() / 2
 	m, err := box.Take(ctx)
 	if err != nil {
 		return false, nil

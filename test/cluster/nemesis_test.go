@@ -60,10 +60,11 @@ func TestFaults(t *testing.T) {
 func startNemesis(t *testing.T, prepare func(*node)) *nemesis {
 	testutil.Seed(t)
 	n := &nemesis{network: newNetwork(), rng: newRand()}
-	n.testbed = startTestbed(t, 200*time.Millisecond, func(node *node) {
+	n.testbed = startTestbed(t, shortTimeout(), func(node *node) {
 		n.network.attach(t, node)
 		prepare(node)
 	})
+	t.Logf("election timeout %v", n.timeout)
 	n.db, n.tasks.db, n.locks.began = n.client(), n.client(), time.Now()
 	first, second := n.client(), n.client()
 

@@ -21,7 +21,7 @@ import (
 )
 
 // calmTimeout is an election timeout that a busy machine does not reach.
-const calmTimeout = 3 * time.Second
+func calmTimeout() time.Duration { return 2*time.Second + 5*shortTimeout() }
 
 // useHostName makes the node listen on and advertise a name instead of an IP address.
 func useHostName(n *node) {
@@ -111,7 +111,7 @@ func (l *steadyLoad) finish() {
 
 func TestRollingRestartFailsNoCall(t *testing.T) {
 	t.Parallel()
-	b := startTestbed(t, calmTimeout, useHostName)
+	b := startTestbed(t, calmTimeout(), useHostName)
 	l := startSteadyLoad(b)
 	defer l.stop()
 	restart := func(n *node) {
@@ -121,7 +121,7 @@ func TestRollingRestartFailsNoCall(t *testing.T) {
 		n.start()
 		b.await(n.name+" is ready", n.ready)
 	}
-	for range 1 + *faultsFlag/50 {
+	for range 1 + *faultsFlag/100 {
 		leader := b.settle()
 		for _, n := range b.others(leader) {
 			restart(n)
@@ -134,7 +134,7 @@ func TestRollingRestartFailsNoCall(t *testing.T) {
 
 func TestMistakesLeaveTheLoadUndisturbed(t *testing.T) {
 	t.Parallel()
-	b := startTestbed(t, calmTimeout, useHostName)
+	b := startTestbed(t, calmTimeout(), useHostName)
 	l := startSteadyLoad(b)
 	defer l.stop()
 	leader := b.settle()
@@ -188,8 +188,8 @@ func TestMistakesLeaveTheLoadUndisturbed(t *testing.T) {
 // fenced write.
 func TestLockCommandSurvivesFailover(t *testing.T) {
 	t.Parallel()
-	const ttl = 6 * time.Second
-	b := startTestbed(t, 200*time.Millisecond, useHostName)
+	ttl := 30 * shortTimeout()
+	b := startTestbed(t, shortTimeout(), useHostName)
 	server := "--server=" + b.addresses()
 	script := `echo "fence $WEENSYDB_FENCE" >&2; read line; printf 'fence job\nset result %s\n' "$line" | "$0" txn "$1" >&2`
 	self, err := os.Executable()

@@ -18,7 +18,7 @@ import (
 )
 
 // patience is how long the workloads wait for a reply. Giving up is no failure.
-const patience = time.Second
+func patience() time.Duration { return 5 * shortTimeout() }
 
 // An outcome is what a client knows about a request.
 type outcome int
@@ -46,7 +46,7 @@ func outcomeOf(err error) outcome {
 // A session is a client of the memcached text protocol. It reconnects after each error.
 type session struct {
 	nodes    []*node       // it connects to a random one
-	patience time.Duration // 0: the constant
+	patience time.Duration // 0: the default
 
 	conn    net.Conn
 	in      *bufio.Reader
@@ -63,13 +63,13 @@ func (s *session) close() {
 // send reports false if there is no connection. If the write fails, the reply does too.
 func (s *session) send(request string) bool {
 	if s.conn == nil {
-		conn, err := net.DialTimeout("tcp", s.nodes[testutil.N(len(s.nodes))].memcache, patience)
+		conn, err := net.DialTimeout("tcp", s.nodes[testutil.N(len(s.nodes))].memcache, patience())
 		if err != nil {
 			return false
 		}
 		s.conn, s.in, s.replies = conn, bufio.NewReader(conn), 0
 	}
-	s.conn.SetDeadline(time.Now().Add(cmp.Or(s.patience, patience)))
+	s.conn.SetDeadline(time.Now().Add(cmp.Or(s.patience, patience())))
 	io.WriteString(s.conn, request)
 	return true
 }

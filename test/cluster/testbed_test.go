@@ -5,9 +5,12 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -15,7 +18,17 @@ import (
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
 )
+
+// shortTimeout is an election timeout that keeps failovers short. It is longer on a machine that
+// is slow to start a process, where the nodes would do little but hold elections.
+var shortTimeout = sync.OnceValue(func() time.Duration {
+	cmd, began := exec.Command(os.Args[0], "--version"), time.Now()
+	cmd.Env = append(os.Environ(), clitest.AsProgram+"=yes")
+	cmd.Run() // only its duration matters
+	return min(max(2*time.Since(began).Round(10*time.Millisecond), 200*time.Millisecond), time.Second)
+})
 
 // A testbed is a cluster of three processes. Only the test's goroutine may control it.
 type testbed struct {

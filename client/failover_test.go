@@ -162,3 +162,22 @@ func TestAllContinuesAtNextLeader(t *testing.T) {
 		t.Errorf("got the keys %q", got)
 	}
 }
+
+func TestRenewalAcrossFailover(t *testing.T) {
+	t.Parallel()
+	cluster := testutil.NewFakeCluster(t, openServer(t).MemcacheAddr())
+	mutex := openClient(t, cluster.List()).Mutex("m")
+	mutex.TTL = 4 * time.Second
+	grant, err := mutex.Lock(t.Context())
+	must(t, err)
+	for _, fault := range []testutil.Fault{testutil.Depose, testutil.Resign} {
+		cluster.FailAt("renew", fault)
+		testutil.Eventually(t, "another renewal", cluster.Failed)
+	}
+	select {
+	case <-grant.Lost():
+		t.Error("the lock was lost")
+	default:
+	}
+	must(t, grant.Unlock(t.Context()))
+}

@@ -168,7 +168,10 @@ func TestSuccessorAtEveryStep(t *testing.T) {
 				stopped <- step
 			}
 			if n >= stopAt {
-				<-wake
+				select {
+				case <-wake:
+				case <-t.Context().Done():
+				}
 			}
 			return nil
 		}
@@ -188,15 +191,15 @@ func TestSuccessorAtEveryStep(t *testing.T) {
 		}
 		s.expireDeadlines(prefix)
 		existed := len(s.records(prefix)) > 0
-		var count int
+		successor := s.manager(prefix, time.Hour, time.Hour, nil)
+		count := s.settled(prefix)
+		check(t, successor.Close())
+		sweeper := s.manager(prefix, time.Hour, 2*time.Millisecond, nil)
 		testutil.Eventually(t, "an expiry for the record", func() bool {
-			successor := s.manager(prefix, time.Hour, time.Millisecond, nil) // sweeps once
-			defer successor.Close()
-			count = s.settled(prefix)
-			time.Sleep(2 * time.Millisecond)
 			left := s.records(prefix)
 			return len(left) == 0 || !left[0].Expiry.IsZero()
 		})
+		check(t, sweeper.Close())
 		for _, item := range s.records(prefix) {
 			if forgotten {
 				check(t, s.store.Delete(t.Context(), item.Key))

@@ -4,6 +4,8 @@
 //	transfer 127.0.0.1:11211 192.0.2.7:11211 30
 //
 // The transfer is atomic, even if this program or a server crashes. See docs/transfers.md.
+// If TRANSFER_STORE holds the addresses of a cluster, the decisions are kept there, and a
+// later run on any machine finishes a transfer that was interrupted.
 package main
 
 import (
@@ -48,10 +50,19 @@ func transfer(ctx context.Context, eastAddr, westAddr string, amount int64) (err
 	}
 	defer west.Close()
 
-	manager, err := transaction.Open(transaction.Config{
+	config := transaction.Config{
 		Dir:       "transfers", // the decision log; must survive restarts
 		Resources: map[string]transaction.Resource{"east": transaction.On(east), "west": transaction.On(west)},
-	})
+	}
+	if addrs := os.Getenv("TRANSFER_STORE"); addrs != "" {
+		store, err := client.Open(client.Config{Addr: addrs})
+		if err != nil {
+			return err
+		}
+		defer store.Close()
+		config.Dir, config.Store, config.Prefix = "", store, "transfers/"
+	}
+	manager, err := transaction.Open(config)
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 	"weensydb/internal/cli/exit"
 )
 
-// TetherVariable, if set in the environment, makes the server exit at the end of its standard
+// TetherVariable is the environment variable that makes the server exit at the end of its standard
 // input. "cluster demo" sets it, so that its nodes end with it on every system, even if it is killed.
 const TetherVariable = "WEENSYDB_DEMO_NODE"
 

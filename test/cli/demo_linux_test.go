@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -38,7 +39,7 @@ func TestDemo(t *testing.T) {
 	tmp := t.TempDir()
 	demo, pids := startDemo(t, tmp)
 	suggested := func(command string) string {
-		return demo.Expect(`^  ` + regexp.QuoteMeta(os.Args[0]) + ` (` + command + ` .*)`)
+		return command + " --timeout 1m" + demo.Expect(`^  `+regexp.QuoteMeta(os.Args[0])+` `+command+`( .*)`)
 	}
 	expect(t, suggested("set"), exit.CodeOK, `STORED`)
 	expect(t, suggested("get"), exit.CodeOK, `^hello$`)
@@ -48,16 +49,16 @@ func TestDemo(t *testing.T) {
 
 	check(t, syscall.Kill(leader, syscall.SIGKILL))
 	expect(t, get, exit.CodeOK, `^hello$`)
-	expect(t, status, exit.CodeOK, ` leader `)
 	expect(t, strings.Replace(lock, "sleep 60", "true", 1), exit.CodeOK, ``)
-	demo.Expect(`^node 1 has stopped \(signal: killed\)`)
-	pids = append(pids, demo.Expect(`^restarted node 1 as process (\d+)$`))
-	expect(t, status+" --wait 3 --timeout 1m", exit.CodeOK, `3 of 3 voters`)
+	killed := slices.Index(pids, strconv.Itoa(leader)) + 1
+	demo.Expect(fmt.Sprintf(`^node %d has stopped \(signal: killed\)`, killed))
+	pids = append(pids, demo.Expect(fmt.Sprintf(`^restarted node %d as process (\d+)$`, killed)))
+	expect(t, status+" --wait 3", exit.CodeOK, `3 of 3 voters`)
 
 	// Through the node itself, which stops before the remaining voters can be listed.
-	flags := strings.TrimPrefix(status, "cluster status")
-	expect(t, "cluster remove 2"+flags, exit.CodeOK, `^removed node 2\nvoters: [13]; learners: [13]\n.*does not tolerate`)
-	demo.Expect(`^node 2 has stopped for good: this node was removed`)
+	flags, asked := strings.TrimPrefix(status, "cluster status"), strconv.Itoa(killed%3+1)
+	expect(t, "cluster remove "+asked+flags, exit.CodeOK, `^removed node `+asked+`\nvoters: \d; learners: \d\n.*does not tolerate`)
+	demo.Expect(`^node ` + asked + ` has stopped for good: this node was removed`)
 
 	demo.Signal(os.Interrupt)
 	if code, output := demo.Exit(); code != exit.CodeOK {

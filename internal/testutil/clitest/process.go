@@ -55,7 +55,8 @@ func Play(t *testing.T, steps []ChildStep) {
 type Child struct {
 	T      *testing.T
 	Cmd    *exec.Cmd
-	stderr *bufio.Reader
+	pipe   *os.File
+	stderr *bufio.Reader   // of pipe
 	seen   strings.Builder // of stderr
 }
 
@@ -89,7 +90,7 @@ func StartAs(t *testing.T, cmd *exec.Cmd) *Child {
 	if err := stderr.SetReadDeadline(time.Now().Add(Patience)); err != nil && runtime.GOOS != "windows" {
 		t.Fatal(err)
 	}
-	c.stderr = bufio.NewReader(stderr)
+	c.pipe, c.stderr = stderr, bufio.NewReader(stderr)
 	return c
 }
 
@@ -97,6 +98,7 @@ func StartAs(t *testing.T, cmd *exec.Cmd) *Child {
 func (c *Child) Expect(pattern string) string {
 	c.T.Helper()
 	re := regexp.MustCompile(pattern)
+	c.pipe.SetReadDeadline(time.Now().Add(Patience))
 	for {
 		line, err := c.stderr.ReadString('\n')
 		c.seen.WriteString(line)
@@ -112,6 +114,7 @@ func (c *Child) Expect(pattern string) string {
 // Exit waits for the process and returns its exit code and all of its standard error.
 func (c *Child) Exit() (int, string) {
 	c.T.Helper()
+	c.pipe.SetReadDeadline(time.Now().Add(Patience))
 	if _, err := io.Copy(&c.seen, c.stderr); err != nil {
 		c.T.Fatalf("it does not end: %v\n%s", err, c.seen.String())
 	}

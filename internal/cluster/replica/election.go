@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 // The library draws its election timeouts from a global source, which a simulation cannot seed.
@@ -51,6 +52,32 @@ func (r *Replica) advanceElection() time.Duration {
 		_ = r.raft.Campaign()
 	}
 	return r.campaignAt
+}
+
+// tellCommit adds the last committed entry to the refusal of a pre-vote. A candidate that has
+// forgotten the end of a joint configuration needs votes of the outgoing voters. It would never get
+// them if one has left, and another has a longer log but is a learner now, which does not campaign.
+func (r *Replica) tellCommit(m *pb.Message) {
+	if m.GetType() != pb.MsgPreVoteResp || !m.GetReject() {
+		return
+	}
+	if term, err := r.config.Storage.Term(r.committed); err == nil {
+		m.Commit, m.LogTerm = new(r.committed), &term
+	}
+}
+
+// learnCommit takes the entry from tellCommit, and reports whether Raft is restarted for it. The
+// library learns of commits only from a leader.
+func (r *Replica) learnCommit(m *pb.Message) bool {
+	if r.role != raft.StatePreCandidate || len(r.members().Outgoing) == 0 || m.GetCommit() <= r.state.Commit {
+		return false
+	}
+	if term, err := r.config.Storage.Term(m.GetCommit()); err != nil || term != m.GetLogTerm() {
+		return false
+	}
+	r.state.Commit = m.GetCommit()
+	r.discardRaft()
+	return true
 }
 
 // setRole follows a change of Raft's state.

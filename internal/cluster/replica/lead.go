@@ -112,7 +112,7 @@ func (r *Replica) propose() {
 	clock, expiry := r.table.Boundary(func() { *sealed = r.rounds.seal() })
 	r.rounds.wakeRooms()
 	l.flight, l.expired = sealed, false
-	sealed.isEntry = sealed.isEntry || sealed.header.NextID != l.nextID || expiry > l.clock && r.config.Without != 5
+	sealed.isEntry = sealed.isEntry || (sealed.header.NextID != l.nextID || expiry > l.clock) && r.config.Without != 5
 	switch {
 	case sealed.isEntry:
 		sealed.header.Version, sealed.header.Clock = r.members().Version, clock

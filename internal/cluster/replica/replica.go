@@ -115,6 +115,11 @@ func (r *Replica) startRaft() {
 // restartRaft steps down by discarding Raft's state, as a crash would.
 func (r *Replica) restartRaft(reason string) {
 	r.config.Logger.Warn("giving up leadership", "reason", reason, "term", r.state.Term)
+	r.discardRaft()
+}
+
+// discardRaft makes Advance start Raft again, once the pending writes are durable.
+func (r *Replica) discardRaft() {
 	r.raft = nil
 	for i := range r.pending {
 		r.pending[i].responses = nil
@@ -159,6 +164,10 @@ func (r *Replica) Receive(m *pb.Message) {
 			if !r.mayCampaign() {
 				return
 			}
+		case pb.MsgPreVoteResp:
+			if r.learnCommit(m) {
+				return
+			}
 		case pb.MsgHeartbeatResp:
 			r.probed = true
 		}
@@ -199,6 +208,7 @@ func (r *Replica) respond(responses []*pb.Message) {
 		case m.GetTo() == r.config.ID:
 			r.step(m)
 		default:
+			r.tellCommit(m)
 			r.config.Host.Send(m)
 		}
 	}

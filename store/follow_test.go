@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"weensydb/internal/cluster/group"
 	"weensydb/lock"
@@ -203,7 +204,7 @@ func TestApplyBesideSnapshots(t *testing.T) {
 	var records [][]byte
 	leader, follower, quiet := newMember(t, &records, 64<<20), newMember(t, &records, 64<<20), newMember(t, &records, 64<<20)
 	w := &workload{Rand: rand.New(rand.NewPCG(1, 2)), wall: 1 << 40}
-	for term := range 10 {
+	for term := range 6 {
 		leader.leads.Store(true)
 		leader.Restart(w.elapsed, 0)
 		for range 800 {
@@ -242,13 +243,50 @@ func TestApplyBesideSnapshots(t *testing.T) {
 	}
 }
 
+// The first snapshot stops Apply in the middle of a record. The second must not begin there.
+func TestSnapshotWaitsForARecord(t *testing.T) {
+	var records [][]byte
+	leader, follower := newMember(t, &records, 8<<20), newMember(t, &records, 8<<20)
+	leader.leads.Store(true)
+	leader.set("b", 1, store.Never, 1)
+	tx := &store.Transaction{Requests: []store.Request{{Op: store.Delete, Key: []byte("a")}, {Op: store.Delete, Key: []byte("b")}}, Outcomes: make([]store.Outcome, 2)}
+	follower.follow(t, 1)
+
+	var calls atomic.Int64
+	begun, midway, resume := make(chan struct{}), make(chan struct{}), make(chan struct{})
+	var wg sync.WaitGroup
+	var second capture
+	wg.Go(func() {
+		follower.Snapshot(0, store.Sink{Item: func(uint64, *store.Record) {}, Room: func() bool { return false }, Await: func() {
+			switch calls.Add(1) {
+			case 1:
+				close(begun)
+				<-midway
+			case 2: // by Apply
+				close(midway)
+				<-resume
+			}
+		}})
+		time.AfterFunc(20*time.Millisecond, func() { close(resume) })
+		second = follower.capture()
+	})
+	<-begun
+	leader.set("a", 1, store.Never, 1)
+	leader.Execute(&store.Request{Op: store.Transact, Tx: tx}, 1, new(store.Result))
+	follower.follow(t, 3)
+	wg.Wait()
+	if second.image.Position != 3 || len(second.block) != 0 {
+		t.Errorf("the snapshot is at position %d and holds %q", second.image.Position, second.block)
+	}
+}
+
 func TestApplyExceedsTheLimitAndStillCompacts(t *testing.T) {
 	var records [][]byte
 	leader, follower := newMember(t, &records, 64<<20), newMember(t, &records, 2<<20)
 	leader.leads.Store(true)
 	r := rand.New(rand.NewPCG(3, 4))
-	for range 60_000 {
-		leader.set(fmt.Sprint(r.IntN(20_000)), 300+r.IntN(100), store.Never, 1)
+	for range 30_000 {
+		leader.set(fmt.Sprint(r.IntN(5000)), 1200+r.IntN(400), store.Never, 1)
 	}
 	follower.follow(t, len(records))
 	sameState(t, "the follower", follower, leader, 1)

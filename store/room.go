@@ -137,7 +137,7 @@ const chunkBits = 4
 // perStripe is the number of chunks in a stripe.
 const perStripe = bucketCount << chunkBits
 
-// unused reports whether the stripe holds no memory, so that a sweep can skip it.
+// unused reports whether the stripe holds no memory, so that a sweep or a snapshot can skip it.
 func (s *stripe) unused() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -76,6 +76,9 @@ func (t *Table) Snapshot(now int64, sink Sink) Image {
 	r := &Record{Effects: make([]Effect, 1)}
 	for i := range t.stripes {
 		s := &t.stripes[i]
+		if s.unused() {
+			continue
+		}
 		for b := range bucketCount {
 			sink.Await()
 			s.mu.Lock()

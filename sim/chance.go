@@ -72,7 +72,11 @@ func (c *chance) begin(s *Scenario, seed uint64, script Script) Script {
 // doom lets a node crash after some effect, rather an early one than a late one,
 // lest the run be over.
 func (c *chance) doom(node int, final bool) {
-	c.dooms = append(c.dooms, doom{int32(node), 1 + c.below(128>>c.below(8)), final})
+	in := 1 + c.below(128>>c.below(8))
+	if c.model.Even {
+		in = 1 + c.below(1024)
+	}
+	c.dooms = append(c.dooms, doom{int32(node), in, final})
 }
 
 // links says which links a fault befalls: one, all of a node, or those between two
@@ -102,6 +106,11 @@ func (c *chance) links(do Verb, s *Scenario) Fault {
 
 // timed gives a fault a beginning, and an end before the calm.
 func (c *chance) timed(f Fault) Fault {
+	if c.model.Even {
+		f.At = c.evenly(c.calm - unit)
+		f.For = c.evenly(min(c.calm/3, c.calm-f.At))
+		return f
+	}
 	f.At = c.within(c.calm)
 	f.For = c.within(c.calm - f.At)
 	return f
@@ -141,10 +150,17 @@ func (c *chance) crash(now time.Duration, node int32) (f Fault, ok bool) {
 	return f, ok
 }
 
+// unit is the resolution of random times.
+const unit = 100 * time.Microsecond
+
+// evenly returns a uniformly distributed time of up to most.
+func (c *chance) evenly(most time.Duration) time.Duration {
+	return time.Duration(1+c.below(max(1, int(most/unit)))) * unit
+}
+
 // within returns a time of up to most, as likely short as long, in few digits. It
 // counts in integers: other processors may round what is not.
 func (c *chance) within(most time.Duration) time.Duration {
-	const unit = 100 * time.Microsecond
 	units := max(1, int(most/unit))
 	return time.Duration(1+c.below(units>>c.below(bits.Len(uint(units))))) * unit
 }

@@ -57,6 +57,9 @@ type exploration struct {
 // Run explores until it knows every state, or the shortest way to a failure; or
 // until it meets Depth or States, or ctx is done.
 func (e Exploration) Run(ctx context.Context) Explored {
+	if e.Scenario.Instance != nil {
+		return Explored{Failure: &Failure{Title: e.Scenario.Title, Invariant: "explorable", Reason: "a scenario with an Instance cannot be cloned"}}
+	}
 	start := time.Now()
 	x := exploration{Exploration: e, ctx: ctx, seen: map[uint64]int{}, found: Explored{Complete: true}}
 	if x.Depth == 0 {

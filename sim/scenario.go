@@ -19,6 +19,12 @@ type Scenario struct {
 	// the core then gets what it has persisted.
 	New func(machine.NodeID) machine.Machine
 
+	// Instance, if set, is called before each run, and returns the Scenario to play in it, with
+	// the same Nodes. Its functions may share state that lasts for that run, such as disks that
+	// outlive a crash; release is called afterwards. Such a run cannot be cloned, so it allows no
+	// Exploration and no Invariant.Step.
+	Instance func(w *World, seed uint64) (s *Scenario, release func())
+
 	// Commands are what the programs ask for at their own pace. One for a node
 	// that is down waits until it is back.
 	Commands []Command
@@ -101,6 +107,10 @@ type Model struct {
 	Cuts    int // a link, in one direction, or all links of a node lose everything
 	Clogs   int // a link holds everything back
 	Lies    int // a disk pretends to sync
+
+	// Even spreads the faults evenly over the time before Calm, each lasting up to a third of it.
+	// Otherwise most are early and short, which suits short runs.
+	Even bool
 
 	// Ordered says that no message overtakes another on the same link, as with TCP.
 	Ordered bool

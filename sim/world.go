@@ -19,7 +19,8 @@ const forever = time.Duration(math.MaxInt64 / 4)
 // World plays a Scenario: one run after another, each in one goroutine. What
 // happens follows from the seed and the script alone.
 type World struct {
-	scenario *Scenario
+	template *Scenario       // as given to NewWorld
+	scenario *Scenario       // of this run: the template, or its Instance
 	recorder *trace.Recorder // nil: nobody looks
 	chance   *chance         // nil: the script has all faults
 	dice     chance          // what chance points to
@@ -75,7 +76,7 @@ type timer struct {
 // NewWorld returns a World for runs of s, which must not change any more.
 func NewWorld(s *Scenario) *World {
 	w := &World{
-		scenario: s, nodes: make([]node, len(s.Nodes)), links: make([]link, len(s.Nodes)*len(s.Nodes)),
+		template: s, scenario: s, nodes: make([]node, len(s.Nodes)), links: make([]link, len(s.Nodes)*len(s.Nodes)),
 		due: map[occurrence][]int{},
 	}
 	for _, i := range s.Invariants {
@@ -88,6 +89,7 @@ func NewWorld(s *Scenario) *World {
 // returns what went wrong, or nil.
 func (w *World) Run(seed uint64) *Failure {
 	w.reset(seed)
+	defer w.instantiate()()
 	w.recorder, w.chance, w.stopped = nil, &w.dice, false
 	w.script = w.dice.begin(w.scenario, seed, w.script)
 	return w.play()
@@ -97,9 +99,19 @@ func (w *World) Run(seed uint64) *Failure {
 // gives the same run again. recorder may be nil.
 func (w *World) Replay(seed uint64, script Script, recorder *trace.Recorder) *Failure {
 	w.reset(seed)
+	defer w.instantiate()()
 	w.recorder, w.chance, w.stopped = recorder, nil, false
 	w.script = append(w.script, script...)
 	return w.play()
+}
+
+// instantiate chooses the Scenario of a run, and returns what to call after it.
+func (w *World) instantiate() (release func()) {
+	if w.template.Instance == nil {
+		return func() {}
+	}
+	w.scenario, release = w.template.Instance(w, w.seed)
+	return release
 }
 
 func (w *World) reset(seed uint64) {
@@ -222,7 +234,11 @@ func (w *World) ask(c Command, notice *Notice) {
 
 // count counts the state that a step of n has led to.
 func (w *World) count(n *node) {
-	n.state = hash(n.core)
+	if w.template.Instance != nil && n.core != nil { // the core points to the whole run
+		n.state = hash(n.core.State())
+	} else {
+		n.state = hash(n.core)
+	}
 	all := uint64(0)
 	for i := range w.nodes {
 		all = mix(all, w.nodes[i].state)
@@ -236,7 +252,7 @@ func (w *World) fail(invariant string, err error) {
 		return
 	}
 	w.failure = &Failure{
-		Title: w.scenario.Title, Seed: w.seed, Script: append(Script(nil), w.script...),
+		Title: w.template.Title, Seed: w.seed, Script: append(Script(nil), w.script...),
 		Invariant: invariant, Reason: err.Error(), Time: w.now, Steps: w.tally.Steps,
 	}
 	w.record(nil, trace.Event{Kind: trace.Violation, Text: invariant + ": " + err.Error()})

@@ -1,0 +1,223 @@
+package simulation
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+
+	"weensydb/internal/testutil"
+	"weensydb/sim"
+	"weensydb/store"
+	"weensydb/trace"
+)
+
+var (
+	seed   = flag.Uint64("seed", testutil.DefaultSeed(), "the first seed")
+	seeds  = flag.Int("seeds", 300, "the number of runs, over all shapes")
+	traces = flag.String("trace", "", "write the trace of a failure to this file")
+)
+
+// shapes are the clusters to begin with, and their share of the runs in percent.
+var shapes = []struct{ voters, spares, share int }{{3, 0, 50}, {3, 1, 10}, {3, 2, 10}, {5, 0, 10}, {1, 2, 15}, {1, 0, 5}}
+
+func stress(voters, spares int) Config {
+	return Config{
+		Voters: voters, Spares: spares, Stress: true,
+		Timeout: 100 * time.Millisecond, Latency: time.Millisecond, Sync: time.Millisecond, Pace: 6 * time.Millisecond, Calm: time.Second,
+		Faults: sim.Model{Even: true, Loss: 0.15, Repeat: 0.1, Delay: 60 * time.Millisecond, Drift: maxDrift / 100.0, Crashes: 4, Pauses: 2, Cuts: 3, Clogs: 1},
+	}
+}
+
+func TestSearch(t *testing.T) {
+	var mu sync.Mutex
+	covered, ran := map[string]int{}, 0
+	for _, shape := range shapes {
+		t.Run(fmt.Sprintf("%d+%d", shape.voters, shape.spares), func(t *testing.T) {
+			ran++
+			c := stress(shape.voters, shape.spares)
+			c.observe = func(r *run) {
+				countResults(r)
+				mu.Lock()
+				defer mu.Unlock()
+				for what := range r.counts {
+					covered[what]++
+				}
+			}
+			s := Scenario(c)
+			r := sim.Search{Scenario: s, First: *seed, Runs: *seeds * shape.share / 100}.Run(t.Context())
+			t.Logf("%d runs from seed %d, %d steps, %v", r.Runs, *seed, r.Steps, r.Took)
+			if r.First == nil {
+				return
+			}
+			t.Error(r.First)
+			if *traces != "" {
+				f, err := os.Create(*traces)
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer f.Close()
+				if err := trace.WriteText(f, r.First.Trace(s)); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	t.Log("runs that covered each event:", covered)
+	for _, what := range []string{
+		"crash", "unsynced write lost", "outcome unknown", "rebuild", "transfer", "transfer failed", "graceful restart",
+		"snapshot installed", "snapshot ahead of its entry", "snapshot discarded", "snapshot failed",
+		"joined", "removed", "disk replaced", "from 1 to 3 voters", "from 3 to 1 voters", "from 3 to 3 voters", "from 3 to 5 voters",
+		"digests compared", "clock reset", "waiter served", "expiry", "lease ended", "flush", "prepared commit", "disk full",
+	} {
+		if covered[what] == 0 && ran == len(shapes) && !t.Failed() {
+			t.Errorf("no run covered %q", what)
+		}
+	}
+}
+
+// countResults adds what the history of a run has covered.
+func countResults(r *run) {
+	for _, o := range r.history.effective() {
+		switch {
+		case o.status == store.NoDisk:
+			r.count("disk full")
+		case o.timed != 0:
+			r.count("lease ended")
+		case o.kind == store.Flush:
+			r.count("flush")
+		case o.kind == store.Commit && o.wrote:
+			r.count("prepared commit")
+		case len(o.steps) > 0 && o.steps[0].item.expired(r.history.cursor.Clock):
+			r.count("expiry")
+		}
+	}
+}
+
+// The last voter may forget that the joint configuration has ended, after the others have acted on it.
+func TestLeaderCrashesWhileTheClusterShrinks(t *testing.T) {
+	const removeAt = 250 * time.Millisecond
+	c, leader := stress(3, 0), 0
+	c.Faults, c.Calm, c.commands = sim.Model{}, removeAt+20*time.Millisecond, []sim.Command{}
+	c.observe = func(r *run) { leader = slices.IndexFunc(r.nodes, func(n *node) bool { return n.serving }) }
+	for seed := range uint64(4) {
+		sim.NewWorld(Scenario(c)).Run(seed)
+		shrinking := c
+		name := Scenario(c).Nodes[leader]
+		shrinking.commands, shrinking.observe = []sim.Command{{After: removeAt, Node: name, Do: removeMember{leader + 1}}}, nil
+		w := sim.NewWorld(Scenario(shrinking))
+		for after := time.Duration(0); after < 12*time.Millisecond; after += time.Millisecond / 2 {
+			crash := sim.Fault{Do: sim.Crash, From: string(name), At: removeAt + after, For: 5 * time.Millisecond}
+			if f := w.Replay(seed, sim.Script{crash}, nil); f != nil {
+				t.Fatal(f)
+			}
+		}
+	}
+}
+
+func TestMutants(t *testing.T) {
+	for _, m := range []struct {
+		rule      int
+		invariant string
+		workload  []requestKind
+	}{
+		{1, UniqueIDs, nil},
+		{2, NoStop, nil},
+		{3, Linearizable, nil},
+		{4, Linearizable, []requestKind{(*node).cache}},
+		{5, NoRevival, []requestKind{(*node).cache}},
+		{5, UniqueIDs, []requestKind{(*node).discard}},
+		{6, NoStop, nil},
+		{6, FullLeases, []requestKind{(*node).locking}},
+		{7, Linearizable, nil},
+		{8, EqualDigests, nil},
+		{9, CleanHandoff, nil},
+	} {
+		t.Run(fmt.Sprintf("rule %d/%s", m.rule, m.invariant), func(t *testing.T) {
+			c := stress(3, 0)
+			c.Without, c.only, c.workload = m.rule, m.invariant, m.workload
+			w := sim.NewWorld(Scenario(c))
+			for run := range uint64(2000) {
+				if f := w.Run(*seed + run); f != nil && f.Invariant == m.invariant {
+					t.Logf("run %d: %s", run+1, f.Reason)
+					return
+				}
+			}
+			t.Error("no run noticed")
+		})
+	}
+}
+
+// A seed, and the script that it gave, repeat every event.
+func TestSeedsRepeat(t *testing.T) {
+	var last string
+	for i, shape := range shapes {
+		c := stress(shape.voters, shape.spares)
+		c.observe = func(r *run) {
+			var b strings.Builder
+			fmt.Fprintln(&b, r.world.Tally(), r.world.Now(), r.counts, r.digests)
+			for _, o := range r.history.ops {
+				fmt.Fprintln(&b, o.steps, o.number, o.position, o.called, o.returned, o.replied)
+			}
+			for _, p := range r.packets {
+				m := p.message
+				fmt.Fprintln(&b, p.from, int(m.GetType()), m.GetTo(), m.GetTerm(), m.GetIndex(), len(m.GetEntries()))
+			}
+			last = b.String()
+		}
+		w, seed := sim.NewWorld(Scenario(c)), *seed+uint64(i)
+		w.Run(seed)
+		first, script := last, slices.Clone(w.Script())
+		if w.Run(seed); last != first {
+			t.Errorf("%v: seed %d gives two different runs", shape, seed)
+		}
+		if w.Replay(seed, script, nil); last != first {
+			t.Errorf("%v: the script of seed %d gives a different run", shape, seed)
+		}
+		if w.Run(seed + 1); last == first {
+			t.Errorf("%v: seeds %d and %d give the same run", shape, seed, seed+1)
+		}
+	}
+}
+
+// linearizable asks Porcupine, which searches for an order by itself.
+func linearizable(h *history) bool {
+	var ops []porcupine.Operation
+	for _, o := range h.effective() {
+		ops = append(ops, porcupine.Operation{Input: o, Call: o.called, Return: cmp.Or(o.returned, math.MaxInt64)})
+	}
+	return porcupine.CheckOperations(porcupine.Model{
+		Init: func() any { return model{} },
+		Step: func(state, input, _ any) (bool, any) {
+			next, v := state.(model).apply(input.(*op))
+			return v == nil, next
+		},
+	}, ops)
+}
+
+func TestPorcupineAgrees(t *testing.T) {
+	for _, without := range []int{0, 7} {
+		var exact, searched bool
+		c := stress(3, 0)
+		c.Without = without
+		c.observe = func(r *run) { exact, searched = r.history.check() == nil, linearizable(&r.history) }
+		w, rejected := sim.NewWorld(Scenario(c)), false
+		for run := uint64(0); run < 20 || without != 0 && !rejected && run < 2000; run++ {
+			if w.Run(*seed + run); exact && !searched {
+				t.Errorf("only Porcupine rejects seed %d without rule %d", *seed+run, without)
+			}
+			rejected = rejected || !searched
+		}
+		if rejected != (without != 0) {
+			t.Errorf("without rule %d, Porcupine rejected a history: %v", without, rejected)
+		}
+	}
+}

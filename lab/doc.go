@@ -14,5 +14,5 @@
 //
 // scenario.go has the words, find.go the search for a name. mutex.go, file.go and commit.go are the
 // worlds: nodes, programs, invariants. ricartagrawala.go, views.go, fences.go and twophasecommit.go
-// are the lessons in them.
+// are the lessons in them. raft.go runs the replica of a cluster.
 package lab

@@ -43,6 +43,9 @@ func TestScenarios(t *testing.T) {
 		if testing.Short() && s.Outcome() == Green { // the others end with the first that is not
 			runs /= 5
 		}
+		if s.Protocol == raft { // its runs are long, and its own package searches it
+			runs /= 10
+		}
 		if _, f := lesson(t, s); Judge(f).Outcome != s.Outcome() {
 			t.Errorf("the lesson is %v, not %s", Judge(f), s.Outcome())
 		}

@@ -1,6 +1,9 @@
 package lab
 
-import "weensydb/sim"
+import (
+	"weensydb/internal/cluster/simulation"
+	"weensydb/sim"
+)
 
 // Protocol is what all scenarios of a protocol have in common.
 type Protocol struct {
@@ -44,7 +47,7 @@ func outcome(invariant string) Outcome {
 	switch invariant {
 	case "":
 		return Green
-	case progress, decision:
+	case progress, decision, simulation.Recovery:
 		return Blocked
 	}
 	return Red

@@ -50,6 +50,7 @@ func TestLab(t *testing.T) {
 		{"lab explore ricart-agrawala/one-entry --losses 1 --format mermaid", exit.CodeRefused, "sequenceDiagram"},
 		{"lab explore two-phase-commit/fault-free --states 5", exit.CodeOK, "no violation so far"},
 		{"lab explore two-phase-commit/coordinator-dead", exit.CodeOK, "no violation with these faults"},
+		{"lab explore raft/election", exit.CodeUsage, "cannot be explored"},
 		{"lab explore two-phase-commit/fault-free --states 0", exit.CodeUsage, "states"},
 	} {
 		if o := clitest.Invoke(t, "", strings.Fields(c.args)...); o.Code != c.code || !strings.Contains(o.Stdout+o.Stderr, c.want) {

@@ -41,6 +41,9 @@ func (c *labExploreCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
+	if one.World.Instance != nil {
+		return exit.Misused("%s cannot be explored, because the state of its nodes cannot be copied; use 'weensydb lab check %s'", one.Name, one.Name)
+	}
 	if min(c.Crashes, c.Timeouts, c.Losses, c.Repeats) < 0 || c.States < 1 {
 		return exit.Misused("fault counts must not be negative, and --states must be at least 1")
 	}

@@ -1,0 +1,68 @@
+package lab
+
+import (
+	"time"
+
+	"weensydb/internal/cluster/simulation"
+	"weensydb/sim"
+)
+
+var raft = &Protocol{
+	Name:   "raft",
+	Title:  "Raft: the replication of a WeensyDB cluster",
+	Leases: true,
+	Facts: []Fact{
+		{"states", "LOADING: the node reads its data. FOLLOWER: it stores and applies the leader's entries. CANDIDATE: it " +
+			"has heard no leader for an election timeout, and asks for votes. LEADER: it serves clients. A trace also " +
+			"shows the term, and the last entry that is in the log, committed and applied."},
+		{"messages", "PREVOTE asks whether a vote would be granted, and changes nothing. VOTE asks for it in a new term. " +
+			"APPEND carries log entries. HEARTBEAT shows that the leader is alive, and confirms its leadership for reads. " +
+			"Each has a _REPLY."},
+		{"cost", "A write takes one round trip and one fsync on a majority. A read takes one round trip and no fsync. " +
+			"Concurrent requests share both."},
+		{"failure model", "Messages may be delayed, duplicated and lost. Nodes crash, lose unsynced writes, restart, pause " +
+			"and are partitioned. Safety does not depend on timing. Progress requires a connected majority. The election " +
+			"timeout is 50 to 100 ms here, and 1 to 2 s in a real cluster."},
+		{"limitations", "Without a majority, nothing is served. A client whose leader fails may not learn whether its write " +
+			"happened. Nodes must not lie, and neither must their disks."},
+		{"remedy", "Five voters tolerate two failures. A write that must not happen twice can use a CAS token."},
+		{"source", "D. Ongaro and J. Ousterhout, In Search of an Understandable Consensus Algorithm, USENIX ATC, 2014. The " +
+			"nodes run the same replica and table as a cluster, on go.etcd.io/raft."},
+	},
+	Scenarios: []Scenario{
+		{
+			Name: "election", Line: "three nodes elect a leader, and another when it crashes",
+			Lesson: "Each node waits for a random time, so usually one asks first. Node 3 wins the pre-vote and then the vote, " +
+				"and serves clients once an empty entry of its term is committed. When it crashes, its heartbeats stop, and " +
+				"the others elect a new leader in a later term. A node votes only for a log that is at least as recent as its own, " +
+				"so the winner has every acknowledged write. Node 3 restarts as a follower and catches up.",
+			Faults: "crash 3 at 100ms for 110ms",
+			World:  in(sim.Model{Even: true, Crashes: 3, Loss: 0.1, Delay: 10 * time.Millisecond}, replicas(), ""),
+		},
+		{
+			Name: "partition", Line: "the majority continues, and a partitioned follower disturbs nobody",
+			Lesson: "Node 1 is partitioned for 120 ms. The other two are a majority, so writes and reads continue. Node 1 " +
+				"becomes a candidate, but nobody answers its PREVOTE, so it does not raise its term. When the partition " +
+				"heals, it therefore causes no election: it follows the same leader, and receives the entries that it missed.",
+			Faults: "cut 1<->* at 100ms for 120ms",
+			World:  in(sim.Model{Even: true, Cuts: 3, Clogs: 1}, replicas(), ""),
+		},
+		{
+			Name: "deposed-leader", Line: "a partitioned leader answers nothing and discards its uncommitted writes",
+			Lesson: "The leader, node 3, is partitioned. It still executes requests in memory, but no majority confirms them, " +
+				"so it answers none: a read could be stale, and a write could be lost. It steps down when it has not heard a " +
+				"majority for an election timeout, reports that the outcomes are unknown, and rebuilds its data from the " +
+				"committed log. The others elect a leader, whose entries replace the uncommitted one when the partition heals.",
+			Faults: "cut 3<->* at 100ms for 120ms",
+			World:  in(sim.Model{Even: true, Cuts: 2, Pauses: 2, Drift: 0.1}, replicas(), ""),
+		},
+	},
+}
+
+// replicas is a cluster of three, whose clients alternately set and get one key.
+func replicas() *sim.Scenario {
+	return simulation.Scenario(simulation.Config{
+		Voters: 3, Timeout: 50 * time.Millisecond, Latency: time.Millisecond, Sync: time.Millisecond,
+		Pace: 20 * time.Millisecond, Calm: 220 * time.Millisecond,
+	})
+}

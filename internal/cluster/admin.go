@@ -10,8 +10,11 @@ import (
 	"weensydb/internal/cluster/transport"
 )
 
-// ErrRemoved is why a node stops when it is no longer a member.
-var ErrRemoved = replica.ErrRemoved
+// Errors that stop a node for good: it is no longer a member, or has lost part of its log.
+var (
+	ErrRemoved = replica.ErrRemoved
+	ErrLostLog = replica.ErrLostLog
+)
 
 // An Admin administers a cluster through the peer port of any node, which forwards changes to
 // the leader.

@@ -56,8 +56,8 @@ func (n *Node) checkAddress(id group.Identity) error {
 	if given == id.Address || n.config.Advertise == "" && port(given) == port(id.Address) {
 		return nil
 	}
-	return fmt.Errorf("%s belongs to node %d at %s, not %s: it was copied or moved; "+
-		"start it at its own address, or join with an empty directory", n.config.Dir, id.Node, id.Address, given)
+	return &transport.Refusal{Cause: transport.Copied, Text: fmt.Sprintf("%s belongs to node %d at %s, not %s: it was copied or moved; "+
+		"start it at its own address, or join with an empty directory", n.config.Dir, id.Node, id.Address, given)}
 }
 
 func port(address string) string {
@@ -89,8 +89,10 @@ func (n *Node) join(ctx context.Context) (group.Identity, error) {
 		case err == nil:
 			n.logger.Info("joined the cluster as a learner", "node", a.ID)
 			return group.Identity{Cluster: a.Cluster, Node: a.ID, Address: me.Address, MaxItemSize: c.Engine.MaxItemSize}, nil
-		case errors.As(err, &refusal), a.Error != "" && !a.Retry:
+		case errors.As(err, &refusal):
 			return group.Identity{}, err
+		case a.Error != "" && !a.Retry:
+			return group.Identity{}, &transport.Refusal{Text: a.Error}
 		case last == nil:
 			n.logger.Warn("cannot join the cluster yet; retrying", "address", c.Join, "err", err)
 			last = err

@@ -225,6 +225,15 @@ func TestKeyRotation(t *testing.T) {
 	wantError(t, err, "key")
 }
 
+// wantRefusal wants an error that serve reports as a configuration error.
+func wantRefusal(t *testing.T, err error, text string) {
+	t.Helper()
+	wantError(t, err, text)
+	if refusal := new(transport.Refusal); !errors.As(err, &refusal) {
+		t.Errorf("%v is not a Refusal", err)
+	}
+}
+
 func TestMistakesHarmNobody(t *testing.T) {
 	t.Parallel()
 	c := clustertest.Start(t, 3, nil)
@@ -233,20 +242,20 @@ func TestMistakesHarmNobody(t *testing.T) {
 		set(t, cl, fmt.Sprint("big", i), strings.Repeat("v", 900<<10))
 	}
 
-	wantError(t, c.Add().TryStart(clustertest.New(t, nil).Key), "key")
+	wantRefusal(t, c.Add().TryStart(clustertest.New(t, nil).Key), "key")
 	m := c.Add()
 	m.Config.MaxItemSize = 2 << 20
-	wantError(t, m.TryStart(c.Key), "--max-item-size")
+	wantRefusal(t, m.TryStart(c.Key), "--max-item-size")
 	m = c.Add()
 	m.Config.Memory = 16 << 20
-	wantError(t, m.TryStart(c.Key), "--memory")
+	wantRefusal(t, m.TryStart(c.Key), "--memory")
 
 	original := c.Follower()
 	original.Stop()
 	copied := c.Add()
 	check(t, os.CopyFS(copied.Config.Dir, os.DirFS(original.Config.Dir)))
 	original.Start()
-	wantError(t, copied.TryStart(c.Key), "copied")
+	wantRefusal(t, copied.TryStart(c.Key), "copied")
 	if status := c.AwaitVoters(3); len(status.Nodes) != 3 {
 		t.Fatalf("%d members", len(status.Nodes))
 	}

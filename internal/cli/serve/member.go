@@ -95,7 +95,7 @@ func (p *process) explainMember(err error) error {
 		return exit.Misused("%s is not a member of a cluster: add --join with the address of a member, or create a new cluster with '%s'", dir, p.initCommand())
 	case errors.Is(err, storage.ErrSingleNode):
 		return exit.Misused("%s holds the data of a single node: convert it to a new cluster with '%s', or use an empty directory with --join", dir, p.initCommand())
-	case refused:
+	case refused, errors.Is(err, cluster.ErrLostLog):
 		return exit.Misused("%w", err)
 	}
 	return err

@@ -80,21 +80,28 @@ func (w *network) heal(drop bool) {
 	w.changed.Broadcast()
 }
 
-// pass waits while a connection is cut, and reports whether it may go on.
-func (w *network) pass(from, to *node) bool {
+// pass waits while a connection is cut, and reports whether it may go on. It calls dialer, which
+// is slow, only if the result matters.
+func (w *network) pass(dialer func() *node, to *node) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if !slices.ContainsFunc(w.cuts, func(l link) bool { return l.to == to }) {
+		return true
+	}
 	heals := w.heals
+	w.mu.Unlock()
+	from := dialer()
+	w.mu.Lock()
 	for slices.Contains(w.cuts, link{from, to}) {
 		w.changed.Wait()
 	}
-	return w.heals == heals
+	return from != nil && w.heals == heals
 }
 
 func (w *network) forward(in *net.TCPConn, to *node) {
 	defer in.Close()
-	from := w.owner(in)
-	if from == nil || !w.pass(from, to) {
+	from := sync.OnceValue(func() *node { return w.owner(in) })
+	if !w.pass(from, to) {
 		return
 	}
 	conn, err := net.Dial("tcp", to.peer)

@@ -6,8 +6,8 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -18,16 +18,15 @@ import (
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/testutil"
-	"weensydb/internal/testutil/clitest"
 )
 
-// shortTimeout is an election timeout that keeps failovers short. It is longer on a machine that
-// is slow to start a process, where the nodes would do little but hold elections.
+// shortTimeout is an election timeout that keeps failovers short. It grows with the load of the
+// machine, since nodes that wait longer than that for a CPU do little but hold elections.
 var shortTimeout = sync.OnceValue(func() time.Duration {
-	cmd, began := exec.Command(os.Args[0], "--version"), time.Now()
-	cmd.Env = append(os.Environ(), clitest.AsProgram+"=yes")
-	cmd.Run() // only its duration matters
-	return min(max(2*time.Since(began).Round(10*time.Millisecond), 200*time.Millisecond), time.Second)
+	var load float64
+	text, _ := os.ReadFile("/proc/loadavg")
+	fmt.Sscan(string(text), &load) // it stays 0 after an error
+	return min(max(time.Duration(load)*50*time.Millisecond/time.Duration(runtime.NumCPU()), 200*time.Millisecond), time.Second)
 })
 
 // A testbed is a cluster of three processes. Only the test's goroutine may control it.

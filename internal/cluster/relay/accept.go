@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 	"net"
+	"strings"
 	"time"
 
 	"weensydb/internal/handover"
@@ -81,6 +82,11 @@ func (f *Front) Accept(c net.Conn) {
 		c.SetDeadline(time.Time{})
 	}
 	switch local := f.view.Load().Local; {
+	case ok && !r.Dismiss && f.lacksCertificate(&r.Origin):
+		f.warn("refusing a relayed client", c.RemoteAddr(), errNoClientCA)
+		c.Write(wire.AppendLine([]byte{accepted}, wire.ErrUnauthenticated))
+		closeWrite(c)
+		io.Copy(io.Discard, c) // a reset could destroy the line
 	case ok && !r.Dismiss && f.adopt(c, &r):
 		return
 	case ok && r.Dismiss && local != nil:
@@ -88,6 +94,14 @@ func (f *Front) Accept(c net.Conn) {
 		r.Accepted()
 	}
 	raw.Close()
+}
+
+var errNoClientCA = errors.New("this node requires client certificates, but the relaying node has no --tls-client-ca")
+
+// lacksCertificate reports whether this node would have asked the client for a certificate, and
+// the relaying node has not.
+func (f *Front) lacksCertificate(o *handover.Origin) bool {
+	return f.config.Server.Guard.HasClientCA() && !o.Verified && !strings.HasPrefix(o.Local, "unix:")
 }
 
 // adopt passes c to the local Server, if there is one within acceptWait.

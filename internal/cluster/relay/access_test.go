@@ -120,3 +120,18 @@ func TestWaitingAndSilentConnectionsAreBounded(t *testing.T) {
 	silent.ends("")
 	active.ask("mn\r\n", "MN\r\nMN\r\n")
 }
+
+func TestLeaderRefusesClientsWithoutTheCertificateItRequires(t *testing.T) {
+	ca := certs.NewCA(t)
+	own := ca.Issue("server")
+	p := newPair(t, false, func(id uint64, c *relay.Config) {
+		if id == 1 {
+			var err error
+			c.Server.Guard, err = auth.Load(auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile, TLSClientCA: ca.CertFile})
+			must(t, err)
+		}
+	})
+	p.elect()
+	p.follower.dial().ask("set k 0 0 1\r\nv\r\n", wire.ErrUnauthenticated+"\r\n").ends("")
+	p.leader.dialTLS(ca.Client(ca.Issue("app"))).ask("get k\r\n", "END\r\n")
+}

@@ -122,7 +122,8 @@ func (c *client) identify() bool {
 		}
 		c.raw.SetDeadline(time.Time{})
 		c.expectNothing()
-		c.conn, o.User = tc, guard.CertificateName(new(tc.ConnectionState()))
+		state := tc.ConnectionState()
+		c.conn, o.User, o.Verified = tc, guard.CertificateName(&state), guard.HasClientCA()
 	}
 	c.origin = o
 	return true
@@ -134,14 +135,18 @@ func address(a net.Addr) string { return a.Network() + ":" + a.String() }
 func (c *client) expectInput() {
 	c.front.mu.Lock()
 	defer c.front.mu.Unlock()
-	c.place, c.since = c.front.gate.silent.PushBack(c), time.Now()
+	if _, admitted := c.front.gate.clients[c]; admitted { // a refused one has no place to lose
+		c.place, c.since = c.front.gate.silent.PushBack(c), time.Now()
+	}
 }
 
 // expectNothing undoes expectInput.
 func (c *client) expectNothing() {
 	c.front.mu.Lock()
 	defer c.front.mu.Unlock()
-	c.front.gate.silent.Remove(c.place)
+	if c.place != nil {
+		c.front.gate.silent.Remove(c.place)
+	}
 }
 
 // connect returns a connection on which the leader of v serves c, or nil.

@@ -1,0 +1,29 @@
+package relay
+
+import (
+	"log/slog"
+	"net"
+	"testing"
+
+	"weensydb/internal/auth"
+	"weensydb/internal/testutil/certs"
+	"weensydb/server"
+	"weensydb/wire"
+)
+
+// A refused connection in gate.silent would give its place to every later one.
+func TestRefusedHandshakeLeavesNoPlace(t *testing.T) {
+	own := certs.NewCA(t).Issue("server")
+	guard, err := auth.Load(auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := New(Config{Server: server.Config{Guard: guard, MaxConns: 0, RequestTimeout: handshakeTimeout, Logger: slog.New(slog.DiscardHandler)}})
+	near, far := net.Pipe()
+	far.Close()
+	f.admit(near, wire.Memcache)
+	f.tasks.Wait()
+	if err := f.Shutdown(t.Context()); err != nil || f.gate.silent.Len() != 0 {
+		t.Fatalf("%d silent connections are left (%v)", f.gate.silent.Len(), err)
+	}
+}

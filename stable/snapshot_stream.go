@@ -28,6 +28,21 @@ func (l *Log) StreamSnapshot(to io.Writer, produce func(block func(raw []byte) e
 	return err
 }
 
+// StreamBackup is StreamSnapshot for state whose numbers are not the Log's, as in a member of a
+// cluster. It writes version 1, and claims the position and the IDs that produce returns.
+func (l *Log) StreamBackup(to io.Writer, produce func(block func(raw []byte) error) (position, ids uint64, meta []byte, err error)) error {
+	w := l.newSnapshotWriter()
+	w.file, w.header = sequentialFile{to}, snapshotHeader{identity: w.header.identity, salt: w.header.salt}
+	if _, err := to.Write(w.header.encode()); err != nil {
+		return err
+	}
+	position, ids, meta, err := produce(w.Block)
+	if err == nil {
+		_, err = w.finishWith(footer{position: position, positions: position, ids: ids}, meta)
+	}
+	return err
+}
+
 // snapshotFile is what a SnapshotWriter needs of a File.
 type snapshotFile interface {
 	io.WriterAt

@@ -238,13 +238,18 @@ func (w *SnapshotWriter) checkFile() error {
 // finish writes what comes behind the blocks, and syncs it all. Windows does not
 // rename open files: it is closed.
 func (w *SnapshotWriter) finish(position uint64, meta []byte) (info SnapshotInfo, err error) {
-	must(len(meta) <= MaxMeta, "the meta of a snapshot is at most MaxMeta")
 	f := footer{position: position}
 	w.log.mu.Lock()
 	f.positions, f.ids = w.log.control.positions, w.log.control.ids
 	newest := w.log.kept.newest.Position
 	must(newest <= position && position < w.log.next, "I10: the position of a snapshot is not before the last one, and was given")
 	w.log.mu.Unlock()
+	return w.finishWith(f, meta)
+}
+
+// finishWith is finish for a footer with its position and claims.
+func (w *SnapshotWriter) finishWith(f footer, meta []byte) (info SnapshotInfo, err error) {
+	must(len(meta) <= MaxMeta, "the meta of a snapshot is at most MaxMeta")
 	if f.meta, err = w.append(meta, blockIsMeta); err != nil {
 		return info, err
 	}

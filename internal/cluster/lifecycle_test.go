@@ -36,6 +36,15 @@ func awaitFailure(t *testing.T, m *clustertest.Member) error {
 	return err
 }
 
+// startAndFail returns the error of a node that stops during its start or later.
+func startAndFail(t *testing.T, m *clustertest.Member, key *transport.Key) error {
+	t.Helper()
+	if err := m.TryStart(key); err != nil {
+		return err
+	}
+	return awaitFailure(t, m)
+}
+
 func TestConvertedDirectoryKeepsItsState(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, nil)
@@ -159,10 +168,7 @@ func TestRemove(t *testing.T) {
 	if len(learners) != 1 {
 		t.Fatalf("voters %v and learners %v", voters, learners)
 	}
-	if err = down.TryStart(c.Key); err == nil {
-		err = awaitFailure(t, down)
-	}
-	if !errors.Is(err, cluster.ErrRemoved) {
+	if err := startAndFail(t, down, c.Key); !errors.Is(err, cluster.ErrRemoved) {
 		t.Fatal(err)
 	}
 	wantError(t, c.Leader().Admin().Remove(t.Context(), voters[0]), "only voter")
@@ -256,6 +262,13 @@ func TestMistakesHarmNobody(t *testing.T) {
 	check(t, os.CopyFS(copied.Config.Dir, os.DirFS(original.Config.Dir)))
 	original.Start()
 	wantRefusal(t, copied.TryStart(c.Key), "copied")
+
+	original.Stop()
+	original.Config.Memory = 16 << 20
+	wantRefusal(t, startAndFail(t, original, c.Key), "raise --memory")
+	set(t, cl, "more", strings.Repeat("v", 900<<10))
+	original.Config.Memory = 64 << 20
+	original.Start()
 	if status := c.AwaitVoters(3); len(status.Nodes) != 3 {
 		t.Fatalf("%d members", len(status.Nodes))
 	}
@@ -266,10 +279,6 @@ func TestMistakesHarmNobody(t *testing.T) {
 	testutil.Eventually(t, "the original has the write", func() bool { return original.Status().Position >= position })
 	original.Stop()
 	original.Config.Dir = copied.Config.Dir
-	err := original.TryStart(c.Key)
-	if err == nil {
-		err = awaitFailure(t, original)
-	}
-	wantError(t, err, "lost log entries")
+	wantError(t, startAndFail(t, original, c.Key), "lost log entries")
 	wantValue(t, cl, "k", "v")
 }

@@ -86,6 +86,9 @@ func (n *Node) publish() {
 	if now != before {
 		v.update(now, r)
 	}
+	if !n.memoryChecked.Load() && !now.Rebuilding {
+		n.checkMemory()
+	}
 	if now.Memberships != before.Memberships {
 		n.transport.SetMembership(v.membership)
 		n.table.setMemory(v.membership.Memory(n.config.Engine.Memory))

@@ -66,6 +66,8 @@ type Node struct {
 	view      view
 	syncs     engine.SyncStats
 
+	memoryChecked atomic.Bool // see checkMemory
+
 	loaded  chan struct{} // closed when the first Table is there, or there is nothing to load
 	failed  chan struct{}
 	err     error // set before failed is closed

@@ -38,7 +38,7 @@ func (h handler) OwnReport() transport.Report {
 		Clock: h.config.Engine.Now().UnixMilli(), Commit: status.Commit, MaxVersion: group.MaxVersion,
 		Full: h.storage.Full(), Ready: caughtUp && !status.Retiring && h.Err() == nil, Users: h.config.Server.Guard.UsersDigest(),
 	}
-	if caughtUp { // a limit that the data does not fit in must not bind the others
+	if h.memoryChecked.Load() { // a limit that the data does not fit in must not bind the others
 		report.Memory = h.config.Engine.Memory
 	}
 	return report

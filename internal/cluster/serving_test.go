@@ -225,3 +225,25 @@ func TestSmallestMemoryLimitBinds(t *testing.T) {
 		t.Errorf("no %q in\n%s", want, replies)
 	}
 }
+
+func TestDeposedLeaderRebuildsDespiteAPendingSnapshot(t *testing.T) {
+	t.Parallel()
+	c := clustertest.Start(t, 3, nil)
+	old := c.Leader()
+	conn, err := net.Dial("tcp", old.Config.Memcache[0])
+	check(t, err)
+	defer conn.Close()
+	testutil.Eventually(t, "the session is open", func() bool { return old.Counters().Server.Connections == 1 })
+	resume, term := sync.OnceFunc(old.PauseLoop()), old.Status().Term
+	defer resume()
+	testutil.Eventually(t, "another node leads", func() bool {
+		return slices.ContainsFunc(c.Members, func(m *clustertest.Member) bool { s := m.Status(); return s.Term > term && s.Ready })
+	})
+	io.WriteString(conn, lines("set lost 0 0 1\nv\nsnapshot\n"))
+	testutil.Eventually(t, "the write is in its Table", func() bool { return old.Status().Items == 1 })
+	resume()
+	if replies, _ := io.ReadAll(conn); string(replies) != lines("SERVER_ERROR outcome unknown\n") {
+		t.Errorf("replies %q", replies)
+	}
+	testutil.Eventually(t, "it has rebuilt", func() bool { s := old.Status(); return s.Rebuilds == 1 && s.Ready && s.Items == 0 })
+}

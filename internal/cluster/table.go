@@ -22,6 +22,8 @@ type tableWorker struct {
 
 	server   atomic.Pointer[server.Server] // from a Lead until the end of a Resign or Abort
 	unfollow func()                        // set while the Engine follows
+	term     context.Context               // ends with the Server
+	endTerm  context.CancelFunc
 	backups  sync.WaitGroup
 
 	// mu guards engine and leading. Other goroutines hold it for reading while they use the
@@ -39,7 +41,7 @@ func (w *tableWorker) run() {
 		case job := <-w.jobs:
 			result := w.do(job)
 			if errors.Is(result.Err, store.ErrMemory) {
-				result.Err = fmt.Errorf("the cluster's data does not fit in this node's memory limit of %d bytes; raise --memory: %w", n.config.Engine.Memory, result.Err)
+				result.Err = n.tooLittleMemory()
 			}
 			n.post(func() { n.replica.Finished(result) })
 		case <-n.life.Done():
@@ -149,6 +151,7 @@ func (w *tableWorker) lead(position uint64) {
 	w.stopFollowing()
 	w.setLeading(true)
 	w.engine.Start(position)
+	w.term, w.endTerm = context.WithCancel(n.life)
 	config := n.config.Server
 	config.Executor, config.Buffers = executor{w.engine, w}, w.engine.Buffers()
 	w.server.Store(server.New(config))
@@ -163,6 +166,7 @@ func (w *tableWorker) stopLeading(stop func(*server.Server, context.Context) err
 	defer cancel()
 	_ = stop(s, ctx) // the Server logs the connections that it had to cut
 	w.server.Store(nil)
+	w.endTerm()
 	w.engine.Stop()
 	w.setLeading(false)
 }
@@ -223,25 +227,3 @@ type roundLog struct {
 func (roundLog) Lazy() bool                             { return false }
 func (l roundLog) WhenSynced(round uint64, wake func()) { l.WhenStable(round, wake) }
 func (l roundLog) Failed() <-chan struct{}              { return l.worker.node.failed }
-
-// Snapshot takes a snapshot for a client, and sends it in the format of a single node.
-func (l roundLog) Snapshot(t *server.Transfer) {
-	n := l.worker.node
-	l.worker.backups.Go(func() {
-		err, ok := await(n.life, n, n.replica.Snapshot)
-		if !ok {
-			err = errStopping
-		}
-		if err != nil {
-			engine.FailBackup(t, err)
-			return
-		}
-		backup, err := n.storage.OpenBackup()
-		if err != nil {
-			engine.FailBackup(t, err)
-			return
-		}
-		defer backup.Close()
-		engine.SendBackup(t, backup.Position, backup.Size, backup)
-	})
-}

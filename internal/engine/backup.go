@@ -95,7 +95,7 @@ func copyPieces(source io.Reader, put func(piece []byte) error) error {
 func (s *snapshotter) transfer(t *server.Transfer) {
 	s.request(func(err error) {
 		if t.WithBytes && disk.IsFull(err) {
-			s.sending.Go(func() { s.sendStream(t) })
+			s.sending.Go(func() { s.engine.sendStream(t, s.stream()) })
 			return
 		}
 		if err != nil {
@@ -127,13 +127,12 @@ func (s *snapshotter) send(t *server.Transfer) {
 // sendStream sends a backup without using the disk. One that fits in a buffer is
 // announced as usual; for a larger one, position and size are announced as 0,
 // if the client has allowed that. Any other client would take it for an empty file.
-func (s *snapshotter) sendStream(t *server.Transfer) {
-	b := s.stream()
+func (e *Engine) sendStream(t *server.Transfer, b *backupStream) {
 	defer b.Close()
 	limit := 0
-	if s.buffering.CompareAndSwap(false, true) {
-		defer s.buffering.Store(false)
-		limit = s.bound
+	if e.buffering.CompareAndSwap(false, true) {
+		defer e.buffering.Store(false)
+		limit = int(e.maxUnsynced)
 	}
 	head, err := io.ReadAll(io.LimitReader(b, int64(limit)+1))
 	switch {

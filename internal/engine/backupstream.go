@@ -3,10 +3,13 @@ package engine
 import (
 	"errors"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"weensydb/client"
+	"weensydb/server"
+	"weensydb/store"
 )
 
 // streamTimeout is how long the reader of a backupStream may take no block while
@@ -23,10 +26,15 @@ type backupStream struct {
 	position uint64 // valid once the reader has seen io.EOF
 }
 
-// stream starts a backupStream, after any snapshot in progress.
-func (s *snapshotter) stream() *backupStream {
+func newBackupStream() *backupStream {
 	b := new(backupStream)
 	b.PipeReader, b.pipe = io.Pipe()
+	return b
+}
+
+// stream starts a backupStream, after any snapshot in progress.
+func (s *snapshotter) stream() *backupStream {
+	b := newBackupStream()
 	s.queuedStreams.Add(1)
 	go func() {
 		defer s.queuedStreams.Add(-1)
@@ -41,41 +49,61 @@ func (s *snapshotter) stream() *backupStream {
 
 // produce takes the snapshot of b.
 func (s *snapshotter) produce(b *backupStream) {
+	awaited := func() bool { return len(s.wanted) > 0 || s.queuedStreams.Load() > 0 }
+	s.engine.produce(b, s.quit, awaited, func(to io.Writer, capture CaptureFunc) error {
+		return s.log.StreamSnapshot(to, func(block func([]byte) error) (uint64, []byte, error) {
+			image, err := capture(block)
+			return image.Position, image.AppendTo(nil), err
+		})
+	})
+}
+
+// A CaptureFunc passes the blocks of a snapshot to its argument.
+type CaptureFunc func(block func([]byte) error) (store.Image, error)
+
+// StreamBackup sends t a backup without using the disk. write frames what its CaptureFunc gives.
+// It returns when the Table is no longer used for it, and quit cancels it.
+func (e *Engine) StreamBackup(t *server.Transfer, quit <-chan struct{}, write func(io.Writer, CaptureFunc) error) {
+	b := newBackupStream()
+	var sending sync.WaitGroup
+	sending.Go(func() { e.sendStream(t, b) })
+	e.produce(b, quit, func() bool { return e.captures.Load() > 1 }, write)
+	sending.Wait()
+}
+
+// produce fills b. awaited reports whether another snapshot waits for this one.
+func (e *Engine) produce(b *backupStream, quit <-chan struct{}, awaited func() bool, write func(io.Writer, CaptureFunc) error) {
 	var progress atomic.Bool
+	var supervisor sync.WaitGroup
 	done := make(chan struct{})
+	defer supervisor.Wait()
 	defer close(done)
-	s.running.Go(func() { s.supervise(b, &progress, done) })
-	b.pipe.CloseWithError(s.log.StreamSnapshot(b.pipe, func(write func([]byte) error) (uint64, []byte, error) {
-		image, _, err := s.engine.Capture(1, func(block []byte) error {
+	supervisor.Go(func() { e.supervise(b, &progress, awaited, quit, done) })
+	b.pipe.CloseWithError(write(b.pipe, func(block func([]byte) error) (store.Image, error) {
+		image, _, err := e.Capture(1, func(raw []byte) error {
 			progress.Store(true)
-			return write(block)
+			return block(raw)
 		})
 		b.position = image.Position
-		return image.Position, image.AppendTo(nil), err
+		return image, err
 	}))
 }
 
-// supervise cancels b when the database closes, or after streamTimeout.
-func (s *snapshotter) supervise(b *backupStream, progress *atomic.Bool, done <-chan struct{}) {
+// supervise cancels b on quit, or after streamTimeout.
+func (e *Engine) supervise(b *backupStream, progress *atomic.Bool, awaited func() bool, quit, done <-chan struct{}) {
 	for tick := time.Tick(streamTimeout); ; {
 		select {
 		case <-done:
 			return
-		case <-s.quit:
+		case <-quit:
 			b.pipe.CloseWithError(client.ErrClosed)
 			return
 		case <-tick:
-			if !progress.Swap(false) && s.contended() {
-				s.logger.Warn(errSlowBackup.Error())
+			if sink := e.sink.Load(); !progress.Swap(false) && (sink != nil && sink.hasWaiters() || awaited()) {
+				e.logger.Warn(errSlowBackup.Error())
 				b.pipe.CloseWithError(errSlowBackup)
 				return
 			}
 		}
 	}
-}
-
-// contended reports whether anything waits for the snapshot in progress.
-func (s *snapshotter) contended() bool {
-	sink := s.engine.sink.Load()
-	return sink != nil && sink.hasWaiters() || len(s.wanted) > 0 || s.queuedStreams.Load() > 0
 }

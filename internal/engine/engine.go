@@ -40,6 +40,10 @@ type Engine struct {
 	keeper  *keeper                   // nil in a cache
 	sink    atomic.Pointer[imageSink] // of the snapshot in progress, or nil
 
+	capturing chan struct{} // holds a token during a Capture
+	captures  atomic.Int32  // running or waiting
+	buffering atomic.Bool   // a client has the one buffer of sendStream
+
 	itemMemory atomic.Int64 // see Config.ItemMemory
 
 	cache       bool
@@ -68,6 +72,8 @@ func New(c Config, log Log) *Engine {
 		logger:  c.Logger,
 		arena:   store.NewArena(items, c.MaxItemSize),
 		buffers: server.NewBuffers(buffers),
+
+		capturing: make(chan struct{}, 1),
 
 		cache:       log == nil,
 		replicated:  c.Replicated,

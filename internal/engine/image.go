@@ -10,8 +10,12 @@ import (
 )
 
 // Capture passes the Table's state to write, in blocks, from a number of goroutines.
-// Requests continue meanwhile. Only one Capture may run at a time.
+// Requests continue meanwhile. A second Capture waits for the first.
 func (e *Engine) Capture(workers int, write func(block []byte) error) (image store.Image, items int64, err error) {
+	e.captures.Add(1)
+	defer e.captures.Add(-1)
+	e.capturing <- struct{}{}
+	defer func() { <-e.capturing }()
 	sink := newImageSink(int(e.maxUnsynced), write)
 	e.sink.Store(sink)
 	var writers sync.WaitGroup

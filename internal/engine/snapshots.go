@@ -19,7 +19,6 @@ type snapshotter struct {
 	engine      *Engine
 	log         *stable.Log
 	logger      *slog.Logger
-	bound       int   // bytes of items in memory that are not written
 	segmentSize int64 // bytes
 	stats       SnapshotStats
 
@@ -30,7 +29,6 @@ type snapshotter struct {
 
 	streams       chan *backupStream
 	queuedStreams atomic.Int32
-	buffering     atomic.Bool // a client has the one buffer of sendStream
 
 	mu       lockcheck.Mutex // guards the rest
 	requests []func(error)
@@ -50,7 +48,7 @@ const (
 
 func newSnapshotter(e *Engine, log *stable.Log, segmentSize int64) *snapshotter {
 	return &snapshotter{
-		engine: e, log: log, logger: e.logger, bound: int(e.maxUnsynced), segmentSize: segmentSize,
+		engine: e, log: log, logger: e.logger, segmentSize: segmentSize,
 		wanted: make(chan struct{}, 1), quit: make(chan struct{}), streams: make(chan *backupStream),
 	}
 }

@@ -107,6 +107,13 @@ func (r *Rounds) NextID(room store.Reservation) (uint64, store.Reservation) {
 	return r.nextID - 1, room
 }
 
+// UnusedID returns the item ID that is issued next.
+func (r *Rounds) UnusedID() uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.nextID
+}
+
 // Append implements store.Log.
 func (r *Rounds) Append(room store.Reservation, record *store.Record) (position uint64) {
 	r.mu.Lock()

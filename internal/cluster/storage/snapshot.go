@@ -8,6 +8,7 @@ import (
 
 	"weensydb/internal/cluster/group"
 	"weensydb/stable"
+	"weensydb/store"
 )
 
 // leastLog is how many segments of log make a snapshot overdue, however small the last one is.
@@ -163,4 +164,13 @@ func (s *Storage) OpenBackup() (*Backup, error) {
 		io.Closer
 	}
 	return &Backup{readCloser{r, snapshot}, c.Image.Position, size}, nil
+}
+
+// StreamBackup writes a Backup without using the disk. capture passes the blocks of a committed
+// image to its argument, and returns that image and the next item ID.
+func (s *Storage) StreamBackup(to io.Writer, capture func(block func([]byte) error) (store.Image, uint64, error)) error {
+	return s.log.StreamBackup(to, func(block func([]byte) error) (uint64, uint64, []byte, error) {
+		image, nextID, err := capture(block)
+		return image.Position, nextID, image.AppendTo(nil), err
+	})
 }

@@ -1,0 +1,58 @@
+package cluster
+
+import (
+	"context"
+	"io"
+
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/disk"
+	"weensydb/internal/engine"
+	"weensydb/server"
+	"weensydb/store"
+)
+
+// Snapshot takes a snapshot for a client, and sends it in the format of a single node.
+func (l roundLog) Snapshot(t *server.Transfer) {
+	w, term := l.worker, l.worker.term
+	w.backups.Go(func() {
+		switch err, ok := await(term, w.node, w.node.replica.Snapshot); {
+		case !ok: // a Load waits for this goroutine, and the next snapshot for that Load
+			engine.FailBackup(t, replica.ErrNotLeader)
+		case t.WithBytes && disk.IsFull(err):
+			l.stream(term, t)
+		case err != nil:
+			engine.FailBackup(t, err)
+		default:
+			l.sendNewest(t)
+		}
+	})
+}
+
+func (l roundLog) sendNewest(t *server.Transfer) {
+	backup, err := l.worker.node.storage.OpenBackup()
+	if err != nil {
+		engine.FailBackup(t, err)
+		return
+	}
+	defer backup.Close()
+	engine.SendBackup(t, backup.Position, backup.Size, backup)
+}
+
+// stream sends a backup past a full disk. It gets its footer only when all of it is committed.
+func (l roundLog) stream(term context.Context, t *server.Transfer) {
+	l.worker.engine.StreamBackup(t, term.Done(), func(to io.Writer, capture engine.CaptureFunc) error {
+		return l.worker.node.storage.StreamBackup(to, func(block func([]byte) error) (store.Image, uint64, error) {
+			image, err := capture(block)
+			nextID, committed := l.UnusedID(), make(chan struct{})
+			l.WhenStable(l.Barrier(0), func() { close(committed) })
+			select {
+			case <-committed:
+			case <-term.Done():
+			}
+			if term.Err() != nil { // the round may be one of a later term
+				err = replica.ErrNotLeader
+			}
+			return image, nextID, err
+		})
+	})
+}

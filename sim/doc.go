@@ -62,6 +62,9 @@
 // Look at what programs were told (World.History) rather than into the cores where
 // you can: a core that is wrong about itself is wrong there, too.
 //
+// A scenario whose nodes need more than a log, such as a disk with writes that are synced
+// later, keeps that in an Instance. It can be searched, but not explored.
+//
 // Then let both of these play it:
 //
 //	Search       many runs with random faults: finds what needs a strange coincidence

@@ -13,6 +13,12 @@
 // linearization. A run passes if that order respects real time and a sequential model, which shares
 // no code with package store, gives the same results.
 //
+// # Running it
+//
+//	go test ./internal/cluster/simulation -run 'TestSearch$' -seeds 100000 -seed 1 -trace FILE
+//
+// A seed takes about 5 ms. A failure is reduced to the faults that it needs, and FILE gets its trace.
+//
 // # Reading the package
 //
 // scenario.go sets up a run and judges it. node.go, network.go, host.go and disk.go surround the

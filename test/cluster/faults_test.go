@@ -20,17 +20,16 @@ var faults = []fault{
 	{"SIGKILL of all nodes", func(n *nemesis, _, _ *node) { n.crash(n.nodes...) }},
 	{"SIGKILL of the leader and its successor", (*nemesis).killTwoLeaders},
 	{"SIGSTOP of the leader", (*nemesis).pauseLeader},
+	{"SIGSTOP and partition of an idle leader", (*nemesis).pauseIdleLeader},
 	{"SIGTERM of the leader", func(n *nemesis, leader, _ *node) {
 		leader.stop()
 		leader.start()
 	}},
 	{"transfer", (*nemesis).transfer},
 	{"partition of a follower", func(n *nemesis, _, follower *node) {
-		n.partition(func() { n.awaitUnready(follower) }, append(n.linksFrom(follower), n.linksTo(follower)...)...)
+		n.partition(func() { n.awaitUnready(follower) }, n.linksOf(follower)...)
 	}},
-	{"partition of the leader", func(n *nemesis, leader, _ *node) {
-		n.depose(leader, append(n.linksFrom(leader), n.linksTo(leader)...))
-	}},
+	{"partition of the leader", func(n *nemesis, leader, _ *node) { n.depose(leader, n.linksOf(leader)) }},
 	{"one-way partition from the leader", func(n *nemesis, leader, _ *node) { n.depose(leader, n.linksFrom(leader)) }},
 	{"one-way partition to the leader", func(n *nemesis, leader, _ *node) { n.depose(leader, n.linksTo(leader)) }},
 	{"partition between the leader and a follower", func(n *nemesis, leader, follower *node) {
@@ -91,6 +90,21 @@ func (n *nemesis) outdate(leader *node, disable, resume func()) {
 func (n *nemesis) pauseLeader(leader, _ *node) {
 	n.outdate(leader, func() { leader.signal(syscall.SIGSTOP) }, func() { leader.signal(syscall.SIGCONT) })
 }
+
+// pauseIdleLeader is the best chance of a stale read: no uncommitted write holds up the reads, and
+// no message tells the leader that it was deposed.
+func (n *nemesis) pauseIdleLeader(leader, _ *node) {
+	n.load.idle.Lock()
+	defer n.load.idle.Unlock()
+	time.Sleep(2 * shortLease) // an expiry is a write
+	n.outdate(leader, func() {
+		n.network.cut(n.linksOf(leader)...)
+		leader.signal(syscall.SIGSTOP)
+	}, func() { leader.signal(syscall.SIGCONT) })
+	n.heal()
+}
+
+func (n *nemesis) linksOf(node *node) []link { return append(n.linksFrom(node), n.linksTo(node)...) }
 
 func (n *nemesis) linksFrom(from *node) (links []link) {
 	for _, to := range n.others(from) {

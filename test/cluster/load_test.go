@@ -17,6 +17,7 @@ import (
 type load struct {
 	bed      *testbed
 	stopping atomic.Bool
+	idle     sync.RWMutex // held to pause the workers between their steps
 	workers  sync.WaitGroup
 	progress []*atomic.Int64 // of each worker, the steps that the cluster has served
 }
@@ -34,7 +35,9 @@ func (l *load) repeat(pause time.Duration, do step) {
 	l.progress = append(l.progress, progress)
 	l.workers.Go(func() {
 		for !l.stopping.Load() {
+			l.idle.RLock()
 			served, err := do(rng)
+			l.idle.RUnlock()
 			if err != nil {
 				l.bed.logf("%v", err)
 				l.bed.t.Fail()

@@ -205,11 +205,11 @@ func (r *run) checkRecovery(n *node) {
 	}
 	for _, m := range members.Members {
 		place, known := r.homes[m.ID]
-		if known && r.world.Gone(r.names[place]) {
+		if !known || r.world.Gone(r.names[place]) { // a repeated request to join can leave an ID that no node has
 			continue
 		}
 		peer := r.running(place)
-		if !known || peer == nil || peer.disk.id != m.ID {
+		if peer == nil || peer.disk.id != m.ID {
 			return
 		}
 		if s := peer.replica.Status(); s.Applied != status.Applied || s.Rebuilding {

@@ -72,13 +72,16 @@ func TestSearch(t *testing.T) {
 		})
 	}
 	t.Log("runs that covered each event:", covered)
+	if t.Failed() || ran < len(shapes) || *seed != 1 && *seeds < 3000 { // a small sample of other seeds may miss a rare event
+		return
+	}
 	for _, what := range []string{
 		"crash", "unsynced write lost", "outcome unknown", "rebuild", "transfer", "transfer failed", "graceful restart",
 		"snapshot installed", "snapshot ahead of its entry", "snapshot discarded", "snapshot failed",
 		"joined", "removed", "disk replaced", "from 1 to 3 voters", "from 3 to 1 voters", "from 3 to 3 voters", "from 3 to 5 voters",
 		"digests compared", "clock reset", "waiter served", "expiry", "lease ended", "flush", "prepared commit", "disk full",
 	} {
-		if covered[what] == 0 && ran == len(shapes) && !t.Failed() {
+		if covered[what] == 0 {
 			t.Errorf("no run covered %q", what)
 		}
 	}

@@ -168,6 +168,10 @@ func (r *Replica) Receive(m *pb.Message) {
 			if r.learnCommit(m) {
 				return
 			}
+		case pb.MsgVoteResp:
+			if m.GetReject() && r.role == raft.StateCandidate { // the vote may be split
+				r.campaignAt = min(r.campaignAt, r.now+r.between(r.config.Timeout/8))
+			}
 		case pb.MsgHeartbeatResp:
 			r.probed = true
 		}

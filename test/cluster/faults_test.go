@@ -87,8 +87,17 @@ func (n *nemesis) outdate(leader *node, disable, resume func()) {
 	}
 }
 
+// pauseLeader also queues a snapshot request, which races with the deposition and must not block
+// the rebuild.
 func (n *nemesis) pauseLeader(leader, _ *node) {
-	n.outdate(leader, func() { leader.signal(syscall.SIGSTOP) }, func() { leader.signal(syscall.SIGCONT) })
+	s := n.load.session(leader)
+	defer s.close()
+	s.ask("role\r\n", "ROLE ") // only to connect
+	n.outdate(leader, func() { leader.signal(syscall.SIGSTOP) }, func() {
+		s.send("snapshot\r\n")
+		leader.signal(syscall.SIGCONT)
+	})
+	n.settle()
 }
 
 // pauseIdleLeader is the best chance of a stale read: no uncommitted write holds up the reads, and

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/transport"
@@ -49,7 +50,11 @@ func (a Admin) Upgrade(ctx context.Context) (from, to int, err error) {
 }
 
 func (a Admin) change(ctx context.Context, kind replica.RequestKind, id uint64) (answer, error) {
-	return exchange(ctx, a.Key, a.Addr, 0, &call{Change: &replica.Request{Kind: kind, ID: id}})
+	q := &call{Change: &replica.Request{Kind: kind, ID: id}}
+	if deadline, ok := ctx.Deadline(); ok { // so that the error is the lack of a leader, not a timeout
+		q.Wait = time.Until(deadline) * 3 / 4
+	}
+	return exchange(ctx, a.Key, a.Addr, 0, q)
 }
 
 // A call is a request on the peer port, as JSON. Without a Change it asks for the status.
@@ -57,6 +62,7 @@ type call struct {
 	Change      *replica.Request `json:"change,omitempty"`
 	MaxItemSize int64            `json:"max_item_size,omitempty"` // of a joining node
 	Forwarded   bool             `json:"forwarded,omitempty"`     // the receiver asks no other node
+	Wait        time.Duration    `json:"wait,omitempty"`          // for a leader, at most
 }
 
 // An answer is the reply to a call.

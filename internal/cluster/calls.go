@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -39,7 +41,7 @@ func (h handler) Call(ctx context.Context, request []byte) []byte {
 // forward has the leader make a change, and follows changes of leader.
 func (n *Node) forward(ctx context.Context, q call) answer {
 	q.Forwarded = true
-	for giveUp := time.Now().Add(n.leaderWait()); ; {
+	for giveUp := time.Now().Add(min(cmp.Or(q.Wait, time.Hour), n.leaderWait())); ; {
 		a := answer{Error: "no leader: the cluster has no quorum, or an election is in progress", Retry: true}
 		if status, _ := n.view.current(); status.Leader == n.identity.Node {
 			a = n.submit(ctx, &q)
@@ -76,8 +78,8 @@ func (n *Node) askLeader(ctx context.Context, leader uint64, q *call) answer {
 // submit makes a change, if this node leads.
 func (n *Node) submit(ctx context.Context, q *call) answer {
 	if q.Change.Kind == replica.Join {
-		if err := n.checkJoiner(q.Change.Member, q.MaxItemSize); err != nil {
-			return answer{Error: err.Error()}
+		if err := n.checkJoiner(ctx, q.Change.Member, q.MaxItemSize); err != nil {
+			return answer{Error: err.Error(), Retry: ctx.Err() != nil}
 		}
 	}
 	outcome, ok := await(ctx, n, func(done func(replica.Outcome)) { n.replica.Submit(*q.Change, done) })
@@ -90,15 +92,23 @@ func (n *Node) submit(ctx context.Context, q *call) answer {
 	return answer{ID: outcome.ID, From: outcome.From, To: outcome.To}
 }
 
-// checkJoiner refuses a node whose limits do not suit the cluster.
-func (n *Node) checkJoiner(m group.Member, maxItemSize int64) error {
+// checkJoiner refuses a node whose limits do not suit the cluster, or that cannot be reached.
+func (n *Node) checkJoiner(ctx context.Context, m group.Member, maxItemSize int64) error {
 	if maxItemSize != n.identity.MaxItemSize {
 		return fmt.Errorf("the cluster's --max-item-size is %d bytes, but the joining node's is %d", n.identity.MaxItemSize, maxItemSize)
 	}
 	if stats, _ := n.table.stats(); m.Memory < engine.MinMemory || engine.ItemsMemory(m.Memory, maxItemSize) < stats.Bytes {
 		return fmt.Errorf("the cluster's items take %d bytes, which the joining node's --memory of %d bytes cannot hold", stats.Bytes, m.Memory)
 	}
-	return CheckAddress(m.Address)
+	if err := CheckAddress(m.Address); err != nil {
+		return err
+	}
+	c, err := (&net.Dialer{Timeout: n.leaderWait()}).DialContext(ctx, "tcp", m.Address)
+	if err != nil {
+		return fmt.Errorf("the leader cannot connect to the advertised address; check --advertise and the firewall: %w", err)
+	}
+	c.Close() // the node is listening, but accepts only once it has joined
+	return nil
 }
 
 // survey asks every member for its status.
@@ -115,7 +125,7 @@ func (n *Node) survey(ctx context.Context) Status {
 		asking.Go(func() {
 			node, err := n.statusOf(ctx, m)
 			if err != nil {
-				node = NodeStatus{ID: m.ID, Address: m.Address, Role: Unreachable, Voter: members.Votes(m.ID), Error: err.Error()}
+				node = NodeStatus{ID: m.ID, Address: m.Address, Role: Unreachable, Voter: members.Votes(m.ID), Memory: m.Memory, Error: err.Error()}
 			}
 			status.Nodes[i] = node
 		})

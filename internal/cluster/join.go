@@ -44,10 +44,31 @@ func (n *Node) openStorage(ctx context.Context) (err error) {
 	case err != nil:
 		return err
 	}
-	if err := n.checkAddress(n.storage.Identity()); err != nil {
+	if err = n.checkAddress(n.storage.Identity()); err == nil {
+		err = n.checkJoin(ctx)
+	}
+	if err != nil {
 		return errors.Join(err, n.storage.Close())
 	}
 	return nil
+}
+
+// checkJoin refuses to lead a cluster of one beside the cluster that Join names, as would happen
+// after "cluster init" on a replaced disk. Other members ignore Join: the node there may be the stale one.
+func (n *Node) checkJoin(ctx context.Context) error {
+	c, id := &n.config, n.storage.Identity()
+	if c.Join == "" || c.Join == id.Address || len(n.storage.Newest().Membership.Members) != 1 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, DefaultElectionTimeout)
+	defer cancel()
+	a, err := exchange(ctx, c.Key, c.Join, 0, &call{Forwarded: true})
+	if err != nil || a.Cluster == id.Cluster {
+		return nil
+	}
+	return &transport.Refusal{Cause: transport.WrongCluster, Text: fmt.Sprintf(
+		"%s is the only node of cluster %016x, but --join %s belongs to cluster %016x: empty the directory to join that one, or remove --join",
+		c.Dir, id.Cluster, c.Join, a.Cluster)}
 }
 
 // checkAddress refuses a directory that belongs to a node at another address.

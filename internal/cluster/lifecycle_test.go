@@ -1,12 +1,17 @@
 package cluster_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
+	"log"
+	"net/http/httptest"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/storage"
@@ -85,6 +90,9 @@ func TestAllNodesRestart(t *testing.T) {
 	if unreachable := slices.DeleteFunc(status.Nodes, func(n cluster.NodeStatus) bool { return n.Role != cluster.Unreachable }); err != nil || status.Leader != 0 || len(unreachable) != 2 {
 		t.Fatalf("status without a quorum: %+v, %v", status, err)
 	}
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+	defer cancel()
+	wantError(t, last.Admin().Remove(ctx, 1), "no quorum")
 	last.Stop()
 	for _, m := range c.Members {
 		m.Start()
@@ -255,6 +263,23 @@ func TestMistakesHarmNobody(t *testing.T) {
 	m = c.Add()
 	m.Config.Memory = 16 << 20
 	wantRefusal(t, m.TryStart(c.Key), "--memory")
+
+	m = c.Add()
+	m.Advertise = testutil.ReserveAddr(t)
+	wantRefusal(t, m.TryStart(c.Key), "--advertise")
+	m = c.Add()
+	m.Init()
+	wantRefusal(t, m.TryStart(c.Key), "is the only node of cluster")
+	web := httptest.NewUnstartedServer(nil)
+	web.Config.ErrorLog = log.New(io.Discard, "", 0)
+	web.StartTLS()
+	defer web.Close()
+	m = c.Add()
+	m.Join = web.Listener.Addr().String()
+	wantRefusal(t, m.TryStart(c.Key), "not the peer port")
+	if transport.Answers(t.Context(), m.Join) || !transport.Answers(t.Context(), c.Members[0].Peer) {
+		t.Error("Answers does not tell a node from another TLS server")
+	}
 
 	original := c.Follower()
 	original.Stop()

@@ -224,6 +224,10 @@ func TestSmallestMemoryLimitBinds(t *testing.T) {
 	if want := fmt.Sprint("STAT limit_maxbytes ", 32<<20, "\r\n"); !strings.Contains(replies, want) {
 		t.Errorf("no %q in\n%s", want, replies)
 	}
+	c.Members[2].Stop()
+	if status, err := c.Members[0].Admin().Status(t.Context()); err != nil || !strings.Contains(strings.Join(status.Warnings, ""), "only 32 MiB") {
+		t.Errorf("warnings %q, %v", status.Warnings, err)
+	}
 }
 
 func TestDeposedLeaderRebuildsDespiteAPendingSnapshot(t *testing.T) {

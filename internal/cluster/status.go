@@ -19,7 +19,7 @@ type Status struct {
 	Warnings []string     `json:"warnings,omitempty"`
 }
 
-// NodeStatus describes a node. Of an unreachable one, only ID, Address, Role, Voter and Error are known.
+// NodeStatus describes a node. Of an unreachable one, only ID, Address, Role, Voter, Memory and Error are known.
 type NodeStatus struct {
 	ID      uint64 `json:"id"`
 	Address string `json:"address"`
@@ -69,7 +69,9 @@ const maxSkewMillis = 500
 // compare fills in what follows from the nodes' own reports.
 func (s *Status) compare() {
 	var leader *NodeStatus
+	var largest int64 // memory limit
 	for i := range s.Nodes {
+		largest = max(largest, s.Nodes[i].Memory)
 		if n := &s.Nodes[i]; n.Role == Leader && (leader == nil || n.Term > leader.Term) {
 			leader = n
 		}
@@ -84,6 +86,9 @@ func (s *Status) compare() {
 		n := &s.Nodes[i]
 		if n.Voter {
 			voters++
+		}
+		if n.Memory != 0 && n.Memory < largest {
+			s.warn("node %d has a memory limit of only %d MiB; the smallest limit applies to the whole cluster, also while its node is down", n.ID, n.Memory>>20)
 		}
 		if n.DiskFull {
 			s.warn("the disk of node %d is full", n.ID)
@@ -107,9 +112,6 @@ func (s *Status) compareWith(leader, n *NodeStatus) {
 	}
 	if n.Users != leader.Users {
 		s.warn("node %d has other users than the leader; only the leader's apply", n.ID)
-	}
-	if n.Memory != leader.Memory {
-		s.warn("the memory limits of node %d and the leader differ; the smallest applies", n.ID)
 	}
 }
 

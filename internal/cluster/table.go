@@ -187,6 +187,7 @@ func (w *tableWorker) setMemory(limit int64) {
 	if w.memory.Swap(limit) == limit {
 		return
 	}
+	w.node.logger.Info("the smallest memory limit among the members has changed", "bytes", limit)
 	w.mu.RLock()
 	defer w.mu.RUnlock()
 	if w.leading {

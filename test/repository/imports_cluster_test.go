@@ -4,6 +4,7 @@ package repository
 var clusterImports = map[string]room{
 	"internal/cluster": {
 		imports: why{
+			"weensydb/internal/disk":              "durable file replacement and full disks",
 			"weensydb/wire":                       "the dialects and their replies",
 			"weensydb/store":                      "the Table and its records",
 			"weensydb/server":                     "the Server that runs sessions",
@@ -37,6 +38,15 @@ var clusterImports = map[string]room{
 			"weensydb/server":            "the Server that runs sessions",
 			"weensydb/internal/handover": "passing an accepted connection to a Server",
 		},
+		tests: why{
+			"weensydb/stable":                     "the write-ahead log and its snapshots",
+			"weensydb/internal/engine":            "the Table with its clocks and background work",
+			"weensydb/internal/cluster/transport": "the cluster key and the peer port",
+			"weensydb/internal/cluster/group":     "entries, membership and checkpoints",
+			"weensydb/internal/auth":              "certificates, users and rights",
+			"go.uber.org/goleak":                  "no goroutine outlives a test",
+			"go.etcd.io/raft/v3/raftpb":           "Raft's messages and entries",
+		},
 	},
 	"internal/cluster/replica": {
 		imports: why{
@@ -47,6 +57,9 @@ var clusterImports = map[string]room{
 			"go.etcd.io/raft/v3/tracker":       "the progress of followers",
 			"go.etcd.io/raft/v3/raftpb":        "Raft's messages and entries",
 			"go.etcd.io/raft/v3":               "the consensus algorithm",
+		},
+		tests: why{
+			"weensydb/lock": "requests about locks and mailboxes",
 		},
 	},
 	"internal/cluster/storage": {
@@ -78,6 +91,7 @@ var clusterImports = map[string]room{
 			"go.etcd.io/raft/v3/raftpb":        "Raft's messages and entries",
 		},
 		tests: why{
+			"go.etcd.io/raft/v3": "the consensus algorithm",
 			"go.uber.org/goleak": "no goroutine outlives a test",
 		},
 	},
@@ -87,6 +101,22 @@ var clusterImports = map[string]room{
 			"weensydb/wire":            "the dialects and their replies",
 			"weensydb/server":          "the Server that runs sessions",
 			"weensydb/internal/engine": "the Table with its clocks and background work",
+		},
+	},
+	"internal/cluster/simulation": {
+		imports: why{
+			"weensydb/store":                    "the Table and its records",
+			"weensydb/sim":                      "simulated networks, clocks and disks",
+			"weensydb/machine":                  "the interface of a simulated node",
+			"weensydb/lock":                     "requests about locks and mailboxes",
+			"weensydb/internal/cluster/replica": "the deterministic core of a node",
+			"weensydb/internal/cluster/group":   "entries, membership and checkpoints",
+			"go.etcd.io/raft/v3/raftpb":         "Raft's messages and entries",
+			"go.etcd.io/raft/v3":                "the consensus algorithm",
+		},
+		tests: why{
+			"weensydb/trace":                    "recorded runs",
+			"github.com/anishathalye/porcupine": "checks linearizability",
 		},
 	},
 }

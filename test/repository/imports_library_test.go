@@ -73,8 +73,10 @@ var libraryImports = map[string]room{
 			"weensydb/lock":              "what it asks of locks and mailboxes",
 		},
 		tests: why{
-			"golang.org/x/sys/unix": "system calls that package syscall lacks",
-			"weensydb":              "system tests open the whole database",
+			"weensydb/stable":                         "the write-ahead log and its snapshots",
+			"weensydb/internal/engine":                "the Table with its clocks and background work",
+			"golang.org/x/sys/unix":                   "system calls that package syscall lacks",
+			"weensydb":                                "system tests open the whole database",
 			"github.com/bradfitz/gomemcache/memcache": "a client that people use",
 			"go.uber.org/goleak":                      "no goroutine stays behind",
 		},
@@ -162,11 +164,12 @@ var libraryImports = map[string]room{
 	},
 	"lab": {
 		imports: why{
-			"weensydb/commit":     "a protocol that it shows",
-			"weensydb/peer/mutex": "another one",
-			"weensydb/machine":    "the cores of both, and flaws around them",
-			"weensydb/sim":        "the worlds",
-			"weensydb/trace":      "what a run looks like",
+			"weensydb/internal/cluster/simulation": "the production replica in the simulator",
+			"weensydb/commit":                      "a protocol that it shows",
+			"weensydb/peer/mutex":                  "another one",
+			"weensydb/machine":                     "the cores of both, and flaws around them",
+			"weensydb/sim":                         "the worlds",
+			"weensydb/trace":                       "what a run looks like",
 
 			"github.com/agnivade/levenshtein": "suggestions for a misspelled scenario",
 		},

@@ -77,9 +77,11 @@ var toolImports = map[string]room{
 	"test/report": {},
 	"test/compat": {
 		tests: why{
-			"weensydb":                    "opens the directories of a release",
-			"weensydb/peer":               "opens its peer log",
-			"weensydb/commit/transaction": "opens its transaction manager log",
+			"weensydb/stable":                   "the write-ahead log and its snapshots",
+			"weensydb/internal/cluster/storage": "a member's directory",
+			"weensydb":                          "opens the directories of a release",
+			"weensydb/peer":                     "opens its peer log",
+			"weensydb/commit/transaction":       "opens its transaction manager log",
 		},
 	},
 	"bench/overhead": {
@@ -110,6 +112,30 @@ var toolImports = map[string]room{
 			"weensydb/internal/cluster/storage":   "a member's directory",
 			"weensydb/internal/cluster":           "a cluster node and its status",
 			"weensydb":                            "the database and its Config",
+		},
+	},
+	"bench/cluster": {
+		imports: why{
+			"weensydb/load":                         "the load generator",
+			"weensydb/internal/freeport":            "free loopback ports",
+			"weensydb/client":                       "the Go client",
+			"weensydb/bench/rival":                  "starts and measures servers",
+			"go.uber.org/zap":                       "silences etcd's client",
+			"go.etcd.io/etcd/client/v3/concurrency": "etcd's locks",
+			"go.etcd.io/etcd/client/v3":             "etcd's own client",
+		},
+	},
+	"test/cluster": {
+		tests: why{
+			"weensydb/internal/engine":            "the Table with its clocks and background work",
+			"weensydb/internal/cluster/transport": "the cluster key and the peer port",
+			"weensydb/internal/cluster/storage":   "a member's directory",
+			"weensydb/internal/cluster/group":     "entries, membership and checkpoints",
+			"weensydb/internal/cluster":           "a cluster node and its status",
+			"weensydb/internal/cli":               "runs the command line",
+			"weensydb/client":                     "the Go client",
+			"weensydb":                            "the database and its Config",
+			"github.com/anishathalye/porcupine":   "checks linearizability",
 		},
 	},
 }

@@ -2,11 +2,15 @@ package cluster
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
+	"slices"
+	"sync"
+	"time"
 
 	"weensydb"
 	"weensydb/internal/cli/exit"
@@ -14,6 +18,7 @@ import (
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cli/shellword"
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/quantity"
@@ -135,6 +140,7 @@ func (c *initCommand) ensureKey() (created bool, err error) {
 type recoverCommand struct {
 	Directory
 	Advertise string `placeholder:"ADDR" help:"New peer address of this node. Default: its current one."`
+	Force     bool   `help:"Recover although a node is running at the address of another member."`
 }
 
 // Help returns the detailed help text.
@@ -152,6 +158,9 @@ func (c *recoverCommand) Run(s *session.Session) error {
 	if err := misused(err); err != nil {
 		return err
 	}
+	if !c.Force {
+		o.Confirm = checkStopped
+	}
 	end := watch(s, "recovering", &o)
 	r, err := storage.Recover(o, c.Advertise)
 	end()
@@ -165,4 +174,24 @@ func (c *recoverCommand) Run(s *session.Session) error {
 	fmt.Fprintln(s.Stderr, "weensydb: warning: stop all other nodes of the old cluster and empty their directories, or clients may reach two clusters")
 	return s.Say(fmt.Sprintf("%s is node %d of the new cluster %016x, with the log of cluster %016x up to entry %d.\nStart it at %s, then start the emptied nodes with --join %[6]s.",
 		c.Dir, r.Identity.Node, r.Identity.Cluster, r.Before.Cluster, r.Last.Index, r.Identity.Address), nil)
+}
+
+// probeTimeout bounds the search for members that are still running.
+const probeTimeout = 2 * time.Second
+
+// checkStopped refuses a recovery that would leave two clusters running.
+func checkStopped(others []group.Member) error {
+	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
+	defer cancel()
+	running := make([]bool, len(others))
+	var probes sync.WaitGroup
+	for i, m := range others {
+		probes.Go(func() { running[i] = transport.Answers(ctx, m.Address) })
+	}
+	probes.Wait()
+	if i := slices.Index(running, true); i >= 0 {
+		return exit.Refused("a node is still running at %s, the address of member %d: stop all other nodes first, or pass --force; nothing was changed",
+			textio.Line(others[i].Address), others[i].ID)
+	}
+	return nil
 }

@@ -92,7 +92,7 @@ func (p *process) explainMember(err error) error {
 	case errors.Is(err, cluster.ErrRemoved), refused && refusal.Cause == transport.Removed:
 		return exit.Misused("%w; to add the machine again, empty %s and start it with --join", cluster.ErrRemoved, dir)
 	case errors.Is(err, storage.ErrEmpty):
-		return exit.Misused("%s is not a member of a cluster: add --join with the address of a member, or create a new cluster with '%s'", dir, p.initCommand())
+		return exit.Misused("%s is not a member of a cluster: add --join with the address of a member; only if there is no cluster yet, create one with '%s'", dir, p.initCommand())
 	case errors.Is(err, storage.ErrSingleNode):
 		return exit.Misused("%s holds the data of a single node: convert it to a new cluster with '%s', or use an empty directory with --join", dir, p.initCommand())
 	case refused, errors.Is(err, cluster.ErrLostLog):

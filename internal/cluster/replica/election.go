@@ -29,6 +29,15 @@ func (r *Replica) mayCampaign() bool {
 	return !r.retiring && !r.rebuilding && r.lead == nil && r.members().Votes(r.config.ID)
 }
 
+// tickElection warns once when a node has been without a leader for several timeouts.
+func (r *Replica) tickElection() {
+	if r.leaderless++; r.leader != raft.None {
+		r.leaderless = 0
+	} else if r.leaderless == 3*ticksPerTimeout {
+		r.config.Logger.Warn("waiting for a quorum: there is no leader, so nothing is served", "voters", r.members().Voters)
+	}
+}
+
 // advanceElection forgets a silent leader, and campaigns. It returns its next deadline.
 func (r *Replica) advanceElection() time.Duration {
 	if r.raft == nil || r.role == raft.StateLeader {

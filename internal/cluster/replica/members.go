@@ -62,7 +62,7 @@ type Peer struct {
 type peer struct {
 	Peer
 	seen   bool
-	seenAt time.Duration // its last Raft message
+	seenAt time.Duration // its last response
 }
 
 func (r *Replica) peer(id uint64) *peer {

@@ -45,6 +45,7 @@ type Replica struct {
 	nextTick   time.Duration
 	heard      time.Duration // from the leader, or when a vote was granted
 	campaignAt time.Duration
+	leaderless int // ticks
 	retiring   bool
 
 	table      *store.Table // nil until a Load has finished
@@ -176,8 +177,10 @@ func (r *Replica) Receive(m *pb.Message) {
 			r.probed = true
 		}
 	}
-	p := r.peer(m.GetFrom())
-	p.seen, p.seenAt = true, r.now
+	if t := m.GetType(); t == pb.MsgHeartbeatResp || t == pb.MsgAppResp { // these prove both directions
+		p := r.peer(m.GetFrom())
+		p.seen, p.seenAt = true, r.now
+	}
 	r.step(m)
 }
 
@@ -250,6 +253,7 @@ func (r *Replica) heartbeat() time.Duration { return r.config.Timeout / ticksPer
 func (r *Replica) tick() {
 	r.rounds.full.Store(r.config.Storage.Full())
 	r.tickSnapshot()
+	r.tickElection()
 	if r.role != raft.StateLeader {
 		return
 	}

@@ -143,7 +143,7 @@ func (r *Replica) join(q *request) *Outcome {
 
 func (r *Replica) remove(q *request) *Outcome {
 	m := r.members()
-	_, member := m.Find(q.ID)
+	target, member := m.Find(q.ID)
 	switch {
 	case m.Removed(q.ID):
 		return &Outcome{ID: q.ID}
@@ -167,6 +167,8 @@ func (r *Replica) remove(q *request) *Outcome {
 		voters, changes = append(voters, learners[0]), append(changes, single(pb.ConfChangeAddNode, learners[0]))
 	} else if i := slices.IndexFunc(m.Learners, r.alive); i >= 0 {
 		return r.unlessBrief(q, refuse("learner %d would replace node %d, but has not caught up yet; wait for it, or remove it first", m.Learners[i], q.ID))
+	} else if down := slices.IndexFunc(voters, func(id uint64) bool { return !r.alive(id) }); down >= 0 && r.alive(q.ID) {
+		return r.unlessBrief(q, refuse("node %d at %s is running, but node %d is unreachable; remove or replace that one first", q.ID, target.Address, voters[down]))
 	} else {
 		i := r.leastUseful(voters)
 		changes = append(changes, single(pb.ConfChangeAddLearnerNode, voters[i]))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -58,6 +59,11 @@ func (s *Storage) recover(address string, maxItemSize int64) (r Recovered, err e
 	})
 	if err != nil {
 		return r, err
+	}
+	if confirm := s.options.Confirm; confirm != nil {
+		if err := confirm(slices.DeleteFunc(slices.Clone(members.Members), func(m group.Member) bool { return m.ID == r.Before.Node })); err != nil {
+			return r, err
+		}
 	}
 	used := stable.SnapshotInfo{Positions: max(r.Last.Position, r.Last.Through), IDs: r.Last.NextID}
 	if used.CheckRestorable() != nil {

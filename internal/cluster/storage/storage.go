@@ -25,6 +25,9 @@ type Options struct {
 	Progress func(done, total int64)             // of Open, Init and Recover; may be nil
 	OnSync   func(bytes int, took time.Duration) // see stable.Options; may be nil
 
+	// Confirm is shown the other members before Recover changes anything. An error ends it. May be nil.
+	Confirm func(others []group.Member) error
+
 	// Synced is told that all Writes up to a number are durable. It is called from any goroutine,
 	// possibly within Save, with rising numbers and no lock held. It must not block.
 	Synced func(number uint64)

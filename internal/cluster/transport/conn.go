@@ -65,11 +65,26 @@ func connect(ctx context.Context, key *Key, addr string) (*conn, error) {
 			return nil, refusal
 		}
 		if _, notTLS := errors.AsType[tls.RecordHeaderError](err); notTLS {
-			return nil, fmt.Errorf("%s is not the peer port of a cluster node: %w", addr, err)
+			return nil, refuse(WrongNode, "%s is not the peer port of a cluster node: %v", addr, err)
 		}
 		return nil, fmt.Errorf("no answer from %s: %w", addr, err)
 	}
 	return c, nil
+}
+
+// Answers reports whether some cluster node is running at addr. It needs no key.
+func Answers(ctx context.Context, addr string) (running bool) {
+	dialer := tls.Dialer{Config: &tls.Config{
+		InsecureSkipVerify: true, // nothing is sent or trusted
+		VerifyConnection: func(s tls.ConnectionState) error {
+			running = s.PeerCertificates[0].Subject.CommonName == keyName
+			return nil
+		},
+	}}
+	if c, err := dialer.DialContext(ctx, "tcp", addr); err == nil {
+		c.Close()
+	}
+	return running
 }
 
 const frameHeader = 4 // bytes

@@ -4,11 +4,15 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"net"
 	"slices"
 	"sync"
 )
+
+// keyName is the subject of every cluster key. It tells a peer port from other TLS servers.
+const keyName = "weensydb cluster"
 
 // A Key holds the certificates of a key file. It presents the first and accepts all of them.
 // It is safe for concurrent use.
@@ -83,14 +87,18 @@ func (k *Key) config(raw net.Conn) *tls.Config {
 		InsecureSkipVerify:          true, // VerifyConnection replaces the verification of chains
 		SessionTicketsDisabled:      true,
 		DynamicRecordSizingDisabled: true,
-		VerifyConnection:            func(s tls.ConnectionState) error { return k.verify(raw, s.PeerCertificates[0].Raw) },
+		VerifyConnection:            func(s tls.ConnectionState) error { return k.verify(raw, s.PeerCertificates[0]) },
 	}
 }
 
-func (k *Key) verify(raw net.Conn, cert []byte) error {
+func (k *Key) verify(raw net.Conn, presented *x509.Certificate) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	cert := presented.Raw
 	if !k.acceptsLocked(cert) {
+		if presented.Subject.CommonName != keyName {
+			return refuse(WrongNode, "%s is not the peer port of a cluster node: its certificate is not a cluster key", raw.RemoteAddr())
+		}
 		return refuse(WrongKey, "wrong cluster key: %s presents key %s, but %s has key %s",
 			raw.RemoteAddr(), fingerprint(cert), k.path, fingerprint(k.pairs[0].Leaf.Raw))
 	}

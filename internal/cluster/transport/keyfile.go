@@ -76,7 +76,7 @@ func newPair(serial *big.Int) (tls.Certificate, error) {
 	}
 	template := &x509.Certificate{
 		SerialNumber: serial,
-		Subject:      pkix.Name{CommonName: "weensydb cluster"},
+		Subject:      pkix.Name{CommonName: keyName},
 		NotBefore:    time.Unix(0, 0),
 		NotAfter:     time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC), // no expiry, by RFC 5280
 		KeyUsage:     x509.KeyUsageDigitalSignature,

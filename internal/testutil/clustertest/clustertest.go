@@ -35,9 +35,10 @@ type Cluster struct {
 type Member struct {
 	*cluster.Node // nil while it is stopped
 
-	Config weensydb.Config // with Dir, and one address in Weensy and Memcache
-	Peer   string
-	Join   string
+	Config    weensydb.Config // with Dir, and one address in Weensy and Memcache
+	Peer      string
+	Join      string
+	Advertise string
 
 	cluster *Cluster
 }
@@ -121,7 +122,7 @@ func (m *Member) TryStart(key *transport.Key) error {
 		return err
 	}
 	node, err := cluster.Start(m.cluster.t.Context(), cluster.Config{
-		Dir: m.Config.Dir, Listener: peer, Join: m.Join, Key: key, Engine: settings.Engine, Server: settings.Server,
+		Dir: m.Config.Dir, Listener: peer, Join: m.Join, Advertise: m.Advertise, Key: key, Engine: settings.Engine, Server: settings.Server,
 		ElectionTimeout: ElectionTimeout, DrainTimeout: 5 * time.Second,
 	})
 	if err != nil {

@@ -78,7 +78,7 @@ UNLOCKED`
 
 func TestDatabase(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "weensydb.exe")
-	run(t, "", "go", "build", "-o", program, "weensydb/cmd/weensydb")
+	run(t, "", "go", "build", "-ldflags=-s", "-o", program, "weensydb/cmd/weensydb")
 	for _, name := range []string{"clean", "killed", "killed-no-snapshot"} {
 		t.Run(name, func(t *testing.T) {
 			dir := fixtureDir(t, name)

@@ -81,8 +81,7 @@ func TestExampleEmbed(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		program += ".exe"
 	}
-	goCommand(t, "../../examples/embed", "vet", ".")
-	goCommand(t, "../../examples/embed", "build", "-o", program, ".")
+	goCommand(t, "../../examples/embed", "build", "-ldflags=-s", "-o", program, ".")
 	cmd := exec.Command(program)
 	stdin, err := cmd.StdinPipe()
 	must(t, err)

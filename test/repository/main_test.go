@@ -42,7 +42,7 @@ func run(m *testing.M) int {
 }
 
 var build = sync.OnceValues(func() ([]byte, error) {
-	return exec.Command("go", "build", "-o", bin, "./cmd/weensydb", "./examples/transfer").CombinedOutput()
+	return exec.Command("go", "build", "-ldflags=-s", "-o", bin, "./cmd/weensydb", "./examples/transfer").CombinedOutput()
 })
 
 // installed builds the programs, and returns the variable by which commands find them.

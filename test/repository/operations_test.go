@@ -56,7 +56,8 @@ func TestOperationsFile(t *testing.T) {
 
 // runProgram returns what the program prints.
 func runProgram(t *testing.T, args ...string) string {
-	output, err := exec.Command("go", append([]string{"run", "./cmd/weensydb"}, args...)...).CombinedOutput()
+	installed(t)
+	output, err := exec.Command(filepath.Join(bin, "weensydb"), args...).CombinedOutput()
 	if exit := new(exec.ExitError); err != nil && !errors.As(err, &exit) {
 		t.Fatal(err)
 	}

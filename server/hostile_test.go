@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 	"weensydb/store"
 )
 
@@ -279,10 +280,7 @@ func (o *ordeal) hold(t *testing.T, db *weensydb.DB, n int, kinds []hostility) {
 }
 
 func TestNobodyBlocksAnybody(t *testing.T) {
-	n := 100
-	if testing.Short() {
-		n = 20
-	}
+	n := testutil.Size(20, 50, 100)
 	n = crowdSize(t, n, len(hostilities))
 	db := openAtRest(t, func(c *weensydb.Config) { c.Memory = hostileMemory })
 	var o ordeal

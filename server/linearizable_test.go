@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/linear"
 )
 
@@ -67,10 +68,7 @@ func record(at addresses, seed uint64, of shape) (*linear.History, error) {
 }
 
 func TestLinearizable(t *testing.T) {
-	rounds := 25
-	if testing.Short() {
-		rounds = 10
-	}
+	rounds := testutil.Size(10, 10, 25)
 	for name, of := range map[string]shape{"ordinary": ordinary, "flush_all": flushed} {
 		t.Run(name, func(t *testing.T) {
 			seed := newSeed(t)

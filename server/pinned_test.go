@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"weensydb"
+
+	"weensydb/internal/testutil"
 )
 
 // largeValues are of one letter each, and no two are as long: a mixture of two would show.
@@ -21,10 +23,7 @@ var largeValues = []string{
 func TestLargeValues(t *testing.T) {
 	const keys, readers, writers = 4, 6, 2
 	seed := newSeed(t)
-	rounds := 300
-	if testing.Short() {
-		rounds = 60
-	}
+	rounds := testutil.Size(60, 100, 300)
 	for _, cache := range []bool{true, false} {
 		t.Run(fmt.Sprintf("cache=%v", cache), func(t *testing.T) {
 			db := openWith(t, func(c *weensydb.Config) {

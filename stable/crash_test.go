@@ -16,7 +16,7 @@ import (
 
 var (
 	seedFlag    = flag.Uint64("seed", 0, "the one seed that the crash tests run with")
-	crashesFlag = flag.Int("crashes", 0, "how many crashes the crash test makes; 0: 4000, or 400 with -short")
+	crashesFlag = flag.Int("crashes", 0, "how many crashes the crash test makes; 0: the default")
 )
 
 var quiet = slog.New(slog.DiscardHandler)
@@ -251,10 +251,7 @@ func TestCrashes(t *testing.T) {
 			t.Parallel()
 			crashes := *crashesFlag
 			if crashes == 0 {
-				crashes = 4000
-				if testing.Short() {
-					crashes = 400
-				}
+				crashes = testutil.Size(400, 1200, 4000)
 			}
 			w, err := survive(seed(t), crashes, Mode(mode), nil)
 			if err != nil {

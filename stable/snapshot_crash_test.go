@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/lockcheck"
 	"weensydb/sim"
 )
@@ -150,10 +151,7 @@ func TestSnapshotCrashes(t *testing.T) {
 	for mode, name := range []string{"always", "interval", "none"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			crashes := max(*crashesFlag, 1500)
-			if testing.Short() {
-				crashes = 200
-			}
+			crashes := max(*crashesFlag, testutil.Size(200, 600, 1500))
 			var all []*snapping
 			_, err := survive(seed(t), crashes, Mode(mode), func(w *world) {
 				w.snapping, w.reading = &snapping{}, &reading{found: map[string]int{}}

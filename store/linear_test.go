@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"weensydb/internal/testutil"
 )
 
 // Histories: goroutines execute random requests about few keys at once; the
@@ -357,10 +359,7 @@ var largeValues = []int{100, 3_000, 5_000, PageSize, 12_000, 16_000}
 
 // TestLinearizable records histories of all settings.
 func TestLinearizable(t *testing.T) {
-	rounds := 30
-	if testing.Short() {
-		rounds = 12
-	}
+	rounds := testutil.Size(12, 12, 30)
 	for _, s := range linearSettings {
 		t.Run(s.name, func(t *testing.T) {
 			seeds := newRand(t)

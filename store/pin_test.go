@@ -6,15 +6,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // TestPinned: a pinned value stays as it was while its item is overwritten, deleted, flushed,
 // moved and evicted, and its memory is given back afterwards.
 func TestPinned(t *testing.T) {
-	steps := 20_000
-	if testing.Short() {
-		steps = 5000
-	}
+	steps := testutil.Size(5000, 5000, 20_000)
 	for _, evict := range []bool{false, true} {
 		t.Run(fmt.Sprintf("evict=%v", evict), func(t *testing.T) {
 			if err := playPinned(newRand(t), steps, evict, true); err != nil {

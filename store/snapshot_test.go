@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // A snapshotter takes a snapshot: Table.Snapshot, or one that does it wrongly.
@@ -335,10 +337,7 @@ func TestSnapshot(t *testing.T) {
 	}{{"small", small, 40}, {"busy", busy, 6}, {"full", full, 6}, {"stormy", stormy, 6}} {
 		t.Run(v.name, func(t *testing.T) {
 			seeds := newRand(t)
-			rounds := v.rounds
-			if testing.Short() {
-				rounds = max(2, rounds/4)
-			}
+			rounds := testutil.Size(max(2, v.rounds/4), v.rounds/2, v.rounds)
 			for i := range rounds {
 				if err := v.bank.round((*Table).Execute, (*Table).Snapshot, seeds.Uint64()); err != nil {
 					t.Fatalf("round %d: %v", i, err)

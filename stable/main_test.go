@@ -1,0 +1,13 @@
+package stable
+
+import (
+	"runtime/debug"
+	"testing"
+)
+
+func TestMain(m *testing.M) {
+	// The tests open a log many thousand times with almost no live heap. At the default
+	// setting, the collector takes half of their time.
+	debug.SetGCPercent(800)
+	m.Run()
+}

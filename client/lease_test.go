@@ -101,6 +101,7 @@ func TestLostIsLost(t *testing.T) {
 
 // TestRenewalGoesRound: a firewall has forgotten the connections that there are; new ones work.
 func TestRenewalGoesRound(t *testing.T) {
+	t.Parallel()
 	var forgotten atomic.Bool
 	renewed := make(chan struct{}, 100)
 	cl := openMeddled(t, openServer(t), func(conn int, line string) fate {

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"flag"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -17,6 +18,7 @@ const longWait = testutil.Timeout
 func TestMain(m *testing.M) {
 	serverRole.Main(serve)
 	holderRole.Main(hold)
+	flag.Set("test.parallel", "8") // the parallel tests mostly wait
 	goleak.VerifyTestMain(m)
 }
 

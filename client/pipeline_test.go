@@ -88,6 +88,7 @@ func acknowledge(in *bufio.Reader, out io.Writer) error {
 // TestBrokenWrite: when a connection breaks within a write, a request of which nothing
 // was sent goes over the next one; of any other the outcome is unknown.
 func TestBrokenWrite(t *testing.T) {
+	t.Parallel()
 	cl := newClient(Config{Addr: serveTalk(t, greeted(acknowledge))}.withDefaults())
 	const request = len("ms 0 0\r\n\r\n")
 	ends := queueCalls(t, cl, 4, func(i int) error { return cl.Set(t.Context(), fmt.Sprint(i), nil) })

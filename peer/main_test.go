@@ -1,6 +1,7 @@
 package peer_test
 
 import (
+	"flag"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -13,6 +14,7 @@ const longWait = testutil.Timeout
 // TestMain makes the test binary a peer, if a test has started it as one.
 func TestMain(m *testing.M) {
 	counterRole.Main(work)
+	flag.Set("test.parallel", "16") // the parallel tests mostly wait
 	goleak.VerifyTestMain(m)
 }
 

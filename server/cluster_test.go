@@ -124,6 +124,7 @@ func (m *term) value(key string) string {
 }
 
 func TestResignEndsEverySession(t *testing.T) {
+	t.Parallel()
 	m := newTerm(t)
 	m.hold(t)
 	const unknown, later = wire.ErrOutcome + "\r\n", "set later 0 0 1\r\nx\r\n"
@@ -206,6 +207,7 @@ func TestDismissEndsOneRelay(t *testing.T) {
 
 // A deposed leader's log never advances again. That may also interrupt Resign.
 func TestAbortWithAFrozenLog(t *testing.T) {
+	t.Parallel()
 	for _, resign := range []bool{false, true} {
 		m := newTerm(t)
 		m.hold(t)

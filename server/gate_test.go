@@ -29,6 +29,7 @@ func admitted(t *testing.T, db *weensydb.DB) (c *conn) {
 }
 
 func TestSilentConnectionsMakeRoom(t *testing.T) {
+	t.Parallel()
 	db := openWith(t, func(c *weensydb.Config) { c.MaxConns = 4 })
 	idle, start := admitted(t, db), time.Now()
 	first, second, third := dial(t, db.MemcacheAddr()), dial(t, db.MemcacheAddr()), dial(t, db.MemcacheAddr())

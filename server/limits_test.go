@@ -33,6 +33,7 @@ func expectConnections(t testing.TB, c *conn, n int) {
 }
 
 func TestRequestTimeout(t *testing.T) {
+	t.Parallel()
 	db := openWith(t, func(c *weensydb.Config) { c.RequestTimeout = shortly })
 	bystander := dial(t, db.MemcacheAddr())
 	bystander.ask(t, "mn\r\n", "MN\r\n")
@@ -73,6 +74,7 @@ func TestRequestTimeout(t *testing.T) {
 }
 
 func TestIdleTimeout(t *testing.T) {
+	t.Parallel()
 	db := openWith(t, func(c *weensydb.Config) { c.IdleTimeout = beyondPauses })
 	stop, busy := make(chan struct{}), sync.WaitGroup{}
 	c := dial(t, db.MemcacheAddr()) // older than the idle ones
@@ -106,6 +108,7 @@ func TestIdleTimeout(t *testing.T) {
 }
 
 func TestWriteTimeout(t *testing.T) {
+	t.Parallel()
 	db := openWith(t, func(c *weensydb.Config) { c.WriteTimeout = beyondPauses })
 	reader, reply := dial(t, db.MemcacheAddr()), valueOf("big", bigSize)
 	reader.ask(t, setOf("big", bigSize)+"get big\r\n", "STORED\r\n"+reply)

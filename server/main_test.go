@@ -13,6 +13,7 @@ var portable = flag.Bool("portable", false, "run all tests on the portable drive
 
 // TestMain fails the package if any goroutine outlives the tests.
 func TestMain(m *testing.M) {
+	flag.Set("test.parallel", "16") // many parallel tests only wait for a timeout
 	flag.Parse()
 	server.SetPortable(*portable)
 	goleak.VerifyTestMain(m)
@@ -26,7 +27,7 @@ func TestPortableDriver(t *testing.T) {
 		t.Skip("all tests do")
 	}
 	server.SetPortable(true)
-	defer server.SetPortable(false)
+	t.Cleanup(func() { server.SetPortable(false) }) // after the parallel subtests
 	for name, test := range map[string]func(*testing.T){
 		"DriverIsWoken":    server.TestDriverIsWoken,
 		"BusyLogAtTheEnd":  server.TestBusyLogAtTheEnd,

@@ -104,6 +104,7 @@ func TestWaitForPrepared(t *testing.T) {
 func TestWaitForPreparedEnds(t *testing.T) {
 	for _, way := range []string{"time", "half-close", "stop"} {
 		t.Run(way, func(t *testing.T) {
+			t.Parallel() // not with other tests: a process that they fork would briefly share the directory's lock
 			var config weensydb.Config
 			db, clients := withHeld(t, func(c *weensydb.Config) {
 				if way == "time" {

@@ -186,6 +186,7 @@ func TestPromptClientsWait(t *testing.T) {
 
 // Readers of unchanged items, and small requests for a held key, are not reclaimed under pressure.
 func TestPausedReadersAreStreamedTo(t *testing.T) {
+	t.Parallel()
 	db, c := openForStalls(t)
 	var readers []*conn
 	for i := range 20 {
@@ -216,6 +217,7 @@ func expectPositive(t *testing.T, c *conn, stat string) {
 
 // A reclaimed transaction commits nothing, and its connection stays usable.
 func TestReclaimedTransaction(t *testing.T) {
+	t.Parallel()
 	db, c := openForStalls(t)
 	victim := dial(t, db.MemcacheAddr())
 	victim.queue(t, []string{setOf("a", 600_000)})

@@ -77,6 +77,7 @@ func TestIdleTransaction(t *testing.T) {
 
 // TestMessageWithoutRoom: recv waits for buffer memory, and the message is not lost.
 func TestMessageWithoutRoom(t *testing.T) {
+	t.Parallel()
 	db := openWith(t, nil)
 	c := dial(t, db.MemcacheAddr())
 	value := strings.Repeat("x", 900_000)
@@ -89,6 +90,7 @@ func TestMessageWithoutRoom(t *testing.T) {
 // TestBackloggedWait: more than 2 KiB behind a wait limits it to RequestTimeout, even if the
 // server has read all of it.
 func TestBackloggedWait(t *testing.T) {
+	t.Parallel()
 	db := openWith(t, func(c *weensydb.Config) { c.RequestTimeout = time.Second })
 	c := dial(t, db.MemcacheAddr())
 	c.ask(t, "recv a 600000\r\n"+strings.Repeat("mn\r\n", 600), "EMPTY\r\nMN\r\n")

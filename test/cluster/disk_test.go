@@ -7,14 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 )
 
 var diskFaults = []fault{
 	{"full disk on the leader", func(n *nemesis, leader, _ *node) {
-		n.fillDisk(leader)
-		n.leaderAmong(n.others(leader))
+		n.await("another node leads", func() bool {
+			n.fillDisk(leader) // again, since a snapshot may have made room
+			return slices.ContainsFunc(n.others(leader), (*node).leads)
+		})
 		n.load.advance()
 		n.freeDisk(leader)
 	}},
@@ -32,7 +35,7 @@ var moreDiskFaults = []fault{
 		full := n.nodes[n.rng.IntN(len(n.nodes))]
 		n.fillDisk(full)
 		n.crash(n.nodes...)
-		n.leaderAmong(n.others(full))
+		n.load.advance()
 		n.freeDisk(full)
 	}},
 	{"full disk on all nodes", func(n *nemesis, _, _ *node) {

@@ -80,7 +80,8 @@ func (n *node) takeSpace() {
 	}
 }
 
-// fillDisk writes until the node reports a full disk, or of several nodes the leader.
+// fillDisk writes until the leader, or a majority of the given nodes, reports a full disk. Either
+// can stop further writes.
 func (n *nemesis) fillDisk(nodes ...*node) {
 	value := bytes.Repeat([]byte("bulk"), 3*bulkSize/4)
 	n.await("the disk is full", func() bool {
@@ -91,12 +92,15 @@ func (n *nemesis) fillDisk(nodes ...*node) {
 		defer cancel()
 		n.db.Set(ctx, "bulk", value) // it may be refused
 		n.refresh(nodes[0])
+		full := 0
 		for _, node := range nodes {
-			if s := n.statusOf(node); s.DiskFull && (len(nodes) == 1 || s.ID == n.status.Leader) {
+			if s := n.statusOf(node); s.DiskFull && s.ID == n.status.Leader {
 				return true
+			} else if s.DiskFull {
+				full++
 			}
 		}
-		return false
+		return full > len(nodes)/2
 	})
 }
 

@@ -335,7 +335,9 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		c.cut()
 	}
 	<-all
-	s.env.Logger.Warn("closed connections that did not read their replies in time", "connections", len(conns))
+	if !s.env.aborted.Load() {
+		s.env.Logger.Warn("closed connections that did not read their replies in time", "connections", len(conns))
+	}
 	return ctx.Err()
 }
 

@@ -83,6 +83,20 @@ func (r *Replica) alive(id uint64) bool {
 	return id == r.config.ID || p.seen && r.now-p.seenAt <= r.config.Timeout/2
 }
 
+// quorumFull reports whether a commit needs a follower whose disk is full. Writes are then
+// refused, because one that cannot commit would hold up all reads.
+func (r *Replica) quorumFull() bool {
+	voters, writable, full := r.members().Voters, 0, false
+	for _, id := range voters {
+		if isFull := id != r.config.ID && r.peer(id).Full; r.alive(id) && isFull {
+			full = true
+		} else if r.alive(id) {
+			writable++
+		}
+	}
+	return full && writable <= len(voters)/2
+}
+
 func (r *Replica) progress() map[uint64]tracker.Progress { return r.raft.Status().Progress }
 
 // fit reports whether another node has caught up and is healthy, so that it could vote or lead.

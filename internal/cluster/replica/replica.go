@@ -40,6 +40,7 @@ type Replica struct {
 	committed uint64 // the last entry that Raft has delivered; it is durable here
 	writes    uint64 // the number of the last one
 	pending   []pendingWrite
+	diskFull  bool
 	probed    bool // a heartbeat response has arrived since the last Advance
 
 	nextTick   time.Duration
@@ -251,7 +252,8 @@ func (r *Replica) heartbeat() time.Duration { return r.config.Timeout / ticksPer
 
 // tick runs once per heartbeat interval. Only a leader ticks Raft; see election.go.
 func (r *Replica) tick() {
-	r.rounds.full.Store(r.config.Storage.Full())
+	r.diskFull = r.config.Storage.Full()
+	r.rounds.full.Store(r.diskFull || r.quorumFull())
 	r.tickSnapshot()
 	r.tickElection()
 	if r.role != raft.StateLeader {

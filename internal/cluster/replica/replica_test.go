@@ -128,7 +128,13 @@ func TestFullLeaderTransfersIfItCan(t *testing.T) {
 	if n.leader(leader) != roomy {
 		t.Fatal("a full node leads")
 	}
+	roomy.do(store.Set, "k", store.NoDisk) // it has no quorum with space
+	leader.full = false
+	n.pass(timeout)
 	roomy.do(store.Set, "k", store.OK)
+	n.isolate(leader)
+	n.pass(timeout)
+	roomy.do(store.Set, "k", store.NoDisk)
 }
 
 func TestRemovalDemotesAnUnreachableVoter(t *testing.T) {

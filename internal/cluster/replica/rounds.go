@@ -23,7 +23,7 @@ type Rounds struct {
 	stable   atomic.Uint64 // of the last completed one
 	arrivals atomic.Int64  // results that wait for the open round
 	wakeAt   atomic.Int64  // the number of arrivals at which the Replica wants to be woken
-	full     atomic.Bool   // the disk
+	full     atomic.Bool   // the leader's disk, or those that a quorum needs
 
 	mu       lockcheck.Mutex // guards the rest
 	active   bool

@@ -58,7 +58,7 @@ func (r *Replica) tickSnapshot() {
 		return
 	}
 	// Dropping the log would send that follower back to the start, perhaps forever.
-	if s.deferred < deferTimeouts*ticksPerTimeout && !r.rounds.full.Load() && r.followerCatchingUp() {
+	if s.deferred < deferTimeouts*ticksPerTimeout && !r.diskFull && r.followerCatchingUp() {
 		s.deferred++
 		return
 	}

@@ -48,7 +48,7 @@ func (r *Replica) startTransfer(wanted uint64) {
 
 // tickTransfer moves leadership away from a full disk.
 func (r *Replica) tickTransfer() {
-	if r.transfer == nil && r.rounds.full.Load() && r.successor(0) != 0 {
+	if r.transfer == nil && r.diskFull && r.successor(0) != 0 {
 		r.config.Logger.Warn("transferring leadership, because the disk is full")
 		r.startTransfer(0)
 	}

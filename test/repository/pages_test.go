@@ -13,6 +13,7 @@ import (
 // TestPages does what the pages of docs tell their reader to do, with real processes, some of
 // which are stopped or killed.
 func TestPages(t *testing.T) {
+	t.Parallel()
 	for _, page := range []struct {
 		name    string
 		program string   // of which the page shows a part

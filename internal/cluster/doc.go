@@ -3,7 +3,7 @@
 // A Node connects the deterministic core in package replica to its storage, its peers and its
 // clients. Its goroutines are:
 //
-//	the loop          owns the Replica; everything else reaches it through Node.post
+//	the loop          runs the Replica at its deadlines, and for callers that must not block
 //	the table worker  runs the Replica's jobs, and owns the Engine and the Server of each term
 //	the snapshotter   captures and publishes snapshots
 //

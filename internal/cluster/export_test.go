@@ -3,7 +3,7 @@ package cluster
 // PauseLoop holds up the Replica, as a process pause would, until resume is called.
 func (n *Node) PauseLoop() (resume func()) {
 	paused, resumed := make(chan struct{}), make(chan struct{})
-	n.post(func() {
+	go n.step(func() {
 		close(paused)
 		<-resumed
 	})

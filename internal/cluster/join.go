@@ -26,11 +26,7 @@ func (n *Node) openStorage(ctx context.Context) (err error) {
 	c := &n.config
 	options := storage.Options{
 		Dir: c.Dir, Memory: c.Engine.Memory, MaxItemSize: c.Engine.MaxItemSize, Logger: n.logger,
-		Progress: c.Progress, OnSync: n.syncs.Record,
-		Synced: func(number uint64) {
-			n.synced.Store(number)
-			n.wake()
-		},
+		Progress: c.Progress, OnSync: n.syncs.Record, Synced: n.onSynced,
 	}
 	n.storage, err = storage.Open(options)
 	switch {

@@ -11,7 +11,44 @@ import (
 	"weensydb/internal/cluster/replica"
 )
 
-// wake makes the loop call Advance.
+// The Replica has no goroutine of its own. Whoever has an event for it locks Node.mu and runs it,
+// because handing an event to another goroutine costs more than most events do.
+
+// step runs f, which calls the Replica, and then whatever has become possible. It reports false,
+// without running f, if the node is not running.
+func (n *Node) step(f func()) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.stepLocked(f)
+}
+
+func (n *Node) stepLocked(f func()) bool {
+	if n.timer == nil {
+		return false
+	}
+	n.advance(f)
+	n.publish()
+	return true
+}
+
+func (n *Node) advance(f func()) {
+	done := false
+	defer func() {
+		// Raft panics if the storage cannot read a committed entry.
+		if !done && n.storage.Err() != nil && recover() != nil {
+			n.replica.Stop(n.storage.Err())
+		}
+	}()
+	f()
+	n.replica.Synced(n.synced.Load())
+	if deadline := n.replica.Advance(); deadline != n.deadline {
+		n.deadline = deadline
+		n.timer.Reset(deadline - time.Since(n.began))
+	}
+	done = true
+}
+
+// wake has the loop take a step, for a caller that must not block.
 func (n *Node) wake() {
 	select {
 	case n.wakeup <- struct{}{}:
@@ -19,70 +56,53 @@ func (n *Node) wake() {
 	}
 }
 
-// post runs f in the loop. It reports false if the node has stopped; f may also be dropped
-// if the node stops later.
-func (n *Node) post(f func()) bool {
-	select {
-	case n.events <- f:
-		return true
-	case <-n.life.Done():
-		return false
+// onSynced may be called within a step.
+func (n *Node) onSynced(number uint64) {
+	n.synced.Store(number)
+	if !n.mu.TryLock() {
+		n.wake()
+		return
 	}
+	defer n.mu.Unlock()
+	n.stepLocked(func() {})
 }
 
-// loop owns the Replica.
-func (n *Node) loop() {
-	defer close(n.looped)
+// startLoop lets events reach the Replica.
+func (n *Node) startLoop() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	n.transport.SetMembership(n.replica.Membership())
-	for !n.drive() {
-		n.replica.Stop(n.storage.Err())
-	}
+	timer := time.NewTimer(0)
+	n.timer = timer
+	n.running.Go(func() { n.loop(timer.C) })
 }
 
-// drive runs the Replica until the node stops. It returns false if Raft has panicked because the
-// storage could not read an entry: the library has no other way to report that.
-func (n *Node) drive() (done bool) {
-	defer func() {
-		if !done && n.storage.Err() != nil && n.replica.Err() == nil {
-			recover()
-		}
-	}()
-	r := n.replica
-	timer, armed := time.NewTimer(0), time.Duration(0)
-	defer timer.Stop()
-	stopped, diskFailed := n.life.Done(), n.storage.Failed()
-	for {
+// loop takes the steps that no other goroutine takes.
+func (n *Node) loop(due <-chan time.Time) {
+	for diskFailed := n.storage.Failed(); ; {
 		select {
-		case m := <-n.inbox:
-			r.Receive(m)
-			for range len(n.inbox) {
-				r.Receive(<-n.inbox)
-			}
 		case <-n.wakeup:
-		case f := <-n.events:
-			f()
-		case <-timer.C:
-			armed = 0
+			n.step(func() {})
+		case <-due:
+			n.step(func() { n.deadline = 0 })
 		case <-diskFailed:
 			diskFailed = nil
-			r.Stop(n.storage.Err())
-		case <-stopped:
-			r.Stop(errStopping)
-			return true
+			n.step(func() { n.replica.Stop(n.storage.Err()) })
+		case <-n.life.Done():
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			n.timer.Stop()
+			n.timer = nil
+			n.replica.Stop(errStopping)
+			return
 		}
-		r.Synced(n.synced.Load())
-		if deadline := r.Advance(); deadline != armed {
-			armed = deadline
-			timer.Reset(deadline - time.Since(n.began))
-		}
-		n.publish()
 	}
 }
 
 // publish passes the Replica's state to the rest of the node.
 func (n *Node) publish() {
 	r, v := n.replica, &n.view
-	now, before := r.Status(), v.status // only the loop writes it
+	now, before := r.Status(), v.status // only steps write it
 	if now != before {
 		v.update(now, r)
 	}
@@ -112,7 +132,7 @@ func (n *Node) publish() {
 	}
 }
 
-// host implements replica.Host. Its methods run in the loop.
+// host implements replica.Host. Its methods run within a step.
 type host struct{ *Node }
 
 func (h host) Send(m *pb.Message)         { h.transport.Send(m) }
@@ -121,7 +141,7 @@ func (h host) Run(j replica.Job)          { h.table.jobs <- j }
 func (h host) Capture()                   { h.snapshots.capture() }
 func (h host) CancelCapture()             { h.snapshots.cancelled.Store(true) }
 func (h host) Publish(c group.Checkpoint) { h.snapshots.publish(c) }
-func (h host) Discard()                   { h.snapshots.steps <- h.snapshots.discard }
+func (h host) Discard()                   { h.snapshots.tasks <- h.snapshots.discard }
 
 func (h host) Deposed() {
 	if s := h.table.server.Load(); s != nil {
@@ -130,11 +150,13 @@ func (h host) Deposed() {
 	h.snapshots.stopSending()
 }
 
-// await calls start in the loop, and waits for the value that it passes to done. It reports false
+// await calls start in a step, and waits for the value that it passes to done. It reports false
 // if ctx ends or the node stops first.
 func await[T any](ctx context.Context, n *Node, start func(done func(T))) (result T, ok bool) {
 	results := make(chan T, 1)
-	n.post(func() { start(func(v T) { results <- v }) })
+	if !n.step(func() { start(func(v T) { results <- v }) }) {
+		return result, false
+	}
 	select {
 	case result = <-results:
 		return result, true

@@ -8,7 +8,7 @@ import (
 )
 
 // checkMemory stops a node whose memory limit was lowered below the size of the data. The leader
-// would adopt that limit and refuse all writes. The loop calls it until the node has caught up.
+// would adopt that limit and refuse all writes. Each step calls it until the node has caught up.
 func (n *Node) checkMemory() {
 	limit, members := n.config.Engine.Memory, n.view.members()
 	if me, _ := members.Find(n.identity.Node); limit < members.Memory(me.Memory) {

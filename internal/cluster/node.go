@@ -12,8 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	pb "go.etcd.io/raft/v3/raftpb"
-
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/replica"
@@ -53,13 +51,14 @@ type Node struct {
 	transport *transport.Transport
 	front     *relay.Front
 
-	replica *replica.Replica // only for the loop, except its Rounds
-	inbox   chan *pb.Message
-	events  chan func()
-	wakeup  chan struct{} // holds one token
-	synced  atomic.Uint64
-	began   time.Time     // the zero of the Replica's clock
-	looped  chan struct{} // closed when the loop has ended
+	mu       sync.Mutex       // held during a step; guards the next three
+	replica  *replica.Replica // its Rounds need no lock
+	timer    *time.Timer      // nil unless the loop runs
+	deadline time.Duration    // of timer
+
+	began  time.Time     // the zero of the Replica's clock
+	wakeup chan struct{} // holds one token
+	synced atomic.Uint64
 
 	table     tableWorker
 	snapshots snapshotter
@@ -85,8 +84,8 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	c.Engine.Replicated = true
 	n := &Node{
 		config: c, logger: c.Engine.Logger,
-		inbox: make(chan *pb.Message, 64), events: make(chan func(), 16), wakeup: make(chan struct{}, 1),
-		loaded: make(chan struct{}), failed: make(chan struct{}), looped: make(chan struct{}), began: time.Now(),
+		wakeup: make(chan struct{}, 1),
+		loaded: make(chan struct{}), failed: make(chan struct{}), began: time.Now(),
 	}
 	if err := n.openStorage(ctx); err != nil {
 		return nil, errors.Join(err, c.Listener.Close())
@@ -96,10 +95,8 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	}
 	// A copy must find its original before its Raft says anything.
 	err := n.transport.CheckUnique(ctx)
-	if err != nil {
-		close(n.looped)
-	} else {
-		n.running.Go(n.loop)
+	if err == nil {
+		n.startLoop()
 		n.running.Go(n.table.run)
 		n.running.Go(n.snapshots.run)
 		select {
@@ -129,7 +126,7 @@ func (n *Node) assemble() (err error) {
 	}
 	n.life, n.end = context.WithCancel(context.Background())
 	n.table.node, n.table.jobs = n, make(chan replica.Job, 1)
-	n.snapshots.node, n.snapshots.steps, n.snapshots.sending = n, make(chan func(), 4), map[uint64]context.CancelFunc{}
+	n.snapshots.node, n.snapshots.tasks, n.snapshots.sending = n, make(chan func(), 4), map[uint64]context.CancelFunc{}
 	n.view.membership, n.view.status, n.view.peers = n.replica.Membership(), n.replica.Status(), map[uint64]*peerView{}
 	n.table.memory.Store(n.view.membership.Memory(c.Engine.Memory))
 	if n.storage.Newest().Cursor.Index == 0 {
@@ -165,7 +162,7 @@ func (n *Node) Close() error {
 // retire returns when the node has handed over, or cannot.
 func (n *Node) retire() {
 	retired := make(chan struct{})
-	n.post(func() {
+	n.step(func() {
 		n.view.retired = retired
 		n.replica.Retire()
 	})

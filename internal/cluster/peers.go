@@ -21,12 +21,7 @@ type handler struct {
 func (h handler) Membership() group.Membership { return h.view.members() }
 func (h handler) Relay(c net.Conn)             { h.front.Accept(c) }
 
-func (h handler) Message(m *pb.Message) {
-	select {
-	case h.inbox <- m:
-	case <-h.life.Done():
-	}
-}
+func (h handler) Message(m *pb.Message) { h.step(func() { h.replica.Receive(m) }) }
 
 func (h handler) Snapshot(m *pb.Message, size int64, body io.Reader) error {
 	return h.snapshots.receive(m, size, body)
@@ -48,7 +43,7 @@ func (h handler) Report(from uint64, r transport.Report) {
 	if h.view.report(from, r, h.config.Engine.Now().UnixMilli(), h.config.Server.Guard.UsersDigest()) {
 		h.logger.Warn("another node has different users; only the leader's apply", "node", from)
 	}
-	h.post(func() {
+	h.step(func() {
 		h.replica.Report(from, replica.Peer{Memory: r.Memory, MaxVersion: r.MaxVersion, Full: r.Full, Busy: !r.Ready})
 	})
 }
@@ -57,7 +52,7 @@ func (h handler) Unreachable(id uint64, err error) {
 	var refusal *transport.Refusal
 	errors.As(err, &refusal)
 	h.view.refused(id, refusal)
-	h.post(func() {
+	h.step(func() {
 		if refusal != nil && refusal.Cause == transport.Removed {
 			h.replica.Stop(ErrRemoved)
 		}

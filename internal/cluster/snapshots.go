@@ -18,18 +18,18 @@ import (
 // A snapshotter writes, sends and receives snapshots.
 type snapshotter struct {
 	node  *Node
-	steps chan func() // run in order
+	tasks chan func() // run in order
 
 	cancelled atomic.Bool
 	stats     engine.SnapshotStats
 	sent      atomic.Uint64
 
-	// Only for the steps:
+	// Only for the tasks:
 	writer *storage.Writer // from a capture until it is published or discarded
 	began  time.Time
 	items  int64
 
-	sending map[uint64]context.CancelFunc // by receiver; only for the loop
+	sending map[uint64]context.CancelFunc // by receiver; guarded by Node.mu
 }
 
 var errCancelled = errors.New("the snapshot was cancelled")
@@ -37,8 +37,8 @@ var errCancelled = errors.New("the snapshot was cancelled")
 func (s *snapshotter) run() {
 	for {
 		select {
-		case step := <-s.steps:
-			step()
+		case task := <-s.tasks:
+			task()
 		case <-s.node.life.Done():
 			s.discard()
 			return
@@ -49,7 +49,7 @@ func (s *snapshotter) run() {
 func (s *snapshotter) capture() {
 	n := s.node
 	s.cancelled.Store(false)
-	s.steps <- func() {
+	s.tasks <- func() {
 		var image store.Image
 		var err error
 		s.began = time.Now()
@@ -61,7 +61,7 @@ func (s *snapshotter) capture() {
 				s.stats.Record(0, err)
 			}
 		}
-		n.post(func() { n.replica.Captured(image, err) })
+		n.step(func() { n.replica.Captured(image, err) })
 	}
 }
 
@@ -81,7 +81,7 @@ func (s *snapshotter) discard() {
 
 func (s *snapshotter) publish(c group.Checkpoint) {
 	n := s.node
-	s.steps <- func() {
+	s.tasks <- func() {
 		err := s.writer.Publish(c)
 		s.writer = nil
 		took := time.Since(s.began)
@@ -89,7 +89,7 @@ func (s *snapshotter) publish(c group.Checkpoint) {
 			_, size := n.storage.SinceSnapshot()
 			n.logger.Info("snapshot taken", "index", c.Cursor.Index, "position", c.Image.Position, "items", s.items, "bytes", size, "took", took.Round(time.Millisecond).String())
 		}
-		n.post(func() { n.replica.Published(err) })
+		n.step(func() { n.replica.Published(err) })
 	}
 }
 
@@ -110,7 +110,7 @@ func (s *snapshotter) send(m *pb.Message) {
 			n.logger.Warn("cannot send a snapshot", "node", to, "err", err)
 			sleep(ctx, n.config.ElectionTimeout) // Raft would try again at the next heartbeat
 		}
-		n.post(func() {
+		n.step(func() {
 			delete(s.sending, to)
 			n.replica.SnapshotSent(to, err == nil)
 		})
@@ -146,15 +146,8 @@ func (s *snapshotter) receive(m *pb.Message, size int64, body io.Reader) error {
 		return err
 	}
 	m.Snapshot = received.Checkpoint.Snapshot()
-	var installed atomic.Bool
-	_, ok := await(n.life, n, func(done func(struct{})) {
-		installed.Store(n.replica.ReceiveSnapshot(m))
-		done(struct{}{})
-	})
-	if !ok {
-		<-n.looped // the loop may be installing it
-	}
-	if !installed.Load() {
+	installed := false
+	if n.step(func() { installed = n.replica.ReceiveSnapshot(m) }); !installed {
 		received.Discard()
 	}
 	return nil

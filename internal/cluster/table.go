@@ -43,7 +43,7 @@ func (w *tableWorker) run() {
 			if errors.Is(result.Err, store.ErrMemory) {
 				result.Err = n.tooLittleMemory()
 			}
-			n.post(func() { n.replica.Finished(result) })
+			n.step(func() { n.replica.Finished(result) })
 		case <-n.life.Done():
 			return
 		}

@@ -12,9 +12,9 @@ import (
 	"weensydb/internal/version"
 )
 
-// A view is what the node knows about itself and its peers, for other goroutines than the loop.
+// A view is what the node knows about itself and its peers, for use outside a step.
 type view struct {
-	retired chan struct{} // to be closed when the Replica has retired; only for the loop
+	retired chan struct{} // to be closed when the Replica has retired; guarded by Node.mu
 
 	mu         sync.Mutex // guards the rest
 	status     replica.Status

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/handover"
 )
 
 // A link sends Raft messages and reports to one peer, and keeps a connection open for them.
@@ -32,7 +34,14 @@ type outbound struct {
 	*conn
 	nonce uint64
 	heard atomic.Pointer[time.Time] // the last acknowledgement
+
+	socket  *eagerSocket
+	writing sync.Mutex // guards out
+	out     *bufio.Writer
 }
+
+// batchBytes is the size of the write buffer, and of the largest entries that sendNow takes.
+const batchBytes = 64 << 10
 
 var errQueueFull = errors.New("the send queue is full")
 
@@ -92,7 +101,8 @@ func (l *link) open() (*outbound, error) {
 		return nil, err
 	}
 	l.nonce.Store(answer.Nonce)
-	o := &outbound{conn: c, nonce: answer.Nonce}
+	o := &outbound{conn: c, nonce: answer.Nonce, socket: newEagerSocket(c.raw), out: bufio.NewWriterSize(c, batchBytes)}
+	handover.SocketOf(c.Conn).Conn = o.socket
 	o.heard.Store(new(time.Now()))
 	return o, nil
 }
@@ -170,31 +180,55 @@ func (o *outbound) watch(silence time.Duration) error {
 	}
 }
 
+// sendNow writes a small message without waking the link's goroutine, if that is idle. It never
+// blocks. A failure shows when that goroutine writes next.
+func (l *link) sendNow(m *pb.Message) bool {
+	o := l.current.Load()
+	if o == nil || entryBytes(m) > batchBytes || !o.writing.TryLock() {
+		return false
+	}
+	defer o.writing.Unlock()
+	if o.socket.behind() || !l.queue.empty() {
+		return false
+	}
+	writeMessage(o.out, m)
+	if o.out.Flush() != nil || o.socket.behind() {
+		signal(l.queue.ready)
+	}
+	return true
+}
+
 // send writes all that is queued in one batch at a time. It returns nil when the link has ended
 // or the connection is dead.
 func (l *link) send(o *outbound, dead <-chan struct{}) error {
-	out := bufio.NewWriterSize(o, 64<<10)
 	reports := time.NewTicker(l.t.Timeout / 4)
 	defer reports.Stop()
-	l.report(out)
 	var batch []*pb.Message
-	for ended := false; ; {
+	for ended, reportDue := false, true; ; {
 		var dropped bool
-		batch, dropped = l.queue.take(batch)
-		for _, m := range batch {
-			writeMessage(out, m)
-		}
+		o.writing.Lock()
+		err := o.socket.blocking(func() error {
+			if reportDue {
+				l.report(o.out)
+			}
+			batch, dropped = l.queue.take(batch)
+			for _, m := range batch {
+				writeMessage(o.out, m)
+			}
+			return o.out.Flush()
+		})
+		o.writing.Unlock()
 		clear(batch)
-		if err := out.Flush(); err != nil || ended {
+		if err != nil || ended {
 			return err
 		}
-		if dropped {
+		if reportDue = false; dropped {
 			l.t.Handler.Unreachable(l.id, errQueueFull)
 		}
 		select {
 		case <-l.queue.ready:
 		case <-reports.C:
-			l.report(out)
+			reportDue = true
 		case <-l.ctx.Done():
 			ended = true
 		case <-dead:

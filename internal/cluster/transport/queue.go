@@ -22,11 +22,21 @@ type queue struct {
 	dropped  bool
 }
 
-func (q *queue) put(m *pb.Message) {
-	size := 0
+func entryBytes(m *pb.Message) (size int) {
 	for _, e := range m.GetEntries() {
 		size += len(e.GetData())
 	}
+	return size
+}
+
+func (q *queue) empty() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.messages) == 0
+}
+
+func (q *queue) put(m *pb.Message) {
+	size := entryBytes(m)
 	q.mu.Lock()
 	if len(q.messages) < maxQueued && q.bytes < maxQueuedBytes {
 		q.messages, q.bytes = append(q.messages, m), q.bytes+size

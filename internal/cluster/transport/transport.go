@@ -106,7 +106,7 @@ func (t *Transport) linkLocked(id uint64, addr string) *link {
 // Send queues a message, or drops it if the queue is full. It never blocks. The message and its
 // entries must not be modified afterwards.
 func (t *Transport) Send(m *pb.Message) {
-	if l := t.link(m.GetTo()); l != nil {
+	if l := t.link(m.GetTo()); l != nil && !l.sendNow(m) {
 		l.queue.put(m)
 	}
 }

@@ -98,17 +98,9 @@ func checkSize(key string, value []byte) error {
 // try hands c to a connection and waits until that has answered it, or has failed.
 func (cl *Client) try(ctx context.Context, c *call) error {
 	c.queue()
-	select {
-	case cl.calls <- c:
-	case <-ctx.Done():
+	if err := cl.enqueue(ctx, c); err != nil {
 		c.release()
-		return ctx.Err()
-	case <-c.timer.C:
-		c.release()
-		return cl.late()
-	case <-cl.life.Done():
-		c.release()
-		return ErrClosed
+		return err
 	}
 	if cl.life.Err() != nil {
 		cl.refuseQueued() // Close may have done so before c was there
@@ -126,6 +118,25 @@ func (cl *Client) try(ctx context.Context, c *call) error {
 		c.tried = true
 	}
 	return err
+}
+
+// enqueue passes c to the connections.
+func (cl *Client) enqueue(ctx context.Context, c *call) error {
+	select {
+	case cl.calls <- c: // usually there is space, and this costs far less than the full select
+		return nil
+	default:
+	}
+	select {
+	case cl.calls <- c:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-c.timer.C:
+		return cl.late()
+	case <-cl.life.Done():
+		return ErrClosed
+	}
 }
 
 // late is the error of an operation that has taken too long.

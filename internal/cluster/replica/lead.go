@@ -97,7 +97,7 @@ func (r *Replica) advanceRound() time.Duration {
 		g.waiting, g.since = true, r.now
 	}
 	r.rounds.wakeAt.Store(g.target())
-	if d := r.rounds.demand(); !d.urgent && d.arrivals < g.target() && r.now < g.deadline() {
+	if d := r.rounds.demand(); d.entry && !d.urgent && d.arrivals < g.target() && r.now < g.deadline() {
 		return g.deadline()
 	}
 	r.rounds.wakeAt.Store(0)
@@ -168,7 +168,9 @@ func (r *Replica) leaderCommitted(e *pb.Entry) {
 
 func (r *Replica) complete() {
 	l := r.lead
-	l.gather.done(l.flight.arrivals+r.rounds.arrivals.Load(), r.now)
+	if l.flight.isEntry {
+		l.gather.done(l.flight.arrivals+r.rounds.arrivals.Load(), r.now)
+	}
 	number := l.flight.number
 	l.flight = nil
 	r.counts.Rounds++
@@ -177,8 +179,9 @@ func (r *Replica) complete() {
 
 // gathering is group commit. Clients that get their replies from one round send their next
 // requests soon after. A round that started at once would miss them, and two groups of clients
-// would alternate forever. A round therefore waits for 90% as many results as the last one had,
-// plus those that arrived during it, but no longer than a round takes.
+// would alternate forever. An entry therefore waits for 90% as many results as the last one had,
+// plus those that arrived during it, but no longer than an entry takes. A round of reads has no
+// fsync to share, and starts at once.
 type gathering struct {
 	waiting  bool
 	since    time.Duration // when the wait or the round in flight began

@@ -18,12 +18,13 @@ type eagerSocket struct {
 	kept []byte
 }
 
-func newEagerSocket(c net.Conn) *eagerSocket {
-	s := &eagerSocket{Conn: c}
+func newEagerSocket(c net.Conn) *eagerSocket { return &eagerSocket{Conn: c, raw: rawConn(c)} }
+
+func rawConn(c net.Conn) (raw syscall.RawConn) {
 	if socket, ok := c.(syscall.Conn); ok {
-		s.raw, _ = socket.SyscallConn()
+		raw, _ = socket.SyscallConn()
 	}
-	return s
+	return raw
 }
 
 // behind reports whether bytes are kept.

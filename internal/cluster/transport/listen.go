@@ -86,6 +86,7 @@ func (t *Transport) receive(c *conn, h *hello) {
 		return
 	}
 	defer t.unregister(c, h.Node)
+	handover.SocketOf(c.Conn).Conn = withRawReads(c.raw)
 	in := bufio.NewReaderSize(&acknowledger{c: c, interval: t.Timeout / 8, silence: t.silence()}, 16<<10)
 	for {
 		frame, err := readFrame(in, t.maxFrame)

@@ -20,7 +20,7 @@ func must(t *testing.T, err error) {
 }
 
 // The commits that wrote the fixtures of each format version.
-const version1, version2 = "884233e", "fdf94fd"
+const version1, version2 = "884233e", "07daa48"
 
 func fixtures(t *testing.T, commit string) fs.FS {
 	archive, err := zip.OpenReader("testdata/" + commit + ".zip")

@@ -335,7 +335,7 @@ func TestHashFixesTheOrderOfScans(t *testing.T) {
 		arena := store.NewArena(8<<20, 0)
 		defer arena.Close()
 		hash := func(key []byte) uint64 { return crc64.Checksum(key, crc64.MakeTable(crc64.ECMA)) }
-		table := store.New(store.Options{Log: store.NewCounter(0), Arena: arena, MaxItemSize: 100, Hash: hash})
+		table := store.New(store.Options{Log: store.NewCounter(0), Arena: arena, MaxItemSize: 100, Hash: hashFunc(hash)})
 		for i := range 50 {
 			table.Execute(&store.Request{Op: store.Set, Key: fmt.Append(nil, i)}, 1, new(store.Result))
 		}
@@ -363,3 +363,7 @@ func BenchmarkApply(b *testing.B) {
 		}
 	}
 }
+
+type hashFunc func(key []byte) uint64
+
+func (f hashFunc) Hash(key []byte) uint64 { return f(key) }

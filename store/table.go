@@ -27,8 +27,11 @@ type Options struct {
 
 	// Hash, if set, replaces the randomly seeded hash of keys, which makes the order of scans and
 	// the use of memory repeatable. It is for tests: clients could make its keys collide.
-	Hash func(key []byte) uint64
+	Hash Hasher
 }
+
+// A Hasher hashes the keys of a Table.
+type Hasher interface{ Hash(key []byte) uint64 }
 
 // Table is the synchronised state of the database. All methods may be called
 // from any goroutine.
@@ -38,7 +41,7 @@ type Table struct {
 	maxItemSize int
 	evicting    bool
 	seed        maphash.Seed
-	hash        func(key []byte) uint64 // nil: maphash with seed
+	hash        Hasher // nil: maphash with seed
 
 	clock     atomic.Int64  // the latest time that anything happened; see clock.go
 	floor     atomic.Uint64 // written under appendMu; see doc.go
@@ -134,7 +137,7 @@ func (t *Table) place(key []byte) (stripe int, tag uint32) {
 	if t.hash == nil {
 		h = maphash.Bytes(t.seed, key)
 	} else {
-		h = t.hash(bytes.Clone(key)) // a copy, so that keys do not escape to the heap
+		h = t.hash.Hash(bytes.Clone(key)) // a copy, so that keys do not escape to the heap
 	}
 	return int(h % stripeCount), uint32(h >> (64 - tagBits))
 }

@@ -26,7 +26,11 @@ type table struct {
 }
 
 // hash puts all keys into two stripes, which keeps snapshots and sweeps short.
-func hash(key []byte) uint64 { return uint64(key[0])*0x9e3779b97f4a7c15&^0xff | uint64(key[0]&1) }
+type hash struct{}
+
+func (hash) Hash(key []byte) uint64 {
+	return uint64(key[0])*0x9e3779b97f4a7c15&^0xff | uint64(key[0]&1)
+}
 
 func loadTable(s *snapshot, log store.Log) (*table, error) {
 	t := &table{exactFrom: s.exactFrom}
@@ -38,7 +42,7 @@ func loadTable(s *snapshot, log store.Log) (*table, error) {
 	}
 	arenas.Unlock()
 	t.Table = store.New(store.Options{
-		Log: log, Arena: t.arena, MaxItemSize: 1 << 10, Hash: hash,
+		Log: log, Arena: t.arena, MaxItemSize: 1 << 10, Hash: hash{},
 		Mailboxes: &lock.Options{MaxMessages: mailboxSize, MaxBytes: 1 << 10},
 	})
 	if err := store.Items(s.items, t.Restore); err != nil {

@@ -35,6 +35,10 @@ type queue struct {
 	turn    *waiter
 	served  string      // the name of the last transaction that used its turn to prepare
 	await   *store.Wait // for the holder
+
+	// arming is the holder until await is registered with it. If it ends meanwhile, the key is
+	// free although nobody has the turn yet.
+	arming *store.Prepared
 }
 
 type waiter struct {
@@ -85,10 +89,19 @@ func (qs *Queues) Wait(req *store.Request, holder *store.Prepared, timeout time.
 		qs.passLocked(q, &calls)
 	case first:
 		await := &store.Wait{Ended: func(bool) { qs.released(q) }}
-		q.await = await
-		calls = append(calls, func() { qs.table.Await(await, holder) })
+		q.await, q.arming = await, holder
+		calls = append(calls, func() { qs.arm(q, await, holder) })
 	}
 	return cancel
+}
+
+func (qs *Queues) arm(q *queue, await *store.Wait, holder *store.Prepared) {
+	qs.table.Await(await, holder)
+	qs.mu.Lock()
+	defer qs.mu.Unlock()
+	if q.arming == holder {
+		q.arming = nil
+	}
 }
 
 // insert orders waiters by deadline, so that a request that needs several keys keeps its seniority
@@ -153,14 +166,18 @@ func (qs *Queues) Defers(tx *store.Transaction) bool {
 	defer qs.mu.Unlock()
 	for i := range tx.Requests {
 		for _, key := range keysOf(&tx.Requests[i]) {
-			// A repeated prepare must not wait for itself.
-			if q := qs.queues[key]; q != nil && q.turn != nil && q.served != tx.Name {
+			if q := qs.queues[key]; q != nil && q.defers(tx.Name) {
 				tx.Failed = i + 1
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// defers reports whether a new prepare must queue. A repeated one must not wait for itself.
+func (q *queue) defers(name string) bool {
+	return q.served != name && (q.turn != nil || q.arming != nil && q.arming.Name != name)
 }
 
 // keysOf returns the names of the queues that r can wait in.

@@ -151,8 +151,13 @@ func (n *node) kill() {
 	n.wait()
 }
 
+// stop waits for the end of the start first: a signal during recovery makes the exit code 1,
+// and the peer port answers before recovery ends.
 func (n *node) stop() {
 	n.t.Helper()
+	testutil.Eventually(n.t, n.name+" has started", func() bool {
+		return n.crashed() || strings.Contains(n.output()[n.logged:], `"msg":"started"`)
+	})
 	n.signal(syscall.SIGTERM)
 	if code, _ := n.wait(); code != 0 {
 		n.t.Fatalf("%s exits with code %d after SIGTERM", n.name, code)

@@ -19,6 +19,7 @@ type rig struct {
 	cancels    map[string]func()
 	prepared   []string
 	executions int
+	onWake     func() // runs once, within the next wake-up
 }
 
 func newRig(t *testing.T) *rig {
@@ -58,6 +59,10 @@ func (r *rig) execute(req *store.Request) {
 			r.timedOut <- req.Tx.Name
 		} else {
 			r.woken <- req
+		}
+		if f := r.onWake; f != nil {
+			r.onWake = nil
+			f()
 		}
 	})
 }
@@ -146,6 +151,24 @@ func TestHandOff(t *testing.T) {
 				r.commit(name)
 				r.run()
 			}
+			r.finish(t, "a", "x", "b", "c", "d", "e")
+		},
+		"a newcomer does not overtake a waiter that is changing queues": func(t *testing.T, r *rig) {
+			r.prepare("x", "other")
+			r.prepare("d", "k", "other")
+			r.prepare("leaves", "k")
+			for _, name := range []string{"a", "b"} {
+				r.commit(name)
+				r.run()
+			}
+			r.commit("c")
+			r.onWake = func() { // d has passed on its turn, and does not wait for x yet
+				r.commit("x")
+				r.prepare("e", "other")
+				<-r.woken
+				r.cancels["leaves"]()
+			}
+			r.run()
 			r.finish(t, "a", "x", "b", "c", "d", "e")
 		},
 		"all time out": func(t *testing.T, r *rig) {

@@ -15,7 +15,7 @@ import (
 // lockFile locks the file at path. The system lets go of it when the process
 // ends, however it ends. The file stays: to remove it would let two processes
 // lock two files of one name.
-func lockFile(path string) (*os.File, error) {
+func lockFile(path string) (*unlockOnClose, error) {
 	return flock(path, os.O_RDWR|os.O_CREATE, syscall.LOCK_EX)
 }
 
@@ -25,7 +25,7 @@ func lockToRead(path string) (io.Closer, error) {
 	return flock(path, os.O_RDONLY, syscall.LOCK_SH)
 }
 
-func flock(path string, flags, how int) (*os.File, error) {
+func flock(path string, flags, how int) (*unlockOnClose, error) {
 	f, err := openRegular(path, flags)
 	if err != nil {
 		return nil, err
@@ -37,7 +37,18 @@ func flock(path string, flags, how int) (*os.File, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return f, nil
+	return &unlockOnClose{f}, nil
+}
+
+// An unlockOnClose is a locked file or directory. Closing its descriptor is not enough to unlock
+// it: a child that another goroutine has forked shares the lock until it calls exec.
+type unlockOnClose struct{ *os.File }
+
+// Close ignores errors in unlocking, since only one kind of lock is held.
+func (f *unlockOnClose) Close() error {
+	disk.UnlockDir(f.File)
+	syscall.Flock(int(f.Fd()), syscall.LOCK_UN)
+	return f.File.Close()
 }
 
 // lockDirectory locks the directory itself, if its file system allows that.
@@ -54,7 +65,7 @@ func lockDirectory(d dir, exclusive bool) (io.Closer, error) {
 		err = syscall.Flock(int(f.Fd()), how|syscall.LOCK_NB)
 	}
 	if !errors.Is(err, syscall.EWOULDBLOCK) {
-		return f, nil
+		return &unlockOnClose{f}, nil
 	}
 	// The lock file may be missing, or left by a process that has exited.
 	err = fmt.Errorf("%w: another process holds a lock on %s", ErrInUse, d.name)

@@ -27,3 +27,8 @@ func LockDir(directory *os.File, exclusive bool) error {
 	}
 	return unix.FcntlFlock(directory.Fd(), unix.F_OFD_SETLK, &mark)
 }
+
+// UnlockDir releases the lock of LockDir, also if the descriptor has been duplicated.
+func UnlockDir(directory *os.File) error {
+	return unix.FcntlFlock(directory.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_UNLCK})
+}

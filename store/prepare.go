@@ -45,6 +45,14 @@ func writeNumber(h hash.Hash, n uint64) {
 	h.Write(b[:])
 }
 
+// Knows reports whether a transaction of that name is prepared, or its end is remembered.
+func (t *Table) Knows(name string) bool {
+	t.locksMu.Lock()
+	defer t.locksMu.Unlock()
+	_, ended := t.ledger.ended[name]
+	return ended || t.ledger.open[name] != nil
+}
+
 // known answers a transaction whose name was used before, and reports whether it was. The
 // locks are held.
 func (t *Table) known(tx *Transaction, res *Result) bool {

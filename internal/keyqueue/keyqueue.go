@@ -33,12 +33,7 @@ type queue struct {
 	key     string
 	waiters list.List // of *waiter, by deadline
 	turn    *waiter
-	served  string      // the name of the last transaction that used its turn to prepare
 	await   *store.Wait // for the holder
-
-	// arming is the holder until await is registered with it. If it ends meanwhile, the key is
-	// free although nobody has the turn yet.
-	arming *store.Prepared
 }
 
 type waiter struct {
@@ -89,19 +84,10 @@ func (qs *Queues) Wait(req *store.Request, holder *store.Prepared, timeout time.
 		qs.passLocked(q, &calls)
 	case first:
 		await := &store.Wait{Ended: func(bool) { qs.released(q) }}
-		q.await, q.arming = await, holder
-		calls = append(calls, func() { qs.arm(q, await, holder) })
+		q.await = await
+		calls = append(calls, func() { qs.table.Await(await, holder) })
 	}
 	return cancel
-}
-
-func (qs *Queues) arm(q *queue, await *store.Wait, holder *store.Prepared) {
-	qs.table.Await(await, holder)
-	qs.mu.Lock()
-	defer qs.mu.Unlock()
-	if q.arming == holder {
-		q.arming = nil
-	}
 }
 
 // insert orders waiters by deadline, so that a request that needs several keys keeps its seniority
@@ -126,9 +112,6 @@ func (qs *Queues) Done(req *store.Request) {
 	w := qs.turns[req]
 	if name := nameOf(req); name != "" {
 		qs.wakeRepeatsLocked(name, &calls)
-		if w != nil {
-			w.queue.served = name
-		}
 	}
 	if w != nil {
 		qs.passLocked(w.queue, &calls)
@@ -155,29 +138,28 @@ func (qs *Queues) wakeRepeatsLocked(name string, calls *actions) {
 	}
 }
 
-// Defers reports whether tx, which has not waited yet, would be prepared on a key that is being
-// handed to a waiter. It then sets tx.Failed, and the request must Wait. Other requests need not
-// ask: they do not keep the key.
+// Defers reports whether tx, which has not waited yet, would be prepared on a key that has a
+// queue. It then sets tx.Failed, and the request must Wait. Other requests need not ask: they do
+// not keep the key.
 func (qs *Queues) Defers(tx *store.Transaction) bool {
-	if tx.Name == "" || !qs.active.Load() {
+	// The Table answers a repeated prepare at once. It must not wait for itself.
+	if tx.Name == "" || !qs.active.Load() || qs.table.Knows(tx.Name) {
 		return false
 	}
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
 	for i := range tx.Requests {
-		for _, key := range keysOf(&tx.Requests[i]) {
-			if q := qs.queues[key]; q != nil && q.defers(tx.Name) {
+		r := &tx.Requests[i]
+		for _, key := range keysOf(r) {
+			// A key is free for a moment before a waiter has the turn. Several transactions can
+			// depend on one grant, so there only the turn counts.
+			if q := qs.queues[key]; q != nil && (r.Op != store.Coordinate || q.turn != nil) {
 				tx.Failed = i + 1
 				return true
 			}
 		}
 	}
 	return false
-}
-
-// defers reports whether a new prepare must queue. A repeated one must not wait for itself.
-func (q *queue) defers(name string) bool {
-	return q.served != name && (q.turn != nil || q.arming != nil && q.arming.Name != name)
 }
 
 // keysOf returns the names of the queues that r can wait in.

@@ -171,6 +171,19 @@ func TestHandOff(t *testing.T) {
 			r.run()
 			r.finish(t, "a", "x", "b", "c", "d", "e")
 		},
+		"a newcomer does not take a key that is free before the queue is told": func(t *testing.T, r *rig) {
+			r.prepare("x", "other")
+			holder := store.Result{}
+			r.table.Execute(&store.Request{Op: store.Get, Key: []byte("other")}, 1, &holder)
+			r.table.Await(&store.Wait{Ended: func(bool) { r.prepare("e", "other") }}, holder.Holder)
+			r.prepare("d", "other")
+			r.finish(t, "a", "x", "b", "d", "c", "e")
+		},
+		"a repeat of a decided transaction is answered at once": func(t *testing.T, r *rig) {
+			r.commit("a")
+			r.prepare("a", "k")
+			r.finish(t, "a", "a", "b", "c")
+		},
 		"all time out": func(t *testing.T, r *rig) {
 			time.Sleep(time.Minute)
 			if synctest.Wait(); len(r.timedOut) != 2 || len(r.queues) != 0 {

@@ -160,7 +160,9 @@ func (l *link) serve(o *outbound) error {
 		o.close() // ends a blocked write
 	}()
 	if l.send(o, dead) == nil {
-		o.CloseWrite() // the peer closes when it has read everything
+		o.writing.Lock()
+		o.socket.blocking(o.CloseWrite) // the peer closes when it has read everything
+		o.writing.Unlock()
 	} else {
 		o.close()
 	}

@@ -103,8 +103,8 @@ func (t *Transport) linkLocked(id uint64, addr string) *link {
 	return l
 }
 
-// Send queues a message, or drops it if the queue is full. It never blocks. The message and its
-// entries must not be modified afterwards.
+// Send writes or queues a message, or drops it if the queue is full. It never blocks. The message
+// and its entries must not be modified afterwards.
 func (t *Transport) Send(m *pb.Message) {
 	if l := t.link(m.GetTo()); l != nil && !l.sendNow(m) {
 		l.queue.put(m)

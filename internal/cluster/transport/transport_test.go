@@ -78,9 +78,16 @@ func TestCloseSendsWhatIsQueued(t *testing.T) {
 	patiently(a, b)
 	startPair(t, a, b)
 	reach(t, a, b, 1)
+	socket := a.link(2).current.Load().socket
+	socket.mu.Lock()
+	socket.raw = nil // as outside Linux, only the link's goroutine can write
+	socket.mu.Unlock()
 	a.Send(heartbeat(1, 2, 2))
 	a.Close()
 	testutil.Eventually(t, "the last message arrives", func() bool { return b.received(2) })
+	if socket.behind() {
+		t.Error("the end of the TLS stream was not sent")
+	}
 }
 
 func TestClosedPeerIsUnreachableAtOnce(t *testing.T) {

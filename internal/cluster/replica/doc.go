@@ -2,7 +2,7 @@
 // Table, snapshots and membership. It has no goroutines and does no I/O. A node and the simulator
 // run the same code, each with its own Host and Storage.
 //
-// The owner calls methods of a Replica from one goroutine. After one or more events it calls
+// The owner calls the methods of a Replica one at a time. After one or more events it calls
 // Advance, and it calls Advance again at the returned deadline or when Config.Wake asks for it.
 //
 // # The leader replicates effects

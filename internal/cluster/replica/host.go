@@ -112,7 +112,7 @@ type Result struct {
 // applyBytes bounds the entries of one Apply.
 const applyBytes = 4 << 20
 
-// Apply applies some of the committed entries to t. It may run beside the Replica's goroutine.
+// Apply applies some of the committed entries to t. It may run beside calls of the Replica.
 func (j Job) Apply(s raft.Storage, t *store.Table) Result {
 	result := Result{Cursor: j.Cursor}
 	entries, err := s.Entries(j.Cursor.Index+1, j.Last+1, applyBytes)

@@ -86,15 +86,16 @@ func (r *Replica) alive(id uint64) bool {
 // quorumFull reports whether a commit needs a follower whose disk is full. Writes are then
 // refused, because one that cannot commit would hold up all reads.
 func (r *Replica) quorumFull() bool {
-	voters, writable, full := r.members().Voters, 0, false
+	voters, writable, full := r.members().Voters, 0, 0
 	for _, id := range voters {
-		if isFull := id != r.config.ID && r.peer(id).Full; r.alive(id) && isFull {
-			full = true
+		if id != r.config.ID && r.peer(id).Full {
+			full++
 		} else if r.alive(id) {
 			writable++
 		}
 	}
-	return full && writable <= len(voters)/2
+	// Only a leader knows who is alive, and a new one starts with the result of its last tick.
+	return len(voters)-full <= len(voters)/2 || full > 0 && r.leading() && writable <= len(voters)/2
 }
 
 func (r *Replica) progress() map[uint64]tracker.Progress { return r.raft.Status().Progress }

@@ -222,6 +222,10 @@ func (r *Replica) respond(responses []*pb.Message) {
 	}
 }
 
+// maxPasses limits one call of Advance. A sole voter completes a round of reads at once, so
+// steady reads could keep ticks and messages waiting.
+const maxPasses = 64
+
 // Advance does everything that the events since the last call, and the time, have made possible.
 // It returns the time of Config.Now at which it must be called again.
 func (r *Replica) Advance() (deadline time.Duration) {
@@ -234,7 +238,11 @@ func (r *Replica) Advance() (deadline time.Duration) {
 		r.nextTick = r.now + r.heartbeat()
 		r.tick()
 	}
-	for again := true; again && r.err == nil; again = r.drain() {
+	for i, again := 0, true; again && r.err == nil; i, again = i+1, r.drain() {
+		if i == maxPasses {
+			r.config.Wake()
+			break
+		}
 		deadline = min(r.nextTick, r.advanceElection(), r.advanceRound())
 		r.advanceRequests()
 		r.advanceTransfer()

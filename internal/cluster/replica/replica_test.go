@@ -3,6 +3,7 @@ package replica
 import (
 	"strings"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -135,6 +136,55 @@ func TestFullLeaderTransfersIfItCan(t *testing.T) {
 	n.isolate(leader)
 	n.pass(timeout)
 	roomy.do(store.Set, "k", store.NoDisk)
+}
+
+func TestNewLeaderKnowsThatItsFollowersAreFull(t *testing.T) {
+	for phase := range time.Duration(ticksPerTimeout) {
+		n := newNetwork(t, 3)
+		leader := n.leader(nil)
+		for _, x := range n.nodes {
+			x.full = true
+		}
+		n.pass(3 * timeout)
+		roomy := n.others(leader)[1]
+		roomy.nextTick += phase * roomy.heartbeat() / ticksPerTimeout
+		roomy.full = false
+		n.until("it serves", func() bool { return roomy.Status().Serving })
+		roomy.do(store.Set, "k", store.NoDisk)
+	}
+}
+
+func TestSilentFollowersStayFull(t *testing.T) {
+	n := newNetwork(t, 3)
+	leader := n.leader(nil)
+	for _, x := range n.others(leader) {
+		x.full, x.stalled = true, true
+	}
+	n.pass(timeout)
+	n.isolate(leader)
+	n.pass(timeout * 7 / 10)
+	if status, _ := leader.execute(store.Set, "k"); status != store.NoDisk {
+		t.Errorf("a write has status %v, want NoDisk", status)
+	}
+	n.heal()
+	leader.do(store.Get, "k", store.NotFound)
+}
+
+func TestSteadyReadsDoNotProlongAdvance(t *testing.T) {
+	x := newNetwork(t, 1).leader(nil)
+	reads, woken := 0, false
+	var read func()
+	read = func() {
+		if reads++; reads < 10*maxPasses {
+			x.Rounds().WhenStable(x.Rounds().Barrier(0), read)
+		}
+	}
+	read()
+	x.config.Wake = func() { woken = true }
+	if x.Advance(); reads > maxPasses+1 || !woken {
+		t.Errorf("%d reads in one call; another is requested: %v", reads, woken)
+	}
+	x.net.until("all reads are answered", func() bool { return reads == 10*maxPasses })
 }
 
 func TestRemovalDemotesAnUnreachableVoter(t *testing.T) {

@@ -26,7 +26,7 @@ type write struct {
 }
 
 // Save makes w visible at once and durable later. It never blocks: on a full disk, w waits in
-// memory. It is called from one goroutine. A Write that does not fit the log fails the Storage.
+// memory. Calls must not overlap. A Write that does not fit the log fails the Storage.
 func (s *Storage) Save(w group.Write) {
 	s.mu.Lock()
 	next, err := s.accept(&w)

@@ -29,7 +29,7 @@ type Options struct {
 	Confirm func(others []group.Member) error
 
 	// Synced is told that all Writes up to a number are durable. It is called from any goroutine,
-	// possibly within Save, with rising numbers and no lock held. It must not block.
+	// possibly within Save, with rising numbers and no lock held. The next fsync waits for it.
 	Synced func(number uint64)
 
 	sizes *sizes // tests: instead of those derived from Memory

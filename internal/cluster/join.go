@@ -56,7 +56,7 @@ func (n *Node) checkJoin(ctx context.Context) error {
 	if c.Join == "" || c.Join == id.Address || len(n.storage.Newest().Membership.Members) != 1 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, DefaultElectionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, n.leaderWait())
 	defer cancel()
 	a, err := exchange(ctx, c.Key, c.Join, 0, &call{Forwarded: true})
 	if err != nil || a.Cluster == id.Cluster {

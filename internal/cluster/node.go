@@ -66,6 +66,7 @@ type Node struct {
 	syncs     engine.SyncStats
 
 	memoryChecked atomic.Bool // see checkMemory
+	listening     atomic.Bool // Serve has been called
 
 	loaded  chan struct{} // closed when the first Table is there, or there is nothing to load
 	failed  chan struct{}
@@ -147,8 +148,12 @@ func (n *Node) assemble() (err error) {
 // leaderWait is how long a new connection or an administrator waits for a leader.
 func (n *Node) leaderWait() time.Duration { return max(5*time.Second, 3*n.config.ElectionTimeout) }
 
-// Serve accepts clients on l until Close, closes l and returns server.ErrClosed.
-func (n *Node) Serve(l net.Listener, d wire.Dialect) error { return n.front.Serve(l, d) }
+// Serve accepts clients on l until Close, closes l and returns server.ErrClosed. The node is not
+// ready before the first call.
+func (n *Node) Serve(l net.Listener, d wire.Dialect) error {
+	n.listening.Store(true)
+	return n.front.Serve(l, d)
+}
 
 // Close transfers leadership if the node leads, drains its clients and stops it.
 func (n *Node) Close() error {

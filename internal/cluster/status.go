@@ -27,6 +27,10 @@ type NodeStatus struct {
 	Voter   bool   `json:"voter"`
 	Error   string `json:"error,omitempty"` // why it is unreachable, or not ready
 
+	// Changing is set until the node has applied the end of a change of voters. Until then it may
+	// need the former voters for an election.
+	Changing bool `json:"changing"`
+
 	Ready    bool   `json:"ready"`
 	Leader   uint64 `json:"leader"` // that it follows, or 0
 	Term     uint64 `json:"term"`

@@ -109,6 +109,8 @@ func (n *Node) NotReady() string {
 		return "stopped"
 	case status.Retiring:
 		return "shutting down"
+	case !n.listening.Load():
+		return "recovering"
 	case status.Leader == 0:
 		return "no leader"
 	case !caughtUp:
@@ -140,6 +142,7 @@ func (v *view) describe(s *NodeStatus) {
 	r := &v.status
 	s.Voter, s.Leader, s.Term, s.Commit, s.Applied, s.Position = r.Voter, r.Leader, r.Term, r.Commit, r.Applied, r.Position
 	s.Elections, s.LeaderChanges, s.Rebuilds, s.Rounds, s.SnapshotsReceived = r.Elections, r.LeaderChanges, r.Rebuilds, r.Rounds, r.SnapshotsInstalled
+	s.Changing = len(v.membership.Outgoing) > 0
 	if v.operation != nil {
 		s.Progress = new(v.operation.Progress)
 	}

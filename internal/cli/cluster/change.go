@@ -71,8 +71,8 @@ func (c *removeCommand) Run(s *session.Session) error {
 	})
 }
 
-// statusWithout returns the status from a node that has applied the removal of id. The node at
-// admin.Addr may lag, or be the one that was removed.
+// statusWithout returns the status once the reachable nodes have applied the removal of id. The
+// node at admin.Addr may lag, or be the one that was removed.
 func statusWithout(ctx context.Context, admin cluster.Admin, before cluster.Status, id uint64) (cluster.Status, bool) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -85,7 +85,7 @@ func statusWithout(ctx context.Context, admin cluster.Admin, before cluster.Stat
 	for i := 0; ; i++ {
 		admin.Addr = addrs[i%len(addrs)]
 		status, err := admin.Status(ctx)
-		if err == nil && !slices.ContainsFunc(status.Nodes, func(n cluster.NodeStatus) bool { return n.ID == id }) {
+		if err == nil && !slices.ContainsFunc(status.Nodes, func(n cluster.NodeStatus) bool { return n.ID == id || n.Changing }) {
 			return status, true
 		}
 		if !sleep(ctx, waitPoll) {

@@ -72,6 +72,7 @@ func TestWaitNamesWhatIsMissing(t *testing.T) {
 		"node 3 is unreachable":    func(s *cluster.Status) { s.Nodes[2].Role = cluster.Unreachable },
 		"node 2 is not ready":      func(s *cluster.Status) { s.Nodes[1].Ready = false },
 		"node 2 has not caught up": func(s *cluster.Status) { s.Nodes[1].Applied-- },
+		"node 2 has not completed": func(s *cluster.Status) { s.Nodes[1].Changing = true },
 		"node 3 has not loaded":    func(s *cluster.Status) { s.Nodes[2].Keys = []string{"old", "new"} },
 	} {
 		status, g := healthy(), goal{voters: 3, keys: []string{"old"}}

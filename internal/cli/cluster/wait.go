@@ -40,6 +40,8 @@ func (g *goal) missing(status cluster.Status) error {
 			return fmt.Errorf("node %d is unreachable", n.ID)
 		case !n.Ready:
 			return fmt.Errorf("node %d is not ready", n.ID)
+		case n.Changing:
+			return fmt.Errorf("node %d has not completed a change of voters", n.ID)
 		case n.Applied < g.commit:
 			return fmt.Errorf("node %d has not caught up", n.ID)
 		case !slices.Equal(n.Keys, g.keys):

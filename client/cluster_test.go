@@ -87,24 +87,25 @@ func counting(t *testing.T, cl *client.Client, prefix string) (progress, stop fu
 			testutil.Eventually(t, "another call", func() bool { return counts[i].Load() > before+1 || running.Err() != nil })
 		}
 	}
-	return progress, func() {
+	return progress, sync.OnceFunc(func() {
 		cancel()
 		callers.Wait()
 		for i := range counts {
 			wantValue(t, cl, prefix+strconv.Itoa(i), strconv.FormatInt(counts[i].Load(), 10))
 		}
-	}
+	})
 }
 
 // TestRollingRestart checks that planned changes of leader fail no call and repeat none.
 func TestRollingRestart(t *testing.T) {
 	t.Parallel()
-	c := clustertest.Start(t, 3, nil)
+	c := clustertest.StartCalm(t, 3, nil)
 	progress, stop := counting(t, openClient(t, c.MemcacheAddrs()), "listed")
 	defer stop()
 
 	// A client with one address gets through transfers, if not through a restart of its node.
 	relayed, stopRelayed := counting(t, openClient(t, c.Follower().Config.Weensy[0]), "relayed")
+	defer stopRelayed()
 	for range 2 {
 		transferLeadership(t, c)
 		progress()
@@ -125,7 +126,8 @@ func TestRollingRestart(t *testing.T) {
 // through a transfer and through the loss of the leader.
 func TestLeasesAcrossFailover(t *testing.T) {
 	t.Parallel()
-	c, ctx := clustertest.Start(t, 3, nil), t.Context()
+	c := clustertest.Start(t, 3, nil)
+	ctx, cancel := context.WithCancel(t.Context())
 	cl := openClient(t, c.MemcacheAddrs())
 	mutex, election, box := cl.Mutex("m"), cl.Election("e"), cl.Mailbox("b")
 	mutex.TTL, election.TTL, box.Lease = longWait, longWait, longWait
@@ -139,6 +141,7 @@ func TestLeasesAcrossFailover(t *testing.T) {
 
 	var waiters sync.WaitGroup
 	defer waiters.Wait()
+	defer cancel()
 	var released atomic.Bool
 	after := func(first *client.Grant, wait func() (*client.Grant, error)) {
 		waiters.Go(func() {
@@ -182,4 +185,5 @@ func TestLeasesAcrossFailover(t *testing.T) {
 	}))
 	released.Store(true)
 	must(t, errors.Join(held.Unlock(ctx), election.Resign(ctx), message.Ack(ctx), box.Send(ctx, []byte("second"))))
+	waiters.Wait()
 }

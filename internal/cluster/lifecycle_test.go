@@ -1,7 +1,6 @@
 package cluster_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/storage"
@@ -53,6 +51,7 @@ func startAndFail(t *testing.T, m *clustertest.Member, key *transport.Key) error
 func TestConvertedDirectoryKeepsItsState(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, nil)
+	c.ElectionTimeout = clustertest.Calm
 	first := c.Add()
 	db := openSingle(t, first.Config.Dir)
 	converse(t, db.MemcacheAddr(), lines("set k 0 0 1\nv\nlock l 600000\nsend box 2\nhi\nbegin\nset p 0 0 1\np\nprepare t\n"))
@@ -90,9 +89,7 @@ func TestAllNodesRestart(t *testing.T) {
 	if unreachable := slices.DeleteFunc(status.Nodes, func(n cluster.NodeStatus) bool { return n.Role != cluster.Unreachable }); err != nil || status.Leader != 0 || len(unreachable) != 2 {
 		t.Fatalf("status without a quorum: %+v, %v", status, err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
-	defer cancel()
-	wantError(t, last.Admin().Remove(ctx, 1), "no quorum")
+	wantError(t, last.Admin().Remove(t.Context(), 1), "no quorum")
 	last.Stop()
 	for _, m := range c.Members {
 		m.Start()

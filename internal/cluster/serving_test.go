@@ -23,6 +23,7 @@ import (
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/stable"
+	"weensydb/wire"
 )
 
 // converse sends a script in one piece, half-closes, and returns all replies.
@@ -81,7 +82,7 @@ func unordered(replies string) string {
 
 func TestEveryNodeAnswersLikeASingleNode(t *testing.T) {
 	t.Parallel()
-	single, c := openSingle(t, t.TempDir()), clustertest.Start(t, 3, nil)
+	single, c := openSingle(t, t.TempDir()), clustertest.StartCalm(t, 3, nil)
 	for i, script := range scripts {
 		lead(t, c.Members[i/2%3]) // the state passes through every Table
 		m := c.Members[i%3]
@@ -100,6 +101,21 @@ func TestEveryNodeAnswersLikeASingleNode(t *testing.T) {
 			t.Errorf("planned transfers caused %d rebuilds", n)
 		}
 	}
+}
+
+func TestNotReadyWithoutAListener(t *testing.T) {
+	t.Parallel()
+	m := clustertest.New(t, func(c *weensydb.Config) { c.Weensy, c.Memcache = nil, nil }).Add()
+	m.Init()
+	m.Start()
+	testutil.Eventually(t, "it has served a round", func() bool { return m.Status().Rounds > 0 })
+	if reason := m.NotReady(); reason != "recovering" {
+		t.Errorf("the reason is %q", reason)
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	check(t, err)
+	go m.Serve(l, wire.Memcache)
+	testutil.Eventually(t, "it is ready", func() bool { return m.NotReady() == "" })
 }
 
 func TestLargeConcurrentWritesReachEveryNode(t *testing.T) {
@@ -127,7 +143,7 @@ func TestLargeConcurrentWritesReachEveryNode(t *testing.T) {
 func TestExpiryIsFinalUnderASlowerLeader(t *testing.T) {
 	t.Parallel()
 	var clocks []*atomic.Int64
-	c := clustertest.Start(t, 3, func(config *weensydb.Config) {
+	c := clustertest.StartCalm(t, 3, func(config *weensydb.Config) {
 		ahead := new(atomic.Int64)
 		clocks = append(clocks, ahead)
 		config.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
@@ -159,7 +175,7 @@ func TestFollowerAppliesTLSAndUsers(t *testing.T) {
 	t.Parallel()
 	ca := certs.NewCA(t)
 	pair, users := ca.Issue("server"), authtest.File(t, "ann secret read,write app:", "bob - read")
-	c := clustertest.Start(t, 3, func(config *weensydb.Config) {
+	c := clustertest.StartCalm(t, 3, func(config *weensydb.Config) {
 		security, err := weensydb.LoadSecurity(weensydb.SecurityFiles{TLSCert: pair.CertFile, TLSKey: pair.KeyFile, TLSClientCA: ca.CertFile, AuthFile: users})
 		check(t, err)
 		config.Security = security
@@ -183,7 +199,7 @@ func TestFollowerAppliesTLSAndUsers(t *testing.T) {
 
 func TestBackupThroughAFollowerRestores(t *testing.T) {
 	t.Parallel()
-	c := clustertest.Start(t, 3, nil)
+	c := clustertest.StartCalm(t, 3, nil)
 	follower := c.Follower()
 	cl := dialMember(t, follower)
 	set(t, cl, "k", "v")
@@ -214,7 +230,7 @@ func TestBackupThroughAFollowerRestores(t *testing.T) {
 func TestSmallestMemoryLimitBinds(t *testing.T) {
 	t.Parallel()
 	members := 0
-	c := clustertest.Start(t, 3, func(config *weensydb.Config) {
+	c := clustertest.StartCalm(t, 3, func(config *weensydb.Config) {
 		if members++; members == 3 {
 			config.Memory = 32 << 20
 		}

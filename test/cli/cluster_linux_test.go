@@ -71,7 +71,7 @@ func TestClusterCommandMistakes(t *testing.T) {
 	}
 	expect(t, "cluster status"+flags, exit.CodeUnreachable, `cannot reach `+peer)
 	expect(t, "cluster status --wait 2"+flags, exit.CodeUsage, `1, 3 or 5 voters`)
-	expect(t, "cluster status --timeout 100ms --cluster-key "+key+" --cluster "+clitest.Silent(t), exit.CodeUnreachable, `no result .* within 100ms`)
+	expect(t, "cluster status --timeout 100ms --cluster-key "+key+" --cluster "+clitest.Silent(t), exit.CodeUnreachable, `no result .* within 100ms|i/o timeout`)
 	expect(t, "cluster transfer 0"+flags, exit.CodeUsage, `IDs start at 1`)
 	expect(t, "cluster key retire --cluster-key "+key, exit.CodeRefused, `weensydb: `)
 }

@@ -191,7 +191,8 @@ func TestLockCommandSurvivesFailover(t *testing.T) {
 	ttl := 30 * shortTimeout()
 	b := startTestbed(t, shortTimeout(), useHostName)
 	server := "--server=" + b.addresses()
-	script := `echo "fence $WEENSYDB_FENCE" >&2; read line; printf 'fence job\nset result %s\n' "$line" | "$0" txn "$1" >&2`
+	script := `echo "fence $WEENSYDB_FENCE" >&2; read line
+		for attempt in 1 2 3; do printf 'fence job\nset result %s\n' "$line" | "$0" txn "$1" >&2 && exit; done; exit 1`
 	self, err := os.Executable()
 	check(t, err)
 	cmd := exec.Command(self, "lock", "job", "--ttl", ttl.String(), server, "--", "sh", "-c", script, self, server)

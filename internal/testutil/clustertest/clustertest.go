@@ -18,14 +18,19 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// ElectionTimeout is short, but long enough that a busy machine seldom causes an election.
-const ElectionTimeout = 500 * time.Millisecond
+// Election timeouts.
+const (
+	Short = 500 * time.Millisecond // a busy machine causes an election now and then
+	Calm  = 3 * time.Second        // for a test that an unplanned election would fail
+)
 
 // A Cluster is a set of Members with one key. Its methods belong to the test's goroutine.
 type Cluster struct {
 	Members []*Member
 	Key     *transport.Key
 	KeyFile string
+
+	ElectionTimeout time.Duration // of Members that start later; Short by default
 
 	t      testing.TB
 	adjust func(*weensydb.Config)
@@ -46,7 +51,7 @@ type Member struct {
 // New returns a Cluster without members. adjust may be nil.
 func New(t testing.TB, adjust func(*weensydb.Config)) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, adjust: adjust, KeyFile: filepath.Join(t.TempDir(), "cluster.key")}
+	c := &Cluster{t: t, ElectionTimeout: Short, adjust: adjust, KeyFile: filepath.Join(t.TempDir(), "cluster.key")}
 	var err error
 	if c.Key, err = transport.CreateKey(c.KeyFile); err != nil {
 		t.Fatal(err)
@@ -57,7 +62,19 @@ func New(t testing.TB, adjust func(*weensydb.Config)) *Cluster {
 // Start starts a cluster of 1, 3 or 5 voters, and waits until all are ready. adjust may be nil.
 func Start(t testing.TB, voters int, adjust func(*weensydb.Config)) *Cluster {
 	t.Helper()
+	return New(t, adjust).start(voters)
+}
+
+// StartCalm is like Start, with the election timeout Calm.
+func StartCalm(t testing.TB, voters int, adjust func(*weensydb.Config)) *Cluster {
+	t.Helper()
 	c := New(t, adjust)
+	c.ElectionTimeout = Calm
+	return c.start(voters)
+}
+
+func (c *Cluster) start(voters int) *Cluster {
+	c.t.Helper()
 	c.Add().Init()
 	for len(c.Members) < voters {
 		c.Add()
@@ -123,7 +140,7 @@ func (m *Member) TryStart(key *transport.Key) error {
 	}
 	node, err := cluster.Start(m.cluster.t.Context(), cluster.Config{
 		Dir: m.Config.Dir, Listener: peer, Join: m.Join, Advertise: m.Advertise, Key: key, Engine: settings.Engine, Server: settings.Server,
-		ElectionTimeout: ElectionTimeout, DrainTimeout: 5 * time.Second,
+		ElectionTimeout: m.cluster.ElectionTimeout, DrainTimeout: 5 * time.Second,
 	})
 	if err != nil {
 		return err
@@ -197,6 +214,9 @@ func (c *Cluster) AwaitVoters(want int) (status cluster.Status) {
 		for _, n := range status.Nodes {
 			if !n.Ready {
 				return fmt.Errorf("node %d is not ready: %s", n.ID, n.Error)
+			}
+			if n.Changing {
+				return fmt.Errorf("node %d has not completed a change of voters", n.ID)
 			}
 			if n.Voter {
 				voters++

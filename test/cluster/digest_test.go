@@ -16,6 +16,21 @@ import (
 // compareReplicas stops all nodes of an idle cluster, and compares the data in their directories.
 func (b *testbed) compareReplicas() {
 	b.t.Helper()
+	for attempts := 1; !b.stopAndCompare(); attempts++ {
+		if attempts == 5 {
+			b.t.Fatal("the logs never have an entry in common")
+		}
+		for _, n := range b.nodes {
+			n.start()
+		}
+		b.settle()
+	}
+}
+
+// stopAndCompare returns false if no entry can be compared. The nodes that stop last can log more
+// entries and take a snapshot beyond the end of the first one's log.
+func (b *testbed) stopAndCompare() bool {
+	b.t.Helper()
 	var index uint64
 	b.await("all nodes have applied the same entries", func() bool {
 		same := b.refresh(b.nodes[0])
@@ -35,6 +50,11 @@ func (b *testbed) compareReplicas() {
 		defer s.Close()
 		stores, index = append(stores, s), max(index, s.Newest().Cursor.Index)
 	}
+	for _, s := range stores {
+		if last, _ := s.LastIndex(); last < index {
+			return false
+		}
+	}
 	var want string
 	for i, s := range stores {
 		got, err := digest(s, index)
@@ -45,6 +65,7 @@ func (b *testbed) compareReplicas() {
 			b.t.Errorf("at entry %d, %s has %s, but %s has %s", index, b.nodes[0].name, want, b.nodes[i].name, got)
 		}
 	}
+	return true
 }
 
 // digest describes the state after the entry at index, as built from the snapshot and the log.

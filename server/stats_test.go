@@ -120,8 +120,9 @@ func TestDetailIsEscapedAndLimited(t *testing.T) {
 	c.statValues(t, "stats").want(t, "detail_dropped 77")
 }
 
+// TestHotKeys is not parallel: its 100,000 requests must be served within one timeout, also under
+// the race detector.
 func TestHotKeys(t *testing.T) {
-	t.Parallel()
 	c := openStatsCache(t, nil)
 	// Sampling at a fixed interval would always hit the hot key in this pattern, or never.
 	var pattern strings.Builder

@@ -11,7 +11,7 @@ import (
 	"weensydb/internal/cluster/transport"
 )
 
-// Errors that stop a node for good: it is no longer a member, or has lost part of its log.
+// Errors that stop a node permanently: it is no longer a member, or has lost part of its log.
 var (
 	ErrRemoved = replica.ErrRemoved
 	ErrLostLog = replica.ErrLostLog

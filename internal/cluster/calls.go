@@ -127,6 +127,7 @@ func (n *Node) survey(ctx context.Context) Status {
 			if err != nil {
 				node = NodeStatus{ID: m.ID, Address: m.Address, Role: Unreachable, Voter: members.Votes(m.ID), Memory: m.Memory, Error: err.Error()}
 			}
+			// A node that disagrees about its own vote has not applied the same membership.
 			node.Changing = node.Changing || node.Voter != members.Votes(m.ID)
 			status.Nodes[i] = node
 		})

@@ -61,8 +61,8 @@ func (s *snapshotter) produce(b *backupStream) {
 // A CaptureFunc passes the blocks of a snapshot to its argument.
 type CaptureFunc func(block func([]byte) error) (store.Image, error)
 
-// StreamBackup sends t a backup without using the disk. write frames what its CaptureFunc gives.
-// It returns when the Table is no longer used for it, and quit cancels it.
+// StreamBackup sends t a backup without using the disk. write calls the CaptureFunc and encodes
+// its blocks as a backup. StreamBackup returns when it has finished with the Table; quit cancels it.
 func (e *Engine) StreamBackup(t *server.Transfer, quit <-chan struct{}, write func(io.Writer, CaptureFunc) error) {
 	b := newBackupStream()
 	var sending sync.WaitGroup

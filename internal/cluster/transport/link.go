@@ -224,7 +224,8 @@ func (l *link) send(o *outbound, dead <-chan struct{}) error {
 		if err != nil || ended {
 			return err
 		}
-		if reportDue = false; dropped {
+		reportDue = false
+		if dropped {
 			l.t.Handler.Unreachable(l.id, errQueueFull)
 		}
 		select {

@@ -1,0 +1,48 @@
+package client
+
+import "errors"
+
+// ErrCompacted ends a watch whose position is not in the database's log. List the items again,
+// and watch from a new position.
+var ErrCompacted = errors.New("the position is not in the log")
+
+// An Event is one committed write or transaction, reduced to the watched keys. An Event without
+// changes reports progress: no watched key has changed between the previous Event and Position.
+type Event struct {
+	Position uint64 // to resume, pass it to After
+	Changes  []Change
+}
+
+// A Change is the new state of one key.
+type Change struct {
+	Kind ChangeKind
+	Item Item // for Deleted only its Key; for Flushed nothing
+}
+
+// ChangeKind is the kind of a Change.
+type ChangeKind uint8
+
+// The kinds of changes. Expiry is not among them: see Item.Expiry.
+const (
+	Stored  ChangeKind = iota + 1 // the item was stored or changed
+	Deleted                       // the item was deleted
+	Flushed                       // all items were deleted
+)
+
+// A WatchOption changes what Watch follows.
+type WatchOption func(*WatchSettings)
+
+// WatchSettings is the result of WatchOptions.
+type WatchSettings struct {
+	Exact  bool // the prefix is one key
+	Resume bool // After is set
+	After  uint64
+}
+
+// After starts a watch after a position, which comes from Position or from an Event.
+func After(position uint64) WatchOption {
+	return func(s *WatchSettings) { s.Resume, s.After = true, position }
+}
+
+// ExactKey restricts a watch to the key that equals its prefix.
+func ExactKey() WatchOption { return func(s *WatchSettings) { s.Exact = true } }

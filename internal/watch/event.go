@@ -1,0 +1,50 @@
+package watch
+
+import "errors"
+
+// A Request selects the changes to follow.
+type Request struct {
+	Key   []byte // a prefix, which may be empty, or with Exact one key
+	Exact bool
+
+	// Resume starts after the position After. Otherwise the watch starts at the current position.
+	Resume bool
+	After  uint64
+}
+
+// An Event holds the selected changes of one log record, so a transaction is one Event. An Event
+// without changes reports progress: nothing else was selected up to its position. Watchers share
+// the memory of an Event, and must not modify it.
+type Event struct {
+	Position uint64
+	Changes  []Change
+}
+
+// Kind is the kind of a Change.
+type Kind uint8
+
+// The kinds of changes.
+const (
+	Put    Kind = iota + 1 // the item was stored or changed
+	Delete                 // the item was deleted
+	Flush                  // all items were deleted; the Change has no key
+)
+
+// A Change is the new state of one item. Only a Put has the fields after Key.
+type Change struct {
+	Kind   Kind
+	Key    []byte
+	Value  []byte
+	Flags  uint32
+	Expiry int64 // Unix milliseconds, or 0 for none
+	CAS    uint64
+	ID     uint64
+}
+
+// The errors that end a watch, apart from that of its context.
+var (
+	ErrNoLog     = errors.New("watch needs a write-ahead log, and a cache has none")
+	ErrCompacted = errors.New("the position is not in the log")
+	ErrSlow      = errors.New("the watcher has fallen too far behind")
+	ErrStopped   = errors.New("the database is stopping or no longer leads")
+)

@@ -17,4 +17,5 @@
 // are the lessons in them. raft.go runs the replica of a cluster. coordinator.go, tokenring.go and
 // bully.go (with election.go) go from a textbook algorithm to its fault-tolerant version. sync.go,
 // philosophers.go and passtheball.go run the programs of internal/lab/threads.
+// rpc.go (with calls.go) has remote procedure calls.
 package lab

@@ -56,7 +56,7 @@ func outcome(invariant string) Outcome {
 }
 
 // liveness names the invariants whose violation blocks a run.
-var liveness = append([]string{progress, elects, decision, simulation.Recovery}, threadLiveness...)
+var liveness = append([]string{progress, elects, decision, callsReturn, simulation.Recovery}, threadLiveness...)
 
 // Verdict is what a run has come to.
 type Verdict struct {

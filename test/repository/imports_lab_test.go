@@ -8,6 +8,11 @@ var labImports = map[string]room{
 			"weensydb/peer/mutex": "the commands and notices of a lock",
 		},
 	},
+	"lab/internal/rpc": {
+		imports: why{
+			"weensydb/machine": "the interface of a core",
+		},
+	},
 	"internal/lab/threads": {
 		imports: why{
 			"weensydb/machine": "threads and memory are nodes",

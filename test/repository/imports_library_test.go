@@ -166,6 +166,7 @@ var libraryImports = map[string]room{
 		imports: why{
 			"weensydb/internal/lab/threads":        "the programs that share memory",
 			"weensydb/lab/internal/textbook":       "the coordinator and the ring without fault tolerance",
+			"weensydb/lab/internal/rpc":            "the stubs and the name service of the rpc scenarios",
 			"weensydb/peer/election":               "the bully algorithm",
 			"weensydb/internal/cluster/simulation": "the production replica in the simulator",
 			"weensydb/commit":                      "a protocol that it shows",

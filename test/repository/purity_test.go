@@ -18,7 +18,7 @@ import (
 
 // cores are the packages whose functions give the same for the same, for ever: see
 // package machine.
-var cores = []string{"machine", "peer/clock", "peer/election", "peer/mutex", "lab/internal/textbook", "commit", "lock", "internal/binread"}
+var cores = []string{"machine", "peer/clock", "peer/election", "peer/mutex", "lab/internal/textbook", "lab/internal/rpc", "commit", "lock", "internal/binread"}
 
 // pure are the packages of the standard library that bring nothing from outside, but for
 // the functions below. Cores import these, and each other.

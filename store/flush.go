@@ -46,6 +46,7 @@ func (t *Table) flushLocked(e Effect, res *Result) bool {
 	}
 	t.last = t.log.Append(room, &res.record)
 	t.applyFlush(&e, t.last)
+	t.notify(res.record.Effects)
 	return true
 }
 

@@ -53,6 +53,8 @@ type Table struct {
 	reclaimed atomic.Int64             // when a full Table last looked for dead items
 	snapshot  atomic.Pointer[snapshot] // the one that is being taken, or nil; written under appendMu
 
+	observer atomic.Pointer[func(uint64, []Effect)] // see Observe
+
 	stripes [stripeCount]stripe
 	sparse  [stripeCount]atomic.Uint32 // which lists of each stripe have pages; see stripe.unlock
 
@@ -309,6 +311,7 @@ func (t *Table) append(res *Result, room Reservation, floor uint64) (position ui
 		}
 	}
 	t.last, t.loggedTime = t.log.Append(room, &res.record), res.Now
+	t.notify(res.record.Effects)
 	return t.last, t.snapshot.Load(), true
 }
 

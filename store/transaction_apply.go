@@ -156,6 +156,9 @@ func (t *Table) appendAll(w *work, res *Result, room Reservation, floor uint64) 
 		return max(t.last, t.given), nil, true
 	}
 	t.last, t.loggedTime = t.log.Append(room, &res.record), res.record.Now
+	if res.record.Effects[0].Kind != Promise {
+		t.notify(w.effects) // a commit is logged by name only
+	}
 	return t.last, t.snapshot.Load(), true
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb/internal/keyqueue"
+	"weensydb/internal/watch"
 	"weensydb/lock"
 	"weensydb/server"
 	"weensydb/store"
@@ -39,6 +40,7 @@ type Engine struct {
 	sweeper *sweeper
 	keeper  *keeper                   // nil in a cache
 	sink    atomic.Pointer[imageSink] // of the snapshot in progress, or nil
+	watches atomic.Pointer[watch.Hub] // from Start until Stop; nil in a cache
 
 	capturing chan struct{} // holds a token during a Capture
 	captures  atomic.Int32  // running or waiting
@@ -114,15 +116,17 @@ func (e *Engine) Start(last uint64) {
 	e.sweeper.start(e.Now)
 	if !e.cache {
 		e.keeper.start()
+		e.startWatches()
 	}
 }
 
-// Stop ends the background work of Start. Unless a request is executed, nothing is
-// appended to the log afterwards.
+// Stop ends the background work of Start, and all watches. Unless a request is executed,
+// nothing is appended to the log afterwards.
 func (e *Engine) Stop() {
 	e.sweeper.stop()
 	if !e.cache {
 		e.keeper.stop()
+		e.stopWatches()
 	}
 	e.clock.stop()
 }

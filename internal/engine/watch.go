@@ -3,17 +3,55 @@ package engine
 import (
 	"context"
 	"iter"
+	"time"
 
 	"weensydb/internal/watch"
 )
+
+// finalSyncTimeout limits how long Stop waits for the last events to become durable.
+const finalSyncTimeout = time.Second
 
 // Watch follows the changes that r selects, once they are durable. The first Event has no changes
 // and confirms the starting position. The sequence ends only with an error: that of ctx, or one
 // that wraps an error of package watch. It may outlive Stop and Free.
 func (e *Engine) Watch(ctx context.Context, r watch.Request) iter.Seq2[watch.Event, error] {
-	return func(yield func(watch.Event, error) bool) { yield(watch.Event{}, watch.ErrNoLog) }
+	hub, err := e.hub()
+	if err != nil {
+		return func(yield func(watch.Event, error) bool) { yield(watch.Event{}, err) }
+	}
+	return hub.Watch(ctx, r)
 }
 
 // Position returns the position of the latest change, once that is durable. A read that begins
 // afterwards reflects all changes up to it. The errors are those of Watch.
-func (e *Engine) Position(ctx context.Context) (uint64, error) { return 0, watch.ErrNoLog }
+func (e *Engine) Position(ctx context.Context) (uint64, error) {
+	hub, err := e.hub()
+	if err != nil {
+		return 0, err
+	}
+	return hub.Position(ctx)
+}
+
+func (e *Engine) hub() (*watch.Hub, error) {
+	if e.cache {
+		return nil, watch.ErrNoLog
+	}
+	if hub := e.watches.Load(); hub != nil {
+		return hub, nil
+	}
+	return nil, watch.ErrStopped
+}
+
+func (e *Engine) startWatches() { e.watches.Store(watch.Start(e.table, e.log, e.buffers)) }
+
+// stopWatches ends all watches. A single node first lets them reach the end of its log. A replica
+// cannot wait for that: it may no longer lead.
+func (e *Engine) stopWatches() {
+	hub := e.watches.Swap(nil)
+	if !e.replicated && hub.Watched() {
+		ctx, cancel := context.WithTimeout(context.Background(), finalSyncTimeout)
+		defer cancel()
+		_, _ = hub.Position(ctx) // on failure the watches end at an earlier position
+	}
+	hub.Stop()
+}

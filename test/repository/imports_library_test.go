@@ -8,6 +8,7 @@ var libraryImports = map[string]room{
 			"weensydb/internal/counters": "counters for monitoring",
 			"weensydb/internal/auth":     "certificates, users and rights",
 			"weensydb/internal/engine":   "executes the requests",
+			"weensydb/internal/watch":    "the events and errors of a watch",
 			"weensydb/internal/rlimit":   "the descriptor limit lowers MaxConns",
 			"weensydb/internal/version":  "the reply to version",
 			"weensydb/client":            "items, options and errors are the same inside a program and on the network",
@@ -25,6 +26,7 @@ var libraryImports = map[string]room{
 			"weensydb/internal/counters": "counters for monitoring",
 			"weensydb/internal/disk":     "a backup is streamed when the disk is full",
 			"weensydb/internal/keyqueue": "the order of requests for held keys",
+			"weensydb/internal/watch":    "delivers changes to watchers",
 			"weensydb/client":            "the errors of a Caller",
 			"weensydb/lockcheck":         "the lock that Close waits for",
 			"weensydb/lock":              "the limits of mailboxes, the list of locks",
@@ -43,6 +45,12 @@ var libraryImports = map[string]room{
 			"weensydb/lockcheck": "Open refuses to run under a lock",
 			"weensydb/stable":    "reads backups",
 			"weensydb/store":     "reads the items in them",
+		},
+	},
+	"internal/watch": {
+		imports: why{
+			"weensydb/lockcheck": "its lock is taken under those of the Table",
+			"weensydb/store":     "the effects that become events",
 		},
 	},
 	"internal/rlimit":  {},

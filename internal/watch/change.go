@@ -1,0 +1,47 @@
+package watch
+
+import (
+	"unsafe"
+
+	"weensydb/store"
+)
+
+// A selector is a key or a prefix.
+type selector struct {
+	key   string
+	exact bool
+}
+
+// selects reports whether e is a change that a watcher of s receives.
+func (s selector) selects(e *store.Effect) bool {
+	switch e.Kind {
+	case store.Put, store.Remove:
+		n := len(s.key)
+		return (len(e.Key) == n || len(e.Key) > n && !s.exact) && string(e.Key[:n]) == s.key
+	case store.FlushIt:
+		return true
+	}
+	return false
+}
+
+// changeOf copies an effect of the record at a position.
+func changeOf(e *store.Effect, position uint64) Change {
+	if e.Kind == store.FlushIt {
+		return Change{Kind: Flush}
+	}
+	if e.Kind == store.Remove {
+		return Change{Kind: Delete, Key: append([]byte(nil), e.Key...)}
+	}
+	n := len(e.Key)
+	data := e.AppendValue(append(make([]byte, 0, n+e.ValueLen()), e.Key...))
+	c := Change{Kind: Put, Key: data[:n:n], Value: data[n:], Flags: e.Item.Flags, Expiry: e.Item.Expiry, CAS: e.Item.CAS, ID: e.Item.ID}
+	if e.FreshCAS {
+		c.CAS = position
+	}
+	return c
+}
+
+// changeSize returns the memory of changeOf(e), in bytes.
+func changeSize(e *store.Effect) int64 {
+	return int64(unsafe.Sizeof(Change{})) + int64(len(e.Key)+e.ValueLen())
+}

@@ -1,0 +1,180 @@
+package watch
+
+import (
+	"container/list"
+	"context"
+	"sync/atomic"
+	"time"
+
+	"weensydb/lockcheck"
+	"weensydb/store"
+)
+
+// progressInterval is the time between two progress events.
+const progressInterval = 5 * time.Second
+
+// A Log is the log of the watched Table.
+type Log interface {
+	// Barrier and WhenSynced together wait until a position is durable. See engine.Log.
+	Barrier(position uint64) uint64
+	WhenSynced(barrier uint64, wake func())
+	Failed() <-chan struct{}
+}
+
+// A Budget is the memory that queues borrow from, in bytes. Its methods take no lock.
+type Budget interface {
+	Limit() int64
+	Borrow(n int64) bool
+	Repay(n int64)
+}
+
+// A Hub serves the watches of a Table from Start until Stop. It is safe for concurrent use.
+type Hub struct {
+	table  *store.Table
+	log    Log
+	budget Budget
+	trie   atomic.Pointer[trie] // written under mu
+
+	life context.Context
+	end  context.CancelFunc
+	work chan struct{} // holds one token
+	done chan struct{} // closed when stopped is set
+
+	// Only for observe:
+	matches, selecting []*topic
+	copies             []Change
+
+	mu      lockcheck.Mutex // guards the rest; taken after the Table's locks
+	topics  map[selector]*topic
+	dirty   []*topic  // whose watchers are to be woken
+	entries list.List // of all queues, oldest first
+	size    int64     // bytes borrowed
+	durable uint64    // position up to which events may be delivered
+	ticks   uint64    // counts progress intervals
+	stopped bool
+}
+
+// Start returns a running Hub. A Table has at most one at a time.
+func Start(table *store.Table, log Log, budget Budget) *Hub {
+	h := &Hub{
+		table: table, log: log, budget: budget,
+		work: make(chan struct{}, 1), done: make(chan struct{}), topics: map[selector]*topic{},
+	}
+	h.life, h.end = context.WithCancel(context.Background())
+	go h.run()
+	return h
+}
+
+// Stop ends all watches with ErrStopped, and repays the Budget. Watchers first receive the queued
+// events that are known to be durable. Stop does not wait for them.
+func (h *Hub) Stop() {
+	h.end()
+	<-h.done
+}
+
+// Watched reports whether any watcher is following the Table.
+func (h *Hub) Watched() bool { return h.trie.Load() != nil }
+
+// Position returns the position of the newest record, once that is durable.
+func (h *Hub) Position(ctx context.Context) (uint64, error) {
+	if err := h.interrupted(ctx); err != nil {
+		return 0, err
+	}
+	position, synced := h.table.Position(), make(chan struct{})
+	h.log.WhenSynced(h.log.Barrier(position), func() { close(synced) })
+	select {
+	case <-synced:
+	case <-ctx.Done():
+	case <-h.life.Done():
+	case <-h.log.Failed():
+	}
+	// This also applies if synced is closed: a barrier of a later term proves nothing.
+	if err := h.interrupted(ctx); err != nil {
+		return 0, err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.durable = max(h.durable, position)
+	return position, nil
+}
+
+// interrupted returns the error of ctx, or ErrStopped, or nil.
+func (h *Hub) interrupted(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	select {
+	case <-h.life.Done():
+		return ErrStopped
+	case <-h.log.Failed():
+		return ErrStopped
+	default:
+		return nil
+	}
+}
+
+// run wakes watchers when their events are durable. One barrier serves all of them.
+func (h *Hub) run() {
+	defer h.finish()
+	ticker := time.NewTicker(progressInterval)
+	defer ticker.Stop()
+	for {
+		tick := false
+		select {
+		case <-h.work:
+		case <-ticker.C:
+			tick = true
+		case <-h.life.Done():
+			return
+		case <-h.log.Failed():
+			return
+		}
+		topics := h.takeDirty(tick)
+		if len(topics) == 0 {
+			continue
+		}
+		if _, err := h.Position(h.life); err != nil {
+			return
+		}
+		h.wake(topics, tick)
+	}
+}
+
+// takeDirty returns the topics that have changed, or all.
+func (h *Hub) takeDirty(all bool) []*topic {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	topics := h.dirty
+	h.dirty = nil
+	for _, t := range topics {
+		t.dirty = false
+	}
+	if all {
+		topics = h.trie.Load().all(topics)
+	}
+	return topics
+}
+
+func (h *Hub) wake(topics []*topic, tick bool) {
+	channels := make([]chan struct{}, len(topics))
+	h.mu.Lock()
+	if tick {
+		h.ticks++
+	}
+	for i, t := range topics {
+		channels[i], t.wake = t.wake, make(chan struct{})
+	}
+	h.mu.Unlock()
+	for _, c := range channels {
+		close(c)
+	}
+}
+
+func (h *Hub) finish() {
+	h.mu.Lock()
+	h.table.Observe(nil)
+	h.budget.Repay(h.size)
+	h.stopped, h.size = true, 0
+	h.mu.Unlock()
+	close(h.done)
+}

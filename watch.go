@@ -1,0 +1,134 @@
+package weensydb
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"iter"
+
+	"weensydb/client"
+	"weensydb/internal/watch"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+// An Event is one committed write or transaction, reduced to the watched keys, with its Position.
+// An Event without Changes reports progress.
+type Event = client.Event
+
+// A Change is the new state of one key: its Kind and its Item.
+type Change = client.Change
+
+// ChangeKind is the kind of a Change.
+type ChangeKind = client.ChangeKind
+
+// The kinds of changes. Expiry is not among them: see Item.Expiry.
+const (
+	Stored  = client.Stored  // the item was stored or changed
+	Deleted = client.Deleted // the item was deleted
+	Flushed = client.Flushed // all items were deleted
+)
+
+// A WatchOption changes what Watch follows: After or ExactKey.
+type WatchOption = client.WatchOption
+
+// After starts a watch after a position, which comes from Position or from an Event.
+func After(position uint64) WatchOption { return client.After(position) }
+
+// ExactKey restricts a watch to the key that equals its prefix.
+func ExactKey() WatchOption { return client.ExactKey() }
+
+// ErrCompacted ends a watch whose position is not in the database's log. List the items again,
+// and watch from a new position.
+var ErrCompacted = client.ErrCompacted
+
+// Position returns the position of the latest change, once that is durable. To list items and then
+// follow them without missing a change, call Position, then All, then Watch with After.
+func (db *DB) Position(ctx context.Context) (uint64, error) {
+	if db.engine.Calls.Closed() {
+		return 0, &OpError{Op: "Position", Err: ErrClosed}
+	}
+	position, err := db.engine.Position(ctx)
+	if err != nil {
+		return 0, &OpError{Op: "Position", Err: db.watchError(err)}
+	}
+	return position, nil
+}
+
+// Watch follows the changes to the keys that begin with prefix, in commit order. It delivers a
+// change once that is durable, and a transaction as one Event. The first Event has no changes and
+// holds the starting position: that of After, or else the current one. Further Events without
+// changes report progress about every five seconds. Keys and values are copies.
+//
+// The loop's body may take any time and may use the database. It delays no writer: a watch that
+// falls behind continues from the log.
+//
+// The sequence ends only with an error: ErrCompacted, ErrNoLog in a cache, ErrKey for a prefix that
+// no key can have, ErrClosed, ErrFailed, or that of ctx.
+func (db *DB) Watch(ctx context.Context, prefix string, options ...WatchOption) iter.Seq2[Event, error] {
+	var s client.WatchSettings
+	for _, option := range options {
+		option(&s)
+	}
+	return func(yield func(Event, error) bool) {
+		r := watch.Request{Key: []byte(prefix), Exact: s.Exact, Resume: s.Resume, After: s.After}
+		if err := db.follow(ctx, r, yield); err != nil {
+			yield(Event{}, &OpError{Op: "Watch", Key: prefix, Err: err})
+		}
+	}
+}
+
+// follow yields events, and resumes after watch.ErrSlow. It returns nil if yield ends the watch.
+func (db *DB) follow(ctx context.Context, r watch.Request, yield func(Event, error) bool) error {
+	if (r.Exact || len(r.Key) > 0) && wire.CheckKey(wire.Memcache, r.Key) != nil {
+		return ErrKey
+	}
+	for !db.engine.Calls.Closed() {
+		for event, err := range db.engine.Watch(ctx, r) {
+			if errors.Is(err, watch.ErrSlow) {
+				break
+			}
+			if err != nil {
+				return db.watchError(err)
+			}
+			r.Resume, r.After = true, event.Position
+			if !yield(newEvent(event), nil) {
+				return nil
+			}
+		}
+	}
+	return ErrClosed
+}
+
+// watchError translates an error of package watch.
+func (db *DB) watchError(err error) error {
+	switch {
+	case errors.Is(err, watch.ErrNoLog):
+		return ErrNoLog
+	case errors.Is(err, watch.ErrCompacted):
+		return compactedError(err.Error())
+	case !errors.Is(err, watch.ErrStopped):
+		return err
+	case db.Err() != nil:
+		return ErrFailed
+	}
+	return ErrClosed
+}
+
+// A compactedError is ErrCompacted with a message that gives the reason.
+type compactedError string
+
+func (e compactedError) Error() string { return string(e) }
+func (e compactedError) Unwrap() error { return ErrCompacted }
+
+var changeKinds = [...]ChangeKind{watch.Put: Stored, watch.Delete: Deleted, watch.Flush: Flushed}
+
+// newEvent copies an event, which other watchers may share.
+func newEvent(e watch.Event) Event {
+	event := Event{Position: e.Position}
+	for _, c := range e.Changes {
+		item := newItem(string(c.Key), bytes.Clone(c.Value), &store.Item{Flags: c.Flags, Expiry: c.Expiry, CAS: c.CAS, ID: c.ID})
+		event.Changes = append(event.Changes, Change{Kind: changeKinds[c.Kind], Item: item})
+	}
+	return event
+}

@@ -159,8 +159,10 @@ func refusal(line string) error {
 		return fmt.Errorf("%w: %w", ErrUnknownOutcome, ErrFailed)
 	case wire.ErrMailboxFull:
 		return ErrFull
-	case wire.ErrLocksNoLog, wire.ErrPreparedNoLog:
+	case wire.ErrLocksNoLog, wire.ErrPreparedNoLog, wire.ErrWatchNoLog:
 		return ErrNoLog
+	case wire.ErrCompacted:
+		return ErrCompacted
 	case wire.ErrHeld:
 		return ErrHeld
 	case wire.ErrNameUsed, wire.ErrWasAborted:

@@ -56,6 +56,8 @@ var rules = [256]rule{
 	wire.Fence: {lockGrant, auth.Write}, wire.Locks: {listing, auth.Read},
 	wire.Send: {oneKey, auth.Write}, wire.Receive: {oneKey, readWrite}, wire.Take: {oneKey, readWrite}, wire.Ack: {oneKey, auth.Write},
 
+	wire.Watch: {listing, auth.Read}, wire.WatchKey: {listing, auth.Read}, wire.Position: {nameless, auth.Read},
+
 	wire.Stats: {nameless, auth.Admin}, wire.FlushAll: {nameless, auth.Admin}, wire.MemLimit: {nameless, auth.Admin},
 	wire.MetaDump: {nameless, auth.Admin}, wire.MGDump: {nameless, auth.Admin},
 	wire.Snapshot: {nameless, auth.Admin}, wire.Backup: {nameless, auth.Admin},
@@ -178,7 +180,7 @@ func ruleOf(r *wire.Request) rule {
 // listsKeys reports whether r reveals keys that it does not name.
 func listsKeys(r *wire.Request) bool {
 	switch r.Op {
-	case wire.MetaDump, wire.MGDump, wire.Backup:
+	case wire.MetaDump, wire.MGDump, wire.Backup, wire.Watch:
 		return true
 	case wire.Stats:
 		switch string(r.Arg) {
@@ -219,6 +221,8 @@ func (s *Session) regrant() {
 	case l.grant.Covers(old):
 	case s.queued():
 		s.EOF() // it leaves the queue; a lock or a message that it already has is delivered
+	case s.following() != nil && s.following().open:
+		s.stopWatch(s.following(), stopRights)
 	case s.waiting || s.inProgress():
 		s.abort()
 	case l.grant == nil:

@@ -46,6 +46,8 @@ func (s *Session) answer() {
 		s.line(wire.ErrOnlyWithin)
 	case wire.Locks:
 		s.beginList()
+	case wire.Watch, wire.WatchKey, wire.Position:
+		s.beginWatch()
 	case wire.NoWait:
 		s.ticket.Impatient = true
 		s.line("OK")

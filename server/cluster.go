@@ -63,6 +63,7 @@ func (s *Server) Dismiss(o *handover.Origin) {
 		if c := p.about(); c.relay == o.Relay {
 			c.dismissed.Store(true)
 			p.wake()
+			hurryWatcher(p)
 		}
 	}
 }
@@ -90,6 +91,15 @@ func (s *Session) leave() bool {
 			return false
 		}
 		s.waiting = false
+	case s.following() != nil:
+		f := s.following()
+		if f.midEvent() {
+			return false
+		} else if f.open {
+			s.stopWatch(f, stopLeader)
+			return true
+		}
+		s.endTransfer()
 	case s.transfer != nil: // it could delay the next leader for minutes
 		if s.transfer.announced {
 			line = ""
@@ -102,6 +112,12 @@ func (s *Session) leave() bool {
 	case s.inProgress():
 		return false
 	}
+	s.sayNotLeader(line)
+	return true
+}
+
+// sayNotLeader ends the session with line, which may be empty.
+func (s *Session) sayNotLeader(line string) {
 	if line != "" && !s.binary() {
 		if s.unanswered {
 			line = wire.ErrOutcome
@@ -111,7 +127,6 @@ func (s *Session) leave() bool {
 		s.mark(0)
 	}
 	s.ending = true
-	return true
 }
 
 // waitedInVain reports whether a wait has ended without an effect or any part of a reply.

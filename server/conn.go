@@ -272,7 +272,7 @@ func (c *conn) write() (int, error) {
 // read waits for input, for a wake-up, or for the end of the time that the
 // client has.
 func (c *conn) read() error {
-	if c.session.waiting || c.session.inputOversized() {
+	if c.session.waiting || c.session.inputOversized() || c.session.following() != nil {
 		c.session.shrink()
 	}
 	room := c.session.Room()

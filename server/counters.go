@@ -35,6 +35,9 @@ type stats struct {
 	noBuffer     atomic.Uint64 // writes that were discarded for lack of buffer memory
 	slowRequests atomic.Uint64
 
+	watchers     atomic.Int64
+	slowWatchers atomic.Uint64
+
 	nextTally atomic.Uint32
 	tallies   [64]tally
 	slow      slowRing
@@ -84,6 +87,7 @@ func (s *Server) Counters() counters.Server {
 		Connections: st.conns.Load(), MaxConnections: int64(e.MaxConns),
 		Accepted: st.accepted.Load(), BytesRead: st.read.Load(), BytesWritten: st.written.Load(),
 		BufferBytes: e.Buffers.lent.Load(), BufferLimit: e.Buffers.Limit(), BufferWaiters: int64(e.Buffers.waiting.Load()),
+		Watchers: st.watchers.Load(), SlowWatchers: st.slowWatchers.Load(),
 		Logins: e.logins.attempts.Load(), LoginFailures: e.logins.failures.Load(),
 		Denied: e.logins.denied.Load(), HandshakeErrors: e.logins.handshakeErrors.Load(),
 	}

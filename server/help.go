@@ -56,6 +56,10 @@ Mailboxes:
   recv BOX [WAIT_MS]
   take BOX LEASE_MS [WAIT_MS]
   ack BOX N TOKEN
+Watch:
+  watch all [after POSITION]
+  watch prefix|key KEY [after POSITION]
+  position                show the position of the latest change
 Other:
   snapshot                write a snapshot to the data directory
   backup [stream]         receive a snapshot, as binary data

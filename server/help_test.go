@@ -20,7 +20,7 @@ func TestHelpMatchesParser(t *testing.T) {
 				continue
 			}
 			usage, _, _ = strings.Cut(usage, "  ")
-			usage = strings.NewReplacer("protocol NAME", "protocol weensy", "[FLAG...]", "").Replace(usage)
+			usage = strings.NewReplacer("protocol NAME", "protocol weensy", "[FLAG...]", "", "POSITION]", "1").Replace(usage)
 			required, _, _ := strings.Cut(usage, "[")
 			for _, request := range append(expandUsage(usage), expandUsage(required)...) {
 				parser := wire.Parser{Dialect: wire.Dialect(dialect), MaxItemSize: 100}
@@ -32,8 +32,8 @@ func TestHelpMatchesParser(t *testing.T) {
 			}
 		}
 	}
-	for op := range wire.Auth + 1 {
-		if !listed[op] {
+	for op := wire.Op(0); op.Valid(); op++ {
+		if !listed[op] && op != wire.Mechanisms {
 			t.Errorf("help does not list %v", op)
 		}
 	}

@@ -19,6 +19,7 @@ type client struct {
 	relay       uint64                // see handover.Origin
 	adopted     bool                  // it has an Origin
 	dismissed   atomic.Bool           // see Server.Dismiss
+	watching    atomic.Bool           // see hurryWatcher
 	login       *login                // nil without TLS and users
 }
 

@@ -354,6 +354,7 @@ func (s *Server) stopAccepting() {
 	}
 	for _, c := range s.connsNow() {
 		s.stop(c)
+		hurryWatcher(c)
 	}
 }
 

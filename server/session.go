@@ -79,7 +79,7 @@ type Session struct {
 	served   uint64
 	efforts  int       // that it may still make in this turn
 	instant  int64     // see now; 0 until it is asked for
-	transfer *Transfer // a snapshot that the client has asked for, or nil
+	transfer *Transfer // a snapshot or a watch that the client has asked for, or nil
 	tx       *transaction
 	repeat   bool            // the request that was just parsed is postponed, and will be parsed again
 	owing    bool            // the message in op waits for room in out
@@ -155,7 +155,7 @@ func (s *Session) Served() uint64 { return s.served }
 
 // Waiting reports whether a request waits for a condition.
 func (s *Session) Waiting() bool {
-	return s.waiting && !s.ticket.done.Load() || s.transfer != nil && !s.transfer.ready() || s.starved && !s.claim.granted.Load() ||
+	return s.waiting && !s.ticket.done.Load() || s.transfer != nil && !s.transferReady() || s.starved && !s.claim.granted.Load() ||
 		s.hashing()
 }
 
@@ -418,8 +418,11 @@ func (s *Session) reply() bool {
 // abort ends the session although it may have replies that wait for the log,
 // which has failed: nobody knows whether what they say is true.
 func (s *Session) abort() {
+	if f := s.following(); f != nil && f.open {
+		s.stopWatch(f, stopUnavailable)
+	}
 	s.stable = s.env.Executor.Stable()
-	unknown := s.Waiting() || s.newest > s.stable
+	unknown := s.Waiting() || s.following() != nil || s.newest > s.stable
 	s.settle()
 	if s.waiting {
 		s.env.Executor.Abandon(s.ticket)

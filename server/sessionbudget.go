@@ -29,6 +29,9 @@ var errReclaimed = errors.New("the client is not reading its replies, and other 
 // holding returns how many bytes the session is charged.
 func (s *Session) holding() int64 {
 	n := bufferCost(cap(s.in)) + bufferCost(cap(s.out)) + s.listed + s.stream.cost
+	if f := s.following(); f != nil {
+		n += f.feed.charged.Load()
+	}
 	if tx := s.tx; tx != nil {
 		if n += bufferCost(cap(tx.queue)); tx.batch != nil {
 			n += tx.batch.cost

@@ -131,6 +131,8 @@ func (e *env) eachStat(value func(name string, v any), counter func(name string,
 	for reason := stallRequest; reason <= stallWait; reason++ {
 		counter(reclaimStats[reason], e.stats.reclaimed[reason].Load())
 	}
+	value("watchers", e.stats.watchers.Load())
+	counter("slow_watchers", e.stats.slowWatchers.Load())
 	age := int64(0)
 	if t.PreparedSince != 0 {
 		age = max(0, e.Executor.Now()-t.PreparedSince)

@@ -17,6 +17,8 @@ type Transfer struct {
 	// Unsized says that the client accepts a backup whose size is announced as 0.
 	Unsized bool
 
+	follower *follower // if set, this is a watch, and no other field is used
+
 	wake  func()
 	taken chan struct{} // holds one token: the piece has been taken, or nobody will
 
@@ -121,9 +123,21 @@ func (t *Transfer) ready() bool {
 	return t.failure != "" || t.over || t.piece != nil || t.known && !t.announced
 }
 
+// transferReady reports whether the session can go on with its transfer.
+func (s *Session) transferReady() bool {
+	if f := s.transfer.follower; f != nil {
+		return s.watchReady(f)
+	}
+	return s.transfer.ready()
+}
+
 // transferSome puts what there is of a transfer, which is ready, into the output.
 func (s *Session) transferSome() {
 	t := s.transfer
+	if t.follower != nil {
+		s.watchSome(t.follower)
+		return
+	}
 	t.mu.Lock()
 	failure, known, announced, piece := t.failure, t.known, t.announced, t.piece
 	t.announced = known
@@ -168,7 +182,11 @@ func (s *Session) takePiece(piece []byte) {
 }
 
 func (s *Session) endTransfer() {
-	s.env.backups.withdraw(s.transfer)
-	s.transfer.close()
+	if f := s.transfer.follower; f != nil {
+		s.closeFollower(f)
+	} else {
+		s.env.backups.withdraw(s.transfer)
+		s.transfer.close()
+	}
 	s.transfer = nil
 }

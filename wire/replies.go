@@ -65,6 +65,14 @@ const (
 	ReplyError                              // Rest says more only if connections are refused
 	ReplyClientError                        // Rest is the message
 	ReplyServerError                        // Rest is the message
+	ReplyPosition                           // ID is the position
+	ReplyWatching                           // ID is the starting position
+	ReplyEvent                              // ID is the position; Number changes follow
+	ReplyPut                                // a change: Key Data Flags CAS; TTL is the expiry in Unix ms, or 0
+	ReplyDelete                             // a change: Key
+	ReplyFlush                              // a change
+	ReplyProgress                           // ID is the position
+	ReplyStopped                            // ID is the position to resume from, Data the reason
 )
 
 // Reply is one reply. Its slices point into the input of ParseReply.
@@ -107,7 +115,7 @@ func ParseReply(d Dialect, in []byte, limit int, r *Reply) (n int, err error) {
 		return 0, err
 	case !ended && r.Kind != ReplyDumped:
 		return 0, ErrReply
-	case r.Kind != ReplyValue && r.Kind != ReplyMetaValue && r.Kind != ReplyMessage:
+	case r.Kind != ReplyValue && r.Kind != ReplyMetaValue && r.Kind != ReplyMessage && r.Kind != ReplyPut:
 		return end + 1, nil
 	}
 	// Compared this way round, no length can overflow.
@@ -134,6 +142,8 @@ func (r *Reply) parseLine(d Dialect, line []byte, limit int) (length int, err er
 		return r.parseValue(d, limit)
 	case ReplyLocked, ReplyRenewed, ReplyLock, ReplySent, ReplyMessage, ReplyHeld:
 		return r.parseCoordination(limit)
+	case ReplyPosition, ReplyWatching, ReplyEvent, ReplyPut, ReplyDelete, ReplyFlush, ReplyProgress, ReplyStopped:
+		return r.parseWatch(limit)
 	case ReplyMetaHeader:
 		ok = r.parseMetaFlags(rest)
 	case ReplyMetaValue:

@@ -34,7 +34,7 @@ func coordinationKind(word []byte) ReplyKind {
 	case "HELD":
 		return ReplyHeld
 	}
-	return 0
+	return watchKind(word)
 }
 
 // parseCoordination parses what follows the first word, and returns the length of the

@@ -61,6 +61,9 @@ const (
 	Auth                     // Key: the user; Value: the password
 	Mechanisms               // list the SASL mechanisms
 	Role                     // ask whether the connection is relayed
+	Watch                    // Arg: prefix; Delta: 1 to start after the position in Compare
+	WatchKey                 // the same; Arg: the key
+	Position                 // ask for the position of the latest change
 	opCount
 )
 
@@ -69,7 +72,7 @@ var opNames = [opCount]string{
 	"touch", "exch", "flush_all", "mg", "ms", "md", "ma", "me", "mn", "stats", "version", "verbosity", "cache_memlimit",
 	"metadump", "mgdump", "snapshot", "backup", "begin", "commit", "abort", "prepare", "commit", "abort", "prepared", "nowait",
 	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup", "help", "protocol",
-	"auth", "mechanisms", "role",
+	"auth", "mechanisms", "role", "watch", "watch", "position",
 }
 
 // String returns the word of the protocol.

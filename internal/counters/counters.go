@@ -32,6 +32,9 @@ type Server struct {
 	Accepted, BytesRead, BytesWritten       uint64
 	BufferBytes, BufferLimit, BufferWaiters int64
 
+	Watchers     int64
+	SlowWatchers uint64
+
 	Logins, LoginFailures, Denied, HandshakeErrors uint64
 }
 

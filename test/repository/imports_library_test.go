@@ -72,6 +72,7 @@ var libraryImports = map[string]room{
 	"server": {
 		imports: why{
 			"weensydb/internal/handover": "passing an accepted connection to a Server",
+			"weensydb/internal/watch":    "the events of a watch",
 			"weensydb/internal/rusage":   "CPU time in stats",
 			"weensydb/internal/counters": "counters for monitoring",
 			"weensydb/internal/auth":     "certificates, users and rights",

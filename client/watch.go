@@ -1,0 +1,148 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"time"
+
+	"weensydb/wire"
+)
+
+// Position returns the position of the latest committed change. A read that begins afterwards
+// reflects all changes up to it. To keep a copy of some keys, call Position, list them with All,
+// and then Watch After that position.
+func (cl *Client) Position(ctx context.Context) (uint64, error) {
+	c := newCall(wire.ReplyPosition)
+	defer c.release()
+	c.harmless, c.ours = true, true
+	c.request = protocol.AppendPosition(c.request)
+	if err := cl.ask(ctx, "Position", c); err != nil {
+		return 0, err
+	}
+	return c.answers[0].id, nil
+}
+
+// Watch follows the committed changes of the keys that begin with prefix, in order. The first
+// Event has no changes and gives the starting position. Expiry causes no Event.
+//
+// A watch has its own connection. If that breaks or falls silent, if the server restarts or the
+// leader changes, or if the loop is too slow and the server disconnects it, the watch resumes by
+// itself, for as long as it takes, without a gap or a duplicate. Only the start is limited by
+// Config.Timeout.
+//
+// Unless the loop is left, the last pair is an error: ErrCompacted, ErrNoLog, ErrDenied, ErrAuth,
+// ErrKey, ErrClosed, that of ctx, or one that says that the server's reply is invalid.
+func (cl *Client) Watch(ctx context.Context, prefix string, options ...WatchOption) iter.Seq2[Event, error] {
+	return func(yield func(Event, error) bool) {
+		w := watcher{client: cl, prefix: prefix, yield: yield}
+		for _, option := range options {
+			option(&w.WatchSettings)
+		}
+		if err := w.run(ctx); err != nil {
+			yield(Event{}, &OpError{"Watch", prefix, err})
+		}
+	}
+}
+
+// watchSilence is the minimum time without a line after which a watch reconnects. The server
+// reports progress about every five seconds. Tests shorten it.
+var watchSilence = 15 * time.Second
+
+// A watcher is one run of Watch. Once it has started, After is the position of the last Event.
+type watcher struct {
+	WatchSettings
+	client  *Client
+	prefix  string
+	yield   func(Event, error) bool
+	started bool // the first Event was yielded
+}
+
+// run follows the changes over one connection after another. It returns nil if the loop was left.
+func (w *watcher) run(caller context.Context) error {
+	cl := w.client
+	var keys []string
+	if w.Exact || w.prefix != "" {
+		keys = []string{w.prefix}
+	}
+	if err := cl.check(caller, keys); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(caller)
+	defer cancel()
+	defer context.AfterFunc(cl.life, cancel)()
+	began := time.Now()
+	for retry := (backoff{firstPause, maxPause}); ; {
+		attempt, from := time.Now(), w.After
+		err := w.follow(ctx)
+		if err == nil {
+			return nil
+		}
+		if ended := cl.check(caller, nil); ended != nil {
+			return ended
+		}
+		failover := errors.Is(err, errDeposed) || cl.isFailover(err)
+		switch {
+		case isRejected(err), errors.Is(err, ErrCompacted), errors.Is(err, ErrNoLog),
+			errors.Is(err, wire.ErrReply), errors.Is(err, wire.ErrReplyLength):
+			return err
+		case w.started:
+		case !failover && !isTrouble(err) && !isUnavailable(err):
+			return err
+		case time.Since(began) >= cl.config.Timeout:
+			return fmt.Errorf("%w: %w", context.DeadlineExceeded, err)
+		}
+		if w.After != from || time.Since(attempt) > maxPause {
+			retry.bound = firstPause
+		} else if failover {
+			retry.bound = min(retry.bound, failoverPause)
+		}
+		retry.pause(ctx)
+	}
+}
+
+// follow yields the events of one connection. It returns nil if the loop was left.
+func (w *watcher) follow(ctx context.Context) error {
+	n, err := w.client.connect(ctx, watchRoom)
+	if err != nil {
+		return err
+	}
+	socket := n.socket()
+	n.freePort() // a reset also tells the server at once that nobody reads any more
+	defer n.Close()
+	defer socket.Close() // first: closing TLS may block
+	defer context.AfterFunc(ctx, func() { socket.Close() })()
+	if n.node != nil {
+		defer context.AfterFunc(n.node.Replaced, func() { socket.Close() })()
+	}
+	var after *uint64
+	if w.Resume {
+		after = &w.After
+	}
+	position, err := n.openWatch(protocol.AppendWatch(nil, w.prefix, w.Exact, after))
+	switch {
+	case err != nil:
+		return err
+	case w.Resume && position != w.After:
+		return wire.ErrReply
+	case !w.started:
+		w.started, w.Resume, w.After = true, true, position
+		if !w.yield(Event{Position: position}, nil) {
+			return nil
+		}
+	}
+	n.timeout = max(n.timeout, watchSilence)
+	for {
+		event, err := n.nextEvent(w.After)
+		if err != nil {
+			return err
+		}
+		if err := w.client.check(ctx, nil); err != nil {
+			return err
+		}
+		if w.After = event.Position; !w.yield(event, nil) {
+			return nil
+		}
+	}
+}

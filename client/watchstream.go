@@ -1,0 +1,84 @@
+package client
+
+import (
+	"bytes"
+	"errors"
+	"time"
+
+	"weensydb/wire"
+)
+
+const (
+	// watchRoom is how much a watch reads at once, in bytes. A program may have thousands.
+	watchRoom = 8 << 10
+
+	// Limits of one event, far above those of a transaction.
+	maxEventChanges = 1 << 16
+	maxEventBytes   = 1 << 32
+)
+
+var errWatchStopped = errors.New("the server has ended the watch")
+
+// openWatch sends a watch request, and returns the starting position.
+func (n *conn) openWatch(request []byte) (uint64, error) {
+	n.Write(request) // a failure shows in the reply
+	var r wire.Reply
+	switch err := n.next(&r); {
+	case err != nil:
+		return 0, err
+	case r.Kind == wire.ReplyWatching:
+		return r.ID, nil
+	case string(r.Line) == wire.ErrUnknown:
+		return 0, errors.New("the server does not support watch")
+	case string(r.Line) == wire.ErrOutcome:
+		return 0, errDeposed
+	}
+	return 0, unexpected(&r)
+}
+
+// nextEvent reads a complete event, which must follow the position after.
+func (n *conn) nextEvent(after uint64) (Event, error) {
+	var r wire.Reply
+	switch err := n.next(&r); {
+	case err != nil:
+		return Event{}, err
+	case r.Kind == wire.ReplyStopped:
+		return Event{}, errWatchStopped // if the reason lasts, the next connection is told
+	case r.Kind == wire.ReplyProgress && r.ID >= after:
+		return Event{Position: r.ID}, nil
+	case r.Kind != wire.ReplyEvent || r.ID <= after || r.Number > maxEventChanges:
+		return Event{}, unexpected(&r)
+	}
+	event, size := Event{Position: r.ID}, int64(0)
+	for left := r.Number; left > 0; left-- {
+		n.maxValue = int(min(maxItemSize, maxEventBytes-size))
+		if err := n.next(&r); err != nil {
+			return Event{}, err
+		}
+		change := Change{Item: Item{Key: string(r.Key)}}
+		switch r.Kind {
+		case wire.ReplyPut:
+			change.Kind, change.Item.Value, change.Item.Flags, change.Item.CAS = Stored, bytes.Clone(r.Data), r.Flags, r.CAS
+			if r.TTL != 0 {
+				change.Item.Expiry = time.UnixMilli(r.TTL)
+			}
+		case wire.ReplyDelete:
+			change.Kind = Deleted
+		case wire.ReplyFlush:
+			change.Kind = Flushed
+		default:
+			return Event{}, unexpected(&r)
+		}
+		event.Changes, size = append(event.Changes, change), size+int64(len(r.Data))
+	}
+	n.maxValue = 0
+	return event, nil
+}
+
+// unexpected is the error for a reply that has no place in a watch.
+func unexpected(r *wire.Reply) error {
+	if isError(r) {
+		return refusal(string(r.Line))
+	}
+	return wire.ErrReply
+}

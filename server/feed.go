@@ -1,0 +1,142 @@
+package server
+
+import (
+	"context"
+	"iter"
+	"sync/atomic"
+	"time"
+
+	"weensydb/internal/watch"
+	"weensydb/lockcheck"
+)
+
+// A watcher is an Executor whose changes can be followed. Unlike its other methods, these block.
+type watcher interface {
+	Watch(ctx context.Context, r watch.Request) iter.Seq2[watch.Event, error]
+	Position(ctx context.Context) (uint64, error)
+}
+
+// A feed carries events from a goroutine, which may block, to a session, which may not.
+type feed struct {
+	cancel  context.CancelFunc
+	wake    func()
+	buffers *Buffers
+	room    chan struct{} // holds one token: bytes has decreased
+	bytes   atomic.Int64  // of the events that are not completely in the output; see eventBytes
+	charged atomic.Int64  // how many of them count against the buffer budget
+
+	mu     lockcheck.Mutex // guards the rest
+	queue  []watch.Event
+	err    error // why nothing follows queue
+	repeat bool  // the session must report its position again
+}
+
+// feedBytes is how much a feed holds before it makes its source wait. One event may exceed it.
+const feedBytes = 8 << 10
+
+// eventBytes is roughly what an event takes, in memory and in the output.
+func eventBytes(event *watch.Event) int64 {
+	const overhead = 64
+	size := int64(overhead)
+	for i := range event.Changes {
+		size += int64(overhead + len(event.Changes[i].Key) + len(event.Changes[i].Value))
+	}
+	return size
+}
+
+// startFeed runs source until it ends or the feed is cancelled.
+func startFeed(b *Buffers, wake func(), source func(context.Context) iter.Seq2[watch.Event, error]) *feed {
+	ctx, cancel := context.WithCancel(context.Background())
+	f := &feed{cancel: cancel, wake: wake, buffers: b, room: make(chan struct{}, 1)}
+	go func() {
+		for event, err := range source(ctx) {
+			if f.put(event, err); err != nil || !f.awaitRoom(ctx) {
+				return
+			}
+		}
+	}()
+	return f
+}
+
+// put queues an event or the final error.
+func (f *feed) put(event watch.Event, err error) {
+	f.mu.Lock()
+	first := len(f.queue) == 0
+	if f.err = err; err == nil {
+		f.queue = append(f.queue, event)
+		f.bytes.Add(eventBytes(&event))
+	}
+	f.mu.Unlock()
+	if first {
+		f.wake()
+	}
+}
+
+// awaitRoom waits until the feed may take another event, and reports false if ctx ends first.
+//
+// Watchers share their events, so charging each of them at once would make writers wait for
+// memory that is not in use. Only events that linger are charged, like the values that a slow
+// reader retains, and are reclaimed in the same way.
+func (f *feed) awaitRoom(ctx context.Context) bool {
+	if f.bytes.Load() < feedBytes {
+		return true
+	}
+	stalled := time.NewTimer(stallGrace)
+	defer stalled.Stop()
+	defer func() { f.buffers.Retain(-f.charged.Swap(0)) }()
+	for f.bytes.Load() >= feedBytes {
+		select {
+		case <-f.room:
+		case <-stalled.C:
+			n := f.bytes.Load()
+			f.charged.Store(n)
+			f.buffers.Retain(n)
+			f.wake()
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
+// done notes that an event is completely in the output.
+func (f *feed) done(event *watch.Event) {
+	if f.bytes.Add(-eventBytes(event)) < feedBytes/2 {
+		select {
+		case f.room <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// probe asks the session to send a line although nothing has changed.
+func (f *feed) probe() {
+	f.mu.Lock()
+	f.repeat = true
+	f.mu.Unlock()
+	f.wake()
+}
+
+// ready reports whether take has anything to return.
+func (f *feed) ready() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.queue) > 0 || f.err != nil || f.repeat
+}
+
+// take returns the queued events, or else the final error. Without either it answers a probe
+// with an event that reports progress up to position.
+func (f *feed) take(position uint64) ([]watch.Event, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	events, repeat := f.queue, f.repeat
+	f.queue, f.repeat = nil, false
+	switch {
+	case len(events) > 0:
+		return events, nil
+	case f.err == nil && repeat:
+		events = []watch.Event{{Position: position}}
+		f.bytes.Add(eventBytes(&events[0]))
+	}
+	return events, f.err
+}

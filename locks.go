@@ -3,6 +3,7 @@ package weensydb
 import (
 	"bytes"
 	"context"
+	"time"
 
 	"weensydb/client"
 	"weensydb/lock"
@@ -18,6 +19,9 @@ type (
 
 	// Grant is a lock that is held.
 	Grant = client.Grant
+
+	// HeldLock describes a lock that is held: see DB.Locks.
+	HeldLock = client.HeldLock
 
 	// Election makes one of its candidates the leader: see DB.Election.
 	Election = client.Election
@@ -43,6 +47,23 @@ func (db *DB) Election(name string) *Election { return client.NewElection(embedd
 // Mailbox returns the mailbox of that name, which is as that of a key and has nothing to
 // do with it. It need not be made, and is gone when it is empty.
 func (db *DB) Mailbox(name string) *Mailbox { return client.NewMailbox(embedded{db}, name) }
+
+// Locks returns the held locks whose names begin with prefix, in order of their names.
+func (db *DB) Locks(ctx context.Context, prefix string) ([]HeldLock, error) {
+	locks, err := db.engine.Calls.Locks(ctx, prefix)
+	if err != nil {
+		return nil, &OpError{Op: "Locks", Key: prefix, Err: err}
+	}
+	var held []HeldLock
+	for _, l := range locks {
+		held = append(held, HeldLock{Name: l.Name, Fence: l.Fence, TTL: time.Duration(l.Left) * time.Millisecond, Waiters: l.Waiting})
+	}
+	return held, nil
+}
+
+// Coordinator returns the single requests that Mutex and Mailbox are built on. It is for
+// libraries that manage their own leases, such as package naming.
+func (db *DB) Coordinator() client.Coordinator { return embedded{db} }
 
 // Life ends when the database begins to close.
 func (e embedded) Life() context.Context { return e.db.engine.Calls.Life() }

@@ -129,6 +129,9 @@ func (c *call) accept(r *wire.Reply) (last bool, err error) {
 	if c.commands > 0 {
 		return c.acceptAtomic(r)
 	}
+	if c.want == wire.ReplyLock {
+		return c.acceptLock(r)
+	}
 	err = c.keep(r)
 	return len(c.answers) == c.replies, err
 }

@@ -352,3 +352,21 @@ func checkLocksClosed(t *testing.T, db database) {
 	waitLost(t, g)
 	wantError(t, g.Unlock(t.Context()), "Unlock", "a", client.ErrClosed)
 }
+
+func checkLockList(t *testing.T, db database) {
+	ctx := t.Context()
+	mutex := db.Mutex("job/b", "job/a", "other")
+	mutex.TTL = time.Hour
+	grant, err := mutex.Lock(ctx)
+	must(t, err)
+	held, err := db.Locks(ctx, "job/")
+	must(t, err)
+	if len(held) != 2 || held[0].Name != "job/a" || held[1].Name != "job/b" || held[0].Fence != grant.Fence() ||
+		held[0].TTL < 50*time.Minute || held[0].TTL > time.Hour {
+		t.Errorf("held: %+v", held)
+	}
+	must(t, grant.Unlock(ctx))
+	if held, err := db.Locks(ctx, ""); err != nil || len(held) != 0 {
+		t.Errorf("after Unlock: %+v, %v", held, err)
+	}
+}

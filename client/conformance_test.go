@@ -36,6 +36,7 @@ type database interface {
 	AbortPrepared(ctx context.Context, name string) error
 	Prepared(ctx context.Context) ([]client.PreparedTx, error)
 	Mutex(names ...string) *client.Mutex
+	Locks(ctx context.Context, prefix string) ([]client.HeldLock, error)
 	Election(name string) *client.Election
 	Mailbox(name string) *client.Mailbox
 	Close() error
@@ -72,6 +73,7 @@ var behaviours = []struct {
 	{"a lock, and who goes while it waits", checkLockLeave},
 	{"a lock that is renewed", checkRenewal},
 	{"several locks", checkLockAll},
+	{"the list of locks", checkLockList},
 	{"a fenced update", checkFenced},
 	{"a mailbox", checkMailbox},
 	{"a message, acknowledged with its effect", checkAck},

@@ -81,6 +81,7 @@
 // # Limits on replies
 //
 // A line may have 2 KiB and a value 512 MiB; memory is allocated as the bytes arrive.
-// Prepared accepts 1,024 transactions of 2,048 keys each. A reply beyond these limits
+// Locks accepts
+// 1,048,576 locks. Prepared accepts 1,024 transactions of 2,048 keys each. A reply beyond these limits
 // closes the connection and fails the call.
 package client

@@ -145,6 +145,10 @@ func TestReplyLimits(t *testing.T) {
 		}
 		return nil
 	}
+	locks := func(cl *Client) error {
+		_, err := cl.Locks(t.Context(), "")
+		return err
+	}
 	const huge = "VA 500000000\r\n"
 	for _, c := range []struct {
 		call  func(*Client) error
@@ -157,6 +161,8 @@ func TestReplyLimits(t *testing.T) {
 		{prepared, strings.Repeat("HELD t 1\r\n", 1025), errLongList},
 		{prepared, "OK\r\n", wire.ErrReply},
 		{prepared, huge, wire.ErrReplyLength},
+		{locks, "LOCK a 1 5 0\r\nOK\r\n", wire.ErrReply},
+		{locks, "LOCK a 1 5 0\r\n" + wire.ErrDenied + "\r\n", ErrDenied},
 		{all, "OK\r\nOK\r\n", wire.ErrReply},
 		{all, "key=" + strings.Repeat("k", 1000) + " size=1\r\n", wire.ErrReply},
 		{all, huge, wire.ErrReplyLength},

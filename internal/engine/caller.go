@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/lock"
 	"weensydb/lockcheck"
 	"weensydb/server"
 	"weensydb/store"
@@ -164,6 +165,16 @@ func (cr *Caller) NextPage(ctx context.Context, cursor *store.Cursor) (more bool
 
 // Prepared lists the prepared transactions, oldest first.
 func (cr *Caller) Prepared(ctx context.Context) ([]store.Holding, error) {
+	return listLogged(ctx, cr, cr.engine.Prepared)
+}
+
+// Locks lists the held locks whose names begin with prefix.
+func (cr *Caller) Locks(ctx context.Context, prefix string) ([]lock.Held, error) {
+	return listLogged(ctx, cr, func() ([]lock.Held, uint64) { return cr.engine.Locks(prefix) })
+}
+
+// listLogged returns a list of state that a cache does not have, once that state is durable.
+func listLogged[T any](ctx context.Context, cr *Caller, list func() ([]T, uint64)) ([]T, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -176,7 +187,7 @@ func (cr *Caller) Prepared(ctx context.Context) ([]store.Holding, error) {
 		cr.closeMu.RUnlock()
 		return nil, client.ErrNoLog
 	}
-	held, position := cr.engine.Prepared()
+	held, position := list()
 	cr.closeMu.RUnlock()
 	return held, await(ctx, cr.engine, cr.engine.log.Failed(), position)
 }

@@ -49,6 +49,7 @@ func receive(e machine.Event) (kind string, b body) {
 // Call is the command to make a deposit. IDs must increase, also across restarts of the client.
 type Call struct{ ID int }
 
+// String is the label in a trace.
 func (c Call) String() string { return "call " + strconv.Itoa(c.ID) + ": deposit 1" }
 
 // Outcome is what the caller learns about a call.
@@ -68,6 +69,7 @@ type Result struct {
 	Detail  string
 }
 
+// String is the label in a trace.
 func (r Result) String() string {
 	return "call " + strconv.Itoa(r.ID) + ": " + string(r.Outcome) + ", " + r.Detail
 }

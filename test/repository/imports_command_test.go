@@ -97,6 +97,8 @@ var commandImports = map[string]room{
 		imports: why{
 			"weensydb":                      "the database, its configuration and its errors",
 			"weensydb/client":               "leases that renew themselves",
+			"weensydb/naming":               "register and resolve",
+			"weensydb/internal/registry":    "checks a name and an address before connecting",
 			"weensydb/internal/cli/child":   "the command after --",
 			"weensydb/internal/cli/exit":    "exit codes",
 			"weensydb/internal/cli/listing": "lists as text or JSON",

@@ -171,6 +171,23 @@ var libraryImports = map[string]room{
 			"math/rand/v2": "no randomness decides anything",
 		},
 	},
+	"naming": {
+		imports: why{
+			"weensydb/client":            "the types and errors of a database",
+			"weensydb/internal/registry": "how names are stored",
+			"weensydb/wire":              "the requests for a lease",
+		},
+		tests: why{
+			"weensydb":           "a real database",
+			"go.uber.org/goleak": "no goroutine is left behind",
+		},
+	},
+	"internal/registry": {
+		imports: why{
+			"weensydb/client": "the types and errors of a database",
+			"weensydb/wire":   "the requests for a lease",
+		},
+	},
 	"lab": {
 		imports: why{
 			"weensydb/internal/lab/threads":        "the programs that share memory",

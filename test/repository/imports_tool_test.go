@@ -17,6 +17,24 @@ var toolImports = map[string]room{
 			"weensydb/commit/transaction": "what it shows",
 		},
 	},
+	"examples/fileservice": {
+		imports: why{
+			"connectrpc.com/connect":               "the RPC runtime",
+			"weensydb/client":                      "the database with the names",
+			"weensydb/examples/fileservice/filepb": "the generated stubs",
+			"weensydb/naming":                      "what it shows",
+		},
+		tests: why{
+			"weensydb": "a real database",
+		},
+	},
+	"examples/fileservice/filepb": {
+		imports: why{
+			"connectrpc.com/connect":                          "generated code",
+			"google.golang.org/protobuf/reflect/protoreflect": "generated code",
+			"google.golang.org/protobuf/runtime/protoimpl":    "generated code",
+		},
+	},
 	"bench/rival": { // this and the next ones are a module of its own
 		imports: why{
 			"weensydb/internal/handshake":  "TLS and login as a client",

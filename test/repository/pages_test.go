@@ -22,6 +22,7 @@ func TestPages(t *testing.T) {
 		{"peers", "peer/example_test.go", []string{"7001", "7002", "7003"}}, // the longest starts first
 		{"cli", "", nil},
 		{"locks", "example_test.go", nil},
+		{"naming", "naming/example_test.go", nil},
 		{"security", "", nil},
 		{"transfers", "examples/transfer/main.go", nil},
 	} {

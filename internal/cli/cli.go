@@ -41,13 +41,15 @@ type program struct {
 	Verify    admin.VerifyCommand  `cmd:"" group:"Server:" help:"Check a backup or data directory for corruption."`
 	Inspect   admin.InspectCommand `cmd:"" group:"Server:" help:"Show the contents of a backup or data directory."`
 	kv.ClientCommands
-	Lock   coordinate.LockCommand  `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while holding a lock."`
-	Elect  coordinate.ElectCommand `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while elected leader."`
-	Take   coordinate.TakeCommand  `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Pass a message to a command, and acknowledge it if the command succeeds."`
-	Peer   peer.Command            `cmd:"" group:"Coordination:" help:"Run a command under a lock or as the leader of peers, without a server."`
-	Txn    kv.TxnCommand           `cmd:"" group:"Transactions:" help:"Run a script of commands as one atomic transaction."`
-	Backup admin.BackupCommand     `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Back up a running server to a file."`
-	Export migration.ExportCommand `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Write all items of a server as JSON lines."`
+	Lock     coordinate.LockCommand     `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while holding a lock."`
+	Elect    coordinate.ElectCommand    `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while elected leader."`
+	Take     coordinate.TakeCommand     `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Pass a message to a command, and acknowledge it if the command succeeds."`
+	Register coordinate.RegisterCommand `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while its address is registered under a name."`
+	Resolve  coordinate.ResolveCommand  `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Print or watch the addresses registered under a name."`
+	Peer     peer.Command               `cmd:"" group:"Coordination:" help:"Run a command under a lock or as the leader of peers, without a server."`
+	Txn      kv.TxnCommand              `cmd:"" group:"Transactions:" help:"Run a script of commands as one atomic transaction."`
+	Backup   admin.BackupCommand        `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Back up a running server to a file."`
+	Export   migration.ExportCommand    `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Write all items of a server as JSON lines."`
 	//lint:ignore SA5008 kong takes several of set
 	Import     migration.ImportCommand `cmd:"" set:"listener=${memcache}" set:"timeout=1m" group:"Backup and migration:" help:"Load items from an export or from a running memcached."`
 	Bench      bench.Command           `cmd:"" group:"Administration:" help:"Measure the throughput and latency of a server, or compare two."`

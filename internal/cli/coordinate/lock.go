@@ -1,4 +1,4 @@
-// Package coordinate implements the commands for locks, elections and mailboxes.
+// Package coordinate implements the commands for locks, elections, mailboxes and names.
 package coordinate
 
 import (

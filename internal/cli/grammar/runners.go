@@ -6,7 +6,7 @@ import "slices"
 // a message.
 
 // runners are the names of these commands.
-var runners = []string{"lock", "elect", "take", "peer"}
+var runners = []string{"lock", "elect", "take", "peer", "register"}
 
 // Runs ends the usage line of a command that runs a child.
 const Runs = " -- COMMAND ARG..."

@@ -229,7 +229,7 @@ func (l *Log) begun() error {
 	l.synced = l.next - 1
 	l.stable.Store(l.synced) // the numbers left out are of no record
 	if l.kept.is {
-		l.kept.cut(l.kept.newest.Position)
+		l.cut(l.kept.newest.Position)
 		l.streams.forget(l.kept.cutoff.oldest)
 	}
 	if l.segment == nil {

@@ -42,6 +42,9 @@ type Options struct {
 	// MaxUnsynced bounds the bytes in memory that are not synced; at the bound
 	// Reserve tells to wait. A single larger record is let in. Default 16 MiB.
 	MaxUnsynced int64
+	// Retain is how many bytes at the end of the log stay available to a Reader although
+	// a snapshot covers them. Whole segments are kept, but none on a full disk. Default 0.
+	Retain int64
 	// Logger is told what recovery found and what the disk refuses. Default
 	// slog.Default().
 	Logger *slog.Logger

@@ -1,6 +1,7 @@
 package stable
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -52,16 +53,51 @@ func (l *Log) pass(b *batch) {
 }
 
 // cut moves the cutoff to a snapshot: it drops the segments in which there is no
-// later record. The one with the last batch stays.
-func (k *keeping) cut(position uint64) {
+// later record, except those of Options.Retain. The one with the last batch stays.
+// The caller holds l.mu, or is Open.
+func (l *Log) cut(position uint64) {
+	k := &l.kept
 	k.cutoff.snapshot = position
 	k.cutoff.member = k.cutoff.member || k.newest.Member
 	n := 0
-	for ; n < len(k.ends) && k.ends[n].last <= position; n++ {
+	for limit := len(k.ends) - l.retained(); n < limit && k.ends[n].last <= position; n++ {
 		e := k.ends[n]
 		k.cutoff.oldest, k.cutoff.last, k.cutoff.checksum = e.number+1, e.last, e.checksum
 	}
 	k.ends = append(k.ends[:0], k.ends[n:]...)
+}
+
+// retained returns how many of the ended segments Options.Retain needs.
+func (l *Log) retained() (n int) {
+	if l.short() {
+		return 0
+	}
+	ends := l.kept.ends
+	for bytes := l.lastBatch.batchEnd(); n < len(ends) && bytes < l.options.Retain; n++ {
+		bytes += ends[len(ends)-1-n].batch.batchEnd()
+	}
+	return n
+}
+
+// batchEnd returns the offset behind the batch whose header e is, or 0 if e is empty.
+func (e *excerpt) batchEnd() int64 {
+	return e.offset + int64(e.length) + int64(binary.LittleEndian.Uint32(e.bytes[20:]))
+}
+
+// short reports whether the disk is short of space. The caller holds l.mu.
+func (l *Log) short() bool { return l.diskFull || l.lowSpace || l.nearlyFull }
+
+// releaseRetained removes the segments that only Options.Retain has kept, if the disk is
+// short of space. The caller has begun a snapshot, which may need that space.
+func (l *Log) releaseRetained() error {
+	l.mu.Lock()
+	k := l.kept
+	release := l.options.Retain > 0 && l.short() && k.is && len(k.ends) > 0 && k.ends[0].last <= k.newest.Position
+	l.mu.Unlock()
+	if !release {
+		return nil
+	}
+	return l.published(k.newest, k.bytesNow)
 }
 
 // uncut reports whether the control file has to be told of a cutoff.
@@ -75,7 +111,7 @@ func (l *Log) published(info SnapshotInfo, bytes int64) error {
 	l.mu.Lock()
 	k := &l.kept
 	k.newest, k.is, k.bytesNow = info, true, bytes
-	k.cut(info.Position)
+	l.cut(info.Position)
 	if l.uncut() {
 		k.saved = saved
 	} else { // a snapshot at the position of the last one, in whose place it is
@@ -159,7 +195,7 @@ func (l *Log) SinceSnapshot() int64 {
 func (l *Log) Cramped() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return (l.diskFull || l.lowSpace || l.nearlyFull) && len(l.kept.ends) > 0
+	return l.short() && len(l.kept.ends) > 0
 }
 
 // NewestSnapshot returns what is known of the newest snapshot. ok is false if

@@ -36,6 +36,10 @@ func (l *Log) CreateSnapshot() (*SnapshotWriter, error) {
 	if err := l.beginSnapshot(); err != nil {
 		return nil, err
 	}
+	if err := l.releaseRetained(); err != nil {
+		l.endSnapshot()
+		return nil, err
+	}
 	w := l.newSnapshotWriter()
 	var err error
 	if w.file, err = l.fs.Create(temporarySnapshot); err == nil {

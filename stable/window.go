@@ -1,10 +1,13 @@
 package stable
 
+import "cmp"
+
 // window reads a segment, a good piece at a time.
 type window struct {
 	segment *segment
 	buffer  []byte
 	at      int64 // offset of the buffer
+	size    int64 // bytes to read at a time; 0: windowSize
 }
 
 const windowSize = 1 << 20
@@ -16,7 +19,7 @@ func (w *window) bytes(offset, n int64) (b []byte, ok bool, err error) {
 		return nil, false, nil
 	}
 	if offset < w.at || offset+n > w.at+int64(len(w.buffer)) {
-		if err := w.load(offset, max(n, windowSize)); err != nil {
+		if err := w.load(offset, max(n, cmp.Or(w.size, windowSize))); err != nil {
 			return nil, false, err
 		}
 	}

@@ -72,6 +72,7 @@ func (c *Config) openEngine(settings engine.Config, minSegment int64) (*engine.L
 	}
 	return engine.Open(settings, stable.Options{
 		Dir: c.Dir, MinSegmentSize: minSegment, SegmentSize: c.SegmentSize, Mode: modes[c.Durability], Progress: c.Progress,
+		Retain: engine.RetainedLog(settings.Memory),
 	})
 }
 

@@ -116,7 +116,7 @@ func (e *Engine) Start(last uint64) {
 	e.sweeper.start(e.Now)
 	if !e.cache {
 		e.keeper.start()
-		e.startWatches()
+		e.startWatches(last)
 	}
 }
 

@@ -3,6 +3,7 @@ package engine
 import (
 	"math"
 
+	"weensydb/internal/watch"
 	"weensydb/server"
 	"weensydb/store"
 	"weensydb/wire"
@@ -44,6 +45,9 @@ type Log interface {
 	// any more.
 	Failed() <-chan struct{}
 
+	// ReadFrom lets watches resume. Only the Reader that it returns may block.
+	watch.History
+
 	// Snapshot starts a snapshot or backup for a client, and reports to t.
 	Snapshot(t *server.Transfer)
 }
@@ -59,3 +63,7 @@ func (cacheLog) WhenSynced(_ uint64, wake func()) { wake() }
 func (cacheLog) WhenRoom(_, _ int, wake func())   { wake() }
 func (cacheLog) Failed() <-chan struct{}          { return nil }
 func (cacheLog) Snapshot(t *server.Transfer)      { t.Fail(wire.ErrNoLog) }
+
+func (cacheLog) ReadFrom(uint64) watch.Reader {
+	return func(func(watch.Record) bool) error { return nil }
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"weensydb/internal/watch"
 	"weensydb/server"
 	"weensydb/stable"
 	"weensydb/store"
@@ -59,6 +60,15 @@ func (l *wal) WhenSynced(position uint64, wake func()) { l.log.WhenSynced(positi
 func (l *wal) WhenRoom(size, inserts int, wake func()) { l.log.WhenRoom(size, inserts, wake) }
 func (l *wal) Failed() <-chan struct{}                 { return l.log.Failed() }
 func (l *wal) Snapshot(t *server.Transfer)             { l.snapshots.transfer(t) }
+
+func (l *wal) ReadFrom(position uint64) watch.Reader {
+	reader := l.log.NewReader(position)
+	return func(visit func(watch.Record) bool) error {
+		return reader.Read(func(r stable.Record, previous uint64) bool {
+			return visit(watch.Record{Position: r.Position, Previous: previous, Data: r.Payload})
+		})
+	}
+}
 
 // open opens the log and recovers the Table of e from it.
 func (l *wal) open(e *Engine, o stable.Options) error {

@@ -11,6 +11,10 @@ import (
 // finalSyncTimeout limits how long Stop waits for the last events to become durable.
 const finalSyncTimeout = time.Second
 
+// RetainedLog returns how many bytes at the end of the log a snapshot leaves in place, for watchers
+// that resume and followers that catch up.
+func RetainedLog(memory int64) int64 { return min(memory/8, 16<<20) }
+
 // Watch follows the changes that r selects, once they are durable. The first Event has no changes
 // and confirms the starting position. The sequence ends only with an error: that of ctx, or one
 // that wraps an error of package watch. It may outlive Stop and Free.
@@ -42,7 +46,15 @@ func (e *Engine) hub() (*watch.Hub, error) {
 	return nil, watch.ErrStopped
 }
 
-func (e *Engine) startWatches() { e.watches.Store(watch.Start(e.table, e.log, e.buffers)) }
+// startWatches is part of Start.
+func (e *Engine) startWatches(last uint64) {
+	c := watch.Config{Table: e.table, Log: e.log, Budget: e.buffers, Logger: e.logger}
+	if e.replicated {
+		// A new cluster continues after last, and its log does not know the position of its data.
+		c.MinPosition = last
+	}
+	e.watches.Store(watch.Start(c))
+}
 
 // stopWatches ends all watches. A single node first lets them reach the end of its log. A replica
 // cannot wait for that: it may no longer lead.

@@ -41,7 +41,42 @@ func changeOf(e *store.Effect, position uint64) Change {
 	return c
 }
 
+const changeOverhead = int64(unsafe.Sizeof(Change{}))
+
 // changeSize returns the memory of changeOf(e), in bytes.
 func changeSize(e *store.Effect) int64 {
-	return int64(unsafe.Sizeof(Change{})) + int64(len(e.Key)+e.ValueLen())
+	if e.Kind != store.Put {
+		return changeOverhead + int64(len(e.Key))
+	}
+	return changeOverhead + int64(len(e.Key)+e.ValueLen())
+}
+
+// eventSize returns the memory of a queued event, in bytes.
+func eventSize(e Event) int64 {
+	size := entrySize
+	for i := range e.Changes {
+		size += changeOverhead + int64(len(e.Changes[i].Key)+len(e.Changes[i].Value))
+	}
+	return size
+}
+
+// sizeOf returns the eventSize of the effects that s selects, or 0 if there are none.
+func (s selector) sizeOf(effects []store.Effect) (size int64) {
+	for i := range effects {
+		if s.selects(&effects[i]) {
+			size = max(size, entrySize) + changeSize(&effects[i])
+		}
+	}
+	return size
+}
+
+// eventOf copies the effects that s selects.
+func (s selector) eventOf(effects []store.Effect, position uint64) Event {
+	event := Event{Position: position}
+	for i := range effects {
+		if s.selects(&effects[i]) {
+			event.Changes = append(event.Changes, changeOf(&effects[i], position))
+		}
+	}
+	return event
 }

@@ -3,6 +3,7 @@ package watch
 import (
 	"container/list"
 	"context"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -10,8 +11,13 @@ import (
 	"weensydb/store"
 )
 
-// progressInterval is the time between two progress events.
-const progressInterval = 5 * time.Second
+const (
+	// progressInterval is the time between two progress events.
+	progressInterval = 5 * time.Second
+
+	// maxReaders is how many watchers read the log at a time.
+	maxReaders = 2
+)
 
 // A Log is the log of the watched Table.
 type Log interface {
@@ -19,6 +25,8 @@ type Log interface {
 	Barrier(position uint64) uint64
 	WhenSynced(barrier uint64, wake func())
 	Failed() <-chan struct{}
+
+	History
 }
 
 // A Budget is the memory that queues borrow from, in bytes. Its methods take no lock.
@@ -28,12 +36,23 @@ type Budget interface {
 	Repay(n int64)
 }
 
+// Config holds what a Hub works with.
+type Config struct {
+	Table  *store.Table
+	Log    Log
+	Budget Budget
+	Logger *slog.Logger
+
+	// MinPosition replaces a lower position of the Table. No record lies between the two.
+	MinPosition uint64
+}
+
 // A Hub serves the watches of a Table from Start until Stop. It is safe for concurrent use.
 type Hub struct {
-	table  *store.Table
-	log    Log
-	budget Budget
-	trie   atomic.Pointer[trie] // written under mu
+	config  Config
+	trie    atomic.Pointer[trie] // written under mu
+	readers chan struct{}        // holds a token for each watcher that is reading the log
+	large   largeEvents
 
 	life context.Context
 	end  context.CancelFunc
@@ -55,9 +74,9 @@ type Hub struct {
 }
 
 // Start returns a running Hub. A Table has at most one at a time.
-func Start(table *store.Table, log Log, budget Budget) *Hub {
+func Start(c Config) *Hub {
 	h := &Hub{
-		table: table, log: log, budget: budget,
+		config: c, readers: make(chan struct{}, maxReaders),
 		work: make(chan struct{}, 1), done: make(chan struct{}), topics: map[selector]*topic{},
 	}
 	h.life, h.end = context.WithCancel(context.Background())
@@ -80,13 +99,13 @@ func (h *Hub) Position(ctx context.Context) (uint64, error) {
 	if err := h.interrupted(ctx); err != nil {
 		return 0, err
 	}
-	position, synced := h.table.Position(), make(chan struct{})
-	h.log.WhenSynced(h.log.Barrier(position), func() { close(synced) })
+	position, synced := max(h.config.Table.Position(), h.config.MinPosition), make(chan struct{})
+	h.config.Log.WhenSynced(h.config.Log.Barrier(position), func() { close(synced) })
 	select {
 	case <-synced:
 	case <-ctx.Done():
 	case <-h.life.Done():
-	case <-h.log.Failed():
+	case <-h.config.Log.Failed():
 	}
 	// This also applies if synced is closed: a barrier of a later term proves nothing.
 	if err := h.interrupted(ctx); err != nil {
@@ -106,7 +125,7 @@ func (h *Hub) interrupted(ctx context.Context) error {
 	select {
 	case <-h.life.Done():
 		return ErrStopped
-	case <-h.log.Failed():
+	case <-h.config.Log.Failed():
 		return ErrStopped
 	default:
 		return nil
@@ -126,15 +145,14 @@ func (h *Hub) run() {
 			tick = true
 		case <-h.life.Done():
 			return
-		case <-h.log.Failed():
+		case <-h.config.Log.Failed():
 			return
 		}
 		topics := h.takeDirty(tick)
-		if len(topics) == 0 {
-			continue
-		}
-		if _, err := h.Position(h.life); err != nil {
-			return
+		if len(topics) > 0 {
+			if _, err := h.Position(h.life); err != nil {
+				return
+			}
 		}
 		h.wake(topics, tick)
 	}
@@ -172,8 +190,8 @@ func (h *Hub) wake(topics []*topic, tick bool) {
 
 func (h *Hub) finish() {
 	h.mu.Lock()
-	h.table.Observe(nil)
-	h.budget.Repay(h.size)
+	h.config.Table.Observe(nil)
+	h.config.Budget.Repay(h.size)
 	h.stopped, h.size = true, 0
 	h.mu.Unlock()
 	close(h.done)

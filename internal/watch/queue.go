@@ -48,20 +48,29 @@ type cursor struct {
 	missed uint64 // the position of the first event that was dropped undelivered
 }
 
+func newTopic(s selector) *topic {
+	end := new(entry)
+	return &topic{selector: s, cursors: map[*cursor]struct{}{}, head: end, tail: end, wake: make(chan struct{})}
+}
+
+func (t *topic) newCursor() *cursor {
+	c := &cursor{topic: t, at: t.tail}
+	t.cursors[c] = struct{}{}
+	c.at.cursors++
+	return c
+}
+
 // attach returns a cursor at the end of the queue for s.
 func (h *Hub) attach(s selector) *cursor {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	t := h.topics[s]
 	if t == nil {
-		t = &topic{selector: s, cursors: map[*cursor]struct{}{}, head: new(entry), wake: make(chan struct{})}
-		t.tail, h.topics[s] = t.head, t
+		t = newTopic(s)
+		h.topics[s] = t
 		h.route(s, t)
 	}
-	c := &cursor{topic: t, at: t.tail}
-	t.cursors[c] = struct{}{}
-	c.at.cursors++
-	return c
+	return t.newCursor()
 }
 
 // detach removes c from its queue, if it is still there.
@@ -80,7 +89,7 @@ func (h *Hub) detachLocked(c *cursor) {
 	c.at = nil
 	delete(t.cursors, c)
 	h.trim(t)
-	if len(t.cursors) == 0 {
+	if len(t.cursors) == 0 && h.topics[t.selector] == t {
 		delete(h.topics, t.selector)
 		h.route(t.selector, nil)
 	}
@@ -94,9 +103,9 @@ func (h *Hub) route(s selector, t *topic) {
 	switch {
 	case h.stopped: // the Table may belong to a later Hub
 	case after == nil:
-		h.table.Observe(nil)
+		h.config.Table.Observe(nil)
 	case before == nil:
-		h.table.Observe(h.observe)
+		h.config.Table.Observe(h.observe)
 	}
 }
 
@@ -117,7 +126,7 @@ func (h *Hub) trim(t *topic) {
 		t.size -= t.head.size
 		if !h.stopped {
 			h.size -= t.head.size
-			h.budget.Repay(t.head.size)
+			h.config.Budget.Repay(t.head.size)
 		}
 	}
 }
@@ -185,24 +194,47 @@ func (h *Hub) enqueue(topics []*topic, position uint64, effects []store.Effect) 
 			}
 			changes[n] = h.copies[i]
 		}
-		e := t.tail
-		e.Event, e.topic, e.size, e.next, e.age = Event{position, changes}, t, size, new(entry), h.entries.PushBack(e)
-		t.tail = e.next
-		t.size += size
-		h.size += size
+		h.push(t, Event{position, changes}, size)
 		h.markDirty(t)
 	}
+}
+
+// push appends an event for which makeRoom has succeeded.
+func (h *Hub) push(t *topic, event Event, size int64) {
+	e := t.tail
+	e.Event, e.topic, e.size, e.next, e.age = event, t, size, new(entry), h.entries.PushBack(e)
+	t.tail = e.next
+	t.size += size
+	h.size += size
+}
+
+// hold puts events from the log into a queue of their own, which writers do not reach. They are
+// charged and dropped like any others.
+func (h *Hub) hold(events []Event) (*cursor, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.stopped {
+		return nil, ErrStopped
+	}
+	t := newTopic(selector{})
+	c := t.newCursor()
+	for _, event := range events {
+		if size := eventSize(event); h.makeRoom(t, size, event.Position) {
+			h.push(t, event, size)
+		}
+	}
+	return c, nil
 }
 
 // makeRoom borrows size bytes for the event at position, at the expense of the watchers that are
 // furthest behind. It reports false if t has no watchers left.
 func (h *Hub) makeRoom(t *topic, size int64, position uint64) bool {
-	limit := h.budget.Limit() / budgetShare
+	limit := h.config.Budget.Limit() / budgetShare
 	for len(t.cursors) > 0 {
 		switch {
 		case size > limit, t.size > 0 && t.size+size > maxQueue:
 			h.dropOldest(t, position)
-		case h.size+size <= limit && h.budget.Borrow(size):
+		case h.size+size <= limit && h.config.Budget.Borrow(size):
 			return true
 		case h.size > 0:
 			h.dropOldest(h.entries.Front().Value.(*entry).topic, position)

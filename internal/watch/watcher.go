@@ -5,6 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"time"
+)
+
+// A watcher whose queue has overflowed is slow if either limit is exceeded.
+const (
+	maxStall  = time.Second      // for the consumer to take one event
+	maxBehind = 30 * time.Second // to catch up
 )
 
 // errBreak ends a watch whose consumer has left the loop.
@@ -17,9 +24,13 @@ type watcher struct {
 	ctx   context.Context
 	yield func(Event, error) bool
 
-	cursor   *cursor
-	position uint64 // all selected changes up to it have been delivered
-	ticks    uint64 // Hub.ticks at the last progress event
+	started   bool   // the first Event has been delivered
+	delivered uint64 // the position of the last Event
+	covered   uint64 // all selected changes up to this position have been delivered
+	ticks     uint64 // Hub.ticks at the last progress event
+
+	stalled bool      // the consumer has just exceeded maxStall
+	behind  time.Time // of the first overflow since the watcher was last up to date, or zero
 }
 
 // Watch follows the changes that r selects. The first Event has no changes and confirms the
@@ -27,57 +38,93 @@ type watcher struct {
 func (h *Hub) Watch(ctx context.Context, r Request) iter.Seq2[Event, error] {
 	s := selector{string(r.Key), r.Exact}
 	return func(yield func(Event, error) bool) {
-		w := &watcher{selector: s, hub: h, ctx: ctx, yield: yield}
-		if err := w.run(r); err != errBreak {
+		w := &watcher{selector: s, hub: h, ctx: ctx, yield: yield, covered: r.After, ticks: h.tickCount()}
+		err := w.subscribe(r.Resume)
+		for err == nil {
+			err = w.subscribe(true)
+		}
+		if err != errBreak {
 			yield(Event{}, err)
 		}
 	}
 }
 
-func (w *watcher) run(r Request) error {
+// subscribe joins the queue, reads what precedes it from the log, and follows it. It returns nil if
+// the queue has overflowed and the watcher may subscribe again.
+func (w *watcher) subscribe(resume bool) error {
 	// The cursor comes first, so that it sees every record after the position.
-	w.cursor = w.hub.attach(w.selector)
-	defer func() { w.hub.detach(w.cursor) }()
+	c := w.hub.attach(w.selector)
+	defer w.hub.detach(c)
 	position, err := w.hub.Position(w.ctx)
-	if err != nil {
+	switch {
+	case err != nil:
+		return err
+	case !resume:
+		w.covered = position
+	case w.covered > position:
+		return fmt.Errorf("%w: %d is ahead of the log, which ends at %d", ErrCompacted, w.covered, position)
+	}
+	for w.covered < position {
+		if err := w.catchUp(position); err != nil {
+			return err
+		}
+	}
+	if err := w.start(); err != nil {
 		return err
 	}
-	if r.Resume && r.After != position {
-		return fmt.Errorf("%w: the log is at position %d", ErrCompacted, position)
+	return w.follow(c)
+}
+
+// start delivers the first Event, once the starting position is known to be valid.
+func (w *watcher) start() error {
+	if w.started {
+		return nil
 	}
-	w.hub.mu.Lock()
-	w.ticks = w.hub.ticks
-	w.hub.mu.Unlock()
-	if err := w.deliver(Event{Position: position}); err != nil {
-		return err
-	}
-	return w.follow()
+	w.started = true
+	return w.deliver(Event{Position: w.covered})
 }
 
 func (w *watcher) deliver(e Event) error {
 	if err := w.ctx.Err(); err != nil {
 		return err
 	}
-	w.position = e.Position
+	w.delivered, w.covered = e.Position, e.Position
+	began := time.Now()
 	if !w.yield(e, nil) {
 		return errBreak
 	}
+	w.stalled = time.Since(began) > maxStall
 	return nil
 }
 
-// follow delivers events from the queue.
-func (w *watcher) follow() error {
+// overflowed handles the loss of c's queue. It returns ErrSlow, or nil to continue from the log.
+func (w *watcher) overflowed(c *cursor) error {
+	if w.behind.IsZero() {
+		w.behind = time.Now()
+	}
+	if w.stalled || time.Since(w.behind) > maxBehind {
+		return ErrSlow
+	}
+	w.covered = max(w.covered, c.missed-1)
+	return nil
+}
+
+// follow delivers live events until c is detached.
+func (w *watcher) follow(c *cursor) error {
 	for {
-		event, wake, err := w.next()
-		if err != nil {
+		event, wake, err := w.next(c)
+		switch {
+		case err == errDetached:
+			return w.overflowed(c)
+		case err != nil:
 			return err
-		}
-		if wake == nil {
+		case wake == nil:
 			if err := w.deliver(event); err != nil {
 				return err
 			}
 			continue
 		}
+		w.stalled, w.behind = false, time.Time{}
 		select {
 		case <-wake:
 		case <-w.hub.done:
@@ -87,21 +134,24 @@ func (w *watcher) follow() error {
 	}
 }
 
-// next returns an event to deliver, or else a channel to wait for.
-func (w *watcher) next() (_ Event, wake <-chan struct{}, _ error) {
-	h, c := w.hub, w.cursor
+// errDetached reports that a cursor has lost its queue.
+var errDetached = errors.New("the queue has overflowed")
+
+// next returns a live event to deliver, or else a channel to wait for.
+func (w *watcher) next(c *cursor) (_ Event, wake <-chan struct{}, _ error) {
+	h := w.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if c.at == nil {
-		return Event{}, nil, ErrSlow
+		return Event{}, nil, errDetached
 	}
 	for c.at != c.topic.tail && c.at.Position <= h.durable {
-		if e := h.advance(c); e.Position > w.position {
+		if e := h.advance(c); e.Position > w.covered {
 			return e, nil, nil
 		}
 	}
 	switch {
-	case w.ticks != h.ticks, h.stopped && w.position < h.durable:
+	case w.ticks != h.ticks, h.stopped && w.delivered < h.durable:
 		w.ticks = h.ticks
 		return Event{Position: h.durable}, nil, nil
 	case h.stopped:

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/engine"
 	"weensydb/lockcheck"
 	"weensydb/stable"
 )
@@ -65,7 +66,7 @@ func (o *Options) completeFor(id group.Identity) error {
 			segment:      max(segment-segment%stable.SectorSize, stable.LeastSegmentSize(maxRecordHeader+group.MaxEntry(o.MaxItemSize))),
 			unsynced:     min(max(o.Memory/16, 4<<20), 16<<20),
 			recent:       min(max(o.Memory/32, 2<<20), 8<<20),
-			tail:         min(o.Memory/8, 16<<20),
+			tail:         engine.RetainedLog(o.Memory),
 		}
 	}
 	return nil

@@ -1,0 +1,108 @@
+package cluster
+
+import (
+	"errors"
+	"sort"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/binread"
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/watch"
+)
+
+// ReadFrom implements watch.History. Watches read only up to positions that are committed, and the
+// entries of those never change.
+func (l roundLog) ReadFrom(position uint64) watch.Reader {
+	return (&historyReader{log: l.worker.node.storage, from: position}).read
+}
+
+// historyBytes is how many bytes of entries a historyReader requests at a time.
+const historyBytes = 128 << 10
+
+// A historyReader reads the records in the entries of the Raft log.
+type historyReader struct {
+	log   raft.Storage
+	from  uint64 // the next position
+	index uint64 // no entry before it has that position; 0 until the first search
+}
+
+func (r *historyReader) read(visit func(watch.Record) bool) error {
+	for {
+		first, _ := r.log.FirstIndex()
+		err := r.readEntries(first, visit)
+		if now, _ := r.log.FirstIndex(); !errors.Is(err, raft.ErrCompacted) || now == first {
+			return err
+		}
+	}
+}
+
+// readEntries is read in a log that begins at the index first.
+func (r *historyReader) readEntries(first uint64, visit func(watch.Record) bool) (err error) {
+	last, _ := r.log.LastIndex()
+	if r.index < first {
+		if r.index, err = r.search(first, last); err != nil {
+			return err
+		}
+	}
+	for r.index <= last {
+		entries, err := r.log.Entries(r.index, last+1, historyBytes)
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			if more, err := r.readEntry(e, visit); !more {
+				return err
+			}
+			r.index++
+		}
+	}
+	return nil
+}
+
+func (r *historyReader) readEntry(e *pb.Entry, visit func(watch.Record) bool) (more bool, err error) {
+	if !isRound(e) {
+		return true, nil
+	}
+	h, data, err := group.ParseEntry(e.GetData())
+	if err != nil {
+		return false, err
+	}
+	records := binread.Reader{Rest: data}
+	for position := h.First; position < h.First+h.Records; position++ {
+		record := records.Bytes(records.Uvarint())
+		if records.Bad {
+			return false, group.ErrEntry
+		}
+		if position < r.from {
+			continue
+		}
+		if !visit(watch.Record{Position: position, Previous: position - 1, Data: record}) {
+			return false, nil
+		}
+		r.from = position + 1
+	}
+	return true, nil
+}
+
+// search returns the first index after which all rounds end at r.from or later.
+func (r *historyReader) search(first, last uint64) (index uint64, err error) {
+	n := sort.Search(int(last+1-first), func(i int) bool {
+		for at := first + uint64(i); at <= last && err == nil; at++ {
+			var entries []*pb.Entry
+			if entries, err = r.log.Entries(at, at+1, 0); err == nil && isRound(entries[0]) {
+				var h group.Header
+				h, _, err = group.ParseEntry(entries[0].GetData())
+				return h.First+h.Records > r.from
+			}
+		}
+		return true
+	})
+	if err != nil {
+		return 0, err
+	}
+	return first + uint64(n), nil
+}
+
+func isRound(e *pb.Entry) bool { return e.GetType() == pb.EntryNormal && len(e.GetData()) > 0 }

@@ -1,0 +1,99 @@
+package watch
+
+import "errors"
+
+// catchUp delivers events from the log, up to a position. It returns early if a page is dropped.
+func (w *watcher) catchUp(through uint64) error {
+	r := newReplay(w.hub.config.Log, w.selector, w.covered+1, through)
+	r.strict = !w.started
+	for !r.done() {
+		first, rest, readErr := w.readPage(r)
+		if rest == nil {
+			return readErr
+		}
+		if complete, err := w.deliverPage(first, rest); !complete {
+			return err
+		}
+		if readErr != nil {
+			return readErr
+		}
+		w.covered = r.next - 1
+		if ticks := w.hub.tickCount(); ticks != w.ticks {
+			w.ticks = ticks
+			if err := w.deliver(Event{Position: w.covered}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// readPage waits for its turn and reads the next events. The first one, if there is one, stays out
+// of the queue, which guarantees progress. With an error, rest is nil unless events precede it.
+func (w *watcher) readPage(r *replay) (first Event, rest *cursor, err error) {
+	h := w.hub
+	select {
+	case h.readers <- struct{}{}:
+		defer func() { <-h.readers }()
+	case <-w.ctx.Done():
+	case <-h.done:
+	}
+	if err := h.interrupted(w.ctx); err != nil {
+		return first, nil, err
+	}
+	events, err := r.page(w.ctx)
+	if err != nil {
+		if interrupted := h.interrupted(w.ctx); interrupted != nil { // it explains the error
+			return first, nil, interrupted
+		}
+		if failed, ok := errors.AsType[readError](err); ok {
+			h.config.Logger.Warn("cannot read the log for a watch", "err", failed.cause)
+		}
+		if len(events) == 0 {
+			return first, nil, err
+		}
+	}
+	if len(events) > 0 {
+		if first, events = events[0], events[1:]; eventSize(first) > pageSize {
+			first = h.large.share(w.selector, first)
+		}
+	}
+	rest, stopped := h.hold(events)
+	if stopped != nil {
+		return first, nil, stopped
+	}
+	return first, rest, err
+}
+
+// deliverPage delivers what readPage has returned, and reports whether that was all of the page.
+func (w *watcher) deliverPage(event Event, rest *cursor) (complete bool, err error) {
+	defer w.hub.detach(rest)
+	for err = w.start(); err == nil && len(event.Changes) > 0; {
+		if err = w.deliver(event); err == nil {
+			event, err = w.hub.nextHeld(rest)
+		}
+	}
+	if err == errDetached {
+		return false, w.overflowed(rest)
+	}
+	return err == nil, err
+}
+
+// nextHeld returns the next event of a queue that hold has made, or at its end the zero Event.
+func (h *Hub) nextHeld(c *cursor) (Event, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch c.at {
+	case nil:
+		return Event{}, errDetached
+	case c.topic.tail:
+		return Event{}, nil
+	}
+	return h.advance(c), nil
+}
+
+func (h *Hub) tickCount() uint64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.ticks
+}

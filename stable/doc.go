@@ -179,15 +179,20 @@
 // The segment with the last batch is never dropped: it says where the log ends. The
 // cutoff keeps the checksum that the first batch behind it names.
 //
+// Options.Retain keeps the cutoff behind the snapshot, so that a Reader finds recent
+// records. Open verifies those segments, and does not hand out their records. If the
+// disk is full, the next snapshot begins by taking steps 4 and 5 for them.
+//
 // A backup that is restored gets an identity of its own, lest the segments of two
 // logs be mistaken for each other's, and numbers above the claims in its footer, and
 // above 2^40 more: the server that it is from went on after it was taken.
 //
 // # Streams
 //
-// Stream 0 is the Table's. Nobody reads it back, so that it is not indexed and
-// costs nothing. Of the others the log holds a list of locators in memory, 24
-// bytes for a record. There are as many as the segments have records; what was cut
+// Stream 0 is the Table's. It is not indexed and costs nothing: a Reader finds a
+// position by scanning the batch headers of one segment. Of the others the
+// log holds a list of locators in memory, 24 bytes for a record.
+// There are as many as the segments have records; what was cut
 // is not counted. What was in a segment that was dropped is forgotten: the stream
 // begins later, or has no records.
 //
@@ -248,7 +253,7 @@
 // # Reading the package
 //
 // log.go is the interface; reserve.go, writer.go, gather.go, allocate.go and
-// claim.go are how it goes on; stream.go and reopen.go find records again;
+// claim.go are how it goes on; stream.go, reopen.go and reader.go find records again;
 // segment.go, batch.go, record.go and control.go are the bytes; open.go,
 // recover.go and tail.go read them all back when the log is opened; inspect.go
 // does so for somebody who only looks, through readonly.go; fs.go is what is asked

@@ -7,9 +7,9 @@
 //
 //  1. New creates the Engine.
 //  2. Recover, with Load and Table.Replay, restores the stored state.
-//  3. Start begins expiry and leases. Requests may follow. Capture copies the state for
-//     a snapshot at any time.
-//  4. Stop ends the background work, and Free releases the memory.
+//  3. Start begins expiry, leases and watches. Requests may follow. Capture copies the
+//     state for a snapshot at any time.
+//  4. Stop ends the background work and the watches, and Free releases the memory.
 //
 // Steps 3 and 4 can repeat, with exactly one Stop for each Start. Stop does not end waiting
 // requests, and a barrier does not identify its term: before the next Start, the owner must

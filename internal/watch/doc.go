@@ -1,2 +1,51 @@
 // Package watch delivers committed changes to watchers, in the order of their positions.
+//
+// There is no history in memory. Recent changes of watched keys pass through queues, and everything
+// older is read from the log on disk. Without watchers, a write pays one atomic load.
+//
+// # Live changes
+//
+// The Table reports each appended record to the Hub, under its append lock. The Hub looks the keys up
+// in an immutable radix tree, so a write to other keys takes no lock and allocates nothing. A selected
+// change is copied once and appended to the queue of its key or prefix. All watchers of that key or
+// prefix share the queue, each with a cursor, and an event is released when the last cursor has
+// passed it. Expiry, locks, mailboxes, and prepared transactions before their commit cause no events.
+//
+// One goroutine waits until the queued events are durable, in every durability mode, and wakes their
+// watchers. Every five seconds it also wakes all watchers for a progress event. One barrier serves
+// all of them. In a cluster that barrier also proves leadership. It does not identify its term, so a
+// Hub lives for one term only.
+//
+// # Memory
+//
+// A queue holds 4 MiB, or one larger event. All queues together borrow at most a quarter of the
+// connection buffers. At either limit the writer drops the oldest event and detaches the cursors that
+// point to it. It never waits, and the watchers that are furthest behind are dropped first.
+//
+// A detached watcher continues from the log. It gets ErrSlow instead if its consumer has just taken
+// more than a second for one event, or if it is dropped again 30 seconds later without having caught
+// up in between.
+//
+// The event that a consumer is handling is not charged here. If it is large, watchers of the same key
+// or prefix share it even when each has read it from the log.
+//
+// # Resuming
+//
+// A watcher first attaches its cursor, and then takes the current position. It reads the log up to
+// that position and skips the queued events up to it, so there is neither a gap nor a duplicate.
+//
+// The log is read in pages of 256 KiB of events, by at most two watchers at a time. A page waits in
+// a private queue under the limits above, so a blocked consumer holds no file and no reader's turn.
+// Each record names its predecessor. That reveals a position that is older than the log or lies in a
+// gap of the numbering, and a compaction during the read.
+//
+// The commit of a prepared transaction is logged by name only. Its effects come from the prepare
+// record, for which the reader searches backwards if necessary. If that record is gone, the watch ends
+// with ErrCompacted, because the commit may have changed watched keys.
+//
+// # Locks
+//
+// Hub.mu is taken after the Table's locks. While it is held, the Hub calls only the Budget and
+// Table.Observe, which take no lock. The Hub never uses the Table's Arena outside the observer, so a
+// watch may outlive it.
 package watch

@@ -30,7 +30,8 @@ func TestSnapshot(t *testing.T) {
 		must(t, db.Set(ctx, fmt.Sprint("key", i%500), append(value, fmt.Sprint(i)...)))
 	}
 	must(t, db.Snapshot(ctx))
-	if logs, _ := filepath.Glob(filepath.Join(dir, "*.log")); len(logs) > 3 {
+	// The last 8 MiB are retained for watches.
+	if logs, _ := filepath.Glob(filepath.Join(dir, "*.log")); len(logs) > 5 || filepath.Base(logs[0]) < "0000000000000003.log" {
 		t.Errorf("the segments before the snapshot are still there: %q", logs)
 	}
 	must(t, db.Set(ctx, "later", []byte("x")))

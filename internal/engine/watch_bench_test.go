@@ -9,14 +9,15 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/rusage"
 	"weensydb/internal/watch"
 	"weensydb/stable"
 	"weensydb/store"
 )
 
 // BenchmarkIdleWatchers measures what 1,000 watchers of other prefixes cost durable writers. Each
-// iteration times the same writes with and without them, in alternating order. The result is the
-// median ratio. Keys and prefixes interleave, so a write descends to the bottom of the trie.
+// iteration times the same writes with and without them, in alternating order. The results are
+// medians of the ratios, for elapsed time and for CPU time. Each key shares ten bytes with a prefix.
 func BenchmarkIdleWatchers(b *testing.B) {
 	for _, c := range []struct {
 		name                   string
@@ -34,24 +35,32 @@ func BenchmarkIdleWatchers(b *testing.B) {
 			for i := range c.writers * c.depth {
 				requests = append(requests, setRequest(fmt.Sprintf("tenant/%03d/data/%d", i%1000, i), make([]byte, 100)))
 			}
-			var ratios, alone []float64
+			var elapsedRatios, cpuRatios, cpuAlone []float64
 			for i := 0; b.Loop(); i++ {
-				var took [2]time.Duration
+				var elapsed, cpu [2]float64
 				for _, watched := range []int{i % 2, 1 - i%2} {
 					stop := startWatchers(db.Engine, 1000*watched)
 					runtime.GC()
-					took[watched] = timeWrites(b, db.Engine, requests, c.depth, c.rounds)
+					began, cpuBefore := time.Now(), cpuTime()
+					writeDurably(b, db.Engine, requests, c.depth, c.rounds)
+					elapsed[watched], cpu[watched] = float64(time.Since(began)), float64(cpuTime()-cpuBefore)
 					stop()
 				}
-				ratios, alone = append(ratios, float64(took[1])/float64(took[0])), append(alone, float64(took[0]))
+				elapsedRatios, cpuRatios = append(elapsedRatios, elapsed[1]/elapsed[0]), append(cpuRatios, cpu[1]/cpu[0])
+				cpuAlone = append(cpuAlone, cpu[0])
 			}
-			slices.Sort(ratios)
-			slices.Sort(alone)
+			median := func(s []float64) float64 { return slices.Sorted(slices.Values(s))[len(s)/2] }
 			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(100*(ratios[len(ratios)/2]-1), "%slower")
-			b.ReportMetric(alone[len(alone)/2]/float64(len(requests)*c.rounds), "ns/write")
+			b.ReportMetric(100*(median(elapsedRatios)-1), "%slower")
+			b.ReportMetric(100*(median(cpuRatios)-1), "%more-cpu")
+			b.ReportMetric(median(cpuAlone)/float64(len(requests)*c.rounds), "cpu-ns/write")
 		})
 	}
+}
+
+func cpuTime() time.Duration {
+	user, system, _ := rusage.CPU()
+	return user + system
 }
 
 // startWatchers returns when n watchers of different prefixes are waiting.
@@ -74,11 +83,10 @@ func startWatchers(e *Engine, n int) (stop func()) {
 	}
 }
 
-// timeWrites gives each writer depth of the requests. In each round it executes them, and waits
+// writeDurably gives each writer depth of the requests. In each round it executes them, and waits
 // until they are durable.
-func timeWrites(b *testing.B, e *Engine, requests []store.Request, depth, rounds int) time.Duration {
+func writeDurably(b *testing.B, e *Engine, requests []store.Request, depth, rounds int) {
 	var writers sync.WaitGroup
-	began := time.Now()
 	for pipeline := range slices.Chunk(requests, depth) {
 		writers.Go(func() {
 			var res store.Result
@@ -95,5 +103,4 @@ func timeWrites(b *testing.B, e *Engine, requests []store.Request, depth, rounds
 		})
 	}
 	writers.Wait()
-	return time.Since(began)
 }

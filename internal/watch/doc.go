@@ -6,10 +6,11 @@
 // # Live changes
 //
 // The Table reports each appended record to the Hub, under its append lock. The Hub looks the keys up
-// in an immutable radix tree, so a write to other keys takes no lock and allocates nothing. A selected
-// change is copied once and appended to the queue of its key or prefix. All watchers of that key or
-// prefix share the queue, each with a cursor, and an event is released when the last cursor has
-// passed it. Expiry, locks, mailboxes, and prepared transactions before their commit cause no events.
+// in a hash filter and then in an immutable radix tree, so a write to other keys takes no lock and
+// allocates nothing. A selected change is copied once and appended to the queue of its key or prefix.
+// All watchers of that key or prefix share the queue, each with a cursor, and an event is released when
+// the last cursor has passed it. Expiry, locks, mailboxes, and prepared transactions before their
+// commit cause no events.
 //
 // One goroutine waits until the queued events are durable, in every durability mode, and wakes their
 // watchers. Every five seconds it also wakes all watchers for a progress event. One barrier serves

@@ -51,6 +51,7 @@ type Config struct {
 type Hub struct {
 	config  Config
 	trie    atomic.Pointer[trie] // written under mu
+	filter  *filter              // likewise
 	readers chan struct{}        // holds a token for each watcher that is reading the log
 	large   largeEvents
 
@@ -76,7 +77,7 @@ type Hub struct {
 // Start returns a running Hub. A Table has at most one at a time.
 func Start(c Config) *Hub {
 	h := &Hub{
-		config: c, readers: make(chan struct{}, maxReaders),
+		config: c, filter: newFilter(), readers: make(chan struct{}, maxReaders),
 		work: make(chan struct{}, 1), done: make(chan struct{}), topics: map[selector]*topic{},
 	}
 	h.life, h.end = context.WithCancel(context.Background())

@@ -97,6 +97,11 @@ func (h *Hub) detachLocked(c *cursor) {
 
 // route adds or removes a topic for writers. A Table without topics has no observer.
 func (h *Hub) route(s selector, t *topic) {
+	if t != nil {
+		h.filter.count(s, 1)
+	} else {
+		h.filter.count(s, -1)
+	}
 	before := h.trie.Load()
 	after := before.with(s, t)
 	h.trie.Store(after)
@@ -154,6 +159,9 @@ func (h *Hub) observe(position uint64, effects []store.Effect) {
 		e := &effects[i]
 		switch e.Kind {
 		case store.Put, store.Remove:
+			if !h.filter.mayMatch(e.Key) {
+				continue
+			}
 			h.matches = root.match(e.Key, h.matches[:0])
 		case store.FlushIt:
 			h.matches = root.all(h.matches[:0])

@@ -36,7 +36,8 @@ var libraryImports = map[string]room{
 			"weensydb/wire":              "which keys are valid",
 		},
 		tests: why{
-			"weensydb/sim": "a disk that loses what was not synced",
+			"weensydb/internal/rusage": "CPU time in a benchmark",
+			"weensydb/sim":             "a disk that loses what was not synced",
 		},
 	},
 	"test/embedded": {
@@ -52,6 +53,7 @@ var libraryImports = map[string]room{
 			"weensydb/lockcheck": "its lock is taken under those of the Table",
 			"weensydb/store":     "the effects that become events",
 		},
+		tests: why{"weensydb/lock": "a Table with prepared transactions"},
 	},
 	"internal/rlimit":  {},
 	"internal/version": {},

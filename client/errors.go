@@ -71,8 +71,8 @@ var (
 	ErrFull = errors.New("the mailbox is full")
 
 	// ErrNoLog: the database is a cache. It has no log, and so no locks, mailboxes,
-	// snapshots or prepared transactions.
-	ErrNoLog = errors.New("a cache has no locks, mailboxes, snapshots or prepared transactions")
+	// watches, snapshots or prepared transactions.
+	ErrNoLog = errors.New("a cache has no locks, mailboxes, watches, snapshots or prepared transactions")
 
 	// ErrHeld: a prepared transaction holds the key, and has not ended in time.
 	ErrHeld = errors.New("a prepared transaction holds the key")

@@ -2,13 +2,17 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"strings"
 	"testing"
 	"time"
 
+	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/testutil/authtest"
+	"weensydb/internal/testutil/clustertest"
 )
 
 // A watching is a watch that a test reads event by event.
@@ -92,4 +96,105 @@ func TestWatchFollowsAPrefixOrAKey(t *testing.T) {
 	key.want("a/1=one")
 	key.want("-a/1")
 	key.want("flush")
+}
+
+func TestWatchErrors(t *testing.T) {
+	t.Parallel()
+	ends := func(ctx context.Context, cl *client.Client, want error, prefix string, during func(), options ...client.WatchOption) {
+		t.Helper()
+		var last error
+		for _, last = range cl.Watch(ctx, prefix, options...) {
+			if last == nil {
+				during()
+			}
+		}
+		wantError(t, last, "Watch", prefix, want)
+	}
+	never := func() { t.Fatal("the watch has started") }
+	s, ctx := openSecured(t), t.Context()
+	cl := openConfig(t, s.config("alice"))
+	ends(ctx, cl, client.ErrKey, "a: b", never)
+	ends(ctx, cl, client.ErrKey, "", never, client.ExactKey())
+	ends(ctx, cl, client.ErrDenied, "", never)
+	ends(ctx, cl, client.ErrCompacted, "a:", never, client.After(1000))
+	short, cancel := context.WithCancel(ctx)
+	ends(short, cl, context.Canceled, "a:", cancel)
+	reload := func(users ...string) func() {
+		return func() {
+			authtest.Write(t, s.files.AuthFile, users...)
+			must(t, s.security.Reload())
+		}
+	}
+	ends(ctx, cl, client.ErrDenied, "a:", reload("alice s3cret read b:", "root s3cret read"))
+	ends(ctx, cl, client.ErrAuth, "b:", reload("root s3cret read"))
+	cl = openConfig(t, s.config("root"))
+	ends(ctx, cl, client.ErrClosed, "", func() { cl.Close() })
+
+	cache, err := weensydb.Open(weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}})
+	must(t, err)
+	defer cache.Close()
+	cl = openClient(t, cache.MemcacheAddr())
+	ends(ctx, cl, client.ErrNoLog, "", never)
+	_, err = cl.Position(ctx)
+	wantError(t, err, "Position", "", client.ErrNoLog)
+}
+
+// A connection that breaks at any line of a transaction's event causes no gap, no duplicate and
+// no partial event.
+func TestWatchResumesAfterABrokenConnection(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"WATCHING", "EVENT 2", "PUT b", "second", "PUT c", "EVENT 3"} {
+		db, ctx := openServer(t), t.Context()
+		w := startWatch(t, openMeddled(t, db, atFirst(line, func(string) fate { return severed })), "")
+		must(t, db.Set(ctx, "a", []byte("first")))
+		must(t, db.Update(ctx, []string{"b", "c"}, func(tx *client.Tx) error {
+			return errors.Join(tx.Set("b", []byte("second")), tx.Set("c", []byte("third")))
+		}))
+		must(t, db.Delete(ctx, "a"))
+		w.want("a=first")
+		w.want("b=second c=third")
+		w.want("-a")
+	}
+}
+
+func TestWatchResumesAfterARestart(t *testing.T) {
+	t.Parallel()
+	server, ctx := newChild(t), t.Context()
+	cl := openClient(t, socketOf(server.dir))
+	w := startWatch(t, cl, "k")
+	for i, stop := range []func(){func() { server.Kill() }, func() { must(t, server.Stop()) }} {
+		must(t, cl.Set(ctx, "k", fmt.Append(nil, "before", i)))
+		stop()
+		server.start(t)
+		must(t, openClient(t, socketOf(server.dir)).Set(ctx, "k", fmt.Append(nil, "after", i)))
+		w.want(fmt.Sprint("k=before", i))
+		w.want(fmt.Sprint("k=after", i))
+		_, err := cl.Position(ctx) // wait for a new connection
+		must(t, err)
+	}
+}
+
+// Watchers with all addresses, and with only a follower's, see each increment once.
+func TestWatchContinuesAcrossLeaders(t *testing.T) {
+	t.Parallel()
+	c, ctx := clustertest.StartCalm(t, 3, nil), t.Context()
+	cl := openClient(t, c.MemcacheAddrs())
+	must(t, cl.Set(ctx, "n", []byte("100")))
+	watches := []*watching{startWatch(t, cl, "n"), startWatch(t, openClient(t, c.Follower().Config.Weensy[0]), "n")}
+	n := 100
+	for range 2 {
+		for step := range 10 {
+			if step == 5 {
+				transferLeadership(t, c)
+			}
+			_, err := cl.Increment(ctx, "n", 1)
+			must(t, err)
+		}
+		for range 10 {
+			n++
+			for _, w := range watches {
+				w.want(fmt.Sprint("n=", n))
+			}
+		}
+	}
 }

@@ -85,6 +85,7 @@ var requestRights = map[string][]string{
 	"": {"version", "mn", "help", "role", "nowait", "begin", "commit", "abort", "protocol weensy", "verbosity 1", "bogus"},
 	"read": {
 		"get K", "gets K", "get a:0 K", "get a:0  K a:1 ", "mg K v", "mg K64 b v", "me K", "me K64 b", "locks K", "!get K",
+		"watch prefix K", "watch key K", "watch prefix K64 b", "!watch key K after 0", "position",
 		"prepared", "stats", "stats settings", "stats items", "stats slabs", "stats sizes",
 	},
 	"write": {

@@ -52,6 +52,11 @@ func TestPortableDriver(t *testing.T) {
 		"Resign":           TestResignEndsEverySession,
 		"ResignUnderLoad":  TestResignUnderLoad,
 		"Dismiss":          TestDismissEndsOneRelay,
+		"WatchIdle":        TestWatchOutlastsIdleTimeoutAndHalfClose,
+		"WatchMemory":      TestWatchHoldsNothingWhenIdleOrClosed,
+		"WatchSlow":        TestSlowWatcherIsDisconnectedWithItsPosition,
+		"WatchEnd":         TestWatchEndsWithTheServer,
+		"WatchRights":      TestWatchEndsWhenRightsAreLost,
 		"AbortFrozen":      TestAbortWithAFrozenLog,
 	} {
 		t.Run(name, test)

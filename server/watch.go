@@ -176,29 +176,24 @@ func (s *Session) putChange(f *follower, event *watch.Event) bool {
 
 // failWatch reports the error that has ended the feed.
 func (s *Session) failWatch(f *follower, err error) {
-	reason, line := stopUnavailable, wire.ErrLogRead
-	switch {
-	case errors.Is(err, watch.ErrNoLog):
-		line = wire.ErrWatchNoLog
-	case errors.Is(err, watch.ErrCompacted):
-		reason, line = stopCompacted, wire.ErrCompacted
-	case errors.Is(err, watch.ErrSlow):
-		reason = stopSlow
+	switch compacted := errors.Is(err, watch.ErrCompacted); {
+	case errors.Is(err, watch.ErrSlow) && f.open:
 		s.env.stats.slowWatchers.Add(1)
-	case errors.Is(err, watch.ErrStopped):
-		if reason = s.stopReason(); !f.open {
-			s.endTransfer()
-			s.sayNotLeader(wire.ErrNotLeader)
-			return
-		}
-	default:
-		s.env.Logger.Warn("cannot read the log for a watcher", "error", err)
-	}
-	if f.open {
-		s.stopWatch(f, reason)
+		s.stopWatch(f, stopSlow)
 		return
+	case compacted && f.open:
+		s.stopWatch(f, stopCompacted)
+		return
+	case f.open:
+		s.stopWatch(f, s.stopReason())
+		return
+	case compacted:
+		s.line(wire.ErrCompacted)
+	case errors.Is(err, watch.ErrNoLog):
+		s.line(wire.ErrWatchNoLog)
+	default:
+		s.sayNotLeader(wire.ErrNotLeader)
 	}
-	s.line(line)
 	s.endTransfer()
 }
 
@@ -239,7 +234,11 @@ func (s *Session) closeFollower(f *follower) {
 // hurryWatcher closes p soon if it watches. A watcher that has stopped reading is common, and loses
 // nothing: it resumes from the last event that it has received.
 func hurryWatcher(p peer) {
-	if p.about().watching.Load() {
-		time.AfterFunc(watchGrace, p.cut)
+	if c := p.about(); c.watching.Load() {
+		time.AfterFunc(watchGrace, func() {
+			if c.watching.Load() {
+				p.cut()
+			}
+		})
 	}
 }

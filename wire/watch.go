@@ -9,10 +9,9 @@ import (
 
 // The errors of watch and position (docs/protocol.md#watch).
 const (
-	ErrWatchUsage = "CLIENT_ERROR usage: watch all|prefix PREFIX|key KEY [after POSITION] [b]"
+	ErrWatchUsage = "CLIENT_ERROR usage: watch {all, prefix PREFIX, key KEY} [after POSITION]"
 	ErrWatchNoLog = "SERVER_ERROR watch needs a log"
 	ErrCompacted  = "CLIENT_ERROR the position is not in the log"
-	ErrLogRead    = "SERVER_ERROR cannot read the log"
 )
 
 // memcachedWatchers are the arguments of memcached's watch, which streams its server log.
@@ -86,10 +85,10 @@ func (d Dialect) AppendWatch(dst []byte, prefix string, exact bool, after *uint6
 // AppendPosition asks for a ReplyPosition.
 func (d Dialect) AppendPosition(dst []byte) []byte { return appendLine(dst, "position") }
 
-// appendAnyKey appends a space and the key, in base64 if it has spaces or control characters. It
-// also returns what must end the line.
+// appendAnyKey appends a space and the key, in base64 if it has spaces or control characters or
+// would make the line look like HTTP. It also returns what must end the line.
 func appendAnyKey(dst, key []byte) (line []byte, end string) {
-	if dst = append(dst, ' '); CheckKey(Weensy, key) != nil {
+	if dst = append(dst, ' '); CheckKey(Weensy, key) != nil || endsLikeHTTP(key) {
 		return base64.StdEncoding.AppendEncode(dst, key), " b\r\n"
 	}
 	return append(dst, key...), "\r\n"

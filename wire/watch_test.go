@@ -1,0 +1,70 @@
+package wire
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+)
+
+func TestWatchRequests(t *testing.T) {
+	const usage, unknown = "error err=" + ErrWatchUsage, "error err=" + ErrUnknown
+	for line, want := range map[string]string{
+		"watch all": "watch", "watch all after 0": "watch delta=1", "position": "position",
+		"watch prefix after after 7": `watch arg="after" delta=1 compare=7`,
+		"watch key b":                `watch arg="b"`,
+		"watch key YSBi after 1 b":   `watch arg="a b" delta=1 compare=1`,
+		"watch / HTTP/1.1":           "hangup err=the client speaks HTTP",
+		"watch":                      unknown,
+		"watch fetchers mutations":   unknown,
+		"watch evictions":            unknown,
+		"watch user:":                usage,
+		"watch prefix":               usage,
+		"watch key":                  usage,
+		"watch all b":                usage,
+		"watch all 7":                usage,
+		"watch all after":            usage,
+		"watch all after -1":         usage,
+		"watch all after 1 2":        usage,
+		"watch key a 7":              usage,
+		"watch key ! b":              usage,
+		"watch key " + strings.Repeat("k", MaxKeyLen+1):   usage,
+		"watch key " + strings.Repeat("AAAA", 200) + " b": usage,
+	} {
+		for _, d := range []Dialect{Weensy, Memcache} {
+			got, _ := parseAll(d, line+"\r\n", 3)
+			if len(got) != 1 || got[0] != want && (want != usage || !strings.HasSuffix(got[0], ErrWatchUsage)) {
+				t.Errorf("%v %.60q: got %q, want %q", d, line, got, want)
+			}
+		}
+	}
+}
+
+// FuzzWatchKeys checks that any key survives a request and a change, and cannot break the framing.
+func FuzzWatchKeys(f *testing.F) {
+	for _, key := range []string{"k", "b", "after", "a b", "\r\nFLUSH\r\n", "\x00\xff", "\t", "é", strings.Repeat(" ", MaxKeyLen), "HTTP/1.1"} {
+		f.Add(key, "x\r\n", true)
+		f.Add(key, "", false)
+	}
+	f.Fuzz(func(t *testing.T, key, value string, exact bool) {
+		if len(key) == 0 || len(key) > MaxKeyLen {
+			return
+		}
+		var r Request
+		for _, d := range []Dialect{Weensy, Memcache} {
+			p, request := Parser{Dialect: d}, d.AppendWatch(nil, key, exact, nil)
+			if n, _ := p.Next(request, &r); n != len(request) || string(r.Arg) != key || r.Op != map[bool]Op{false: Watch, true: WatchKey}[exact] {
+				t.Fatalf("%v reads %q as %s", d, request, describe(&r))
+			}
+		}
+		put := fmt.Appendf(AppendPut(nil, raw(key), 1, math.MaxInt64, len(value), 3), "%s\r\n", value)
+		var reply Reply
+		if n, err := ParseReply(Memcache, put, len(value), &reply); n != len(put) || string(reply.Key) != key || string(reply.Data) != value {
+			t.Fatalf("%q: %+v, %v", put, reply, err)
+		}
+		removal := AppendRemoval(nil, raw(key))
+		if n, err := ParseReply(Memcache, removal, 0, &reply); n != len(removal) || string(reply.Key) != key {
+			t.Fatalf("%q: %+v, %v", removal, reply, err)
+		}
+	})
+}

@@ -104,6 +104,7 @@ var commandImports = map[string]room{
 			"weensydb/internal/cli/listing": "lists as text or JSON",
 			"weensydb/internal/cli/remote":  "the connection to a server",
 			"weensydb/internal/cli/session": "streams and connections",
+			"weensydb/internal/textio":      "escaping of keys and values",
 			"weensydb/wire":                 "requests and replies",
 		},
 		tests: why{

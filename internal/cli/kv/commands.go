@@ -16,6 +16,7 @@ import (
 // ClientCommands are the commands available both in the shell and at the prompt.
 type ClientCommands struct {
 	itemCommands
+	Watch    coordinate.WatchCommand `cmd:"" set:"listener=${memcache}" group:"Items:" help:"Print the changes to keys as they are committed."`
 	Locks    coordinate.LocksCommand `cmd:"" group:"Coordination:" help:"List the locks that are held."`
 	Send     coordinate.SendCommand  `cmd:"" group:"Coordination:" help:"Append a message to a mailbox (a message queue)."`
 	Recv     coordinate.RecvCommand  `cmd:"" group:"Coordination:" help:"Remove the oldest message from a mailbox and print it."`

@@ -24,6 +24,7 @@ func TestPages(t *testing.T) {
 		{"locks", "example_test.go", nil},
 		{"naming", "naming/example_test.go", nil},
 		{"security", "", nil},
+		{"watch", "client/example_watch_test.go", nil},
 		{"transfers", "examples/transfer/main.go", nil},
 	} {
 		t.Run(page.name, func(t *testing.T) {

@@ -19,8 +19,9 @@ const (
 
 // answers is what is known of the requests that had an ID.
 type answers struct {
-	known map[string]*answer
-	aging list.List // of *answer, in the order in which they were over
+	known    map[string]*answer
+	receipts map[ReceiptID][]*answer // the parts of each
+	aging    list.List               // of *answer, in the order in which they were over
 }
 
 // An answer is the fence or the number of the message that a request got.
@@ -71,6 +72,9 @@ func (t *Table) forget(position uint64) {
 			return
 		}
 		a := t.answers.aging.Remove(e).(*answer)
+		if id, ok := receiptOf(a.key); ok {
+			delete(t.answers.receipts, id)
+		}
 		delete(t.answers.known, a.key)
 		t.memory -= a.cost()
 	}

@@ -15,7 +15,7 @@ const (
 	Taken                     // the message Number is lent for TTL; the position is the token
 	Returned                  // the message Number was not acknowledged in time: it is there again
 	Removed                   // the message Number was received or acknowledged
-	Answered                  // in snapshots: the request with the key ID was answered with Number
+	Answered                  // in snapshots: the request with the key ID was answered with Number; anywhere: a part of a receipt
 	Forgot                    // the answers that were over at position Number or before
 	Pinned                    // a prepared transaction depends on the grant Number; see Pin
 )

@@ -62,4 +62,10 @@ func (r *Request) answerCost() int64 {
 func (w *Waiter) cost() int64  { return w.request.waiterCost() }
 func (g *grant) cost() int64   { return grantCost + int64(len(g.names))*heldName }
 func (m *message) cost() int64 { return messageCost + int64(len(m.body)) }
-func (a *answer) cost() int64  { return answerCost + int64(len(a.key)) }
+
+func (a *answer) cost() int64 {
+	if _, ok := receiptOf(a.key); ok {
+		return receiptCost + int64(len(a.key))
+	}
+	return answerCost + int64(len(a.key))
+}

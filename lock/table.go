@@ -35,7 +35,7 @@ type Table struct {
 func New(o Options) *Table {
 	return &Table{
 		options: o, locks: map[string]*lock{}, boxes: map[string]*box{},
-		answers: answers{known: map[string]*answer{}}, repeated: map[string]*Waiter{},
+		answers: answers{known: map[string]*answer{}, receipts: map[ReceiptID][]*answer{}}, repeated: map[string]*Waiter{},
 	}
 }
 
@@ -162,7 +162,11 @@ func (t *Table) change(e *Effect, position uint64, now int64) {
 	case Removed:
 		t.remove(e)
 	case Answered:
-		t.age(t.answer(e.ID, e.Number), position, now)
+		if id, ok := receiptOf(e.ID); ok {
+			t.age(t.keepPart(id, e), position, now)
+		} else {
+			t.age(t.answer(e.ID, e.Number), position, now)
+		}
 	case Forgot:
 		t.forget(e.Number)
 	}

@@ -19,7 +19,10 @@ type Coordination struct {
 	Answered func()
 	Position uint64 // that the answer rests on, if it waited
 
-	waiter *lock.Waiter
+	Receipt *Receipt // or nil
+
+	waiter  *lock.Waiter
+	refusal Status // of one that waited; see refuseReceipt
 }
 
 // coordinate runs req.Lock, and all that it, or time, has made possible for others.
@@ -46,6 +49,11 @@ func (t *Table) coordinate(req *Request, res *Result) {
 // decideCoordination takes the four steps for c. If it takes over the place of one that
 // waited, that was answered. The caller holds locksMu.
 func (t *Table) decideCoordination(c *Coordination, res *Result) (status Status, former *Coordination) {
+	if c.Receipt != nil {
+		if status, found := t.replayCoordination(c, c.Now, res.Room); found {
+			return status, nil
+		}
+	}
 	c.Answer = t.locks.Decide(&c.Request, c.Now)
 	if c.Answer.Status == lock.Bound {
 		res.Holder = t.ledger.pinner(&c.Request)
@@ -53,7 +61,17 @@ func (t *Table) decideCoordination(c *Coordination, res *Result) (status Status,
 	}
 	waits := c.Answer.Status == lock.Busy && c.Wait > 0
 	adds := c.Answer.Effect.Kind == lock.Grant || c.Answer.Effect.Kind == lock.Sent
-	if (waits || adds) && !t.arena.holds(c.Cost()) { // all else gives memory back
+	cost := int64(0) // all else gives memory back
+	if waits || adds {
+		cost = c.Cost()
+	}
+	if c.Receipt != nil {
+		cost += lock.ReceiptCost(maxReceiptHead + len(c.Answer.Body))
+	}
+	if status := t.refuseReceipt(c, &c.Answer); status != OK {
+		return status, nil
+	}
+	if cost > 0 && !t.arena.holds(cost) {
 		return NoMemory, nil
 	}
 	if n := len(c.Answer.Body); n > 0 && res.Room != nil && res.Room(n) == nil {
@@ -69,14 +87,20 @@ func (t *Table) decideCoordination(c *Coordination, res *Result) (status Status,
 		}
 		return Waits, former
 	}
-	return t.carryOut(&c.Answer, c.Now, res), nil
+	return t.carryOut(&c.Answer, c.receiptFor(&c.Answer), c.Now, res), nil
 }
 
-// carryOut logs the effect of d and makes it true. The caller holds locksMu.
-func (t *Table) carryOut(d *lock.Decision, now int64, res *Result) Status {
+// carryOut logs the effects of d and its receipt, and applies them. The caller holds locksMu.
+func (t *Table) carryOut(d *lock.Decision, receipt []lock.Decision, now int64, res *Result) Status {
 	position := uint64(0)
+	var effects []Effect
 	if d.Effect.Kind != 0 {
-		effects := []Effect{{Kind: Kind(d.Effect.Kind), Lock: &d.Effect}}
+		effects = []Effect{{Kind: Kind(d.Effect.Kind), Lock: &d.Effect}}
+	}
+	for i := range receipt {
+		effects = append(effects, Effect{Kind: Kind(lock.Answered), Lock: &receipt[i].Effect})
+	}
+	if len(effects) > 0 {
 		room, ok := t.reserve(res, effects, 0)
 		if !ok {
 			return res.Status
@@ -87,6 +111,9 @@ func (t *Table) carryOut(d *lock.Decision, now int64, res *Result) Status {
 		t.appendMu.Unlock()
 	}
 	t.locks.Apply(d, position, now)
+	for i := range receipt {
+		t.locks.Apply(&receipt[i], position, now)
+	}
 	t.chargeLocks()
 	return OK
 }
@@ -101,12 +128,20 @@ func (t *Table) proceed(now int64, answered []func()) []func() {
 		if !ok {
 			break
 		}
+		var c *Coordination
+		var receipt []lock.Decision
+		if d.Waiter != nil {
+			c = d.Waiter.Handle.(*Coordination)
+			if c.refusal = t.refuseReceipt(c, &d); c.refusal != OK {
+				d = lock.Decision{Status: lock.Invalid, Waiter: d.Waiter}
+			}
+			receipt = c.receiptFor(&d)
+		}
 		res := Result{Now: t.clock.Load()}
-		if t.carryOut(&d, now, &res) != OK {
+		if t.carryOut(&d, receipt, now, &res) != OK {
 			break
 		}
-		if d.Waiter != nil {
-			c := d.Waiter.Handle.(*Coordination)
+		if c != nil {
 			c.answer(d, t.locks.Position())
 			answered = append(answered, c.Answered)
 		}
@@ -122,7 +157,7 @@ const mostAtOnce = 1000
 // Complete makes res the result of c, if it had to wait for an answer that is there now.
 func (c *Coordination) Complete(res *Result) {
 	if c != nil && c.Waits {
-		res.Status, res.Position = OK, c.Position
+		res.Status, res.Position = c.refusal, c.Position
 	}
 }
 

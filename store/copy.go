@@ -15,9 +15,11 @@ const (
 // Copied is a copy of an item with its key and value.
 type Copied struct {
 	Item
-	Key   string
-	Value []byte
-	tag   uint32
+	Key    string
+	Value  []byte
+	Length int    // of the value, also with KeysOnly
+	Place  uint32 // see Cursor.Place
+	tag    uint32
 }
 
 // A Cursor goes through a Table page by page, with no lock held in between. It
@@ -26,6 +28,7 @@ type Copied struct {
 // there all the time is seen once.
 type Cursor struct {
 	Prefix   string   // of the keys that are wanted
+	KeysOnly bool     // copy no values, and do not stop at held keys
 	Page     []Copied // what Next found; it is the caller's
 	Position uint64   // the largest that Page rests on
 
@@ -80,14 +83,17 @@ func (t *Table) copyPage(c *Cursor) {
 		if !v.hasPrefix(c.Prefix) {
 			continue
 		}
-		if c.Holder = s.holder(v.key); c.Holder != nil {
-			c.tag = last
+		if holder := s.holder(v.key); holder != nil && !c.KeysOnly {
+			c.Holder, c.tag = holder, last
 			c.Page = slices.DeleteFunc(c.Page, func(it Copied) bool { return it.tag == last })
 			return
 		}
 		if v.position >= floor && !t.expires(&v, now) {
-			value := t.arena.append(make([]byte, 0, v.value.len()), v.value)
-			c.Page = append(c.Page, Copied{v.Item, string(v.key), value, last})
+			var value []byte
+			if !c.KeysOnly {
+				value = t.arena.append(make([]byte, 0, v.value.len()), v.value)
+			}
+			c.Page = append(c.Page, Copied{v.Item, string(v.key), value, v.value.len(), uint32(c.stripe)<<tagBits | last, last})
 			copied += len(v.key) + len(value)
 		}
 	}

@@ -120,6 +120,7 @@ const (
 	NoLog                      // locks and mailboxes need a log, and there is none
 	TooLarge                   // of a transaction: it reads or changes more than MaxTransaction bytes; nothing changed
 	Denied                     // see Request.Permits and lock.Request.Permits; nothing changed
+	Reused                     // the ID of its Receipt belongs to another request; nothing changed
 )
 
 // Again reports whether the request has not happened, but will if it is executed

@@ -24,6 +24,8 @@ type Transaction struct {
 	Name   string
 	digest []byte
 
+	Receipt *Receipt // or nil; not with a Name. It needs Elapsed.
+
 	Failed int    // the request that failed, counted from 1, or 0; the Result has its status
 	Number uint64 // never smaller than that of a transaction that was before
 
@@ -61,7 +63,7 @@ type work struct {
 
 	prepares  bool // it is not to happen yet
 	promised  bool // it was prepared, and has its memory
-	unbounded bool // it is an exchange alone, which may be of any size
+	unbounded bool // it stands for a single write, which may be of any size
 	single    Transaction
 	request   [1]Request
 	outcome   [1]Outcome
@@ -101,12 +103,12 @@ func (w *work) free() {
 func (t *Table) transact(req *Request, res *Result) {
 	w := works.Get().(*work)
 	defer w.free()
-	w.unbounded = false
+	w.unbounded = req.Tx.Receipt != nil && len(req.Tx.Requests) == 1 && req.Tx.Requests[0].Op != Get
+	if t.locks == nil && (req.Tx.Name != "" || req.Tx.Receipt != nil) {
+		res.Status = NoLog
+		return
+	}
 	if req.Tx.Name != "" {
-		if t.locks == nil {
-			res.Status = NoLog
-			return
-		}
 		req.Tx.digest = digest(req.Tx.Requests)
 	}
 	t.runAll(w, req.Tx, res)
@@ -156,7 +158,7 @@ func (w *work) place(t *Table, tx *Transaction) {
 	w.steps = resized(w.steps, len(requests))
 	w.overlay.begin(2 * len(requests))
 	w.prepares, w.promised = tx.Name != "", false
-	w.coordinates = w.prepares
+	w.coordinates = w.prepares || tx.Receipt != nil
 	for i := range requests {
 		req := &requests[i]
 		if req.Op == Coordinate {
@@ -226,6 +228,9 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 	if tx.Name != "" && t.known(tx, res) {
 		return 0
 	}
+	if tx.Receipt != nil && t.replayTransaction(tx, res) {
+		return 0
+	}
 	if p := w.holder(t, tx); p != nil {
 		res.held(p)
 		return 0
@@ -239,6 +244,12 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 		moved := w.read + w.written + w.replaced
 		if status == OK && !t.fetchAll(w, tx, res) {
 			status = NoRoom
+		}
+		if tx.Receipt != nil {
+			if status, short = t.addReceipt(w, tx, status, res); short > 0 {
+				return short
+			}
+			position = max(position, t.locks.Position())
 		}
 		if status == OK {
 			w.gather(t, tx)

@@ -1,5 +1,7 @@
 package store
 
+import "weensydb/lock"
+
 // ready reports whether a snapshot lets all change that would. See snapshot.ready.
 func (w *work) ready(t *Table) bool {
 	snap := t.snapshot.Load()
@@ -201,7 +203,12 @@ func (w *work) apply(t *Table, position uint64, saver *snapshot) {
 		s.log.kill(t.arena, c.was.loc, c.was.size())
 	}
 	for i := range w.decisions {
-		t.locks.Apply(&w.decisions[i], position, 0)
+		if d := &w.decisions[i]; d.Effect.Kind == lock.Answered { // a receipt, whose time begins now
+			t.locks.Apply(d, position, w.elapsed)
+			t.locksDue.Store(t.locks.Due())
+		} else {
+			t.locks.Apply(d, position, 0)
+		}
 	}
 	if len(w.decisions) > 0 {
 		t.chargeLocks()

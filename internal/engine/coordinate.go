@@ -46,12 +46,12 @@ func (e *Engine) transact(req *store.Request, res *store.Result, t *server.Ticke
 	switch {
 	case req.Tx == nil:
 		req.Elapsed = e.elapsed()
-	case Coordinates(req):
+	case Coordinates(req), req.Tx.Receipt != nil:
 		req.Tx.Elapsed = e.elapsed()
 	}
 	e.apply(req, res)
-	if req.Tx == nil && e.keeper != nil {
-		e.keeper.look() // the time of leases goes on
+	if (req.Tx == nil || req.Tx.Receipt != nil) && e.keeper != nil {
+		e.keeper.look() // the time of leases goes on, or that of a receipt begins
 	}
 	if e.keeper == nil || !e.syncsSeldom || res.Status.Again() || !Coordinates(req) {
 		return true

@@ -1,0 +1,30 @@
+package store
+
+import (
+	"hash/maphash"
+
+	"weensydb/lock"
+)
+
+// EndPlace is the Place of a Cursor that has seen all items.
+const EndPlace = stripeCount << tagBits
+
+// Place returns how far c has come, from 0 to EndPlace. All items before that place were seen.
+func (c *Cursor) Place() uint32 { return uint32(c.stripe)<<tagBits | c.tag }
+
+// Seek moves c to a place of at most EndPlace, in a Table with the same Order.
+func (c *Cursor) Seek(place uint32) { c.stripe, c.tag = int(place>>tagBits), place&(1<<tagBits-1) }
+
+// Order identifies the order in which Cursors see the items. It differs between Tables.
+func (t *Table) Order() uint64 { return maphash.String(t.seed, "order") }
+
+// Mailboxes returns the mailboxes whose names begin with prefix, in no order, and the position
+// that this reflects.
+func (t *Table) Mailboxes(prefix string) (found []lock.Mailbox, position uint64) {
+	if t.locks == nil {
+		return nil, 0
+	}
+	t.locksMu.Lock()
+	defer t.locksMu.Unlock()
+	return t.locks.Mailboxes(prefix), t.locks.Position()
+}

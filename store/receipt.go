@@ -1,0 +1,161 @@
+package store
+
+import (
+	"encoding/binary"
+
+	"weensydb/internal/binread"
+	"weensydb/lock"
+)
+
+// A Receipt makes a Transaction or a Coordination execute at most once. Its result is logged in
+// the same record as its effects, and a request with the same ID gets that result for as long as
+// package lock keeps answers. A failed condition is a result too, or a delayed duplicate could
+// succeed after the client has seen the failure. A lack of resources, or a wait in vain, is not.
+//
+// A stored result is the digest and then unsigned varints:
+//
+//	Transaction   Status, Failed; if it succeeded, for each request: Status, 1 if the CAS token is
+//	              the record's position or else 0, CAS token, Number, flags, expiry, length, value
+//	Coordination  lock.Status, lock.Kind of the effect, Number, TTL, length, body
+type Receipt struct {
+	ID     lock.ReceiptID
+	Digest [16]byte // of the arguments; a request with another digest fails with Reused
+
+	Replayed bool // set if the result is a stored one
+}
+
+// findReceipt returns the stored result for r, without its digest, and the position of its record.
+// That is 0 if there is none. The caller holds locksMu.
+func (t *Table) findReceipt(r *Receipt, room func(int) []byte) (result binread.Reader, position uint64, status Status) {
+	size, position := t.locks.Receipt(r.ID)
+	if position == 0 {
+		return result, 0, OK
+	}
+	var data []byte
+	if room != nil {
+		if data = room(size); data == nil {
+			return result, position, NoRoom
+		}
+	}
+	result.Rest = t.locks.ReadReceipt(data[:0], r.ID)
+	if string(result.Bytes(uint64(len(r.Digest)))) != string(r.Digest[:]) {
+		return result, position, Reused
+	}
+	r.Replayed = true
+	return result, position, OK
+}
+
+func appendNumbers(dst []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		dst = binary.AppendUvarint(dst, n)
+	}
+	return dst
+}
+
+// replayTransaction answers tx from its receipt, and reports whether there is one.
+func (t *Table) replayTransaction(tx *Transaction, res *Result) bool {
+	r, position, status := t.findReceipt(tx.Receipt, res.Room)
+	if position == 0 {
+		return false
+	}
+	res.reset(res.Now)
+	if res.Status, res.Position = status, position; status != OK {
+		return true
+	}
+	res.Status, tx.Failed, tx.Number = Status(r.Uvarint()), int(r.Uvarint()), position
+	for i := 0; res.Status == OK && i < len(tx.Outcomes); i++ {
+		out := &tx.Outcomes[i]
+		*out = Outcome{Status: Status(r.Uvarint())}
+		fresh := r.Uvarint() == 1
+		out.Item.CAS, out.Number, out.Item.Flags, out.Item.Expiry = r.Uvarint(), r.Uvarint(), uint32(r.Uvarint()), int64(r.Uvarint())
+		out.Value = r.Bytes(r.Uvarint())
+		if out.ValueLen = len(out.Value); fresh {
+			out.Item.CAS = position
+		}
+	}
+	return true
+}
+
+// addReceipt adds the result of tx, which has been decided with status, to the decisions of w. If
+// tx has failed, it logs that at once. It returns the status to answer with, or the pages it lacks.
+func (t *Table) addReceipt(w *work, tx *Transaction, status Status, res *Result) (answer Status, short int) {
+	switch status {
+	case OK, NotFound, NotStored, Exists, NonNumeric, Lost:
+	default:
+		return status, 0
+	}
+	if status == OK && !w.unbounded && w.read+w.written > MaxTransaction {
+		return TooLarge, 0 // the values that it read are in its record too
+	}
+	data := appendNumbers(append(make([]byte, 0, 64), tx.Receipt.Digest[:]...), uint64(status), uint64(tx.Failed))
+	for i := 0; status == OK && i < len(tx.Outcomes); i++ {
+		out, fresh := &tx.Outcomes[i], uint64(0)
+		if w.steps[i].fresh {
+			fresh = 1
+		}
+		data = appendNumbers(data, uint64(out.Status), fresh, out.Item.CAS, out.Number, uint64(out.Item.Flags), uint64(out.Item.Expiry), uint64(len(out.Value)))
+		data = append(data, out.Value...)
+	}
+	if cost := lock.ReceiptCost(len(data)); !t.arena.holds(cost) {
+		return NoMemory, pagesOf(cost)
+	}
+	if status == OK {
+		w.decisions = lock.AppendReceipt(w.decisions, tx.Receipt.ID, data)
+		return OK, 0
+	}
+	if refusal := t.carryOut(&lock.Decision{}, lock.AppendReceipt(nil, tx.Receipt.ID, data), w.elapsed, res); refusal != OK {
+		return refusal, 0
+	}
+	t.locksDue.Store(t.locks.Due())
+	return status, 0
+}
+
+// replayCoordination answers c from its receipt, and reports whether there is one. A lease is
+// reported as it is now, since the caller counts it from its retry.
+func (t *Table) replayCoordination(c *Coordination, now int64, room func(int) []byte) (status Status, found bool) {
+	r, position, status := t.findReceipt(c.Receipt, room)
+	if position == 0 || status != OK {
+		return status, position != 0
+	}
+	d := lock.Decision{Status: lock.Status(r.Uvarint())}
+	kind := lock.Kind(r.Uvarint())
+	d.Number, d.TTL = r.Uvarint(), int64(r.Uvarint())
+	d.Body = r.Bytes(r.Uvarint())
+	switch kind {
+	case lock.Grant, lock.Sent:
+		d.Number = position
+	case lock.Taken:
+		d.Token = position
+	}
+	if d.Status == lock.OK && (c.Op == lock.Lock || c.Op == lock.Renew) {
+		d.TTL = t.locks.Decide(&lock.Request{Op: lock.Fence, Names: c.Names[:1], Number: d.Number}, now).TTL
+	}
+	c.Answer = d
+	return OK, true
+}
+
+// receiptFor returns the decisions that store d as the result of c, if it is one to be stored.
+func (c *Coordination) receiptFor(d *lock.Decision) []lock.Decision {
+	if c.Receipt == nil || d.Status != lock.OK && d.Status != lock.Lost {
+		return nil
+	}
+	data := appendNumbers(append([]byte(nil), c.Receipt.Digest[:]...), uint64(d.Status), uint64(d.Effect.Kind), d.Number, uint64(d.TTL), uint64(len(d.Body)))
+	return lock.AppendReceipt(nil, c.Receipt.ID, append(data, d.Body...))
+}
+
+// maxReceiptHead is at least the size of a Coordination's stored result without its body.
+const maxReceiptHead = 16 + 5*maxUvarint
+
+// refuseReceipt returns why c, whose turn has come, cannot store the decision d; or OK.
+func (t *Table) refuseReceipt(c *Coordination, d *lock.Decision) Status {
+	if c.Receipt == nil || d.Status != lock.OK {
+		return OK
+	}
+	if _, position := t.locks.Receipt(c.Receipt.ID); position != 0 {
+		return Reused // a retry with the same arguments would have taken the place of c
+	}
+	if len(d.Body) > MaxTransaction {
+		return TooLarge
+	}
+	return OK
+}

@@ -5,6 +5,7 @@ import (
 	"runtime"
 
 	"weensydb/internal/engine"
+	"weensydb/internal/handover"
 	"weensydb/internal/rlimit"
 	"weensydb/internal/setup"
 	"weensydb/server"
@@ -45,6 +46,7 @@ func (c Config) resolve(descriptors int) (Config, setup.Settings) {
 			DisableFlush:    c.DisableFlush,
 			DisableDump:     c.DisableDump,
 			SlowThreshold:   c.SlowThreshold,
+			Share:           new(handover.Share),
 		},
 		Listen: c.listen,
 	}

@@ -42,6 +42,8 @@ type Config struct {
 	DisableFlush  bool          // refuse flush_all
 	DisableDump   bool          // refuse the requests that list keys
 	SlowThreshold time.Duration // of the slow log; 0: the default
+
+	Share *handover.Share // of MaxConns that the HTTP listener uses; may be nil
 }
 
 // env is what all sessions of a Server share.
@@ -63,7 +65,9 @@ type env struct {
 type Server struct {
 	env env
 
-	done     chan struct{} // closed when Shutdown begins
+	done     chan struct{}   // closed when Shutdown begins
+	cutOff   context.Context // ends with Abort, or when Shutdown stops waiting
+	cutNow   context.CancelFunc
 	sessions sync.WaitGroup
 	lingers  chan struct{} // a token for each refused connection that is being closed gently
 	cut      atomic.Bool   // connections are to be closed at once
@@ -106,6 +110,7 @@ func New(c Config) *Server {
 		lingers:   make(chan struct{}, maxLingers),
 		listeners: map[net.Listener]wire.Dialect{},
 	}
+	s.cutOff, s.cutNow = context.WithCancel(context.Background())
 	s.env.users = c.Guard.HasUsers()
 	s.env.guarded = s.env.users || c.DisableFlush || c.DisableDump
 	s.gate.leaving = map[peer]chan struct{}{}
@@ -226,7 +231,7 @@ func (s *Server) newPeer(nc net.Conn, d wire.Dialect) peer {
 // set, before it uses nc.
 func (s *Server) admit(p peer, nc net.Conn, taken func()) bool {
 	added := s.addConn(p)
-	for !added && s.dropSilent(p) {
+	for !added && (s.dropSilent(p) || s.dropShared(p)) {
 		added = s.addConn(p)
 	}
 	if !added && s.stopped() {
@@ -249,7 +254,7 @@ func (s *Server) admit(p peer, nc net.Conn, taken func()) bool {
 func (s *Server) addConn(p peer) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closing || s.roster.count() >= s.env.MaxConns || s.addrFullLocked(p) {
+	if s.closing || s.roster.count()+s.env.Share.Count() >= s.env.MaxConns || s.addrFullLocked(p) {
 		return false
 	}
 	s.nextConn++
@@ -311,6 +316,7 @@ func (s *Server) someConns(place int, found []*client) (n, next int) {
 // as fast as they take what may still be said. Shutdown waits for them.
 func (s *Server) Abort() {
 	s.env.aborted.Store(true)
+	s.cutNow()
 	s.stopAccepting()
 }
 
@@ -330,6 +336,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	s.cut.Store(true)
+	s.cutNow()
 	conns := s.connsNow()
 	for _, c := range conns {
 		c.cut()

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -123,23 +124,32 @@ func (g *Guard) Secures(local net.Addr) bool { return g.HasTLS() && local.Networ
 // Server returns the server side of a TLS connection over c, with the current certificates.
 func (g *Guard) Server(c net.Conn) *tls.Conn { return tls.Server(c, g.state.Load().tls) }
 
-// Listener returns l with TLS, if Secures says so.
+// Listener returns l with TLS, if Secures says so. It offers HTTP/2 and HTTP/1.1.
 func (g *Guard) Listener(l net.Listener) net.Listener {
 	if !g.Secures(l.Addr()) {
 		return l
 	}
-	return listener{l, g}
+	return &listener{Listener: l, guard: g}
 }
 
 type listener struct {
 	net.Listener
 	guard *Guard
+
+	mu           sync.Mutex
+	base, config *tls.Config // the Guard's, and its copy with the protocols
 }
 
-func (l listener) Accept() (net.Conn, error) {
+func (l *listener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
-	return l.guard.Server(c), nil
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if base := l.guard.state.Load().tls; base != l.base {
+		l.base, l.config = base, base.Clone()
+		l.config.NextProtos = []string{"h2", "http/1.1"}
+	}
+	return tls.Server(c, l.config), nil
 }

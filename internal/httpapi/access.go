@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"net"
 	"net/http"
 	"net/netip"
@@ -8,7 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/api"
 	"weensydb/internal/auth"
+	"weensydb/internal/rpc"
 )
 
 // A rule says who may use a route when the server has users.
@@ -19,6 +22,8 @@ const (
 	anyone
 	readers
 	admins
+	visitors // anyone, but no other web page: for pages without data
+	callers  // the same, and the handler checks the login
 )
 
 // guarded returns the handler of r behind its rule. It is the only way to a route.
@@ -26,11 +31,16 @@ func (s *Server) guarded(r route) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
-		switch status, message := s.check(r.rule, req); status {
-		case http.StatusOK:
+		switch status, message := s.check(r.rule, req); {
+		case status == http.StatusOK && r.rule == callers:
+			r.handle(w, req)
+		case status == http.StatusOK:
 			defer s.gate.protect(req.Context())()
 			r.handle(w, req)
-		case http.StatusUnauthorized:
+		case r.rule == callers:
+			s.denied.Add(1)
+			rpc.Refuse(w, req, api.Reason_REASON_DENIED, message)
+		case status == http.StatusUnauthorized:
 			w.Header().Set("WWW-Authenticate", `Basic realm="WeensyDB", charset="UTF-8"`)
 			http.Error(w, message, status)
 		default:
@@ -46,15 +56,17 @@ func (s *Server) check(rule rule, req *http.Request) (status int, message string
 	switch {
 	case rule == anyone:
 		return http.StatusOK, ""
+	case rule == visitors || rule == callers:
+		return s.checkOrigin(req)
 	case rule != readers && rule != admins:
 		return http.StatusForbidden, denied
 	case s.options.Guard.HasUsers():
 	case rule == admins && foreignHost(req):
-		return http.StatusForbidden, "use localhost or an IP address in the URL"
+		return http.StatusForbidden, wrongHost
 	default:
 		return http.StatusOK, ""
 	}
-	switch grant := s.login(req); {
+	switch grant := s.login(req, s.options.Guard.CertificateName(req.TLS)).Grant(); {
 	case grant == nil:
 		return http.StatusUnauthorized, "authentication required"
 	case rule == readers && grant.Has(auth.Read), rule == admins && grant.Has(auth.Admin):
@@ -63,21 +75,53 @@ func (s *Server) check(rule rule, req *http.Request) (status int, message string
 	return http.StatusForbidden, denied
 }
 
-// login returns the rights of the user that req identifies, or nil. A password takes
-// precedence over a client certificate.
-func (s *Server) login(req *http.Request) *auth.Grant {
-	var user *auth.User
-	if name, password, ok := req.BasicAuth(); ok {
-		ip, _, _ := net.SplitHostPort(req.RemoteAddr)
-		s.logins.Add(1)
-		if user = s.options.Guard.Authenticate(req.Context(), ip, name, password); user == nil {
-			s.noteLoginFailure(req.RemoteAddr)
-		}
-	} else if req.TLS != nil {
-		user = s.options.Guard.CertificateUser(req.TLS)
+const wrongHost = "use localhost or an IP address in the URL"
+
+var crossOrigin = http.NewCrossOriginProtection()
+
+// checkOrigin keeps other web pages out. Such a page sends its own origin, or, after DNS rebinding,
+// its own host name. A login or a TLS certificate defeats the latter. Without either, only programs
+// may use a DNS name, and not on loopback.
+func (s *Server) checkOrigin(req *http.Request) (status int, message string) {
+	switch fromPage := req.Header.Get("Origin") != ""; {
+	case crossOrigin.Check(req) != nil:
+		return http.StatusForbidden, "requests from other web pages are not allowed"
+	case s.options.Guard.HasUsers():
+	case foreignHost(req), fromPage && req.TLS == nil && isDNSName(req.Host):
+		return http.StatusForbidden, wrongHost
 	}
-	return user.Grant()
+	return http.StatusOK, ""
 }
+
+// maxLogins limits the requests that wait for a password check. One connection can have many.
+const maxLogins = 1024
+
+// login returns the user that req identifies, or nil. A password takes precedence over the name in
+// a client certificate.
+func (s *Server) login(req *http.Request, certificateName string) *auth.User {
+	name, password, ok := req.BasicAuth()
+	if !ok {
+		return s.options.Guard.NamedUser(certificateName)
+	}
+	ctx := req.Context()
+	defer s.loggingIn.Add(-1)
+	if s.loggingIn.Add(1) > maxLogins {
+		ctx = ended // a password that is known already is still accepted
+	}
+	ip, _, _ := net.SplitHostPort(req.RemoteAddr)
+	s.logins.Add(1)
+	user := s.options.Guard.Authenticate(ctx, ip, name, password)
+	if user == nil {
+		s.noteLoginFailure(req.RemoteAddr)
+	}
+	return user
+}
+
+var ended = func() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}()
 
 // noteLoginFailure logs at most one line a second. It omits the user name, which may be a
 // misplaced password.
@@ -93,10 +137,12 @@ func (s *Server) noteLoginFailure(remote string) {
 // have rejected the certificate.
 func foreignHost(req *http.Request) bool {
 	local, ok := req.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
-	if !ok || !local.IP.IsLoopback() || req.TLS != nil {
-		return false
-	}
-	host := (&url.URL{Host: req.Host}).Hostname()
+	return ok && local.IP.IsLoopback() && req.TLS == nil && isDNSName(req.Host)
+}
+
+// isDNSName reports whether a Host header is neither an IP address nor localhost.
+func isDNSName(header string) bool {
+	host := (&url.URL{Host: header}).Hostname()
 	_, err := netip.ParseAddr(host)
 	return err != nil && !strings.EqualFold(host, "localhost")
 }

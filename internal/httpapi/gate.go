@@ -1,33 +1,68 @@
 package httpapi
 
 import (
+	"container/list"
 	"context"
 	"crypto/tls"
 	"net"
 	"net/http"
 	"net/netip"
-	"slices"
 	"sync"
+	"sync/atomic"
+
+	"weensydb/internal/handover"
 )
 
-// maxConns limits the open connections. Together with maxScrapes it stays below half of the
-// 64 file descriptors that a database reserves, and leaves the rest to the write-ahead log.
-const maxConns = 24
+const (
+	// maxConns is how many connections the listener has of its own. Together with maxScrapes it
+	// stays below half of the 64 file descriptors that a database reserves, and leaves the rest to
+	// the write-ahead log. Further ones count against the database's connection limit.
+	maxConns = 24
 
-// A gate is a listener that enforces Options.Allow and maxConns. At the limit, a new
-// connection replaces the least recently used one that is not being served, so that idle
-// or slow clients cannot lock out a health check.
+	// maxSilent limits the connections that have made no RPC, since they need no login.
+	maxSilent = 1024
+)
+
+// A gate is a listener that enforces Options.Allow and the connection limits. A connection is
+// silent until it makes an RPC. At the limit, a new connection replaces the least recently used
+// silent one that is not being served, so that idle or slow clients cannot lock out a health check.
 type gate struct {
 	net.Listener
 	allow []netip.Prefix
 
-	mu    sync.Mutex
-	conns []*openConn // least recently used first
+	mu      sync.Mutex
+	db      *source // nil during recovery
+	conns   map[net.Conn]*openConn
+	silent  list.List          // of *openConn, least recently used first
+	perAddr map[netip.Addr]int // of the connections that are not silent
 }
 
 type openConn struct {
 	net.Conn
-	serving int // handlers that run for it
+	calling atomic.Bool   // it has made an RPC
+	place   *list.Element // in gate.silent, or nil
+	serving int           // handlers that run for it while it is silent
+}
+
+func newGate(l net.Listener, allow []netip.Prefix) *gate {
+	return &gate{Listener: l, allow: allow, conns: map[net.Conn]*openConn{}, perAddr: map[netip.Addr]int{}}
+}
+
+// shareWith lets the gate use the connection limit of db.
+func (g *gate) shareWith(db *source) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.db = db
+	db.limits.Share.OnDrop(func() bool {
+		g.mu.Lock()
+		var dropped net.Conn
+		if g.silent.Len() > maxConns {
+			dropped = g.dropLocked()
+		}
+		g.mu.Unlock()
+		cut(dropped)
+		return dropped != nil
+	})
 }
 
 func (g *gate) Accept() (net.Conn, error) {
@@ -37,85 +72,137 @@ func (g *gate) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		closing := c
-		if g.allowed(c.RemoteAddr()) {
+		if handover.Allowed(g.allow, c) {
 			closing = g.admit(c)
 		}
-		if secure, ok := closing.(*tls.Conn); ok {
-			secure.NetConn().Close() // secure.Close would write, and could block
-		} else if closing != nil {
-			closing.Close()
-		}
-		if closing != c {
+		if cut(closing); closing != c {
 			return c, nil
 		}
 	}
 }
 
-func (g *gate) allowed(remote net.Addr) bool {
-	addr, ok := remote.(*net.TCPAddr)
-	if !ok || len(g.allow) == 0 {
-		return true
+// cut closes c, which may be nil, without blocking.
+func cut(c net.Conn) {
+	if secure, ok := c.(*tls.Conn); ok {
+		secure.NetConn().Close() // secure.Close would write
+	} else if c != nil {
+		c.Close()
 	}
-	ip := addr.AddrPort().Addr().Unmap().WithZone("")
-	return slices.ContainsFunc(g.allow, func(p netip.Prefix) bool { return p.Contains(ip) })
 }
 
 // admit records c. It returns the connection that must be closed, which may be c, or nil.
 func (g *gate) admit(c net.Conn) (closing net.Conn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if len(g.conns) == maxConns {
-		i := slices.IndexFunc(g.conns, func(o *openConn) bool { return o.serving == 0 })
-		if i < 0 {
+	if n := g.silent.Len(); n >= maxSilent || n >= maxConns && !g.mayBorrowLocked() {
+		if closing = g.dropLocked(); closing == nil {
 			return c
 		}
-		closing = g.takeLocked(g.conns[i].Conn).Conn
 	}
-	g.conns = append(g.conns, &openConn{Conn: c})
+	o := &openConn{Conn: c}
+	o.place, g.conns[c] = g.silent.PushBack(o), o
+	g.publishLocked()
 	return closing
 }
 
-// takeLocked removes the entry of c and returns it, or nil if there is none.
-func (g *gate) takeLocked(c net.Conn) *openConn {
-	i := slices.IndexFunc(g.conns, func(o *openConn) bool { return o.Conn == c })
-	if i < 0 {
-		return nil
+// borrowedLocked returns how many connections count against the database's limit.
+func (g *gate) borrowedLocked() int { return len(g.conns) - min(g.silent.Len(), maxConns) }
+
+func (g *gate) mayBorrowLocked() bool {
+	return g.db != nil && g.db.conns()+g.borrowedLocked() < g.db.limits.MaxConns
+}
+
+func (g *gate) publishLocked() {
+	if g.db != nil {
+		g.db.limits.Share.SetCount(g.borrowedLocked())
 	}
-	o := g.conns[i]
-	g.conns = slices.Delete(g.conns, i, i+1)
-	return o
+}
+
+// dropLocked removes and returns the least recently used silent connection that is idle, or nil.
+func (g *gate) dropLocked() net.Conn {
+	for e := g.silent.Front(); e != nil; e = e.Next() {
+		if o := e.Value.(*openConn); o.serving == 0 {
+			g.removeLocked(o)
+			return o.Conn
+		}
+	}
+	return nil
+}
+
+func (g *gate) removeLocked(o *openConn) {
+	delete(g.conns, o.Conn)
+	if o.place != nil {
+		g.silent.Remove(o.place)
+		o.place = nil
+	} else if g.perAddr[o.ip()]--; g.perAddr[o.ip()] == 0 {
+		delete(g.perAddr, o.ip())
+	}
+	g.publishLocked()
+}
+
+func (o *openConn) ip() netip.Addr {
+	addr, _ := o.RemoteAddr().(*net.TCPAddr)
+	return addr.AddrPort().Addr().Unmap()
 }
 
 // follow is http.Server.ConnState.
 func (g *gate) follow(c net.Conn, state http.ConnState) {
-	if state == http.StateClosed {
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		g.takeLocked(c)
+	if state != http.StateClosed {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if o := g.conns[c]; o != nil {
+		g.removeLocked(o)
 	}
 }
 
 type connKey struct{}
 
 // withConn is http.Server.ConnContext.
-func withConn(ctx context.Context, c net.Conn) context.Context {
-	return context.WithValue(ctx, connKey{}, c)
+func (g *gate) withConn(ctx context.Context, c net.Conn) context.Context {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return context.WithValue(ctx, connKey{}, g.conns[c])
 }
 
 // protect keeps the connection of a request from being replaced until release is called.
 func (g *gate) protect(ctx context.Context) (release func()) {
-	c, _ := ctx.Value(connKey{}).(net.Conn)
+	o, _ := ctx.Value(connKey{}).(*openConn)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	o := g.takeLocked(c)
-	if o == nil {
+	if o == nil || o.place == nil {
 		return func() {}
 	}
 	o.serving++
-	g.conns = append(g.conns, o)
+	g.silent.MoveToBack(o.place)
 	return func() {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		o.serving--
 	}
+}
+
+// admitCall counts the connection of an RPC against the database's limits, once. It returns false
+// if they leave no room.
+func (g *gate) admitCall(ctx context.Context) bool {
+	o, _ := ctx.Value(connKey{}).(*openConn)
+	if o == nil || o.calling.Load() {
+		return o != nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if o.place == nil {
+		return o.calling.Load()
+	}
+	perAddr := g.db.limits.MaxConnsPerAddr
+	if perAddr > 0 && g.perAddr[o.ip()] >= perAddr || g.silent.Len() <= maxConns && !g.mayBorrowLocked() {
+		return false
+	}
+	g.silent.Remove(o.place)
+	o.place = nil
+	o.calling.Store(true)
+	g.perAddr[o.ip()]++
+	g.publishLocked()
+	return true
 }

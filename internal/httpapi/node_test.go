@@ -1,13 +1,17 @@
 package httpapi
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
 
 	"weensydb"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/relay"
 	"weensydb/internal/counters"
+	"weensydb/internal/direct"
+	"weensydb/internal/handover"
 )
 
 // A fakeNode has a fixed status, and the counters of a single node.
@@ -42,6 +46,10 @@ func TestReadinessOfANode(t *testing.T) {
 		}
 	}
 }
+
+func (fakeNode) Survey(context.Context) cluster.Status { return cluster.Status{} }
+func (fakeNode) Limits() direct.Limits                 { return direct.Limits{Share: new(handover.Share)} }
+func (fakeNode) Front() *relay.Front                   { return relay.New(relay.Config{}) }
 
 func TestMetricsOfANode(t *testing.T) {
 	t.Parallel()

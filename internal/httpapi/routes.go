@@ -27,6 +27,7 @@ func (s *Server) routes() []route {
 		{"GET /readyz", anyone, s.readyz},
 		{"GET /metrics", readers, scrape.ServeHTTP},
 	}
+	routes = append(routes, s.callRoutes()...)
 	if !s.options.Pprof {
 		return routes
 	}

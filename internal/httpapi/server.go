@@ -1,8 +1,9 @@
-// Package httpapi is the HTTP listener: metrics, health checks and profiles.
+// Package httpapi is the HTTP listener: the RPC API, the console, metrics, health checks and profiles.
 package httpapi
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"log"
 	"log/slog"
@@ -10,14 +11,18 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"weensydb"
 	"weensydb/internal/auth"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/relay"
 	"weensydb/internal/counters"
+	"weensydb/internal/direct"
 	"weensydb/internal/metrics"
+	"weensydb/internal/rpc"
 )
 
 // Options configures a Server. The zero value serves plain HTTP to anyone.
@@ -35,47 +40,77 @@ const (
 	writeTimeout   = 30 * time.Second // pprof adds the duration of a profile
 	idleTimeout    = 2 * time.Minute
 	maxHeaderBytes = 16 << 10
+	closeTimeout   = time.Second // for the last replies
 )
+
+// http2Config bounds what a connection can send before its calls read it.
+func http2Config() *http.HTTP2Config {
+	return &http.HTTP2Config{
+		MaxConcurrentStreams: 1000, MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: 1 << 20, MaxReceiveBufferPerStream: 128 << 10,
+		WriteByteTimeout: writeTimeout,
+	}
+}
 
 // A Server serves HTTP. It starts before the database is open, so that health checks are
 // answered during recovery. Its methods are safe for concurrent use.
 type Server struct {
-	options Options
-	http    http.Server
-	gate    *gate
-	stopped chan struct{}
+	options   Options
+	http      http.Server
+	gate      *gate
+	forwarder *forwarder
+	running   sync.WaitGroup
 
-	db       atomic.Pointer[source]
-	draining atomic.Bool
+	db               atomic.Pointer[source]
+	draining         atomic.Bool
+	calls, loggingIn atomic.Int64 // in progress
 
 	logins, loginFailures, denied, handshakeErrors atomic.Uint64
 	failureLogged                                  atomic.Int64 // Unix seconds
 }
 
 // Serve starts serving l in the background, with TLS if o.Guard has a certificate.
-// Close closes l.
+// Close closes l. With a nil l, the Server only answers the calls that other members forward.
 func Serve(l net.Listener, o Options) *Server {
 	o.Logger = cmp.Or(o.Logger, slog.Default())
-	s := &Server{options: o, gate: &gate{Listener: o.Guard.Listener(l), allow: o.Allow}, stopped: make(chan struct{})}
+	s := &Server{options: o, gate: newGate(nil, o.Allow)}
+	s.forwarder = s.newForwarder()
+	if l == nil {
+		return s
+	}
+	s.gate.Listener = o.Guard.Listener(l)
+	var protocols http.Protocols
+	protocols.SetHTTP1(true)
+	protocols.SetHTTP2(true)
+	protocols.SetUnencryptedHTTP2(true)
 	s.http = http.Server{
-		Handler:     s.handler(),
+		Handler: s.handler(), Protocols: &protocols, HTTP2: http2Config(),
 		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes,
-		ConnContext: withConn, ConnState: s.gate.follow,
+		ConnContext: s.gate.withConn, ConnState: s.gate.follow,
 		ErrorLog: log.New(errorLog{s}, "", 0),
 	}
-	go func() {
-		defer close(s.stopped)
+	s.running.Go(func() {
 		if err := s.http.Serve(s.gate); !errors.Is(err, http.ErrServerClosed) {
 			o.Logger.Error("listener failed", "address", l.Addr().String(), "error", err)
 		}
-	}()
+	})
 	return s
 }
 
 // SetDB reports that recovery has finished. The Server is ready from now on, until Drain
 // is called or the storage fails.
 func (s *Server) SetDB(db *weensydb.DB) {
-	s.db.Store(&source{err: db.Err, counters: func() *counters.DB { return counters.FromDB(db) }})
+	host := direct.FromDB(db)
+	s.setSource(&source{err: db.Err, counters: func() *counters.DB { return counters.FromDB(db) }, host: host, limits: host.Limits(), conns: host.Conns})
+}
+
+func (s *Server) setSource(db *source) {
+	options := rpc.Options{Guard: s.options.Guard, MaxItemSize: db.limits.MaxItemSize}
+	if db.node != nil {
+		options.Cluster = db.node.Survey
+	}
+	db.handler = rpc.New(options)
+	s.gate.shareWith(db)
+	s.db.Store(db)
 }
 
 // A Node is a member of a cluster, as *cluster.Node implements it.
@@ -84,16 +119,26 @@ type Node interface {
 	NotReady() string
 	Counters() *counters.DB
 	Status() cluster.NodeStatus
+	Survey(ctx context.Context) cluster.Status
+	Limits() direct.Limits
+	Front() *relay.Front
 }
 
 // SetNode is SetDB for a member of a cluster, which is ready only while it has a leader.
-func (s *Server) SetNode(n Node) { s.db.Store(&source{err: n.Err, counters: n.Counters, node: n}) }
+func (s *Server) SetNode(n Node) {
+	s.setSource(&source{err: n.Err, counters: n.Counters, node: n, limits: n.Limits(), conns: n.Front().Conns})
+	n.Front().AcceptCalls(s.forwarder.take)
+}
 
 // A source is the database that a Server reports on.
 type source struct {
 	err      func() error
 	counters func() *counters.DB
-	node     Node // nil for a single node
+	node     Node        // nil for a single node
+	host     direct.Host // of a single node
+	limits   direct.Limits
+	conns    func() int // of the other listeners
+	handler  *rpc.Handler
 }
 
 // Drain reports that the database is shutting down.
@@ -102,8 +147,13 @@ func (s *Server) Drain() { s.draining.Store(true) }
 // Close closes the listener and all connections. It may be called before or after the
 // database is closed.
 func (s *Server) Close() error {
+	for began := time.Now(); s.calls.Load() > 0 && time.Since(began) < closeTimeout; {
+		time.Sleep(closeTimeout / 200)
+	}
 	err := s.http.Close()
-	<-s.stopped
+	s.forwarder.server.Close()
+	s.forwarder.transport.CloseIdleConnections()
+	s.running.Wait()
 	return err
 }
 

@@ -26,23 +26,24 @@ func CheckHTTP(addr string, mayExpose bool) error {
 	return nil
 }
 
-// serveHTTP starts the HTTP listener and returns its address, or nil if there is none.
+// serveHTTP starts the HTTP server, and returns the address of its listener, or "" if it has none.
+// A member without one still answers the calls that others forward.
 func (p *process) serveHTTP() (*httpapi.Server, string, error) {
-	if p.HTTP == "" {
-		return nil, "", nil
-	}
-	l, err := net.Listen("tcp", p.HTTP)
-	if err != nil {
-		err = &weensydb.ListenError{Listener: "http", Address: p.HTTP, Err: err}
-		if p.httpOptional {
-			p.Warnings = append(p.Warnings, "the HTTP listener is off: "+explainOpen(err, p.Config).Error())
-			err = nil
-		}
-		return nil, "", err
-	}
 	options := httpapi.Options{Guard: p.guard(), Pprof: p.Pprof, Allow: p.Config.Allow, Logger: p.log.Logger}
 	if p.member != nil {
 		options.KeyReloadFailed = p.member.reloadFailed.Load
 	}
-	return httpapi.Serve(l, options), l.Addr().String(), nil
+	if p.HTTP == "" {
+		return httpapi.Serve(nil, options), "", nil
+	}
+	l, err := net.Listen("tcp", p.HTTP)
+	if err == nil {
+		return httpapi.Serve(l, options), l.Addr().String(), nil
+	}
+	err = &weensydb.ListenError{Listener: "http", Address: p.HTTP, Err: err}
+	if !p.httpOptional {
+		return nil, "", err
+	}
+	p.Warnings = append(p.Warnings, "the HTTP listener is off: "+explainOpen(err, p.Config).Error())
+	return httpapi.Serve(nil, options), "", nil
 }

@@ -127,16 +127,12 @@ func (p *process) serve(recovery *progress.Progress) error {
 	if err != nil {
 		return explainOpen(err, p.Config)
 	}
-	if web != nil {
-		defer web.Close()
-	}
+	defer web.Close()
 	db, err := p.openUnlessStopped(recovery)
 	if err != nil {
 		return &exit.Failure{Code: exit.Code(err), Err: explainOpen(err, p.Config)}
 	}
-	if web != nil {
-		db.monitor(web)
-	}
+	db.monitor(web)
 	p.announce(db, webAddr)
 	addrs := slices.Concat(p.Config.Weensy, p.Config.Memcache, db.own, []string{p.HTTP})
 	for _, warning := range slices.Concat(p.Warnings, p.securityWarnings(), p.passwordWarnings(addrs)) {
@@ -149,9 +145,7 @@ func (p *process) serve(recovery *progress.Progress) error {
 
 	p.waitForStop(db)
 	p.systemd.stopping(p.Config.DrainTimeout)
-	if web != nil {
-		web.Drain()
-	}
+	web.Drain()
 	err = p.stop(db)
 	if p.member != nil && db.Err() != nil {
 		return p.explainMember(db.Err())

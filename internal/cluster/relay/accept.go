@@ -69,7 +69,7 @@ func readRequest(c io.Reader) (r request, ok bool) {
 	if _, err := io.ReadFull(c, b); err != nil || json.Unmarshal(b, &r) != nil {
 		return r, false
 	}
-	return r, r.Relay != 0 && (r.Dialect == wire.Weensy || r.Dialect == wire.Memcache)
+	return r, r.Relay != 0 && (r.Dialect == wire.Weensy || r.Dialect == wire.Memcache || r.Dialect == callsDialect)
 }
 
 // Accept takes over a connection from another node's Dial. It is never relayed again.
@@ -82,6 +82,10 @@ func (f *Front) Accept(c net.Conn) {
 		c.SetDeadline(time.Time{})
 	}
 	switch local := f.view.Load().Local; {
+	case ok && r.Dialect == callsDialect:
+		if f.takeCalls(c, &r) {
+			return
+		}
 	case ok && !r.Dismiss && f.lacksCertificate(&r.Origin):
 		f.warn("refusing a relayed client", c.RemoteAddr(), errNoClientCA)
 		c.Write(wire.AppendLine([]byte{accepted}, wire.ErrUnauthenticated))

@@ -42,8 +42,9 @@ type Front struct {
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup // added to under mu, and only until ctx ends
 
-	view     atomic.Pointer[view] // replaced under mu
-	refusals chan struct{}        // a token for each refused connection that is still open
+	view        atomic.Pointer[view] // replaced under mu
+	acceptCalls atomic.Pointer[func(net.Conn)]
+	refusals    chan struct{} // a token for each refused connection that is still open
 
 	relays            atomic.Int64
 	relayed, noLeader atomic.Uint64
@@ -60,8 +61,8 @@ type view struct {
 	cancel context.CancelFunc
 }
 
-// routeGrace is how long a former leader has to send its last replies.
-const routeGrace = 500 * time.Millisecond
+// RouteGrace is how long a former leader has to send its last replies.
+const RouteGrace = 500 * time.Millisecond
 
 // New returns a Front without a leader.
 func New(c Config) *Front {
@@ -143,7 +144,7 @@ func (f *Front) SetRoute(r Route) {
 	f.view.Store(f.newView(r))
 	old.cancel()
 	if old.Leader != 0 {
-		time.AfterFunc(routeGrace, func() { f.endRelays(old.Leader) })
+		time.AfterFunc(RouteGrace, func() { f.endRelays(old.Leader) })
 	}
 }
 
@@ -205,7 +206,7 @@ func (f *Front) dismiss(ctx context.Context, node uint64) {
 		return
 	}
 	select {
-	case <-time.After(routeGrace): // the node may be ending them already
+	case <-time.After(RouteGrace): // the node may be ending them already
 	case <-ctx.Done():
 	}
 	f.mu.Lock()

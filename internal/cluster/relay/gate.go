@@ -58,7 +58,7 @@ func (f *Front) add(c *client) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	g, limits := &f.gate, &f.config.Server
-	if limits.MaxConnsPerAddr > 0 && g.perAddr[c.ip] >= limits.MaxConnsPerAddr || len(g.clients) >= limits.MaxConns && !g.dropSilent() {
+	if limits.MaxConnsPerAddr > 0 && g.perAddr[c.ip] >= limits.MaxConnsPerAddr || len(g.clients)+limits.Share.Count() >= limits.MaxConns && !g.dropSilent() && !limits.Share.DropSilent() {
 		return false
 	}
 	g.clients[c] = struct{}{}

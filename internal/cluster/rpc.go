@@ -1,0 +1,20 @@
+package cluster
+
+import (
+	"context"
+
+	"weensydb/internal/cluster/relay"
+	"weensydb/internal/direct"
+)
+
+// Front returns what routes the node's clients.
+func (n *Node) Front() *relay.Front { return n.front }
+
+// Limits returns the limits on connections and requests, which apply in any role.
+func (n *Node) Limits() direct.Limits {
+	c := &n.config.Server
+	return direct.Limits{MaxItemSize: c.MaxItemSize, MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr, Share: c.Share}
+}
+
+// Survey describes every member. It works without a quorum.
+func (n *Node) Survey(ctx context.Context) Status { return n.survey(ctx) }

@@ -1,0 +1,96 @@
+// Package direct is the interface between a server.Server and calls that have no session, which
+// are those of the RPC API. They pass the same access rules, use the same memory budget, appear in
+// the same statistics, and are drained by the same shutdown.
+package direct
+
+import (
+	"context"
+	"io"
+	"iter"
+	"time"
+
+	"weensydb/internal/auth"
+	"weensydb/internal/handover"
+	"weensydb/internal/watch"
+	"weensydb/lock"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+// FromDB returns the Host of a *weensydb.DB. The root package sets it, which keeps these types out
+// of the public API.
+var FromDB func(db io.Closer) Host
+
+// A Host is one Server: that of a single node, or of one term of a leader. It is safe for
+// concurrent use.
+type Host interface {
+	Limits() Limits
+	Conns() int // open connections, without those of the HTTP listener
+
+	// Enter returns false if the Server is stopping. Otherwise the caller may use Engine, Submit
+	// and WhenStable until it calls Leave, for which a shutdown waits.
+	Enter() bool
+	Leave()
+
+	// Stopping is closed when waits should be given up, and CutOff when results may never be stable.
+	Stopping() <-chan struct{}
+	CutOff() <-chan struct{}
+
+	// Permits applies the rule of op to its keys, locks, mailboxes or prefix, and counts a denial.
+	// g is ignored if the Server has no users.
+	Permits(g *auth.Grant, op wire.Op, names ...[]byte) bool
+
+	// Take charges n bytes to the budget of the connections, if they are free now. It takes no
+	// lock. Reserve waits for them until ctx ends; held is what the caller already has.
+	Take(n int64) bool
+	Reserve(ctx context.Context, n, held int64) bool
+	Release(n int64)
+
+	Engine() Engine
+
+	// Submit executes req as server.Executor does. It returns nil if res has the result.
+	Submit(req *store.Request, res *store.Result) *Pending
+
+	// WhenStable returns a channel that is closed when barrier is stable, or nil if it is already.
+	WhenStable(barrier uint64) <-chan struct{}
+
+	// Observe adds a call to the statistics, the hot keys and the slow log.
+	Observe(o *Observation)
+}
+
+// Limits are the settings of a Server that concern calls.
+type Limits struct {
+	Cache, DisableDump           bool
+	MaxItemSize                  int
+	MaxConns, MaxConnsPerAddr    int
+	RequestTimeout, WriteTimeout time.Duration
+	Share                        *handover.Share
+}
+
+// Engine is what calls need from an *engine.Engine beyond executing requests. The positions that
+// these methods return, except for Position, are barriers.
+type Engine interface {
+	Now() int64
+	Next(c *store.Cursor) bool
+	Order() uint64
+	Locks(prefix string) ([]lock.Held, uint64)
+	Mailboxes(prefix string) ([]lock.Mailbox, uint64)
+	Prepared() ([]store.Holding, uint64)
+	Stats() store.Stats
+	Position(ctx context.Context) (uint64, error)
+	Watch(ctx context.Context, r watch.Request) iter.Seq2[watch.Event, error]
+}
+
+// Pending is a request that waits.
+type Pending struct {
+	Done    <-chan struct{} // closed when the result is there
+	Abandon func()          // ends a wait for a lock, a message or a key
+}
+
+// An Observation describes a finished call.
+type Observation struct {
+	Op                wire.Op
+	Key               []byte // its first name, or nil
+	Arrived, Executed time.Time
+	Remote, User      string
+}

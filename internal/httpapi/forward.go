@@ -1,0 +1,227 @@
+package httpapi
+
+import (
+	"context"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"net/http/httptrace"
+	"net/http/httputil"
+	"net/url"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weensydb/api"
+	"weensydb/internal/cluster/relay"
+	"weensydb/internal/rpc"
+)
+
+// A follower forwards each call to the leader, as HTTP/2 over the peer port. It adds these headers,
+// which the leader trusts only there, and the leader checks the login again.
+const (
+	remoteHeader      = "Weensydb-Remote"
+	certificateHeader = "Weensydb-Certificate" // the common name, URL-encoded
+)
+
+const (
+	// retryPause is the time between attempts to reach a leader.
+	retryPause = 50 * time.Millisecond
+
+	// acceptWait is how long a node that does not serve yet keeps a forwarded call.
+	acceptWait = 250 * time.Millisecond
+)
+
+// A forwarder holds both ends of forwarding: the connections to a leader, and the server for the
+// connections of followers.
+type forwarder struct {
+	transport *http.Transport
+	server    http.Server
+	accepted  chan net.Conn
+	closed    chan struct{}
+	closeOnce sync.Once
+}
+
+func (s *Server) newForwarder() *forwarder {
+	f := &forwarder{accepted: make(chan net.Conn), closed: make(chan struct{})}
+	var h2c http.Protocols
+	h2c.SetUnencryptedHTTP2(true) // the peer port has TLS
+	keepAlive := http2Config()
+	keepAlive.SendPingTimeout, keepAlive.PingTimeout = 5*time.Second, 10*time.Second
+	f.transport = &http.Transport{
+		Protocols: &h2c, HTTP2: keepAlive, DisableCompression: true, IdleConnTimeout: idleTimeout / 2,
+		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+			host, _, _ := net.SplitHostPort(addr)
+			node, _ := strconv.ParseUint(host, 10, 64)
+			return s.db.Load().node.Front().DialCalls(ctx, node)
+		},
+	}
+	f.server = http.Server{
+		Handler: http.HandlerFunc(s.serveForwarded), Protocols: &h2c, HTTP2: keepAlive,
+		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: 2 * maxHeaderBytes,
+		ErrorLog: log.New(errorLog{s}, "", 0),
+	}
+	s.running.Go(func() { f.server.Serve(f) })
+	return f
+}
+
+// take passes the connection of a follower to the server.
+func (f *forwarder) take(c net.Conn) {
+	select {
+	case f.accepted <- c:
+	case <-f.closed:
+		c.Close()
+	}
+}
+
+// Accept, Close and Addr make f the listener of its server.
+func (f *forwarder) Accept() (net.Conn, error) {
+	select {
+	case c := <-f.accepted:
+		return c, nil
+	case <-f.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (f *forwarder) Close() error {
+	f.closeOnce.Do(func() { close(f.closed) })
+	return nil
+}
+
+func (f *forwarder) Addr() net.Addr { return &net.TCPAddr{} }
+
+// serveForwarded answers a call from a follower. It is never forwarded again.
+func (s *Server) serveForwarded(w http.ResponseWriter, r *http.Request) {
+	r.RemoteAddr = r.Header.Get(remoteHeader)
+	certificateName, _ := url.QueryUnescape(r.Header.Get(certificateHeader))
+	user, ok := s.identify(w, r, certificateName)
+	if !ok {
+		return
+	}
+	db := s.db.Load()
+	defer s.calls.Add(-1)
+	if !s.countCall(w, r, db) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), acceptWait)
+	defer cancel()
+	for ctx.Err() == nil {
+		route, current := db.node.Front().Route()
+		if route.Local != nil {
+			db.handler.Serve(w, r, route.Local.Direct(), rpc.Caller{User: user, Remote: "tcp:" + r.RemoteAddr})
+			return
+		}
+		select {
+		case <-current.Done():
+			if !db.node.Front().Stopping() {
+				continue
+			}
+		case <-ctx.Done():
+		}
+		break
+	}
+	rpc.Refuse(w, r, api.Reason_REASON_UNAVAILABLE, "the leader has changed")
+}
+
+// routeCall waits for a leader, and has it answer the call.
+func (s *Server) routeCall(w http.ResponseWriter, r *http.Request, db *source, who rpc.Caller, certificateName string) {
+	front := db.node.Front()
+	for began := time.Now(); time.Since(began) < leaderWait(r, front.Wait()) && r.Context().Err() == nil && !front.Stopping(); {
+		route, current := front.Route()
+		if route.Local != nil {
+			db.handler.Serve(w, r, route.Local.Direct(), who)
+			return
+		}
+		if route.Leader != 0 && s.forwarder.forward(w, r, route.Leader, current, certificateName) {
+			return
+		}
+		select {
+		case <-current.Done():
+		case <-time.After(retryPause):
+		}
+	}
+	rpc.Refuse(w, r, api.Reason_REASON_UNAVAILABLE, "no leader")
+}
+
+// leaderWait is how long a call waits for a leader: at most limit, and within the timeout of a
+// Connect call. A gRPC client cancels a call by itself.
+func leaderWait(r *http.Request, limit time.Duration) time.Duration {
+	limit = min(limit, readTimeout*3/4) // the request has not been read yet
+	if ms, err := strconv.ParseUint(r.Header.Get("Connect-Timeout-Ms"), 10, 32); err == nil {
+		return min(limit, time.Duration(ms+1)*time.Millisecond)
+	}
+	return limit
+}
+
+// forward passes a call to a leader, until shortly after current ends. It returns false, and has
+// not touched the call, if the leader cannot be reached.
+func (f *forwarder) forward(w http.ResponseWriter, r *http.Request, leader uint64, current context.Context, certificateName string) (answered bool) {
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	var sent atomic.Bool
+	defer context.AfterFunc(current, func() {
+		if sent.Load() {
+			time.AfterFunc(relay.RouteGrace, cancel)
+		} else {
+			cancel()
+		}
+	})()
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { sent.Store(true) }})
+
+	out := &deadlineWriter{w, http.NewResponseController(w)}
+	out.control.SetWriteDeadline(time.Time{}) // the call may wait
+	defer out.limit()
+	answered = true
+	proxy := httputil.ReverseProxy{
+		Transport: f.transport, BufferPool: copyBuffers{}, ErrorLog: discardLog,
+		Rewrite: func(p *httputil.ProxyRequest) {
+			p.Out.URL.Scheme, p.Out.URL.Host = "http", strconv.FormatUint(leader, 10)
+			p.Out.Header.Set(remoteHeader, r.RemoteAddr)
+			p.Out.Header.Set(certificateHeader, url.QueryEscape(certificateName))
+		},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) {
+			if answered = sent.Load(); answered {
+				rpc.LoseOutcome(w, r)
+			}
+		},
+	}
+	attempt := r.WithContext(ctx)
+	attempt.Body = io.NopCloser(r.Body) // for the next attempt, if this one sends nothing
+	proxy.ServeHTTP(out, attempt)
+	return answered
+}
+
+var discardLog = log.New(io.Discard, "", 0)
+
+// A deadlineWriter limits each write and flush, but not the time between them.
+type deadlineWriter struct {
+	http.ResponseWriter
+	control *http.ResponseController
+}
+
+func (w *deadlineWriter) limit() { w.control.SetWriteDeadline(time.Now().Add(writeTimeout)) }
+
+func (w *deadlineWriter) Write(p []byte) (int, error) {
+	w.limit()
+	defer w.control.SetWriteDeadline(time.Time{})
+	return w.ResponseWriter.Write(p)
+}
+
+func (w *deadlineWriter) FlushError() error {
+	w.limit()
+	defer w.control.SetWriteDeadline(time.Time{})
+	return w.control.Flush()
+}
+
+// copyBuffers are smaller than the proxy's own, since a stream keeps its buffer while it is idle.
+type copyBuffers struct{}
+
+type copyBuffer [8 << 10]byte
+
+var copyPool = sync.Pool{New: func() any { return new(copyBuffer) }}
+
+func (copyBuffers) Get() []byte  { return copyPool.Get().(*copyBuffer)[:] }
+func (copyBuffers) Put(b []byte) { copyPool.Put((*copyBuffer)(b)) }

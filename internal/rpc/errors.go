@@ -1,0 +1,182 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"connectrpc.com/connect"
+
+	"weensydb/api"
+	"weensydb/lock"
+	"weensydb/store"
+)
+
+var codes = [...]connect.Code{
+	api.Reason_REASON_UNSPECIFIED:       connect.CodeInternal,
+	api.Reason_REASON_INVALID:           connect.CodeInvalidArgument,
+	api.Reason_REASON_NOT_FOUND:         connect.CodeNotFound,
+	api.Reason_REASON_EXISTS:            connect.CodeAlreadyExists,
+	api.Reason_REASON_CAS_MISMATCH:      connect.CodeAborted,
+	api.Reason_REASON_NOT_A_NUMBER:      connect.CodeFailedPrecondition,
+	api.Reason_REASON_TOO_LARGE:         connect.CodeInvalidArgument,
+	api.Reason_REASON_NO_MEMORY:         connect.CodeResourceExhausted,
+	api.Reason_REASON_NO_DISK:           connect.CodeResourceExhausted,
+	api.Reason_REASON_BUSY:              connect.CodeAborted,
+	api.Reason_REASON_LEASE_LOST:        connect.CodeFailedPrecondition,
+	api.Reason_REASON_MAILBOX_FULL:      connect.CodeResourceExhausted,
+	api.Reason_REASON_KEY_HELD:          connect.CodeAborted,
+	api.Reason_REASON_DECIDED:           connect.CodeFailedPrecondition,
+	api.Reason_REASON_REQUEST_ID_REUSED: connect.CodeInvalidArgument,
+	api.Reason_REASON_COMPACTED:         connect.CodeOutOfRange,
+	api.Reason_REASON_SLOW_WATCHER:      connect.CodeResourceExhausted,
+	api.Reason_REASON_NO_LOG:            connect.CodeFailedPrecondition,
+	api.Reason_REASON_UNAVAILABLE:       connect.CodeUnavailable,
+	api.Reason_REASON_CANCELED:          connect.CodeCanceled,
+	api.Reason_REASON_UNAUTHENTICATED:   connect.CodeUnauthenticated,
+	api.Reason_REASON_DENIED:            connect.CodePermissionDenied,
+	api.Reason_REASON_OVERLOADED:        connect.CodeResourceExhausted,
+}
+
+// The message of an error begins with its outcome, for clients that do not decode details.
+const notExecuted, outcomeUnknown = "not executed: ", "outcome unknown: "
+
+func newError(code connect.Code, f *api.Failure, message string) *connect.Error {
+	prefix := notExecuted
+	if f.Outcome == api.Outcome_OUTCOME_UNKNOWN {
+		prefix = outcomeUnknown
+	}
+	err := connect.NewError(code, errors.New(prefix+message))
+	detail, _ := connect.NewErrorDetail(f) // it has only numbers
+	err.AddDetail(detail)
+	return err
+}
+
+// failure returns the error of a call that was not executed.
+func failure(reason api.Reason, format string, args ...any) error {
+	return newError(codes[reason], &api.Failure{Outcome: api.Outcome_OUTCOME_NOT_EXECUTED, Reason: reason}, fmt.Sprintf(format, args...))
+}
+
+// amend returns err, which came from failure, with a changed detail and more words.
+func amend(err error, words string, change func(f *api.Failure)) error {
+	failed, f := err.(*connect.Error), api.FailureOf(err)
+	change(f)
+	return newError(failed.Code(), f, words+strings.TrimPrefix(failed.Message(), notExecuted))
+}
+
+// errUnknown turns an error from failure into that of a call which may have taken effect.
+func errUnknown(err error) error {
+	return amend(err, "", func(f *api.Failure) { f.Outcome = api.Outcome_OUTCOME_UNKNOWN })
+}
+
+// errOperation attributes an error from failure to an operation of a transaction, counted from 1.
+func errOperation(n int, err error) error {
+	return amend(err, fmt.Sprintf("operation %d: ", n), func(f *api.Failure) { f.Operation = uint32(n) })
+}
+
+func errInvalid(format string, args ...any) error {
+	return failure(api.Reason_REASON_INVALID, format, args...)
+}
+
+func errDenied() error { return failure(api.Reason_REASON_DENIED, "permission denied") }
+
+func errStopping() error {
+	return failure(api.Reason_REASON_UNAVAILABLE, "the server is stopping or no longer leads")
+}
+
+// errInterrupted returns the error of a call that ended early for a cause, without an effect.
+func errInterrupted(cause error) error {
+	switch {
+	case api.FailureOf(cause) != nil:
+		return cause
+	case errors.Is(cause, context.DeadlineExceeded):
+		f := &api.Failure{Outcome: api.Outcome_OUTCOME_NOT_EXECUTED, Reason: api.Reason_REASON_CANCELED}
+		return newError(connect.CodeDeadlineExceeded, f, "the deadline has passed")
+	}
+	return failure(api.Reason_REASON_CANCELED, "the call was canceled")
+}
+
+var errorWriter = connect.NewErrorWriter()
+
+// Refuse answers a call that has not reached a Handler, in the protocol of the request.
+func Refuse(w http.ResponseWriter, r *http.Request, reason api.Reason, message string) {
+	errorWriter.Write(w, r, failure(reason, "%s", message))
+}
+
+// LoseOutcome answers a call that was forwarded to the leader, and got no reply.
+func LoseOutcome(w http.ResponseWriter, r *http.Request) {
+	errorWriter.Write(w, r, errUnknown(failure(api.Reason_REASON_UNAVAILABLE, "the connection to the leader was lost")))
+}
+
+// statusError returns the error that the status of a request stands for, or nil. op is that of
+// the request, or of the step of a transaction that failed.
+func statusError(op store.Op, status store.Status) error {
+	switch status {
+	case store.OK:
+		return nil
+	case store.NotFound, store.NotStored:
+		switch op {
+		case store.Add:
+			return failure(api.Reason_REASON_EXISTS, "the key exists")
+		case store.Commit:
+			return failure(api.Reason_REASON_NOT_FOUND, "no such transaction is prepared, or it ended long ago")
+		}
+		return failure(api.Reason_REASON_NOT_FOUND, "the key does not exist")
+	case store.Exists:
+		return failure(api.Reason_REASON_CAS_MISMATCH, "the item has another CAS token")
+	case store.NonNumeric:
+		return failure(api.Reason_REASON_NOT_A_NUMBER, "the value is not a decimal number")
+	case store.NoMemory:
+		return failure(api.Reason_REASON_NO_MEMORY, "out of memory")
+	case store.NoDisk:
+		return failure(api.Reason_REASON_NO_DISK, "the disk is full")
+	case store.LogFailed:
+		return failure(api.Reason_REASON_UNAVAILABLE, "the storage has failed, or this node no longer leads")
+	case store.TimedOut:
+		return failure(api.Reason_REASON_KEY_HELD, "a prepared transaction holds the key")
+	case store.NameUsed:
+		return failure(api.Reason_REASON_DECIDED, "another transaction has or had this name")
+	case store.Decided:
+		return failure(api.Reason_REASON_DECIDED, "the transaction has ended the other way")
+	case store.TooMany:
+		return failure(api.Reason_REASON_OVERLOADED, "too many transactions are prepared")
+	case store.Lost:
+		return failure(api.Reason_REASON_LEASE_LOST, "the lease has ended")
+	case store.NoLog:
+		return failure(api.Reason_REASON_NO_LOG, "the server runs with --cache, which has no locks, mailboxes or prepared transactions")
+	case store.TooLarge:
+		return failure(api.Reason_REASON_TOO_LARGE, "the call reads, writes or stores with its request ID more than %d MiB", store.MaxTransaction>>20)
+	case store.Denied:
+		return errDenied()
+	case store.Reused:
+		return failure(api.Reason_REASON_REQUEST_ID_REUSED, "the request ID was used with other arguments")
+	}
+	return failure(api.Reason_REASON_UNSPECIFIED, "unexpected status %d", status)
+}
+
+// decisionError is statusError for the answer about a lock or a mailbox.
+func decisionError(op lock.Op, status lock.Status) error {
+	switch status {
+	case lock.OK:
+		return nil
+	case lock.Busy:
+		if op == lock.Lock {
+			return failure(api.Reason_REASON_BUSY, "the lock is held")
+		}
+		return failure(api.Reason_REASON_BUSY, "the mailbox is empty")
+	case lock.Lost:
+		return statusError(store.Coordinate, store.Lost)
+	case lock.Full:
+		return failure(api.Reason_REASON_MAILBOX_FULL, "the mailbox is full")
+	case lock.Denied:
+		return errDenied()
+	}
+	return errInvalid("the request exceeds a limit of locks and mailboxes")
+}
+
+// waitedInVain reports whether a request has given up its wait without an effect.
+func waitedInVain(req *store.Request, res *store.Result) bool {
+	return res.Status == store.TimedOut || res.Status == store.OK && req.Lock != nil && req.Lock.Answer.Status == lock.Busy
+}

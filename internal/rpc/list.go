@@ -1,0 +1,133 @@
+package rpc
+
+import (
+	"context"
+	"encoding/binary"
+
+	"weensydb/api"
+	"weensydb/internal/binread"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+const (
+	maxListSteps = 1024    // of a Cursor in one call; each examines about 256 keys
+	maxListBytes = 1 << 20 // of a page, unless it has one item
+	itemOverhead = 128     // bytes of memory for an item in a reply, without its key and value
+)
+
+// A listToken says where a listing continues: at a place of the Table's order, after a key. It
+// never holds a key that the caller has not seen.
+type listToken struct {
+	order, position uint64
+	place           uint32
+	after           string
+}
+
+func (t *listToken) String() string {
+	b := binary.AppendUvarint(binary.AppendUvarint(nil, t.order), t.position)
+	return tokens.EncodeToString(append(binary.AppendUvarint(b, uint64(t.place)), t.after...))
+}
+
+func parseListToken(s string) (t listToken, ok bool) {
+	b, err := tokens.DecodeString(s)
+	r := binread.Reader{Rest: b}
+	t.order, t.position = r.Uvarint(), r.Uvarint()
+	place := r.Uvarint()
+	t.place, t.after = uint32(place), string(r.Rest)
+	return t, err == nil && !r.Bad && place < store.EndPlace && len(t.after) <= wire.MaxKeyLen
+}
+
+func (kvService) List(ctx context.Context, m *api.ListRequest) (*api.ListResponse, error) {
+	return unary(ctx, func(c *call) (*api.ListResponse, error) {
+		if err := c.checkKeyPrefix(m.Prefix); err != nil {
+			return nil, err
+		}
+		c.observed.Op = wire.Nothing // a scan is slow by design, and would fill the slow log
+		token, err := c.resumeList(m.PageToken)
+		if err != nil {
+			return nil, err
+		}
+		reply := &api.ListResponse{Position: token.position}
+		barrier, err := c.listPage(m, &token, reply)
+		if err != nil {
+			return nil, err
+		}
+		if reply.Progress = float64(token.place) / store.EndPlace; token.place < store.EndPlace {
+			reply.NextPageToken = token.String()
+		}
+		return reply, c.await(barrier)
+	})
+}
+
+// checkKeyPrefix is checkPrefix for a call that reveals keys.
+func (c *call) checkKeyPrefix(prefix []byte) error {
+	if c.limits.DisableDump {
+		return failure(api.Reason_REASON_DENIED, "listing keys is disabled on this server")
+	}
+	return c.checkPrefix(prefix)
+}
+
+// resumeList parses a page token, or returns that of the first page.
+func (c *call) resumeList(s string) (listToken, error) {
+	engine := c.host.Engine()
+	if s == "" {
+		position, err := engine.Position(c.ctx)
+		if err != nil && !c.limits.Cache {
+			return listToken{}, watchError(err)
+		}
+		return listToken{order: engine.Order(), position: position}, nil
+	}
+	token, ok := parseListToken(s)
+	switch {
+	case !ok:
+		return token, errToken()
+	case token.order != engine.Order():
+		return token, failure(api.Reason_REASON_COMPACTED, "the page token is from before a restart or a change of leader: start the listing again")
+	}
+	return token, nil
+}
+
+// listPage adds items to reply and advances token. It returns the barrier of what it has seen.
+func (c *call) listPage(m *api.ListRequest, token *listToken, reply *api.ListResponse) (barrier uint64, err error) {
+	cursor := store.Cursor{Prefix: string(m.Prefix), KeysOnly: m.KeysOnly}
+	cursor.Seek(token.place)
+	bytes := 0
+	for step := 0; step < maxListSteps && c.host.Engine().Next(&cursor); step++ {
+		barrier = max(barrier, cursor.Position)
+		for i := range cursor.Page {
+			it := &cursor.Page[i]
+			if it.Place == token.place && it.Key <= token.after {
+				continue
+			}
+			size := itemOverhead + len(it.Key) + len(it.Value)
+			if bytes += size; len(reply.Items) == pageSize(m.PageSize) || len(reply.Items) > 0 && bytes > maxListBytes {
+				return barrier, nil
+			}
+			if err := c.reserve(replyCopies * size); err != nil {
+				return 0, err
+			}
+			reply.Items = append(reply.Items, item([]byte(it.Key), it.Value, &it.Item))
+			reply.Items[len(reply.Items)-1].Size = uint32(it.Length)
+			token.place, token.after = it.Place, it.Key
+		}
+		if cursor.Place() != token.place {
+			token.place, token.after = cursor.Place(), ""
+		}
+		if cursor.Holder == nil {
+			continue
+		}
+		if len(reply.Items) > 0 {
+			break
+		}
+		// A read of any of its keys waits until the prepared transaction has ended.
+		res, err := c.execute(&store.Request{Op: store.Peek, Key: []byte(cursor.Holder.Keys[0])})
+		if err != nil {
+			return 0, err
+		}
+		if res.Status == store.TimedOut {
+			return 0, statusError(store.Peek, res.Status)
+		}
+	}
+	return barrier, nil
+}

@@ -1,0 +1,76 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"connectrpc.com/connect"
+
+	"weensydb/api"
+	"weensydb/internal/watch"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+type watchService struct{}
+
+var changeKinds = [...]api.Change_Kind{watch.Put: api.Change_KIND_PUT, watch.Delete: api.Change_KIND_DELETE, watch.Flush: api.Change_KIND_FLUSH}
+
+func (watchService) Watch(ctx context.Context, m *api.WatchRequest, to *connect.ServerStream[api.WatchResponse]) error {
+	return stream(ctx, func(c *call) (err error) {
+		if m.Exact {
+			err = c.checkKeys(wire.Get, m.Prefix)
+		} else {
+			err = c.checkKeyPrefix(m.Prefix)
+		}
+		if err != nil {
+			return err
+		}
+		position := m.GetAfter()
+		for event, err := range c.host.Engine().Watch(c.ctx, watch.Request{Key: m.Prefix, Exact: m.Exact, Resume: m.After != nil, After: position}) {
+			if errors.Is(err, watch.ErrSlow) {
+				err = fmt.Errorf("%w: resume after position %d", err, position)
+			}
+			if err != nil {
+				return watchError(err)
+			}
+			message, size := watchResponse(&event)
+			if err := send(c, to, message, size); err != nil {
+				return err
+			}
+			position = event.Position
+		}
+		return nil
+	})
+}
+
+func watchResponse(event *watch.Event) (message *api.WatchResponse, size int) {
+	message = &api.WatchResponse{Position: event.Position}
+	for i := range event.Changes {
+		from := &event.Changes[i]
+		change := &api.Change{Kind: changeKinds[from.Kind]}
+		if from.Kind != watch.Flush {
+			change.Item = item(from.Key, from.Value, &store.Item{Flags: from.Flags, CAS: from.CAS, Expiry: from.Expiry})
+		}
+		message.Changes = append(message.Changes, change)
+		size += itemOverhead + (len(from.Key)+len(from.Value))/replyCopies // the event itself is accounted already
+	}
+	return message, size
+}
+
+// watchError translates an error of Engine.Watch or Engine.Position.
+func watchError(err error) error {
+	reason := api.Reason_REASON_UNAVAILABLE
+	switch {
+	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
+		return errInterrupted(err)
+	case errors.Is(err, watch.ErrNoLog):
+		return failure(api.Reason_REASON_NO_LOG, "the server runs with --cache, which has no log to watch")
+	case errors.Is(err, watch.ErrCompacted):
+		reason = api.Reason_REASON_COMPACTED
+	case errors.Is(err, watch.ErrSlow):
+		reason = api.Reason_REASON_SLOW_WATCHER
+	}
+	return failure(reason, "%v", err)
+}

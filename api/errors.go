@@ -23,4 +23,7 @@ func FailureOf(err error) *Failure {
 
 // NotExecuted reports whether err proves that the attempt had no effect. It says nothing about
 // earlier attempts.
-func NotExecuted(err error) bool { return FailureOf(err).GetOutcome() == Outcome_OUTCOME_NOT_EXECUTED }
+func NotExecuted(err error) bool {
+	undecodable := connect.CodeOf(err) == connect.CodeInvalidArgument && connect.IsWireError(err)
+	return undecodable || FailureOf(err).GetOutcome() == Outcome_OUTCOME_NOT_EXECUTED
+}

@@ -205,8 +205,8 @@ func (Reason) EnumDescriptor() ([]byte, []int) {
 	return file_weensydb_v1_failure_proto_rawDescGZIP(), []int{1}
 }
 
-// Failure is attached as a detail to every error that the database returns. An error without it
-// comes from the transport, and the outcome of the call is unknown.
+// Failure is attached as a detail to every error that the database returns, except invalid_argument
+// for a request that cannot be decoded. Any other error without it leaves the outcome unknown.
 type Failure struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Outcome Outcome                `protobuf:"varint,1,opt,name=outcome,proto3,enum=weensydb.v1.Outcome" json:"outcome,omitempty"`

@@ -167,7 +167,12 @@ func TestRights(t *testing.T) {
 			s.want(t, path, 200, "ok")
 			continue
 		}
-		s.want(t, path, 401, "")
+		if r.rule == visitors || path == "/grpc.health.v1.Health/" {
+			continue
+		}
+		if s.want(t, path, 401, ""); r.rule == callers { // see TestEveryCallNeedsRights
+			continue
+		}
 		s.want(t, path, 403, "permission denied", as("writer", "secret"))
 		if path != "/metrics" {
 			s.want(t, path, 403, "permission denied", as("reader", "secret"))

@@ -69,6 +69,9 @@ type meteredBody call
 
 func (b *meteredBody) Read(p []byte) (int, error) {
 	n, err := b.body.Read(p)
+	if limit := maxMessage(b.options.MaxItemSize); b.used/requestCopies+int64(n) > int64(limit) {
+		return 0, failure(api.Reason_REASON_TOO_LARGE, "a request may have at most %d bytes", limit)
+	}
 	if refused := (*call)(b).reserveWithin(context.Background(), requestCopies*n, uploadWait); refused != nil {
 		return 0, refused
 	}

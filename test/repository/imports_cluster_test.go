@@ -4,6 +4,10 @@ package repository
 var clusterImports = map[string]room{
 	"internal/cluster": {
 		imports: why{
+			"weensydb/internal/direct":            "calls without a session",
+			"weensydb/internal/watch":             "committed changes for watchers",
+			"weensydb/internal/binread":           "parsing binary records",
+			"go.etcd.io/raft/v3":                  "the consensus algorithm",
 			"weensydb/internal/disk":              "durable file replacement and full disks",
 			"weensydb/wire":                       "the dialects and their replies",
 			"weensydb/store":                      "the Table and its records",

@@ -4,6 +4,8 @@ package repository
 var libraryImports = map[string]room{
 	".": {
 		imports: why{
+			"weensydb/internal/direct":   "calls without a session",
+			"weensydb/internal/handover": "connections that listeners share",
 			"weensydb/internal/setup":    "the defaults, limits and listeners that a Config resolves to",
 			"weensydb/internal/counters": "counters for monitoring",
 			"weensydb/internal/auth":     "certificates, users and rights",
@@ -73,6 +75,7 @@ var libraryImports = map[string]room{
 	},
 	"server": {
 		imports: why{
+			"weensydb/internal/direct":   "calls without a session",
 			"weensydb/internal/handover": "passing an accepted connection to a Server",
 			"weensydb/internal/watch":    "the events of a watch",
 			"weensydb/internal/rusage":   "CPU time in stats",
@@ -328,11 +331,19 @@ var libraryImports = map[string]room{
 	},
 	"internal/httpapi": {
 		imports: why{
-			"weensydb/internal/cluster":  "a cluster node and its status",
-			"weensydb/internal/metrics":  "the Prometheus collector",
-			"weensydb/internal/counters": "counters for monitoring",
-			"weensydb/internal/auth":     "certificates, users and rights",
-			"weensydb":                   "the database and its configuration",
+			"weensydb/internal/direct":                                "calls without a session",
+			"weensydb/internal/handover":                              "connections that listeners share",
+			"weensydb/internal/cluster/relay":                         "client connections across changes of leader",
+			"connectrpc.com/grpcreflect":                              "gRPC's reflection service",
+			"connectrpc.com/grpchealth":                               "gRPC's health service",
+			"connectrpc.com/connect":                                  "gRPC and JSON over HTTP",
+			"weensydb/internal/rpc":                                   "the handlers of the RPC API",
+			"weensydb/api":                                            "the messages and stubs of the RPC API",
+			"weensydb/internal/cluster":                               "a cluster node and its status",
+			"weensydb/internal/metrics":                               "the Prometheus collector",
+			"weensydb/internal/counters":                              "counters for monitoring",
+			"weensydb/internal/auth":                                  "certificates, users and rights",
+			"weensydb":                                                "the database and its configuration",
 			"github.com/prometheus/client_golang/prometheus/promhttp": "Prometheus metrics",
 		},
 	},

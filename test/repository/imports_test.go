@@ -32,6 +32,7 @@ var rooms = func() map[string]room {
 	maps.Copy(all, clusterImports)
 	maps.Copy(all, commandImports)
 	maps.Copy(all, labImports)
+	maps.Copy(all, rpcImports)
 	maps.Copy(all, toolImports)
 	return all
 }()

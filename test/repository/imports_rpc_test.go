@@ -2,7 +2,15 @@ package repository
 
 // rpcImports covers the RPC API.
 var rpcImports = map[string]room{
-	"api": {},
+	"api": {
+		imports: why{
+			"google.golang.org/protobuf/types/known/timestamppb": "protobuf messages",
+			"google.golang.org/protobuf/types/known/durationpb":  "protobuf messages",
+			"google.golang.org/protobuf/runtime/protoimpl":       "protobuf messages",
+			"google.golang.org/protobuf/reflect/protoreflect":    "protobuf messages",
+			"connectrpc.com/connect":                             "gRPC and JSON over HTTP",
+		},
+	},
 	"internal/direct": {
 		imports: why{
 			"weensydb/wire":              "operations and key rules",
@@ -13,5 +21,24 @@ var rpcImports = map[string]room{
 			"weensydb/internal/auth":     "certificates, users and rights",
 		},
 	},
-	"internal/rpc": {},
+	"internal/rpc": {
+		imports: why{
+			"weensydb/internal/watch":                            "committed changes for watchers",
+			"weensydb/internal/binread":                          "parsing binary records",
+			"weensydb/internal/cluster":                          "a cluster node and its status",
+			"connectrpc.com/connect":                             "gRPC and JSON over HTTP",
+			"google.golang.org/protobuf/encoding/protowire":      "protobuf messages",
+			"google.golang.org/protobuf/encoding/protojson":      "protobuf messages",
+			"weensydb/internal/direct":                           "calls without a session",
+			"weensydb/internal/auth":                             "certificates, users and rights",
+			"weensydb/api":                                       "the messages and stubs of the RPC API",
+			"weensydb/wire":                                      "operations and key rules",
+			"weensydb/store":                                     "the Table and its requests",
+			"weensydb/lock":                                      "locks and mailboxes",
+			"google.golang.org/protobuf/types/known/timestamppb": "protobuf messages",
+			"google.golang.org/protobuf/types/known/durationpb":  "protobuf messages",
+			"google.golang.org/protobuf/reflect/protoreflect":    "protobuf messages",
+			"google.golang.org/protobuf/proto":                   "protobuf messages",
+		},
+	},
 }

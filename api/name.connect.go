@@ -46,13 +46,15 @@ const (
 
 // NameServiceClient is a client for the weensydb.v1.NameService service.
 type NameServiceClient interface {
-	// Register adds an endpoint under a lease, or renews its lease and updates its load.
+	// Register adds an endpoint under a lease, or renews its lease and updates its load. Repeat it
+	// after a third of the TTL. It is idempotent, and so needs no request ID.
 	Register(context.Context, *RegisterRequest) (*RegisterResponse, error)
-	// Deregister removes an endpoint.
+	// Deregister removes an endpoint. It succeeds if the endpoint is not registered.
 	Deregister(context.Context, *DeregisterRequest) (*DeregisterResponse, error)
-	// Resolve returns the endpoints of a name, least loaded first.
+	// Resolve returns the endpoints of a name, least loaded first. There may be none.
 	Resolve(context.Context, *ResolveRequest) (*ResolveResponse, error)
-	// WatchName sends the endpoints of a name, and sends them again whenever they change.
+	// WatchName sends the endpoints of a name, and sends them again whenever one is added, is removed,
+	// expires or changes its load. If the stream ends, as in a failover, call it again.
 	WatchName(context.Context, *WatchNameRequest) (*connect.ServerStreamForClient[WatchNameResponse], error)
 	// ListNames returns the services with a prefix, in order of their names.
 	ListNames(context.Context, *ListNamesRequest) (*ListNamesResponse, error)
@@ -154,13 +156,15 @@ func (c *nameServiceClient) ListNames(ctx context.Context, req *ListNamesRequest
 
 // NameServiceHandler is an implementation of the weensydb.v1.NameService service.
 type NameServiceHandler interface {
-	// Register adds an endpoint under a lease, or renews its lease and updates its load.
+	// Register adds an endpoint under a lease, or renews its lease and updates its load. Repeat it
+	// after a third of the TTL. It is idempotent, and so needs no request ID.
 	Register(context.Context, *RegisterRequest) (*RegisterResponse, error)
-	// Deregister removes an endpoint.
+	// Deregister removes an endpoint. It succeeds if the endpoint is not registered.
 	Deregister(context.Context, *DeregisterRequest) (*DeregisterResponse, error)
-	// Resolve returns the endpoints of a name, least loaded first.
+	// Resolve returns the endpoints of a name, least loaded first. There may be none.
 	Resolve(context.Context, *ResolveRequest) (*ResolveResponse, error)
-	// WatchName sends the endpoints of a name, and sends them again whenever they change.
+	// WatchName sends the endpoints of a name, and sends them again whenever one is added, is removed,
+	// expires or changes its load. If the stream ends, as in a failover, call it again.
 	WatchName(context.Context, *WatchNameRequest, *connect.ServerStream[WatchNameResponse]) error
 	// ListNames returns the services with a prefix, in order of their names.
 	ListNames(context.Context, *ListNamesRequest) (*ListNamesResponse, error)

@@ -201,6 +201,21 @@ func TestForeignEntries(t *testing.T) {
 	}
 }
 
+// TestRegisterGivesUp: a client that waits for several locks keeps a free one from being granted.
+func TestRegisterGivesUp(t *testing.T) {
+	t.Parallel()
+	db := openDB(t, weensydb.Config{})
+	_, err := db.Mutex("other").Lock(t.Context())
+	must(t, err)
+	go db.Mutex("other", "services/files/a:1").Lock(t.Context())
+	testutil.Eventually(t, "the client waits", func() bool {
+		held, _ := db.Locks(t.Context(), "other")
+		return len(held) == 1 && held[0].Waiters == 1
+	})
+	_, err = naming.Register(t.Context(), db, "files", naming.Endpoint{Addr: "a:1"})
+	wantErrors(t, "Register", client.ErrBusy, err)
+}
+
 // errorsOf returns the errors of the reading functions for a name.
 func errorsOf(ctx context.Context, db naming.DB, name string) []error {
 	_, resolveErr := naming.Resolve(ctx, db, name)

@@ -102,7 +102,7 @@ func TestThreeBindings(t *testing.T) {
 // TestClientSurvivesKilledServers kills the server that a client process is bound to, three times
 // during one read. The client cannot finish earlier, because it blocks on its output.
 func TestClientSurvivesKilledServers(t *testing.T) {
-	const part, kills = 2 << 20, 3
+	const part, kills = 8 * chunk, 3
 	dir, content, db := setUp(t, (kills+1)*part)
 	server := startServer(t, "-dir", dir, "-name", "files", "-db", db)
 

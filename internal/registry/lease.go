@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -25,21 +26,26 @@ type Lease struct {
 // loadGrace is how much longer than its lease the item with a load lasts.
 const loadGrace = time.Minute
 
+// maxAttempts ends a Renew whose lock another client keeps renewing or has queued for.
+const maxAttempts = 4
+
 // Renew registers the endpoint or renews its lease, and stores its load. If the endpoint is already
 // registered and the user may not list locks, it waits for that lease to end.
 func (l *Lease) Renew(ctx context.Context) error {
 	if err := Check(l.Name, l.Endpoint); err != nil {
 		return err
 	}
-	for {
-		if err := l.hold(ctx); err == nil {
+	for attempt := 1; ; attempt++ {
+		err := l.hold(ctx)
+		if err == nil {
 			return l.storeLoad(ctx)
-		} else if !errors.Is(err, client.ErrLost) && !errors.Is(err, client.ErrBusy) {
+		}
+		if !errors.Is(err, client.ErrLost) && !errors.Is(err, client.ErrBusy) {
 			return explain(err)
 		}
 		l.fence = 0 // the lease has ended, or another process has just taken it
-		if err := ctx.Err(); err != nil {
-			return err
+		if attempt == maxAttempts {
+			return describedError{client.ErrBusy, fmt.Sprintf("another client is using the lock %s", l.key())}
 		}
 	}
 }

@@ -90,10 +90,11 @@ const (
 	DefaultTTL = 10 * time.Second
 )
 
-const root = "services/"
+// Root is the prefix of all locks and items of the name service.
+const Root = "services/"
 
 // Prefix returns the prefix of a service's locks and items.
-func Prefix(name string) string { return root + name + "/" }
+func Prefix(name string) string { return Root + name + "/" }
 
 // CheckName returns an ErrInvalid unless name can be the name of a service, and so the host of a URL.
 func CheckName(name string) error {

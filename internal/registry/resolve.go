@@ -30,7 +30,7 @@ func List(ctx context.Context, db Reader, prefix, after string, limit int) (serv
 			return nil, false, err
 		}
 	}
-	held, err := db.Locks(ctx, root+prefix)
+	held, err := db.Locks(ctx, Root+prefix)
 	if err != nil {
 		return nil, false, explain(err)
 	}
@@ -47,7 +47,7 @@ func List(ctx context.Context, db Reader, prefix, after string, limit int) (serv
 // group turns sorted locks into the services after a name. It skips locks that are not registrations.
 func group(held []client.HeldLock, after string) (services []Service) {
 	for _, l := range held {
-		name, addr, _ := strings.Cut(strings.TrimPrefix(l.Name, root), "/")
+		name, addr, _ := strings.Cut(strings.TrimPrefix(l.Name, Root), "/")
 		if name <= after || Check(name, Endpoint{Addr: addr}) != nil {
 			continue
 		}

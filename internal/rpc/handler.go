@@ -41,6 +41,7 @@ type Handler struct {
 func Services() []string {
 	return []string{
 		api.KVServiceName, api.TransactionServiceName, api.LockServiceName, api.MailboxServiceName, api.WatchServiceName,
+		api.NameServiceName,
 	}
 }
 
@@ -61,6 +62,7 @@ func New(o Options) *Handler {
 	add(api.NewLockServiceHandler(lockService{}, options))
 	add(api.NewMailboxServiceHandler(mailboxService{}, options))
 	add(api.NewWatchServiceHandler(watchService{}, options))
+	add(api.NewNameServiceHandler(nameService{}, options))
 	return h
 }
 

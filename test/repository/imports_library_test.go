@@ -183,8 +183,12 @@ var libraryImports = map[string]room{
 			"weensydb/wire":              "the requests for a lease",
 		},
 		tests: why{
-			"weensydb":           "a real database",
-			"go.uber.org/goleak": "no goroutine is left behind",
+			"weensydb":                  "a real database",
+			"go.uber.org/goleak":        "no goroutine is left behind",
+			"weensydb/api":              "the RPC API has the same names",
+			"weensydb/internal/auth":    "the users of the HTTP listener",
+			"weensydb/internal/httpapi": "serves the RPC API",
+			"google.golang.org/protobuf/types/known/durationpb": "a TTL in the RPC API",
 		},
 	},
 	"internal/registry": {

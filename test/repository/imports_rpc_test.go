@@ -23,6 +23,8 @@ var rpcImports = map[string]room{
 	},
 	"internal/rpc": {
 		imports: why{
+			"weensydb/client":                                    "the types in which package registry uses a database",
+			"weensydb/internal/registry":                         "how names are stored",
 			"weensydb/internal/watch":                            "committed changes for watchers",
 			"weensydb/internal/binread":                          "parsing binary records",
 			"weensydb/internal/cluster":                          "a cluster node and its status",

@@ -1,0 +1,114 @@
+package rpc
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	"weensydb/api"
+	"weensydb/client"
+	"weensydb/internal/watch"
+	"weensydb/lock"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+// A nameStore is the database of a call, for package registry. It checks no rights, because the
+// handler has authorized the service: registering looks up a fencing token even for a user who
+// may not read. Its methods, except for Watch, use the context of the call.
+type nameStore struct {
+	*call
+	changed bool // a write has succeeded
+}
+
+// step runs f while the database is certain to stay open, as it is throughout a unary call.
+func (n *nameStore) step(f func() error) error {
+	if n.streaming {
+		return n.entered(f)
+	}
+	return f()
+}
+
+func (n *nameStore) Locks(_ context.Context, prefix string) (held []client.HeldLock, err error) {
+	if err := n.needLog("name service"); err != nil {
+		return nil, err
+	}
+	if n.streaming {
+		n.release() // the memory of the previous resolution, if that found no change to send
+	}
+	err = n.step(func() error {
+		all, barrier := n.host.Engine().Locks(prefix)
+		if err := n.reserve(len(all) * replyCopies * itemOverhead); err != nil {
+			return err
+		}
+		for _, h := range all {
+			held = append(held, client.HeldLock{Name: h.Name, Fence: h.Fence, TTL: time.Duration(h.Left) * time.Millisecond})
+		}
+		return n.await(barrier)
+	})
+	return held, err
+}
+
+func (n *nameStore) GetMulti(_ context.Context, keys ...string) (map[string]client.Item, error) {
+	items := map[string]client.Item{}
+	return items, n.step(func() error {
+		for _, key := range keys {
+			out, err := n.executeItem(&store.Request{Op: store.Get, Key: []byte(key)}, nil)
+			if err == nil {
+				items[key] = client.Item{Key: key, Value: out.Value}
+			} else if api.FailureOf(err).GetReason() != api.Reason_REASON_NOT_FOUND {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+var clientChangeKinds = [...]client.ChangeKind{watch.Put: client.Stored, watch.Delete: client.Deleted, watch.Flush: client.Flushed}
+
+// Watch runs beside the handler's goroutine, and so must not change the call.
+func (n *nameStore) Watch(ctx context.Context, prefix string, _ ...client.WatchOption) iter.Seq2[client.Event, error] {
+	return func(yield func(client.Event, error) bool) {
+		for from, err := range n.host.Engine().Watch(ctx, watch.Request{Key: []byte(prefix)}) {
+			event := client.Event{Position: from.Position}
+			for _, c := range from.Changes {
+				event.Changes = append(event.Changes, client.Change{Kind: clientChangeKinds[c.Kind], Item: client.Item{Key: string(c.Key), Value: c.Value}})
+			}
+			if !yield(event, err) {
+				return
+			}
+		}
+	}
+}
+
+var leaseOps = map[wire.Op]lock.Op{wire.Lock: lock.Lock, wire.Renew: lock.Renew, wire.Unlock: lock.Unlock}
+
+func (n *nameStore) Coordinate(_, _ context.Context, r *wire.Coordination) (client.Answer, error) {
+	d, err := n.coordinate(lock.Request{Op: leaseOps[r.Op], Names: r.Names, Number: r.Number, TTL: r.TTL}, nil)
+	return client.Answer{Number: d.Number}, n.written(err)
+}
+
+func (n *nameStore) Set(_ context.Context, key string, value []byte, options ...client.Option) error {
+	expiry := n.host.Engine().Now() + client.NewProperties(options).TTL.Milliseconds()
+	_, err := n.executeItem(&store.Request{Op: store.Set, Key: []byte(key), Value: value, Expiry: expiry}, nil)
+	return n.written(err)
+}
+
+func (n *nameStore) Delete(_ context.Context, key string) error {
+	_, err := n.executeItem(&store.Request{Op: store.Delete, Key: []byte(key)}, nil)
+	return n.written(err)
+}
+
+// written records the result of a write, and translates the errors that package registry handles.
+func (n *nameStore) written(err error) error {
+	n.changed = n.changed || err == nil
+	switch api.FailureOf(err).GetReason() {
+	case api.Reason_REASON_BUSY:
+		return client.ErrBusy
+	case api.Reason_REASON_LEASE_LOST:
+		return client.ErrLost
+	case api.Reason_REASON_NOT_FOUND:
+		return client.ErrNotFound
+	}
+	return err
+}

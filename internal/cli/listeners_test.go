@@ -39,6 +39,7 @@ var clientSteps = []struct{ args, stdin, stdout string }{
 	{"ttl b", "", `never\n`},
 	{"delete c", "", `DELETED#\n`},
 	{"keys a", "", `a\n`},
+	{"watch a --list --count 0", "", `- PUT a "5"\n`},
 	{"stats", "", `(?s).*\ncurr_items 2\n.*`},
 	{
 		"txn", "cas a 5 6\nincr a\nget a\nadd d 1 --ttl 1m\nset e 1\nttl d\ndecr d\nget d x\ntouch d 0\nttl x\ndelete d\nget --json e\ndelete e",

@@ -21,9 +21,9 @@ func TestWatchOutlivesItsServer(t *testing.T) {
 		return c
 	}
 	server := serve()
-	cmd := exec.Command("sh", "-c", `exec "$0" watch k --server "$1" >&2`, os.Args[0], addr)
+	cmd := exec.Command("sh", "-c", `exec "$0" watch k --progress --server "$1" >&2`, os.Args[0], addr)
 	watcher := clitest.StartAs(t, cmd)
-	watcher.Expect(`watching after position 0$`)
+	watcher.Expect(`^0 PROGRESS$`)
 	clitest.Invoke(t, "", "set", "k", "before", "--server", addr)
 	watcher.Expect(`^1 PUT k "before"$`)
 

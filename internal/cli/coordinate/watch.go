@@ -106,10 +106,10 @@ func (c *WatchCommand) follow(ctx context.Context, s *session.Session, db *clien
 		case err != nil:
 			return err
 		}
-		if position = event.Position; !started {
-			s.Report(fmt.Errorf("watching after position %d", position))
-			started = true
+		if position = event.Position; !started && session.IsTerminal(s.Stderr) {
+			s.Report(fmt.Errorf("watching after position %d; Ctrl-C stops", position))
 		}
+		started = true
 		if len(event.Changes) > 0 {
 			events++
 		}

@@ -19,7 +19,7 @@ func TestWatch(t *testing.T) {
 	}
 	defer cache.Close()
 	clitest.Play(t, []clitest.ChildStep{
-		{Args: "watch a --after 0 --count 3", Stderr: "watching after position 0",
+		{Args: "watch a --after 0 --count 3",
 			Stdout: `1 PUT a1 "\\x1b\\n\\xff"\n3 DELETE a1\n3 PUT "a\\x1b" "x"\n4 FLUSH\n`},
 		{Args: "watch --after 0 --count 4 --json", Stdout: `\Q` +
 			`{"position":1,"changes":[{"kind":"put","key":"a1","value_base64":"Gwr/","flags":7,"expiry":"2033-05-18T03:33:20Z","cas":1}]}` + "\n" +

@@ -18,10 +18,10 @@ import (
 const positive = `[\d,.]*[1-9][\d,.]*`
 
 // quick runs the benchmark against real clusters, and checks that its output matches each pattern.
-func quick(t *testing.T, program string, only []string, patterns ...string) {
+func quick(t *testing.T, program string, flags []string, patterns ...string) {
 	t.Parallel()
 	var out strings.Builder
-	args := []string{"-quick", "-weensydb", program, "-memory", "64M", "-dir", t.TempDir(), "-only", strings.Join(only, ",")}
+	args := append([]string{"-quick", "-weensydb", program, "-memory", "64M", "-dir", t.TempDir()}, flags...)
 	if err := run(t.Context(), args, &out, io.Discard); errors.Is(err, rival.ErrInMemory) {
 		t.Skip(err)
 	} else if err != nil {
@@ -47,10 +47,18 @@ func TestQuick(t *testing.T) {
 			names = append(names, r.name())
 			patterns = append(patterns, `\| `+r.name()+` \| `+positive+` : `+positive+` \| [\d,.]+ \| `+r.target+` \| `+positive+` : `+positive)
 		}
-		quick(t, programs.WeensyDB, names, patterns...)
+		quick(t, programs.WeensyDB, []string{"-only", strings.Join(names, ",")}, patterns...)
+	})
+	t.Run("rpc", func(t *testing.T) {
+		testutil.NeedTools(t, "etcd")
+		var patterns []string
+		for _, r := range rpcRows() {
+			patterns = append(patterns, `\| `+r.name()+` \| `+positive+` : `+positive)
+		}
+		quick(t, programs.WeensyDB, []string{"-rpc"}, patterns...)
 	})
 	t.Run("recovery", func(t *testing.T) {
-		quick(t, programs.WeensyDB, []string{"catch-up", "failover"},
+		quick(t, programs.WeensyDB, []string{"-only", "catch-up,failover"},
 			`catches up \| `+positive+` \| `+positive, `\| new node \| `+positive, `acknowledged write \| `+positive)
 	})
 }

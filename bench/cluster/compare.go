@@ -23,6 +23,7 @@ type row struct {
 
 var operations = map[string]operation{
 	"sets": (*caller).set, "gets": (*caller).get, "transactions": (*caller).transact, "locks": (*caller).lock,
+	"sets-with-ids": (*caller).setWithID,
 }
 
 // allRows returns the rows, with each follower row next to the leader row that it is compared with.
@@ -55,7 +56,9 @@ func (r row) name() string {
 // compare measures the rows on the selected systems, which take turns, and prints the tables.
 func (b *benchmark) compare(ctx context.Context) (err error) {
 	var systems []system
-	if b.withOurs {
+	if b.withOurs && b.rpc {
+		systems = append(systems, b.newRPCNode())
+	} else if b.withOurs {
 		systems = append(systems, b.newWeensy(b.programs.Memory))
 	}
 	if b.withEtcd {

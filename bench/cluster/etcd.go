@@ -22,11 +22,16 @@ import (
 type etcdCluster struct {
 	group
 	program   string
+	members   int
 	compacted int64 // revision
 }
 
 func (b *benchmark) newEtcd() *etcdCluster {
-	return &etcdCluster{group: group{name: "etcd", dir: filepath.Join(b.dir, "etcd"), logs: b.logs}, program: b.etcd}
+	c := &etcdCluster{group: group{name: "etcd", dir: filepath.Join(b.dir, "etcd"), logs: b.logs}, program: b.etcd, members: voters}
+	if b.rpc {
+		c.members = 1
+	}
+	return c
 }
 
 // etcdVersion returns the version of etcd and of the Go that built it.
@@ -46,7 +51,7 @@ func (c *etcdCluster) processes() *group { return &c.group }
 
 func (c *etcdCluster) create(ctx context.Context) error {
 	var members []string
-	for range voters {
+	for range c.members {
 		n, err := c.add()
 		if err != nil {
 			return err

@@ -5,6 +5,7 @@
 //
 //	go run ./cluster -dir /tmp -etcd /path/to/etcd
 //
+// With -rpc it compares the RPC API of a single node with a single etcd instead.
 // All nodes and the callers run on this machine and share its CPUs and one disk.
 package main
 
@@ -44,6 +45,7 @@ type benchmark struct {
 	rows               []row
 	catchUp, failover  bool
 	withOurs, withEtcd bool
+	rpc                bool
 
 	out, progress, logs io.Writer
 }
@@ -66,7 +68,8 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	flags.Lookup("memory").Usage += " in the comparison"
 	flags.StringVar(&b.etcd, "etcd", "etcd", "the etcd `program`, version 3.4 or later")
 	flags.StringVar(&b.dir, "dir", ".", "create the data directories in this `directory`, which must be on a disk")
-	only := flags.String("only", "", "run only this comma-separated `list` of: "+strings.Join(partNames(), ", "))
+	only := flags.String("only", "", "run only this comma-separated `list` of: "+strings.Join(b.partNames(), ", "))
+	flags.BoolVar(&b.rpc, "rpc", false, "compare the RPC API of a single node with a single etcd")
 	servers := flags.String("servers", "weensydb,etcd", "comma-separated `list` of the servers to measure")
 	flags.IntVar(&b.plan.Rounds, "rounds", 5, "number of rounds per row")
 	flags.DurationVar(&b.plan.Length, "time", 1500*time.Millisecond, "measurement time per round")
@@ -107,21 +110,31 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 }
 
 // partNames returns the names that -only accepts.
-func partNames() (names []string) {
-	for _, r := range allRows() {
+func (b *benchmark) partNames() (names []string) {
+	for _, r := range b.knownRows() {
 		names = append(names, r.name())
+	}
+	if b.rpc {
+		return names
 	}
 	return append(names, "catch-up", "failover")
 }
 
+func (b *benchmark) knownRows() []row {
+	if b.rpc {
+		return rpcRows()
+	}
+	return allRows()
+}
+
 // choose applies -only and -servers.
 func (b *benchmark) choose(only, servers string) error {
-	parts, partsErr := subset("-only", only, partNames())
+	parts, partsErr := subset("-only", only, b.partNames())
 	systems, systemsErr := subset("-servers", servers, []string{"weensydb", "etcd"})
 	if err := errors.Join(partsErr, systemsErr); err != nil {
 		return err
 	}
-	b.rows = slices.DeleteFunc(allRows(), func(r row) bool { return !slices.Contains(parts, r.name()) })
+	b.rows = slices.DeleteFunc(b.knownRows(), func(r row) bool { return !slices.Contains(parts, r.name()) })
 	b.withOurs = slices.Contains(systems, "weensydb")
 	b.withEtcd = slices.Contains(systems, "etcd") && len(b.rows) > 0
 	b.catchUp = b.withOurs && slices.Contains(parts, "catch-up")

@@ -350,6 +350,13 @@ var libraryImports = map[string]room{
 			"weensydb":                                                "the database and its configuration",
 			"github.com/prometheus/client_golang/prometheus/promhttp": "Prometheus metrics",
 		},
+		tests: why{
+			"google.golang.org/protobuf/proto":                   "protobuf messages",
+			"google.golang.org/protobuf/types/known/timestamppb": "protobuf messages",
+			"google.golang.org/protobuf/types/known/durationpb":  "protobuf messages",
+			"google.golang.org/protobuf/reflect/protoregistry":   "protobuf messages",
+			"google.golang.org/protobuf/reflect/protoreflect":    "protobuf messages",
+		},
 	},
 	"internal/metrics": {
 		imports: why{

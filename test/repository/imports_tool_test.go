@@ -134,13 +134,16 @@ var toolImports = map[string]room{
 	},
 	"bench/cluster": {
 		imports: why{
-			"weensydb/load":                         "the load generator",
-			"weensydb/internal/freeport":            "free loopback ports",
-			"weensydb/client":                       "the Go client",
-			"weensydb/bench/rival":                  "starts and measures servers",
-			"go.uber.org/zap":                       "silences etcd's client",
-			"go.etcd.io/etcd/client/v3/concurrency": "etcd's locks",
-			"go.etcd.io/etcd/client/v3":             "etcd's own client",
+			"weensydb/api": "the messages and stubs of the RPC API",
+			"google.golang.org/grpc/credentials/insecure": "REASON",
+			"google.golang.org/grpc":                      "REASON",
+			"weensydb/load":                               "the load generator",
+			"weensydb/internal/freeport":                  "free loopback ports",
+			"weensydb/client":                             "the Go client",
+			"weensydb/bench/rival":                        "starts and measures servers",
+			"go.uber.org/zap":                             "silences etcd's client",
+			"go.etcd.io/etcd/client/v3/concurrency":       "etcd's locks",
+			"go.etcd.io/etcd/client/v3":                   "etcd's own client",
 		},
 	},
 	"test/cluster": {

@@ -1,0 +1,83 @@
+package httpapi
+
+import (
+	"testing"
+
+	"weensydb"
+	"weensydb/api"
+	"weensydb/internal/auth"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/authtest"
+	"weensydb/internal/testutil/certs"
+	"weensydb/internal/testutil/clustertest"
+)
+
+func TestCallsThroughAFollower(t *testing.T) {
+	t.Parallel()
+	ca, ctx := certs.NewCA(t), t.Context()
+	own := ca.Issue("server")
+	g := guard(t, auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile, TLSClientCA: ca.CertFile, AuthFile: authtest.File(t, "rea%der - read", "writer secret read,write")})
+	c := clustertest.StartCalm(t, 3, func(c *weensydb.Config) { c.Security = (*weensydb.Security)(g) })
+	leader, follower := c.Leader(), c.Follower()
+	s := serve(t, Options{Guard: g})
+	s.SetNode(follower.Node)
+	for _, m := range c.Members {
+		if m != follower { // they have no HTTP listener
+			other := Serve(nil, Options{Guard: g, Logger: quiet})
+			other.SetNode(m.Node)
+			defer other.Close()
+		}
+	}
+	s.tls = ca.Client(ca.Issue("rea%der"))
+	reader, writer := s.stubs(t, header(certificateHeader, "writer")), s.stubs(t, as("writer", "secret"))
+
+	stream := must(reader.watch.Watch(ctx, &api.WatchRequest{Prefix: []byte("k"), Exact: true}))
+	stream.Receive()
+	retries := everyMutation(t, writer, ownName)
+	refused(t, api.Reason_REASON_DENIED, errOf(reader.kv.Put(ctx, put("k", ""))))
+	s.wantJSON(t, "KVService/Get", `{"key":"aw=="}`, 200, `"NQ=="`)
+	s.wantJSON(t, "MailboxService/Receive", `{"mailbox":"m","wait":"3600s"}`, 504, "not executed", as("writer", "secret"), header("Connect-Timeout-Ms", "20"))
+	waiting := later(func() (*api.ReceiveResponse, error) {
+		return writer.mail.Receive(ctx, &api.ReceiveRequest{Mailbox: "m", Wait: hour})
+	})
+	reader.awaitWaiters(t, 1)
+
+	leader.Stop()
+	// On a busy machine, the follower may give up before the old leader's reply arrives.
+	if _, err := waiting(); api.FailureOf(err).GetReason() != api.Reason_REASON_UNAVAILABLE {
+		t.Errorf("a waiting call ended with %v", err)
+	}
+	position, values := uint64(0), ""
+	for stream.Receive() {
+		position = stream.Msg().Position
+	}
+	testutil.Retry(t, func() error { return errOf(writer.kv.Get(ctx, get("k"))) })
+	for kind, retry := range retries {
+		if difference := retry(writer); difference != "" {
+			t.Errorf("%s at the next leader: %s", kind, difference)
+		}
+	}
+	must(writer.kv.Put(ctx, put("k", "last")))
+	stream = must(reader.watch.Watch(ctx, &api.WatchRequest{Prefix: []byte("k"), Exact: true, After: &position}))
+	for values == "" && stream.Receive() {
+		for _, change := range stream.Msg().Changes {
+			values += string(change.Item.Value)
+		}
+	}
+	if values != "last" {
+		t.Errorf("the resumed watch began with %q: %v", values, stream.Err())
+	}
+}
+
+func TestCallToAStoppedMember(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t, nil)
+	m := c.Add()
+	m.Init()
+	m.Start()
+	s := serve(t, Options{})
+	s.SetNode(m.Node)
+	testutil.Retry(t, func() error { return errOf(s.stubs(t).kv.Put(t.Context(), put("k", ""))) })
+	m.Stop()
+	refused(t, api.Reason_REASON_UNAVAILABLE, errOf(s.stubs(t).kv.Put(t.Context(), put("k", ""))))
+}

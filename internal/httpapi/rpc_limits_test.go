@@ -1,0 +1,127 @@
+package httpapi
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb"
+	"weensydb/api"
+	"weensydb/internal/counters"
+	"weensydb/internal/testutil"
+)
+
+func (r *rig) bufferBytes() int64 { return counters.FromDB(r.db).Server.BufferBytes }
+
+// firstLine returns the reply of a text listener to a request.
+func firstLine(t *testing.T, addr, request string) (net.Conn, string) {
+	c := dial(t, addr)
+	io.WriteString(c, request+"\r\n")
+	line, _ := bufio.NewReader(c).ReadString('\n')
+	return c, line
+}
+
+func TestCallsShareTheConnectionLimit(t *testing.T) {
+	t.Parallel()
+	r, ctx := newRig(t, weensydb.Config{Cache: true, MaxConns: 3, Memcache: []string{"127.0.0.1:0"}}), t.Context()
+	var silent []net.Conn
+	for range maxConns + 3 {
+		silent = append(silent, dial(t, r.addr))
+	}
+	share := r.site.db.Load().limits.Share
+	testutil.Eventually(t, "silent connections use the limit", func() bool { return share.Count() == 3 })
+	if _, line := firstLine(t, r.db.MemcacheAddr(), "version"); !strings.HasPrefix(line, "VERSION") {
+		t.Errorf("silent HTTP connections keep out a client: %q", line)
+	}
+	for _, c := range silent {
+		c.Close()
+	}
+	testutil.Eventually(t, "they are closed", func() bool { return share.Count() == 0 })
+
+	second := r.site.stubs(t)
+	must(r.kv.Put(ctx, put("k", "")))
+	must(second.kv.Put(ctx, put("k", "")))
+	refused(t, api.Reason_REASON_OVERLOADED, errOf(r.site.stubs(t).kv.Put(ctx, put("k", ""))))
+	if _, line := firstLine(t, r.db.MemcacheAddr(), "version"); !strings.Contains(strings.ToLower(line), "too many open connections") {
+		t.Errorf("a fourth connection got %q", line)
+	}
+	r.want(t, "/healthz", 200, "ok")
+	must(second.kv.Put(ctx, put("k", "")))
+}
+
+func TestLimitsOnCallsAndAddresses(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, weensydb.Config{MaxConns: 3, MaxConnsPerAddr: 1})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	for range 3 {
+		must(r.watch.Watch(ctx, &api.WatchRequest{})).Receive()
+	}
+	refused(t, api.Reason_REASON_OVERLOADED, errOf(r.kv.Put(t.Context(), put("k", ""))))
+	cancel()
+	testutil.Retry(t, func() error { return errOf(r.kv.Put(t.Context(), put("k", ""))) })
+	refused(t, api.Reason_REASON_OVERLOADED, errOf(r.site.stubs(t).kv.Put(t.Context(), put("k", ""))))
+}
+
+func TestCallsUseTheMemoryBudget(t *testing.T) {
+	t.Parallel()
+	r, ctx := newRig(t, weensydb.Config{Cache: true}), t.Context()
+	upload := dial(t, r.addr)
+	fmt.Fprintf(upload, "POST /weensydb.v1.KVService/Put HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 1000000\r\n\r\n%500000s", "")
+	testutil.Eventually(t, "the part that has arrived is charged", func() bool { n := r.bufferBytes(); return n >= 990_000 && n <= 1_000_000 })
+	upload.Close()
+	testutil.Eventually(t, "it is released", func() bool { return r.bufferBytes() == 0 })
+
+	value, reads := strings.Repeat("v", 900<<10), &api.ExecuteRequest{}
+	for i := range 5 {
+		must(r.kv.Put(ctx, put(fmt.Sprint(i), value)))
+		reads.Operations = append(reads.Operations, operations(get(fmt.Sprint(i)))...)
+	}
+	refused(t, api.Reason_REASON_NO_MEMORY, errOf(r.tx.Execute(ctx, reads))) // the budget is 4 MiB
+	var gets []func() (*api.GetResponse, error)
+	for range 10 {
+		gets = append(gets, later(func() (*api.GetResponse, error) { return r.kv.Get(ctx, get("0")) }))
+	}
+	for _, get := range gets {
+		if len(must(get()).Item.Value) != len(value) {
+			t.Error("a value has changed")
+		}
+	}
+	testutil.Eventually(t, "all is released", func() bool { return r.bufferBytes() == 0 })
+}
+
+func TestSlowStreamDelaysNoWriter(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, weensydb.Config{WriteTimeout: time.Hour})
+	slow := must(r.site.stubs(t).watch.Watch(t.Context(), &api.WatchRequest{}))
+	slow.Receive()
+	position, last, value := slow.Msg().Position, uint64(0), strings.Repeat("v", 500<<10)
+	for range 30 { // more than flow control and the budget hold
+		last = must(r.kv.Put(t.Context(), put("k", value))).Cas
+	}
+	for position < last {
+		if !slow.Receive() {
+			refused(t, api.Reason_REASON_SLOW_WATCHER, slow.Err())
+			slow = must(r.watch.Watch(t.Context(), &api.WatchRequest{After: new(position)}))
+		} else if len(slow.Msg().Changes) > 0 {
+			if position++; slow.Msg().Position != position {
+				t.Fatalf("got position %d, want %d", slow.Msg().Position, position)
+			}
+		}
+	}
+}
+
+func TestCallsAreCounted(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, weensydb.Config{Cache: true, SlowThreshold: time.Nanosecond})
+	must(r.kv.Put(t.Context(), put("a b", "")))
+	must(r.kv.Get(t.Context(), get("a b")))
+	if c := counters.FromDB(r.db).Server; c.Commands["get"] != 1 || c.Commands["set"] != 1 || c.SlowRequests != 2 {
+		t.Errorf("%+v", c)
+	}
+}

@@ -135,8 +135,8 @@ var toolImports = map[string]room{
 	"bench/cluster": {
 		imports: why{
 			"weensydb/api": "the messages and stubs of the RPC API",
-			"google.golang.org/grpc/credentials/insecure": "REASON",
-			"google.golang.org/grpc":                      "REASON",
+			"google.golang.org/grpc/credentials/insecure": "gRPC without TLS",
+			"google.golang.org/grpc":                      "the gRPC client of both servers",
 			"weensydb/load":                               "the load generator",
 			"weensydb/internal/freeport":                  "free loopback ports",
 			"weensydb/client":                             "the Go client",

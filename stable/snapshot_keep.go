@@ -79,9 +79,9 @@ func (l *Log) retained() (n int) {
 	return n
 }
 
-// batchEnd returns the offset behind the batch whose header e is, or 0 if e is empty.
-func (e *excerpt) batchEnd() int64 {
-	return e.offset + int64(e.length) + int64(binary.LittleEndian.Uint32(e.bytes[20:]))
+// batchEnd returns the offset behind the batch whose header s is, or 0 if s is empty.
+func (s *excerpt) batchEnd() int64 {
+	return s.offset + int64(s.length) + int64(binary.LittleEndian.Uint32(s.bytes[20:]))
 }
 
 // short reports whether the disk is short of space. The caller holds l.mu.

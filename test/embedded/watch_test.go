@@ -95,6 +95,7 @@ func TestWatchEnds(t *testing.T) {
 	watch(t, db, "", weensydb.ExactKey()).wantError(t, weensydb.ErrKey, "")
 	watch(t, db, "", weensydb.After(9)).wantError(t, weensydb.ErrCompacted, "ahead")
 	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
 	for _, err = range db.Watch(ctx, "a") {
 		cancel()
 	}

@@ -215,6 +215,9 @@ func TestRPCRights(t *testing.T) {
 }
 
 func TestRPCOnFollower(t *testing.T) {
+	if testutil.Quick() {
+		t.Skip("the cluster takes seconds to stop; runs with CI=true")
+	}
 	t.Parallel()
 	cluster := clustertest.StartCalm(t, 3, nil)
 	var names api.NameServiceClient
@@ -228,4 +231,11 @@ func TestRPCOnFollower(t *testing.T) {
 	wantNext(t, next, "")
 	must(t, registerRPC(t, names, "files", "a:1", 3, longTTL))
 	wantNext(t, next, "a:1=3")
+
+	cluster.Leader().Stop()
+	if _, err := next(); api.FailureOf(err).GetReason() != api.Reason_REASON_UNAVAILABLE {
+		t.Errorf("after the leader has stopped: %v", err)
+	}
+	testutil.Retry(t, func() error { return registerRPC(t, names, "files", "b:1", 4, longTTL) })
+	wantNext(t, watchRPC(t, names, "files"), "a:1=3 b:1=4")
 }

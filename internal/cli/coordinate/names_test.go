@@ -57,11 +57,12 @@ func TestResolveWatch(t *testing.T) {
 
 	// A terminated process deregisters; the lease of a killed one expires.
 	for signal, ttl := range map[os.Signal]string{syscall.SIGTERM: "1h", syscall.SIGKILL: "300ms"} {
-		server := clitest.Start(t, "register", "web", "b:1", "--ttl", ttl, "--", "sh", "-c", "echo started >&2; exec sleep 1000")
+		addr := "lease-" + ttl + ":1"
+		server := clitest.Start(t, "register", "web", addr, "--ttl", ttl, "--", "sh", "-c", "echo started >&2; exec sleep 1000")
 		server.Expect("started")
-		watcher.Expect("^added b:1 0$")
+		watcher.Expect("^added " + addr + " 0$")
 		server.Signal(signal)
-		watcher.Expect("^removed b:1$")
+		watcher.Expect("^removed " + addr + "$")
 		server.Exit()
 	}
 }

@@ -56,6 +56,8 @@ func (s *Server) check(rule rule, req *http.Request) (status int, message string
 	switch {
 	case rule == anyone:
 		return http.StatusOK, ""
+	case (rule == visitors || rule == callers) && s.options.NoRPC:
+		return http.StatusForbidden, "the RPC API and the console are off: start the server with --rpc"
 	case rule == visitors || rule == callers:
 		return s.checkOrigin(req)
 	case rule != readers && rule != admins:

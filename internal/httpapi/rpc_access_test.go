@@ -183,6 +183,18 @@ func TestOtherPagesAreKeptOut(t *testing.T) {
 	}
 }
 
+func TestNoRPC(t *testing.T) {
+	t.Parallel()
+	s := serve(t, Options{NoRPC: true})
+	s.SetDB(open(t, weensydb.Config{Cache: true}))
+	for _, r := range s.routes() {
+		if r.rule == callers {
+			s.want(t, r.pattern, 403, "start the server with --rpc")
+		}
+	}
+	s.want(t, "/metrics", 200, "")
+}
+
 func TestHealthService(t *testing.T) {
 	t.Parallel()
 	s := serve(t, Options{Guard: guard(t, auth.Files{AuthFile: authtest.File(t, "user secret read")})})

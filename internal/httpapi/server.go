@@ -28,6 +28,7 @@ import (
 // Options configures a Server. The zero value serves plain HTTP to anyone.
 type Options struct {
 	Guard  *auth.Guard    // TLS and users; may be nil
+	NoRPC  bool           // refuse the RPC API and the console
 	Pprof  bool           // serve /debug/pprof/
 	Allow  []netip.Prefix // networks that may connect; empty: all
 	Logger *slog.Logger   // nil: slog.Default

@@ -23,6 +23,7 @@ func TestPages(t *testing.T) {
 		{"cli", "", nil},
 		{"locks", "example_test.go", nil},
 		{"naming", "naming/example_test.go", nil},
+		{"rpc", "", nil},
 		{"security", "", nil},
 		{"watch", "client/example_watch_test.go", nil},
 		{"transfers", "examples/transfer/main.go", nil},
@@ -35,6 +36,10 @@ func TestPages(t *testing.T) {
 			dir := t.TempDir()
 			p := newPlayer(t, installed(t), filepath.Join(dir, "db"))
 			p.at = dir
+			if page.name == "rpc" {
+				testutil.NeedTools(t, "curl")
+				p.ports["6163"], p.env = "", append(p.env, "WEENSYDB_HTTP=127.0.0.1:0")
+			}
 			for _, port := range page.ports {
 				p.ports[port] = strings.TrimPrefix(testutil.ReserveAddr(t), loopback)
 			}

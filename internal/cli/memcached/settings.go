@@ -25,6 +25,7 @@ type settings struct {
 	port       int
 	socket     string
 	http       string
+	rpc        bool
 	itemMemory int64 // bytes
 
 	threads, verbosity, idleSeconds, verifyMode int
@@ -112,6 +113,9 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 	authenticates := s.users != "" || s.files.TLSClientCA != ""
 	if s.http != "" {
 		s.wrong("--http "+s.http, serve.CheckHTTP(s.http, authenticates || o.Config.Insecure))
+		if o.NoRPC = !s.rpc && !authenticates && (s.socket != "" || serve.IsExposed(s.http)); o.NoRPC {
+			s.notices = append(s.notices, serve.RPCWithheld)
+		}
 	}
 	s.chooseListeners(o, authenticates)
 	s.mistakes = exit.JoinMistakes(s.mistakes, o.Config.Validate())

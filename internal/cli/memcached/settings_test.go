@@ -66,12 +66,17 @@ func TestSettings(t *testing.T) {
 		fmt.Sprint(s.listen, s.port, s.mistakes, s.notices) != "[127.0.0.1:-1] 11211 [] []" {
 		t.Errorf("defaults: %+v", s)
 	}
-	s, o = configure("-s /s -a 660 -m 128m -I 512k -c 7 -t 3 -MFXW -U 0 -B auto -o idle_timeout=5,,maxconns_fast --dir d --durability none --http [::1]:1 --log-format json")
+	s, o = configure("-s /s -a 660 -m 128m -I 512k -c 7 -t 3 -MFXW -U 0 -B auto -o idle_timeout=5,,maxconns_fast --dir d --durability none --http [::1]:1 --rpc --log-format json")
 	c := o.Config
 	got := fmt.Sprintln(c.Memcache, o.Listen == nil, c.SocketMode, s.itemMemory>>20, c.MaxItemSize>>10, c.MaxConns, o.Threads, c.NoEviction, c.DisableFlush, c.DisableDump,
 		c.IdleTimeout, c.Cache, c.Dir, c.Durability, o.HTTP, o.JSON, s.mistakes, s.notices)
 	if want := "[unix:/s] true -rw-rw---- 128 512 7 3 true true true 5s false d none [::1]:1 true [] []\n"; got != want {
 		t.Errorf("got  %swant %s", got, want)
+	}
+	for line, want := range map[string]bool{"--http [::1]:1": false, "--http [::1]:1 -s /s": true, "--http :1 --insecure": true, "--http :1 --insecure --rpc": false} {
+		if _, o := configure(line); o.NoRPC != want {
+			t.Errorf("%s: NoRPC is %v", line, o.NoRPC)
+		}
 	}
 }
 

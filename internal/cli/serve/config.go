@@ -58,6 +58,7 @@ func (s settings) options() (*Options, []error) {
 	checked := o.Config
 	checked.Insecure = checked.Insecure || files.AuthFile != "" || files.TLSClientCA != ""
 	r.http(o, checked.Insecure)
+	r.rpc(o, files.AuthFile != "" || files.TLSClientCA != "")
 	r.member(o)
 	return o, exit.JoinMistakes(r.mistakes, checked.Validate())
 }
@@ -84,6 +85,19 @@ func (r *reader) http(o *Options, mayExpose bool) {
 	}
 	if o.Pprof && o.HTTP == "" {
 		r.wrong("pprof", "needs an HTTP listener: set --http")
+	}
+}
+
+// rpc decides whether the HTTP listener serves data. Unless asked to, it does not do so for clients
+// that have no other access, because it may have been opened only for monitoring.
+func (r *reader) rpc(o *Options, authenticates bool) {
+	switch {
+	case r.text("rpc") != "":
+		if o.NoRPC = !r.onOff("rpc"); !o.NoRPC && o.HTTP == "" {
+			r.wrong("rpc", "needs an HTTP listener: set --http")
+		}
+	case o.HTTP != "" && !authenticates && widensAccess(o.HTTP, slices.Concat(o.Config.Weensy, o.Config.Memcache)):
+		o.NoRPC, o.Warnings = true, append(o.Warnings, RPCWithheld)
 	}
 }
 

@@ -3,6 +3,7 @@ package serve
 import (
 	"errors"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -26,10 +27,21 @@ func CheckHTTP(addr string, mayExpose bool) error {
 	return nil
 }
 
+// RPCWithheld is the warning of a server that has turned the RPC API off by itself.
+const RPCWithheld = "the RPC API and the console are off, because the HTTP listener could open the data to more clients than the other listeners do: " +
+	"configure users, or pass --rpc"
+
+// widensAccess reports whether some clients can reach the address of the HTTP listener, but none of others.
+func widensAccess(http string, others []string) bool {
+	return !slices.ContainsFunc(others, func(addr string) bool {
+		return IsExposed(addr) || !IsExposed(http) && !strings.HasPrefix(addr, "unix:")
+	})
+}
+
 // serveHTTP starts the HTTP server, and returns the address of its listener, or "" if it has none.
 // A member without one still answers the calls that others forward.
 func (p *process) serveHTTP() (*httpapi.Server, string, error) {
-	options := httpapi.Options{Guard: p.guard(), Pprof: p.Pprof, Allow: p.Config.Allow, Logger: p.log.Logger}
+	options := httpapi.Options{Guard: p.guard(), NoRPC: p.NoRPC, Pprof: p.Pprof, Allow: p.Config.Allow, Logger: p.log.Logger}
 	if p.member != nil {
 		options.KeyReloadFailed = p.member.reloadFailed.Load
 	}

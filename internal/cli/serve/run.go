@@ -27,6 +27,7 @@ type Options struct {
 	Config   weensydb.Config
 	Threads  int        // 0: the runtime follows the cgroup's limit
 	HTTP     string     // address of the HTTP listener; "": none
+	NoRPC    bool       // do not serve the RPC API and the console there
 	Pprof    bool       // serve the profiler there
 	JSON     bool       // log as JSON
 	Level    slog.Level // of the least important message that is logged

@@ -15,9 +15,13 @@ import (
 
 func TestOptionalHTTPInUse(t *testing.T) {
 	p := &process{Options: &Options{HTTP: clitest.Listen(t, "127.0.0.1:0"), httpOptional: true}}
-	if web, _, err := p.serveHTTP(); web != nil || err != nil || len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], "is in use") {
-		t.Errorf("got %v, %v, %q", web, err, p.Warnings)
+	p.log = p.newLog(t.Output())
+	defer p.log.out.Close()
+	web, addr, err := p.serveHTTP()
+	if addr != "" || err != nil || len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], "is in use") {
+		t.Fatalf("got %q, %v, %q", addr, err, p.Warnings)
 	}
+	web.Close()
 }
 
 // TestReloadDuringRecovery: it must not tell systemd that the server is ready.

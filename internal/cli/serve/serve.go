@@ -17,7 +17,8 @@ import (
 type Command struct {
 	Weensy     []string `group:"Listeners:" placeholder:"ADDR" sep:"none" default:"${listener}" help:"Listen address for the WeensyDB dialect. Repeatable; an empty value disables it."`
 	Memcache   []string `group:"Listeners:" placeholder:"ADDR" sep:"none" default:"${memcache}" help:"Listen address for memcached's text, meta and binary protocols. Repeatable; an empty value disables it."`
-	HTTP       string   `name:"http" group:"Listeners:" placeholder:"ADDR" default:"${http}" help:"Listen address for /metrics, /healthz and /readyz; an empty value disables it. The default applies only if neither --weensy nor --memcache is set."`
+	HTTP       string   `name:"http" group:"Listeners:" placeholder:"ADDR" default:"${http}" help:"Listen address for the RPC API, the web console, metrics and health checks; an empty value disables it. The default applies only if neither --weensy nor --memcache is set."`
+	RPC        onOff    `name:"rpc" group:"Listeners:" help:"Serve the RPC API and the console on the HTTP listener. It is on unless that would open the data to clients that cannot reach another listener and need no login."`
 	SocketMode string   `group:"Listeners:" placeholder:"MODE" help:"Permissions of Unix sockets in octal, such as 0660. Without it, they follow the umask."`
 
 	Dir         string   `group:"Storage:" placeholder:"DIR" default:"${dir}" help:"Data directory, created if missing. Only one server can use it at a time."`

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -125,6 +126,24 @@ func TestEverySetting(t *testing.T) {
 	}
 	if len(opts.Warnings) > 0 {
 		t.Errorf("a cache warns: %q", opts.Warnings)
+	}
+}
+
+func TestRPCDoesNotWidenAccess(t *testing.T) {
+	for args, want := range map[string]string{
+		"":                                   "on",
+		"--rpc=false":                        "off",
+		"--http=:1 --insecure":               "withheld",
+		"--http=:1 --insecure --rpc":         "on",
+		"--http=:1 --insecure --memcache=:2": "on",
+		"--http=:1 --auth-file=FILE":         "on",
+		"--http=127.0.0.1:1 --weensy= --memcache=unix:/run/db": "withheld",
+		"--http=127.0.0.1:1 --memcache=unix:/run/db":           "on",
+	} {
+		opts, mistakes := configure(t, strings.Fields(args), nil, "a - read *")
+		if len(mistakes) > 0 || opts.NoRPC != (want != "on") || slices.Contains(opts.Warnings, RPCWithheld) != (want == "withheld") {
+			t.Errorf("%s: NoRPC is %v, want %s; %q, %v", args, opts.NoRPC, want, opts.Warnings, mistakes)
+		}
 	}
 }
 

@@ -1,3 +1,3 @@
-// Package clients runs Debian's memcached clients and tools, with their default settings, against
-// a server process.
+// Package clients runs real clients against a server process: Debian's memcached clients and tools,
+// with their default settings, and curl, grpcurl and examples/javascript for the RPC API.
 package clients

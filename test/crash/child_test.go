@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"weensydb"
+	"weensydb/internal/httpapi"
 	"weensydb/internal/testutil"
 )
 
@@ -28,10 +30,11 @@ type orders struct {
 	Durability weensydb.Durability
 	Sockets    bool // listen on Unix sockets beside Dir, else on TCP
 	Snapshots  bool // take one after the other, all the time
+	HTTP       bool // serve the RPC API too
 }
 
 // addresses are where a server listens. It prints them as JSON on one line.
-type addresses struct{ Weensy, Memcache string }
+type addresses struct{ Weensy, Memcache, HTTP string }
 
 func (o orders) config() weensydb.Config {
 	c := weensydb.Config{
@@ -59,7 +62,16 @@ func serve(o orders) error {
 	if err != nil {
 		return err
 	}
-	if err := json.NewEncoder(os.Stdout).Encode(addresses{db.WeensyAddr(), db.MemcacheAddr()}); err != nil {
+	at := addresses{Weensy: db.WeensyAddr(), Memcache: db.MemcacheAddr()}
+	if o.HTTP {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return err
+		}
+		httpapi.Serve(l, httpapi.Options{Logger: o.config().Logger}).SetDB(db)
+		at.HTTP = l.Addr().String()
+	}
+	if err := json.NewEncoder(os.Stdout).Encode(at); err != nil {
 		return err
 	}
 	if o.Snapshots {

@@ -30,6 +30,8 @@
 //	           lease, and repeat what had no reply (lock_model_test.go)
 //	mailboxes  what was sent is received once at most, and done exactly once
 //	           (mailbox_test.go)
+//	retries    an RPC with a request ID returns its first result after a restart
+//	           (receipt_test.go)
 //
 // Each rule has broken variants that it must catch: clients that lie, a server
 // that replies before it writes, a directory that is replaced by an older copy of

@@ -79,9 +79,13 @@ var toolImports = map[string]room{
 	},
 	"test/crash": {
 		tests: why{
-			"weensydb":                          "the server that is killed",
-			"weensydb/client":                   "transfers by two prepared transactions",
-			"github.com/anishathalye/porcupine": "checks histories for linearizability",
+			"weensydb/api": "the messages and stubs of the RPC API",
+			"google.golang.org/protobuf/types/known/durationpb": "protobuf messages",
+			"google.golang.org/protobuf/proto":                  "protobuf messages",
+			"weensydb/internal/httpapi":                         "the HTTP listener",
+			"weensydb":                                          "the server that is killed",
+			"weensydb/client":                                   "transfers by two prepared transactions",
+			"github.com/anishathalye/porcupine":                 "checks histories for linearizability",
 		},
 	},
 	"bench/hitratio":    {imports: why{"github.com/prometheus/procfs": "resident memory"}},
@@ -148,6 +152,9 @@ var toolImports = map[string]room{
 	},
 	"test/cluster": {
 		tests: why{
+			"google.golang.org/protobuf/proto":    "protobuf messages",
+			"weensydb/api":                        "the messages and stubs of the RPC API",
+			"connectrpc.com/connect":              "gRPC and JSON over HTTP",
 			"weensydb/internal/engine":            "the Table with its clocks and background work",
 			"weensydb/internal/cluster/transport": "the cluster key and the peer port",
 			"weensydb/internal/cluster/storage":   "a member's directory",

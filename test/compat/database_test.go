@@ -95,6 +95,9 @@ func TestDatabase(t *testing.T) {
 		run(t, "", program, "cluster", "recover", "--dir", dir, "--memory=16M") // it applies the log
 		checkMember(t, dir)
 	})
+	for _, name := range []string{"log", "snapshot"} {
+		t.Run("receipts-"+name, func(t *testing.T) { checkReceipts(t, program, name) })
+	}
 	t.Run("backup", func(t *testing.T) {
 		backup, dir := fixtureFile(t, "backup"), filepath.Join(t.TempDir(), "restored")
 		run(t, backup, program, "verify", "-")

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"strings"
@@ -23,9 +24,13 @@ var ctx = context.Background()
 func main() {
 	workload := strings.NewReplacer("\n", "\r\n", "LARGE", strings.Repeat("0123456789", 2000), "BINARY", "\x00\xff\r\n").
 		Replace(string(must(os.ReadFile(os.Args[1]))))
-	if len(os.Args) > 2 {
+	switch strings.Join(os.Args[2:], " ") {
+	case "cluster":
 		member("member", workload)
-	} else {
+	case "receipts":
+		receipts("log", false)
+		receipts("snapshot", true)
+	default:
 		version1(workload)
 	}
 	archive := zip.NewWriter(os.Stdout)
@@ -73,6 +78,54 @@ func database(dir, workload string, stop os.Signal, commands ...string) {
 	must(io.Copy(os.Stderr, conn))
 	for _, command := range commands {
 		check(exec.Command("weensydb", command, command, "--server=unix:socket").Run())
+	}
+}
+
+// calls has a method and its request on each line. Bytes are in base64: "aw==" is the key "k".
+const calls = `KVService/Put {"requestId":"put","key":"aw==","value":"NDA=","flags":7,"expireTime":"2200-01-01T00:00:00Z","ifExists":false}
+KVService/Put {"requestId":"refused","key":"aw==","ttl":"3600s","ifCas":999}
+KVService/Increment {"requestId":"increment","key":"aw==","delta":-2,"initial":0}
+KVService/Touch {"requestId":"touch","key":"aw=="}
+TransactionService/Execute {"requestId":"grüße","operations":[{"get":{"key":"aw=="}},{"increment":{"key":"aw==","delta":4}},{"put":{"key":"bA==","value":"AP8NCg=="}}]}
+KVService/Delete {"requestId":"delete","key":"aw=="}
+LockService/Lock {"requestId":"lock","names":["a","b"],"ttl":"3600s","wait":"1s"}
+MailboxService/Send {"requestId":"send 1","mailbox":"box","body":"LARGE"}
+MailboxService/Send {"requestId":"send 2","mailbox":"box","body":"bQ=="}
+MailboxService/Receive {"requestId":"receive","mailbox":"box"}
+MailboxService/Take {"requestId":"take","mailbox":"box","ttl":"3600s"}`
+
+// receipts makes the calls as a user, records each with its reply in DIR.calls, and kills the server.
+func receipts(dir string, snapshot bool) {
+	add := exec.Command("weensydb", "user", "add", "alice", "--auth-file=users", "--rights=read,write,admin")
+	add.Stdin = strings.NewReader("secret\n")
+	check(add.Run())
+	l := must(net.Listen("tcp", "127.0.0.1:0"))
+	check(l.Close())
+	server := exec.Command("weensydb", "serve", "--dir", dir, "--memory=16M", "--max-item-size=64K", "--weensy=", "--memcache=unix:socket",
+		"--auth-file=users", "--http", l.Addr().String())
+	server.Stderr = os.Stderr
+	check(server.Start())
+	defer os.Remove("socket")
+	defer server.Wait()
+	defer server.Process.Kill()
+	url := "http://alice:secret@" + l.Addr().String()
+	for range 300 {
+		if r, err := http.Get(url + "/readyz"); err == nil && r.StatusCode == http.StatusOK {
+			break
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	var record []byte
+	for call := range strings.SplitSeq(strings.Replace(calls, "LARGE", strings.Repeat("MDEy", 1000), 1), "\n") {
+		method, request, _ := strings.Cut(call, " ")
+		reply := must(http.Post(url+"/weensydb.v1."+method, "application/json", strings.NewReader(request)))
+		record = fmt.Appendf(record, "%s\t%s\t%s\n", method, request, must(io.ReadAll(reply.Body)))
+	}
+	check(os.WriteFile(dir+".calls", record, 0o666))
+	if snapshot {
+		conn := must(net.Dial("unix", "socket"))
+		must(io.WriteString(conn, "auth alice secret\r\nsnapshot\r\nquit\r\n"))
+		must(io.Copy(os.Stderr, conn))
 	}
 }
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Usage: generate.sh COMMIT [cluster]
+# Usage: generate.sh COMMIT [cluster | receipts]
 # Writes COMMIT.zip: every stored format, as written by the code of that commit.
-# With "cluster", it holds the directory of a cluster member instead.
+# With "cluster", it holds the directory of a cluster member instead, and with
+# "receipts" directories with the results of calls that have request IDs.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 source=$(mktemp -d)

@@ -7,6 +7,11 @@ export GORACE=atexit_sleep_ms=0 # or every child process sleeps a second before 
 # The browser driver is slow to compile for each system and build mode.
 lean=-tags=nobrowser
 
+grpcurl=github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4
+javascript=$PWD/examples/javascript
+tools=$(go env GOPATH | cut -d: -f1)/bin
+PATH=$PATH:$tools
+
 selected=("$@")
 steps=()
 work=$(mktemp -d)
@@ -66,7 +71,7 @@ install_tools() {
 	for tool in git:git gcc:build-essential ps:procps memcached:memcached memccapable:libmemcached-tools \
 		strace:strace mkfs.btrfs:btrfs-progs fusermount3:fuse3 redis-server:redis-server chromium:chromium \
 		deb-systemd-helper:init-system-helpers php:php-cli ruby:ruby perl:perl openssl:openssl ip:iproute2 \
-		systemd-analyze:systemd; do
+		systemd-analyze:systemd curl:curl node:nodejs npm:npm; do
 		command -v "${tool%:*}" >/dev/null || missing+=("${tool#*:}")
 	done
 	if command -v dpkg-query >/dev/null; then
@@ -84,7 +89,17 @@ install_tools() {
 	fi
 	command -v promtool >/dev/null || extract_tool promtool prometheus
 	command -v etcd >/dev/null || extract_tool etcd etcd-server
+	command -v grpcurl >/dev/null || GOBIN=$tools go install $grpcurl
+	install_npm_packages
 	in_modules go mod download
+}
+
+# install_npm_packages installs the locked packages of the JavaScript example, which include buf.
+install_npm_packages() {
+	local installed=$javascript/node_modules/installed-lock.json
+	cmp -s "$javascript/package-lock.json" "$installed" && return
+	(cd "$javascript" && npm ci --ignore-scripts --no-audit --no-fund)
+	cp "$javascript/package-lock.json" "$installed"
 }
 
 # extract_tool PROGRAM PACKAGE copies a program out of a Debian package, since installing the package starts a server.

@@ -29,8 +29,10 @@ const (
 // guarded returns the handler of r behind its rule. It is the only way to a route.
 func (s *Server) guarded(r route) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
-		w.Header().Set("Cache-Control", "no-store")
-		w.Header().Set("X-Content-Type-Options", "nosniff")
+		if req.Header.Get("Content-Type") != "application/grpc" || r.rule != callers { // browsers cannot speak gRPC
+			w.Header().Set("Cache-Control", "no-store")
+			w.Header().Set("X-Content-Type-Options", "nosniff")
+		}
 		switch status, message := s.check(r.rule, req); {
 		case status == http.StatusOK && r.rule == callers:
 			r.handle(w, req)

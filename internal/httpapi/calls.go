@@ -76,7 +76,7 @@ func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 		rpc.Refuse(w, r, api.Reason_REASON_UNAVAILABLE, "the server is recovering")
 		return
 	}
-	if !s.gate.admitCall(r.Context()) {
+	if !s.gate.admitCall(r) {
 		w.Header().Set("Connection", "close")
 		rpc.Refuse(w, r, api.Reason_REASON_OVERLOADED, "too many open connections")
 		return

@@ -69,8 +69,10 @@ func (s *Server) newForwarder() *forwarder {
 
 // take passes the connection of a follower to the server.
 func (f *forwarder) take(c net.Conn) {
+	batched := newBatchConn(c)
+	startBatching(batched)
 	select {
-	case f.accepted <- c:
+	case f.accepted <- batched:
 	case <-f.closed:
 		c.Close()
 	}
@@ -95,6 +97,7 @@ func (f *forwarder) Addr() net.Addr { return &net.TCPAddr{} }
 
 // serveForwarded answers a call from a follower. It is never forwarded again.
 func (s *Server) serveForwarded(w http.ResponseWriter, r *http.Request) {
+	growStack(0)
 	r.RemoteAddr = r.Header.Get(remoteHeader)
 	certificateName, _ := url.QueryUnescape(r.Header.Get(certificateHeader))
 	user, ok := s.identify(w, r, certificateName)

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"container/list"
 	"context"
-	"crypto/tls"
 	"net"
 	"net/http"
 	"net/netip"
@@ -83,10 +82,8 @@ func (g *gate) Accept() (net.Conn, error) {
 
 // cut closes c, which may be nil, without blocking.
 func cut(c net.Conn) {
-	if secure, ok := c.(*tls.Conn); ok {
-		secure.NetConn().Close() // secure.Close would write
-	} else if c != nil {
-		c.Close()
+	if c != nil {
+		handover.Raw(c).Close()
 	}
 }
 
@@ -185,8 +182,8 @@ func (g *gate) protect(ctx context.Context) (release func()) {
 
 // admitCall counts the connection of an RPC against the database's limits, once. It returns false
 // if they leave no room.
-func (g *gate) admitCall(ctx context.Context) bool {
-	o, _ := ctx.Value(connKey{}).(*openConn)
+func (g *gate) admitCall(r *http.Request) bool {
+	o, _ := r.Context().Value(connKey{}).(*openConn)
 	if o == nil || o.calling.Load() {
 		return o != nil
 	}
@@ -202,6 +199,9 @@ func (g *gate) admitCall(ctx context.Context) bool {
 	g.silent.Remove(o.place)
 	o.place = nil
 	o.calling.Store(true)
+	if r.ProtoMajor == 2 {
+		startBatching(o.Conn)
+	}
 	g.perAddr[o.ip()]++
 	g.publishLocked()
 	return true

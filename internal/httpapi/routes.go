@@ -45,7 +45,19 @@ func (s *Server) handler() http.Handler {
 	for _, r := range s.routes() {
 		mux.Handle(r.pattern, s.guarded(r))
 	}
-	return mux
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		growStack(0)
+		mux.ServeHTTP(w, r)
+	})
+}
+
+// growStack gives a goroutine the stack that a call needs, in one step and while there are few
+// frames to copy. HTTP/2 starts a goroutine for each call.
+//
+//go:noinline
+func growStack(i int) byte {
+	var frame [10 << 10]byte
+	return frame[i]
 }
 
 func healthz(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") }

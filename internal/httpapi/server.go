@@ -48,7 +48,6 @@ const (
 func http2Config() *http.HTTP2Config {
 	return &http.HTTP2Config{
 		MaxConcurrentStreams: 1000, MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: 1 << 20, MaxReceiveBufferPerStream: 128 << 10,
-		WriteByteTimeout: writeTimeout,
 	}
 }
 
@@ -78,7 +77,7 @@ func Serve(l net.Listener, o Options) *Server {
 	if l == nil {
 		return s
 	}
-	s.gate.Listener = o.Guard.Listener(l)
+	s.gate.Listener = o.Guard.Listener(batchListener{l})
 	var protocols http.Protocols
 	protocols.SetHTTP1(true)
 	protocols.SetHTTP2(true)

@@ -88,7 +88,23 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host direct.Host
 	if r.Body = (*meteredBody)(c); host != nil {
 		c.limits = host.Limits()
 	}
+	if r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
+		w.Header()["Date"], w.Header()["Content-Length"] = nil, nil // gRPC has no use for them
+		w = &replyWriter{w, c}
+	}
 	service.ServeHTTP(w, r)
+}
+
+// A replyWriter ignores the flush after the one message of a unary call, whose end follows at once.
+type replyWriter struct {
+	http.ResponseWriter
+	call *call
+}
+
+func (w *replyWriter) Flush() {
+	if w.call.streaming {
+		http.NewResponseController(w.ResponseWriter).Flush()
+	}
 }
 
 type callKey struct{}

@@ -54,7 +54,7 @@ func watchResponse(event *watch.Event) (message *api.WatchResponse, size int) {
 			change.Item = item(from.Key, from.Value, &store.Item{Flags: from.Flags, CAS: from.CAS, Expiry: from.Expiry})
 		}
 		message.Changes = append(message.Changes, change)
-		size += itemOverhead + (len(from.Key)+len(from.Value))/replyCopies // the event itself is accounted already
+		size += itemOverhead + len(from.Key) + len(from.Value)
 	}
 	return message, size
 }

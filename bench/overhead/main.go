@@ -1,7 +1,7 @@
 //go:build linux
 
-// Command overhead measures what the binary protocol, TLS, logins, authorization and
-// monitoring cost in server CPU time per operation, and prints a table:
+// Command overhead measures what the binary protocol, TLS, logins, authorization,
+// monitoring and watchers cost in server CPU time per operation, and prints a table:
 //
 //	go run ./overhead -baseline /path/to/an/earlier/weensydb
 //
@@ -34,6 +34,7 @@ type benchmark struct {
 	programs rival.Programs
 	baseline string
 	only     string
+	watchers int
 	plan     load.Plan
 	config   load.Config
 
@@ -58,7 +59,8 @@ func parse(args []string) *benchmark {
 	flags := flag.NewFlagSet("overhead", flag.ExitOnError)
 	b.programs.Flags(flags)
 	flags.StringVar(&b.baseline, "baseline", "", "a WeensyDB `program` without metrics, hot keys and authorization; if empty, those rows are skipped")
-	flags.StringVar(&b.only, "only", "", "run only the rows whose name contains this, such as binary, TLS, login or metrics")
+	flags.StringVar(&b.only, "only", "", "run only the rows whose name contains this, such as binary, TLS, login, metrics or watchers")
+	flags.IntVar(&b.watchers, "watchers", 1000, "number of watchers in the rows that have them")
 	flags.IntVar(&b.plan.Rounds, "rounds", 9, "number of rounds per row")
 	flags.DurationVar(&b.plan.Length, "time", time.Second, "measurement time per round")
 	flags.DurationVar(&b.plan.Warm, "warm", 150*time.Millisecond, "warm-up time per round")
@@ -68,7 +70,7 @@ func parse(args []string) *benchmark {
 	flags.Parse(args)
 	if *quick {
 		b.plan = load.Plan{Length: 10 * time.Millisecond, Rounds: 1}
-		b.config.Connections, b.config.Keys = 2, 100
+		b.config.Connections, b.config.Keys, b.watchers = 2, 100, 3
 	}
 	return b
 }

@@ -41,6 +41,7 @@ func allRows() (rows []row) {
 			row{"memcached, binary : text" + suffix, workload{theirs, load.Binary, pipeline}, text(theirs), ""},
 			row{"TLS, WeensyDB : memcached" + suffix, workload{oursTLS, best, pipeline}, workload{theirsTLS, best, pipeline}, "1.10"},
 			row{"metrics, hot keys and authorization : baseline" + suffix, text(setup{login: true, scraped: true}), text(setup{baseline: true}), "1.03"},
+			row{"durable sets, watchers : none" + suffix, text(setup{durable: true, watched: true}), text(setup{durable: true}), "1.05"},
 		)
 	}
 	reconnect := func(name string, s setup) row {
@@ -62,6 +63,9 @@ func (b *benchmark) turn(ctx context.Context, w workload) (rival.Turn, error) {
 	}
 	target, config := s.Target(), b.config
 	target.Protocol, config.Pipeline = w.protocol, w.pipeline
+	if w.durable {
+		config.Reads = 0
+	}
 	if w.scraped {
 		return s.whileScraped(target, config, b.plan), nil
 	}

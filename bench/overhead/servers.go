@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"syscall"
 	"time"
 
@@ -16,11 +17,12 @@ import (
 	"weensydb/load"
 )
 
-// A setup describes a server: a cache with one thread. The zero value is this WeensyDB
-// without any option.
+// A setup describes a server with one thread. The zero value is this WeensyDB as a cache,
+// without any other option.
 type setup struct {
 	memcached, baseline bool
 	tls, login, scraped bool
+	durable, watched    bool // a durable one gets only sets
 }
 
 type server struct {
@@ -47,14 +49,22 @@ func (b *benchmark) server(ctx context.Context, want setup) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
+	dir, err := os.MkdirTemp(b.dir, "server-")
+	if err != nil {
+		return nil, err
+	}
 	err = rival.On(serverProcessor, func() (err error) {
-		s.Server, err = r.Start(b.dir, rival.StartTimeout)
+		s.Server, err = r.Start(dir, rival.StartTimeout)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	b.servers[want] = s
+	if b.servers[want] = s; want.watched {
+		if err := s.watch(b.watchers); err != nil {
+			return nil, err
+		}
+	}
 	return s, s.Fill(ctx, b.config)
 }
 
@@ -88,7 +98,10 @@ func (b *benchmark) rival(want setup, args []string) (r rival.Rival, err error) 
 			users, err = keys.authFile(programs.WeensyDB, b.dir)
 			args = append(args, "--auth-file", users)
 		}
-		r = programs.Weensy("weensydb", append(args, "--cache", "--threads", "1", "--max-conns", "20000")...)
+		if !want.durable {
+			args = append(args, "--cache")
+		}
+		r = programs.Weensy("weensydb", append(args, "--threads", "1", "--max-conns", "20000")...)
 	}
 	r.Security = security
 	return r, err

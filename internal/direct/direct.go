@@ -24,6 +24,8 @@ var FromDB func(db io.Closer) Host
 // A Host is one Server: that of a single node, or of one term of a leader. It is safe for
 // concurrent use.
 type Host interface {
+	Reporter
+
 	Limits() Limits
 	Conns() int // open connections, without those of the HTTP listener
 

@@ -104,9 +104,9 @@ func (s *Server) SetDB(db *weensydb.DB) {
 }
 
 func (s *Server) setSource(db *source) {
-	options := rpc.Options{Guard: s.options.Guard, MaxItemSize: db.limits.MaxItemSize}
+	options := rpc.Options{Guard: s.options.Guard, MaxItemSize: db.limits.MaxItemSize, Cache: db.limits.Cache, DisableDump: db.limits.DisableDump}
 	if db.node != nil {
-		options.Cluster = db.node.Survey
+		options.Cluster, options.Node = db.node.Survey, db.node.Status().ID
 	}
 	db.handler = rpc.New(options)
 	s.gate.shareWith(db)

@@ -21,6 +21,9 @@ type Options struct {
 	Guard       *auth.Guard // may be nil
 	MaxItemSize int
 
+	Cache, DisableDump bool   // as in the Limits of a Host
+	Node               uint64 // the ID of this member; 0 on a single node
+
 	// Cluster surveys the members. It is nil on a single node.
 	Cluster func(ctx context.Context) cluster.Status
 }
@@ -41,12 +44,14 @@ type Handler struct {
 func Services() []string {
 	return []string{
 		api.KVServiceName, api.TransactionServiceName, api.LockServiceName, api.MailboxServiceName, api.WatchServiceName,
-		api.NameServiceName,
+		api.NameServiceName, api.StatusServiceName,
 	}
 }
 
 // Local reports whether a procedure is answered by the node that receives it, without a Host.
-func Local(procedure string) bool { return false }
+func Local(procedure string) bool {
+	return procedure == api.StatusServiceGetSessionProcedure || procedure == api.StatusServiceGetClusterProcedure
+}
 
 // New returns a Handler.
 func New(o Options) *Handler {
@@ -63,6 +68,7 @@ func New(o Options) *Handler {
 	add(api.NewMailboxServiceHandler(mailboxService{}, options))
 	add(api.NewWatchServiceHandler(watchService{}, options))
 	add(api.NewNameServiceHandler(nameService{}, options))
+	add(api.NewStatusServiceHandler(statusService{new(surveyor)}, options))
 	return h
 }
 

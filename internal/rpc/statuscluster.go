@@ -1,0 +1,73 @@
+package rpc
+
+import (
+	"context"
+	"sync"
+
+	"weensydb/api"
+	"weensydb/internal/auth"
+	"weensydb/internal/cluster"
+)
+
+func (s statusService) GetCluster(ctx context.Context, _ *api.GetClusterRequest) (*api.GetClusterResponse, error) {
+	return unary(ctx, func(c *call) (*api.GetClusterResponse, error) {
+		switch {
+		case c.User != nil && !c.grant.Has(auth.Read): // as for /metrics
+			return nil, errDenied()
+		case c.options.Cluster == nil:
+			return &api.GetClusterResponse{}, nil
+		}
+		survey := s.surveys.join(c.options.Cluster)
+		select {
+		case <-survey.done:
+			return clusterResponse(&survey.status), nil
+		case <-ctx.Done():
+			return nil, errInterrupted(context.Cause(ctx))
+		}
+	})
+}
+
+// A surveyor lets concurrent calls share one survey, which connects to every node.
+type surveyor struct {
+	mu      sync.Mutex
+	running *survey
+}
+
+type survey struct {
+	done   chan struct{}
+	status cluster.Status // set before done is closed
+}
+
+// join returns the survey in progress, or starts one. It outlives a caller that gives up, and ends
+// by the timeout of ask.
+func (s *surveyor) join(ask func(context.Context) cluster.Status) *survey {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.running == nil {
+		started := &survey{done: make(chan struct{})}
+		s.running = started
+		go func() {
+			started.status = ask(context.Background())
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.running = nil
+			close(started.done)
+		}()
+	}
+	return s.running
+}
+
+func clusterResponse(s *cluster.Status) *api.GetClusterResponse {
+	reply := &api.GetClusterResponse{ClusterId: s.Cluster, Leader: s.Leader, Warnings: s.Warnings}
+	for _, n := range s.Nodes {
+		node := &api.Node{
+			Id: n.ID, Address: text(n.Address), Role: n.Role, Voter: n.Voter, Error: text(n.Error), Ready: n.Ready,
+			Term: n.Term, Lag: n.Lag, Position: n.Position, Items: uint64(n.Items), Version: n.Release,
+		}
+		if p := n.Progress; p != nil {
+			node.Activity, node.Progress = p.Activity, float64(p.Done)/float64(max(p.Total, p.Done, 1))
+		}
+		reply.Nodes = append(reply.Nodes, node)
+	}
+	return reply
+}

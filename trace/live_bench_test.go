@@ -14,6 +14,7 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
+	"weensydb/internal/testutil/browsertest"
 	"weensydb/lab"
 )
 
@@ -31,7 +32,7 @@ const readingTime = 300 * time.Millisecond
 // how long the result takes to appear.
 func BenchmarkClick(b *testing.B) {
 	name, events := longestScenario(b)
-	chromium := startBrowser(b)
+	chromium := browser{browsertest.Start(b)}
 	for _, c := range []struct {
 		scenario   string
 		row        int
@@ -41,23 +42,23 @@ func BenchmarkClick(b *testing.B) {
 			p := chromium.openLab(b, fmt.Sprintf("?scenario=%s#%d", c.scenario, c.row))
 			// The developer tools, which a user has closed, would report every change and request.
 			for _, disable := range []cdp.Command[cdp.Empty, cdp.Empty]{css.Disable, dom.Disable, network.Disable} {
-				if _, err := chromedp.Call(p.ctx, disable, cdp.Empty{}); err != nil {
+				if _, err := chromedp.Call(p.Context, disable, cdp.Empty{}); err != nil {
 					b.Fatal(err)
 				}
 			}
 			var times []float64
 			for b.Loop() {
-				p.click("#network .up")
+				p.Click("#network .up")
 				time.Sleep(readingTime)
 				evaluate[bool](p, timeClick)
 				if !c.prefetched {
 					evaluate[bool](p, `addEventListener("click", () => { kept = undefined; }, {once: true, capture: true}), true`)
 				}
-				p.click(`#menu [data-do="crash"]`)
+				p.Click(`#menu [data-do="crash"]`)
 				times = append(times, result(p, chromedp.Evaluate[float64]("answered", chromedp.EvalAwaitPromise)))
 				b.ReportMetric(evaluate[float64](p, "events.length"), "events")
-				p.click("#undo")
-				p.until("#event-title", fmt.Sprintf("Event %d ", c.row))
+				p.Click("#undo")
+				p.Until("#event-title", fmt.Sprintf("Event %d ", c.row))
 			}
 			slices.Sort(times)
 			b.ReportMetric(0, "ns/op") // it would include the remote control

@@ -14,12 +14,13 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/browsertest"
 	"weensydb/machine"
 	"weensydb/trace"
 )
 
 func TestPage(t *testing.T) {
-	b := startBrowser(t)
+	b := browser{browsertest.Start(t)}
 	for _, c := range []struct {
 		name string
 		test func(*testing.T, browser)
@@ -50,7 +51,7 @@ func (b browser) show(t *testing.T, run trace.Trace, width, height int64) *tab {
 	t.Helper()
 	p := b.open(t, html(t, run), width, height)
 	t.Cleanup(func() {
-		if complaints := p.complained(); len(complaints) > 0 {
+		if complaints := p.Complaints(); len(complaints) > 0 {
 			t.Errorf("the browser complains: %q", complaints)
 		}
 	})
@@ -89,7 +90,7 @@ func testWrongSteps(t *testing.T, b browser) {
 		other := sample()
 		other.Events[change.event-1] = change.to
 		evaluate[string](p, fmt.Sprintf(`location.hash = "%d"`, change.event))
-		p.wait(fmt.Sprintf(`document.querySelector("#event-title").textContent.startsWith("Event %d ")`, change.event))
+		p.Wait(fmt.Sprintf(`document.querySelector("#event-title").textContent.startsWith("Event %d ")`, change.event))
 		if check(p, sample(), change.event) != nil || check(p, other, change.event) == nil {
 			t.Errorf("%s: nobody sees it", name)
 		}
@@ -114,7 +115,7 @@ func testControls(t *testing.T, b browser) {
 		{chromedp.Focus(chromedp.CSS("#back")), 30}, {key(" "), 29}, // a button does what it is for
 	} {
 		p.rest()
-		p.do(c.do)
+		p.Do(c.do)
 		if err := check(p, run, c.event); err != nil {
 			t.Fatalf("control %d: %v", i, err)
 		}
@@ -127,17 +128,17 @@ func testPlay(t *testing.T, b browser) {
 	p := b.show(t, run, 1200, 800)
 	evaluate[string](p, `document.querySelector("#speed").value = "50"`)
 	for _, halt := range []int{violated(run), len(run.Events), violated(run)} { // it begins anew at the end
-		p.do(chromedp.KeyEvent(" "))
-		p.wait(fmt.Sprintf(`!document.querySelector(".playing") && document.querySelector("#event-title").textContent.startsWith("Event %d ")`, halt))
+		p.Do(chromedp.KeyEvent(" "))
+		p.Wait(fmt.Sprintf(`!document.querySelector(".playing") && document.querySelector("#event-title").textContent.startsWith("Event %d ")`, halt))
 		if err := check(p, run, halt); err != nil {
 			t.Fatal(err)
 		}
 	}
-	p.do(chromedp.KeyEvent(kb.Home))
+	p.Do(chromedp.KeyEvent(kb.Home))
 	evaluate[string](p, `document.querySelector("#speed").value = "1"`)
-	p.do(chromedp.Click(chromedp.CSS("#play")))
-	p.wait(`document.querySelector(".playing") && !document.querySelector("#event-title").textContent.startsWith("Event 1 ")`)
-	p.do(chromedp.Click(chromedp.CSS("#play")))
+	p.Do(chromedp.Click(chromedp.CSS("#play")))
+	p.Wait(`document.querySelector(".playing") && !document.querySelector("#event-title").textContent.startsWith("Event 1 ")`)
+	p.Do(chromedp.Click(chromedp.CSS("#play")))
 	if evaluate[bool](p, `document.querySelector(".playing") !== null`) {
 		t.Error("it plays on")
 	}
@@ -151,7 +152,7 @@ func testLong(t *testing.T, b browser) {
 		key   string
 		event int
 	}{{kb.End, len(run.Events)}, {kb.ArrowLeft, len(run.Events) - 1}, {kb.Home, 1}} {
-		p.do(chromedp.KeyEvent(c.key))
+		p.Do(chromedp.KeyEvent(c.key))
 		if err := check(p, run, c.event); err != nil {
 			t.Fatal(err)
 		}
@@ -171,8 +172,8 @@ func testFilter(t *testing.T, b browser) {
 			want = append(want, e.Seq)
 		}
 	}
-	p.click(`#filter [value="REQUEST"]`)
-	p.click(`#filter [value="3"]`)
+	p.Click(`#filter [value="REQUEST"]`)
+	p.Click(`#filter [value="3"]`)
 	if rows := evaluate[[]uint64](p, `[...document.querySelectorAll("li")].map(li => +li.dataset.seq)`); !slices.Equal(rows, want) {
 		t.Errorf("rows %v, want %v", rows, want)
 	}
@@ -236,7 +237,7 @@ func testPhone(t *testing.T, b browser) {
 func testPaper(t *testing.T, b browser) {
 	run := sample()
 	p := b.show(t, run, 1200, 800)
-	p.do(chromedp.KeyEvent(kb.PageDown))
+	p.Do(chromedp.KeyEvent(kb.PageDown))
 	evaluate[bool](p, `addEventListener("beforeprint", () => { window.printed = document.querySelectorAll("li").length }), true`)
 	pdf := result(p, chromedp.PrintToPDF())
 	if pages := bytes.Count(pdf, []byte("/Type /Page\n")); !bytes.HasPrefix(pdf, []byte("%PDF-")) || pages != 2 {
@@ -280,7 +281,7 @@ func testComplaints(t *testing.T, b browser) {
 		"without the policy": {free, []string{"request for http://127.0.0.1:1/x.png", "exception"}},
 	} {
 		p := b.open(t, strings.Replace(c.page, "</body>", foreign, 1), 1200, 800)
-		all := strings.Join(p.complained(), "\n")
+		all := strings.Join(p.Complaints(), "\n")
 		for _, complaint := range c.complaints {
 			if !strings.Contains(all, complaint) {
 				t.Errorf("%s: complaints %q, want %q", name, all, complaint)

@@ -124,14 +124,14 @@ func (c card) after(e trace.Event, last bool) card {
 
 // check compares the page with a run, at event n.
 func check(p *tab, run trace.Trace, n int) error {
-	p.t.Helper()
+	p.T.Helper()
 	return compare(evaluate[screen](p, readScreen+"()"), run, n)
 }
 
 // walk compares the page with a run at every event from its first one, or from its
 // last, where the page is now, to the other end. key makes a step.
 func walk(p *tab, run trace.Trace, key string) error {
-	p.t.Helper()
+	p.T.Helper()
 	screens := evaluate[[]screen](p, fmt.Sprintf(`Array.from({length: %d}, () => {
 		const screen = %s();
 		document.body.dispatchEvent(new KeyboardEvent("keydown", {key: %q, bubbles: true}));

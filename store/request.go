@@ -72,6 +72,7 @@ type Request struct {
 	TouchFirst bool
 
 	NoBump    bool // Get: not an access
+	Uncounted bool // Get: neither a hit nor a miss in Stats
 	NoValue   bool // Get: the value is not wanted
 	Stale     bool // Delete: mark, do not remove. Set with HasCompare: a lower token stores, marked stale
 	DropValue bool // Delete: keep the item, with no value, flags or expiry

@@ -28,7 +28,7 @@ func (c *Counters) count(req *Request, status Status, stored bool) {
 	case Get:
 		if req.Touch {
 			tally(&c.TouchHits, &c.TouchMisses, hit)
-		} else {
+		} else if !req.Uncounted {
 			tally(&c.GetHits, &c.GetMisses, hit)
 		}
 	case Touch:

@@ -68,6 +68,10 @@ func (c *call) entered(f func() error) error {
 	return f()
 }
 
+// unobserve keeps an authorized listing out of the statistics. A scan is slow by design, and the
+// console repeats listings, so they would fill the slow log.
+func (c *call) unobserve() { c.observed.Op = wire.Nothing }
+
 func (c *call) observe() {
 	o := &c.observed
 	if o.Op == wire.Nothing {

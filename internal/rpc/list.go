@@ -43,7 +43,7 @@ func (kvService) List(ctx context.Context, m *api.ListRequest) (*api.ListRespons
 		if err := c.checkKeyPrefix(m.Prefix); err != nil {
 			return nil, err
 		}
-		c.observed.Op = wire.Nothing // a scan is slow by design, and would fill the slow log
+		c.unobserve()
 		token, err := c.resumeList(m.PageToken)
 		if err != nil {
 			return nil, err

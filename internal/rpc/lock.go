@@ -55,6 +55,7 @@ func listCoordination[T any](c *call, prefix string, list func(prefix string) ([
 	if err := c.checkPrefix([]byte(prefix)); err != nil {
 		return nil, err
 	}
+	c.unobserve()
 	if err := c.needLog("locks or mailboxes"); err != nil {
 		return nil, err
 	}

@@ -80,6 +80,7 @@ func (nameService) ListNames(ctx context.Context, m *api.ListNamesRequest) (*api
 		if err := c.checkPrefix([]byte(registry.Root + m.Prefix)); err != nil {
 			return nil, err
 		}
+		c.unobserve()
 		after, err := tokens.DecodeString(m.PageToken)
 		if err != nil {
 			return nil, errToken()

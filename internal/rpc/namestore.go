@@ -53,7 +53,7 @@ func (n *nameStore) GetMulti(_ context.Context, keys ...string) (map[string]clie
 	items := map[string]client.Item{}
 	return items, n.step(func() error {
 		for _, key := range keys {
-			out, err := n.executeItem(&store.Request{Op: store.Get, Key: []byte(key)}, nil)
+			out, err := n.executeItem(&store.Request{Op: store.Get, Key: []byte(key), Uncounted: true}, nil)
 			if err == nil {
 				items[key] = client.Item{Key: key, Value: out.Value}
 			} else if api.FailureOf(err).GetReason() != api.Reason_REASON_NOT_FOUND {

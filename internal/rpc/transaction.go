@@ -83,6 +83,7 @@ func (transactionService) ListPrepared(ctx context.Context, _ *api.ListPreparedR
 		if err := c.authorize(wire.ListPrepared); err != nil {
 			return nil, err
 		}
+		c.unobserve()
 		if err := c.needLog("prepared transactions"); err != nil {
 			return nil, err
 		}

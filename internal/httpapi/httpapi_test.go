@@ -139,7 +139,7 @@ func TestNotReadyAfterStorageFailure(t *testing.T) {
 func TestRoutesWithoutUsers(t *testing.T) {
 	t.Parallel()
 	s := serve(t, Options{})
-	for _, path := range []string{"/", "/debug/pprof/", "/debug/vars", "/metrics/", "/healthz/x"} {
+	for _, path := range []string{"/index.html", "/debug/pprof/", "/debug/vars", "/metrics/", "/healthz/x"} {
 		s.want(t, path, 404, "")
 	}
 	s.want(t, "/metrics", 405, "", func(r *http.Request) { r.Method = "POST" })

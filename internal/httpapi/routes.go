@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"weensydb/internal/console"
 	"weensydb/internal/metrics"
 )
 
@@ -26,6 +27,8 @@ func (s *Server) routes() []route {
 		{"GET /healthz", anyone, healthz},
 		{"GET /readyz", anyone, s.readyz},
 		{"GET /metrics", readers, scrape.ServeHTTP},
+		{console.PagePattern, visitors, console.ServePage},
+		{console.AssetPattern, visitors, console.ServeAsset},
 	}
 	routes = append(routes, s.callRoutes()...)
 	if !s.options.Pprof {

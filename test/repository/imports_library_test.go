@@ -286,9 +286,7 @@ var libraryImports = map[string]room{
 			"github.com/chromedp/cdproto/cdp":     "the benchmark sends raw commands",
 			"github.com/chromedp/cdproto/css":     "the benchmark turns its reports off",
 			"github.com/chromedp/cdproto/dom":     "likewise",
-			"github.com/chromedp/cdproto/log":     "what the browser complains of",
 			"github.com/chromedp/cdproto/network": "the page asks no network for anything",
-			"github.com/chromedp/cdproto/runtime": "exceptions of the page",
 		},
 	},
 	"sim": {
@@ -335,6 +333,7 @@ var libraryImports = map[string]room{
 	},
 	"internal/httpapi": {
 		imports: why{
+			"weensydb/internal/console":                               "the files of the web console",
 			"weensydb/internal/direct":                                "calls without a session",
 			"weensydb/internal/handover":                              "connections that listeners share",
 			"weensydb/internal/cluster/relay":                         "client connections across changes of leader",
@@ -351,6 +350,11 @@ var libraryImports = map[string]room{
 			"github.com/prometheus/client_golang/prometheus/promhttp": "Prometheus metrics",
 		},
 		tests: why{
+			"weensydb/internal/version":                          "the version of this build",
+			"github.com/chromedp/cdproto/input":                  "types into the console",
+			"github.com/chromedp/cdproto/emulation":              "the focus and the color scheme of a tab",
+			"github.com/chromedp/chromedp/kb":                    "the keys that are pressed",
+			"github.com/chromedp/chromedp":                       "drives a Chromium in which the page is tried",
 			"google.golang.org/protobuf/proto":                   "protobuf messages",
 			"google.golang.org/protobuf/types/known/timestamppb": "protobuf messages",
 			"google.golang.org/protobuf/types/known/durationpb":  "protobuf messages",

@@ -13,6 +13,7 @@ var rpcImports = map[string]room{
 	},
 	"internal/direct": {
 		imports: why{
+			"weensydb/internal/counters": "counters for monitoring",
 			"weensydb/wire":              "operations and key rules",
 			"weensydb/store":             "the Table and its requests",
 			"weensydb/lock":              "locks and mailboxes",
@@ -23,6 +24,8 @@ var rpcImports = map[string]room{
 	},
 	"internal/rpc": {
 		imports: why{
+			"weensydb/internal/version":                          "the version of this build",
+			"weensydb/internal/counters":                         "counters for monitoring",
 			"weensydb/client":                                    "the types in which package registry uses a database",
 			"weensydb/internal/registry":                         "how names are stored",
 			"weensydb/internal/watch":                            "committed changes for watchers",
@@ -41,6 +44,15 @@ var rpcImports = map[string]room{
 			"google.golang.org/protobuf/types/known/durationpb":  "protobuf messages",
 			"google.golang.org/protobuf/reflect/protoreflect":    "protobuf messages",
 			"google.golang.org/protobuf/proto":                   "protobuf messages",
+		},
+	},
+	"internal/console": {},
+	"internal/testutil/browsertest": {
+		imports: why{
+			"github.com/chromedp/chromedp":        "drives a Chromium in which the page is tried",
+			"github.com/chromedp/cdproto/runtime": "exceptions of the page",
+			"github.com/chromedp/cdproto/network": "the page asks no network for anything",
+			"github.com/chromedp/cdproto/log":     "what the browser complains of",
 		},
 	},
 }

@@ -1,0 +1,44 @@
+// The nodes of the cluster.
+
+import {call} from './api.js';
+import {showName} from './bytes.js';
+import {badge, data, h, notice, placeholder, update} from './dom.js';
+import * as format from './format.js';
+import {refresh} from './poll.js';
+import {needRight, session} from './session.js';
+import {Table} from './table.js';
+
+const roleKinds = {leader: 'good', follower: 'info', learner: '', unreachable: 'error'};
+
+const reported = (title, cell) => ({title, class: 'number', cell: node => node.role === 'unreachable' ? '–' : cell(node)});
+
+const stateOf = node => node.activity ? `${node.activity}, ${format.percent(node.progress ?? 0)}` : node.ready ? 'ready' : showName(node.error);
+
+export function cluster(signal) {
+  if (!session.node) return placeholder('This server is a single node', 'It does not belong to a cluster. See "weensydb cluster --help" for how to form one.');
+  const unavailable = needRight('read');
+  if (unavailable) return unavailable;
+
+  let hasLeader = false;
+  const table = new Table('Nodes', [
+    {title: 'Node', class: 'nowrap', cell: node => [node.id, node.id === session.node && h('span', {class: 'muted'}, ' (this node)')]},
+    {title: 'Address', class: 'nowrap', cell: node => data(showName(node.address))},
+    {title: 'Role', cell: node => badge(roleKinds[node.role], node.role)},
+    {title: 'State', cell: stateOf},
+    reported('Lag', node => hasLeader ? format.plural(node.lag, 'entry', 'entries') : '–'),
+    reported('Term', node => format.integer(node.term)),
+    reported('Position', node => format.integer(node.position)),
+    reported('Items', node => format.integer(node.items)),
+    reported('Version', node => showName(node.version)),
+  ], node => node.id);
+  const message = h('div', {role: 'status'}), warnings = h('div', {class: 'stack', role: 'status'}), caption = h('p', {class: 'muted'});
+  refresh(signal, {message, content: table.element}, async () => {
+    const status = await call('StatusService/GetCluster', {}, {signal}), voters = status.nodes.filter(node => node.voter);
+    hasLeader = Boolean(status.leader);
+    table.show(status.nodes);
+    update(warnings, (status.warnings ?? []).map(warning => notice('warning', `Warning: ${warning}.`)));
+    update(caption, `Cluster ${status.clusterId}: ${voters.filter(node => node.ready).length} of ${format.plural(voters.length, 'voter')} ready. `,
+      'Lag counts the committed log entries that a node has not applied.');
+  });
+  return h('div', {class: 'stack'}, message, warnings, table.element, caption);
+}

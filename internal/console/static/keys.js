@@ -1,0 +1,176 @@
+// The key browser. Keys have no order, so a search scans all of them, in calls of bounded length.
+
+import {call, Failure, Reason} from './api.js';
+import {escape, toBase64} from './bytes.js';
+import {badge, button, h, notice, placeholder, update} from './dom.js';
+import {createItem, edits, keyButton, maxKeyLength} from './editor.js';
+import * as format from './format.js';
+import {searchForm} from './search.js';
+import {can, session} from './session.js';
+import {Pager, Table} from './table.js';
+
+const pageSize = 100;
+
+let lastSearch; // restored when the user returns to the view
+
+const advice = {
+  [Reason.keyHeld]: ' The search can continue when that transaction has ended.',
+  [Reason.disconnected]: ' Continue when it is back.',
+};
+
+class KeyBrowser {
+  #prefix = '';         // base64
+  #exact = null;        // the item whose key is the prefix; it leads the first page
+  #items = new Map();   // of the current page, by key
+  #token = '';          // where the scan of this page continues
+  #complete = false;    // the page is full, or the scan has reached the end
+  #search = null;       // the AbortController of the lookup
+  #scan = null;         // that of the scan, while it runs
+
+  #pager = new Pager(() => this.#loadPage());
+  #message = h('div', {role: 'alert'});
+  #summary = h('span', {id: 'summary', role: 'status'});
+  #progress = h('progress', {value: 0, 'aria-label': 'Share of all keys examined'});
+  #examined = h('span', {class: 'muted'});
+  #toggle = button('Stop', () => this.#scan ? this.#stop() : this.#continue(), {id: 'toggle-scan'});
+  #scanning = h('span', {class: 'toolbar'}, this.#progress, this.#examined, this.#toggle);
+  #table = new Table('Keys', [
+    {title: 'Key', cell: item => keyButton(item.key)},
+    {title: h('span', {class: 'hidden'}, 'Match'), class: 'number', cell: item => item.key === this.#prefix && badge('info', 'exact match')},
+    {title: 'Size', class: 'number', cell: item => format.size(item.size)},
+    {title: 'Flags', class: 'number', cell: item => String(item.flags ?? 0)},
+    {title: 'Expires', class: 'number', cell: item => item.expireTime ? format.dateTime(item.expireTime) : 'never'},
+  ], item => item.key);
+
+  constructor(signal) {
+    this.signal = signal;
+    const form = searchForm({
+      label: session.listingDisabled ? 'Key' : 'Key or prefix', initial: lastSearch,
+      search: prefix => this.#start(prefix), refuse: reason => this.#refuse(reason), actions: [can('write') && newKeyButton()],
+    });
+    form.addEventListener('keydown', event => event.key === 'ArrowDown' && this.#table.focus() && event.preventDefault());
+    this.element = h('div', {class: 'stack', keydown: event => event.key === 'Escape' && this.#scan && this.#stop()}, form, this.#message,
+      h('div', {class: 'toolbar results'}, this.#summary, this.#scanning, h('span', {class: 'grow'}), this.#pager.element), this.#table.element);
+    edits.addEventListener('edit', event => this.#edited(event.detail), {signal});
+  }
+
+  #reset() {
+    this.#search?.abort();
+    this.#scan?.abort();
+    this.#scan = this.#exact = null;
+    this.#items.clear();
+    this.#pager.reset();
+    this.#complete = true;
+  }
+
+  #refuse(reason) {
+    this.#reset();
+    this.#draw('Enter another prefix.');
+    update(this.#message, notice('info', reason));
+  }
+
+  #start(prefix) {
+    if (prefix.length > maxKeyLength) return this.#refuse(`A key has at most ${maxKeyLength} bytes.`);
+    this.#reset();
+    lastSearch = escape(prefix);
+    this.#prefix = toBase64(prefix);
+    if (prefix.length > 0) this.#lookUp();
+    if (!session.listingDisabled) return this.#loadPage();
+    update(this.#message, notice('info', 'Listing keys is disabled on this server. You can open a key by its full name.'));
+    this.#draw(prefix.length > 0 ? 'Searching…' : 'Enter a key.');
+  }
+
+  // lookUp finds the key that equals the prefix without waiting for the scan.
+  async #lookUp() {
+    this.#search = new AbortController();
+    const signal = AbortSignal.any([this.signal, this.#search.signal]);
+    try {
+      this.#exact = {...(await call('KVService/Get', {key: this.#prefix}, {signal})).item, value: undefined};
+    } catch (error) {
+      if (signal.aborted) return;
+      if (error.reason !== Reason.notFound && session.listingDisabled) update(this.#message, notice('warning', error.message));
+    }
+    this.#draw();
+  }
+
+  #loadPage() {
+    this.#items.clear();
+    this.#token = this.#pager.token;
+    this.#complete = false;
+    this.#setProgress(0);
+    this.#continue();
+  }
+
+  async #continue() {
+    this.#scan?.abort();
+    this.#scan = new AbortController();
+    const signal = AbortSignal.any([this.signal, this.#scan.signal]);
+    update(this.#message);
+    try {
+      while (!this.#complete) {
+        this.#draw();
+        const request = {prefix: this.#prefix, pageSize: Math.max(1, pageSize - this.#items.size), pageToken: this.#token, keysOnly: true};
+        const {items = [], nextPageToken = '', progress = 0} = await call('KVService/List', request, {signal, timeout: 30000});
+        for (const item of items) this.#items.set(item.key, item);
+        this.#token = nextPageToken;
+        this.#complete = nextPageToken === '' || this.#items.size >= pageSize;
+        this.#setProgress(progress);
+      }
+      this.#pager.setNext(this.#token);
+    } catch (error) {
+      if (signal.aborted) return;
+      if (!(error instanceof Failure)) throw error;
+      if (error.reason === Reason.compacted) {
+        this.#pager.reset();
+        this.#loadPage();
+        return update(this.#message, notice('info', 'The server has restarted or the leader has changed, so the search began again.'));
+      }
+      update(this.#message, notice('warning', error.message + (advice[error.reason] ?? '')));
+    }
+    this.#stop();
+  }
+
+  #stop() {
+    this.#scan.abort();
+    this.#scan = null;
+    this.#draw();
+  }
+
+  #setProgress(share) {
+    this.#progress.value = share;
+    update(this.#examined, `${Math.floor(100 * share)}% examined`);
+  }
+
+  // edited follows a change from the editor without another scan. item is null if the key is gone.
+  #edited({key, item}) {
+    if (key === this.#prefix) this.#exact = item;
+    if (!item) this.#items.delete(key);
+    else if (atob(key).startsWith(atob(this.#prefix))) this.#items.set(key, item);
+    this.#draw();
+  }
+
+  #draw(empty) {
+    const exact = this.#pager.token === '' ? this.#exact : null;
+    const others = [...this.#items.values()].filter(item => !this.#exact || item.key !== this.#prefix);
+    const rows = [...exact ? [exact] : [], ...others.sort((a, b) => atob(a.key) < atob(b.key) ? -1 : 1)];
+    const nothing = this.#pager.token ? 'No more keys.' : session.listingDisabled ? 'This key does not exist.'
+      : this.#prefix ? 'No key has this prefix.' : 'The database is empty.';
+    this.#table.show(rows, empty ?? (this.#scan ? 'Searching…' : this.#complete ? nothing : 'No key found so far.'));
+
+    const found = format.plural(rows.length, 'key'), paged = this.#pager.token || this.#token;
+    update(this.#summary, this.#scan ? 'Searching' : !this.#complete ? `Stopped after ${found}`
+      : paged && rows.length > 0 ? `${found} on this page. Pages are in no particular order.` : found);
+    update(this.#toggle, this.#scan ? 'Stop' : 'Continue');
+    if (this.#complete && document.activeElement === this.#toggle && !this.#table.focus()) this.element.querySelector('input').focus();
+    this.#scanning.hidden = this.#complete;
+  }
+}
+
+const newKeyButton = () => button('New key', createItem, {id: 'new-key', class: 'primary'});
+
+export function keys(signal) {
+  if (can('read')) return new KeyBrowser(signal).element;
+  const view = placeholder('Browsing keys needs the read right', `You are signed in with these rights: ${session.rights.join(', ')}.`);
+  if (can('write')) view.append(newKeyButton());
+  return view;
+}

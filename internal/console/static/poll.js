@@ -1,0 +1,49 @@
+// Repeats calls while somebody is looking at their results.
+
+import {Failure, Reason} from './api.js';
+import {notice, update} from './dom.js';
+
+const holds = new Set();
+const changes = new EventTarget();
+
+// hold stops all polling for a cause, or releases it. Polling resumes when no cause is left.
+export function hold(cause, held) {
+  if (held) holds.add(cause);
+  else holds.delete(cause);
+  changes.dispatchEvent(new Event('change'));
+}
+
+export const isHeld = cause => holds.has(cause);
+
+document.addEventListener('visibilitychange', () => hold('hidden', document.hidden));
+hold('hidden', document.hidden);
+
+// poll runs step at once, and again after each interval, until signal aborts. Steps never overlap.
+export async function poll(signal, interval, step) {
+  while (!signal.aborted) {
+    const rest = new Promise(done => setTimeout(done, interval));
+    try {
+      await step();
+    } catch (error) {
+      if (!signal.aborted) reportError(error);
+    }
+    await rest;
+    while (holds.size > 0 && !signal.aborted) await new Promise(done => changes.addEventListener('change', done, {once: true}));
+  }
+}
+
+// refresh polls for a part of a view. While calls fail, message says why and content is marked as stale.
+export function refresh(signal, {message, content}, step) {
+  poll(signal, 2000, async () => {
+    let failure = null;
+    try {
+      await step();
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      failure = error;
+    }
+    const inBanner = failure?.reason === Reason.disconnected || failure?.reason === Reason.unauthenticated;
+    update(message, failure && !inBanner && notice('warning', `Not updated. ${failure.message}`));
+    content.classList.toggle('stale', failure !== null);
+  });
+}

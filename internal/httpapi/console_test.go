@@ -1,0 +1,194 @@
+//go:build !nobrowser
+
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"path"
+	"regexp"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/browsertest"
+)
+
+func TestConsole(t *testing.T) {
+	b := browser{browsertest.Start(t)}
+	for _, c := range []struct {
+		name  string
+		quick bool
+		test  func(*testing.T, browser)
+	}{
+		{"views", true, testViews}, {"conflict", true, testConflict}, {"other origins", true, testOtherOrigins},
+		{"overview", false, testOverview}, {"modules", false, testModules}, {"keyboard", false, testKeyboard}, {"paging", false, testPaging},
+		{"scan", false, testScan}, {"bytes", false, testBytes}, {"invalid input", false, testInvalidInput}, {"lost reply", false, testLostReply},
+		{"connection", false, testConnection}, {"login", false, testLogin}, {"rights", false, testRights}, {"cache", false, testCache},
+		{"cluster", false, testCluster}, {"policy catches markup", false, testPolicyCatches},
+	} {
+		if c.quick || !testutil.Quick() {
+			t.Run(c.name, func(t *testing.T) {
+				t.Parallel()
+				c.test(t, b)
+			})
+		}
+	}
+}
+
+// markup is a valid key and a valid name of a lock. If it became an element, it would fail to load and run.
+const markup = `<img/src=x/onerror=alert(1)><b/id=injected>&amp;"'`
+
+type (
+	browser struct{ browsertest.Browser }
+	tab     struct {
+		*browsertest.Tab
+		tolerated string // a regular expression for complaints
+	}
+)
+
+// console opens a view. Chromium logs each call that fails, as with 404 for a missing key, so
+// statuses lists those that the test causes. Any other complaint fails the test.
+func (b browser) console(t *testing.T, origin, view, statuses string) *tab {
+	t.Helper()
+	p := &tab{b.Visit(t, origin, "/#"+view, 1280, 800), `status of (` + statuses + `) `}
+	must(chromedp.Call(p.Context, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true})) // beside other tabs
+	t.Cleanup(func() {
+		if complaints := slices.DeleteFunc(p.Complaints(), regexp.MustCompile(p.tolerated).MatchString); len(complaints) > 0 {
+			t.Errorf("the browser complains: %q", complaints)
+		}
+	})
+	return p
+}
+
+func evaluate[T any](p *tab, expression string) T {
+	p.T.Helper()
+	return browsertest.Result(p.Tab, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
+}
+
+// show goes to a view, and waits until it contains each text.
+func (p *tab) show(view string, texts ...string) {
+	p.T.Helper()
+	p.Click(`nav a[href="#` + view + `"]`)
+	p.Wait(`document.querySelector("[aria-current=page]").hash === "#` + view + `"`)
+	for _, text := range texts {
+		p.Until("#view", text)
+	}
+}
+
+// row waits for a row whose cells begin with the given texts.
+func (p *tab) row(cells ...string) {
+	p.T.Helper()
+	condition := "true"
+	for i, text := range cells {
+		condition += fmt.Sprintf(" && tr.cells[%d]?.textContent.startsWith(%q)", i, text)
+	}
+	p.Wait(`[...document.querySelectorAll("tbody tr")].some(tr => ` + condition + `)`)
+}
+
+// press types keys. Unlike chromedp.KeyEvent it sends a character with its key, as a keyboard
+// does, so that a shortcut can suppress the character.
+func (p *tab) press(keys string) {
+	p.T.Helper()
+	for _, key := range keys {
+		events := kb.Encode(key)
+		down, up := events[0], events[len(events)-1]
+		down.Text = events[1].Text
+		must(chromedp.Call(p.Context, input.DispatchKeyEvent, *down))
+		must(chromedp.Call(p.Context, input.DispatchKeyEvent, *up))
+	}
+}
+
+// fill replaces the text of a field, as by pasting.
+func (p *tab) fill(selector, text string) {
+	p.T.Helper()
+	p.Wait(fmt.Sprintf(`(e => e && (e.focus(), e.select(), document.activeElement === e))(document.querySelector(%q))`, selector))
+	must(chromedp.Call(p.Context, input.InsertText, input.InsertTextParams{Text: text}))
+}
+
+func (p *tab) choose(selector, value string) {
+	p.T.Helper()
+	evaluate[bool](p, fmt.Sprintf(`(e => (e.value = %q, e.dispatchEvent(new Event("change"))))(document.querySelector(%q))`, value, selector))
+}
+
+func (p *tab) field(selector, want string) {
+	p.T.Helper()
+	p.Wait(fmt.Sprintf(`document.querySelector(%q)?.value === %q`, selector, want))
+}
+
+func (p *tab) focused(selector string) {
+	p.T.Helper()
+	p.Wait(fmt.Sprintf(`document.activeElement.matches(%q)`, selector))
+}
+
+func (p *tab) search(prefix string) {
+	p.T.Helper()
+	p.fill("#search", prefix)
+	p.press(kb.Enter)
+}
+
+// edit opens the item whose key is shown as key.
+func (p *tab) edit(key string) {
+	p.T.Helper()
+	p.search(key)
+	p.row(key, "exact match")
+	p.Click("button.key")
+	p.focused("#value")
+}
+
+// save presses Save, and waits for the end of the attempt and for a text in the editor.
+func (p *tab) save(want string) {
+	p.T.Helper()
+	p.Click("#save")
+	p.Until(`#editor[aria-busy=false]`, want)
+}
+
+func (p *tab) closeEditor() {
+	p.T.Helper()
+	p.Click("#close")
+	p.Wait(`!document.querySelector("#editor")`)
+}
+
+func (p *tab) logIn(name, password string) {
+	p.T.Helper()
+	p.fill("#login-name", name)
+	p.fill("#login-password", password)
+	p.press(kb.Enter)
+}
+
+// An interceptor handles a request in place of a faultyProxy. forward passes it to the site.
+type interceptor func(procedure string, w http.ResponseWriter, forward func(http.ResponseWriter))
+
+// A faultyProxy stands between the browser and a site.
+type faultyProxy struct {
+	url       string
+	intercept atomic.Pointer[interceptor]
+}
+
+func newFaultyProxy(t *testing.T, s *site) *faultyProxy {
+	p, backend := new(faultyProxy), httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.addr})
+	backend.ErrorLog = discardLog
+	p.set(nil)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		forward := func(w http.ResponseWriter) { backend.ServeHTTP(w, r) }
+		if f := *p.intercept.Load(); f != nil {
+			f(path.Base(r.URL.Path), w, forward)
+		} else {
+			forward(w)
+		}
+	}))
+	t.Cleanup(server.Close)
+	p.url = server.URL
+	return p
+}
+
+func (p *faultyProxy) set(f interceptor) { p.intercept.Store(&f) }

@@ -1,0 +1,223 @@
+//go:build !nobrowser
+
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"weensydb"
+	"weensydb/api"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clustertest"
+)
+
+// testViews shows real data in each view, with HTML wherever users choose the text.
+func testViews(t *testing.T, b browser) {
+	r, ctx := newRig(t, weensydb.Config{SlowThreshold: time.Nanosecond, Memcache: anyPort}), t.Context()
+	const value = "</textarea><script>alert(1)</script>\n" + markup
+	must(r.kv.Put(ctx, put(markup, value)))
+	must(r.kv.Put(ctx, put("invoice\u202efdp.exe\x00\xff ", "")))
+	r.heat(t, markup)
+	fence := must(r.locks.Lock(ctx, &api.LockRequest{Names: []string{markup}, Ttl: hour})).Fence
+	later(func() (*api.LockResponse, error) {
+		return r.locks.Lock(ctx, &api.LockRequest{Names: []string{markup}, Ttl: hour, Wait: hour})
+	})
+	r.awaitWaiters(t, 1)
+	for range 2 {
+		must(r.mail.Send(ctx, &api.SendRequest{Mailbox: markup, Body: []byte("hello")}))
+	}
+	must(r.mail.Take(ctx, &api.TakeRequest{Mailbox: markup, Ttl: hour}))
+	r.register(t, "files", "unix:/<b/id=injected>", 7)
+
+	p := b.console(t, r.url, "", "")
+	seen := func(name string) {
+		t.Helper()
+		if evaluate[bool](p, `document.querySelector("#injected, #view img, #editor img, body script") !== null`) {
+			t.Errorf("%s: data became markup", name)
+		}
+		p.Screenshot("console-" + name)
+	}
+	p.Until(".figures", "Items3")
+	p.Until(".figures", "1 waiter")
+	p.show("keys", "3 keys")
+	p.row(`invoice\u{202e}fdp.exe\x00\xff\x20`)
+	seen("keys")
+	p.edit(markup)
+	p.field("#value", value)
+	p.Until("#editor-title", markup)
+	seen("editor")
+	p.closeEditor()
+
+	p.show("activity")
+	p.Until(`[aria-label="Hot keys"] button`, markup)
+	p.Until(`[aria-label="Slow log"]`, "take"+markup+"tcp:127.0.0.1:")
+	seen("activity")
+	p.show("locks")
+	p.row(markup, fmt.Sprint(fence), "", "1 waiting")
+	seen("locks")
+	p.show("mailboxes")
+	p.row(markup, "2", "1", "10 B", "0")
+	seen("mailboxes")
+	p.show("services")
+	p.row("files", "unix:/<b/id=injected>", "7")
+	seen("services")
+	must(r.tx.Prepare(ctx, &api.PrepareRequest{Name: markup, Operations: operations(put(markup, ""))}))
+	p.show("transactions")
+	p.row(markup, "20", "", markup)
+	seen("transactions")
+	p.show("cluster", "single node")
+	seen("single")
+}
+
+func testOverview(t *testing.T, b browser) {
+	r := newRig(t, weensydb.Config{})
+	must(r.kv.Put(t.Context(), put("k", "v")))
+	p := b.console(t, r.url, "overview", "")
+	p.Until(".charts", "No requests") // although the console is polling
+	p.row("Throughput: Reads", "0/s", "0/s", "0/s", "0/s")
+	testutil.Eventually(t, "reads in the charts", func() bool {
+		must(r.kv.Get(t.Context(), get("k")))
+		return evaluate[bool](p, `/Reads [1-9].*p50 \d.*Hits 100%.*In use \d/.test([...document.querySelectorAll(".plot")].map(e => e.ariaLabel).join())`)
+	})
+	p.Wait(`[...document.querySelectorAll(".plot .series-0 .line")].filter(line => /^M[\d.,LMh-]+$/.test(line.getAttribute("d"))).length === 4`)
+	evaluate[bool](p, `document.querySelector(".plot").focus(), true`)
+	p.press(kb.Home + kb.ArrowRight)
+	p.Wait(`/^Throughput at [\d:]+: Reads 0\/s/.test(document.activeElement.ariaLabel)`)
+
+	dark := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}}}
+	must(chromedp.Call(p.Context, emulation.SetEmulatedMedia, dark))
+	p.Screenshot("console-dark")
+	must(r.kv.Put(t.Context(), put(strings.Repeat("w", 250), "")))
+	p.Do(chromedp.EmulateViewport(360, 740))
+	for _, view := range [][2]string{{"overview", "Hits"}, {"keys", "www"}, {"activity", "Estimated"}} {
+		p.show(view[0], view[1])
+		p.Wait(`document.documentElement.scrollWidth <= 360`)
+		p.Screenshot("console-narrow-" + view[0])
+	}
+}
+
+// testModules checks the computations of the console directly.
+func testModules(t *testing.T, b browser) {
+	p := b.console(t, newRig(t, weensydb.Config{Cache: true}).url, "cluster", "")
+	const imports = `const [bytes, format, samples, {Reason}] = await Promise.all(["bytes", "format", "samples", "api"].map(m => import("./console/" + m + ".js")));
+		const status = (startTime, uptime, counts, hits, misses) => ({
+			startTime, uptime, hits, misses, latencyBounds: ["0.001s", "0.003s"],
+			requests: {read: {counts}, write: {counts: ["0", "0", "0"]}, coordination: {counts: ["0", "0", "0"]}},
+		}), first = status("a", "1s", ["18446744073709551000", "0", "0"], "9007199254740993");`
+	reasons := fmt.Sprintf("[%d,%d,%d,%d,%d,%d,%d,%d]", api.Reason_REASON_NOT_FOUND, api.Reason_REASON_EXISTS, api.Reason_REASON_CAS_MISMATCH, api.Reason_REASON_KEY_HELD,
+		api.Reason_REASON_COMPACTED, api.Reason_REASON_UNAVAILABLE, api.Reason_REASON_UNAUTHENTICATED, api.Reason_REASON_DENIED)
+	for expression, want := range map[string]string{
+		`Object.values(Reason).filter(n => n > 0)`: reasons,
+		`samples.rates(first, status("a", "3s", ["18446744073709551050", "40", "10"], "9007199254740996", "1"))`: `{"read":50,"write":0,"coordination":0,"total":50,` +
+			`"p50":0.001,"p90":0.003,"p99":0.003,"hitRatio":0.75}`,
+		`samples.rates(first, status("another term", "3s", ["0", "0", "0"]))`:   `null`,
+		`samples.quantile(0.5, [0, 4, 0], [1, 3])`:                              `2`,
+		`[format.integer("18446744073709551615"), format.span(3700)]`:           `["18,446,744,073,709,551,615","1 h 1 min"]`,
+		`bytes.showName("é \\ \r\u200b\u00a0")`:                                 `"é \\\\ \\r\\u{200b}\\u{a0}"`,
+		`bytes.escape(Uint8Array.of(0xc0, 0x80, 0xed, 0xa0, 0x80, 0xe2, 0x82))`: `"\\xc0\\x80\\xed\\xa0\\x80\\xe2\\x82"`,
+		// Every notation returns sequences of these bytes unchanged, also by way of a text area.
+		`(() => {
+			const alphabet = [0, 10, 13, 32, 92, 110, 0x80, 0xa0, 0xae, 0xbb, 0xbf, 0xc2, 0xe2, 0xed, 0xef, 0xf0, 0xf4], n = alphabet.length;
+			const area = document.createElement("textarea"), changed = [];
+			for (let i = 0; i < n ** 4; i += 13) {
+				const b = Uint8Array.from([1, n, n * n, n ** 3], place => alphabet[Math.floor(i / place) % n]);
+				if (!bytes.equal(bytes.unescape(bytes.escape(b)), b)) changed.push(b);
+				for (const {format, parse} of Object.values(bytes.notations)) {
+					if ((area.value = format(b)) !== null && !bytes.equal(parse(area.value), b)) changed.push(b);
+				}
+			}
+			return changed.slice(0, 3);
+		})()`: `[]`,
+	} {
+		if got := evaluate[string](p, `(async () => {`+imports+`return JSON.stringify(`+expression+`)})()`); got != want {
+			t.Errorf("%s: got %s, want %s", expression, got, want)
+		}
+	}
+}
+
+func testConnection(t *testing.T, b browser) {
+	r := newRig(t, weensydb.Config{})
+	must(r.locks.Lock(t.Context(), &api.LockRequest{Names: []string{"first"}, Ttl: hour}))
+	proxy := newFaultyProxy(t, r.site)
+	p := b.console(t, proxy.url, "locks", "")
+	p.tolerated = "net::ERR_"
+	p.row("first")
+	proxy.set(func(string, http.ResponseWriter, func(http.ResponseWriter)) { panic(http.ErrAbortHandler) })
+	p.Until("#state", "Disconnected")
+	p.Until(".stale", "first")
+	p.Screenshot("console-disconnected")
+
+	proxy.set(nil)
+	must(r.locks.Lock(t.Context(), &api.LockRequest{Names: []string{"second"}, Ttl: hour}))
+	p.Until("#state", "Live")
+	p.row("second")
+
+	// The timer outlasts two rounds of every poll.
+	const setHidden = `Object.defineProperty(document, "hidden", {value: %v, configurable: true}), document.dispatchEvent(new Event("visibilitychange"))`
+	calls := evaluate[int](p, fmt.Sprintf(setHidden, true)+`, window.fetches = 0, window.fetch = (f => (...a) => (fetches++, f(...a)))(fetch),
+		new Promise(done => setTimeout(() => done(fetches), 4100))`)
+	if calls > 1 { // a heartbeat may have been between its two calls
+		t.Errorf("a hidden tab made %d calls", calls)
+	}
+	evaluate[bool](p, fmt.Sprintf(setHidden, false))
+	p.Wait(`fetches > 2`)
+}
+
+func testCache(t *testing.T, b browser) {
+	r := newRig(t, weensydb.Config{Cache: true, DisableDump: true})
+	must(r.kv.Put(t.Context(), put("k", "old")))
+	p := b.console(t, r.url, "", "")
+	p.Until("#server", "Cache")
+	for _, view := range []string{"locks", "mailboxes", "transactions", "services"} {
+		p.show(view, "Not available in a cache")
+	}
+	p.show("activity", "disabled")
+	p.show("keys", "open a key by its full name")
+	p.edit("k")
+	p.fill("#value", "new")
+	p.save("Saved.") // a cache refuses a request ID
+	r.wantValue(t, "k", "new")
+}
+
+func testCluster(t *testing.T, b browser) {
+	c := clustertest.StartCalm(t, 3, nil)
+	leader, follower := c.Leader(), c.Follower()
+	var other *clustertest.Member
+	var s *site
+	for _, m := range c.Members {
+		own := serve(t, Options{})
+		if own.SetNode(m.Node); m == follower {
+			s = own
+		} else if m != leader {
+			other = m
+		}
+	}
+	id := func(m *clustertest.Member) string { return fmt.Sprint(m.Status().ID) }
+	otherID := id(other)
+	testutil.Retry(t, func() error { return errOf(s.stubs(t).kv.Put(t.Context(), put("k", "old"))) })
+	p := b.console(t, "http://"+s.addr, "keys", "503|504")
+	p.edit("k")
+	p.fill("#value", "new")
+	p.save("Saved.")
+	p.closeEditor()
+	p.show("overview", "Leader for")
+	p.show("cluster", "3 of 3 voters ready")
+	p.row(id(leader), leader.Peer, "leader", "ready", "0 entries")
+	p.row(id(follower)+" (this node)", follower.Peer, "follower", "ready", "0 entries")
+	p.Screenshot("console-cluster")
+
+	other.Stop()
+	p.row(otherID, other.Peer, "unreachable")
+	leader.Stop()
+	p.Until("#state", "No leader")
+	p.Until("#view", "there is no leader")
+	p.Screenshot("console-no-leader")
+}

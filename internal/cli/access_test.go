@@ -103,7 +103,10 @@ func TestEveryCommandIsSecured(t *testing.T) {
 		}
 		o := clitest.Invoke(t, stdin, args...)
 		want := regexp.MustCompile("^(?:" + strings.ReplaceAll(step.stdout, "#", "") + ")$")
-		if ran[args[0]] = true; o.Code != exit.CodeOK || o.Stderr != "" || !want.MatchString(o.Stdout) {
+		for _, command := range stepCommands(step.args, step.stdin) {
+			ran[command] = true
+		}
+		if o.Code != exit.CodeOK || o.Stderr != "" || !want.MatchString(o.Stdout) {
 			t.Errorf("%s: %+v, want %s", step.args, o, want)
 		}
 	}

@@ -63,13 +63,23 @@ var clientSteps = []struct{ args, stdin, stdout string }{
 	{"snapshot", "", `position \d+, \d+ bytes\n`},
 	{"backup FILE", "", `.* 3 items.*\n`},
 	{"import", `{"key":"i","value":"imported"}`, `1 item imported\n`},
+	{"register files 127.0.0.1:9 -- sh -c", `$weensydb resolve files`, `127\.0\.0\.1:9 +0 +\S+\n`},
 	{"export", "", `(?s).*"key":"i",[^\n]*"value":"imported".*`},
+}
+
+// stepCommands returns the commands that a step runs, also in its shell script.
+func stepCommands(args, stdin string) []string {
+	commands := strings.Fields(args)[:1]
+	for _, call := range strings.Split(stdin, "$weensydb ")[1:] {
+		commands = append(commands, strings.TrimSuffix(strings.Fields(call)[0], ";"))
+	}
+	return commands
 }
 
 func TestEveryCommandIsClassified(t *testing.T) {
 	commands := slices.Clone(otherCommands)
 	for _, step := range clientSteps {
-		commands = append(commands, strings.Fields(step.args)[0])
+		commands = append(commands, stepCommands(step.args, step.stdin)...)
 	}
 	for _, command := range newProgramParser(new(program), &session.Session{}).Model.Children {
 		if !slices.Contains(commands, command.Name) {

@@ -30,13 +30,14 @@ const (
 
 // A client is a connection that no local Server has taken.
 type client struct {
-	front   *Front
-	raw     net.Conn
-	conn    net.Conn // raw, or TLS over it after the handshake
-	dialect wire.Dialect
-	ip      netip.Addr       // invalid on a Unix socket
-	origin  *handover.Origin // set by identify
-	active  atomic.Bool      // it has sent something to the leader
+	front    *Front
+	raw      net.Conn
+	conn     net.Conn // raw, or TLS over it after the handshake
+	dialect  wire.Dialect
+	ip       netip.Addr       // invalid on a Unix socket
+	origin   *handover.Origin // set by identify
+	active   atomic.Bool      // it has sent something to the leader
+	watching atomic.Bool      // its last request is a watch
 
 	// Front.mu guards the rest.
 	adopting bool // it is being passed to a local Server

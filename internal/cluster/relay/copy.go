@@ -47,8 +47,10 @@ func (c *client) relay(up net.Conn) {
 
 // forwardRequests runs until the client's input ends.
 func (c *client) forwardRequests(up net.Conn) {
+	var detector watchDetector
 	readErr, writeErr := pump(c.conn, func(b []byte) error {
 		c.active.Store(true)
+		c.watching.Store(detector.add(b))
 		_, err := up.Write(b)
 		return err
 	})

@@ -198,18 +198,21 @@ func (f *Front) Shutdown(ctx context.Context) error {
 }
 
 // dismiss asks a leader to end the sessions of this Front: only the leader knows which requests
-// it has executed. If that fails, the relays are closed without a last line.
+// it has executed. If that fails, the relays are closed without a last line. Watchers that have not
+// read their last line after RouteGrace are closed in any case.
 func (f *Front) dismiss(ctx context.Context, node uint64) {
 	up, err := f.open(ctx, node, &request{Origin: handover.Origin{Relay: f.id}, Dismiss: true})
 	if err == nil {
 		handover.Raw(up).Close()
-		return
 	}
 	select {
-	case <-time.After(RouteGrace): // the node may be ending them already
+	case <-time.After(RouteGrace): // even after an error, the node may be ending them
 	case <-ctx.Done():
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.gate.disconnect(node)
+	f.gate.cutWatchers(node)
+	if err != nil {
+		f.gate.disconnect(node)
+	}
 }

@@ -150,6 +150,19 @@ func TestShutdownEndsWithItsContext(t *testing.T) {
 	}
 }
 
+func TestShutdownDoesNotWaitForAStalledWatcher(t *testing.T) {
+	p := newPair(t, false, nil)
+	p.elect()
+	p.follower.dial().ask("watch all\r\n", "WATCHING 0\r\n")
+	writer := p.leader.dial()
+	for range 24 { // more than the sockets hold
+		writer.ask("set k 0 0 500000\r\n"+strings.Repeat("v", 500_000)+"\r\n", "STORED\r\n")
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
+	defer cancel()
+	must(t, p.follower.Shutdown(ctx))
+}
+
 func TestFollowerAppliesWriteTimeout(t *testing.T) {
 	p := newPair(t, false, func(id uint64, c *relay.Config) {
 		if id == 2 {

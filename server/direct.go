@@ -2,11 +2,14 @@ package server
 
 import (
 	"context"
+	"errors"
+	"iter"
 	"math/rand/v2"
 	"time"
 
 	"weensydb/internal/auth"
 	"weensydb/internal/direct"
+	"weensydb/internal/watch"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -39,6 +42,22 @@ func (h host) Leave()                    { h.s.sessions.Done() }
 func (h host) Stopping() <-chan struct{} { return h.s.done }
 func (h host) CutOff() <-chan struct{}   { return h.s.cutOff.Done() }
 func (h host) Engine() direct.Engine     { return h.s.env.Executor.(direct.Engine) }
+
+func (h host) Watch(ctx context.Context, r watch.Request) iter.Seq2[watch.Event, error] {
+	return func(yield func(watch.Event, error) bool) {
+		stats := &h.s.env.stats
+		stats.watchers.Add(1)
+		defer stats.watchers.Add(-1)
+		for event, err := range h.s.env.Executor.(watcher).Watch(ctx, r) {
+			if errors.Is(err, watch.ErrSlow) {
+				stats.slowWatchers.Add(1)
+			}
+			if !yield(event, err) {
+				return
+			}
+		}
+	}
+}
 
 func (h host) Permits(g *auth.Grant, op wire.Op, names ...[]byte) bool {
 	if !h.s.env.users {

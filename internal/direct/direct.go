@@ -50,6 +50,9 @@ type Host interface {
 
 	Engine() Engine
 
+	// Watch follows changes, and counts the watcher in the statistics.
+	Watch(ctx context.Context, r watch.Request) iter.Seq2[watch.Event, error]
+
 	// Submit executes req as server.Executor does. It returns nil if res has the result.
 	Submit(req *store.Request, res *store.Result) *Pending
 
@@ -80,7 +83,6 @@ type Engine interface {
 	Prepared() ([]store.Holding, uint64)
 	Stats() store.Stats
 	Position(ctx context.Context) (uint64, error)
-	Watch(ctx context.Context, r watch.Request) iter.Seq2[watch.Event, error]
 }
 
 // Pending is a request that waits.

@@ -116,6 +116,26 @@ func TestSlowStreamDelaysNoWriter(t *testing.T) {
 	}
 }
 
+func TestWatchesAreCounted(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, weensydb.Config{WriteTimeout: time.Hour, Durability: weensydb.DurabilityNone})
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
+	defer cancel()
+	stream := must(r.site.stubs(t).watch.Watch(ctx, &api.WatchRequest{}))
+	stream.Receive()
+	r.wantMetrics(t, map[string]float64{"watchers": 1, "slow_watchers_total": 0})
+	for last, value := uint64(0), strings.Repeat("v", 500<<10); stream.Err() == nil; {
+		for range 30 {
+			last = must(r.kv.Put(ctx, put("k", value))).Cas
+		}
+		time.Sleep(1100 * time.Millisecond) // a watcher is slow if it reads nothing for a second
+		for stream.Receive() && stream.Msg().Position < last {
+		}
+	}
+	refused(t, api.Reason_REASON_SLOW_WATCHER, stream.Err())
+	r.wantMetrics(t, map[string]float64{"watchers": 0, "slow_watchers_total": 1})
+}
+
 func TestCallsAreCounted(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, weensydb.Config{Cache: true, SlowThreshold: time.Nanosecond})

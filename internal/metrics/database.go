@@ -48,7 +48,7 @@ func (o output) connections(s *counters.Server) {
 	}
 	o.counter("received_bytes_total", "Bytes received from clients.", s.BytesRead)
 	o.counter("sent_bytes_total", "Bytes sent to clients.", s.BytesWritten)
-	o.gauge("watchers", "Watches in progress on the text listeners.", s.Watchers)
+	o.gauge("watchers", "Watches in progress on the text listeners and in the RPC API.", s.Watchers)
 	o.counter("slow_watchers_total", "Watchers that were disconnected because they fell too far behind.", s.SlowWatchers)
 	o.counter("logins_total", "Login attempts with a password.", s.Logins)
 	o.counter("login_failures_total", "Login attempts that failed.", s.LoginFailures)

@@ -69,7 +69,7 @@ var clientChangeKinds = [...]client.ChangeKind{watch.Put: client.Stored, watch.D
 // Watch runs beside the handler's goroutine, and so must not change the call.
 func (n *nameStore) Watch(ctx context.Context, prefix string, _ ...client.WatchOption) iter.Seq2[client.Event, error] {
 	return func(yield func(client.Event, error) bool) {
-		for from, err := range n.host.Engine().Watch(ctx, watch.Request{Key: []byte(prefix)}) {
+		for from, err := range n.host.Watch(ctx, watch.Request{Key: []byte(prefix)}) {
 			event := client.Event{Position: from.Position}
 			for _, c := range from.Changes {
 				event.Changes = append(event.Changes, client.Change{Kind: clientChangeKinds[c.Kind], Item: client.Item{Key: string(c.Key), Value: c.Value}})

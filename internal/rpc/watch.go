@@ -28,7 +28,7 @@ func (watchService) Watch(ctx context.Context, m *api.WatchRequest, to *connect.
 			return err
 		}
 		position := m.GetAfter()
-		for event, err := range c.host.Engine().Watch(c.ctx, watch.Request{Key: m.Prefix, Exact: m.Exact, Resume: m.After != nil, After: position}) {
+		for event, err := range c.host.Watch(c.ctx, watch.Request{Key: m.Prefix, Exact: m.Exact, Resume: m.After != nil, After: position}) {
 			if errors.Is(err, watch.ErrSlow) {
 				err = fmt.Errorf("%w: resume after position %d", err, position)
 			}
@@ -59,7 +59,7 @@ func watchResponse(event *watch.Event) (message *api.WatchResponse, size int) {
 	return message, size
 }
 
-// watchError translates an error of Engine.Watch or Engine.Position.
+// watchError translates an error of Host.Watch or Engine.Position.
 func watchError(err error) error {
 	reason := api.Reason_REASON_UNAVAILABLE
 	switch {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"iter"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,17 +46,22 @@ func (w *watching) next() (client.Event, error) {
 	}
 }
 
-// want checks the next event: "KEY=VALUE", "-KEY" or "flush" for each change, with spaces between.
-func (w *watching) want(changes string) client.Event {
-	w.t.Helper()
-	event, err := w.next()
-	var got []string
+// describeChanges has "KEY=VALUE", "-KEY" or "flush" for each change, with spaces between.
+func describeChanges(event client.Event) string {
+	var changes []string
 	for _, c := range event.Changes {
-		got = append(got, map[client.ChangeKind]string{
+		changes = append(changes, map[client.ChangeKind]string{
 			client.Stored: fmt.Sprintf("%s=%s", c.Item.Key, c.Item.Value), client.Deleted: "-" + c.Item.Key, client.Flushed: "flush",
 		}[c.Kind])
 	}
-	if got := strings.Join(got, " "); err != nil || got != changes {
+	return strings.Join(changes, " ")
+}
+
+// want checks the next event against its description.
+func (w *watching) want(changes string) client.Event {
+	w.t.Helper()
+	event, err := w.next()
+	if got := describeChanges(event); err != nil || got != changes {
 		w.t.Fatalf("got event %.200q (%v), want %.200q", got, err, changes)
 	}
 	return event
@@ -144,17 +151,79 @@ func TestWatchErrors(t *testing.T) {
 func TestWatchResumesAfterABrokenConnection(t *testing.T) {
 	t.Parallel()
 	for _, line := range []string{"WATCHING", "EVENT 2", "PUT b", "second", "PUT c", "EVENT 3"} {
-		db, ctx := openServer(t), t.Context()
-		w := startWatch(t, openMeddled(t, db, atFirst(line, func(string) fate { return severed })), "")
-		must(t, db.Set(ctx, "a", []byte("first")))
-		must(t, db.Update(ctx, []string{"b", "c"}, func(tx *client.Tx) error {
-			return errors.Join(tx.Set("b", []byte("second")), tx.Set("c", []byte("third")))
-		}))
-		must(t, db.Delete(ctx, "a"))
-		w.want("a=first")
-		w.want("b=second c=third")
-		w.want("-a")
+		if got := watchAcrossABreak(t, line, nil); got != unbroken {
+			t.Errorf("after a break at %q: got %q, want %q", line, got, unbroken)
+		}
 	}
+}
+
+// TestWatchResumeCatches: the same test finds a client that resumes at the wrong position.
+func TestWatchResumeCatches(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name string
+		flaw func(*client.WatchSettings)
+		want string
+	}{
+		{"repeats the last event", func(s *client.WatchSettings) { s.After-- }, "a=first; a=first; b=second c=third; -a"},
+		{"skips the incomplete event", func(s *client.WatchSettings) { s.After++ }, "a=first; -a"},
+		{"starts again from now", func(s *client.WatchSettings) { s.Resume = false }, "a=first"},
+	} {
+		if got := watchAcrossABreak(t, "PUT c", c.flaw); got == unbroken || got != c.want {
+			t.Errorf("a client that %s: got %q", c.name, got)
+		}
+	}
+}
+
+// unbroken is what watchAcrossABreak must return.
+const unbroken = "a=first; b=second c=third; -a"
+
+// watchAcrossABreak returns the events of a watch whose connection breaks at a line. flaw may be nil.
+func watchAcrossABreak(t *testing.T, line string, flaw func(*client.WatchSettings)) string {
+	db, resumed := openServer(t), make(chan struct{})
+	var starts atomic.Int32
+	sever := atFirst(line, func(string) fate { return severed })
+	cl := openMeddled(t, db, func(conn int, line string) fate {
+		if strings.HasPrefix(line, "WATCHING") && starts.Add(1) == 2 {
+			close(resumed)
+		}
+		return sever(conn, line)
+	})
+	var last sync.WaitGroup
+	defer last.Wait()
+	ctx, cancel := context.WithTimeout(t.Context(), longWait)
+	defer cancel()
+	events := cl.Watch(ctx, "")
+	if flaw != nil {
+		events = cl.FlawedWatch(ctx, flaw)
+	}
+	var got []string
+	written := false
+	for event, err := range events {
+		must(t, err)
+		switch changes := describeChanges(event); {
+		case !written:
+			written = true
+			must(t, db.Set(ctx, "a", []byte("first")))
+			must(t, db.Update(ctx, []string{"b", "c"}, func(tx *client.Tx) error {
+				return errors.Join(tx.Set("b", []byte("second")), tx.Set("c", []byte("third")))
+			}))
+			must(t, db.Delete(ctx, "a"))
+			last.Go(func() { // every watch sees this write, wherever it has resumed
+				select {
+				case <-resumed:
+					db.Set(ctx, "end", nil)
+				case <-ctx.Done():
+				}
+			})
+		case changes == "end=":
+			return strings.Join(got, "; ")
+		case changes != "":
+			got = append(got, changes)
+		}
+	}
+	t.Fatalf("the watch has ended after %q", got)
+	return ""
 }
 
 func TestWatchResumesAfterARestart(t *testing.T) {

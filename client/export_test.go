@@ -1,0 +1,16 @@
+package client
+
+import (
+	"context"
+	"iter"
+)
+
+// FlawedWatch is a Watch of all keys in which flaw changes where each new connection resumes.
+func (cl *Client) FlawedWatch(ctx context.Context, flaw func(*WatchSettings)) iter.Seq2[Event, error] {
+	return func(yield func(Event, error) bool) {
+		w := watcher{client: cl, yield: yield}
+		for w.follow(ctx) != nil && ctx.Err() == nil {
+			flaw(&w.WatchSettings)
+		}
+	}
+}

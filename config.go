@@ -133,8 +133,8 @@ type Config struct {
 	// DisableFlush refuses flush_all from network clients.
 	DisableFlush bool
 
-	// DisableDump refuses the network requests that list keys: dumps, backups,
-	// and the statistics that name keys.
+	// DisableDump refuses the network requests that list keys: dumps, keys,
+	// watches of a prefix, backups, and the statistics that name keys.
 	DisableDump bool
 
 	// SlowThreshold is the latency from which a request enters the slow log. 0

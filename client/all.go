@@ -15,7 +15,9 @@ import (
 // The loop's body may do with the database what it likes. Being seen by All does
 // not keep an item in a cache.
 //
-// The server lists all its keys over a connection of their own. Memory is needed
+// All needs the read right, and prefix must start with one of the user's prefixes.
+// The server lists the matching keys over a separate connection; memcached and older
+// WeensyDB servers send all their keys, and the client filters them. Memory is needed
 // for one item, some 64 KiB of others, and up to 400,000 keys: the rest of the list
 // waits in the server, which gives up a client that takes nothing for long.
 //

@@ -55,7 +55,7 @@ func TestDeclinedRequestsAreResent(t *testing.T) {
 			{"commit t", func() error { return cl.CommitPrepared(ctx, "t") }},
 			{"send", func() error { return cl.Mailbox("box").Send(ctx, []byte("m")) }},
 			{"recv", func() error { _, err := cl.Mailbox("box").Receive(ctx); return err }},
-			{"lru_crawler", func() (err error) {
+			{"keys", func() (err error) {
 				for _, err = range cl.All(ctx, "") {
 				}
 				return err
@@ -137,6 +137,7 @@ func TestValidateList(t *testing.T) {
 }
 
 // TestAllContinuesAtNextLeader has a first listing that breaks, and a second in another order.
+// Its server does not know the request keys.
 func TestAllContinuesAtNextLeader(t *testing.T) {
 	t.Parallel()
 	var listings atomic.Int32
@@ -148,7 +149,7 @@ func TestAllContinuesAtNextLeader(t *testing.T) {
 				return
 			}
 			io.WriteString(c, cmp.Or(map[string]string{
-				"role": "ROLE leader", "version": "VERSION 1.6.45", "mn": "MN", "mg": "VA 1 f0 c1 t-1\r\nv",
+				"role": "ROLE leader", "keys": "ERROR", "version": "VERSION 1.6.45", "mn": "MN", "mg": "VA 1 f0 c1 t-1\r\nv",
 				"lru_crawler": "key=c size=1\nkey=b size=1\nkey=a size=1\nEND",
 			}[verb], "OK")+"\r\n")
 		}

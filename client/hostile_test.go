@@ -165,6 +165,9 @@ func TestReplyLimits(t *testing.T) {
 		{locks, "LOCK a 1 5 0\r\n" + wire.ErrDenied + "\r\n", ErrDenied},
 		{all, "OK\r\nOK\r\n", wire.ErrReply},
 		{all, "key=" + strings.Repeat("k", 1000) + " size=1\r\n", wire.ErrReply},
+		{all, "SCANNING\r\nSCANNING\r\nEND\r\n", nil},
+		{all, "KEY k -1\r\n", wire.ErrReply},
+		{all, "KEY " + strings.Repeat("k", 251) + " 1\r\n", wire.ErrReply},
 		{all, huge, wire.ErrReplyLength},
 	} {
 		cl := openInTime(t, Config{Addr: serveTalk(t, greeted(after(c.reply))), Conns: 1})

@@ -84,19 +84,35 @@ func (l *keyList) receive(ctx context.Context, cl *Client) error {
 	}
 	defer n.Close()
 	defer context.AfterFunc(ctx, func() { n.Close() })()
-	_, err = n.Write(protocol.AppendMetaDump(nil))
+	// A longer prefix matches no key, which add finds out.
+	err = l.ask(ctx, n, protocol.AppendKeys(nil, l.prefix[:min(len(l.prefix), wire.MaxKeyLen)]))
+	if err == errUnknownList { // memcached, or an older WeensyDB
+		err = l.ask(ctx, n, protocol.AppendMetaDump(nil))
+	}
+	return err
+}
+
+var errUnknownList = refusal(wire.ErrUnknown)
+
+// ask sends a request for the keys, and takes them from its reply.
+func (l *keyList) ask(ctx context.Context, n *conn, request []byte) error {
+	_, err := n.Write(request)
 	for first := true; err == nil; first = false {
 		var r wire.Reply
 		if err = n.next(&r); err != nil {
 			break
 		}
+		if first && string(r.Line) == wire.ErrUnknown {
+			return errUnknownList
+		}
 		switch r.Kind {
-		case wire.ReplyOK: // the list begins
+		case wire.ReplyOK: // a dump begins
 			if !first {
 				err = wire.ErrReply
 			}
-		case wire.ReplyDumped:
-			err = l.add(ctx, r.Line)
+		case wire.ReplyScanning:
+		case wire.ReplyKey, wire.ReplyDumped:
+			err = l.add(ctx, &r)
 		case wire.ReplyEnd:
 			return l.put(ctx)
 		default:
@@ -107,8 +123,11 @@ func (l *keyList) receive(ctx context.Context, cl *Client) error {
 }
 
 // add takes a key from a line of the list.
-func (l *keyList) add(ctx context.Context, line []byte) error {
-	key, size, err := dumpedItem(line)
+func (l *keyList) add(ctx context.Context, r *wire.Reply) (err error) {
+	key, size := string(r.Key), int(r.Number)
+	if r.Kind == wire.ReplyDumped {
+		key, size, err = dumpedItem(r.Line)
+	}
 	if err != nil || !strings.HasPrefix(key, l.prefix) || l.seen[key] {
 		return err
 	}

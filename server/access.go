@@ -57,6 +57,7 @@ var rules = [256]rule{
 	wire.Send: {oneKey, auth.Write}, wire.Receive: {oneKey, readWrite}, wire.Take: {oneKey, readWrite}, wire.Ack: {oneKey, auth.Write},
 
 	wire.Watch: {listing, auth.Read}, wire.WatchKey: {listing, auth.Read}, wire.Position: {nameless, auth.Read},
+	wire.ListKeys: {listing, auth.Read},
 
 	wire.Stats: {nameless, auth.Admin}, wire.FlushAll: {nameless, auth.Admin}, wire.MemLimit: {nameless, auth.Admin},
 	wire.MetaDump: {nameless, auth.Admin}, wire.MGDump: {nameless, auth.Admin},
@@ -180,7 +181,7 @@ func ruleOf(r *wire.Request) rule {
 // listsKeys reports whether r reveals keys that it does not name.
 func listsKeys(r *wire.Request) bool {
 	switch r.Op {
-	case wire.MetaDump, wire.MGDump, wire.Backup, wire.Watch:
+	case wire.MetaDump, wire.MGDump, wire.Backup, wire.Watch, wire.ListKeys:
 		return true
 	case wire.Stats:
 		switch string(r.Arg) {

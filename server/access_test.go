@@ -86,6 +86,7 @@ var requestRights = map[string][]string{
 	"read": {
 		"get K", "gets K", "get a:0 K", "get a:0  K a:1 ", "mg K v", "mg K64 b v", "me K", "me K64 b", "locks K", "!get K",
 		"watch prefix K", "watch key K", "watch prefix K64 b", "!watch key K after 0", "position",
+		"keys prefix K", "keys prefix K64 b", "!keys prefix K",
 		"prepared", "stats", "stats settings", "stats items", "stats slabs", "stats sizes",
 	},
 	"write": {
@@ -218,7 +219,7 @@ func TestDisabledCommands(t *testing.T) {
 	c := dial(t, db.MemcacheAddr())
 	c.ask(t, "set k 0 0 1\r\nx\r\nflush_all\r\nflush_all noreply\r\nmg k\r\n", "STORED\r\n"+wire.ErrNoFlush+"\r\nHD\r\n")
 	for _, request := range []string{
-		"lru_crawler metadump all", "lru_crawler mgdump all", "backup", "stats cachedump 1 0", "stats detail dump", "stats hotkeys", "stats slowlog",
+		"lru_crawler metadump all", "lru_crawler mgdump all", "keys all", "keys prefix k", "backup", "stats cachedump 1 0", "stats detail dump", "stats hotkeys", "stats slowlog",
 	} {
 		c.ask(t, request+"\r\n", wire.ErrNoDump+"\r\n")
 	}

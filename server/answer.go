@@ -29,6 +29,8 @@ func (s *Session) answer() {
 	case wire.MetaDump, wire.MGDump:
 		s.line("OK")
 		s.beginDump(math.MaxUint64)
+	case wire.ListKeys:
+		s.beginKeys()
 	case wire.Snapshot, wire.Backup:
 		s.transfer = newTransfer(s.req.Op == wire.Backup, s.wake)
 		s.transfer.Unsized = bytes.EqualFold(s.req.Arg, []byte("stream"))

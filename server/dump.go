@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"math"
 	"strconv"
 
@@ -44,6 +45,16 @@ func (s *Session) beginCacheDump() {
 	}
 }
 
+// keysPerSign is how many keys a search examines between two SCANNING lines. Without them, a
+// client could not tell a search for a rare prefix from a server that hangs.
+const keysPerSign = 1 << 16
+
+// beginKeys answers keys.
+func (s *Session) beginKeys() {
+	s.req.Arg = bytes.Clone(s.req.Arg) // the input buffer may move during the dump
+	s.beginDump(math.MaxUint64)
+}
+
 func (s *Session) beginDump(limit uint64) { s.dump, s.dumpLeft = 1, limit }
 
 // dumpBucket puts one bucket of a dump into the output, and the end after the
@@ -65,6 +76,9 @@ func (s *Session) dumpBucket() {
 			return
 		}
 		left--
+		if s.req.Op == wire.ListKeys && !bytes.HasPrefix(key, s.req.Arg) {
+			return
+		}
 		scratch = s.appendDumpLine(scratch[:0], key, it, size, now)
 		if written == needed && s.reserve(len(scratch)+rowOverhead) {
 			s.out = append(s.out, scratch...)
@@ -77,9 +91,14 @@ func (s *Session) dumpBucket() {
 		return
 	}
 	s.dump++
+	sign := s.req.Op == wire.ListKeys && left/keysPerSign != s.dumpLeft/keysPerSign
 	s.dumpRoom, s.dumpLeft = 0, left
 	switch {
 	case s.dump <= store.Buckets && left > 0:
+		if sign {
+			s.line("SCANNING")
+			s.flushing = true
+		}
 	case s.req.Op == wire.MGDump:
 		s.line("EN")
 		s.dump = 0
@@ -93,8 +112,11 @@ func (s *Session) dumpBucket() {
 // appendDumpLine appends one item. size is the length of its value for cachedump, and the
 // memory that it occupies otherwise.
 func (s *Session) appendDumpLine(to, key []byte, it *store.Item, size int, now int64) []byte {
-	if s.req.Op == wire.MGDump {
+	switch s.req.Op {
+	case wire.MGDump:
 		return wire.AppendMGDump(to, key)
+	case wire.ListKeys:
+		return wire.AppendKey(to, key, size)
 	}
 	expiry := int64(-1)
 	if it.Expiry != store.Never {

@@ -60,6 +60,8 @@ Watch:
   watch all [after POSITION]
   watch prefix|key KEY [after POSITION]
   position                show the position of the latest change
+  keys all                list the keys
+  keys prefix PREFIX
 Other:
   snapshot                write a snapshot to the data directory
   backup [stream]         receive a snapshot, as binary data

@@ -20,7 +20,7 @@ var coordinations = [...]struct {
 	{"commit", Commit}, {"abort", Abort}, {"prepare", Prepare}, {"prepared", ListPrepared}, {"nowait", NoWait},
 	{"lock", Lock}, {"lockall", Lock}, {"renew", Renew}, {"unlock", Unlock}, {"locks", Locks}, {"fence", Fence},
 	{"send", Send}, {"recv", Receive}, {"take", Take}, {"ack", Ack},
-	{"help", Help}, {"protocol", Protocol}, {"role", Role}, {"watch", Watch}, {"position", Position},
+	{"help", Help}, {"protocol", Protocol}, {"role", Role}, {"watch", Watch}, {"position", Position}, {"keys", ListKeys},
 }
 
 // parseCoordination parses the requests about locks and mailboxes (docs/protocol.md#locks,
@@ -44,7 +44,7 @@ func (p *Parser) parseCoordination(word, rest []byte, r *Request) {
 }
 
 func (p *Parser) coordinate(w *words, r *Request) {
-	if (r.Op == Help || r.Op == Protocol || r.Op == Watch || r.Op == Position) && endsLikeHTTP(w.rest) {
+	if (r.Op == Help || r.Op == Protocol || r.Op == Watch || r.Op == Position || r.Op == ListKeys) && endsLikeHTTP(w.rest) {
 		p.refuseHTTP(r)
 		return
 	}
@@ -68,6 +68,8 @@ func (p *Parser) coordinate(w *words, r *Request) {
 		r.Key, r.Delta, r.Compare = w.name(), w.number(math.MaxUint64), w.number(math.MaxUint64)
 	case Watch:
 		w.parseWatch(r)
+	case ListKeys:
+		w.parseKeys(r)
 	case Help:
 		w.rest = nil // "help set" gets the list too
 	case Protocol:

@@ -73,6 +73,8 @@ const (
 	ReplyFlush                              // a change
 	ReplyProgress                           // ID is the position
 	ReplyStopped                            // ID is the position to resume from, Data the reason
+	ReplyKey                                // of keys: Key; Number is the memory that the item occupies, in bytes
+	ReplyScanning                           // of keys: the search continues
 )
 
 // Reply is one reply. Its slices point into the input of ParseReply.
@@ -144,6 +146,8 @@ func (r *Reply) parseLine(d Dialect, line []byte, limit int) (length int, err er
 		return r.parseCoordination(limit)
 	case ReplyPosition, ReplyWatching, ReplyEvent, ReplyPut, ReplyDelete, ReplyFlush, ReplyProgress, ReplyStopped:
 		return r.parseWatch(limit)
+	case ReplyKey:
+		ok = r.parseKey()
 	case ReplyMetaHeader:
 		ok = r.parseMetaFlags(rest)
 	case ReplyMetaValue:
@@ -201,6 +205,10 @@ func replyKind(word []byte) ReplyKind {
 		return ReplyValue
 	case "END":
 		return ReplyEnd
+	case "KEY":
+		return ReplyKey
+	case "SCANNING":
+		return ReplyScanning
 	case "STAT":
 		return ReplyStat
 	case "VERSION":

@@ -20,6 +20,8 @@ var replyTable = []struct {
 	{Weensy, "VALUE hello 3 #1\r\nHi\r\r\n", Reply{Kind: ReplyValue, Key: raw("hello"), Data: raw("Hi\r"), ID: 1}},
 	{Weensy, "VALUE k 0 #18446744073709551615\r\n\r\n", Reply{Kind: ReplyValue, Key: raw("k"), ID: math.MaxUint64}},
 	{Weensy, "END\r\n", Reply{Kind: ReplyEnd}},
+	{Weensy, "KEY k 7\r\n", Reply{Kind: ReplyKey, Key: raw("k"), Number: 7}},
+	{Weensy, "SCANNING\r\n", Reply{Kind: ReplyScanning}},
 	{Weensy, "POSITION 7\r\n", Reply{Kind: ReplyPosition, ID: 7}},
 	{Weensy, "WATCHING 7\r\n", Reply{Kind: ReplyWatching, ID: 7}},
 	{Weensy, "EVENT 8 2\r\n", Reply{Kind: ReplyEvent, ID: 8, Number: 2}},

@@ -64,6 +64,7 @@ const (
 	Watch                    // Arg: prefix; Delta: 1 to start after the position in Compare
 	WatchKey                 // the same; Arg: the key
 	Position                 // ask for the position of the latest change
+	ListKeys                 // Arg: prefix
 	opCount
 )
 
@@ -72,7 +73,7 @@ var opNames = [opCount]string{
 	"touch", "exch", "flush_all", "mg", "ms", "md", "ma", "me", "mn", "stats", "version", "verbosity", "cache_memlimit",
 	"metadump", "mgdump", "snapshot", "backup", "begin", "commit", "abort", "prepare", "commit", "abort", "prepared", "nowait",
 	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup", "help", "protocol",
-	"auth", "mechanisms", "role", "watch", "watch", "position",
+	"auth", "mechanisms", "role", "watch", "watch", "position", "keys",
 }
 
 // String returns the word of the protocol.

@@ -42,6 +42,14 @@ func (w *words) parseWatch(r *Request) {
 		r.Delta, r.Compare = 1, w.number(math.MaxUint64)
 		word = w.next()
 	}
+	if !w.endWithArg(r, word) {
+		r.fail(ErrWatchUsage)
+	}
+}
+
+// endWithArg checks the key or prefix in r.Arg, and decodes it if word is "b". It reports whether
+// the request is valid and ends there.
+func (w *words) endWithArg(r *Request, word []byte) bool {
 	switch {
 	case len(r.Arg) == 0:
 	case isWord(word, "b"):
@@ -49,9 +57,7 @@ func (w *words) parseWatch(r *Request) {
 	case CheckKey(w.dialect, r.Arg) != nil:
 		w.bad = true
 	}
-	if w.bad || len(word) > 0 {
-		r.fail(ErrWatchUsage)
-	}
+	return !w.bad && len(word) == 0
 }
 
 // decodeKey appends the key that word holds in base64.

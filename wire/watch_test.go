@@ -56,11 +56,19 @@ func FuzzWatchKeys(f *testing.F) {
 			if n, _ := p.Next(request, &r); n != len(request) || string(r.Arg) != key || r.Op != map[bool]Op{false: Watch, true: WatchKey}[exact] {
 				t.Fatalf("%v reads %q as %s", d, request, describe(&r))
 			}
+			request = d.AppendKeys(nil, key)
+			if n, _ := p.Next(request, &r); n != len(request) || string(r.Arg) != key || r.Op != ListKeys {
+				t.Fatalf("%v reads %q as %s", d, request, describe(&r))
+			}
 		}
 		put := fmt.Appendf(AppendPut(nil, raw(key), 1, math.MaxInt64, len(value), 3), "%s\r\n", value)
 		var reply Reply
 		if n, err := ParseReply(Memcache, put, len(value), &reply); n != len(put) || string(reply.Key) != key || string(reply.Data) != value {
 			t.Fatalf("%q: %+v, %v", put, reply, err)
+		}
+		listed := AppendKey(nil, raw(key), 7)
+		if n, err := ParseReply(Memcache, listed, 0, &reply); n != len(listed) || string(reply.Key) != key || reply.Number != 7 {
+			t.Fatalf("%q: %+v, %v", listed, reply, err)
 		}
 		removal := AppendRemoval(nil, raw(key))
 		if n, err := ParseReply(Memcache, removal, 0, &reply); n != len(removal) || string(reply.Key) != key {

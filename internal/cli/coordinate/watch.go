@@ -21,7 +21,7 @@ type WatchCommand struct {
 	Prefix   string  `arg:"" optional:"" name:"PREFIX" help:"Watch only keys with this prefix. Default: all keys."`
 	Key      bool    `env:"-" help:"Watch only the key that equals PREFIX."`
 	After    *uint64 `env:"-" placeholder:"POSITION" help:"Start after this position. Default: now."`
-	List     bool    `env:"-" help:"Print the present items first. Without --key, this needs the admin right."`
+	List     bool    `env:"-" help:"Print the present items first."`
 	Count    *uint64 `env:"-" placeholder:"N" help:"Exit after N events. A transaction is one event."`
 	Progress bool    `env:"-" help:"Also print the position at the start and about every 5s."`
 	JSON     bool    `env:"-" name:"json" help:"Print one JSON object per event."`

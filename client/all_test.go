@@ -1,0 +1,72 @@
+package client_test
+
+import (
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"weensydb/client"
+	"weensydb/internal/testutil/authtest"
+)
+
+// allKeys returns the sorted keys of All.
+func allKeys(t *testing.T, cl *client.Client, prefix string) (keys []string) {
+	t.Helper()
+	for item, err := range cl.All(t.Context(), prefix) {
+		must(t, err)
+		keys = append(keys, item.Key)
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+func TestReaderOfOnePrefixListsThenWatches(t *testing.T) {
+	t.Parallel()
+	s, ctx := openSecured(t), t.Context()
+	authtest.Write(t, s.files.AuthFile, "alice s3cret read a:")
+	must(t, s.security.Reload())
+	must(t, s.Set(ctx, "b:1", nil))
+	for _, addr := range []string{s.MemcacheAddr(), s.WeensyAddr()} {
+		c := s.config("alice")
+		c.Addr = addr
+		cl := openConfig(t, c)
+		must(t, s.Set(ctx, "a:1", nil))
+		position, err := cl.Position(ctx)
+		must(t, err)
+		if keys := allKeys(t, cl, "a:"); !slices.Equal(keys, []string{"a:1"}) {
+			t.Errorf("got the keys %q", keys)
+		}
+		must(t, s.Delete(ctx, "a:1"))
+		startWatch(t, cl, "a:", client.After(position)).want("-a:1")
+		for _, prefix := range []string{"", "a", "b:"} {
+			wantOnly(t, "All "+prefix, firstError(cl.All(ctx, prefix)), client.ErrDenied)
+		}
+	}
+}
+
+func TestAllReceivesOnlyItsPrefix(t *testing.T) {
+	t.Parallel()
+	db, longest := openServer(t), strings.Repeat("k", 250)
+	tell(t, db, "ms YSANCg== 0 b\r\n\r\n")
+	for _, key := range []string{"a", "HTTP/1.1", longest, "other"} {
+		must(t, db.Set(t.Context(), key, nil))
+	}
+	var leaked atomic.Bool
+	cl := openMeddled(t, db, func(_ int, line string) fate {
+		if strings.Contains(line, "other") {
+			leaked.Store(true)
+		}
+		return passed
+	})
+	for prefix, want := range map[string][]string{
+		"a": {"a", "a \r\n"}, "a \r": {"a \r\n"}, "HTTP/": {"HTTP/1.1"}, longest: {longest}, longest + "k": nil, "none": nil,
+	} {
+		if got := allKeys(t, cl, prefix); !slices.Equal(got, want) {
+			t.Errorf("%q: got %q, want %q", prefix, got, want)
+		}
+	}
+	if leaked.Load() {
+		t.Error("the server has sent a key without the prefix")
+	}
+}

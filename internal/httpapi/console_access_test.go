@@ -93,7 +93,9 @@ func testRights(t *testing.T, b browser) {
 	p.fill("#key", "feed:1")
 	p.fill("#value", "item")
 	p.save("Saved.")
-	root.wantValue(t, "feed:1", "item")
+	p.fill("#value", "changed")
+	p.save("Saved.")
+	root.wantValue(t, "feed:1", "changed")
 }
 
 // testOtherOrigins lets the page of a second server try a site without users.

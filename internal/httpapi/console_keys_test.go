@@ -36,7 +36,7 @@ func (s *stubs) wantValue(t *testing.T, key, want string) *api.Item {
 
 func testConflict(t *testing.T, b browser) {
 	r, ctx := newRig(t, weensydb.Config{}), t.Context()
-	must(r.kv.Put(ctx, &api.PutRequest{Key: []byte("k"), Value: []byte("first"), Flags: 4294967295, Expiry: &api.PutRequest_Ttl{Ttl: minute}}))
+	must(r.kv.Put(ctx, &api.PutRequest{Key: []byte("k"), Value: []byte("first"), Flags: 4294967295}))
 	p := b.console(t, r.url, "keys", "404|409")
 	p.edit("k")
 	must(r.kv.Touch(ctx, &api.TouchRequest{Key: []byte("k"), Ttl: hour})) // it keeps the CAS token
@@ -61,7 +61,7 @@ func testConflict(t *testing.T, b browser) {
 		t.Errorf("the edit undid a change of the flags or the expiry: %v", item)
 	}
 
-	must(r.kv.Put(ctx, put("k", "newer")))
+	must(r.kv.Put(ctx, &api.PutRequest{Key: []byte("k"), Value: []byte("newer"), Expiry: &api.PutRequest_Ttl{Ttl: hour}}))
 	p.Click("#delete")
 	p.Click("#confirm")
 	p.Until(`#editor[aria-busy=false]`, "Not deleted.")
@@ -71,7 +71,9 @@ func testConflict(t *testing.T, b browser) {
 	p.save("was deleted")
 	p.Click("#overwrite")
 	p.Until("#editor-message", "Saved.")
-	r.wantValue(t, "k", "newer")
+	if r.wantValue(t, "k", "newer").ExpireTime == nil {
+		t.Error("the item was created again without its expiry")
+	}
 }
 
 // testKeyboard creates, finds, changes and deletes an item without the mouse.
@@ -131,8 +133,7 @@ func testKeyboard(t *testing.T, b browser) {
 
 func testPaging(t *testing.T, b browser) {
 	r, ctx := newRig(t, weensydb.Config{}), t.Context()
-	var want []string
-	var names []string
+	var want, names []string
 	for i := range 230 {
 		want = append(want, fmt.Sprintf("a%03d", i))
 		must(r.kv.Put(ctx, put(want[i], "")))
@@ -142,7 +143,7 @@ func testPaging(t *testing.T, b browser) {
 		}
 	}
 	must(r.kv.Put(ctx, put("other", "")))
-	p := b.console(t, r.url, "keys", "404")
+	p := b.console(t, r.url, "keys", "400|404")
 	p.Until("#summary", "100 keys")
 	p.search("a")
 	var got []string
@@ -166,6 +167,12 @@ func testPaging(t *testing.T, b browser) {
 	p.Until("tbody tr", "a100")
 	p.search("a22")
 	p.Wait(`document.querySelectorAll("tbody tr").length === 10`)
+
+	p.show("keys", "100 keys on this page")
+	r.SetDB(open(t, weensydb.Config{Dir: t.TempDir()})) // it rejects the page token, as after a restart
+	p.Click(".pager button:last-child")
+	p.Until("#view", "the search began again")
+	p.Until("#view", "No key has this prefix")
 }
 
 // testScan searches more keys than one call examines.

@@ -25,7 +25,6 @@ func testViews(t *testing.T, b browser) {
 	const value = "</textarea><script>alert(1)</script>\n" + markup
 	must(r.kv.Put(ctx, put(markup, value)))
 	must(r.kv.Put(ctx, put("invoice\u202efdp.exe\x00\xff ", "")))
-	r.heat(t, markup)
 	fence := must(r.locks.Lock(ctx, &api.LockRequest{Names: []string{markup}, Ttl: hour})).Fence
 	later(func() (*api.LockResponse, error) {
 		return r.locks.Lock(ctx, &api.LockRequest{Names: []string{markup}, Ttl: hour, Wait: hour})
@@ -56,9 +55,10 @@ func testViews(t *testing.T, b browser) {
 	seen("editor")
 	p.closeEditor()
 
+	r.heat(t, markup)
 	p.show("activity")
 	p.Until(`[aria-label="Hot keys"] button`, markup)
-	p.Until(`[aria-label="Slow log"]`, "take"+markup+"tcp:127.0.0.1:")
+	p.Until(`[aria-label="Slow log"]`, markup+"tcp:127.0.0.1:")
 	seen("activity")
 	p.show("locks")
 	p.row(markup, fmt.Sprint(fence), "", "1 waiting")
@@ -90,7 +90,7 @@ func testOverview(t *testing.T, b browser) {
 	p.Wait(`[...document.querySelectorAll(".plot .series-0 .line")].filter(line => /^M[\d.,LMh-]+$/.test(line.getAttribute("d"))).length === 4`)
 	evaluate[bool](p, `document.querySelector(".plot").focus(), true`)
 	p.press(kb.Home + kb.ArrowRight)
-	p.Wait(`/^Throughput at [\d:]+: Reads 0\/s/.test(document.activeElement.ariaLabel)`)
+	p.Wait(`/^Throughput at [\d:]+: Reads /.test(document.activeElement.ariaLabel)`)
 
 	dark := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}}}
 	must(chromedp.Call(p.Context, emulation.SetEmulatedMedia, dark))

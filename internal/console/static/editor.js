@@ -49,7 +49,7 @@ class Editor {
   #expiry = h('select', {id: 'expiry', disabled: !can('write'), change: () => this.#showTTL()});
   #ttl = h('input', {id: 'ttl', inputmode: 'numeric', value: 3600, ...verbatim});
   #ttlField = h('label', {}, 'Seconds', this.#ttl);
-  #fields = h('div', {class: 'fields'}, this.#keyField, this.#value.element,
+  #fields = h('div', {class: 'fields', input: () => this.#message.querySelector('.good')?.remove()}, this.#keyField, this.#value.element,
     h('div', {class: 'toolbar settings'}, h('label', {}, 'Flags', this.#flags), h('label', {}, 'Expiry', this.#expiry), this.#ttlField));
   #conflict = h('div', {id: 'conflict', class: 'conflict', tabindex: -1, role: 'alert'});
   #message = h('div', {id: 'editor-message', role: 'alert'});
@@ -195,7 +195,7 @@ class Editor {
       this.#say('info', 'Saving…');
       Object.assign(request, base ? {ifCas: base.cas} : {ifExists: false});
       // A touch changes the expiry but not the CAS token, so an untouched expiry is read again.
-      if (base && this.#expiry.selectedIndex === 0) request.expireTime = (await fetchItem(request.key))?.expireTime;
+      if (base && this.#expiry.selectedIndex === 0) request.expireTime = (can('read') ? await fetchItem(request.key) : base)?.expireTime;
       await this.#write('KVService/Put', request, ({cas}) => {
         const expireTime = request.ttl ? new Date(Date.now() + 1000 * format.seconds(request.ttl)).toISOString() : request.expireTime;
         this.#saved({key: request.key, value: request.value, flags: request.flags, cas, expireTime, size: fromBase64(request.value).length}, 'Saved.');
@@ -212,7 +212,8 @@ class Editor {
     this.#flags.value = item.flags ?? 0;
     this.#rebase(item);
     this.#showTTL();
-    this.#say('good', text);
+    this.#value.showSize(item.size ?? 0);
+    this.#say('good', this.#dirty() ? `${text} Your later changes are not saved.` : text);
   }
 
   #askToDelete() {
@@ -260,9 +261,14 @@ class Editor {
       this.#setBusy(this.#busy);
       this.#value.area.focus();
     }, {id});
-    const overwrite = choose(theirs ? 'Overwrite with my version' : 'Create it again', 'overwrite', () => {
+    // An item that is created again keeps what is left of its lifetime.
+    const lostExpiry = !theirs && this.#expiry.value === 'keep', left = Math.ceil((new Date(this.#base?.expireTime) - Date.now()) / 1000);
+    const label = theirs ? 'Overwrite with my version' : lostExpiry && left <= 0 ? 'Create it again without expiry' : 'Create it again';
+    const overwrite = choose(label, 'overwrite', () => {
+      if (lostExpiry && left > 0) [this.#expiry.value, this.#ttl.value] = ['ttl', left];
       this.#setKey(request.key);
       this.#rebase(theirs);
+      this.#showTTL();
       this.#save();
     });
     const adopt = choose('Discard my version', 'adopt', () => {

@@ -36,7 +36,7 @@ class KeyBrowser {
   #scanning = h('span', {class: 'toolbar'}, this.#progress, this.#examined, this.#toggle);
   #table = new Table('Keys', [
     {title: 'Key', cell: item => keyButton(item.key)},
-    {title: h('span', {class: 'hidden'}, 'Match'), class: 'number', cell: item => item.key === this.#prefix && badge('info', 'exact match')},
+    {title: h('span', {class: 'hidden'}, 'Match'), class: 'number match', cell: item => item.key === this.#prefix && badge('info', 'exact match')},
     {title: 'Size', class: 'number', cell: item => format.size(item.size)},
     {title: 'Flags', class: 'number', cell: item => String(item.flags ?? 0)},
     {title: 'Expires', class: 'number', cell: item => item.expireTime ? format.dateTime(item.expireTime) : 'never'},
@@ -49,9 +49,15 @@ class KeyBrowser {
       search: prefix => this.#start(prefix), refuse: reason => this.#refuse(reason), actions: [can('write') && newKeyButton()],
     });
     form.addEventListener('keydown', event => event.key === 'ArrowDown' && this.#table.focus() && event.preventDefault());
-    this.element = h('div', {class: 'stack', keydown: event => event.key === 'Escape' && this.#scan && this.#stop()}, form, this.#message,
+    this.element = h('div', {class: 'stack', keydown: event => this.#onKey(event)}, form, this.#message,
       h('div', {class: 'toolbar results'}, this.#summary, this.#scanning, h('span', {class: 'grow'}), this.#pager.element), this.#table.element);
     edits.addEventListener('edit', event => this.#edited(event.detail), {signal});
+  }
+
+  #onKey(event) {
+    if (event.key !== 'Escape' || !this.#scan) return;
+    event.stopPropagation(); // the focus stays in the search field
+    this.#stop();
   }
 
   #reset() {
@@ -158,7 +164,7 @@ class KeyBrowser {
     this.#table.show(rows, empty ?? (this.#scan ? 'Searching…' : this.#complete ? nothing : 'No key found so far.'));
 
     const found = format.plural(rows.length, 'key'), paged = this.#pager.token || this.#token;
-    update(this.#summary, this.#scan ? 'Searching' : !this.#complete ? `Stopped after ${found}`
+    update(this.#summary, empty ? '' : this.#scan ? 'Searching' : !this.#complete ? `Stopped after ${found}`
       : paged && rows.length > 0 ? `${found} on this page. Pages are in no particular order.` : found);
     update(this.#toggle, this.#scan ? 'Stop' : 'Continue');
     if (this.#complete && document.activeElement === this.#toggle && !this.#table.focus()) this.element.querySelector('input').focus();

@@ -76,7 +76,7 @@ export function overview(signal) {
   sampled.addEventListener('sample', draw, {signal});
   return h('div', {class: 'stack overview'}, tiles,
     h('div', {class: 'toolbar'},
-      h('span', {class: 'muted grow'}, session.node ? 'Measured on the leader, which executes all requests.' : 'Measured on the server, without network time.'),
+      h('span', {class: 'muted grow'}, session.node ? 'Measured on the leader, without network time.' : 'Measured on the server, without network time.'),
       h('label', {class: 'inline'}, 'Last', range)),
     grid, h('details', {}, h('summary', {}, 'Show the charts as a table'), table.element));
 }

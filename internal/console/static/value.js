@@ -37,6 +37,9 @@ export class ValueField {
     this.#render('Text');
   }
 
+  // showSize replaces the note that the value was edited.
+  showSize(length) { update(this.#size, format.plural(length, 'byte')); }
+
   differsFrom(bytes) {
     try {
       return !equal(this.bytes, bytes);
@@ -54,7 +57,7 @@ export class ValueField {
     this.area.setSelectionRange(0, 0);
     this.area.readOnly = this.readOnly || partial;
     this.#typed = false;
-    update(this.#size, format.plural(bytes.length, 'byte'));
+    this.showSize(bytes.length);
     this.#note.replaceChildren(h('div', {class: 'muted'},
       wanted !== this.#notation && 'This value is not plain text, so it is shown with escapes. ',
       partial && 'Only the beginning of this large value is shown. ',

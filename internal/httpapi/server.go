@@ -137,7 +137,7 @@ type source struct {
 	node     Node        // nil for a single node
 	host     direct.Host // of a single node
 	limits   direct.Limits
-	conns    func() int // of the other listeners
+	conns    func() int // of the other listeners; called under gate.mu, so it must take no lock
 	handler  *rpc.Handler
 }
 

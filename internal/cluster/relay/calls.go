@@ -25,11 +25,10 @@ func (f *Front) Stopping() bool { return f.ctx.Err() != nil }
 // Wait returns how long a client may wait for a leader.
 func (f *Front) Wait() time.Duration { return f.config.Wait }
 
-// Conns returns how many client connections the node has.
+// Conns returns how many client connections the node has. It takes no lock: the HTTP listener calls
+// it under its own, which add takes under f.mu.
 func (f *Front) Conns() int {
-	f.mu.Lock()
-	n := len(f.gate.clients)
-	f.mu.Unlock()
+	n := int(f.gate.count.Load())
 	if local := f.view.Load().Local; local != nil {
 		n += local.Direct().Conns()
 	}

@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"net"
 	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"weensydb/internal/handover"
@@ -21,6 +22,7 @@ const (
 // A gate holds the connections that wait for a leader or are relayed. Front.mu guards it.
 type gate struct {
 	clients map[*client]struct{}
+	count   atomic.Int64 // of clients; it can be read without the lock
 	perAddr map[netip.Addr]int
 	silent  list.List // of *client, oldest first; those that have sent something are removed lazily
 }
@@ -62,6 +64,7 @@ func (f *Front) add(c *client) bool {
 		return false
 	}
 	g.clients[c] = struct{}{}
+	g.count.Add(1)
 	if c.ip.IsValid() {
 		g.perAddr[c.ip]++
 	}
@@ -79,6 +82,7 @@ func (g *gate) remove(c *client) {
 		return
 	}
 	delete(g.clients, c)
+	g.count.Add(-1)
 	if g.perAddr[c.ip]--; g.perAddr[c.ip] <= 0 {
 		delete(g.perAddr, c.ip)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"weensydb/internal/auth"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
 	"weensydb/server"
 	"weensydb/wire"
@@ -25,5 +26,21 @@ func TestRefusedHandshakeLeavesNoPlace(t *testing.T) {
 	f.tasks.Wait()
 	if err := f.Shutdown(t.Context()); err != nil || f.gate.silent.Len() != 0 {
 		t.Fatalf("%d silent connections are left (%v)", f.gate.silent.Len(), err)
+	}
+}
+
+// The HTTP listener calls Conns under the lock that it also takes to drop a connection.
+func TestConnsTakesNoLock(t *testing.T) {
+	f := New(Config{Server: server.Config{MaxConns: 1}})
+	c := &client{front: f}
+	f.add(c)
+	counted := make(chan int, 1)
+	f.mu.Lock()
+	go func() { counted <- f.Conns() }()
+	testutil.Eventually(t, "Conns returns", func() bool { return len(counted) > 0 })
+	f.mu.Unlock()
+	f.remove(c)
+	if before, after := <-counted, f.Conns(); before != 1 || after != 0 {
+		t.Errorf("counted %d and then %d connections, want 1 and 0", before, after)
 	}
 }

@@ -132,3 +132,31 @@ func TestCoordinateReplayMemory(t *testing.T) {
 		}
 	}
 }
+
+// Each Take of one message stores another copy of it in its receipt.
+func TestReceiptsOfWaitersNeedMemory(t *testing.T) {
+	tab, _ := (&setting{pages: 64}).newTable(rand.New(rand.NewPCG(1, 1)))
+	defer tab.arena.Close()
+	name, res := []string{"m"}, Result{}
+	waiters := make([]Coordination, 32)
+	for i := range waiters {
+		waiters[i] = Coordination{
+			Now: linearNow, Request: lock.Request{Op: lock.Take, Names: name, TTL: 1, Wait: 1000},
+			Answered: func() {}, Receipt: &Receipt{ID: lock.ReceiptID{byte(i)}},
+		}
+		tab.Execute(&Request{Op: Coordinate, Lock: &waiters[i]}, linearNow, &res)
+	}
+	send := &Coordination{Now: linearNow, Request: lock.Request{Op: lock.Send, Names: name, Body: make([]byte, 4*PageSize)}}
+	if tab.Execute(&Request{Op: Coordinate, Lock: send}, linearNow, &res); res.Status != OK || send.Answer.Status != lock.OK {
+		t.Fatalf("send: status %d, %d", res.Status, send.Answer.Status)
+	}
+	statuses := map[Status]int{}
+	for i := range waiters {
+		tab.Proceed(linearNow + 2*int64(i))
+		waiters[i].Complete(&res)
+		statuses[res.Status]++
+	}
+	if used := tab.locks.Memory(); used > 64*PageSize || statuses[OK] == 0 || statuses[NoMemory] == 0 {
+		t.Errorf("receipts take %d of 64 pages; statuses: %v", used/PageSize, statuses)
+	}
+}

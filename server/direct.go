@@ -109,6 +109,16 @@ func (h host) Reserve(ctx context.Context, n, held int64) bool {
 
 func (h host) Release(n int64) { h.s.env.Buffers.refund(n) }
 
+func (h host) Sending(n int64, interrupt func()) (progress, done func()) {
+	b, c := h.s.env.Buffers, &claim{wake: interrupt}
+	progress = func() { b.report(c, usage{held: n, stall: stallReply}, true) }
+	return progress, func() {
+		if b.withdraw(c, false); c.revoked.Load() {
+			h.s.env.stats.reclaimed[stallReply].Add(1)
+		}
+	}
+}
+
 func (h host) Submit(req *store.Request, res *store.Result) *direct.Pending {
 	done := make(chan struct{})
 	t := NewTicket(func() { close(done) })

@@ -48,6 +48,10 @@ type Host interface {
 	Reserve(ctx context.Context, n, held int64) bool
 	Release(n int64)
 
+	// Sending reports that n reserved bytes are held until a client has read a reply. If progress is
+	// not called for a while and others need the memory, interrupt is called, possibly after done.
+	Sending(n int64, interrupt func()) (progress, done func())
+
 	Engine() Engine
 
 	// Watch follows changes, and counts the watcher in the statistics.

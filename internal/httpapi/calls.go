@@ -85,7 +85,7 @@ func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 	if !s.countCall(w, r, db) {
 		return
 	}
-	who := rpc.Caller{User: user, Remote: "tcp:" + r.RemoteAddr}
+	who := rpc.Caller{User: user, Remote: "tcp:" + r.RemoteAddr, Disconnect: func() { cut(connOf(r.Context()).Conn) }}
 	switch {
 	case rpc.Local(r.URL.Path):
 		db.handler.Serve(w, r, nil, who)

@@ -163,9 +163,15 @@ func (g *gate) withConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, g.conns[c])
 }
 
+// connOf returns the connection of a request, or nil if it was dropped at once.
+func connOf(ctx context.Context) *openConn {
+	o, _ := ctx.Value(connKey{}).(*openConn)
+	return o
+}
+
 // protect keeps the connection of a request from being replaced until release is called.
 func (g *gate) protect(ctx context.Context) (release func()) {
-	o, _ := ctx.Value(connKey{}).(*openConn)
+	o := connOf(ctx)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if o == nil || o.place == nil {
@@ -183,7 +189,7 @@ func (g *gate) protect(ctx context.Context) (release func()) {
 // admitCall counts the connection of an RPC against the database's limits, once. It returns false
 // if they leave no room.
 func (g *gate) admitCall(r *http.Request) bool {
-	o, _ := r.Context().Value(connKey{}).(*openConn)
+	o := connOf(r.Context())
 	if o == nil || o.calling.Load() {
 		return o != nil
 	}

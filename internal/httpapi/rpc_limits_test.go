@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -144,4 +145,28 @@ func TestCallsAreCounted(t *testing.T) {
 	if c := counters.FromDB(r.db).Server; c.Commands["get"] != 1 || c.Commands["set"] != 1 || c.SlowRequests != 2 {
 		t.Errorf("%+v", c)
 	}
+}
+
+// stallWatchers starts watches of all keys that stop reading, and have small HTTP/2 windows.
+func (s *site) stallWatchers(t *testing.T, ctx context.Context, n int) {
+	stalled := s.stubs(t)
+	stalled.client.Transport.(optionTransport).HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerStream: 1 << 10}
+	for range n {
+		if stream := must(stalled.watch.Watch(ctx, &api.WatchRequest{})); !stream.Receive() {
+			t.Fatal(stream.Err())
+		}
+	}
+}
+
+func TestMemoryIsReclaimedFromStalledStreams(t *testing.T) {
+	t.Parallel()
+	r, ctx := newRig(t, weensydb.Config{WriteTimeout: time.Hour, RequestTimeout: time.Hour}), t.Context()
+	r.stallWatchers(t, ctx, 4)
+	large := put("k", strings.Repeat("v", 900<<10))
+	must(r.kv.Put(ctx, large))
+	testutil.Eventually(t, "the streams use up the budget", func() bool {
+		c := counters.FromDB(r.db).Server
+		return c.BufferBytes > 3<<20 || c.Shed["reclaimed_replies"] > 0
+	})
+	testutil.Retry(t, func() error { return errOf(r.kv.Put(ctx, large)) })
 }

@@ -27,6 +27,7 @@ type call struct {
 	streaming bool
 
 	used, held int64 // bytes of memory; see memory.go
+	sending    *sending
 	observed   direct.Observation
 }
 

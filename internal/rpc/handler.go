@@ -32,6 +32,9 @@ type Options struct {
 type Caller struct {
 	User   *auth.User // nil if the server has no users
 	Remote string     // as "network:address"
+
+	// Disconnect closes the connection without blocking. It is nil if other clients share that.
+	Disconnect func()
 }
 
 // A Handler serves the services of package api. It is safe for concurrent use.
@@ -96,21 +99,8 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host direct.Host
 	}
 	if r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
 		w.Header()["Date"], w.Header()["Content-Length"] = nil, nil // gRPC has no use for them
-		w = &replyWriter{w, c}
 	}
-	service.ServeHTTP(w, r)
-}
-
-// A replyWriter ignores the flush after the one message of a unary call, whose end follows at once.
-type replyWriter struct {
-	http.ResponseWriter
-	call *call
-}
-
-func (w *replyWriter) Flush() {
-	if w.call.streaming {
-		http.NewResponseController(w.ResponseWriter).Flush()
-	}
+	service.ServeHTTP((*replyWriter)(c), r)
 }
 
 type callKey struct{}

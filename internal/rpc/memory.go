@@ -58,6 +58,10 @@ func (c *call) reserveWithin(ctx context.Context, n int, timeout time.Duration) 
 
 // release returns the memory of the call to the budget.
 func (c *call) release() {
+	if c.sending != nil {
+		c.sending.end()
+		c.sending = nil
+	}
 	if c.held > 0 {
 		c.host.Release(c.held)
 	}

@@ -50,6 +50,8 @@ func (s *Server) newForwarder() *forwarder {
 	h2c.SetUnencryptedHTTP2(true) // the peer port has TLS
 	keepAlive := http2Config()
 	keepAlive.SendPingTimeout, keepAlive.PingTimeout = 5*time.Second, 10*time.Second
+	// Each stream has a full window, or a few clients that do not read would stop all other calls.
+	keepAlive.MaxReceiveBufferPerConnection = keepAlive.MaxConcurrentStreams * keepAlive.MaxReceiveBufferPerStream
 	f.transport = &http.Transport{
 		Protocols: &h2c, HTTP2: keepAlive, DisableCompression: true, IdleConnTimeout: idleTimeout / 2,
 		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
@@ -182,6 +184,9 @@ func (f *forwarder) forward(w http.ResponseWriter, r *http.Request, leader uint6
 		Transport: f.transport, BufferPool: copyBuffers{}, ErrorLog: discardLog,
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.Out.URL.Scheme, p.Out.URL.Host = "http", strconv.FormatUint(leader, 10)
+			for _, name := range [...]string{"Connection", "Upgrade", "Expect"} { // they concern only this node
+				p.Out.Header.Del(name)
+			}
 			p.Out.Header.Set(remoteHeader, r.RemoteAddr)
 			p.Out.Header.Set(certificateHeader, url.QueryEscape(certificateName))
 		},

@@ -1,7 +1,10 @@
 package httpapi
 
 import (
+	"context"
+	"strings"
 	"testing"
+	"time"
 
 	"weensydb"
 	"weensydb/api"
@@ -80,4 +83,45 @@ func TestCallToAStoppedMember(t *testing.T) {
 	testutil.Retry(t, func() error { return errOf(s.stubs(t).kv.Put(t.Context(), put("k", ""))) })
 	m.Stop()
 	refused(t, api.Reason_REASON_UNAVAILABLE, errOf(s.stubs(t).kv.Put(t.Context(), put("k", ""))))
+}
+
+func TestForwarding(t *testing.T) {
+	t.Parallel()
+	c, ctx := clustertest.New(t, func(c *weensydb.Config) { c.WriteTimeout = time.Hour }), t.Context()
+	voter, learner := c.Add(), c.Add()
+	voter.Init()
+	s, leader := serve(t, Options{}), Serve(nil, Options{Logger: quiet})
+	defer leader.Close()
+	voter.Start()
+	leader.SetNode(voter.Node)
+	learner.Start()
+	s.SetNode(learner.Node)
+	healthy := s.stubs(t)
+	testutil.Retry(t, func() error { return errOf(healthy.kv.Put(ctx, put("k", "v"))) })
+
+	// curl --http2 and Java's HttpClient offer an upgrade, which HTTP/2 cannot carry.
+	s.wantJSON(t, "KVService/Get", `{"key":"aw=="}`, 200, `"dg=="`, header("Connection", "Upgrade"), header("Upgrade", "h2c"))
+
+	// Together, the unread events exceed 1 MiB on the one connection to the leader.
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout*2/3)
+	defer cancel()
+	s.stallWatchers(t, ctx, 12)
+	for range 16 {
+		must(healthy.kv.Put(ctx, put("k", strings.Repeat("v", 16<<10))))
+		must(healthy.kv.Get(ctx, get("k")))
+	}
+	if testutil.Quick() {
+		return
+	}
+
+	// The leader reclaims memory from streams without closing that connection.
+	s.stallWatchers(t, t.Context(), 8)
+	waiting := later(func() (*api.ReceiveResponse, error) {
+		return healthy.mail.Receive(t.Context(), &api.ReceiveRequest{Mailbox: "m", Wait: hour})
+	})
+	healthy.awaitWaiters(t, 1)
+	testutil.Retry(t, func() error { return errOf(healthy.kv.Put(t.Context(), put("k", strings.Repeat("v", 900<<10)))) })
+	testutil.Eventually(t, "memory is reclaimed", func() bool { return voter.Node.Counters().Server.Shed["reclaimed_replies"] > 0 })
+	must(healthy.mail.Send(t.Context(), &api.SendRequest{Mailbox: "m"}))
+	must(waiting())
 }

@@ -68,11 +68,12 @@ func (c *call) tryAll(s *service, sticky bool) (resp *http.Response, done bool) 
 	return nil, false
 }
 
-// try makes one attempt. Within it, net/http takes another connection only if that is safe.
+// try makes one attempt. Within it, net/http takes another connection only if it has sent nothing,
+// or if the request is idempotent.
 func (c *call) try(v *server) (*http.Response, error) {
 	c.connected.Store(false)
 	req := c.req.WithContext(httptrace.WithClientTrace(c.req.Context(), &httptrace.ClientTrace{
-		GetConn: func(string) { c.connected.Store(false) },
+		GetConn: func(string) { c.connected.Store(c.connected.Load() && isIdempotent(c.req)) },
 		GotConn: func(httptrace.GotConnInfo) { c.connected.Store(true) },
 	}))
 	if c.body != nil {

@@ -318,3 +318,25 @@ func TestTransportFollowsRights(t *testing.T) {
 	must(t, transport.Close())
 	testutil.Eventually(t, "the transport is closed", fails(client.ErrClosed))
 }
+
+// net/http repeats such a request by itself, and then reports only that it cannot connect.
+func TestServerDiesOnAReusedConnection(t *testing.T) {
+	t.Parallel()
+	db := openDB(t, weensydb.Config{})
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	register(t, db, "files", serveOn(t, l, l.Addr().String(), func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			l.Close()
+			dropReply(w, r)
+		}
+	}).addr, 0)
+	c := httpClient(t, &naming.Transport{DB: db})
+	wantServed(t, c, "")
+	req, err := http.NewRequest(http.MethodPost, "http://files/", strings.NewReader("body"))
+	must(t, err)
+	req.Header.Set("Idempotency-Key", "1")
+	if _, err := text(c.Do(req)); !errors.Is(err, client.ErrUnknownOutcome) {
+		t.Errorf("the request was executed, but failed with %v", err)
+	}
+}

@@ -209,3 +209,13 @@ func TestHealthService(t *testing.T) {
 	check(`{"service":"weensydb.v1.KVService"}`, 200, `STATUS_SERVING"`)
 	check(`{"service":"other"}`, 404, "")
 }
+
+func TestReadersStoreNoResults(t *testing.T) {
+	t.Parallel()
+	s := guardedSite(t, auth.Files{AuthFile: authtest.File(t, "reader secret read")})
+	reader := s.stubs(t, as("reader", "secret"))
+	must(reader.tx.Execute(t.Context(), &api.ExecuteRequest{Operations: operations(get("k")), RequestId: "id"}))
+	if position := must(reader.kv.List(t.Context(), &api.ListRequest{})).Position; position != 0 {
+		t.Errorf("a user without the write right has logged %d records", position)
+	}
+}

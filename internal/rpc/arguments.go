@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"weensydb/internal/auth"
 	"weensydb/lock"
 	"weensydb/store"
 	"weensydb/wire"
@@ -113,6 +114,8 @@ func (c *call) receipt(m mutation) (*store.Receipt, error) {
 		return nil, errInvalid("a request ID may have at most %d bytes", lock.MaxNameLen)
 	case c.limits.Cache:
 		return nil, c.needLog("request IDs")
+	case c.User != nil && !c.grant.Has(auth.Write): // it can only read, and must not fill the log and the memory
+		return nil, nil
 	}
 	user := ""
 	if c.User != nil {

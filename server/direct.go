@@ -95,9 +95,10 @@ func (h host) Reserve(ctx context.Context, n, held int64) bool {
 		}
 	}}
 	b.enqueue(c, demand{need: n, held: held})
-	for !c.granted.Load() && ctx.Err() == nil {
+	for !c.granted.Load() && ctx.Err() == nil && !h.s.stopped() {
 		select {
 		case <-woken:
+		case <-h.s.done:
 		case <-ctx.Done():
 		}
 	}

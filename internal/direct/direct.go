@@ -43,7 +43,8 @@ type Host interface {
 	Permits(g *auth.Grant, op wire.Op, names ...[]byte) bool
 
 	// Take charges n bytes to the budget of the connections, if they are free now. It takes no
-	// lock. Reserve waits for them until ctx ends; held is what the caller already has.
+	// lock. Reserve waits for them until ctx ends or the Server stops; held is what the caller
+	// already has.
 	Take(n int64) bool
 	Reserve(ctx context.Context, n, held int64) bool
 	Release(n int64)

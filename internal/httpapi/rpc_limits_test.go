@@ -170,3 +170,18 @@ func TestMemoryIsReclaimedFromStalledStreams(t *testing.T) {
 	})
 	testutil.Retry(t, func() error { return errOf(r.kv.Put(ctx, large)) })
 }
+
+func TestWaitForMemoryEndsAtShutdown(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, weensydb.Config{Cache: true, RequestTimeout: time.Hour})
+	must(r.kv.Put(t.Context(), put("k", strings.Repeat("v", 100<<10))))
+	r.site.db.Load().host.Release(-1 << 30)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
+	defer cancel()
+	waiting := later(func() (*api.GetResponse, error) { return r.kv.Get(ctx, get("k")) })
+	testutil.Eventually(t, "the call waits", func() bool { return counters.FromDB(r.db).Server.BufferWaiters > 0 })
+	if err := r.db.Close(); err != nil {
+		t.Error(err)
+	}
+	refused(t, api.Reason_REASON_UNAVAILABLE, errOf(waiting()))
+}

@@ -49,11 +49,18 @@ func (c *call) reserveWithin(ctx context.Context, n int, timeout time.Duration) 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	missing := c.missing(n)
-	if c.host == nil || !c.host.Reserve(ctx, missing, c.held) {
-		return failure(api.Reason_REASON_NO_MEMORY, "out of memory for connection buffers")
+	if c.host != nil {
+		if c.host.Reserve(ctx, missing, c.held) {
+			c.used, c.held = c.used+int64(n), c.held+missing
+			return nil
+		}
+		select {
+		case <-c.host.Stopping():
+			return errStopping()
+		default:
+		}
 	}
-	c.used, c.held = c.used+int64(n), c.held+missing
-	return nil
+	return failure(api.Reason_REASON_NO_MEMORY, "out of memory for connection buffers")
 }
 
 // release returns the memory of the call to the budget.

@@ -25,7 +25,7 @@ func (h host) Limits() direct.Limits {
 	c := &h.s.env.Config
 	return direct.Limits{
 		Cache: c.Cache, DisableDump: c.DisableDump, MaxItemSize: c.MaxItemSize, MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr,
-		RequestTimeout: c.RequestTimeout, WriteTimeout: c.WriteTimeout, Share: c.Share,
+		RequestTimeout: c.RequestTimeout, WriteTimeout: c.WriteTimeout, Share: c.Share, BufferBytes: c.Buffers.Limit(),
 	}
 }
 

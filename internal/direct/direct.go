@@ -71,6 +71,7 @@ type Host interface {
 // Limits are the settings of a Server that concern calls.
 type Limits struct {
 	Cache, DisableDump           bool
+	BufferBytes                  int64 // the whole budget
 	MaxItemSize                  int
 	MaxConns, MaxConnsPerAddr    int
 	RequestTimeout, WriteTimeout time.Duration

@@ -20,6 +20,7 @@ type rule int
 const (
 	nobody rule = iota // the zero value, so that a route without a rule is never served
 	anyone
+	probes // anyone, but a request with a body can stall, so its connection stays replaceable
 	readers
 	admins
 	visitors // anyone, but no other web page: for pages without data
@@ -34,7 +35,7 @@ func (s *Server) guarded(r route) http.HandlerFunc {
 			w.Header().Set("X-Content-Type-Options", "nosniff")
 		}
 		switch status, message := s.check(r.rule, req); {
-		case status == http.StatusOK && r.rule == callers:
+		case status == http.StatusOK && (r.rule == callers || r.rule == probes):
 			r.handle(w, req)
 		case status == http.StatusOK:
 			defer s.gate.protect(req.Context())()
@@ -56,7 +57,7 @@ func (s *Server) guarded(r route) http.HandlerFunc {
 func (s *Server) check(rule rule, req *http.Request) (status int, message string) {
 	const denied = "permission denied"
 	switch {
-	case rule == anyone:
+	case rule == anyone || rule == probes:
 		return http.StatusOK, ""
 	case (rule == visitors || rule == callers) && s.options.NoRPC:
 		return http.StatusForbidden, "the RPC API and the console are off: start the server with --rpc"

@@ -23,7 +23,7 @@ func (s *Server) callRoutes() []route {
 	}
 	small := connect.WithHandlerOptions(connect.WithReadMaxBytes(maxHeaderBytes), connect.WithCompression("gzip", nil, nil))
 	path, health := grpchealth.NewHandler(healthChecker{s}, small)
-	routes = append(routes, route{path, anyone, health.ServeHTTP})
+	routes = append(routes, route{path, probes, rationed(health)})
 
 	reflector := grpcreflect.NewStaticReflector(append(rpc.Services(), grpchealth.HealthV1ServiceName)...)
 	for _, version := range []func(*grpcreflect.Reflector, ...connect.HandlerOption) (string, http.Handler){grpcreflect.NewHandlerV1, grpcreflect.NewHandlerV1Alpha} {
@@ -31,11 +31,29 @@ func (s *Server) callRoutes() []route {
 		routes = append(routes, route{path, callers, func(w http.ResponseWriter, r *http.Request) {
 			if _, ok := s.identify(w, r, s.options.Guard.CertificateName(r.TLS)); ok {
 				defer s.gate.protect(r.Context())()
-				reflection.ServeHTTP(w, r)
+				rationed(reflection)(w, r)
 			}
 		}})
 	}
 	return routes
+}
+
+// maxUncounted limits the health and reflection calls of one connection, since they do not count
+// as calls of the API.
+const maxUncounted = 8
+
+// rationed applies maxUncounted to a handler.
+func rationed(h http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if o := connOf(r.Context()); o != nil {
+			defer o.uncounted.Add(-1)
+			if o.uncounted.Add(1) > maxUncounted {
+				rpc.Refuse(w, r, api.Reason_REASON_OVERLOADED, "too many health or reflection calls on this connection")
+				return
+			}
+		}
+		h.ServeHTTP(w, r)
+	}
 }
 
 // A healthChecker answers as /readyz does.

@@ -38,9 +38,10 @@ type gate struct {
 
 type openConn struct {
 	net.Conn
-	calling atomic.Bool   // it has made an RPC
-	place   *list.Element // in gate.silent, or nil
-	serving int           // handlers that run for it while it is silent
+	calling   atomic.Bool   // it has made an RPC
+	uncounted atomic.Int32  // see maxUncounted
+	place     *list.Element // in gate.silent, or nil
+	serving   int           // handlers that run for it while it is silent
 }
 
 func newGate(l net.Listener, allow []netip.Prefix) *gate {

@@ -167,7 +167,7 @@ func TestRights(t *testing.T) {
 			s.want(t, path, 200, "ok")
 			continue
 		}
-		if r.rule == visitors || path == "/grpc.health.v1.Health/" {
+		if r.rule == visitors || r.rule == probes {
 			continue
 		}
 		if s.want(t, path, 401, ""); r.rule == callers { // see TestEveryCallNeedsRights

@@ -137,6 +137,49 @@ func TestWatchesAreCounted(t *testing.T) {
 	r.wantMetrics(t, map[string]float64{"watchers": 0, "slow_watchers_total": 1})
 }
 
+func TestEventLargerThanTheBudget(t *testing.T) {
+	t.Parallel()
+	r, ctx := newRig(t, weensydb.Config{}), t.Context()
+	stream := must(r.watch.Watch(ctx, &api.WatchRequest{}))
+	stream.Receive()
+	keys := strings.Split("abcde", "")
+	if err := r.db.Update(ctx, keys, func(tx *weensydb.Tx) error {
+		for _, key := range keys {
+			tx.Set(key, make([]byte, 1000<<10))
+		}
+		return nil
+	}); err != nil {
+		t.Fatal(err)
+	}
+	for stream.Receive() && len(stream.Msg().Changes) == 0 {
+	}
+	if stream.Err() != nil || len(stream.Msg().Changes) != len(keys) {
+		t.Errorf("the event was not delivered: %v", stream.Err())
+	}
+}
+
+func TestStalledHealthCallsAreLimited(t *testing.T) {
+	t.Parallel()
+	s := serve(t, Options{})
+	client, statuses := s.stubs(t).client, make(chan int, maxUncounted+1)
+	must(client.Get("http://" + s.addr + "/healthz")).Body.Close() // opens the one connection
+	for range maxUncounted + 1 {
+		body, stalled := io.Pipe()
+		defer stalled.Close()
+		go func() {
+			if reply, err := client.Post("http://"+s.addr+"/grpc.health.v1.Health/Check", "application/json", body); err == nil {
+				statuses <- reply.StatusCode
+			} else {
+				statuses <- 0
+			}
+		}()
+	}
+	if status := <-statuses; status != 429 {
+		t.Errorf("the first reply has status %d", status)
+	}
+	s.awaitServing(t, 0)
+}
+
 func TestCallsAreCounted(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, weensydb.Config{Cache: true, SlowThreshold: time.Nanosecond})

@@ -142,7 +142,8 @@ func stream(ctx context.Context, f func(c *call) error) error {
 // send sends a message of about size bytes on a stream.
 func send[Response any](c *call, to *connect.ServerStream[Response], message *Response, size int) error {
 	defer c.release()
-	if err := c.reserve(replyCopies * size); err != nil {
+	// A message that exceeds the budget takes all of it. A refusal would end every resumed watch too.
+	if err := c.reserve(min(replyCopies*size, int(c.limits.BufferBytes))); err != nil {
 		return err
 	}
 	c.setWriteDeadline(true)

@@ -8,6 +8,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/testutil"
 )
 
 // openGaining opens a server whose clock can gain on that of its clients: theirs is slower, or
@@ -101,6 +102,7 @@ func TestLostIsLost(t *testing.T) {
 
 // TestRenewalGoesRound: a firewall has forgotten the connections that there are; new ones work.
 func TestRenewalGoesRound(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	var forgotten atomic.Bool
 	renewed := make(chan struct{}, 100)

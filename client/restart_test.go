@@ -46,7 +46,7 @@ func TestRestart(t *testing.T) {
 		})
 	}
 	kills := 4
-	if testing.Short() {
+	if testutil.Quick() {
 		kills = 2
 	}
 	for range kills {

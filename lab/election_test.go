@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/machine"
 	"weensydb/sim"
 )
@@ -39,6 +40,9 @@ func TestExploreTextbook(t *testing.T) {
 		{"bully/recovery", sim.Bounds{Crashes: 1, Timeouts: 6}, ""},
 		{"bully/partition", sim.Bounds{Timeouts: 4}, oneLeader},
 	} {
+		if testutil.Plain() && c.bounds.Timeouts > 4 {
+			continue
+		}
 		s, err := Find(c.name)
 		if err != nil {
 			t.Fatal(err)

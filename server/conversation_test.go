@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 var (
@@ -38,7 +39,7 @@ func converse(t *testing.T, glob string) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%s: no conversations (%v)", glob, err)
 	}
-	for _, file := range files {
+	for i, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -56,7 +57,7 @@ func converse(t *testing.T, glob string) {
 				}
 			}
 		})
-		if !*update {
+		if !*update && (i%4 == 0 || !testutil.Plain()) {
 			t.Run(name+"/bytewise", func(t *testing.T) { hold(t, c, bytewise) })
 		}
 	}

@@ -304,7 +304,7 @@ func TestPipelinesYield(t *testing.T) {
 	crowd := gather(t, 8, kinds, addresses{db.WeensyAddr(), db.MemcacheAddr()})
 	crowd.begun.Wait()
 	rounds := 0
-	longest, err := stayHealthy(db.MemcacheAddr(), healthyLimit, func() bool { rounds++; return rounds > 20 })
+	longest, err := stayHealthy(db.MemcacheAddr(), healthyLimit, func() bool { rounds++; return rounds > testutil.Pick(5, 20) })
 	t.Logf("the longest request took %v", longest)
 	if err != nil {
 		t.Error(err)
@@ -316,6 +316,7 @@ func TestPipelinesYield(t *testing.T) {
 // TestBoundedMemoryIsNoticed: where memory is as good as unbounded, those who
 // are after it take more than they are allowed above.
 func TestBoundedMemoryIsNoticed(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	const n = 60
 	if crowdSize(t, n, len(hostilities)) < n {
 		t.Skip("too few descriptors for a crowd that matters")

@@ -2,10 +2,12 @@ package server_test
 
 import (
 	"flag"
+	"slices"
 	"testing"
 
 	"go.uber.org/goleak"
 
+	"weensydb/internal/testutil"
 	"weensydb/server"
 )
 
@@ -28,6 +30,7 @@ func TestPortableDriver(t *testing.T) {
 	}
 	server.SetPortable(true)
 	t.Cleanup(func() { server.SetPortable(false) }) // after the parallel subtests
+	inPlainRun := []string{"DriverIsWoken", "Abort", "BackupCommand", "MaxConns", "HalfClose", "DrainAnswers", "LockRush", "Prepared", "Resign", "WatchEnd"}
 	for name, test := range map[string]func(*testing.T){
 		"DriverIsWoken":    server.TestDriverIsWoken,
 		"BusyLogAtTheEnd":  server.TestBusyLogAtTheEnd,
@@ -59,6 +62,8 @@ func TestPortableDriver(t *testing.T) {
 		"WatchRights":      TestWatchEndsWhenRightsAreLost,
 		"AbortFrozen":      TestAbortWithAFrozenLog,
 	} {
-		t.Run(name, test)
+		if !testutil.Plain() || slices.Contains(inPlainRun, name) {
+			t.Run(name, test)
+		}
 	}
 }

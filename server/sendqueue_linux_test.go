@@ -76,6 +76,7 @@ func TestWriteAllThenRead(t *testing.T) {
 }
 
 func TestStalledPipelinesAreReset(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	if testing.Short() {
 		t.Skip("waits for the grace period of ten seconds")
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // TestUploadsAreCharged: values that are not complete count as memory. When
@@ -65,7 +66,7 @@ func TestUploadsLeaveNothing(t *testing.T) {
 	db := openAtRest(t, func(c *weensydb.Config) { c.Memory = 16 << 20 })
 	observer := dial(t, db.MemcacheAddr())
 	before := holds()
-	for range 5 {
+	for range testutil.Pick(2, 5) {
 		var uploads []*conn
 		for i := range 32 {
 			c := dial(t, db.MemcacheAddr())

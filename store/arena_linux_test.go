@@ -8,6 +8,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"weensydb/internal/testutil"
 )
 
 // kernel imitates madvise of a Linux kernel with another page size.
@@ -84,6 +86,7 @@ func damagedByTrim(t *testing.T, table *Table) (damaged int) {
 }
 
 func TestTrimKeepsItems(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	eachPageSize(t, func(t *testing.T, k *kernel) {
 		if n := damagedByTrim(t, newTestTable(64<<20, 1<<20, false)); n > 0 {
 			t.Errorf("%d pages in use were damaged", n)

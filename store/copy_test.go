@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // walk returns the keys that a Cursor sees, in its order. between is called
@@ -93,6 +95,7 @@ func TestCursorCopies(t *testing.T) {
 // TestCursorOrder: the order is that of the keys' hashes, while the Table grows
 // and shrinks under the Cursor, and each item that stays is seen once.
 func TestCursorOrder(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	table, do := copyTable(t)
 	for i := range 20_000 {
 		do(Request{Op: Set, Key: fmt.Appendf(nil, "stays:%d", i), Value: make([]byte, i%500)})

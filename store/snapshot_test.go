@@ -337,7 +337,7 @@ func TestSnapshot(t *testing.T) {
 	}{{"small", small, 40}, {"busy", busy, 6}, {"full", full, 6}, {"stormy", stormy, 6}} {
 		t.Run(v.name, func(t *testing.T) {
 			seeds := newRand(t)
-			rounds := testutil.Size(max(2, v.rounds/4), v.rounds/2, v.rounds)
+			rounds := testutil.Pick(max(1, v.rounds/8), testutil.Size(max(2, v.rounds/4), v.rounds/2, v.rounds))
 			for i := range rounds {
 				if err := v.bank.round((*Table).Execute, (*Table).Snapshot, seeds.Uint64()); err != nil {
 					t.Fatalf("round %d: %v", i, err)

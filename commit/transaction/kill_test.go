@@ -89,7 +89,7 @@ func TestKillBusy(t *testing.T) {
 	t.Parallel()
 	a, b := startServer(t, total), startServer(t, 0)
 	order := errand{Dir: t.TempDir(), Servers: []string{a.Listen, b.Listen}}
-	for range 5 {
+	for range testutil.Pick(2, 5) {
 		busy := order
 		busy.Busy = true
 		coordinator := errandRole.Start(t, busy)

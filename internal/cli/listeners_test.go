@@ -90,7 +90,7 @@ func TestEveryCommandIsClassified(t *testing.T) {
 
 func TestEitherListener(t *testing.T) {
 	clitest.NeedShell(t)
-	for _, name := range []string{"weensy tcp", "weensy unix", "memcache tcp", "memcache unix"} {
+	for _, name := range []string{"weensy unix", "memcache tcp", "weensy tcp", "memcache unix"}[:testutil.Pick(2, 4)] {
 		t.Run(name, func(t *testing.T) {
 			addr := testutil.ReserveAddr(t)
 			if strings.HasSuffix(name, "unix") {

@@ -12,6 +12,17 @@ func fullSize() bool { return os.Getenv("CI") == "true" || os.Getenv("TEST_LONG"
 // Quick reports whether a test should use its smallest size: in a plain go test, or with -short.
 func Quick() bool { return testing.Short() || !fullSize() }
 
+// Plain reports whether this is a plain go test. Unlike Quick, it is false in CI's runs with -short.
+func Plain() bool { return !fullSize() }
+
+// SkipInPlainRun leaves a slow test to CI. A faster test must cover the same feature.
+func SkipInPlainRun(t testing.TB) {
+	t.Helper()
+	if Plain() {
+		t.Skip("slow: runs with CI=true")
+	}
+}
+
 // Pick returns local in a plain go test, and otherwise full. It ignores -short, so it can
 // give the default of a flag.
 func Pick[T any](local, full T) T {

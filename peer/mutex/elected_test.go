@@ -87,7 +87,7 @@ func stormy(core string, n int) *sim.Scenario {
 func TestSearchElected(t *testing.T) {
 	eachCore(t, func(t *testing.T, core string) {
 		for _, c := range []struct{ nodes, runs int }{{1, *runs / 50}, {2, *runs / 50}, {3, *runs / 10}, {5, *runs / 50}} {
-			r := sim.Search{Scenario: stormy(core, c.nodes), First: *seed, Runs: c.runs}.Run(t.Context())
+			r := sim.Search{Scenario: stormy(core, c.nodes), First: *seed, Runs: testutil.Pick((c.runs+3)/4, c.runs)}.Run(t.Context())
 			t.Logf("%d nodes: %d runs, %d steps, %v", c.nodes, r.Runs, r.Steps, r.Took)
 			if r.First != nil {
 				t.Error(r.First)
@@ -123,6 +123,7 @@ func misread(kind, pattern, replacement string) func(*machine.Event) {
 
 // TestSearchElectedCatches starts from a fixed seed, so that its duration does not vary.
 func TestSearchElectedCatches(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	forget := func(e *machine.Event) {
 		if e.Recovered != nil {
 			e.Recovered = [][]byte{}

@@ -48,7 +48,7 @@ func allDone(grants int) sim.Invariant {
 
 // TestExploreClassic goes through every order in which messages can come.
 func TestExploreClassic(t *testing.T) {
-	for _, c := range []struct{ nodes, times int }{{2, 1}, {2, 3}, {3, 1}} {
+	for _, c := range []struct{ nodes, times int }{{2, 1}, {2, 3}, {3, 1}}[:testutil.Pick(2, 3)] {
 		s := entries(classic(c.nodes), c.nodes, c.times)
 		s.Invariants = append(s.Invariants, allDone(c.nodes*c.times))
 		explore(t, sim.Exploration{Scenario: s}, fmt.Sprintf("%d nodes, each enters %d times", c.nodes, c.times))

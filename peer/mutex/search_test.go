@@ -39,7 +39,7 @@ func TestSearch(t *testing.T) {
 		if testutil.Quick() || len(s.Nodes) == 5 {
 			n /= 10
 		}
-		r := sim.Search{Scenario: s, First: *seed, Runs: n}.Run(t.Context())
+		r := sim.Search{Scenario: s, First: *seed, Runs: testutil.Pick((n+3)/4, n)}.Run(t.Context())
 		t.Logf("%s, %d nodes: %d runs, %d steps, %v", s.Title, len(s.Nodes), r.Runs, r.Steps, r.Took)
 		if r.First != nil {
 			t.Error(r.First)

@@ -43,6 +43,12 @@ type fault struct {
 	inject func(n *nemesis, leader, follower *node)
 }
 
+// plainFaults are the kinds that a plain go test injects.
+var plainFaults = []string{
+	"SIGKILL of the leader", "SIGSTOP of the leader", "partition of the leader", "follower that needs a snapshot", "corrupt log",
+	"full disk on the leader",
+}
+
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	if *faultsFlag <= 0 {
@@ -102,6 +108,12 @@ func startNemesis(t *testing.T, prepare func(*node)) *nemesis {
 func (n *nemesis) run(kinds []fault, count int) {
 	defer n.load.stop()
 	plan := clitest.Sample(kinds)
+	if testutil.Plain() {
+		plan = slices.DeleteFunc(slices.Clone(kinds), func(f fault) bool { return !slices.Contains(plainFaults, f.name) })
+	}
+	if len(plan) == 0 {
+		n.t.Fatal("no fault is selected")
+	}
 	if count > 0 {
 		for plan = nil; len(plan) < count; {
 			plan = append(plan, kinds...)

@@ -133,6 +133,7 @@ func TestRollingRestartFailsNoCall(t *testing.T) {
 }
 
 func TestMistakesLeaveTheLoadUndisturbed(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	b := startTestbed(t, calmTimeout(), useHostName)
 	l := startSteadyLoad(b)

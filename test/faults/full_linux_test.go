@@ -169,6 +169,7 @@ func wantAll(t *testing.T, s *served, stored map[string]string) {
 // refused, reads go on, a restart works, and when there is room again, writes go
 // on by themselves.
 func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	d := mountSmallDisk(t, "32m") // two segments, and one that others take
 	dir := filepath.Join(d.path, "data")
 	s := startServer(t, dir)
@@ -204,6 +205,7 @@ func TestFullDisk(t *testing.T) {
 // TestFullDiskFirstStart: a log that cannot be made is a clear error; one for
 // which there are no segments refuses writes until there are.
 func TestFullDiskFirstStart(t *testing.T) {
+	t.Parallel()
 	d := mountSmallDisk(t, "20m")
 	dir := filepath.Join(d.path, "data")
 	d.fill()

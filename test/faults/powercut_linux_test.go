@@ -60,7 +60,7 @@ func TestPowerCuts(t *testing.T) {
 	tenants := newTenants(seed, 6)
 	n := *cuts
 	if testutil.Quick() {
-		n = min(n, 4)
+		n = min(n, testutil.Pick(2, 4))
 	}
 	for i := range n + 1 {
 		dir, unmount := mountDisk(t, disk)

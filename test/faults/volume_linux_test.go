@@ -65,6 +65,7 @@ func storeNoise(t *testing.T, s *served, n int) map[string]string {
 // TestFullBtrfs also runs with a file system snapshot, after which no block can be
 // overwritten in place.
 func TestFullBtrfs(t *testing.T) {
+	t.Parallel()
 	for _, shared := range clitest.Sample([]bool{false, true}) {
 		t.Run(fmt.Sprint("shared=", shared), func(t *testing.T) {
 			d := mountBtrfs(t)
@@ -121,6 +122,7 @@ func wantReserved(t *testing.T, path string) {
 // TestBackupOfFullDisk takes a backup that fits the server's buffer and one that
 // does not, and restores each to a freshly formatted volume.
 func TestBackupOfFullDisk(t *testing.T) {
+	t.Parallel()
 	for items, announced := range map[int]string{3: "BACKUP 104 3", 50: "SERVER_ERROR no snapshot"} {
 		d := mountSmallDisk(t, "20m")
 		s := startServer(t, d.path)
@@ -179,6 +181,7 @@ func TestSparseCopyOnFullDisk(t *testing.T) {
 }
 
 func TestSparseCopyOnDiskFullAtStart(t *testing.T) {
+	t.Parallel()
 	d, dir := mountSmallDisk(t, "24m"), t.TempDir()
 	s := startServer(t, dir)
 	stored := storeNumbers(t, s, dir)
@@ -220,6 +223,7 @@ func TestPathSpellings(t *testing.T) {
 }
 
 func TestSegmentRemovedUnderLoad(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := startServer(t, dir)
 	loaded(t, s, newTenants(1, 2), 100, func() {

@@ -60,7 +60,7 @@ func (p *player) playTable(markdown string, tree fs.FS) (faults []string, comman
 				if !hasTest(tree, tests[1], tests[2]) {
 					faults = append(faults, found[1]+": there is no such test")
 				}
-			} else if testutil.Quick() && slowCommand.MatchString(found[1]) {
+			} else if testutil.Quick() && slowCommand.MatchString(found[1]) || testutil.Plain() && commands%4 != 1 {
 				continue // package lab checks the same claims at a smaller size
 			} else if output, err := p.command(found[1]).CombinedOutput(); err != nil {
 				faults = append(faults, fmt.Sprintf("%s: %v: %s", found[1], err, output))

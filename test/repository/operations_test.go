@@ -32,6 +32,7 @@ func TestOperationsFlags(t *testing.T) {
 // of docs/configuration.md. A mistake in a flag keeps it from starting, and since all
 // mistakes are reported at once, it must be the only one.
 func TestOperationsFile(t *testing.T) {
+	t.Parallel()
 	blocks := blocksOf(string(mustRead(repository, "docs/configuration.md")))
 	i := slices.IndexFunc(blocks, func(b block) bool { return b.lang == "toml" })
 	if i < 0 {

@@ -29,6 +29,9 @@ func TestPages(t *testing.T) {
 		{"transfers", "examples/transfer/main.go", nil},
 	} {
 		t.Run(page.name, func(t *testing.T) {
+			if page.name == "peers" {
+				testutil.SkipInPlainRun(t) // it waits for two leases of five seconds
+			}
 			t.Parallel() // it waits most of the time
 			if page.name == "security" {
 				testutil.NeedTools(t, "openssl")

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"weensydb/internal/testutil"
 )
 
 // repository is the tree that the rules of this file are checked against.
@@ -225,6 +227,9 @@ func TestTidy(t *testing.T) {
 	}
 	for _, r := range rules {
 		t.Run(r.name, func(t *testing.T) {
+			if r.name == "gofmt" {
+				testutil.SkipInPlainRun(t)
+			}
 			for _, fault := range checkRule(repository, r) {
 				t.Error(fault)
 			}

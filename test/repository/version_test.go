@@ -12,6 +12,7 @@ import (
 
 // TestStampedVersion checks that the linker's stamp reaches every place that shows a version.
 func TestStampedVersion(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	dir := t.TempDir()
 	output := func(name string, args ...string) string {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/lab"
 )
@@ -112,6 +113,7 @@ func TestLabRunsAgain(t *testing.T) {
 // TestLabCheckCatches: a scenario that gives something else than it declares is told, and
 // the exit code says so, also among others.
 func TestLabCheckCatches(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	one, err := lab.Find("ricart-agrawala/lost-message")
 	if err != nil {
 		t.Fatal(err)

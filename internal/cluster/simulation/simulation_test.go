@@ -22,7 +22,7 @@ import (
 
 var (
 	seed   = flag.Uint64("seed", testutil.DefaultSeed(), "the first seed")
-	seeds  = flag.Int("seeds", 300, "the number of runs, over all shapes")
+	seeds  = flag.Int("seeds", testutil.Pick(60, 300), "the number of runs, over all shapes")
 	traces = flag.String("trace", "", "write the trace of a failure to this file")
 )
 
@@ -72,7 +72,7 @@ func TestSearch(t *testing.T) {
 		})
 	}
 	t.Log("runs that covered each event:", covered)
-	if t.Failed() || ran < len(shapes) || *seed != 1 && *seeds < 3000 { // a small sample of other seeds may miss a rare event
+	if t.Failed() || ran < len(shapes) || *seeds < 300 || *seed != 1 && *seeds < 3000 { // a small sample may miss a rare event
 		return
 	}
 	for _, what := range []string{
@@ -111,7 +111,7 @@ func TestLeaderCrashesWhileTheClusterShrinks(t *testing.T) {
 	c, leader := stress(3, 0), 0
 	c.Faults, c.Calm, c.commands = sim.Model{}, removeAt+20*time.Millisecond, []sim.Command{}
 	c.observe = func(r *run) { leader = slices.IndexFunc(r.nodes, func(n *node) bool { return n.serving }) }
-	for seed := range uint64(4) {
+	for seed := range testutil.Pick[uint64](1, 4) {
 		sim.NewWorld(Scenario(c)).Run(seed)
 		shrinking := c
 		name := Scenario(c).Nodes[leader]
@@ -127,6 +127,7 @@ func TestLeaderCrashesWhileTheClusterShrinks(t *testing.T) {
 }
 
 func TestMutants(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	for _, m := range []struct {
 		rule      int
 		invariant string

@@ -9,6 +9,8 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // AsProgram is the environment variable that makes a test binary act as the program.
@@ -36,10 +38,10 @@ func Main(m *testing.M, main func(), run func(args []string, stdin io.Reader, st
 	os.Exit(m.Run())
 }
 
-// Sample returns all cases, or with -short every fourth. They must be independent.
+// Sample returns all cases, or every fourth if testutil.Quick. They must be independent.
 func Sample[T any](cases []T) (some []T) {
 	for i, c := range cases {
-		if !testing.Short() || i%4 == 0 {
+		if !testutil.Quick() || i%4 == 0 {
 			some = append(some, c)
 		}
 	}

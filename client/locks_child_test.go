@@ -49,6 +49,7 @@ func TestLockOutlivesRestart(t *testing.T) {
 
 // TestLostWithServer: a holder learns that its lease is over from a server that is dead.
 func TestLostWithServer(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	server := newChild(t)
 	m := openClient(t, socketOf(server.dir)).Mutex("a")
 	m.TTL = 200 * time.Millisecond

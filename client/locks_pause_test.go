@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/testutil"
 )
 
 // TestPausedHolder: RELIABILITY, the resource must reject old tokens. A holder is stopped
@@ -72,6 +73,7 @@ func TestSilentServer(t *testing.T) {
 // TestSilentServerQueue is the same for one who waits in the queue already, and whose turn
 // comes when it has gone.
 func TestSilentServerQueue(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	server := newChild(t)
 	db := openClient(t, socketOf(server.dir))
 	m := db.Mutex("long")

@@ -117,6 +117,7 @@ func TestElect(t *testing.T) {
 
 // TestMismatchedPeers: peers with different algorithms or secrets grant nothing, and say why.
 func TestMismatchedPeers(t *testing.T) {
+	t.Parallel()
 	for want, change := range map[string]func(*peer.Config){
 		"different members or settings": func(c *peer.Config) { c.Algorithm = peer.TokenRing },
 		"closed the connection":         func(c *peer.Config) { c.Secret = []byte("another secret of 24 bytes") },

@@ -126,6 +126,7 @@ func TestMisfits(t *testing.T) {
 
 // TestForeign: the directory of a peer is of no use to one in another group, which says so at once.
 func TestForeign(t *testing.T) {
+	t.Parallel()
 	c := peer.Config{ID: "1", Peers: addresses(t, "unix", 3), Dir: t.TempDir()}
 	p, err := peer.Join(c)
 	must(t, err)

@@ -209,7 +209,7 @@ func TestImportEveryKeyByte(t *testing.T) {
 }
 
 func TestImportLargeItems(t *testing.T) {
-	if testing.Short() {
+	if testutil.Quick() {
 		t.Skip("needs 30 MiB of JSON to exceed the limits")
 	}
 	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 16 << 20, MaxItemSize: 3 << 19})

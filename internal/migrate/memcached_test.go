@@ -344,6 +344,9 @@ func TestOddMemcacheds(t *testing.T) {
 		{"no such thing", []string{"ERROR\r\n"}, nil, exit.CodeRefused, "cannot list its keys: ERROR"},
 	}) {
 		t.Run(c.name, func(t *testing.T) {
+			if c.name == "no memory" {
+				testutil.SkipInPlainRun(t)
+			}
 			_, to := clitest.OpenIn(t, t.TempDir())
 			from := twoScripts(t, append([]string{version}, c.list...), append([]string{version}, c.items...))
 			o := clitest.Invoke(t, "", "import", "--server", to, "--from-memcached", from)

@@ -7,10 +7,13 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"weensydb/internal/testutil"
 )
 
 // TestReport runs the go command on packages that fail in different ways.
 func TestReport(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	cases := []struct{ name, source, detail, summary string }{
 		{"pass", `func TestA(*testing.T) {}`, "ok  \tm/pass", " passed, 5 failed"},
 		{"fail", `func TestA(t *testing.T) { t.Error("mismatch") }`, "mismatch", "FAILED: m/fail TestA\n"},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/remote"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -40,6 +41,9 @@ func TestPreparedCommands(t *testing.T) {
 		{"commit t3 --server " + weensy, "", 1, "", "no prepared transaction of this name"},
 		{"prepared --server " + weensy, "", 0, "", ""},
 	} {
+		if testutil.Plain() && strings.Contains(c.args, "--timeout") && !strings.HasPrefix(c.args, "get") {
+			continue
+		}
 		o := clitest.Invoke(t, c.stdin, strings.Split(c.args, " ")...)
 		if o.Code != c.code || !strings.Contains(o.Stdout, c.stdout) || !strings.Contains(o.Stderr, c.stderr) ||
 			c.stdout == "" && o.Stdout != "" || c.stderr == "" && o.Stderr != "" {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/trace"
 )
@@ -50,7 +51,12 @@ func play(t *testing.T, name, script string) (trace.Trace, *sim.Failure) {
 }
 
 func TestExplore(t *testing.T) {
-	eachExample(t, func(t *testing.T, e Example) { explore(t, e.New(e.Small), e.Violates) })
+	eachExample(t, func(t *testing.T, e Example) {
+		if t.Name() == "TestExplore/sync/semaphore" { // more states than all others together
+			testutil.SkipInPlainRun(t)
+		}
+		explore(t, e.New(e.Small), e.Violates)
+	})
 }
 
 // TestExploreLarger covers what the small sizes do not reach: a ring that wraps around, a CAS

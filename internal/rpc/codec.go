@@ -55,9 +55,8 @@ func (jsonCodec) Unmarshal(data []byte, m any) error {
 	if countCommas(data) >= maxFields {
 		return errManyFields
 	}
-	err := protojson.Unmarshal(data, m.(proto.Message))
-	if err != nil {
-		return fmt.Errorf("%.200s (keys and values are base64)", err.Error()) // it may quote a whole value
+	if err := protojson.Unmarshal(data, m.(proto.Message)); err != nil {
+		return explainJSON(err, m.(proto.Message))
 	}
 	return nil
 }

@@ -87,8 +87,7 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host direct.Host
 		http.NotFound(w, r)
 		return
 	}
-	if kind := r.Header.Get("Content-Type"); r.Method == http.MethodPost && (kind == "" || kind == "application/x-www-form-urlencoded") { // curl's default
-		http.Error(w, "add the header Content-Type: application/json", http.StatusUnsupportedMediaType)
+	if explainMisuse(w, r) {
 		return
 	}
 	c := &call{options: &h.options, host: host, Caller: who, grant: who.User.Grant(), response: w, body: r.Body}

@@ -228,7 +228,7 @@ type GetStatusResponse struct {
 	// The memory in use: items, the index, and free space in their pages.
 	MemoryBytes      uint64 `protobuf:"varint,12,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
 	MemoryLimitBytes uint64 `protobuf:"varint,13,opt,name=memory_limit_bytes,json=memoryLimitBytes,proto3" json:"memory_limit_bytes,omitempty"`
-	// Without those of the HTTP listener.
+	// Those that count against max_connections, of all listeners.
 	Connections    uint32 `protobuf:"varint,14,opt,name=connections,proto3" json:"connections,omitempty"`
 	MaxConnections uint32 `protobuf:"varint,15,opt,name=max_connections,json=maxConnections,proto3" json:"max_connections,omitempty"`
 	// A grant of several locks counts once.

@@ -84,7 +84,7 @@ func (s *Server) Counters() counters.Server {
 			"timeout": st.kicked.Load(), "silent": st.silentKicks.Load(), "login_timeout": e.logins.timeouts.Load(),
 		},
 		SlowRequests: st.slowRequests.Load(), TooLarge: st.tooLarge.Load(), NoMemory: st.noBuffer.Load(),
-		Connections: st.conns.Load(), MaxConnections: int64(e.MaxConns),
+		Connections: st.conns.Load() + int64(e.Share.Count()), MaxConnections: int64(e.MaxConns),
 		Accepted: st.accepted.Load(), BytesRead: st.read.Load(), BytesWritten: st.written.Load(),
 		BufferBytes: e.Buffers.lent.Load(), BufferLimit: e.Buffers.Limit(), BufferWaiters: int64(e.Buffers.waiting.Load()),
 		Watchers: st.watchers.Load(), SlowWatchers: st.slowWatchers.Load(),

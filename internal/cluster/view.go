@@ -179,7 +179,7 @@ func (n *Node) Counters() *counters.DB {
 	log := engine.NewLogCounters(&n.syncs, &n.snapshots.stats)
 	log.SinceSnapshot, log.SnapshotBytes = n.storage.SinceSnapshot()
 	log.Position, log.Full, log.Failed = status.Position, n.storage.Full(), n.storage.Err() != nil
-	c := &counters.DB{Log: log, Server: counters.Server{MaxConnections: int64(n.config.Server.MaxConns)}}
+	c := &counters.DB{Log: log, Server: counters.Server{Connections: int64(n.config.Server.Share.Count()), MaxConnections: int64(n.config.Server.MaxConns)}}
 	c.Table, c.Now = n.table.stats()
 	c.Now = max(c.Now, n.config.Engine.Now().UnixMilli())
 	if s := n.table.server.Load(); s != nil {

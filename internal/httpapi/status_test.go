@@ -65,6 +65,9 @@ func TestStatusCounts(t *testing.T) {
 	if len(s.LatencyBounds)+1 != len(s.Requests["read"].Counts) || s.ItemBytes == 0 || s.MemoryBytes < s.ItemBytes || s.MemoryLimitBytes < s.MemoryBytes {
 		t.Errorf("inconsistent status: %v", s)
 	}
+	if s.Connections == 0 {
+		t.Error("the caller's connection is not counted")
+	}
 	var logged []string
 	for _, e := range must(r.status().ListSlowRequests(ctx, &api.ListSlowRequestsRequest{})).Requests {
 		logged = append(logged, e.Commands[0]+" "+string(e.Key))

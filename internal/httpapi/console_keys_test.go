@@ -93,7 +93,7 @@ func testKeyboard(t *testing.T, b browser) {
 	p.Screenshot("console-help")
 	p.press(kb.Escape + "1n")
 	p.focused("#key")
-	p.press("user:2" + kb.Tab + kb.Tab + kb.Tab + kb.Tab + "hello")
+	p.press("user:2" + kb.Enter + "hello")
 	p.Do(chromedp.KeyEvent(kb.Enter, chromedp.KeyModifiers(chromedp.ModifierCtrl)))
 	p.Until("#editor-message", "Saved.")
 	r.wantValue(t, "user:2", "hello")
@@ -270,7 +270,9 @@ func testInvalidInput(t *testing.T, b browser) {
 	p.save("already exists")
 	r.wantValue(t, "taken", "theirs")
 	p.Click("#rename")
-	p.fill("#key", "free")
+	p.save("already exists")
+	p.fill("#key", "free") // "Overwrite" would now replace an item that the form does not name
+	p.Wait(`!document.querySelector("#overwrite")`)
 	p.save("Saved.")
 	r.wantValue(t, "free", "me")
 }

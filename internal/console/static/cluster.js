@@ -12,7 +12,7 @@ const roleKinds = {leader: 'good', follower: 'info', learner: '', unreachable: '
 
 const reported = (title, cell) => ({title, class: 'number', cell: node => node.role === 'unreachable' ? '–' : cell(node)});
 
-const stateOf = node => node.activity ? `${node.activity}, ${format.percent(node.progress ?? 0)}` : node.ready ? 'ready' : showName(node.error);
+const stateOf = node => node.activity ? `${node.activity}, ${format.percent(node.progress ?? 0)}` : node.ready ? 'ready' : showName(node.error).replace(/^dial tcp \S+ (connect: )?/, '');
 
 export function cluster(signal) {
   if (!session.node) return placeholder('This server is a single node', 'It does not belong to a cluster. See "weensydb cluster --help" for how to form one.');

@@ -42,7 +42,7 @@ class Editor {
 
   #title = h('h2', {id: 'editor-title'});
   #details = h('p', {class: 'muted'});
-  #keyInput = h('input', {id: 'key', class: 'data', ...verbatim});
+  #keyInput = h('input', {id: 'key', class: 'data', ...verbatim, input: () => this.#onRename()});
   #keyField = h('label', {hidden: true}, 'Key', this.#keyInput);
   #value = new ValueField('value', 'Value', !can('write'));
   #flags = h('input', {id: 'flags', inputmode: 'numeric', value: 0, readonly: !can('write'), ...verbatim});
@@ -144,7 +144,16 @@ class Editor {
     else if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) {
       event.preventDefault();
       if (can('write')) this.#saveButton.click();
+    } else if (event.key === 'Enter' && event.target === this.#keyInput && !event.isComposing) {
+      event.preventDefault();
+      this.#value.area.focus();
     }
+  }
+
+  // onRename withdraws the offer to overwrite, which is about the key that was entered before.
+  #onRename() {
+    this.#conflict.replaceChildren();
+    this.#setBusy(this.#busy);
   }
 
   #askToClose(event) {
@@ -169,7 +178,7 @@ class Editor {
   }
 
   #setBusy(busy) {
-    this.#busy = busy;
+    this.#busy = this.#keyInput.readOnly = busy;
     this.#dialog.setAttribute('aria-busy', busy);
     for (const b of [this.#saveButton, this.#deleteButton]) setEnabled(b, !busy && !this.#fields.hidden && !this.#conflict.hasChildNodes());
   }

@@ -160,6 +160,7 @@ class KeyBrowser {
     const others = [...this.#items.values()].filter(item => !this.#exact || item.key !== this.#prefix);
     const rows = [...exact ? [exact] : [], ...others.sort((a, b) => atob(a.key) < atob(b.key) ? -1 : 1)];
     const nothing = this.#pager.token ? 'No more keys.' : session.listingDisabled ? 'This key does not exist.'
+      : atob(this.#prefix).includes('*') ? 'No key has this prefix. A * is not a wildcard.'
       : this.#prefix ? 'No key has this prefix.' : 'The database is empty.';
     this.#table.show(rows, empty ?? (this.#scan ? 'Searching…' : this.#complete ? nothing : 'No key found so far.'));
 

@@ -100,6 +100,8 @@ func (t *Transport) service(ctx context.Context, name string) (*service, error) 
 		return nil, client.ErrClosed
 	case s != nil:
 		return s, nil
+	case t.DB == nil:
+		return nil, errors.New("the DB of the naming.Transport is not set")
 	}
 	endpoints, err := registry.Resolve(ctx, t.DB, name)
 	if len(endpoints) == 0 {

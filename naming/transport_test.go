@@ -268,6 +268,13 @@ func TestCanceledRequestKeepsBinding(t *testing.T) {
 	wantServed(t, c, "a")
 }
 
+func TestTransportWithoutDB(t *testing.T) {
+	t.Parallel()
+	if _, err := httpClient(t, &naming.Transport{}).Get("http://files/"); err == nil || !strings.Contains(err.Error(), "not set") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestUnixSocket(t *testing.T) {
 	t.Parallel()
 	dir, err := os.MkdirTemp("", "naming") // shorter than t.TempDir, since socket paths are limited

@@ -4,7 +4,7 @@ import {fromBase64, toBase64, utf8} from './bytes.js';
 
 // The values of enum Reason in failure.proto that the console tells apart. The last two are its own.
 export const Reason = {
-  notFound: 2, exists: 3, casMismatch: 4, keyHeld: 12, compacted: 15, unavailable: 18, unauthenticated: 20, denied: 21,
+  notFound: 2, exists: 3, casMismatch: 4, compacted: 15, unavailable: 18, unauthenticated: 20, denied: 21,
   disconnected: -1, timedOut: -2,
 };
 

@@ -13,11 +13,6 @@ const pageSize = 100;
 
 let lastSearch; // restored when the user returns to the view
 
-const advice = {
-  [Reason.keyHeld]: ' The search can continue when that transaction has ended.',
-  [Reason.disconnected]: ' Continue when it is back.',
-};
-
 class KeyBrowser {
   #prefix = '';         // base64
   #exact = null;        // the item whose key is the prefix; it leads the first page
@@ -131,7 +126,7 @@ class KeyBrowser {
         this.#loadPage();
         return update(this.#message, notice('info', 'The server has restarted or the leader has changed, so the search began again.'));
       }
-      update(this.#message, notice('warning', error.message + (advice[error.reason] ?? '')));
+      update(this.#message, notice('warning', error.message + (error.reason === Reason.disconnected ? ' Continue when it is back.' : '')));
     }
     this.#stop();
   }

@@ -43,6 +43,7 @@ var rpcImports = map[string]room{
 			"google.golang.org/protobuf/types/known/timestamppb": "protobuf messages",
 			"google.golang.org/protobuf/types/known/durationpb":  "protobuf messages",
 			"google.golang.org/protobuf/reflect/protoreflect":    "protobuf messages",
+			"google.golang.org/protobuf/reflect/protoregistry":   "protobuf messages",
 			"google.golang.org/protobuf/proto":                   "protobuf messages",
 		},
 	},

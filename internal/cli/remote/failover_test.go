@@ -61,7 +61,7 @@ func TestTransactionIsRepeatedFromBegin(t *testing.T) {
 
 func TestOnlyReadsAreRepeatedAfterLoss(t *testing.T) {
 	t.Parallel()
-	for _, fault := range []testutil.Fault{testutil.Crash, testutil.Depose, testutil.Freeze} {
+	for _, fault := range []testutil.Fault{testutil.Crash, testutil.Depose, testutil.Freeze}[:testutil.Pick(2, 3)] { // Freeze waits for a timeout
 		c, cluster := dialFake(t, true)
 		cluster.FailAt("get", fault)
 		if value, err := c.Get("n"); err != nil || string(value) != "0" || !cluster.Failed() {

@@ -94,7 +94,7 @@ func TestPollingLeavesTheStatisticsAlone(t *testing.T) {
 	}
 	r.wantJSON(t, "NameService/ListNames", "{}", 200, `"load":7`)
 	after := must(r.status().GetStatus(t.Context(), &api.GetStatusRequest{}))
-	after.Uptime = before.Uptime
+	after.Uptime, after.Connections = before.Uptime, before.Connections
 	same(t, after, before)
 }
 

@@ -156,7 +156,12 @@ func TestRemove(t *testing.T) {
 
 	// The leader is asked to remove itself, and the learner takes its place.
 	leader := c.Leader()
-	check(t, leader.Admin().Remove(t.Context(), leader.Status().ID))
+	var removal error
+	testutil.Eventually(t, "a transfer ends within the election timeout", func() bool {
+		removal = leader.Admin().Remove(t.Context(), leader.Status().ID)
+		return removal == nil || !strings.Contains(removal.Error(), "no other voter can take over")
+	})
+	check(t, removal)
 	if err := awaitFailure(t, leader); !errors.Is(err, cluster.ErrRemoved) {
 		t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bufio"
 	"net"
 	"runtime"
 	"sync"
@@ -22,12 +23,13 @@ func (l batchListener) Accept() (net.Conn, error) {
 	return newBatchConn(c), nil
 }
 
-// A batchConn combines writes once batching is set. net/http's HTTP/2 server writes the header, the
-// message and the trailer of each reply separately, and those system calls would take a quarter of
-// the CPU time of a call. The error of a batch closes the connection.
+// A batchConn combines reads and writes once batching is set. net/http's HTTP/2 server makes two
+// reads for each frame of a call, and writes the header, the message and the trailer of its reply
+// separately. Those system calls would take a quarter of the CPU time. The error of a batch closes the connection.
 type batchConn struct {
 	net.Conn
 	batching atomic.Bool
+	input    *bufio.Reader // belongs to Read
 
 	mu      sync.Mutex
 	changed sync.Cond
@@ -53,6 +55,16 @@ func (b *batchConn) CloseWrite() error {
 		return c.CloseWrite()
 	}
 	return nil
+}
+
+func (b *batchConn) Read(p []byte) (int, error) {
+	if !b.batching.Load() {
+		return b.Conn.Read(p)
+	}
+	if b.input == nil {
+		b.input = bufio.NewReader(b.Conn)
+	}
+	return b.input.Read(p)
 }
 
 func (b *batchConn) Write(p []byte) (int, error) {
@@ -120,8 +132,13 @@ func (b *batchConn) Close() error {
 	return b.Conn.Close()
 }
 
-// startBatching makes the batchConn under c combine its writes.
+// ballast is never written, so it takes address space rather than memory. The items are outside the
+// Go heap, which is so small without it that garbage would be collected every few hundred calls.
+var ballast = sync.OnceValue(func() []byte { return make([]byte, 8<<20) })
+
+// startBatching makes the batchConn under c combine its reads and writes.
 func startBatching(c net.Conn) {
+	ballast()
 	for c != nil {
 		if b, ok := c.(*batchConn); ok {
 			b.batching.Store(true)

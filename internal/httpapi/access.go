@@ -86,13 +86,13 @@ var crossOrigin = http.NewCrossOriginProtection()
 
 // checkOrigin keeps other web pages out. Such a page sends its own origin, or, after DNS rebinding,
 // its own host name. A login or a TLS certificate defeats the latter. Without either, only programs
-// may use a DNS name, and not on loopback.
+// may use a DNS name, and on loopback only one without a dot, such as that of a service.
 func (s *Server) checkOrigin(req *http.Request) (status int, message string) {
 	switch fromPage := req.Header.Get("Origin") != ""; {
 	case crossOrigin.Check(req) != nil:
 		return http.StatusForbidden, "requests from other web pages are not allowed"
 	case s.options.Guard.HasUsers():
-	case foreignHost(req), fromPage && req.TLS == nil && isDNSName(req.Host):
+	case foreignHost(req) && (req.Method != http.MethodPost || strings.Contains(req.Host, ".")), fromPage && req.TLS == nil && isDNSName(req.Host):
 		return http.StatusForbidden, wrongHost
 	}
 	return http.StatusOK, ""

@@ -181,7 +181,7 @@ func (f *forwarder) forward(w http.ResponseWriter, r *http.Request, leader uint6
 	defer out.limit()
 	answered = true
 	proxy := httputil.ReverseProxy{
-		Transport: f.transport, BufferPool: copyBuffers{}, ErrorLog: discardLog,
+		Transport: f.transport, BufferPool: copyBuffers{}, ErrorLog: discardLog, ModifyResponse: endCleanly,
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.Out.URL.Scheme, p.Out.URL.Host = "http", strconv.FormatUint(leader, 10)
 			for _, name := range [...]string{"Connection", "Upgrade", "Expect"} { // they concern only this node

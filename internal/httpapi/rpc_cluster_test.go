@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"connectrpc.com/connect"
+
 	"weensydb"
 	"weensydb/api"
 	"weensydb/internal/auth"
@@ -85,6 +87,24 @@ func TestCallToAStoppedMember(t *testing.T) {
 	refused(t, api.Reason_REASON_UNAVAILABLE, errOf(s.stubs(t).kv.Put(t.Context(), put("k", ""))))
 }
 
+// checkStreamsEndWith cuts the connections of a leader while a watch in each protocol goes through them.
+func checkStreamsEndWith(t *testing.T, follower *stubs, leader *Server) {
+	var streams []*connect.ServerStreamForClient[api.WatchResponse]
+	for _, protocol := range []connect.ClientOption{connect.WithGRPC(), connect.WithGRPCWeb(), connect.WithProtoJSON()} {
+		stream := must(api.NewWatchServiceClient(follower.client, follower.url, protocol).Watch(t.Context(), &api.WatchRequest{Prefix: []byte("idle")}))
+		stream.Receive()
+		streams = append(streams, stream)
+	}
+	leader.forwarder.server.Close()
+	for _, stream := range streams {
+		for stream.Receive() {
+		}
+		if err := stream.Err(); connect.CodeOf(err) != connect.CodeUnavailable || !strings.Contains(err.Error(), lostMessage) {
+			t.Errorf("a stream ended with %v", err)
+		}
+	}
+}
+
 func TestForwarding(t *testing.T) {
 	t.Parallel()
 	c, ctx := clustertest.New(t, func(c *weensydb.Config) { c.WriteTimeout = time.Hour }), t.Context()
@@ -110,6 +130,7 @@ func TestForwarding(t *testing.T) {
 		must(healthy.kv.Put(ctx, put("k", strings.Repeat("v", 16<<10))))
 		must(healthy.kv.Get(ctx, get("k")))
 	}
+	defer checkStreamsEndWith(t, healthy, leader)
 	if testutil.Quick() {
 		return
 	}

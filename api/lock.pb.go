@@ -486,8 +486,10 @@ type HeldLock struct {
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Fence uint64                 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
 	// What is left of the lease.
-	Ttl           *durationpb.Duration `protobuf:"bytes,3,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	Waiters       uint32               `protobuf:"varint,4,opt,name=waiters,proto3" json:"waiters,omitempty"`
+	Ttl     *durationpb.Duration `protobuf:"bytes,3,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	Waiters uint32               `protobuf:"varint,4,opt,name=waiters,proto3" json:"waiters,omitempty"`
+	// The first 5 of them, in the order in which they will be served.
+	Queue         []*Waiter `protobuf:"bytes,5,rep,name=queue,proto3" json:"queue,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -550,6 +552,93 @@ func (x *HeldLock) GetWaiters() uint32 {
 	return 0
 }
 
+func (x *HeldLock) GetQueue() []*Waiter {
+	if x != nil {
+		return x.Queue
+	}
+	return nil
+}
+
+// Waiter is a request that waits for a lock.
+type Waiter struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Waited *durationpb.Duration   `protobuf:"bytes,1,opt,name=waited,proto3" json:"waited,omitempty"`
+	// How much longer it will wait.
+	WaitLeft *durationpb.Duration `protobuf:"bytes,2,opt,name=wait_left,json=waitLeft,proto3" json:"wait_left,omitempty"`
+	// How many locks it has asked for together.
+	Locks uint32 `protobuf:"varint,3,opt,name=locks,proto3" json:"locks,omitempty"`
+	// Who sent it. Only an administrator sees these, and they are empty for an embedding program.
+	Address       string `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
+	User          string `protobuf:"bytes,5,opt,name=user,proto3" json:"user,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Waiter) Reset() {
+	*x = Waiter{}
+	mi := &file_weensydb_v1_lock_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Waiter) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Waiter) ProtoMessage() {}
+
+func (x *Waiter) ProtoReflect() protoreflect.Message {
+	mi := &file_weensydb_v1_lock_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Waiter.ProtoReflect.Descriptor instead.
+func (*Waiter) Descriptor() ([]byte, []int) {
+	return file_weensydb_v1_lock_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *Waiter) GetWaited() *durationpb.Duration {
+	if x != nil {
+		return x.Waited
+	}
+	return nil
+}
+
+func (x *Waiter) GetWaitLeft() *durationpb.Duration {
+	if x != nil {
+		return x.WaitLeft
+	}
+	return nil
+}
+
+func (x *Waiter) GetLocks() uint32 {
+	if x != nil {
+		return x.Locks
+	}
+	return 0
+}
+
+func (x *Waiter) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *Waiter) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
 var File_weensydb_v1_lock_proto protoreflect.FileDescriptor
 
 const file_weensydb_v1_lock_proto_rawDesc = "" +
@@ -586,12 +675,19 @@ const file_weensydb_v1_lock_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\"h\n" +
 	"\x11ListLocksResponse\x12+\n" +
 	"\x05locks\x18\x01 \x03(\v2\x15.weensydb.v1.HeldLockR\x05locks\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"{\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xa6\x01\n" +
 	"\bHeldLock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12+\n" +
 	"\x03ttl\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x18\n" +
-	"\awaiters\x18\x04 \x01(\rR\awaiters2\x99\x02\n" +
+	"\awaiters\x18\x04 \x01(\rR\awaiters\x12)\n" +
+	"\x05queue\x18\x05 \x03(\v2\x13.weensydb.v1.WaiterR\x05queue\"\xb7\x01\n" +
+	"\x06Waiter\x121\n" +
+	"\x06waited\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x06waited\x126\n" +
+	"\twait_left\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bwaitLeft\x12\x14\n" +
+	"\x05locks\x18\x03 \x01(\rR\x05locks\x12\x18\n" +
+	"\aaddress\x18\x04 \x01(\tR\aaddress\x12\x12\n" +
+	"\x04user\x18\x05 \x01(\tR\x04user2\x99\x02\n" +
 	"\vLockService\x12;\n" +
 	"\x04Lock\x12\x18.weensydb.v1.LockRequest\x1a\x19.weensydb.v1.LockResponse\x12>\n" +
 	"\x05Renew\x12\x19.weensydb.v1.RenewRequest\x1a\x1a.weensydb.v1.RenewResponse\x12A\n" +
@@ -610,7 +706,7 @@ func file_weensydb_v1_lock_proto_rawDescGZIP() []byte {
 	return file_weensydb_v1_lock_proto_rawDescData
 }
 
-var file_weensydb_v1_lock_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_weensydb_v1_lock_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_weensydb_v1_lock_proto_goTypes = []any{
 	(*LockRequest)(nil),         // 0: weensydb.v1.LockRequest
 	(*LockResponse)(nil),        // 1: weensydb.v1.LockResponse
@@ -621,30 +717,34 @@ var file_weensydb_v1_lock_proto_goTypes = []any{
 	(*ListLocksRequest)(nil),    // 6: weensydb.v1.ListLocksRequest
 	(*ListLocksResponse)(nil),   // 7: weensydb.v1.ListLocksResponse
 	(*HeldLock)(nil),            // 8: weensydb.v1.HeldLock
-	(*durationpb.Duration)(nil), // 9: google.protobuf.Duration
+	(*Waiter)(nil),              // 9: weensydb.v1.Waiter
+	(*durationpb.Duration)(nil), // 10: google.protobuf.Duration
 }
 var file_weensydb_v1_lock_proto_depIdxs = []int32{
-	9,  // 0: weensydb.v1.LockRequest.ttl:type_name -> google.protobuf.Duration
-	9,  // 1: weensydb.v1.LockRequest.wait:type_name -> google.protobuf.Duration
-	9,  // 2: weensydb.v1.LockResponse.ttl:type_name -> google.protobuf.Duration
-	9,  // 3: weensydb.v1.LockResponse.waited:type_name -> google.protobuf.Duration
-	9,  // 4: weensydb.v1.RenewRequest.ttl:type_name -> google.protobuf.Duration
-	9,  // 5: weensydb.v1.RenewResponse.ttl:type_name -> google.protobuf.Duration
+	10, // 0: weensydb.v1.LockRequest.ttl:type_name -> google.protobuf.Duration
+	10, // 1: weensydb.v1.LockRequest.wait:type_name -> google.protobuf.Duration
+	10, // 2: weensydb.v1.LockResponse.ttl:type_name -> google.protobuf.Duration
+	10, // 3: weensydb.v1.LockResponse.waited:type_name -> google.protobuf.Duration
+	10, // 4: weensydb.v1.RenewRequest.ttl:type_name -> google.protobuf.Duration
+	10, // 5: weensydb.v1.RenewResponse.ttl:type_name -> google.protobuf.Duration
 	8,  // 6: weensydb.v1.ListLocksResponse.locks:type_name -> weensydb.v1.HeldLock
-	9,  // 7: weensydb.v1.HeldLock.ttl:type_name -> google.protobuf.Duration
-	0,  // 8: weensydb.v1.LockService.Lock:input_type -> weensydb.v1.LockRequest
-	2,  // 9: weensydb.v1.LockService.Renew:input_type -> weensydb.v1.RenewRequest
-	4,  // 10: weensydb.v1.LockService.Unlock:input_type -> weensydb.v1.UnlockRequest
-	6,  // 11: weensydb.v1.LockService.ListLocks:input_type -> weensydb.v1.ListLocksRequest
-	1,  // 12: weensydb.v1.LockService.Lock:output_type -> weensydb.v1.LockResponse
-	3,  // 13: weensydb.v1.LockService.Renew:output_type -> weensydb.v1.RenewResponse
-	5,  // 14: weensydb.v1.LockService.Unlock:output_type -> weensydb.v1.UnlockResponse
-	7,  // 15: weensydb.v1.LockService.ListLocks:output_type -> weensydb.v1.ListLocksResponse
-	12, // [12:16] is the sub-list for method output_type
-	8,  // [8:12] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	10, // 7: weensydb.v1.HeldLock.ttl:type_name -> google.protobuf.Duration
+	9,  // 8: weensydb.v1.HeldLock.queue:type_name -> weensydb.v1.Waiter
+	10, // 9: weensydb.v1.Waiter.waited:type_name -> google.protobuf.Duration
+	10, // 10: weensydb.v1.Waiter.wait_left:type_name -> google.protobuf.Duration
+	0,  // 11: weensydb.v1.LockService.Lock:input_type -> weensydb.v1.LockRequest
+	2,  // 12: weensydb.v1.LockService.Renew:input_type -> weensydb.v1.RenewRequest
+	4,  // 13: weensydb.v1.LockService.Unlock:input_type -> weensydb.v1.UnlockRequest
+	6,  // 14: weensydb.v1.LockService.ListLocks:input_type -> weensydb.v1.ListLocksRequest
+	1,  // 15: weensydb.v1.LockService.Lock:output_type -> weensydb.v1.LockResponse
+	3,  // 16: weensydb.v1.LockService.Renew:output_type -> weensydb.v1.RenewResponse
+	5,  // 17: weensydb.v1.LockService.Unlock:output_type -> weensydb.v1.UnlockResponse
+	7,  // 18: weensydb.v1.LockService.ListLocks:output_type -> weensydb.v1.ListLocksResponse
+	15, // [15:19] is the sub-list for method output_type
+	11, // [11:15] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_weensydb_v1_lock_proto_init() }
@@ -658,7 +758,7 @@ func file_weensydb_v1_lock_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weensydb_v1_lock_proto_rawDesc), len(file_weensydb_v1_lock_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

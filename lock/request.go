@@ -35,9 +35,14 @@ type Request struct {
 	ID     string   // a repeated request with the same names and ID gets the answer (Lock, Send) or the place in the queue of the first
 	Body   []byte   // Send
 
+	Client Client // shown by Queue while the request waits
+
 	// Permits, if set, must accept every lock of the grant that Renew, Unlock or Fence refers to.
 	Permits func(name []byte) bool
 }
+
+// A Client says who has sent a request. Either field may be empty.
+type Client struct{ Address, User string }
 
 // Valid reports whether r keeps to the limits. Decide answers Invalid if it does
 // not.

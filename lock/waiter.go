@@ -148,3 +148,23 @@ func (t *Table) call(l *line) {
 		w.ready = t.ready.PushBack(w)
 	}
 }
+
+// Queued describes a request that waits for a lock.
+type Queued struct {
+	Waited, Left int64 // ms
+	Locks        int   // that it has asked for
+	Client       Client
+}
+
+// Queue returns the first n waiters of a lock, in order.
+func (t *Table) Queue(name string, n int, now int64) (queue []Queued) {
+	l := t.locks[name]
+	if l == nil {
+		return nil
+	}
+	for e := l.waiting.Front(); e != nil && len(queue) < n; e = e.Next() {
+		w := e.Value.(*Waiter)
+		queue = append(queue, Queued{max(0, now-w.since), max(0, w.due-now), len(w.request.Names), w.request.Client})
+	}
+	return queue
+}

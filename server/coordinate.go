@@ -27,6 +27,9 @@ func (s *Session) planCoordination() {
 		c.Names = []string{string(r.Key)}
 	}
 	if op := r.Op; c.Wait > 0 { // perhaps for hours: others need the buffers meanwhile
+		if s.client != nil {
+			c.Client = lock.Client{Address: s.client.remote, User: s.client.userName()}
+		}
 		s.forget()
 		r.Op, r.Key, c.Body = op, []byte(c.Names[0]), nil
 	}

@@ -28,3 +28,13 @@ func (t *Table) Mailboxes(prefix string) (found []lock.Mailbox, position uint64)
 	defer t.locksMu.Unlock()
 	return t.locks.Mailboxes(prefix), t.locks.Position()
 }
+
+// LockQueue returns the first n waiters of a lock. now is by the clock of locks.
+func (t *Table) LockQueue(name string, n int, now int64) []lock.Queued {
+	if t.locks == nil {
+		return nil
+	}
+	t.locksMu.Lock()
+	defer t.locksMu.Unlock()
+	return t.locks.Queue(name, n, now)
+}

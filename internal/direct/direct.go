@@ -85,6 +85,7 @@ type Engine interface {
 	Next(c *store.Cursor) bool
 	Order() uint64
 	Locks(prefix string) ([]lock.Held, uint64)
+	LockQueue(name string, n int) []lock.Queued
 	Mailboxes(prefix string) ([]lock.Mailbox, uint64)
 	Prepared() ([]store.Holding, uint64)
 	Stats() store.Stats

@@ -62,6 +62,7 @@ func testViews(t *testing.T, b browser) {
 	seen("activity")
 	p.show("locks")
 	p.row(markup, fmt.Sprint(fence), "", "1 waiting")
+	p.Until(".queue li", ": waited ")
 	seen("locks")
 	p.show("mailboxes")
 	p.row(markup, "2", "1", "10 B", "0")

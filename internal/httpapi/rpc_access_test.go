@@ -110,6 +110,24 @@ func TestGrantsAndRequestIDsArePrivate(t *testing.T) {
 	}
 }
 
+func TestOnlyAdministratorsSeeWhoWaits(t *testing.T) {
+	t.Parallel()
+	s, ctx := guardedSite(t, auth.Files{AuthFile: authtest.File(t, "user secret read,write", "root secret read,admin")}), t.Context()
+	user := s.stubs(t, as("user", "secret"))
+	must(user.locks.Lock(ctx, &api.LockRequest{Names: []string{"a"}, Ttl: hour}))
+	for i, names := range [][]string{{"a", "b"}, {"a"}} {
+		go user.locks.Lock(ctx, &api.LockRequest{Names: names, Ttl: hour, Wait: hour})
+		user.awaitWaiters(t, uint32(i+1))
+	}
+	for name, want := range map[string]string{"user": "", "root": "user"} {
+		queue := must(s.stubs(t, as(name, "secret")).locks.ListLocks(ctx, &api.ListLocksRequest{})).Locks[0].Queue
+		if len(queue) != 2 || queue[0].Locks != 2 || queue[1].Locks != 1 || queue[0].User != want || (queue[0].Address != "") != (want != "") ||
+			queue[0].Waited.AsDuration()+queue[0].WaitLeft.AsDuration() != hour.AsDuration() {
+			t.Errorf("%s sees %v", name, queue)
+		}
+	}
+}
+
 func TestReloadEndsCallsThatLostRights(t *testing.T) {
 	t.Parallel()
 	file := authtest.File(t, "kept secret read,write", "demoted secret read,write")
@@ -168,6 +186,8 @@ func TestOtherPagesAreKeptOut(t *testing.T) {
 	r.wantJSON(t, "KVService/Put", body, 403, "other web pages", header("Sec-Fetch-Site", "same-site"))
 	r.wantJSON(t, "KVService/Put", body, 403, "use localhost", host("example.com"), header("Origin", "http://example.com"))
 	r.wantJSON(t, "KVService/Put", body, 403, "use localhost", host("example.com"))
+	r.wantJSON(t, "KVService/Put", body, 403, "use localhost", host("db"), header("Origin", "http://db"))
+	r.wantJSON(t, "KVService/Get", body, 404, "", host("db"))
 	r.wantJSON(t, "KVService/Put", body, 415, "", header("Content-Type", "text/plain"))
 	r.wantJSON(t, "KVService/Get", body, 404, "")
 	r.wantJSON(t, "KVService/Put", body, 200, "", header("Origin", "http://"+r.addr))

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"weensydb/api"
+	"weensydb/internal/auth"
 	"weensydb/lock"
 	"weensydb/store"
 	"weensydb/wire"
@@ -44,10 +45,27 @@ func (lockService) ListLocks(ctx context.Context, m *api.ListLocksRequest) (*api
 		page, next, err := pageOf(all, func(h lock.Held) string { return h.Name }, m.PageSize, m.PageToken)
 		reply := &api.ListLocksResponse{NextPageToken: next}
 		for _, h := range page {
-			reply.Locks = append(reply.Locks, &api.HeldLock{Name: text(h.Name), Fence: h.Fence, Ttl: duration(h.Left), Waiters: uint32(h.Waiting)})
+			reply.Locks = append(reply.Locks, &api.HeldLock{Name: text(h.Name), Fence: h.Fence, Ttl: duration(h.Left), Waiters: uint32(h.Waiting), Queue: c.queueOf(h)})
 		}
 		return reply, err
 	})
+}
+
+// shownWaiters is how many waiters of a lock are listed.
+const shownWaiters = 5
+
+func (c *call) queueOf(h lock.Held) (queue []*api.Waiter) {
+	if h.Waiting == 0 {
+		return nil
+	}
+	for _, q := range c.host.Engine().LockQueue(h.Name, shownWaiters) {
+		w := &api.Waiter{Waited: duration(q.Waited), WaitLeft: duration(q.Left), Locks: uint32(q.Locks)}
+		if c.User == nil || c.grant.Has(auth.Admin) { // as for "stats conns"
+			w.Address, w.User = text(q.Client.Address), q.Client.User
+		}
+		queue = append(queue, w)
+	}
+	return queue
 }
 
 // listCoordination authorizes a listing of locks or mailboxes, and returns it once it is stable.
@@ -94,7 +112,9 @@ func (c *call) serveCoordination(op wire.Op, m mutation, r lock.Request, ttl, wa
 
 // coordinate executes an authorized request about locks or mailboxes. receipt may be nil.
 func (c *call) coordinate(r lock.Request, receipt *store.Receipt) (lock.Decision, error) {
-	r.Permits = c.permits()
+	if r.Permits, r.Client.Address = c.permits(), c.Remote; c.User != nil {
+		r.Client.User = c.User.Name
+	}
 	req := coordination(r)
 	req.Lock.Receipt = receipt
 	res, err := c.execute(&req)

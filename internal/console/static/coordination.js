@@ -56,9 +56,16 @@ function numbered(rows = []) {
   return rows.map(row => ({...row, id: `${seen.set(row.name, (seen.get(row.name) ?? 0) + 1).get(row.name)} ${row.name}`}));
 }
 
+function waiter({waited, waitLeft, locks, address, user}) {
+  const who = [user, address].filter(Boolean).join(' at '), span = duration => format.span(format.seconds(duration));
+  return h('li', {}, who !== '' && [data(showName(who)), ': '], `waited ${span(waited)}, ${span(waitLeft)} left`, locks > 1 && `, needs ${locks} locks`);
+}
+
+const queue = {title: 'Next in line', cell: ({queue = []}) => queue.length > 0 && h('ol', {class: 'queue'}, queue.map(waiter))};
+
 export const locks = signal => needLog('Locks') ?? needRight('read') ?? listing(signal, {
   label: 'Locks', procedure: 'LockService/ListLocks', rows: response => numbered(response.locks), id: row => row.id, empty: 'No lock is held.',
-  columns: [name('Lock'), {title: 'Fencing token', class: 'number', cell: row => row.fence}, lease, waiters('warning')],
+  columns: [name('Lock'), {title: 'Fencing token', class: 'number', cell: row => row.fence}, lease, waiters('warning'), queue],
 });
 
 export const mailboxes = signal => needLog('Mailboxes') ?? needRight('read') ?? listing(signal, {

@@ -40,6 +40,9 @@ func TestMemory(t *testing.T) {
 		{"waiting for a message each", 1000, func(t *Table, i int) {
 			t.Wait(&Request{Op: Receive, Names: []string{fmt.Sprint("box", i)}, Wait: 1}, t, 0)
 		}},
+		{"receipts of a put", 300, func(t *Table, i int) {
+			t.Apply(&AppendReceipt(nil, ReceiptID{byte(i), byte(i >> 8)}, make([]byte, 26))[0], uint64(i+1), 0)
+		}},
 		{"messages of 100 bytes", 400, func(t *Table, i int) {
 			t.run(&Request{Op: Send, Names: []string{"box"}, Body: make([]byte, 100)}, uint64(i+1))
 		}},

@@ -125,6 +125,10 @@ func TestStalledClients(t *testing.T) {
 					t.Fatalf("%d bytes of buffers with a limit of %d", n, limit)
 				}
 				if rounds++; rounds < 3 || sort.counter != "" && statOf(t, c, sort.counter) == 0 {
+					// Readers that interleave can share a value, and then cause no pressure.
+					if rounds >= 3 && len(clients) < n+32 && sort.name == "unread replaced values" {
+						clients = append(clients, stall(t, db, 1, sort.sends)...)
+					}
 					return fmt.Errorf("%s is 0", sort.counter)
 				}
 				return nil

@@ -13,6 +13,7 @@ export function logIn() {
   hold('login', true);
   byId('login-insecure').hidden = isSecureContext;
   dialog.showModal();
+  dialog.onkeydown = event => void (event.key === 'Escape' && event.preventDefault()); // cancel cannot always be prevented
   dialog.oncancel = event => event.preventDefault();
   dialog.onclose = () => dialog.showModal();
   return new Promise(resolve => {

@@ -10,6 +10,9 @@ import (
 
 // A long search shows that it continues, and keeps its prefix while more requests arrive.
 func TestKeysOfARarePrefix(t *testing.T) {
+	if testing.Short() {
+		t.Skip("70,000 writes take too long with the race detector or lockcheck")
+	}
 	t.Parallel()
 	db := openWith(t, func(c *weensydb.Config) { c.Memory, c.Durability = 256<<20, weensydb.DurabilityNone })
 	c := dial(t, db.MemcacheAddr())

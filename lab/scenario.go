@@ -56,7 +56,8 @@ func outcome(invariant string) Outcome {
 }
 
 // liveness names the invariants whose violation blocks a run.
-var liveness = append([]string{progress, elects, decision, callsReturn, simulation.Recovery}, threadLiveness...)
+var liveness = slices.Concat([]string{progress, elects, decision, callsReturn, simulation.Recovery},
+	threadLiveness, memoryLiveness, generalsLiveness, pbftLiveness, networkLiveness)
 
 // Verdict is what a run has come to.
 type Verdict struct {

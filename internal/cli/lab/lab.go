@@ -30,6 +30,8 @@ type Command struct {
 	Server    labServerCommand    `cmd:"" help:"Run one step of a small server whose bugs are fixed one at a time."`
 	Misbehave labMisbehaveCommand `cmd:"" help:"Run a bad client beside a healthy one, and report what the healthy one saw."`
 	Steps     labStepsCommand     `cmd:"" help:"Run every bad client against every step of the server, and print the results."`
+
+	IPC labIPCCommand `cmd:"" name:"ipc" help:"Measure a round trip by each kind of interprocess communication."`
 }
 
 // Help returns the detailed help text.

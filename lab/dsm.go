@@ -1,0 +1,5 @@
+package lab
+
+var memoryProtocols []*Protocol
+
+var memoryLiveness []string

@@ -1,0 +1,5 @@
+package lab
+
+var generalsProtocols []*Protocol
+
+var generalsLiveness []string

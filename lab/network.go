@@ -1,0 +1,5 @@
+package lab
+
+var networkProtocols []*Protocol
+
+var networkLiveness []string

@@ -1,0 +1,5 @@
+package lab
+
+var pbftProtocols []*Protocol
+
+var pbftLiveness []string

@@ -1,0 +1,66 @@
+package dsm
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+)
+
+// Update calls f with a private copy of the region's memory, and commits its changes atomically.
+// The package documentation gives the rules for f. If f returns an error, Update returns it and
+// changes nothing.
+//
+// Updates are strictly serializable. f sees a consistent state, and is called again if a page
+// that it has touched changes before the commit, until ctx ends. It may read the whole region,
+// but can change only MaxUpdatePages; beyond that the error is ErrTooLarge.
+//
+// An update takes effect once, even if a failover loses the home's reply. If the error is
+// client.ErrUnknownOutcome it may have taken effect; after any other error it has not.
+func (r *Region) Update(ctx context.Context, f func(mem []byte) error) error {
+	if r.access != ReadWrite {
+		return failed("update", r.name, ErrReadOnly)
+	}
+	w, err := r.newWindow(ReadWrite)
+	if err != nil {
+		return failed("update", r.name, err)
+	}
+	defer release(w.mem)
+	var touched []int
+	var result error // of f
+	err = r.transact(ctx, func() (snapshot, map[int][]byte, error) {
+		for ; ctx.Err() == nil; w.faults++ {
+			s, err := r.cache.read(ctx, touched)
+			if err == nil {
+				err = w.fill(s.pages) // which undoes the writes of the previous run
+			}
+			if err != nil {
+				return s, nil, err
+			}
+			var fault int
+			if fault, result = w.run(f); result != nil {
+				return s, nil, nil
+			} else if fault == noFault {
+				return s, w.changes(), nil
+			} else if w.pages[fault] != nil {
+				return s, nil, fmt.Errorf("unexpected fault in page %d", fault)
+			}
+			touched = append(touched, w.missing(fault, w.faults)...)
+		}
+		return snapshot{}, nil, ctx.Err()
+	})
+	if err != nil {
+		return failed("update", r.name, err)
+	}
+	return result
+}
+
+// changes returns the pages that differ from what they were filled with.
+func (w *window) changes() map[int][]byte {
+	changed := map[int][]byte{}
+	for n, p := range w.pages {
+		if !bytes.Equal(w.page(n), p.data) {
+			changed[n] = w.page(n)
+		}
+	}
+	return changed
+}

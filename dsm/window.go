@@ -1,0 +1,121 @@
+package dsm
+
+import (
+	"maps"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"unsafe"
+)
+
+// A window is private memory of a region's size, into which copies of pages are mapped on demand.
+// Any other part of it faults. It is mapped in units: the pages of this machine.
+type window struct {
+	mem    []byte // rounded up to whole units
+	size   int
+	unit   int // in pages
+	access Access
+	pages  map[int]*page // what each mapped page was filled with
+	faults int           // how many ranges were mapped
+
+	epoch, generation uint64 // of the cache, when a View's window was last brought up to date
+}
+
+func (r *Region) newWindow(access Access) (*window, error) {
+	units := (r.pages() + r.unit - 1) / r.unit
+	mem, err := reserve(units * r.unit * PageSize)
+	if err != nil {
+		return nil, err
+	}
+	return &window{mem: mem, size: r.size, unit: r.unit, access: access, pages: map[int]*page{}}, nil
+}
+
+func address(mem []byte) uintptr { return uintptr(unsafe.Pointer(unsafe.SliceData(mem))) }
+
+func (w *window) page(n int) []byte { return w.mem[n*PageSize:][:PageSize] }
+
+// noFault is the result of run for a function that has returned.
+const noFault = -1
+
+// run calls f on the memory. If f faults in it, run returns the number of the page.
+func (w *window) run(f func(mem []byte) error) (fault int, err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		reason := recover()
+		if reason == nil {
+			return
+		}
+		access, ok := reason.(interface {
+			runtime.Error
+			Addr() uintptr
+		})
+		if !ok || access.Addr()-address(w.mem) >= uintptr(len(w.mem)) {
+			panic(reason)
+		}
+		fault = int((access.Addr() - address(w.mem)) / PageSize)
+	}()
+	return noFault, f(w.mem[:w.size:w.size])
+}
+
+const (
+	// readAheadAfter is how many adjacent units indicate a scan.
+	readAheadAfter = 4
+
+	// faultsPerDoubling is how many faults of one call double the minimum range of the next ones.
+	// That bounds the restarts of a function, and the kernel's entries for its window, at a few thousand.
+	faultsPerDoubling = 128
+)
+
+// missing returns the pages to map after a fault in a page, which followed so many others in this
+// call. A scan doubles its range each time, because each fault restarts it.
+func (w *window) missing(fault, earlier int) []int {
+	mapped := func(unit int) bool { return w.pages[unit*w.unit] != nil }
+	at, before, after := fault/w.unit, 0, 0
+	for mapped(at - before - 1) {
+		before++
+	}
+	for mapped(at + after + 1) {
+		after++
+	}
+	block := 1 << min(earlier/faultsPerDoubling, 20)
+	first := at / block * block
+	end := first + block
+	if before >= readAheadAfter {
+		end = max(end, at+before)
+	} else if after >= readAheadAfter {
+		first = max(0, min(first, at+1-after))
+	}
+	var numbers []int
+	for n := first * w.unit; n < end*w.unit && n*PageSize < w.size; n++ {
+		if w.pages[n] == nil {
+			numbers = append(numbers, n)
+		}
+	}
+	return numbers
+}
+
+// fill maps pages. A unit that is not mapped yet must be given whole.
+func (w *window) fill(pages map[int]*page) error {
+	for numbers := slices.Sorted(maps.Keys(pages)); len(numbers) > 0; {
+		count := 1 // of the pages in adjacent units, which one system call covers
+		for count < len(numbers) && numbers[count]/w.unit <= numbers[count-1]/w.unit+1 {
+			count++
+		}
+		unitSize := w.unit * PageSize
+		span := w.mem[numbers[0]/w.unit*unitSize : (numbers[count-1]/w.unit+1)*unitSize]
+		if err := protect(span, ReadWrite); err != nil {
+			return err
+		}
+		for _, n := range numbers[:count] {
+			copy(w.page(n), pages[n].data)
+			w.pages[n] = pages[n]
+		}
+		if w.access == ReadOnly {
+			if err := protect(span, ReadOnly); err != nil {
+				return err
+			}
+		}
+		numbers = numbers[count:]
+	}
+	return nil
+}

@@ -30,6 +30,9 @@ func Find(name string) (*Scenario, error) {
 			}
 		}
 	}
+	if count, ok := strings.CutPrefix(name, twoGenerals.Name+"/acks-"); ok {
+		return withAcks(count)
+	}
 	return nil, fmt.Errorf("unknown scenario %q; did you mean %s?", name, strings.Join(like(name), " or "))
 }
 

@@ -27,11 +27,15 @@ func only(name string, world *sim.Scenario) *sim.Scenario {
 func init() {
 	for _, p := range Protocols {
 		for i := range p.Scenarios {
-			s := &p.Scenarios[i]
-			s.Protocol = p
-			s.Name = p.Name + "/" + s.Name
-			s.World.LastHeal = 5 * time.Second
-			s.World.Title = s.Name + ": " + s.Line
+			p.adopt(&p.Scenarios[i])
 		}
 	}
+}
+
+// adopt completes a scenario of the protocol.
+func (p *Protocol) adopt(s *Scenario) {
+	s.Protocol = p
+	s.Name = p.Name + "/" + s.Name
+	s.World.LastHeal = 5 * time.Second
+	s.World.Title = s.Name + ": " + s.Line
 }

@@ -30,6 +30,7 @@ type stamp struct {
 	epoch       uint64 // counts how often the cache has started empty
 	headerToken uint64 // the CAS token of the header key
 	version     uint64 // the CAS token of the version key
+	update      string // the value of the version key
 }
 
 // A snapshot is some pages as they were after one update.
@@ -49,12 +50,21 @@ type cache struct {
 
 	mu sync.Mutex
 	stamp
+	imported string          // an update whose CAS token is from another database
 	pages    map[int]*page   // nil for a page that is being loaded
 	changed  map[int]bool    // the copies that have changed since takeChanges
 	ours     map[string]bool // the updates being committed, and whether their broadcast has arrived
 	progress chan struct{}   // closed and replaced whenever the fields above change
 	restart  context.CancelFunc
 	err      error // final
+}
+
+// position returns the log position of the latest update in s. mu must be held.
+func (c *cache) position(s stamp) uint64 {
+	if s.update == c.imported {
+		return 0
+	}
+	return s.version
 }
 
 // await waits until done, which is called with mu held, reports true.
@@ -116,14 +126,14 @@ func (c *cache) load(ctx context.Context, marked stamp, numbers []int) error {
 	if err != nil {
 		return err
 	}
-	if at.version < marked.version { // the home has lost updates
-		return c.discard(ctx, marked.epoch)
-	}
 	return c.await(ctx, func() bool {
-		if c.epoch != marked.epoch {
+		switch {
+		case c.epoch != marked.epoch:
 			return true
-		}
-		if c.err != nil || c.version < at.version {
+		case c.err != nil, c.position(c.stamp) < c.position(at):
+			return false
+		case c.position(at) < c.position(marked): // the home has lost updates
+			c.restart()
 			return false
 		}
 		for i, n := range numbers {
@@ -159,7 +169,7 @@ func (c *cache) fetch(ctx context.Context, numbers []int) (stamp, []*page, error
 			return stamp{}, nil, err
 		}
 	}
-	return stamp{headerToken: header.CAS, version: version.CAS}, pages, nil
+	return stamp{headerToken: header.CAS, version: version.CAS, update: string(version.Value)}, pages, nil
 }
 
 // sync waits until the cache includes every update that the home has committed.

@@ -91,10 +91,17 @@ func (c *cache) reset(ctx context.Context, restart context.CancelFunc) error {
 	if err != nil {
 		return err
 	}
+	position, err := c.db.Position(ctx)
+	if err != nil {
+		return err
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.err != nil {
 		return c.err
+	}
+	if c.imported = ""; at.version > position {
+		c.imported = at.update
 	}
 	at.epoch = c.epoch + 1
 	c.stamp, c.restart, c.pages, c.changed = at, restart, map[int]*page{}, map[int]bool{}
@@ -114,12 +121,14 @@ func (c *cache) apply(event client.Event) error {
 	versionKey, headerKey := c.versionKey(), c.headerKey()
 	if i := slices.IndexFunc(event.Changes, func(ch client.Change) bool { return ch.Item.Key == versionKey }); i >= 0 && event.Changes[i].Kind == client.Stored {
 		version := event.Changes[i].Item
-		if version.CAS <= c.version {
+		if event.Position <= c.position(c.stamp) {
 			return nil // it preceded the reset
+		} else if version.CAS != event.Position {
+			return errors.New("an import has replaced the region")
 		}
-		c.version = version.CAS
-		if _, ok := c.ours[string(version.Value)]; ok {
-			c.ours[string(version.Value)] = true
+		c.version, c.update = version.CAS, string(version.Value)
+		if _, ok := c.ours[c.update]; ok {
+			c.ours[c.update] = true
 		}
 	}
 	for _, change := range event.Changes {

@@ -151,7 +151,7 @@ func (c *cache) apply(event client.Event) error {
 func (c *cache) applyToPage(change client.Change) (err error) {
 	n, isPage := c.pageOf(change.Item.Key)
 	old, wanted := c.pages[n]
-	if !isPage || !wanted || old != nil && old.token == change.Item.CAS { // a condition is broadcast too
+	if !isPage || !wanted || old != nil && old.token == change.Item.CAS { // such as the deletion of a missing page
 		return nil
 	}
 	p := zeroPage

@@ -161,11 +161,7 @@ func (l *Local) Detach() error {
 		return nil
 	}
 	close(l.detached)
-	var err error
-	if l.locked {
-		err = unlockFile(l.file)
-	}
-	err = errors.Join(err, unmapFile(l.mem), l.file.Close())
+	err := errors.Join(unmapFile(l.mem), l.closeFile())
 	l.mem, l.locked = nil, false
 	return failed("detach", l.name, err)
 }

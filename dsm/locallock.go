@@ -96,6 +96,20 @@ func (l *Local) Unlock() error {
 	return failed("unlock", l.name, err)
 }
 
+// closeFile releases the file lock and closes the file. mu must be held.
+func (l *Local) closeFile() error {
+	if l.locked {
+		return errors.Join(unlockFile(l.file), l.file.Close())
+	}
+	select {
+	case l.turn <- struct{}{}:
+		return l.file.Close()
+	default:
+		go l.file.Close() // on Windows, it waits for the system call of a waiter
+		return nil
+	}
+}
+
 // control calls f with the file's descriptor, which stays open until f returns.
 func control(file *os.File, f func(fd uintptr) error) error {
 	raw, err := file.SyscallConn()

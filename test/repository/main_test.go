@@ -42,7 +42,7 @@ func run(m *testing.M) int {
 }
 
 var build = sync.OnceValues(func() ([]byte, error) {
-	cmd := exec.Command("go", "install", "-ldflags=-s", "./cmd/weensydb", "./examples/transfer") // as in the README
+	cmd := exec.Command("go", "install", "-ldflags=-s", "./cmd/weensydb", "./examples/transfer", "./examples/primes") // as in the README
 	cmd.Env = append(os.Environ(), "GOBIN="+bin)
 	return cmd.CombinedOutput()
 })

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"weensydb/lab/internal/network/capture"
 	"weensydb/trace"
 )
 
@@ -24,7 +25,12 @@ var Formats = []Format{
 	{"perfetto", ".json", "https://ui.perfetto.dev", trace.WritePerfetto},
 	{"mermaid", ".mmd", "https://mermaid.live", trace.WriteMermaid},
 	{"ndjson", ".ndjson", "programs", trace.Write},
+	{"pcap", ".pcap", "Wireshark or tcpdump", capture.Write},
 }
+
+// ErrNoFrames is the error of the format pcap for a run without Ethernet frames. Only the
+// network scenarios have them.
+var ErrNoFrames = capture.ErrNoFrames
 
 // writeHTML marks a liveness violation as such: the page shows it as blocked, not red.
 func writeHTML(w io.Writer, t trace.Trace) error {

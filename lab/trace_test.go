@@ -3,6 +3,7 @@ package lab
 import (
 	"bytes"
 	"crypto/sha256"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -46,7 +47,11 @@ func TestFormats(t *testing.T) {
 		run, _ := lesson(t, s)
 		for _, f := range Formats {
 			var out bytes.Buffer
-			if err := f.Write(&out, run); err != nil || out.Len() == 0 {
+			err := f.Write(&out, run)
+			if errors.Is(err, ErrNoFrames) && out.Len() == 0 {
+				continue // TestCaptures checks which scenarios have frames
+			}
+			if err != nil || out.Len() == 0 {
 				t.Errorf("%s: %d bytes, %v", f.Name, out.Len(), err)
 			}
 		}

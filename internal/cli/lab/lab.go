@@ -2,6 +2,7 @@
 package lab
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/lab/traffic"
 	"weensydb/internal/textio"
 	"weensydb/lab"
 	"weensydb/sim"
@@ -180,27 +182,38 @@ func missesMessage(f sim.Fault, run trace.Trace) bool {
 
 // traceFile is where and how a trace is written.
 type traceFile struct {
-	Format string `env:"-" placeholder:"FORMAT" enum:",text,html,shiviz,perfetto,mermaid,ndjson" default:"" help:"One of text, html, shiviz, perfetto, mermaid, ndjson. Default: chosen by the extension of --out, otherwise text."`
-	Out    string `env:"-" placeholder:"FILE" help:"Output file; '-' is standard output. Default: standard output, or for html a file in the current directory."`
+	Format string `env:"-" placeholder:"FORMAT" enum:",text,html,shiviz,perfetto,mermaid,ndjson,pcap" default:"" help:"One of text, html, shiviz, perfetto, mermaid, ndjson, or pcap for network scenarios. Default: chosen by the extension of --out, otherwise text."`
+	Out    string `env:"-" placeholder:"FILE" help:"Output file; '-' is standard output. Default: standard output, or a file in the current directory for html, and for pcap on a terminal."`
 }
 
 // show writes a trace, and what the run has come to, unless a program reads it.
 func (f traceFile) show(s *session.Session, one *lab.Scenario, run trace.Trace, verdict lab.Verdict) error {
 	format, name := lab.FormatOf(f.Format, f.Out), f.Out
-	if name == "" && format.Name == "html" {
+	binaryOnTerminal := format.Name == "pcap" && session.IsTerminal(s.Stdout)
+	if name == "" && (format.Name == "html" || binaryOnTerminal) {
 		name = strings.ReplaceAll(one.Name, "/", "-") + format.Extension
 	}
+	if name == files.Standard && binaryOnTerminal {
+		return exit.Misused("standard output is a terminal: give --out a file name")
+	}
+	write := func(w io.Writer) error {
+		err := format.Write(w, run)
+		if errors.Is(err, lab.ErrNoFrames) {
+			return exit.Misused("%s: %w; pcap is for runs that carry packets, such as network/set-and-get", one.Name, err)
+		}
+		return err
+	}
 	if name == "" || name == files.Standard {
-		if err := format.Write(s.Stdout, run); err != nil || format.Name != "text" {
+		if err := write(s.Stdout); err != nil || format.Name != "text" {
 			return err
 		}
-		return s.Say("\n"+threadSummary(one, run)+verdict.String(), nil)
+		return s.Say("\n"+threadSummary(one, run)+traffic.Summary(run)+verdict.String(), nil)
 	}
 	file, err := files.CreateFile(name, true)
 	if err != nil {
 		return err
 	}
-	if err := file.Finish(format.Write(file, run)); err != nil {
+	if err := file.Finish(write(file)); err != nil {
 		return err
 	}
 	return s.Say(fmt.Sprintf("%v\nwrote %s for %s", verdict, name, format.For), nil)

@@ -17,6 +17,7 @@ function show(trace, n, ahead = false) {
   at("filter").replaceChildren(...filterControls(() => refilter(cursor)));
   showOutcome();
   mark();
+  makePlots();
   dispatchEvent(new Event("run"));
   refilter(n, ahead);
 }
@@ -41,6 +42,7 @@ function setCursor(n) {
   showVerdict();
   showEvent();
   showLockOrder();
+  showPlots();
   showNodes();
   showMessages();
   at("slider").value = cursor;

@@ -1,0 +1,86 @@
+package lab
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"weensydb/lab/internal/network"
+	"weensydb/machine"
+	"weensydb/sim"
+)
+
+// bulkText returns data in which each segment has its number.
+func bulkText(segments int) string {
+	var text strings.Builder
+	for i := range segments {
+		fmt.Fprintf(&text, "%0*d ", segmentSize-1, i+1)
+	}
+	return text.String()
+}
+
+// bottleneck returns senders, a link and a server. Acknowledgements return without passing the link.
+func bottleneck(link network.Link, additive bool, senders ...machine.NodeID) (devices []device) {
+	server := streamHost(network.Interface{Addr: homeServer.Addr}, servicePort)
+	for i, id := range senders {
+		host := streamHost(homeInterface(byte(2+i), "link"), 0)
+		host.Timeout, host.AdditiveDecrease = 2*streamTimeout, additive // longer than a round trip with a full queue
+		devices = append(devices, device{id, host})
+		server.Routes = append(server.Routes, network.Route{Prefix: network.Prefix{Addr: host.Addr, Bits: 32}, Link: id})
+	}
+	link.To = "server"
+	return append(devices, device{"link", &link}, device{"server", server})
+}
+
+const bottleneckLatency = 2 * time.Millisecond
+
+// slowStartWorld has one flow, and a link that drops packets when its queue is full.
+func slowStartWorld() *sim.Scenario {
+	s := transferOf(bulkText(130), bottleneck(network.Link{Limit: 5}, false, "client")...)
+	s.Latency, s.End = bottleneckLatency, 2*time.Second
+	intact := &s.Invariants[0]
+	intact.Always, intact.Finally = nil, intact.Always // too slow for every step
+	return s
+}
+
+// The run of two flows ends after sharedSegments, and the last measuredSegments must be shared fairly.
+const (
+	sharedSegments   = 360
+	measuredSegments = 100
+	minFairPercent   = 40
+)
+
+// sharingWorld starts flow b when flow a has filled the link, which marks packets when its queue grows.
+func sharingWorld(additive bool) *sim.Scenario {
+	s := networkOf(bottleneck(network.Link{Limit: 30, MarkAt: 7}, additive, "a", "b")...)
+	text := bulkText(sharedSegments)
+	for i, id := range []machine.NodeID{"a", "b"} {
+		start := time.Duration(i) * 32 * time.Millisecond
+		s.Commands = append(s.Commands,
+			sim.Command{After: start, Node: id, Do: network.Connect{To: homeServer}},
+			sim.Command{After: start, Node: id, Do: network.Write{To: homeServer, Data: text}})
+	}
+	s.Latency, s.Calm, s.End = bottleneckLatency, 80*time.Millisecond, time.Second
+	s.Done = func(w *sim.World) bool { return len(w.History()) >= sharedSegments } // nearly every notice is a delivered segment
+	s.Invariants = []sim.Invariant{{Name: sharesConverge, Finally: func(w *sim.World) error {
+		a, b := lastShares(w)
+		if 100*min(a, b) < minFairPercent*measuredSegments {
+			return fmt.Errorf("of the last %d segments, a sent %d and b sent %d", a+b, a, b)
+		}
+		return nil
+	}}}
+	return s
+}
+
+// lastShares counts the last measuredSegments by their sender.
+func lastShares(w *sim.World) (a, b int) {
+	history := w.History()
+	for i := len(history) - 1; i >= 0 && a+b < measuredSegments; i-- {
+		if r, ok := history[i].What.(network.Received); ok && r.From.Addr == homeAddr(2) {
+			a++
+		} else if ok {
+			b++
+		}
+	}
+	return a, b
+}

@@ -1,0 +1,87 @@
+package lab
+
+import (
+	"time"
+
+	"weensydb/sim"
+)
+
+var transportLayer = &Protocol{
+	Name:  "network",
+	Title: "UDP and TCP: datagrams, a reliable stream and congestion control",
+	Facts: []Fact{
+		{"states", "A stream has TCP's states, from SYN-SENT to TIME-WAIT. The sender keeps data until it is acknowledged, and has at " +
+			"most cwnd segments in flight. The window doubles in each round trip up to ssthresh, then grows by one. The receiver keeps segments that follow a gap."},
+		{"messages", "SYN, SYN-ACK and ACK open a connection. DATA has the sequence number of its first byte, and ACK names the next " +
+			"byte expected. FIN closes one direction. RST answers a segment of an unknown connection."},
+		{"cost", "2k+7 messages for k segments: 3 to open, 2 per segment, and 4 to close."},
+		{"failure model", "Packets may be lost, duplicated, delayed and reordered, and the node 'cable' flips bits. A crash of a host ends its connections."},
+		{"limitations", "Segments are tiny, the timeout is not adapted to the round trip, and a sender never gives up. There is no flow " +
+			"control and no selective acknowledgement. The 16-bit checksum detects every single flipped bit, but not all combinations."},
+		{"source", "RFC 9293 (TCP), RFC 5681 (congestion control) and RFC 3168 (ECN). D. Chiu and R. Jain, Analysis of the Increase and " +
+			"Decrease Algorithms for Congestion Avoidance in Computer Networks, Computer Networks and ISDN Systems 17(1), 1989."},
+	},
+	Scenarios: []Scenario{
+		{
+			Name: "datagrams", Line: "a lost datagram leaves a gap in the data",
+			Lesson: "The client sends a sentence in six datagrams, and the second is lost. Nobody notices: the server's program " +
+				"gets the third one next. Datagrams can also arrive twice or out of order. The scenario retransmission cures this.",
+			Faults: "lose client->server DATAGRAM 2",
+			World:  in(bestEffort, datagramWorld(), bytesIntact),
+		},
+		{
+			Name: "stream", Line: "handshake, segments, acknowledgements and close",
+			Lesson: "The three-way handshake exchanges the initial sequence numbers. The sentence is cut into six segments, and " +
+				"each is acknowledged. Then each side closes its direction with a FIN: 19 messages in all.",
+			World: in(jitter, costs(streamWorld(streamText), 19, 0), ""),
+		},
+		{
+			Name: "retransmission", Line: "a stream repairs loss, duplication and reordering",
+			Lesson: "The first segment arrives twice, and its sequence number exposes the copy. The second is lost. The server " +
+				"keeps the third, but acknowledges only what precedes the gap. After a timeout the client sends the second again, " +
+				"and the server delivers both in order.",
+			Faults: "repeat client->server DATA 1 by 1ms\nlose client->server DATA 2",
+			World:  in(bestEffort, streamWorld(streamText), ""),
+		},
+		{
+			Name: "no-checksum", Line: "a flipped bit reaches the program",
+			Lesson: "The cable flips a bit in a segment. These hosts do not verify checksums, so the server acknowledges the " +
+				"segment and delivers the wrong bytes. The scenario checksum cures this.",
+			World: in(sim.Model{}, noisyWorld(false), bytesIntact),
+		},
+		{
+			Name: "checksum", Line: "a checksum turns corruption into loss",
+			Lesson: "The cable flips bits in data and in headers. The receiver finds that the checksum does not match and drops " +
+				"the packet. To the sender that is a loss, which retransmission repairs.",
+			World: in(bestEffort, noisyWorld(true), ""),
+		},
+		{
+			Name: "slow-start", Line: "the congestion window finds the capacity of a link",
+			Lesson: "The window starts at one segment and doubles in each round trip, until the queue of the link overflows. Three " +
+				"duplicate ACKs signal the loss: the client retransmits at once and halves the window. From then on the window " +
+				"grows by one segment per round trip until the next loss, which draws a sawtooth.",
+			World: in(sim.Model{Loss: 0.05, Delay: 2 * time.Millisecond}, slowStartWorld(), ""),
+		},
+		{
+			Name: "additive-decrease", Line: "a late flow never catches up",
+			Lesson: "Flow a fills the link before b starts. When the queue grows, the link marks packets (ECN), and each sender " +
+				"shrinks its window by one segment. Both windows rise and fall by the same amounts, so a keeps its lead. " +
+				"The scenario fair-share cures this.",
+			World: in(jitter, sharingWorld(true), sharesConverge),
+		},
+		{
+			Name: "fair-share", Line: "additive increase and multiplicative decrease share a link fairly",
+			Lesson: "The flows start as in additive-decrease, but a mark halves the window. Each halving also halves the difference " +
+				"between the windows, while growth preserves it. Of the last 100 segments, each flow must have sent at least 40.",
+			World: in(jitter, sharingWorld(false), ""),
+		},
+		{
+			Name: "set-and-get", Line: "a WeensyDB set and get through all layers, over a lossy link",
+			Lesson: "The client stores a value and reads it back, in memcached's text protocol. The stream cuts the requests into " +
+				"segments, which cross a switch and a NAT router. The link to the server loses a part of the set and a part of the " +
+				"value. The server runs WeensyDB's own parser and Table. '--format pcap' writes the packets for Wireshark.",
+			Faults: "lose router->server DATA 2\nlose server->router DATA 2",
+			World:  in(sim.Model{Loss: 0.2, Repeat: 0.1, Delay: streamTimeout}, databaseWorld(), ""),
+		},
+	},
+}

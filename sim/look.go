@@ -73,13 +73,17 @@ func (w *World) record(n *node, e trace.Event) {
 // recordMessage is record for what happens to a message.
 func (w *World) recordMessage(n *node, kind trace.Kind, m *machine.Msg) {
 	if w.recorder != nil {
-		w.record(n, trace.Event{Kind: kind, Message: message(m)})
+		w.record(n, trace.Event{Kind: kind, Message: w.message(m)})
 	}
 }
 
-func message(m *machine.Msg) *trace.Message {
+func (w *World) message(m *machine.Msg) *trace.Message {
 	if m == nil {
 		return nil
 	}
-	return &trace.Message{ID: m.ID, From: m.From, To: m.To, Kind: m.Kind, Body: string(m.Body)}
+	body := string(m.Body)
+	if w.scenario.Describe != nil {
+		body = w.scenario.Describe(m.Body)
+	}
+	return &trace.Message{ID: m.ID, From: m.From, To: m.To, Kind: m.Kind, Body: body}
 }

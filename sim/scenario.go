@@ -36,6 +36,10 @@ type Scenario struct {
 	// Done ends a run before its End, when there is nothing more to see. May be nil.
 	Done func(*World) bool
 
+	// Describe returns what a trace shows of a message's body, for protocols with a binary
+	// format. If it is nil, a trace shows the body itself.
+	Describe func(body []byte) string
+
 	// Faults is the failure model: what a random run may meet.
 	Faults Model
 

@@ -34,6 +34,10 @@ type Config struct {
 	// It hides nothing of what is sent. At least 16 bytes, or none.
 	Secret []byte
 
+	// LinkSecrets replaces Secret for groups whose nodes do not trust each other. It has a secret of
+	// at least 16 bytes for each other node, known only to that node and this one.
+	LinkSecrets map[machine.NodeID][]byte
+
 	// Insecure permits listening beyond loopback without a Secret: then anybody there can
 	// pass for a peer.
 	Insecure bool
@@ -61,6 +65,15 @@ func (c Config) group() uint64 {
 	return binary.LittleEndian.Uint64(sum[:])
 }
 
+// secret returns the key of the frames to and from a peer, or false if there is none.
+func (c *Config) secret(peer machine.NodeID) (key []byte, ok bool) {
+	if c.LinkSecrets == nil {
+		return c.Secret, true
+	}
+	key = c.LinkSecrets[peer]
+	return key, len(key) > 0
+}
+
 // Validate reports every mistake at once, joined.
 func (c Config) Validate() error {
 	var errs []error
@@ -75,16 +88,22 @@ func (c Config) Validate() error {
 		if id == "" || len(id) > maxWord {
 			mistake("the ID %q must be 1 to %d bytes long", id, maxWord)
 		}
+		if c.LinkSecrets != nil && id != c.ID && len(c.LinkSecrets[id]) < leastSecret {
+			mistake("node %s needs a link secret of at least %d bytes", id, leastSecret)
+		}
 		at, err := parseAddress(text)
 		if err != nil {
 			mistake("node %s: %w", id, err)
-		} else if id == c.ID && !at.isLocal() && len(c.Secret) == 0 && !c.Insecure {
+		} else if id == c.ID && !at.isLocal() && len(c.Secret) == 0 && c.LinkSecrets == nil && !c.Insecure {
 			mistake("node %s: address %q is reachable from other machines, which could impersonate a peer: "+
 				"listen on 127.0.0.1, give all nodes a secret, or pass --insecure", id, text)
 		}
 	}
 	if n := len(c.Secret); n > 0 && n < leastSecret {
 		mistake("a secret of %d bytes is too short: the minimum is %d", n, leastSecret)
+	}
+	if len(c.Secret) > 0 && c.LinkSecrets != nil {
+		mistake("a node cannot have both a shared secret and link secrets")
 	}
 	return errors.Join(errs...)
 }

@@ -50,6 +50,10 @@
 // a frame nor change one; nor play an old one again, because a life is never again. It can read
 // them, and cut the connection. Without a secret the HMAC finds damage only.
 //
+// With Config.LinkSecrets each pair of nodes has its own key, which the receiver selects by the
+// sender's ID in the frame. A faulty node can then disturb only its own links: it cannot send or
+// acknowledge in another node's name, and its claim that the receiver was replaced is not believed.
+//
 // The group is all that the nodes must have been given alike: their IDs, and Config.Protocol.
 // Two halves that do not know of each other would each take themselves for a majority. So a frame
 // of another group is refused, and answered by one that tells its sender the same.

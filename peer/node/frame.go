@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 
+	"weensydb/internal/binread"
 	"weensydb/machine"
 )
 
@@ -104,6 +105,13 @@ func parseFrame(b, secret []byte) (f frame, err error) {
 	}
 	f.msg.From, f.msg.To, f.msg.Body = f.from.id, f.to.id, rest
 	return f, nil
+}
+
+// claimedSender returns the sender that a frame names, before anything of it is verified.
+func claimedSender(b []byte) machine.NodeID {
+	r := binread.Reader{Rest: b}
+	r.Bytes(frameFixed)
+	return machine.NodeID(r.Bytes(uint64(r.Byte())))
 }
 
 // readFrame reads the bytes of one frame from a stream into buffer.

@@ -17,6 +17,8 @@ type journal struct {
 	log  *stable.Log
 	life uint64 // the last that is in it
 
+	compacted int64 // bytes of records in the latest snapshot
+
 	recovered [][]byte // until the machine has them
 }
 
@@ -34,7 +36,7 @@ func openJournal(c Config) (*journal, error) {
 	j := &journal{recovered: [][]byte{}}
 	log, err := stable.Open(stable.Options{
 		Dir: c.Dir, FS: c.disk, SegmentSize: journalSegment, Logger: c.Logger,
-		OnSnapshot: func(s *stable.Snapshot) error { return j.restore(s.Meta) },
+		OnSnapshot: j.restoreAll,
 		OnRecord:   func(r stable.Record) error { return j.replay(r.Kind, r.Payload) },
 	})
 	if err != nil {
@@ -82,7 +84,7 @@ func (j *journal) persist(records [][]byte, of machine.Machine) error {
 		return err
 	}
 	compactor, ok := of.(machine.Compactor)
-	if !ok || j.log.SinceSnapshot() < journalCut {
+	if !ok || j.log.SinceSnapshot() < max(journalCut, j.compacted) { // a large state is rewritten less often
 		return nil
 	}
 	return j.cut(compactor.Compact())
@@ -122,23 +124,57 @@ func (j *journal) reserve(size int) (stable.Reservation, error) {
 }
 
 // cut replaces all records by these: as the meta of a snapshot without blocks, the life
-// first and each behind its length.
+// first and each behind its length. If they do not fit there, the meta has only the life, and
+// each record is a block that starts with its index.
 func (j *journal) cut(records [][]byte) error {
 	meta := binary.LittleEndian.AppendUint64(nil, j.life)
 	for _, r := range records {
 		meta = append(binary.AppendUvarint(meta, uint64(len(r))), r...)
 	}
-	if len(meta) > stable.MaxMeta {
-		return fmt.Errorf("the node's state of %d bytes exceeds the limit of %d", len(meta), stable.MaxMeta)
-	}
+	j.compacted = int64(len(meta))
 	snapshot, err := j.log.CreateSnapshot()
 	if err != nil {
 		return err
 	}
+	if len(meta) > stable.MaxMeta {
+		meta = meta[:8]
+		for i, r := range records {
+			if err := snapshot.Block(append(binary.AppendUvarint(nil, uint64(i)), r...)); err != nil {
+				snapshot.Abort()
+				return err
+			}
+		}
+	}
 	return snapshot.Commit(j.log.NextPosition()-1, meta)
 }
 
-// restore is the inverse of cut.
+// restoreAll is the inverse of cut.
+func (j *journal) restoreAll(s *stable.Snapshot) error {
+	j.compacted = int64(len(s.Meta)) + s.Raw
+	if err := j.restore(s.Meta); err != nil {
+		return err
+	}
+	records := map[uint64][]byte{} // blocks are read in no particular order
+	err := s.Blocks(1, func(raw []byte) error {
+		r := binread.Reader{Rest: raw}
+		index := r.Uvarint()
+		records[index] = bytes.Clone(r.Rest)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	for i := range uint64(len(records)) {
+		record, ok := records[i]
+		if !ok {
+			return fmt.Errorf("invalid peer snapshot: record %d is missing", i)
+		}
+		j.recovered = append(j.recovered, record)
+	}
+	return nil
+}
+
+// restore reads the meta of a snapshot.
 func (j *journal) restore(meta []byte) error {
 	if len(meta) < 8 {
 		return errors.New("invalid peer snapshot: truncated or malformed metadata")

@@ -131,12 +131,17 @@ func (n *Node) answer(b []byte) (f frame, answer []byte, err error) {
 // seal makes the bytes of a frame of this node.
 func (n *Node) seal(f *frame) []byte {
 	f.from, f.group = party{n.config.ID, n.life}, n.group
-	return f.encode(nil, n.config.Secret)
+	secret, _ := n.config.secret(f.to.id) // the receiver is configured, or was authenticated
+	return f.encode(nil, secret)
 }
 
 // open reads a frame that a peer has made for this node.
 func (n *Node) open(b []byte) (frame, error) {
-	f, err := parseFrame(b, n.config.Secret)
+	secret, ok := n.config.secret(claimedSender(b))
+	if !ok {
+		return frame{}, errSecret
+	}
+	f, err := parseFrame(b, secret)
 	switch {
 	case err != nil:
 		return f, err
@@ -144,6 +149,8 @@ func (n *Node) open(b []byte) (frame, error) {
 		return f, fmt.Errorf("%w: node %s has different members or settings than node %s", errNodes, f.from.id, n.config.ID)
 	case f.to.id != n.config.ID || n.links[f.from.id] == nil:
 		return f, fmt.Errorf("%w: node %s expects node %s at the address of node %s", errNodes, f.from.id, f.to.id, n.config.ID)
+	case f.to.life > n.life && n.config.LinkSecrets != nil: // an untrusted peer must not be able to stop this node
+		return f, fmt.Errorf("node %s claims that %w", f.from.id, ErrReplaced)
 	case f.to.life > n.life:
 		n.end(ErrReplaced)
 		return f, ErrReplaced

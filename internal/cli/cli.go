@@ -46,7 +46,7 @@ type program struct {
 	Take     coordinate.TakeCommand     `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Pass a message to a command, and acknowledge it if the command succeeds."`
 	Register coordinate.RegisterCommand `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while its address is registered under a name."`
 	Resolve  coordinate.ResolveCommand  `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Print or watch the addresses registered under a name."`
-	Peer     peer.Command               `cmd:"" group:"Coordination:" help:"Run a command under a lock or as the leader of peers, without a server."`
+	Peer     peer.Command               `cmd:"" group:"Coordination:" help:"Share a lock, elect a leader or agree on decisions among peers, without a server."`
 	Txn      kv.TxnCommand              `cmd:"" group:"Transactions:" help:"Run a script of commands as one atomic transaction."`
 	Backup   admin.BackupCommand        `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Back up a running server to a file."`
 	Export   migration.ExportCommand    `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Write all items of a server as JSON lines."`
@@ -98,7 +98,11 @@ func run(args []string, s *session.Session) int {
 	}
 	var p program
 	k := newProgramParser(&p, s)
-	args, s.Child = grammar.CutChild(args)
+	if peer.IsAgreement(args) {
+		k = newAgreementParser(s)
+	} else {
+		args, s.Child = grammar.CutChild(args)
+	}
 	args, mistakes := serve.CheckArguments(k, args)
 	ctx, done, err := grammar.Parse(k, args)
 	switch {
@@ -116,6 +120,11 @@ func run(args []string, s *session.Session) int {
 // newProgramParser makes the parser of the command line.
 func newProgramParser(p *program, s *session.Session) *kong.Kong {
 	return grammar.NewParser(p, s, description, kong.DefaultEnvars("WEENSYDB"))
+}
+
+// newAgreementParser makes the parser of 'peer agree' and 'peer keygen'.
+func newAgreementParser(s *session.Session) *kong.Kong {
+	return grammar.NewParser(&peer.Agreement{}, s, description, kong.DefaultEnvars("WEENSYDB"))
 }
 
 // selects reports whether the command line names the top-level command.

@@ -28,6 +28,8 @@ fish: weensydb completion fish | source`
 
 func (c *completionCommand) Run(k *kong.Kong, s *session.Session) error {
 	script := map[string]func(*kong.Application) string{"bash": bashScript, "zsh": zshScript, "fish": fishScript}[c.Shell]
+	peer := slices.IndexFunc(k.Model.Children, func(command *kong.Node) bool { return command.Name == "peer" })
+	k.Model.Children[peer].Children = newAgreementParser(s).Model.Children[0].Children // for their flags
 	_, err := fmt.Fprint(s.Stdout, script(k.Model))
 	return err
 }

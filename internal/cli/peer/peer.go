@@ -1,4 +1,4 @@
-// Package peer implements the peer command: mutual exclusion and election without a server.
+// Package peer implements the peer command: mutual exclusion, election and agreement without a server.
 package peer
 
 import (
@@ -23,7 +23,7 @@ import (
 
 // Command runs a command while no other peer does.
 type Command struct {
-	What string `arg:"" name:"PRIMITIVE" enum:"mutex,elect" help:"'mutex' runs the command once under a lock; 'elect' runs it while this peer is the leader."`
+	What string `arg:"" name:"PRIMITIVE" enum:"mutex,elect,agree,keygen" help:"'mutex' runs the command once under a lock; 'elect' runs it while this peer is the leader. 'agree' and 'keygen' have their own flags."`
 
 	ID         string            `name:"id" required:"" env:"-" placeholder:"ID" help:"ID of this peer in --peers."`
 	Peers      map[string]string `required:"" mapsep:"," placeholder:"ID=ADDR,..." help:"All peers, including this one; the IDs must match on all peers. ADDR is host:port, udp:host:port or unix:/path."`
@@ -53,6 +53,8 @@ If a peer dies, the others continue after the TTL (somewhat later with an algori
 'elect' runs the command on the live peer with the highest ID. If a higher peer starts or the majority is lost, the command is terminated, and runs again when the peer is re-elected. When the command exits by itself, the next peer takes over.
 
 --no-views runs ricart-agrawala as published in 1981: a dead peer blocks all others forever, and a restarted peer can break mutual exclusion.
+
+For agreement among peers that may lie, see 'weensydb peer agree --help' and 'weensydb peer keygen --help'.
 
 Other exit codes: 1 if the lock was lost or not acquired within --wait; 2 for a usage error.`
 }
@@ -99,6 +101,9 @@ func (c *Command) Run(s *session.Session) error {
 
 // config reads the command line.
 func (c *Command) config() (config peer.Config, err error) {
+	if c.What != "mutex" && c.What != "elect" {
+		return config, exit.Misused("%[1]s must directly follow 'peer', and has its own flags: see 'weensydb peer %[1]s --help'", c.What)
+	}
 	if c.Wait != nil {
 		if err := session.Above0("--wait", *c.Wait); err != nil {
 			return config, err

@@ -43,8 +43,10 @@ func slowStartWorld() *sim.Scenario {
 	return s
 }
 
-// The run of two flows ends after sharedSegments, and the last measuredSegments must be shared fairly.
+// Flow b starts after headStart segments. The run ends after sharedSegments, and the last
+// measuredSegments must be shared fairly. Without faults, each notice is a delivered segment.
 const (
+	headStart        = 16
 	sharedSegments   = 360
 	measuredSegments = 100
 	minFairPercent   = 40
@@ -54,14 +56,18 @@ const (
 func sharingWorld(additive bool) *sim.Scenario {
 	s := networkOf(bottleneck(network.Link{Limit: 30, MarkAt: 7}, additive, "a", "b")...)
 	text := bulkText(sharedSegments)
-	for i, id := range []machine.NodeID{"a", "b"} {
-		start := time.Duration(i) * 32 * time.Millisecond
-		s.Commands = append(s.Commands,
-			sim.Command{After: start, Node: id, Do: network.Connect{To: homeServer}},
-			sim.Command{After: start, Node: id, Do: network.Write{To: homeServer, Data: text}})
+	start := func(id machine.NodeID) []sim.Command {
+		return []sim.Command{{Node: id, Do: network.Connect{To: homeServer}}, {Node: id, Do: network.Write{To: homeServer, Data: text}}}
+	}
+	s.Commands = start("a")
+	s.React = func(w *sim.World, _ sim.Notice) []sim.Command {
+		if len(w.History()) == headStart {
+			return start("b")
+		}
+		return nil
 	}
 	s.Latency, s.Calm, s.End = bottleneckLatency, 80*time.Millisecond, time.Second
-	s.Done = func(w *sim.World) bool { return len(w.History()) >= sharedSegments } // nearly every notice is a delivered segment
+	s.Done = func(w *sim.World) bool { return len(w.History()) >= sharedSegments }
 	s.Invariants = []sim.Invariant{{Name: sharesConverge, Finally: func(w *sim.World) error {
 		a, b := lastShares(w)
 		if 100*min(a, b) < minFairPercent*measuredSegments {

@@ -27,9 +27,9 @@ func TestPage(t *testing.T) {
 	}{
 		{"steps", testSteps}, {"steps that are wrong", testWrongSteps}, {"controls", testControls}, {"play", testPlay}, {"long", testLong}, {"states", testStates},
 		{"phone", testPhone}, {"paper", testPaper}, {"hostile", testHostile}, {"complaints", testComplaints},
-		{"filter", testFilter}, {"live", testLive},
+		{"filter", testFilter}, {"live", testLive}, {"plots", testPlots}, {"live plots", testLivePlots},
 	} {
-		if testutil.Quick() && !slices.Contains([]string{"hostile", "filter", "live"}, c.name) {
+		if testutil.Quick() && !slices.Contains([]string{"hostile", "filter", "live", "plots"}, c.name) {
 			continue // each takes seconds
 		}
 		t.Run(c.name, func(t *testing.T) { c.test(t, b) })

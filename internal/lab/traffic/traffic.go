@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -86,7 +87,7 @@ func Summary(run trace.Trace) string {
 }
 
 func (m *meter) utilization(total time.Duration) string {
-	percent := func(d time.Duration) string { return fmt.Sprintf("%.0f%%", 100*float64(d)/float64(total)) }
+	percent := func(d time.Duration) string { return fmt.Sprintf("%.0f%%", math.Round(100*float64(d)/float64(total))) }
 	var used time.Duration
 	var parts []string
 	for _, what := range slices.Sorted(maps.Keys(m.carried)) {

@@ -63,7 +63,7 @@ var transportLayer = &Protocol{
 			World: in(sim.Model{Loss: 0.05, Delay: 2 * time.Millisecond}, slowStartWorld(), ""),
 		},
 		{
-			Name: "additive-decrease", Line: "a late flow never catches up",
+			Name: "additive-decrease", Line: "a late flow does not catch up",
 			Lesson: "Flow a fills the link before b starts. When the queue grows, the link marks packets (ECN), and each sender " +
 				"shrinks its window by one segment. Both windows rise and fall by the same amounts, so a keeps its lead. " +
 				"The scenario fair-share cures this.",

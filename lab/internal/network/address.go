@@ -11,6 +11,7 @@ type Addr uint32
 // IP returns the address a.b.c.d.
 func IP(a, b, c, d byte) Addr { return Addr(a)<<24 | Addr(b)<<16 | Addr(c)<<8 | Addr(d) }
 
+// String returns the address in dotted form.
 func (a Addr) String() string { return string(a.appendTo(nil)) }
 
 func (a Addr) appendTo(b []byte) []byte {
@@ -27,6 +28,7 @@ type MAC byte
 // nodes of a subnet must differ in the last byte.
 func (a Addr) MAC() MAC { return MAC(a) }
 
+// String returns two hexadecimal digits.
 func (m MAC) String() string { return strconv.FormatUint(0x100|uint64(m), 16)[1:] }
 
 // Prefix is a subnet: the addresses whose first Bits equal those of Addr.
@@ -38,6 +40,7 @@ type Prefix struct {
 // Contains reports whether a is in the subnet.
 func (p Prefix) Contains(a Addr) bool { return (a^p.Addr)>>(32-p.Bits) == 0 }
 
+// String returns the subnet in CIDR notation.
 func (p Prefix) String() string { return p.Addr.String() + "/" + strconv.Itoa(p.Bits) }
 
 // Endpoint is an address and a port.
@@ -46,6 +49,7 @@ type Endpoint struct {
 	Port uint16
 }
 
+// String returns address:port.
 func (e Endpoint) String() string { return string(e.appendTo(nil)) }
 
 func (e Endpoint) appendTo(b []byte) []byte {

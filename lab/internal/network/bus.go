@@ -49,11 +49,13 @@ type Station struct {
 // GaveUp is the notice that a frame has collided MaxAttempts times.
 type GaveUp struct{}
 
+// String returns the label in a trace.
 func (GaveUp) String() string { return "gives up after " + strconv.Itoa(MaxAttempts) + " collisions" }
 
 // Garbled is the notice that a frame has collided although its sender completed it.
 type Garbled struct{ From machine.NodeID }
 
+// String returns the label in a trace.
 func (g Garbled) String() string { return "a collision has destroyed the frame from " + string(g.From) }
 
 // Step implements machine.Machine.

@@ -44,14 +44,29 @@ type (
 	Ignored struct{ To MAC }
 )
 
-func (d Datagram) String() string  { return "send " + quote(d.Data) + " to " + d.To.String() }
-func (c Connect) String() string   { return "connect to " + c.To.String() }
-func (w Write) String() string     { return "write " + quote(w.Data) }
-func (Close) String() string       { return "close" }
-func (r Received) String() string  { return "delivers " + quote(r.Data) }
+// String returns the label in a trace.
+func (d Datagram) String() string { return "send " + quote(d.Data) + " to " + d.To.String() }
+
+// String returns the label in a trace.
+func (c Connect) String() string { return "connect to " + c.To.String() }
+
+// String returns the label in a trace.
+func (w Write) String() string { return "write " + quote(w.Data) }
+
+// String returns the label in a trace.
+func (Close) String() string { return "close" }
+
+// String returns the label in a trace.
+func (r Received) String() string { return "delivers " + quote(r.Data) }
+
+// String returns the label in a trace.
 func (EndOfStream) String() string { return "end of stream" }
-func (Closed) String() string      { return "connection closed" }
-func (i Ignored) String() string   { return "ignores a frame for MAC " + i.To.String() }
+
+// String returns the label in a trace.
+func (Closed) String() string { return "connection closed" }
+
+// String returns the label in a trace.
+func (i Ignored) String() string { return "ignores a frame for MAC " + i.To.String() }
 
 func quote(data string) string {
 	const maxShown = 80

@@ -115,6 +115,7 @@ func arrived(e machine.Event) (Packet, bool) {
 // Dropped is the notice that a node has discarded a packet, with the reason.
 type Dropped string
 
+// String returns the label in a trace.
 func (d Dropped) String() string { return "drops a packet: " + string(d) }
 
 func notify(out *machine.Effects, what any) { out.Notify = append(out.Notify, what) }

@@ -72,18 +72,13 @@ var pbft = &Protocol{
 			Lesson: "Replica 1 runs twice with the same key. One twin gives sequence number 1 to ann's request and tells replicas 2 " +
 				"and 3. The other gives it to ben's and tells replica 4. Only the first side is a quorum. Replica 4 learns the " +
 				"decision from a commit certificate, and ben's request becomes decision 2.",
-			World: in(hostile, pbftGroup{4, 2, 1, pbftFaults{
-				"1": twinReplicas([]machine.NodeID{"ann", "2", "3"}, []machine.NodeID{"ben", "4"}),
-			}}.world(), ""),
+			World: in(hostile, twinPrimary.world(), ""),
 		},
 		{
 			Name: "two-traitors", Line: "f+1 equivocating replicas split the honest ones",
 			Lesson: "Replicas 1 and 2 both run as twins. One pair forms a quorum with replica 3, and the other with replica 4. " +
 				"The two quorums share no honest replica, so 3 and 4 make different decisions. The scenario seven-replicas cures this.",
-			World: in(sim.Model{Delay: time.Millisecond}, pbftGroup{4, 2, 1, pbftFaults{
-				"1": twinReplicas([]machine.NodeID{"ann", "2", "3"}, []machine.NodeID{"ben", "2", "4"}),
-				"2": twinReplicas([]machine.NodeID{"ann", "1", "3"}, []machine.NodeID{"ben", "1", "4"}),
-			}}.world(), sameDecisions),
+			World: in(sim.Model{Delay: time.Millisecond}, twoTraitors.world(), sameDecisions),
 		},
 		{
 			Name: "seven-replicas", Line: "seven replicas tolerate the same two traitors",
@@ -118,6 +113,16 @@ var pbft = &Protocol{
 }
 
 type pbftFaults = map[machine.NodeID]pbftFault
+
+var (
+	twinPrimary = pbftGroup{4, 2, 1, pbftFaults{
+		"1": twinReplicas([]machine.NodeID{"ann", "2", "3"}, []machine.NodeID{"ben", "4"}),
+	}}
+	twoTraitors = pbftGroup{4, 2, 1, pbftFaults{
+		"1": twinReplicas([]machine.NodeID{"ann", "2", "3"}, []machine.NodeID{"ben", "2", "4"}),
+		"2": twinReplicas([]machine.NodeID{"ann", "1", "3"}, []machine.NodeID{"ben", "1", "4"}),
+	}}
+)
 
 // hostile is everything that PBFT tolerates besides its faulty replicas.
 var hostile = sim.Model{Loss: 0.3, Repeat: 0.1, Delay: pbftTimeout / 2, Crashes: 2, Pauses: 1, Cuts: 1}

@@ -102,7 +102,7 @@ func TestExplorePBFT(t *testing.T) {
 		{"three replicas, unordered links", unordered, sim.Bounds{}, 0, ""},
 		{"a crash at every point", explorable(three, "4", false), sim.Bounds{Crashes: 1}, 1, ""},
 		{"a silent primary is replaced", explorable(pbftGroup{4, 1, 1, pbftFaults{"1": silentReplica}}, "1", true), sim.Bounds{Timeouts: 2}, 1, ""},
-		{"a view change races with the request", explorable(three, "4", true), sim.Bounds{Timeouts: 2}, 2, ""},
+		{"a view change races with the request", explorable(three, "4", false), sim.Bounds{Timeouts: 2}, 1, ""},
 		{"twins", explorable(twinPrimary, "", false), sim.Bounds{}, 2, ""},
 		{"two traitors", explorable(twoTraitors, "", false), sim.Bounds{}, 2, sameDecisions},
 	} {

@@ -74,6 +74,9 @@ func Describe(body []byte) string {
 		d.View = &m.view
 	}
 	d.Seq, d.Number, d.Digest = m.seq, m.number, shortDigest(m.digest)
+	if m.kind == status {
+		d.Stable, d.Number = m.number, 0
+	}
 	for _, r := range append(m.requests, m.parts...) {
 		if r.kind == request {
 			d.Values = append(d.Values, r.value)

@@ -93,6 +93,8 @@
 //
 // With K = 4 and up to 13 replicas, every message fits in a frame of package peer/node.
 //
+// Groups with the same name accept each other's messages, so a new group needs new keys.
+//
 // # Log
 //
 // Records have the format of messages. The first, of kind 13, has the member's number and the group's

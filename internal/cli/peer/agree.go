@@ -44,7 +44,7 @@ type agreeCommand struct {
 	Group   string        `env:"-" placeholder:"FILE" default:"group.txt" help:"The IDs, addresses and public keys of all peers."`
 	Dir     string        `env:"-" placeholder:"DIR" help:"Directory for this peer's votes and decisions. Default: weensydb-peer-ID-agree."`
 	Timeout time.Duration `env:"-" placeholder:"D" default:"2s" help:"How long a proposal may wait before the primary is replaced."`
-	Count   *uint64       `env:"-" placeholder:"N" help:"Exit after decision N, once the other peers have it too, or five timeouts later."`
+	Count   *uint64       `env:"-" placeholder:"N" help:"Exit after decision N, once the other peers have it too or have had 10s to catch up."`
 	Lie     bool          `env:"-" help:"For teaching: act as a faulty peer. As the primary, send each peer a different proposal."`
 }
 
@@ -101,7 +101,7 @@ func (c *agreeCommand) Run(s *session.Session) error {
 	go func() {
 		err := out.run(ctx)
 		if err == nil {
-			linger(ctx, n, c.Timeout)
+			linger(ctx, log, n, c.Timeout)
 		}
 		end(exit.Ended(err))
 	}()
@@ -177,10 +177,11 @@ func readFile[T any](flag, name string, parse func(string) (T, error)) (parsed T
 	return parsed, nil
 }
 
-// linger keeps a peer that is done available to those that are not, for up to five timeouts.
-func linger(ctx context.Context, n *node.Node, timeout time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, 5*timeout)
+// linger keeps a peer that is done available to those that are not.
+func linger(ctx context.Context, log *logqueue.Writer, n *node.Node, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, max(10*time.Second, 2*timeout))
 	defer cancel()
+	defer time.AfterFunc(2*time.Second, func() { fmt.Fprintln(log, "Waiting for the other peers to catch up; press Ctrl-C to exit now.") }).Stop()
 	for level := false; !level; {
 		state, err := n.State()
 		level = err != nil || len(state.(byzantine.Status).Behind) == 0

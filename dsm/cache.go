@@ -67,6 +67,24 @@ func (c *cache) position(s stamp) uint64 {
 	return s.version
 }
 
+func (c *cache) isImported(s stamp) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return s.update == c.imported
+}
+
+// has reports whether there is a copy of each page from first to end, within the region.
+func (c *cache) has(first, end int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for n := first; n < min(end, c.layout.pages()); n++ {
+		if c.pages[n] == nil {
+			return false
+		}
+	}
+	return true
+}
+
 // await waits until done, which is called with mu held, reports true.
 func (c *cache) await(ctx context.Context, done func() bool) error {
 	for {

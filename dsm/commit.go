@@ -84,6 +84,12 @@ func (r *Region) commit(ctx context.Context, read snapshot, writes map[int][]byt
 	arrived := c.expect(id)
 	defer c.forget(id)
 	steps, wholeRegion := r.steps(id, at, read.pages, writes)
+	if wholeRegion && c.isImported(at) { // the home may issue that token again, so replace it first
+		if _, err := commitSteps(ctx, r.home, steps[:2]); err != nil && !isConflict(err) {
+			return false, err
+		}
+		return false, c.sync(ctx)
+	}
 	earlier, err := commitSteps(ctx, r.home, steps)
 	if err == nil {
 		return true, unknownOutcome(c.awaitUpdate(ctx, id, at.epoch))
@@ -128,6 +134,7 @@ func (r *Region) steps(id string, at stamp, read map[int]*page, writes map[int][
 		step := client.Step{Kind: client.Expect, Key: r.pageKey(n), Guarded: true, Seen: read[n].token}
 		if data := writes[n]; data != nil {
 			step.Kind, step.Value = client.Put, bytes.Clone(data) // a canceled call may outlive the window
+			step.Token = rand.Uint64() | 1                        // the home's next token may equal an imported one
 		} else if wholeRegion {
 			continue
 		}

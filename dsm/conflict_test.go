@@ -22,7 +22,12 @@ const far = 32 * PageSize
 // reaches the home. It returns the first bytes of both pages afterwards, and the transactions sent.
 func race(t *testing.T, size int, mutate func([]client.Step) []client.Step, ours, theirs func([]byte) error) (result [2]byte, sent int) {
 	db := openDB(t, weensydb.Config{})
-	other := newRegion(t, db, size)
+	must(t, Create(t.Context(), db, name, size))
+	return raceOn(t, db, mutate, ours, theirs)
+}
+
+func raceOn(t *testing.T, db DB, mutate func([]client.Step) []client.Step, ours, theirs func([]byte) error) (result [2]byte, sent int) {
+	other := attach(t, db, ReadWrite)
 	r := attach(t, &spy{DB: db, commit: func(steps []client.Step, send func([]client.Step) error) error {
 		if sent++; sent == 1 {
 			must(t, other.Update(t.Context(), theirs))
@@ -87,6 +92,27 @@ func TestUpdatesAreSerializableCatches(t *testing.T) {
 	for anomaly, a := range anomalies {
 		if got, _ := race(t, a.size, a.mutant, a.ours, a.theirs); got == a.want {
 			t.Errorf("%s: the mutant passes", anomaly)
+		}
+	}
+}
+
+// TestImportedTokensAreNotReused gives every key the token that the competing update would get.
+func TestImportedTokensAreNotReused(t *testing.T) {
+	t.Parallel()
+	for anomaly, a := range anomalies {
+		db, ctx := openDB(t, weensydb.Config{}), t.Context()
+		l := layout{name, "ID", a.size}
+		position, err := db.Position(ctx)
+		must(t, err)
+		imported := func(key string, value []byte) client.Step {
+			return client.Step{Kind: client.Put, Key: key, Value: value, Token: position + 2}
+		}
+		must(t, db.Coordinator().Commit(ctx, "", []client.Step{
+			imported(l.headerKey(), []byte(l.header())), imported(l.versionKey(), []byte("V")),
+			imported(l.pageKey(0), zeroPage.data), imported(l.pageKey(far/PageSize), zeroPage.data),
+		}))
+		if got, _ := raceOn(t, db, unchanged, a.ours, a.theirs); got != a.want {
+			t.Errorf("%s: %v, want %v", anomaly, got, a.want)
 		}
 	}
 }

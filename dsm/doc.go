@@ -22,10 +22,12 @@
 // page and calls the function again from the start. So the function
 //
 //   - may run many times, and may be interrupted by a panic at any access to mem. It must reset
-//     whatever it accumulates, release locks with defer, and not recover from panics;
+//     whatever it accumulates, and release locks with defer;
+//   - must not access mem under a recover, its own or a library's, which would hide the fault. For
+//     example, package fmt recovers from a panic in a String method;
 //   - must not keep mem or a part of it, or let another goroutine, a system call, a channel
 //     operation or C code access it. Copy the bytes out first;
-//   - must not call View or Detach on the same Region.
+//   - must not call Detach on the same Region.
 //
 // [Region.ReadAt] and [Region.WriteAt] have none of these rules, and use no memory protection.
 //

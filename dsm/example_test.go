@@ -75,12 +75,14 @@ func ExampleLocal() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer local.Unlock()
 	if abandoned {
 		log.Print("the previous holder died, perhaps in the middle of a change")
 	}
 	binary.LittleEndian.PutUint64(counter, binary.LittleEndian.Uint64(counter)+1)
-
 	fmt.Println(binary.LittleEndian.Uint64(counter))
+	err = local.Unlock() // not deferred: a panic must leave the lock abandoned
+	if err != nil {
+		log.Fatal(err)
+	}
 	// Output: 1
 }

@@ -27,7 +27,7 @@ const (
 //
 // ID is random, so a region never sees the pages of an earlier one with its name. Every update
 // stores the version key. Its CAS token is the update's log position, which orders the updates.
-// Only an import gives it another token, which may be too high.
+// Only an import gives it another token, which may be too high. Pages have random tokens.
 type layout struct {
 	name, id string
 	size     int

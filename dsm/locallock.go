@@ -12,7 +12,7 @@ import (
 //
 // The kernel releases the lock if its holder dies. abandoned then reports that the memory may
 // hold half of a change: repair it before calling Unlock. Every holder is told, until a writer
-// has called Unlock.
+// has called Unlock. A deferred Unlock would also run after a panic, and hide that.
 func (l *Local) Lock(ctx context.Context) (abandoned bool, err error) {
 	if err := l.acquire(ctx); err != nil {
 		return false, failed("lock", l.name, err)

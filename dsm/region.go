@@ -28,8 +28,8 @@ type Region struct {
 	cache  *cache
 	unit   int // how many pages a page of this machine holds
 
-	viewMu sync.RWMutex // held for reading while the function of a View runs
-	view   *window      // nil before the first View
+	viewMu sync.RWMutex // held for reading while a function runs on view
+	view   *window      // shared by Views; nil before the first
 }
 
 // Attach attaches an existing region. It copies no page yet. ctx limits only the call; the Region
@@ -55,7 +55,7 @@ func (r *Region) Size() int { return r.size }
 // Sync waits until the Region's copies include every update that was committed before the call.
 func (r *Region) Sync(ctx context.Context) error { return failed("sync", r.name, r.cache.sync(ctx)) }
 
-// Detach frees the copies, once the functions of running Views have returned. The region stays at
+// Detach frees the copies, and may wait for the functions of running Views. The region stays at
 // its home. Further calls do nothing.
 func (r *Region) Detach() error {
 	r.cache.close()

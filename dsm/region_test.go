@@ -118,6 +118,36 @@ func TestPagesAreCopiedOnceAndBroadcast(t *testing.T) {
 	})
 }
 
+func TestCachedPagesCauseNoReadAhead(t *testing.T) {
+	counted := &spy{DB: openDB(t, weensydb.Config{})}
+	r := newRegion(t, counted, 400*PageSize)
+	length := (readAheadAfter + 1) * r.unit * PageSize
+	_, err := r.ReadAt(make([]byte, length), 0)
+	must(t, err)
+	before := counted.requests.Load()
+	must(t, r.View(t.Context(), func(mem []byte) error { return scan(mem[:length]) }))
+	if sent := counted.requests.Load() - before; sent != 0 {
+		t.Errorf("a scan of cached pages sent %d requests", sent)
+	}
+}
+
+// TestViewsDoNotWait needs newer and further pages inside a View, which keeps its own state.
+func TestViewsDoNotWait(t *testing.T) {
+	r, ctx := newRegion(t, openDB(t, weensydb.Config{}), 2*far), t.Context()
+	peek(t, r, 0)
+	must(t, r.View(ctx, func(outer []byte) error {
+		poke(t, r, 0, 1)
+		if a, b := peek(t, r, 0), peek(t, r, far); a != 1 || b != 0 || outer[0] != 0 {
+			t.Errorf("the inner Views see %d and %d, and the outer one %d", a, b, outer[0])
+		}
+		wantError(t, "a write", r.View(ctx, increment(0)), ErrReadOnly)
+		return nil
+	}))
+	if b := peek(t, r, 0); b != 1 {
+		t.Errorf("the next View sees %d", b)
+	}
+}
+
 func TestRegionOutlivesItsServer(t *testing.T) {
 	t.Parallel()
 	config := weensydb.Config{Dir: t.TempDir(), Memcache: []string{testutil.ReserveAddr(t)}}

@@ -3,7 +3,6 @@ package dsm
 import (
 	"bytes"
 	"context"
-	"fmt"
 )
 
 // Update calls f with a private copy of the region's memory, and commits its changes atomically.
@@ -25,28 +24,12 @@ func (r *Region) Update(ctx context.Context, f func(mem []byte) error) error {
 		return failed("update", r.name, err)
 	}
 	defer release(w.mem)
-	var touched []int
 	var result error // of f
-	err = r.transact(ctx, func() (snapshot, map[int][]byte, error) {
-		for ; ctx.Err() == nil; w.faults++ {
-			s, err := r.cache.read(ctx, touched)
-			if err == nil {
-				err = w.fill(s.pages) // which undoes the writes of the previous run
-			}
-			if err != nil {
-				return s, nil, err
-			}
-			var fault int
-			if fault, result = w.run(f); result != nil {
-				return s, nil, nil
-			} else if fault == noFault {
-				return s, w.changes(), nil
-			} else if w.pages[fault] != nil {
-				return s, nil, fmt.Errorf("unexpected fault in page %d", fault)
-			}
-			touched = append(touched, w.missing(fault, w.faults)...)
+	err = r.transact(ctx, func() (read snapshot, writes map[int][]byte, err error) {
+		if read, result, err = w.complete(ctx, r.cache, f); result == nil && err == nil {
+			writes = w.changes()
 		}
-		return snapshot{}, nil, ctx.Err()
+		return read, writes, err
 	})
 	if err != nil {
 		return failed("update", r.name, err)

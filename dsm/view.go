@@ -2,7 +2,7 @@ package dsm
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"maps"
 	"slices"
 )
@@ -14,46 +14,69 @@ import (
 // update that this Region has made or seen before the call. It may lack the latest updates of
 // others, for as long as the home is unreachable; call Sync first to exclude that. A View of pages
 // that this Region has already read sends no message.
-//
-// Views run concurrently, but one that needs newer or further pages waits until the others have returned.
 func (r *Region) View(ctx context.Context, f func(mem []byte) error) error {
-	if err := ctx.Err(); err != nil {
+	result, err := r.sharedView(ctx, f)
+	if err == errWindowBusy {
+		result, err = r.privateView(ctx, f)
+	}
+	if err != nil {
 		return failed("view", r.name, err)
 	}
+	return result
+}
+
+// errWindowBusy means that a View needs a change to the shared window while others use it. Waiting
+// for their functions could take any time, or deadlock.
+var errWindowBusy = errors.New("the shared window is busy")
+
+// sharedView runs f on the window that Views share, which keeps its pages between them.
+func (r *Region) sharedView(ctx context.Context, f func(mem []byte) error) (result, err error) {
 	generation := r.cache.generation.Load()
-	for faults := 0; ; {
-		done, missing, err := r.tryView(generation, faults, f)
-		if done {
-			return err
+	for faults := 0; ctx.Err() == nil; {
+		done, missing, result, err := r.tryView(generation, faults, f)
+		if done || err != nil {
+			return result, err
 		}
 		if len(missing) > 0 {
 			faults++
-			_, err = r.cache.read(ctx, missing)
+			if _, err := r.cache.read(ctx, missing); err != nil {
+				return nil, err
+			}
 		}
-		if err == nil {
-			err = r.refreshView(missing)
-		}
-		if err != nil {
-			return failed("view", r.name, err)
+		if err := r.refreshView(missing); err != nil {
+			return nil, err
 		}
 	}
+	return nil, ctx.Err()
 }
 
-// tryView runs f, if the window is no older than generation.
-func (r *Region) tryView(generation uint64, faults int, f func(mem []byte) error) (done bool, missing []int, err error) {
-	r.viewMu.RLock()
+func (r *Region) privateView(ctx context.Context, f func(mem []byte) error) (result, err error) {
+	w, err := r.newWindow(ReadOnly)
+	if err != nil {
+		return nil, err
+	}
+	defer release(w.mem)
+	_, result, err = w.complete(ctx, r.cache, f)
+	return result, err
+}
+
+// tryView runs f, if the shared window is no older than generation.
+func (r *Region) tryView(generation uint64, faults int, f func(mem []byte) error) (done bool, missing []int, result, err error) {
+	if !r.viewMu.TryRLock() {
+		return false, nil, nil, errWindowBusy
+	}
 	defer r.viewMu.RUnlock()
 	w := r.view
 	if w == nil || w.generation < generation || faults == 0 && w.faults > maxViewFaults {
-		return false, nil, nil
+		return false, nil, nil, nil
 	}
-	switch fault, err := w.run(f); {
+	switch fault, result := w.run(f); {
 	case fault == noFault:
-		return true, nil, err
+		return true, nil, result, nil
 	case w.pages[fault] != nil:
-		return true, nil, failed("view", r.name, fmt.Errorf("%w: the function wrote to page %d", ErrReadOnly, fault))
+		return false, nil, nil, writeFault(fault)
 	default:
-		return false, w.missing(fault, faults), nil
+		return false, w.missing(r.cache, fault, faults), nil, nil
 	}
 }
 
@@ -61,9 +84,11 @@ func (r *Region) tryView(generation uint64, faults int, f func(mem []byte) error
 // the ranges with different protections in a process, by default to 65,530 on Linux.
 const maxViewFaults = 4096
 
-// refreshView brings the window up to date with the cache, and adds pages to it.
+// refreshView brings the shared window up to date with the cache, and adds pages to it.
 func (r *Region) refreshView(add []int) error {
-	r.viewMu.Lock()
+	if !r.viewMu.TryLock() {
+		return errWindowBusy
+	}
 	defer r.viewMu.Unlock()
 	s, generation, err := r.cache.takeChanges(add)
 	if err != nil {

@@ -1,6 +1,8 @@
 package dsm
 
 import (
+	"context"
+	"fmt"
 	"maps"
 	"runtime"
 	"runtime/debug"
@@ -57,6 +59,31 @@ func (w *window) run(f func(mem []byte) error) (fault int, err error) {
 	return noFault, f(w.mem[:w.size:w.size])
 }
 
+// complete runs f on a window that no other call uses, until it returns. It gives the pages that f has seen,
+// and f's own error as result.
+func (w *window) complete(ctx context.Context, c *cache, f func(mem []byte) error) (s snapshot, result, err error) {
+	for numbers := slices.Collect(maps.Keys(w.pages)); ctx.Err() == nil; w.faults++ {
+		if s, err = c.read(ctx, numbers); err == nil {
+			err = w.fill(s.pages) // which undoes the writes of the previous run
+		}
+		if err != nil {
+			return s, nil, err
+		}
+		fault, result := w.run(f)
+		if fault == noFault {
+			return s, result, nil
+		} else if w.pages[fault] != nil {
+			return s, nil, writeFault(fault)
+		}
+		numbers = append(numbers, w.missing(c, fault, w.faults)...)
+	}
+	return s, nil, ctx.Err()
+}
+
+func writeFault(page int) error {
+	return fmt.Errorf("%w: the function wrote to page %d", ErrReadOnly, page)
+}
+
 const (
 	// readAheadAfter is how many adjacent units indicate a scan.
 	readAheadAfter = 4
@@ -64,11 +91,14 @@ const (
 	// faultsPerDoubling is how many faults of one call double the minimum range of the next ones.
 	// That bounds the restarts of a function, and the kernel's entries for its window, at a few thousand.
 	faultsPerDoubling = 128
+
+	// localFaults is for how many faults of one call a page with a copy causes no read-ahead from the home.
+	localFaults = 1024
 )
 
 // missing returns the pages to map after a fault in a page, which followed so many others in this
 // call. A scan doubles its range each time, because each fault restarts it.
-func (w *window) missing(fault, earlier int) []int {
+func (w *window) missing(c *cache, fault, earlier int) []int {
 	mapped := func(unit int) bool { return w.pages[unit*w.unit] != nil }
 	at, before, after := fault/w.unit, 0, 0
 	for mapped(at - before - 1) {
@@ -84,6 +114,16 @@ func (w *window) missing(fault, earlier int) []int {
 		end = max(end, at+before)
 	} else if after >= readAheadAfter {
 		first = max(0, min(first, at+1-after))
+	}
+	if cached := func(unit int) bool { return c.has(unit*w.unit, (unit+1)*w.unit) }; earlier < localFaults && cached(at) {
+		low, high := at, at+1
+		for low > first && cached(low-1) {
+			low--
+		}
+		for high < end && cached(high) {
+			high++
+		}
+		first, end = low, high
 	}
 	var numbers []int
 	for n := first * w.unit; n < end*w.unit && n*PageSize < w.size; n++ {
@@ -103,8 +143,10 @@ func (w *window) fill(pages map[int]*page) error {
 		}
 		unitSize := w.unit * PageSize
 		span := w.mem[numbers[0]/w.unit*unitSize : (numbers[count-1]/w.unit+1)*unitSize]
-		if err := protect(span, ReadWrite); err != nil {
-			return err
+		if w.access == ReadOnly || slices.ContainsFunc(numbers[:count], func(n int) bool { return w.pages[n] == nil }) {
+			if err := protect(span, ReadWrite); err != nil {
+				return err
+			}
 		}
 		for _, n := range numbers[:count] {
 			copy(w.page(n), pages[n].data)

@@ -59,17 +59,19 @@ func TestPBFTLessons(t *testing.T) {
 	}
 }
 
-// explorable shrinks the state space of a group. It removes retransmission, so clients send to all
-// replicas at once if broadcast is set. It also removes the messages that cannot affect a replica:
-// replies, and those to the silent node.
-func explorable(g pbftGroup, silent machine.NodeID, broadcast bool) *sim.Scenario {
+// explorable shrinks the state space of a group. It removes retransmission, so clients send at once to
+// the backups that are listed. It also removes the messages that cannot affect a replica: replies,
+// and those to the silent node.
+func explorable(g pbftGroup, silent machine.NodeID, backups ...machine.NodeID) *sim.Scenario {
 	s := g.world()
 	sound := s.New
 	s.New = func(id machine.NodeID) machine.Machine {
 		return altered{sound(id), func(m machine.Machine, e machine.Event) machine.Effects {
 			out := m.Step(e)
-			if e.Cmd != nil && broadcast {
-				out.Send = m.Step(machine.Event{Timer: "retransmit"}).Send
+			if e.Cmd != nil {
+				for _, to := range backups {
+					out.Send = append(out.Send, machine.Msg{To: to, Kind: "REQUEST", Body: out.Send[0].Body})
+				}
 			}
 			out.Timers = slices.DeleteFunc(out.Timers, func(t machine.Timer) bool { return strings.HasPrefix(t.Name, "retransmit") })
 			out.Send = slices.DeleteFunc(out.Send, func(m machine.Msg) bool { return m.Kind == "REPLY" || m.Kind == "STATUS" || m.To == silent })
@@ -84,7 +86,7 @@ func explorable(g pbftGroup, silent machine.NodeID, broadcast bool) *sim.Scenari
 // TestExplorePBFT explores every order of delivery, within the bounds.
 func TestExplorePBFT(t *testing.T) {
 	three := pbftGroup{4, 1, 1, pbftFaults{"4": silentReplica}}
-	unordered := explorable(three, "4", false)
+	unordered := explorable(three, "4")
 	unordered.Faults.Ordered = false
 	unordered.Invariants = append(unordered.Invariants, sim.Invariant{Name: requestsDecide, Always: func(w *sim.World) error {
 		if len(slices.Collect(w.Messages())) == 0 && w.Tally().Messages > 0 && len(w.History()) != 3 {
@@ -100,16 +102,16 @@ func TestExplorePBFT(t *testing.T) {
 		violates string
 	}{
 		{"three replicas, unordered links", unordered, sim.Bounds{}, 0, ""},
-		{"a crash at every point", explorable(three, "4", false), sim.Bounds{Crashes: 1}, 1, ""},
-		{"a silent primary is replaced", explorable(pbftGroup{4, 1, 1, pbftFaults{"1": silentReplica}}, "1", true), sim.Bounds{Timeouts: 2}, 1, ""},
-		{"a view change races with the request", explorable(three, "4", false), sim.Bounds{Timeouts: 2}, 1, ""},
-		{"twins", explorable(twinPrimary, "", false), sim.Bounds{}, 2, ""},
-		{"two traitors", explorable(twoTraitors, "", false), sim.Bounds{}, 2, sameDecisions},
+		{"a crash at every point", explorable(three, "4"), sim.Bounds{Crashes: 1}, 1, ""},
+		{"a silent primary is replaced", explorable(pbftGroup{4, 1, 1, pbftFaults{"1": silentReplica}}, "1", "2", "3", "4"), sim.Bounds{Timeouts: 2}, 1, ""},
+		{"a view change races with the request", explorable(three, "4", "2"), sim.Bounds{Timeouts: 2}, 2, ""},
+		{"twins", explorable(twinPrimary, ""), sim.Bounds{}, 2, ""},
+		{"two traitors", explorable(twoTraitors, ""), sim.Bounds{}, 2, sameDecisions},
 	} {
 		if c.size > testutil.Size(0, 1, 2) {
 			continue
 		}
-		r := sim.Exploration{Scenario: c.world, Bounds: c.bounds, States: 150000}.Run(t.Context())
+		r := sim.Exploration{Scenario: c.world, Bounds: c.bounds}.Run(t.Context())
 		t.Logf("%s, %+v: %d states, %v", c.name, c.bounds, r.States, r.Took)
 		if !r.Complete || (r.Failure == nil) != (c.violates == "") || r.Failure != nil && r.Failure.Invariant != c.violates {
 			t.Errorf("%s: complete %v, %v", c.name, r.Complete, r.Failure)

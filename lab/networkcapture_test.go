@@ -41,7 +41,7 @@ type dissection struct {
 }
 
 // dissect runs tshark on a file, with checksum validation. It follows the first TCP stream.
-func dissect(t *testing.T, pcap []byte) (d dissection) {
+func dissect(t *testing.T, pcap []byte, options ...string) (d dissection) {
 	t.Helper()
 	testutil.NeedTools(t, "tshark")
 	dir := t.TempDir()
@@ -49,7 +49,7 @@ func dissect(t *testing.T, pcap []byte) (d dissection) {
 	if err := os.WriteFile(file, pcap, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	args := []string{"-n", "-r", file, "-z", "follow,tcp,raw,0", "-T", "fields", "-E", "separator=|"}
+	args := append([]string{"-n", "-r", file, "-z", "follow,tcp,raw,0", "-T", "fields", "-E", "separator=|"}, options...)
 	for _, protocol := range []string{"ip", "tcp", "udp"} {
 		args = append(args, "-o", protocol+".check_checksum:TRUE")
 	}
@@ -101,7 +101,8 @@ func TestWiresharkReadsSetAndGet(t *testing.T) {
 	}
 }
 
-// TestWiresharkFollowsRandomFaults reassembles runs with loss, duplication and reordering.
+// TestWiresharkFollowsRandomFaults reassembles runs with loss, duplication and reordering. The
+// memcache dissector is off, because it reports some repeated segments as reassembly errors.
 func TestWiresharkFollowsRandomFaults(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	s := networkScenario(t, "set-and-get").World
@@ -109,7 +110,7 @@ func TestWiresharkFollowsRandomFaults(t *testing.T) {
 	for i := range uint64(testutil.Size(1, 6, 100)) {
 		w.Run(*seed + i)
 		run, _ := s.Trace(*seed+i, w.Script())
-		if d := dissect(t, pcapOf(t, run)); len(d.invalid) > 0 || d.streams != [2]string{sentRequests, sentReplies} {
+		if d := dissect(t, pcapOf(t, run), "--disable-protocol", "memcache"); len(d.invalid) > 0 || d.streams != [2]string{sentRequests, sentReplies} {
 			t.Errorf("seed %d: invalid: %q, stream: %q", *seed+i, d.invalid, d.streams)
 		}
 	}

@@ -159,6 +159,9 @@ var commandImports = map[string]room{
 	},
 	"internal/cli/lab": {
 		imports: why{
+			"weensydb/internal/quantity":       "sizes and durations in flags",
+			"weensydb/internal/lab/ipc":        "measures round trips",
+			"weensydb/internal/lab/traffic":    "utilization and congestion windows of a run",
 			"github.com/alecthomas/kong":       "tells which flags were given",
 			"weensydb/internal/cli/ports":      "explains a port that is in use",
 			"weensydb/internal/lab/live":       "lab serve",
@@ -177,7 +180,8 @@ var commandImports = map[string]room{
 			"weensydb/trace":                   "the output of a run",
 		},
 		tests: why{
-			"weensydb/internal/cli": "runs command lines",
+			"github.com/prometheus/procfs": "reads /proc",
+			"weensydb/internal/cli":        "runs command lines",
 		},
 	},
 	"internal/cli/lines": {
@@ -207,6 +211,11 @@ var commandImports = map[string]room{
 	},
 	"internal/cli/peer": {
 		imports: why{
+			"weensydb/internal/cli/lines":   "lines of limited length",
+			"weensydb/internal/disk":        "durable file replacement and full disks",
+			"weensydb/peer/node":            "it runs them over sockets",
+			"weensydb/peer/byzantine":       "PBFT",
+			"weensydb/machine":              "the interface of a core",
 			"weensydb/internal/cli/child":   "the command after --",
 			"weensydb/internal/cli/exit":    "exit codes",
 			"weensydb/internal/cli/ports":   "addresses in use",

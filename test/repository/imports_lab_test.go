@@ -46,4 +46,54 @@ var labImports = map[string]room{
 			"weensydb/trace":                  "the events that the page shows",
 		},
 	},
+	"internal/lab/ipc": {
+		imports: why{
+			"weensydb/dsm": "shared regions",
+			"google.golang.org/protobuf/types/known/wrapperspb": "protobuf messages",
+			"connectrpc.com/connect":                            "gRPC and JSON over HTTP",
+			"github.com/HdrHistogram/hdrhistogram-go":           "latencies of every operation, in little memory",
+		},
+	},
+	"internal/lab/traffic": {
+		imports: why{
+			"weensydb/trace":   "the output of a run",
+			"weensydb/machine": "the interface of a core",
+		},
+	},
+	"lab/internal/faulty": {
+		imports: why{
+			"weensydb/machine": "the interface of a core",
+		},
+	},
+	"lab/internal/generals": {
+		imports: why{
+			"weensydb/machine": "the interface of a core",
+		},
+	},
+	"lab/internal/network": {
+		imports: why{
+			"weensydb/machine": "the interface of a core",
+		},
+	},
+	"lab/internal/network/capture": {
+		imports: why{
+			"weensydb/trace":                      "the output of a run",
+			"weensydb/machine":                    "the interface of a core",
+			"weensydb/lab/internal/network":       "simulated hosts, switches and routers",
+			"github.com/gopacket/gopacket/pcapgo": "writes pcap files",
+			"github.com/gopacket/gopacket/layers": "Ethernet, IP, TCP and UDP headers",
+			"github.com/gopacket/gopacket":        "serializes frames",
+		},
+	},
+	"lab/internal/network/database": {
+		imports: why{
+			"weensydb/wire":  "parses requests and encodes replies",
+			"weensydb/store": "the Table and its requests",
+		},
+	},
+	"lab/internal/pages": {
+		imports: why{
+			"weensydb/machine": "the interface of a core",
+		},
+	},
 }

@@ -176,6 +176,27 @@ var libraryImports = map[string]room{
 			"math/rand/v2": "no randomness decides anything",
 		},
 	},
+	"dsm": {
+		imports: why{
+			"golang.org/x/sys/windows": "mapped memory and file locks",
+			"golang.org/x/sys/unix":    "mapped memory and file locks",
+			"weensydb/client":          "the Go client",
+		},
+		tests: why{
+			"go.uber.org/goleak": "no goroutine stays behind",
+			"weensydb":           "a real database",
+		},
+	},
+	"peer/byzantine": {
+		imports: why{
+			"weensydb/internal/binread": "parsing binary records",
+			"weensydb/machine":          "the interface of a core",
+		},
+		tests: why{
+			"weensydb/sim":       "the simulator",
+			"weensydb/peer/node": "the size limit of a message",
+		},
+	},
 	"naming": {
 		imports: why{
 			"weensydb/client":            "the types and errors of a database",
@@ -199,18 +220,29 @@ var libraryImports = map[string]room{
 	},
 	"lab": {
 		imports: why{
-			"weensydb/internal/lab/threads":        "the programs that share memory",
-			"weensydb/lab/internal/textbook":       "the coordinator and the ring without fault tolerance",
-			"weensydb/lab/internal/rpc":            "the stubs and the name service of the rpc scenarios",
-			"weensydb/peer/election":               "the bully algorithm",
-			"weensydb/internal/cluster/simulation": "the production replica in the simulator",
-			"weensydb/commit":                      "a protocol that it shows",
-			"weensydb/peer/mutex":                  "another one",
-			"weensydb/machine":                     "the cores of both, and flaws around them",
-			"weensydb/sim":                         "the worlds",
-			"weensydb/trace":                       "what a run looks like",
+			"weensydb/lab/internal/faulty":           "Byzantine replicas",
+			"weensydb/peer/byzantine":                "PBFT",
+			"weensydb/lab/internal/network/database": "the server of set-and-get",
+			"weensydb/lab/internal/network":          "simulated hosts, switches and routers",
+			"weensydb/lab/internal/network/capture":  "the pcap format",
+			"weensydb/lab/internal/pages":            "the protocols of the dsm scenarios",
+			"weensydb/lab/internal/generals":         "the two generals, OM and SM",
+			"weensydb/internal/lab/threads":          "the programs that share memory",
+			"weensydb/lab/internal/textbook":         "the coordinator and the ring without fault tolerance",
+			"weensydb/lab/internal/rpc":              "the stubs and the name service of the rpc scenarios",
+			"weensydb/peer/election":                 "the bully algorithm",
+			"weensydb/internal/cluster/simulation":   "the production replica in the simulator",
+			"weensydb/commit":                        "a protocol that it shows",
+			"weensydb/peer/mutex":                    "another one",
+			"weensydb/machine":                       "the cores of both, and flaws around them",
+			"weensydb/sim":                           "the worlds",
+			"weensydb/trace":                         "what a run looks like",
 
 			"github.com/agnivade/levenshtein": "suggestions for a misspelled scenario",
+		},
+		tests: why{
+			"weensydb/internal/lab/traffic":     "utilization and congestion windows of a run",
+			"github.com/anishathalye/porcupine": "checks histories for linearizability",
 		},
 	},
 	"commit/transaction": {
@@ -279,14 +311,16 @@ var libraryImports = map[string]room{
 			"weensydb/peer/clock":          "each event has its logical times",
 		},
 		tests: why{
-			"weensydb/internal/lab/live":          "its page is tested in the same browser",
-			"weensydb/lab":                        "the scenarios of the click benchmark",
-			"github.com/chromedp/chromedp":        "drives a Chromium in which the page is tried",
-			"github.com/chromedp/chromedp/kb":     "the keys that are pressed",
-			"github.com/chromedp/cdproto/cdp":     "the benchmark sends raw commands",
-			"github.com/chromedp/cdproto/css":     "the benchmark turns its reports off",
-			"github.com/chromedp/cdproto/dom":     "likewise",
-			"github.com/chromedp/cdproto/network": "the page asks no network for anything",
+			"weensydb/internal/lab/traffic":         "utilization and congestion windows of a run",
+			"github.com/chromedp/cdproto/emulation": "the focus and the color scheme of a tab",
+			"weensydb/internal/lab/live":            "its page is tested in the same browser",
+			"weensydb/lab":                          "the scenarios of the click benchmark",
+			"github.com/chromedp/chromedp":          "drives a Chromium in which the page is tried",
+			"github.com/chromedp/chromedp/kb":       "the keys that are pressed",
+			"github.com/chromedp/cdproto/cdp":       "the benchmark sends raw commands",
+			"github.com/chromedp/cdproto/css":       "the benchmark turns its reports off",
+			"github.com/chromedp/cdproto/dom":       "likewise",
+			"github.com/chromedp/cdproto/network":   "the page asks no network for anything",
 		},
 	},
 	"sim": {

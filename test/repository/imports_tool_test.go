@@ -11,6 +11,12 @@ var toolImports = map[string]room{
 	"examples/embed": { // a module of its own
 		imports: why{"weensydb": "it embeds the database"},
 	},
+	"examples/primes": {
+		imports: why{
+			"weensydb/dsm":    "shared regions",
+			"weensydb/client": "the Go client",
+		},
+	},
 	"examples/transfer": {
 		imports: why{
 			"weensydb/client":             "the two databases",
@@ -152,6 +158,7 @@ var toolImports = map[string]room{
 	},
 	"test/cluster": {
 		tests: why{
+			"weensydb/dsm":                        "shared regions",
 			"google.golang.org/protobuf/proto":    "protobuf messages",
 			"weensydb/api":                        "the messages and stubs of the RPC API",
 			"connectrpc.com/connect":              "gRPC and JSON over HTTP",

@@ -18,12 +18,15 @@ import (
 
 // cores are the packages whose functions give the same for the same, for ever: see
 // package machine.
-var cores = []string{"machine", "peer/clock", "peer/election", "peer/mutex", "lab/internal/textbook", "lab/internal/rpc", "commit", "lock", "internal/binread"}
+var cores = []string{
+	"machine", "peer/clock", "peer/election", "peer/mutex", "peer/byzantine", "commit", "lock", "internal/binread",
+	"lab/internal/textbook", "lab/internal/rpc", "lab/internal/generals", "lab/internal/pages", "lab/internal/network",
+}
 
 // pure are the packages of the standard library that bring nothing from outside, but for
 // the functions below. Cores import these, and each other.
 var pure = []string{
-	"bytes", "cmp", "container/heap", "container/list", "encoding/binary", "encoding/json", "errors", "iter", "maps",
+	"bytes", "cmp", "container/heap", "container/list", "crypto/ed25519", "crypto/sha256", "encoding/binary", "encoding/json", "errors", "iter", "maps",
 	"math", "math/bits", "slices", "strconv", "strings", "time", "unicode", "unicode/utf8", "unsafe",
 }
 

@@ -56,9 +56,9 @@ func handler() http.Handler {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		page.Write(w)
 	})
-	mux.HandleFunc("GET /scenarios", func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc("GET /scenarios", func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		json.NewEncoder(w).Encode(protocols())
+		json.NewEncoder(w).Encode(protocols(req.URL.Query().Get("scenario")))
 	})
 	mux.Handle("GET /run", withRun(slots, writeRun))
 	mux.Handle("GET /export", withRun(slots, writeFile))

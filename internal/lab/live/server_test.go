@@ -27,6 +27,7 @@ func TestRequests(t *testing.T) {
 		{path: commit, site: "cross-site", status: 403},
 		{path: "/page/live.js", status: 404},
 		{path: "/scenarios", status: 200, want: `"name":"raft/election"`},
+		{path: "/scenarios?scenario=two-generals/acks-7", status: 200, want: `"name":"two-generals/acks-7"`},
 		{path: commit + "&seed=18446744073709551615", status: 200, want: `"seed":"18446744073709551615"`},
 		{path: commit + "&faults=cut+c<->*+at+2ms+for+3ms", status: 200, want: `"row":7,"until":5000000,"links":[["c","1"],["c","2"],["1","c"],["2","c"]]`},
 		{path: commit + "&faults=lose+c->1+NOTHING+1", status: 200, want: `"row":0`},

@@ -91,10 +91,16 @@ type scenario struct {
 	Outcome lab.Outcome `json:"outcome"`
 }
 
-func protocols() (all []protocol) {
+// protocols also lists the scenario of the page's address, which may be one that lab.Find builds on demand.
+func protocols(opened string) (all []protocol) {
+	extra, _ := lab.Find(opened[:min(len(opened), maxName)]) // loading the run reports an unknown name
 	for _, p := range lab.Protocols {
 		group := protocol{Title: p.Title, Facts: p.Facts}
-		for _, s := range p.Scenarios {
+		scenarios := p.Scenarios
+		if extra != nil && extra.Protocol == p && !slices.Contains(lab.Names(), extra.Name) {
+			scenarios = append(slices.Clip(scenarios), *extra)
+		}
+		for _, s := range scenarios {
 			group.Scenarios = append(group.Scenarios, scenario{s.Name, s.Line, s.Lesson, s.Outcome()})
 		}
 		all = append(all, group)

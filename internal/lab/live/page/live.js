@@ -138,4 +138,4 @@ addEventListener("cursor", () => {
   saving = setTimeout(saveCursor, 350); // browsers limit how often the address may change
 });
 
-get("scenarios").then(text => showCatalogue(JSON.parse(text))).then(follow, complain);
+get("scenarios", {scenario: new URLSearchParams(location.search).get("scenario") ?? ""}).then(text => showCatalogue(JSON.parse(text))).then(follow, complain);

@@ -40,6 +40,10 @@ type Scenario struct {
 	// format. If it is nil, a trace shows the body itself.
 	Describe func(body []byte) string
 
+	// CountByState makes Search.States tell cores apart by their State alone. That is faster for
+	// large cores, and finds fewer states. It does not affect an Exploration.
+	CountByState bool
+
 	// Faults is the failure model: what a random run may meet.
 	Faults Model
 

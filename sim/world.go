@@ -242,7 +242,7 @@ func (w *World) ask(c Command, notice *Notice) {
 
 // count counts the state that a step of n has led to.
 func (w *World) count(n *node) {
-	if w.template.Instance != nil && n.core != nil { // the core points to the whole run
+	if (w.template.Instance != nil || w.template.CountByState) && n.core != nil { // the core of an Instance points to the whole run
 		n.state = hash(n.core.State())
 	} else {
 		n.state = hash(n.core)

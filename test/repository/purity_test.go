@@ -20,7 +20,7 @@ import (
 // package machine.
 var cores = []string{
 	"machine", "peer/clock", "peer/election", "peer/mutex", "peer/byzantine", "commit", "lock", "internal/binread",
-	"lab/internal/textbook", "lab/internal/rpc", "lab/internal/generals", "lab/internal/pages", "lab/internal/network",
+	"lab/internal/textbook", "lab/internal/rpc", "lab/internal/generals", "lab/internal/pages", "lab/internal/network", "lab/internal/faulty",
 }
 
 // pure are the packages of the standard library that bring nothing from outside, but for

@@ -74,6 +74,7 @@ func (r *Replica) fetch(source int) {
 	}
 	r.record(&message{header: header{kind: restored, seq: t.target}})
 	r.transfer = transfer{}
+	r.resumeTimeout()
 	r.stabilize()
 	r.broadcast(r.status()) // to learn what follows the checkpoint
 }
@@ -100,9 +101,11 @@ func (r *Replica) chunk(have, end uint64) *message {
 
 func (r *Replica) onState(m *message) {
 	t := &r.transfer
-	if t.target == 0 || m.number < r.decisions() || m.number >= t.end || t.end-m.number != uint64(len(m.parts)) {
+	if t.target == 0 || m.number < r.decisions() || m.number >= t.end || t.end-m.number > uint64(len(m.parts)) {
 		return
 	}
+	// A faulty replica may have sent the end of this chunk first, to make the rest useless.
+	m = &message{header: m.header, from: m.from, parts: m.parts[:t.end-m.number]}
 	chain := m.digest
 	for _, request := range m.parts {
 		chain = extend(chain, request)

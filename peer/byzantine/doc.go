@@ -37,7 +37,8 @@
 // has its certificate, and it keeps its sequence number.
 //
 // Once a quorum has asked for a view, the timer runs again and leads to the next one. The timeout
-// doubles with each view change, and is reset when a request is executed.
+// doubles with each view change, and is reset when a request is executed. A timeout during a state
+// transfer is postponed once, until half a timeout after its end.
 //
 // # Checkpoints and state transfer
 //

@@ -36,6 +36,7 @@ type Replica struct {
 	reported    []uint64   // by replica: the highest executed sequence number in a STATUS
 	attempts    int        // view changes since a request was last executed
 	watching    watch
+	postponed   postponement
 	transfer    transfer
 	foreign     bool // see ErrForeignLog
 
@@ -70,7 +71,7 @@ func (r *Replica) Step(e machine.Event) machine.Effects {
 	case e.Timer == retransmitTimer:
 		r.retransmit()
 	case e.Timer == viewTimer && r.watching.armed:
-		r.leaveView(r.view + 1)
+		r.onTimeout()
 	case proposes && len(p.Value) > MaxValue:
 		r.notify(ErrTooLong)
 	case proposes:
@@ -130,17 +131,19 @@ func (r *Replica) notify(notice any)    { r.out.Notify = append(r.out.Notify, no
 // Status is the result of Replica.State.
 type Status struct {
 	View      uint64           `json:"view"`
-	Role      string           `json:"role"`             // "primary", "backup" or "changing view"
-	Stable    uint64           `json:"stable"`           // sequence number of the stable checkpoint
-	Executed  uint64           `json:"executed"`         // sequence number
-	Decisions uint64           `json:"decisions"`        // how many there are
-	Log       []string         `json:"log,omitempty"`    // the sequence numbers after Stable, with their phases
-	Behind    []machine.NodeID `json:"behind,omitempty"` // replicas that have not reported reaching Executed
+	Role      string           `json:"role"`                // "primary", "backup" or "changing view"
+	Stable    uint64           `json:"stable"`              // sequence number of the stable checkpoint
+	Executed  uint64           `json:"executed"`            // sequence number
+	Decisions uint64           `json:"decisions"`           // how many there are
+	Log       []string         `json:"log,omitempty"`       // the sequence numbers after Stable, with their phases
+	Behind    []machine.NodeID `json:"behind,omitempty"`    // replicas that have not reported reaching Executed
+	Proposing bool             `json:"proposing,omitempty"` // a value of this replica is not decided yet
 }
 
 // State implements machine.Machine. It returns a Status.
 func (r *Replica) State() any {
 	s := Status{View: r.view, Role: "backup", Stable: r.stable.seq, Executed: r.executed, Decisions: r.decisions()}
+	s.Proposing = r.own != nil || len(r.queue) > 0
 	if r.changing {
 		s.Role = "changing view"
 	} else if r.primary(r.view) == r.self {

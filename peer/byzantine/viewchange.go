@@ -25,19 +25,46 @@ func (r *Replica) watch() {
 	switch {
 	case r.changing && len(r.viewsFrom(r.view)) >= r.quorum:
 		w = watch{armed: true, view: r.view, changing: true}
-	case !r.changing && len(r.pending) > 0 && r.executed >= r.stable.seq:
+	case !r.changing && len(r.pending) > 0:
 		oldest := r.pending[0].from
 		w = watch{armed: true, view: r.view, member: oldest, last: r.lastRequest(oldest)}
 	}
 	if w == r.watching {
 		return
 	}
-	r.watching = w
+	r.watching, r.postponed = w, notPostponed
 	timer := machine.Timer{Name: viewTimer, After: -1}
 	if w.armed {
 		timer.After = r.timeout << min(r.attempts, maxDoublings)
 	}
 	r.out.Timers = append(r.out.Timers, timer)
+}
+
+// A postponement says whether the view-change timer has run out during a state transfer.
+type postponement uint8
+
+const (
+	notPostponed postponement = iota
+	untilTransferEnds
+	postponedOnce
+)
+
+// onTimeout asks for the next view. A replica that is catching up first gets time to find that the
+// request has been executed. It gets that once, because a faulty primary can cause transfers at will.
+func (r *Replica) onTimeout() {
+	if r.transfer.target != 0 && !r.changing && r.postponed == notPostponed {
+		r.postponed = untilTransferEnds
+		return
+	}
+	r.leaveView(r.view + 1)
+}
+
+// resumeTimeout is called at the end of a state transfer.
+func (r *Replica) resumeTimeout() {
+	if r.postponed == untilTransferEnds {
+		r.postponed = postponedOnce
+		r.out.Timers = append(r.out.Timers, machine.Timer{Name: viewTimer, After: r.timeout / 2})
+	}
 }
 
 // viewsFrom returns the views, from lowest on, that replicas have asked for, in ascending order.

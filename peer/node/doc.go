@@ -51,7 +51,7 @@
 // them, and cut the connection. Without a secret the HMAC finds damage only.
 //
 // With Config.LinkSecrets each pair of nodes has its own key, which the receiver selects by the
-// sender's ID in the frame. A faulty node can then disturb only its own links: it cannot send or
+// sender's ID in the frame. A faulty node can then speak only on its own links: it cannot send or
 // acknowledge in another node's name, and its claim that the receiver was replaced is not believed.
 //
 // The group is all that the nodes must have been given alike: their IDs, and Config.Protocol.

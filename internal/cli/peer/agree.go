@@ -43,7 +43,7 @@ type agreeCommand struct {
 	Key     string        `required:"" env:"-" placeholder:"FILE" help:"This peer's private key, from 'weensydb peer keygen'."`
 	Group   string        `env:"-" placeholder:"FILE" default:"group.txt" help:"The IDs, addresses and public keys of all peers."`
 	Dir     string        `env:"-" placeholder:"DIR" help:"Directory for this peer's votes and decisions. Default: weensydb-peer-ID-agree."`
-	Timeout time.Duration `env:"-" placeholder:"D" default:"2s" help:"How long a proposal may wait before the primary is replaced."`
+	Timeout time.Duration `env:"-" placeholder:"D" default:"2s" help:"How long the oldest proposal may wait before the primary is replaced."`
 	Count   *uint64       `env:"-" placeholder:"N" help:"Exit after decision N, once the other peers have it too or have had 10s to catch up."`
 	Lie     bool          `env:"-" help:"For teaching: act as a faulty peer. As the primary, send each peer a different proposal."`
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"weensydb/internal/cli/lines"
 	"weensydb/internal/textio"
@@ -68,8 +69,17 @@ func (p *proposer) run(ctx context.Context, input io.Reader, n *node.Node) {
 			next = <-queue
 		}
 	}
-	if ctx.Err() == nil {
-		fmt.Fprintln(p.log, "End of input, and no proposal is waiting. This peer keeps voting; press Ctrl-C to exit.")
+	for ctx.Err() == nil { // a request from before a restart may still be in progress
+		if state, err := n.State(); err != nil {
+			return
+		} else if !state.(byzantine.Status).Proposing {
+			fmt.Fprintln(p.log, "End of input, and no proposal is waiting. This peer keeps voting; press Ctrl-C to exit.")
+			return
+		}
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+		}
 	}
 }
 

@@ -4,4 +4,5 @@
 //
 // The fixtures are in testdata/COMMIT.zip, written by testdata/generate.sh with
 // the code of that commit. Never regenerate them with newer code.
+// Those of "peer agree" are tested with that command, in internal/cli/peer.
 package compat

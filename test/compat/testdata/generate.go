@@ -30,6 +30,8 @@ func main() {
 	case "receipts":
 		receipts("log", false)
 		receipts("snapshot", true)
+	case "agree":
+		agreement()
 	default:
 		version1(workload)
 	}
@@ -46,6 +48,25 @@ func version1(workload string) {
 	check(os.RemoveAll("source"))
 	peerLog()
 	managerLog()
+}
+
+// agreement lets four peers decide ten proposals of peer 2, each in a request of its own.
+func agreement() {
+	check(exec.Command("weensydb", "peer", "keygen", "--peers", "1=unix:1.sock,2=unix:2.sock,3=unix:3.sock,4=unix:4.sock").Run())
+	for n := 1; n <= 10; n++ {
+		var peers []*exec.Cmd
+		for _, id := range []string{"1", "2", "3", "4"} {
+			cmd := exec.Command("weensydb", "peer", "agree", "--key", id+".key", "--count", fmt.Sprint(n), "--timeout", "500ms")
+			if id == "2" {
+				cmd.Stdin = strings.NewReader(fmt.Sprintln("proposal", n))
+			}
+			check(cmd.Start())
+			peers = append(peers, cmd)
+		}
+		for _, cmd := range peers {
+			check(cmd.Wait())
+		}
+	}
 }
 
 // member sends the workload to a new cluster of one node, and kills it.

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Usage: generate.sh COMMIT [cluster | receipts]
+# Usage: generate.sh COMMIT [cluster | receipts | agree]
 # Writes COMMIT.zip: every stored format, as written by the code of that commit.
-# With "cluster", it holds the directory of a cluster member instead, and with
-# "receipts" directories with the results of calls that have request IDs.
+# With "cluster", it holds the directory of a cluster member instead, with
+# "receipts" directories with the results of calls that have request IDs, and with
+# "agree" the keys and directories of four peers that run PBFT.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 source=$(mktemp -d)

@@ -20,7 +20,8 @@ var byzantineGenerals = &Protocol{
 			"synchronous: a message arrives within its round, and the receiver knows the sender."},
 		{"limitations", "OM(m) needs n >= 3m+1, and its cost grows exponentially with m. Both algorithms fail with more than " +
 			"m traitors, and both mistake a late message for a traitor's silence."},
-		{"remedy", "Signatures remove the limit of one third. PBFT remains safe when messages are late."},
+		{"remedy", "In a synchronous network, signatures remove the limit of one third. If messages can be late, the limit " +
+			"holds even with signatures: PBFT then remains safe, with 3f+1 replicas."},
 		{"source", "L. Lamport, R. Shostak and M. Pease, The Byzantine Generals Problem, ACM Transactions on Programming " +
 			"Languages and Systems 4(3), 1982."},
 	},
@@ -49,12 +50,16 @@ var byzantineGenerals = &Protocol{
 				"commander, 96 for three lieutenants and two orders, and 2 without a traitor. Any 162 consecutive seeds " +
 				"cover them all.",
 			World: in(timely, campaign{n: 4, m: 1}.bySeed(campaign.nthCase), ""),
+
+			Unexplorable: seededTraitors,
 		},
 		{
 			Name: "seven-generals", Line: "OM(2): each seed draws two traitors and their lies",
 			Lesson: "Two traitors need seven generals and three rounds. In round 3 the lieutenants relay what they were told " +
 				"in round 2, and then take majorities of majorities. Loyal generals would send 156 messages.",
 			World: in(timely, campaign{n: 7, m: 2}.bySeed(campaign.sample), ""),
+
+			Unexplorable: seededTraitors,
 		},
 		{
 			Name: "three-generals", Line: "OM(1): one traitor among three defeats oral messages",
@@ -102,6 +107,8 @@ var byzantineGenerals = &Protocol{
 			Lesson: "A traitorous commander signs any orders, and a traitorous lieutenant withholds or forges them. An order " +
 				"that arrives in round 3 has three signatures. One of them is that of a loyal general, who has sent it to everyone.",
 			World: in(timely, campaign{n: 7, m: 2, signed: true}.bySeed(campaign.sample), ""),
+
+			Unexplorable: seededTraitors,
 		},
 		{
 			Name: "collusion", Line: "SM(1): two traitors reveal a second order in the last round",

@@ -14,13 +14,17 @@ const exactCost = "the exact cost"
 // and forced writes, not one more or less. Nothing is wrong with a message that is late.
 func costs(s *sim.Scenario, messages, writes int) *sim.Scenario {
 	s.Invariants = append(s.Invariants, sim.Invariant{Name: exactCost, Finally: func(w *sim.World) error {
-		wrong := slices.ContainsFunc(w.Script(), func(f sim.Fault) bool { return f.Do != sim.Delay || f.For > s.Faults.Delay })
-		if t := w.Tally(); !wrong && (t.Messages != messages || t.Syncs != writes) {
+		if t := w.Tally(); !disturbed(s, w) && (t.Messages != messages || t.Syncs != writes) {
 			return fmt.Errorf("%d messages and %d forced writes, expected %d and %d", t.Messages, t.Syncs, messages, writes)
 		}
 		return nil
 	}})
 	return s
+}
+
+// disturbed reports whether a run of s has a fault other than the delays of its failure model.
+func disturbed(s *sim.Scenario, w *sim.World) bool {
+	return slices.ContainsFunc(w.Script(), func(f sim.Fault) bool { return f.Do != sim.Delay || f.For > s.Faults.Delay })
 }
 
 // Explore plays everything that can happen in the scenario, in every order, up to so many

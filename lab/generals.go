@@ -35,7 +35,8 @@ var twoGenerals = &Protocol{
 	Facts: []Fact{
 		{"states", "Each general counts the messages that have arrived. At dawn a general attacks if all that the protocol " +
 			"prescribes have arrived, and otherwise retreats. An attack by one general alone fails."},
-		{"messages", "Ann proposes ATTACK. Ben answers with ACK 1, Ann acknowledges that with ACK 2, and so on up to ACK k."},
+		{"messages", "Ann proposes ATTACK. Ben answers with an ACK, Ann acknowledges that with another, and so on: k in all. " +
+			"A fault counts each direction separately, so Ann's first acknowledgement is 'ann->ben ACK 1'."},
 		{"cost", "Exactly k+1 messages for k acknowledgements."},
 		{"failure model", "Any message may be lost. Both generals follow the protocol, and their clocks agree on when it is dawn."},
 		{"limitations", "The sender of the last message cannot know whether it arrived, so the sender's decision cannot depend " +
@@ -116,6 +117,10 @@ func allies(acks, retries int) *sim.Scenario {
 				return &generals.Ally{Peer: generalBen, Acks: acks, Needs: (acks + 1) / 2, Retries: retries}
 			}
 			return &generals.Ally{Peer: generalAnn, Acks: acks, Needs: acks/2 + 1}
+		},
+		Describe: func(body []byte) string { // a bare number would look like the count of a fault
+			number, _ := strconv.Atoi(string(body))
+			return fmt.Sprintf("step %d of %d", number+1, acks+1)
 		},
 		Commands: []sim.Command{
 			{Node: generalAnn, Do: generals.Propose{}},

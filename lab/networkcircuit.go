@@ -19,6 +19,7 @@ var switchingMethods = &Protocol{
 		{"cost", "2 messages per packet. A circuit costs 3 more, and a refused call 2."},
 		{"failure model", "Nothing is lost or reordered. The seed chooses the pauses."},
 		{"limitations", "The queue is large enough for all bursts. A real one drops packets under overload, as in network/slow-start."},
+		{"remedy", "Congestion control slows the senders down before the queue stays full; see network/slow-start."},
 		{"source", "L. Kleinrock, Queueing Systems, Volume 2: Computer Applications, Wiley, 1976."},
 	},
 	Scenarios: []Scenario{
@@ -28,12 +29,17 @@ var switchingMethods = &Protocol{
 				"while that is idle. The call of c is refused, although the link is idle most of the time. " +
 				"The scenario packet-switching carries all three.",
 			World: in(faultless, burstWorld(2, "a", "b", "c"), datagramsArrive),
+
+			Unexplorable: dependsOnTiming,
 		},
 		{
 			Name: "packet-switching", Line: "bursts share the whole link",
 			Lesson: "The same link carries the traffic of circuit-switching without reservations. A burst gets the full rate, " +
-				"so all three senders are served, with a lower mean delay. The price is a delay that varies: packets queue when bursts coincide.",
+				"so all three senders are served, usually with a lower mean delay. The price is a delay that varies: packets " +
+				"queue when bursts coincide. With seed 23 they coincide so often that the mean delay exceeds that of the circuits.",
 			World: in(faultless, costs(burstWorld(0, "a", "b", "c"), 2*3*network.Bursts*network.BurstSize, 0), ""),
+
+			Unexplorable: dependsOnTiming,
 		},
 	},
 }

@@ -45,9 +45,11 @@ func slowStartWorld() *sim.Scenario {
 
 // Flow b starts after headStart segments. The run ends after sharedSegments, and the last
 // measuredSegments must be shared fairly. Without faults, each notice is a delivered segment.
+// After an injected fault, flows that halve their windows have up to recoverySegments more to converge again.
 const (
 	headStart        = 16
 	sharedSegments   = 360
+	recoverySegments = 720
 	measuredSegments = 100
 	minFairPercent   = 40
 )
@@ -56,26 +58,35 @@ const (
 func sharingWorld(additive bool) *sim.Scenario {
 	s := networkOf(bottleneck(network.Link{Limit: 30, MarkAt: 7}, additive, "a", "b")...)
 	text := bulkText(sharedSegments)
+	more := bulkText(sharedSegments + recoverySegments)[len(text):]
 	start := func(id machine.NodeID) []sim.Command {
 		return []sim.Command{{Node: id, Do: network.Connect{To: homeServer}}, {Node: id, Do: network.Write{To: homeServer, Data: text}}}
 	}
 	s.Commands = start("a")
 	s.React = func(w *sim.World, _ sim.Notice) []sim.Command {
-		if len(w.History()) == headStart {
+		switch len(w.History()) {
+		case headStart:
 			return start("b")
+		case sharedSegments:
+			write := network.Write{To: homeServer, Data: more}
+			return []sim.Command{{Node: "a", Do: write}, {Node: "b", Do: write}}
 		}
 		return nil
 	}
-	s.Latency, s.Calm, s.End = bottleneckLatency, 80*time.Millisecond, time.Second
-	s.Done = func(w *sim.World) bool { return len(w.History()) >= sharedSegments }
-	s.Invariants = []sim.Invariant{{Name: sharesConverge, Finally: func(w *sim.World) error {
-		a, b := lastShares(w)
-		if 100*min(a, b) < minFairPercent*measuredSegments {
-			return fmt.Errorf("of the last %d segments, a sent %d and b sent %d", a+b, a, b)
-		}
-		return nil
-	}}}
+	s.Latency, s.Calm, s.End = bottleneckLatency, 80*time.Millisecond, 2*time.Second
+	s.Done = func(w *sim.World) bool {
+		n := len(w.History())
+		return n >= sharedSegments+recoverySegments || n >= sharedSegments && (additive || !disturbed(s, w) || sharedFairly(w) == nil)
+	}
+	s.Invariants = []sim.Invariant{{Name: sharesConverge, Finally: sharedFairly}}
 	return s
+}
+
+func sharedFairly(w *sim.World) error {
+	if a, b := lastShares(w); 100*min(a, b) < minFairPercent*measuredSegments {
+		return fmt.Errorf("of the last %d segments, a sent %d and b sent %d", a+b, a, b)
+	}
+	return nil
 }
 
 // lastShares counts the last measuredSegments by their sender.

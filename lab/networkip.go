@@ -20,6 +20,7 @@ var internetLayer = &Protocol{
 		{"cost", "One message per cable that a packet crosses."},
 		{"failure model", "Packets may be delayed and reordered. IP does not repair a loss; the stream scenarios do."},
 		{"limitations", "Routes are static, mappings never expire, and there is no ICMP and no fragmentation."},
+		{"remedy", "Routing protocols, such as OSPF and BGP, compute the routes. ICMP tells a sender why its packet was dropped."},
 		{"source", "RFC 791 (IP), RFC 1812 (routers) and RFC 3022 (NAT)."},
 	},
 	Scenarios: []Scenario{

@@ -23,6 +23,7 @@ var linkLayer = &Protocol{
 		{"failure model", "Cables lose nothing. On the bus, the seed chooses the back-off times; at the switch, frames may be delayed."},
 		{"limitations", "There is no ARP: the last byte of an IP address is also that of the Ethernet address. A switch never " +
 			"forgets an address and has no spanning tree."},
+		{"remedy", "ARP finds the Ethernet address of an IP address. Real switches expire their entries, and disable loops with a spanning tree."},
 		{"source", "R. Metcalfe and D. Boggs, Ethernet: Distributed Packet Switching for Local Computer Networks, Communications of the ACM 19(7), 1976."},
 	},
 	Scenarios: []Scenario{
@@ -31,12 +32,16 @@ var linkLayer = &Protocol{
 			Lesson: "Stations a and b find the bus idle and send at the same time. Each detects the collision, jams, and waits " +
 				"for one slot. Equal waits keep them in step, so they collide 16 times and give up. The scenario random-backoff cures this.",
 			World: in(faultless, busWorld(network.Station{FrameTime: busFrameTime, Fixed: true}, busFrames, "a", "b"), datagramsArrive),
+
+			Unexplorable: dependsOnTiming,
 		},
 		{
 			Name: "random-backoff", Line: "randomized exponential back-off resolves collisions",
 			Lesson: "The stations collide as in fixed-backoff, but each draws its wait from a range that doubles with every " +
 				"collision. As soon as the draws differ, one starts first, and the other hears its carrier and defers.",
 			World: in(faultless, busWorld(network.Station{FrameTime: busFrameTime}, busFrames, "a", "b"), ""),
+
+			Unexplorable: dependsOnTiming,
 		},
 		{
 			Name: "short-frame", Line: "a frame ends before its sender can hear the collision",
@@ -44,6 +49,8 @@ var linkLayer = &Protocol{
 				"each other, so neither sends again, but the signals overlap at the server. This is why Ethernet has a " +
 				"minimum frame size. In random-backoff, a frame outlasts a round trip.",
 			World: in(faultless, busWorld(network.Station{FrameTime: 300 * time.Microsecond}, 1, "a", "b"), collisionsSeen),
+
+			Unexplorable: dependsOnTiming,
 		},
 		{
 			Name: "hub", Line: "a hub repeats every frame on all ports",

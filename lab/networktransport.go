@@ -11,13 +11,16 @@ var transportLayer = &Protocol{
 	Title: "UDP and TCP: datagrams, a reliable stream and congestion control",
 	Facts: []Fact{
 		{"states", "A stream has TCP's states, from SYN-SENT to TIME-WAIT. The sender keeps data until it is acknowledged, and has at " +
-			"most cwnd segments in flight. The window doubles in each round trip up to ssthresh, then grows by one. The receiver keeps segments that follow a gap."},
+			"most cwnd segments in flight. The window doubles in each round trip up to ssthresh, then grows by one. " +
+			"Three duplicate ACKs or an ECN mark halve it. A timeout resets it to 1, and slow start begins again. In each case " +
+			"ssthresh becomes half of the old window, but at least 2. The receiver keeps segments that follow a gap."},
 		{"messages", "SYN, SYN-ACK and ACK open a connection. DATA has the sequence number of its first byte, and ACK names the next " +
 			"byte expected. FIN closes one direction. RST answers a segment of an unknown connection."},
 		{"cost", "2k+7 messages for k segments: 3 to open, 2 per segment, and 4 to close."},
 		{"failure model", "Packets may be lost, duplicated, delayed and reordered, and the node 'cable' flips bits. A crash of a host ends its connections."},
 		{"limitations", "Segments are tiny, the timeout is not adapted to the round trip, and a sender never gives up. There is no flow " +
 			"control and no selective acknowledgement. The 16-bit checksum detects every single flipped bit, but not all combinations."},
+		{"remedy", "Real TCP estimates the round trip (RFC 6298) and acknowledges selectively (RFC 2018). TLS detects what a checksum misses."},
 		{"source", "RFC 9293 (TCP), RFC 5681 (congestion control) and RFC 3168 (ECN). D. Chiu and R. Jain, Analysis of the Increase and " +
 			"Decrease Algorithms for Congestion Avoidance in Computer Networks, Computer Networks and ISDN Systems 17(1), 1989."},
 	},
@@ -46,7 +49,8 @@ var transportLayer = &Protocol{
 		{
 			Name: "no-checksum", Line: "a flipped bit reaches the program",
 			Lesson: "The cable flips a bit in a segment. These hosts do not verify checksums, so the server acknowledges the " +
-				"segment and delivers the wrong bytes. The scenario checksum cures this.",
+				"segment and delivers the wrong bytes. The seed chooses the flips, and a run without any is green. " +
+				"The scenario checksum cures this.",
 			World: in(sim.Model{}, noisyWorld(false), bytesIntact),
 		},
 		{
@@ -59,21 +63,29 @@ var transportLayer = &Protocol{
 			Name: "slow-start", Line: "the congestion window finds the capacity of a link",
 			Lesson: "The window starts at one segment and doubles in each round trip, until the queue of the link overflows. Three " +
 				"duplicate ACKs signal the loss: the client retransmits at once and halves the window. From then on the window " +
-				"grows by one segment per round trip until the next loss, which draws a sawtooth.",
+				"grows by one segment per round trip until the next loss, which draws a sawtooth. A loss that only a " +
+				"timeout detects costs more: the window restarts at one segment.",
 			World: in(sim.Model{Loss: 0.05, Delay: 2 * time.Millisecond}, slowStartWorld(), ""),
+
+			Unexplorable: dependsOnTiming,
 		},
 		{
 			Name: "additive-decrease", Line: "a late flow does not catch up",
 			Lesson: "Flow a fills the link before b starts. When the queue grows, the link marks packets (ECN), and each sender " +
-				"shrinks its window by one segment. Both windows rise and fall by the same amounts, so a keeps its lead. " +
+				"shrinks its window by one segment. Both windows rise and fall by the same amounts, so a still leads after 360 segments. " +
 				"The scenario fair-share cures this.",
 			World: in(jitter, sharingWorld(true), sharesConverge),
+
+			Unexplorable: dependsOnTiming,
 		},
 		{
 			Name: "fair-share", Line: "additive increase and multiplicative decrease share a link fairly",
 			Lesson: "The flows start as in additive-decrease, but a mark halves the window. Each halving also halves the difference " +
-				"between the windows, while growth preserves it. Of the last 100 segments, each flow must have sent at least 40.",
+				"between the windows, while growth preserves it. Of the last 100 segments, each flow must have sent at least 40. " +
+				"A loss sets one flow back, so after an injected fault the flows get up to 720 more segments to converge again.",
 			World: in(jitter, sharingWorld(false), ""),
+
+			Unexplorable: dependsOnTiming,
 		},
 		{
 			Name: "set-and-get", Line: "a WeensyDB set and get through all layers, over a lossy link",
@@ -82,6 +94,8 @@ var transportLayer = &Protocol{
 				"value. The server runs WeensyDB's own parser and Table. '--format pcap' writes the packets for Wireshark.",
 			Faults: "lose router->server DATA 2\nlose server->router DATA 2",
 			World:  in(sim.Model{Loss: 0.2, Repeat: 0.1, Delay: streamTimeout}, databaseWorld(), ""),
+
+			Unexplorable: realTable,
 		},
 	},
 }

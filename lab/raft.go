@@ -38,6 +38,8 @@ var raft = &Protocol{
 				"so the winner has every acknowledged write. Node 3 restarts as a follower and catches up.",
 			Faults: "crash 3 at 100ms for 110ms",
 			World:  in(sim.Model{Even: true, Crashes: 3, Loss: 0.1, Delay: 10 * time.Millisecond}, replicas(), ""),
+
+			Unexplorable: realReplicas,
 		},
 		{
 			Name: "partition", Line: "the majority continues, and a partitioned follower disturbs nobody",
@@ -46,6 +48,8 @@ var raft = &Protocol{
 				"heals, it therefore causes no election: it follows the same leader, and receives the entries that it missed.",
 			Faults: "cut 1<->* at 100ms for 120ms",
 			World:  in(sim.Model{Even: true, Cuts: 3, Clogs: 1}, replicas(), ""),
+
+			Unexplorable: realReplicas,
 		},
 		{
 			Name: "deposed-leader", Line: "a partitioned leader answers nothing and discards its uncommitted writes",
@@ -55,6 +59,8 @@ var raft = &Protocol{
 				"committed log. The others elect a leader, whose entries replace the uncommitted one when the partition heals.",
 			Faults: "cut 3<->* at 100ms for 120ms",
 			World:  in(sim.Model{Even: true, Cuts: 2, Pauses: 2, Drift: 0.1}, replicas(), ""),
+
+			Unexplorable: realReplicas,
 		},
 	},
 }

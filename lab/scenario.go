@@ -14,6 +14,8 @@ type Protocol struct {
 	Leases    bool // its nodes look at their clocks
 	Facts     []Fact
 	Scenarios []Scenario
+
+	ExploreWarning string // what to know before exploring one of its scenarios; may be empty
 }
 
 // Fact is one thing to know of a protocol.
@@ -27,8 +29,18 @@ type Scenario struct {
 	Faults string // a script: with it, and seed 1, one sees it happen
 	World  *sim.Scenario
 
+	Unexplorable string // why an exploration is impossible or would prove nothing; empty if it is useful
+
 	Protocol *Protocol // that it belongs to
 }
+
+// Reasons for Scenario.Unexplorable.
+const (
+	dependsOnTiming = "its result depends on how long transmissions take, and an exploration ignores time"
+	seededTraitors  = "the seed chooses its traitors and their lies, and an exploration does not vary the seed"
+	realTable       = "its server runs WeensyDB's real Table, whose state cannot be copied"
+	realReplicas    = "its nodes run the real Raft code and storage, whose state cannot be copied"
+)
 
 // Outcome is what a scenario comes to, and has to come to.
 type Outcome string

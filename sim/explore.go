@@ -49,6 +49,10 @@ type Explored struct {
 	Complete bool     // there are no more within the Bounds
 	Failure  *Failure // by the shortest way, if Complete; or nil
 	Took     time.Duration
+
+	// Stalled says that no Invariant.Finally was called, although the scenario has one: every run
+	// that ended had a timer pending, which Bounds.Timeouts did not allow to fire.
+	Stalled bool
 }
 
 // exploration is an Exploration that goes on.
@@ -60,6 +64,8 @@ type exploration struct {
 	path     []choice
 	withRand bool     // the states in seen include Event.Rand
 	spare    []*World // that nobody needs any more
+	finished bool     // some run has ended with nothing pending
+	stalled  bool     // some run has ended with a timer pending
 }
 
 // Run explores until it knows every state, or the shortest way to a failure; or
@@ -94,6 +100,7 @@ func (e Exploration) run(ctx context.Context, probe *randProbe) Explored {
 	if f := x.found.Failure; f != nil {
 		f.Path = w.follow(f.explored, nil)
 	}
+	x.found.Stalled = x.stalled && !x.finished && slices.ContainsFunc(e.Scenario.Invariants, func(i Invariant) bool { return i.Finally != nil })
 	return x.found
 }
 
@@ -104,6 +111,7 @@ func (x *exploration) arrive(w *World, left Bounds) {
 		return
 	}
 	if len(w.queue.heap) == 0 {
+		x.finished = true
 		w.guard(w.finish)
 	}
 	if w.failure != nil { // from now on only shorter ways count
@@ -124,7 +132,9 @@ func (x *exploration) arrive(w *World, left Bounds) {
 	if x.found.States = len(x.seen); x.Progress != nil && x.found.States%10000 == 0 {
 		x.Progress(x.found)
 	}
-	for _, c := range w.choices(left) {
+	choices := w.choices(left)
+	x.stalled = x.stalled || len(choices) == 0 && len(w.queue.heap) > 0
+	for _, c := range choices {
 		x.try(w, left, c)
 	}
 }

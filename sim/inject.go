@@ -85,7 +85,7 @@ func (w *World) heal(number int) {
 func (w *World) sever(f Fault, until time.Duration) {
 	for i := range w.links {
 		from, to := string(w.nodes[i/len(w.nodes)].id), string(w.nodes[i%len(w.nodes)].id)
-		if from == to || !(among(from, f.From) && among(to, f.To) || f.Both && among(from, f.To) && among(to, f.From)) {
+		if !f.severs(from, to) {
 			continue
 		}
 		if l := &w.links[i]; f.Do == Cut {
@@ -94,6 +94,11 @@ func (w *World) sever(f Fault, until time.Duration) {
 			l.clogged = max(l.clogged, until)
 		}
 	}
+}
+
+// severs reports whether a Cut or Clog applies to a link.
+func (f Fault) severs(from, to string) bool {
+	return from != to && (among(from, f.From) && among(to, f.To) || f.Both && among(from, f.To) && among(to, f.From))
 }
 
 // among reports whether a name is in a list of a Script.

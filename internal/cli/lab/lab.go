@@ -23,7 +23,7 @@ import (
 // Command groups the subcommands of lab.
 type Command struct {
 	List    labListCommand    `cmd:"" default:"1" help:"List the scenarios."`
-	Explain labExplainCommand `cmd:"" help:"Describe a scenario and its protocol."`
+	Explain labExplainCommand `cmd:"" help:"Describe a scenario and its protocol, or a topic such as pbft."`
 	Run     labRunCommand     `cmd:"" help:"Run a scenario once and show its trace."`
 	Check   labCheckCommand   `cmd:"" help:"Run a scenario many times with random fault injection."`
 	Explore labExploreCommand `cmd:"" help:"Explore every interleaving of a scenario (model checking)."`
@@ -111,6 +111,10 @@ func (n scenarioName) find() (*lab.Scenario, error) {
 type labExplainCommand struct{ scenarioName }
 
 func (c *labExplainCommand) Run(s *session.Session) error {
+	if text, ok := lab.ExplainTopic(c.Name); ok {
+		_, err := io.WriteString(s.Stdout, text)
+		return err
+	}
 	one, err := c.find()
 	if err != nil {
 		return err
@@ -140,7 +144,9 @@ func (*labRunCommand) Help() string {
   cut 1,2<->3 at 12ms for 20ms   partition the network between these nodes
   clog 1->* at 12ms for 20ms     hold messages from 1 until the interval ends
   drift 2 by -10%                slow the clock of node 2
-  lie 2 at 0s for 20ms           make fsync on node 2 a no-op
+  lie 2 at 0s for 20ms           make fsync on node 2 a no-op; its messages stay honest
+
+Messages are counted by kind, for each sender and receiver. A fault that had no effect is reported on standard error.
 
 With --goroutines, a scenario about threads runs on real goroutines, which yield at random. It is repeated until an invariant is violated, and prints what it measured. It exits with code 1 if the result is not the declared one.`
 }
@@ -161,23 +167,13 @@ func (c *labRunCommand) Run(s *session.Session, parsed *kong.Context) error {
 		return exit.Misused("--fault: %w", err)
 	}
 	run, failure := one.World.Trace(c.Seed, faults)
-	for _, f := range faults {
-		if c.Fault != nil && missesMessage(f, run) {
-			fmt.Fprintf(s.Stderr, "weensydb: '%s' had no effect: no such message was sent\n", textio.Line(f.String()))
+	err = c.show(s, one, run, lab.Judge(failure))
+	if c.Fault != nil { // after the trace, which would scroll the warnings away
+		for _, idle := range one.World.IdleFaults(c.Seed, faults) {
+			fmt.Fprintf(s.Stderr, "weensydb: '%s' had no effect: %s\n", textio.Line(idle.Fault.String()), textio.Line(idle.Reason))
 		}
 	}
-	return c.show(s, one, run, lab.Judge(failure))
-}
-
-// missesMessage reports whether f is about a message that was not sent in the run.
-func missesMessage(f sim.Fault, run trace.Trace) bool {
-	sent := 0
-	for _, e := range run.Events {
-		if m := e.Message; e.Kind == trace.Send && string(m.From) == f.From && string(m.To) == f.To && m.Kind == f.What {
-			sent++
-		}
-	}
-	return f.Do != sim.Crash && sent < f.Count
+	return err
 }
 
 // traceFile is where and how a trace is written.

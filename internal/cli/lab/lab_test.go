@@ -52,6 +52,12 @@ func TestLab(t *testing.T) {
 		{"lab explore two-phase-commit/fault-free --states 5", exit.CodeOK, "no violation so far"},
 		{"lab explore two-phase-commit/coordinator-dead", exit.CodeOK, "no violation with these faults"},
 		{"lab explore raft/election", exit.CodeUsage, "cannot be explored"},
+		{"lab explore network/packet-switching", exit.CodeUsage, "an exploration ignores time"},
+		{"lab explore byzantine/every-lie", exit.CodeUsage, "the seed chooses its traitors"},
+		{"lab explore pbft/fault-free --states 5", exit.CodeOK, "docs/agree.md"},
+		{"lab explore pbft/two-silent", exit.CodeOK, "liveness was not checked"},
+		{"lab explain pbft", exit.CodeOK, "OSDI 1999.\n\nScenarios:\n  pbft/fault-free (green): four"},
+		{"lab explain network", exit.CodeOK, "network/set-and-get (green)"},
 		{"lab explore two-phase-commit/fault-free --states 0", exit.CodeUsage, "states"},
 		{"lab run philosophers/naive", exit.CodeOK, "waits for fork 1\n  +------+\nblocked: progress: deadlock on the cycle fork 1 -> fork 2 -> fork 3 -> fork 1\n"},
 		{"lab run pass-the-ball/try-lock", exit.CodeOK, "retries: 3\ngreen"},
@@ -91,6 +97,29 @@ func TestLabFaults(t *testing.T) {
 		o := clitest.Invoke(t, "", "lab", "run", c.scenario, "--fault", c.script, "--format", c.format)
 		if said := o.Stdout + o.Stderr; !strings.Contains(said, c.want) {
 			t.Errorf("%+v: it ends with\n%s", c, said[max(0, len(said)-300):])
+		}
+	}
+}
+
+// TestLabIdleFaults: a fault is reported on standard error if, and only if, it had no effect.
+func TestLabIdleFaults(t *testing.T) {
+	const commit = "two-phase-commit/fault-free"
+	for _, c := range []struct{ scenario, script, want string }{
+		{"two-generals/acks-2", "lose ann->ben ACK 2", "ACK messages from ann to ben, and the run has 1"},
+		{"two-generals/acks-2", "lose ann->ben ACK 1", ""},
+		{"byzantine/fault-free", "lie 2 at 0s for 20ms", "no forced write of node 2"},
+		{commit, "lie 1 at 0s for 20ms", "did not crash"},
+		{commit, "lie 1 at 0s for 1us; crash 1 at 2ms for 1ms", "no forced write of node 1"},
+		{commit, "lie 1 at 0s for 20ms; crash 1 at 3ms for 1ms", ""},
+		{commit, "lie 1 at 0s for 20ms; crash 1 after persist 1 for 1ms", ""},
+		{commit, "crash 1 after send NO 1", "the run ended before"},
+		{commit, "pause 1 at 1h", "the run ended before"},
+		{commit, "cut 1<->2 at 0s", "no message was sent"},
+		{commit, "clog 1<->c at 0s for 5ms", ""},
+	} {
+		o := clitest.Invoke(t, "", "lab", "run", c.scenario, "--fault", c.script)
+		if o.Code != exit.CodeOK || !strings.Contains(o.Stderr, c.want) || (o.Stderr == "") != (c.want == "") {
+			t.Errorf("%+v: exit code %d, %q", c, o.Code, o.Stderr)
 		}
 	}
 }

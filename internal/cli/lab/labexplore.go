@@ -27,7 +27,7 @@ type labExploreCommand struct {
 }
 
 func (*labExploreCommand) Help() string {
-	return `Explores every order of message delivery and every placement of the given numbers of faults. Identical states are expanded once. Crashed nodes always restart, and fsync is reliable. Liveness is checked in states with no pending timer.
+	return `Explores every order of message delivery and every placement of the given numbers of faults. Identical states are expanded once. Crashed nodes always restart, and fsync is reliable. Liveness is checked in states with no pending timer; a warning says if there were none. Scenarios that depend on timing are refused.
 
   weensydb lab explore two-phase-commit/fault-free --crashes 1 --timeouts 1
 
@@ -43,11 +43,14 @@ func (c *labExploreCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	if one.World.Instance != nil {
-		return exit.Misused("%s cannot be explored, because the state of its nodes cannot be copied; use 'weensydb lab check %s'", one.Name, one.Name)
+	if one.Unexplorable != "" {
+		return exit.Misused("%s cannot be explored, because %s; use 'weensydb lab check %[1]s'", one.Name, one.Unexplorable)
 	}
 	if min(c.Crashes, c.Timeouts, c.Losses, c.Repeats) < 0 || c.States < 1 {
 		return exit.Misused("fault counts must not be negative, and --states must be at least 1")
+	}
+	if warning := one.Protocol.ExploreWarning; warning != "" {
+		fmt.Fprintf(s.Stderr, "weensydb: %s\n", warning)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -56,6 +59,10 @@ func (c *labExploreCommand) Run(s *session.Session) error {
 	fmt.Fprintf(s.Stdout, "%s: %s states, %s, maximum depth %d\n", one.Name, number(r.States), all, r.Deepest)
 	if r.Failure == nil && ctx.Err() != nil {
 		return exit.Refused("interrupted")
+	}
+	if r.Failure == nil && r.Stalled {
+		fmt.Fprintf(s.Stderr, "weensydb: liveness was not checked, because every explored run ended with a timer pending; "+
+			"raise --timeouts (now %d) to let timers fire, or use 'weensydb lab check %s' if they are periodic\n", c.Timeouts, one.Name)
 	}
 	verdict := lab.Judge(r.Failure)
 	switch {

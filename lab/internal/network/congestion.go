@@ -20,7 +20,7 @@ func (c *congestion) increase() {
 	}
 }
 
-// decrease follows a loss or a mark. Halving takes more from a larger window, so competing
+// decrease follows three duplicate ACKs or a mark. Halving takes more from a larger window, so competing
 // windows approach each other. Subtracting a constant preserves their difference.
 func (c *congestion) decrease() {
 	if c.additive {
@@ -29,7 +29,7 @@ func (c *congestion) decrease() {
 		c.window /= 2
 	}
 	c.window = max(c.window, oneSegment)
-	c.threshold = c.window
+	c.threshold = max(c.window, 2*oneSegment) // RFC 5681, equation 4
 }
 
 // restart follows a timeout: slow start begins again.

@@ -176,3 +176,13 @@ func TestNATDropsUnsolicitedPackets(t *testing.T) {
 		t.Error("a packet without a mapping has passed")
 	}
 }
+
+// TestTimeoutRestartsSlowStart follows RFC 5681, section 3.1.
+func TestTimeoutRestartsSlowStart(t *testing.T) {
+	for window, threshold := range map[int]int{1: 2, 3: 2, 10: 5} {
+		c := congestion{window: window * oneSegment}
+		if c.restart(); c.window != oneSegment || c.threshold != threshold*oneSegment {
+			t.Errorf("a window of %d becomes %+v", window, c)
+		}
+	}
+}

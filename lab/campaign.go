@@ -47,6 +47,8 @@ func (c campaign) nodes() []machine.NodeID {
 func (c campaign) world() *sim.Scenario {
 	c.order = cmp.Or(c.order, generals.Attack)
 	s := &sim.Scenario{Nodes: c.nodes(), Calm: time.Duration(c.m+1) * roundLength, End: time.Duration(c.m+2) * roundLength}
+	s.Describe = generals.Describe
+	s.Faulty = slices.DeleteFunc(c.nodes(), func(id machine.NodeID) bool { return c.traitors[id] == nil })
 	army := generals.Army{Lieutenants: s.Nodes[1:], M: c.m}
 	s.New = func(id machine.NodeID) machine.Machine {
 		var general machine.Machine = generals.NewOral(army, id)

@@ -105,6 +105,7 @@ func centralized(n, entries int) *sim.Scenario {
 		return textbook.NewClient(coordinator)
 	}))
 	s.Nodes = append(s.Nodes, coordinator)
+	s.Links = sim.Star(coordinator, s.Nodes...)
 	s.React = clients(s.React)
 	s.Done = nil // the run ends with its last message
 	return s

@@ -62,6 +62,7 @@ func burstWorld(circuits int, senders ...machine.NodeID) *sim.Scenario {
 		device{"link", &network.Link{To: "server", Circuits: circuits, Limit: len(want)}},
 		device{"server", &network.Host{Interface: network.Interface{Addr: homeServer.Addr}}},
 	)...)
+	s.Links = sim.Star("link", s.Nodes...)
 	s.End = 200 * time.Millisecond
 	s.Invariants = []sim.Invariant{deliversAll(want...)}
 	return s

@@ -32,11 +32,21 @@ func bottleneck(link network.Link, additive bool, senders ...machine.NodeID) (de
 	return append(devices, device{"link", &link}, device{"server", server})
 }
 
+// bottleneckLinks connects the devices of bottleneck. Each link has one direction.
+func bottleneckLinks(senders ...machine.NodeID) []sim.Link {
+	links := []sim.Link{{"link", "server"}}
+	for _, id := range senders {
+		links = append(links, sim.Link{id, "link"}, sim.Link{"server", id})
+	}
+	return links
+}
+
 const bottleneckLatency = 2 * time.Millisecond
 
 // slowStartWorld has one flow, and a link that drops packets when its queue is full.
 func slowStartWorld() *sim.Scenario {
 	s := transferOf(bulkText(130), bottleneck(network.Link{Limit: 5}, false, "client")...)
+	s.Links = bottleneckLinks("client")
 	s.Latency, s.End = bottleneckLatency, 2*time.Second
 	intact := &s.Invariants[0]
 	intact.Always, intact.Finally = nil, intact.Always // too slow for every step
@@ -57,6 +67,7 @@ const (
 // sharingWorld starts flow b when flow a has filled the link, which marks packets when its queue grows.
 func sharingWorld(additive bool) *sim.Scenario {
 	s := networkOf(bottleneck(network.Link{Limit: 30, MarkAt: 7}, additive, "a", "b")...)
+	s.Links = bottleneckLinks("a", "b")
 	text := bulkText(sharedSegments)
 	more := bulkText(sharedSegments + recoverySegments)[len(text):]
 	start := func(id machine.NodeID) []sim.Command {

@@ -79,6 +79,7 @@ func routerWorld(firstMatch bool) *sim.Scenario {
 		device{"office", &network.Host{Interface: network.Interface{Addr: office.Addr}}},
 		device{"server", &network.Host{Interface: network.Interface{Addr: server.Addr}}},
 	)
+	s.Links = append(sim.Star("switch", "client", "peer"), sim.Star("router", "switch", "office", "server")...)
 	for i, to := range []network.Endpoint{peer, office, server} {
 		s.Commands = append(s.Commands, sim.Command{After: time.Duration(i) * 4 * time.Millisecond, Node: "client", Do: network.Datagram{To: to, Data: "hello"}})
 	}
@@ -96,6 +97,7 @@ func loopWorld(keepTTL bool) *sim.Scenario {
 		device{"r1", &network.Router{MAC: 1, KeepTTL: keepTTL, Routes: network.Routes{{Prefix: lost, Link: "r2", Via: network.IP(198, 51, 100, 2)}}}},
 		device{"r2", &network.Router{MAC: 2, KeepTTL: keepTTL, Routes: network.Routes{{Prefix: lost, Link: "r1", Via: network.IP(198, 51, 100, 1)}}}},
 	)
+	s.Links = sim.Star("r1", s.Nodes...)
 	s.Commands = []sim.Command{{Node: "client", Do: network.Datagram{To: network.Endpoint{Addr: lost.Addr + 5, Port: servicePort}, Data: "hello", TTL: loopTTL}}}
 	s.Done = func(w *sim.World) bool { return w.Tally().Messages > hopsShown }
 	s.Invariants = []sim.Invariant{{Name: packetsLeave, Finally: func(w *sim.World) error {
@@ -124,6 +126,7 @@ func natWorld(public network.Addr) *sim.Scenario {
 		device{"router", homeRouter(public)},
 		device{"server", &network.Host{Interface: publicInterface}},
 	)
+	s.Links = append(sim.Star("switch", "a", "b", "router"), sim.Star("router", "server")...)
 	for _, id := range []machine.NodeID{"a", "b"} {
 		s.Commands = append(s.Commands, sim.Command{Node: id, Do: network.Datagram{To: publicServer, Data: "this is " + string(id)}})
 	}

@@ -119,6 +119,7 @@ func switchWorld(hub bool) *sim.Scenario {
 		device{middle, &network.Switch{Ports: []machine.NodeID{"a", "b", "server"}, Hub: hub}},
 		device{"server", &network.Host{Interface: homeInterface(10, middle)}},
 	)
+	s.Links = sim.Star(middle, s.Nodes...)
 	s.Commands = []sim.Command{{Node: "a", Do: network.Datagram{To: homeServer, Data: "first"}}}
 	s.React = func(w *sim.World, n sim.Notice) []sim.Command {
 		if r, ok := n.What.(network.Received); ok && r.Data == "re: first" {

@@ -115,11 +115,13 @@ func streamWorld(text string) *sim.Scenario {
 func noisyWorld(checksums bool) *sim.Scenario {
 	client, server := streamHost(homeInterface(2, "cable"), 0), streamHost(homeInterface(10, "cable"), servicePort)
 	client.SkipChecksums, server.SkipChecksums = !checksums, !checksums
-	return transferOf(streamText,
+	s := transferOf(streamText,
 		device{"client", client},
 		device{"cable", &network.Noise{Ends: [2]machine.NodeID{"client", "server"}, Headers: checksums, Flips: 4}},
 		device{"server", server},
 	)
+	s.Links = sim.Star("cable", s.Nodes...)
+	return s
 }
 
 // The conversation of network/set-and-get.
@@ -139,6 +141,7 @@ func databaseWorld() *sim.Scenario {
 		device{"router", homeRouter(natAddr)},
 		device{"server", serverHost},
 	)
+	s.Links = append(sim.Star("switch", "client", "router"), sim.Star("router", "server")...)
 	s.Calm, s.End = 200*time.Millisecond, time.Second
 	s.Instance = func(*sim.World, uint64) (*sim.Scenario, func()) {
 		run, server, client := *s, database.NewServer(), &database.Client{Key: databaseKey, Value: databaseValue}

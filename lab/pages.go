@@ -44,6 +44,7 @@ func writeAt(node machine.NodeID, word, value int) memoryStep {
 
 func writeUpdate(skipAcks bool, programs ...memoryProgram) *sim.Scenario {
 	s := memoryWorld(pages.HomeNode, programs)
+	s.Links = sim.Star(pages.HomeNode, s.Nodes...)
 	s.New = func(id machine.NodeID) machine.Machine {
 		if id == pages.HomeNode {
 			return &pages.Home{SkipAcks: skipAcks}

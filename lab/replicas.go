@@ -59,6 +59,14 @@ func (g pbftGroup) world() *sim.Scenario {
 	for i := range g.replicas {
 		s.Nodes = append(s.Nodes, machine.NodeID(strconv.Itoa(i+1)))
 	}
+	for i, id := range s.Nodes {
+		if i >= g.clients { // clients do not talk to each other
+			s.Links = append(s.Links, sim.Star(id, s.Nodes[:i]...)...)
+		}
+		if g.faulty[id] != nil {
+			s.Faulty = append(s.Faulty, id)
+		}
+	}
 	s.New = g.cores(s.Nodes)
 	for _, client := range s.Nodes[:g.clients] {
 		s.Commands = append(s.Commands, sim.Command{After: time.Millisecond, Node: client, Do: nthProposal(client, 1)})

@@ -15,6 +15,13 @@ type Scenario struct {
 	Title string
 	Nodes []machine.NodeID
 
+	// Links are the directions in which nodes can send, for pictures of the network. Nil: every
+	// node can send to every other. The simulator does not enforce them.
+	Links []Link
+
+	// Faulty are the nodes whose cores do not follow the protocol. A trace marks them.
+	Faulty []machine.NodeID
+
 	// New returns the core of a node. It is called again when the node restarts;
 	// the core then gets what it has persisted.
 	New func(machine.NodeID) machine.Machine
@@ -61,6 +68,19 @@ type Scenario struct {
 	// LastHeal lets a scripted fault that heals after Calm, but by this time, postpone End by as
 	// much. The protocol then has its usual time to recover before liveness is checked.
 	LastHeal time.Duration
+}
+
+// Link is one direction between two nodes: from, to.
+type Link = [2]machine.NodeID
+
+// Star returns the Links in both directions between center and each of the other nodes.
+func Star(center machine.NodeID, nodes ...machine.NodeID) (links []Link) {
+	for _, id := range nodes {
+		if id != center {
+			links = append(links, Link{center, id}, Link{id, center})
+		}
+	}
+	return links
 }
 
 // Command is what a program asks of its node.

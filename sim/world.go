@@ -171,6 +171,9 @@ func (w *World) guard(f func()) {
 
 // prepare starts the nodes, and lets the programs ask.
 func (w *World) prepare() {
+	if w.recorder != nil {
+		w.recorder.Faulty = w.scenario.Faulty // an Instance may choose them by the seed
+	}
 	for i := range w.nodes {
 		w.start(&w.nodes[i])
 	}

@@ -51,6 +51,11 @@ func (c *checker) header(h Header) error {
 		}
 		c.nodes[n] = i
 	}
+	for _, n := range h.Faulty {
+		if !c.has(n) {
+			return fmt.Errorf("unknown faulty node %q", n)
+		}
+	}
 	return nil
 }
 

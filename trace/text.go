@@ -23,6 +23,11 @@ func WriteText(w io.Writer, t Trace) error {
 	for line := range strings.Lines(t.Script) {
 		fmt.Fprintf(columns, "fault: %s\n", oneLine(strings.TrimSuffix(line, "\n")))
 	}
+	marks := map[machine.NodeID]string{}
+	for _, node := range t.Faulty {
+		marks[node] = "*"
+		fmt.Fprintf(columns, "faulty: node %s, marked *, does not follow the protocol\n", oneLine(string(node)))
+	}
 	fmt.Fprint(columns, "\n#\ttime\tnode\tclock\tevent\n")
 	states := map[machine.NodeID][]field{}
 	for _, e := range t.Events {
@@ -43,7 +48,7 @@ func WriteText(w io.Writer, t Trace) error {
 			what += "  " + textio.Line(changes(states[e.Node], state))
 			states[e.Node] = state
 		}
-		fmt.Fprintf(columns, "%d\t%v\t%s\t%s\t%s\n", e.Seq, e.Time, oneLine(string(e.Node)), clock, strings.TrimSpace(what))
+		fmt.Fprintf(columns, "%d\t%v\t%s\t%s\t%s\n", e.Seq, e.Time, oneLine(string(e.Node))+marks[e.Node], clock, strings.TrimSpace(what))
 	}
 	return columns.Flush()
 }

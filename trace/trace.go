@@ -64,6 +64,7 @@ type Header struct {
 	Nodes    []machine.NodeID `json:"nodes"`              // all that events name, in the order of the vectors
 	Script   string           `json:"script,omitempty"`   // the faults, in the language of package sim
 	Expected string           `json:"expected,omitempty"` // the invariant that this run is to violate, if any
+	Faulty   []machine.NodeID `json:"faulty,omitempty"`   // the nodes that do not follow the protocol
 }
 
 // Trace is a run.

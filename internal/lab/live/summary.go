@@ -17,40 +17,43 @@ type summary struct {
 	Scenario string      `json:"scenario"`
 	Seed     uint64      `json:"seed,string"` // too large for a number in JavaScript
 	Faults   []fault     `json:"faults"`
+	Links    []sim.Link  `json:"links,omitempty"` // of the scenario; none: all nodes are connected
 	Outcome  lab.Outcome `json:"outcome"`
 	Command  string      `json:"command"`
 	Row      int         `json:"row,omitempty"` // that shows the effect of a click
 }
 
 type fault struct {
-	Text  string              `json:"text"`
-	Row   int                 `json:"row"`             // the first at which it has begun; 0: none
-	Until time.Duration       `json:"until,omitempty"` // 0: it is permanent
-	Links [][2]machine.NodeID `json:"links,omitempty"` // that it cuts or clogs: from, to
+	Text  string        `json:"text"`
+	Row   int           `json:"row"`             // the first at which it has begun; 0: none
+	Until time.Duration `json:"until,omitempty"` // 0: it is permanent
+	Links []sim.Link    `json:"links,omitempty"` // that it cuts or clogs: from, to
 }
 
 func (r *run) summary(row int) summary {
 	faults := make([]fault, len(r.script))
 	for i, f := range r.script {
-		faults[i] = fault{Text: f.String(), Row: r.firstRow(i), Links: links(f, r.trace.Nodes)}
+		faults[i] = fault{Text: f.String(), Row: r.firstRow(i), Links: links(f, r.scenario.World)}
 		if _, began, ok := r.world.Onset(i); ok && f.For > 0 {
 			faults[i].Until = began + f.For
 		}
 	}
-	return summary{r.scenario.Name, r.seed, faults, r.verdict.Outcome, r.command(), row}
+	return summary{r.scenario.Name, r.seed, faults, r.scenario.World.Links, r.verdict.Outcome, r.command(), row}
 }
 
-func links(f sim.Fault, nodes []machine.NodeID) (all [][2]machine.NodeID) {
+// links returns the links of a scenario that a fault cuts or clogs.
+func links(f sim.Fault, s *sim.Scenario) (all []sim.Link) {
 	if f.Do != sim.Cut && f.Do != sim.Clog {
 		return nil
 	}
 	in := func(list string, node machine.NodeID) bool {
 		return list == "*" || slices.Contains(strings.Split(list, ","), string(node))
 	}
-	for _, from := range nodes {
-		for _, to := range nodes {
-			if from != to && (in(f.From, from) && in(f.To, to) || f.Both && in(f.From, to) && in(f.To, from)) {
-				all = append(all, [2]machine.NodeID{from, to})
+	for _, from := range s.Nodes {
+		for _, to := range s.Nodes {
+			exists := from != to && (s.Links == nil || slices.Contains(s.Links, sim.Link{from, to}))
+			if exists && (in(f.From, from) && in(f.To, to) || f.Both && in(f.From, to) && in(f.To, from)) {
+				all = append(all, sim.Link{from, to})
 			}
 		}
 	}

@@ -27,6 +27,7 @@ func (p *Program) World() *sim.Scenario {
 		s.Commands = append(s.Commands, sim.Command{Node: threadNode(i + 1), Do: "start"})
 	}
 	s.Nodes = append(s.Nodes, memoryNode)
+	s.Links = sim.Star(memoryNode, s.Nodes...)
 	for _, l := range p.limits {
 		s.Invariants = append(s.Invariants, sim.Invariant{Name: l.invariant, Always: l.holds})
 	}

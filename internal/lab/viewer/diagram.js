@@ -1,7 +1,10 @@
 // The space-time diagram: a row for each event, a line for each node, and the
 // words beside them. Only the rows that pass the filter and are in view exist.
 
-const row = 26; // height, in pixels
+let row = 26; // height, in pixels; the latest Diagram sets it
+
+// label is the name of a node, with a star if it is faulty.
+const label = node => conduct(node) ? node + "*" : node;
 
 // make returns an element with attributes and children. A name with "svg:" is one of SVG.
 function make(name, attributes = {}, ...children) {
@@ -15,15 +18,20 @@ function make(name, attributes = {}, ...children) {
 // Diagram draws events for a width in pixels.
 class Diagram {
   constructor(width) {
-    const wide = width > 520, longest = Math.max(...header.nodes.map(node => node.length));
+    const wide = width > 520, longest = Math.max(...header.nodes.map(node => label(node).length));
     this.width = width;
     this.wide = wide;
     this.clock = wide ? 120 : 0; // room for the number and the time, if there is any
     // Room for the node before the words, if there is any, in digits. Letters such as m are wider.
     this.name = wide || longest < 4 ? Math.min(1.15 * longest, 15) : 0;
-    const words = wide ? Math.max(220 + 9 * this.name, 0.48 * width) : 232;
-    this.lane = Math.max(14, Math.min(130, (width - this.clock - words) / shownNodes.length));
+    const text = wide ? Math.max(220 + 9 * this.name, 0.48 * width) : 232;
+    this.lane = Math.max(14, Math.min(130, (width - this.clock - text) / shownNodes.length));
     this.upright = this.lane < 9 * longest; // names that would not fit
+    // If a message with its body or a report does not fit in a line, all rows get two. The widths are estimates.
+    const room = width - this.clock - this.lane * shownNodes.length - 9 * this.name - 24;
+    this.stacked = events.some(e => (e.message?.body || e.kind === "notify") && 8 * words(e).join("").length + 6 * briefBody(e).length > room);
+    row = this.stacked ? 36 : 26;
+    document.body.style.setProperty("--row", row + "px");
   }
 
   x(node) { return (shownNodes.indexOf(node) + 0.5) * this.lane; }
@@ -42,7 +50,7 @@ class Diagram {
     list.style.setProperty("--clock", this.clock + "px");
     list.style.setProperty("--lanes", width + "px");
     list.style.setProperty("--name", this.name + "ch");
-    return make("div", {class: "part"}, picture, list);
+    return make("div", {class: this.stacked ? "part stacked" : "part"}, picture, list);
   }
 
   // line is a node's, in pieces: up, paused, or hatched while it is down.
@@ -54,7 +62,7 @@ class Diagram {
       if (top >= bottom) continue;
       pieces.push(how === "down"
         ? make("svg:rect", {class: how, x: this.x(node) - 6, width: 12, y: top, height: bottom - top})
-        : make("svg:path", {class: `line ${how}`, d: `M${this.x(node)} ${top}V${bottom}`}));
+        : make("svg:path", {class: `line ${how} ${conduct(node)}`, d: `M${this.x(node)} ${top}V${bottom}`}));
     }
     return [make("svg:path", {class: "target", "data-node": node, d: `M${this.x(node)} 0V${height}`}), ...pieces];
   }
@@ -83,18 +91,18 @@ class Diagram {
   }
 
   row(e) {
-    const [before, what, after] = words(e), sameTime = shown.last(e.seq - 1)?.time === e.time;
+    const [before, what, after] = words(e), body = briefBody(e), sameTime = shown.last(e.seq - 1)?.time === e.time;
     return make("li", {"data-seq": e.seq, class: faults.includes(e.kind) ? "fault" : e.kind},
       ...this.wide ? [make("i", {}, e.seq), make("time", {}, sameTime ? "" : duration(e.time))] : [],
-      make("b", {}, this.name && e.node || ""),
-      make("span", {title: before + what + after}, before, make("strong", e.message ? {class: look(e.message.kind), "data-message": e.message.id} : {}, what), after,
-        make("small", {}, plainBody(e))));
+      make("b", {class: conduct(e.node)}, this.name && e.node ? label(e.node) : ""),
+      make("span", {title: `${before}${what}${after} ${body}`.trim()}, before, make("strong", e.message ? {class: look(e.message.kind), "data-message": e.message.id} : {}, what), after,
+        make("small", {}, body)));
   }
 
   // names are those of the nodes, each above its line.
   names() {
     const names = make("div", {class: this.upright ? "names upright" : "names", "aria-hidden": "true"}, ...shownNodes.map(node => {
-      const name = make("span", {title: node, "data-node": node}, make("b", {}, node));
+      const name = make("span", {title: `${node} ${conduct(node)}`.trim(), class: conduct(node), "data-node": node}, make("b", {}, label(node)));
       name.style.width = this.lane + "px";
       if (this.upright) name.style.lineHeight = this.lane + "px"; // so that it is above its line
       return name;
@@ -104,10 +112,12 @@ class Diagram {
   }
 }
 
-// plainBody returns the body of an event's message if it is made for reading, unlike JSON.
-function plainBody(e) {
+// briefBody returns the body of an event's message for its row: text as it is, and of a JSON object the
+// fields that are not nested.
+function briefBody(e) {
   const body = e.message?.body ?? "";
-  return /^[[{]/.test(body) ? "" : body;
+  if (body[0] !== "{") return body[0] === "[" ? "" : body;
+  return [...bodyLines(body).values()].filter(line => line.text && !line.depth).map(line => `${line.name} ${line.text}`).join(", ");
 }
 
 // look returns the classes of a kind of message. Of nine kinds no two look alike, and

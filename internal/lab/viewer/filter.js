@@ -31,7 +31,7 @@ function filterControls(changed) {
     }))] : [];
   const present = [...optional.keys()].filter(kind => events.some(e => e.kind === kind));
   return [
-    ...group("Show nodes", hidden.nodes, header.nodes, node => node, () => ""),
+    ...group("Show nodes", hidden.nodes, header.nodes, node => conduct(node) ? `${node}* faulty` : node, conduct),
     ...group("Messages", hidden.kinds, kinds, kind => kind, look),
     ...group("Other", hidden.events, present, kind => optional.get(kind), () => ""),
   ];

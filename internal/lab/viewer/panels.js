@@ -43,7 +43,7 @@ function stateLines(node, n) {
 function showNodes() {
   at("nodes").replaceChildren(...shownNodes.map(node => {
     const how = standing(node, cursor), state = definitions(stateLines(node, cursor), stateLines(node, cursor - 1));
-    return make("article", {class: how, "data-node": node}, make("h3", {}, node, make("small", {}, how)), make("dl", {}, ...state));
+    return make("article", {class: how, "data-node": node}, make("h3", {}, node, ...conduct(node) ? [make("em", {class: "faulty"}, "faulty")] : [], make("small", {}, how)), make("dl", {}, ...state));
   }));
 }
 

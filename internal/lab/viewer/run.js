@@ -73,6 +73,9 @@ function standing(node, n) {
   return {crash: "down", pause: "paused"}[lives.last(node, n)?.kind] ?? "up";
 }
 
+// conduct returns "faulty" for a node that does not follow the protocol, and otherwise "".
+const conduct = node => header.faulty?.includes(node) ? "faulty" : "";
+
 // causes reports whether event a can have caused event b, or is b: vector clocks
 // tell. Cuts and violations have none; there the order of the run counts.
 function causes(a, b) {

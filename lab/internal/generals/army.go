@@ -68,6 +68,19 @@ func decode(m *machine.Msg) (r report, ok bool) {
 	return r, ok
 }
 
+// Describe returns what a trace shows of a message: its path, and the number of its signatures.
+func Describe(body []byte) string {
+	var r report
+	if json.Unmarshal(body, &r) != nil {
+		return string(body)
+	}
+	text, _ := json.Marshal(struct { // strings and numbers cannot fail
+		Path       path `json:"path"`
+		Signatures int  `json:"signatures,omitempty"`
+	}{r.Path, len(r.Signatures)})
+	return string(text)
+}
+
 // broadcast sends a report to every lieutenant who is not on its path.
 func (a Army) broadcast(out *machine.Effects, r report) {
 	m := r.message("")

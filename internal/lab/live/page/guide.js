@@ -60,7 +60,8 @@ function showFaults() {
   current.faults.forEach((f, i) => {
     const line = at("fault-list").children[i];
     line.classList.toggle("later", pending.includes(f));
-    line.querySelector("small").textContent = !f.row ? "never happens" : pending.includes(f) ? "later" : "";
+    line.querySelector("small").textContent = !f.links && /^(cut|clog) /.test(f.text) ? "no such link" :
+      !f.row ? "never happens" : pending.includes(f) ? "later" : "";
   });
   at("branch").hidden = !pending.length;
 }

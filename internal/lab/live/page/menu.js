@@ -23,7 +23,7 @@ const healItem = f => ["Heal", f.text, {do: "heal", target: current.faults.index
 const cutsBetween = (a, b) => [...activeCuts(a, b), ...activeCuts(b, a)];
 
 function nodeMenu(node) {
-  const how = standing(node, cursor), items = [], others = header.nodes.filter(other => other !== node);
+  const how = standing(node, cursor), items = [], others = header.nodes.filter(other => joined(node, other));
   if (how === "down") items.push(["Restart", "It recovers from its log.", {do: "restart", target: node}]);
   if (how === "paused") items.push(["Resume", "It handles what arrived in the meantime.", {do: "resume", target: node}]);
   if (how !== "down") items.push(["Crash", "It loses everything but its log.", {do: "crash", target: node}]);
@@ -34,7 +34,7 @@ function nodeMenu(node) {
 }
 
 function linkMenu(a, b) {
-  const open = [[a, b], [b, a]].filter(link => !activeCuts(...link).length);
+  const open = [[a, b], [b, a]].filter(link => canSend(...link) && !activeCuts(...link).length);
   const items = [...new Set(cutsBetween(a, b))].map(healItem);
   if (open.length === 2) items.push(["Cut both ways", "Messages sent from now on are lost.", {do: "cut", target: `${a}<->${b}`}]);
   items.push(...open.map(([from, to]) => [`Cut only ${from} → ${to}`, "", {do: "cut", target: `${from}->${to}`}]));

@@ -164,6 +164,7 @@ func TestProcesses(t *testing.T) {
 
 // TestProcessesCatches: without the lock updates are lost.
 func TestProcessesCatches(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	all := jobs(t, "unix", 5, 100)
 	for i := range all {
 		all[i].Unlocked = true

@@ -183,6 +183,7 @@ func TestLoginDeadline(t *testing.T) {
 // TestLoginStorm uses real hashes. While wrong passwords wait their turn, they hold no buffer
 // memory, and other clients are served.
 func TestLoginStorm(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	file := authtest.File(t, testUsers...)
 	slow := auth.Entry{Name: "slow", Hash: auth.NewHash([]byte("secret"), auth.DefaultCost), Grant: auth.Grant{Rights: auth.Read}}

@@ -228,6 +228,7 @@ func TestBackupThroughAFollowerRestores(t *testing.T) {
 }
 
 func TestSmallestMemoryLimitBinds(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	members := 0
 	c := clustertest.StartCalm(t, 3, func(config *weensydb.Config) {

@@ -226,6 +226,7 @@ func exportReader(t *testing.T, addr string) *lines.Reader {
 // TestImportMemcachedTimes: what memcached says is left of an item's time is left of
 // it afterwards, within a second.
 func TestImportMemcachedTimes(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	from := clitest.Memcached(t)
 	_, to := clitest.OpenIn(t, t.TempDir())
 	times := []int64{10, 1000, maxRelative, time.Now().Unix() + 2*maxRelative}

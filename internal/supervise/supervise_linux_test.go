@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/pty"
 )
 
@@ -213,6 +214,7 @@ func TestSignalsWhileIdle(t *testing.T) {
 }
 
 func TestJobControl(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	const suspend = `; echo stopped $?; fg >/dev/null; echo status $?`
 	t.Setenv("echo", `echo ready; while read x; do echo got $x; done`)
 	converse := []string{"", "ready", "a\n", "got a"}

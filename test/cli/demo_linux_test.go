@@ -35,6 +35,7 @@ func isRunning(pid string) bool {
 
 // TestDemo runs the commands that the demo suggests.
 func TestDemo(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	tmp := t.TempDir()
 	demo, pids := startDemo(t, tmp)

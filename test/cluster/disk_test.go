@@ -10,6 +10,8 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 var diskFaults = []fault{
@@ -46,6 +48,7 @@ var moreDiskFaults = []fault{
 }
 
 func TestFullDisks(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	kinds := diskFaults
 	if *faultsFlag > 0 {

@@ -16,6 +16,7 @@ import (
 // TestElect: the command runs on the highest peer. It moves to a higher one that starts, and
 // back when that one is killed, each time with a larger fencing token.
 func TestElect(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	clitest.NeedShell(t)
 	dir := testutil.SocketDir(t)
 	t.Setenv("WEENSYDB_PEERS", fmt.Sprintf("1=unix:%[1]s/1,2=unix:%[1]s/2,3=unix:%[1]s/3", dir))

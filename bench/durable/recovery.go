@@ -4,24 +4,15 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"syscall"
-	"time"
-
-	"golang.org/x/sys/unix"
 
 	"weensydb/bench/rival"
 	"weensydb/load"
 )
 
-const (
-	recoverSize     = 1000        // bytes of a value
-	recoveryTimeout = time.Minute // much more than either needs
-)
+const recoverSize = 1000 // bytes of a value
 
 // recoverAll measures how long a server takes until it answers after a kill -9,
 // first with its files on the disk only, and then with what the kernel still has
@@ -60,11 +51,11 @@ func recoverOne(ctx context.Context, dir string, r rival.Rival) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if bytes, err = forget(dir); err != nil {
+		if bytes, err = rival.Uncache(dir); err != nil {
 			return err
 		}
 		for _, took := range []*load.Sample{&cold, &cached} {
-			answered, used, err := restart(r, dir, *recoverN)
+			answered, used, err := r.Recover(dir, *recoverN)
 			if err != nil {
 				return err
 			}
@@ -76,43 +67,4 @@ func recoverOne(ctx context.Context, dir string, r rival.Rival) error {
 	perGB := func(s load.Sample) string { return load.Number(s.Median()/gb, 2) }
 	fmt.Printf("| %s | %.2f | %s | %s | %s | %s | %s |\n", r.Name, gb, cold.Show(2), perGB(cold), cached.Show(2), perGB(cached), processor.Show(2))
 	return nil
-}
-
-// restart starts r on the data in dir, of n items, and kills it when it has answered.
-func restart(r rival.Rival, dir string, n int) (answered, processor time.Duration, err error) {
-	began := time.Now()
-	s, err := r.Start(dir, recoveryTimeout)
-	if err != nil {
-		return 0, 0, err
-	}
-	answered = time.Since(began)
-	processor, err = load.ProcessorTime(s.PID())
-	items, err2 := s.Items()
-	s.End(syscall.SIGKILL)
-	if err2 == nil && items != n {
-		err2 = fmt.Errorf("recovered %d of %d items", items, n)
-	}
-	return answered, processor, errors.Join(err, err2)
-}
-
-// forget makes the kernel forget what it has in memory of the files below dir,
-// and returns what they take on the disk, in bytes.
-func forget(dir string) (size int64, err error) {
-	err = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() {
-			return err
-		}
-		f, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		info, err := f.Stat()
-		if err != nil {
-			return err
-		}
-		size += info.Size()
-		return errors.Join(f.Sync(), unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
-	})
-	return size, err
 }

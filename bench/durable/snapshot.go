@@ -228,11 +228,11 @@ func (r saver) load(ctx context.Context, dir string) (line string, err error) {
 		if ctx.Err() != nil {
 			return "", ctx.Err()
 		}
-		if _, err = forget(dir); err != nil {
+		if _, err = rival.Uncache(dir); err != nil {
 			return "", err
 		}
 		for _, took := range []*load.Sample{&cold, &cached} {
-			answered, used, err := restart(r.Rival, dir, *snapshotN)
+			answered, used, err := r.Recover(dir, *snapshotN)
 			if err != nil {
 				return "", err
 			}

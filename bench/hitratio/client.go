@@ -1,3 +1,5 @@
+//go:build linux
+
 package main
 
 import (
@@ -7,7 +9,6 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"strings"
 )
 
 // batch is how many keys one get asks for. A key that comes twice in a batch and
@@ -142,24 +143,4 @@ func (c *client) play(keys []uint64, size func(key uint64) int) (o outcome, err 
 		o.refused += refused
 	}
 	return o, nil
-}
-
-// stats returns the statistics of the server.
-func (c *client) stats() (map[string]string, error) {
-	c.out.WriteString("stats\r\n")
-	if err := c.out.Flush(); err != nil {
-		return nil, err
-	}
-	stats := map[string]string{}
-	for {
-		line, err := c.in.ReadString('\n')
-		if err != nil {
-			return nil, err
-		}
-		fields := strings.Fields(line)
-		if len(fields) < 3 {
-			return stats, nil
-		}
-		stats[fields[1]] = fields[2]
-	}
 }

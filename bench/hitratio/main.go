@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command hitratio plays the same requests to memcached and to WeensyDB, each
 // with the same memory, and compares how many find their key. It starts both.
 //
@@ -10,14 +12,13 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"text/tabwriter"
 	"time"
+
+	"weensydb/bench/rival"
 )
 
 var (
@@ -43,14 +44,12 @@ func run() error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	weensydb := filepath.Join(dir, "weensydb")
-	build := exec.Command("go", "build", "-o", weensydb, "./cmd/weensydb")
-	build.Dir = *source
-	if out, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("go build: %w\n%s", err, out)
+	programs := rival.Programs{Source: *source, Memcached: *memcached}
+	if err := programs.Build(dir); err != nil {
+		return err
 	}
 	began := time.Now()
-	t := &tournament{rivals: rivals(*memcached, weensydb, *memory), dir: dir}
+	t := &tournament{rivals: rivals(programs, *memory), dir: dir}
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	for _, sz := range allSizes {
 		if err := t.playAll(w, sz); err != nil {
@@ -64,7 +63,7 @@ func run() error {
 
 // tournament plays every workload to every rival.
 type tournament struct {
-	rivals []rival
+	rivals []rival.Rival
 	dir    string
 }
 
@@ -126,7 +125,7 @@ func (t *tournament) fill(w *tabwriter.Writer, sz sizes, fit int) (held int, err
 		keys[i] = uint64(i)
 	}
 	for i, r := range t.rivals {
-		s, err := r.start(t.dir)
+		s, err := start(r, t.dir)
 		if err != nil {
 			return 0, err
 		}
@@ -134,21 +133,17 @@ func (t *tournament) fill(w *tabwriter.Writer, sz sizes, fit int) (held int, err
 			s.stop()
 			return 0, err
 		}
-		stats, err := s.stats()
-		rss := s.resident()
+		n, countErr := s.Items()
+		rss, _, err := s.Resident()
 		s.stop()
-		if err != nil {
-			return 0, err
-		}
-		n, err := strconv.Atoi(stats["curr_items"])
-		if err != nil {
+		if err := errors.Join(countErr, err); err != nil {
 			return 0, err
 		}
 		if i < 2 {
 			held = max(held, n)
 		}
 		items += fmt.Sprintf("\t%d", n)
-		resident += fmt.Sprintf("\t%d", rss)
+		resident += fmt.Sprintf("\t%d", rss>>20)
 	}
 	fmt.Fprintf(w, "items held%s\nresident MiB%s\n", items, resident)
 	return held, nil
@@ -163,8 +158,8 @@ const (
 )
 
 // play returns the hit ratio of a rival.
-func (t *tournament) play(r rival, sz sizes, keys []uint64) (ratio float64, err error) {
-	s, err := r.start(t.dir)
+func (t *tournament) play(r rival.Rival, sz sizes, keys []uint64) (ratio float64, err error) {
+	s, err := start(r, t.dir)
 	if err != nil {
 		return 0, err
 	}
@@ -172,22 +167,22 @@ func (t *tournament) play(r rival, sz sizes, keys []uint64) (ratio float64, err 
 	warm := len(keys) / (warmFor + playFor) * warmFor
 	before, err := s.play(keys[:warm], sz.of)
 	if err != nil {
-		return 0, fmt.Errorf("%s: %w", r.name, err)
+		return 0, fmt.Errorf("%s: %w", r.Name, err)
 	}
 	o, err := s.play(keys[warm:], sz.of)
 	if err != nil {
-		return 0, fmt.Errorf("%s: %w", r.name, err)
+		return 0, fmt.Errorf("%s: %w", r.Name, err)
 	}
 	if refused := before.refused + o.refused; refused > 0 {
-		fmt.Fprintf(os.Stderr, "%s rejected %d sets\n", r.name, refused)
+		fmt.Fprintf(os.Stderr, "%s rejected %d sets\n", r.Name, refused)
 	}
 	return float64(o.hits) / float64(o.requests), nil
 }
 
-func names(rivals []rival) []string {
+func names(rivals []rival.Rival) []string {
 	var n []string
 	for _, r := range rivals {
-		n = append(n, r.name)
+		n = append(n, r.Name)
 	}
 	return n
 }

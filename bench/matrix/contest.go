@@ -4,97 +4,149 @@ package main
 
 import (
 	"context"
-	"syscall"
+	"fmt"
+	"slices"
 
 	"weensydb/bench/rival"
 	"weensydb/load"
 )
 
-// A contest is one load on several servers. The first is compared with each of the
-// others.
+// A contest is one load on WeensyDB and on each peer of a setup.
 type contest struct {
-	name   string
-	rivals []rival.Rival
-	change func(*load.Config)
-	meta   bool    // by memcached's meta commands
-	aim    float64 // what the processor time should be at most, as a share of the second's; 0: none
+	id, name string
+	setup    setup
+	change   func(*load.Config)
+	aims     []aim
+	meta     bool // with memcached's meta commands, which Pogocache lacks
+	echo     bool // also beside the echo server
+	scales   bool // it is repeated with -items keys
+	large    bool // it is that repetition
 }
 
-// caches are WeensyDB and memcached, each with one thread.
-func caches() []rival.Rival {
-	return []rival.Rival{
-		programs.Weensy("weensydb", "--cache", "--threads", "1", "--max-conns", "20000"),
-		programs.MemcachedServer("memcached", "-t", "1", "-m", "4096", "-c", "20000"),
-	}
+// An aim is a target for the ratio of one quantity to one peer.
+type aim struct {
+	against  string
+	quantity *quantity
+	ratio    float64
 }
 
-// contests are the rows, in the order of the document.
+func defaults(*load.Config)      {}
+func pipelined(c *load.Config)   { c.Pipeline = 16 }
+func sets(c *load.Config)        { c.Reads = 0 }
+func batchedSets(c *load.Config) { sets(c); pipelined(c) }
+
+// pair makes each operation set two keys atomically.
+func pair(c *load.Config)         { c.Transaction, c.Reads = 2, 0 }
+func batchedPairs(c *load.Config) { pair(c); pipelined(c) }
+
+// contests returns the rows in the order of the page. Neighbors with the same setup and data share
+// their servers, so that each large store is filled once.
 func contests() []contest {
-	caches := caches()
-	memory := []rival.Rival{caches[0], programs.RedisServer("Redis")}
-	durable := []rival.Rival{
-		programs.Weensy("weensydb", "--threads", "1"),
-		programs.RedisServer("Redis", "--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"),
+	all := []contest{
+		{id: "reads", name: "reads only", echo: true, change: func(c *load.Config) { c.Reads = 1 }},
+		{id: "mixed", name: "90% reads", change: defaults, scales: true, aims: []aim{{memcached, &cpu, 0.95}}},
+		{id: "pipeline", name: "90% reads, pipeline 16", change: pipelined, scales: true, aims: []aim{{pogocache, &cpu, 0.85}}},
+		{id: "meta", name: "90% reads, pipeline 16, meta", change: pipelined, meta: true},
+		{id: "sets", name: "sets, pipeline 16", change: batchedSets, scales: true},
+		{id: "multiget", name: "100-key reads", change: func(c *load.Config) { c.Page, c.Reads = 100, 1 }, scales: true, aims: []aim{{pogocache, &cpu, 0.8}}},
+		{id: "paced", name: "90% reads at a fixed rate", change: func(c *load.Config) { c.Rate = *pace }, scales: true},
+		{id: "10kb", name: "10 KB values", change: func(c *load.Config) { c.ValueSize, c.Keys = "10000", 10_000 }},
+		{id: "100kb", name: "100 KB values", change: func(c *load.Config) { c.ValueSize, c.Keys = "100000", 2000 }, aims: []aim{{memcached, &cpu, 1}}},
+		{id: "hot", name: "one hot key", change: func(c *load.Config) { c.Keys = 1 }},
+		{id: "etc", name: "ETC values, Zipf keys", change: func(c *load.Config) { c.ValueSize, c.KeySize, c.Zipf = "etc", "etc", 0.99 }},
+		{id: "threads", name: "two threads, unpinned", setup: twoThreads, change: defaults, scales: true, aims: []aim{{memcached, &rate, 1}}},
+		{id: "tx", name: "2-key transactions", setup: inMemory, change: pair},
+		{id: "tx-pipeline", name: "transactions, pipeline 16", setup: inMemory, change: batchedPairs},
+		{id: "durable", name: "durable sets", setup: durable, change: sets, scales: true, aims: []aim{{valkey, &rate, 1.3}}},
+		{id: "durable-pipeline", name: "durable sets, pipeline 16", setup: durable, change: batchedSets, scales: true, aims: []aim{{valkey, &rate, 2}}},
+		{id: "durable-tx", name: "durable 2-key transactions", setup: durable, change: pair},
+		{id: "durable-tx-pipeline", name: "durable transactions, pipeline 16", setup: durable, change: batchedPairs},
 	}
-	pipeline := func(c *load.Config) { c.Pipeline = 16 }
-	return []contest{
-		{name: "reads only", rivals: append(caches, echoServer()), aim: 1.05, change: func(c *load.Config) { c.Reads = 1 }},
-		{name: "90% reads", rivals: caches, aim: 1.05},
-		// Debian's memcached 1.6.18 has a write for each classic get of a pipeline, and one
-		// for all if they are meta commands: those are its best.
-		{name: "90% reads, pipeline 16, meta", rivals: caches, aim: 0.85, change: pipeline, meta: true},
-		{name: "100-key reads", rivals: caches, aim: 0.8, change: func(c *load.Config) { c.Page, c.Reads = 100, 1 }},
-		{name: "10 KB values", rivals: caches, change: func(c *load.Config) { c.ValueSize, c.Keys = "10000", 10_000 }},
-		{name: "100 KB values", rivals: caches, change: func(c *load.Config) { c.ValueSize, c.Keys = "100000", 1000 }},
-		{name: "one hot key", rivals: caches, change: func(c *load.Config) { c.Keys = 1 }},
-		{name: "ETC values, Zipf keys", rivals: caches, change: func(c *load.Config) { c.ValueSize, c.KeySize, c.Zipf = "etc", "etc", 0.99 }},
-		{name: "2-key transactions", rivals: memory, change: pair},
-		{name: "transactions, pipeline 16", rivals: memory, change: func(c *load.Config) { pair(c); pipeline(c) }},
-		{name: "durable sets", rivals: durable, change: func(c *load.Config) { c.Reads = 0 }},
-		{name: "durable sets, pipeline 16", rivals: durable, change: func(c *load.Config) { c.Reads = 0; pipeline(c) }},
-		{name: "durable 2-key transactions", rivals: durable, change: pair},
-		{name: "durable transactions, pipeline 16", rivals: durable, change: func(c *load.Config) { pair(c); pipeline(c) }},
+	for _, c := range all {
+		if c.scales && *items > 0 {
+			c.id, c.large, c.aims = c.id+"-large", true, nil
+			all = append(all, c)
+		}
 	}
+	return all
 }
 
-// pair makes each operation set two keys at one instant.
-func pair(c *load.Config) { c.Transaction, c.Reads = 2, 0 }
-
-// play measures all rivals, and returns a row for each comparison.
-func (c contest) play(ctx context.Context, dir string) ([]row, error) {
+func (c contest) config() load.Config {
 	config := common()
-	if c.change != nil {
-		c.change(&config)
+	if c.large {
+		config.Keys = *items
 	}
-	var turns []turn
-	for _, r := range c.rivals {
-		s, err := startPinned(r, dir)
+	c.change(&config)
+	return config
+}
+
+// plays reports whether a server supports the load.
+func (c contest) plays(r rival.Rival) bool {
+	switch {
+	case r.Name == ours || r.Name == baseline:
+		return true
+	case c.meta:
+		return r.Name == memcached
+	}
+	return c.config().Transaction == 0 || r.Protocol == load.Redis
+}
+
+// play measures all servers, and adds a row for each peer to the report.
+func (c contest) play(ctx context.Context, b *benchmark) error {
+	config, rivals := c.config(), c.setup.servers(false)
+	if !slices.ContainsFunc(rivals[1:], c.plays) {
+		return errNoPeer
+	}
+	servers, err := b.filled(ctx, c.setup, rivals, config)
+	if err != nil {
+		return err
+	}
+	if c.echo && selected(echoName) {
+		s, err := b.start(echoServer(), c.setup)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		defer s.End(syscall.SIGKILL)
-		if r.Protocol != load.Echo {
-			if err := s.Fill(ctx, config); err != nil {
-				return nil, err
+		defer s.remove()
+		servers = append(slices.Clip(servers), s)
+	}
+	var turns []rival.Turn
+	for _, s := range servers {
+		if !c.plays(s.Rival) {
+			resume, err := s.Pause()
+			if err != nil {
+				return err
 			}
+			defer resume()
+			continue
 		}
 		target := s.Target()
 		if c.meta {
 			target.Protocol = load.Meta
 		}
-		turns = append(turns, turn{s, target, config})
+		turns = append(turns, s.Load(target, config, plan()))
 	}
-	results, err := takeTurns(ctx, turns, load.Plan{Warm: *warm, Length: *length, Rounds: *rounds})
+	results, err := takeTurns(ctx, turns)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var rows []row
-	for i := range turns[1:] {
-		r := row{Name: c.name, Ours: turns[0].target.Name, Other: turns[i+1].target.Name, ours: results[0], others: results[i+1]}
-		if i == 0 {
-			r.aim = c.aim
+	for i, t := range turns[1:] {
+		r := row{contest: c, Other: t.On.Name, ours: results[0], others: results[i+1]}
+		fmt.Fprintln(b.progress, " ", r)
+		b.report.rows = append(b.report.rows, r)
+	}
+	return nil
+}
+
+func plan() load.Plan { return load.Plan{Warm: *warm, Length: *length} }
+
+// takeTurns measures all rounds. A server that rejects a request or loses a key has done less work
+// than the others, so that is an error.
+func takeTurns(ctx context.Context, turns []rival.Turn) ([][]load.Result, error) {
+	results, err := rival.TakeTurns(ctx, turns, *rounds)
+	for i := range results {
+		if sum := load.Sum(results[i]); sum.Failed+sum.Misses > 0 {
+			return nil, fmt.Errorf("%s: %d misses and %d failed operations %s", turns[i].On.Name, sum.Misses, sum.Failed, sum.Explain())
 		}
-		rows = append(rows, r)
 	}
-	return rows, nil
+	return results, err
 }

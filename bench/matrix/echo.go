@@ -19,7 +19,7 @@ const echoAddress = "MATRIX_ECHO"
 // echoServer is this program, as a server that sends back what it gets. What it
 // gets is as long as the replies of the others.
 func echoServer() rival.Rival {
-	return rival.Other("echo", load.Echo, func(port string) []string {
+	return rival.Other(echoName, load.Echo, func(port string) []string {
 		return []string{"/usr/bin/env", echoAddress + "=127.0.0.1:" + port, "GOMAXPROCS=1", own()}
 	})
 }

@@ -1,23 +1,26 @@
 //go:build linux
 
-// Command matrix compares WeensyDB with memcached and Redis, and writes the result
-// into a document, with a picture:
+// Command matrix compares WeensyDB with memcached, Pogocache, Valkey, Redis, etcd and an earlier
+// build, checks the results against their targets, and writes them into a document, with a chart:
 //
-//	go run ./matrix -rounds 7 -write ../docs/benchmarks.md
+//	go run ./matrix -dir /tmp -pogocache /path/to/pogocache -write ../docs/benchmarks.md
+//	go run ./matrix -dir /tmp -only pipeline -against baseline -baseline /path/to/weensydb
 //
-// All servers of a row run side by side on one processor, and take turns at the
-// load, which has the other processor: what disturbs the machine disturbs all of
-// them. An echo server, which only reads and writes, is the least that any of them
-// can need.
+// The servers of a row take turns in short rounds, so that what disturbs the machine disturbs all
+// of them. docs/measuring.md describes the flags.
 package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -27,36 +30,54 @@ import (
 )
 
 var (
-	programs    rival.Programs
-	within      = flag.String("dir", ".", "create the data directory in this `directory`, which must be on a disk")
-	document    = flag.String("write", "", "replace the tables in this `file`, and the chart in the same directory")
-	rounds      = flag.Int("rounds", 7, "number of rounds per server")
-	length      = flag.Duration("time", 2*time.Second, "measurement time per round")
-	warm        = flag.Duration("warm", 500*time.Millisecond, "warm-up time per round")
-	only        = flag.String("only", "", "run only the workloads whose name contains this; strain selects idle connections and large stores")
-	connections = flag.Int("connections", 50, "number of concurrent clients")
-	keys        = flag.Int("keys", 100_000, "number of keys in workloads with small values")
-	idle        = flag.Int("idle", 10_000, "number of idle connections; 0 skips that test")
-	items       = flag.Int("items", 10_000_000, "number of items in the large store; 0 skips that test")
-	pace        = flag.Float64("rate", 20_000, "operations per second in those two tests")
-	seed        = flag.Uint64("seed", 1, "random seed for choosing keys")
+	programs                rival.Programs
+	moreCaches, moreDurable []rival.Rival
+
+	etcdProgram     = flag.String("etcd", "etcd", "the etcd `program`")
+	baselineProgram = flag.String("baseline", "", "another WeensyDB `program`, for recovery, memory and -against baseline")
+	against         = flag.String("against", "", "compare only with this comma-separated `list` of peers")
+	only            = flag.String("only", "", "run only this comma-separated `list` of rows, or the rows whose name contains this; see -list")
+	list            = flag.Bool("list", false, "print the rows and exit")
+	within          = flag.String("dir", ".", "create the data directory in this `directory`, which must be on a disk")
+	document        = flag.String("write", "", "replace the tables in this `file`, and the chart in the same directory")
+	rounds          = flag.Int("rounds", 21, "number of rounds per server")
+	length          = flag.Duration("time", 200*time.Millisecond, "measurement time per round")
+	warm            = flag.Duration("warm", 40*time.Millisecond, "warm-up time per round")
+	connections     = flag.Int("connections", 50, "number of concurrent clients")
+	keys            = flag.Int("keys", 100_000, "number of keys in workloads with small values")
+	items           = flag.Int("items", 10_000_000, "number of keys in the large stores; 0 skips those rows")
+	memoryItems     = flag.Int("memory-items", 1_000_000, "number of items whose memory is measured; 0 skips that row")
+	recoverItems    = flag.Int("recover", 1_000_000, "number of items to recover; 0 skips those rows")
+	idle            = flag.Int("idle", 10_000, "number of idle connections; 0 skips that row")
+	pace            = flag.Float64("rate", 20_000, "operations per second in the rows with a fixed rate")
+	clusterRows     = flag.String("cluster", "sets,gets,transactions,locks", "comma-separated `list` of bench/cluster's rows, which must include sets")
+	seed            = flag.Uint64("seed", 1, "random seed for choosing keys")
 )
 
-// Whoever the processors are for.
-const (
-	serverProcessor    = 0
-	generatorProcessor = 1
-)
+func init() {
+	programs.AllFlags(flag.CommandLine)
+	memory := flag.Lookup("memory")
+	programs.Memory, memory.DefValue = "4G", "4G" // for the large stores
+	add := func(to *[]rival.Rival) func(string) error {
+		return func(description string) error {
+			r, err := rival.Parse(description)
+			*to = append(*to, r)
+			return err
+		}
+	}
+	flag.Func("peer", "add a cache as `NAME,PROTOCOL,COMMAND`, with {port} and {dir} in the command; may be repeated", add(&moreCaches))
+	flag.Func("durable-peer", "like -peer, for the durable rows (`NAME,PROTOCOL,COMMAND`)", add(&moreDurable))
+}
 
 func main() {
 	var err error
 	if address := os.Getenv(echoAddress); address != "" {
 		err = echo(address)
 	} else {
-		programs.Flags(flag.CommandLine)
 		flag.Parse()
+		runtime.GOMAXPROCS(runtime.NumCPU()) // otherwise it would follow the pinning, with a delay
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-		err = run(ctx)
+		err = run(ctx, os.Stdout, os.Stderr)
 		stop()
 	}
 	if err != nil {
@@ -65,52 +86,126 @@ func main() {
 	}
 }
 
-func run(ctx context.Context) error {
+// A benchmark is one run of the program.
+type benchmark struct {
+	dir      string
+	progress io.Writer
+	report   report
+
+	running []server // see filled
+	holding dataSet
+}
+
+// A part is what -only selects. It adds its results to the report.
+type part struct {
+	id, name string
+	measure  func(context.Context, *benchmark) error
+}
+
+// errNoPeer is returned by a part that has nothing to compare WeensyDB with.
+var errNoPeer = errors.New("no peer to compare with")
+
+func parts() (all []part) {
+	for _, c := range contests() {
+		all = append(all, part{c.id, c.title(), c.play})
+	}
+	alone := func(id, name string, measure func(context.Context, *benchmark) error) {
+		all = append(all, part{id, name, func(ctx context.Context, b *benchmark) error {
+			b.stopServers()
+			return measure(ctx, b)
+		}})
+	}
+	if *memoryItems > 0 {
+		alone("memory", "memory per item", measureFootprints)
+	}
+	if *idle > 0 {
+		alone("strain", "idle connections", measureStrains)
+	}
+	for _, r := range restarts() {
+		alone(r.id, r.name(), r.measure)
+	}
+	alone("cluster", "replicated operations", measureCluster)
+	return all
+}
+
+// choose returns the parts whose IDs are listed in only, or else those whose name contains it.
+func choose(all []part, only string) ([]part, error) {
+	ids := strings.Split(only, ",")
+	chosen := slices.DeleteFunc(slices.Clone(all), func(p part) bool { return !slices.Contains(ids, p.id) })
+	if len(chosen) < len(ids) {
+		chosen = slices.DeleteFunc(all, func(p part) bool { return !strings.Contains(p.name, only) })
+	}
+	if len(chosen) == 0 {
+		return nil, fmt.Errorf("-only %q is neither a list of rows nor part of a name; see -list", only)
+	}
+	return chosen, nil
+}
+
+func run(ctx context.Context, out, progress io.Writer) error {
+	chosen, err := choose(parts(), *only)
+	if err := errors.Join(err, checkPeers()); err != nil {
+		return err
+	}
+	if *rounds < 1 || *length <= 0 {
+		return errors.New("-rounds and -time must be positive")
+	}
+	if *list {
+		for _, p := range chosen {
+			fmt.Fprintf(out, "%-24s%s\n", p.id, p.name)
+		}
+		return nil
+	}
+	if *document != "" {
+		if _, _, err := readDocument(*document); err != nil { // now, not after the run
+			return err
+		}
+	}
 	dir, err := filepath.Abs(*within)
 	if err != nil {
 		return err
 	}
-	if dir, err = os.MkdirTemp(dir, "matrix-data-"); err != nil {
+	b := &benchmark{progress: progress}
+	if b.dir, err = os.MkdirTemp(dir, "matrix-data-"); err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
-	if err := programs.Build(dir); err != nil {
+	defer os.RemoveAll(b.dir)
+	if err := programs.Build(b.dir); err != nil {
 		return err
 	}
-	if err := rival.Stay(generatorProcessor); err != nil {
+	if b.report, err = newReport(b.dir); err != nil {
 		return err
 	}
-	r := report{
-		Command: rival.Command(append([]string{"go", "run", "./matrix"}, os.Args[1:]...)...),
-		Machine: rival.Machine(), Versions: programs.Versions(), Load: rival.LoadAverage(),
+	failure := b.measure(ctx, chosen)
+	if *document == "" || ctx.Err() != nil { // an interrupted run does not replace a complete one
+		return errors.Join(b.report.write(out), failure)
 	}
-	for _, c := range contests() {
-		if !strings.Contains(c.name, *only) {
+	return errors.Join(b.report.replace(*document), failure)
+}
+
+// measure runs the parts. One that fails is noted in the report, and does not stop the others.
+func (b *benchmark) measure(ctx context.Context, parts []part) error {
+	defer b.stopServers()
+	began := time.Now()
+	var failures []error
+	for i, p := range parts {
+		fmt.Fprintf(b.progress, "[%d/%d, %v] %s\n", i+1, len(parts), time.Since(began).Round(time.Second), p.name)
+		err := p.measure(ctx, b)
+		if err == nil {
 			continue
 		}
-		rows, err := c.play(ctx, dir)
-		if err != nil {
-			return fmt.Errorf("%s: %w", c.name, err)
+		if ctx.Err() != nil {
+			return ctx.Err()
 		}
-		for _, row := range rows {
-			fmt.Fprintln(os.Stderr, row)
+		fmt.Fprintln(b.progress, " ", err)
+		summary, _, _ := strings.Cut(err.Error(), "\n")
+		b.report.Absent = append(b.report.Absent, fmt.Sprintf("%s (%s)", p.name, summary))
+		if err != errNoPeer {
+			failures = append(failures, fmt.Errorf("%s: %w", p.name, err))
+			b.stopServers()
 		}
-		r.Rows = append(r.Rows, rows...)
 	}
-	for _, c := range caches() {
-		if *idle+*items == 0 || !strings.Contains("strain", *only) {
-			break
-		}
-		s, err := strained(ctx, dir, c)
-		if err != nil {
-			return fmt.Errorf("strain, %s: %w", c.Name, err)
-		}
-		r.Strains = append(r.Strains, s)
-	}
-	if *document == "" {
-		return r.write(os.Stdout)
-	}
-	return r.replace(*document)
+	b.report.Took = time.Since(began).Round(time.Second)
+	return errors.Join(failures...)
 }
 
 // common is the load of all rows, which change some of it.

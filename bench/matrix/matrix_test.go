@@ -3,16 +3,22 @@
 package main
 
 import (
+	"context"
 	"encoding/xml"
+	"errors"
+	"flag"
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/internal/testutil"
 	"weensydb/load"
 )
 
@@ -31,17 +37,18 @@ func result(rate, cpu float64) load.Result {
 }
 
 func sound() report {
+	reads := contest{name: "reads", aims: []aim{{memcached, &cpu, 0.53}, {memcached, &rate, 1.1}, {pogocache, &cpu, 1}}}
+	slow, fast := []load.Result{result(50, 30)}, []load.Result{result(100, 20)}
 	return report{
-		Command: "go run ./matrix", Machine: "a machine", Versions: "versions", Load: "0.5",
-		Rows: []row{
-			{Name: "reads", Ours: "weensydb", Other: "memcached", aim: 1.05,
-				ours:   []load.Result{result(100, 10), result(110, 11)},
-				others: []load.Result{result(100, 20), result(100, 20)}},
-			{Name: "sets & more", Ours: "weensydb", Other: "Redis",
-				ours: []load.Result{result(50, 30)}, others: []load.Result{result(100, 20)}},
-			{Name: "reads", Ours: "weensydb", Other: "echo",
-				ours: []load.Result{result(50, 30)}, others: []load.Result{result(100, 20)}},
+		Command: "go run ./matrix", Machine: "a machine", Load: "0.5",
+		rows: []row{
+			{reads, memcached, []load.Result{result(100, 10), result(110, 11)}, []load.Result{result(100, 20), result(100, 20)}},
+			{contest{name: "sets & more"}, redis, slow, fast},
+			{reads, echoName, slow, fast},
 		},
+		Recoveries: []recovery{{restart{items: 1_000_000, size: 984}, true, load.Sample{3}, load.Sample{2}}},
+		Footprints: []footprint{{ours, load.Sample{39.4}}, {pogocache, load.Sample{30}}, {memcached, load.Sample{80}}},
+		Cluster:    &replication{"the table", "9.9", 9.9},
 	}
 }
 
@@ -68,8 +75,23 @@ func TestReplace(t *testing.T) {
 		t.Errorf("%s (error: %v)", text, err)
 	}
 	for _, want := range []string{
-		"| reads | memcached | 1.05 (1.00 to 1.10) | 1.00 (1.00 to 1.00) | 0.53 (0.50 to 0.55) | 1.05 | 105 : 100 | 10.50 : 20.00 |\n",
-		"**Where WeensyDB loses**: sets & more (throughput, CPU time).\n",
+		"| reads | memcached | 0.53 (0.50 to 0.55) | 1.05 (1.00 to 1.10) | 1.00 (1.00 to 1.00) | 10.50 : 20.00 | 105 : 100 | 0 : 0 |\n",
+		`|---|
+| reads | CPU time : memcached | 0.53 (0.50 to 0.55) | at most 0.53 | met |
+| reads | throughput : memcached | 1.05 (1.00 to 1.10) | at least 1.10 | **missed** |
+| replicated sets | throughput : etcd | 9.9 | at least 10 | **missed** |
+| recovery from the log, 1,000,000 items of 984 bytes, on disk | time : baseline | 1.50 | at most 0.50 | **missed** |
+| memory per item | resident bytes | 39 | at most 39 | met |
+
+`,
+		"on disk | 1.50 | 3.00 : 2.00 | 3.00 : 2.00 |\n",
+		`loses
+
+- sets & more, to Redis: CPU time 1.50, throughput 0.50
+- recovery from the log, 1,000,000 items of 984 bytes, on disk, to baseline: time 1.50
+- memory per item, to Pogocache: 39 : 30 bytes
+
+`,
 	} {
 		if strings.Count(text, want) != 1 {
 			t.Errorf("%q is not there once:\n%s", want, text)
@@ -109,5 +131,87 @@ func TestEcho(t *testing.T) {
 	results, err := load.Measure(t.Context(), []load.Target{s.Target()}, c, load.Plan{Length: 50 * time.Millisecond, Rounds: 1})
 	if err != nil || results[0][0].Operations == 0 || results[0][0].Failed > 0 {
 		t.Errorf("%+v (error: %v)", results, err)
+	}
+}
+
+func TestChoose(t *testing.T) {
+	for only, want := range map[string]string{
+		"pipeline":       "pipeline",
+		"durable,100kb":  "100kb durable",
+		"durable sets, ": "durable-pipeline durable-large durable-pipeline-large",
+		"pipeline,typo":  "",
+	} {
+		chosen, err := choose(parts(), only)
+		var ids []string
+		for _, p := range chosen {
+			ids = append(ids, p.id)
+		}
+		if got := strings.Join(ids, " "); got != want || (err != nil) != (want == "") {
+			t.Errorf("-only %q selects %q, want %q (error: %v)", only, got, want, err)
+		}
+	}
+}
+
+// TestRun measures every row briefly, with Debian's peers, one that is missing and one that exits.
+func TestRun(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	testutil.NeedTools(t, "memcached", "redis-server", "etcd")
+	if runtime.NumCPU() < 2 {
+		t.Skip("this test needs two CPUs")
+	}
+	saved := programs
+	t.Cleanup(func() { programs, moreCaches, moreDurable = saved, nil, nil; rival.Unpin() })
+	programs.Source = "../.."
+	if err := programs.Build(t.TempDir()); err != nil {
+		t.Fatal(err)
+	}
+	for name, value := range map[string]string{
+		"dir": t.TempDir(), "baseline": programs.WeensyDB, "memory": "512M", "pogocache": "no-such-program", "valkey": "",
+		"rounds": "1", "time": "5ms", "warm": "1ms", "connections": "4", "cluster": "sets",
+		"keys": "100", "items": "200", "memory-items": "1000", "recover": "100", "idle": "10",
+	} {
+		old := flag.Lookup(name).Value.String()
+		t.Cleanup(func() { flag.Set(name, old) })
+		if err := flag.Set(name, value); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := errors.Join(
+		flag.Set("peer", "other,redis,redis-server --bind 127.0.0.1 --port {port} --dir {dir}"),
+		flag.Set("durable-peer", "broken,redis,false {port}"),
+	); err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	err := run(t.Context(), &out, io.Discard)
+	if errors.Is(err, rival.ErrInMemory) {
+		t.Skip(err)
+	}
+	if err == nil || !strings.HasPrefix(err.Error(), "durable sets: broken exited") {
+		t.Errorf("error %v, want one for the durable rows", err)
+	}
+	for _, want := range []string{
+		`Not measured: Pogocache \(no-such-program not found\); Valkey \(no program given\); durable sets \(broken exited`,
+		`\| 90% reads \| CPU time : memcached \| \d`, `\| reads only \| echo \| \d`, `\| 2-key transactions \| Redis \| \d`,
+		`(?s)with 200 keys.*\| 100-key reads \| other \| \d`, `\| replicated sets \| throughput : etcd \| \d`,
+		`from a snapshot, 200 items of 100 bytes, in the page cache \| \d`, `\| baseline \| -?\d`, `idle connections : none \|\n.*\n\| WeensyDB \| -?\d`,
+	} {
+		if !regexp.MustCompile(want).MatchString(out.String()) {
+			t.Errorf("no match for %s in\n%s", want, &out)
+		}
+	}
+}
+
+func TestMissesFailARow(t *testing.T) {
+	s, err := echoServer().Start(t.TempDir(), rival.StartTimeout)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.End(syscall.SIGKILL)
+	turn := rival.Turn{On: s, Measure: func(context.Context, int) ([]load.Result, error) {
+		return []load.Result{{Operations: 10, Misses: 1}}, nil
+	}}
+	if _, err := takeTurns(t.Context(), []rival.Turn{turn}); err == nil || !strings.Contains(err.Error(), "misses") {
+		t.Errorf("error %v, want one that counts the misses", err)
 	}
 }

@@ -10,8 +10,8 @@ import (
 
 // Measures of the picture, in its own units.
 const (
-	barsAt    = 330 // to the left are the names
-	barsWidth = 360
+	barsAt    = 390 // to the left are the names
+	barsWidth = 330
 	barHeight = 22
 )
 
@@ -27,16 +27,16 @@ type bar struct {
 // busy machine disturbs least: a bar for each row, and a line where both are equal.
 func (r report) draw(w io.Writer) error {
 	most := 1.0
-	for _, row := range r.Rows {
+	for _, row := range r.rows {
 		most = max(most, 1.2*row.ratio(cpu).Median())
 	}
 	scale := barsWidth / most
 	var bars []bar
-	for i, row := range r.Rows {
+	for i, row := range r.rows {
 		s := row.ratio(cpu)
 		low, high := slices.Min(s), min(slices.Max(s), most) // an outlier is cut
 		bars = append(bars, bar{
-			Y: 40 + i*barHeight, Label: row.Name + " vs. " + row.Other, Text: s.Show(2),
+			Y: 40 + i*barHeight, Label: row.title() + " vs. " + row.Other, Text: s.Show(2),
 			Width: s.Median() * scale, Low: barsAt + low*scale, Range: (high - low) * scale, Better: s.Median() <= 1,
 		})
 	}

@@ -3,108 +3,122 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"text/template"
+	"time"
 
-	"weensydb/load"
+	"weensydb/bench/rival"
 )
 
 // A report is what the program writes.
 type report struct {
-	Command, Machine, Versions, Load string
-	Rows                             []row
-	Strains                          []strain
+	Command, Machine, Load string
+	Versions               []string
+	Servers                []string // command lines
+	Absent                 []string // peers and rows that were not measured, with the reason
+	Took                   time.Duration
+
+	rows       []row
+	Footprints []footprint // WeensyDB is the first
+	Strains    []strain    // likewise
+	Recoveries []recovery
+	Cluster    *replication
 }
 
-// A row compares two servers under one load.
-type row struct {
-	Name, Ours, Other string
-	aim               float64
-	ours, others      []load.Result
-}
-
-// The quantities that are compared.
-func rate(r load.Result) float64 { return r.Rate }
-func p99(r load.Result) float64  { return r.Latency.P99 }
-func cpu(r load.Result) float64  { return r.ServerCPU }
-
-func (r row) ratio(of func(load.Result) float64) load.Sample {
-	return load.SampleOf(r.ours, of).Ratios(load.SampleOf(r.others, of))
-}
-
-// Rate, P99 and CPU are ours to the other's.
-func (r row) Rate() string { return r.ratio(rate).Show(2) }
-func (r row) P99() string  { return r.ratio(p99).Show(2) }
-func (r row) CPU() string  { return r.ratio(cpu).Show(2) }
-
-// Aim is what the processor time should be.
-func (r row) Aim() string {
-	if r.aim == 0 {
-		return ""
+// newReport describes the run, whose data are in dir.
+func newReport(dir string) (report, error) {
+	r := report{Command: rival.Command(append([]string{"go", "run", "./matrix"}, os.Args[1:]...)...), Load: rival.LoadAverage()}
+	r.Versions, r.Absent = describePeers()
+	r.Versions = slices.Insert(r.Versions, 0, programs.Revision())
+	disk, err := rival.FileSystem(dir)
+	if err != nil {
+		return r, err
 	}
-	return load.Number(r.aim, 2)
+	sync, err := rival.TimeSync(dir)
+	r.Machine = fmt.Sprintf("%s, %s; write and fdatasync of 4 KiB: %.2f ms", rival.Machine(), disk, sync.Seconds()*1000)
+	return r, err
 }
 
-// Absolute gives both servers' own figures, which are worth less than the ratios.
-func (r row) Absolute() string {
-	both := func(of func(load.Result) float64, decimals int) string {
-		return load.Number(load.SampleOf(r.ours, of).Median(), decimals) + " : " + load.Number(load.SampleOf(r.others, of).Median(), decimals)
-	}
-	return both(rate, 0) + " | " + both(cpu, 2)
+// Rows returns those of the large stores, or the others.
+func (r report) Rows(large bool) []row {
+	return slices.DeleteFunc(slices.Clone(r.rows), func(row row) bool { return row.large != large })
 }
 
-// String is a row for those who wait.
-func (r row) String() string {
-	return fmt.Sprintf("%s, %s vs. %s: throughput %s, p99 %s, CPU time %s", r.Name, r.Ours, r.Other, r.Rate(), r.P99(), r.CPU())
-}
+var tables = template.Must(template.New("").Funcs(template.FuncMap{
+	"join": strings.Join, "flag": flagText,
+}).Parse(`
+{{- define "rows"}}
+| Workload | Peer | CPU time ratio | Throughput ratio | p99 ratio | CPU time, µs | Operations/s | Generator busy, % |
+|---|---|---|---|---|---|---|---|
+{{range .}}| {{join .Cells " | "}} |
+{{end}}{{end -}}
 
-// Losses lists the quantities in which the other one was better in most rounds.
-func (r report) Losses() []string {
-	var all []string
-	for _, row := range r.Rows {
-		if row.Other == "echo" { // nobody can win there
-			continue
-		}
-		var what []string
-		if row.ratio(rate).Median() < 0.995 {
-			what = append(what, "throughput")
-		}
-		if row.ratio(p99).Median() > 1.005 {
-			what = append(what, "p99")
-		}
-		if row.ratio(cpu).Median() > 1.005 {
-			what = append(what, "CPU time")
-		}
-		if len(what) > 0 {
-			all = append(all, row.Name+" ("+strings.Join(what, ", ")+")")
-		}
-	}
-	return all
-}
-
-var tables = template.Must(template.New("").Funcs(template.FuncMap{"join": strings.Join}).Parse(
-	`{{.Machine}}; the server and the load generator each have one CPU.
-{{.Versions}}. Load average before the run: {{.Load}}.
+{{.Machine}}.
+{{join .Versions "; "}}.
+Load average before the run: {{.Load}}. {{flag "rounds"}} rounds of {{flag "time"}} per server and load; {{.Took}} in all.
 
 ` + "```\n$ cd bench && {{.Command}}\n```" + `
-{{if .Rows}}
-Ratios are WeensyDB divided by the other server, computed per round and shown as median (minimum to maximum).
-Pairs are WeensyDB : the other server. CPU time is the server's, per operation.
+{{with .Absent}}
+Not measured: {{join . "; "}}.
+{{end}}{{with .Verdicts}}
+### Targets
 
-| Workload | Compared with | Throughput ratio | p99 latency ratio | CPU time ratio | CPU ratio target | Operations/s | CPU time, µs |
-|---|---|---|---|---|---|---|---|
-{{range .Rows}}| {{.Name}} | {{.Other}} | {{.Rate}} | {{.P99}} | {{.CPU}} | {{.Aim}} | {{.Absolute}} |
-{{end}}{{end}}{{with .Strains}}
-| Server | Resident bytes per idle connection | p99 ratio, {{(index . 0).Connections}} idle connections : none (µs) | p99.9 ratio, {{(index . 0).Items}} items : {{(index . 0).Small}} items (µs) |
+| Workload | Quantity | Result | Target | Outcome |
+|---|---|---|---|---|
+{{range .}}| {{.Name}} | {{.Quantity}} | {{.Result}} | {{.Target}} | {{if .Met}}met{{else}}**missed**{{end}} |
+{{end}}{{end}}{{with .Rows false}}
+### Loads
+{{template "rows" .}}{{end}}{{with .Rows true}}
+### Large stores
+
+The same loads with {{flag "items"}} keys.
+{{template "rows" .}}{{end}}{{with .Cluster}}
+### Cluster
+
+{{.Tables}}
+{{end}}{{with .Recoveries}}
+### Recovery
+
+| WeensyDB : baseline | Time ratio | Seconds | Seconds per GB |
 |---|---|---|---|
-{{range .}}| {{.Name}} | {{printf "%.0f" .PerConnection}} | {{with .BesideIdle}}{{.}}{{end}} | {{with .InLarge}}{{.}}{{end}} |
-{{end}}{{end}}{{with .Losses}}
-**Where WeensyDB loses**: {{join . "; "}}.
-{{end}}`))
+{{range .}}| {{.Name}} | {{.Ratio.Show 2}} | {{.Seconds}} | {{.PerGB}} |
+{{end}}{{end}}{{with .Footprints}}
+### Memory per item
+
+| Server | Resident bytes beyond key and value, at {{flag "memory-items"}} items |
+|---|---|
+{{range .}}| {{.Name}} | {{.PerItem.Show 1}} |
+{{end}}{{end}}{{with .Strains}}
+### Idle connections
+
+| Server | Resident bytes per idle connection | p99 ratio, {{flag "idle"}} idle connections : none |
+|---|---|---|
+{{range .}}| {{.Name}} | {{printf "%.0f" .PerConnection}} | {{.P99.Show 2}} |
+{{end}}{{end}}
+### Where WeensyDB loses
+
+{{range .Losses}}- {{.}}
+{{else}}In no measured median.
+{{end}}
+### Server commands
+
+` + "```\n{{range .Servers}}{{.}}\n{{end}}```\n"))
+
+// flagText returns the value of a flag as the page shows it.
+func flagText(name string) string {
+	value := flag.Lookup(name).Value.String()
+	if n, err := strconv.Atoi(value); err == nil {
+		return count(n)
+	}
+	return value
+}
 
 func (r report) write(w io.Writer) error { return tables.Execute(w, r) }
 
@@ -115,16 +129,25 @@ const (
 	picture   = "benchmarks.svg"
 )
 
-// replace puts the tables into a document, and the picture beside it.
-func (r report) replace(document string) error {
+// readDocument returns the text around the generated part of a document.
+func readDocument(document string) (before, after string, err error) {
 	content, err := os.ReadFile(document)
 	if err != nil {
-		return err
+		return "", "", err
 	}
-	before, rest, found := strings.Cut(string(content), beginMark)
-	_, after, found2 := strings.Cut(rest, endMark)
-	if !found || !found2 {
-		return fmt.Errorf("%s lacks the marker lines %q and %q: add them where the tables belong", document, strings.TrimSpace(beginMark), strings.TrimSpace(endMark))
+	before, rest, hasBegin := strings.Cut(string(content), beginMark)
+	_, after, hasEnd := strings.Cut(rest, endMark)
+	if !hasBegin || !hasEnd {
+		return "", "", fmt.Errorf("%s lacks the marker lines %q and %q: add them where the tables belong", document, strings.TrimSpace(beginMark), strings.TrimSpace(endMark))
+	}
+	return before, after, nil
+}
+
+// replace puts the tables into a document, and the picture beside it.
+func (r report) replace(document string) error {
+	before, after, err := readDocument(document)
+	if err != nil {
+		return err
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s%s\n![Server CPU time per operation, WeensyDB relative to the other server](%s)\n\n", before, beginMark, picture)

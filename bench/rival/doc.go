@@ -1,5 +1,5 @@
 //go:build linux
 
-// Package rival starts the servers that are compared: WeensyDB, Redis, memcached,
-// each with the arguments that make it what it is; and it says on which machine.
+// Package rival starts the servers that are compared: WeensyDB, memcached, Pogocache,
+// Valkey, Redis or any other. It measures them in turns, and describes the machine.
 package rival

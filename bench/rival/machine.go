@@ -3,9 +3,11 @@
 package rival
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"strings"
 	"time"
@@ -24,7 +26,7 @@ func Machine() string {
 
 // Versions says of what.
 func (p *Programs) Versions() string {
-	return fmt.Sprintf("%s; redis-server %s; memcached %s", p.Revision(), version(p.Redis, "v="), version(p.Memcached, ""))
+	return fmt.Sprintf("%s; redis-server %s; memcached %s", p.Revision(), Version(p.Redis), Version(p.Memcached))
 }
 
 // Revision names the commit of WeensyDB's source and the version of Go.
@@ -36,20 +38,12 @@ func (p *Programs) Revision() string {
 	return fmt.Sprintf("WeensyDB %s, %s", strings.TrimSpace(string(commit)), runtime.Version())
 }
 
-// version returns the word behind mark of what a program says to --version; empty:
-// its last word.
-func version(program, mark string) string {
+var versionNumber = regexp.MustCompile(`\d+(\.\d+)+`)
+
+// Version returns the first version number that a program prints for --version.
+func Version(program string) string {
 	out, _ := exec.Command(program, "--version").Output()
-	last := "unknown"
-	for _, word := range strings.Fields(string(out)) {
-		if after, ok := strings.CutPrefix(word, mark); ok {
-			last = after
-			if mark != "" {
-				break
-			}
-		}
-	}
-	return last
+	return cmp.Or(string(versionNumber.Find(out)), "of unknown version")
 }
 
 // LoadAverage returns that of the last minute.
@@ -103,10 +97,26 @@ func On(processor int, f func() error) error {
 func Stay(processor int) error {
 	var only unix.CPUSet
 	only.Set(processor)
+	if err := setAffinity(&only); err != nil {
+		return fmt.Errorf("processor %d: %w", processor, err)
+	}
+	return nil
+}
+
+// allowed are the processors that this process had when it started.
+var allowed = func() (set unix.CPUSet) {
+	unix.SchedGetaffinity(0, &set) // an empty set makes Unpin fail
+	return set
+}()
+
+// Unpin undoes Stay.
+func Unpin() error { return setAffinity(&allowed) }
+
+func setAffinity(set *unix.CPUSet) error {
 	threads, err := procfs.AllThreads(os.Getpid())
 	for _, thread := range threads {
-		if err := unix.SchedSetaffinity(thread.PID, &only); err != nil {
-			return fmt.Errorf("processor %d: %w", processor, err)
+		if err := unix.SchedSetaffinity(thread.PID, set); err != nil && err != unix.ESRCH { // ESRCH: it has exited
+			return err
 		}
 	}
 	return err

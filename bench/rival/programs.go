@@ -3,6 +3,7 @@
 package rival
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -20,6 +21,8 @@ type Programs struct {
 	Memory    string // of WeensyDB
 	Redis     string
 	Memcached string
+	Pogocache string
+	Valkey    string
 }
 
 // Flags declares the flags that set p.
@@ -27,6 +30,13 @@ func (p *Programs) Flags(flags *flag.FlagSet) {
 	p.WeensyFlags(flags)
 	flags.StringVar(&p.Redis, "redis", "redis-server", "the Redis `program`")
 	flags.StringVar(&p.Memcached, "memcached", "memcached", "the memcached `program`")
+}
+
+// AllFlags declares the flags of Flags, and those for Pogocache and Valkey.
+func (p *Programs) AllFlags(flags *flag.FlagSet) {
+	p.Flags(flags)
+	flags.StringVar(&p.Pogocache, "pogocache", "pogocache", "the Pogocache `program`")
+	flags.StringVar(&p.Valkey, "valkey", "valkey-server", "the Valkey `program`")
 }
 
 // WeensyFlags declares only the flags for WeensyDB.
@@ -42,8 +52,13 @@ func (p *Programs) Build(dir string) error {
 		return nil
 	}
 	p.WeensyDB = filepath.Join(dir, "weensydb")
-	cmd := exec.Command("go", "build", "-o", p.WeensyDB, "./cmd/weensydb")
-	cmd.Dir = p.Source
+	return GoBuild(p.Source, "./cmd/weensydb", p.WeensyDB)
+}
+
+// GoBuild builds a package of the module in dir as program, which is an absolute path.
+func GoBuild(dir, pkg, program string) error {
+	cmd := exec.Command("go", "build", "-o", program, pkg)
+	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("go build: %w\n%s", err, out)
 	}
@@ -93,8 +108,24 @@ func (p *Programs) Weensy(name string, more ...string) Rival {
 
 // RedisServer is a Redis with more arguments. It writes nothing unless they say so.
 func (p *Programs) RedisServer(name string, more ...string) Rival {
+	return respServer(p.Redis, name, more)
+}
+
+// ValkeyServer is a Valkey with more arguments. It writes nothing unless they say so.
+func (p *Programs) ValkeyServer(name string, more ...string) Rival {
+	return respServer(p.Valkey, name, more)
+}
+
+func respServer(program, name string, more []string) Rival {
 	return Rival{name, load.Redis, nil, redisWords, func(dir, port string) []string {
-		return append([]string{p.Redis, "--bind", "127.0.0.1", "--port", port, "--dir", dir, "--save", ""}, more...)
+		return append([]string{program, "--bind", "127.0.0.1", "--port", port, "--dir", dir, "--save", ""}, more...)
+	}}
+}
+
+// PogocacheServer is a Pogocache with more arguments, used with memcached's text protocol.
+func (p *Programs) PogocacheServer(name string, more ...string) Rival {
+	return Rival{name, load.Classic, nil, textWords, func(_, port string) []string {
+		return append([]string{p.Pogocache, "-h", "127.0.0.1", "-p", port}, more...)
 	}}
 }
 
@@ -112,4 +143,50 @@ func (p *Programs) MemcachedServer(name string, more ...string) Rival {
 // Other is any program that answers a get as protocol does.
 func Other(name string, protocol load.Protocol, args func(port string) []string) Rival {
 	return Rival{name, protocol, nil, words{ping: "version\r\n", pong: "version"}, func(_, port string) []string { return args(port) }}
+}
+
+// Parse returns the server that a flag describes as NAME,PROTOCOL,COMMAND. The command is split
+// at spaces. In it, {port} stands for the port on 127.0.0.1 and {dir} for an empty directory.
+func Parse(description string) (Rival, error) {
+	fields := strings.SplitN(description, ",", 3)
+	if len(fields) < 3 || fields[0] == "" || !strings.Contains(fields[2], "{port}") {
+		return Rival{}, fmt.Errorf("%q is not NAME,PROTOCOL,COMMAND with {port} in the command", description)
+	}
+	r := Rival{Name: fields[0], Protocol: load.Protocol(fields[1]), args: func(dir, port string) []string {
+		args := strings.Fields(fields[2])
+		for i := range args {
+			args[i] = strings.NewReplacer("{port}", port, "{dir}", dir).Replace(args[i])
+		}
+		return args
+	}}
+	switch r.Protocol {
+	case load.Classic, load.Meta, load.Binary:
+		r.words = textWords
+	case load.Redis:
+		r.words = redisWords
+	default:
+		return Rival{}, fmt.Errorf("protocol %q is not memcache, meta, binary or redis", fields[1])
+	}
+	return r, nil
+}
+
+// Program returns the path or name of r's program.
+func (r Rival) Program() string { return r.args("", "")[0] }
+
+// CommandLine returns r's command without the program's directory, for a report.
+func (r Rival) CommandLine() string {
+	args := r.args("DIR", "PORT")
+	args[0] = filepath.Base(args[0])
+	return Command(args...)
+}
+
+// Find returns an error that says why a program cannot be measured, or nil.
+func Find(program string) error {
+	if program == "" {
+		return errors.New("no program given")
+	}
+	if _, err := exec.LookPath(program); err != nil {
+		return fmt.Errorf("%s not found", program)
+	}
+	return nil
 }

@@ -29,7 +29,7 @@ func TestServers(t *testing.T) {
 	}
 	for _, r := range []Rival{p.Weensy("weensydb", "--cache"), p.MemcachedServer("memcached"), p.RedisServer("redis")} {
 		t.Run(r.Name, func(t *testing.T) {
-			if program := r.args("", "")[0]; r.Name != "weensydb" {
+			if program := r.Program(); r.Name != "weensydb" {
 				if _, err := exec.LookPath(program); err != nil && os.Getenv("CI") == "true" {
 					t.Fatal(err)
 				} else if err != nil {
@@ -71,5 +71,17 @@ func TestServers(t *testing.T) {
 func TestMachine(t *testing.T) {
 	if text := Machine(); strings.Contains(text, "unknown") || !strings.Contains(text, "Linux") || runtime.NumCPU() < 1 {
 		t.Error(text)
+	}
+}
+
+func TestParse(t *testing.T) {
+	r, err := Parse("mine,redis,/opt/server --listen=127.0.0.1:{port} --tags a,b {dir}/data")
+	if want := "server --listen=127.0.0.1:PORT --tags a,b DIR/data"; err != nil || r.Name != "mine" || r.Protocol != load.Redis || r.CommandLine() != want {
+		t.Errorf("%+v (error: %v)", r, err)
+	}
+	for _, bad := range []string{"", "mine,redis", ",redis,server {port}", "mine,redis,server", "mine,http,server {port}"} {
+		if _, err := Parse(bad); err == nil {
+			t.Errorf("%q was accepted", bad)
+		}
 	}
 }

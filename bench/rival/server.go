@@ -85,8 +85,8 @@ func (s *Server) Items() (int, error) {
 	return strconv.Atoi(n)
 }
 
-// dial returns a connection that is ready for requests, and that ends after the timeout.
-func (s *Server) dial(timeout time.Duration) (net.Conn, error) {
+// Dial returns a connection that is ready for requests, and that ends after the timeout.
+func (s *Server) Dial(timeout time.Duration) (net.Conn, error) {
 	socket, err := net.Dial("tcp4", s.addr)
 	if err != nil {
 		return nil, err
@@ -105,11 +105,21 @@ func (s *Server) dial(timeout time.Duration) (net.Conn, error) {
 // ask sends request on a connection of its own and returns what stands behind
 // prefix, in the first line that has it.
 func (s *Server) ask(patience time.Duration, request, prefix string) (rest string, err error) {
-	conn, err := s.dial(patience)
+	conn, err := s.Dial(patience)
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
+	return askOn(conn, request, prefix)
+}
+
+// Ping sends a request on conn that changes nothing, and waits for the reply.
+func (s *Server) Ping(conn net.Conn) error {
+	_, err := askOn(conn, s.ping, s.pong)
+	return err
+}
+
+func askOn(conn net.Conn, request, prefix string) (rest string, err error) {
 	if _, err := conn.Write([]byte(request)); err != nil {
 		return "", err
 	}

@@ -61,3 +61,8 @@ func signalOthers(turns []Turn, but *Server, s syscall.Signal) (err error) {
 	}
 	return err
 }
+
+// Pause stops a server that has no turn, until resume is called.
+func (s *Server) Pause() (resume func(), err error) {
+	return func() { s.cmd.Process.Signal(syscall.SIGCONT) }, s.cmd.Process.Signal(syscall.SIGSTOP)
+}

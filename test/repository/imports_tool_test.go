@@ -94,7 +94,7 @@ var toolImports = map[string]room{
 			"github.com/anishathalye/porcupine":                 "checks histories for linearizability",
 		},
 	},
-	"bench/hitratio":    {imports: why{"github.com/prometheus/procfs": "resident memory"}},
+	"bench/hitratio":    {imports: why{"weensydb/bench/rival": "starts the servers"}},
 	"internal/freeport": {},
 	"internal/testutil": { // all tests may import it
 		imports: why{"weensydb/internal/freeport": "ports for tests"},

@@ -1,0 +1,146 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"time"
+
+	"weensydb/bench/rival"
+	"weensydb/load"
+)
+
+// A restart is a data directory whose recovery is timed, for WeensyDB and for the baseline.
+// Each build writes its own.
+type restart struct {
+	id          string
+	snapshot    bool // otherwise it has only a log
+	items, size int
+	large       bool // fewer rounds, and only from the page cache
+}
+
+const (
+	recoveryTarget  = 0.5
+	snapshotTimeout = 3 * time.Minute
+)
+
+// restarts returns the directories. The logs are just too short to trigger a snapshot.
+func restarts() (all []restart) {
+	if *recoverItems > 0 {
+		all = []restart{
+			{id: "log", items: max(*recoverItems/5, 1), size: 1000},
+			{id: "log-small", items: *recoverItems, size: 100},
+			{id: "snapshot", snapshot: true, items: *recoverItems, size: 1000},
+		}
+	}
+	if *items > 0 {
+		all = append(all, restart{id: "snapshot-large", snapshot: true, items: *items, size: 100, large: true})
+	}
+	return all
+}
+
+func (r restart) name() string {
+	source := "the log"
+	if r.snapshot {
+		source = "a snapshot"
+	}
+	return fmt.Sprintf("recovery from %s, %s items of %s bytes", source, count(r.items), count(r.size))
+}
+
+// A recovery is the seconds until the first reply, by round.
+type recovery struct {
+	restart
+	cold         bool // from disk
+	ours, others load.Sample
+}
+
+func (r recovery) Name() string {
+	if r.cold {
+		return r.name() + ", on disk"
+	}
+	return r.name() + ", in the page cache"
+}
+
+func (r recovery) Ratio() load.Sample { return r.ours.Ratios(r.others) }
+
+// Seconds and PerGB are pairs of medians. GB counts keys and values.
+func (r recovery) Seconds() string { return pairOf(r.ours.Median(), r.others.Median(), 2) }
+func (r recovery) PerGB() string {
+	gb := float64(r.items) * float64(16+r.size) / 1e9
+	return pairOf(r.ours.Median()/gb, r.others.Median()/gb, 2)
+}
+
+func (r restart) measure(ctx context.Context, b *benchmark) error {
+	builds := recovering.servers(true)
+	if len(builds) < 2 {
+		return errNoPeer
+	}
+	var written []server
+	for _, build := range builds {
+		s, err := b.start(build, recovering)
+		if err != nil {
+			return err
+		}
+		defer s.remove()
+		if err := r.write(ctx, s); err != nil {
+			return fmt.Errorf("%s: %w", s.Name, err)
+		}
+		written = append(written, s)
+	}
+	n, sources := min(*rounds, 5), []bool{false, true}
+	if r.large {
+		n, sources = min(*rounds, 3), sources[:1]
+	}
+	for _, cold := range sources {
+		var turns []rival.Turn
+		for _, s := range written {
+			turns = append(turns, r.turn(s, cold))
+		}
+		results, err := rival.TakeTurns(ctx, turns, n)
+		if err != nil {
+			return err
+		}
+		seconds := func(r load.Result) float64 { return r.Seconds }
+		done := recovery{r, cold, load.SampleOf(results[0], seconds), load.SampleOf(results[1], seconds)}
+		fmt.Fprintf(b.progress, "  %s: %s, %s s\n", done.Name(), done.Ratio().Show(2), done.Seconds())
+		b.report.Recoveries = append(b.report.Recoveries, done)
+	}
+	return nil
+}
+
+// write fills s and ends it: cleanly after a snapshot, and otherwise with SIGKILL.
+func (r restart) write(ctx context.Context, s server) error {
+	c := common()
+	c.Keys, c.ValueSize = r.items, strconv.Itoa(r.size)
+	if err := s.Fill(ctx, c); err != nil {
+		return err
+	}
+	if r.snapshot {
+		defer s.End(syscall.SIGTERM)
+		return s.Snapshot(ctx, snapshotTimeout)
+	}
+	s.End(syscall.SIGKILL)
+	snapshots, err := filepath.Glob(filepath.Join(s.dir, "*", "*.snap"))
+	if len(snapshots) > 0 {
+		return errors.New("the log was long enough to trigger a snapshot; lower -recover")
+	}
+	return err
+}
+
+// turn restarts s, which has ended, once per round.
+func (r restart) turn(s server, cold bool) rival.Turn {
+	return rival.Turn{Measure: func(context.Context, int) ([]load.Result, error) {
+		if cold {
+			if _, err := rival.Uncache(s.dir); err != nil {
+				return nil, err
+			}
+		}
+		elapsed, _, err := s.Recover(s.dir, r.items)
+		return []load.Result{{Seconds: elapsed.Seconds()}}, err
+	}}
+}

@@ -1,0 +1,92 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"syscall"
+
+	"weensydb/bench/rival"
+	"weensydb/load"
+)
+
+// The CPUs of the pinned setups.
+const (
+	serverProcessor    = 0
+	generatorProcessor = 1
+)
+
+// A server is a running server with its own directory.
+type server struct {
+	*rival.Server
+	dir string
+}
+
+func (s server) remove() {
+	s.End(syscall.SIGKILL)
+	os.RemoveAll(s.dir)
+}
+
+// start starts r in a new directory, and pins or unpins it and this process as the setup requires.
+func (b *benchmark) start(r rival.Rival, how setup) (s server, err error) {
+	if s.dir, err = os.MkdirTemp(b.dir, ""); err != nil {
+		return s, err
+	}
+	if line := r.CommandLine(); r.Name != echoName && r.Name != baseline && !slices.Contains(b.report.Servers, line) {
+		b.report.Servers = append(b.report.Servers, line)
+	}
+	start := func() (err error) {
+		s.Server, err = r.Start(s.dir, rival.StartTimeout)
+		return err
+	}
+	if how.pinned() {
+		if err = rival.Stay(generatorProcessor); err == nil {
+			err = rival.On(serverProcessor, start)
+		}
+	} else if err = rival.Unpin(); err == nil {
+		err = start()
+	}
+	return s, err
+}
+
+// A dataSet identifies what the running servers are and hold.
+type dataSet struct {
+	setup              setup
+	keys               int
+	keySize, valueSize string
+}
+
+// filled returns running servers that hold the keys of c. They are those of the previous call if
+// the setup and the data are the same.
+func (b *benchmark) filled(ctx context.Context, how setup, rivals []rival.Rival, c load.Config) ([]server, error) {
+	want := dataSet{how, c.Keys, c.KeySize, c.ValueSize}
+	if b.running != nil && b.holding == want {
+		return b.running, nil
+	}
+	b.stopServers()
+	for _, r := range rivals {
+		s, err := b.start(r, how)
+		if err != nil {
+			return nil, err
+		}
+		b.running = append(b.running, s)
+		if c.Keys >= 1_000_000 {
+			fmt.Fprintf(b.progress, "  filling %s\n", r.Name)
+		}
+		if err := s.Fill(ctx, c); err != nil {
+			return nil, err
+		}
+	}
+	b.holding = want
+	return b.running, nil
+}
+
+func (b *benchmark) stopServers() {
+	for _, s := range b.running {
+		s.remove()
+	}
+	b.running, b.holding = nil, dataSet{}
+}

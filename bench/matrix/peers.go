@@ -3,7 +3,9 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -63,7 +65,7 @@ func (s setup) peers() []rival.Rival {
 	switch s {
 	case cache, twoThreads:
 		return append([]rival.Rival{
-			programs.MemcachedServer(memcached, "-t", s.threads(), "-m", "4096", "-c", maxConnections),
+			programs.MemcachedServer(memcached, append(hugePages(), "-t", s.threads(), "-m", "4096", "-c", maxConnections)...),
 			programs.PogocacheServer(pogocache, "--threads", s.threads(), "--maxconns", maxConnections),
 		}, moreCaches...)
 	case inMemory:
@@ -73,6 +75,14 @@ func (s setup) peers() []rival.Rival {
 		return append([]rival.Rival{programs.ValkeyServer(valkey, always...), programs.RedisServer(redis, always...)}, moreDurable...)
 	}
 	return nil
+}
+
+// hugePages returns memcached's option for them, which saves it CPU time, if the kernel offers them.
+func hugePages() []string {
+	if mode, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled"); err != nil || bytes.Contains(mode, []byte("[never]")) {
+		return nil
+	}
+	return []string{"-L"}
 }
 
 // servers returns WeensyDB, then the peers that are installed and selected. The baseline is among

@@ -1,6 +1,8 @@
 package load
 
 import (
+	"bytes"
+	"encoding/binary"
 	"fmt"
 	"math"
 	"testing"
@@ -74,5 +76,28 @@ func TestValues(t *testing.T) {
 	}
 	if got := string(appendKey(nil, 42, 16)); got != "k000000000000042" {
 		t.Error(got)
+	}
+}
+
+// TestValuesAreStable checks the bytes of a value, which a later run with --no-fill expects, and
+// that a change far into a large one is found.
+func TestValuesAreStable(t *testing.T) {
+	const key, size = 12345, 10_003
+	var want []byte
+	for at := uint64(0); at < size; at += 8 {
+		word := filler
+		if at&64 == 0 {
+			word = (key<<24 ^ at>>3 + 1) * 0x9e3779b97f4a7c15
+			word = (word ^ word>>29) * 0xbf58476d1ce4e5b9
+		}
+		want = binary.LittleEndian.AppendUint64(want, word)
+	}
+	want = want[:size]
+	if same, _ := isPart(want[3:], key, 3, nil); !same || !bytes.Equal(appendValue(nil, key, 0, size), want) {
+		t.Error("the value has changed")
+	}
+	want[size-1]++
+	if same, _ := isPart(want[3:], key, 3, nil); same {
+		t.Error("a wrong last byte was accepted")
 	}
 }

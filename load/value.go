@@ -11,9 +11,13 @@ func appendKey(b []byte, key uint64, size int) []byte {
 	start := len(b)
 	b = slices.Grow(b, size)[:start+size]
 	b[start] = 'k'
-	for i := len(b) - 1; i > start; i-- {
+	i := len(b) - 1
+	for ; i > start && key > 0; i-- {
 		b[i] = byte('0' + key%10)
 		key /= 10
+	}
+	for ; i > start; i-- {
+		b[i] = '0'
 	}
 	return b
 }
@@ -21,20 +25,29 @@ func appendKey(b []byte, key uint64, size int) []byte {
 // filler is the part of a value that can be compressed.
 const filler = uint64(0x2062_6479_736e_6565) // "eensydb "
 
+// stripe is the length in bytes of each part of a value that looks random, and of each that is text.
+const stripe = 64
+
+var text = [stripe]byte(bytes.Repeat(binary.LittleEndian.AppendUint64(nil, filler), stripe/8))
+
 // appendValue appends size bytes of the value of a key, from byte offset on, which
-// is a multiple of 8. Every other 64 bytes look random, the others are text.
+// is a multiple of stripe.
 func appendValue(b []byte, key uint64, offset, size int) []byte {
 	start := len(b)
-	b = slices.Grow(b, size+8)
-	part := b[start : start+size+7]
-	for i := 0; i < size; i += 8 {
-		word := filler
-		if at := uint64(offset + i); at&64 == 0 {
-			word = (key<<24 ^ at>>3 + 1) * 0x9e3779b97f4a7c15
-			word ^= word >> 29
-			word *= 0xbf58476d1ce4e5b9
+	b = slices.Grow(b, size+stripe)
+	for i := 0; i < size; i += stripe {
+		part := (*[stripe]byte)(b[start+i : start+i+stripe])
+		at := uint64(offset + i)
+		if at&stripe != 0 {
+			*part = text
+			continue
 		}
-		binary.LittleEndian.PutUint64(part[i:i+8], word)
+		seed := key<<24 ^ at>>3
+		for j := range uint64(stripe / 8) {
+			word := (seed + j + 1) * 0x9e3779b97f4a7c15
+			word ^= word >> 29
+			binary.LittleEndian.PutUint64(part[8*j:], word*0xbf58476d1ce4e5b9)
+		}
 	}
 	return b[:start+size]
 }
@@ -42,7 +55,14 @@ func appendValue(b []byte, key uint64, offset, size int) []byte {
 // isPart reports whether got is the value of a key from byte offset on. It uses
 // room and returns it, which may have grown.
 func isPart(got []byte, key uint64, offset int, room []byte) (bool, []byte) {
-	before := offset % 8
-	room = appendValue(room[:0], key, offset-before, before+len(got))
-	return bytes.Equal(got, room[before:]), room
+	const piece = 4 << 10 // so that room stays in the CPU's first cache
+	for len(got) > 0 {
+		before, n := offset%stripe, min(len(got), piece)
+		room = appendValue(room[:0], key, offset-before, before+n)
+		if !bytes.Equal(got[:n], room[before:]) {
+			return false, room
+		}
+		got, offset = got[n:], offset+n
+	}
+	return true, room
 }

@@ -42,11 +42,13 @@ func (l *Log) monitor() {
 	}
 }
 
-// watch completes the expectations of a watched directory after recovery.
+// watch completes the expectations of a watched directory after recovery, and chooses
+// how its segments are written.
 func (l *Log) watch() {
 	if l.watched == nil {
 		return
 	}
+	l.watched.direct = l.options.Member
 	files := l.watched.expected()
 	for number, batch := range l.lastBatches() {
 		if f := files[segmentName(number)]; f != nil {

@@ -20,6 +20,8 @@ type watchedDir struct {
 	info os.FileInfo // of the directory; set by Lock
 	held *dirLock    // set by Lock
 
+	direct bool // see segmentFile; set before the writer starts
+
 	mu    lockcheck.Mutex // guards files, but not its values, which belong to the monitor
 	files map[string]*watchedFile
 }

@@ -1,0 +1,132 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+	"syscall"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// aioRequest is the kernel's struct iocb.
+type aioRequest struct {
+	_                      [2]uint64
+	operation, _           uint16
+	fd                     uint32
+	buffer, length, offset uint64
+	_                      uint64
+	flags, eventFD         uint32
+}
+
+// aioEvent is the kernel's struct io_event.
+type aioEvent struct {
+	_      [2]uint64
+	result int64 // bytes, or a negated errno
+	_      int64
+}
+
+const (
+	aioWrite  = 1 // IOCB_CMD_PWRITE
+	aioSignal = 1 // IOCB_FLAG_RESFD
+)
+
+// idleContexts holds AIO contexts for reuse, because io_destroy takes tens of milliseconds.
+var idleContexts = make(chan uintptr, 64)
+
+// completions runs one asynchronous write at a time, and waits for it in the runtime's poller.
+type completions struct {
+	context uintptr
+	eventFD int
+	signal  *os.File // of eventFD; never read, since the poller is edge-triggered
+	raw     syscall.RawConn
+	reap    func(uintptr) bool // created once, which saves an allocation per write
+
+	request  aioRequest
+	requests [1]*aioRequest
+	event    aioEvent
+	errno    unix.Errno // of the last tryReap
+}
+
+func newCompletions() (*completions, error) {
+	fd, err := unix.Eventfd(0, unix.EFD_NONBLOCK|unix.EFD_CLOEXEC)
+	if err != nil {
+		return nil, err
+	}
+	c := &completions{eventFD: fd, signal: os.NewFile(uintptr(fd), "eventfd")}
+	c.requests[0], c.reap = &c.request, c.tryReap
+	if c.raw, err = c.signal.SyscallConn(); err == nil {
+		err = c.signal.SetReadDeadline(time.Time{}) // fails if the poller does not watch it
+	}
+	if err != nil {
+		return nil, errors.Join(err, c.signal.Close())
+	}
+	select {
+	case c.context = <-idleContexts:
+	default:
+		if _, _, errno := unix.Syscall(unix.SYS_IO_SETUP, 1, uintptr(unsafe.Pointer(&c.context)), 0); errno != 0 {
+			return nil, errors.Join(errno, c.signal.Close())
+		}
+	}
+	return c, nil
+}
+
+func (c *completions) close() error {
+	if c.context != 0 {
+		select {
+		case idleContexts <- c.context:
+		default:
+			unix.Syscall(unix.SYS_IO_DESTROY, c.context, 0, 0)
+		}
+	}
+	return c.signal.Close()
+}
+
+var errNotSubmitted = errors.New("the kernel has refused an asynchronous write")
+
+// write returns when the kernel has finished writing b, which must not be on a stack.
+func (c *completions) write(f *os.File, b []byte, at int64) (int, error) {
+	defer runtime.KeepAlive(b)
+	c.request = aioRequest{
+		operation: aioWrite, fd: uint32(f.Fd()), flags: aioSignal, eventFD: uint32(c.eventFD),
+		buffer: uint64(uintptr(unsafe.Pointer(unsafe.SliceData(b)))), length: uint64(len(b)), offset: uint64(at),
+	}
+	// Not a raw call: it can block, for example while the file system is frozen.
+	if _, _, errno := unix.Syscall(unix.SYS_IO_SUBMIT, c.context, 1, uintptr(unsafe.Pointer(&c.requests))); errno != 0 {
+		return 0, errNotSubmitted
+	}
+	if err := c.await(); err != nil {
+		// This waits for the write, whose result a later one must not take for its own.
+		unix.Syscall(unix.SYS_IO_DESTROY, c.context, 0, 0)
+		c.context = 0
+		return 0, fmt.Errorf("waiting for the result: %w", err)
+	}
+	if c.event.result < 0 {
+		return 0, unix.Errno(-c.event.result)
+	}
+	return int(c.event.result), nil
+}
+
+func (c *completions) await() error {
+	for {
+		switch err := c.raw.Read(c.reap); {
+		case err != nil:
+			return err
+		case c.errno == 0:
+			return nil
+		case c.errno != unix.EINTR:
+			return c.errno
+		}
+	}
+}
+
+// tryReap takes the result of the write if there is one. It does not wait.
+func (c *completions) tryReap(uintptr) bool {
+	var noWait unix.Timespec
+	n, _, errno := unix.RawSyscall6(unix.SYS_IO_GETEVENTS, c.context, 0, 1, uintptr(unsafe.Pointer(&c.event)), uintptr(unsafe.Pointer(&noWait)), 0)
+	c.errno = errno
+	return n == 1 || errno != 0
+}

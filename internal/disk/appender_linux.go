@@ -1,0 +1,95 @@
+package disk
+
+import (
+	"errors"
+	"io"
+	"os"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	directBlock = 4 << 10 // alignment of direct writes, in bytes
+	maxDirect   = 2 << 20 // size of the largest one
+)
+
+// An Appender writes durably to a file that was filled with zeros in advance. It uses asynchronous
+// direct I/O with O_DSYNC, which takes less CPU time than a write and an fdatasync: it bypasses the
+// page cache, and no thread waits for the disk. It is not safe for concurrent use.
+type Appender struct {
+	file   *os.File // the caller's
+	direct *os.File
+	size   int64
+	waiter *completions
+
+	buffer  []byte // aligned; begins with a copy of the block at last
+	last    int64  // offset of the last block written, or -1
+	refused bool   // the file system or the device does not take these writes
+}
+
+// NewAppender returns an Appender for f, or nil if the system does not support one. Only ext4 qualifies:
+// on other file systems, direct writes may be slower, need new space or not be coherent with reads.
+func NewAppender(f *os.File) *Appender {
+	direct, err := os.OpenFile(f.Name(), os.O_RDWR|unix.O_DIRECT|unix.O_DSYNC, 0)
+	if err != nil {
+		return nil
+	}
+	var fs unix.Statfs_t
+	want, wantErr := f.Stat()
+	got, gotErr := direct.Stat()
+	if errors.Join(wantErr, gotErr, unix.Fstatfs(int(direct.Fd()), &fs)) == nil && os.SameFile(want, got) && fs.Type == unix.EXT4_SUPER_MAGIC {
+		if waiter, err := newCompletions(); err == nil {
+			return &Appender{file: f, direct: direct, size: got.Size(), waiter: waiter, last: -1}
+		}
+	}
+	direct.Close()
+	return nil
+}
+
+// Write writes b at an offset, and zeros up to the next multiple of 4 KiB. If it reports done without
+// an error, b is durable. If it does not report done, the caller must write and sync b itself. No other
+// write to the file is allowed.
+func (a *Appender) Write(b []byte, at int64) (done bool, err error) {
+	head := int(at % directBlock)
+	start, end := at-int64(head), head+len(b)
+	buffered := start == a.last
+	length := (end + directBlock - 1) / directBlock * directBlock
+	if a.last = -1; a.refused || len(b) == 0 || length > maxDirect || start+int64(length) > a.size {
+		return false, nil
+	}
+	if length > len(a.buffer) {
+		grown := aligned(min(2*length, maxDirect))
+		copy(grown[:head], a.buffer)
+		a.buffer = grown
+	}
+	if !buffered {
+		if _, err := a.file.ReadAt(a.buffer[:head], start); err != nil {
+			return true, err
+		}
+	}
+	copy(a.buffer[head:], b)
+	clear(a.buffer[end:length])
+	switch n, err := a.waiter.write(a.direct, a.buffer[:length], start); {
+	case err == errNotSubmitted, err == unix.EINVAL: // the latter if the device has larger blocks
+		a.refused = true
+		return false, nil
+	case err != nil:
+		return true, &os.PathError{Op: "write", Path: a.file.Name(), Err: err}
+	case n < length:
+		return true, &os.PathError{Op: "write", Path: a.file.Name(), Err: io.ErrShortWrite}
+	}
+	copy(a.buffer, a.buffer[length-directBlock:length])
+	a.last = start + int64(length) - directBlock
+	return true, nil
+}
+
+// Close releases a. It does not close the caller's file.
+func (a *Appender) Close() error { return errors.Join(a.direct.Close(), a.waiter.close()) }
+
+// aligned returns a buffer that begins at a multiple of directBlock.
+func aligned(size int) []byte {
+	b := make([]byte, size+directBlock)
+	skip := int(-uintptr(unsafe.Pointer(&b[0])) % directBlock)
+	return b[skip : skip+size]
+}

@@ -1,0 +1,69 @@
+package stable
+
+import (
+	"errors"
+	"os"
+
+	"weensydb/internal/disk"
+)
+
+// Open returns a segment as a segmentFile.
+func (w *watchedDir) Open(name string) (File, error) {
+	if _, isSegment := segmentNumber(name); !isSegment {
+		return w.dir.Open(name)
+	}
+	f, err := openRegular(w.locate(name), os.O_RDWR)
+	if err != nil {
+		return nil, err
+	}
+	return &segmentFile{diskFile: diskFile{f}, dir: w}, nil
+}
+
+// A segmentFile makes each write durable at once, with a disk.Appender, if its directory asks for
+// direct writes and the system supports them. Sync then has nothing left to do.
+//
+// An Appender pads a write with zeros. That is harmless, because a segment is written only at the end
+// of the log, or to replace a torn tail with zeros.
+type segmentFile struct {
+	diskFile
+	dir *watchedDir
+
+	// These belong to the writer.
+	appender *disk.Appender
+	tried    bool // to create the appender
+	synced   bool // since the last Sync, only the appender has written
+}
+
+func (f *segmentFile) WriteAt(b []byte, at int64) (int, error) {
+	if f.dir.direct && !f.tried {
+		f.appender, f.tried = disk.NewAppender(f.File), true
+	}
+	if f.appender != nil {
+		if done, err := f.appender.Write(b, at); err != nil {
+			return 0, err
+		} else if done {
+			return len(b), nil
+		}
+		f.synced = false
+	}
+	return f.diskFile.WriteAt(b, at)
+}
+
+func (f *segmentFile) Sync() error {
+	if f.synced {
+		return nil
+	}
+	err := f.diskFile.Sync()
+	if err == nil && f.appender != nil {
+		f.synced = true
+	}
+	return err
+}
+
+func (f *segmentFile) Close() (err error) {
+	if f.appender != nil {
+		err = f.appender.Close()
+		f.appender, f.synced = nil, false
+	}
+	return errors.Join(err, f.diskFile.Close())
+}

@@ -35,9 +35,9 @@ func (cl *Client) ask(ctx context.Context, op string, c *call, keys ...string) e
 // else's must not happen again after it. While a prepared transaction holds a key it is asked
 // again and again.
 func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
-	c.timer.Reset(cl.config.Timeout)
-	defer c.timer.Stop()
 	began, retry := time.Now(), backoff{firstRetry, maxRetry}
+	c.alarm.set(began.Add(cl.config.Timeout))
+	defer c.stopWaiting()
 	for sent := 0; ; {
 		err := cl.check(ctx, keys)
 		if err == nil {
@@ -107,12 +107,13 @@ func (cl *Client) try(ctx context.Context, c *call) error {
 	}
 	var err error
 	select {
-	case <-c.done:
-		return nil
+	case finished := <-c.done:
+		if finished {
+			return nil
+		}
+		err = cl.late()
 	case <-ctx.Done():
 		err = ctx.Err()
-	case <-c.timer.C:
-		err = cl.late()
 	}
 	if !c.leave() {
 		c.tried = true
@@ -132,7 +133,7 @@ func (cl *Client) enqueue(ctx context.Context, c *call) error {
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-c.timer.C:
+	case <-c.done: // the alarm, since no connection has c
 		return cl.late()
 	case <-cl.life.Done():
 		return ErrClosed

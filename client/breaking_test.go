@@ -55,7 +55,7 @@ func (c *breakingConn) SetReadDeadline(time.Time) error { return nil }
 // queuedCall returns a call for a connection. It never gets into the pool: what is made in a
 // bubble of synctest must stay there.
 func queuedCall(request string) *call {
-	c := &call{request: []byte(request), want: wire.ReplyNumber, replies: 1, done: make(chan struct{}, 1)}
+	c := &call{request: []byte(request), want: wire.ReplyNumber, replies: 1, done: make(chan bool, 2)}
 	c.holders.Store(100)
 	c.queue()
 	return c

@@ -51,8 +51,8 @@ type call struct {
 	offset   uint64    // of request in all that the connection sends
 	sent     time.Time // if it is known: the last time
 
-	done    chan struct{} // of one
-	timer   *time.Timer
+	done    chan bool // true from the connection, false from the alarm; it has space for both
+	alarm   *alarm
 	state   atomic.Uint32 // queued, taken or left
 	holders atomic.Int32
 }
@@ -64,9 +64,8 @@ const (
 )
 
 var calls = sync.Pool{New: func() any {
-	timer := time.NewTimer(time.Hour)
-	timer.Stop()
-	return &call{done: make(chan struct{}, 1), timer: timer}
+	done := make(chan bool, 2)
+	return &call{done: done, alarm: &alarm{ring: done}}
 }}
 
 // newCall returns a call for one reply, to be released.
@@ -96,9 +95,19 @@ func (c *call) release() {
 	clear(c.answers) // the values are their readers'
 	c.answers, c.request = c.answers[:0], c.request[:0]
 	if cap(c.request) > maxKept || cap(c.answers) > maxKeptAnswers {
+		c.alarm.discard()
 		return
 	}
 	calls.Put(c)
+}
+
+// stopWaiting turns the alarm off, and removes a signal that the caller has not received.
+func (c *call) stopWaiting() {
+	c.alarm.cancel()
+	select {
+	case <-c.done:
+	default:
+	}
 }
 
 // failure is what the caller is told if err is why there is no answer.
@@ -138,7 +147,7 @@ func (c *call) accept(r *wire.Reply) (last bool, err error) {
 
 // finish tells the caller that all answers are there.
 func (c *call) finish() {
-	c.done <- struct{}{}
+	c.done <- true
 	c.release()
 }
 

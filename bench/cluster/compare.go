@@ -29,7 +29,7 @@ var operations = map[string]operation{
 // allRows returns the rows, with each follower row next to the leader row that it is compared with.
 func allRows() []row {
 	return []row{
-		{kind: "sets", target: "8"},
+		{kind: "sets", target: "10"},
 		{kind: "sets", follower: true},
 		{kind: "gets", target: "15"},
 		{kind: "gets", follower: true},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/handshake"
+	"weensydb/internal/rawsock"
 	"weensydb/wire"
 )
 
@@ -57,7 +58,7 @@ func dial(ctx context.Context, c *Config, room int) (*conn, error) {
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, func() { nc.Close() })()
-	n := &conn{Conn: nc, timeout: c.Timeout, room: room}
+	n := &conn{Conn: rawsock.Wrap(nc), timeout: c.Timeout, room: room}
 	limit := time.AfterFunc(c.Timeout, func() { nc.Close() }) // also if bytes keep trickling in
 	err = n.open(c)
 	if !limit.Stop() {

@@ -2,12 +2,12 @@ package client
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"io"
 	"net"
 	"time"
 
+	"weensydb/internal/handover"
 	"weensydb/internal/handshake"
 	"weensydb/wire"
 )
@@ -121,13 +121,8 @@ func (n *conn) freePort() {
 	}
 }
 
-// socket returns the connection below TLS.
-func (n *conn) socket() net.Conn {
-	if secure, ok := n.Conn.(*tls.Conn); ok {
-		return secure.NetConn()
-	}
-	return n.Conn
-}
+// socket returns the connection below all layers, such as TLS.
+func (n *conn) socket() net.Conn { return handover.Raw(n.Conn) }
 
 // endRequests ends the client's side of the connection.
 func (n *conn) endRequests() {

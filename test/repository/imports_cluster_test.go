@@ -38,6 +38,7 @@ var clusterImports = map[string]room{
 	},
 	"internal/cluster/relay": {
 		imports: why{
+			"weensydb/internal/rawsock":  "cheaper reads and writes of sockets",
 			"weensydb/wire":              "the dialects and their replies",
 			"weensydb/server":            "the Server that runs sessions",
 			"weensydb/internal/handover": "passing an accepted connection to a Server",
@@ -86,6 +87,7 @@ var clusterImports = map[string]room{
 	},
 	"internal/cluster/transport": {
 		imports: why{
+			"weensydb/internal/rawsock":        "cheaper reads and writes of sockets",
 			"weensydb/internal/textio":         "input limits and output escaping",
 			"weensydb/internal/handover":       "passing an accepted connection to a Server",
 			"weensydb/internal/disk":           "durable file replacement and full disks",

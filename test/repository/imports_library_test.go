@@ -63,8 +63,11 @@ var libraryImports = map[string]room{
 		imports: why{"weensydb/store": "the requests and holders", "weensydb/lockcheck": "its lock"},
 		tests:   why{"weensydb/lock": "a Table with prepared transactions"},
 	},
+	"internal/rawsock": {},
 	"client": {
 		imports: why{
+			"weensydb/internal/rawsock":   "cheaper reads and writes of sockets",
+			"weensydb/internal/handover":  "the socket below TLS",
 			"weensydb/internal/handshake": "TLS and login as a client",
 			"weensydb/wire":               "requests to bytes, bytes to replies",
 		},

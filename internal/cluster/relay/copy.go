@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/handover"
+	"weensydb/internal/rawsock"
 )
 
 // A buffer starts small, since most connections carry small requests, and doubles when it is filled.
@@ -22,14 +23,18 @@ func (c *client) relay(up net.Conn) {
 	f.relayed.Add(1)
 	f.relays.Add(1)
 	c.expectInput()
+	if socket := handover.SocketOf(up); socket != nil {
+		socket.Conn = rawsock.Wrap(socket.Conn)
+	}
+	down := rawsock.Wrap(c.conn)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		c.forwardRequests(up)
+		c.forwardRequests(down, up)
 	}()
 	_, writeErr := pump(up, func(b []byte) error {
 		c.conn.SetWriteDeadline(time.Now().Add(f.config.Server.WriteTimeout))
-		_, err := c.conn.Write(b)
+		_, err := down.Write(b)
 		return err
 	})
 	handover.Raw(up).Close()
@@ -46,9 +51,9 @@ func (c *client) relay(up net.Conn) {
 }
 
 // forwardRequests runs until the client's input ends.
-func (c *client) forwardRequests(up net.Conn) {
+func (c *client) forwardRequests(down, up net.Conn) {
 	var detector watchDetector
-	readErr, writeErr := pump(c.conn, func(b []byte) error {
+	readErr, writeErr := pump(down, func(b []byte) error {
 		c.active.Store(true)
 		c.watching.Store(detector.add(b))
 		_, err := up.Write(b)

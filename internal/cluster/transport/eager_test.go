@@ -32,7 +32,7 @@ func TestEagerSocketNeverBlocksAndKeepsTheOrder(t *testing.T) {
 	}
 	received := make(chan []byte)
 	go func() {
-		all, _ := io.ReadAll(withRawReads(far))
+		all, _ := io.ReadAll(far)
 		received <- all
 	}()
 	io.WriteString(w, "behind what is kept")

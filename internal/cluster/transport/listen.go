@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weensydb/internal/handover"
+	"weensydb/internal/rawsock"
 	"weensydb/internal/textio"
 )
 
@@ -86,7 +87,7 @@ func (t *Transport) receive(c *conn, h *hello) {
 		return
 	}
 	defer t.unregister(c, h.Node)
-	handover.SocketOf(c.Conn).Conn = withRawReads(c.raw)
+	handover.SocketOf(c.Conn).Conn = rawsock.Wrap(c.raw)
 	in := bufio.NewReaderSize(&acknowledger{c: c, interval: t.Timeout / 8, silence: t.silence()}, 16<<10)
 	for {
 		frame, err := readFrame(in, t.maxFrame)

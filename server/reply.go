@@ -39,7 +39,8 @@ func (s *Session) encode() {
 		s.encodeMeta()
 	case r.Op == wire.Get:
 		if s.res.Status == store.OK {
-			it := s.item()
+			var it wire.Item
+			s.fillItem(&it)
 			s.value(wire.AppendValue(s.out, r.Key, &it, r.WantCAS), "\r\n")
 		}
 	case r.NoReply:
@@ -63,7 +64,8 @@ func (s *Session) encodeWeensy() {
 	case res.Status == store.NotFound:
 		s.line("NOT_FOUND")
 	case s.req.Op == wire.Get:
-		it := s.item()
+		var it wire.Item
+		s.fillItem(&it)
 		s.value(wire.AppendWeensyValue(s.out, s.req.Key, &it), "\r\nEND\r\n")
 	case s.req.Op == wire.Delete:
 		s.out = wire.AppendID(s.out, "DELETED", res.Item.ID)
@@ -182,16 +184,20 @@ func (s *Session) value(out []byte, end string) {
 
 var metaStatus = [...]string{store.OK: "HD", store.NotFound: "NF", store.NotStored: "NS", store.Exists: "EX"}
 
+// fillItem sets the fields that every reply with a value needs. Only meta replies need more.
+func (s *Session) fillItem(w *wire.Item) {
+	res := &s.res
+	w.Value, w.ValueLen, w.Flags, w.ID, w.CAS = res.Value, res.ValueLen, res.Item.Flags, res.Item.ID, res.Item.CAS
+}
+
 // item is the result in the words of the wire.
-func (s *Session) item() wire.Item {
+func (s *Session) item() (w wire.Item) {
 	res := &s.res
 	it := &res.Item
-	w := wire.Item{
-		Value: res.Value, ValueLen: res.ValueLen, Flags: it.Flags, ID: it.ID, CAS: it.CAS, Size: res.Size,
-		TTL: ttl(it.Expiry, res.Now), TTLBefore: ttl(res.Before, res.Now),
-		Idle: max(0, res.Now/1000-it.LastAccess/1000), Fetched: it.Fetched,
-		Created: res.Created, Stale: it.Stale, Won: res.WonNow, Lost: it.Won && !res.WonNow,
-	}
+	s.fillItem(&w)
+	w.Size, w.TTL, w.TTLBefore = res.Size, ttl(it.Expiry, res.Now), ttl(res.Before, res.Now)
+	w.Idle, w.Fetched = max(0, res.Now/1000-it.LastAccess/1000), it.Fetched
+	w.Created, w.Stale, w.Won, w.Lost = res.Created, it.Stale, res.WonNow, it.Won && !res.WonNow
 	if m := &s.req.Meta; m.HasTouch || m.Vivify {
 		w.TTLTouched = ttl(s.op.Expiry, res.Now)
 		w.TTLVivified = ttl(expiry(m.VivifyTTL, res.Now), res.Now)

@@ -72,7 +72,16 @@ func NewArena(limit, reserve int64) *Arena {
 }
 
 // at returns a page that was handed out.
-func (a *Arena) at(id pageID) *page { return &a.extents[id/extentPages][id%extentPages] }
+func (a *Arena) at(id pageID) *page { return &notNil(a.extents[id/extentPages])[id%extentPages] }
+
+// notNil replaces the compiler's own nil check, which reads the first byte of *p. For a page or
+// an extent, that is a cache miss in addition to the one for the bytes that are wanted.
+func notNil[T page | [extentPages]page](p *T) *T {
+	if p == nil {
+		panic("store: use of a page that is not mapped")
+	}
+	return p
+}
 
 // take appends n pages, whose content is arbitrary, to into. It reports false if
 // the limit is reached, or if that many are not ready: grow tells which.

@@ -54,18 +54,20 @@ func (e entry) location() location { return location(e & (1<<locBits - 1)) }
 func (x *index) slots() int { return len(x.pages) * slotsPerPage }
 
 // home is the slot that a tag belongs at.
-func (x *index) home(tag uint32) int {
-	return int(uint64(tag) * uint64(x.slots()-overhang) >> tagBits)
+func (x *index) home(tag uint32) int { return homeIn(len(x.pages), tag) }
+
+func homeIn(pages int, tag uint32) int {
+	return int(uint64(tag) * uint64(pages*slotsPerPage-overhang) >> tagBits)
 }
 
 func (x *index) get(slot int) entry {
-	p := x.pages[uint(slot)/slotsPerPage]
+	p := notNil(x.pages[uint(slot)/slotsPerPage])
 	i := uint(slot) % slotsPerPage * slotSize
 	return entry(binary.LittleEndian.Uint64(p[i : i+slotSize]))
 }
 
 func (x *index) set(slot int, e entry) {
-	p := x.pages[uint(slot)/slotsPerPage]
+	p := notNil(x.pages[uint(slot)/slotsPerPage])
 	i := uint(slot) % slotsPerPage * slotSize
 	binary.LittleEndian.PutUint64(p[i:i+slotSize], uint64(e))
 }
@@ -154,7 +156,7 @@ func (x *index) rebuild(a *Arena, ids []pageID) (old []pageID, ok bool) {
 			if to = max(to, int(uint64(e.tag())*size>>tagBits)); to >= fresh.slots() {
 				return ids, false
 			}
-			p := fresh.pages[uint(to)/slotsPerPage]
+			p := notNil(fresh.pages[uint(to)/slotsPerPage])
 			binary.LittleEndian.PutUint64(p[uint(to)%slotsPerPage*slotSize:], uint64(e))
 			to++
 		}

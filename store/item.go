@@ -67,11 +67,10 @@ func (v *view) decode(a *Arena, loc location) {
 	p := a.at(loc.page())[loc.offset():]
 	marks := p[offMarks]
 	position := uint48(p[offPosition:])
-	v.Item = Item{
-		ID: uint48(p[offID:]), CAS: position,
-		Stale: marks&isStale != 0, Won: marks&isWon != 0, Fetched: marks&isFetched != 0,
-		LastAccess: int64(binary.LittleEndian.Uint32(p[offAccess:])) * 1000,
-	}
+	// Field by field, because a composite literal would be built on the stack and copied.
+	v.ID, v.CAS, v.Flags, v.Expiry = uint48(p[offID:]), position, 0, Never
+	v.Stale, v.Won, v.Fetched = marks&isStale != 0, marks&isWon != 0, marks&isFetched != 0
+	v.LastAccess = int64(binary.LittleEndian.Uint32(p[offAccess:])) * 1000
 	i := offRest
 	if marks&hasFlags != 0 {
 		v.Flags = binary.LittleEndian.Uint32(p[i:])
@@ -93,22 +92,8 @@ func (v *view) decode(a *Arena, loc location) {
 	v.position, v.loc = position, loc
 	v.head = i + int(p[offKeyLen])
 	v.key = p[i:v.head:v.head]
-	v.value = piece{blob: blob{loc.page(), loc.offset() + v.head, int(n)}}
+	v.value.bytes, v.value.blob = nil, blob{loc.page(), loc.offset() + v.head, int(n)}
 }
-
-// keyAt returns the key of the item at loc, without decoding the rest.
-func keyAt(a *Arena, loc location) []byte {
-	p := a.at(loc.page())[loc.offset():]
-	i := offRest + optional[p[offMarks]&(hasFlags|hasExpiry|ownCAS)]
-	for p[i] >= 0x80 {
-		i++
-	}
-	i++
-	return p[i : i+int(p[offKeyLen])]
-}
-
-// optional is how many bytes the optional fields take, by their marks.
-var optional = [...]int{0, 4, 6, 10, 8, 12, 14, 18}
 
 // headSize returns how many bytes stand before the value of an item.
 func headSize(it *Item, own bool, keyLen, valueLen int) int {
@@ -155,19 +140,16 @@ func encodeHead(p []byte, key []byte, it *Item, own bool, position uint64, value
 }
 
 // marks returns the marks of an item that was not visited yet.
-func (it *Item) marks(own bool) (marks byte) {
-	for _, m := range [...]struct {
-		set bool
-		bit byte
-	}{
-		{it.Flags != 0, hasFlags}, {it.Expiry != Never, hasExpiry}, {own, ownCAS},
-		{it.Stale, isStale}, {it.Won, isWon}, {it.Fetched, isFetched},
-	} {
-		if m.set {
-			marks |= m.bit
-		}
+func (it *Item) marks(own bool) byte {
+	return markIf(it.Flags != 0, hasFlags) | markIf(it.Expiry != Never, hasExpiry) | markIf(own, ownCAS) |
+		markIf(it.Stale, isStale) | markIf(it.Won, isWon) | markIf(it.Fetched, isFetched)
+}
+
+func markIf(set bool, mark byte) byte {
+	if set {
+		return mark
 	}
-	return marks
+	return 0
 }
 
 func uint48(p []byte) uint64 {

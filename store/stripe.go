@@ -28,7 +28,7 @@ func (s *stripe) unlock(t *Table) {
 }
 
 // find looks for the item of key and decodes it into v. slot is where it is in
-// the index.
+// the index. If there is no such item, v may hold another.
 func (s *stripe) find(a *Arena, key []byte, tag uint32, v *view) (slot int, ok bool) {
 	if s.index.count == 0 {
 		return 0, false
@@ -41,8 +41,7 @@ func (s *stripe) find(a *Arena, key []byte, tag uint32, v *view) (slot int, ok b
 		if e.tag() != tag {
 			continue
 		}
-		if string(keyAt(a, e.location())) == string(key) {
-			v.decode(a, e.location())
+		if v.decode(a, e.location()); string(v.key) == string(key) {
 			return slot, true
 		}
 	}

@@ -9,11 +9,10 @@ import (
 // (docs/protocol-memcached.md), without its line end. The order of the checks is memcached
 // 1.6.45's: it decides which of several mistakes is named.
 func (p *Parser) parseMemcache(line []byte, r *Request) {
-	word := line
-	if i := bytes.IndexByte(line, ' '); i >= 0 {
-		word = line[:i]
+	word, rest := line[:0], line
+	if len(line) > 0 && line[0] != ' ' {
+		word, rest = nextToken(line)
 	}
-	rest := line[len(word):]
 	switch string(word) {
 	case "get", "gets":
 		r.Op, r.WantCAS = Get, len(word) == 4
@@ -77,11 +76,14 @@ func (p *Parser) classicGet(keys []byte, r *Request) {
 		r.fail(ErrFormat)
 		return
 	}
-	for key, rest := r.Key, r.Keys; len(key) > 0; key, rest = nextToken(rest) {
-		if len(key) > MaxKeyLen {
+	// No key is too long if every MaxKeyLen+1 consecutive bytes include a blank.
+	for len(keys) > MaxKeyLen {
+		last := bytes.LastIndexByte(keys[:MaxKeyLen+1], ' ')
+		if last < 0 {
 			r.fail(ErrFormat)
 			return
 		}
+		keys = keys[last+1:]
 	}
 }
 

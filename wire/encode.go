@@ -119,6 +119,14 @@ func appendLine(dst []byte, parts ...string) []byte {
 }
 
 func appendNumber(dst []byte, n uint64) []byte {
+	switch { // most flags and lengths are short
+	case n < 10:
+		return append(dst, ' ', '0'+byte(n))
+	case n < 100:
+		return append(dst, ' ', '0'+byte(n/10), '0'+byte(n%10))
+	case n < 1000:
+		return append(dst, ' ', '0'+byte(n/100), '0'+byte(n/10%10), '0'+byte(n%10))
+	}
 	return strconv.AppendUint(append(dst, ' '), n, 10)
 }
 

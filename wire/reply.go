@@ -67,15 +67,14 @@ func appendID(dst []byte, id uint64) []byte {
 // of a get that found its key.
 func AppendWeensyValue(dst, key []byte, it *Item) []byte {
 	dst = append(append(dst, "VALUE "...), key...)
-	dst = strconv.AppendUint(append(dst, ' '), uint64(it.length()), 10)
+	dst = appendNumber(dst, uint64(it.length()))
 	return append(appendID(dst, it.ID), "\r\n"...)
 }
 
 // AppendValue appends the line that comes before a value in memcached's reply of a get.
 func AppendValue(dst, key []byte, it *Item, withCAS bool) []byte {
 	dst = append(append(dst, "VALUE "...), key...)
-	dst = strconv.AppendUint(append(dst, ' '), uint64(it.Flags), 10)
-	dst = strconv.AppendUint(append(dst, ' '), uint64(it.length()), 10)
+	dst = appendNumber(appendNumber(dst, uint64(it.Flags)), uint64(it.length()))
 	if withCAS {
 		dst = strconv.AppendUint(append(dst, ' '), it.CAS, 10)
 	}

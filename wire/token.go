@@ -1,6 +1,10 @@
 package wire
 
-import "math"
+import (
+	"encoding/binary"
+	"math"
+	"math/bits"
+)
 
 // nextToken splits the first token, up to a blank, off line. A token is empty
 // only at the end of the line.
@@ -10,6 +14,14 @@ func nextToken(line []byte) (token, rest []byte) {
 		i++
 	}
 	j := i
+	for ; j+8 <= len(line); j += 8 {
+		const ones = 0x0101010101010101
+		x := binary.LittleEndian.Uint64(line[j:]) ^ ' '*ones
+		if blanks := (x - ones) &^ x & (0x80 * ones); blanks != 0 { // the lowest bit marks the first
+			j += bits.TrailingZeros64(blanks) / 8
+			return line[i:j], line[j:]
+		}
+	}
 	for j < len(line) && line[j] != ' ' {
 		j++
 	}

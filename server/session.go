@@ -106,6 +106,10 @@ type Session struct {
 	unanswered bool // a request was executed after the last reply, as with noreply
 	laterKey   bool // op is not the first key of its get
 
+	prefetcher prefetcher // the Executor, or nil
+	upcoming   *keyBatch  // allocated for the first pipeline or multi-get
+	prefetched int        // keys after the one in op
+
 	account
 	meter meter
 
@@ -120,6 +124,7 @@ func newSession(d wire.Dialect, e *env, wake func()) *Session {
 	s := &Session{dialect: d, env: e, wake: wake, ticket: new(Ticket), lastRequest: new(atomic.Int64)}
 	s.parser = wire.Parser{Dialect: d, MaxItemSize: e.MaxItemSize}
 	s.ticket.wake = wake
+	s.prefetcher, _ = e.Executor.(prefetcher)
 	s.meter = e.stats.newMeter()
 	s.res.Room, s.res.Stream = s.room, s.mayStream
 	return s
@@ -197,7 +202,7 @@ func (s *Session) Step() Want {
 	}
 	s.followDetail()
 	defer s.endStep()
-	s.efforts, s.instant = effortsPerTurn, 0
+	s.efforts, s.instant, s.prefetched = effortsPerTurn, 0, 0
 	leaving := s.leaving()
 	for !s.ending {
 		switch {
@@ -348,8 +353,13 @@ func (s *Session) handle(sent []byte) {
 
 // submit hands op to the Executor, and reports whether res has the result. Otherwise it waits.
 func (s *Session) submit() bool {
+	if s.prefetched--; s.prefetched < 0 {
+		s.prefetch()
+	}
 	s.op.Now = s.now()
-	s.ticket.done.Store(false)
+	if s.ticket.done.Load() { // a store would be a memory barrier for every request
+		s.ticket.done.Store(false)
+	}
 	s.waiting = !s.env.Executor.Execute(&s.op, &s.res, s.ticket)
 	switch {
 	case !s.waiting:

@@ -157,6 +157,7 @@ func (t *Table) sweepChunk(i int, now int64) (seen, dead int) {
 	if s.newest < floor && t.snapshot.Load() == nil {
 		s.counters.Reclaimed += uint64(s.index.count)
 		s.clear(t.arena)
+		t.publishIndex(s)
 		return 0, 0
 	}
 	now = t.notAfterReset(now)

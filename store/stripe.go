@@ -88,6 +88,7 @@ func (s *stripe) resize(t *Table, n int, c claim) bool {
 		return false
 	}
 	unused, ok := s.index.rebuild(t.arena, ids)
+	t.publishIndex(s)
 	for _, id := range unused {
 		t.arena.give(id)
 	}

@@ -58,6 +58,8 @@ type Table struct {
 	stripes [stripeCount]stripe
 	sparse  [stripeCount]atomic.Uint32 // which lists of each stripe have pages; see stripe.unlock
 
+	indexes [stripeCount]atomic.Pointer[[]*page] // for Prefetch, which takes no locks
+
 	snapshotMu lockcheck.Mutex // guards epoch; held while a snapshot is taken, before all other locks
 	epoch      uint32
 

@@ -185,6 +185,9 @@ func (e *Engine) Execute(req *store.Request, res *store.Result, t *server.Ticket
 	return false
 }
 
+// Prefetch loads the items of keys into the processor's cache.
+func (e *Engine) Prefetch(keys [][]byte) { e.table.Prefetch(keys) }
+
 // apply runs req on the Table, and sets the position that its reply waits for.
 func (e *Engine) apply(req *store.Request, res *store.Result) {
 	e.table.Execute(req, e.timeOf(req), res)

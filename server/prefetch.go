@@ -1,0 +1,168 @@
+package server
+
+import (
+	"encoding/binary"
+	"math/bits"
+
+	"weensydb/wire"
+)
+
+// A prefetcher is an Executor that can load items into the processor's cache ahead of their requests.
+type prefetcher interface{ Prefetch(keys [][]byte) }
+
+// maxPrefetch is how many keys are prefetched together.
+const maxPrefetch = 32
+
+// A keyBatch collects the keys of requests that have arrived but are not parsed yet. They are only
+// hints: a key that is missed or misread costs time, and changes no result.
+type keyBatch struct {
+	n    int
+	keys [maxPrefetch][]byte
+}
+
+// prefetch prefetches the key in op together with those that follow it in the input.
+func (s *Session) prefetch() {
+	if len(s.req.Keys) == 0 && len(s.in) == s.begin || s.prefetcher == nil || len(s.op.Key) == 0 {
+		return
+	}
+	if s.upcoming == nil {
+		s.upcoming = new(keyBatch)
+	}
+	b := s.upcoming
+	b.add(s.op.Key)
+	if s.req.Op == wire.Get {
+		b.addWords(s.req.Keys)
+	}
+	b.addRequests(s.parser.Dialect, s.in[s.begin:])
+	s.prefetched = b.n - 1
+	b.flush(s.prefetcher)
+}
+
+// flush prefetches the keys and empties b. A single key gains nothing.
+func (b *keyBatch) flush(p prefetcher) {
+	if b.n > 1 && p != nil {
+		p.Prefetch(b.keys[:b.n])
+	}
+	clear(b.keys[:b.n])
+	b.n = 0
+}
+
+func (b *keyBatch) add(key []byte) {
+	b.keys[b.n] = key
+	b.n++
+}
+
+func (b *keyBatch) full() bool { return b.n == maxPrefetch }
+
+// addWords adds the words of line, which are separated by single spaces, and returns the rest.
+func (b *keyBatch) addWords(line []byte) []byte {
+	for len(line) > 1 && line[0] == ' ' && !b.full() {
+		var key []byte
+		if key, line = cutWord(line[1:]); len(key) == 0 {
+			break
+		}
+		b.add(key)
+	}
+	return line
+}
+
+// addRequests adds the keys of the common requests at the start of in. It stops at any other.
+func (b *keyBatch) addRequests(d wire.Dialect, in []byte) {
+	for len(in) > 0 && !b.full() {
+		if d == wire.Binary {
+			in = b.addPacket(in)
+		} else {
+			in = b.addLine(d, in)
+		}
+	}
+}
+
+// addFirst adds the key of the first request in in. If there are more, their session prefetches them.
+func (b *keyBatch) addFirst(d wire.Dialect, in []byte) {
+	if d == wire.Binary {
+		b.addPacket(in)
+		return
+	}
+	_, rest := cutWord(in)
+	if key, _ := cutWord(skip(rest, 1)); len(key) > 0 {
+		b.add(key)
+	}
+}
+
+// addPacket adds the key of a binary request, and returns the input that follows the request.
+func (b *keyBatch) addPacket(in []byte) []byte {
+	const header = 24
+	if len(in) < header {
+		return nil
+	}
+	begin := header + int(in[4])
+	end := begin + int(binary.BigEndian.Uint16(in[2:]))
+	if begin == end || end > len(in) {
+		return nil
+	}
+	b.add(in[begin:end])
+	return skip(in[header:], uint64(binary.BigEndian.Uint32(in[8:])))
+}
+
+// addLine adds the keys of a text request, and returns the input that follows the request.
+func (b *keyBatch) addLine(d wire.Dialect, in []byte) []byte {
+	command, rest := cutWord(in)
+	lengthWord := 0 // which word after the key is the length of the value
+	switch string(command) {
+	case "get", "gets":
+		return skipLine(b.addWords(rest))
+	case "mg", "md", "ma", "delete", "incr", "decr", "touch":
+	case "ms":
+		lengthWord = 1
+	case "set", "add", "replace", "append", "prepend":
+		if lengthWord = 3; d == wire.Weensy {
+			lengthWord = 1
+		}
+	default:
+		return nil
+	}
+	word, rest := cutWord(skip(rest, 1))
+	if b.add(word); lengthWord == 0 {
+		return skipLine(rest)
+	}
+	for range lengthWord {
+		word, rest = cutWord(skip(rest, 1))
+	}
+	length := uint64(0)
+	for _, c := range word {
+		length = 10*length + uint64(c-'0')
+	}
+	if d == wire.Memcache {
+		length += 2
+	}
+	return skip(skipLine(rest), length)
+}
+
+// cutWord splits in before its first space or control character. It examines 8 bytes at a time.
+func cutWord(in []byte) (word, rest []byte) {
+	const ones = 0x0101010101010101
+	i := 0
+	for ; i+8 <= len(in); i += 8 {
+		x := binary.LittleEndian.Uint64(in[i:])
+		if below := (x - '!'*ones) &^ x & (0x80 * ones); below != 0 {
+			i += bits.TrailingZeros64(below) / 8
+			return in[:i], in[i:]
+		}
+	}
+	for i < len(in) && in[i] > ' ' {
+		i++
+	}
+	return in[:i], in[i:]
+}
+
+// skipLine returns what follows the next line end, or nil if there is none nearby.
+func skipLine(in []byte) []byte {
+	for i, c := range in[:min(len(in), 128)] {
+		if c == '\n' {
+			return in[i+1:]
+		}
+	}
+	return nil
+}
+
+func skip(in []byte, n uint64) []byte { return in[min(n, uint64(len(in))):] }

@@ -1,0 +1,77 @@
+package server
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"weensydb/wire"
+)
+
+// prefetchLog records what a session prefetches.
+type prefetchLog struct {
+	*slowLog
+	batches []string
+}
+
+func (l *prefetchLog) Prefetch(keys [][]byte) {
+	l.batches = append(l.batches, strings.Trim(fmt.Sprintf("%s", keys), "[]"))
+}
+
+func binaryRequest(opcode byte, extras, key, value string) string {
+	header := [24]byte{0: 0x80, 1: opcode, 3: byte(len(key)), 4: byte(len(extras)), 11: byte(len(extras + key + value))}
+	return string(header[:]) + extras + key + value
+}
+
+func TestPrefetch(t *testing.T) {
+	var many []string
+	for i := range maxPrefetch + 3 {
+		many = append(many, fmt.Sprint("a-key-of-some-length-", i))
+	}
+	inTwo := []string{strings.Join(many[:maxPrefetch], " "), strings.Join(many[maxPrefetch:], " ")}
+	for _, c := range []struct {
+		name    string
+		dialect wire.Dialect
+		in      string
+		want    []string
+	}{
+		{"one request", wire.Memcache, "get a\r\n", nil},
+		{"classic", wire.Memcache, "get a b\r\nset c 0 0 7\r\nget x\r\n\r\ngets d e\ndelete f noreply\r\nincr g 1\r\n", []string{"a b c d e f g"}},
+		{"meta", wire.Memcache, "mg a v\r\nms b 6 T0\r\nmg x\r\n\r\nmd c\r\n", []string{"a b c"}},
+		{"dialect", wire.Weensy, "get a\r\nset b 7\r\nget x\r\nget c\r\n", []string{"a b c"}},
+		{"binary", wire.Memcache, binaryRequest(0, "", "a", "") + binaryRequest(1, "\x00\x00\x00\x00\x00\x00\x00\x00", "b", "value") + binaryRequest(0, "", "c", ""), []string{"a b c"}},
+		{"long get", wire.Memcache, "get " + strings.Join(many, " ") + "\r\n", inTwo},
+		{"long pipeline", wire.Memcache, "get " + strings.Join(many, "\r\nget ") + "\r\n", inTwo},
+		{"other command", wire.Memcache, "get a\r\nget b\r\nversion\r\nget c\r\nget d\r\n", []string{"a b", "c d"}},
+		{"incomplete value", wire.Memcache, "get a\r\nset b 0 0 1000\r\nget x\r\n", []string{"a b"}},
+	} {
+		l := &prefetchLog{slowLog: newSlowLog()}
+		client := &deskClient{desk: &desk{env: &env{Config: testConfig(l)}}, memory: memory{dialect: c.dialect}}
+		if client.say(c.in); !slices.Equal(l.batches, c.want) {
+			t.Errorf("%s: prefetched %q, want %q", c.name, l.batches, c.want)
+		}
+	}
+}
+
+// FuzzPrefetch checks that any input gives keys that are part of it.
+func FuzzPrefetch(f *testing.F) {
+	for _, in := range []string{
+		"", "get", "get ", "get  a", "set a", "set a 0 0 99999999999999999999999\r\nget b\r\n", "ms a -1\r\nmg b", "mg\r\nmg\r\n",
+		binaryRequest(0, "", "key", "")[:25], strings.Repeat("\xff", 30), strings.Repeat("mg a\n", 2*maxPrefetch),
+	} {
+		f.Add([]byte(in))
+	}
+	f.Fuzz(func(t *testing.T, in []byte) {
+		for _, d := range []wire.Dialect{wire.Weensy, wire.Memcache, wire.Binary} {
+			var b keyBatch
+			b.addFirst(d, slices.Clip(in))
+			b.addRequests(d, slices.Clip(in))
+			for _, key := range b.keys[:b.n] {
+				if !strings.Contains(string(in), string(key)) {
+					t.Errorf("%q is not in the input", key)
+				}
+			}
+		}
+	})
+}

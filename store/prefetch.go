@@ -1,0 +1,86 @@
+package store
+
+import "encoding/binary"
+
+// prefetchBatch is how many keys Prefetch handles in one pass.
+const prefetchBatch = 32
+
+// Prefetch loads the index entries and items of keys into the processor's cache, and has no other
+// effect. A lookup waits for memory twice, for the entry and then for the item. Here the waits of
+// all keys overlap, so the requests that follow find both in the cache.
+func (t *Table) Prefetch(keys [][]byte) {
+	for len(keys) > 0 {
+		n := min(len(keys), prefetchBatch)
+		t.prefetch(keys[:n])
+		keys = keys[n:]
+	}
+}
+
+// prefetch takes no locks, so it may see an index that is being changed, or pages that have been
+// given back and hold anything. That is harmless: pages stay mapped until the Arena is closed,
+// every offset is checked, and nothing that is read here reaches a result.
+//
+// It returns a sum of what it has read only so that the compiler keeps the loads.
+//
+//go:norace
+//go:noinline
+func (t *Table) prefetch(keys [][]byte) (sum byte) {
+	var probes [prefetchBatch]struct {
+		page *page
+		at   uint32 // offset in page
+		tag  uint32
+	}
+	n := 0
+	for _, key := range keys {
+		i, tag := t.place(key)
+		if pages := t.indexes[i].Load(); pages != nil {
+			slot := uint(homeIn(len(*pages), tag))
+			p := &probes[n]
+			p.page, p.at, p.tag = (*pages)[slot/slotsPerPage], uint32(slot%slotsPerPage*slotSize), tag
+			n++
+		}
+	}
+	for i := range probes[:n] {
+		p := &probes[i]
+		slots := notNil(p.page)
+		sum += slots[p.at%PageSize] + slots[min(p.at+cacheLine/2, PageSize-1)]
+	}
+	found := 0
+	for _, p := range probes[:n] {
+		for end := min(p.at+maxProbe*slotSize, PageSize); p.at < end; p.at += slotSize {
+			e := entry(binary.LittleEndian.Uint64(notNil(p.page)[p.at:]))
+			if e == 0 || e.tag() > p.tag {
+				break
+			}
+			if e.tag() < p.tag {
+				continue
+			}
+			id := e.location().page()
+			if x := int(id / extentPages); x < len(t.arena.extents) {
+				if extent := t.arena.extents[x]; extent != nil {
+					probes[found].page, probes[found].at = &extent[id%extentPages], uint32(e.location().offset())
+					found++
+				}
+			}
+			break
+		}
+	}
+	for i := range probes[:found] {
+		p := &probes[i]
+		items := notNil(p.page)
+		sum += items[p.at%PageSize] + items[min(p.at+cacheLine, PageSize-1)] + items[min(p.at+2*cacheLine, PageSize-1)]
+	}
+	return sum
+}
+
+// maxProbe is how many slots prefetch searches for a tag.
+const maxProbe = 32
+
+// publishIndex makes the current pages of a stripe's index known to Prefetch. The stripe is locked.
+func (t *Table) publishIndex(s *stripe) {
+	if pages := s.index.pages; len(pages) > 0 {
+		t.indexes[s.number].Store(&pages)
+	} else {
+		t.indexes[s.number].Store(nil)
+	}
+}

@@ -79,6 +79,8 @@
 //	    other than the head of its chain has some
 //	I7  a page other than the head of its chain, with at least an eighth dead, is
 //	    in the list of its level, and no other page is in a list
+//	I8  no item dies before the time that its stripe's schedule has for its chunk,
+//	    unless the floor has risen since the schedule last saw it
 //
 // # Reading the package
 //

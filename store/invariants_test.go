@@ -129,6 +129,13 @@ func (t *Table) checkIndex(i int, ids map[uint64]string) error {
 			return fmt.Errorf("I1: ID %d of %q, already that of %q, or not given", v.ID, v.key, ids[v.ID])
 		}
 		ids[v.ID] = string(v.key)
+		due := Never
+		if s.schedule.due != nil {
+			due = s.schedule.due[tag/chunkTags]
+		}
+		if v.Expiry != Never && (due == Never || due > v.Expiry) || v.position < s.schedule.floor && due != atOnce {
+			return fmt.Errorf("I8: %q expires at %d and has position %d; its chunk is due at %d under floor %d", v.key, v.Expiry, v.position, due, s.schedule.floor)
+		}
 		if v.position > s.newest {
 			return fmt.Errorf("I2: position %d of %q is above its stripe's, %d", v.position, v.key, s.newest)
 		}

@@ -109,7 +109,7 @@ func (s *stripe) pages() int {
 // Sweep buries dead items and gives memory back that has become free, going on where the
 // last call stopped. It goes through n buckets, of which Buckets are a whole round, or
 // stops when it has seen so many items. It returns how many it saw, and how many of them
-// were dead.
+// were dead. It does not look at items that are known to be alive.
 func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
 	now = t.advance(now)
 	t.flushWhenDue(now)
@@ -149,7 +149,6 @@ const sweepPages = 8
 
 // sweepChunk buries the dead items of a chunk, counted from 0, of all buckets.
 func (t *Table) sweepChunk(i int, now int64) (seen, dead int) {
-	const tags = 1 << tagBits / perStripe
 	s := &t.stripes[i/perStripe]
 	s.mu.Lock()
 	defer s.unlock(t)
@@ -161,15 +160,21 @@ func (t *Table) sweepChunk(i int, now int64) (seen, dead int) {
 		return 0, 0
 	}
 	now = t.notAfterReset(now)
-	low := uint32(i%perStripe) * tags
-	s.between(t.arena, low, low+tags, func(slot int, v *view) {
-		seen++
-		if v.position < floor && t.saveBefore(s, low, v) || t.expires(v, now) {
-			s.counters.countReclaimed(v, now)
-			s.bury(t.arena, slot, v)
-			dead++
-		}
-	})
+	if low := uint32(i%perStripe) * chunkTags; s.index.count > 0 && s.schedule.take(i%perStripe, now, floor) {
+		s.between(t.arena, low, low+chunkTags, func(slot int, v *view) {
+			seen++
+			switch {
+			case v.position < floor && t.saveBefore(s, low, v) || t.expires(v, now):
+				s.counters.countReclaimed(v, now)
+				s.bury(t.arena, slot, v)
+				dead++
+			case v.position < floor:
+				s.schedule.note(low, atOnce)
+			default:
+				s.schedule.note(low, v.Expiry)
+			}
+		})
+	}
 	if (i+1)%(1<<chunkBits) == 0 {
 		s.tidy(t)
 	}

@@ -11,6 +11,7 @@ type stripe struct {
 	log      log
 	newest   uint64               // position of the newest change of any key in it
 	holders  map[string]*Prepared // of the keys that a prepared transaction holds; nil if there are none
+	schedule schedule
 	counters Counters
 	evicted  eviction
 	ghosts   ghosts              // see evict.go

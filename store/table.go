@@ -324,11 +324,12 @@ func (t *Table) apply(s *stripe, slot int, tag uint32, cur *view, e *Effect, pos
 	if e.FreshCAS {
 		e.Item.CAS = position
 	}
-	switch {
-	case e.Kind == Remove:
+	if e.Kind == Remove {
 		s.bury(t.arena, slot, cur)
 		return 0
-	case e.fits(t.arena, cur):
+	}
+	s.schedule.note(tag, e.Item.Expiry)
+	if e.fits(t.arena, cur) {
 		t.overwrite(cur, e, position)
 		return cur.loc
 	}

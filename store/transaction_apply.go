@@ -180,6 +180,7 @@ func (w *work) apply(t *Table, position uint64, saver *snapshot) {
 		if e.FreshCAS {
 			e.Item.CAS = position
 		}
+		s.schedule.note(c.tag, e.Item.Expiry)
 		switch {
 		case e.Kind == Remove:
 		case c.inPlace:

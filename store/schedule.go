@@ -1,0 +1,42 @@
+package store
+
+// A schedule says when each chunk of a stripe can first contain a dead item, so that a sweep reads
+// only the chunks in which it may find one. A time may be too early, but never too late.
+type schedule struct {
+	due   *[perStripe]int64 // Unix ms, or Never; nil until an item can die
+	floor uint64            // the latest that due takes into account
+}
+
+// atOnce is the time of a chunk that may contain a flushed item.
+const atOnce int64 = -1
+
+// chunkTags is the number of tags in a chunk.
+const chunkTags = 1 << tagBits / perStripe
+
+// note records that an item with this tag dies at the given time, which may be Never.
+func (c *schedule) note(tag uint32, at int64) {
+	if at == Never {
+		return
+	}
+	if c.due == nil {
+		c.due = new([perStripe]int64)
+	}
+	if due := &c.due[tag/chunkTags]; *due == Never || at < *due {
+		*due = at
+	}
+}
+
+// take reports whether a chunk has to be swept. If so, the caller must note every item that it leaves there.
+func (c *schedule) take(chunk int, now int64, floor uint64) bool {
+	if c.floor != floor {
+		c.floor = floor
+		for i := range uint32(perStripe) {
+			c.note(i*chunkTags, atOnce)
+		}
+	}
+	if c.due == nil || c.due[chunk] == Never || now < c.due[chunk] {
+		return false
+	}
+	c.due[chunk] = Never
+	return true
+}

@@ -70,9 +70,12 @@ func (d *desk) session(m *memory, c *client, wake func()) *Session {
 }
 
 // atRest reports whether a memory keeps all that would be lost with s.
-func (s *Session) atRest() bool {
+func (s *Session) atRest() bool { return len(s.out) == s.taken && s.restsOnceSent() }
+
+// restsOnceSent is atRest, apart from the output.
+func (s *Session) restsOnceSent() bool {
 	queued := s.op.Lock != nil && s.op.Lock.Waits // a wait keeps all of that
-	return (!s.waiting || queued) && len(s.in) == s.begin && len(s.out) == s.taken && len(s.marks) == 0 && !s.parser.Swallowing() &&
+	return (!s.waiting || queued) && len(s.in) == s.begin && len(s.marks) == 0 && !s.parser.Swallowing() &&
 		s.claim == nil && !s.pointed() && !s.eof && !s.ending && s.tx == nil && s.transfer == nil && s.dump == 0 && s.listing == 0 && s.locks == nil && s.prepared == nil
 }
 

@@ -28,6 +28,8 @@ type loop struct {
 	over   bool    // it is to end
 
 	desk       desk
+	round      round
+	prefetcher prefetcher // the Executor, or nil
 	vector     vector
 	sendQueues sendQueues
 	socks      []*sock // by descriptor
@@ -53,7 +55,9 @@ func newLoop(s *Server) (*loop, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &loop{server: s, poller: p, began: epoch, desk: desk{env: &s.env}}, nil
+	l := &loop{server: s, poller: p, began: epoch, desk: desk{env: &s.env}, round: newRound()}
+	l.prefetcher, _ = s.env.Executor.(prefetcher)
+	return l, nil
 }
 
 func (l *loop) run() {
@@ -63,12 +67,7 @@ func (l *loop) run() {
 		l.clock = 0
 		events := l.wait()
 		woken, ended := l.takeWoken()
-		for _, e := range events {
-			if c := l.socks[e.Fd]; c != nil {
-				c.notice(e.Events)
-				l.turn(c)
-			}
-		}
+		l.serve(events)
 		l.heed(woken)
 		l.goOn()
 		l.expire()

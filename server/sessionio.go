@@ -105,6 +105,21 @@ func (s *Session) Received(n int) {
 	s.inFull = len(s.in) == cap(s.in)
 }
 
+// preload is Room and Received for a session at rest, with bytes that have already been read.
+func (s *Session) preload(input []byte) {
+	if s.in, s.begin = s.in[:0], 0; cap(s.in) < len(input) {
+		s.moveInput(s.env.Buffers.force(len(input)))
+	}
+	s.Received(copy(s.in[:len(input)], input))
+}
+
+// putBack returns to a session at rest the output that was counted as Sent, and could not be sent.
+func (s *Session) putBack(output []byte) {
+	s.forceRoom(len(output))
+	s.out = append(s.out, output...)
+	s.free = s.base + uint64(len(s.out))
+}
+
 // Output returns the next bytes that may be sent now. More may follow when they are Sent.
 func (s *Session) Output() []byte {
 	end := int(s.free - s.base)

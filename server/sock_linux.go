@@ -36,6 +36,7 @@ type sock struct {
 
 	memory  memory
 	session *Session // nil while memory is all there is
+	early   []byte   // input that the round has read ahead of the turn
 
 	timing
 	owed   int // of output, in bytes: what the client has still to take within its limit
@@ -133,6 +134,9 @@ func (c *sock) work() (more bool, err error) {
 			return c.writable, err
 		}
 	}
+	if c.want == WantFlush && !s.waiting && s.atRest() { // a large reply needs no further turn
+		c.want = WantInput
+	}
 	switch c.want {
 	case WantInput:
 		return (c.readable || c.loop.draining && !s.Ended()) && !c.blind && !s.starved, nil
@@ -164,6 +168,12 @@ func (c *sock) step() (err error) {
 // request has got what it waits for.
 func (c *sock) read() (full bool, err error) {
 	s, draining := c.session, c.loop.draining
+	if n := len(c.early); n > 0 {
+		s.preload(c.early)
+		c.early = nil
+		c.received(n, n == maxInput)
+		return false, nil
+	}
 	room := s.Room()
 	if len(room) == 0 {
 		full = s.Waiting()
@@ -187,12 +197,7 @@ func (c *sock) read() (full bool, err error) {
 	switch {
 	case n > 0:
 		s.Received(n)
-		c.memory.begun = true
-		filled := n == len(room) || more
-		c.readable = filled || c.ended || c.urgent // else it was all there is
-		c.urgent = c.urgent && filled
-		c.loop.server.env.stats.read.Add(uint64(n))
-		c.loop.efforts += n / pageSize
+		c.received(n, n == len(room) || more)
 	case n == 0:
 		s.EOF()
 		c.readable = false
@@ -211,6 +216,15 @@ func (c *sock) read() (full bool, err error) {
 	return false, nil
 }
 
+// received notes that a read has returned n bytes, and whether they filled its buffer.
+func (c *sock) received(n int, filled bool) {
+	c.memory.begun = true
+	c.readable = filled || c.ended || c.urgent // else it was all there is
+	c.urgent = c.urgent && filled
+	c.loop.server.env.stats.read.Add(uint64(n))
+	c.loop.efforts += n / pageSize
+}
+
 // write writes once.
 func (c *sock) write() error {
 	pending := c.session.sendable()
@@ -225,6 +239,8 @@ func (c *sock) write() error {
 		n, offered, errno = c.tls.send(c.session, c.loop.plaintext[:])
 	case c.session.streaming():
 		n, offered, errno = c.loop.vector.send(c.fd, c.session)
+	case !c.behind && c.loop.round.postpone(c):
+		return nil
 	default:
 		n, errno = send(c.fd, c.session.Output()[:offered])
 	}

@@ -1,0 +1,121 @@
+package server
+
+import "syscall"
+
+// A round serves the sockets that one poll has reported, in three phases: it reads them all,
+// executes their requests, and sends the replies. Compared with serving one socket after the
+// other, the keys of all clients are prefetched together, the code of each phase stays in the
+// processor's cache, and a client process with many connections is woken once.
+//
+// Only a connection that has nothing in progress takes part in the first and the last phase. Any
+// other reads and writes in its turn. Between rounds, the buffers are empty.
+type round struct {
+	batching bool
+	keys     keyBatch
+	replies  []reply
+	in, out  []byte // of roundBuffer bytes
+}
+
+// A reply is output that its session counts as sent.
+type reply struct {
+	to    *sock
+	bytes []byte
+}
+
+const (
+	roundBuffer = 2 * maxInput
+
+	// maxBatchedReply is the largest output that is worth copying.
+	maxBatchedReply = roundBuffer / 4
+)
+
+func newRound() round {
+	return round{in: make([]byte, 0, roundBuffer), out: make([]byte, 0, roundBuffer)}
+}
+
+// serve gives each socket in events a turn.
+func (l *loop) serve(events []syscall.EpollEvent) {
+	r := &l.round
+	r.batching = len(events) > 1 && !l.draining && !l.server.env.Buffers.scarce()
+	for _, e := range events {
+		if c := l.socks[e.Fd]; c != nil {
+			c.notice(e.Events)
+			if r.batching && cap(r.in)-len(r.in) >= maxInput && c.betweenRequests() {
+				r.read(c)
+			}
+		}
+	}
+	r.keys.flush(l.prefetcher)
+	for _, e := range events {
+		if c := l.socks[e.Fd]; c != nil {
+			l.turn(c)
+			c.early = nil
+		}
+		if cap(r.out)-len(r.out) < maxBatchedReply {
+			l.sendReplies()
+		}
+	}
+	l.sendReplies()
+	r.in, r.batching = r.in[:0], false
+}
+
+// betweenRequests reports whether the next turn of c will begin by reading into an empty session.
+func (c *sock) betweenRequests() bool {
+	return c.session == nil && c.memory.wait == nil && c.tls == nil && c.want == WantInput && !c.eager && c.rubble == 0 &&
+		c.readable && !c.ended && !c.urgent && (c.login == nil || !c.login.pending.Load())
+}
+
+// read reads from c ahead of its turn. If it gets no bytes, the turn reads again and finds out why.
+func (r *round) read(c *sock) {
+	room := r.in[len(r.in):][:maxInput]
+	n, _ := receive(c.fd, room)
+	if n <= 0 {
+		return
+	}
+	c.early, r.in = room[:n], r.in[:len(r.in)+n]
+	if !r.keys.full() {
+		r.keys.addFirst(c.memory.dialect, c.early)
+	}
+}
+
+// postpone takes the output of c, if sending it is all that remains to be done.
+func (r *round) postpone(c *sock) bool {
+	s := c.session
+	out := s.Output()
+	if !r.batching || len(out) > maxBatchedReply || c.want != WantInput || c.readable || s.waiting ||
+		len(out) < len(s.out)-s.taken || !s.restsOnceSent() {
+		return false
+	}
+	r.out = append(r.out, out...)
+	r.replies = append(r.replies, reply{c, r.out[len(r.out)-len(out):]})
+	s.Sent(len(out))
+	return true
+}
+
+// sendReplies sends the postponed output. What a socket does not take goes back to its session.
+func (l *loop) sendReplies() {
+	r, written := &l.round, 0
+	for _, reply := range r.replies {
+		c := reply.to
+		n, errno := send(c.fd, reply.bytes)
+		switch errno {
+		case 0:
+		case syscall.EAGAIN, syscall.EINTR:
+			n = 0
+		default:
+			l.remove(c)
+			continue
+		}
+		if written += n; n < len(reply.bytes) {
+			c.session = l.desk.session(&c.memory, &c.client, c.wakeUp)
+			c.session.putBack(reply.bytes[n:])
+			c.writable, c.behind = errno == syscall.EINTR, true
+			l.again(c)
+		}
+	}
+	if written > 0 {
+		l.server.env.stats.written.Add(uint64(written))
+	}
+	clear(r.replies)
+	r.replies, r.out = r.replies[:0], r.out[:0]
+}

@@ -1,0 +1,198 @@
+package server
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+// A roundRig is a loop that the test runs one round at a time, with clients on socket pairs.
+type roundRig struct {
+	*testing.T
+	log     *hookedLog
+	loop    *loop
+	socks   []*sock
+	clients []int // descriptors
+}
+
+// hookedLog calls before, if set, ahead of each request.
+type hookedLog struct {
+	prefetchLog
+	before func()
+}
+
+func (l *hookedLog) Execute(req *store.Request, res *store.Result, t *Ticket) bool {
+	if l.before != nil {
+		l.before()
+	}
+	defer func() { l.sync(max(l.Stable(), res.Position)) }()
+	return l.slowLog.Execute(req, res, t)
+}
+
+func newRoundRig(t *testing.T, clients int) *roundRig {
+	r := &roundRig{T: t, log: &hookedLog{prefetchLog: prefetchLog{slowLog: newSlowLog()}}}
+	s := New(testConfig(r.log))
+	var err error
+	if r.loop, err = newLoop(s); err != nil {
+		t.Fatal(err)
+	}
+	for range clients {
+		pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		file := os.NewFile(uintptr(pair[0]), "server")
+		nc, err := net.FileConn(file)
+		if file.Close(); err != nil {
+			t.Fatal(err)
+		}
+		c := newSock(r.loop, nc, wire.Memcache)
+		if !s.addConn(c) {
+			t.Fatal("the connection was refused")
+		}
+		c.serve()
+		r.socks, r.clients = append(r.socks, c), append(r.clients, pair[1])
+	}
+	t.Cleanup(func() {
+		for i, c := range r.socks {
+			if syscall.Close(r.clients[i]); c.fd >= 0 {
+				r.loop.remove(c)
+			}
+		}
+		r.loop.poller.close()
+		if r.loop.desk.close(); s.env.Buffers.lent.Load() != 0 {
+			t.Errorf("%d bytes of buffers are still charged", s.env.Buffers.lent.Load())
+		}
+	})
+	r.round()
+	r.round()
+	return r
+}
+
+func (r *roundRig) round() {
+	woken, _ := r.loop.takeWoken()
+	r.loop.serve(r.loop.poller.poll())
+	r.loop.heed(woken)
+	r.loop.goOn()
+}
+
+func (r *roundRig) send(client int, request string) {
+	r.Helper()
+	if n, err := syscall.Write(r.clients[client], []byte(request)); n != len(request) {
+		r.Fatalf("%d of %d bytes sent: %v", n, len(request), err)
+	}
+}
+
+// receive runs rounds until the client has n bytes, or nothing more comes.
+func (r *roundRig) receive(client, n int) string {
+	got, buf := "", make([]byte, 64<<10)
+	for idle := 0; len(got) < n && idle < 10; idle++ {
+		if k, _ := syscall.Read(r.clients[client], buf); k > 0 {
+			got, idle = got+string(buf[:k]), 0
+		}
+		r.round()
+	}
+	return got
+}
+
+func (r *roundRig) expect(client int, want string) {
+	r.Helper()
+	if got := r.receive(client, len(want)); got != want {
+		r.Fatalf("client %d got %d bytes, %.80q; want %d bytes, %.80q", client, len(got), got, len(want), want)
+	}
+}
+
+// store sets a key for each client, and returns the replies to their gets.
+func (r *roundRig) store(size int) (replies []string) {
+	for i := range r.clients {
+		value := strings.Repeat(fmt.Sprint(i), size)
+		r.send(i, fmt.Sprintf("set k%d 0 0 %d\r\n%s\r\n", i, size, value))
+		r.expect(i, "STORED\r\n")
+		replies = append(replies, fmt.Sprintf("VALUE k%d 0 %d\r\n%s\r\nEND\r\n", i, size, value))
+	}
+	r.round()
+	return replies
+}
+
+func TestRoundBatchesClients(t *testing.T) {
+	r := newRoundRig(t, 3)
+	replies := r.store(5)
+	r.log.before = func() {
+		for i, fd := range r.clients {
+			if queueSize(fd, syscall.TIOCINQ) > 0 {
+				t.Errorf("client %d has its reply before all requests were executed", i)
+			}
+		}
+	}
+	for i := range replies {
+		r.send(i, fmt.Sprintf("get k%d\r\n", i))
+	}
+	written := r.loop.server.env.stats.written.Load()
+	if r.round(); !slices.Equal(r.log.batches, []string{"k0 k1 k2"}) {
+		t.Errorf("prefetched %q", r.log.batches)
+	}
+	if n := r.loop.server.env.stats.written.Load() - written; n != uint64(3*len(replies[0])) {
+		t.Errorf("%d bytes are counted as written, want %d", n, 3*len(replies[0]))
+	}
+	for i, reply := range replies {
+		r.expect(i, reply)
+	}
+}
+
+// TestRoundKeepsUnsentReplies has clients that do not read until their sockets are full. Short replies
+// are then refused as a whole, and long ones in part.
+func TestRoundKeepsUnsentReplies(t *testing.T) {
+	for _, gets := range []int{1, 15} {
+		r := newRoundRig(t, 6) // more than the round's buffer holds
+		replies := r.store(1000)
+		for _, c := range r.socks {
+			syscall.SetsockoptInt(c.fd, syscall.SOL_SOCKET, syscall.SO_SNDBUF, 4<<10)
+		}
+		const rounds = 20
+		for range rounds {
+			for i := range replies {
+				r.send(i, strings.Repeat(fmt.Sprintf("get k%d\r\n", i), gets))
+			}
+			r.round()
+		}
+		for i, c := range r.socks {
+			if !c.behind || c.in != &r.loop.writes {
+				t.Errorf("client %d does not read, but has no write timeout", i)
+			}
+		}
+		for i, reply := range replies {
+			r.expect(i, strings.Repeat(reply, rounds*gets))
+		}
+	}
+}
+
+func TestRoundClosesBrokenConnection(t *testing.T) {
+	r := newRoundRig(t, 2)
+	replies := r.store(5)
+	r.log.before = func() { syscall.Shutdown(r.clients[0], syscall.SHUT_RDWR) }
+	r.send(0, "get k0\r\n")
+	r.send(1, "get k1\r\n")
+	if r.round(); r.socks[0].fd >= 0 {
+		t.Error("the connection is still open")
+	}
+	r.expect(1, replies[1])
+}
+
+// TestRoundKeepsInput makes memory scarce between the reads of a round and its turns.
+func TestRoundKeepsInput(t *testing.T) {
+	r := newRoundRig(t, 2)
+	replies := r.store(5)
+	r.log.before = func() { r.loop.server.env.Buffers.SetLimit(0) }
+	const gets = 2 * smallBuffer / len("get k1\r\n")
+	r.send(0, "get k0\r\n")
+	r.send(1, strings.Repeat("get k1\r\n", gets))
+	r.expect(0, replies[0])
+	r.expect(1, strings.Repeat(replies[1], gets))
+}

@@ -296,6 +296,9 @@ func (r *Replica) drain() (worked bool) {
 		if s := ready.SoftState; s != nil {
 			r.setRole(s.RaftState, s.Lead)
 		}
+		if r.leading() {
+			saveFirst(ready.Messages)
+		}
 		for _, m := range ready.Messages {
 			switch {
 			case r.raft == nil:
@@ -315,6 +318,18 @@ func (r *Replica) drain() (worked bool) {
 		}
 	}
 	return worked
+}
+
+// saveFirst moves the write of new entries to the front. A round needs the leader's own write and only
+// some of the followers', so that write should not wait for the sends.
+func saveFirst(messages []*pb.Message) {
+	for i, m := range messages {
+		if m.GetType() == pb.MsgStorageAppend && len(m.GetEntries()) > 0 {
+			copy(messages[1:], messages[:i])
+			messages[0] = m
+			return
+		}
+	}
 }
 
 // redundant reports whether m only announces the commit of a round. The next entry or heartbeat

@@ -37,7 +37,7 @@ func measureCluster(ctx context.Context, b *benchmark) error {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, program, "-weensydb", programs.WeensyDB, "-source", programs.Source, "-etcd", *etcdProgram, "-dir", b.dir,
-		"-only", *clusterRows, "-rounds", strconv.Itoa(min(*rounds, 7)), "-time", (5 * *length).String(), "-warm", (5 * *warm).String())
+		"-only", *clusterRows, "-rounds", strconv.Itoa(min(*rounds, 5)), "-time", (5 * *length).String(), "-warm", (5 * *warm).String())
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it stops its nodes
 	cmd.Stderr = b.progress
 	out, err := cmd.Output()

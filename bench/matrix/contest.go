@@ -85,6 +85,8 @@ func (c contest) plays(r rival.Rival) bool {
 	switch {
 	case r.Name == ours || r.Name == baseline:
 		return true
+	case r.Name == plainLRU:
+		return len(c.aims) > 0
 	case c.meta:
 		return r.Name == memcached
 	}
@@ -94,6 +96,9 @@ func (c contest) plays(r rival.Rival) bool {
 // play measures all servers, and adds a row for each peer to the report.
 func (c contest) play(ctx context.Context, b *benchmark) error {
 	config, rivals := c.config(), c.setup.servers(false)
+	if !c.large {
+		rivals = append(rivals, c.setup.plain()...)
+	}
 	if !slices.ContainsFunc(rivals[1:], c.plays) {
 		return errNoPeer
 	}

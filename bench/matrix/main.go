@@ -40,7 +40,7 @@ var (
 	list            = flag.Bool("list", false, "print the rows and exit")
 	within          = flag.String("dir", ".", "create the data directory in this `directory`, which must be on a disk")
 	document        = flag.String("write", "", "replace the tables in this `file`, and the chart in the same directory")
-	rounds          = flag.Int("rounds", 21, "number of rounds per server")
+	rounds          = flag.Int("rounds", 17, "number of rounds per server")
 	length          = flag.Duration("time", 200*time.Millisecond, "measurement time per round")
 	warm            = flag.Duration("warm", 40*time.Millisecond, "warm-up time per round")
 	connections     = flag.Int("connections", 50, "number of concurrent clients")
@@ -50,7 +50,7 @@ var (
 	recoverItems    = flag.Int("recover", 1_000_000, "number of items to recover; 0 skips those rows")
 	idle            = flag.Int("idle", 10_000, "number of idle connections; 0 skips that row")
 	pace            = flag.Float64("rate", 20_000, "operations per second in the rows with a fixed rate")
-	clusterRows     = flag.String("cluster", "sets,gets,transactions,locks", "comma-separated `list` of bench/cluster's rows, which must include sets")
+	clusterRows     = flag.String("cluster", "sets,gets,transactions,locks,sets-unpipelined", "comma-separated `list` of bench/cluster's rows, which must include sets")
 	seed            = flag.Uint64("seed", 1, "random seed for choosing keys")
 )
 

@@ -30,6 +30,7 @@ func (s setup) pinned() bool { return s != twoThreads && s != recovering }
 const (
 	ours      = "WeensyDB"
 	memcached = "memcached"
+	plainLRU  = "memcached-plain"
 	pogocache = "Pogocache"
 	valkey    = "Valkey"
 	redis     = "Redis"
@@ -65,7 +66,7 @@ func (s setup) peers() []rival.Rival {
 	switch s {
 	case cache, twoThreads:
 		return append([]rival.Rival{
-			programs.MemcachedServer(memcached, append(hugePages(), "-t", s.threads(), "-m", "4096", "-c", maxConnections)...),
+			s.memcached(memcached),
 			programs.PogocacheServer(pogocache, "--threads", s.threads(), "--maxconns", maxConnections),
 		}, moreCaches...)
 	case inMemory:
@@ -77,12 +78,22 @@ func (s setup) peers() []rival.Rival {
 	return nil
 }
 
-// hugePages returns memcached's option for them, which saves it CPU time, if the kernel offers them.
-func hugePages() []string {
-	if mode, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled"); err != nil || bytes.Contains(mode, []byte("[never]")) {
+// memcached returns a memcached in this setup. It has huge pages if the kernel offers them.
+func (s setup) memcached(name string, more ...string) rival.Rival {
+	args := []string{"-t", s.threads(), "-m", "4096", "-c", maxConnections}
+	if mode, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled"); err == nil && !bytes.Contains(mode, []byte("[never]")) {
+		args = append(args, "-L")
+	}
+	return programs.MemcachedServer(name, append(args, more...)...)
+}
+
+// plain returns, for the cache setups, a memcached without its segmented LRU and without the
+// background removal of expired items. That saves CPU time, at the cost of worse eviction.
+func (s setup) plain() []rival.Rival {
+	if s != cache && s != twoThreads || !available(plainLRU, programs.Memcached) {
 		return nil
 	}
-	return []string{"-L"}
+	return []rival.Rival{s.memcached(plainLRU, "-o", "no_lru_maintainer,no_lru_crawler")}
 }
 
 // servers returns WeensyDB, then the peers that are installed and selected. The baseline is among
@@ -115,7 +126,7 @@ func peerPrograms() (all []peerProgram) {
 
 // checkPeers rejects two peers with one name, and unknown names in -against.
 func checkPeers() error {
-	names := []string{strings.ToLower(ours), echoName}
+	names := []string{strings.ToLower(ours), echoName, plainLRU}
 	for _, p := range peerPrograms() {
 		if slices.Contains(names, strings.ToLower(p.name)) {
 			return fmt.Errorf("two servers are named %s", p.name)

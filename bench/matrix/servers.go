@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"syscall"
+	"time"
 
 	"weensydb/bench/rival"
 	"weensydb/load"
@@ -73,16 +74,47 @@ func (b *benchmark) filled(ctx context.Context, how setup, rivals []rival.Rival,
 			return nil, err
 		}
 		b.running = append(b.running, s)
-		if c.Keys >= 1_000_000 {
-			fmt.Fprintf(b.progress, "  filling %s\n", r.Name)
-		}
+		began := time.Now()
 		if err := s.Fill(ctx, c); err != nil {
 			return nil, err
 		}
+		if took := time.Since(began); took > time.Second {
+			fmt.Fprintf(b.progress, "  filled %s in %.1f s\n", r.Name, took.Seconds())
+		}
+	}
+	if err := settle(ctx, b.running...); err != nil {
+		return nil, err
 	}
 	b.holding = want
 	return b.running, nil
 }
+
+// settle waits until the servers have finished what filling them has started, such as rehashing or
+// a snapshot: until each uses less than a tenth of a CPU, but at most settleRounds round lengths.
+func settle(ctx context.Context, servers ...server) error {
+	used := make([]time.Duration, len(servers))
+	for range settleRounds {
+		busy := false
+		for i, s := range servers {
+			now, err := load.ProcessorTime(s.PID())
+			if err != nil {
+				return err
+			}
+			busy, used[i] = busy || now-used[i] > *length/10, now
+		}
+		if !busy {
+			break
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(*length):
+		}
+	}
+	return nil
+}
+
+const settleRounds = 75
 
 func (b *benchmark) stopServers() {
 	for _, s := range b.running {

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -34,7 +35,7 @@ func measureFootprints(ctx context.Context, b *benchmark) error {
 			if err != nil {
 				return err
 			}
-			bytes, err := growth(s, func() error { return s.Fill(ctx, c) })
+			bytes, err := growth(s, func() error { return errors.Join(s.Fill(ctx, c), settle(ctx, s)) })
 			s.remove()
 			if err != nil {
 				return err

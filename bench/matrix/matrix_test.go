@@ -47,7 +47,7 @@ func sound() report {
 			{reads, echoName, slow, fast},
 		},
 		Recoveries: []recovery{{restart{items: 1_000_000, size: 984}, true, load.Sample{3}, load.Sample{2}}},
-		Footprints: []footprint{{ours, load.Sample{39.4}}, {pogocache, load.Sample{30}}, {memcached, load.Sample{80}}},
+		Footprints: []footprint{{ours, load.Sample{39.4}}, {pogocache, load.Sample{30}}, {baseline, load.Sample{40}}},
 		Cluster:    &replication{"the table", "9.9", 9.9},
 	}
 }
@@ -81,7 +81,7 @@ func TestReplace(t *testing.T) {
 | reads | throughput : memcached | 1.05 (1.00 to 1.10) | at least 1.10 | **missed** |
 | replicated sets | throughput : etcd | 9.9 | at least 10 | **missed** |
 | recovery from the log, 1,000,000 items of 984 bytes, on disk | time : baseline | 1.50 | at most 0.50 | **missed** |
-| memory per item | resident bytes | 39 | at most 39 | met |
+| memory per item | resident bytes : baseline | 0.98 | at most 1.00 | met |
 
 `,
 		"on disk | 1.50 | 3.00 : 2.00 | 3.00 : 2.00 |\n",
@@ -194,7 +194,7 @@ func TestRun(t *testing.T) {
 		`Not measured: Pogocache \(no-such-program not found\); Valkey \(no program given\); durable sets \(broken exited`,
 		`\| 90% reads \| CPU time : memcached \| \d`, `\| reads only \| echo \| \d`, `\| 2-key transactions \| Redis \| \d`,
 		`(?s)with 200 keys.*\| 100-key reads \| other \| \d`, `\| replicated sets \| throughput : etcd \| \d`,
-		`from a snapshot, 200 items of 100 bytes, in the page cache \| \d`, `\| baseline \| -?\d`, `idle connections : none \|\n.*\n\| WeensyDB \| -?\d`,
+		`from a snapshot, 100 items of 100 bytes, in the page cache \| \d`, `\| baseline \| -?\d`, `idle connections : none \|\n.*\n\| WeensyDB \| -?\d`,
 	} {
 		if !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("no match for %s in\n%s", want, &out)

@@ -21,27 +21,25 @@ type restart struct {
 	id          string
 	snapshot    bool // otherwise it has only a log
 	items, size int
-	large       bool // fewer rounds, and only from the page cache
 }
 
 const (
 	recoveryTarget  = 0.5
+	recoveryRounds  = 5
 	snapshotTimeout = 3 * time.Minute
 )
 
 // restarts returns the directories. The logs are just too short to trigger a snapshot.
-func restarts() (all []restart) {
-	if *recoverItems > 0 {
-		all = []restart{
-			{id: "log", items: max(*recoverItems/5, 1), size: 1000},
-			{id: "log-small", items: *recoverItems, size: 100},
-			{id: "snapshot", snapshot: true, items: *recoverItems, size: 1000},
-		}
+func restarts() []restart {
+	if *recoverItems == 0 {
+		return nil
 	}
-	if *items > 0 {
-		all = append(all, restart{id: "snapshot-large", snapshot: true, items: *items, size: 100, large: true})
+	return []restart{
+		{id: "log", items: max(*recoverItems/5, 1), size: 1000},
+		{id: "log-small", items: *recoverItems, size: 100},
+		{id: "snapshot", snapshot: true, items: *recoverItems, size: 1000},
+		{id: "snapshot-small", snapshot: true, items: *recoverItems, size: 100},
 	}
-	return all
 }
 
 func (r restart) name() string {
@@ -92,16 +90,12 @@ func (r restart) measure(ctx context.Context, b *benchmark) error {
 		}
 		written = append(written, s)
 	}
-	n, sources := min(*rounds, 5), []bool{false, true}
-	if r.large {
-		n, sources = min(*rounds, 3), sources[:1]
-	}
-	for _, cold := range sources {
+	for _, cold := range []bool{false, true} {
 		var turns []rival.Turn
 		for _, s := range written {
 			turns = append(turns, r.turn(s, cold))
 		}
-		results, err := rival.TakeTurns(ctx, turns, n)
+		results, err := rival.TakeTurns(ctx, turns, min(*rounds, recoveryRounds))
 		if err != nil {
 			return err
 		}

@@ -19,8 +19,7 @@ type footprint struct {
 }
 
 const (
-	footprintRounds = 3
-	footprintTarget = 39       // bytes
+	footprintRounds = 2
 	payload         = 16 + 100 // bytes of a key and a value in the default load
 )
 

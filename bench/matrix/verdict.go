@@ -24,8 +24,11 @@ func judge(name, against string, q quantity, ratio load.Sample, limit float64) v
 	return verdict{name, q.name + " : " + against, ratio.Show(2), target + load.Number(limit, 2), q.reaches(ratio.Median(), limit)}
 }
 
-// duration is the quantity of a recovery.
-var duration = quantity{name: "time"}
+// The quantities of a recovery and of a footprint.
+var (
+	duration = quantity{name: "time"}
+	resident = quantity{name: "resident bytes"}
+)
 
 // Verdicts returns the measured results that have a target.
 func (r report) Verdicts() (all []verdict) {
@@ -40,13 +43,12 @@ func (r report) Verdicts() (all []verdict) {
 		all = append(all, verdict{"replicated sets", "throughput : " + etcd, c.sets, fmt.Sprint("at least ", replicationTarget), c.median >= replicationTarget})
 	}
 	for _, c := range r.Recoveries {
-		if !c.large {
-			all = append(all, judge(c.Name(), baseline, duration, c.Ratio(), recoveryTarget))
-		}
+		all = append(all, judge(c.Name(), baseline, duration, c.Ratio(), recoveryTarget))
 	}
-	if len(r.Footprints) > 0 {
-		bytes := r.Footprints[0].PerItem
-		all = append(all, verdict{"memory per item", "resident bytes", bytes.Show(0), fmt.Sprint("at most ", footprintTarget), math.Round(bytes.Median()) <= footprintTarget})
+	for _, f := range r.Footprints {
+		if f.Name == baseline {
+			all = append(all, judge("memory per item", baseline, resident, r.Footprints[0].PerItem.Ratios(f.PerItem), 1))
+		}
 	}
 	return all
 }

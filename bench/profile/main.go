@@ -1,7 +1,7 @@
 //go:build linux
 
 // Command profile tells where a server's processor time goes under the main loads, as
-// a table for docs/benchmarks.md:
+// a table:
 //
 //	go run ./profile
 //

@@ -28,6 +28,21 @@ func (r *Reader) Byte() byte {
 
 // Uvarint takes an unsigned varint.
 func (r *Reader) Uvarint() uint64 {
+	if len(r.Rest) > 0 && r.Rest[0] < 0x80 {
+		n := r.Rest[0]
+		r.Rest = r.Rest[1:]
+		return uint64(n)
+	}
+	if len(r.Rest) >= 8 { // up to 8 bytes need no loop
+		x := binary.LittleEndian.Uint64(r.Rest)
+		if ends := ^x & 0x8080808080808080; ends != 0 {
+			r.Rest = r.Rest[bits.TrailingZeros64(ends)/8+1:]
+			x &= ends ^ (ends - 1)
+			x = x&0x007f007f007f007f | x&0x7f007f007f007f00>>1
+			x = x&0x00003fff00003fff | x&0x3fff00003fff0000>>2
+			return x&0x000000000fffffff | x&0x0fffffff00000000>>4
+		}
+	}
 	n, k := binary.Uvarint(r.Rest)
 	if k <= 0 {
 		r.Bad, r.Rest = true, nil

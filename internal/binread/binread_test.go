@@ -36,3 +36,16 @@ func TestUvarintSize(t *testing.T) {
 		}
 	}
 }
+
+func TestUvarintOfEveryLength(t *testing.T) {
+	for shift := range 65 {
+		for _, v := range []uint64{1<<shift - 1, 1 << shift, 0x9e3779b97f4a7c15 >> shift} {
+			for _, rest := range [][]byte{nil, bytes.Repeat([]byte{0xff}, 9), bytes.Repeat([]byte{0x7f}, 9)} {
+				r := Reader{Rest: append(binary.AppendUvarint(nil, v), rest...)}
+				if got := r.Uvarint(); got != v || r.Bad || !bytes.Equal(r.Rest, rest) {
+					t.Errorf("%d before %x is read as %d, then %+v", v, rest, got, r)
+				}
+			}
+		}
+	}
+}

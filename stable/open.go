@@ -62,6 +62,8 @@ func (l *Log) open() error {
 		return err
 	}
 	s := &scan{options: &l.options, fs: l.fs, segments: l.spares, cutoff: l.control.cutoff, snapshot: position, streams: streams{stale: l.options.stale}}
+	s.window.provide = l.options.Buffer
+	defer func() { l.options.OnRecord, l.options.Buffer = nil, nil }() // they may hold much memory
 	if err := s.run(); err != nil {
 		return err
 	}

@@ -55,6 +55,10 @@ type Options struct {
 	// order, while Open runs. The payload is valid during the call. An error ends Open.
 	// May be nil.
 	OnRecord func(Record) error
+	// Buffer, if set, provides the memory that Open reads records into: size bytes, with any
+	// content. A payload is then valid for as long as the caller leaves that memory alone. Open
+	// no longer writes to one buffer once it has asked for the next, which may be the same.
+	Buffer func(size int) []byte
 	// Progress is told how many bytes of how many Open has read. May be nil.
 	Progress func(done, total int64)
 	// OnSync is called by the writer with the size of each batch and the time that its

@@ -1,6 +1,10 @@
 package stable
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"weensydb/internal/binread"
+)
 
 // A Record is what the log has kept.
 type Record struct {
@@ -63,19 +67,16 @@ func (r *unwritten) appendTo(dst []byte) []byte {
 
 // parseRecord takes a record from the front of b. The payload points into b.
 func parseRecord(b []byte) (r Record, rest []byte, ok bool) {
-	var n uint64
-	if r.Stream, b, ok = takeUvarint(b); !ok {
-		return r, nil, false
-	}
-	if r.Index, b, ok = takeUvarint(b); !ok || len(b) == 0 {
-		return r, nil, false
-	}
-	r.Kind, b = b[0], b[1:]
-	if n, b, ok = takeUvarint(b); !ok || n > uint64(len(b)) {
-		return r, nil, false
-	}
-	r.Payload = b[:n:n]
-	return r, b[n:], true
+	rest, ok = r.parse(b)
+	return r, rest, ok
+}
+
+// parse is parseRecord without the copy. It does not set the position.
+func (r *Record) parse(b []byte) (rest []byte, ok bool) {
+	fields := binread.Reader{Rest: b}
+	r.Stream, r.Index, r.Kind = fields.Uvarint(), fields.Uvarint(), fields.Byte()
+	r.Payload = fields.Bytes(fields.Uvarint())
+	return fields.Rest, !fields.Bad
 }
 
 func takeUvarint(b []byte) (v uint64, rest []byte, ok bool) {

@@ -128,8 +128,9 @@ func (s *scan) numbered(h *batchHeader) bool {
 // are as they were written.
 func (s *scan) deliver(i int, at int64, h batchHeader, payload []byte) error {
 	end := at + batchHeaderSize + int64(len(payload))
+	var r Record
 	for n := range h.records {
-		r, rest, ok := parseRecord(payload)
+		rest, ok := r.parse(payload)
 		if !ok {
 			return s.damage(i, at, "record %d of the batch is malformed despite a valid checksum", n)
 		}

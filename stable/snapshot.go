@@ -220,11 +220,21 @@ func (s *Snapshot) block(salt uint64, at, end int64, what string) (h blockHeader
 // the file is not what was written the error is a *DamageError that names the
 // block.
 func (s *Snapshot) Blocks(workers int, f func(raw []byte) error) error {
-	r := &blockReader{
-		source: io.NewSectionReader(s.file, snapshotHeaderSize, s.Size-snapshotHeaderSize),
-		left:   s.Size - snapshotHeaderSize, known: true, at: snapshotHeaderSize, salt: s.salt, number: 1,
+	return s.BlocksTo(repeat(f, workers)...)
+}
+
+// BlocksTo is like Blocks, with one goroutine for each visitor, so that a visitor can
+// keep state without a lock. Each block goes to one of them.
+func (s *Snapshot) BlocksTo(visitors ...func(raw []byte) error) error {
+	if len(visitors) == 0 {
+		visitors = repeat(nil, 1)
 	}
-	return damageOf(s.path, r.run(workers, f))
+	file := io.NewSectionReader(s.file, 0, s.Size)
+	if _, err := file.Seek(snapshotHeaderSize, io.SeekStart); err != nil {
+		return err
+	}
+	r := &blockReader{source: file, file: file, at: snapshotHeaderSize, salt: s.salt, number: 1}
+	return damageOf(s.path, r.run(visitors))
 }
 
 // ReadAt reads the file as it is: all of it is a backup.

@@ -5,15 +5,16 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"slices"
 	"sync"
 )
 
 // blockReader reads blocks, one behind the other. Several goroutines take turns:
-// while one reads, the others check and decompress what they have read.
+// while one reads, the others check and decompress what they have read. In a file,
+// only the headers are read in turn.
 type blockReader struct {
 	source io.Reader
-	left   int64 // bytes that are there, if that is known
-	known  bool
+	file   *io.SectionReader // the source, if that is a file; nil for a stream
 	salt   uint64
 
 	at       int64 // offset in the file
@@ -26,8 +27,9 @@ type blockReader struct {
 	done     bool // the footer was read, or there is nothing to go on with
 }
 
-// run reads all, and gives the blocks of the caller to f, which may be nil.
-func (r *blockReader) run(workers int, f func(raw []byte) error) error {
+// run reads all, with a goroutine for each visitor, and gives each block of the caller
+// to one of them. A visitor may be nil.
+func (r *blockReader) run(visitors []func(raw []byte) error) error {
 	turn := make(chan struct{}, 1)
 	stop := make(chan struct{}) // closed at the first error
 	var first sync.Once
@@ -36,7 +38,7 @@ func (r *blockReader) run(workers int, f func(raw []byte) error) error {
 		first.Do(func() { failure = err; close(stop) })
 	}
 	var all sync.WaitGroup
-	for range max(1, workers) {
+	for _, f := range visitors {
 		all.Go(func() {
 			if err := r.work(turn, stop, f); err != nil {
 				fail(err)
@@ -63,7 +65,15 @@ func (r *blockReader) work(turn chan struct{}, stop <-chan struct{}, f func(raw 
 		if err != nil || !more {
 			return err
 		}
-		raw, ok := h.unpack(buffer, stored.Bytes())
+		payload := stored.Bytes()
+		if r.file != nil {
+			stored.Grow(int(h.stored))
+			payload = stored.AvailableBuffer()[:h.stored]
+			if n, err := r.file.ReadAt(payload, at+blockHeaderSize); n < len(payload) {
+				return short(err, at, h.number)
+			}
+		}
+		raw, ok := h.unpack(buffer, payload)
 		if !ok {
 			return &blockError{at, fmt.Sprintf("block %d is corrupt", h.number)}
 		}
@@ -88,7 +98,7 @@ func (r *blockReader) next(stored *bytes.Buffer) (h blockHeader, more bool, err 
 			r.done = true
 			return h, false, err
 		}
-		if h.flags&^blockCompressed == 0 && r.meta == nil {
+		if r.isData(&h) {
 			r.raw += uint64(h.raw)
 			return h, true, nil
 		}
@@ -111,11 +121,17 @@ func (r *blockReader) next(stored *bytes.Buffer) (h blockHeader, more bool, err 
 	return h, false, nil
 }
 
-// take reads a block as it is stored. Its payload was not checked yet.
+// isData reports whether the next block is one of the caller.
+func (r *blockReader) isData(h *blockHeader) bool {
+	return h.flags&^blockCompressed == 0 && r.meta == nil
+}
+
+// take reads a block as it is stored. Its payload was not checked yet. In a file it skips
+// the payload of the caller's blocks.
 func (r *blockReader) take(stored *bytes.Buffer) (h blockHeader, err error) {
 	var b [blockHeaderSize]byte
 	if _, err := io.ReadFull(r.source, b[:]); err != nil {
-		return h, r.short(err)
+		return h, short(err, r.at, r.number)
 	}
 	h, sum, ok := parseBlockHeader(b[:])
 	switch {
@@ -123,24 +139,26 @@ func (r *blockReader) take(stored *bytes.Buffer) (h blockHeader, err error) {
 		return h, &blockError{r.at, fmt.Sprintf("the header of block %d is not valid", r.number)}
 	case h.salt != r.salt || h.number != r.number || h.previous != r.previous:
 		return h, &blockError{r.at, fmt.Sprintf("expected block %d", r.number)}
-	case r.known && h.size() > r.left:
-		return h, r.short(io.ErrUnexpectedEOF)
+	case r.file != nil && h.size() > r.file.Size()-r.at:
+		return h, short(io.ErrUnexpectedEOF, r.at, r.number)
 	}
 	stored.Reset()
-	if r.known {
-		stored.Grow(int(h.stored) + bytes.MinRead)
-	} // else it grows as the bytes come: nothing is allocated for what is not there
-	if _, err := io.CopyN(stored, r.source, int64(h.stored)); err != nil {
-		return h, r.short(err)
+	if r.file != nil && r.isData(&h) {
+		_, err = r.file.Seek(int64(h.stored), io.SeekCurrent)
+	} else { // stored grows as the bytes come: nothing is allocated for what is not there
+		_, err = io.CopyN(stored, r.source, int64(h.stored))
 	}
-	r.at, r.left, r.number, r.previous = r.at+h.size(), r.left-h.size(), r.number+1, sum
+	if err != nil {
+		return h, short(err, r.at, r.number)
+	}
+	r.at, r.number, r.previous = r.at+h.size(), r.number+1, sum
 	return h, nil
 }
 
 // short makes an error of the end of the source, where a block should be.
-func (r *blockReader) short(err error) error {
+func short(err error, at int64, number uint64) error {
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
-		return &blockError{r.at, fmt.Sprintf("the file ends within block %d", r.number)}
+		return &blockError{at, fmt.Sprintf("the file ends within block %d", number)}
 	}
 	return err
 }
@@ -180,10 +198,15 @@ func ReadSnapshot(source io.Reader, path string, workers int, f func(raw []byte)
 		return SnapshotInfo{}, nil, damageOf(path, err)
 	}
 	r := &blockReader{source: source, at: snapshotHeaderSize, salt: h.salt, number: 1}
-	if err := r.run(workers, f); err != nil {
+	if err := r.run(repeat(f, workers)); err != nil {
 		return SnapshotInfo{}, nil, damageOf(path, err)
 	}
 	return r.footer.describe(h), r.meta, nil
+}
+
+// repeat returns f as the visitor of a number of goroutines, at least one.
+func repeat(f func(raw []byte) error, workers int) []func(raw []byte) error {
+	return slices.Repeat([]func([]byte) error{f}, max(1, workers))
 }
 
 // verify reads all blocks, and so checks them.

@@ -150,6 +150,7 @@ var libraryImports = map[string]room{
 	},
 	"stable": {
 		imports: why{
+			"weensydb/internal/binread":        "parses records",
 			"weensydb/internal/disk":           "directories, renames and free space on each platform",
 			"weensydb/lockcheck":               "its lock, and that none is held at a file call",
 			"github.com/klauspost/compress/s2": "the blocks of a snapshot are shorter, at hundreds of MB a second",

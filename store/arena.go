@@ -249,6 +249,7 @@ func (a *Arena) freshPages() (fresh []pageID) {
 	if a.extents[i] == nil {
 		return nil
 	}
+	populate(a.extents[i])
 	for id := a.next; int(id/extentPages) == i; id++ {
 		fresh = append(fresh, id)
 	}

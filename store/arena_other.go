@@ -8,6 +8,8 @@ type mapping struct{}
 
 func (*mapping) extent() *[extentPages]page { return new([extentPages]page) }
 
+func populate(*[extentPages]page) {}
+
 func (*mapping) close() {}
 
 func (*mapping) useHugePages(bool) {}

@@ -24,17 +24,18 @@ const (
 
 var systemPageSize = unix.Getpagesize() // bytes
 
-// extent returns zeroed memory, or nil. Its pages are there already, so that no
-// request has to wait for them.
+// extent returns zeroed memory, or nil. It is not resident yet: see populate.
 func (m *mapping) extent() *[extentPages]page {
 	if len(m.rest) < extentSize && !m.reserve() {
 		return nil
 	}
 	b := m.rest[:extentSize:extentSize]
 	m.rest = m.rest[extentSize:]
-	touch(b)
 	return (*[extentPages]page)(unsafe.Pointer(unsafe.SliceData(b)))
 }
+
+// populate makes an extent resident, so that no request has to wait for its pages.
+func populate(extent *[extentPages]page) { touch(unsafe.Slice(&extent[0][0], extentSize)) }
 
 // reserve gets another chunk, which takes no memory yet. Its extents begin where
 // huge pages do.

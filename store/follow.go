@@ -14,7 +14,7 @@ package store
 func (t *Table) Apply(position uint64, record []byte) error {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	if err := t.replayRecord(position, record, beyondLimit); err != nil {
+	if err := t.replayRecord(position, record, beyondLimit, nil); err != nil {
 		return err
 	}
 	t.appendMu.Lock()

@@ -43,13 +43,21 @@ func (r *reader) key() []byte {
 
 // effect takes the next effect.
 func (r *reader) effect(now int64) (e Effect) {
+	r.read(&e, now)
+	return e
+}
+
+// read is effect without the copy.
+func (r *reader) read(e *Effect, now int64) {
 	if len(r.Rest) > 0 && Kind(r.Rest[0]) >= firstLock {
-		return r.lock()
+		*e = r.lock()
+		return
 	}
+	*e = Effect{}
 	e.Kind = Kind(r.Byte())
 	switch e.Kind {
 	case Put:
-		r.put(&e, now)
+		r.put(e, now)
 	case Remove, Hold, Committed, Aborted:
 		e.Key = r.key()
 	case Promise:
@@ -61,7 +69,6 @@ func (r *reader) effect(now int64) (e Effect) {
 	default:
 		r.Bad = true
 	}
-	return e
 }
 
 // lock takes an effect on locks and mailboxes.

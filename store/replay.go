@@ -16,7 +16,7 @@ var ErrMemory = errors.New("store: the data does not fit in the memory limit")
 // replayed in the order of their positions, before anything else happens. The
 // errors are ErrRecord and ErrMemory.
 func (t *Table) Replay(position uint64, record []byte) error {
-	err := t.replayRecord(position, record, withinLimit)
+	err := t.replayRecord(position, record, withinLimit, nil)
 	if err == nil {
 		t.last = position
 	}
@@ -31,14 +31,25 @@ const (
 	beyondLimit bound = true // as much as the system provides
 )
 
-func (t *Table) replayRecord(position uint64, record []byte, b bound) error {
+// replayRecord passes the changes to items to l, unless that is nil.
+func (t *Table) replayRecord(position uint64, record []byte, b bound, l *Replayer) error {
 	r := newReader(record)
 	now := int64(r.Uvarint())
 	n := 0
-	for ; r.More(); n++ {
-		e := r.effect(now)
-		if r.Bad {
+	for e := new(Effect); r.More(); n++ {
+		if r.read(e, now); r.Bad {
 			break
+		}
+		if l != nil && (e.Kind == Put || e.Kind == Remove) {
+			if err := l.change(position, e); err != nil {
+				return err
+			}
+			continue
+		}
+		if l != nil {
+			if err := l.before(e); err != nil {
+				return err
+			}
 		}
 		if e.isNote() { // what follows it belongs to it
 			rec, err := ParseRecord(record)
@@ -57,7 +68,7 @@ func (t *Table) replayRecord(position uint64, record []byte, b bound) error {
 			t.unlockAll()
 			continue
 		}
-		if err := t.replay(position, &e, b); err != nil {
+		if err := t.replay(position, e, b); err != nil {
 			return err
 		}
 	}
@@ -102,6 +113,10 @@ func (t *Table) replay(position uint64, e *Effect, b bound) error {
 func (t *Table) replayOne(s *stripe, tag uint32, position uint64, e *Effect, how claim, awaited bool) (short int, busy *snapshot) {
 	s.mu.Lock()
 	defer s.unlock(t)
+	return t.replayLocked(s, tag, position, e, how, awaited)
+}
+
+func (t *Table) replayLocked(s *stripe, tag uint32, position uint64, e *Effect, how claim, awaited bool) (short int, busy *snapshot) {
 	cur := &s.scanned
 	slot, ok := s.find(t.arena, e.Key, tag, cur)
 	if !ok {

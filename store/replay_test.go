@@ -169,10 +169,8 @@ func (l *recording) check(t *Table, now int64) error {
 func (l *recording) checkBytes(t *Table, now int64, want map[string]logged) error {
 	replayed := New(Options{Log: &Counter{}, Arena: NewArena(256<<20, 1<<20), MaxItemSize: t.maxItemSize, Mailboxes: &testMailboxes})
 	defer replayed.arena.Close()
-	for _, e := range l.records {
-		if err := replayed.Replay(e.position, e.bytes); err != nil {
-			return fmt.Errorf("record at %d: %w", e.position, err)
-		}
+	if position, err := replayAll(replayed, l.records, 3, 40); err != nil {
+		return fmt.Errorf("record at %d: %w", position, err)
 	}
 	if len(l.records) > 0 && replayed.last != t.last {
 		return fmt.Errorf("the last position is %d, replayed %d", t.last, replayed.last)

@@ -264,12 +264,7 @@ func shoot(t *Table, take snapshotter, now int64) *photo {
 func (p *photo) checkRestored(t *Table, records []kept, now int64) error {
 	restored := New(Options{Log: &Counter{id: lastID(t)}, Arena: NewArena(256<<20, linearMaxItem), MaxItemSize: linearMaxItem, Mailboxes: &testMailboxes})
 	defer restored.arena.Close()
-	for _, r := range p.records {
-		if err := restored.Restore(r.position, r.bytes); err != nil {
-			return err
-		}
-	}
-	if err := restored.Resume(p.image); err != nil {
+	if err := loadAll(restored, p.image, p.records, 2); err != nil {
 		return err
 	}
 	for _, r := range records {

@@ -66,21 +66,29 @@ func (e *Engine) Recover(read func() error) error {
 func (e *Engine) Load(image store.Image, s *stable.Snapshot, progress func(done, total int64)) error {
 	var done atomic.Int64
 	turn := make(chan struct{}, 1) // to report: the others go on
-	err := s.Blocks(runtime.GOMAXPROCS(0), func(block []byte) error {
-		err := store.Items(block, e.table.Restore)
-		done.Add(int64(len(block)))
+	report := func(n int) {
+		done.Add(int64(n))
 		select {
 		case turn <- struct{}{}:
-			if progress != nil {
-				progress(done.Load(), s.Raw)
-			}
+			progress(done.Load(), s.Raw)
 			<-turn
 		default:
 		}
-		return err
-	})
-	if err != nil {
-		return err
 	}
-	return e.table.Resume(image)
+	workers := int(min(int64(runtime.GOMAXPROCS(0)), 1+s.Raw/loadShare))
+	return e.table.Load(image, workers, func(restorers ...func(block []byte) error) error {
+		for i, restore := range restorers {
+			if progress != nil {
+				restorers[i] = func(block []byte) error {
+					defer report(len(block))
+					return restore(block)
+				}
+			}
+		}
+		return s.BlocksTo(restorers...)
+	})
 }
+
+// loadShare is how many bytes of a snapshot are worth another goroutine, which fills 2 MiB of
+// pages only in part.
+const loadShare = 16 << 20

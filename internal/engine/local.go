@@ -19,7 +19,7 @@ func NewCache(c Config) *Local {
 }
 
 // Open opens a write-ahead log and recovers its data. It sets the MaxUnsynced, Logger,
-// OnSnapshot, OnRecord and OnSync of o itself.
+// OnSnapshot, OnRecord, Buffer and OnSync of o itself.
 func Open(c Config, o stable.Options) (*Local, error) {
 	log := &wal{lazy: o.Mode != stable.Always}
 	e := New(c, log)

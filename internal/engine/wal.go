@@ -73,23 +73,8 @@ func (l *wal) ReadFrom(position uint64) watch.Reader {
 // open opens the log and recovers the Table of e from it.
 func (l *wal) open(e *Engine, o stable.Options) error {
 	o.MaxUnsynced, o.Logger, o.OnSync = e.maxUnsynced, e.logger, l.syncs.Record
-	o.OnSnapshot = func(s *stable.Snapshot) error {
-		image, err := store.ParseImage(s.Meta)
-		if err != nil {
-			return err
-		}
-		return e.Load(image, s, o.Progress)
-	}
-	o.OnRecord = func(r stable.Record) error {
-		if r.Stream != 0 || r.Kind != store.RecordKind {
-			return fmt.Errorf("unknown record kind %d in stream %d", r.Kind, r.Stream)
-		}
-		return e.table.Replay(r.Position, r.Payload)
-	}
-	err := e.Recover(func() (err error) {
-		l.log, err = stable.Open(o)
-		return err
-	})
+	var err error
+	l.log, err = e.openLog(o)
 	if err != nil {
 		return fmt.Errorf("open %s: %w", o.Dir, err)
 	}

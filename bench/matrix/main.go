@@ -185,7 +185,7 @@ func run(ctx context.Context, out, progress io.Writer) error {
 // measure runs the parts. One that fails is noted in the report, and does not stop the others.
 func (b *benchmark) measure(ctx context.Context, parts []part) error {
 	defer b.stopServers()
-	began := time.Now()
+	began, stolen := time.Now(), rival.Stolen()
 	var failures []error
 	for i, p := range parts {
 		fmt.Fprintf(b.progress, "[%d/%d, %v] %s\n", i+1, len(parts), time.Since(began).Round(time.Second), p.name)
@@ -204,6 +204,7 @@ func (b *benchmark) measure(ctx context.Context, parts []part) error {
 			b.stopServers()
 		}
 	}
+	b.report.Steal = 100 * float64(rival.Stolen()-stolen) / float64(time.Since(began))
 	b.report.Took = time.Since(began).Round(time.Second)
 	return errors.Join(failures...)
 }

@@ -24,6 +24,7 @@ type report struct {
 	Servers                []string // command lines
 	Absent                 []string // peers and rows that were not measured, with the reason
 	Took                   time.Duration
+	Steal                  float64 // percent of the CPU time
 
 	rows       []row
 	Footprints []footprint // WeensyDB is the first
@@ -62,7 +63,7 @@ var tables = template.Must(template.New("").Funcs(template.FuncMap{
 
 {{.Machine}}.
 {{join .Versions "; "}}.
-Load average before the run: {{.Load}}. {{flag "rounds"}} rounds of {{flag "time"}} per server and load; {{.Took}} in all.
+Load average before the run: {{.Load}}. {{flag "rounds"}} rounds of {{flag "time"}} per server and load; {{.Took}} in all, with {{printf "%.0f" .Steal}}% steal time.
 
 ` + "```\n$ cd bench && {{.Command}}\n```" + `
 {{with .Absent}}

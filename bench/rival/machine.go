@@ -56,6 +56,16 @@ func LoadAverage() string {
 	return "unknown"
 }
 
+// Stolen returns the CPU time that the host of a virtual machine has withheld since boot, per CPU.
+func Stolen() time.Duration {
+	if proc, err := procfs.NewDefaultFS(); err == nil {
+		if stat, err := proc.Stat(); err == nil && len(stat.CPU) > 0 {
+			return time.Duration(stat.CPUTotal.Steal / float64(len(stat.CPU)) * float64(time.Second))
+		}
+	}
+	return 0
+}
+
 func cpuModel() string {
 	if proc, err := procfs.NewDefaultFS(); err == nil {
 		if cpus, _ := proc.CPUInfo(); len(cpus) > 0 && cpus[0].ModelName != "" {

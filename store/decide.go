@@ -51,11 +51,14 @@ func (r *Result) put(req *Request, cur *view, value ...piece) {
 	}
 	r.n = 1
 	e := &r.effects[0]
-	*e = Effect{Kind: Put, Key: req.Key, FreshCAS: !req.HasNewCAS, insert: cur == nil}
+	*e = Effect{} // a literal with fields would be built on the stack and copied
+	e.Kind, e.Key, e.FreshCAS, e.insert = Put, req.Key, !req.HasNewCAS, cur == nil
 	if req.HasNewCAS {
 		r.Item.CAS = req.NewCAS
 	}
-	copy(e.parts[:], value)
+	for i := range value {
+		e.parts[i].bytes, e.parts[i].blob = value[i].bytes, value[i].blob
+	}
 	r.ValueLen = e.ValueLen()
 	e.Item = r.Item
 }

@@ -222,7 +222,7 @@ type piece struct {
 	blob  blob
 }
 
-func (p piece) len() int {
+func (p *piece) len() int {
 	if p.bytes != nil {
 		return len(p.bytes)
 	}

@@ -68,13 +68,13 @@ func (s *Session) forget() {
 	s.res = store.Result{Room: s.res.Room, Stream: s.res.Stream, Pinned: s.res.Pinned}
 }
 
-// growInput enlarges the input buffer, which an incomplete request fills. The buffer doubles as
-// bytes arrive, so that announcing a length costs the server nothing. When memory is scarce the
-// request gets all that it needs at once: many partial uploads would only block each other.
+// growInput enlarges the input buffer, which an incomplete request fills. The buffer grows at most
+// fourfold as bytes arrive, so that announcing a length costs the server nothing. When memory is scarce
+// the request gets all that it needs at once: many partial uploads would only block each other.
 func (s *Session) growInput() {
 	var larger []byte
 	if s.credit == 0 {
-		larger = s.env.Buffers.lend(2 * cap(s.in))
+		larger = s.env.Buffers.lend(min(max(2*cap(s.in), s.parser.Need()), 4*cap(s.in)))
 	}
 	if larger == nil {
 		larger = s.acquireBuffer(s.parser.Need())

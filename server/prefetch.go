@@ -20,16 +20,25 @@ type keyBatch struct {
 	keys [maxPrefetch][]byte
 }
 
-// prefetch prefetches the key in op together with those that follow it in the input.
-func (s *Session) prefetch() {
-	if len(s.req.Keys) == 0 && len(s.in) == s.begin || s.prefetcher == nil || len(s.op.Key) == 0 {
+// prefetch is called with the key of each request, in order.
+func (s *Session) prefetch(key []byte) {
+	if len(key) > 0 {
+		if s.prefetched--; s.prefetched < 0 {
+			s.prefetchFrom(key)
+		}
+	}
+}
+
+// prefetchFrom prefetches key together with the keys that follow it in the input.
+func (s *Session) prefetchFrom(key []byte) {
+	if len(s.req.Keys) == 0 && len(s.in) == s.begin || s.prefetcher == nil {
 		return
 	}
 	if s.upcoming == nil {
 		s.upcoming = new(keyBatch)
 	}
 	b := s.upcoming
-	b.add(s.op.Key)
+	b.add(key)
 	if s.req.Op == wire.Get {
 		b.addWords(s.req.Keys)
 	}
@@ -111,6 +120,8 @@ func (b *keyBatch) addLine(d wire.Dialect, in []byte) []byte {
 	switch string(command) {
 	case "get", "gets":
 		return skipLine(b.addWords(rest))
+	case "begin", "commit":
+		return skipLine(rest)
 	case "mg", "md", "ma", "delete", "incr", "decr", "touch":
 	case "ms":
 		lengthWord = 1

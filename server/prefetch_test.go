@@ -41,6 +41,7 @@ func TestPrefetch(t *testing.T) {
 		{"meta", wire.Memcache, "mg a v\r\nms b 6 T0\r\nmg x\r\n\r\nmd c\r\n", []string{"a b c"}},
 		{"dialect", wire.Weensy, "get a\r\nset b 7\r\nget x\r\nget c\r\n", []string{"a b c"}},
 		{"binary", wire.Memcache, binaryRequest(0, "", "a", "") + binaryRequest(1, "\x00\x00\x00\x00\x00\x00\x00\x00", "b", "value") + binaryRequest(0, "", "c", ""), []string{"a b c"}},
+		{"transactions", wire.Memcache, "begin\r\nget a\r\ndelete b\r\ncommit\r\nbegin\r\nget c\r\ncommit\r\nget d\r\n", []string{"a b c d"}},
 		{"long get", wire.Memcache, "get " + strings.Join(many, " ") + "\r\n", inTwo},
 		{"long pipeline", wire.Memcache, "get " + strings.Join(many, "\r\nget ") + "\r\n", inTwo},
 		{"other command", wire.Memcache, "get a\r\nget b\r\nversion\r\nget c\r\nget d\r\n", []string{"a b", "c d"}},

@@ -108,7 +108,7 @@ type Session struct {
 
 	prefetcher prefetcher // the Executor, or nil
 	upcoming   *keyBatch  // allocated for the first pipeline or multi-get
-	prefetched int        // keys after the one in op
+	prefetched int        // keys that are still to be executed or queued
 
 	account
 	meter meter
@@ -335,6 +335,7 @@ func (s *Session) handle(sent []byte) {
 	s.count()
 	switch {
 	case s.tx != nil && s.queue(sent):
+		s.prefetch(s.req.Key)
 		s.mark(0)
 		s.efforts--
 	case !s.plan(now):
@@ -353,8 +354,8 @@ func (s *Session) handle(sent []byte) {
 
 // submit hands op to the Executor, and reports whether res has the result. Otherwise it waits.
 func (s *Session) submit() bool {
-	if s.prefetched--; s.prefetched < 0 {
-		s.prefetch()
+	if s.op.Lock == nil {
+		s.prefetch(s.op.Key)
 	}
 	s.op.Now = s.now()
 	if s.ticket.done.Load() { // a store would be a memory barrier for every request

@@ -88,6 +88,7 @@
 // operation means; table.go is the four steps, transaction.go those of many requests
 // at once, prepare.go and settle.go those of a transaction that waits in between; index.go, item.go, pages.go and
 // log.go are the memory; room.go, compact.go and evict.go make room in it;
+// schedule.go says where Sweep has to look; prefetch.go prepares the cache for lookups;
 // pin.go lets values be sent from there; snapshot.go sees the state of one instant;
 // follow.go has what replication adds, and observe.go what watches add.
 package store

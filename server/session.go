@@ -333,9 +333,11 @@ func (s *Session) handle(sent []byte) {
 		return
 	}
 	s.count()
+	if s.tx != nil {
+		s.prefetch(s.req.Key)
+	}
 	switch {
 	case s.tx != nil && s.queue(sent):
-		s.prefetch(s.req.Key)
 		s.mark(0)
 		s.efforts--
 	case !s.plan(now):

@@ -42,8 +42,8 @@ func (s *Session) prefetchFrom(key []byte) {
 	if s.req.Op == wire.Get {
 		b.addWords(s.req.Keys)
 	}
-	b.addRequests(s.parser.Dialect, s.in[s.begin:])
-	s.prefetched = b.n - 1
+	requests := b.addRequests(s.parser.Dialect, s.in[s.begin:])
+	s.prefetched = max(b.n-1, requests/2) // lines without keys must not be scanned again for every key
 	b.flush(s.prefetcher)
 }
 
@@ -75,15 +75,17 @@ func (b *keyBatch) addWords(line []byte) []byte {
 	return line
 }
 
-// addRequests adds the keys of the common requests at the start of in. It stops at any other.
-func (b *keyBatch) addRequests(d wire.Dialect, in []byte) {
-	for len(in) > 0 && !b.full() {
+// addRequests adds the keys of the common requests at the start of in. It stops at any other,
+// and returns how many it has looked at. The time for each is bounded.
+func (b *keyBatch) addRequests(d wire.Dialect, in []byte) (n int) {
+	for ; len(in) > 0 && !b.full() && n < 2*maxPrefetch; n++ {
 		if d == wire.Binary {
 			in = b.addPacket(in)
 		} else {
 			in = b.addLine(d, in)
 		}
 	}
+	return n
 }
 
 // addFirst adds the key of the first request in in. If there are more, their session prefetches them.
@@ -149,18 +151,19 @@ func (b *keyBatch) addLine(d wire.Dialect, in []byte) []byte {
 	return skip(skipLine(rest), length)
 }
 
-// cutWord splits in before its first space or control character. It examines 8 bytes at a time.
+// cutWord splits in before its first space or control character, or after the longest key.
+// It examines 8 bytes at a time.
 func cutWord(in []byte) (word, rest []byte) {
 	const ones = 0x0101010101010101
-	i := 0
-	for ; i+8 <= len(in); i += 8 {
+	i, end := 0, min(len(in), wire.MaxKeyLen)
+	for ; i+8 <= end; i += 8 {
 		x := binary.LittleEndian.Uint64(in[i:])
 		if below := (x - '!'*ones) &^ x & (0x80 * ones); below != 0 {
 			i += bits.TrailingZeros64(below) / 8
 			return in[:i], in[i:]
 		}
 	}
-	for i < len(in) && in[i] > ' ' {
+	for i < end && in[i] > ' ' {
 		i++
 	}
 	return in[:i], in[i:]

@@ -55,6 +55,33 @@ func TestPrefetch(t *testing.T) {
 	}
 }
 
+// TestPrefetchScanIsBounded has input in which the scan finds fewer keys than the parser. If each
+// key then started a scan of all that follows, one request could occupy a loop for minutes.
+func TestPrefetchScanIsBounded(t *testing.T) {
+	const keys = 10 * maxPrefetch
+	for _, filler := range []string{"get\n", "begin\n", "get  b\n"} {
+		tail := strings.Repeat(filler, 3*maxPrefetch)
+		if n := new(keyBatch).addRequests(wire.Memcache, []byte(tail)); n > 2*maxPrefetch {
+			t.Errorf("%q: %d lines were scanned", filler, n)
+		}
+		s := newSession(wire.Memcache, &env{Config: testConfig(&prefetchLog{slowLog: newSlowLog()})}, func() {})
+		s.in, s.req.Op, s.req.Keys = []byte(tail), wire.Get, []byte("  a")
+		scans := 0
+		for range keys {
+			if s.prefetched <= 0 {
+				scans++
+			}
+			s.prefetch([]byte("a"))
+		}
+		if scans > keys/maxPrefetch {
+			t.Errorf("%q: %d scans for %d keys", filler, scans, keys)
+		}
+	}
+	if word, _ := cutWord([]byte(strings.Repeat("a", 1000))); len(word) != wire.MaxKeyLen {
+		t.Errorf("a word of %d bytes was scanned", len(word))
+	}
+}
+
 // FuzzPrefetch checks that any input gives keys that are part of it.
 func FuzzPrefetch(f *testing.F) {
 	for _, in := range []string{

@@ -45,6 +45,9 @@ func (l *loop) turn(c *sock) {
 		l.part(c)
 		return
 	}
+	if len(s.marks) > 0 { // so that the log's writer syncs some pipelines while the loop executes others
+		l.efforts += int(s.Served()-served) / 4
+	}
 	l.limit(c, s.Served() != served)
 	if more {
 		l.again(c)

@@ -7,12 +7,13 @@ import (
 	"testing"
 )
 
-// TestDirectWrites: only a member writes directly, and its records survive across segments, whose
+// TestDirectWrites: mode Always and members write directly, and records survive across segments, whose
 // last 512 bytes take ordinary writes, and across restarts.
 func TestDirectWrites(t *testing.T) {
-	for _, member := range []bool{false, true} {
+	for _, c := range []Options{{Mode: Interval}, {Mode: Always}, {Mode: None, Member: true}} {
+		mode := c.Mode
 		var want, got [][]byte
-		o := Options{Dir: t.TempDir(), SegmentSize: 8<<10 + SectorSize, Member: member, OnRecord: func(r Record) error {
+		o := Options{Dir: t.TempDir(), SegmentSize: 8<<10 + SectorSize, Mode: mode, Member: c.Member, OnRecord: func(r Record) error {
 			got = append(got, bytes.Clone(r.Payload))
 			return nil
 		}}
@@ -20,15 +21,15 @@ func TestDirectWrites(t *testing.T) {
 			got = nil
 			l := open(t, o)
 			if !slices.EqualFunc(got, want, bytes.Equal) {
-				t.Fatalf("member %t, life %d: recovered %d records, want %d", member, life, len(got), len(want))
+				t.Fatalf("mode %v, life %d: recovered %d records, want %d", mode, life, len(got), len(want))
 			}
 			for i := range 20 * min(1, 2-life) {
 				payload := bytes.Repeat(fmt.Append(nil, life, i), 60+i)
 				want = append(want, payload)
 				noError(t, l.Sync(l.Append(reserve(t, l, len(payload)), 0, 0, 1, Bytes(payload))))
 			}
-			if l.watched.direct != member {
-				t.Errorf("member %t: direct is %t", member, l.watched.direct)
+			if l.watched.direct != (mode != Interval) {
+				t.Errorf("mode %v: direct is %t", mode, l.watched.direct)
 			}
 			noError(t, l.Close())
 		}

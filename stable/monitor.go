@@ -48,7 +48,7 @@ func (l *Log) watch() {
 	if l.watched == nil {
 		return
 	}
-	l.watched.direct = l.options.Member
+	l.watched.direct = l.options.Mode == Always || l.options.Member // a member syncs each batch itself
 	files := l.watched.expected()
 	for number, batch := range l.lastBatches() {
 		if f := files[segmentName(number)]; f != nil {

@@ -110,9 +110,15 @@ func (c *completions) write(f *os.File, b []byte, at int64) (int, error) {
 	return int(c.event.result), nil
 }
 
+// recheck is how often await looks for the result by itself. While all processors are busy, the
+// runtime consults its poller only every 10 ms, but it runs timers whenever a goroutine yields.
+const recheck = 2 * time.Millisecond
+
 func (c *completions) await() error {
 	for {
+		c.signal.SetReadDeadline(time.Now().Add(recheck))
 		switch err := c.raw.Read(c.reap); {
+		case errors.Is(err, os.ErrDeadlineExceeded):
 		case err != nil:
 			return err
 		case c.errno == 0:

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -98,7 +97,12 @@ func TestAppenderReportsFailure(t *testing.T) {
 	if _, err := a.waiter.write(a.direct, unreadable, 0); err != unix.EFAULT {
 		t.Errorf("a write that the kernel fails: %v", err)
 	}
-	a.waiter.signal.SetReadDeadline(time.Unix(1, 0))
+	closed, err := os.Open(os.DevNull)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.waiter.raw, _ = closed.SyscallConn()
+	closed.Close()
 	if _, err := a.Write([]byte("x"), 0); err == nil {
 		t.Error("a write without a result has succeeded")
 	}

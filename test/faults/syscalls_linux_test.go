@@ -24,12 +24,17 @@ import (
 )
 
 // inject lets system calls of a process fail from now on, all of its threads'.
-// fault is strace's, such as fdatasync:error=EIO.
+// fault is strace's, such as fdatasync:error=EIO. Unless it concerns direct writes, those
+// are refused too, so that the server falls back to write and fdatasync.
 func inject(t *testing.T, pid int, fault string) {
 	t.Helper()
 	name, _, _ := strings.Cut(fault, ":")
+	args := []string{"-e", "trace=io_submit," + name, "-e", "inject=" + fault}
+	if !isDirect(fault) {
+		args = append(args, "-e", "inject=io_submit:error=ENOSYS")
+	}
 	testutil.Eventually(t, "strace follows every thread", func() bool {
-		strace := attach(t, pid, "-e", "trace="+name, "-e", "inject="+fault)
+		strace := attach(t, pid, args...)
 		if allTraced(t, pid) {
 			return true
 		}
@@ -37,6 +42,25 @@ func inject(t *testing.T, pid int, fault string) {
 		strace.Wait()
 		return false
 	})
+}
+
+func isDirect(fault string) bool { return strings.HasPrefix(fault, "io_getevents:") }
+
+// directResult is the fault that replaces the result of a direct write.
+func directResult(result int64) string {
+	event := binary.NativeEndian.AppendUint64(make([]byte, 16), uint64(result))
+	return fmt.Sprintf("io_getevents:poke_exit=@arg4=%x", event)
+}
+
+// writesDirectly reports whether a log in the test's directory uses direct writes.
+func writesDirectly(t *testing.T) bool {
+	f, err := os.Create(filepath.Join(t.TempDir(), "probe"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	appender := disk.NewAppender(f)
+	return appender != nil && appender.Close() == nil
 }
 
 // attach starts strace and waits until it has attached itself.
@@ -95,6 +119,9 @@ var refusedSyscalls = []struct{ name, fault, why string }{
 	{"EIO of a write", "pwrite64:error=EIO", "write .*: input/output error"},
 	{"ENOSPC of a write", "pwrite64:error=ENOSPC", "write .*: no space left on device"},
 	{"ENOSPC of a sync", "fdatasync:error=ENOSPC", "fdatasync .*: no space left on device"},
+	{"EIO of a direct write", directResult(-int64(syscall.EIO)), "write .*: input/output error"},
+	{"short direct write", directResult(512), "write .*: short write"},
+	{"lost result of a direct write", "io_getevents:error=EFAULT", "write .*: bad address"},
 }
 
 // TestRefusedSyscalls: no reply that rests on what was refused is sent; the server
@@ -107,6 +134,9 @@ func TestRefusedSyscalls(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")
 			if _, retries := disk.Space(t.TempDir()); retries && c.fault == "pwrite64:error=ENOSPC" {
 				t.Skip("on a copy-on-write file system the write is retried")
+			}
+			if isDirect(c.fault) && !writesDirectly(t) {
+				t.Skip("direct writes need ext4 and asynchronous I/O")
 			}
 			s := startServer(t, dir)
 			stored := storeNumbers(t, s, dir)

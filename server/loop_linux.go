@@ -63,6 +63,7 @@ func newLoop(s *Server) (*loop, error) {
 func (l *loop) run() {
 	defer l.poller.close()
 	defer l.desk.close()
+	defer l.round.closeRing()
 	for over := false; !over; {
 		l.clock = 0
 		events := l.wait()

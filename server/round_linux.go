@@ -11,6 +11,7 @@ import "syscall"
 // other reads and writes in its turn. Between rounds, the buffers are empty.
 type round struct {
 	batching bool
+	ring     *ring // nil if the system has none
 	keys     keyBatch
 	replies  []reply
 	in, out  []byte // of roundBuffer bytes
@@ -20,6 +21,8 @@ type round struct {
 type reply struct {
 	to    *sock
 	bytes []byte
+	sent  int // set by round.send, as errno is
+	errno syscall.Errno
 }
 
 const (
@@ -30,7 +33,14 @@ const (
 )
 
 func newRound() round {
-	return round{in: make([]byte, 0, roundBuffer), out: make([]byte, 0, roundBuffer)}
+	return round{ring: openRing(), in: make([]byte, 0, roundBuffer), out: make([]byte, 0, roundBuffer)}
+}
+
+func (r *round) closeRing() {
+	if r.ring != nil {
+		r.ring.close()
+		r.ring = nil
+	}
 }
 
 // serve gives each socket in events a turn.
@@ -87,17 +97,30 @@ func (r *round) postpone(c *sock) bool {
 		return false
 	}
 	r.out = append(r.out, out...)
-	r.replies = append(r.replies, reply{c, r.out[len(r.out)-len(out):]})
+	r.replies = append(r.replies, reply{to: c, bytes: r.out[len(r.out)-len(out):]})
 	s.Sent(len(out))
 	return true
+}
+
+// send sets the results of the replies.
+func (r *round) send() {
+	rest := r.replies
+	if r.ring != nil && len(rest) > 1 {
+		if rest = rest[r.ring.send(rest):]; len(rest) > 0 {
+			r.closeRing()
+		}
+	}
+	for i := range rest {
+		rest[i].sent, rest[i].errno = send(rest[i].to.fd, rest[i].bytes)
+	}
 }
 
 // sendReplies sends the postponed output. What a socket does not take goes back to its session.
 func (l *loop) sendReplies() {
 	r, written := &l.round, 0
+	r.send()
 	for _, reply := range r.replies {
-		c := reply.to
-		n, errno := send(c.fd, reply.bytes)
+		c, n, errno := reply.to, reply.sent, reply.errno
 		switch errno {
 		case 0:
 		case syscall.EAGAIN, syscall.EINTR:

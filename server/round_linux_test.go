@@ -36,6 +36,24 @@ func (l *hookedLog) Execute(req *store.Request, res *store.Result, t *Ticket) bo
 	return l.slowLog.Execute(req, res, t)
 }
 
+// bothWays runs a test with io_uring, and with ordinary system calls.
+func bothWays(t *testing.T, clients int, test func(r *roundRig)) {
+	t.Run("ring", func(t *testing.T) {
+		r := newRoundRig(t, clients)
+		if r.loop.round.ring == nil {
+			t.Skip("io_uring is not available")
+		}
+		if test(r); r.loop.round.ring == nil {
+			t.Error("the ring was given up")
+		}
+	})
+	t.Run("sendto", func(t *testing.T) {
+		r := newRoundRig(t, clients)
+		r.loop.round.closeRing()
+		test(r)
+	})
+}
+
 func newRoundRig(t *testing.T, clients int) *roundRig {
 	r := &roundRig{T: t, log: &hookedLog{prefetchLog: prefetchLog{slowLog: newSlowLog()}}}
 	s := New(testConfig(r.log))
@@ -67,6 +85,7 @@ func newRoundRig(t *testing.T, clients int) *roundRig {
 			}
 		}
 		r.loop.poller.close()
+		r.loop.round.closeRing()
 		if r.loop.desk.close(); s.env.Buffers.lent.Load() != 0 {
 			t.Errorf("%d bytes of buffers are still charged", s.env.Buffers.lent.Load())
 		}
@@ -121,8 +140,10 @@ func (r *roundRig) store(size int) (replies []string) {
 	return replies
 }
 
-func TestRoundBatchesClients(t *testing.T) {
-	r := newRoundRig(t, 3)
+func TestRoundBatchesClients(t *testing.T) { bothWays(t, 3, batchesClients) }
+
+func batchesClients(r *roundRig) {
+	t := r.T
 	replies := r.store(5)
 	r.log.before = func() {
 		for i, fd := range r.clients {
@@ -150,31 +171,35 @@ func TestRoundBatchesClients(t *testing.T) {
 // are then refused as a whole, and long ones in part.
 func TestRoundKeepsUnsentReplies(t *testing.T) {
 	for _, gets := range []int{1, 15} {
-		r := newRoundRig(t, 6) // more than the round's buffer holds
-		replies := r.store(1000)
-		for _, c := range r.socks {
-			syscall.SetsockoptInt(c.fd, syscall.SOL_SOCKET, syscall.SO_SNDBUF, 4<<10)
-		}
-		const rounds = 20
-		for range rounds {
-			for i := range replies {
-				r.send(i, strings.Repeat(fmt.Sprintf("get k%d\r\n", i), gets))
+		bothWays(t, 6, func(r *roundRig) { // more than the round's buffer holds
+			t := r.T
+			replies := r.store(1000)
+			for _, c := range r.socks {
+				syscall.SetsockoptInt(c.fd, syscall.SOL_SOCKET, syscall.SO_SNDBUF, 4<<10)
 			}
-			r.round()
-		}
-		for i, c := range r.socks {
-			if !c.behind || c.in != &r.loop.writes {
-				t.Errorf("client %d does not read, but has no write timeout", i)
+			const rounds = 20
+			for range rounds {
+				for i := range replies {
+					r.send(i, strings.Repeat(fmt.Sprintf("get k%d\r\n", i), gets))
+				}
+				r.round()
 			}
-		}
-		for i, reply := range replies {
-			r.expect(i, strings.Repeat(reply, rounds*gets))
-		}
+			for i, c := range r.socks {
+				if !c.behind || c.in != &r.loop.writes {
+					t.Errorf("client %d does not read, but has no write timeout", i)
+				}
+			}
+			for i, reply := range replies {
+				r.expect(i, strings.Repeat(reply, rounds*gets))
+			}
+		})
 	}
 }
 
-func TestRoundClosesBrokenConnection(t *testing.T) {
-	r := newRoundRig(t, 2)
+func TestRoundClosesBrokenConnection(t *testing.T) { bothWays(t, 2, closesBrokenConnection) }
+
+func closesBrokenConnection(r *roundRig) {
+	t := r.T
 	replies := r.store(5)
 	r.log.before = func() { syscall.Shutdown(r.clients[0], syscall.SHUT_RDWR) }
 	r.send(0, "get k0\r\n")
@@ -183,6 +208,26 @@ func TestRoundClosesBrokenConnection(t *testing.T) {
 		t.Error("the connection is still open")
 	}
 	r.expect(1, replies[1])
+}
+
+func TestRoundSurvivesRefusedRing(t *testing.T) {
+	r := newRoundRig(t, 2)
+	ring := r.loop.round.ring
+	if ring == nil {
+		t.Skip("io_uring is not available")
+	}
+	replies := r.store(5)
+	defer syscall.Close(ring.fd)
+	ring.fd = -1
+	for range 2 {
+		r.send(0, "get k0\r\n")
+		r.send(1, "get k1\r\n")
+		r.expect(0, replies[0])
+		r.expect(1, replies[1])
+	}
+	if r.loop.round.ring != nil {
+		t.Error("the ring is still in use")
+	}
 }
 
 // TestRoundKeepsInput makes memory scarce between the reads of a round and its turns.

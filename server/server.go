@@ -92,7 +92,7 @@ const maxLingers = 64
 
 // SpareDescriptors returns how many descriptors a Server may have open beyond those of its
 // listeners and of MaxConns connections: for those that it refuses, and for event loops.
-func SpareDescriptors(threads int) int { return maxLingers + max(1, threads) }
+func SpareDescriptors(threads int) int { return maxLingers + 2*max(1, threads) }
 
 // ErrClosed is what Serve returns after Shutdown.
 var ErrClosed = errors.New("server: closed")

@@ -7,6 +7,21 @@ import (
 	"weensydb/internal/disk"
 )
 
+// An anchor is the header of the newest batch that begins before the log's last block. A direct write
+// rewrites that block from memory, so a header in it could reappear after another program has replaced
+// the segment by an older copy. An anchor cannot, and the monitor checks it too.
+type anchor struct {
+	segment uint64
+	header  excerpt
+}
+
+// advance is called with the header of each batch, in order.
+func (a *anchor) advance(segment uint64, header excerpt) {
+	if header.offset/disk.DirectBlock < align(header.batchEnd())/disk.DirectBlock {
+		*a = anchor{segment, header}
+	}
+}
+
 // Open returns a segment as a segmentFile.
 func (w *watchedDir) Open(name string) (File, error) {
 	if _, isSegment := segmentNumber(name); !isSegment {

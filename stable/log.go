@@ -56,7 +56,8 @@ type Log struct {
 	nearlyFull bool    // see checkSpace
 	stall      *stall  // the current one, or the next
 	lastBatch  excerpt // header of the last batch written, in segment kept.within
-	time       int64   // see SaveTime
+	anchor     anchor
+	time       int64 // see SaveTime
 
 	next     uint64 // position
 	nextID   uint64

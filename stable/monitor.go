@@ -55,6 +55,9 @@ func (l *Log) watch() {
 			f.batch = batch
 		}
 	}
+	if f := files[segmentName(l.anchor.segment)]; f != nil {
+		f.anchor = l.anchor.header
+	}
 	if f := files[controlName]; f != nil && l.postponed == nil { // recovery has rewritten it
 		f.header.length = 8
 		binary.LittleEndian.PutUint64(f.header.bytes[:], l.control.identity)
@@ -86,6 +89,9 @@ func (l *Log) checkFiles() {
 	current, saved := l.kept.within, l.control
 	l.mu.Unlock()
 	batches, cut := l.lastBatches(), saved.cutoff
+	l.mu.Lock()
+	anchor := l.anchor // not older than batches
+	l.mu.Unlock()
 	for name, f := range w.expected() {
 		number, isSegment := segmentNumber(name)
 		position, isSnapshot := snapshotPosition(name)
@@ -96,7 +102,9 @@ func (l *Log) checkFiles() {
 		// The previous excerpt is checked first, since the newest batch may have
 		// been written after the file was overwritten.
 		if batch, ok := batches[number]; how == "" && isSegment && ok && f.batch != batch {
-			f.batch = batch
+			if f.batch = batch; anchor.segment == number {
+				f.anchor = anchor.header
+			}
 			how = w.change(name, f, false)
 		}
 		if how != "" && w.expected()[name] == f { // otherwise the Log itself has just removed or replaced it

@@ -213,7 +213,7 @@ func (l *Log) adopt(s *scan) error {
 	l.spares = s.segments[s.current+1:]
 	l.segment, l.offset = s.segments[s.current], s.end.offset
 	l.kept.ends, l.kept.within = s.ends[:s.current:s.current], l.segment.number
-	l.lastBatch = s.ends[s.current].batch
+	l.lastBatch, l.anchor = s.ends[s.current].batch, s.anchor
 	var errs []error
 	for _, seg := range s.segments[:s.current] {
 		errs = append(errs, seg.file.Close())

@@ -18,6 +18,7 @@ type scan struct {
 	current int     // index of the segment of end
 	last    uint64  // position of the last record
 	header  excerpt // of the last batch in the segment being read
+	anchor  anchor
 	streams streams
 	total   int64 // bytes of all segments
 
@@ -79,6 +80,7 @@ func (s *scan) segment(i int) (behind int64, err error) {
 		}
 		s.header = excerpt{offset: at, length: batchHeaderSize}
 		h.encode(s.header.bytes[:])
+		s.anchor.advance(seg.number, s.header)
 		at = align(at + batchHeaderSize + int64(h.length))
 		s.seen[i].add(&h, at)
 		s.end, s.current = place{seg.number, at, sum}, i

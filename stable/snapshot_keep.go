@@ -50,6 +50,7 @@ func (l *Log) pass(b *batch) {
 		l.lastBatch = excerpt{}
 	}
 	l.lastBatch = excerpt{b.offset, batchHeaderSize, [batchHeaderSize]byte(b.data)}
+	l.anchor.advance(b.segment.number, l.lastBatch)
 }
 
 // cut moves the cutoff to a snapshot: it drops the segments in which there is no

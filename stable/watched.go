@@ -31,6 +31,7 @@ type watchedFile struct {
 	info   os.FileInfo
 	header excerpt
 	batch  excerpt // the header of a recent batch, in a segment
+	anchor excerpt // the header of a recent anchor, in a segment
 }
 
 // An excerpt is a part of a file that the Log never changes. It reveals a file that
@@ -193,7 +194,7 @@ func (w *watchedDir) change(name string, f *watchedFile, closed bool) string {
 		return ""
 	}
 	defer file.Close()
-	if f.header.differs(file) || f.batch.differs(file) {
+	if f.header.differs(file) || f.batch.differs(file) || f.anchor.differs(file) {
 		return "overwritten"
 	}
 	if closed {

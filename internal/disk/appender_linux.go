@@ -9,10 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const (
-	directBlock = 4 << 10 // alignment of direct writes, in bytes
-	maxDirect   = 2 << 20 // size of the largest one
-)
+// maxDirect is the size of the largest direct write, in bytes.
+const maxDirect = 2 << 20
 
 // An Appender writes durably to a file that was filled with zeros in advance. It uses asynchronous
 // direct I/O with O_DSYNC, which takes less CPU time than a write and an fdatasync: it bypasses the
@@ -51,10 +49,10 @@ func NewAppender(f *os.File) *Appender {
 // an error, b is durable. If it does not report done, the caller must write and sync b itself. No other
 // write to the file is allowed.
 func (a *Appender) Write(b []byte, at int64) (done bool, err error) {
-	head := int(at % directBlock)
+	head := int(at % DirectBlock)
 	start, end := at-int64(head), head+len(b)
 	buffered := start == a.last
-	length := (end + directBlock - 1) / directBlock * directBlock
+	length := (end + DirectBlock - 1) / DirectBlock * DirectBlock
 	if a.last = -1; a.refused || len(b) == 0 || length > maxDirect || start+int64(length) > a.size {
 		return false, nil
 	}
@@ -79,17 +77,17 @@ func (a *Appender) Write(b []byte, at int64) (done bool, err error) {
 	case n < length:
 		return true, &os.PathError{Op: "write", Path: a.file.Name(), Err: io.ErrShortWrite}
 	}
-	copy(a.buffer, a.buffer[length-directBlock:length])
-	a.last = start + int64(length) - directBlock
+	copy(a.buffer, a.buffer[length-DirectBlock:length])
+	a.last = start + int64(length) - DirectBlock
 	return true, nil
 }
 
 // Close releases a. It does not close the caller's file.
 func (a *Appender) Close() error { return errors.Join(a.direct.Close(), a.waiter.close()) }
 
-// aligned returns a buffer that begins at a multiple of directBlock.
+// aligned returns a buffer that begins at a multiple of DirectBlock.
 func aligned(size int) []byte {
-	b := make([]byte, size+directBlock)
-	skip := int(-uintptr(unsafe.Pointer(&b[0])) % directBlock)
+	b := make([]byte, size+DirectBlock)
+	skip := int(-uintptr(unsafe.Pointer(&b[0])) % DirectBlock)
 	return b[skip : skip+size]
 }

@@ -32,7 +32,7 @@ func zeroFile(t *testing.T, size int) (*os.File, *Appender) {
 
 // TestAppenderContent mixes writes of all sizes, gaps, ordinary writes and cached reads.
 func TestAppenderContent(t *testing.T) {
-	const size = maxDirect + 200*directBlock + 512
+	const size = maxDirect + 200*DirectBlock + 512
 	f, a := zeroFile(t, size)
 	random := rand.NewChaCha8([32]byte{})
 	want, got := make([]byte, size), make([]byte, size)
@@ -49,14 +49,14 @@ func TestAppenderContent(t *testing.T) {
 		if err != nil || done != direct {
 			t.Fatalf("%d bytes at %d: done is %t, error %v", length, at, done, err)
 		}
-		from, to := max(0, at-2*directBlock), min(size, at+length+2*directBlock)
+		from, to := max(0, at-2*DirectBlock), min(size, at+length+2*DirectBlock)
 		if _, err := f.ReadAt(got[from:to], int64(from)); err != nil || !bytes.Equal(got[from:to], want[from:to]) {
 			t.Fatalf("wrong content after %d bytes at %d (error %v)", length, at, err)
 		}
 		at += length
 	}
-	write(0, directBlock, true)
-	write(0, directBlock-3, true)
+	write(0, DirectBlock, true)
+	write(0, DirectBlock-3, true)
 	write(8, 1, true)
 	for range 30 {
 		write(int(random.Uint64()%16), 1+int(random.Uint64()%(1<<(random.Uint64()%16))), true)
@@ -70,7 +70,7 @@ func TestAppenderContent(t *testing.T) {
 }
 
 func TestAppenderIsSynchronous(t *testing.T) {
-	_, a := zeroFile(t, directBlock)
+	_, a := zeroFile(t, DirectBlock)
 	const want = unix.O_DIRECT | unix.O_DSYNC
 	if flags, err := unix.FcntlInt(a.direct.Fd(), unix.F_GETFL, 0); err != nil || flags&want != want {
 		t.Errorf("flags %#x, error %v", flags, err)
@@ -78,8 +78,8 @@ func TestAppenderIsSynchronous(t *testing.T) {
 }
 
 func TestAppenderReadsOnlyOnce(t *testing.T) {
-	f, a := zeroFile(t, 2*directBlock)
-	for at := int64(64); at < directBlock+2000; at += 1000 {
+	f, a := zeroFile(t, 2*DirectBlock)
+	for at := int64(64); at < DirectBlock+2000; at += 1000 {
 		if done, err := a.Write(make([]byte, 995), at); !done || err != nil {
 			t.Fatalf("at %d: done is %t, error %v", at, done, err)
 		}
@@ -88,8 +88,8 @@ func TestAppenderReadsOnlyOnce(t *testing.T) {
 }
 
 func TestAppenderReportsFailure(t *testing.T) {
-	_, a := zeroFile(t, directBlock)
-	unreadable, err := unix.Mmap(-1, 0, directBlock, unix.PROT_NONE, unix.MAP_ANON|unix.MAP_PRIVATE)
+	_, a := zeroFile(t, DirectBlock)
+	unreadable, err := unix.Mmap(-1, 0, DirectBlock, unix.PROT_NONE, unix.MAP_ANON|unix.MAP_PRIVATE)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +109,7 @@ func TestAppenderReportsFailure(t *testing.T) {
 }
 
 func TestAppenderRefused(t *testing.T) {
-	_, a := zeroFile(t, directBlock)
+	_, a := zeroFile(t, DirectBlock)
 	a.direct.Close() // io_submit fails, as under a system call filter
 	if done, err := a.Write([]byte("x"), 0); done || err != nil {
 		t.Errorf("done is %t, error %v", done, err)
@@ -117,7 +117,7 @@ func TestAppenderRefused(t *testing.T) {
 }
 
 func TestAppenderOfReplacedFile(t *testing.T) {
-	f, _ := zeroFile(t, directBlock)
+	f, _ := zeroFile(t, DirectBlock)
 	if err := errors.Join(os.Remove(f.Name()), os.WriteFile(f.Name(), nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}

@@ -48,7 +48,7 @@ func (b *benchmark) printComparison(systems []string, results map[row][][]load.R
 	for _, r := range b.rows {
 		all, ratio := results[r], ""
 		if len(all) == 2 {
-			ratio = throughputRatio(all[0], all[1], 1)
+			ratio = throughputRatio(all[0], all[1], 2)
 		}
 		b.printRow(r.name(), medians(all, rate, 0), ratio, r.target,
 			medians(all, p50, 2), medians(all, p99, 2), medians(all, nodesCPU, 1), medians(all, clientCPU, 1))

@@ -18,11 +18,15 @@ import (
 // A replication is the result of bench/cluster's comparison with etcd.
 type replication struct {
 	Tables string // Markdown
-	sets   string // the throughput ratio of the row "sets", with its range
-	median float64
+	rows   []replicatedRow
 }
 
-const replicationTarget = 10
+type replicatedRow struct {
+	name           string
+	shown          string  // the throughput ratio with its range
+	target         float64 // for that ratio, or 0
+	rate, p99, cpu float64 // ratios to etcd
+}
 
 // measureCluster runs bench/cluster. A cluster needs longer rounds than a single server.
 func measureCluster(ctx context.Context, b *benchmark) error {
@@ -37,7 +41,7 @@ func measureCluster(ctx context.Context, b *benchmark) error {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, program, "-weensydb", programs.WeensyDB, "-source", programs.Source, "-etcd", *etcdProgram, "-dir", b.dir,
-		"-only", *clusterRows, "-rounds", strconv.Itoa(min(*rounds, 5)), "-time", (5 * *length).String(), "-warm", (5 * *warm).String())
+		"-only", *clusterRows, "-rounds", strconv.Itoa(min(*rounds, 9)), "-time", (5 * *length).String(), "-warm", (5 * *warm).String())
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it stops its nodes
 	cmd.Stderr = b.progress
 	out, err := cmd.Output()
@@ -48,15 +52,27 @@ func measureCluster(ctx context.Context, b *benchmark) error {
 	return err
 }
 
-var setsRow = regexp.MustCompile(`(?m)^\| sets \| [\d,]+ : [\d,]+ \| (([\d.]+)[^|]*) \|`)
+// The cells of a row of the comparison: its name, the pair of rates, the ratio with its range, the target,
+// and the pairs of p50, p99 and the nodes' CPU time.
+var clusterRow = regexp.MustCompile(`(?m)^\| (\S+) \| [\d,]+ : [\d,]+ \| (([\d,.]+)[^|]*) \| ([\d.]*) \| [^|]+ \| (\S+) : (\S+) \| (\S+) : (\S+) \|`)
 
 // parseCluster takes the tables, which follow the command, from the output of bench/cluster.
 func parseCluster(out string) (*replication, error) {
 	const fence = "```\n"
-	found, heading := setsRow.FindStringSubmatch(out), strings.LastIndex(out, fence)
-	if found == nil || heading < 0 {
-		return nil, fmt.Errorf("bench/cluster printed no ratio for sets:\n%s", out)
+	rows, heading := clusterRow.FindAllStringSubmatch(out, -1), strings.LastIndex(out, fence)
+	if rows == nil || heading < 0 {
+		return nil, fmt.Errorf("bench/cluster printed no ratios:\n%s", out)
 	}
-	median, err := strconv.ParseFloat(found[2], 64)
-	return &replication{strings.TrimSpace(out[heading+len(fence):]), found[1], median}, err
+	r := &replication{Tables: strings.TrimSpace(out[heading+len(fence):])}
+	for _, cells := range rows {
+		number := func(i int) float64 {
+			n, _ := strconv.ParseFloat(strings.ReplaceAll(cells[i], ",", ""), 64) // 0 for no target
+			return n
+		}
+		r.rows = append(r.rows, replicatedRow{
+			name: "replicated " + cells[1], shown: cells[2], target: number(4),
+			rate: number(3), p99: number(5) / number(6), cpu: number(7) / number(8),
+		})
+	}
+	return r, nil
 }

@@ -50,7 +50,7 @@ var (
 	recoverItems    = flag.Int("recover", 1_000_000, "number of items to recover; 0 skips those rows")
 	idle            = flag.Int("idle", 10_000, "number of idle connections; 0 skips that row")
 	pace            = flag.Float64("rate", 20_000, "operations per second in the rows with a fixed rate")
-	clusterRows     = flag.String("cluster", "sets,gets,transactions,locks,sets-unpipelined", "comma-separated `list` of bench/cluster's rows, which must include sets")
+	clusterRows     = flag.String("cluster", "sets,gets,transactions,locks,sets-unpipelined", "comma-separated `list` of bench/cluster's rows")
 	seed            = flag.Uint64("seed", 1, "random seed for choosing keys")
 )
 

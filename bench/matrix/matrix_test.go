@@ -37,6 +37,10 @@ func result(rate, cpu float64) load.Result {
 }
 
 func sound() report {
+	cluster, _ := parseCluster("```\n" + `
+| sets | 9,960 : 1,000 | 9.96 (9.00 to 11.00) | 10 | 1.00 : 2.00 | 1.00 : 2.00 | 1.0 : 2.0 | 1.0 : 2.0 |
+| gets | 15 : 1 | 15.00 | 15 | 1.00 : 2.00 | 1.00 : 2.00 | 1.0 : 2.0 | 1.0 : 2.0 |
+| locks | 2 : 1 | 2.00 |  | 1.00 : 2.00 | 4.00 : 2.00 | 1,500.0 : 1,000.0 | 1.0 : 2.0 |`)
 	reads := contest{name: "reads", aims: []aim{{memcached, &cpu, 0.53}, {memcached, &rate, 1.1}, {pogocache, &cpu, 1}}}
 	slow, fast := []load.Result{result(50, 30)}, []load.Result{result(100, 20)}
 	return report{
@@ -48,7 +52,7 @@ func sound() report {
 		},
 		Recoveries: []recovery{{restart{items: 1_000_000, size: 984}, true, load.Sample{3}, load.Sample{2}}},
 		Footprints: []footprint{{ours, load.Sample{39.4}}, {pogocache, load.Sample{30}}, {baseline, load.Sample{40}}},
-		Cluster:    &replication{"the table", "9.9", 9.9},
+		Cluster:    cluster,
 	}
 }
 
@@ -79,16 +83,18 @@ func TestReplace(t *testing.T) {
 		`|---|
 | reads | CPU time : memcached | 0.53 (0.50 to 0.55) | at most 0.53 | met |
 | reads | throughput : memcached | 1.05 (1.00 to 1.10) | at least 1.10 | **missed** |
-| replicated sets | throughput : etcd | 9.9 | at least 10 | **missed** |
-| recovery from the log, 1,000,000 items of 984 bytes, on disk | time : baseline | 1.50 | at most 0.50 | **missed** |
+| replicated sets | throughput : etcd | 9.96 (9.00 to 11.00) | at least 10 | **missed** |
+| replicated gets | throughput : etcd | 15.00 | at least 15 | met |
+| recovery from the log, 1,000,000 items of 984 bytes, after a reboot | time : baseline | 1.50 | at most 0.50 | **missed** |
 | memory per item | resident bytes : baseline | 0.98 | at most 1.00 | met |
 
 `,
-		"on disk | 1.50 | 3.00 : 2.00 | 3.00 : 2.00 |\n",
+		"after a reboot | 1.50 | 3.00 : 2.00 | 3.00 : 2.00 |\n",
 		`loses
 
 - sets & more, to Redis: CPU time 1.50, throughput 0.50
-- recovery from the log, 1,000,000 items of 984 bytes, on disk, to baseline: time 1.50
+- replicated locks, to etcd: CPU time 1.50, p99 2.00
+- recovery from the log, 1,000,000 items of 984 bytes, after a reboot, to baseline: time 1.50
 - memory per item, to Pogocache: 39 : 30 bytes
 
 `,
@@ -194,7 +200,7 @@ func TestRun(t *testing.T) {
 		`Not measured: Pogocache \(no-such-program not found\); Valkey \(no program given\); durable sets \(broken exited`,
 		`\| 90% reads \| CPU time : memcached \| \d`, `\| reads only \| echo \| \d`, `\| 2-key transactions \| Redis \| \d`,
 		`(?s)with 200 keys.*\| 100-key reads \| other \| \d`, `\| replicated sets \| throughput : etcd \| \d`,
-		`from a snapshot, 100 items of 100 bytes, in the page cache \| \d`, `\| baseline \| -?\d`, `idle connections : none \|\n.*\n\| WeensyDB \| -?\d`,
+		`from a snapshot, 100 items of 100 bytes, after a restart \| \d`, `\| baseline \| -?\d`, `idle connections : none \|\n.*\n\| WeensyDB \| -?\d`,
 	} {
 		if !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("no match for %s in\n%s", want, &out)

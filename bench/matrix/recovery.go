@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -25,7 +26,7 @@ type restart struct {
 
 const (
 	recoveryTarget  = 0.5
-	recoveryRounds  = 5
+	recoveryRounds  = 7
 	snapshotTimeout = 3 * time.Minute
 )
 
@@ -53,15 +54,15 @@ func (r restart) name() string {
 // A recovery is the seconds until the first reply, by round.
 type recovery struct {
 	restart
-	cold         bool // from disk
+	cold         bool // with an empty page cache
 	ours, others load.Sample
 }
 
 func (r recovery) Name() string {
 	if r.cold {
-		return r.name() + ", on disk"
+		return r.name() + ", after a reboot"
 	}
-	return r.name() + ", in the page cache"
+	return r.name() + ", after a restart"
 }
 
 func (r recovery) Ratio() load.Sample { return r.ours.Ratios(r.others) }
@@ -90,10 +91,15 @@ func (r restart) measure(ctx context.Context, b *benchmark) error {
 		}
 		written = append(written, s)
 	}
+	disk, err := rival.FileSystem(b.dir)
+	if err != nil {
+		return err
+	}
+	direct := !r.snapshot && strings.HasPrefix(disk, "ext4") // our log is then in the page cache only because an earlier round has read it
 	for _, cold := range []bool{false, true} {
 		var turns []rival.Turn
-		for _, s := range written {
-			turns = append(turns, r.turn(s, cold))
+		for i, s := range written {
+			turns = append(turns, r.turn(s, cold || direct && i == 0))
 		}
 		results, err := rival.TakeTurns(ctx, turns, min(*rounds, recoveryRounds))
 		if err != nil {

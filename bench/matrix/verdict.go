@@ -39,8 +39,10 @@ func (r report) Verdicts() (all []verdict) {
 			}
 		}
 	}
-	if c := r.Cluster; c != nil {
-		all = append(all, verdict{"replicated sets", "throughput : " + etcd, c.sets, fmt.Sprint("at least ", replicationTarget), c.median >= replicationTarget})
+	for _, row := range r.replicated() {
+		if row.target > 0 {
+			all = append(all, verdict{row.name, "throughput : " + etcd, row.shown, fmt.Sprint("at least ", row.target), row.rate >= row.target})
+		}
 	}
 	for _, c := range r.Recoveries {
 		all = append(all, judge(c.Name(), baseline, duration, c.Ratio(), recoveryTarget))
@@ -53,6 +55,13 @@ func (r report) Verdicts() (all []verdict) {
 	return all
 }
 
+func (r report) replicated() []replicatedRow {
+	if r.Cluster == nil {
+		return nil
+	}
+	return r.Cluster.rows
+}
+
 // Losses lists every median in which a peer is better.
 func (r report) Losses() (all []string) {
 	lost := func(name, other string, what ...string) {
@@ -60,14 +69,21 @@ func (r report) Losses() (all []string) {
 			all = append(all, fmt.Sprintf("%s, to %s: %s", name, other, strings.Join(what, ", ")))
 		}
 	}
-	for _, row := range r.rows {
-		var what []string
-		for _, q := range []quantity{cpu, rate, p99} {
-			if ratio := row.ratio(q).Median(); row.Other != echoName && !q.reaches(ratio, 1) { // echo stores nothing
-				what = append(what, q.name+" "+load.Number(ratio, 2))
+	worse := func(ratios ...float64) (what []string) {
+		for i, q := range []quantity{cpu, rate, p99} {
+			if !q.reaches(ratios[i], 1) {
+				what = append(what, q.name+" "+load.Number(ratios[i], 2))
 			}
 		}
-		lost(row.title(), row.Other, what...)
+		return what
+	}
+	for _, row := range r.rows {
+		if row.Other != echoName { // echo stores nothing
+			lost(row.title(), row.Other, worse(row.ratio(cpu).Median(), row.ratio(rate).Median(), row.ratio(p99).Median())...)
+		}
+	}
+	for _, row := range r.replicated() {
+		lost(row.name, etcd, worse(row.cpu, row.rate, row.p99)...)
 	}
 	for _, c := range r.Recoveries {
 		if ratio := c.Ratio().Median(); !duration.reaches(ratio, 1) {
@@ -82,6 +98,9 @@ func (r report) Losses() (all []string) {
 	for _, s := range r.Strains {
 		if ours := r.Strains[0].PerConnection; math.Round(ours) > math.Round(s.PerConnection) {
 			lost("memory per idle connection", s.Name, pairOf(ours, s.PerConnection, 0)+" bytes")
+		}
+		if ours, other := r.Strains[0].P99.Median(), s.P99.Median(); !p99.reaches(ours, 1) && !p99.reaches(ours/other, 1) {
+			lost("effect of idle connections on p99", s.Name, pairOf(ours, other, 2))
 		}
 	}
 	return all

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"strings"
@@ -29,8 +30,11 @@ func (p *Programs) Versions() string {
 	return fmt.Sprintf("%s; redis-server %s; memcached %s", p.Revision(), Version(p.Redis), Version(p.Memcached))
 }
 
-// Revision names the commit of WeensyDB's source and the version of Go.
+// Revision names the commit of WeensyDB's source and the version of Go, or the program that was given instead.
 func (p *Programs) Revision() string {
+	if p.WeensyDB != "" && !p.built {
+		return "WeensyDB program " + filepath.Base(p.WeensyDB)
+	}
 	commit, err := exec.Command("git", "-C", p.Source, "describe", "--always", "--dirty").Output()
 	if err != nil {
 		commit = []byte("of unknown revision")

@@ -16,6 +16,8 @@ import (
 
 // Programs says what is started.
 type Programs struct {
+	built bool // WeensyDB was built from Source
+
 	WeensyDB  string // empty: Build makes it
 	Source    string // folder of WeensyDB's source
 	Memory    string // of WeensyDB
@@ -51,7 +53,7 @@ func (p *Programs) Build(dir string) error {
 	if p.WeensyDB != "" {
 		return nil
 	}
-	p.WeensyDB = filepath.Join(dir, "weensydb")
+	p.WeensyDB, p.built = filepath.Join(dir, "weensydb"), true
 	return GoBuild(p.Source, "./cmd/weensydb", p.WeensyDB)
 }
 

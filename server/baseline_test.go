@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -25,7 +26,7 @@ type holding struct {
 const leftover = 8 << 20
 
 // openAtRest is openWith for those who measure: the log makes a segment ahead while it is in
-// use already, and keeps it open.
+// use already, and keeps it open. Its first write opens the descriptors for direct writes.
 func openAtRest(t *testing.T, adjust func(*weensydb.Config)) *weensydb.DB {
 	t.Helper()
 	dir := t.TempDir()
@@ -39,6 +40,9 @@ func openAtRest(t *testing.T, adjust func(*weensydb.Config)) *weensydb.DB {
 		}
 		return nil
 	})
+	if err := errors.Join(db.Set(t.Context(), "first", nil), db.Delete(t.Context(), "first")); err != nil {
+		t.Fatal(err)
+	}
 	return db
 }
 

@@ -88,6 +88,7 @@ var libraryImports = map[string]room{
 			"weensydb/wire":              "bytes to requests, results to bytes",
 			"weensydb/store":             "what a request asks of the Table",
 			"weensydb/lock":              "what it asks of locks and mailboxes",
+			"golang.org/x/sys/unix":      "io_uring",
 		},
 		tests: why{
 			"weensydb/stable":                         "the write-ahead log and its snapshots",

@@ -93,7 +93,6 @@ var libraryImports = map[string]room{
 		tests: why{
 			"weensydb/stable":                         "the write-ahead log and its snapshots",
 			"weensydb/internal/engine":                "the Table with its clocks and background work",
-			"golang.org/x/sys/unix":                   "system calls that package syscall lacks",
 			"weensydb":                                "system tests open the whole database",
 			"github.com/bradfitz/gomemcache/memcache": "a client that people use",
 			"go.uber.org/goleak":                      "no goroutine stays behind",

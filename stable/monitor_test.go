@@ -77,6 +77,31 @@ func TestSegmentRolledBack(t *testing.T) {
 	}
 }
 
+// TestRollbackBehindDirectWrite replaces a segment by an older copy. The next direct write restores
+// the last block, and with it the newest header that the monitor knows, but not the blocks before.
+func TestRollbackBehindDirectWrite(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		o := Options{Dir: t.TempDir(), SegmentSize: 64 << 10, checkInterval: time.Hour}
+		l := open(t, o)
+		produce(t, l, 1, 1)
+		path := l.fs.Path(segmentName(1))
+		older, err := os.ReadFile(path)
+		noError(t, err)
+		produce(t, l, 1, 35) // into the second block
+		if restart {
+			noError(t, l.Close())
+			l = open(t, o)
+			produce(t, l, 1, 1)
+		} else {
+			l.checkFiles()
+		}
+		noError(t, l.Err())
+		noError(t, os.WriteFile(path, older, 0o600))
+		produce(t, l, 1, 1)
+		wantFailure(t, l.Close(), "overwritten")
+	}
+}
+
 // TestOlderCopyOverFile overwrites a file that the monitor has not checked yet.
 func TestOlderCopyOverFile(t *testing.T) {
 	for title, c := range map[string]struct {

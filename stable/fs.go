@@ -105,7 +105,13 @@ func (d dir) List() ([]string, error) {
 
 type diskFile struct{ *os.File }
 
-func (f *diskFile) Sync() error { return syncData(f.File) }
+func (f *diskFile) Sync() error {
+	err := syncData(f.File)
+	if err != nil {
+		disk.Evict(f.File) // the next Open must not read what the disk does not have
+	}
+	return err
+}
 
 func (f *diskFile) Size() (int64, error) {
 	info, err := f.Stat()

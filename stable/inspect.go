@@ -1,6 +1,9 @@
 package stable
 
-import "errors"
+import (
+	"cmp"
+	"errors"
+)
 
 // InspectOptions say what Inspect reads, and who is told.
 type InspectOptions struct {
@@ -95,6 +98,9 @@ func Inspect(o InspectOptions) (*Inspection, error) {
 		return in, err
 	}
 	err = in.read(directory, &o)
+	if o.FS == nil && (err == nil || errors.Is(err, ErrNoLog)) {
+		err = cmp.Or(checkIncidents(newDir(o.Dir).incidents(), in.Control.Identity, in.Recovery.Last), err)
+	}
 	return in, errors.Join(err, lock.Close())
 }
 

@@ -26,6 +26,7 @@ type Log struct {
 	stop          chan struct{} // closed by Close
 	running       sync.WaitGroup
 	stable        atomic.Uint64
+	noted         sync.Once // see failChanged
 
 	// Only for the writer (and Open and Close, when there is none):
 	controlFile File   // the monitor also reads it
@@ -72,6 +73,8 @@ type Log struct {
 	kept     keeping
 	synced   uint64 // position
 
+	lastRecord uint64 // position of a record, whereas synced may be one that was left out
+
 	gather gathering
 	stabs  []stabilityWaiter
 	syncs  []stabilityWaiter
@@ -94,8 +97,8 @@ type Recovery struct {
 	MayLackSegments bool
 }
 
-// Cut is a torn tail that was overwritten with zeros. Its Bytes are 0 if there
-// was none.
+// Cut is an invalid tail that was copied to a file of its own and overwritten with
+// zeros. Its Bytes are 0 if there was none.
 type Cut struct {
 	File          string
 	Offset, Bytes int64

@@ -82,11 +82,11 @@ func (l *Log) checkFiles() {
 		return
 	}
 	if err := w.checkDirectory(); err != nil {
-		l.fail(err)
+		l.failChanged(err)
 		return
 	}
 	l.mu.Lock()
-	current, saved := l.kept.within, l.control
+	current, saved, newest := l.kept.within, l.control, l.kept.newest.id()
 	l.mu.Unlock()
 	batches, cut := l.lastBatches(), saved.cutoff
 	l.mu.Lock()
@@ -94,8 +94,8 @@ func (l *Log) checkFiles() {
 	l.mu.Unlock()
 	for name, f := range w.expected() {
 		number, isSegment := segmentNumber(name)
-		position, isSnapshot := snapshotPosition(name)
-		if isSegment && number < cut.oldest || isSnapshot && position < cut.snapshot {
+		snapshot, isSnapshot := parseSnapshotName(name)
+		if isSegment && number < cut.oldest || isSnapshot && (snapshot.position < cut.snapshot || snapshot.position == newest.position && snapshot != newest) {
 			continue
 		}
 		how := w.change(name, f, isSnapshot || isSegment && number < current)
@@ -108,14 +108,14 @@ func (l *Log) checkFiles() {
 			how = w.change(name, f, false)
 		}
 		if how != "" && w.expected()[name] == f { // otherwise the Log itself has just removed or replaced it
-			l.fail(changedError(w.Path(name), how))
+			l.failChanged(changedError(w.Path(name), how))
 			return
 		}
 	}
 	// A concurrent write can only raise the counter, or make a copy invalid.
 	c, whole, _ := readControl(l.fs, l.controlFile)
 	if whole == 2 && (c.write < saved.write || c.identity != saved.identity) {
-		l.fail(changedError(w.Path(controlName), "overwritten"))
+		l.failChanged(changedError(w.Path(controlName), "overwritten"))
 	}
 }
 

@@ -1,7 +1,9 @@
 package stable
 
 import (
+	"cmp"
 	"errors"
+	"os"
 )
 
 // Open opens the log, or makes it: it reads it all, hands its records to
@@ -14,6 +16,11 @@ func Open(o Options) (*Log, error) {
 	}
 	directory := o.FS
 	if directory == nil {
+		if _, err := os.Stat(o.Dir); isMissing(err) && !o.Member { // creating it would be in the way of the original
+			if err := checkIncidents(newDir(o.Dir).incidents(), 0, 0); err != nil {
+				return nil, err
+			}
+		}
 		if directory, err = Dir(o.Dir); err != nil {
 			return nil, err
 		}
@@ -49,7 +56,11 @@ func Open(o Options) (*Log, error) {
 
 // open does what Open does with the directory locked.
 func (l *Log) open() error {
-	numbers, err := l.openControl()
+	var incidents []incident
+	if l.watched != nil {
+		incidents = l.watched.incidents()
+	}
+	numbers, err := l.openControl(&incidents)
 	if err != nil {
 		return err
 	}
@@ -70,7 +81,13 @@ func (l *Log) open() error {
 	if err := s.checkEnd(&l.control); err != nil {
 		return err
 	}
-	l.report(s)
+	if err := checkIncidents(incidents, l.control.identity, s.last); err != nil {
+		return err
+	}
+	if err := s.nameTail(); err != nil {
+		return err
+	}
+	l.report(s, incidents)
 	if err := l.settle(s); err != nil {
 		return err
 	}
@@ -80,14 +97,25 @@ func (l *Log) open() error {
 	if err := l.begun(); err != nil {
 		return err
 	}
-	return l.enableWrites(s)
+	if err := l.enableWrites(s); err != nil {
+		return err
+	}
+	return removeIncidents(incidents)
 }
 
-// enableWrites fills holes, cuts a torn tail and clears "clean" before a number is
-// given. If that finds no space it is left to the writer, and records are refused
-// until then.
+// enableWrites makes the last batch durable, fills holes, cuts an invalid tail and clears
+// "clean" before a number is given. If that finds no space it is left to the writer, and
+// records are refused until then.
 func (l *Log) enableWrites(s *scan) error {
 	finish := func() error {
+		// The copy comes first, since a direct write pads with zeros. Open writes through the cache.
+		kept := s.keepTail()
+		if kept != nil && l.postponed != nil {
+			return kept
+		}
+		if err := cmp.Or(l.rewriteLast(s), kept); err != nil {
+			return err
+		}
 		if err := l.fillHoles(s.segments[s.current:]); err != nil {
 			return err
 		}
@@ -129,7 +157,7 @@ func (l *Log) load() (position uint64, err error) {
 
 // openControl opens the control file, or makes it, and returns the numbers of the
 // segments.
-func (l *Log) openControl() (numbers []uint64, err error) {
+func (l *Log) openControl(incidents *[]incident) (numbers []uint64, err error) {
 	numbers, files, err := listFiles(l.fs)
 	if err != nil {
 		return nil, err
@@ -138,6 +166,14 @@ func (l *Log) openControl() (numbers []uint64, err error) {
 	l.controlFile, l.control, whole, err = openControl(l.fs, files)
 	if errors.Is(err, ErrNoLog) {
 		if err := checkRestored(l.fs); err != nil {
+			return nil, err
+		}
+		if l.options.Member { // it joins as a new member, and the others have the data
+			err, *incidents = removeIncidents(*incidents), nil
+		} else {
+			err = checkIncidents(*incidents, 0, 0)
+		}
+		if err != nil {
 			return nil, err
 		}
 		l.controlFile, l.control, err = createControl(l.fs, l.options.Member)
@@ -166,16 +202,19 @@ func checkRestored(fs FS) error {
 }
 
 // report says what was found. A cut is loud.
-func (l *Log) report(s *scan) {
+func (l *Log) report(s *scan, incidents []incident) {
 	s.found.Clean, s.found.Snapshot = l.control.clean, s.snapshot
 	l.recovery = s.found
+	for _, n := range incidents {
+		l.options.Logger.Warn("the last run stopped because its files were changed; the log has every record that was synced", "cause", n.cause)
+	}
 	if s.found.MayLackSegments {
 		l.options.Logger.Warn("the newest segments may be missing: an earlier release left the log unclosed and without a spare segment",
 			"last segment", l.fs.Path(s.segments[s.current].name), "last position", s.last)
 	}
 	if c := s.found.Cut; c.Bytes > 0 {
-		l.options.Logger.Warn("discarding a torn write at the end of the log: the batch was incomplete at the crash and was never reported as durable",
-			"file", c.File, "offset", c.Offset, "bytes", c.Bytes, "last position", s.last)
+		l.options.Logger.Warn("discarding an invalid batch at the end of the log: either a crash interrupted its write, or it was damaged later and acknowledged writes are lost",
+			"file", c.File, "offset", c.Offset, "bytes", c.Bytes, "last position", s.last, "copy", l.fs.Path(s.tailCopy))
 	} else if !l.control.clean && s.last > 0 && len(s.segments) > 0 { // a restore leaves no segment
 		l.options.Logger.Info("the log was not closed cleanly; its last batch is intact", "last position", s.last)
 	}
@@ -204,7 +243,7 @@ func (l *Log) settle(s *scan) error {
 // adopt takes over the segments: those before the current one are not needed any
 // more, those after it are spares.
 func (l *Log) adopt(s *scan) error {
-	l.chain, l.written, l.streams = s.end.checksum, s.last, s.streams
+	l.chain, l.written, l.lastRecord, l.streams = s.end.checksum, s.last, s.last, s.streams
 	l.kept.cutoff, l.kept.within, l.kept.bytes = l.control.cutoff, l.control.cutoff.oldest, s.bytes
 	l.newest = l.control.cutoff.oldest - 1 + uint64(len(s.segments))
 	if len(s.segments) == 0 {

@@ -22,6 +22,10 @@ type scan struct {
 	streams streams
 	total   int64 // bytes of all segments
 
+	tail     *segment // the one with found.Cut
+	tailCopy string   // name of the file that keeps found.Cut; see nameTail
+	tailKept bool
+
 	cutoff   cutoff
 	snapshot uint64 // position; no record up to there is handed out
 	ends     []segmentEnd

@@ -139,7 +139,7 @@ func listFiles(fs FS) (numbers []uint64, files int, err error) {
 		if n, ok := segmentNumber(name); ok {
 			numbers = append(numbers, n)
 			files++
-		} else if _, ok := snapshotPosition(name); ok {
+		} else if _, ok := parseSnapshotName(name); ok {
 			files++
 		}
 	}

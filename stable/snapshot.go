@@ -1,6 +1,7 @@
 package stable
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -54,26 +55,44 @@ type Snapshot struct {
 
 func snapshotName(position uint64) string { return fmt.Sprintf("%016d%s", position, snapshotSuffix) }
 
-// snapshotPosition is the inverse of snapshotName.
-func snapshotPosition(name string) (position uint64, ok bool) {
-	digits, ok := strings.CutSuffix(name, snapshotSuffix)
-	if !ok {
-		return 0, false
+// A snapshotID identifies the file of a snapshot. A snapshot replaces one of the same position.
+// Windows cannot replace a file that is open, so there it may become the next generation.
+type snapshotID struct{ position, generation uint64 }
+
+func (id snapshotID) name() string {
+	if id.generation == 0 {
+		return snapshotName(id.position)
 	}
-	position, err := strconv.ParseUint(digits, 10, 64)
-	return position, err == nil && snapshotName(position) == name
+	return fmt.Sprintf("%016d-%d%s", id.position, id.generation, snapshotSuffix)
 }
 
-// listSnapshots returns the positions of the snapshots, in order.
-func listSnapshots(fs FS) (positions []uint64, err error) {
+func (id snapshotID) compare(other snapshotID) int {
+	return cmp.Or(cmp.Compare(id.position, other.position), cmp.Compare(id.generation, other.generation))
+}
+
+// parseSnapshotName is the inverse of snapshotID.name.
+func parseSnapshotName(name string) (id snapshotID, ok bool) {
+	position, generation, _ := strings.Cut(strings.TrimSuffix(name, snapshotSuffix), "-")
+	id.position, _ = strconv.ParseUint(position, 10, 64)
+	id.generation, _ = strconv.ParseUint(generation, 10, 64)
+	return id, id.name() == name
+}
+
+func (s *SnapshotInfo) id() snapshotID {
+	id, _ := parseSnapshotName(s.Name)
+	return id
+}
+
+// listSnapshots returns the snapshots, in order.
+func listSnapshots(fs FS) (ids []snapshotID, err error) {
 	names, err := fs.List()
 	for _, name := range names {
-		if p, ok := snapshotPosition(name); ok {
-			positions = append(positions, p)
+		if id, ok := parseSnapshotName(name); ok {
+			ids = append(ids, id)
 		}
 	}
-	slices.Sort(positions)
-	return positions, err
+	slices.SortFunc(ids, snapshotID.compare)
+	return ids, err
 }
 
 // snapshotHeader is the header of a snapshot. The salt is in each of its blocks.
@@ -141,19 +160,20 @@ func (f *footer) describe(h snapshotHeader) SnapshotInfo {
 
 // openSnapshot opens a snapshot and checks its two ends. The blocks are checked
 // as they are read.
-func openSnapshot(fs FS, position uint64) (*Snapshot, error) {
-	name := snapshotName(position)
+func openSnapshot(fs FS, id snapshotID) (*Snapshot, error) {
+	name := id.name()
 	file, err := fs.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	s := &Snapshot{path: fs.Path(name), file: file, close: file.Close}
-	if err = s.check(); err == nil && s.Position != position {
+	if err = s.check(); err == nil && s.Position != id.position {
 		err = &blockError{s.Size - footerSize, fmt.Sprintf("the footer says position %d", s.Position)}
 	}
 	if err != nil {
 		return nil, errors.Join(damageOf(s.path, err), file.Close())
 	}
+	s.Name = name
 	return s, nil
 }
 

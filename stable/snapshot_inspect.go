@@ -22,18 +22,18 @@ const (
 // readSnapshots lists the snapshots and reads the newest one. The error is what
 // Open would refuse it for.
 func (in *Inspection) readSnapshots(fs FS, c *control, read func(*Snapshot) error) error {
-	positions, err := listSnapshots(fs)
+	ids, err := listSnapshots(fs)
 	if err != nil {
 		return err
 	}
-	for _, p := range positions {
-		in.Snapshots = append(in.Snapshots, InspectedSnapshot{SnapshotInfo{Name: snapshotName(p), Position: p}, SnapshotOld})
+	for _, id := range ids {
+		in.Snapshots = append(in.Snapshots, InspectedSnapshot{SnapshotInfo{Name: id.name(), Position: id.position}, SnapshotOld})
 	}
 	s, err := c.newestSnapshot(fs)
-	if len(positions) == 0 {
+	if len(ids) == 0 {
 		return err
 	}
-	newest := &in.Snapshots[len(positions)-1]
+	newest := &in.Snapshots[len(ids)-1]
 	if s != nil {
 		newest.SnapshotInfo, in.Recovery.Snapshot = s.SnapshotInfo, s.Position
 		if read == nil {

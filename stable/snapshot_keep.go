@@ -29,11 +29,11 @@ type segmentEnd struct {
 // Log.mu guards it.
 type keeping struct {
 	newest   SnapshotInfo
-	is       bool           // there is a newest one
-	writing  bool           // one is being written
-	readers  map[uint64]int // of snapshots, by position: those files stay
-	bytes    int64          // appended to the log, since what the newest snapshot at Open holds
-	bytesNow int64          // of those, what was there when the newest snapshot began
+	is       bool               // there is a newest one
+	writing  bool               // one is being written
+	readers  map[snapshotID]int // of snapshots: those files stay
+	bytes    int64              // appended to the log, since what the newest snapshot at Open holds
+	bytesNow int64              // of those, what was there when the newest snapshot began
 
 	cutoff cutoff
 	saved  chan struct{} // closed when the control file says that
@@ -84,6 +84,9 @@ func (l *Log) retained() (n int) {
 func (s *excerpt) batchEnd() int64 {
 	return s.offset + int64(s.length) + int64(binary.LittleEndian.Uint32(s.bytes[20:]))
 }
+
+// payloadSum returns the checksum of the payload of the batch whose header s is.
+func (s *excerpt) payloadSum() uint32 { return binary.LittleEndian.Uint32(s.bytes[32:]) }
 
 // short reports whether the disk is short of space. The caller holds l.mu.
 func (l *Log) short() bool { return l.diskFull || l.lowSpace || l.nearlyFull }
@@ -175,13 +178,10 @@ func (l *Log) isOld(name string, c cutoff) bool {
 	if n, ok := segmentNumber(name); ok {
 		return n < c.oldest
 	}
-	p, ok := snapshotPosition(name)
-	if !ok || p >= c.snapshot {
-		return false
-	}
+	id, ok := parseSnapshotName(name)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.kept.readers[p] == 0
+	return ok && id.compare(l.kept.newest.id()) < 0 && l.kept.readers[id] == 0
 }
 
 // SinceSnapshot returns how many bytes of records the log has beyond the newest
@@ -211,35 +211,35 @@ func (l *Log) NewestSnapshot() (info SnapshotInfo, ok bool) {
 // stays until it is closed. The error is ErrNoSnapshot if there is none.
 func (l *Log) OpenSnapshot() (*Snapshot, error) {
 	l.mu.Lock()
-	position, is := l.kept.newest.Position, l.kept.is
+	id, is := l.kept.newest.id(), l.kept.is
 	if is {
 		if l.kept.readers == nil {
-			l.kept.readers = map[uint64]int{}
+			l.kept.readers = map[snapshotID]int{}
 		}
-		l.kept.readers[position]++
+		l.kept.readers[id]++
 	}
 	l.mu.Unlock()
 	if !is {
 		return nil, ErrNoSnapshot
 	}
-	s, err := openSnapshot(l.fs, position)
+	s, err := openSnapshot(l.fs, id)
 	if err != nil {
-		l.unpin(position)
+		l.unpin(id)
 		return nil, err
 	}
 	s.close = func() error {
-		defer l.unpin(position)
+		defer l.unpin(id)
 		return s.file.Close()
 	}
 	return s, nil
 }
 
 // unpin ends the use of a snapshot. The file goes with the next that are old.
-func (l *Log) unpin(position uint64) {
+func (l *Log) unpin(id snapshotID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.kept.readers[position]--; l.kept.readers[position] == 0 {
-		delete(l.kept.readers, position)
+	if l.kept.readers[id]--; l.kept.readers[id] == 0 {
+		delete(l.kept.readers, id)
 	}
 }
 
@@ -247,18 +247,18 @@ func (l *Log) unpin(position uint64) {
 // none. An older one is never taken in its place: the log may not have what comes
 // between.
 func (c *control) newestSnapshot(fs FS) (*Snapshot, error) {
-	positions, err := listSnapshots(fs)
+	ids, err := listSnapshots(fs)
 	if err != nil {
 		return nil, err
 	}
-	newest := uint64(0)
-	if len(positions) > 0 {
-		newest = positions[len(positions)-1]
+	var newest snapshotID
+	if len(ids) > 0 {
+		newest = ids[len(ids)-1]
 	}
-	if newest < c.cutoff.snapshot {
+	if newest.position < c.cutoff.snapshot {
 		return nil, &DamageError{fs.Path(snapshotName(c.cutoff.snapshot)), 0, "the file is missing"}
 	}
-	if len(positions) == 0 {
+	if len(ids) == 0 {
 		return nil, nil
 	}
 	s, err := openSnapshot(fs, newest)

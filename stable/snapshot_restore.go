@@ -45,6 +45,9 @@ func RestoreTo(o RestoreOptions, backup io.Reader) (SnapshotInfo, error) {
 		return SnapshotInfo{}, err
 	}
 	info, err := restore(directory, &o, backup)
+	if err == nil && o.FS == nil {
+		err = removeIncidents(newDir(o.Dir).incidents())
+	}
 	return info, errors.Join(err, lock.Close())
 }
 
@@ -95,7 +98,7 @@ func checkEmpty(fs FS) error {
 		return err
 	}
 	for _, name := range names {
-		if name != lockName && name != temporarySnapshot && name != temporaryName && !disk.IsVolumeEntry(name) {
+		if name != lockName && name != temporarySnapshot && name != temporaryName && name != incidentName && !disk.IsVolumeEntry(name) {
 			return fmt.Errorf("%w: it contains %s", ErrNotEmpty, fs.Path(name))
 		}
 	}

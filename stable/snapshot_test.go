@@ -190,7 +190,7 @@ func TestSnapshotAllocation(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		_, err := VerifySnapshot(bytes.NewReader(b), "backup", 1)
 		wantDamage(t, err, "%x", b)
-		_, err = openSnapshot(d, 1)
+		_, err = openSnapshot(d, snapshotID{position: 1})
 		wantDamage(t, err, "%x", b)
 		runtime.ReadMemStats(&after)
 		if got := after.TotalAlloc - before.TotalAlloc; got > 1<<20 {

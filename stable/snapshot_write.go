@@ -207,7 +207,7 @@ func (w *SnapshotWriter) Commit(position uint64, meta []byte) error {
 		err = w.checkFile()
 	}
 	if err == nil {
-		err = l.fs.Rename(temporarySnapshot, info.Name)
+		info.Name, err = l.nameSnapshot(position)
 	}
 	if err == nil {
 		err = l.fs.SyncDir()
@@ -222,6 +222,20 @@ func (w *SnapshotWriter) Commit(position uint64, meta []byte) error {
 	}
 	defer l.endSnapshot()
 	return l.published(info, w.logBytes)
+}
+
+// nameSnapshot renames the finished file, and returns its name.
+func (l *Log) nameSnapshot(position uint64) (name string, err error) {
+	id := snapshotID{position: position}
+	newest, replaces := l.NewestSnapshot()
+	if replaces = replaces && newest.Position == position; replaces {
+		id = newest.id()
+	}
+	if err = l.fs.Rename(temporarySnapshot, id.name()); replaces && disk.IsBusy(err) {
+		id.generation++
+		err = l.fs.Rename(temporarySnapshot, id.name())
+	}
+	return id.name(), err
 }
 
 // checkFile reads both ends of the finished file. If another program has emptied or

@@ -45,7 +45,8 @@ func (d dir) freeSpace() func() int64 {
 	}
 }
 
-var errSparse = errors.New("cannot allocate the holes of a sparse file")
+// errNeedsSpace marks a step of Open that needs free space on any file system.
+var errNeedsSpace = errors.New("no space")
 
 // fillHoles reserves the space of the files that will be overwritten. A sparse copy
 // of the directory has holes in place of their zeros. It fails only on a full disk
@@ -60,7 +61,7 @@ func (l *Log) fillHoles(segments []*segment) error {
 	}
 	for _, name := range names {
 		if err := disk.FillHoles(l.watched.locate(name)); disk.IsFull(err) && l.options.freeSpace == nil {
-			return fmt.Errorf("%w: %s: %w", errSparse, l.fs.Path(name), err)
+			return fmt.Errorf("%w to allocate the holes of a sparse file: %s: %w", errNeedsSpace, l.fs.Path(name), err)
 		}
 	}
 	return nil
@@ -115,7 +116,7 @@ func overwrite(file File, b []byte, at int64) error {
 
 // canRetry reports whether err is expected on this file system and can pass.
 func (l *Log) canRetry(err error) bool {
-	return err != nil && (errors.Is(err, errSparse) || l.options.freeSpace != nil && errors.As(err, new(noSpaceError)))
+	return err != nil && (errors.Is(err, errNeedsSpace) || l.options.freeSpace != nil && errors.As(err, new(noSpaceError)))
 }
 
 // A stall is a period in which the writer waits for space.

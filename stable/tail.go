@@ -1,5 +1,14 @@
 package stable
 
+import (
+	"cmp"
+	"fmt"
+	"hash/crc32"
+	"io"
+
+	"weensydb/internal/disk"
+)
+
 // behind looks at what is behind the batches of segment i, from an offset on. It
 // is blank; or it is the torn tail, which is noted; or it is damage.
 func (s *scan) behind(i int, at int64) error {
@@ -13,7 +22,7 @@ func (s *scan) behind(i int, at int64) error {
 	if err := s.judgeTail(i, at, last); err != nil {
 		return err
 	}
-	s.found.Cut = Cut{s.fs.Path(s.segments[i].name), at, last - at}
+	s.found.Cut, s.tail = Cut{s.fs.Path(s.segments[i].name), at, last - at}, s.segments[i]
 	return nil
 }
 
@@ -59,21 +68,52 @@ func (s *scan) findBatch(i int, from int64) error {
 	}
 }
 
-// cut overwrites the torn tail with zeros, and syncs that (I7).
-func (s *scan) cut() error {
-	c := s.found.Cut
-	for _, seg := range s.segments {
-		if s.fs.Path(seg.name) != c.File {
-			continue
-		}
-		for at, end := c.Offset, c.Offset+c.Bytes; at < end; {
-			n := min(end-at, int64(len(zeros)))
-			if err := overwrite(seg.file, zeros[:n], at); err != nil {
-				return err
-			}
-			at += n
-		}
-		return seg.file.Sync()
+func (s *scan) tailBytes() io.Reader {
+	return io.NewSectionReader(s.tail.file, s.found.Cut.Offset, s.found.Cut.Bytes)
+}
+
+// nameTail chooses the name of the tail's copy. The checksum in it keeps the rest of a tail
+// that was partly cut, or a later one at the same place, from replacing the copy.
+func (s *scan) nameTail() error {
+	if s.tail == nil {
+		return nil
 	}
-	return nil
+	sum := crc32.New(castagnoli)
+	_, err := io.Copy(sum, s.tailBytes())
+	s.tailCopy = fmt.Sprintf("%016d-%d-%08x.discarded", s.tail.number, s.found.Cut.Offset, sum.Sum32())
+	return err
+}
+
+// keepTail copies the tail before it is cut: it may be an acknowledged batch that was damaged.
+func (s *scan) keepTail() error {
+	if s.tail == nil || s.tailKept {
+		return nil
+	}
+	file, err := s.fs.Create(s.tailCopy)
+	if err == nil {
+		_, err = io.Copy(io.NewOffsetWriter(file, 0), s.tailBytes())
+		if err = cmp.Or(err, file.Sync(), file.Close(), s.fs.SyncDir()); err != nil {
+			s.fs.Remove(s.tailCopy) // the next attempt replaces what stays
+		}
+	}
+	if s.tailKept = err == nil; disk.IsFull(err) {
+		return fmt.Errorf("%w to copy the end of the log: %w", errNeedsSpace, err)
+	}
+	return err
+}
+
+// cut overwrites the tail with zeros, and syncs that (I7).
+func (s *scan) cut() error {
+	if s.tail == nil {
+		return nil
+	}
+	c := s.found.Cut
+	for at, end := c.Offset, c.Offset+c.Bytes; at < end; {
+		n := min(end-at, int64(len(zeros)))
+		if err := overwrite(s.tail.file, zeros[:n], at); err != nil {
+			return err
+		}
+		at += n
+	}
+	return s.tail.file.Sync()
 }

@@ -72,7 +72,7 @@ func (w *watchedDir) rememberAll() error {
 	names, err := d.Readdirnames(0)
 	for _, name := range names {
 		_, isSegment := segmentNumber(name)
-		_, isSnapshot := snapshotPosition(name)
+		_, isSnapshot := parseSnapshotName(name)
 		if err == nil && (isSegment || isSnapshot || name == controlName) {
 			// On overlayfs, the first open for writing can change the inode number.
 			if file, err := w.Open(name); err == nil {

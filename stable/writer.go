@@ -143,7 +143,7 @@ func (l *Log) committed(b *batch, took time.Duration) {
 		must(l.written > l.stable.Load(), "I4: what is stable only grows")
 		l.stable.Store(l.written)
 	}
-	l.synced = l.written
+	l.synced, l.lastRecord = l.written, l.written
 	l.gather.done(b.records, l.waiting(), took)
 	l.unsynced -= int64(len(b.data) - batchHeaderSize)
 	l.woken = append(l.takeStable(l.woken[:0]), l.takeRooms()...)

@@ -29,3 +29,7 @@ func Rename(from, to string) error { return os.Rename(from, to) }
 func IsFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
+
+// IsBusy reports whether err means that a file cannot be replaced because it is open, as on
+// an SMB share.
+func IsBusy(err error) bool { return errors.Is(err, syscall.EBUSY) }

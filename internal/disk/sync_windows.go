@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/windows"
 )
@@ -18,7 +19,7 @@ func Rename(from, to string) error {
 	target, errTo := windows.UTF16PtrFromString(to)
 	err := errors.Join(errFrom, errTo)
 	if err == nil {
-		err = windows.MoveFileEx(source, target, windows.MOVEFILE_REPLACE_EXISTING|windows.MOVEFILE_WRITE_THROUGH)
+		err = move(source, target)
 	}
 	if err != nil {
 		return &os.LinkError{Op: "rename", Old: from, New: to, Err: err}
@@ -26,8 +27,25 @@ func Rename(from, to string) error {
 	return nil
 }
 
+// move retries for a quarter of a second, since either file may be open for a moment: in a
+// server that reloads it, or in a virus scanner.
+func move(source, target *uint16) error {
+	for pause := time.Millisecond; ; pause *= 2 {
+		err := windows.MoveFileEx(source, target, windows.MOVEFILE_REPLACE_EXISTING|windows.MOVEFILE_WRITE_THROUGH)
+		if !IsBusy(err) || pause > 128*time.Millisecond {
+			return err
+		}
+		time.Sleep(pause)
+	}
+}
+
 // IsFull reports whether err means that the disk or a quota is exhausted.
 func IsFull(err error) bool {
 	return errors.Is(err, windows.ERROR_HANDLE_DISK_FULL) || errors.Is(err, windows.ERROR_DISK_FULL) ||
 		errors.Is(err, windows.ERROR_DISK_QUOTA_EXCEEDED) || errors.Is(err, syscall.ENOSPC)
+}
+
+// IsBusy reports whether err may mean that a file cannot be renamed or replaced because it is open.
+func IsBusy(err error) bool {
+	return errors.Is(err, windows.ERROR_ACCESS_DENIED) || errors.Is(err, windows.ERROR_SHARING_VIOLATION) || errors.Is(err, syscall.EBUSY)
 }

@@ -41,6 +41,9 @@
 //	DIR/0000000000000001.log  segments, numbered without gaps
 //	DIR/0000000000000002.log
 //	DIR/0000000000000117.snap a snapshot, by its position; most often there is one
+//	DIR/0000000000000117-1.snap  its successor at the same position, if it was open and could not be replaced
+//	DIR/incident              what a Log knew when its files were changed; see incident.go
+//	DIR/*.discarded           copies of invalid tails; never read
 //	DIR/new.tmp               a file that is being made; removed by Open
 //	DIR/snapshot.tmp          a snapshot that is being written; removed by Open, which refuses if there is nothing else
 //
@@ -133,16 +136,17 @@
 // that anything of batch n+1 proves that n was whole. Hence, at the first batch
 // that is not valid: if anything valid follows, or anything at all behind its
 // end or in a later segment, the disk has lost what it had promised. That is
-// damage, and Open refuses. Otherwise the batch was in flight when the power
-// went, and nobody was told that it is stable: the tail is overwritten with
-// zeros and synced, so that nothing of it can come back, and Open says so aloud.
+// damage, and Open refuses. Otherwise the batch was in flight at the crash, or was
+// synced and damaged later; nothing on disk tells which. Open warns, copies the tail to
+// a file, and overwrites it with zeros, synced, so that nothing of it can come back.
 // After a clean stop the control file knows where the log ends, and every
 // difference is damage. A segment that is shorter than its header says is always
 // damage, since it was synced at its full size before it got its name.
 //
 // The last batch of an unclean stop may have been read from memory that the disk
-// has not seen (the process was killed, the machine went on). So Open syncs what
-// it read before anything is appended.
+// has not seen (the process was killed, the machine went on). After a failed sync
+// the kernel even considers that memory clean. So Open writes the batch again and syncs
+// it before anything is appended. It always rewrites the control file.
 //
 // # Numbers
 //
@@ -255,7 +259,7 @@
 // log.go is the interface; reserve.go, writer.go, gather.go, allocate.go and
 // claim.go are how it goes on; stream.go, reopen.go and reader.go find records again;
 // segment.go, batch.go, record.go and control.go are the bytes; open.go,
-// recover.go and tail.go read them all back when the log is opened; inspect.go
+// recover.go, tail.go and rewrite.go read them all back when the log is opened; inspect.go
 // does so for somebody who only looks, through readonly.go; fs.go is what is asked
 // of a disk. Of snapshots, snapshot.go and snapshot_block.go are the bytes,
 // snapshot_write.go and snapshot_keep.go make them and drop what they hold,

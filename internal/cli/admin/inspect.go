@@ -26,7 +26,7 @@ type InspectCommand struct {
 
 // Help returns the detailed help text.
 func (*InspectCommand) Help() string {
-	return `Runs the same checks as recovery and modifies nothing. The last line is the result: "whole" (intact), "whole up to a torn tail" (recovery will discard an incomplete last write), or "damaged" (corrupt; the server will not start).
+	return `Runs the same checks as recovery and modifies nothing. The last line is the result: "whole" (intact), "whole up to a torn tail" (recovery will discard an incomplete or damaged last write), or "damaged" (corrupt; the server will not start).
 
 With --records, any result other than "whole" goes to standard error. Keys and values that are not text appear as key_base64 and value_base64.`
 }

@@ -57,12 +57,13 @@ func (a Admin) change(ctx context.Context, kind replica.RequestKind, id uint64) 
 	return exchange(ctx, a.Key, a.Addr, 0, q)
 }
 
-// A call is a request on the peer port, as JSON. Without a Change it asks for the status.
+// A call is a request on the peer port, as JSON. Without Change or Records it asks for the status.
 type call struct {
 	Change      *replica.Request `json:"change,omitempty"`
 	MaxItemSize int64            `json:"max_item_size,omitempty"` // of a joining node
 	Forwarded   bool             `json:"forwarded,omitempty"`     // the receiver asks no other node
 	Wait        time.Duration    `json:"wait,omitempty"`          // for a leader, at most
+	Records     *recordsRequest  `json:"records,omitempty"`
 }
 
 // An answer is the reply to a call.
@@ -75,6 +76,8 @@ type answer struct {
 	ID     uint64 `json:"id,omitempty"`
 	From   int    `json:"from,omitempty"`
 	To     int    `json:"to,omitempty"`
+
+	Records recordsPage `json:"records,omitzero"`
 }
 
 // exchange makes a call. The answer's Error is also returned as an error.

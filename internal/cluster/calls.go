@@ -24,6 +24,9 @@ func (h handler) Call(ctx context.Context, request []byte) []byte {
 	switch err := json.Unmarshal(request, &q); {
 	case err != nil:
 		a.Error = "invalid request: " + err.Error()
+	case q.Records != nil:
+		status, _ := h.view.current()
+		a.Records = q.Records.answer(h.storage, status.Commit)
 	case q.Change == nil && q.Forwarded:
 		a.Status.Nodes = []NodeStatus{h.Status()}
 	case q.Change == nil:
@@ -79,7 +82,7 @@ func (n *Node) askLeader(ctx context.Context, leader uint64, q *call) answer {
 func (n *Node) submit(ctx context.Context, q *call) answer {
 	if q.Change.Kind == replica.Join {
 		if err := n.checkJoiner(ctx, q.Change.Member, q.MaxItemSize); err != nil {
-			return answer{Error: err.Error(), Retry: ctx.Err() != nil}
+			return answer{Error: err.Error(), Retry: ctx.Err() != nil || errors.Is(err, errByName)}
 		}
 	}
 	outcome, ok := await(ctx, n, func(done func(replica.Outcome)) { n.replica.Submit(*q.Change, done) })
@@ -92,12 +95,17 @@ func (n *Node) submit(ctx context.Context, q *call) answer {
 	return answer{ID: outcome.ID, From: outcome.From, To: outcome.To}
 }
 
+// errByName marks a failure to reach a joining node under a host name, whose record may not be current yet.
+var errByName = errors.New("check the DNS record")
+
 // checkJoiner refuses a node whose limits do not suit the cluster, or that cannot be reached.
 func (n *Node) checkJoiner(ctx context.Context, m group.Member, maxItemSize int64) error {
 	if maxItemSize != n.identity.MaxItemSize {
 		return fmt.Errorf("the cluster's --max-item-size is %d bytes, but the joining node's is %d", n.identity.MaxItemSize, maxItemSize)
 	}
-	if stats, _ := n.table.stats(); m.Memory < engine.MinMemory || engine.ItemsMemory(m.Memory, maxItemSize) < stats.Bytes {
+	// The items of a full cluster can exceed its limit, because each node packs them differently.
+	smaller := m.Memory < n.table.memory.Load()
+	if stats, _ := n.table.stats(); m.Memory < engine.MinMemory || smaller && engine.ItemsMemory(m.Memory, maxItemSize) < stats.Bytes {
 		return fmt.Errorf("the cluster's items take %d bytes, which the joining node's --memory of %d bytes cannot hold", stats.Bytes, m.Memory)
 	}
 	if err := CheckAddress(m.Address); err != nil {
@@ -105,6 +113,9 @@ func (n *Node) checkJoiner(ctx context.Context, m group.Member, maxItemSize int6
 	}
 	c, err := (&net.Dialer{Timeout: n.leaderWait()}).DialContext(ctx, "tcp", m.Address)
 	if err != nil {
+		if host, _, _ := net.SplitHostPort(m.Address); net.ParseIP(host) == nil {
+			err = fmt.Errorf("%w; %w", err, errByName)
+		}
 		return fmt.Errorf("the leader cannot connect to the advertised address; check --advertise and the firewall: %w", err)
 	}
 	c.Close() // the node is listening, but accepts only once it has joined

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"math"
 	"sort"
 
 	"go.etcd.io/raft/v3"
@@ -15,7 +16,8 @@ import (
 // ReadFrom implements watch.History. Watches read only up to positions that are committed, and the
 // entries of those never change.
 func (l roundLog) ReadFrom(position uint64) watch.Reader {
-	return (&historyReader{log: l.worker.node.storage, from: position}).read
+	n := l.worker.node
+	return (&sharedHistory{historyReader{log: n.storage, from: position, limit: math.MaxUint64}, n.fetchRecords}).read
 }
 
 // historyBytes is how many bytes of entries a historyReader requests at a time.
@@ -26,6 +28,7 @@ type historyReader struct {
 	log   raft.Storage
 	from  uint64 // the next position
 	index uint64 // no entry before it has that position; 0 until the first search
+	limit uint64 // the last index that may be read
 }
 
 func (r *historyReader) read(visit func(watch.Record) bool) error {
@@ -41,7 +44,7 @@ func (r *historyReader) read(visit func(watch.Record) bool) error {
 // readEntries is read in a log that begins at the index first.
 func (r *historyReader) readEntries(first uint64, visit func(watch.Record) bool) (err error) {
 	last, _ := r.log.LastIndex()
-	if r.index < first {
+	if last = max(min(last, r.limit), first-1); r.index < first {
 		if r.index, err = r.search(first, last); err != nil {
 			return err
 		}

@@ -106,3 +106,27 @@ func TestWatchAfterInit(t *testing.T) {
 		t.Errorf("a compacted position: %v", err)
 	}
 }
+
+func TestWatchResumesOnALeaderThatBeganFromASnapshot(t *testing.T) {
+	t.Parallel()
+	cl := clustertest.New(t, func(c *weensydb.Config) { c.MaxItemSize = 2 << 20 })
+	first := cl.Add()
+	first.Init()
+	first.Start()
+	c := dialMember(t, first)
+	converse(t, first.Config.Memcache[0], lines("begin\nset p 0 0 1\np\nprepare t\n"))
+	position := positionOf(t, c)
+	set(t, c, "a", "v")
+	set(t, c, "large", strings.Repeat("v", 1200<<10)) // more than one call carries
+	converse(t, first.Config.Memcache[0], lines("commit t\n"))
+	cl.Add().Start()
+	cl.Add().Start()
+	cl.AwaitVoters(3)
+	heir := cl.Members[2]
+	c = dialMember(t, heir)
+	testutil.Retry(t, func() error { return c.Set(t.Context(), "end", nil) })
+	lead(t, heir)
+	if got, err := watchedKeys(t, c.Watch, position); got != "a large p" {
+		t.Errorf("%q (%v)", got, err)
+	}
+}

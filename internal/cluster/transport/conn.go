@@ -50,11 +50,9 @@ func (c *conn) release() net.Conn {
 	return c.Conn
 }
 
-// connect resolves addr, connects to it and completes the TLS handshake.
-func connect(ctx context.Context, key *Key, addr string) (*conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
-	defer cancel()
-	raw, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+// connectTo connects to target, one of the IP addresses of addr, and completes the TLS handshake.
+func connectTo(ctx context.Context, key *Key, addr, target string) (*conn, error) {
+	raw, err := new(net.Dialer).DialContext(ctx, "tcp", target)
 	if err != nil {
 		return nil, err
 	}

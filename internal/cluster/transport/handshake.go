@@ -112,8 +112,9 @@ func (t *Transport) probe(ctx context.Context, addr string) (hello, error) {
 	return answer, err
 }
 
-// CheckUnique dials the node's advertised address, and returns a *Refusal if another process
-// answers there. It returns nil if nothing answers.
+// CheckUnique dials the node's advertised address, and returns a *Refusal if a copy of this node
+// answers there. Any other answer may come from a stale DNS record: that of another member is only
+// logged, and that of a foreign process is an error that a restart can fix.
 func (t *Transport) CheckUnique(ctx context.Context) error {
 	own := t.Identity
 	ctx, cancel := context.WithTimeout(ctx, t.silence())
@@ -121,14 +122,15 @@ func (t *Transport) CheckUnique(ctx context.Context) error {
 	other, err := t.probe(ctx, own.Address)
 	switch refusal, refused := errors.AsType[*Refusal](err); {
 	case refused:
-		return refuse(refusal.Cause, "another process answers at %s, the address of node %d: %s", own.Address, own.Node, refusal.Text)
+		return fmt.Errorf("another process answers at %s, the address of node %d: %s", own.Address, own.Node, refusal.Text)
 	case err != nil || other.Nonce == t.nonce:
 		return nil
 	case other.Cluster != own.Cluster:
-		return refuse(WrongCluster, "a node of cluster %016x answers at %s, the address of node %d of cluster %016x",
+		return fmt.Errorf("a node of cluster %016x answers at %s, the address of node %d of cluster %016x",
 			other.Cluster, own.Address, own.Node, own.Cluster)
 	case other.Node != own.Node:
-		return refuse(WrongNode, "node %d answers at %s, the address of node %d", other.Node, own.Address, own.Node)
+		t.Logger.Warn("another member answers at this node's address; peers cannot connect until that changes", "address", own.Address, "member", other.Node)
+		return nil
 	}
 	return alreadyRunning(own.Node, own.Address)
 }

@@ -84,24 +84,48 @@ func TestCheckUnique(t *testing.T) {
 	if err := a.start(t, group.Membership{}).CheckUnique(t.Context()); err != nil {
 		t.Errorf("with itself at the address: %v", err)
 	}
-	for cause, change := range map[Cause]func(*Options){
-		Copied:       func(*Options) {},
-		WrongNode:    func(o *Options) { o.Identity.Node = 2 },
-		WrongCluster: func(o *Options) { o.Identity.Cluster++ },
-		WrongKey:     func(o *Options) { o.Key = newKey(t) },
-		"":           func(o *Options) { o.Identity.Address = testutil.ReserveAddr(t) },
+	for name, c := range map[string]struct {
+		change       func(*Options)
+		fails, final bool
+	}{
+		"a copy":          {func(*Options) {}, true, true},
+		"another member":  {func(o *Options) { o.Identity.Node = 2 }, false, false},
+		"another cluster": {func(o *Options) { o.Identity.Cluster++ }, true, false},
+		"another key":     {func(o *Options) { o.Key = newKey(t) }, true, false},
+		"nothing":         {func(o *Options) { o.Identity.Address = testutil.ReserveAddr(t) }, false, false},
 	} {
 		other := newNode(t, a.Key, 1)
 		other.opts.Identity = a.Identity
 		patiently(other)
-		change(&other.opts)
+		c.change(&other.opts)
 		err := other.start(t, group.Membership{}).CheckUnique(t.Context())
-		if cause != "" {
-			err = checkRefusal(err, cause, a.addr())
+		if _, final := err.(*Refusal); (err != nil) != c.fails || final != c.final {
+			t.Errorf("with %s at the address: %#v", name, err)
 		}
-		if err != nil {
-			t.Error(err)
-		}
+	}
+}
+
+func TestConnectTriesEveryAddressOfAName(t *testing.T) {
+	t.Parallel()
+	a, _ := newPairOfNodes(t)
+	a.start(t, group.Membership{})
+	joining, err := net.Listen("tcp", "127.0.0.1:0") // it listens, and does not accept
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer joining.Close()
+	down, foreign := testutil.ReserveAddr(t), testutil.Serve(t, func(c net.Conn) {
+		io.WriteString(c, "ERROR\r\n")
+		io.Copy(io.Discard, c)
+	})
+	c, err := connectAny(t.Context(), a.Key, "db", []string{joining.Addr().String(), down, foreign, a.addr()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.close()
+	_, err = connectAny(t.Context(), a.Key, "db", []string{foreign, down})
+	if err := checkRefusal(err, WrongNode, "not the peer port"); err != nil {
+		t.Error(err)
 	}
 }
 

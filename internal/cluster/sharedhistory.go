@@ -1,0 +1,120 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"go.etcd.io/raft/v3"
+
+	"weensydb/internal/watch"
+)
+
+// A sharedHistory reads the local log, and asks the other members for the records before it. A
+// member that began from a snapshot has none of those, however recent they are.
+type sharedHistory struct {
+	local historyReader
+	fetch func(from uint64) (recordsPage, error)
+}
+
+func (h *sharedHistory) read(visit func(watch.Record) bool) error {
+	for r := &h.local; ; {
+		var oldest uint64 // the first local position from r.from on, or 0
+		if err := r.read(func(record watch.Record) bool { oldest = record.Position; return false }); err != nil {
+			return err
+		}
+		if oldest == r.from {
+			return r.read(visit)
+		}
+		page, err := h.fetch(r.from)
+		if err != nil {
+			return err
+		}
+		if len(page.Records) == 0 || oldest != 0 && page.First >= oldest {
+			return r.read(visit)
+		}
+		for i, data := range page.Records {
+			position := page.First + uint64(i)
+			if !visit(watch.Record{Position: position, Previous: position - 1, Data: data}) {
+				return nil
+			}
+			r.from = position + 1
+		}
+	}
+}
+
+// A recordsRequest asks for the committed records from a position on, without the first Offset bytes.
+type recordsRequest struct {
+	From   uint64 `json:"from"`
+	Offset int    `json:"offset,omitempty"`
+}
+
+// A recordsPage holds consecutive records. First exceeds the requested position if the log begins later.
+type recordsPage struct {
+	First   uint64   `json:"first"`
+	Records [][]byte `json:"records"`
+	Partial bool     `json:"partial,omitempty"` // there is one record, and it continues
+}
+
+// recordsBytes limits a recordsPage, so that it fits in a call as JSON.
+const recordsBytes = 512 << 10
+
+// answer reads a log up to its commit index. Entries after that may belong to a deposed leader.
+func (q *recordsRequest) answer(log raft.Storage, commit uint64) (page recordsPage) {
+	const overhead = 8 // of a record in JSON
+	room := recordsBytes
+	reader := historyReader{log: log, from: q.From, limit: commit}
+	_ = reader.read(func(r watch.Record) bool { // after an error, the page is only shorter
+		data := r.Data
+		if len(page.Records) == 0 {
+			data = data[min(max(q.Offset, 0), len(data)):]
+			page.First, page.Partial = r.Position, len(data) > room
+			data = data[:min(len(data), room)]
+		} else if len(data) > room || r.Position != page.First+uint64(len(page.Records)) {
+			return false
+		}
+		page.Records, room = append(page.Records, slices.Clone(data)), room-len(data)-overhead
+		return room > 0
+	})
+	return page
+}
+
+// fetchRecords returns whole records from the member whose log reaches back furthest towards from.
+// The page is empty if no member that answers has any. Older releases answer with none.
+func (n *Node) fetchRecords(from uint64) (best recordsPage, err error) {
+	ctx, cancel := context.WithTimeout(n.life, 2*max(n.config.ElectionTimeout, DefaultElectionTimeout))
+	defer cancel()
+	type result struct {
+		addr string
+		page recordsPage
+	}
+	members := n.view.members().Members
+	results, asked := make(chan result, len(members)), 0
+	for _, m := range members {
+		if m.ID != n.identity.Node {
+			asked++
+			go func() { results <- result{m.Address, n.askRecords(ctx, m.Address, recordsRequest{From: from})} }()
+		}
+	}
+	var source string
+	for ; asked > 0 && best.First != from; asked-- {
+		if r := <-results; len(r.page.Records) > 0 && (source == "" || r.page.First < best.First) {
+			source, best = r.addr, r.page
+		}
+	}
+	for best.Partial {
+		ctx, cancel := context.WithTimeout(n.life, n.leaderWait())
+		rest := n.askRecords(ctx, source, recordsRequest{best.First, len(best.Records[0])})
+		if cancel(); len(rest.Records) == 0 || rest.First != best.First {
+			return recordsPage{}, fmt.Errorf("%s has stopped sending the record at position %d", source, best.First)
+		}
+		best.Records[0], best.Partial = append(best.Records[0], rest.Records[0]...), rest.Partial
+	}
+	return best, nil
+}
+
+// askRecords returns an empty page if the member does not answer.
+func (n *Node) askRecords(ctx context.Context, addr string, q recordsRequest) recordsPage {
+	a, _ := exchange(ctx, n.config.Key, addr, n.identity.Cluster, &call{Records: &q, Forwarded: true})
+	return a.Records
+}

@@ -25,9 +25,11 @@ var ErrNoEndpoints = errors.New("no endpoint is registered")
 // progress, and chooses at random among those within a quarter of the lowest. It watches each name
 // that it has resolved, and keeps the last endpoints while the database is unavailable.
 //
-// An endpoint that fails is avoided for five seconds. The request goes to another one if it
-// certainly was not sent, or if it is idempotent. If a failed request may have been executed,
-// its error wraps client.ErrUnknownOutcome. A response is never a failure, whatever its status.
+// An endpoint is avoided for five seconds if it fails, or if a request times out after waiting at
+// least half of its time for that endpoint's header or body. After a failure, the request goes to
+// another one if it certainly was not sent, or if it is idempotent. If a failed request may have
+// been executed, its error wraps client.ErrUnknownOutcome. A response is never a failure, whatever
+// its status.
 type Transport struct {
 	DB DB
 

@@ -26,11 +26,19 @@ type Grant struct {
 	ends atomic.Pointer[time.Time] // the lease, at the earliest: a timer is late in a process that was asleep
 }
 
+// lossMargin is how long before the end of a lease of ttl milliseconds its holder is told to stop.
+func lossMargin(ttl int64) time.Duration {
+	return min(time.Duration(ttl)*time.Millisecond/4, 7*time.Second)
+}
+
+// left returns the time until Lost is due.
+func (g *Grant) left() time.Duration { return time.Until(g.Deadline()) - lossMargin(g.ttl) }
+
 func newGrant(db Coordinator, r *wire.Coordination, a Answer) *Grant {
 	g := &Grant{db: db, names: r.Names, fence: a.Number, ttl: r.TTL}
 	g.held, g.end = context.WithCancel(db.Life())
 	g.ends.Store(&a.Ends)
-	g.over = time.AfterFunc(time.Until(a.Ends), g.end)
+	g.over = time.AfterFunc(g.left(), g.end)
 	go g.keep()
 	return g
 }
@@ -40,20 +48,24 @@ func newGrant(db Coordinator, r *wire.Coordination, a Answer) *Grant {
 // database, should remember the largest that it has seen and refuse smaller ones.
 func (g *Grant) Fence() uint64 { return g.fence }
 
-// Lost is closed when the lock may be held by somebody else: before its lease ends on the
-// server, however long that has not answered; and also by Unlock and when the
-// database is closed. A process that was stopped learns of it when it goes on.
+// Deadline is the earliest time at which the lease can expire. Renewals move it until Lost is
+// closed. Work under the lock must have stopped by then.
+func (g *Grant) Deadline() time.Time { return *g.ends.Load() }
+
+// Lost is closed when the holder must stop. If renewals fail, that is a quarter of the TTL, but at
+// most 7 seconds, before Deadline. It is also closed when the server reports the loss, by Unlock
+// and when the database is closed. A paused process learns of it when it resumes.
 func (g *Grant) Lost() <-chan struct{} {
-	if !time.Now().Before(*g.ends.Load()) {
+	if g.left() <= 0 {
 		g.end() // the timer may be late
 	}
 	return g.held.Done()
 }
 
-// Unlock gives the lock back, even if ctx has ended. It returns ErrLost if that was lost
-// before. If it fails otherwise the lock stays locked until its lease ends.
+// Unlock gives the lock back, even if ctx has ended. It returns ErrLost if the lease has
+// ended. If it fails otherwise the lock stays locked until its lease ends.
 func (g *Grant) Unlock(ctx context.Context) error {
-	held := g.held.Err() == nil && time.Now().Before(*g.ends.Load())
+	held := g.held.Err() == nil && time.Now().Before(g.Deadline())
 	g.over.Stop()
 	g.end()
 	longer, cancel := prolong(ctx)
@@ -66,12 +78,12 @@ func (g *Grant) Unlock(ctx context.Context) error {
 	return &OpError{"Unlock", strings.Join(g.names, " "), err}
 }
 
-// keep renews the lease when a third of it has passed, and tries again soon if that fails.
+// keep renews the lease when a third of the time until Lost has passed, and tries again soon if that fails.
 // An attempt has a third of what is left, lest one that gets stuck be the last.
 func (g *Grant) keep() {
 	r := &wire.Coordination{Op: wire.Renew, Names: g.names[:1], Number: g.fence, TTL: g.ttl}
 	soon := time.Duration(g.ttl) * time.Millisecond / 30
-	third := func() time.Duration { return time.Until(*g.ends.Load()) / 3 }
+	third := func() time.Duration { return g.left() / 3 }
 	for pause, aside := third(), false; ; {
 		select {
 		case <-time.After(pause):
@@ -85,6 +97,7 @@ func (g *Grant) keep() {
 		cancel()
 		switch pause = soon; {
 		case errors.Is(err, ErrLost):
+			g.ends.Store(new(time.Now()))
 			g.end()
 			return
 		case rejected:
@@ -93,7 +106,7 @@ func (g *Grant) keep() {
 			return // it came too late: Lost is closed
 		case err == nil:
 			g.ends.Store(&a.Ends)
-			g.over.Reset(time.Until(a.Ends))
+			g.over.Reset(g.left())
 			pause = third()
 		}
 	}

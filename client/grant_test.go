@@ -109,13 +109,13 @@ func TestGrantLasts(t *testing.T) {
 }
 
 // lostInTime lets the server fall silent at some moment, and reports whether Lost is closed
-// before the lease ends there.
+// a quarter of the TTL before the lease ends there.
 func lostInTime(t *testing.T, l *lender, seed uint64) (inTime bool) {
 	withLender(t, l, seed, func(t *testing.T, g *Grant) {
 		time.AfterFunc(l.upTo(time.Minute), func() { l.silent.Store(true) })
 		<-g.Lost()
 		l.mu.Lock()
-		inTime = !time.Now().After(l.ends)
+		inTime = time.Until(l.ends) >= 2500*time.Millisecond && !g.Deadline().After(l.ends)
 		l.mu.Unlock()
 	})
 	return inTime
@@ -149,8 +149,34 @@ func TestGrantTaken(t *testing.T) {
 		if waited := time.Since(asked); waited > 4*time.Second {
 			t.Errorf("it learnt of it after %v, though it renews every third of 10 s", waited)
 		}
+		if g.Deadline().After(time.Now()) {
+			t.Error("the Deadline of a lock that is gone is in the future")
+		}
 		if err := g.Unlock(t.Context()); !errors.Is(err, ErrLost) {
 			t.Errorf("Unlock: %v", err)
+		}
+	})
+}
+
+// A slowGranter answers a request for a lock when most of the lease has passed.
+type slowGranter struct{ hermit }
+
+func (*slowGranter) Coordinate(_, _ context.Context, r *wire.Coordination) (Answer, error) {
+	a := Answer{Number: 7, Ends: LeaseEnds(time.Now(), 0, r.TTL)}
+	if r.Op == wire.Lock {
+		time.Sleep(defaultTTL * 9 / 10)
+	}
+	return a, nil
+}
+
+func TestGrantThatArrivesWithinTheMarginIsRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, err := NewMutex(&slowGranter{hermit{life: t.Context()}}, "a").Lock(t.Context())
+		must(t, err)
+		select {
+		case <-g.Lost():
+			t.Error("lost, though the server renews it")
+		case <-time.After(time.Minute):
 		}
 	})
 }

@@ -101,6 +101,9 @@ type Message struct {
 	unknown       atomic.Bool // an Ack has returned ErrUnknownOutcome
 }
 
+// Deadline is the earliest time at which the message can be delivered again.
+func (m *Message) Deadline() time.Time { return m.ends }
+
 // Ack removes the message for good, or returns ErrLost if it has come back to the
 // mailbox already: then somebody else will work on it, or does. If it is ErrUnknownOutcome
 // as well, an answer was lost, and the message may be gone. With Tx.Ack, what was made of it

@@ -73,7 +73,7 @@ func (m *Mutex) lock(ctx context.Context, wait int64) (*Grant, error) {
 		case err != nil:
 			return nil, err
 		}
-		g := newGrant(m.db, r, a)
+		g := newGrant(m.db, r, m.refresh(ctx, r, a))
 		if err := ctx.Err(); err != nil {
 			g.Unlock(ctx) // its error is no news to who does not want it
 			return nil, err
@@ -81,6 +81,20 @@ func (m *Mutex) lock(ctx context.Context, wait int64) (*Grant, error) {
 		return g, nil
 	}
 	return nil, fmt.Errorf("%w: replies take longer than the TTL", ErrLost)
+}
+
+// refresh renews a grant that has arrived so late that its Lost would be closed almost at once.
+func (m *Mutex) refresh(ctx context.Context, r *wire.Coordination, a Answer) Answer {
+	if time.Until(a.Ends) > lossMargin(r.TTL)*3/2 {
+		return a
+	}
+	ctx, cancel := context.WithDeadline(ctx, a.Ends)
+	defer cancel()
+	renewal := &wire.Coordination{Op: wire.Renew, Names: r.Names[:1], Number: a.Number, TTL: r.TTL}
+	if renewed, err := m.db.Coordinate(ctx, ctx, renewal); err == nil {
+		a.Ends = renewed.Ends
+	}
+	return a
 }
 
 // lateGrants is how many grants in a row may be over when they arrive.

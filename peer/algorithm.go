@@ -56,3 +56,13 @@ func (a Algorithm) core(self machine.NodeID, nodes []machine.NodeID, ttl time.Du
 // waits for that one's Unlock unless it is unreachable. With the other algorithms, a leader stays
 // until it resigns or fails.
 func (p *Peer) Elect(ctx context.Context) (*Grant, error) { return p.Mutex("leader").Lock(ctx) }
+
+// margins returns how long before the end of its lease a holder is told to stop, and how long after
+// that end no other peer gets the lock. Under an elected leader, a holder needs its whole lease to
+// outlast an election. The others wait a quarter longer, of which half is kept for clock drift.
+func (a Algorithm) margins(ttl time.Duration) (margin, slack time.Duration) {
+	if a == RicartAgrawala {
+		return ttl / 5, 0
+	}
+	return 0, ttl / 8
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"weensydb/peer/mutex"
 )
@@ -71,6 +72,8 @@ type Grant struct {
 	end     context.CancelCauseFunc
 	granted chan struct{} // closed when fence is known
 	fence   uint64
+
+	deadline time.Time // set when it is lost; guarded by Peer.mu
 }
 
 // newGrant returns one that is wanted.
@@ -89,8 +92,27 @@ func (p *Peer) newGrant(lock string) *Grant {
 // should remember the largest that it has seen, and refuse smaller ones.
 func (g *Grant) Fence() uint64 { return g.fence }
 
-// Lost is closed when the lock may be held by somebody else; and also by Unlock and by
-// Peer.Close. A process that was stopped learns of it when it goes on.
+// Deadline is the earliest time at which another peer can get the lock, unless it is released.
+// Renewals move it until Lost is closed. Classic peers have no lease, and it is always a TTL ahead.
+func (g *Grant) Deadline() time.Time {
+	g.peer.mu.Lock()
+	defer g.peer.mu.Unlock()
+	return g.deadlineLocked()
+}
+
+func (g *Grant) deadlineLocked() time.Time {
+	switch p := g.peer; {
+	case !g.deadline.IsZero():
+		return g.deadline
+	case p.until.IsZero():
+		return time.Now().Add(p.ttl)
+	default:
+		return p.until.Add(p.slack)
+	}
+}
+
+// Lost is closed when the holder must stop, at least an eighth of the TTL before Deadline; and also
+// by Unlock and by Peer.Close. A process that was stopped learns of it when it goes on.
 func (g *Grant) Lost() <-chan struct{} { return g.held.Done() }
 
 // Unlock gives the lock to the next who waits for it, even if ctx has ended. It returns ErrLost

@@ -19,7 +19,9 @@ type Peer struct {
 	node  *node.Node
 	turns turns
 	ttl   time.Duration
-	over  *time.Timer // calls expire at the end of the lease
+	over  *time.Timer // calls expire, a margin before the end of the lease
+
+	margin, slack time.Duration // see Algorithm.margins
 
 	comeWithin time.Duration // a constant, but for tests
 
@@ -48,6 +50,7 @@ func Join(c Config) (*Peer, error) {
 		turns:  turns{waiting: map[string][]chan struct{}{}},
 		grants: map[uint64]*Grant{}, company: slices.Clone(m.others), changed: make(chan struct{}),
 	}
+	p.margin, p.slack = c.algorithm().margins(p.ttl)
 	p.over = time.AfterFunc(math.MaxInt64, p.expire)
 	config := c.node()
 	config.Notify = p.notify
@@ -83,14 +86,16 @@ func (p *Peer) notify(notice any) {
 		if g := p.grants[n.Caller]; g != nil {
 			g.fence = n.Fence
 			close(g.granted)
+			p.armLocked()
 		}
 	case mutex.Lost:
 		if g := p.grants[n.Caller]; g != nil {
-			g.end(n.Why)
+			p.loseLocked(g, n.Why)
 		}
 	case time.Duration:
+		p.expireLocked() // a renewal that comes too late must not hide the lapse
 		p.until = node.At(n)
-		p.over.Reset(time.Until(p.until))
+		p.armLocked()
 	case []member:
 		p.company = n
 		close(p.changed)
@@ -98,19 +103,35 @@ func (p *Peer) notify(notice any) {
 	}
 }
 
-// expire ends what is held when the lease does. The machine does so earlier, unless it is held
-// up: by a disk that takes its time, or because the process was stopped.
+func (p *Peer) armLocked() {
+	if !p.until.IsZero() {
+		p.over.Reset(time.Until(p.until) - p.margin)
+	}
+}
+
+// expire ends what is held when only the margin is left of the lease. It does not depend on the
+// machine, which a slow disk can delay.
 func (p *Peer) expire() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.until.IsZero() || time.Now().Before(p.until) {
+	p.expireLocked()
+}
+
+func (p *Peer) expireLocked() {
+	if p.until.IsZero() || time.Until(p.until) > p.margin {
 		return // there is none, or it was renewed meanwhile
 	}
 	for _, g := range p.grants {
 		if g.fence > 0 {
-			g.end(ErrLost)
+			p.loseLocked(g, ErrLost)
 		}
 	}
+}
+
+// loseLocked ends a grant, whose deadline later renewals of the peer's lease do not move.
+func (p *Peer) loseLocked(g *Grant, why error) {
+	g.deadline = g.deadlineLocked()
+	g.end(why)
 }
 
 // Away says which peers do not answer, an error for each, joined; nil if all do. What they were

@@ -100,7 +100,7 @@ func (j *job) wait(lease context.Context) {
 			}
 		case <-leaseEnd:
 			j.terminating, j.suspendAt = true, nil
-			leaseEnd, killAt = nil, time.After(j.grace)
+			leaseEnd, killAt = nil, time.After(j.graceOf(lease))
 			j.group.terminate()
 			j.resume()
 		case <-killAt:

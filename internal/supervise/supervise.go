@@ -44,9 +44,10 @@ func (st Status) Err() error {
 	return fmt.Errorf("signal: %v", st.Signal)
 }
 
-// Lease returns a lease for Run that ends when lost is closed or end is called.
-func Lease(lost <-chan struct{}) (lease context.Context, end context.CancelFunc) {
-	lease, end = context.WithCancel(context.Background())
+// Lease returns a lease for Run that ends when lost is closed or end is called. deadline then
+// returns the time at which another holder may start.
+func Lease(lost <-chan struct{}, deadline func() time.Time) (lease context.Context, end context.CancelFunc) {
+	lease, end = context.WithCancel(context.WithValue(context.Background(), deadlineKey{}, deadline))
 	go func() {
 		select {
 		case <-lost:
@@ -57,7 +58,25 @@ func Lease(lost <-chan struct{}) (lease context.Context, end context.CancelFunc)
 	return lease, end
 }
 
-// New starts handling signals. After a lease ends, its command has the grace
+type deadlineKey struct{}
+
+// lateGrace is the time to exit for a command whose deadline has already passed, as after a pause.
+const lateGrace = 250 * time.Millisecond
+
+// graceOf returns how long the command of a lease that has just ended may take to exit. A quarter
+// of the time until the deadline is kept for killing it.
+func (s *Supervisor) graceOf(lease context.Context) time.Duration {
+	deadline, ok := lease.Value(deadlineKey{}).(func() time.Time)
+	if !ok {
+		return s.grace
+	}
+	if left := time.Until(deadline()); left > 0 {
+		return min(s.grace, left-left/4)
+	}
+	return min(s.grace, lateGrace)
+}
+
+// New starts handling signals. After a lease ends, its command has at most the grace
 // period to exit before it is killed.
 func New(grace time.Duration) *Supervisor {
 	s := &Supervisor{grace: grace, signals: make(chan os.Signal, 128)}

@@ -185,6 +185,28 @@ func TestLeaseEnd(t *testing.T) {
 	}
 }
 
+func TestCommandIsKilledBeforeTheDeadline(t *testing.T) {
+	s := New(time.Hour)
+	defer s.Close()
+	for _, left := range []time.Duration{100 * time.Millisecond, -time.Second} {
+		cmd := exec.Command("sh", "-c", `trap '' TERM; echo ready; exec sleep 3600`)
+		out, _ := outputOf(t, cmd)
+		lost := make(chan struct{})
+		lease, end := Lease(lost, func() time.Time { return time.Now().Add(left) })
+		go func() {
+			out.ReadString('\n')
+			close(lost)
+		}()
+		if grace := s.graceOf(lease); grace > lateGrace {
+			t.Fatalf("with %v left, the command has %v to exit", left, grace)
+		}
+		if status, err := s.Run(lease, cmd); err != nil || status.Signal != os.Kill {
+			t.Errorf("with %v left: %+v, %v", left, status, err)
+		}
+		end()
+	}
+}
+
 // TestContext: a reload must not end an election, and SIGTERM must.
 func TestContext(t *testing.T) {
 	s := New(time.Hour)

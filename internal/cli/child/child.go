@@ -24,7 +24,7 @@ func Need(s *session.Session, usage string) error {
 	return nil
 }
 
-// killAfter is how long a command that is to end may take for it.
+// killAfter is how long a command that is to end may take for it, at most.
 const killAfter = 5 * time.Second
 
 // Supervise starts handling signals for Run. The context ends when a signal asks this

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"time"
 
 	"weensydb"
 	"weensydb/client"
@@ -19,6 +21,7 @@ import (
 type grant interface {
 	Fence() uint64
 	Lost() <-chan struct{}
+	Deadline() time.Time
 	Unlock(context.Context) error
 }
 
@@ -33,13 +36,24 @@ func RunLocked(ctx context.Context, s *session.Session, grant grant) error {
 
 // RunHeld runs the child with WEENSYDB_FENCE set, and terminates it if the lock is lost.
 func RunHeld(s *session.Session, grant grant) error {
-	held, end := supervise.Lease(grant.Lost())
+	held, end := supervise.Lease(grant.Lost(), grant.Deadline)
 	defer end()
 	err := Run(held, s, s.Stdin, fmt.Sprintf("WEENSYDB_FENCE=%d", grant.Fence()))
 	if held.Err() != nil {
 		return exit.Refused("the lock is %w while %s was running", weensydb.ErrLost, s.Child[0])
 	}
 	return err
+}
+
+// RunUntil runs the child under a lease that is not renewed, and stops it before the deadline, with
+// the same margin as for a lock. late reports that it had to.
+func RunUntil(deadline time.Time, s *session.Session, stdin io.Reader) (late bool, err error) {
+	due, cancel := context.WithDeadline(context.Background(), deadline.Add(-min(time.Until(deadline)/4, 7*time.Second)))
+	defer cancel()
+	lease, end := supervise.Lease(due.Done(), func() time.Time { return deadline })
+	defer end()
+	err = Run(lease, s, stdin)
+	return lease.Err() != nil, err
 }
 
 // Explain assigns an exit code to an error from the Go client or a peer.

@@ -27,7 +27,7 @@ func (*ElectCommand) Help() string {
 
   weensydb elect scheduler --value "$(hostname):8080" -- ./scheduler
 
-If leadership is lost, because the server was unavailable for longer than the TTL, the command is terminated, killed after 5s, and restarted on re-election. If the command exits by itself, elect exits with its status. WEENSYDB_FENCE holds the epoch, a fencing token; see 'weensydb lock --help'. 'weensydb get NAME' prints the value of the most recent leader.`
+If the lease cannot be renewed, the command is terminated, killed before the lease expires, and restarted on re-election. If the command exits by itself, elect exits with its status. WEENSYDB_FENCE holds the epoch, a fencing token; see 'weensydb lock --help'. 'weensydb get NAME' prints the value of the most recent leader.`
 }
 
 // Run executes the command.

@@ -33,7 +33,7 @@ func (*LockCommand) Help() string {
 
   weensydb lock nightly --wait 0 -- ./backup.sh
 
-If the lock is lost, because the server was unavailable for longer than the TTL, the command is terminated, and killed after 5s. The command receives a monotonically increasing fencing token in WEENSYDB_FENCE. With 'fence', its writes are rejected once it no longer holds the lock:
+If the lease cannot be renewed, the command is terminated when a quarter of the TTL, but at most 7s, is left, and killed before the lease expires. The command receives a monotonically increasing fencing token in WEENSYDB_FENCE. With 'fence', its writes are rejected once it no longer holds the lock:
 
   printf 'fence nightly\nset last-backup monday\n' | weensydb txn
 

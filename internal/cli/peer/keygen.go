@@ -19,8 +19,8 @@ import (
 )
 
 type keygenCommand struct {
-	Peers map[string]string `required:"" mapsep:"," placeholder:"ID=ADDR,..." help:"The peers to make keys for. ADDR is host:port, udp:host:port or unix:/path."`
-	Dir   string            `env:"-" placeholder:"DIR" default:"." help:"Directory for the new files."`
+	Peers peerList `required:"" placeholder:"ID=ADDR,..." help:"The peers to make keys for. ADDR is host:port, udp:host:port or unix:/path."`
+	Dir   string   `env:"-" placeholder:"DIR" default:"." help:"Directory for the new files."`
 }
 
 // Help returns the detailed help text.

@@ -25,11 +25,11 @@ import (
 type Command struct {
 	What string `arg:"" name:"PRIMITIVE" enum:"mutex,elect,agree,keygen" help:"'mutex' runs the command once under a lock; 'elect' runs it while this peer is the leader. 'agree' and 'keygen' have their own flags."`
 
-	ID         string            `name:"id" required:"" env:"-" placeholder:"ID" help:"ID of this peer in --peers."`
-	Peers      map[string]string `required:"" mapsep:"," placeholder:"ID=ADDR,..." help:"All peers, including this one; the IDs must match on all peers. ADDR is host:port, udp:host:port or unix:/path."`
-	SecretFile string            `env:"-" placeholder:"FILE" help:"File with a shared secret of at least 16 bytes that authenticates messages."`
-	Insecure   bool              `env:"-" help:"Allow a non-loopback listen address without a secret."`
-	Dir        string            `env:"-" placeholder:"DIR" help:"Directory for this peer's protocol state. Default: weensydb-peer-ID for ricart-agrawala, otherwise weensydb-peer-ID-ALGORITHM."`
+	ID         string   `name:"id" required:"" env:"-" placeholder:"ID" help:"ID of this peer in --peers."`
+	Peers      peerList `required:"" placeholder:"ID=ADDR,..." help:"All peers, including this one; the IDs must match on all peers. ADDR is host:port, udp:host:port or unix:/path."`
+	SecretFile string   `env:"-" placeholder:"FILE" help:"File with a shared secret of at least 16 bytes that authenticates messages."`
+	Insecure   bool     `env:"-" help:"Allow a non-loopback listen address without a secret."`
+	Dir        string   `env:"-" placeholder:"DIR" help:"Directory for this peer's protocol state. Default: weensydb-peer-ID for ricart-agrawala, otherwise weensydb-peer-ID-ALGORITHM."`
 
 	Algorithm string         `env:"-" enum:",ricart-agrawala,coordinator,token-ring,bully" placeholder:"NAME" default:"" help:"For mutex: ricart-agrawala (default), coordinator or token-ring. For elect: bully. Must match on all peers."`
 	Views     bool           `env:"-" negatable:"" default:"true" help:"Continue without unresponsive peers while a majority is reachable. Must match on all peers."`
@@ -48,7 +48,7 @@ func (*Command) Help() string {
 
 After its command ends, a peer keeps running until the others have finished, because they need its replies; Ctrl-C exits immediately. Without a command, it only replies to the others until Ctrl-C.
 
-If a peer dies, the others continue after the TTL (somewhat later with an algorithm other than ricart-agrawala), provided they are a majority. A peer that is partitioned from the majority for one TTL loses the lock: its command is terminated, and killed after 5s. The command's environment has a monotonically increasing fencing token in WEENSYDB_FENCE, so that a resource can reject writes from a stale holder.
+If a peer dies, the others continue after the TTL (somewhat later with an algorithm other than ricart-agrawala), provided they are a majority. A peer that is partitioned from the majority loses the lock within one TTL: its command is terminated, and killed before another peer can get the lock. The command's environment has a monotonically increasing fencing token in WEENSYDB_FENCE, so that a resource can reject writes from a stale holder.
 
 'elect' runs the command on the live peer with the highest ID. If a higher peer starts or the majority is lost, the command is terminated, and runs again when the peer is re-elected. When the command exits by itself, the next peer takes over.
 

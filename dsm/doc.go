@@ -23,8 +23,8 @@
 //
 //   - may run many times, and may be interrupted by a panic at any access to mem. It must reset
 //     whatever it accumulates, and release locks with defer;
-//   - must not access mem under a recover, its own or a library's, which would hide the fault. For
-//     example, package fmt recovers from a panic in a String method;
+//   - may recover from that panic, as package fmt does in a String method, but must then return.
+//     The result of that run is discarded;
 //   - must not keep mem or a part of it, or let another goroutine, a system call, a channel
 //     operation or C code access it. Copy the bytes out first;
 //   - must not call Detach on the same Region.
@@ -40,5 +40,6 @@
 //
 // layout.go names the keys of a region. cache.go holds the copies of its pages, and follow.go
 // keeps them current. window.go maps copies into protected memory for view.go and update.go, and
-// commit.go sends changes to the home. local.go and locallock.go are the regions of one machine.
+// commit.go sends changes to the home. lastfault.go detects faults that were recovered.
+// local.go and locallock.go are the regions of one machine.
 package dsm

@@ -36,27 +36,47 @@ func address(mem []byte) uintptr { return uintptr(unsafe.Pointer(unsafe.SliceDat
 
 func (w *window) page(n int) []byte { return w.mem[n*PageSize:][:PageSize] }
 
-// noFault is the result of run for a function that has returned.
-const noFault = -1
+// Results of run that are no page.
+const (
+	noFault      = -1 // the function has returned, and has seen all that it touched
+	unknownFault = -2 // it may have recovered from a fault in any page
+)
 
-// run calls f on the memory. If f faults in it, run returns the number of the page.
+// run calls f on the memory. If f faults in it, run returns the number of the page, even if f has recovered.
 func (w *window) run(f func(mem []byte) error) (fault int, err error) {
+	last, outer := lastFault(), noAddress
+	if last != nil {
+		outer, *last = *last, noAddress
+	}
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
-		reason := recover()
-		if reason == nil {
-			return
+		reason, at := recover(), uintptr(0)
+		if last != nil {
+			at = *last
+		} else if access, ok := reason.(faultError); ok {
+			at = access.Addr()
 		}
-		access, ok := reason.(interface {
-			runtime.Error
-			Addr() uintptr
-		})
-		if !ok || access.Addr()-address(w.mem) >= uintptr(len(w.mem)) {
+		offset := at - address(w.mem)
+		inside := offset < uintptr(len(w.mem))
+		if last != nil && (inside || at == noAddress) {
+			*last = outer // for a function that has called this one
+		}
+		switch {
+		case inside:
+			fault, err = int(offset/PageSize), nil
+		case at != noAddress && len(w.pages)*PageSize < w.size: // such as a nil pointer, which replaces the address
+			fault, err = unknownFault, nil
+		case reason != nil:
 			panic(reason)
 		}
-		fault = int((access.Addr() - address(w.mem)) / PageSize)
 	}()
 	return noFault, f(w.mem[:w.size:w.size])
+}
+
+// A faultError is the panic of a fault.
+type faultError interface {
+	runtime.Error
+	Addr() uintptr
 }
 
 // complete runs f on a window that no other call uses, until it returns. It gives the pages that f has seen,
@@ -99,6 +119,9 @@ const (
 // missing returns the pages to map after a fault in a page, which followed so many others in this
 // call. A scan doubles its range each time, because each fault restarts it.
 func (w *window) missing(c *cache, fault, earlier int) []int {
+	if fault == unknownFault {
+		return w.unmapped(0, len(w.mem)/PageSize)
+	}
 	mapped := func(unit int) bool { return w.pages[unit*w.unit] != nil }
 	at, before, after := fault/w.unit, 0, 0
 	for mapped(at - before - 1) {
@@ -125,8 +148,12 @@ func (w *window) missing(c *cache, fault, earlier int) []int {
 		}
 		first, end = low, high
 	}
-	var numbers []int
-	for n := first * w.unit; n < end*w.unit && n*PageSize < w.size; n++ {
+	return w.unmapped(first*w.unit, end*w.unit)
+}
+
+// unmapped returns the pages of a range that are not mapped yet.
+func (w *window) unmapped(first, end int) (numbers []int) {
+	for n := first; n < end && n*PageSize < w.size; n++ {
 		if w.pages[n] == nil {
 			numbers = append(numbers, n)
 		}

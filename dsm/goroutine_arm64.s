@@ -1,0 +1,7 @@
+#include "textflag.h"
+
+// func goroutine() unsafe.Pointer
+TEXT ·goroutine(SB), NOSPLIT, $0-8
+	MOVD g, R0
+	MOVD R0, ret+0(FP)
+	RET

@@ -12,7 +12,7 @@ func (a *Arena) roomy(bytes int64) bool {
 func (a *Arena) obtain(into []pageID, n int) ([]pageID, error) {
 	for ok := n == 0; !ok; {
 		if into, ok = a.take(into, n, adding); !ok && !a.prefault() && !a.grow(n) {
-			return into, ErrMemory
+			return into, a.lack(n)
 		}
 	}
 	return into, nil

@@ -9,7 +9,7 @@ package store
 // holds either all of the record or none of it. Apply may wait for that snapshot's Sink.
 //
 // A follower cannot refuse a record, so Apply exceeds the memory limit if compaction frees too
-// little. It returns ErrMemory only if the system provides no more. After an error the record may
+// little. It returns ErrSystemMemory if the system provides no more. After an error the record may
 // be partly applied, and the Table must be discarded.
 func (t *Table) Apply(position uint64, record []byte) error {
 	t.applyMu.Lock()

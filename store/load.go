@@ -1,8 +1,8 @@
 package store
 
 import (
+	"cmp"
 	"encoding/binary"
-	"errors"
 	"sync"
 )
 
@@ -33,8 +33,8 @@ func (t *Table) Load(image Image, workers int, read func(restorers ...func(block
 		})
 	}
 	running.Wait()
-	if errors.Join(errs...) != nil {
-		return ErrMemory
+	if err := cmp.Or(errs...); err != nil {
+		return err
 	}
 	return t.Resume(image)
 }
@@ -136,7 +136,7 @@ func (s *stripe) adopt(t *Table, parts []*part) error {
 			entries := t.arena.at(id)[:min(from.count-i*slotsPerPage, slotsPerPage)*slotSize]
 			for len(entries) > 0 {
 				if entries, size = s.indexAll(t, entries, size); len(entries) > 0 && !t.arena.grow(size) {
-					return ErrMemory
+					return t.arena.lack(size)
 				}
 			}
 			t.arena.give(id)

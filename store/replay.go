@@ -12,6 +12,26 @@ import (
 // records leave: it has to be raised.
 var ErrMemory = errors.New("store: the data does not fit in the memory limit")
 
+// ErrSystemMemory is the ErrMemory of data that the limit allows, but for which the
+// operating system provides no memory.
+var ErrSystemMemory error = systemMemoryError{}
+
+type systemMemoryError struct{}
+
+func (systemMemoryError) Is(target error) bool { return target == ErrMemory }
+
+func (systemMemoryError) Error() string {
+	return "store: the operating system refuses memory for the data: free some, or raise the limits of the process (ulimit -d and -v) or of overcommit"
+}
+
+// lack returns the error for n pages that could not be taken.
+func (a *Arena) lack(n int) error {
+	if a.shortage(n) == 0 && !a.supply(n) {
+		return ErrSystemMemory
+	}
+	return ErrMemory
+}
+
 // Replay makes a record true again that was appended at position. Records are
 // replayed in the order of their positions, before anything else happens. The
 // errors are ErrRecord and ErrMemory.
@@ -98,11 +118,13 @@ func (t *Table) replay(position uint64, e *Effect, b bound) error {
 			awaited = true
 		case short == 0:
 			return nil
-		case how == adding && t.makeRoom(short, t.clock.Load()):
-		case b == beyondLimit && t.arena.exceed(short):
+		case how == adding && t.makeRoom(short, t.clock.Load()) && t.arena.supply(short):
+		case b == withinLimit:
+			return t.arena.lack(short)
+		case t.arena.exceed(short):
 			how = promised
 		default:
-			return ErrMemory
+			return ErrSystemMemory
 		}
 	}
 }

@@ -159,7 +159,7 @@ func (r *Replayer) drain() (err error) {
 	r.current.wait()
 	r.credit = 0
 	if r.failed.Load() {
-		return ErrMemory
+		return ErrSystemMemory
 	}
 	for i := range r.lanes {
 		l := &r.lanes[i]

@@ -40,7 +40,7 @@ func (w *tableWorker) run() {
 		select {
 		case job := <-w.jobs:
 			result := w.do(job)
-			if errors.Is(result.Err, store.ErrMemory) {
+			if errors.Is(result.Err, store.ErrMemory) && !errors.Is(result.Err, store.ErrSystemMemory) {
 				result.Err = n.tooLittleMemory()
 			}
 			n.step(func() { n.replica.Finished(result) })

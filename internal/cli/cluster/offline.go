@@ -60,7 +60,7 @@ func (d *Directory) explain(err error) error {
 		return exit.Refused("%s is in use by a server: stop it first", d.Dir)
 	case errors.Is(err, storage.ErrMember):
 		return exit.Refused("%s is already a member of a cluster: start it with 'weensydb serve --cluster'", d.Dir)
-	case errors.Is(err, store.ErrMemory):
+	case errors.Is(err, store.ErrMemory) && !errors.Is(err, store.ErrSystemMemory):
 		return exit.Refused("%w: increase --memory", err)
 	}
 	return err

@@ -31,7 +31,7 @@ func explainOpen(err error, config weensydb.Config) error {
 		switch {
 		case errors.Is(err, stable.ErrInUse):
 			all[i] = fmt.Errorf("%w; stop that process, or use a different --dir", err)
-		case errors.Is(err, store.ErrMemory):
+		case errors.Is(err, store.ErrMemory) && !errors.Is(err, store.ErrSystemMemory):
 			all[i] = fmt.Errorf("%w: increase --memory, currently %s", err, units.BytesSize(float64(config.Memory)))
 		}
 		if errors.As(err, &listen) && ports.IsInUse(err) {

@@ -1,0 +1,36 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+)
+
+// TestSystemRefusesMemory: the limit allows more memory than the system provides.
+func TestSystemRefusesMemory(t *testing.T) {
+	var records []kept
+	for position := uint64(1); position <= 100; position++ {
+		e := Effect{Kind: Put, Key: fmt.Append(nil, position), Item: Item{ID: position}, FreshCAS: true}
+		e.parts[0].bytes = make([]byte, 50_000)
+		records = append(records, kept{position, (&Record{linearNow, []Effect{e}}).AppendTo(nil)})
+	}
+	each := func(apply func(position uint64, record []byte) error) (err error) {
+		for i := 0; i < len(records) && err == nil; i++ {
+			err = apply(records[i].position, records[i].bytes)
+		}
+		return err
+	}
+	for name, fill := range map[string]func(*Table) error{
+		"Replay":   func(t *Table) error { return each(t.Replay) },
+		"Restore":  func(t *Table) error { return each(t.Restore) },
+		"Apply":    func(t *Table) error { return each(t.Apply) },
+		"Load":     func(t *Table) error { return loadAll(t, Image{Position: 100}, records, 2) },
+		"Replayer": func(t *Table) error { _, err := replayAll(t, records, 2, 10); return err },
+	} {
+		table := recoveryTable(t, 256<<20)
+		table.arena.extents = table.arena.extents[:1]
+		if err := fill(table); !errors.Is(err, ErrSystemMemory) || !errors.Is(err, ErrMemory) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

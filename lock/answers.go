@@ -27,6 +27,7 @@ type answers struct {
 // An answer is the fence or the number of the message that a request got.
 type answer struct {
 	key      string
+	owner    Owner
 	number   uint64
 	position uint64 // at which it was over
 	since    int64  // and when
@@ -35,8 +36,8 @@ type answer struct {
 // maxKey is the longest key, in bytes.
 const maxKey = 1 + (MaxNames+1)*(MaxNameLen+1)
 
-// key returns what makes a request with an ID the same as another, or "".
-func (r *Request) key() string { return key(r.Op, r.Names, r.ID) }
+// key returns what makes a waiting request with an ID the same as another, or "".
+func (r *Request) key() string { return key(r.Op, r.Names, r.privateID()) }
 
 func key(op Op, names []string, id string) string {
 	if id == "" {

@@ -113,5 +113,5 @@
 //
 // request.go and effect.go say what goes in and out, table.go has the steps,
 // waiter.go the queues, grant.go and mailbox.go what each operation means, pin.go what
-// prepared transactions add.
+// prepared transactions add. index.go orders the names, and owner.go separates users.
 package lock

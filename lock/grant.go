@@ -44,7 +44,8 @@ func (t *Table) held(name string, fence uint64) *grant {
 }
 
 func (t *Table) decideLock(r *Request, w *Waiter, now int64) Decision {
-	if a := t.answers.known[r.key()]; a != nil {
+	a, id := t.recall(r)
+	if a != nil {
 		g := t.held(r.Names[0], a.number)
 		if g == nil {
 			return Decision{Status: Lost}
@@ -56,7 +57,7 @@ func (t *Table) decideLock(r *Request, w *Waiter, now int64) Decision {
 			return Decision{Status: Busy}
 		}
 	}
-	return Decision{Effect: Effect{Kind: Grant, Names: r.Names, TTL: r.TTL, ID: r.ID}, TTL: r.TTL}
+	return Decision{Effect: Effect{Kind: Grant, Names: r.Names, TTL: r.TTL, ID: id}, TTL: r.TTL}
 }
 
 func (t *Table) decideHeld(r *Request, now int64) Decision {
@@ -93,6 +94,7 @@ func (t *Table) grant(e *Effect, position uint64, now int64) {
 	for _, name := range g.names {
 		l := t.lock(name)
 		l.grant, l.open = g, false
+		t.heldNames.add(name)
 	}
 	t.dues.add(g)
 	t.memory += g.cost()
@@ -119,6 +121,7 @@ func (t *Table) end(e *Effect, position uint64, now int64) {
 	for _, name := range g.names {
 		l := t.locks[name]
 		l.grant, l.open = nil, true
+		t.heldNames.remove(name)
 	}
 	for _, name := range g.names {
 		t.update(name)

@@ -32,7 +32,8 @@ const requeueAfter = 3
 func (m *message) requeued() bool { return m.expiries >= requeueAfter }
 
 func (t *Table) decideSend(r *Request) Decision {
-	if a := t.answers.known[r.key()]; a != nil {
+	a, id := t.recall(r)
+	if a != nil {
 		return Decision{Number: a.number}
 	}
 	count, size := 1, int64(len(r.Body))
@@ -42,7 +43,7 @@ func (t *Table) decideSend(r *Request) Decision {
 	if count > t.options.MaxMessages || size > t.options.MaxBytes {
 		return Decision{Status: Full}
 	}
-	return Decision{Effect: Effect{Kind: Sent, Names: r.Names, ID: r.ID, Body: r.Body}}
+	return Decision{Effect: Effect{Kind: Sent, Names: r.Names, ID: id, Body: r.Body}}
 }
 
 func (t *Table) decideReceive(r *Request, w *Waiter) Decision {
@@ -156,6 +157,7 @@ func (t *Table) box(name string) *box {
 	if b == nil {
 		b = &box{messages: map[uint64]*message{}}
 		t.boxes[name] = b
+		t.boxNames.add(name)
 		t.memory += boxCost + int64(len(name))
 	}
 	return b

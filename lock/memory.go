@@ -3,17 +3,19 @@ package lock
 import "unsafe"
 
 // What things occupy, in bytes: themselves, and what maps, lists and the allocator
-// add. TestMemory compares the sums with the heap.
+// add. TestMemory compares the sums with the heap. The costs of stored state must not grow, or a
+// full database of an earlier release would exceed its memory limit.
 const (
-	mapEntry  = 48 // of a map from strings to pointers
-	listEntry = 48
+	mapEntry   = 48 // of a map from strings to pointers
+	listEntry  = 48
+	indexEntry = 40
 
-	lockCost    = int64(unsafe.Sizeof(lock{})) + mapEntry
-	boxCost     = int64(unsafe.Sizeof(box{})) + mapEntry + 192 // for its own map
-	grantCost   = int64(unsafe.Sizeof(grant{})) + 16           // for its place in the schedule
-	waiterCost  = int64(unsafe.Sizeof(Waiter{})) + 32          // and for the names of its request
-	messageCost = int64(unsafe.Sizeof(message{})) + 16 + 32    // and in the map of its box
-	answerCost  = int64(unsafe.Sizeof(answer{})) + mapEntry + listEntry
+	lockCost    = int64(unsafe.Sizeof(lock{})) + mapEntry + indexEntry
+	boxCost     = int64(unsafe.Sizeof(box{})) + mapEntry + indexEntry + 192 // for its own map
+	grantCost   = int64(unsafe.Sizeof(grant{})) + 16                        // for its place in the schedule
+	waiterCost  = int64(unsafe.Sizeof(Waiter{})) + 32                       // and for the names of its request
+	messageCost = int64(unsafe.Sizeof(message{})) + 16 + 32                 // and in the map of its box
+	answerCost  = 40 + mapEntry + listEntry
 
 	heldName    = int64(unsafe.Sizeof("")) // of each name of a grant
 	awaitedName = int64(unsafe.Sizeof(place{})) + listEntry
@@ -53,6 +55,9 @@ func (r *Request) answerCost() int64 {
 		return 0
 	}
 	n := answerCost + 1 + int64(len(r.ID)) // as key makes it
+	if r.Owner != 0 {
+		n += privateIDLen
+	}
 	for _, name := range r.Names {
 		n += int64(len(name)) + 1
 	}

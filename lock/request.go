@@ -35,6 +35,7 @@ type Request struct {
 	ID     string   // a repeated request with the same names and ID gets the answer (Lock, Send) or the place in the queue of the first
 	Body   []byte   // Send
 
+	Owner  Owner  // of the ID
 	Client Client // shown by Queue while the request waits
 
 	// Permits, if set, must accept every lock of the grant that Renew, Unlock or Fence refers to.

@@ -14,6 +14,7 @@ func (t *Table) State() []Change {
 	for _, x := range t.dues {
 		if g, ok := x.(*grant); ok {
 			changes = append(changes, Change{g.number, Effect{Kind: Grant, Names: g.names, TTL: g.ttl, ID: g.id()}})
+			changes = g.answer.appendOwner(changes, g.number)
 		}
 	}
 	for _, b := range t.boxes {
@@ -28,6 +29,7 @@ func (t *Table) State() []Change {
 	for e := t.answers.aging.Front(); e != nil; e = e.Next() {
 		a := e.Value.(*answer)
 		changes = append(changes, Change{a.position, Effect{Kind: Answered, ID: a.key, Number: a.number}})
+		changes = a.appendOwner(changes, a.position)
 	}
 	return changes
 }
@@ -47,7 +49,7 @@ func (m *message) appendExpiries(changes []Change) []Change {
 	return changes
 }
 
-// stateSize is at least the number of changes in State, not counting expired leases.
+// stateSize is at least the number of changes in State, not counting expired leases and owners.
 func (t *Table) stateSize() int {
 	n := len(t.dues) + t.answers.aging.Len()
 	for _, b := range t.boxes {
@@ -70,14 +72,14 @@ type Held struct {
 	Waiting int   // how many wait for it
 }
 
-// Held returns the locks that are held whose names begin with prefix; as State, in
-// no order.
-func (t *Table) Held(prefix string, now int64) []Held {
-	var found []Held
-	for name, l := range t.locks {
-		if l.grant != nil && strings.HasPrefix(name, prefix) {
-			found = append(found, Held{name, l.grant.number, l.grant.left(now), l.waiting.Len()})
-		}
+// Held returns the held locks whose names begin with prefix, sorted by name.
+func (t *Table) Held(prefix string, now int64) []Held { return t.HeldIn(Range{Prefix: prefix}, now) }
+
+// HeldIn returns the held locks in r. It takes time in proportion to its result.
+func (t *Table) HeldIn(r Range, now int64) (found []Held) {
+	for name := range t.heldNames.within(r) {
+		l := t.locks[name]
+		found = append(found, Held{name, l.grant.number, l.grant.left(now), l.waiters()})
 	}
 	return found
 }
@@ -94,13 +96,14 @@ type Mailbox struct {
 	Waiting  int
 }
 
-// Mailboxes returns the mailboxes whose names begin with prefix, in no order.
-func (t *Table) Mailboxes(prefix string) []Mailbox {
-	var found []Mailbox
-	for name, b := range t.boxes {
-		if strings.HasPrefix(name, prefix) {
-			found = append(found, Mailbox{name, len(b.messages), len(b.messages) - len(b.ready), b.bytes, b.waiting.Len()})
-		}
+// Mailboxes returns the mailboxes whose names begin with prefix, sorted by name.
+func (t *Table) Mailboxes(prefix string) []Mailbox { return t.MailboxesIn(Range{Prefix: prefix}) }
+
+// MailboxesIn returns the mailboxes in r. It takes time in proportion to its result.
+func (t *Table) MailboxesIn(r Range) (found []Mailbox) {
+	for name := range t.boxNames.within(r) {
+		b := t.boxes[name]
+		found = append(found, Mailbox{name, len(b.messages), len(b.messages) - len(b.ready), b.bytes, b.waiters()})
 	}
 	return found
 }

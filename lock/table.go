@@ -27,6 +27,8 @@ type Table struct {
 	memory   int64
 	latest   int64 // the latest time at which anything happened: it never goes back
 
+	heldNames, boxNames index
+
 	grants, messages int // see Stats
 	messageBytes     int64
 }
@@ -164,6 +166,8 @@ func (t *Table) change(e *Effect, position uint64, now int64) {
 	case Answered:
 		if id, ok := receiptOf(e.ID); ok {
 			t.age(t.keepPart(id, e), position, now)
+		} else if e.ID[0] == ownerTag {
+			t.setOwner(e)
 		} else {
 			t.age(t.answer(e.ID, e.Number), position, now)
 		}

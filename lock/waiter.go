@@ -4,18 +4,25 @@ import "container/list"
 
 // A line is where one waits for a lock or a mailbox.
 type line struct {
-	open    bool      // the lock is free, the mailbox has a message
-	waiting list.List // of *Waiter, in the order of their arrival
+	open    bool       // the lock is free, the mailbox has a message
+	waiting *list.List // of *Waiter, in the order of their arrival; nil until there is one
+}
+
+func (l *line) waiters() int {
+	if l.waiting == nil {
+		return 0
+	}
+	return l.waiting.Len()
 }
 
 // opensTo reports whether w can have what is there; nil is somebody who does not
 // wait. Nobody passes one who does.
-func (l *line) opensTo(w *Waiter) bool { return l.open && (l.waiting.Len() == 0 || l.first() == w) }
+func (l *line) opensTo(w *Waiter) bool { return l.open && (l.waiters() == 0 || l.first() == w) }
 
 // first returns the Waiter that is next, or nil.
 func (l *line) first() *Waiter {
-	if e := l.waiting.Front(); e != nil {
-		return e.Value.(*Waiter)
+	if l.waiters() > 0 {
+		return l.waiting.Front().Value.(*Waiter)
 	}
 	return nil
 }
@@ -73,6 +80,9 @@ func (t *Table) join(w *Waiter) {
 	w.places = make([]place, 0, len(w.request.Names))
 	for _, name := range w.request.Names {
 		l := t.line(w.request.Op, name)
+		if l.waiting == nil {
+			l.waiting = list.New()
+		}
 		w.places = append(w.places, place{l, l.waiting.PushBack(w)})
 	}
 	for _, name := range w.request.Names {
@@ -127,15 +137,16 @@ func (t *Table) Leave(w *Waiter) {
 func (t *Table) update(name string) {
 	if l := t.locks[name]; l != nil {
 		t.call(&l.line)
-		if l.grant == nil && l.waiting.Len() == 0 {
+		if l.grant == nil && l.waiters() == 0 {
 			delete(t.locks, name)
 			t.memory -= lockCost + int64(len(name))
 		}
 	}
 	if b := t.boxes[name]; b != nil {
 		t.call(&b.line)
-		if len(b.messages) == 0 && b.waiting.Len() == 0 {
+		if len(b.messages) == 0 && b.waiters() == 0 {
 			delete(t.boxes, name)
+			t.boxNames.remove(name)
 			t.memory -= boxCost + int64(len(name))
 		}
 	}
@@ -159,7 +170,7 @@ type Queued struct {
 // Queue returns the first n waiters of a lock, in order.
 func (t *Table) Queue(name string, n int, now int64) (queue []Queued) {
 	l := t.locks[name]
-	if l == nil {
+	if l == nil || l.waiting == nil {
 		return nil
 	}
 	for e := l.waiting.Front(); e != nil && len(queue) < n; e = e.Next() {

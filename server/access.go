@@ -53,7 +53,7 @@ var rules = [256]rule{
 	wire.ListPrepared: {heldKeys, auth.Read},
 
 	wire.Lock: {lockNames, auth.Write}, wire.Renew: {lockGrant, auth.Write}, wire.Unlock: {lockGrant, auth.Write},
-	wire.Fence: {lockGrant, auth.Write}, wire.Locks: {listing, auth.Read},
+	wire.Fence: {lockGrant, auth.Write}, wire.Locks: {listing, auth.Read}, wire.Mailboxes: {listing, auth.Read},
 	wire.Send: {oneKey, auth.Write}, wire.Receive: {oneKey, readWrite}, wire.Take: {oneKey, readWrite}, wire.Ack: {oneKey, auth.Write},
 
 	wire.Watch: {listing, auth.Read}, wire.WatchKey: {listing, auth.Read}, wire.Position: {nameless, auth.Read},
@@ -61,7 +61,7 @@ var rules = [256]rule{
 
 	wire.Stats: {nameless, auth.Admin}, wire.FlushAll: {nameless, auth.Admin}, wire.MemLimit: {nameless, auth.Admin},
 	wire.MetaDump: {nameless, auth.Admin}, wire.MGDump: {nameless, auth.Admin},
-	wire.Snapshot: {nameless, auth.Admin}, wire.Backup: {nameless, auth.Admin},
+	wire.Snapshot: {nameless, auth.Admin}, wire.Backup: {nameless, auth.Admin}, wire.Purge: {nameless, auth.Admin},
 }
 
 // routineByRights has, for each set of rights, a bit for each operation on a key that they allow

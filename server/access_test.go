@@ -84,7 +84,7 @@ func (c *conn) firstLine(t *testing.T, request string) string {
 var requestRights = map[string][]string{
 	"": {"version", "mn", "help", "role", "nowait", "begin", "commit", "abort", "protocol weensy", "verbosity 1", "bogus"},
 	"read": {
-		"get K", "gets K", "get a:0 K", "get a:0  K a:1 ", "mg K v", "mg K64 b v", "me K", "me K64 b", "locks K", "!get K",
+		"get K", "gets K", "get a:0 K", "get a:0  K a:1 ", "mg K v", "mg K64 b v", "me K", "me K64 b", "locks K", "mailboxes K", "!get K",
 		"watch prefix K", "watch key K", "watch prefix K64 b", "!watch key K after 0", "position",
 		"keys prefix K", "keys prefix K64 b", "!keys prefix K",
 		"prepared", "stats", "stats settings", "stats items", "stats slabs", "stats sizes",
@@ -101,7 +101,7 @@ var requestRights = map[string][]string{
 		"exch K a:0", "exch a:0 K", "!exch a:0 K", "!cas K 1 1\r\nxy", "recv K", "take K 1",
 	},
 	"admin": {
-		"flush_all", "cache_memlimit 64", "lru_crawler metadump all", "lru_crawler mgdump all", "snapshot", "!backup",
+		"flush_all", "cache_memlimit 64", "lru_crawler metadump all", "lru_crawler mgdump all", "snapshot", "!backup", "purge locks all",
 		"stats conns", "stats reset", "stats cachedump 1 0", "stats detail dump", "stats slowlog", "stats hotkeys", "stats new",
 	},
 }

@@ -46,7 +46,7 @@ func (s *Session) answer() {
 		s.line(wire.ErrNoTransaction)
 	case wire.Fence:
 		s.line(wire.ErrOnlyWithin)
-	case wire.Locks:
+	case wire.Locks, wire.Mailboxes:
 		s.beginList()
 	case wire.Watch, wire.WatchKey, wire.Position:
 		s.beginWatch()

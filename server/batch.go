@@ -68,7 +68,9 @@ func (s *Session) newBatch() *batch {
 		}
 		return true
 	})
-	b.Name = s.tx.name
+	if b.Name = s.tx.name; b.Name != "" {
+		b.Owner = s.owner()
+	}
 	b.Outcomes = append(b.Outcomes, make([]store.Outcome, len(b.Requests))...)
 	return b
 }

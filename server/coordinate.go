@@ -1,7 +1,7 @@
 package server
 
 import (
-	"unsafe"
+	"sort"
 
 	"weensydb/lock"
 	"weensydb/store"
@@ -15,6 +15,9 @@ func (s *Session) planCoordination() {
 	c := &store.Coordination{Request: lock.Request{
 		Op: lockOps[r.Op], Number: r.Compare, TTL: int64(r.Delta), Wait: r.Exptime, ID: string(r.Arg), Body: r.Value,
 	}}
+	if c.ID != "" {
+		c.Owner = s.owner()
+	}
 	switch r.Op {
 	case wire.Lock:
 		for name := r.NextName(s.dialect); name != nil; name = r.NextName(s.dialect) {
@@ -34,6 +37,27 @@ func (s *Session) planCoordination() {
 		r.Op, r.Key, c.Body = op, []byte(c.Names[0]), nil
 	}
 	s.op = store.Request{Op: store.Coordinate, Lock: c}
+}
+
+// owner returns whom the session's request IDs and transaction outcomes belong to.
+func (s *Session) owner() lock.Owner {
+	if !s.env.users {
+		return 0
+	}
+	return lock.OwnerOf(s.login.user.Load().Name)
+}
+
+// planPurge translates purge, which is executed again until it is done.
+func (s *Session) planPurge() {
+	r := &s.req
+	p := &lock.Purge{Mailboxes: r.Delta&wire.PurgeMailboxes != 0, Exact: r.Delta&wire.PurgeExact != 0, Prefix: string(r.Arg)}
+	s.op = store.Request{Op: store.Coordinate, Lock: &store.Coordination{Purge: p}}
+}
+
+// purging reports whether op is a purge that has more steps to take.
+func (s *Session) purging() bool {
+	p := s.op.Lock.Purge
+	return p != nil && !p.Done && s.res.Status == store.OK
 }
 
 var lockOps = [...]lock.Op{
@@ -95,6 +119,8 @@ func (s *Session) encodeDone(d *lock.Decision) {
 		s.out = wire.AppendMessage(s.out, s.req.Key, d.Body, d.Number, d.Token)
 	case wire.Ack:
 		s.line("ACKED")
+	case wire.Purge:
+		s.out = wire.AppendNumbers(s.out, "PURGED", s.op.Lock.Purge.Purged, s.op.Lock.Purge.Kept)
 	}
 }
 
@@ -118,21 +144,25 @@ func (s *Session) replyMessage() {
 	s.mark(s.res.Position)
 }
 
-// heldCost is what a lock takes in a list, in bytes; its name is that of the Table.
-const heldCost = int(unsafe.Sizeof(lock.Held{}))
+// A pager is an Executor that lists locks and mailboxes a page at a time.
+type pager interface {
+	LocksIn(r lock.Range) (held []lock.Held, position uint64)
+	MailboxesIn(r lock.Range) (found []lock.Mailbox, position uint64)
+}
 
-// beginList answers locks. The list is memory until the client has taken it.
+// namesPerPage is how many locks or mailboxes are listed atomically.
+const namesPerPage = 128
+
+// beginList answers locks and mailboxes. Between pages, the session keeps only the last name.
 func (s *Session) beginList() {
-	if s.env.Cache {
+	switch _, paged := s.env.Executor.(pager); {
+	case s.env.Cache:
 		s.line(wire.ErrLocksNoLog)
-		return
+	case !paged && s.req.Op == wire.Mailboxes:
+		s.line(wire.ErrUnknown)
+	default:
+		s.locks = &lock.Range{Prefix: string(s.req.Arg), Limit: namesPerPage}
 	}
-	s.efforts = 0 // it looks at all of them
-	locks, position := s.env.Executor.Locks(string(s.req.Arg))
-	if s.canList(len(locks), len(locks)*heldCost) {
-		s.locks = locks
-	}
-	s.newest = max(s.newest, position)
 }
 
 // canList takes the memory for a list of n elements, or else answers or postpones the request.
@@ -158,16 +188,45 @@ func (s *Session) endList() {
 	s.locks, s.prepared, s.told, s.listed = nil, nil, 0, 0
 }
 
-// listLocks puts some of the list into the output, and the end after the last.
+// listLocks puts a page of locks or mailboxes into the output, and the end after the last.
 func (s *Session) listLocks() {
-	n := 0
-	for ; n < len(s.locks) && n < effortsPerTurn && s.reserve(replyRoom); n++ {
-		l := &s.locks[n]
-		s.out = wire.AppendLock(s.out, l.Name, l.Fence, uint64(l.Left), uint64(l.Waiting))
-	}
-	if s.locks = s.locks[n:]; len(s.locks) > 0 {
+	if s.req.Op == wire.Mailboxes {
+		page, position := s.env.Executor.(pager).MailboxesIn(*s.locks)
+		s.listPage(len(page), position, func(i int) string {
+			b := &page[i]
+			s.out = wire.AppendMailbox(s.out, b.Name, uint64(b.Messages), uint64(b.Leased), uint64(b.Bytes), uint64(b.Waiting))
+			return b.Name
+		})
 		return
 	}
-	s.endList()
-	s.putEnd()
+	page, position := s.pageOfLocks()
+	s.listPage(len(page), position, func(i int) string {
+		l := &page[i]
+		s.out = wire.AppendLock(s.out, l.Name, l.Fence, uint64(l.Left), uint64(l.Waiting))
+		return l.Name
+	})
+}
+
+func (s *Session) pageOfLocks() ([]lock.Held, uint64) {
+	if p, ok := s.env.Executor.(pager); ok {
+		return p.LocksIn(*s.locks)
+	}
+	all, position := s.env.Executor.Locks(s.locks.Prefix)
+	return all[sort.Search(len(all), func(i int) bool { return all[i].Name > s.locks.After }):], position
+}
+
+// listPage calls put for as many of n elements as the output has room for. put returns the name.
+func (s *Session) listPage(n int, position uint64, put func(i int) string) {
+	s.newest = max(s.newest, position)
+	s.efforts -= n
+	for i := range n {
+		if !s.reserve(replyRoom) {
+			return
+		}
+		s.locks.After = put(i)
+	}
+	if n < namesPerPage {
+		s.endList()
+		s.putEnd()
+	}
 }

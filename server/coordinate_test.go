@@ -1,46 +1,51 @@
 package server
 
 import (
-	"slices"
+	"fmt"
 	"strings"
 	"testing"
 
 	"weensydb/lock"
-	"weensydb/wire"
 )
 
-// manyLocks is a database with n locks.
+// manyLocks is a database with locks, which cannot list them in pages.
 type manyLocks struct {
 	*slowLog
-	n int
+	held []lock.Held
 }
 
-func (m manyLocks) Locks(string) ([]lock.Held, uint64) {
-	return slices.Repeat([]lock.Held{{Name: "a", Fence: 1}}, m.n), 0
+func (m manyLocks) Locks(string) ([]lock.Held, uint64) { return m.held, 0 }
+
+// pagedLocks is one that can.
+type pagedLocks struct {
+	*slowLog
+	table *lock.Table
 }
 
-// TestLocksMemory: a list of locks is memory, which is counted as long as it is not sent.
+func (p pagedLocks) LocksIn(r lock.Range) ([]lock.Held, uint64)      { return p.table.HeldIn(r, 0), 0 }
+func (p pagedLocks) MailboxesIn(lock.Range) ([]lock.Mailbox, uint64) { return nil, 0 }
+
+// TestLocksMemory: a list of locks takes no memory beyond the output buffer, however long it is.
 func TestLocksMemory(t *testing.T) {
-	const line = "LOCK a 1 0 0\r\n"
-	for _, test := range []struct {
-		n    int
-		want string
-	}{{10_000, strings.Repeat(line, 10_000) + "END\r\n"}, {200_000, wire.ErrNoMemoryGet + "\r\n"}} {
-		s := newTestSession(manyLocks{newSlowLog(), test.n})
+	table := lock.New(lock.Options{})
+	var want strings.Builder
+	for i := range 50_000 {
+		table.Replay(&lock.Effect{Kind: lock.Grant, Names: []string{fmt.Sprintf("%05d", i)}, TTL: 1}, uint64(i+1))
+		fmt.Fprintf(&want, "LOCK %05d %d 1 0\r\n", i, i+1)
+	}
+	for _, db := range []Executor{pagedLocks{newSlowLog(), table}, manyLocks{newSlowLog(), table.Held("", 0)}} {
+		s := newTestSession(db)
 		got, held := "", int64(0)
 		for out := drive(s, "locks\r\n"); out != ""; out = drive(s, "") {
 			got += out
 			held = max(held, s.env.Buffers.lent.Load())
 		}
-		if got != test.want {
-			t.Errorf("%d locks: %d bytes: %.100q", test.n, len(got), got)
-		}
-		if test.n == 10_000 && held < int64(10_000*heldCost) {
-			t.Errorf("%d locks take only %d bytes", test.n, held)
+		if got != want.String()+"END\r\n" || held > 256<<10 {
+			t.Errorf("%T: %d bytes of memory for a reply of %d: %.100q", db, held, len(got), got)
 		}
 		drive(s, "locks\r\n")
 		if s.Close(); s.env.Buffers.lent.Load() != 0 {
-			t.Errorf("%d locks: %d bytes are never given back", test.n, s.env.Buffers.lent.Load())
+			t.Errorf("%T: %d bytes are never given back", db, s.env.Buffers.lent.Load())
 		}
 	}
 }

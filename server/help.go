@@ -56,6 +56,9 @@ Mailboxes:
   recv BOX [WAIT_MS]
   take BOX LEASE_MS [WAIT_MS]
   ack BOX N TOKEN
+  mailboxes [PREFIX]
+  purge locks|mailboxes all
+  purge locks|mailboxes prefix|name NAME
 Watch:
   watch all [after POSITION]
   watch prefix|key KEY [after POSITION]

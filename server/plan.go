@@ -1,6 +1,7 @@
 package server
 
 import (
+	"weensydb/internal/auth"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -50,7 +51,9 @@ func (s *Session) plan(now int64) bool {
 	case wire.Lock, wire.Renew, wire.Unlock, wire.Send, wire.Receive, wire.Take, wire.Ack:
 		s.planCoordination()
 	case wire.CommitPrepared, wire.AbortPrepared:
-		op.Op = storeOps[r.Op]
+		op.Op, op.Owner, op.Admin = storeOps[r.Op], s.owner(), s.env.users && s.login.grant.Has(auth.Admin)
+	case wire.Purge:
+		s.planPurge()
 	case wire.Fence:
 		s.planCoordination()
 		return s.tx != nil

@@ -83,7 +83,7 @@ type Session struct {
 	tx       *transaction
 	repeat   bool            // the request that was just parsed is postponed, and will be parsed again
 	owing    bool            // the message in op waits for room in out
-	locks    []lock.Held     // the rest of a list that is under way
+	locks    *lock.Range     // the rest of a list that is under way
 	prepared []store.Holding // the same
 	told     int             // how many keys of the first of these are in the output
 	listed   int64           // bytes that such a list costs
@@ -415,6 +415,10 @@ func (s *Session) reply() bool {
 		s.errorLine(wire.ErrHeld)
 	default:
 		if s.op.Lock != nil {
+			if s.purging() {
+				s.newest = max(s.newest, s.res.Position)
+				return true
+			}
 			s.replyMessage()
 			return false
 		}

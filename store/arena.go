@@ -150,6 +150,13 @@ func (a *Arena) holds(n int64) bool {
 	return a.roomLocked(pagesOf(n), adding)
 }
 
+// hasReserve reports whether more of the reserve is left than compaction needs.
+func (a *Arena) hasReserve() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.roomLocked(minReserve/2, moving)
+}
+
 // free returns how many bytes the limit leaves for new items.
 func (a *Arena) free() int64 {
 	a.mu.Lock()

@@ -1,10 +1,6 @@
 package store
 
-import (
-	"slices"
-
-	"weensydb/lock"
-)
+import "weensydb/lock"
 
 // A Coordination is a request about locks or mailboxes, and its answer.
 type Coordination struct {
@@ -20,6 +16,9 @@ type Coordination struct {
 	Position uint64 // that the answer rests on, if it waited
 
 	Receipt *Receipt // or nil
+
+	// Purge, if set, replaces the Request. Each execution takes one step, until it is Done.
+	Purge *lock.Purge
 
 	waiter  *lock.Waiter
 	refusal Status // of one that waited; see refuseReceipt
@@ -49,6 +48,9 @@ func (t *Table) coordinate(req *Request, res *Result) {
 // decideCoordination takes the four steps for c. If it takes over the place of one that
 // waited, that was answered. The caller holds locksMu.
 func (t *Table) decideCoordination(c *Coordination, res *Result) (status Status, former *Coordination) {
+	if c.Purge != nil {
+		return t.purge(c, res), nil
+	}
 	if c.Receipt != nil {
 		if status, found := t.replayCoordination(c, c.Now, res.Room); found {
 			return status, nil
@@ -65,7 +67,7 @@ func (t *Table) decideCoordination(c *Coordination, res *Result) (status Status,
 	if waits || adds {
 		cost = c.Cost()
 	}
-	if c.Receipt != nil {
+	if c.Receipt != nil && !t.frees(&c.Answer) {
 		cost += lock.ReceiptCost(maxReceiptHead + len(c.Answer.Body))
 	}
 	if status := t.refuseReceipt(c, &c.Answer); status != OK {
@@ -87,18 +89,35 @@ func (t *Table) decideCoordination(c *Coordination, res *Result) (status Status,
 		}
 		return Waits, former
 	}
-	return t.carryOut(&c.Answer, c.receiptFor(&c.Answer), c.Now, res), nil
+	return t.carryOut(&c.Answer, c.AppendOwner(c.receiptFor(&c.Answer), &c.Answer), c.Now, res), nil
 }
 
-// carryOut logs the effects of d and its receipt, and applies them. The caller holds locksMu.
-func (t *Table) carryOut(d *lock.Decision, receipt []lock.Decision, now int64, res *Result) Status {
+// frees reports whether d frees about as much memory as its receipt takes, and the reserve can bear
+// the difference. Otherwise a client with request IDs could not empty a full database.
+func (t *Table) frees(d *lock.Decision) bool {
+	return (d.Effect.Kind == lock.Released || d.Effect.Kind == lock.Removed) && t.arena.hasReserve()
+}
+
+// purge takes one step of c.Purge. The caller holds locksMu.
+func (t *Table) purge(c *Coordination, res *Result) Status {
+	decisions, next := t.locks.DecidePurge(*c.Purge)
+	status := t.carryOut(&lock.Decision{}, decisions, c.Now, res)
+	if status == OK {
+		*c.Purge = next
+	}
+	res.Moved = MaxTransaction // a step is a whole turn of its session
+	return status
+}
+
+// carryOut logs the effects of d and of others in one record, and applies them. The caller holds locksMu.
+func (t *Table) carryOut(d *lock.Decision, others []lock.Decision, now int64, res *Result) Status {
 	position := uint64(0)
 	var effects []Effect
 	if d.Effect.Kind != 0 {
 		effects = []Effect{{Kind: Kind(d.Effect.Kind), Lock: &d.Effect}}
 	}
-	for i := range receipt {
-		effects = append(effects, Effect{Kind: Kind(lock.Answered), Lock: &receipt[i].Effect})
+	for i := range others {
+		effects = append(effects, Effect{Kind: Kind(others[i].Effect.Kind), Lock: &others[i].Effect})
 	}
 	if len(effects) > 0 {
 		room, ok := t.reserve(res, effects, 0)
@@ -111,8 +130,8 @@ func (t *Table) carryOut(d *lock.Decision, receipt []lock.Decision, now int64, r
 		t.appendMu.Unlock()
 	}
 	t.locks.Apply(d, position, now)
-	for i := range receipt {
-		t.locks.Apply(&receipt[i], position, now)
+	for i := range others {
+		t.locks.Apply(&others[i], position, now)
 	}
 	t.chargeLocks()
 	return OK
@@ -135,7 +154,7 @@ func (t *Table) proceed(now int64, answered []func()) []func() {
 			if c.refusal = t.refuseReceipt(c, &d); c.refusal != OK {
 				d = lock.Decision{Status: lock.Invalid, Waiter: d.Waiter}
 			}
-			receipt = c.receiptFor(&d)
+			receipt = c.AppendOwner(c.receiptFor(&d), &d)
 		}
 		res := Result{Now: t.clock.Load()}
 		if t.carryOut(&d, receipt, now, &res) != OK {
@@ -205,18 +224,22 @@ func (t *Table) Abandon(c *Coordination, now int64) {
 // Locks returns the locks that are held whose names begin with prefix, in the order of
 // their names, and the position that this rests on.
 func (t *Table) Locks(prefix string, now int64) (held []lock.Held, position uint64) {
+	return t.LocksIn(lock.Range{Prefix: prefix}, now)
+}
+
+// LocksIn is Locks for a range of names.
+func (t *Table) LocksIn(r lock.Range, now int64) (held []lock.Held, position uint64) {
 	if t.locks == nil {
 		return nil, 0
 	}
 	t.locksMu.Lock()
 	answered := t.proceed(now, nil)
-	held, position = t.locks.Held(prefix, now), t.locks.Position()
+	held, position = t.locks.HeldIn(r, now), t.locks.Position()
 	t.locksMu.Unlock()
 	callAll(answered)
-	slices.SortFunc(held, lock.Held.Compare)
 	return held, position
 }
 
 // chargeLocks counts the memory of locks, mailboxes and prepared transactions as that of
 // items. The caller holds locksMu.
-func (t *Table) chargeLocks() { t.arena.hold(t.locks.Memory() + t.ledger.size + t.ledger.past) }
+func (t *Table) chargeLocks() { t.arena.hold(t.locks.Memory() + t.ledger.size + t.ledger.ended.size) }

@@ -28,7 +28,7 @@ func coordinate(t *Table, r *rand.Rand, now int64) {
 		c.Wait = 1 + r.Int64N(3)
 	}
 	if r.IntN(4) == 0 {
-		c.ID = fmt.Sprint(r.IntN(20))
+		c.ID, c.Owner = fmt.Sprint(r.IntN(20)), lock.OwnerOf([]string{"", "a", "b"}[r.IntN(3)])
 	}
 	var res Result
 	t.Execute(&Request{Op: Coordinate, Lock: c}, now, &res)

@@ -18,15 +18,20 @@ func (c *Cursor) Seek(place uint32) { c.stripe, c.tag = int(place>>tagBits), pla
 // Order identifies the order in which Cursors see the items. It differs between Tables.
 func (t *Table) Order() uint64 { return maphash.String(t.seed, "order") }
 
-// Mailboxes returns the mailboxes whose names begin with prefix, in no order, and the position
+// Mailboxes returns the mailboxes whose names begin with prefix, sorted by name, and the position
 // that this reflects.
 func (t *Table) Mailboxes(prefix string) (found []lock.Mailbox, position uint64) {
+	return t.MailboxesIn(lock.Range{Prefix: prefix})
+}
+
+// MailboxesIn is Mailboxes for a range of names.
+func (t *Table) MailboxesIn(r lock.Range) (found []lock.Mailbox, position uint64) {
 	if t.locks == nil {
 		return nil, 0
 	}
 	t.locksMu.Lock()
 	defer t.locksMu.Unlock()
-	return t.locks.Mailboxes(prefix), t.locks.Position()
+	return t.locks.MailboxesIn(r), t.locks.Position()
 }
 
 // LockQueue returns the first n waiters of a lock. now is by the clock of locks.

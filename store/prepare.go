@@ -49,21 +49,20 @@ func writeNumber(h hash.Hash, n uint64) {
 func (t *Table) Knows(name string) bool {
 	t.locksMu.Lock()
 	defer t.locksMu.Unlock()
-	_, ended := t.ledger.ended[name]
-	return ended || t.ledger.open[name] != nil
+	return t.ledger.ended.byName[name] != nil || t.ledger.open[name] != nil
 }
 
 // known answers a transaction whose name was used before, and reports whether it was. The
 // locks are held.
 func (t *Table) known(tx *Transaction, res *Result) bool {
 	p := t.ledger.open[tx.Name]
-	_, ended := t.ledger.ended[tx.Name]
+	ended := t.ledger.ended.find(tx.Name, tx.Owner, false) != nil
 	if p == nil && !ended {
 		return false
 	}
 	res.reset(res.Now)
 	res.Position = t.ledger.newest
-	if ended || string(p.effects[0].parts[0].bytes) != string(tx.digest) {
+	if ended || string(p.effects[0].parts[0].bytes) != string(tx.digest) || tx.Owner != 0 && p.owner() != 0 && tx.Owner != p.owner() {
 		res.Status = NameUsed
 		return true
 	}
@@ -130,7 +129,7 @@ func (t *Table) prepare(w *work, tx *Transaction, res *Result, floor uint64) (sh
 // pledge takes room for the record that will end a transaction, so that this cannot be
 // refused. If it reports false, res has the answer.
 func (t *Table) pledge(name string, res *Result) (Reservation, bool) {
-	r := Record{res.Now, []Effect{{Kind: Committed, Key: []byte(name)}}}
+	r := Record{res.Now, appendOwners([]Effect{{Kind: Committed, Key: []byte(name)}}, 1, 1)} // the most owners
 	size := r.maxSize()
 	pledge, status := t.log.Pledge(size)
 	if status != OK {

@@ -43,49 +43,24 @@ const (
 
 	// preparedShare is the part of the memory that they have together at most: 1/8.
 	preparedShare = 8
-
-	// maxEnded is how many bytes may remember how transactions have ended: some 30,000 names. It
-	// does not depend on the memory, since the same requests have to have the same answers
-	// after a restart.
-	maxEnded = 4 << 20
 )
 
 // A ledger knows the transactions that were prepared. Table.locksMu guards it.
 type ledger struct {
 	open   map[string]*Prepared
 	size   int64 // bytes of memory of those that are open
-	ended  map[string]ending
-	order  []ended // the same, oldest first
-	past   int64   // bytes of memory of those that have ended
-	newest uint64  // position of the newest change
+	ended  endings
+	newest uint64 // position of the newest change
 }
 
-// An ending is how a transaction has ended.
-type ending struct {
-	committed bool
-	position  uint64
+func newLedger() ledger {
+	return ledger{open: map[string]*Prepared{}, ended: endings{byName: map[string]*ending{}}}
 }
-
-type ended struct {
-	name string
-	ending
-}
-
-// kind is that of the effect which ends a transaction so.
-func (e ending) kind() Kind {
-	if e.committed {
-		return Committed
-	}
-	return Aborted
-}
-
-func newLedger() ledger { return ledger{open: map[string]*Prepared{}, ended: map[string]ending{}} }
 
 // What things occupy beside their bytes, in bytes, with what maps and lists add.
 const (
 	preparedCost = int64(unsafe.Sizeof(Prepared{})) + 64
 	heldCost     = int64(unsafe.Sizeof(Effect{})+unsafe.Sizeof("")) + 64 // of each effect
-	endedCost    = int64(unsafe.Sizeof(ended{})+unsafe.Sizeof(ending{})+unsafe.Sizeof("")) + 32
 )
 
 // preparedSize is how much memory a transaction with these effects takes.
@@ -130,6 +105,9 @@ func newPrepared(position uint64, now int64, effects []Effect) *Prepared {
 	return p
 }
 
+// owner returns who has prepared p.
+func (p *Prepared) owner() lock.Owner { return ownersOf(p.effects)[0] }
+
 // hold makes p one that is open. The stripes of its keys are locked, and locksMu.
 func (t *Table) hold(p *Prepared) {
 	for _, key := range p.Keys {
@@ -152,9 +130,9 @@ func (t *Table) hold(p *Prepared) {
 	t.chargeLocks()
 }
 
-// release ends p, and returns who waits for that, to be called when no lock is held any
+// release ends p by the record of end at position, and returns who waits for that, to be called when no lock is held any
 // more. The locks are those of hold; now is the time by the clock of locks.
-func (t *Table) release(p *Prepared, e ending, now int64) (waiting []func()) {
+func (t *Table) release(p *Prepared, position uint64, end []Effect, now int64) (waiting []func()) {
 	for _, key := range p.Keys {
 		i, _ := t.place([]byte(key))
 		s := &t.stripes[i]
@@ -171,7 +149,7 @@ func (t *Table) release(p *Prepared, e ending, now int64) (waiting []func()) {
 	l := &t.ledger
 	delete(l.open, p.Name)
 	l.size -= p.size
-	l.remember(p.Name, e)
+	l.remember(position, end)
 	t.chargeLocks()
 	for at := p.waiting.Front(); at != nil; at = p.waiting.Front() {
 		w := p.waiting.Remove(at).(*Wait)
@@ -181,21 +159,13 @@ func (t *Table) release(p *Prepared, e ending, now int64) (waiting []func()) {
 	return waiting
 }
 
-// remember keeps in mind how a transaction has ended, and forgets the oldest.
-func (l *ledger) remember(name string, e ending) {
-	l.newest = e.position
-	if _, known := l.ended[name]; known {
-		return
-	}
-	l.ended[name] = e
-	l.order = append(l.order, ended{name, e})
-	for l.past += endedSize(name); l.past > maxEnded; l.order = l.order[1:] {
-		delete(l.ended, l.order[0].name)
-		l.past -= endedSize(l.order[0].name)
+// remember keeps the outcome in the record of a commit or an abort, for each of its owners.
+func (l *ledger) remember(position uint64, end []Effect) {
+	l.newest = position
+	for _, owner := range ownersOf(end) {
+		l.ended.add(&ending{name: string(end[0].Key), position: position, owner: owner, committed: end[0].Kind == Committed})
 	}
 }
-
-func endedSize(name string) int64 { return endedCost + int64(len(name)) }
 
 // pinner returns the transaction that depends on the grant or the message of r: no two of these
 // have the same number. All requests about locks wait meanwhile, so it does not look into the

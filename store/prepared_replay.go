@@ -14,8 +14,8 @@ type note struct {
 
 // state returns the notes that lead to the present state, for a snapshot. What they point to
 // never changes.
-func (l *ledger) state() (open []*Prepared, ended []ended) {
-	return l.oldestFirst(), slices.Clone(l.order)
+func (l *ledger) state() (open []*Prepared, ended []*ending) {
+	return l.oldestFirst(), l.ended.all()
 }
 
 // oldestFirst returns the open transactions in the order of their positions.
@@ -24,14 +24,14 @@ func (l *ledger) oldestFirst() []*Prepared {
 }
 
 // prepared gives the transactions that are prepared, and what is remembered of others.
-func (s *Sink) prepared(open []*Prepared, ended []ended) {
+func (s *Sink) prepared(open []*Prepared, ended []*ending) {
 	for _, p := range open {
 		s.Await()
 		s.Item(p.Position, &Record{p.Since, p.effects})
 	}
 	for _, e := range ended {
 		s.Await()
-		s.Item(e.position, &Record{Effects: []Effect{{Kind: e.kind(), Key: []byte(e.name)}}})
+		s.Item(e.position, &Record{Effects: appendOwners([]Effect{{Kind: e.kind(), Key: []byte(e.name)}}, e.owner)})
 	}
 }
 
@@ -73,18 +73,17 @@ func (t *Table) replayNote(position uint64, r *Record, b bound) error {
 		t.withKeysLocked(p, func() { t.hold(p) })
 		return t.fitHeld(b)
 	}
-	end := ending{first.Kind == Committed, position}
 	t.locksMu.Lock()
 	p := t.ledger.open[string(first.Key)]
 	if p == nil {
-		t.ledger.remember(string(first.Key), end)
+		t.ledger.remember(position, r.Effects)
 		t.chargeLocks()
 	}
 	t.locksMu.Unlock()
 	if p == nil {
 		return nil
 	}
-	if end.committed {
+	if first.Kind == Committed {
 		for _, e := range p.effects {
 			if e.Kind != Put && e.Kind != Remove && e.Kind != removedMessage {
 				continue
@@ -100,7 +99,7 @@ func (t *Table) replayNote(position uint64, r *Record, b bound) error {
 		if p.pledge != (Reservation{}) { // from a term in which this Table led
 			t.withdraw(p.pledge)
 		}
-		waiting = t.release(p, end, 0)
+		waiting = t.release(p, position, r.Effects, 0)
 	})
 	callAll(waiting)
 	return nil

@@ -157,7 +157,7 @@ func (t *Table) refuseReceipt(c *Coordination, d *lock.Decision) Status {
 	if len(d.Body) > MaxTransaction {
 		return TooLarge
 	}
-	if len(d.Body) > 0 && !t.arena.holds(lock.ReceiptCost(maxReceiptHead+len(d.Body))) {
+	if len(d.Body) > 0 && !t.frees(d) && !t.arena.holds(lock.ReceiptCost(maxReceiptHead+len(d.Body))) {
 		return NoMemory // a waiter was admitted before its message was known
 	}
 	return OK

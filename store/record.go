@@ -25,6 +25,7 @@ const RecordKind = 1
 //	key       length 1, bytes
 //	value     length uvarint, bytes
 //
+// A record about a prepared transaction may end with its owners; see ownersKey.
 // The marks are those of an item in memory (item.go). What no CAS stands for has
 // the record's position as its CAS token. The log knows the length of a record.
 type Record struct {

@@ -1,5 +1,7 @@
 package store
 
+import "weensydb/lock"
+
 // Op is what a Table is asked to do.
 type Op uint8
 
@@ -76,6 +78,11 @@ type Request struct {
 	NoValue   bool // Get: the value is not wanted
 	Stale     bool // Delete: mark, do not remove. Set with HasCompare: a lower token stores, marked stale
 	DropValue bool // Delete: keep the item, with no value, flags or expiry
+
+	// Commit and Abort see the outcomes of Owner and those without one. With Admin they see all, and
+	// the abort of an unknown name holds for everyone.
+	Admin bool
+	Owner lock.Owner
 
 	// GiveUp is when the request waits no longer for what a prepared transaction holds, in ms by
 	// the clock of locks; 0: it has not waited yet. For whoever executes it again.

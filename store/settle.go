@@ -1,6 +1,10 @@
 package store
 
-import "weensydb/lock"
+import (
+	"slices"
+
+	"weensydb/lock"
+)
 
 // settle ends a prepared transaction: with Commit it happens, with Abort it never does. Both
 // can be asked again. An Abort of a name that nobody knows is remembered, too, so that a
@@ -38,7 +42,8 @@ func (t *Table) trySettle(w *work, p *Prepared, req *Request, res *Result, waiti
 	if t.ledger.open[string(req.Key)] != p {
 		return 0, true
 	}
-	if p == nil && t.settled(req, res) {
+	// The caller's own outcome comes first: another user may have prepared the same name since.
+	if (p == nil || req.Owner != 0 && t.ledger.ended.own(p.Name, req.Owner) != nil) && t.settled(req, res) {
 		return 0, false
 	}
 	if p != nil && req.Permits != nil && !p.Within(req.Permits) {
@@ -57,7 +62,8 @@ func (t *Table) trySettle(w *work, p *Prepared, req *Request, res *Result, waiti
 			return short, true
 		}
 	}
-	room, ok := t.reserveEnd(p, req, res)
+	end := endRecord(p, req)
+	room, ok := t.reserveEnd(p, end, res)
 	if !ok {
 		w.retreat(t)
 		res.Position = t.ledger.newest
@@ -70,29 +76,47 @@ func (t *Table) trySettle(w *work, p *Prepared, req *Request, res *Result, waiti
 	}
 	w.apply(t, number, saver)
 	res.Number, res.Position = number, number
-	end := ending{req.Op == Commit, number}
 	if p == nil {
-		t.ledger.remember(string(req.Key), end)
+		t.ledger.remember(number, end)
 		t.chargeLocks()
 		return 0, false
 	}
-	*waiting = t.release(p, end, req.Elapsed)
+	*waiting = t.release(p, number, end, req.Elapsed)
 	return 0, false
 }
 
 // settled answers for a transaction that is not prepared, and reports whether that is all.
 func (t *Table) settled(req *Request, res *Result) bool {
-	end, known := t.ledger.ended[string(req.Key)]
-	res.Number, res.Position = end.position, t.ledger.newest
+	end := t.ledger.ended.find(string(req.Key), req.Owner, req.Admin)
+	res.Position = t.ledger.newest
 	switch {
-	case !known && req.Op == Commit:
+	case end == nil && req.Op == Commit:
 		res.Status = NotFound
-	case !known:
+		return true
+	case end == nil:
 		return false
 	case end.committed != (req.Op == Commit):
 		res.Status = Decided
 	}
+	res.Number = end.position
 	return true
+}
+
+// endRecord returns the effects by which req ends p, which may be nil. The outcome belongs to who
+// has prepared it, and to who ends it, unless that is an admin.
+func endRecord(p *Prepared, req *Request) []Effect {
+	var owners []lock.Owner
+	if p != nil {
+		owners = append(owners, p.owner())
+	}
+	if req.Owner != 0 && !req.Admin {
+		owners = append(owners, req.Owner)
+	}
+	end := []Effect{{Kind: (&ending{committed: req.Op == Commit}).kind(), Key: req.Key}}
+	if owners == nil {
+		return end
+	}
+	return appendOwners(end, slices.Compact(owners)...)
 }
 
 // placeKeys finds the stripes of the keys that p holds. There may be no p.
@@ -143,8 +167,7 @@ func (e *Effect) settle(p *Prepared, floor uint64) {
 }
 
 // reserveEnd takes the room for the record that ends a transaction: that which it was pledged.
-func (t *Table) reserveEnd(p *Prepared, req *Request, res *Result) (room Reservation, ok bool) {
-	effects := []Effect{{Kind: ending{committed: req.Op == Commit}.kind(), Key: req.Key}}
+func (t *Table) reserveEnd(p *Prepared, effects []Effect, res *Result) (room Reservation, ok bool) {
 	if p == nil || p.pledge == (Reservation{}) {
 		return t.reserve(res, effects, 0)
 	}

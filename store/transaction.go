@@ -22,6 +22,7 @@ type Transaction struct {
 
 	// Name of a transaction that is only prepared: it happens with Commit, if ever.
 	Name   string
+	Owner  lock.Owner // of its outcome
 	digest []byte
 
 	Receipt *Receipt // or nil; not with a Name. It needs Elapsed.

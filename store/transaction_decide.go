@@ -171,4 +171,7 @@ func (w *work) gather(t *Table, tx *Transaction) {
 		e := &w.decisions[i].Effect
 		w.effects = append(w.effects, Effect{Kind: Kind(e.Kind), Lock: e})
 	}
+	if tx.Name != "" {
+		w.effects = appendOwners(w.effects, tx.Owner)
+	}
 }

@@ -21,6 +21,7 @@ var coordinations = [...]struct {
 	{"lock", Lock}, {"lockall", Lock}, {"renew", Renew}, {"unlock", Unlock}, {"locks", Locks}, {"fence", Fence},
 	{"send", Send}, {"recv", Receive}, {"take", Take}, {"ack", Ack},
 	{"help", Help}, {"protocol", Protocol}, {"role", Role}, {"watch", Watch}, {"position", Position}, {"keys", ListKeys},
+	{"mailboxes", Mailboxes}, {"purge", Purge},
 }
 
 // parseCoordination parses the requests about locks and mailboxes (docs/protocol.md#locks,
@@ -44,7 +45,7 @@ func (p *Parser) parseCoordination(word, rest []byte, r *Request) {
 }
 
 func (p *Parser) coordinate(w *words, r *Request) {
-	if (r.Op == Help || r.Op == Protocol || r.Op == Watch || r.Op == Position || r.Op == ListKeys) && endsLikeHTTP(w.rest) {
+	if (r.Op == Help || r.Op == Protocol || r.Op == Watch || r.Op == Position || r.Op == ListKeys || r.Op == Purge) && endsLikeHTTP(w.rest) {
 		p.refuseHTTP(r)
 		return
 	}
@@ -56,8 +57,10 @@ func (p *Parser) coordinate(w *words, r *Request) {
 		r.Key, r.Compare, r.Delta = w.name(), w.number(math.MaxUint64), w.lease()
 	case Unlock, Fence:
 		r.Key, r.Compare = w.name(), w.number(math.MaxUint64)
-	case Locks:
+	case Locks, Mailboxes:
 		r.Arg = w.id()
+	case Purge:
+		w.parsePurge(r)
 	case Send:
 		p.send(w, r)
 	case Receive:

@@ -56,3 +56,11 @@ func (d Dialect) AppendLocks(dst []byte, prefix string) []byte {
 	}
 	return appendLine(dst, "locks ", prefix)
 }
+
+// AppendMailboxes asks for a ReplyMailbox for each mailbox whose name begins with prefix, and ReplyEnd.
+func (d Dialect) AppendMailboxes(dst []byte, prefix string) []byte {
+	if prefix == "" {
+		return appendLine(dst, "mailboxes")
+	}
+	return appendLine(dst, "mailboxes ", prefix)
+}

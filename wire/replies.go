@@ -75,6 +75,8 @@ const (
 	ReplyStopped                            // ID is the position to resume from, Data the reason
 	ReplyKey                                // of keys: Key; Number is the memory that the item occupies, in bytes
 	ReplyScanning                           // of keys: the search continues
+	ReplyMailbox                            // Key; ID is the number of messages, ID2 of leased ones, CAS their bytes, Number how many wait
+	ReplyPurged                             // Number were purged, and ID kept for prepared transactions
 )
 
 // Reply is one reply. Its slices point into the input of ParseReply.
@@ -142,7 +144,7 @@ func (r *Reply) parseLine(d Dialect, line []byte, limit int) (length int, err er
 		r.Number, ok = parseUint(line, math.MaxUint64)
 	case ReplyValue:
 		return r.parseValue(d, limit)
-	case ReplyLocked, ReplyRenewed, ReplyLock, ReplySent, ReplyMessage, ReplyHeld:
+	case ReplyLocked, ReplyRenewed, ReplyLock, ReplySent, ReplyMessage, ReplyHeld, ReplyMailbox, ReplyPurged:
 		return r.parseCoordination(limit)
 	case ReplyPosition, ReplyWatching, ReplyEvent, ReplyPut, ReplyDelete, ReplyFlush, ReplyProgress, ReplyStopped:
 		return r.parseWatch(limit)

@@ -33,6 +33,10 @@ func coordinationKind(word []byte) ReplyKind {
 		return ReplyPrepared
 	case "HELD":
 		return ReplyHeld
+	case "MAILBOX":
+		return ReplyMailbox
+	case "PURGED":
+		return ReplyPurged
 	}
 	return watchKind(word)
 }
@@ -49,6 +53,11 @@ func (r *Reply) parseCoordination(limit int) (length int, err error) {
 	case ReplyLock:
 		r.Key, r.ID = w.name(), w.number(math.MaxUint64)
 		r.TTL, r.Number = int64(w.number(MaxTime)), w.number(math.MaxUint64)
+	case ReplyMailbox:
+		r.Key, r.ID, r.ID2 = w.name(), w.number(math.MaxUint64), w.number(math.MaxUint64)
+		r.CAS, r.Number = w.number(math.MaxUint64), w.number(math.MaxUint64)
+	case ReplyPurged:
+		r.Number, r.ID = w.number(math.MaxUint64), w.number(math.MaxUint64)
 	case ReplyHeld:
 		r.Data, r.TTL, r.Key = w.name(), int64(w.number(math.MaxInt64)), w.heldKey()
 	case ReplySent:

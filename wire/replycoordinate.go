@@ -20,6 +20,11 @@ func AppendLock(dst []byte, name string, fence, left, waiting uint64) []byte {
 	return AppendNumbers(append(dst, "LOCK "...), name, fence, left, waiting)
 }
 
+// AppendMailbox appends a line of the list of mailboxes: MAILBOX NAME MESSAGES LEASED BYTES WAITING.
+func AppendMailbox(dst []byte, name string, messages, leased, bytes, waiting uint64) []byte {
+	return AppendNumbers(append(dst, "MAILBOX "...), name, messages, leased, bytes, waiting)
+}
+
 // AppendHeld appends a line of the list of prepared transactions: HELD NAME AGE_MS [KEY].
 // A key with a space or a line end is sent in base64, followed by the word b.
 func AppendHeld(dst []byte, name string, age uint64, key string) []byte {

@@ -65,6 +65,8 @@ const (
 	WatchKey                 // the same; Arg: the key
 	Position                 // ask for the position of the latest change
 	ListKeys                 // Arg: prefix
+	Mailboxes                // Arg: prefix
+	Purge                    // Arg: prefix or name; Delta: PurgeMailboxes and PurgeExact
 	opCount
 )
 
@@ -73,7 +75,7 @@ var opNames = [opCount]string{
 	"touch", "exch", "flush_all", "mg", "ms", "md", "ma", "me", "mn", "stats", "version", "verbosity", "cache_memlimit",
 	"metadump", "mgdump", "snapshot", "backup", "begin", "commit", "abort", "prepare", "commit", "abort", "prepared", "nowait",
 	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup", "help", "protocol",
-	"auth", "mechanisms", "role", "watch", "watch", "position", "keys",
+	"auth", "mechanisms", "role", "watch", "watch", "position", "keys", "mailboxes", "purge",
 }
 
 // String returns the word of the protocol.

@@ -84,9 +84,9 @@ type Engine interface {
 	Now() int64
 	Next(c *store.Cursor) bool
 	Order() uint64
-	Locks(prefix string) ([]lock.Held, uint64)
+	LocksIn(r lock.Range) ([]lock.Held, uint64)
 	LockQueue(name string, n int) []lock.Queued
-	Mailboxes(prefix string) ([]lock.Mailbox, uint64)
+	MailboxesIn(r lock.Range) ([]lock.Mailbox, uint64)
 	Prepared() ([]store.Holding, uint64)
 	Stats() store.Stats
 	Position(ctx context.Context) (uint64, error)

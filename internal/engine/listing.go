@@ -2,9 +2,15 @@ package engine
 
 import "weensydb/lock"
 
-// Mailboxes lists the mailboxes whose names begin with prefix, in no order.
-func (e *Engine) Mailboxes(prefix string) (found []lock.Mailbox, position uint64) {
-	found, position = e.table.Mailboxes(prefix)
+// LocksIn lists the held locks in a range of names.
+func (e *Engine) LocksIn(r lock.Range) (held []lock.Held, position uint64) {
+	held, position = e.table.LocksIn(r, e.elapsed())
+	return held, e.log.Barrier(position)
+}
+
+// MailboxesIn lists the mailboxes in a range of names.
+func (e *Engine) MailboxesIn(r lock.Range) (found []lock.Mailbox, position uint64) {
+	found, position = e.table.MailboxesIn(r)
 	return found, e.log.Barrier(position)
 }
 

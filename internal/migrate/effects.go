@@ -78,6 +78,9 @@ func dumped(e *store.Effect, position uint64) DumpedEffect {
 		d.Kind = "remove"
 	case store.Promise:
 		d.Kind = "prepared" // what follows in its record has not happened
+		if e.NamesOwners() {
+			d.Kind, d.Key = "owners", nil
+		}
 	case store.Hold:
 		d.Kind = "held"
 	case store.Committed:

@@ -30,7 +30,12 @@ func List(ctx context.Context, db Reader, prefix, after string, limit int) (serv
 			return nil, false, err
 		}
 	}
-	held, err := db.Locks(ctx, Root+prefix)
+	var held []client.HeldLock
+	if paged, ok := db.(PagedReader); ok && !strings.HasSuffix(prefix, "/") {
+		held, err = paged.LocksOfPage(prefix, after, limit)
+	} else {
+		held, err = db.Locks(ctx, Root+prefix)
+	}
 	if err != nil {
 		return nil, false, explain(err)
 	}

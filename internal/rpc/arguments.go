@@ -151,17 +151,3 @@ func pageSize(wanted uint32) int {
 var tokens = base64.RawURLEncoding
 
 func errToken() error { return errInvalid("invalid page token") }
-
-// pageOf returns the elements of all that follow the name in token, in order, and the next token.
-func pageOf[T any](all []T, name func(T) string, size uint32, token string) (page []T, next string, err error) {
-	after, err := tokens.DecodeString(token)
-	if err != nil {
-		return nil, "", errToken()
-	}
-	all = slices.DeleteFunc(all, func(e T) bool { return name(e) <= string(after) })
-	slices.SortFunc(all, func(a, b T) int { return strings.Compare(name(a), name(b)) })
-	if n := pageSize(size); len(all) > n {
-		return all[:n], tokens.EncodeToString([]byte(name(all[n-1]))), nil
-	}
-	return all, "", nil
-}

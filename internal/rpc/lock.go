@@ -38,11 +38,7 @@ func (lockService) Unlock(ctx context.Context, m *api.UnlockRequest) (*api.Unloc
 
 func (lockService) ListLocks(ctx context.Context, m *api.ListLocksRequest) (*api.ListLocksResponse, error) {
 	return unary(ctx, func(c *call) (*api.ListLocksResponse, error) {
-		all, err := listCoordination(c, m.Prefix, c.host.Engine().Locks)
-		if err != nil {
-			return nil, err
-		}
-		page, next, err := pageOf(all, func(h lock.Held) string { return h.Name }, m.PageSize, m.PageToken)
+		page, next, err := listCoordination(c, m, c.host.Engine().LocksIn, func(h lock.Held) string { return h.Name })
 		reply := &api.ListLocksResponse{NextPageToken: next}
 		for _, h := range page {
 			reply.Locks = append(reply.Locks, &api.HeldLock{Name: text(h.Name), Fence: h.Fence, Ttl: duration(h.Left), Waiters: uint32(h.Waiting), Queue: c.queueOf(h)})
@@ -68,21 +64,43 @@ func (c *call) queueOf(h lock.Held) (queue []*api.Waiter) {
 	return queue
 }
 
-// listCoordination authorizes a listing of locks or mailboxes, and returns it once it is stable.
-func listCoordination[T any](c *call, prefix string, list func(prefix string) ([]T, uint64)) ([]T, error) {
-	if err := c.checkPrefix([]byte(prefix)); err != nil {
-		return nil, err
+// A pageRequest asks for a page of locks or mailboxes.
+type pageRequest interface {
+	GetPrefix() string
+	GetPageToken() string
+	GetPageSize() uint32
+}
+
+// listCoordination authorizes m, and returns its page and the next token once the page is stable.
+func listCoordination[T any](c *call, m pageRequest, list func(lock.Range) ([]T, uint64), name func(T) string) (page []T, next string, err error) {
+	if err := c.checkPrefix([]byte(m.GetPrefix())); err != nil {
+		return nil, "", err
 	}
 	c.unobserve()
 	if err := c.needLog("locks or mailboxes"); err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	all, barrier := list(prefix)
-	const elementCost = 48
-	if err := c.reserve(len(all)*elementCost + min(len(all), maxPageSize)*replyCopies*itemOverhead); err != nil {
-		return nil, err
+	after, err := tokens.DecodeString(m.GetPageToken())
+	if err != nil {
+		return nil, "", errToken()
 	}
-	return all, c.await(barrier)
+	size := pageSize(m.GetPageSize())
+	page, barrier := list(lock.Range{Prefix: m.GetPrefix(), After: string(after), Limit: size + 1})
+	if len(page) > size {
+		page, next = page[:size], tokens.EncodeToString([]byte(name(page[size-1])))
+	}
+	if err := c.reserve(len(page) * replyCopies * itemOverhead); err != nil {
+		return nil, "", err
+	}
+	return page, next, c.await(barrier)
+}
+
+// owner returns whom the call's request IDs and transaction outcomes belong to.
+func (c *call) owner() lock.Owner {
+	if c.User == nil {
+		return 0
+	}
+	return lock.OwnerOf(c.User.Name)
 }
 
 // serveCoordination validates, authorizes and executes the call m, which r stands for.
@@ -105,7 +123,7 @@ func (c *call) serveCoordination(op wire.Op, m mutation, r lock.Request, ttl, wa
 		return d, err
 	}
 	if receipt != nil && (r.Op == lock.Lock || r.Wait > 0) { // a retry takes the place of the first in the queue
-		r.ID = hex.EncodeToString(receipt.ID[:]) + hex.EncodeToString(receipt.Digest[:8])
+		r.ID, r.Owner = hex.EncodeToString(receipt.ID[:])+hex.EncodeToString(receipt.Digest[:8]), c.owner()
 	}
 	return c.coordinate(r, receipt)
 }

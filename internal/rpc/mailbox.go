@@ -44,11 +44,7 @@ func ack(m *api.AckRequest) lock.Request {
 
 func (mailboxService) ListMailboxes(ctx context.Context, m *api.ListMailboxesRequest) (*api.ListMailboxesResponse, error) {
 	return unary(ctx, func(c *call) (*api.ListMailboxesResponse, error) {
-		all, err := listCoordination(c, m.Prefix, c.host.Engine().Mailboxes)
-		if err != nil {
-			return nil, err
-		}
-		page, next, err := pageOf(all, func(b lock.Mailbox) string { return b.Name }, m.PageSize, m.PageToken)
+		page, next, err := listCoordination(c, m, c.host.Engine().MailboxesIn, func(b lock.Mailbox) string { return b.Name })
 		reply := &api.ListMailboxesResponse{NextPageToken: next}
 		for _, b := range page {
 			reply.Mailboxes = append(reply.Mailboxes, &api.Mailbox{

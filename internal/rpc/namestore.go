@@ -7,6 +7,7 @@ import (
 
 	"weensydb/api"
 	"weensydb/client"
+	"weensydb/internal/registry"
 	"weensydb/internal/watch"
 	"weensydb/lock"
 	"weensydb/store"
@@ -30,19 +31,36 @@ func (n *nameStore) step(f func() error) error {
 }
 
 func (n *nameStore) Locks(_ context.Context, prefix string) (held []client.HeldLock, err error) {
-	if err := n.needLog("name service"); err != nil {
-		return nil, err
-	}
 	if n.streaming {
 		n.release() // the memory of the previous resolution, if that found no change to send
 	}
+	return n.read(func(list registry.Pager) []client.HeldLock { return list(prefix, "", 0) })
+}
+
+// LocksOfPage implements registry.PagedReader.
+func (n *nameStore) LocksOfPage(prefix, after string, services int) ([]client.HeldLock, error) {
+	return n.read(func(list registry.Pager) []client.HeldLock {
+		return registry.LocksOfPage(list, prefix, after, services)
+	})
+}
+
+// read returns the locks that f collects, once all that it has seen is stable.
+func (n *nameStore) read(f func(registry.Pager) []client.HeldLock) (held []client.HeldLock, err error) {
+	if err := n.needLog("name service"); err != nil {
+		return nil, err
+	}
 	err = n.step(func() error {
-		all, barrier := n.host.Engine().Locks(prefix)
-		if err := n.reserve(len(all) * replyCopies * itemOverhead); err != nil {
+		var barrier uint64
+		held = f(func(prefix, after string, limit int) (page []client.HeldLock) {
+			all, seen := n.host.Engine().LocksIn(lock.Range{Prefix: prefix, After: after, Limit: limit})
+			barrier = max(barrier, seen)
+			for _, h := range all {
+				page = append(page, client.HeldLock{Name: h.Name, Fence: h.Fence, TTL: time.Duration(h.Left) * time.Millisecond})
+			}
+			return page
+		})
+		if err := n.reserve(len(held) * replyCopies * itemOverhead); err != nil {
 			return err
-		}
-		for _, h := range all {
-			held = append(held, client.HeldLock{Name: h.Name, Fence: h.Fence, TTL: time.Duration(h.Left) * time.Millisecond})
 		}
 		return n.await(barrier)
 	})

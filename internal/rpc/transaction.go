@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"weensydb/api"
+	"weensydb/internal/auth"
 	"weensydb/lock"
 	"weensydb/store"
 	"weensydb/wire"
@@ -36,7 +37,7 @@ func (transactionService) Prepare(ctx context.Context, m *api.PrepareRequest) (*
 		if err := c.checkTransactionName(wire.Prepare, m.Name); err != nil {
 			return nil, err
 		}
-		tx := &store.Transaction{Name: m.Name}
+		tx := &store.Transaction{Name: m.Name, Owner: c.owner()}
 		results, err := c.transact(tx, m.Operations)
 		return &api.PrepareResponse{Results: results, Repeated: tx.Repeated}, err
 	})
@@ -68,7 +69,7 @@ func (c *call) settle(rule wire.Op, op store.Op, name string) (position uint64, 
 	if err := c.checkTransactionName(rule, name); err != nil {
 		return 0, err
 	}
-	res, err := c.execute(&store.Request{Op: op, Key: []byte(name), Permits: c.permits()})
+	res, err := c.execute(&store.Request{Op: op, Key: []byte(name), Permits: c.permits(), Owner: c.owner(), Admin: c.grant.Has(auth.Admin)})
 	if err != nil {
 		return 0, err
 	}

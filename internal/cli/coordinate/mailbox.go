@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"weensydb"
 	"weensydb/internal/cli/child"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/wire"
@@ -129,4 +131,52 @@ func (c *TakeCommand) Run(s *session.Session) error {
 		return err
 	}
 	return child.Explain(message.Ack(context.WithoutCancel(ctx))) // what a signal has ended well is done, too
+}
+
+// MailboxesCommand lists the mailboxes.
+type MailboxesCommand struct {
+	session.Target
+	listing.Format
+	Prefix string `arg:"" optional:"" name:"PREFIX" help:"List only mailboxes whose names have this prefix."`
+}
+
+// Help returns the detailed help text.
+func (*MailboxesCommand) Help() string {
+	return "Prints one line per mailbox, sorted by name: the name, the number of messages, how many of them are leased, their size in bytes and the number of waiters."
+}
+
+// Run executes the command.
+func (c *MailboxesCommand) Run(s *session.Session) error {
+	conn, err := connectFor(s, c.Target, "mailboxes", c.Prefix)
+	if err != nil {
+		return err
+	}
+	out := c.Array(s.Stdout)
+	return out.End(conn.List(conn.Dialect.AppendMailboxes(nil, c.Prefix), wire.ReplyMailbox, func(r *wire.Reply) error {
+		return out.Add(mailboxEntry{listing.NameOf(string(r.Key)), r.ID, r.ID2, r.CAS, r.Number})
+	}))
+}
+
+// connectFor connects for a command that needs WeensyDB and has an optional name or prefix.
+func connectFor(s *session.Session, t session.Target, command, name string) (*remote.Client, error) {
+	conn, err := s.Connect(t, remote.DefaultWeensy)
+	if err == nil && name != "" {
+		err = conn.CheckKeys(name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return conn, conn.RequireWeensyDB(command)
+}
+
+type mailboxEntry struct {
+	listing.Name
+	Messages uint64 `json:"messages"`
+	Leased   uint64 `json:"leased"`
+	Bytes    uint64 `json:"bytes"`
+	Waiters  uint64 `json:"waiters"`
+}
+
+func (e mailboxEntry) String() string {
+	return fmt.Sprintf("%v %d %d %d %d", e.Name, e.Messages, e.Leased, e.Bytes, e.Waiters)
 }

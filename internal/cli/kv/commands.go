@@ -16,18 +16,20 @@ import (
 // ClientCommands are the commands available both in the shell and at the prompt.
 type ClientCommands struct {
 	itemCommands
-	Watch    coordinate.WatchCommand `cmd:"" set:"listener=${memcache}" group:"Items:" help:"Print the changes to keys as they are committed."`
-	Locks    coordinate.LocksCommand `cmd:"" group:"Coordination:" help:"List the locks that are held."`
-	Send     coordinate.SendCommand  `cmd:"" group:"Coordination:" help:"Append a message to a mailbox (a message queue)."`
-	Recv     coordinate.RecvCommand  `cmd:"" group:"Coordination:" help:"Remove the oldest message from a mailbox and print it."`
-	Commit   commitCommand           `cmd:"" group:"Transactions:" help:"Commit a transaction atomically."`
-	Abort    abortCommand            `cmd:"" group:"Transactions:" help:"Abort a transaction and discard its changes."`
-	Prepared preparedCommand         `cmd:"" group:"Transactions:" help:"List the prepared transactions and the keys that they hold."`
-	Keys     keysCommand             `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"List all keys, or those with a prefix."`
-	Stats    statsCommand            `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"Print a server's statistics."`
-	Snapshot snapshotCommand         `cmd:"" set:"timeout=${patience}" group:"Administration:" help:"Write a snapshot to the server's data directory."`
-	Ping     pingCommand             `cmd:"" group:"Administration:" help:"Check that a server responds."`
-	Version  versionCommand          `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"Print the versions of this program and of a server."`
+	Watch     coordinate.WatchCommand     `cmd:"" set:"listener=${memcache}" group:"Items:" help:"Print the changes to keys as they are committed."`
+	Locks     coordinate.LocksCommand     `cmd:"" group:"Coordination:" help:"List the locks that are held."`
+	Send      coordinate.SendCommand      `cmd:"" group:"Coordination:" help:"Append a message to a mailbox (a message queue)."`
+	Recv      coordinate.RecvCommand      `cmd:"" group:"Coordination:" help:"Remove the oldest message from a mailbox and print it."`
+	Mailboxes coordinate.MailboxesCommand `cmd:"" group:"Coordination:" help:"List the mailboxes that have messages or waiters."`
+	Purge     coordinate.PurgeCommand     `cmd:"" set:"timeout=${patience}" group:"Coordination:" help:"Release locks or empty mailboxes, whoever holds them."`
+	Commit    commitCommand               `cmd:"" group:"Transactions:" help:"Commit a transaction atomically."`
+	Abort     abortCommand                `cmd:"" group:"Transactions:" help:"Abort a transaction and discard its changes."`
+	Prepared  preparedCommand             `cmd:"" group:"Transactions:" help:"List the prepared transactions and the keys that they hold."`
+	Keys      keysCommand                 `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"List all keys, or those with a prefix."`
+	Stats     statsCommand                `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"Print a server's statistics."`
+	Snapshot  snapshotCommand             `cmd:"" set:"timeout=${patience}" group:"Administration:" help:"Write a snapshot to the server's data directory."`
+	Ping      pingCommand                 `cmd:"" group:"Administration:" help:"Check that a server responds."`
+	Version   versionCommand              `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"Print the versions of this program and of a server."`
 }
 
 // itemCommands are those that can be in a transaction.

@@ -148,7 +148,7 @@ func (c *Client) attempt(request []byte, dialect wire.Dialect) (*wire.Reply, err
 func isRepeatable(request []byte) bool {
 	line, _, _ := bytes.Cut(request, []byte("\r\n"))
 	switch verb, rest, _ := strings.Cut(string(line), " "); verb {
-	case "get", "gets", "me", "version", "stats", "locks", "prepared", "lru_crawler", "backup",
+	case "get", "gets", "me", "version", "stats", "locks", "mailboxes", "prepared", "lru_crawler", "backup",
 		"nowait", "protocol", "begin", "abort":
 		return true
 	case "commit":

@@ -3,7 +3,7 @@ package lock
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"encoding/hex"
+	"strconv"
 )
 
 // An Owner is the user that a request ID or the outcome of a transaction belongs to. The zero Owner
@@ -25,8 +25,8 @@ func OwnerOf(user string) Owner {
 // which no request asks for, so it still recognizes a retry after a failover.
 const ownerTag = 'U'
 
-// privateIDLen is the length of a result of privateID.
-const privateIDLen = 33
+// privateIDLen is the maximum length of a result of privateID.
+const privateIDLen = 34
 
 // privateID returns an ID that no other owner's request has. A client cannot send a line end.
 func (r *Request) privateID() string {
@@ -34,7 +34,7 @@ func (r *Request) privateID() string {
 		return r.ID
 	}
 	sum := sha256.Sum256(append(binary.BigEndian.AppendUint64(nil, uint64(r.Owner)), r.ID...))
-	return "\n" + hex.EncodeToString(sum[:privateIDLen/2])
+	return "\n" + strconv.FormatUint(binary.BigEndian.Uint64(sum[:]), 16) + "." + strconv.FormatUint(binary.BigEndian.Uint64(sum[8:]), 16)
 }
 
 // recall returns the answer to an earlier attempt of r, or else the ID to log r under: its own,

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // TestDirectWrites: mode Always and members write directly, and records survive across segments, whose
@@ -38,6 +40,7 @@ func TestDirectWrites(t *testing.T) {
 
 // TestOrdinaryWriteIsSynced: a write that the Appender declines still needs its fdatasync.
 func TestOrdinaryWriteIsSynced(t *testing.T) {
+	testutil.NeedDirectWrites(t)
 	w := &watchedDir{dir: newDir(t.TempDir()), direct: true}
 	s, err := makeSegment(w.dir, 1, 1, 4<<10+SectorSize, func() bool { return false })
 	noError(t, err)
@@ -48,7 +51,7 @@ func TestOrdinaryWriteIsSynced(t *testing.T) {
 	f := file.(*segmentFile)
 	noError(t, overwrite(f, []byte("first"), 100))
 	if f.appender == nil {
-		t.Skip("direct writes need ext4 and asynchronous I/O")
+		t.Fatal("the segment is not written directly")
 	}
 	noError(t, f.Sync())
 	noError(t, overwrite(f, []byte("direct"), 200))

@@ -9,11 +9,14 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"weensydb/internal/testutil"
 )
 
 // zeroFile returns a file of zeros and its Appender.
 func zeroFile(t *testing.T, size int) (*os.File, *Appender) {
 	t.Helper()
+	testutil.NeedDirectWrites(t)
 	f, err := os.Create(filepath.Join(t.TempDir(), "segment"))
 	if err != nil {
 		t.Fatal(err)
@@ -24,7 +27,7 @@ func zeroFile(t *testing.T, size int) (*os.File, *Appender) {
 	}
 	a := NewAppender(f)
 	if a == nil {
-		t.Skip("direct writes need ext4 and asynchronous I/O")
+		t.Fatal("no Appender, although the system supports one")
 	}
 	t.Cleanup(func() { a.Close() })
 	return f, a

@@ -52,17 +52,6 @@ func directResult(result int64) string {
 	return fmt.Sprintf("io_getevents:poke_exit=@arg4=%x", event)
 }
 
-// writesDirectly reports whether a log in the test's directory uses direct writes.
-func writesDirectly(t *testing.T) bool {
-	f, err := os.Create(filepath.Join(t.TempDir(), "probe"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	appender := disk.NewAppender(f)
-	return appender != nil && appender.Close() == nil
-}
-
 // attach starts strace and waits until it has attached itself.
 func attach(t *testing.T, pid int, args ...string) *exec.Cmd {
 	t.Helper()
@@ -135,8 +124,8 @@ func TestRefusedSyscalls(t *testing.T) {
 			if _, retries := disk.Space(t.TempDir()); retries && c.fault == "pwrite64:error=ENOSPC" {
 				t.Skip("on a copy-on-write file system the write is retried")
 			}
-			if isDirect(c.fault) && !writesDirectly(t) {
-				t.Skip("direct writes need ext4 and asynchronous I/O")
+			if isDirect(c.fault) {
+				testutil.NeedDirectWrites(t)
 			}
 			s := startServer(t, dir)
 			stored := storeNumbers(t, s, dir)

@@ -129,7 +129,7 @@ func TestBackupOfFullDisk(t *testing.T) {
 		s := startServer(t, d.path)
 		storeNumbers(t, s, d.path)
 		stored := storeNoise(t, s, items)
-		d.fill()
+		d.fillBeside(d.path, 1+items*100_000/(4<<20))
 		file, volume := filepath.Join(t.TempDir(), "backup"), t.TempDir()
 		c := call(t, s.memcache)
 		if reply := c.ask("backup\r\n"); !strings.HasPrefix(reply, announced) {
@@ -176,7 +176,7 @@ func TestSparseCopyOnFullDisk(t *testing.T) {
 	s.stop()
 	runTool(t, "cp", "-r", "--sparse=always", dir+"/.", d.path)
 	s = startServer(t, d.path)
-	d.fill()
+	d.fillBeside(d.path, 1)
 	wantAll(t, s, storeNoise(t, s, 3))
 	s.stop()
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -27,12 +28,31 @@ type incident struct {
 	cause    string
 }
 
+// unknownPosition is that of an incident whose loss no position describes.
+const unknownPosition = math.MaxUint64
+
 // failChanged fails the Log because its files have changed, and leaves a note for the next Open.
 func (l *Log) failChanged(cause error) {
 	l.fail(cause)
+	l.mu.Lock()
+	position := l.lastRecord
+	l.mu.Unlock()
+	l.noteIncident(cause, position)
+}
+
+// MarkDamaged records that the log lacks records that it once had, which its user has learned
+// elsewhere. Open then refuses the directory, until the file that its error names is removed.
+// It does nothing with Options.FS.
+func (l *Log) MarkDamaged(cause error) {
+	if l.watched != nil {
+		l.noteIncident(cause, unknownPosition)
+	}
+}
+
+func (l *Log) noteIncident(cause error, position uint64) {
 	l.noted.Do(func() {
 		l.mu.Lock()
-		text := fmt.Sprintf(incidentHeader+"%v\n", l.control.identity, l.lastRecord, cause)
+		text := fmt.Sprintf(incidentHeader+"%v\n", l.control.identity, position, cause)
 		l.mu.Unlock()
 		if err := l.watched.writeIncident(text); err != nil {
 			l.options.Logger.Error("cannot record the change; the next start may not detect the loss of acknowledged writes", "err", err)
@@ -101,6 +121,8 @@ func checkIncidents(incidents []incident, identity, last uint64) error {
 			loss = "the log is missing"
 		case identity != n.identity:
 			loss = "the directory now holds another log"
+		case n.position == unknownPosition:
+			loss = "the log is incomplete"
 		case last < n.position:
 			loss = fmt.Sprintf("the log had reached position %d, and now ends at %d", n.position, last)
 		default:

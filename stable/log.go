@@ -26,7 +26,7 @@ type Log struct {
 	stop          chan struct{} // closed by Close
 	running       sync.WaitGroup
 	stable        atomic.Uint64
-	noted         sync.Once // see failChanged
+	noted         sync.Once // see noteIncident
 
 	// Only for the writer (and Open and Close, when there is none):
 	controlFile File   // the monitor also reads it

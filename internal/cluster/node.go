@@ -188,6 +188,9 @@ func (n *Node) release() error {
 	n.running.Wait()
 	n.table.free()
 	if failure := n.Err(); failure != nil && !errors.Is(failure, ErrRemoved) {
+		if errors.Is(failure, ErrLostLog) { // a later leader would not know, and the node would vote
+			n.storage.MarkDamaged(errors.New("this node had lost log entries that it had acknowledged"))
+		}
 		_ = n.storage.Close() // its error is the same, or follows from it
 		return failure
 	}

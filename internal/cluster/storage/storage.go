@@ -146,6 +146,9 @@ func (s *Storage) Err() error {
 	return s.err
 }
 
+// MarkDamaged makes Open refuse the directory from now on.
+func (s *Storage) MarkDamaged(cause error) { s.log.MarkDamaged(cause) }
+
 // fail makes err final, unless there is an earlier one.
 func (s *Storage) fail(err error) {
 	s.mu.Lock()

@@ -1,0 +1,28 @@
+package cluster_test
+
+import (
+	"os"
+	"testing"
+
+	"weensydb/internal/cluster/storage"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clustertest"
+)
+
+// TestLostLogSurvivesRestart: only the leader that had the node's acknowledgment knows of the loss.
+func TestLostLogSurvivesRestart(t *testing.T) {
+	t.Parallel()
+	c := clustertest.StartCalm(t, 3, nil)
+	m, older := c.Follower(), t.TempDir()
+	m.Stop()
+	check(t, os.CopyFS(older, os.DirFS(m.Config.Dir)))
+	m.Start()
+	set(t, dial(t, c.MemcacheAddrs()), "k", "v")
+	position := c.Leader().Status().Position
+	testutil.Eventually(t, "the follower has the write", func() bool { return m.Status().Position >= position })
+	m.Stop()
+	m.Config.Dir = older
+	wantError(t, startAndFail(t, m, c.Key), "lost log entries")
+	_, err := storage.Open(m.StorageOptions())
+	wantError(t, err, "lost log entries")
+}

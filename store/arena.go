@@ -150,6 +150,13 @@ func (a *Arena) holds(n int64) bool {
 	return a.roomLocked(pagesOf(n), adding)
 }
 
+// capacity returns how many pages items can have.
+func (a *Arena) capacity() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.limit - a.reserve
+}
+
 // hasReserve reports whether more of the reserve is left than compaction needs.
 func (a *Arena) hasReserve() bool {
 	a.mu.Lock()

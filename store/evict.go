@@ -28,12 +28,15 @@ func (t *Table) chainFor(s *stripe, tag uint32, cur *view) int {
 }
 
 // evict empties the oldest page of the chain that has more than its share, and
-// reports whether there was one.
-func (s *stripe) evict(t *Table, now int64, floor uint64) bool {
+// reports whether there was one. With spare, items that were read are moved instead.
+func (s *stripe) evict(t *Table, now int64, floor uint64, spare bool) bool {
 	y, o := &s.log.chains[young], &s.log.chains[old]
 	which := old
 	if o.pages <= 1 || y.pages > 1 && y.pages*youngShare > y.pages+o.pages {
 		which = young
+	}
+	if !spare && y.pages == 0 {
+		which = old
 	}
 	c := &s.log.chains[which]
 	id := c.tail
@@ -46,7 +49,7 @@ func (s *stripe) evict(t *Table, now int64, floor uint64) bool {
 	a := t.arena
 	a.addLive(id, 1) // so that the page stays while its items are looked at
 	s.log.items(a, id, func(loc location, v *view) bool {
-		s.judge(t, which, v, now, floor)
+		s.judge(t, which, v, now, floor, spare)
 		return true
 	})
 	if a.addLive(id, -1) == 0 {
@@ -56,7 +59,7 @@ func (s *stripe) evict(t *Table, now int64, floor uint64) bool {
 }
 
 // judge decides what becomes of an item at the end of its chain.
-func (s *stripe) judge(t *Table, which int, v *view, now int64, floor uint64) {
+func (s *stripe) judge(t *Table, which int, v *view, now int64, floor uint64, spare bool) {
 	_, tag := t.place(v.key)
 	slot, ok := s.slotOf(tag, v.loc)
 	if !ok {
@@ -69,7 +72,7 @@ func (s *stripe) judge(t *Table, which int, v *view, now int64, floor uint64) {
 		return
 	}
 	p := t.arena.at(v.loc.page())[v.loc.offset():]
-	if visits := p[offMarks] & visitMask; visits != 0 {
+	if visits := p[offMarks] & visitMask; visits != 0 && spare {
 		if which == old {
 			p[offMarks] -= visitLow
 		} else {

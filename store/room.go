@@ -9,6 +9,34 @@ const reclaimPause = 1000
 // needs, after the limit was lowered.
 const roomStep = 64
 
+// roomTries and evictTries bound how often a request makes room and finds it taken by others. In a
+// cache, only a system that is out of memory reaches the bound.
+const roomTries, evictTries = 8, 256
+
+// findRoom makes room for a request that has failed try times before, and now lacks n pages. It
+// returns the claim for its next attempt, or false if it must be refused. The caller holds no lock.
+func (t *Table) findRoom(n, try int, now int64) (claim, bool) {
+	if !t.evicting {
+		return adding, try < roomTries && t.makeRoom(n, now)
+	}
+	capacity := t.arena.capacity()
+	if n > capacity || try == evictTries {
+		return adding, false // without emptying the cache in vain
+	}
+	if try > 1 { // other writers take what this one frees, so it frees more
+		n = min(n*try, n+capacity/16, capacity)
+	}
+	if try >= roomTries && t.arena.shortage(n) == 0 { // the system may have refused memory
+		t.makeRoomByEviction(n, now)
+	}
+	made := t.makeRoom(n, now)
+	if made && t.arena.shortage(0) > roomStep && t.arena.supply(n) {
+		// The limit was lowered. The request has freed more than it takes; the sweeper does the rest.
+		return promised, true
+	}
+	return adding, made || try < roomTries
+}
+
 // makeRoom makes n pages free, if it can, and reports whether it is worth trying
 // to take them. The caller holds no lock.
 func (t *Table) makeRoom(n int, now int64) bool {
@@ -60,21 +88,32 @@ const maxVain = 16
 // than to evict: half.
 const evictHalf = levels / 2
 
-// makeRoomByEviction goes round the stripes until n pages are free. Items that
-// were read lately are spared at first, so that it may take some rounds.
+// makeRoomByEviction goes round the stripes until n pages are free, or the cache is empty. Items
+// that were read lately are spared only in the first rounds: in a cache whose items have all been
+// read, it could otherwise take several passes over the whole memory to find a victim.
 func (t *Table) makeRoomByEviction(n int, now int64) bool {
 	freed := 0
-	for range evictRounds * stripeCount {
-		i := t.hand.Add(1) % stripeCount
-		if freed += t.evictIn(&t.stripes[i], now); freed >= n {
+	for range sparingRounds*stripeCount + n {
+		if freed += t.evictIn(&t.stripes[t.hand.Add(1)%stripeCount], now); freed >= n {
 			return true
+		}
+	}
+	for found := true; found; {
+		found = false
+		first := int(t.hand.Load() % stripeCount) // its own round: others move the hand too
+		for i := range stripeCount {
+			pages := t.forceOut(&t.stripes[(first+i)%stripeCount], now)
+			t.hand.Add(1)
+			if freed, found = freed+pages, found || pages > 0; freed >= n {
+				return true
+			}
 		}
 	}
 	return freed > 0
 }
 
-// evictRounds is how often an item can be spared, and once more.
-const evictRounds = 5
+// sparingRounds is how often eviction visits each stripe before it stops sparing items.
+const sparingRounds = 5
 
 // evictIn gives back a page of a stripe, or tries to, and returns how many it
 // gave.
@@ -83,7 +122,19 @@ func (t *Table) evictIn(s *stripe, now int64) (freed int) {
 	defer s.unlock(t)
 	before := s.pages()
 	if !s.compact(t, evictHalf) {
-		s.evict(t, t.notAfterReset(now), t.floor.Load())
+		s.evict(t, t.notAfterReset(now), t.floor.Load(), true)
+	}
+	return before - s.pages()
+}
+
+// forceOut is evictIn without sparing. It returns 0 only if the stripe holds no memory.
+func (t *Table) forceOut(s *stripe, now int64) (freed int) {
+	s.mu.Lock()
+	defer s.unlock(t)
+	before := s.pages()
+	if !s.evict(t, t.notAfterReset(now), t.floor.Load(), false) && s.index.count == 0 {
+		s.clear(t.arena)
+		t.publishIndex(s)
 	}
 	return before - s.pages()
 }

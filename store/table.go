@@ -146,19 +146,15 @@ func (t *Table) place(key []byte) (stripe int, tag uint32) {
 	return int(h % stripeCount), uint32(h >> (64 - tagBits))
 }
 
-// roomTries bounds how often an operation makes room and finds it taken by
-// others before it is refused.
-const roomTries = 8
-
 // executeOne runs a request on one key.
 func (t *Table) executeOne(req *Request, res *Result) {
 	i, tag := t.place(req.Key)
-	for try := 0; ; try++ {
-		short := t.tryOne(i, tag, req, res)
+	for try, how, ok := 0, adding, true; ; try++ {
+		short := t.tryOne(i, tag, req, res, how)
 		if short == 0 {
 			return
 		}
-		if try == roomTries || !t.makeRoom(short, res.Now) {
+		if how, ok = t.findRoom(short, try, res.Now); !ok {
 			t.refuse(i, tag, req, res)
 			return
 		}
@@ -167,7 +163,7 @@ func (t *Table) executeOne(req *Request, res *Result) {
 
 // tryOne takes the four steps. It returns 0, or how many pages could not be
 // taken; then nothing has happened.
-func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result) (short int) {
+func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) (short int) {
 	s := &t.stripes[i]
 	s.mu.Lock()
 	defer s.unlock(t)
@@ -197,7 +193,7 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result) (short int)
 			if res.view.stuck || !t.snapshot.Load().ready(s, tag, cur) {
 				return res.wait(s.newest, floor)
 			}
-			if short := t.admit(s, tag, cur, &res.effects[0], adding); short > 0 {
+			if short := t.admit(s, tag, cur, &res.effects[0], how); short > 0 {
 				return short
 			}
 			room, ok := t.reserve(res, res.effects[:res.n], res.inserts())
@@ -252,7 +248,7 @@ func (t *Table) admit(s *stripe, tag uint32, cur *view, e *Effect, c claim) (sho
 		return 0
 	}
 	n := e.ValueLen()
-	if cur != nil && n <= cur.value.len() && t.arena.pinned(cur.value.blob) { // it gives back as much in a moment
+	if c == adding && cur != nil && n <= cur.value.len() && t.arena.pinned(cur.value.blob) { // it gives back as much in a moment
 		c = moving
 	}
 	head := headSize(&e.Item, e.ownCAS(), len(e.Key), n)
@@ -413,6 +409,6 @@ func (t *Table) refuse(i int, tag uint32, req *Request, res *Result) {
 	if t.evicting && req.Op == Set {
 		op = Delete
 	}
-	t.tryOne(i, tag, &Request{Op: op, Key: req.Key}, res) // neither needs room
+	t.tryOne(i, tag, &Request{Op: op, Key: req.Key}, res, adding) // neither needs room
 	res.Status, res.Holder, res.n = NoMemory, nil, 0
 }

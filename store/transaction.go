@@ -63,7 +63,7 @@ type work struct {
 	elapsed     int64
 
 	prepares  bool // it is not to happen yet
-	promised  bool // it was prepared, and has its memory
+	promised  bool // it has its memory: it was prepared, or see findRoom
 	unbounded bool // it stands for a single write, which may be of any size
 	single    Transaction
 	request   [1]Request
@@ -137,7 +137,8 @@ func (t *Table) runAll(w *work, tx *Transaction, res *Result) {
 		if short == 0 {
 			return
 		}
-		if try == roomTries || !t.makeRoom(short, res.Now) {
+		how, ok := t.findRoom(short, try, res.Now)
+		if w.promised = how == promised; !ok {
 			w.lock(t)
 			position := w.newest(t)
 			w.each(t, func(s *stripe) { s.giveSpare(t.arena) }) // some got theirs

@@ -2,6 +2,9 @@ module weensydb
 
 go 1.26.0
 
+// Like OpenSSL, accept certificates with a negative serial number, which some old roots have.
+godebug x509negativeserial=1
+
 require (
 	connectrpc.com/connect v1.21.1
 	connectrpc.com/grpchealth v1.5.0

@@ -186,9 +186,10 @@ func (r *Request) parseExtras(extras []byte) {
 
 // parseSASL turns a mechanism (Key) and its message (Value) into a user and a password. A PLAIN
 // message (RFC 4616) is an optional identity to act as, the user and the password, separated by
-// NUL. Any other message, or another user's identity, yields empty credentials, which match no user.
+// NUL. Any other message, or another user's identity, yields empty credentials, which match no user,
+// and Err says why.
 func (r *Request) parseSASL(opcode byte) {
-	plain, message := string(r.Key) == "PLAIN", r.Value
+	mechanism, plain, message := r.Key, string(r.Key) == "PLAIN", r.Value
 	r.Key, r.Value = nil, nil
 	if plain && len(message) == 0 && opcode == opSASLAuth {
 		r.Op = Mechanisms // the client waits for an empty challenge, and then sends a step
@@ -196,7 +197,22 @@ func (r *Request) parseSASL(opcode byte) {
 	}
 	identity, rest, _ := bytes.Cut(message, []byte{0})
 	user, password, _ := bytes.Cut(rest, []byte{0})
-	if plain && len(user) > 0 && len(password) > 0 && (len(identity) == 0 || bytes.Equal(identity, user)) {
+	switch {
+	case !plain:
+		r.Err = "the SASL mechanism " + mechanismName(mechanism) + " is not supported: configure the client to use PLAIN"
+	case len(user) == 0 || len(password) == 0:
+		r.Err = "the SASL PLAIN message has no user or no password"
+	case len(identity) > 0 && !bytes.Equal(identity, user):
+		r.Err = "the SASL PLAIN message asks to act as another user"
+	default:
 		r.Key, r.Value = user, password
 	}
+}
+
+// mechanismName returns name if it has the form of RFC 4422. Anything else may be a secret.
+func mechanismName(name []byte) string {
+	if len(name) > 20 || len(bytes.Trim(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_")) > 0 {
+		return "(invalid name)"
+	}
+	return string(name)
 }

@@ -44,9 +44,10 @@ var binaryCases = []struct {
 
 	{"login", sasl(packet.SASLAuth, "PLAIN", "\x00u\x00p w") + sasl(packet.SASLAuth, "PLAIN", "u\x00u\x00p"), []string{`auth key="u" value="p w"`, `auth key="u" value="p"`}},
 	{"login in two steps", sasl(packet.SASLAuth, "PLAIN", "") + sasl(packet.SASLStep, "PLAIN", "\x00u\x00p"), []string{"mechanisms", `auth key="u" value="p"`}},
-	{"another identity", sasl(packet.SASLAuth, "PLAIN", "root\x00u\x00p"), []string{"auth"}},
-	{"another mechanism", sasl(packet.SASLAuth, "CRAM-MD5", "\x00u\x00p"), []string{"auth"}},
-	{"no password", sasl(packet.SASLAuth, "PLAIN", "\x00u") + sasl(packet.SASLStep, "PLAIN", ""), []string{"auth", "auth"}},
+	{"another identity", sasl(packet.SASLAuth, "PLAIN", "root\x00u\x00p"), []string{"auth err=the SASL PLAIN message asks to act as another user"}},
+	{"no mechanism", sasl(packet.SASLAuth, "a secret", ""), []string{"auth err=the SASL mechanism (invalid name) is not supported: configure the client to use PLAIN"}},
+	{"another mechanism", sasl(packet.SASLAuth, "CRAM-MD5", "\x00u\x00p"), []string{"auth err=the SASL mechanism CRAM-MD5 is not supported: configure the client to use PLAIN"}},
+	{"no password", sasl(packet.SASLAuth, "PLAIN", "\x00u") + sasl(packet.SASLStep, "PLAIN", ""), slices.Repeat([]string{"auth err=the SASL PLAIN message has no user or no password"}, 2)},
 
 	// These are refused on the header alone.
 	{"bad magic", binaryNoop + "g", []string{"mn", "hangup err=a binary request has a bad magic byte"}},

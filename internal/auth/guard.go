@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,6 +36,7 @@ type Guard struct {
 type state struct {
 	tls       *tls.Config // or nil
 	directory *directory  // or nil
+	warnings  []string    // about the certificates
 	replaced  chan struct{}
 }
 
@@ -51,9 +53,9 @@ func Load(f Files) (*Guard, error) {
 }
 
 func load(f Files) (*state, error) {
-	config, tlsErr := loadTLS(f)
+	config, warnings, tlsErr := loadTLS(f)
 	users, usersErr := loadUsers(f)
-	return &state{config, users, make(chan struct{})}, errors.Join(tlsErr, usersErr)
+	return &state{config, users, warnings, make(chan struct{})}, errors.Join(tlsErr, usersErr)
 }
 
 // Reload reads the files again. Nothing changes if any of them is invalid, or holds a new
@@ -105,6 +107,21 @@ func (g *Guard) HasPassword(name []byte) bool {
 	return u != nil && u.secret != ""
 }
 
+// Failure describes a failed login for the log. It does not repeat an unknown name, which may be a
+// password or an application's data.
+func (g *Guard) Failure(name, password []byte) (user, reason string) {
+	u := g.state.Load().directory.users[string(name)]
+	switch {
+	case u == nil:
+		return "(unknown)", "no such user"
+	case u.secret == "":
+		return u.Name, "the user has no password, and logs in only by certificate"
+	case PasswordWarning(string(password)) != "":
+		return u.Name, "wrong password; the one that was sent " + PasswordWarning(string(password))
+	}
+	return u.Name, "wrong password"
+}
+
 // Hashes returns how many passwords have been hashed.
 func (g *Guard) Hashes() uint64 {
 	if g == nil {
@@ -121,8 +138,13 @@ func (g *Guard) Warnings() []string {
 	if g == nil {
 		return nil
 	}
-	var warnings []string
 	s := g.state.Load()
+	warnings := slices.Clone(s.warnings)
+	if s.directory != nil {
+		for _, w := range s.directory.warnings {
+			warnings = append(warnings, "auth file "+g.files.AuthFile+g.files.PasswordFile+": "+w)
+		}
+	}
 	if s.tls != nil {
 		if err := g.checkValidity(s.tls); err != nil {
 			warnings = append(warnings, err.Error()+": clients will reject it")

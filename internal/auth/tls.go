@@ -3,74 +3,55 @@ package auth
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"sync"
 	"time"
 )
 
 // loadTLS returns the server's configuration, or nil if f asks for no TLS. Each load has its
 // own session ticket keys, so no session is resumed under a client CA that has been removed.
-func loadTLS(f Files) (*tls.Config, error) {
+func loadTLS(f Files) (config *tls.Config, warnings []string, err error) {
 	switch {
 	case f.TLSCert == "" && f.TLSKey == "" && f.TLSClientCA == "":
-		return nil, nil
+		return nil, nil, nil
 	case f.TLSCert == "" || f.TLSKey == "":
-		return nil, errors.New("TLS needs both a server certificate and its private key")
+		return nil, nil, errors.New("TLS needs both a server certificate and its private key")
 	}
-	cert, _, err := readCertificates(f.TLSCert)
+	pair, err := KeyPair(f.TLSCert, f.TLSKey, ReadFile)
 	if err != nil {
-		return nil, fmt.Errorf("TLS certificate: %w", err)
+		return nil, nil, err
 	}
-	key, err := ReadFile(f.TLSKey)
+	if warning := keyWarning(pair.PrivateKey); warning != "" {
+		warnings = append(warnings, f.TLSKey+" "+warning)
+	}
+	config = &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12, DynamicRecordSizingDisabled: true}
+	if f.TLSClientCA == "" {
+		return config, warnings, nil
+	}
+	text, err := ReadFile(f.TLSClientCA)
 	if err != nil {
-		return nil, fmt.Errorf("TLS key: %w", err)
+		return nil, nil, fmt.Errorf("TLS client CA: %w", err)
 	}
-	pair, err := tls.X509KeyPair([]byte(cert), []byte(key))
-	if err == nil { // GODEBUG can leave it unset
-		pair.Leaf, err = x509.ParseCertificate(pair.Certificate[0])
-	}
-	if err != nil {
-		return nil, fmt.Errorf("TLS certificate %s and key %s: %w", f.TLSCert, f.TLSKey, err)
-	}
-	config := &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12, DynamicRecordSizingDisabled: true}
-	if f.TLSClientCA != "" {
-		config.ClientAuth = tls.RequireAndVerifyClientCert
-		if _, config.ClientCAs, err = readCertificates(f.TLSClientCA); err != nil {
-			return nil, fmt.Errorf("TLS client CA: %w", err)
+	certs, skipped := ParseCertificates(text)
+	for _, err := range skipped {
+		if len(certs) == 0 || errors.Is(err, ErrCorrupt) { // the file may be half written
+			return nil, nil, fmt.Errorf("TLS client CA: %s %w", f.TLSClientCA, err)
 		}
+		warnings = append(warnings, fmt.Sprintf("TLS client CA: %s %v; it is skipped", f.TLSClientCA, err))
 	}
-	return config, nil
+	config.ClientAuth, config.ClientCAs = tls.RequireAndVerifyClientCert, Pool(certs)
+	return config, warnings, nil
 }
 
-// readCertificates reads a PEM file. Unlike the standard library, it does not skip a truncated
-// or malformed certificate, which would silently drop part of a chain or a CA.
-func readCertificates(name string) (text string, pool *x509.CertPool, err error) {
-	if text, err = ReadFile(name); err != nil {
-		return "", nil, err
-	}
-	pool = x509.NewCertPool()
-	n := 0
-	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type != "CERTIFICATE" {
-			continue
-		}
-		cert, err := x509.ParseCertificate(block.Bytes)
-		if n++; err != nil {
-			return "", nil, fmt.Errorf("%s: certificate %d: %w", name, n, err)
-		}
+// Pool returns a pool of the certificates.
+func Pool(certs []*x509.Certificate) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, cert := range certs {
 		pool.AddCert(cert)
 	}
-	switch {
-	case n != strings.Count(text, "-----BEGIN CERTIFICATE-----"):
-		return "", nil, fmt.Errorf("%s has a truncated or malformed certificate", name)
-	case n == 0:
-		return "", nil, fmt.Errorf("%s has no certificate in PEM format", name)
-	}
-	return text, pool, nil
+	return pool
 }
 
 func leaf(c *tls.Config) *x509.Certificate { return c.Certificates[0].Leaf }

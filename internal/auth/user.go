@@ -57,7 +57,17 @@ type directory struct {
 	users map[string]*User
 	decoy *Hash // checked in place of a missing hash, so that timing does not reveal names
 
-	digest string // see Guard.UsersDigest
+	digest   string // see Guard.UsersDigest
+	warnings []string
+}
+
+// maxWarnings limits the warnings about one file.
+const maxWarnings = 10
+
+func (d *directory) warn(line int, warning string) {
+	if warning != "" && len(d.warnings) < maxWarnings {
+		d.warnings = append(d.warnings, fmt.Sprintf("line %d: %s", line, warning))
+	}
 }
 
 // ReadFile returns the text of a file of users or certificates. It refuses anything but a
@@ -97,6 +107,9 @@ func loadUsers(f Files) (*directory, error) {
 func (d *directory) addUsers(text string) error {
 	entries, err := ParseUsers(text)
 	d.digest = digestOfUsers(entries)
+	for _, e := range entries {
+		d.warn(e.Line, e.Warning())
+	}
 	for _, e := range slices.Backward(entries) {
 		u := &User{Name: e.Name, hash: e.Hash}
 		if e.Hash != nil {
@@ -112,6 +125,15 @@ func (d *directory) addUsers(text string) error {
 func (d *directory) addPasswords(text string) error {
 	passwords, err := parsePasswords(text)
 	d.digest = digestOfPasswords(passwords)
+	eachLine(text, func(n int, line string) error {
+		_, password, _ := strings.Cut(line, ":")
+		if w := PasswordWarning(password); w != "" {
+			d.warn(n, "the password "+w+", which is part of it")
+		} else if strings.Contains(password, " #") {
+			d.warn(n, "the # and what follows are part of the password: a comment needs its own line")
+		}
+		return nil
+	})
 
 	if host, err := os.Hostname(); err == nil { // Cyrus SASL stores names with the host as their realm
 		for name, list := range passwords {

@@ -70,6 +70,33 @@ func (e *Entry) Validate() error {
 	return nil
 }
 
+// Warning describes a prefix that is valid but probably a mistake, or returns "".
+func (e *Entry) Warning() string {
+	for _, prefix := range e.Prefixes {
+		_, err := ParseRights(strings.ToLower(strings.Trim(prefix, ",")))
+		switch {
+		case err == nil:
+			return fmt.Sprintf("%q is taken as a key prefix, and %s has only the rights %s: separate rights by commas without spaces", prefix, e.Name, e.Rights)
+		case strings.Contains(prefix, ","):
+			return fmt.Sprintf("the comma is part of the prefix %.60q: separate prefixes by spaces", prefix)
+		case strings.ContainsAny(prefix[:1], `"'`):
+			return fmt.Sprintf("the quotation mark is part of the prefix %.60q", prefix)
+		}
+	}
+	return ""
+}
+
+// PasswordWarning says that a password "ends with a space" or begins with one, or returns "".
+func PasswordWarning(password string) string {
+	switch {
+	case strings.TrimRightFunc(password, unicode.IsSpace) != password:
+		return "ends with a space"
+	case strings.TrimSpace(password) != password:
+		return "begins with a space"
+	}
+	return ""
+}
+
 // checkName does not quote the name: a malformed line may start with a password.
 func checkName(name string) error {
 	if !isWord(name, MaxName) || name[0] == '#' || strings.Contains(name, ":") {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"slices"
 	"strings"
 
 	"golang.org/x/term"
@@ -20,10 +21,17 @@ func (s *Session) password(a Access, prefix string) (string, error) {
 	if a.PasswordFile != "" {
 		flag := "--" + prefix + "password-file"
 		text, err := readSecret(flag, a.PasswordFile)
-		if text = strings.TrimRight(text, "\r\n"); err == nil && (text == "" || strings.ContainsAny(text, "\r\n")) {
-			err = exit.Misused("%s: %s must hold one line, the password", flag, a.PasswordFile)
+		if err != nil {
+			return "", err
 		}
-		return text, err
+		lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\r' || r == '\n' })
+		if len(lines) > 1 {
+			lines = slices.DeleteFunc(lines, func(line string) bool { return strings.TrimSpace(line) == "" })
+		}
+		if len(lines) != 1 {
+			return "", exit.Misused("%s: %s must hold one line, the password", flag, a.PasswordFile)
+		}
+		return lines[0], nil
 	}
 	variable := "WEENSYDB_" + strings.ToUpper(strings.ReplaceAll(prefix, "-", "_")) + "PASSWORD"
 	if password := os.Getenv(variable); password != "" {

@@ -73,6 +73,8 @@ func (c *addCommand) Run(s *session.Session) error {
 	})
 	if slices.ContainsFunc(c.Prefix, func(p string) bool { return strings.Contains(p, ",") }) {
 		fmt.Fprintln(s.Stderr, "weensydb: note: a comma is part of a prefix; repeat --prefix to give several")
+	} else if warning := e.Warning(); err == nil && warning != "" {
+		fmt.Fprintln(s.Stderr, "weensydb: warning:", warning)
 	}
 	verb := "added"
 	if old != nil {
@@ -114,6 +116,9 @@ func (c *addCommand) hash(s *session.Session, old *auth.Entry) (*auth.Hash, erro
 	if err != nil {
 		return nil, err
 	}
+	if warning := auth.PasswordWarning(password); warning != "" {
+		fmt.Fprintf(s.Stderr, "weensydb: warning: the password %s, which is part of it\n", warning)
+	}
 	if old != nil && old.Hash != nil && old.Hash.Matches([]byte(password)) {
 		return old.Hash, nil
 	}
@@ -154,6 +159,9 @@ func (c *listCommand) Run(s *session.Session) error {
 	for _, e := range u.entries {
 		if c.Name != "" && e.Name != c.Name {
 			continue
+		}
+		if warning := e.Warning(); warning != "" {
+			fmt.Fprintf(s.Stderr, "weensydb: warning: line %d: %s\n", e.Line, warning)
 		}
 		if err := list.Add(describe(e)); err != nil {
 			return err

@@ -44,7 +44,9 @@ func (s *settings) applyConfig(name, text string) {
 				switch {
 				case u.flag.long == "config":
 					s.wrong(u.label, errors.New("not allowed in a file"))
-				case u.flag.short != 'd' && u.flag.short != 'h':
+				case u.flag.short == 'd' || u.flag.short == 'h':
+					s.skipped = append(s.skipped, u)
+				default:
 					s.apply(u)
 				}
 			}

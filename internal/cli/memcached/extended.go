@@ -33,7 +33,7 @@ var extended = []extendedGroup{
 		"warm_lru_pct hot_max_factor warm_max_factor temporary_ttl tail_repair_time", "", ignored("eviction and expiry need no tuning")},
 	{"hashpower no_hashexpand hash_algorithm", "", ignored("the index sizes itself")},
 	{"read_buf_mem_limit resp_obj_mem_limit ssl_wbuf_size", "", ignored("connection buffers are sized from -m and -I")},
-	{"watcher_logbuf_size worker_logbuf_size", "", ignored("there is no watch command")},
+	{"watcher_logbuf_size worker_logbuf_size", "", ignored("there is no log watcher")},
 	{"modern no_modern inline_ascii_resp no_inline_ascii_resp track_sizes relaxed_privileges", "", ignored("it has no counterpart")},
 	{"no_maxconns_fast", "", ignored("a connection over the limit is always rejected at once")},
 	{"ssl_session_cache", "", ignored("TLS sessions are resumed with tickets")},

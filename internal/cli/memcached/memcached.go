@@ -57,9 +57,15 @@ func Run(s *session.Session, args []string) error {
 		opts.Warnings = append(opts.Warnings, notice)
 	}
 	opts.Warnings = append(opts.Warnings, unreadable(set.files)...)
+	opts.Warnings = append(opts.Warnings, set.unreadVariables(os.Environ())...)
 
 	written := false
 	opts.Listening = func(log *slog.Logger, flush func()) {
+		if name := os.Getenv(portFileVariable); name != "" && len(set.listeners) > 0 {
+			if err := replaceFile(name, set.portLines()); err != nil {
+				log.Warn(portFileVariable+": cannot write the file", "err", err)
+			}
+		}
 		if set.pidFile != "" {
 			err := writePIDFile(set.pidFile)
 			if written = err == nil; !written { // not fatal in memcached either

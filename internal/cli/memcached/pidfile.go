@@ -11,9 +11,11 @@ import (
 
 func pidLine() string { return fmt.Sprintln(os.Getpid()) }
 
-// writePIDFile replaces the file atomically. It never writes through a link, and never
+func writePIDFile(name string) error { return replaceFile(name, pidLine()) }
+
+// replaceFile replaces the file atomically. It never writes through a link, and never
 // replaces anything but a regular file.
-func writePIDFile(name string) error {
+func replaceFile(name, text string) error {
 	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
 		return fmt.Errorf("%s is not a regular file", name)
 	}
@@ -21,7 +23,7 @@ func writePIDFile(name string) error {
 	if err != nil {
 		return err
 	}
-	_, err = file.WriteString(pidLine())
+	_, err = file.WriteString(text)
 	if err = errors.Join(err, file.Chmod(0o644), file.Close()); err == nil {
 		err = os.Rename(file.Name(), name)
 	}

@@ -22,6 +22,7 @@ type settings struct {
 	config     weensydb.Config
 	files      weensydb.SecurityFiles
 	listen     []address
+	listeners  []net.Listener // of these addresses, once they are open
 	port       int
 	socket     string
 	http       string
@@ -34,6 +35,8 @@ type settings struct {
 
 	print    func() string // the output of -h, -V or -i, which replaces the server
 	place    string        // of the flag that is being applied
+	given    []string      // the long names of the flags that were used
+	skipped  []use         // in a file
 	notices  []string
 	mistakes []error
 }
@@ -56,7 +59,7 @@ func parse(args []string) *settings {
 }
 
 func (s *settings) apply(u use) {
-	s.place = u.place
+	s.place, s.given = u.place, append(s.given, u.flag.long)
 	s.treat(u.flag.treatment, u.label, u.value)
 }
 
@@ -118,6 +121,7 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 		}
 	}
 	s.chooseListeners(o, authenticates)
+	s.noteUnusedFlags()
 	s.mistakes = exit.JoinMistakes(s.mistakes, o.Config.Validate())
 	o.Warnings = append(o.Warnings, s.notices...)
 	return o
@@ -154,5 +158,8 @@ func (s *settings) chooseListeners(o *serve.Options, authenticates bool) {
 			s.notices = append(s.notices, a.String()+" is reachable from other machines without authentication: anyone who can connect can read and write all data")
 		}
 	}
-	o.Listen = func() ([]net.Listener, error) { return listenOn(addrs) }
+	o.Listen = func() (_ []net.Listener, err error) {
+		s.listeners, err = listenOn(addrs)
+		return s.listeners, err
+	}
 }

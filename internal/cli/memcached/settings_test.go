@@ -66,7 +66,7 @@ func TestSettings(t *testing.T) {
 		fmt.Sprint(s.listen, s.port, s.mistakes, s.notices) != "[127.0.0.1:-1] 11211 [] []" {
 		t.Errorf("defaults: %+v", s)
 	}
-	s, o = configure("-s /s -a 660 -m 128m -I 512k -c 7 -t 3 -MFXW -U 0 -B auto -o idle_timeout=5,,maxconns_fast --dir d --durability none --http [::1]:1 --rpc --log-format json")
+	s, o = configure("-s /s -a 660 -m 128m -I 512k -c 7 -t 3 -MFX -U 0 -B auto -o idle_timeout=5,,maxconns_fast --dir d --durability none --http [::1]:1 --rpc --log-format json")
 	c := o.Config
 	got := fmt.Sprintln(c.Memcache, o.Listen == nil, c.SocketMode, s.itemMemory>>20, c.MaxItemSize>>10, c.MaxConns, o.Threads, c.NoEviction, c.DisableFlush, c.DisableDump,
 		c.IdleTimeout, c.Cache, c.Dir, c.Durability, o.HTTP, o.JSON, s.mistakes, s.notices)

@@ -60,6 +60,7 @@ func (s settings) options() (*Options, []error) {
 	r.http(o, checked.Insecure)
 	r.rpc(o, files.AuthFile != "" || files.TLSClientCA != "")
 	r.member(o)
+	r.warnUnused(o)
 	return o, exit.JoinMistakes(r.mistakes, checked.Validate())
 }
 

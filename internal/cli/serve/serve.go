@@ -67,6 +67,7 @@ func (*Command) Serve(s *session.Session, ctx *kong.Context, mistakes []error) e
 	if mistakes = exit.JoinMistakes(mistakes, append(wrong, more...)...); len(mistakes) > 0 {
 		return opts.Reject(s, mistakes)
 	}
+	opts.Warnings = append(opts.Warnings, unreadVariables(ctx.Model, os.Environ(), opts.guard().HasUsers())...)
 	followTether(s.Stdin)
 	return opts.Run(s)
 }

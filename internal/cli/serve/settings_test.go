@@ -124,8 +124,8 @@ func TestEverySetting(t *testing.T) {
 	if len(mistakes) > 0 || !reflect.DeepEqual(opts.Config, want) || opts.Threads != 3 || !opts.JSON {
 		t.Errorf("%v\ngot  %+v, %d threads\nwant %+v", mistakes, opts.Config, opts.Threads, want)
 	}
-	if len(opts.Warnings) > 0 {
-		t.Errorf("a cache warns: %q", opts.Warnings)
+	if len(opts.Warnings) != 2 {
+		t.Errorf("a cache must warn about its directory and durability only: %q", opts.Warnings)
 	}
 }
 

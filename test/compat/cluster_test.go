@@ -2,19 +2,24 @@ package compat
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"weensydb"
 	"weensydb/internal/cluster/storage"
+	"weensydb/internal/cluster/transport"
 	"weensydb/stable"
 )
 
 // TestConversion turns directories of version 1 into clusters.
-func TestConversion(t *testing.T) {
+func TestConversion(t *testing.T) { eachRelease(t, checkConversion) }
+
+func checkConversion(t *testing.T, release string) {
 	for _, name := range []string{"clean", "killed", "killed-no-snapshot"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := fixtureDir(t, name)
+			dir := extract(t, release, name)
 			_, err := storage.Init(storage.Options{Dir: dir}, "127.0.0.1:1")
 			must(t, err)
 			checkMember(t, dir)
@@ -40,4 +45,15 @@ func checkMember(t *testing.T, dir string) {
 	_, err = stable.RestoreTo(stable.RestoreOptions{Dir: restored}, backup)
 	must(t, err)
 	checkDirectory(t, restored)
+}
+
+// TestClusterKey checks that a key file still yields the same key.
+func TestClusterKey(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "key")
+	must(t, os.WriteFile(path, []byte(fixtureFile(t, version2, "cluster.key")), 0o600))
+	key, err := transport.LoadKey(path)
+	must(t, err)
+	if want := fixtureFile(t, version2, "cluster.fingerprint"); key.Fingerprints()[0] != want {
+		t.Errorf("fingerprint %s, want %s", key.Fingerprints()[0], want)
+	}
 }

@@ -79,15 +79,7 @@ UNLOCKED`
 func TestDatabase(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "weensydb.exe")
 	run(t, "", "go", "build", "-ldflags=-s", "-o", program, "weensydb/cmd/weensydb")
-	for _, name := range []string{"clean", "killed", "killed-no-snapshot"} {
-		t.Run(name, func(t *testing.T) {
-			dir := fixtureDir(t, name)
-			run(t, "", program, "verify", dir)
-			run(t, "", program, "inspect", dir)
-			checkDirectory(t, dir)
-			run(t, "", program, "verify", dir)
-		})
-	}
+	eachRelease(t, func(t *testing.T, release string) { checkSingleNode(t, program, release) })
 	t.Run("member", func(t *testing.T) {
 		dir := extract(t, version2, "member")
 		run(t, "", program, "verify", dir)
@@ -98,15 +90,28 @@ func TestDatabase(t *testing.T) {
 	for _, name := range []string{"log", "snapshot"} {
 		t.Run("receipts-"+name, func(t *testing.T) { checkReceipts(t, program, name) })
 	}
+	t.Run("mixed", func(t *testing.T) { checkMixedCluster(t, program) })
+}
+
+func checkSingleNode(t *testing.T, program, release string) {
+	for _, name := range []string{"clean", "killed", "killed-no-snapshot"} {
+		t.Run(name, func(t *testing.T) {
+			dir := extract(t, release, name)
+			run(t, "", program, "verify", dir)
+			run(t, "", program, "inspect", dir)
+			checkDirectory(t, dir)
+			run(t, "", program, "verify", dir)
+		})
+	}
 	t.Run("backup", func(t *testing.T) {
-		backup, dir := fixtureFile(t, "backup"), filepath.Join(t.TempDir(), "restored")
+		backup, dir := fixtureFile(t, release, "backup"), filepath.Join(t.TempDir(), "restored")
 		run(t, backup, program, "verify", "-")
 		run(t, backup, program, "restore", "-", dir)
 		checkDirectory(t, dir)
 	})
 	t.Run("export", func(t *testing.T) {
 		db := open(t, t.TempDir())
-		run(t, fixtureFile(t, "export"), program, "import", "--server", db.MemcacheAddr())
+		run(t, fixtureFile(t, release, "export"), program, "import", "--server", db.MemcacheAddr())
 		checkItems(t, db, false) // import assigns new IDs
 	})
 }

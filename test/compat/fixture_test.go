@@ -19,8 +19,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// The commits that wrote the fixtures of each format version.
-const version1, version2 = "884233e", "07daa48"
+// The releases, by their newest format version.
+const version1, version2 = "884233e", "e19f093"
 
 func fixtures(t *testing.T, commit string) fs.FS {
 	archive, err := zip.OpenReader("testdata/" + commit + ".zip")
@@ -29,9 +29,14 @@ func fixtures(t *testing.T, commit string) fs.FS {
 	return archive
 }
 
-// fixtureDir extracts a directory of version 1 and returns its path.
-func fixtureDir(t *testing.T, name string) string { return extract(t, version1, name) }
+// eachRelease runs test with the fixtures that all releases have.
+func eachRelease(t *testing.T, test func(t *testing.T, release string)) {
+	for _, release := range []string{version1, version2} {
+		t.Run(release, func(t *testing.T) { test(t, release) })
+	}
+}
 
+// extract copies a directory and returns its path.
 func extract(t *testing.T, commit, name string) string {
 	tree, err := fs.Sub(fixtures(t, commit), name)
 	must(t, err)
@@ -41,8 +46,8 @@ func extract(t *testing.T, commit, name string) string {
 }
 
 // fixtureFile returns the contents of a file.
-func fixtureFile(t *testing.T, name string) string {
-	content, err := fs.ReadFile(fixtures(t, version1), name)
+func fixtureFile(t *testing.T, commit, name string) string {
+	content, err := fs.ReadFile(fixtures(t, commit), name)
 	must(t, err)
 	return string(content)
 }

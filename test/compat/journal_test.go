@@ -14,16 +14,23 @@ import (
 
 // TestPeerLog checks that fencing tokens continue above those of the release.
 func TestPeerLog(t *testing.T) {
-	last, err := strconv.ParseUint(fixtureFile(t, "peer-fence"), 10, 64)
+	eachRelease(t, func(t *testing.T, release string) { checkPeerLog(t, release, "peer", peer.RicartAgrawala) })
+	for _, algorithm := range []peer.Algorithm{peer.Bully, peer.Coordinator, peer.TokenRing} {
+		t.Run(string(algorithm), func(t *testing.T) { checkPeerLog(t, version2, "elections/"+string(algorithm), algorithm) })
+	}
+}
+
+func checkPeerLog(t *testing.T, release, name string, algorithm peer.Algorithm) {
+	last, err := strconv.ParseUint(fixtureFile(t, release, name+"-fence"), 10, 64)
 	must(t, err)
-	dir := fixtureDir(t, "peer")
+	dir := extract(t, release, name)
 	t.Chdir(t.TempDir()) // a socket path must be short
-	p, err := peer.Join(peer.Config{ID: "1", Peers: map[string]string{"1": "unix:socket"}, Dir: dir, TTL: time.Second})
+	p, err := peer.Join(peer.Config{ID: "1", Peers: map[string]string{"1": "unix:socket"}, Algorithm: algorithm, Dir: dir, TTL: time.Second})
 	must(t, err)
 	defer p.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
-	grant, err := p.Mutex("a").Lock(ctx)
+	grant, err := p.Elect(ctx)
 	must(t, err)
 	if grant.Fence() <= last {
 		t.Errorf("fencing token %d, want more than %d", grant.Fence(), last)
@@ -50,11 +57,13 @@ func (r resource) Abort(_ context.Context, id string) error {
 
 // TestManagerLog checks that logged decisions are delivered, and that the manager
 // recognizes an undecided transaction as its own and aborts it.
-func TestManagerLog(t *testing.T) {
-	pending := strings.Fields(fixtureFile(t, "manager-pending"))
+func TestManagerLog(t *testing.T) { eachRelease(t, checkManagerLog) }
+
+func checkManagerLog(t *testing.T, release string) {
+	pending := strings.Fields(fixtureFile(t, release, "manager-pending"))
 	undecided := strings.Replace(pending[0], "-1-", "-11-", 1)
 	r := resource{prepared: []string{undecided}, decisions: make(chan string, 100)}
-	m, err := transaction.Open(transaction.Config{Dir: fixtureDir(t, "manager"), Resources: map[string]transaction.Resource{"east": r}})
+	m, err := transaction.Open(transaction.Config{Dir: extract(t, release, "manager"), Resources: map[string]transaction.Resource{"east": r}})
 	must(t, err)
 	defer m.Close()
 	for want := []string{"commit " + pending[0], "commit " + pending[1], "abort " + undecided}; len(want) > 0; {

@@ -2,7 +2,6 @@ package compat
 
 import (
 	"encoding/json"
-	"io/fs"
 	"net/http"
 	"os/exec"
 	"path/filepath"
@@ -12,13 +11,10 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// withReceipts is the commit that wrote the fixture with request IDs.
-const withReceipts = "e6a11f4"
-
 // checkReceipts repeats the recorded calls, and expects the recorded replies. This pins the hashes
 // of request IDs and arguments, and the encoding of results.
 func checkReceipts(t *testing.T, program, name string) {
-	root, addr := extract(t, withReceipts, "."), testutil.ReserveAddr(t)
+	root, addr := extract(t, version2, "receipts"), testutil.ReserveAddr(t)
 	dir := filepath.Join(root, name)
 	run(t, "", program, "verify", dir)
 	run(t, "", program, "inspect", "--records", dir)
@@ -38,9 +34,7 @@ func checkReceipts(t *testing.T, program, name string) {
 		must(t, json.NewDecoder(response.Body).Decode(&reply))
 		return reply
 	}
-	calls, err := fs.ReadFile(fixtures(t, withReceipts), name+".calls")
-	must(t, err)
-	for line := range strings.Lines(string(calls)) {
+	for line := range strings.Lines(fixtureFile(t, version2, "receipts/"+name+".calls")) {
 		call := strings.Split(line, "\t") // method, request, reply
 		var want map[string]any
 		must(t, json.Unmarshal([]byte(call[2]), &want))

@@ -105,11 +105,13 @@ var toolImports = map[string]room{
 	"test/report": {},
 	"test/compat": {
 		tests: why{
-			"weensydb/stable":                   "the write-ahead log and its snapshots",
-			"weensydb/internal/cluster/storage": "a member's directory",
-			"weensydb":                          "opens the directories of a release",
-			"weensydb/peer":                     "opens its peer log",
-			"weensydb/commit/transaction":       "opens its transaction manager log",
+			"weensydb/stable":                     "the write-ahead log and its snapshots",
+			"weensydb/internal/cluster/storage":   "a member's directory",
+			"weensydb":                            "opens the directories of a release",
+			"weensydb/peer":                       "opens its peer log",
+			"weensydb/dsm":                        "attaches its shared memory",
+			"weensydb/internal/cluster/transport": "loads its cluster key",
+			"weensydb/commit/transaction":         "opens its transaction manager log",
 		},
 	},
 	"bench/overhead": {

@@ -3,6 +3,7 @@ package peer
 import (
 	"archive/zip"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,11 +22,13 @@ func TestAgreeStoredFormat(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	archive, err := zip.OpenReader("../../../test/compat/testdata/4f3371b.zip")
+	archive, err := zip.OpenReader("../../../test/compat/testdata/e19f093.zip")
 	check(err)
 	defer archive.Close()
 	dir := t.TempDir()
-	check(os.CopyFS(dir, archive))
+	fixture, err := fs.Sub(archive, "agree")
+	check(err)
+	check(os.CopyFS(dir, fixture))
 	file := filepath.Join(dir, "group.txt")
 	content, err := os.ReadFile(file)
 	check(err)

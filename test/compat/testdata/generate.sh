@@ -1,9 +1,6 @@
 #!/usr/bin/env bash
-# Usage: generate.sh COMMIT [cluster | receipts | agree]
+# Usage: generate.sh COMMIT
 # Writes COMMIT.zip: every stored format, as written by the code of that commit.
-# With "cluster", it holds the directory of a cluster member instead, with
-# "receipts" directories with the results of calls that have request IDs, and with
-# "agree" the keys and directories of four peers that run PBFT.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 source=$(mktemp -d)
@@ -17,8 +14,9 @@ sed -E -i.orig 's/(journalCut += ).*/\1400/' peer/node/journal.go
 
 mkdir generate
 cp "$here/generate.go" generate
+if [ -d dsm ]; then cp "$here/generate2.go" generate; fi
 go build -o bin/ ./cmd/weensydb ./generate
 mkdir out
 cd out
-PATH=$source/bin:$PATH generate "$here/workload.txt" "${@:2}" >"$source/out.zip"
+PATH=$source/bin:$PATH generate "$here/workload.txt" >"$source/out.zip"
 mv "$source/out.zip" "$here/$1.zip"

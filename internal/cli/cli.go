@@ -105,6 +105,9 @@ func run(args []string, s *session.Session) int {
 	}
 	args, mistakes := serve.CheckArguments(k, args)
 	ctx, done, err := grammar.Parse(k, args)
+	if err == nil && !done {
+		warnOfRepeats(s, ctx)
+	}
 	switch {
 	case done:
 		return exit.CodeOK
@@ -115,6 +118,21 @@ func run(args []string, s *session.Session) int {
 		return exit.CodeUsage
 	}
 	return s.Report(ctx.Run(s))
+}
+
+// listLike are the flags that one might expect to add up when repeated, as --memcache does.
+var listLike = []string{"server", "join", "cluster", "advertise", "http", "rights", "auth-file", "tls-ca", "tls-client-ca"}
+
+// warnOfRepeats reports such a flag, of which only the last value applies.
+func warnOfRepeats(s *session.Session, ctx *kong.Context) {
+	given := map[string]int{}
+	for _, path := range ctx.Path {
+		if flag := path.Flag; flag != nil && !flag.IsCumulative() && slices.Contains(listLike, flag.Name) {
+			if given[flag.Name]++; given[flag.Name] == 2 {
+				fmt.Fprintf(s.Stderr, "weensydb: warning: --%s is given more than once; only the last value applies\n", flag.Name)
+			}
+		}
+	}
 }
 
 // newProgramParser makes the parser of the command line.

@@ -76,3 +76,11 @@ func TestFlagSpellings(t *testing.T) {
 		t.Error(bench.Validate())
 	}
 }
+
+func TestRepeatedAddressFlagIsReported(t *testing.T) {
+	_, memcache := clitest.Open(t)
+	o := clitest.Invoke(t, "", "set", "k", "v", "--server", "unix:dropped", "--server", memcache)
+	if o.Code != 0 || !strings.Contains(o.Stderr, "--server is given more than once") {
+		t.Errorf("%+v", o)
+	}
+}

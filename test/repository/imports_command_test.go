@@ -211,6 +211,7 @@ var commandImports = map[string]room{
 	},
 	"internal/cli/peer": {
 		imports: why{
+			"github.com/alecthomas/kong":    "decodes --peers",
 			"weensydb/internal/cli/lines":   "lines of limited length",
 			"weensydb/internal/disk":        "durable file replacement and full disks",
 			"weensydb/peer/node":            "it runs them over sockets",

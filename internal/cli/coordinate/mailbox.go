@@ -90,7 +90,7 @@ type TakeCommand struct {
 	session.Target
 	patient
 	Box   string        `arg:"" name:"BOX" help:"The mailbox."`
-	Lease time.Duration `placeholder:"D" default:"1m" help:"Visibility timeout: how long the command may run before the message is redelivered."`
+	Lease time.Duration `placeholder:"D" default:"1m" help:"Visibility timeout: how long until the message is redelivered. The command must finish earlier."`
 }
 
 // Help returns the detailed help text.
@@ -99,7 +99,7 @@ func (*TakeCommand) Help() string {
 
   while weensydb take orders -- ./ship.sh; do :; done
 
-If any process in the command's group outlasts the lease, the group is terminated, and killed after 5s. Otherwise the exit status is the command's.`
+If any process in the command's group still runs when a quarter of the lease, but at most 7s, is left, the group is terminated, and killed before the lease expires. Otherwise the exit status is the command's.`
 }
 
 // Run executes the command.
@@ -116,16 +116,12 @@ func (c *TakeCommand) Run(s *session.Session) error {
 	defer stop()
 	box := db.Mailbox(c.Box)
 	box.Lease = c.Lease
-	lease, cancel := context.WithCancel(context.Background())
-	defer cancel()
 	message, err := within(ctx, c.limit(), "take "+c.Box, weensydb.ErrEmpty, box.TryTake, box.Take)
 	if err != nil {
 		return child.Explain(err)
 	}
-	defer time.AfterFunc(c.Lease, cancel).Stop()
-	err = child.Run(lease, s, bytes.NewReader(message.Body))
-	switch {
-	case lease.Err() != nil:
+	switch late, err := child.RunUntil(message.Deadline(), s, bytes.NewReader(message.Body)); {
+	case late:
 		return exit.Refused("%s took longer than the lease: the message will be redelivered", s.Child[0])
 	case err != nil:
 		return err

@@ -111,6 +111,7 @@ func (db *DB) Close() error {
 		db.engine.Calls.Close()
 		ctx, cancel := context.WithTimeout(context.Background(), db.config.DrainTimeout)
 		defer cancel()
+		db.engine.ReportProgress(ctx)
 		db.closeErr = db.server.Shutdown(ctx)
 		db.serving.Wait()
 		close(db.drained)

@@ -29,11 +29,15 @@ const (
 	Flushed = client.Flushed // all items were deleted
 )
 
-// A WatchOption changes what Watch follows: After or ExactKey.
+// A WatchOption changes what Watch follows: After, WithIdentity or ExactKey.
 type WatchOption = client.WatchOption
 
 // After starts a watch after a position, which comes from Position or from an Event.
 func After(position uint64) WatchOption { return client.After(position) }
+
+// WithIdentity makes a watch fail with ErrOtherDatabase unless the database has that identity. Get
+// it from Identity, and store it together with the position.
+func WithIdentity(identity string) WatchOption { return client.WithIdentity(identity) }
 
 // ExactKey restricts a watch to the key that equals its prefix.
 func ExactKey() WatchOption { return client.ExactKey() }
@@ -41,6 +45,19 @@ func ExactKey() WatchOption { return client.ExactKey() }
 // ErrCompacted ends a watch whose position is not in the database's log. List the items again,
 // and watch from a new position.
 var ErrCompacted = client.ErrCompacted
+
+// ErrOtherDatabase ends a watch WithIdentity of another database. It matches ErrCompacted.
+var ErrOtherDatabase = client.ErrOtherDatabase
+
+// Identity returns the identity of the database. It stays the same when the directory is opened
+// again, and is new after a restore and in each cache. Positions of different databases are unrelated.
+func (db *DB) Identity(context.Context) (string, error) {
+	if db.engine.Calls.Closed() {
+		return "", &OpError{Op: "Identity", Err: ErrClosed}
+	}
+	database, _ := db.engine.Identity()
+	return wire.FormatIdentity(database), nil
+}
 
 // Position returns the position of the latest change, once that is durable. To list items and then
 // follow them without missing a change, call Position, then All, then Watch with After.
@@ -71,7 +88,7 @@ func (db *DB) Watch(ctx context.Context, prefix string, options ...WatchOption) 
 		option(&s)
 	}
 	return func(yield func(Event, error) bool) {
-		r := watch.Request{Key: []byte(prefix), Exact: s.Exact, Resume: s.Resume, After: s.After}
+		r := watch.Request{Key: []byte(prefix), Exact: s.Exact, Resume: s.Resume, After: s.After, Identity: s.Identity}
 		if err := db.follow(ctx, r, yield); err != nil {
 			yield(Event{}, &OpError{Op: "Watch", Key: prefix, Err: err})
 		}
@@ -105,6 +122,8 @@ func (db *DB) watchError(err error) error {
 	switch {
 	case errors.Is(err, watch.ErrNoLog):
 		return ErrNoLog
+	case errors.Is(err, watch.ErrOtherDatabase):
+		return ErrOtherDatabase
 	case errors.Is(err, watch.ErrCompacted):
 		return compactedError(err.Error())
 	case !errors.Is(err, watch.ErrStopped):

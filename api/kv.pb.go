@@ -819,7 +819,9 @@ type ListResponse struct {
 	// The position at which the listing began. A watch after it misses no change. 0 in a cache.
 	Position uint64 `protobuf:"varint,3,opt,name=position,proto3" json:"position,omitempty"`
 	// The share of all keys that the listing has examined, from 0 to 1.
-	Progress      float64 `protobuf:"fixed64,4,opt,name=progress,proto3" json:"progress,omitempty"`
+	Progress float64 `protobuf:"fixed64,4,opt,name=progress,proto3" json:"progress,omitempty"`
+	// The identity of the database, for the watch after the position.
+	Identity      string `protobuf:"bytes,5,opt,name=identity,proto3" json:"identity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -880,6 +882,13 @@ func (x *ListResponse) GetProgress() float64 {
 		return x.Progress
 	}
 	return 0
+}
+
+func (x *ListResponse) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
 }
 
 var File_weensydb_v1_kv_proto protoreflect.FileDescriptor
@@ -946,12 +955,13 @@ const file_weensydb_v1_kv_proto_rawDesc = "" +
 	"\tpage_size\x18\x02 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\x12\x1b\n" +
-	"\tkeys_only\x18\x04 \x01(\bR\bkeysOnly\"\x97\x01\n" +
+	"\tkeys_only\x18\x04 \x01(\bR\bkeysOnly\"\xb3\x01\n" +
 	"\fListResponse\x12'\n" +
 	"\x05items\x18\x01 \x03(\v2\x11.weensydb.v1.ItemR\x05items\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1a\n" +
 	"\bposition\x18\x03 \x01(\x04R\bposition\x12\x1a\n" +
-	"\bprogress\x18\x04 \x01(\x01R\bprogress2\x8b\x03\n" +
+	"\bprogress\x18\x04 \x01(\x01R\bprogress\x12\x1a\n" +
+	"\bidentity\x18\x05 \x01(\tR\bidentity2\x8b\x03\n" +
 	"\tKVService\x128\n" +
 	"\x03Get\x12\x17.weensydb.v1.GetRequest\x1a\x18.weensydb.v1.GetResponse\x128\n" +
 	"\x03Put\x12\x17.weensydb.v1.PutRequest\x1a\x18.weensydb.v1.PutResponse\x12A\n" +

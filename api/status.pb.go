@@ -211,6 +211,8 @@ type GetStatusResponse struct {
 	Uptime *durationpb.Duration `protobuf:"bytes,2,opt,name=uptime,proto3" json:"uptime,omitempty"`
 	// The position of the latest committed change. 0 in a cache.
 	Position uint64 `protobuf:"varint,3,opt,name=position,proto3" json:"position,omitempty"`
+	// The identity of the database, to which positions belong.
+	Identity string `protobuf:"bytes,21,opt,name=identity,proto3" json:"identity,omitempty"`
 	// Counters of requests, by kind: "read", "write", "coordination" and "other".
 	Requests map[string]*Histogram `protobuf:"bytes,4,rep,name=requests,proto3" json:"requests,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The inclusive upper bounds of the buckets of each histogram. A last bucket has no bound.
@@ -291,6 +293,13 @@ func (x *GetStatusResponse) GetPosition() uint64 {
 		return x.Position
 	}
 	return 0
+}
+
+func (x *GetStatusResponse) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
 }
 
 func (x *GetStatusResponse) GetRequests() map[string]*Histogram {
@@ -1069,12 +1078,13 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\x10listing_disabled\x18\x06 \x01(\bR\x0flistingDisabled\x12\"\n" +
 	"\rmax_item_size\x18\a \x01(\rR\vmaxItemSize\x12\x12\n" +
 	"\x04node\x18\b \x01(\x04R\x04node\"\x12\n" +
-	"\x10GetStatusRequest\"\xdd\x06\n" +
+	"\x10GetStatusRequest\"\xf9\x06\n" +
 	"\x11GetStatusResponse\x129\n" +
 	"\n" +
 	"start_time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\x121\n" +
 	"\x06uptime\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06uptime\x12\x1a\n" +
-	"\bposition\x18\x03 \x01(\x04R\bposition\x12H\n" +
+	"\bposition\x18\x03 \x01(\x04R\bposition\x12\x1a\n" +
+	"\bidentity\x18\x15 \x01(\tR\bidentity\x12H\n" +
 	"\brequests\x18\x04 \x03(\v2,.weensydb.v1.GetStatusResponse.RequestsEntryR\brequests\x12@\n" +
 	"\x0elatency_bounds\x18\x05 \x03(\v2\x19.google.protobuf.DurationR\rlatencyBounds\x12\x12\n" +
 	"\x04hits\x18\x06 \x01(\x04R\x04hits\x12\x16\n" +

@@ -40,7 +40,7 @@ const (
 type WatchServiceClient interface {
 	// Watch sends one message per write or transaction, in order. The first message, and one every
 	// few seconds, has no changes. The stream ends only with an error; to continue, call Watch again
-	// with the position of the last message.
+	// with the identity of the first message and the position of the last complete one.
 	Watch(context.Context, *WatchRequest) (*connect.ServerStreamForClient[WatchResponse], error)
 }
 
@@ -78,7 +78,7 @@ func (c *watchServiceClient) Watch(ctx context.Context, req *WatchRequest) (*con
 type WatchServiceHandler interface {
 	// Watch sends one message per write or transaction, in order. The first message, and one every
 	// few seconds, has no changes. The stream ends only with an error; to continue, call Watch again
-	// with the position of the last message.
+	// with the identity of the first message and the position of the last complete one.
 	Watch(context.Context, *WatchRequest, *connect.ServerStream[WatchResponse]) error
 }
 

@@ -81,7 +81,13 @@ type WatchRequest struct {
 	// Follow only the key that equals the prefix.
 	Exact bool `protobuf:"varint,2,opt,name=exact,proto3" json:"exact,omitempty"`
 	// Start after this position. If unset, start now.
-	After         *uint64 `protobuf:"varint,3,opt,name=after,proto3,oneof" json:"after,omitempty"`
+	After *uint64 `protobuf:"varint,3,opt,name=after,proto3,oneof" json:"after,omitempty"`
+	// The identity of the database that the position comes from. If it is set and the server has
+	// another one, as after a restore, the call fails with REASON_COMPACTED.
+	Identity string `protobuf:"bytes,4,opt,name=identity,proto3" json:"identity,omitempty"`
+	// Split a transaction into messages of about 1 MiB. gRPC clients refuse more than 4 MiB by
+	// default. A single change is never split.
+	Fragments     bool `protobuf:"varint,5,opt,name=fragments,proto3" json:"fragments,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -137,10 +143,29 @@ func (x *WatchRequest) GetAfter() uint64 {
 	return 0
 }
 
+func (x *WatchRequest) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
+}
+
+func (x *WatchRequest) GetFragments() bool {
+	if x != nil {
+		return x.Fragments
+	}
+	return false
+}
+
 type WatchResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Position      uint64                 `protobuf:"varint,1,opt,name=position,proto3" json:"position,omitempty"`
-	Changes       []*Change              `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Position uint64                 `protobuf:"varint,1,opt,name=position,proto3" json:"position,omitempty"`
+	Changes  []*Change              `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`
+	// The identity of the database. Set in the first message only.
+	Identity string `protobuf:"bytes,3,opt,name=identity,proto3" json:"identity,omitempty"`
+	// The next message continues this transaction. If the stream ends before one without this
+	// flag, discard the fragments.
+	More          bool `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -187,6 +212,20 @@ func (x *WatchResponse) GetChanges() []*Change {
 		return x.Changes
 	}
 	return nil
+}
+
+func (x *WatchResponse) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
+}
+
+func (x *WatchResponse) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
 }
 
 // Change is the new state of one key. Expiry makes no change.
@@ -246,15 +285,19 @@ var File_weensydb_v1_watch_proto protoreflect.FileDescriptor
 
 const file_weensydb_v1_watch_proto_rawDesc = "" +
 	"\n" +
-	"\x17weensydb/v1/watch.proto\x12\vweensydb.v1\x1a\x14weensydb/v1/kv.proto\"a\n" +
+	"\x17weensydb/v1/watch.proto\x12\vweensydb.v1\x1a\x14weensydb/v1/kv.proto\"\x9b\x01\n" +
 	"\fWatchRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x14\n" +
 	"\x05exact\x18\x02 \x01(\bR\x05exact\x12\x19\n" +
-	"\x05after\x18\x03 \x01(\x04H\x00R\x05after\x88\x01\x01B\b\n" +
-	"\x06_after\"Z\n" +
+	"\x05after\x18\x03 \x01(\x04H\x00R\x05after\x88\x01\x01\x12\x1a\n" +
+	"\bidentity\x18\x04 \x01(\tR\bidentity\x12\x1c\n" +
+	"\tfragments\x18\x05 \x01(\bR\tfragmentsB\b\n" +
+	"\x06_after\"\x8a\x01\n" +
 	"\rWatchResponse\x12\x1a\n" +
 	"\bposition\x18\x01 \x01(\x04R\bposition\x12-\n" +
-	"\achanges\x18\x02 \x03(\v2\x13.weensydb.v1.ChangeR\achanges\"\xaa\x01\n" +
+	"\achanges\x18\x02 \x03(\v2\x13.weensydb.v1.ChangeR\achanges\x12\x1a\n" +
+	"\bidentity\x18\x03 \x01(\tR\bidentity\x12\x12\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\xaa\x01\n" +
 	"\x06Change\x12,\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x18.weensydb.v1.Change.KindR\x04kind\x12%\n" +
 	"\x04item\x18\x02 \x01(\v2\x11.weensydb.v1.ItemR\x04item\"K\n" +

@@ -24,11 +24,13 @@ type Client struct {
 	end     context.CancelFunc
 	trouble atomic.Pointer[error] // why the newest connection could not be made, or has ended; nil: it lives
 	live    liveConns
+	origins origins
 	cluster *handshake.Tracker // nil if there is one address
 }
 
 // Open connects to the server that c names. It fails if nobody is there, or somebody
 // who speaks another protocol, and with ErrAuth if the login or a certificate is rejected.
+// A list of addresses that lead to different databases fails with ErrNotOneCluster.
 // It waits up to Config.Timeout for a cluster to elect a leader.
 // All mistakes of c are reported at once.
 func Open(c Config) (*Client, error) {

@@ -18,7 +18,7 @@ type Config struct {
 	// Addr is the address of either listener of the server, as "host:port" or
 	// "unix:/path": 127.0.0.1:11211 unless "weensydb serve" was told otherwise.
 	// For a cluster, list its nodes with commas between them: the client follows the
-	// leader. All addresses must belong to one cluster; keys are not distributed over them.
+	// leader. Open refuses addresses of different databases; keys are not distributed over them.
 	Addr string
 
 	// Conns is how many connections are kept open; all goroutines share them. 4

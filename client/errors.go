@@ -86,6 +86,9 @@ var (
 	// The request was not executed, and the client does not retry it.
 	ErrAuth = handshake.ErrAuth
 
+	// ErrNotOneCluster: the addresses in Config.Addr lead to different databases.
+	ErrNotOneCluster = handshake.ErrNotOneCluster
+
 	// ErrDenied: the user's rights or key prefixes do not allow the request. Nothing of it
 	// was executed, nor of its transaction, and the client does not retry it.
 	ErrDenied = errors.New("permission denied")
@@ -142,6 +145,8 @@ func isError(r *wire.Reply) bool {
 	return r.Kind == wire.ReplyError || r.Kind == wire.ReplyClientError || r.Kind == wire.ReplyServerError
 }
 
+var errUnknownRequest = errors.New("server error: " + wire.ErrUnknown)
+
 // refusal is the error that an error line means.
 func refusal(line string) error {
 	switch line {
@@ -173,6 +178,8 @@ func refusal(line string) error {
 		return ErrDenied
 	case wire.ErrNoDump:
 		return fmt.Errorf("%w: the server does not allow dumps", ErrDenied)
+	case wire.ErrUnknown:
+		return errUnknownRequest
 	case wire.ErrNotPrepared:
 		return ErrNotFound
 	}

@@ -1,10 +1,17 @@
 package client
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // ErrCompacted ends a watch whose position is not in the database's log. List the items again,
 // and watch from a new position.
 var ErrCompacted = errors.New("the position is not in the log")
+
+// ErrOtherDatabase ends a watch whose position comes from a database with another identity, such as
+// the one before a restore. It matches ErrCompacted, and has the same remedy.
+var ErrOtherDatabase = fmt.Errorf("%w: it belongs to another database", ErrCompacted)
 
 // An Event is one committed write or transaction, reduced to the watched keys. An Event without
 // changes reports progress: no watched key has changed between the previous Event and Position.
@@ -37,11 +44,19 @@ type WatchSettings struct {
 	Exact  bool // the prefix is one key
 	Resume bool // After is set
 	After  uint64
+
+	Identity string // of the database; empty for any
 }
 
 // After starts a watch after a position, which comes from Position or from an Event.
 func After(position uint64) WatchOption {
 	return func(s *WatchSettings) { s.Resume, s.After = true, position }
+}
+
+// WithIdentity makes a watch fail with ErrOtherDatabase unless the database has that identity. Get
+// it from Identity before the position, and store the two together.
+func WithIdentity(identity string) WatchOption {
+	return func(s *WatchSettings) { s.Identity = identity }
 }
 
 // ExactKey restricts a watch to the key that equals its prefix.

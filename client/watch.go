@@ -16,11 +16,12 @@ import (
 func (cl *Client) Position(ctx context.Context) (uint64, error) {
 	c := newCall(wire.ReplyPosition)
 	defer c.release()
-	c.harmless, c.ours = true, true
-	c.request = protocol.AppendPosition(c.request)
+	c.harmless, c.ours, c.replies = true, true, 2
+	c.request = protocol.AppendIdentity(protocol.AppendPosition(c.request))
 	if err := cl.ask(ctx, "Position", c); err != nil {
 		return 0, err
 	}
+	cl.origins.add(c.answers[0].id, wire.FormatIdentity(c.answers[1].id))
 	return c.answers[0].id, nil
 }
 
@@ -32,6 +33,9 @@ func (cl *Client) Position(ctx context.Context) (uint64, error) {
 // itself, for as long as it takes, without a gap or a duplicate. Only the start is limited by
 // Config.Timeout.
 //
+// It never continues in another database, but ends with ErrOtherDatabase. That includes a start
+// After a position that this Client has recently returned; for other positions, use WithIdentity.
+//
 // Unless the loop is left, the last pair is an error: ErrCompacted, ErrNoLog, ErrDenied, ErrAuth,
 // ErrKey, ErrClosed, that of ctx, or one that says that the server's reply is invalid.
 func (cl *Client) Watch(ctx context.Context, prefix string, options ...WatchOption) iter.Seq2[Event, error] {
@@ -40,7 +44,14 @@ func (cl *Client) Watch(ctx context.Context, prefix string, options ...WatchOpti
 		for _, option := range options {
 			option(&w.WatchSettings)
 		}
-		if err := w.run(ctx); err != nil {
+		if w.Resume && w.Identity == "" {
+			w.Identity = cl.origins.of(w.After)
+		}
+		err := w.run(ctx)
+		if w.started && (!errors.Is(err, ErrOtherDatabase) || cl.origins.of(w.After) == "") {
+			cl.origins.add(w.After, w.Identity)
+		}
+		if err != nil {
 			yield(Event{}, &OpError{"Watch", prefix, err})
 		}
 	}
@@ -120,7 +131,7 @@ func (w *watcher) follow(ctx context.Context) error {
 	if w.Resume {
 		after = &w.After
 	}
-	position, err := n.openWatch(protocol.AppendWatch(nil, w.prefix, w.Exact, after))
+	position, err := n.openWatch(protocol.AppendWatch(protocol.AppendIdentity(nil), w.prefix, w.Exact, after), &w.Identity)
 	switch {
 	case err != nil:
 		return err

@@ -213,11 +213,28 @@ func (s *Session) stopReason() string {
 func (s *Session) stopWatch(f *follower, reason string) {
 	if !f.midEvent() {
 		s.forceRoom(replyRoom)
+		if (reason == stopShutdown || reason == stopLeader) && f.skipProgress() {
+			s.out = wire.AppendNumbers(s.out, "PROGRESS", f.position)
+		}
 		s.out = wire.AppendStopped(s.out, f.position, reason)
 		s.mark(0)
 	}
 	s.ending = reason != stopRequest
 	s.endTransfer()
+}
+
+// skipProgress advances a watch that is about to end over the progress events that precede any
+// change, and reports whether its position has moved.
+func (f *follower) skipProgress() bool {
+	queued, _ := f.feed.take(f.position)
+	before := f.position
+	for _, event := range append(f.events, queued...) {
+		if len(event.Changes) > 0 {
+			break
+		}
+		f.position = event.Position
+	}
+	return f.position != before
 }
 
 // closeFollower is endTransfer's part for a watch.

@@ -188,3 +188,24 @@ func TestDisableDumpLeavesOnlyWatchesOfOneKey(t *testing.T) {
 	dial(t, db.MemcacheAddr()).ask(t, "watch all\r\nwatch prefix k\r\nposition\r\nwatch key k\r\n",
 		strings.Repeat(wire.ErrNoDump+"\r\n", 2)+"POSITION 0\r\nWATCHING 0\r\n")
 }
+
+func TestQuietWatchEndsAtTheCurrentPosition(t *testing.T) {
+	t.Parallel()
+	for reason, stop := range map[string]func(*term){
+		"shutdown": func(m *term) { m.server.Shutdown(t.Context()) },
+		"leader":   func(m *term) { m.server.Resign(t.Context()) },
+	} {
+		testutil.Retry(t, func() error { // a pause of the process can use up the grace period
+			m := newTerm(t)
+			quiet := m.open(t, nil)
+			quiet.ask(t, "watch key quiet\r\n", "WATCHING 0\r\n")
+			m.open(t, nil).ask(t, "set other 0 0 1\r\nx\r\nquit\r\n", "STORED\r\n")
+			m.ReportProgress(t.Context())
+			stop(m)
+			if rest, _ := io.ReadAll(quiet.in); !strings.HasSuffix(string(rest), "PROGRESS 1\r\nSTOPPED 1 "+reason+"\r\n") {
+				return fmt.Errorf("the watch ends with %q", rest)
+			}
+			return nil
+		})
+	}
+}

@@ -126,6 +126,7 @@ func (t *Table) carryOut(d *lock.Decision, others []lock.Decision, now int64, re
 		}
 		t.appendMu.Lock()
 		t.last = t.log.Append(room, &res.record)
+		t.notify(res.record.Effects)
 		position = t.last
 		t.appendMu.Unlock()
 	}

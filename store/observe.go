@@ -1,6 +1,6 @@
 package store
 
-// Observe sets the function that is called for each appended record that may change items, in the
+// Observe sets the function that is called for each appended record about items, locks or mailboxes, in the
 // order of positions. A nil f removes it. For the commit of a prepared transaction f receives the
 // effects that the commit applies; for the prepare record it is not called. Effects of kinds other
 // than Put, Remove and FlushIt are to be ignored.

@@ -77,6 +77,7 @@ const (
 	ReplyScanning                           // of keys: the search continues
 	ReplyMailbox                            // Key; ID is the number of messages, ID2 of leased ones, CAS their bytes, Number how many wait
 	ReplyPurged                             // Number were purged, and ID kept for prepared transactions
+	ReplyIdentity                           // ID is that of the database; Number that of the process, or 0 in a cluster
 )
 
 // Reply is one reply. Its slices point into the input of ParseReply.
@@ -148,6 +149,8 @@ func (r *Reply) parseLine(d Dialect, line []byte, limit int) (length int, err er
 		return r.parseCoordination(limit)
 	case ReplyPosition, ReplyWatching, ReplyEvent, ReplyPut, ReplyDelete, ReplyFlush, ReplyProgress, ReplyStopped:
 		return r.parseWatch(limit)
+	case ReplyIdentity:
+		ok = r.parseIdentity()
 	case ReplyKey:
 		ok = r.parseKey()
 	case ReplyMetaHeader:

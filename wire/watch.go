@@ -124,6 +124,8 @@ func watchKind(word []byte) ReplyKind {
 	switch string(word) {
 	case "POSITION":
 		return ReplyPosition
+	case "IDENTITY":
+		return ReplyIdentity
 	case "WATCHING":
 		return ReplyWatching
 	case "EVENT":

@@ -62,6 +62,7 @@ func (w *tableWorker) do(job replica.Job) replica.Result {
 	case replica.Lead:
 		w.lead(job.Cursor.Position)
 	case replica.Resign:
+		w.engine.ReportProgress(w.term)
 		w.stopLeading((*server.Server).Resign, w.resignTimeout())
 	case replica.Abort:
 		w.stopLeading(abort, timeout/4)
@@ -225,6 +226,7 @@ type roundLog struct {
 	worker *tableWorker
 }
 
+func (l roundLog) Identity() uint64                     { return l.worker.node.identity.Cluster }
 func (roundLog) Lazy() bool                             { return false }
 func (l roundLog) WhenSynced(round uint64, wake func()) { l.WhenStable(round, wake) }
 func (l roundLog) Failed() <-chan struct{}              { return l.worker.node.failed }

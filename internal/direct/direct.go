@@ -89,6 +89,7 @@ type Engine interface {
 	MailboxesIn(r lock.Range) ([]lock.Mailbox, uint64)
 	Prepared() ([]store.Holding, uint64)
 	Stats() store.Stats
+	Identity() (database, process uint64)
 	Position(ctx context.Context) (uint64, error)
 }
 

@@ -45,6 +45,9 @@ type Log interface {
 	// any more.
 	Failed() <-chan struct{}
 
+	// Identity tells this log from all others, whose positions mean something else. It is 0 in a cache.
+	Identity() uint64
+
 	// ReadFrom lets watches resume. Only the Reader that it returns may block.
 	watch.History
 
@@ -58,6 +61,7 @@ type cacheLog struct{ *store.Counter }
 func (cacheLog) Barrier(position uint64) uint64   { return position }
 func (cacheLog) Stable() uint64                   { return math.MaxUint64 }
 func (cacheLog) WhenStable(_ uint64, wake func()) { wake() }
+func (cacheLog) Identity() uint64                 { return 0 }
 func (cacheLog) Lazy() bool                       { return false }
 func (cacheLog) WhenSynced(_ uint64, wake func()) { wake() }
 func (cacheLog) WhenRoom(_, _ int, wake func())   { wake() }

@@ -55,6 +55,7 @@ func (l *wal) SavedTime() int64  { return l.log.SavedTime() }
 func (l *wal) Barrier(position uint64) uint64          { return position }
 func (l *wal) Stable() uint64                          { return l.log.Stable() }
 func (l *wal) WhenStable(position uint64, wake func()) { l.log.WhenStable(position, wake) }
+func (l *wal) Identity() uint64                        { return l.log.Identity() }
 func (l *wal) Lazy() bool                              { return l.lazy }
 func (l *wal) WhenSynced(position uint64, wake func()) { l.log.WhenSynced(position, wake) }
 func (l *wal) WhenRoom(size, inserts int, wake func()) { l.log.WhenRoom(size, inserts, wake) }

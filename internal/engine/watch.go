@@ -1,11 +1,13 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"time"
 
 	"weensydb/internal/watch"
+	"weensydb/wire"
 )
 
 // finalSyncTimeout limits how long Stop waits for the last events to become durable.
@@ -15,11 +17,34 @@ const finalSyncTimeout = time.Second
 // that resume and followers that catch up.
 func RetainedLog(memory int64) int64 { return min(memory/8, 16<<20) }
 
+// Identity returns the identity of the database, which a cache has only until it stops. process
+// tells a single node from one that runs on a copy of its directory, and is 0 in a cluster.
+func (e *Engine) Identity() (database, process uint64) {
+	if e.replicated {
+		return e.log.Identity(), 0
+	}
+	process = e.Order() | 1 // random for each Table
+	return cmp.Or(e.log.Identity(), process), process
+}
+
+// ReportProgress lets all watchers reach the current position, before they are stopped: the next
+// snapshot may delete the log at the position that they have. It gives up after a second.
+func (e *Engine) ReportProgress(ctx context.Context) {
+	if hub := e.watches.Load(); hub != nil && hub.Watched() {
+		ctx, cancel := context.WithTimeout(ctx, finalSyncTimeout)
+		defer cancel()
+		hub.Report(ctx)
+	}
+}
+
 // Watch follows the changes that r selects, once they are durable. The first Event has no changes
 // and confirms the starting position. The sequence ends only with an error: that of ctx, or one
 // that wraps an error of package watch. It may outlive Stop and Free.
 func (e *Engine) Watch(ctx context.Context, r watch.Request) iter.Seq2[watch.Event, error] {
 	hub, err := e.hub()
+	if database, _ := e.Identity(); err == nil && r.Identity != "" && r.Identity != wire.FormatIdentity(database) {
+		err = watch.ErrOtherDatabase
+	}
 	if err != nil {
 		return func(yield func(watch.Event, error) bool) { yield(watch.Event{}, err) }
 	}
@@ -49,6 +74,7 @@ func (e *Engine) hub() (*watch.Hub, error) {
 // startWatches is part of Start.
 func (e *Engine) startWatches(last uint64) {
 	c := watch.Config{Table: e.table, Log: e.log, Budget: e.buffers, Logger: e.logger}
+	c.ReportBytes = RetainedLog(e.arena.Limit()) / 4
 	if e.replicated {
 		// A new cluster continues after last, and its log does not know the position of its data.
 		c.MinPosition = last

@@ -32,6 +32,9 @@ const (
 	// leaderWait is how long a search waits for the leader once a follower has answered.
 	leaderWait = 100 * time.Millisecond
 
+	// surveyWait is how long the first search waits for the other addresses once one has answered.
+	surveyWait = 500 * time.Millisecond
+
 	// brokenAfter is how long an address may accept connections and fail them before it
 	// counts as down. It is longer than an election.
 	brokenAfter = 3 * time.Second
@@ -39,8 +42,9 @@ const (
 
 var errSilent = errors.New("no answer: the node is not responding, or the cluster has no leader")
 
-// A probe is the result of asking one address for its role.
+// A probe is the result of asking one address for its role and identity.
 type probe struct {
+	identity
 	addr  string
 	conn  net.Conn // open and logged in, unless err is set
 	leads bool
@@ -51,7 +55,10 @@ type probe struct {
 // search probes all addresses concurrently and repeatedly. It returns the leader or, if
 // that is not among them, a node that relays to it. It fails when the login is rejected,
 // when all addresses are down, or when ctx ends.
-func (o Options) search(ctx context.Context, addrs []string) probe {
+//
+// A node of the known database is taken at once. Without one, search waits for the other
+// addresses too, and fails with ErrNotOneCluster unless their answers agree.
+func (o Options) search(ctx context.Context, addrs []string, known *database) (found probe) {
 	ctx, cancel := context.WithCancel(ctx)
 	var probers sync.WaitGroup
 	defer probers.Wait()
@@ -62,34 +69,53 @@ func (o Options) search(ctx context.Context, addrs []string) probe {
 		latest[i] = probe{addr: addr, err: errSilent}
 		probers.Go(func() { o.keepProbing(ctx, addr, results) })
 	}
+	defer func() {
+		for _, p := range latest {
+			if p.conn != found.conn {
+				p.close()
+			}
+		}
+	}()
 	var relay probe
+	var strangers []probe
 	var settle <-chan time.Time
-	for {
+	for waiting := true; waiting; {
 		select {
 		case p := <-results:
+			latest[slices.Index(addrs, p.addr)] = p
 			switch {
-			case p.leads || isLoginError(p.err):
-				relay.close()
+			case isLoginError(p.err):
 				return p
-			case p.err == nil && relay.conn == nil:
+			case p.err != nil:
+			case !known.recognizes(p):
+				if strangers = append(strangers, p); settle != nil {
+					break
+				}
+				if settle = time.After(surveyWait); len(known.addrs) > 0 {
+					settle = time.After(brokenAfter) // the known database may be electing a leader
+				}
+			case p.leads:
+				return p
+			case relay.conn == nil:
 				relay, settle = p, time.After(leaderWait)
-			case p.err == nil:
-				p.close()
-			default:
-				latest[slices.Index(addrs, p.addr)] = p
 			}
-			if relay.conn == nil && !slices.ContainsFunc(latest, func(p probe) bool { return !p.down }) {
-				return failure(latest)
-			}
+			waiting = slices.ContainsFunc(latest, func(p probe) bool { return !p.down })
 		case <-settle:
-			return relay
+			waiting = false
 		case <-ctx.Done():
-			if relay.conn != nil {
-				return relay
-			}
-			return failure(latest)
+			waiting = false
 		}
 	}
+	switch {
+	case relay.conn != nil:
+		return relay
+	case len(strangers) == 0:
+		return failure(latest)
+	}
+	if err := known.adopt(strangers); err != nil {
+		return probe{err: err}
+	}
+	return strangers[max(0, slices.IndexFunc(strangers, func(p probe) bool { return p.leads }))]
 }
 
 // isLoginError reports whether the leader has rejected the login, as it would through any
@@ -147,7 +173,7 @@ func (o Options) keepProbing(ctx context.Context, addr string, results chan<- pr
 	}
 }
 
-// probe connects to addr, logs in and asks for the role.
+// probe connects to addr, logs in and asks for the role and the identity.
 func (o Options) probe(ctx context.Context, addr string, timeout time.Duration) probe {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -162,6 +188,9 @@ func (o Options) probe(ctx context.Context, addr string, timeout time.Duration) 
 	stop := context.AfterFunc(ctx, func() { socket.Close() })
 	if p.conn, err = o.Run(socket, addr); err == nil {
 		p.leads, err = askRole(p.conn)
+	}
+	if err == nil {
+		p.identity, err = askIdentity(p.conn)
 	}
 	if !stop() {
 		err = errSilent

@@ -39,7 +39,9 @@ type Tracker struct {
 	mu     sync.Mutex // guards search, and orders Choose and Close
 	search *search    // in progress, or the one that found the current node; nil: follow is not running
 
-	node *Node // the last one chosen; belongs to follow
+	// Only for follow:
+	node  *Node // the last one chosen
+	known database
 }
 
 // A search is the result of one search, valid once done is closed.
@@ -112,7 +114,7 @@ func (t *Tracker) follow(s *search) {
 	var trouble error // why the last node was doubted; nil: it works, but is a follower
 	for pause := probePause; t.life.Err() == nil; {
 		ctx, cancel := context.WithTimeout(t.life, t.timeout)
-		p := t.options.search(ctx, t.addrs)
+		p := t.options.search(ctx, t.addrs, &t.known)
 		cancel()
 		if s.err = p.err; errors.Is(p.err, ErrAuth) {
 			t.publish(nil)
@@ -170,7 +172,7 @@ func (t *Tracker) watch(p probe) error {
 	for searched := time.Now(); ; {
 		if !p.leads && time.Since(searched) > t.relayFor {
 			ctx, cancel := context.WithTimeout(t.life, silentAfter)
-			other := t.options.search(ctx, t.addrs)
+			other := t.options.search(ctx, t.addrs, &t.known)
 			cancel()
 			if other.close(); other.leads {
 				return nil

@@ -48,7 +48,7 @@ func (kvService) List(ctx context.Context, m *api.ListRequest) (*api.ListRespons
 		if err != nil {
 			return nil, err
 		}
-		reply := &api.ListResponse{Position: token.position}
+		reply := &api.ListResponse{Position: token.position, Identity: c.identity()}
 		barrier, err := c.listPage(m, &token, reply)
 		if err != nil {
 			return nil, err

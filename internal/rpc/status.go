@@ -50,7 +50,7 @@ func (statusService) GetStatus(ctx context.Context, _ *api.GetStatusRequest) (*a
 		table := c.host.Engine().Stats()
 		totals, since := c.host.Counters()
 		reply := &api.GetStatusResponse{
-			StartTime: timestamppb.New(since), Uptime: durationpb.New(time.Since(since)), Position: position,
+			StartTime: timestamppb.New(since), Uptime: durationpb.New(time.Since(since)), Position: position, Identity: c.identity(),
 			Requests: map[string]*api.Histogram{}, Hits: table.GetHits, Misses: table.GetMisses,
 			Evictions: table.Evictions, SlowRequests: totals.SlowRequests,
 			Items: uint64(table.Items), ItemBytes: uint64(table.Live), MemoryBytes: uint64(table.Bytes), MemoryLimitBytes: uint64(table.Limit),

@@ -27,17 +27,22 @@ func (watchService) Watch(ctx context.Context, m *api.WatchRequest, to *connect.
 		if err != nil {
 			return err
 		}
-		position := m.GetAfter()
-		for event, err := range c.host.Watch(c.ctx, watch.Request{Key: m.Prefix, Exact: m.Exact, Resume: m.After != nil, After: position}) {
+		position, identity := m.GetAfter(), c.identity()
+		request := watch.Request{Key: m.Prefix, Exact: m.Exact, Resume: m.After != nil, After: position, Identity: m.Identity}
+		for event, err := range c.host.Watch(c.ctx, request) {
 			if errors.Is(err, watch.ErrSlow) {
 				err = fmt.Errorf("%w: resume after position %d", err, position)
 			}
 			if err != nil {
 				return watchError(err)
 			}
-			message, size := watchResponse(&event)
-			if err := send(c, to, message, size); err != nil {
-				return err
+			for more := true; more; {
+				message, size := watchResponse(&event, m.Fragments)
+				message.Identity, identity, more = identity, "", message.More
+				if err := send(c, to, message, size); err != nil {
+					return err
+				}
+				event.Changes = event.Changes[len(message.Changes):]
 			}
 			position = event.Position
 		}
@@ -45,16 +50,29 @@ func (watchService) Watch(ctx context.Context, m *api.WatchRequest, to *connect.
 	})
 }
 
-func watchResponse(event *watch.Event) (message *api.WatchResponse, size int) {
+func (c *call) identity() string {
+	database, _ := c.host.Engine().Identity()
+	return wire.FormatIdentity(database)
+}
+
+// fragmentBytes limits a fragment, unless it has a single change.
+const fragmentBytes = 1 << 20
+
+// watchResponse returns the message for an event, or for its first fragment.
+func watchResponse(event *watch.Event, fragment bool) (message *api.WatchResponse, size int) {
 	message = &api.WatchResponse{Position: event.Position}
 	for i := range event.Changes {
 		from := &event.Changes[i]
+		bytes := itemOverhead + len(from.Key) + len(from.Value)
+		if message.More = fragment && i > 0 && size+bytes > fragmentBytes; message.More {
+			break
+		}
 		change := &api.Change{Kind: changeKinds[from.Kind]}
 		if from.Kind != watch.Flush {
 			change.Item = item(from.Key, from.Value, &store.Item{Flags: from.Flags, CAS: from.CAS, Expiry: from.Expiry})
 		}
 		message.Changes = append(message.Changes, change)
-		size += itemOverhead + len(from.Key) + len(from.Value)
+		size += bytes
 	}
 	return message, size
 }

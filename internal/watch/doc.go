@@ -13,8 +13,9 @@
 // commit cause no events.
 //
 // One goroutine waits until the queued events are durable, in every durability mode, and wakes their
-// watchers. Every five seconds it also wakes all watchers for a progress event. One barrier serves
-// all of them. In a cluster that barrier also proves leadership. It does not identify its term, so a
+// watchers. It wakes all watchers for a progress event every five seconds, and sooner if the log
+// grows fast: a quiet watcher must not fall behind a compaction. One barrier serves all of
+// them. In a cluster that barrier also proves leadership. It does not identify its term, so a
 // Hub lives for one term only.
 //
 // # Memory

@@ -1,6 +1,9 @@
 package watch
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // A Request selects the changes to follow.
 type Request struct {
@@ -10,6 +13,9 @@ type Request struct {
 	// Resume starts after the position After. Otherwise the watch starts at the current position.
 	Resume bool
 	After  uint64
+
+	// Identity, unless it is empty, is that of the database to which After belongs. The engine checks it.
+	Identity string
 }
 
 // An Event holds the selected changes of one log record, so a transaction is one Event. An Event
@@ -43,8 +49,9 @@ type Change struct {
 
 // The errors that end a watch, apart from that of its context.
 var (
-	ErrNoLog     = errors.New("watch needs a write-ahead log, and a cache has none")
-	ErrCompacted = errors.New("the position is not in the log")
-	ErrSlow      = errors.New("the watcher has fallen too far behind")
-	ErrStopped   = errors.New("the database is stopping or no longer leads")
+	ErrNoLog         = errors.New("watch needs a write-ahead log, and a cache has none")
+	ErrCompacted     = errors.New("the position is not in the log")
+	ErrOtherDatabase = fmt.Errorf("%w: it belongs to another database", ErrCompacted)
+	ErrSlow          = errors.New("the watcher has fallen too far behind")
+	ErrStopped       = errors.New("the database is stopping or no longer leads")
 )

@@ -15,6 +15,12 @@ const (
 	// progressInterval is the time between two progress events.
 	progressInterval = 5 * time.Second
 
+	// reportPause is the minimum time between two progress events for Config.ReportBytes.
+	reportPause = 100 * time.Millisecond
+
+	// reportPolls is how many milliseconds Report waits for a watcher that does not read.
+	reportPolls = 100
+
 	// maxReaders is how many watchers read the log at a time.
 	maxReaders = 2
 )
@@ -45,6 +51,10 @@ type Config struct {
 
 	// MinPosition replaces a lower position of the Table. No record lies between the two.
 	MinPosition uint64
+
+	// ReportBytes is how much the log may grow before watchers get a progress event, so that the
+	// position of a quiet watcher stays within the retained log. 0 means no limit.
+	ReportBytes int64
 }
 
 // A Hub serves the watches of a Table from Start until Stop. It is safe for concurrent use.
@@ -55,14 +65,16 @@ type Hub struct {
 	readers chan struct{}        // holds a token for each watcher that is reading the log
 	large   largeEvents
 
-	life context.Context
-	end  context.CancelFunc
-	work chan struct{} // holds one token
-	done chan struct{} // closed when stopped is set
+	life  context.Context
+	end   context.CancelFunc
+	work  chan struct{} // holds one token
+	grown chan struct{} // holds one token: ReportBytes were logged
+	done  chan struct{} // closed when stopped is set
 
 	// Only for observe:
 	matches, selecting []*topic
 	copies             []Change
+	logged             int64 // bytes since the last token in grown
 
 	mu      lockcheck.Mutex // guards the rest; taken after the Table's locks
 	topics  map[selector]*topic
@@ -71,6 +83,7 @@ type Hub struct {
 	size    int64     // bytes borrowed
 	durable uint64    // position up to which events may be delivered
 	ticks   uint64    // counts progress intervals
+	report  uint64    // a watcher that is before this position gets a progress event
 	stopped bool
 }
 
@@ -78,7 +91,7 @@ type Hub struct {
 func Start(c Config) *Hub {
 	h := &Hub{
 		config: c, filter: newFilter(), readers: make(chan struct{}, maxReaders),
-		work: make(chan struct{}, 1), done: make(chan struct{}), topics: map[selector]*topic{},
+		work: make(chan struct{}, 1), grown: make(chan struct{}, 1), done: make(chan struct{}), topics: map[selector]*topic{},
 	}
 	h.life, h.end = context.WithCancel(context.Background())
 	go h.run()
@@ -138,10 +151,19 @@ func (h *Hub) run() {
 	defer h.finish()
 	ticker := time.NewTicker(progressInterval)
 	defer ticker.Stop()
+	grown := h.grown
+	var pause <-chan time.Time
 	for {
 		tick := false
 		select {
 		case <-h.work:
+		case <-grown:
+			if h.announce(h.life) != nil {
+				return
+			}
+			grown, pause = nil, time.After(reportPause)
+		case <-pause:
+			grown = h.grown
 		case <-ticker.C:
 			tick = true
 		case <-h.life.Done():
@@ -157,6 +179,43 @@ func (h *Hub) run() {
 		}
 		h.wake(topics, tick)
 	}
+}
+
+// announce has all watchers woken for a progress event, unless they are at the current position.
+func (h *Hub) announce(ctx context.Context) error {
+	position, err := h.Position(ctx)
+	if err != nil {
+		return err
+	}
+	h.mu.Lock()
+	h.report = max(h.report, position)
+	topics := h.trie.Load().all(nil)
+	h.mu.Unlock()
+	h.wake(topics, false)
+	return nil
+}
+
+// Report returns when all watchers have been given the current position, or have had a moment to take it.
+func (h *Hub) Report(ctx context.Context) {
+	if h.announce(ctx) != nil {
+		return
+	}
+	for i := 0; i < reportPolls && !h.reported(); i++ {
+		time.Sleep(time.Millisecond)
+	}
+}
+
+func (h *Hub) reported() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, t := range h.topics {
+		for c := range t.cursors {
+			if c.delivered < h.report {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // takeDirty returns the topics that have changed, or all.

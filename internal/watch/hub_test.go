@@ -132,7 +132,7 @@ func withHub(t *testing.T, queues int64, test func(f *fixture)) {
 		f.budget.limit.Store(queues * budgetShare)
 		arena := store.NewArena(64<<20, 1<<20)
 		defer arena.Close()
-		table := store.New(store.Options{Log: f.log, Arena: arena, MaxItemSize: 2 << 20, Mailboxes: &lock.Options{}})
+		table := store.New(store.Options{Log: f.log, Arena: arena, MaxItemSize: 2 << 20, Mailboxes: &lock.Options{MaxMessages: 1, MaxBytes: 1 << 20}})
 		f.Hub = Start(Config{Table: table, Log: f.log, Budget: f.budget, Logger: slog.New(slog.DiscardHandler)})
 		defer f.Stop()
 		test(f)
@@ -463,5 +463,20 @@ func TestReadersTakeTurns(t *testing.T) {
 		}
 		close(disk)
 		watchers.Wait()
+	})
+}
+
+func TestQuietWatcherFollowsAGrowingLog(t *testing.T) {
+	withHub(t, 1<<20, func(f *fixture) {
+		f.config.ReportBytes = 10_000
+		c, began := f.follow("quiet"), time.Now()
+		f.set("other", 6000)
+		c.want(f.set("other", 6000), 0)
+		send := store.Request{Op: store.Coordinate, Lock: new(store.Coordination)}
+		send.Lock.Request = lock.Request{Op: lock.Send, Names: []string{"box"}, Body: make([]byte, 12_000)}
+		c.want(f.execute(send), 0)
+		if waited := time.Since(began); waited != reportPause {
+			t.Errorf("two progress events took %v", waited)
+		}
 	})
 }

@@ -46,6 +46,8 @@ type cursor struct {
 	topic  *topic
 	at     *entry // the next one to deliver; nil once the cursor is detached
 	missed uint64 // the position of the first event that was dropped undelivered
+
+	delivered uint64 // the position of the last event that the watcher's consumer has taken
 }
 
 func newTopic(s selector) *topic {
@@ -174,6 +176,14 @@ func (h *Hub) observe(position uint64, effects []store.Effect) {
 			}
 			t.selected = append(t.selected, i)
 			t.selectedSize += changeSize(e)
+		}
+	}
+	h.logged += int64((&store.Record{Effects: effects}).Size())
+	if limit := h.config.ReportBytes; limit > 0 && h.logged >= limit {
+		h.logged = 0
+		select {
+		case h.grown <- struct{}{}:
+		default:
 		}
 	}
 	if len(topics) > 0 {

@@ -145,13 +145,14 @@ func (w *watcher) next(c *cursor) (_ Event, wake <-chan struct{}, _ error) {
 	if c.at == nil {
 		return Event{}, nil, errDetached
 	}
+	c.delivered = w.delivered
 	for c.at != c.topic.tail && c.at.Position <= h.durable {
 		if e := h.advance(c); e.Position > w.covered {
 			return e, nil, nil
 		}
 	}
 	switch {
-	case w.ticks != h.ticks, h.stopped && w.delivered < h.durable:
+	case w.ticks != h.ticks, w.delivered < h.report, h.stopped && w.delivered < h.durable:
 		w.ticks = h.ticks
 		return Event{Position: h.durable}, nil, nil
 	case h.stopped:

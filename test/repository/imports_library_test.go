@@ -73,6 +73,7 @@ var libraryImports = map[string]room{
 		},
 		tests: why{
 			"weensydb":           "the server, and the database that a program has in it: one suite runs against both",
+			"weensydb/stable":    "restores a backup",
 			"go.uber.org/goleak": "no goroutine stays behind",
 		},
 	},

@@ -1,11 +1,13 @@
 package coordinate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/signal"
+	"regexp"
 	"syscall"
 
 	"weensydb/client"
@@ -21,6 +23,7 @@ type WatchCommand struct {
 	Prefix   string  `arg:"" optional:"" name:"PREFIX" help:"Watch only keys with this prefix. Default: all keys."`
 	Key      bool    `env:"-" help:"Watch only the key that equals PREFIX."`
 	After    *uint64 `env:"-" placeholder:"POSITION" help:"Start after this position. Default: now."`
+	Identity string  `env:"-" placeholder:"ID" help:"Fail unless the database has this identity, which is printed with the position for --after."`
 	List     bool    `env:"-" help:"Print the present items first."`
 	Count    *uint64 `env:"-" placeholder:"N" help:"Exit after N events. A transaction is one event."`
 	Progress bool    `env:"-" help:"Also print the position at the start and about every 5s."`
@@ -31,7 +34,7 @@ type WatchCommand struct {
 func (*WatchCommand) Help() string {
 	return `Prints a line for each committed change, in order: POSITION PUT KEY "VALUE", POSITION DELETE KEY, or POSITION FLUSH. The changes of a transaction have the same position. Items from --list have '-' instead of a position. Expiry prints nothing.
 
-The watch continues by itself after a restart or failover of the server, without a gap or a duplicate. Ctrl-C ends it, and prints the position for --after. The exit code is 1 if the log no longer has that position.`
+The watch continues by itself after a restart or failover of the server, without a gap or a duplicate. Ctrl-C ends it, and prints the position for --after. The exit code is 1 if the log no longer has that position, or if the server has another database, as after a restore.`
 }
 
 // Run executes the command.
@@ -60,12 +63,16 @@ func (c *WatchCommand) Run(s *session.Session) error {
 	}
 }
 
+var validIdentity = regexp.MustCompile(`^[0-9a-f]{16}$`)
+
 func (c *WatchCommand) check() error {
 	switch {
 	case c.Key && c.Prefix == "":
 		return exit.Misused("--key needs a key: weensydb watch --key KEY")
 	case c.List && c.After != nil:
 		return exit.Misused("--list prints the present items, and cannot be combined with --after")
+	case c.Identity != "" && !validIdentity.MatchString(c.Identity):
+		return exit.Misused("--identity %.40q: must be 16 lowercase hexadecimal digits", c.Identity)
 	case c.Prefix == "":
 		return nil
 	}
@@ -75,9 +82,18 @@ func (c *WatchCommand) check() error {
 	return nil
 }
 
+const relist = "omit --after, and use --list to get the present items"
+
 // follow prints events until there have been enough or ctx ends.
 func (c *WatchCommand) follow(ctx context.Context, s *session.Session, db *client.Client) error {
 	out, after := newEventWriter(s.Stdout, c.JSON), c.After
+	identity, err := db.Identity(ctx)
+	if err != nil {
+		return err
+	}
+	if identity = cmp.Or(identity, c.Identity); c.Identity != "" && identity != c.Identity {
+		return exit.Refused("the server has database %s, not %s: %s", identity, c.Identity, relist)
+	}
 	if c.List {
 		position, err := db.Position(ctx)
 		if err != nil {
@@ -88,7 +104,7 @@ func (c *WatchCommand) follow(ctx context.Context, s *session.Session, db *clien
 		}
 		after = &position
 	}
-	var options []client.WatchOption
+	options := []client.WatchOption{client.WithIdentity(identity)}
 	started, position, events := false, uint64(0), uint64(0)
 	if after != nil {
 		options, position = append(options, client.After(*after)), *after
@@ -99,10 +115,15 @@ func (c *WatchCommand) follow(ctx context.Context, s *session.Session, db *clien
 	for event, err := range db.Watch(ctx, c.Prefix, options...) {
 		switch {
 		case err != nil && started && ctx.Err() != nil:
-			s.Report(fmt.Errorf("stopped; to continue, use --after %d", position))
+			if identity != "" {
+				identity = " --identity " + identity
+			}
+			s.Report(fmt.Errorf("stopped; to continue, use --after %d%s", position, identity))
 			return nil
+		case errors.Is(err, client.ErrOtherDatabase):
+			return exit.Refused("the server now has another database, in which position %d means something else: %s", position, relist)
 		case errors.Is(err, client.ErrCompacted):
-			return exit.Refused("position %d is not in the server's log: omit --after, and use --list to get the present items", position)
+			return exit.Refused("position %d is not in the server's log: %s", position, relist)
 		case err != nil:
 			return err
 		}

@@ -60,6 +60,8 @@ func (s Security) Explain(addr string, err error) error {
 		return exit.Unreachable("%s: %s", addr, s.explainTLS(failure))
 	}
 	switch {
+	case errors.Is(err, handshake.ErrNotOneCluster):
+		return exit.Misused("%w; a list is for the nodes of one cluster, and does not spread keys over servers", err)
 	case errors.Is(err, handshake.ErrRequired):
 		return exit.Refused("%s requires a login: add %suser NAME", addr, flag)
 	case errors.Is(err, handshake.ErrRejected):

@@ -1,0 +1,63 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"weensydb/wire"
+)
+
+// Identity returns the identity of the database. It stays the same across restarts and changes of
+// leader, and is new after a restore, a forced recovery or the restart of a cache. Positions of
+// different databases are unrelated. It is empty if the server is too old to report one.
+func (cl *Client) Identity(ctx context.Context) (string, error) {
+	c := newCall(wire.ReplyIdentity)
+	defer c.release()
+	c.harmless = true
+	c.request = protocol.AppendIdentity(c.request)
+	switch err := cl.ask(ctx, "Identity", c); {
+	case err == nil:
+		return wire.FormatIdentity(c.answers[0].id), nil
+	case errors.Is(err, errUnknownRequest):
+		return "", nil
+	default:
+		return "", err
+	}
+}
+
+// maxOrigins is how many positions a Client remembers the database of.
+const maxOrigins = 256
+
+// origins remembers where the latest positions came from that Position has returned or a watch has
+// ended at, so that a watch After one of them needs no WithIdentity.
+type origins struct {
+	mu     sync.Mutex // guards latest
+	latest []origin   // oldest first
+}
+
+type origin struct {
+	position uint64
+	identity string
+}
+
+func (o *origins) add(position uint64, identity string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.latest = slices.DeleteFunc(o.latest, func(e origin) bool { return e.position == position })
+	if len(o.latest) == maxOrigins {
+		o.latest = slices.Delete(o.latest, 0, 1)
+	}
+	o.latest = append(o.latest, origin{position, identity})
+}
+
+// of returns "" for a position that is not known.
+func (o *origins) of(position uint64) string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if i := slices.IndexFunc(o.latest, func(e origin) bool { return e.position == position }); i >= 0 {
+		return o.latest[i].identity
+	}
+	return ""
+}

@@ -4,8 +4,8 @@ import (
 	"log/slog"
 	"runtime"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/engine"
-	"weensydb/internal/handover"
 	"weensydb/internal/rlimit"
 	"weensydb/internal/setup"
 	"weensydb/server"
@@ -24,10 +24,11 @@ func (c Config) resolve(descriptors int) (Config, setup.Settings) {
 	c = c.withDefaults()
 	c.Logger = engine.CheckedLogger(c.Logger)
 	c.lowerMaxConns(descriptors)
+	gate := admission.NewGate(admission.Limits{MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr, Allow: c.Allow}, admission.NewBudget(0))
 	return c, setup.Settings{
 		Engine: engine.Config{
 			Memory: c.Memory, ItemMemory: itemMemory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,
-			Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger,
+			Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger, Buffers: (*server.Buffers)(gate.Budget),
 		},
 		Server: server.Config{
 			Logger:          c.Logger,
@@ -46,7 +47,7 @@ func (c Config) resolve(descriptors int) (Config, setup.Settings) {
 			DisableFlush:    c.DisableFlush,
 			DisableDump:     c.DisableDump,
 			SlowThreshold:   c.SlowThreshold,
-			Share:           new(handover.Share),
+			Gate:            gate,
 		},
 		Listen: c.listen,
 	}

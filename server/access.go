@@ -98,10 +98,10 @@ func (s *Session) authorize() bool {
 			s.refuseAnonymous()
 		case s.permitted(l.grant):
 		case r.Op == wire.Prepare && s.tx != nil: // it ends the transaction all the same
-			s.env.logins.denied.Add(1)
+			s.env.Gate.Denied.Add(1)
 			s.failTransaction(max(1, s.tx.commands), wire.ErrDenied)
 		default:
-			s.env.logins.denied.Add(1)
+			s.env.Gate.Denied.Add(1)
 			s.refuse(wire.ErrDenied)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/lockcheck"
 )
 
@@ -93,7 +94,7 @@ func (e *env) tickBackups() {
 }
 
 // reclaimBackup cancels the backup that has stalled longest, if another waits and its grace period
-// is over. That is readerGrace, or as little as stallGrace if there is a backlog.
+// is over. That is admission.ReaderGrace, or as little as admission.StallGrace if there is a backlog.
 func (e *env) reclaimBackup(now time.Time) {
 	b := &e.backups
 	b.mu.Lock()
@@ -102,7 +103,7 @@ func (e *env) reclaimBackup(now time.Time) {
 	if waiting == 0 {
 		return
 	}
-	grace := min(max(maxBackups*backlogGrace/time.Duration(waiting), stallGrace), readerGrace)
+	grace := min(max(maxBackups*admission.BacklogGrace/time.Duration(waiting), admission.StallGrace), admission.ReaderGrace)
 	var stalled *Transfer
 	oldest := now.Add(-grace)
 	for _, t := range running {
@@ -111,7 +112,7 @@ func (e *env) reclaimBackup(now time.Time) {
 		}
 	}
 	if stalled != nil {
-		e.stats.reclaimed[stallReply].Add(1)
+		e.Gate.Reclaimed[admission.StallReply].Add(1)
 		stalled.cancel()
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/wire"
 )
 
@@ -81,15 +82,15 @@ func TestStalledBackupIsCancelled(t *testing.T) {
 	go func() { put <- stalled.Put([]byte("x")) }()
 	<-woken
 
-	late := time.Now().Add(2 * readerGrace)
+	late := time.Now().Add(2 * admission.ReaderGrace)
 	r.reclaimBackup(late) // no backup waits
 	waiter := r.ask(t, "backup\r\n")
-	r.reclaimBackup(before.Add(readerGrace / 2))
+	r.reclaimBackup(before.Add(admission.ReaderGrace / 2))
 	if _, blocked := stalled.blockedSince(); !blocked {
 		t.Fatal("cancelled too early")
 	}
 	r.reclaimBackup(late)
-	if r.stats.reclaimed[stallReply].Load() != 1 || <-put {
+	if r.Gate.Reclaimed[admission.StallReply].Load() != 1 || <-put {
 		t.Fatal("not cancelled")
 	}
 	r.expectStarted(t, waiter)
@@ -101,12 +102,12 @@ func TestStalledBackupIsCancelled(t *testing.T) {
 // A backup may wait for minutes, so it must not keep a large buffer that others need.
 func TestWaitingBackupReleasesMemory(t *testing.T) {
 	r, _, _ := newBackupRig(t)
-	if got := r.ask(t, "backup\r\nmn\r\n").stall(); got != stallQueued {
-		t.Errorf("a short pipeline has stall %d, want %d", got, stallQueued)
+	if got := r.ask(t, "backup\r\nmn\r\n").stall(); got != admission.StallQueued {
+		t.Errorf("a short pipeline has stall %d, want %d", got, admission.StallQueued)
 	}
 	s := r.ask(t, "backup\r\n"+strings.Repeat("mn\r\n", smallBuffer))
-	if s.report(true); s.stall() != stallWait {
-		t.Fatalf("a long pipeline has stall %d, want %d", s.stall(), stallWait)
+	if s.report(true); s.stall() != admission.StallWait {
+		t.Fatalf("a long pipeline has stall %d, want %d", s.stall(), admission.StallWait)
 	}
 	if err := s.release(); err != nil {
 		t.Fatal(err)

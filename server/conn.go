@@ -163,7 +163,7 @@ func (c *conn) run() {
 	case err == errReclaimed:
 		c.server.env.hangups.log(c.server.env.Logger, c.server.env.Executor.Now(), c.session.dialect, err.Error())
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		c.server.env.stats.kicked.Add(1)
+		c.server.env.Gate.Timeouts.Add(1)
 		c.server.env.Logger.Info("connection closed: timeout", "connection", c.id, "remote", c.remote)
 	}
 	if behind {
@@ -246,7 +246,7 @@ func (c *conn) flush() error {
 		c.queued.Store(nil)
 		c.queue.endWrite()
 		s.Sent(n)
-		c.server.env.stats.written.Add(uint64(n))
+		c.server.env.Gate.BytesWritten.Add(uint64(n))
 		if err != nil && s.mustRelease() {
 			return cmp.Or(s.release(), err)
 		}
@@ -302,7 +302,7 @@ func (c *conn) read() error {
 	n, err := c.nc.Read(room)
 	if n > 0 {
 		c.session.Received(n)
-		c.server.env.stats.read.Add(uint64(n))
+		c.server.env.Gate.BytesRead.Add(uint64(n))
 		return nil
 	}
 	switch {

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/lockcheck"
 )
 
@@ -130,7 +131,7 @@ func (qs *connQueues) poll(e *env) {
 		}
 	}
 	if stalled, ok := qs.queues.widen(blocked, int(e.Buffers.Limit()), time.Since(e.stats.started)).(*connQueue); ok {
-		e.stats.reclaimed[stallReply].Add(1)
+		e.Gate.Reclaimed[admission.StallReply].Add(1)
 		stalled.reset()
 		stalled.cut()
 	}

@@ -70,7 +70,7 @@ func (s *Session) encodeCoordination() {
 	d := &s.op.Lock.Answer
 	switch {
 	case s.res.Status == store.Denied, s.res.Status == store.OK && d.Status == lock.Denied:
-		s.env.logins.denied.Add(1)
+		s.env.Gate.Denied.Add(1)
 		s.line(wire.ErrDenied)
 	case s.res.Status != store.OK:
 		s.line(coordinationFailure(s.req.Op, s.res.Status))

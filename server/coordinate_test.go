@@ -38,14 +38,14 @@ func TestLocksMemory(t *testing.T) {
 		got, held := "", int64(0)
 		for out := drive(s, "locks\r\n"); out != ""; out = drive(s, "") {
 			got += out
-			held = max(held, s.env.Buffers.lent.Load())
+			held = max(held, s.env.Buffers.budget().Used())
 		}
 		if got != want.String()+"END\r\n" || held > 256<<10 {
 			t.Errorf("%T: %d bytes of memory for a reply of %d: %.100q", db, held, len(got), got)
 		}
 		drive(s, "locks\r\n")
-		if s.Close(); s.env.Buffers.lent.Load() != 0 {
-			t.Errorf("%T: %d bytes are never given back", db, s.env.Buffers.lent.Load())
+		if s.Close(); s.env.Buffers.budget().Used() != 0 {
+			t.Errorf("%T: %d bytes are never given back", db, s.env.Buffers.budget().Used())
 		}
 	}
 }

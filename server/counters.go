@@ -16,23 +16,9 @@ type stats struct {
 	unmetered bool // only BenchmarkOverhead sets it
 	baseline  atomic.Pointer[baseline]
 
-	conns    atomic.Int64 // open now
-	accepted atomic.Uint64
-	rejected atomic.Uint64 // by a connection limit
-	barred   atomic.Uint64 // by Allow
-	pauses   atomic.Uint64 // of a listener, after an error
-	read     atomic.Uint64 // bytes
-	written  atomic.Uint64 // bytes
-	yields   atomic.Uint64
-	flushes  atomic.Uint64
-	metas    atomic.Uint64
-	kicked   atomic.Uint64 // closed for idling, or for a request or a reply that took too long
-
-	silentKicks  atomic.Uint64 // closed to make room for a new connection
-	bufferWaits  atomic.Uint64
-	reclaimed    [len(reclaimStats)]atomic.Uint64
-	tooLarge     atomic.Uint64
-	noBuffer     atomic.Uint64 // writes that were discarded for lack of buffer memory
+	yields       atomic.Uint64
+	flushes      atomic.Uint64
+	metas        atomic.Uint64
 	slowRequests atomic.Uint64
 
 	watchers     atomic.Int64
@@ -54,12 +40,12 @@ func (s *stats) newMeter() meter {
 }
 
 // countError counts the writes that the parser has refused.
-func (s *stats) countError(line string) {
+func (e *env) countError(line string) {
 	switch line {
 	case wire.ErrTooLarge:
-		s.tooLarge.Add(1)
+		e.Gate.TooLarge.Add(1)
 	case wire.ErrNoMemory:
-		s.noBuffer.Add(1)
+		e.Gate.NoMemory.Add(1)
 	}
 }
 
@@ -74,26 +60,11 @@ func commandName(op wire.Op) string {
 	return op.String()
 }
 
-// Counters returns the totals since the Server was created, for the metrics of this module.
+// Counters returns the totals of the Server and its Gate, for the metrics of this module.
 func (s *Server) Counters() counters.Server {
-	e, st := &s.env, &s.env.stats
-	c := counters.Server{
-		Commands: map[string]uint64{}, Latency: map[string]counters.Distribution{},
-		Shed: map[string]uint64{
-			"connection_limit": st.rejected.Load(), "not_allowed": st.barred.Load(),
-			"timeout": st.kicked.Load(), "silent": st.silentKicks.Load(), "login_timeout": e.logins.timeouts.Load(),
-		},
-		SlowRequests: st.slowRequests.Load(), TooLarge: st.tooLarge.Load(), NoMemory: st.noBuffer.Load(),
-		Connections: st.conns.Load() + int64(e.Share.Count()), MaxConnections: int64(e.MaxConns),
-		Accepted: st.accepted.Load(), BytesRead: st.read.Load(), BytesWritten: st.written.Load(),
-		BufferBytes: e.Buffers.lent.Load(), BufferLimit: e.Buffers.Limit(), BufferWaiters: int64(e.Buffers.waiting.Load()),
-		Watchers: st.watchers.Load(), SlowWatchers: st.slowWatchers.Load(),
-		Logins: e.logins.attempts.Load(), LoginFailures: e.logins.failures.Load(),
-		Denied: e.logins.denied.Load(), HandshakeErrors: e.logins.handshakeErrors.Load(),
-	}
-	for reason := stallRequest; reason <= stallWait; reason++ {
-		c.Shed[reclaimStats[reason]] = st.reclaimed[reason].Load()
-	}
+	st, c := &s.env.stats, s.env.Gate.Totals()
+	c.Commands, c.Latency = map[string]uint64{}, map[string]counters.Distribution{}
+	c.SlowRequests, c.Watchers, c.SlowWatchers = st.slowRequests.Load(), st.watchers.Load(), st.slowWatchers.Load()
 	for op := wire.Op(0); op.Valid(); op++ {
 		n := uint64(0)
 		for i := range st.tallies {

@@ -98,8 +98,8 @@ func TestDesk(t *testing.T) {
 	if a.memory.newest = 0; a.say("mn\r\n") != "MN\r\n" {
 		t.Error("the test above would not see that a position is forgotten")
 	}
-	if d.close(); e.Buffers.lent.Load() != 0 {
-		t.Errorf("%d bytes of buffers are lent to nobody", e.Buffers.lent.Load())
+	if d.close(); e.Buffers.budget().Used() != 0 {
+		t.Errorf("%d bytes of buffers are lent to nobody", e.Buffers.budget().Used())
 	}
 }
 
@@ -114,7 +114,7 @@ func TestDeskWhileTheLogIsBusy(t *testing.T) {
 			t.Fatal("it does not wait")
 		}
 	}
-	if lent, limit := e.Buffers.lent.Load(), e.Buffers.Limit(); lent > limit*3/4 {
+	if lent, limit := e.Buffers.budget().Used(), e.Buffers.Limit(); lent > limit*3/4 {
 		t.Errorf("they hold %d of %d bytes", lent, limit)
 	}
 }

@@ -19,13 +19,11 @@ func (s *Server) Direct() direct.Host { return host{s} }
 
 type host struct{ s *Server }
 
-func (h host) Conns() int { return int(h.s.env.stats.conns.Load()) }
-
 func (h host) Limits() direct.Limits {
 	c := &h.s.env.Config
 	return direct.Limits{
-		Cache: c.Cache, DisableDump: c.DisableDump, MaxItemSize: c.MaxItemSize, MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr,
-		RequestTimeout: c.RequestTimeout, WriteTimeout: c.WriteTimeout, Share: c.Share, BufferBytes: c.Buffers.Limit(),
+		Cache: c.Cache, DisableDump: c.DisableDump, MaxItemSize: c.MaxItemSize,
+		RequestTimeout: c.RequestTimeout, WriteTimeout: c.WriteTimeout, Gate: c.Gate,
 	}
 }
 
@@ -68,56 +66,9 @@ func (h host) Permits(g *auth.Grant, op wire.Op, names ...[]byte) bool {
 		ok = ok && g.Permits(name)
 	}
 	if !ok {
-		h.s.env.logins.denied.Add(1)
+		h.s.env.Gate.Denied.Add(1)
 	}
 	return ok
-}
-
-func (h host) Take(n int64) bool {
-	b := h.s.env.Buffers
-	return !b.contended() && b.take(n, b.admitLimit())
-}
-
-func (h host) Reserve(ctx context.Context, n, held int64) bool {
-	b := h.s.env.Buffers
-	if h.Take(n) {
-		return true
-	}
-	if held+n > b.Limit() {
-		return false
-	}
-	h.s.env.stats.bufferWaits.Add(1)
-	woken := make(chan struct{}, 1)
-	c := &claim{wake: func() {
-		select {
-		case woken <- struct{}{}:
-		default:
-		}
-	}}
-	b.enqueue(c, demand{need: n, held: held})
-	for !c.granted.Load() && ctx.Err() == nil && !h.s.stopped() {
-		select {
-		case <-woken:
-		case <-h.s.done:
-		case <-ctx.Done():
-		}
-	}
-	// The claim ends here, so that a slow caller does not keep the overdraft from the sessions.
-	granted := c.granted.Swap(false)
-	b.withdraw(c, false)
-	return granted
-}
-
-func (h host) Release(n int64) { h.s.env.Buffers.refund(n) }
-
-func (h host) Sending(n int64, interrupt func()) (progress, done func()) {
-	b, c := h.s.env.Buffers, &claim{wake: interrupt}
-	progress = func() { b.report(c, usage{held: n, stall: stallReply}, true) }
-	return progress, func() {
-		if b.withdraw(c, false); c.revoked.Load() {
-			h.s.env.stats.reclaimed[stallReply].Add(1)
-		}
-	}
 }
 
 func (h host) Submit(req *store.Request, res *store.Result) *direct.Pending {
@@ -126,7 +77,7 @@ func (h host) Submit(req *store.Request, res *store.Result) *direct.Pending {
 	if h.s.env.Executor.Execute(req, res, t) {
 		return nil
 	}
-	return &direct.Pending{Done: done, Abandon: func() { h.s.env.Executor.Abandon(t) }}
+	return &direct.Pending{Done: done, Abandonable: t.Cancel != nil, Abandon: func() { h.s.env.Executor.Abandon(t) }}
 }
 
 func (h host) WhenStable(barrier uint64) <-chan struct{} {
@@ -155,12 +106,4 @@ func (h host) Observe(o *direct.Observation) {
 	e.add(o.Op, 1)
 	e.nameAfter(&wire.Request{Op: o.Op, Key: o.Key})
 	stats.slow.add(&e)
-}
-
-// dropShared makes room for p by closing a silent connection of the HTTP listener.
-func (s *Server) dropShared(p peer) bool {
-	s.mu.Lock()
-	useless := s.closing || s.addrFullLocked(p)
-	s.mu.Unlock()
-	return !useless && s.env.Share.DropSilent()
 }

@@ -29,7 +29,6 @@
 //
 // # Locks
 //
-// Server.mu guards the listeners and the connections, loop.mu who was woken, and
-// Buffers.mu the requests that wait for memory. They are held
-// for a few steps in memory, never across a system call.
+// Server.mu guards the listeners and the connections, and loop.mu who was woken. They are
+// held for a few steps in memory, never across a system call.
 package server

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/watch"
 	"weensydb/lockcheck"
 )
@@ -81,7 +82,7 @@ func (f *feed) awaitRoom(ctx context.Context) bool {
 	if f.bytes.Load() < feedBytes {
 		return true
 	}
-	stalled := time.NewTimer(stallGrace)
+	stalled := time.NewTimer(admission.StallGrace)
 	defer stalled.Stop()
 	defer func() { f.buffers.Retain(-f.charged.Swap(0)) }()
 	for f.bytes.Load() >= feedBytes {

@@ -28,9 +28,9 @@ func TestListIsCounted(t *testing.T) {
 	for _, c := range []struct{ keys, taken int }{{1000, 1 << 30}, {1000, 0}, {10_000, 0}} {
 		s := newTestSession(holdingLog{newSlowLog(), c.keys})
 		s.Received(copy(s.Room(), "prepared\r\n"))
-		out, lent := "", s.env.Buffers.lent.Load()
+		out, lent := "", s.env.Buffers.budget().Used()
 		for want := s.Step(); want != WantInput; want = s.Step() {
-			lent = max(lent, s.env.Buffers.lent.Load())
+			lent = max(lent, s.env.Buffers.budget().Used())
 			if want == WantFlush && len(out) >= c.taken {
 				break
 			}
@@ -47,8 +47,8 @@ func TestListIsCounted(t *testing.T) {
 		case c.taken > 0 && (strings.Count(out, "HELD t ") != c.keys || !strings.HasSuffix(out, "END\r\n")):
 			t.Errorf("%d keys: %d lines", c.keys, strings.Count(out, "HELD t "))
 		}
-		if s.Close(); s.env.Buffers.lent.Load() != 0 {
-			t.Errorf("%d bytes are not given back", s.env.Buffers.lent.Load())
+		if s.Close(); s.env.Buffers.budget().Used() != 0 {
+			t.Errorf("%d bytes are not given back", s.env.Buffers.budget().Used())
 		}
 	}
 }

@@ -39,13 +39,8 @@ type login struct {
 	requests  uint8         // before the login
 }
 
-// logins counts and logs what access control refuses.
+// logins logs what access control refuses.
 type logins struct {
-	attempts, failures atomic.Uint64 // of logins by password
-	denied             atomic.Uint64 // requests beyond a user's rights
-	handshakeErrors    atomic.Uint64
-	timeouts           atomic.Uint64
-
 	failureLog, handshakeLog, timeoutLog refusalLog
 }
 
@@ -84,7 +79,7 @@ func (s *Server) startDeadline(p peer) {
 	limit := min(loginTimeout, s.env.RequestTimeout)
 	c.login.deadline = time.AfterFunc(limit, func() {
 		if c.login.pending.Load() {
-			s.env.logins.timeouts.Add(1)
+			s.env.Gate.LoginTimeouts.Add(1)
 			s.env.logins.timeoutLog.log(&s.env, "connection closed: no login in time", c, slog.Duration("timeout", limit))
 			p.cut()
 		}
@@ -215,13 +210,13 @@ func (s *Session) logIn() bool {
 		}
 	}
 	l.endTextLogin()
-	s.env.logins.attempts.Add(1)
+	s.env.Gate.Logins.Add(1)
 	if user != nil {
 		l.complete(user)
 		r.Op, r.Err = wire.Auth, reply
 		return true
 	}
-	s.env.logins.failures.Add(1)
+	s.env.Gate.LoginFailures.Add(1)
 	known := "(unknown)" // what was sent may be a password or an application's data
 	if s.env.Guard.HasPassword(name) {
 		known = string(name)

@@ -100,7 +100,7 @@ func (s *Session) beginRun() {
 	m := &s.meter
 	m.endRun()
 	if s.req.Op == wire.Error {
-		s.env.stats.countError(s.req.Err)
+		s.env.countError(s.req.Err)
 		return // it is counted as Nothing, under the same name, so the next error comes here too
 	}
 	if m.running = s.req.Op; m.open.keyLen == 0 {

@@ -75,7 +75,7 @@ func (l *loop) endLinger(c *sock) {
 func (l *loop) kick(c *sock) {
 	l.close(c)
 	env := &l.server.env
-	env.stats.kicked.Add(1)
+	env.Gate.Timeouts.Add(1)
 	go func() {
 		env.Logger.Info("connection closed: timeout", "connection", c.id, "remote", c.remote)
 		l.server.removeConn(c)

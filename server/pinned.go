@@ -31,7 +31,7 @@ func (s *Session) streaming() bool { return s.stream.left > 0 }
 // mayStream is store.Result.Stream. It is called with a lock of the database held.
 func (s *Session) mayStream(n int) bool {
 	b := s.env.Buffers
-	return n >= minStream && b.retained.Load() <= b.Limit()/2 && (n <= freeStream || b.lent.Load() < b.Limit())
+	return n >= minStream && b.budget().Retained() <= b.Limit()/2 && (n <= freeStream || b.budget().Used() < b.Limit())
 }
 
 // beginStream puts the pinned value at the end of the output.
@@ -40,7 +40,7 @@ func (s *Session) beginStream() {
 	s.stream = stream{at: s.base + uint64(len(s.out)), parts: s.res.Pinned.Parts, left: n, size: n}
 	if s.flushing = true; n > freeStream {
 		s.stream.cost = int64(n / partsShare)
-		s.env.Buffers.lent.Add(s.stream.cost)
+		s.env.Buffers.budget().Force(s.stream.cost)
 	}
 }
 

@@ -25,7 +25,7 @@ func (s *Session) encodeSettled() {
 	case s.res.Status == store.NoMemory:
 		s.line(wire.ErrNoMemory)
 	case s.res.Status == store.Denied:
-		s.env.logins.denied.Add(1)
+		s.env.Gate.Denied.Add(1)
 		s.line(wire.ErrDenied)
 	case committed: // also if it should have been aborted
 		s.out = wire.AppendID(s.out, "COMMITTED", s.res.Number)

@@ -1,10 +1,11 @@
 package server
 
 import (
-	"container/list"
 	"net"
 	"sync/atomic"
 	"unique"
+
+	"weensydb/internal/admission"
 )
 
 // client is what anybody may know of a connection, whichever driver it has.
@@ -14,13 +15,12 @@ type client struct {
 	remote      string
 	local       unique.Handle[string] // most have the same
 	lastRequest atomic.Int64          // Unix ms
-	active      atomic.Bool           // it has sent a request
-	newcomer    *list.Element         // in gate.newcomers, or nil; guarded by Server.mu
-	relay       uint64                // see handover.Origin
-	adopted     bool                  // it has an Origin
-	dismissed   atomic.Bool           // see Server.Dismiss
-	watching    atomic.Bool           // see hurryWatcher
-	login       *login                // nil without TLS and users
+	admitted    admission.Place
+	relay       uint64      // see handover.Origin
+	adopted     bool        // it has an Origin
+	dismissed   atomic.Bool // see Server.Dismiss
+	watching    atomic.Bool // see hurryWatcher
+	login       *login      // nil without TLS and users
 }
 
 func (c *client) init(nc net.Conn, e *env) {
@@ -33,6 +33,17 @@ func (c *client) init(nc net.Conn, e *env) {
 func address(a net.Addr) string { return a.Network() + ":" + a.String() }
 
 func (c *client) about() *client { return c }
+
+// ip returns the client's IP address, or "" if it is not connected by TCP.
+func (c *client) ip() string { return admission.IP(c.remote) }
+
+// noteRequests marks c as active if its session has started a request since served, or is
+// receiving a large one. A client that must log in stays silent until it has.
+func (c *client) noteRequests(s *Session, served uint64) {
+	if !c.admitted.Active() && (s.served != served || len(s.in) >= smallBuffer) && !s.anonymous() {
+		c.admitted.Activate()
+	}
+}
 
 // A peer is a connection as the Server sees it. There is one kind for each driver.
 type peer interface {

@@ -137,7 +137,7 @@ func (l *loop) sendReplies() {
 		}
 	}
 	if written > 0 {
-		l.server.env.stats.written.Add(uint64(written))
+		l.server.env.Gate.BytesWritten.Add(uint64(written))
 	}
 	clear(r.replies)
 	r.replies, r.out = r.replies[:0], r.out[:0]

@@ -86,8 +86,8 @@ func newRoundRig(t *testing.T, clients int) *roundRig {
 		}
 		r.loop.poller.close()
 		r.loop.round.closeRing()
-		if r.loop.desk.close(); s.env.Buffers.lent.Load() != 0 {
-			t.Errorf("%d bytes of buffers are still charged", s.env.Buffers.lent.Load())
+		if r.loop.desk.close(); s.env.Buffers.budget().Used() != 0 {
+			t.Errorf("%d bytes of buffers are still charged", s.env.Buffers.budget().Used())
 		}
 	})
 	r.round()
@@ -155,11 +155,11 @@ func batchesClients(r *roundRig) {
 	for i := range replies {
 		r.send(i, fmt.Sprintf("get k%d\r\n", i))
 	}
-	written := r.loop.server.env.stats.written.Load()
+	written := r.loop.server.env.Gate.BytesWritten.Load()
 	if r.round(); !slices.Equal(r.log.batches, []string{"k0 k1 k2"}) {
 		t.Errorf("prefetched %q", r.log.batches)
 	}
-	if n := r.loop.server.env.stats.written.Load() - written; n != uint64(3*len(replies[0])) {
+	if n := r.loop.server.env.Gate.BytesWritten.Load() - written; n != uint64(3*len(replies[0])) {
 		t.Errorf("%d bytes are counted as written, want %d", n, 3*len(replies[0]))
 	}
 	for i, reply := range replies {

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"time"
 	"unsafe"
+
+	"weensydb/internal/admission"
 )
 
 // sendQueues limits what the kernel queues for a driver's connections. By default that is up to
@@ -40,7 +42,7 @@ type blockedSender struct {
 }
 
 // extraShareAfter is how long a connection must be blocked to take each share beyond the allowance.
-var extraShareAfter = [...]time.Duration{stallGrace, 3 * stallGrace, readerGrace}
+var extraShareAfter = [...]time.Duration{admission.StallGrace, 3 * admission.StallGrace, admission.ReaderGrace}
 
 // A wideQueue is the last observed state of a connection that uses the allowance.
 type wideQueue struct {
@@ -113,9 +115,9 @@ func (q *sendQueues) eligible(blocked []blockedSender, allowance int, now time.D
 }
 
 // observe resets the limit of the connections whose clients have started to read. It returns
-// the one that has stalled longest, if that is beyond readerGrace.
+// the one that has stalled longest, if that is beyond admission.ReaderGrace.
 func (q *sendQueues) observe(now time.Duration) (stalled sender) {
-	oldest := now - readerGrace
+	oldest := now - admission.ReaderGrace
 	for c, w := range q.widened {
 		queued, lastRequest := c.unacknowledged(), c.about().lastRequest.Load()
 		if queued < w.queued || queued <= minUnsent {
@@ -130,7 +132,7 @@ func (q *sendQueues) observe(now time.Duration) (stalled sender) {
 			delete(q.widened, c)
 		case queued != w.queued || lastRequest != w.lastRequest && !w.narrowed:
 			w.queued, w.lastRequest, w.since = queued, lastRequest, now
-		case w.narrowed && now-w.since > stallGrace: // it has stopped reading again
+		case w.narrowed && now-w.since > admission.StallGrace: // it has stopped reading again
 			c.setUnsentLimit(maxUnsent)
 			w.narrowed = false
 		case w.since < oldest:
@@ -153,7 +155,7 @@ func (l *loop) widen() {
 	}
 	share := int(l.server.env.Buffers.Limit()) / len(l.server.loops.all)
 	if stalled, ok := l.sendQueues.widen(blocked, share, l.now()).(*sock); ok {
-		l.server.env.stats.reclaimed[stallReply].Add(1)
+		l.server.env.Gate.Reclaimed[admission.StallReply].Add(1)
 		stalled.behind = true // discard its queue
 		l.remove(stalled)
 	}

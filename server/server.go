@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/auth"
 	"weensydb/internal/handover"
 	"weensydb/lockcheck"
@@ -43,7 +44,12 @@ type Config struct {
 	DisableDump   bool          // refuse the requests that list keys
 	SlowThreshold time.Duration // of the slow log; 0: the default
 
-	Share *handover.Share // of MaxConns that the HTTP listener uses; may be nil
+	// Gate is shared with the other listeners of the node, and replaces MaxConns, MaxConnsPerAddr
+	// and Allow. If it is nil, the Server has its own.
+	Gate *admission.Gate
+
+	// Deprecated: Share has no effect.
+	Share *handover.Share
 }
 
 // env is what all sessions of a Server share.
@@ -69,9 +75,8 @@ type Server struct {
 	cutOff   context.Context // ends with Abort, or when Shutdown stops waiting
 	cutNow   context.CancelFunc
 	sessions sync.WaitGroup
-	lingers  chan struct{} // a token for each refused connection that is being closed gently
-	cut      atomic.Bool   // connections are to be closed at once
-	portable bool          // there are no loops
+	cut      atomic.Bool // connections are to be closed at once
+	portable bool        // there are no loops
 
 	openLoops, closeLoops sync.Once
 	loops                 loops
@@ -83,16 +88,12 @@ type Server struct {
 	drainEnd  time.Time // what has arrived by then is answered; set when closing is
 	listeners map[net.Listener]wire.Dialect
 	roster    roster
-	gate      gate
 	nextConn  uint64
 }
 
-// maxLingers bounds how many refused connections are closed gently at a time.
-const maxLingers = 64
-
 // SpareDescriptors returns how many descriptors a Server may have open beyond those of its
 // listeners and of MaxConns connections: for those that it refuses, and for event loops.
-func SpareDescriptors(threads int) int { return maxLingers + 2*max(1, threads) }
+func SpareDescriptors(threads int) int { return admission.MaxRefusals + 2*max(1, threads) }
 
 // ErrClosed is what Serve returns after Shutdown.
 var ErrClosed = errors.New("server: closed")
@@ -107,15 +108,13 @@ func New(c Config) *Server {
 		env:       env{Config: c},
 		portable:  portableOnly,
 		done:      make(chan struct{}),
-		lingers:   make(chan struct{}, maxLingers),
 		listeners: map[net.Listener]wire.Dialect{},
 	}
 	s.cutOff, s.cutNow = context.WithCancel(context.Background())
 	s.env.users = c.Guard.HasUsers()
 	s.env.guarded = s.env.users || c.DisableFlush || c.DisableDump
-	s.gate.leaving = map[peer]chan struct{}{}
-	if c.MaxConnsPerAddr > 0 {
-		s.gate.perAddr = map[string]int{}
+	if c.Gate == nil {
+		s.env.Gate = admission.NewGate(admission.Limits{MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr, Allow: c.Allow}, c.Buffers.budget())
 	}
 	s.env.stats.started = time.Now()
 	s.env.someConns, s.env.server = s.someConns, s
@@ -131,28 +130,12 @@ func (s *Server) Serve(l net.Listener, d wire.Dialect) error {
 		return ErrClosed
 	}
 	defer s.removeListener(l)
-	pause := time.Duration(0)
-	for {
-		c, err := l.Accept()
-		switch {
-		case err == nil:
-			pause = 0
-			if !s.accept(c, d) {
-				c.Close()
-			}
-		case s.stopped(), errors.Is(err, net.ErrClosed):
-			return ErrClosed
-		default:
-			// Out of descriptors, most likely: wait for some to be closed.
-			s.env.stats.pauses.Add(1)
-			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
-			s.env.Logger.Warn("cannot accept a connection", "error", err, "pause", pause)
-			select {
-			case <-time.After(pause):
-			case <-s.done:
-			}
+	s.env.Gate.Accept(l, s.done, s.env.Logger, func(c net.Conn) {
+		if !s.accept(c, d) {
+			c.Close()
 		}
-	}
+	})
+	return ErrClosed
 }
 
 func (s *Server) addListener(l net.Listener, d wire.Dialect) bool {
@@ -211,8 +194,7 @@ func (s *Server) stopped() bool {
 // accept starts a session for nc, or refuses it. It does neither, and returns false, if the server
 // has stopped.
 func (s *Server) accept(nc net.Conn, d wire.Dialect) bool {
-	if !handover.Allowed(s.env.Allow, nc) {
-		s.env.stats.barred.Add(1)
+	if !s.env.Gate.Allows(nc) {
 		nc.Close()
 		return true
 	}
@@ -230,9 +212,11 @@ func (s *Server) newPeer(nc net.Conn, d wire.Dialect) peer {
 // admit is the part of accept that applies the connection limits. It calls taken, if that is
 // set, before it uses nc.
 func (s *Server) admit(p peer, nc net.Conn, taken func()) bool {
-	added := s.addConn(p)
-	for !added && (s.dropSilent(p) || s.dropShared(p)) {
-		added = s.addConn(p)
+	c := p.about()
+	added := !s.stopped() && s.env.Gate.Enter(&c.admitted, c.ip())
+	if added && !s.addConn(p) {
+		c.admitted.Leave()
+		return false
 	}
 	if !added && s.stopped() {
 		return false
@@ -241,11 +225,10 @@ func (s *Server) admit(p peer, nc net.Conn, taken func()) bool {
 		taken()
 	}
 	if !added {
-		s.env.stats.rejected.Add(1)
 		s.refuse(nc)
 		return true
 	}
-	s.env.stats.accepted.Add(1)
+	c.admitted.ExpectRequest(p.cut)
 	s.startDeadline(p)
 	p.serve()
 	return true
@@ -254,15 +237,13 @@ func (s *Server) admit(p peer, nc net.Conn, taken func()) bool {
 func (s *Server) addConn(p peer) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closing || s.roster.count()+s.env.Share.Count() >= s.env.MaxConns || s.addrFullLocked(p) {
+	if s.closing {
 		return false
 	}
 	s.nextConn++
 	p.about().id = s.nextConn
 	s.roster.add(p)
-	s.gate.add(p)
 	s.sessions.Add(1)
-	s.env.stats.conns.Add(1)
 	return true
 }
 
@@ -270,9 +251,8 @@ func (s *Server) removeConn(p peer) {
 	p.about().login.stopDeadline()
 	s.mu.Lock()
 	s.roster.remove(p)
-	s.gate.remove(p)
 	s.mu.Unlock()
-	s.env.stats.conns.Add(-1)
+	p.about().admitted.Leave()
 	s.sessions.Done()
 }
 
@@ -284,18 +264,12 @@ func (s *Server) refuse(nc net.Conn) {
 	if !handshakes {
 		nc.Write(line) // fits the empty send buffer
 	}
-	select {
-	case s.lingers <- struct{}{}:
-		go func() {
-			if handshakes {
-				nc.Write(line)
-			}
-			closeGently(nc, lingerTime)
-			<-s.lingers
-		}()
-	default:
-		nc.Close()
-	}
+	s.env.Gate.Refuse(nc, func() {
+		if handshakes {
+			nc.Write(line)
+		}
+		closeGently(nc, lingerTime)
+	})
 }
 
 // connsNow returns the connections as they are now.

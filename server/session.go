@@ -160,7 +160,7 @@ func (s *Session) Served() uint64 { return s.served }
 
 // Waiting reports whether a request waits for a condition.
 func (s *Session) Waiting() bool {
-	return s.waiting && !s.ticket.done.Load() || s.transfer != nil && !s.transferReady() || s.starved && !s.claim.granted.Load() ||
+	return s.waiting && !s.ticket.done.Load() || s.transfer != nil && !s.transferReady() || s.starved && !s.claim.Granted() ||
 		s.hashing()
 }
 

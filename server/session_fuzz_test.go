@@ -167,9 +167,9 @@ func (w *weather) answers(d wire.Dialect, in string, limit int64) (string, error
 	e.MaxItemSize, e.Buffers = 1<<17, NewBuffers(limit)
 	arena.ChargeRetained(e.Buffers.Retain)
 	if w.crowded {
-		e.Buffers.lent.Store(limit)
+		e.Buffers.budget().Force(limit)
 	}
-	others := e.Buffers.lent.Load()
+	others := e.Buffers.budget().Used()
 	s := newSession(d, e, func() {})
 	w.session = s
 	m, all := memory{dialect: d}, len(in)
@@ -193,7 +193,7 @@ func (w *weather) answers(d wire.Dialect, in string, limit int64) (string, error
 			if w.desk != nil {
 				w.desk.close()
 			}
-			if lent := e.Buffers.lent.Load() - others; lent != 0 {
+			if lent := e.Buffers.budget().Used() - others; lent != 0 {
 				return "", fmt.Errorf("%d bytes of buffers are lent to nobody", lent)
 			}
 			return string(said), nil
@@ -284,7 +284,7 @@ func TestLateResultWithoutRoom(t *testing.T) {
 	l := lateLog{newSlowLog()}
 	l.sync(1)
 	e := &env{Config: testConfig(l)}
-	e.Buffers.lent.Store(e.Buffers.Limit() / 2) // no optional buffers
+	e.Buffers.budget().Force(e.Buffers.Limit() / 2) // no optional buffers
 	s := newSession(wire.Memcache, e, func() {})
 	defer s.Close()
 	value := strings.Repeat("v", 900)

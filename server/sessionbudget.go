@@ -4,24 +4,22 @@ import (
 	"errors"
 	"math"
 
+	"weensydb/internal/admission"
 	"weensydb/wire"
 )
 
 // account is a session's state in the buffer budget.
 type account struct {
-	claim     *claim // or nil
-	interrupt func() // see claim.interrupt
-	starved   bool   // the claim is in the queue, or its grant has not been collected
-	missing   int64  // bytes that acquire last failed to get
-	credit    int64  // bytes granted and not yet used; refunded at the end of the step
-	moved     int64  // bytes received and sent since the last progress
-	acquired  bool   // a large request is under way
-	proven    uint8  // how many large requests have completed; see admission
-	revoked   bool   // memory was reclaimed since the session last held none
+	claim     *admission.Claim // or nil
+	interrupt func()           // see admission.Claim
+	starved   bool             // the claim is in the queue, or its grant has not been collected
+	missing   int64            // bytes that acquire last failed to get
+	credit    int64            // bytes granted and not yet used; refunded at the end of the step
+	moved     int64            // bytes received and sent since the last progress
+	acquired  bool             // a large request is under way
+	proven    uint8            // how many large requests have completed; see admission.Demand
+	revoked   bool             // memory was reclaimed since the session last held none
 }
-
-// smallRequest is the most that a session may hold and still bypass the queue, in bytes.
-const smallRequest = 128 << 10
 
 // errReclaimed ends a connection whose unread replies were discarded.
 var errReclaimed = errors.New("the client is not reading its replies, and other clients need the memory")
@@ -43,12 +41,12 @@ func (s *Session) holding() int64 {
 // acquire charges n bytes that the current request cannot do without. If it fails, the caller
 // tries again after postpone. It takes no lock, so it may be called with a stripe locked.
 func (s *Session) acquire(n int64) bool {
-	b := s.env.Buffers
+	b := s.env.Buffers.budget()
 	switch {
 	case n <= s.credit:
 		s.credit -= n
-	case !b.contended() && b.take(n, b.admitLimit()):
-	case !s.tx.large() && s.holding()+n <= smallRequest && b.take(n, b.ceiling()):
+	case b.Take(n):
+	case !s.tx.large() && b.TakeSmall(n, s.holding()):
 	default:
 		s.missing = n
 		return false
@@ -77,53 +75,52 @@ func (s *Session) postpone() bool {
 		s.flushing = true
 		return true
 	}
-	b, need, held := s.env.Buffers, s.missing, s.holding()
+	b, need, held := s.env.Buffers.budget(), s.missing, s.holding()
 	if s.missing = 0; need == 0 || held+need > b.Limit() {
 		return false
 	}
 	s.starved = true
-	s.env.stats.bufferWaits.Add(1)
-	b.enqueue(s.ownClaim(), demand{need: need, held: held, proven: s.proven})
+	s.env.Gate.BufferWaits.Add(1)
+	b.Enqueue(s.ownClaim(), admission.Demand{Need: need, Held: held, Proven: s.proven})
 	return true
 }
 
 // collectGrant ends a wait for memory.
 func (s *Session) collectGrant() {
-	s.claim.granted.Store(false)
 	s.starved = false
-	s.credit += s.claim.need
+	s.credit += s.claim.Collect()
 }
 
-func (s *Session) ownClaim() *claim {
+func (s *Session) ownClaim() *admission.Claim {
 	if s.claim == nil {
-		s.claim = &claim{wake: s.wake, interrupt: s.interrupt}
+		s.claim = &admission.Claim{Wake: s.wake, Interrupt: s.interrupt}
 	}
 	return s.claim
 }
 
 // stall returns what the session is waiting for, given that it cannot run now.
-func (s *Session) stall() stall {
+func (s *Session) stall() admission.Stall {
 	switch {
 	case s.sendable() > 0:
-		return stallReply
+		return admission.StallReply
 	case s.waiting && s.ticket.Cancel != nil && !s.ticket.done.Load():
 		if !s.acquired && !s.tx.large() && len(s.in)-s.begin+len(s.op.Value) <= smallBuffer && s.holding() <= 3*deskSize {
-			return stallQueued
+			return admission.StallQueued
 		}
-		return stallWait
+		return admission.StallWait
 	case s.transfer != nil && s.transfer.queued.Load():
 		if !s.acquired && len(s.in)-s.begin <= smallBuffer && s.holding() <= 3*deskSize {
-			return stallQueued
+			return admission.StallQueued
 		}
-		return stallWait
+		return admission.StallWait
 	case s.waiting || s.transfer != nil || s.Stuck():
-		return notStalled
+		return admission.NotStalled
 	case s.tx.large():
-		return stallTransaction
+		return admission.StallTransaction
 	case len(s.in)-s.begin >= smallBuffer:
-		return stallRequest
+		return admission.StallRequest
 	}
-	return stallIdle
+	return admission.StallIdle
 }
 
 // report tells the budget what the session holds. A driver calls it before it waits (blocked) or
@@ -132,10 +129,10 @@ func (s *Session) report(blocked bool) {
 	if s.starved || s.claim == nil && s.in == nil && s.out == nil && s.tx == nil && s.listed == 0 && !s.acquired {
 		return
 	}
-	u := usage{held: s.holding(), pin: s.res.Pinned.Ref()}
-	if u.held == 0 && !s.streaming() {
+	u := admission.Usage{Held: s.holding(), Pin: s.res.Pinned.Ref()}
+	if u.Held == 0 && !s.streaming() {
 		if s.claim != nil {
-			s.env.Buffers.withdraw(s.claim, !s.revoked)
+			s.env.Buffers.budget().Withdraw(s.claim, !s.revoked)
 		}
 		if s.revoked {
 			s.proven = 0
@@ -146,43 +143,43 @@ func (s *Session) report(blocked bool) {
 		return
 	}
 	if blocked {
-		u.stall = s.stall()
+		u.Stall = s.stall()
 	}
-	if u.stall == notStalled && s.claim == nil {
+	if u.Stall == admission.NotStalled && s.claim == nil {
 		return
 	}
-	progressed := s.moved > (u.held+int64(s.stream.size))/progressShare
+	progressed := s.moved > (u.Held+int64(s.stream.size))/admission.ProgressShare
 	if progressed {
 		s.moved = 0
 	}
-	s.env.Buffers.report(s.ownClaim(), u, progressed)
+	s.env.Buffers.budget().Report(s.ownClaim(), u, progressed)
 }
 
 // mustRelease reports whether the driver has to call release.
-func (s *Session) mustRelease() bool { return s.claim != nil && s.claim.revoked.Load() }
+func (s *Session) mustRelease() bool { return s.claim != nil && s.claim.Revoked() }
 
 // release gives up the memory of a stalled session at the least cost to its client. The session
 // then needs another step, unless the error says that the connection must be closed.
 func (s *Session) release() error {
-	s.claim.revoked.Store(false)
+	s.claim.Acknowledge()
 	reason := s.stall()
 	switch reason {
-	case notStalled, stallQueued, stallIdle:
+	case admission.NotStalled, admission.StallQueued, admission.StallIdle:
 		s.shrink()
 		return nil
-	case stallRequest:
+	case admission.StallRequest:
 		s.parser.Shed()
-	case stallTransaction:
+	case admission.StallTransaction:
 		s.failTransaction(max(1, s.tx.commands), wire.ErrNoMemory)
-	case stallWait:
+	case admission.StallWait:
 		s.GiveUp()
 		if s.transfer != nil && s.env.backups.withdraw(s.transfer) {
 			s.transfer.Fail(errManyBackups)
 		}
 	}
 	s.revoked = true
-	s.env.stats.reclaimed[reason].Add(1)
-	if reason == stallReply {
+	s.env.Gate.Reclaimed[reason].Add(1)
+	if reason == admission.StallReply {
 		return errReclaimed
 	}
 	return nil
@@ -204,7 +201,7 @@ func (s *Session) shrink() {
 // dropClaim ends a wait for memory, if there is one, when the session ends.
 func (s *Session) dropClaim() {
 	if s.claim != nil {
-		s.env.Buffers.withdraw(s.claim, false)
+		s.env.Buffers.budget().Withdraw(s.claim, false)
 		s.claim, s.starved = nil, false
 	}
 }

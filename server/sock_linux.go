@@ -221,7 +221,7 @@ func (c *sock) received(n int, filled bool) {
 	c.memory.begun = true
 	c.readable = filled || c.ended || c.urgent // else it was all there is
 	c.urgent = c.urgent && filled
-	c.loop.server.env.stats.read.Add(uint64(n))
+	c.loop.server.env.Gate.BytesRead.Add(uint64(n))
 	c.loop.efforts += n / pageSize
 }
 
@@ -254,7 +254,7 @@ func (c *sock) write() error {
 	c.behind = n < pending
 	c.owed -= n
 	c.session.Sent(n)
-	c.loop.server.env.stats.written.Add(uint64(n))
+	c.loop.server.env.Gate.BytesWritten.Add(uint64(n))
 	c.loop.efforts += n / pageSize
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/rusage"
 	"weensydb/store"
 	"weensydb/wire"
@@ -101,15 +102,15 @@ func (e *env) eachStat(value func(name string, v any), counter func(name string,
 		value("rusage_system", fmt.Sprintf("%.6f", system.Seconds()))
 	}
 	value("max_connections", e.MaxConns)
-	value("curr_connections", e.stats.conns.Load())
-	counter("total_connections", e.stats.accepted.Load())
-	counter("rejected_connections", e.stats.rejected.Load()+e.stats.barred.Load())
+	value("curr_connections", e.Gate.Conns())
+	counter("total_connections", e.Gate.Accepted.Load())
+	counter("rejected_connections", e.Gate.Rejected.Load()+e.Gate.Barred.Load())
 	e.eachRequestStat(&t, counter)
-	counter("bytes_read", e.stats.read.Load())
-	counter("bytes_written", e.stats.written.Load())
+	counter("bytes_read", e.Gate.BytesRead.Load())
+	counter("bytes_written", e.Gate.BytesWritten.Load())
 	value("limit_maxbytes", t.Limit)
 	value("accepting_conns", 1)
-	counter("listen_disabled_num", e.stats.pauses.Load())
+	counter("listen_disabled_num", e.Gate.Pauses.Load())
 	value("threads", e.Threads)
 	counter("conn_yields", e.stats.yields.Load())
 	value("hash_bytes", t.IndexBytes)
@@ -122,14 +123,14 @@ func (e *env) eachStat(value func(name string, v any), counter func(name string,
 	counter("expired_unfetched", t.ExpiredUnfetched)
 	counter("reclaimed", t.Reclaimed)
 	counter("detail_dropped", e.stats.detail.dropped.Load())
-	counter("idle_kicks", e.stats.kicked.Load())
-	counter("silent_kicks", e.stats.silentKicks.Load())
-	value("buffer_bytes", e.Buffers.lent.Load())
+	counter("idle_kicks", e.Gate.Timeouts.Load())
+	counter("silent_kicks", e.Gate.Replaced.Load())
+	value("buffer_bytes", e.Buffers.budget().Used())
 	value("buffer_limit", e.Buffers.Limit())
-	value("buffer_waiters", e.Buffers.waiting.Load())
-	counter("buffer_waits", e.stats.bufferWaits.Load())
-	for reason := stallRequest; reason <= stallWait; reason++ {
-		counter(reclaimStats[reason], e.stats.reclaimed[reason].Load())
+	value("buffer_waiters", e.Buffers.budget().Waiters())
+	counter("buffer_waits", e.Gate.BufferWaits.Load())
+	for reason := admission.StallRequest; reason <= admission.StallWait; reason++ {
+		counter(admission.ReclaimNames[reason], e.Gate.Reclaimed[reason].Load())
 	}
 	value("watchers", e.stats.watchers.Load())
 	counter("slow_watchers", e.stats.slowWatchers.Load())
@@ -162,14 +163,14 @@ func (e *env) eachRequestStat(t *store.Stats, counter func(name string, n uint64
 	counter("cas_badval", t.CASBad)
 	counter("touch_hits", t.TouchHits)
 	counter("touch_misses", t.TouchMisses)
-	counter("store_too_large", e.stats.tooLarge.Load())
-	counter("store_no_memory", t.Refused+e.stats.noBuffer.Load())
+	counter("store_too_large", e.Gate.TooLarge.Load())
+	counter("store_no_memory", t.Refused+e.Gate.NoMemory.Load())
 	counter("slow_requests", e.stats.slowRequests.Load())
-	counter("auth_cmds", e.logins.attempts.Load())
-	counter("auth_errors", e.logins.failures.Load())
-	counter("auth_timeouts", e.logins.timeouts.Load())
-	counter("denied_requests", e.logins.denied.Load())
-	counter("ssl_handshake_errors", e.logins.handshakeErrors.Load())
+	counter("auth_cmds", e.Gate.Logins.Load())
+	counter("auth_errors", e.Gate.LoginFailures.Load())
+	counter("auth_timeouts", e.Gate.LoginTimeouts.Load())
+	counter("denied_requests", e.Gate.Denied.Load())
+	counter("ssl_handshake_errors", e.Gate.HandshakeErrors.Load())
 }
 
 // settingsStats tells the limits by the names that memcached has for them.
@@ -246,7 +247,7 @@ func (s *Session) itemsStats() {
 	s.stat("items:1:evicted", t.Evictions-b["evictions"])
 	s.stat("items:1:evicted_nonzero", t.EvictedExpiring-b["evicted_nonzero"])
 	s.stat("items:1:evicted_time", t.EvictedIdle)
-	s.stat("items:1:outofmemory", t.Refused+s.env.stats.noBuffer.Load()-b["store_no_memory"])
+	s.stat("items:1:outofmemory", t.Refused+s.env.Gate.NoMemory.Load()-b["store_no_memory"])
 	s.stat("items:1:reclaimed", t.Reclaimed-b["reclaimed"])
 	s.stat("items:1:expired_unfetched", t.ExpiredUnfetched-b["expired_unfetched"])
 	s.stat("items:1:evicted_unfetched", t.EvictedUnfetched-b["evicted_unfetched"])

@@ -34,8 +34,8 @@ func TestStream(t *testing.T) {
 		}
 		s.Sent(n)
 		drive(writer, fmt.Sprintf(set, strings.Repeat("x", len(value))))
-		if unsent := n < len(head)+len(value); (buffers.retained.Load() > 0) != unsent || s.res.Pinned.Ref().Retained() != unsent {
-			t.Errorf("after %d bytes, %d are retained", n, buffers.retained.Load())
+		if unsent := n < len(head)+len(value); (buffers.budget().Retained() > 0) != unsent || s.res.Pinned.Ref().Retained() != unsent {
+			t.Errorf("after %d bytes, %d are retained", n, buffers.budget().Retained())
 		}
 		rest := ""
 		for out := s.Output(); len(out) > 0; out = s.Output() {
@@ -48,7 +48,7 @@ func TestStream(t *testing.T) {
 	}
 	drive(s, "get k\r\n")
 	drive(writer, "delete k\r\n")
-	if s.Close(); buffers.lent.Load() != 0 {
-		t.Errorf("%d bytes are charged after Close", buffers.lent.Load())
+	if s.Close(); buffers.budget().Used() != 0 {
+		t.Errorf("%d bytes are charged after Close", buffers.budget().Used())
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/lock"
 	"weensydb/store"
 	"weensydb/wire"
@@ -110,8 +111,9 @@ func (*slowLog) Locks(string) ([]lock.Held, uint64)                { return nil,
 func (l *slowLog) SetMemory(int64)                                 {}
 
 func testConfig(e Executor) Config {
+	buffers := NewBuffers(1 << 20)
 	return Config{
-		Executor: e, Buffers: NewBuffers(1 << 20), Logger: slog.New(slog.DiscardHandler),
+		Executor: e, Buffers: buffers, Gate: admission.NewGate(admission.Limits{MaxConns: 100}, buffers.budget()), Logger: slog.New(slog.DiscardHandler),
 		MaxItemSize: 1 << 10, MaxConns: 10, RequestTimeout: time.Minute, WriteTimeout: time.Minute,
 	}
 }

@@ -82,7 +82,7 @@ func (e *env) handshake(nc net.Conn, c *client) error {
 		if t.left == maxHandshake && errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) {
 			return err // a port probe, or the server has closed it
 		}
-		e.logins.handshakeErrors.Add(1)
+		e.Gate.HandshakeErrors.Add(1)
 		e.logins.handshakeLog.log(e, "TLS handshake failed", c, slog.String("err", err.Error()))
 		return err
 	}

@@ -13,7 +13,7 @@ func (n *Node) Front() *relay.Front { return n.front }
 // Limits returns the limits on connections and requests, which apply in any role.
 func (n *Node) Limits() direct.Limits {
 	c := &n.config.Server
-	return direct.Limits{DisableDump: c.DisableDump, MaxItemSize: c.MaxItemSize, MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr, Share: c.Share}
+	return direct.Limits{DisableDump: c.DisableDump, MaxItemSize: c.MaxItemSize, RequestTimeout: c.RequestTimeout, WriteTimeout: c.WriteTimeout, Gate: c.Gate}
 }
 
 // Survey describes every member. It works without a quorum.

@@ -172,14 +172,14 @@ func (v *view) describe(s *NodeStatus) {
 
 func abs(n int64) int64 { return max(n, -n) }
 
-// Counters returns the statistics of the local Table, log and sessions. Those of the sessions
+// Counters returns the statistics of the local Table, log and sessions. Those of requests
 // begin anew with each term.
 func (n *Node) Counters() *counters.DB {
 	status, _ := n.view.current()
 	log := engine.NewLogCounters(&n.syncs, &n.snapshots.stats)
 	log.SinceSnapshot, log.SnapshotBytes = n.storage.SinceSnapshot()
 	log.Position, log.Full, log.Failed = status.Position, n.storage.Full(), n.storage.Err() != nil
-	c := &counters.DB{Log: log, Server: counters.Server{Connections: int64(n.config.Server.Share.Count()), MaxConnections: int64(n.config.Server.MaxConns)}}
+	c := &counters.DB{Log: log, Server: n.config.Server.Gate.Totals()}
 	c.Table, c.Now = n.table.stats()
 	c.Now = max(c.Now, n.config.Engine.Now().UnixMilli())
 	if s := n.table.server.Load(); s != nil {

@@ -10,10 +10,21 @@ import (
 	"net/http"
 	"path"
 	"strconv"
+	"sync"
 )
 
 //go:embed static
 var static embed.FS
+
+// files has the contents by name. Reading from static would copy a file for each request.
+var files = sync.OnceValue(func() map[string][]byte {
+	all := map[string][]byte{}
+	entries, _ := static.ReadDir("static")
+	for _, e := range entries {
+		all[e.Name()], _ = static.ReadFile("static/" + e.Name())
+	}
+	return all
+})
 
 // The patterns of http.ServeMux for the page, and for the files that it loads.
 const (
@@ -46,8 +57,8 @@ func ServeAsset(w http.ResponseWriter, r *http.Request) {
 }
 
 func serveFile(w http.ResponseWriter, r *http.Request, name, contentType string) {
-	content, err := static.ReadFile("static/" + name)
-	if err != nil || contentType == "" {
+	content, ok := files()[name]
+	if !ok || contentType == "" {
 		http.NotFound(w, r)
 		return
 	}

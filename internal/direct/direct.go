@@ -1,6 +1,6 @@
 // Package direct is the interface between a server.Server and calls that have no session, which
-// are those of the RPC API. They pass the same access rules, use the same memory budget, appear in
-// the same statistics, and are drained by the same shutdown.
+// are those of the RPC API. They pass the same access rules, appear in the same statistics, and
+// are drained by the same shutdown.
 package direct
 
 import (
@@ -9,8 +9,8 @@ import (
 	"iter"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/auth"
-	"weensydb/internal/handover"
 	"weensydb/internal/watch"
 	"weensydb/lock"
 	"weensydb/store"
@@ -27,7 +27,6 @@ type Host interface {
 	Reporter
 
 	Limits() Limits
-	Conns() int // open connections, without those of the HTTP listener
 
 	// Enter returns false if the Server is stopping. Otherwise the caller may use Engine, Submit
 	// and WhenStable until it calls Leave, for which a shutdown waits.
@@ -41,17 +40,6 @@ type Host interface {
 	// Permits applies the rule of op to its keys, locks, mailboxes or prefix, and counts a denial.
 	// g is ignored if the Server has no users.
 	Permits(g *auth.Grant, op wire.Op, names ...[]byte) bool
-
-	// Take charges n bytes to the budget of the connections, if they are free now. It takes no
-	// lock. Reserve waits for them until ctx ends or the Server stops; held is what the caller
-	// already has.
-	Take(n int64) bool
-	Reserve(ctx context.Context, n, held int64) bool
-	Release(n int64)
-
-	// Sending reports that n reserved bytes are held until a client has read a reply. If progress is
-	// not called for a while and others need the memory, interrupt is called, possibly after done.
-	Sending(n int64, interrupt func()) (progress, done func())
 
 	Engine() Engine
 
@@ -71,11 +59,9 @@ type Host interface {
 // Limits are the settings of a Server that concern calls.
 type Limits struct {
 	Cache, DisableDump           bool
-	BufferBytes                  int64 // the whole budget
 	MaxItemSize                  int
-	MaxConns, MaxConnsPerAddr    int
 	RequestTimeout, WriteTimeout time.Duration
-	Share                        *handover.Share
+	Gate                         *admission.Gate
 }
 
 // Engine is what calls need from an *engine.Engine beyond executing requests. The positions that
@@ -95,8 +81,9 @@ type Engine interface {
 
 // Pending is a request that waits.
 type Pending struct {
-	Done    <-chan struct{} // closed when the result is there
-	Abandon func()          // ends a wait for a lock, a message or a key
+	Done        <-chan struct{} // closed when the result is there
+	Abandonable bool            // it does not wait for the disk
+	Abandon     func()          // ends a wait for a lock, a message or a key
 }
 
 // An Observation describes a finished call.

@@ -14,7 +14,7 @@ import (
 	"weensydb/store"
 )
 
-// Config holds the settings of an Engine. Every field but NoEviction, Replicated and ItemMemory must be set.
+// Config holds the settings of an Engine. Every field but NoEviction, Replicated, ItemMemory and Buffers must be set.
 type Config struct {
 	Memory      int64         // bytes, for items and connection buffers together
 	MaxItemSize int64         // bytes
@@ -22,6 +22,9 @@ type Config struct {
 	NoEviction  bool          // a full cache refuses writes
 	Replicated  bool          // the Table may follow a leader, so a snapshot must not advance its clock
 	ItemMemory  int64         // if not 0, Memory came from MemoryFor, and Stats and SetMemory deal in memory for items
+
+	// Buffers is the budget of the node, which outlives a reloaded Engine. New sets its limit.
+	Buffers *server.Buffers
 
 	Now     func() time.Time     // the wall clock, for expiry
 	Elapsed func() time.Duration // a monotonic clock, for leases
@@ -73,7 +76,7 @@ func New(c Config, log Log) *Engine {
 		log:     log,
 		logger:  c.Logger,
 		arena:   store.NewArena(items, c.MaxItemSize),
-		buffers: server.NewBuffers(buffers),
+		buffers: cmp.Or(c.Buffers, server.NewBuffers(0)),
 
 		capturing: make(chan struct{}, 1),
 
@@ -84,6 +87,7 @@ func New(c Config, log Log) *Engine {
 		elapsed:     func() int64 { return c.Elapsed().Milliseconds() },
 		patience:    c.KeyTimeout,
 	}
+	e.buffers.SetLimit(buffers)
 	e.itemMemory.Store(c.ItemMemory)
 	e.arena.ChargeRetained(e.buffers.Retain)
 	options := store.Options{Log: log, Arena: e.arena, MaxItemSize: int(c.MaxItemSize), Evict: e.cache && !c.NoEviction}

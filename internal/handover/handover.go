@@ -6,8 +6,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
-	"net/netip"
-	"slices"
 )
 
 // An Origin describes a client that has passed the allow list and the TLS handshake already.
@@ -48,17 +46,6 @@ func Raw(c net.Conn) net.Conn {
 		}
 		c = layer.NetConn()
 	}
-}
-
-// Allowed reports whether the peer of c is in one of the networks. An empty list allows anyone,
-// and clients of a Unix socket are always allowed.
-func Allowed(networks []netip.Prefix, c net.Conn) bool {
-	addr, ok := c.RemoteAddr().(*net.TCPAddr)
-	if !ok || len(networks) == 0 {
-		return true
-	}
-	ip := addr.AddrPort().Addr().Unmap().WithZone("")
-	return slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Contains(ip) })
 }
 
 // MaxHandshake is how much a peer may send for its TLS handshake, in bytes.

@@ -20,7 +20,6 @@ type rule int
 const (
 	nobody rule = iota // the zero value, so that a route without a rule is never served
 	anyone
-	probes // anyone, but a request with a body can stall, so its connection stays replaceable
 	readers
 	admins
 	visitors // anyone, but no other web page: for pages without data
@@ -34,50 +33,77 @@ func (s *Server) guarded(r route) http.HandlerFunc {
 			w.Header().Set("Cache-Control", "no-store")
 			w.Header().Set("X-Content-Type-Options", "nosniff")
 		}
-		switch status, message := s.check(r.rule, req); {
-		case status == http.StatusOK && (r.rule == callers || r.rule == probes):
-			r.handle(w, req)
+		switch user, status, message := s.check(r.rule, req); {
+		case status == http.StatusOK && r.rule == admins: // a profile takes long
+			ctx, cancel := s.untilRevoked(req.Context(), user)
+			defer cancel()
+			if s.db.Load() != nil {
+				connOf(ctx).place.Promote()
+			}
+			r.handle(w, req.WithContext(ctx))
 		case status == http.StatusOK:
-			defer s.gate.protect(req.Context())()
 			r.handle(w, req)
 		case r.rule == callers:
-			s.denied.Add(1)
+			s.gate().Denied.Add(1)
 			rpc.Refuse(w, req, api.Reason_REASON_DENIED, message)
 		case status == http.StatusUnauthorized:
 			w.Header().Set("WWW-Authenticate", `Basic realm="WeensyDB", charset="UTF-8"`)
 			http.Error(w, message, status)
 		default:
-			s.denied.Add(1)
+			s.gate().Denied.Add(1)
 			http.Error(w, message, status)
 		}
 	}
 }
 
-// check returns http.StatusOK if req satisfies the rule, or else the error to send.
-func (s *Server) check(rule rule, req *http.Request) (status int, message string) {
+// check returns http.StatusOK if req satisfies the rule, with its user if the rule needs one, or
+// else the error to send.
+func (s *Server) check(rule rule, req *http.Request) (user *auth.User, status int, message string) {
 	const denied = "permission denied"
 	switch {
-	case rule == anyone || rule == probes:
-		return http.StatusOK, ""
+	case rule == anyone:
+		return nil, http.StatusOK, ""
 	case (rule == visitors || rule == callers) && s.options.NoRPC:
-		return http.StatusForbidden, "the RPC API and the console are off: start the server with --rpc"
+		return nil, http.StatusForbidden, "the RPC API and the console are off: start the server with --rpc"
 	case rule == visitors || rule == callers:
-		return s.checkOrigin(req)
+		status, message = s.checkOrigin(req)
+		return nil, status, message
 	case rule != readers && rule != admins:
-		return http.StatusForbidden, denied
+		return nil, http.StatusForbidden, denied
 	case s.options.Guard.HasUsers():
 	case rule == admins && foreignHost(req):
-		return http.StatusForbidden, wrongHost
+		return nil, http.StatusForbidden, wrongHost
 	default:
-		return http.StatusOK, ""
+		return nil, http.StatusOK, ""
 	}
-	switch grant := s.login(req, s.options.Guard.CertificateName(req.TLS)).Grant(); {
+	user = s.login(req, s.options.Guard.CertificateName(req.TLS))
+	switch grant := user.Grant(); {
 	case grant == nil:
-		return http.StatusUnauthorized, "authentication required"
+		return nil, http.StatusUnauthorized, "authentication required"
 	case rule == readers && grant.Has(auth.Read), rule == admins && grant.Has(auth.Admin):
-		return http.StatusOK, ""
+		return user, http.StatusOK, ""
 	}
-	return http.StatusForbidden, denied
+	return nil, http.StatusForbidden, denied
+}
+
+// untilRevoked returns a context that also ends when user, which may be nil, loses rights.
+func (s *Server) untilRevoked(ctx context.Context, user *auth.User) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	if user == nil {
+		return ctx, cancel
+	}
+	reloaded, grant := s.options.Guard.Reloaded(), user.Grant()
+	go func() {
+		defer cancel()
+		for ctx.Err() == nil && grant != nil && user.Grant().Covers(grant) {
+			select {
+			case <-reloaded:
+				reloaded = s.options.Guard.Reloaded()
+			case <-ctx.Done():
+			}
+		}
+	}()
+	return ctx, cancel
 }
 
 const wrongHost = "use localhost or an IP address in the URL"
@@ -114,7 +140,7 @@ func (s *Server) login(req *http.Request, certificateName string) *auth.User {
 		ctx = ended // a password that is known already is still accepted
 	}
 	ip, _, _ := net.SplitHostPort(req.RemoteAddr)
-	s.logins.Add(1)
+	s.gate().Logins.Add(1)
 	user := s.options.Guard.Authenticate(ctx, ip, name, password)
 	if user == nil {
 		s.noteLoginFailure(req.RemoteAddr)
@@ -131,7 +157,7 @@ var ended = func() context.Context {
 // noteLoginFailure logs at most one line a second. It omits the user name, which may be a
 // misplaced password.
 func (s *Server) noteLoginFailure(remote string) {
-	s.loginFailures.Add(1)
+	s.gate().LoginFailures.Add(1)
 	if now := time.Now().Unix(); s.failureLogged.Swap(now) != now {
 		s.options.Logger.Warn("HTTP login failed", "remote", remote)
 	}

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bufio"
 	"net"
 	"runtime"
 	"sync"
@@ -12,24 +11,13 @@ import (
 // maxBatch is how many bytes a batchConn accepts while it is writing others.
 const maxBatch = 32 << 10
 
-// A batchListener accepts batchConns.
-type batchListener struct{ net.Listener }
-
-func (l batchListener) Accept() (net.Conn, error) {
-	c, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
-	}
-	return newBatchConn(c), nil
-}
-
-// A batchConn combines reads and writes once batching is set. net/http's HTTP/2 server makes two
-// reads for each frame of a call, and writes the header, the message and the trailer of its reply
-// separately. Those system calls would take a quarter of the CPU time. The error of a batch closes the connection.
+// A batchConn combines writes once batching is set. net/http's HTTP/2 server writes the header, the
+// message and the trailer of a reply separately, and those system calls would take much of the CPU
+// time. The error of a batch closes the connection.
 type batchConn struct {
 	net.Conn
 	batching atomic.Bool
-	input    *bufio.Reader // belongs to Read
+	timeout  time.Duration // of a write
 
 	mu      sync.Mutex
 	changed sync.Cond
@@ -38,8 +26,8 @@ type batchConn struct {
 	closed  bool
 }
 
-func newBatchConn(c net.Conn) *batchConn {
-	b := &batchConn{Conn: c}
+func newBatchConn(c net.Conn, timeout time.Duration) *batchConn {
+	b := &batchConn{Conn: c, timeout: timeout}
 	b.changed.L = &b.mu
 	return b
 }
@@ -55,16 +43,6 @@ func (b *batchConn) CloseWrite() error {
 		return c.CloseWrite()
 	}
 	return nil
-}
-
-func (b *batchConn) Read(p []byte) (int, error) {
-	if !b.batching.Load() {
-		return b.Conn.Read(p)
-	}
-	if b.input == nil {
-		b.input = bufio.NewReader(b.Conn)
-	}
-	return b.input.Read(p)
 }
 
 func (b *batchConn) Write(p []byte) (int, error) {
@@ -100,7 +78,7 @@ func (b *batchConn) flush() {
 			runtime.Gosched()
 			b.mu.Lock()
 		}
-		batch, timeout := b.pending, writeTimeout
+		batch, timeout := b.pending, b.timeout
 		if b.pending = nil; b.closed {
 			timeout = closeTimeout
 		}
@@ -136,18 +114,8 @@ func (b *batchConn) Close() error {
 // Go heap, which is so small without it that garbage would be collected every few hundred calls.
 var ballast = sync.OnceValue(func() []byte { return make([]byte, 8<<20) })
 
-// startBatching makes the batchConn under c combine its reads and writes.
-func startBatching(c net.Conn) {
+// startBatching makes b combine its writes.
+func (b *batchConn) startBatching() {
 	ballast()
-	for c != nil {
-		if b, ok := c.(*batchConn); ok {
-			b.batching.Store(true)
-			return
-		}
-		layer, ok := c.(interface{ NetConn() net.Conn })
-		if !ok {
-			return
-		}
-		c = layer.NetConn()
-	}
+	b.batching.Store(true)
 }

@@ -5,13 +5,14 @@ import (
 	"io"
 	"net"
 	"testing"
+	"time"
 )
 
 func TestBatchesKeepOrderAndOutlastClose(t *testing.T) {
 	t.Parallel()
 	near, far := net.Pipe()
-	b := newBatchConn(near)
-	startBatching(b)
+	b := newBatchConn(near, time.Hour)
+	b.startBatching()
 	received := later(func() ([]byte, error) { return io.ReadAll(far) })
 	var sent []byte
 	for i := range 2000 {
@@ -31,8 +32,8 @@ func TestBatchesKeepOrderAndOutlastClose(t *testing.T) {
 func TestBatchesAreBounded(t *testing.T) {
 	t.Parallel()
 	near, far := net.Pipe()
-	b := newBatchConn(near)
-	startBatching(b)
+	b := newBatchConn(near, time.Hour)
+	b.startBatching()
 	accepted := later(func() (n int, err error) {
 		for ; err == nil; n++ {
 			_, err = b.Write(make([]byte, maxBatch))

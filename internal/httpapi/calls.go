@@ -1,10 +1,7 @@
 package httpapi
 
 import (
-	"context"
-	"errors"
 	"net/http"
-	"slices"
 
 	"connectrpc.com/connect"
 	"connectrpc.com/grpchealth"
@@ -22,51 +19,18 @@ func (s *Server) callRoutes() []route {
 		routes = append(routes, route{"/" + service + "/", callers, s.serveCall})
 	}
 	small := connect.WithHandlerOptions(connect.WithReadMaxBytes(maxHeaderBytes), connect.WithCompression("gzip", nil, nil))
-	path, health := grpchealth.NewHandler(healthChecker{s}, small)
-	routes = append(routes, route{path, probes, rationed(health)})
+	routes = append(routes, s.healthRoute(small))
 
 	reflector := grpcreflect.NewStaticReflector(append(rpc.Services(), grpchealth.HealthV1ServiceName)...)
 	for _, version := range []func(*grpcreflect.Reflector, ...connect.HandlerOption) (string, http.Handler){grpcreflect.NewHandlerV1, grpcreflect.NewHandlerV1Alpha} {
 		path, reflection := version(reflector, small)
 		routes = append(routes, route{path, callers, func(w http.ResponseWriter, r *http.Request) {
 			if _, ok := s.identify(w, r, s.options.Guard.CertificateName(r.TLS)); ok {
-				defer s.gate.protect(r.Context())()
-				rationed(reflection)(w, r)
+				reflection.ServeHTTP(w, r)
 			}
 		}})
 	}
 	return routes
-}
-
-// maxUncounted limits the health and reflection calls of one connection, since they do not count
-// as calls of the API.
-const maxUncounted = 8
-
-// rationed applies maxUncounted to a handler.
-func rationed(h http.Handler) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if o := connOf(r.Context()); o != nil {
-			defer o.uncounted.Add(-1)
-			if o.uncounted.Add(1) > maxUncounted {
-				rpc.Refuse(w, r, api.Reason_REASON_OVERLOADED, "too many health or reflection calls on this connection")
-				return
-			}
-		}
-		h.ServeHTTP(w, r)
-	}
-}
-
-// A healthChecker answers as /readyz does.
-type healthChecker struct{ server *Server }
-
-func (h healthChecker) Check(_ context.Context, r *grpchealth.CheckRequest) (*grpchealth.CheckResponse, error) {
-	switch {
-	case r.Service != "" && !slices.Contains(rpc.Services(), r.Service):
-		return nil, connect.NewError(connect.CodeNotFound, errors.New("unknown service"))
-	case h.server.notReady() != "":
-		return &grpchealth.CheckResponse{Status: grpchealth.StatusNotServing}, nil
-	}
-	return &grpchealth.CheckResponse{Status: grpchealth.StatusServing}, nil
 }
 
 // identify returns the user of a call, which is nil if the server has none. If the caller has not
@@ -84,6 +48,7 @@ func (s *Server) identify(w http.ResponseWriter, r *http.Request, certificateNam
 
 // serveCall admits a call from a client, and answers it here or forwards it to the leader.
 func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
+	growStack(0)
 	certificateName := s.options.Guard.CertificateName(r.TLS)
 	user, ok := s.identify(w, r, certificateName)
 	if !ok {
@@ -94,16 +59,27 @@ func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 		rpc.Refuse(w, r, api.Reason_REASON_UNAVAILABLE, "the server is recovering")
 		return
 	}
-	if !s.gate.admitCall(r) {
+	if s.draining.Load() { // in HTTP/2, this sends GOAWAY
+		w.Header().Set("Connection", "close")
+	}
+	c := connOf(r.Context())
+	if !c.place.Promote() {
 		w.Header().Set("Connection", "close")
 		rpc.Refuse(w, r, api.Reason_REASON_OVERLOADED, "too many open connections")
 		return
 	}
-	defer s.calls.Add(-1)
-	if !s.countCall(w, r, db) {
+	defer c.calls.Add(-1)
+	if !s.beginCall(w, r, c.ip, c.calls.Add(1) == 1) {
 		return
 	}
-	who := rpc.Caller{User: user, Remote: "tcp:" + r.RemoteAddr, Disconnect: func() { cut(connOf(r.Context()).Conn) }}
+	defer s.gate().EndCall(c.ip)
+	who := rpc.Caller{User: user, Remote: "tcp:" + r.RemoteAddr, Disconnect: c.cut}
+	if r.ProtoMajor == 2 {
+		c.startBatching()
+		x := beginExchange(c, w, r)
+		defer x.end()
+		w, who.Meter = x, c.meter
+	}
 	switch {
 	case rpc.Local(r.URL.Path):
 		db.handler.Serve(w, r, nil, who)
@@ -114,9 +90,9 @@ func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// countCall adds a call to s.calls. If that makes too many, it answers the call.
-func (s *Server) countCall(w http.ResponseWriter, r *http.Request, db *source) bool {
-	if s.calls.Add(1) > int64(db.limits.MaxConns) {
+// beginCall is admission.Gate.BeginCall. If that refuses the call, it answers it.
+func (s *Server) beginCall(w http.ResponseWriter, r *http.Request, ip string, first bool) bool {
+	if !s.gate().BeginCall(ip, first) {
 		rpc.Refuse(w, r, api.Reason_REASON_OVERLOADED, "too many calls are in progress")
 		return false
 	}

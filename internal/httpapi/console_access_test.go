@@ -117,7 +117,7 @@ func testOtherOrigins(t *testing.T, b browser) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	refused(t, api.Reason_REASON_NOT_FOUND, errOf(r.kv.Get(t.Context(), get("k"))))
-	if denied := r.denied.Load(); denied < 2 {
+	if denied := r.gate().Denied.Load(); denied < 2 {
 		t.Errorf("the origin check refused %d calls, want the two that need no preflight", denied)
 	}
 	testutil.Eventually(t, "the refusal of the frame", func() bool { return strings.Contains(strings.Join(p.Complaints(), "\n"), "frame-ancestors 'none'") })

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bufio"
 	"context"
 	"io"
 	"log"
@@ -15,6 +16,8 @@ import (
 	"time"
 
 	"weensydb/api"
+	"weensydb/internal/admission"
+	"weensydb/internal/auth"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/rpc"
 )
@@ -24,6 +27,7 @@ import (
 const (
 	remoteHeader      = "Weensydb-Remote"
 	certificateHeader = "Weensydb-Certificate" // the common name, URL-encoded
+	firstHeader       = "Weensydb-First"       // set if the connection of the client has no other call
 )
 
 const (
@@ -39,17 +43,16 @@ const (
 type forwarder struct {
 	transport *http.Transport
 	server    http.Server
-	accepted  chan net.Conn
-	closed    chan struct{}
-	closeOnce sync.Once
+	accepted  *queue
 }
 
 func (s *Server) newForwarder() *forwarder {
-	f := &forwarder{accepted: make(chan net.Conn), closed: make(chan struct{})}
+	f := &forwarder{accepted: newQueue()}
 	var h2c http.Protocols
 	h2c.SetUnencryptedHTTP2(true) // the peer port has TLS
 	keepAlive := http2Config()
 	keepAlive.SendPingTimeout, keepAlive.PingTimeout = 5*time.Second, 10*time.Second
+	keepAlive.MaxReceiveBufferPerStream = 64 << 10
 	// Each stream has a full window, or a few clients that do not read would stop all other calls.
 	keepAlive.MaxReceiveBufferPerConnection = keepAlive.MaxConcurrentStreams * keepAlive.MaxReceiveBufferPerStream
 	f.transport = &http.Transport{
@@ -62,40 +65,27 @@ func (s *Server) newForwarder() *forwarder {
 	}
 	f.server = http.Server{
 		Handler: http.HandlerFunc(s.serveForwarded), Protocols: &h2c, HTTP2: keepAlive,
-		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: 2 * maxHeaderBytes,
+		ReadTimeout: s.options.RequestTimeout, WriteTimeout: s.options.WriteTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: 2 * maxHeaderBytes,
 		ErrorLog: log.New(errorLog{s}, "", 0),
 	}
-	s.running.Go(func() { f.server.Serve(f) })
+	s.running.Go(func() { f.server.Serve(f.accepted) })
 	return f
 }
 
 // take passes the connection of a follower to the server.
 func (f *forwarder) take(c net.Conn) {
-	batched := newBatchConn(c)
-	startBatching(batched)
-	select {
-	case f.accepted <- batched:
-	case <-f.closed:
-		c.Close()
-	}
+	batched := newBatchConn(c, f.server.WriteTimeout)
+	batched.startBatching()
+	f.accepted.put(bufferedConn{batched, bufio.NewReader(c)})
 }
 
-// Accept, Close and Addr make f the listener of its server.
-func (f *forwarder) Accept() (net.Conn, error) {
-	select {
-	case c := <-f.accepted:
-		return c, nil
-	case <-f.closed:
-		return nil, net.ErrClosed
-	}
+// A bufferedConn saves the second read that net/http makes for each frame.
+type bufferedConn struct {
+	net.Conn
+	input *bufio.Reader
 }
 
-func (f *forwarder) Close() error {
-	f.closeOnce.Do(func() { close(f.closed) })
-	return nil
-}
-
-func (f *forwarder) Addr() net.Addr { return &net.TCPAddr{} }
+func (c bufferedConn) Read(p []byte) (int, error) { return c.input.Read(p) }
 
 // serveForwarded answers a call from a follower. It is never forwarded again.
 func (s *Server) serveForwarded(w http.ResponseWriter, r *http.Request) {
@@ -107,10 +97,11 @@ func (s *Server) serveForwarded(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	db := s.db.Load()
-	defer s.calls.Add(-1)
-	if !s.countCall(w, r, db) {
+	ip := admission.IP("tcp:" + r.RemoteAddr)
+	if !s.beginCall(w, r, ip, r.Header.Get(firstHeader) != "") {
 		return
 	}
+	defer s.gate().EndCall(ip)
 	ctx, cancel := context.WithTimeout(r.Context(), acceptWait)
 	defer cancel()
 	for ctx.Err() == nil {
@@ -134,13 +125,14 @@ func (s *Server) serveForwarded(w http.ResponseWriter, r *http.Request) {
 // routeCall waits for a leader, and has it answer the call.
 func (s *Server) routeCall(w http.ResponseWriter, r *http.Request, db *source, who rpc.Caller, certificateName string) {
 	front := db.node.Front()
-	for began := time.Now(); time.Since(began) < leaderWait(r, front.Wait()) && r.Context().Err() == nil && !front.Stopping(); {
+	wait := leaderWait(r, min(front.Wait(), s.options.RequestTimeout*3/4)) // the request has not been read yet
+	for began := time.Now(); time.Since(began) < wait && r.Context().Err() == nil && !front.Stopping(); {
 		route, current := front.Route()
 		if route.Local != nil {
 			db.handler.Serve(w, r, route.Local.Direct(), who)
 			return
 		}
-		if route.Leader != 0 && s.forwarder.forward(w, r, route.Leader, current, certificateName) {
+		if route.Leader != 0 && s.forward(w, r, route.Leader, current, who.User, certificateName) {
 			return
 		}
 		select {
@@ -154,7 +146,6 @@ func (s *Server) routeCall(w http.ResponseWriter, r *http.Request, db *source, w
 // leaderWait is how long a call waits for a leader: at most limit, and within the timeout of a
 // Connect call. A gRPC client cancels a call by itself.
 func leaderWait(r *http.Request, limit time.Duration) time.Duration {
-	limit = min(limit, readTimeout*3/4) // the request has not been read yet
 	if ms, err := strconv.ParseUint(r.Header.Get("Connect-Timeout-Ms"), 10, 32); err == nil {
 		return min(limit, time.Duration(ms+1)*time.Millisecond)
 	}
@@ -163,8 +154,8 @@ func leaderWait(r *http.Request, limit time.Duration) time.Duration {
 
 // forward passes a call to a leader, until shortly after current ends. It returns false, and has
 // not touched the call, if the leader cannot be reached.
-func (f *forwarder) forward(w http.ResponseWriter, r *http.Request, leader uint64, current context.Context, certificateName string) (answered bool) {
-	ctx, cancel := context.WithCancel(r.Context())
+func (s *Server) forward(w http.ResponseWriter, r *http.Request, leader uint64, current context.Context, user *auth.User, certificateName string) (answered bool) {
+	ctx, cancel := s.untilRevoked(r.Context(), user)
 	defer cancel()
 	var sent atomic.Bool
 	defer context.AfterFunc(current, func() {
@@ -176,16 +167,18 @@ func (f *forwarder) forward(w http.ResponseWriter, r *http.Request, leader uint6
 	})()
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { sent.Store(true) }})
 
-	out := &deadlineWriter{w, http.NewResponseController(w)}
-	out.control.SetWriteDeadline(time.Time{}) // the call may wait
+	out := s.newDeadlineWriter(w) // the call may wait
 	defer out.limit()
 	answered = true
 	proxy := httputil.ReverseProxy{
-		Transport: f.transport, BufferPool: copyBuffers{}, ErrorLog: discardLog, ModifyResponse: endCleanly,
+		Transport: s.forwarder.transport, BufferPool: copyBuffers{}, ErrorLog: discardLog, ModifyResponse: endCleanly,
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.Out.URL.Scheme, p.Out.URL.Host = "http", strconv.FormatUint(leader, 10)
 			for _, name := range [...]string{"Connection", "Upgrade", "Expect"} { // they concern only this node
 				p.Out.Header.Del(name)
+			}
+			if p.Out.Header.Del(firstHeader); connOf(r.Context()).calls.Load() == 1 {
+				p.Out.Header.Set(firstHeader, "1")
 			}
 			p.Out.Header.Set(remoteHeader, r.RemoteAddr)
 			p.Out.Header.Set(certificateHeader, url.QueryEscape(certificateName))
@@ -208,9 +201,16 @@ var discardLog = log.New(io.Discard, "", 0)
 type deadlineWriter struct {
 	http.ResponseWriter
 	control *http.ResponseController
+	timeout time.Duration
 }
 
-func (w *deadlineWriter) limit() { w.control.SetWriteDeadline(time.Now().Add(writeTimeout)) }
+func (s *Server) newDeadlineWriter(w http.ResponseWriter) *deadlineWriter {
+	out := &deadlineWriter{w, http.NewResponseController(w), s.options.WriteTimeout}
+	out.control.SetWriteDeadline(time.Time{})
+	return out
+}
+
+func (w *deadlineWriter) limit() { w.control.SetWriteDeadline(time.Now().Add(w.timeout)) }
 
 func (w *deadlineWriter) Write(p []byte) (int, error) {
 	w.limit()
@@ -223,6 +223,8 @@ func (w *deadlineWriter) FlushError() error {
 	defer w.control.SetWriteDeadline(time.Time{})
 	return w.control.Flush()
 }
+
+func (w *deadlineWriter) Flush() { w.FlushError() }
 
 // copyBuffers are smaller than the proxy's own, since a stream keeps its buffer while it is idle.
 type copyBuffers struct{}

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/admission"
 	"weensydb/internal/auth"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
@@ -43,7 +45,7 @@ func serve(t *testing.T, o Options) *site {
 }
 
 func open(t *testing.T, c weensydb.Config) *weensydb.DB {
-	c.Logger, c.Memory = quiet, 32<<20
+	c.Logger, c.Memory = quiet, cmp.Or(c.Memory, 32<<20)
 	db, err := weensydb.Open(c)
 	if err != nil {
 		t.Fatal(err)
@@ -167,7 +169,7 @@ func TestRights(t *testing.T) {
 			s.want(t, path, 200, "ok")
 			continue
 		}
-		if r.rule == visitors || r.rule == probes {
+		if r.rule == visitors || r.rule == anyone {
 			continue
 		}
 		if s.want(t, path, 401, ""); r.rule == callers { // see TestEveryCallNeedsRights
@@ -231,56 +233,23 @@ func TestAllow(t *testing.T) {
 	serve(t, Options{Allow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}).want(t, "/healthz", 200, "ok")
 }
 
-// beginProfile starts a request that is served until its connection is closed.
-func (s *site) beginProfile(t *testing.T) net.Conn {
-	c := dial(t, s.addr)
-	io.WriteString(c, "GET /debug/pprof/goroutine?seconds=600 HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	return c
-}
-
-func (s *site) awaitServing(t *testing.T, want int) {
-	t.Helper()
-	testutil.Eventually(t, "the requests are being served", func() bool {
-		s.gate.mu.Lock()
-		defer s.gate.mu.Unlock()
-		n := 0
-		for _, c := range s.gate.conns {
-			n += c.serving
-		}
-		return n == want
-	})
-}
-
+// During recovery there are only the spare places, and a new connection takes that of the oldest.
 func TestConnectionLimit(t *testing.T) {
 	t.Parallel()
-	s := serve(t, Options{Pprof: true})
-	s.beginProfile(t)
-	s.awaitServing(t, 1)
+	s := serve(t, Options{})
 	var stalled []net.Conn
-	for range 2 * maxConns {
+	for range 2 * admission.SpareConns {
 		c := dial(t, s.addr)
 		io.WriteString(c, "GET /healthz HTTP/1.1\r\n")
 		stalled = append(stalled, c)
 	}
 	s.want(t, "/healthz", 200, "ok")
-	const kept = maxConns - 2
+	const kept = admission.SpareConns - 1
 	for i, c := range stalled {
 		io.WriteString(c, "Host: localhost\r\n\r\n")
 		line, err := bufio.NewReader(c).ReadString('\n')
 		if (err == nil) != (i >= len(stalled)-kept) || errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("connection %d of %d: %q, %v", i, len(stalled), line, err)
 		}
-		c.Close()
 	}
-	s.awaitServing(t, 1)
-
-	var last net.Conn
-	for range maxConns - 1 {
-		last = s.beginProfile(t)
-	}
-	s.awaitServing(t, maxConns)
-	s.want(t, "/healthz", 0, "")
-	last.Close()
-	s.awaitServing(t, maxConns-1)
-	s.want(t, "/healthz", 200, "ok")
 }

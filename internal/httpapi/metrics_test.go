@@ -78,7 +78,7 @@ func TestMetricsFollowTheDatabase(t *testing.T) {
 		`request_duration_seconds_count{kind="read"}`: 2, `request_duration_seconds_count{kind="write"}`: 3,
 		`request_duration_seconds_count{kind="coordination"}`: 6,
 		`hits_total{operation="get"}`:                         2, `misses_total{operation="get"}`: 2, "items": 1, "memory_limit_bytes": 32 << 20,
-		"accepted_connections_total": 2, "locks": 2, "waiters": 1, "mailboxes": 1, "messages": 2, "message_bytes": 3,
+		"accepted_connections_total": 3, "locks": 2, "waiters": 1, "mailboxes": 1, "messages": 2, "message_bytes": 3,
 		"prepared_transactions": 1, "prepared_oldest_age_seconds": 90,
 		"wal_position": 8, "wal_disk_full": 0, "snapshots_total": 1, "snapshot_failures_total": 0, "snapshot_failed": 0,
 	})

@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/admission"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/counters"
 	"weensydb/internal/direct"
-	"weensydb/internal/handover"
 )
 
 // A fakeNode has a fixed status, and the counters of a single node.
@@ -48,8 +48,10 @@ func TestReadinessOfANode(t *testing.T) {
 }
 
 func (fakeNode) Survey(context.Context) cluster.Status { return cluster.Status{} }
-func (fakeNode) Limits() direct.Limits                 { return direct.Limits{Share: new(handover.Share)} }
-func (fakeNode) Front() *relay.Front                   { return relay.New(relay.Config{}) }
+func (fakeNode) Limits() direct.Limits {
+	return direct.Limits{Gate: admission.NewGate(admission.Limits{}, admission.NewBudget(0))}
+}
+func (fakeNode) Front() *relay.Front { return relay.New(relay.Config{}) }
 
 func TestMetricsOfANode(t *testing.T) {
 	t.Parallel()

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"io"
 	"net/http"
 	"net/http/pprof"
 
@@ -22,11 +21,10 @@ type route struct {
 }
 
 func (s *Server) routes() []route {
-	scrape := promhttp.HandlerFor(metrics.NewRegistry(s.state), promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes})
 	routes := []route{
 		{"GET /healthz", anyone, healthz},
 		{"GET /readyz", anyone, s.readyz},
-		{"GET /metrics", readers, scrape.ServeHTTP},
+		{"GET /metrics", readers, s.scrapes()},
 		{console.PagePattern, visitors, console.ServePage},
 		{console.AssetPattern, visitors, console.ServeAsset},
 	}
@@ -49,7 +47,9 @@ func (s *Server) handler() http.Handler {
 		mux.Handle(r.pattern, s.guarded(r))
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		growStack(0)
+		c := connOf(r.Context())
+		c.used.Store(true)
+		r.TLS = c.tls
 		mux.ServeHTTP(w, r)
 	})
 }
@@ -63,12 +63,29 @@ func growStack(i int) byte {
 	return frame[i]
 }
 
-func healthz(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") }
-
-func (s *Server) readyz(w http.ResponseWriter, _ *http.Request) {
-	if reason := s.notReady(); reason != "" {
-		http.Error(w, reason, http.StatusServiceUnavailable)
-		return
+// scrapes returns the handler of /metrics. It sends a scrape from a buffer, so that clients that do
+// not read cannot keep the others waiting.
+func (s *Server) scrapes() http.HandlerFunc {
+	scrape, slots := promhttp.HandlerFor(metrics.NewRegistry(s.state), promhttp.HandlerOpts{}), make(chan struct{}, maxScrapes)
+	return func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case slots <- struct{}{}:
+		case <-r.Context().Done():
+			return
+		}
+		buffered := &bufferedResponse{ResponseWriter: w}
+		scrape.ServeHTTP(buffered, r)
+		<-slots
+		w.Write(buffered.body)
 	}
-	io.WriteString(w, "ok\n")
+}
+
+type bufferedResponse struct {
+	http.ResponseWriter
+	body []byte
+}
+
+func (w *bufferedResponse) Write(p []byte) (int, error) {
+	w.body = append(w.body, p...)
+	return len(p), nil
 }

@@ -124,7 +124,7 @@ func TestForwarding(t *testing.T) {
 	s.wantJSON(t, "KVService/Get", `{"key":"aw=="}`, 200, `"dg=="`, header("Connection", "Upgrade"), header("Upgrade", "h2c"))
 
 	// Together, the unread events exceed 1 MiB on the one connection to the leader.
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout*2/3)
+	ctx, cancel := context.WithTimeout(ctx, weensydb.DefaultConfig().WriteTimeout*2/3)
 	defer cancel()
 	s.stallWatchers(t, ctx, 12)
 	for range 16 {

@@ -13,6 +13,7 @@ import (
 
 	"weensydb"
 	"weensydb/api"
+	"weensydb/internal/admission"
 	"weensydb/internal/counters"
 	"weensydb/internal/testutil"
 )
@@ -31,18 +32,18 @@ func TestCallsShareTheConnectionLimit(t *testing.T) {
 	t.Parallel()
 	r, ctx := newRig(t, weensydb.Config{Cache: true, MaxConns: 3, Memcache: []string{"127.0.0.1:0"}}), t.Context()
 	var silent []net.Conn
-	for range maxConns + 3 {
+	for range admission.SpareConns + 3 {
 		silent = append(silent, dial(t, r.addr))
 	}
-	share := r.site.db.Load().limits.Share
-	testutil.Eventually(t, "silent connections use the limit", func() bool { return share.Count() == 3 })
+	gate := r.site.gate()
+	testutil.Eventually(t, "silent connections use the limit", func() bool { return gate.Conns() == 3 })
 	if _, line := firstLine(t, r.db.MemcacheAddr(), "version"); !strings.HasPrefix(line, "VERSION") {
 		t.Errorf("silent HTTP connections keep out a client: %q", line)
 	}
 	for _, c := range silent {
 		c.Close()
 	}
-	testutil.Eventually(t, "they are closed", func() bool { return share.Count() == 0 })
+	testutil.Eventually(t, "they are closed", func() bool { return gate.Conns() == 1 })
 
 	second := r.site.stubs(t)
 	must(r.kv.Put(ctx, put("k", "")))
@@ -57,7 +58,7 @@ func TestCallsShareTheConnectionLimit(t *testing.T) {
 
 func TestLimitsOnCallsAndAddresses(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, weensydb.Config{MaxConns: 3, MaxConnsPerAddr: 1})
+	r := newRig(t, weensydb.Config{MaxConns: 6, MaxConnsPerAddr: 1})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	for range 3 {
@@ -158,28 +159,6 @@ func TestEventLargerThanTheBudget(t *testing.T) {
 	}
 }
 
-func TestStalledHealthCallsAreLimited(t *testing.T) {
-	t.Parallel()
-	s := serve(t, Options{})
-	client, statuses := s.stubs(t).client, make(chan int, maxUncounted+1)
-	must(client.Get("http://" + s.addr + "/healthz")).Body.Close() // opens the one connection
-	for range maxUncounted + 1 {
-		body, stalled := io.Pipe()
-		defer stalled.Close()
-		go func() {
-			if reply, err := client.Post("http://"+s.addr+"/grpc.health.v1.Health/Check", "application/json", body); err == nil {
-				statuses <- reply.StatusCode
-			} else {
-				statuses <- 0
-			}
-		}()
-	}
-	if status := <-statuses; status != 429 {
-		t.Errorf("the first reply has status %d", status)
-	}
-	s.awaitServing(t, 0)
-}
-
 func TestCallsAreCounted(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, weensydb.Config{Cache: true, SlowThreshold: time.Nanosecond})
@@ -218,7 +197,7 @@ func TestWaitForMemoryEndsAtShutdown(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, weensydb.Config{Cache: true, RequestTimeout: time.Hour})
 	must(r.kv.Put(t.Context(), put("k", strings.Repeat("v", 100<<10))))
-	r.site.db.Load().host.Release(-1 << 30)
+	r.site.gate().Budget.Force(1 << 30)
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	waiting := later(func() (*api.GetResponse, error) { return r.kv.Get(ctx, get("k")) })

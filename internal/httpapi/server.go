@@ -16,11 +16,13 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/admission"
 	"weensydb/internal/auth"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/counters"
 	"weensydb/internal/direct"
+	"weensydb/internal/handover"
 	"weensydb/internal/metrics"
 	"weensydb/internal/rpc"
 )
@@ -33,83 +35,101 @@ type Options struct {
 	Allow  []netip.Prefix // networks that may connect; empty: all
 	Logger *slog.Logger   // nil: slog.Default
 
+	// As in weensydb.Config. Zero selects the default.
+	RequestTimeout, WriteTimeout, IdleTimeout time.Duration
+
 	KeyReloadFailed func() bool // of the cluster key; may be nil
 }
 
 const (
-	readTimeout    = 10 * time.Second // for the TLS handshake, and for a whole request
-	writeTimeout   = 30 * time.Second // pprof adds the duration of a profile
+	headerTimeout  = 10 * time.Second // for the TLS handshake and a header, unless RequestTimeout is shorter
 	idleTimeout    = 2 * time.Minute
 	maxHeaderBytes = 16 << 10
+	maxFrameSize   = 16 << 10
 	closeTimeout   = time.Second // for the last replies
 )
 
 // http2Config bounds what a connection can send before its calls read it.
 func http2Config() *http.HTTP2Config {
 	return &http.HTTP2Config{
-		MaxConcurrentStreams: 1000, MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: 1 << 20, MaxReceiveBufferPerStream: 128 << 10,
+		MaxConcurrentStreams: 1000, MaxReadFrameSize: maxFrameSize, MaxReceiveBufferPerConnection: 8 << 20, MaxReceiveBufferPerStream: 128 << 10,
 	}
 }
 
 // A Server serves HTTP. It starts before the database is open, so that health checks are
 // answered during recovery. Its methods are safe for concurrent use.
 type Server struct {
-	options   Options
-	http      http.Server
-	gate      *gate
-	forwarder *forwarder
-	running   sync.WaitGroup
+	options    Options
+	http       http.Server
+	listener   net.Listener // or nil
+	roster     roster
+	forwarder  *forwarder
+	running    sync.WaitGroup
+	closing    context.Context // ends when Close begins
+	beginClose context.CancelFunc
 
-	db               atomic.Pointer[source]
-	draining         atomic.Bool
-	calls, loggingIn atomic.Int64 // in progress
-
-	logins, loginFailures, denied, handshakeErrors atomic.Uint64
-	failureLogged                                  atomic.Int64 // Unix seconds
+	db            atomic.Pointer[source]
+	draining      atomic.Bool
+	loggingIn     atomic.Int64 // in progress
+	failureLogged atomic.Int64 // Unix seconds
 }
 
 // Serve starts serving l in the background, with TLS if o.Guard has a certificate.
 // Close closes l. With a nil l, the Server only answers the calls that other members forward.
 func Serve(l net.Listener, o Options) *Server {
 	o.Logger = cmp.Or(o.Logger, slog.Default())
-	s := &Server{options: o, gate: newGate(nil, o.Allow)}
+	defaults := weensydb.DefaultConfig()
+	o.RequestTimeout, o.WriteTimeout = cmp.Or(o.RequestTimeout, defaults.RequestTimeout), cmp.Or(o.WriteTimeout, defaults.WriteTimeout)
+	s := &Server{options: o, roster: roster{conns: map[*conn]struct{}{}, allowance: admission.NewBudget(minAllowance)}}
+	s.closing, s.beginClose = context.WithCancel(context.Background())
+	s.roster.gate.Store(admission.NewGate(admission.Limits{Allow: o.Allow}, admission.NewBudget(0)))
 	s.forwarder = s.newForwarder()
 	if l == nil {
 		return s
 	}
-	s.gate.Listener = o.Guard.Listener(batchListener{l})
 	var protocols http.Protocols
 	protocols.SetHTTP1(true)
-	protocols.SetHTTP2(true)
-	protocols.SetUnencryptedHTTP2(true)
+	protocols.SetUnencryptedHTTP2(true) // a conn hides its TLS
 	s.http = http.Server{
-		Handler: s.handler(), Protocols: &protocols, HTTP2: http2Config(),
-		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes,
-		ConnContext: s.gate.withConn, ConnState: s.gate.follow,
-		ErrorLog: log.New(errorLog{s}, "", 0),
+		Handler: s.handler(), Protocols: &protocols, HTTP2: http2Config(), MaxHeaderBytes: maxHeaderBytes,
+		ReadHeaderTimeout: min(headerTimeout, o.RequestTimeout), ReadTimeout: o.RequestTimeout,
+		WriteTimeout: o.WriteTimeout,             // pprof adds the duration of a profile
+		IdleTimeout:  -1, ConnState: followState, // see idleTimer
+		ConnContext: withConn, ErrorLog: log.New(errorLog{s}, "", 0),
 	}
+	s.listener = o.Guard.Listener(socketListener{l})
+	admitted := newQueue()
+	s.running.Go(func() { s.http.Serve(admitted) })
 	s.running.Go(func() {
-		if err := s.http.Serve(s.gate); !errors.Is(err, http.ErrServerClosed) {
-			o.Logger.Error("listener failed", "address", l.Addr().String(), "error", err)
-		}
+		s.gate().Accept(s.listener, s.closing.Done(), o.Logger, func(nc net.Conn) {
+			if !s.gate().Allows(nc) {
+				handover.Raw(nc).Close()
+				return
+			}
+			c := s.newConn(nc)
+			s.roster.add(c)
+			admitted.put(c)
+		})
 	})
 	return s
 }
+
+func (s *Server) gate() *admission.Gate { return s.roster.gate.Load() }
 
 // SetDB reports that recovery has finished. The Server is ready from now on, until Drain
 // is called or the storage fails.
 func (s *Server) SetDB(db *weensydb.DB) {
 	host := direct.FromDB(db)
-	s.setSource(&source{err: db.Err, counters: func() *counters.DB { return counters.FromDB(db) }, host: host, limits: host.Limits(), conns: host.Conns})
+	s.setSource(&source{err: db.Err, counters: func() *counters.DB { return counters.FromDB(db) }, host: host, limits: host.Limits()})
 }
 
 func (s *Server) setSource(db *source) {
-	options := rpc.Options{Guard: s.options.Guard, MaxItemSize: db.limits.MaxItemSize, Cache: db.limits.Cache, DisableDump: db.limits.DisableDump}
+	options := rpc.Options{Guard: s.options.Guard, Limits: db.limits}
 	if db.node != nil {
 		options.Cluster, options.Node = db.node.Survey, db.node.Status().ID
 	}
 	db.handler = rpc.New(options)
-	s.gate.shareWith(db)
+	s.roster.moveTo(db.limits.Gate)
 	s.db.Store(db)
 }
 
@@ -126,7 +146,7 @@ type Node interface {
 
 // SetNode is SetDB for a member of a cluster, which is ready only while it has a leader.
 func (s *Server) SetNode(n Node) {
-	s.setSource(&source{err: n.Err, counters: n.Counters, node: n, limits: n.Limits(), conns: n.Front().Conns})
+	s.setSource(&source{err: n.Err, counters: n.Counters, node: n, limits: n.Limits()})
 	n.Front().AcceptCalls(s.forwarder.take)
 }
 
@@ -137,23 +157,30 @@ type source struct {
 	node     Node        // nil for a single node
 	host     direct.Host // of a single node
 	limits   direct.Limits
-	conns    func() int // of the other listeners; called under gate.mu, so it must take no lock
 	handler  *rpc.Handler
 }
 
 // Drain reports that the database is shutting down.
 func (s *Server) Drain() { s.draining.Store(true) }
 
-// Close closes the listener and all connections. It may be called before or after the
-// database is closed.
-func (s *Server) Close() error {
-	for began := time.Now(); s.calls.Load() > 0 && time.Since(began) < closeTimeout; {
-		time.Sleep(closeTimeout / 200)
+// Close closes the listener and all connections. HTTP/2 clients get GOAWAY, and calls in progress
+// have closeTimeout to finish. It may be called before or after the database is closed.
+func (s *Server) Close() (err error) {
+	s.Drain()
+	if s.beginClose(); s.listener != nil {
+		err = s.listener.Close()
 	}
-	err := s.http.Close()
-	s.forwarder.server.Close()
-	s.forwarder.transport.CloseIdleConnections()
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	s.roster.cutIf(func(c *conn) bool { return !c.used.Load() }) // Shutdown would wait for their requests
+	s.running.Go(func() {
+		s.forwarder.server.Shutdown(ctx)
+		s.forwarder.server.Close()
+	})
+	s.http.Shutdown(ctx)
 	s.running.Wait()
+	s.roster.cutIf(func(*conn) bool { return true })
+	s.forwarder.transport.CloseIdleConnections()
 	return err
 }
 
@@ -188,26 +215,19 @@ func (s *Server) state() metrics.State {
 			state.Node = new(db.node.Status())
 		}
 		state.DB = db.counters()
-		c := &state.DB.Server
-		c.Logins += s.logins.Load()
-		c.LoginFailures += s.loginFailures.Load()
-		c.Denied += s.denied.Load()
-		c.HandshakeErrors += s.handshakeErrors.Load()
 	}
 	return state
 }
 
-// errorLog receives the messages of net/http. Anyone who can connect can cause a handshake
-// error, so those are counted and logged only at debug level.
+// errorLog receives the messages of net/http. Anyone who can connect can cause a protocol error, so
+// only panics are logged as warnings.
 type errorLog struct{ server *Server }
 
 func (l errorLog) Write(line []byte) (int, error) {
-	message := strings.TrimSpace(strings.TrimPrefix(string(line), "http: "))
-	if strings.HasPrefix(message, "TLS handshake error") {
-		l.server.handshakeErrors.Add(1)
-		l.server.options.Logger.Debug("HTTP connection failed", "error", message)
-	} else {
-		l.server.options.Logger.Warn("HTTP server error", "error", message)
+	message, level := strings.TrimSpace(strings.TrimPrefix(string(line), "http: ")), slog.LevelDebug
+	if strings.Contains(message, "panic serving") {
+		level = slog.LevelWarn
 	}
+	l.server.options.Logger.Log(context.Background(), level, "HTTP server error", "error", message)
 	return len(line), nil
 }

@@ -128,7 +128,7 @@ func TestConcurrentCallsShareASurvey(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var surveys atomic.Int64
-		h := rpc.New(rpc.Options{Cluster: func(context.Context) cluster.Status {
+		h := rpc.New(rpc.Options{Limits: fakeNode{}.Limits(), Cluster: func(context.Context) cluster.Status {
 			surveys.Add(1)
 			time.Sleep(time.Second)
 			return cluster.Status{Leader: 1, Nodes: []cluster.NodeStatus{{ID: 2, Role: cluster.Follower, Lag: 5}}}

@@ -2,11 +2,11 @@ package rpc
 
 import (
 	"context"
-	"io"
 	"net/http"
 	"time"
 
 	"weensydb/api"
+	"weensydb/internal/admission"
 	"weensydb/internal/auth"
 	"weensydb/internal/direct"
 	"weensydb/store"
@@ -18,17 +18,17 @@ type call struct {
 	Caller
 	options *Options
 	host    direct.Host
-	limits  direct.Limits
-	grant   *auth.Grant // as it was when the call arrived
+	limits  *direct.Limits
+	grant   *auth.Grant // as it was when the request was complete
 
 	ctx       context.Context
 	response  http.ResponseWriter
-	body      io.ReadCloser
+	upload    upload
 	streaming bool
 
-	used, held int64 // bytes of memory; see memory.go
-	sending    *sending
-	observed   direct.Observation
+	used     int64 // bytes of memory; see memory.go
+	memory   admission.Account
+	observed direct.Observation
 }
 
 // authorize applies the access rule of op to names. The first op of a call names it in the statistics.
@@ -151,7 +151,18 @@ func (c *call) wait(p *direct.Pending) (interrupted error, answered bool) {
 		c.setWriteDeadline(false)
 		defer c.setWriteDeadline(true)
 	}
-	cause := c.interruption(c.ctx, p.Done)
+	var cause error
+	if p.Abandonable && c.memory.Held() > 0 {
+		ctx, reclaim := context.WithCancelCause(c.ctx)
+		defer reclaim(nil)
+		c.memory.Transfer(admission.StallWait, func() { reclaim(errNoBuffers()) }, func() int {
+			cause = c.interruption(ctx, p.Done)
+			return 0
+		})
+		c.memory.Resume()
+	} else {
+		cause = c.interruption(c.ctx, p.Done)
+	}
 	if cause == nil {
 		return nil, true
 	}

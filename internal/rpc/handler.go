@@ -10,19 +10,17 @@ import (
 	"connectrpc.com/connect"
 
 	"weensydb/api"
+	"weensydb/internal/admission"
 	"weensydb/internal/auth"
 	"weensydb/internal/cluster"
 	"weensydb/internal/direct"
-	"weensydb/store"
 )
 
 // Options configures a Handler.
 type Options struct {
-	Guard       *auth.Guard // may be nil
-	MaxItemSize int
-
-	Cache, DisableDump bool   // as in the Limits of a Host
-	Node               uint64 // the ID of this member; 0 on a single node
+	Guard *auth.Guard // may be nil
+	direct.Limits
+	Node uint64 // the ID of this member; 0 on a single node
 
 	// Cluster surveys the members. It is nil on a single node.
 	Cluster func(ctx context.Context) cluster.Status
@@ -35,6 +33,8 @@ type Caller struct {
 
 	// Disconnect closes the connection without blocking. It is nil if other clients share that.
 	Disconnect func()
+
+	Meter *admission.Meter // of an HTTP/2 connection that only this client uses; otherwise nil
 }
 
 // A Handler serves the services of package api. It is safe for concurrent use.
@@ -75,11 +75,6 @@ func New(o Options) *Handler {
 	return h
 }
 
-// maxMessage is the size of the largest valid request, as JSON.
-func maxMessage(maxItemSize int) int {
-	return max(maxItemSize, store.MaxTransaction)/3*4 + store.MaxRequests<<10
-}
-
 // Serve answers one call. host is nil for a Local procedure.
 func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host direct.Host, who Caller) {
 	service := h.services[r.URL.Path[:strings.LastIndexByte(r.URL.Path, '/')+1]]
@@ -90,12 +85,16 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host direct.Host
 	if explainMisuse(w, r) {
 		return
 	}
-	c := &call{options: &h.options, host: host, Caller: who, grant: who.User.Grant(), response: w, body: r.Body}
-	defer c.release()
-	r = r.WithContext(context.WithValue(r.Context(), callKey{}, c))
-	if r.Body = (*meteredBody)(c); host != nil {
-		c.limits = host.Limits()
+	gate := h.options.Gate
+	c := &call{options: &h.options, limits: &h.options.Limits, host: host, Caller: who, response: w}
+	c.memory = admission.Account{Budget: gate.Budget, Counters: &gate.Counters}
+	if who.Meter != nil {
+		c.memory.Turn = who.Meter.Turn
 	}
+	r = r.WithContext(context.WithValue(r.Context(), callKey{}, c))
+	c.upload.begin(c, r)
+	defer c.upload.finish()
+	defer c.release()
 	if r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
 		w.Header()["Date"], w.Header()["Content-Length"] = nil, nil // gRPC has no use for them
 	}
@@ -104,9 +103,22 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host direct.Host
 
 type callKey struct{}
 
+// arrived returns the call of ctx, whose request is complete. The user may have lost rights meanwhile.
+func arrived(ctx context.Context) (*call, error) {
+	c := ctx.Value(callKey{}).(*call)
+	c.memory.Resume()
+	if c.grant = c.User.Grant(); c.User != nil && c.grant == nil {
+		return nil, failure(api.Reason_REASON_UNAUTHENTICATED, "the user was removed, or its password has changed")
+	}
+	return c, nil
+}
+
 // unary runs the handler f while the database is certain to stay open.
 func unary[Response any](ctx context.Context, f func(c *call) (*Response, error)) (*Response, error) {
-	c := ctx.Value(callKey{}).(*call)
+	c, err := arrived(ctx)
+	if err != nil {
+		return nil, err
+	}
 	if c.ctx = ctx; c.host == nil {
 		return f(c)
 	}
@@ -122,7 +134,10 @@ func unary[Response any](ctx context.Context, f func(c *call) (*Response, error)
 // stream runs the handler f of a streaming call. Its c.ctx also ends when the Server stops or the
 // user loses rights. f may use the database only inside c.entered, and sends with send.
 func stream(ctx context.Context, f func(c *call) error) error {
-	c := ctx.Value(callKey{}).(*call)
+	c, err := arrived(ctx)
+	if err != nil {
+		return err
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -131,7 +146,7 @@ func stream(ctx context.Context, f func(c *call) error) error {
 	c.setWriteDeadline(false)
 	defer c.setWriteDeadline(true)
 	watching.Go(func() { cancel(c.interruption(ctx, nil)) })
-	err := f(c)
+	err = f(c)
 	if ctx.Err() != nil {
 		return errInterrupted(context.Cause(ctx))
 	}
@@ -142,7 +157,7 @@ func stream(ctx context.Context, f func(c *call) error) error {
 func send[Response any](c *call, to *connect.ServerStream[Response], message *Response, size int) error {
 	defer c.release()
 	// A message that exceeds the budget takes all of it. A refusal would end every resumed watch too.
-	if err := c.reserve(min(replyCopies*size, int(c.limits.BufferBytes))); err != nil {
+	if err := c.reserve(min(replyCopies*size, int(c.memory.Budget.Limit()))); err != nil {
 		return err
 	}
 	c.setWriteDeadline(true)

@@ -111,6 +111,7 @@ func (c *call) planPut(m *api.PutRequest) (req store.Request, err error) {
 }
 
 func (c *call) errItemSize() error {
+	c.limits.Gate.TooLarge.Add(1)
 	return failure(api.Reason_REASON_TOO_LARGE, "an item or a message may have at most %d bytes, including its key", c.limits.MaxItemSize)
 }
 

@@ -2,9 +2,9 @@ package rpc
 
 import (
 	"context"
-	"time"
 
 	"weensydb/api"
+	"weensydb/internal/admission"
 )
 
 const (
@@ -13,80 +13,61 @@ const (
 
 	// A message is in memory twice, encoded and decoded.
 	requestCopies, replyCopies = 2, 2
-
-	// uploadWait limits the wait for memory while a request arrives. It is short, because the
-	// unread bytes of one HTTP/2 stream can hold up the others of its connection.
-	uploadWait = 2 * time.Second
 )
 
+func errNoBuffers() error {
+	return failure(api.Reason_REASON_NO_MEMORY, "out of memory for connection buffers")
+}
+
 // missing returns how much more the call must hold to use n further bytes.
-func (c *call) missing(n int) int64 { return max(0, c.used+int64(n)-freeBytes-c.held) }
+func (c *call) missing(n int) int64 { return max(0, c.used+int64(n)-freeBytes-c.memory.Held()) }
 
 // take accounts for n bytes if the budget has them now. It may be called with a stripe locked.
 func (c *call) take(n int) bool {
-	missing := c.missing(n)
-	if missing > 0 && (c.host == nil || !c.host.Take(missing)) {
+	if missing := c.missing(n); missing > 0 && !c.memory.Take(missing) {
 		return false
 	}
-	c.used, c.held = c.used+int64(n), c.held+missing
+	c.used += int64(n)
 	return true
 }
 
 // force accounts for n bytes that are in memory already.
 func (c *call) force(n int) {
-	missing := c.missing(n)
-	c.host.Release(-missing)
-	c.used, c.held = c.used+int64(n), c.held+missing
+	c.memory.Force(c.missing(n))
+	c.used += int64(n)
 }
 
 // reserve accounts for n bytes, and waits for them if necessary.
-func (c *call) reserve(n int) error { return c.reserveWithin(c.ctx, n, c.limits.RequestTimeout/2) }
+func (c *call) reserve(n int) error { return c.reserveUntil(c.ctx, n) }
 
-func (c *call) reserveWithin(ctx context.Context, n int, timeout time.Duration) error {
+func (c *call) reserveUntil(ctx context.Context, n int) error {
 	if c.take(n) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, c.limits.RequestTimeout/2)
 	defer cancel()
-	missing := c.missing(n)
-	if c.host != nil {
-		if c.host.Reserve(ctx, missing, c.held) {
-			c.used, c.held = c.used+int64(n), c.held+missing
-			return nil
-		}
-		select {
-		case <-c.host.Stopping():
-			return errStopping()
-		default:
-		}
+	if c.Meter != nil { // so that a client cannot pile up calls that wait
+		c.Meter.Shift(admission.StreamCost)
+		defer c.Meter.Shift(-admission.StreamCost)
 	}
-	return failure(api.Reason_REASON_NO_MEMORY, "out of memory for connection buffers")
+	var stopping <-chan struct{}
+	if c.host != nil {
+		stopping = c.host.Stopping()
+	}
+	if c.memory.Reserve(ctx, stopping, c.missing(n)) {
+		c.used += int64(n)
+		return nil
+	}
+	select {
+	case <-stopping:
+		return errStopping()
+	default:
+		return errNoBuffers()
+	}
 }
 
 // release returns the memory of the call to the budget.
 func (c *call) release() {
-	if c.sending != nil {
-		c.sending.end()
-		c.sending = nil
-	}
-	if c.held > 0 {
-		c.host.Release(c.held)
-	}
-	c.used, c.held = 0, 0
+	c.memory.Release()
+	c.used = 0
 }
-
-// A meteredBody charges a request to the budget as it arrives.
-type meteredBody call
-
-func (b *meteredBody) Read(p []byte) (int, error) {
-	n, err := b.body.Read(p)
-	if limit := maxMessage(b.options.MaxItemSize); b.used/requestCopies+int64(n) > int64(limit) {
-		return 0, failure(api.Reason_REASON_TOO_LARGE, "a request may have at most %d bytes", limit)
-	}
-	if refused := (*call)(b).reserveWithin(context.Background(), requestCopies*n, uploadWait); refused != nil {
-		return 0, refused
-	}
-	return n, err
-}
-
-func (b *meteredBody) Close() error { return b.body.Close() }

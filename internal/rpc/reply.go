@@ -2,8 +2,9 @@ package rpc
 
 import (
 	"net/http"
-	"sync"
 	"time"
+
+	"weensydb/internal/admission"
 )
 
 // minPiece is the least that a client must read to count as making progress, in bytes.
@@ -19,53 +20,33 @@ func (w *replyWriter) WriteHeader(status int) { w.response.WriteHeader(status) }
 // Flush does nothing for the one message of a unary call, whose end follows at once.
 func (w *replyWriter) Flush() {
 	if w.streaming {
-		http.NewResponseController(w.response).Flush()
+		w.memory.Transfer(admission.StallReply, w.interrupt, func() int {
+			http.NewResponseController(w.response).Flush()
+			return 0
+		})
 	}
 }
 
 func (w *replyWriter) Write(p []byte) (written int, err error) {
-	if w.held == 0 {
+	if w.memory.Held() == 0 || w.upload.refused != nil {
 		return w.response.Write(p)
 	}
-	if w.sending == nil {
-		w.sending = &sending{call: (*call)(w)}
-		w.sending.progress, w.sending.done = w.host.Sending(w.held, w.sending.interrupt)
-	}
-	for piece := max(minPiece, int(w.held/64)); written < len(p) && err == nil; {
-		var n int
-		w.sending.progress()
-		n, err = w.response.Write(p[written:min(written+piece, len(p))])
-		written += n
+	for piece := max(minPiece, int(w.memory.Held()/admission.ProgressShare)+1); written < len(p) && err == nil; {
+		w.memory.Transfer(admission.StallReply, w.interrupt, func() (n int) {
+			n, err = w.response.Write(p[written:min(written+piece, len(p))])
+			written += n
+			return n
+		})
 	}
 	return written, err
 }
 
-// A sending is a reply that holds memory of the budget while it is written.
-type sending struct {
-	progress, done func()
-
-	mu   sync.Mutex
-	call *call // nil after interrupt or end; the response may be gone by then
-}
-
 // interrupt makes the write fail. A deadline cannot reset a stream whose socket is full, so it
 // closes the connection unless that is shared.
-func (s *sending) interrupt() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch c := s.call; {
-	case c == nil:
-	case c.Disconnect != nil:
-		c.Disconnect()
-	default:
-		http.NewResponseController(c.response).SetWriteDeadline(time.Unix(1, 0))
+func (w *replyWriter) interrupt() {
+	if w.Disconnect != nil {
+		w.Disconnect()
+	} else {
+		http.NewResponseController(w.response).SetWriteDeadline(time.Unix(1, 0))
 	}
-	s.call = nil
-}
-
-func (s *sending) end() {
-	s.mu.Lock()
-	s.call = nil
-	s.mu.Unlock()
-	s.done()
 }

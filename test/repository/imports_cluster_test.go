@@ -38,10 +38,11 @@ var clusterImports = map[string]room{
 	},
 	"internal/cluster/relay": {
 		imports: why{
-			"weensydb/internal/rawsock":  "cheaper reads and writes of sockets",
-			"weensydb/wire":              "the dialects and their replies",
-			"weensydb/server":            "the Server that runs sessions",
-			"weensydb/internal/handover": "passing an accepted connection to a Server",
+			"weensydb/internal/admission": "connection limits and the buffer budget",
+			"weensydb/internal/rawsock":   "cheaper reads and writes of sockets",
+			"weensydb/wire":               "the dialects and their replies",
+			"weensydb/server":             "the Server that runs sessions",
+			"weensydb/internal/handover":  "passing an accepted connection to a Server",
 		},
 		tests: why{
 			"weensydb/stable":                     "the write-ahead log and its snapshots",
@@ -102,6 +103,13 @@ var clusterImports = map[string]room{
 		},
 	},
 	"internal/handover": {},
+	"internal/admission": {
+		imports: why{
+			"weensydb/internal/counters": "counters for monitoring",
+			"weensydb/lockcheck":         "ordered mutexes",
+			"weensydb/store":             "pinned values",
+		},
+	},
 	"internal/setup": {
 		imports: why{
 			"weensydb/wire":            "the dialects and their replies",

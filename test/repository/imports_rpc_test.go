@@ -13,17 +13,18 @@ var rpcImports = map[string]room{
 	},
 	"internal/direct": {
 		imports: why{
-			"weensydb/internal/counters": "counters for monitoring",
-			"weensydb/wire":              "operations and key rules",
-			"weensydb/store":             "the Table and its requests",
-			"weensydb/lock":              "locks and mailboxes",
-			"weensydb/internal/watch":    "committed changes for watchers",
-			"weensydb/internal/handover": "connections that listeners share",
-			"weensydb/internal/auth":     "certificates, users and rights",
+			"weensydb/internal/admission": "connection limits and the buffer budget",
+			"weensydb/internal/counters":  "counters for monitoring",
+			"weensydb/wire":               "operations and key rules",
+			"weensydb/store":              "the Table and its requests",
+			"weensydb/lock":               "locks and mailboxes",
+			"weensydb/internal/watch":     "committed changes for watchers",
+			"weensydb/internal/auth":      "certificates, users and rights",
 		},
 	},
 	"internal/rpc": {
 		imports: why{
+			"weensydb/internal/admission":                        "connection limits and the buffer budget",
 			"weensydb/internal/version":                          "the version of this build",
 			"weensydb/internal/counters":                         "counters for monitoring",
 			"weensydb/client":                                    "the types in which package registry uses a database",

@@ -25,16 +25,6 @@ func (f *Front) Stopping() bool { return f.ctx.Err() != nil }
 // Wait returns how long a client may wait for a leader.
 func (f *Front) Wait() time.Duration { return f.config.Wait }
 
-// Conns returns how many client connections the node has. It takes no lock: the HTTP listener calls
-// it under its own, which add takes under f.mu.
-func (f *Front) Conns() int {
-	n := int(f.gate.count.Load())
-	if local := f.view.Load().Local; local != nil {
-		n += local.Direct().Conns()
-	}
-	return n
-}
-
 // DialCalls opens a connection to the function that a node has passed to AcceptCalls.
 func (f *Front) DialCalls(ctx context.Context, node uint64) (net.Conn, error) {
 	origin := handover.Origin{Relay: f.id, Verified: f.config.Server.Guard.HasClientCA()}

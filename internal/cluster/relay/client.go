@@ -1,15 +1,14 @@
 package relay
 
 import (
-	"container/list"
 	"context"
 	"errors"
 	"io"
 	"net"
-	"net/netip"
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/handover"
 	"weensydb/wire"
 )
@@ -34,17 +33,13 @@ type client struct {
 	raw      net.Conn
 	conn     net.Conn // raw, or TLS over it after the handshake
 	dialect  wire.Dialect
-	ip       netip.Addr       // invalid on a Unix socket
+	place    *admission.Place
 	origin   *handover.Origin // set by identify
-	active   atomic.Bool      // it has sent something to the leader
 	watching atomic.Bool      // its last request is a watch
 
 	// Front.mu guards the rest.
-	adopting bool // it is being passed to a local Server
 	leader   uint64
-	upstream net.Conn      // the socket of the connection to leader, or nil
-	place    *list.Element // in gate.silent, or nil
-	since    time.Time     // when it took that place
+	upstream net.Conn // the socket of the connection to leader, or nil
 }
 
 // run finds a leader for c, and serves c until it is closed or a local Server has it.
@@ -85,20 +80,18 @@ func (c *client) run() {
 	c.refuse(wire.ErrNoLeader)
 }
 
-// handOver passes c to the local Server, and reports whether that has taken it.
+// handOver passes c to the local Server, which gives it a place of its own. It reports whether c
+// needs nothing more.
 func (c *client) handOver(v *view) bool {
-	f := c.front
-	f.mu.Lock()
-	_, present := f.gate.clients[c]
-	c.adopting = true
-	f.mu.Unlock()
-	if !present || v.Local.Adopt(c.conn, c.dialect, c.origin) {
+	c.leave()
+	if v.Local.Adopt(c.conn, c.dialect, c.origin) {
 		return true
 	}
-	f.mu.Lock()
-	c.adopting = false
-	f.mu.Unlock()
-	return false
+	if c.enter() {
+		return false
+	}
+	c.refuse(wire.ErrManyConns)
+	return true
 }
 
 // identify completes the TLS handshake, if there is one, and sets c.origin. It closes c if that fails.
@@ -116,13 +109,14 @@ func (c *client) identify() bool {
 		err := handover.Handshake(tc)
 		if !stop() || err != nil {
 			if f.ctx.Err() == nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
+				f.gate.HandshakeErrors.Add(1)
 				f.warn("TLS handshake failed", c.raw.RemoteAddr(), err)
 			}
 			c.closeGently()
 			return false
 		}
 		c.raw.SetDeadline(time.Time{})
-		c.expectNothing()
+		c.place.Activate()
 		state := tc.ConnectionState()
 		c.conn, o.User, o.Verified = tc, guard.CertificateName(&state), guard.HasClientCA()
 	}
@@ -131,24 +125,6 @@ func (c *client) identify() bool {
 }
 
 func address(a net.Addr) string { return a.Network() + ":" + a.String() }
-
-// expectInput lets c lose its place to another connection if it stays silent.
-func (c *client) expectInput() {
-	c.front.mu.Lock()
-	defer c.front.mu.Unlock()
-	if _, admitted := c.front.gate.clients[c]; admitted { // a refused one has no place to lose
-		c.place, c.since = c.front.gate.silent.PushBack(c), time.Now()
-	}
-}
-
-// expectNothing undoes expectInput.
-func (c *client) expectNothing() {
-	c.front.mu.Lock()
-	defer c.front.mu.Unlock()
-	if c.place != nil {
-		c.front.gate.silent.Remove(c.place)
-	}
-}
 
 // connect returns a connection on which the leader of v serves c, or nil.
 func (c *client) connect(ctx context.Context, v *view) net.Conn {
@@ -197,11 +173,8 @@ func (c *client) linger() (stop func() bool) {
 	return context.AfterFunc(c.front.ctx, func() { c.raw.SetReadDeadline(time.Now().Add(shutdownLinger)) })
 }
 
-// cut closes c at once, unless a Server may have it. The caller holds Front.mu.
+// cut closes c at once. The caller holds Front.mu.
 func (c *client) cut() {
-	if c.adopting {
-		return
-	}
 	c.raw.Close()
 	if c.upstream != nil {
 		c.upstream.Close()

@@ -34,7 +34,8 @@ func (c *client) relay(up net.Conn) {
 	}()
 	_, writeErr := pump(up, func(b []byte) error {
 		c.conn.SetWriteDeadline(time.Now().Add(f.config.Server.WriteTimeout))
-		_, err := down.Write(b)
+		n, err := down.Write(b)
+		f.gate.BytesWritten.Add(uint64(n))
 		return err
 	})
 	handover.Raw(up).Close()
@@ -54,7 +55,8 @@ func (c *client) relay(up net.Conn) {
 func (c *client) forwardRequests(down, up net.Conn) {
 	var detector watchDetector
 	readErr, writeErr := pump(down, func(b []byte) error {
-		c.active.Store(true)
+		c.place.Activate()
+		c.front.gate.BytesRead.Add(uint64(len(b)))
 		c.watching.Store(detector.add(b))
 		_, err := up.Write(b)
 		return err

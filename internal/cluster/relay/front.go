@@ -4,15 +4,14 @@ package relay
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"math/rand/v2"
 	"net"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/handover"
 	"weensydb/server"
 	"weensydb/wire"
@@ -20,7 +19,7 @@ import (
 
 // Config configures a Front.
 type Config struct {
-	Server server.Config // its limits, timeouts, Allow, Guard and Logger apply; Executor and Buffers are unset
+	Server server.Config // its Gate, timeouts, Guard and Logger apply; Executor and Buffers are unset
 	Wait   time.Duration // how long a new connection waits for a leader
 
 	// Dial opens a connection to the Accept of a node.
@@ -36,6 +35,7 @@ type Route struct {
 // A Front owns the client listeners across changes of leader. It is safe for concurrent use.
 type Front struct {
 	config Config
+	gate   *admission.Gate
 	id     uint64 // see handover.Origin.Relay
 
 	ctx    context.Context // ends when Shutdown begins
@@ -44,14 +44,13 @@ type Front struct {
 
 	view        atomic.Pointer[view] // replaced under mu
 	acceptCalls atomic.Pointer[func(net.Conn)]
-	refusals    chan struct{} // a token for each refused connection that is still open
 
 	relays            atomic.Int64
 	relayed, noLeader atomic.Uint64
 	warned            atomic.Int64 // when the last warning was logged, in Unix seconds
 
-	mu   sync.Mutex
-	gate gate
+	mu      sync.Mutex
+	clients clients
 }
 
 // A view is a Route with a context that ends when it is replaced.
@@ -69,9 +68,8 @@ func New(c Config) *Front {
 	if c.Server.Logger == nil {
 		c.Server.Logger = slog.New(slog.DiscardHandler)
 	}
-	f := &Front{config: c, id: rand.Uint64() | 1, refusals: make(chan struct{}, maxRefusals)}
+	f := &Front{config: c, id: rand.Uint64() | 1, gate: c.Server.Gate, clients: clients{}}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
-	f.gate = gate{clients: map[*client]struct{}{}, perAddr: map[netip.Addr]int{}}
 	f.view.Store(f.newView(Route{}))
 	return f
 }
@@ -90,25 +88,12 @@ func (f *Front) Serve(l net.Listener, d wire.Dialect) error {
 	}
 	defer f.tasks.Done()
 	defer context.AfterFunc(f.ctx, func() { l.Close() })()
-	for pause := time.Duration(0); ; {
-		nc, err := l.Accept()
-		switch {
-		case err == nil:
-			pause = 0
-			if local := f.view.Load().Local; local == nil || !local.Adopt(nc, d, nil) {
-				f.admit(nc, d)
-			}
-		case f.ctx.Err() != nil || errors.Is(err, net.ErrClosed):
-			return server.ErrClosed
-		default: // most likely out of file descriptors
-			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
-			f.warn("cannot accept a connection", l.Addr(), err)
-			select {
-			case <-time.After(pause):
-			case <-f.ctx.Done():
-			}
+	f.gate.Accept(l, f.ctx.Done(), f.config.Server.Logger, func(nc net.Conn) {
+		if local := f.view.Load().Local; local == nil || !local.Adopt(nc, d, nil) {
+			f.admit(nc, d)
 		}
-	}
+	})
+	return server.ErrClosed
 }
 
 // begin counts a task that Shutdown waits for. It returns false if Shutdown has begun.
@@ -153,7 +138,7 @@ func (f *Front) endRelays(node uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.view.Load().Leader != node {
-		f.gate.disconnect(node)
+		f.clients.disconnect(node)
 	}
 }
 
@@ -174,7 +159,7 @@ func (f *Front) Counters() Counters {
 func (f *Front) Shutdown(ctx context.Context) error {
 	f.mu.Lock()
 	f.cancel()
-	leaders := f.gate.leaders()
+	leaders := f.clients.leaders()
 	f.mu.Unlock()
 	var dismissals sync.WaitGroup
 	defer dismissals.Wait()
@@ -186,7 +171,7 @@ func (f *Front) Shutdown(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		for c := range f.gate.clients {
+		for c := range f.clients {
 			c.cut()
 		}
 	})
@@ -211,8 +196,8 @@ func (f *Front) dismiss(ctx context.Context, node uint64) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.gate.cutWatchers(node)
+	f.clients.cutWatchers(node)
 	if err != nil {
-		f.gate.disconnect(node)
+		f.clients.disconnect(node)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/goleak"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/transport"
@@ -119,6 +120,8 @@ func newPair(t *testing.T, portable bool, adjust func(id uint64, c *relay.Config
 		if adjust != nil {
 			adjust(member.ID, &n.config)
 		}
+		limits := &n.config.Server
+		limits.Gate = admission.NewGate(admission.Limits{MaxConns: limits.MaxConns, MaxConnsPerAddr: limits.MaxConnsPerAddr, Allow: limits.Allow}, admission.NewBudget(0))
 		n.Front = relay.New(n.config)
 		peers = transport.Start(ports[i], transport.Options{
 			Key: key, Handler: n, Timeout: time.Hour, Identity: group.Identity{Cluster: 1, Node: member.ID, Address: member.Address},

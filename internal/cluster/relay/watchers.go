@@ -30,8 +30,8 @@ func (d *watchDetector) add(input []byte) bool {
 
 // cutWatchers closes the watchers that are relayed to a node. A watcher that has stopped reading
 // is common, and loses nothing: it resumes from the last event that it has received.
-func (g *gate) cutWatchers(node uint64) {
-	for c := range g.clients {
+func (all clients) cutWatchers(node uint64) {
+	for c := range all {
 		if c.leader == node && c.watching.Load() {
 			c.cut()
 		}

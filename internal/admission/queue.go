@@ -1,4 +1,4 @@
-package server
+package admission
 
 import (
 	"cmp"
@@ -10,7 +10,7 @@ import (
 	"weensydb/store"
 )
 
-// admission is the queue of requests that wait for buffer memory.
+// A waitQueue holds the requests that wait for buffer memory.
 //
 // A stalled upload looks like a healthy one until it has been given memory, so in a first-come
 // queue a healthy client would wait for every stalled client ahead of it to be found out. Grants
@@ -26,28 +26,28 @@ import (
 // Waiters keep what they hold, such as the first half of a transaction, and could deadlock. So
 // one request at a time gets the overdraft, and is granted all that it needs until it completes.
 // It is never queued, so the waiters together hold no more than the limit.
-type admission struct {
+type waitQueue struct {
 	waiting atomic.Int32 // len(queue)
 
 	mu        lockcheck.Mutex // guards the rest, and the claims
-	claims    map[*claim]struct{}
-	queue     []*claim // by arrival
+	claims    map[*Claim]struct{}
+	queue     []*Claim // by arrival
 	queueHeld int64    // bytes held by the claims in queue
 	arrivals  uint64
 	grants    uint // selects the next waiter
 	peak      int  // the longest that queue has been since it was last empty
-	overdraft *claim
-	express   [2]*claim // by lane
+	overdraft *Claim
+	express   [2]*Claim // by lane
 	sweeping  bool      // whether the sweep has the next turn in the newest lane
 	swept     uint64    // the arrival that the sweep has reached; 0 starts it at the newest
 	suspicion int       // reclaims, minus requests on unproven connections that waited their turn and completed
 	timer     *time.Timer
 }
 
-// A claim represents a session that waits for memory, or holds some while it waits for its client.
-type claim struct {
-	wake      func()
-	interrupt func() // ends a blocked write; nil if the driver never blocks
+// A Claim represents a session, call or connection that waits for memory, or holds some while it waits for its client.
+type Claim struct {
+	Wake      func() // called after a grant or a revocation; it must not block
+	Interrupt func() // ends a blocked write; nil if the driver never blocks
 
 	granted atomic.Bool // need has been charged for the session
 	revoked atomic.Bool // the session must release its memory
@@ -55,44 +55,59 @@ type claim struct {
 	need      int64  // bytes
 	arrival   uint64 // orders the queue; 0 if no request has waited
 	queued    time.Time
-	suspicion int // admission.suspicion at arrival
+	suspicion int // waitQueue.suspicion at arrival
 	proven    uint8
 	passed    bool // its last grant passed the queue, so its outcome says nothing about those in it
 
-	usage
+	Usage
 	since time.Time     // the last progress
 	grace time.Duration // replaces the usual grace period; see backlogGraceLocked
 }
 
 // usage is what a session holds, and what keeps it from releasing that.
-type usage struct {
-	held  int64 // bytes
-	pin   store.PinRef
-	stall stall
+type Usage struct {
+	Held  int64 // bytes
+	Pin   store.PinRef
+	Stall Stall
 }
 
-// A demand is a session's request for need more bytes.
-type demand struct {
-	need, held int64
-	proven     uint8
+// A Demand is a session's request for Need more bytes.
+type Demand struct {
+	Need, Held int64
+	Proven     uint8 // how many large requests its connection has completed
+	booked     bool  // see book
 }
 
-// enqueue has c granted what it demands, now or later, and woken.
-func (b *Buffers) enqueue(c *claim, d demand) {
+// Granted reports whether the memory that c waits for has been charged.
+func (c *Claim) Granted() bool { return c.granted.Load() }
+
+// Collect takes over the memory that was granted, and returns its size.
+func (c *Claim) Collect() int64 {
+	c.granted.Store(false)
+	return c.need
+}
+
+// Revoked reports whether the owner of c must release its memory.
+func (c *Claim) Revoked() bool { return c.revoked.Load() }
+
+// Acknowledge clears Revoked.
+func (c *Claim) Acknowledge() { c.revoked.Store(false) }
+
+// Enqueue has c granted what it demands, now or later, and woken.
+func (b *Budget) Enqueue(c *Claim, d Demand) {
 	b.mu.Lock()
 	b.trackLocked(c)
-	if c.arrival == 0 || d.held == 0 { // a request that waits again keeps its place
-		b.arrivals++
-		c.arrival, c.queued, c.suspicion, c.grace = b.arrivals, time.Now(), b.suspicion, 0
+	if c.arrival == 0 || d.Held == 0 && !d.booked { // a request that waits again keeps its place
+		b.arriveLocked(c)
 	}
-	b.yieldLocked(c, d.held == 0)
-	c.need, c.proven, c.usage = d.need, d.proven, usage{held: d.held}
+	b.yieldLocked(c, d.Held == 0)
+	c.need, c.proven, c.Usage = d.Need, d.Proven, Usage{Held: d.Held}
 	c.revoked.Store(false)
 	c.granted.Store(b.overdraft == c)
 	if b.overdraft == c {
 		b.lent.Add(c.need)
 		b.mu.Unlock()
-		c.wake()
+		c.Wake()
 		return
 	}
 	if len(b.queue) == 0 {
@@ -101,18 +116,32 @@ func (b *Buffers) enqueue(c *claim, d demand) {
 	}
 	i, _ := b.findLocked(c.arrival)
 	b.queue = slices.Insert(b.queue, i, c)
-	b.queueHeld += c.held
+	b.queueHeld += c.Held
 	b.peak = max(b.peak, len(b.queue))
 	b.dispatchAndUnlock()
 }
 
-// withdraw forgets c, whose session holds no memory any more.
-func (b *Buffers) withdraw(c *claim, completed bool) {
+func (b *Budget) arriveLocked(c *Claim) {
+	b.arrivals++
+	c.arrival, c.queued, c.suspicion, c.grace = b.arrivals, time.Now(), b.suspicion, 0
+}
+
+// book gives c its place in the order of the queue ahead of Enqueue.
+func (b *Budget) book(c *Claim) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if c.arrival == 0 {
+		b.arriveLocked(c)
+	}
+}
+
+// Withdraw forgets c, whose session holds no memory any more.
+func (b *Budget) Withdraw(c *Claim, completed bool) {
 	b.mu.Lock()
 	if i, found := b.findLocked(c.arrival); found {
 		b.dequeueLocked(i)
 	} else if c.granted.Swap(false) {
-		b.refund(c.need)
+		b.Refund(c.need)
 	}
 	if completed && c.arrival != 0 && c.proven == 0 && !c.passed {
 		b.suspicion--
@@ -123,7 +152,7 @@ func (b *Buffers) withdraw(c *claim, completed bool) {
 }
 
 // yieldLocked frees the express lane of c, and its overdraft if its request has finished.
-func (b *Buffers) yieldLocked(c *claim, finished bool) {
+func (b *Budget) yieldLocked(c *Claim, finished bool) {
 	if i := slices.Index(b.express[:], c); i >= 0 {
 		b.express[i] = nil
 	}
@@ -132,18 +161,18 @@ func (b *Buffers) yieldLocked(c *claim, finished bool) {
 	}
 }
 
-func (b *Buffers) findLocked(arrival uint64) (int, bool) {
-	return slices.BinarySearchFunc(b.queue, arrival, func(c *claim, a uint64) int { return cmp.Compare(c.arrival, a) })
+func (b *Budget) findLocked(arrival uint64) (int, bool) {
+	return slices.BinarySearchFunc(b.queue, arrival, func(c *Claim, a uint64) int { return cmp.Compare(c.arrival, a) })
 }
 
-func (b *Buffers) dequeueLocked(i int) {
-	b.queueHeld -= b.queue[i].held
+func (b *Budget) dequeueLocked(i int) {
+	b.queueHeld -= b.queue[i].Held
 	b.queue = slices.Delete(b.queue, i, i+1)
 }
 
 // dispatchAndUnlock grants what fits, releases mu, and wakes the sessions.
-func (b *Buffers) dispatchAndUnlock() {
-	var granted []*claim
+func (b *Budget) dispatchAndUnlock() {
+	var granted []*Claim
 	for len(b.queue) > 0 {
 		i, lane := b.nextLocked()
 		c := b.queue[i]
@@ -172,7 +201,7 @@ func (b *Buffers) dispatchAndUnlock() {
 	b.waiting.Store(int32(len(b.queue)))
 	b.mu.Unlock()
 	for _, c := range granted {
-		c.wake()
+		c.Wake()
 	}
 }
 
@@ -184,10 +213,10 @@ const (
 )
 
 // nextLocked returns the index of the waiter whose turn it is.
-func (b *Buffers) nextLocked() (i, lane int) {
+func (b *Budget) nextLocked() (i, lane int) {
 	turn := b.grants % lanes
 	if turn == provenLane && b.express[provenLane] == nil {
-		if best := slices.MaxFunc(b.queue, func(x, y *claim) int { return cmp.Compare(x.proven, y.proven) }); best.proven > 0 {
+		if best := slices.MaxFunc(b.queue, func(x, y *Claim) int { return cmp.Compare(x.proven, y.proven) }); best.proven > 0 {
 			i, _ = b.findLocked(best.arrival)
 			return i, provenLane
 		}

@@ -1,4 +1,4 @@
-package server
+package admission
 
 import (
 	"slices"
@@ -10,35 +10,35 @@ import (
 const mib = 1 << 20
 
 // ask queues a claim for 1 MiB.
-func ask(b *Buffers, proven uint8) *claim {
-	c := &claim{wake: func() {}}
-	b.enqueue(c, demand{need: mib, proven: proven})
+func ask(b *Budget, proven uint8) *Claim {
+	c := &Claim{Wake: func() {}}
+	b.Enqueue(c, Demand{Need: mib, Proven: proven})
 	return c
 }
 
 // hold collects the grant of c, which then stalls.
-func hold(t *testing.T, b *Buffers, c *claim) *claim {
+func hold(t *testing.T, b *Budget, c *Claim) *Claim {
 	t.Helper()
 	if !c.granted.Swap(false) {
 		t.Fatal("the claim was not granted")
 	}
-	b.report(c, usage{held: mib, stall: stallRequest}, false)
+	b.Report(c, Usage{Held: mib, Stall: StallRequest}, false)
 	return c
 }
 
-func leave(b *Buffers, claims ...*claim) {
+func leave(b *Budget, claims ...*Claim) {
 	for _, c := range claims {
-		b.refund(c.held)
-		b.withdraw(c, !c.revoked.Load())
+		b.Refund(c.Held)
+		b.Withdraw(c, !c.revoked.Load())
 	}
 }
 
 // exhausted runs test on a fake clock, with a budget that four stalled holders have used up. The
 // first has stalled longest, and the last has the overdraft.
-func exhausted(t *testing.T, test func(t *testing.T, b *Buffers, holders []*claim)) {
+func exhausted(t *testing.T, test func(t *testing.T, b *Budget, holders []*Claim)) {
 	synctest.Test(t, func(t *testing.T) {
-		b := NewBuffers(4 * mib)
-		var holders []*claim
+		b := NewBudget(4 * mib)
+		var holders []*Claim
 		for range 4 {
 			holders = append(holders, hold(t, b, ask(b, 0)))
 			time.Sleep(time.Millisecond)
@@ -47,7 +47,7 @@ func exhausted(t *testing.T, test func(t *testing.T, b *Buffers, holders []*clai
 	})
 }
 
-func revokedAfter(d time.Duration, claims []*claim) (indexes []int) {
+func revokedAfter(d time.Duration, claims []*Claim) (indexes []int) {
 	time.Sleep(d)
 	synctest.Wait()
 	for i, c := range claims {
@@ -59,13 +59,13 @@ func revokedAfter(d time.Duration, claims []*claim) (indexes []int) {
 }
 
 func TestReclaimsLongestStalled(t *testing.T) {
-	exhausted(t, func(t *testing.T, b *Buffers, holders []*claim) {
-		b.report(holders[0], holders[0].usage, true)
+	exhausted(t, func(t *testing.T, b *Budget, holders []*Claim) {
+		b.Report(holders[0], holders[0].Usage, true)
 		if got := revokedAfter(time.Minute, holders); got != nil {
 			t.Errorf("revoked %v without pressure", got)
 		}
 		waiter := ask(b, 0)
-		if got := revokedAfter(stallGrace, holders); !slices.Equal(got, []int{1, 2}) || waiter.granted.Load() {
+		if got := revokedAfter(StallGrace, holders); !slices.Equal(got, []int{1, 2}) || waiter.granted.Load() {
 			t.Errorf("revoked %v, want [1 2]", got)
 		}
 		leave(b, holders[1], holders[2])
@@ -74,23 +74,23 @@ func TestReclaimsLongestStalled(t *testing.T) {
 }
 
 func TestProgressIsNotReclaimed(t *testing.T) {
-	exhausted(t, func(t *testing.T, b *Buffers, holders []*claim) {
+	exhausted(t, func(t *testing.T, b *Budget, holders []*Claim) {
 		ask(b, 0)
-		b.report(holders[0], usage{held: mib}, false) // it waits for the disk
+		b.Report(holders[0], Usage{Held: mib}, false) // it waits for the disk
 		for range 10 {
-			if got := revokedAfter(stallGrace*9/10, holders); got != nil {
+			if got := revokedAfter(StallGrace*9/10, holders); got != nil {
 				t.Fatalf("revoked %v", got)
 			}
 			for _, c := range holders[1:] {
-				b.report(c, c.usage, true)
+				b.Report(c, c.Usage, true)
 			}
 		}
 	})
 }
 
 func TestGrantOrder(t *testing.T) {
-	exhausted(t, func(t *testing.T, b *Buffers, holders []*claim) {
-		var waiters []*claim
+	exhausted(t, func(t *testing.T, b *Budget, holders []*Claim) {
+		var waiters []*Claim
 		for i := range 100 {
 			waiters = append(waiters, ask(b, map[int]uint8{20: 1, 50: 2, 70: 2}[i]))
 		}
@@ -101,19 +101,19 @@ func TestGrantOrder(t *testing.T) {
 			}
 		}
 		leave(b, append(waiters, holders[0])...)
-		if n := b.lent.Load(); n != 0 || b.contended() {
+		if n := b.lent.Load(); n != 0 || b.Contended() {
 			t.Errorf("%d bytes are charged after all have left", n)
 		}
 	})
 }
 
 func TestWaitingHoldersDoNotDeadlock(t *testing.T) {
-	exhausted(t, func(t *testing.T, b *Buffers, holders []*claim) {
+	exhausted(t, func(t *testing.T, b *Budget, holders []*Claim) {
 		for _, c := range holders {
-			b.enqueue(c, demand{need: 3 * mib, held: mib})
+			b.Enqueue(c, Demand{Need: 3 * mib, Held: mib})
 		}
 		for range holders {
-			i := slices.IndexFunc(holders, func(c *claim) bool { return c.granted.Load() })
+			i := slices.IndexFunc(holders, func(c *Claim) bool { return c.granted.Load() })
 			if i < 0 || b.lent.Load() > 2*b.Limit() {
 				t.Fatalf("holder %d runs, with %d bytes charged", i, b.lent.Load())
 			}
@@ -122,32 +122,32 @@ func TestWaitingHoldersDoNotDeadlock(t *testing.T) {
 	})
 }
 
-// A backlog of stalled clients is cleared much faster than one stallGrace each, but a backlog of
+// A backlog of stalled clients is cleared much faster than one StallGrace each, but a backlog of
 // slow ones keeps the full grace period.
 func TestBacklog(t *testing.T) {
 	for _, slow := range []bool{false, true} {
-		exhausted(t, func(t *testing.T, b *Buffers, claims []*claim) {
+		exhausted(t, func(t *testing.T, b *Budget, claims []*Claim) {
 			for range 200 {
 				claims = append(claims, ask(b, 0))
 			}
 			start, revoked := time.Now(), 0
-			for b.contended() {
+			for b.Contended() {
 				time.Sleep(busyInterval)
 				synctest.Wait()
-				claims = slices.DeleteFunc(claims, func(c *claim) bool {
+				claims = slices.DeleteFunc(claims, func(c *Claim) bool {
 					if c.granted.Load() {
 						hold(t, b, c)
 					}
 					if c.revoked.Load() {
 						revoked++
-					} else if !slow || c.arrival <= 4 || c.held == 0 || time.Since(c.since) < stallGrace/2 {
+					} else if !slow || c.arrival <= 4 || c.Held == 0 || time.Since(c.since) < StallGrace/2 {
 						return false
 					}
 					leave(b, c)
 					return true
 				})
 			}
-			if took := time.Since(start); slow && revoked != 4 || !slow && took > 12*stallGrace {
+			if took := time.Since(start); slow && revoked != 4 || !slow && took > 12*StallGrace {
 				t.Errorf("slow=%t: %d revoked in %v", slow, revoked, took)
 			}
 		})
@@ -156,18 +156,18 @@ func TestBacklog(t *testing.T) {
 
 // Healthy requests that pass a backlog of stalled clients do not keep it from being cleared quickly.
 func TestBacklogBesideNewcomers(t *testing.T) {
-	exhausted(t, func(t *testing.T, b *Buffers, holders []*claim) {
+	exhausted(t, func(t *testing.T, b *Budget, holders []*Claim) {
 		for _, c := range holders[:3] {
-			b.report(c, usage{held: mib}, false) // not stalled: only the overdraft changes hands
+			b.Report(c, Usage{Held: mib}, false) // not stalled: only the overdraft changes hands
 		}
 		claims := slices.Clone(holders[3:])
 		for range 200 {
 			claims = append(claims, ask(b, 0))
 		}
 		healthy, revoked := ask(b, 0), 0
-		for start := time.Now(); time.Since(start) < 8*stallGrace; time.Sleep(5 * busyInterval) {
+		for start := time.Now(); time.Since(start) < 8*StallGrace; time.Sleep(5 * busyInterval) {
 			synctest.Wait()
-			claims = slices.DeleteFunc(claims, func(c *claim) bool {
+			claims = slices.DeleteFunc(claims, func(c *Claim) bool {
 				if c.granted.Load() {
 					hold(t, b, c)
 				}
@@ -192,8 +192,8 @@ func TestBacklogBesideNewcomers(t *testing.T) {
 
 // A healthy waiter behind a stalled backlog is served although newer clients keep arriving.
 func TestNewcomersDoNotStarveWaiter(t *testing.T) {
-	exhausted(t, func(t *testing.T, b *Buffers, holders []*claim) {
-		var stalled, healthy []*claim
+	exhausted(t, func(t *testing.T, b *Budget, holders []*Claim) {
+		var stalled, healthy []*Claim
 		for range 1000 {
 			stalled = append(stalled, ask(b, 0))
 		}
@@ -201,7 +201,7 @@ func TestNewcomersDoNotStarveWaiter(t *testing.T) {
 			healthy = append(healthy, ask(b, 0))
 		}
 		for _, c := range holders[:3] {
-			b.report(c, usage{held: mib}, false) // not stalled: only the overdraft changes hands
+			b.Report(c, Usage{Held: mib}, false) // not stalled: only the overdraft changes hands
 		}
 		stalled = append(stalled, holders[3])
 		served := make([]int, len(healthy))
@@ -211,7 +211,7 @@ func TestNewcomersDoNotStarveWaiter(t *testing.T) {
 			}
 			time.Sleep(busyInterval)
 			synctest.Wait()
-			stalled = slices.DeleteFunc(stalled, func(c *claim) bool {
+			stalled = slices.DeleteFunc(stalled, func(c *Claim) bool {
 				if c.granted.Load() {
 					hold(t, b, c)
 				}
@@ -232,59 +232,37 @@ func TestNewcomersDoNotStarveWaiter(t *testing.T) {
 	})
 }
 
-func TestDripIsNoProgress(t *testing.T) {
-	for perStep, want := range map[int]bool{1: true, 4 << 10: false} {
-		synctest.Test(t, func(t *testing.T) {
-			s := newTestSession(newSlowLog())
-			defer s.Close()
-			s.parser.MaxItemSize = mib
-			drive(s, "set k 0 0 250000\r\n"+string(make([]byte, 140_000)))
-			s.env.Buffers.SetLimit(1)
-			for range 20 {
-				drive(s, string(make([]byte, perStep)))
-				s.report(true)
-				time.Sleep(stallGrace / 10)
-			}
-			if synctest.Wait(); s.mustRelease() != want {
-				t.Errorf("at %d bytes per step, reclaimed is %t", perStep, !want)
-			}
-		})
-	}
-}
-
 func TestOverdraftEndsWithItsMemory(t *testing.T) {
-	exhausted(t, func(t *testing.T, b *Buffers, holders []*claim) {
+	exhausted(t, func(t *testing.T, b *Budget, holders []*Claim) {
 		waiter := ask(b, 0)
-		b.refund(mib)
-		b.report(holders[3], usage{stall: stallReply}, true) // it only streams now
+		b.Refund(mib)
+		b.Report(holders[3], Usage{Stall: StallReply}, true) // it only streams now
 		hold(t, b, waiter)
 	})
 }
 
 func TestReadersKeepTheirShare(t *testing.T) {
-	exhausted(t, func(t *testing.T, b *Buffers, holders []*claim) {
+	exhausted(t, func(t *testing.T, b *Budget, holders []*Claim) {
 		for _, c := range holders[:3] {
-			b.report(c, usage{held: mib, stall: stallReply}, false)
+			b.Report(c, Usage{Held: mib, Stall: StallReply}, false)
 		}
 		for range 10 {
 			ask(b, 0)
 		}
-		if got := revokedAfter(readerGrace/2, holders); !slices.Equal(got, []int{0, 3}) {
+		if got := revokedAfter(ReaderGrace/2, holders); !slices.Equal(got, []int{0, 3}) {
 			t.Errorf("revoked %v, want [0 3]", got)
 		}
-		if got := revokedAfter(readerGrace, holders); len(got) != 4 {
+		if got := revokedAfter(ReaderGrace, holders); len(got) != 4 {
 			t.Errorf("revoked %v, want all", got)
 		}
 	})
 }
 
 func TestRetainedValuesBlockNobody(t *testing.T) {
-	s := newTestSession(newSlowLog())
-	b := s.env.Buffers
+	b := NewBudget(4 * mib)
 	b.Retain(2 * b.Limit())
-	c := ask(b, 0)
-	leave(b, hold(t, b, c))
-	if !s.acquire(4<<10) || s.mayStream(minStream) {
-		t.Error("want small requests admitted, and no new stream")
+	leave(b, hold(t, b, ask(b, 0)))
+	if !b.TakeSmall(4<<10, 0) {
+		t.Error("a small request was not admitted")
 	}
 }

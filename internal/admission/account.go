@@ -1,0 +1,186 @@
+package admission
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// An Account is the memory that a goroutine holds in a Budget. Set the exported fields before use.
+// It is not safe for concurrent use.
+type Account struct {
+	Budget   *Budget
+	Counters *Counters
+
+	// Turn, if set, is shared by the Accounts of one connection, and has room for one token. While
+	// requests wait for memory, only one of these at a time joins them. A client that does not read is
+	// thus found out at the cost of one request, as on a text connection.
+	Turn    chan struct{}
+	hasTurn bool
+
+	held    int64
+	moved   int64  // bytes since the last progress
+	stall   Stall  // as last reported
+	tracked *owner // nil until the Budget has to know the Account
+}
+
+// An owner is the part of an Account that the Budget's timer uses.
+type owner struct {
+	Claim
+	woken chan struct{} // holds one token
+
+	mu        sync.Mutex
+	interrupt func() // of the transfer in progress; nil if there is none, or after it was called
+}
+
+func (o *owner) wake() {
+	select {
+	case o.woken <- struct{}{}:
+	default:
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.interrupt != nil && o.Revoked() {
+		o.interrupt()
+		o.interrupt = nil
+	}
+}
+
+// arm sets the function that a revocation calls, and reports whether there was one.
+func (o *owner) arm(interrupt func()) (wasArmed bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	wasArmed, o.interrupt = o.interrupt != nil, interrupt
+	return wasArmed
+}
+
+func (a *Account) owner() *owner {
+	if a.tracked == nil {
+		a.tracked = &owner{woken: make(chan struct{}, 1)}
+		a.tracked.Wake = a.tracked.wake
+	}
+	return a.tracked
+}
+
+// Held returns how many bytes are charged.
+func (a *Account) Held() int64 { return a.held }
+
+// Take charges n bytes if they are free now. It takes no lock.
+func (a *Account) Take(n int64) bool {
+	if !a.Budget.Take(n) && !a.Budget.TakeSmall(n, a.held) {
+		return false
+	}
+	a.held += n
+	return true
+}
+
+// Force charges n bytes that are in memory already.
+func (a *Account) Force(n int64) {
+	a.Budget.Force(n)
+	a.held += n
+}
+
+// Reserve charges n bytes, and waits for them until ctx ends or stop is closed. It fails at once if
+// the Account would exceed the whole Budget.
+func (a *Account) Reserve(ctx context.Context, stop <-chan struct{}, n int64) bool {
+	if a.Take(n) {
+		return true
+	}
+	if a.held+n > a.Budget.Limit() {
+		return false
+	}
+	a.Counters.BufferWaits.Add(1)
+	a.Resume()
+	o := a.owner()
+	a.Budget.book(&o.Claim) // or each call of a stalled connection would in turn be the newest waiter
+	for a.Turn != nil && !a.hasTurn && !a.takeTurn() && a.Budget.Contended() {
+		select {
+		case a.Turn <- struct{}{}:
+			a.hasTurn = true
+		case <-time.After(quietInterval):
+		case <-stop:
+			return false
+		case <-ctx.Done():
+			return false
+		}
+	}
+	a.Budget.Enqueue(&o.Claim, Demand{Need: n, Held: a.held, booked: true})
+	for !o.Granted() {
+		select {
+		case <-o.woken:
+			continue
+		case <-stop:
+		case <-ctx.Done():
+		}
+		a.untrack(false)
+		return false
+	}
+	a.held += o.Collect()
+	return true
+}
+
+// Transfer runs f, which waits for the client or on its behalf, and returns how many bytes it has
+// moved. If such waits make no progress while others need the memory, interrupt is called to end f,
+// and Transfer returns false. interrupt must not block, and is never called after Transfer returns.
+func (a *Account) Transfer(stall Stall, interrupt func(), f func() int) bool {
+	if a.held == 0 {
+		f()
+		return true
+	}
+	if stall == StallWait {
+		a.endTurn()
+	}
+	o := a.owner()
+	o.arm(interrupt)
+	if progressed := a.moved > a.held/ProgressShare; progressed || stall != a.stall {
+		a.moved, a.stall = 0, stall
+		a.Budget.Report(&o.Claim, Usage{Held: a.held, Stall: stall}, true)
+	}
+	if o.Revoked() {
+		o.wake()
+	}
+	a.moved += int64(f())
+	if o.arm(nil) {
+		return true
+	}
+	a.Counters.Reclaimed[stall].Add(1)
+	return false
+}
+
+// Resume notes that the transfers have ended, so the memory cannot be reclaimed until the next.
+func (a *Account) Resume() {
+	if a.stall != NotStalled {
+		a.stall = NotStalled
+		a.Budget.Report(&a.tracked.Claim, Usage{Held: a.held}, true)
+	}
+}
+
+// Release returns all memory. The Account can be used again.
+func (a *Account) Release() {
+	a.endTurn()
+	a.Budget.Refund(a.held)
+	if a.held = 0; a.tracked != nil {
+		a.untrack(!a.tracked.Revoked())
+	}
+}
+
+func (a *Account) takeTurn() bool {
+	select {
+	case a.Turn <- struct{}{}:
+		a.hasTurn = true
+	default:
+	}
+	return a.hasTurn
+}
+
+func (a *Account) endTurn() {
+	if a.hasTurn {
+		a.hasTurn = false
+		<-a.Turn
+	}
+}
+
+func (a *Account) untrack(completed bool) {
+	a.Budget.Withdraw(&a.tracked.Claim, completed)
+	a.tracked, a.stall, a.moved = nil, NotStalled, 0
+}

@@ -1,0 +1,11 @@
+// Package admission is the admission policy of every client listener: the text listeners, the
+// relay of a cluster node, and HTTP. A node has one Gate, so a limit or a counter means the same
+// whichever listener a client uses.
+//
+//	resource      bounded by                       when it is used up
+//	connections   Limits, per node and address     a silent connection is replaced, or the new one refused (gate.go)
+//	calls         the same Limits                  a connection is limited to one call (calls.go)
+//	buffers       the Budget                       requests wait (queue.go), and stalled clients lose theirs (reclaim.go)
+//
+// A session, which never blocks, uses the Budget through a Claim. A goroutine uses an Account.
+package admission

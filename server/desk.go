@@ -76,7 +76,8 @@ func (s *Session) atRest() bool { return len(s.out) == s.taken && s.restsOnceSen
 func (s *Session) restsOnceSent() bool {
 	queued := s.op.Lock != nil && s.op.Lock.Waits // a wait keeps all of that
 	return (!s.waiting || queued) && len(s.in) == s.begin && len(s.marks) == 0 && !s.parser.Swallowing() &&
-		s.claim == nil && !s.pointed() && !s.eof && !s.ending && s.tx == nil && s.transfer == nil && s.dump == 0 && s.listing == 0 && s.locks == nil && s.prepared == nil
+		s.claim == nil && !s.pointed() && !s.eof && !s.ending && s.tx == nil && s.transfer == nil && s.dump == 0 && s.listing == 0 && s.locks == nil && s.prepared == nil &&
+		s.long == nil
 }
 
 // leave takes back a session that is at rest.

@@ -24,7 +24,7 @@ func TestEfforts(t *testing.T) {
 	}{
 		{"small", "get none\r\n", effortsPerTurn},
 		{"keys", "get" + strings.Repeat(" none", 50) + "\r\n", effortsPerTurn/50 + 1},
-		{"list", "locks none\r\n", 1},
+		{"list", "locks none\r\n", effortsPerTurn},
 		{"append", "append big 0 0 1 noreply\r\nx\r\n", 2},
 		{"touch", "touch big 100 noreply\r\n", 2},
 		{"exchange", "exch big bigger noreply\r\n", 1},

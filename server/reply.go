@@ -13,6 +13,10 @@ func (s *Session) nextKey() bool {
 		return false
 	}
 	if s.laterKey = s.req.NextKey(); !s.laterKey {
+		if s.long != nil {
+			s.long.answered, s.laterKey = true, true
+			return false
+		}
 		s.out = append(s.out, "END\r\n"...)
 		s.mark(0)
 		return false

@@ -81,6 +81,7 @@ type Session struct {
 	instant  int64     // see now; 0 until it is asked for
 	transfer *Transfer // a snapshot or a watch that the client has asked for, or nil
 	tx       *transaction
+	long     *longGet        // or nil
 	repeat   bool            // the request that was just parsed is postponed, and will be parsed again
 	owing    bool            // the message in op waits for room in out
 	locks    *lock.Range     // the rest of a list that is under way
@@ -122,7 +123,7 @@ type Session struct {
 // has ended.
 func newSession(d wire.Dialect, e *env, wake func()) *Session {
 	s := &Session{dialect: d, env: e, wake: wake, ticket: new(Ticket), lastRequest: new(atomic.Int64)}
-	s.parser = wire.Parser{Dialect: d, MaxItemSize: e.MaxItemSize}
+	s.parser = wire.Parser{Dialect: d, MaxItemSize: e.MaxItemSize, LongGets: true}
 	s.ticket.wake = wake
 	s.prefetcher, _ = e.Executor.(prefetcher)
 	s.meter = e.stats.newMeter()
@@ -142,6 +143,9 @@ func (s *Session) Close() {
 	if s.tx != nil {
 		s.endTransaction()
 	}
+	if s.long != nil {
+		s.failLongGet("")
+	}
 	s.endList()
 	s.endStream()
 	s.env.Buffers.giveBack(s.in)
@@ -152,7 +156,9 @@ func (s *Session) Close() {
 
 // Begun reports whether a request has begun to arrive and is not complete. A large
 // transaction is taken for one.
-func (s *Session) Begun() bool { return len(s.in) > s.begin || s.parser.Swallowing() || s.tx.large() }
+func (s *Session) Begun() bool {
+	return len(s.in) > s.begin || s.parser.Swallowing() || s.long != nil || s.tx.large()
+}
 
 // Served returns how many requests have begun to be executed or were answered, but for those
 // that a large transaction goes on with.
@@ -266,6 +272,11 @@ func (s *Session) Step() Want {
 			s.mark(0)
 			s.efforts--
 			continue
+		case s.long != nil:
+			if !s.stepLongGet() {
+				return WantInput
+			}
+			continue
 		}
 		n, ok := s.parser.Next(s.in[s.begin:], &s.req)
 		s.begin += n
@@ -278,6 +289,8 @@ func (s *Session) Step() Want {
 			if s.handle(s.in[s.begin-n : s.begin]); s.repeat {
 				s.begin -= n
 			}
+		case s.parser.AtLongGet():
+			s.beginLongGet()
 		case n == 0 && s.eof:
 			s.ending = true
 		case n == 0 && s.anonymous() && len(s.in)-s.begin >= maxLoginInput:
@@ -312,7 +325,7 @@ func (s *Session) more() bool { return len(s.in) > s.begin || s.inProgress() }
 
 // inProgress reports whether a request has begun to execute and is not fully answered.
 func (s *Session) inProgress() bool {
-	return s.pointed() || s.transfer != nil || s.dump > 0 || s.listing > 0 || s.locks != nil || s.prepared != nil
+	return s.pointed() || s.transfer != nil || s.dump > 0 || s.listing > 0 || s.locks != nil || s.prepared != nil || s.long != nil
 }
 
 // now is the time of this turn, in Unix ms. One look at the clock does for all its requests: they

@@ -30,6 +30,9 @@ func (s *Session) holding() int64 {
 	if f := s.following(); f != nil {
 		n += f.feed.charged.Load()
 	}
+	if s.long != nil {
+		n += s.long.cost
+	}
 	if tx := s.tx; tx != nil {
 		if n += bufferCost(cap(tx.queue)); tx.batch != nil {
 			n += tx.batch.cost
@@ -117,7 +120,7 @@ func (s *Session) stall() admission.Stall {
 		return admission.NotStalled
 	case s.tx.large():
 		return admission.StallTransaction
-	case len(s.in)-s.begin >= smallBuffer:
+	case len(s.in)-s.begin >= smallBuffer, s.long != nil && s.long.cost > 0:
 		return admission.StallRequest
 	}
 	return admission.StallIdle
@@ -168,7 +171,11 @@ func (s *Session) release() error {
 		s.shrink()
 		return nil
 	case admission.StallRequest:
-		s.parser.Shed()
+		if s.long == nil {
+			s.parser.Shed()
+		} else if !s.long.running {
+			s.failLongGet(wire.ErrNoMemoryGet)
+		}
 	case admission.StallTransaction:
 		s.failTransaction(max(1, s.tx.commands), wire.ErrNoMemory)
 	case admission.StallWait:

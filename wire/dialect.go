@@ -35,7 +35,7 @@ const (
 	MaxLine = 2048
 
 	// MaxGetLine is MaxLine for a line that begins with "get ", "gets ", "gat " or "gats ":
-	// room for some 4,000 keys of the longest kind. memcached has no bound.
+	// room for some 4,000 keys of the longest kind. See Parser.LongGets for longer ones.
 	MaxGetLine = 1 << 20
 
 	// MaxLocksLine is MaxLine for a line that begins with "lockall ": room for

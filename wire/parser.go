@@ -23,6 +23,11 @@ type Parser struct {
 	// Packet identifies the latest request on Binary, for its replies.
 	Packet Packet
 
+	// LongGets makes Next stop at a get line that reaches MaxGetLine, instead of ending the
+	// connection. See AtLongGet.
+	LongGets bool
+
+	long    bool   // see AtLongGet
 	begun   bool   // a byte has been seen: the binary protocol shows in the first
 	shed    bool   // see Shed
 	doomed  bool   // the next result is a Hangup
@@ -88,6 +93,14 @@ func (p *Parser) Need() int {
 // no request has begun.
 func (p *Parser) Swallowing() bool { return p.swallow > 0 }
 
+// AtLongGet reports, once, that Next has stopped at a long get. The caller must consume the line,
+// its end included, before it calls Next again.
+func (p *Parser) AtLongGet() bool {
+	long := p.long
+	p.long = false
+	return long
+}
+
 // Shed refuses the request that is being gathered, since there is no memory for
 // it: the next call of Next answers it and swallows the rest.
 func (p *Parser) Shed() { p.shed = true }
@@ -101,6 +114,10 @@ func (p *Parser) nextLine(in []byte, r *Request) (n int, ok bool) {
 	length := p.scanned + i // of the line, \n not counted
 	if i < 0 {
 		length = len(in)
+	}
+	if length >= MaxGetLine && p.LongGets && p.maxLine(in) == MaxGetLine {
+		p.long, p.scanned, p.shed = true, 0, false
+		return 0, false
 	}
 	if length > MaxLine && length > p.maxLine(in) {
 		if p.Dialect == Weensy {

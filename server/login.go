@@ -217,11 +217,13 @@ func (s *Session) logIn() bool {
 		return true
 	}
 	s.env.Gate.LoginFailures.Add(1)
-	known := "(unknown)" // what was sent may be a password or an application's data
-	if s.env.Guard.HasPassword(name) {
-		known = string(name)
+	known, reason := s.env.Guard.Failure(name, password)
+	if failure == wire.ErrManyLogins {
+		reason = "too many logins are waiting"
+	} else if r.Op == wire.Auth && r.Err != "" {
+		reason = r.Err
 	}
-	s.env.logins.failureLog.log(s.env, "login failed", s.client, slog.String("user", known))
+	s.env.logins.failureLog.log(s.env, "login failed", s.client, slog.Group("", "user", known, "reason", reason))
 	s.refuse(failure)
 	r.NoReply, s.ending = false, true // nothing that was sent behind it is executed
 	return true

@@ -150,6 +150,20 @@ func TestNothingRunsBehindAFailedLogin(t *testing.T) {
 	}
 }
 
+func TestFailedLoginLogsCause(t *testing.T) {
+	t.Parallel()
+	for login, want := range map[string]string{
+		loginPacket(0x21, 0, "CRAM-MD5", ""): "CRAM-MD5 is not supported",
+		"auth root secret \r\n":              `user=root reason="wrong password; the one that was sent ends with a space"`,
+		"auth nobody secret\r\n":             `user=(unknown) reason="no such user"`,
+	} {
+		var log lockedLog
+		db := openWithUsers(t, func(c *weensydb.Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+		dial(t, db.MemcacheAddr()).send(t, login)
+		testutil.Eventually(t, want, func() bool { return strings.Contains(log.String(), want) })
+	}
+}
+
 func TestLimitsBeforeLogin(t *testing.T) {
 	t.Parallel()
 	db := openWithUsers(t, nil)

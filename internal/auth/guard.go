@@ -110,7 +110,7 @@ func (g *Guard) HasPassword(name []byte) bool {
 // Failure describes a failed login for the log. It does not repeat an unknown name, which may be a
 // password or an application's data.
 func (g *Guard) Failure(name, password []byte) (user, reason string) {
-	u := g.state.Load().directory.users[string(name)]
+	u := g.NamedUser(string(name))
 	switch {
 	case u == nil:
 		return "(unknown)", "no such user"

@@ -143,7 +143,11 @@ func (s *Server) login(req *http.Request, certificateName string) *auth.User {
 	s.gate().Logins.Add(1)
 	user := s.options.Guard.Authenticate(ctx, ip, name, password)
 	if user == nil {
-		s.noteLoginFailure(req.RemoteAddr)
+		known, reason := s.options.Guard.Failure([]byte(name), []byte(password))
+		if ctx.Err() != nil {
+			reason = "the password was not checked in time"
+		}
+		s.noteLoginFailure(req.RemoteAddr, known, reason)
 	}
 	return user
 }
@@ -154,12 +158,11 @@ var ended = func() context.Context {
 	return ctx
 }()
 
-// noteLoginFailure logs at most one line a second. It omits the user name, which may be a
-// misplaced password.
-func (s *Server) noteLoginFailure(remote string) {
+// noteLoginFailure logs at most one line a second.
+func (s *Server) noteLoginFailure(remote, user, reason string) {
 	s.gate().LoginFailures.Add(1)
 	if now := time.Now().Unix(); s.failureLogged.Swap(now) != now {
-		s.options.Logger.Warn("HTTP login failed", "remote", remote)
+		s.options.Logger.Warn("HTTP login failed", "remote", remote, "user", user, "reason", reason)
 	}
 }
 

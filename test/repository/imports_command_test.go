@@ -291,6 +291,7 @@ var commandImports = map[string]room{
 	"internal/cli/session": {
 		imports: why{
 			"golang.org/x/term":            "whether a stream is a terminal",
+			"weensydb/internal/auth":       "parses certificates and keys",
 			"weensydb/internal/cli/exit":   "exit codes",
 			"weensydb/internal/cli/remote": "the connection to a server",
 			"weensydb/internal/supervise":  "signals and child processes",

@@ -64,6 +64,8 @@ func (s Security) Explain(addr string, err error) error {
 		return exit.Misused("%w; a list is for the nodes of one cluster, and does not spread keys over servers", err)
 	case errors.Is(err, handshake.ErrRequired):
 		return exit.Refused("%s requires a login: add %suser NAME", addr, flag)
+	case errors.Is(err, handshake.ErrRejected) && strings.TrimSpace(s.Password) != s.Password:
+		return exit.Refused("%s rejected the login of %q: wrong user name or password; the password begins or ends with a space", addr, s.User)
 	case errors.Is(err, handshake.ErrRejected):
 		return exit.Refused("%s rejected the login of %q: wrong user name or password", addr, s.User)
 	case errors.Is(err, handshake.ErrNoUsers):

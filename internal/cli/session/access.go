@@ -3,8 +3,10 @@ package session
 import (
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
+	"fmt"
+	"io"
 
+	"weensydb/internal/auth"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/textio"
@@ -44,7 +46,7 @@ func (s *Session) Security() (remote.Security, error) {
 // "from-".
 func (s *Session) Load(a Access, prefix string) (security remote.Security, err error) {
 	security.Prefix, security.User = prefix, a.User
-	if security.TLS, err = a.loadTLS("--" + prefix); err != nil {
+	if security.TLS, err = a.loadTLS("--"+prefix, s.Stderr); err != nil {
 		return security, err
 	}
 	if a.User != "" {
@@ -62,7 +64,7 @@ func (s *Session) Load(a Access, prefix string) (security remote.Security, err e
 }
 
 // loadTLS returns nil if TLS is off. dashes is what the names of the flags begin with.
-func (a Access) loadTLS(dashes string) (*tls.Config, error) {
+func (a Access) loadTLS(dashes string, warnings io.Writer) (*tls.Config, error) {
 	on := cmp.Or(a.TLSCA, a.TLSCert, a.TLSKey, a.TLSServerName) != ""
 	if a.TLS != nil {
 		on = *a.TLS
@@ -77,8 +79,12 @@ func (a Access) loadTLS(dashes string) (*tls.Config, error) {
 		if err != nil {
 			return nil, err
 		}
-		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM([]byte(pem)) {
-			return nil, exit.Misused("%stls-ca: %s holds no certificate in PEM format", dashes, a.TLSCA)
+		certs, skipped := auth.ParseCertificates(pem)
+		if len(certs) == 0 {
+			return nil, exit.Misused("%stls-ca: %s %w", dashes, a.TLSCA, skipped[0])
+		}
+		if config.RootCAs = auth.Pool(certs); len(skipped) > 0 {
+			fmt.Fprintln(warnings, textio.Line(fmt.Sprintf("weensydb: warning: %stls-ca: %s %v; it is skipped", dashes, a.TLSCA, skipped[0])))
 		}
 	}
 	if a.TLSCert == "" && a.TLSKey != "" {
@@ -95,17 +101,11 @@ func (a Access) loadTLS(dashes string) (*tls.Config, error) {
 	return config, nil
 }
 
-func (a Access) loadKeyPair(dashes string) (pair tls.Certificate, err error) {
-	cert, err := readSecret(dashes+"tls-cert", a.TLSCert)
-	key := cert
-	if err == nil && a.TLSKey != "" {
-		key, err = readSecret(dashes+"tls-key", a.TLSKey)
-	}
+func (a Access) loadKeyPair(dashes string) (tls.Certificate, error) {
+	read := func(name string) (string, error) { return textio.ReadFile(name, maxSecretFile) }
+	pair, err := auth.KeyPair(a.TLSCert, cmp.Or(a.TLSKey, a.TLSCert), read)
 	if err != nil {
-		return pair, err
-	}
-	if pair, err = tls.X509KeyPair([]byte(cert), []byte(key)); err != nil {
-		return pair, exit.Misused("%stls-cert and %[1]stls-key must be a certificate and its unencrypted key in PEM format: %w", dashes, err)
+		return pair, exit.Misused("%stls-cert and %[1]stls-key: %w", dashes, err)
 	}
 	return pair, nil
 }

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
 
 	"weensydb/store"
 	"weensydb/wire"
@@ -40,9 +43,7 @@ func (l *hookedLog) Execute(req *store.Request, res *store.Result, t *Ticket) bo
 func bothWays(t *testing.T, clients int, test func(r *roundRig)) {
 	t.Run("ring", func(t *testing.T) {
 		r := newRoundRig(t, clients)
-		if r.loop.round.ring == nil {
-			t.Skip("io_uring is not available")
-		}
+		r.needRing()
 		if test(r); r.loop.round.ring == nil {
 			t.Error("the ring was given up")
 		}
@@ -52,6 +53,18 @@ func bothWays(t *testing.T, clients int, test func(r *roundRig)) {
 		r.loop.round.closeRing()
 		test(r)
 	})
+}
+
+// needRing skips the test only if the kernel refuses io_uring, and fails it if openRing is broken.
+func (r *roundRig) needRing() {
+	params := [30]uint32{2: 1 << 7} // io_uring_params with IORING_SETUP_SUBMIT_ALL, from Linux 5.18
+	fd, _, errno := syscall.Syscall(unix.SYS_IO_URING_SETUP, 1, uintptr(unsafe.Pointer(&params)), 0)
+	if errno != 0 {
+		r.Skip("the kernel refuses io_uring:", errno)
+	}
+	if syscall.Close(int(fd)); r.loop.round.ring == nil {
+		r.Fatal("the kernel offers io_uring, but the loop has no ring")
+	}
 }
 
 func newRoundRig(t *testing.T, clients int) *roundRig {
@@ -212,10 +225,8 @@ func closesBrokenConnection(r *roundRig) {
 
 func TestRoundSurvivesRefusedRing(t *testing.T) {
 	r := newRoundRig(t, 2)
+	r.needRing()
 	ring := r.loop.round.ring
-	if ring == nil {
-		t.Skip("io_uring is not available")
-	}
 	replies := r.store(5)
 	defer syscall.Close(ring.fd)
 	ring.fd = -1

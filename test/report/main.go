@@ -1,6 +1,9 @@
 // Report reads the output of "go test -json" and prints a line per package and the
 // output of failed tests. It ends with a "FAILED:" line per failure, which names the
 // running tests even if the process crashed or timed out.
+//
+// Each skipped test gets a "SKIPPED:" line. The argument names a file of regular
+// expressions, and a skip whose line matches none of them is a failure.
 package main
 
 import (
@@ -8,14 +11,23 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 )
 
 func main() {
-	if !report(os.Stdin, os.Stdout) {
+	if len(os.Args) != 2 {
+		log.Fatal("usage: go test -json | report ALLOWED-SKIPS")
+	}
+	list, err := os.ReadFile(os.Args[1])
+	if err != nil {
+		log.Fatal(err)
+	}
+	if !report(os.Stdin, os.Stdout, string(list)) {
 		os.Exit(1)
 	}
 }
@@ -35,13 +47,19 @@ type test struct {
 type reporter struct {
 	out             io.Writer
 	running         map[string]map[string]*test // by package and name
-	failures        []string
-	passed, skipped int
+	allowed         []*regexp.Regexp
+	skips, failures []string
+	passed          int
 }
 
 // report returns whether there was no failure.
-func report(in io.Reader, out io.Writer) bool {
+func report(in io.Reader, out io.Writer, allowedSkips string) bool {
 	r := reporter{out: out, running: map[string]map[string]*test{}}
+	for line := range strings.Lines(allowedSkips) {
+		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+			r.allowed = append(r.allowed, regexp.MustCompile("^(?:"+line+")"))
+		}
+	}
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, 16<<20)
 	for lines.Scan() {
@@ -58,7 +76,10 @@ func report(in io.Reader, out io.Writer) bool {
 	if err := lines.Err(); err != nil {
 		r.failures = append(r.failures, "reading test output: "+err.Error())
 	}
-	fmt.Fprintf(out, "%d passed, %d failed, %d skipped\n", r.passed, len(r.failures), r.skipped)
+	for _, skip := range r.skips {
+		fmt.Fprintln(out, "SKIPPED:", skip)
+	}
+	fmt.Fprintf(out, "%d passed, %d failed, %d skipped\n", r.passed, len(r.failures), len(r.skips))
 	for _, failure := range r.failures {
 		fmt.Fprintln(out, "FAILED:", failure)
 	}
@@ -90,11 +111,25 @@ func (r *reporter) handle(e event) {
 		r.passed++
 		delete(tests, e.Test)
 	case e.Action == "skip":
-		r.skipped++
+		r.skip(t, e.Package+" "+e.Test)
 		delete(tests, e.Test)
 	case e.Action == "fail":
 		r.fail(t, e.Package+" "+e.Test)
 		delete(tests, e.Test)
+	}
+}
+
+// logLine matches a message of a test. The last one is the reason for a skip.
+var logLine = regexp.MustCompile(`(?m)^\s+\S+\.go:\d+: (.*)$`)
+
+func (r *reporter) skip(t *test, name string) {
+	line := name + ":"
+	if logged := logLine.FindAllStringSubmatch(t.output.String(), -1); logged != nil {
+		line += " " + logged[len(logged)-1][1]
+	}
+	r.skips = append(r.skips, line)
+	if !slices.ContainsFunc(r.allowed, func(allowed *regexp.Regexp) bool { return allowed.MatchString(line) }) {
+		r.failures = append(r.failures, line+" (this skip is not allowed)")
 	}
 }
 

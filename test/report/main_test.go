@@ -15,7 +15,9 @@ import (
 func TestReport(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	cases := []struct{ name, source, detail, summary string }{
-		{"pass", `func TestA(*testing.T) {}`, "ok  \tm/pass", " passed, 5 failed"},
+		{"pass", `func TestA(*testing.T) {}`, "ok  \tm/pass", " passed, 6 failed, 2 skipped"},
+		{"allowed", `func TestA(t *testing.T) { t.Log("first"); t.Skip("no disk") }`, "ok  \tm/allowed", "SKIPPED: m/allowed TestA: no disk\n"},
+		{"skip", `func TestA(t *testing.T) { t.Skip("broken") }`, "SKIPPED: m/skip TestA: broken\n", "FAILED: m/skip TestA: broken (this skip"},
 		{"fail", `func TestA(t *testing.T) { t.Error("mismatch") }`, "mismatch", "FAILED: m/fail TestA\n"},
 		{"crash", `func TestA(*testing.T) { go panic("boom"); select {} }`, "panic: boom", "FAILED: m/crash TestA (running"},
 		{"hang", `func TestA(*testing.T) { select {} }`, "test timed out", "FAILED: m/hang TestA (running"},
@@ -33,7 +35,7 @@ func TestReport(t *testing.T) {
 	}
 	events, err := cmd.CombinedOutput()
 	var out strings.Builder
-	if report(bytes.NewReader(events), &out) {
+	if report(bytes.NewReader(events), &out, "# a comment\n\nm/\\w+ TestA: no disk\n") {
 		t.Errorf("no failure was reported; go test: %v", err)
 	}
 	for _, c := range cases {

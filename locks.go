@@ -3,6 +3,7 @@ package weensydb
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"time"
 
 	"weensydb/client"
@@ -77,11 +78,27 @@ func (e embedded) Coordinate(ctx, patience context.Context, r *wire.Coordination
 	}
 	d := &req.Lock.Answer
 	ends := client.LeaseEnds(began, d.Waited, d.TTL)
-	return client.Answer{Number: d.Number, Token: d.Token, Body: bytes.Clone(d.Body), Ends: ends}, lockOutcome[d.Status]
+	return client.Answer{Number: d.Number, Token: d.Token, Body: bytes.Clone(d.Body), Ends: ends}, lockError(d.Status)
 }
 
-// lockOutcome is the error that a lock.Status stands for.
-var lockOutcome = [...]error{lock.OK: nil, lock.Busy: ErrBusy, lock.Lost: ErrLost, lock.Full: ErrFull, lock.Invalid: ErrKey, lock.Bound: ErrHeld}
+// lockError returns the error that a lock.Status stands for.
+func lockError(status lock.Status) error {
+	switch status {
+	case lock.OK:
+		return nil
+	case lock.Busy:
+		return ErrBusy
+	case lock.Lost:
+		return ErrLost
+	case lock.Full:
+		return ErrFull
+	case lock.Invalid:
+		return ErrKey
+	case lock.Bound:
+		return ErrHeld
+	}
+	return fmt.Errorf("%w: unexpected status %d", ErrUnknownOutcome, status)
+}
 
 // coordination is r in the words of the Table.
 func coordination(r *wire.Coordination) *store.Coordination {

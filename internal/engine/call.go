@@ -78,7 +78,7 @@ func (cr *Caller) Perform(ctx context.Context, c *Call) error {
 		err = await(ctx, cr.engine, cr.engine.log.Failed(), c.Result.Position)
 	}
 	if err == nil {
-		err = outcome[c.Result.Status]
+		err = errorOf(c.Result.Status)
 	}
 	return err
 }

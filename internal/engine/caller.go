@@ -99,7 +99,7 @@ func (cr *Caller) Wait(ctx, patience context.Context, req *store.Request) (began
 		err = await(ctx, cr.engine, cr.engine.log.Failed(), res.Position)
 	}
 	if err == nil {
-		err = outcome[res.Status]
+		err = errorOf(res.Status)
 	}
 	if err == client.ErrHeld {
 		err = cr.inVain(ctx)
@@ -157,7 +157,9 @@ func (cr *Caller) NextPage(ctx context.Context, cursor *store.Cursor) (more bool
 		c.Result.Status, c.Result.Holder = store.Held, cursor.Holder
 		if err = cr.awaitRoom(ctx, c); err == nil {
 			cr.engine.keys.Done(&c.Request)
-			err = outcome[c.Result.Status]
+			if c.Result.Status != store.Held { // or else the key has been released
+				err = errorOf(c.Result.Status)
+			}
 		}
 	}
 	return more, err
@@ -192,9 +194,18 @@ func listLogged[T any](ctx context.Context, cr *Caller, list func() ([]T, uint64
 	return held, await(ctx, cr.engine, cr.engine.log.Failed(), position)
 }
 
-// outcome is the error that a status stands for.
-var outcome = [...]error{
-	store.OK:         nil,
+// errorOf returns the error that a status stands for. Only OK is a success.
+func errorOf(status store.Status) error {
+	switch {
+	case status == store.OK:
+		return nil
+	case int(status) < len(failures) && failures[status] != nil:
+		return failures[status]
+	}
+	return fmt.Errorf("%w: unexpected status %d", client.ErrUnknownOutcome, status)
+}
+
+var failures = [...]error{
 	store.NotFound:   client.ErrNotFound,
 	store.NotStored:  client.ErrNotStored,
 	store.Exists:     client.ErrExists,
@@ -205,7 +216,6 @@ var outcome = [...]error{
 	store.TooLarge:   client.ErrTooLarge,
 	store.Lost:       client.ErrLost,
 	store.NoLog:      client.ErrNoLog,
-	store.Held:       nil, // no longer
 	store.TimedOut:   client.ErrHeld,
 	store.NameUsed:   client.ErrDecided,
 	store.TooMany:    client.ErrNoMemory,

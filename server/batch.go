@@ -205,7 +205,11 @@ func (s *Session) replyAborted(status store.Status) {
 		s.eachQueued(func(command int) bool {
 			if command == failed {
 				s.op, s.res.Outcome = b.Requests[request], store.Outcome{Status: status}
-				s.encode()
+				if s.encodable() {
+					s.encode()
+				} else {
+					s.unexpected()
+				}
 			}
 			return command < failed
 		})

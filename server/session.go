@@ -427,6 +427,10 @@ func (s *Session) reply() bool {
 	case store.TimedOut:
 		s.errorLine(wire.ErrHeld)
 	default:
+		if (s.res.Status != store.OK || s.op.Lock != nil) && !s.encodable() {
+			s.unexpected()
+			break
+		}
 		if s.op.Lock != nil {
 			if s.purging() {
 				s.newest = max(s.newest, s.res.Position)

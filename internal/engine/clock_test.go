@@ -102,7 +102,7 @@ func (s *simDB) set(key string, ttl time.Duration) {
 func (s *simDB) flushIn(d time.Duration) {
 	var res store.Result
 	s.Execute(&store.Request{Op: store.Flush, Expiry: s.Now() + d.Milliseconds()}, &res, nil)
-	s.ok(outcome[res.Status])
+	s.ok(errorOf(res.Status))
 }
 
 func (s *simDB) wantKeys(want ...string) {

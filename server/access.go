@@ -61,7 +61,7 @@ var rules = [256]rule{
 
 	wire.Stats: {nameless, auth.Admin}, wire.FlushAll: {nameless, auth.Admin}, wire.MemLimit: {nameless, auth.Admin},
 	wire.MetaDump: {nameless, auth.Admin}, wire.MGDump: {nameless, auth.Admin},
-	wire.Snapshot: {nameless, auth.Admin}, wire.Backup: {nameless, auth.Admin}, wire.Purge: {nameless, auth.Admin},
+	wire.Snapshot: {nameless, auth.Admin}, wire.Backup: {nameless, auth.Admin}, wire.Advance: {nameless, auth.Admin}, wire.Purge: {nameless, auth.Admin},
 }
 
 // routineByRights has, for each set of rights, a bit for each operation on a key that they allow

@@ -101,7 +101,7 @@ var requestRights = map[string][]string{
 		"exch K a:0", "exch a:0 K", "!exch a:0 K", "!cas K 1 1\r\nxy", "recv K", "take K 1",
 	},
 	"admin": {
-		"flush_all", "cache_memlimit 64", "lru_crawler metadump all", "lru_crawler mgdump all", "snapshot", "!backup", "purge locks all",
+		"flush_all", "cache_memlimit 64", "advance 1", "lru_crawler metadump all", "lru_crawler mgdump all", "snapshot", "!backup", "purge locks all",
 		"stats conns", "stats reset", "stats cachedump 1 0", "stats detail dump", "stats slowlog", "stats hotkeys", "stats new",
 	},
 }

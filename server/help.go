@@ -34,6 +34,7 @@ Administration:
   lru_crawler metadump|mgdump all
   flush_all [DELAY]
   cache_memlimit MIB
+  advance POSITION
   verbosity N
   version
 `

@@ -43,6 +43,8 @@ func (s *Session) plan(now int64) bool {
 			op.Expiry = expiry(r.Exptime, now)
 		}
 		s.env.stats.flushes.Add(1)
+	case wire.Advance:
+		op.Op, op.NewCAS = store.Advance, r.Delta
 	case wire.MetaDebug:
 		op.Op = store.Peek
 		s.env.stats.metas.Add(1)

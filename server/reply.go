@@ -47,6 +47,8 @@ func (s *Session) encode() {
 			s.fillItem(&it)
 			s.value(wire.AppendValue(s.out, r.Key, &it, r.WantCAS), "\r\n")
 		}
+	case r.Op == wire.Advance && s.res.Status == store.OK:
+		s.out = wire.AppendNumbers(s.out, "POSITION", s.res.Number)
 	case r.NoReply:
 	case (r.Op == wire.Incr || r.Op == wire.Decr) && s.res.Status == store.OK:
 		s.out = wire.AppendNumber(s.out, s.res.Number)

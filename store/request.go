@@ -24,6 +24,7 @@ const (
 	Coordinate           // do what Lock asks of locks and mailboxes
 	Commit               // let the prepared transaction of the name Key happen
 	Abort                // or never
+	Advance              // use up some of the positions up to NewCAS; Number is the latest position
 )
 
 // Never is the Expiry of an item that does not expire.

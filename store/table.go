@@ -113,6 +113,8 @@ func (t *Table) Execute(req *Request, now int64, res *Result) {
 		t.coordinate(req, res)
 	case Flush:
 		t.flush(req, res)
+	case Advance:
+		t.useUp(req, res)
 	case Commit, Abort:
 		t.settle(req, res)
 	default:

@@ -227,6 +227,12 @@ func (p *Parser) parseAdmin(line []byte, r *Request) {
 		if r.Delta, ok = t.uint32(1); !ok {
 			r.fail(ErrUnknown)
 		}
+	case "advance":
+		r.Op = Advance
+		var ok bool
+		if r.Delta, ok = parseUint(t.at[1], math.MaxUint64); t.n != 2 || !ok {
+			r.fail(ErrFormat)
+		}
 	case "shutdown":
 		r.fail(ErrShutdown)
 	default:

@@ -67,6 +67,7 @@ const (
 	ListKeys                 // Arg: prefix
 	Mailboxes                // Arg: prefix
 	Purge                    // Arg: prefix or name; Delta: PurgeMailboxes and PurgeExact
+	Advance                  // Delta: the position to use up to
 	opCount
 )
 
@@ -75,7 +76,7 @@ var opNames = [opCount]string{
 	"touch", "exch", "flush_all", "mg", "ms", "md", "ma", "me", "mn", "stats", "version", "verbosity", "cache_memlimit",
 	"metadump", "mgdump", "snapshot", "backup", "begin", "commit", "abort", "prepare", "commit", "abort", "prepared", "nowait",
 	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup", "help", "protocol",
-	"auth", "mechanisms", "role", "watch", "watch", "position", "keys", "mailboxes", "purge",
+	"auth", "mechanisms", "role", "watch", "watch", "position", "keys", "mailboxes", "purge", "advance",
 }
 
 // String returns the word of the protocol.

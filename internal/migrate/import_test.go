@@ -9,6 +9,7 @@ import (
 	"math"
 	"net"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -51,8 +52,8 @@ func comparables(t *testing.T, lines []string) []string {
 	return all
 }
 
-// TestExportImport: all that an import can keep is in the other server, also after
-// it was done twice.
+// TestExportImport: all that an import can keep is in the other server. A second import
+// differs only in the CAS tokens.
 func TestExportImport(t *testing.T) {
 	_, from := clitest.OpenIn(t, t.TempDir())
 	_, to := clitest.OpenIn(t, t.TempDir())
@@ -62,11 +63,15 @@ func TestExportImport(t *testing.T) {
 		t.Fatalf("export: %+v", o)
 	}
 	want := comparables(t, clitest.Exported(t, from))
-	for range 2 {
+	for _, ignored := range []string{`^$`, `"cas":\d+`} {
+		equal := func(a, b string) bool {
+			re := regexp.MustCompile(ignored)
+			return re.ReplaceAllString(a, "") == re.ReplaceAllString(b, "")
+		}
 		if o := clitest.Invoke(t, "", "import", "--server", to, file); o != (clitest.Outcome{Code: 0, Stdout: "10 items imported\n", Stderr: ""}) {
 			t.Fatalf("import: %+v", o)
 		}
-		if got := comparables(t, clitest.Exported(t, to)); !slices.Equal(got, want) {
+		if got := comparables(t, clitest.Exported(t, to)); !slices.EqualFunc(got, want, equal) {
 			t.Errorf("imported\n%.3000s\nwant\n%.3000s", got, want)
 		}
 	}

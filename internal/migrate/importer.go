@@ -23,6 +23,7 @@ type importer struct {
 	weensyDB bool // the target is one
 	cache    bool // the target is memcached or a WeensyDB cache
 	tally    *Tally
+	tokens   tokens        // only the sending goroutine changes it
 	over     chan struct{} // closed when the sending goroutine has ended
 
 	mu       sync.Mutex // guards the rest
@@ -39,7 +40,8 @@ type importer struct {
 type queuedItem struct {
 	name      itemName
 	requests  [][]byte
-	shortened bool // its expiry is beyond the protocol's range
+	token     uint64 // its CAS token, or 0 if it gets a new one
+	shortened bool   // its expiry is beyond the protocol's range
 }
 
 // Limits of a batch.
@@ -49,7 +51,7 @@ const (
 )
 
 func newImporter(c *remote.Client, t *Tally) *importer {
-	i := &importer{target: newPipeline(c), weensyDB: c.IsWeensyDB(), cache: isCache(c), tally: t, over: make(chan struct{}), keys: map[string]bool{}}
+	i := &importer{target: newPipeline(c), weensyDB: c.IsWeensyDB(), cache: isCache(c), tally: t, tokens: newTokens(c), over: make(chan struct{}), keys: map[string]bool{}}
 	i.changed.L = &i.mu
 	go i.send()
 	return i
@@ -74,7 +76,8 @@ func (i *importer) put(it *movedItem, name itemName) error {
 		i.tally.misread(name, errLongKey)
 		return nil
 	}
-	item := queuedItem{name, it.requests(exptime), late}
+	it.cas = i.tokens.keep(it.cas)
+	item := queuedItem{name, it.requests(exptime), it.cas, late}
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	for i.lost == nil && (len(i.batch) >= maxBatchItems || i.size >= maxBatchSize || i.keys[name.key]) {
@@ -120,6 +123,9 @@ func (i *importer) nextBatch(result error) (batch []queuedItem) {
 }
 
 func (i *importer) store(batch []queuedItem) error {
+	if err := i.tokens.advance(i.target.client, batch); err != nil {
+		return err
+	}
 	var unfinished []queuedItem
 	calls := make([]batchCall, len(batch))
 	stored := make(map[string]int, len(batch)) // by key, the last index that the server accepted
@@ -130,7 +136,7 @@ func (i *importer) store(batch []queuedItem) error {
 				i.refused(it.name, string(r.Line))
 				return nil
 			case len(it.requests) > 1:
-				unfinished = append(unfinished, queuedItem{it.name, it.requests[1:], it.shortened})
+				unfinished = append(unfinished, queuedItem{it.name, it.requests[1:], it.token, it.shortened})
 			default:
 				i.tally.store()
 				if it.shortened {

@@ -413,7 +413,7 @@ func TestExpires(t *testing.T) {
 // server understands.
 func TestFetchRequest(t *testing.T) {
 	request := appendFetch(nil, []byte("a b"))
-	if string(request) != "mg YSBi b t f v\r\n" {
+	if string(request) != "mg YSBi b t f c v\r\n" {
 		t.Errorf("%q", request)
 	}
 	if !memcachedCanCarry(bytes.Repeat([]byte("k"), wire.MaxKeyLen)) || memcachedCanCarry(bytes.Repeat([]byte(" "), 190)) {

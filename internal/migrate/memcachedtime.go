@@ -54,6 +54,9 @@ func fetched(l listedKey, r *wire.Reply, asked, now int64) (it movedItem, err er
 		case 't':
 			left, bad := strconv.ParseInt(word[1:], 10, 64)
 			it.expiry, err = l.expires(left, asked, now), errors.Join(err, bad)
+		case 'c':
+			token, bad := strconv.ParseUint(word[1:], 10, 64)
+			it.cas, err = token, errors.Join(err, bad)
 		case 'X':
 			it.stale = true
 		case 'Z': // W would be: nobody has won it but us

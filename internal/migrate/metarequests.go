@@ -37,10 +37,10 @@ func appendMetaKey(dst []byte, word string, key []byte) (request []byte, flag st
 	return base64.StdEncoding.AppendEncode(dst, key), " b"
 }
 
-// appendFetch asks for an item: its value, client flags and remaining time.
+// appendFetch asks for an item: its value, client flags, remaining time and CAS token.
 func appendFetch(dst, key []byte) []byte {
 	dst, b64 := appendMetaKey(dst, "mg ", key)
-	return append(append(dst, b64...), " t f v\r\n"...)
+	return append(append(dst, b64...), " t f c v\r\n"...)
 }
 
 // The protocol's times are the seconds of Unix, in 32 bits; up to 30 days they count

@@ -165,6 +165,25 @@ func TestRegionOutlivesItsServer(t *testing.T) {
 	}
 }
 
+func TestCopiesOfAnotherDatabaseAreDropped(t *testing.T) {
+	t.Parallel()
+	addr, other := []string{testutil.ReserveAddr(t)}, t.TempDir()
+	successor := openDB(t, weensydb.Config{Dir: other})
+	for range 20 { // it passes the position of the first
+		must(t, successor.Set(t.Context(), "other", nil))
+	}
+	must(t, successor.Close())
+	server := openDB(t, weensydb.Config{Memcache: addr})
+	r := newRegion(t, openClient(t, client.Config{Addr: addr[0]}), PageSize)
+	poke(t, r, 0, 1)
+	peek(t, r, 0)
+	must(t, server.Close())
+	openDB(t, weensydb.Config{Dir: other, Memcache: addr})
+	testutil.Eventually(t, "the region is gone", func() bool {
+		return errors.Is(r.View(t.Context(), func([]byte) error { return nil }), errRemoved)
+	})
+}
+
 // TestRestartsAreFew scans and samples a region that has no copies yet.
 func TestRestartsAreFew(t *testing.T) {
 	t.Parallel()

@@ -37,7 +37,7 @@ var rules = [256]rule{
 	wire.Auth: {public, 0}, wire.Mechanisms: {public, 0},
 
 	wire.Error: {nameless, 0}, wire.Help: {nameless, 0}, wire.Protocol: {nameless, 0}, wire.Version: {nameless, 0},
-	wire.Role:     {nameless, 0},
+	wire.Role: {nameless, 0}, wire.Identity: {nameless, 0},
 	wire.MetaNoop: {nameless, 0}, wire.NoWait: {nameless, 0}, wire.Verbosity: {nameless, 0},
 	wire.Begin: {nameless, 0}, wire.Commit: {nameless, 0}, wire.Abort: {nameless, 0}, // each queued request is checked
 

@@ -20,6 +20,8 @@ func (s *Session) answer() {
 		s.line("VERSION " + s.env.Version)
 	case wire.Role:
 		s.role()
+	case wire.Identity:
+		s.identity()
 	case wire.Verbosity:
 		s.errorLine("OK")
 	case wire.MemLimit:

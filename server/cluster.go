@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"net"
+	"strings"
 	"unique"
 
 	"weensydb/internal/handover"
@@ -75,6 +76,19 @@ func (s *Session) role() {
 	} else {
 		s.line(wire.RoleLeader)
 	}
+}
+
+// identity answers the request of that name.
+func (s *Session) identity() {
+	db, ok := s.env.Executor.(interface {
+		Identity() (database, process uint64)
+	})
+	if !ok {
+		s.line(wire.ErrUnknown)
+		return
+	}
+	database, process := db.Identity()
+	s.line(strings.TrimSpace("IDENTITY " + wire.FormatIdentity(database) + " " + wire.FormatIdentity(process)))
 }
 
 // leaving reports whether the session must not begin another request.

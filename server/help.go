@@ -63,7 +63,7 @@ Mailboxes:
 Watch:
   watch all [after POSITION]
   watch prefix|key KEY [after POSITION]
-  position                show the position of the latest change
+  position                show the latest position
   keys all                list the keys
   keys prefix PREFIX
 Other:
@@ -71,7 +71,8 @@ Other:
   backup [stream]         receive a snapshot, as binary data
   protocol NAME           switch this connection to weensy or memcache
   auth USER PASSWORD      log in
-  role                    show whether this node is the leader
+  role                    show if this node leads
+  identity                identify the database
   help                    print this list
   quit                    close the connection
 END

@@ -20,7 +20,7 @@ var coordinations = [...]struct {
 	{"commit", Commit}, {"abort", Abort}, {"prepare", Prepare}, {"prepared", ListPrepared}, {"nowait", NoWait},
 	{"lock", Lock}, {"lockall", Lock}, {"renew", Renew}, {"unlock", Unlock}, {"locks", Locks}, {"fence", Fence},
 	{"send", Send}, {"recv", Receive}, {"take", Take}, {"ack", Ack},
-	{"help", Help}, {"protocol", Protocol}, {"role", Role}, {"watch", Watch}, {"position", Position}, {"keys", ListKeys},
+	{"help", Help}, {"protocol", Protocol}, {"role", Role}, {"identity", Identity}, {"watch", Watch}, {"position", Position}, {"keys", ListKeys},
 	{"mailboxes", Mailboxes}, {"purge", Purge},
 }
 
@@ -45,7 +45,7 @@ func (p *Parser) parseCoordination(word, rest []byte, r *Request) {
 }
 
 func (p *Parser) coordinate(w *words, r *Request) {
-	if (r.Op == Help || r.Op == Protocol || r.Op == Watch || r.Op == Position || r.Op == ListKeys || r.Op == Purge) && endsLikeHTTP(w.rest) {
+	if (r.Op == Help || r.Op == Protocol || r.Op == Watch || r.Op == Position || r.Op == Identity || r.Op == ListKeys || r.Op == Purge) && endsLikeHTTP(w.rest) {
 		p.refuseHTTP(r)
 		return
 	}

@@ -68,6 +68,7 @@ const (
 	Mailboxes                // Arg: prefix
 	Purge                    // Arg: prefix or name; Delta: PurgeMailboxes and PurgeExact
 	Advance                  // Delta: the position to use up to
+	Identity                 // ask which database this is
 	opCount
 )
 
@@ -76,7 +77,7 @@ var opNames = [opCount]string{
 	"touch", "exch", "flush_all", "mg", "ms", "md", "ma", "me", "mn", "stats", "version", "verbosity", "cache_memlimit",
 	"metadump", "mgdump", "snapshot", "backup", "begin", "commit", "abort", "prepare", "commit", "abort", "prepared", "nowait",
 	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup", "help", "protocol",
-	"auth", "mechanisms", "role", "watch", "watch", "position", "keys", "mailboxes", "purge", "advance",
+	"auth", "mechanisms", "role", "watch", "watch", "position", "keys", "mailboxes", "purge", "advance", "identity",
 }
 
 // String returns the word of the protocol.

@@ -10,3 +10,6 @@ func (n *Node) PauseLoop() (resume func()) {
 	<-paused
 	return func() { close(resumed) }
 }
+
+// SetMemoryLimit sets the smallest limit among the members, as the node knows it.
+func (n *Node) SetMemoryLimit(limit int64) { n.table.setMemory(limit) }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb"
+	"weensydb/client"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
@@ -207,7 +209,9 @@ func TestRecoverFromLostQuorum(t *testing.T) {
 	c := clustertest.Start(t, 3, nil)
 	survivor := c.Members[2]
 	lead(t, survivor)
-	set(t, dialMember(t, survivor), "k", "v")
+	all := dial(t, c.MemcacheAddrs())
+	set(t, all, "k", "v")
+	position := positionOf(t, all)
 	for _, m := range c.Members {
 		m.Stop()
 	}
@@ -216,6 +220,10 @@ func TestRecoverFromLostQuorum(t *testing.T) {
 	survivor.Start()
 	cl := dialMember(t, survivor)
 	wantValue(t, cl, "k", "v")
+	testutil.Eventually(t, "a client of the old cluster finds the new one, and its watch does not continue", func() bool {
+		_, err := watchedKeys(t, all.Watch, position)
+		return errors.Is(err, client.ErrOtherDatabase)
+	})
 
 	old := c.Members[0]
 	old.Start()
@@ -309,4 +317,18 @@ func TestMistakesHarmNobody(t *testing.T) {
 	original.Config.Dir = copied.Config.Dir
 	wantError(t, startAndFail(t, original, c.Key), "lost log entries")
 	wantValue(t, cl, "k", "v")
+}
+
+func TestJoinerWithTheClustersLimitIsAdmitted(t *testing.T) {
+	t.Parallel()
+	c := clustertest.Start(t, 1, func(config *weensydb.Config) { config.Memory = 32 << 20 })
+	leader := c.Members[0]
+	cl := dialMember(t, leader)
+	for i := range 15 {
+		set(t, cl, fmt.Sprint("big", i), strings.Repeat("v", 900<<10))
+	}
+	leader.SetMemoryLimit(16 << 20) // the items exceed it, as they can on the successor of a full leader
+	m := c.Add()
+	m.Config.Memory = 16 << 20
+	m.Start()
 }

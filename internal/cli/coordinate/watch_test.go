@@ -1,9 +1,11 @@
 package coordinate
 
 import (
+	"strings"
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -32,8 +34,15 @@ func TestWatch(t *testing.T) {
 		{Args: "watch a --key --list --count 0"},
 		{Args: "watch --after 6", Code: 1, Stderr: "position 6 is not in the server's log"},
 		{Args: "watch --server " + cache.MemcacheAddr(), Code: 1, Stderr: "--cache"},
+		{Args: "watch --after 1 --identity 0123456789abcdef", Code: 1, Stderr: "not 0123456789abcdef"},
+		{Args: "watch --after 1 --identity 7", Code: 2, Stderr: "hexadecimal"},
+		{Args: "get a2 --server " + weensy + "," + memcache, Stdout: `y\n?`},
 		{Args: "watch --key", Code: 2, Stderr: "needs a key"},
 		{Args: "watch --list --after 1", Code: 2, Stderr: "cannot be combined"},
+	})
+	testutil.Eventually(t, "two databases are refused", func() bool { // after a pause, one may not have answered in time
+		o := clitest.Invoke(t, "", "get", "a2", "--server", memcache+","+cache.MemcacheAddr())
+		return o.Code == 2 && strings.Contains(o.Stderr, "not those of one cluster")
 	})
 	if o := clitest.Invoke(t, "watch a2 --key --list --count 0\nget a2\n", "cli"); o.Code != 0 || o.Stdout != "- PUT a2 \"y\"\ny\n" {
 		t.Errorf("at the prompt: %+v", o)

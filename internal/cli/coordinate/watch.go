@@ -116,9 +116,9 @@ func (c *WatchCommand) follow(ctx context.Context, s *session.Session, db *clien
 		switch {
 		case err != nil && started && ctx.Err() != nil:
 			if identity != "" {
-				identity = " --identity " + identity
+				s.Report(fmt.Errorf("the position below is valid with --identity %s", identity))
 			}
-			s.Report(fmt.Errorf("stopped; to continue, use --after %d%s", position, identity))
+			s.Report(fmt.Errorf("stopped; to continue, use --after %d", position))
 			return nil
 		case errors.Is(err, client.ErrOtherDatabase):
 			return exit.Refused("the server now has another database, in which position %d means something else: %s", position, relist)

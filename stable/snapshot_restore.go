@@ -13,6 +13,10 @@ import (
 // know, and clients may have them still.
 const restoreGap = 1 << 40
 
+// restoreSpread bounds a random addition to the gap. Without it, two restores of one backup
+// would issue the same CAS tokens.
+const restoreSpread = 1 << 31
+
 // RestoreOptions say where a backup goes.
 type RestoreOptions struct {
 	// Dir is the directory; it is made if it is not there. Unused with an FS.
@@ -72,7 +76,8 @@ func restore(fs FS, o *RestoreOptions, backup io.Reader) (info SnapshotInfo, err
 	}
 	info.Identity = c.identity
 	c.cutoff.snapshot, c.cutoff.last = info.Position, info.Position
-	c.positions, c.ids = info.Positions+restoreGap, info.IDs+restoreGap
+	gap := restoreGap + random()%restoreSpread
+	c.positions, c.ids = info.Positions+gap, info.IDs+gap
 	file, err = c.create(fs) // it syncs the directory
 	if err != nil {
 		return info, errors.Join(err, markFailed(fs), fs.Remove(info.Name))

@@ -49,3 +49,17 @@ func TestFirstOpenAfterRestoreReportsNoCrash(t *testing.T) {
 		d = d.Crash()
 	}
 }
+
+func TestRestoresIssueDifferentNumbers(t *testing.T) {
+	s, name := snapshotSample(t)
+	var first [2]uint64
+	for i := range first {
+		d := sim.NewDisk(1)
+		_, err := RestoreTo(RestoreOptions{FS: d}, bytes.NewReader(s.disk.Content(name)))
+		noError(t, err)
+		first[i] = open(t, Options{FS: d, SegmentSize: 4 << 10, manual: true}).NextPosition()
+	}
+	if first[0] == first[1] {
+		t.Errorf("both continue at position %d", first[0])
+	}
+}

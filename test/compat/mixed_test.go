@@ -18,7 +18,7 @@ func buildRelease(t *testing.T, commit string) (program string) {
 	archive, program := filepath.Join(dir, "source.tar"), filepath.Join(dir, "released.exe")
 	run(t, "", "git", "-C", "../..", "archive", "-o", archive, commit)
 	run(t, "", "tar", "-xf", archive, "-C", dir)
-	run(t, "", "go", "build", "-C", dir, "-trimpath", "-ldflags=-s", "-o", program, "./cmd/weensydb")
+	run(t, "", "go", "build", "-C", dir, "-ldflags=-s", "-o", program, "./cmd/weensydb")
 	return program
 }
 

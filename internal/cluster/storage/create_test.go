@@ -242,8 +242,9 @@ func TestRecoverCrashes(t *testing.T) {
 			must(t, run(d))
 		}
 		id, c, items := contents(t, d)
-		if id.Cluster == before.Cluster || id.Node != 5 || id.Address != "a:1" || !reflect.DeepEqual(c.Membership.Voters, []uint64{5}) ||
-			c.Cursor != (group.Cursor{Index: 1, Term: 1, Position: 4 + 1<<40, NextID: 5 + 1<<40, Clock: 7000}) ||
+		gap := c.Cursor.Position - 4
+		if gap-recoveryGap >= recoverySpread || id.Cluster == before.Cluster || id.Node != 5 || id.Address != "a:1" || !reflect.DeepEqual(c.Membership.Voters, []uint64{5}) ||
+			c.Cursor != (group.Cursor{Index: 1, Term: 1, Position: 4 + gap, NextID: 5 + gap, Clock: 7000}) ||
 			!reflect.DeepEqual(items, map[string]token{"a": {1, 1}, "b": {2, 2}, "committed": {3, 3}, "uncommitted": {4, 4}}) {
 			t.Fatalf("%+v has %v at %+v", id, items, c)
 		}
@@ -268,7 +269,7 @@ func TestRecoverCounters(t *testing.T) {
 	o.MaxItemSize = 2 << 10
 	_, err := Recover(o, "new:1")
 	must(t, err)
-	if id, c, _ := contents(t, m.disk); c.Cursor.Position != 99+1<<40 || id.Node != 3 || id.Address != "new:1" || id.MaxItemSize != 2<<10 {
+	if id, c, _ := contents(t, m.disk); c.Cursor.Position-(99+recoveryGap) >= recoverySpread || id.Node != 3 || id.Address != "new:1" || id.MaxItemSize != 2<<10 {
 		t.Errorf("%+v at %+v", id, c)
 	}
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -15,8 +16,9 @@ import (
 )
 
 // recoveryGap is how many positions and IDs Recover skips, as a restore does: the lost members
-// may have issued numbers that the survivor never saw.
-const recoveryGap = 1 << 40
+// may have issued numbers that the survivor never saw. A random part of up to recoverySpread keeps
+// two recoveries of one state from issuing the same numbers.
+const recoveryGap, recoverySpread = 1 << 40, 1 << 31
 
 // Recovered describes the result of Recover.
 type Recovered struct {
@@ -70,7 +72,8 @@ func (s *Storage) recover(address string, maxItemSize int64) (r Recovered, err e
 		return r, fmt.Errorf("too few positions or IDs are left: %d of 2^48 are used, and a recovery skips 2^40", max(used.Positions, used.IDs))
 	}
 	r.Identity.Node = max(members.LastID, r.Before.Node) + 1
-	start := group.Cursor{Position: used.Positions + recoveryGap, NextID: used.IDs + recoveryGap}
+	gap := recoveryGap + rand.Uint64N(recoverySpread)
+	start := group.Cursor{Position: used.Positions + gap, NextID: used.IDs + gap}
 	return r, s.options.startCluster(s.log, e, r.Identity, s.stream+1, start, members.Version)
 }
 

@@ -11,13 +11,14 @@ import (
 	"weensydb/internal/admission"
 )
 
-// An exchange is the response and the body of an admitted HTTP/2 call. The limit on calls covers the
-// call, so its stream is charged to the connection's Meter only while it waits for the client
-// or for memory.
+// An exchange is the response and the body of an admitted HTTP/2 call. Once the request is complete,
+// the limit on calls covers it, and its stream is charged to the connection's Meter only while it
+// waits for memory or for the client to read.
 type exchange struct {
 	http.ResponseWriter
 	body     io.ReadCloser
 	conn     *conn
+	complete atomic.Bool // the body was read to its end, or the call has ended
 	timedOut atomic.Bool // or was interrupted
 }
 
@@ -25,49 +26,54 @@ type exchange struct {
 func beginExchange(c *conn, w http.ResponseWriter, r *http.Request) *exchange {
 	x := &exchange{ResponseWriter: w, body: r.Body, conn: c}
 	r.Body = x
-	x.resume(nil)
 	return x
 }
 
-func (x *exchange) end() { x.await() }
+func (x *exchange) end() {
+	if x.complete.Swap(true) {
+		x.conn.meter.Shift(admission.StreamCost)
+	}
+}
 
-func (x *exchange) await() { x.conn.meter.Shift(admission.StreamCost) }
+func (x *exchange) Read(p []byte) (int, error) {
+	n, err := x.body.Read(p)
+	if err != io.EOF {
+		x.countTimeout(err)
+	} else if !x.complete.Swap(true) {
+		x.conn.meter.Shift(-admission.StreamCost)
+	}
+	return n, err
+}
 
-func (x *exchange) resume(err error) {
-	x.conn.meter.Shift(-admission.StreamCost)
+func (x *exchange) countTimeout(err error) {
 	if err != nil && errors.Is(err, os.ErrDeadlineExceeded) && !x.timedOut.Swap(true) {
 		x.conn.server.gate().Timeouts.Add(1)
 	}
 }
 
-func (x *exchange) Read(p []byte) (int, error) {
-	x.await()
-	n, err := x.body.Read(p)
-	x.resume(err)
-	return n, err
-}
-
 func (x *exchange) Close() error { return x.body.Close() }
 
 func (x *exchange) Write(p []byte) (int, error) {
-	x.await()
+	x.conn.meter.Shift(admission.StreamCost)
+	defer x.conn.meter.Shift(-admission.StreamCost)
 	n, err := x.ResponseWriter.Write(p)
-	x.resume(err)
+	x.countTimeout(err)
 	return n, err
 }
 
-// SetReadDeadline, FlushError and Unwrap are for http.ResponseController. A call sets its read
-// deadline only to interrupt an upload, which is not a timeout.
+// FlushError, SetReadDeadline and Unwrap are for http.ResponseController.
+func (x *exchange) FlushError() error {
+	x.conn.meter.Shift(admission.StreamCost)
+	defer x.conn.meter.Shift(-admission.StreamCost)
+	err := http.NewResponseController(x.ResponseWriter).Flush()
+	x.countTimeout(err)
+	return err
+}
+
+// SetReadDeadline is called only to interrupt an upload, which is not a timeout.
 func (x *exchange) SetReadDeadline(t time.Time) error {
 	x.timedOut.Store(true)
 	return http.NewResponseController(x.ResponseWriter).SetReadDeadline(t)
-}
-
-func (x *exchange) FlushError() error {
-	x.await()
-	err := http.NewResponseController(x.ResponseWriter).Flush()
-	x.resume(err)
-	return err
 }
 
 func (x *exchange) Unwrap() http.ResponseWriter { return x.ResponseWriter }

@@ -52,11 +52,12 @@ func (s *Server) newForwarder() *forwarder {
 	h2c.SetUnencryptedHTTP2(true) // the peer port has TLS
 	keepAlive := http2Config()
 	keepAlive.SendPingTimeout, keepAlive.PingTimeout = 5*time.Second, 10*time.Second
-	keepAlive.MaxReceiveBufferPerStream = 64 << 10
+	keepAlive.MaxConcurrentStreams, keepAlive.MaxReceiveBufferPerStream = 16_000, 64<<10
 	// Each stream has a full window, or a few clients that do not read would stop all other calls.
 	keepAlive.MaxReceiveBufferPerConnection = keepAlive.MaxConcurrentStreams * keepAlive.MaxReceiveBufferPerStream
 	f.transport = &http.Transport{
 		Protocols: &h2c, HTTP2: keepAlive, DisableCompression: true, IdleConnTimeout: idleTimeout / 2,
+		MaxConnsPerHost: 32, // or every call of a burst would dial
 		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
 			host, _, _ := net.SplitHostPort(addr)
 			node, _ := strconv.ParseUint(host, 10, 64)
@@ -135,10 +136,13 @@ func (s *Server) routeCall(w http.ResponseWriter, r *http.Request, db *source, w
 		if route.Leader != 0 && s.forward(w, r, route.Leader, current, who.User, certificateName) {
 			return
 		}
+		meter := connOf(r.Context()).meter
+		meter.Shift(-admission.StreamCost) // the client is not stalled
 		select {
 		case <-current.Done():
 		case <-time.After(retryPause):
 		}
+		meter.Shift(admission.StreamCost)
 	}
 	rpc.Refuse(w, r, api.Reason_REASON_UNAVAILABLE, "no leader")
 }

@@ -79,6 +79,8 @@ func (c *conn) firstLine(t *testing.T, request string) string {
 	return line
 }
 
+var oversized = strings.Repeat("x", 1<<20)
+
 // requestRights lists requests with the rights that they need. K stands for a key, lock or
 // mailbox, and K64 for the key in base64. A leading ! selects the dialect.
 var requestRights = map[string][]string{
@@ -92,7 +94,7 @@ var requestRights = map[string][]string{
 	"write": {
 		"set K 0 0 1\r\nx", "add K 0 0 1\r\nx", "replace K 0 0 1\r\nx", "append K 0 0 1\r\nx", "prepend K 0 0 1\r\nx",
 		"cas K 0 0 1 1\r\nx", "delete K", "touch K 1", "ms K 1\r\nx", "ms K64 1 b\r\nx", "md K", "md K64 b",
-		"set K 0 0 2000000\r\n", "ms K 2000000\r\n", "!set K 1\r\nx", "!delete K",
+		"set K 0 0 1048576\r\n" + oversized, "ms K 1048576\r\n" + oversized, "!set K 1\r\nx", "!delete K",
 		"lock K 1", "lockall 2 a:0 K 1", "!lockall 2 a:0\tK 1", "renew K 1 1", "unlock K 1", "fence K 1", "send K 1\r\nx", "ack K 1 1",
 		"prepare t", "commit t", "abort t",
 	},
@@ -126,12 +128,15 @@ func TestRights(t *testing.T) {
 					c.ask(t, "auth "+user+" secret\r\n", "OK\r\n")
 				}
 				sent := strings.NewReplacer("K64", base64.StdEncoding.EncodeToString([]byte(key)), "K", key).Replace(request)
+				if user == "" { // the server closes the connection without reading a long value
+					sent = sent[:min(len(sent), 100)]
+				}
 				got := c.firstLine(t, sent+"\r\n")
 				if got != denied && got != unauthenticated {
 					got = "allowed"
 				}
 				if got != want {
-					t.Errorf("%q as %q: %q, want %q", sent, user, got, want)
+					t.Errorf("%.100q as %q: %q, want %q", sent, user, got, want)
 				}
 			}
 			verdict := map[bool]string{true: "allowed", false: denied}

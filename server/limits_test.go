@@ -41,7 +41,7 @@ func TestRequestTimeout(t *testing.T) {
 		{"half a line", db.MemcacheAddr(), "get k", ""},
 		{"half a body", db.MemcacheAddr(), "set k 0 0 10\r\nabc", ""},
 		{"a body but for its line end", db.MemcacheAddr(), "set k 0 0 3\r\nabc", ""},
-		{"half a body that is swallowed", db.MemcacheAddr(), "set k 0 0 9999999\r\nabc", "SERVER_ERROR object too large for cache\r\n"},
+		{"half a body that is swallowed", db.MemcacheAddr(), "set k 0 0 9999999\r\nabc", ""},
 		{"half a meta body", db.MemcacheAddr(), "ms k 10\r\nabc", ""},
 		{"after a whole request", db.MemcacheAddr(), "mn\r\nget k", "MN\r\n"},
 		{"half a line", db.WeensyAddr(), "get k", ""},

@@ -193,8 +193,7 @@ func (s *Session) finishLongGet() {
 	}
 	switch {
 	case g.err != "":
-		s.req = wire.Request{Op: wire.Error, Err: g.err}
-		s.handle(nil)
+		s.answerRejection(&rejection{err: g.err})
 	case !g.failed:
 		s.line("END")
 		s.mark(0)

@@ -81,6 +81,7 @@ type Session struct {
 	instant  int64     // see now; 0 until it is asked for
 	transfer *Transfer // a snapshot or a watch that the client has asked for, or nil
 	tx       *transaction
+	rejected *rejection      // or nil
 	long     *longGet        // or nil
 	repeat   bool            // the request that was just parsed is postponed, and will be parsed again
 	owing    bool            // the message in op waits for room in out
@@ -285,10 +286,14 @@ func (s *Session) Step() Want {
 			if !s.tx.large() && !s.repeat {
 				s.served++
 			}
-			s.repeat = false
+			if s.repeat = false; s.req.Op == wire.Error && s.deferRejection() {
+				continue
+			}
 			if s.handle(s.in[s.begin-n : s.begin]); s.repeat {
 				s.begin -= n
 			}
+		case s.rejected != nil && (!s.parser.Swallowing() || n == 0 && s.eof):
+			s.answerRejection(s.rejected)
 		case s.parser.AtLongGet():
 			s.beginLongGet()
 		case n == 0 && s.eof:

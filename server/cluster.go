@@ -123,6 +123,10 @@ func (s *Session) leave() bool {
 		s.endTransfer()
 	case s.dump > 0:
 		line = ""
+	case s.long != nil && !s.pointed(): // its client may take any time over the rest of the line
+		if s.long.begun {
+			line = ""
+		}
 	case s.inProgress():
 		return false
 	}

@@ -3,6 +3,8 @@ package server
 import (
 	"strings"
 	"testing"
+
+	"weensydb/wire"
 )
 
 // TestLongGetMemory: a line of any length stays within the budget, and gives all of it back.
@@ -19,5 +21,26 @@ func TestLongGetMemory(t *testing.T) {
 	}
 	if s.Close(); out != "" || b.Used() != 0 {
 		t.Errorf("the reply to misses is %.100q, and %d bytes are never given back", out, b.Used())
+	}
+}
+
+// TestLongGetInterrupted: an unfinished line keeps neither memory nor a leader that hands over.
+func TestLongGetInterrupted(t *testing.T) {
+	line := "get" + strings.Repeat(" "+strings.Repeat("k", 249), 6000)
+	s := newTestSession(newSlowLog())
+	defer s.Close()
+	s.env.Buffers.SetLimit(4 << 20)
+	drive(s, line)
+	s.report(true)
+	if err := s.release(); err != nil || s.holding() > maxInput {
+		t.Errorf("after reclaiming: %v, and it holds %d bytes", err, s.holding())
+	}
+	if out := drive(s, " k\r\nmn\r\n"); out != wire.ErrNoMemoryGet+"\r\nMN\r\n" {
+		t.Errorf("after reclaiming: %q", out)
+	}
+	drive(s, line)
+	s.env.resigned.Store(true)
+	if out := drive(s, ""); out != wire.ErrNotLeader+"\r\n" {
+		t.Errorf("after resigning: %q", out)
 	}
 }

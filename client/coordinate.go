@@ -110,7 +110,12 @@ func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answ
 		return Answer{}, c.failure(err)
 	}
 	n.freePort()
-	return c.answers[0].coordination(r, sent)
+	a, err := c.answers[0].coordination(r, sent)
+	if r.Op == wire.Take { // its reply does not say how long it has waited
+		lease := time.Duration(r.TTL) * time.Millisecond
+		a.deadline = time.Now().Add(lease - min(lease/8, time.Second))
+	}
+	return a, err
 }
 
 // freePort makes Close reset a connection on which all has been said. Otherwise the system

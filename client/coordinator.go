@@ -32,6 +32,9 @@ type Answer struct {
 	// Ends is the earliest moment at which the lease can be over: it is counted from
 	// when the request was sent, on the monotonic clock.
 	Ends time.Time
+
+	// deadline replaces Ends, if it is later, for a message that was waited for.
+	deadline time.Time
 }
 
 // LeaseEnds returns Answer.Ends for a request that was sent at that time, waited for its

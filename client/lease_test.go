@@ -58,6 +58,28 @@ func TestClocksPartInTheWait(t *testing.T) {
 	}
 }
 
+func TestWaitDoesNotShortenTheLeaseOfAMessage(t *testing.T) {
+	db := openServer(t)
+	box := openClient(t, db.MemcacheAddr()).Mailbox("box")
+	box.Lease = 80 * time.Millisecond
+	taken := make(chan *client.Message, 1)
+	go func() {
+		m, _ := box.Take(t.Context())
+		taken <- m
+	}()
+	testutil.Eventually(t, "a waiter", func() bool { return strings.HasSuffix(tell(t, db, "mailboxes\r\n"), " 1") })
+	time.Sleep(box.Lease)
+	sent := time.Now()
+	must(t, db.Mailbox("box").Send(t.Context(), nil))
+	m := <-taken
+	if m == nil {
+		t.Fatal("Take failed")
+	}
+	if left := m.Deadline().Sub(sent); left < box.Lease/2 || time.Until(m.Deadline()) > box.Lease {
+		t.Errorf("the deadline is %v after the message was sent, with a lease of %v", left, box.Lease)
+	}
+}
+
 // TestGrantComesLate: an answer that has taken longer than its lease is no grant.
 func TestGrantComesLate(t *testing.T) {
 	db := openServer(t)

@@ -72,7 +72,10 @@ func (b *Mailbox) take(ctx context.Context, op string, wait int64) (*Message, er
 	if err != nil {
 		return nil, err
 	}
-	return &Message{Body: a.Body, box: b, number: a.Number, token: a.Token, ends: a.Ends}, nil
+	if a.deadline.Before(a.Ends) {
+		a.deadline = a.Ends
+	}
+	return &Message{Body: a.Body, box: b, number: a.Number, token: a.Token, ends: a.Ends, deadline: a.deadline}, nil
 }
 
 func (b *Mailbox) ask(ctx context.Context, op string, r *wire.Coordination) (Answer, error) {
@@ -97,12 +100,14 @@ type Message struct {
 	box           *Mailbox
 	number, token uint64
 	ends          time.Time   // of the lease, at the earliest
+	deadline      time.Time   // ends, or later if that was counted from before a wait
 	tried         atomic.Bool // an Ack, or a transaction with one, may have removed it
 	unknown       atomic.Bool // an Ack has returned ErrUnknownOutcome
 }
 
-// Deadline is the earliest time at which the message can be delivered again.
-func (m *Message) Deadline() time.Time { return m.ends }
+// Deadline is the earliest time at which the message can be delivered again. If a Client had to
+// wait for it, this assumes that the reply took at most an eighth of the lease, and at most a second.
+func (m *Message) Deadline() time.Time { return m.deadline }
 
 // Ack removes the message for good, or returns ErrLost if it has come back to the
 // mailbox already: then somebody else will work on it, or does. If it is ErrUnknownOutcome

@@ -42,7 +42,11 @@ type call struct {
 	// tried: it was sent, or will be, and may happen although there is no answer.
 	tried bool
 
+	// database, unless it is 0, is the only one in which it may be executed; see onlyIn.
+	database uint64
+
 	// The connection's until done.
+	reached  uint64 // the database that it was last sent to
 	answers  []answer
 	received int       // replies, of a transaction
 	refusal  error     // why the transaction has not happened, or what is ours was not sent
@@ -71,7 +75,7 @@ var calls = sync.Pool{New: func() any {
 // newCall returns a call for one reply, to be released.
 func newCall(want wire.ReplyKind) *call {
 	c := calls.Get().(*call)
-	c.want, c.replies, c.commands = want, 1, 0
+	c.want, c.replies, c.commands, c.database = want, 1, 0, 0
 	c.harmless, c.known, c.ours, c.tried = false, false, false, false
 	c.holders.Store(1)
 	return c

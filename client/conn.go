@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ type conn struct {
 	net.Conn
 	timeout   time.Duration
 	transacts bool        // the server knows transactions
+	database  uint64      // its identity, or 0
 	idle      func() bool // no reply is to come; nil: one always is
 
 	node    *handshake.Node // nil if the client has one address
@@ -104,6 +106,7 @@ func (n *conn) greet() error {
 	if err := n.next(&r); err != nil {
 		return err
 	}
+	ours := bytes.Contains(r.Line, []byte("-weensydb-"))
 	switch {
 	case r.Kind == wire.ReplyVersion:
 	case string(r.Line) == wire.ErrUnknown:
@@ -124,7 +127,10 @@ func (n *conn) greet() error {
 		}
 		n.transacts = n.transacts && r.Kind == wire.ReplyOK
 	}
-	return n.next(&r) // an older server does not know nowait, nor prepared transactions
+	if err := n.next(&r); err != nil || !ours { // an older server does not know nowait, nor prepared transactions
+		return err
+	}
+	return n.askIdentity()
 }
 
 // switchProtocol asks a dialect listener, which has rejected the first request of the

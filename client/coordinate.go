@@ -46,9 +46,10 @@ var wanted = map[wire.Op]wire.ReplyKind{
 }
 
 // newCoordination returns a call for r, which was tried before or not, to be released.
-func newCoordination(r *wire.Coordination, tried bool) *call {
+func newCoordination(ctx context.Context, r *wire.Coordination, tried bool) *call {
 	c := newCall(wanted[r.Op])
 	c.ours, c.tried = true, tried
+	c.database, _ = ctx.Value(databaseKey{}).(uint64)
 	c.known = r.Op != wire.Receive // by its ID, its fence or its token; and what is taken twice comes back
 	c.request = protocol.AppendCoordination(c.request, r)
 	return c
@@ -59,7 +60,7 @@ func (t network) atOnce(ctx context.Context, r *wire.Coordination, tried bool) (
 	if err := checkSize(r.Names[0], r.Body); err != nil {
 		return Answer{}, err
 	}
-	c := newCoordination(r, tried)
+	c := newCoordination(ctx, r, tried)
 	defer c.release()
 	if err := t.do(ctx, c, r.Names); err != nil {
 		return Answer{}, err
@@ -67,7 +68,7 @@ func (t network) atOnce(ctx context.Context, r *wire.Coordination, tried bool) (
 	if c.refusal != nil {
 		return Answer{}, c.failure(c.refusal)
 	}
-	a, err := c.answers[0].coordination(r, c.sent)
+	a, err := c.answers[0].coordination(r, c.sent, c.reached)
 	if err != nil {
 		err = c.failure(err) // if it was tried before, that may have happened, or still may
 	}
@@ -77,13 +78,16 @@ func (t network) atOnce(ctx context.Context, r *wire.Coordination, tried bool) (
 // wait carries out r on a connection of its own, which ends with the answer. To leave it
 // ends its side of the connection: then the server ends the wait, and answers truly.
 func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answer, error) {
-	c := newCoordination(r, false)
+	c := newCoordination(ctx, r, false)
 	defer c.release()
 	n, err := t.connect(ctx, waitRoom)
 	if err != nil {
 		return Answer{}, err
 	}
 	defer n.Close()
+	if differ(c.database, n.database) {
+		return Answer{}, ErrLost
+	}
 	if c.want == wire.ReplyMessage {
 		n.maxValue = maxItemSize
 	}
@@ -110,7 +114,7 @@ func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answ
 		return Answer{}, c.failure(err)
 	}
 	n.freePort()
-	a, err := c.answers[0].coordination(r, sent)
+	a, err := c.answers[0].coordination(r, sent, n.database)
 	if r.Op == wire.Take { // its reply does not say how long it has waited
 		lease := time.Duration(r.TTL) * time.Millisecond
 		a.deadline = time.Now().Add(lease - min(lease/8, time.Second))
@@ -146,11 +150,11 @@ func isTrouble(err error) bool {
 		errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, handshake.ErrNoLeader) || errors.Is(err, errDeposed)
 }
 
-// coordination is the answer to r, which was sent at that time.
-func (a *answer) coordination(r *wire.Coordination, sent time.Time) (Answer, error) {
+// coordination is the answer to r, which was sent to database at that time.
+func (a *answer) coordination(r *wire.Coordination, sent time.Time, database uint64) (Answer, error) {
 	waited, lease := int64(a.number), a.ttl
 	if r.Op == wire.Take {
 		waited, lease = 0, r.TTL // it was lent later than it was sent
 	}
-	return Answer{Number: a.id, Token: a.cas, Body: a.value, Ends: LeaseEnds(sent, waited, lease)}, a.err
+	return Answer{Number: a.id, Token: a.cas, Body: a.value, Ends: LeaseEnds(sent, waited, lease), database: database}, a.err
 }

@@ -35,6 +35,8 @@ type Answer struct {
 
 	// deadline replaces Ends, if it is later, for a message that was waited for.
 	deadline time.Time
+
+	database uint64 // the identity of the one that has answered; 0 if it is unknown, or embedded
 }
 
 // LeaseEnds returns Answer.Ends for a request that was sent at that time, waited for its

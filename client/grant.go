@@ -20,6 +20,8 @@ type Grant struct {
 	fence uint64
 	ttl   int64 // ms
 
+	database uint64 // that has granted it
+
 	held context.Context // ends when the lease may be over
 	end  context.CancelFunc
 	over *time.Timer               // calls end
@@ -35,8 +37,8 @@ func lossMargin(ttl int64) time.Duration {
 func (g *Grant) left() time.Duration { return time.Until(g.Deadline()) - lossMargin(g.ttl) }
 
 func newGrant(db Coordinator, r *wire.Coordination, a Answer) *Grant {
-	g := &Grant{db: db, names: r.Names, fence: a.Number, ttl: r.TTL}
-	g.held, g.end = context.WithCancel(db.Life())
+	g := &Grant{db: db, names: r.Names, fence: a.Number, ttl: r.TTL, database: a.database}
+	g.held, g.end = context.WithCancel(onlyIn(db.Life(), g.database))
 	g.ends.Store(&a.Ends)
 	g.over = time.AfterFunc(g.left(), g.end)
 	go g.keep()
@@ -68,7 +70,7 @@ func (g *Grant) Unlock(ctx context.Context) error {
 	held := g.held.Err() == nil && time.Now().Before(g.Deadline())
 	g.over.Stop()
 	g.end()
-	longer, cancel := prolong(ctx)
+	longer, cancel := prolong(onlyIn(ctx, g.database))
 	defer cancel()
 	r := &wire.Coordination{Op: wire.Unlock, Names: g.names[:1], Number: g.fence}
 	_, err := g.db.Coordinate(longer, longer, r)

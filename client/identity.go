@@ -27,6 +27,28 @@ func (cl *Client) Identity(ctx context.Context) (string, error) {
 	}
 }
 
+// askIdentity sets n.database, unless the server is too old to report it.
+func (n *conn) askIdentity() error {
+	n.Write(protocol.AppendIdentity(nil)) // a failure shows in the reply
+	var r wire.Reply
+	err := n.next(&r)
+	if err == nil && r.Kind == wire.ReplyIdentity {
+		n.database = r.ID
+	}
+	return err
+}
+
+// differ reports whether two identities are known, and are those of different databases.
+func differ(a, b uint64) bool { return a != b && a != 0 && b != 0 }
+
+type databaseKey struct{}
+
+// onlyIn makes requests about a lease fail with ErrLost in any database but the one that has granted
+// it. Fences and message numbers are positions, so another database issues the same ones.
+func onlyIn(ctx context.Context, database uint64) context.Context {
+	return context.WithValue(ctx, databaseKey{}, database)
+}
+
 // maxOrigins is how many positions a Client remembers the database of.
 const maxOrigins = 256
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"testing"
+	"time"
 
 	"weensydb"
 	"weensydb/client"
@@ -70,6 +71,50 @@ func TestWatchEndsInAnotherDatabase(t *testing.T) {
 		must(t, err)
 		startWatch(t, cl, "k", client.After(position))
 	}
+}
+
+func TestLeasesEndInAnotherDatabase(t *testing.T) {
+	t.Parallel()
+	addr, ctx := testutil.ReserveAddr(t), t.Context()
+	acquire := func() (*client.Client, *client.Grant, *client.Message) {
+		cl := openClient(t, addr)
+		g, box := lock(t, mutexFor(cl, time.Hour)), cl.Mailbox("box")
+		box.Lease = time.Hour
+		must(t, box.Send(ctx, nil))
+		m, err := box.Take(ctx)
+		must(t, err)
+		return cl, g, m
+	}
+	db := openAt(t, addr, t.TempDir())
+	cl, oldGrant, oldMessage := acquire()
+	must(t, db.Close())
+	openAt(t, addr, t.TempDir())
+	_, grant, message := acquire()
+	if grant.Fence() != oldGrant.Fence() {
+		t.Fatalf("the test needs equal fences, and has %d and %d", oldGrant.Fence(), grant.Fence())
+	}
+	oldMessage.Ack(ctx) // it succeeds if an attempt on a closed connection may have
+	for name, err := range map[string]error{
+		"Fenced": cl.Update(ctx, nil, func(tx *client.Tx) error { tx.Fenced(oldGrant); return nil }),
+		"Tx.Ack": cl.Update(ctx, nil, func(tx *client.Tx) error { tx.Ack(oldMessage); return nil }),
+	} {
+		if !errors.Is(err, client.ErrLost) && !errors.Is(err, client.ErrUnknownOutcome) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	oldGrant.Unlock(ctx) // as Ack
+	must(t, message.Ack(ctx))
+	must(t, grant.Unlock(ctx))
+}
+
+func TestRenewalFailsInAnotherDatabase(t *testing.T) {
+	t.Parallel()
+	addr := testutil.ReserveAddr(t)
+	db := openAt(t, addr, t.TempDir())
+	old := lock(t, mutexFor(openClient(t, addr), 2*time.Second))
+	must(t, db.Close())
+	lock(t, mutexFor(openAt(t, addr, t.TempDir()), time.Hour))
+	testutil.Eventually(t, "the loss", func() bool { return isLost(old) })
 }
 
 func TestOpenRefusesSeparateServers(t *testing.T) {

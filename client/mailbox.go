@@ -75,7 +75,7 @@ func (b *Mailbox) take(ctx context.Context, op string, wait int64) (*Message, er
 	if a.deadline.Before(a.Ends) {
 		a.deadline = a.Ends
 	}
-	return &Message{Body: a.Body, box: b, number: a.Number, token: a.Token, ends: a.Ends, deadline: a.deadline}, nil
+	return &Message{Body: a.Body, box: b, number: a.Number, token: a.Token, ends: a.Ends, deadline: a.deadline, database: a.database}, nil
 }
 
 func (b *Mailbox) ask(ctx context.Context, op string, r *wire.Coordination) (Answer, error) {
@@ -99,6 +99,7 @@ type Message struct {
 
 	box           *Mailbox
 	number, token uint64
+	database      uint64      // that has lent it
 	ends          time.Time   // of the lease, at the earliest
 	deadline      time.Time   // ends, or later if that was counted from before a wait
 	tried         atomic.Bool // an Ack, or a transaction with one, may have removed it
@@ -115,7 +116,7 @@ func (m *Message) Deadline() time.Time { return m.deadline }
 // can be stored at the same instant.
 func (m *Message) Ack(ctx context.Context) error {
 	tried := m.tried.Swap(true)
-	_, err := m.box.ask(ctx, "Ack", &wire.Coordination{Op: wire.Ack, Number: m.number, Token: m.token})
+	_, err := m.box.ask(onlyIn(ctx, m.database), "Ack", &wire.Coordination{Op: wire.Ack, Number: m.number, Token: m.token})
 	tried = tried || errors.Is(err, ErrUnknownOutcome)
 	if tried && errors.Is(err, ErrLost) && time.Now().Before(m.ends) {
 		return nil // only an Ack can have ended the lease: its answer was lost

@@ -88,7 +88,7 @@ func (m *Mutex) refresh(ctx context.Context, r *wire.Coordination, a Answer) Ans
 	if time.Until(a.Ends) > lossMargin(r.TTL)*3/2 {
 		return a
 	}
-	ctx, cancel := context.WithDeadline(ctx, a.Ends)
+	ctx, cancel := context.WithDeadline(onlyIn(ctx, a.database), a.Ends)
 	defer cancel()
 	renewal := &wire.Coordination{Op: wire.Renew, Names: r.Names[:1], Number: a.Number, TTL: r.TTL}
 	if renewed, err := m.db.Coordinate(ctx, ctx, renewal); err == nil {

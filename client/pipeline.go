@@ -127,6 +127,10 @@ func (p *pipeline) put(out []byte, c *call) []byte {
 		c.refuse(errNoTransactions)
 		return out
 	}
+	if c.reached = p.database; differ(c.database, c.reached) {
+		c.refuse(ErrLost)
+		return out
+	}
 	if c.offset = p.written + uint64(len(out)); c.known {
 		c.sent = time.Now()
 	}

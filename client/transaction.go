@@ -48,6 +48,10 @@ func (t network) Commit(ctx context.Context, name string, steps []Step) error {
 		if err := checkSize(steps[i].Key, steps[i].Value); err != nil {
 			return err
 		}
+		if differ(c.database, steps[i].database) {
+			return ErrLost
+		}
+		c.database = max(c.database, steps[i].database)
 		c.add(&steps[i], now)
 	}
 	if name == "" {

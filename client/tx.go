@@ -42,6 +42,8 @@ type Step struct {
 	// Token of a Put is the CAS token that the item gets; 0 is a new one. That of a
 	// Consume is the loan's.
 	Token uint64
+
+	database uint64 // that has issued Seen, for Hold and Consume; see onlyIn
 }
 
 // StepKind says what a Step changes.
@@ -122,7 +124,7 @@ func (tx *Tx) Delete(key string) error {
 // nothing has happened. It is the server that looks, at the same instant, so that this
 // holds also for a process that was asleep when it lost the lock.
 func (tx *Tx) Fenced(g *Grant) {
-	tx.others = append(tx.others, Step{Kind: Hold, Key: g.names[0], Seen: g.fence})
+	tx.others = append(tx.others, Step{Kind: Hold, Key: g.names[0], Seen: g.fence, database: g.database})
 }
 
 // Ack acknowledges a message at the instant of the Update: so what was made of it is
@@ -130,7 +132,7 @@ func (tx *Tx) Fenced(g *Grant) {
 // already, the Update returns ErrLost, and nothing has happened.
 func (tx *Tx) Ack(m *Message) {
 	m.tried.Store(true)
-	tx.others = append(tx.others, Step{Kind: Consume, Key: m.box.name[0], Seen: m.number, Token: m.token})
+	tx.others = append(tx.others, Step{Kind: Consume, Key: m.box.name[0], Seen: m.number, Token: m.token, database: m.database})
 }
 
 // entry returns the entry of a key that Update has read.

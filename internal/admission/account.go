@@ -12,10 +12,10 @@ type Account struct {
 	Budget   *Budget
 	Counters *Counters
 
-	// Turn, if set, is shared by the Accounts of one connection, and has room for one token. While
-	// requests wait for memory, only one of these at a time joins them. A client that does not read is
-	// thus found out at the cost of one request, as on a text connection.
-	Turn    chan struct{}
+	// Meter, if set, is that of a multiplexed connection. While requests wait for memory, only one
+	// of its Accounts at a time joins them. A client that does not read is thus found out at the cost
+	// of one request, as on a text connection.
+	Meter   *Meter
 	hasTurn bool
 
 	held    int64
@@ -57,7 +57,7 @@ func (o *owner) arm(interrupt func()) (wasArmed bool) {
 func (a *Account) owner() *owner {
 	if a.tracked == nil {
 		a.tracked = &owner{woken: make(chan struct{}, 1)}
-		a.tracked.Wake = a.tracked.wake
+		a.tracked.Wake, a.tracked.meter = a.tracked.wake, a.Meter
 	}
 	return a.tracked
 }
@@ -92,10 +92,11 @@ func (a *Account) Reserve(ctx context.Context, stop <-chan struct{}, n int64) bo
 	a.Counters.BufferWaits.Add(1)
 	a.Resume()
 	o := a.owner()
-	a.Budget.book(&o.Claim) // or each call of a stalled connection would in turn be the newest waiter
-	for a.Turn != nil && !a.hasTurn && !a.takeTurn() && a.Budget.Contended() {
+	waitedBefore := o.arrival != 0 // so it may hold the overdraft, and must not lose that
+	a.Budget.book(&o.Claim)        // or each call of a stalled connection would in turn be the newest waiter
+	for a.Meter != nil && !a.hasTurn && !a.takeTurn() && (a.Budget.Contended() || a.Meter.isPaused()) {
 		select {
-		case a.Turn <- struct{}{}:
+		case a.Meter.turn <- struct{}{}:
 			a.hasTurn = true
 		case <-time.After(quietInterval):
 		case <-stop:
@@ -104,6 +105,35 @@ func (a *Account) Reserve(ctx context.Context, stop <-chan struct{}, n int64) bo
 			return false
 		}
 	}
+	for a.awaitGrant(ctx, stop, n) {
+		if waitedBefore || !a.Meter.isPaused() {
+			a.held += o.Collect()
+			a.Meter.trust(true)
+			return true
+		}
+		// The request cannot proceed, and its memory may be what the other connections need to
+		// release the allowance.
+		a.Budget.Withdraw(&o.Claim, false)
+		for a.Meter.isPaused() {
+			select {
+			case <-time.After(busyInterval):
+			case <-stop:
+				return false
+			case <-ctx.Done():
+				return false
+			}
+		}
+	}
+	return false
+}
+
+// awaitGrant queues for n bytes, and reports whether they can be collected.
+func (a *Account) awaitGrant(ctx context.Context, stop <-chan struct{}, n int64) bool {
+	if a.Meter != nil {
+		a.Meter.queuedCalls.Add(1)
+		defer a.Meter.queuedCalls.Add(-1)
+	}
+	o := a.tracked
 	a.Budget.Enqueue(&o.Claim, Demand{Need: n, Held: a.held, booked: true})
 	for !o.Granted() {
 		select {
@@ -115,7 +145,6 @@ func (a *Account) Reserve(ctx context.Context, stop <-chan struct{}, n int64) bo
 		a.untrack(false)
 		return false
 	}
-	a.held += o.Collect()
 	return true
 }
 
@@ -143,6 +172,7 @@ func (a *Account) Transfer(stall Stall, interrupt func(), f func() int) bool {
 	if o.arm(nil) {
 		return true
 	}
+	a.Meter.trust(false)
 	a.Counters.Reclaimed[stall].Add(1)
 	return false
 }
@@ -166,7 +196,7 @@ func (a *Account) Release() {
 
 func (a *Account) takeTurn() bool {
 	select {
-	case a.Turn <- struct{}{}:
+	case a.Meter.turn <- struct{}{}:
 		a.hasTurn = true
 	default:
 	}
@@ -176,7 +206,7 @@ func (a *Account) takeTurn() bool {
 func (a *Account) endTurn() {
 	if a.hasTurn {
 		a.hasTurn = false
-		<-a.Turn
+		<-a.Meter.turn
 	}
 }
 

@@ -48,6 +48,7 @@ type waitQueue struct {
 type Claim struct {
 	Wake      func() // called after a grant or a revocation; it must not block
 	Interrupt func() // ends a blocked write; nil if the driver never blocks
+	meter     *Meter // of the connection of a call, or nil
 
 	granted atomic.Bool // need has been charged for the session
 	revoked atomic.Bool // the session must release its memory

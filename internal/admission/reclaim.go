@@ -155,6 +155,12 @@ func (b *Budget) stalled(now time.Time) (stalled []candidate, deficit, excess in
 		if c.Stall == NotStalled || c.Stall == StallQueued || c.Held+retained == 0 {
 			continue
 		}
+		// An upload whose connection is not read waits for the server. It keeps its memory, unless
+		// that exceeds the limit and so prevents another overdraft.
+		if c.Stall == StallRequest && c.meter.isPaused() && (b.overdraft != c || b.lent.Load() <= b.Limit()) {
+			b.yieldLocked(c, true)
+			c.since = now
+		}
 		if age := now.Sub(c.since); c.Stall == StallIdle || age >= cmp.Or(c.grace, StallGrace) {
 			blocking := b.overdraft == c || slices.Contains(b.express[:], c)
 			reader := c.Stall == StallReply && age < ReaderGrace && c.grace == 0 && !blocking

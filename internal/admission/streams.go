@@ -2,6 +2,7 @@ package admission
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -14,6 +15,9 @@ const (
 
 	// loadStep is the unit in which a connection takes from the allowance.
 	loadStep = 4 * StreamCost
+
+	// turnReserve covers a stream and its flow-control window.
+	turnReserve = 2 * loadStep
 )
 
 // A Meter bounds the memory that a multiplexed connection holds outside its calls: streams that wait
@@ -29,29 +33,41 @@ type Meter struct {
 	reclaim   func()
 	changed   chan struct{} // holds one token
 	claim     Claim
+	turn      chan struct{} // holds a token while a call of the connection has its turn; see Account
+	paused    atomic.Bool   // Admit waits, so the connection is not read; it changes under mu
 
-	// Turn is for the Accounts of the calls of the connection.
-	Turn chan struct{}
+	// A connection is not stalled while a call is queued for memory, if it has used its last grant.
+	queuedCalls atomic.Int32
+	trusted     atomic.Bool
 
-	mu      sync.Mutex
-	load    int64
-	held    int64 // charged to allowance
-	moved   int64 // by how much the load has fallen, plus the bytes sent, since the last report
-	waiting bool  // Admit is
-	queued  bool  // claim is in the queue, or its grant has not been collected
-	closed  bool
-	timer   *time.Timer // runs while claim is known to allowance
+	mu     sync.Mutex
+	load   int64
+	held   int64 // charged to allowance
+	moved  int64 // by how much the load has fallen, plus the bytes sent, since the last report
+	queued bool  // claim is in the queue, or its grant has not been collected
+	closed bool
+	timer  *time.Timer // runs while claim is known to allowance
 }
 
 // NewMeter returns the Meter of a connection. reclaim must close it without blocking.
 func NewMeter(allowance *Budget, p *Place, reclaim func()) *Meter {
-	m := &Meter{allowance: allowance, place: p, reclaim: reclaim, changed: make(chan struct{}, 1), Turn: make(chan struct{}, 1), moved: maxMoved}
+	m := &Meter{allowance: allowance, place: p, reclaim: reclaim, changed: make(chan struct{}, 1), turn: make(chan struct{}, 1), moved: maxMoved}
 	m.claim.Wake = func() {
 		if m.signal(); m.claim.Revoked() {
 			m.reclaim()
 		}
 	}
 	return m
+}
+
+// isPaused reports whether the connection waits for the allowance. m may be nil.
+func (m *Meter) isPaused() bool { return m != nil && m.paused.Load() }
+
+// trust notes that a call was granted memory, or has stalled with it. m may be nil.
+func (m *Meter) trust(trusted bool) {
+	if m != nil {
+		m.trusted.Store(trusted)
+	}
 }
 
 func (m *Meter) signal() {
@@ -67,15 +83,15 @@ func (m *Meter) Admit(n int64) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for !m.closed && m.load+n > freeLoad+m.held && !m.growLocked() {
-		m.waiting = true
+		m.paused.Store(true)
 		m.mu.Unlock()
 		select {
 		case <-m.changed:
 		case <-time.After(quietInterval): // a guest is not queued, and may have been promoted
 		}
 		m.mu.Lock()
-		m.waiting = false
 	}
+	m.paused.Store(false)
 	if m.queued && !m.closed && !m.growLocked() { // the load has fallen instead
 		m.withdrawLocked()
 		m.trackLocked()
@@ -116,14 +132,21 @@ func (m *Meter) add(n, moved int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.load += n
-	if m.waiting && n < 0 {
+	if m.isPaused() && n < 0 {
 		m.signal()
 	}
 	if m.held == 0 {
 		return
 	}
 	m.moved += moved
-	if surplus := min(m.held, (freeLoad+m.held-m.load)/loadStep*loadStep); surplus > 0 && !m.waiting {
+	m.trimLocked()
+}
+
+// trimLocked returns what the load does not need. While a call has its turn, it keeps enough for
+// the input that takes the place of what that call has read.
+func (m *Meter) trimLocked() {
+	unused := freeLoad + m.held - m.load - int64(len(m.turn))*turnReserve
+	if surplus := min(m.held, unused/loadStep*loadStep); surplus > 0 && !m.isPaused() {
 		m.held -= surplus
 		m.allowance.Refund(surplus)
 	}
@@ -146,7 +169,7 @@ const (
 func (m *Meter) report() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	switch {
+	switch m.trimLocked(); {
 	case m.closed:
 		return
 	case m.queued:
@@ -155,7 +178,7 @@ func (m *Meter) report() {
 		m.timer = nil
 		return
 	default:
-		progressed := m.moved > m.held/ProgressShare
+		progressed := m.moved > m.held/ProgressShare || m.trusted.Load() && m.queuedCalls.Load() > 0
 		if progressed {
 			m.moved = 0
 		}

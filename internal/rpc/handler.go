@@ -87,10 +87,7 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host direct.Host
 	}
 	gate := h.options.Gate
 	c := &call{options: &h.options, limits: &h.options.Limits, host: host, Caller: who, response: w}
-	c.memory = admission.Account{Budget: gate.Budget, Counters: &gate.Counters}
-	if who.Meter != nil {
-		c.memory.Turn = who.Meter.Turn
-	}
+	c.memory = admission.Account{Budget: gate.Budget, Counters: &gate.Counters, Meter: who.Meter}
 	r = r.WithContext(context.WithValue(r.Context(), callKey{}, c))
 	c.upload.begin(c, r)
 	defer c.upload.finish()

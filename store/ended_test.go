@@ -65,6 +65,7 @@ func TestOutcomesPerUser(t *testing.T) {
 		{"a", Prepare, "u", OK}, {"admin", Commit, "u", OK}, {"a", Abort, "u", Decided}, {"admin", Abort, "u", Decided},
 		{"a", Prepare, "v", OK}, {"b", Commit, "v", OK}, {"a", Abort, "v", Decided}, {"b", Abort, "v", Decided},
 		{"admin", Abort, "w", OK}, {"a", Prepare, "w", NameUsed},
+		{"b", Abort, "y", OK}, {"admin", Abort, "y", OK}, {"a", Prepare, "y", NameUsed},
 
 		// What has no owner, as in earlier releases, is shared.
 		{"", Prepare, "x", OK}, {"a", Commit, "x", OK}, {"b", Abort, "x", Decided}, {"b", Prepare, "x", NameUsed},

@@ -97,6 +97,8 @@ func (t *Table) settled(req *Request, res *Result) bool {
 		return false
 	case end.committed != (req.Op == Commit):
 		res.Status = Decided
+	case req.Op == Abort && req.Admin && end.owner != 0 && end.owner != req.Owner:
+		return false // that abort holds only for its owner, and an admin's must hold for everyone
 	}
 	res.Number = end.position
 	return true

@@ -169,12 +169,14 @@ func TestAccessErrors(t *testing.T) {
 		{exit.CodeUnreachable, "client certificate because it has expired", with(expired)},
 		{exit.CodeRefused, "requires a login: add --user", with(s.host)},
 		{exit.CodeRefused, "wrong user name or password", password(testPassword + "2")},
+		{exit.CodeRefused, "the password begins or ends with a space", password(testPassword + " \n")},
 		{exit.CodeRefused, "permission denied", s.flags("", "alice")},
 		{exit.CodeRefused, "permission denied", with(robot)},
 		{exit.CodeRefused, "omit --user", append(s.flags("", "root"), "--no-tls", "--server", plain)},
 		{exit.CodeUsage, "set WEENSYDB_PASSWORD", []string{"--user", "root"}},
 		{exit.CodeUsage, "--password-file needs --user", []string{"--password-file", s.file}},
 		{exit.CodeUsage, "must hold one line", password(testPassword + "\nflush_all\n")},
+		{exit.CodeUsage, "must hold one line", password("\n \n\t\n")},
 		{exit.CodeUsage, "no spaces", []string{"--user", "root " + testPassword, "--password-file", s.file}},
 		{exit.CodeUsage, "has no certificate", []string{"--tls-ca", s.file}},
 		{exit.CodeUsage, "does not match the certificate", []string{"--tls-cert", s.host.CertFile, "--tls-key", robot.KeyFile}},
@@ -189,6 +191,7 @@ func TestAccessErrors(t *testing.T) {
 	for _, encode := range clitest.Encodings {
 		expect(t, exit.CodeOK, "answered", "", slices.Concat([]string{"ping", "--server", s.addr}, password(encode(testPassword+"\r\n")))...)
 	}
+	expect(t, exit.CodeOK, "answered", "", slices.Concat([]string{"ping", "--server", s.addr}, password("\n"+testPassword+"\r\n \t\n\n"))...)
 	alice := append(s.flags("", "alice"), "--server", s.addr)
 	const advice = "permission denied: the user's rights"
 	expect(t, exit.CodeRefused, advice, "set a:1 x\nset b x\n", append([]string{"txn"}, alice...)...)

@@ -2,6 +2,8 @@ package auth
 
 import (
 	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
 	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
@@ -22,7 +24,7 @@ func KeyPair(certFile, keyFile string, read func(name string) (string, error)) (
 		return pair, fmt.Errorf("TLS certificate: %w", err)
 	}
 	chain, skipped := ParseCertificates(text)
-	if len(skipped) > 0 {
+	if len(skipped) > 0 && skipped[0] != errTrusted { // peers may not need that part of the chain
 		return pair, fmt.Errorf("TLS certificate: %s %w", certFile, skipped[0])
 	}
 	if keyFile != certFile { // it may be a pipe
@@ -84,6 +86,9 @@ func parseKey(text string) (crypto.Signer, error) {
 func keyWarning(key crypto.PrivateKey) string {
 	if k, ok := key.(*rsa.PrivateKey); ok && k.N.BitLen() < minRSABits {
 		return fmt.Sprintf("is an RSA key of only %d bits, with which every handshake fails: use at least 2048", k.N.BitLen())
+	}
+	if k, ok := key.(*ecdsa.PrivateKey); ok && k.Curve == elliptic.P224() {
+		return "is a key on the curve P-224, with which every handshake fails: use P-256, P-384 or P-521"
 	}
 	return ""
 }

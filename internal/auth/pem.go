@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -88,6 +89,10 @@ func errMissing(wanted, text string, blocks []block) error {
 // ErrCorrupt is wrapped by the error for a certificate that is not intact.
 var ErrCorrupt = errors.New("truncated or malformed certificate")
 
+// errTrusted reports a certificate in OpenSSL's own form. It is skipped, since its settings may
+// forbid the use that it would be put to.
+var errTrusted = errors.New("has " + otherKinds["TRUSTED CERTIFICATE"])
+
 // ParseCertificates returns the certificates in the text of a PEM file, and an error for each that
 // it cannot use. If there are no certificates, there is at least one error. The errors read as the
 // continuation of the file's name.
@@ -112,6 +117,8 @@ func ParseCertificates(text string) (certs []*x509.Certificate, skipped []error)
 		skipped = []error{errMissing("certificate", text, blocks)}
 	case n < strings.Count(text, "-----BEGIN CERTIFICATE-----"):
 		skipped = append(skipped, fmt.Errorf("has a %w", ErrCorrupt))
+	case slices.ContainsFunc(blocks, func(b block) bool { return b.kind == "TRUSTED CERTIFICATE" }):
+		skipped = append(skipped, errTrusted)
 	}
 	return certs, skipped
 }

@@ -2,6 +2,10 @@ package auth
 
 import (
 	"bytes"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
 	"encoding/pem"
 	"os"
 	"path/filepath"
@@ -64,6 +68,8 @@ func TestCertificateFiles(t *testing.T) {
 		"truncated root":         {cert, key, root + root[:200], "truncated"},
 		"commented root":         {cert, key, root + "# " + root, "malformed"},
 		"trust settings":         {cert, key, relabel(root, "TRUSTED CERTIFICATE"), "trust settings"},
+		"one root with trust":    {cert, key, root + relabel(root, "TRUSTED CERTIFICATE"), "-in FILE'; it is skipped"},
+		"chain with trust":       {cert + relabel(root, "TRUSTED CERTIFICATE"), key, root, ""},
 		"PKCS #8 passphrase":     {cert, relabel(key, "ENCRYPTED PRIVATE KEY"), root, "passphrase"},
 		"PKCS #1 passphrase":     {cert, strings.Replace(key, "\n", "\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\n", 1), root, "passphrase"},
 		"SSH key":                {cert, relabel(key, "OPENSSH PRIVATE KEY"), root, "SSH key"},
@@ -81,6 +87,24 @@ func TestCertificateFiles(t *testing.T) {
 		if !strings.Contains(got, test.want) || test.want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
+	}
+}
+
+// TestUnusableCurve: crypto/x509 parses P-224, but crypto/tls cannot sign with it.
+func TestUnusableCurve(t *testing.T) {
+	key, err := ecdsa.GenerateKey(elliptic.P224(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cert, certErr := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, key.Public(), key)
+	der, keyErr := x509.MarshalPKCS8PrivateKey(key)
+	if certErr != nil || keyErr != nil {
+		t.Fatal(certErr, keyErr)
+	}
+	file := writeText(t, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}))+
+		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})))
+	if got := outcome(Files{TLSCert: file, TLSKey: file}); !strings.Contains(got, "P-224") || strings.HasPrefix(got, "error") {
+		t.Errorf("got %q, want a warning", got)
 	}
 }
 

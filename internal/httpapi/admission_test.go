@@ -40,7 +40,13 @@ func TestOversizedCalls(t *testing.T) {
 		if reply := must(http.ReadResponse(bufio.NewReader(c), nil)); reply.StatusCode != 400 {
 			t.Errorf("%d bytes of JSON got %s", size, must(io.ReadAll(reply.Body)))
 		}
-		refusals += 2
+		// curl, and a follower that forwards for an HTTP/1 client, need the same over HTTP/2.
+		unsent := strings.NewReader(body)
+		reply := must(r.stubs.client.Post(r.stubs.url+api.KVServicePutProcedure, "application/json", unsent))
+		if reply.Body.Close(); reply.StatusCode != 400 || unsent.Len() > 0 {
+			t.Errorf("got %s with %d bytes unsent", reply.Status, unsent.Len())
+		}
+		refusals += 3
 	}
 	r.wantMetrics(t, map[string]float64{`refused_writes_total{reason="too_large"}`: refusals, `refused_writes_total{reason="no_memory"}`: 0})
 }

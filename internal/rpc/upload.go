@@ -98,11 +98,14 @@ func (u *upload) interrupt() {
 // Close leaves the body to finish and to net/http.
 func (u *upload) Close() error { return nil }
 
-// finish discards the rest of a refused HTTP/1 request. Most clients read the error only after they
-// have sent all, and a reset would destroy it.
+// finish discards the rest of a refused request. Except in gRPC, most clients read the error only
+// after they have sent all, and a reset of the connection or the stream would destroy it.
 func (u *upload) finish() {
 	unsent := u.received == 0 && u.request.Header.Get("Expect") != ""
-	if u.refused != nil && !u.stalled && !unsent && u.request.ProtoMajor == 1 {
+	if u.refused == nil || u.stalled || unsent {
+		return
+	}
+	if kind, _, _ := strings.Cut(u.request.Header.Get("Content-Type"), "+"); kind != "application/grpc" {
 		io.Copy(io.Discard, u.body)
 	}
 }

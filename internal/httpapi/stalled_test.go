@@ -112,19 +112,20 @@ func TestUnreadScrapesBlockNoScrape(t *testing.T) {
 
 func TestMemoryIsReclaimedFromCalls(t *testing.T) {
 	t.Parallel()
-	large := strings.Repeat("v", 900<<10)
+	const size = 900 << 10 // of the input; a Put of gRPC has 15 bytes besides its value
+	large := strings.Repeat("v", size)
 	for name, c := range map[string]struct {
 		stall admission.Stall
 		begin func(t *testing.T, s *site) (result func() string)
 	}{
 		"HTTP1 upload": {admission.StallRequest, func(t *testing.T, s *site) func() string {
-			c := send(t, s.addr, jsonHeader(api.KVServicePutProcedure, 1e6)+strings.Repeat(" ", 9e5))
+			c := send(t, s.addr, jsonHeader(api.KVServicePutProcedure, 1e6)+strings.Repeat(" ", size))
 			return func() string { return string(must(io.ReadAll(must(http.ReadResponse(bufio.NewReader(c), nil)).Body))) }
 		}},
 		"HTTP2 upload": {admission.StallRequest, func(t *testing.T, s *site) func() string {
 			body, stalled := io.Pipe()
 			t.Cleanup(func() { stalled.Close() })
-			go io.WriteString(stalled, strings.Repeat(" ", 9e5))
+			go io.WriteString(stalled, strings.Repeat(" ", size))
 			stubs := s.stubs(t, as("user", "secret"))
 			reply := later(func() (*http.Response, error) {
 				return stubs.client.Post(stubs.url+api.KVServicePutProcedure, "application/json", body)
@@ -134,7 +135,7 @@ func TestMemoryIsReclaimedFromCalls(t *testing.T) {
 		"wait for a held key": {admission.StallWait, func(t *testing.T, s *site) func() string {
 			stubs := s.stubs(t, as("user", "secret"))
 			must(stubs.tx.Prepare(t.Context(), &api.PrepareRequest{Name: "t", Operations: operations(put("held", ""))}))
-			reply := later(func() (*api.PutResponse, error) { return stubs.kv.Put(t.Context(), put("held", large)) })
+			reply := later(func() (*api.PutResponse, error) { return stubs.kv.Put(t.Context(), put("held", large[15:])) })
 			return func() string { return fmt.Sprint(errOf(reply())) }
 		}},
 	} {
@@ -142,7 +143,7 @@ func TestMemoryIsReclaimedFromCalls(t *testing.T) {
 			t.Parallel()
 			s, _ := withUser(t, weensydb.Config{})
 			result, budget := c.begin(t, s), s.gate().Budget
-			testutil.Eventually(t, "the call holds memory", func() bool { return budget.Used() > 1.7e6 })
+			testutil.Eventually(t, "all input is charged", func() bool { return budget.Used() >= 2*size-8<<10 })
 			budget.SetLimit(1 << 20)
 			if got := result(); !strings.Contains(got, "not executed: out of memory") {
 				t.Errorf("got %q", got)

@@ -36,7 +36,7 @@ func (c *call) keep(r *wire.Reply) error {
 	}
 	if a.err == nil {
 		within := c.commands > 0 && (r.Kind == wire.ReplyFenced || r.Kind == wire.ReplyAcked)
-		if r.Kind != c.want && !within && (c.want != wire.ReplyPosition || r.Kind != wire.ReplyIdentity) {
+		if r.Kind != c.want && !within {
 			return wire.ErrReply
 		}
 		a.value = bytes.Clone(r.Data)

@@ -31,11 +31,15 @@ func (cl *Client) Identity(ctx context.Context) (string, error) {
 func (n *conn) askIdentity() error {
 	n.Write(protocol.AppendIdentity(nil)) // a failure shows in the reply
 	var r wire.Reply
-	err := n.next(&r)
-	if err == nil && r.Kind == wire.ReplyIdentity {
+	switch err := n.next(&r); {
+	case err != nil:
+		return err
+	case r.Kind == wire.ReplyIdentity:
 		n.database = r.ID
+	case string(r.Line) != wire.ErrUnknown:
+		return refusal(string(r.Line))
 	}
-	return err
+	return nil
 }
 
 // differ reports whether two identities are known, and are those of different databases.

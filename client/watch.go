@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,12 +17,12 @@ import (
 func (cl *Client) Position(ctx context.Context) (uint64, error) {
 	c := newCall(wire.ReplyPosition)
 	defer c.release()
-	c.harmless, c.ours, c.replies = true, true, 2
-	c.request = protocol.AppendIdentity(protocol.AppendPosition(c.request))
+	c.harmless, c.ours = true, true
+	c.request = protocol.AppendPosition(c.request)
 	if err := cl.ask(ctx, "Position", c); err != nil {
 		return 0, err
 	}
-	cl.origins.add(c.answers[0].id, wire.FormatIdentity(c.answers[1].id))
+	cl.origins.add(c.answers[0].id, wire.FormatIdentity(c.reached))
 	return c.answers[0].id, nil
 }
 
@@ -127,11 +128,15 @@ func (w *watcher) follow(ctx context.Context) error {
 	if n.node != nil {
 		defer context.AfterFunc(n.node.Replaced, func() { socket.Close() })()
 	}
+	identity := wire.FormatIdentity(n.database) // empty for an older server, which may lead the same cluster
+	if w.Identity = cmp.Or(w.Identity, identity); identity != "" && identity != w.Identity {
+		return ErrOtherDatabase
+	}
 	var after *uint64
 	if w.Resume {
 		after = &w.After
 	}
-	position, err := n.openWatch(protocol.AppendWatch(protocol.AppendIdentity(nil), w.prefix, w.Exact, after), &w.Identity)
+	position, err := n.openWatch(protocol.AppendWatch(nil, w.prefix, w.Exact, after))
 	switch {
 	case err != nil:
 		return err

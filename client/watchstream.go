@@ -19,24 +19,10 @@ const (
 
 var errWatchStopped = errors.New("the server has ended the watch")
 
-// openWatch sends an identity and a watch request, and returns the starting position. It sets
-// identity if that is empty, and otherwise checks it.
-func (n *conn) openWatch(requests []byte, identity *string) (uint64, error) {
-	n.Write(requests) // a failure shows in the reply
+// openWatch sends a watch request, and returns the starting position.
+func (n *conn) openWatch(request []byte) (uint64, error) {
+	n.Write(request) // a failure shows in the reply
 	var r wire.Reply
-	switch err := n.next(&r); {
-	case err != nil:
-		return 0, err
-	case string(r.Line) == wire.ErrUnknown: // an older server, which may lead the same cluster
-	case string(r.Line) == wire.ErrOutcome:
-		return 0, errDeposed
-	case r.Kind != wire.ReplyIdentity:
-		return 0, unexpected(&r)
-	case *identity == "":
-		*identity = wire.FormatIdentity(r.ID)
-	case *identity != wire.FormatIdentity(r.ID):
-		return 0, ErrOtherDatabase
-	}
 	switch err := n.next(&r); {
 	case err != nil:
 		return 0, err

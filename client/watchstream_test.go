@@ -18,8 +18,6 @@ import (
 // scriptedWatch returns a client of a server that answers requests[n] with replies[n].
 func scriptedWatch(t *testing.T, timeout time.Duration, requests, replies []string) *Client {
 	addr := serveTalk(t, greeted(func(in *bufio.Reader, out io.Writer) error {
-		in.ReadString('\n')
-		io.WriteString(out, "ERROR\r\n") // to identity, as an older server does
 		line, err := in.ReadString('\n')
 		if i := slices.Index(requests, strings.TrimSpace(line)); i >= 0 {
 			io.WriteString(out, replies[i])

@@ -61,7 +61,7 @@ func (l *Log) noteIncident(cause error, position uint64) {
 }
 
 func (d dir) incidentPaths() (inside, beside string) {
-	return d.locate(incidentName), strings.TrimRight(d.path, "/"+string(filepath.Separator)) + "." + incidentName
+	return d.locate(incidentName), strings.TrimRight(filepath.FromSlash(d.path), string(filepath.Separator)) + "." + incidentName
 }
 
 func (w *watchedDir) writeIncident(text string) error {

@@ -65,7 +65,7 @@ type Claim struct {
 	grace time.Duration // replaces the usual grace period; see backlogGraceLocked
 }
 
-// usage is what a session holds, and what keeps it from releasing that.
+// Usage is what a session holds, and what keeps it from releasing that.
 type Usage struct {
 	Held  int64 // bytes
 	Pin   store.PinRef

@@ -48,7 +48,7 @@ func (s *Server) identify(w http.ResponseWriter, r *http.Request, certificateNam
 
 // serveCall admits a call from a client, and answers it here or forwards it to the leader.
 func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
-	growStack(0)
+	ballast()
 	certificateName := s.options.Guard.CertificateName(r.TLS)
 	user, ok := s.identify(w, r, certificateName)
 	if !ok {

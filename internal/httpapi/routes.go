@@ -47,6 +47,9 @@ func (s *Server) handler() http.Handler {
 		mux.Handle(r.pattern, s.guarded(r))
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost { // a call
+			growStack(0)
+		}
 		c := connOf(r.Context())
 		c.used.Store(true)
 		r.TLS = c.tls

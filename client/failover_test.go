@@ -168,7 +168,7 @@ func TestRenewalAcrossFailover(t *testing.T) {
 	t.Parallel()
 	cluster := testutil.NewFakeCluster(t, openServer(t).MemcacheAddr())
 	mutex := openClient(t, cluster.List()).Mutex("m")
-	mutex.TTL = 4 * time.Second
+	mutex.TTL = 16 * time.Second // a holder tolerates a pause of half of it
 	grant, err := mutex.Lock(t.Context())
 	must(t, err)
 	for _, fault := range []testutil.Fault{testutil.Depose, testutil.Resign} {

@@ -54,7 +54,8 @@
 // # Retransmission
 //
 // Every replica sends STATUS four times per timeout. The others answer with what it lacks: the
-// stable checkpoint, commit certificates, the NEW-VIEW, or their own votes.
+// stable checkpoint, commit certificates, the NEW-VIEW, or their own votes. The rate does not
+// adapt to load, so set node.Config.Coalesce when package peer/node runs a replica.
 //
 // # Memory
 //

@@ -42,6 +42,10 @@ type Config struct {
 	// pass for a peer.
 	Insecure bool
 
+	// Coalesce drops a message if an identical one still waits for the same peer. Set it for a
+	// machine that retransmits on a timer, whose copies would otherwise overload a slow peer.
+	Coalesce bool
+
 	// Notify is told what the machine notifies its program of, in order. It must not block,
 	// nor call the node. It may be nil.
 	Notify func(any)

@@ -21,7 +21,8 @@
 //	L3  what a node has not acknowledged when it dies arrives in its next life; so that a
 //	    message can arrive in two lives, but never twice in one
 //	L4  what a node has not sent when it dies is lost
-//	L5  if 1024 messages wait for a peer, further ones are lost
+//	L5  if 1024 messages wait for a peer, further ones are lost; with Config.Coalesce, so is
+//	    a copy of a message that still waits
 //
 // Because of L3 an answer must name what it answers, if the protocol has restarts. A core that
 // is content with loss loses nothing by all this.

@@ -54,14 +54,32 @@ func TestExchange(t *testing.T) {
 	}
 }
 
+// TestCoalesce: copies of a waiting message are dropped on request, and later copies are sent.
+func TestCoalesce(t *testing.T) {
+	for coalesce, want := range map[bool][]string{false: {"a", "b", "a", "a"}, true: {"a", "b", "a"}} {
+		nodes := addresses(t, "unix", 2)
+		a := start(t, Config{ID: "1", Nodes: nodes, Coalesce: coalesce})
+		for _, text := range []string{"a", "b", "a"} {
+			must(t, a.Do(note{"2", text}))
+		}
+		b := start(t, Config{ID: "2", Nodes: nodes})
+		must(t, a.Flush(t.Context()))
+		must(t, a.Do(note{"2", "a"}))
+		must(t, a.Flush(t.Context()))
+		if g := got(t, b); !slices.Equal(g, want) {
+			t.Errorf("with Coalesce %t: got %q", coalesce, g)
+		}
+	}
+}
+
 var _ machine.Compactor = (*notebook)(nil)
 
 // TestAnswerFirst: on a new connection nothing follows the hello before its answer. What is sent
 // could break the connection, again and again, with all that the peer has said to it.
 func TestAnswerFirst(t *testing.T) {
 	o := newOutbox()
-	o.put(machine.Msg{Kind: "a"})
-	o.put(machine.Msg{Kind: "b"})
+	o.put(machine.Msg{Kind: "a"}, false)
+	o.put(machine.Msg{Kind: "b"}, false)
 	o.acknowledged(7, 0)
 	if m, _, _, ok := o.next(); !ok || m.Kind != "a" {
 		t.Errorf("the peer has answered, and gets %+v", m)

@@ -73,7 +73,7 @@ func (n *Node) send(m machine.Msg) {
 		return
 	}
 	m.From, m.ID = n.config.ID, rand.Uint64()>>11 // what a float64 can hold: people look at it with JavaScript
-	l.put(m)
+	l.put(m, n.config.Coalesce)
 }
 
 // receive gives the machine the message of a frame, if it is the next of its sender, and

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"bytes"
+	"slices"
 	"sync"
 	"time"
 
@@ -30,11 +32,12 @@ type outbox struct {
 
 func newOutbox() *outbox { return &outbox{wake: make(chan struct{}, 1), first: 1} }
 
-// put adds a message, unless too many wait.
-func (o *outbox) put(m machine.Msg) {
+// put adds a message, unless too many wait, or coalesce is set and an identical one waits.
+func (o *outbox) put(m machine.Msg, coalesce bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if len(o.waiting) == maxWaiting {
+	same := func(w machine.Msg) bool { return w.Kind == m.Kind && w.Clock == m.Clock && bytes.Equal(w.Body, m.Body) }
+	if len(o.waiting) == maxWaiting || coalesce && slices.ContainsFunc(o.waiting, same) {
 		return
 	}
 	if len(o.waiting) == 0 {

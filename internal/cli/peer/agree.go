@@ -139,7 +139,7 @@ func (c *agreeCommand) config() (config node.Config, core machine.Machine, err e
 	id := group[self].id
 	config = node.Config{
 		ID: id, Protocol: "pbft", Dir: cmp.Or(c.Dir, "weensydb-peer-"+string(id)+"-agree"),
-		Nodes: map[machine.NodeID]string{}, LinkSecrets: map[machine.NodeID][]byte{},
+		Nodes: map[machine.NodeID]string{}, LinkSecrets: map[machine.NodeID][]byte{}, Coalesce: true,
 	}
 	settings := byzantine.Config{ID: id, Key: key.signing, Timeout: c.Timeout}
 	for _, m := range group {

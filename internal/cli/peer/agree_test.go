@@ -35,7 +35,11 @@ func makeGroup(t *testing.T) (dir string) {
 
 func agreeArgs(dir string, id int, more ...string) []string {
 	at := func(format string) string { return filepath.Join(dir, fmt.Sprintf(format, id)) }
-	return append([]string{"peer", "agree", "--key", at("%d.key"), "--dir", at("state%d"), "--group", filepath.Join(dir, "group.txt"), "--timeout", "300ms"}, more...)
+	timeout := "300ms"
+	if testing.Short() {
+		timeout = "1s" // under the race detector, signatures at the higher rate of STATUS messages take two cores
+	}
+	return append([]string{"peer", "agree", "--key", at("%d.key"), "--dir", at("state%d"), "--group", filepath.Join(dir, "group.txt"), "--timeout", timeout}, more...)
 }
 
 // An agreeing is a process that runs 'peer agree'.

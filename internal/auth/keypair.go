@@ -38,6 +38,8 @@ func KeyPair(certFile, keyFile string, read func(name string) (string, error)) (
 	}
 	public := key.Public().(interface{ Equal(crypto.PublicKey) bool })
 	switch i := slices.IndexFunc(chain, func(c *x509.Certificate) bool { return public.Equal(c.PublicKey) }); {
+	case i < 0 && len(skipped) > 0:
+		return pair, fmt.Errorf("TLS certificate: %s %w", certFile, skipped[0])
 	case i < 0:
 		return pair, fmt.Errorf("TLS certificate %s and key %s: the private key does not match the certificate", certFile, keyFile)
 	case i > 0:

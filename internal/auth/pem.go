@@ -19,6 +19,8 @@ type block struct {
 	encrypted bool
 }
 
+func (b block) hasTrustSettings() bool { return b.kind == "TRUSTED CERTIFICATE" }
+
 // pemBegin matches the first line of a block. It may be indented, or follow the previous block
 // directly, but not a comment sign.
 var pemBegin = regexp.MustCompile(`(?m)(?:^[ \t\x{FEFF}]*|-----END [A-Z0-9 #]+-----[ \t\x{FEFF}]*)-----BEGIN ([A-Z0-9 #]+)-----`)
@@ -117,7 +119,7 @@ func ParseCertificates(text string) (certs []*x509.Certificate, skipped []error)
 		skipped = []error{errMissing("certificate", text, blocks)}
 	case n < strings.Count(text, "-----BEGIN CERTIFICATE-----"):
 		skipped = append(skipped, fmt.Errorf("has a %w", ErrCorrupt))
-	case slices.ContainsFunc(blocks, func(b block) bool { return b.kind == "TRUSTED CERTIFICATE" }):
+	case slices.ContainsFunc(blocks, block.hasTrustSettings):
 		skipped = append(skipped, errTrusted)
 	}
 	return certs, skipped

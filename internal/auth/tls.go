@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -19,7 +20,13 @@ func loadTLS(f Files) (config *tls.Config, warnings []string, err error) {
 	case f.TLSCert == "" || f.TLSKey == "":
 		return nil, nil, errors.New("TLS needs both a server certificate and its private key")
 	}
-	pair, err := KeyPair(f.TLSCert, f.TLSKey, ReadFile)
+	pair, err := KeyPair(f.TLSCert, f.TLSKey, func(name string) (string, error) {
+		text, err := ReadFile(name)
+		if name == f.TLSCert && slices.ContainsFunc(parsePEM(text), block.hasTrustSettings) {
+			warnings = append(warnings, fmt.Sprintf("TLS certificate: %s %v; it is skipped", name, errTrusted))
+		}
+		return text, err
+	})
 	if err != nil {
 		return nil, nil, err
 	}

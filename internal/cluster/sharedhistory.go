@@ -27,6 +27,9 @@ func (h *sharedHistory) read(visit func(watch.Record) bool) error {
 			return r.read(visit)
 		}
 		page, err := h.fetch(r.from)
+		if err != nil { // a member has stopped within a record, and another may have it
+			page, err = h.fetch(r.from)
+		}
 		if err != nil {
 			return err
 		}

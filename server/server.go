@@ -130,7 +130,7 @@ func (s *Server) Serve(l net.Listener, d wire.Dialect) error {
 		return ErrClosed
 	}
 	defer s.removeListener(l)
-	s.env.Gate.Accept(l, s.done, s.env.Logger, func(c net.Conn) {
+	admission.Accept(l, func() *admission.Gate { return s.env.Gate }, s.done, s.env.Logger, func(c net.Conn) {
 		if !s.accept(c, d) {
 			c.Close()
 		}

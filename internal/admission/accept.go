@@ -14,8 +14,8 @@ import (
 const MaxRefusals = 64
 
 // Accept passes the connections of l to serve, until l is closed or stop is. After any other
-// error, most likely a lack of file descriptors, it pauses.
-func (g *Gate) Accept(l net.Listener, stop <-chan struct{}, logger *slog.Logger, serve func(net.Conn)) {
+// error, most likely a lack of file descriptors, it pauses, and counts that in the current Gate.
+func Accept(l net.Listener, current func() *Gate, stop <-chan struct{}, logger *slog.Logger, serve func(net.Conn)) {
 	for pause := time.Duration(0); ; {
 		c, err := l.Accept()
 		if err == nil {
@@ -26,7 +26,7 @@ func (g *Gate) Accept(l net.Listener, stop <-chan struct{}, logger *slog.Logger,
 		if isClosed(stop) || errors.Is(err, net.ErrClosed) {
 			return
 		}
-		g.Pauses.Add(1)
+		current().Pauses.Add(1)
 		pause = min(max(2*pause, 5*time.Millisecond), time.Second)
 		logger.Warn("cannot accept a connection", "error", err, "pause", pause)
 		select {

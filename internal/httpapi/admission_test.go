@@ -3,7 +3,9 @@ package httpapi
 import (
 	"bufio"
 	"crypto/tls"
+	"errors"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -140,4 +142,29 @@ func TestHealthWatch(t *testing.T) {
 	next("NOT_SERVING")
 	s.beginClose()
 	next("{}") // the end of the stream, without an error
+}
+
+// A failingListener fails to accept once for each token.
+type failingListener struct {
+	net.Listener
+	failures chan struct{}
+}
+
+func (l failingListener) Accept() (net.Conn, error) {
+	if _, ok := <-l.failures; ok {
+		return nil, errors.New("too many open files")
+	}
+	return l.Listener.Accept()
+}
+
+func TestAcceptPausesAreCounted(t *testing.T) {
+	t.Parallel()
+	l := failingListener{must(net.Listen("tcp", "127.0.0.1:0")), make(chan struct{})}
+	s := Serve(l, Options{Logger: quiet})
+	defer s.Close()
+	defer close(l.failures)
+	l.failures <- struct{}{} // during recovery
+	s.SetDB(open(t, weensydb.Config{Cache: true}))
+	l.failures <- struct{}{}
+	testutil.Eventually(t, "the database counts the pause", func() bool { return s.gate().Pauses.Load() > 0 })
 }

@@ -101,7 +101,7 @@ func Serve(l net.Listener, o Options) *Server {
 	admitted := newQueue()
 	s.running.Go(func() { s.http.Serve(admitted) })
 	s.running.Go(func() {
-		s.gate().Accept(s.listener, s.closing.Done(), o.Logger, func(nc net.Conn) {
+		admission.Accept(s.listener, s.gate, s.closing.Done(), o.Logger, func(nc net.Conn) {
 			if !s.gate().Allows(nc) {
 				handover.Raw(nc).Close()
 				return

@@ -88,7 +88,7 @@ func (f *Front) Serve(l net.Listener, d wire.Dialect) error {
 	}
 	defer f.tasks.Done()
 	defer context.AfterFunc(f.ctx, func() { l.Close() })()
-	f.gate.Accept(l, f.ctx.Done(), f.config.Server.Logger, func(nc net.Conn) {
+	admission.Accept(l, func() *admission.Gate { return f.gate }, f.ctx.Done(), f.config.Server.Logger, func(nc net.Conn) {
 		if local := f.view.Load().Local; local == nil || !local.Adopt(nc, d, nil) {
 			f.admit(nc, d)
 		}

@@ -110,3 +110,15 @@ func TestBullyCatches(t *testing.T) {
 		}
 	}
 }
+
+// TestLateGrantIsReleased: a pause delays the first request of node 1 until it has restarted and entered.
+func TestLateGrantIsReleased(t *testing.T) {
+	world := short(Views(3, 1))
+	faults, err := world.Parse("crash 1 at 2ms for 8ms\ncrash 2 at 0s for 90ms\npause 1 at 0s for 80ms")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, f := world.Trace(1, faults); f != nil {
+		t.Error(f)
+	}
+}

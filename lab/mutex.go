@@ -63,8 +63,10 @@ func visitor(entries int, stay time.Duration) func(*sim.World, sim.Notice) []sim
 		switch what := n.What.(type) {
 		case mutex.Granted:
 			release := sim.Command{After: stay, Do: mutex.Release{Lock: counter, Caller: what.Caller}}
-			next.After += stay
-			return []sim.Command{release, next}[:min(left, 1)+1]
+			if next.After += stay; left > 0 {
+				return []sim.Command{release, next}
+			}
+			return []sim.Command{release}
 		case mutex.Lost:
 			if left > 0 && what.Why != mutex.ErrBusy {
 				return []sim.Command{next}

@@ -164,11 +164,17 @@ func (r *Replica) replaceLost() bool {
 	return false
 }
 
-// promote promotes two learners, if that makes three or five voters.
+// promote promotes two learners, if that makes three or five voters. It leaves to replaceLost a
+// learner with the address of an older member, whose last response may have arrived late.
 func (r *Replica) promote() {
-	if learners := r.fitLearners(); len(learners) >= 2 && len(r.members().Voters) < maxVoters {
+	m := r.members()
+	learners := slices.DeleteFunc(r.fitLearners(), func(id uint64) bool {
+		learner, _ := m.Find(id)
+		return slices.ContainsFunc(m.Members, func(old group.Member) bool { return old.ID < id && old.Address == learner.Address })
+	})
+	if len(learners) >= 2 && len(m.Voters) < maxVoters {
 		r.config.Logger.Info("promoting learners to voters", "nodes", learners[:2])
-		r.change(*r.members(), single(pb.ConfChangeAddNode, learners[0]), single(pb.ConfChangeAddNode, learners[1]))
+		r.change(*m, single(pb.ConfChangeAddNode, learners[0]), single(pb.ConfChangeAddNode, learners[1]))
 	}
 }
 

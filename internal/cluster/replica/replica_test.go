@@ -222,6 +222,31 @@ func TestJoinIsRepeatableAndNeedsAFreeAddress(t *testing.T) {
 	}
 }
 
+// A late response of a lost node must not make its replacement a voter beside it.
+func TestReplacementIsNotPromotedBesideItsPredecessor(t *testing.T) {
+	n := newNetwork(t, 3)
+	leader := n.leader(nil)
+	lost, _ := leader.members().Find(n.others(leader)[0].config.ID)
+	n.isolate(n.others(leader)[0])
+	n.pass(timeout)
+	for _, address := range []string{lost.Address, "x"} {
+		n.check(n.ask(leader, Request{Kind: Join, Member: group.Member{Address: address, Token: 1, MaxVersion: group.FirstVersion}}).Err)
+	}
+	respond := func(ids ...uint64) {
+		for end := n.now + timeout; n.now < end; n.step() {
+			last, _ := leader.LastIndex()
+			for _, id := range ids {
+				leader.Receive(&pb.Message{Type: pb.MsgAppResp.Enum(), From: &id, To: &leader.config.ID, Term: new(leader.state.Term), Index: &last})
+			}
+		}
+	}
+	respond(lost.ID, 4, 5)
+	respond(4, 5)
+	if m := leader.Membership(); len(m.Voters) != 3 || !m.Votes(4) || !m.Removed(lost.ID) {
+		t.Fatalf("membership %+v, want node %d replaced by node 4", m, lost.ID)
+	}
+}
+
 func TestUpgradeWaitsForEveryMember(t *testing.T) {
 	defer func(v int) { group.MaxVersion = v }(group.MaxVersion)
 	group.MaxVersion = 3

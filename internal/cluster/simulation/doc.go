@@ -15,7 +15,7 @@
 //
 // # Running it
 //
-//	go test ./internal/cluster/simulation -run 'TestSearch$' -seeds 100000 -seed 1 -trace FILE
+//	go test ./internal/cluster/simulation -run 'TestSearch$' -seeds 100000 -seed 1 -args -trace FILE
 //
 // A seed takes about 5 ms. A failure is reduced to the faults that it needs, and FILE gets its trace.
 //

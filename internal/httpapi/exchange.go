@@ -20,6 +20,10 @@ type exchange struct {
 	conn     *conn
 	complete atomic.Bool // the body was read to its end, or the call has ended
 	timedOut atomic.Bool // or was interrupted
+
+	// forwarded keeps the stream charged until the leader answers. A client that does not read could
+	// otherwise start any number of calls during one round trip.
+	forwarded atomic.Bool
 }
 
 // beginExchange replaces the body of r. The caller must call end.
@@ -39,10 +43,16 @@ func (x *exchange) Read(p []byte) (int, error) {
 	n, err := x.body.Read(p)
 	if err != io.EOF {
 		x.countTimeout(err)
-	} else if !x.complete.Swap(true) {
-		x.conn.meter.Shift(-admission.StreamCost)
+	} else if !x.forwarded.Load() {
+		x.finishRequest()
 	}
 	return n, err
+}
+
+func (x *exchange) finishRequest() {
+	if !x.complete.Swap(true) {
+		x.conn.meter.Shift(-admission.StreamCost)
+	}
 }
 
 func (x *exchange) countTimeout(err error) {
@@ -65,6 +75,9 @@ func (x *exchange) Write(p []byte) (int, error) {
 func (x *exchange) FlushError() error {
 	x.conn.meter.Shift(admission.StreamCost)
 	defer x.conn.meter.Shift(-admission.StreamCost)
+	if x.forwarded.Load() { // the leader has answered
+		x.finishRequest()
+	}
 	err := http.NewResponseController(x.ResponseWriter).Flush()
 	x.countTimeout(err)
 	return err

@@ -171,6 +171,9 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request, leader uint64, 
 	})()
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { sent.Store(true) }})
 
+	if x, ok := w.(*exchange); ok && !rpc.Waits(r.URL.Path) {
+		x.forwarded.Store(true)
+	}
 	out := s.newDeadlineWriter(w) // the call may wait
 	defer out.limit()
 	answered = true

@@ -2,14 +2,17 @@ package httpapi
 
 import (
 	"context"
+	"net"
 	"strings"
 	"testing"
 	"time"
 
 	"connectrpc.com/connect"
+	"google.golang.org/protobuf/proto"
 
 	"weensydb"
 	"weensydb/api"
+	"weensydb/internal/admission"
 	"weensydb/internal/auth"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
@@ -106,6 +109,41 @@ func checkStreamsEndWith(t *testing.T, follower *stubs, leader *Server) {
 	}
 }
 
+// checkForwardedCallsAreCharged: calls that the leader has not answered take from the allowance,
+// unless they have asked to wait.
+func checkForwardedCallsAreCharged(t *testing.T, follower *site, healthy *stubs) {
+	const calls = 20
+	each := func(procedure string, m proto.Message) net.Conn {
+		return send(t, follower.addr, hello(1<<16)+streams(calls, func(i int) string { return callHeaders(i, procedure) + callBody(i, m) }))
+	}
+	inProgress := func() (n int32) {
+		follower.roster.cutIf(func(c *conn) bool { n += c.calls.Load(); return false })
+		return n
+	}
+	allowance := follower.roster.allowance
+	waiting := each(api.MailboxServiceReceiveProcedure, &api.ReceiveRequest{Mailbox: "empty", Wait: hour})
+	healthy.awaitWaiters(t, calls)
+	testutil.Eventually(t, "waiters are not charged", func() bool { return allowance.Used() == 0 })
+	waiting.Close()
+	healthy.awaitWaiters(t, 0)
+
+	must(healthy.tx.Prepare(t.Context(), &api.PrepareRequest{Name: "t", Operations: operations(put("held", ""))}))
+	testutil.Eventually(t, "no call is in progress", func() bool { return inProgress() == 0 })
+	held := each(api.KVServicePutProcedure, put("held", "v"))
+	testutil.Eventually(t, "the puts wait", func() bool { return inProgress() == calls })
+	for range 20 { // time for the follower to read their bodies
+		must(healthy.kv.Get(t.Context(), get("k")))
+	}
+	if used := allowance.Used(); used < (calls-3)*admission.StreamCost {
+		t.Errorf("%d unanswered calls are charged %d bytes", calls, used)
+	}
+	must(healthy.tx.Abort(t.Context(), &api.AbortRequest{Name: "t"}))
+	for range calls {
+		awaitFrame(t, held, endsStream)
+	}
+	testutil.Eventually(t, "the allowance is free", func() bool { return allowance.Used() == 0 })
+}
+
 func TestForwarding(t *testing.T) {
 	t.Parallel()
 	c, ctx := clustertest.New(t, func(c *weensydb.Config) { c.WriteTimeout = time.Hour }), t.Context()
@@ -122,6 +160,8 @@ func TestForwarding(t *testing.T) {
 
 	// curl --http2 and Java's HttpClient offer an upgrade, which HTTP/2 cannot carry.
 	s.wantJSON(t, "KVService/Get", `{"key":"aw=="}`, 200, `"dg=="`, header("Connection", "Upgrade"), header("Upgrade", "h2c"))
+
+	checkForwardedCallsAreCharged(t, s, healthy)
 
 	// Together, the unread events exceed 1 MiB on the one connection to the leader.
 	ctx, cancel := context.WithTimeout(ctx, weensydb.DefaultConfig().WriteTimeout*2/3)

@@ -56,6 +56,11 @@ func Local(procedure string) bool {
 	return procedure == api.StatusServiceGetSessionProcedure || procedure == api.StatusServiceGetClusterProcedure
 }
 
+// Waits reports whether a procedure can wait for as long as its caller likes before it replies.
+func Waits(procedure string) bool {
+	return procedure == api.LockServiceLockProcedure || procedure == api.MailboxServiceReceiveProcedure || procedure == api.MailboxServiceTakeProcedure
+}
+
 // New returns a Handler.
 func New(o Options) *Handler {
 	h := &Handler{options: o, services: map[string]http.Handler{}}

@@ -1,6 +1,7 @@
 // Report reads the output of "go test -json" and prints a line per package and the
 // output of failed tests. It ends with a "FAILED:" line per failure, which names the
-// running tests even if the process crashed or timed out.
+// running tests even if the process crashed or timed out. The lines below it repeat the
+// cause, because a CI service may keep only the end of the output.
 //
 // Each skipped test gets a "SKIPPED:" line. The argument names a file of regular
 // expressions, and a skip whose line matches none of them is a failure.
@@ -135,12 +136,30 @@ func (r *reporter) skip(t *test, name string) {
 
 func (r *reporter) fail(t *test, name string) {
 	fmt.Fprint(r.out, t.output.String())
-	r.failures = append(r.failures, name)
+	r.failures = append(r.failures, name+cause(t.output.String()))
+}
+
+// crash matches the first lines of a report of the runtime or the race detector.
+var crash = regexp.MustCompile(`(?m)^(panic: |fatal error: |signal: |SIG[A-Z]+: |WARNING: DATA RACE).*(\n.*){0,10}`)
+
+// cause returns the beginning of a crash report, or else a test's last messages, as indented lines.
+func cause(output string) (text string) {
+	lines := logLine.FindAllString(output, -1)
+	lines = lines[max(0, len(lines)-3):]
+	if report := crash.FindString(output); report != "" {
+		lines = strings.Split(report, "\n")
+	}
+	for _, line := range lines {
+		if line = strings.TrimSpace(line); line != "" {
+			text += fmt.Sprintf("\n    %.200s", line)
+		}
+	}
+	return text
 }
 
 func (r *reporter) failPackage(e event, tests map[string]*test) {
 	for _, name := range slices.Sorted(maps.Keys(tests))[1:] {
-		if t := tests[name]; t.paused {
+		if t := tests[name]; t.paused && !crash.MatchString(t.output.String()) {
 			fmt.Fprint(r.out, t.output.String())
 		} else {
 			r.fail(t, e.Package+" "+name+" (running when the process crashed or timed out)")
@@ -149,7 +168,7 @@ func (r *reporter) failPackage(e event, tests map[string]*test) {
 	switch named := func(s string) bool { return strings.HasPrefix(s, e.Package+" ") }; {
 	case e.FailedBuild != "":
 		r.fail(tests[""], e.Package+" (build failed)")
-	case !slices.ContainsFunc(r.failures, named):
+	case !slices.ContainsFunc(r.failures, named), crash.MatchString(tests[""].output.String()):
 		r.fail(tests[""], e.Package+" (outside of any test: init, TestMain or a leak check)")
 	default:
 		fmt.Fprint(r.out, tests[""].output.String())

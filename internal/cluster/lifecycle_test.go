@@ -102,7 +102,7 @@ func TestAllNodesRestart(t *testing.T) {
 
 func TestFollowerBehindTheLogGetsASnapshot(t *testing.T) {
 	t.Parallel()
-	c := clustertest.Start(t, 3, nil)
+	c := clustertest.StartCalm(t, 3, nil)
 	behind := c.Follower()
 	behind.Stop()
 	cl, value := dialMember(t, c.Leader()), strings.Repeat("v", 900<<10)

@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"strings"
 	"testing"
@@ -14,7 +15,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	flag.Set("test.parallel", "6") // the tests mostly wait for timeouts
+	if flag.Parse(); !testing.Short() {
+		flag.Set("test.parallel", "6") // without the race detector, the tests mostly wait for timeouts
+	}
 	goleak.VerifyTestMain(m)
 }
 
@@ -32,10 +35,13 @@ func wantError(t *testing.T, err error, text string) {
 	}
 }
 
-func dial(t *testing.T, addr string) *client.Client {
+// dial retries, because a deposed leader closes the connections that it was greeting.
+func dial(t *testing.T, addr string) (c *client.Client) {
 	t.Helper()
-	c, err := client.Open(client.Config{Addr: addr, Conns: 1})
-	check(t, err)
+	testutil.Retry(t, func() (err error) {
+		c, err = client.Open(client.Config{Addr: addr, Conns: 1})
+		return err
+	})
 	t.Cleanup(func() { c.Close() })
 	return c
 }
@@ -55,9 +61,14 @@ type getter interface {
 	Get(context.Context, string) (client.Item, error)
 }
 
-func wantValue(t *testing.T, c getter, key, want string) client.Item {
+// wantValue retries a read that an election interrupts, but not a miss or a wrong value.
+func wantValue(t *testing.T, c getter, key, want string) (item client.Item) {
 	t.Helper()
-	item, err := c.Get(t.Context(), key)
+	var err error
+	testutil.Poll(func() bool {
+		item, err = c.Get(t.Context(), key)
+		return err == nil || errors.Is(err, client.ErrNotFound)
+	})
 	if err != nil || string(item.Value) != want {
 		t.Fatalf("%s is %.40q (%v), want %.40q", key, item.Value, err, want)
 	}

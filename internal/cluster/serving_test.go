@@ -120,11 +120,14 @@ func TestNotReadyWithoutAListener(t *testing.T) {
 
 func TestLargeConcurrentWritesReachEveryNode(t *testing.T) {
 	t.Parallel()
-	c := clustertest.Start(t, 3, nil)
+	c := clustertest.StartCalm(t, 3, nil)
 	value := strings.Repeat("v", 700<<10) // two fill a round
+	var clients [8]*client.Client
+	for i := range clients {
+		clients[i] = dialMember(t, c.Members[i%3])
+	}
 	var writers sync.WaitGroup
-	for i := range 8 {
-		cl := dialMember(t, c.Members[i%3])
+	for i, cl := range clients {
 		writers.Go(func() {
 			if !testutil.Poll(func() bool { return cl.Set(t.Context(), fmt.Sprint("k", i), []byte(value)) == nil }) {
 				t.Errorf("write %d failed", i)

@@ -24,13 +24,22 @@ const (
 	Calm  = 3 * time.Second        // for a test that an unplanned election would fail
 )
 
+// usualTimeout is Short, except with -short, which CI uses with the race detector. There a TLS handshake
+// is so slow that on a busy machine, reconnections within Short would take all the CPU time.
+func usualTimeout() time.Duration {
+	if testing.Short() {
+		return 4 * Short
+	}
+	return Short
+}
+
 // A Cluster is a set of Members with one key. Its methods belong to the test's goroutine.
 type Cluster struct {
 	Members []*Member
 	Key     *transport.Key
 	KeyFile string
 
-	ElectionTimeout time.Duration // of Members that start later; Short by default
+	ElectionTimeout time.Duration // of Members that start later
 
 	t      testing.TB
 	adjust func(*weensydb.Config)
@@ -51,7 +60,7 @@ type Member struct {
 // New returns a Cluster without members. adjust may be nil.
 func New(t testing.TB, adjust func(*weensydb.Config)) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, ElectionTimeout: Short, adjust: adjust, KeyFile: filepath.Join(t.TempDir(), "cluster.key")}
+	c := &Cluster{t: t, ElectionTimeout: usualTimeout(), adjust: adjust, KeyFile: filepath.Join(t.TempDir(), "cluster.key")}
 	var err error
 	if c.Key, err = transport.CreateKey(c.KeyFile); err != nil {
 		t.Fatal(err)
@@ -207,6 +216,14 @@ func (c *Cluster) await(role string) (found *Member) {
 func (c *Cluster) AwaitVoters(want int) (status cluster.Status) {
 	c.t.Helper()
 	testutil.Retry(c.t, func() (err error) {
+		for _, m := range c.Members { // cheaper than the status of the cluster, which takes a TLS handshake per member
+			if m.Node == nil {
+				continue
+			}
+			if s := m.Status(); !s.Ready || s.Changing {
+				return fmt.Errorf("node %d is not ready, or is changing voters: %s", s.ID, s.Error)
+			}
+		}
 		if status, err = c.Leader().Admin().Status(c.t.Context()); err != nil {
 			return err
 		}

@@ -50,10 +50,10 @@ finish() {
 }
 
 # reported go test ... runs tests without the result cache and ends with a list of
-# the skips and failures. Four packages run at a time, since many tests wait for children.
+# the skips and failures.
 reported() {
 	[ -x "$work/report" ] || go build -o "$work/report" ./test/report
-	GOFLAGS="${GOFLAGS-} -count=1 -p=4 -vet=off -timeout=20m" "$@" -json | "$work/report" .ci/allowed-skips
+	GOFLAGS="${GOFLAGS-} -count=1 -vet=off -timeout=20m" "$@" -json | "$work/report" .ci/allowed-skips
 }
 
 # in_modules COMMAND... runs a command in every Go module.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,7 +23,7 @@ var everything = Model{
 }
 
 // TestSearch: a sound protocol survives everything, and each flaw is found; its
-// faults are few, and give the same failure again, also as text.
+// faults are all needed, and give the same failure again, also as text.
 func TestSearch(t *testing.T) {
 	for f := sound; f < flaws; f++ {
 		s := counting(f, everything)
@@ -39,8 +40,12 @@ func TestSearch(t *testing.T) {
 			continue
 		}
 		t.Logf("%.300s", r.First)
-		if n := len(r.First.Script); n > 4 {
-			t.Errorf("flaw %d: %d faults are left", f, n)
+		for i, fault := range r.First.Script {
+			fewer := *r.First
+			fewer.Script = slices.Delete(slices.Clone(fewer.Script), i, i+1)
+			if still, err := s.Replay(fewer.Error()); err != nil || still != nil && still.Invariant == fewer.Invariant {
+				t.Errorf("flaw %d: the fault %q is not needed (%v)", f, fault, err)
+			}
 		}
 		again, err := s.Replay(r.First.Error())
 		if err != nil || again == nil || again.Reason != r.First.Reason || again.Steps != r.First.Steps {

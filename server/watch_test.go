@@ -103,29 +103,33 @@ func TestSlowWatcherIsDisconnectedWithItsPosition(t *testing.T) {
 	db := openWith(t, func(c *weensydb.Config) {
 		c.Memory, c.WriteTimeout, c.Durability = 256<<20, time.Hour, weensydb.DurabilityNone
 	})
-	c, w := dial(t, db.MemcacheAddr()), dial(t, db.MemcacheAddr())
-	w.ask(t, "watch prefix k\r\n", "WATCHING 0\r\n")
-	value := strings.Repeat("v", size)
-	for range writes { // none waits for the watcher, which reads nothing
-		c.ask(t, fmt.Sprintf("set k 0 0 %d\r\n%s\r\n", size, value), "STORED\r\n")
-	}
-	// The event that it has held for a second is charged to the budget.
-	awaitStat(t, c, "buffer_bytes", func(n int) bool { return n > size })
+	c, value, position := dial(t, db.MemcacheAddr()), strings.Repeat("v", size), 0
+	// If the queue overflows before the watcher has stalled, it continues from the log instead.
+	testutil.Eventually(t, "a watcher is disconnected", func() (stopped bool) {
+		w := dial(t, db.MemcacheAddr())
+		w.ask(t, "watch prefix k\r\n", fmt.Sprintf("WATCHING %d\r\n", position))
+		for range writes { // none waits for the watcher, which reads nothing
+			c.ask(t, fmt.Sprintf("set k 0 0 %d\r\n%s\r\n", size, value), "STORED\r\n")
+		}
+		// The event that it has held for a second is charged to the budget.
+		awaitStat(t, c, "buffer_bytes", func(n int) bool { return n > size })
 
-	position := 0
-	for position < writes {
-		line := w.watchLine(t)
-		if line == fmt.Sprintf("STOPPED %d slow", position) {
-			w.expectEOF(t)
-			w = dial(t, db.MemcacheAddr())
-			w.ask(t, fmt.Sprintf("watch prefix k after %d\r\n", position), fmt.Sprintf("WATCHING %d\r\n", position))
-			continue
+		for last := position + writes; position < last; {
+			line := w.watchLine(t)
+			if line == fmt.Sprintf("STOPPED %d slow", position) {
+				w.expectEOF(t)
+				w, stopped = dial(t, db.MemcacheAddr()), true
+				w.ask(t, fmt.Sprintf("watch prefix k after %d\r\n", position), fmt.Sprintf("WATCHING %d\r\n", position))
+				continue
+			}
+			if position++; line != fmt.Sprintf("EVENT %d 1", position) {
+				t.Fatalf("got %q, want event %d", line, position)
+			}
+			w.expectWatch(t, fmt.Sprintf("PUT k 0 0 %d %d", size, position), value)
 		}
-		if position++; line != fmt.Sprintf("EVENT %d 1", position) {
-			t.Fatalf("got %q, want event %d", line, position)
-		}
-		w.expectWatch(t, fmt.Sprintf("PUT k 0 0 %d %d", size, position), value)
-	}
+		w.Close()
+		return stopped
+	})
 	expectPositive(t, c, "slow_watchers")
 }
 

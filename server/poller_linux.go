@@ -13,7 +13,7 @@ import (
 // that the runtime's own poller watches: while a loop waits, its thread is free for
 // other goroutines, and a deadline ends the wait like that of any file.
 //
-// docs/architecture.md explains why it does not block in epoll_wait.
+// docs/dev/architecture.md explains why it does not block in epoll_wait.
 type poller struct {
 	file   *os.File
 	raw    syscall.RawConn

@@ -3,7 +3,7 @@ package store
 import "weensydb/lockcheck"
 
 // The order of locks: a goroutine takes them in ascending rank, each once. It is
-// the order that docs/architecture.md gives. Before them comes the database's own lock,
+// the order that docs/dev/architecture.md gives. Before them comes the database's own lock,
 // and behind them the log's, which has no rank.
 const (
 	rankSnapshot = lockcheck.Outermost + 1

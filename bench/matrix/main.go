@@ -7,7 +7,7 @@
 //	go run ./matrix -dir /tmp -only pipeline -against baseline -baseline /path/to/weensydb
 //
 // The servers of a row take turns in short rounds, so that what disturbs the machine disturbs all
-// of them. docs/measuring.md describes the flags.
+// of them. docs/dev/measuring.md describes the flags.
 package main
 
 import (

@@ -45,7 +45,7 @@ func TestQuick(t *testing.T) {
 		patterns := []string{`; etcd 3\.\d+`, `follower : leader \| WeensyDB \| etcd \|\n.*\n\| sets \| [\d,.]+ \| [\d,.]+ \|`}
 		for _, r := range allRows() {
 			names = append(names, r.name())
-			patterns = append(patterns, `\| `+r.name()+` \| `+positive+` : `+positive+` \| [\d,.]+ \| `+r.target+` \| `+positive+` : `+positive)
+			patterns = append(patterns, `\| `+r.name()+` \| `+positive+` : `+positive+` \| [\d,.]+ \| `+positive+` : `+positive)
 		}
 		quick(t, programs.WeensyDB, []string{"-only", strings.Join(names, ",")}, patterns...)
 	})

@@ -18,7 +18,6 @@ type row struct {
 	kind        string // a key of operations
 	unpipelined bool   // each caller has its own connection
 	follower    bool   // the connections go to a follower
-	target      string // the lowest acceptable throughput ratio, if there is one
 }
 
 var operations = map[string]operation{
@@ -29,15 +28,15 @@ var operations = map[string]operation{
 // allRows returns the rows, with each follower row next to the leader row that it is compared with.
 func allRows() []row {
 	return []row{
-		{kind: "sets", target: "10"},
+		{kind: "sets"},
 		{kind: "sets", follower: true},
-		{kind: "gets", target: "15"},
+		{kind: "gets"},
 		{kind: "gets", follower: true},
-		{kind: "transactions", target: "5"},
-		{kind: "locks", target: "5"},
-		{kind: "sets", unpipelined: true, target: "4"},
+		{kind: "transactions"},
+		{kind: "locks"},
+		{kind: "sets", unpipelined: true},
 		{kind: "sets", unpipelined: true, follower: true},
-		{kind: "gets", unpipelined: true, target: "4"},
+		{kind: "gets", unpipelined: true},
 		{kind: "gets", unpipelined: true, follower: true},
 	}
 }

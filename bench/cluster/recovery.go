@@ -87,7 +87,7 @@ func (b *benchmark) measureCatchUp(ctx context.Context, c largeCluster) error {
 			load.Number(p50(r), 2), load.Number(p99(r), 2), load.Number(r.Latency.Most/1000, 0))
 	}
 	fmt.Fprintf(b.out, "\nSnapshots that the new node received: %d.\n", joined.Snapshots)
-	b.printHead("Node", "Peak resident memory, MiB", "Peak : `--memory`", "Target")
+	b.printHead("Node", "Peak resident memory, MiB", "Peak : `--memory`")
 	for i, n := range c.nodes {
 		role := "follower"
 		if n == leader {
@@ -99,7 +99,7 @@ func (b *benchmark) measureCatchUp(ctx context.Context, c largeCluster) error {
 		if err != nil {
 			return err
 		}
-		b.printRow(role, load.Number(float64(peak>>20), 0), load.Number(float64(peak)/float64(c.limit), 2), "1.15")
+		b.printRow(role, load.Number(float64(peak>>20), 0), load.Number(float64(peak)/float64(c.limit), 2))
 	}
 	if _, err := c.admin(ctx, "remove", fmt.Sprint(joined.ID)); err != nil {
 		return err
@@ -157,9 +157,9 @@ func (b *benchmark) measureFailover(ctx context.Context, c largeCluster) error {
 			return err
 		}
 	}
-	b.printHead(fmt.Sprintf("Failover, %d kills", b.kills), "Duration, s", "Target")
-	b.printRow("from SIGKILL of the leader to the next acknowledged write", outages.Show(2), "2.5")
-	b.printRow("from its restart until it has caught up", restarts.Show(2), "")
+	b.printHead(fmt.Sprintf("Failover, %d kills", b.kills), "Duration, s")
+	b.printRow("from SIGKILL of the leader to the next acknowledged write", outages.Show(2))
+	b.printRow("from its restart until it has caught up", restarts.Show(2))
 	return nil
 }
 

@@ -43,14 +43,14 @@ func throughputRatio(a, b []load.Result, decimals int) string {
 func (b *benchmark) printComparison(systems []string, results map[row][][]load.Result) {
 	fmt.Fprintf(b.out, "\n%s. %d callers on %d connections, or %[2]d if unpipelined; %[4]s keys, values of %d bytes; %d rounds of %v.\n",
 		strings.Join(systems, " : "), b.callers, b.connections, load.Number(float64(b.data.keys), 0), b.data.size, b.plan.Rounds, b.plan.Length)
-	b.printHead("Workload", "Operations/s", "Ratio", "Target", "p50, ms", "p99, ms", "Nodes' CPU, µs", "Callers' CPU, µs")
+	b.printHead("Workload", "Operations/s", "Ratio", "p50, ms", "p99, ms", "Nodes' CPU, µs", "Callers' CPU, µs")
 	var relayed [][]string
 	for _, r := range b.rows {
 		all, ratio := results[r], ""
 		if len(all) == 2 {
 			ratio = throughputRatio(all[0], all[1], 2)
 		}
-		b.printRow(r.name(), medians(all, rate, 0), ratio, r.target,
+		b.printRow(r.name(), medians(all, rate, 0), ratio,
 			medians(all, p50, 2), medians(all, p99, 2), medians(all, nodesCPU, 1), medians(all, clientCPU, 1))
 		for _, direct := range b.rows {
 			if r.name() == direct.name()+"-follower" {

@@ -19,11 +19,11 @@ import (
 // rpcRows are the rows of -rpc.
 func rpcRows() []row {
 	return []row{
-		{kind: "sets", target: "1"},
+		{kind: "sets"},
 		{kind: "sets-with-ids"},
-		{kind: "gets", target: "1"},
-		{kind: "sets", unpipelined: true, target: "1"},
-		{kind: "gets", unpipelined: true, target: "1"},
+		{kind: "gets"},
+		{kind: "sets", unpipelined: true},
+		{kind: "gets", unpipelined: true},
 	}
 }
 

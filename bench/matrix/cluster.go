@@ -23,8 +23,6 @@ type replication struct {
 
 type replicatedRow struct {
 	name           string
-	shown          string  // the throughput ratio with its range
-	target         float64 // for that ratio, or 0
 	rate, p99, cpu float64 // ratios to etcd
 }
 
@@ -41,7 +39,7 @@ func measureCluster(ctx context.Context, b *benchmark) error {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, program, "-weensydb", programs.WeensyDB, "-source", programs.Source, "-etcd", *etcdProgram, "-dir", b.dir,
-		"-only", *clusterRows, "-rounds", strconv.Itoa(min(*rounds, 9)), "-time", (5 * *length).String(), "-warm", (5 * *warm).String())
+		"-only", *clusterRows, "-rounds", strconv.Itoa(min(*rounds, 9)), "-time", (2 * *length).String(), "-warm", (2 * *warm).String())
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it stops its nodes
 	cmd.Stderr = b.progress
 	out, err := cmd.Output()
@@ -52,9 +50,9 @@ func measureCluster(ctx context.Context, b *benchmark) error {
 	return err
 }
 
-// The cells of a row of the comparison: its name, the pair of rates, the ratio with its range, the target,
+// The cells of a row of the comparison: its name, the pair of rates, the ratio with its range,
 // and the pairs of p50, p99 and the nodes' CPU time.
-var clusterRow = regexp.MustCompile(`(?m)^\| (\S+) \| [\d,]+ : [\d,]+ \| (([\d,.]+)[^|]*) \| ([\d.]*) \| [^|]+ \| (\S+) : (\S+) \| (\S+) : (\S+) \|`)
+var clusterRow = regexp.MustCompile(`(?m)^\| (\S+) \| [\d,]+ : [\d,]+ \| ([\d,.]+)[^|]* \| [^|]+ \| (\S+) : (\S+) \| (\S+) : (\S+) \|`)
 
 // parseCluster takes the tables, which follow the command, from the output of bench/cluster.
 func parseCluster(out string) (*replication, error) {
@@ -66,12 +64,11 @@ func parseCluster(out string) (*replication, error) {
 	r := &replication{Tables: strings.TrimSpace(out[heading+len(fence):])}
 	for _, cells := range rows {
 		number := func(i int) float64 {
-			n, _ := strconv.ParseFloat(strings.ReplaceAll(cells[i], ",", ""), 64) // 0 for no target
+			n, _ := strconv.ParseFloat(strings.ReplaceAll(cells[i], ",", ""), 64)
 			return n
 		}
 		r.rows = append(r.rows, replicatedRow{
-			name: "replicated " + cells[1], shown: cells[2], target: number(4),
-			rate: number(3), p99: number(5) / number(6), cpu: number(7) / number(8),
+			name: "replicated " + cells[1], rate: number(2), p99: number(3) / number(4), cpu: number(5) / number(6),
 		})
 	}
 	return r, nil

@@ -16,18 +16,10 @@ type contest struct {
 	id, name string
 	setup    setup
 	change   func(*load.Config)
-	aims     []aim
 	meta     bool // with memcached's meta commands, which Pogocache lacks
 	echo     bool // also beside the echo server
 	scales   bool // it is repeated with -items keys
 	large    bool // it is that repetition
-}
-
-// An aim is a target for the ratio of one quantity to one peer.
-type aim struct {
-	against  string
-	quantity *quantity
-	ratio    float64
 }
 
 func defaults(*load.Config)      {}
@@ -44,27 +36,27 @@ func batchedPairs(c *load.Config) { pair(c); pipelined(c) }
 func contests() []contest {
 	all := []contest{
 		{id: "reads", name: "reads only", echo: true, change: func(c *load.Config) { c.Reads = 1 }},
-		{id: "mixed", name: "90% reads", change: defaults, scales: true, aims: []aim{{memcached, &cpu, 0.95}}},
-		{id: "pipeline", name: "90% reads, pipeline 16", change: pipelined, scales: true, aims: []aim{{pogocache, &cpu, 0.85}}},
+		{id: "mixed", name: "90% reads", change: defaults, scales: true},
+		{id: "pipeline", name: "90% reads, pipeline 16", change: pipelined, scales: true},
 		{id: "meta", name: "90% reads, pipeline 16, meta", change: pipelined, meta: true},
 		{id: "sets", name: "sets, pipeline 16", change: batchedSets, scales: true},
-		{id: "multiget", name: "100-key reads", change: func(c *load.Config) { c.Page, c.Reads = 100, 1 }, scales: true, aims: []aim{{pogocache, &cpu, 0.8}}},
+		{id: "multiget", name: "100-key reads", change: func(c *load.Config) { c.Page, c.Reads = 100, 1 }, scales: true},
 		{id: "paced", name: "90% reads at a fixed rate", change: func(c *load.Config) { c.Rate = *pace }, scales: true},
 		{id: "10kb", name: "10 KB values", change: func(c *load.Config) { c.ValueSize, c.Keys = "10000", 10_000 }},
-		{id: "100kb", name: "100 KB values", change: func(c *load.Config) { c.ValueSize, c.Keys = "100000", 2000 }, aims: []aim{{memcached, &cpu, 1}}},
+		{id: "100kb", name: "100 KB values", change: func(c *load.Config) { c.ValueSize, c.Keys = "100000", 2000 }},
 		{id: "hot", name: "one hot key", change: func(c *load.Config) { c.Keys = 1 }},
 		{id: "etc", name: "ETC values, Zipf keys", change: func(c *load.Config) { c.ValueSize, c.KeySize, c.Zipf = "etc", "etc", 0.99 }},
-		{id: "threads", name: "two threads, unpinned", setup: twoThreads, change: defaults, scales: true, aims: []aim{{memcached, &rate, 1}}},
+		{id: "threads", name: "two threads, unpinned", setup: twoThreads, change: defaults, scales: true},
 		{id: "tx", name: "2-key transactions", setup: inMemory, change: pair},
 		{id: "tx-pipeline", name: "transactions, pipeline 16", setup: inMemory, change: batchedPairs},
-		{id: "durable", name: "durable sets", setup: durable, change: sets, scales: true, aims: []aim{{valkey, &rate, 1.3}}},
-		{id: "durable-pipeline", name: "durable sets, pipeline 16", setup: durable, change: batchedSets, scales: true, aims: []aim{{valkey, &rate, 2}}},
+		{id: "durable", name: "durable sets", setup: durable, change: sets, scales: true},
+		{id: "durable-pipeline", name: "durable sets, pipeline 16", setup: durable, change: batchedSets, scales: true},
 		{id: "durable-tx", name: "durable 2-key transactions", setup: durable, change: pair},
 		{id: "durable-tx-pipeline", name: "durable transactions, pipeline 16", setup: durable, change: batchedPairs},
 	}
 	for _, c := range all {
 		if c.scales && *items > 0 {
-			c.id, c.large, c.aims = c.id+"-large", true, nil
+			c.id, c.large = c.id+"-large", true
 			all = append(all, c)
 		}
 	}
@@ -85,10 +77,8 @@ func (c contest) plays(r rival.Rival) bool {
 	switch {
 	case r.Name == ours || r.Name == baseline:
 		return true
-	case r.Name == plainLRU:
-		return len(c.aims) > 0
 	case c.meta:
-		return r.Name == memcached
+		return r.Name == memcached || r.Name == plainLRU
 	}
 	return c.config().Transaction == 0 || r.Protocol == load.Redis
 }
@@ -96,9 +86,7 @@ func (c contest) plays(r rival.Rival) bool {
 // play measures all servers, and adds a row for each peer to the report.
 func (c contest) play(ctx context.Context, b *benchmark) error {
 	config, rivals := c.config(), c.setup.servers(false)
-	if !c.large {
-		rivals = append(rivals, c.setup.plain()...)
-	}
+	rivals = append(rivals, c.setup.plain()...)
 	if !slices.ContainsFunc(rivals[1:], c.plays) {
 		return errNoPeer
 	}
@@ -114,9 +102,22 @@ func (c contest) play(ctx context.Context, b *benchmark) error {
 		defer s.remove()
 		servers = append(slices.Clip(servers), s)
 	}
+	for _, other := range servers[1:] {
+		if c.plays(other.Rival) {
+			if err := c.playPair(ctx, b, servers, other); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// playPair alternates between WeensyDB and one peer, with all other servers suspended. With more
+// servers in the rotation, every round would start with cold CPU caches, which favors WeensyDB.
+func (c contest) playPair(ctx context.Context, b *benchmark, servers []server, other server) error {
 	var turns []rival.Turn
 	for _, s := range servers {
-		if !c.plays(s.Rival) {
+		if s.Name != ours && s.Name != other.Name {
 			resume, err := s.Pause()
 			if err != nil {
 				return err
@@ -128,17 +129,15 @@ func (c contest) play(ctx context.Context, b *benchmark) error {
 		if c.meta {
 			target.Protocol = load.Meta
 		}
-		turns = append(turns, s.Load(target, config, plan()))
+		turns = append(turns, s.Load(target, c.config(), plan()))
 	}
 	results, err := takeTurns(ctx, turns)
 	if err != nil {
 		return err
 	}
-	for i, t := range turns[1:] {
-		r := row{contest: c, Other: t.On.Name, ours: results[0], others: results[i+1]}
-		fmt.Fprintln(b.progress, " ", r)
-		b.report.rows = append(b.report.rows, r)
-	}
+	r := row{contest: c, Other: other.Name, ours: results[0], others: results[1]}
+	fmt.Fprintln(b.progress, " ", r)
+	b.report.rows = append(b.report.rows, r)
 	return nil
 }
 

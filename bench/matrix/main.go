@@ -1,13 +1,13 @@
 //go:build linux
 
 // Command matrix compares WeensyDB with memcached, Pogocache, Valkey, Redis, etcd and an earlier
-// build, checks the results against their targets, and writes them into a document, with a chart:
+// build, and writes the results as Markdown, with a chart:
 //
-//	go run ./matrix -dir /tmp -pogocache /path/to/pogocache -write ../docs/benchmarks.md
+//	go run ./matrix -dir /tmp -pogocache /path/to/pogocache -write results.md
 //	go run ./matrix -dir /tmp -only pipeline -against baseline -baseline /path/to/weensydb
 //
-// The servers of a row take turns in short rounds, so that what disturbs the machine disturbs all
-// of them. docs/dev/measuring.md describes the flags.
+// WeensyDB and one peer take turns in short rounds, so that what disturbs the machine disturbs
+// both. docs/dev/measuring.md describes the flags.
 package main
 
 import (
@@ -39,13 +39,13 @@ var (
 	only            = flag.String("only", "", "run only this comma-separated `list` of rows, or the rows whose name contains this; see -list")
 	list            = flag.Bool("list", false, "print the rows and exit")
 	within          = flag.String("dir", ".", "create the data directory in this `directory`, which must be on a disk")
-	document        = flag.String("write", "", "replace the tables in this `file`, and the chart in the same directory")
-	rounds          = flag.Int("rounds", 17, "number of rounds per server")
-	length          = flag.Duration("time", 200*time.Millisecond, "measurement time per round")
-	warm            = flag.Duration("warm", 40*time.Millisecond, "warm-up time per round")
+	document        = flag.String("write", "", "write the results to this `file`, and the chart in the same directory")
+	rounds          = flag.Int("rounds", 7, "number of rounds per server")
+	length          = flag.Duration("time", 400*time.Millisecond, "measurement time per round")
+	warm            = flag.Duration("warm", 100*time.Millisecond, "warm-up time per round")
 	connections     = flag.Int("connections", 50, "number of concurrent clients")
 	keys            = flag.Int("keys", 100_000, "number of keys in workloads with small values")
-	items           = flag.Int("items", 10_000_000, "number of keys in the large stores; 0 skips those rows")
+	items           = flag.Int("items", 2_000_000, "number of keys in the large stores; 0 skips those rows")
 	memoryItems     = flag.Int("memory-items", 1_000_000, "number of items whose memory is measured; 0 skips that row")
 	recoverItems    = flag.Int("recover", 1_000_000, "number of items to recover; 0 skips those rows")
 	idle            = flag.Int("idle", 10_000, "number of idle connections; 0 skips that row")
@@ -156,7 +156,7 @@ func run(ctx context.Context, out, progress io.Writer) error {
 		return nil
 	}
 	if *document != "" {
-		if _, _, err := readDocument(*document); err != nil { // now, not after the run
+		if _, err := os.Stat(filepath.Dir(*document)); err != nil { // now, not after the run
 			return err
 		}
 	}

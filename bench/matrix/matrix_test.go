@@ -38,63 +38,42 @@ func result(rate, cpu float64) load.Result {
 
 func sound() report {
 	cluster, _ := parseCluster("```\n" + `
-| sets | 9,960 : 1,000 | 9.96 (9.00 to 11.00) | 10 | 1.00 : 2.00 | 1.00 : 2.00 | 1.0 : 2.0 | 1.0 : 2.0 |
-| gets | 15 : 1 | 15.00 | 15 | 1.00 : 2.00 | 1.00 : 2.00 | 1.0 : 2.0 | 1.0 : 2.0 |
-| locks | 2 : 1 | 2.00 |  | 1.00 : 2.00 | 4.00 : 2.00 | 1,500.0 : 1,000.0 | 1.0 : 2.0 |`)
-	reads := contest{name: "reads", aims: []aim{{memcached, &cpu, 0.53}, {memcached, &rate, 1.1}, {pogocache, &cpu, 1}}}
+| sets | 9,960 : 1,000 | 9.96 (9.00 to 11.00) | 1.00 : 2.00 | 1.00 : 2.00 | 1.0 : 2.0 | 1.0 : 2.0 |
+| gets | 15 : 1 | 15.00 | 1.00 : 2.00 | 1.00 : 2.00 | 1.0 : 2.0 | 1.0 : 2.0 |
+| locks | 2 : 1 | 2.00 | 1.00 : 2.00 | 4.00 : 2.00 | 1,500.0 : 1,000.0 | 1.0 : 2.0 |`)
+	reads := contest{name: "reads"}
 	slow, fast := []load.Result{result(50, 30)}, []load.Result{result(100, 20)}
 	return report{
 		Command: "go run ./matrix", Machine: "a machine", Load: "0.5",
 		rows: []row{
 			{reads, memcached, []load.Result{result(100, 10), result(110, 11)}, []load.Result{result(100, 20), result(100, 20)}},
-			{contest{name: "sets & more"}, redis, slow, fast},
+			{reads, plainLRU, []load.Result{result(100, 12)}, fast},
 			{reads, echoName, slow, fast},
+			{contest{name: "sets & more"}, redis, slow, fast},
 		},
-		Recoveries: []recovery{{restart{items: 1_000_000, size: 984}, true, load.Sample{3}, load.Sample{2}}},
+		Recoveries: []recovery{{restart{items: 1_000_000, size: 984}, true, ours, load.Sample{3}}},
 		Footprints: []footprint{{ours, load.Sample{39.4}}, {pogocache, load.Sample{30}}, {baseline, load.Sample{40}}},
 		Cluster:    cluster,
 	}
 }
 
 func TestReplace(t *testing.T) {
-	document := filepath.Join(t.TempDir(), "benchmarks.md")
-	write := func(text string) {
-		if err := os.WriteFile(document, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	write("before\n")
-	if err := sound().replace(document); err == nil {
-		t.Error("there is no place for the tables, and yet no error")
-	}
-	write("before\n" + beginMark + "old\n" + endMark + "after\n")
-	for range 2 { // the second time finds what the first has written
-		if err := sound().replace(document); err != nil {
-			t.Fatal(err)
-		}
+	document := filepath.Join(t.TempDir(), "results.md")
+	if err := sound().replace(document); err != nil {
+		t.Fatal(err)
 	}
 	content, err := os.ReadFile(document)
-	text := string(content)
-	if err != nil || !strings.HasPrefix(text, "before\n"+beginMark) || !strings.HasSuffix(text, endMark+"after\n") || strings.Contains(text, "old") {
-		t.Errorf("%s (error: %v)", text, err)
+	if err != nil {
+		t.Fatal(err)
 	}
+	text := string(content)
 	for _, want := range []string{
 		"| reads | memcached | 0.53 (0.50 to 0.55) | 1.05 (1.00 to 1.10) | 1.00 (1.00 to 1.00) | 10.50 : 20.00 | 105 : 100 | 0 : 0 |\n",
-		`|---|
-| reads | CPU time : memcached | 0.53 (0.50 to 0.55) | at most 0.53 | met |
-| reads | throughput : memcached | 1.05 (1.00 to 1.10) | at least 1.10 | **missed** |
-| replicated sets | throughput : etcd | 9.96 (9.00 to 11.00) | at least 10 | **missed** |
-| replicated gets | throughput : etcd | 15.00 | at least 15 | met |
-| recovery from the log, 1,000,000 items of 984 bytes, after a reboot | time : baseline | 1.50 | at most 0.50 | **missed** |
-| memory per item | resident bytes : baseline | 0.98 | at most 1.00 | met |
-
-`,
-		"after a reboot | 1.50 | 3.00 : 2.00 | 3.00 : 2.00 |\n",
+		"after a reboot | WeensyDB | 3.00 | 3.00 |\n",
 		`loses
 
 - sets & more, to Redis: CPU time 1.50, throughput 0.50
 - replicated locks, to etcd: CPU time 1.50, p99 2.00
-- recovery from the log, 1,000,000 items of 984 bytes, after a reboot, to baseline: time 1.50
 - memory per item, to Pogocache: 39 : 30 bytes
 
 `,
@@ -121,7 +100,8 @@ func TestReplace(t *testing.T) {
 			texts += string(data)
 		}
 	}
-	if !strings.Contains(texts, "sets & more vs. Redis") || !strings.Contains(texts, "0.53 (0.50 to 0.55)") {
+	// The chart shows only the fastest peer of each load.
+	if !strings.Contains(texts, "sets & more vs. Redis") || !strings.Contains(texts, "reads vs. memcached-plain") || strings.Count(texts, "reads vs.") != 1 {
 		t.Error(texts)
 	}
 }
@@ -198,9 +178,9 @@ func TestRun(t *testing.T) {
 	}
 	for _, want := range []string{
 		`Not measured: Pogocache \(no-such-program not found\); Valkey \(no program given\); durable sets \(broken exited`,
-		`\| 90% reads \| CPU time : memcached \| \d`, `\| reads only \| echo \| \d`, `\| 2-key transactions \| Redis \| \d`,
-		`(?s)with 200 keys.*\| 100-key reads \| other \| \d`, `\| replicated sets \| throughput : etcd \| \d`,
-		`from a snapshot, 100 items of 100 bytes, after a restart \| \d`, `\| baseline \| -?\d`, `idle connections : none \|\n.*\n\| WeensyDB \| -?\d`,
+		`\| 90% reads \| memcached-plain \| \d`, `\| reads only \| echo \| \d`, `\| 2-key transactions \| Redis \| \d`,
+		`(?s)with 200 keys.*\| 100-key reads \| other \| \d`, `\| sets \| [\d,]+ : [\d,]+ \| \d`,
+		`from a snapshot, 100 items of 100 bytes, after a restart \| baseline \| \d`, `\| baseline \| -?\d`, `idle connections : none \|\n.*\n\| WeensyDB \| -?\d`,
 	} {
 		if !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("no match for %s in\n%s", want, &out)

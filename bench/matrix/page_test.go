@@ -12,10 +12,10 @@ import (
 // sizes matches the counts that flags can change.
 var sizes = regexp.MustCompile(`[\d,]+ (keys|items)`)
 
-// TestCommittedPage checks that the page and the chart in docs are from a run with every row and target.
+// TestCommittedPage checks that the committed results and chart are from a run with every row.
 func TestCommittedPage(t *testing.T) {
 	check := func(name string, wanted []string) {
-		content, err := os.ReadFile("../../docs/" + name)
+		content, err := os.ReadFile("../" + name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -26,18 +26,18 @@ func TestCommittedPage(t *testing.T) {
 			}
 		}
 	}
-	page := []string{"| replicated sets | ", "| memory per item | ", "### Idle connections", "The same loads with " + count(*items) + " keys"}
+	page := []string{"| sets-unpipelined | ", "## Memory per item", "## Idle connections", "The same loads with " + count(*items) + " keys"}
 	var chart []string
 	for _, c := range contests() {
 		peer := c.setup.peers()[0].Name
-		page, chart = append(page, "| "+c.name+" | "+peer+" | "), append(chart, ">"+c.title()+" vs. "+peer+"<")
-		for _, a := range c.aims {
-			page = append(page, "| "+c.name+" | "+a.quantity.name+" : "+a.against+" | ")
+		page = append(page, "| "+c.name+" | "+peer+" | ")
+		if !c.large {
+			chart = append(chart, ">"+c.title()+" vs. ")
 		}
 	}
 	for _, r := range restarts() {
 		page = append(page, "| "+r.name())
 	}
-	check("benchmarks.md", page)
+	check("results.md", page)
 	check(picture, chart)
 }

@@ -23,16 +23,30 @@ type bar struct {
 	Better            bool
 }
 
+// againstFastest returns, for each load of the small stores, the row of the peer with the least CPU time.
+func (r report) againstFastest() (rows []row) {
+	for _, row := range r.Rows(false) {
+		switch last := len(rows) - 1; {
+		case row.Other == echoName:
+		case last < 0 || rows[last].name != row.name:
+			rows = append(rows, row)
+		case row.ratio(cpu).Median() > rows[last].ratio(cpu).Median():
+			rows[last] = row
+		}
+	}
+	return rows
+}
+
 // draw draws the processor time of an operation, since that is the figure which a
 // busy machine disturbs least: a bar for each row, and a line where both are equal.
 func (r report) draw(w io.Writer) error {
-	most := 1.0
-	for _, row := range r.rows {
+	most, rows := 1.0, r.againstFastest()
+	for _, row := range rows {
 		most = max(most, 1.2*row.ratio(cpu).Median())
 	}
 	scale := barsWidth / most
 	var bars []bar
-	for i, row := range r.rows {
+	for i, row := range rows {
 		s := row.ratio(cpu)
 		low, high := slices.Min(s), min(slices.Max(s), most) // an outlier is cut
 		bars = append(bars, bar{
@@ -48,7 +62,7 @@ func (r report) draw(w io.Writer) error {
 
 var drawing = template.Must(template.New("").Parse(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 860 {{.Height}}" font-family="sans-serif" font-size="12">
 <rect width="860" height="{{.Height}}" fill="white"/>
-<text x="10" y="20" font-size="14">Server CPU time per operation, WeensyDB relative to the other server. Shorter is better.</text>
+<text x="10" y="20" font-size="14">Server CPU time per operation, WeensyDB relative to the fastest other server. Shorter is better.</text>
 {{range .Bars}}<text x="10" y="{{.Y}}" dy="13">{{.Label}}</text>
 <rect x="{{$.At}}" y="{{.Y}}" width="{{printf "%.1f" .Width}}" height="16" fill="{{if .Better}}#3a7d5c{{else}}#b5651d{{end}}"/>
 <rect x="{{printf "%.1f" .Low}}" y="{{.Y}}" transform="translate(0 7)" width="{{printf "%.1f" .Range}}" height="2" fill="black"/>

@@ -16,7 +16,7 @@ import (
 	"weensydb/load"
 )
 
-// A restart is a data directory whose recovery is timed, for WeensyDB and for the baseline.
+// A restart is a data directory whose recovery is timed, for WeensyDB and for the baseline, if any.
 // Each build writes its own.
 type restart struct {
 	id          string
@@ -25,7 +25,6 @@ type restart struct {
 }
 
 const (
-	recoveryTarget  = 0.5
 	recoveryRounds  = 7
 	snapshotTimeout = 3 * time.Minute
 )
@@ -54,8 +53,9 @@ func (r restart) name() string {
 // A recovery is the seconds until the first reply, by round.
 type recovery struct {
 	restart
-	cold         bool // with an empty page cache
-	ours, others load.Sample
+	cold    bool // with an empty page cache
+	Server  string
+	Seconds load.Sample
 }
 
 func (r recovery) Name() string {
@@ -65,22 +65,14 @@ func (r recovery) Name() string {
 	return r.name() + ", after a restart"
 }
 
-func (r recovery) Ratio() load.Sample { return r.ours.Ratios(r.others) }
-
-// Seconds and PerGB are pairs of medians. GB counts keys and values.
-func (r recovery) Seconds() string { return pairOf(r.ours.Median(), r.others.Median(), 2) }
-func (r recovery) PerGB() string {
-	gb := float64(r.items) * float64(16+r.size) / 1e9
-	return pairOf(r.ours.Median()/gb, r.others.Median()/gb, 2)
+// PerGB is the median time per GB of keys and values.
+func (r recovery) PerGB() float64 {
+	return r.Seconds.Median() / (float64(r.items) * float64(16+r.size) / 1e9)
 }
 
 func (r restart) measure(ctx context.Context, b *benchmark) error {
-	builds := recovering.servers(true)
-	if len(builds) < 2 {
-		return errNoPeer
-	}
 	var written []server
-	for _, build := range builds {
+	for _, build := range recovering.servers(true) {
 		s, err := b.start(build, recovering)
 		if err != nil {
 			return err
@@ -98,17 +90,19 @@ func (r restart) measure(ctx context.Context, b *benchmark) error {
 	direct := !r.snapshot && strings.HasPrefix(disk, "ext4") // our log is then in the page cache only because an earlier round has read it
 	for _, cold := range []bool{false, true} {
 		var turns []rival.Turn
-		for i, s := range written {
-			turns = append(turns, r.turn(s, cold || direct && i == 0))
+		for _, s := range written {
+			turns = append(turns, r.turn(s, cold || direct))
 		}
 		results, err := rival.TakeTurns(ctx, turns, min(*rounds, recoveryRounds))
 		if err != nil {
 			return err
 		}
 		seconds := func(r load.Result) float64 { return r.Seconds }
-		done := recovery{r, cold, load.SampleOf(results[0], seconds), load.SampleOf(results[1], seconds)}
-		fmt.Fprintf(b.progress, "  %s: %s, %s s\n", done.Name(), done.Ratio().Show(2), done.Seconds())
-		b.report.Recoveries = append(b.report.Recoveries, done)
+		for i, s := range written {
+			done := recovery{r, cold, s.Name, load.SampleOf(results[i], seconds)}
+			fmt.Fprintf(b.progress, "  %s, %s: %s s\n", done.Name(), s.Name, done.Seconds.Show(2))
+			b.report.Recoveries = append(b.report.Recoveries, done)
+		}
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ func TestQuick(t *testing.T) {
 	}
 	const positive = `[\d,.]*[1-9][\d,.]*`
 	for _, r := range allRows() {
-		want := `\| ` + regexp.QuoteMeta(r.name) + ` \| [\d,.]+ \| ` + r.target + ` \| ` + positive + ` : ` + positive + ` \|`
+		want := `\| ` + regexp.QuoteMeta(r.name) + ` \| [\d,.]+ \| ` + positive + ` : ` + positive + ` \|`
 		if !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("no figures for %q in\n%s", r.name, &out)
 		}

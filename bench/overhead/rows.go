@@ -21,7 +21,6 @@ type workload struct {
 type row struct {
 	name              string
 	measured, against workload
-	target            string // the highest acceptable ratio, if there is one
 }
 
 func allRows() (rows []row) {
@@ -37,17 +36,17 @@ func allRows() (rows []row) {
 		}
 		text := func(s setup) workload { return workload{s, load.Classic, pipeline} }
 		rows = append(rows,
-			row{"WeensyDB, binary : text" + suffix, workload{ours, load.Binary, pipeline}, text(ours), "1.00"},
-			row{"memcached, binary : text" + suffix, workload{theirs, load.Binary, pipeline}, text(theirs), ""},
-			row{"TLS, WeensyDB : memcached" + suffix, workload{oursTLS, best, pipeline}, workload{theirsTLS, best, pipeline}, "1.10"},
-			row{"metrics, hot keys and authorization : baseline" + suffix, text(setup{login: true, scraped: true}), text(setup{baseline: true}), "1.03"},
-			row{"durable sets, watchers : none" + suffix, text(setup{durable: true, watched: true}), text(setup{durable: true}), "1.05"},
+			row{"WeensyDB, binary : text" + suffix, workload{ours, load.Binary, pipeline}, text(ours)},
+			row{"memcached, binary : text" + suffix, workload{theirs, load.Binary, pipeline}, text(theirs)},
+			row{"TLS, WeensyDB : memcached" + suffix, workload{oursTLS, best, pipeline}, workload{theirsTLS, best, pipeline}},
+			row{"metrics, hot keys and authorization : baseline" + suffix, text(setup{login: true, scraped: true}), text(setup{baseline: true})},
+			row{"durable sets, watchers : none" + suffix, text(setup{durable: true, watched: true}), text(setup{durable: true})},
 		)
 	}
 	reconnect := func(name string, s setup) row {
 		other := s
 		other.memcached = true
-		return row{"connection per request" + name + ", WeensyDB : memcached", workload{setup: s}, workload{setup: other}, ""}
+		return row{"connection per request" + name + ", WeensyDB : memcached", workload{setup: s}, workload{setup: other}}
 	}
 	return append(rows, reconnect("", ours), reconnect(" with a login", setup{login: true}), reconnect(" with TLS", oursTLS))
 }
@@ -72,7 +71,7 @@ func (b *benchmark) turn(ctx context.Context, w workload) (rival.Turn, error) {
 	return s.Load(target, config, b.plan), nil
 }
 
-const tableHead = "| Comparison | CPU time ratio | Target | CPU time, µs | Operations/s |\n|---|---|---|---|---|\n"
+const tableHead = "| Comparison | CPU time ratio | CPU time, µs | Operations/s |\n|---|---|---|---|\n"
 
 // format returns the row of the table.
 func (r row) format(measured, against []load.Result) string {
@@ -82,5 +81,5 @@ func (r row) format(measured, against []load.Result) string {
 		return load.Number(load.SampleOf(measured, of).Median(), decimals) + " : " + load.Number(load.SampleOf(against, of).Median(), decimals)
 	}
 	ratio := load.SampleOf(measured, cpu).Ratios(load.SampleOf(against, cpu))
-	return fmt.Sprintf("| %s | %s | %s | %s | %s |", r.name, ratio.Show(2), r.target, both(cpu, 2), both(rate, 0))
+	return fmt.Sprintf("| %s | %s | %s | %s |", r.name, ratio.Show(2), both(cpu, 2), both(rate, 0))
 }

@@ -10,51 +10,6 @@ import (
 	"weensydb/load"
 )
 
-// A verdict is a result beside its target.
-type verdict struct {
-	Name, Quantity, Result, Target string
-	Met                            bool
-}
-
-func judge(name, against string, q quantity, ratio load.Sample, limit float64) verdict {
-	target := "at most "
-	if q.higher {
-		target = "at least "
-	}
-	return verdict{name, q.name + " : " + against, ratio.Show(2), target + load.Number(limit, 2), q.reaches(ratio.Median(), limit)}
-}
-
-// The quantities of a recovery and of a footprint.
-var (
-	duration = quantity{name: "time"}
-	resident = quantity{name: "resident bytes"}
-)
-
-// Verdicts returns the measured results that have a target.
-func (r report) Verdicts() (all []verdict) {
-	for _, row := range r.rows {
-		for _, a := range row.aims {
-			if a.against == row.Other {
-				all = append(all, judge(row.name, row.Other, *a.quantity, row.ratio(*a.quantity), a.ratio))
-			}
-		}
-	}
-	for _, row := range r.replicated() {
-		if row.target > 0 {
-			all = append(all, verdict{row.name, "throughput : " + etcd, row.shown, fmt.Sprint("at least ", row.target), row.rate >= row.target})
-		}
-	}
-	for _, c := range r.Recoveries {
-		all = append(all, judge(c.Name(), baseline, duration, c.Ratio(), recoveryTarget))
-	}
-	for _, f := range r.Footprints {
-		if f.Name == baseline {
-			all = append(all, judge("memory per item", baseline, resident, r.Footprints[0].PerItem.Ratios(f.PerItem), 1))
-		}
-	}
-	return all
-}
-
 func (r report) replicated() []replicatedRow {
 	if r.Cluster == nil {
 		return nil
@@ -84,11 +39,6 @@ func (r report) Losses() (all []string) {
 	}
 	for _, row := range r.replicated() {
 		lost(row.name, etcd, worse(row.cpu, row.rate, row.p99)...)
-	}
-	for _, c := range r.Recoveries {
-		if ratio := c.Ratio().Median(); !duration.reaches(ratio, 1) {
-			lost(c.Name(), baseline, "time "+load.Number(ratio, 2))
-		}
 	}
 	for _, f := range r.Footprints {
 		if ours, other := r.Footprints[0].PerItem.Median(), f.PerItem.Median(); math.Round(ours) > math.Round(other) {

@@ -138,7 +138,7 @@ func gomemcacheTime(t *testing.T, c *memcache.Client, clock *fakeClock) {
 	wantError(t, "get when it has expired", err, memcache.ErrCacheMiss)
 }
 
-// monitored are the statistics that monitoring reads (docs/statistics.md).
+// monitored are the statistics that monitoring reads (docs/monitoring.md#statistics).
 var monitored = []string{
 	"pid", "uptime", "time", "version", "pointer_size", "curr_connections", "total_connections", "rejected_connections",
 	"cmd_get", "cmd_set", "cmd_flush", "cmd_touch", "cmd_meta", "get_hits", "get_misses", "get_expired", "get_flushed",

@@ -5,6 +5,23 @@
 // it, gives it the terminal when it needs one, stops when it is suspended, and
 // returns only when the group is empty. On other systems only the command's own
 // process is supervised.
+//
+// # Signals
+//
+// While no command runs, SIGHUP, SIGINT, SIGQUIT, SIGTERM and SIGALRM end the wait. Others that
+// would kill the process are discarded, unlike in flock, so that a standby survives a reload
+// signal sent to all instances. While a command runs:
+//
+//	SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGWINCH, SIGCONT  relayed to the group
+//	SIGTSTP, SIGTTIN, SIGTTOU                            relayed; the supervisor stops if the command does
+//	SIGKILL; on Linux 32 and 34, which Go cannot catch   kill the supervisor, and the watchdog kills the group
+//	SIGSTOP                                              stops only the supervisor, while the lease runs out
+//	SIGPIPE, SIGCHLD, SIGURG, SIGPROF, 33                discarded: they are the supervisor's or the runtime's
+//	any other                                            relayed to the command's own process
+//
+// The command inherits an ignored signal as ignored, except SIGCHLD, SIGURG, SIGPROF, 33 and the
+// fault signals. The Go runtime unblocks most of those and the termination signals, so the command
+// does not inherit them as blocked.
 package supervise
 
 import (

@@ -66,8 +66,8 @@ func runProgram(t *testing.T, args ...string) string {
 	return string(output)
 }
 
-// TestOperationsStatistics: docs/statistics.md names each statistic, and none that
-// stats does not show.
+// TestOperationsStatistics: docs/monitoring.md names each statistic that memcached lacks, and
+// none that stats does not show.
 func TestOperationsStatistics(t *testing.T) {
 	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
 	if err != nil {
@@ -87,7 +87,7 @@ func TestOperationsStatistics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, fault := range compareStatistics(string(mustRead(repository, "docs/statistics.md")), string(reply)) {
+	for _, fault := range compareStatistics(string(mustRead(repository, "docs/monitoring.md")), string(reply)) {
 		t.Error(fault)
 	}
 }
@@ -150,13 +150,22 @@ func compareFlags(page, help string) []string {
 	return faults
 }
 
+// memcachedStatistics are those of our statistics that memcached's protocol.txt defines.
+var memcachedStatistics = strings.Fields(`pid uptime time version pointer_size rusage_user rusage_system threads
+	max_connections curr_connections total_connections rejected_connections accepting_conns listen_disabled_num
+	idle_kicks conn_yields bytes_read bytes_written auth_cmds auth_errors ssl_handshake_errors
+	cmd_get cmd_set cmd_flush cmd_touch cmd_meta get_hits get_misses get_expired get_flushed
+	delete_hits delete_misses incr_hits incr_misses decr_hits decr_misses touch_hits touch_misses
+	cas_hits cas_badval cas_misses store_too_large store_no_memory
+	limit_maxbytes curr_items total_items bytes evictions evicted_unfetched reclaimed expired_unfetched hash_bytes`)
+
 func compareStatistics(page, reply string) []string {
-	rows := firstColumn(page)
+	rows := firstColumn(section(page, "Statistics"))
 	var faults []string
 	for _, line := range strings.Split(reply, "\r\n") {
 		if words := strings.Fields(line); len(words) > 1 && words[0] == "STAT" {
-			if _, ok := rows[words[1]]; !ok {
-				faults = append(faults, "docs/statistics.md does not explain "+words[1])
+			if _, ok := rows[words[1]]; !ok && !slices.Contains(memcachedStatistics, words[1]) {
+				faults = append(faults, "docs/monitoring.md does not explain "+words[1])
 			}
 			delete(rows, words[1])
 		}
@@ -177,7 +186,7 @@ func TestOperationsCatches(t *testing.T) {
 	wantFault(t, compareFlags(settings, strings.Replace(help, "  --a=F", "  a", 1)), "serve has no --a")
 
 	const statistics = "# O\n\n## Statistics\n\n| `pid` `uptime` | of the process |\n"
-	wantFault(t, compareStatistics(statistics, "STAT pid 1\r\nSTAT uptime 2\r\nEND\r\n"), "")
+	wantFault(t, compareStatistics(statistics, "STAT pid 1\r\nSTAT uptime 2\r\nSTAT threads 1\r\nEND\r\n"), "")
 	wantFault(t, compareStatistics(statistics, "STAT pid 1\r\nSTAT uptime 2\r\nSTAT new 3\r\nEND\r\n"), "does not explain new")
 	wantFault(t, compareStatistics(statistics, "STAT pid 1\r\nEND\r\n"), "does not show uptime")
 }

@@ -22,9 +22,11 @@ func TestPages(t *testing.T) {
 		{"peers", "peer/example_test.go", []string{"7001", "7002", "7003"}}, // the longest starts first
 		{"cli", "", nil},
 		{"dsm", "dsm/example_test.go", nil},
-		{"lab-agreement", "", nil},
-		{"lab-memory", "", nil},
+		{"laboratory", "", nil},
+		{"lab-concurrency", "", nil},
 		{"lab-network", "", nil},
+		{"lab-protocols", "", nil},
+		{"lab-writing", "lab/example_test.go", nil},
 		{"locks", "example_test.go", nil},
 		{"naming", "naming/example_test.go", nil},
 		{"rpc", "", nil},

@@ -11,10 +11,9 @@ import (
 )
 
 // TestOperationsRecovery checks that the manual explains every log message and corruption
-// reason of the storage layer. Those about the clock are in docs/operations.md, the rest
-// in docs/durability.md.
+// reason of the storage layer.
 func TestOperationsRecovery(t *testing.T) {
-	doc := string(mustRead(repository, "docs/durability.md")) + section(string(mustRead(repository, "docs/operations.md")), "The system clock")
+	doc := string(mustRead(repository, "docs/dev/internals.md"))
 	n := 0
 	for _, file := range goFiles(repository) {
 		if strings.HasSuffix(file, "_test.go") || !strings.HasPrefix(file, "stable/") && !strings.HasPrefix(file, "internal/engine/") && file != "store/replay.go" {
@@ -23,7 +22,7 @@ func TestOperationsRecovery(t *testing.T) {
 		for _, message := range messagesIn(t, file) {
 			n++
 			if !explains(doc, message) {
-				t.Errorf("docs/durability.md does not explain %q (%s)", message, file)
+				t.Errorf("docs/dev/internals.md does not explain %q (%s)", message, file)
 			}
 		}
 	}

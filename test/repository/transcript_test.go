@@ -226,6 +226,13 @@ func (p *player) serve(command string, expected []string) error {
 			return err
 		}
 	}
+	if e.skip && p.ports["6162"] == "" && p.ports["11211"] == "" { // the page leaves the banner out
+		for _, line := range []string{"  weensy    127.0.0.1:6162...", "  memcache  127.0.0.1:11211..."} {
+			if err := e.expect(line); err != nil {
+				return err
+			}
+		}
+	}
 	go io.Copy(io.Discard, output) // until the server ends: it must not wait for a reader
 	return nil
 }

@@ -39,7 +39,7 @@ func (*labIPCCommand) Help() string {
 	for _, m := range ipc.Methods {
 		fmt.Fprintf(&help, "  %-5s %s\n", m.Name, m.Summary)
 	}
-	return help.String() + "\nA method that cannot be set up is reported as unavailable. Exits with code 1 if none is available, or if a measurement fails.\n\nSee docs/lab-memory.md."
+	return help.String() + "\nA method that cannot be set up is reported as unavailable. Exits with code 1 if none is available, or if a measurement fails.\n\nSee docs/lab-concurrency.md."
 }
 
 func (c *labIPCCommand) Run(s *session.Session) error {

@@ -36,7 +36,7 @@ var clocks = []string{
 }
 
 // excused are the files of cores that break a rule, and why they may.
-var excused = why{
+var excused = map[string]string{
 	"lock/state.go": "what it returns is in no order, and says so: who needs one sorts it with no lock held",
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"weensydb/internal/cli/grammar"
 	"weensydb/internal/cli/session"
+	"weensydb/lab"
 )
 
 // completionCommand prints a script that is made from the grammar. kong has no
@@ -72,7 +73,7 @@ func bashScript(app *kong.Application) string {
 	var cases strings.Builder
 	for _, command := range app.Children {
 		commands = append(commands, command.Name)
-		words := slices.Concat(grammar.ArgumentWords(command), flagNames(flagsWithin(command)), []string{"--help"})
+		words := slices.Concat(grammar.ArgumentWords(command, lab.Names()), flagNames(flagsWithin(command)), []string{"--help"})
 		files := map[bool]string{true: ` mapfile -t COMPREPLY < <(compgen -f -- "$cur") ;`}[takesPaths(command)]
 		fmt.Fprintf(&cases, "        %s) words='%s';%s;\n", command.Name, strings.Join(words, " "), files)
 		for _, flag := range flagsWithin(command) {
@@ -122,7 +123,7 @@ func zshScript(app *kong.Application) string {
 			}
 			cases.WriteString("'")
 		}
-		if words := grammar.ArgumentWords(command); len(words) > 0 {
+		if words := grammar.ArgumentWords(command, lab.Names()); len(words) > 0 {
 			place, name := "*", "NAME"
 			if len(command.Positional) > 0 {
 				place, name = "1", command.Positional[0].Name
@@ -169,7 +170,7 @@ func fishScript(app *kong.Application) string {
 			}
 			fmt.Fprintf(&script, "%s -l %s%s -d '%s'\n", here, flag.Name, value, quote.Replace(flag.Help))
 		}
-		if words := grammar.ArgumentWords(command); len(words) > 0 {
+		if words := grammar.ArgumentWords(command, lab.Names()); len(words) > 0 {
 			fmt.Fprintf(&script, "%s -a '%s'\n", here, strings.Join(words, " "))
 		}
 		if takesPaths(command) {

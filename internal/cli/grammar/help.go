@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
-
-	"weensydb/lab"
 )
 
 // printHelp is kong's, and tells of the command after "--", of which kong does not know.
@@ -27,19 +25,19 @@ func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 }
 
 // ArgumentWords lists the known values of a command's first argument. For a command with
-// subcommands, it lists every word that can follow.
-func ArgumentWords(command *kong.Node) []string {
+// subcommands, it lists every word that can follow. SCENARIOS in a words tag stands for scenarios.
+func ArgumentWords(command *kong.Node, scenarios []string) []string {
 	if len(command.Positional) > 0 {
 		first := command.Positional[0]
 		if first.Enum != "" {
 			return first.EnumSlice()
 		}
-		words := strings.ReplaceAll(first.Tag.Get("words"), "SCENARIOS", strings.Join(lab.Names(), ","))
+		words := strings.ReplaceAll(first.Tag.Get("words"), "SCENARIOS", strings.Join(scenarios, ","))
 		return strings.FieldsFunc(words, func(c rune) bool { return c == ',' })
 	}
 	var all []string
 	for _, below := range command.Children {
-		all = append(append(all, below.Name), ArgumentWords(below)...)
+		all = append(append(all, below.Name), ArgumentWords(below, scenarios)...)
 	}
 	slices.Sort(all)
 	return slices.Compact(all)

@@ -33,7 +33,7 @@ func (p *prompt) complete(line string) []string {
 			add("--"+flag.Name, flag.Help)
 		}
 	case command != nil && len(words) == 2:
-		for _, word := range grammar.ArgumentWords(command) {
+		for _, word := range grammar.ArgumentWords(command, nil) {
 			add(word, "")
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 )
 
 // A file is one entry of a package.
@@ -37,20 +36,4 @@ func (r *release) compile(t target, work string) (file, error) {
 		return file{}, fmt.Errorf("go build for %s: %w\n%s", t, err, out)
 	}
 	return program, nil
-}
-
-// docs lists the license, the manual and the alert rules, without hidden files.
-func (r *release) docs() (docs []file, err error) {
-	for _, top := range []string{"LICENSE", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "docs", "deploy/alerts.yml"} {
-		err := fs.WalkDir(os.DirFS(r.source), top, func(name string, entry fs.DirEntry, err error) error {
-			if err == nil && entry.Type().IsRegular() && !strings.Contains(name, "/.") {
-				docs = append(docs, file{name, filepath.Join(r.source, name), 0o644})
-			}
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return docs, nil
 }

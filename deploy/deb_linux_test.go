@@ -37,6 +37,9 @@ func testDeb(t *testing.T, dist shell) {
 	inRoot.run(t, `cd usr/share; for f in doc/weensydb/copyright doc/weensydb/README.md doc/weensydb/docs/install.md doc/weensydb/deploy/alerts.yml \
 		bash-completion/completions/weensydb zsh/vendor-completions/_weensydb fish/vendor_completions.d/weensydb.fish
 		do grep -i weensydb $f; done`)
+	if broken := brokenLinks(t, os.DirFS(root+"/usr/share/doc/weensydb")); len(broken) > 0 {
+		t.Errorf("links to files that the package lacks: %q", broken)
+	}
 
 	// Run the unit's command with the installed configuration, moved into root and to free ports.
 	unit := inRoot.run(t, "cat usr/lib/systemd/system/weensydb.service")

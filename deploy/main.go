@@ -43,7 +43,7 @@ func (r *release) build(progress io.Writer) error {
 		return err
 	}
 	defer os.RemoveAll(work)
-	docs, err := r.docs()
+	docs, err := r.docs(work)
 	if err != nil {
 		return err
 	}

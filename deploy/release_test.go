@@ -81,7 +81,7 @@ func TestDefaultVersion(t *testing.T) {
 // TestZip covers the Windows archive without compiling for Windows.
 func TestZip(t *testing.T) {
 	r := &release{source: "..", version: "1.2.3", time: earliest}
-	docs, err := r.docs()
+	docs, err := r.docs(t.TempDir())
 	must(t, err)
 	name, content, err := r.archive(target{"windows", "amd64"}, docs)
 	if err != nil || name != "weensydb_1.2.3_windows_amd64.zip" {
@@ -89,7 +89,7 @@ func TestZip(t *testing.T) {
 	}
 	archive, err := zip.NewReader(bytes.NewReader(content), int64(len(content)))
 	must(t, err)
-	for _, name := range []string{"LICENSE", "README.md", "docs/install.md"} {
+	for _, name := range []string{"LICENSE", "CHANGELOG.md", "docs/install.md"} {
 		want, err := os.ReadFile("../" + name)
 		must(t, err)
 		if got, err := fs.ReadFile(archive, "weensydb_1.2.3_windows_amd64/"+name); err != nil || !bytes.Equal(got, want) {

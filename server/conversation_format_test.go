@@ -66,7 +66,7 @@ type line struct {
 }
 
 // citation is how a conversation starts. test/repository checks that the section exists.
-var citation = regexp.MustCompile(`^# docs/protocol[a-z-]*\.md#[a-z]`)
+var citation = regexp.MustCompile(`^# docs/(protocol|memcached|dev/formats)\.md#[a-z]`)
 
 func parseConversation(name, source string) (*conversation, error) {
 	c := &conversation{name: name}

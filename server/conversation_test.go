@@ -23,8 +23,8 @@ var (
 	against = flag.String("against", "", "a memcached program to hold testdata/memcached against, one process per file")
 )
 
-// TestDialect shows docs/protocol-weensy.md and docs/protocol.md, TestMemcached shows
-// docs/protocol-memcached.md: each file twice, sent as written and byte by byte.
+// TestDialect shows docs/protocol.md, TestMemcached shows
+// docs/memcached.md: each file twice, sent as written and byte by byte.
 func TestDialect(t *testing.T) {
 	if *against != "" {
 		t.Skip("memcached does not speak the dialect")
@@ -74,7 +74,7 @@ func hold(t *testing.T, c *conversation, cut cutting) {
 // TestConversationCatches holds a conversation that is right, and then spoils
 // it in every way that a server could be wrong.
 func TestConversationCatches(t *testing.T) {
-	const right = `# docs/protocol-memcached.md#storage
+	const right = `# docs/memcached.md#classic-commands
 listener: memcache
 > set a 0 60 1
 > x

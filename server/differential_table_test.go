@@ -15,7 +15,7 @@ const (
 	version reason = "version"
 	// newer: 1.6.45 differs from 1.6.18 and from ours. Shown with -oracle only.
 	newer reason = "newer"
-	// design: ours on purpose. docs/migration.md lists these.
+	// design: ours on purpose. docs/memcached.md lists these.
 	design reason = "design"
 )
 

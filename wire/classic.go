@@ -6,7 +6,7 @@ import (
 )
 
 // parseMemcache parses a line of memcached's text protocols, classic and meta
-// (docs/protocol-memcached.md), without its line end. The order of the checks is memcached
+// (docs/memcached.md#classic-commands), without its line end. The order of the checks is memcached
 // 1.6.45's: it decides which of several mistakes is named.
 func (p *Parser) parseMemcache(line []byte, r *Request) {
 	word, rest := line[:0], line
@@ -190,7 +190,7 @@ func (p *Parser) classicTouch(rest []byte, r *Request) {
 	}
 }
 
-// classicExchange parses "K1 K2 [noreply]" (docs/protocol-memcached.md#other-item-commands).
+// classicExchange parses "K1 K2 [noreply]" (docs/memcached.md#classic-commands).
 func (p *Parser) classicExchange(rest []byte, r *Request) {
 	if !p.keyed(rest, r, Exchange, 2) {
 		return

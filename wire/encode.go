@@ -74,7 +74,7 @@ func (d Dialect) AppendDecr(dst []byte, key string, delta uint64) []byte {
 	return append(appendNumber(dst, delta), "\r\n"...)
 }
 
-// AppendTouch gives key a new expiry, in seconds as in docs/protocol-memcached.md#expiry. Memcache only.
+// AppendTouch gives key a new expiry, in seconds or, above 30 days, as a Unix time. Memcache only.
 func (d Dialect) AppendTouch(dst []byte, key string, exptime int64) []byte {
 	dst = append(append(append(dst, "touch "...), key...), ' ')
 	return append(strconv.AppendInt(dst, exptime, 10), "\r\n"...)

@@ -39,7 +39,7 @@ type Store struct {
 	HasCompare bool   // only if the CAS token is Compare
 	Compare    uint64 //
 	Flags      uint32 // the client's
-	Exptime    int64  // seconds, as in docs/protocol-memcached.md#expiry; 0: never
+	Exptime    int64  // seconds, or a Unix time if above 30 days; 0: never
 	Token      uint64 // the CAS token that the item gets; 0: a new one
 }
 

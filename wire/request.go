@@ -134,7 +134,7 @@ func (r *Request) NextKey() bool {
 	return len(r.Key) > 0
 }
 
-// Meta is what the flags of a meta request say (docs/protocol-memcached.md#meta-commands).
+// Meta is what the flags of a meta request say (docs/memcached.md#meta-commands).
 type Meta struct {
 	used       bool
 	longOpaque bool // O is too long: said only if nothing else is wrong

@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// parseWeensy parses a line of the WeensyDB dialect (docs/protocol-weensy.md), without its
+// parseWeensy parses a line of the WeensyDB dialect (docs/protocol.md#the-dialect), without its
 // line end.
 func (p *Parser) parseWeensy(line []byte, r *Request) {
 	if len(line) == 0 {

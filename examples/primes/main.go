@@ -3,7 +3,7 @@
 //	primes 127.0.0.1:11211
 //
 // Start it on any number of machines, and kill any of them: the others do the remaining work.
-// See docs/dsm.md.
+// See docs/peers.md#shared-memory.
 package main
 
 import (

@@ -3,7 +3,7 @@
 //
 //	transfer 127.0.0.1:11211 192.0.2.7:11211 30
 //
-// The transfer is atomic, even if this program or a server crashes. See docs/transfers.md.
+// The transfer is atomic, even if this program or a server crashes. See docs/transactions.md#across-databases.
 // If TRANSFER_STORE holds the addresses of a cluster, the decisions are kept there, and a
 // later run on any machine finishes a transfer that was interrupted.
 package main

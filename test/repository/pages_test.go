@@ -16,28 +16,24 @@ func TestPages(t *testing.T) {
 	t.Parallel()
 	for _, page := range []struct {
 		name    string
-		program string   // of which the page shows a part
+		sources string   // the Go files of which the page shows parts
 		ports   []string // that it names, beside those of a server
 	}{
-		{"peers", "peer/example_test.go", []string{"7001", "7002", "7003"}}, // the longest starts first
+		{"peers", "peer/example_test.go dsm/example_test.go", []string{"7001", "7002", "7003"}}, // the longest starts first
 		{"cli", "", nil},
-		{"dsm", "dsm/example_test.go", nil},
 		{"laboratory", "", nil},
 		{"lab-concurrency", "", nil},
 		{"lab-network", "", nil},
 		{"lab-protocols", "", nil},
 		{"lab-writing", "lab/example_test.go", nil},
 		{"locks", "example_test.go", nil},
-		{"naming", "naming/example_test.go", nil},
 		{"rpc", "", nil},
 		{"security", "", nil},
-		{"watch", "client/example_watch_test.go", nil},
-		{"transfers", "examples/transfer/main.go", nil},
+		{"transactions", "example_test.go examples/transfer/main.go", nil},
+		{"tutorial", "", nil},
+		{"watch", "client/example_watch_test.go naming/example_test.go", nil},
 	} {
 		t.Run(page.name, func(t *testing.T) {
-			if page.name == "peers" {
-				testutil.SkipInPlainRun(t) // it waits for two leases of five seconds
-			}
 			t.Parallel() // it waits most of the time
 			if page.name == "security" {
 				testutil.NeedTools(t, "openssl")
@@ -47,7 +43,6 @@ func TestPages(t *testing.T) {
 			p.at = dir
 			if page.name == "rpc" {
 				testutil.NeedTools(t, "curl")
-				p.ports["6163"], p.env = "", append(p.env, "WEENSYDB_HTTP=127.0.0.1:0")
 			}
 			for _, port := range page.ports {
 				p.ports[port] = strings.TrimPrefix(testutil.ReserveAddr(t), loopback)
@@ -57,18 +52,34 @@ func TestPages(t *testing.T) {
 					tellAndEnd(t, dir)
 				}
 			})
-			p.playPage(t, "docs/"+page.name+".md", page.program)
+			p.playPage(t, "docs/"+page.name+".md", page.sources)
 		})
 	}
 }
 
-func (p *player) playPage(t *testing.T, file, program string) {
-	for _, b := range blocksOf(string(mustRead(repository, file))) {
+// playPage runs a page's examples, and looks for its Go excerpts in sources, a list of files.
+// If the page refers its reader to the tutorial for a server, it starts that server first.
+func (p *player) playPage(t *testing.T, file, sources string) {
+	const tutorial = "docs/tutorial.md"
+	page := string(mustRead(repository, file))
+	blocks := blocksOf(page)
+	needsServer := strings.Contains(page, "(tutorial.md#start-a-server)")
+	if needsServer {
+		blocks = append(blocksOf(section(string(mustRead(repository, tutorial)), "Start a server")), blocks...)
+	}
+	if needsServer || file == tutorial {
+		p.ports["6163"], p.env = "", append(p.env, "WEENSYDB_HTTP=127.0.0.1:0")
+	}
+	var source []byte
+	for name := range strings.FieldsSeq(sources) {
+		source = append(source, mustRead(repository, name)...)
+	}
+	for _, b := range blocks {
 		switch b.lang {
 		case "crontab":
 			continue
 		case "go":
-			for _, fault := range checkExcerpt(b, string(mustRead(repository, program))) {
+			for _, fault := range checkExcerpt(b, string(source)) {
 				t.Errorf("%s %s", file, fault)
 			}
 			continue
@@ -77,7 +88,7 @@ func (p *player) playPage(t *testing.T, file, program string) {
 			t.Fatalf("%s %v", file, err)
 		}
 		if strings.HasSuffix(b.lines[0], " serve") {
-			p.env = append(p.env, "WEENSYDB_SERVER="+p.translate("127.0.0.1:11211"))
+			p.env = append(p.env, "WEENSYDB_SERVER="+p.translate("127.0.0.1:6162"))
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"weensydb"
 )
 
-var protocolPages = []string{"docs/protocol.md", "docs/protocol-weensy.md", "docs/protocol-memcached.md"}
+var protocolPages = []string{"docs/protocol.md", "docs/memcached.md"}
 
 // TestProtocolExamples plays the examples of the protocol pages, each on an empty
 // database.
@@ -61,7 +61,8 @@ func portOf(t *testing.T, addr string) string {
 	return port
 }
 
-// TestProtocolErrors: every error line that the code has is on a protocol page.
+// TestProtocolErrors: every error line that the code has is on a protocol page, or among the
+// syntax errors of docs/dev/formats.md.
 func TestProtocolErrors(t *testing.T) {
 	var lines []string
 	for _, name := range goFiles(repository) {
@@ -72,7 +73,7 @@ func TestProtocolErrors(t *testing.T) {
 	if len(lines) < 20 {
 		t.Fatalf("found no more error lines in the code than %q", lines)
 	}
-	var pages []byte
+	pages := mustRead(repository, "docs/dev/formats.md")
 	for _, page := range protocolPages {
 		pages = append(pages, mustRead(repository, page)...)
 	}

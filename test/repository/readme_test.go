@@ -82,7 +82,7 @@ func checkExcerpt(b block, source string) (faults []string) {
 			return line == want || line == "if "+strings.Replace(want, " = ", " := ", 1)+"; err != nil {"
 		})
 		if at < 0 || at > 0 && !anywhere {
-			return []string{fmt.Sprintf("line %d: example_test.go does not go on with %s", b.line+i, want)}
+			return []string{fmt.Sprintf("line %d: the example does not go on with %s", b.line+i, want)}
 		}
 		rest, anywhere = rest[at+1:], false
 	}
@@ -94,8 +94,8 @@ func TestReadmeGoCatches(t *testing.T) {
 	for _, c := range []struct{ lines, fault string }{
 		{"a, err := f()\ncheck(err)\nerr = g()\n...\nb()", ""},
 		{"a, err := h()", "does not go on with a, err := h()"},
-		{"a, err := f()\nerr = g()", "line 2: example_test.go does not go on with err = g()"},
-		{"b()\n...\ncheck(err)", "line 3: example_test.go does not go on with check(err)"},
+		{"a, err := f()\nerr = g()", "line 2: the example does not go on with err = g()"},
+		{"b()\n...\ncheck(err)", "line 3: the example does not go on with check(err)"},
 	} {
 		wantFault(t, checkExcerpt(block{lang: "go", line: 1, lines: strings.Split(c.lines, "\n")}, source), c.fault)
 	}

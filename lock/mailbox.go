@@ -21,7 +21,7 @@ type message struct {
 
 	// expiries counts the expired leases while there are fewer than requeueAfter, and
 	// is then the position of the last expiry, which is always larger. With a second
-	// field, a full database of an earlier release would exceed its memory limit.
+	// field, a full database of version 0.1.0 would exceed its memory limit.
 	expiries uint64
 }
 

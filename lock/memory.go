@@ -4,7 +4,7 @@ import "unsafe"
 
 // What things occupy, in bytes: themselves, and what maps, lists and the allocator
 // add. TestMemory compares the sums with the heap. The costs of stored state must not grow, or a
-// full database of an earlier release would exceed its memory limit.
+// full database of version 0.2.0 would exceed its memory limit.
 const (
 	mapEntry   = 48 // of a map from strings to pointers
 	listEntry  = 48

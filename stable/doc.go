@@ -91,7 +91,7 @@
 //	104 position of the last record before it
 //	112 position of the newest snapshot     124 checksum of 0..123
 //
-//	flag 2: the writer keeps I11, which earlier releases did not
+//	flag 2: the writer keeps I11, which version 0.1.0 did not
 //	the time of SaveTime: its upper 2 bytes at 14, after the flags, and 4 at 120
 //
 // A snapshot:

@@ -12,7 +12,7 @@ import (
 const lockName = "lock"
 
 // A dirLock is a lock on the directory itself, which survives the removal of any
-// file, and one on the lock file. The second excludes earlier releases, and is
+// file, and one on the lock file. The second excludes version 0.1.0, and is
 // the only one where directories cannot be locked.
 type dirLock struct {
 	directory, file io.Closer

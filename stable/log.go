@@ -91,7 +91,7 @@ type Recovery struct {
 	Last     uint64 // position of the last record, which may be in the snapshot only, or 0
 	Cut      Cut    // the torn tail
 
-	// MayLackSegments reports that an earlier release, which did not record every
+	// MayLackSegments reports that version 0.1.0, which did not record every
 	// new segment, left the log unclosed and without a spare segment. Either it
 	// had not been able to create one, or the newest segments are lost.
 	MayLackSegments bool

@@ -42,7 +42,7 @@ func TestChainedRestores(t *testing.T) {
 }
 
 // TestNumbersExhausted opens logs just below the limit, and beyond it, where a
-// restore by an earlier release can have put them.
+// restore by version 0.1.0 can have put them.
 func TestNumbersExhausted(t *testing.T) {
 	for _, c := range []struct {
 		positions, ids uint64

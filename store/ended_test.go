@@ -67,7 +67,7 @@ func TestOutcomesPerUser(t *testing.T) {
 		{"admin", Abort, "w", OK}, {"a", Prepare, "w", NameUsed},
 		{"b", Abort, "y", OK}, {"admin", Abort, "y", OK}, {"a", Prepare, "y", NameUsed},
 
-		// What has no owner, as in earlier releases, is shared.
+		// What has no owner, as in version 0.2.0, is shared.
 		{"", Prepare, "x", OK}, {"a", Commit, "x", OK}, {"b", Abort, "x", Decided}, {"b", Prepare, "x", NameUsed},
 	} {
 		a, got := actor{tab, step.user}, OK
@@ -113,7 +113,7 @@ func TestRequestIDOwners(t *testing.T) {
 	}
 	a, b, old, grant := ask(lock.Send, "a", "1"), ask(lock.Send, "b", "1"), ask(lock.Send, "", "2"), ask(lock.Lock, "a", "1")
 	if a.Number == b.Number || a.Effect.ID != "1" {
-		t.Errorf("messages %d and %d; the first is logged with ID %q, which earlier releases must recognize", a.Number, b.Number, a.Effect.ID)
+		t.Errorf("messages %d and %d; the first is logged with ID %q, which version 0.2.0 must recognize", a.Number, b.Number, a.Effect.ID)
 	}
 	for range 2 {
 		if ask(lock.Send, "a", "1").Number != a.Number || ask(lock.Send, "b", "1").Number != b.Number || ask(lock.Send, "b", "2").Number != old.Number {

@@ -83,7 +83,7 @@ func (q *recordsRequest) answer(log raft.Storage, commit uint64) (page recordsPa
 }
 
 // fetchRecords returns whole records from the member whose log reaches back furthest towards from.
-// The page is empty if no member that answers has any. Older releases answer with none.
+// The page is empty if no member that answers has any. Version 0.2.0 answers with none.
 func (n *Node) fetchRecords(from uint64) (best recordsPage, err error) {
 	ctx, cancel := context.WithTimeout(n.life, 2*max(n.config.ElectionTimeout, DefaultElectionTimeout))
 	defer cancel()

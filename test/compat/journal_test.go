@@ -12,7 +12,7 @@ import (
 	"weensydb/peer"
 )
 
-// TestPeerLog checks that fencing tokens continue above those of the release.
+// TestPeerLog checks that fencing tokens continue above those of 0.1.0 and 0.2.0.
 func TestPeerLog(t *testing.T) {
 	eachRelease(t, func(t *testing.T, release string) { checkPeerLog(t, release, "peer", peer.RicartAgrawala) })
 	for _, algorithm := range []peer.Algorithm{peer.Bully, peer.Coordinator, peer.TokenRing} {

@@ -140,6 +140,9 @@ func newProgramParser(p *program, s *session.Session) *kong.Kong {
 	return grammar.NewParser(p, s, description, kong.DefaultEnvars("WEENSYDB"))
 }
 
+// Parser returns a parser of the command line. Its model lists the commands and their flags.
+func Parser() *kong.Kong { return newProgramParser(new(program), &session.Session{}) }
+
 // newAgreementParser makes the parser of 'peer agree' and 'peer keygen'.
 func newAgreementParser(s *session.Session) *kong.Kong {
 	return grammar.NewParser(&peer.Agreement{}, s, description, kong.DefaultEnvars("WEENSYDB"))

@@ -3,18 +3,10 @@ package migrate
 import (
 	"encoding/json"
 	"errors"
-	"strings"
 	"testing"
-
-	"weensydb/internal/testutil/clitest"
 )
 
-func TestExportKeepsText(t *testing.T) {
-	_, server := clitest.OpenIn(t, t.TempDir())
-	clitest.Invoke(t, "€\u2028\u202e", "set", "k", "--server", server)
-	if o := clitest.Invoke(t, "", "export", "--server", server); !strings.Contains(o.Stdout, `"value":"€\u2028\u202e"`) {
-		t.Errorf("%+v", o)
-	}
+func TestUnicodeIsText(t *testing.T) {
 	for value, want := range map[string]bool{
 		"10\u00a0EUR": true, "山田\u3000太郎": true, "👩\u200d💻": true, "\ufeffa\u00ad\ue000\ufffd\r\n": true,
 		"\x1b": false, "\x7f": false, "\u009b": false, "\xff": false,

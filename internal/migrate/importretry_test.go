@@ -1,91 +1,19 @@
 package migrate
 
 import (
-	"bufio"
-	"encoding/base64"
 	"fmt"
 	"io"
-	"net"
-	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"weensydb"
-	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/wire"
 )
-
-// interfere is a proxy that answers the first request with the prefix itself, and then
-// closes that connection if hangUp is set. Values must not contain line feeds.
-func interfere(t *testing.T, server, prefix, reply string, hangUp bool) string {
-	var used atomic.Bool
-	t.Cleanup(func() {
-		if !used.Load() {
-			t.Errorf("no request started with %q", prefix)
-		}
-	})
-	return testutil.Serve(t, func(conn net.Conn) {
-		upstream, err := net.Dial("tcp", server)
-		if err != nil {
-			return
-		}
-		defer upstream.Close()
-		go io.Copy(conn, upstream)
-		for lines := bufio.NewScanner(conn); lines.Scan(); {
-			if !strings.HasPrefix(lines.Text(), prefix) || used.Swap(true) {
-				io.WriteString(upstream, lines.Text()+"\r\n")
-				continue
-			}
-			if prefix == "ms" {
-				lines.Scan()
-			}
-			if io.WriteString(conn, reply+"\r\n"); hangUp {
-				return
-			}
-		}
-	})
-}
-
-func TestImportRetries(t *testing.T) {
-	t.Parallel()
-	_, source := clitest.Open(t)
-	_, target := clitest.Open(t)
-	clitest.Invoke(t, "set a 1\nset b 2", "cli", "--server", source)
-	for _, c := range clitest.Sample([]struct {
-		prefix, reply    string
-		atTarget, hangUp bool
-	}{
-		{"version", "ERROR Too many open connections", false, true},
-		{"version", "ERROR Too many open connections", true, true},
-		{"lru_crawler", "BUSY currently processing crawler request", false, false},
-		{"lru_crawler", "OK\r\nERROR locked try again later", false, false},
-		{"lru_crawler", "key=a exp=-1\nERROR locked try again later", false, true},
-		{"lru_crawler", "ERROR an unknown error happened", false, false},
-		{"mg", "SERVER_ERROR out of memory writing get response", false, false},
-		{"mg", "SERVER_ERROR out of memory reading request", false, true},
-		{"mg", "SERVER_ERROR refcount overflow during fetch", false, false},
-		{"mg", "SERVER_ERROR backend failure", false, false},
-		{"ms", "SERVER_ERROR Out of memory during read", true, true},
-		{"ms", wire.ErrHeld, true, false},
-	}) {
-		from, to := source, target
-		if c.atTarget {
-			to = interfere(t, to, c.prefix, c.reply, c.hangUp)
-		} else {
-			from = interfere(t, from, c.prefix, c.reply, c.hangUp)
-		}
-		o := clitest.Invoke(t, "", "import", "--from-memcached", from, "--server", to)
-		got := clitest.Invoke(t, "get a\nget b\ndelete a\ndelete b", "cli", "--server", target).Stdout
-		if o != (clitest.Outcome{Code: 0, Stdout: "2 items imported\n", Stderr: ""}) || !strings.HasPrefix(got, "1\n2\n") {
-			t.Errorf("%+v: %+v, stored %q", c, o, got)
-		}
-	}
-}
 
 func TestBackoffGivesUpOnce(t *testing.T) {
 	b, tries := backoff{timeout: 40 * time.Millisecond}, 0
@@ -96,35 +24,11 @@ func TestBackoffGivesUpOnce(t *testing.T) {
 	}
 }
 
-func TestImportAltersNothing(t *testing.T) {
-	_, target := clitest.Open(t)
-	conn := clitest.Connect(t, target)
-	clitest.Invoke(t, `{"key":"k","value":"1"}`+"\n"+`{"key":"k","value":"2"}`, "import", "--server", interfere(t, target, "ms", wire.ErrNoMemory, false))
-	clitest.Talk(t, conn, "mg k v\r\n", "VA 1\r\n2\r\n") // the retry did not overtake the later line
-	clitest.Invoke(t, `{"key":"k","value":"3","stale":true}`, "import", "--server", interfere(t, target, "ms", wire.ErrTooLarge, false))
-	clitest.Talk(t, conn, "mg k v\r\n", "VA 1\r\n2\r\n") // the rejected item's mark is not on the old one
-
-	for fields, want := range map[string]string{
-		`"value":"","expiry":"2030-01-01 12:00:00.5+0100"`: "<nil>",
-		`"value":"","expiry":"2030-01-01T12:00:00"`:        "invalid expiry",
-		`"value":"","flags":"7"`:                           `"flags" must be an unsigned`,
-		`"value":"\ud83d"`:                                 "unpaired surrogate",
-		`"value":"\ude00\ud83d"`:                           "unpaired surrogate",
-		`"value":"a","value":"b"`:                          "duplicate field",
-		`"value":"a","\u004bey":"b"`:                       "duplicate field",
-		`"value":"\ud83d\ude00 \\ud83d \"key\":"`:          "<nil>",
-	} {
-		if _, err := parseItemLine([]byte(`{"key":"k",` + fields + "}")); !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("%s: %v, want %s", fields, err, want)
-		}
-	}
-}
-
 // TestImportBatchesRepeatedKeys: a batch for each repetition would cost an fsync each.
 func TestImportBatchesRepeatedKeys(t *testing.T) {
 	_, target := clitest.Open(t)
 	for _, hangUp := range []bool{false, true} {
-		c, err := remote.Dial(interfere(t, target, "ms", wire.ErrNoMemory, hangUp), clitest.Patience)
+		c, err := remote.Dial(clitest.Interfere(t, target, "ms", wire.ErrNoMemory, hangUp), clitest.Patience)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -155,11 +59,14 @@ func TestImportReportsDeletedValues(t *testing.T) {
 	defer cache.Close()
 	_, durable := clitest.OpenIn(t, t.TempDir())
 	full := clitest.Memcached(t, "-M", "-m", "2")
+	set := func(key string, size int) {
+		clitest.Ask(t, full, fmt.Sprintf("set %s 0 0 %d\r\n%s", key, size, strings.Repeat("v", size)))
+	}
 	for size := 1; size <= 64<<10; size *= 2 { // each size class takes a page
-		clitest.Invoke(t, strings.Repeat("v", size), "set", fmt.Sprint(size), "--server", full)
+		set(fmt.Sprint(size), size)
 	}
 	for i := range 4 {
-		clitest.Invoke(t, strings.Repeat("v", 400<<10), "set", fmt.Sprint("large", i), "--server", full)
+		set(fmt.Sprint("large", i), 400<<10)
 	}
 	for _, c := range []struct {
 		target, reply string
@@ -185,47 +92,9 @@ func TestImportReportsDeletedValues(t *testing.T) {
 		if err := i.finish(nil); err != nil || i.tally.Report(&out) == nil || i.tally.stored != 1 || !strings.Contains(out.String(), c.reply) {
 			t.Fatalf("%+v: %v\n%s", c, err, &out)
 		}
-		gone := clitest.Invoke(t, "", "get", "d", "--server", c.target).Code != exit.CodeOK
+		gone := clitest.Ask(t, c.target, "mg d") == "EN"
 		if gone != c.deleted || (strings.Count(out.String(), "any earlier value") == 2) != gone {
 			t.Errorf("%+v: gone: %v\n%s", c, gone, &out)
 		}
-	}
-}
-
-func TestImportEveryKeyByte(t *testing.T) {
-	source := clitest.Memcached(t)
-	_, target := clitest.Open(t)
-	from, to := clitest.ConnectTo(t, source), clitest.Connect(t, target)
-	key := func(i int) string { return base64.StdEncoding.EncodeToString([]byte{'a', byte(i), 'z'}) }
-	for i := range 256 {
-		clitest.Talk(t, from, fmt.Sprintf("ms %s 3 b\r\n%03d\r\n", key(i), i), "HD\r\n")
-	}
-	if o := clitest.Invoke(t, "", "import", "--from-memcached", source, "--server", target); o.Stdout != "256 items imported\n" {
-		t.Fatalf("%+v", o)
-	}
-	for i := range 256 {
-		clitest.Talk(t, to, "mg "+key(i)+" b v\r\n", fmt.Sprintf("VA 3\r\n%03d\r\n", i))
-	}
-}
-
-func TestImportLargeItems(t *testing.T) {
-	if testutil.Quick() {
-		t.Skip("needs 30 MiB of JSON to exceed the limits")
-	}
-	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 16 << 20, MaxItemSize: 3 << 19})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
-	line := func(key int, text string, n int) string {
-		return fmt.Sprintf(`{"key":"%d","value":"%s"}`+"\n", key, strings.Repeat(text, n))
-	}
-	lines := []string{line(0, "v", 10<<20), line(1, `\u0000`, minItemLine/6+1)} // above and below the raised limit
-	for i := range 12 {
-		lines = append(lines, line(2+i, "v", 1<<20))
-	}
-	o := clitest.Invoke(t, strings.Join(lines, ""), "import", "--server", db.MemcacheAddr())
-	if !regexp.MustCompile(`^13 items imported\n\d+ evicted .*\n1 not imported: too large`).MatchString(o.Stdout) {
-		t.Errorf("%+v", o)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
@@ -104,56 +103,6 @@ func TestHint(t *testing.T) {
 	} {
 		if got := p.hint(line); got != want {
 			t.Errorf("%q: %q, want %q", line, got, want)
-		}
-	}
-}
-
-// TestCliLines: the prompt as a script uses it.
-func TestCliLines(t *testing.T) {
-	weensy, memcache := clitest.Open(t)
-	for _, c := range []struct {
-		lines, stdout, stderr string
-		code                  int
-	}{
-		{"", "", "", exit.CodeOK},
-		{"set k \"a b\"\nget k\n\nexch k k\nset k -\nget k", "STORED #1\na b\nEXCHANGED #1 #1\nSTORED #1\n-\n", "", exit.CodeOK},
-		{"get missing\nget k\nbogus\n", "-\n", "NOT_FOUND\nunexpected argument bogus (type 'help')\n", exit.CodeRefused},
-		{"bogus\nget missing\n", "", "unexpected argument bogus (type 'help')\nNOT_FOUND\n", exit.CodeUsage},
-		{"get k\nquit\nget k\n", "-\n", "", exit.CodeOK},
-		{"exit\nget k\n", "", "", exit.CodeOK},
-		{"set k\n", "", "a value is required; put it in quotes if it contains spaces\n", exit.CodeUsage},
-		{"get k\nget\n", "-\n", "expected \"<KEY> ...\" (type 'help')\n", exit.CodeUsage},
-		{"set k v\nset k\n", "STORED #1\n", "a value is required; put it in quotes if it contains spaces\n", exit.CodeUsage},
-		{"set k -\n", "STORED #1\n", "", exit.CodeOK},
-		{"get 'k\n", "", "unterminated quote\n", exit.CodeUsage},
-		{"keys --server " + memcache + "\n", "k\n", "", exit.CodeOK},
-	} {
-		o := clitest.Invoke(t, c.lines, "cli", "--server", weensy)
-		if o != (clitest.Outcome{Code: c.code, Stdout: c.stdout, Stderr: c.stderr}) {
-			t.Errorf("%q: %+v, want %+v", c.lines, o, c)
-		}
-	}
-}
-
-// TestCliTimeout: the prompt's is its commands'.
-func TestCliTimeout(t *testing.T) {
-	t.Parallel()
-	o := clitest.Invoke(t, "ping\n", "cli", "--server", clitest.Silent(t), "--timeout", "1s")
-	if o.Code != exit.CodeUnreachable || !strings.Contains(o.Stderr, "within 1s") {
-		t.Errorf("%+v", o)
-	}
-}
-
-func TestCliHelp(t *testing.T) {
-	for lines, want := range map[string]string{
-		"help\n":      "quit",
-		"help set\n":  "weensydb> set <KEY>",
-		"set --help":  "weensydb> set <KEY>",
-		"help help\n": "[<COMMAND>]",
-	} {
-		o := clitest.Invoke(t, lines, "cli", "--server", "127.0.0.1:1")
-		if o.Code != exit.CodeOK || !strings.Contains(o.Stdout, want) {
-			t.Errorf("%q: %+v, want %q", lines, o, want)
 		}
 	}
 }
@@ -251,17 +200,47 @@ func TestHistoryLimits(t *testing.T) {
 	}
 }
 
-func TestQuotedCarriageReturn(t *testing.T) {
-	_, memcache := clitest.Open(t)
-	t.Setenv("WEENSYDB_SERVER", memcache)
-	for _, command := range clitest.Sample([]string{"cli", "txn"}) {
-		for script, want := range map[string]string{
-			"set k \"a\rb\"": "a\rb", "set k '#\\'\rset k c": "c", "set k \"\\\"\rd\"": "\"\rd", "# it's\rset k e": "e",
-		} {
-			o := clitest.Invoke(t, script, command)
-			if got := clitest.Invoke(t, "", "get", "k").Stdout; got != want || o.Code != exit.CodeOK {
-				t.Errorf("%s %q stored %q: %+v", command, script, got, o)
-			}
+// TestPromptTransaction types one at the prompt.
+func TestPromptTransaction(t *testing.T) {
+	weensy, _ := clitest.Open(t)
+	p, stdout, stderr := testPrompt(weensy)
+	defer p.session.Close()
+	for _, c := range []struct{ line, stdout, stderr string }{
+		{"commit", "", "no transaction"},
+		{"begin", "OK\n", ""},
+		{"set a 1", "QUEUED\n", ""},
+		{"get a", "QUEUED\n", ""},
+		{"begin", "", "not allowed"},
+		{"commit", "", "ABORTED 3"},
+		{"begin", "OK\n", ""},
+		{"set a 1", "QUEUED\n", ""},
+		{"get a", "QUEUED\n", ""},
+		{"commit", "STORED #1\n1\nCOMMITTED #1\n", ""},
+		{"begin", "OK\n", ""},
+		{"delete a", "QUEUED\n", ""},
+		{"abort", "OK\n", ""},
+		{"get a", "1\n", ""},
+	} {
+		stdout.Reset()
+		stderr.Reset()
+		p.do(c.line)
+		if stdout.String() != c.stdout || !strings.Contains(stderr.String(), c.stderr) || c.stderr == "" && stderr.Len() > 0 {
+			t.Errorf("%s: %q, %q", c.line, stdout.String(), stderr.String())
 		}
+	}
+	p.do("begin")
+	for _, c := range p.session.Clients {
+		c.Close()
+	}
+	quiet(p.session)
+	stderr.Reset()
+	if p.do("set a 2"); !strings.Contains(stderr.String(), "and the transaction with it") {
+		t.Errorf("after the connection was lost: %q", stderr.String())
+	}
+	stdout.Reset()
+	p.do("set a 3") // belongs to the lost transaction too
+	p.do("commit")
+	if p.do("get a"); stdout.String() != "1\n" || strings.Count(stderr.String(), "and the transaction with it") != 3 {
+		t.Errorf("the rest of a lost transaction: %q, %q", stdout.String(), stderr.String())
 	}
 }

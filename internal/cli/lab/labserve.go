@@ -3,10 +3,8 @@ package lab
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/signal"
-	"strconv"
 	"syscall"
 
 	"weensydb/internal/cli/exit"
@@ -30,7 +28,7 @@ Listens on loopback only, writes no files, and runs until it is interrupted.`
 func (c *labServeCommand) Run(s *session.Session) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	l, err := c.listen(defaultPagePort)
+	l, err := live.Listen(c.Port, defaultPagePort)
 	if err != nil {
 		return exit.Refused("%w; choose another port with --port", err)
 	}
@@ -39,15 +37,4 @@ func (c *labServeCommand) Run(s *session.Session) error {
 		return err
 	}
 	return live.Serve(ctx, l)
-}
-
-func (c *labServeCommand) listen(preferred int) (net.Listener, error) {
-	on := func(port int) (net.Listener, error) { return net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port)) }
-	if c.Port != nil {
-		return on(int(*c.Port))
-	}
-	if l, err := on(preferred); err == nil {
-		return l, nil
-	}
-	return on(0)
 }

@@ -299,21 +299,6 @@ func TestAllMistakesAtOnce(t *testing.T) {
 	}
 }
 
-// TestMistakesExit: the program prints them a line each and exits with 2.
-func TestMistakesExit(t *testing.T) {
-	t.Setenv("WEENSYDB_MEMORY", "5x")
-	o := clitest.Invoke(t, "", "serve", "--bogus", "--max-conns", "0")
-	lines := strings.Split(strings.TrimSpace(o.Stderr), "\n")
-	if o.Code != exit.CodeUsage || len(lines) != 3 {
-		t.Errorf("exit code %d, want %d, and 3 lines:\n%s", o.Code, exit.CodeUsage, o.Stderr)
-	}
-	for _, line := range lines {
-		if !strings.HasPrefix(line, "weensydb: ") {
-			t.Errorf("%q", line)
-		}
-	}
-}
-
 func TestMemoryDefaults(t *testing.T) {
 	if usable := usableMemory(); usable <= 0 {
 		t.Errorf("usable memory %d", usable)

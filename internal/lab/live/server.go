@@ -130,3 +130,15 @@ func writeFile(w http.ResponseWriter, r *run, _ int) {
 	w.Header().Set("Content-Disposition", fmt.Sprintf("attachment; filename=%q", strings.ReplaceAll(r.scenario.Name, "/", "-")+format.Extension))
 	format.Write(w, r.trace)
 }
+
+// Listen listens on loopback, on port if that is not nil, and otherwise on preferred or a free port.
+func Listen(port *uint16, preferred uint16) (net.Listener, error) {
+	on := func(port uint16) (net.Listener, error) { return net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)) }
+	if port != nil {
+		return on(*port)
+	}
+	if l, err := on(preferred); err == nil {
+		return l, nil
+	}
+	return on(0)
+}

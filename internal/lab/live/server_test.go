@@ -1,6 +1,7 @@
 package live
 
 import (
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -74,5 +75,17 @@ func TestEndlessRunIsRejected(t *testing.T) {
 		if _, err := replay(t.Context(), &lab.Scenario{World: world}, 1, nil); err == nil || !strings.Contains(err.Error(), "limit of 20000 events") {
 			t.Errorf("got %v", err)
 		}
+	}
+}
+
+func TestListenAvoidsATakenPort(t *testing.T) {
+	var port uint16
+	for range 2 { // the second time, the preferred port is taken
+		l, err := Listen(nil, port)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer l.Close()
+		port = uint16(l.Addr().(*net.TCPAddr).Port)
 	}
 }

@@ -1,6 +1,7 @@
 package clitest
 
 import (
+	"bufio"
 	"io"
 	"net"
 	"strings"
@@ -81,4 +82,22 @@ func Listen(t *testing.T, addr string) string {
 	}
 	t.Cleanup(func() { listener.Close() })
 	return listener.Addr().String()
+}
+
+// Ask sends requests, each with a reply of one line, and returns the last reply.
+func Ask(t *testing.T, addr string, requests ...string) (reply string) {
+	t.Helper()
+	conn := ConnectTo(t, addr)
+	defer conn.Close()
+	in := bufio.NewReader(conn)
+	for _, request := range requests {
+		_, err := io.WriteString(conn, request+"\r\n")
+		if err == nil {
+			reply, err = in.ReadString('\n')
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return strings.TrimSpace(reply)
 }

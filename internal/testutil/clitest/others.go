@@ -1,12 +1,15 @@
 package clitest
 
 import (
+	"bufio"
 	"bytes"
 	"io"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"weensydb/internal/testutil"
@@ -60,6 +63,37 @@ func WithoutProtocol(t *testing.T, addr string) string {
 				return
 			}
 			server.Write(bytes.Replace(buf[:n], []byte("protocol "), []byte("unknown "), 1))
+		}
+	})
+}
+
+// Interfere returns the address of a proxy that answers the first request with the prefix itself, and then
+// closes that connection if hangUp is set. Values must not contain line feeds.
+func Interfere(t *testing.T, server, prefix, reply string, hangUp bool) string {
+	var used atomic.Bool
+	t.Cleanup(func() {
+		if !used.Load() {
+			t.Errorf("no request started with %q", prefix)
+		}
+	})
+	return testutil.Serve(t, func(conn net.Conn) {
+		upstream, err := net.Dial("tcp", server)
+		if err != nil {
+			return
+		}
+		defer upstream.Close()
+		go io.Copy(conn, upstream)
+		for lines := bufio.NewScanner(conn); lines.Scan(); {
+			if !strings.HasPrefix(lines.Text(), prefix) || used.Swap(true) {
+				io.WriteString(upstream, lines.Text()+"\r\n")
+				continue
+			}
+			if prefix == "ms" {
+				lines.Scan()
+			}
+			if io.WriteString(conn, reply+"\r\n"); hangUp {
+				return
+			}
 		}
 	})
 }

@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"bytes"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil/clitest"
+	"weensydb/sim"
+	"weensydb/stable"
+	"weensydb/store"
+)
+
+// emptyBackupAfter returns the backup of an empty database that was restored n times.
+func emptyBackupAfter(t *testing.T, n int) string {
+	t.Helper()
+	var backup bytes.Buffer
+	for i := range n + 1 {
+		d := sim.NewDisk(1)
+		if i > 0 {
+			if _, err := stable.RestoreTo(stable.RestoreOptions{FS: d}, &backup); err != nil {
+				t.Fatal(err)
+			}
+		}
+		l, err := stable.Open(stable.Options{FS: d, SegmentSize: 1 << 10, Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = l.StreamSnapshot(&backup, func(func([]byte) error) (uint64, []byte, error) {
+			return 0, new(store.Image).AppendTo(nil), nil
+		})
+		if closed := l.Close(); err != nil || closed != nil {
+			t.Fatal(err, closed)
+		}
+	}
+	return backup.String()
+}
+
+// TestLastRestore follows the advice that is given when positions run out.
+func TestLastRestore(t *testing.T) {
+	dir := t.TempDir()
+	last := filepath.Join(dir, "last")
+	if o := clitest.Invoke(t, emptyBackupAfter(t, 254), "restore", "-", last); o.Code != exit.CodeOK || o.Stderr != "" {
+		t.Fatalf("restore 255: %+v", o)
+	}
+	_, old := clitest.OpenIn(t, last)
+	if o := clitest.Invoke(t, "", "set", "--server", old, "k", "v"); o.Code != exit.CodeOK {
+		t.Fatalf("set: %+v", o)
+	}
+	file := filepath.Join(dir, "backup")
+	for _, c := range []struct {
+		args []string
+		code int
+	}{
+		{[]string{"backup", "--server", old, file}, exit.CodeOK},
+		{[]string{"verify", file}, exit.CodeOK},
+		{[]string{"restore", file, filepath.Join(dir, "refused")}, exit.CodeRefused},
+	} {
+		o := clitest.Invoke(t, "", c.args...)
+		if o.Code != c.code || !strings.Contains(o.Stderr, "cannot be restored") || !strings.Contains(o.Stderr, "weensydb import") {
+			t.Errorf("%s: %+v", c.args[0], o)
+		}
+	}
+	_, fresh := clitest.OpenIn(t, filepath.Join(dir, "fresh"))
+	if o := clitest.Invoke(t, clitest.Invoke(t, "", "inspect", "--records", file).Stdout, "import", "--server", fresh); o.Code != exit.CodeOK {
+		t.Errorf("import: %+v", o)
+	}
+	if o := clitest.Invoke(t, "", "get", "--server", fresh, "k"); strings.TrimSpace(o.Stdout) != "v" {
+		t.Errorf("get: %+v", o)
+	}
+}

@@ -1,0 +1,93 @@
+package cli
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/alecthomas/kong"
+
+	"weensydb/internal/cli"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
+)
+
+// TestBashCompletion presses the key, so to speak: it calls the function that
+// the script registers, as bash does.
+func TestBashCompletion(t *testing.T) {
+	testutil.NeedTools(t, "bash")
+	dir := t.TempDir()
+	completion := filepath.Join(dir, "completion")
+	if err := os.WriteFile(completion, []byte(clitest.Invoke(t, "", "completion", "bash").Stdout), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "settings.toml"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Mkdir(filepath.Join(dir, "data"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	const driver = `set -eu
+source "$1"; shift
+function=$(complete -p weensydb | sed 's/.*-F \([^ ]*\).*/\1/')
+COMP_WORDS=("$@")
+COMP_CWORD=$(($# - 1))
+"$function" weensydb "${COMP_WORDS[COMP_CWORD]}" "${COMP_WORDS[COMP_CWORD-1]}"
+if [ ${#COMPREPLY[@]} -gt 0 ]; then printf '%s\n' "${COMPREPLY[@]}"; fi`
+	for _, c := range []struct {
+		line string // the word after the last blank is completed
+		want []string
+	}{
+		{"s", []string{"send", "serve", "set", "snapshot", "stats"}},
+		{"--v", []string{"--version"}},
+		{"stats s", []string{"settings", "slabs", "sizes", "slowlog"}},
+		{"completion ", []string{"--help", "bash", "fish", "zsh"}},
+		{"t", []string{"take", "touch", "ttl", "txn"}},
+		{"add k v --tt", []string{"--ttl"}},
+		{"locks --j", []string{"--json"}},
+		{"get --s", []string{"--server"}},
+		{"get --server x --ti", []string{"--timeout"}},
+		{"serve --tls", []string{"--tls-cert", "--tls-client-ca", "--tls-key"}},
+		{"serve --config sett", []string{"settings.toml"}},
+		{"inspect d", []string{"data"}},
+		{"restore sett", []string{"settings.toml"}},
+		{"restore settings.toml d", []string{"data"}},
+		{"import --from-m", []string{"--from-memcached"}},
+		{"inspect --", []string{"--help", "--records"}},
+		{"lab exp", []string{"explain", "explore"}},
+		{"lab run ricart-agrawala/d", []string{"ricart-agrawala/dead-peer"}},
+		{"lab run x --fa", []string{"--fault"}},
+		{"mem", []string{"memcached"}},
+		{"bogus", nil},
+	} {
+		cmd := exec.Command("bash", append([]string{"-c", driver, "bash", completion, "weensydb"}, strings.Split(c.line, " ")...)...)
+		cmd.Dir = dir
+		output, err := cmd.CombinedOutput()
+		got := strings.Fields(string(output))
+		slices.Sort(got)
+		if slices.Sort(c.want); err != nil || !slices.Equal(got, c.want) {
+			t.Errorf("%q: %q %v, want %q", c.line, got, err, c.want)
+		}
+	}
+}
+
+// TestCompletionScripts: each script knows every command and every flag.
+func TestCompletionScripts(t *testing.T) {
+	for shell, prefix := range map[string]string{"bash": "--", "zsh": "--", "fish": "-l "} {
+		script := clitest.Invoke(t, "", "completion", shell).Stdout
+		for _, command := range cli.Parser().Model.Children {
+			if !strings.Contains(script, command.Name) {
+				t.Errorf("%s: %s is missing", shell, command.Name)
+			}
+			kong.Visit(command, func(v kong.Visitable, next kong.Next) error {
+				if f, ok := v.(*kong.Flag); ok && !strings.Contains(script, prefix+f.Name) {
+					t.Errorf("%s: %s%s of %s is missing", shell, prefix, f.Name, command.Name)
+				}
+				return next(nil)
+			})
+		}
+	}
+}

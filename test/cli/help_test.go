@@ -1,0 +1,88 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb/internal/cli"
+	"weensydb/internal/cli/coordinate"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/grammar"
+	"weensydb/internal/testutil/clitest"
+	"weensydb/load"
+)
+
+func TestHelp(t *testing.T) {
+	for _, c := range clitest.Sample([]struct {
+		args []string
+		want []string
+	}{
+		{nil, []string{"Exit codes", "serve", "completion"}},
+		{[]string{"--help"}, []string{"Exit codes"}},
+		{[]string{"help"}, []string{"Exit codes"}},
+		{[]string{"help", "lab", "run"}, []string{"weensydb lab run <NAME>"}},
+		{[]string{"serve", "--help"}, []string{"Default: 127.0.0.1:6162.", "[$WEENSYDB_MAX_ITEM_SIZE]", "Flags override environment variables"}},
+		{[]string{"get", "--help"}, []string{"<KEY>", "Default: 127.0.0.1:6162", "Default: 10s", "[$WEENSYDB_SERVER]"}},
+		{[]string{"take", "--help"}, []string{"[flags] -- COMMAND ARG..."}},
+		{[]string{"keys", "--help"}, []string{"Default: 127.0.0.1:11211"}},
+		{[]string{"--version"}, []string{"0."}},
+	}) {
+		o := clitest.Invoke(t, "", c.args...)
+		words := strings.Join(strings.Fields(o.Stdout), " ") // however it is wrapped
+		for _, want := range c.want {
+			if o.Code != exit.CodeOK || !strings.Contains(words, want) {
+				t.Errorf("%q: exit code %d, %q is not in\n%s%s", c.args, o.Code, want, o.Stdout, o.Stderr)
+			}
+		}
+	}
+}
+
+func TestUsageMistakes(t *testing.T) {
+	for _, c := range []struct {
+		args []string
+		want string
+	}{
+		{[]string{"bogus"}, "unexpected argument bogus"},
+		{[]string{"get"}, "Usage: weensydb get KEY"},
+		{[]string{"set", "k", "v", "w"}, "unexpected argument w"},
+		{[]string{"lock"}, "Usage: weensydb lock NAME -- COMMAND"},
+		{[]string{"peer", "mutex"}, "Usage: weensydb peer --id=ID --peers=ID=ADDR,... PRIMITIVE -- COMMAND"},
+		{[]string{"lab", "run"}, "Usage: weensydb lab run NAME"},
+		{[]string{"set", "temperature", "-15"}, "a value that starts with '-' must follow '--'"},
+		{[]string{"bench", "--timeout", "0s"}, "--timeout 0s: the duration must be greater than 0"},
+		{[]string{"get", "--bogus", "k"}, "unknown flag --bogus"},
+		{[]string{"incr", "k", "x"}, "N"},
+		{[]string{"incr", "k", "--", "-1"}, "N"},
+		{[]string{"get", "--timeout", "0s", "k"}, "--timeout 0s: the duration must be greater than 0"},
+		{[]string{"get", "--server", "localhost", "k"}, "must be host:port or unix:/path"},
+		{[]string{"completion", "tcsh"}, `"bash","zsh","fish"`},
+	} {
+		o := clitest.Invoke(t, "", c.args...)
+		if o.Code != exit.CodeUsage || !strings.Contains(o.Stderr, c.want) {
+			t.Errorf("%q: exit code %d, want %d; %q is not in\n%s", c.args, o.Code, exit.CodeUsage, c.want, o.Stderr)
+		}
+	}
+}
+
+func TestFlagSpellings(t *testing.T) {
+	ctx, _, err := grammar.Parse(cli.Parser(), strings.Fields("lock a --ttl 1d --wait 1w"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if lock := ctx.Selected().Target.Interface().(coordinate.LockCommand); lock.TTL != 24*time.Hour || *lock.Wait != 168*time.Hour {
+		t.Errorf("%+v", lock)
+	}
+	bench := load.DefaultConfig()
+	if bench.ValueSize = "1Ki-4k"; bench.Validate() != nil {
+		t.Error(bench.Validate())
+	}
+}
+
+func TestRepeatedAddressFlagIsReported(t *testing.T) {
+	_, memcache := clitest.Open(t)
+	o := clitest.Invoke(t, "", "set", "k", "v", "--server", "unix:dropped", "--server", memcache)
+	if o.Code != 0 || !strings.Contains(o.Stderr, "--server is given more than once") {
+		t.Errorf("%+v", o)
+	}
+}

@@ -1,0 +1,191 @@
+package cli
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"weensydb"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
+)
+
+// TestCommands plays the same commands to both listeners. They differ in the
+// IDs, which the WeensyDB dialect alone tells.
+func TestCommands(t *testing.T) {
+	steps := []struct {
+		args   string // cut at blanks
+		stdin  string
+		code   int
+		stdout string
+		stderr string
+	}{
+		{args: "get k", code: 1, stderr: "NOT_FOUND"},
+		{args: "set k v", stdout: "STORED #1\n"},
+		{args: "get k", stdout: "v"},
+		{args: "set l -- -5", stdout: "STORED #2\n"},
+		{args: "get l", stdout: "-5"},
+		{args: "set l", stdin: "a\r\n\x00b\n", stdout: "STORED #2\n"},
+		{args: "get l", stdout: "a\r\n\x00b\n"},
+		{args: "set e -", stdin: "", stdout: "STORED #3\n"},
+		{args: "get e", stdout: ""},
+		{args: "exch k l", stdout: "EXCHANGED #1 #2\n"},
+		{args: "get k", stdout: "a\r\n\x00b\n"},
+		{args: "exch k missing", code: 1, stderr: "NOT_FOUND"},
+		{args: "cas l v w", stdout: "STORED #2\n"},
+		{args: "cas l v w", code: 1, stderr: "EXISTS"},
+		{args: "cas missing v w", code: 1, stderr: "NOT_FOUND"},
+		{args: "get l", stdout: "w"},
+		{args: "delete l", stdout: "DELETED #2\n"},
+		{args: "delete l", code: 1, stderr: "NOT_FOUND"},
+		{args: "incr n", code: 1, stderr: "NOT_FOUND"},
+		{args: "set n 9", stdout: "STORED #4\n"},
+		{args: "incr n", stdout: "10\n"},
+		{args: "incr n 90", stdout: "100\n"},
+		{args: "incr n 18446744073709551615", stdout: "99\n"},
+		{args: "get n", stdout: "99 "},
+		{args: "incr n 0", stdout: "99\n"},
+		{args: "incr k", code: 1, stderr: "cannot increment or decrement non-numeric value"},
+		{args: "set n 000000000000000000001", stdout: "STORED #4\n"},
+		{args: "incr n", stdout: "2\n"},
+		{args: "get n", stdout: "2" + strings.Repeat(" ", 20)},
+		{args: "incr n 18446744073709551616", code: 2, stderr: "18446744073709551616"},
+		{args: "get " + strings.Repeat("k", 251), code: 2, stderr: "a key must have 1 to 250 bytes"},
+		{args: "delete a\nb", code: 2, stderr: "must not contain white space"},
+		{args: "ping", stdout: "?"},
+	}
+	weensy, memcache := clitest.Open(t)
+	_, other := clitest.Open(t)
+	for _, listener := range []struct {
+		name, addr string
+		ids        bool
+	}{{"weensy", weensy, true}, {"memcache", other, false}} {
+		t.Run(listener.name, func(t *testing.T) {
+			t.Setenv("WEENSYDB_SERVER", listener.addr)
+			for _, step := range steps {
+				if !listener.ids {
+					step.stdout = clitest.ItemID.ReplaceAllString(step.stdout, "")
+				}
+				if step.stdout == "?" {
+					step.stdout = ""
+				}
+				o := clitest.Invoke(t, step.stdin, strings.Split(step.args, " ")...)
+				if step.args == "ping" {
+					if !strings.Contains(o.Stdout, listener.addr+" answered") || !strings.Contains(o.Stdout, listener.name) {
+						t.Errorf("ping: %+v", o)
+					}
+					continue
+				}
+				if o.Code != step.code || o.Stdout != step.stdout || !strings.Contains(o.Stderr, step.stderr) || (o.Stderr == "") != (step.stderr == "") {
+					t.Errorf("%q: %+v, want %+v", step.args, o, step)
+				}
+			}
+		})
+	}
+	if o := clitest.Invoke(t, "", "get", "--server", memcache, "k"); o.Stdout != "a\r\n\x00b\n" {
+		t.Errorf("what the dialect stored, memcache gets: %+v", o)
+	}
+}
+
+// TestIncrRace: no addition is lost, even where incr is emulated.
+func TestIncrRace(t *testing.T) {
+	weensy, _ := clitest.Open(t)
+	weensy = clitest.WithoutProtocol(t, weensy)
+	if o := clitest.Invoke(t, "", "set", "--server", weensy, "n", "0"); o.Code != exit.CodeOK {
+		t.Fatal(o)
+	}
+	const clients, times = 8, 50
+	var group sync.WaitGroup
+	for range clients {
+		group.Go(func() {
+			c, err := remote.Dial(weensy, clitest.Patience)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer c.Close()
+			for range times {
+				if _, err := c.Incr("n", 1); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	group.Wait()
+	if o, want := clitest.Invoke(t, "", "get", "--server", weensy, "n"), fmt.Sprint(clients*times); o.Stdout != want {
+		t.Errorf("%d clients added 1 %d times each: %s, want %s", clients, times, o.Stdout, want)
+	}
+}
+
+// TestListing covers keys, stats and version.
+func TestListing(t *testing.T) {
+	weensy, memcache := clitest.Open(t)
+	c, err := remote.Dial(weensy, clitest.Patience)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	want := []string{"a%20b", "key=", "ümlaut"}
+	for i := range 500 {
+		want = append(want, fmt.Sprintf("many:%d", i))
+	}
+	for _, key := range want {
+		if _, err := c.Set(key, []byte("v"), 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	slices.Sort(want)
+	list := func(args ...string) []string {
+		o := clitest.Invoke(t, "", append([]string{"keys", "--server", memcache}, args...)...)
+		if o.Code != exit.CodeOK {
+			t.Errorf("keys %q: %+v", args, o)
+		}
+		return slices.Sorted(slices.Values(strings.Fields(o.Stdout)))
+	}
+	if got := list(); !slices.Equal(got, want) {
+		t.Errorf("keys: %q", got)
+	}
+	if got := list("a%"); !slices.Equal(got, []string{"a%20b"}) {
+		t.Errorf("keys with a prefix: %q", got)
+	}
+	if got := list("nothing:"); len(got) > 0 {
+		t.Errorf("keys that are not there: %q", got)
+	}
+	for _, c := range []struct {
+		args []string
+		code int
+		want string // in what is printed
+	}{
+		{[]string{"stats", "--server", memcache}, exit.CodeOK, fmt.Sprintf("\ncurr_items %d\n", len(want))},
+		{[]string{"stats", "--server", memcache, "reset"}, exit.CodeOK, "RESET\n"},
+		{[]string{"stats", "--server", memcache, "bogus"}, exit.CodeRefused, "stats bogus: ERROR"},
+		{[]string{"stats", "--server", memcache, "a\nb"}, exit.CodeUsage, "no such statistics"},
+		{[]string{"version", "--server", memcache}, exit.CodeOK, "client " + weensydb.Version + "\nserver 1.6.45-weensydb-" + weensydb.Version + "\n"},
+		{[]string{"keys", "--server", weensy}, exit.CodeOK, "many:499\n"},
+		{[]string{"stats", "--server", weensy}, exit.CodeOK, fmt.Sprintf("\ncurr_items %d\n", len(want))},
+		{[]string{"version", "--server", weensy}, exit.CodeOK, "\nserver 1.6.45-weensydb-"},
+	} {
+		o := clitest.Invoke(t, "", c.args...)
+		if o.Code != c.code || !strings.Contains(o.Stdout+o.Stderr, c.want) {
+			t.Errorf("%q: %+v, want %d and %q", c.args, o, c.code, c.want)
+		}
+	}
+}
+
+func TestUnixSocket(t *testing.T) {
+	addr := "unix:" + filepath.Join(testutil.SocketDir(t), "s")
+	db, err := weensydb.Open(weensydb.Config{Weensy: []string{addr}, Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	if o := clitest.Invoke(t, "", "set", "--server", addr, "k", "v"); o.Stdout != "STORED #1\n" {
+		t.Errorf("%+v", o)
+	}
+}

@@ -1,0 +1,82 @@
+package cli
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
+)
+
+// TestLabServe passes the command that the page shows through a shell, and compares its trace
+// with that of the page.
+func TestLabServe(t *testing.T) {
+	clitest.NeedShell(t)
+	cmd := exec.Command(os.Args[0], "lab", "serve", "--port", "0")
+	stdout, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := clitest.StartAs(t, cmd)
+	var address string
+	if _, err := fmt.Fscanf(bufio.NewReader(stdout), "Open %s", &address); err != nil || !strings.HasPrefix(address, "http://127.0.0.1:") {
+		t.Fatalf("address %q, %v", address, err)
+	}
+
+	const commit = "two-phase-commit/coordinator-dead"
+	for _, query := range []url.Values{
+		{"scenario": {commit}},
+		{"scenario": {commit}, "faults": {""}},
+		{"scenario": {commit}, "do": {"cut"}, "target": {"1<->*"}, "row": {"20"}},
+		{"scenario": {commit}, "faults": {`lose c->1 it's"$HOME"\ 1`}},
+		{"scenario": {commit}, "faults": {strings.Repeat("delay c->1 PREPARE 1 by 1us\n", 100)}},
+		{"scenario": {"raft/election"}, "seed": {"18446744073709551615"}, "do": {"pause"}, "target": {"2"}, "row": {"100"}},
+	} {
+		command, want := fetchRun(t, address+"run?"+query.Encode())
+		words, err := exec.Command("sh", "-c", `weensydb() { printf '%s\0' "$@"; }; `+command+" --format ndjson").Output()
+		if err != nil {
+			t.Fatalf("%s: %v", command, err)
+		}
+		if o := clitest.Invoke(t, "", strings.Split(strings.TrimSuffix(string(words), "\x00"), "\x00")...); o.Stdout != want {
+			t.Errorf("%s prints another trace:\n%.300s%s\nwant\n%.300s", command, o.Stdout, o.Stderr, want)
+		}
+	}
+
+	server.Signal(os.Interrupt)
+	if code, stderr := server.Exit(); code != exit.CodeOK || stderr != "" {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+}
+
+func fetchRun(t *testing.T, address string) (command, trace string) {
+	t.Helper()
+	response, err := (&http.Client{Timeout: testutil.Timeout}).Get(address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	first, trace, _ := strings.Cut(string(body), "\n")
+	var summary struct{ Command string }
+	if err != nil || json.Unmarshal([]byte(first), &summary) != nil {
+		t.Fatalf("%s: %.300s, %v", address, body, err)
+	}
+	return summary.Command, trace
+}
+
+func TestLabServePortTaken(t *testing.T) {
+	_, port, _ := net.SplitHostPort(clitest.Listen(t, "127.0.0.1:0"))
+	if o := clitest.Invoke(t, "", "lab", "serve", "--port", port); o.Code != exit.CodeRefused || !strings.Contains(o.Stderr, "--port") {
+		t.Errorf("%+v", o)
+	}
+}

@@ -1,0 +1,88 @@
+//go:build !race
+
+// Step 2 has a deliberate data race. Package misbehave tests it under the race detector.
+
+package cli
+
+import (
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/lab/misbehave"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
+)
+
+// TestLabStepsTable compares the whole measured table with the documented one.
+func TestLabStepsTable(t *testing.T) {
+	page, err := os.ReadFile("../../docs/lab-server.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, want, _ := strings.Cut(strings.ReplaceAll(string(page), "\r\n", "\n"), "$ weensydb lab steps\n")
+	want, _, _ = strings.Cut(want, "```")
+	if o := clitest.Invoke(t, "", "lab", "steps"); o.Code != exit.CodeOK || o.Stdout != want {
+		t.Errorf("exit code %d:\n%s%s\ndocs/lab-server.md has:\n%s", o.Code, o.Stdout, o.Stderr, want)
+	}
+}
+
+func TestLabStepServer(t *testing.T) {
+	server := clitest.Start(t, "lab", "server", "--step", "7", "--listen", "127.0.0.1:0")
+	addr := server.Expect(`listening on (\S+);`)
+	for _, c := range [][2]string{
+		{"set left L --server", "STORED #1"},
+		{"set right R --server", "STORED #2"},
+		{"exch left right --server", "EXCHANGED #1 #2"},
+		{"get left --server", "R"},
+		{"delete left --server", "DELETED #1"},
+		{"lab misbehave exch-same --timeout 15s --addr", "result: ok"},
+	} {
+		o := clitest.Invoke(t, "", append(strings.Fields(c[0]), addr)...)
+		if o.Code != exit.CodeOK || !strings.Contains(o.Stdout, c[1]) {
+			t.Errorf("%s: %+v, want %q", c[0], o, c[1])
+		}
+	}
+}
+
+func TestLabStepServerReportsWaits(t *testing.T) {
+	server := clitest.Start(t, "lab", "server", "--step", "6", "--listen", "127.0.0.1:0")
+	io.WriteString(clitest.Connect(t, server.Expect(`listening on (\S+);`)), "exch a a\n")
+	server.Expect(`waits for bucket 97, held by (\S+): deadlock`)
+}
+
+func TestLabStepArguments(t *testing.T) {
+	unused := testutil.ReserveAddr(t)
+	for _, c := range []struct {
+		args string
+		code int
+		want string
+	}{
+		{"misbehave half-set --step 4", exit.CodeOK, "to send a value\n  served after the bad client disconnected\nresult: blocked\n"},
+		{"misbehave silent --step 9", exit.CodeUsage, "the steps are 1 to 8"},
+		{"misbehave silent --step 1 --addr " + unused, exit.CodeUsage, "can't be used together"},
+		{"misbehave flood --step 8 --connections 0", exit.CodeUsage, "between 1 and"},
+		{"misbehave rude --step 1", exit.CodeUsage, "never-reads"},
+		{"misbehave silent --addr " + unused, exit.CodeUnreachable, "weensydb lab server --step N"},
+		{"server --step 0 --listen 127.0.0.1:0", exit.CodeUsage, "the steps are 1 to 8"},
+		{"server --step 1 --listen " + clitest.Listen(t, "127.0.0.1:0"), exit.CodeRefused, "is in use"},
+	} {
+		o := clitest.Invoke(t, "", strings.Fields("lab "+c.args)...)
+		if o.Code != c.code || !strings.Contains(o.Stdout+o.Stderr, c.want) {
+			t.Errorf("%s: %+v, want exit code %d and %q", c.args, o, c.code, c.want)
+		}
+	}
+}
+
+func TestLabMisbehaveKinds(t *testing.T) {
+	var names []string
+	for _, client := range misbehave.Clients {
+		names = append(names, client.Name)
+	}
+	want := `must be one of "` + strings.Join(names, `","`) + `" but`
+	if o := clitest.Invoke(t, "", "lab", "misbehave", "rude", "--step", "1"); !strings.Contains(o.Stderr, want) {
+		t.Errorf("%+v, want %s", o, want)
+	}
+}

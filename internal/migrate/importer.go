@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/cli/plural"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/textio"
 	"weensydb/wire"
@@ -242,7 +241,7 @@ func (t *Tally) failuresLocked() int64 { return t.large + t.refused + t.unread }
 func (t *Tally) Report(out io.Writer) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	_, err := fmt.Fprintln(out, plural.Of(t.stored, "item", "items"), "imported")
+	_, err := fmt.Fprintln(out, textio.Plural(t.stored, "item", "items"), "imported")
 	for _, l := range []struct {
 		n    int64
 		text string
@@ -282,5 +281,5 @@ func (t *Tally) ended(err error) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return errors.Join(err, fmt.Errorf("the import ended early: %s imported; it is safe to run it again", plural.Of(t.stored, "item", "items")))
+	return errors.Join(err, fmt.Errorf("the import ended early: %s imported; it is safe to run it again", textio.Plural(t.stored, "item", "items")))
 }

@@ -7,7 +7,6 @@ import (
 	"math"
 	"time"
 
-	"weensydb/internal/cli/lines"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/textio"
 )
@@ -16,7 +15,7 @@ import (
 func ImportLines(source io.Reader, conn *remote.Client, t *Tally) error {
 	addr, security, timeout := conn.Addr, conn.Security, conn.Timeout
 	to := newImporter(conn, t)
-	in := lines.NewReader(source, minItemLine)
+	in := textio.NewLineReader(source, minItemLine)
 	in.Raise = func() int { return itemLineLimit(addr, security, timeout) }
 	return t.ended(to.finish(to.lines(in)))
 }
@@ -41,12 +40,12 @@ func itemLineLimit(addr string, security remote.Security, timeout time.Duration)
 }
 
 // lines puts the items of lines until there are no more.
-func (i *importer) lines(in *lines.Reader) error {
+func (i *importer) lines(in *textio.LineReader) error {
 	for invalid, recognized := 0, false; recognized || invalid <= maxNonItems; {
 		line, err := in.Next()
 		line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte(textio.BOM)))
 		name := itemName{line: in.Number}
-		if limit, ok := err.(textio.LimitError); ok && lines.IsObject(line) {
+		if limit, ok := err.(textio.LimitError); ok && textio.IsObject(line) {
 			if err = in.Skip(maxSkipped); err == nil {
 				i.tally.refuse(name, "too large: "+limit.Error())
 				continue

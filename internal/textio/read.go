@@ -1,4 +1,4 @@
-// Package textio reads the files that users write, within limits, and makes
+// Package textio reads the files that users write, within limits, formats messages, and makes
 // arbitrary bytes safe to print.
 package textio
 

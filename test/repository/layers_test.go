@@ -51,10 +51,9 @@ var bans = []ban{
 
 // pending lists the imports that break a ban and are being removed. Do not add to it.
 var pending = map[string]string{
-	"./internal/engine":   "./server ./client",
-	"./internal/httpapi":  ".",
-	"./internal/migrate":  "./internal/cli/...",
-	"./internal/lab/live": "./internal/cli/shellword",
+	"./internal/engine":  "./server ./client",
+	"./internal/httpapi": ".",
+	"./internal/migrate": "./internal/cli/...",
 }
 
 // contains reports whether a package is in a set, which is a list of patterns. As for the go

@@ -8,9 +8,9 @@ import (
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
-	"weensydb/internal/cli/plural"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/textio"
 )
 
 // BackupCommand writes a backup of a running server to a file.
@@ -47,7 +47,7 @@ func (c *BackupCommand) Run(s *session.Session) error {
 	if err = file.Finish(err); err != nil {
 		return err
 	}
-	return s.Say(fmt.Sprintf("%s: position %d, %d bytes, %s: verified", c.File, b.Position, b.Size, plural.Of(b.Items, "item", "items")), nil)
+	return s.Say(fmt.Sprintf("%s: position %d, %d bytes, %s: verified", c.File, b.Position, b.Size, textio.Plural(b.Items, "item", "items")), nil)
 }
 
 // createOutput begins the file of that name, or gives standard output and no file.

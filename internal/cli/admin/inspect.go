@@ -11,7 +11,6 @@ import (
 
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/cli/plural"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/textio"
@@ -129,7 +128,7 @@ func verdict(in *stable.Inspection, err error) string {
 }
 
 func counted(found stable.Recovery) string {
-	log := plural.Of(found.Records, "record", "records") + " in " + plural.Of(found.Batches, "batch", "batches")
+	log := textio.Plural(found.Records, "record", "records") + " in " + textio.Plural(found.Batches, "batch", "batches")
 	if found.Snapshot > 0 {
 		return fmt.Sprintf("a snapshot of position %d, and a log of %s", found.Snapshot, log)
 	}

@@ -12,7 +12,6 @@ import (
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
-	"weensydb/internal/cli/plural"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/disk"
@@ -169,5 +168,5 @@ func backupVerdict(b *backupfile.Backup, err error) string {
 	case err != nil:
 		return "not readable: " + textio.Line(err.Error())
 	}
-	return fmt.Sprintf("whole: %s in %s", plural.Of(b.Items, "item", "items"), plural.Of(b.Blocks, "block", "blocks"))
+	return fmt.Sprintf("whole: %s in %s", textio.Plural(b.Items, "item", "items"), textio.Plural(b.Blocks, "block", "blocks"))
 }

@@ -15,7 +15,6 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/cli/shellword"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/textio"
@@ -233,7 +232,7 @@ func (d *demo) instructions(leaderID uint64) string {
 		fmt.Fprintf(w, "  %d\t%d\t%s\t%s\t%s\t%s\t%s\n", n.id, n.cmd.Process.Pid, role, n.memcache, n.weensy, n.http, n.peer)
 	}
 	w.Flush()
-	survivor, program := d.nodes[leader.id%demoNodes], shellword.Join(os.Args[0])
+	survivor, program := d.nodes[leader.id%demoNodes], textio.ShellJoin(os.Args[0])
 	fmt.Fprintf(&text, `
 In another terminal, write on one node and read on another:
   %[1]s set greeting hello --server %[2]s
@@ -247,7 +246,7 @@ Hold a lock, and kill the next leader meanwhile:
 
 Press Ctrl-C to stop the nodes and delete their data.`,
 		program, leader.memcache, survivor.memcache, killCommand(leader.cmd.Process.Pid), strings.Join(all, ","),
-		survivor.peer, shellword.Join(d.keyFile()), sleepCommand())
+		survivor.peer, textio.ShellJoin(d.keyFile()), sleepCommand())
 	return text.String()
 }
 

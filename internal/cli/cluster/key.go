@@ -6,8 +6,8 @@ import (
 
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/cli/shellword"
 	"weensydb/internal/cluster/transport"
+	"weensydb/internal/textio"
 )
 
 type keyCommand struct {
@@ -56,5 +56,5 @@ func (f *KeyFile) step(s *session.Session, edit func(path string) error, done, n
 		return s.Say(text+"That completes the rotation.", nil)
 	}
 	return s.Say(text+"When 'weensydb cluster status' shows these keys in this order for all nodes, run:\n  "+
-		shellword.Join("weensydb", "cluster", "key", next, "--cluster-key", f.ClusterKey), nil)
+		textio.ShellJoin("weensydb", "cluster", "key", next, "--cluster-key", f.ClusterKey), nil)
 }

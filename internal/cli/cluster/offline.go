@@ -17,7 +17,6 @@ import (
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/cli/shellword"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
@@ -114,7 +113,7 @@ func (c *initCommand) Run(s *session.Session) error {
 		common = append(common, "--max-item-size", c.MaxItemSize)
 	}
 	return s.Say(fmt.Sprintf("%s is node %d of the new cluster %016x. Start it:\n  %s %s\nThen copy the key to two or four other machines, and run on each:\n  weensydb serve --dir DIR --cluster HOST:PORT %[5]s --join %s",
-		c.Dir, id.Node, id.Cluster, shellword.Join("weensydb", "serve", "--dir", c.Dir, "--cluster", c.Cluster), shellword.Join(common...), shellword.Join(id.Address)), nil)
+		c.Dir, id.Node, id.Cluster, textio.ShellJoin("weensydb", "serve", "--dir", c.Dir, "--cluster", c.Cluster), textio.ShellJoin(common...), textio.ShellJoin(id.Address)), nil)
 }
 
 func (c *initCommand) checkAddresses() error {

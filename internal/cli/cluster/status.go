@@ -13,7 +13,6 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
-	"weensydb/internal/cli/plural"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
 	"weensydb/internal/textio"
@@ -96,12 +95,12 @@ func summary(status cluster.Status) string {
 	margin := "no quorum"
 	switch n := tolerance(status); {
 	case n > 0:
-		margin = "tolerates " + plural.Of(n, "failure", "failures")
+		margin = "tolerates " + textio.Plural(n, "failure", "failures")
 	case n == 0:
 		margin = "tolerates no failure"
 	}
 	return fmt.Sprintf("cluster %s, format %d: %d of %s reachable, %s",
-		textio.Line(status.Cluster), status.Version, reachable, plural.Of(all, "voter", "voters"), margin)
+		textio.Line(status.Cluster), status.Version, reachable, textio.Plural(all, "voter", "voters"), margin)
 }
 
 func table(status cluster.Status) string {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/cli/plural"
 	"weensydb/internal/cluster"
+	"weensydb/internal/textio"
 )
 
 const waitPoll = 50 * time.Millisecond
@@ -31,7 +31,7 @@ func (g *goal) missing(status cluster.Status) error {
 		g.commit = status.Nodes[leader].Commit
 	}
 	if all, _ := countVoters(status); all != g.voters {
-		return fmt.Errorf("the cluster has %s", plural.Of(all, "voter", "voters"))
+		return fmt.Errorf("the cluster has %s", textio.Plural(all, "voter", "voters"))
 	}
 	for _, n := range status.Nodes {
 		switch {
@@ -60,7 +60,7 @@ func (g *goal) await(ctx context.Context, ask func(context.Context) (cluster.Sta
 			if last, err = status, g.missing(status); err == nil {
 				return last, nil
 			}
-			err = exit.Refused("timed out waiting for %s: %w", plural.Of(g.voters, "voter", "voters"), err)
+			err = exit.Refused("timed out waiting for %s: %w", textio.Plural(g.voters, "voter", "voters"), err)
 		} else if err == nil || ctx.Err() == nil { // keep the reason that preceded the timeout
 			last, err = cluster.Status{}, failed
 		}

@@ -14,9 +14,9 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/grammar"
-	"weensydb/internal/cli/lines"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/textio"
 )
 
 // PromptCommand is the prompt. On a terminal it has history, completion and hints;
@@ -152,7 +152,7 @@ func (p *prompt) do(line string) (quit bool) {
 // readLines takes commands from what is no terminal. Their errors have been
 // printed when it returns: its own is for the exit code, and has no text.
 func (p *prompt) readLines(in io.Reader) error {
-	script := lines.NewReader(in, maxCommandText)
+	script := textio.NewLineReader(in, maxCommandText)
 	for {
 		line, err := script.Next()
 		if err == io.EOF {

@@ -8,10 +8,10 @@ import (
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
-	"weensydb/internal/cli/plural"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/migrate"
+	"weensydb/internal/textio"
 	"weensydb/store"
 )
 
@@ -42,7 +42,7 @@ func (c *ExportCommand) Run(s *session.Session) error {
 	b, err := export(s, c.Target, bufio.NewWriterSize(to, 64<<10))
 	if file != nil {
 		if err = file.Finish(err); err == nil {
-			err = s.Say(fmt.Sprintf("%s: %s of position %d", c.File, plural.Of(b.Items, "item", "items"), b.Position), nil)
+			err = s.Say(fmt.Sprintf("%s: %s of position %d", c.File, textio.Plural(b.Items, "item", "items"), b.Position), nil)
 		}
 	}
 	if err == nil && b.Image.FlushDue != store.Never {

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/cli/lines"
 	"weensydb/internal/textio"
 	"weensydb/peer/byzantine"
 	"weensydb/peer/node"
@@ -86,7 +85,7 @@ func (p *proposer) run(ctx context.Context, input io.Reader, n *node.Node) {
 // read queues the lines that are not empty.
 func (p *proposer) read(ctx context.Context, input io.Reader, queue chan<- string) {
 	defer close(queue)
-	in := lines.NewReader(input, byzantine.MaxValue+len("\r\n"))
+	in := textio.NewLineReader(input, byzantine.MaxValue+len("\r\n"))
 	for {
 		raw, err := in.Next()
 		line := strings.TrimSuffix(strings.TrimSuffix(string(raw), "\n"), "\r")

@@ -9,13 +9,13 @@ import (
 
 	"weensydb"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/cli/shellword"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/disk"
 	"weensydb/internal/httpapi"
 	"weensydb/internal/setup"
+	"weensydb/internal/textio"
 	"weensydb/server"
 	"weensydb/stable"
 	"weensydb/wire"
@@ -110,7 +110,7 @@ func (p *process) initCommand() string {
 	if size := p.Config.MaxItemSize; size != weensydb.DefaultConfig().MaxItemSize {
 		words = append(words, "--max-item-size", sizeText(size))
 	}
-	return shellword.Join(words...)
+	return textio.ShellJoin(words...)
 }
 
 // explainSingle adds what to do to the error of a single node in the directory of a member.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/cli/shellword"
+	"weensydb/internal/textio"
 	"weensydb/lab"
 	"weensydb/machine"
 	"weensydb/sim"
@@ -77,7 +77,7 @@ func (r *run) command() string {
 	if len(script) <= maxOneLine {
 		script = strings.ReplaceAll(script, "\n", "; ")
 	}
-	return command + " --fault " + shellword.Join(script)
+	return command + " --fault " + textio.ShellJoin(script)
 }
 
 // A protocol is a group in the page's list of scenarios.

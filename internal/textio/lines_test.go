@@ -1,4 +1,4 @@
-package lines
+package textio
 
 import (
 	"bufio"
@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"weensydb/internal/textio"
 )
 
 // TestLineReader: lines that the buffer does not hold, and those that are too long.
@@ -27,11 +25,11 @@ func TestLineReader(t *testing.T) {
 		{long, []string{"!"}},
 		{long + "\n" + long + "\n", []string{"!", "!"}},
 	} {
-		l := &Reader{in: bufio.NewReaderSize(strings.NewReader(c.input), 16), limit: 40}
+		l := &LineReader{in: bufio.NewReaderSize(strings.NewReader(c.input), 16), limit: 40}
 		var got []string
 		for {
 			line, err := l.Next()
-			if err == textio.LimitError(40) && l.Skip(len(long)) == nil {
+			if err == LimitError(40) && l.Skip(len(long)) == nil {
 				line = []byte("!")
 			} else if err != nil {
 				break
@@ -44,7 +42,7 @@ func TestLineReader(t *testing.T) {
 			t.Errorf("%q: %q, want %q", c.input, got, c.want)
 		}
 	}
-	failing := &Reader{in: bufio.NewReader(io.MultiReader(strings.NewReader("a"), brokenFile{}))}
+	failing := &LineReader{in: bufio.NewReader(io.MultiReader(strings.NewReader("a"), brokenFile{}))}
 	if _, err := failing.Next(); err != errBrokenFile {
 		t.Errorf("a file that cannot be read: %v", err)
 	}

@@ -1,16 +1,13 @@
-// Package lines reads numbered lines of limited length, for scripts and import files.
-package lines
+package textio
 
 import (
 	"bufio"
 	"bytes"
 	"io"
-
-	"weensydb/internal/textio"
 )
 
-// Reader splits text into numbered lines of limited length.
-type Reader struct {
+// LineReader splits text into numbered lines of limited length.
+type LineReader struct {
 	in     *bufio.Reader
 	limit  int        // bytes of a line
 	Raise  func() int // if set, asked once for a higher limit when a line exceeds limit
@@ -18,14 +15,14 @@ type Reader struct {
 	within bool       // the rest of an oversized line is unread
 }
 
-// NewReader returns a Reader for lines of up to limit bytes. It decodes UTF-16 input.
-func NewReader(in io.Reader, limit int) *Reader {
-	return &Reader{in: bufio.NewReaderSize(textio.NewReader(in), 64<<10), limit: limit}
+// NewLineReader returns a LineReader for lines of up to limit bytes. It decodes UTF-16 input.
+func NewLineReader(in io.Reader, limit int) *LineReader {
+	return &LineReader{in: bufio.NewReaderSize(NewReader(in), 64<<10), limit: limit}
 }
 
 // Next returns the next line, which is valid until the next call. For an oversized line
-// it returns the beginning and a textio.LimitError.
-func (l *Reader) Next() ([]byte, error) {
+// it returns the beginning and a LimitError.
+func (l *LineReader) Next() ([]byte, error) {
 	l.Number++
 	var parts [][]byte
 	for size := 0; ; {
@@ -41,7 +38,7 @@ func (l *Reader) Next() ([]byte, error) {
 		}
 		switch {
 		case size > l.limit:
-			return parts[0], textio.LimitError(l.limit)
+			return parts[0], LimitError(l.limit)
 		case l.within:
 		case len(parts) == 1:
 			return part, nil
@@ -52,14 +49,14 @@ func (l *Reader) Next() ([]byte, error) {
 }
 
 // Skip discards the rest of an oversized line, unless that exceeds limit bytes too.
-func (l *Reader) Skip(limit int) error {
+func (l *LineReader) Skip(limit int) error {
 	for size := 0; l.within; {
 		part, err := l.in.ReadSlice('\n')
 		if l.within = err == bufio.ErrBufferFull; !l.within && err != io.EOF {
 			return err
 		}
 		if size += len(part); size > limit {
-			return textio.LimitError(l.limit)
+			return LimitError(l.limit)
 		}
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/packet"
 )
 
@@ -88,7 +89,7 @@ func (s *binarySide) outcome(t *testing.T, in string) string {
 }
 
 func binarySides(t *testing.T) (ours, theirs *binarySide) {
-	needProgram(t, *oracle, "memcached")
+	testutil.NeedTools(t, *oracle)
 	ours, theirs = &binarySide{addr: openDB(t, weensydb.Config{Cache: true}).MemcacheAddr()}, &binarySide{addr: startMemcached(t, *oracle)}
 	ours.conn, theirs.conn = dial(t, ours.addr), dial(t, theirs.addr)
 	return ours, theirs

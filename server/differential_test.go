@@ -31,7 +31,7 @@ type comparison struct {
 }
 
 func newComparison(t *testing.T) *comparison {
-	needProgram(t, *oracle, "memcached")
+	testutil.NeedTools(t, *oracle)
 	c := &comparison{theirs: &side{addr: startMemcached(t, *oracle), names: names{}}, matched: map[string]bool{}}
 	c.ours = &side{names: names{}}
 	if *subject != "" {

@@ -13,19 +13,6 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// needProgram skips the test without an external program, but not where
-// everything has to be there.
-func needProgram(t testing.TB, path, debianPackage string) {
-	t.Helper()
-	if _, err := exec.LookPath(path); err == nil {
-		return
-	}
-	if os.Getenv("CI") == "true" {
-		t.Fatalf("%s is missing: install Debian's package %s", path, debianPackage)
-	}
-	t.Skipf("%s is missing: install Debian's package %s", path, debianPackage)
-}
-
 // startMemcached runs a memcached on a free port until the test ends.
 func startMemcached(t testing.TB, program string) (addr string) {
 	t.Helper()

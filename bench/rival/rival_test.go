@@ -3,14 +3,13 @@
 package rival
 
 import (
-	"os"
-	"os/exec"
 	"runtime"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/load"
 )
 
@@ -30,11 +29,7 @@ func TestServers(t *testing.T) {
 	for _, r := range []Rival{p.Weensy("weensydb", "--cache"), p.MemcachedServer("memcached"), p.RedisServer("redis")} {
 		t.Run(r.Name, func(t *testing.T) {
 			if program := r.Program(); r.Name != "weensydb" {
-				if _, err := exec.LookPath(program); err != nil && os.Getenv("CI") == "true" {
-					t.Fatal(err)
-				} else if err != nil {
-					t.Skipf("%s is missing: install Debian's package of that name", program)
-				}
+				testutil.NeedTools(t, program)
 			}
 			var s *Server
 			err := On(0, func() (err error) {

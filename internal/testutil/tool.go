@@ -6,15 +6,22 @@ import (
 	"testing"
 )
 
-// NeedTools skips the test if one of the programs is not installed. With CI=true, it
+// Lacks skips a test that needs something that this machine does not have. With CI=true, it
 // fails the test instead.
+func Lacks(t testing.TB, what string) {
+	t.Helper()
+	if os.Getenv("CI") == "true" {
+		t.Fatal("this test needs " + what)
+	}
+	t.Skip("this test needs " + what)
+}
+
+// NeedTools calls Lacks if one of the programs is not installed.
 func NeedTools(t testing.TB, programs ...string) {
 	t.Helper()
 	for _, program := range programs {
-		if _, err := exec.LookPath(program); err != nil && os.Getenv("CI") == "true" {
-			t.Fatal(err)
-		} else if err != nil {
-			t.Skip(err)
+		if _, err := exec.LookPath(program); err != nil {
+			Lacks(t, "the program "+program+"; '.ci/run tools' installs it")
 		}
 	}
 }

@@ -3,7 +3,6 @@ package clients
 import (
 	"context"
 	"net"
-	"os"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -49,13 +48,9 @@ func run(t *testing.T, command ...string) string {
 // needLibrary is testutil.NeedTools for a library, which is installed if probe succeeds.
 func needLibrary(t *testing.T, debianPackage string, probe ...string) {
 	t.Helper()
-	if err := exec.Command(probe[0], probe[1:]...).Run(); err == nil {
-		return
+	if err := exec.Command(probe[0], probe[1:]...).Run(); err != nil {
+		testutil.Lacks(t, "the Debian package "+debianPackage)
 	}
-	if os.Getenv("CI") == "true" {
-		t.Fatalf("Debian's package %s is not installed", debianPackage)
-	}
-	t.Skipf("Debian's package %s is not installed", debianPackage)
 }
 
 // TestLibraries runs each script in testdata against a server without users, and one with users.

@@ -184,11 +184,7 @@ func TestJavaScript(t *testing.T) {
 	source, err := filepath.Abs("../../examples/javascript")
 	check(err)
 	if _, err := os.Stat(filepath.Join(source, "node_modules/.bin/protoc-gen-es")); err != nil {
-		const missing = "the packages of examples/javascript are not installed: run npm ci there"
-		if os.Getenv("CI") == "true" {
-			t.Fatal(missing)
-		}
-		t.Skip(missing)
+		testutil.Lacks(t, "the packages of examples/javascript: run npm ci there")
 	}
 	root := t.TempDir()
 	dir := filepath.Join(root, "examples/javascript")

@@ -63,7 +63,7 @@ const diskSize = 64 << 20
 func mountSmallDisk(n *node) {
 	path := n.t.TempDir()
 	if err := syscall.Mount("tmpfs", path, "tmpfs", 0, fmt.Sprint("size=", diskSize)); err != nil {
-		lacks(n.t, "root that may mount a tmpfs", err)
+		testutil.Lacks(n.t, "root that may mount a tmpfs: "+err.Error())
 	}
 	n.t.Cleanup(func() { syscall.Unmount(path, syscall.MNT_DETACH) })
 	n.dir = filepath.Join(path, "data")

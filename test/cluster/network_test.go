@@ -43,7 +43,7 @@ func (w *network) attach(t *testing.T, n *node) {
 	check(t, err)
 	if _, err := socketInode(listener.Addr().(*net.TCPAddr), &net.TCPAddr{IP: net.IPv4zero}); err != nil {
 		listener.Close()
-		lacks(t, "a kernel with CONFIG_INET_DIAG", err)
+		testutil.Lacks(t, "a kernel with CONFIG_INET_DIAG: "+err.Error())
 	}
 	w.mu.Lock()
 	w.nodes = append(w.nodes, n)

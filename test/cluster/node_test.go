@@ -44,15 +44,6 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// lacks skips a test that this machine cannot run. With CI=true, it fails the test instead.
-func lacks(t *testing.T, what string, err error) {
-	t.Helper()
-	if os.Getenv("CI") == "true" {
-		t.Fatalf("this test needs %s: %v", what, err)
-	}
-	t.Skipf("this test needs %s: %v", what, err)
-}
-
 // newNode does not start a process. If the test fails, it prints the end of the node's log.
 func newNode(t *testing.T, name, key string) *node {
 	root := t.TempDir()

@@ -19,12 +19,7 @@ import (
 // goCommand runs the go command in a folder and returns what it prints.
 func goCommand(t *testing.T, dir string, arguments ...string) string {
 	t.Helper()
-	if _, err := exec.LookPath("go"); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal(err)
-		}
-		t.Skip("the go command (Debian package golang-go) is not here")
-	}
+	testutil.NeedTools(t, "go")
 	cmd := exec.Command("go", arguments...)
 	cmd.Dir = dir
 	// Everything is here: a module that would have to be fetched is one too many.

@@ -27,11 +27,11 @@ type smallDisk struct {
 func mountSmallDisk(t *testing.T, size string) *smallDisk {
 	t.Helper()
 	if os.Geteuid() != 0 {
-		lacks(t, "root, to mount a tmpfs")
+		testutil.Lacks(t, "root, to mount a tmpfs")
 	}
 	path := t.TempDir()
 	if err := syscall.Mount("tmpfs", path, "tmpfs", 0, "size="+size); err != nil {
-		lacks(t, fmt.Sprintf("root that may mount a tmpfs: %v", err))
+		testutil.Lacks(t, fmt.Sprintf("root that may mount a tmpfs: %v", err))
 	}
 	t.Cleanup(func() {
 		if syscall.Unmount(path, 0) != nil { // a child that was killed just now may still be there

@@ -15,6 +15,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/sim"
 )
@@ -28,14 +29,14 @@ func mountDisk(t *testing.T, disk *sim.Disk) (dir string, unmount func()) {
 		t.Skip("this test needs FUSE in the kernel, which no package brings: ", err)
 	}
 	if os.Geteuid() != 0 {
-		needTool(t, "fusermount3", "fuse3")
+		testutil.NeedTools(t, "fusermount3")
 	}
 	dir = t.TempDir()
 	server, err := fs.Mount(dir, &diskDir{disk: disk}, &fs.Options{MountOptions: fuse.MountOptions{
 		DirectMount: true, FsName: "disk", Name: "sim", DisableXAttrs: true, DisableReadDirPlus: true,
 	}})
 	if err != nil {
-		lacks(t, fmt.Sprintf("leave to mount a FUSE file system: %v", err))
+		testutil.Lacks(t, fmt.Sprintf("leave to mount a FUSE file system: %v", err))
 	}
 	mounted := true
 	unmount = func() {

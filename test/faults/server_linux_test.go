@@ -5,7 +5,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -13,23 +12,6 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil/clitest"
 )
-
-// lacks ends a test for which this machine is not enough, as a failure where
-// everything must run.
-func lacks(t *testing.T, what string) {
-	t.Helper()
-	if os.Getenv("CI") == "true" {
-		t.Fatal("this test needs " + what)
-	}
-	t.Skip("this test needs " + what)
-}
-
-func needTool(t *testing.T, name, debianPackage string) {
-	t.Helper()
-	if _, err := exec.LookPath(name); err != nil {
-		lacks(t, name+" (Debian package "+debianPackage+")")
-	}
-}
 
 // A served is a child that has opened its directory and listens.
 type served struct {

@@ -77,7 +77,7 @@ func attach(t *testing.T, pid int, args ...string) *exec.Cmd {
 	switch {
 	case strings.Contains(line, " attached"):
 	case strings.Contains(line, "Operation not permitted"):
-		lacks(t, "leave to trace its own processes: "+strings.TrimSpace(line))
+		testutil.Lacks(t, "leave to trace its own processes: "+strings.TrimSpace(line))
 	default:
 		t.Fatalf("strace says %q (%v)", line, err)
 	}
@@ -116,7 +116,7 @@ var refusedSyscalls = []struct{ name, fault, why string }{
 // TestRefusedSyscalls: no reply that rests on what was refused is sent; the server
 // says why and ends; what had been acknowledged is there after a restart.
 func TestRefusedSyscalls(t *testing.T) {
-	needTool(t, "strace", "strace")
+	testutil.NeedTools(t, "strace")
 	for _, c := range refusedSyscalls {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -146,7 +146,7 @@ func TestRefusedSyscalls(t *testing.T) {
 
 // TestRefusedSyscallsCatches: a mode that replies before it syncs is found out.
 func TestRefusedSyscallsCatches(t *testing.T) {
-	needTool(t, "strace", "strace")
+	testutil.NeedTools(t, "strace")
 	dir := filepath.Join(t.TempDir(), "data")
 	s := startServer(t, dir, "--durability", "interval")
 	storeNumbers(t, s, dir)

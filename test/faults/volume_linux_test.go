@@ -33,9 +33,9 @@ func succeed(t *testing.T, args ...string) (stdout string) {
 
 func mountBtrfs(t *testing.T) *smallDisk {
 	t.Helper()
-	needTool(t, "mkfs.btrfs", "btrfs-progs")
+	testutil.NeedTools(t, "mkfs.btrfs")
 	if os.Geteuid() != 0 {
-		lacks(t, "root, to mount a btrfs image")
+		testutil.Lacks(t, "root, to mount a btrfs image")
 	}
 	image, path := filepath.Join(t.TempDir(), "image"), t.TempDir()
 	runTool(t, "truncate", "-s", "128M", image)

@@ -2,7 +2,6 @@ package threads
 
 import (
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -63,7 +62,7 @@ func TestExplore(t *testing.T) {
 // that succeeds on a retry, more threads at a fair lock, and bakery numbers that grow.
 func TestExploreLarger(t *testing.T) {
 	sizes := map[string]Size{"sync/bounded-buffer": {2, 3}, "sync/cas": {2, 2}}
-	if os.Getenv("CI") == "true" {
+	if !testutil.Plain() {
 		maps.Copy(sizes, map[string]Size{"sync/ticket-lock": {3, 1}, "sync/bakery": {2, 2}, "philosophers/ordered-forks": {4, 1}})
 	}
 	for name, size := range sizes {

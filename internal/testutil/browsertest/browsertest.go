@@ -8,7 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,6 +19,8 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"weensydb/internal/testutil"
 )
 
 // timeout is how long a busy machine may need for anything that a page does.
@@ -33,12 +34,7 @@ type Browser struct{ ctx context.Context }
 // Start runs a Browser until the test ends. Without Chromium it skips the test, or fails it with CI=true.
 func Start(t testing.TB) Browser {
 	t.Helper()
-	path, err := exec.LookPath("chromium")
-	if err != nil && os.Getenv("CI") == "true" {
-		t.Fatal("chromium is missing: install Debian's package chromium")
-	} else if err != nil {
-		t.Skip("chromium is missing: install Debian's package chromium")
-	}
+	testutil.NeedTools(t, "chromium")
 	profile, err := os.MkdirTemp("", "weensydb-chromium-")
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +44,7 @@ func Start(t testing.TB) Browser {
 			time.Sleep(20 * time.Millisecond)
 		}
 	})
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.UserDataDir(profile), chromedp.DisableGPU,
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath("chromium"), chromedp.UserDataDir(profile), chromedp.DisableGPU,
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true))
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // it refuses to have one

@@ -18,14 +18,9 @@ import (
 // Memcached starts a real memcached on a Unix socket and returns its address.
 func Memcached(t *testing.T, args ...string) (addr string) {
 	t.Helper()
-	path, err := exec.LookPath("memcached")
-	if err != nil && os.Getenv("CI") == "true" {
-		t.Fatal("memcached is missing (Debian package memcached)")
-	} else if err != nil {
-		t.Skip("memcached is missing (Debian package memcached)")
-	}
+	testutil.NeedTools(t, "memcached")
 	socket := filepath.Join(testutil.SocketDir(t), "m")
-	cmd := exec.Command(path, append([]string{"-s", socket, "-u", "nobody", "-t", "2"}, args...)...)
+	cmd := exec.Command("memcached", append([]string{"-s", socket, "-u", "nobody", "-t", "2"}, args...)...)
 	if os.Getuid() == 0 {
 		cmd.Args[4] = "root"
 	}

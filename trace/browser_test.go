@@ -1,4 +1,4 @@
-//go:build !nobrowser
+//go:build browser
 
 package trace_test
 

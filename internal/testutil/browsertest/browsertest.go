@@ -1,6 +1,6 @@
-//go:build !nobrowser
+//go:build browser
 
-// Package browsertest drives web pages in Chromium. Its users need the build tag !nobrowser too.
+// Package browsertest drives web pages in Chromium. Its users need the build tag browser too.
 package browsertest
 
 import (

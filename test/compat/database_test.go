@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"io"
 	"net"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -11,6 +12,8 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/cli"
+	"weensydb/internal/testutil/clitest"
 )
 
 // items are the result of testdata/workload.txt.
@@ -76,9 +79,12 @@ ACKED
 > unlock held 1
 UNLOCKED`
 
+func TestMain(m *testing.M) { clitest.Main(m, cli.Main, cli.Run) }
+
 func TestDatabase(t *testing.T) {
-	program := filepath.Join(t.TempDir(), "weensydb.exe")
-	run(t, "", "go", "build", "-ldflags=-s", "-o", program, "weensydb/cmd/weensydb")
+	program, err := os.Executable()
+	must(t, err)
+	t.Setenv(clitest.AsProgram, "yes")
 	eachRelease(t, func(t *testing.T, release string) { checkSingleNode(t, program, release) })
 	t.Run("member", func(t *testing.T) {
 		dir := extract(t, version2, "member")

@@ -17,7 +17,7 @@ var pbft = &Protocol{
 	Name:  "pbft",
 	Title: "Practical Byzantine Fault Tolerance: replication with replicas that lie",
 	ExploreWarning: "most PBFT scenarios have too many states for a complete search, and reaching --states can take many minutes; " +
-		"see \"Model checking\" in docs/agree.md for smaller models",
+		"see \"Model checking\" in docs/laboratory.md",
 	Facts: []Fact{
 		{"states", "In each view one replica is the primary and the others are backups. A request is pre-prepared, prepared, " +
 			"committed and then executed, which makes it the next decision. A replica that suspects the primary is changing view."},

@@ -183,7 +183,7 @@ type requestShape struct {
 }
 
 // binaryDifferences are the shapes that get another outcome from memcached. Each is listed in
-// docs/protocol-binary.md#differences-from-memcached.
+// docs/memcached.md#binary-protocol.
 var binaryDifferences = []struct {
 	name   string
 	covers func(s requestShape, ours string) bool

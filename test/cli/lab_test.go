@@ -54,7 +54,7 @@ func TestLab(t *testing.T) {
 		{"lab explore raft/election", exit.CodeUsage, "cannot be explored"},
 		{"lab explore network/packet-switching", exit.CodeUsage, "an exploration ignores time"},
 		{"lab explore byzantine/every-lie", exit.CodeUsage, "the seed chooses its traitors"},
-		{"lab explore pbft/fault-free --states 5", exit.CodeOK, "docs/agree.md"},
+		{"lab explore pbft/fault-free --states 5", exit.CodeOK, "docs/laboratory.md"},
 		{"lab explore pbft/two-silent", exit.CodeOK, "liveness was not checked"},
 		{"lab explain pbft", exit.CodeOK, "OSDI 1999.\n\nScenarios:\n  pbft/fault-free (green): four"},
 		{"lab explain network", exit.CodeOK, "network/set-and-get (green)"},

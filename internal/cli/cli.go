@@ -11,7 +11,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -96,11 +98,11 @@ func run(args []string, s *session.Session) int {
 	if args[0] == memcached.Name {
 		return s.Report(memcached.Run(s, args[1:]))
 	}
-	var p program
-	k := newProgramParser(&p, s)
+	var k *kong.Kong
 	if peer.IsAgreement(args) {
 		k = newAgreementParser(s)
 	} else {
+		k = newProgramParser(args[0], s)
 		args, s.Child = grammar.CutChild(args)
 	}
 	args, mistakes := serve.CheckArguments(k, args)
@@ -112,7 +114,7 @@ func run(args []string, s *session.Session) int {
 	case done:
 		return exit.CodeOK
 	case selects(ctx, "serve"):
-		return s.Report(p.Serve.Serve(s, ctx, exit.JoinMistakes(mistakes, err)))
+		return s.Report(new(serve.Command).Serve(s, ctx, exit.JoinMistakes(mistakes, err)))
 	case err != nil:
 		fmt.Fprintf(s.Stderr, "weensydb: %s\n%s\n", exit.ErrorText(err), seeHelp(ctx))
 		return exit.CodeUsage
@@ -135,13 +137,24 @@ func warnOfRepeats(s *session.Session, ctx *kong.Context) {
 	}
 }
 
-// newProgramParser makes the parser of the command line.
-func newProgramParser(p *program, s *session.Session) *kong.Kong {
-	return grammar.NewParser(p, s, description, kong.DefaultEnvars("WEENSYDB"))
+// newProgramParser makes the parser of a command line that starts with the word first. If that
+// names a command, it leaves out the others: building them takes longer than most commands run.
+func newProgramParser(first string, s *session.Session) *kong.Kong {
+	root := reflect.TypeFor[program]()
+	if first != "serve" && first != "completion" { // these look at the flags of all commands
+		for _, field := range reflect.VisibleFields(root) {
+			if _, ok := field.Tag.Lookup("cmd"); ok && strings.ToLower(field.Name) == first {
+				flag, _ := root.FieldByName("Version")
+				root = reflect.StructOf([]reflect.StructField{field, flag})
+				break
+			}
+		}
+	}
+	return grammar.NewParser(reflect.New(root).Interface(), s, description, kong.DefaultEnvars("WEENSYDB"))
 }
 
 // Parser returns a parser of the command line. Its model lists the commands and their flags.
-func Parser() *kong.Kong { return newProgramParser(new(program), &session.Session{}) }
+func Parser() *kong.Kong { return newProgramParser("", &session.Session{}) }
 
 // newAgreementParser makes the parser of 'peer agree' and 'peer keygen'.
 func newAgreementParser(s *session.Session) *kong.Kong {

@@ -86,3 +86,22 @@ func TestRepeatedAddressFlagIsReported(t *testing.T) {
 		t.Errorf("%+v", o)
 	}
 }
+
+// TestCommandsAgreeWithTheGrammar compares the help of each command, which the program parses
+// without building the others, with that of the whole grammar.
+func TestCommandsAgreeWithTheGrammar(t *testing.T) {
+	whole := cli.Parser()
+	for _, command := range whole.Model.Children {
+		if command.Name == "memcached" { // it has its own parser
+			continue
+		}
+		var want strings.Builder
+		whole.Stdout = &want
+		if _, done, err := grammar.Parse(whole, []string{command.Name, "--help"}); !done {
+			t.Fatal(err)
+		}
+		if got := clitest.Invoke(t, "", command.Name, "--help").Stdout; got != want.String() {
+			t.Errorf("the help is\n%s\nwant\n%s", got, &want)
+		}
+	}
+}

@@ -1,23 +1,17 @@
 package weensydb
 
 import (
-	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
-	"net"
 	"net/netip"
-	"strings"
 	"time"
 
+	"weensydb/internal/assembly"
 	"weensydb/internal/engine"
-	"weensydb/listen"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 // Durability says what a reply promises about stable storage.
-type Durability string
+type Durability = assembly.Durability
 
 const (
 	// DurabilityAlways: a reply means stable storage.
@@ -28,17 +22,11 @@ const (
 	DurabilityNone Durability = "none"
 )
 
-var modes = map[Durability]stable.Mode{
-	DurabilityAlways:   stable.Always,
-	DurabilityInterval: stable.Interval,
-	DurabilityNone:     stable.None,
-}
-
 // Limits that Validate enforces, and that the defaults respect.
 const (
-	MinMemory      = engine.MinMemory // bytes: every stripe of the Table needs some pages
-	MinMaxItemSize = 1 << 10          // bytes: as memcached's -I
-	MaxMaxItemSize = 512 << 20        // bytes: the largest buffer holds an item and its request
+	MinMemory      = engine.MinMemory        // bytes: every stripe of the Table needs some pages
+	MinMaxItemSize = assembly.MinMaxItemSize // bytes: as memcached's -I
+	MaxMaxItemSize = assembly.MaxMaxItemSize // bytes: the largest buffer holds an item and its request
 )
 
 // Config says how a database is opened. It must have a Dir or be a Cache; the zero
@@ -152,151 +140,8 @@ type Config struct {
 	Elapsed func() time.Duration
 }
 
-// DefaultConfig is what "weensydb serve" starts from.
-func DefaultConfig() Config {
-	return Config{
-		Weensy:         []string{"127.0.0.1:6162"},
-		Memcache:       []string{"127.0.0.1:11211"},
-		Dir:            "weensydb-data",
-		Durability:     DurabilityAlways,
-		Memory:         64 << 20,
-		MaxItemSize:    1 << 20,
-		MaxConns:       10_000,
-		RequestTimeout: 30 * time.Second,
-		WriteTimeout:   30 * time.Second,
-		DrainTimeout:   10 * time.Second,
-	}
-}
+// DefaultConfig returns the configuration that "weensydb serve" starts from.
+func DefaultConfig() Config { return Config(assembly.DefaultConfig()) }
 
-// withDefaults replaces zero values by what they stand for.
-func (c Config) withDefaults() Config {
-	d := DefaultConfig()
-	setDefault(&c.Durability, d.Durability)
-	setDefault(&c.Memory, d.Memory)
-	setDefault(&c.MaxItemSize, d.MaxItemSize)
-	setDefault(&c.MaxConns, d.MaxConns)
-	setDefault(&c.RequestTimeout, d.RequestTimeout)
-	setDefault(&c.WriteTimeout, d.WriteTimeout)
-	setDefault(&c.DrainTimeout, d.DrainTimeout)
-	setDefault(&c.SegmentSize, segmentSize(c.Memory, c.MaxItemSize))
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	if c.Now == nil {
-		c.Now = time.Now
-	}
-	if c.Elapsed == nil {
-		began := time.Now()
-		c.Elapsed = func() time.Duration { return time.Since(began) }
-	}
-	return c
-}
-
-// withTotalMemory resolves MemoryForItems. items is 0 without it.
-func (c Config) withTotalMemory() (resolved Config, items int64) {
-	if c.MemoryForItems && c.Memory >= 0 {
-		d := c.withDefaults()
-		c.Memory, items = engine.MemoryFor(d.Memory, d.MaxItemSize)
-		c.MemoryForItems = false
-	}
-	return c, items
-}
-
-// firstSegmentSize is where segments start unless Config.SegmentSize fixes their size.
-const firstSegmentSize = 4 << 20
-
-// segmentSize returns the default size of the log's files: that of few files for
-// much memory, and of little space for little, in which a record of two items
-// has room, and that of the largest transaction.
-func segmentSize(memory, maxItemSize int64) int64 {
-	size := min(memory/8, 64<<20)
-	return max(size-size%stable.SectorSize, leastSegmentSize(maxItemSize), stable.LeastSegmentSize(store.MaxTransactionRecord))
-}
-
-// leastSegmentSize holds the largest record.
-func leastSegmentSize(maxItemSize int64) int64 {
-	return stable.LeastSegmentSize(store.MaxRecordSize(int(maxItemSize)))
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
-}
-
-// Validate reports every mistake at once, joined, each naming its field.
-func (c Config) Validate() error {
-	c, _ = c.withTotalMemory()
-	var errs []error
-	mistake := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-
-	seen := map[string]bool{}
-	for _, addr := range append(append([]string{}, c.Weensy...), c.Memcache...) {
-		if err := c.checkAddress(addr); err != nil {
-			errs = append(errs, err)
-		}
-		if seen[addr] && !strings.HasSuffix(addr, ":0") {
-			mistake("address %q is given more than once", addr)
-		}
-		seen[addr] = true
-	}
-	if _, known := modes[c.Durability]; !known && c.Durability != "" {
-		mistake("invalid durability %q: must be always, interval or none", c.Durability)
-	}
-	if c.Dir == "" && !c.Cache {
-		mistake("no data directory: set one, or enable cache mode")
-	}
-	if c.Memory != 0 && c.Memory < MinMemory {
-		mistake("memory limit of %d bytes is below the minimum of %d MiB", c.Memory, MinMemory>>20)
-	}
-	if c.MaxItemSize != 0 && (c.MaxItemSize < MinMaxItemSize || c.MaxItemSize > MaxMaxItemSize) {
-		mistake("max item size %d must be between %d and %d bytes", c.MaxItemSize, int64(MinMaxItemSize), int64(MaxMaxItemSize))
-	}
-	d := c.withDefaults()
-	if (c.Memory == 0 || c.Memory >= MinMemory) && d.MaxItemSize > d.Memory/8 {
-		mistake("max item size %d exceeds one eighth of the memory limit %d", d.MaxItemSize, d.Memory)
-	}
-	if least := leastSegmentSize(d.MaxItemSize); c.SegmentSize != 0 && (d.SegmentSize < least || d.SegmentSize > stable.MaxSegmentSize || d.SegmentSize%stable.SectorSize != 0) {
-		mistake("segment size %d must be a multiple of %d between %d and %d", c.SegmentSize, stable.SectorSize, least, int64(stable.MaxSegmentSize))
-	}
-	if c.SocketMode&^fs.ModePerm != 0 {
-		mistake("socket mode %#o must be between 0 and 0777", uint32(c.SocketMode))
-	}
-	if c.MaxConns < 0 {
-		mistake("max conns %d is negative", c.MaxConns)
-	}
-	if c.MaxConnsPerAddr < 0 {
-		mistake("max conns per address %d is negative", c.MaxConnsPerAddr)
-	}
-	for _, d := range []struct {
-		name  string
-		value time.Duration
-	}{
-		{"idle timeout", c.IdleTimeout}, {"request timeout", c.RequestTimeout},
-		{"write timeout", c.WriteTimeout}, {"drain timeout", c.DrainTimeout}, {"slow threshold", c.SlowThreshold},
-	} {
-		if d.value < 0 {
-			mistake("%s %v is negative", d.name, d.value)
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// checkAddress reports whether addr can be listened on, and may be.
-func (c Config) checkAddress(addr string) error {
-	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
-		if path == "" {
-			return fmt.Errorf("address %q has no socket path: use unix:/path", addr)
-		}
-		return nil
-	}
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return fmt.Errorf("address %q is neither host:port nor unix:/path: %w", addr, err)
-	}
-	if g := c.Security.guard(); !c.Insecure && !g.HasUsers() && !g.HasClientCA() && !listen.IsLoopback(host) {
-		return fmt.Errorf("address %q is reachable from other machines without authentication: listen on 127.0.0.1, or pass --auth-file, --tls-client-ca or --insecure", addr)
-	}
-	return nil
-}
+// Validate reports all errors in c, joined, each naming its field.
+func (c Config) Validate() error { return assembly.Config(c).Validate() }

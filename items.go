@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/engine"
+	"weensydb/internal/backend"
 	"weensydb/store"
 )
 
 // Get returns the item of key, or ErrNotFound.
 func (db *DB) Get(ctx context.Context, key string) (Item, error) {
-	return db.get(ctx, engine.NewCall("Get", store.Get, key))
+	return db.get(ctx, newCall("Get", store.Get, key))
 }
 
 // GetMulti returns the items of those keys that have one. Each is read by itself:
@@ -23,7 +23,7 @@ func (db *DB) Get(ctx context.Context, key string) (Item, error) {
 func (db *DB) GetMulti(ctx context.Context, keys ...string) (map[string]Item, error) {
 	items := make(map[string]Item, len(keys))
 	for _, key := range keys {
-		item, err := db.get(ctx, engine.NewCall("GetMulti", store.Get, key))
+		item, err := db.get(ctx, newCall("GetMulti", store.Get, key))
 		switch {
 		case err == nil:
 			items[key] = item
@@ -37,32 +37,32 @@ func (db *DB) GetMulti(ctx context.Context, keys ...string) (map[string]Item, er
 // GetAndTouch returns the item of key, as it is once it expires after ttl. See
 // TTL for what 0 and less mean.
 func (db *DB) GetAndTouch(ctx context.Context, key string, ttl time.Duration) (Item, error) {
-	c := engine.NewCall("GetAndTouch", store.Get, key)
-	c.Request.Touch, c.Request.Expiry = true, expiryIn(ttl, db.engine.Now())
+	c := newCall("GetAndTouch", store.Get, key)
+	c.Request.Touch, c.Request.Expiry = true, expiryIn(ttl, db.host().Now())
 	return db.get(ctx, c)
 }
 
 // Set stores value under key, whatever is there.
 func (db *DB) Set(ctx context.Context, key string, value []byte, options ...Option) error {
-	return db.put(ctx, engine.NewCall("Set", store.Set, key), value, options)
+	return db.put(ctx, newCall("Set", store.Set, key), value, options)
 }
 
 // Add stores value under key if there is no item, and else returns ErrNotStored.
 func (db *DB) Add(ctx context.Context, key string, value []byte, options ...Option) error {
-	return db.put(ctx, engine.NewCall("Add", store.Add, key), value, options)
+	return db.put(ctx, newCall("Add", store.Add, key), value, options)
 }
 
 // Replace stores value under key if there is an item, and else returns
 // ErrNotStored.
 func (db *DB) Replace(ctx context.Context, key string, value []byte, options ...Option) error {
-	return db.put(ctx, engine.NewCall("Replace", store.Replace, key), value, options)
+	return db.put(ctx, newCall("Replace", store.Replace, key), value, options)
 }
 
 // CompareAndSwap stores item's value, flags and expiry under item's key if the
 // CAS token there is still item's: if nothing has changed since Get returned
 // item. Otherwise it returns ErrExists, or ErrNotFound if there is no item.
 func (db *DB) CompareAndSwap(ctx context.Context, item Item) error {
-	c := engine.NewCall("CompareAndSwap", store.Set, item.Key)
+	c := newCall("CompareAndSwap", store.Set, item.Key)
 	c.Request.HasCompare, c.Request.Compare = true, item.CAS
 	c.Request.Value, c.Request.Flags, c.Request.Expiry = item.Value, item.Flags, expiryAt(item.Expiry)
 	return db.finish(ctx, c)
@@ -70,66 +70,60 @@ func (db *DB) CompareAndSwap(ctx context.Context, item Item) error {
 
 // Delete removes the item of key, or returns ErrNotFound.
 func (db *DB) Delete(ctx context.Context, key string) error {
-	return db.finish(ctx, engine.NewCall("Delete", store.Delete, key))
+	return db.finish(ctx, newCall("Delete", store.Delete, key))
 }
 
 // Increment adds delta to the decimal number that is the value of key, and
 // returns the sum, which wraps around at 2^64. It returns ErrNotFound or
 // ErrNotNumber if there is nothing to add to.
 func (db *DB) Increment(ctx context.Context, key string, delta uint64) (uint64, error) {
-	return db.count(ctx, engine.NewCall("Increment", store.Incr, key), delta)
+	return db.count(ctx, newCall("Increment", store.Incr, key), delta)
 }
 
 // Decrement subtracts delta from the decimal number that is the value of key,
 // and returns the difference, or 0 if that is less. The value keeps its length,
 // filled up with blanks, as memcached's clients know it.
 func (db *DB) Decrement(ctx context.Context, key string, delta uint64) (uint64, error) {
-	return db.count(ctx, engine.NewCall("Decrement", store.Decr, key), delta)
+	return db.count(ctx, newCall("Decrement", store.Decr, key), delta)
 }
 
 // Exchange swaps the values and flags of two keys at one instant. IDs and
 // expiries stay where they are. It returns ErrNotFound if either is absent.
 func (db *DB) Exchange(ctx context.Context, key1, key2 string) error {
-	c := engine.NewCall("Exchange", store.Exchange, key1)
-	c.SetKey2(key2)
+	c := newCall("Exchange", store.Exchange, key1)
+	c.key2, c.Request.Key2 = key2, c.raw2[:copy(c.raw2[:], key2)]
 	return db.finish(ctx, c)
 }
 
 // Touch makes the item of key expire after ttl, or returns ErrNotFound. See TTL
 // for what 0 and less mean.
 func (db *DB) Touch(ctx context.Context, key string, ttl time.Duration) error {
-	c := engine.NewCall("Touch", store.Touch, key)
-	c.Request.Expiry = expiryIn(ttl, db.engine.Now())
+	c := newCall("Touch", store.Touch, key)
+	c.Request.Expiry = expiryIn(ttl, db.host().Now())
 	return db.finish(ctx, c)
 }
 
-func (db *DB) get(ctx context.Context, c *engine.Call) (Item, error) {
-	defer c.Free()
-	if err := db.engine.Calls.Do(ctx, c); err != nil {
+func (db *DB) get(ctx context.Context, c *call) (Item, error) {
+	defer c.free()
+	if err := db.do(ctx, c); err != nil {
 		return Item{}, err
 	}
-	return newItem(c.Key(), c.Result.Value, &c.Result.Item), nil
+	return newItem(c.key, c.Result.Value, &c.Result.Item), nil
 }
 
-func (db *DB) put(ctx context.Context, c *engine.Call, value []byte, options []Option) error {
+func (db *DB) put(ctx context.Context, c *call, value []byte, options []Option) error {
 	p := client.NewProperties(options)
-	c.Request.Value, c.Request.Flags, c.Request.Expiry = value, p.Flags, expiryOf(&p, db.engine.Now())
+	c.Request.Value, c.Request.Flags, c.Request.Expiry = value, p.Flags, expiryOf(&p, db.host().Now())
 	return db.finish(ctx, c)
 }
 
-func (db *DB) count(ctx context.Context, c *engine.Call, delta uint64) (uint64, error) {
-	defer c.Free()
+func (db *DB) count(ctx context.Context, c *call, delta uint64) (uint64, error) {
+	defer c.free()
 	c.Request.Delta = delta
-	if err := db.engine.Calls.Do(ctx, c); err != nil {
+	if err := db.do(ctx, c); err != nil {
 		return 0, err
 	}
 	return c.Result.Number, nil
-}
-
-// finish is Do for a call that gives nothing but its end.
-func (db *DB) finish(ctx context.Context, c *engine.Call) error {
-	defer c.Free()
-	return db.engine.Calls.Do(ctx, c)
 }
 
 // All goes through the items whose keys begin with prefix: with "", through all.
@@ -144,28 +138,40 @@ func (db *DB) finish(ctx context.Context, c *engine.Call) error {
 // If ctx ends or the database is closed, the last pair is an error.
 func (db *DB) All(ctx context.Context, prefix string) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
-		cursor := store.Cursor{Prefix: prefix}
+		q := &backend.Query{Kind: backend.Page, Cursor: store.Cursor{Prefix: prefix}}
 		for {
-			more, err := db.engine.Calls.NextPage(ctx, &cursor)
-			if err != nil {
+			if err := db.nextPage(ctx, q); err != nil {
 				yield(Item{}, &OpError{Op: "All", Key: prefix, Err: err})
 				return
 			}
-			if !more {
+			if !q.More {
 				return
 			}
-			for i := range cursor.Page {
+			for i := range q.Cursor.Page {
 				if err := ctx.Err(); err != nil {
 					yield(Item{}, &OpError{Op: "All", Key: prefix, Err: err})
 					return
 				}
-				it := &cursor.Page[i]
+				it := &q.Cursor.Page[i]
 				if !yield(newItem(it.Key, it.Value, &it.Item), nil) {
 					return
 				}
 			}
 		}
 	}
+}
+
+// nextPage moves the cursor of q on. If a prepared transaction holds the next key, the page is
+// empty, and nextPage waits until that transaction has ended.
+func (db *DB) nextPage(ctx context.Context, q *backend.Query) error {
+	if err := db.host().Read(ctx, q); err != nil || q.Cursor.Holder == nil || len(q.Cursor.Page) > 0 {
+		return err
+	}
+	peek := &backend.Call{Request: store.Request{Op: store.Peek, Key: []byte(q.Cursor.Holder.Keys[0])}}
+	if err := db.host().Do(ctx, ctx, peek); err != ErrNotFound {
+		return err
+	}
+	return nil
 }
 
 // What a program says and hears is the same whether the database is in it or on

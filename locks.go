@@ -3,12 +3,11 @@ package weensydb
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/backend"
 	"weensydb/lock"
-	"weensydb/store"
 	"weensydb/wire"
 )
 
@@ -51,12 +50,12 @@ func (db *DB) Mailbox(name string) *Mailbox { return client.NewMailbox(embedded{
 
 // Locks returns the held locks whose names begin with prefix, in order of their names.
 func (db *DB) Locks(ctx context.Context, prefix string) ([]HeldLock, error) {
-	locks, err := db.engine.Calls.Locks(ctx, prefix)
-	if err != nil {
+	q := &backend.Query{Kind: backend.Locks, Range: lock.Range{Prefix: prefix}}
+	if err := db.host().Read(ctx, q); err != nil {
 		return nil, &OpError{Op: "Locks", Key: prefix, Err: err}
 	}
 	var held []HeldLock
-	for _, l := range locks {
+	for _, l := range q.Locks {
 		held = append(held, HeldLock{Name: l.Name, Fence: l.Fence, TTL: time.Duration(l.Left) * time.Millisecond, Waiters: l.Waiting})
 	}
 	return held, nil
@@ -67,47 +66,16 @@ func (db *DB) Locks(ctx context.Context, prefix string) ([]HeldLock, error) {
 func (db *DB) Coordinator() client.Coordinator { return embedded{db} }
 
 // Life ends when the database begins to close.
-func (e embedded) Life() context.Context { return e.db.engine.Calls.Life() }
+func (e embedded) Life() context.Context { return e.db.host().Life }
 
 // Coordinate answers r when the log is synced up to all that the answer rests on.
 func (e embedded) Coordinate(ctx, patience context.Context, r *wire.Coordination) (client.Answer, error) {
-	req := store.Request{Op: store.Coordinate, Key: []byte(r.Names[0]), Value: r.Body, Lock: coordination(r)}
-	began, err := e.db.engine.Calls.Wait(ctx, patience, &req)
-	if err != nil {
+	c, began := &backend.Call{Request: backend.Coordinate(backend.LockRequest(r))}, time.Now()
+	c.Request.Key, c.Request.Value = []byte(r.Names[0]), r.Body // for check
+	if err := e.db.run(ctx, patience, c); err != nil {
 		return client.Answer{}, err
 	}
-	d := &req.Lock.Answer
+	d := &c.Request.Lock.Answer
 	ends := client.LeaseEnds(began, d.Waited, d.TTL)
-	return client.Answer{Number: d.Number, Token: d.Token, Body: bytes.Clone(d.Body), Ends: ends}, lockError(d.Status)
-}
-
-// lockError returns the error that a lock.Status stands for.
-func lockError(status lock.Status) error {
-	switch status {
-	case lock.OK:
-		return nil
-	case lock.Busy:
-		return ErrBusy
-	case lock.Lost:
-		return ErrLost
-	case lock.Full:
-		return ErrFull
-	case lock.Invalid:
-		return ErrKey
-	case lock.Bound:
-		return ErrHeld
-	}
-	return fmt.Errorf("%w: unexpected status %d", ErrUnknownOutcome, status)
-}
-
-// coordination is r in the words of the Table.
-func coordination(r *wire.Coordination) *store.Coordination {
-	return &store.Coordination{Request: lock.Request{
-		Op: lockOps[r.Op], Names: r.Names, Number: r.Number, Token: r.Token, TTL: r.TTL, Wait: r.Wait, ID: r.ID, Body: r.Body,
-	}}
-}
-
-var lockOps = [...]lock.Op{
-	wire.Lock: lock.Lock, wire.Renew: lock.Renew, wire.Unlock: lock.Unlock, wire.Fence: lock.Fence,
-	wire.Send: lock.Send, wire.Receive: lock.Receive, wire.Take: lock.Take, wire.Ack: lock.Ack,
+	return client.Answer{Number: d.Number, Token: d.Token, Body: bytes.Clone(d.Body), Ends: ends}, nil
 }

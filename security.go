@@ -1,6 +1,9 @@
 package weensydb
 
-import "weensydb/internal/auth"
+import (
+	"weensydb/internal/assembly"
+	"weensydb/internal/auth"
+)
 
 // SecurityFiles names the files that secure a database's listeners. Any may be empty.
 // docs/security.md describes them.
@@ -22,23 +25,19 @@ type SecurityFiles struct {
 	PasswordFile string
 }
 
-// Security is the certificates and users of a server; see Config.Security. It applies
-// to network clients, not to the methods of DB. Its methods may be called from any
-// goroutine.
-type Security auth.Guard
+// Security is the certificates and users of a server; see Config.Security. It applies to network
+// clients, not to the methods of DB. It has two methods, which are safe for concurrent use:
+//
+//	Reload() error
+//	Warnings() []string
+//
+// Reload reads the files again. New certificates apply to new connections, and changes to users
+// apply to open connections too. If it returns an error, nothing has changed. Warnings returns
+// what an operator should know about the files, such as that a certificate is about to expire.
+type Security = assembly.Security
 
 // LoadSecurity reads the files, and reports the errors in all of them.
 func LoadSecurity(f SecurityFiles) (*Security, error) {
 	g, err := auth.Load(auth.Files(f))
 	return (*Security)(g), err
 }
-
-// Reload reads the files again. New certificates apply to new connections, and changes to
-// users apply to open connections too. If Reload returns an error, nothing has changed.
-func (s *Security) Reload() error { return s.guard().Reload() }
-
-// Warnings returns what an operator should know about the files, such as that a
-// certificate is about to expire.
-func (s *Security) Warnings() []string { return s.guard().Warnings() }
-
-func (s *Security) guard() *auth.Guard { return (*auth.Guard)(s) }

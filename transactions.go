@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/engine"
+	"weensydb/internal/backend"
+	"weensydb/lock"
 	"weensydb/store"
-	"weensydb/wire"
 )
 
 // Tx is what an Update has read and wants to change: its Get, Set and Delete are
@@ -54,7 +54,7 @@ func (e embedded) ReadAll(ctx context.Context, keys []string) (map[string]Item, 
 // Commit gives every change the condition that it was decided under.
 func (e embedded) Commit(ctx context.Context, name string, steps []client.Step) error {
 	var requests []store.Request
-	now := e.db.engine.Now()
+	now := e.db.host().Now()
 	for i := range steps {
 		requests = appendStep(requests, &steps[i], now)
 	}
@@ -73,14 +73,10 @@ func (e embedded) transact(ctx context.Context, name string, requests []store.Re
 		return nil, ErrTooLarge
 	}
 	tx := store.Transaction{Requests: requests, Outcomes: make([]store.Outcome, len(requests)), Name: name}
-	if req := (store.Request{Op: store.Transact, Tx: &tx}); engine.Coordinates(&req) {
-		_, err := e.db.engine.Calls.Wait(ctx, ctx, &req)
-		return tx.Outcomes, err
-	}
-	c := engine.NewCall("Update", store.Transact, "")
-	defer c.Free()
+	c := newCall("Update", store.Transact, "")
+	defer c.free()
 	c.Request.Tx = &tx
-	return tx.Outcomes, e.db.engine.Calls.Perform(ctx, c)
+	return tx.Outcomes, e.db.run(ctx, ctx, &c.Call)
 }
 
 // appendStep appends what a step asks of the Table: as a client on the network says it.
@@ -88,15 +84,13 @@ func appendStep(requests []store.Request, s *client.Step, now int64) []store.Req
 	req := store.Request{Key: []byte(s.Key), HasCompare: s.Guarded && s.Seen != 0, Compare: s.Seen}
 	switch {
 	case s.Kind == client.Hold:
-		req.Op, req.Lock = store.Coordinate, coordination(&wire.Coordination{Op: wire.Fence, Names: []string{s.Key}, Number: s.Seen})
+		req.Op, req.Lock = store.Coordinate, &store.Coordination{Request: lock.Request{Op: lock.Fence, Names: []string{s.Key}, Number: s.Seen}}
 	case s.Kind == client.Consume:
-		req.Op, req.Lock = store.Coordinate, coordination(&wire.Coordination{Op: wire.Ack, Names: []string{s.Key}, Number: s.Seen, Token: s.Token})
+		req.Op, req.Lock = store.Coordinate, &store.Coordination{Request: lock.Request{Op: lock.Ack, Names: []string{s.Key}, Number: s.Seen, Token: s.Token}}
 	case s.Kind == client.Remove:
 		req.Op = store.Delete
-	case s.Kind == client.Expect && s.Seen != 0: // appends nothing, and keeps the token
-		req.Op, req.HasNewCAS, req.NewCAS = store.Append, true, s.Seen
-	case s.Kind == client.Expect: // adds an item, and deletes it
-		return append(requests, store.Request{Op: store.Add, Key: req.Key}, store.Request{Op: store.Delete, Key: req.Key})
+	case s.Kind == client.Expect:
+		return backend.AppendCheck(requests, req.Key, s.Seen)
 	default:
 		req.Op, req.Value, req.Flags, req.Expiry = store.Set, s.Value, s.Flags, expiryOf(&s.Properties, now)
 		req.HasNewCAS, req.NewCAS = s.Token != 0, s.Token
@@ -129,32 +123,25 @@ func (db *DB) Prepare(ctx context.Context, name string, keys []string, f func(tx
 // again if its outcome was unknown. It returns ErrDecided if the transaction was aborted, and
 // ErrNotFound if nobody knows it: either it was never prepared, or it has ended long ago.
 func (db *DB) CommitPrepared(ctx context.Context, name string) error {
-	return db.settle(ctx, "CommitPrepared", store.Commit, name)
+	return db.finish(ctx, newCall("CommitPrepared", store.Commit, name))
 }
 
 // AbortPrepared ends a prepared transaction of which nothing happens. It can be called again,
 // and for one that was never prepared: that is refused if it comes later. It returns ErrDecided
 // if the transaction was committed.
 func (db *DB) AbortPrepared(ctx context.Context, name string) error {
-	return db.settle(ctx, "AbortPrepared", store.Abort, name)
-}
-
-func (db *DB) settle(ctx context.Context, method string, op store.Op, name string) error {
-	if _, err := db.engine.Calls.Wait(ctx, ctx, &store.Request{Op: op, Key: []byte(name)}); err != nil {
-		return &OpError{Op: method, Key: name, Err: err}
-	}
-	return nil
+	return db.finish(ctx, newCall("AbortPrepared", store.Abort, name))
 }
 
 // Prepared returns the transactions that are prepared, oldest first.
 func (db *DB) Prepared(ctx context.Context) ([]PreparedTx, error) {
-	held, err := db.engine.Calls.Prepared(ctx)
-	if err != nil {
+	q := &backend.Query{Kind: backend.Prepared}
+	if err := db.host().Read(ctx, q); err != nil {
 		return nil, &OpError{Op: "Prepared", Err: err}
 	}
-	now := db.engine.Now()
+	now := db.host().Now()
 	var all []PreparedTx
-	for _, p := range held {
+	for _, p := range q.Prepared {
 		all = append(all, PreparedTx{Name: p.Name, Age: time.Duration(max(0, now-p.Since)) * time.Millisecond, Keys: append([]string(nil), p.Keys...)})
 	}
 	return all, nil

@@ -7,6 +7,7 @@ import (
 	"iter"
 
 	"weensydb/client"
+	"weensydb/internal/backend"
 	"weensydb/internal/watch"
 	"weensydb/store"
 	"weensydb/wire"
@@ -52,20 +53,20 @@ var ErrOtherDatabase = client.ErrOtherDatabase
 // Identity returns the identity of the database. It stays the same when the directory is opened
 // again, and is new after a restore and in each cache. Positions of different databases are unrelated.
 func (db *DB) Identity(context.Context) (string, error) {
-	if db.engine.Calls.Closed() {
-		return "", &OpError{Op: "Identity", Err: ErrClosed}
+	q := &backend.Query{Kind: backend.Identity}
+	if err := db.host().Read(context.Background(), q); err != nil {
+		return "", &OpError{Op: "Identity", Err: err}
 	}
-	database, _ := db.engine.Identity()
-	return wire.FormatIdentity(database), nil
+	return wire.FormatIdentity(q.Database), nil
 }
 
 // Position returns the position of the latest change, once that is durable. To list items and then
 // follow them without missing a change, call Position, then All, then Watch with After.
 func (db *DB) Position(ctx context.Context) (uint64, error) {
-	if db.engine.Calls.Closed() {
+	if db.host().Stopped() {
 		return 0, &OpError{Op: "Position", Err: ErrClosed}
 	}
-	position, err := db.engine.Position(ctx)
+	position, err := db.host().Position(ctx)
 	if err != nil {
 		return 0, &OpError{Op: "Position", Err: db.watchError(err)}
 	}
@@ -100,8 +101,8 @@ func (db *DB) follow(ctx context.Context, r watch.Request, yield func(Event, err
 	if (r.Exact || len(r.Key) > 0) && wire.CheckKey(wire.Memcache, r.Key) != nil {
 		return ErrKey
 	}
-	for !db.engine.Calls.Closed() {
-		for event, err := range db.engine.Watch(ctx, r) {
+	for !db.host().Stopped() {
+		for event, err := range db.host().Watch(ctx, r) {
 			if errors.Is(err, watch.ErrSlow) {
 				break
 			}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"weensydb/internal/backend/errs"
 	"weensydb/internal/handshake"
 	"weensydb/wire"
 )
@@ -14,72 +15,72 @@ import (
 // changed.
 var (
 	// ErrNotFound: there is no item of that key.
-	ErrNotFound = errors.New("not found")
+	ErrNotFound = errs.NotFound
 
 	// ErrExists: the item has changed since its CAS token was read.
-	ErrExists = errors.New("the item has changed")
+	ErrExists = errs.Exists
 
 	// ErrNotStored: Add found an item, or Replace found none.
-	ErrNotStored = errors.New("not stored")
+	ErrNotStored = errs.NotStored
 
 	// ErrNotNumber: the value is not a decimal number below 2^64.
-	ErrNotNumber = errors.New("the value is not a number")
+	ErrNotNumber = errs.NotNumber
 
 	// ErrNoMemory: there is no memory left for the item. The old one stays;
 	// but a cache removes what a Set should have replaced.
-	ErrNoMemory = errors.New("out of memory")
+	ErrNoMemory = errs.NoMemory
 
 	// ErrTooLarge: key and value are longer than the database takes, or an Update
 	// has too much of them. The old item stays; but a cache removes what a Set
 	// should have replaced.
-	ErrTooLarge = errors.New("key and value are too large")
+	ErrTooLarge = errs.TooLarge
 
 	// ErrKey: the key is empty, longer than 250 bytes, or has a blank or a line
 	// end in it.
-	ErrKey = errors.New("bad key")
+	ErrKey = errs.Key
 
 	// ErrNoDisk: the disk has no room for what the log would have to keep. Reads
 	// go on, and writes will when there is room.
-	ErrNoDisk = errors.New("out of disk space")
+	ErrNoDisk = errs.NoDisk
 
 	// ErrFailed: the disk has refused a write or a sync of the log, which is
 	// final. A client with one address also reports it, with ErrUnknownOutcome, when
 	// a cluster's leader is deposed: the reply is the same.
-	ErrFailed = errors.New("storage has failed")
+	ErrFailed = errs.Failed
 
 	// ErrUnknownOutcome: the operation was sent or executed, but the context
 	// ended, the connection broke or the storage failed before its result was
 	// known to last. It has happened, or will, or never does. Wraps the reason,
 	// which can be the rejection of a retry, so test for this error first.
-	ErrUnknownOutcome = errors.New("outcome unknown")
+	ErrUnknownOutcome = errs.UnknownOutcome
 
 	// ErrAborted: others went on changing what Update had read until its context
 	// ended. Wraps the context's error.
 	ErrAborted = errors.New("aborted by conflicting writes")
 
 	// ErrBusy: TryLock found that somebody else holds the lock, or waits for it.
-	ErrBusy = errors.New("the lock is held or has waiters")
+	ErrBusy = errs.Busy
 
 	// ErrLost: the lock is not held any more, or the message has come back to its
 	// mailbox: the lease was over.
-	ErrLost = errors.New("lost: the lease expired")
+	ErrLost = errs.Lost
 
 	// ErrEmpty: TryReceive or TryTake found no message.
 	ErrEmpty = errors.New("the mailbox is empty")
 
 	// ErrFull: the mailbox has no room for another message.
-	ErrFull = errors.New("the mailbox is full")
+	ErrFull = errs.Full
 
 	// ErrNoLog: the database is a cache. It has no log, and so no locks, mailboxes,
 	// watches, snapshots or prepared transactions.
-	ErrNoLog = errors.New("a cache has no locks, mailboxes, watches, snapshots or prepared transactions")
+	ErrNoLog = errs.NoLog
 
 	// ErrHeld: a prepared transaction holds the key, and has not ended in time.
-	ErrHeld = errors.New("a prepared transaction holds the key")
+	ErrHeld = errs.Held
 
 	// ErrDecided: the prepared transaction has ended the other way, or its name is that of
 	// another.
-	ErrDecided = errors.New("the transaction already has a different outcome")
+	ErrDecided = errs.Decided
 
 	// ErrAuth: the server rejected the login or requires one, or the TLS handshake failed
 	// because either side rejected the other's certificate or the server does not use TLS.
@@ -91,10 +92,10 @@ var (
 
 	// ErrDenied: the user's rights or key prefixes do not allow the request. Nothing of it
 	// was executed, nor of its transaction, and the client does not retry it.
-	ErrDenied = errors.New("permission denied")
+	ErrDenied = errs.Denied
 
 	// ErrClosed: the database, or the client of one, is closed.
-	ErrClosed = errors.New("already closed")
+	ErrClosed = errs.Closed
 )
 
 // An OpError says which operation failed on which key. It unwraps to one of the

@@ -14,6 +14,7 @@ import (
 
 	"weensydb"
 	"weensydb/api"
+	"weensydb/internal/assembly"
 	"weensydb/internal/auth"
 	"weensydb/internal/httpapi"
 	"weensydb/internal/testutil"
@@ -39,7 +40,7 @@ func listenHTTP(t *testing.T, guard *auth.Guard) (s *httpapi.Server, dial func(u
 func openRPC(t *testing.T, c weensydb.Config) (*weensydb.DB, func(user string) api.NameServiceClient) {
 	db := openDB(t, c)
 	s, dial := listenHTTP(t, (*auth.Guard)(c.Security))
-	s.SetDB(db)
+	s.SetDB((*assembly.DB)(db))
 	return db, dial
 }
 

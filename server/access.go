@@ -2,75 +2,17 @@ package server
 
 import (
 	"weensydb/internal/auth"
-	"weensydb/store"
+	"weensydb/internal/backend"
 	"weensydb/wire"
 )
 
-// A scope says which names in a request must be within the user's prefixes.
-type scope uint8
-
-const (
-	noRule    scope = iota // the request is denied
-	public                 // allowed before login
-	nameless               // it names no key, lock or mailbox
-	oneKey                 // Key
-	twoKeys                // Key and Key2
-	manyKeys               // Key and Keys
-	lockGrant              // Key, and the other locks of its grant; see Session.restrict
-	lockNames              // Keys
-	listing                // Arg, a prefix
-	heldKeys               // those of a prepared transaction; see Session.restrict and beginPrepared
-)
-
-// A rule is what a request needs. Session.rights adds what depends on its arguments.
-type rule struct {
-	scope  scope
-	rights auth.Rights
-}
-
-const readWrite = auth.Read | auth.Write
-
-// rules has the rule of every request, whichever protocol it came in. A request whose reply
-// reveals a value, or whose effect depends on one, needs the read right too.
-var rules = [256]rule{
-	wire.Nothing: {public, 0}, wire.Quit: {public, 0}, wire.Hangup: {public, 0},
-	wire.Auth: {public, 0}, wire.Mechanisms: {public, 0},
-
-	wire.Error: {nameless, 0}, wire.Help: {nameless, 0}, wire.Protocol: {nameless, 0}, wire.Version: {nameless, 0},
-	wire.Role: {nameless, 0}, wire.Identity: {nameless, 0},
-	wire.MetaNoop: {nameless, 0}, wire.NoWait: {nameless, 0}, wire.Verbosity: {nameless, 0},
-	wire.Begin: {nameless, 0}, wire.Commit: {nameless, 0}, wire.Abort: {nameless, 0}, // each queued request is checked
-
-	wire.Get: {manyKeys, auth.Read}, wire.MetaGet: {oneKey, auth.Read}, wire.MetaDebug: {oneKey, auth.Read},
-	wire.Set: {oneKey, auth.Write}, wire.Add: {oneKey, auth.Write}, wire.Replace: {oneKey, auth.Write},
-	wire.Append: {oneKey, auth.Write}, wire.Prepend: {oneKey, auth.Write}, wire.CAS: {oneKey, auth.Write},
-	wire.Delete: {oneKey, auth.Write}, wire.Touch: {oneKey, auth.Write},
-	wire.MetaSet: {oneKey, auth.Write}, wire.MetaDelete: {oneKey, auth.Write},
-	wire.Incr: {oneKey, readWrite}, wire.Decr: {oneKey, readWrite}, wire.MetaArith: {oneKey, readWrite},
-	wire.CompareSet: {oneKey, readWrite}, wire.Exchange: {twoKeys, readWrite},
-
-	wire.Prepare: {nameless, auth.Write}, wire.CommitPrepared: {heldKeys, auth.Write}, wire.AbortPrepared: {heldKeys, auth.Write},
-	wire.ListPrepared: {heldKeys, auth.Read},
-
-	wire.Lock: {lockNames, auth.Write}, wire.Renew: {lockGrant, auth.Write}, wire.Unlock: {lockGrant, auth.Write},
-	wire.Fence: {lockGrant, auth.Write}, wire.Locks: {listing, auth.Read}, wire.Mailboxes: {listing, auth.Read},
-	wire.Send: {oneKey, auth.Write}, wire.Receive: {oneKey, readWrite}, wire.Take: {oneKey, readWrite}, wire.Ack: {oneKey, auth.Write},
-
-	wire.Watch: {listing, auth.Read}, wire.WatchKey: {listing, auth.Read}, wire.Position: {nameless, auth.Read},
-	wire.ListKeys: {listing, auth.Read},
-
-	wire.Stats: {nameless, auth.Admin}, wire.FlushAll: {nameless, auth.Admin}, wire.MemLimit: {nameless, auth.Admin},
-	wire.MetaDump: {nameless, auth.Admin}, wire.MGDump: {nameless, auth.Admin},
-	wire.Snapshot: {nameless, auth.Admin}, wire.Backup: {nameless, auth.Admin}, wire.Advance: {nameless, auth.Admin}, wire.Purge: {nameless, auth.Admin},
-}
-
 // routineByRights has, for each set of rights, a bit for each operation on a key that they allow
 // with any arguments.
-var routineByRights = func() (ops [(readWrite | auth.Admin) + 1]uint64) {
+var routineByRights = func() (ops [(auth.Read | auth.Write | auth.Admin) + 1]uint64) {
 	for op := wire.Op(0); op.Valid(); op++ {
-		strictest := ruleOf(&wire.Request{Op: op, Touch: true, Meta: wire.Meta{HasTouch: true}})
+		strictest := backend.OperationOf(&wire.Request{Op: op, Touch: true, Meta: wire.Meta{HasTouch: true}})
 		for rights := range auth.Rights(len(ops)) {
-			if (strictest.scope == oneKey || strictest.scope == manyKeys) && rights&strictest.rights == strictest.rights {
+			if (strictest.Names == backend.OneKey || strictest.Names == backend.ManyKeys) && rights&strictest.Rights == strictest.Rights {
 				ops[rights] |= 1 << op
 			}
 		}
@@ -79,7 +21,7 @@ var routineByRights = func() (ops [(readWrite | auth.Admin) + 1]uint64) {
 }()
 
 // routine reports whether the request is in routineByRights, and has one permitted key. That is
-// most of the traffic, and it needs neither authorize nor restrict.
+// most of the traffic, and it does not need authorize.
 func (s *Session) routine() bool {
 	l, r := s.login, &s.req
 	return l != nil && l.routine>>(r.Op%maxOps)&1 != 0 && len(r.Keys) == 0 && l.grant.Permits(r.Key)
@@ -96,7 +38,7 @@ func (s *Session) authorize() bool {
 		switch l := s.login; {
 		case l.grant == nil:
 			s.refuseAnonymous()
-		case s.permitted(l.grant):
+		case backend.Permits(l.grant, s.dialect, r):
 		case r.Op == wire.Prepare && s.tx != nil: // it ends the transaction all the same
 			s.env.Gate.Denied.Add(1)
 			s.failTransaction(max(1, s.tx.commands), wire.ErrDenied)
@@ -108,7 +50,7 @@ func (s *Session) authorize() bool {
 	switch {
 	case r.Op == wire.FlushAll && s.env.DisableFlush:
 		s.refuse(wire.ErrNoFlush)
-	case s.env.DisableDump && listsKeys(r):
+	case s.env.DisableDump && backend.ListsKeys(r):
 		s.refuse(wire.ErrNoDump)
 	}
 	return true
@@ -116,94 +58,6 @@ func (s *Session) authorize() bool {
 
 // refuse replaces the request by an error reply that has no effect.
 func (s *Session) refuse(err string) { s.req.Op, s.req.Err, s.req.Drop = wire.Error, err, false }
-
-// permitted reports whether g allows the whole request.
-func (s *Session) permitted(g *auth.Grant) bool {
-	r := &s.req
-	rule := ruleOf(r)
-	if rule.scope == noRule || !g.Has(rule.rights) {
-		return false
-	}
-	if !g.Restricted() {
-		return true
-	}
-	switch rule.scope {
-	case oneKey, lockGrant:
-		return g.Permits(r.Key)
-	case twoKeys:
-		return g.Permits(r.Key) && g.Permits(r.Key2)
-	case manyKeys:
-		key, keys := r.Key, r.Keys
-		ok := g.Permits(key)
-		for ok && len(r.Keys) > 0 && r.NextKey() {
-			ok = g.Permits(r.Key)
-		}
-		r.Key, r.Keys = key, keys
-		return ok
-	case lockNames:
-		keys, ok := r.Keys, true
-		for name := r.NextName(s.dialect); ok && name != nil; name = r.NextName(s.dialect) {
-			ok = g.Permits(name)
-		}
-		r.Keys = keys
-		return ok
-	case listing:
-		return g.Permits(r.Arg)
-	}
-	return true
-}
-
-// ruleOf returns the rule of r's operation, adjusted for its arguments.
-func ruleOf(r *wire.Request) rule {
-	rule := rules[r.Op]
-	switch r.Op {
-	case wire.Get:
-		if r.Touch {
-			rule.rights |= auth.Write
-		}
-	case wire.MetaGet:
-		if m := &r.Meta; m.HasTouch || m.Vivify || m.Recache || m.HasNew {
-			rule.rights |= auth.Write
-		}
-	case wire.Error:
-		if r.Drop { // in a cache, a failed set deletes the old value
-			rule = rules[wire.Delete]
-		}
-	case wire.Stats:
-		switch string(r.Arg) {
-		case "", "settings", "items", "slabs", "sizes":
-			rule.rights = auth.Read
-		}
-	}
-	return rule
-}
-
-// listsKeys reports whether r reveals keys that it does not name.
-func listsKeys(r *wire.Request) bool {
-	switch r.Op {
-	case wire.MetaDump, wire.MGDump, wire.Backup, wire.Watch, wire.ListKeys:
-		return true
-	case wire.Stats:
-		switch string(r.Arg) {
-		case "cachedump", "detail", "hotkeys", "slowlog":
-			return true
-		}
-	}
-	return false
-}
-
-// restrict limits a planned request where only the Table knows what it would touch.
-func (s *Session) restrict() {
-	g := s.login.grant
-	s.op.MayWin = s.op.MayWin && g.Has(auth.Write) // a reader could not renew the item
-	switch {
-	case !g.Restricted():
-	case s.op.Op == store.Commit, s.op.Op == store.Abort:
-		s.op.Permits = g.Permits
-	case s.op.Op == store.Coordinate:
-		s.op.Lock.Permits = g.Permits
-	}
-}
 
 // followGrant is called at the start of a turn, also of one that only writes.
 func (s *Session) followGrant() {

@@ -3,7 +3,9 @@ package server
 import (
 	"bytes"
 	"math"
+	"strings"
 
+	"weensydb/internal/backend"
 	"weensydb/wire"
 )
 
@@ -21,7 +23,9 @@ func (s *Session) answer() {
 	case wire.Role:
 		s.role()
 	case wire.Identity:
-		s.identity()
+		s.query(backend.Query{Kind: backend.Identity}, func(q *backend.Query) {
+			s.line(strings.TrimSpace("IDENTITY " + wire.FormatIdentity(q.Database) + " " + wire.FormatIdentity(q.Process)))
+		})
 	case wire.Verbosity:
 		s.errorLine("OK")
 	case wire.MemLimit:
@@ -30,16 +34,16 @@ func (s *Session) answer() {
 		s.statistics()
 	case wire.MetaDump, wire.MGDump:
 		s.line("OK")
-		s.beginDump(math.MaxUint64)
+		s.list = &dump{left: math.MaxUint64}
 	case wire.ListKeys:
-		s.beginKeys()
+		s.list = &dump{left: math.MaxUint64, prefix: string(s.req.Arg)}
 	case wire.Snapshot, wire.Backup:
 		s.transfer = newTransfer(s.req.Op == wire.Backup, s.wake)
 		s.transfer.Unsized = bytes.EqualFold(s.req.Arg, []byte("stream"))
 		if s.transfer.WithBytes {
 			s.env.startBackup(s.transfer)
 		} else {
-			s.env.Executor.Snapshot(s.transfer)
+			s.env.snapshot(s.transfer)
 		}
 	case wire.Begin:
 		s.beginTransaction()
@@ -48,8 +52,10 @@ func (s *Session) answer() {
 		s.line(wire.ErrNoTransaction)
 	case wire.Fence:
 		s.line(wire.ErrOnlyWithin)
-	case wire.Locks, wire.Mailboxes:
-		s.beginList()
+	case wire.Locks:
+		s.beginNames(backend.Locks)
+	case wire.Mailboxes:
+		s.beginNames(backend.Mailboxes)
 	case wire.Watch, wire.WatchKey, wire.Position:
 		s.beginWatch()
 	case wire.NoWait:
@@ -83,7 +89,11 @@ func (s *Session) setMemory() {
 	case mb > 1_000_000_000:
 		s.errorLine("MEMLIMIT_ADJUST_FAILED input value is megabytes not bytes")
 	default:
-		s.env.Executor.SetMemory(int64(mb) << 20)
-		s.errorLine("OK")
+		noReply := s.req.NoReply
+		s.query(backend.Query{Kind: backend.SetMemory, Memory: int64(mb) << 20}, func(*backend.Query) {
+			if !noReply {
+				s.line("OK")
+			}
+		})
 	}
 }

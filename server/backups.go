@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/backend"
 	"weensydb/lockcheck"
 )
 
@@ -30,7 +31,11 @@ const (
 	errManyBackups = "SERVER_ERROR no snapshot: too many backups in progress"
 )
 
-// startBackup passes t to the Executor, now or when another backup has ended.
+func (e *env) snapshot(t *Transfer) {
+	e.Backend.Snapshot(backend.Transfer{WithBytes: t.WithBytes, Unsized: t.Unsized, Receiver: t})
+}
+
+// startBackup passes t to the backend, now or when another backup has ended.
 func (e *env) startBackup(t *Transfer) {
 	t.ended = func() { e.endBackup(t) }
 	b := &e.backups
@@ -38,7 +43,7 @@ func (e *env) startBackup(t *Transfer) {
 	if len(b.running) < maxBackups {
 		b.running = append(b.running, t)
 		b.mu.Unlock()
-		e.Executor.Snapshot(t)
+		e.snapshot(t)
 		return
 	}
 	defer b.mu.Unlock()
@@ -68,7 +73,7 @@ func (e *env) endBackup(t *Transfer) {
 	b.running[place], b.waiting = next, slices.Delete(b.waiting, i, i+1)
 	next.queued.Store(false)
 	b.mu.Unlock()
-	e.Executor.Snapshot(next)
+	e.snapshot(next)
 }
 
 // withdraw removes t from the queue, and reports whether it was waiting.

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"unsafe"
 
+	"weensydb/internal/backend"
 	"weensydb/lock"
 	"weensydb/store"
 	"weensydb/wire"
@@ -53,9 +54,7 @@ func (s *Session) newBatch() *batch {
 	b := batches.Get().(*batch)
 	b.cost = cost
 	s.eachQueued(func(command int) bool {
-		if s.plan(s.now()); s.env.users {
-			s.restrict()
-		}
+		s.plan(s.now())
 		for more := true; more; more = s.req.NextKey() {
 			s.op.Key = s.req.Key
 			if s.req.Meta.Base64 {
@@ -179,8 +178,8 @@ func (s *Session) replyCommitted() {
 // replyAborted names the command that failed, with the reply that it would have given.
 func (s *Session) replyAborted(status store.Status) {
 	b := s.tx.batch
-	if refusal := preparedRefusals[status]; refusal != "" && b.Name != "" {
-		s.line(refusal)
+	if b.Name != "" && (status == store.NoLog || status == store.NameUsed || status == store.TooMany) { // no command is at fault
+		s.fail()
 		return
 	}
 	request, failed := max(b.Failed, 1)-1, 1
@@ -188,32 +187,18 @@ func (s *Session) replyAborted(status store.Status) {
 		failed = b.commands[request]
 	}
 	s.aborted(failed)
-	switch status {
-	case store.NoRoom:
-		s.line(wire.ErrNoMemoryGet)
-	case store.NoMemory:
-		s.line(wire.ErrNoMemory)
-	case store.NoDisk:
-		s.line(wire.ErrNoDisk)
-	case store.LogFailed:
-		s.line(wire.ErrStorage)
-	case store.TooLarge:
-		s.line(wire.ErrManyRequests)
-	case store.TimedOut:
-		s.line(wire.ErrHeld)
-	default:
-		s.eachQueued(func(command int) bool {
-			if command == failed {
-				s.op, s.res.Outcome = b.Requests[request], store.Outcome{Status: status}
-				if s.encodable() {
-					s.encode()
-				} else {
-					s.unexpected()
-				}
-			}
-			return command < failed
-		})
+	if status == store.NoMemory || s.status().Stage != backend.Executed {
+		s.op = *backend.Step(&s.op)
+		s.fail()
+		return
 	}
+	s.eachQueued(func(command int) bool {
+		if command == failed {
+			s.op, s.res.Outcome = b.Requests[request], store.Outcome{Status: status}
+			s.encode()
+		}
+		return command < failed
+	})
 }
 
 // aborted begins the line that says that nothing has happened.

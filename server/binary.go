@@ -31,7 +31,7 @@ func (s *Session) encodeBinary() {
 	case r.Op == wire.Get && res.Status == store.NotFound:
 		s.out = p.AppendMiss(s.out, r.Key)
 	case res.Status != store.OK:
-		s.line(classicStatus(r.Op, res.Status))
+		s.fail()
 	case r.Op == wire.Touch:
 		s.out = p.AppendHit(s.out, nil, res.Item.Flags, res.Item.CAS, 0)
 	case r.Op == wire.Incr || r.Op == wire.Decr:

@@ -17,7 +17,7 @@ func BenchmarkTextAndBinary(b *testing.B) {
 	defer arena.Close()
 	table := store.New(store.Options{Log: store.NewCounter(1), Arena: arena, MaxItemSize: 1 << 20})
 	env := &env{Config: Config{
-		Executor: &tableExecutor{table: table}, Buffers: NewBuffers(64 << 20), Logger: slog.New(slog.DiscardHandler), MaxItemSize: 1 << 20,
+		Backend: executorBackend{&tableExecutor{table: table}}, Buffers: NewBuffers(64 << 20), Logger: slog.New(slog.DiscardHandler), MaxItemSize: 1 << 20,
 	}}
 	const key, missing, counter, pipeline = "key:123456", "key:none", "key:count", 16
 	value := strings.Repeat("x", 100)

@@ -3,12 +3,10 @@ package server
 import (
 	"context"
 	"net"
-	"strings"
 	"unique"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/handover"
-	"weensydb/lock"
-	"weensydb/store"
 	"weensydb/wire"
 )
 
@@ -78,19 +76,6 @@ func (s *Session) role() {
 	}
 }
 
-// identity answers the request of that name.
-func (s *Session) identity() {
-	db, ok := s.env.Executor.(interface {
-		Identity() (database, process uint64)
-	})
-	if !ok {
-		s.line(wire.ErrUnknown)
-		return
-	}
-	database, process := db.Identity()
-	s.line(strings.TrimSpace("IDENTITY " + wire.FormatIdentity(database) + " " + wire.FormatIdentity(process)))
-}
-
 // leaving reports whether the session must not begin another request.
 func (s *Session) leaving() bool {
 	return s.env.resigned.Load() || s.client != nil && s.client.dismissed.Load()
@@ -99,7 +84,7 @@ func (s *Session) leaving() bool {
 // leave ends the session and returns true, unless a request has to be completed first.
 func (s *Session) leave() bool {
 	line := wire.ErrNotLeader
-	switch {
+	switch _, dumping := s.list.(*dump); {
 	case s.waiting:
 		if s.GiveUp(); !s.waitedInVain() {
 			return false
@@ -121,8 +106,8 @@ func (s *Session) leave() bool {
 			line = wire.ErrOutcome
 		}
 		s.endTransfer()
-	case s.dump > 0:
-		line = ""
+	case dumping:
+		line, s.asking = "", false
 	case s.long != nil && !s.pointed(): // its client may take any time over the rest of the line
 		if s.long.begun {
 			line = ""
@@ -149,11 +134,9 @@ func (s *Session) sayNotLeader(line string) {
 
 // waitedInVain reports whether a wait has ended without an effect or any part of a reply.
 func (s *Session) waitedInVain() bool {
-	switch {
-	case !s.ticket.done.Load():
+	if !s.ticket.Done() {
 		return false
-	case s.queued():
-		return s.op.Lock.Answer.Status == lock.Busy
 	}
-	return s.res.Status == store.TimedOut && !s.laterKey
+	s.ticket.Collect(&s.op, &s.res)
+	return backend.WaitedInVain(&s.op, &s.res) && !s.laterKey
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/engine"
 	"weensydb/internal/handover"
 	"weensydb/internal/testutil"
@@ -24,7 +25,7 @@ import (
 
 const notLeader = wire.ErrNotLeader + "\r\n"
 
-// A term is a Server that gets its connections as in a cluster. It is also the Server's Executor,
+// A term is a Server that gets its connections as in a cluster. It is also the Server's Backend,
 // with a log that can be frozen.
 type term struct {
 	*engine.Engine
@@ -46,7 +47,7 @@ func newTerm(t *testing.T) *term {
 	local.Start()
 	m := &term{Engine: local.Engine}
 	m.server = server.New(server.Config{
-		Executor: m, Buffers: local.Buffers(), Logger: logger, Threads: 1, MaxItemSize: 1 << 20, MaxConns: 100,
+		Backend: m, Buffers: (*server.Buffers)(local.Buffers()), Logger: logger, Threads: 1, MaxItemSize: 1 << 20, MaxConns: 100,
 		RequestTimeout: time.Hour, WriteTimeout: time.Hour,
 	})
 	if m.port, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
@@ -79,7 +80,7 @@ func (m *term) WhenStable(position uint64, wake func()) {
 	}
 }
 
-func (m *term) Snapshot(*server.Transfer) {} // it never ends
+func (m *term) Snapshot(backend.Transfer) {} // it never ends
 
 func (m *term) open(t *testing.T, o *handover.Origin) *conn {
 	c := dialPlain(t, m.port.Addr().String())
@@ -234,7 +235,7 @@ func TestAbortWithAFrozenLog(t *testing.T) {
 			c.expect(t, wire.ErrOutcome+"\r\n")
 			c.expectEOF(t)
 		}
-		if locks, _ := m.Locks(""); locks[0].Waiting != 0 {
+		if locks, _ := m.Table().Locks("", 0); locks[0].Waiting != 0 {
 			t.Error("a waiter is left")
 		}
 	}

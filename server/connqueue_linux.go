@@ -97,7 +97,7 @@ func (q *connQueue) drain() error {
 }
 
 func (qs *connQueues) add(q *connQueue) {
-	q.slowSince.Store(int64(time.Since(q.server.env.stats.started)))
+	q.slowSince.Store(int64(time.Since(q.server.env.stats.Started)))
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
 	if !q.listed {
@@ -130,7 +130,7 @@ func (qs *connQueues) poll(e *env) {
 			blocked = append(blocked, blockedSender{q, time.Duration(q.slowSince.Load())})
 		}
 	}
-	if stalled, ok := qs.queues.widen(blocked, int(e.Buffers.Limit()), time.Since(e.stats.started)).(*connQueue); ok {
+	if stalled, ok := qs.queues.widen(blocked, int(e.Buffers.Limit()), time.Since(e.stats.Started)).(*connQueue); ok {
 		e.Gate.Reclaimed[admission.StallReply].Add(1)
 		stalled.reset()
 		stalled.cut()

@@ -199,7 +199,7 @@ func openDB(t testing.TB, cfg weensydb.Config) *weensydb.DB {
 	cfg.Weensy, cfg.Memcache = []string{"127.0.0.1:0"}, []string{"127.0.0.1:0"}
 	cfg.Memory, cfg.Dir = 64<<20, t.TempDir()
 	cfg.SegmentSize = 2200 << 10 // hundreds are opened, and each fills two with zeros
-	db, err := weensydb.Open(cfg)
+	db, err := open(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

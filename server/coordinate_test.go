@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/backend"
 	"weensydb/lock"
 )
 
@@ -18,12 +19,14 @@ func (m manyLocks) Locks(string) ([]lock.Held, uint64) { return m.held, 0 }
 
 // pagedLocks is one that can.
 type pagedLocks struct {
-	*slowLog
+	executorBackend
 	table *lock.Table
 }
 
-func (p pagedLocks) LocksIn(r lock.Range) ([]lock.Held, uint64)      { return p.table.HeldIn(r, 0), 0 }
-func (p pagedLocks) MailboxesIn(lock.Range) ([]lock.Mailbox, uint64) { return nil, 0 }
+func (p pagedLocks) Query(q *backend.Query, _ *Ticket) bool {
+	q.Locks = p.table.HeldIn(q.Range, 0)
+	return true
+}
 
 // TestLocksMemory: a list of locks takes no memory beyond the output buffer, however long it is.
 func TestLocksMemory(t *testing.T) {
@@ -33,8 +36,9 @@ func TestLocksMemory(t *testing.T) {
 		table.Replay(&lock.Effect{Kind: lock.Grant, Names: []string{fmt.Sprintf("%05d", i)}, TTL: 1}, uint64(i+1))
 		fmt.Fprintf(&want, "LOCK %05d %d 1 0\r\n", i, i+1)
 	}
-	for _, db := range []Executor{pagedLocks{newSlowLog(), table}, manyLocks{newSlowLog(), table.Held("", 0)}} {
-		s := newTestSession(db)
+	for _, db := range []backend.Backend{pagedLocks{executorBackend{newSlowLog()}, table}, executorBackend{manyLocks{newSlowLog(), table.Held("", 0)}}} {
+		s := newTestSession(nil)
+		s.env.Backend = db
 		got, held := "", int64(0)
 		for out := drive(s, "locks\r\n"); out != ""; out = drive(s, "") {
 			got += out

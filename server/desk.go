@@ -62,7 +62,8 @@ func (d *desk) session(m *memory, c *client, wake func()) *Session {
 		if s.ticket == nil {
 			s.ticket = new(Ticket)
 		}
-		s.ticket.wake, s.ticket.Impatient = wake, m.hurried
+		s.ticket.SetWake(wake)
+		s.ticket.Impatient = m.hurried
 	}
 	s.wake = wake
 	s.lastRequest, s.login, s.client = &c.lastRequest, c.login, c
@@ -76,8 +77,7 @@ func (s *Session) atRest() bool { return len(s.out) == s.taken && s.restsOnceSen
 func (s *Session) restsOnceSent() bool {
 	queued := s.op.Lock != nil && s.op.Lock.Waits // a wait keeps all of that
 	return (!s.waiting || queued) && len(s.in) == s.begin && len(s.marks) == 0 && !s.parser.Swallowing() &&
-		s.claim == nil && !s.pointed() && !s.eof && !s.ending && s.tx == nil && s.transfer == nil && s.dump == 0 && s.listing == 0 && s.locks == nil && s.prepared == nil &&
-		s.long == nil
+		s.claim == nil && !s.pointed() && !s.eof && !s.ending && s.tx == nil && s.transfer == nil && s.list == nil && s.long == nil
 }
 
 // leave takes back a session that is at rest.
@@ -89,7 +89,7 @@ func (d *desk) leave(s *Session, m *memory) {
 		s.ticket, s.waiting = nil, false
 		s.forget()
 	} else {
-		s.ticket.wake = nil
+		s.ticket.SetWake(nil)
 	}
 	s.wake, s.lastRequest, s.login, s.client = nil, nil, nil, nil
 	if len(d.sessions) < deskSessions {

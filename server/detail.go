@@ -97,21 +97,24 @@ func (s *Session) detailStats() {
 		s.followDetail()
 		s.line("OK")
 	case "dump":
-		s.listing, s.list = 1, (*Session).listPrefixes
+		s.list = s.listPrefixes()
 	default:
 		s.line("CLIENT_ERROR usage: stats detail on|off|dump")
 	}
 }
 
-// listPrefixes lists some prefixes. s.listing is the next one, counted from 1.
-func (s *Session) listPrefixes() {
-	var found [prefixesPerStep]prefixCounts
-	n := s.env.stats.detail.some(s.listing-1, found[:])
-	for _, p := range found[:n] {
-		s.putRow("PREFIX", escapeIfUnsafe(p.prefix), fmt.Sprintf("get %d hit %d set %d del %d", p.gets, p.hits, p.sets, p.deletes))
-	}
-	if s.listing += n; n < len(found) {
-		s.listing = 0
-		s.putEnd()
+// listPrefixes lists the counts of all prefixes.
+func (s *Session) listPrefixes() listFunc {
+	next := 0
+	return func() bool {
+		var found [prefixesPerStep]prefixCounts
+		n := s.env.stats.detail.some(next, found[:])
+		for _, p := range found[:n] {
+			s.putRow("PREFIX", escapeIfUnsafe(p.prefix), fmt.Sprintf("get %d hit %d set %d del %d", p.gets, p.hits, p.sets, p.deletes))
+		}
+		if next += n; n < len(found) {
+			s.putEnd()
+		}
+		return n < len(found)
 	}
 }

@@ -7,7 +7,7 @@
 //	Session.Step           parses a request (package wire)
 //	Session.authorize      refuses what the user may not do
 //	Session.plan           translates it for the database
-//	Executor.Execute       runs it at one instant, or lets it wait for a condition
+//	Backend.Execute        runs it atomically, now or after a wait
 //	Session.encode         puts the reply into the session's output
 //	Session.mark           notes the log position that the reply rests on
 //	Session.settle         lets it go once the log is stable up to there

@@ -1,22 +1,14 @@
 package server
 
 import (
-	"bytes"
 	"math"
 	"strconv"
+	"sync"
 
+	"weensydb/internal/backend"
 	"weensydb/store"
 	"weensydb/wire"
 )
-
-// An inspector is an Executor that can tell more about its items.
-type inspector interface {
-	// ScanLengths is like Scan, but passes the length of each value.
-	ScanLengths(bucket int, visit func(key []byte, it *store.Item, length int)) (position uint64)
-
-	// OldestAccess returns when the items next in line for eviction were last used, in Unix ms.
-	OldestAccess() int64
-}
 
 // maxSlabClass is memcached's highest class number. All items here are in class 1.
 const maxSlabClass = 63
@@ -27,9 +19,7 @@ func (s *Session) beginCacheDump() {
 	class, classErr := strconv.ParseUint(string(s.req.Key), 10, 32)
 	complete := s.req.NextKey()
 	limit, limitErr := strconv.ParseUint(string(s.req.Key), 10, 32)
-	switch _, supported := s.env.Executor.(inspector); {
-	case !supported:
-		s.line(wire.ErrUnknown)
+	switch {
 	case !complete:
 		s.line("CLIENT_ERROR bad command line")
 	case classErr != nil || limitErr != nil:
@@ -39,9 +29,9 @@ func (s *Session) beginCacheDump() {
 	case class != 1:
 		s.putEnd()
 	case limit == 0:
-		s.beginDump(math.MaxUint64)
+		s.list = &dump{left: math.MaxUint64}
 	default:
-		s.beginDump(limit)
+		s.list = &dump{left: limit}
 	}
 }
 
@@ -49,64 +39,72 @@ func (s *Session) beginCacheDump() {
 // client could not tell a search for a rare prefix from a server that hangs.
 const keysPerSign = 1 << 16
 
-// beginKeys answers keys.
-func (s *Session) beginKeys() {
-	s.req.Arg = bytes.Clone(s.req.Arg) // the input buffer may move during the dump
-	s.beginDump(math.MaxUint64)
+// A dump lists items, a bucket at a time. It sees each item that exists throughout exactly once.
+type dump struct {
+	prefix   string
+	left     uint64 // items that it may still list
+	bucket   int    // the next one
+	room     int    // bytes that this bucket was found to need, or 0
+	examined int
+	query    *backend.Query // in progress, or nil
 }
 
-func (s *Session) beginDump(limit uint64) { s.dump, s.dumpLeft = 1, limit }
+// scans are queries with the memory for a bucket, which a stalled dump must not keep.
+var scans = sync.Pool{New: func() any { return &backend.Query{Kind: backend.Scan} }}
 
-// dumpBucket puts one bucket of a dump into the output, and the end after the
-// last. A dump sees each item that is there all the time, once.
-func (s *Session) dumpBucket() {
-	if !s.require(s.dumpRoom) {
-		s.ending = !s.postpone() // a dump that is cut short must not look whole
-		return
-	}
-	scan := s.env.Executor.Scan
-	if s.req.Op == wire.Stats {
-		scan = s.env.Executor.(inspector).ScanLengths
-	}
-	var scratch []byte
-	written, needed, left := 0, 0, s.dumpLeft
-	now := s.env.Executor.Now()
-	position := scan(s.dump-1, func(key []byte, it *store.Item, size int) {
-		if left == 0 {
-			return
+func (d *dump) step(s *Session) bool {
+	if d.query == nil {
+		if !s.require(d.room) {
+			s.ending = !s.postpone() // a dump that is cut short must not look whole
+			return false
 		}
-		left--
-		if s.req.Op == wire.ListKeys && !bytes.HasPrefix(key, s.req.Arg) {
-			return
-		}
-		scratch = s.appendDumpLine(scratch[:0], key, it, size, now)
-		if written == needed && s.reserve(len(scratch)+rowOverhead) {
-			s.out = append(s.out, scratch...)
-			written += len(scratch)
-		}
-		needed += len(scratch)
-	})
-	if written < needed { // scan the bucket again when all of it fits
-		s.out, s.dumpRoom = s.out[:len(s.out)-written], needed+replyRoom
-		return
+		d.query = scans.Get().(*backend.Query)
+		d.query.Bucket, d.query.Range.Prefix, d.query.Lengths = d.bucket, d.prefix, s.req.Op == wire.Stats
 	}
-	s.dump++
-	sign := s.req.Op == wire.ListKeys && left/keysPerSign != s.dumpLeft/keysPerSign
-	s.dumpRoom, s.dumpLeft = 0, left
+	q := d.query
+	if !s.ask(q) {
+		return false
+	}
+	d.query = nil
+	defer scans.Put(q)
+	entries := q.Entries[:min(uint64(len(q.Entries)), d.left)]
+	if d.room = s.putEntries(entries); d.room > 0 {
+		return false // scan the bucket again when all of it fits
+	}
+	sign := s.req.Op == wire.ListKeys && d.examined/keysPerSign != (d.examined+q.Examined)/keysPerSign
+	d.bucket, d.left, d.examined = d.bucket+1, d.left-uint64(len(entries)), d.examined+q.Examined
 	switch {
-	case s.dump <= store.Buckets && left > 0:
+	case d.bucket < store.Buckets && d.left > 0:
 		if sign {
 			s.line("SCANNING")
 			s.flushing = true
 		}
+		return false
 	case s.req.Op == wire.MGDump:
 		s.line("EN")
-		s.dump = 0
 	default:
 		s.putEnd()
-		s.dump = 0
 	}
-	s.mark(position)
+	return true
+}
+
+// putEntries puts all entries into the output and returns 0, or none and returns the room they need.
+func (s *Session) putEntries(entries []backend.Entry) int {
+	var line []byte
+	written, needed, now := 0, 0, s.env.Backend.Now()
+	for i := range entries {
+		line = s.appendDumpLine(line[:0], entries[i].Key, &entries[i].Item, entries[i].Size, now)
+		if written == needed && s.reserve(len(line)+rowOverhead) {
+			s.out = append(s.out, line...)
+			written += len(line)
+		}
+		needed += len(line)
+	}
+	if written == needed {
+		return 0
+	}
+	s.out = s.out[:len(s.out)-written]
+	return needed + replyRoom
 }
 
 // appendDumpLine appends one item. size is the length of its value for cachedump, and the

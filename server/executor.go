@@ -1,14 +1,19 @@
 package server
 
 import (
-	"sync/atomic"
+	"context"
+	"errors"
+	"iter"
+	"sort"
 
+	"weensydb/internal/backend"
+	"weensydb/internal/watch"
 	"weensydb/lock"
 	"weensydb/store"
 )
 
-// Executor is the database as sessions see it. It is called from many sessions
-// at once and never blocks.
+// Executor is a database that a program supplies to a Server. It is called from many
+// sessions at once and never blocks.
 type Executor interface {
 	// Now is the time that requests take effect at, in Unix milliseconds. It
 	// never goes back.
@@ -58,27 +63,48 @@ type Executor interface {
 	SetMemory(n int64)
 }
 
-// Ticket is how a request waits for a condition without a thread: whoever makes
-// the condition true completes the ticket, and the session goes on.
-type Ticket struct {
-	// Cancel ends the wait, if it can be ended; Abandon calls it. The Executor sets
-	// it before Execute returns.
-	Cancel func()
-
-	// Impatient: its requests do not wait for what a prepared transaction holds.
-	Impatient bool
-
-	wake func()
-	done atomic.Bool
-}
+// Ticket is how a request waits for a condition without a thread: whoever makes the condition
+// true calls its method Complete, and the session goes on. Its field Cancel, a func(), ends the
+// wait if that is possible; the Executor sets it before Execute returns. Its field Impatient says
+// that the request must not wait for a key that a prepared transaction holds.
+type Ticket = backend.Ticket
 
 // NewTicket returns the ticket of a request that no session has made: wake is called
 // when it is completed.
-func NewTicket(wake func()) *Ticket { return &Ticket{wake: wake} }
+func NewTicket(wake func()) *Ticket { return backend.NewTicket(wake) }
 
-// Complete tells the session that its result is there.
-func (t *Ticket) Complete() {
-	wake := t.wake // once t is done, its session may use it for something else
-	t.done.Store(true)
-	wake()
+// executorBackend makes an Executor a backend.Backend. What an Executor lacks is unsupported.
+type executorBackend struct{ Executor }
+
+func (e executorBackend) Execute(req *store.Request, res *store.Result, t *Ticket) bool {
+	t.Restrict(req)
+	return e.Executor.Execute(req, res, t)
 }
+
+func (e executorBackend) Query(q *backend.Query, _ *Ticket) bool {
+	switch {
+	case q.Kind == backend.Stats, q.Kind == backend.ItemStats:
+		q.Stats = e.Stats()
+	case q.Kind == backend.SetMemory:
+		e.SetMemory(q.Memory)
+	case q.Kind == backend.Prepared:
+		q.Prepared, q.Barrier = e.Prepared()
+	case q.Kind == backend.Locks:
+		q.Locks, q.Barrier = e.Locks(q.Range.Prefix)
+		q.Locks = q.Locks[sort.Search(len(q.Locks), func(i int) bool { return q.Locks[i].Name > q.Range.After }):]
+	case q.Kind == backend.Scan && !q.Lengths:
+		q.Barrier = e.Scan(q.Bucket, q.Collector())
+	default:
+		q.Err = errors.ErrUnsupported
+	}
+	return true
+}
+
+func (e executorBackend) Snapshot(t backend.Transfer) { e.Executor.Snapshot(t.Receiver.(*Transfer)) }
+
+func (executorBackend) Watch(context.Context, watch.Request) iter.Seq2[watch.Event, error] {
+	return func(yield func(watch.Event, error) bool) { yield(watch.Event{}, watch.ErrNoLog) }
+}
+
+func (executorBackend) Position(context.Context) (uint64, error) { return 0, watch.ErrNoLog }
+func (executorBackend) Prefetch([][]byte)                        {}

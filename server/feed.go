@@ -11,12 +11,6 @@ import (
 	"weensydb/lockcheck"
 )
 
-// A watcher is an Executor whose changes can be followed. Unlike its other methods, these block.
-type watcher interface {
-	Watch(ctx context.Context, r watch.Request) iter.Seq2[watch.Event, error]
-	Position(ctx context.Context) (uint64, error)
-}
-
 // A feed carries events from a goroutine, which may block, to a session, which may not.
 type feed struct {
 	cancel  context.CancelFunc

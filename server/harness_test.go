@@ -42,7 +42,7 @@ func openWith(t testing.TB, adjust func(*weensydb.Config)) *weensydb.DB {
 	if adjust != nil {
 		adjust(&config)
 	}
-	db, err := weensydb.Open(config)
+	db, err := open(config)
 	if err != nil {
 		t.Fatal(err)
 	}

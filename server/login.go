@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/auth"
+	"weensydb/internal/backend"
 	"weensydb/wire"
 )
 
@@ -238,7 +239,7 @@ func (s *Session) refuseAnonymous() {
 	l.requests++
 	s.ending = l.requests >= maxAnonymous || !s.anonymous() || s.parser.Swallowing()
 	// Binary clients ask for the version before they log in.
-	if rules[r.Op].scope != public && (r.Op != wire.Version || !s.binary()) {
+	if backend.Operations[r.Op].Names != backend.Public && (r.Op != wire.Version || !s.binary()) {
 		s.refuse(wire.ErrUnauthenticated)
 	}
 }

@@ -29,7 +29,6 @@ type loop struct {
 
 	desk       desk
 	round      round
-	prefetcher prefetcher // the Executor, or nil
 	vector     vector
 	sendQueues sendQueues
 	socks      []*sock // by descriptor
@@ -56,7 +55,6 @@ func newLoop(s *Server) (*loop, error) {
 		return nil, err
 	}
 	l := &loop{server: s, poller: p, began: epoch, desk: desk{env: &s.env}, round: newRound()}
-	l.prefetcher, _ = s.env.Executor.(prefetcher)
 	return l, nil
 }
 

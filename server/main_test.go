@@ -5,13 +5,19 @@ import (
 	"slices"
 	"testing"
 
+	"weensydb"
+
 	"go.uber.org/goleak"
 
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/late"
 	"weensydb/server"
 )
 
 var portable = flag.Bool("portable", false, "run all tests on the portable driver, also where there are event loops")
+
+// open opens the databases of the tests.
+var open = weensydb.Open
 
 // TestMain fails the package if any goroutine outlives the tests.
 func TestMain(m *testing.M) {
@@ -61,6 +67,34 @@ func TestPortableDriver(t *testing.T) {
 		"WatchEnd":         TestWatchEndsWithTheServer,
 		"WatchRights":      TestWatchEndsWhenRightsAreLost,
 		"AbortFrozen":      TestAbortWithAFrozenLog,
+	} {
+		if !testutil.Plain() || slices.Contains(inPlainRun, name) {
+			t.Run(name, test)
+		}
+	}
+}
+
+// TestLateBackend repeats tests through a backend that answers every call later, from another goroutine.
+func TestLateBackend(t *testing.T) {
+	open = late.Open
+	t.Cleanup(func() { open = weensydb.Open }) // after the parallel subtests
+	inPlainRun := []string{"Linearizable", "Dialect", "Prepared", "Prefixes", "CacheDump"}
+	for name, test := range map[string]func(*testing.T){
+		"Linearizable":   TestLinearizable,
+		"Dialect":        TestDialect,
+		"Memcached":      TestMemcached,
+		"Transactions":   TestTransactionStorm,
+		"LargeValues":    TestLargeValues,
+		"IdleMemory":     TestIdleKeepsNothing,
+		"Prepared":       TestWaitForPrepared,
+		"PreparedInVain": TestWaitForPreparedEnds,
+		"LockQueue":      TestLockQueue,
+		"LockWaitAtStop": TestLockWaitAtStop,
+		"Mailbox":        TestMailboxTake,
+		"Purge":          TestPurge,
+		"Prefixes":       TestLocksTakenTogetherNeedAllPrefixes,
+		"CacheDump":      TestCacheDump,
+		"Keys":           TestKeysOfARarePrefix,
 	} {
 		if !testutil.Plain() || slices.Contains(inPlainRun, name) {
 			t.Run(name, test)

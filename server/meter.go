@@ -2,51 +2,19 @@ package server
 
 import (
 	"math/bits"
-	"sync/atomic"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/counters"
 	"weensydb/wire"
 )
 
 // epoch is the origin of the monotonic times of meters and event loops.
-var epoch = time.Now()
+var epoch = counters.Epoch
 
-// maxOps bounds wire.Op, so that a set of them fits a uint64.
-const maxOps = 64
+const maxOps = counters.MaxOps
 
-// A requestKind selects a latency histogram.
-type requestKind uint8
-
-const (
-	otherKind requestKind = iota
-	readKind
-	writeKind
-	coordinationKind
-)
-
-var kindNames = [...]string{otherKind: "other", readKind: "read", writeKind: "write", coordinationKind: "coordination"}
-
-// kinds also says which requests have a Key that the slow log may show: all but otherKind.
-var kinds = [maxOps]requestKind{
-	wire.Get: readKind, wire.MetaGet: readKind, wire.MetaDebug: readKind,
-
-	wire.Set: writeKind, wire.Add: writeKind, wire.Replace: writeKind, wire.Append: writeKind, wire.Prepend: writeKind,
-	wire.CAS: writeKind, wire.CompareSet: writeKind, wire.Delete: writeKind, wire.Incr: writeKind, wire.Decr: writeKind,
-	wire.Touch: writeKind, wire.Exchange: writeKind, wire.FlushAll: writeKind,
-	wire.MetaSet: writeKind, wire.MetaDelete: writeKind, wire.MetaArith: writeKind,
-	wire.Commit: writeKind, wire.Prepare: writeKind, wire.CommitPrepared: writeKind, wire.AbortPrepared: writeKind,
-
-	wire.Lock: coordinationKind, wire.Renew: coordinationKind, wire.Unlock: coordinationKind, wire.Fence: coordinationKind,
-	wire.Send: coordinationKind, wire.Receive: coordinationKind, wire.Take: coordinationKind, wire.Ack: coordinationKind,
-}
-
-// A tally holds request counts and latencies. A server has many, and each session adds to
-// one of them, so that two threads rarely write to the same cache line.
-type tally struct {
-	commands [maxOps]atomic.Uint64
-	latency  [len(kindNames)]counters.Histogram
-}
+func classOf(op wire.Op) counters.Class { return backend.Operations[op].Class }
 
 // A span is a group of requests that are timed together: those of one turn.
 type span struct {
@@ -54,7 +22,7 @@ type span struct {
 	executed time.Duration // since epoch
 	position uint64        // that the last reply waits for
 	ops      uint64        // a bit for each wire.Op; 0 if the span is empty
-	requests [len(kindNames)]uint32
+	requests [counters.Classes]uint32
 	keyLen   uint8
 	key      [wire.MaxKeyLen]byte // of the first request that has one
 }
@@ -66,11 +34,11 @@ const maxSpans = 16
 // stores; the clock and the tally are used once per turn. A session that is at rest has
 // nothing in its meter that belongs to its connection.
 type meter struct {
-	tally    *tally        // nil if stats.unmetered
-	polled   time.Duration // when the event loop began its round; 0 without a loop
-	received time.Duration // when the latest input arrived
-	unread   int           // bytes of input that the last turn left
-	skip     int           // keys until the next sample; see observeKey
+	tally    *counters.Tally // nil if stats.unmetered
+	polled   time.Duration   // when the event loop began its round; 0 without a loop
+	received time.Duration   // when the latest input arrived
+	unread   int             // bytes of input that the last turn left
+	skip     int             // keys until the next sample; see observeKey
 
 	running wire.Op // of the current run of equal requests
 	run     uint16  // its length; it is not in counts yet
@@ -127,19 +95,19 @@ func (m *meter) uncount() {
 func (m *meter) busy() bool { return uint64(m.run)|m.counted|m.open.ops != 0 && m.tally != nil }
 
 func (p *span) nameAfter(r *wire.Request) {
-	if kinds[r.Op%maxOps] != otherKind {
+	if classOf(r.Op) != counters.Other {
 		p.keyLen = uint8(copy(p.key[:], r.Key))
 	}
 }
 
 func (p *span) add(op wire.Op, n uint32) {
 	p.ops |= 1 << (op % maxOps)
-	p.requests[kinds[op%maxOps]] += n
+	p.requests[classOf(op)] += n
 }
 
 // restart makes p empty. Its requests arrived at the given time.
 func (p *span) restart(arrived time.Duration) {
-	p.arrived, p.ops, p.keyLen, p.requests = arrived, 0, 0, [len(kindNames)]uint32{}
+	p.arrived, p.ops, p.keyLen, p.requests = arrived, 0, 0, [counters.Classes]uint32{}
 }
 
 // resumeTiming is called when a request that asked to wait for a lock or a message has its
@@ -168,7 +136,7 @@ func (s *Session) measure() {
 	}
 	for ; m.counted != 0; m.counted &= m.counted - 1 {
 		op := wire.Op(bits.TrailingZeros64(m.counted)) % maxOps
-		m.tally.commands[op].Add(uint64(m.counts[op]))
+		m.tally.Commands[op].Add(uint64(m.counts[op]))
 		m.open.add(op, uint32(m.counts[op]))
 		m.counts[op] = 0
 	}
@@ -178,7 +146,7 @@ func (s *Session) measure() {
 		return
 	}
 	// The replies before the last request do not wait for it.
-	if m.open.requests[kinds[m.last]]--; m.open.size() > 0 {
+	if m.open.requests[classOf(m.last)]--; m.open.size() > 0 {
 		s.endSpan()
 	}
 	m.open.restart(m.received)
@@ -234,10 +202,10 @@ func (s *Session) record(p *span, now time.Duration) {
 	took := now - p.arrived
 	for kind, n := range &p.requests {
 		if n > 0 {
-			s.meter.tally.latency[kind].Observe(took, uint64(n))
+			s.meter.tally.Latency[kind].Observe(took, uint64(n))
 		}
 	}
-	if took >= s.env.slowThreshold() {
+	if took >= s.env.stats.SlowThreshold {
 		s.logSlow(p, now)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/counters"
 	"weensydb/wire"
 )
 
@@ -24,17 +25,6 @@ func timed(s *Server, kind string) (n uint64) {
 		n += count
 	}
 	return n
-}
-
-func TestEveryOpFitsTheMeter(t *testing.T) {
-	if wire.Op(maxOps).Valid() {
-		t.Fatal("raise maxOps, and widen the sets of operations")
-	}
-	for op := wire.Op(0); op.Valid(); op++ {
-		if scope := rules[op].scope; (scope == oneKey || scope == twoKeys || scope == manyKeys) && kinds[op] == otherKind {
-			t.Errorf("%v names a key, and has no kind", op)
-		}
-	}
 }
 
 func TestCommandsAreCountedOnce(t *testing.T) {
@@ -66,9 +56,9 @@ func TestLatencyIncludesTheFsync(t *testing.T) {
 	waited := time.Since(executed)
 	l.sync(1)
 	drive(s, "")
-	e, _ := s.env.stats.slow.upTo(1)
-	if n := timed(server, "write"); n != 1 || e.ended-e.executed < waited || string(e.key[:e.keyLen]) != "k0" {
-		t.Fatalf("after the first fsync: %d timed; %q waited %v, want at least %v", n, e.key[:e.keyLen], e.ended-e.executed, waited)
+	e, _ := s.env.stats.Slow.UpTo(1)
+	if n := timed(server, "write"); n != 1 || e.FsyncWait < waited || e.Key != "k0" {
+		t.Fatalf("after the first fsync: %d timed; %q waited %v, want at least %v", n, e.Key, e.FsyncWait, waited)
 	}
 	l.sync(sets)
 	drive(s, "")
@@ -97,53 +87,24 @@ func TestWaitingRequestIsTimedOnItsOwn(t *testing.T) {
 	drive(s, "version") // later input does not restart its time
 	l.grant()
 	drive(s, "")
-	if e, n := s.env.stats.slow.upTo(9); n != 2 || e.commands() != "touch" || string(e.key[:e.keyLen]) != "lock" || e.ended-e.arrived < time.Hour {
-		t.Errorf("entry %d: %s %q took %v", n, e.commands(), e.key[:e.keyLen], e.ended-e.arrived)
+	if e, n := s.env.stats.Slow.UpTo(9); n != 2 || strings.Join(e.Commands(), ",") != "touch" || e.Key != "lock" || e.Duration < time.Hour {
+		t.Errorf("entry %d: %s %q took %v", n, strings.Join(e.Commands(), ","), e.Key, e.Duration)
 	}
 }
 
 func TestSlowLogThresholdAndLimit(t *testing.T) {
 	s, _ := meteredSession(newSlowLog())
-	s.env.SlowThreshold = 1000 * time.Hour
+	s.env.stats.SlowThreshold = 1000 * time.Hour
 	if drive(s, "get fast\r\n"); drive(s, "stats slowlog\r\n") != "END\r\n" {
 		t.Error("a fast request is in the slow log")
 	}
-	s.meter.polled = -s.env.SlowThreshold
-	for i := range 2 * slowEntries {
+	s.meter.polled = -s.env.stats.SlowThreshold
+	for i := range 2 * counters.SlowEntries {
 		drive(s, fmt.Sprintf("get k%d\r\n", i+1))
 	}
 	s.meter.polled = 0
 	out := drive(s, "stats slowlog\r\n")
-	if strings.Count(out, ":key ") != slowEntries || !strings.HasPrefix(out, "STAT 256:time ") || !strings.HasSuffix(out, "STAT 129:key k129\r\nEND\r\n") {
+	if strings.Count(out, ":key ") != counters.SlowEntries || !strings.HasPrefix(out, "STAT 256:time ") || !strings.HasSuffix(out, "STAT 129:key k129\r\nEND\r\n") {
 		t.Errorf("got %d entries: %.60q ... %q", strings.Count(out, ":key "), out, out[len(out)-60:])
-	}
-}
-
-func TestHotKeysSketch(t *testing.T) {
-	var h hotKeys
-	for i := range 100_000 { // 5%, 1% and unique keys
-		key := fmt.Sprint("cold", i)
-		if i%20 == 0 {
-			key = "hot"
-		} else if i%100 == 1 {
-			key = "warm"
-		}
-		h.add([]byte(key), time.Second)
-	}
-	keys, covered := h.top(hotWindow + time.Second)
-	if len(keys) != 2 || string(keys[0].key) != "hot" || string(keys[1].key) != "warm" || covered != hotWindow+time.Second {
-		t.Fatalf("got %v in %v", keys, covered)
-	}
-	if hot, warm := keys[0].samples, keys[1].samples; hot > 5000 || hot < 4500 || warm > 1000 || warm < 800 {
-		t.Errorf("counted %d of 5000 and %d of 1000", hot, warm)
-	}
-	for range hotMinSamples {
-		h.add([]byte("new"), 2*hotWindow)
-	}
-	if keys, covered := h.top(2 * hotWindow); len(keys) != 1 || string(keys[0].key) != "new" || covered != hotWindow {
-		t.Errorf("two windows later: %v in %v", keys, covered)
-	}
-	if keys, _ := h.top(100 * hotWindow); len(keys) != 0 {
-		t.Errorf("much later: %v", keys)
 	}
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"weensydb/internal/auth"
+	"weensydb/internal/backend"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -11,49 +12,42 @@ import (
 func (s *Session) plan(now int64) bool {
 	r, op := &s.req, &s.op
 	*op = store.Request{} // a literal with fields would be built on the stack and copied
-	op.Key, op.Value, op.Flags = r.Key, r.Value, r.Flags
+	op.Op, op.Key, op.Value, op.Flags = backend.Operations[r.Op].Store, r.Key, r.Value, r.Flags
 	if s.binary() {
 		s.planBinary(now)
 	}
 	switch r.Op {
 	case wire.Get:
-		op.Op = store.Get
 		if r.Touch {
 			op.Touch, op.Expiry = true, expiry(r.Exptime, now)
 		}
-	case wire.Set, wire.Add, wire.Replace, wire.Append, wire.Prepend:
-		op.Op = storeOps[r.Op]
+	case wire.Set, wire.Add, wire.Replace, wire.Append, wire.Prepend, wire.Touch:
 		op.Expiry = expiry(r.Exptime, now)
 	case wire.CAS:
-		op.Op, op.Expiry = store.Set, expiry(r.Exptime, now)
+		op.Expiry = expiry(r.Exptime, now)
 		op.HasCompare, op.Compare = true, r.Compare
 	case wire.CompareSet:
-		op.Op, op.Old = store.CompareSet, r.Old
+		op.Old = r.Old
 	case wire.Delete:
-		op.Op = store.Delete
 	case wire.Incr, wire.Decr:
-		op.Op, op.Delta = storeOps[r.Op], r.Delta
-	case wire.Touch:
-		op.Op, op.Expiry = store.Touch, expiry(r.Exptime, now)
+		op.Delta = r.Delta
 	case wire.Exchange:
-		op.Op, op.Key2 = store.Exchange, r.Key2
+		op.Key2 = r.Key2
 	case wire.FlushAll:
-		op.Op = store.Flush
 		if r.Exptime > 0 {
 			op.Expiry = expiry(r.Exptime, now)
 		}
 		s.env.stats.flushes.Add(1)
 	case wire.Advance:
-		op.Op, op.NewCAS = store.Advance, r.Delta
+		op.NewCAS = r.Delta
 	case wire.MetaDebug:
-		op.Op = store.Peek
 		s.env.stats.metas.Add(1)
 	case wire.MetaGet, wire.MetaSet, wire.MetaDelete, wire.MetaArith:
 		s.planMeta(now)
 	case wire.Lock, wire.Renew, wire.Unlock, wire.Send, wire.Receive, wire.Take, wire.Ack:
 		s.planCoordination()
 	case wire.CommitPrepared, wire.AbortPrepared:
-		op.Op, op.Owner, op.Admin = storeOps[r.Op], s.owner(), s.env.users && s.login.grant.Has(auth.Admin)
+		op.Owner, op.Admin = s.owner(), s.env.users && s.login.grant.Has(auth.Admin)
 	case wire.Purge:
 		s.planPurge()
 	case wire.Fence:
@@ -61,19 +55,11 @@ func (s *Session) plan(now int64) bool {
 		return s.tx != nil
 	case wire.Error:
 		// A cache must not go on serving what a set would have replaced.
-		op.Op = store.Delete
 		return r.Drop && s.env.Cache
 	default:
 		return false
 	}
 	return true
-}
-
-var storeOps = [...]store.Op{
-	wire.Set: store.Set, wire.Add: store.Add, wire.Replace: store.Replace,
-	wire.Append: store.Append, wire.Prepend: store.Prepend,
-	wire.Incr: store.Incr, wire.Decr: store.Decr,
-	wire.CommitPrepared: store.Commit, wire.AbortPrepared: store.Abort,
 }
 
 // planMeta translates what the flags of a meta request say.
@@ -90,17 +76,16 @@ func (s *Session) planMeta(now int64) {
 	op.Recache, op.RecacheAt, op.TouchFirst = m.Recache, expiry(m.RecacheTTL, now), m.TouchBeforeRecache
 	switch r.Op {
 	case wire.MetaGet:
-		op.Op, op.MayWin = store.Get, true // only its reply can tell the winner
+		// Only its reply can tell the winner, and a user who may only read could not renew the item.
+		op.MayWin = !s.env.users || s.login.grant.Has(auth.Write)
 	case wire.MetaSet:
 		op.Op = metaModes[m.Mode]
 		if m.Mode == 'E' {
 			op.HasCompare = false // memcached's add does not compare
 		}
 		op.Stale = m.Stale && m.HasCAS
-	case wire.MetaDelete:
-		op.Op = store.Delete
 	case wire.MetaArith:
-		op.Op, op.Delta, op.Initial = store.Incr, r.Delta, m.Initial
+		op.Delta, op.Initial = r.Delta, m.Initial
 		if m.Mode == 'D' {
 			op.Op = store.Decr
 		}

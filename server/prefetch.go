@@ -4,11 +4,9 @@ import (
 	"encoding/binary"
 	"math/bits"
 
+	"weensydb/internal/backend"
 	"weensydb/wire"
 )
-
-// A prefetcher is an Executor that can load items into the processor's cache ahead of their requests.
-type prefetcher interface{ Prefetch(keys [][]byte) }
 
 // maxPrefetch is how many keys are prefetched together.
 const maxPrefetch = 32
@@ -31,7 +29,7 @@ func (s *Session) prefetch(key []byte) {
 
 // prefetchFrom prefetches key together with the keys that follow it in the input.
 func (s *Session) prefetchFrom(key []byte) {
-	if len(s.req.Keys) == 0 && len(s.in) == s.begin || s.prefetcher == nil {
+	if len(s.req.Keys) == 0 && len(s.in) == s.begin {
 		return
 	}
 	if s.upcoming == nil {
@@ -44,12 +42,12 @@ func (s *Session) prefetchFrom(key []byte) {
 	}
 	requests := b.addRequests(s.parser.Dialect, s.in[s.begin:])
 	s.prefetched = max(b.n-1, requests/2) // lines without keys must not be scanned again for every key
-	b.flush(s.prefetcher)
+	b.flush(s.env.Backend)
 }
 
 // flush prefetches the keys and empties b. A single key gains nothing.
-func (b *keyBatch) flush(p prefetcher) {
-	if b.n > 1 && p != nil {
+func (b *keyBatch) flush(p backend.Backend) {
+	if b.n > 1 {
 		p.Prefetch(b.keys[:b.n])
 	}
 	clear(b.keys[:b.n])

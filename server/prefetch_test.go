@@ -11,7 +11,7 @@ import (
 
 // prefetchLog records what a session prefetches.
 type prefetchLog struct {
-	*slowLog
+	executorBackend
 	batches []string
 }
 
@@ -47,8 +47,9 @@ func TestPrefetch(t *testing.T) {
 		{"other command", wire.Memcache, "get a\r\nget b\r\nversion\r\nget c\r\nget d\r\n", []string{"a b", "c d"}},
 		{"incomplete value", wire.Memcache, "get a\r\nset b 0 0 1000\r\nget x\r\n", []string{"a b"}},
 	} {
-		l := &prefetchLog{slowLog: newSlowLog()}
-		client := &deskClient{desk: &desk{env: &env{Config: testConfig(l)}}, memory: memory{dialect: c.dialect}}
+		l, config := &prefetchLog{executorBackend: executorBackend{newSlowLog()}}, testConfig(nil)
+		config.Backend = l
+		client := &deskClient{desk: &desk{env: &env{Config: config}}, memory: memory{dialect: c.dialect}}
 		if client.say(c.in); !slices.Equal(l.batches, c.want) {
 			t.Errorf("%s: prefetched %q, want %q", c.name, l.batches, c.want)
 		}
@@ -64,7 +65,7 @@ func TestPrefetchScanIsBounded(t *testing.T) {
 		if n := new(keyBatch).addRequests(wire.Memcache, []byte(tail)); n > 2*maxPrefetch {
 			t.Errorf("%q: %d lines were scanned", filler, n)
 		}
-		s := newSession(wire.Memcache, &env{Config: testConfig(&prefetchLog{slowLog: newSlowLog()})}, func() {})
+		s := newSession(wire.Memcache, &env{Config: testConfig(newSlowLog())}, func() {})
 		s.in, s.req.Op, s.req.Keys = []byte(tail), wire.Get, []byte("  a")
 		scans := 0
 		for range keys {

@@ -16,7 +16,7 @@ func TestRecallIsGivenUp(t *testing.T) {
 	defer arena.Close()
 	table := store.New(store.Options{Log: store.NewCounter(1), Arena: arena, MaxItemSize: 1 << 10})
 	env := &env{Config: Config{
-		Executor: &tableExecutor{table: table}, Buffers: NewBuffers(1 << 20), Logger: slog.New(slog.DiscardHandler), MaxItemSize: 1 << 10,
+		Backend: executorBackend{&tableExecutor{table: table}}, Buffers: NewBuffers(1 << 20), Logger: slog.New(slog.DiscardHandler), MaxItemSize: 1 << 10,
 	}}
 	talk := func(pieces ...string) (replies string) {
 		s := newSession(wire.Memcache, env, func() {})

@@ -3,6 +3,8 @@ package server
 import (
 	"cmp"
 
+	"weensydb/internal/backend"
+	"weensydb/internal/backend/errs"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -47,13 +49,15 @@ func (s *Session) encode() {
 			s.fillItem(&it)
 			s.value(wire.AppendValue(s.out, r.Key, &it, r.WantCAS), "\r\n")
 		}
-	case r.Op == wire.Advance && s.res.Status == store.OK:
+	case s.res.Status != store.OK:
+		s.fail()
+	case r.Op == wire.Advance:
 		s.out = wire.AppendNumbers(s.out, "POSITION", s.res.Number)
 	case r.NoReply:
-	case (r.Op == wire.Incr || r.Op == wire.Decr) && s.res.Status == store.OK:
+	case r.Op == wire.Incr || r.Op == wire.Decr:
 		s.out = wire.AppendNumber(s.out, s.res.Number)
 	default:
-		s.line(classicStatus(r.Op, s.res.Status))
+		s.line(backend.Operations[r.Op].Reply)
 	}
 }
 
@@ -61,14 +65,10 @@ func (s *Session) encode() {
 func (s *Session) encodeWeensy() {
 	res := &s.res
 	switch {
-	case res.Status == store.NoMemory:
-		s.line(wire.ErrNoMemory)
-	case res.Status == store.Exists:
-		s.line("EXISTS")
 	case res.Status == store.NotFound && s.req.Op == wire.Get:
 		s.line("END")
-	case res.Status == store.NotFound:
-		s.line("NOT_FOUND")
+	case res.Status != store.OK:
+		s.fail()
 	case s.req.Op == wire.Get:
 		var it wire.Item
 		s.fillItem(&it)
@@ -82,45 +82,36 @@ func (s *Session) encodeWeensy() {
 	}
 }
 
-// classicStatus words the outcome of a classic command.
-func classicStatus(op wire.Op, status store.Status) string {
-	switch status {
-	case store.NotFound:
-		return "NOT_FOUND"
-	case store.NotStored:
-		return "NOT_STORED"
-	case store.Exists:
-		return "EXISTS"
-	case store.NonNumeric:
-		return wire.ErrNonNumeric
-	case store.NoMemory:
-		return wire.ErrNoMemory
+// status returns the meaning of the result of op.
+func (s *Session) status() *backend.Status { return backend.StatusOf(&s.op, s.res.Status) }
+
+// fail answers with the reply of a status other than a success. An unknown status ends the
+// session, and is reported even to a request with noreply.
+func (s *Session) fail() {
+	status := s.status()
+	switch {
+	case status.Stage == backend.Unknown:
+		go s.env.Logger.Error("a request ended with an unexpected status", "request", s.req.Op.String(), "error", status.Message)
+		s.line(status.Reply)
+		s.ending = true
+		return
+	case status.Err == errs.Denied:
+		s.env.Gate.Denied.Add(1)
 	}
-	switch op {
-	case wire.Delete:
-		return "DELETED"
-	case wire.Touch:
-		return "TOUCHED"
-	case wire.Exchange:
-		return "EXCHANGED"
-	case wire.FlushAll:
-		return "OK"
-	default:
-		return "STORED"
-	}
+	s.errorLine(status.Reply)
 }
 
 // encodeMeta answers a meta request. Quiet hides what the client expects.
 func (s *Session) encodeMeta() {
 	r, res := &s.req, &s.res
 	m := &r.Meta
-	switch {
-	case res.Status == store.NonNumeric:
-		s.line(wire.ErrNonNumeric)
-	case res.Status == store.NoMemory && r.Op != wire.MetaGet:
-		s.line(wire.ErrNoMemory)
-	case r.Op == wire.MetaGet:
+	if r.Op == wire.MetaGet {
 		s.encodeMetaGet()
+		return
+	}
+	switch code := s.status().Meta; {
+	case code == "":
+		s.fail()
 	case r.Op == wire.MetaDebug:
 		if res.Status != store.OK {
 			s.line("EN")
@@ -138,9 +129,9 @@ func (s *Session) encodeMeta() {
 		if res.Status == store.OK {
 			size, cas = res.ValueLen, res.Item.CAS
 		}
-		s.out = wire.AppendMetaSet(s.out, r, metaStatus[res.Status], size, cas)
+		s.out = wire.AppendMetaSet(s.out, r, code, size, cas)
 	default:
-		s.out = wire.AppendMetaStatus(s.out, r, metaStatus[res.Status])
+		s.out = wire.AppendMetaStatus(s.out, r, code)
 	}
 }
 
@@ -187,8 +178,6 @@ func (s *Session) value(out []byte, end string) {
 	s.base -= uint64(gap) // what is sent counts on from where it did
 	s.out = append(out[:len(out)+gap+len(v)], end...)
 }
-
-var metaStatus = [...]string{store.OK: "HD", store.NotFound: "NF", store.NotStored: "NS", store.Exists: "EX"}
 
 // fillItem sets the fields that every reply with a value needs. Only meta replies need more.
 func (s *Session) fillItem(w *wire.Item) {
@@ -259,5 +248,17 @@ func (s *Session) putEnd() {
 func (s *Session) errorLine(err string) {
 	if !s.req.NoReply {
 		s.line(err)
+	}
+}
+
+// encodeSettled answers commit and abort of a prepared transaction.
+func (s *Session) encodeSettled() {
+	switch abort, status := s.req.Op == wire.AbortPrepared, s.res.Status; {
+	case status == store.OK && abort:
+		s.line("OK")
+	case status == store.OK, status == store.Decided && abort:
+		s.out = wire.AppendID(s.out, "COMMITTED", s.res.Number)
+	default:
+		s.fail()
 	}
 }

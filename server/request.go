@@ -1,15 +1,14 @@
 package server
 
 import (
+	"weensydb/internal/backend"
 	"weensydb/store"
-	"weensydb/wire"
 )
 
 // handle begins the request that was just parsed, from the bytes in sent.
 func (s *Session) handle(sent []byte) {
 	now := s.now()
-	checked := s.env.guarded && !s.routine()
-	if checked && !s.authorize() {
+	if s.env.guarded && !s.routine() && !s.authorize() {
 		return
 	}
 	s.count()
@@ -24,9 +23,6 @@ func (s *Session) handle(sent []byte) {
 		s.answer()
 		s.efforts--
 	default:
-		if checked && s.env.users {
-			s.restrict()
-		}
 		s.execute()
 	}
 	if s.repeat {
@@ -34,16 +30,16 @@ func (s *Session) handle(sent []byte) {
 	}
 }
 
-// submit hands op to the Executor, and reports whether res has the result. Otherwise it waits.
+// submit hands op to the backend, and reports whether res has the result. Otherwise it waits.
 func (s *Session) submit() bool {
 	if s.op.Lock == nil {
 		s.prefetch(s.op.Key)
 	}
 	s.op.Now = s.now()
-	if s.ticket.done.Load() { // a store would be a memory barrier for every request
-		s.ticket.done.Store(false)
+	if s.ticket.Reset(); s.env.users {
+		s.ticket.Grant = s.login.grant
 	}
-	s.waiting = !s.env.Executor.Execute(&s.op, &s.res, s.ticket)
+	s.waiting = !s.env.Backend.Execute(&s.op, &s.res, s.ticket)
 	switch {
 	case !s.waiting:
 		s.executed()
@@ -51,6 +47,30 @@ func (s *Session) submit() bool {
 		s.GiveUp()
 	}
 	return !s.waiting
+}
+
+// collect goes on with op, whose wait has ended.
+func (s *Session) collect() {
+	if s.queued() {
+		s.resumeTiming()
+	}
+	s.waiting = false
+	s.ticket.Collect(&s.op, &s.res)
+	s.ticket.Reset() // or an idle connection would keep the result in memory
+	if s.res.Status.Again() {
+		s.execute()
+		return
+	}
+	s.executed()
+	// The backend may have returned the values in its own memory, and it is too late to refuse them.
+	if n := backend.ValueBytes(&s.op, &s.res); s.tx != nil {
+		s.forceRoom(s.repliesRoom() + n)
+	} else if s.op.Lock == nil {
+		s.forceRoom(valueRoom + n + valueRoom)
+	}
+	if s.reply() {
+		s.held = true // the next key, once there is room
+	}
 }
 
 // executed counts the effort of what was executed.
@@ -81,38 +101,27 @@ func (s *Session) reply() bool {
 		s.replyTransaction()
 		return false
 	}
-	switch s.res.Status {
-	case store.NoRoom:
+	if s.res.Status == store.NoRoom {
 		if s.held = s.postpone(); s.held {
 			return false // it has not happened, and is executed again
 		}
-		s.line(wire.ErrNoMemoryGet)
-	case store.NoDisk:
-		s.errorLine(wire.ErrNoDisk)
-	case store.LogFailed:
-		s.errorLine(wire.ErrStorage)
-	case store.TimedOut:
-		s.errorLine(wire.ErrHeld)
-	default:
-		if (s.res.Status != store.OK || s.op.Lock != nil) && !s.encodable() {
-			s.unexpected()
-			break
-		}
-		if s.op.Lock != nil {
-			if s.purging() {
-				s.newest = max(s.newest, s.res.Position)
-				return true
-			}
-			s.replyMessage()
-			return false
-		}
+	}
+	switch {
+	case s.res.Status != store.OK && s.status().Stage != backend.Executed:
+		s.fail()
+		s.mark(s.res.Position)
+		s.laterKey = false
+	case s.op.Lock == nil:
 		s.observeKey()
 		s.encode()
 		s.mark(s.res.Position)
 		return s.nextKey()
+	case s.purging():
+		s.newest = max(s.newest, s.res.Position)
+		return true
+	default:
+		s.replyMessage()
 	}
-	s.mark(s.res.Position)
-	s.laterKey = false
 	return false
 }
 

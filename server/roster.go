@@ -25,7 +25,7 @@ type client struct {
 
 func (c *client) init(nc net.Conn, e *env) {
 	c.remote, c.local = address(nc.RemoteAddr()), unique.Make(address(nc.LocalAddr()))
-	c.lastRequest.Store(e.Executor.Now())
+	c.lastRequest.Store(e.Backend.Now())
 	c.login = e.newLogin(nc)
 }
 

@@ -55,7 +55,7 @@ func (l *loop) serve(events []syscall.EpollEvent) {
 			}
 		}
 	}
-	r.keys.flush(l.prefetcher)
+	r.keys.flush(l.server.env.Backend)
 	for _, e := range events {
 		if c := l.socks[e.Fd]; c != nil {
 			l.turn(c)

@@ -28,6 +28,7 @@ type roundRig struct {
 // hookedLog calls before, if set, ahead of each request.
 type hookedLog struct {
 	prefetchLog
+	log    *slowLog
 	before func()
 }
 
@@ -35,8 +36,8 @@ func (l *hookedLog) Execute(req *store.Request, res *store.Result, t *Ticket) bo
 	if l.before != nil {
 		l.before()
 	}
-	defer func() { l.sync(max(l.Stable(), res.Position)) }()
-	return l.slowLog.Execute(req, res, t)
+	defer func() { l.log.sync(max(l.Stable(), res.Position)) }()
+	return l.log.Execute(req, res, t)
 }
 
 // bothWays runs a test with io_uring, and with ordinary system calls.
@@ -68,8 +69,10 @@ func (r *roundRig) needRing() {
 }
 
 func newRoundRig(t *testing.T, clients int) *roundRig {
-	r := &roundRig{T: t, log: &hookedLog{prefetchLog: prefetchLog{slowLog: newSlowLog()}}}
-	s := New(testConfig(r.log))
+	log, config := newSlowLog(), testConfig(nil)
+	r := &roundRig{T: t, log: &hookedLog{prefetchLog: prefetchLog{executorBackend: executorBackend{log}}, log: log}}
+	config.Backend = r.log
+	s := New(config)
 	var err error
 	if r.loop, err = newLoop(s); err != nil {
 		t.Fatal(err)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -15,6 +16,7 @@ import (
 
 	"weensydb/internal/admission"
 	"weensydb/internal/auth"
+	"weensydb/internal/backend"
 	"weensydb/internal/handover"
 	"weensydb/lockcheck"
 	"weensydb/wire"
@@ -48,6 +50,9 @@ type Config struct {
 	// and Allow. If it is nil, the Server has its own.
 	Gate *admission.Gate
 
+	// Backend, if set, replaces Executor. It is for this module's own databases.
+	Backend backend.Backend
+
 	// Deprecated: Share has no effect.
 	Share *handover.Share
 }
@@ -75,8 +80,9 @@ type Server struct {
 	cutOff   context.Context // ends with Abort, or when Shutdown stops waiting
 	cutNow   context.CancelFunc
 	sessions sync.WaitGroup
-	cut      atomic.Bool // connections are to be closed at once
-	portable bool        // there are no loops
+	callers  *backend.Callers // of the RPC API
+	cut      atomic.Bool      // connections are to be closed at once
+	portable bool             // there are no loops
 
 	openLoops, closeLoops sync.Once
 	loops                 loops
@@ -111,14 +117,24 @@ func New(c Config) *Server {
 		listeners: map[net.Listener]wire.Dialect{},
 	}
 	s.cutOff, s.cutNow = context.WithCancel(context.Background())
+	s.callers = backend.NewCallers(s.cutOff.Done())
+	if c.Backend == nil {
+		s.env.Backend = executorBackend{c.Executor}
+	}
 	s.env.users = c.Guard.HasUsers()
 	s.env.guarded = s.env.users || c.DisableFlush || c.DisableDump
 	if c.Gate == nil {
 		s.env.Gate = admission.NewGate(admission.Limits{MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr, Allow: c.Allow}, c.Buffers.budget())
 	}
-	s.env.stats.started = time.Now()
+	s.env.stats.Started, s.env.stats.SlowThreshold = time.Now(), cmp.Or(c.SlowThreshold, defaultSlowThreshold)
 	s.env.someConns, s.env.server = s.someConns, s
 	return s
+}
+
+// Direct returns the database as this module's RPC API uses it. Its calls appear in the Server's
+// statistics, and Shutdown waits for them.
+func (s *Server) Direct() backend.Host {
+	return backend.Host{Backend: s.env.Backend, Callers: s.callers, Stats: &s.env.stats.Requests}
 }
 
 // Serve accepts connections of one dialect until Shutdown, and closes l.
@@ -302,6 +318,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	all := make(chan struct{})
 	go func() {
 		s.sessions.Wait()
+		s.callers.Wait()
 		close(all)
 	}()
 	select {
@@ -348,6 +365,7 @@ func (s *Server) close() []net.Listener {
 		s.closing = true
 		s.drainEnd = time.Now().Add(drainQuiet)
 		close(s.done)
+		s.callers.Stop()
 	}
 	return slices.Collect(maps.Keys(s.listeners))
 }

@@ -3,7 +3,6 @@ package server
 import (
 	"sync/atomic"
 
-	"weensydb/lock"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -81,19 +80,13 @@ type Session struct {
 	instant  int64     // see now; 0 until it is asked for
 	transfer *Transfer // a snapshot or a watch that the client has asked for, or nil
 	tx       *transaction
-	rejected *rejection      // or nil
-	long     *longGet        // or nil
-	repeat   bool            // the request that was just parsed is postponed, and will be parsed again
-	owing    bool            // the message in op waits for room in out
-	locks    *lock.Range     // the rest of a list that is under way
-	prepared []store.Holding // the same
-	told     int             // how many keys of the first of these are in the output
-	listed   int64           // bytes that such a list costs
-	dump     int             // the next bucket of a dump that is under way, counted from 1
-	dumpRoom int             // bytes that this bucket was found to need, or 0
-	dumpLeft uint64          // items that the dump may still list
-	listing  int             // where list goes on; 0 if no statistics are being listed
-	list     func(*Session)  // puts the next few of them into the output
+	rejected *rejection // or nil
+	long     *longGet   // or nil
+	repeat   bool       // the request that was just parsed is postponed, and will be parsed again
+	owing    bool       // the message in op waits for room in out
+	list     listing    // the reply under way, or nil
+	asking   bool       // list waits for the answer to a query
+	listed   int64      // bytes that list holds in the budget
 
 	out      []byte // [taken:] is output that is not sent
 	taken    int
@@ -108,9 +101,8 @@ type Session struct {
 	unanswered bool // a request was executed after the last reply, as with noreply
 	laterKey   bool // op is not the first key of its get
 
-	prefetcher prefetcher // the Executor, or nil
-	upcoming   *keyBatch  // allocated for the first pipeline or multi-get
-	prefetched int        // keys that are still to be executed or queued
+	upcoming   *keyBatch // allocated for the first pipeline or multi-get
+	prefetched int       // keys that are still to be executed or queued
 
 	account
 	meter meter
@@ -123,10 +115,8 @@ type Session struct {
 // newSession returns a session that calls wake, from any goroutine, when a wait
 // has ended.
 func newSession(d wire.Dialect, e *env, wake func()) *Session {
-	s := &Session{dialect: d, env: e, wake: wake, ticket: new(Ticket), lastRequest: new(atomic.Int64)}
+	s := &Session{dialect: d, env: e, wake: wake, ticket: NewTicket(wake), lastRequest: new(atomic.Int64)}
 	s.parser = wire.Parser{Dialect: d, MaxItemSize: e.MaxItemSize, LongGets: true}
-	s.ticket.wake = wake
-	s.prefetcher, _ = e.Executor.(prefetcher)
 	s.meter = e.stats.newMeter()
 	s.res.Room, s.res.Stream = s.room, s.mayStream
 	return s
@@ -167,7 +157,7 @@ func (s *Session) Served() uint64 { return s.served }
 
 // Waiting reports whether a request waits for a condition.
 func (s *Session) Waiting() bool {
-	return s.waiting && !s.ticket.done.Load() || s.transfer != nil && !s.transferReady() || s.starved && !s.claim.Granted() ||
+	return (s.waiting || s.asking) && !s.ticket.Done() || s.transfer != nil && !s.transferReady() || s.starved && !s.claim.Granted() ||
 		s.hashing()
 }
 
@@ -190,7 +180,7 @@ func (s *Session) EOF() {
 // GiveUp ends the wait for a lock or a message, if there is one, before its time.
 func (s *Session) GiveUp() {
 	if s.waiting {
-		s.env.Executor.Abandon(s.ticket)
+		s.env.Backend.Abandon(s.ticket)
 	}
 }
 
@@ -220,7 +210,7 @@ func (s *Session) Step() Want {
 		case s.efforts <= 0 && s.more():
 			s.env.stats.yields.Add(1)
 			return WantTurn
-		case (s.waiting || s.starved || s.transfer != nil || s.repeat) && s.Waiting(): // mostly without a call
+		case (s.waiting || s.asking || s.starved || s.transfer != nil || s.repeat) && s.Waiting(): // mostly without a call
 			return WantInput
 		case !s.roomForReply(): // who goes on may have given back what there was
 			return WantFlush
@@ -228,19 +218,7 @@ func (s *Session) Step() Want {
 			s.collectGrant()
 			continue
 		case s.waiting:
-			if s.queued() {
-				s.resumeTiming()
-			}
-			s.waiting = false
-			s.op.Lock.Complete(&s.res)
-			if !s.res.Status.Again() {
-				s.executed()
-			}
-			if s.res.Status.Again() {
-				s.execute()
-			} else if s.reply() {
-				s.held = true // the next key, once there is room
-			}
+			s.collect()
 			continue
 		case s.held:
 			if s.execute(); s.held && !s.starved {
@@ -251,27 +229,11 @@ func (s *Session) Step() Want {
 			s.transferSome()
 			s.efforts--
 			continue
-		case s.dump > 0:
-			s.dumpBucket()
-			s.efforts--
-			continue
-		case s.listing > 0:
-			s.list(s)
-			s.mark(0)
-			s.efforts--
+		case s.list != nil:
+			s.stepList()
 			continue
 		case s.owing:
 			s.replyMessage()
-			continue
-		case s.locks != nil:
-			s.listLocks()
-			s.mark(0)
-			s.efforts--
-			continue
-		case s.prepared != nil:
-			s.listPrepared()
-			s.mark(0)
-			s.efforts--
 			continue
 		case s.long != nil:
 			if !s.stepLongGet() {
@@ -330,14 +292,14 @@ func (s *Session) more() bool { return len(s.in) > s.begin || s.inProgress() }
 
 // inProgress reports whether a request has begun to execute and is not fully answered.
 func (s *Session) inProgress() bool {
-	return s.pointed() || s.transfer != nil || s.dump > 0 || s.listing > 0 || s.locks != nil || s.prepared != nil || s.long != nil
+	return s.pointed() || s.transfer != nil || s.list != nil || s.long != nil
 }
 
 // now is the time of this turn, in Unix ms. One look at the clock does for all its requests: they
 // had arrived before, and are answered afterwards.
 func (s *Session) now() int64 {
 	if s.instant == 0 {
-		s.instant = s.env.Executor.Now()
+		s.instant = s.env.Backend.Now()
 		s.lastRequest.Store(s.instant)
 	}
 	return s.instant
@@ -349,11 +311,11 @@ func (s *Session) abort() {
 	if f := s.following(); f != nil && f.open {
 		s.stopWatch(f, stopUnavailable)
 	}
-	s.stable = s.env.Executor.Stable()
+	s.stable = s.env.Backend.Stable()
 	unknown := s.Waiting() || s.following() != nil || s.newest > s.stable
 	s.settle()
 	if s.waiting {
-		s.env.Executor.Abandon(s.ticket)
+		s.env.Backend.Abandon(s.ticket)
 	}
 	if s.transfer != nil {
 		s.endTransfer()
@@ -365,7 +327,7 @@ func (s *Session) abort() {
 	kept := max(s.taken, int(s.free-s.base))
 	discarded := s.out[kept:]
 	s.out = s.out[:kept]
-	s.marks, s.waiting, s.held, s.ending = nil, false, false, true
+	s.marks, s.waiting, s.asking, s.held, s.ending = nil, false, false, false, true
 	if unknown {
 		s.outcomeUnknown(discarded)
 	}

@@ -29,7 +29,7 @@ func BenchmarkSession(b *testing.B) {
 	defer arena.Close()
 	table := store.New(store.Options{Log: store.NewCounter(1), Arena: arena, MaxItemSize: 1 << 20})
 	env := &env{Config: Config{
-		Executor: &tableExecutor{table: table}, Buffers: NewBuffers(64 << 20), Logger: slog.New(slog.DiscardHandler), MaxItemSize: 1 << 20,
+		Backend: executorBackend{&tableExecutor{table: table}}, Buffers: NewBuffers(64 << 20), Logger: slog.New(slog.DiscardHandler), MaxItemSize: 1 << 20,
 	}}
 	value := strings.Repeat("x", 100)
 	set := func(key string) string { return "set " + key + " 0 0 100\r\n" + value + "\r\n" }

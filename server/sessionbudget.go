@@ -106,7 +106,7 @@ func (s *Session) stall() admission.Stall {
 	switch {
 	case s.sendable() > 0:
 		return admission.StallReply
-	case s.waiting && s.ticket.Cancel != nil && !s.ticket.done.Load():
+	case s.waiting && s.ticket.Cancel != nil && !s.ticket.Done():
 		if !s.acquired && !s.tx.large() && len(s.in)-s.begin+len(s.op.Value) <= smallBuffer && s.holding() <= 3*deskSize {
 			return admission.StallQueued
 		}
@@ -116,7 +116,7 @@ func (s *Session) stall() admission.Stall {
 			return admission.StallQueued
 		}
 		return admission.StallWait
-	case s.waiting || s.transfer != nil || s.Stuck():
+	case s.waiting || s.asking || s.transfer != nil || s.Stuck():
 		return admission.NotStalled
 	case s.tx.large():
 		return admission.StallTransaction

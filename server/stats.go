@@ -2,7 +2,6 @@ package server
 
 import (
 	"fmt"
-	"math"
 	"net"
 	"os"
 	"strconv"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/backend"
 	"weensydb/internal/rusage"
 	"weensydb/store"
 	"weensydb/wire"
@@ -26,12 +26,12 @@ func (s *stats) loadBaseline() baseline {
 	return nil
 }
 
-func (e *env) resetStats() {
+func (e *env) resetStats(t *store.Stats) {
 	b := baseline{}
-	e.eachStat(func(string, any) {}, func(name string, n uint64) { b[name] = n })
+	e.eachStat(t, func(string, any) {}, func(name string, n uint64) { b[name] = n })
 	e.stats.baseline.Store(&b)
-	e.stats.slow.clear()
-	e.stats.hot.clear(time.Since(epoch))
+	e.stats.Slow.Clear()
+	e.stats.Hot.Clear(time.Since(epoch))
 	e.stats.detail.clear()
 }
 
@@ -39,39 +39,48 @@ func (e *env) resetStats() {
 func (s *Session) statistics() {
 	switch string(s.req.Arg) {
 	case "":
-		b := s.env.stats.loadBaseline()
-		s.env.eachStat(s.stat, func(name string, n uint64) { s.stat(name, n-b[name]) })
-	case "reset":
-		s.env.resetStats()
-		s.line("RESET")
-		return
+		s.tableStats(backend.Stats, s.generalStats)
 	case "settings":
-		s.settingsStats()
+		s.tableStats(backend.Stats, s.settingsStats)
 	case "items":
-		s.itemsStats()
+		s.tableStats(backend.ItemStats, s.itemsStats)
 	case "slabs":
-		s.slabsStats()
+		s.tableStats(backend.Stats, s.slabsStats)
+	case "reset":
+		s.query(backend.Query{Kind: backend.Stats}, func(q *backend.Query) {
+			s.env.resetStats(&q.Stats)
+			s.line("RESET")
+		})
 	case "sizes":
 		s.stat("sizes_status", "disabled")
+		s.putEnd()
 	case "hotkeys":
 		s.hotKeyStats()
+		s.putEnd()
 	case "conns":
-		s.listing, s.list = 1, (*Session).listConns
-		return
+		s.list = s.listConns()
 	case "slowlog":
-		s.listing, s.list = math.MaxInt, (*Session).listSlow
-		return
+		s.list = s.listSlow()
 	case "detail":
 		s.detailStats()
-		return
 	case "cachedump":
 		s.beginCacheDump()
-		return
 	default:
 		s.line(wire.ErrUnknown)
-		return
 	}
-	s.putEnd()
+}
+
+// tableStats answers with the rows that put derives from the statistics of the backend.
+func (s *Session) tableStats(kind backend.Kind, put func(q *backend.Query, b baseline)) {
+	b := s.env.stats.loadBaseline()
+	s.query(backend.Query{Kind: kind}, func(q *backend.Query) {
+		put(q, b)
+		s.putEnd()
+	})
+}
+
+func (s *Session) generalStats(q *backend.Query, b baseline) {
+	s.env.eachStat(&q.Stats, s.stat, func(name string, n uint64) { s.stat(name, n-b[name]) })
 }
 
 // stat puts a line into the output. Statistics never wait for memory.
@@ -90,10 +99,10 @@ func (s *Session) stat(name string, value any) {
 
 // eachStat reports the general statistics: to counter those that "stats reset" clears, and to
 // value the others.
-func (e *env) eachStat(value func(name string, v any), counter func(name string, n uint64)) {
-	t, now := e.Executor.Stats(), time.Now()
+func (e *env) eachStat(t *store.Stats, value func(name string, v any), counter func(name string, n uint64)) {
+	now := time.Now()
 	value("pid", os.Getpid())
-	value("uptime", int64(now.Sub(e.stats.started).Seconds()))
+	value("uptime", int64(now.Sub(e.stats.Started).Seconds()))
 	value("time", now.Unix())
 	value("version", e.Version)
 	value("pointer_size", strconv.IntSize)
@@ -105,7 +114,7 @@ func (e *env) eachStat(value func(name string, v any), counter func(name string,
 	value("curr_connections", e.Gate.Conns())
 	counter("total_connections", e.Gate.Accepted.Load())
 	counter("rejected_connections", e.Gate.Rejected.Load()+e.Gate.Barred.Load())
-	e.eachRequestStat(&t, counter)
+	e.eachRequestStat(t, counter)
 	counter("bytes_read", e.Gate.BytesRead.Load())
 	counter("bytes_written", e.Gate.BytesWritten.Load())
 	value("limit_maxbytes", t.Limit)
@@ -132,11 +141,11 @@ func (e *env) eachStat(value func(name string, v any), counter func(name string,
 	for reason := admission.StallRequest; reason <= admission.StallWait; reason++ {
 		counter(admission.ReclaimNames[reason], e.Gate.Reclaimed[reason].Load())
 	}
-	value("watchers", e.stats.watchers.Load())
-	counter("slow_watchers", e.stats.slowWatchers.Load())
+	value("watchers", e.stats.Watchers.Load())
+	counter("slow_watchers", e.stats.SlowWatchers.Load())
 	age := int64(0)
 	if t.PreparedSince != 0 {
-		age = max(0, e.Executor.Now()-t.PreparedSince)
+		age = max(0, e.Backend.Now()-t.PreparedSince)
 	}
 	value("prepared_transactions", t.Prepared)
 	value("prepared_oldest_ms", age)
@@ -165,7 +174,7 @@ func (e *env) eachRequestStat(t *store.Stats, counter func(name string, n uint64
 	counter("touch_misses", t.TouchMisses)
 	counter("store_too_large", e.Gate.TooLarge.Load())
 	counter("store_no_memory", t.Refused+e.Gate.NoMemory.Load())
-	counter("slow_requests", e.stats.slowRequests.Load())
+	counter("slow_requests", e.stats.Slow.Requests.Load())
 	counter("auth_cmds", e.Gate.Logins.Load())
 	counter("auth_errors", e.Gate.LoginFailures.Load())
 	counter("auth_timeouts", e.Gate.LoginTimeouts.Load())
@@ -174,13 +183,13 @@ func (e *env) eachRequestStat(t *store.Stats, counter func(name string, n uint64
 }
 
 // settingsStats tells the limits by the names that memcached has for them.
-func (s *Session) settingsStats() {
+func (s *Session) settingsStats(q *backend.Query, _ baseline) {
 	e := s.env
 	evictions := "off"
 	if e.Cache && !e.NoEviction {
 		evictions = "on"
 	}
-	s.stat("maxbytes", e.Executor.Stats().Limit)
+	s.stat("maxbytes", q.Stats.Limit)
 	s.stat("maxconns", e.MaxConns)
 	s.listenerStats()
 	s.stat("evictions", evictions)
@@ -200,7 +209,7 @@ func (s *Session) settingsStats() {
 	s.stat("dump_enabled", yesNo(!e.DisableDump))
 	s.stat("track_sizes", "no")
 	s.stat("ssl_enabled", yesNo(e.Guard.HasTLS()))
-	s.stat("slow_threshold_us", e.slowThreshold().Microseconds())
+	s.stat("slow_threshold_us", e.stats.SlowThreshold.Microseconds())
 }
 
 func yesNo(yes bool) string {
@@ -234,14 +243,12 @@ func (s *Session) listenerStats() {
 }
 
 // itemsStats tells of the one class that all items are in.
-func (s *Session) itemsStats() {
-	b := s.env.stats.loadBaseline()
-	t := s.env.Executor.Stats()
+func (s *Session) itemsStats(q *backend.Query, b baseline) {
+	t := &q.Stats
 	s.stat("items:1:number", t.Items)
-	if e, ok := s.env.Executor.(inspector); ok {
+	if q.OldestAccess != 0 {
 		s.efforts = 0 // it reads two pages of every stripe
-		oldest := e.OldestAccess()
-		s.stat("items:1:age", max(0, s.env.Executor.Now()/1000-oldest/1000))
+		s.stat("items:1:age", max(0, s.env.Backend.Now()/1000-q.OldestAccess/1000))
 	}
 	s.stat("items:1:mem_requested", t.Live)
 	s.stat("items:1:evicted", t.Evictions-b["evictions"])
@@ -254,9 +261,8 @@ func (s *Session) itemsStats() {
 }
 
 // slabsStats describes the memory as one class, whose chunk is an item of average size.
-func (s *Session) slabsStats() {
-	b := s.env.stats.loadBaseline()
-	t := s.env.Executor.Stats()
+func (s *Session) slabsStats(q *backend.Query, b baseline) {
+	t := &q.Stats
 	if t.Items > 0 {
 		size := max(1, t.Live/t.Items)
 		s.stat("1:chunk_size", size)
@@ -265,7 +271,7 @@ func (s *Session) slabsStats() {
 		s.stat("1:free_chunks", t.Free/size)
 	}
 	s.stat("1:used_chunks", t.Items)
-	s.env.eachRequestStat(&t, func(name string, n uint64) {
+	s.env.eachRequestStat(t, func(name string, n uint64) {
 		if strings.HasSuffix(name, "_hits") || name == "cmd_set" || name == "cas_badval" {
 			s.stat("1:"+name, n-b[name])
 		}
@@ -277,23 +283,25 @@ func (s *Session) slabsStats() {
 // connsPerStep is how many connections are told of before others have their turn.
 const connsPerStep = 10
 
-// listConns tells of some connections, and puts the end after the last. One that is
-// there all the time is told of once.
-func (s *Session) listConns() {
-	var found [connsPerStep]*client
-	n, next := s.env.someConns(s.listing-1, found[:])
-	now := s.env.Executor.Now()
-	for _, c := range found[:n] {
-		prefix := strconv.FormatUint(c.id, 10) + ":"
-		s.stat(prefix+"addr", escapeIfUnsafe(c.remote))
-		s.stat(prefix+"listen_addr", c.local.Value())
-		s.stat(prefix+"secs_since_last_cmd", (now-c.lastRequest.Load())/1000)
-		if user := c.userName(); user != "" {
-			s.stat(prefix+"user", escape(user))
+// listConns lists the connections. One that is open throughout appears exactly once.
+func (s *Session) listConns() listFunc {
+	place := 0
+	return func() bool {
+		var found [connsPerStep]*client
+		n, next := s.env.someConns(place, found[:])
+		now := s.env.Backend.Now()
+		for _, c := range found[:n] {
+			prefix := strconv.FormatUint(c.id, 10) + ":"
+			s.stat(prefix+"addr", escapeIfUnsafe(c.remote))
+			s.stat(prefix+"listen_addr", c.local.Value())
+			s.stat(prefix+"secs_since_last_cmd", (now-c.lastRequest.Load())/1000)
+			if user := c.userName(); user != "" {
+				s.stat(prefix+"user", escape(user))
+			}
 		}
-	}
-	if s.listing = next + 1; next == 0 {
-		s.listing = 0
-		s.putEnd()
+		if place = next; next == 0 {
+			s.putEnd()
+		}
+		return next == 0
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/backend"
 	"weensydb/lock"
 	"weensydb/store"
 	"weensydb/wire"
@@ -69,6 +70,19 @@ func TestOnlyOKIsASuccess(t *testing.T) {
 		got := fixedStatus{log, store.Status(i), lock.OK}.reply(wire.Memcache, "begin\r\ndelete k\r\ncommit\r\n")
 		if strings.Contains(got, "DELETED") || strings.Contains(got, "COMMITTED") {
 			t.Errorf("status %d of a transaction: %q", i, got)
+		}
+	}
+}
+
+// TestEffects checks which requests could be repeated safely.
+func TestEffects(t *testing.T) {
+	for request, want := range map[string]bool{
+		"get k": false, "gets k": false, "me k": false, "gat 1 k": true, "mg k": true, "touch k 1": true, "delete k": true, "recv m": true,
+	} {
+		s := newTestSession(fixedStatus{newSlowLog(), store.NotFound, lock.OK})
+		s.parser.Next([]byte(request+"\r\n"), &s.req)
+		if !s.plan(1) || backend.HasEffects(&s.op) != want {
+			t.Errorf("%s: has effects %t, want %t", request, !want, want)
 		}
 	}
 }

@@ -113,7 +113,7 @@ func (l *slowLog) SetMemory(int64)                                 {}
 func testConfig(e Executor) Config {
 	buffers := NewBuffers(1 << 20)
 	return Config{
-		Executor: e, Buffers: buffers, Gate: admission.NewGate(admission.Limits{MaxConns: 100}, buffers.budget()), Logger: slog.New(slog.DiscardHandler),
+		Executor: e, Backend: executorBackend{e}, Buffers: buffers, Gate: admission.NewGate(admission.Limits{MaxConns: 100}, buffers.budget()), Logger: slog.New(slog.DiscardHandler),
 		MaxItemSize: 1 << 10, MaxConns: 10, RequestTimeout: time.Minute, WriteTimeout: time.Minute,
 	}
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"sync"
 
+	"weensydb/internal/backend"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -105,20 +106,13 @@ func (s *Session) failTransaction(command int, reason string) {
 func (s *Session) enqueue(sent []byte) (reason string) {
 	tx, r := s.tx, &s.req
 	n := 1
-	switch r.Op {
-	case wire.Error:
-		return r.Err
-	case wire.Get:
-		for r.NextKey() {
-			n++
-		}
-	case wire.Set, wire.Add, wire.Replace, wire.Append, wire.Prepend, wire.CAS, wire.CompareSet, wire.Delete, wire.Incr, wire.Decr,
-		wire.Touch, wire.Exchange, wire.MetaGet, wire.MetaSet, wire.MetaDelete, wire.MetaArith, wire.MetaDebug, wire.Fence, wire.Ack:
-	default:
-		return wire.ErrTransaction
+	for r.Op == wire.Get && r.NextKey() {
+		n++
 	}
 	switch {
-	case r.NoReply || r.Meta.Quiet:
+	case r.Op == wire.Error:
+		return r.Err
+	case !backend.Operations[r.Op].InTx || r.NoReply || r.Meta.Quiet:
 		return wire.ErrTransaction
 	case tx.failed > 0:
 		return "" // it will not be executed

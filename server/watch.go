@@ -47,11 +47,7 @@ const (
 
 // beginWatch answers watch and position.
 func (s *Session) beginWatch() {
-	db, ok := s.env.Executor.(watcher)
-	if !ok {
-		s.line(wire.ErrWatchNoLog)
-		return
-	}
+	db := s.env.Backend
 	r := watch.Request{Key: bytes.Clone(s.req.Arg), Exact: s.req.Op == wire.WatchKey, Resume: s.req.Delta != 0, After: s.req.Compare}
 	once := s.req.Op == wire.Position
 	f := startFeed(s.env.Buffers, s.wake, func(ctx context.Context) iter.Seq2[watch.Event, error] {
@@ -111,7 +107,7 @@ func (s *Session) watchSome(f *follower) {
 	case !f.open:
 		s.out = wire.AppendNumbers(s.out, "WATCHING", event.Position)
 		f.open = true
-		s.env.stats.watchers.Add(1)
+		s.env.stats.Watchers.Add(1)
 	case len(event.Changes) == 0:
 		s.out = wire.AppendNumbers(s.out, "PROGRESS", event.Position)
 	case !s.putChange(f, event):
@@ -178,7 +174,7 @@ func (s *Session) putChange(f *follower, event *watch.Event) bool {
 func (s *Session) failWatch(f *follower, err error) {
 	switch compacted := errors.Is(err, watch.ErrCompacted); {
 	case errors.Is(err, watch.ErrSlow) && f.open:
-		s.env.stats.slowWatchers.Add(1)
+		s.env.stats.SlowWatchers.Add(1)
 		s.stopWatch(f, stopSlow)
 		return
 	case compacted && f.open:
@@ -241,7 +237,7 @@ func (f *follower) skipProgress() bool {
 func (s *Session) closeFollower(f *follower) {
 	f.feed.cancel()
 	if f.open {
-		s.env.stats.watchers.Add(-1)
+		s.env.stats.Watchers.Add(-1)
 	}
 	if s.client != nil && !s.ending {
 		s.client.watching.Store(false)

@@ -4,15 +4,15 @@ import (
 	"context"
 	"io"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/disk"
 	"weensydb/internal/engine"
-	"weensydb/server"
 	"weensydb/store"
 )
 
 // Snapshot takes a snapshot for a client, and sends it in the format of a single node.
-func (l roundLog) Snapshot(t *server.Transfer) {
+func (l roundLog) Snapshot(t backend.Transfer) {
 	w, term := l.worker, l.worker.term
 	w.backups.Go(func() {
 		switch err, ok := await(term, w.node, w.node.replica.Snapshot); {
@@ -28,7 +28,7 @@ func (l roundLog) Snapshot(t *server.Transfer) {
 	})
 }
 
-func (l roundLog) sendNewest(t *server.Transfer) {
+func (l roundLog) sendNewest(t backend.Transfer) {
 	backup, err := l.worker.node.storage.OpenBackup()
 	if err != nil {
 		engine.FailBackup(t, err)
@@ -39,7 +39,7 @@ func (l roundLog) sendNewest(t *server.Transfer) {
 }
 
 // stream sends a backup past a full disk. It gets its footer only when all of it is committed.
-func (l roundLog) stream(term context.Context, t *server.Transfer) {
+func (l roundLog) stream(term context.Context, t backend.Transfer) {
 	l.worker.engine.StreamBackup(t, term.Done(), func(to io.Writer, capture engine.CaptureFunc) error {
 		return l.worker.node.storage.StreamBackup(to, func(block func([]byte) error) (store.Image, uint64, error) {
 			image, err := capture(block)

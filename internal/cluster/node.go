@@ -37,7 +37,7 @@ type Config struct {
 	DrainTimeout    time.Duration
 
 	Engine engine.Config
-	Server server.Config // without Executor and Buffers
+	Server server.Config // without Backend
 
 	Progress func(done, total int64) // of the recovery in Start; may be nil
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/engine"
@@ -154,7 +155,7 @@ func (w *tableWorker) lead(position uint64) {
 	w.engine.Start(position)
 	w.term, w.endTerm = context.WithCancel(n.life)
 	config := n.config.Server
-	config.Executor, config.Buffers = executor{w.engine, w}, w.engine.Buffers()
+	config.Backend = leaderBackend{w.engine, w}
 	w.server.Store(server.New(config))
 }
 
@@ -211,14 +212,17 @@ func (w *tableWorker) stats() (store.Stats, int64) {
 	return stats, w.engine.Table().Clock(0)
 }
 
-// An executor is the Engine as the sessions of one term see it.
-type executor struct {
+// A leaderBackend is the Engine as the front ends of one term see it.
+type leaderBackend struct {
 	*engine.Engine
 	worker *tableWorker
 }
 
-// SetMemory cannot raise the limit above that of any member.
-func (e executor) SetMemory(n int64) { e.Engine.SetMemory(min(n, e.worker.memory.Load())) }
+// Query does not raise the memory limit above that of any member.
+func (b leaderBackend) Query(q *backend.Query, t *backend.Ticket) bool {
+	q.Memory = min(q.Memory, b.worker.memory.Load())
+	return b.Engine.Query(q, t)
+}
 
 // roundLog completes replica.Rounds to an engine.Log.
 type roundLog struct {

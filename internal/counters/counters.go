@@ -1,17 +1,12 @@
-// Package counters defines the plain numbers that a database reports about itself. It lets
-// internal/metrics export them without the database linking a metrics library.
+// Package counters holds the statistics of a database: those of requests, which all front ends add
+// to, and the plain numbers that internal/metrics exports without the database linking Prometheus.
 package counters
 
 import (
-	"io"
 	"time"
 
 	"weensydb/store"
 )
-
-// FromDB reads the counters of a *weensydb.DB, also after it has been closed. The root
-// package sets it, which keeps these types out of the public API.
-var FromDB func(db io.Closer) *DB
 
 // DB holds all counters of a database. None is affected by "stats reset".
 type DB struct {

@@ -7,9 +7,9 @@ import (
 	"io"
 	"strings"
 
-	"weensydb/client"
+	"weensydb/internal/backend"
+	"weensydb/internal/backend/errs"
 	"weensydb/internal/disk"
-	"weensydb/server"
 	"weensydb/stable"
 )
 
@@ -17,10 +17,10 @@ import (
 // still be written.
 func (l *Local) TakeSnapshot(ctx context.Context) error {
 	switch {
-	case l.Calls.Closed():
-		return client.ErrClosed
+	case l.Calls.Stopped():
+		return errs.Closed
 	case l.wal == nil:
-		return client.ErrNoLog
+		return errs.NoLog
 	}
 	done := make(chan error, 1)
 	l.wal.snapshots.request(func(err error) { done <- err })
@@ -92,7 +92,7 @@ func copyPieces(source io.Reader, put func(piece []byte) error) error {
 }
 
 // transfer starts a snapshot for a client.
-func (s *snapshotter) transfer(t *server.Transfer) {
+func (s *snapshotter) transfer(t backend.Transfer) {
 	s.request(func(err error) {
 		if t.WithBytes && disk.IsFull(err) {
 			s.sending.Go(func() { s.engine.sendStream(t, s.stream()) })
@@ -107,7 +107,7 @@ func (s *snapshotter) transfer(t *server.Transfer) {
 }
 
 // send tells t of the newest snapshot, and has its bytes sent if they are wanted.
-func (s *snapshotter) send(t *server.Transfer) {
+func (s *snapshotter) send(t backend.Transfer) {
 	snapshot, err := s.log.OpenSnapshot()
 	if err != nil {
 		FailBackup(t, err)
@@ -127,7 +127,7 @@ func (s *snapshotter) send(t *server.Transfer) {
 // sendStream sends a backup without using the disk. One that fits in a buffer is
 // announced as usual; for a larger one, position and size are announced as 0,
 // if the client has allowed that. Any other client would take it for an empty file.
-func (e *Engine) sendStream(t *server.Transfer, b *backupStream) {
+func (e *Engine) sendStream(t backend.Transfer, b *backupStream) {
 	defer b.Close()
 	limit := 0
 	if e.buffering.CompareAndSwap(false, true) {
@@ -151,7 +151,7 @@ func (e *Engine) sendStream(t *server.Transfer, b *backupStream) {
 }
 
 // transmit sends the bytes of a backup that has been announced.
-func transmit(t *server.Transfer, source io.Reader) {
+func transmit(t backend.Transfer, source io.Reader) {
 	err := copyPieces(source, func(piece []byte) error {
 		if !t.Put(piece) {
 			return errGone

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/client"
-	"weensydb/server"
+	"weensydb/internal/backend"
+	"weensydb/internal/backend/errs"
 	"weensydb/store"
 )
 
@@ -41,7 +41,7 @@ func (s *snapshotter) stream() *backupStream {
 		select {
 		case s.streams <- b:
 		case <-s.quit:
-			b.pipe.CloseWithError(client.ErrClosed)
+			b.pipe.CloseWithError(errs.Closed)
 		}
 	}()
 	return b
@@ -63,7 +63,7 @@ type CaptureFunc func(block func([]byte) error) (store.Image, error)
 
 // StreamBackup sends t a backup without using the disk. write calls the CaptureFunc and encodes
 // its blocks as a backup. StreamBackup returns when it has finished with the Table; quit cancels it.
-func (e *Engine) StreamBackup(t *server.Transfer, quit <-chan struct{}, write func(io.Writer, CaptureFunc) error) {
+func (e *Engine) StreamBackup(t backend.Transfer, quit <-chan struct{}, write func(io.Writer, CaptureFunc) error) {
 	b := newBackupStream()
 	var sending sync.WaitGroup
 	sending.Go(func() { e.sendStream(t, b) })
@@ -96,7 +96,7 @@ func (e *Engine) supervise(b *backupStream, progress *atomic.Bool, awaited func(
 		case <-done:
 			return
 		case <-quit:
-			b.pipe.CloseWithError(client.ErrClosed)
+			b.pipe.CloseWithError(errs.Closed)
 			return
 		case <-tick:
 			if sink := e.sink.Load(); !progress.Swap(false) && (sink != nil && sink.hasWaiters() || awaited()) {

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weensydb/client"
+	"weensydb/internal/backend/errs"
 )
 
 func TestBackupOnFullDisk(t *testing.T) {
@@ -38,7 +38,7 @@ func TestStalledBackupStream(t *testing.T) {
 		"nothing":  {func(*simDB) { time.Sleep(3 * streamTimeout) }, nil},
 		"writes":   {writeAll, errSlowBackup},
 		"snapshot": {func(s *simDB) { s.ok(s.TakeSnapshot(s.t.Context())) }, errSlowBackup},
-		"close":    {(*simDB).stop, client.ErrClosed},
+		"close":    {(*simDB).stop, errs.Closed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSimDB(t, false, func(s *simDB) {

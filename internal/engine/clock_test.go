@@ -11,7 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weensydb/client"
+	"weensydb/internal/backend"
+	"weensydb/internal/backend/errs"
 	"weensydb/sim"
 	"weensydb/stable"
 	"weensydb/store"
@@ -102,19 +103,18 @@ func (s *simDB) set(key string, ttl time.Duration) {
 func (s *simDB) flushIn(d time.Duration) {
 	var res store.Result
 	s.Execute(&store.Request{Op: store.Flush, Expiry: s.Now() + d.Milliseconds()}, &res, nil)
-	s.ok(errorOf(res.Status))
+	s.ok(backend.StatusOf(new(store.Request), res.Status).Err)
 }
 
 func (s *simDB) wantKeys(want ...string) {
 	s.t.Helper()
 	var keys []string
-	for cursor := new(store.Cursor); ; {
-		more, err := s.Calls.NextPage(s.t.Context(), cursor)
-		if s.ok(err); !more {
+	for q := (&backend.Query{Kind: backend.Page}); ; {
+		if s.ok(s.Calls.Read(s.t.Context(), q)); !q.More {
 			break
 		}
-		for i := range cursor.Page {
-			keys = append(keys, cursor.Page[i].Key)
+		for i := range q.Cursor.Page {
+			keys = append(keys, q.Cursor.Page[i].Key)
 		}
 	}
 	if slices.Sort(keys); !slices.Equal(keys, want) {
@@ -158,7 +158,7 @@ func checkCorrection(s *simDB, first, second func(*simDB)) {
 	s.set("touched", time.Hour)
 	s.set("brief", time.Second)
 	s.step(time.Second) // it expires after the last write
-	if err := s.do(getRequest("brief")); !errors.Is(err, client.ErrNotFound) {
+	if err := s.do(getRequest("brief")); !errors.Is(err, errs.NotFound) {
 		s.t.Fatal(err)
 	}
 	time.Sleep(2 * clockSaveInterval)

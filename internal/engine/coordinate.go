@@ -1,29 +1,26 @@
 package engine
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"weensydb/lock"
-	"weensydb/server"
+	"weensydb/internal/backend"
 	"weensydb/store"
 )
 
 // coordinate executes a request about locks or mailboxes. It waits for its turn, if it
 // has to, and then until the log is synced: that is so in every mode, for who holds a
 // lock acts on it at once.
-func (e *Engine) coordinate(req *store.Request, res *store.Result, t *server.Ticket) (now bool) {
+func (e *Engine) coordinate(req *store.Request, res *store.Result, t *backend.Ticket) (now bool) {
 	c := req.Lock
 	c.Now = e.elapsed()
 	c.Answered = func() {
 		c.Position = e.log.Barrier(c.Position)
 		e.whenSynced(c.Position, t.Complete)
 	}
-	t.Cancel = nil
 	e.apply(req, res)
 	e.keeper.look()
 	switch {
@@ -42,27 +39,26 @@ func (e *Engine) coordinate(req *store.Request, res *store.Result, t *server.Tic
 
 // transact executes a transaction, or ends one that was prepared. One with a fence or an ack
 // waits for the log as they do, and so does what is said of a prepared one.
-func (e *Engine) transact(req *store.Request, res *store.Result, t *server.Ticket) (now bool) {
+func (e *Engine) transact(req *store.Request, res *store.Result, t *backend.Ticket) (now bool) {
 	switch {
 	case req.Tx == nil:
 		req.Elapsed = e.elapsed()
-	case Coordinates(req), req.Tx.Receipt != nil:
+	case coordinates(req), req.Tx.Receipt != nil:
 		req.Tx.Elapsed = e.elapsed()
 	}
 	e.apply(req, res)
 	if (req.Tx == nil || req.Tx.Receipt != nil) && e.keeper != nil {
 		e.keeper.look() // the time of leases goes on, or that of a receipt begins
 	}
-	if e.keeper == nil || !e.syncsSeldom || res.Status.Again() || !Coordinates(req) {
+	if e.keeper == nil || !e.syncsSeldom || res.Status.Again() || !coordinates(req) {
 		return true
 	}
-	t.Cancel = nil
 	e.whenSynced(res.Position, t.Complete)
 	return false
 }
 
-// Coordinates reports whether others act on the answer to a transaction at once.
-func Coordinates(req *store.Request) bool {
+// coordinates reports whether others act on the answer to a transaction at once.
+func coordinates(req *store.Request) bool {
 	return req.Tx == nil || req.Tx.Name != "" ||
 		slices.ContainsFunc(req.Tx.Requests, func(r store.Request) bool { return r.Op == store.Coordinate })
 }
@@ -75,19 +71,6 @@ func (e *Engine) whenSynced(position uint64, wake func()) {
 		return
 	}
 	wake()
-}
-
-// Prepared lists the transactions that are prepared, oldest first.
-func (e *Engine) Prepared() (all []store.Holding, position uint64) {
-	all, position = e.table.Prepared()
-	slices.SortFunc(all, func(a, b store.Holding) int { return cmp.Compare(a.Position, b.Position) })
-	return all, e.log.Barrier(position)
-}
-
-// Locks lists the locks that are held.
-func (e *Engine) Locks(prefix string) (held []lock.Held, position uint64) {
-	held, position = e.table.Locks(prefix, e.elapsed())
-	return held, e.log.Barrier(position)
 }
 
 // A keeper ends leases and waits whose time has come.

@@ -1,6 +1,5 @@
 // Package engine executes requests: it joins a store.Table to a log, a clock and a
-// memory budget. Network sessions reach it as a server.Executor, and goroutines
-// through a Caller.
+// memory budget. Front ends reach it as a backend.Backend.
 //
 // An Engine knows its log only as the Log interface, and owns neither the log nor its
 // recovery. Its owner does the following:
@@ -13,7 +12,7 @@
 //
 // Steps 3 and 4 can repeat, with exactly one Stop for each Start. Stop does not end waiting
 // requests, and a barrier does not identify its term: before the next Start, the owner must
-// abort the sessions and Callers of the previous one.
+// abort the sessions and calls of the previous one.
 //
 // Local is that owner for a single node. It adds the write-ahead log of package stable,
 // decides when to take snapshots, and sends backups. Package cluster is the owner for a replica,

@@ -7,10 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/admission"
+	"weensydb/internal/backend"
 	"weensydb/internal/keyqueue"
 	"weensydb/internal/watch"
 	"weensydb/lock"
-	"weensydb/server"
 	"weensydb/store"
 )
 
@@ -24,7 +25,7 @@ type Config struct {
 	ItemMemory  int64         // if not 0, Memory came from MemoryFor, and Stats and SetMemory deal in memory for items
 
 	// Buffers is the budget of the node, which outlives a reloaded Engine. New sets its limit.
-	Buffers *server.Buffers
+	Buffers *admission.Budget
 
 	Now     func() time.Time     // the wall clock, for expiry
 	Elapsed func() time.Duration // a monotonic clock, for leases
@@ -32,13 +33,13 @@ type Config struct {
 }
 
 // Engine executes requests on a Table whose changes go to a Log. It implements
-// server.Executor.
+// backend.Backend.
 type Engine struct {
 	table   *store.Table
 	log     Log
 	logger  *slog.Logger
-	arena   *store.Arena    // of the items
-	buffers *server.Buffers // of the connections
+	arena   *store.Arena      // of the items
+	buffers *admission.Budget // of the connections
 	clock   *wallClock
 	sweeper *sweeper
 	keeper  *keeper                   // nil in a cache
@@ -76,7 +77,7 @@ func New(c Config, log Log) *Engine {
 		log:     log,
 		logger:  c.Logger,
 		arena:   store.NewArena(items, c.MaxItemSize),
-		buffers: cmp.Or(c.Buffers, server.NewBuffers(0)),
+		buffers: cmp.Or(c.Buffers, admission.NewBudget(0)),
 
 		capturing: make(chan struct{}, 1),
 
@@ -142,7 +143,7 @@ func (e *Engine) Free() { e.arena.Close() }
 func (e *Engine) Table() *store.Table { return e.table }
 
 // Buffers returns the memory budget of the connections.
-func (e *Engine) Buffers() *server.Buffers { return e.buffers }
+func (e *Engine) Buffers() *admission.Budget { return e.buffers }
 
 // Now reads the wall clock, but goes back only when wallClock resets the Table.
 func (e *Engine) Now() int64 { return e.table.Clock(e.clock.now().UnixMilli()) }
@@ -159,14 +160,16 @@ func (e *Engine) timeOf(req *store.Request) int64 {
 // Execute runs req at once, unless it has to wait for a lock or a message; or the log or
 // a snapshot has no room for the moment: then t waits, and the session tries again.
 // Without a ticket it is for the caller to wait and to try again.
-func (e *Engine) Execute(req *store.Request, res *store.Result, t *server.Ticket) bool {
+func (e *Engine) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
 	now := true
 	switch {
 	case req.Op == store.Coordinate && e.keeper != nil:
+		t.Restrict(req)
 		now = e.coordinate(req, res, t)
 	case req.Op == store.Transact && req.GiveUp == 0 && e.keys.Defers(req.Tx):
 		res.Status, res.Position, res.Holder = store.Held, e.log.Barrier(0), nil
 	case req.Op == store.Transact, req.Op == store.Commit, req.Op == store.Abort:
+		t.Restrict(req)
 		now = e.transact(req, res, t)
 	default:
 		e.apply(req, res)
@@ -184,8 +187,15 @@ func (e *Engine) Execute(req *store.Request, res *store.Result, t *server.Ticket
 		res.Status, res.Holder = store.TimedOut, nil
 		return true
 	}
-	t.Cancel = nil
-	e.whenAgain(req, res, &t.Cancel, t.Complete)
+	t.NotExecuted = true
+	switch res.Status {
+	case store.Held:
+		t.Cancel = e.whenReleased(req, res, t.Complete)
+	case store.SnapshotBusy:
+		e.whenSnapshotRoom(t.Complete)
+	default:
+		e.log.WhenRoom(res.RecordSize, res.Inserts, t.Complete)
+	}
 	return false
 }
 
@@ -198,21 +208,8 @@ func (e *Engine) apply(req *store.Request, res *store.Result) {
 	res.Position = e.log.Barrier(res.Position)
 }
 
-// whenAgain calls wake when a request may be tried again that has not happened. If the wait can
-// be ended, which also calls wake, it sets cancel.
-func (e *Engine) whenAgain(req *store.Request, res *store.Result, cancel *func(), wake func()) {
-	switch res.Status {
-	case store.Held:
-		e.whenReleased(req, res, cancel, wake)
-	case store.SnapshotBusy:
-		e.whenSnapshotRoom(wake)
-	default:
-		e.log.WhenRoom(res.RecordSize, res.Inserts, wake)
-	}
-}
-
 // Abandon ends a wait for a lock, a message or a key. One for the log ends by itself.
-func (e *Engine) Abandon(t *server.Ticket) {
+func (e *Engine) Abandon(t *backend.Ticket) {
 	if t.Cancel != nil {
 		t.Cancel()
 	}
@@ -225,20 +222,8 @@ func (e *Engine) Stable() uint64 { return e.log.Stable() }
 // log fails before.
 func (e *Engine) WhenStable(position uint64, wake func()) { e.log.WhenStable(position, wake) }
 
-// Scan visits the items of a bucket.
-func (e *Engine) Scan(bucket int, visit func(key []byte, it *store.Item, size int)) (position uint64) {
-	return e.log.Barrier(e.table.Scan(bucket, e.Now(), visit))
-}
-
-// Next moves a Cursor on.
-func (e *Engine) Next(c *store.Cursor) bool {
-	more := e.table.Next(c, e.Now())
-	c.Position = e.log.Barrier(c.Position)
-	return more
-}
-
 // Snapshot begins one for a client.
-func (e *Engine) Snapshot(t *server.Transfer) { e.log.Snapshot(t) }
+func (e *Engine) Snapshot(t backend.Transfer) { e.log.Snapshot(t) }
 
 // Stats tells of the Table; its limit is the whole memory, or Config.ItemMemory.
 func (e *Engine) Stats() store.Stats {
@@ -246,9 +231,6 @@ func (e *Engine) Stats() store.Stats {
 	s.Limit = cmp.Or(e.itemMemory.Load(), e.arena.Limit()+e.buffers.Limit())
 	return s
 }
-
-// ResetStats sets the counters of the Table to zero.
-func (e *Engine) ResetStats() { e.table.ResetStats() }
 
 // SetMemory changes the limit that Stats reports.
 func (e *Engine) SetMemory(n int64) {

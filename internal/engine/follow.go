@@ -3,7 +3,7 @@ package engine
 import (
 	"io"
 
-	"weensydb/server"
+	"weensydb/internal/backend"
 )
 
 // Follow starts the background work of a replica that applies a leader's records: it reclaims
@@ -29,7 +29,7 @@ func ItemsMemory(memory, maxItemSize int64) int64 {
 }
 
 // SendBackup announces a snapshot to t, and sends its bytes if t wants them. It blocks.
-func SendBackup(t *server.Transfer, position uint64, size int64, source io.Reader) {
+func SendBackup(t backend.Transfer, position uint64, size int64, source io.Reader) {
 	t.Announce(position, size)
 	if t.WithBytes {
 		transmit(t, &exactReader{io.LimitedReader{R: source, N: size}})
@@ -37,4 +37,4 @@ func SendBackup(t *server.Transfer, position uint64, size int64, source io.Reade
 }
 
 // FailBackup tells t why there is no snapshot.
-func FailBackup(t *server.Transfer, err error) { t.Fail("SERVER_ERROR no snapshot: " + oneLine(err)) }
+func FailBackup(t backend.Transfer, err error) { t.Fail("SERVER_ERROR no snapshot: " + oneLine(err)) }

@@ -11,14 +11,14 @@ const turnTimeout = time.Second
 
 // whenReleased calls wake when it is the turn of req to use a key that a prepared transaction held;
 // or, when req has waited for Config.RequestTimeout in all, with the status TimedOut.
-func (e *Engine) whenReleased(req *store.Request, res *store.Result, cancel *func(), wake func()) {
+func (e *Engine) whenReleased(req *store.Request, res *store.Result, wake func()) (cancel func()) {
 	now := e.elapsed()
 	if req.GiveUp == 0 {
 		req.GiveUp = max(1, now+e.patience.Milliseconds())
 	}
 	holder := res.Holder
 	res.Holder = nil
-	*cancel = e.keys.Wait(req, holder, time.Duration(req.GiveUp-now)*time.Millisecond, func(timedOut bool) {
+	return e.keys.Wait(req, holder, time.Duration(req.GiveUp-now)*time.Millisecond, func(timedOut bool) {
 		if timedOut {
 			res.Status, res.Position = store.TimedOut, max(res.Position, e.log.Barrier(0))
 		}

@@ -1,12 +1,17 @@
 package engine
 
-import "weensydb/stable"
+import (
+	"weensydb/internal/backend"
+	"weensydb/stable"
+)
 
 // Local is the Engine of a single node, with its write-ahead log and snapshots, or
 // a cache.
 type Local struct {
 	*Engine
-	Calls *Caller
+
+	// Calls is for the embedded API. Its Backend is the Engine, unless the owner replaces it.
+	Calls backend.Host
 
 	wal     *wal // nil in a cache
 	started bool
@@ -14,8 +19,11 @@ type Local struct {
 
 // NewCache returns a Local without a log.
 func NewCache(c Config) *Local {
-	e := New(c, nil)
-	return &Local{Engine: e, Calls: NewCaller(e)}
+	return newLocal(New(c, nil), nil)
+}
+
+func newLocal(e *Engine, log *wal) *Local {
+	return &Local{Engine: e, Calls: backend.Host{Backend: e, Callers: backend.NewCallers(e.log.Failed())}, wal: log}
 }
 
 // Open opens a write-ahead log and recovers its data. It sets the MaxUnsynced, Logger,
@@ -27,7 +35,7 @@ func Open(c Config, o stable.Options) (*Local, error) {
 		e.Free()
 		return nil, err
 	}
-	return &Local{Engine: e, Calls: NewCaller(e), wal: log}, nil
+	return newLocal(e, log), nil
 }
 
 // Start makes l ready for requests and starts taking snapshots.
@@ -41,12 +49,13 @@ func (l *Local) Start() {
 	l.wal.snapshots.start()
 }
 
-// Close closes Calls, makes the log durable, closes it and releases the memory. Other
+// Close ends Calls, makes the log durable, closes it and releases the memory. Other
 // users of the Engine must have finished. It returns the error of a failed log. It is
 // called once.
 func (l *Local) Close() error {
 	defer l.Free()
-	l.Calls.Close()
+	l.Calls.Stop()
+	l.Calls.Wait()
 	if l.started {
 		l.Stop()
 	}

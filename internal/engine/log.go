@@ -3,8 +3,8 @@ package engine
 import (
 	"math"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/watch"
-	"weensydb/server"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -52,7 +52,7 @@ type Log interface {
 	watch.History
 
 	// Snapshot starts a snapshot or backup for a client, and reports to t.
-	Snapshot(t *server.Transfer)
+	Snapshot(t backend.Transfer)
 }
 
 // cacheLog is the Log of a cache. It stores nothing, so no reply waits.
@@ -66,7 +66,7 @@ func (cacheLog) Lazy() bool                       { return false }
 func (cacheLog) WhenSynced(_ uint64, wake func()) { wake() }
 func (cacheLog) WhenRoom(_, _ int, wake func())   { wake() }
 func (cacheLog) Failed() <-chan struct{}          { return nil }
-func (cacheLog) Snapshot(t *server.Transfer)      { t.Fail(wire.ErrNoLog) }
+func (cacheLog) Snapshot(t backend.Transfer)      { t.Fail(wire.ErrNoLog) }
 
 func (cacheLog) ReadFrom(uint64) watch.Reader {
 	return func(func(watch.Record) bool) error { return nil }

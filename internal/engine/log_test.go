@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weensydb/client"
+	"weensydb/internal/backend"
+	"weensydb/internal/backend/errs"
 	"weensydb/lock"
-	"weensydb/server"
 	"weensydb/store"
 )
 
@@ -95,7 +95,7 @@ type leader struct {
 	*Engine
 	t     *testing.T
 	log   *roundLog
-	calls *Caller
+	calls backend.Host
 }
 
 func withLeader(t *testing.T, log *roundLog, test func(l leader)) {
@@ -104,7 +104,7 @@ func withLeader(t *testing.T, log *roundLog, test func(l leader)) {
 		defer e.Free()
 		e.Start(0)
 		defer e.Stop()
-		test(leader{e, t, log, NewCaller(e)})
+		test(leader{e, t, log, newLocal(e, nil).Calls})
 	})
 }
 
@@ -127,7 +127,7 @@ func (l leader) awaitsRound(call func()) bool {
 
 func (l leader) lock(ttl, wait time.Duration) lock.Status {
 	c := &store.Coordination{Request: lock.Request{Op: lock.Lock, Names: []string{"l"}, TTL: ttl.Milliseconds(), Wait: wait.Milliseconds()}}
-	if _, err := l.calls.Wait(l.t.Context(), l.t.Context(), &store.Request{Op: store.Coordinate, Key: []byte("l"), Lock: c}); err != nil {
+	if err := do(l.t.Context(), l.calls, store.Request{Op: store.Coordinate, Lock: c}); err != nil && err != errs.Busy {
 		l.t.Error(err)
 	}
 	return c.Answer.Status
@@ -143,7 +143,6 @@ func prepare(name string) store.Request {
 func earlyResults(t *testing.T, log *roundLog) (early []string) {
 	withLeader(t, log, func(l leader) {
 		ctx := l.t.Context()
-		reach := func(barrier uint64) { await(ctx, l.Engine, nil, barrier) }
 		for _, c := range []struct {
 			name string
 			call func()
@@ -156,13 +155,11 @@ func earlyResults(t *testing.T, log *roundLog) (early []string) {
 				tx := store.Transaction{Requests: []store.Request{getRequest("k")}, Outcomes: make([]store.Outcome, 1)}
 				do(ctx, l.calls, store.Request{Op: store.Transact, Tx: &tx})
 			}},
-			{"page", func() { l.calls.NextPage(ctx, new(store.Cursor)) }},
-			{"scan", func() { reach(l.Scan(0, func([]byte, *store.Item, int) {})) }},
-			{"prepared", func() { l.calls.Prepared(ctx) }},
-			{"locks", func() {
-				_, barrier := l.Locks("")
-				reach(barrier)
-			}},
+			{"page", func() { l.calls.Read(ctx, &backend.Query{Kind: backend.Page}) }},
+			{"scan", func() { l.calls.Read(ctx, &backend.Query{Kind: backend.Scan}) }},
+			{"prepared", func() { l.calls.Read(ctx, &backend.Query{Kind: backend.Prepared}) }},
+			{"locks", func() { l.calls.Read(ctx, &backend.Query{Kind: backend.Locks}) }},
+			{"mailboxes", func() { l.calls.Read(ctx, &backend.Query{Kind: backend.Mailboxes}) }},
 			{"grant", func() { l.lock(time.Second, 0) }},
 		} {
 			if !l.awaitsRound(c.call) {
@@ -196,7 +193,7 @@ func TestEveryResultAwaitsItsRound(t *testing.T) {
 func TestEveryResultAwaitsItsRoundCatches(t *testing.T) {
 	log := newRoundLog()
 	log.flaw = func(position, _ uint64) uint64 { return position }
-	if early := earlyResults(t, log); len(early) != 11 {
+	if early := earlyResults(t, log); len(early) != 12 {
 		t.Errorf("with positions in place of rounds, only these returned early: %q", early)
 	}
 }
@@ -213,7 +210,7 @@ func TestHeldAwaitsItsRound(t *testing.T) {
 		l.log.completeRound()
 		time.Sleep(testConfig().KeyTimeout)
 		if !l.awaitsRound(func() {
-			if err := <-failed; err != client.ErrHeld {
+			if err := <-failed; err != errs.Held {
 				l.t.Errorf("the read got %v", err)
 			}
 		}) {
@@ -222,10 +219,10 @@ func TestHeldAwaitsItsRound(t *testing.T) {
 
 		// A new prepare is deferred while a woken waiter has its turn.
 		waiter := getRequest("k")
-		l.Execute(&waiter, new(store.Result), server.NewTicket(func() {}))
+		l.Execute(&waiter, new(store.Result), backend.NewTicket(func() {}))
 		l.awaitsRound(func() { do(ctx, l.calls, store.Request{Op: store.Abort, Key: []byte("first")}) })
 		req, res := prepare("second"), store.Result{}
-		if l.Execute(&req, &res, &server.Ticket{Impatient: true}); res.Status != store.TimedOut || res.Position <= l.Stable() {
+		if l.Execute(&req, &res, &backend.Ticket{Impatient: true}); res.Status != store.TimedOut || res.Position <= l.Stable() {
 			l.t.Errorf("a deferred prepare: status %v, round %d, of which %d are complete", res.Status, res.Position, l.Stable())
 		}
 		l.keys.Done(&waiter)
@@ -256,7 +253,7 @@ func TestNextTerm(t *testing.T) {
 	withLeader(t, newRoundLog(), func(l leader) {
 		held := func() bool {
 			synctest.Wait()
-			locks, _ := l.Locks("")
+			locks, _ := l.table.Locks("", l.elapsed())
 			return len(locks) == 1
 		}
 		l.awaitsRound(func() { l.lock(time.Minute, 0) })

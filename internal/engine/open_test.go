@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/server"
 	"weensydb/stable"
 	"weensydb/store"
@@ -41,8 +42,8 @@ func start(c Config, o stable.Options) (*Local, error) {
 }
 
 // do executes req, and waits until its result is stable.
-func do(ctx context.Context, caller *Caller, req store.Request) error {
-	return caller.Perform(ctx, &Call{Request: req})
+func do(ctx context.Context, host backend.Host, req store.Request) error {
+	return host.Do(ctx, ctx, &backend.Call{Request: req})
 }
 
 func setRequest(key string, value []byte) store.Request {
@@ -77,7 +78,7 @@ func serve(t *testing.T, e *Engine, d wire.Dialect) string {
 		t.Fatal(err)
 	}
 	s := server.New(server.Config{
-		Executor: e, Buffers: e.Buffers(), Logger: e.logger, Threads: 1, MaxItemSize: int(e.maxItemSize),
+		Backend: e, Buffers: (*server.Buffers)(e.Buffers()), Logger: e.logger, Threads: 1, MaxItemSize: int(e.maxItemSize),
 		MaxConns: 100, RequestTimeout: time.Minute, WriteTimeout: time.Minute,
 	})
 	var serving sync.WaitGroup

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/client"
+	"weensydb/internal/backend/errs"
 	"weensydb/lockcheck"
 	"weensydb/stable"
 )
@@ -96,7 +96,7 @@ func (s *snapshotter) request(done func(error)) {
 	}
 	s.mu.Unlock()
 	if stopped {
-		done(client.ErrClosed)
+		done(errs.Closed)
 		return
 	}
 	select {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"weensydb/internal/counters"
-	"weensydb/store"
 )
 
 // SyncStats counts the batches of the write-ahead log.
@@ -36,14 +35,6 @@ func (s *SnapshotStats) Record(took time.Duration, err error) {
 	}
 	s.took.Store(int64(took))
 	s.taken.Add(1)
-}
-
-// OldestAccess returns store.Table.OldestAccess.
-func (e *Engine) OldestAccess() int64 { return e.table.OldestAccess(e.Now()) }
-
-// ScanLengths is like Scan, but passes the length of each value.
-func (e *Engine) ScanLengths(bucket int, visit func(key []byte, it *store.Item, length int)) (position uint64) {
-	return e.log.Barrier(e.table.ScanLengths(bucket, e.Now(), visit))
 }
 
 // LogCounters returns the counters of the write-ahead log, or nil for a cache.

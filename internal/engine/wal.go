@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"log/slog"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/watch"
-	"weensydb/server"
 	"weensydb/stable"
 	"weensydb/store"
 )
@@ -60,7 +60,7 @@ func (l *wal) Lazy() bool                              { return l.lazy }
 func (l *wal) WhenSynced(position uint64, wake func()) { l.log.WhenSynced(position, wake) }
 func (l *wal) WhenRoom(size, inserts int, wake func()) { l.log.WhenRoom(size, inserts, wake) }
 func (l *wal) Failed() <-chan struct{}                 { return l.log.Failed() }
-func (l *wal) Snapshot(t *server.Transfer)             { l.snapshots.transfer(t) }
+func (l *wal) Snapshot(t backend.Transfer)             { l.snapshots.transfer(t) }
 
 func (l *wal) ReadFrom(position uint64) watch.Reader {
 	reader := l.log.NewReader(position)

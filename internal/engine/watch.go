@@ -23,7 +23,7 @@ func (e *Engine) Identity() (database, process uint64) {
 	if e.replicated {
 		return e.log.Identity(), 0
 	}
-	process = e.Order() | 1 // random for each Table
+	process = e.table.Order() | 1 // random for each Table
 	return cmp.Or(e.log.Identity(), process), process
 }
 

@@ -96,8 +96,10 @@ func writeDurably(b *testing.B, e *Engine, requests []store.Request, depth, roun
 						runtime.Gosched()
 					}
 				}
-				if err := await(b.Context(), e, nil, res.Position); err != nil || res.Status != store.OK {
-					b.Errorf("status %d: %v", res.Status, err)
+				stable := make(chan struct{})
+				e.WhenStable(res.Position, func() { close(stable) })
+				if <-stable; res.Status != store.OK {
+					b.Errorf("status %d", res.Status)
 				}
 			}
 		})

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/testutil"
 	"weensydb/internal/watch"
 	"weensydb/sim"
@@ -143,7 +144,7 @@ func (w *watchWorld) request() {
 		}
 		w.execute(store.Request{Op: store.Transact, Tx: tx})
 	case n < 38:
-		if held, _ := w.db.Prepared(); len(held) > 0 {
+		if held := w.prepared(); len(held) > 0 {
 			op := []store.Op{store.Commit, store.Commit, store.Abort}[w.rng.IntN(3)]
 			w.execute(store.Request{Op: op, Key: []byte(held[w.rng.IntN(len(held))].Name)})
 			w.seen[fmt.Sprint("settled with ", op)]++
@@ -213,7 +214,7 @@ func (w *watchWorld) compare() error {
 
 // list starts m again with list-then-watch.
 func (w *watchWorld) list(m *mirror) (err error) {
-	held, _ := w.db.Prepared()
+	held := w.prepared()
 	for _, h := range held {
 		w.execute(store.Request{Op: store.Abort, Key: []byte(h.Name)})
 	}
@@ -406,4 +407,10 @@ func TestWatchModelCatches(t *testing.T) {
 			t.Logf("%s: %.120v", name, err)
 		}
 	}
+}
+
+func (w *watchWorld) prepared() []store.Holding {
+	q := &backend.Query{Kind: backend.Prepared}
+	w.db.Query(q, nil)
+	return q.Prepared
 }

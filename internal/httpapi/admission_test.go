@@ -83,7 +83,7 @@ func TestRevocationEndsUploadsAndProfiles(t *testing.T) {
 	file := authtest.File(t, "user secret read,write,admin")
 	g := guard(t, auth.Files{AuthFile: file})
 	s, db := serve(t, Options{Guard: g, Pprof: true}), open(t, weensydb.Config{Cache: true, Security: (*weensydb.Security)(g)})
-	s.SetDB(db)
+	s.SetDB(node(db))
 	const body = `{"key":"aw=="}`
 	upload := send(t, s.addr, jsonHeader(api.KVServicePutProcedure, len(body)))
 	profile := send(t, s.addr, "GET /debug/pprof/goroutine?seconds=600 HTTP/1.1\r\nHost: localhost\r\nAuthorization: "+login+"\r\n\r\n")
@@ -136,7 +136,7 @@ func TestHealthWatch(t *testing.T) {
 	watch(`{"service":"other"}`)("SERVICE_UNKNOWN")
 	next := watch("{}")
 	next("NOT_SERVING")
-	s.SetDB(open(t, weensydb.Config{Cache: true}))
+	s.SetDB(node(open(t, weensydb.Config{Cache: true})))
 	next(`STATUS_SERVING"`)
 	s.Drain()
 	next("NOT_SERVING")
@@ -164,7 +164,7 @@ func TestAcceptPausesAreCounted(t *testing.T) {
 	defer s.Close()
 	defer close(l.failures)
 	l.failures <- struct{}{} // during recovery
-	s.SetDB(open(t, weensydb.Config{Cache: true}))
+	s.SetDB(node(open(t, weensydb.Config{Cache: true})))
 	l.failures <- struct{}{}
 	testutil.Eventually(t, "the database counts the pause", func() bool { return s.gate().Pauses.Load() > 0 })
 }

@@ -9,6 +9,7 @@ import (
 
 	"weensydb/api"
 	"weensydb/internal/auth"
+	"weensydb/internal/backend"
 	"weensydb/internal/rpc"
 )
 
@@ -82,7 +83,7 @@ func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case rpc.Local(r.URL.Path):
-		db.handler.Serve(w, r, nil, who)
+		db.handler.Serve(w, r, backend.Host{}, who)
 	case db.node == nil:
 		db.handler.Serve(w, r, db.host, who)
 	default:

@@ -113,7 +113,7 @@ func TestReadiness(t *testing.T) {
 	s.want(t, "/readyz", 503, "recovering")
 	s.want(t, "/metrics", 200, "\nweensydb_ready 0\n")
 	db := open(t, weensydb.Config{Dir: t.TempDir()})
-	s.SetDB(db)
+	s.SetDB(node(db))
 	s.want(t, "/readyz", 200, "ok")
 	s.want(t, "/metrics", 200, "\nweensydb_ready 1\n")
 	s.Drain()
@@ -129,7 +129,7 @@ func TestNotReadyAfterStorageFailure(t *testing.T) {
 	t.Parallel()
 	s, dir := serve(t, Options{}), t.TempDir()
 	db := open(t, weensydb.Config{Dir: dir})
-	s.SetDB(db)
+	s.SetDB(node(db))
 	if err := os.RemoveAll(dir); err != nil {
 		t.Skip("cannot remove open files:", err)
 	}
@@ -162,7 +162,7 @@ func TestRights(t *testing.T) {
 	file := authtest.File(t, "reader secret read none:", "writer secret write", "admin secret admin")
 	g := guard(t, auth.Files{AuthFile: file})
 	s := serve(t, Options{Guard: g, Pprof: true})
-	s.SetDB(open(t, weensydb.Config{Cache: true}))
+	s.SetDB(node(open(t, weensydb.Config{Cache: true})))
 	for _, r := range s.routes() {
 		path := strings.TrimPrefix(r.pattern, "GET ")
 		if path == "/healthz" || path == "/readyz" {
@@ -211,7 +211,7 @@ func TestTLS(t *testing.T) {
 	s := serve(t, Options{Pprof: true, Guard: guard(t, auth.Files{
 		TLSCert: own.CertFile, TLSKey: own.KeyFile, TLSClientCA: ca.CertFile, AuthFile: authtest.File(t, "reader - read"),
 	})})
-	s.SetDB(open(t, weensydb.Config{Cache: true}))
+	s.SetDB(node(open(t, weensydb.Config{Cache: true})))
 	if status, _ := s.get("/healthz"); status == 200 {
 		t.Error("served without TLS")
 	}

@@ -62,7 +62,7 @@ func TestMetricsFollowTheDatabase(t *testing.T) {
 	db := open(t, weensydb.Config{
 		Dir: t.TempDir(), Memcache: []string{"127.0.0.1:0"}, Now: func() time.Time { return time.Unix(2e9+seconds.Load(), 0) },
 	})
-	s.SetDB(db)
+	s.SetDB(node(db))
 	converse(t, db, "set a 0 0 1\r\nx\r\nget a b c\r\nget a\r\nsecret\r\nlock l 600000\r\nlock m 600000\r\n"+
 		"send box 3\r\nabc\r\nsend box 2\r\nde\r\nsend box 1\r\nf\r\nrecv box\r\nbegin\r\nset b 0 0 1\r\nx\r\nprepare tx\r\n")
 	waiter := dial(t, db.MemcacheAddr())

@@ -8,10 +8,11 @@ import (
 
 	"weensydb"
 	"weensydb/internal/admission"
+	"weensydb/internal/assembly"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/counters"
-	"weensydb/internal/direct"
+	"weensydb/server"
 )
 
 // A fakeNode has a fixed status, and the counters of a single node.
@@ -24,7 +25,7 @@ type fakeNode struct {
 
 func (n fakeNode) Err() error                 { return n.err }
 func (n fakeNode) NotReady() string           { return n.notReady }
-func (n fakeNode) Counters() *counters.DB     { return counters.FromDB(n.db) }
+func (n fakeNode) Counters() *counters.DB     { return node(n.db).Counters() }
 func (n fakeNode) Status() cluster.NodeStatus { return n.status }
 
 func TestReadinessOfANode(t *testing.T) {
@@ -48,8 +49,8 @@ func TestReadinessOfANode(t *testing.T) {
 }
 
 func (fakeNode) Survey(context.Context) cluster.Status { return cluster.Status{} }
-func (fakeNode) Limits() direct.Limits {
-	return direct.Limits{Gate: admission.NewGate(admission.Limits{}, admission.NewBudget(0))}
+func (fakeNode) ServerConfig() *server.Config {
+	return &server.Config{Gate: admission.NewGate(admission.Limits{}, admission.NewBudget(0))}
 }
 func (fakeNode) Front() *relay.Front { return relay.New(relay.Config{}) }
 
@@ -68,8 +69,10 @@ func TestMetricsOfANode(t *testing.T) {
 	})
 	s.SetNode(fakeNode{db: db, notReady: "no leader"})
 	s.wantMetrics(t, map[string]float64{"ready": 0, "cluster_has_leader": 0})
-	s.SetDB(db)
+	s.SetDB(node(db))
 	if _, ok := s.scrape(t)["cluster_term"]; ok {
 		t.Error("a single node exports cluster metrics")
 	}
 }
+
+func node(db *weensydb.DB) *assembly.DB { return (*assembly.DB)(db) }

@@ -23,7 +23,7 @@ import (
 func guardedSite(t *testing.T, f auth.Files) *site {
 	g := guard(t, f)
 	s := serve(t, Options{Guard: g})
-	s.SetDB(open(t, weensydb.Config{Dir: t.TempDir(), Security: (*weensydb.Security)(g)}))
+	s.SetDB(node(open(t, weensydb.Config{Dir: t.TempDir(), Security: (*weensydb.Security)(g)})))
 	return s
 }
 
@@ -206,7 +206,7 @@ func TestOtherPagesAreKeptOut(t *testing.T) {
 func TestNoRPC(t *testing.T) {
 	t.Parallel()
 	s := serve(t, Options{NoRPC: true})
-	s.SetDB(open(t, weensydb.Config{Cache: true}))
+	s.SetDB(node(open(t, weensydb.Config{Cache: true})))
 	for _, r := range s.routes() {
 		if r.rule == callers {
 			s.want(t, r.pattern, 403, "start the server with --rpc")
@@ -225,7 +225,7 @@ func TestHealthService(t *testing.T) {
 	}
 	check("{}", 200, "NOT_SERVING")
 	s.wantJSON(t, "KVService/Get", "{}", 503, "not executed: the server is recovering", as("user", "secret"))
-	s.SetDB(open(t, weensydb.Config{Cache: true}))
+	s.SetDB(node(open(t, weensydb.Config{Cache: true})))
 	check(`{"service":"weensydb.v1.KVService"}`, 200, `STATUS_SERVING"`)
 	check(`{"service":"other"}`, 404, "")
 }

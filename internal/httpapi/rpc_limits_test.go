@@ -14,11 +14,10 @@ import (
 	"weensydb"
 	"weensydb/api"
 	"weensydb/internal/admission"
-	"weensydb/internal/counters"
 	"weensydb/internal/testutil"
 )
 
-func (r *rig) bufferBytes() int64 { return counters.FromDB(r.db).Server.BufferBytes }
+func (r *rig) bufferBytes() int64 { return node(r.db).Counters().Server.BufferBytes }
 
 // firstLine returns the reply of a text listener to a request.
 func firstLine(t *testing.T, addr, request string) (net.Conn, string) {
@@ -164,7 +163,7 @@ func TestCallsAreCounted(t *testing.T) {
 	r := newRig(t, weensydb.Config{Cache: true, SlowThreshold: time.Nanosecond})
 	must(r.kv.Put(t.Context(), put("a b", "")))
 	must(r.kv.Get(t.Context(), get("a b")))
-	if c := counters.FromDB(r.db).Server; c.Commands["get"] != 1 || c.Commands["set"] != 1 || c.SlowRequests != 2 {
+	if c := node(r.db).Counters().Server; c.Commands["get"] != 1 || c.Commands["set"] != 1 || c.SlowRequests != 2 {
 		t.Errorf("%+v", c)
 	}
 }
@@ -187,7 +186,7 @@ func TestMemoryIsReclaimedFromStalledStreams(t *testing.T) {
 	large := put("k", strings.Repeat("v", 900<<10))
 	must(r.kv.Put(ctx, large))
 	testutil.Eventually(t, "the streams use up the budget", func() bool {
-		c := counters.FromDB(r.db).Server
+		c := node(r.db).Counters().Server
 		return c.BufferBytes > 3<<20 || c.Shed["reclaimed_replies"] > 0
 	})
 	testutil.Retry(t, func() error { return errOf(r.kv.Put(ctx, large)) })
@@ -201,7 +200,7 @@ func TestWaitForMemoryEndsAtShutdown(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	waiting := later(func() (*api.GetResponse, error) { return r.kv.Get(ctx, get("k")) })
-	testutil.Eventually(t, "the call waits", func() bool { return counters.FromDB(r.db).Server.BufferWaiters > 0 })
+	testutil.Eventually(t, "the call waits", func() bool { return node(r.db).Counters().Server.BufferWaiters > 0 })
 	if err := r.db.Close(); err != nil {
 		t.Error(err)
 	}

@@ -72,7 +72,7 @@ func newRig(t *testing.T, c weensydb.Config) *rig {
 		c.Dir = t.TempDir()
 	}
 	r.db, r.stubs = open(t, c), r.site.stubs(t)
-	r.SetDB(r.db)
+	r.SetDB(node(r.db))
 	return r
 }
 

@@ -15,16 +15,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb"
 	"weensydb/internal/admission"
+	"weensydb/internal/assembly"
 	"weensydb/internal/auth"
+	"weensydb/internal/backend"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/counters"
-	"weensydb/internal/direct"
 	"weensydb/internal/handover"
 	"weensydb/internal/metrics"
 	"weensydb/internal/rpc"
+	"weensydb/server"
 )
 
 // Options configures a Server. The zero value serves plain HTTP to anyone.
@@ -78,7 +79,7 @@ type Server struct {
 // Close closes l. With a nil l, the Server only answers the calls that other members forward.
 func Serve(l net.Listener, o Options) *Server {
 	o.Logger = cmp.Or(o.Logger, slog.Default())
-	defaults := weensydb.DefaultConfig()
+	defaults := assembly.DefaultConfig()
 	o.RequestTimeout, o.WriteTimeout = cmp.Or(o.RequestTimeout, defaults.RequestTimeout), cmp.Or(o.WriteTimeout, defaults.WriteTimeout)
 	s := &Server{options: o, roster: roster{conns: map[*conn]struct{}{}, allowance: admission.NewBudget(minAllowance)}}
 	s.closing, s.beginClose = context.WithCancel(context.Background())
@@ -118,12 +119,13 @@ func (s *Server) gate() *admission.Gate { return s.roster.gate.Load() }
 
 // SetDB reports that recovery has finished. The Server is ready from now on, until Drain
 // is called or the storage fails.
-func (s *Server) SetDB(db *weensydb.DB) {
-	host := direct.FromDB(db)
-	s.setSource(&source{err: db.Err, counters: func() *counters.DB { return counters.FromDB(db) }, host: host, limits: host.Limits()})
-}
+func (s *Server) SetDB(db *assembly.DB) { s.setSource(&source{database: db, host: db.Direct()}) }
 
 func (s *Server) setSource(db *source) {
+	c := db.ServerConfig()
+	db.limits = rpc.Limits{
+		Cache: c.Cache, DisableDump: c.DisableDump, MaxItemSize: c.MaxItemSize, RequestTimeout: c.RequestTimeout, WriteTimeout: c.WriteTimeout, Gate: c.Gate,
+	}
 	options := rpc.Options{Guard: s.options.Guard, Limits: db.limits}
 	if db.node != nil {
 		options.Cluster, options.Node = db.node.Survey, db.node.Status().ID
@@ -133,31 +135,35 @@ func (s *Server) setSource(db *source) {
 	s.db.Store(db)
 }
 
+// A database is a single node or a member of a cluster.
+type database interface {
+	Err() error
+	Counters() *counters.DB
+	ServerConfig() *server.Config
+}
+
 // A Node is a member of a cluster, as *cluster.Node implements it.
 type Node interface {
-	Err() error
+	database
 	NotReady() string
-	Counters() *counters.DB
 	Status() cluster.NodeStatus
 	Survey(ctx context.Context) cluster.Status
-	Limits() direct.Limits
 	Front() *relay.Front
 }
 
 // SetNode is SetDB for a member of a cluster, which is ready only while it has a leader.
 func (s *Server) SetNode(n Node) {
-	s.setSource(&source{err: n.Err, counters: n.Counters, node: n, limits: n.Limits()})
+	s.setSource(&source{database: n, node: n})
 	n.Front().AcceptCalls(s.forwarder.take)
 }
 
 // A source is the database that a Server reports on.
 type source struct {
-	err      func() error
-	counters func() *counters.DB
-	node     Node        // nil for a single node
-	host     direct.Host // of a single node
-	limits   direct.Limits
-	handler  *rpc.Handler
+	database
+	node    Node         // nil for a single node
+	host    backend.Host // of a single node
+	limits  rpc.Limits
+	handler *rpc.Handler
 }
 
 // Drain reports that the database is shutting down.
@@ -187,9 +193,9 @@ func (s *Server) Close() (err error) {
 // notReady returns why the database does not accept requests, or "" if it does.
 func (s *Server) notReady() string {
 	switch db := s.db.Load(); {
-	case db != nil && errors.Is(db.err(), cluster.ErrRemoved):
+	case db != nil && errors.Is(db.Err(), cluster.ErrRemoved):
 		return "removed from the cluster"
-	case db != nil && db.err() != nil:
+	case db != nil && db.Err() != nil:
 		return "storage failed"
 	case s.draining.Load():
 		return "shutting down"
@@ -214,7 +220,7 @@ func (s *Server) state() metrics.State {
 		if db.node != nil {
 			state.Node = new(db.node.Status())
 		}
-		state.DB = db.counters()
+		state.DB = db.Counters()
 	}
 	return state
 }

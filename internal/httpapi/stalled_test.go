@@ -26,7 +26,7 @@ func withUser(t *testing.T, c weensydb.Config) (*site, *weensydb.DB) {
 	c.Dir, c.Security, c.Memcache = t.TempDir(), (*weensydb.Security)(g), []string{"127.0.0.1:0"}
 	c.RequestTimeout, c.WriteTimeout = time.Hour, time.Hour
 	s, db := serve(t, Options{Guard: g, RequestTimeout: time.Hour, WriteTimeout: time.Hour}), open(t, c)
-	s.SetDB(db)
+	s.SetDB(node(db))
 	s.want(t, "/metrics", 200, "", as("user", "secret")) // later logins need no hash
 	return s, db
 }
@@ -103,7 +103,7 @@ func TestGuestsLockNobodyOut(t *testing.T) {
 func TestUnreadScrapesBlockNoScrape(t *testing.T) {
 	t.Parallel()
 	s := serve(t, Options{WriteTimeout: time.Hour})
-	s.SetDB(open(t, weensydb.Config{Cache: true}))
+	s.SetDB(node(open(t, weensydb.Config{Cache: true})))
 	for range maxScrapes {
 		awaitFrame(t, send(t, s.addr, hello(0)+headers(1, endStreamFlag, "GET", "/metrics")), ofKind(headersFrame))
 	}
@@ -166,7 +166,7 @@ func TestBurstOfCallsIsServed(t *testing.T) {
 	for range calls {
 		awaitFrame(t, c, endsStream)
 	}
-	if n := s.db.Load().counters().Server.Commands["set"]; n != calls {
+	if n := s.db.Load().Counters().Server.Commands["set"]; n != calls {
 		t.Errorf("%d of %d calls were executed", n, calls)
 	}
 	testutil.Eventually(t, "the allowance is free", func() bool { return s.roster.allowance.Used() == 0 })

@@ -15,6 +15,7 @@ import (
 	"weensydb"
 	"weensydb/api"
 	"weensydb/internal/auth"
+	"weensydb/internal/backend"
 	"weensydb/internal/cluster"
 	"weensydb/internal/rpc"
 	"weensydb/internal/testutil"
@@ -128,7 +129,7 @@ func TestConcurrentCallsShareASurvey(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var surveys atomic.Int64
-		h := rpc.New(rpc.Options{Limits: fakeNode{}.Limits(), Cluster: func(context.Context) cluster.Status {
+		h := rpc.New(rpc.Options{Limits: rpc.Limits{Gate: fakeNode{}.ServerConfig().Gate}, Cluster: func(context.Context) cluster.Status {
 			surveys.Add(1)
 			time.Sleep(time.Second)
 			return cluster.Status{Leader: 1, Nodes: []cluster.NodeStatus{{ID: 2, Role: cluster.Follower, Lag: 5}}}
@@ -138,7 +139,7 @@ func TestConcurrentCallsShareASurvey(t *testing.T) {
 			defer cancel()
 			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "POST", api.StatusServiceGetClusterProcedure, strings.NewReader("{}"))
 			r.Header.Set("Content-Type", "application/json")
-			if h.Serve(w, r, nil, rpc.Caller{}); !strings.Contains(w.Body.String(), want) {
+			if h.Serve(w, r, backend.Host{}, rpc.Caller{}); !strings.Contains(w.Body.String(), want) {
 				t.Errorf("got %s, want %s", w.Body, want)
 			}
 		}

@@ -179,10 +179,7 @@ func (qs *Queues) blockedKeyLocked(req *store.Request, holder *store.Prepared) s
 		req = &req.Tx.Requests[req.Tx.Failed-1]
 	}
 	keys := keysOf(req)
-	switch {
-	case req.Op != store.Coordinate && len(req.Key) == 0: // a scan waits for the whole transaction
-		return "t" + holder.Name
-	case len(keys) == 1, holder == nil && qs.queues[keys[0]] != nil, holder != nil && slices.Contains(holder.Keys, string(req.Key)):
+	if len(keys) == 1 || holder == nil && qs.queues[keys[0]] != nil || holder != nil && slices.Contains(holder.Keys, string(req.Key)) {
 		return keys[0]
 	}
 	return keys[1]

@@ -81,7 +81,7 @@ func (c *call) expiryIn(ttl *durationpb.Duration) (int64, error) {
 	if ms == 0 {
 		return store.Never, err
 	}
-	return c.host.Engine().Now() + ms, nil
+	return c.host.Now() + ms, nil
 }
 
 // maxExpiry is the end of the year 9999, the latest time that a Timestamp can hold, in Unix ms.

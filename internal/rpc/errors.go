@@ -10,7 +10,7 @@ import (
 	"connectrpc.com/connect"
 
 	"weensydb/api"
-	"weensydb/lock"
+	"weensydb/internal/backend"
 	"weensydb/store"
 )
 
@@ -110,73 +110,15 @@ func LoseOutcome(w http.ResponseWriter, r *http.Request) {
 	errorWriter.Write(w, r, errUnknown(failure(api.Reason_REASON_UNAVAILABLE, "the connection to the leader was lost")))
 }
 
-// statusError returns the error that the status of a request stands for, or nil. op is that of
-// the request, or of the step of a transaction that failed.
-func statusError(op store.Op, status store.Status) error {
-	switch status {
-	case store.OK:
+// statusError returns the error that the status of req stands for, or nil.
+func statusError(req *store.Request, status store.Status) error {
+	s := backend.StatusOf(req, status)
+	if s.Err == nil {
 		return nil
-	case store.NotFound, store.NotStored:
-		switch op {
-		case store.Add:
-			return failure(api.Reason_REASON_EXISTS, "the key exists")
-		case store.Commit:
-			return failure(api.Reason_REASON_NOT_FOUND, "no such transaction is prepared, or it ended long ago")
-		}
-		return failure(api.Reason_REASON_NOT_FOUND, "the key does not exist")
-	case store.Exists:
-		return failure(api.Reason_REASON_CAS_MISMATCH, "the item has another CAS token")
-	case store.NonNumeric:
-		return failure(api.Reason_REASON_NOT_A_NUMBER, "the value is not a decimal number")
-	case store.NoMemory:
-		return failure(api.Reason_REASON_NO_MEMORY, "out of memory")
-	case store.NoDisk:
-		return failure(api.Reason_REASON_NO_DISK, "the disk is full")
-	case store.LogFailed:
-		return failure(api.Reason_REASON_UNAVAILABLE, "the storage has failed, or this node no longer leads")
-	case store.TimedOut:
-		return failure(api.Reason_REASON_KEY_HELD, "a prepared transaction holds the key")
-	case store.NameUsed:
-		return failure(api.Reason_REASON_DECIDED, "another transaction has or had this name")
-	case store.Decided:
-		return failure(api.Reason_REASON_DECIDED, "the transaction has ended the other way")
-	case store.TooMany:
-		return failure(api.Reason_REASON_OVERLOADED, "too many transactions are prepared")
-	case store.Lost:
-		return failure(api.Reason_REASON_LEASE_LOST, "the lease has ended")
-	case store.NoLog:
-		return failure(api.Reason_REASON_NO_LOG, "the server runs with --cache, which has no locks, mailboxes or prepared transactions")
-	case store.TooLarge:
-		return failure(api.Reason_REASON_TOO_LARGE, "the call reads, writes or stores with its request ID more than %d MiB", store.MaxTransaction>>20)
-	case store.Denied:
-		return errDenied()
-	case store.Reused:
-		return failure(api.Reason_REASON_REQUEST_ID_REUSED, "the request ID was used with other arguments")
 	}
-	return failure(api.Reason_REASON_UNSPECIFIED, "unexpected status %d", status)
-}
-
-// decisionError is statusError for the answer about a lock or a mailbox.
-func decisionError(op lock.Op, status lock.Status) error {
-	switch status {
-	case lock.OK:
-		return nil
-	case lock.Busy:
-		if op == lock.Lock {
-			return failure(api.Reason_REASON_BUSY, "the lock is held")
-		}
-		return failure(api.Reason_REASON_BUSY, "the mailbox is empty")
-	case lock.Lost:
-		return statusError(store.Coordinate, store.Lost)
-	case lock.Full:
-		return failure(api.Reason_REASON_MAILBOX_FULL, "the mailbox is full")
-	case lock.Denied:
-		return errDenied()
+	err := failure(api.Reason(api.Reason_value["REASON_"+s.Reason]), "%s", s.Message)
+	if s.Stage == backend.Unknown {
+		return errUnknown(err)
 	}
-	return errInvalid("the request exceeds a limit of locks and mailboxes")
-}
-
-// waitedInVain reports whether a request has given up its wait without an effect.
-func waitedInVain(req *store.Request, res *store.Result) bool {
-	return res.Status == store.TimedOut || res.Status == store.OK && req.Lock != nil && req.Lock.Answer.Status == lock.Busy
+	return err
 }

@@ -12,18 +12,26 @@ import (
 	"weensydb/api"
 	"weensydb/internal/admission"
 	"weensydb/internal/auth"
+	"weensydb/internal/backend"
 	"weensydb/internal/cluster"
-	"weensydb/internal/direct"
 )
 
 // Options configures a Handler.
 type Options struct {
 	Guard *auth.Guard // may be nil
-	direct.Limits
+	Limits
 	Node uint64 // the ID of this member; 0 on a single node
 
 	// Cluster surveys the members. It is nil on a single node.
 	Cluster func(ctx context.Context) cluster.Status
+}
+
+// Limits are the settings of a node that concern calls.
+type Limits struct {
+	Cache, DisableDump           bool
+	MaxItemSize                  int
+	RequestTimeout, WriteTimeout time.Duration
+	Gate                         *admission.Gate
 }
 
 // A Caller is the origin of a call.
@@ -80,8 +88,8 @@ func New(o Options) *Handler {
 	return h
 }
 
-// Serve answers one call. host is nil for a Local procedure.
-func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host direct.Host, who Caller) {
+// Serve answers one call. host is empty for a Local procedure.
+func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host backend.Host, who Caller) {
 	service := h.services[r.URL.Path[:strings.LastIndexByte(r.URL.Path, '/')+1]]
 	if service == nil {
 		http.NotFound(w, r)
@@ -121,7 +129,7 @@ func unary[Response any](ctx context.Context, f func(c *call) (*Response, error)
 	if err != nil {
 		return nil, err
 	}
-	if c.ctx = ctx; c.host == nil {
+	if c.ctx = ctx; c.host.Backend == nil {
 		return f(c)
 	}
 	if !c.host.Enter() {

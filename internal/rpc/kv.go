@@ -16,7 +16,7 @@ func (kvService) Get(ctx context.Context, m *api.GetRequest) (*api.GetResponse, 
 		if err != nil {
 			return nil, err
 		}
-		out, err := c.executeItem(&req, nil)
+		out, err := c.executeItem(req, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -53,7 +53,7 @@ func write[Request mutation, Response any](ctx context.Context, m Request,
 		if err != nil {
 			return nil, err
 		}
-		out, err := c.executeItem(&req, receipt)
+		out, err := c.executeItem(req, receipt)
 		if err != nil {
 			return nil, err
 		}
@@ -62,19 +62,19 @@ func write[Request mutation, Response any](ctx context.Context, m Request,
 }
 
 // executeItem executes a request on one item. With a receipt, that takes a transaction.
-func (c *call) executeItem(req *store.Request, receipt *store.Receipt) (*store.Outcome, error) {
-	op := req.Op
+func (c *call) executeItem(req store.Request, receipt *store.Receipt) (*store.Outcome, error) {
+	whole := req
 	if receipt != nil {
-		req = &store.Request{Op: store.Transact, Tx: &store.Transaction{Requests: []store.Request{*req}, Outcomes: make([]store.Outcome, 1), Receipt: receipt}}
+		whole = store.Request{Op: store.Transact, Tx: &store.Transaction{Requests: []store.Request{req}, Outcomes: make([]store.Outcome, 1), Receipt: receipt}}
 	}
-	res, err := c.execute(req)
+	res, err := c.execute(whole)
 	switch {
 	case err != nil:
 		return nil, err
 	case receipt != nil:
-		return &req.Tx.Outcomes[0], statusError(op, res.Status)
+		return &whole.Tx.Outcomes[0], statusError(&req, res.Status)
 	}
-	return &res.Outcome, statusError(op, res.Status)
+	return &res.Outcome, statusError(&req, res.Status)
 }
 
 func (c *call) planGet(m *api.GetRequest) (store.Request, error) {

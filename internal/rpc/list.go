@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"weensydb/api"
+	"weensydb/internal/backend"
 	"weensydb/internal/binread"
 	"weensydb/store"
 	"weensydb/wire"
@@ -44,11 +45,15 @@ func (kvService) List(ctx context.Context, m *api.ListRequest) (*api.ListRespons
 			return nil, err
 		}
 		c.unobserve()
-		token, err := c.resumeList(m.PageToken)
+		id, err := c.identity()
 		if err != nil {
 			return nil, err
 		}
-		reply := &api.ListResponse{Position: token.position, Identity: c.identity()}
+		token, err := c.resumeList(m.PageToken, id.Order)
+		if err != nil {
+			return nil, err
+		}
+		reply := &api.ListResponse{Position: token.position, Identity: wire.FormatIdentity(id.Database)}
 		barrier, err := c.listPage(m, &token, reply)
 		if err != nil {
 			return nil, err
@@ -69,20 +74,19 @@ func (c *call) checkKeyPrefix(prefix []byte) error {
 }
 
 // resumeList parses a page token, or returns that of the first page.
-func (c *call) resumeList(s string) (listToken, error) {
-	engine := c.host.Engine()
+func (c *call) resumeList(s string, order uint64) (listToken, error) {
 	if s == "" {
-		position, err := engine.Position(c.ctx)
+		position, err := c.host.Position(c.ctx)
 		if err != nil && !c.limits.Cache {
 			return listToken{}, watchError(err)
 		}
-		return listToken{order: engine.Order(), position: position}, nil
+		return listToken{order: order, position: position}, nil
 	}
 	token, ok := parseListToken(s)
 	switch {
 	case !ok:
 		return token, errToken()
-	case token.order != engine.Order():
+	case token.order != order:
 		return token, failure(api.Reason_REASON_COMPACTED, "the page token is from before a restart or a change of leader: start the listing again")
 	}
 	return token, nil
@@ -90,11 +94,15 @@ func (c *call) resumeList(s string) (listToken, error) {
 
 // listPage adds items to reply and advances token. It returns the barrier of what it has seen.
 func (c *call) listPage(m *api.ListRequest, token *listToken, reply *api.ListResponse) (barrier uint64, err error) {
-	cursor := store.Cursor{Prefix: string(m.Prefix), KeysOnly: m.KeysOnly}
+	q := &backend.Query{Kind: backend.Page, Cursor: store.Cursor{Prefix: string(m.Prefix), KeysOnly: m.KeysOnly}}
+	cursor := &q.Cursor
 	cursor.Seek(token.place)
 	bytes := 0
-	for step := 0; step < maxListSteps && c.host.Engine().Next(&cursor); step++ {
-		barrier = max(barrier, cursor.Position)
+	for range maxListSteps {
+		if err := c.ask(q); err != nil || !q.More {
+			return barrier, err
+		}
+		barrier = max(barrier, q.Barrier)
 		for i := range cursor.Page {
 			it := &cursor.Page[i]
 			if it.Place == token.place && it.Key <= token.after {
@@ -121,12 +129,13 @@ func (c *call) listPage(m *api.ListRequest, token *listToken, reply *api.ListRes
 			break
 		}
 		// A read of any of its keys waits until the prepared transaction has ended.
-		res, err := c.execute(&store.Request{Op: store.Peek, Key: []byte(cursor.Holder.Keys[0])})
+		peek := store.Request{Op: store.Peek, Key: []byte(cursor.Holder.Keys[0])}
+		res, err := c.execute(peek)
 		if err != nil {
 			return 0, err
 		}
 		if res.Status == store.TimedOut {
-			return 0, statusError(store.Peek, res.Status)
+			return 0, statusError(&peek, res.Status)
 		}
 	}
 	return barrier, nil

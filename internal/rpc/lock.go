@@ -8,6 +8,7 @@ import (
 
 	"weensydb/api"
 	"weensydb/internal/auth"
+	"weensydb/internal/backend"
 	"weensydb/lock"
 	"weensydb/store"
 	"weensydb/wire"
@@ -17,31 +18,32 @@ type lockService struct{}
 
 func (lockService) Lock(ctx context.Context, m *api.LockRequest) (*api.LockResponse, error) {
 	return unary(ctx, func(c *call) (*api.LockResponse, error) {
-		d, err := c.serveCoordination(wire.Lock, m, lock.Request{Op: lock.Lock, Names: m.Names}, m.Ttl, m.Wait)
+		d, err := c.serveCoordination(wire.Lock, m, lock.Request{Names: m.Names}, m.Ttl, m.Wait)
 		return &api.LockResponse{Fence: d.Number, Ttl: duration(d.TTL), Waited: duration(d.Waited)}, err
 	})
 }
 
 func (lockService) Renew(ctx context.Context, m *api.RenewRequest) (*api.RenewResponse, error) {
 	return unary(ctx, func(c *call) (*api.RenewResponse, error) {
-		d, err := c.serveCoordination(wire.Renew, m, lock.Request{Op: lock.Renew, Names: []string{m.Name}, Number: m.Fence}, m.Ttl, nil)
+		d, err := c.serveCoordination(wire.Renew, m, lock.Request{Names: []string{m.Name}, Number: m.Fence}, m.Ttl, nil)
 		return &api.RenewResponse{Ttl: duration(d.TTL)}, err
 	})
 }
 
 func (lockService) Unlock(ctx context.Context, m *api.UnlockRequest) (*api.UnlockResponse, error) {
 	return unary(ctx, func(c *call) (*api.UnlockResponse, error) {
-		_, err := c.serveCoordination(wire.Unlock, m, lock.Request{Op: lock.Unlock, Names: []string{m.Name}, Number: m.Fence}, nil, nil)
+		_, err := c.serveCoordination(wire.Unlock, m, lock.Request{Names: []string{m.Name}, Number: m.Fence}, nil, nil)
 		return &api.UnlockResponse{}, err
 	})
 }
 
 func (lockService) ListLocks(ctx context.Context, m *api.ListLocksRequest) (*api.ListLocksResponse, error) {
 	return unary(ctx, func(c *call) (*api.ListLocksResponse, error) {
-		page, next, err := listCoordination(c, m, c.host.Engine().LocksIn, func(h lock.Held) string { return h.Name })
+		q := &backend.Query{Kind: backend.Locks, MaxWaiters: shownWaiters}
+		page, next, err := listCoordination(c, m, q, &q.Locks, func(h lock.Held) string { return h.Name })
 		reply := &api.ListLocksResponse{NextPageToken: next}
-		for _, h := range page {
-			reply.Locks = append(reply.Locks, &api.HeldLock{Name: text(h.Name), Fence: h.Fence, Ttl: duration(h.Left), Waiters: uint32(h.Waiting), Queue: c.queueOf(h)})
+		for i, h := range page {
+			reply.Locks = append(reply.Locks, &api.HeldLock{Name: text(h.Name), Fence: h.Fence, Ttl: duration(h.Left), Waiters: uint32(h.Waiting), Queue: c.queueOf(q.Waiters[i])})
 		}
 		return reply, err
 	})
@@ -50,11 +52,8 @@ func (lockService) ListLocks(ctx context.Context, m *api.ListLocksRequest) (*api
 // shownWaiters is how many waiters of a lock are listed.
 const shownWaiters = 5
 
-func (c *call) queueOf(h lock.Held) (queue []*api.Waiter) {
-	if h.Waiting == 0 {
-		return nil
-	}
-	for _, q := range c.host.Engine().LockQueue(h.Name, shownWaiters) {
+func (c *call) queueOf(waiters []lock.Queued) (queue []*api.Waiter) {
+	for _, q := range waiters {
 		w := &api.Waiter{Waited: duration(q.Waited), WaitLeft: duration(q.Left), Locks: uint32(q.Locks)}
 		if c.User == nil || c.grant.Has(auth.Admin) { // as for "stats conns"
 			w.Address, w.User = text(q.Client.Address), q.Client.User
@@ -72,7 +71,8 @@ type pageRequest interface {
 }
 
 // listCoordination authorizes m, and returns its page and the next token once the page is stable.
-func listCoordination[T any](c *call, m pageRequest, list func(lock.Range) ([]T, uint64), name func(T) string) (page []T, next string, err error) {
+// answer is the field of q that holds the page.
+func listCoordination[T any](c *call, m pageRequest, q *backend.Query, answer *[]T, name func(T) string) (page []T, next string, err error) {
 	if err := c.checkPrefix([]byte(m.GetPrefix())); err != nil {
 		return nil, "", err
 	}
@@ -85,14 +85,17 @@ func listCoordination[T any](c *call, m pageRequest, list func(lock.Range) ([]T,
 		return nil, "", errToken()
 	}
 	size := pageSize(m.GetPageSize())
-	page, barrier := list(lock.Range{Prefix: m.GetPrefix(), After: string(after), Limit: size + 1})
-	if len(page) > size {
+	q.Range = lock.Range{Prefix: m.GetPrefix(), After: string(after), Limit: size + 1}
+	if err := c.ask(q); err != nil {
+		return nil, "", err
+	}
+	if page = *answer; len(page) > size {
 		page, next = page[:size], tokens.EncodeToString([]byte(name(page[size-1])))
 	}
 	if err := c.reserve(len(page) * replyCopies * itemOverhead); err != nil {
 		return nil, "", err
 	}
-	return page, next, c.await(barrier)
+	return page, next, c.await(q.Barrier)
 }
 
 // owner returns whom the call's request IDs and transaction outcomes belong to.
@@ -108,6 +111,7 @@ func (c *call) serveCoordination(op wire.Op, m mutation, r lock.Request, ttl, wa
 	if err = c.checkNames(op, r.Names...); err != nil {
 		return d, err
 	}
+	r.Op = backend.Operations[op].Lock
 	leased := r.Op == lock.Lock || r.Op == lock.Renew || r.Op == lock.Take
 	if r.TTL, err = millis("ttl", ttl, !leased); err != nil {
 		return d, err
@@ -130,21 +134,17 @@ func (c *call) serveCoordination(op wire.Op, m mutation, r lock.Request, ttl, wa
 
 // coordinate executes an authorized request about locks or mailboxes. receipt may be nil.
 func (c *call) coordinate(r lock.Request, receipt *store.Receipt) (lock.Decision, error) {
-	if r.Permits, r.Client.Address = c.permits(), c.Remote; c.User != nil {
+	if r.Client.Address = c.Remote; c.User != nil {
 		r.Client.User = c.User.Name
 	}
-	req := coordination(r)
+	req := backend.Coordinate(r)
 	req.Lock.Receipt = receipt
-	res, err := c.execute(&req)
+	res, err := c.execute(req)
 	if err == nil {
-		err = statusError(req.Op, res.Status)
+		err = statusError(&req, res.Status)
 	}
 	if err != nil {
 		return lock.Decision{}, err
 	}
-	return req.Lock.Answer, decisionError(r.Op, req.Lock.Answer.Status)
-}
-
-func coordination(r lock.Request) store.Request {
-	return store.Request{Op: store.Coordinate, Lock: &store.Coordination{Request: r}}
+	return req.Lock.Answer, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"weensydb/api"
+	"weensydb/internal/backend"
 	"weensydb/lock"
 	"weensydb/wire"
 )
@@ -12,21 +13,21 @@ type mailboxService struct{}
 
 func (mailboxService) Send(ctx context.Context, m *api.SendRequest) (*api.SendResponse, error) {
 	return unary(ctx, func(c *call) (*api.SendResponse, error) {
-		d, err := c.serveCoordination(wire.Send, m, lock.Request{Op: lock.Send, Names: []string{m.Mailbox}, Body: m.Body}, nil, nil)
+		d, err := c.serveCoordination(wire.Send, m, lock.Request{Names: []string{m.Mailbox}, Body: m.Body}, nil, nil)
 		return &api.SendResponse{Number: d.Number}, err
 	})
 }
 
 func (mailboxService) Receive(ctx context.Context, m *api.ReceiveRequest) (*api.ReceiveResponse, error) {
 	return unary(ctx, func(c *call) (*api.ReceiveResponse, error) {
-		d, err := c.serveCoordination(wire.Receive, m, lock.Request{Op: lock.Receive, Names: []string{m.Mailbox}}, nil, m.Wait)
+		d, err := c.serveCoordination(wire.Receive, m, lock.Request{Names: []string{m.Mailbox}}, nil, m.Wait)
 		return &api.ReceiveResponse{Number: d.Number, Body: d.Body}, err
 	})
 }
 
 func (mailboxService) Take(ctx context.Context, m *api.TakeRequest) (*api.TakeResponse, error) {
 	return unary(ctx, func(c *call) (*api.TakeResponse, error) {
-		d, err := c.serveCoordination(wire.Take, m, lock.Request{Op: lock.Take, Names: []string{m.Mailbox}}, m.Ttl, m.Wait)
+		d, err := c.serveCoordination(wire.Take, m, lock.Request{Names: []string{m.Mailbox}}, m.Ttl, m.Wait)
 		return &api.TakeResponse{Number: d.Number, Body: d.Body, Token: d.Token}, err
 	})
 }
@@ -44,7 +45,8 @@ func ack(m *api.AckRequest) lock.Request {
 
 func (mailboxService) ListMailboxes(ctx context.Context, m *api.ListMailboxesRequest) (*api.ListMailboxesResponse, error) {
 	return unary(ctx, func(c *call) (*api.ListMailboxesResponse, error) {
-		page, next, err := listCoordination(c, m, c.host.Engine().MailboxesIn, func(b lock.Mailbox) string { return b.Name })
+		q := &backend.Query{Kind: backend.Mailboxes}
+		page, next, err := listCoordination(c, m, q, &q.Mailboxes, func(b lock.Mailbox) string { return b.Name })
 		reply := &api.ListMailboxesResponse{NextPageToken: next}
 		for _, b := range page {
 			reply.Mailboxes = append(reply.Mailboxes, &api.Mailbox{

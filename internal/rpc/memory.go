@@ -51,8 +51,8 @@ func (c *call) reserveUntil(ctx context.Context, n int) error {
 		defer c.Meter.Shift(-admission.StreamCost)
 	}
 	var stopping <-chan struct{}
-	if c.host != nil {
-		stopping = c.host.Stopping()
+	if c.host.Backend != nil {
+		stopping = c.host.Life.Done()
 	}
 	if c.memory.Reserve(ctx, stopping, c.missing(n)) {
 		c.used += int64(n)

@@ -1,12 +1,14 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"time"
 
 	"weensydb/api"
 	"weensydb/client"
+	"weensydb/internal/backend"
 	"weensydb/internal/registry"
 	"weensydb/internal/watch"
 	"weensydb/lock"
@@ -51,15 +53,20 @@ func (n *nameStore) read(f func(registry.Pager) []client.HeldLock) (held []clien
 	}
 	err = n.step(func() error {
 		var barrier uint64
+		var failed error
 		held = f(func(prefix, after string, limit int) (page []client.HeldLock) {
-			all, seen := n.host.Engine().LocksIn(lock.Range{Prefix: prefix, After: after, Limit: limit})
-			barrier = max(barrier, seen)
-			for _, h := range all {
+			q := &backend.Query{Kind: backend.Locks, Range: lock.Range{Prefix: prefix, After: after, Limit: limit}}
+			if err := n.ask(q); err != nil {
+				failed = err
+				return nil
+			}
+			barrier = max(barrier, q.Barrier)
+			for _, h := range q.Locks {
 				page = append(page, client.HeldLock{Name: h.Name, Fence: h.Fence, TTL: time.Duration(h.Left) * time.Millisecond})
 			}
 			return page
 		})
-		if err := n.reserve(len(held) * replyCopies * itemOverhead); err != nil {
+		if err := cmp.Or(failed, n.reserve(len(held)*replyCopies*itemOverhead)); err != nil {
 			return err
 		}
 		return n.await(barrier)
@@ -71,7 +78,7 @@ func (n *nameStore) GetMulti(_ context.Context, keys ...string) (map[string]clie
 	items := map[string]client.Item{}
 	return items, n.step(func() error {
 		for _, key := range keys {
-			out, err := n.executeItem(&store.Request{Op: store.Get, Key: []byte(key), Uncounted: true}, nil)
+			out, err := n.executeItem(store.Request{Op: store.Get, Key: []byte(key), Uncounted: true}, nil)
 			if err == nil {
 				items[key] = client.Item{Key: key, Value: out.Value}
 			} else if api.FailureOf(err).GetReason() != api.Reason_REASON_NOT_FOUND {
@@ -87,7 +94,7 @@ var clientChangeKinds = [...]client.ChangeKind{watch.Put: client.Stored, watch.D
 // Watch runs beside the handler's goroutine, and so must not change the call.
 func (n *nameStore) Watch(ctx context.Context, prefix string, _ ...client.WatchOption) iter.Seq2[client.Event, error] {
 	return func(yield func(client.Event, error) bool) {
-		for from, err := range n.host.Watch(ctx, watch.Request{Key: []byte(prefix)}) {
+		for from, err := range n.watch(ctx, watch.Request{Key: []byte(prefix)}) {
 			event := client.Event{Position: from.Position}
 			for _, c := range from.Changes {
 				event.Changes = append(event.Changes, client.Change{Kind: clientChangeKinds[c.Kind], Item: client.Item{Key: string(c.Key), Value: c.Value}})
@@ -99,21 +106,19 @@ func (n *nameStore) Watch(ctx context.Context, prefix string, _ ...client.WatchO
 	}
 }
 
-var leaseOps = map[wire.Op]lock.Op{wire.Lock: lock.Lock, wire.Renew: lock.Renew, wire.Unlock: lock.Unlock}
-
 func (n *nameStore) Coordinate(_, _ context.Context, r *wire.Coordination) (client.Answer, error) {
-	d, err := n.coordinate(lock.Request{Op: leaseOps[r.Op], Names: r.Names, Number: r.Number, TTL: r.TTL}, nil)
+	d, err := n.coordinate(backend.LockRequest(r), nil)
 	return client.Answer{Number: d.Number}, n.written(err)
 }
 
 func (n *nameStore) Set(_ context.Context, key string, value []byte, options ...client.Option) error {
-	expiry := n.host.Engine().Now() + client.NewProperties(options).TTL.Milliseconds()
-	_, err := n.executeItem(&store.Request{Op: store.Set, Key: []byte(key), Value: value, Expiry: expiry}, nil)
+	expiry := n.host.Now() + client.NewProperties(options).TTL.Milliseconds()
+	_, err := n.executeItem(store.Request{Op: store.Set, Key: []byte(key), Value: value, Expiry: expiry}, nil)
 	return n.written(err)
 }
 
 func (n *nameStore) Delete(_ context.Context, key string) error {
-	_, err := n.executeItem(&store.Request{Op: store.Delete, Key: []byte(key)}, nil)
+	_, err := n.executeItem(store.Request{Op: store.Delete, Key: []byte(key)}, nil)
 	return n.written(err)
 }
 

@@ -1,7 +1,9 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
+	"math"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -9,6 +11,7 @@ import (
 
 	"weensydb/api"
 	"weensydb/internal/auth"
+	"weensydb/internal/backend"
 	"weensydb/internal/counters"
 	"weensydb/internal/version"
 	"weensydb/wire"
@@ -40,17 +43,21 @@ func (statusService) GetSession(ctx context.Context, _ *api.GetSessionRequest) (
 
 func (statusService) GetStatus(ctx context.Context, _ *api.GetStatusRequest) (*api.GetStatusResponse, error) {
 	return unary(ctx, func(c *call) (*api.GetStatusResponse, error) {
-		if !c.host.Permits(c.grant, wire.Position) { // the same rule as "stats" without an argument
-			return nil, errDenied()
+		if err := c.checkRights(wire.Position); err != nil { // the same rule as "stats" without an argument
+			return nil, err
 		}
-		position, err := c.host.Engine().Position(c.ctx)
+		position, err := c.host.Position(c.ctx)
 		if err != nil && !c.limits.Cache {
 			return nil, watchError(err)
 		}
-		table := c.host.Engine().Stats()
-		totals, since := c.host.Counters()
+		stats := &backend.Query{Kind: backend.Stats}
+		id, err := c.identity()
+		if err := cmp.Or(err, c.ask(stats)); err != nil {
+			return nil, err
+		}
+		table, totals, since := &stats.Stats, c.host.Stats.Totals(c.limits.Gate.Totals()), c.host.Stats.Started
 		reply := &api.GetStatusResponse{
-			StartTime: timestamppb.New(since), Uptime: durationpb.New(time.Since(since)), Position: position, Identity: c.identity(),
+			StartTime: timestamppb.New(since), Uptime: durationpb.New(time.Since(since)), Position: position, Identity: wire.FormatIdentity(id.Database),
 			Requests: map[string]*api.Histogram{}, Hits: table.GetHits, Misses: table.GetMisses,
 			Evictions: table.Evictions, SlowRequests: totals.SlowRequests,
 			Items: uint64(table.Items), ItemBytes: uint64(table.Live), MemoryBytes: uint64(table.Bytes), MemoryLimitBytes: uint64(table.Limit),
@@ -73,10 +80,10 @@ func (statusService) ListHotKeys(ctx context.Context, _ *api.ListHotKeysRequest)
 		if err := c.checkKeyStatistics(); err != nil {
 			return nil, err
 		}
-		keys, window := c.host.HotKeys()
+		keys, window := c.host.Stats.Hot.Top(time.Since(counters.Epoch))
 		reply := &api.ListHotKeysResponse{Window: durationpb.New(window)}
 		for _, k := range keys {
-			reply.Keys = append(reply.Keys, &api.HotKey{Key: k.Key, Requests: uint64(k.Requests)})
+			reply.Keys = append(reply.Keys, &api.HotKey{Key: k.Key, Requests: uint64(k.Samples * counters.SampleInterval)})
 		}
 		return reply, nil
 	})
@@ -87,13 +94,13 @@ func (statusService) ListSlowRequests(ctx context.Context, _ *api.ListSlowReques
 		if err := c.checkKeyStatistics(); err != nil {
 			return nil, err
 		}
-		entries, threshold := c.host.SlowLog()
-		reply, size := &api.ListSlowRequestsResponse{Threshold: durationpb.New(threshold)}, 0
-		for _, e := range entries {
+		slow := &c.host.Stats.Slow
+		reply, size := &api.ListSlowRequestsResponse{Threshold: durationpb.New(c.host.Stats.SlowThreshold)}, 0
+		for e, n := slow.UpTo(math.MaxInt); n > 0; e, n = slow.UpTo(n - 1) {
 			size += 2*itemOverhead + len(e.Key)
 			reply.Requests = append(reply.Requests, &api.SlowRequest{
-				Id: uint64(e.Number), EndTime: timestamppb.New(e.Ended), Duration: durationpb.New(e.Duration), FsyncWait: durationpb.New(e.FsyncWait),
-				Requests: e.Requests, Commands: e.Commands, Key: e.Key, Client: text(e.Remote), User: text(e.User),
+				Id: uint64(n), EndTime: timestamppb.New(e.Ended), Duration: durationpb.New(e.Duration), FsyncWait: durationpb.New(e.FsyncWait),
+				Requests: e.Requests, Commands: e.Commands(), Key: []byte(e.Key), Client: text(e.Remote), User: text(e.User),
 			})
 		}
 		return reply, c.reserve(replyCopies * size)
@@ -102,11 +109,9 @@ func (statusService) ListSlowRequests(ctx context.Context, _ *api.ListSlowReques
 
 // checkKeyStatistics applies the rule of "stats hotkeys" and "stats slowlog".
 func (c *call) checkKeyStatistics() error {
-	switch {
-	case !c.host.Permits(c.grant, wire.Stats):
-		return errDenied()
-	case c.limits.DisableDump:
+	err := c.checkRights(wire.Stats)
+	if err == nil && c.limits.DisableDump {
 		return failure(api.Reason_REASON_DENIED, "listing keys is disabled on this server")
 	}
-	return nil
+	return err
 }

@@ -10,6 +10,7 @@ import (
 
 	"weensydb/api"
 	"weensydb/internal/auth"
+	"weensydb/internal/backend"
 	"weensydb/lock"
 	"weensydb/store"
 	"weensydb/wire"
@@ -45,14 +46,14 @@ func (transactionService) Prepare(ctx context.Context, m *api.PrepareRequest) (*
 
 func (transactionService) Commit(ctx context.Context, m *api.CommitRequest) (*api.CommitResponse, error) {
 	return unary(ctx, func(c *call) (*api.CommitResponse, error) {
-		position, err := c.settle(wire.CommitPrepared, store.Commit, m.Name)
+		position, err := c.settle(wire.CommitPrepared, m.Name)
 		return &api.CommitResponse{Position: position}, err
 	})
 }
 
 func (transactionService) Abort(ctx context.Context, m *api.AbortRequest) (*api.AbortResponse, error) {
 	return unary(ctx, func(c *call) (*api.AbortResponse, error) {
-		_, err := c.settle(wire.AbortPrepared, store.Abort, m.Name)
+		_, err := c.settle(wire.AbortPrepared, m.Name)
 		return &api.AbortResponse{}, err
 	})
 }
@@ -65,15 +66,16 @@ func (c *call) checkTransactionName(op wire.Op, name string) error {
 	return c.authorize(op)
 }
 
-func (c *call) settle(rule wire.Op, op store.Op, name string) (position uint64, err error) {
-	if err := c.checkTransactionName(rule, name); err != nil {
+func (c *call) settle(op wire.Op, name string) (position uint64, err error) {
+	if err := c.checkTransactionName(op, name); err != nil {
 		return 0, err
 	}
-	res, err := c.execute(&store.Request{Op: op, Key: []byte(name), Permits: c.permits(), Owner: c.owner(), Admin: c.grant.Has(auth.Admin)})
+	req := store.Request{Op: backend.Operations[op].Store, Key: []byte(name), Owner: c.owner(), Admin: c.grant.Has(auth.Admin)}
+	res, err := c.execute(req)
 	if err != nil {
 		return 0, err
 	}
-	return res.Number, statusError(op, res.Status)
+	return res.Number, statusError(&req, res.Status)
 }
 
 // shownKeys is how many keys of a prepared transaction are listed.
@@ -88,9 +90,13 @@ func (transactionService) ListPrepared(ctx context.Context, _ *api.ListPreparedR
 		if err := c.needLog("prepared transactions"); err != nil {
 			return nil, err
 		}
-		all, barrier := c.host.Engine().Prepared()
-		if permits := c.permits(); permits != nil {
-			all = slices.DeleteFunc(all, func(h store.Holding) bool { return !h.Within(permits) })
+		q := &backend.Query{Kind: backend.Prepared}
+		if err := c.ask(q); err != nil {
+			return nil, err
+		}
+		all := q.Prepared
+		if c.User != nil && c.grant.Restricted() {
+			all = slices.DeleteFunc(all, func(h store.Holding) bool { return !h.Within(c.grant.Permits) })
 		}
 		reply := &api.ListPreparedResponse{}
 		for _, h := range all {
@@ -104,7 +110,7 @@ func (transactionService) ListPrepared(ctx context.Context, _ *api.ListPreparedR
 			}
 			reply.Transactions = append(reply.Transactions, p)
 		}
-		return reply, c.await(barrier)
+		return reply, c.await(q.Barrier)
 	})
 }
 
@@ -133,14 +139,15 @@ func (c *call) transact(tx *store.Transaction, operations []*api.Operation) ([]*
 		}
 	}
 	tx.Outcomes = make([]store.Outcome, len(tx.Requests))
-	res, err := c.execute(&store.Request{Op: store.Transact, Tx: tx})
+	req := store.Request{Op: store.Transact, Tx: tx}
+	res, err := c.execute(req)
 	switch {
 	case err != nil:
 		return nil, err
-	case res.Status != store.OK && tx.Failed > 0 && tx.Failed <= len(owners):
-		return nil, errOperation(owners[tx.Failed-1]+1, statusError(tx.Requests[tx.Failed-1].Op, res.Status))
+	case res.Status != store.OK && backend.Step(&req) != &req:
+		return nil, errOperation(owners[tx.Failed-1]+1, statusError(backend.Step(&req), res.Status))
 	case res.Status != store.OK, tx.Repeated:
-		return nil, statusError(store.Transact, res.Status)
+		return nil, statusError(&req, res.Status)
 	}
 	results := make([]*api.Result, len(operations))
 	for step, i := range owners {
@@ -172,18 +179,12 @@ func (c *call) planOperation(requests []store.Request, operation *api.Operation)
 		req = store.Request{Op: store.Exchange, Key: kind.Exchange.Key, Key2: kind.Exchange.OtherKey}
 		err = c.checkKeys(wire.Exchange, req.Key, req.Key2)
 	case *api.Operation_Check:
-		key, cas := kind.Check.Key, kind.Check.Cas
-		// To append nothing and keep the token changes nothing; nor does adding a key and deleting it.
-		req = store.Request{Op: store.Append, Key: key, HasCompare: true, Compare: cas, HasNewCAS: true, NewCAS: cas}
-		if cas == 0 {
-			requests, req = append(requests, store.Request{Op: store.Add, Key: key}), store.Request{Op: store.Delete, Key: key}
-		}
-		err = c.checkKeys(wire.Get, key)
+		return backend.AppendCheck(requests, kind.Check.Key, kind.Check.Cas), c.checkKeys(wire.Get, kind.Check.Key)
 	case *api.Operation_Fence:
-		req = coordination(lock.Request{Op: lock.Fence, Names: []string{kind.Fence.Name}, Number: kind.Fence.Fence, Permits: c.permits()})
+		req = backend.Coordinate(lock.Request{Op: lock.Fence, Names: []string{kind.Fence.Name}, Number: kind.Fence.Fence})
 		err = c.checkNames(wire.Fence, kind.Fence.Name)
 	case *api.Operation_Ack:
-		m, req = kind.Ack, coordination(ack(kind.Ack))
+		m, req = kind.Ack, backend.Coordinate(ack(kind.Ack))
 		err = c.checkNames(wire.Ack, kind.Ack.Mailbox)
 	default:
 		err = errInvalid("its kind is missing or unknown")

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 
 	"connectrpc.com/connect"
 
 	"weensydb/api"
+	"weensydb/internal/backend"
 	"weensydb/internal/watch"
 	"weensydb/store"
 	"weensydb/wire"
@@ -27,9 +29,13 @@ func (watchService) Watch(ctx context.Context, m *api.WatchRequest, to *connect.
 		if err != nil {
 			return err
 		}
-		position, identity := m.GetAfter(), c.identity()
+		id, err := c.identity()
+		if err != nil {
+			return err
+		}
+		position, identity := m.GetAfter(), wire.FormatIdentity(id.Database)
 		request := watch.Request{Key: m.Prefix, Exact: m.Exact, Resume: m.After != nil, After: position, Identity: m.Identity}
-		for event, err := range c.host.Watch(c.ctx, request) {
+		for event, err := range c.watch(c.ctx, request) {
 			if errors.Is(err, watch.ErrSlow) {
 				err = fmt.Errorf("%w: resume after position %d", err, position)
 			}
@@ -50,9 +56,25 @@ func (watchService) Watch(ctx context.Context, m *api.WatchRequest, to *connect.
 	})
 }
 
-func (c *call) identity() string {
-	database, _ := c.host.Engine().Identity()
-	return wire.FormatIdentity(database)
+// watch is Backend.Watch, counted in the statistics.
+func (c *call) watch(ctx context.Context, r watch.Request) iter.Seq2[watch.Event, error] {
+	return func(yield func(watch.Event, error) bool) {
+		c.host.Stats.Watchers.Add(1)
+		defer c.host.Stats.Watchers.Add(-1)
+		for event, err := range c.host.Watch(ctx, r) {
+			if errors.Is(err, watch.ErrSlow) {
+				c.host.Stats.SlowWatchers.Add(1)
+			}
+			if !yield(event, err) {
+				return
+			}
+		}
+	}
+}
+
+func (c *call) identity() (*backend.Query, error) {
+	q := &backend.Query{Kind: backend.Identity}
+	return q, c.ask(q)
 }
 
 // fragmentBytes limits a fragment, unless it has a single change.
@@ -77,7 +99,7 @@ func watchResponse(event *watch.Event, fragment bool) (message *api.WatchRespons
 	return message, size
 }
 
-// watchError translates an error of Host.Watch or Engine.Position.
+// watchError translates an error of Backend.Watch or Position.
 func watchError(err error) error {
 	reason := api.Reason_REASON_UNAVAILABLE
 	switch {

@@ -39,7 +39,7 @@ type Log interface {
 type Budget interface {
 	Limit() int64
 	Borrow(n int64) bool
-	Repay(n int64)
+	Refund(n int64)
 }
 
 // Config holds what a Hub works with.
@@ -251,7 +251,7 @@ func (h *Hub) wake(topics []*topic, tick bool) {
 func (h *Hub) finish() {
 	h.mu.Lock()
 	h.config.Table.Observe(nil)
-	h.config.Budget.Repay(h.size)
+	h.config.Budget.Refund(h.size)
 	h.stopped, h.size = true, 0
 	h.mu.Unlock()
 	close(h.done)

@@ -106,8 +106,8 @@ func (l *memoryLog) ReadFrom(from uint64) Reader {
 
 type testBudget struct{ limit, used atomic.Int64 }
 
-func (b *testBudget) Limit() int64  { return b.limit.Load() }
-func (b *testBudget) Repay(n int64) { b.used.Add(-n) }
+func (b *testBudget) Limit() int64   { return b.limit.Load() }
+func (b *testBudget) Refund(n int64) { b.used.Add(-n) }
 
 func (b *testBudget) Borrow(n int64) bool {
 	if b.used.Load()+n > b.Limit() {

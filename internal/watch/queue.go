@@ -133,7 +133,7 @@ func (h *Hub) trim(t *topic) {
 		t.size -= t.head.size
 		if !h.stopped {
 			h.size -= t.head.size
-			h.config.Budget.Repay(t.head.size)
+			h.config.Budget.Refund(t.head.size)
 		}
 	}
 }

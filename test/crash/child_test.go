@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/assembly"
 	"weensydb/internal/httpapi"
 	"weensydb/internal/testutil"
 )
@@ -68,7 +69,7 @@ func serve(o orders) error {
 		if err != nil {
 			return err
 		}
-		httpapi.Serve(l, httpapi.Options{Logger: o.config().Logger}).SetDB(db)
+		httpapi.Serve(l, httpapi.Options{Logger: o.config().Logger}).SetDB((*assembly.DB)(db))
 		at.HTTP = l.Addr().String()
 	}
 	if err := json.NewEncoder(os.Stdout).Encode(at); err != nil {

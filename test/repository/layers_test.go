@@ -51,8 +51,6 @@ var bans = []ban{
 
 // pending lists the imports that break a ban and are being removed. Do not add to it.
 var pending = map[string]string{
-	"./internal/engine":  "./server ./client",
-	"./internal/httpapi": ".",
 	"./internal/migrate": "./internal/cli/...",
 }
 

@@ -8,13 +8,13 @@ import (
 	"os"
 
 	"weensydb"
+	"weensydb/internal/assembly"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/disk"
 	"weensydb/internal/httpapi"
-	"weensydb/internal/setup"
 	"weensydb/internal/textio"
 	"weensydb/server"
 	"weensydb/stable"
@@ -27,7 +27,7 @@ const relayDescriptors = 2
 
 // openMember starts a member of a cluster and opens its client listeners.
 func (p *process) openMember(config weensydb.Config) (*instance, error) {
-	m, settings := p.member, setup.FromConfig(config, relayDescriptors)
+	m, settings := p.member, assembly.Config(config).Resolve(relayDescriptors)
 	if m.joining {
 		if err := checkCanServe(config.Dir, settings); err != nil {
 			return nil, err
@@ -69,7 +69,7 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 
 // checkCanServe tries the directory and the listeners of a new node. One that failed after joining
 // would stay in the cluster as an unreachable learner.
-func checkCanServe(dir string, settings setup.Settings) error {
+func checkCanServe(dir string, settings assembly.Settings) error {
 	if err := disk.MakeDir(dir); err != nil {
 		return err
 	}

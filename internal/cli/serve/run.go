@@ -14,12 +14,14 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/assembly"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
 	"weensydb/internal/httpapi"
 	"weensydb/internal/supervise"
+	"weensydb/wire"
 )
 
 // Options describe a server process. The caller has validated them.
@@ -52,7 +54,7 @@ type process struct {
 	systemd notifier
 }
 
-// A database is a *weensydb.DB or a *cluster.Node.
+// A database is an *assembly.DB or a *cluster.Node.
 type database interface {
 	Failed() <-chan struct{}
 	Err() error
@@ -189,7 +191,7 @@ func (p *process) openUnlessStopped(recovery *progress.Progress) (*instance, err
 
 // openSingle opens the database of a single node and its listeners.
 func (p *process) openSingle(config weensydb.Config) (*instance, error) {
-	db, err := weensydb.Open(config)
+	db, err := assembly.Open(assembly.Config(config), nil)
 	if err != nil {
 		return nil, explainSingle(err, config.Dir)
 	}
@@ -198,20 +200,20 @@ func (p *process) openSingle(config weensydb.Config) (*instance, error) {
 		return nil, errors.Join(err, db.Close())
 	}
 	return &instance{
-		database: db, weensy: db.WeensyAddr(), memcache: db.MemcacheAddr(), own: own,
+		database: db, weensy: db.Addr(wire.Weensy), memcache: db.Addr(wire.Memcache), own: own,
 		monitor: func(web *httpapi.Server) { web.SetDB(db) },
 	}, nil
 }
 
 // serveOwn serves the listeners of Options.Listen until db closes, and returns their addresses.
-func (p *process) serveOwn(db *weensydb.DB) (addrs []string, err error) {
+func (p *process) serveOwn(db *assembly.DB) (addrs []string, err error) {
 	if p.Listen == nil {
 		return nil, nil
 	}
 	listeners, err := p.Listen()
 	for _, l := range listeners {
 		addrs = append(addrs, l.Addr().String())
-		go db.Serve(l)
+		go db.Serve(l, wire.Memcache)
 	}
 	return addrs, err
 }

@@ -19,7 +19,7 @@ import (
 
 // Config configures a Front.
 type Config struct {
-	Server server.Config // its Gate, timeouts, Guard and Logger apply; Executor and Buffers are unset
+	Server server.Config // its Gate, timeouts, Guard and Logger apply; Backend is unset
 	Wait   time.Duration // how long a new connection waits for a leader
 
 	// Dial opens a connection to the Accept of a node.

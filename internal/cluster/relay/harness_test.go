@@ -148,7 +148,7 @@ func (n *node) serve(l net.Listener, d wire.Dialect) string {
 // lead gives n a new Server.
 func (n *node) lead() *server.Server {
 	config := n.config.Server
-	config.Executor, config.Buffers = n.pair.engine, n.pair.engine.Buffers()
+	config.Backend, config.Buffers = n.pair.engine, (*server.Buffers)(n.pair.engine.Buffers())
 	s := server.New(config)
 	n.pair.t.Cleanup(func() { s.Shutdown(n.pair.t.Context()) })
 	n.SetRoute(relay.Route{Local: s})
@@ -220,7 +220,7 @@ func (c *client) ends(want string) {
 func (p *pair) awaitWaiters(n int) {
 	p.t.Helper()
 	testutil.Eventually(p.t, "the lock has its waiters", func() bool {
-		locks, _ := p.engine.Locks("")
+		locks, _ := p.engine.Table().Locks("", 0)
 		return locks[0].Waiting == n
 	})
 }

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/assembly"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/setup"
 	"weensydb/internal/testutil"
 )
 
@@ -120,7 +120,7 @@ func (c *Cluster) Add() *Member {
 
 // StorageOptions returns the options of the Member's directory.
 func (m *Member) StorageOptions() storage.Options {
-	e := setup.FromConfig(m.Config, 2).Engine
+	e := assembly.Config(m.Config).Resolve(2).Engine
 	return storage.Options{Dir: m.Config.Dir, Memory: e.Memory, MaxItemSize: e.MaxItemSize, Logger: e.Logger}
 }
 
@@ -142,7 +142,7 @@ func (m *Member) Start() {
 
 // TryStart starts the Member with a key, and returns why that failed.
 func (m *Member) TryStart(key *transport.Key) error {
-	settings := setup.FromConfig(m.Config, 2)
+	settings := assembly.Config(m.Config).Resolve(2)
 	peer, err := net.Listen("tcp", m.Peer)
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-package weensydb
+package assembly
 
 import (
 	"log/slog"
@@ -7,28 +7,31 @@ import (
 	"weensydb/internal/admission"
 	"weensydb/internal/engine"
 	"weensydb/internal/rlimit"
-	"weensydb/internal/setup"
+	"weensydb/internal/version"
 	"weensydb/server"
 )
 
-func init() {
-	setup.FromConfig = func(config interface{ Validate() error }, descriptors int) setup.Settings {
-		_, settings := config.(Config).resolve(descriptors)
-		return settings
-	}
+// Settings are the resolved parts of a Config, which a single node and a member of a cluster share.
+type Settings struct {
+	Engine engine.Config
+	Server server.Config // without Backend
+
+	// Listen opens all client listeners, or none.
+	Listen func() (Listeners, error)
 }
 
-// resolve returns c with its defaults and limits applied, and the settings of its parts.
-func (c Config) resolve(descriptors int) (Config, setup.Settings) {
+// Resolve returns the settings of a valid Config. descriptors is the number of file descriptors
+// that one client connection needs.
+func (c Config) Resolve(descriptors int) Settings {
 	c, itemMemory := c.withTotalMemory()
 	c = c.withDefaults()
 	c.Logger = engine.CheckedLogger(c.Logger)
 	c.lowerMaxConns(descriptors)
 	gate := admission.NewGate(admission.Limits{MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr, Allow: c.Allow}, admission.NewBudget(0))
-	return c, setup.Settings{
+	return Settings{
 		Engine: engine.Config{
 			Memory: c.Memory, ItemMemory: itemMemory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,
-			Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger, Buffers: (*server.Buffers)(gate.Budget),
+			Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger, Buffers: gate.Budget,
 		},
 		Server: server.Config{
 			Logger:          c.Logger,
@@ -48,6 +51,7 @@ func (c Config) resolve(descriptors int) (Config, setup.Settings) {
 			DisableDump:     c.DisableDump,
 			SlowThreshold:   c.SlowThreshold,
 			Gate:            gate,
+			Buffers:         (*server.Buffers)(gate.Budget),
 		},
 		Listen: c.listen,
 	}
@@ -69,3 +73,7 @@ func (c *Config) lowerMaxConns(perConn int) {
 		slog.Int("max_conns", lowered), slog.Int("descriptors", limit))
 	c.MaxConns = lowered
 }
+
+// protocolVersion is what the version command answers: first the memcached whose
+// protocol is spoken, since clients decide by it what they may send.
+var protocolVersion = "1.6.45-weensydb-" + version.String()

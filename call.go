@@ -1,0 +1,102 @@
+package weensydb
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"weensydb/internal/backend"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+// A call is one operation of the embedded API. Calls are reused, so that an operation allocates
+// only what it returns.
+type call struct {
+	backend.Call
+	op         string
+	key, key2  string
+	raw1, raw2 [wire.MaxKeyLen + 1]byte // the keys; a longer one is truncated, and then refused for its length
+}
+
+var calls = sync.Pool{New: func() any { return new(call) }}
+
+// newCall returns a call that must be freed.
+func newCall(op string, what store.Op, key string) *call {
+	c := calls.Get().(*call)
+	c.op, c.key, c.key2 = op, key, ""
+	c.Request.Op, c.Request.Key = what, c.raw1[:copy(c.raw1[:], key)]
+	return c
+}
+
+func (c *call) free() {
+	if c.Recycle() {
+		calls.Put(c)
+	}
+}
+
+func (db *DB) host() backend.Host { return db.node().Embedded() }
+
+// do runs c, and returns nil or an *OpError.
+func (db *DB) do(ctx context.Context, c *call) error {
+	err := db.run(ctx, ctx, &c.Call)
+	if err == nil {
+		return nil
+	}
+	failed := &OpError{Op: c.op, Key: c.key, Err: err}
+	if c.Request.Op == store.Exchange {
+		failed.Key += " " + c.key2
+	}
+	return failed
+}
+
+// finish is do for a call without a result. It frees c.
+func (db *DB) finish(ctx context.Context, c *call) error {
+	defer c.free()
+	return db.do(ctx, c)
+}
+
+// run validates c and executes it; see backend.Host.Do.
+func (db *DB) run(ctx, patience context.Context, c *backend.Call) error {
+	host, req := db.host(), &c.Request
+	err := check(req, db.node().ServerConfig().MaxItemSize)
+	switch {
+	case err == nil, ctx.Err() != nil, host.Stopped(): // Do reports the last two first
+		return host.Do(ctx, patience, c)
+	case err == ErrTooLarge && req.Op == store.Set && !req.HasCompare && db.node().ServerConfig().Cache:
+		// A cache must not go on serving what the new value would have replaced.
+		*req = store.Request{Op: store.Delete, Key: req.Key}
+		host.Do(ctx, patience, c)
+	}
+	return err
+}
+
+// check says what is wrong with a request before anything is done for it.
+func check(req *store.Request, maxItemSize int) error {
+	if req.Op == store.Transact {
+		if name := req.Tx.Name; name != "" {
+			if err := wire.CheckKey(wire.Memcache, []byte(name)); err != nil {
+				return fmt.Errorf("%w: %w", ErrKey, err)
+			}
+		}
+		for i := range req.Tx.Requests {
+			if err := check(&req.Tx.Requests[i], maxItemSize); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	keys := [][]byte{req.Key, req.Key2}
+	if req.Op != store.Exchange {
+		keys = keys[:1]
+	}
+	for _, key := range keys {
+		if err := wire.CheckKey(wire.Memcache, key); err != nil {
+			return fmt.Errorf("%w: %w", ErrKey, err)
+		}
+	}
+	if len(req.Key)+len(req.Value) > maxItemSize {
+		return ErrTooLarge
+	}
+	return nil
+}

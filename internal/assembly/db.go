@@ -1,0 +1,146 @@
+// Package assembly builds a database from a Config: all of a single node, for the root package and
+// the command, and the settings of a cluster's member.
+package assembly
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/backend/errs"
+	"weensydb/internal/counters"
+	"weensydb/internal/engine"
+	"weensydb/server"
+	"weensydb/stable"
+	"weensydb/wire"
+)
+
+// A DB is a single node: an engine, and the server with its listeners. weensydb.DB converts to it.
+type DB struct {
+	engine       *engine.Local
+	server       *server.Server
+	config       server.Config
+	listeners    Listeners
+	drainTimeout time.Duration
+	stopRoute    func()
+
+	serving   sync.WaitGroup
+	drained   chan struct{} // closed when the server has shut down
+	closeOnce sync.Once
+	closeErr  error
+}
+
+// A Route puts a Backend between the front ends and the engine. stop is called when the front ends
+// have finished, and returns when that Backend no longer uses the engine.
+type Route func(engine backend.Backend) (b backend.Backend, stop func())
+
+// Open recovers the data, or creates an empty cache, and serves the listeners that c names. route
+// may be nil.
+func Open(c Config, route Route) (*DB, error) {
+	if err := c.Validate(); err != nil {
+		return nil, err
+	}
+	settings := c.Resolve(1)
+	local, err := c.openEngine(settings.Engine)
+	if err != nil {
+		return nil, err
+	}
+	db := &DB{engine: local, config: settings.Server, drainTimeout: c.withDefaults().DrainTimeout, drained: make(chan struct{})}
+	if db.stopRoute = func() {}; route != nil {
+		local.Calls.Backend, db.stopRoute = route(local.Engine)
+	}
+	db.config.Backend = local.Calls.Backend
+	db.server = server.New(db.config)
+	if db.listeners, err = settings.Listen(); err != nil {
+		db.stopRoute()
+		return nil, errors.Join(err, local.Close())
+	}
+	local.Start()
+	go db.abortOnFailure()
+	for _, l := range db.listeners {
+		db.serving.Go(func() { db.server.Serve(l.Listener, l.Dialect) })
+	}
+	return db, nil
+}
+
+func (c Config) openEngine(settings engine.Config) (*engine.Local, error) {
+	if c.Cache {
+		return engine.NewCache(settings), nil
+	}
+	return engine.Open(settings, stable.Options{
+		Dir: c.Dir, Mode: modes[c.withDefaults().Durability], Progress: c.Progress, Retain: engine.RetainedLog(settings.Memory),
+		MinSegmentSize: cmp.Or(c.SegmentSize, firstSegmentSize), SegmentSize: cmp.Or(c.SegmentSize, segmentSize(settings.Memory, settings.MaxItemSize)),
+	})
+}
+
+// abortOnFailure ends all sessions when the log fails.
+func (db *DB) abortOnFailure() {
+	select {
+	case <-db.Failed():
+		db.server.Abort()
+	case <-db.drained:
+	}
+}
+
+// Close drains the connections, makes the log durable and releases the memory. Further calls
+// return the same error.
+func (db *DB) Close() error {
+	db.closeOnce.Do(func() {
+		db.engine.Calls.Stop()
+		ctx, cancel := context.WithTimeout(context.Background(), db.drainTimeout)
+		defer cancel()
+		db.engine.ReportProgress(ctx)
+		db.closeErr = db.server.Shutdown(ctx)
+		db.serving.Wait()
+		close(db.drained)
+		db.engine.Calls.Wait()
+		db.stopRoute()
+		db.closeErr = errors.Join(db.closeErr, db.engine.Close())
+	})
+	return db.closeErr
+}
+
+// Serve accepts clients on a further listener until that or db is closed.
+func (db *DB) Serve(l net.Listener, d wire.Dialect) error {
+	db.server.Serve(l, d) // its error does not tell the two apart
+	err := net.ErrClosed
+	if db.engine.Calls.Stopped() {
+		err = errs.Closed
+	}
+	return fmt.Errorf("serve %s on %s: %w", d, FormatAddr(l.Addr()), err)
+}
+
+// Embedded returns the database for the embedded API.
+func (db *DB) Embedded() backend.Host { return db.engine.Calls }
+
+// Direct returns the database for the RPC API.
+func (db *DB) Direct() backend.Host { return db.server.Direct() }
+
+// ServerConfig returns the limits on connections and requests.
+func (db *DB) ServerConfig() *server.Config { return &db.config }
+
+// Addr returns the first address of a dialect as it was bound, or "" if there is none.
+func (db *DB) Addr(d wire.Dialect) string { return db.listeners.First(d) }
+
+// Counters returns the statistics, also after Close.
+func (db *DB) Counters() *counters.DB {
+	return &counters.DB{Table: db.engine.Stats(), Log: db.engine.LogCounters(), Now: db.engine.Now(), Server: db.server.Counters()}
+}
+
+// Failed returns a channel that is closed when the log fails.
+func (db *DB) Failed() <-chan struct{} { return db.engine.Failed() }
+
+// Err returns why the log has failed, or nil.
+func (db *DB) Err() error { return db.engine.Err() }
+
+// Snapshot writes a snapshot to the directory.
+func (db *DB) Snapshot(ctx context.Context) error { return db.engine.TakeSnapshot(ctx) }
+
+// Backup takes a snapshot and copies it to w.
+func (db *DB) Backup(ctx context.Context, w io.Writer) error { return db.engine.Backup(ctx, w) }

@@ -1,0 +1,83 @@
+// Package backend is the contract between the front ends, which are sessions, RPC and the embedded
+// API, and whatever executes their requests. It also holds what all front ends must agree on: the
+// properties of each operation, the meaning of each status, and the blocking call.
+//
+// Requests, queries and their results are plain data, and every call may be answered later. A
+// Backend can therefore stand for a database on another machine.
+package backend
+
+import (
+	"context"
+	"iter"
+
+	"weensydb/internal/watch"
+	"weensydb/store"
+)
+
+// A Backend is a database. It is safe for concurrent use, and only Watch and Position may block.
+//
+// Every result comes with a barrier: Result.Position or Query.Barrier. The front end must not
+// reveal the result, even a miss or an error, before Stable has reached that barrier.
+type Backend interface {
+	// Execute runs req, and reports whether res has the result. Otherwise it completes t later,
+	// exactly once, and the caller then calls t.Collect. If the collected status is one to try
+	// Again, nothing has happened, and the caller executes req again or calls Abandon.
+	//
+	// The backend may call res.Room and res.Stream only before Execute returns. It may use req and
+	// res until t is completed or abandoned, unless it has set req.Lock.Waits: then only req.Lock
+	// stays valid. A backend that works on copies returns the result through Ticket.Deliver.
+	Execute(req *store.Request, res *store.Result, t *Ticket) (done bool)
+
+	// Query answers q, and reports whether it has. Otherwise it completes t later, exactly once,
+	// and q belongs to it until then. A query never waits for another client.
+	Query(q *Query, t *Ticket) (done bool)
+
+	// Abandon asks to end a wait for a lock, a message or a key. t is still completed, possibly
+	// later, and the result tells whether the request took effect first. Abandon may be repeated.
+	Abandon(t *Ticket)
+
+	// Snapshot starts a snapshot or a backup, and reports to t.
+	Snapshot(t Transfer)
+
+	// Watch follows the changes that r selects, once they are durable. The first Event confirms
+	// the starting position. The sequence ends with the error of ctx or one of package watch.
+	Watch(ctx context.Context, r watch.Request) iter.Seq2[watch.Event, error]
+
+	// Position returns the position of the latest change, once that is durable. Its errors are
+	// those of Watch.
+	Position(ctx context.Context) (uint64, error)
+
+	// Stable returns the highest barrier whose results may be revealed.
+	Stable() uint64
+
+	// WhenStable calls wake once, when Stable has reached barrier. It never does if the storage
+	// fails first.
+	WhenStable(barrier uint64, wake func())
+
+	// Now returns the time from which a TTL counts, in Unix milliseconds.
+	Now() int64
+
+	// Prefetch is a hint that requests for keys will follow. It does not keep keys.
+	Prefetch(keys [][]byte)
+}
+
+// A Transfer is a client's request for a snapshot.
+type Transfer struct {
+	WithBytes bool // the client wants a backup, not only a snapshot on the server's disk
+	Unsized   bool // it accepts a backup whose size is announced as 0
+	Receiver
+}
+
+// A Receiver takes a snapshot from a Backend, on any goroutine. The calls are Announce and, for a
+// backup, any number of Put and then Done. Fail may replace any of them.
+type Receiver interface {
+	Announce(position uint64, size int64)
+
+	// Put blocks until the piece has been taken. It returns false if the client has disconnected.
+	Put(piece []byte) bool
+
+	Done()
+
+	// Fail ends the transfer with an error line of the text protocol.
+	Fail(line string)
+}

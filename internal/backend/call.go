@@ -1,0 +1,105 @@
+package backend
+
+import "weensydb/store"
+
+// A Wait is what a blocked goroutine waits for.
+type Wait uint8
+
+const (
+	ForResult    Wait = iota // the result of a request
+	ForAbandoned             // the same, after Abandon
+	ForBarrier               // a barrier or the answer to a query, which depend on no other client
+)
+
+// A Waiter is a front end's policy for blocking.
+type Waiter interface {
+	// Err returns why no further attempt may begin, or nil.
+	Err() error
+
+	// Wait returns nil when it has received from done, or else why it gives up.
+	Wait(w Wait, done <-chan struct{}) error
+}
+
+// A Call is a request whose goroutine blocks for the result. The zero value is ready for use.
+type Call struct {
+	Request store.Request
+	Result  store.Result
+	Ticket  Ticket
+
+	done    chan struct{} // holds one token: Ticket was completed
+	pending bool          // the backend has yet to complete Ticket
+	waiter  contextWaiter // of Host.Do, which would otherwise allocate it
+}
+
+// Run executes c.Request, retries it while the backend asks for that, and waits until the result is
+// stable. The caller interprets Result.Status, and retries store.NoRoom when it has found memory.
+//
+// An error is one from w. The request has then had no effect, unless the outcome is unknown.
+func (c *Call) Run(b Backend, w Waiter) (unknown bool, err error) {
+	req, res, t := &c.Request, &c.Result, &c.Ticket
+	if c.done == nil {
+		c.done = make(chan struct{}, 1)
+		t.wake = func() { c.done <- struct{}{} }
+	}
+	for first := true; first || res.Status.Again(); first = false {
+		if err := w.Err(); err != nil {
+			if !first {
+				b.Abandon(t) // it may have been given the turn for a key
+			}
+			return false, err
+		}
+		if t.Reset(); b.Execute(req, res, t) {
+			continue
+		}
+		interrupted := w.Wait(ForResult, c.done) != nil
+		if interrupted {
+			b.Abandon(t)
+			if err = w.Err(); err == nil || !t.NotExecuted || t.Cancel != nil {
+				err = w.Wait(ForAbandoned, c.done)
+			}
+			if c.pending = err != nil; c.pending {
+				return !t.NotExecuted, err
+			}
+		}
+		if t.Collect(req, res); interrupted && WaitedInVain(req, res) && w.Err() != nil {
+			return false, w.Err()
+		}
+	}
+	if res.Status != store.NoRoom {
+		err = Await(b, res.Position, w)
+	}
+	return err != nil, err
+}
+
+// Recycle drops the references that c holds, and reports whether it may be used for another
+// request. It may not if Run has left it with the backend.
+func (c *Call) Recycle() bool {
+	if !c.pending {
+		c.Request, c.Result, c.waiter = store.Request{}, store.Result{}, contextWaiter{}
+		c.Ticket.Reset()
+	}
+	return !c.pending
+}
+
+// Ask blocks until q is answered, and returns q.Err or an error from w. It does not wait for the
+// barrier, so that a caller with several queries can Await the last one.
+func Ask(b Backend, q *Query, w Waiter) error {
+	done := make(chan struct{})
+	if t := NewTicket(func() { close(done) }); !b.Query(q, t) {
+		if err := w.Wait(ForBarrier, done); err != nil {
+			b.Abandon(t)
+			return err
+		}
+	}
+	return q.Err
+}
+
+// Await blocks until barrier is stable, or returns an error from w.
+func Await(b Backend, barrier uint64, w Waiter) error {
+	if b.Stable() >= barrier {
+		return nil
+	}
+	stable := make(chan struct{})
+	b.WhenStable(barrier, func() { close(stable) })
+	return w.Wait(ForBarrier, stable)
+}

@@ -1,0 +1,146 @@
+package backend
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"weensydb/internal/backend/errs"
+	"weensydb/internal/counters"
+	"weensydb/store"
+)
+
+// A Host is a Backend as goroutines use it: between Enter and Leave, so that its owner can wait
+// for them before it frees the database.
+type Host struct {
+	Backend
+	*Callers
+	Stats *counters.Requests // shared with the sessions; nil for the embedded API
+}
+
+// Callers tracks the goroutines that use a Backend.
+type Callers struct {
+	// Life ends when Stop is called. Waits for locks, messages and keys should then be abandoned.
+	Life context.Context
+
+	// CutOff is closed when barriers may never become stable.
+	CutOff <-chan struct{}
+
+	count      atomic.Int64 // plus stopped
+	left       context.Context
+	end, empty context.CancelFunc
+}
+
+const stopped = 1 << 62
+
+// NewCallers returns Callers with the given CutOff.
+func NewCallers(cutOff <-chan struct{}) *Callers {
+	c := &Callers{CutOff: cutOff}
+	c.Life, c.end = context.WithCancel(context.Background())
+	c.left, c.empty = context.WithCancel(context.Background())
+	return c
+}
+
+// Enter returns false after Stop. Otherwise the caller must call Leave.
+func (c *Callers) Enter() bool {
+	if c.count.Add(1) < stopped {
+		return true
+	}
+	c.Leave()
+	return false
+}
+
+// Leave ends what Enter began.
+func (c *Callers) Leave() {
+	if c.count.Add(-1) == stopped {
+		c.empty()
+	}
+}
+
+// Stop refuses new callers and ends Life. It may be called more than once.
+func (c *Callers) Stop() {
+	c.count.Add(1)
+	c.count.Or(stopped)
+	c.end()
+	c.Leave()
+}
+
+// Stopped reports whether Stop has been called.
+func (c *Callers) Stopped() bool { return c.count.Load() >= stopped }
+
+// Wait blocks until Stop has been called and all callers have left.
+func (c *Callers) Wait() { <-c.left.Done() }
+
+// Do runs c, and returns nil or an error of the Go API. When patience ends, Do abandons a wait for
+// a lock, a message or a key, and returns the result. When ctx ends, it returns at once.
+func (h Host) Do(ctx, patience context.Context, c *Call) error {
+	c.waiter = contextWaiter{ctx, patience, h.Callers}
+	if !h.Enter() {
+		return c.waiter.Err()
+	}
+	defer h.Leave()
+	switch unknown, err := c.Run(h.Backend, &c.waiter); {
+	case unknown:
+		return fmt.Errorf("%w: %w", errs.UnknownOutcome, err)
+	case err == nil:
+		return StatusOf(&c.Request, c.Result.Status).Err
+	case err == ctx.Err() && c.Ticket.Done() && (c.Result.Status == store.Held || c.Result.Status == store.TimedOut):
+		return fmt.Errorf("%w: %w", errs.Held, err)
+	default:
+		return err
+	}
+}
+
+// Read answers q and waits until the answer is stable. Its errors are those of the Go API.
+func (h Host) Read(ctx context.Context, q *Query) error {
+	w := &contextWaiter{ctx, ctx, h.Callers}
+	if w.Err() != nil || !h.Enter() {
+		return w.Err()
+	}
+	defer h.Leave()
+	if err := Ask(h.Backend, q, w); err != nil {
+		return err
+	}
+	if err := Await(h.Backend, q.Barrier, w); err != nil {
+		return fmt.Errorf("%w: %w", errs.UnknownOutcome, err)
+	}
+	return nil
+}
+
+// contextWaiter is the Waiter of Do and Read.
+type contextWaiter struct {
+	ctx, patience context.Context
+	callers       *Callers
+}
+
+func (w *contextWaiter) Err() error {
+	if err := w.ctx.Err(); err != nil || !w.callers.Stopped() {
+		return err
+	}
+	return errs.Closed
+}
+
+func (w *contextWaiter) Wait(what Wait, done <-chan struct{}) (err error) {
+	var impatient, stopping <-chan struct{}
+	if what == ForResult {
+		impatient, stopping = w.patience.Done(), w.callers.Life.Done()
+	}
+	select {
+	case <-done:
+		return nil
+	case <-w.ctx.Done():
+		err = w.ctx.Err()
+	case <-w.callers.CutOff:
+		err = errs.Failed
+	case <-impatient:
+		err = w.patience.Err()
+	case <-stopping:
+		err = errs.Closed
+	}
+	select {
+	case <-done: // a known outcome is better than an unknown one
+		return nil
+	default:
+		return err
+	}
+}

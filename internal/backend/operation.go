@@ -1,0 +1,199 @@
+package backend
+
+import (
+	"slices"
+
+	"weensydb/internal/auth"
+	"weensydb/internal/counters"
+	"weensydb/lock"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+// Names says where a request has the names of its keys, locks or mailboxes.
+type Names uint8
+
+const (
+	Undefined Names = iota // the operation is not in the table, and is denied to every user
+	Public                 // none, and it is allowed before login
+	Nameless               // none
+	OneKey                 // Key
+	TwoKeys                // Key and Key2
+	ManyKeys               // Key and Keys
+	LockNames              // Keys
+	Prefix                 // Arg
+)
+
+// An Operation holds the properties of a command, whichever protocol it came in.
+type Operation struct {
+	Names  Names
+	Rights auth.Rights    // a request whose reply or effect depends on a value needs Read too
+	Class  counters.Class // selects the latency histogram
+	InTx   bool           // it may be queued in a transaction
+	Store  store.Op       // what the backend executes, if anything
+	Lock   lock.Op        // for store.Coordinate
+	Reply  string         // of a success in memcached's text protocol, if that is a single word
+}
+
+const readWrite = auth.Read | auth.Write
+
+// item describes a command on items.
+func item(names Names, rights auth.Rights, op store.Op, reply string) Operation {
+	class := counters.Write
+	if rights == auth.Read {
+		class = counters.Read
+	}
+	return Operation{Names: names, Rights: rights, Class: class, InTx: true, Store: op, Reply: reply}
+}
+
+// coordination describes a command on locks or mailboxes.
+func coordination(names Names, rights auth.Rights, op lock.Op, reply string) Operation {
+	inTx := op == lock.Fence || op == lock.Ack
+	return Operation{Names: names, Rights: rights, Class: counters.Coordination, InTx: inTx, Store: store.Coordinate, Lock: op, Reply: reply}
+}
+
+var (
+	public  = Operation{Names: Public}
+	anyUser = Operation{Names: Nameless}
+	reader  = Operation{Names: Nameless, Rights: auth.Read}
+	admin   = Operation{Names: Nameless, Rights: auth.Admin}
+	listing = Operation{Names: Prefix, Rights: auth.Read}
+)
+
+// Operations is indexed by wire.Op.
+var Operations = [256]Operation{
+	wire.Get:        item(ManyKeys, auth.Read, store.Get, ""),
+	wire.Set:        item(OneKey, auth.Write, store.Set, "STORED"),
+	wire.Add:        item(OneKey, auth.Write, store.Add, "STORED"),
+	wire.Replace:    item(OneKey, auth.Write, store.Replace, "STORED"),
+	wire.Append:     item(OneKey, auth.Write, store.Append, "STORED"),
+	wire.Prepend:    item(OneKey, auth.Write, store.Prepend, "STORED"),
+	wire.CAS:        item(OneKey, auth.Write, store.Set, "STORED"),
+	wire.CompareSet: item(OneKey, readWrite, store.CompareSet, "STORED"),
+	wire.Delete:     item(OneKey, auth.Write, store.Delete, "DELETED"),
+	wire.Incr:       item(OneKey, readWrite, store.Incr, ""),
+	wire.Decr:       item(OneKey, readWrite, store.Decr, ""),
+	wire.Touch:      item(OneKey, auth.Write, store.Touch, "TOUCHED"),
+	wire.Exchange:   item(TwoKeys, readWrite, store.Exchange, "EXCHANGED"),
+	wire.MetaGet:    item(OneKey, auth.Read, store.Get, ""),
+	wire.MetaSet:    item(OneKey, auth.Write, store.Set, ""),
+	wire.MetaDelete: item(OneKey, auth.Write, store.Delete, ""),
+	wire.MetaArith:  item(OneKey, readWrite, store.Incr, ""),
+	wire.MetaDebug:  item(OneKey, auth.Read, store.Peek, ""),
+
+	wire.Lock:    coordination(LockNames, auth.Write, lock.Lock, ""),
+	wire.Renew:   coordination(OneKey, auth.Write, lock.Renew, ""),
+	wire.Unlock:  coordination(OneKey, auth.Write, lock.Unlock, "UNLOCKED"),
+	wire.Fence:   coordination(OneKey, auth.Write, lock.Fence, "FENCED"),
+	wire.Send:    coordination(OneKey, auth.Write, lock.Send, ""),
+	wire.Receive: coordination(OneKey, readWrite, lock.Receive, ""),
+	wire.Take:    coordination(OneKey, readWrite, lock.Take, ""),
+	wire.Ack:     coordination(OneKey, auth.Write, lock.Ack, "ACKED"),
+
+	// Each request of a transaction is checked when it is queued.
+	wire.Begin: anyUser, wire.Abort: anyUser, wire.ListPrepared: reader,
+	wire.Commit:         {Names: Nameless, Class: counters.Write, Store: store.Transact},
+	wire.Prepare:        {Names: Nameless, Rights: auth.Write, Class: counters.Write, Store: store.Transact},
+	wire.CommitPrepared: {Names: Nameless, Rights: auth.Write, Class: counters.Write, Store: store.Commit},
+	wire.AbortPrepared:  {Names: Nameless, Rights: auth.Write, Class: counters.Write, Store: store.Abort},
+
+	wire.FlushAll: {Names: Nameless, Rights: auth.Admin, Class: counters.Write, Store: store.Flush, Reply: "OK"},
+	wire.Advance:  {Names: Nameless, Rights: auth.Admin, Store: store.Advance},
+	wire.Purge:    {Names: Nameless, Rights: auth.Admin, Store: store.Coordinate},
+	wire.Error:    {Names: Nameless, Store: store.Delete}, // in a cache, a failed set deletes the old value
+
+	wire.Locks: listing, wire.Mailboxes: listing, wire.ListKeys: listing, wire.Watch: listing, wire.WatchKey: listing,
+	wire.Position: reader,
+
+	wire.Stats: admin, wire.MemLimit: admin, wire.MetaDump: admin, wire.MGDump: admin, wire.Snapshot: admin, wire.Backup: admin,
+
+	wire.Help: anyUser, wire.Protocol: anyUser, wire.Version: anyUser, wire.Role: anyUser, wire.Identity: anyUser,
+	wire.MetaNoop: anyUser, wire.NoWait: anyUser, wire.Verbosity: anyUser,
+
+	wire.Nothing: public, wire.Quit: public, wire.Hangup: public, wire.Auth: public, wire.Mechanisms: public,
+}
+
+// OperationOf returns the Operation of r, with the rights that its arguments need.
+func OperationOf(r *wire.Request) Operation {
+	o := Operations[r.Op]
+	switch m := &r.Meta; {
+	case r.Op == wire.Get && r.Touch, r.Op == wire.MetaGet && (m.HasTouch || m.Vivify || m.Recache || m.HasNew):
+		o.Rights |= auth.Write
+	case r.Op == wire.Error && r.Drop:
+		o = Operations[wire.Delete]
+	case r.Op == wire.Stats && slices.Contains([]string{"", "settings", "items", "slabs", "sizes"}, string(r.Arg)):
+		o.Rights = auth.Read
+	}
+	return o
+}
+
+// Permits reports whether g allows the operation on all of names.
+func (o Operation) Permits(g *auth.Grant, names ...[]byte) bool {
+	if o.Names == Undefined || !g.Has(o.Rights) {
+		return false
+	}
+	return !g.Restricted() || !slices.ContainsFunc(names, func(name []byte) bool { return !g.Permits(name) })
+}
+
+// Permits reports whether g allows the whole of r, which was parsed in dialect d.
+func Permits(g *auth.Grant, d wire.Dialect, r *wire.Request) bool {
+	o := OperationOf(r)
+	if ok := o.Permits(g); !ok || !g.Restricted() {
+		return ok
+	}
+	key, keys, ok := r.Key, r.Keys, true
+	switch o.Names {
+	case OneKey:
+		ok = g.Permits(r.Key)
+	case TwoKeys:
+		ok = g.Permits(r.Key) && g.Permits(r.Key2)
+	case ManyKeys:
+		for ok = g.Permits(r.Key); ok && len(r.Keys) > 0 && r.NextKey(); {
+			ok = g.Permits(r.Key)
+		}
+	case LockNames:
+		for name := r.NextName(d); ok && name != nil; name = r.NextName(d) {
+			ok = g.Permits(name)
+		}
+	case Prefix:
+		ok = g.Permits(r.Arg)
+	}
+	r.Key, r.Keys = key, keys
+	return ok
+}
+
+// ListsKeys reports whether r reveals keys that it does not name.
+func ListsKeys(r *wire.Request) bool {
+	switch r.Op {
+	case wire.MetaDump, wire.MGDump, wire.Backup, wire.Watch, wire.ListKeys:
+		return true
+	case wire.Stats:
+		return slices.Contains([]string{"cachedump", "detail", "hotkeys", "slowlog"}, string(r.Arg))
+	}
+	return false
+}
+
+// HasEffects reports whether req can change anything, so that repeating it is unsafe. That
+// includes gat, and every mg of a user who may write, which can win the right to renew an item.
+func HasEffects(req *store.Request) bool {
+	return req.Op != store.Peek && (req.Op != store.Get || req.Touch || req.Vivify || req.Recache || req.MayWin)
+}
+
+// Coordinate returns the request for r.
+func Coordinate(r lock.Request) store.Request {
+	return store.Request{Op: store.Coordinate, Lock: &store.Coordination{Request: r}}
+}
+
+// LockRequest translates a request of package client.
+func LockRequest(r *wire.Coordination) lock.Request {
+	return lock.Request{Op: Operations[r.Op].Lock, Names: r.Names, Number: r.Number, Token: r.Token, TTL: r.TTL, Wait: r.Wait, ID: r.ID, Body: r.Body}
+}
+
+// AppendCheck appends the requests of a transaction that change nothing, and fail unless key has
+// the CAS token cas, or is absent if cas is 0.
+func AppendCheck(requests []store.Request, key []byte, cas uint64) []store.Request {
+	if cas == 0 {
+		return append(requests, store.Request{Op: store.Add, Key: key}, store.Request{Op: store.Delete, Key: key})
+	}
+	return append(requests, store.Request{Op: store.Append, Key: key, HasCompare: true, Compare: cas, HasNewCAS: true, NewCAS: cas})
+}

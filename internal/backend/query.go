@@ -1,0 +1,77 @@
+package backend
+
+import (
+	"bytes"
+
+	"weensydb/lock"
+	"weensydb/store"
+)
+
+// A Kind selects what a Query asks for. Each comment names the arguments, and then the answer.
+type Kind uint8
+
+const (
+	Stats     Kind = iota // Stats
+	ItemStats             // Stats and OldestAccess, which takes longer
+	Identity              // Database, Process and Order
+	SetMemory             // Memory, in bytes; no answer
+	Locks                 // Range and MaxWaiters; Locks and Waiters
+	Mailboxes             // Range; Mailboxes
+	Prepared              // Prepared, oldest first
+	Scan                  // Bucket, Lengths and Range.Prefix; Entries and Examined
+	Page                  // Cursor, which moves to its next page; More
+)
+
+// A Query is a call other than a request: one page of a listing, statistics, or a setting.
+type Query struct {
+	Kind Kind
+
+	Range      lock.Range
+	MaxWaiters int  // to list for each lock
+	Bucket     int  // below store.Buckets
+	Lengths    bool // Entry.Size is the length of the value, not the memory of the item
+	Cursor     store.Cursor
+	Memory     int64
+
+	// Err is errs.NoLog for what a cache lacks, and errors.ErrUnsupported if the backend cannot
+	// answer this Kind. The other fields of the answer are then unset.
+	Err     error
+	Barrier uint64
+
+	Stats        store.Stats
+	OldestAccess int64 // of the next items to be evicted, in Unix ms; 0 if unknown
+
+	Database uint64 // the identity of the database
+	Process  uint64 // tells a single node from one on a copy of its directory; 0 in a cluster
+	Order    uint64 // identifies the order in which a Cursor sees the items
+
+	Locks     []lock.Held
+	Waiters   [][]lock.Queued // for each of Locks, if MaxWaiters is set
+	Mailboxes []lock.Mailbox
+	Prepared  []store.Holding
+	More      bool // false if the Cursor had no further page
+
+	Entries  []Entry
+	Examined int // items in the bucket, with or without the prefix
+	keys     []byte
+}
+
+// An Entry describes an item without its value.
+type Entry struct {
+	Key  []byte
+	Item store.Item
+	Size int
+}
+
+// Collector empties the answer to a Scan, but keeps its memory. It returns the function that adds
+// an item of the bucket.
+func (q *Query) Collector() func(key []byte, it *store.Item, size int) {
+	q.Entries, q.Examined, q.keys = q.Entries[:0], 0, q.keys[:0]
+	prefix := []byte(q.Range.Prefix)
+	return func(key []byte, it *store.Item, size int) {
+		if q.Examined++; bytes.HasPrefix(key, prefix) {
+			q.keys = append(q.keys, key...)
+			q.Entries = append(q.Entries, Entry{q.keys[len(q.keys)-len(key):], *it, size})
+		}
+	}
+}

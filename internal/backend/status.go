@@ -1,0 +1,141 @@
+package backend
+
+import (
+	"errors"
+	"fmt"
+
+	"weensydb/internal/backend/errs"
+	"weensydb/lock"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+// A Stage says how far a request got.
+type Stage uint8
+
+const (
+	Unknown  Stage = iota // nothing is known about it
+	Executed              // it was evaluated against the data, successfully or not
+	Refused               // it was not evaluated, and nothing has changed
+	Retry                 // the same, and it can succeed when it is executed again
+)
+
+// A Status is the meaning of a result in each front end.
+type Status struct {
+	Stage   Stage
+	Reply   string // in the text and binary protocols; "" for a success, whose reply depends on the command
+	Meta    string // the code of the meta commands, where it replaces Reply
+	Err     error  // in the Go API; nil only for a success
+	Reason  string // in the RPC API: the name of an api.Reason, without its prefix
+	Message string // in the RPC API
+}
+
+const noLogMessage = "the server runs with --cache, which has no locks, mailboxes or prepared transactions"
+
+var statuses = [...]Status{
+	store.OK:         {Executed, "", "HD", nil, "", ""},
+	store.NotFound:   {Executed, "NOT_FOUND", "NF", errs.NotFound, "NOT_FOUND", "the key does not exist"},
+	store.NotStored:  {Executed, "NOT_STORED", "NS", errs.NotStored, "NOT_FOUND", "the key does not exist"},
+	store.Exists:     {Executed, "EXISTS", "EX", errs.Exists, "CAS_MISMATCH", "the item has another CAS token"},
+	store.NonNumeric: {Executed, wire.ErrNonNumeric, "", errs.NotNumber, "NOT_A_NUMBER", "the value is not a decimal number"},
+	store.NoMemory:   {Executed, wire.ErrNoMemory, "", errs.NoMemory, "NO_MEMORY", "out of memory"},
+	store.Lost:       {Executed, "LOST", "", errs.Lost, "LEASE_LOST", "the lease has ended"},
+	store.Decided:    {Executed, wire.ErrWasAborted, "", errs.Decided, "DECIDED", "the transaction has ended the other way"},
+
+	store.NoDisk:    {Refused, wire.ErrNoDisk, "", errs.NoDisk, "NO_DISK", "the disk is full"},
+	store.LogFailed: {Refused, wire.ErrStorage, "", errs.Failed, "UNAVAILABLE", "the storage has failed, or this node no longer leads"},
+	store.TimedOut:  {Refused, wire.ErrHeld, "", errs.Held, "KEY_HELD", "a prepared transaction holds the key"},
+	store.NameUsed:  {Refused, wire.ErrNameUsed, "", errs.Decided, "DECIDED", "another transaction has or had this name"},
+	store.TooMany:   {Refused, wire.ErrManyPrepared, "", errs.NoMemory, "OVERLOADED", "too many transactions are prepared"},
+	store.NoLog:     {Refused, wire.ErrPreparedNoLog, "", errs.NoLog, "NO_LOG", noLogMessage},
+	store.Denied:    {Refused, wire.ErrDenied, "", errs.Denied, "DENIED", "permission denied"},
+	store.Reused:    {Refused, wire.ErrFormat, "", errors.New("request ID reused"), "REQUEST_ID_REUSED", "the request ID was used with other arguments"},
+	store.TooLarge: {Refused, wire.ErrManyRequests, "", errs.TooLarge, "TOO_LARGE",
+		fmt.Sprintf("the call reads, writes or stores with its request ID more than %d MiB", store.MaxTransaction>>20)},
+
+	// A front end retries these, and reports them only if it gives up.
+	store.NoRoom:       {Retry, wire.ErrNoMemoryGet, "", errs.NoMemory, "NO_MEMORY", "out of memory for connection buffers"},
+	store.Held:         {Retry, wire.ErrHeld, "", errs.Held, "KEY_HELD", "a prepared transaction holds the key"},
+	store.LogBusy:      {Retry, wire.ErrNoMemory, "", errs.NoMemory, "OVERLOADED", "the log is busy"},
+	store.SnapshotBusy: {Retry, wire.ErrNoMemory, "", errs.NoMemory, "OVERLOADED", "a snapshot is busy"},
+}
+
+// answers are the statuses of a request about locks or mailboxes that was executed.
+var answers = [...]Status{
+	lock.OK:      statuses[store.OK],
+	lock.Busy:    {Executed, "BUSY", "", errs.Busy, "BUSY", "the lock is held"},
+	lock.Lost:    statuses[store.Lost],
+	lock.Full:    {Executed, wire.ErrMailboxFull, "", errs.Full, "MAILBOX_FULL", "the mailbox is full"},
+	lock.Invalid: {Refused, wire.ErrFormat, "", errs.Key, "INVALID", "the request exceeds a limit of locks and mailboxes"},
+	lock.Bound:   statuses[store.Held],
+	lock.Denied:  statuses[store.Denied],
+}
+
+// These replace the general status for one kind of request.
+var (
+	keyExists    = Status{Executed, "NOT_STORED", "NS", errs.NotStored, "EXISTS", "the key exists"}
+	notPrepared  = Status{Executed, wire.ErrNotPrepared, "", errs.NotFound, "NOT_FOUND", "no such transaction is prepared, or it ended long ago"}
+	noLocks      = Status{Refused, wire.ErrLocksNoLog, "", errs.NoLog, "NO_LOG", noLogMessage}
+	staleFence   = Status{Executed, "STALE", "", errs.Lost, "LEASE_LOST", "the lease has ended"}
+	emptyMailbox = Status{Executed, "EMPTY", "", errs.Busy, "BUSY", "the mailbox is empty"}
+)
+
+// StatusOf returns the meaning of the status with which req has ended. For a failed transaction,
+// req is the request that Step returns. A status that is not in the table is an unknown outcome.
+func StatusOf(req *store.Request, status store.Status) *Status {
+	switch {
+	case status == store.OK && req.Lock != nil:
+		if req.Lock.Answer.Status == lock.Busy && req.Lock.Op != lock.Lock {
+			return &emptyMailbox
+		}
+		return find(answers[:], int(req.Lock.Answer.Status))
+	case status == store.NotStored && req.Op == store.Add:
+		return &keyExists
+	case status == store.NotFound && (req.Op == store.Commit || req.Op == store.Abort):
+		return &notPrepared
+	case status == store.NoLog && req.Lock != nil:
+		return &noLocks
+	case status == store.Lost && req.Lock == nil && req.Tx == nil: // the binary protocol has no reply for it
+		return find(nil, int(status))
+	case status == store.Lost && req.Lock != nil && req.Lock.Op == lock.Fence:
+		return &staleFence
+	}
+	return find(statuses[:], int(status))
+}
+
+func find(table []Status, status int) *Status {
+	if status < len(table) && table[status].Stage != Unknown {
+		return &table[status]
+	}
+	message := fmt.Sprint("unexpected status ", status)
+	return &Status{Unknown, wire.ErrOutcome, "", fmt.Errorf("%w: %s", errs.UnknownOutcome, message), "UNSPECIFIED", message}
+}
+
+// Step returns the request that has made the transaction of req fail, or else req.
+func Step(req *store.Request) *store.Request {
+	if tx := req.Tx; tx != nil && tx.Failed > 0 && tx.Failed <= len(tx.Requests) {
+		return &tx.Requests[tx.Failed-1]
+	}
+	return req
+}
+
+// WaitedInVain reports whether req has given up a wait without an effect.
+func WaitedInVain(req *store.Request, res *store.Result) bool {
+	return res.Status == store.TimedOut || res.Status == store.OK && req.Lock != nil && req.Lock.Answer.Status == lock.Busy
+}
+
+// ValueBytes returns the size of the values or the message in the result of req.
+func ValueBytes(req *store.Request, res *store.Result) (n int) {
+	switch {
+	case res.Status != store.OK:
+	case req.Lock != nil:
+		n = len(req.Lock.Answer.Body)
+	case req.Tx != nil:
+		for i := range req.Tx.Outcomes {
+			n += len(req.Tx.Outcomes[i].Value)
+		}
+	default:
+		n = len(res.Value)
+	}
+	return n
+}

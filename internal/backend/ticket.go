@@ -1,0 +1,89 @@
+package backend
+
+import (
+	"sync/atomic"
+
+	"weensydb/internal/auth"
+	"weensydb/store"
+)
+
+// A Ticket lets a call wait without a goroutine: the backend completes it, which wakes the caller.
+// It serves one call at a time.
+type Ticket struct {
+	// Impatient makes a request fail instead of waiting for a key that a prepared transaction holds.
+	Impatient bool
+
+	// Grant is that of the caller, or nil if there are no users. The front end has checked the
+	// names in the request, and the backend checks those that only it knows; see Restrict.
+	Grant *auth.Grant
+
+	// Cancel ends the wait, and is nil if that cannot be done. The backend sets it before it returns.
+	Cancel func()
+
+	// NotExecuted promises that the request has had no effect and will have none: completion only
+	// says when to try again. The backend may set it before it returns.
+	NotExecuted bool
+
+	wake    func()
+	deliver func(*store.Request, *store.Result)
+	done    atomic.Bool
+}
+
+// NewTicket returns a Ticket whose completion calls wake, which must not block.
+func NewTicket(wake func()) *Ticket { return &Ticket{wake: wake} }
+
+// SetWake replaces the function that completion calls. No call may be in progress.
+func (t *Ticket) SetWake(wake func()) { t.wake = wake }
+
+// Complete tells the caller that its result is ready.
+func (t *Ticket) Complete() {
+	wake := t.wake // once t is done, the caller may reuse it
+	t.done.Store(true)
+	wake()
+}
+
+// Deliver is Complete for a backend that has executed a copy of the request. fill runs on the
+// caller's goroutine, possibly more than once, and writes the result to res, req.Tx and req.Lock.
+// The backend accounts for the memory of the values until then.
+func (t *Ticket) Deliver(fill func(req *store.Request, res *store.Result)) {
+	t.deliver = fill
+	t.Complete()
+}
+
+// Done reports whether t has been completed.
+func (t *Ticket) Done() bool { return t.done.Load() }
+
+// Collect puts the result of a completed request into res.
+func (t *Ticket) Collect(req *store.Request, res *store.Result) {
+	if t.deliver != nil {
+		t.deliver(req, res)
+	} else {
+		req.Lock.Complete(res)
+	}
+}
+
+// Reset prepares t for the next call.
+func (t *Ticket) Reset() {
+	if t.done.Load() { // an unconditional store would be a memory barrier for every request
+		t.done.Store(false)
+		t.Cancel, t.NotExecuted, t.deliver = nil, false, nil
+	}
+}
+
+// Restrict limits req to the prefixes of t.Grant, for a backend that passes req to a Table: the
+// other locks of a grant and the keys of a prepared transaction are not in the request.
+func (t *Ticket) Restrict(req *store.Request) {
+	if t == nil || t.Grant == nil || !t.Grant.Restricted() {
+		return
+	}
+	switch req.Op {
+	case store.Commit, store.Abort:
+		req.Permits = t.Grant.Permits
+	case store.Coordinate:
+		req.Lock.Permits = t.Grant.Permits
+	case store.Transact:
+		for i := range req.Tx.Requests {
+			t.Restrict(&req.Tx.Requests[i])
+		}
+	}
+}

@@ -1,0 +1,76 @@
+package engine
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/backend/errs"
+	"weensydb/lock"
+	"weensydb/store"
+)
+
+// Query answers q at once.
+func (e *Engine) Query(q *backend.Query, _ *backend.Ticket) bool {
+	if e.cache && (q.Kind == backend.Locks || q.Kind == backend.Mailboxes || q.Kind == backend.Prepared) {
+		q.Err = errs.NoLog
+		return true
+	}
+	var position uint64
+	switch q.Kind {
+	case backend.Locks:
+		q.Locks, position = e.table.LocksIn(q.Range, e.elapsed())
+		q.Waiters = e.waiters(q.Locks, q.MaxWaiters)
+	case backend.Mailboxes:
+		q.Mailboxes, position = e.table.MailboxesIn(q.Range)
+	case backend.Prepared:
+		q.Prepared, position = e.table.Prepared()
+		slices.SortFunc(q.Prepared, func(a, b store.Holding) int { return cmp.Compare(a.Position, b.Position) })
+	case backend.Scan:
+		scan := e.table.Scan
+		if q.Lengths {
+			scan = e.table.ScanLengths
+		}
+		position = scan(q.Bucket, e.Now(), q.Collector())
+	case backend.Page:
+		q.More = e.table.Next(&q.Cursor, e.Now())
+		position = q.Cursor.Position
+	default:
+		e.queryNode(q)
+		return true
+	}
+	q.Barrier = e.log.Barrier(position)
+	return true
+}
+
+// queryNode answers the queries that reveal no logged state, and so need no barrier.
+func (e *Engine) queryNode(q *backend.Query) {
+	switch q.Kind {
+	case backend.Stats:
+		q.Stats = e.Stats()
+	case backend.ItemStats:
+		q.Stats, q.OldestAccess = e.Stats(), e.table.OldestAccess(e.Now())
+	case backend.Identity:
+		q.Database, q.Process = e.Identity()
+		q.Order = e.table.Order()
+	case backend.SetMemory:
+		e.SetMemory(q.Memory)
+	default:
+		q.Err = errors.ErrUnsupported
+	}
+}
+
+// waiters returns up to n waiters of each lock, or nil if n is 0.
+func (e *Engine) waiters(locks []lock.Held, n int) [][]lock.Queued {
+	if n == 0 {
+		return nil
+	}
+	queues := make([][]lock.Queued, len(locks))
+	for i, h := range locks {
+		if h.Waiting > 0 {
+			queues[i] = e.table.LockQueue(h.Name, n, e.elapsed())
+		}
+	}
+	return queues
+}

@@ -1,0 +1,127 @@
+package rpc
+
+import (
+	"context"
+	"time"
+
+	"weensydb/api"
+	"weensydb/internal/admission"
+	"weensydb/internal/backend"
+	"weensydb/store"
+)
+
+// An execution is one request or query of a call. It is the backend.Waiter of the RPC API.
+type execution struct {
+	backend.Call
+	call        *call
+	interrupted error     // why a wait was ended early
+	executed    time.Time // when it began to wait for its barrier
+}
+
+// execute runs req until it has a result, and waits until that is stable. The caller interprets
+// res.Status.
+func (c *call) execute(req store.Request) (*store.Result, error) {
+	e := &execution{call: c, Call: backend.Call{Request: req}}
+	res, used, missing := &e.Result, c.used, 0
+	res.Room = func(n int) []byte {
+		if c.used = used; !c.take(replyCopies * n) { // an earlier attempt may have taken some
+			missing = n
+			return nil
+		}
+		return make([]byte, 0, n)
+	}
+	e.Ticket.Grant = c.grant
+	for {
+		unknown, err := e.Run(c.host.Backend, e)
+		switch {
+		case unknown && backend.HasEffects(&req):
+			return nil, errUnknown(err)
+		case err != nil:
+			return nil, err
+		case res.Status != store.NoRoom:
+			if c.used == used { // the values came later, in the backend's memory
+				c.force(replyCopies * backend.ValueBytes(&req, res))
+			}
+			c.observed.Executed = e.executed
+			return res, nil
+		}
+		if err := c.reserve(replyCopies * missing); err != nil {
+			return nil, err
+		}
+		c.used = used // the next attempt takes it
+	}
+}
+
+// ask answers q. The caller must await q.Barrier before it replies.
+func (c *call) ask(q *backend.Query) error {
+	err := backend.Ask(c.host.Backend, q, &execution{call: c})
+	if err != nil && api.FailureOf(err) == nil {
+		return failure(api.Reason_REASON_UNAVAILABLE, "%v", err)
+	}
+	return err
+}
+
+// await waits until a barrier is stable. Its error is for a call that has changed nothing.
+func (c *call) await(barrier uint64) error {
+	return backend.Await(c.host.Backend, barrier, &execution{call: c})
+}
+
+func (e *execution) Err() error {
+	if ctx := e.call.ctx; e.interrupted == nil && ctx.Err() != nil {
+		e.interrupted = errInterrupted(context.Cause(ctx))
+	}
+	return e.interrupted
+}
+
+// abandonTimeout limits the wait for the result of a request that could not be abandoned, because
+// it waits for the disk.
+const abandonTimeout = time.Second
+
+func (e *execution) Wait(what backend.Wait, done <-chan struct{}) error {
+	c := e.call
+	switch what {
+	case backend.ForResult:
+		if cause := c.wait(done, e.Ticket.Cancel != nil); cause != nil {
+			e.interrupted = errInterrupted(cause)
+		}
+		if l := e.Request.Lock; l != nil && l.Waits {
+			c.observed.Arrived = time.Now() // the wait is not latency
+		}
+		return e.interrupted
+	case backend.ForAbandoned:
+		select {
+		case <-done:
+			return nil
+		case <-time.After(abandonTimeout):
+			return e.interrupted
+		}
+	}
+	e.executed = time.Now()
+	select {
+	case <-done:
+		return nil
+	case <-c.ctx.Done():
+		return errInterrupted(context.Cause(c.ctx))
+	case <-c.host.CutOff:
+		return statusError(&e.Request, store.LogFailed)
+	}
+}
+
+// wait is interruption for a request. If that can be abandoned, its memory may be reclaimed meanwhile.
+func (c *call) wait(done <-chan struct{}, abandonable bool) (cause error) {
+	if !c.streaming {
+		c.setWriteDeadline(false)
+		defer c.setWriteDeadline(true)
+	}
+	if !abandonable || c.memory.Held() == 0 {
+		return c.interruption(c.ctx, done)
+	}
+	ctx, reclaim := context.WithCancelCause(c.ctx)
+	defer reclaim(nil)
+	c.memory.Transfer(admission.StallWait, func() { reclaim(errNoBuffers()) }, func() int {
+		cause = c.interruption(ctx, done)
+		return 0
+	})
+	c.memory.Resume()
+	return cause
+}

@@ -98,7 +98,6 @@ func counting(t *testing.T, cl *client.Client, prefix string) (progress, stop fu
 
 // TestRollingRestart checks that planned changes of leader fail no call and repeat none.
 func TestRollingRestart(t *testing.T) {
-	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	c := clustertest.StartCalm(t, 3, nil)
 	progress, stop := counting(t, openClient(t, c.MemcacheAddrs()), "listed")

@@ -13,7 +13,6 @@ import (
 
 	"weensydb"
 	"weensydb/client"
-	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -246,7 +245,6 @@ func TestWatchResumesAfterARestart(t *testing.T) {
 
 // Watchers with all addresses, and with only a follower's, see each increment once.
 func TestWatchContinuesAcrossLeaders(t *testing.T) {
-	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	c, ctx := clustertest.StartCalm(t, 3, nil), t.Context()
 	cl := openClient(t, c.MemcacheAddrs())

@@ -43,7 +43,6 @@ func positionOf(t *testing.T, c *client.Client) (position uint64) {
 }
 
 func TestWatchResumesOnEveryReplica(t *testing.T) {
-	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	cl := clustertest.StartCalm(t, 3, nil)
 	c := dial(t, cl.MemcacheAddrs())

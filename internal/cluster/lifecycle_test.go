@@ -77,7 +77,6 @@ func TestConvertedDirectoryKeepsItsState(t *testing.T) {
 }
 
 func TestAllNodesRestart(t *testing.T) {
-	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	c := clustertest.Start(t, 3, nil)
 	set(t, dial(t, c.MemcacheAddrs()), "k", "v")

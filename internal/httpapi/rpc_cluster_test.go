@@ -21,7 +21,6 @@ import (
 )
 
 func TestCallsThroughAFollower(t *testing.T) {
-	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	ca, ctx := certs.NewCA(t), t.Context()
 	own := ca.Issue("server")

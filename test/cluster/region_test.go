@@ -16,7 +16,6 @@ import (
 // TestRegionSurvivesKilledLeaders increments two counters of a shared region in one update, through
 // three attachments. No call fails, every View has equal counters, and no update is lost or repeated.
 func TestRegionSurvivesKilledLeaders(t *testing.T) {
-	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	const second = 32 * dsm.PageSize
 	b, ctx := startTestbed(t, shortTimeout(), func(*node) {}), t.Context()

@@ -53,15 +53,15 @@ func (p Packet) sum() uint16 {
 	for i := range len(p.Data) {
 		sum += uint64(p.Data[i]) << (8 * (1 - i%2))
 	}
-	return fold(sum)
+	return Fold(sum)
 }
 
 func (p Packet) endpointSum() uint64 {
 	return uint64(p.From.Addr) + uint64(p.From.Port) + uint64(p.To.Addr) + uint64(p.To.Port)
 }
 
-// fold adds the 16-bit words of a number in one's complement arithmetic.
-func fold(sum uint64) uint16 {
+// Fold adds the 16-bit words of a number in one's complement arithmetic.
+func Fold(sum uint64) uint16 {
 	for sum > 0xffff {
 		sum = sum>>16 + sum&0xffff
 	}
@@ -80,9 +80,9 @@ func (p *Packet) seal() {
 // readdress replaces the endpoints and adjusts the checksum by the difference (RFC 1624).
 // Computing it anew would hide earlier corruption from the receiver.
 func (p *Packet) readdress(from, to Endpoint) {
-	sum := uint64(^p.Checksum) + uint64(^fold(p.endpointSum()))
+	sum := uint64(^p.Checksum) + uint64(^Fold(p.endpointSum()))
 	p.From, p.To = from, to
-	p.setChecksum(^fold(sum + p.endpointSum()))
+	p.setChecksum(^Fold(sum + p.endpointSum()))
 }
 
 func (p *Packet) setChecksum(checksum uint16) {

@@ -1,19 +1,14 @@
-// Package capture writes the packets of a simulated run as a pcap file.
+// Package capture writes the packets of a simulated run as a pcap file. It encodes the four
+// headers itself: gopacket adds 5 MB to the program, and takes longer to compile than net/http.
 package capture
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"slices"
 	"time"
-
-	"github.com/gopacket/gopacket"
-	"github.com/gopacket/gopacket/layers"
-	"github.com/gopacket/gopacket/pcapgo"
 
 	"weensydb/lab/internal/network"
 	"weensydb/machine"
@@ -33,12 +28,7 @@ func Write(w io.Writer, t trace.Trace) error {
 		return fmt.Errorf("trace: %w", err)
 	}
 	point := t.Nodes[max(0, slices.Index(t.Nodes, machine.NodeID("server")))]
-	var file bytes.Buffer
-	pcap := pcapgo.NewWriter(&file)
-	if err := pcap.WriteFileHeader(snapLength, layers.LinkTypeEthernet); err != nil {
-		return err
-	}
-	frames := 0
+	var records []byte
 	for _, e := range t.Events {
 		if e.Node != point || e.Message == nil {
 			continue
@@ -47,61 +37,70 @@ func Write(w io.Writer, t trace.Trace) error {
 		if !ok {
 			continue
 		}
-		frame, err := encode(p, uint16(e.Message.ID))
-		if err != nil {
-			return err
-		}
-		info := gopacket.CaptureInfo{Timestamp: time.Unix(0, 0).Add(e.Time), CaptureLength: len(frame), Length: len(frame)}
-		if err := pcap.WritePacket(info, frame); err != nil {
-			return err
-		}
-		frames++
+		frame := encode(p, uint16(e.Message.ID))
+		size := uint32(len(frame)) // both captured and on the wire
+		records = appendWords(records, uint32(e.Time/time.Second), uint32(e.Time%time.Second/time.Microsecond), size, size)
+		records = append(records, frame...)
 	}
-	if frames == 0 {
+	if records == nil {
 		return fmt.Errorf("%w at node %s", ErrNoFrames, point)
 	}
-	_, err := file.WriteTo(w)
+	const magic, version, ethernet = 0xa1b2c3d4, 4<<16 | 2, 1 // version 2.4, with microseconds
+	_, err := w.Write(append(appendWords(nil, magic, version, 0, 0, snapLength, ethernet), records...))
 	return err
+}
+
+func appendWords(b []byte, words ...uint32) []byte {
+	for _, w := range words {
+		b = binary.LittleEndian.AppendUint32(b, w)
+	}
+	return b
 }
 
 // encode returns the bytes of a frame. The UDP or TCP checksum is the one that the simulated
 // sender computed, so a corrupt packet is also corrupt in the capture.
-func encode(p network.Packet, id uint16) ([]byte, error) {
-	const capable, congested = 2, 3 // ECN code points
-	ip := &layers.IPv4{Version: 4, Id: id, Flags: layers.IPv4DontFragment, TTL: p.TTL, SrcIP: ipOf(p.From.Addr), DstIP: ipOf(p.To.Addr)}
-	var transport gopacket.SerializableLayer
-	if p.Kind == network.KindDatagram {
-		ip.Protocol = layers.IPProtocolUDP
-		transport = &layers.UDP{SrcPort: layers.UDPPort(p.From.Port), DstPort: layers.UDPPort(p.To.Port), Checksum: p.Checksum}
-	} else {
-		has := func(flag uint32) bool { return p.Flags()&flag != 0 }
-		ip.Protocol = layers.IPProtocolTCP
-		transport = &layers.TCP{
-			SrcPort: layers.TCPPort(p.From.Port), DstPort: layers.TCPPort(p.To.Port), Seq: p.Seq, Ack: p.Ack,
-			FIN: has(network.FlagFin), SYN: has(network.FlagSyn), RST: has(network.FlagRst),
-			PSH: has(network.FlagPush), ACK: has(network.FlagAck), ECE: has(network.FlagEcho),
-			Window: network.Window, Checksum: p.Checksum,
+func encode(p network.Packet, id uint16) []byte {
+	const (
+		tcp, udp                       = 6, 17     // protocol numbers
+		ipHeader, tcpHeader, udpHeader = 20, 20, 8 // bytes
+		capable, congested             = 2, 3      // ECN code points
+		ipv4, dontFragment             = 0x0800, 0x4000
+		minFrame                       = 60 // bytes, without the frame check sequence
+	)
+	size := uint16(len(p.Data))
+	protocol, transport := uint16(udp), []uint16{p.From.Port, p.To.Port, udpHeader + size, p.Checksum}
+	if p.Kind != network.KindDatagram {
+		protocol, transport = tcp, []uint16{ // RFC 9293, section 3.1
+			p.From.Port, p.To.Port,
+			uint16(p.Seq >> 16), uint16(p.Seq),
+			uint16(p.Ack >> 16), uint16(p.Ack),
+			tcpHeader/4<<12 | uint16(p.Flags()), network.Window,
+			p.Checksum, 0,
 		}
 	}
+	var ecn uint16
 	if p.Marked {
-		ip.TOS = congested
+		ecn = congested
 	} else if p.Kind == network.KindData {
-		ip.TOS = capable
+		ecn = capable
 	}
+	ip := []uint16{ // RFC 791, section 3.1
+		4<<12 | ipHeader/4<<8 | ecn, ipHeader + 2*uint16(len(transport)) + size,
+		id, dontFragment,
+		uint16(p.TTL)<<8 | protocol, 0,
+		uint16(p.From.Addr >> 16), uint16(p.From.Addr),
+		uint16(p.To.Addr >> 16), uint16(p.To.Addr),
+	}
+	var sum uint64
+	for _, word := range ip {
+		sum += uint64(word)
+	}
+	ip[5] = ^network.Fold(sum)
 
-	// Each layer is prepended to those that it carries.
-	frame := gopacket.NewSerializeBuffer()
-	if err := gopacket.SerializeLayers(frame, gopacket.SerializeOptions{FixLengths: true}, transport, gopacket.Payload(p.Data)); err != nil {
-		return nil, err
+	frame := []byte{2, 0, 0, 0, 0, byte(p.ToMAC), 2, 0, 0, 0, 0, byte(p.FromMAC)}
+	for _, word := range slices.Concat([]uint16{ipv4}, ip, transport) {
+		frame = binary.BigEndian.AppendUint16(frame, word)
 	}
-	if err := ip.SerializeTo(frame, gopacket.SerializeOptions{FixLengths: true, ComputeChecksums: true}); err != nil {
-		return nil, err
-	}
-	ethernet := layers.Ethernet{SrcMAC: macOf(p.FromMAC), DstMAC: macOf(p.ToMAC), EthernetType: layers.EthernetTypeIPv4}
-	err := ethernet.SerializeTo(frame, gopacket.SerializeOptions{})
-	return frame.Bytes(), err
+	frame = append(frame, p.Data...)
+	return append(frame, make([]byte, max(0, minFrame-len(frame)))...)
 }
-
-func ipOf(a network.Addr) net.IP { return binary.BigEndian.AppendUint32(nil, uint32(a)) }
-
-func macOf(m network.MAC) net.HardwareAddr { return net.HardwareAddr{2, 0, 0, 0, 0, byte(m)} }

@@ -84,6 +84,7 @@ func (s *Session) leaving() bool {
 // leave ends the session and returns true, unless a request has to be completed first.
 func (s *Session) leave() bool {
 	line := wire.ErrNotLeader
+	prepared, _ := s.list.(*preparedList)
 	switch _, dumping := s.list.(*dump); {
 	case s.waiting:
 		if s.GiveUp(); !s.waitedInVain() {
@@ -108,6 +109,8 @@ func (s *Session) leave() bool {
 		s.endTransfer()
 	case dumping:
 		line, s.asking = "", false
+	case prepared != nil && prepared.rest == nil: // it may be waiting for memory
+		s.asking = false
 	case s.long != nil && !s.pointed(): // its client may take any time over the rest of the line
 		if s.long.begun {
 			line = ""

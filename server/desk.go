@@ -56,7 +56,7 @@ func (d *desk) session(m *memory, c *client, wake func()) *Session {
 	s.parser.Reset(m.dialect, m.begun)
 	if w := m.wait; w != nil {
 		s.ticket, s.waiting, m.wait = w.ticket, true, nil
-		s.req.Op, s.req.Key = w.op, []byte(w.lock.Names[0])
+		s.req = wire.Request{Op: w.op, Key: []byte(w.lock.Names[0])} // nothing of the last user, such as noreply, may stay
 		s.op = store.Request{Op: store.Coordinate, Lock: w.lock}
 	} else {
 		if s.ticket == nil {

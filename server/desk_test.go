@@ -163,6 +163,20 @@ func TestDeskOfWaiting(t *testing.T) {
 	}
 }
 
+// TestWaiterInheritsNothing: the session that answers a waiter has last served another client's noreply.
+func TestWaiterInheritsNothing(t *testing.T) {
+	l := &postman{slowLog: newSlowLog(), queue: true}
+	d := &desk{env: &env{Config: testConfig(l)}}
+	waiter, other := &deskClient{desk: d, memory: memory{dialect: wire.Memcache}}, &deskClient{desk: d, memory: memory{dialect: wire.Memcache}}
+	waiter.say("lock a 9 9\r\n")
+	other.say("delete k noreply\r\n")
+	l.letter.Answer = lock.Decision{Status: lock.Busy}
+	l.grant()
+	if got := waiter.say(""); got != "BUSY\r\n" {
+		t.Errorf("got %q", got)
+	}
+}
+
 // postman is a slowLog in which requests for a message wait.
 type postman struct {
 	*slowLog

@@ -24,8 +24,9 @@ type Backend interface {
 	// Again, nothing has happened, and the caller executes req again or calls Abandon.
 	//
 	// The backend may call res.Room and res.Stream only before Execute returns. It may use req and
-	// res until t is completed or abandoned, unless it has set req.Lock.Waits: then only req.Lock
-	// stays valid. A backend that works on copies returns the result through Ticket.Deliver.
+	// res until t is completed, or only req.Lock if it has set req.Lock.Waits. After Abandon the
+	// caller may release the keys and values of req, and req.Tx. A backend that needs them longer
+	// works on copies, and returns the result through Ticket.Deliver.
 	Execute(req *store.Request, res *store.Result, t *Ticket) (done bool)
 
 	// Query answers q, and reports whether it has. Otherwise it completes t later, exactly once,

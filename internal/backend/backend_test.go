@@ -83,7 +83,7 @@ func (m *manual) answer(status store.Status, barrier uint64) {
 func TestDo(t *testing.T) {
 	type rig struct {
 		*manual
-		cancel, losePatience, fail, stop func()
+		cancel, losePatience, fail, stop, awaitCallers func()
 	}
 	ok, unstable := func(r rig) { r.answer(store.OK, 7) }, func(r rig) { r.answer(store.OK, 8) }
 	cancel, stop, fail := func(r rig) { r.cancel() }, func(r rig) { r.stop() }, func(r rig) { r.fail() }
@@ -95,12 +95,13 @@ func TestDo(t *testing.T) {
 		executed, abandoned int
 		pending             bool
 	}{
-		"stable":       {steps: []func(rig){ok}, executed: 1},
-		"barrier":      {steps: []func(rig){unstable, stop, func(r rig) { r.stabilize() }}, executed: 1},
-		"miss":         {steps: []func(rig){func(r rig) { r.answer(store.NotFound, 8) }, func(r rig) { r.stabilize() }}, want: []error{errs.NotFound}, executed: 1},
-		"retry":        {steps: []func(rig){func(r rig) { r.answer(store.LogBusy, 9) }, ok}, executed: 2},
-		"never stable": {steps: []func(rig){unstable, cancel}, want: []error{errs.UnknownOutcome, context.Canceled}, executed: 1},
-		"log fails":    {steps: []func(rig){unstable, fail}, want: []error{errs.UnknownOutcome, errs.Failed}, executed: 1},
+		"stable":                {steps: []func(rig){ok}, executed: 1},
+		"barrier":               {steps: []func(rig){unstable, stop, func(r rig) { r.stabilize() }}, executed: 1},
+		"miss":                  {steps: []func(rig){func(r rig) { r.answer(store.NotFound, 8) }, func(r rig) { r.stabilize() }}, want: []error{errs.NotFound}, executed: 1},
+		"retry":                 {steps: []func(rig){func(r rig) { r.answer(store.LogBusy, 9) }, ok}, executed: 2},
+		"never stable":          {steps: []func(rig){unstable, cancel}, want: []error{errs.UnknownOutcome, context.Canceled}, executed: 1},
+		"closing ends the wait": {steps: []func(rig){unstable, stop, func(r rig) { r.awaitCallers() }, fail}, want: []error{errs.UnknownOutcome, errs.Failed}, executed: 1},
+		"log fails":             {steps: []func(rig){unstable, fail}, want: []error{errs.UnknownOutcome, errs.Failed}, executed: 1},
 
 		"done before it was abandoned": {steps: []func(rig){impatient, ok}, executed: 1, abandoned: 1},
 		"abandoned at a stop":          {steps: []func(rig){stop, func(r rig) { r.answer(store.TimedOut, 8) }}, want: []error{errs.Closed}, executed: 1, abandoned: 1},
@@ -119,7 +120,7 @@ func TestDo(t *testing.T) {
 				if synctest.Wait(); len(result) > 0 {
 					t.Fatalf("%s: returned %v before step %d", name, <-result, i)
 				}
-				step(rig{m, cancel, losePatience, func() { close(failed) }, host.Stop})
+				step(rig{m, cancel, losePatience, func() { close(failed) }, host.Stop, host.Wait})
 			}
 			err := <-result
 			for _, target := range []error{errs.UnknownOutcome, errs.Failed, errs.Closed, errs.NotFound, context.Canceled} {

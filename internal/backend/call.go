@@ -36,6 +36,14 @@ type Call struct {
 //
 // An error is one from w. The request has then had no effect, unless the outcome is unknown.
 func (c *Call) Run(b Backend, w Waiter) (unknown bool, err error) {
+	if unknown, err = c.execute(b, w); err != nil {
+		return unknown, err
+	}
+	return c.await(b, w)
+}
+
+// execute is the part of Run that uses the data.
+func (c *Call) execute(b Backend, w Waiter) (unknown bool, err error) {
 	req, res, t := &c.Request, &c.Result, &c.Ticket
 	if c.done == nil {
 		c.done = make(chan struct{}, 1)
@@ -65,8 +73,12 @@ func (c *Call) Run(b Backend, w Waiter) (unknown bool, err error) {
 			return false, w.Err()
 		}
 	}
-	if res.Status != store.NoRoom {
-		err = Await(b, res.Position, w)
+	return false, nil
+}
+
+func (c *Call) await(b Backend, w Waiter) (unknown bool, err error) {
+	if c.Result.Status != store.NoRoom {
+		err = Await(b, c.Result.Position, w)
 	}
 	return err != nil, err
 }

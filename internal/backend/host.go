@@ -78,8 +78,12 @@ func (h Host) Do(ctx, patience context.Context, c *Call) error {
 	if !h.Enter() {
 		return c.waiter.Err()
 	}
-	defer h.Leave()
-	switch unknown, err := c.Run(h.Backend, &c.waiter); {
+	unknown, err := c.execute(h.Backend, &c.waiter)
+	h.Leave() // on a full disk, only closing the log ends the wait for a barrier
+	if err == nil {
+		unknown, err = c.await(h.Backend, &c.waiter)
+	}
+	switch {
 	case unknown:
 		return fmt.Errorf("%w: %w", errs.UnknownOutcome, err)
 	case err == nil:
@@ -97,8 +101,8 @@ func (h Host) Read(ctx context.Context, q *Query) error {
 	if w.Err() != nil || !h.Enter() {
 		return w.Err()
 	}
-	defer h.Leave()
-	if err := Ask(h.Backend, q, w); err != nil {
+	err := Ask(h.Backend, q, w)
+	if h.Leave(); err != nil {
 		return err
 	}
 	if err := Await(h.Backend, q.Barrier, w); err != nil {

@@ -5,7 +5,6 @@ go 1.26.0
 replace weensydb => ..
 
 require (
-	github.com/google/pprof v0.0.0-20261207092506-5fc685c84086
 	github.com/hanwen/go-fuse/v2 v2.12.1
 	github.com/prometheus/procfs v0.23.0
 	go.etcd.io/etcd/client/v3 v3.7.4
@@ -23,11 +22,9 @@ require (
 	github.com/docker/go-units v0.5.0 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/grpc-ecosystem/grpc-gateway/v2 v2.29.0 // indirect
-	github.com/klauspost/compress v1.20.3 // indirect
 	go.etcd.io/etcd/api/v3 v3.7.4 // indirect
 	go.etcd.io/etcd/client/pkg/v3 v3.7.4 // indirect
 	go.uber.org/multierr v1.11.0 // indirect
-	golang.org/x/crypto v0.60.0 // indirect
 	golang.org/x/net v0.63.0 // indirect
 	golang.org/x/text v0.44.0 // indirect
 	google.golang.org/genproto/googleapis/api v0.0.0-20260803160001-6ac0973c030d // indirect

@@ -33,7 +33,7 @@ var (
 	rounds      = flag.Int("rounds", 7, "number of rounds per server")
 	length      = flag.Duration("time", 3*time.Second, "measurement time per round")
 	warm        = flag.Duration("warm", time.Second, "warm-up time per round")
-	only        = flag.String("only", "", "run only the benchmarks whose name contains this: Sets, Sets with slow syncs, Gets, Recovery, Snapshots")
+	only        = flag.String("only", "", "run only the benchmarks whose name contains this: Sets, Sets with slow syncs, Gets, Snapshots")
 	connections = flag.Int("connections", 50, "number of concurrent clients")
 	pipelines   = flag.String("pipelines", "1,16", "comma-separated `list` of pipeline depths")
 	keys        = flag.Int("keys", 100_000, "number of keys")
@@ -41,7 +41,6 @@ var (
 	threads     = flag.Int("threads", 1, "number of load generator threads")
 	seed        = flag.Uint64("seed", 1, "random seed for choosing keys")
 	syncTime    = flag.Duration("sync", 5*time.Millisecond, "duration of a slow fsync; 0 skips that benchmark")
-	recoverN    = flag.Int("recover", 1_000_000, "number of 1,000-byte items to recover; 0 skips that benchmark")
 	snapshotN   = flag.Int("snapshot", 1_000_000, "number of 1,000-byte items in a snapshot; 0 skips that benchmark")
 	saverName   = flag.String("saver", "", "take snapshots only with the servers whose name contains this")
 	rate        = flag.Int("rate", 20_000, "operations per second during snapshots")
@@ -110,11 +109,6 @@ func run(ctx context.Context) error {
 			if err := c.play(ctx, dir, pipeline); err != nil {
 				return err
 			}
-		}
-	}
-	if strings.Contains("Recovery", *only) && *recoverN > 0 {
-		if err := recoverAll(ctx, dir); err != nil {
-			return err
 		}
 	}
 	if strings.Contains("Snapshots", *only) && *snapshotN > 0 {

@@ -3,7 +3,7 @@
 // Command overhead measures what the binary protocol, TLS, logins, authorization,
 // monitoring and watchers cost in server CPU time per operation, and prints a table:
 //
-//	go run ./overhead -baseline /path/to/an/earlier/weensydb
+//	go run ./overhead -only TLS
 //
 // As in the matrix, the servers share one CPU and take turns, and the load generator has
 // the other.
@@ -32,7 +32,6 @@ const (
 // A benchmark is one run of the program.
 type benchmark struct {
 	programs rival.Programs
-	baseline string
 	only     string
 	watchers int
 	plan     load.Plan
@@ -58,7 +57,6 @@ func parse(args []string) *benchmark {
 	b := &benchmark{config: load.DefaultConfig(), servers: map[setup]*server{}}
 	flags := flag.NewFlagSet("overhead", flag.ExitOnError)
 	b.programs.Flags(flags)
-	flags.StringVar(&b.baseline, "baseline", "", "a WeensyDB `program` without metrics, hot keys and authorization; if empty, those rows are skipped")
 	flags.StringVar(&b.only, "only", "", "run only the rows whose name contains this, such as binary, TLS, login, metrics or watchers")
 	flags.IntVar(&b.watchers, "watchers", 1000, "number of watchers in the rows that have them")
 	flags.IntVar(&b.plan.Rounds, "rounds", 9, "number of rounds per row")
@@ -79,12 +77,12 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (err error
 	b := parse(args)
 	var rows []row
 	for _, r := range allRows() {
-		if strings.Contains(r.name, b.only) && (b.baseline != "" || !r.against.baseline) {
+		if strings.Contains(r.name, b.only) {
 			rows = append(rows, r)
 		}
 	}
 	if len(rows) == 0 {
-		return fmt.Errorf("no row matches -only %q; the metrics rows need -baseline", b.only)
+		return fmt.Errorf("no row matches -only %q", b.only)
 	}
 	if b.dir, err = os.MkdirTemp("", "overhead-"); err != nil {
 		return err

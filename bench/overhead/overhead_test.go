@@ -13,7 +13,7 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// TestQuick runs every row against real servers, with this build as its own baseline.
+// TestQuick runs every row against real servers.
 func TestQuick(t *testing.T) {
 	testutil.NeedTools(t, "memcached")
 	if runtime.NumCPU() < 2 {
@@ -24,7 +24,7 @@ func TestQuick(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out strings.Builder
-	args := []string{"-quick", "-memory", "64M", "-weensydb", programs.WeensyDB, "-baseline", programs.WeensyDB}
+	args := []string{"-quick", "-memory", "64M", "-weensydb", programs.WeensyDB}
 	if err := run(t.Context(), args, &out, io.Discard); err != nil {
 		t.Fatal(err)
 	}

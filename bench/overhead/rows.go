@@ -39,7 +39,7 @@ func allRows() (rows []row) {
 			row{"WeensyDB, binary : text" + suffix, workload{ours, load.Binary, pipeline}, text(ours)},
 			row{"memcached, binary : text" + suffix, workload{theirs, load.Binary, pipeline}, text(theirs)},
 			row{"TLS, WeensyDB : memcached" + suffix, workload{oursTLS, best, pipeline}, workload{theirsTLS, best, pipeline}},
-			row{"metrics, hot keys and authorization : baseline" + suffix, text(setup{login: true, scraped: true}), text(setup{baseline: true})},
+			row{"metrics and authorization : neither" + suffix, text(setup{login: true, scraped: true}), text(ours)},
 			row{"durable sets, watchers : none" + suffix, text(setup{durable: true, watched: true}), text(setup{durable: true})},
 		)
 	}

@@ -20,7 +20,7 @@ import (
 // A setup describes a server with one thread. The zero value is this WeensyDB as a cache,
 // without any other option.
 type setup struct {
-	memcached, baseline bool
+	memcached           bool
 	tls, login, scraped bool
 	durable, watched    bool // a durable one gets only sets
 }
@@ -78,9 +78,6 @@ func (b *benchmark) rival(want setup, args []string) (r rival.Rival, err error) 
 		security.User, security.Password = user, keys.password
 	}
 	programs := b.programs
-	if want.baseline {
-		programs.WeensyDB = b.baseline
-	}
 	if want.memcached {
 		if want.tls {
 			args = append(args, "-Z", "-o", "ssl_chain_cert="+keys.certFile+",ssl_key="+keys.keyFile)

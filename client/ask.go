@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/handshake"
 	"weensydb/wire"
 )
 
@@ -35,7 +36,7 @@ func (cl *Client) ask(ctx context.Context, op string, c *call, keys ...string) e
 // else's must not happen again after it. While a prepared transaction holds a key it is asked
 // again and again.
 func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
-	began, retry := time.Now(), backoff{firstRetry, maxRetry}
+	began, retry := time.Now(), handshake.NewBackoff(firstRetry, maxRetry)
 	c.alarm.set(began.Add(cl.config.Timeout))
 	defer c.stopWaiting()
 	for sent := 0; ; {
@@ -47,7 +48,7 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 		case err != nil:
 			return c.failure(err)
 		case c.err == nil && c.isHeld() && time.Since(began) < cl.config.Timeout-2*maxRetry:
-			if !retry.pause(ctx) {
+			if !retry.Pause(ctx) {
 				return c.failure(fmt.Errorf("%w: %w", ErrHeld, ctx.Err()))
 			}
 			continue

@@ -25,7 +25,7 @@ type Client struct {
 	trouble atomic.Pointer[error] // why the newest connection could not be made, or has ended; nil: it lives
 	live    liveConns
 	origins origins
-	cluster *handshake.Tracker // nil if there is one address
+	leader  *handshake.Tracker
 }
 
 // Open connects to the server that c names. It fails if nobody is there, or somebody
@@ -58,9 +58,7 @@ func Open(c Config) (*Client, error) {
 func newClient(c Config) *Client {
 	cl := &Client{config: &c, calls: make(chan *call, maxSent)}
 	cl.life, cl.end = context.WithCancel(context.Background())
-	if addrs := handshake.Split(c.Addr); len(addrs) > 1 {
-		cl.cluster = c.handshake().Track(addrs, c.Timeout)
-	}
+	cl.leader = c.handshake().Track(c.Addr, c.Timeout)
 	return cl
 }
 
@@ -71,9 +69,7 @@ func (cl *Client) Close() error {
 	cl.end()
 	cl.lanes.Wait()
 	cl.refuseQueued()
-	if cl.cluster != nil {
-		cl.cluster.Close()
-	}
+	cl.leader.Close()
 	return nil
 }
 
@@ -86,7 +82,7 @@ const (
 // keepConnected carries calls over a connection, at first n if there is one, and makes a
 // new one whenever it has ended.
 func (cl *Client) keepConnected(n *conn) {
-	retry := backoff{firstPause, maxPause}
+	retry := handshake.NewBackoff(firstPause, maxPause)
 	for cl.life.Err() == nil {
 		var err error
 		if n == nil {
@@ -99,7 +95,7 @@ func (cl *Client) keepConnected(n *conn) {
 			err = cl.serve(n)
 			cl.live.add(-1)
 			if time.Since(begun) > maxPause {
-				retry.bound = firstPause // it was a good one
+				retry.Reset() // it was a good one
 			}
 		}
 		rejected := n == nil && isRejected(err)
@@ -109,8 +105,8 @@ func (cl *Client) keepConnected(n *conn) {
 			continue
 		}
 		if cl.isFailover(err) {
-			retry.bound = min(retry.bound, failoverPause)
+			retry.Failover()
 		}
-		retry.pause(cl.life)
+		retry.Pause(cl.life)
 	}
 }

@@ -2,7 +2,6 @@ package client
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"weensydb/internal/handshake"
-	"weensydb/internal/rawsock"
 	"weensydb/wire"
 )
 
@@ -26,8 +24,7 @@ type conn struct {
 	database  uint64      // its identity, or 0
 	idle      func() bool // no reply is to come; nil: one always is
 
-	node    *handshake.Node // nil if the client has one address
-	unwatch func() bool     // detaches the connection from node
+	link handshake.Link // zero until the greeting has succeeded
 
 	maxValue int // limit of a value in a reply, in bytes; 0 where none is expected
 
@@ -50,32 +47,9 @@ var (
 	errDialect = errors.New("this listener speaks only the WeensyDB dialect: upgrade the server or use the address of its memcache listener")
 )
 
-// dial connects, and makes sure that the server speaks memcached's protocol. room is that
-// of the connection.
-func dial(ctx context.Context, c *Config, room int) (*conn, error) {
-	dialing, cancel := context.WithTimeout(ctx, c.Timeout)
-	defer cancel()
-	nc, err := handshake.Dial(dialing, c.Addr)
-	if err != nil {
-		return nil, err
-	}
-	defer context.AfterFunc(ctx, func() { nc.Close() })()
-	n := &conn{Conn: rawsock.Wrap(nc), timeout: c.Timeout, room: room}
-	limit := time.AfterFunc(c.Timeout, func() { nc.Close() }) // also if bytes keep trickling in
-	err = n.open(c)
-	if !limit.Stop() {
-		err = errSilent
-	}
-	if err != nil {
-		nc.Close()
-		return nil, fmt.Errorf("%s: %w", c.Addr, err)
-	}
-	return n, nil
-}
-
 // open performs the TLS handshake, the login and the greeting.
-func (n *conn) open(c *Config) error {
-	ready, err := c.handshake().Run(n.Conn, c.Addr)
+func (n *conn) open(c *Config, addr string) error {
+	ready, err := c.handshake().Run(n.Conn, addr)
 	if err == nil {
 		n.Conn = ready
 		if err = n.greet(); err == errDialect {
@@ -157,7 +131,7 @@ func (n *conn) next(r *wire.Reply) error {
 		size, err := wire.ParseReply(protocol, n.in[n.begin:], n.maxValue, r)
 		n.begin += size
 		if size > 0 && r.Kind == wire.ReplyServerError {
-			return n.lastWord(r.Line)
+			return n.link.LastWord(r.Line)
 		}
 		if err != nil || size > 0 {
 			return err

@@ -21,7 +21,7 @@ func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination)
 	at := *r
 	at.Wait = 0
 	tried := false // an answer was lost: whatever fails now, r may have happened
-	for retry := (backoff{firstPause, maxPause}); ; {
+	for retry := handshake.NewBackoff(firstPause, maxPause); ; {
 		a, err := t.atOnce(ctx, &at, tried)
 		if r.Wait == 0 || !errors.Is(err, ErrBusy) {
 			return a, err
@@ -31,9 +31,9 @@ func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination)
 		tried = tried || errors.Is(err, ErrUnknownOutcome)
 		failover := t.isFailover(err) || isUnavailable(err)
 		if failover {
-			retry.bound = min(retry.bound, failoverPause)
+			retry.Failover()
 		}
-		if !isTrouble(err) && !failover || r.Op == wire.Receive && errors.Is(err, ErrUnknownOutcome) || !retry.pause(patience) {
+		if !isTrouble(err) && !failover || r.Op == wire.Receive && errors.Is(err, ErrUnknownOutcome) || !retry.Pause(patience) {
 			return a, unknownIf(tried, err)
 		}
 	}
@@ -94,9 +94,7 @@ func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answ
 	defer context.AfterFunc(ctx, func() { n.Close() })()
 	defer context.AfterFunc(patience, n.endRequests)()
 	defer context.AfterFunc(t.life, n.endRequests)()
-	if n.node != nil {
-		defer context.AfterFunc(n.node.Replaced, n.endRequests)()
-	}
+	defer context.AfterFunc(n.link.Replaced, n.endRequests)()
 	n.idle = func() bool { return t.life.Err() == nil } // the answer takes as long as it takes
 
 	sent := time.Now()
@@ -147,7 +145,7 @@ func isTrouble(err error) bool {
 	}
 	var failed net.Error
 	return errors.Is(err, ErrUnknownOutcome) || errors.Is(err, io.EOF) || errors.Is(err, errSilent) || errors.As(err, &failed) ||
-		errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, handshake.ErrNoLeader) || errors.Is(err, errDeposed)
+		errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, handshake.ErrNoLeader) || errors.Is(err, handshake.ErrDeposed)
 }
 
 // coordination is the answer to r, which was sent to database at that time.

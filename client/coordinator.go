@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"weensydb/internal/handshake"
 	"weensydb/wire"
 )
 
@@ -58,7 +59,7 @@ func ask(ctx context.Context, db Coordinator, r *wire.Coordination) (Answer, err
 	longer, cancel := prolong(ctx)
 	defer cancel()
 	tried := false // an attempt was not answered
-	for retry := (backoff{firstRetry, maxPause}); ; retry.pause(ctx) {
+	for retry := handshake.NewBackoff(firstRetry, maxPause); ; retry.Pause(ctx) {
 		if err := ctx.Err(); err != nil {
 			return Answer{}, unknownIf(tried, err)
 		}

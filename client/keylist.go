@@ -46,7 +46,7 @@ func (cl *Client) listKeys(ctx context.Context, prefix string) *keyList {
 	go func() {
 		defer close(l.pages)
 		defer context.AfterFunc(cl.life, cancel)()
-		if cl.cluster != nil {
+		if cl.leader.IsList() {
 			l.seen = map[string]bool{}
 		}
 		var broken error // after keys that a new listing would repeat

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/handshake"
 	"weensydb/wire"
 )
 
@@ -120,12 +121,12 @@ func (m *Mutex) giveBack(r *wire.Coordination) {
 	defer cancel()
 	again := *r
 	again.Wait = 1 // it takes the place of the one that waits, and leaves
-	for retry := (backoff{firstPause, maxPause}); ; {
+	for retry := handshake.NewBackoff(firstPause, maxPause); ; {
 		a, err := m.db.Coordinate(ctx, ctx, &again)
 		if err == nil {
 			newGrant(m.db, r, a).Unlock(ctx)
 		}
-		if !isTrouble(err) || !retry.pause(ctx) {
+		if !isTrouble(err) || !retry.Pause(ctx) {
 			return
 		}
 	}

@@ -40,9 +40,10 @@ func leaveAtRandom(t *testing.T, forget bool) (late, wrong int64) {
 	var answered, got, confused atomic.Int64
 	count := func() { answered.Add(1) }
 	config := Config{Addr: serveTalk(t, greeted(echo(count))), Timeout: longWait}.withDefaults()
-	n, err := dial(t.Context(), &config, inputRoom)
+	cl := newClient(config)
+	n, err := cl.connect(t.Context(), inputRoom)
 	must(t, err)
-	cl, p := newClient(config), newPipeline(n)
+	p := newPipeline(n)
 	served := make(chan struct{})
 	go func() {
 		defer close(served)

@@ -31,7 +31,7 @@ func (c *meteredConn) Write(b []byte) (int, error) {
 
 // pipelineTo connects a metered pipeline to a server.
 func pipelineTo(t *testing.T, cl *Client) (*pipeline, *meteredConn) {
-	n, err := dial(t.Context(), cl.config, inputRoom)
+	n, err := cl.connect(t.Context(), inputRoom)
 	must(t, err)
 	metered := &meteredConn{Conn: n.Conn}
 	n.Conn = metered

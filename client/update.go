@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"weensydb/internal/handshake"
 )
 
 // Update changes several items at one instant, depending on what is in them. It
@@ -46,7 +48,7 @@ func Transact(ctx context.Context, t Transactor, name string, keys []string, f f
 	if name != "" {
 		fail = func(err error) error { return &OpError{"Prepare", name, err} }
 	}
-	retry := backoff{firstRetry, maxRetry}
+	retry := handshake.NewBackoff(firstRetry, maxRetry)
 	for {
 		items, err := t.ReadAll(ctx, keys)
 		if err != nil {
@@ -71,7 +73,7 @@ func Transact(ctx context.Context, t Transactor, name string, keys []string, f f
 			return nil
 		case !errors.Is(err, ErrAborted), errors.Is(err, ErrUnknownOutcome):
 			return fail(err)
-		case !retry.pause(ctx):
+		case !retry.Pause(ctx):
 			return fail(fmt.Errorf("%w: %w", ErrAborted, ctx.Err()))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"iter"
 	"time"
 
+	"weensydb/internal/handshake"
 	"weensydb/wire"
 )
 
@@ -85,7 +86,7 @@ func (w *watcher) run(caller context.Context) error {
 	defer cancel()
 	defer context.AfterFunc(cl.life, cancel)()
 	began := time.Now()
-	for retry := (backoff{firstPause, maxPause}); ; {
+	for retry := handshake.NewBackoff(firstPause, maxPause); ; {
 		attempt, from := time.Now(), w.After
 		err := w.follow(ctx)
 		if err == nil {
@@ -94,7 +95,7 @@ func (w *watcher) run(caller context.Context) error {
 		if ended := cl.check(caller, nil); ended != nil {
 			return ended
 		}
-		failover := errors.Is(err, errDeposed) || cl.isFailover(err)
+		failover := errors.Is(err, handshake.ErrDeposed) || cl.isFailover(err)
 		switch {
 		case isRejected(err), errors.Is(err, ErrCompacted), errors.Is(err, ErrNoLog),
 			errors.Is(err, wire.ErrReply), errors.Is(err, wire.ErrReplyLength):
@@ -106,11 +107,11 @@ func (w *watcher) run(caller context.Context) error {
 			return fmt.Errorf("%w: %w", context.DeadlineExceeded, err)
 		}
 		if w.After != from || time.Since(attempt) > maxPause {
-			retry.bound = firstPause
+			retry.Reset()
 		} else if failover {
-			retry.bound = min(retry.bound, failoverPause)
+			retry.Failover()
 		}
-		retry.pause(ctx)
+		retry.Pause(ctx)
 	}
 }
 
@@ -125,9 +126,7 @@ func (w *watcher) follow(ctx context.Context) error {
 	defer n.Close()
 	defer socket.Close() // first: closing TLS may block
 	defer context.AfterFunc(ctx, func() { socket.Close() })()
-	if n.node != nil {
-		defer context.AfterFunc(n.node.Replaced, func() { socket.Close() })()
-	}
+	defer context.AfterFunc(n.link.Replaced, func() { socket.Close() })()
 	identity := wire.FormatIdentity(n.database) // empty for an older server, which may lead the same cluster
 	if w.Identity = cmp.Or(w.Identity, identity); identity != "" && identity != w.Identity {
 		return ErrOtherDatabase

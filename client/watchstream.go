@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"weensydb/internal/handshake"
 	"weensydb/wire"
 )
 
@@ -31,7 +32,7 @@ func (n *conn) openWatch(request []byte) (uint64, error) {
 	case string(r.Line) == wire.ErrUnknown:
 		return 0, errors.New("the server does not support watch")
 	case string(r.Line) == wire.ErrOutcome:
-		return 0, errDeposed
+		return 0, handshake.ErrDeposed
 	}
 	return 0, unexpected(&r)
 }

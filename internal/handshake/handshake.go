@@ -1,5 +1,5 @@
-// Package handshake is the client's side of the start of a connection: the choice among a
-// cluster's addresses, the TLS handshake and the login. The Go client, the commands and
+// Package handshake is the client's side of the start of a connection: following a
+// cluster's leader, the TLS handshake and the login. The Go client, the commands and
 // the load generator share it.
 package handshake
 

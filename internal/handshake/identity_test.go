@@ -59,7 +59,7 @@ func TestListMustBeOneCluster(t *testing.T) {
 func TestTrackerStaysWithItsDatabase(t *testing.T) {
 	t.Parallel()
 	a, b := startLeader(t, single1), startLeader(t, stopped)
-	tracker := Options{}.Track([]string{a.addr, b.addr}, 100*time.Millisecond)
+	tracker := Options{}.Track(a.addr+","+b.addr, 100*time.Millisecond)
 	defer tracker.Close()
 	await := func(what string, want func(*Node, error) bool) {
 		testutil.Eventually(t, what, func() bool {

@@ -29,7 +29,8 @@ const (
 type Tracker struct {
 	options  Options
 	addrs    []string
-	timeout  time.Duration // of one search
+	only     *Node         // if not nil, the single address: there is nothing to search for
+	timeout  time.Duration // of a search, a dial or a Retry
 	relayFor time.Duration
 
 	life    context.Context
@@ -64,9 +65,13 @@ type Node struct {
 	replace, kill context.CancelFunc
 }
 
-// Track returns a Tracker, which must be closed. A search takes at most timeout.
-func (o Options) Track(addrs []string, timeout time.Duration) *Tracker {
+// Track returns a Tracker for one address or a comma-separated list. It must be closed.
+func (o Options) Track(list string, timeout time.Duration) *Tracker {
 	t := &Tracker{options: o, timeout: timeout, relayFor: relayFor}
+	addrs := Split(list)
+	if len(addrs) == 1 {
+		t.only = &Node{Addr: list, Replaced: context.Background(), Dead: context.Background()}
+	}
 	for _, addr := range addrs {
 		if !slices.Contains(t.addrs, addr) {
 			t.addrs = append(t.addrs, addr)
@@ -75,6 +80,9 @@ func (o Options) Track(addrs []string, timeout time.Duration) *Tracker {
 	t.life, t.end = context.WithCancel(context.Background())
 	return t
 }
+
+// IsList reports whether the Tracker was given several addresses.
+func (t *Tracker) IsList() bool { return t.only == nil }
 
 // Close stops the Tracker. It does not end the contexts of any Node.
 func (t *Tracker) Close() {
@@ -86,6 +94,9 @@ func (t *Tracker) Close() {
 
 // Choose returns the node to connect to. If none is known, it waits for the end of a search.
 func (t *Tracker) Choose(ctx context.Context) (*Node, error) {
+	if t.only != nil {
+		return t.only, nil
+	}
 	t.mu.Lock()
 	if t.life.Err() != nil {
 		t.mu.Unlock()

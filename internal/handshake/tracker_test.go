@@ -2,6 +2,7 @@ package handshake
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -57,7 +58,8 @@ func answering(t *testing.T, reply func() string) (addr string) {
 func always(line string) func() string { return func() string { return line } }
 
 func choose(t *testing.T, o Options, timeout time.Duration, addrs ...string) (*Node, error) {
-	tracker := o.Track(addrs, timeout)
+	tracker := o.Track(strings.Join(addrs, ","), timeout)
+	tracker.only = nil // search even if there is one address
 	t.Cleanup(tracker.Close)
 	return tracker.Choose(t.Context())
 }
@@ -124,7 +126,7 @@ func TestRelayIsLeftForLeader(t *testing.T) {
 	t.Parallel()
 	var reachable atomic.Bool
 	leader := answering(t, func() string { return map[bool]string{true: "ROLE leader"}[reachable.Load()] })
-	tracker := Options{}.Track([]string{leader, answering(t, always("ROLE follower"))}, time.Hour)
+	tracker := Options{}.Track(leader+","+answering(t, always("ROLE follower")), time.Hour)
 	tracker.relayFor = 0
 	defer tracker.Close()
 	relay, err := tracker.Choose(t.Context())
@@ -135,5 +137,26 @@ func TestRelayIsLeftForLeader(t *testing.T) {
 	testutil.Eventually(t, "a move", func() bool { return relay.Replaced.Err() != nil })
 	if n, err := tracker.Choose(t.Context()); err != nil || n.Addr != leader || relay.Dead.Err() != nil {
 		t.Errorf("got %v, %v; the relay is dead: %v", n, err, relay.Dead.Err())
+	}
+}
+
+func TestRetryEnds(t *testing.T) {
+	cancelled, cancel := context.WithCancel(t.Context())
+	cancel()
+	for name, c := range map[string]struct {
+		ctx      context.Context
+		timeout  time.Duration
+		failures int
+		want     int // attempts
+	}{
+		"success": {t.Context(), time.Hour, 2, 3},
+		"timeout": {t.Context(), 0, 2, 1},
+		"context": {cancelled, time.Hour, 1 << 30, 0},
+	} {
+		attempts := 0
+		err := Options{}.Track("unused:1", c.timeout).Retry(c.ctx, func() bool { attempts++; return attempts <= c.failures })
+		if err != c.ctx.Err() || c.want > 0 && attempts != c.want {
+			t.Errorf("%s: %d attempts, %v", name, attempts, err)
+		}
 	}
 }

@@ -42,9 +42,8 @@ type Client struct {
 
 	probed, switches bool // whether the server has been asked to switch protocols, and can
 
-	cluster     *handshake.Tracker // nil if Addr is one address
-	replaced    context.Context    // ends when cluster has chosen another node
-	detach      func() bool        // keeps cluster from closing Conn
+	leader      *handshake.Tracker
+	link        handshake.Link // of Conn
 	dialTimeout time.Duration
 	interrupt   context.Context // set during CloseOnInterrupt
 	disarm      func() bool     // keeps interrupt from closing Conn
@@ -62,28 +61,6 @@ type Client struct {
 
 // Dial connects to addr, without TLS or a login, and detects the server's dialect.
 func Dial(addr string, timeout time.Duration) (*Client, error) { return Security{}.Dial(addr, timeout) }
-
-// dialNode connects to one address, logs in and detects the server's dialect.
-func (s Security) dialNode(ctx context.Context, addr string, timeout time.Duration) (*Client, error) {
-	dialing, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	conn, err := handshake.Dial(dialing, addr)
-	if err != nil {
-		return nil, exit.Unreachable("%w", &DialError{addr, Cause(err)})
-	}
-	detach := context.AfterFunc(ctx, func() { conn.Close() })
-	c := &Client{Addr: addr, Node: addr, Timeout: timeout, Security: s, dialTimeout: timeout, detach: detach}
-	if c.Conn, err = s.start(conn, addr, timeout); err == nil {
-		err = c.detect()
-	}
-	if err != nil {
-		detach()
-		conn.Close()
-		return nil, err
-	}
-	c.Listener = c.Dialect
-	return c, nil
-}
 
 // DialError is the error of a Dial that could not connect.
 type DialError struct {
@@ -176,10 +153,12 @@ const aliveWait = 20 * time.Millisecond
 
 // Close closes the connection.
 func (c *Client) Close() {
-	if c.cluster != nil {
-		c.detach()
-		c.cluster.Close()
-	}
+	c.hangUp()
+	c.leader.Close()
+}
+
+func (c *Client) hangUp() {
+	c.link.Release()
 	c.Conn.Close()
 }
 
@@ -324,7 +303,7 @@ func (c *Client) lost(err error) error {
 		err = fmt.Errorf("it did not answer within %v", c.Timeout)
 	case errors.Is(err, io.EOF):
 		err = errors.New("it closed the connection")
-	case errors.Is(err, net.ErrClosed) && c.cluster != nil:
+	case errors.Is(err, net.ErrClosed) && c.link.Listed:
 		err = errors.New("the connection was given up")
 	}
 	if c.Transaction != nil {

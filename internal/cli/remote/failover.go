@@ -15,26 +15,22 @@ import (
 	"weensydb/wire"
 )
 
-// failoverPause is the delay between attempts during a change of leader.
-const failoverPause = 20 * time.Millisecond
-
 // Dial connects to a server, or to the leader among a comma-separated list of addresses. It
 // logs in and detects the server's dialect.
-func (s Security) Dial(list string, timeout time.Duration) (*Client, error) {
-	cluster, err := s.track(list, timeout)
+func (s Security) Dial(list string, timeout time.Duration) (c *Client, err error) {
+	leader, err := s.track(list, timeout)
 	if err != nil {
 		return nil, err
 	}
-	for began := time.Now(); ; time.Sleep(failoverPause) {
-		c, again, err := s.dialLeader(context.Background(), cluster, list, timeout)
-		if again && time.Since(began) < timeout {
-			continue
-		}
-		if err != nil && cluster != nil {
-			cluster.Close()
-		}
-		return c, err
+	ctx, began := context.Background(), time.Now()
+	leader.Retry(ctx, func() (again bool) {
+		c, again, err = s.connect(ctx, leader, list, timeout)
+		return again && time.Since(began) < timeout // the first attempt counts too
+	})
+	if err != nil {
+		leader.Close()
 	}
+	return c, err
 }
 
 // Leader returns the address of the list that Dial would use. It does not contact a single
@@ -43,88 +39,89 @@ func (s Security) Leader(ctx context.Context, list string, timeout time.Duration
 	if len(handshake.Split(list)) == 1 {
 		return list, nil
 	}
-	cluster, err := s.track(list, timeout)
+	leader, err := s.track(list, timeout)
 	if err != nil {
 		return "", err
 	}
-	defer cluster.Close()
-	node, err := s.choose(ctx, cluster, list)
+	defer leader.Close()
+	node, err := leader.Choose(ctx)
 	if err != nil {
-		return "", err
+		return "", s.explainSearch(list, err)
 	}
 	return node.Addr, nil
 }
 
-// track checks the addresses of the list. It returns nil if there is only one.
+// track checks the addresses of the list, and returns a Tracker for them.
 func (s Security) track(list string, timeout time.Duration) (*handshake.Tracker, error) {
 	if err := s.CheckAddr(list); err != nil {
 		return nil, err
 	}
-	addrs := handshake.Split(list)
-	for _, addr := range addrs {
+	for _, addr := range handshake.Split(list) {
 		if _, _, err := net.SplitHostPort(addr); err != nil && !strings.HasPrefix(addr, "unix:") {
 			return nil, exit.Misused("--server %s: must be host:port or unix:/path, or a comma-separated list of these", list)
 		}
 	}
-	if len(addrs) == 1 {
-		return nil, nil
-	}
-	return s.Track(addrs, timeout), nil
+	return s.Track(list, timeout), nil
 }
 
-func (s Security) choose(ctx context.Context, cluster *handshake.Tracker, list string) (*handshake.Node, error) {
-	node, err := cluster.Choose(ctx)
-	if err != nil {
-		return nil, cmp.Or(s.Explain(list, err), exit.Unreachable("%w", err))
-	}
-	return node, nil
+func (s Security) explainSearch(list string, err error) error {
+	return cmp.Or(s.Explain(list, err), exit.Unreachable("%w", err))
 }
 
-// dialLeader is one attempt to connect. again reports that it has failed because the leader
-// may be changing.
-func (s Security) dialLeader(ctx context.Context, cluster *handshake.Tracker, list string, timeout time.Duration) (c *Client, again bool, err error) {
-	node := &handshake.Node{Addr: list, Dead: context.Background()}
-	if cluster != nil {
-		if node, err = s.choose(ctx, cluster, list); err != nil {
-			return nil, false, err
+// connect is one attempt to connect, log in and detect the server's dialect. again reports
+// that it has failed because the leader may be changing.
+func (s Security) connect(ctx context.Context, leader *handshake.Tracker, list string, timeout time.Duration) (c *Client, again bool, err error) {
+	link, err := leader.Connect(ctx, func(socket net.Conn, addr string) (err error) {
+		c = &Client{Addr: addr, Node: addr, Timeout: timeout, Security: s, leader: leader, dialTimeout: timeout}
+		if c.Conn, err = s.start(socket, addr, timeout); err != nil {
+			return err
 		}
-	}
-	c, err = s.dialNode(node.Dead, node.Addr, timeout)
+		return c.detect()
+	})
 	switch {
+	case link.Node == nil:
+		return nil, false, s.explainSearch(list, err)
+	case c == nil:
+		return nil, leader.IsList(), exit.Unreachable("%w", &DialError{link.Addr, Cause(err)})
 	case errors.Is(err, handshake.ErrNoLeader):
-		return nil, true, exit.Unreachable("%s: %w", node.Addr, handshake.ErrNoLeader)
+		return nil, true, exit.Unreachable("%s: %w", link.Addr, handshake.ErrNoLeader)
 	case err != nil:
-		return nil, cluster != nil && exit.Code(err) == exit.CodeUnreachable, err
+		return nil, leader.IsList() && exit.Code(err) == exit.CodeUnreachable, err
 	}
-	c.Addr, c.cluster, c.replaced = list, cluster, node.Replaced
+	c.Addr, c.Listener, c.link = list, c.Dialect, link
 	return c, false, nil
 }
 
 // deliver sends a request that belongs to t, if that is not nil, and returns its first reply,
 // which is in the given dialect. After a change of leader it reconnects and sends the request
 // again, if that is safe.
-func (c *Client) deliver(request []byte, t *Transaction, dialect wire.Dialect) (*wire.Reply, error) {
-	r, err := c.attempt(request, dialect)
-	for began := time.Now(); err != nil; {
-		declined := errors.Is(err, handshake.ErrNoLeader)
-		repeatable := c.cluster != nil && !errors.Is(err, wire.ErrReply) && (c.Transaction != nil || isRepeatable(request))
-		if !declined && !repeatable {
-			return nil, c.lost(err)
-		}
-		if failed := c.reconnect(t, began); failed != nil {
-			if c.Broken = true; !declined {
-				return nil, c.lost(err)
+func (c *Client) deliver(request []byte, t *Transaction, dialect wire.Dialect) (r *wire.Reply, err error) {
+	ctx := cmp.Or(c.interrupt, context.Background())
+	var fatal error // why reconnecting is pointless
+	c.leader.Retry(ctx, func() bool {
+		if err != nil {
+			if again, failed := c.reconnect(ctx, t); again {
+				return true
+			} else if fatal = failed; fatal != nil {
+				return false
 			}
-			return nil, failed
 		}
 		r, err = c.attempt(request, dialect)
+		return errors.Is(err, handshake.ErrNoLeader) ||
+			err != nil && c.link.Listed && !errors.Is(err, wire.ErrReply) && (c.Transaction != nil || isRepeatable(request))
+	})
+	if err == nil {
+		return r, nil
+	} else if !errors.Is(err, handshake.ErrNoLeader) {
+		return nil, c.lost(err)
 	}
-	return r, nil
+	c.Broken = true
+	return nil, cmp.Or(fatal, exit.Unreachable("%s: the request was not executed: %w", c.Addr, handshake.ErrNoLeader))
 }
 
 // attempt sends a request once and reads a reply in the given dialect.
 func (c *Client) attempt(request []byte, dialect wire.Dialect) (*wire.Reply, error) {
-	if c.replaced != nil && c.replaced.Err() != nil {
+	if c.link.Replaced.Err() != nil {
 		return nil, handshake.ErrNoLeader
 	}
 	defer func(current wire.Dialect) { c.Dialect = current }(c.Dialect)
@@ -135,13 +132,14 @@ func (c *Client) attempt(request []byte, dialect wire.Dialect) (*wire.Reply, err
 		return nil, unsent
 	}
 	r, err := c.receive() // a server that has already closed may have said why
-	switch {
-	case err == nil && handshake.IsNoLeader(r.Line):
-		return nil, handshake.ErrNoLeader
-	case err == nil && c.cluster != nil && string(r.Line) == wire.ErrOutcome:
+	if err != nil {
+		return nil, cmp.Or(unsent, err)
+	}
+	last := c.link.LastWord(r.Line)
+	if last == handshake.ErrDeposed {
 		return nil, ReplyError(r.Line)
 	}
-	return r, cmp.Or(unsent, err)
+	return r, cmp.Or(last, unsent)
 }
 
 // isRepeatable reports whether executing the request twice is the same as executing it once.
@@ -157,33 +155,25 @@ func isRepeatable(request []byte) bool {
 	return false
 }
 
-// reconnect replaces the connection by one to the current leader, in the same state. It
-// gives up when the failover that began at that time has taken too long.
-func (c *Client) reconnect(t *Transaction, began time.Time) error {
-	c.detach()
-	c.Conn.Close()
-	ctx := cmp.Or(c.interrupt, context.Background())
-	for ; time.Since(began) < c.dialTimeout && ctx.Err() == nil; time.Sleep(failoverPause) {
-		fresh, again, err := c.Security.dialLeader(ctx, c.cluster, c.Addr, c.dialTimeout)
-		if again {
-			continue
-		} else if err != nil {
-			return err
-		}
-		if err := fresh.restore(c, t); err != nil {
-			fresh.detach()
-			fresh.Conn.Close()
-			continue
-		}
-		c.Node, c.Conn, c.detach, c.replaced = fresh.Node, fresh.Conn, fresh.detach, fresh.replaced
-		c.in, c.start, c.taken = fresh.in, fresh.start, fresh.taken
-		if c.interrupt != nil {
-			c.disarm()
-			c.disarm = context.AfterFunc(ctx, func() { fresh.Conn.Close() })
-		}
-		return nil
+// reconnect is one attempt to replace the connection by one to the current leader, in the
+// same state. Its results are those of connect.
+func (c *Client) reconnect(ctx context.Context, t *Transaction) (again bool, err error) {
+	c.hangUp()
+	fresh, again, err := c.Security.connect(ctx, c.leader, c.Addr, c.dialTimeout)
+	if err != nil {
+		return again, err
 	}
-	return exit.Unreachable("%s: the request was not executed: %w", c.Addr, handshake.ErrNoLeader)
+	if err := fresh.restore(c, t); err != nil {
+		fresh.hangUp()
+		return true, err
+	}
+	c.Node, c.Conn, c.link = fresh.Node, fresh.Conn, fresh.link
+	c.in, c.start, c.taken = fresh.in, fresh.start, fresh.taken
+	if c.interrupt != nil {
+		c.disarm()
+		c.disarm = context.AfterFunc(ctx, func() { fresh.Conn.Close() })
+	}
+	return false, nil
 }
 
 // restore gives a new connection the protocol and settings of old, and the requests of t.

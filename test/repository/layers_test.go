@@ -49,11 +49,6 @@ var bans = []ban{
 	{from: "./load", to: "./wire", direct: true, why: "the load generator must not share the server's bugs"},
 }
 
-// pending lists the imports that break a ban and are being removed. Do not add to it.
-var pending = map[string]string{
-	"./internal/migrate": "./internal/cli/...",
-}
-
 // contains reports whether a package is in a set, which is a list of patterns. As for the go
 // command, "./a" is a package of this repository, and "a/..." includes the packages below a.
 // "libraries" matches all other modules. A pattern that starts with "-" removes packages.
@@ -90,7 +85,7 @@ func readImports(t *testing.T, tree fs.FS) importGraph {
 			if contains("weensydb/...", to) {
 				to = "." + strings.TrimPrefix(to, "weensydb")
 			}
-			if !slices.Contains(graph[from], to) && !contains(pending[from], to) {
+			if !slices.Contains(graph[from], to) {
 				graph[from] = append(graph[from], to)
 			}
 		}
@@ -149,7 +144,7 @@ func TestLayersCatches(t *testing.T) {
 		{"./internal/backend", "./internal/engine", "./internal/backend", "below its implementations"},
 		{"./internal/cli/grammar", "./lab", "./internal/cli/grammar", "link the laboratory"},
 		{"./internal/cli/grammar", "./lab", "./internal/cli/serve", "link the laboratory"},
-		{"./internal/migrate", "./internal/cli/exit", "./internal/migrate", "top layer"},
+		{"./internal/handshake", "./internal/cli/exit", "./client", "top layer"},
 		{"./internal/new", "./internal/cli/exit", "./internal/new", "top layer"},
 		{"./internal/httpapi", ".", "./internal/httpapi", "only the public API"},
 		{"./internal/rpc", "./internal/engine", "./internal/rpc", "through internal/backend"},

@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"weensydb/internal/cli/backupfile"
+	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cluster/storage"
-	"weensydb/internal/migrate"
 	"weensydb/internal/textio"
 	"weensydb/stable"
 	"weensydb/store"

@@ -8,8 +8,8 @@ import (
 
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/migrate"
 	"weensydb/stable"
 	"weensydb/store"
 )

@@ -6,9 +6,9 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
+	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/migrate"
 )
 
 type getCommand struct {

@@ -10,7 +10,7 @@ import (
 	"io"
 	"regexp"
 
-	"weensydb/internal/migrate"
+	"weensydb/internal/cli/migrate"
 	"weensydb/internal/textio"
 )
 

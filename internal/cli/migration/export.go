@@ -8,9 +8,9 @@ import (
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
+	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/migrate"
 	"weensydb/internal/textio"
 	"weensydb/store"
 )

@@ -9,11 +9,11 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
+	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/handshake"
-	"weensydb/internal/migrate"
 )
 
 // ImportCommand stores the items of an export, or of a running memcached, in a server.

@@ -209,7 +209,7 @@ func (l *Log) report(s *scan, incidents []incident) {
 		l.options.Logger.Warn("the last run stopped because its files were changed; the log has every record that was synced", "cause", n.cause)
 	}
 	if s.found.MayLackSegments {
-		l.options.Logger.Warn("the newest segments may be missing: an earlier release left the log unclosed and without a spare segment",
+		l.options.Logger.Warn("the newest segments may be missing: version 0.1.0 left the log unclosed and without a spare segment",
 			"last segment", l.fs.Path(s.segments[s.current].name), "last position", s.last)
 	}
 	if c := s.found.Cut; c.Bytes > 0 {

@@ -122,7 +122,7 @@ func verdict(in *stable.Inspection, err error) string {
 		tail = fmt.Sprintf(" up to a torn tail of %d bytes at byte %d of %s, which recovery will discard", found.Cut.Bytes, found.Cut.Offset, textio.Line(found.Cut.File))
 	}
 	if found.MayLackSegments {
-		state, warning = "readable", ", but the newest segments may be missing (an earlier release left no spare segment)"
+		state, warning = "readable", ", but the newest segments may be missing (version 0.1.0 left no spare segment)"
 	}
 	return state + tail + warning + ": " + counted(found)
 }

@@ -4,9 +4,6 @@ set -euo pipefail
 export CI=true                  # a test whose tool is missing fails instead of skipping
 export GORACE=atexit_sleep_ms=0 # or every child process sleeps a second before it exits
 
-# The browser driver is slow to compile for each system and build mode.
-lean=-tags=nobrowser
-
 grpcurl=github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4
 javascript=$PWD/examples/javascript
 tools=$(go env GOPATH | cut -d: -f1)/bin

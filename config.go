@@ -10,137 +10,133 @@ import (
 	"weensydb/internal/engine"
 )
 
-// Durability says what a reply promises about stable storage.
+// Durability selects when the write-ahead log is fsynced.
 type Durability = assembly.Durability
 
 const (
-	// DurabilityAlways: a reply means stable storage.
+	// DurabilityAlways fsyncs every write before it is acknowledged.
 	DurabilityAlways Durability = "always"
-	// DurabilityInterval: a crash can take back at most the last second.
+	// DurabilityInterval fsyncs in the background. A crash can lose the last second of writes.
 	DurabilityInterval Durability = "interval"
-	// DurabilityNone: only a clean stop keeps what was written.
+	// DurabilityNone guarantees that writes are kept only after a clean shutdown.
 	DurabilityNone Durability = "none"
 )
 
-// Limits that Validate enforces, and that the defaults respect.
+// Limits that Validate enforces, in bytes.
 const (
-	MinMemory      = engine.MinMemory        // bytes: every stripe of the Table needs some pages
-	MinMaxItemSize = assembly.MinMaxItemSize // bytes: as memcached's -I
-	MaxMaxItemSize = assembly.MaxMaxItemSize // bytes: the largest buffer holds an item and its request
+	MinMemory      = engine.MinMemory        // minimum of Config.Memory
+	MinMaxItemSize = assembly.MinMaxItemSize // minimum of Config.MaxItemSize, as for memcached's -I
+	MaxMaxItemSize = assembly.MaxMaxItemSize // maximum of Config.MaxItemSize, set by the largest buffer
 )
 
-// Config says how a database is opened. It must have a Dir or be a Cache; the zero
-// value of every other field is a valid choice. Config{Dir: "data"} is a durable
-// database of 64 MiB without listeners.
-// DefaultConfig gives what "weensydb serve" starts from.
+// Config configures a database. Either Dir or Cache must be set; the zero value of every other
+// field is valid. Config{Dir: "data"} is a durable database of 64 MiB without listeners.
+// [DefaultConfig] returns the defaults of "weensydb serve".
 type Config struct {
-	// Weensy are the addresses of the WeensyDB dialect, each "host:port" or
+	// Weensy lists the addresses on which to serve the WeensyDB dialect, each "host:port" or
 	// "unix:/path". An empty list opens no such listener.
 	Weensy []string
 
-	// Memcache are the addresses of memcached's text, meta and binary protocols.
+	// Memcache lists the addresses on which to serve memcached's text, meta and binary protocols.
 	Memcache []string
 
-	// Dir is the directory of the log. It is created if necessary, with its
-	// parents. One process at a time has it. A cache needs none.
+	// Dir is the data directory. It is created if necessary, with its parents. Only one process can
+	// have it open at a time. A cache needs none.
 	Dir string
 
-	// Durability says what a reply promises. "" means DurabilityAlways.
+	// Durability selects when writes are fsynced. "" means DurabilityAlways.
 	Durability Durability
 
 	// SegmentSize is the size of new files of the write-ahead log, in bytes. One spare
 	// segment is allocated ahead. With 0, segments start at 4 MiB and grow with the log to
 	// an eighth of Memory, at most 64 MiB, or to what the largest transaction or two of
-	// the largest items need. A transaction that does not fit in a segment is refused.
+	// the largest items need. A transaction that does not fit in a segment is rejected.
 	SegmentSize int64
 
-	// Progress is told how many bytes of how many Open has read of the snapshot,
-	// and then of the log. Its calls do not overlap. It may be nil.
+	// Progress, if not nil, is called during Open with the bytes read and the total, first for the
+	// snapshot and then for the log. It is never called concurrently.
 	Progress func(done, total int64)
 
-	// Cache makes it a cache: in memory only, evicting when full. Otherwise a
-	// full store refuses new values and keeps the old ones.
+	// Cache keeps the data in memory only, and evicts items when memory is full. Otherwise a full
+	// database rejects new values and keeps the existing ones.
 	Cache bool
 
-	// NoEviction makes a full Cache refuse writes instead of evicting.
+	// NoEviction makes a full Cache reject writes instead of evicting.
 	NoEviction bool
 
-	// Memory bounds the items and the connections' buffers together, in bytes.
-	// 0 means 64 MiB, as in memcached.
+	// Memory limits the total size of items and connection buffers, in bytes. 0 means 64 MiB, as in
+	// memcached.
 	Memory int64
 
 	// MemoryForItems makes Memory the limit for items alone, like memcached's -m.
 	// The buffers are added to it, and a value that is too low is raised.
 	MemoryForItems bool
 
-	// MaxItemSize bounds key and value together, in bytes. 0 means 1 MiB.
+	// MaxItemSize limits the combined size of a key and its value, in bytes. 0 means 1 MiB.
 	MaxItemSize int64
 
-	// MaxConns bounds the open connections of all listeners together; one more
-	// replaces the oldest that has been open for 2 s without sending a request, or
-	// is told so and closed. 0 means 10,000. Either is lowered to what the
-	// process's descriptor limit allows.
+	// MaxConns limits the open connections of all listeners together. At the limit, a new
+	// connection replaces the oldest one that has been open for 2 s without sending a request; if
+	// there is none, it gets an error and is closed. 0 means 10,000. The limit is lowered if the
+	// process's file descriptor limit requires it.
 	MaxConns int
 
 	// MaxConnsPerAddr limits the TCP connections from one IP address. 0 means
 	// no limit.
 	MaxConnsPerAddr int
 
-	// IdleTimeout closes a connection that has sent nothing for so long. 0
-	// means never.
+	// IdleTimeout closes a connection that has sent nothing for this long. 0 means no timeout.
 	IdleTimeout time.Duration
 
-	// RequestTimeout closes a connection whose request, once begun, is not
-	// complete after so long. 0 means 30 s.
+	// RequestTimeout closes a connection that takes longer than this to finish sending a request. 0
+	// means 30 s.
 	RequestTimeout time.Duration
 
-	// WriteTimeout closes a connection that has not taken a reply after so
-	// long. 0 means 30 s.
+	// WriteTimeout closes a connection that has not read a reply within this time. 0 means 30 s.
 	WriteTimeout time.Duration
 
-	// DrainTimeout bounds how long Close waits for connections to be answered.
-	// 0 means 10 s.
+	// DrainTimeout limits how long Close waits for connections to receive their replies. 0 means 10
+	// s.
 	DrainTimeout time.Duration
 
-	// Allow, if not empty, are the networks that may connect over TCP; others
-	// are closed at once.
+	// Allow, if not empty, lists the networks that may connect over TCP. Other connections are
+	// closed immediately.
 	Allow []netip.Prefix
 
 	// Security, if not nil, adds TLS and users to all listeners, including those
 	// passed to Serve and ServeWeensy.
 	Security *Security
 
-	// Insecure permits listening beyond loopback although clients need neither
-	// a login nor a certificate.
+	// Insecure permits listening on addresses other than loopback without requiring a login or a
+	// client certificate.
 	Insecure bool
 
 	// SocketMode holds the permission bits of Unix sockets. 0 leaves them to the
 	// umask.
 	SocketMode fs.FileMode
 
-	// DisableFlush refuses flush_all from network clients.
+	// DisableFlush rejects flush_all from network clients.
 	DisableFlush bool
 
-	// DisableDump refuses the network requests that list keys: dumps, keys,
+	// DisableDump rejects the network requests that list keys: dumps, keys,
 	// watches of a prefix, backups, and the statistics that name keys.
 	DisableDump bool
 
-	// SlowThreshold is the latency from which a request enters the slow log. 0
-	// means 10 ms.
+	// SlowThreshold is the minimum latency of a request in the slow log. 0 means 10 ms.
 	SlowThreshold time.Duration
 
-	// Logger receives what an operator should know. nil discards it.
+	// Logger receives diagnostic messages. If it is nil, they are discarded.
 	Logger *slog.Logger
 
-	// Now reads the wall clock. nil means time.Now; tests set it.
+	// Now returns the wall-clock time. nil means time.Now. It is meant for tests.
 	Now func() time.Time
 
-	// Elapsed is how long something has been running: the leases of locks last by
-	// it, for the wall clock can jump. nil means that of the machine; tests set it.
+	// Elapsed reads the monotonic clock that measures leases, since the wall clock can jump. nil
+	// means the system's clock. It is meant for tests.
 	Elapsed func() time.Duration
 }
 
-// DefaultConfig returns the configuration that "weensydb serve" starts from.
+// DefaultConfig returns the default configuration of "weensydb serve".
 func DefaultConfig() Config { return Config(assembly.DefaultConfig()) }
 
 // Validate reports all errors in c, joined, each naming its field.

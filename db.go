@@ -8,61 +8,54 @@ import (
 	"weensydb/internal/version"
 )
 
-// Version of the database.
+// Version is the version of WeensyDB.
 const Version = version.Source
 
-// DB is an open database with its listeners, if it has any. Its methods may be
-// called from any goroutine.
+// A DB is an open database and its listeners, if it has any. It is safe for concurrent use.
 //
-// Each operation takes effect at one instant, entirely or not at all, for other
-// goroutines and for clients on the network alike. It does nothing if ctx has
-// ended. If ctx ends while the operation, which has taken effect, waits for the
-// log, the error is both ErrUnknownOutcome and ctx's.
+// Every operation is atomic with respect to other goroutines and to network clients. It has no
+// effect if ctx is already done. If ctx is done while an executed operation is waiting for the
+// write-ahead log, the error matches both ErrUnknownOutcome and the context's error.
 //
-// Keys have 1 to 250 bytes, none of them a blank or a line end. Values are
-// copied, in and out. An operation that fails returns an *OpError.
+// A key has 1 to 250 bytes, and contains no space, carriage return or newline. Values are copied in
+// both directions. A failed operation returns an [*OpError].
 type DB assembly.DB
 
 func (db *DB) node() *assembly.DB { return (*assembly.DB)(db) }
 
-// Open opens the database, and the listeners that c names: none, if Weensy and
-// Memcache are empty. All mistakes of c are reported at once. A *ListenError says
-// which address cannot be listened on.
+// Open opens the database, and listens on the addresses in c.Weensy and c.Memcache, if any. It
+// reports all errors in c together, and returns a [*ListenError] if it cannot listen on an address.
 func Open(c Config) (*DB, error) {
 	db, err := assembly.Open(assembly.Config(c), nil)
 	return (*DB)(db), err
 }
 
-// Close stops accepting, answers what connections have sent, closes them, makes
-// durable what is not yet, in every mode, and gives back the memory. It waits for
-// clients at most Config.DrainTimeout and then cuts them; its error is then
-// context.DeadlineExceeded. If the log has failed it returns why. More calls
-// return the same. Other methods, from the moment that Close begins, return
-// ErrClosed; those under way end first.
+// Close stops accepting connections, answers the requests already received and closes the
+// connections. It then syncs all writes, in every durability mode, and frees the memory. If clients
+// remain after Config.DrainTimeout, it disconnects them and returns context.DeadlineExceeded. If
+// the write-ahead log has failed, it returns that error. Later calls return the same result.
+// Operations in progress finish first, and new ones return ErrClosed as soon as Close begins.
 func (db *DB) Close() error { return db.node().Close() }
 
-// Failed returns a channel that is closed when the disk has refused a write or a
-// sync of the log, or another program has removed or changed its files.
-// That is final: whatever had not been answered by then has an
-// unknown outcome, nothing more is taken, connections are closed, and the process
-// should end. A cache has no log and never fails.
+// Failed returns a channel that is closed when a write or fsync of the write-ahead log fails, or
+// when another program removes or changes its files. The failure is permanent: unacknowledged
+// operations have an unknown outcome, new ones are rejected, connections are closed, and the
+// process should exit. A cache has no log and never fails.
 func (db *DB) Failed() <-chan struct{} { return db.node().Failed() }
 
-// Err returns why the database has failed, or nil if it has not.
+// Err returns the error that made the database fail, or nil. See [DB.Failed].
 func (db *DB) Err() error { return db.node().Err() }
 
-// Snapshot writes all that there is to the directory, at one instant and while
-// the database goes on, so that the log can be cut and the next Open is faster. It
-// happens by itself when the log has grown, and at Close. If ctx ends, the
-// snapshot may be taken all the same.
+// Snapshot writes a consistent snapshot to the data directory while the database keeps serving, so
+// that the log can be truncated and the next Open is faster. Snapshots are also taken automatically
+// as the log grows, and by Close. If ctx is done, the snapshot may still complete.
 func (db *DB) Snapshot(ctx context.Context) error { return db.node().Snapshot(ctx) }
 
-// Backup takes a Snapshot and writes its bytes to w. "weensydb restore" makes a
-// directory of them. If the disk has no space for the snapshot, it is written to w
-// only. It then fails if w blocks for several seconds while it holds up writes or
-// another snapshot.
+// Backup takes a snapshot and writes it to w. "weensydb restore" creates a data directory from the
+// result. If the disk has no space for the snapshot, it is written only to w. In that case Backup
+// fails if w blocks for several seconds while writes or another snapshot are waiting for it.
 func (db *DB) Backup(ctx context.Context, w io.Writer) error { return db.node().Backup(ctx, w) }
 
-// MaxConns returns the bound on connections that is in force: Config.MaxConns,
-// or less if the process may not open so many descriptors.
+// MaxConns returns the effective connection limit: Config.MaxConns, or less if the process's file
+// descriptor limit is too low.
 func (db *DB) MaxConns() int { return db.node().ServerConfig().MaxConns }

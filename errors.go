@@ -4,80 +4,80 @@ import (
 	"weensydb/client"
 )
 
-// What an operation can end with; errors.Is finds them in an OpError. But for
-// ErrUnknownOutcome, and for ErrNoMemory and ErrTooLarge in a cache, nothing has
-// changed. They are those of package client, too.
+// Errors of operations, the same values as in package client. They arrive wrapped in an [OpError],
+// so test for them with [errors.Is]. A failed operation has changed nothing, except with
+// ErrUnknownOutcome, and with ErrNoMemory or ErrTooLarge in a cache.
 var (
-	// ErrNotFound: there is no item of that key.
+	// ErrNotFound means that the key does not exist.
 	ErrNotFound = client.ErrNotFound
 
-	// ErrExists: the item has changed since its CAS token was read.
+	// ErrExists means that the item has changed since its CAS token was read.
 	ErrExists = client.ErrExists
 
-	// ErrNotStored: Add found an item, or Replace found none.
+	// ErrNotStored means that Add found an existing item, or that Replace found none.
 	ErrNotStored = client.ErrNotStored
 
-	// ErrNotNumber: the value is not a decimal number below 2^64.
+	// ErrNotNumber means that the value is not a decimal number below 2^64.
 	ErrNotNumber = client.ErrNotNumber
 
-	// ErrNoMemory: there is no memory left for the item. The old one stays;
-	// but a cache removes what a Set should have replaced.
+	// ErrNoMemory means that there is not enough memory for the item. The existing item is kept,
+	// except that a cache deletes the item that a Set would have replaced.
 	ErrNoMemory = client.ErrNoMemory
 
-	// ErrTooLarge: key and value are longer than Config.MaxItemSize, or an Update
-	// has too much of them. The old item stays; but a cache removes what a Set
-	// should have replaced.
+	// ErrTooLarge means that key and value together exceed Config.MaxItemSize, or that an Update
+	// exceeds the limits of a transaction. The existing item is treated as for ErrNoMemory.
 	ErrTooLarge = client.ErrTooLarge
 
-	// ErrKey: the key is empty, longer than 250 bytes, or has a blank or a line
-	// end in it.
+	// ErrKey means that the key is empty, is longer than 250 bytes, or contains a space, a carriage
+	// return or a newline.
 	ErrKey = client.ErrKey
 
-	// ErrNoDisk: the disk has no room for what the log would have to keep. Reads
-	// go on, and writes will when there is room.
+	// ErrNoDisk means that the disk has no space for the write-ahead log. Reads continue, and
+	// writes succeed again once space is available.
 	ErrNoDisk = client.ErrNoDisk
 
-	// ErrFailed: the disk has refused a write or a sync of the log, which is
-	// final: see DB.Failed.
+	// ErrFailed means that a write or fsync of the write-ahead log has failed. The failure is
+	// permanent; see [DB.Failed].
 	ErrFailed = client.ErrFailed
 
-	// ErrUnknownOutcome: the operation was executed, but the context ended or the
-	// storage failed before the result was durable: a crash may take it back.
-	// Wraps that error, too.
+	// ErrUnknownOutcome means that the operation was executed, but the context was done or the
+	// storage failed before the result was durable, so a crash may lose it. The error also wraps
+	// the cause.
 	ErrUnknownOutcome = client.ErrUnknownOutcome
 
-	// ErrAborted: others went on changing what Update had read until its context
-	// ended. Wraps the context's error.
+	// ErrAborted means that Update kept conflicting with other writes until its context was done.
+	// The error also wraps the context's error.
 	ErrAborted = client.ErrAborted
 
-	// ErrBusy: TryLock found that somebody else holds the lock, or waits for it.
+	// ErrBusy means that TryLock found the lock held, or other clients waiting for it.
 	ErrBusy = client.ErrBusy
 
-	// ErrLost: the lock is not held any more, or the message has come back to its
-	// mailbox: the lease was over.
+	// ErrLost means that a lease has ended: the lock is no longer held, or the message has returned
+	// to its mailbox.
 	ErrLost = client.ErrLost
 
-	// ErrEmpty: TryReceive or TryTake found no message.
+	// ErrEmpty means that TryReceive or TryTake found no message.
 	ErrEmpty = client.ErrEmpty
 
-	// ErrFull: the mailbox has no room for another message.
+	// ErrFull means that the mailbox has no space for another message.
 	ErrFull = client.ErrFull
 
-	// ErrNoLog: the database is a cache. It has no log, and so no locks, mailboxes or
-	// snapshots.
+	// ErrNoLog means that the database is a cache. Without a write-ahead log it supports no locks,
+	// mailboxes, watches, snapshots or prepared transactions.
 	ErrNoLog = client.ErrNoLog
 
-	// ErrHeld: a prepared transaction holds the key, and has not ended in time.
+	// ErrHeld means that the operation timed out on a key that a prepared transaction holds.
 	ErrHeld = client.ErrHeld
 
-	// ErrDecided: the prepared transaction has ended the other way, or its name is that of
-	// another.
+	// ErrDecided means that the prepared transaction has already ended with the opposite outcome,
+	// or that its name has already been used.
 	ErrDecided = client.ErrDecided
 
-	// ErrClosed: the database is closed.
+	// ErrClosed means that the database is closed.
 	ErrClosed = client.ErrClosed
 )
 
-// An OpError says which operation, Op, failed on which Key, and why: Err is one
-// of the errors above or that of the context, and what it unwraps to.
+// An OpError records the operation (Op), the Key and the cause (Err) of a failure. Error formats
+// all three, and Unwrap returns Err: an error of this package or the context's. See
+// [client.OpError].
 type OpError = client.OpError

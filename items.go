@@ -13,13 +13,13 @@ import (
 	"weensydb/store"
 )
 
-// Get returns the item of key, or ErrNotFound.
+// Get returns the item stored under key, or ErrNotFound.
 func (db *DB) Get(ctx context.Context, key string) (Item, error) {
 	return db.get(ctx, newCall("Get", store.Get, key))
 }
 
-// GetMulti returns the items of those keys that have one. Each is read by itself:
-// for all as of one instant use Update.
+// GetMulti reads several keys, and omits missing keys from the result. The reads are not atomic as
+// a group: use Update for a consistent snapshot.
 func (db *DB) GetMulti(ctx context.Context, keys ...string) (map[string]Item, error) {
 	items := make(map[string]Item, len(keys))
 	for _, key := range keys {
@@ -34,33 +34,31 @@ func (db *DB) GetMulti(ctx context.Context, keys ...string) (map[string]Item, er
 	return items, nil
 }
 
-// GetAndTouch returns the item of key, as it is once it expires after ttl. See
-// TTL for what 0 and less mean.
+// GetAndTouch sets the item under key to expire after ttl, and returns the updated item. See [TTL]
+// for the meaning of a zero or negative ttl.
 func (db *DB) GetAndTouch(ctx context.Context, key string, ttl time.Duration) (Item, error) {
 	c := newCall("GetAndTouch", store.Get, key)
 	c.Request.Touch, c.Request.Expiry = true, expiryIn(ttl, db.host().Now())
 	return db.get(ctx, c)
 }
 
-// Set stores value under key, whatever is there.
+// Set stores value under key, replacing any existing item.
 func (db *DB) Set(ctx context.Context, key string, value []byte, options ...Option) error {
 	return db.put(ctx, newCall("Set", store.Set, key), value, options)
 }
 
-// Add stores value under key if there is no item, and else returns ErrNotStored.
+// Add stores value under key. It returns ErrNotStored if the key already exists.
 func (db *DB) Add(ctx context.Context, key string, value []byte, options ...Option) error {
 	return db.put(ctx, newCall("Add", store.Add, key), value, options)
 }
 
-// Replace stores value under key if there is an item, and else returns
-// ErrNotStored.
+// Replace stores value under key. It returns ErrNotStored if the key does not exist.
 func (db *DB) Replace(ctx context.Context, key string, value []byte, options ...Option) error {
 	return db.put(ctx, newCall("Replace", store.Replace, key), value, options)
 }
 
-// CompareAndSwap stores item's value, flags and expiry under item's key if the
-// CAS token there is still item's: if nothing has changed since Get returned
-// item. Otherwise it returns ErrExists, or ErrNotFound if there is no item.
+// CompareAndSwap stores the value, flags and expiry of item if the stored item's CAS token equals
+// item.CAS. It returns ErrExists if the token differs, and ErrNotFound if the key does not exist.
 func (db *DB) CompareAndSwap(ctx context.Context, item Item) error {
 	c := newCall("CompareAndSwap", store.Set, item.Key)
 	c.Request.HasCompare, c.Request.Compare = true, item.CAS
@@ -68,35 +66,34 @@ func (db *DB) CompareAndSwap(ctx context.Context, item Item) error {
 	return db.finish(ctx, c)
 }
 
-// Delete removes the item of key, or returns ErrNotFound.
+// Delete removes the item under key, or returns ErrNotFound.
 func (db *DB) Delete(ctx context.Context, key string) error {
 	return db.finish(ctx, newCall("Delete", store.Delete, key))
 }
 
-// Increment adds delta to the decimal number that is the value of key, and
-// returns the sum, which wraps around at 2^64. It returns ErrNotFound or
-// ErrNotNumber if there is nothing to add to.
+// Increment adds delta to the decimal number stored under key and returns the sum, which wraps
+// around at 2^64. It returns ErrNotFound for a missing key, and ErrNotNumber for a non-numeric
+// value.
 func (db *DB) Increment(ctx context.Context, key string, delta uint64) (uint64, error) {
 	return db.count(ctx, newCall("Increment", store.Incr, key), delta)
 }
 
-// Decrement subtracts delta from the decimal number that is the value of key,
-// and returns the difference, or 0 if that is less. The value keeps its length,
-// filled up with blanks, as memcached's clients know it.
+// Decrement subtracts delta from the decimal number stored under key and returns the result, which
+// stops at 0. As in memcached, the value is padded with spaces to its previous length.
 func (db *DB) Decrement(ctx context.Context, key string, delta uint64) (uint64, error) {
 	return db.count(ctx, newCall("Decrement", store.Decr, key), delta)
 }
 
-// Exchange swaps the values and flags of two keys at one instant. IDs and
-// expiries stay where they are. It returns ErrNotFound if either is absent.
+// Exchange atomically swaps the values and flags of two keys. Each key keeps its ID and expiry. It
+// returns ErrNotFound if either key does not exist.
 func (db *DB) Exchange(ctx context.Context, key1, key2 string) error {
 	c := newCall("Exchange", store.Exchange, key1)
 	c.key2, c.Request.Key2 = key2, c.raw2[:copy(c.raw2[:], key2)]
 	return db.finish(ctx, c)
 }
 
-// Touch makes the item of key expire after ttl, or returns ErrNotFound. See TTL
-// for what 0 and less mean.
+// Touch sets the item under key to expire after ttl, or returns ErrNotFound. See [TTL] for the
+// meaning of a zero or negative ttl.
 func (db *DB) Touch(ctx context.Context, key string, ttl time.Duration) error {
 	c := newCall("Touch", store.Touch, key)
 	c.Request.Expiry = expiryIn(ttl, db.host().Now())
@@ -126,16 +123,15 @@ func (db *DB) count(ctx context.Context, c *call, delta uint64) (uint64, error) 
 	return c.Result.Number, nil
 }
 
-// All goes through the items whose keys begin with prefix: with "", through all.
+// All iterates over the items whose keys begin with prefix. An empty prefix selects all items.
 //
-// The order is arbitrary, but the same every time until the database is closed.
-// An item that is there from the beginning to the end is seen once, as it was at
-// some instant in between; one that comes or goes meanwhile may be seen or not.
-// No lock is held while the loop's body runs, which may do with the database
-// what it likes. Memory is needed for one item and some 64 KiB, however many
-// there are. Being seen by All does not keep an item in a cache.
+// The order is arbitrary, but stable until the database is closed. All is not a snapshot: an item
+// that exists throughout is yielded once, with a value that it had during the iteration, and one
+// that is added or removed meanwhile may be missed. The loop body runs with no lock held and may
+// use the database. All needs memory for one item and about 64 KiB. In a cache, it does not protect
+// the items from eviction.
 //
-// If ctx ends or the database is closed, the last pair is an error.
+// If ctx is done or the database is closed, the last pair has an error.
 func (db *DB) All(ctx context.Context, prefix string) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
 		q := &backend.Query{Kind: backend.Page, Cursor: store.Cursor{Prefix: prefix}}
@@ -174,27 +170,23 @@ func (db *DB) nextPage(ctx context.Context, q *backend.Query) error {
 	return nil
 }
 
-// What a program says and hears is the same whether the database is in it or on
-// the network: package client has the words, and these are other names for them.
-
-// Item is a value and what is known of it: its Key, Value, Flags, Expiry, CAS
-// token and ID, as client.Item tells. It is a copy, the caller's own.
+// An Item is a copy of a stored item, which the caller may modify. Its fields are Key, Value,
+// Flags, Expiry, CAS and ID; see [client.Item].
 type Item = client.Item
 
-// An Option is a property of an item that is stored: Flags, TTL or ExpireAt.
-// Without any, the item has flags 0 and does not expire, whatever the one before
-// it did.
+// An Option sets a property of an item when it is stored: [Flags], [TTL] or [ExpireAt]. By default
+// an item has flags 0 and never expires, even if it replaces one that differs. See [client.Option].
 type Option = client.Option
 
-// Flags gives the item client flags.
+// Flags sets the item's flags, which the database stores but does not interpret.
 func Flags(flags uint32) Option { return client.Flags(flags) }
 
-// TTL makes the item expire after d, rounded up to a millisecond. 0 means that
-// it never does, a negative d that it is over already.
+// TTL makes the item expire after d, rounded up to a millisecond. If d is 0 the item never expires,
+// and if d is negative it expires immediately.
 func TTL(d time.Duration) Option { return client.TTL(d) }
 
-// ExpireAt makes the item expire at t, rounded up to a millisecond. The zero
-// Time means that it never does.
+// ExpireAt makes the item expire at t, rounded up to a millisecond. With the zero Time, the item
+// never expires.
 func ExpireAt(t time.Time) Option { return client.ExpireAt(t) }
 
 // newItem is an item in the words of the caller. value is not copied.

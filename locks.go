@@ -11,41 +11,49 @@ import (
 	"weensydb/wire"
 )
 
-// Locks, elections and mailboxes are the same whether the database is in the program or
-// on the network: package client has them, and these are other names for them.
-type (
-	// Mutex is a lock that one client at a time holds: see DB.Mutex.
-	Mutex = client.Mutex
+// A Mutex is a distributed lock, returned by [DB.Mutex]. Its field TTL is the duration of the
+// lease. See [client.Mutex] for the details of its methods:
+//
+//	Lock(ctx context.Context) (*Grant, error)
+//	TryLock(ctx context.Context) (*Grant, error)
+type Mutex = client.Mutex
 
-	// Grant is a lock that is held.
-	Grant = client.Grant
+// A Grant is a held lock, which renews its lease until Unlock. Fence returns its fencing token,
+// Deadline the earliest end of the lease, and Lost a channel that is closed when the holder must
+// stop. See [client.Grant].
+type Grant = client.Grant
 
-	// HeldLock describes a lock that is held: see DB.Locks.
-	HeldLock = client.HeldLock
+// A HeldLock is a result of [DB.Locks], with Name, Fence, TTL and Waiters; see [client.HeldLock].
+type HeldLock = client.HeldLock
 
-	// Election makes one of its candidates the leader: see DB.Election.
-	Election = client.Election
+// An Election, returned by [DB.Election], chooses one leader. Candidates call Campaign and Resign,
+// and Observe follows the result. Its fields are TTL and Poll. See [client.Election].
+type Election = client.Election
 
-	// Leader is who was elected.
-	Leader = client.Leader
+// A Leader is the winner of an Election, with its Value and Epoch; see [client.Leader].
+type Leader = client.Leader
 
-	// Mailbox keeps messages until somebody has received them: see DB.Mailbox.
-	Mailbox = client.Mailbox
+// A Mailbox is a durable message queue, returned by [DB.Mailbox]. Its field Lease is the visibility
+// timeout of Take. See [client.Mailbox] for the details of its methods:
+//
+//	Send(ctx context.Context, body []byte) error
+//	Receive(ctx context.Context) ([]byte, error) // at most once; TryReceive does not block
+//	Take(ctx context.Context) (*Message, error)  // at least once; TryTake does not block
+type Mailbox = client.Mailbox
 
-	// Message was taken from a mailbox.
-	Message = client.Message
-)
+// A Message is leased from a Mailbox. Process its Body, and call Ack before its Deadline; see
+// [client.Message].
+type Message = client.Message
 
-// Mutex returns the lock of that name. If there are several names, all of them are
-// locked together or none is: at most 64. The names are as those of keys, and have
-// nothing to do with them.
+// Mutex returns the lock with the given name. With several names, at most 64, it acquires all of
+// them atomically. Names follow the rules for keys, but are a separate namespace.
 func (db *DB) Mutex(names ...string) *Mutex { return client.NewMutex(embedded{db}, names...) }
 
-// Election returns the election of that name, which is that of a lock and a key.
+// Election returns the election with the given name. It uses the lock and the key of that name.
 func (db *DB) Election(name string) *Election { return client.NewElection(embedded{db}, name) }
 
-// Mailbox returns the mailbox of that name, which is as that of a key and has nothing to
-// do with it. It need not be made, and is gone when it is empty.
+// Mailbox returns the mailbox with the given name. Names follow the rules for keys, but are a
+// separate namespace. A mailbox is created on first use, and removed when it is empty.
 func (db *DB) Mailbox(name string) *Mailbox { return client.NewMailbox(embedded{db}, name) }
 
 // Locks returns the held locks whose names begin with prefix, in order of their names.
@@ -61,7 +69,7 @@ func (db *DB) Locks(ctx context.Context, prefix string) ([]HeldLock, error) {
 	return held, nil
 }
 
-// Coordinator returns the single requests that Mutex and Mailbox are built on. It is for
+// Coordinator returns the low-level interface that Mutex and Mailbox are built on. It is for
 // libraries that manage their own leases, such as package naming.
 func (db *DB) Coordinator() client.Coordinator { return embedded{db} }
 

@@ -7,25 +7,24 @@ import (
 	"weensydb/wire"
 )
 
-// Serve speaks memcached's protocols on a listener of the
-// caller's, until l or the database is closed; it closes l. What it returns then
-// wraps net.ErrClosed or ErrClosed.
+// Serve serves memcached's protocols on l until l or the database is closed. It then closes l, and
+// returns an error that wraps net.ErrClosed or ErrClosed.
 //
-// Any stream will do, such as TLS or a pipe. Config's limits hold, with those of
-// other listeners. Where l listens is the caller's decision: Config.Insecure is
-// not asked. If Config.Security has a certificate, Serve adds TLS itself, unless
-// l is a Unix socket.
+// l may be any stream listener, such as TLS or a pipe. Its connections count toward the limits in
+// Config, together with those of other listeners. Serve does not check l's address, whatever
+// Config.Insecure says. If Config.Security has a certificate, Serve adds TLS, unless l is a Unix
+// socket.
 func (db *DB) Serve(l net.Listener) error { return db.node().Serve(l, wire.Memcache) }
 
-// ServeWeensy is Serve for the WeensyDB dialect.
+// ServeWeensy is like Serve, but for the WeensyDB dialect.
 func (db *DB) ServeWeensy(l net.Listener) error { return db.node().Serve(l, wire.Weensy) }
 
-// WeensyAddr returns the first address of the WeensyDB dialect as it was bound,
-// in the form of Config.Weensy, or "" if there is none.
+// WeensyAddr returns the bound address of the first listener in Config.Weensy, in the same format,
+// or "" if there is none.
 func (db *DB) WeensyAddr() string { return db.node().Addr(wire.Weensy) }
 
-// MemcacheAddr returns the first address of memcached's protocols as it was
-// bound, in the form of Config.Memcache, or "" if there is none.
+// MemcacheAddr returns the bound address of the first listener in Config.Memcache, in the same
+// format, or "" if there is none.
 func (db *DB) MemcacheAddr() string { return db.node().Addr(wire.Memcache) }
 
 // A ListenError reports an address that could not be listened on. Its fields are Listener ("weensy"

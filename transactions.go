@@ -10,21 +10,25 @@ import (
 	"weensydb/store"
 )
 
-// Tx is what an Update has read and wants to change: its Get, Set and Delete are
-// like those of DB, but nothing happens before the function that got it returns. It
-// sees its own changes, and the keys of its Update only.
+// A Tx is the transaction that [DB.Update] and [DB.Prepare] pass to their function. It sees only
+// the keys passed to them, and its own changes, which are committed after the function returns. See
+// [client.Tx] for the details of its methods:
+//
+//	Get(key string) (Item, error)
+//	Set(key string, value []byte, options ...Option) error
+//	Delete(key string) error
+//	Fenced(g *Grant) // commit only if the lock is still held
+//	Ack(m *Message)  // acknowledge the message as part of the commit
 type Tx = client.Tx
 
-// Update changes several items at one instant, depending on what is in them. It
-// reads keys as of one instant and gives them to f, which decides. What f has
-// changed is committed if nobody else has changed what f has looked at; otherwise
-// nothing happens, and f is called again with what is there then, after a pause,
-// until ctx ends. So f must do nothing that cannot be repeated.
+// Update runs f as an optimistic transaction over keys. It reads a consistent snapshot of the keys,
+// calls f, and commits f's changes atomically if no key that f read has changed since. After a
+// conflict it pauses and calls f again with a new snapshot, until ctx is done, so f must be safe to
+// run more than once.
 //
-// If f returns an error, Update returns the same, and nothing has happened. If f
-// changes nothing it has seen a consistent state, and is called once. At most about
-// 1,000 keys and 8 MiB of values can take part, where a key that f has found to have no item
-// counts twice; beyond that it is ErrTooLarge.
+// If f returns an error, Update commits nothing and returns that error. If f makes no changes, it
+// is called only once. A transaction is limited to about 1,000 keys and 8 MiB of values, where a
+// key that f found missing counts twice. A larger one fails with ErrTooLarge.
 func (db *DB) Update(ctx context.Context, keys []string, f func(tx *Tx) error) error {
 	return client.Transact(ctx, embedded{db}, "", keys, f)
 }
@@ -101,17 +105,17 @@ func appendStep(requests []store.Request, s *client.Step, now int64) []store.Req
 	return append(requests, req)
 }
 
-// PreparedTx is a transaction that waits for CommitPrepared or AbortPrepared.
+// A PreparedTx describes a transaction that is waiting for CommitPrepared or AbortPrepared. Its
+// fields are Name, Age and Keys; see [client.PreparedTx].
 type PreparedTx = client.PreparedTx
 
-// Prepare is Update up to the point of no return, for a transaction that others take part in,
-// such as other databases. What f has decided is durable then, but has not happened: that is for
-// CommitPrepared or AbortPrepared to say, from anywhere and at any time. Until then all of keys
-// are held: who wants to read or change one waits, and gets ErrHeld if it takes longer than
-// Config.RequestTimeout.
+// Prepare is the first phase of a two-phase commit. It runs f as Update does, and makes the changes
+// durable without applying them. CommitPrepared or AbortPrepared ends the transaction later, from
+// any process. Until then the transaction holds all of keys: other reads and writes of them wait,
+// and fail with ErrHeld after Config.RequestTimeout.
 //
-// The name is as that of a key, and no other transaction may have had it lately: otherwise the
-// error is ErrDecided. If it is ErrUnknownOutcome, abort.
+// The name follows the rules for keys. If a recent transaction had the same name, Prepare returns
+// ErrDecided. After ErrUnknownOutcome, call AbortPrepared.
 func (db *DB) Prepare(ctx context.Context, name string, keys []string, f func(tx *Tx) error) error {
 	if name == "" || len(keys) == 0 {
 		return &OpError{Op: "Prepare", Key: name, Err: ErrKey}
@@ -119,21 +123,21 @@ func (db *DB) Prepare(ctx context.Context, name string, keys []string, f func(tx
 	return client.Transact(ctx, embedded{db}, name, keys, f)
 }
 
-// CommitPrepared lets a prepared transaction happen, all of it at one instant. It can be called
-// again if its outcome was unknown. It returns ErrDecided if the transaction was aborted, and
-// ErrNotFound if nobody knows it: either it was never prepared, or it has ended long ago.
+// CommitPrepared commits a prepared transaction atomically. It is safe to retry after
+// ErrUnknownOutcome. It returns ErrDecided if the transaction was aborted, and ErrNotFound if it
+// was never prepared or ended so long ago that its outcome is no longer recorded.
 func (db *DB) CommitPrepared(ctx context.Context, name string) error {
 	return db.finish(ctx, newCall("CommitPrepared", store.Commit, name))
 }
 
-// AbortPrepared ends a prepared transaction of which nothing happens. It can be called again,
-// and for one that was never prepared: that is refused if it comes later. It returns ErrDecided
+// AbortPrepared aborts a prepared transaction and discards its changes. It is safe to retry. For an
+// unknown name it succeeds, and a later Prepare with that name is rejected. It returns ErrDecided
 // if the transaction was committed.
 func (db *DB) AbortPrepared(ctx context.Context, name string) error {
 	return db.finish(ctx, newCall("AbortPrepared", store.Abort, name))
 }
 
-// Prepared returns the transactions that are prepared, oldest first.
+// Prepared returns the prepared transactions, oldest first.
 func (db *DB) Prepared(ctx context.Context) ([]PreparedTx, error) {
 	q := &backend.Query{Kind: backend.Prepared}
 	if err := db.host().Read(ctx, q); err != nil {

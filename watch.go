@@ -13,14 +13,14 @@ import (
 	"weensydb/wire"
 )
 
-// An Event is one committed write or transaction, reduced to the watched keys, with its Position.
-// An Event without Changes reports progress.
+// An Event is one committed write or transaction, restricted to the watched keys. Its fields are
+// Position and Changes, which is empty in a progress report; see [client.Event].
 type Event = client.Event
 
-// A Change is the new state of one key: its Kind and its Item.
+// A Change is the new state of one key. Its fields are Kind and Item; see [client.Change].
 type Change = client.Change
 
-// ChangeKind is the kind of a Change.
+// ChangeKind is the kind of a Change: [Stored], [Deleted] or [Flushed]. See [client.ChangeKind].
 type ChangeKind = client.ChangeKind
 
 // The kinds of changes. Expiry is not among them: see Item.Expiry.
@@ -30,7 +30,7 @@ const (
 	Flushed = client.Flushed // all items were deleted
 )
 
-// A WatchOption changes what Watch follows: After, WithIdentity or ExactKey.
+// A WatchOption configures Watch: [After], [WithIdentity] or [ExactKey]. See [client.WatchOption].
 type WatchOption = client.WatchOption
 
 // After starts a watch after a position, which comes from Position or from an Event.
@@ -47,7 +47,7 @@ func ExactKey() WatchOption { return client.ExactKey() }
 // and watch from a new position.
 var ErrCompacted = client.ErrCompacted
 
-// ErrOtherDatabase ends a watch WithIdentity of another database. It matches ErrCompacted.
+// ErrOtherDatabase ends a watch if WithIdentity names another database. It matches ErrCompacted.
 var ErrOtherDatabase = client.ErrOtherDatabase
 
 // Identity returns the identity of the database. It stays the same when the directory is opened
@@ -78,11 +78,11 @@ func (db *DB) Position(ctx context.Context) (uint64, error) {
 // holds the starting position: that of After, or else the current one. Further Events without
 // changes report progress about every five seconds. Keys and values are copies.
 //
-// The loop's body may take any time and may use the database. It delays no writer: a watch that
+// The loop body may be slow and may use the database. It does not block writers: a watch that
 // falls behind continues from the log.
 //
 // The sequence ends only with an error: ErrCompacted, ErrNoLog in a cache, ErrKey for a prefix that
-// no key can have, ErrClosed, ErrFailed, or that of ctx.
+// is not a valid key, ErrClosed, ErrFailed, or the context's error.
 func (db *DB) Watch(ctx context.Context, prefix string, options ...WatchOption) iter.Seq2[Event, error] {
 	var s client.WatchSettings
 	for _, option := range options {

@@ -7,23 +7,21 @@ import (
 	"weensydb/wire"
 )
 
-// All goes through the items whose keys begin with prefix: with "", through all.
+// All iterates over the items whose keys begin with prefix. An empty prefix selects all items.
 //
-// The order is arbitrary, but the same every time until the database is closed.
-// An item that is there from the beginning to the end is seen once, as it was at
-// some instant in between; one that comes or goes meanwhile may be seen or not.
-// The loop's body may do with the database what it likes. Being seen by All does
-// not keep an item in a cache.
+// The order is arbitrary, but stable until the database is closed. All is not a snapshot: an item
+// that exists throughout is yielded once, with a value that it had during the iteration, and one
+// that is added or removed meanwhile may be missed. The loop body may use the database. In a cache,
+// All does not protect the items from eviction.
 //
-// All needs the read right, and prefix must start with one of the user's prefixes.
-// The server lists the matching keys over a separate connection; memcached and older
-// WeensyDB servers send all their keys, and the client filters them. Memory is needed
-// for one item, some 64 KiB of others, and up to 400,000 keys: the rest of the list
-// waits in the server, which gives up a client that takes nothing for long.
+// All needs the read right, and prefix must start with one of the user's prefixes. The server lists
+// the matching keys over a separate connection; memcached and older WeensyDB servers send all their
+// keys, and the client filters them. The client buffers one item, about 64 KiB of further items and
+// up to 400,000 keys. The rest of the list waits in the server, which disconnects a client that
+// stops reading for too long.
 //
-// If ctx ends, the client is closed or a connection breaks, the last pair is an
-// error. With several addresses the client remembers the first 400,000 keys, and up to
-// there it continues at the next leader.
+// If ctx is done, the client is closed or a connection breaks, the last pair has an error. With
+// several addresses, All continues at the next leader if it has listed at most 400,000 keys.
 func (cl *Client) All(ctx context.Context, prefix string) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
 		list := cl.listKeys(ctx, prefix)

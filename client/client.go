@@ -9,13 +9,12 @@ import (
 	"weensydb/internal/handshake"
 )
 
-// Client speaks to a server. Its methods may be called from any goroutine: they share
-// a few connections, and nobody waits for the reply of another.
+// A Client is a connection pool for a server or a cluster. It is safe for concurrent use: requests
+// are pipelined over a few shared connections.
 //
-// They are those of an embedded database, a weensydb.DB, and do the same. If ctx ends,
-// or the connection breaks, before a request is sent, nothing has happened; a broken
-// connection is replaced, and the operation goes on. Once it is sent, a read may be sent
-// again; anything else fails with ErrUnknownOutcome, and may still happen.
+// Its methods match those of weensydb.DB. A request that has not been sent has no effect if ctx is
+// done, and moves to a new connection if its own breaks. Once it has been sent, a read may be
+// retried; a write whose reply is lost fails with ErrUnknownOutcome, and may still take effect.
 type Client struct {
 	config  *Config    // a pointer, so that printing a Client does not show the password
 	calls   chan *call // for whichever connection comes first
@@ -28,11 +27,10 @@ type Client struct {
 	leader  *handshake.Tracker
 }
 
-// Open connects to the server that c names. It fails if nobody is there, or somebody
-// who speaks another protocol, and with ErrAuth if the login or a certificate is rejected.
-// A list of addresses that lead to different databases fails with ErrNotOneCluster.
-// It waits up to Config.Timeout for a cluster to elect a leader.
-// All mistakes of c are reported at once.
+// Open connects to the server at c.Addr, and waits up to c.Timeout for a cluster to elect a leader.
+// It fails if c is invalid (see [Config.Validate]), or if the server is unreachable or speaks
+// another protocol. It returns ErrAuth if the login or a certificate is rejected, and
+// ErrNotOneCluster if the addresses lead to different databases.
 func Open(c Config) (*Client, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
@@ -62,9 +60,9 @@ func newClient(c Config) *Client {
 	return cl
 }
 
-// Close waits until all that was sent is answered, at most Config.Timeout, and closes
-// the connections. Operations that were not sent, and all later ones, end with ErrClosed.
-// Those that wait for a lock or a message are told to end, and are not waited for.
+// Close waits up to Config.Timeout for outstanding replies, and closes the connections. Unsent and
+// later operations fail with ErrClosed. Close cancels operations that are blocked on a lock or a
+// message, but does not wait for them to return.
 func (cl *Client) Close() error {
 	cl.end()
 	cl.lanes.Wait()

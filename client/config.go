@@ -12,22 +12,20 @@ import (
 	"weensydb/internal/handshake"
 )
 
-// Config says which server a Client speaks to, and within which limits. Only Addr
-// must be set.
+// Config configures a Client. Only Addr is required.
 type Config struct {
-	// Addr is the address of either listener of the server, as "host:port" or
-	// "unix:/path": 127.0.0.1:11211 unless "weensydb serve" was told otherwise.
-	// For a cluster, list its nodes with commas between them: the client follows the
-	// leader. Open refuses addresses of different databases; keys are not distributed over them.
+	// Addr is the address of either listener of the server, as "host:port" or "unix:/path".
+	// "weensydb serve" listens on 127.0.0.1:11211 by default. For a cluster, list its nodes
+	// separated by commas: the client follows the leader. Open rejects addresses of different
+	// databases; keys are not distributed over them.
 	Addr string
 
-	// Conns is how many connections are kept open; all goroutines share them. 4
-	// if it is 0.
+	// Conns is the number of connections that all goroutines share. 0 means 4.
 	Conns int
 
-	// Timeout is how long an operation waits for the server at most, even if its
-	// context would: while there is no connection or no leader, and for a reply.
-	// 30 s if it is 0. Very large values over slow networks need more.
+	// Timeout limits how long an operation waits for a connection, a leader and a reply, even if
+	// its context has a later deadline. 0 means 30 s. Very large values over slow networks need
+	// more.
 	Timeout time.Duration
 
 	// TLS, if not nil, encrypts every connection. Its ServerName defaults to the host
@@ -64,7 +62,7 @@ const (
 // maxItemSize bounds a key and its value, in bytes: no server takes more.
 const maxItemSize = 512 << 20
 
-// Validate reports every mistake at once, joined, each naming its field.
+// Validate reports all errors in c, joined, each naming its field.
 func (c Config) Validate() error {
 	var errs []error
 	var access error // reported once, since most of it is the same for all addresses

@@ -10,28 +10,28 @@ import (
 	"weensydb/wire"
 )
 
-// A Coordinator is where locks and mailboxes are: a database on the network, or one in
-// the program. Its errors are those of an OpError, without that around them.
+// A Coordinator is the database, remote or embedded, that holds locks and mailboxes. Its errors are
+// not wrapped in an OpError.
 type Coordinator interface {
 	Transactor
 
-	// Coordinate carries out r. If it has to wait for its turn, it does so for r.Wait
-	// ms, or until patience ends, and then returns ErrBusy, unless its turn had come.
-	// If ctx ends, it returns at once; with ErrUnknownOutcome if r may have happened.
+	// Coordinate executes r. If r has to wait, it returns ErrBusy after r.Wait ms or when patience
+	// is done, unless r has succeeded by then. If ctx is done it returns immediately, with
+	// ErrUnknownOutcome if r may have taken effect.
 	Coordinate(ctx, patience context.Context, r *wire.Coordination) (Answer, error)
 
-	// Life ends when the database is closed.
+	// Life returns a context that is canceled when the database is closed.
 	Life() context.Context
 }
 
-// An Answer is what a Coordinator has done.
+// An Answer is the result of Coordinator.Coordinate.
 type Answer struct {
-	Number uint64 // the fence of the grant, or the number of the message
-	Token  uint64 // of a message that is lent
-	Body   []byte // of a message
+	Number uint64 // the grant's fencing token, or the message's number
+	Token  uint64 // identifies the lease of a message
+	Body   []byte // the message's body
 
-	// Ends is the earliest moment at which the lease can be over: it is counted from
-	// when the request was sent, on the monotonic clock.
+	// Ends is the earliest time at which the lease can expire. It is measured on the monotonic
+	// clock, from when the request was sent.
 	Ends time.Time
 
 	// deadline replaces Ends, if it is later, for a message that was waited for.
@@ -40,8 +40,8 @@ type Answer struct {
 	database uint64 // the identity of the one that has answered; 0 if it is unknown, or embedded
 }
 
-// LeaseEnds returns Answer.Ends for a request that was sent at that time, waited for its
-// turn, and got a lease, both in ms.
+// LeaseEnds computes Answer.Ends from the time at which a request was sent, the time that it waited
+// and the duration of its lease. The last two are in milliseconds.
 func LeaseEnds(sent time.Time, waited, lease int64) time.Time {
 	return sent.Add(time.Duration(waited+lease) * time.Millisecond)
 }

@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// An Election makes one of its candidates the leader. It is a lock, which the leader
-// holds, and the item of the same name, in which the leader has written its value when it
-// was elected. The fence of the lock is the epoch, and the CAS token of the item.
+// An Election chooses one leader among its candidates. It consists of a lock, which the leader
+// holds, and an item of the same name, which has the leader's value. The lock's fencing token is
+// both the leader's epoch and the item's CAS token.
 type Election struct {
-	// TTL is how long a leader that is not heard of any more stays one: see Mutex.TTL.
+	// TTL is the duration of the leader's lease; see Mutex.TTL.
 	TTL time.Duration
 
-	// Poll is how often Observe looks. 1 s if it is 0.
+	// Poll is the interval at which Observe checks for a new leader. 0 means 1 s.
 	Poll time.Duration
 
 	db   Coordinator
@@ -27,15 +27,15 @@ type Election struct {
 
 const defaultPoll = time.Second
 
-// Election returns the election of that name, which is that of a lock and a key.
+// Election returns the election with the given name. It uses the lock and the key of that name.
 func (cl *Client) Election(name string) *Election { return NewElection(network{cl}, name) }
 
-// NewElection is Election on db: the methods of that name call it.
+// NewElection returns an Election on db. Applications use [Client.Election].
 func NewElection(db Coordinator, name string) *Election { return &Election{db: db, name: name} }
 
-// Campaign waits until this candidate is the leader, or ctx ends, and tells the others its
-// value: its address, say. It is the leader until Grant.Lost is closed. What only the
-// leader may change should be changed by an Update with Tx.Fenced.
+// Campaign blocks until this candidate is elected or ctx is done, and publishes value, such as its
+// address, to observers. The candidate leads until [Grant.Lost] is closed. Guard writes that only
+// the leader may make with [Tx.Fenced].
 func (e *Election) Campaign(ctx context.Context, value []byte) (*Grant, error) {
 	mutex := NewMutex(e.db, e.name)
 	mutex.TTL = e.TTL
@@ -61,7 +61,7 @@ func (e *Election) Campaign(ctx context.Context, value []byte) (*Grant, error) {
 	}
 }
 
-// Resign lets somebody else be the leader. It returns ErrLost if this candidate was none.
+// Resign gives up the leadership. It returns ErrLost if this candidate is not the leader.
 func (e *Election) Resign(ctx context.Context) error {
 	e.mu.Lock()
 	g := e.leader
@@ -77,14 +77,14 @@ func (e *Election) Resign(ctx context.Context) error {
 	return nil
 }
 
-// A Leader is who was elected.
+// A Leader is the winner of an Election.
 type Leader struct {
-	Value []byte // that it gave to Campaign
-	Epoch uint64 // larger for every later leader; 0: there is none
+	Value []byte // the value that it passed to Campaign
+	Epoch uint64 // increases with every new leader; 0 if there is no leader
 }
 
-// Observe tells who is the leader, and again whenever that has changed, until ctx ends:
-// then, or when something else has failed, an error is the last that it yields.
+// Observe yields the current leader, and then every change of leader that it sees. If ctx is done
+// or a request fails, the last pair has an error.
 func (e *Election) Observe(ctx context.Context) iter.Seq2[Leader, error] {
 	return func(yield func(Leader, error) bool) {
 		poll := e.Poll

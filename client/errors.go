@@ -10,99 +10,98 @@ import (
 	"weensydb/wire"
 )
 
-// What an operation can end with; errors.Is finds them in an OpError. But for
-// ErrUnknownOutcome, and for ErrNoMemory and ErrTooLarge in a cache, nothing has
-// changed.
+// Errors of operations. They arrive wrapped in an [OpError], so test for them with [errors.Is]. A
+// failed operation has changed nothing, except with ErrUnknownOutcome, and with ErrNoMemory or
+// ErrTooLarge in a cache.
 var (
-	// ErrNotFound: there is no item of that key.
+	// ErrNotFound means that the key does not exist.
 	ErrNotFound = errs.NotFound
 
-	// ErrExists: the item has changed since its CAS token was read.
+	// ErrExists means that the item has changed since its CAS token was read.
 	ErrExists = errs.Exists
 
-	// ErrNotStored: Add found an item, or Replace found none.
+	// ErrNotStored means that Add found an existing item, or that Replace found none.
 	ErrNotStored = errs.NotStored
 
-	// ErrNotNumber: the value is not a decimal number below 2^64.
+	// ErrNotNumber means that the value is not a decimal number below 2^64.
 	ErrNotNumber = errs.NotNumber
 
-	// ErrNoMemory: there is no memory left for the item. The old one stays;
-	// but a cache removes what a Set should have replaced.
+	// ErrNoMemory means that there is not enough memory for the item. The existing item is kept,
+	// except that a cache deletes the item that a Set would have replaced.
 	ErrNoMemory = errs.NoMemory
 
-	// ErrTooLarge: key and value are longer than the database takes, or an Update
-	// has too much of them. The old item stays; but a cache removes what a Set
-	// should have replaced.
+	// ErrTooLarge means that key and value together exceed the maximum item size, or that an Update
+	// exceeds the limits of a transaction. The existing item is treated as for ErrNoMemory.
 	ErrTooLarge = errs.TooLarge
 
-	// ErrKey: the key is empty, longer than 250 bytes, or has a blank or a line
-	// end in it.
+	// ErrKey means that the key is empty, is longer than 250 bytes, or contains a space, a carriage
+	// return or a newline.
 	ErrKey = errs.Key
 
-	// ErrNoDisk: the disk has no room for what the log would have to keep. Reads
-	// go on, and writes will when there is room.
+	// ErrNoDisk means that the disk has no space for the write-ahead log. Reads continue, and
+	// writes succeed again once space is available.
 	ErrNoDisk = errs.NoDisk
 
-	// ErrFailed: the disk has refused a write or a sync of the log, which is
-	// final. A client with one address also reports it, with ErrUnknownOutcome, when
-	// a cluster's leader is deposed: the reply is the same.
+	// ErrFailed means that a write or fsync of the write-ahead log has failed. The failure is
+	// permanent. A client with one address also reports it, together with ErrUnknownOutcome, when a
+	// cluster's leader is deposed, because the reply is the same.
 	ErrFailed = errs.Failed
 
-	// ErrUnknownOutcome: the operation was sent or executed, but the context
-	// ended, the connection broke or the storage failed before its result was
-	// known to last. It has happened, or will, or never does. Wraps the reason,
-	// which can be the rejection of a retry, so test for this error first.
+	// ErrUnknownOutcome means that the operation may have taken effect, or still may. It was sent
+	// or executed, but the context was done, the connection broke or the storage failed before it
+	// was acknowledged. The error also wraps the cause, which can be the rejection of a retry, so
+	// test for ErrUnknownOutcome first.
 	ErrUnknownOutcome = errs.UnknownOutcome
 
-	// ErrAborted: others went on changing what Update had read until its context
-	// ended. Wraps the context's error.
+	// ErrAborted means that Update kept conflicting with other writes until its context was done.
+	// The error also wraps the context's error.
 	ErrAborted = errors.New("aborted by conflicting writes")
 
-	// ErrBusy: TryLock found that somebody else holds the lock, or waits for it.
+	// ErrBusy means that TryLock found the lock held, or other clients waiting for it.
 	ErrBusy = errs.Busy
 
-	// ErrLost: the lock is not held any more, or the message has come back to its
-	// mailbox: the lease was over.
+	// ErrLost means that a lease has ended: the lock is no longer held, or the message has returned
+	// to its mailbox.
 	ErrLost = errs.Lost
 
-	// ErrEmpty: TryReceive or TryTake found no message.
+	// ErrEmpty means that TryReceive or TryTake found no message.
 	ErrEmpty = errors.New("the mailbox is empty")
 
-	// ErrFull: the mailbox has no room for another message.
+	// ErrFull means that the mailbox has no space for another message.
 	ErrFull = errs.Full
 
-	// ErrNoLog: the database is a cache. It has no log, and so no locks, mailboxes,
-	// watches, snapshots or prepared transactions.
+	// ErrNoLog means that the database is a cache. Without a write-ahead log it supports no locks,
+	// mailboxes, watches, snapshots or prepared transactions.
 	ErrNoLog = errs.NoLog
 
-	// ErrHeld: a prepared transaction holds the key, and has not ended in time.
+	// ErrHeld means that the operation timed out on a key that a prepared transaction holds.
 	ErrHeld = errs.Held
 
-	// ErrDecided: the prepared transaction has ended the other way, or its name is that of
-	// another.
+	// ErrDecided means that the prepared transaction has already ended with the opposite outcome,
+	// or that its name has already been used.
 	ErrDecided = errs.Decided
 
-	// ErrAuth: the server rejected the login or requires one, or the TLS handshake failed
-	// because either side rejected the other's certificate or the server does not use TLS.
+	// ErrAuth means that the server rejected the login or requires one, or that the TLS handshake
+	// failed because either side rejected the other's certificate or the server does not use TLS.
 	// The request was not executed, and the client does not retry it.
 	ErrAuth = handshake.ErrAuth
 
-	// ErrNotOneCluster: the addresses in Config.Addr lead to different databases.
+	// ErrNotOneCluster means that the addresses in Config.Addr lead to different databases.
 	ErrNotOneCluster = handshake.ErrNotOneCluster
 
-	// ErrDenied: the user's rights or key prefixes do not allow the request. Nothing of it
-	// was executed, nor of its transaction, and the client does not retry it.
+	// ErrDenied means that the user's rights or key prefixes do not allow the request. No part of
+	// the request or its transaction was executed, and the client does not retry it.
 	ErrDenied = errs.Denied
 
-	// ErrClosed: the database, or the client of one, is closed.
+	// ErrClosed means that the Client or the embedded database is closed.
 	ErrClosed = errs.Closed
 )
 
-// An OpError says which operation failed on which key. It unwraps to one of the
-// errors above, to that of the context or to that of the connection.
+// An OpError records a failed operation and its key. It wraps an error of this package, the
+// context's error or a network error.
 type OpError struct {
 	Op  string // the method's name
-	Key string // of several, all with a blank between; of All, the prefix
+	Key string // several keys are separated by spaces; for All, the prefix
 	Err error
 }
 

@@ -13,7 +13,7 @@ var ErrCompacted = errors.New("the position is not in the log")
 // the one before a restore. It matches ErrCompacted, and has the same remedy.
 var ErrOtherDatabase = fmt.Errorf("%w: it belongs to another database", ErrCompacted)
 
-// An Event is one committed write or transaction, reduced to the watched keys. An Event without
+// An Event is one committed write or transaction, restricted to the watched keys. An Event without
 // changes reports progress: no watched key has changed between the previous Event and Position.
 type Event struct {
 	Position uint64 // to resume, pass it to After
@@ -23,7 +23,7 @@ type Event struct {
 // A Change is the new state of one key.
 type Change struct {
 	Kind ChangeKind
-	Item Item // for Deleted only its Key; for Flushed nothing
+	Item Item // only Key is set for Deleted, and no field for Flushed
 }
 
 // ChangeKind is the kind of a Change.
@@ -36,16 +36,16 @@ const (
 	Flushed                       // all items were deleted
 )
 
-// A WatchOption changes what Watch follows.
+// A WatchOption configures Watch.
 type WatchOption func(*WatchSettings)
 
-// WatchSettings is the result of WatchOptions.
+// WatchSettings is the result of applying WatchOptions.
 type WatchSettings struct {
 	Exact  bool // the prefix is one key
 	Resume bool // After is set
 	After  uint64
 
-	Identity string // of the database; empty for any
+	Identity string // the required identity of the database; empty for any
 }
 
 // After starts a watch after a position, which comes from Position or from an Event.

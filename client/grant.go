@@ -10,10 +10,9 @@ import (
 	"weensydb/wire"
 )
 
-// A Grant is a lock that is held. It renews itself until Unlock; but nothing can keep a
-// lock for a process that is asleep, or cut off from the server. So there are two ways to
-// do no harm without it: Lost tells that it may be over, and Tx.Fenced and Fence let
-// others refuse what comes too late, also from a holder that has not looked at Lost.
+// A Grant is a held lock. It renews its lease until Unlock, but a process pause or a network
+// partition can still make the lease expire. Stop working when [Grant.Lost] is closed. To reject
+// the writes of a stale holder that has not noticed yet, use [Tx.Fenced] or [Grant.Fence].
 type Grant struct {
 	db    Coordinator
 	names []string
@@ -45,18 +44,19 @@ func newGrant(db Coordinator, r *wire.Coordination, a Answer) *Grant {
 	return g
 }
 
-// Fence is a number that is larger for every later grant of the lock, also across
-// crashes and restores of the server. What the lock protects, if it is not in this
-// database, should remember the largest that it has seen and refuse smaller ones.
+// Fence returns the fencing token. It increases with every grant of the lock, even across server
+// crashes and restores. A resource outside this database should record the highest token that it
+// has seen, and reject lower ones.
 func (g *Grant) Fence() uint64 { return g.fence }
 
-// Deadline is the earliest time at which the lease can expire. Renewals move it until Lost is
-// closed. Work under the lock must have stopped by then.
+// Deadline returns the earliest time at which the lease can expire. Renewals extend it until Lost
+// is closed. Work under the lock must have stopped by then.
 func (g *Grant) Deadline() time.Time { return *g.ends.Load() }
 
-// Lost is closed when the holder must stop. If renewals fail, that is a quarter of the TTL, but at
-// most 7 seconds, before Deadline. It is also closed when the server reports the loss, by Unlock
-// and when the database is closed. A paused process learns of it when it resumes.
+// Lost returns a channel that is closed when the holder must stop. If renewals fail, that happens a
+// quarter of the TTL, but at most 7 seconds, before Deadline. It is also closed when the server
+// reports the loss, by Unlock and when the database is closed. A paused process sees it on
+// resuming.
 func (g *Grant) Lost() <-chan struct{} {
 	if g.left() <= 0 {
 		g.end() // the timer may be late
@@ -64,8 +64,8 @@ func (g *Grant) Lost() <-chan struct{} {
 	return g.held.Done()
 }
 
-// Unlock gives the lock back, even if ctx has ended. It returns ErrLost if the lease has
-// ended. If it fails otherwise the lock stays locked until its lease ends.
+// Unlock releases the lock, even if ctx is done. It returns ErrLost if the lease has already ended.
+// After any other error, the lock may remain held until its lease expires.
 func (g *Grant) Unlock(ctx context.Context) error {
 	held := g.held.Err() == nil && time.Now().Before(g.Deadline())
 	g.over.Stop()

@@ -2,55 +2,54 @@ package client
 
 import "time"
 
-// Item is a value and what is known of it. It is a copy, the caller's own.
+// An Item is a copy of a stored item, which the caller may modify.
 type Item struct {
 	Key   string
 	Value []byte
-	Flags uint32 // the client's: stored and given back, without a meaning
+	Flags uint32 // stored with the value; the database does not interpret them
 
-	// Expiry is when the item ceases to be there. The zero Time is never. An
-	// embedded database tells it to the millisecond, a Client to the second.
+	// Expiry is when the item expires, or the zero Time if it never does. An embedded database
+	// reports it to the millisecond, and a Client to the second.
 	Expiry time.Time
 
-	// CAS changes whenever the value does: CompareAndSwap compares it.
+	// CAS is the token that CompareAndSwap compares. It changes whenever the value does.
 	CAS uint64
 
-	// ID is given by the insertion of the item and stays until it is deleted or
-	// expires. No two items have the same. A Client does not learn it: 0.
+	// ID is a unique number that the item keeps from its insertion until it is deleted or expires.
+	// A Client always reports 0.
 	ID uint64
 }
 
-// An Option is a property of an item that is stored. Without any, the item has
-// flags 0 and does not expire, whatever the one before it did.
+// An Option sets a property of an item when it is stored. By default an item has flags 0 and never
+// expires, even if it replaces one that differs.
 type Option func(*Properties)
 
-// Properties are what Options say. Programs use the functions Flags, TTL and
-// ExpireAt; this is for those who carry them out.
+// Properties is the result of applying Options. It is exported for implementations of [Transactor];
+// applications use [Flags], [TTL] and [ExpireAt].
 type Properties struct {
 	Flags  uint32
-	TTL    time.Duration // from when the item is stored; 0: see Expiry; negative: it is over already
-	Expiry time.Time     // if TTL is 0; the zero Time is never
+	TTL    time.Duration // counted from the write; if negative, the item expires immediately
+	Expiry time.Time     // used if TTL is 0; the zero Time means no expiry
 }
 
-// Flags gives the item client flags.
+// Flags sets the item's flags, which the database stores but does not interpret.
 func Flags(flags uint32) Option {
 	return func(p *Properties) { p.Flags = flags }
 }
 
-// TTL makes the item expire after d. 0 means that it never does, a negative d
-// that it is over already. An embedded database rounds up to a millisecond, a
-// Client to a second.
+// TTL makes the item expire after d. If d is 0 the item never expires, and if d is negative it
+// expires immediately. An embedded database rounds up to a millisecond, and a Client to a second.
 func TTL(d time.Duration) Option {
 	return func(p *Properties) { p.TTL, p.Expiry = d, time.Time{} }
 }
 
-// ExpireAt makes the item expire at t, rounded as by TTL. The zero Time means
-// that it never does.
+// ExpireAt makes the item expire at t, rounded as for [TTL]. With the zero Time, the item never
+// expires.
 func ExpireAt(t time.Time) Option {
 	return func(p *Properties) { p.TTL, p.Expiry = 0, t }
 }
 
-// NewProperties returns what the options say together.
+// NewProperties applies options in order and returns the result.
 func NewProperties(options []Option) Properties {
 	if len(options) == 0 {
 		return Properties{} // and nothing is allocated

@@ -13,7 +13,7 @@ import (
 type HeldLock struct {
 	Name    string
 	Fence   uint64        // the fencing token of its grant
-	TTL     time.Duration // what is left of the lease
+	TTL     time.Duration // the remaining time of the lease
 	Waiters int
 }
 
@@ -59,6 +59,6 @@ func (c *call) acceptLock(r *wire.Reply) (last bool, err error) {
 	return false, wire.ErrReply
 }
 
-// Coordinator returns the single requests that Mutex and Mailbox are built on. It is for
+// Coordinator returns the low-level interface that Mutex and Mailbox are built on. It is for
 // libraries that manage their own leases, such as package naming.
 func (cl *Client) Coordinator() Coordinator { return network{cl} }

@@ -11,11 +11,11 @@ import (
 	"weensydb/wire"
 )
 
-// A Mailbox keeps messages, in the order in which they were sent, until somebody has
-// received them. Each goes to one receiver. Any number of goroutines may use it.
+// A Mailbox is a durable first-in, first-out message queue. Each message goes to one receiver. A
+// Mailbox is safe for concurrent use.
 type Mailbox struct {
-	// Lease is how long whoever has taken a message may work on it before it comes back
-	// to the mailbox. It is not renewed. 1 min if it is 0.
+	// Lease is the visibility timeout of Take: a message that is not acknowledged within it returns
+	// to the mailbox. It is not renewed. 0 means 1 min.
 	Lease time.Duration
 
 	db   Coordinator
@@ -24,11 +24,11 @@ type Mailbox struct {
 
 const defaultLease = time.Minute
 
-// Mailbox returns the mailbox of that name, which is as that of a key and has nothing to
-// do with it. It need not be made, and is gone when it is empty.
+// Mailbox returns the mailbox with the given name. Names follow the rules for keys, but are a
+// separate namespace. A mailbox is created on first use, and removed when it is empty.
 func (cl *Client) Mailbox(name string) *Mailbox { return NewMailbox(network{cl}, name) }
 
-// NewMailbox is Mailbox on db: the methods of that name call it.
+// NewMailbox returns a Mailbox on db. Applications use [Client.Mailbox].
 func NewMailbox(db Coordinator, name string) *Mailbox {
 	return &Mailbox{db: db, name: []string{name}}
 }
@@ -36,9 +36,9 @@ func NewMailbox(db Coordinator, name string) *Mailbox {
 // sendFor bounds a Send: for 60 s the server knows one that is repeated.
 const sendFor = 50 * time.Second
 
-// Send puts a message into the mailbox, once, also if the connection breaks meanwhile. It
-// returns ErrFull if there is no room, and ErrTooLarge if it is longer than an item may
-// be.
+// Send appends a message to the mailbox. If the connection breaks, it retries without creating a
+// duplicate. It returns ErrFull if the mailbox is full, and ErrTooLarge if body exceeds the maximum
+// item size.
 func (b *Mailbox) Send(ctx context.Context, body []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, sendFor)
 	defer cancel()
@@ -46,25 +46,25 @@ func (b *Mailbox) Send(ctx context.Context, body []byte) error {
 	return err
 }
 
-// Receive waits for a message until ctx ends, and removes it. If it returns
-// ErrUnknownOutcome a message may be lost: Take loses none.
+// Receive removes and returns the oldest message, blocking until there is one or ctx is done. After
+// ErrUnknownOutcome a message may have been lost; use Take for at-least-once delivery.
 func (b *Mailbox) Receive(ctx context.Context) ([]byte, error) {
 	a, err := b.ask(ctx, "Receive", &wire.Coordination{Op: wire.Receive, Wait: forever})
 	return a.Body, err
 }
 
-// TryReceive is Receive if there is a message, and else returns ErrEmpty.
+// TryReceive is like Receive, but returns ErrEmpty instead of blocking.
 func (b *Mailbox) TryReceive(ctx context.Context) ([]byte, error) {
 	a, err := b.ask(ctx, "TryReceive", &wire.Coordination{Op: wire.Receive})
 	return a.Body, err
 }
 
-// Take waits for a message until ctx ends, and borrows it: unless it is acknowledged
-// within the Lease, it is delivered again. It keeps its place in the queue twice, and
-// goes to the back from the third expiry on.
+// Take leases the oldest message, blocking until there is one or ctx is done. Unless the message is
+// acknowledged within Lease, it is delivered again. It keeps its place in the queue for the first
+// two expiries, and moves to the back after each later one.
 func (b *Mailbox) Take(ctx context.Context) (*Message, error) { return b.take(ctx, "Take", forever) }
 
-// TryTake is Take if there is a message, and else returns ErrEmpty.
+// TryTake is like Take, but returns ErrEmpty instead of blocking.
 func (b *Mailbox) TryTake(ctx context.Context) (*Message, error) { return b.take(ctx, "TryTake", 0) }
 
 func (b *Mailbox) take(ctx context.Context, op string, wait int64) (*Message, error) {
@@ -93,7 +93,7 @@ func (b *Mailbox) ask(ctx context.Context, op string, r *wire.Coordination) (Ans
 	return a, nil
 }
 
-// A Message was taken from a mailbox.
+// A Message is a message that Take or TryTake has leased.
 type Message struct {
 	Body []byte
 
@@ -106,14 +106,14 @@ type Message struct {
 	unknown       atomic.Bool // an Ack has returned ErrUnknownOutcome
 }
 
-// Deadline is the earliest time at which the message can be delivered again. If a Client had to
-// wait for it, this assumes that the reply took at most an eighth of the lease, and at most a second.
+// Deadline returns the earliest time at which the message can be delivered again. If a Client had
+// to wait for it, this assumes that the reply took at most an eighth of the lease, and at most a
+// second.
 func (m *Message) Deadline() time.Time { return m.deadline }
 
-// Ack removes the message for good, or returns ErrLost if it has come back to the
-// mailbox already: then somebody else will work on it, or does. If it is ErrUnknownOutcome
-// as well, an answer was lost, and the message may be gone. With Tx.Ack, what was made of it
-// can be stored at the same instant.
+// Ack removes the message permanently. It returns ErrLost if the message has already returned to
+// the mailbox for redelivery. If the error also matches ErrUnknownOutcome, a reply was lost and the
+// message may have been removed. To acknowledge atomically with other changes, use [Tx.Ack].
 func (m *Message) Ack(ctx context.Context) error {
 	tried := m.tried.Swap(true)
 	_, err := m.box.ask(onlyIn(ctx, m.database), "Ack", &wire.Coordination{Op: wire.Ack, Number: m.number, Token: m.token})

@@ -8,7 +8,7 @@ import (
 	"weensydb/wire"
 )
 
-// Get returns the item of key, or ErrNotFound.
+// Get returns the item stored under key, or ErrNotFound.
 func (cl *Client) Get(ctx context.Context, key string) (Item, error) {
 	c := newCall(wire.ReplyMetaValue)
 	defer c.release()
@@ -17,8 +17,8 @@ func (cl *Client) Get(ctx context.Context, key string) (Item, error) {
 	return cl.fetch(ctx, "Get", c, key)
 }
 
-// GetMulti returns the items of those keys that have one, in one round trip. Each
-// is read by itself: for all as of one instant use Update.
+// GetMulti reads keys in one round trip, and omits missing keys from the result. The reads are not
+// atomic as a group: use Update for a consistent snapshot.
 func (cl *Client) GetMulti(ctx context.Context, keys ...string) (map[string]Item, error) {
 	items := make(map[string]Item, len(keys))
 	if len(keys) == 0 {
@@ -40,8 +40,8 @@ func (cl *Client) GetMulti(ctx context.Context, keys ...string) (map[string]Item
 	return items, nil
 }
 
-// GetAndTouch returns the item of key, as it is once it expires after ttl. See
-// TTL for what 0 and less mean.
+// GetAndTouch sets the item under key to expire after ttl, and returns the updated item. See [TTL]
+// for the meaning of a zero or negative ttl.
 func (cl *Client) GetAndTouch(ctx context.Context, key string, ttl time.Duration) (Item, error) {
 	c := newCall(wire.ReplyMetaValue)
 	defer c.release()
@@ -49,31 +49,29 @@ func (cl *Client) GetAndTouch(ctx context.Context, key string, ttl time.Duration
 	return cl.fetch(ctx, "GetAndTouch", c, key)
 }
 
-// Set stores value under key, whatever is there.
+// Set stores value under key, replacing any existing item.
 func (cl *Client) Set(ctx context.Context, key string, value []byte, options ...Option) error {
 	return cl.store(ctx, "Set", key, value, NewProperties(options), wire.Store{})
 }
 
-// Add stores value under key if there is no item, and else returns ErrNotStored.
+// Add stores value under key. It returns ErrNotStored if the key already exists.
 func (cl *Client) Add(ctx context.Context, key string, value []byte, options ...Option) error {
 	return cl.store(ctx, "Add", key, value, NewProperties(options), wire.Store{Mode: 'E'})
 }
 
-// Replace stores value under key if there is an item, and else returns
-// ErrNotStored.
+// Replace stores value under key. It returns ErrNotStored if the key does not exist.
 func (cl *Client) Replace(ctx context.Context, key string, value []byte, options ...Option) error {
 	return cl.store(ctx, "Replace", key, value, NewProperties(options), wire.Store{Mode: 'R'})
 }
 
-// CompareAndSwap stores item's value, flags and expiry under item's key if the
-// CAS token there is still item's: if nothing has changed since Get returned
-// item. Otherwise it returns ErrExists, or ErrNotFound if there is no item.
+// CompareAndSwap stores the value, flags and expiry of item if the stored item's CAS token equals
+// item.CAS. It returns ErrExists if the token differs, and ErrNotFound if the key does not exist.
 func (cl *Client) CompareAndSwap(ctx context.Context, item Item) error {
 	p := Properties{Flags: item.Flags, Expiry: item.Expiry}
 	return cl.store(ctx, "CompareAndSwap", item.Key, item.Value, p, wire.Store{HasCompare: true, Compare: item.CAS})
 }
 
-// Delete removes the item of key, or returns ErrNotFound.
+// Delete removes the item under key, or returns ErrNotFound.
 func (cl *Client) Delete(ctx context.Context, key string) error {
 	c := newCall(wire.ReplyDeleted)
 	defer c.release()
@@ -81,9 +79,9 @@ func (cl *Client) Delete(ctx context.Context, key string) error {
 	return cl.ask(ctx, "Delete", c, key)
 }
 
-// Increment adds delta to the decimal number that is the value of key, and
-// returns the sum, which wraps around at 2^64. It returns ErrNotFound or
-// ErrNotNumber if there is nothing to add to.
+// Increment adds delta to the decimal number stored under key and returns the sum, which wraps
+// around at 2^64. It returns ErrNotFound for a missing key, and ErrNotNumber for a non-numeric
+// value.
 func (cl *Client) Increment(ctx context.Context, key string, delta uint64) (uint64, error) {
 	c := newCall(wire.ReplyNumber)
 	defer c.release()
@@ -91,9 +89,8 @@ func (cl *Client) Increment(ctx context.Context, key string, delta uint64) (uint
 	return cl.count(ctx, "Increment", c, key)
 }
 
-// Decrement subtracts delta from the decimal number that is the value of key,
-// and returns the difference, or 0 if that is less. The value keeps its length,
-// filled up with blanks, as memcached's clients know it.
+// Decrement subtracts delta from the decimal number stored under key and returns the result, which
+// stops at 0. As in memcached, the value is padded with spaces to its previous length.
 func (cl *Client) Decrement(ctx context.Context, key string, delta uint64) (uint64, error) {
 	c := newCall(wire.ReplyNumber)
 	defer c.release()
@@ -101,8 +98,8 @@ func (cl *Client) Decrement(ctx context.Context, key string, delta uint64) (uint
 	return cl.count(ctx, "Decrement", c, key)
 }
 
-// Exchange swaps the values and flags of two keys at one instant. IDs and
-// expiries stay where they are. It returns ErrNotFound if either is absent.
+// Exchange atomically swaps the values and flags of two keys. Each key keeps its ID and expiry. It
+// returns ErrNotFound if either key does not exist.
 func (cl *Client) Exchange(ctx context.Context, key1, key2 string) error {
 	c := newCall(wire.ReplyExchanged)
 	defer c.release()
@@ -110,8 +107,8 @@ func (cl *Client) Exchange(ctx context.Context, key1, key2 string) error {
 	return cl.ask(ctx, "Exchange", c, key1, key2)
 }
 
-// Touch makes the item of key expire after ttl, or returns ErrNotFound. See TTL
-// for what 0 and less mean.
+// Touch sets the item under key to expire after ttl, or returns ErrNotFound. See [TTL] for the
+// meaning of a zero or negative ttl.
 func (cl *Client) Touch(ctx context.Context, key string, ttl time.Duration) error {
 	c := newCall(wire.ReplyTouched)
 	defer c.release()

@@ -13,12 +13,12 @@ import (
 	"weensydb/wire"
 )
 
-// A Mutex is a lock that one client at a time holds, wherever it runs; or several locks
-// that are held together. Any number of goroutines may use it, also against each other.
+// A Mutex is a distributed lock, or a set of locks that are acquired together. It is safe for
+// concurrent use, and goroutines that share a Mutex exclude each other as separate clients do.
 type Mutex struct {
-	// TTL is how long the lock stays locked when its holder is not heard of any more: a
-	// grant renews itself, but a process can die. Short ones give the lock to others
-	// soon; long ones outlive pauses and restarts of the server. 15 s if it is 0.
+	// TTL is the duration of the lease, which a Grant renews automatically. A short TTL frees the
+	// lock soon after its holder dies; a long one survives process pauses and server restarts. 0
+	// means 15 s.
 	TTL time.Duration
 
 	db    Coordinator
@@ -27,25 +27,25 @@ type Mutex struct {
 
 const defaultTTL = 15 * time.Second
 
-// Mutex returns the lock of that name. If there are several names, all of them are
-// locked together or none is: at most 64. The names are as those of keys, and have
-// nothing to do with them.
+// Mutex returns the lock with the given name. With several names, at most 64, it acquires all of
+// them atomically. Names follow the rules for keys, but are a separate namespace.
 func (cl *Client) Mutex(names ...string) *Mutex { return NewMutex(network{cl}, names...) }
 
-// NewMutex is Mutex on db: the methods of that name call it.
+// NewMutex returns a Mutex on db. Applications use [Client.Mutex].
 func NewMutex(db Coordinator, names ...string) *Mutex {
 	return &Mutex{db: db, names: slices.Clone(names)}
 }
 
-// Lock waits for the lock, behind those who came earlier, until ctx ends. A client's outlives
-// restarts of the server that take no longer than its Config.Timeout. The error is ErrLost if grants
-// are over, again and again, before they arrive.
+// Lock blocks until it acquires the lock or ctx is done. Waiters are served in order of arrival.
+// With a Client, the wait survives a server restart that takes at most Config.Timeout. Lock returns
+// ErrLost if the lease repeatedly expires before the reply arrives.
 func (m *Mutex) Lock(ctx context.Context) (*Grant, error) {
 	g, err := m.lock(ctx, forever)
 	return g, m.failure("Lock", err)
 }
 
-// TryLock locks if nobody holds the lock or waits for it, and else returns ErrBusy.
+// TryLock acquires the lock without waiting. It returns ErrBusy if the lock has a holder or
+// waiters.
 func (m *Mutex) TryLock(ctx context.Context) (*Grant, error) {
 	g, err := m.lock(ctx, 0)
 	return g, m.failure("TryLock", err)

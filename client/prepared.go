@@ -9,20 +9,20 @@ import (
 	"weensydb/wire"
 )
 
-// PreparedTx is a transaction that waits for CommitPrepared or AbortPrepared.
+// A PreparedTx describes a transaction that is waiting for CommitPrepared or AbortPrepared.
 type PreparedTx struct {
 	Name string
 	Age  time.Duration
-	Keys []string // that it holds
+	Keys []string // the keys that it holds
 }
 
-// Prepare is Update up to the point of no return, for a transaction that others take part in,
-// such as other databases. What f has decided is durable then, but has not happened: that is for
-// CommitPrepared or AbortPrepared to say, from anywhere and at any time. Until then all of keys
-// are held: who wants to read or change one waits, and gets ErrHeld if it takes too long.
+// Prepare is the first phase of a two-phase commit. It runs f as Update does, and makes the changes
+// durable without applying them. CommitPrepared or AbortPrepared ends the transaction later, from
+// any process. Until then the transaction holds all of keys: other reads and writes of them wait,
+// and fail with ErrHeld if they time out.
 //
-// The name is as that of a key, and no other transaction may have had it lately: otherwise the
-// error is ErrDecided. If it is ErrUnknownOutcome, abort.
+// The name follows the rules for keys. If a recent transaction had the same name, Prepare returns
+// ErrDecided. After ErrUnknownOutcome, call AbortPrepared.
 func (cl *Client) Prepare(ctx context.Context, name string, keys []string, f func(tx *Tx) error) error {
 	if name == "" || len(keys) == 0 {
 		return &OpError{"Prepare", name, ErrKey}
@@ -30,17 +30,17 @@ func (cl *Client) Prepare(ctx context.Context, name string, keys []string, f fun
 	return Transact(ctx, network{cl}, name, keys, f)
 }
 
-// CommitPrepared lets a prepared transaction happen, all of it at one instant. It can be called
-// again if its outcome was unknown. It returns ErrDecided if the transaction was aborted, and
-// ErrNotFound if nobody knows it: either it was never prepared, or it has ended long ago.
+// CommitPrepared commits a prepared transaction atomically. It is safe to retry after
+// ErrUnknownOutcome. It returns ErrDecided if the transaction was aborted, and ErrNotFound if it
+// was never prepared or ended so long ago that its outcome is no longer recorded.
 func (cl *Client) CommitPrepared(ctx context.Context, name string) error {
 	c := newCall(wire.ReplyCommitted)
 	c.request = protocol.AppendCommitPrepared(c.request, name)
 	return cl.settle(ctx, "CommitPrepared", name, c)
 }
 
-// AbortPrepared ends a prepared transaction of which nothing happens. It can be called again,
-// and for one that was never prepared: that is refused if it comes later. It returns ErrDecided
+// AbortPrepared aborts a prepared transaction and discards its changes. It is safe to retry. For an
+// unknown name it succeeds, and a later Prepare with that name is rejected. It returns ErrDecided
 // if the transaction was committed.
 func (cl *Client) AbortPrepared(ctx context.Context, name string) error {
 	c := newCall(wire.ReplyOK)
@@ -54,7 +54,7 @@ func (cl *Client) settle(ctx context.Context, op, name string, c *call) error {
 	return cl.ask(ctx, op, c, name)
 }
 
-// Prepared returns the transactions that are prepared, oldest first.
+// Prepared returns the prepared transactions, oldest first.
 func (cl *Client) Prepared(ctx context.Context) ([]PreparedTx, error) {
 	var all []PreparedTx
 	err := cl.acrossFailover(ctx, func() (err error) {

@@ -7,9 +7,10 @@ import (
 	"time"
 )
 
-// Tx is what an Update has read and wants to change. It does no I/O: nothing
-// happens before the function that it was given to has returned. It sees its own
-// changes. It is for one goroutine, and of no use after that function.
+// A Tx is the transaction that Update and Prepare pass to their function. Its methods do no I/O:
+// reads see a snapshot and the Tx's own changes, which are committed after the function returns.
+// Keys that were not passed to Update or Prepare fail with ErrKey. A Tx is not safe for concurrent
+// use, and is valid only until the function returns.
 type Tx struct {
 	entries []*entry // in the order of Update's keys
 	byKey   map[string]*entry
@@ -25,36 +26,36 @@ type entry struct {
 	noToken bool // there was one whose CAS token is 0: nothing can depend on it
 }
 
-// A Step is what a transaction wants of one key: a condition, a change or both; or of a
-// lock or a mailbox, whose name is the Key.
+// A Step is one element of a commit: a condition on a key, a change to it, or both. For Hold and
+// Consume, Key is the name of a lock or a mailbox.
 type Step struct {
 	Kind StepKind
 	Key  string
 
-	// Guarded: nothing happens unless the key is as it was read, with the CAS
-	// token Seen or, if that is 0, without an item.
+	// Guarded makes the commit conditional: the key's CAS token must equal Seen or, if Seen is 0,
+	// the key must not exist.
 	Guarded bool
 	Seen    uint64
 
-	Value []byte // Put
+	Value []byte // for Put
 	Properties
 
-	// Token of a Put is the CAS token that the item gets; 0 is a new one. That of a
-	// Consume is the loan's.
+	// Token is the item's new CAS token for Put, where 0 lets the database assign one. For Consume
+	// it identifies the message's lease.
 	Token uint64
 
 	database uint64 // that has issued Seen, for Hold and Consume; see onlyIn
 }
 
-// StepKind says what a Step changes.
+// StepKind is the action of a Step.
 type StepKind uint8
 
 const (
-	Expect  StepKind = iota // nothing: it is there for its condition
-	Put                     // the item is Value with Properties
-	Remove                  // the item goes; always guarded, with a token
-	Hold                    // nothing, but the lock must be held with the fence Seen
-	Consume                 // the message Seen, which was taken, is acknowledged
+	Expect  StepKind = iota // only check the condition
+	Put                     // store Value with Properties
+	Remove                  // delete the item; always guarded by a CAS token
+	Hold                    // check that the lock is held with the fencing token Seen
+	Consume                 // acknowledge the leased message whose number is Seen
 )
 
 // errNoToken: only a client of the meta protocol can make such an item, with E0.
@@ -75,8 +76,8 @@ func newTx(keys []string, items map[string]Item) *Tx {
 	return tx
 }
 
-// Get returns the item of key, or ErrNotFound. An item that was set in this
-// transaction has no CAS token yet.
+// Get returns the item under key, or ErrNotFound. An item that was set in this transaction has no
+// CAS token yet.
 func (tx *Tx) Get(key string) (Item, error) {
 	e, err := tx.look("Get", key)
 	if err != nil {
@@ -87,7 +88,7 @@ func (tx *Tx) Get(key string) (Item, error) {
 	return item, nil
 }
 
-// Set stores value under key, whatever is there.
+// Set stores value under key, replacing any existing item.
 func (tx *Tx) Set(key string, value []byte, options ...Option) error {
 	e, err := tx.entry("Set", key)
 	if err != nil {
@@ -103,7 +104,7 @@ func (tx *Tx) Set(key string, value []byte, options ...Option) error {
 	return nil
 }
 
-// Delete removes the item of key, or returns ErrNotFound.
+// Delete removes the item under key, or returns ErrNotFound.
 func (tx *Tx) Delete(key string) error {
 	e, err := tx.look("Delete", key)
 	if err != nil {
@@ -120,16 +121,16 @@ func (tx *Tx) Delete(key string) error {
 	return nil
 }
 
-// Fenced makes the Update happen only while g is held: otherwise it returns ErrLost, and
-// nothing has happened. It is the server that looks, at the same instant, so that this
-// holds also for a process that was asleep when it lost the lock.
+// Fenced makes the commit conditional on g still being held. Otherwise Update changes nothing and
+// returns ErrLost. The database checks this atomically with the commit, so it also stops a holder
+// that lost the lock during a process pause.
 func (tx *Tx) Fenced(g *Grant) {
 	tx.others = append(tx.others, Step{Kind: Hold, Key: g.names[0], Seen: g.fence, database: g.database})
 }
 
-// Ack acknowledges a message at the instant of the Update: so what was made of it is
-// stored once, however often it is taken. If the message has come back to its mailbox
-// already, the Update returns ErrLost, and nothing has happened.
+// Ack acknowledges m atomically with the commit, so the result of processing a message is stored
+// once, however often it is delivered. If the message has already returned to its mailbox, Update
+// changes nothing and returns ErrLost.
 func (tx *Tx) Ack(m *Message) {
 	m.tried.Store(true)
 	tx.others = append(tx.others, Step{Kind: Consume, Key: m.box.name[0], Seen: m.number, Token: m.token, database: m.database})

@@ -10,29 +10,26 @@ import (
 	"weensydb/internal/handshake"
 )
 
-// Update changes several items at one instant, depending on what is in them. It
-// reads keys as of one instant and gives them to f, which decides. What f has
-// changed is committed if nobody else has changed what f has looked at; otherwise
-// nothing happens, and f is called again with what is there then, after a pause,
-// until ctx ends. So f must do nothing that cannot be repeated.
+// Update runs f as an optimistic transaction over keys. It reads a consistent snapshot of the keys,
+// calls f, and commits f's changes atomically if no key that f read has changed since. After a
+// conflict it pauses and calls f again with a new snapshot, until ctx is done, so f must be safe to
+// run more than once.
 //
-// If f returns an error, Update returns the same, and nothing has happened. If f
-// changes nothing it has seen a consistent state, and is called once. At most about
-// 1,000 keys and 8 MiB of values can take part, where a key that f has found to have no item
-// counts twice; beyond that it is ErrTooLarge.
+// If f returns an error, Update commits nothing and returns that error. If f makes no changes, it
+// is called only once. A transaction is limited to about 1,000 keys and 8 MiB of values, where a
+// key that f found missing counts twice. A larger one fails with ErrTooLarge.
 func (cl *Client) Update(ctx context.Context, keys []string, f func(tx *Tx) error) error {
 	return Transact(ctx, network{cl}, "", keys, f)
 }
 
-// A Transactor is where Transact reads and commits: a database on the network, or
-// one in the program. Its errors are those of an OpError, without that around them.
+// A Transactor is the database, remote or embedded, on which [Transact] runs. Its errors are not
+// wrapped in an OpError.
 type Transactor interface {
-	// ReadAll returns the items of those keys that have one, all as of one instant.
+	// ReadAll returns a consistent snapshot of keys, and omits the missing ones.
 	ReadAll(ctx context.Context, keys []string) (map[string]Item, error)
 
-	// Commit carries out all steps at one instant, or none: then it returns
-	// ErrAborted if the condition of one does not hold. If there is a name, they are only
-	// prepared under it.
+	// Commit applies all steps atomically. If a step's condition does not hold, it applies none and
+	// returns ErrAborted. If name is not empty, it only prepares the steps under that name.
 	Commit(ctx context.Context, name string, steps []Step) error
 }
 
@@ -42,7 +39,7 @@ const (
 	maxRetry   = 50 * time.Millisecond
 )
 
-// Transact is Update on t or, if there is a name, Prepare: the methods of these names call it.
+// Transact implements Update on t or, if name is not empty, Prepare.
 func Transact(ctx context.Context, t Transactor, name string, keys []string, f func(tx *Tx) error) error {
 	fail := func(err error) error { return &OpError{"Update", strings.Join(keys, " "), err} }
 	if name != "" {

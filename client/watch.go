@@ -27,19 +27,18 @@ func (cl *Client) Position(ctx context.Context) (uint64, error) {
 	return c.answers[0].id, nil
 }
 
-// Watch follows the committed changes of the keys that begin with prefix, in order. The first
-// Event has no changes and gives the starting position. Expiry causes no Event.
+// Watch yields the committed changes to the keys that begin with prefix, in order. The first Event
+// has no changes and gives the starting position. Expiry causes no Event.
 //
-// A watch has its own connection. If that breaks or falls silent, if the server restarts or the
-// leader changes, or if the loop is too slow and the server disconnects it, the watch resumes by
-// itself, for as long as it takes, without a gap or a duplicate. Only the start is limited by
-// Config.Timeout.
+// A watch has its own connection. If that breaks or times out, if the server restarts or the leader
+// changes, or if the server disconnects a slow reader, the watch resumes automatically without a
+// gap or a duplicate. It retries indefinitely; Config.Timeout limits only the start.
 //
-// It never continues in another database, but ends with ErrOtherDatabase. That includes a start
-// After a position that this Client has recently returned; for other positions, use WithIdentity.
+// A watch never resumes in another database, but ends with ErrOtherDatabase. The same check applies
+// to a start After a position that this Client recently returned; for others, use WithIdentity.
 //
-// Unless the loop is left, the last pair is an error: ErrCompacted, ErrNoLog, ErrDenied, ErrAuth,
-// ErrKey, ErrClosed, that of ctx, or one that says that the server's reply is invalid.
+// The sequence ends only with an error: ErrCompacted, ErrNoLog, ErrDenied, ErrAuth, ErrKey,
+// ErrClosed, the context's error, or an error for an invalid reply.
 func (cl *Client) Watch(ctx context.Context, prefix string, options ...WatchOption) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		w := watcher{client: cl, prefix: prefix, yield: yield}

@@ -1,5 +1,5 @@
-// Package listen is what all listeners of the house have in common: sockets that
-// somebody who was killed has left behind, and who can reach them.
+// Package listen has the helpers that all listeners share. It opens Unix sockets, replacing stale
+// ones that a killed process has left, and tells whether a host is a loopback address.
 package listen
 
 import (

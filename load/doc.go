@@ -1,24 +1,21 @@
-// Package load puts a load on a server and measures what comes of it: WeensyDB,
-// a memcached, or Redis. "weensydb bench" and the comparisons below bench/ are
-// thin shells around it.
+// Package load is a load generator for WeensyDB, memcached and Redis. "weensydb bench" and the
+// comparisons under bench/ are thin wrappers around it.
 //
 //	Start ─> worker (one thread) ─> poller ─> sockets ─> server
 //	            │ draws keys, writes requests, checks every reply
-//	            └─> tally <── Take: a Result of what was since the last Take
+//	            └─> tally <── Take: the Result since the last Take
 //
-// An operation is a read of one or more keys, a set, a transaction, or a lock and
-// its release. A connection sends a batch of operations in one write, and the
-// next batch when all replies are there. In a closed loop that is at once. In an
-// open loop operations are due at a given rate, whatever the server does, and
-// their latency counts from then: a server that stalls delays all that were due
-// meanwhile, and each of them says so. (To count from when a request could be
-// sent hides that: "coordinated omission".)
+// An operation is a read of one or more keys, a set, a transaction, or a lock and its release. A
+// connection sends a batch of operations in one write, and waits for all replies before the next
+// batch. In a closed loop, it then sends immediately. In an open loop, operations are scheduled at
+// a fixed rate and their latency counts from the scheduled time, so a stall shows in every
+// operation that it delays. Counting from the actual send would hide that (coordinated omission).
 //
-// What the generator takes of a shared machine is missing to the server. So there
-// is a thread for many connections, no goroutine for each, and nothing is
-// allocated for an operation.
+// On a shared machine the generator competes with the server for CPU time. It therefore uses one
+// thread for many connections, instead of a goroutine for each, and allocates nothing per
+// operation.
 //
-// It does not use package wire: a generator that shared the server's parser would
-// share its mistakes. protocol.go and binary.go are all that it knows of the protocols.
-// Only the TLS handshake and the login are those of the other clients.
+// It does not use package wire, because a generator that shared the server's parser would share its
+// bugs. protocol.go and binary.go implement the protocols. Only the TLS handshake and the login are
+// shared with the other clients.
 package load

@@ -1,69 +1,65 @@
-// Package lock is the state of the locks and mailboxes with which clients
-// coordinate. It knows no clock, log, goroutine or client: its owner guards a Table
-// with one lock, and passes in the time and the positions of what it has logged.
+// Package lock is the state machine for locks and mailboxes. It has no clock, log, goroutine or
+// connection: its owner guards a [Table] with one mutex, and passes in the time and the log
+// positions.
 //
 // # A request
 //
 //	r := Request{Op: Lock, Names: []string{"a"}, TTL: 5000, Wait: 1000}
-//	d := t.Decide(&r, now)                  computes the answer, changes nothing
+//	d := t.Decide(&r, now)                  computes the result, changes nothing
 //	t.Wait(&r, handle, now)                 if d.Status is Busy, and r may wait
 //	position := append d.Effect to the log  if it has one
-//	t.Apply(&d, position, now)              makes it true, cannot fail
+//	t.Apply(&d, position, now)              applies the effect, cannot fail
 //
-// The Table stays locked meanwhile. If the log has no room, nothing has happened, and
-// the request is decided again later.
+// The Table stays locked throughout. If the log has no space, nothing has changed, and the request
+// is decided again later.
 //
-// In a transaction, Fence and Ack are decided with its other conditions; if all hold,
-// the effects go into one record, and are applied together.
+// In a transaction, Fence and Ack are decided with its other conditions. If all hold, the effects
+// go into one record, and are applied together.
 //
-// After each request, and when Due says so, the owner calls Next until there is
-// nothing left, and treats what it decides in the same way. It expires leases and
-// answers those who wait. So all that time and queues do goes through the log as
-// well, and the log alone gives the state again.
+// After each request, and at the time that Due reports, the owner calls Next until it returns
+// nothing, and handles each decision in the same way. Next expires leases and answers waiters.
+// Changes caused by time and by queues are thus logged too, and the log alone reproduces the state.
 //
 // # Terms
 //
-//	lock      a name that somebody holds or waits for; others take no memory
-//	grant     what a Lock gives: one name or several, for a lease
-//	fence     the number of a grant: the position of its record. Whatever the lock
-//	          protects must refuse a fence that is not the present one, for a client
-//	          that was asleep may not know that its lease is over
-//	mailbox   messages, and those who wait for one
-//	token     the position at which a message was lent: only its last taker can
+//	lock      a name that has a holder or a waiter; other names take no memory
+//	grant     the result of Lock: a lease on one or more names
+//	fence     a grant's fencing token: the position of its record. The protected resource
+//	          must reject a stale one, because a paused client may not know that its
+//	          lease has expired
+//	mailbox   a queue of messages, and its waiters
+//	token     the position at which a message was leased; only the latest lease can
 //	          acknowledge it
 //	waiter    a request in the queue of each of its names, in memory only
-//	answer    what a request with an ID was told, so that it can be repeated
+//	answer    the saved result of a request with an ID, which a retry gets again
 //
 // # A picture
 //
 //	lock       a          b          c          d
-//	held by    17         17         12         nobody
+//	held by    17         17         12         none
 //	first      w1 {a}     w2 {b,c}   w2 {b,c}   w3 {c,d}
 //	then       w4 {a,b}   w4 {a,b}   w3 {c,d}   w5 {d}
 //
 // When 17 ends, w1 gets a. When 12 has ended as well, w2 gets b and c, and so on.
 //
-// # Who is next
+// # Fairness
 //
-// A waiter stands in the queue of each of its names, and gets all of them at once,
-// when each is open and it is the first in each of these queues. Nobody, waiting or
-// new, takes a name before which another waits. Therefore:
+// A waiter joins the queue of each of its names. It acquires all of them atomically, once each is
+// free and it is first in each queue. No request, waiting or new, overtakes a waiter. Therefore:
 //
-//   - Order: of two that wait and have a name in common, the earlier is granted first.
-//   - No deadlock: all queues are in the order of arrival, so that a waiter waits
-//     for earlier ones and for holders only, and holders wait for nothing: what they
-//     hold was granted at once, and ends with its lease.
-//   - No starvation: those before a waiter only become fewer. The oldest of all is
-//     first everywhere, and gets its names when those who hold them now have ended;
-//     nobody else can take them.
+//   - Order: of two waiters that share a name, the earlier is granted first.
+//   - No deadlock: all queues are in order of arrival, so a waiter waits only for earlier
+//     waiters and for holders. Holders wait for nothing: their names were granted together,
+//     and are released when the lease ends.
+//   - No starvation: the set of requests ahead of a waiter only shrinks. The oldest waiter is
+//     first in all its queues, and gets its names when the current grants end.
 //
-// The price is that a lock may stand idle, as d does, since its first waiter waits for
-// another as well. Two simpler rules lost. If those who can go may pass, then who
-// wants two names may wait for ever while others take them in turns. If names are
-// taken one by one, in a global order, there is no deadlock either, but the lease on the
-// first runs out while its holder waits for the rest.
+// The cost is that a lock may be idle, as d is above, while its first waiter waits for another. The
+// simpler rules are worse. If requests could overtake, a waiter for two names could starve while
+// others take them alternately. Acquiring names one by one in a global order also avoids deadlock,
+// but the lease on the first can expire while its holder waits for the rest.
 //
-// A mailbox has the same queue: it is open when it has a message.
+// A mailbox uses the same queue: it counts as free when it has a message.
 //
 // # Order of messages
 //
@@ -76,42 +72,40 @@
 //
 // # Time
 //
-// Only Next ends a lease, and only if the time for it has come; until then a late
-// Renew or Unlock succeeds, which is harmless, since nobody else was granted
-// anything. So the owner may call Next late, but the time that it passes in must not
-// run ahead: its clock follows the seconds that pass, whatever happens to the date.
-// (What was read before another's time counts as that: time does not go back.)
-// No effect has a time in it. After Restart, every lease begins anew.
+// Only Next expires a lease, and only when it is due. Until then a late Renew or Unlock succeeds,
+// which is harmless because no other grant has been made. The owner may therefore call Next late,
+// but its clock must be monotonic and must not run fast. A time earlier than one already seen
+// counts as that one. Effects contain no timestamps. After Restart, every lease starts again at its
+// full duration.
 //
 // # Invariants
 //
-//	L1  at most one grant holds a name, whoever believes to
-//	L2  the fences of a name grow, for ever
-//	L3  nobody is granted a name for which an earlier request waits
-//	L4  a grant is renewed and given back by its fence alone
+//	L1  at most one grant holds a name, whatever its clients believe
+//	L2  the fencing tokens of a name always increase
+//	L3  no request is granted a name for which an earlier request waits
+//	L4  a grant is renewed and released by its fencing token alone
 //	L5  no lease ends early
-//	L6  a grant holds all of its names, from its beginning to its end
-//	L7  who waits, waits for a holder or for one who came before
-//	L8  the effects, applied in order, give the same state again
-//	L9  a repeated request with an ID gets the grant or the place of the first
+//	L6  a grant holds all of its names for its whole duration
+//	L7  a waiter waits for a holder or for an earlier waiter
+//	L8  replaying the effects in order reproduces the state
+//	L9  a retry of a request with an ID gets the grant or the place of the original
 //	M1  a message goes to one receiver at a time; once received or acknowledged, to none
-//	M2  what is given out is the oldest message there; a requeued one counts as new
-//	M3  a message is there until it is received or acknowledged
-//	M4  only its last taker acknowledges a message
+//	M2  the oldest available message is delivered first; a requeued one counts as new
+//	M3  a message is kept until it is received or acknowledged
+//	M4  only the latest lease of a message can acknowledge it
 //
-// The tests explore every order of events for three clients and two locks, or a
-// mailbox, to the end, and must find what is wrong with variants that break each of
-// these.
+// The tests explore every interleaving for three clients and two locks, or a mailbox, and must
+// catch a mutant for each invariant.
 //
-// # Between two phases
+// # Prepared transactions
 //
-// A prepared transaction has promised that it can commit, so the grants that it is fenced
-// by must not end, nor the messages that it acknowledges come back. Pin stops their leases,
-// and who would end one is answered Bound. After Unpin the lease begins anew.
+// A prepared transaction must remain able to commit, so the grants that fence it must not end, and
+// the messages that it acknowledges must not be redelivered. Pin suspends their leases, and a
+// request that would end one gets the status Bound. After Unpin the lease starts again.
 //
 // # Reading the package
 //
-// request.go and effect.go say what goes in and out, table.go has the steps,
+// request.go and effect.go define the input and output, table.go has the steps,
 // waiter.go the queues, grant.go and mailbox.go what each operation means, pin.go what
 // prepared transactions add. index.go orders the names, and owner.go separates users.
 package lock

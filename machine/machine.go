@@ -1,24 +1,24 @@
-// Package machine is the contract of a pure protocol core.
+// Package machine defines the interface of a protocol core: a pure state machine that takes an
+// event and returns effects.
 //
-// A distributed protocol is a state machine: it takes an event, and says what is
-// to be done. It has no goroutine, clock, randomness or I/O inside, and does not
-// go through maps, whose order is random: the same events give the same effects,
-// for ever. A test reads the source of every core for that.
+// A core has no goroutines, clock, randomness or I/O, and does not iterate over maps, whose order
+// is random. The same events therefore always produce the same effects. A test checks the source of
+// every core for these rules.
 //
-// So one core runs in several worlds: package peer/node gives it sockets, a log
-// and timers, package sim a world in which a seed repeats everything.
+// The same core runs in two environments. Package peer/node gives it sockets, a log and timers, and
+// package sim runs it in a deterministic simulation.
 //
 //	event:   a recovered log, a message, a timer, or a command
 //	  |
 //	  v
-//	Step --> effects, carried out in this order:
+//	Step --> effects, executed in this order:
 //	         1. records are persisted, and synced
 //	         2. messages are sent
 //	         3. timers are set
 //	         4. the program is notified
 //
-// A machine may crash between any two of them. What it has sent or told anybody
-// is then in its log.
+// A node may crash between any two effects. The records behind every message and notification are
+// in its log by the time that it is sent.
 package machine
 
 import "time"

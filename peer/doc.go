@@ -1,5 +1,5 @@
-// Package peer lets programs coordinate without a server: they speak to each other, and agree
-// by a classic algorithm who may enter. Each program is a peer, and knows the addresses of all:
+// Package peer provides distributed locks and leader election without a server. Each program is a
+// peer, and knows the addresses of all the others:
 //
 //	p, err := peer.Join(peer.Config{ID: "2", Peers: addresses, Dir: "peer-2"})
 //	...
@@ -8,29 +8,29 @@
 //	...
 //	defer grant.Unlock(ctx)
 //
-// The default algorithm is that of Ricart and Agrawala (1981): who wants to enter asks all others, and
-// each replies when it does not want to itself, or asked later. That costs 2(N-1) messages, and
-// nobody is in charge. As it was published, one peer that dies holds up all others. So there is
-// an extension: a majority goes on without those that are silent. Package peer/mutex has both,
-// as pure machines; package peer/node brings them to sockets.
+// The default algorithm is that of Ricart and Agrawala (1981). A peer that wants the lock asks all
+// others, and each replies unless it holds the lock or requested it earlier. That costs 2(N-1)
+// messages and needs no coordinator. In the published algorithm one failed peer blocks all others,
+// so this package extends it: a majority continues without unresponsive peers. Package peer/mutex
+// has both versions as pure state machines, and package peer/node runs them over sockets.
 //
 // Config.Algorithm selects a coordinator or a token ring instead, or the bully algorithm for
-// Peer.Elect. These elect a leader with package peer/election. They are as safe, but a broken
+// Peer.Elect. These elect a leader with package peer/election. They are equally safe, but a broken
 // link between two live peers can block them.
 //
-// Use package client, and a server, if there can be one: its locks need no majority, survive
-// restarts of all, and come with transactions that refuse a holder who is late.
+// If you can run a server, prefer package client. Its locks need no majority, survive a restart of
+// every process, and can fence transactions against a stale holder.
 //
-// What is promised:
+// The guarantees are:
 //
-//	P1  one Grant of a lock is held at a time, among all peers; its holder is told by Lost
-//	    before another can have it, unless it sleeps
-//	P2  fences grow with every Grant of a lock
-//	P3  as long as those who run are a majority and hear each other, who waits gets the lock; if
-//	    single links are broken, they look for a majority with all its links, and the others wait
+//	P1  at most one Grant of a lock is held at a time, among all peers; Lost notifies its
+//	    holder before another peer can acquire it, unless the holder's process is paused
+//	P2  fencing tokens increase with every Grant of a lock
+//	P3  while the running peers are a connected majority, every waiter gets the lock; if single
+//	    links are broken, they look for a fully connected majority, and the others wait
 //
-// P1 cannot hold for a process that is stopped: what the lock protects should refuse fences that
-// are smaller than one that it has seen. With Config.Classic, P2 and P3 hold only if nobody dies
-// or leaves before all are done, and P1 only if such a one is not started again meanwhile: it has
-// forgotten whom it has replied to.
+// P1 cannot hold for a paused process, so the protected resource should reject fencing tokens below
+// the highest that it has seen. With Config.Classic, P2 and P3 hold only if no peer fails or leaves
+// before all have finished, and P1 only if such a peer is not restarted meanwhile, because it
+// forgets which requests it has answered.
 package peer

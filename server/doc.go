@@ -1,34 +1,36 @@
-// Package server is the database on a network: listeners, connections, and the
-// limits that keep one client from hurting another.
+// Package server serves a database over the network. It manages listeners and connections, and
+// enforces the limits that isolate clients from each other.
 //
 // # The life of a request
 //
-//	driver                 reads bytes into the session's buffer
-//	Session.Step           parses a request (package wire)
-//	Session.authorize      refuses what the user may not do
-//	Session.plan           translates it for the database
-//	Backend.Execute        runs it atomically, now or after a wait
-//	Session.encode         puts the reply into the session's output
-//	Session.mark           notes the log position that the reply rests on
-//	Session.settle         lets it go once the log is stable up to there
-//	driver                 writes it
+//	driver             reads bytes into the session's buffer
+//	Session.Step       parses a request (package wire)
+//	Session.authorize  checks the user's rights
+//	Session.plan       translates it into a store.Request
+//	Session.submit     passes it to the backend, which answers now or completes a ticket later
+//	Session.encode     appends the reply to the session's output
+//	Session.mark       records the barrier that must be stable before the reply is sent
+//	Session.settle     releases the reply once it is
+//	driver             writes it
 //
-// A Session is a state machine that does not know its driver: no goroutine, no
-// socket, no clock. There are two drivers. On Linux event loops have all
-// sockets (loop_linux.go: a round; sock_linux.go: a turn of a connection; desk.go:
-// what the connections of a loop share). The portable one is a goroutine per
-// connection (conn.go). To the Server both kinds of connection are peers
-// (roster.go).
+// The backend is an implementation of the contract in internal/backend. An [Executor] that a
+// program supplies is adapted to that contract (executor.go).
+//
+// A [Session] is a state machine with no goroutine, socket or clock, and is independent of its
+// driver. There are two drivers. On Linux, event loops own all sockets (loop_linux.go,
+// round_linux.go, turn_linux.go and sock_linux.go), and the connections of a loop share a session
+// and buffers (desk.go). The portable driver has a goroutine per connection (conn.go). The [Server]
+// tracks both kinds of connection through one interface (roster.go).
 //
 // # Limits
 //
-// Of one connection: a request line (wire.MaxLine), a value (MaxItemSize), the
-// replies that may wait (highWater and one value), the requests per turn, the
-// time for a request, for a reply, and for idling. Of all connections together:
-// their number, and the memory of their buffers beyond a few KiB each (Buffers).
+// Each connection is limited in the length of a request line (wire.MaxLine), the size of a value
+// (MaxItemSize), its unsent replies (highWater plus one value) and its requests per turn. It has
+// request, write and idle timeouts. All connections together are limited in number, and in buffer
+// memory beyond a few KiB each ([Buffers]). Package internal/admission does that accounting.
 //
 // # Locks
 //
-// Server.mu guards the listeners and the connections, and loop.mu who was woken. They are
-// held for a few steps in memory, never across a system call.
+// Server.mu guards the listeners and the connections, and loop.mu a loop's list of woken
+// connections. They are held only briefly, and never across a system call.
 package server

@@ -1,36 +1,36 @@
-// Package stable is the stable log: records that are on disk before anything
-// that rests on them is said aloud; and the snapshots of what they left, so that
-// the log does not grow for ever. It knows nothing of what either means.
+// Package stable is the write-ahead log. A record is durable before anything that depends on it is
+// acknowledged, and snapshots allow the log to be truncated. The contents of records and snapshots
+// are opaque to this package.
 //
 // # A record
 //
-//	Reserve  takes room in segments that exist, in memory and among the numbers
-//	         claimed; may refuse or tell to wait, and nothing has changed yet
-//	Append   copies the record to the batch that is being filled and returns its
-//	         position; never blocks, never fails
-//	writer   one goroutine; takes the batch, writes it, syncs it
-//	Stable   has then reached the position, and who waits for it is woken
-//	Read     finds the record of a stream again, in memory or on disk
+//	Reserve  reserves space in existing segments and in memory, and claimed numbers;
+//	         may fail or ask the caller to wait, and has then changed nothing
+//	Append   copies the record to the current batch and returns its position;
+//	         never blocks, never fails
+//	writer   one goroutine; takes the batch, writes it, syncs it (group commit)
+//	Stable   has then reached the position, and its waiters are woken
+//	Read     retrieves a record of a stream, from memory or from disk
 //
 // # Terms
 //
-//	position  the number of a record; from 1, rising by one
+//	position  a record's log sequence number; starts at 1 and increases by one
 //	batch     the records of one write and one sync
-//	segment   a file that is created at its full size, filled with zeros
-//	spare     a segment in which there is no batch yet
-//	claim     a promise on disk that numbers up to some limit may have been given
-//	control   the file of the claims, and of where a clean stop ended the log
-//	blank     nothing but zeros
-//	torn      written in part when the power went
-//	stream    the records of one writer among several, as those of a Raft group
+//	segment   a log file, created at its full size and filled with zeros
+//	spare     a segment that has no batch yet
+//	claim     a durable upper limit on the numbers that may have been assigned
+//	control   the file that has the claims, and the end of the log after a clean stop
+//	blank     all zeros
+//	torn      partly written at a power failure
+//	stream    the records of one writer among several, such as a Raft group
 //	index     the number that a stream's writer gives a record; see Streams
-//	locator   where a record of a stream is, and its checksum; in memory
-//	snapshot  a file that holds what all records up to a position left
-//	block     a part of a snapshot, checked and compressed by itself
-//	meta      bytes of the caller's in a snapshot, beside its blocks
-//	footer    the last block, which proves that the snapshot is whole
-//	cutoff    where the log begins, since a snapshot holds what was before
-//	backup    the bytes of a snapshot, somewhere else
+//	locator   the location and checksum of a stream's record; in memory
+//	snapshot  a file with the state that results from all records up to a position
+//	block     a part of a snapshot, checksummed and compressed separately
+//	meta      the caller's metadata in a snapshot, apart from its blocks
+//	footer    the last block, which proves that the snapshot is complete
+//	cutoff    the start of the log; a snapshot covers everything before it
+//	backup    a copy of a snapshot outside the directory
 //
 // # On disk
 //
@@ -42,9 +42,9 @@
 //	DIR/0000000000000002.log
 //	DIR/0000000000000117.snap a snapshot, by its position; most often there is one
 //	DIR/0000000000000117-1.snap  its successor at the same position, if it was open and could not be replaced
-//	DIR/incident              what a Log knew when its files were changed; see incident.go
+//	DIR/incident              the Log's state when another program changed its files; see incident.go
 //	DIR/*.discarded           copies of invalid tails; never read
-//	DIR/new.tmp               a file that is being made; removed by Open
+//	DIR/new.tmp               a file that is being created; removed by Open
 //	DIR/snapshot.tmp          a snapshot that is being written; removed by Open, which refuses if there is nothing else
 //
 // A segment:
@@ -59,7 +59,7 @@
 //	        12 zeros, 4 bytes      40 its size
 //	        16 identity of the log
 //
-// The header holds no first position, since segments are made ahead: that is in
+// The header holds no first position, because segments are preallocated. That is in
 // the first batch.
 //
 // A batch:
@@ -68,15 +68,15 @@
 //	 8 position of the first record  28 flags: 1 = numbers were left out before it
 //	16 number of records, 4 bytes    32 checksum of the payload
 //	20 length of the payload, 4      36 checksum of 0..35
-//	40 payload: records, one behind the other
+//	40 payload: consecutive records
 //
 // A record, with numbers as unsigned varints:
 //
 //	stream | index | kind, 1 byte | length | payload
 //
 // The control file is 8192 bytes, with a copy at 0 and one at 4096. One is
-// written and synced, and then the other: one of them is always whole, and
-// damage to one of two that are equal harms nothing.
+// written and synced, and then the other: one of them is always intact, and
+// corruption of one of two equal copies is harmless.
 //
 //	 0 magic "weensyCT"       40 newest segment known    80 \  where a clean stop
 //	 8 version, 4 bytes       48 positions claimed up to 88  > ended: segment,
@@ -98,7 +98,7 @@
 //
 //	+---------+-------+-------+-- ... --+----------+--------+
 //	| header  | block | block | block   | meta     | footer |
-//	| 64      | one behind the other    | a block  | 104    |
+//	| 64      | consecutive             | a block  | 104    |
 //	+---------+-------+-------+-- ... --+----------+--------+
 //
 //	header:  0 magic "weensySN"    16 identity of the log    32 zeros
@@ -120,9 +120,9 @@
 //	16 IDs claimed up to              48 offset of the meta's block
 //	24 number of blocks before it     56 zeros
 //
-// The position and the claims are known when the blocks have been written. So they
-// are at the end, where who opens the file finds them at once, and who reads it as a
-// stream comes to them.
+// The position and the claims are known only after the blocks have been written. So they
+// are in the footer, which a reader of the file finds directly, and a reader of a stream
+// reaches last.
 //
 // Magic, version and checksum of a header stay where they are in every version.
 //
@@ -130,142 +130,127 @@
 // (Options.Member), where it is 2 with the same layout. A log has version 2 as soon as
 // its control file or its newest snapshot has, so one rename converts it.
 //
-// # Damage and torn tails
+// # Corruption and torn tails
 //
-// One batch is in flight: batch n+1 is written when batch n has been synced, so
-// that anything of batch n+1 proves that n was whole. Hence, at the first batch
-// that is not valid: if anything valid follows, or anything at all behind its
-// end or in a later segment, the disk has lost what it had promised. That is
-// damage, and Open refuses. Otherwise the batch was in flight at the crash, or was
-// synced and damaged later; nothing on disk tells which. Open warns, copies the tail to
-// a file, and overwrites it with zeros, synced, so that nothing of it can come back.
-// After a clean stop the control file knows where the log ends, and every
-// difference is damage. A segment that is shorter than its header says is always
-// damage, since it was synced at its full size before it got its name.
+// Only one batch is in flight: batch n+1 is written after batch n has been synced, so any part of
+// batch n+1 proves that n was complete. Consider the first invalid batch. If a valid batch follows
+// it, or any data beyond its end or in a later segment, the disk has lost synced data. That is
+// corruption, and Open fails. Otherwise the batch was either in flight at the crash, or synced and
+// corrupted later; the two cases are indistinguishable. Open logs a warning, copies the tail to a
+// file, overwrites it with zeros and syncs, so that no part of it can reappear. After a clean stop
+// the control file records where the log ends, and any difference is corruption. So is a segment
+// that is shorter than its header says, because it was synced at its full size before it was named.
 //
-// The last batch of an unclean stop may have been read from memory that the disk
-// has not seen (the process was killed, the machine went on). After a failed sync
-// the kernel even considers that memory clean. So Open writes the batch again and syncs
-// it before anything is appended. It always rewrites the control file.
+// After an unclean stop, the last batch may have been read from the page cache without being on
+// disk (the process was killed, but the machine kept running). After a failed sync, the kernel even
+// considers those pages clean. So Open rewrites and syncs the batch before anything is appended. It
+// always rewrites the control file.
 //
 // # Numbers
 //
-// Positions and item IDs are claimed ahead, a block at a time, in the control
-// file; a number is given only when its claim has been synced. An unclean stop
-// may have lost records whose numbers somebody has seen: numbering goes on above
-// the claim. After a clean stop it goes on exactly where it ended, because Open
-// durably takes back "clean" before it gives a number.
+// Positions and item IDs are claimed in advance, in blocks, in the control file. A number is
+// assigned only after its claim has been synced. An unclean stop may have lost records whose
+// numbers clients have seen, so numbering resumes above the claim. After a clean stop it resumes
+// exactly where it ended, because Open durably clears the clean flag before it assigns a number.
 //
 // # Snapshots
 //
-// A snapshot gets its name in this order, so that a crash between any two steps
-// loses nothing:
+// A snapshot is installed in these steps, so that a crash between any two loses nothing:
 //
-//	1  snapshot.tmp is written, synced a piece at a time, and closed
-//	2  the log is made durable up to the snapshot's position, whatever its mode
+//	1  snapshot.tmp is written, synced incrementally, and closed
+//	2  the log is synced up to the snapshot's position, in every durability mode
 //	3  snapshot.tmp is renamed, and the directory synced
-//	4  the control file says the new cutoff
+//	4  the control file records the new cutoff
 //	5  segments and snapshots before it are removed, and the directory synced
 //
-// Open goes on from the newest snapshot, and hands out the records after it. If
-// that is later than the control file knows, the crash came between 3 and 4: the
-// snapshot is whole, because of 1, and the log has what comes after it, because of 2.
-// If it is damaged, Open refuses: an older one may lack what the log does not have any
-// more. If the log ends before the snapshot's position, the disk has lost what 2 had
-// promised, and that is damage too. Files before the cutoff are removed unread.
+// Open starts from the newest snapshot, and replays the records after it. If that snapshot is newer
+// than the one in the control file, the crash came between steps 3 and 4: the snapshot is complete
+// because of step 1, and the log has the later records because of step 2. If the snapshot is
+// corrupt, Open fails, because the records that an older one needs may have been removed. If the
+// log ends before the snapshot's position, the disk has lost what step 2 synced, which is
+// corruption too. Files before the cutoff are removed unread.
 //
-// What the disk refuses in 1, or the renaming, is the failure of the snapshot alone,
-// since nothing rests on it: it is removed, and the log goes on. If the directory or
-// the control file cannot be synced, the log fails; but a directory that finds no
-// room for its names fails the snapshot only. What cannot be removed in 5 stays for
-// the next time.
+// An error in step 1 or in the rename fails only the snapshot, since nothing depends on it yet: it
+// is removed, and the log continues. If the directory or the control file cannot be synced, the log
+// fails, except that a directory with no space for its entries fails only the snapshot. Files that
+// step 5 cannot remove are left for the next snapshot.
 //
-// The segment with the last batch is never dropped: it says where the log ends. The
-// cutoff keeps the checksum that the first batch behind it names.
+// The segment with the last batch is never removed, because it shows where the log ends. The cutoff
+// stores the checksum to which the first batch after it refers.
 //
-// Options.Retain keeps the cutoff behind the snapshot, so that a Reader finds recent
-// records. Open verifies those segments, and does not hand out their records. If the
-// disk is full, the next snapshot begins by taking steps 4 and 5 for them.
+// Options.Retain keeps the cutoff earlier than the snapshot, so that a Reader can find recent
+// records. Open verifies those segments, but does not replay them. If the disk is full, the next
+// snapshot first removes them with steps 4 and 5.
 //
-// A backup that is restored gets an identity of its own, lest the segments of two
-// logs be mistaken for each other's, and numbers above the claims in its footer, and
-// above 2^40 more: the server that it is from went on after it was taken.
+// A restored backup gets a new identity, so that the segments of two logs cannot be confused. Its
+// numbers start more than 2^40 above the claims in its footer, because the original server kept
+// assigning numbers after the backup was taken.
 //
 // # Streams
 //
-// Stream 0 is the Table's. It is not indexed and costs nothing: a Reader finds a
-// position by scanning the batch headers of one segment. Of the others the
-// log holds a list of locators in memory, 24 bytes for a record.
-// There are as many as the segments have records; what was cut
-// is not counted. What was in a segment that was dropped is forgotten: the stream
-// begins later, or has no records.
+// Stream 0 belongs to the Table. It is not indexed and has no overhead: a Reader finds a position
+// by scanning the batch headers of one segment. For the other streams the log keeps a locator of 24
+// bytes in memory for each record in the segments, except truncated ones. When a segment is
+// removed, its locators are too: the stream then starts later, or is empty.
 //
-// A stream begins with any index and has no gaps. A record at an index that it
-// has cuts the suffix: the stream forgets all from there on, and goes on with the
-// new record. The bytes stay in the log, and Open, which goes through the records
-// in the same order, forgets the same. What a crash took was never in the stream,
-// so that one may end before an index that was appended, even after a record that
-// had cut others was lost: then the others are back, as they were before it.
+// A stream can start at any index, and has no gaps. Appending at an existing index truncates the
+// stream from that index on, and continues with the new record. The truncated bytes stay in the
+// log, and Open, which replays the records in the same order, discards the same ones. Records that
+// a crash loses count as never appended. A stream may thus end before an index that was appended,
+// and if the lost record had truncated others, those reappear.
 //
-// Read looks in the batches in memory first, and then in the segment. There it
-// reads one record, and compares the checksum that the locator has: to check the
-// batch's, all of a batch would be read for each of its records. Segments are
-// opened anew to be read, and a few are kept open.
+// Read looks in the batches in memory first, and then in the segment. There it reads one record and
+// verifies it against the locator's checksum, because verifying the batch's would mean reading the
+// whole batch for each record. Segments are opened separately for reading, and a few are kept open.
 //
-// # Why not something simpler
+// # Alternatives
 //
-// Claims as records of the log would have to be synced in durability modes that
-// sync nothing, and repeated in every segment once old ones are dropped. An end
-// mark as a batch of the log would be taken for the end again after a crash that
-// lost what was appended behind it. Appending to a growing file makes every sync
-// write the file's length too, and so does a segment that was only fallocated,
-// whose blocks are converted at their first write. To read records back through
-// the files that the writer has open, they would have to be counted, or never be
-// closed.
+// Claims as log records would have to be synced even in durability modes that do not sync, and
+// repeated in every segment once old ones are removed. An end marker in the log would be mistaken
+// for the end again after a crash that lost the batches after it. Appending to a growing file makes
+// every sync write the file's length too. A segment that was only fallocated has a similar cost,
+// because its blocks are converted at their first write. Reading through the writer's open files
+// would require reference counts, or never closing them.
 //
-// A position at the front of a snapshot would have to be written there last, and a
-// stream cannot go back. To fall back to the snapshot before one that is damaged, the
-// segments since then would have to stay.
+// A position at the start of a snapshot would have to be written last, and a stream cannot seek.
+// Falling back from a corrupt snapshot to the previous one would require keeping the segments since
+// then.
 //
 // # Locks
 //
-// Log.mu guards what is in memory, reopened.mu the list of the files that Read has
-// opened, SnapshotWriter.mu where its next block goes, watchedDir.mu the list of
-// watched files. None is held while the file
-// system is called, nor while somebody is woken, nor together with another: the build tag lockcheck checks it. A
-// caller may hold its own locks when it calls Reserve, Append, ID, Release or
-// Bounds; those never block. Read does.
+// Log.mu guards the in-memory state, reopened.mu the list of files that Read has opened,
+// SnapshotWriter.mu the offset of its next block, and watchedDir.mu the list of watched files. None
+// is held during a file system call, while waking a goroutine, or together with another; the build
+// tag lockcheck checks that. A caller may hold its own locks when it calls Reserve, Append, ID,
+// Release or Bounds, which never block. Read does block.
 //
 // # Invariants
 //
-//	I1  a batch is written only when the one before it has been synced
-//	I2  positions rise by one, except that a flagged batch may leave some out
-//	I3  a position or ID is given only below a synced claim, and once
-//	I4  in mode Always nothing is stable that was not synced
-//	I5  a segment is used only when it and its directory entry were synced
-//	I6  a record for which room was reserved finds room
-//	I7  behind the last batch there is nothing but zeros, synced, before
-//	    anything is appended
-//	I8  the indexes of a stream other than 0 leave no gap
-//	I9  Read returns what was appended last at an index and not cut before it was
-//	    called, byte for byte, or an error
-//	I10 a snapshot has its name only when it and the log up to its position were
-//	    synced; what it holds is dropped only when its name and the cutoff were
+//	I1  a batch is written only after the previous one has been synced
+//	I2  positions increase by one, except that a flagged batch may skip some
+//	I3  a position or ID is assigned only once, and only below a synced claim
+//	I4  in mode Always, only synced records are stable
+//	I5  a segment is used only after it and its directory entry have been synced
+//	I6  a record for which space was reserved always fits
+//	I7  before anything is appended, the last batch is followed only by synced zeros
+//	I8  the indexes of a stream other than 0 have no gaps
+//	I9  Read returns an error, or exactly the last record that was appended at an
+//	    index and not truncated before the call
+//	I10 a snapshot is renamed only after it and the log up to its position were synced;
+//	    the records that it covers are removed only after its name and the cutoff were
 //	I11 a batch is written only to a segment that the synced control file lists, so
 //	    a missing newest segment is detected
 //
 // # Reading the package
 //
-// log.go is the interface; reserve.go, writer.go, gather.go, allocate.go and
-// claim.go are how it goes on; stream.go, reopen.go and reader.go find records again;
-// segment.go, batch.go, record.go and control.go are the bytes; open.go,
-// recover.go, tail.go and rewrite.go read them all back when the log is opened; inspect.go
-// does so for somebody who only looks, through readonly.go; fs.go is what is asked
-// of a disk. Of snapshots, snapshot.go and snapshot_block.go are the bytes,
-// snapshot_write.go and snapshot_keep.go make them and drop what they hold,
-// snapshot_read.go and snapshot_inspect.go read them, and snapshot_restore.go makes
-// a log of one. snapshot_stream.go writes and reads snapshots that are not files.
-// lock.go excludes other processes, monitor.go and watched.go detect their changes
-// to the files, and space.go handles full copy-on-write disks. member.go has what
+// log.go is the API. reserve.go, writer.go, gather.go, allocate.go and claim.go are the write path,
+// and stream.go, reopen.go and reader.go the read path. segment.go, batch.go, record.go and
+// control.go define the formats. open.go, recover.go, tail.go and rewrite.go are recovery, and
+// inspect.go its read-only variant, through readonly.go. fs.go is the file system interface. For
+// snapshots, snapshot.go and snapshot_block.go define the format, snapshot_write.go and
+// snapshot_keep.go create them and truncate the log, snapshot_read.go and snapshot_inspect.go read
+// them, and snapshot_restore.go creates a log from one. snapshot_stream.go writes and reads
+// snapshots that are not files. lock.go excludes other processes, monitor.go and watched.go detect
+// their changes to the files, and space.go handles full copy-on-write disks. member.go has what
 // only the log of a cluster member needs.
 package stable

@@ -1,5 +1,5 @@
-// Package trace is what a run of a distributed protocol looked like: its events in
-// order, with logical clocks, for people and for their tools.
+// Package trace records a run of a distributed protocol as a sequence of events with logical
+// clocks, and renders it as text or for visualization tools.
 package trace
 
 import (

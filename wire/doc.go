@@ -1,6 +1,6 @@
-// Package wire turns bytes into requests and replies, and requests and replies
-// into bytes. It is pure: no I/O, no clock, nothing allocated per request. One
-// parser serves server, client, tests and fuzzers.
+// Package wire parses and encodes requests and replies. It does no I/O, reads no clock and
+// allocates nothing per request. The server, the client, the tests and the fuzzers share its
+// parser.
 //
 // # The two dialects
 //
@@ -14,13 +14,13 @@
 //	get K\r\n                       ms K LEN flag*\r\n
 //	                                <LEN bytes>\r\n
 //
-// A line ends in \n, with or without \r before it. See docs/protocol.md and the
-// pages that it links to for every request and reply.
+// A line ends in \n, with or without \r before it. docs/protocol.md and
+// docs/memcached.md describe the requests and replies.
 //
 // # Reading the package
 //
-// parser.go cuts input into lines and bodies; weensy.go, classic.go and meta.go
+// parser.go splits input into lines and bodies; weensy.go, classic.go and meta.go
 // parse the lines; request.go is what they fill. reply.go and metareply.go are
-// the server's answers. encode.go and replies.go are the client's side.
+// the server's replies. encode.go and replies.go are the client's side.
 // binary.go and binaryreply.go are the server's side of memcached's binary protocol.
 package wire

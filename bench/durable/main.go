@@ -1,14 +1,12 @@
 //go:build linux
 
-// Command durable measures what durability costs: WeensyDB beside Redis, each of
-// which syncs before it answers, and beside itself without that. It starts all
-// servers and is their load.
+// Command durable measures the cost of durability. It compares WeensyDB with Redis, both fsyncing
+// before they reply, and with itself without fsync. It starts the servers and generates the load.
 //
 //	go run ./durable -rounds 7 -only 'Sets'
 //
-// The servers of one table run side by side, and take turns at the load, so that
-// what disturbs the machine disturbs all of them. Generator and servers share
-// the processors; nothing is pinned.
+// The servers of one table run side by side and are measured in turns, so that noise affects all of
+// them. The generator and the servers share the CPUs; nothing is pinned.
 package main
 
 import (

@@ -1,7 +1,7 @@
 //go:build linux
 
-// Command hitratio plays the same requests to memcached and to WeensyDB, each
-// with the same memory, and compares how many find their key. It starts both.
+// Command hitratio starts memcached and WeensyDB with the same memory limit, sends both the same
+// requests, and compares their hit ratios.
 //
 //	go run ./hitratio -memory 64 -seeds 3
 package main

@@ -1,5 +1,5 @@
-// Package transaction is a transaction manager: it makes changes in several
-// databases, or whatever else can prepare, happen everywhere or nowhere.
+// Package transaction is a transaction manager: it commits changes atomically across
+// several databases, or any other resources that support two-phase commit.
 //
 //	m, err := transaction.Open(transaction.Config{
 //		Dir:       "transfers",
@@ -13,25 +13,25 @@
 //
 // # The life of a transaction
 //
-//  1. Commit gives it an ID, and lets one Branch after the other prepare: the resource does
-//     the work, makes it durable under that ID, and shows it to nobody.
-//  2. If all have, the decision goes into the log of the Manager. When it is synced the
-//     transaction has happened, whoever crashes.
-//  3. Each resource is told to commit, again and again until it has.
-//  4. The log forgets the transaction. It is cut by snapshots, so that it holds
-//     little more than the transactions that are under way.
+//  1. Commit assigns an ID and prepares each Branch in turn: the resource does the work and
+//     makes it durable under that ID, but not visible.
+//  2. If all have prepared, the Manager logs the decision. Once that is synced, the
+//     transaction is committed, regardless of any crash.
+//  3. The Manager tells each resource to commit, and retries until it has.
+//  4. The transaction is removed from the log. Snapshots truncate the log, so it holds
+//     little more than the transactions in progress.
 //
-// If a branch fails, or ctx ends before 2, the resources that were to prepare are told to
-// abort. One that cannot be reached still has what it prepared: the Manager asks every resource
-// for such transactions, after its start, after a failure and now and then, and aborts those
-// that are not under way and not in its log.
+// If a branch fails, or ctx is done before step 2, the resources that were asked to prepare are
+// told to abort. An unreachable resource keeps its prepared transaction. The Manager therefore
+// lists every resource's prepared transactions at startup, after a failure and periodically, and
+// aborts those that are neither in progress nor in its log.
 //
-// What is prepared holds its keys, and others wait for them. If all branches prepared at the
-// same time, two transactions could each wait for what the other holds. So all go through the
-// resources in one order, that of their names.
+// A prepared transaction holds its keys, and others wait for them. If branches prepared
+// concurrently, two transactions could deadlock, so they prepare in the order of the resources'
+// names.
 //
-// All decisions are those of a commit.Coordinator; this package gives it a log,
-// timers, and resources in place of workers.
+// A commit.Coordinator makes all decisions. This package supplies its log and timers, and resources
+// in place of workers.
 //
 // # Managers that replace each other
 //
@@ -42,16 +42,16 @@
 // otherwise changes the record to ABORT and aborts it. Only one of the two changes can succeed,
 // so a slow Manager and its successor never disagree.
 //
-// # Other than XA
+// # Differences from XA
 //
-// A resource of the XA standard is asked to prepare what a transaction has done there
-// before, and to forget it if nobody asks. Here the program hands over the work with its
-// Branch, so that there is nothing to forget. Commit, Abort and Prepared are XA's
-// xa_commit, xa_rollback and xa_recover; ErrHeuristic is its heuristic outcome.
+// In the XA standard, a resource prepares work that the transaction did earlier, and must discard
+// that work if it is never asked to prepare. Here the program supplies the work with its Branch, so
+// there is nothing to discard. Commit, Abort and Prepared correspond to xa_commit, xa_rollback and
+// xa_recover, and ErrHeuristic to a heuristic outcome.
 //
 // # Reading the package
 //
-// manager.go is the interface; run.go drives a Coordinator, branch.go speaks to a
-// resource for it; resolve.go ends what was left prepared; journal.go is the log,
-// store.go its shared alternative, and sweep.go removes old records from that.
+// manager.go is the API. run.go drives a Coordinator, and branch.go calls a resource on its behalf.
+// resolve.go resolves in-doubt transactions. journal.go is the log, store.go its shared
+// alternative, and sweep.go removes old records from that.
 package transaction

@@ -1,8 +1,8 @@
-// Package clock has the logical clocks: numbers that tell the order of events
-// where no common time does.
+// Package clock implements logical clocks, which order events in a system
+// without a common physical clock.
 //
-// One event happened before another if it can have caused it: earlier on the same
-// node, or by a message that was sent after the one and received before the other.
+// One event happened before another if it could have caused it: it came earlier on
+// the same node, or a chain of messages leads from the one to the other.
 //
 //	Lamport  a happened before b  =>   a's time is smaller
 //	Vector   a happened before b  <=>  a's vector is smaller

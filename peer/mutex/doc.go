@@ -18,87 +18,86 @@
 //
 // # Ricart and Agrawala's algorithm
 //
-//	who wants the lock       sends REQUEST(time, id) to all others, by Lamport's clock
-//	who gets a REQUEST       sends REPLY; but later, when it has left, if it is inside,
-//	                         or wants to enter and asked earlier
-//	who has every REPLY      enters
+//	a node that wants the lock    sends REQUEST(time, id) to all others, with its Lamport time
+//	a node that receives REQUEST  sends REPLY; but if it holds the lock, or requested it
+//	                              earlier, it defers the REPLY until it releases the lock
+//	a node that has every REPLY   enters the critical section
 //
-// That costs 2(N-1) messages an entry. Two requests are ordered by (time, id), which
-// no two have in common. Classic is this and no more. It needs links that lose
-// nothing and nodes that never die: every node has to reply.
+// That costs 2(N-1) messages per entry. Requests are totally ordered by (time, id). Classic is
+// exactly this algorithm. It needs lossless links and nodes that never fail, because every node has
+// to reply.
 //
-// A fence is the time of the request and, in the last 8 bits, the rank of its node.
-// Fences grow from entry to entry. Let a enter before b. Then b, which has a's REPLY,
-// got it before a asked, or after a had left, or while a's request was the later one.
-// In the first case b's clock was earlier than a's request, which a made after it had
-// heard of b's: a's request is the later one, and b would have kept a waiting. The
-// third would have done so, too. So a asked first, or b asked after it had replied to
-// a, with a clock that had gone past a's request. Either way a's is the smaller.
+// A fencing token is the time of the request, with the node's rank in the low 8 bits. Tokens
+// increase from entry to entry. Suppose that a enters before b, so b replied to a's request. If b
+// had not yet made its own request, its clock moved past a's request first. If it had, it replied
+// only because a's request was the earlier one. Either way, a's token is the smaller.
 //
 // # Views
 //
-// One dead node blocks Classic for ever. A Member therefore asks not all nodes but
-// those of its View: numbered, and a majority of all nodes. Whoever misses a member, or
-// comes back, proposes a view of the members that answer it. To propose is to adopt, and whoever
-// hears of a newer view adopts it, too, and leaves the old one for ever. Nobody counts
-// votes: since all members have to reply in their view, nothing happens in it before
-// a majority has adopted it.
+// One failed node blocks Classic forever. A Member therefore asks only the nodes of its View, a
+// numbered set that is a majority of all nodes. A node that suspects a member, or that rejoins,
+// proposes a view of the members that answer it. It adopts that view at once, and any node that
+// learns of a newer view adopts it too and never returns to the old one. No votes are counted:
+// since all members have to reply in their view, nothing is granted in it until a majority has
+// adopted it.
 //
 //	all reply      5 does not answer      5 is back, and all answer it
 //	view 0  -----> view 1            ---> view 2
 //	{1,2,3,4,5}    {1,2,3,4}              {1,2,3,4,5}
 //
-// Every message says which view its sender is in, when it was sent, and the newest of
-// the receiver's messages that the sender has got. So every message is also a lease: who
-// knows that a majority had, less than a lease ago, something from it may hold locks.
+// Every message carries its sender's view, its send time, and the newest message that the sender
+// has received from the recipient. Every message therefore also renews a lease: a node may hold
+// locks while it knows that a majority has heard from it within the lease period.
 //
-// V1. Two views have a node in common, and it is in one of them at a time: both are
-// majorities, and numbers only grow, also in the log.
+// V1. Any two views share a node, because both are majorities. A node is in one view at a time, and
+// its view number only increases, also across restarts.
 //
-// V2. A node enters in its view when all members have replied in that view, and while its
-// lease lasts.
+// V2. A node enters when all members of its view have replied in that view, and only while its
+// lease is valid.
 //
-// V3. Who leaves somebody out lets nobody enter before the lease has run out that it has
-// renewed last; after a restart, before any can have. The others wait 17/16 of a lease, so
-// that it is over if clocks are at most 3 % fast or slow. Its holder gives up earlier, by
-// the time between two messages.
+// V3. A node that excludes another lets no node enter until the last lease that it renewed has
+// expired; after a restart, until any lease could have. The others wait 17/16 of a lease period,
+// which allows for clocks that are up to 3% fast or slow. The lease's holder gives up earlier, by
+// the interval between two messages.
 //
-// V4. A holder that stays a member keeps the lock in the next view, and lets its members
-// wait. One that somebody was without in between has lost it: in that view another may have
-// entered. Everybody tells it since when it has had it in all its views: that is in the log.
+// V4. A holder that remains a member keeps the lock in the next view, and defers its replies there.
+// A holder that any intermediate view excluded has lost the lock, because another node may have
+// entered in that view. Each member logs and reports since when the holder has been in all its
+// views.
 //
-// V5. A node asks anew in every view, when it has heard from all its members there. So its
-// clock has gone past every request that was granted in an earlier view: one of those who
-// replied then is among them, by V1. Clocks never go back: the log says how far they can be.
+// V5. A node repeats its request in every view, once it has heard from all members there. By V1,
+// one of them replied to every request granted in an earlier view, so the node's clock has passed
+// those requests. Clocks never go back, because the log holds an upper bound for them.
 //
-// Together: at most one node holds a lock within its lease, and fences grow, whatever fails
-// but a disk that forgets what it has synced.
-// Let x enter in its view while e, which entered before, holds the lock. If e is a member of
-// x's view, it has replied there, and would not have as a holder; or it has gone on to a newer
-// view and entered there, without x, and then V3 has let it wait for the end of x's lease. If e
-// is no member, its lease comes from a majority, and one of those is in x's view. It has renewed
-// the lease before it came there: then V3 let x wait. Or afterwards: then V4 has ended it. And a
-// clock that is worse than 3 %, or a program that sleeps beyond its lease, meets the fence.
+// Together these rules ensure that at most one node holds a lock within its lease, and that fencing
+// tokens increase, under any failure except the loss of synced writes. Suppose that x enters in its
+// view while e, which entered earlier, holds the lock. If e is a member of x's view, it has replied
+// there, which a holder does not do; or it has moved to a newer view without x and entered there,
+// and then V3 made it wait for x's lease to expire. If e is not a member, its lease comes from a
+// majority, of which one node is in x's view. That node renewed the lease either before it joined
+// the view, and then V3 made x wait, or afterwards, and then V4 ended e's grant. Fencing tokens
+// cover the remaining cases: a clock that drifts more than 3%, and a process that pauses beyond its
+// lease.
 //
-// If single links are broken, views follow each other until the members of one all hear each
-// other; who does not hear them all stays out. A member whom no majority answers cannot propose:
-// it says that it is lonely, and others leave it out. For five nodes TestBrokenLinks tries every set
-// of links, broken at random times. That is no proof: to find that majority is to find a clique.
+// If single links are broken, views change until the members of one are fully connected; a node
+// that cannot hear all of them stays out. A member that no majority answers cannot propose a view:
+// it reports that it is isolated, and the others exclude it. For five nodes, TestBrokenLinks tries
+// every set of links, broken at random times. That is not a proof: finding such a majority is a
+// clique problem.
 //
-// Nodes may fail, but not lie. One that sends a clock or a view's number just below the largest
-// that is believed stops the group for good.
+// Nodes may crash, but must not be Byzantine. One that sends a clock or a view number just below
+// the accepted maximum stops the group permanently.
 //
-// A minority stands still: its State is BLOCKED, and names who is silent. It never goes on by
-// itself, since nobody can tell a dead majority from one behind a cut cable.
+// A minority makes no progress: its State is BLOCKED, and names the unresponsive nodes. It never
+// continues alone, because it cannot tell a failed majority from a network partition.
 //
-// # What was not done
+// # Alternatives
 //
-// A vote of the majority for each entry needs no views. But two can have half of the votes
-// each, and give way to each other for ever; and it is not this algorithm. A coordinator for
-// the view, as in Viewstamped Replication, orders views one after the other, so that V4 needs no
-// word in the messages; but it takes two rounds and a third kind of node. To end every grant with
-// its view is simpler still, and a backup that runs for hours would be lost whenever anybody
-// restarts.
+// A majority vote for each entry needs no views, but two nodes can split the votes and yield to
+// each other forever, and it is a different algorithm. A view coordinator, as in Viewstamped
+// Replication, orders the views so that V4 needs no field in the messages, but takes two rounds and
+// a third role. Ending every grant with its view is simpler still, but then any restart would abort
+// a long job such as a backup.
 //
 // Sources: G. Ricart and A. K. Agrawala, An Optimal Algorithm for Mutual Exclusion in Computer
 // Networks, 1981; C. Gray and D. Cheriton, Leases, 1989; B. Oki and B. Liskov, Viewstamped

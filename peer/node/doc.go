@@ -1,5 +1,5 @@
-// Package node runs a machine.Machine over real sockets, with a stable log and timers. The
-// same machine runs in package sim, where a seed repeats everything.
+// Package node runs a machine.Machine over real sockets, with a write-ahead log and timers.
+// Package sim runs the same machine in a deterministic simulation.
 //
 //	peers --> frames --+
 //	program --> Do ----+--> loop: Step --> 1. records are persisted, and synced
@@ -7,32 +7,32 @@
 //	                                       3. timers are set
 //	                                       4. the program is notified
 //
-// One goroutine, the loop, has the machine, its log and its timers for itself. Others have it
-// call functions.
+// One goroutine, the loop, owns the machine, its log and its timers. Other goroutines pass it
+// functions to call.
 //
 // # Links
 //
-// A link leads from one node to another; there is one for each direction, over TCP, UDP or a
-// Unix socket, by the address of the receiver. What holds of it:
+// A link carries messages in one direction between two nodes, over TCP, UDP or a Unix socket,
+// depending on the receiver's address. It guarantees:
 //
-//	L1  as long as both nodes live, each message arrives once, in the order sent,
-//	    however often the connection ends and whatever datagrams are lost
-//	L2  a message is acknowledged when all that it led to is on disk
-//	L3  what a node has not acknowledged when it dies arrives in its next life; so that a
-//	    message can arrive in two lives, but never twice in one
-//	L4  what a node has not sent when it dies is lost
-//	L5  if 1024 messages wait for a peer, further ones are lost; with Config.Coalesce, so is
-//	    a copy of a message that still waits
+//	L1  while both nodes run, each message is delivered once and in order, despite
+//	    broken connections and lost datagrams
+//	L2  a message is acknowledged only when all its effects are on disk
+//	L3  a message that is unacknowledged when its receiver crashes is delivered after the
+//	    restart; it can arrive in two incarnations, but never twice in one
+//	L4  messages that a node has not sent when it crashes are lost
+//	L5  if 1024 messages are queued for a peer, further ones are dropped; with
+//	    Config.Coalesce, so is a duplicate of a queued message
 //
-// Because of L3 an answer must name what it answers, if the protocol has restarts. A core that
-// is content with loss loses nothing by all this.
+// Because of L3, a reply must identify its request if the protocol allows restarts. A core that
+// tolerates message loss is unaffected by these rules.
 //
-// It works as follows. Every start of a node is a life, with a number that is greater than
-// before. The sender opens a connection, and says hello. The receiver answers with its life and
-// the number of the last message that it has taken from this life of the sender. From there
-// on the sender sends, at most 64 ahead of the acknowledgements; if one does not come, it opens
-// another connection, and begins again with hello. The receiver takes the next number and no
-// other. So a stream that breaks and a datagram that is lost are the same.
+// Every start of a node is a new incarnation, called a life, with a higher number. The sender opens
+// a connection and sends hello. The receiver answers with its life and the number of the last
+// message that it has accepted from this life of the sender. The sender continues from there, with
+// at most 64 messages unacknowledged. If an acknowledgement does not arrive, it opens another
+// connection and starts again with hello. The receiver accepts only the next number, so a broken
+// stream and a lost datagram are handled alike.
 //
 // # Frames
 //
@@ -43,25 +43,25 @@
 //	   2 message, 3 acknowledgement        40 Lamport time of the message
 //	 8 life of the sender                  48 hash of the group
 //	16 life of the receiver, 0: unknown    56 sender, receiver, kind of the message,
-//	                                          each behind its length of 1 byte
+//	                                          each after a length of 1 byte
 //	                                          body
 //	                                      -32 HMAC-SHA-256 of all before
 //
-// The key of the HMAC is the secret that all nodes share. Who does not know it can neither make
-// a frame nor change one; nor play an old one again, because a life is never again. It can read
-// them, and cut the connection. Without a secret the HMAC finds damage only.
+// The key of the HMAC is the secret that all nodes share. Without it, an attacker cannot forge
+// or alter a frame, nor replay one, because life numbers never repeat. An attacker can still read
+// frames and break the connection. Without a secret, the HMAC only detects corruption.
 //
 // With Config.LinkSecrets each pair of nodes has its own key, which the receiver selects by the
 // sender's ID in the frame. A faulty node can then speak only on its own links: it cannot send or
 // acknowledge in another node's name, and its claim that the receiver was replaced is not believed.
 //
-// The group is all that the nodes must have been given alike: their IDs, and Config.Protocol.
-// Two halves that do not know of each other would each take themselves for a majority. So a frame
-// of another group is refused, and answered by one that tells its sender the same.
+// The group is the configuration that all nodes must share: their IDs and Config.Protocol.
+// Two differently configured halves could each count as a majority. So a frame from another
+// group is rejected, and the reply reports the mismatch to its sender.
 //
-// # What others can do
+// # Limits
 //
-// Whoever connects and is no peer is closed at its first wrong byte, or after 10 s, or when 64
-// others have come since. A frame has at most 60000 bytes, which is checked before they are
-// awaited. A peer that does not read its answers holds up nobody but itself.
+// An unauthenticated connection is closed at its first invalid byte, after 10 s, or once 64 newer
+// ones have arrived. A frame has at most 60000 bytes, and its length is checked before it is read.
+// A peer that does not read its replies delays only itself.
 package node

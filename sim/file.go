@@ -51,6 +51,9 @@ func (n *inode) write(b []byte, at int64) {
 // put writes data over b, which grows as it must.
 func put(b []byte, at int64, data []byte) []byte {
 	if short := at + int64(len(data)) - int64(len(b)); short > 0 {
+		if int(short) > cap(b)-len(b) {
+			b = slices.Grow(b, max(int(short), len(b))) // append grows a large file by a quarter only
+		}
 		b = append(b, make([]byte, short)...)
 	}
 	copy(b[at:], data)

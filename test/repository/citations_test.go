@@ -21,6 +21,9 @@ var (
 func checkCitations(tree fs.FS) []string {
 	var faults []string
 	check := func(name, comment string) {
+		if !strings.Contains(comment, ".md") { // much faster than the patterns
+			return
+		}
 		for _, found := range citation.FindAllStringSubmatch(webAddress.ReplaceAllString(comment, ""), -1) {
 			page, err := fs.ReadFile(tree, strings.TrimLeft(found[1], "./"))
 			if err != nil {
@@ -31,7 +34,11 @@ func checkCitations(tree fs.FS) []string {
 		}
 	}
 	for _, name := range goFiles(tree) {
-		file, err := parser.ParseFile(token.NewFileSet(), name, mustRead(tree, name), parser.ParseComments)
+		source := string(mustRead(tree, name))
+		if !strings.Contains(source, ".md") {
+			continue
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), name, source, parser.ParseComments)
 		if err != nil {
 			faults = append(faults, err.Error())
 			continue

@@ -7,11 +7,14 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"io"
 	"io/fs"
-	"path"
+	"os"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"testing/fstest"
 )
@@ -125,7 +128,29 @@ type purity struct {
 }
 
 // standard has the types of the standard library.
-var standard = importer.Default()
+var standard = importer.ForCompiler(token.NewFileSet(), "gc", func(name string) (io.ReadCloser, error) {
+	files, err := exportFiles()
+	if err != nil {
+		return nil, err
+	}
+	if files[name] == "" {
+		return nil, fmt.Errorf("%s is not among the pure packages", name)
+	}
+	return os.Open(files[name])
+})
+
+// exportFiles locates the compiled packages that the cores and their mutants import, with one go
+// command. importer.Default would start one for each.
+var exportFiles = sync.OnceValues(func() (map[string]string, error) {
+	args := []string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", "log", "math/rand/v2", "os", "sync"}
+	out, err := exec.Command("go", append(args, pure...)...).Output()
+	files := map[string]string{}
+	for line := range strings.Lines(string(out)) {
+		name, file, _ := strings.Cut(strings.TrimSpace(line), " ")
+		files[name] = file
+	}
+	return files, err
+})
 
 // importFrom imports packages of a tree, which are below weensydb, and standard ones.
 type importFrom struct {
@@ -166,8 +191,12 @@ func newPurity() *purity {
 
 // check reads a package, and finds the type of everything in it.
 func (p *purity) check(from importFrom, dir string) (*types.Package, error) {
-	for _, name := range goFiles(from.tree) {
-		if path.Dir(name) != dir || strings.HasSuffix(name, "_test.go") {
+	names, err := fs.Glob(from.tree, dir+"/*.go")
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}
 		file, err := parser.ParseFile(p.files, name, mustRead(from.tree, name), parser.SkipObjectResolution)

@@ -26,8 +26,8 @@ type Grant = client.Grant
 // A HeldLock is a result of [DB.Locks], with Name, Fence, TTL and Waiters; see [client.HeldLock].
 type HeldLock = client.HeldLock
 
-// An Election, returned by [DB.Election], chooses one leader. Candidates call Campaign and Resign,
-// and Observe follows the result. Its fields are TTL and Poll. See [client.Election].
+// An Election chooses one leader; see [DB.Election]. Candidates call Campaign and Resign, and
+// Observe follows the result. Its fields are TTL and Poll. See [client.Election] for the details.
 type Election = client.Election
 
 // A Leader is the winner of an Election, with its Value and Epoch; see [client.Leader].

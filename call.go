@@ -35,7 +35,7 @@ func (c *call) free() {
 	}
 }
 
-func (db *DB) host() backend.Host { return db.node().Embedded() }
+func (db *DB) host() backend.Host { return db.node().Local().Calls }
 
 // do runs c, and returns nil or an *OpError.
 func (db *DB) do(ctx context.Context, c *call) error {

@@ -147,41 +147,22 @@ func isError(r *wire.Reply) bool {
 
 var errUnknownRequest = errors.New("server error: " + wire.ErrUnknown)
 
+// refusals are the errors that error lines stand for.
+var refusals = map[string]error{
+	wire.ErrNonNumeric: ErrNotNumber, wire.ErrNotPrepared: ErrNotFound, wire.ErrMailboxFull: ErrFull, wire.ErrHeld: ErrHeld,
+	wire.ErrNoMemory: ErrNoMemory, wire.ErrNoMemoryGet: ErrNoMemory, wire.ErrManyPrepared: ErrNoMemory,
+	wire.ErrTooLarge: ErrTooLarge, wire.ErrManyRequests: ErrTooLarge,
+	wire.ErrNameUsed: ErrDecided, wire.ErrWasAborted: ErrDecided,
+	wire.ErrLocksNoLog: ErrNoLog, wire.ErrPreparedNoLog: ErrNoLog, wire.ErrWatchNoLog: ErrNoLog, wire.ErrCompacted: ErrCompacted,
+	wire.ErrNoDisk: ErrNoDisk, wire.ErrStorage: ErrFailed, wire.ErrOutcome: fmt.Errorf("%w: %w", ErrUnknownOutcome, ErrFailed),
+	wire.ErrDenied: ErrDenied, wire.ErrNoDump: fmt.Errorf("%w: the server does not allow dumps", ErrDenied),
+	wire.ErrUnauthenticated: handshake.ErrRequired, wire.ErrUnknown: errUnknownRequest,
+}
+
 // refusal is the error that an error line means.
 func refusal(line string) error {
-	switch line {
-	case wire.ErrNonNumeric:
-		return ErrNotNumber
-	case wire.ErrNoMemory, wire.ErrNoMemoryGet, wire.ErrManyPrepared:
-		return ErrNoMemory
-	case wire.ErrTooLarge, wire.ErrManyRequests:
-		return ErrTooLarge
-	case wire.ErrNoDisk:
-		return ErrNoDisk
-	case wire.ErrStorage:
-		return ErrFailed
-	case wire.ErrOutcome:
-		return fmt.Errorf("%w: %w", ErrUnknownOutcome, ErrFailed)
-	case wire.ErrMailboxFull:
-		return ErrFull
-	case wire.ErrLocksNoLog, wire.ErrPreparedNoLog, wire.ErrWatchNoLog:
-		return ErrNoLog
-	case wire.ErrCompacted:
-		return ErrCompacted
-	case wire.ErrHeld:
-		return ErrHeld
-	case wire.ErrNameUsed, wire.ErrWasAborted:
-		return ErrDecided
-	case wire.ErrUnauthenticated:
-		return handshake.ErrRequired
-	case wire.ErrDenied:
-		return ErrDenied
-	case wire.ErrNoDump:
-		return fmt.Errorf("%w: the server does not allow dumps", ErrDenied)
-	case wire.ErrUnknown:
-		return errUnknownRequest
-	case wire.ErrNotPrepared:
-		return ErrNotFound
+	if err := refusals[line]; err != nil {
+		return err
 	}
 	if !strconv.CanBackquote(line) { // control characters
 		line = strconv.Quote(line)

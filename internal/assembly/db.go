@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"sync"
 	"time"
@@ -116,8 +115,8 @@ func (db *DB) Serve(l net.Listener, d wire.Dialect) error {
 	return fmt.Errorf("serve %s on %s: %w", d, FormatAddr(l.Addr()), err)
 }
 
-// Embedded returns the database for the embedded API.
-func (db *DB) Embedded() backend.Host { return db.engine.Calls }
+// Local returns the engine, whose Calls serve the embedded API.
+func (db *DB) Local() *engine.Local { return db.engine }
 
 // Direct returns the database for the RPC API.
 func (db *DB) Direct() backend.Host { return db.server.Direct() }
@@ -138,9 +137,3 @@ func (db *DB) Failed() <-chan struct{} { return db.engine.Failed() }
 
 // Err returns why the log has failed, or nil.
 func (db *DB) Err() error { return db.engine.Err() }
-
-// Snapshot writes a snapshot to the directory.
-func (db *DB) Snapshot(ctx context.Context) error { return db.engine.TakeSnapshot(ctx) }
-
-// Backup takes a snapshot and copies it to w.
-func (db *DB) Backup(ctx context.Context, w io.Writer) error { return db.engine.Backup(ctx, w) }

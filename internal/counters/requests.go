@@ -19,6 +19,7 @@ const MaxOps = 64
 // A Class selects a latency histogram. The slow log shows the key of every class but Other.
 type Class uint8
 
+// The classes.
 const (
 	Other Class = iota
 	Read

@@ -17,7 +17,6 @@ type contest struct {
 	setup    setup
 	change   func(*load.Config)
 	meta     bool // with memcached's meta commands, which Pogocache lacks
-	echo     bool // also beside the echo server
 	scales   bool // it is repeated with -items keys
 	large    bool // it is that repetition
 }
@@ -35,7 +34,7 @@ func batchedPairs(c *load.Config) { pair(c); pipelined(c) }
 // their servers, so that each large store is filled once.
 func contests() []contest {
 	all := []contest{
-		{id: "reads", name: "reads only", echo: true, change: func(c *load.Config) { c.Reads = 1 }},
+		{id: "reads", name: "reads only", change: func(c *load.Config) { c.Reads = 1 }},
 		{id: "mixed", name: "90% reads", change: defaults, scales: true},
 		{id: "pipeline", name: "90% reads, pipeline 16", change: pipelined, scales: true},
 		{id: "meta", name: "90% reads, pipeline 16, meta", change: pipelined, meta: true},
@@ -93,14 +92,6 @@ func (c contest) play(ctx context.Context, b *benchmark) error {
 	servers, err := b.filled(ctx, c.setup, rivals, config)
 	if err != nil {
 		return err
-	}
-	if c.echo && selected(echoName) {
-		s, err := b.start(echoServer(), c.setup)
-		if err != nil {
-			return err
-		}
-		defer s.remove()
-		servers = append(slices.Clip(servers), s)
 	}
 	for _, other := range servers[1:] {
 		if c.plays(other.Rival) {

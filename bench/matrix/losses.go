@@ -33,9 +33,7 @@ func (r report) Losses() (all []string) {
 		return what
 	}
 	for _, row := range r.rows {
-		if row.Other != echoName { // echo stores nothing
-			lost(row.title(), row.Other, worse(row.ratio(cpu).Median(), row.ratio(rate).Median(), row.ratio(p99).Median())...)
-		}
+		lost(row.title(), row.Other, worse(row.ratio(cpu).Median(), row.ratio(rate).Median(), row.ratio(p99).Median())...)
 	}
 	for _, row := range r.replicated() {
 		lost(row.name, etcd, worse(row.cpu, row.rate, row.p99)...)

@@ -3,7 +3,7 @@
 // Command matrix compares WeensyDB with memcached, Pogocache, Valkey, Redis, etcd and an earlier
 // build, and writes the results as Markdown, with a chart:
 //
-//	go run ./matrix -dir /tmp -pogocache /path/to/pogocache -write results.md
+//	go run ./matrix -dir /tmp -pogocache /path/to/pogocache
 //	go run ./matrix -dir /tmp -only pipeline -against baseline -baseline /path/to/weensydb
 //
 // WeensyDB and one peer take turns in short rounds, so that what disturbs the machine disturbs
@@ -70,16 +70,11 @@ func init() {
 }
 
 func main() {
-	var err error
-	if address := os.Getenv(echoAddress); address != "" {
-		err = echo(address)
-	} else {
-		flag.Parse()
-		runtime.GOMAXPROCS(runtime.NumCPU()) // otherwise it would follow the pinning, with a delay
-		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-		err = run(ctx, os.Stdout, os.Stderr)
-		stop()
-	}
+	flag.Parse()
+	runtime.GOMAXPROCS(runtime.NumCPU()) // otherwise it would follow the pinning, with a delay
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := run(ctx, os.Stdout, os.Stderr)
+	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "matrix:", err)
 		os.Exit(1)

@@ -13,23 +13,12 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"weensydb/bench/rival"
 	"weensydb/internal/testutil"
 	"weensydb/load"
 )
-
-func TestMain(m *testing.M) {
-	if address := os.Getenv(echoAddress); address != "" { // a test started it
-		if err := echo(address); err != nil {
-			panic(err)
-		}
-	}
-	os.Exit(m.Run())
-}
 
 // result has a rate, a latency of 1 ms and a processor time.
 func result(rate, cpu float64) load.Result {
@@ -48,7 +37,6 @@ func sound() report {
 		rows: []row{
 			{reads, memcached, []load.Result{result(100, 10), result(110, 11)}, []load.Result{result(100, 20), result(100, 20)}},
 			{reads, plainLRU, []load.Result{result(100, 12)}, fast},
-			{reads, echoName, slow, fast},
 			{contest{name: "sets & more"}, redis, slow, fast},
 		},
 		Recoveries: []recovery{{restart{items: 1_000_000, size: 984}, true, ours, load.Sample{3}}},
@@ -103,20 +91,6 @@ func TestReplace(t *testing.T) {
 	// The chart shows only the fastest peer of each load.
 	if !strings.Contains(texts, "sets & more vs. Redis") || !strings.Contains(texts, "reads vs. memcached-plain") || strings.Count(texts, "reads vs.") != 1 {
 		t.Error(texts)
-	}
-}
-
-func TestEcho(t *testing.T) {
-	s, err := echoServer().Start(t.TempDir(), rival.StartTimeout)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.End(syscall.SIGKILL)
-	c := load.DefaultConfig()
-	c.Connections, c.Reads = 3, 1
-	results, err := load.Measure(t.Context(), []load.Target{s.Target()}, c, load.Plan{Length: 50 * time.Millisecond, Rounds: 1})
-	if err != nil || results[0][0].Operations == 0 || results[0][0].Failed > 0 {
-		t.Errorf("%+v (error: %v)", results, err)
 	}
 }
 
@@ -178,7 +152,7 @@ func TestRun(t *testing.T) {
 	}
 	for _, want := range []string{
 		`Not measured: Pogocache \(no-such-program not found\); Valkey \(no program given\); durable sets \(broken exited`,
-		`\| 90% reads \| memcached-plain \| \d`, `\| reads only \| echo \| \d`, `\| 2-key transactions \| Redis \| \d`,
+		`\| 90% reads \| memcached-plain \| \d`, `\| 2-key transactions \| Redis \| \d`,
 		`(?s)with 200 keys.*\| 100-key reads \| other \| \d`, `\| sets \| [\d,]+ : [\d,]+ \| \d`,
 		`from a snapshot, 100 items of 100 bytes, after a restart \| baseline \| \d`, `\| baseline \| -?\d`, `idle connections : none \|\n.*\n\| WeensyDB \| -?\d`,
 	} {
@@ -189,11 +163,7 @@ func TestRun(t *testing.T) {
 }
 
 func TestMissesFailARow(t *testing.T) {
-	s, err := echoServer().Start(t.TempDir(), rival.StartTimeout)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.End(syscall.SIGKILL)
+	s := new(rival.Server)
 	turn := rival.Turn{On: s, Measure: func(context.Context, int) ([]load.Result, error) {
 		return []load.Result{{Operations: 10, Misses: 1}}, nil
 	}}

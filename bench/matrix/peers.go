@@ -36,7 +36,6 @@ const (
 	redis     = "Redis"
 	etcd      = "etcd"
 	baseline  = "baseline"
-	echoName  = "echo"
 )
 
 const maxConnections = "20000"
@@ -126,7 +125,7 @@ func peerPrograms() (all []peerProgram) {
 
 // checkPeers rejects two peers with one name, and unknown names in -against.
 func checkPeers() error {
-	names := []string{strings.ToLower(ours), echoName, plainLRU}
+	names := []string{strings.ToLower(ours), plainLRU}
 	for _, p := range peerPrograms() {
 		if slices.Contains(names, strings.ToLower(p.name)) {
 			return fmt.Errorf("two servers are named %s", p.name)

@@ -27,7 +27,6 @@ type bar struct {
 func (r report) againstFastest() (rows []row) {
 	for _, row := range r.Rows(false) {
 		switch last := len(rows) - 1; {
-		case row.Other == echoName:
 		case last < 0 || rows[last].name != row.name:
 			rows = append(rows, row)
 		case row.ratio(cpu).Median() > rows[last].ratio(cpu).Median():

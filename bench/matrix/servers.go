@@ -36,7 +36,7 @@ func (b *benchmark) start(r rival.Rival, how setup) (s server, err error) {
 	if s.dir, err = os.MkdirTemp(b.dir, ""); err != nil {
 		return s, err
 	}
-	if line := r.CommandLine(); r.Name != echoName && r.Name != baseline && !slices.Contains(b.report.Servers, line) {
+	if line := r.CommandLine(); r.Name != baseline && !slices.Contains(b.report.Servers, line) {
 		b.report.Servers = append(b.report.Servers, line)
 	}
 	start := func() (err error) {

@@ -15,71 +15,71 @@ import (
 // ErrTooLarge in a cache.
 var (
 	// ErrNotFound means that the key does not exist.
-	ErrNotFound = errs.NotFound
+	ErrNotFound = errs.ErrNotFound
 
 	// ErrExists means that the item has changed since its CAS token was read.
-	ErrExists = errs.Exists
+	ErrExists = errs.ErrExists
 
 	// ErrNotStored means that Add found an existing item, or that Replace found none.
-	ErrNotStored = errs.NotStored
+	ErrNotStored = errs.ErrNotStored
 
 	// ErrNotNumber means that the value is not a decimal number below 2^64.
-	ErrNotNumber = errs.NotNumber
+	ErrNotNumber = errs.ErrNotNumber
 
 	// ErrNoMemory means that there is not enough memory for the item. The existing item is kept,
 	// except that a cache deletes the item that a Set would have replaced.
-	ErrNoMemory = errs.NoMemory
+	ErrNoMemory = errs.ErrNoMemory
 
 	// ErrTooLarge means that key and value together exceed the maximum item size, or that an Update
 	// exceeds the limits of a transaction. The existing item is treated as for ErrNoMemory.
-	ErrTooLarge = errs.TooLarge
+	ErrTooLarge = errs.ErrTooLarge
 
 	// ErrKey means that the key is empty, is longer than 250 bytes, or contains a space, a carriage
 	// return or a newline.
-	ErrKey = errs.Key
+	ErrKey = errs.ErrKey
 
 	// ErrNoDisk means that the disk has no space for the write-ahead log. Reads continue, and
 	// writes succeed again once space is available.
-	ErrNoDisk = errs.NoDisk
+	ErrNoDisk = errs.ErrNoDisk
 
 	// ErrFailed means that a write or fsync of the write-ahead log has failed. The failure is
 	// permanent. A client with one address also reports it, together with ErrUnknownOutcome, when a
 	// cluster's leader is deposed, because the reply is the same.
-	ErrFailed = errs.Failed
+	ErrFailed = errs.ErrFailed
 
 	// ErrUnknownOutcome means that the operation may have taken effect, or still may. It was sent
 	// or executed, but the context was done, the connection broke or the storage failed before it
 	// was acknowledged. The error also wraps the cause, which can be the rejection of a retry, so
 	// test for ErrUnknownOutcome first.
-	ErrUnknownOutcome = errs.UnknownOutcome
+	ErrUnknownOutcome = errs.ErrUnknownOutcome
 
 	// ErrAborted means that Update kept conflicting with other writes until its context was done.
 	// The error also wraps the context's error.
 	ErrAborted = errors.New("aborted by conflicting writes")
 
 	// ErrBusy means that TryLock found the lock held, or other clients waiting for it.
-	ErrBusy = errs.Busy
+	ErrBusy = errs.ErrBusy
 
 	// ErrLost means that a lease has ended: the lock is no longer held, or the message has returned
 	// to its mailbox.
-	ErrLost = errs.Lost
+	ErrLost = errs.ErrLost
 
 	// ErrEmpty means that TryReceive or TryTake found no message.
 	ErrEmpty = errors.New("the mailbox is empty")
 
 	// ErrFull means that the mailbox has no space for another message.
-	ErrFull = errs.Full
+	ErrFull = errs.ErrFull
 
 	// ErrNoLog means that the database is a cache. Without a write-ahead log it supports no locks,
 	// mailboxes, watches, snapshots or prepared transactions.
-	ErrNoLog = errs.NoLog
+	ErrNoLog = errs.ErrNoLog
 
 	// ErrHeld means that the operation timed out on a key that a prepared transaction holds.
-	ErrHeld = errs.Held
+	ErrHeld = errs.ErrHeld
 
 	// ErrDecided means that the prepared transaction has already ended with the opposite outcome,
 	// or that its name has already been used.
-	ErrDecided = errs.Decided
+	ErrDecided = errs.ErrDecided
 
 	// ErrAuth means that the server rejected the login or requires one, or that the TLS handshake
 	// failed because either side rejected the other's certificate or the server does not use TLS.
@@ -91,10 +91,10 @@ var (
 
 	// ErrDenied means that the user's rights or key prefixes do not allow the request. No part of
 	// the request or its transaction was executed, and the client does not retry it.
-	ErrDenied = errs.Denied
+	ErrDenied = errs.ErrDenied
 
 	// ErrClosed means that the Client or the embedded database is closed.
-	ErrClosed = errs.Closed
+	ErrClosed = errs.ErrClosed
 )
 
 // An OpError records a failed operation and its key. It wraps an error of this package, the

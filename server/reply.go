@@ -95,7 +95,7 @@ func (s *Session) fail() {
 		s.line(status.Reply)
 		s.ending = true
 		return
-	case status.Err == errs.Denied:
+	case status.Err == errs.ErrDenied:
 		s.env.Gate.Denied.Add(1)
 	}
 	s.errorLine(status.Reply)

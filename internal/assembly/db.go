@@ -110,7 +110,7 @@ func (db *DB) Serve(l net.Listener, d wire.Dialect) error {
 	db.server.Serve(l, d) // its error does not tell the two apart
 	err := net.ErrClosed
 	if db.engine.Calls.Stopped() {
-		err = errs.Closed
+		err = errs.ErrClosed
 	}
 	return fmt.Errorf("serve %s on %s: %w", d, FormatAddr(l.Addr()), err)
 }

@@ -47,7 +47,7 @@ func TestOnlyOKIsASuccess(t *testing.T) {
 			if ok := i == 0; (s.Err == nil) != ok || (s.Reply == "") != ok || (s.Reason == "") != ok {
 				t.Errorf("status %d: %+v", i, s)
 			}
-			if (s.Stage != Unknown) != c.known || errors.Is(s.Err, errs.UnknownOutcome) == c.known {
+			if (s.Stage != Unknown) != c.known || errors.Is(s.Err, errs.ErrUnknownOutcome) == c.known {
 				t.Errorf("status %d, known %t: %+v", i, c.known, s)
 			}
 		}
@@ -97,15 +97,15 @@ func TestDo(t *testing.T) {
 	}{
 		"stable":                {steps: []func(rig){ok}, executed: 1},
 		"barrier":               {steps: []func(rig){unstable, stop, func(r rig) { r.stabilize() }}, executed: 1},
-		"miss":                  {steps: []func(rig){func(r rig) { r.answer(store.NotFound, 8) }, func(r rig) { r.stabilize() }}, want: []error{errs.NotFound}, executed: 1},
+		"miss":                  {steps: []func(rig){func(r rig) { r.answer(store.NotFound, 8) }, func(r rig) { r.stabilize() }}, want: []error{errs.ErrNotFound}, executed: 1},
 		"retry":                 {steps: []func(rig){func(r rig) { r.answer(store.LogBusy, 9) }, ok}, executed: 2},
-		"never stable":          {steps: []func(rig){unstable, cancel}, want: []error{errs.UnknownOutcome, context.Canceled}, executed: 1},
-		"closing ends the wait": {steps: []func(rig){unstable, stop, func(r rig) { r.awaitCallers() }, fail}, want: []error{errs.UnknownOutcome, errs.Failed}, executed: 1},
-		"log fails":             {steps: []func(rig){unstable, fail}, want: []error{errs.UnknownOutcome, errs.Failed}, executed: 1},
+		"never stable":          {steps: []func(rig){unstable, cancel}, want: []error{errs.ErrUnknownOutcome, context.Canceled}, executed: 1},
+		"closing ends the wait": {steps: []func(rig){unstable, stop, func(r rig) { r.awaitCallers() }, fail}, want: []error{errs.ErrUnknownOutcome, errs.ErrFailed}, executed: 1},
+		"log fails":             {steps: []func(rig){unstable, fail}, want: []error{errs.ErrUnknownOutcome, errs.ErrFailed}, executed: 1},
 
 		"done before it was abandoned": {steps: []func(rig){impatient, ok}, executed: 1, abandoned: 1},
-		"abandoned at a stop":          {steps: []func(rig){stop, func(r rig) { r.answer(store.TimedOut, 8) }}, want: []error{errs.Closed}, executed: 1, abandoned: 1},
-		"no answer":                    {steps: []func(rig){cancel}, want: []error{errs.UnknownOutcome, context.Canceled}, executed: 1, abandoned: 1, pending: true},
+		"abandoned at a stop":          {steps: []func(rig){stop, func(r rig) { r.answer(store.TimedOut, 8) }}, want: []error{errs.ErrClosed}, executed: 1, abandoned: 1},
+		"no answer":                    {steps: []func(rig){cancel}, want: []error{errs.ErrUnknownOutcome, context.Canceled}, executed: 1, abandoned: 1, pending: true},
 		"not executed":                 {notExecuted: true, steps: []func(rig){cancel}, want: []error{context.Canceled}, executed: 1, abandoned: 1, pending: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -123,7 +123,7 @@ func TestDo(t *testing.T) {
 				step(rig{m, cancel, losePatience, func() { close(failed) }, host.Stop, host.Wait})
 			}
 			err := <-result
-			for _, target := range []error{errs.UnknownOutcome, errs.Failed, errs.Closed, errs.NotFound, context.Canceled} {
+			for _, target := range []error{errs.ErrUnknownOutcome, errs.ErrFailed, errs.ErrClosed, errs.ErrNotFound, context.Canceled} {
 				if errors.Is(err, target) != errors.Is(errors.Join(c.want...), target) {
 					t.Errorf("%s: got %v, want %v", name, err, c.want)
 				}

@@ -85,11 +85,11 @@ func (h Host) Do(ctx, patience context.Context, c *Call) error {
 	}
 	switch {
 	case unknown:
-		return fmt.Errorf("%w: %w", errs.UnknownOutcome, err)
+		return fmt.Errorf("%w: %w", errs.ErrUnknownOutcome, err)
 	case err == nil:
 		return StatusOf(&c.Request, c.Result.Status).Err
 	case err == ctx.Err() && c.Ticket.Done() && (c.Result.Status == store.Held || c.Result.Status == store.TimedOut):
-		return fmt.Errorf("%w: %w", errs.Held, err)
+		return fmt.Errorf("%w: %w", errs.ErrHeld, err)
 	default:
 		return err
 	}
@@ -106,7 +106,7 @@ func (h Host) Read(ctx context.Context, q *Query) error {
 		return err
 	}
 	if err := Await(h.Backend, q.Barrier, w); err != nil {
-		return fmt.Errorf("%w: %w", errs.UnknownOutcome, err)
+		return fmt.Errorf("%w: %w", errs.ErrUnknownOutcome, err)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (w *contextWaiter) Err() error {
 	if err := w.ctx.Err(); err != nil || !w.callers.Stopped() {
 		return err
 	}
-	return errs.Closed
+	return errs.ErrClosed
 }
 
 func (w *contextWaiter) Wait(what Wait, done <-chan struct{}) (err error) {
@@ -135,11 +135,11 @@ func (w *contextWaiter) Wait(what Wait, done <-chan struct{}) (err error) {
 	case <-w.ctx.Done():
 		err = w.ctx.Err()
 	case <-w.callers.CutOff:
-		err = errs.Failed
+		err = errs.ErrFailed
 	case <-impatient:
 		err = w.patience.Err()
 	case <-stopping:
-		err = errs.Closed
+		err = errs.ErrClosed
 	}
 	select {
 	case <-done: // a known outcome is better than an unknown one

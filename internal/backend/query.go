@@ -33,7 +33,7 @@ type Query struct {
 	Cursor     store.Cursor
 	Memory     int64
 
-	// Err is errs.NoLog for what a cache lacks, and errors.ErrUnsupported if the backend cannot
+	// Err is errs.ErrNoLog for what a cache lacks, and errors.ErrUnsupported if the backend cannot
 	// answer this Kind. The other fields of the answer are then unset.
 	Err     error
 	Barrier uint64

@@ -34,50 +34,50 @@ const noLogMessage = "the server runs with --cache, which has no locks, mailboxe
 
 var statuses = [...]Status{
 	store.OK:         {Executed, "", "HD", nil, "", ""},
-	store.NotFound:   {Executed, "NOT_FOUND", "NF", errs.NotFound, "NOT_FOUND", "the key does not exist"},
-	store.NotStored:  {Executed, "NOT_STORED", "NS", errs.NotStored, "NOT_FOUND", "the key does not exist"},
-	store.Exists:     {Executed, "EXISTS", "EX", errs.Exists, "CAS_MISMATCH", "the item has another CAS token"},
-	store.NonNumeric: {Executed, wire.ErrNonNumeric, "", errs.NotNumber, "NOT_A_NUMBER", "the value is not a decimal number"},
-	store.NoMemory:   {Executed, wire.ErrNoMemory, "", errs.NoMemory, "NO_MEMORY", "out of memory"},
-	store.Lost:       {Executed, "LOST", "", errs.Lost, "LEASE_LOST", "the lease has ended"},
-	store.Decided:    {Executed, wire.ErrWasAborted, "", errs.Decided, "DECIDED", "the transaction has ended the other way"},
+	store.NotFound:   {Executed, "NOT_FOUND", "NF", errs.ErrNotFound, "NOT_FOUND", "the key does not exist"},
+	store.NotStored:  {Executed, "NOT_STORED", "NS", errs.ErrNotStored, "NOT_FOUND", "the key does not exist"},
+	store.Exists:     {Executed, "EXISTS", "EX", errs.ErrExists, "CAS_MISMATCH", "the item has another CAS token"},
+	store.NonNumeric: {Executed, wire.ErrNonNumeric, "", errs.ErrNotNumber, "NOT_A_NUMBER", "the value is not a decimal number"},
+	store.NoMemory:   {Executed, wire.ErrNoMemory, "", errs.ErrNoMemory, "NO_MEMORY", "out of memory"},
+	store.Lost:       {Executed, "LOST", "", errs.ErrLost, "LEASE_LOST", "the lease has ended"},
+	store.Decided:    {Executed, wire.ErrWasAborted, "", errs.ErrDecided, "DECIDED", "the transaction has ended the other way"},
 
-	store.NoDisk:    {Refused, wire.ErrNoDisk, "", errs.NoDisk, "NO_DISK", "the disk is full"},
-	store.LogFailed: {Refused, wire.ErrStorage, "", errs.Failed, "UNAVAILABLE", "the storage has failed, or this node no longer leads"},
-	store.TimedOut:  {Refused, wire.ErrHeld, "", errs.Held, "KEY_HELD", "a prepared transaction holds the key"},
-	store.NameUsed:  {Refused, wire.ErrNameUsed, "", errs.Decided, "DECIDED", "another transaction has or had this name"},
-	store.TooMany:   {Refused, wire.ErrManyPrepared, "", errs.NoMemory, "OVERLOADED", "too many transactions are prepared"},
-	store.NoLog:     {Refused, wire.ErrPreparedNoLog, "", errs.NoLog, "NO_LOG", noLogMessage},
-	store.Denied:    {Refused, wire.ErrDenied, "", errs.Denied, "DENIED", "permission denied"},
+	store.NoDisk:    {Refused, wire.ErrNoDisk, "", errs.ErrNoDisk, "NO_DISK", "the disk is full"},
+	store.LogFailed: {Refused, wire.ErrStorage, "", errs.ErrFailed, "UNAVAILABLE", "the storage has failed, or this node no longer leads"},
+	store.TimedOut:  {Refused, wire.ErrHeld, "", errs.ErrHeld, "KEY_HELD", "a prepared transaction holds the key"},
+	store.NameUsed:  {Refused, wire.ErrNameUsed, "", errs.ErrDecided, "DECIDED", "another transaction has or had this name"},
+	store.TooMany:   {Refused, wire.ErrManyPrepared, "", errs.ErrNoMemory, "OVERLOADED", "too many transactions are prepared"},
+	store.NoLog:     {Refused, wire.ErrPreparedNoLog, "", errs.ErrNoLog, "NO_LOG", noLogMessage},
+	store.Denied:    {Refused, wire.ErrDenied, "", errs.ErrDenied, "DENIED", "permission denied"},
 	store.Reused:    {Refused, wire.ErrFormat, "", errors.New("request ID reused"), "REQUEST_ID_REUSED", "the request ID was used with other arguments"},
-	store.TooLarge: {Refused, wire.ErrManyRequests, "", errs.TooLarge, "TOO_LARGE",
+	store.TooLarge: {Refused, wire.ErrManyRequests, "", errs.ErrTooLarge, "TOO_LARGE",
 		fmt.Sprintf("the call reads, writes or stores with its request ID more than %d MiB", store.MaxTransaction>>20)},
 
 	// A front end retries these, and reports them only if it gives up.
-	store.NoRoom:       {Retry, wire.ErrNoMemoryGet, "", errs.NoMemory, "NO_MEMORY", "out of memory for connection buffers"},
-	store.Held:         {Retry, wire.ErrHeld, "", errs.Held, "KEY_HELD", "a prepared transaction holds the key"},
-	store.LogBusy:      {Retry, wire.ErrNoMemory, "", errs.NoMemory, "OVERLOADED", "the log is busy"},
-	store.SnapshotBusy: {Retry, wire.ErrNoMemory, "", errs.NoMemory, "OVERLOADED", "a snapshot is busy"},
+	store.NoRoom:       {Retry, wire.ErrNoMemoryGet, "", errs.ErrNoMemory, "NO_MEMORY", "out of memory for connection buffers"},
+	store.Held:         {Retry, wire.ErrHeld, "", errs.ErrHeld, "KEY_HELD", "a prepared transaction holds the key"},
+	store.LogBusy:      {Retry, wire.ErrNoMemory, "", errs.ErrNoMemory, "OVERLOADED", "the log is busy"},
+	store.SnapshotBusy: {Retry, wire.ErrNoMemory, "", errs.ErrNoMemory, "OVERLOADED", "a snapshot is busy"},
 }
 
 // answers are the statuses of a request about locks or mailboxes that was executed.
 var answers = [...]Status{
 	lock.OK:      statuses[store.OK],
-	lock.Busy:    {Executed, "BUSY", "", errs.Busy, "BUSY", "the lock is held"},
+	lock.Busy:    {Executed, "BUSY", "", errs.ErrBusy, "BUSY", "the lock is held"},
 	lock.Lost:    statuses[store.Lost],
-	lock.Full:    {Executed, wire.ErrMailboxFull, "", errs.Full, "MAILBOX_FULL", "the mailbox is full"},
-	lock.Invalid: {Refused, wire.ErrFormat, "", errs.Key, "INVALID", "the request exceeds a limit of locks and mailboxes"},
+	lock.Full:    {Executed, wire.ErrMailboxFull, "", errs.ErrFull, "MAILBOX_FULL", "the mailbox is full"},
+	lock.Invalid: {Refused, wire.ErrFormat, "", errs.ErrKey, "INVALID", "the request exceeds a limit of locks and mailboxes"},
 	lock.Bound:   statuses[store.Held],
 	lock.Denied:  statuses[store.Denied],
 }
 
 // These replace the general status for one kind of request.
 var (
-	keyExists    = Status{Executed, "NOT_STORED", "NS", errs.NotStored, "EXISTS", "the key exists"}
-	notPrepared  = Status{Executed, wire.ErrNotPrepared, "", errs.NotFound, "NOT_FOUND", "no such transaction is prepared, or it ended long ago"}
-	noLocks      = Status{Refused, wire.ErrLocksNoLog, "", errs.NoLog, "NO_LOG", noLogMessage}
-	staleFence   = Status{Executed, "STALE", "", errs.Lost, "LEASE_LOST", "the lease has ended"}
-	emptyMailbox = Status{Executed, "EMPTY", "", errs.Busy, "BUSY", "the mailbox is empty"}
+	keyExists    = Status{Executed, "NOT_STORED", "NS", errs.ErrNotStored, "EXISTS", "the key exists"}
+	notPrepared  = Status{Executed, wire.ErrNotPrepared, "", errs.ErrNotFound, "NOT_FOUND", "no such transaction is prepared, or it ended long ago"}
+	noLocks      = Status{Refused, wire.ErrLocksNoLog, "", errs.ErrNoLog, "NO_LOG", noLogMessage}
+	staleFence   = Status{Executed, "STALE", "", errs.ErrLost, "LEASE_LOST", "the lease has ended"}
+	emptyMailbox = Status{Executed, "EMPTY", "", errs.ErrBusy, "BUSY", "the mailbox is empty"}
 )
 
 // StatusOf returns the meaning of the status with which req has ended. For a failed transaction,
@@ -108,7 +108,7 @@ func find(table []Status, status int) *Status {
 		return &table[status]
 	}
 	message := fmt.Sprint("unexpected status ", status)
-	return &Status{Unknown, wire.ErrOutcome, "", fmt.Errorf("%w: %s", errs.UnknownOutcome, message), "UNSPECIFIED", message}
+	return &Status{Unknown, wire.ErrOutcome, "", fmt.Errorf("%w: %s", errs.ErrUnknownOutcome, message), "UNSPECIFIED", message}
 }
 
 // Step returns the request that has made the transaction of req fail, or else req.

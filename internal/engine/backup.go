@@ -18,9 +18,9 @@ import (
 func (l *Local) TakeSnapshot(ctx context.Context) error {
 	switch {
 	case l.Calls.Stopped():
-		return errs.Closed
+		return errs.ErrClosed
 	case l.wal == nil:
-		return errs.NoLog
+		return errs.ErrNoLog
 	}
 	done := make(chan error, 1)
 	l.wal.snapshots.request(func(err error) { done <- err })

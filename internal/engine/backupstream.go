@@ -41,7 +41,7 @@ func (s *snapshotter) stream() *backupStream {
 		select {
 		case s.streams <- b:
 		case <-s.quit:
-			b.pipe.CloseWithError(errs.Closed)
+			b.pipe.CloseWithError(errs.ErrClosed)
 		}
 	}()
 	return b
@@ -96,7 +96,7 @@ func (e *Engine) supervise(b *backupStream, progress *atomic.Bool, awaited func(
 		case <-done:
 			return
 		case <-quit:
-			b.pipe.CloseWithError(errs.Closed)
+			b.pipe.CloseWithError(errs.ErrClosed)
 			return
 		case <-tick:
 			if sink := e.sink.Load(); !progress.Swap(false) && (sink != nil && sink.hasWaiters() || awaited()) {

@@ -38,7 +38,7 @@ func TestStalledBackupStream(t *testing.T) {
 		"nothing":  {func(*simDB) { time.Sleep(3 * streamTimeout) }, nil},
 		"writes":   {writeAll, errSlowBackup},
 		"snapshot": {func(s *simDB) { s.ok(s.TakeSnapshot(s.t.Context())) }, errSlowBackup},
-		"close":    {(*simDB).stop, errs.Closed},
+		"close":    {(*simDB).stop, errs.ErrClosed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSimDB(t, false, func(s *simDB) {

@@ -158,7 +158,7 @@ func checkCorrection(s *simDB, first, second func(*simDB)) {
 	s.set("touched", time.Hour)
 	s.set("brief", time.Second)
 	s.step(time.Second) // it expires after the last write
-	if err := s.do(getRequest("brief")); !errors.Is(err, errs.NotFound) {
+	if err := s.do(getRequest("brief")); !errors.Is(err, errs.ErrNotFound) {
 		s.t.Fatal(err)
 	}
 	time.Sleep(2 * clockSaveInterval)

@@ -127,7 +127,7 @@ func (l leader) awaitsRound(call func()) bool {
 
 func (l leader) lock(ttl, wait time.Duration) lock.Status {
 	c := &store.Coordination{Request: lock.Request{Op: lock.Lock, Names: []string{"l"}, TTL: ttl.Milliseconds(), Wait: wait.Milliseconds()}}
-	if err := do(l.t.Context(), l.calls, store.Request{Op: store.Coordinate, Lock: c}); err != nil && err != errs.Busy {
+	if err := do(l.t.Context(), l.calls, store.Request{Op: store.Coordinate, Lock: c}); err != nil && err != errs.ErrBusy {
 		l.t.Error(err)
 	}
 	return c.Answer.Status
@@ -210,7 +210,7 @@ func TestHeldAwaitsItsRound(t *testing.T) {
 		l.log.completeRound()
 		time.Sleep(testConfig().KeyTimeout)
 		if !l.awaitsRound(func() {
-			if err := <-failed; err != errs.Held {
+			if err := <-failed; err != errs.ErrHeld {
 				l.t.Errorf("the read got %v", err)
 			}
 		}) {

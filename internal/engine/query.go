@@ -14,7 +14,7 @@ import (
 // Query answers q at once.
 func (e *Engine) Query(q *backend.Query, _ *backend.Ticket) bool {
 	if e.cache && (q.Kind == backend.Locks || q.Kind == backend.Mailboxes || q.Kind == backend.Prepared) {
-		q.Err = errs.NoLog
+		q.Err = errs.ErrNoLog
 		return true
 	}
 	var position uint64

@@ -96,7 +96,7 @@ func (s *snapshotter) request(done func(error)) {
 	}
 	s.mu.Unlock()
 	if stopped {
-		done(errs.Closed)
+		done(errs.ErrClosed)
 		return
 	}
 	select {

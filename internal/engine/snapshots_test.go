@@ -33,7 +33,7 @@ func TestSnapshotMakesRoom(t *testing.T) {
 		err := do(t.Context(), db.Calls, setRequest("k", make([]byte, size)))
 		if err == nil {
 			written += size
-		} else if !errors.Is(err, errs.NoDisk) || time.Since(began) > 30*time.Second {
+		} else if !errors.Is(err, errs.ErrNoDisk) || time.Since(began) > 30*time.Second {
 			t.Fatalf("after %d bytes: %v", written, err)
 		}
 	}

@@ -200,7 +200,8 @@ func TestLateBackendWaitsAndLists(t *testing.T) {
 		granted <- errOf(r.locks.Lock(ctx, &api.LockRequest{Names: []string{"l"}, Ttl: hour, Wait: hour}))
 	}()
 	r.awaitWaiters(t, 3)
-	if cancel(); <-gaveUp == nil || <-gaveUp == nil {
+	cancel()
+	if first, second := <-gaveUp, <-gaveUp; first == nil || second == nil {
 		t.Error("an abandoned wait got the lock")
 	}
 	r.awaitWaiters(t, 1)

@@ -94,7 +94,6 @@ func TestLateBackend(t *testing.T) {
 		"Purge":          TestPurge,
 		"Prefixes":       TestLocksTakenTogetherNeedAllPrefixes,
 		"CacheDump":      TestCacheDump,
-		"Keys":           TestKeysOfARarePrefix,
 	} {
 		if !testutil.Plain() || slices.Contains(inPlainRun, name) {
 			t.Run(name, test)

@@ -56,7 +56,7 @@ func (fakeNode) Front() *relay.Front { return relay.New(relay.Config{}) }
 
 func TestMetricsOfANode(t *testing.T) {
 	t.Parallel()
-	s, db := serve(t, Options{KeyReloadFailed: func() bool { return true }}), open(t, weensydb.Config{Cache: true})
+	s, db := serve(t, Options{ReloadFailed: func() bool { return true }}), open(t, weensydb.Config{Cache: true})
 	s.SetNode(fakeNode{db: db, status: cluster.NodeStatus{
 		ID: 2, Role: cluster.Follower, Leader: 3, Term: 4, Commit: 50, Applied: 45, Lag: 6, SkewMillis: -1500,
 		Elections: 7, LeaderChanges: 8, Rebuilds: 9, Rounds: 10, SnapshotsSent: 11, SnapshotsReceived: 12, Relays: 13,

@@ -39,7 +39,7 @@ type Options struct {
 	// As in weensydb.Config. Zero selects the default.
 	RequestTimeout, WriteTimeout, IdleTimeout time.Duration
 
-	KeyReloadFailed func() bool // of the cluster key; may be nil
+	ReloadFailed func() bool // reports failures that Guard does not know of; may be nil
 }
 
 const (
@@ -70,6 +70,7 @@ type Server struct {
 	beginClose context.CancelFunc
 
 	db            atomic.Pointer[source]
+	unready       atomic.Bool
 	draining      atomic.Bool
 	loggingIn     atomic.Int64 // in progress
 	failureLogged atomic.Int64 // Unix seconds
@@ -166,6 +167,9 @@ type source struct {
 	handler *rpc.Handler
 }
 
+// Unready makes the readiness checks fail ahead of a shutdown. Requests are served as before.
+func (s *Server) Unready() { s.unready.Store(true) }
+
 // Drain reports that the database is shutting down.
 func (s *Server) Drain() { s.draining.Store(true) }
 
@@ -197,7 +201,7 @@ func (s *Server) notReady() string {
 		return "removed from the cluster"
 	case db != nil && db.Err() != nil:
 		return "storage failed"
-	case s.draining.Load():
+	case s.unready.Load(), s.draining.Load():
 		return "shutting down"
 	case db == nil:
 		return "recovering"
@@ -213,7 +217,7 @@ func (s *Server) state() metrics.State {
 		Ready: s.notReady() == "", HasTLS: g.HasTLS(), HasUsers: g.HasUsers(),
 		CertificateExpiry: g.CertificateExpiry().Unix(), ReloadFailed: g.ReloadFailed(),
 	}
-	if failed := s.options.KeyReloadFailed; failed != nil && failed() {
+	if failed := s.options.ReloadFailed; failed != nil && failed() {
 		state.ReloadFailed = true
 	}
 	if db := s.db.Load(); db != nil {

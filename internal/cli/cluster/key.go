@@ -18,7 +18,7 @@ type keyCommand struct {
 
 // Help returns the detailed help text.
 func (*keyCommand) Help() string {
-	return `Each step edits one copy of the key file. Copy the result to every node and send each SIGHUP, or restart them one by one, before the next step. The cluster stays available throughout.`
+	return `Each step edits one copy of the key file. Copy the result to every node, and wait until all have reloaded it, before the next step. The cluster stays available throughout.`
 }
 
 type (
@@ -51,7 +51,7 @@ func (f *KeyFile) step(s *session.Session, edit func(path string) error, done, n
 	if err != nil {
 		return err
 	}
-	text := fmt.Sprintf("%s; %s now holds %s\nCopy it to every node and send each SIGHUP. ", done, f.ClusterKey, strings.Join(key.Fingerprints(), " and "))
+	text := fmt.Sprintf("%s; %s now holds %s\nCopy it to every node. ", done, f.ClusterKey, strings.Join(key.Fingerprints(), " and "))
 	if next == "" {
 		return s.Say(text+"That completes the rotation.", nil)
 	}

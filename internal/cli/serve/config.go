@@ -28,6 +28,7 @@ type reader struct {
 func (s settings) options() (*Options, []error) {
 	r := &reader{settings: s}
 	o := &Options{Threads: int(r.count("threads")), Pprof: r.onOff("pprof"), JSON: r.isJSON()}
+	o.shutdownDelay = r.duration("shutdown-delay", true)
 	o.Config = weensydb.Config{
 		Weensy:          r.addresses("weensy"),
 		Memcache:        r.addresses("memcache"),

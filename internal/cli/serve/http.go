@@ -43,9 +43,7 @@ func widensAccess(http string, others []string) bool {
 func (p *process) serveHTTP() (*httpapi.Server, string, error) {
 	options := httpapi.Options{Guard: p.guard(), NoRPC: p.NoRPC, Pprof: p.Pprof, Allow: p.Config.Allow, Logger: p.log.Logger}
 	options.RequestTimeout, options.WriteTimeout, options.IdleTimeout = p.Config.RequestTimeout, p.Config.WriteTimeout, p.Config.IdleTimeout
-	if p.member != nil {
-		options.KeyReloadFailed = p.member.reloadFailed.Load
-	}
+	options.ReloadFailed = p.reloadFailed
 	if p.HTTP == "" {
 		return httpapi.Serve(nil, options), "", nil
 	}

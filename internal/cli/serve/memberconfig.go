@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/docker/go-units"
@@ -33,8 +32,7 @@ type member struct {
 	keyFile                 string
 	key                     *transport.Key
 	electionTimeout         time.Duration
-	joining                 bool        // the directory is empty
-	reloadFailed            atomic.Bool // of the key
+	joining                 bool // the directory is empty
 }
 
 // member reads the cluster settings into o.
@@ -54,7 +52,7 @@ func (r *reader) member(o *Options) {
 		listen: text("cluster"), advertise: text("advertise"), join: text("join"), keyFile: r.text("cluster-key"),
 		electionTimeout: r.duration("election-timeout", false),
 	}
-	o.member = m
+	o.member, o.files = m, append(o.files, m.followKey())
 	id, err := storage.ReadIdentity(o.Config.Dir) // the start reports its other errors
 	m.joining = m.join != "" && errors.Is(err, storage.ErrEmpty)
 	if size := o.Config.MaxItemSize; err == nil && size != 0 && size != id.MaxItemSize {

@@ -42,8 +42,10 @@ type Options struct {
 	// messages logged so far are written.
 	Listening func(log *slog.Logger, flush func())
 
-	member       *member // nil for a single node
-	httpOptional bool    // a failure to listen on HTTP is only a warning
+	shutdownDelay time.Duration // between SIGTERM and the shutdown
+	files         []*fileSet    // that are reloaded
+	member        *member       // nil for a single node
+	httpOptional  bool          // a failure to listen on HTTP is only a warning
 }
 
 // A process is a running server.
@@ -106,11 +108,7 @@ func (o *Options) Run(s *session.Session) error {
 	p.log = o.newLog(s.Stderr)
 	defer p.log.out.Close()
 	o.Config.Logger = p.log.Logger
-	go func() { // on its own, so that a reload delays neither recovery nor shutdown
-		for range reloads {
-			p.reload()
-		}
-	}()
+	go p.followFiles(reloads) // on its own, so that a reload delays neither recovery nor shutdown
 	if o.Threads > 0 {
 		runtime.GOMAXPROCS(o.Threads)
 	}
@@ -146,7 +144,7 @@ func (p *process) serve(recovery *progress.Progress) error {
 	}
 	p.systemd.ready()
 
-	p.waitForStop(db)
+	p.waitForStop(db, web)
 	p.systemd.stopping(p.Config.DrainTimeout)
 	web.Drain()
 	err = p.stop(db)
@@ -219,20 +217,50 @@ func (p *process) serveOwn(db *assembly.DB) (addrs []string, err error) {
 }
 
 // waitForStop blocks until a signal, or until the database fails.
-func (p *process) waitForStop(db database) {
+func (p *process) waitForStop(db database, web *httpapi.Server) {
+	var got os.Signal
 	select {
 	case <-db.Failed():
-		switch err := db.Err(); {
-		case errors.Is(err, cluster.ErrRemoved):
-			p.log.Info("stopping: this node is no longer a member")
-		case p.member != nil:
-			p.log.Error("stopping: this node has failed; the outcome of unacknowledged requests is unknown", "err", err)
-		default:
-			p.log.Error("stopping: storage has failed; the outcome of unacknowledged requests is unknown", "err", err)
-		}
-	case got := <-p.signals:
+	case got = <-p.signals:
+	}
+	if got == syscall.SIGTERM && p.shutdownDelay > 0 {
+		web.Unready()
+		p.systemd.stopping(p.shutdownDelay + p.Config.DrainTimeout)
+		got = p.delayShutdown(db)
+	}
+	switch err := db.Err(); {
+	case got != nil:
 		p.log.Info("stopping: finishing pending requests",
 			"signal", got.String(), "drain_timeout", p.Config.DrainTimeout.String())
+	case errors.Is(err, cluster.ErrRemoved):
+		p.log.Info("stopping: this node is no longer a member")
+	case p.member != nil:
+		p.log.Error("stopping: this node has failed; the outcome of unacknowledged requests is unknown", "err", err)
+	default:
+		p.log.Error("stopping: storage has failed; the outcome of unacknowledged requests is unknown", "err", err)
+	}
+}
+
+// delayShutdown gives load balancers time to notice that the server is not ready. It returns the
+// signal that the shutdown is due to, or nil if the database has failed meanwhile.
+func (p *process) delayShutdown(db database) os.Signal {
+	p.log.Info("stopping: not ready, but serving until the delay ends", "shutdown_delay", p.shutdownDelay.String())
+	for end, window := time.After(p.shutdownDelay), time.After(duplicateWindow); ; {
+		select {
+		case <-db.Failed():
+			return nil
+		case <-end:
+			return syscall.SIGTERM
+		case <-window:
+			for window = nil; len(p.signals) > 0; {
+				<-p.signals
+			}
+			p.log.Info("send another signal to end the delay")
+		case got := <-p.signals:
+			if window == nil {
+				return got
+			}
+		}
 	}
 }
 

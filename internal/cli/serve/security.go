@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -11,9 +10,10 @@ import (
 	"weensydb/listen"
 )
 
-// LoadSecurity reads the files, if there are any, into the configuration.
+// LoadSecurity reads the files, if there are any, into the configuration. Run reloads them.
 func (o *Options) LoadSecurity(files weensydb.SecurityFiles) (err error) {
 	if files != (weensydb.SecurityFiles{}) {
+		o.files = append(o.files, o.followSecurity(auth.Files(files)))
 		o.Config.Security, err = weensydb.LoadSecurity(files)
 	}
 	return err
@@ -65,41 +65,4 @@ func (o *Options) passwordWarnings(addrs []string) (warnings []string) {
 func IsExposed(addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
 	return err == nil && !strings.HasPrefix(addr, "unix:") && !listen.IsLoopback(host)
-}
-
-// reload reads the certificates, the users and the cluster key again.
-func (p *process) reload() {
-	p.systemd.reloading()
-	if p.Config.Security == nil && p.member == nil {
-		p.log.Info("nothing to reload: no certificates or users are configured")
-	}
-	p.systemd.reloaded(errors.Join(p.reloadSecurity(), p.reloadKey()))
-}
-
-func (p *process) reloadSecurity() error {
-	if p.Config.Security == nil {
-		return nil
-	}
-	if err := p.Config.Security.Reload(); err != nil {
-		p.log.Error("reload failed; the previous certificates and users stay in effect", "err", err)
-		return err
-	}
-	p.log.Info("reloaded certificates and users")
-	for _, warning := range p.securityWarnings() {
-		p.log.Warn(warning)
-	}
-	return nil
-}
-
-func (p *process) reloadKey() error {
-	if p.member == nil {
-		return nil
-	}
-	err := p.member.key.Reload()
-	if p.member.reloadFailed.Store(err != nil); err != nil {
-		p.log.Error("reload failed; the previous cluster key stays in effect", "err", err)
-		return err
-	}
-	p.log.Info("reloaded the cluster key", "fingerprints", strings.Join(p.member.key.Fingerprints(), " "))
-	return nil
 }

@@ -33,6 +33,7 @@ type Command struct {
 	Request     string   `name:"request-timeout" group:"Limits:" placeholder:"D" default:"30s" help:"Close a connection that takes longer than this to send one request."`
 	Write       string   `name:"write-timeout" group:"Limits:" placeholder:"D" default:"30s" help:"Close a connection that does not read a reply within this time."`
 	Drain       string   `name:"drain-timeout" group:"Limits:" placeholder:"D" default:"10s" help:"How long shutdown waits for pending requests."`
+	Delay       string   `name:"shutdown-delay" group:"Limits:" placeholder:"D" default:"0" help:"After SIGTERM, report not ready but keep serving for this long, so that load balancers can stop sending clients."`
 	TLSCert     string   `name:"tls-cert" group:"Security:" placeholder:"F" help:"Certificate chain in PEM format. Enables TLS on every TCP listener."`
 	TLSKey      string   `name:"tls-key" group:"Security:" placeholder:"F" help:"Private key of --tls-cert in PEM format."`
 	TLSClientCA string   `name:"tls-client-ca" group:"Security:" placeholder:"F" help:"CA certificates in PEM format for verifying client certificates."`
@@ -54,7 +55,7 @@ type Command struct {
 func (*Command) Help() string {
 	return `Flags override environment variables, which override the configuration file. In a variable, commas separate the items of a list. A SIZE is 512MiB, 512Mi or 4G, in powers of two; a duration D is 30s, 5m, 1h30m or 1d. All configuration errors are reported together, with exit code 2.
 
-On SIGINT (Ctrl-C), SIGTERM or SIGQUIT the server finishes pending requests and exits with code 0. A second signal exits immediately. SIGHUP reloads the certificates, the users and the cluster key.
+On SIGINT (Ctrl-C), SIGTERM or SIGQUIT the server finishes pending requests and exits with code 0. A second signal exits immediately; during --shutdown-delay, it only ends the delay. The certificates, the users and the cluster key are reloaded when their files change, and on SIGHUP.
 
 The leader of a cluster transfers leadership before it stops. A node that is removed from its cluster exits with code 2. See 'weensydb cluster --help'.`
 }

@@ -32,7 +32,7 @@ func TestServeDuplicateSignal(t *testing.T) {
 	signals <- syscall.SIGTERM
 	signals <- syscall.SIGTERM
 	p := &process{Options: &Options{}, log: &serverLog{Logger: slog.New(slog.DiscardHandler)}, signals: signals}
-	p.waitForStop(db)
+	p.waitForStop(db, nil)
 	if err := p.stop(db); err != nil {
 		t.Error(err)
 	}

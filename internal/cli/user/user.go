@@ -22,7 +22,7 @@ type Command struct {
 
 // Help returns the detailed help text.
 func (*Command) Help() string {
-	return `These commands edit the file that 'weensydb serve --auth-file' reads. Send a running server SIGHUP to apply the changes.
+	return `These commands edit the file that 'weensydb serve --auth-file' reads. A running server applies the changes within about a second.
 
   weensydb user add admin --auth-file users --rights read,write,admin
   weensydb user add shop --auth-file users --prefix shop: <password.txt

@@ -8,6 +8,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
 
 	"weensydb/internal/cluster/group"
 	"weensydb/store"
@@ -310,6 +311,7 @@ func (r *Replica) drain() (worked bool) {
 			case m.GetType() == pb.MsgSnap:
 				r.sendSnapshot(m)
 			case !r.redundant(m, ready.CommittedEntries):
+				r.trimProbe(m)
 				r.config.Host.Send(m)
 			}
 		}
@@ -343,6 +345,27 @@ func (r *Replica) redundant(m *pb.Message, committed []*pb.Entry) bool {
 	}
 	return len(committed) == 1 && isRound(committed[0]) && m.GetIndex() == committed[0].GetIndex()
 }
+
+// trimProbe removes the entries from an append to a follower whose log is not known to match. Raft
+// repeats such a probe at every heartbeat response, and heartbeats overtake entries, so the copies
+// would pile up on a slow network. Once the follower has accepted the probe, Raft sends them once.
+func (r *Replica) trimProbe(m *pb.Message) {
+	size := 0
+	for _, e := range m.GetEntries() {
+		size += len(e.GetData())
+	}
+	if size <= maxProbeBytes {
+		return
+	}
+	r.raft.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
+		if id == m.GetTo() && p.State == tracker.StateProbe {
+			m.Entries = nil
+		}
+	})
+}
+
+// maxProbeBytes is how much a probe may carry, which saves a round trip after most elections.
+const maxProbeBytes = 16 << 10
 
 func isRound(e *pb.Entry) bool { return e.GetType() == pb.EntryNormal && len(e.GetData()) > 0 }
 

@@ -86,4 +86,6 @@ type Options struct {
 	Handler  Handler
 	Logger   *slog.Logger
 	Timeout  time.Duration // the election timeout: redials, reports and dead connections scale with it
+
+	oneConnection bool // for tests: peers are told to send everything on one connection, as by version 0.2.0
 }

@@ -22,6 +22,7 @@ type kind string
 
 const (
 	kindRaft     kind = "raft"
+	kindEntries  kind = "entries" // the appends of a kindRaft connection
 	kindSnapshot kind = "snapshot"
 	kindRelay    kind = "relay"
 	kindCall     kind = "call"
@@ -34,7 +35,8 @@ type hello struct {
 	Protocol   int    `json:"protocol"`
 	Version    int    `json:"version"` // of the cluster, as far as the sender knows
 	MaxVersion int    `json:"max_version"`
-	Nonce      uint64 `json:"nonce"` // identifies the process
+	Nonce      uint64 `json:"nonce"`   // identifies the process
+	Entries    bool   `json:"entries"` // it accepts kindEntries
 
 	Kind kind   `json:"kind,omitempty"` // from the dialing side
 	To   uint64 `json:"to,omitempty"`
@@ -46,7 +48,7 @@ type hello struct {
 func (t *Transport) hello(k kind, to uint64) *hello {
 	return &hello{
 		Identity: t.Identity, Protocol: protocol, Version: t.Handler.Membership().Version, MaxVersion: group.MaxVersion,
-		Nonce: t.nonce, Kind: k, To: to,
+		Nonce: t.nonce, Entries: !t.oneConnection, Kind: k, To: to,
 	}
 }
 
@@ -151,7 +153,7 @@ func (t *Transport) check(h *hello) *Refusal {
 		return refuse(WrongCluster, "the node at %s belongs to cluster %016x, not to cluster %016x", own.Address, own.Cluster, h.Cluster)
 	case h.Kind == kindCall:
 		return nil
-	case h.Kind != kindRaft && h.Kind != kindSnapshot && h.Kind != kindRelay:
+	case h.Kind != kindRaft && h.Kind != kindEntries && h.Kind != kindSnapshot && h.Kind != kindRelay:
 		return refuse(WrongVersion, "node %d does not support connections of kind %.20q", own.Node, h.Kind)
 	case h.To != own.Node:
 		return refuse(WrongNode, "node %d answers at %s, not node %d", own.Node, own.Address, h.To)
@@ -213,5 +215,5 @@ func (t *Transport) checkProcess(h *hello) *Refusal {
 func (t *Transport) connected(id uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.inbound[id] != nil
+	return t.inbound[source{id, kindRaft}] != nil
 }

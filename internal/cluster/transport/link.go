@@ -15,8 +15,14 @@ import (
 )
 
 // A link sends Raft messages and reports to one peer, and keeps a connection open for them.
+//
+// While it is connected, a second link carries the log entries. On one connection, a heartbeat or a
+// vote would wait for all entries before it, including those in the kernel's buffers, and a large
+// entry on a slow network would cause an election. Raft tolerates the reordering. Version 0.2.0
+// accepts only one connection, and gets everything on it.
 type link struct {
 	t     *Transport
+	kind  kind // kindRaft or kindEntries
 	id    uint64
 	addr  string
 	queue queue
@@ -32,8 +38,9 @@ type link struct {
 // An outbound is an established connection of a link.
 type outbound struct {
 	*conn
-	nonce uint64
-	heard atomic.Pointer[time.Time] // the last acknowledgement
+	nonce   uint64
+	heard   atomic.Pointer[time.Time] // the last acknowledgement
+	entries *link                     // nil if this connection carries the entries itself
 
 	socket  *eagerSocket
 	writing sync.Mutex // guards out
@@ -45,10 +52,12 @@ const batchBytes = 64 << 10
 
 var errQueueFull = errors.New("the send queue is full")
 
-func newLink(t *Transport, id uint64, addr string) *link {
-	l := &link{t: t, id: id, addr: addr, redial: make(chan struct{}, 1)}
+// startLink returns a link that runs until it is cancelled or ctx ends.
+func (t *Transport) startLink(ctx context.Context, k kind, id uint64, addr string) *link {
+	l := &link{t: t, kind: k, id: id, addr: addr, redial: make(chan struct{}, 1)}
 	l.queue.ready = make(chan struct{}, 1)
-	l.ctx, l.cancel = context.WithCancel(t.ctx)
+	l.ctx, l.cancel = context.WithCancel(ctx)
+	t.tasks.Go(l.run)
 	return l
 }
 
@@ -96,7 +105,7 @@ func (l *link) open() (*outbound, error) {
 	}
 	ctx, cancel := context.WithTimeout(l.ctx, l.t.silence())
 	defer cancel()
-	answer, err := c.greet(ctx, l.t.hello(kindRaft, l.id))
+	answer, err := c.greet(ctx, l.t.hello(l.kind, l.id))
 	if err != nil {
 		return nil, err
 	}
@@ -104,6 +113,9 @@ func (l *link) open() (*outbound, error) {
 	o := &outbound{conn: c, nonce: answer.Nonce, socket: newEagerSocket(c.raw), out: bufio.NewWriterSize(c, batchBytes)}
 	handover.SocketOf(c.Conn).Conn = o.socket
 	o.heard.Store(new(time.Now()))
+	if l.kind == kindRaft && answer.Entries {
+		o.entries = l.t.startLink(l.ctx, kindEntries, l.id, l.addr)
+	}
 	return o, nil
 }
 
@@ -148,6 +160,9 @@ func (l *link) connect() (*conn, error) {
 
 // serve sends on o until it fails or the link ends.
 func (l *link) serve(o *outbound) error {
+	if o.entries != nil {
+		defer o.entries.cancel()
+	}
 	l.current.Store(o)
 	defer l.current.Store(nil)
 	stop := context.AfterFunc(l.ctx, func() { time.AfterFunc(flushTime, o.close) })
@@ -182,11 +197,27 @@ func (o *outbound) watch(silence time.Duration) error {
 	}
 }
 
+// put writes or queues a message. It never blocks.
+func (l *link) put(m *pb.Message) {
+	if o := l.current.Load(); o == nil || !o.divert(m) && !l.sendNow(o, m) {
+		l.queue.put(m)
+	}
+}
+
+// divert passes m to the link for entries, if it belongs there. Appends without entries do, since a
+// follower would reject one that arrived early. MsgTimeoutNow stays behind the last commit index.
+func (o *outbound) divert(m *pb.Message) bool {
+	if t := m.GetType(); o.entries == nil || t != pb.MsgApp && t != pb.MsgTimeoutNow {
+		return false
+	}
+	o.entries.put(m)
+	return true
+}
+
 // sendNow writes a small message without waking the link's goroutine, if that is idle. It never
 // blocks. A failure shows when that goroutine writes next.
-func (l *link) sendNow(m *pb.Message) bool {
-	o := l.current.Load()
-	if o == nil || entryBytes(m) > batchBytes || !o.writing.TryLock() {
+func (l *link) sendNow(o *outbound, m *pb.Message) bool {
+	if entryBytes(m) > batchBytes || !o.writing.TryLock() {
 		return false
 	}
 	defer o.writing.Unlock()
@@ -215,7 +246,9 @@ func (l *link) send(o *outbound, dead <-chan struct{}) error {
 			}
 			batch, dropped = l.queue.take(batch)
 			for _, m := range batch {
-				writeMessage(o.out, m)
+				if !o.divert(m) { // it may have been queued before the connection existed
+					writeMessage(o.out, m)
+				}
 			}
 			return o.out.Flush()
 		})
@@ -240,7 +273,12 @@ func (l *link) send(o *outbound, dead <-chan struct{}) error {
 	}
 }
 
+// report also keeps an idle connection alive.
 func (l *link) report(out *bufio.Writer) {
+	if l.kind == kindEntries { // a report that was delayed here would replace a newer one
+		out.Write([]byte{0, 0, 0, 1, frameIdle})
+		return
+	}
 	r := l.t.Handler.OwnReport()
 	if r.Clock == 0 {
 		r.Clock = time.Now().UnixMilli()

@@ -39,7 +39,7 @@ func (t *Transport) accept(raw net.Conn) {
 	h, ok := t.welcome(c)
 	switch {
 	case !ok:
-	case h.Kind == kindRaft:
+	case h.Kind == kindRaft || h.Kind == kindEntries:
 		t.receive(c, &h)
 	case h.Kind == kindSnapshot:
 		t.receiveSnapshot(c, h.Node)
@@ -86,7 +86,7 @@ func (t *Transport) receive(c *conn, h *hello) {
 	if !t.register(c, h) {
 		return
 	}
-	defer t.unregister(c, h.Node)
+	defer t.unregister(c, source{h.Node, h.Kind})
 	handover.SocketOf(c.Conn).Conn = rawsock.Wrap(c.raw)
 	in := bufio.NewReaderSize(&acknowledger{c: c, interval: t.Timeout / 8, silence: t.silence()}, 16<<10)
 	for {
@@ -114,19 +114,22 @@ func (t *Transport) register(c *conn, h *hello) bool {
 	if l == nil {
 		return false
 	}
-	if old := t.inbound[h.Node]; old != nil {
+	from := source{h.Node, h.Kind}
+	if old := t.inbound[from]; old != nil {
 		old.close()
 	}
-	t.inbound[h.Node] = c
-	l.peerConnected(h.Nonce)
+	t.inbound[from] = c
+	if h.Kind == kindRaft {
+		l.peerConnected(h.Nonce)
+	}
 	return true
 }
 
-func (t *Transport) unregister(c *conn, id uint64) {
+func (t *Transport) unregister(c *conn, from source) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.inbound[id] == c {
-		delete(t.inbound, id)
+	if t.inbound[from] == c {
+		delete(t.inbound, from)
 	}
 }
 

@@ -23,6 +23,7 @@ import (
 const (
 	frameMessage = 1
 	frameReport  = 2
+	frameIdle    = 3 // nothing follows; only on connections for entries
 )
 
 const (
@@ -76,6 +77,9 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 
 // deliver passes a frame from a peer to the Handler, if it is valid.
 func (t *Transport) deliver(frame []byte, from uint64) error {
+	if len(frame) == 1 && frame[0] == frameIdle {
+		return nil
+	}
 	if len(frame) > 0 && len(frame) <= maxEnvelope && frame[0] == frameReport {
 		var r Report
 		if err := json.Unmarshal(frame[1:], &r); err != nil {

@@ -35,7 +35,13 @@ type Transport struct {
 
 	mu         sync.Mutex
 	membership group.Membership // from SetMembership
-	inbound    map[uint64]*conn // the connections that bring Raft messages
+	inbound    map[source]*conn // the connections that bring Raft messages
+}
+
+// A source is one of the two links of a peer.
+type source struct {
+	id   uint64
+	kind kind
 }
 
 // flushTime is how long a connection may take to send the rest when it is closed.
@@ -46,7 +52,7 @@ func Start(l net.Listener, o Options) *Transport {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	t := &Transport{Options: o, listener: l, nonce: rand.Uint64() | 1, inbound: map[uint64]*conn{}}
+	t := &Transport{Options: o, listener: l, nonce: rand.Uint64() | 1, inbound: map[source]*conn{}}
 	t.maxFrame = group.MaxEntry(o.Identity.MaxItemSize) + maxBatch + maxEnvelope
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.warnings.last = map[string]time.Time{}
@@ -69,9 +75,11 @@ func (t *Transport) SetMembership(m group.Membership) {
 		if m.Removed(id) {
 			l.cancel()
 			delete(links, id)
-			if c := t.inbound[id]; c != nil {
-				c.close()
-			}
+		}
+	}
+	for from, c := range t.inbound {
+		if m.Removed(from.id) {
+			c.close()
 		}
 	}
 	t.links.Store(&links)
@@ -95,19 +103,18 @@ func (t *Transport) linkLocked(id uint64, addr string) *link {
 	case old != nil:
 		old.cancel()
 	}
-	l := newLink(t, id, addr)
+	l := t.startLink(t.ctx, kindRaft, id, addr)
 	links := maps.Clone(*t.links.Load())
 	links[id] = l
 	t.links.Store(&links)
-	t.tasks.Go(l.run)
 	return l
 }
 
 // Send writes or queues a message, or drops it if the queue is full. It never blocks. The message
-// and its entries must not be modified afterwards.
+// and its entries must not be modified afterwards. Other messages may overtake an append.
 func (t *Transport) Send(m *pb.Message) {
-	if l := t.link(m.GetTo()); l != nil && !l.sendNow(m) {
-		l.queue.put(m)
+	if l := t.link(m.GetTo()); l != nil {
+		l.put(m)
 	}
 }
 

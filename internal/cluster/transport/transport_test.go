@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"io"
 	"net"
+	"slices"
 	"testing"
 	"time"
 
@@ -32,11 +33,12 @@ func patiently(nodes ...*node) {
 	}
 }
 
-func TestMessagesArriveInOrder(t *testing.T) {
+func TestAppendsArriveInOrder(t *testing.T) {
 	t.Parallel()
 	a, b := newPairOfNodes(t)
 	patiently(a, b)
 	startPair(t, a, b)
+	reach(t, a, b, 1)
 	const count = 500
 	largest := group.MaxEntry(a.opts.Identity.MaxItemSize)
 	for i := range uint64(count) {
@@ -46,12 +48,13 @@ func TestMessagesArriveInOrder(t *testing.T) {
 	testutil.Eventually(t, "the last message arrives", func() bool { return b.received(count + 1) })
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for i, m := range b.messages[:count] {
+	appends := slices.DeleteFunc(slices.Clone(b.messages), func(m *pb.Message) bool { return m.GetType() != pb.MsgApp })
+	for i, m := range appends[:count] {
 		if m.GetIndex() != uint64(i+1) || !bytes.Equal(m.Entries[1].GetData(), bytes.Repeat([]byte{1}, i)) {
 			t.Fatalf("message %d is %v", i, m)
 		}
 	}
-	if got := len(b.messages[count].Entries[0].GetData()); got != largest {
+	if got := len(appends[count].Entries[0].GetData()); got != largest {
 		t.Errorf("the largest entry has %d bytes, want %d", got, largest)
 	}
 	if r := b.reports[1]; r.Commit != 1 || r.Clock == 0 {

@@ -1,0 +1,83 @@
+package transport
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/testutil"
+)
+
+// A slowReader reads nothing behind an append until its context ends, like a very slow network.
+type slowReader struct {
+	*node
+	stalled context.Context
+}
+
+func (s slowReader) Message(m *pb.Message) {
+	if m.GetType() == pb.MsgApp {
+		<-s.stalled.Done()
+	}
+	s.node.Message(m)
+}
+
+// overtakes reports whether a message of every other type arrives while appends, which exceed the
+// kernel's buffers, are stalled for at most the given time. In the end, everything must arrive.
+func overtakes(t *testing.T, oneConnection bool, stall time.Duration) bool {
+	a, b := newPairOfNodes(t)
+	patiently(a, b)
+	stalled, resume := context.WithTimeout(t.Context(), stall)
+	defer resume()
+	b.opts.Handler, b.opts.oneConnection = slowReader{b, stalled}, oneConnection
+	startPair(t, a, b)
+	const appends, marker = 16, 100
+	for i := range uint64(appends) {
+		a.Send(appendOf(i+1, 1<<20))
+	}
+	for _, kind := range []pb.MessageType{pb.MsgHeartbeatResp, pb.MsgAppResp, pb.MsgPreVote, pb.MsgPreVoteResp, pb.MsgVote, pb.MsgVoteResp, pb.MsgHeartbeat} {
+		m := heartbeat(1, 2, marker+uint64(kind))
+		m.Type = &kind
+		a.Send(m)
+		testutil.Eventually(t, kind.String()+" arrives", func() bool { return b.received(m.GetCommit()) })
+	}
+	resume()
+	for i := range uint64(appends) {
+		testutil.Eventually(t, "each append arrives", func() bool { return b.received(i + 1) })
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.IndexFunc(b.messages, func(m *pb.Message) bool { return m.GetType() == pb.MsgApp }) == len(b.messages)-appends
+}
+
+func TestHeartbeatsAndVotesOvertakeEntries(t *testing.T) {
+	t.Parallel()
+	if !overtakes(t, false, time.Hour) {
+		t.Error("a message waited behind the entries")
+	}
+}
+
+// This is also how a peer of version 0.2.0 is served.
+func TestOvertakingCatchesOneConnection(t *testing.T) {
+	t.Parallel()
+	if overtakes(t, true, 100*time.Millisecond) {
+		t.Error("messages were reordered for a peer that accepts one connection")
+	}
+}
+
+func TestIdleConnectionForEntriesIsAcknowledged(t *testing.T) {
+	t.Parallel()
+	a, b := newPairOfNodes(t)
+	startPair(t, a, b)
+	testutil.Eventually(t, "one connection outlives the limit on silence", func() bool {
+		o := a.link(2).current.Load()
+		if o == nil {
+			return false
+		}
+		entries := o.entries.current.Load()
+		time.Sleep(a.silence() * 3 / 2)
+		return entries != nil && entries == o.entries.current.Load()
+	})
+}

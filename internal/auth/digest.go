@@ -8,7 +8,7 @@ import (
 )
 
 // UsersDigest identifies the current users, so that the nodes of a cluster can compare theirs.
-// It is "" without users. It covers names, rights, prefixes and salted password hashes, but not
+// It is "" without users. It covers names, rights, prefixes and password hashes, but not
 // the passwords of a memcached password file, which it would expose to guessing.
 func (g *Guard) UsersDigest() string {
 	if !g.HasUsers() {

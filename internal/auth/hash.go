@@ -2,8 +2,10 @@ package auth
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/base64"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"strings"
@@ -24,7 +26,8 @@ var DefaultCost = Cost{Memory: 19 << 10, Passes: 2, Lanes: 1}
 // maxCost keeps a mistyped hash from exhausting the server's memory or blocking all logins.
 var maxCost = Cost{Memory: 256 << 10, Passes: 10, Lanes: 4}
 
-// A Hash is a salted argon2id hash of a password.
+// A Hash is a salted argon2id hash of a password or, with the zero Cost, its plain SHA-256. That is
+// for long random passwords, from tools that cannot compute argon2id, such as Helm.
 type Hash struct {
 	Cost
 	salt, sum []byte
@@ -46,21 +49,29 @@ func decoy(c Cost) *Hash {
 }
 
 func (h *Hash) derive(password []byte) []byte {
+	if h.Cost == (Cost{}) {
+		sum := sha256.Sum256(password)
+		return sum[:]
+	}
 	return argon2.IDKey(password, h.salt, h.Passes, h.Memory, h.Lanes, uint32(len(h.sum)))
 }
 
-// Matches reports whether h is the hash of password. It is slow by design.
+// Matches reports whether h is the hash of password. With argon2id, it is slow by design.
 func (h *Hash) Matches(password []byte) bool {
 	return subtle.ConstantTimeCompare(h.derive(password), h.sum) == 1
 }
 
 const (
-	hashPrefix = "$argon2id$v=19$"
-	costFormat = "m=%d,t=%d,p=%d"
+	hashPrefix   = "$argon2id$v=19$"
+	sha256Prefix = "sha256:"
+	costFormat   = "m=%d,t=%d,p=%d"
 )
 
-// String returns the PHC string format, which other argon2 tools also write.
+// String returns the hash as it stands in a user file. For argon2id that is the PHC string format.
 func (h *Hash) String() string {
+	if h.Cost == (Cost{}) {
+		return sha256Prefix + hex.EncodeToString(h.sum)
+	}
 	encode := base64.RawStdEncoding.EncodeToString
 	return hashPrefix + fmt.Sprintf(costFormat, h.Memory, h.Passes, h.Lanes) + "$" + encode(h.salt) + "$" + encode(h.sum)
 }
@@ -69,6 +80,13 @@ func (h *Hash) String() string {
 var errHashFormat = errors.New("the second field must be an argon2id hash, as 'weensydb user add' writes it, or - for no password")
 
 func parseHash(text string) (*Hash, error) {
+	if digits, ok := strings.CutPrefix(text, sha256Prefix); ok {
+		sum, err := hex.DecodeString(digits)
+		if err != nil || len(sum) != sha256.Size {
+			return nil, errors.New(sha256Prefix + " must be followed by 64 hexadecimal digits")
+		}
+		return &Hash{sum: sum}, nil
+	}
 	rest, ok := strings.CutPrefix(text, hashPrefix)
 	parts := strings.SplitN(rest, "$", 3)
 	if !ok || len(parts) != 3 {

@@ -28,12 +28,34 @@ func TestParseUsers(t *testing.T) {
 	}
 }
 
+// abcHash is the SHA-256 of "abc", from FIPS 180.
+const abcHash = "sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
+
+func TestSHA256Users(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "users")
+	os.WriteFile(file, []byte("alice "+abcHash+" read *\nbob - read *\n"), 0o600)
+	g, err := Load(Files{AuthFile: file})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, login := range []string{"alice:abd", "alice:", "alice:" + abcHash, "bob:abc", "nobody:abc", "alice:abc"} {
+		name, password, _ := strings.Cut(login, ":")
+		if u := g.Authenticate(t.Context(), "", name, password); (u != nil) != (login == "alice:abc") {
+			t.Errorf("%s: got %v", login, u)
+		}
+	}
+}
+
 func TestInvalidUsers(t *testing.T) {
 	hash := func(old, new string) string { return "a " + strings.Replace(referenceHash, old, new, 1) + " read *" }
 	for line, want := range map[string]string{
 		"a:hunter2":                           "expected a name",
 		"a - read":                            "expected a name", // cut short, it must not mean all keys
 		"a hunter2 read *":                    "argon2id hash",
+		"a sha256:hunter2 read *":             "64 hexadecimal",
+		"a sha256: read *":                    "64 hexadecimal",
+		"a " + abcHash + "00 read *":          "64 hexadecimal",
+		hash("m=256,t=2,p=1", "m=0,t=0,p=0"):  "argon2id hash",
 		"a:hunter2 - read *":                  "invalid user name",
 		"a\x1b - read *":                      "invalid user name",
 		"a - root *":                          "unknown right",
@@ -91,6 +113,7 @@ func TestInvalidFiles(t *testing.T) {
 // FuzzUserFile checks that whatever is accepted means the same when it is written back.
 func FuzzUserFile(f *testing.F) {
 	f.Add("# c\nalice " + referenceHash + " read,write a: b:\r\nbob - admin *")
+	f.Add("alice " + abcHash + " read *")
 	f.Add("alice:secret\nbob:a:b c\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		passwords, err := parsePasswords(text)

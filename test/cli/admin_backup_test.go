@@ -231,3 +231,39 @@ func TestExportPipe(t *testing.T) {
 		t.Errorf("a full disk: exit code %d", code)
 	}
 }
+
+func TestBackupKeep(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	_, server := clitest.Open(t)
+	dated := func(year string) string { return "weensydb-" + year + "0102T030405Z.backup" }
+	others := []string{"monday.backup", dated("2000") + ".copy", "weensydb-old.backup"}
+	for _, name := range append(others, dated("2000")+".123.tmp", dated("2001"), dated("2002"), dated("2999")) {
+		check(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
+	}
+	backup := func(args string, code int, want ...string) {
+		t.Helper()
+		o := clitest.Invoke(t, "", strings.Fields("backup --force "+args)...)
+		if written, _, ok := strings.Cut(o.Stdout, ": position"); ok {
+			if o := clitest.Invoke(t, "", "verify", written); o.Code != exit.CodeOK {
+				t.Fatalf("the new backup: %+v", o)
+			}
+			check(t, os.Remove(written))
+		}
+		entries, err := os.ReadDir(dir)
+		check(t, err)
+		var got []string
+		for _, entry := range entries {
+			got = append(got, entry.Name())
+		}
+		if want = slices.Sorted(slices.Values(append(want, others...))); o.Code != code || !slices.Equal(got, want) {
+			t.Fatalf("%s: %+v\nleft %q\nwant %q", args, o, got, want)
+		}
+	}
+	all := []string{dated("2000") + ".123.tmp", dated("2001"), dated("2002"), dated("2999")}
+	backup(dir+" --keep 0 --server "+server, exit.CodeUsage, all...)
+	backup(filepath.Join(dir, "missing")+" --keep 1 --server "+server, exit.CodeUsage, all...)
+	backup(dir+" --keep 1 --server "+testutil.ReserveAddr(t), exit.CodeUnreachable, all...)
+	backup(dir+" --keep 3 --server "+server, exit.CodeOK, dated("2002"), dated("2999"))
+	backup(dir+" --keep 1 --server "+server, exit.CodeOK)
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/transport"
 )
@@ -78,6 +79,8 @@ type answer struct {
 	To     int    `json:"to,omitempty"`
 
 	Records recordsPage `json:"records,omitzero"`
+
+	Empty *founding.State `json:"empty,omitempty"` // from a node that is not a member yet, to every call
 }
 
 // exchange makes a call. The answer's Error is also returned as an error.

@@ -135,7 +135,7 @@ func TestLostDiskIsReplaced(t *testing.T) {
 	if err := lost.TryStart(c.Key); !errors.Is(err, storage.ErrEmpty) {
 		t.Fatalf("an empty directory without Join gives %v", err)
 	}
-	lost.Join = c.Members[1].Peer
+	lost.Join = []string{c.Members[1].Peer}
 	lost.Start()
 	if voters, learners := roles(c.AwaitVoters(3)); !slices.Equal(voters, []uint64{2, 3, 4}) || len(learners) > 0 {
 		t.Fatalf("voters %v and learners %v", voters, learners)
@@ -285,9 +285,9 @@ func TestMistakesHarmNobody(t *testing.T) {
 	web.StartTLS()
 	defer web.Close()
 	m = c.Add()
-	m.Join = web.Listener.Addr().String()
+	m.Join = []string{web.Listener.Addr().String()}
 	wantRefusal(t, m.TryStart(c.Key), "not the peer port")
-	if transport.Answers(t.Context(), m.Join) || !transport.Answers(t.Context(), c.Members[0].Peer) {
+	if transport.Answers(t.Context(), m.Join[0]) || !transport.Answers(t.Context(), c.Members[0].Peer) {
 		t.Error("Answers does not tell a node from another TLS server")
 	}
 

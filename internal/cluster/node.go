@@ -28,9 +28,11 @@ const DefaultElectionTimeout = time.Second
 // Config describes a node.
 type Config struct {
 	Dir       string
-	Listener  net.Listener // the peer port; the Node closes it, also if Start fails
-	Advertise string       // where peers reach it; "": the directory's, or else the Listener's address
-	Join      string       // a member to ask for admission if Dir is empty
+	Listener  transport.Listener // the peer port; the Node closes it, also if Start fails
+	Listen    string             // its address as the user gave it; "": the Listener's
+	Advertise string             // where peers reach it; "": the directory's, or else Listen
+	Join      []string           // addresses of other nodes, and perhaps of this one; a name stands for all its IP addresses
+	Bootstrap int                // the voters with which empty nodes found a cluster; 0: an empty node only joins
 	Key       *transport.Key
 
 	ElectionTimeout time.Duration // 0: DefaultElectionTimeout
@@ -40,6 +42,7 @@ type Config struct {
 	Server server.Config // without Backend
 
 	Progress func(done, total int64) // of the recovery in Start; may be nil
+	Waiting  func(reason string)     // is told what a node with an empty directory waits for, and "" at the end; may be nil
 }
 
 // A Node is a running member of a cluster. It is safe for concurrent use.
@@ -79,9 +82,11 @@ type Node struct {
 	closeErr  error
 }
 
-// Start opens the directory, or joins a cluster, and loads the data. It does not wait for a leader.
+// Start opens the directory, or waits until it has joined or founded a cluster, and loads the data.
+// It does not wait for a leader.
 func Start(ctx context.Context, c Config) (*Node, error) {
 	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, DefaultElectionTimeout)
+	c.Listen = cmp.Or(c.Listen, c.Listener.Addr().String())
 	c.Engine.Replicated = true
 	n := &Node{
 		config: c, logger: c.Engine.Logger,

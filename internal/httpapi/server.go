@@ -39,7 +39,8 @@ type Options struct {
 	// As in weensydb.Config. Zero selects the default.
 	RequestTimeout, WriteTimeout, IdleTimeout time.Duration
 
-	ReloadFailed func() bool // reports failures that Guard does not know of; may be nil
+	ReloadFailed func() bool   // reports failures that Guard does not know of; may be nil
+	Waiting      func() string // what the node waits for before it opens its database, or ""; may be nil
 }
 
 const (
@@ -203,6 +204,8 @@ func (s *Server) notReady() string {
 		return "storage failed"
 	case s.unready.Load(), s.draining.Load():
 		return "shutting down"
+	case db == nil && s.options.Waiting != nil:
+		return cmp.Or(s.options.Waiting(), "recovering")
 	case db == nil:
 		return "recovering"
 	case db.node != nil:

@@ -85,7 +85,7 @@ func TestServeConvertedDirectory(t *testing.T) {
 	create := "cluster init --dir " + dir + flags + " --max-item-size 2MiB"
 	member := "--dir " + dir + flags + " --max-item-size 2MiB"
 	expect(t, "cluster init --dir "+t.TempDir()+flags, exit.CodeOK, ``) // for the key
-	expectRefusal(t, member, "add --join", "'weensydb "+create+"'")
+	expectRefusal(t, member, "add --join", "--bootstrap")
 
 	single := startServer(t, "--dir "+dir)
 	expect(t, "set k v --server "+single.Expect(`^  memcache +(.*)$`), exit.CodeOK, `STORED`)

@@ -22,7 +22,7 @@ import (
 // cores are the packages whose functions give the same for the same, for ever: see
 // package machine.
 var cores = []string{
-	"machine", "peer/clock", "peer/election", "peer/mutex", "peer/byzantine", "commit", "lock", "internal/binread",
+	"machine", "peer/clock", "peer/election", "peer/mutex", "peer/byzantine", "commit", "lock", "internal/binread", "internal/cluster/founding",
 	"lab/internal/textbook", "lab/internal/rpc", "lab/internal/generals", "lab/internal/pages", "lab/internal/network", "lab/internal/faulty",
 }
 

@@ -16,25 +16,24 @@ import (
 // Command groups the subcommands of cluster.
 type Command struct {
 	Demo     demoCommand     `cmd:"" help:"Run three local nodes to try a cluster, until Ctrl-C."`
-	Init     initCommand     `cmd:"" help:"Create a cluster from an empty directory or from the data of a single node."`
+	Init     initCommand     `cmd:"" help:"Create a cluster from the data of a single node or of a restored backup."`
 	Status   statusCommand   `cmd:"" help:"Show the role and state of every node."`
 	Transfer transferCommand `cmd:"" set:"timeout=30s" help:"Make another node the leader."`
 	Remove   removeCommand   `cmd:"" set:"timeout=30s" help:"Remove a node from the cluster."`
 	Upgrade  upgradeCommand  `cmd:"" set:"timeout=30s" help:"Switch to the newest data format that every node supports."`
-	Key      keyCommand      `cmd:"" help:"Replace the cluster key, in three steps."`
+	Key      keyCommand      `cmd:"" help:"Create the cluster key, or replace it in three steps."`
 	Recover  recoverCommand  `cmd:"" help:"Create a new cluster from one survivor, after a majority is lost for good."`
 }
 
 // Help returns the detailed help text.
 func (*Command) Help() string {
-	return `A cluster of 3 nodes survives the loss of one, and a cluster of 5 the loss of two. Clients connect to any node. To try one, run 'weensydb cluster demo'. To create one, run on the first machine:
+	return `A cluster of 3 nodes survives the loss of one, and a cluster of 5 the loss of two. Clients connect to any node. To try one, run 'weensydb cluster demo'. To create one, make a key:
 
-  weensydb cluster init --cluster db1:6164 --cluster-key cluster.key
-  weensydb serve --cluster db1:6164 --cluster-key cluster.key
+  weensydb cluster key new --cluster-key cluster.key
 
-Copy cluster.key to each other machine, and run there:
+Copy it to three machines, and run on each, with its own name in --cluster:
 
-  weensydb serve --cluster db2:6164 --cluster-key cluster.key --join db1:6164
+  weensydb serve --cluster db1:6164 --cluster-key cluster.key --join db1:6164,db2:6164,db3:6164 --bootstrap 3
 
 See docs/cluster.md.`
 }

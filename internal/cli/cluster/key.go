@@ -1,9 +1,12 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 
+	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster/transport"
@@ -11,6 +14,7 @@ import (
 )
 
 type keyCommand struct {
+	New    newKeyCommand    `cmd:"" help:"Write the key file of a new cluster."`
 	Add    addKeyCommand    `cmd:"" help:"Step 1: add a new key, which nodes accept but do not use yet."`
 	Switch switchKeyCommand `cmd:"" help:"Step 2: use the new key, and still accept the old one."`
 	Retire retireKeyCommand `cmd:"" help:"Step 3: remove the old key."`
@@ -18,14 +22,25 @@ type keyCommand struct {
 
 // Help returns the detailed help text.
 func (*keyCommand) Help() string {
-	return `Each step edits one copy of the key file. Copy the result to every node, and wait until all have reloaded it, before the next step. The cluster stays available throughout.`
+	return `To replace the key, run add, switch and retire. Each step edits one copy of the key file. Copy the result to every node, and wait until all have reloaded it, before the next step. The cluster stays available throughout.`
 }
 
 type (
+	newKeyCommand    struct{ KeyFile }
 	addKeyCommand    struct{ KeyFile }
 	switchKeyCommand struct{ KeyFile }
 	retireKeyCommand struct{ KeyFile }
 )
+
+func (c *newKeyCommand) Run(s *session.Session) error {
+	switch _, err := transport.CreateKey(c.ClusterKey); {
+	case errors.Is(err, fs.ErrExist):
+		return exit.Refused("%s exists and was not changed; to replace the key of a cluster, start with 'weensydb cluster key add'", textio.Line(c.ClusterKey))
+	case err != nil:
+		return wrong("--cluster-key", c.ClusterKey, err)
+	}
+	return s.Say(fmt.Sprintf("wrote the cluster key to %s; copy it to every node, and keep it secret", textio.Line(c.ClusterKey)), nil)
+}
 
 func (c *addKeyCommand) Run(s *session.Session) error {
 	return c.step(s, transport.AddKey, "added a new key", "switch")

@@ -44,6 +44,9 @@ func (p *process) serveHTTP() (*httpapi.Server, string, error) {
 	options := httpapi.Options{Guard: p.guard(), NoRPC: p.NoRPC, Pprof: p.Pprof, Allow: p.Config.Allow, Logger: p.log.Logger}
 	options.RequestTimeout, options.WriteTimeout, options.IdleTimeout = p.Config.RequestTimeout, p.Config.WriteTimeout, p.Config.IdleTimeout
 	options.ReloadFailed = p.reloadFailed
+	if p.member != nil {
+		options.Waiting = p.member.waitingFor
+	}
 	if p.HTTP == "" {
 		return httpapi.Serve(nil, options), "", nil
 	}

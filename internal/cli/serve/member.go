@@ -38,9 +38,13 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 		return nil, &weensydb.ListenError{Listener: "cluster", Address: m.listen, Err: err}
 	}
 	node, err := cluster.Start(context.Background(), cluster.Config{
-		Dir: config.Dir, Listener: peers, Advertise: m.advertise, Join: m.join, Key: m.key,
+		Dir: config.Dir, Listener: peers.(*net.TCPListener), Listen: m.listen, Advertise: m.advertise, Join: m.join, Bootstrap: m.bootstrap, Key: m.key,
 		ElectionTimeout: m.electionTimeout, DrainTimeout: config.DrainTimeout,
 		Engine: settings.Engine, Server: settings.Server, Progress: config.Progress,
+		Waiting: func(reason string) {
+			m.waiting.Store(&reason)
+			p.systemd.waiting(reason)
+		},
 	})
 	if err != nil {
 		return nil, p.explainMember(err)
@@ -92,7 +96,7 @@ func (p *process) explainMember(err error) error {
 	case errors.Is(err, cluster.ErrRemoved), refused && refusal.Cause == transport.Removed:
 		return exit.Misused("%w; to add the machine again, empty %s and start it with --join", cluster.ErrRemoved, dir)
 	case errors.Is(err, storage.ErrEmpty):
-		return exit.Misused("%s is not a member of a cluster: add --join with the address of a member; only if there is no cluster yet, create one with '%s'", dir, p.initCommand())
+		return exit.Misused("%s is not a member of a cluster: add --join with the addresses of the nodes and, if they are to found a new cluster, --bootstrap with their number", dir)
 	case errors.Is(err, storage.ErrSingleNode):
 		return exit.Misused("%s holds the data of a single node: convert it to a new cluster with '%s', or use an empty directory with --join", dir, p.initCommand())
 	case refused, errors.Is(err, cluster.ErrLostLog):

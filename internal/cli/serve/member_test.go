@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,11 +26,32 @@ func TestMemberSettingsFromEverySource(t *testing.T) {
 	if len(mistakes) > 0 { // no --insecure, although the peer port is not on loopback
 		t.Fatal(mistakes)
 	}
-	if m := o.member; m.advertise != "db2.example:6164" || m.join != "db1.example:6164" || m.electionTimeout != 2*time.Second || m.key == nil {
+	if m := o.member; m.listen != "db2.example:6164" || !slices.Equal(m.join, []string{"db1.example:6164"}) || m.electionTimeout != 2*time.Second || m.key == nil {
 		t.Errorf("%+v", m)
 	}
 	if o, mistakes = configure(t, nil, env, ""); o.member != nil || len(mistakes) > 0 {
 		t.Errorf("a key in the environment affects a single node: %v", mistakes)
+	}
+}
+
+func TestJoinListFromEverySource(t *testing.T) {
+	for _, c := range []struct{ args, variable, file string }{
+		{args: "--join b:1,a:1 --join c:1,,a:1 --bootstrap 3"},
+		{args: "--bootstrap 3", variable: "a:1, b:1,c:1"},
+		{file: "join = ['a:1', 'b:1', 'c:1']\nbootstrap = 3"},
+		{file: "join = 'a:1, b:1, c:1'\nbootstrap = '3'"},
+	} {
+		env := map[string]string{"WEENSYDB_CLUSTER_KEY": newKey(t), "WEENSYDB_DIR": t.TempDir(), "WEENSYDB_CLUSTER": "a:1"}
+		if c.variable != "" {
+			env["WEENSYDB_JOIN"] = c.variable
+		}
+		o, mistakes := configure(t, strings.Fields("--config FILE "+c.args), env, c.file)
+		if len(mistakes) > 0 || !slices.Equal(o.member.join, []string{"a:1", "b:1", "c:1"}) || o.member.bootstrap != 3 {
+			t.Errorf("%+v: %v, %v", c, o.member.join, mistakes)
+		}
+	}
+	if _, mistakes := configure(t, []string{"--config", "FILE"}, nil, "join = []"); len(mistakes) > 0 {
+		t.Errorf("an empty list affects a single node: %v", mistakes)
 	}
 }
 
@@ -43,13 +65,18 @@ func TestMemberMistakes(t *testing.T) {
 		{"--cluster a:1 --cache --durability none --election-timeout 1ms", []string{"--cache", "must be always", "between 50ms and 1m", "needs --cluster-key"}},
 		{"--cluster a:1 --cluster-key KEY.missing", []string{"copy it from a member"}},
 		{"--cluster a:1 --cluster-key FILE", []string{"--cluster-key FILE: "}},
-		{"--cluster a --advertise 0.0.0.0:1 --join a:1,b:1 --cluster-key KEY", []string{"--cluster a: must be one host:port", "the wildcard address", "--join a:1,b:1: must be one"}},
+		{"--cluster a --advertise 0.0.0.0:1 --join a:1,b --cluster-key KEY", []string{"--cluster a: must be one host:port", "the wildcard address", "--join a:1,b: b: must be one"}},
 		{"--cluster a:0 --cluster-key KEY", []string{"a port from 1 to 65535"}},
 		{"--cluster 127.0.0.1:11211 --cluster-key KEY", []string{"another listener has this address"}},
 		{"--cluster :1 --join a:1 --cluster-key KEY", []string{"add --advertise"}},
 		{"--cluster [::]:1 --join a:1 --cluster-key KEY", []string{"add --advertise"}},
 		{"--cluster :1 --advertise b:1 --join a:1 --cluster-key KEY", nil},
 		{"--cluster a:1 --join a:1 --cluster-key KEY", []string{"the node's own address"}},
+		{"--cluster a:1 --join a:1,b:1 --join c:1 --bootstrap 3 --cluster-key KEY", nil},
+		{"--bootstrap 3", []string{"--bootstrap 3: needs --cluster"}},
+		{"--cluster a:1 --bootstrap 3 --cluster-key KEY", []string{"needs --join"}},
+		{"--cluster a:1 --join b:1 --bootstrap 1 --cluster-key KEY", []string{"must be 3 or 5"}},
+		{"--cluster a:1 --join b:1 --bootstrap 4 --cluster-key KEY", []string{"must be 3 or 5"}},
 	} {
 		args := append(strings.Fields(c.args), "--dir", empty)
 		for i := range args {

@@ -8,11 +8,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/docker/go-units"
 
 	"weensydb"
+	"weensydb/internal/cli/exit"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
@@ -28,33 +30,44 @@ const (
 
 // member holds the settings of a member of a cluster.
 type member struct {
-	listen, advertise, join string
-	keyFile                 string
-	key                     *transport.Key
-	electionTimeout         time.Duration
-	joining                 bool // the directory is empty
+	listen, advertise string
+	join              []string
+	bootstrap         int
+	keyFile           string
+	key               *transport.Key
+	electionTimeout   time.Duration
+	joining           bool // the directory is empty
+	waiting           atomic.Pointer[string]
+}
+
+// waitingFor returns what a node with an empty directory waits for, or "".
+func (m *member) waitingFor() string {
+	if reason := m.waiting.Load(); reason != nil {
+		return *reason
+	}
+	return ""
 }
 
 // member reads the cluster settings into o.
 func (r *reader) member(o *Options) {
 	text := func(name string) string { return strings.TrimSpace(r.text(name)) }
 	if text("cluster") == "" {
-		for _, name := range []string{"join", "advertise", "cluster-key", "election-timeout"} {
+		for _, name := range []string{"join", "bootstrap", "advertise", "cluster-key", "election-timeout"} {
 			// The last two are harmless in the environment or a file that other commands share.
-			counts := name == "join" || name == "advertise" || strings.HasPrefix(r.settings[name].label, "--")
-			if counts && r.settings[name].given && text(name) != "" {
+			counts := name != "cluster-key" && name != "election-timeout" || strings.HasPrefix(r.settings[name].label, "--")
+			if counts && r.settings[name].given && len(r.list(name)) > 0 {
 				r.wrong(name, "needs --cluster")
 			}
 		}
 		return
 	}
 	m := &member{
-		listen: text("cluster"), advertise: text("advertise"), join: text("join"), keyFile: r.text("cluster-key"),
+		listen: text("cluster"), advertise: text("advertise"), join: r.seeds(), keyFile: r.text("cluster-key"),
 		electionTimeout: r.duration("election-timeout", false),
 	}
 	o.member, o.files = m, append(o.files, m.followKey())
 	id, err := storage.ReadIdentity(o.Config.Dir) // the start reports its other errors
-	m.joining = m.join != "" && errors.Is(err, storage.ErrEmpty)
+	m.joining = len(m.join) > 0 && errors.Is(err, storage.ErrEmpty)
 	if size := o.Config.MaxItemSize; err == nil && size != 0 && size != id.MaxItemSize {
 		r.wrong("max-item-size", "must be %s, the value with which the cluster was created", sizeText(id.MaxItemSize))
 	}
@@ -67,9 +80,10 @@ func (r *reader) member(o *Options) {
 	if d := m.electionTimeout; d != 0 && (d < minElectionTimeout || d > maxElectionTimeout) {
 		r.wrong("election-timeout", "must be between %v and %v", minElectionTimeout, maxElectionTimeout)
 	}
+	r.bootstrap(m)
 	r.peerAddresses(m, slices.Concat(o.Config.Weensy, o.Config.Memcache, []string{o.HTTP}))
 	if m.keyFile == "" {
-		r.wrong("cluster", "needs --cluster-key, the file that 'weensydb cluster init' wrote")
+		r.wrong("cluster", "needs --cluster-key, the file that 'weensydb cluster key new' writes")
 	} else if m.key, err = LoadKey(m.keyFile); err != nil {
 		r.wrong("cluster-key", "%w", err)
 	}
@@ -88,14 +102,41 @@ func (r *reader) peerAddresses(m *member, others []string) {
 	if err := CheckPeerAddress(m.advertise); m.advertise != "" && err != nil {
 		r.wrong("advertise", "%w", err)
 	}
-	if m.joining {
-		m.advertise = cmp.Or(m.advertise, m.listen) // as given, so that a host name stays one
+	for _, seed := range m.join {
+		if err := CheckPeerAddress(seed); err != nil {
+			r.wrong("join", "%s: %w", textio.Excerpt(seed, exit.MaxExcerpt), err)
+			return
+		}
 	}
-	switch err := CheckPeerAddress(m.join); {
-	case m.join != "" && err != nil:
-		r.wrong("join", "%w", err)
-	case m.joining && m.join == m.advertise:
-		r.wrong("join", "this is the node's own address: name another member, or create a cluster with 'weensydb cluster init'")
+	switch {
+	case len(m.join) > cluster.MaxSeeds:
+		r.wrong("join", "must have at most %d addresses", cluster.MaxSeeds)
+	case m.joining && len(m.join) == 1 && m.join[0] == cmp.Or(m.advertise, m.listen):
+		r.wrong("join", "this is only the node's own address: name the other nodes too")
+	}
+}
+
+// seeds returns the distinct addresses of --join. Commas separate them in every source.
+func (r *reader) seeds() []string {
+	var seeds []string
+	for seed := range strings.SplitSeq(strings.Join(r.list("join"), ","), ",") {
+		if seed = strings.TrimSpace(seed); seed != "" {
+			seeds = append(seeds, seed)
+		}
+	}
+	slices.Sort(seeds)
+	return slices.Compact(seeds)
+}
+
+func (r *reader) bootstrap(m *member) {
+	switch text := strings.TrimSpace(r.text("bootstrap")); {
+	case text == "" || text == "0":
+	case text != "3" && text != "5":
+		r.wrong("bootstrap", "must be 3 or 5; 'weensydb cluster init' creates a cluster of one node")
+	case len(m.join) == 0:
+		r.wrong("bootstrap", "needs --join with the addresses of the nodes")
+	default:
+		m.bootstrap, _ = strconv.Atoi(text)
 	}
 }
 
@@ -124,7 +165,7 @@ func CheckPeerAddress(addr string) error {
 func LoadKey(path string) (*transport.Key, error) {
 	key, err := transport.LoadKey(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = errors.New("no such file: copy it from a member, or create a cluster with 'weensydb cluster init'")
+		err = errors.New("no such file: copy it from a member, or make the key of a new cluster with 'weensydb cluster key new'")
 	}
 	return key, err
 }

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"sync"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/docker/go-units"
+
+	"weensydb/internal/textio"
 )
 
 // progressTimeout is how long systemd should wait for the next sign of progress.
@@ -35,6 +38,13 @@ func (n *notifier) recovering(done, total int64) {
 		n.told = time.Now()
 		notify(fmt.Sprintf("STATUS=recovering: read %s of %s", units.BytesSize(float64(done)), units.BytesSize(float64(total))), extendTimeout(progressTimeout))
 	}
+}
+
+// waiting reports what a new member waits for. The start does not time out meanwhile.
+func (n *notifier) waiting(reason string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	notify("STATUS="+textio.Line(cmp.Or(reason, "starting")), extendTimeout(progressTimeout))
 }
 
 func (n *notifier) ready() {

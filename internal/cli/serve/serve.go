@@ -41,8 +41,9 @@ type Command struct {
 	Allow       []string `group:"Security:" placeholder:"CIDR" sep:"none" help:"Accept TCP connections only from these networks or addresses; add 127.0.0.0/8 for local clients. Repeatable."`
 	Insecure    onOff    `group:"Security:" help:"Allow non-loopback listen addresses without --auth-file or --tls-client-ca."`
 	Cluster     string   `group:"Cluster:" placeholder:"ADDR" help:"Run as a member of a cluster, and listen here for the other nodes and for 'weensydb cluster'."`
-	ClusterKey  string   `group:"Cluster:" placeholder:"FILE" help:"Key file of the cluster, written by 'weensydb cluster init'."`
-	Join        string   `group:"Cluster:" placeholder:"ADDR" help:"Peer address of any member, through which an empty directory joins. Ignored once the directory is a member."`
+	ClusterKey  string   `group:"Cluster:" placeholder:"FILE" help:"Key file of the cluster, written by 'weensydb cluster key new'."`
+	Join        []string `group:"Cluster:" placeholder:"ADDR" sep:"none" help:"Peer addresses of the nodes, separated by commas; a name stands for all its addresses. An empty directory joins the cluster through them. Repeatable."`
+	Bootstrap   string   `group:"Cluster:" placeholder:"N" help:"Found a cluster of N voters, 3 or 5, if all nodes in --join are reachable and empty. It is safe to keep for every later start."`
 	Advertise   string   `group:"Cluster:" placeholder:"ADDR" help:"Address at which the other nodes reach this one. It is stored at the first start. Default: the address of the peer port."`
 	Election    string   `name:"election-timeout" group:"Cluster:" placeholder:"D" default:"1s" help:"How long followers wait for a silent leader before an election. Use the same value on every node."`
 	LogFormat   string   `group:"Monitoring:" placeholder:"FORMAT" default:"text" help:"Format of standard error: text or json."`

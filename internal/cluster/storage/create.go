@@ -17,7 +17,12 @@ import (
 
 // Create makes an empty directory that of a new member, which has no snapshot or entries.
 func Create(o Options, id group.Identity) (*Storage, error) {
-	if err := o.completeFor(id); err != nil {
+	return create(o, meta{Identity: id, Stream: 1})
+}
+
+// create gives an empty directory its first snapshot, which has no blocks.
+func create(o Options, m meta) (*Storage, error) {
+	if err := o.completeFor(m.Identity); err != nil {
 		return nil, err
 	}
 	if _, err := o.probe(); !errors.Is(err, ErrEmpty) {
@@ -32,7 +37,6 @@ func Create(o Options, id group.Identity) (*Storage, error) {
 	}
 	w, err := log.CreateSnapshot()
 	if err == nil {
-		m := meta{Identity: id, Stream: 1}
 		err = w.Commit(0, m.encode())
 	}
 	if err := errors.Join(err, log.Close()); err != nil {

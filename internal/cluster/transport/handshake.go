@@ -115,8 +115,8 @@ func (t *Transport) probe(ctx context.Context, addr string) (hello, error) {
 }
 
 // CheckUnique dials the node's advertised address, and returns a *Refusal if a copy of this node
-// answers there. Any other answer may come from a stale DNS record: that of another member is only
-// logged, and that of a foreign process is an error that a restart can fix.
+// answers there. Any other answer may come from a stale DNS record: that of another member or of an
+// empty node is only logged, and that of a foreign process is an error that a restart can fix.
 func (t *Transport) CheckUnique(ctx context.Context) error {
 	own := t.Identity
 	ctx, cancel := context.WithTimeout(ctx, t.silence())
@@ -127,11 +127,11 @@ func (t *Transport) CheckUnique(ctx context.Context) error {
 		return fmt.Errorf("another process answers at %s, the address of node %d: %s", own.Address, own.Node, refusal.Text)
 	case err != nil || other.Nonce == t.nonce:
 		return nil
-	case other.Cluster != own.Cluster:
+	case other.Cluster != own.Cluster && other.Cluster != 0:
 		return fmt.Errorf("a node of cluster %016x answers at %s, the address of node %d of cluster %016x",
 			other.Cluster, own.Address, own.Node, own.Cluster)
 	case other.Node != own.Node:
-		t.Logger.Warn("another member answers at this node's address; peers cannot connect until that changes", "address", own.Address, "member", other.Node)
+		t.Logger.Warn("another node answers at this node's address; peers cannot connect until that changes", "address", own.Address, "member", other.Node)
 		return nil
 	}
 	return alreadyRunning(own.Node, own.Address)
@@ -149,6 +149,8 @@ func (t *Transport) check(h *hello) *Refusal {
 		return nil
 	case h.Protocol != protocol:
 		return refuse(WrongVersion, "node %d uses version %d of the peer protocol, not version %d", own.Node, protocol, h.Protocol)
+	case own.Cluster == 0 && (h.Kind != kindCall || h.Cluster != 0):
+		return refuse(WrongNode, "a node with an empty directory answers at %s", own.Address)
 	case h.Cluster != own.Cluster && (h.Kind != kindCall || h.Cluster != 0):
 		return refuse(WrongCluster, "the node at %s belongs to cluster %016x, not to cluster %016x", own.Address, own.Cluster, h.Cluster)
 	case h.Kind == kindCall:

@@ -51,7 +51,8 @@ type Member struct {
 
 	Config    weensydb.Config // with Dir, and one address in Weensy and Memcache
 	Peer      string
-	Join      string
+	Join      []string
+	Bootstrap int
 	Advertise string
 
 	cluster *Cluster
@@ -107,7 +108,7 @@ func (c *Cluster) Add() *Member {
 		c.adjust(&m.Config)
 	}
 	if len(c.Members) > 0 {
-		m.Join = c.Members[0].Peer
+		m.Join = []string{c.Members[0].Peer}
 	}
 	c.Members = append(c.Members, m)
 	t.Cleanup(func() {
@@ -148,7 +149,7 @@ func (m *Member) TryStart(key *transport.Key) error {
 		return err
 	}
 	node, err := cluster.Start(m.cluster.t.Context(), cluster.Config{
-		Dir: m.Config.Dir, Listener: peer, Join: m.Join, Advertise: m.Advertise, Key: key, Engine: settings.Engine, Server: settings.Server,
+		Dir: m.Config.Dir, Listener: peer.(*net.TCPListener), Join: m.Join, Bootstrap: m.Bootstrap, Advertise: m.Advertise, Key: key, Engine: settings.Engine, Server: settings.Server,
 		ElectionTimeout: m.cluster.ElectionTimeout, DrainTimeout: 5 * time.Second,
 	})
 	if err != nil {

@@ -1,0 +1,143 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"weensydb/internal/cluster/founding"
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/storage"
+	"weensydb/internal/cluster/transport"
+)
+
+// A newcomer is a node with an empty directory. It runs the rounds of a founding.Machine.
+type newcomer struct {
+	*Config
+	options storage.Options
+	machine founding.Machine
+	answer  atomic.Pointer[answer] // to every call on the peer port
+
+	logged    string    // the last reason
+	quietTill time.Time // no other reason is logged before then
+}
+
+// enter makes an empty directory that of a member. It waits for as long as that takes.
+func (c *Config) enter(ctx context.Context, options storage.Options) (*storage.Storage, error) {
+	address := cmp.Or(c.Advertise, c.Listen)
+	if err := CheckAddress(address); err != nil {
+		return nil, fmt.Errorf("%w; set --advertise", err)
+	}
+	record, err := storage.ReadFounding(c.Dir)
+	if err == nil && record.Disk == 0 && c.Bootstrap > 0 {
+		record.Disk = rand.Uint64() | 1
+		err = storage.WriteFounding(c.Dir, record)
+	}
+	if err != nil {
+		return nil, err
+	}
+	n := &newcomer{Config: c, options: options, machine: founding.Machine{
+		Self:     founding.Node{Process: rand.Uint64() | 1, Disk: record.Disk, Address: address, Memory: c.Engine.Memory, MaxVersion: group.MaxVersion},
+		Settings: founding.Settings{Voters: c.Bootstrap, MaxItemSize: c.Engine.MaxItemSize}, Record: record,
+	}}
+	n.publish("waiting for an answer from the nodes in --join")
+	defer transport.Lobby(c.Listener, transport.Options{
+		Key: c.Key, Identity: group.Identity{Address: address}, Logger: c.Engine.Logger, Timeout: c.ElectionTimeout,
+	}, func() []byte {
+		b, _ := json.Marshal(n.answer.Load()) // it has only numbers and strings
+		return b
+	})()
+	return n.run(ctx)
+}
+
+func (n *newcomer) run(ctx context.Context) (*storage.Storage, error) {
+	began := time.Now()
+	for last, since := "", began; ; {
+		s, reason, err := n.round(ctx)
+		if s != nil || err != nil {
+			return s, err
+		}
+		if ctx.Err() == nil {
+			n.publish(reason)
+			n.log(reason, time.Since(began))
+			if reason != last {
+				last, since = reason, time.Now()
+			}
+		}
+		if !sleep(ctx, min(n.ElectionTimeout/10+time.Since(since)/10, time.Second)) {
+			return nil, fmt.Errorf("%w while %s", ctx.Err(), cmp.Or(last, "starting"))
+		}
+	}
+}
+
+// publish tells other nodes the Machine's state, which is durable, and everyone what the node waits for.
+func (n *newcomer) publish(reason string) {
+	n.answer.Store(&answer{Error: "the node is not a member of a cluster yet: it is " + reason, Retry: true, Empty: new(n.machine.State())})
+	if n.Waiting != nil {
+		n.Waiting(reason)
+	}
+}
+
+// log logs a new reason, at growing intervals: the text of a network error can differ each time.
+func (n *newcomer) log(reason string, waited time.Duration) {
+	if reason != n.logged && time.Now().After(n.quietTill) {
+		n.logged, n.quietTill = reason, time.Now().Add(min(waited/2, time.Minute))
+		n.Engine.Logger.Info("not a member of a cluster yet", "state", reason)
+	}
+}
+
+// round returns the storage of a member, or what the node waits for.
+func (n *newcomer) round(ctx context.Context) (s *storage.Storage, reason string, err error) {
+	m := &n.machine
+	replies := n.askSeeds(ctx, m.Self.Address)
+	if n.Bootstrap == 0 && len(replies) > 0 && !slices.ContainsFunc(replies, func(r reply) bool { return r.refusal == nil }) {
+		return nil, "", fmt.Errorf("cannot join the cluster at %s: %w", replies[0].Address, replies[0].refusal)
+	}
+	var listed []founding.Answer
+	for _, r := range replies {
+		listed = append(listed, r.Answer)
+	}
+	recalled := inParallel(m.Recalled(), func(other founding.Node) founding.Answer { return n.ask(ctx, other.Address).Answer })
+	switch d := m.Step(listed, recalled); d.Action {
+	case founding.Store:
+		return nil, d.Reason, storage.WriteFounding(n.Dir, m.Record)
+	case founding.Found:
+		if s, err = storage.Found(n.options, m.Record.Pledge, d.ID); err == nil {
+			n.Engine.Logger.Info("founded the cluster", "cluster", fmt.Sprintf("%016x", s.Identity().Cluster), "node", d.ID)
+		}
+		return s, "", err
+	case founding.Join:
+		return n.join(ctx, d.Members[rand.IntN(len(d.Members))]) // any one of them may be cut off from the leader
+	default:
+		return nil, d.Reason, nil
+	}
+}
+
+// joinTimeouts is how many election timeouts a member has to answer a request for admission.
+const joinTimeouts = 15
+
+// join asks a member for admission as a learner.
+func (n *newcomer) join(ctx context.Context, member founding.Answer) (s *storage.Storage, reason string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, joinTimeouts*max(n.ElectionTimeout, DefaultElectionTimeout))
+	defer cancel()
+	self := n.machine.Self
+	me := group.Member{Address: self.Address, Memory: self.Memory, MaxVersion: self.MaxVersion, Token: self.Process}
+	a, err := exchange(ctx, n.Key, member.Address, member.Cluster, &call{
+		Change: &replica.Request{Kind: replica.Join, Member: me}, MaxItemSize: n.Engine.MaxItemSize, Wait: n.ElectionTimeout,
+	})
+	switch {
+	case err == nil:
+		n.Engine.Logger.Info("joined the cluster as a learner", "node", a.ID)
+		s, err = storage.Create(n.options, group.Identity{Cluster: a.Cluster, Node: a.ID, Address: me.Address, MaxItemSize: n.Engine.MaxItemSize})
+		return s, "", err
+	case a.Error != "" && !a.Retry:
+		return nil, "", fmt.Errorf("cannot join the cluster at %s: %w", member.Address, &transport.Refusal{Text: a.Error})
+	}
+	return nil, fmt.Sprintf("waiting for admission to cluster %016x: %v", member.Cluster, err), nil
+}

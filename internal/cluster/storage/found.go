@@ -1,0 +1,59 @@
+package storage
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+
+	"weensydb/internal/cluster/founding"
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/disk"
+)
+
+// foundingName is the side file with the founding.Record of an empty directory.
+const foundingName = "founding"
+
+// ReadFounding returns the Record of an empty directory, or the zero value.
+func ReadFounding(dir string) (founding.Record, error) {
+	return readSideFile[founding.Record](dir, foundingName)
+}
+
+// WriteFounding stores the Record of an empty directory, which it creates if necessary.
+func WriteFounding(dir string, r founding.Record) error {
+	if err := disk.MakeDir(dir); err != nil {
+		return err
+	}
+	return writeSideFile(dir, foundingName, r)
+}
+
+// RemoveFounding must be called before a member votes. Otherwise it could take its place in the
+// cluster a second time, if only its log were deleted.
+func RemoveFounding(dir string) error {
+	switch err := os.Remove(disk.Join(dir, foundingName)); {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	}
+	return disk.SyncDir(dir)
+}
+
+// Found makes an empty directory that of one founder of a new cluster. Its first snapshot has no
+// items, and depends only on the plan.
+func Found(o Options, plan founding.Plan, node uint64) (*Storage, error) {
+	members := group.Membership{Version: group.MaxVersion, LastID: uint64(len(plan.Nodes))}
+	for i, n := range plan.Nodes {
+		id := uint64(i + 1)
+		members.Version = min(members.Version, n.MaxVersion)
+		members.Members = append(members.Members, group.Member{ID: id, Address: n.Address, Memory: n.Memory, MaxVersion: n.MaxVersion})
+		if i < plan.Voters {
+			members.Voters = append(members.Voters, id)
+		} else {
+			members.Learners = append(members.Learners, id)
+		}
+	}
+	me, _ := members.Find(node)
+	id := group.Identity{Cluster: plan.Cluster(), Node: me.ID, Address: me.Address, MaxItemSize: plan.MaxItemSize}
+	c := group.Checkpoint{Cursor: group.Cursor{Index: 1, Term: 1, NextID: 1}, Membership: members}
+	return create(o, meta{id, group.HardState{Term: 1, Commit: 1}, 1, pointOf(&c), c})
+}

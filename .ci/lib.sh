@@ -7,7 +7,9 @@ export GORACE=atexit_sleep_ms=0 # or every child process sleeps a second before 
 grpcurl=github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4
 javascript=$PWD/examples/javascript
 tools=$(go env GOPATH | cut -d: -f1)/bin
-PATH=$PATH:$tools
+kubernetes_packages="kubernetes-helm=4.2.0 kubernetes-server=1.34.3"
+kubernetes=${XDG_CACHE_HOME:-$HOME/.cache}/weensydb/${kubernetes_packages//[ =]/-}
+PATH=$kubernetes/bin:$PATH:$tools
 
 selected=("$@")
 steps=()
@@ -89,6 +91,20 @@ install_tools() {
 	command -v grpcurl >/dev/null || GOBIN=$tools go install $grpcurl
 	install_npm_packages
 	in_modules go mod download
+}
+
+# install_kubernetes installs helm and kube-apiserver, which Debian lacks, for the tests of the chart.
+install_kubernetes() {
+	[ ! -d "$kubernetes/bin" ] || return 0
+	if ! command -v micromamba >/dev/null; then
+		command -v helm >/dev/null && command -v kube-apiserver >/dev/null && return
+		echo "install micromamba, or put helm and kube-apiserver on the PATH (conda-forge: $kubernetes_packages)"
+		return 1
+	fi
+	micromamba create -qy -p "$work/kubernetes" --override-channels -c conda-forge $kubernetes_packages
+	mkdir -p "$kubernetes/new"
+	cp "$work/kubernetes/bin/helm" "$work/kubernetes/bin/kube-apiserver" "$kubernetes/new"
+	mv "$kubernetes/new" "$kubernetes/bin"
 }
 
 # install_npm_packages installs the locked packages of the JavaScript example, which include buf.

@@ -1,0 +1,199 @@
+package main
+
+import (
+	"bytes"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/certs"
+)
+
+// The test has a network namespace of its own, so it can use fixed addresses.
+const (
+	apiURL     = "https://127.0.0.1:6443"
+	podNetwork = "192.0.2." // .1 is the bridge
+)
+
+// An apiServer is a real kube-apiserver with its etcd. No controller or kubelet runs.
+type apiServer struct {
+	client            *http.Client
+	token, kubeconfig string
+	pid               int          // of a process in the test's network namespace
+	addresses         atomic.Int32 // that were given to pods
+}
+
+// startLogged starts cmd, which is killed when the test ends, and returns the file with its output.
+// A failed test shows the end of that.
+func startLogged(t *testing.T, name string, cmd *exec.Cmd) (string, error) {
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	if err != nil {
+		return "", err
+	}
+	defer log.Close()
+	cmd.Stdout, cmd.Stderr = log, log
+	if err := cmd.Start(); err != nil {
+		return "", err
+	}
+	t.Cleanup(func() {
+		cmd.Process.Kill()
+		cmd.Wait()
+		if text, _ := os.ReadFile(log.Name()); t.Failed() {
+			t.Logf("%s:\n%s", name, text[max(0, len(text)-3000):])
+		}
+	})
+	return log.Name(), nil
+}
+
+func startAPIServer(t *testing.T) *apiServer {
+	sh, ca := newShell(t), certs.NewCA(t)
+	sh.run(t, "ip link set lo up; ip link add pods type bridge; ip addr add $1/24 dev pods; ip link set pods up", podNetwork+"1")
+	pair := ca.Issue("kube-apiserver")
+	a := &apiServer{
+		client: &http.Client{Transport: &http.Transport{TLSClientConfig: ca.Client()}, Timeout: testutil.Timeout},
+		token:  rand.Text(), kubeconfig: filepath.Join(sh.dir, "kubeconfig"),
+	}
+	must(t, os.WriteFile(filepath.Join(sh.dir, "tokens"), []byte(a.token+",test,test,system:masters\n"), 0o600))
+	must(t, os.WriteFile(a.kubeconfig, fmt.Appendf(nil, `
+clusters: [{name: test, cluster: {server: %q, certificate-authority: %q}}]
+users: [{name: test, user: {token: %q}}]
+contexts: [{name: test, context: {cluster: test, user: test}}]
+current-context: test`, apiURL, ca.CertFile, a.token), 0o600))
+
+	etcd := sh.command("etcd", "--data-dir=etcd", "--listen-client-urls=http://127.0.0.1:2379", "--advertise-client-urls=http://127.0.0.1:2379")
+	_, err := startLogged(t, "etcd", etcd)
+	must(t, err)
+	a.pid = etcd.Process.Pid
+	_, err = startLogged(t, "kube-apiserver", sh.command("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379",
+		"--bind-address=127.0.0.1", "--advertise-address="+podNetwork+"1", "--service-cluster-ip-range=198.51.100.0/24",
+		"--tls-cert-file="+pair.CertFile, "--tls-private-key-file="+pair.KeyFile, "--token-auth-file=tokens", "--authorization-mode=RBAC",
+		"--service-account-issuer=test", "--service-account-key-file="+pair.CertFile, "--service-account-signing-key-file="+pair.KeyFile,
+		"--disable-admission-plugins=ServiceAccount,StorageObjectInUseProtection")) // they need controllers
+	must(t, err)
+	for deadline := time.Now().Add(5 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		if _, err := a.call("GET", "/readyz", ""); err == nil {
+			break
+		} else if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
+	}
+
+	// Stand-ins for the definitions of the Prometheus Operator, which accept any fields.
+	for _, kind := range []string{"PodMonitor", "PrometheusRule"} {
+		plural := strings.ToLower(kind) + "s"
+		_, err := a.call("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", fmt.Sprintf(`{
+			"metadata": {"name": "%[1]s.monitoring.coreos.com"},
+			"spec": {"group": "monitoring.coreos.com", "scope": "Namespaced", "names": {"plural": %[1]q, "kind": %[2]q},
+				"versions": [{"name": "v1", "served": true, "storage": true,
+					"schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}}}]}}`, plural, kind))
+		must(t, err)
+		testutil.Retry(t, func() error { _, err := a.call("GET", "/apis/monitoring.coreos.com/v1/"+plural, ""); return err })
+	}
+	return a
+}
+
+func (a *apiServer) call(method, path, body string) ([]byte, error) {
+	request, err := http.NewRequest(method, apiURL+path, strings.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Authorization", "Bearer "+a.token)
+	if request.Header.Set("Content-Type", "application/json"); method == "PATCH" {
+		request.Header.Set("Content-Type", "application/merge-patch+json")
+	}
+	return fetch(a.client, request)
+}
+
+// fetch returns the body of a successful response.
+func fetch(client *http.Client, request *http.Request) ([]byte, error) {
+	response, err := client.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if response.StatusCode >= 300 {
+		return nil, fmt.Errorf("%s %s: %s: %s", request.Method, request.URL, response.Status, bytes.TrimSpace(body))
+	}
+	return body, err
+}
+
+// A namespace enforces the restricted Pod Security level, and holds one release, named db.
+type namespace struct {
+	*testing.T
+	api   *apiServer
+	image *image
+	name  string
+	helm  shell
+	disk  string          // holds the volumes of the claims that no pod has mounted
+	pods  map[string]*pod // that exist
+}
+
+func newNamespace(t *testing.T, a *apiServer, im *image, name string) *namespace {
+	_, err := a.call("POST", "/api/v1/namespaces", fmt.Sprintf(`{"metadata": {"name": %q, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}`, name))
+	must(t, err)
+	return &namespace{t, a, im, name, helmShell(t, a.kubeconfig), t.TempDir(), map[string]*pod{}}
+}
+
+// call sends a request for a resource such as secrets/NAME.
+func (n *namespace) call(method, resource, body string) ([]byte, error) {
+	kind, _, _ := strings.Cut(resource, "/")
+	prefix := "/api/v1"
+	if group := map[string]string{
+		"statefulsets": "apps", "jobs": "batch", "cronjobs": "batch", "poddisruptionbudgets": "policy", "networkpolicies": "networking.k8s.io",
+		"podmonitors": "monitoring.coreos.com", "prometheusrules": "monitoring.coreos.com",
+	}[kind]; group != "" {
+		prefix = "/apis/" + group + "/v1"
+	}
+	return n.api.call(method, prefix+"/namespaces/"+n.name+"/"+resource, body)
+}
+
+func (n *namespace) send(method, resource, body string) []byte {
+	n.Helper()
+	reply, err := n.call(method, resource, body)
+	must(n.T, err)
+	return reply
+}
+
+// get returns the fields of a resource that T has.
+func get[T any](n *namespace, resource string) (object T) {
+	n.Helper()
+	must(n.T, json.Unmarshal(n.send("GET", resource, ""), &object))
+	return object
+}
+
+func (n *namespace) secret(name string) map[string][]byte {
+	n.Helper()
+	return get[struct{ Data map[string][]byte }](n, "secrets/"+name).Data
+}
+
+// try runs helm install or helm upgrade with values in the syntax of --set.
+func (n *namespace) try(verb, values string) (string, error) {
+	out, err := n.helm.command("helm", verb, "db", "chart", "--namespace", n.name, "--set", values).CombinedOutput()
+	return string(out), err
+}
+
+// apply is try for values that must be accepted without a warning.
+func (n *namespace) apply(verb, values string) {
+	n.Helper()
+	if out, err := n.try(verb, values); err != nil || !strings.HasPrefix(out, "NAME: db") && !strings.HasPrefix(out, `Release "db" has been upgraded`) {
+		n.Fatalf("helm %s %s: %v\n%s", verb, values, err, out)
+	}
+}
+
+func (n *namespace) expectRefusal(verb, values, want string) {
+	n.Helper()
+	if out, err := n.try(verb, values); err == nil || !strings.Contains(out, want) {
+		n.Fatalf("helm %s %s: %v, want %q in:\n%s", verb, values, err, want, out)
+	}
+}

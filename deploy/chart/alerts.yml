@@ -1,0 +1,132 @@
+# Alerting rules for Prometheus. docs/monitoring.md says what to do about each.
+groups:
+  - name: weensydb
+    rules:
+      - alert: WeensyDBDown
+        expr: up{job="weensydb"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus cannot scrape the server.
+
+      - alert: WeensyDBNotReady
+        expr: weensydb_ready == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The server is not ready for requests.
+
+      - alert: WeensyDBStorageFailed
+        expr: weensydb_wal_failed == 1
+        labels: {severity: critical}
+        annotations:
+          summary: The write-ahead log has failed, and the server is stopping.
+
+      - alert: WeensyDBDiskFull
+        expr: weensydb_wal_disk_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The write-ahead log is out of disk space.
+
+      - alert: WeensyDBSnapshotsFailing
+        expr: weensydb_snapshot_failed == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Snapshots fail, so the write-ahead log is not truncated.
+
+      - alert: WeensyDBSlowFsync
+        expr: histogram_quantile(0.99, rate(weensydb_wal_fsync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The 99th percentile of fsync exceeds 100 ms.
+
+      - alert: WeensyDBSlowRequests
+        expr: histogram_quantile(0.95, sum without (kind) (rate(weensydb_request_duration_seconds_bucket[5m]))) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: More than 5% of requests take over 100 ms.
+
+      - alert: WeensyDBMemoryNearlyFull
+        # A cache, which is normally full, has no write-ahead log.
+        expr: weensydb_memory_free_bytes / weensydb_memory_limit_bytes < 0.1 and weensydb_wal_position
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Less than 10% of the memory is free. A full database refuses writes.
+
+      - alert: WeensyDBWritesRefused
+        expr: increase(weensydb_refused_writes_total{reason="no_memory"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Writes are refused for lack of memory.
+
+      - alert: WeensyDBConnectionsNearLimit
+        expr: weensydb_connections / weensydb_connections_limit > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: More than 90% of the connections are in use.
+
+      - alert: WeensyDBSheddingClients
+        expr: sum without (reason) (rate(weensydb_shed_clients_total{reason=~"connection_limit|reclaimed_.*"}[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Clients are shed for lack of connections or buffer memory.
+
+      - alert: WeensyDBPreparedTransactionStuck
+        expr: weensydb_prepared_oldest_age_seconds > 300
+        labels: {severity: critical}
+        annotations:
+          summary: A prepared transaction has held its keys for over 5 minutes.
+
+      - alert: WeensyDBLoginFailures
+        expr: rate(weensydb_login_failures_total[5m]) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: More than 6 logins a minute fail.
+
+      - alert: WeensyDBCertificateExpiring
+        expr: weensydb_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: The TLS certificate expires within 14 days.
+
+      - alert: WeensyDBReloadFailed
+        expr: weensydb_reload_failed == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A reload failed. The previous certificates and users are still in use.
+
+      - alert: WeensyDBNoLeader
+        expr: weensydb_cluster_has_leader == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The node has no leader and serves no requests.
+
+      - alert: WeensyDBFrequentLeaderChanges
+        expr: increase(weensydb_cluster_leader_changes_total[15m]) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: The leader has changed more than 5 times in 15 minutes.
+
+      - alert: WeensyDBNodeLagging
+        expr: weensydb_cluster_lag_entries > 1000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The node is more than 1,000 entries behind the leader.
+
+      - alert: WeensyDBClockSkew
+        expr: abs(weensydb_cluster_clock_skew_seconds) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The clocks of the nodes differ by more than 1 second.

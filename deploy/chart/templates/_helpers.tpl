@@ -1,0 +1,123 @@
+{{/* The name of the StatefulSet and of the client Service, and the prefix of all other names. */}}
+{{- define "weensydb.name" -}}
+{{ .Release.Name }}{{ if not (contains "weensydb" .Release.Name) }}-weensydb{{ end }}
+{{- end }}
+
+{{- define "weensydb.replicas" -}}
+{{ .Values.replicas | default (eq .Values.mode "cluster" | ternary 3 1) | int }}
+{{- end }}
+
+{{/* The DNS name of the client Service. */}}
+{{- define "weensydb.host" -}}
+{{ include "weensydb.name" . }}.{{ .Release.Namespace }}.svc
+{{- end }}
+
+{{/* The DNS name under which each pod has its own. */}}
+{{- define "weensydb.podDomain" -}}
+{{ include "weensydb.name" . }}-pods.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{/* Not empty for several caches, which hold different items and so have no common Service. */}}
+{{- define "weensydb.sharded" -}}
+{{ if and (eq .Values.mode "cache") (ne (include "weensydb.replicas" .) "1") }}true{{ end }}
+{{- end }}
+
+{{- define "weensydb.tlsSecret" -}}
+{{ .Values.tls.existingSecret | default (print (include "weensydb.name" .) "-tls") }}
+{{- end }}
+
+{{- define "weensydb.authSecret" -}}
+{{ .Values.auth.existingSecret | default (print (include "weensydb.name" .) "-auth") }}
+{{- end }}
+
+{{- define "weensydb.keySecret" -}}
+{{ .Values.clusterKey.existingSecret | default (print (include "weensydb.name" .) "-cluster-key") }}
+{{- end }}
+
+{{- define "weensydb.instance" -}}
+app.kubernetes.io/name: weensydb
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{/* Selects the servers, but not the pods of jobs. */}}
+{{- define "weensydb.selector" -}}
+{{ include "weensydb.instance" . }}
+app.kubernetes.io/component: server
+{{- end }}
+
+{{- define "weensydb.labels" -}}
+{{ include "weensydb.instance" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{/* The metadata of a pod. The argument is a list of the root context and the component. */}}
+{{- define "weensydb.podMetadata" -}}
+{{- $root := first . -}}
+labels:
+  {{- include "weensydb.instance" $root | nindent 2 }}
+  app.kubernetes.io/component: {{ last . }}
+  {{- with $root.Values.podLabels }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
+annotations: {{ toJson $root.Values.podAnnotations }}
+{{- end }}
+
+{{/* The fields that all pods share. */}}
+{{- define "weensydb.pod" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext: {{ toJson .Values.podSecurityContext }}
+nodeSelector: {{ toJson .Values.nodeSelector }}
+tolerations: {{ toJson .Values.tolerations }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The fields that all containers share. */}}
+{{- define "weensydb.container" -}}
+image: {{ print .Values.image.repository ":" (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/*
+A volume with some keys of a Secret. The argument is a list of the volume's name, the Secret's name
+and the keys. The files belong to root, and the pod reads them through its fsGroup.
+*/}}
+{{- define "weensydb.secretVolume" -}}
+- name: {{ index . 0 }}
+  secret:
+    secretName: {{ index . 1 | quote }}
+    defaultMode: 288 # 0440
+    items:
+      {{- range slice . 2 }}
+      - {key: {{ . }}, path: {{ . }}}
+      {{- end }}
+{{- end }}
+
+{{- define "weensydb.dataClaim" -}}
+accessModes: [ReadWriteOnce]
+resources: {requests: {storage: {{ .Values.storage.size }}}}
+{{- with .Values.storage.className }}
+storageClassName: {{ quote . }}
+{{- end }}
+{{- end }}
+
+{{/* The items of args for a map of settings. toJson keeps a large number from becoming 1e+06. */}}
+{{- define "weensydb.flags" -}}
+{{- range $name, $value := . }}
+- --{{ $name }}={{ toJson $value | trimAll "\"" }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,82 @@
+{{- /* The rules that involve several values or the installed release. values.schema.json has the others. */}}
+{{- $name := include "weensydb.name" . }}
+{{- $replicas := include "weensydb.replicas" . | int }}
+{{- $mode := .Values.mode }}
+{{- $settings := .Values.settings | default dict }}
+{{- $backup := .Values.backup }}
+
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,43}$" $name) }}
+  {{- fail (printf "choose another release name: %s must start with a letter, and have at most 44 characters and no dot" $name) }}
+{{- end }}
+{{- if and (eq $mode "single") (ne $replicas 1) }}
+  {{- fail "replicas must be 1 in mode single: for replication, set mode to cluster" }}
+{{- end }}
+{{- if and (eq $mode "cluster") (ne $replicas 3) (ne $replicas 5) }}
+  {{- fail "replicas must be 3 or 5 in mode cluster" }}
+{{- end }}
+{{- if and (eq $mode "cluster") (ne (dig "durability" "always" $settings) "always") }}
+  {{- fail "settings.durability must be always in mode cluster" }}
+{{- end }}
+{{- if not (or $settings.memory (dig "limits" "memory" "" (.Values.resources | default dict))) }}
+  {{- fail "set resources.limits.memory or settings.memory: otherwise the server takes half of the machine's memory" }}
+{{- end }}
+{{- range $label := list "name" "instance" "component" }}
+  {{- if hasKey ($.Values.podLabels | default dict) (print "app.kubernetes.io/" $label) }}
+    {{- fail (printf "podLabels must not set app.kubernetes.io/%s, by which the chart selects its pods" $label) }}
+  {{- end }}
+{{- end }}
+
+{{- range $user, $grant := .Values.auth.users }}
+  {{- if not (regexMatch "^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$" $user) }}
+    {{- fail (printf "auth.users: the name %q must have only letters, digits, dots, dashes and underscores" $user) }}
+  {{- end }}
+  {{- if has $user (list "backup" "prometheus") }}
+    {{- fail (printf "auth.users: the name %s is reserved for the chart's own user" $user) }}
+  {{- end }}
+  {{- if and $grant $grant.prefixes (has "admin" $grant.rights) }}
+    {{- fail (printf "auth.users.%s: the admin right cannot be limited to prefixes" $user) }}
+  {{- end }}
+{{- end }}
+{{- range $section := list "tls" "auth" }}
+  {{- $values := get $.Values $section }}
+  {{- if and $values.existingSecret (not $values.enabled) }}
+    {{- fail (printf "%s.existingSecret needs %s.enabled" $section $section) }}
+  {{- end }}
+{{- end }}
+
+{{- if or $backup.enabled $backup.restore }}
+  {{- if eq $mode "cache" }}
+    {{- fail "a cache has no backups: remove backup.enabled and backup.restore" }}
+  {{- end }}
+  {{- if not $backup.claim }}
+    {{- fail "backup.claim must name the PersistentVolumeClaim that holds the backups" }}
+  {{- end }}
+{{- end }}
+
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- $installed := dig "metadata" "annotations" "weensydb/mode" $mode . }}
+  {{- if ne $installed $mode }}
+    {{- fail (printf "mode cannot change from %s to %s: install a new release, and restore a backup to keep the data" $installed $mode) }}
+  {{- end }}
+  {{- if and $backup.restore .spec.replicas }}
+    {{- fail "backup.restore would stop the running servers: restore into a new release" }}
+  {{- end }}
+  {{- if and (eq $mode "cluster") (gt (int .spec.replicas) $replicas) }}
+    {{- fail (printf "replicas cannot drop from %v to %d: first remove the last nodes with 'weensydb cluster remove', and scale the StatefulSet down" .spec.replicas $replicas) }}
+  {{- end }}
+{{- end }}
+{{- if $backup.restore }}
+  {{- range until $replicas }}
+    {{- $claim := printf "data-%s-%d" $name . }}
+    {{- /* During an upgrade, the first claim is the one that the restore has made. */}}
+    {{- if and (or . $.Release.IsInstall) (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim) }}
+      {{- fail (printf "backup.restore needs empty volumes, but the claim %s exists: delete it, or choose another release name" $claim) }}
+    {{- end }}
+  {{- end }}
+{{- else }}
+  {{- with lookup "batch/v1" "Job" .Release.Namespace (print $name "-restore") }}
+    {{- if not (dig "status" "succeeded" 0 .) }}
+      {{- fail (printf "the job %s-restore has not succeeded: wait for it, or uninstall the release and delete its claim" $name) }}
+    {{- end }}
+  {{- end }}
+{{- end }}

@@ -1,0 +1,74 @@
+{{- /*
+Each value is generated once: an upgrade looks up the installed Secret and keeps what it finds.
+The Secrets outlive the release, as its volumes do.
+*/}}
+{{- define "weensydb.secretMetadata" -}}
+name: {{ last . }}
+namespace: {{ (first .).Release.Namespace | quote }}
+labels: {{- include "weensydb.labels" (first .) | nindent 2 }}
+annotations: {helm.sh/resource-policy: keep}
+{{- end }}
+
+{{- if and (eq .Values.mode "cluster") (not .Values.clusterKey.existingSecret) }}
+{{- $name := include "weensydb.keySecret" . }}
+{{- $key := lookup "v1" "Secret" .Release.Namespace $name | dig "data" "cluster.key" "" }}
+{{- if not $key }}
+  {{- $pair := genSelfSignedCertWithKey "weensydb cluster" nil nil 36500 (genPrivateKey "ecdsa") }}
+  {{- $key = print $pair.Cert $pair.Key | b64enc }}
+{{- end }}
+---
+apiVersion: v1
+kind: Secret
+metadata: {{- include "weensydb.secretMetadata" (list . $name) | nindent 2 }}
+data:
+  cluster.key: {{ $key }}
+{{- end }}
+
+{{- if and .Values.tls.enabled (not .Values.tls.existingSecret) }}
+{{- $name := include "weensydb.tlsSecret" . }}
+{{- $data := (lookup "v1" "Secret" .Release.Namespace $name).data }}
+{{- if not $data }}
+  {{- $service := include "weensydb.name" . }}
+  {{- $hosts := list "localhost" }}
+  {{- range list $service (print "*." $service "-pods") }}
+    {{- $qualified := print . "." $.Release.Namespace }}
+    {{- $hosts = concat $hosts (list . $qualified (print $qualified ".svc") (print $qualified ".svc." $.Values.clusterDomain)) }}
+  {{- end }}
+  {{- $ca := genCAWithKey (print $service " CA") 3650 (genPrivateKey "ecdsa") }}
+  {{- $pair := genSignedCertWithKey $service (list "127.0.0.1") $hosts 3650 $ca (genPrivateKey "ecdsa") }}
+  {{- $data = dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $pair.Cert) "tls.key" (b64enc $pair.Key) }}
+{{- end }}
+---
+apiVersion: v1
+kind: Secret
+metadata: {{- include "weensydb.secretMetadata" (list . $name) | nindent 2 }}
+type: kubernetes.io/tls
+data: {{- toYaml $data | nindent 2 }}
+{{- end }}
+
+{{- if and .Values.auth.enabled (not .Values.auth.existingSecret) }}
+{{- $name := include "weensydb.authSecret" . }}
+{{- $installed := lookup "v1" "Secret" .Release.Namespace $name }}
+{{- $users := deepCopy (.Values.auth.users | default dict) }}
+{{- if .Values.backup.enabled }}
+  {{- $_ := set $users "backup" (dict "rights" (list "admin")) }}
+{{- end }}
+{{- if .Values.monitoring.podMonitor }}
+  {{- $_ := set $users "prometheus" (dict "rights" (list "read") "prefixes" (list "prometheus-reads-no-keys:")) }}
+{{- end }}
+{{- $file := "" }}
+---
+apiVersion: v1
+kind: Secret
+metadata: {{- include "weensydb.secretMetadata" (list . $name) | nindent 2 }}
+data:
+  {{- range $user, $grant := $users }}
+  {{- if $grant }}
+  {{- $entry := print $user ".password" }}
+  {{- $password := dig "data" $entry "" $installed | b64dec | default (randAlphaNum 32) }}
+  {{- $file = printf "%s%s sha256:%s %s %s\n" $file $user (sha256sum $password) (join "," $grant.rights) (join " " $grant.prefixes | default "*") }}
+  {{ quote $entry }}: {{ b64enc $password | quote }}
+  {{- end }}
+  {{- end }}
+  users: {{ $file | required "auth.users must have at least one user" | b64enc | quote }}
+{{- end }}

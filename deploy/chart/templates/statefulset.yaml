@@ -1,0 +1,134 @@
+{{- $name := include "weensydb.name" . }}
+{{- $replicas := include "weensydb.replicas" . | int }}
+{{- $cache := eq .Values.mode "cache" }}
+{{- $cluster := eq .Values.mode "cluster" }}
+{{- $scheme := .Values.tls.enabled | ternary "HTTPS" "HTTP" }}
+{{- $selector := dict "matchLabels" (include "weensydb.selector" . | fromYaml) | toJson -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "weensydb.labels" . | nindent 4 }}
+  annotations: {weensydb/mode: {{ .Values.mode }}}
+spec:
+  replicas: {{ if .Values.backup.restore }}0{{ else }}{{ $replicas }}{{ end }}
+  serviceName: {{ $name }}-pods
+  # No node of a cluster is ready before the others have started. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  {{- if $cluster }}
+  minReadySeconds: 10 # lets a restarted node catch up before the next one stops
+  {{- end }}
+  selector: {{ $selector }}
+  template:
+    metadata: {{- include "weensydb.podMetadata" (list . "server") | nindent 6 }}
+    spec:
+      {{- include "weensydb.pod" . | nindent 6 }}
+      # The margin is for the transfer of leadership and the last fsync.
+      terminationGracePeriodSeconds: {{ add .Values.shutdown.delaySeconds .Values.shutdown.drainSeconds 20 }}
+      affinity:
+        podAntiAffinity:
+          {{- if eq .Values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - {topologyKey: kubernetes.io/hostname, labelSelector: {{ $selector }}}
+          {{- end }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {{ $selector }}}
+            - weight: 50
+              podAffinityTerm: {topologyKey: topology.kubernetes.io/zone, labelSelector: {{ $selector }}}
+      containers:
+        - name: weensydb
+          {{- include "weensydb.container" . | nindent 10 }}
+          resources: {{ toJson .Values.resources }}
+          args:
+            - serve
+            - --memcache=:11211
+            - --weensy=:6162
+            - --http=:6163
+            - --shutdown-delay={{ int .Values.shutdown.delaySeconds }}s
+            - --drain-timeout={{ int .Values.shutdown.drainSeconds }}s
+            {{- if $cache }}
+            - --cache
+            {{- end }}
+            {{- if .Values.tls.enabled }}
+            - --tls-cert=/secrets/tls/tls.crt
+            - --tls-key=/secrets/tls/tls.key
+            {{- end }}
+            {{- if .Values.auth.enabled }}
+            - --auth-file=/secrets/auth/users
+            {{- else }}
+            - --insecure
+            {{- end }}
+            {{- if $cluster }}
+            {{- $domain := include "weensydb.podDomain" . }}
+            {{- $nodes := list }}
+            {{- range until $replicas }}
+            {{- $nodes = append $nodes (printf "%s-%d.%s:6164" $name . $domain) }}
+            {{- end }}
+            - --cluster=:6164
+            - --advertise=$(POD_NAME).{{ $domain }}:6164
+            - --cluster-key=/secrets/cluster/cluster.key
+            - --join={{ join "," $nodes }}
+            - --bootstrap={{ $replicas }}
+            {{- end }}
+            {{- include "weensydb.flags" .Values.settings | trim | nindent 12 }}
+          env:
+            # A subdirectory, because a new volume may contain lost+found.
+            - {name: WEENSYDB_DIR, value: "{{ if not $cache }}/data/db{{ end }}"}
+            {{- if $cluster }}
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            # For "weensydb cluster" commands under kubectl exec.
+            - {name: WEENSYDB_CLUSTER, value: "127.0.0.1:6164"}
+            - {name: WEENSYDB_CLUSTER_KEY, value: /secrets/cluster/cluster.key}
+            {{- end }}
+          ports:
+            - {name: memcache, containerPort: 11211}
+            - {name: weensy, containerPort: 6162}
+            - {name: http, containerPort: 6163}
+            {{- if $cluster }}
+            - {name: cluster, containerPort: 6164}
+            {{- end }}
+          # /healthz also answers during recovery and while a node waits for the others, so no startup probe is needed.
+          livenessProbe:
+            httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # An election takes less time than three failures, so it does not empty the Service.
+          readinessProbe:
+            httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 3
+          # Without subPath, which would keep changes to a Secret from arriving.
+          volumeMounts:
+            {{- if not $cache }}
+            - {name: data, mountPath: /data}
+            {{- end }}
+            {{- if .Values.tls.enabled }}
+            - {name: tls, mountPath: /secrets/tls, readOnly: true}
+            {{- end }}
+            {{- if .Values.auth.enabled }}
+            - {name: auth, mountPath: /secrets/auth, readOnly: true}
+            {{- end }}
+            {{- if $cluster }}
+            - {name: cluster, mountPath: /secrets/cluster, readOnly: true}
+            {{- end }}
+      volumes:
+        {{- if .Values.tls.enabled }}
+        {{- include "weensydb.secretVolume" (list "tls" (include "weensydb.tlsSecret" .) "tls.crt" "tls.key") | nindent 8 }}
+        {{- end }}
+        {{- if .Values.auth.enabled }}
+        {{- include "weensydb.secretVolume" (list "auth" (include "weensydb.authSecret" .) "users") | nindent 8 }}
+        {{- end }}
+        {{- if $cluster }}
+        {{- include "weensydb.secretVolume" (list "cluster" (include "weensydb.keySecret" .) "cluster.key") | nindent 8 }}
+        {{- end }}
+  {{- if not $cache }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: {name: data}
+      spec: {{- include "weensydb.dataClaim" . | nindent 8 }}
+  {{- end }}

@@ -1,0 +1,95 @@
+# docs/kubernetes.md in the WeensyDB manual explains these values.
+
+# cache, single or cluster. It cannot change after the installation.
+mode: single
+
+# The number of pods: 1 for a single node, 3 or 5 for a cluster, and any number of independent
+# caches. The default is 3 for a cluster, and otherwise 1.
+replicas: null
+
+# Build the image from deploy/Dockerfile, and push it to your registry.
+image:
+  repository: weensydb
+  tag: "" # default: the chart's appVersion
+  pullPolicy: IfNotPresent
+  pullSecrets: [] # names of Secrets
+
+# Flags of "weensydb serve" without the dashes, such as max-item-size: 2MiB. The chart sets the
+# listeners, the files and the cluster flags itself.
+settings: {}
+
+# Unless settings.memory is set, the server uses half of the memory limit for data and buffers.
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+  limits: {memory: 1Gi}
+
+# The volume of each pod. A cache has none. Kubernetes does not let an upgrade change these.
+storage:
+  size: 10Gi
+  className: "" # default: that of the Kubernetes cluster
+
+shutdown:
+  delaySeconds: 5 # a stopping pod keeps serving while Kubernetes removes it from the Service
+  drainSeconds: 10 # then it waits this long for pending requests
+
+tls:
+  enabled: true
+  # A Secret with tls.crt and tls.key, and with ca.crt for backups and monitoring. Without one, the
+  # chart generates a CA and a certificate.
+  existingSecret: ""
+
+auth:
+  enabled: true # false lets every client that can connect do everything
+  # A Secret with an auth file under the key "users". Backups and monitoring log in as "backup" and
+  # "prometheus", with the keys backup.password and prometheus.password.
+  existingSecret: ""
+  # Without an existing Secret, the chart generates a password for each of these. null removes one.
+  users:
+    admin: {rights: [read, write, admin]}
+    app: {rights: [read, write]} # add prefixes: ["shop:"] to limit a user to some keys
+
+clusterKey:
+  existingSecret: "" # a Secret with a key file under the key cluster.key; default: a generated one
+
+# Only the cluster's own pods can reach its cluster port.
+networkPolicy:
+  enabled: true
+  # Who can reach the other ports, as in the "from" of a NetworkPolicy. The default is everyone if
+  # auth is enabled, and otherwise the pods of this namespace.
+  clients: []
+
+# required keeps the pods on different machines; preferred lets them share one if they must.
+antiAffinity: required
+podDisruptionBudget: true # with several pods, evictions take one at a time
+
+# Both need the Prometheus Operator.
+monitoring:
+  podMonitor: false
+  rules: false # the alert rules cover all releases, so enable them in one
+  labels: {} # by which your Prometheus selects these objects
+
+backup:
+  enabled: false
+  claim: "" # an existing PersistentVolumeClaim, for the backups of this release only
+  schedule: "0 3 * * *"
+  keep: 7
+  timeoutSeconds: 3600
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+    limits: {memory: 512Mi}
+  # The name of a file in the claim. If set, the release starts no server, but restores that file.
+  restore: ""
+
+clusterDomain: cluster.local
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+podLabels: {}
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""

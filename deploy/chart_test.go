@@ -1,0 +1,93 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"weensydb/internal/testutil"
+	"weensydb/internal/version"
+)
+
+// helmShell returns a shell in which helm ignores the user's configuration, and knows only the
+// cluster of kubeconfig.
+func helmShell(t *testing.T, kubeconfig string) shell {
+	testutil.NeedTools(t, "helm", "sh")
+	for _, entry := range os.Environ() {
+		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "HELM_KUBE") {
+			t.Fatalf("%s would send this test to another cluster: unset it", name)
+		}
+	}
+	home := t.TempDir()
+	return shell{".", []string{"KUBECONFIG=" + kubeconfig, "KUBECACHEDIR=" + home, "HELM_CACHE_HOME=" + home, "HELM_CONFIG_HOME=" + home, "HELM_DATA_HOME=" + home}}
+}
+
+func TestChartFiles(t *testing.T) {
+	read := func(name string) string {
+		text, err := os.ReadFile(name)
+		must(t, err)
+		return string(text)
+	}
+	if want := "\nversion: " + version.Source + "\nappVersion: " + version.Source + "\n"; !strings.Contains(read("chart/Chart.yaml"), want) {
+		t.Errorf("chart/Chart.yaml lacks %q", want)
+	}
+	// A chart cannot read a file outside its directory, and a symbolic link fails on Windows.
+	if read("chart/alerts.yml") != read("alerts.yml") {
+		t.Error("copy alerts.yml to chart/alerts.yml")
+	}
+	sh := helmShell(t, os.DevNull)
+	sh.run(t, "helm lint --strict chart")
+	examples := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(read("../docs/kubernetes.md"), -1)
+	for _, example := range examples {
+		sh.run(t, `printf %s "$1" | helm template db chart -f -`, example[1])
+	}
+	if len(examples) == 0 {
+		t.Error("the manual has no example of values")
+	}
+}
+
+func TestChartRejectsBadValues(t *testing.T) {
+	sh := helmShell(t, os.DevNull)
+	for values, want := range map[string]string{
+		"mode: replicated":                                 "'cache', 'single', 'cluster'",
+		"replicaCount: 3":                                  "'replicaCount' not allowed",
+		"replicas: 0":                                      "/replicas",
+		"replicas: 3":                                      "set mode to cluster",
+		"{mode: cluster, replicas: 4}":                     "3 or 5",
+		"tls: {enable: false}":                             "'enable' not allowed",
+		`auth: {enabled: "false"}`:                         "/auth/enabled",
+		"auth: {enabled: null}":                            "missing property 'enabled'",
+		"auth: {users: {app: null, admin: null}}":          "at least one user",
+		"auth: {users: {a: {rights: [root]}}}":             "'read', 'write', 'admin'",
+		"auth: {users: {a b: {rights: [read]}}}":           "must have only letters",
+		"auth: {users: {backup: {rights: [read]}}}":        "reserved",
+		"auth: {users: {admin: {prefixes: [a]}}}":          "cannot be limited",
+		"auth: {users: {app: {prefixes: [a*]}}}":           "/auth/users/app/prefixes/0",
+		`auth: {users: {app: {prefixes: ["a\nb"]}}}`:       "/auth/users/app/prefixes/0",
+		`auth: {users: {app: {prefixes: [""]}}}`:           "/auth/users/app/prefixes/0",
+		"auth: {enabled: false, existingSecret: a}":        "needs auth.enabled",
+		"image: {tag: 0.3}":                                "/image/tag",
+		"settings: {memory: 5x}":                           "/settings/memory",
+		"settings: {idle-timeout: 30}":                     "/settings/idle-timeout",
+		"settings: {dir: /tmp}":                            "'dir' not allowed",
+		"{mode: cluster, settings: {durability: none}}":    "must be always",
+		"resources: {limits: null}":                        "set resources.limits.memory",
+		"storage: {size: 10GB}":                            "/storage/size",
+		"podLabels: {app.kubernetes.io/name: a}":           "must not set",
+		"networkPolicy: {clients: [{}]}":                   "/networkPolicy/clients/0",
+		"backup: {enabled: true}":                          "backup.claim must name",
+		"backup: {claim: a, restore: ../b}":                "/backup/restore",
+		"{mode: cache, backup: {enabled: true, claim: a}}": "a cache has no backups",
+	} {
+		file := filepath.Join(t.TempDir(), "values.yaml")
+		must(t, os.WriteFile(file, []byte(values), 0o600))
+		if out, err := sh.command("helm", "template", "db", "chart", "-f", file).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
+			t.Errorf("%s: %v, want %q in:\n%.500s", values, err, want, out)
+		}
+	}
+	if out, _ := sh.command("helm", "template", strings.Repeat("a", 36), "chart").CombinedOutput(); !strings.Contains(string(out), "choose another release name") {
+		t.Errorf("a name that is too long for a CronJob:\n%.500s", out)
+	}
+}

@@ -24,6 +24,7 @@ func TestHistoriesCatch(t *testing.T) {
 		second             = "VALUE g0k0 0 12 2\r\n100000020000\r\nEND\r\n"
 		notLeader          = "SERVER_ERROR not leader\r\n"
 		noLeader, doubtful = "SERVER_ERROR no leader\r\n", "SERVER_ERROR outcome unknown\r\n"
+		closed             = ""
 	)
 	for _, c := range []struct {
 		name    string
@@ -31,12 +32,14 @@ func TestHistoriesCatch(t *testing.T) {
 		replies [4]string
 	}{
 		{"a correct server", true, [4]string{stored, stored, second, second}},
-		{"an unknown outcome that takes effect late", true, [4]string{stored, doubtful, first, second}},
+		{"a lost reply whose write takes effect late", true, [4]string{stored, closed, first, second}},
+		{"an unknown outcome with effect", true, [4]string{stored, doubtful, second, second}},
 		{"an unknown outcome without effect", true, [4]string{stored, doubtful, first, first}},
 		{"a refusal", true, [4]string{stored, notLeader, first, first}},
 		{"a stale read", false, [4]string{stored, stored, first, second}},
 		{"a lost write", false, [4]string{stored, stored, second, first}},
 		{"a lost item", false, [4]string{stored, stored, second, miss}},
+		{"an unknown outcome that takes effect late", false, [4]string{stored, doubtful, first, second}},
 		{"an unknown outcome that is undone", false, [4]string{stored, doubtful, second, first}},
 		{"a write that was executed despite not leader", false, [4]string{stored, notLeader, second, second}},
 		{"a write that was executed despite no leader", false, [4]string{noLeader, notLeader, first, first}},
@@ -47,7 +50,9 @@ func TestHistoriesCatch(t *testing.T) {
 		addr := testutil.Serve(t, func(conn net.Conn) {
 			for in := bufio.NewScanner(conn); in.Scan(); {
 				if strings.Contains(in.Text(), "g0k0") {
-					io.WriteString(conn, c.replies[requests.Add(1)-1])
+					if n, _ := io.WriteString(conn, c.replies[requests.Add(1)-1]); n == 0 {
+						return
+					}
 				} else if strings.HasPrefix(in.Text(), "gets ") {
 					io.WriteString(conn, miss)
 				}

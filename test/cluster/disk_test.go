@@ -54,7 +54,7 @@ func TestFullDisks(t *testing.T) {
 	if *faultsFlag > 0 {
 		kinds = append(kinds, moreDiskFaults...)
 	}
-	startNemesis(t, mountSmallDisk).run(kinds, (*faultsFlag+9)/10)
+	startNemesis(t, newNetwork(), mountSmallDisk).run(kinds, (*faultsFlag+9)/10)
 }
 
 const diskSize = 64 << 20

@@ -113,17 +113,17 @@ func (n *nemesis) pauseIdleLeader(leader, _ *node) {
 	n.heal()
 }
 
-func (n *nemesis) linksOf(node *node) []link { return append(n.linksFrom(node), n.linksTo(node)...) }
+func (b *testbed) linksOf(node *node) []link { return append(b.linksFrom(node), b.linksTo(node)...) }
 
-func (n *nemesis) linksFrom(from *node) (links []link) {
-	for _, to := range n.others(from) {
+func (b *testbed) linksFrom(from *node) (links []link) {
+	for _, to := range b.others(from) {
 		links = append(links, link{from, to})
 	}
 	return links
 }
 
-func (n *nemesis) linksTo(to *node) (links []link) {
-	for _, from := range n.others(to) {
+func (b *testbed) linksTo(to *node) (links []link) {
+	for _, from := range b.others(to) {
 		links = append(links, link{from, to})
 	}
 	return links

@@ -117,6 +117,8 @@ func (g *keyGroup) record(op linear.Op, call int64, o outcome, got linear.Answer
 	case o == unknown && writes:
 		g.history.AddLost(g.history.NewClient(), op, call)
 		g.unknown.Add(1)
+	case o == abandoned && writes:
+		g.history.AddAbandoned(g.history.NewClient(), op, call)
 	}
 }
 
@@ -142,6 +144,9 @@ func (g *keyGroup) send(s *session, ops ...linear.Op) (receive func() (bool, err
 				if o, rest = s.judge(err); o == invalid {
 					return false, err
 				}
+			}
+			if o == unknown && s.abandoned {
+				o = abandoned
 			}
 			g.record(op, call, o, got)
 		}

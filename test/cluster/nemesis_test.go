@@ -24,7 +24,7 @@ var faultsFlag = flag.Int("faults", 0, "inject at least this many faults in Test
 // A nemesis injects faults into a cluster under load.
 type nemesis struct {
 	*testbed
-	network *network
+	network cutter
 	load    *load
 	rng     *rand.Rand
 	db      *client.Client // for its own requests
@@ -37,6 +37,13 @@ type nemesis struct {
 	snapshots sync.Mutex // held to keep the workload from asking for snapshots
 }
 
+// A cutter is a network that can be partitioned: one of proxies, or one of namespaces.
+type cutter interface {
+	attach(t *testing.T, n *node) // before the node's first start
+	cut(links ...link)
+	heal(drop bool)
+}
+
 // A fault disturbs a healthy cluster, and then removes the cause.
 type fault struct {
 	name   string
@@ -46,26 +53,26 @@ type fault struct {
 // plainFaults are the kinds that a plain go test injects.
 var plainFaults = []string{
 	"SIGKILL of the leader", "SIGSTOP of the leader", "partition of the leader", "follower that needs a snapshot", "corrupt log",
-	"full disk on the leader",
+	"full disk on the leader", "write through an isolated follower", "loss of packets to a follower",
 }
 
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	if *faultsFlag <= 0 {
-		startNemesis(t, func(*node) {}).run(faults, 0)
+		startNemesis(t, newNetwork(), func(*node) {}).run(faults, 0)
 		return
 	}
 	for i := range 2 { // most of the time goes into waiting
 		t.Run(fmt.Sprint("cluster", i+1), func(t *testing.T) {
 			t.Parallel()
-			startNemesis(t, func(*node) {}).run(faults, (*faultsFlag+1)/2)
+			startNemesis(t, newNetwork(), func(*node) {}).run(faults, (*faultsFlag+1)/2)
 		})
 	}
 }
 
-func startNemesis(t *testing.T, prepare func(*node)) *nemesis {
+func startNemesis(t *testing.T, network cutter, prepare func(*node)) *nemesis {
 	testutil.Seed(t)
-	n := &nemesis{network: newNetwork(), rng: newRand()}
+	n := &nemesis{network: network, rng: newRand()}
 	n.testbed = startTestbed(t, shortTimeout(), func(node *node) {
 		n.network.attach(t, node)
 		prepare(node)
@@ -120,6 +127,12 @@ func (n *nemesis) run(kinds []fault, count int) {
 		}
 	}
 	n.rng.Shuffle(len(plan), func(i, j int) { plan[i], plan[j] = plan[j], plan[i] })
+	n.play(plan)
+}
+
+// play injects faults in the given order, and then checks everything.
+func (n *nemesis) play(plan []fault) {
+	defer n.load.stop()
 	began, counts := time.Now(), map[string]int{}
 	n.load.advance()
 	for _, f := range plan {
@@ -139,8 +152,8 @@ func (n *nemesis) run(kinds []fault, count int) {
 		fmt.Fprintf(&text, "\n%4d %s", counts[name], name)
 	}
 	o := &n.items.outcomes
-	n.t.Logf("%d faults in %v; requests for items: %d answered, %d refused, %d unknown; %d lock events, %d tasks, %d letters%s",
-		len(plan), time.Since(began).Round(time.Second), o[answered].Load(), o[refused].Load(), o[unknown].Load(),
+	n.t.Logf("%d faults in %v; requests for items: %d answered, %d refused, %d abandoned, %d unknown; %d lock events, %d tasks, %d letters%s",
+		len(plan), time.Since(began).Round(time.Second), o[answered].Load(), o[refused].Load(), o[abandoned].Load(), o[unknown].Load(),
 		len(n.locks.events), len(n.tasks.sent), n.letters.sent, &text)
 }
 

@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -30,6 +31,8 @@ type node struct {
 	peer, memcache, http string
 	advertise            string
 	flags                []string // added to every start
+	program              string   // of the next start; "" for this version
+	host                 *host    // nil for the test's own network namespace
 
 	pid    atomic.Int64 // 0 while no process should be running
 	cmd    *exec.Cmd
@@ -68,9 +71,15 @@ func (n *node) peerFlags() []string {
 // found makes the directory the first node of a new cluster.
 func (n *node) found() {
 	n.t.Helper()
-	if o := clitest.Invoke(n.t, "", append([]string{"cluster", "init"}, n.peerFlags()...)...); o.Code != 0 {
-		n.t.Fatalf("cluster init: %+v", o)
+	if output, err := n.command(append([]string{"cluster", "init"}, n.peerFlags()...)...).CombinedOutput(); err != nil {
+		n.t.Fatalf("cluster init: %v\n%s", err, output)
 	}
+}
+
+func (n *node) command(args ...string) *exec.Cmd {
+	cmd := exec.Command(cmp.Or(n.program, os.Args[0]), args...)
+	cmd.Env = append(os.Environ(), clitest.AsProgram+"=yes")
+	return cmd
 }
 
 func (n *node) start(flags ...string) {
@@ -80,10 +89,9 @@ func (n *node) start(flags ...string) {
 	defer log.Close()
 	n.logged = len(n.output())
 	args := append([]string{"serve", "--weensy=", "--memcache", n.memcache, "--http", n.http, "--log-format", "json"}, n.peerFlags()...)
-	cmd, exited := exec.Command(os.Args[0], append(append(args, n.flags...), flags...)...), make(chan struct{})
-	cmd.Env, cmd.Stderr = append(os.Environ(), clitest.AsProgram+"=yes"), log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	check(n.t, cmd.Start())
+	cmd, exited := n.command(append(append(args, n.flags...), flags...)...), make(chan struct{})
+	cmd.Stderr, cmd.SysProcAttr = log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	check(n.t, n.host.do(cmd.Start))
 	n.cmd, n.exited = cmd, exited
 	n.pid.Store(int64(cmd.Process.Pid))
 	go func() {

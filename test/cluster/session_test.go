@@ -27,10 +27,13 @@ const (
 	answered outcome = iota
 	refused          // it was not executed, and never will be
 	unknown
-	invalid // the reply breaks the protocol
+	abandoned // unknown, but it is never ordered after a later request; only in histories of items
+	invalid   // the reply breaks the protocol
 )
 
-func (o outcome) String() string { return [...]string{"answered", "refused", "unknown", "invalid"}[o] }
+func (o outcome) String() string {
+	return [...]string{"answered", "refused", "unknown", "abandoned", "invalid"}[o]
+}
 
 // outcomeOf interprets an error of the Go client.
 func outcomeOf(err error) outcome {
@@ -48,9 +51,10 @@ type session struct {
 	nodes    []*node       // it connects to a random one
 	patience time.Duration // 0: the default
 
-	conn    net.Conn
-	in      *bufio.Reader
-	replies int // on conn
+	conn      net.Conn
+	in        *bufio.Reader
+	replies   int  // on conn
+	abandoned bool // the last connection ended with "outcome unknown"
 }
 
 func (s *session) close() {
@@ -83,8 +87,9 @@ func (s *session) judge(err error) (this, rest outcome) {
 	}
 	s.close()
 	says := func(reply string) bool { return strings.Contains(err.Error(), "SERVER_ERROR "+reply) }
+	s.abandoned = says("outcome unknown")
 	switch {
-	case !errors.Is(err, linear.ErrUnexpected), says("outcome unknown"):
+	case !errors.Is(err, linear.ErrUnexpected), s.abandoned:
 		return unknown, unknown
 	case says("not leader"), says("no leader") && s.replies == 0:
 		return refused, refused

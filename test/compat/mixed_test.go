@@ -10,18 +10,6 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// buildRelease builds the program of a commit. The peer port is encrypted, so no recording
-// can stand in for it.
-func buildRelease(t *testing.T, commit string) (program string) {
-	testutil.NeedTools(t, "git", "tar")
-	dir := t.TempDir()
-	archive, program := filepath.Join(dir, "source.tar"), filepath.Join(dir, "released.exe")
-	run(t, "", "git", "-C", "../..", "archive", "-o", archive, commit)
-	run(t, "", "tar", "-xf", archive, "-C", dir)
-	run(t, "", "go", "build", "-C", dir, "-ldflags=-s", "-o", program, "./cmd/weensydb")
-	return program
-}
-
 // A node is a member of a cluster that can be restarted with another program.
 type node struct {
 	dir, peer, memcache string
@@ -32,7 +20,7 @@ type node struct {
 // continue from the other's directory.
 func checkMixedCluster(t *testing.T, current string) {
 	testutil.SkipInPlainRun(t)
-	released, root := buildRelease(t, version2), t.TempDir()
+	released, root := testutil.BuildRelease(t, version2), t.TempDir()
 	t.Setenv("WEENSYDB_CLUSTER_KEY", filepath.Join(root, "key"))
 	var nodes [3]*node
 	for i := range nodes {

@@ -59,6 +59,12 @@ func (h *History) AddLost(client int, op Op, call int64) {
 	h.add(client, op, call, Answer{Unknown: true}, never)
 }
 
+// AddAbandoned records a request that was sent at the time call, and that the server has just
+// given up. It is ordered before every request that begins later, or has no effect.
+func (h *History) AddAbandoned(client int, op Op, call int64) {
+	h.add(client, op, call, Answer{Unknown: true, crashed: true}, h.Now())
+}
+
 func (h *History) add(client int, op Op, call int64, got Answer, back int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -152,7 +152,7 @@ func (n *Node) statusOf(ctx context.Context, m group.Member) (NodeStatus, error)
 	if m.ID == n.identity.Node {
 		return n.Status(), nil
 	}
-	a, err := exchange(ctx, n.config.Key, m.Address, n.identity.Cluster, &call{Forwarded: true})
+	a, err := exchange(ctx, n.config.Key, n.addressOf(m), n.identity.Cluster, &call{Forwarded: true})
 	if err != nil {
 		return NodeStatus{}, err
 	}

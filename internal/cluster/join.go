@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 )
@@ -32,7 +30,7 @@ func (n *Node) openStorage(ctx context.Context) (err error) {
 		return err
 	}
 	if err = storage.RemoveFounding(c.Dir); err == nil {
-		err = n.checkAddress(n.storage.Identity())
+		err = n.locate()
 	}
 	if err == nil {
 		err = n.checkJoin(ctx)
@@ -58,21 +56,6 @@ func (n *Node) checkJoin(ctx context.Context) error {
 	return &transport.Refusal{Cause: transport.WrongCluster, Text: fmt.Sprintf(
 		"%s is the only node of cluster %016x, but --join %s belongs to cluster %016x: empty the directory to join that one, or remove --join",
 		c.Dir, id.Cluster, replies[i].Address, replies[i].Cluster)}
-}
-
-// checkAddress refuses a directory that belongs to a node at another address.
-func (n *Node) checkAddress(id group.Identity) error {
-	given := cmp.Or(n.config.Advertise, n.config.Listener.Addr().String())
-	if given == id.Address || n.config.Advertise == "" && port(given) == port(id.Address) {
-		return nil
-	}
-	return &transport.Refusal{Cause: transport.Copied, Text: fmt.Sprintf("%s belongs to node %d at %s, not %s: it was copied or moved; "+
-		"start it at its own address, or join with an empty directory", n.config.Dir, id.Node, id.Address, given)}
-}
-
-func port(address string) string {
-	_, port, _ := net.SplitHostPort(address)
-	return port
 }
 
 // CheckAddress reports why other nodes could not use an advertised address.

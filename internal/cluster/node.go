@@ -30,7 +30,7 @@ type Config struct {
 	Dir       string
 	Listener  transport.Listener // the peer port; the Node closes it, also if Start fails
 	Listen    string             // its address as the user gave it; "": the Listener's
-	Advertise string             // where peers reach it; "": the directory's, or else Listen
+	Advertise string             // where peers reach it; "": see wantedAddress
 	Join      []string           // addresses of other nodes, and perhaps of this one; a name stands for all its IP addresses
 	Bootstrap int                // the voters with which empty nodes found a cluster; 0: an empty node only joins
 	Key       *transport.Key
@@ -99,8 +99,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	if err := n.assemble(); err != nil {
 		return nil, errors.Join(err, c.Listener.Close(), n.storage.Close())
 	}
-	// A copy must find its original before its Raft says anything.
-	err := n.transport.CheckUnique(ctx)
+	err := n.claimAddress(ctx)
 	if err == nil {
 		n.startLoop()
 		n.running.Go(n.table.run)
@@ -121,7 +120,6 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 // assemble creates the parts of a node whose storage is open.
 func (n *Node) assemble() (err error) {
 	c := &n.config
-	n.identity = n.storage.Identity()
 	n.replica, err = replica.New(replica.Config{
 		ID: n.identity.Node, Memory: c.Engine.Memory, MaxVersion: group.MaxVersion, Timeout: c.ElectionTimeout,
 		Now: func() time.Duration { return time.Since(n.began) }, Seed: rand.Uint64(),
@@ -130,6 +128,7 @@ func (n *Node) assemble() (err error) {
 	if err != nil {
 		return err
 	}
+	n.replica.Report(n.identity.Node, replica.Peer{Address: n.identity.Address, Moves: n.identity.Moves})
 	n.life, n.end = context.WithCancel(context.Background())
 	n.table.node, n.table.jobs = n, make(chan replica.Job, 1)
 	n.snapshots.node, n.snapshots.tasks, n.snapshots.sending = n, make(chan func(), 4), map[uint64]context.CancelFunc{}
@@ -145,7 +144,7 @@ func (n *Node) assemble() (err error) {
 	ready := make(chan struct{})
 	defer close(ready)
 	n.transport = transport.Start(c.Listener, transport.Options{
-		Key: c.Key, Identity: n.identity, Handler: handler{n, ready}, Logger: n.logger, Timeout: c.ElectionTimeout,
+		Key: c.Key, Identity: n.identity, Handler: handler{n, ready}, Logger: n.logger, Timeout: c.ElectionTimeout, Seeds: c.seeds,
 	})
 	return nil
 }

@@ -36,6 +36,10 @@ func (h handler) OwnReport() transport.Report {
 	if h.memoryChecked.Load() { // a limit that the data does not fit in must not bind the others
 		report.Memory = h.config.Engine.Memory
 	}
+	// Only a node that a leader has accepted may outdate other copies of its directory.
+	if h.identity.Moves > 0 && status.Leader != 0 {
+		report.Address, report.Moves = h.identity.Address, h.identity.Moves
+	}
 	return report
 }
 
@@ -44,7 +48,7 @@ func (h handler) Report(from uint64, r transport.Report) {
 		h.logger.Warn("another node has different users; only the leader's apply", "node", from)
 	}
 	h.step(func() {
-		h.replica.Report(from, replica.Peer{Memory: r.Memory, MaxVersion: r.MaxVersion, Full: r.Full, Busy: !r.Ready})
+		h.replica.Report(from, replica.Peer{Memory: r.Memory, MaxVersion: r.MaxVersion, Full: r.Full, Busy: !r.Ready, Address: r.Address, Moves: r.Moves})
 	})
 }
 
@@ -55,6 +59,8 @@ func (h handler) Unreachable(id uint64, err error) {
 	h.step(func() {
 		if refusal != nil && refusal.Cause == transport.Removed {
 			h.replica.Stop(ErrRemoved)
+		} else if refusal != nil && h.isCopy(refusal) {
+			h.replica.Stop(refusal)
 		}
 		h.replica.Unreachable(id)
 	})

@@ -82,7 +82,7 @@ type initCommand struct {
 
 // Help returns the detailed help text.
 func (*initCommand) Help() string {
-	return `Makes DIR the first node of a new cluster, and writes the key file if it does not exist. Run it once, on one machine; the other nodes start with 'weensydb serve --join'.
+	return `Makes DIR the first node of a new cluster, and writes the key file if it does not exist. Run it once, on one machine; the other nodes start with 'weensydb serve --join'. Empty nodes do not need it: see 'weensydb cluster --help'.
 
 The data of a stopped single node is converted in place, with its CAS tokens, locks and prepared transactions. After an interruption, run the command again. The way back to a single node is a backup and a restore.`
 }
@@ -104,6 +104,11 @@ func (c *initCommand) Run(s *session.Session) error {
 			os.Remove(c.ClusterKey)
 		}
 		return c.explain(err)
+	}
+	if id.Address != c.Cluster {
+		if err := storage.Pin(c.Dir); err != nil {
+			return err
+		}
 	}
 	if created {
 		fmt.Fprintf(s.Stdout, "wrote the cluster key to %s; keep it secret\n", textio.Line(c.ClusterKey))
@@ -165,6 +170,9 @@ func (c *recoverCommand) Run(s *session.Session) error {
 	end()
 	if errors.Is(err, storage.ErrEmpty) || errors.Is(err, storage.ErrSingleNode) {
 		return exit.Misused("%s is not a member of a cluster: --dir must be the directory of a surviving node", c.Dir)
+	}
+	if err == nil && c.Advertise != "" {
+		err = storage.Pin(c.Dir)
 	}
 	if err != nil {
 		return c.explain(err)

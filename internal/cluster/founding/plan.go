@@ -3,7 +3,6 @@ package founding
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"encoding/json"
 )
 
 // A Node is a process with an empty directory.
@@ -28,12 +27,16 @@ type Plan struct {
 	Nodes []Node `json:"nodes"`
 }
 
-// Cluster returns the ID of the cluster, or 0 for the zero Plan.
+// Cluster returns the ID of the cluster, or 0 for the zero Plan. It must not change between
+// versions, because pledges are stored.
 func (p Plan) Cluster() uint64 {
 	if len(p.Nodes) == 0 {
 		return 0
 	}
-	b, _ := json.Marshal(p) // it has only numbers and strings
+	b := binary.AppendVarint(binary.AppendVarint(make([]byte, 0, 256), int64(p.Voters)), p.MaxItemSize)
+	for _, n := range p.Nodes { // the other fields are constant within a process
+		b = binary.BigEndian.AppendUint64(b, n.Process)
+	}
 	sum := sha256.Sum256(b)
 	return max(1, binary.BigEndian.Uint64(sum[:]))
 }

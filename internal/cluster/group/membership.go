@@ -17,21 +17,27 @@ const FirstVersion = 2
 // an upgrade changes it.
 var MaxVersion = 2
 
-// An Identity binds a data directory to one member of one cluster. It never changes.
+// MovesVersion is the first format version in which a member can change its address.
+const MovesVersion = 3
+
+// An Identity binds a data directory to one member of one cluster. Only Address and Moves change.
 type Identity struct {
 	Cluster     uint64 `json:"cluster"` // random
 	Node        uint64 `json:"node"`    // from 1, and never reused within a cluster
 	Address     string `json:"address"` // the advertised peer address
 	MaxItemSize int64  `json:"max_item_size"`
+	Moves       uint64 `json:"moves,omitempty"` // how often Address has changed
 }
 
 // A Member is a node as the replicated log describes it.
 type Member struct {
 	ID         uint64 `json:"id"`
-	Address    string `json:"address"`         // the advertised peer address
-	Memory     int64  `json:"memory"`          // its memory limit in bytes; 0 if not reported yet
-	MaxVersion int    `json:"max_version"`     // the newest format that it supports
-	Token      uint64 `json:"token,omitempty"` // chosen by a joining node, so that it can repeat its request
+	Address    string `json:"address"`            // the advertised peer address
+	Memory     int64  `json:"memory"`             // its memory limit in bytes; 0 if not reported yet
+	MaxVersion int    `json:"max_version"`        // the newest format that it supports
+	Token      uint64 `json:"token,omitempty"`    // chosen by a joining node, so that it can repeat its request
+	Moves      uint64 `json:"moves,omitempty"`    // as in its Identity
+	MovedAt    uint64 `json:"moved_at,omitempty"` // the LastID when its last move was recorded
 }
 
 // Membership is the configuration of a cluster. Values are shared, so its slices are never

@@ -57,6 +57,10 @@ type Peer struct {
 	MaxVersion int
 	Full       bool // its disk
 	Busy       bool // it is loading its data, or stopping
+
+	// Only of a node that has moved, as in its Identity.
+	Address string
+	Moves   uint64
 }
 
 type peer struct {
@@ -74,7 +78,7 @@ func (r *Replica) peer(id uint64) *peer {
 	return p
 }
 
-// Report takes what a peer has reported.
+// Report takes what a peer has reported. The node reports its own Address and Moves too.
 func (r *Replica) Report(id uint64, p Peer) { r.peer(id).Peer = p }
 
 // alive reports whether a node has answered one of the last heartbeats.
@@ -120,7 +124,7 @@ func (r *Replica) tickMembers() {
 	if r.changingMembers() || r.transfer != nil || r.retiring {
 		return
 	}
-	if !r.recordLimits() && len(r.members().Learners) > 0 && !r.replaceLost() {
+	if !r.recordMove() && !r.recordLimits() && len(r.members().Learners) > 0 && !r.replaceLost() {
 		r.promote()
 	}
 }
@@ -149,7 +153,7 @@ func (r *Replica) replaceLost() bool {
 	for _, id := range r.fitLearners() {
 		learner, _ := m.Find(id)
 		for _, old := range m.Members {
-			if old.ID >= id || old.Address != learner.Address || r.alive(old.ID) {
+			if !succeeds(learner, old) || r.alive(old.ID) {
 				continue
 			}
 			r.config.Logger.Info("replacing a member whose address a new node has taken", "old", old.ID, "new", id)
@@ -170,7 +174,7 @@ func (r *Replica) promote() {
 	m := r.members()
 	learners := slices.DeleteFunc(r.fitLearners(), func(id uint64) bool {
 		learner, _ := m.Find(id)
-		return slices.ContainsFunc(m.Members, func(old group.Member) bool { return old.ID < id && old.Address == learner.Address })
+		return slices.ContainsFunc(m.Members, func(old group.Member) bool { return succeeds(learner, old) })
 	})
 	if len(learners) >= 2 && len(m.Voters) < maxVoters {
 		r.config.Logger.Info("promoting learners to voters", "nodes", learners[:2])

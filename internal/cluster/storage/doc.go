@@ -26,10 +26,16 @@
 // last index that the log has with that record, so any prefix of the records is consistent. An
 // entry at an index that the log already has replaces the entries from there on.
 //
+// Two side files, each a line of JSON and a line with its CRC-32, are replaced by renaming. Version
+// 0.2.0 ignores them:
+//
+//	founding  a founding.Record, from the first start with --bootstrap until the node is a member
+//	address   a Placement, which is newer than the identity in the snapshot after a move
+//
 // # Atomic changes
 //
-// Compaction, the installation of a received snapshot, Create, Init and Recover each take effect
-// when one snapshot is renamed into place. A crash leaves the state before or after that. Except
+// Compaction, the installation of a received snapshot, Create, Found, Init and Recover each take
+// effect when one snapshot is renamed into place. A crash leaves the state before or after that. Except
 // for compaction, the snapshot covers all records and names a new stream. A directory of version
 // 2 without a snapshot or records is left by an interrupted Create or Init, and counts as empty.
 //

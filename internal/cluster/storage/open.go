@@ -62,6 +62,9 @@ func open(o Options) (*Storage, error) {
 		wake: make(chan struct{}, 1), stop: make(chan struct{}), failed: make(chan struct{}),
 		outline: r.outline, state: r.state, newest: r.meta.Checkpoint, stream: r.meta.Stream, position: log.Recovery().Last,
 	}
+	if err := s.loadPlacement(); err != nil {
+		return nil, errors.Join(err, log.Close())
+	}
 	s.mu.SetRank(lockcheck.Outermost + 2)
 	s.onSynced = s.synced
 	s.running.Go(s.drain)

@@ -94,9 +94,10 @@ var ErrMember = errors.New("the directory is already a member of a cluster")
 // Storage is the durable state of a replica. It implements raft.Storage, and is safe for
 // concurrent use.
 type Storage struct {
-	options  Options
-	identity group.Identity
-	log      *stable.Log
+	options   Options
+	identity  group.Identity
+	placement Placement
+	log       *stable.Log
 
 	wake     chan struct{} // holds one token, for drain
 	stop     chan struct{} // closed by Close

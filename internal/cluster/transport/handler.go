@@ -22,6 +22,10 @@ type Report struct {
 	Full       bool   `json:"full"`  // its disk
 	Ready      bool   `json:"ready"` // it could lead
 	Users      string `json:"users"` // digest of its users
+
+	// Only from a node that has moved, as in its Identity.
+	Address string `json:"address,omitempty"`
+	Moves   uint64 `json:"moves,omitempty"`
 }
 
 // A Cause says why a handshake was refused.
@@ -31,9 +35,10 @@ type Cause string
 const (
 	WrongKey     Cause = "key"
 	WrongCluster Cause = "cluster"
-	WrongNode    Cause = "node"    // another node answers at the address
-	Copied       Cause = "copied"  // two processes claim one node ID
-	Removed      Cause = "removed" // the dialing node is no longer a member
+	WrongNode    Cause = "node"     // another node answers at the address
+	Copied       Cause = "copied"   // two processes claim one node ID
+	Outdated     Cause = "outdated" // the node has moved with another copy of the directory
+	Removed      Cause = "removed"  // the dialing node is no longer a member
 	WrongVersion Cause = "version"
 	WrongLimit   Cause = "limit"
 )
@@ -54,7 +59,7 @@ func refuse(cause Cause, format string, args ...any) *Refusal {
 // the connection that they are called for.
 type Handler interface {
 	// Membership returns the current membership. The handshake refuses removed nodes, nodes that
-	// advertise another address than their member's, and those that lack its Version. It accepts
+	// advertise another address than their member's without having moved since, and those that lack its Version. It accepts
 	// IDs above LastID, because this node may lag.
 	Membership() group.Membership
 
@@ -86,6 +91,9 @@ type Options struct {
 	Handler  Handler
 	Logger   *slog.Logger
 	Timeout  time.Duration // the election timeout: redials, reports and dead connections scale with it
+
+	// Seeds returns addresses at which a node that has moved looks for its peers. It may be nil.
+	Seeds func(context.Context) []string
 
 	oneConnection bool // for tests: peers are told to send everything on one connection, as by version 0.2.0
 }

@@ -27,6 +27,7 @@ const (
 	kindRelay    kind = "relay"
 	kindCall     kind = "call"
 	kindProbe    kind = "probe" // only asks who answers
+	kindMove     kind = "move"  // only asks whether a node that has moved would be accepted
 )
 
 // A hello is the first frame in each direction, as JSON. The dialing side sends first.
@@ -43,6 +44,8 @@ type hello struct {
 
 	Cause Cause  `json:"cause,omitempty"` // from the accepting side, if it refuses
 	Text  string `json:"text,omitempty"`
+
+	Known []string `json:"known,omitempty"` // the addresses of its peers, for a probe from a node that has moved
 }
 
 func (t *Transport) hello(k kind, to uint64) *hello {
@@ -155,7 +158,7 @@ func (t *Transport) check(h *hello) *Refusal {
 		return refuse(WrongCluster, "the node at %s belongs to cluster %016x, not to cluster %016x", own.Address, own.Cluster, h.Cluster)
 	case h.Kind == kindCall:
 		return nil
-	case h.Kind != kindRaft && h.Kind != kindEntries && h.Kind != kindSnapshot && h.Kind != kindRelay:
+	case h.Kind != kindRaft && h.Kind != kindEntries && h.Kind != kindSnapshot && h.Kind != kindRelay && h.Kind != kindMove:
 		return refuse(WrongVersion, "node %d does not support connections of kind %.20q", own.Node, h.Kind)
 	case h.To != own.Node:
 		return refuse(WrongNode, "node %d answers at %s, not node %d", own.Node, own.Address, h.To)
@@ -165,12 +168,11 @@ func (t *Transport) check(h *hello) *Refusal {
 		return alreadyRunning(own.Node, own.Address)
 	}
 	m := t.Handler.Membership()
-	switch member, listed := m.Find(h.Node); {
+	switch misplaced := checkAddress(&m, h); {
 	case m.Removed(h.Node):
 		return removed(h.Node)
-	case listed && member.Address != h.Address:
-		return refuse(Copied, "node %d has the address %s, not %s: a copy of its data directory cannot be used",
-			h.Node, member.Address, h.Address)
+	case misplaced != nil:
+		return misplaced
 	case h.MaxVersion < m.Version:
 		return lacksVersion(h.Node, h.MaxVersion, m.Version)
 	case group.MaxVersion < h.Version:
@@ -179,7 +181,8 @@ func (t *Transport) check(h *hello) *Refusal {
 		return refuse(WrongLimit, "the maximum item size is %d bytes on node %d, but %d bytes on node %d",
 			own.MaxItemSize, own.Node, h.MaxItemSize, h.Node)
 	}
-	return t.checkProcess(h)
+	member, _ := m.Find(h.Node)
+	return t.checkProcess(h, member.Address)
 }
 
 func removed(id uint64) *Refusal { return refuse(Removed, "node %d was removed from the cluster", id) }
@@ -188,14 +191,14 @@ func lacksVersion(id uint64, has, needs int) *Refusal {
 	return refuse(WrongVersion, "the cluster uses format version %d, but node %d supports only up to version %d", needs, id, has)
 }
 
-// checkProcess tells a restarted node from a copy, when a new process claims a known ID. The real
-// node is the one that answers at the address.
-func (t *Transport) checkProcess(h *hello) *Refusal {
-	l := t.link(h.Node)
-	if l == nil {
-		return nil
+// checkProcess tells a restarted or moved node from a copy, when a new process claims a known ID. The
+// real node is the one that answers at the address in use, or else at addr, which may be "".
+func (t *Transport) checkProcess(h *hello, addr string) *Refusal {
+	var known uint64
+	if l := t.link(h.Node); l != nil {
+		addr, known = l.addr, l.nonce.Load()
 	}
-	if known := l.nonce.Load(); known == 0 || known == h.Nonce {
+	if addr == "" || known == h.Nonce || known == 0 && addr == h.Address {
 		return nil
 	}
 	patience := t.silence() / 2
@@ -204,13 +207,19 @@ func (t *Transport) checkProcess(h *hello) *Refusal {
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, patience)
 	defer cancel()
-	switch other, err := t.probe(ctx, l.addr); {
+	switch other, err := t.probe(ctx, addr); {
 	case err == nil && other.Cluster == h.Cluster && other.Node == h.Node && other.Nonce != h.Nonce:
-		return alreadyRunning(h.Node, l.addr)
-	case err != nil && t.connected(h.Node) && l.nonce.Load() != h.Nonce: // not Copied, since that connection may be dead
-		return refuse(WrongNode, "another process is still connected as node %d, and %s does not answer", h.Node, l.addr)
+		return alreadyRunning(h.Node, addr)
+	case err != nil && t.connected(h.Node) && !t.uses(h): // not Copied, since that connection may be dead
+		return refuse(WrongNode, "another process is still connected as node %d, and %s does not answer", h.Node, addr)
 	}
 	return nil
+}
+
+// uses reports whether the link to a node has last met the process of h.
+func (t *Transport) uses(h *hello) bool {
+	l := t.link(h.Node)
+	return l != nil && l.nonce.Load() == h.Nonce
 }
 
 // connected reports whether a node has a connection to this one.

@@ -69,6 +69,9 @@ func (t *Transport) welcome(c *conn) (h hello, ok bool) {
 		return h, false
 	}
 	answer, refusal := t.hello("", 0), t.check(&h)
+	if h.Kind == kindProbe && h.Moves > 0 {
+		answer.Known = t.known()
+	}
 	if refusal != nil {
 		answer.Cause, answer.Text = refusal.Cause, refusal.Text
 		if refusal.Cause != WrongNode { // that is normal while a replaced node is still a member
@@ -107,10 +110,10 @@ func (t *Transport) receive(c *conn, h *hello) {
 func (t *Transport) register(c *conn, h *hello) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if member, listed := t.membership.Find(h.Node); t.membership.Removed(h.Node) || listed && member.Address != h.Address {
+	if t.membership.Removed(h.Node) || checkAddress(&t.membership, h) != nil {
 		return false // the membership has changed since the handshake
 	}
-	l := t.linkLocked(h.Node, h.Address)
+	l := t.linkLocked(h.Node, h.Address, h.Moves)
 	if l == nil {
 		return false
 	}

@@ -34,8 +34,9 @@ type Transport struct {
 	links atomic.Pointer[map[uint64]*link] // replaced under mu, so that Send needs no lock
 
 	mu         sync.Mutex
-	membership group.Membership // from SetMembership
-	inbound    map[source]*conn // the connections that bring Raft messages
+	membership group.Membership  // from SetMembership
+	inbound    map[source]*conn  // the connections that bring Raft messages
+	moves      map[uint64]uint64 // the Identity.Moves that belongs to the address of each link
 }
 
 // A source is one of the two links of a peer.
@@ -52,12 +53,15 @@ func Start(l net.Listener, o Options) *Transport {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	t := &Transport{Options: o, listener: l, nonce: rand.Uint64() | 1, inbound: map[source]*conn{}}
+	t := &Transport{Options: o, listener: l, nonce: rand.Uint64() | 1, inbound: map[source]*conn{}, moves: map[uint64]uint64{}}
 	t.maxFrame = group.MaxEntry(o.Identity.MaxItemSize) + maxBatch + maxEnvelope
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.warnings.last = map[string]time.Time{}
 	t.links.Store(&map[uint64]*link{})
 	t.tasks.Go(t.listen)
+	if o.Identity.Moves > 0 {
+		t.tasks.Go(t.keepSearching)
+	}
 	return t
 }
 
@@ -65,7 +69,7 @@ func Start(l net.Listener, o Options) *Transport {
 func (t *Transport) silence() time.Duration { return max(2*t.Timeout, 500*time.Millisecond) }
 
 // SetMembership connects to the members and disconnects removed ones. A node that is not
-// listed, but has connected, is reached at the address that it advertised.
+// listed, or has moved since, is reached at the address that it advertised.
 func (t *Transport) SetMembership(m group.Membership) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -84,8 +88,8 @@ func (t *Transport) SetMembership(m group.Membership) {
 	}
 	t.links.Store(&links)
 	for _, member := range m.Members {
-		if member.ID != t.Identity.Node {
-			t.linkLocked(member.ID, member.Address)
+		if member.ID != t.Identity.Node && member.Moves >= t.moves[member.ID] {
+			t.linkLocked(member.ID, member.Address, member.Moves)
 		}
 	}
 }
@@ -94,7 +98,8 @@ func (t *Transport) link(id uint64) *link { return (*t.links.Load())[id] }
 
 // linkLocked returns the link to a node at an address, and starts it if necessary. It returns nil
 // after Close.
-func (t *Transport) linkLocked(id uint64, addr string) *link {
+func (t *Transport) linkLocked(id uint64, addr string, moves uint64) *link {
+	t.moves[id] = moves
 	switch old := t.link(id); {
 	case t.ctx.Err() != nil:
 		return nil
@@ -102,6 +107,11 @@ func (t *Transport) linkLocked(id uint64, addr string) *link {
 		return old
 	case old != nil:
 		old.cancel()
+		for from, c := range t.inbound {
+			if from.id == id { // it is from the process at the old address
+				c.close()
+			}
+		}
 	}
 	l := t.startLink(t.ctx, kindRaft, id, addr)
 	links := maps.Clone(*t.links.Load())

@@ -54,6 +54,7 @@ type Member struct {
 	Join      []string
 	Bootstrap int
 	Advertise string
+	Waiting   func(reason string) // see cluster.Config
 
 	cluster *Cluster
 }
@@ -150,7 +151,7 @@ func (m *Member) TryStart(key *transport.Key) error {
 	}
 	node, err := cluster.Start(m.cluster.t.Context(), cluster.Config{
 		Dir: m.Config.Dir, Listener: peer.(*net.TCPListener), Join: m.Join, Bootstrap: m.Bootstrap, Advertise: m.Advertise, Key: key, Engine: settings.Engine, Server: settings.Server,
-		ElectionTimeout: m.cluster.ElectionTimeout, DrainTimeout: 5 * time.Second,
+		ElectionTimeout: m.cluster.ElectionTimeout, DrainTimeout: 5 * time.Second, Waiting: m.Waiting,
 	})
 	if err != nil {
 		return err

@@ -1,0 +1,268 @@
+package founding
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"weensydb/internal/testutil"
+)
+
+// A scenario says what can go wrong besides crashes, and lost or delayed messages.
+type scenario struct {
+	name          string
+	hosts, voters int
+	losses        int  // of disks, at most
+	partial       bool // the list omits a host at times, and hosts learn of that late, as with a DNS name
+	moves         bool // hosts restart at new addresses, or at those of others
+	stray         bool // the last host is in the list of the first only, until it is switched off
+}
+
+var scenarios = []scenario{
+	{name: "one lost disk", hosts: 3, voters: 3, losses: 1, partial: true},
+	{name: "many lost disks", hosts: 3, voters: 3, losses: 6, partial: true, moves: true},
+	{name: "changing addresses", hosts: 3, voters: 3, partial: true, moves: true},
+	{name: "five voters", hosts: 5, voters: 5, losses: 2},
+	{name: "a list longer than N", hosts: 4, voters: 3, losses: 8},
+	{name: "more than N behind a name", hosts: 4, voters: 3, partial: true},
+	{name: "different lists", hosts: 4, voters: 3, stray: true},
+}
+
+// A host is a machine with a disk, and perhaps a process.
+type host struct {
+	address string
+	record  Record
+	cluster uint64 // of which the disk is a member
+	up      bool
+	hidden  *host // from its list
+
+	machine   Machine
+	published State
+	asking    []string // the addresses of the round: those in the list, then the recalled ones
+	listed    int
+	answers   []Answer  // so far; each was true when it was given
+	decision  *Decision // not carried out yet
+}
+
+// A world runs hosts in a random order.
+type world struct {
+	scenario
+	random  *rand.Rand
+	without int
+	all     []*host
+	calm    bool // no more faults
+	lost    int
+	slow    *host // it rarely takes a step
+	hidden  *host // from the name
+	numbers uint64
+	voting  map[uint64][]*host   // by cluster
+	seats   map[[2]uint64]uint64 // the disk of each founder, by cluster and ID
+	failure string
+}
+
+func (w *world) number() uint64     { w.numbers++; return w.numbers }
+func (w *world) oneIn(n int) bool   { return !w.calm && w.random.IntN(n) == 0 }
+func (w *world) newAddress() string { return "host" + strconv.FormatUint(w.number(), 10) }
+
+func (w *world) start(h *host) {
+	if other := w.all[w.random.IntN(len(w.all))]; w.moves && w.oneIn(2) {
+		if h.address = w.newAddress(); !other.up && w.oneIn(2) {
+			h.address, other.address = other.address, h.address
+		}
+	}
+	if h.record.Disk == 0 {
+		h.record.Disk = w.number()
+	}
+	h.machine = Machine{
+		Self: Node{Process: w.number(), Disk: h.record.Disk, Address: h.address}, Settings: Settings{Voters: w.voters}, Record: h.record, without: w.without,
+	}
+	h.up, h.published, h.asking, h.decision = true, h.machine.State(), nil, nil
+}
+
+func (w *world) list(h *host) (addresses []string) {
+	if !w.oneIn(4) {
+		h.hidden = w.hidden
+	}
+	for i, other := range w.all {
+		if other == h.hidden || w.stray && !w.calm && i == len(w.all)-1 && h != w.all[0] {
+			continue
+		}
+		if addresses = append(addresses, other.address); w.oneIn(10) { // one node under two addresses
+			addresses = append(addresses, other.address)
+		}
+	}
+	return addresses
+}
+
+func (w *world) ask(address string) Answer {
+	switch i := slices.IndexFunc(w.all, func(h *host) bool { return h.up && h.address == address }); {
+	case i < 0 || w.oneIn(50):
+		return Answer{Address: address, Failure: "silence"}
+	case w.all[i].cluster != 0:
+		return Answer{Address: address, Cluster: w.all[i].cluster}
+	default:
+		return Answer{Address: address, Empty: new(w.all[i].published)}
+	}
+}
+
+// advance takes the smallest step of a host, so that anything can happen between any two.
+func (w *world) advance(h *host) {
+	switch {
+	case !h.up:
+		w.start(h)
+	case h.cluster != 0:
+	case h.decision != nil:
+		w.carryOut(h, *h.decision)
+		h.published, h.asking, h.decision = h.machine.State(), nil, nil
+	case h.asking == nil:
+		h.asking, h.answers = append([]string{}, w.list(h)...), nil
+		h.listed = len(h.asking)
+		for _, n := range h.machine.Recalled() {
+			h.asking = append(h.asking, n.Address)
+		}
+	case len(h.answers) < len(h.asking):
+		h.answers = append(h.answers, w.ask(h.asking[len(h.answers)]))
+	default:
+		h.decision = new(h.machine.Step(h.answers[:h.listed], h.answers[h.listed:]))
+	}
+}
+
+func (w *world) carryOut(h *host, d Decision) {
+	switch plan := h.record.Pledge; d.Action {
+	case Store:
+		h.record = h.machine.Record
+	case Found:
+		h.cluster = plan.Cluster()
+		seat := [2]uint64{h.cluster, d.ID}
+		if w.seats[seat] != 0 || d.ID == 0 {
+			w.failure = "two disks were the same member"
+		}
+		w.seats[seat] = h.record.Disk
+	case Join: // it needs a quorum, and takes the place of its lost disk
+		up := 0
+		for _, voter := range w.voting[d.Members[0].Cluster] {
+			if voter.up && voter.cluster == d.Members[0].Cluster {
+				up++
+			}
+		}
+		if up > w.voters/2 {
+			h.cluster = d.Members[0].Cluster
+		}
+	}
+	if plan := h.record.Pledge; d.Action == Store && w.voting[plan.Cluster()] == nil {
+		for _, n := range plan.Nodes[:w.voters] {
+			if i := slices.IndexFunc(w.all, func(h *host) bool { return h.record.Disk == n.Disk }); i >= 0 {
+				w.voting[plan.Cluster()] = append(w.voting[plan.Cluster()], w.all[i])
+			}
+		}
+	}
+	if h.cluster != 0 && slices.ContainsFunc(w.all, func(other *host) bool { return other.cluster != 0 && other.cluster != h.cluster }) {
+		w.failure = "a second cluster was founded while a member survived"
+	}
+}
+
+// isolate is the worst moment for a power cut: one host is a member, and the others do not know. The
+// member is slow to return, and drops out of the name.
+func (w *world) isolate(member *host) {
+	if w.slow = member; w.partial {
+		w.hidden = member
+	}
+	for _, h := range w.all {
+		h.up, h.hidden = false, w.hidden
+	}
+}
+
+// play runs a scenario with faults, and then without. It returns the violation, if any, and
+// whether a fault struck while only some hosts were members.
+func play(s scenario, seed uint64, without int) (failure string, interrupted bool) {
+	w := &world{scenario: s, random: rand.New(rand.NewPCG(seed, 0)), without: without, voting: map[uint64][]*host{}, seats: map[[2]uint64]uint64{}}
+	for range s.hosts {
+		w.all = append(w.all, &host{address: w.newAddress()})
+	}
+	isMember := func(h *host) bool { return h.cluster != 0 }
+	allMembers := func() bool { return !slices.ContainsFunc(w.all, func(h *host) bool { return !isMember(h) }) }
+	rarity := 20 << w.random.IntN(4)
+	for steps, struck := w.random.IntN(150*s.hosts), false; steps > 0; steps-- {
+		if w.oneIn(40) {
+			w.slow = w.all[w.random.IntN(s.hosts)]
+		}
+		h := w.all[w.random.IntN(s.hosts)]
+		founding := slices.ContainsFunc(w.all, isMember) && !allMembers()
+		if founding && !struck {
+			if struck = true; w.oneIn(3) {
+				w.isolate(w.all[slices.IndexFunc(w.all, isMember)])
+				steps, interrupted = 50*s.hosts, true
+			}
+		}
+		if s.partial && w.oneIn(50) {
+			w.hidden = append([]*host{nil}, w.all...)[w.random.IntN(s.hosts+1)]
+		}
+		switch {
+		case w.oneIn(rarity) || founding && !interrupted && w.oneIn(10):
+			h.up, interrupted = false, interrupted || founding
+			if w.lost < s.losses && w.oneIn(2) {
+				h.record, h.cluster = Record{}, 0
+				w.lost++
+			}
+		case h != w.slow || w.oneIn(10):
+			for range 1 + w.random.IntN(8) {
+				w.advance(h)
+			}
+		}
+	}
+	if w.calm, w.hidden = true, nil; s.stray {
+		w.all = w.all[:s.hosts-1]
+		for _, h := range w.all { // with the corrected list
+			h.up = false
+		}
+	}
+	for i := 0; i < 100 && !allMembers(); i++ {
+		for _, h := range w.all {
+			w.advance(h)
+		}
+	}
+	// The loss of a quorum needs an administrator, and so does a founder that vanishes with its address.
+	if w.failure == "" && !allMembers() && w.lost <= s.voters/2 && (w.lost == 0 || !s.moves) {
+		w.failure = "stuck"
+	}
+	return w.failure, interrupted
+}
+
+func TestExactlyOneClusterIsFounded(t *testing.T) {
+	first, runs := testutil.Seed(t)<<32, uint64(testutil.Size(300, 3000, 30_000))
+	for _, s := range scenarios {
+		interruptions := uint64(0)
+		for seed := first; seed < first+runs; seed++ {
+			failure, interrupted := play(s, seed, 0)
+			if failure != "" {
+				t.Fatalf("%s, seed %d: %s", s.name, seed, failure)
+			}
+			if interrupted {
+				interruptions++
+			}
+		}
+		t.Logf("%s: a fault interrupted the founding in %d of %d runs", s.name, interruptions, runs)
+		if interruptions < runs/50 && !s.stray {
+			t.Errorf("%s: too few runs test the founding", s.name)
+		}
+	}
+}
+
+func TestExplorationCatchesEachBrokenRule(t *testing.T) {
+	for rule, want := range map[int]string{1: "second cluster", 2: "second cluster", 3: "stuck", 4: "stuck", 5: "stuck", 6: "second cluster"} {
+		t.Run(fmt.Sprint("rule ", rule), func(t *testing.T) {
+			for seed := range uint64(1000) {
+				for _, s := range scenarios {
+					if failure, _ := play(s, seed, rule); strings.Contains(failure, want) {
+						t.Logf("%s, seed %d: %s", s.name, seed, failure)
+						return
+					}
+				}
+			}
+			t.Errorf("no run ends with %q", want)
+		})
+	}
+}

@@ -1,0 +1,65 @@
+package storage
+
+import (
+	"weensydb/internal/cluster/group"
+)
+
+// addressName is the side file with a Placement.
+const addressName = "address"
+
+// A Placement says where a member ran last.
+type Placement struct {
+	Identity group.Identity `json:"identity"` // it replaces that of the snapshot, if it has more Moves
+	Pinned   bool           `json:"pinned"`   // the address is not the listener's, so it does not follow that
+}
+
+// Pin records that the address of a new cluster's only member was given apart from its listener's.
+func Pin(dir string) error { return writeSideFile(dir, addressName, Placement{Pinned: true}) }
+
+// loadPlacement is called by Open, which holds the directory's lock.
+func (s *Storage) loadPlacement() (err error) {
+	if s.options.FS != nil {
+		return nil
+	}
+	s.placement, err = readSideFile[Placement](s.options.Dir, addressName)
+	if id := s.placement.Identity; id.Cluster == s.identity.Cluster && id.Node == s.identity.Node && id.Moves > s.identity.Moves {
+		s.identity.Address, s.identity.Moves = id.Address, id.Moves
+	}
+	return err
+}
+
+// Placement returns what Place has stored. It is zero if only version 0.2.0 has used the directory.
+func (s *Storage) Placement() Placement { return s.placement }
+
+// Place stores p, whose Identity differs from the Storage's at most by a move. It must be called
+// before the Storage is used by other goroutines.
+func (s *Storage) Place(p Placement) error {
+	if p == s.placement {
+		return nil
+	}
+	if err := writeSideFile(s.options.Dir, addressName, p); err != nil {
+		return err
+	}
+	s.placement, s.identity = p, p.Identity
+	return nil
+}
+
+// Version returns the highest format version in the snapshot and the log, or 0 if the member has
+// not received a snapshot yet. It may read the whole log.
+func (s *Storage) Version() (int, error) {
+	c := s.Newest()
+	last, _ := s.LastIndex()
+	for next := c.Cursor.Index + 1; next <= last && c.Membership.Version < group.MaxVersion; {
+		entries, err := s.Entries(next, last+1, group.RoundBytes)
+		if err != nil {
+			return 0, err
+		}
+		for _, e := range entries {
+			if err := noteChange(&c.Membership, e); err != nil {
+				return 0, err
+			}
+		}
+		next += uint64(len(entries))
+	}
+	return c.Membership.Version, nil
+}

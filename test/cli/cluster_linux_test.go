@@ -51,6 +51,22 @@ func fetch(t *testing.T, url string) string {
 	return string(body)
 }
 
+func TestNewKey(t *testing.T) {
+	t.Parallel()
+	key := filepath.Join(t.TempDir(), "key")
+	expect(t, "cluster key new --cluster-key "+key+"/missing", exit.CodeUsage, `no such file or directory`)
+	expect(t, "cluster key new --cluster-key "+key, exit.CodeOK, `^wrote the cluster key to `)
+	before, err := os.ReadFile(key)
+	check(t, err)
+	expect(t, "cluster key new --cluster-key "+key, exit.CodeRefused, `exists and was not changed`)
+	info, err := os.Stat(key)
+	check(t, err)
+	if after, _ := os.ReadFile(key); string(after) != string(before) || info.Mode().Perm() != 0o600 {
+		t.Errorf("the key has changed, or its mode is %v", info.Mode())
+	}
+	expect(t, "cluster key add --cluster-key "+key, exit.CodeOK, `added a new key`)
+}
+
 func TestClusterCommandMistakes(t *testing.T) {
 	t.Parallel()
 	dir, key, peer := filepath.Join(t.TempDir(), "db"), filepath.Join(t.TempDir(), "key"), testutil.ReserveAddr(t)

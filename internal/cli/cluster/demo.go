@@ -1,12 +1,14 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -94,35 +96,26 @@ func (d *demo) say(format string, args ...any) {
 func (d *demo) start(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, demoStartTimeout)
 	defer cancel()
-	for id := range uint64(demoNodes) {
-		n := &demoNode{id: id + 1, dir: d.dir}
+	for range demoNodes {
+		n := &demoNode{dir: d.dir}
 		d.nodes = append(d.nodes, n)
-		if err := n.configure(d.keyFile(), d.nodes[0]); err != nil {
+		if err := n.reservePorts(); err != nil {
 			return err
 		}
 	}
+	// The cluster assigns its IDs in order of address.
+	slices.SortFunc(d.nodes, func(a, b *demoNode) int { return cmp.Or(len(a.peer)-len(b.peer), cmp.Compare(a.peer, b.peer)) })
 	if d.key, err = transport.CreateKey(d.keyFile()); err != nil {
 		return err
 	}
-	if err := d.nodes[0].initialize(); err != nil {
-		return err
-	}
-	for i, n := range d.nodes { // one at a time, so that the cluster assigns the expected IDs
+	for i, n := range d.nodes {
+		n.configure(uint64(i+1), d.keyFile(), d.nodes)
 		if err := n.start(); err != nil {
 			return err
 		}
-		if err := d.await(ctx, func(s cluster.Status) bool { return s.Leader != 0 && len(s.Nodes) == i+1 }); err != nil {
-			return err
-		}
 	}
-	ready := goal{voters: demoNodes, keys: d.key.Fingerprints()}
-	return d.await(ctx, func(s cluster.Status) bool { return ready.missing(s) == nil })
-}
-
-// await waits until the status satisfies done, or a node exits.
-func (d *demo) await(ctx context.Context, done func(cluster.Status) bool) error {
-	for {
-		if status, err := d.status(ctx, d.nodes[0]); err == nil && done(status) && d.listening() {
+	for ready := (goal{voters: demoNodes, keys: d.key.Fingerprints()}); ; {
+		if status, err := d.status(ctx, d.nodes[0]); err == nil && ready.missing(status) == nil {
 			return nil
 		}
 		for _, n := range d.nodes {
@@ -134,16 +127,6 @@ func (d *demo) await(ctx context.Context, done func(cluster.Status) bool) error 
 			return fmt.Errorf("the cluster did not form within %v: %s", demoStartTimeout, d.nodes[0].lastLogLine())
 		}
 	}
-}
-
-// listening reports whether all nodes that have been started accept clients.
-func (d *demo) listening() bool {
-	for _, n := range d.nodes {
-		if n.cmd != nil && !n.listening() {
-			return false
-		}
-	}
-	return true
 }
 
 func (d *demo) status(ctx context.Context, n *demoNode) (cluster.Status, error) {

@@ -2,8 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"log/slog"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,9 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"weensydb"
 	"weensydb/internal/cli/serve"
-	"weensydb/internal/cluster/storage"
 	"weensydb/internal/freeport"
 )
 
@@ -34,8 +30,7 @@ type demoNode struct {
 func (n *demoNode) dataDir() string { return filepath.Join(n.dir, fmt.Sprint("node", n.id)) }
 func (n *demoNode) logFile() string { return n.dataDir() + ".log" }
 
-// configure reserves the node's ports and builds its command line.
-func (n *demoNode) configure(keyFile string, first *demoNode) error {
+func (n *demoNode) reservePorts() error {
 	for _, addr := range []*string{&n.memcache, &n.weensy, &n.http, &n.peer} {
 		reserved, release, err := freeport.Reserve()
 		if err != nil {
@@ -43,21 +38,19 @@ func (n *demoNode) configure(keyFile string, first *demoNode) error {
 		}
 		*addr, n.releases = reserved, append(n.releases, release)
 	}
-	n.args = []string{
-		"serve", "--dir", n.dataDir(), "--cluster", n.peer, "--cluster-key", keyFile,
-		"--memcache", n.memcache, "--weensy", n.weensy, "--http", n.http, "--memory", fmt.Sprint(demoMemory),
-	}
-	if n != first {
-		n.args = append(n.args, "--join", first.peer)
-	}
 	return nil
 }
 
-func (n *demoNode) initialize() error {
-	_, err := storage.Init(storage.Options{
-		Dir: n.dataDir(), Memory: demoMemory, MaxItemSize: weensydb.DefaultConfig().MaxItemSize, Logger: slog.New(slog.DiscardHandler),
-	}, n.peer)
-	return err
+// configure builds the node's command line.
+func (n *demoNode) configure(id uint64, keyFile string, all []*demoNode) {
+	n.id = id
+	n.args = []string{
+		"serve", "--dir", n.dataDir(), "--cluster", n.peer, "--cluster-key", keyFile, "--bootstrap", fmt.Sprint(len(all)),
+		"--memcache", n.memcache, "--weensy", n.weensy, "--http", n.http, "--memory", fmt.Sprint(demoMemory),
+	}
+	for _, other := range all {
+		n.args = append(n.args, "--join", other.peer)
+	}
 }
 
 // start runs the server. It exits by itself if this process dies.
@@ -102,12 +95,6 @@ func (n *demoNode) hasExited() bool {
 	default:
 		return false
 	}
-}
-
-// listening reports whether the server has opened its last listener.
-func (n *demoNode) listening() bool {
-	conn, err := net.DialTimeout("tcp", n.memcache, demoCallTimeout)
-	return err == nil && conn.Close() == nil
 }
 
 func (n *demoNode) lastLogLine() string {

@@ -54,7 +54,7 @@ func (s *Session) newBatch() *batch {
 	b := batches.Get().(*batch)
 	b.cost = cost
 	s.eachQueued(func(command int) bool {
-		s.plan(s.now())
+		s.plan(s.origin())
 		for more := true; more; more = s.req.NextKey() {
 			s.op.Key = s.req.Key
 			if s.req.Meta.Base64 {
@@ -131,6 +131,8 @@ func (s *Session) replyTransaction() {
 	case b == nil:
 		s.aborted(1)
 		s.line(wire.ErrNoMemory)
+	case status == backend.NoLeader, status == backend.Unsettled:
+		s.fail()
 	case status != store.OK:
 		s.replyAborted(status)
 	default:

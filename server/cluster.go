@@ -1,8 +1,10 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"net"
+	"time"
 	"unique"
 
 	"weensydb/internal/backend"
@@ -55,11 +57,18 @@ func (s *Server) Resign(ctx context.Context) error {
 	return s.Shutdown(ctx)
 }
 
-// Dismiss ends the sessions whose Origin has the same Relay as o, in the way that Resign does.
-// It does not wait for them.
+// Dismiss ends the sessions whose Origin has the same Relay as o, or all with a nil o, in the way
+// that Resign does. It does not wait for them.
 func (s *Server) Dismiss(o *handover.Origin) {
+	s.dismiss(func(c *client) bool { return o == nil || c.relay == o.Relay })
+}
+
+// DismissRelayed is Dismiss for the sessions of all relays.
+func (s *Server) DismissRelayed() { s.dismiss(func(c *client) bool { return c.relay != 0 }) }
+
+func (s *Server) dismiss(selected func(*client) bool) {
 	for _, p := range s.connsNow() {
-		if c := p.about(); c.relay == o.Relay {
+		if c := p.about(); selected(c) {
 			c.dismissed.Store(true)
 			p.wake()
 			hurryWatcher(p)
@@ -67,12 +76,45 @@ func (s *Server) Dismiss(o *handover.Origin) {
 	}
 }
 
-// role answers the request of that name.
+// Deposed makes all sessions look at their backend.Term, which has been cut off.
+func (s *Server) Deposed() {
+	for _, p := range s.connsNow() {
+		p.wake()
+	}
+}
+
+// Unpin returns when no session sends a value from the pages of a Table, whose backend.Term has ended.
+// It closes the connections that take longer than grace.
+func (s *Server) Unpin(grace time.Duration) {
+	giveUp := time.Now().Add(grace)
+	for _, p := range s.connsNow() {
+		for c := p.about(); c.pinned.Load(); time.Sleep(time.Millisecond) {
+			if time.Now().After(giveUp) {
+				p.cut()
+			}
+		}
+	}
+}
+
+// role answers the request of that name, once there is a leader. A client that was told of a leader
+// notices a change only through an error.
 func (s *Session) role() {
-	if s.client != nil && s.client.relay != 0 {
-		s.line(wire.RoleFollower)
+	c := cmp.Or(s.client, &client{})
+	reply := func(leads bool) {
+		switch {
+		case leads && c.relay == 0:
+			c.toldLeader = true
+			s.line(wire.RoleLeader)
+		case c.toldLeader:
+			s.sayNotLeader(wire.ErrNotLeader)
+		default:
+			s.line(wire.RoleFollower)
+		}
+	}
+	if r := s.env.router; r == nil || s.direct {
+		reply(true)
 	} else {
-		s.line(wire.RoleLeader)
+		s.query(backend.Query{Kind: backend.Identity}, func(*backend.Query) { reply(r.Term() != nil) })
 	}
 }
 
@@ -91,6 +133,9 @@ func (s *Session) leave() bool {
 			return false
 		}
 		s.waiting = false
+		s.endWindow()
+	case s.executedAhead():
+		return false
 	case s.following() != nil:
 		f := s.following()
 		if f.midEvent() {
@@ -132,7 +177,9 @@ func (s *Session) sayNotLeader(line string) {
 		s.line(line)
 		s.mark(0)
 	}
-	s.ending = true
+	if s.ending = true; s.client != nil {
+		s.client.dismissed.Store(true) // its driver waits longer before it closes
+	}
 }
 
 // waitedInVain reports whether a wait has ended without an effect or any part of a reply.

@@ -151,7 +151,7 @@ func (c *conn) run() {
 		err = c.queue.drain()
 	}
 	switch {
-	case err == nil && c.server.env.resigned.Load():
+	case err == nil && (c.server.env.resigned.Load() || c.dismissed.Load()):
 		closeAfterResign(c.nc)
 		return
 	case err == nil && c.server.stopped():
@@ -161,7 +161,7 @@ func (c *conn) run() {
 		closeGently(c.nc, lingerTime)
 		return
 	case err == errReclaimed:
-		c.server.env.hangups.log(c.server.env.Logger, c.server.env.Backend.Now(), c.session.dialect, err.Error())
+		c.server.env.hangups.log(c.server.env.Logger, c.server.env.now(), c.session.dialect, err.Error())
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		c.server.env.Gate.Timeouts.Add(1)
 		c.server.env.Logger.Info("connection closed: timeout", "connection", c.id, "remote", c.remote)

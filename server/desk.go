@@ -1,6 +1,7 @@
 package server
 
 import (
+	"weensydb/internal/backend"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -28,12 +29,13 @@ const (
 // A memory is what remains of a session that is at rest.
 type memory struct {
 	dialect    wire.Dialect
-	begun      bool   // the client has sent something
-	hurried    bool   // see Ticket.Impatient
-	proven     uint8  // see account.proven
-	unanswered bool   // see Session.unanswered
-	newest     uint64 // see Session.newest
-	wait       *wait  // or nil
+	begun      bool          // the client has sent something
+	hurried    bool          // see Ticket.Impatient
+	proven     uint8         // see account.proven
+	unanswered bool          // see Session.unanswered
+	newest     uint64        // see Session.newest
+	wait       *wait         // or nil
+	term       *backend.Term // see routing
 }
 
 // A wait for a lock or a message can last for hours: this is all that is kept of it.
@@ -53,6 +55,9 @@ func (d *desk) session(m *memory, c *client, wake func()) *Session {
 		s = newSession(m.dialect, d.env, nil)
 	}
 	s.dialect, s.newest, s.proven, s.unanswered = m.dialect, m.newest, m.proven, m.unanswered
+	if s.term, m.term = m.term, nil; d.env.router != nil {
+		s.stable = backend.Confirmed // the last user's may be that of another term
+	}
 	s.parser.Reset(m.dialect, m.begun)
 	if w := m.wait; w != nil {
 		s.ticket, s.waiting, m.wait = w.ticket, true, nil
@@ -77,13 +82,13 @@ func (s *Session) atRest() bool { return len(s.out) == s.taken && s.restsOnceSen
 func (s *Session) restsOnceSent() bool {
 	queued := s.op.Lock != nil && s.op.Lock.Waits // a wait keeps all of that
 	return (!s.waiting || queued) && len(s.in) == s.begin && len(s.marks) == 0 && !s.parser.Swallowing() &&
-		s.claim == nil && !s.pointed() && !s.eof && !s.ending && s.tx == nil && s.transfer == nil && s.list == nil && s.long == nil
+		s.claim == nil && !s.pointed() && !s.eof && !s.ending && s.tx == nil && s.transfer == nil && s.list == nil && s.long == nil && !s.delayed
 }
 
 // leave takes back a session that is at rest.
 func (d *desk) leave(s *Session, m *memory) {
 	m.dialect, m.newest, m.hurried, m.proven = s.dialect, s.newest, s.ticket.Impatient, s.proven
-	m.unanswered = s.unanswered
+	m.unanswered, m.term, s.term = s.unanswered, s.term, nil
 	if s.waiting {
 		m.wait = &wait{s.ticket, s.req.Op, s.op.Lock}
 		s.ticket, s.waiting = nil, false

@@ -46,6 +46,7 @@ type dump struct {
 	bucket   int    // the next one
 	room     int    // bytes that this bucket was found to need, or 0
 	examined int
+	order    uint64         // see backend.Query.Order
 	query    *backend.Query // in progress, or nil
 }
 
@@ -59,7 +60,7 @@ func (d *dump) step(s *Session) bool {
 			return false
 		}
 		d.query = scans.Get().(*backend.Query)
-		d.query.Bucket, d.query.Range.Prefix, d.query.Lengths = d.bucket, d.prefix, s.req.Op == wire.Stats
+		d.query.Bucket, d.query.Range.Prefix, d.query.Lengths, d.query.Order = d.bucket, d.prefix, s.req.Op == wire.Stats, d.order
 	}
 	q := d.query
 	if !s.ask(q) {
@@ -72,7 +73,7 @@ func (d *dump) step(s *Session) bool {
 		return false // scan the bucket again when all of it fits
 	}
 	sign := s.req.Op == wire.ListKeys && d.examined/keysPerSign != (d.examined+q.Examined)/keysPerSign
-	d.bucket, d.left, d.examined = d.bucket+1, d.left-uint64(len(entries)), d.examined+q.Examined
+	d.bucket, d.left, d.examined, d.order = q.Bucket+1, d.left-uint64(len(entries)), d.examined+q.Examined, q.Order
 	switch {
 	case d.bucket < store.Buckets && d.left > 0:
 		if sign {
@@ -91,7 +92,7 @@ func (d *dump) step(s *Session) bool {
 // putEntries puts all entries into the output and returns 0, or none and returns the room they need.
 func (s *Session) putEntries(entries []backend.Entry) int {
 	var line []byte
-	written, needed, now := 0, 0, s.env.Backend.Now()
+	written, needed, now := 0, 0, s.env.now()
 	for i := range entries {
 		line = s.appendDumpLine(line[:0], entries[i].Key, &entries[i].Item, entries[i].Size, now)
 		if written == needed && s.reserve(len(line)+rowOverhead) {

@@ -40,7 +40,7 @@ func (s *Session) endList() {
 func (s *Session) ask(q *backend.Query) bool {
 	if !s.asking {
 		s.ticket.Reset()
-		if s.asking = !s.env.Backend.Query(q, s.ticket); s.asking {
+		if s.asking = !s.db().Query(q, s.ticket); s.asking {
 			return false
 		}
 	}
@@ -50,6 +50,9 @@ func (s *Session) ask(q *backend.Query) bool {
 		return true
 	case errors.Is(q.Err, errors.ErrUnsupported):
 		s.line(wire.ErrUnknown)
+	case errors.Is(q.Err, backend.ErrNoLeader), errors.Is(q.Err, backend.ErrOtherOrder):
+		_, single := s.list.(listFunc)
+		s.noLeader(!single)
 	default:
 		s.line(wire.ErrOutcome)
 		s.ending = true
@@ -132,7 +135,7 @@ func (l *preparedList) step(s *Session) bool {
 		return s.ask(&l.query) && l.keep(s)
 	}
 	p := &l.rest[0]
-	age := uint64(max(0, s.env.Backend.Now()-p.Since))
+	age := uint64(max(0, s.env.now()-p.Since))
 	for n := 0; n < effortsPerTurn && (l.told < len(p.Keys) || l.told == 0) && s.reserve(replyRoom); n++ {
 		key := ""
 		if len(p.Keys) > 0 {

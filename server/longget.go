@@ -169,7 +169,7 @@ func (s *Session) runPiece() {
 	}
 	g.begun, g.running, g.answered = true, true, false
 	s.served++ // so the request timeout limits the time between pieces
-	s.plan(s.now())
+	s.plan(s.origin())
 	s.execute()
 }
 

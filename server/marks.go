@@ -30,7 +30,7 @@ func (s *Session) mark(position uint64) {
 	default:
 		s.marks = append(s.marks, mark{end, s.newest})
 		if n == 0 {
-			s.env.Backend.WhenStable(s.newest, s.wake)
+			s.db().WhenStable(s.newest, s.wake)
 		}
 	}
 }
@@ -41,7 +41,7 @@ func (s *Session) settle() {
 	if s.stable == math.MaxUint64 {
 		return // there is no log
 	}
-	s.stable = s.env.Backend.Stable()
+	s.stable = s.db().Stable()
 	n := 0
 	for n < len(s.marks) && s.marks[n].position <= s.stable {
 		s.free = s.marks[n].end
@@ -55,6 +55,6 @@ func (s *Session) settle() {
 		s.recordStable()
 	}
 	if len(s.marks) > 0 {
-		s.env.Backend.WhenStable(s.marks[0].position, s.wake)
+		s.db().WhenStable(s.marks[0].position, s.wake)
 	}
 }

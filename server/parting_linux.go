@@ -24,7 +24,7 @@ func (l *loop) part(c *sock) {
 	}
 	l.lingers.add(c, l.now()+within)
 	c.rubble, c.readable = lingerBytes, true
-	if l.server.env.resigned.Load() {
+	if l.server.env.resigned.Load() || c.dismissed.Load() {
 		c.rubble = math.MaxInt // as closeAfterResign
 	}
 	l.linger(c)

@@ -38,6 +38,7 @@ func (s *Session) mayStream(n int) bool {
 func (s *Session) beginStream() {
 	n := s.res.ValueLen
 	s.stream = stream{at: s.base + uint64(len(s.out)), parts: s.res.Pinned.Parts, left: n, size: n}
+	s.client.pin(true)
 	if s.flushing = true; n > freeStream {
 		s.stream.cost = int64(n / partsShare)
 		s.env.Buffers.budget().Force(s.stream.cost)
@@ -47,6 +48,7 @@ func (s *Session) beginStream() {
 // endStream unpins the value, if there is one.
 func (s *Session) endStream() {
 	s.res.Pinned.Unpin()
+	s.client.pin(false)
 	if s.stream.cost > 0 {
 		s.env.Buffers.refund(s.stream.cost)
 		s.res.Pinned = store.Pinned{}

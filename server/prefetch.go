@@ -29,7 +29,7 @@ func (s *Session) prefetch(key []byte) {
 
 // prefetchFrom prefetches key together with the keys that follow it in the input.
 func (s *Session) prefetchFrom(key []byte) {
-	if len(s.req.Keys) == 0 && len(s.in) == s.begin {
+	if len(s.req.Keys) == 0 && len(s.in) == s.begin || s.env.router != nil && !s.direct {
 		return
 	}
 	if s.upcoming == nil {

@@ -41,7 +41,7 @@ func (s *Session) encode() {
 		s.encodeSettled()
 	case s.dialect == wire.Weensy:
 		s.encodeWeensy()
-	case r.Op >= wire.MetaGet && r.Op <= wire.MetaDebug:
+	case isMeta(r.Op):
 		s.encodeMeta()
 	case r.Op == wire.Get:
 		if s.res.Status == store.OK {
@@ -89,9 +89,14 @@ func (s *Session) status() *backend.Status { return backend.StatusOf(&s.op, s.re
 // session, and is reported even to a request with noreply.
 func (s *Session) fail() {
 	status := s.status()
-	switch {
+	switch s.ticket.Need = 0; {
+	case s.res.Status == backend.NoLeader:
+		s.noLeader(s.laterKey)
+		return
 	case status.Stage == backend.Unknown:
-		go s.env.Logger.Error("a request ended with an unexpected status", "request", s.req.Op.String(), "error", status.Message)
+		if s.res.Status != backend.Unsettled {
+			go s.env.Logger.Error("a request ended with an unexpected status", "request", s.req.Op.String(), "error", status.Message)
+		}
 		s.line(status.Reply)
 		s.ending = true
 		return

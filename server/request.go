@@ -7,7 +7,7 @@ import (
 
 // handle begins the request that was just parsed, from the bytes in sent.
 func (s *Session) handle(sent []byte) {
-	now := s.now()
+	now := s.origin()
 	if s.env.guarded && !s.routine() && !s.authorize() {
 		return
 	}
@@ -39,7 +39,11 @@ func (s *Session) submit() bool {
 	if s.ticket.Reset(); s.env.users {
 		s.ticket.Grant = s.login.grant
 	}
-	s.waiting = !s.env.Backend.Execute(&s.op, &s.res, s.ticket)
+	if s.env.router == nil {
+		s.waiting = !s.env.Backend.Execute(&s.op, &s.res, s.ticket)
+	} else {
+		s.waiting = !s.route()
+	}
 	switch {
 	case !s.waiting:
 		s.executed()
@@ -54,8 +58,10 @@ func (s *Session) collect() {
 	if s.queued() {
 		s.resumeTiming()
 	}
-	s.waiting = false
-	s.ticket.Collect(&s.op, &s.res)
+	s.waiting, s.delayed = false, s.delayed || s.ticket.Delayed
+	if s.ticket.Collect(&s.op, &s.res); s.window != nil {
+		s.chargeResults()
+	}
 	s.ticket.Reset() // or an idle connection would keep the result in memory
 	if s.res.Status.Again() {
 		s.execute()

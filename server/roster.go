@@ -20,12 +20,14 @@ type client struct {
 	adopted     bool        // it has an Origin
 	dismissed   atomic.Bool // see Server.Dismiss
 	watching    atomic.Bool // see hurryWatcher
+	pinned      atomic.Bool // see Server.Unpin
+	toldLeader  bool        // see Session.role
 	login       *login      // nil without TLS and users
 }
 
 func (c *client) init(nc net.Conn, e *env) {
 	c.remote, c.local = address(nc.RemoteAddr()), unique.Make(address(nc.LocalAddr()))
-	c.lastRequest.Store(e.Backend.Now())
+	c.lastRequest.Store(e.now())
 	c.login = e.newLogin(nc)
 }
 
@@ -33,6 +35,13 @@ func (c *client) init(nc net.Conn, e *env) {
 func address(a net.Addr) string { return a.Network() + ":" + a.String() }
 
 func (c *client) about() *client { return c }
+
+// pin notes whether c, which may be nil, streams a pinned value.
+func (c *client) pin(pinned bool) {
+	if c != nil {
+		c.pinned.Store(pinned)
+	}
+}
 
 // ip returns the client's IP address, or "" if it is not connected by TCP.
 func (c *client) ip() string { return admission.IP(c.remote) }

@@ -60,8 +60,9 @@ type Config struct {
 // env is what all sessions of a Server share.
 type env struct {
 	Config
-	users     bool // clients must log in
-	guarded   bool // some request may be refused; see Session.authorize
+	router    backend.Router // Backend, on a member of a cluster; otherwise nil
+	users     bool           // clients must log in
+	guarded   bool           // some request may be refused; see Session.authorize
 	logins    logins
 	stats     stats
 	hangups   hangups
@@ -121,6 +122,7 @@ func New(c Config) *Server {
 	if c.Backend == nil {
 		s.env.Backend = executorBackend{c.Executor}
 	}
+	s.env.router, _ = c.Backend.(backend.Router)
 	s.env.users = c.Guard.HasUsers()
 	s.env.guarded = s.env.users || c.DisableFlush || c.DisableDump
 	if c.Gate == nil {
@@ -134,7 +136,13 @@ func New(c Config) *Server {
 // Direct returns the database as this module's RPC API uses it. Its calls appear in the Server's
 // statistics, and Shutdown waits for them.
 func (s *Server) Direct() backend.Host {
-	return backend.Host{Backend: s.env.Backend, Callers: s.callers, Stats: &s.env.stats.Requests}
+	h := backend.Host{Backend: s.env.Backend, Callers: s.callers, Stats: &s.env.stats.Requests}
+	if r := s.env.router; r != nil {
+		if t := r.Term(); t != nil {
+			h.Backend, h.Deposed = t, t.CutOff
+		}
+	}
+	return h
 }
 
 // Serve accepts connections of one dialect until Shutdown, and closes l.

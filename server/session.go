@@ -105,6 +105,7 @@ type Session struct {
 	prefetched int       // keys that are still to be executed or queued
 
 	account
+	routing
 	meter meter
 
 	lastRequest *atomic.Int64 // Unix ms; the driver's, since statistics read it
@@ -139,6 +140,7 @@ func (s *Session) Close() {
 	}
 	s.endList()
 	s.endStream()
+	s.endWindow()
 	s.env.Buffers.giveBack(s.in)
 	s.env.Buffers.giveBack(s.out)
 	s.in, s.out = nil, nil
@@ -191,6 +193,9 @@ func (s *Session) Ended() bool { return s.eof }
 func (s *Session) Step() Want {
 	if s.env.aborted.Load() && (!s.ending || len(s.marks) > 0) {
 		s.abort()
+	}
+	if s.env.router != nil {
+		s.attach()
 	}
 	s.followGrant()
 	s.settle()
@@ -281,7 +286,9 @@ func (s *Session) endStep() {
 	}
 	s.tx.unlearn() // the input may move now
 	s.env.Buffers.refund(s.credit)
-	s.credit = 0
+	if s.credit = 0; s.env.router != nil {
+		s.detach()
+	}
 }
 
 // mustFlush reports whether output has to be sent before anything more is executed.
@@ -292,14 +299,18 @@ func (s *Session) more() bool { return len(s.in) > s.begin || s.inProgress() }
 
 // inProgress reports whether a request has begun to execute and is not fully answered.
 func (s *Session) inProgress() bool {
-	return s.pointed() || s.transfer != nil || s.list != nil || s.long != nil
+	return s.pointed() || s.transfer != nil || s.list != nil || s.long != nil || s.executedAhead()
 }
 
 // now is the time of this turn, in Unix ms. One look at the clock does for all its requests: they
 // had arrived before, and are answered afterwards.
 func (s *Session) now() int64 {
 	if s.instant == 0 {
-		s.instant = s.env.Backend.Now()
+		if s.direct {
+			s.instant = s.term.Engine.Now()
+		} else {
+			s.instant = s.env.now()
+		}
 		s.lastRequest.Store(s.instant)
 	}
 	return s.instant
@@ -311,8 +322,8 @@ func (s *Session) abort() {
 	if f := s.following(); f != nil && f.open {
 		s.stopWatch(f, stopUnavailable)
 	}
-	s.stable = s.env.Backend.Stable()
-	unknown := s.Waiting() || s.following() != nil || s.newest > s.stable
+	s.stable = s.db().Stable()
+	unknown := s.Waiting() || s.following() != nil || s.newest > s.stable || s.executedAhead() || s.waiting && s.env.router != nil
 	s.settle()
 	if s.waiting {
 		s.env.Backend.Abandon(s.ticket)
@@ -323,6 +334,7 @@ func (s *Session) abort() {
 	if !s.streamReady() && !s.waiting {
 		s.endStream()
 	}
+	s.endWindow()
 	s.dropClaim()
 	kept := max(s.taken, int(s.free-s.base))
 	discarded := s.out[kept:]

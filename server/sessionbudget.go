@@ -26,7 +26,7 @@ var errReclaimed = errors.New("the client is not reading its replies, and other 
 
 // holding returns how many bytes the session is charged.
 func (s *Session) holding() int64 {
-	n := bufferCost(cap(s.in)) + bufferCost(cap(s.out)) + s.listed + s.stream.cost
+	n := bufferCost(cap(s.in)) + bufferCost(cap(s.out)) + s.listed + s.stream.cost + s.ahead
 	if f := s.following(); f != nil {
 		n += f.feed.charged.Load()
 	}

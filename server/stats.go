@@ -145,7 +145,7 @@ func (e *env) eachStat(t *store.Stats, value func(name string, v any), counter f
 	counter("slow_watchers", e.stats.SlowWatchers.Load())
 	age := int64(0)
 	if t.PreparedSince != 0 {
-		age = max(0, e.Backend.Now()-t.PreparedSince)
+		age = max(0, e.now()-t.PreparedSince)
 	}
 	value("prepared_transactions", t.Prepared)
 	value("prepared_oldest_ms", age)
@@ -248,7 +248,7 @@ func (s *Session) itemsStats(q *backend.Query, b baseline) {
 	s.stat("items:1:number", t.Items)
 	if q.OldestAccess != 0 {
 		s.efforts = 0 // it reads two pages of every stripe
-		s.stat("items:1:age", max(0, s.env.Backend.Now()/1000-q.OldestAccess/1000))
+		s.stat("items:1:age", max(0, s.env.now()/1000-q.OldestAccess/1000))
 	}
 	s.stat("items:1:mem_requested", t.Live)
 	s.stat("items:1:evicted", t.Evictions-b["evictions"])
@@ -289,7 +289,7 @@ func (s *Session) listConns() listFunc {
 	return func() bool {
 		var found [connsPerStep]*client
 		n, next := s.env.someConns(place, found[:])
-		now := s.env.Backend.Now()
+		now := s.env.now()
 		for _, c := range found[:n] {
 			prefix := strconv.FormatUint(c.id, 10) + ":"
 			s.stat(prefix+"addr", escapeIfUnsafe(c.remote))

@@ -21,7 +21,8 @@ type Coordination struct {
 	Purge *lock.Purge
 
 	waiter  *lock.Waiter
-	refusal Status // of one that waited; see refuseReceipt
+	allowed func() bool // see Result.Allowed
+	refusal Status      // of one that waited; see refuseReceipt
 }
 
 // coordinate runs req.Lock, and all that it, or time, has made possible for others.
@@ -82,6 +83,7 @@ func (t *Table) decideCoordination(c *Coordination, res *Result) (status Status,
 	if waits {
 		var before *lock.Waiter
 		c.waiter, before = t.locks.Wait(&c.Request, c, c.Now)
+		c.allowed = res.Allowed
 		t.chargeLocks()
 		if before != nil { // the client has sent the request again, probably on another connection
 			former = before.Handle.(*Coordination)
@@ -151,7 +153,9 @@ func (t *Table) proceed(now int64, answered []func()) []func() {
 		var c *Coordination
 		var receipt []lock.Decision
 		if d.Waiter != nil {
-			c = d.Waiter.Handle.(*Coordination)
+			if c = d.Waiter.Handle.(*Coordination); c.allowed != nil && !c.allowed() {
+				d = lock.Decision{Status: lock.Busy, Waiter: d.Waiter}
+			}
 			if c.refusal = t.refuseReceipt(c, &d); c.refusal != OK {
 				d = lock.Decision{Status: lock.Invalid, Waiter: d.Waiter}
 			}

@@ -193,6 +193,10 @@ type Result struct {
 	// returns true, Room is not called, Value is nil, and a Get that succeeds fills Pinned.
 	Stream func(n int) bool
 
+	// Allowed, if set, is asked before a change is logged, under the locks that order the request.
+	// If it returns false, the request ends with LogFailed, or a waiter with lock.Busy.
+	Allowed func() bool
+
 	// Moved is how many bytes of values were looked at or written for it, whatever came of it.
 	Moved int
 
@@ -215,6 +219,8 @@ func (r *Result) reset(now int64) {
 	r.Outcome, r.Now, r.Position = Outcome{}, now, 0
 	r.n, r.loc = 0, 0
 }
+
+func (r *Result) allowed() bool { return r.Allowed == nil || r.Allowed() }
 
 // held makes it the answer that p holds a key.
 func (r *Result) held(p *Prepared) {

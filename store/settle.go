@@ -170,7 +170,7 @@ func (e *Effect) settle(p *Prepared, floor uint64) {
 
 // reserveEnd takes the room for the record that ends a transaction: that which it was pledged.
 func (t *Table) reserveEnd(p *Prepared, effects []Effect, res *Result) (room Reservation, ok bool) {
-	if p == nil || p.pledge == (Reservation{}) {
+	if p == nil || p.pledge == (Reservation{}) || !res.allowed() {
 		return t.reserve(res, effects, 0)
 	}
 	res.record = Record{res.Now, effects}

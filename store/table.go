@@ -287,7 +287,10 @@ func (t *Table) reserve(res *Result, effects []Effect, inserts int) (room Reserv
 		effects[i].arena = t.arena
 	}
 	size := res.record.maxSize()
-	room, status := t.log.Reserve(size, inserts)
+	status := LogFailed
+	if res.allowed() {
+		room, status = t.log.Reserve(size, inserts)
+	}
 	if status != OK {
 		res.reset(res.Now)
 		res.Status, res.RecordSize, res.Inserts = status, size, inserts

@@ -40,7 +40,7 @@ func TestOnlyOKIsASuccess(t *testing.T) {
 			status *Status
 			known  bool
 		}{
-			{StatusOf(&coordinate, store.Status(i)), i <= int(store.Reused) && i != int(store.Waits)},
+			{StatusOf(&coordinate, store.Status(i)), i <= int(store.Reused) && i != int(store.Waits) || i == int(NoLeader)},
 			{StatusOf(&coordinate, store.OK), i <= int(lock.Denied)},
 		} {
 			s := c.status
@@ -63,6 +63,7 @@ type manual struct {
 	notExecuted         bool
 	ticket              *Ticket
 	executed, abandoned int
+	stable              uint64 // beyond 7
 	stabilize           func()
 }
 
@@ -72,9 +73,15 @@ func (m *manual) Execute(_ *store.Request, _ *store.Result, t *Ticket) bool {
 	return false
 }
 
-func (m *manual) Abandon(*Ticket)                  { m.abandoned++ }
-func (m *manual) Stable() uint64                   { return 7 }
-func (m *manual) WhenStable(_ uint64, wake func()) { m.stabilize = wake }
+func (m *manual) Abandon(*Ticket) { m.abandoned++ }
+func (m *manual) Stable() uint64  { return max(7, m.stable) }
+
+func (m *manual) WhenStable(barrier uint64, wake func()) {
+	m.stabilize = func() {
+		m.stable = barrier
+		wake()
+	}
+}
 
 func (m *manual) answer(status store.Status, barrier uint64) {
 	m.ticket.Deliver(func(_ *store.Request, res *store.Result) { res.Status, res.Position = status, barrier })

@@ -112,6 +112,10 @@ func Await(b Backend, barrier uint64, w Waiter) error {
 		return nil
 	}
 	stable := make(chan struct{})
-	b.WhenStable(barrier, func() { close(stable) })
+	b.WhenStable(barrier, func() {
+		if b.Stable() >= barrier { // see Term.WhenStable
+			close(stable)
+		}
+	})
 	return w.Wait(ForBarrier, stable)
 }

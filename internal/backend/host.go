@@ -16,6 +16,9 @@ type Host struct {
 	Backend
 	*Callers
 	Stats *counters.Requests // shared with the sessions; nil for the embedded API
+
+	// Deposed is that of a Term, and is closed when its barriers will never become stable. It may be nil.
+	Deposed <-chan struct{}
 }
 
 // Callers tracks the goroutines that use a Backend.

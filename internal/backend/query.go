@@ -18,7 +18,7 @@ const (
 	Locks                 // Range and MaxWaiters; Locks and Waiters
 	Mailboxes             // Range; Mailboxes
 	Prepared              // Prepared, oldest first
-	Scan                  // Bucket, Lengths and Range.Prefix; Entries and Examined
+	Scan                  // Bucket, Lengths and Range.Prefix; Entries and Examined. Bucket advances if they cover several.
 	Page                  // Cursor, which moves to its next page; More
 )
 
@@ -43,7 +43,10 @@ type Query struct {
 
 	Database uint64 // the identity of the database
 	Process  uint64 // tells a single node from one on a copy of its directory; 0 in a cluster
-	Order    uint64 // identifies the order in which a Cursor sees the items
+
+	// Order identifies the order in which a Scan or a Cursor sees the items. They fail with
+	// ErrOtherOrder if it is set and is not that of the backend.
+	Order uint64
 
 	Locks     []lock.Held
 	Waiters   [][]lock.Queued // for each of Locks, if MaxWaiters is set

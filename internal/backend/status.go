@@ -77,6 +77,8 @@ var (
 	notPrepared  = Status{Executed, wire.ErrNotPrepared, "", errs.ErrNotFound, "NOT_FOUND", "no such transaction is prepared, or it ended long ago"}
 	noLocks      = Status{Refused, wire.ErrLocksNoLog, "", errs.ErrNoLog, "NO_LOG", noLogMessage}
 	staleFence   = Status{Executed, "STALE", "", errs.ErrLost, "LEASE_LOST", "the lease has ended"}
+	noLeader     = Status{Refused, wire.ErrNotLeader, "", errs.ErrFailed, "UNAVAILABLE", "no leader"}
+	unsettled    = Status{Unknown, wire.ErrOutcome, "", errs.ErrUnknownOutcome, "UNAVAILABLE", "the connection to the leader was lost"}
 	emptyMailbox = Status{Executed, "EMPTY", "", errs.ErrBusy, "BUSY", "the mailbox is empty"}
 )
 
@@ -89,6 +91,10 @@ func StatusOf(req *store.Request, status store.Status) *Status {
 			return &emptyMailbox
 		}
 		return find(answers[:], int(req.Lock.Answer.Status))
+	case status == NoLeader:
+		return &noLeader
+	case status == Unsettled:
+		return &unsettled
 	case status == store.NotStored && req.Op == store.Add:
 		return &keyExists
 	case status == store.NotFound && (req.Op == store.Commit || req.Op == store.Abort):

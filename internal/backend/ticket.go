@@ -24,6 +24,13 @@ type Ticket struct {
 	// says when to try again. The backend may set it before it returns.
 	NotExecuted bool
 
+	// Delayed is set by a Router if the request has waited for a leader.
+	Delayed bool
+
+	// Need is the size of a value that a Router could not return. It asks Result.Room for that much
+	// when the request is executed again. A caller that gives up the request instead sets Need to 0.
+	Need int
+
 	wake    func()
 	deliver func(*store.Request, *store.Result)
 	done    atomic.Bool
@@ -66,7 +73,7 @@ func (t *Ticket) Collect(req *store.Request, res *store.Result) {
 func (t *Ticket) Reset() {
 	if t.done.Load() { // an unconditional store would be a memory barrier for every request
 		t.done.Store(false)
-		t.Cancel, t.NotExecuted, t.deliver = nil, false, nil
+		t.Cancel, t.NotExecuted, t.Delayed, t.deliver = nil, false, false, nil
 	}
 }
 

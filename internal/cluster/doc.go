@@ -4,8 +4,8 @@
 // clients. Its goroutines are:
 //
 //	the loop          runs the Replica at its deadlines, and for callers that must not block
-//	the table worker  runs the Replica's jobs, and owns the Engine and the Server of each term
+//	the table worker  runs the Replica's jobs, and owns the Engine
 //	the snapshotter   captures and publishes snapshots
 //
-// Storage, transport and relay have goroutines of their own.
+// Storage, transport, router and relay have goroutines of their own.
 package cluster

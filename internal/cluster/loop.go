@@ -7,7 +7,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/replica"
 )
 
@@ -113,14 +112,11 @@ func (n *Node) publish() {
 		n.transport.SetMembership(v.membership)
 		n.table.setMemory(v.membership.Memory(n.config.Engine.Memory))
 	}
-	if now.Serving != before.Serving || now.Leader != before.Leader {
-		var route relay.Route
-		if now.Serving {
-			route.Local = n.table.server.Load()
-		} else if now.Leader != n.identity.Node {
-			route.Leader = now.Leader
-		}
-		n.front.SetRoute(route)
+	if now.Commit != before.Commit {
+		n.commit.Store(now.Commit)
+	}
+	if now.Serving != before.Serving || now.Leader != before.Leader || now.Term != before.Term || v.membership.Version != n.version {
+		n.setRoute(now, v.membership.Version)
 	}
 	if now.Retired && v.retired != nil {
 		close(v.retired)
@@ -144,9 +140,8 @@ func (h host) Publish(c group.Checkpoint) { h.snapshots.publish(c) }
 func (h host) Discard()                   { h.snapshots.tasks <- h.snapshots.discard }
 
 func (h host) Deposed() {
-	if s := h.table.server.Load(); s != nil {
-		s.Abort()
-	}
+	h.router.Depose()
+	go h.server.Deposed()
 	h.snapshots.stopSending()
 }
 

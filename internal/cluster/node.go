@@ -15,6 +15,7 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/route"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/engine"
@@ -53,10 +54,15 @@ type Node struct {
 	storage   *storage.Storage
 	transport *transport.Transport
 	front     *relay.Front
+	router    *route.Router
+	server    *server.Server // of all sessions on this node
+	commit    atomic.Uint64  // Status.Commit of the Replica
 
-	mu       sync.Mutex       // held during a step; guards the next three
+	mu       sync.Mutex       // held during a step; guards the next five
 	replica  *replica.Replica // its Rounds need no lock
 	timer    *time.Timer      // nil unless the loop runs
+	draining bool             // see stopClients
+	version  int              // the format at the last setRoute
 	deadline time.Duration    // of timer
 
 	began  time.Time     // the zero of the Replica's clock
@@ -124,6 +130,7 @@ func (n *Node) assemble() (err error) {
 		ID: n.identity.Node, Memory: c.Engine.Memory, MaxVersion: group.MaxVersion, Timeout: c.ElectionTimeout,
 		Now: func() time.Duration { return time.Since(n.began) }, Seed: rand.Uint64(),
 		Storage: n.storage, Host: host{n}, Logger: n.logger, Wake: n.wake,
+		Notes: func(entry []byte, round uint64, room int) []byte { return n.router.Notes(entry, round, room) },
 	})
 	if err != nil {
 		return err
@@ -137,6 +144,7 @@ func (n *Node) assemble() (err error) {
 	if n.storage.Newest().Cursor.Index == 0 {
 		close(n.loaded)
 	}
+	n.startRouter()
 	n.front = relay.New(relay.Config{
 		Server: c.Server, Wait: n.leaderWait(),
 		Dial: func(ctx context.Context, id uint64) (net.Conn, error) { return n.transport.DialRelay(ctx, id) },
@@ -145,11 +153,12 @@ func (n *Node) assemble() (err error) {
 	defer close(ready)
 	n.transport = transport.Start(c.Listener, transport.Options{
 		Key: c.Key, Identity: n.identity, Handler: handler{n, ready}, Logger: n.logger, Timeout: c.ElectionTimeout, Seeds: c.seeds,
+		Channel: func(c net.Conn) { n.router.Accept(tune(c)) },
 	})
 	return nil
 }
 
-// leaderWait is how long a new connection or an administrator waits for a leader.
+// leaderWait is how long a client or an administrator waits for a leader.
 func (n *Node) leaderWait() time.Duration { return max(5*time.Second, 3*n.config.ElectionTimeout) }
 
 // Serve accepts clients on l until Close, closes l and returns server.ErrClosed. The node is not
@@ -186,11 +195,12 @@ func (n *Node) retire() {
 func (n *Node) release() error {
 	drain, cancel := context.WithTimeout(context.Background(), n.config.DrainTimeout)
 	defer cancel()
-	err := n.front.Shutdown(drain)
+	err := n.stopClients(drain)
 	n.end()
 	err = errors.Join(err, n.transport.Close())
 	n.running.Wait()
 	n.table.free()
+	n.router.Close()
 	if failure := n.Err(); failure != nil && !errors.Is(failure, ErrRemoved) {
 		if errors.Is(failure, ErrLostLog) { // a later leader would not know, and the node would vote
 			n.storage.MarkDamaged(errors.New("this node had lost log entries that it had acknowledged"))

@@ -45,7 +45,7 @@ func (h handler) OwnReport() transport.Report {
 
 func (h handler) Report(from uint64, r transport.Report) {
 	if h.view.report(from, r, h.config.Engine.Now().UnixMilli(), h.config.Server.Guard.UsersDigest()) {
-		h.logger.Warn("another node has different users; only the leader's apply", "node", from)
+		h.logger.Warn("another node has different users", "node", from)
 	}
 	h.step(func() {
 		h.replica.Report(from, replica.Peer{Memory: r.Memory, MaxVersion: r.MaxVersion, Full: r.Full, Busy: !r.Ready, Address: r.Address, Moves: r.Moves})

@@ -115,7 +115,7 @@ func (s *Status) compareWith(leader, n *NodeStatus) {
 		s.warn("the clock of node %d differs from the leader's by %d ms; expiry follows the leader's clock", n.ID, n.SkewMillis)
 	}
 	if n.Users != leader.Users {
-		s.warn("node %d has other users than the leader; only the leader's apply", n.ID)
+		s.warn("node %d has other users than the leader; give all nodes the same auth file", n.ID)
 	}
 }
 

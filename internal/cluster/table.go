@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/engine"
-	"weensydb/server"
 	"weensydb/store"
 )
 
@@ -21,9 +21,8 @@ type tableWorker struct {
 	node *Node
 	jobs chan replica.Job
 
-	server   atomic.Pointer[server.Server] // from a Lead until the end of a Resign or Abort
-	unfollow func()                        // set while the Engine follows
-	term     context.Context               // ends with the Server
+	unfollow func()          // set while the Engine follows
+	term     context.Context // from a Lead until the end of a Resign or Abort
 	endTerm  context.CancelFunc
 	backups  sync.WaitGroup
 
@@ -52,7 +51,7 @@ func (w *tableWorker) run() {
 }
 
 func (w *tableWorker) do(job replica.Job) replica.Result {
-	switch timeout := w.node.config.ElectionTimeout; job.Kind {
+	switch job.Kind {
 	case replica.Load:
 		return w.load()
 	case replica.Apply:
@@ -61,28 +60,14 @@ func (w *tableWorker) do(job replica.Job) replica.Result {
 		}
 		return job.Apply(w.node.storage, w.engine.Table())
 	case replica.Lead:
-		w.lead(job.Cursor.Position)
+		w.lead(job.Cursor)
 	case replica.Resign:
 		w.engine.ReportProgress(w.term)
-		w.stopLeading((*server.Server).Resign, w.resignTimeout())
+		w.stopLeading()
 	case replica.Abort:
-		w.stopLeading(abort, timeout/4)
+		w.abort()
 	}
 	return replica.Result{}
-}
-
-// resignTimeout bounds the wait for slow clients. It is short if it holds up a successor.
-func (w *tableWorker) resignTimeout() time.Duration {
-	n := w.node
-	if len(n.view.members().Voters) == 1 {
-		return n.config.DrainTimeout
-	}
-	return max(n.config.ElectionTimeout, DefaultElectionTimeout)
-}
-
-func abort(s *server.Server, ctx context.Context) error {
-	s.Abort()
-	return s.Shutdown(ctx)
 }
 
 // load replaces the Table by that of the newest snapshot.
@@ -130,7 +115,8 @@ func isClosed(c <-chan struct{}) bool {
 
 // free releases the Table. It is called by the worker, or after it has ended.
 func (w *tableWorker) free() {
-	w.stopLeading(abort, 0)
+	w.abort()
+	w.node.server.Unpin(w.node.config.ElectionTimeout / 4)
 	w.stopFollowing()
 	w.backups.Wait()
 	w.mu.Lock()
@@ -148,27 +134,33 @@ func (w *tableWorker) stopFollowing() {
 	}
 }
 
-func (w *tableWorker) lead(position uint64) {
+func (w *tableWorker) lead(at group.Cursor) {
 	n := w.node
 	w.stopFollowing()
 	w.setLeading(true)
-	w.engine.Start(position)
+	w.engine.Start(at.Position)
 	w.term, w.endTerm = context.WithCancel(n.life)
-	config := n.config.Server
-	config.Backend = leaderBackend{w.engine, w}
-	w.server.Store(server.New(config))
+	n.router.Lead(at.Term, leaderBackend{w.engine, w})
 }
 
-func (w *tableWorker) stopLeading(stop func(*server.Server, context.Context) error, timeout time.Duration) {
-	s := w.server.Load()
-	if s == nil {
-		return
+// abort is stopLeading for a leader that was deposed.
+func (w *tableWorker) abort() {
+	if w.endTerm != nil {
+		w.node.router.Depose()
+		w.node.server.Deposed()
+		w.stopLeading()
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	_ = stop(s, ctx) // the Server logs the connections that it had to cut
-	w.server.Store(nil)
+}
+
+// stopLeading returns when nothing uses the Table but the sessions that send a value from it.
+func (w *tableWorker) stopLeading() {
+	n := w.node
+	if n.view.members().Version < group.RoutingVersion {
+		n.server.Dismiss(nil)
+	}
+	n.router.Resign()
 	w.endTerm()
+	w.endTerm = nil
 	w.engine.Stop()
 	w.setLeading(false)
 }

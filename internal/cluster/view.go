@@ -117,6 +117,8 @@ func (n *Node) NotReady() string {
 		return "catching up"
 	case status.Leader == n.identity.Node && !status.Serving:
 		return "changing leader"
+	case n.view.members().Version >= group.RoutingVersion:
+		return n.router.NotReady(status.Term)
 	}
 	return ""
 }
@@ -172,18 +174,14 @@ func (v *view) describe(s *NodeStatus) {
 
 func abs(n int64) int64 { return max(n, -n) }
 
-// Counters returns the statistics of the local Table, log and sessions. Those of requests
-// begin anew with each term.
+// Counters returns the statistics of the local Table, log and sessions.
 func (n *Node) Counters() *counters.DB {
 	status, _ := n.view.current()
 	log := engine.NewLogCounters(&n.syncs, &n.snapshots.stats)
 	log.SinceSnapshot, log.SnapshotBytes = n.storage.SinceSnapshot()
 	log.Position, log.Full, log.Failed = status.Position, n.storage.Full(), n.storage.Err() != nil
-	c := &counters.DB{Log: log, Server: n.config.Server.Gate.Totals()}
+	c := &counters.DB{Log: log, Server: n.server.Counters()}
 	c.Table, c.Now = n.table.stats()
 	c.Now = max(c.Now, n.config.Engine.Now().UnixMilli())
-	if s := n.table.server.Load(); s != nil {
-		c.Server = s.Counters()
-	}
 	return c
 }

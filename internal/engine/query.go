@@ -17,6 +17,13 @@ func (e *Engine) Query(q *backend.Query, _ *backend.Ticket) bool {
 		q.Err = errs.ErrNoLog
 		return true
 	}
+	if q.Kind == backend.Scan || q.Kind == backend.Page {
+		if q.Order != 0 && q.Order != e.table.Order() {
+			q.Err = backend.ErrOtherOrder
+			return true
+		}
+		q.Order = e.table.Order()
+	}
 	var position uint64
 	switch q.Kind {
 	case backend.Locks:

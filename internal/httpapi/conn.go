@@ -15,6 +15,7 @@ import (
 
 	"weensydb/internal/admission"
 	"weensydb/internal/handover"
+	"weensydb/internal/rawsock"
 )
 
 // A conn is a client's connection as net/http sees it. It does TLS itself, so that the handshake is
@@ -60,7 +61,7 @@ func (s *Server) newConn(nc net.Conn) *conn {
 		}
 	})
 	c.idle.start(cmp.Or(s.options.IdleTimeout, idleTimeout), c.expire)
-	limitUnsent(c.raw, maxUnsent)
+	rawsock.LimitUnsent(c.raw, maxUnsent)
 	return c
 }
 

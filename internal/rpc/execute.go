@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"weensydb/api"
@@ -55,6 +56,9 @@ func (c *call) execute(req store.Request) (*store.Result, error) {
 // ask answers q. The caller must await q.Barrier before it replies.
 func (c *call) ask(q *backend.Query) error {
 	err := backend.Ask(c.host.Backend, q, &execution{call: c})
+	if errors.Is(err, backend.ErrOtherOrder) {
+		return errOtherOrder()
+	}
 	if err != nil && api.FailureOf(err) == nil {
 		return failure(api.Reason_REASON_UNAVAILABLE, "%v", err)
 	}
@@ -103,7 +107,20 @@ func (e *execution) Wait(what backend.Wait, done <-chan struct{}) error {
 	case <-c.ctx.Done():
 		return errInterrupted(context.Cause(c.ctx))
 	case <-c.host.CutOff:
-		return statusError(&e.Request, store.LogFailed)
+	case <-c.host.Deposed:
+	}
+	if isClosed(done) { // a planned transfer completes all rounds first
+		return nil
+	}
+	return statusError(&e.Request, store.LogFailed)
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
 	}
 }
 

@@ -87,14 +87,18 @@ func (c *call) resumeList(s string, order uint64) (listToken, error) {
 	case !ok:
 		return token, errToken()
 	case token.order != order:
-		return token, failure(api.Reason_REASON_COMPACTED, "the page token is from before a restart or a change of leader: start the listing again")
+		return token, errOtherOrder()
 	}
 	return token, nil
 }
 
+func errOtherOrder() error {
+	return failure(api.Reason_REASON_COMPACTED, "the page token is from before a restart or a change of leader: start the listing again")
+}
+
 // listPage adds items to reply and advances token. It returns the barrier of what it has seen.
 func (c *call) listPage(m *api.ListRequest, token *listToken, reply *api.ListResponse) (barrier uint64, err error) {
-	q := &backend.Query{Kind: backend.Page, Cursor: store.Cursor{Prefix: string(m.Prefix), KeysOnly: m.KeysOnly}}
+	q := &backend.Query{Kind: backend.Page, Order: token.order, Cursor: store.Cursor{Prefix: string(m.Prefix), KeysOnly: m.KeysOnly}}
 	cursor := &q.Cursor
 	cursor.Seek(token.place)
 	bytes := 0

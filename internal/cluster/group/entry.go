@@ -15,7 +15,8 @@ import (
 const RoundBytes = 1 << 20
 
 // MaxEntry returns the size of the largest entry, in bytes: a round just below its limit, the
-// largest record, and the records that end prepared transactions, which cannot be refused.
+// largest record, and the records that end prepared transactions, which cannot be refused. Those
+// leave space for the high-water marks of all channels.
 func MaxEntry(maxItemSize int64) int {
 	const settlements = store.MaxPrepared * (store.MaxKeyLen + 64)
 	return MaxHeader + RoundBytes + RecordOverhead + settlements + max(store.MaxRecordSize(int(maxItemSize)), store.MaxTransactionRecord)
@@ -28,7 +29,8 @@ const (
 )
 
 // A Header begins the entry of a round. Its fields are unsigned varints, in this order. Each
-// record follows as its length, an unsigned varint, and its bytes.
+// record follows as its length, an unsigned varint, and its bytes. From RoutingVersion on, the
+// rest of the entry is the notes of package route.
 type Header struct {
 	Version int
 	First   uint64 // position of the first record, or of the next one if there is none
@@ -61,6 +63,20 @@ func ParseEntry(data []byte) (h Header, records []byte, err error) {
 		return h, nil, ErrEntry
 	}
 	return h, r.Rest, checkVersion(h.Version)
+}
+
+// Notes returns the notes in the data of a normal entry. opaque is set if it may have changes
+// that they do not account for.
+func Notes(data []byte) (notes []byte, opaque bool) {
+	if len(data) == 0 {
+		return nil, false
+	}
+	h, records, err := ParseEntry(data)
+	r := binread.Reader{Rest: records, Bad: err != nil}
+	for n := uint64(0); n < h.Records && !r.Bad; n++ {
+		r.Bytes(r.Uvarint())
+	}
+	return r.Rest, r.Bad || h.Version < RoutingVersion
 }
 
 // A Cursor is how far a Table has followed the log.
@@ -127,7 +143,7 @@ func (c *Cursor) applyRecords(t *store.Table, h *Header, records []byte) error {
 			}
 		}
 	}
-	if r.More() {
+	if r.More() && h.Version < RoutingVersion {
 		return ErrEntry
 	}
 	return nil

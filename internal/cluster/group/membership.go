@@ -13,9 +13,13 @@ import (
 // FirstVersion is the first format version with replication. Version 1 is that of a single node.
 const FirstVersion = 2
 
+// RoutingVersion is the first format version in which nodes route requests over channels, and
+// entries carry notes about those. Before it, followers relay connections.
+const RoutingVersion = 3
+
 // MaxVersion is the newest format version that this program reads and writes. Only the test of
 // an upgrade changes it.
-var MaxVersion = 2
+var MaxVersion = RoutingVersion
 
 // MovesVersion is the first format version in which a member can change its address.
 const MovesVersion = 3
@@ -56,7 +60,7 @@ type Membership struct {
 
 // Alone returns the Membership of a new cluster, whose only voter is m.
 func Alone(m Member) Membership {
-	return Membership{Version: FirstVersion, LastID: m.ID, Members: []Member{m}, Voters: []uint64{m.ID}}
+	return Membership{Version: MaxVersion, LastID: m.ID, Members: []Member{m}, Voters: []uint64{m.ID}}
 }
 
 // Find returns the member with an ID.

@@ -12,7 +12,7 @@ import (
 	"weensydb/store"
 )
 
-// Config configures a Replica. Every field but Without must be set.
+// Config configures a Replica. Every field but Notes and Without must be set.
 type Config struct {
 	ID         uint64
 	Memory     int64 // the node's memory limit, in bytes
@@ -30,6 +30,9 @@ type Config struct {
 	// Wake asks for a call of Advance. It is called from any goroutine, possibly under the
 	// Table's locks, and must not block.
 	Wake func()
+
+	// Notes, which may be nil, appends to the entry of a sealed round. Optional notes may take room bytes.
+	Notes func(entry []byte, round uint64, room int) []byte
 
 	// Without breaks the rule with this number, to show that the simulation notices.
 	Without int

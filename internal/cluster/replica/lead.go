@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"time"
 
+	"weensydb/internal/cluster/group"
+
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
@@ -117,7 +119,7 @@ func (r *Replica) propose() {
 	case sealed.isEntry:
 		sealed.header.Version, sealed.header.Clock = r.members().Version, clock
 		l.clock, l.nextID = clock, sealed.header.NextID
-		if r.raft.Propose(sealed.entry()) != nil {
+		if r.raft.Propose(r.withNotes(sealed)) != nil {
 			r.restartRaft("Raft dropped a proposal")
 		}
 	case r.config.Without == 4:
@@ -126,6 +128,19 @@ func (r *Replica) propose() {
 	default:
 		r.raft.ReadIndex(l.readContext())
 	}
+}
+
+// withNotes returns the entry of a round.
+func (r *Replica) withNotes(sealed *round) []byte {
+	entry := sealed.entry()
+	if r.config.Notes == nil {
+		return entry
+	}
+	noted := r.config.Notes(entry, sealed.number, 2*group.RoundBytes-len(entry))
+	if sealed.header.Version < group.RoutingVersion {
+		return entry
+	}
+	return noted
 }
 
 // readContext identifies the round in flight.

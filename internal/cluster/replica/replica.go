@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/cluster/group"
 	"weensydb/store"
 )
@@ -88,6 +89,8 @@ func New(c Config) (*Replica, error) {
 		peers:       map[uint64]*peer{},
 	}
 	r.rounds.wake, r.rounds.eager = c.Wake, c.Without == 3
+	r.rounds.open.Store(backend.Confirmed)
+	r.rounds.stable.Store(backend.Confirmed)
 	r.startRaft()
 	return r, r.err
 }

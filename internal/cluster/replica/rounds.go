@@ -206,6 +206,12 @@ func (r *Rounds) wakeRooms() {
 	wakeAll(rooms)
 }
 
+// Force makes the open round an entry, and makes sure that it is started.
+func (r *Rounds) Force() {
+	r.force()
+	r.Barrier(0)
+}
+
 // force makes the open round an entry, and returns its number.
 func (r *Rounds) force() uint64 {
 	r.mu.Lock()

@@ -50,7 +50,7 @@ func (i *Inspector) Record(from stable.Record, f func(Change) error) error {
 			}
 		}
 	}
-	if b.Bad || b.More() {
+	if b.Bad || b.More() && h.Version < group.RoutingVersion {
 		return group.ErrEntry
 	}
 	return nil

@@ -95,5 +95,8 @@ type Options struct {
 	// Seeds returns addresses at which a node that has moved looks for its peers. It may be nil.
 	Seeds func(context.Context) []string
 
+	// Channel takes over a connection from DialChannel. If it is nil, those are refused.
+	Channel func(net.Conn)
+
 	oneConnection bool // for tests: peers are told to send everything on one connection, as by version 0.2.0
 }

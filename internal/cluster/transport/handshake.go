@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,6 +26,7 @@ const (
 	kindEntries  kind = "entries" // the appends of a kindRaft connection
 	kindSnapshot kind = "snapshot"
 	kindRelay    kind = "relay"
+	kindChannel  kind = "channel" // of package route
 	kindCall     kind = "call"
 	kindProbe    kind = "probe" // only asks who answers
 	kindMove     kind = "move"  // only asks whether a node that has moved would be accepted
@@ -158,7 +160,7 @@ func (t *Transport) check(h *hello) *Refusal {
 		return refuse(WrongCluster, "the node at %s belongs to cluster %016x, not to cluster %016x", own.Address, own.Cluster, h.Cluster)
 	case h.Kind == kindCall:
 		return nil
-	case h.Kind != kindRaft && h.Kind != kindEntries && h.Kind != kindSnapshot && h.Kind != kindRelay && h.Kind != kindMove:
+	case !slices.Contains([]kind{kindRaft, kindEntries, kindSnapshot, kindRelay, kindMove}, h.Kind) && (h.Kind != kindChannel || t.Channel == nil):
 		return refuse(WrongVersion, "node %d does not support connections of kind %.20q", own.Node, h.Kind)
 	case h.To != own.Node:
 		return refuse(WrongNode, "node %d answers at %s, not node %d", own.Node, own.Address, h.To)

@@ -45,6 +45,9 @@ func (t *Transport) accept(raw net.Conn) {
 		t.receiveSnapshot(c, h.Node)
 	case h.Kind == kindCall:
 		t.answerCall(c, stop)
+	case h.Kind == kindChannel && stop():
+		t.Channel(c.release())
+		return
 	case h.Kind == kindRelay && stop():
 		t.Handler.Relay(c.release())
 		return

@@ -1,5 +1,5 @@
 // Package transport connects the nodes of a cluster over mutual TLS. The peer port carries Raft
-// messages, snapshots, relayed client connections and administration.
+// messages, snapshots, the requests of clients and administration.
 package transport
 
 import (
@@ -130,7 +130,16 @@ func (t *Transport) Send(m *pb.Message) {
 
 // DialRelay opens a connection to the Handler.Relay of a peer.
 func (t *Transport) DialRelay(ctx context.Context, id uint64) (net.Conn, error) {
-	c, err := t.dialPeer(ctx, kindRelay, id)
+	return t.dialForCaller(ctx, kindRelay, id)
+}
+
+// DialChannel opens a connection to the Options.Channel of a peer.
+func (t *Transport) DialChannel(ctx context.Context, id uint64) (net.Conn, error) {
+	return t.dialForCaller(ctx, kindChannel, id)
+}
+
+func (t *Transport) dialForCaller(ctx context.Context, k kind, id uint64) (net.Conn, error) {
+	c, err := t.dialPeer(ctx, k, id)
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +154,7 @@ func (t *Transport) Address(id uint64) string {
 	return ""
 }
 
-// Close closes all connections except those of relays, after a brief attempt to send what is
+// Close closes all connections except those of relays and channels, after a brief attempt to send what is
 // queued. It waits for calls of the Handler.
 func (t *Transport) Close() error {
 	t.mu.Lock()

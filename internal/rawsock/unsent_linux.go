@@ -1,4 +1,4 @@
-package httpapi
+package rawsock
 
 import (
 	"net"
@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// limitUnsent limits what the kernel queues for c beyond the bytes in flight. The default is 4 MiB.
-func limitUnsent(c net.Conn, n int) {
+// LimitUnsent limits what the kernel queues for c beyond the bytes in flight. The default is 4 MiB.
+func LimitUnsent(c net.Conn, n int) {
 	if tcp, ok := c.(*net.TCPConn); ok {
 		if raw, err := tcp.SyscallConn(); err == nil {
 			raw.Control(func(fd uintptr) { unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n) })

@@ -1,0 +1,98 @@
+package backend
+
+import (
+	"errors"
+
+	"weensydb/store"
+)
+
+// A Router is the Backend of a member of a cluster. It sends each call to the leader, and follows
+// changes of leader. Its Now is Origin, and the barrier of its results is Confirmed.
+type Router interface {
+	Backend
+
+	// Send is Execute for several requests. It always completes t, through Window.Deliver.
+	Send(w *Window, t *Ticket)
+
+	// Term returns the engine of this node while it leads and admits requests, or else nil.
+	Term() *Term
+
+	// Clock reads the wall clock of this node, in Unix milliseconds.
+	Clock() int64
+}
+
+// Confirmed is the barrier of a result that the leader has sent after its round. Rounds have
+// higher numbers.
+const Confirmed = 1
+
+// The statuses of a request that a Router has given up.
+const (
+	NoLeader  store.Status = 254 // it has had no effect, and will have none
+	Unsettled store.Status = 255 // it may take effect, but not after any request that begins later
+)
+
+// The errors of a Query that a change of leader has prevented.
+var (
+	ErrNoLeader   = errors.New("no leader")
+	ErrOtherOrder = errors.New("the leader has changed")
+)
+
+// A Term is the Backend of a leader's own clients, from when it admits requests until it resigns
+// or is deposed. It calls the engine directly between Enter and Leave. Whatever has to wait for
+// another client, and every call after Stop, goes through the Router. Front ends therefore hold
+// nothing of the engine but barriers and pinned values.
+type Term struct {
+	Router
+	*Callers // CutOff is closed when the leader is deposed
+	Engine   Backend
+
+	// Completed returns the last completed round of this leadership. A later one confirms nothing.
+	Completed func() uint64
+}
+
+// Try is Execute on the engine, for a caller that has entered. Unless ok is set, nothing has
+// happened, and the Router must execute req.
+func (t *Term) Try(req *store.Request, res *store.Result, ticket *Ticket) (done, ok bool) {
+	if req.Lock != nil && req.Lock.Wait > 0 {
+		return false, false
+	}
+	impatient := ticket.Impatient
+	ticket.Impatient, ticket.Need = true, 0
+	done = t.Engine.Execute(req, res, ticket)
+	ticket.Impatient = impatient
+	return done, !done || res.Status != store.LogFailed && (res.Status != store.TimedOut || impatient)
+}
+
+// Execute implements Backend.
+func (t *Term) Execute(req *store.Request, res *store.Result, ticket *Ticket) bool {
+	if t.Enter() {
+		done, ok := t.Try(req, res, ticket)
+		if t.Leave(); ok {
+			return done
+		}
+	}
+	return t.Router.Execute(req, res, ticket)
+}
+
+// Query implements Backend.
+func (t *Term) Query(q *Query, ticket *Ticket) bool {
+	if !t.Enter() {
+		return t.Router.Query(q, ticket)
+	}
+	defer t.Leave()
+	return t.Engine.Query(q, ticket)
+}
+
+// Stable implements Backend.
+func (t *Term) Stable() uint64 { return t.Completed() }
+
+// WhenStable implements Backend. A later leadership may call wake too, so check Stable again.
+func (t *Term) WhenStable(barrier uint64, wake func()) { t.Engine.WhenStable(barrier, wake) }
+
+// Now implements Backend.
+func (t *Term) Now() int64 {
+	if t.Stopped() {
+		return Origin
+	}
+	return t.Engine.Now()
+}

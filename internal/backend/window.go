@@ -1,0 +1,111 @@
+package backend
+
+import (
+	"math"
+
+	"weensydb/store"
+)
+
+// MaxWindow is the most requests in a Window.
+const MaxWindow = 1024
+
+// A Window is consecutive requests of one client, which a Router sends to the leader together. The
+// leader executes them in order, and may stop after any of them. All but the first must be requests
+// on a single item.
+type Window struct {
+	Requests  Codec
+	Count     int
+	Effects   bool // see HasEffects
+	Brief     bool // see Codec.Result
+	Allowance int  // bytes of values that the results may have
+
+	// Patient keeps a Window without effects waiting for a leader after Abandon.
+	Patient bool
+
+	answer  []byte
+	results Codec // the rest of answer
+	failure store.Status
+	ticket  *Ticket
+	first   func(*store.Request, *store.Result)
+}
+
+// keptBytes is the largest buffer that a Window reuses. A Router copies those, and shares larger ones.
+const keptBytes = 16 << 10
+
+// Reset empties w.
+func (w *Window) Reset() {
+	*w = Window{Requests: Codec{Data: kept(w.Requests.Data)}, answer: kept(w.answer), first: w.first}
+}
+
+func kept(b []byte) []byte {
+	if cap(b) > keptBytes {
+		return nil
+	}
+	return b[:0]
+}
+
+// Add appends a copy of req.
+func (w *Window) Add(req *store.Request) {
+	w.Requests.Request(req)
+	w.Count++
+	w.Effects = w.Effects || HasEffects(req)
+}
+
+// Deliver completes t with the encoded results, or else with the status NoLeader or Unsettled.
+// Ticket.Collect returns the first result. w keeps answer if owned is set, and otherwise copies it.
+func (w *Window) Deliver(t *Ticket, answer []byte, owned bool, failure store.Status) {
+	if !owned {
+		answer = append(w.answer[:0], answer...)
+	}
+	if w.first == nil {
+		w.first = func(req *store.Request, res *store.Result) {
+			w.results = Decoder(w.answer)
+			w.Next(req, res)
+		}
+	}
+	w.answer, w.failure, w.ticket = answer, failure, t
+	t.Deliver(w.first)
+}
+
+// Left returns the size of the results that Next has yet to return, in bytes.
+func (w *Window) Left() int { return len(w.results.Data) }
+
+// Next sets res to the result of req, which is the next request of w. If its value did not fit in
+// the allowance, the status is one to try Again, and Ticket.Need has the size.
+func (w *Window) Next(req *store.Request, res *store.Result) {
+	w.ticket.Need, res.Position = 0, Confirmed
+	if w.failure != store.OK {
+		res.Outcome, res.Position = store.Outcome{Status: w.failure}, 0
+		return
+	}
+	w.results.Result(req, res, w.Brief)
+	switch res.Moved = len(req.Value) + len(res.Value); {
+	case w.results.Bad:
+		res.Outcome = store.Outcome{Status: Unsettled}
+	case res.Status == store.NoRoom:
+		res.Status, w.ticket.Need = store.LogBusy, res.ValueLen
+		if req.Lock != nil {
+			req.Lock.Waits = false
+		}
+	case !w.Brief:
+		Resolve(req, res.Now)
+	}
+}
+
+// Origin is the time from which a TTL counts in a request for a Router. The leader replaces it by
+// its own clock, so that the clock of the client's node does not matter.
+const Origin = math.MinInt64 / 2
+
+// Resolve makes the times in req that count from Origin count from now.
+func Resolve(req *store.Request, now int64) {
+	for _, t := range [...]*int64{&req.Expiry, &req.VivifyExpiry, &req.RecacheAt} {
+		if *t < 0 {
+			*t += now - Origin
+		}
+	}
+	if req.Tx != nil {
+		for i := range req.Tx.Requests {
+			Resolve(&req.Tx.Requests[i], now)
+		}
+	}
+}

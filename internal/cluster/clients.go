@@ -1,0 +1,113 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"net"
+	"time"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/relay"
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/route"
+	"weensydb/internal/engine"
+	"weensydb/internal/handover"
+	"weensydb/internal/rawsock"
+	"weensydb/server"
+)
+
+// Front returns what routes the node's clients.
+func (n *Node) Front() *relay.Front { return n.front }
+
+// ServerConfig returns the limits on connections and requests, which apply in any role.
+func (n *Node) ServerConfig() *server.Config { return &n.config.Server }
+
+// Survey describes every member. It works without a quorum.
+func (n *Node) Survey(ctx context.Context) Status { return n.survey(ctx) }
+
+// startRouter creates the Router and the Server, which last as long as the node.
+func (n *Node) startRouter() {
+	c := &n.config
+	n.router = route.New(route.Config{
+		Node: n.identity.Node, Timeout: c.ElectionTimeout, MaxItemSize: int(c.Engine.MaxItemSize),
+		Users: c.Server.Guard.HasUsers(), ClientCA: c.Server.Guard.HasClientCA(),
+		Dial: func(ctx context.Context, id uint64) (net.Conn, error) {
+			conn, err := n.transport.DialChannel(ctx, id)
+			return tune(conn), err
+		},
+		Commit: n.commit.Load, Entries: n.notedEntries, Force: n.replica.Rounds().Force,
+		Limit: int((c.Engine.Memory - engine.ItemsMemory(c.Engine.Memory, c.Engine.MaxItemSize)) / channelShare),
+		Clock: c.Engine.Now, Logger: n.logger,
+	})
+	config := c.Server
+	config.Backend = n.router
+	n.server = server.New(config)
+}
+
+const (
+	// A channel may hold 1/channelShare of the memory for connection buffers, in addition to that.
+	channelShare = 4
+
+	// channelUnsent is how many bytes of a channel may wait in the kernel, ahead of a heartbeat.
+	channelUnsent = 128 << 10
+)
+
+// tune prepares the connection of a channel, which may be nil.
+func tune(c net.Conn) net.Conn {
+	if socket := handover.SocketOf(c); socket != nil {
+		rawsock.LimitUnsent(socket.Conn, channelUnsent)
+		socket.Conn = rawsock.Wrap(socket.Conn)
+	}
+	return c
+}
+
+// notedEntries implements route.SenderConfig.Entries.
+func (n *Node) notedEntries(from uint64) (noted []route.Entry) {
+	first, _ := n.storage.FirstIndex()
+	entries, _ := n.storage.Entries(max(from, first), n.commit.Load()+1, 4*group.RoundBytes) // after an error it is asked again
+	for _, e := range entries {
+		noted = append(noted, route.NewEntry(e))
+	}
+	return noted
+}
+
+// setRoute directs clients. It runs within a step. Before group.RoutingVersion, only a leader has sessions,
+// and they end with its term.
+func (n *Node) setRoute(status replica.Status, version int) {
+	routes := version >= group.RoutingVersion
+	if routes && n.version == group.FirstVersion {
+		go n.server.DismissRelayed()
+	}
+	n.version = version
+
+	var front relay.Route
+	var wait time.Duration
+	leader := status.Leader
+	if routes || status.Serving {
+		front.Local, wait = n.server, n.leaderWait()
+	}
+	if !routes && leader != n.identity.Node {
+		front.Leader, leader = leader, 0
+	}
+	if n.draining {
+		wait = 0
+	}
+	n.router.SetWait(wait)
+	n.router.SetLeader(leader, status.Term)
+	n.front.SetRoute(front)
+}
+
+// stopClients closes the listeners, and each connection between two requests, until ctx ends.
+func (n *Node) stopClients(ctx context.Context) error {
+	n.mu.Lock()
+	n.draining = true
+	n.router.SetWait(0)
+	n.mu.Unlock()
+	if n.Err() != nil && !errors.Is(n.Err(), ErrRemoved) {
+		n.server.Abort()
+	}
+	relays := make(chan error, 1)
+	go func() { relays <- n.front.Shutdown(ctx) }()
+	_ = n.server.Resign(ctx) // it logs the connections that it had to cut
+	return <-relays
+}

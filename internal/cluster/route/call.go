@@ -1,0 +1,134 @@
+package route
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"sync"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/watch"
+)
+
+// A call is a message other than a window. All are safe to repeat.
+type call struct {
+	kind   callType
+	query  []byte // see encodeQuery
+	stream uint64 // chosen by the Router
+	opened bool   // it has pulled from this stream before
+
+	watch              watch.Request
+	withBytes, unsized bool // see backend.Transfer
+}
+
+type callType uint8
+
+const (
+	queryCall    callType = iota // answered with a query
+	positionCall                 // answered with a piece
+	watchCall                    // answered with the next pieces of a stream, or none if the leader does not know it
+	snapshotCall                 // likewise
+	closeCall                    // ends a stream
+)
+
+func (q *call) code(c *backend.Codec) {
+	backend.Number(c, &q.kind)
+	c.Bytes(&q.query)
+	backend.Number(c, &q.stream)
+	c.Flags(&q.opened, &q.watch.Exact, &q.watch.Resume, &q.withBytes, &q.unsized)
+	c.Bytes(&q.watch.Key)
+	backend.Number(c, &q.watch.After)
+	c.String(&q.watch.Identity)
+}
+
+// start sends q. done gets nil if there was no leader.
+func (r *Router) start(q *call, done func(answer []byte)) *Flight {
+	var c backend.Codec
+	q.code(&c)
+	return r.sender.Call(c.Data, done)
+}
+
+// exchange sends q and waits for the answer.
+func (r *Router) exchange(ctx context.Context, q *call) ([]byte, error) {
+	answers := make(chan []byte, 1)
+	f := r.start(q, func(answer []byte) { answers <- answer })
+	select {
+	case answer := <-answers:
+		if answer == nil {
+			return nil, watch.ErrStopped
+		}
+		return answer, nil
+	case <-ctx.Done():
+		r.sender.Abandon(f)
+		return nil, ctx.Err()
+	}
+}
+
+// A failure is an error as it travels.
+type failure struct {
+	Kind int // 1 plus an index of failureKinds, or 0 for no error
+	Text string
+}
+
+// failureKinds are the errors that front ends tell apart. The first stands for all others.
+var failureKinds = [...]error{watch.ErrStopped, watch.ErrOtherDatabase, watch.ErrCompacted, watch.ErrSlow, errors.ErrUnsupported, backend.ErrOtherOrder}
+
+func failureOf(err error) failure {
+	if err == nil {
+		return failure{}
+	}
+	for i, kind := range failureKinds {
+		if errors.Is(err, kind) {
+			return failure{i + 1, err.Error()}
+		}
+	}
+	return failure{1, err.Error()}
+}
+
+func (f failure) err() error {
+	if f.Kind == 0 {
+		return nil
+	}
+	return f
+}
+
+func (f failure) Error() string { return f.Text }
+func (f failure) Unwrap() error { return failureKinds[uint(f.Kind-1)%uint(len(failureKinds))] }
+
+// A callServer answers the calls of one channel, each on a goroutine.
+type callServer struct {
+	router  *Router
+	service *service
+	channel *Channel
+	life    context.Context // ends with the channel
+	end     context.CancelFunc
+
+	mu      sync.Mutex
+	streams map[uint64]*stream
+}
+
+func newCallServer(r *Router, s *service, ch *Channel) *callServer {
+	c := &callServer{router: r, service: s, channel: ch, streams: map[uint64]*stream{}}
+	c.life, c.end = context.WithCancel(s.users.Life)
+	return c
+}
+
+// serve does not block. Its caller is one of the service's users.
+func (s *callServer) serve(number uint64, body []byte) {
+	var q call
+	c := backend.Decoder(bytes.Clone(body))
+	engine := s.service.term.Engine
+	switch q.code(&c); {
+	case c.Bad || q.kind > closeCall:
+		s.channel.End()
+	case q.kind == queryCall:
+		s.router.spawn(func() { s.query(number, q.query) })
+	case q.kind == positionCall:
+		s.router.spawn(func() {
+			position, err := engine.Position(s.life)
+			s.reply(number, []piece{{Event: watch.Event{Position: position}, failure: failureOf(err)}})
+		})
+	default:
+		s.pull(number, &q)
+	}
+}

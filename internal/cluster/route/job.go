@@ -1,0 +1,294 @@
+package route
+
+import (
+	"sync"
+
+	"weensydb/internal/auth"
+	"weensydb/internal/backend"
+	"weensydb/store"
+)
+
+// A job is a window on the leader, from its arrival until its answer is sent.
+type job struct {
+	channel *Channel
+	number  uint64
+	head    head
+	in      backend.Codec // the requests after req
+	out     backend.Codec // the answer so far
+	count   int           // of results in out
+	round   uint64        // that the answer waits for
+	lacked  int           // the size of the value that room has refused
+
+	waited bool // it is in Channel.parked
+	purges bool // it waits between two steps of a purge
+
+	// Guarded by Leader.mu:
+	cancel    func() // of the wait in progress
+	halves    int    // how many of park and wake have been called for that wait
+	abandoned bool
+
+	*workspace // until the last request has been executed
+}
+
+// A workspace is the reusable memory of a job.
+type workspace struct {
+	job    *job
+	req    store.Request
+	res    store.Result
+	ticket backend.Ticket
+	input  []byte
+	value  []byte
+	keys   [32][]byte
+	ahead  int // requests whose keys are prefetched
+}
+
+var workspaces = sync.Pool{New: func() any {
+	w := new(workspace)
+	w.res.Room = func(n int) []byte { return w.job.room(n) }
+	w.ticket.SetWake(func() { w.job.wake() })
+	return w
+}}
+
+// jobs have an empty answer buffer.
+var jobs = sync.Pool{New: func() any { return new(job) }}
+
+const (
+	// smallWindow is the size of a window, or of its answer, that a crowded channel still accepts, in bytes.
+	// The connection limit of the other node bounds their number.
+	smallWindow = 4 << 10
+
+	// keptBytes is the largest buffer that is reused.
+	keptBytes = 16 << 10
+)
+
+// begin executes a window. It may keep in if owned is set.
+func (ch *Channel) begin(number uint64, in backend.Codec, owned bool) {
+	l, j := ch.leader, jobs.Get().(*job)
+	if j.head.code(&in); in.Bad || len(in.Data) == 0 {
+		ch.End()
+		return
+	}
+	if len(in.Data) > smallWindow && ch.Crowded() {
+		ch.link.Send(appendMessage(nil, refusalKind, number), nil)
+		return
+	}
+	l.mu.Lock()
+	if l.resigning || ch.ended && l.config.Without != NoEnd {
+		l.mu.Unlock()
+		return
+	}
+	if ch.running++; j.head.effects && l.config.Without != LateMark {
+		ch.mark = max(ch.mark, number)
+	}
+	l.mu.Unlock()
+
+	w := workspaces.Get().(*workspace)
+	if !owned {
+		w.input = append(w.input[:0], in.Data...)
+		in.Data = w.input
+	}
+	j.channel, j.number, j.in, j.workspace = ch, number, in, w
+	j.out.Data = appendMessage(j.out.Data, answerKind, number)
+	w.job, w.ahead, w.res.Allowed, w.ticket.Impatient, w.ticket.Grant = j, 0, ch.allowed, j.head.impatient, nil
+	if len(j.head.prefixes) > 0 {
+		w.ticket.Grant = &auth.Grant{Prefixes: j.head.prefixes}
+	}
+	if l.config.Without == LeaseOnArrival && ch.valid() {
+		w.res.Allowed = nil
+	}
+	if j.decode(l.config.Engine.Now()) {
+		j.executeFirst()
+	} else {
+		j.finish(invalidKind)
+	}
+}
+
+// decode makes the next request req, and reports whether it is valid.
+func (j *job) decode(now int64) bool {
+	req := &j.req
+	*req = store.Request{}
+	if j.in.Request(req); j.in.Bad || !j.head.effects && backend.HasEffects(req) {
+		return false
+	}
+	req.Now = now
+	backend.Resolve(req, now)
+	if req.Lock != nil && req.Lock.Wait > 0 {
+		req.Lock.Wait = max(1, req.Lock.Wait-j.head.waited)
+	}
+	return true
+}
+
+// room is store.Result.Room.
+func (j *job) room(n int) []byte {
+	if j.lacked = n; n > j.head.allowance || len(j.out.Data)+n > smallWindow && j.channel.Crowded() {
+		return nil
+	}
+	if cap(j.value) < n || j.value == nil {
+		j.value = make([]byte, 0, n)
+	}
+	return j.value[:0]
+}
+
+// executeFirst executes the first request, which may wait, and then the others.
+func (j *job) executeFirst() {
+	engine := j.channel.leader.config.Engine
+	j.ticket.Reset()
+	switch done := engine.Execute(&j.req, &j.res, &j.ticket); {
+	case !done:
+		j.park()
+	case j.res.Status == store.OK && j.req.Lock != nil && j.req.Lock.Purge != nil && !j.req.Lock.Purge.Done:
+		j.purges = true // its state cannot travel, so it continues here, a step per round
+		engine.WhenStable(j.res.Position, j.ticket.Complete)
+		j.park()
+	default:
+		j.executeRest()
+	}
+}
+
+// park lets the job wait for its ticket.
+func (j *job) park() {
+	ch, l := j.channel, j.channel.leader
+	ch.held.Add(j.size())
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	j.cancel, j.waited, ch.parked[j.number] = j.ticket.Cancel, true, j
+	if !j.meetLocked() && (j.abandoned || l.resigning || ch.ended) {
+		l.cancelLocked(j)
+	}
+}
+
+// meetLocked makes the job ready, and reports that, when it is both parked and woken, in either order.
+func (j *job) meetLocked() bool {
+	l := j.channel.leader
+	if j.halves++; j.halves < 2 {
+		return false
+	}
+	j.halves, l.ready = 0, append(l.ready, j)
+	l.config.Wake()
+	return true
+}
+
+// size returns the bytes that count against the limit while the job waits.
+func (j *job) size() int64 {
+	n := len(j.req.Value) + len(j.req.Old) + len(j.in.Data)
+	if tx := j.req.Tx; tx != nil {
+		for i := range tx.Requests {
+			n += len(tx.Requests[i].Key) + len(tx.Requests[i].Value)
+		}
+	}
+	return int64(n)
+}
+
+func (j *job) wake() {
+	l := j.channel.leader
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	j.meetLocked()
+}
+
+// resume continues after a wait.
+func (j *job) resume() {
+	ch, l := j.channel, j.channel.leader
+	ch.held.Add(-j.size())
+	l.mu.Lock()
+	stopping, abandoned, cancel, purges := l.resigning || l.closed, j.abandoned, j.cancel, j.purges
+	j.cancel, j.purges = nil, false
+	l.mu.Unlock()
+	j.ticket.Collect(&j.req, &j.res)
+	switch again := j.res.Status.Again(); {
+	case (again || purges) && !stopping:
+		j.executeFirst()
+	case again && cancel != nil:
+		cancel() // it may have been given the turn for a key
+		fallthrough
+	case again, stopping && !abandoned && backend.WaitedInVain(&j.req, &j.res):
+		j.round = j.res.Position
+		j.finish(refusalKind)
+	default:
+		j.executeRest()
+	}
+}
+
+// executeRest takes the result of the first request, and executes the others as long as none has to wait.
+func (j *job) executeRest() {
+	engine, req, res := j.channel.leader.config.Engine, &j.req, &j.res
+	for j.keepResult() && len(j.in.Data) > 0 && j.count < backend.MaxWindow {
+		j.prefetch()
+		if !j.decode(req.Now) || req.Op > store.Touch {
+			break
+		}
+		engine.Execute(req, res, nil)
+	}
+	if j.count == 0 {
+		j.finish(refusalKind)
+	} else {
+		j.finish(answerKind)
+	}
+}
+
+// keepResult adds the result of req to the answer, unless req was not executed and the next window
+// can try again. It reports whether the next request may follow.
+func (j *job) keepResult() bool {
+	req, res := &j.req, &j.res
+	switch {
+	case res.Status == store.NoRoom && j.lacked > j.head.allowance:
+		res.Outcome, res.Position = store.Outcome{Status: store.NoRoom, ValueLen: j.lacked}, 0
+	case res.Status == store.NoRoom, res.Status == store.LogFailed, res.Status.Again():
+		return false
+	case req.Lock != nil:
+		req.Lock.Answer.Waited += j.head.waited
+	}
+	j.out.Result(req, res, j.head.brief)
+	j.count, j.round, j.head.allowance = j.count+1, max(j.round, res.Position), j.head.allowance-len(res.Value)
+	return res.Status == store.OK || backend.StatusOf(req, res.Status).Stage == backend.Executed
+}
+
+// prefetch prefetches the keys of the next requests, unless that was done.
+func (j *job) prefetch() {
+	if j.ahead == 0 {
+		var req store.Request
+		for in := j.in; len(in.Data) > 0 && j.ahead < len(j.keys); j.ahead++ {
+			in.Request(&req)
+			j.keys[j.ahead] = req.Key
+		}
+		j.channel.leader.config.Engine.Prefetch(j.keys[:j.ahead])
+		clear(j.keys[:j.ahead])
+	}
+	j.ahead--
+}
+
+// finish passes the answer, or a message of another kind, to the channel.
+func (j *job) finish(k kind) {
+	ch, l, w := j.channel, j.channel.leader, j.workspace
+	if k != answerKind {
+		j.out.Data = appendMessage(j.out.Data[:0], k, j.number)
+	}
+	if j.waited || l.config.Without == LateMark {
+		l.mu.Lock()
+		if delete(ch.parked, j.number); l.config.Without == LateMark {
+			ch.mark = max(ch.mark, j.number)
+		}
+		l.mu.Unlock()
+	}
+	if !j.waited { // or a queue may still know the request by its address
+		w.job, w.req, w.res.Outcome, w.res.Allowed = nil, store.Request{}, store.Outcome{}, nil
+		w.input, w.value = kept(w.input), kept(w.value)
+		workspaces.Put(w)
+	}
+	j.workspace, j.in = nil, backend.Codec{}
+	ch.answer(j, 1)
+}
+
+func kept(b []byte) []byte {
+	if cap(b) > keptBytes {
+		return nil
+	}
+	return b[:0]
+}
+
+// send sends the answer, and ends the job.
+func (j *job) send(link Link) {
+	link.Send(nil, j.out.Data)
+	*j = job{out: backend.Codec{Data: kept(j.out.Data)}}
+	jobs.Put(j)
+}

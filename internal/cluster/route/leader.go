@@ -1,0 +1,333 @@
+package route
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weensydb/internal/backend"
+	"weensydb/store"
+)
+
+// An Engine is the part of a backend.Backend that executes windows. Its barriers are rounds.
+type Engine interface {
+	Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool
+	Prefetch(keys [][]byte)
+	Now() int64
+	WhenStable(round uint64, wake func())
+}
+
+// LeaderConfig configures a Leader. No function blocks or calls the Leader.
+type LeaderConfig struct {
+	Engine    Engine
+	Completed func() uint64 // see backend.Term
+	Force     func()        // makes the open round an entry
+	NextID    func() ID     // never repeats
+
+	Now   func() time.Duration // a monotonic clock
+	Wake  func()               // asks for a call of Advance
+	Limit int                  // bytes that a channel may hold before large windows and values are refused
+
+	Without Flaw
+}
+
+// A Leader is the end of all channels on a node that leads, from when it admits requests until it
+// resigns or is deposed. It is safe for concurrent use.
+type Leader struct {
+	config LeaderConfig
+
+	mu        sync.Mutex // guards the rest, the channels and the parked jobs; never held across a call of the Engine
+	channels  []*Channel // until their end is in an entry
+	ready     []*job     // whose wait has ended
+	cancels   []func()   // of waits, for Advance to call
+	resigning bool
+	closed    bool
+}
+
+// A Channel is a Leader's end of one.
+type Channel struct {
+	leader  *Leader
+	id      ID
+	link    Link // nil if the Channel only stands for the end of an earlier one
+	lease   time.Duration
+	until   atomic.Int64 // the end of the lease
+	expired atomic.Bool  // for good; also set when it ends
+	allowed func() bool  // the method valid
+
+	ended       bool
+	mark, noted uint64
+	running     int             // jobs that are executing or waiting
+	parked      map[uint64]*job // by number
+	answers     []*job          // waiting for their round
+	awaited     uint64          // the round at whose end release is called, or 0
+	held        atomic.Int64    // bytes in parked jobs and answers
+}
+
+// NewLeader returns a Leader without channels.
+func NewLeader(c LeaderConfig) *Leader { return &Leader{config: c} }
+
+// Open ends the channels that h has lost, and opens one on link. If the Leader has resigned, it closes
+// link instead and returns nil.
+func (l *Leader) Open(link Link, h Hello, lease time.Duration) *Channel {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.resigning || l.closed {
+		link.Close(nil)
+		return nil
+	}
+	ch := &Channel{leader: l, id: l.config.NextID(), link: link, lease: lease, parked: map[uint64]*job{}}
+	ch.allowed = ch.valid
+	ch.until.Store(int64(l.config.Now() + lease))
+	for _, id := range h.Lost {
+		if i := slices.IndexFunc(l.channels, func(old *Channel) bool { return old.id == id }); i >= 0 {
+			l.channels[i].endLocked()
+		} else if id.Term == ch.id.Term { // the Sender may have missed the first note of its end
+			l.channels = append(l.channels, &Channel{leader: l, id: id, ended: true})
+			l.config.Force()
+		}
+	}
+	l.channels = append(l.channels, ch)
+	link.Send((&Welcome{ID: ch.id, Lease: lease}).message(), nil)
+	return ch
+}
+
+// valid reports whether the channel may execute requests.
+func (ch *Channel) valid() bool {
+	c := &ch.leader.config
+	if ch.lease > 0 && c.Now() > time.Duration(ch.until.Load()) && c.Without != NoLease {
+		ch.expired.Store(true)
+	}
+	return !ch.expired.Load()
+}
+
+// Receive handles a message. If that is a call, it returns its number and body, for Reply.
+func (ch *Channel) Receive(message []byte) (number uint64, call []byte) {
+	l := ch.leader
+	switch k, number, rest := parseMessage(message); k {
+	case windowKind:
+		ch.begin(number, rest, len(message) > frameSize)
+	case callKind:
+		return number, rest.Data
+	case echoKind:
+		if sent := time.Duration(number); sent <= l.config.Now() && ch.valid() {
+			ch.until.Store(max(ch.until.Load(), int64(sent+ch.lease)))
+		}
+	case cancelKind:
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if j := ch.parked[number]; j != nil {
+			j.abandoned = true
+			l.cancelLocked(j)
+		}
+	default:
+		ch.End()
+	}
+	return 0, nil
+}
+
+// Reply answers a call when a round has completed, or at once if that is 0.
+func (ch *Channel) Reply(number uint64, body []byte, round uint64) {
+	ch.answer(&job{out: backend.Codec{Data: append(appendMessage(nil, answerKind, number), body...)}, round: round}, 0)
+}
+
+// Crowded reports whether the channel holds as much memory as it may.
+func (ch *Channel) Crowded() bool {
+	return int(ch.held.Load())+ch.link.Backlog() >= ch.leader.config.Limit
+}
+
+// answer sends the answer of j when its round has completed. ran is 1 if j counts as running.
+func (ch *Channel) answer(j *job, ran int) {
+	l, valid := ch.leader, ch.valid()
+	l.mu.Lock()
+	ch.running -= ran
+	awaits := j.round > ch.awaited
+	switch {
+	case !valid:
+		ch.endLocked()
+		awaits = false
+	case j.round == 0 || l.config.Without == EarlyAnswer:
+		j.send(ch.link)
+		awaits = false
+	default:
+		ch.answers, ch.awaited = append(ch.answers, j), max(ch.awaited, j.round)
+		ch.held.Add(int64(len(j.out.Data)))
+	}
+	round := ch.awaited
+	l.checkDrainedLocked()
+	l.mu.Unlock()
+	if awaits {
+		l.config.Engine.WhenStable(round, ch.release)
+	}
+}
+
+// release sends the answers whose round has completed.
+func (ch *Channel) release() {
+	l := ch.leader
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	completed := l.config.Completed()
+	ch.answers = slices.DeleteFunc(ch.answers, func(j *job) bool {
+		if j.round > completed {
+			return false
+		}
+		ch.held.Add(-int64(len(j.out.Data)))
+		j.send(ch.link)
+		return true
+	})
+	if ch.awaited <= completed {
+		ch.awaited = 0
+	}
+	l.checkDrainedLocked()
+}
+
+// End ends the channel and its waits.
+func (ch *Channel) End() {
+	ch.leader.mu.Lock()
+	defer ch.leader.mu.Unlock()
+	ch.endLocked()
+}
+
+func (ch *Channel) endLocked() {
+	if ch.ended {
+		return
+	}
+	l := ch.leader
+	if ch.ended, ch.answers = true, nil; l.config.Without != NoEnd {
+		ch.expired.Store(true)
+		ch.cancelAllLocked()
+	}
+	if ch.link.Close(nil); !l.closed {
+		l.config.Force()
+	}
+}
+
+func (ch *Channel) cancelAllLocked() {
+	for _, number := range slices.Sorted(maps.Keys(ch.parked)) {
+		ch.leader.cancelLocked(ch.parked[number])
+	}
+}
+
+func (l *Leader) cancelLocked(j *job) {
+	if j.cancel != nil {
+		l.cancels = append(l.cancels, j.cancel)
+		l.config.Wake()
+	}
+}
+
+// Tick sends heartbeats, and ends the channels whose lease has expired. It is called several times per lease.
+func (l *Leader) Tick() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	heartbeat := appendMessage(nil, heartbeatKind, uint64(l.config.Now()))
+	for _, ch := range l.channels {
+		if !ch.ended && ch.valid() {
+			ch.link.Urgent(heartbeat)
+		} else {
+			ch.endLocked()
+		}
+	}
+}
+
+// Advance cancels waits and continues the windows whose wait has ended. It reports whether the Leader
+// is closed, by Close or because it has resigned.
+func (l *Leader) Advance() (closed bool) {
+	l.mu.Lock()
+	ready, cancels := l.ready, l.cancels
+	l.ready, l.cancels = nil, nil
+	if l.resigning && l.drainedLocked() {
+		l.closeLocked(appendMessage(nil, goodbyeKind, 0))
+	}
+	closed = l.closed
+	l.mu.Unlock()
+	for _, cancel := range cancels {
+		cancel()
+	}
+	for _, j := range ready {
+		j.resume()
+	}
+	return closed
+}
+
+// Resign ignores further windows and cancels all waits. When every window has been answered, Advance
+// closes the channels.
+func (l *Leader) Resign() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.resigning = true
+	for _, ch := range l.channels {
+		ch.cancelAllLocked()
+	}
+	l.config.Wake()
+}
+
+// drainedLocked reports whether nothing is unanswered, and the log will have the mark of every channel
+// that has lost answers.
+func (l *Leader) drainedLocked() bool {
+	return l.config.Without == HastyTransfer ||
+		!slices.ContainsFunc(l.channels, func(ch *Channel) bool { return ch.running > 0 || len(ch.answers) > 0 || ch.ended })
+}
+
+func (l *Leader) checkDrainedLocked() {
+	if l.resigning {
+		l.config.Wake()
+	}
+}
+
+// Close ends all channels, when no entry will be proposed any more. The next Advance cancels their waits.
+func (l *Leader) Close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.closeLocked(nil)
+	l.config.Wake()
+}
+
+func (l *Leader) closeLocked(last []byte) {
+	l.closed = true
+	for _, ch := range l.channels {
+		if !ch.ended {
+			ch.link.Close(last)
+			ch.endLocked()
+		}
+	}
+	l.channels = nil
+}
+
+// Limits of the answers in the log, in bytes. Without its answer, a window has an unknown outcome
+// if the leader crashes.
+const (
+	maxNote  = 4 << 10
+	maxNotes = 256 << 10
+)
+
+// Notes appends the notes of a round to its entry, after the round was sealed. Each is the sequence number
+// of a channel and a message, as in backend.Codec. room limits the bytes of answers.
+func (l *Leader) Notes(entry []byte, round uint64, room int) []byte {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c, end := backend.Codec{Data: entry}, len(entry)+min(room, maxNotes)
+	var space [16]byte
+	l.channels = slices.DeleteFunc(l.channels, func(ch *Channel) bool {
+		note := func(message []byte) {
+			backend.Number(&c, &ch.id.Sequence)
+			c.Bytes(&message)
+		}
+		if ch.mark > ch.noted {
+			note(appendMessage(space[:0], markKind, ch.mark))
+			ch.noted = ch.mark
+		}
+		for _, j := range ch.answers {
+			due := j.round <= round || l.config.Without == EarlyNote
+			if n := len(j.out.Data); j.head.effects && due && n <= maxNote && len(c.Data)+n <= end {
+				note(j.out.Data)
+			}
+		}
+		if ch.ended {
+			note(appendMessage(space[:0], endKind, 0))
+		}
+		return ch.ended
+	})
+	l.checkDrainedLocked()
+	return c.Data
+}

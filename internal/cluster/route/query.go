@@ -1,0 +1,127 @@
+package route
+
+import (
+	"bytes"
+	"encoding/gob"
+
+	"weensydb/internal/backend"
+	"weensydb/store"
+)
+
+// A query is a backend.Query as it travels. It is encoded with gob, so that a release can add statistics.
+type query struct {
+	Query   backend.Query // without Err and Cursor
+	Failure failure
+
+	Prefix   string // of the Cursor, like the rest
+	KeysOnly bool
+	Place    uint32
+	Page     []store.Copied
+	Held     []string // a key of its Holder
+}
+
+func encodeQuery(q *backend.Query) []byte {
+	c := &q.Cursor
+	sent := query{Query: *q, Failure: failureOf(q.Err), Prefix: c.Prefix, KeysOnly: c.KeysOnly, Place: c.Place(), Page: c.Page}
+	if sent.Query.Err, sent.Query.Cursor = nil, (store.Cursor{}); c.Holder != nil {
+		sent.Held = c.Holder.Keys[:1]
+	}
+	var b bytes.Buffer
+	gob.NewEncoder(&b).Encode(&sent) // it has only numbers and strings
+	return b.Bytes()
+}
+
+func decodeQuery(b []byte, q *backend.Query) bool {
+	var got query
+	if gob.NewDecoder(bytes.NewReader(b)).Decode(&got) != nil || got.Place > store.EndPlace || uint(got.Query.Bucket) >= store.Buckets {
+		return false
+	}
+	*q = got.Query
+	q.Err, q.Cursor = got.Failure.err(), store.Cursor{Prefix: got.Prefix, KeysOnly: got.KeysOnly, Page: got.Page}
+	if q.Cursor.Seek(got.Place); len(got.Held) > 0 {
+		q.Cursor.Holder = &store.Prepared{Holding: store.Holding{Keys: got.Held}}
+	}
+	return true
+}
+
+// Query implements backend.Backend.
+func (r *Router) Query(q *backend.Query, t *backend.Ticket) bool {
+	question := backend.Query{
+		Kind: q.Kind, Range: q.Range, MaxWaiters: q.MaxWaiters, Bucket: q.Bucket, Lengths: q.Lengths, Cursor: q.Cursor, Memory: q.Memory, Order: q.Order,
+	}
+	question.Cursor.Page, question.Cursor.Holder = nil, nil
+	f := r.start(&call{kind: queryCall, query: encodeQuery(&question)}, func(answer []byte) {
+		go func() { // decoding would delay the answers behind this one
+			if !decodeQuery(answer, q) {
+				q.Err = backend.ErrNoLeader
+			}
+			q.Barrier = 0
+			t.Complete()
+		}()
+	})
+	t.Cancel = func() { r.sender.Abandon(f) }
+	return false
+}
+
+// A listing continues on the leader until it has pageBytes or has examined pageItems, because each
+// page costs a round.
+const (
+	pageBytes = 32 << 10
+	pageItems = 1 << 16
+)
+
+func (s *callServer) query(number uint64, body []byte) {
+	var q backend.Query
+	if !decodeQuery(body, &q) {
+		s.channel.End()
+		return
+	}
+	if !s.awaitRoom() || !s.service.users.Enter() {
+		return
+	}
+	switch engine := s.service.term.Engine; q.Kind {
+	case backend.Scan:
+		scanBuckets(engine, &q)
+	case backend.Page:
+		readPages(engine, &q)
+	default:
+		engine.Query(&q, nil)
+	}
+	s.service.users.Leave()
+	s.channel.Reply(number, encodeQuery(&q), q.Barrier)
+}
+
+// entryBytes is roughly what a listed item takes beyond its key and value.
+const entryBytes = 64
+
+func scanBuckets(engine backend.Backend, q *backend.Query) {
+	var entries []backend.Entry
+	size, examined := 0, 0
+	for ; ; q.Bucket++ {
+		engine.Query(q, nil)
+		for _, e := range q.Entries {
+			e.Key = bytes.Clone(e.Key)
+			entries, size = append(entries, e), size+entryBytes+len(e.Key)
+		}
+		if examined += q.Examined; q.Err != nil || size >= pageBytes || examined >= pageItems || q.Bucket == store.Buckets-1 {
+			q.Entries, q.Examined = entries, examined
+			return
+		}
+	}
+}
+
+func readPages(engine backend.Backend, q *backend.Query) {
+	const cursorStep = 256 // items
+	var page []store.Copied
+	size, more := 0, false
+	for range pageItems / cursorStep {
+		engine.Query(q, nil)
+		for _, it := range q.Cursor.Page {
+			page, size = append(page, it), size+entryBytes+len(it.Key)+len(it.Value)
+		}
+		if more = more || q.More; q.Err != nil || !q.More || size >= pageBytes || q.Cursor.Holder != nil {
+			break
+		}
+	}
+	q.Cursor.Page, q.More = page, more
+}

@@ -1,0 +1,296 @@
+package route
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/handover"
+	"weensydb/internal/textio"
+	"weensydb/store"
+)
+
+// Config configures a Router.
+type Config struct {
+	Node        uint64
+	Timeout     time.Duration // the election timeout, and so the lease of a channel
+	MaxItemSize int
+	Users       bool // this node has users
+	ClientCA    bool // it requires client certificates
+
+	// Dial opens a connection to the Accept of another node.
+	Dial func(ctx context.Context, node uint64) (net.Conn, error)
+
+	Commit  func() uint64 // see SenderConfig
+	Entries func(from uint64) []Entry
+	Force   func() // see LeaderConfig
+	Limit   int
+
+	Clock  func() time.Time
+	Logger *slog.Logger
+}
+
+// A Router is the backend.Router of a node. It is safe for concurrent use.
+type Router struct {
+	config Config
+	began  time.Time
+	sender *Sender
+	wakeup chan struct{} // holds one token, for the Sender
+	redial chan struct{} // likewise, for connect
+
+	term     atomic.Pointer[backend.Term]
+	service  atomic.Pointer[service] // from Lead until the next, since an entry may still need its notes
+	channels atomic.Uint64           // that were accepted
+	streams  atomic.Uint64           // that were opened
+
+	life    context.Context
+	end     context.CancelFunc
+	running sync.WaitGroup // added to under mu, and only until life ends
+
+	mu      sync.Mutex // guards the rest
+	target  target
+	changed context.Context // ends when target is replaced, or this node begins to lead
+	change  context.CancelFunc
+	refusal string // of the last attempt to connect
+}
+
+// A target is the leader of a term. The zero value means that there is none.
+type target struct{ node, term uint64 }
+
+// New returns a Router without a leader, whose requests do not wait for one until SetWait.
+func New(c Config) *Router {
+	r := &Router{config: c, began: time.Now(), wakeup: make(chan struct{}, 1), redial: make(chan struct{}, 1)}
+	r.life, r.end = context.WithCancel(context.Background())
+	r.changed, r.change = context.WithCancel(r.life)
+	r.sender = NewSender(SenderConfig{Now: r.elapsed, Wake: func() { signal(r.wakeup) }, Commit: c.Commit, Entries: c.Entries}, 0)
+	r.running.Go(r.advance)
+	r.running.Go(r.connect)
+	return r
+}
+
+func (r *Router) elapsed() time.Duration { return time.Since(r.began) }
+
+// spawn runs f in the background, unless the Router is closed.
+func (r *Router) spawn(f func()) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.life.Err() != nil {
+		return false
+	}
+	r.running.Go(f)
+	return true
+}
+
+// Close closes all channels. The node no longer leads.
+func (r *Router) Close() {
+	r.mu.Lock()
+	r.end()
+	r.mu.Unlock()
+	r.sender.Close()
+	r.running.Wait()
+	r.sender.Close()
+}
+
+// SetWait sets how long a request waits for a leader.
+func (r *Router) SetWait(wait time.Duration) { r.sender.SetWait(wait) }
+
+// SetLeader names the node to open a channel to, or none with 0. It does not block.
+func (r *Router) SetLeader(node, term uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if t := (target{node, term}); t != r.target {
+		r.target, r.refusal = t, ""
+		r.announceLocked()
+	}
+}
+
+func (r *Router) announceLocked() {
+	r.change()
+	r.changed, r.change = context.WithCancel(r.life)
+}
+
+func (r *Router) watchTarget() (target, context.Context) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.target, r.changed
+}
+
+// NotReady returns why there is no channel to the leader of a term, or "" if there is one.
+func (r *Router) NotReady(term uint64) string {
+	if r.sender.Term() >= term {
+		return ""
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return "cannot reach the leader" + r.refusal
+}
+
+// retryPause is the time after which a refused window is sent again, and the log is searched again.
+const retryPause = 5 * time.Millisecond
+
+// advance drives the Sender.
+func (r *Router) advance() {
+	for timer := time.NewTimer(0); ; {
+		select {
+		case <-timer.C:
+		case <-r.wakeup:
+			time.Sleep(retryPause)
+		case <-r.life.Done():
+			return
+		}
+		if timer.Reset(r.config.Timeout / 10); r.sender.Advance() {
+			timer.Reset(retryPause)
+		}
+	}
+}
+
+// connect keeps a channel to the leader open.
+func (r *Router) connect() {
+	for pause := retryPause; r.life.Err() == nil; {
+		to, current := r.watchTarget()
+		var retry <-chan time.Time
+		if to.node != 0 && r.sender.Term() < to.term {
+			r.dial(current, to.node)
+			retry, pause = time.After(pause), min(2*pause, r.config.Timeout/4)
+		} else {
+			pause = retryPause
+		}
+		select {
+		case <-current.Done():
+			pause = retryPause
+		case <-retry:
+		case <-r.lostUnless(retry):
+		}
+	}
+}
+
+// lostUnless returns a channel that reports the loss of a link, unless a retry is due anyway.
+func (r *Router) lostUnless(retry <-chan time.Time) <-chan struct{} {
+	if retry != nil {
+		return nil
+	}
+	return r.redial
+}
+
+// dial makes one attempt to open a channel.
+func (r *Router) dial(ctx context.Context, node uint64) {
+	ctx, cancel := context.WithTimeout(ctx, max(2*r.config.Timeout, openTimeout))
+	defer cancel()
+	conn, err := r.dialNode(ctx, node)
+	if err != nil {
+		return // the transport reports unreachable nodes
+	}
+	l, hello := newLink(conn), r.sender.Hello()
+	hello.Users, hello.ClientCA = r.config.Users, r.config.ClientCA
+	c := backend.Codec{Data: appendMessage(nil, helloKind, 0)}
+	hello.code(&c)
+	hangUp := func() { handover.Raw(conn).Close() }
+	stop := context.AfterFunc(ctx, hangUp)
+	conn.Write(appendFrame(nil, wholeFrame, c.Data, nil)) // after a failure, the read fails too
+	_, message, _ := l.readFrame()
+	w, ok := ParseWelcome(message)
+	if w.Refusal != "" {
+		r.noteRefusal(node, textio.Line(w.Refusal))
+	}
+	if !stop() || !ok || w.Refusal != "" {
+		hangUp()
+		return
+	}
+	line := r.sender.Open(l, w)
+	serve := func() {
+		defer context.AfterFunc(r.life, hangUp)()
+		r.warn(l.serve(r.maxMessage(), line.Receive))
+		line.Lose()
+		signal(r.redial)
+	}
+	if !r.spawn(serve) {
+		hangUp()
+	}
+}
+
+func (r *Router) dialNode(ctx context.Context, node uint64) (net.Conn, error) {
+	if node != r.config.Node {
+		return r.config.Dial(ctx, node)
+	}
+	here, there := net.Pipe()
+	if !r.spawn(func() { r.accept(there, 0) }) {
+		return nil, net.ErrClosed
+	}
+	return here, nil
+}
+
+func (r *Router) noteRefusal(node uint64, text string) {
+	r.mu.Lock()
+	news := r.refusal != ": "+text
+	r.refusal = ": " + text
+	r.mu.Unlock()
+	if news {
+		r.config.Logger.Error("the leader refuses the requests of this node", "leader", node, "reason", text)
+	}
+}
+
+func (r *Router) warn(err error) {
+	if errors.Is(err, errFrame) {
+		r.config.Logger.Warn("closed a channel to another node", "error", err)
+	}
+}
+
+// maxMessage allows for the largest transaction, event or listing, in bytes.
+func (r *Router) maxMessage() int { return 8*store.MaxTransaction + 4*r.config.MaxItemSize }
+
+// Send implements backend.Router.
+func (r *Router) Send(w *backend.Window, t *backend.Ticket) { r.sender.Send(w, t, false) }
+
+// baseAllowance is what the result of a request may have without memory from its front end, in bytes.
+const baseAllowance = 8 << 10
+
+// Execute implements backend.Backend.
+func (r *Router) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
+	if t.Need > 0 && res.Room != nil && res.Room(t.Need) == nil {
+		res.Outcome, res.Position = store.Outcome{Status: store.NoRoom}, 0
+		return true
+	}
+	w := &backend.Window{Allowance: max(baseAllowance, t.Need+t.Need/8)}
+	w.Add(req)
+	waits := req.Lock != nil && req.Lock.Wait > 0
+	if req.Lock != nil {
+		req.Lock.Waits = waits
+	}
+	r.sender.Send(w, t, waits)
+	return false
+}
+
+// Abandon implements backend.Backend.
+func (r *Router) Abandon(t *backend.Ticket) {
+	if t.Cancel != nil {
+		t.Cancel()
+	}
+}
+
+// Term implements backend.Router.
+func (r *Router) Term() *backend.Term { return r.term.Load() }
+
+// Stable implements backend.Backend.
+func (r *Router) Stable() uint64 { return backend.Confirmed }
+
+// WhenStable implements backend.Backend.
+func (r *Router) WhenStable(_ uint64, wake func()) { wake() }
+
+// Now implements backend.Backend.
+func (r *Router) Now() int64 { return backend.Origin }
+
+// Clock implements backend.Router.
+func (r *Router) Clock() int64 { return r.config.Clock().UnixMilli() }
+
+// Prefetch implements backend.Backend.
+func (r *Router) Prefetch(keys [][]byte) {
+	if t := r.Term(); t != nil && t.Enter() {
+		t.Engine.Prefetch(keys)
+		t.Leave()
+	}
+}

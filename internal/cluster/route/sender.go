@@ -1,0 +1,350 @@
+package route
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"weensydb/internal/backend"
+	"weensydb/store"
+)
+
+// SenderConfig configures a Sender. No function calls the Sender, and only Entries blocks.
+type SenderConfig struct {
+	Now  func() time.Duration // a monotonic clock
+	Wake func()               // asks for a call of Advance
+
+	// Commit returns the last entry that this node knows to be committed.
+	Commit func() uint64
+
+	// Entries returns some committed entries from an index on, or from the first that the log still has.
+	Entries func(from uint64) []Entry
+
+	Without Flaw
+}
+
+// A Sender is a node's end of its channels. It is safe for concurrent use.
+type Sender struct {
+	config SenderConfig
+
+	mu      sync.Mutex // guards the rest, the lines and the flights
+	wait    time.Duration
+	current *Line     // takes new windows; may be nil
+	lines   []*Line   // open or unsettled
+	queue   []*Flight // waiting for a channel, or after a refusal
+	ended   []*Flight // for unlock to report
+}
+
+// A Line is a Sender's end of one channel.
+type Line struct {
+	sender  *Sender
+	id      ID
+	link    Link
+	lease   time.Duration
+	heard   time.Duration // the last message
+	echoed  time.Duration // the last heartbeat
+	commit  uint64        // of this node at that time
+	number  uint64        // of the last window
+	pending map[uint64]*Flight
+
+	settling *settlement // set when the channel is lost
+}
+
+// A Flight is a window or a call, from its submission until its outcome.
+type Flight struct {
+	window *backend.Window
+	ticket *backend.Ticket
+	call   func(answer []byte) // in place of those two; answer is nil if there was no leader
+	head   head
+	body   []byte
+	waiter bool
+
+	line      *Line // nil unless it is pending
+	number    uint64
+	submitted time.Duration
+	sent      time.Duration
+	since     uint64        // Line.commit when it was sent
+	stranded  time.Duration // when it began to wait for a leader
+	delayed   bool          // it has waited for one
+	abandoned bool
+	over      bool
+
+	answer  []byte
+	failure store.Status
+}
+
+// NewSender returns a Sender without a channel, whose windows wait so long for one.
+func NewSender(c SenderConfig, wait time.Duration) *Sender { return &Sender{config: c, wait: wait} }
+
+// SetWait changes how long windows wait for a leader.
+func (s *Sender) SetWait(wait time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.wait = wait
+	s.config.Wake()
+}
+
+// Term returns that of the channel for new windows, or 0 if there is none.
+func (s *Sender) Term() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.current == nil {
+		return 0
+	}
+	return s.current.id.Term
+}
+
+// Hello returns the request for a new channel.
+func (s *Sender) Hello() (h Hello) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range s.lines {
+		if l.settling != nil && len(l.pending) > 0 && len(h.Lost) < maxLost {
+			h.Lost = append(h.Lost, l.id)
+		}
+	}
+	return h
+}
+
+// Open makes a channel the one for new windows. An earlier one may still deliver its answers.
+func (s *Sender) Open(link Link, w Welcome) *Line {
+	s.mu.Lock()
+	defer s.unlock()
+	now := s.config.Now()
+	s.current = &Line{sender: s, id: w.ID, link: link, lease: w.Lease, heard: now, echoed: now, commit: s.config.Commit(), pending: map[uint64]*Flight{}}
+	s.lines = append(s.lines, s.current)
+	s.flushLocked(now)
+	return s.current
+}
+
+// Send implements backend.Router. waiter says that the request may wait for a lock or a message.
+func (s *Sender) Send(w *backend.Window, t *backend.Ticket, waiter bool) {
+	f := &Flight{window: w, ticket: t, body: w.Requests.Data, waiter: waiter}
+	f.head = head{allowance: w.Allowance, effects: w.Effects, brief: w.Brief, impatient: t.Impatient}
+	if t.Grant != nil {
+		f.head.prefixes = t.Grant.Prefixes
+	}
+	t.Cancel = func() { s.Abandon(f) }
+	s.submit(f)
+}
+
+// Call sends a call that is safe to repeat. done must not block.
+func (s *Sender) Call(body []byte, done func(answer []byte)) *Flight {
+	f := &Flight{call: done, body: body}
+	s.submit(f)
+	return f
+}
+
+func (s *Sender) submit(f *Flight) {
+	s.mu.Lock()
+	defer s.unlock()
+	f.submitted = s.config.Now()
+	if s.current != nil {
+		s.current.sendLocked(f, f.submitted)
+	} else {
+		s.strandLocked(f, f.submitted)
+	}
+}
+
+func (l *Line) sendLocked(f *Flight, now time.Duration) {
+	l.number++
+	f.line, f.number, f.sent, f.since, l.pending[l.number] = l, l.number, now, l.commit, f
+	var space [32]byte
+	if f.call != nil {
+		l.link.Send(appendMessage(space[:0], callKind, f.number), f.body)
+		return
+	}
+	c := backend.Codec{Data: appendMessage(space[:0], windowKind, f.number)}
+	f.head.waited = (now - f.submitted).Milliseconds()
+	f.head.code(&c)
+	if l.link.Send(c.Data, f.body); f.abandoned {
+		l.link.Send(appendMessage(nil, cancelKind, f.number), nil)
+	}
+}
+
+// Abandon ends the wait of f for a lock, a message, a key or a leader.
+func (s *Sender) Abandon(f *Flight) {
+	s.mu.Lock()
+	defer s.unlock()
+	if f.abandoned || f.over {
+		return
+	}
+	if f.abandoned = true; f.line == nil {
+		s.config.Wake()
+	} else if f.call == nil {
+		f.line.link.Send(appendMessage(nil, cancelKind, f.number), nil)
+	}
+}
+
+// strandLocked queues f, which has had no effect and needs another channel.
+func (s *Sender) strandLocked(f *Flight, now time.Duration) {
+	if !f.delayed || now-f.sent > s.wait { // a waiter can outlast many leaders
+		f.stranded = now
+	}
+	f.delayed = true
+	s.requeueLocked(f)
+}
+
+func (s *Sender) requeueLocked(f *Flight) {
+	if f.line, s.queue = nil, append(s.queue, f); len(s.queue) == 1 {
+		s.config.Wake()
+	}
+}
+
+// flushLocked sends what is queued, or gives it up.
+func (s *Sender) flushLocked(now time.Duration) {
+	s.queue = slices.DeleteFunc(s.queue, func(f *Flight) bool {
+		if !f.delayed && s.current == nil {
+			f.delayed, f.stranded = true, now
+		}
+		left := f.abandoned && f.delayed && (f.head.effects || f.window == nil || !f.window.Patient)
+		switch {
+		case left && s.config.Without != AfterLeaving, s.current == nil && now-f.stranded >= s.wait:
+			s.endLocked(f, nil, backend.NoLeader)
+		case s.current != nil:
+			s.current.sendLocked(f, now)
+		default:
+			return false
+		}
+		return true
+	})
+}
+
+func (s *Sender) endLocked(f *Flight, answer []byte, failure store.Status) {
+	f.over, f.answer, f.failure, s.ended = true, answer, failure, append(s.ended, f)
+}
+
+// unlock releases mu, and reports the outcomes that were reached under it.
+func (s *Sender) unlock() {
+	ended := s.ended
+	s.ended = nil
+	s.mu.Unlock()
+	for _, f := range ended {
+		f.report(f.answer, false, f.failure)
+	}
+}
+
+func (f *Flight) report(answer []byte, owned bool, failure store.Status) {
+	switch {
+	case f.call == nil:
+		f.ticket.Delayed = f.delayed
+		f.window.Deliver(f.ticket, answer, owned, failure)
+	case owned:
+		f.call(answer)
+	default:
+		f.call(slices.Clone(answer))
+	}
+}
+
+// Receive handles a message. A nil one says that a part of a large message has arrived.
+func (l *Line) Receive(message []byte) {
+	s := l.sender
+	k, number, rest := parseMessage(message)
+	s.mu.Lock()
+	if f := l.pending[number]; k == answerKind && f != nil && l.settling == nil {
+		delete(l.pending, number)
+		f.over, l.heard = true, max(l.heard, f.sent)
+		s.mu.Unlock()
+		f.report(rest.Data, len(message) > frameSize, store.OK)
+		return
+	}
+	defer s.unlock()
+	if l.settling != nil {
+		return
+	}
+	switch l.heard = s.config.Now(); {
+	case message == nil:
+	case k == heartbeatKind:
+		l.echoed, l.commit = l.heard, s.config.Commit()
+		l.link.Urgent(appendMessage(nil, echoKind, number))
+	case k == goodbyeKind:
+		l.loseLocked(true)
+	case !l.resolveLocked(k, number, nil):
+		l.loseLocked(false)
+	}
+}
+
+// resolveLocked applies an answer or a refusal, and reports false if the message is neither.
+func (l *Line) resolveLocked(k kind, number uint64, answer []byte) bool {
+	s, f := l.sender, l.pending[number]
+	switch {
+	case k != answerKind && k != refusalKind && k != invalidKind:
+		return false
+	case f == nil:
+	case k == answerKind:
+		s.endLocked(f, answer, store.OK)
+	case k == invalidKind:
+		s.endLocked(f, nil, store.TooLarge)
+	default:
+		s.requeueLocked(f)
+	}
+	delete(l.pending, number)
+	return true
+}
+
+// Lose reports that the link has failed.
+func (l *Line) Lose() {
+	l.sender.mu.Lock()
+	defer l.sender.unlock()
+	if l.settling == nil {
+		l.loseLocked(false)
+	}
+}
+
+// loseLocked stops using the channel. With harmless, no pending window has had an effect.
+func (l *Line) loseLocked(harmless bool) {
+	s, now := l.sender, l.sender.config.Now()
+	if l.link.Close(nil); s.current == l {
+		s.current = nil
+	}
+	l.settling = &settlement{lost: now, next: l.commit}
+	for _, f := range l.flights() {
+		if harmless || !f.head.effects {
+			delete(l.pending, f.number)
+			s.strandLocked(f, now)
+		} else if l.lease == 0 || l.heard-f.sent < 2*l.lease { // an older waiter is below the mark in any case
+			l.settling.next = min(l.settling.next, f.since)
+		}
+	}
+	s.config.Wake()
+}
+
+// flights returns those that are pending, in order.
+func (l *Line) flights() []*Flight {
+	return slices.SortedFunc(maps.Values(l.pending), func(a, b *Flight) int { return int(a.number - b.number) })
+}
+
+// Advance notices silence, settles lost channels, and sends or gives up what is queued. It reports
+// whether it should be called again within milliseconds, rather than several times per lease.
+// Only one call may be in progress.
+func (s *Sender) Advance() (soon bool) {
+	s.mu.Lock()
+	defer s.unlock()
+	for _, l := range slices.Clone(s.lines) {
+		if l.settling == nil && l.lease > 0 && s.config.Now()-l.heard > l.lease {
+			l.loseLocked(false)
+		}
+		if l.settling != nil && len(l.pending) > 0 {
+			l.settle()
+		}
+	}
+	s.lines = slices.DeleteFunc(s.lines, func(l *Line) bool { return l.settling != nil && len(l.pending) == 0 })
+	s.flushLocked(s.config.Now())
+	return len(s.queue) > 0 || slices.ContainsFunc(s.lines, func(l *Line) bool { return l.settling != nil })
+}
+
+// Close ends all channels, and gives up all windows and calls. No client is left to tell.
+func (s *Sender) Close() {
+	s.mu.Lock()
+	defer s.unlock()
+	for _, l := range s.lines {
+		l.loseLocked(false)
+		for _, f := range l.flights() {
+			s.endLocked(f, nil, backend.Unsettled)
+		}
+		clear(l.pending)
+	}
+	s.lines, s.wait = nil, 0
+	s.flushLocked(s.config.Now())
+}

@@ -1,0 +1,94 @@
+package route
+
+import (
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/cluster/group"
+)
+
+// An Entry is what a Sender needs of a committed entry of the Raft log.
+type Entry struct {
+	Index, Term uint64
+	Notes       []byte // see Leader.Notes
+	Opaque      bool   // it has records, in a format without notes
+}
+
+// NewEntry returns the Entry for e.
+func NewEntry(e *pb.Entry) Entry {
+	entry := Entry{Index: e.GetIndex(), Term: e.GetTerm()}
+	if e.GetType() == pb.EntryNormal {
+		entry.Notes, entry.Opaque = group.Notes(e.GetData())
+	}
+	return entry
+}
+
+// A settlement is the search of the log for what became of a lost channel.
+type settlement struct {
+	lost  time.Duration
+	next  uint64 // the index of the next entry to read
+	begun bool
+	blind uint64 // the notes up to this index are incomplete
+	mark  uint64
+	final bool // all entries that can have effects of the channel have been read
+}
+
+// settle reads on in the log, and decides the pending windows when that is final or time is up.
+// It releases Sender.mu meanwhile.
+func (l *Line) settle() {
+	s, t := l.sender, l.settling
+	s.mu.Unlock()
+	entries := s.config.Entries(t.next)
+	s.mu.Lock()
+	for _, e := range entries {
+		l.learn(e)
+	}
+	now, flaw := s.config.Now(), s.config.Without
+	final := t.final || flaw == EarlySettle && len(entries) == 0
+	if !final && now < max(l.echoed+2*l.lease, t.lost+s.wait) && flaw != HastyUnknown {
+		return
+	}
+	for _, f := range l.flights() {
+		switch above := f.number > t.mark && (f.since >= t.blind || flaw == BlindZero); {
+		case final && (above || f.waiter && flaw == RepeatWaiters):
+			s.strandLocked(f, now)
+		case !final && flaw == FalseRefusal:
+			s.endLocked(f, nil, backend.NoLeader)
+		default:
+			s.endLocked(f, nil, backend.Unsettled)
+		}
+	}
+	clear(l.pending)
+}
+
+func (l *Line) learn(e Entry) {
+	t := l.settling
+	if !t.begun || e.Index > t.next {
+		t.blind = e.Index - 1
+	}
+	if t.begun, t.next, t.final = true, e.Index+1, t.final || e.Term > l.id.Term; e.Term != l.id.Term {
+		return
+	}
+	for c := backend.Decoder(e.Notes); len(c.Data) > 0; {
+		var sequence uint64
+		var message []byte
+		backend.Number(&c, &sequence)
+		c.Bytes(&message)
+		switch k, number, rest := parseMessage(message); {
+		case c.Bad:
+			e.Opaque = true
+		case sequence != l.id.Sequence:
+		case k == markKind:
+			t.mark = max(t.mark, number)
+		case k == endKind:
+			t.final = true
+		default:
+			l.resolveLocked(k, number, rest.Data)
+		}
+	}
+	if e.Opaque {
+		t.blind = e.Index
+	}
+}

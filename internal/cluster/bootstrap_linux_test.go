@@ -27,11 +27,14 @@ type fleet struct {
 	*clustertest.Cluster
 	t    *testing.T
 	port string
+	zone int64  // of its host names
 	name string // in Join; it has no records at first
 }
 
+var zones atomic.Int64
+
 func newFleet(t *testing.T, size int) *fleet {
-	f := &fleet{Cluster: clustertest.New(t, nil), t: t}
+	f := &fleet{Cluster: clustertest.New(t, nil), t: t, zone: zones.Add(1)}
 	_, f.port, _ = net.SplitHostPort(testutil.ReserveAddr(t))
 	f.name = f.host("all")
 	for i := range size {
@@ -41,8 +44,10 @@ func newFleet(t *testing.T, size int) *fleet {
 	return f
 }
 
-func (f *fleet) ip(i int) string         { return fmt.Sprintf("127.0.1.%d:%s", i+1, f.port) }
-func (f *fleet) host(name string) string { return fmt.Sprintf("%s.fleet%s.test:%[2]s", name, f.port) }
+func (f *fleet) ip(i int) string { return fmt.Sprintf("127.0.1.%d:%s", i+1, f.port) }
+func (f *fleet) host(name string) string {
+	return fmt.Sprintf("%s.zone%d.test:%s", name, f.zone, f.port)
+}
 
 // publish makes the fleet's name resolve to these members.
 func (f *fleet) publish(members ...*clustertest.Member) {

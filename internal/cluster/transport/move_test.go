@@ -12,8 +12,10 @@ func TestMovedNodesMeetThroughASeed(t *testing.T) {
 	key := newKey(t)
 	a, b, seed := newNode(t, key, 1), newNode(t, key, 2), newNode(t, key, 3)
 	m := membershipOf(a, b, seed)
-	for i, n := range []*node{a, b, seed} {
+	for i := range m.Members {
 		m.Members[i].Address = testutil.ReserveAddr(t)
+	}
+	for _, n := range []*node{a, b, seed} {
 		n.opts.Identity.Moves = 1
 		n.opts.Seeds = func(context.Context) []string { return []string{seed.addr()} }
 		n.start(t, m)

@@ -195,14 +195,7 @@ func (n *node) request() {
 		}
 		return
 	}
-	// Whatever is due happens first, so that it precedes the request in the history.
-	n.proceed()
-	if n.chance(16) {
-		n.table.sweep(n.wall())
-	} else {
-		n.table.Sweep(n.wall(), 0, 0)
-	}
-	n.run.history.latest = max(n.run.history.latest, n.table.Clock(0))
+	n.prepareTable()
 	switch {
 	case len(n.calls) >= maxCalls:
 	case n.calm() && c.probes < keyCount && n.run.Stress:
@@ -218,6 +211,17 @@ func (n *node) request() {
 	}
 	n.requests++
 	n.proceed()
+}
+
+// prepareTable lets whatever is due happen, so that it precedes the next request in the history.
+func (n *node) prepareTable() {
+	n.proceed()
+	if n.chance(16) {
+		n.table.sweep(n.wall())
+	} else {
+		n.table.Sweep(n.wall(), 0, 0)
+	}
+	n.run.history.latest = max(n.run.history.latest, n.table.Clock(0))
 }
 
 // proceed ends the leases and waits that are due.
@@ -251,11 +255,16 @@ func (n *node) execute(o *op) {
 	if !n.run.Stress {
 		n.tell(o.String() + ": received")
 	}
+	n.perform(o, nil)
+}
+
+// perform executes o on the Table. allowed is store.Result.Allowed.
+func (n *node) perform(o *op, allowed func() bool) {
 	o.queue = slices.ContainsFunc(n.calls, func(other *op) bool { return other.waiter != nil })
 	n.calls = append(n.calls, o)
 	n.record(o)
 	place, before := len(n.run.history.ops)-1, n.log.position
-	var res store.Result
+	res := store.Result{Allowed: allowed}
 	switch o.kind {
 	case store.Transact:
 		n.executeSteps(o, &res)
@@ -315,6 +324,9 @@ func (n *node) coordinate(o *op, res *store.Result) {
 	if n.chance(2) {
 		c.Wait, c.ID = int64(n.span()/leaseUnit), strconv.FormatInt(o.called, 10)
 	}
+	if o.origin != nil { // an ID would hide a repetition
+		c.Wait, c.ID = 3*c.Wait, ""
+	}
 	note := func() {
 		o.waiter, o.answer = nil, c.Answer.Status
 		if o.answer == lock.OK && o.lock != lock.Ack {
@@ -341,6 +353,11 @@ func (n *node) coordinate(o *op, res *store.Result) {
 
 // reply answers o when its round has completed, as a session does.
 func (n *node) reply(o *op) {
+	if o.done != nil {
+		n.calls = slices.DeleteFunc(n.calls, func(other *op) bool { return other == o })
+		o.done()
+		return
+	}
 	n.log.WhenStable(n.log.Barrier(o.position), func() {
 		h, c := &n.run.history, &n.run.clients
 		o.returned, o.replied, h.term = h.event(), n.run.world.Now(), max(h.term, o.term)
@@ -351,16 +368,21 @@ func (n *node) reply(o *op) {
 		if o.sent >= n.run.Calm && o.status != store.NoDisk {
 			c.probes++
 		}
-		switch {
-		case o.status != store.OK || o.answer != lock.OK:
-		case o.lock == lock.Lock:
-			c.fences[o.which] = o.number
-		case o.lock == lock.Take:
-			c.loan.number, c.loan.token = o.number, o.token
-		case o.kind == store.Transact:
-			c.cas[o.steps[0].key] = o.steps[0].item.cas
-		}
+		n.learnFrom(o)
 	})
+}
+
+// learnFrom lets later requests use the tokens in the reply to o.
+func (n *node) learnFrom(o *op) {
+	switch c := &n.run.clients; {
+	case o.status != store.OK || o.answer != lock.OK:
+	case o.lock == lock.Lock:
+		c.fences[o.which] = o.number
+	case o.lock == lock.Take:
+		c.loan.number, c.loan.token = o.number, o.token
+	case o.kind == store.Transact:
+		c.cas[o.steps[0].key] = o.steps[0].item.cas
+	}
 }
 
 // result describes the reply to a set or a get.

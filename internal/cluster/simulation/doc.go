@@ -4,7 +4,8 @@
 // Each node is a machine.Machine that stands in for the rest of a cluster node: it is the
 // replica's Host, and its disk is in memory. Syncs, jobs and snapshots take simulated time, so a
 // leader sends before it has synced, and a crash loses unsynced writes. Clients send requests to
-// every node that believes it leads, also behind a partition.
+// every node that believes it leads, also behind a partition. Under Stress, every node also has
+// clients whose pipelines go through the production code of package route, over simulated TCP.
 //
 // # Checking histories
 //
@@ -17,11 +18,11 @@
 //
 //	go test ./internal/cluster/simulation -run 'TestSearch$' -seeds 100000 -seed 1 -args -trace FILE
 //
-// A seed takes about 5 ms. A failure is reduced to the faults that it needs, and FILE gets its trace.
+// A seed takes about 15 ms. A failure is reduced to the faults that it needs, and FILE gets its trace.
 //
 // # Reading the package
 //
 // scenario.go sets up a run and judges it. node.go, network.go, host.go and disk.go surround the
-// replica. client.go and operator.go produce requests and administrative events. history.go and
-// model.go check the results.
+// replica. client.go and operator.go produce requests and administrative events, and channel.go and
+// routed.go the routed ones. history.go and model.go check the results.
 package simulation

@@ -9,6 +9,7 @@ import (
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/route"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -40,6 +41,11 @@ type op struct {
 	termSeen         uint64 // the latest term that had replied when it was called
 	sent, replied    time.Duration
 	waiter           *store.Coordination
+
+	// Set if it came through a channel:
+	origin *request
+	by     *route.Leader
+	done   func() // passes its result to that
 }
 
 // A step is a request on one key.
@@ -118,6 +124,9 @@ func (h *history) effective() []*op {
 func (h *history) check() *violation {
 	ops := h.effective()
 	slices.SortStableFunc(ops, func(a, b *op) int { return cmp.Compare(a.term, b.term) })
+	if v := checkRequests(ops); v != nil {
+		return v
+	}
 	var m model
 	for _, o := range ops {
 		var v *violation

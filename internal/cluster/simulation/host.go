@@ -51,12 +51,16 @@ func (n *node) finishJob() {
 		n.lead()
 	case replica.Resign, replica.Abort:
 		n.serving = false
+		if n.leader != nil && !n.resigned {
+			n.leader.Resign()
+			n.resigned = n.leader.Advance()
+		}
 		for _, o := range slices.Clone(n.calls) {
-			if o.waiter != nil {
+			if o.waiter != nil && o.origin == nil {
 				n.table.Abandon(o.waiter, n.elapsed())
 			}
 		}
-		if len(n.calls) > 0 && n.log.term != 0 {
+		if (len(n.calls) > 0 || n.leader != nil && !n.resigned) && n.log.term != 0 {
 			n.after(jobTimer, n.run.Latency)
 			return
 		}
@@ -76,12 +80,19 @@ func (n *node) lead() {
 		n.table.Restart(n.elapsed(), n.job.Cursor.Position)
 	}
 	n.serving, n.handedOver, n.leasesDue = true, false, 0
-	n.after(clientTimer, 0)
+	if n.after(clientTimer, 0); n.run.Stress {
+		n.startLeader(n.job.Cursor.Term)
+	}
+	if n.leader != nil && n.log.term == 0 { // deposed already
+		n.leader.Close()
+	}
 }
 
 // Deposed implements replica.Host. Requests go on until the Abort job takes effect.
 func (n *node) Deposed() {
-	n.log.term = 0
+	if n.log.term = 0; n.leader != nil {
+		n.leader.Close()
+	}
 	for _, o := range n.calls {
 		n.run.count("outcome unknown")
 		n.tell(o.String() + ": outcome unknown")

@@ -34,8 +34,9 @@ type packet struct {
 	message  *pb.Message
 	report   replica.Peer
 	snapshot *snapshot
-	id       uint64 // the node that a reply is for
-	token    uint64 // of a request to join, or the packet that a reply is for
+	socket   *socket // that receives token messages; ok says that the connection is open
+	id       uint64  // the node that a reply is for
+	token    uint64  // of a request to join, or the packet that a reply is for
 	ok       bool
 }
 
@@ -86,6 +87,8 @@ func (n *node) receive(msg *machine.Msg) {
 	case msg.Kind == joinedKind:
 		n.joined(p)
 	case n.replica == nil:
+	case msg.Kind == channelKind:
+		n.receiveChannel(p.socket, int(p.token), p.ok)
 	case msg.Kind == joinKind:
 		n.admit(p)
 	case msg.Kind == dialKind:

@@ -21,6 +21,8 @@ const (
 	captureTimer  = "capture"
 	publishTimer  = "publish"
 	transferTimer = "snapshot transfer"
+	routeTimer    = "channels"
+	routedTimer   = "connection"
 	bootTimer     = "boot"
 )
 
@@ -60,6 +62,8 @@ type process struct {
 	leasesDue  int64
 	calls      []*op // without a reply yet
 	handedOver bool  // the successor was told to campaign, and admission has not resumed
+
+	routing
 }
 
 // Step implements machine.Machine.
@@ -144,13 +148,16 @@ func (n *node) boot() {
 	n.replica, err = replica.New(replica.Config{
 		ID: n.disk.id, Memory: n.disk.memory, MaxVersion: group.MaxVersion, Timeout: n.run.Timeout,
 		Now: func() time.Duration { return n.now }, Seed: n.random.Uint64(), Wake: func() { n.woken = true },
-		Storage: n.disk, Host: n, Logger: quiet, Without: n.run.Without,
+		Storage: n.disk, Host: n, Logger: quiet, Without: n.run.Without, Notes: n.notes,
 	})
 	if err != nil {
 		panic(err)
 	}
 	n.log = &tap{Rounds: n.replica.Rounds(), node: n}
-	n.deadline = n.now + n.run.Timeout
+	if n.deadline = n.now + n.run.Timeout; n.run.Stress {
+		n.startRouting()
+		n.after(routedTimer, 0)
+	}
 }
 
 // stop ends the process.
@@ -165,7 +172,7 @@ func (n *node) stop() {
 // restart stops the process, and starts another later.
 func (n *node) restart(pause time.Duration) {
 	n.stop()
-	for _, timer := range []string{wakeTimer, syncTimer, jobTimer, clientTimer, leaseTimer, captureTimer, publishTimer, transferTimer} {
+	for _, timer := range []string{wakeTimer, syncTimer, jobTimer, clientTimer, leaseTimer, captureTimer, publishTimer, transferTimer, routeTimer, routedTimer} {
 		n.after(timer, -1)
 	}
 	n.after(bootTimer, pause)
@@ -185,6 +192,10 @@ func (n *node) expire(timer string) {
 	case leaseTimer:
 		n.leasesDue = 0
 		n.proceed()
+	case routeTimer:
+		n.tickRouting()
+	case routedTimer:
+		n.useConnections()
 	case captureTimer:
 		n.continueCapture()
 	case publishTimer:
@@ -201,6 +212,7 @@ func (n *node) advance() {
 			panic("the replica keeps waking itself")
 		}
 		n.woken = false
+		n.advanceRouting()
 		deadline = n.replica.Advance()
 	}
 	if deadline != n.deadline {

@@ -17,6 +17,10 @@ type mix struct {
 	logLimit uint64 // see disk.limit
 	sluggish bool   // some syncs and jobs take half an election timeout
 	requests []requestKind
+
+	leaderWait    time.Duration // of a routed request
+	flakyChannels bool          // see disturbChannel
+	largeAnswers  bool          // no answer fits in an entry, so only the marks settle a channel
 }
 
 // What can happen to a machine, beside the faults of the World.
@@ -42,6 +46,7 @@ func (r *run) plan(random *rand.Rand) (commands []sim.Command) {
 	r.mix = mix{
 		pace: r.Pace << random.IntN(3), logLimit: []uint64{0, 4, 8, 20}[random.IntN(4)],
 		sluggish: random.IntN(3) == 0, requests: chooseRequests(random),
+		leaderWait: r.Timeout << random.IntN(4) / 2, largeAnswers: random.IntN(2) == 0, flakyChannels: random.IntN(2) == 0,
 	}
 	if r.workload != nil {
 		r.mix.requests = r.workload

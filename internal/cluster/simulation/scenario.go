@@ -3,10 +3,12 @@ package simulation
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/route"
 	"weensydb/machine"
 	"weensydb/sim"
 )
@@ -29,9 +31,11 @@ type Config struct {
 	Stress bool
 
 	Without int // see replica.Config
+	Flaw    route.Flaw
 
 	// For tests.
 	observe  func(*run)    // called after each run, from any goroutine
+	overlap  bool          // breaks rule 1 of package route
 	only     string        // if set, the only safety invariant that counts
 	workload []requestKind // if set, in place of a random mix
 	commands []sim.Command // if set, in place of random administrative events
@@ -47,10 +51,17 @@ const (
 	EqualDigests = "replicas agree"
 	NoStop       = "no replica stops with an error"
 	CleanHandoff = "a planned transfer loses nothing"
+	InOrder      = "a connection's requests execute in order"
+	AtMostOnce   = "a request takes effect at most once"
+	TrueRefusals = "a refused request has no effect"
+	NoLateWrites = "an abandoned write precedes all later requests"
 	Recovery     = "the cluster recovers"
 )
 
 var safety = []string{Linearizable, NoRevival, UniqueIDs, RisingTokens, FullLeases, EqualDigests, NoStop, CleanHandoff}
+
+// routedSafety applies only under Stress.
+var routedSafety = []string{InOrder, AtMostOnce, TrueRefusals, NoLateWrites}
 
 // recoveryTimeouts is how long a cluster may take to recover, in election timeouts.
 const recoveryTimeouts = 40
@@ -67,17 +78,18 @@ func violated(invariant, format string, args ...any) *violation {
 // A run is the state that the nodes of one simulation share.
 type run struct {
 	Config
-	world   *sim.World
-	names   []machine.NodeID
-	disks   []*disk
-	nodes   []*node        // the latest life of each
-	homes   map[uint64]int // the machine of each node ID
-	packets []packet
-	mix     mix
-	clients clients
-	history history
-	digests map[[2]uint64]digest // by position and clock
-	counts  map[string]int       // what the run has covered
+	world    *sim.World
+	names    []machine.NodeID
+	disks    []*disk
+	nodes    []*node        // the latest life of each
+	homes    map[uint64]int // the machine of each node ID
+	packets  []packet
+	mix      mix
+	clients  clients
+	requests []*request // of all connections
+	history  history
+	digests  map[[2]uint64]digest // by position and clock
+	counts   map[string]int       // what the run has covered
 
 	stepping  bool // still set after a panic
 	recovered bool
@@ -112,7 +124,7 @@ func newRun(c Config, w *sim.World) *run {
 	}
 	first := &snapshot{checkpoint: group.Checkpoint{
 		Cursor:     group.Cursor{Index: 1, Term: 1, NextID: 1},
-		Membership: group.Membership{Version: group.FirstVersion, LastID: uint64(c.Voters)},
+		Membership: group.Membership{Version: group.MaxVersion, LastID: uint64(c.Voters)},
 	}}
 	r.history = history{cursor: first.checkpoint.Cursor, ends: map[uint64]uint64{}}
 	members := &first.checkpoint.Membership
@@ -163,7 +175,11 @@ func (r *run) fail(v *violation) {
 }
 
 func (r *run) invariants() (all []sim.Invariant) {
-	for _, name := range safety {
+	names := safety
+	if r.Stress {
+		names = slices.Concat(safety, routedSafety)
+	}
+	for _, name := range names {
 		check := func(*sim.World) error {
 			if r.violation != nil && r.violation.invariant == name {
 				return r.violation
@@ -213,6 +229,9 @@ func (r *run) checkRecovery(n *node) {
 			return
 		}
 		if s := peer.replica.Status(); s.Applied != status.Applied || s.Rebuilding {
+			return
+		}
+		if r.Stress && (peer.sender.Term() != status.Term || peer.conns[0].windows+peer.conns[1].windows > 0) {
 			return
 		}
 	}

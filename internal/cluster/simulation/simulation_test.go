@@ -14,6 +14,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"weensydb/internal/cluster/route"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/store"
@@ -80,6 +81,7 @@ func TestSearch(t *testing.T) {
 		"snapshot installed", "snapshot ahead of its entry", "snapshot discarded", "snapshot failed",
 		"joined", "removed", "disk replaced", "from 1 to 3 voters", "from 3 to 1 voters", "from 3 to 3 voters", "from 3 to 5 voters",
 		"digests compared", "clock reset", "waiter served", "expiry", "lease ended", "flush", "prepared commit", "disk full",
+		"routed answer", "window sent again", "no leader", "routed outcome unknown",
 	} {
 		if covered[what] == 0 {
 			t.Errorf("no run covered %q", what)
@@ -151,6 +153,40 @@ func TestMutants(t *testing.T) {
 			w := sim.NewWorld(Scenario(c))
 			for run := range uint64(2000) {
 				if f := w.Run(*seed + run); f != nil && f.Invariant == m.invariant {
+					t.Logf("run %d: %s", run+1, f.Reason)
+					return
+				}
+			}
+			t.Error("no run noticed")
+		})
+	}
+}
+
+func TestRoutingMutants(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	for flaw, invariant := range []string{
+		0:                    InOrder, // Config.overlap
+		route.EarlyAnswer:    Linearizable,
+		route.NoLease:        NoLateWrites,
+		route.LeaseOnArrival: NoLateWrites,
+		route.HastyUnknown:   NoLateWrites,
+		route.LateMark:       AtMostOnce,
+		route.NoEnd:          AtMostOnce,
+		route.EarlyNote:      Linearizable,
+		route.EarlySettle:    AtMostOnce,
+		route.BlindZero:      AtMostOnce,
+		route.RepeatWaiters:  AtMostOnce,
+		route.AfterLeaving:   TrueRefusals,
+		route.FalseRefusal:   TrueRefusals,
+		route.HastyTransfer:  AtMostOnce,
+	} {
+		t.Run(fmt.Sprintf("flaw %d/%s", flaw, invariant), func(t *testing.T) {
+			t.Parallel()
+			c := stress(3, 0)
+			c.Flaw, c.overlap, c.only = route.Flaw(flaw), flaw == 0, invariant
+			w := sim.NewWorld(Scenario(c))
+			for run := range uint64(2000) {
+				if f := w.Run(*seed + run); f != nil && f.Invariant == invariant {
 					t.Logf("run %d: %s", run+1, f.Reason)
 					return
 				}

@@ -29,13 +29,6 @@ func TestCallsThroughAFollower(t *testing.T) {
 	leader, follower := c.Leader(), c.Follower()
 	s := serve(t, Options{Guard: g})
 	s.SetNode(follower.Node)
-	for _, m := range c.Members {
-		if m != follower { // they have no HTTP listener
-			other := Serve(nil, Options{Guard: g, Logger: quiet})
-			other.SetNode(m.Node)
-			defer other.Close()
-		}
-	}
 	s.tls = ca.Client(ca.Issue("rea%der"))
 	reader, writer := s.stubs(t, header(certificateHeader, "writer")), s.stubs(t, as("writer", "secret"))
 
@@ -51,29 +44,25 @@ func TestCallsThroughAFollower(t *testing.T) {
 	reader.awaitWaiters(t, 1)
 
 	leader.Stop()
-	// On a busy machine, the follower may give up before the old leader's reply arrives.
-	if _, err := waiting(); api.FailureOf(err).GetReason() != api.Reason_REASON_UNAVAILABLE {
-		t.Errorf("a waiting call ended with %v", err)
-	}
-	position, values := uint64(0), ""
-	for stream.Receive() {
-		position = stream.Msg().Position
-	}
-	testutil.Retry(t, func() error { return errOf(writer.kv.Get(ctx, get("k"))) })
 	for kind, retry := range retries {
 		if difference := retry(writer); difference != "" {
 			t.Errorf("%s at the next leader: %s", kind, difference)
 		}
 	}
+	must(writer.mail.Send(ctx, &api.SendRequest{Mailbox: "m"}))
+	must(waiting())
 	must(writer.kv.Put(ctx, put("k", "last")))
-	stream = must(reader.watch.Watch(ctx, &api.WatchRequest{Prefix: []byte("k"), Exact: true, After: &position}))
-	for values == "" && stream.Receive() {
-		for _, change := range stream.Msg().Changes {
-			values += string(change.Item.Value)
+	var position uint64
+	for value := ""; value != "last"; {
+		if !stream.Receive() {
+			t.Fatalf("the watch ended with %v", stream.Err())
 		}
-	}
-	if values != "last" {
-		t.Errorf("the resumed watch began with %q: %v", values, stream.Err())
+		for _, change := range stream.Msg().Changes {
+			if value = string(change.Item.Value); stream.Msg().Position <= position {
+				t.Errorf("position %d follows %d", stream.Msg().Position, position)
+			}
+		}
+		position = stream.Msg().Position
 	}
 }
 
@@ -143,11 +132,12 @@ func checkForwardedCallsAreCharged(t *testing.T, follower *site, healthy *stubs)
 	testutil.Eventually(t, "the allowance is free", func() bool { return allowance.Used() == 0 })
 }
 
+// Before format version 3, a follower forwards calls as HTTP.
 func TestForwarding(t *testing.T) {
 	t.Parallel()
 	c, ctx := clustertest.New(t, func(c *weensydb.Config) { c.WriteTimeout = time.Hour }), t.Context()
 	voter, learner := c.Add(), c.Add()
-	voter.Init()
+	voter.InitRelaying()
 	s, leader := serve(t, Options{}), Serve(nil, Options{Logger: quiet})
 	defer leader.Close()
 	voter.Start()

@@ -18,6 +18,7 @@ type mix struct {
 	sluggish bool   // some syncs and jobs take half an election timeout
 	requests []requestKind
 
+	routed        bool          // there are connections; their entries make rounds of reads rare
 	leaderWait    time.Duration // of a routed request
 	flakyChannels bool          // see disturbChannel
 	largeAnswers  bool          // no answer fits in an entry, so only the marks settle a channel
@@ -46,7 +47,7 @@ func (r *run) plan(random *rand.Rand) (commands []sim.Command) {
 	r.mix = mix{
 		pace: r.Pace << random.IntN(3), logLimit: []uint64{0, 4, 8, 20}[random.IntN(4)],
 		sluggish: random.IntN(3) == 0, requests: chooseRequests(random),
-		leaderWait: r.Timeout << random.IntN(4) / 2, largeAnswers: random.IntN(2) == 0, flakyChannels: random.IntN(2) == 0,
+		routed: r.workload == nil && random.IntN(4) > 0, leaderWait: r.Timeout << random.IntN(4) / 2, largeAnswers: random.IntN(2) == 0, flakyChannels: random.IntN(2) == 0,
 	}
 	if r.workload != nil {
 		r.mix.requests = r.workload

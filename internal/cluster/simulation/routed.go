@@ -28,7 +28,7 @@ type request struct {
 
 // useConnections lets an idle connection send a pipeline, or a waiting one leave.
 func (n *node) useConnections() {
-	if n.calm() {
+	if n.calm() || !n.run.mix.routed {
 		return
 	}
 	n.after(routedTimer, n.about(2*n.run.mix.pace))

@@ -63,7 +63,7 @@ func Init(o Options, address string) (group.Identity, error) {
 	e.Table().Follow(e.Table().Clock(log.SavedTime()))
 	start := group.Cursor{Position: log.NextPosition() - 1}
 	if start.NextID, err = nextID(log); err == nil {
-		err = o.startCluster(log, e, id, 1, start, group.MaxVersion)
+		err = o.startCluster(log, e, id, 1, start, cmp.Or(o.Version, group.MaxVersion))
 	}
 	if err := errors.Join(err, log.Close()); err != nil {
 		return group.Identity{}, err

@@ -34,6 +34,8 @@ type Options struct {
 	Synced func(number uint64)
 
 	sizes *sizes // tests: instead of those derived from Memory
+
+	Version int // of the cluster that Init creates; 0: the newest
 }
 
 // sizes are the limits of a Storage, in bytes.

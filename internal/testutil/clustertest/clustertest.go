@@ -13,6 +13,7 @@ import (
 	"weensydb"
 	"weensydb/internal/assembly"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/testutil"
@@ -127,9 +128,15 @@ func (m *Member) StorageOptions() storage.Options {
 }
 
 // Init makes the Member's directory a cluster of one voter.
-func (m *Member) Init() {
-	m.cluster.t.Helper()
-	if _, err := storage.Init(m.StorageOptions(), m.Peer); err != nil {
+func (m *Member) Init() { m.init(0) }
+
+// InitRelaying is Init for a cluster in the format of version 0.2.0, whose followers relay connections.
+func (m *Member) InitRelaying() { m.init(group.FirstVersion) }
+
+func (m *Member) init(version int) {
+	options := m.StorageOptions()
+	options.Version = version
+	if _, err := storage.Init(options, m.Peer); err != nil {
 		m.cluster.t.Fatal(err)
 	}
 }

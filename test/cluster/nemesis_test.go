@@ -19,7 +19,7 @@ import (
 	"weensydb/internal/testutil/clitest"
 )
 
-var faultsFlag = flag.Int("faults", 0, "inject at least this many faults in TestFaults, and a tenth as many in TestFullDisks, instead of one of each kind")
+var faultsFlag = flag.Int("faults", 0, "inject at least this many faults in TestFaults, and a fraction of that in other tests, instead of one of each kind")
 
 // A nemesis injects faults into a cluster under load.
 type nemesis struct {
@@ -53,7 +53,7 @@ type fault struct {
 // plainFaults are the kinds that a plain go test injects.
 var plainFaults = []string{
 	"SIGKILL of the leader", "SIGSTOP of the leader", "partition of the leader", "follower that needs a snapshot", "corrupt log",
-	"full disk on the leader", "write through an isolated follower", "loss of packets to a follower",
+	"full disk on the leader", "write through an isolated follower", "loss of packets to the leader",
 }
 
 func TestFaults(t *testing.T) {

@@ -47,7 +47,7 @@ func TestSilentPartitions(t *testing.T) {
 			follower.signal(syscall.SIGCONT)
 		}},
 	}...)
-	startNemesis(t, w, func(*node) {}).run(kinds, *faultsFlag/2)
+	startNemesis(t, w, func(*node) {}).run(kinds, *faultsFlag/4)
 }
 
 // abandon sends a write through a node during a fault, and waits for a line. It then overwrites the
@@ -62,6 +62,9 @@ func (n *nemesis) abandon(w *namespaces, via *node, begin func()) {
 	begin()
 	_, err := g.send(s, g.set(0))()
 	check(n.t, err)
+	if g.unknown.Load() > 0 {
+		n.t.Errorf("%s has sent neither a reply nor a last line", via.name)
+	}
 	check(n.t, g.complete(elsewhere, g.set(0), g.get(0)))
 	n.heal()
 	n.await("the lost packets have arrived", func() bool { return w.drained(via) })

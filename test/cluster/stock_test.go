@@ -1,0 +1,250 @@
+//go:build linux
+
+package cluster
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"weensydb/internal/testutil"
+)
+
+var (
+	stockPause   = flag.Duration("stock.pause", 20*time.Millisecond, "the mean pause between the calls on a connection of a stock client")
+	stockTimeout = flag.Int("stock.timeout", 30, "the timeout of the stock clients in seconds, or 0 for their defaults")
+)
+
+const python = "/usr/bin/python3" // Debian's modules are installed for this one only
+
+// stockLibraries are Debian's memcached clients. Each script makes one call per line of its input.
+var stockLibraries = []struct {
+	name           string // of the package
+	probe, command []string
+}{
+	{"php-memcached", []string{"php", "--ri", "memcached"}, []string{"php", "testdata/stock.php"}},
+	{"ruby-dalli", []string{"ruby", "-rdalli", "-e", ""}, []string{"ruby", "testdata/stock.rb"}},
+	{"python3-pylibmc", []string{python, "-c", "import pylibmc"}, []string{python, "testdata/stock.py", "pylibmc"}},
+	{"python3-pymemcache", []string{python, "-c", "import pymemcache"}, []string{python, "testdata/stock.py", "pymemcache"}},
+}
+
+var missingLibrary = sync.OnceValue(func() string {
+	for _, l := range stockLibraries {
+		if exec.Command(l.probe[0], l.probe[1:]...).Run() != nil {
+			return l.name
+		}
+	}
+	return ""
+})
+
+func needStockClients(t *testing.T) {
+	if name := missingLibrary(); name != "" {
+		testutil.Lacks(t, "the Debian package "+name)
+	}
+}
+
+// A stockClient is a process with one connection to one node.
+type stockClient struct {
+	*testutil.Child
+	name string
+	node *node
+
+	keys    int    // numbers its keys, which are new after each disturbance
+	socket  string // of its connection, or "" until it has stored its keys
+	value   int
+	counter int
+
+	mu           sync.Mutex
+	disturbances []string // failed calls and lost connections
+}
+
+// call returns the script's result, or notes a disturbance. The socket is compared because a library
+// may reconnect and repeat a call without telling.
+func (c *stockClient) call(verb, key string, value int) (result string, ok bool) {
+	fmt.Fprintf(c.Stdin, "%s %s%d-%d %d\n", verb, key, c.Process.Pid, c.keys, value)
+	result, err := c.ReadLine()
+	switch socket := c.currentSocket(); {
+	case err != nil:
+		result = "the script has ended"
+	case strings.HasPrefix(result, "error"):
+	case c.socket != "" && socket != c.socket:
+		result = "the connection was replaced"
+	default:
+		c.socket = socket
+		return result, true
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.keys, c.socket, c.disturbances = c.keys+1, "", append(c.disturbances, verb+": "+result)
+	return result, false
+}
+
+// currentSocket names the sockets of the process.
+func (c *stockClient) currentSocket() (names string) {
+	dir := fmt.Sprintf("/proc/%d/fd/", c.Process.Pid)
+	files, _ := os.ReadDir(dir) // the process may have ended
+	for _, file := range files {
+		if name, _ := os.Readlink(dir + file.Name()); strings.HasPrefix(name, "socket:") {
+			names += name
+		}
+	}
+	return names
+}
+
+// step makes one call, of which 30% write. While the connection lasts, a get returns the last value
+// and an increment takes effect exactly once.
+func (c *stockClient) step(rng *rand.Rand) (served bool, err error) {
+	verb, key, want := "get", "value", c.value
+	switch n := rng.IntN(100); {
+	case c.socket == "":
+		c.value, c.counter = 0, 0
+		if _, ok := c.call("set", "counter", 0); ok {
+			c.call("set", "value", 0)
+		}
+		return false, nil
+	case n < 15:
+		c.value++
+		c.call("set", "value", c.value)
+		return false, nil // pymemcache does not wait for a reply
+	case n < 30:
+		c.counter++
+		verb, key, want = "incr", "counter", c.counter
+	}
+	got, ok := c.call(verb, key, 1)
+	if ok && got != fmt.Sprint(want) {
+		return false, fmt.Errorf("%s: %s returns %q, want %d", c.name, verb, got, want)
+	}
+	return ok, nil
+}
+
+// A stockLoad has two connections of each library on every node. With libmemcached, one of them
+// uses the text protocol and the other the binary one.
+type stockLoad struct {
+	load
+	clients []*stockClient
+}
+
+func startStockLoad(b *testbed) *stockLoad {
+	l := &stockLoad{load: load{bed: b}}
+	for _, n := range b.nodes {
+		host, port, _ := net.SplitHostPort(n.memcache)
+		for _, library := range stockLibraries {
+			for variant := range 2 {
+				cmd := exec.Command(library.command[0], library.command[1:]...)
+				cmd.Args, cmd.Stderr = append(cmd.Args, host, port, fmt.Sprint(*stockTimeout), fmt.Sprint(variant)), b.t.Output()
+				child, err := testutil.StartChild(cmd)
+				check(b.t, err)
+				b.t.Cleanup(child.Kill)
+				child.Expect(b.t, "started") // one at a time, or they keep the nodes from running
+				l.clients = append(l.clients, &stockClient{Child: child, name: fmt.Sprintf("%s %d on %s", library.name, variant, n.name), node: n})
+			}
+		}
+	}
+	for _, c := range l.clients {
+		l.repeat(*stockPause, c.step)
+	}
+	return l
+}
+
+// disturbed waits until each client has been served twice, the second time in a call that began
+// afterwards. It returns the first disturbance of each client since the last time.
+func (l *stockLoad) disturbed() map[*stockClient]string {
+	l.advance()
+	l.advance()
+	first := map[*stockClient]string{}
+	for _, c := range l.clients {
+		c.mu.Lock()
+		if len(c.disturbances) > 0 {
+			first[c], c.disturbances = c.name+": "+c.disturbances[0], nil
+		}
+		c.mu.Unlock()
+	}
+	return first
+}
+
+func TestStockClientsSurviveTransfers(t *testing.T) {
+	t.Parallel()
+	needStockClients(t)
+	check(t, transferUnderStockLoad(t, "", testutil.Size(3, 20, 20)+*faultsFlag/5))
+}
+
+func transferUnderStockLoad(t *testing.T, program string, transfers int) error {
+	b := startTestbed(t, calmTimeout(), func(n *node) { n.program = program })
+	l, rng := startStockLoad(b), newRand()
+	defer l.stop()
+	l.advance()
+	for i := range transfers {
+		successor := b.others(b.settle())[rng.IntN(2)]
+		_, err := b.admin(b.nodes[i%len(b.nodes)]).Transfer(t.Context(), b.statusOf(successor).ID)
+		check(t, err)
+		if disturbed := l.disturbed(); len(disturbed) > 0 {
+			return fmt.Errorf("transfer %d has disturbed %d of %d clients:%s", i+1, len(disturbed), len(l.clients), lines(disturbed))
+		}
+	}
+	return nil
+}
+
+func lines(disturbed map[*stockClient]string) (text string) {
+	for _, line := range disturbed {
+		text += "\n" + line
+	}
+	return text
+}
+
+func TestStockClientsOutliveTheLeader(t *testing.T) {
+	t.Parallel()
+	needStockClients(t)
+	if w := enterNamespaces(t); w != nil {
+		check(t, loseLeadersUnderStockLoad(t, w, "", testutil.Size(1, 3, 3)+*faultsFlag/25))
+	}
+}
+
+// loseLeadersUnderStockLoad requires that 90% of the connections on the other nodes see only a pause,
+// for each kind of fault. A connection may be lost if it has a write in progress, which is a matter
+// of chance, so a sample that falls short is enlarged by up to five faults.
+func loseLeadersUnderStockLoad(t *testing.T, w *namespaces, program string, faults int) error {
+	b := startTestbed(t, max(shortTimeout(), 500*time.Millisecond), func(n *node) {
+		w.attach(t, n)
+		n.program = program
+	})
+	l := startStockLoad(b)
+	defer l.stop()
+	for _, kind := range []struct {
+		name       string
+		begin, end func(leader *node)
+	}{
+		{"killed", (*node).kill, func(n *node) { n.start() }},
+		{"cut off", func(n *node) { w.cut(b.linksOf(n)...) }, func(*node) { w.heal(true) }},
+	} {
+		lost, all := 0, 0
+		for i := 0; i < faults || 10*lost > all && i < faults+5; i++ {
+			l.disturbed()
+			leader := b.settle()
+			kind.begin(leader)
+			for _, n := range b.others(leader) {
+				b.await(n.name+" has a new leader", func() bool {
+					return b.refresh(n) && b.status.Leader != b.statusOf(leader).ID && n.ready()
+				})
+			}
+			kind.end(leader)
+			disturbed := l.disturbed()
+			maps.DeleteFunc(disturbed, func(c *stockClient, _ string) bool { return c.node == leader })
+			lost, all = lost+len(disturbed), all+len(l.clients)*2/3
+			b.logf("%s was %s%s", leader.name, kind.name, lines(disturbed))
+		}
+		summary := fmt.Sprintf("when the leader was %s, %d of %d connections on the other nodes were disturbed", kind.name, lost, all)
+		if t.Log(summary); 10*lost > all {
+			return errors.New(summary)
+		}
+	}
+	return nil
+}

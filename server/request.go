@@ -123,7 +123,7 @@ func (s *Session) reply() bool {
 		s.mark(s.res.Position)
 		return s.nextKey()
 	case s.purging():
-		s.newest = max(s.newest, s.res.Position)
+		s.newest, s.unanswered = max(s.newest, s.res.Position), true
 		return true
 	default:
 		s.replyMessage()

@@ -36,6 +36,8 @@ func port(address string) string {
 }
 
 // locate sets n.identity to that of the directory, with the address at which the node runs now.
+// During a partition, a copy of the directory looks like a node that has moved. Only Bootstrap
+// accepts that risk, so the command lines of version 0.2.0 never do.
 func (n *Node) locate() error {
 	c, last := &n.config, n.storage.Placement()
 	n.identity = n.storage.Identity()
@@ -51,13 +53,15 @@ func (n *Node) locate() error {
 		return &transport.Refusal{Cause: transport.Copied, Text: fmt.Sprintf("%s belongs to node %d at %s, not %s: it was copied or moved; %s",
 			c.Dir, n.identity.Node, stored, address, advice)}
 	}
-	switch fixed := version != 0 && version < group.MovesVersion; {
-	case fixed && c.Advertise == "" && port(address) == port(stored) && (last == storage.Placement{} || !isIP(address)):
+	switch oldFormat := version != 0 && version < group.MovesVersion; {
+	case (oldFormat || c.Bootstrap == 0) && c.Advertise == "" && port(address) == port(stored) && (last == storage.Placement{} || !isIP(address)):
 		// Version 0.2.0 needed --advertise only once, so the stored address may still be the right one.
-		n.logger.Warn("keeping the stored address, although --cluster differs; to change it, run 'weensydb cluster upgrade' and pass --advertise", "address", stored)
-	case fixed:
+		n.logger.Warn("keeping the stored address, although --cluster differs; to change it, run 'weensydb cluster upgrade', and pass --advertise and --bootstrap", "address", stored)
+	case oldFormat:
 		return refuse(fmt.Sprintf("a cluster at format version %d cannot change addresses, so start it at its own address and run "+
 			"'weensydb cluster upgrade' first, or join with an empty directory", version))
+	case c.Bootstrap == 0:
+		return refuse("start it at its own address, or join with an empty directory. If it was moved, and no copy is left, add --bootstrap and --join")
 	case c.Advertise == "" && (last.Pinned || CheckAddress(address) != nil):
 		return refuse("give its address with --advertise")
 	default:

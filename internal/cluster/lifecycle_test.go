@@ -296,7 +296,7 @@ func TestMistakesHarmNobody(t *testing.T) {
 	copied := c.Add()
 	check(t, os.CopyFS(copied.Config.Dir, os.DirFS(original.Config.Dir)))
 	original.Start()
-	wantRefusal(t, copied.TryStart(c.Key), "a copy of its data directory")
+	wantRefusal(t, copied.TryStart(c.Key), "it was copied or moved")
 
 	original.Stop()
 	original.Config.Memory = 16 << 20

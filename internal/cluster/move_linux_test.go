@@ -116,7 +116,7 @@ func TestOnlyOneCopyOfADirectoryRuns(t *testing.T) {
 	original.Stop()
 	copyOf := func(peer string) *clustertest.Member {
 		m := f.Add()
-		m.Peer = peer
+		m.Peer, m.Bootstrap = peer, 3
 		check(t, os.CopyFS(m.Config.Dir, os.DirFS(original.Config.Dir)))
 		return m
 	}
@@ -136,6 +136,40 @@ func TestOnlyOneCopyOfADirectoryRuns(t *testing.T) {
 	wantRefusal(t, startAndFail(t, early, f.Key), "this one is outdated")
 	late.Start()
 	f.wantRecorded()
+}
+
+// Nothing but the missing Bootstrap shows here that the directory may be a copy: the original is down.
+func TestMoveNeedsBootstrap(t *testing.T) {
+	t.Parallel()
+	f := startFleet(t, group.MaxVersion)
+	m := f.Members[0]
+	m.Stop()
+	m.Peer, m.Bootstrap = f.ip(3), 0
+	wantRefusal(t, m.TryStart(f.Key), "no copy is left, add --bootstrap")
+	m.Advertise = m.Peer
+	wantRefusal(t, m.TryStart(f.Key), "no copy is left, add --bootstrap")
+	m.Bootstrap = 3
+	m.Start()
+	f.wantRecorded()
+
+	// It is needed only once.
+	m.Stop()
+	m.Bootstrap = 0
+	m.Start()
+	f.wantRecorded()
+}
+
+// In version 0.2.0, a node behind NAT could give its public address to "cluster init" alone.
+func TestStoredAddressStaysWithoutBootstrap(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, 3)
+	f.found(f.pledge(group.MaxVersion), 0)
+	m := f.Members[0]
+	m.Peer, m.Bootstrap = f.ip(3), 0
+	m.Start()
+	m.Stop()
+	m.Peer = f.ip(0)
+	m.Start() // after a move to the other address, this would be refused
 }
 
 func TestMoveNeedsTheNewFormat(t *testing.T) {

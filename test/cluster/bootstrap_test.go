@@ -109,7 +109,8 @@ func TestBootstrapUnderSilentPartitions(t *testing.T) {
 	b.boot(third)
 	b.settle()
 	w.cut(link{copied, third}, link{third, copied})
-	copied.refuses(nil, "is already running at "+third.peer)
+	copied.refuses(nil, "it was copied or moved")
+	copied.refuses([]string{"--bootstrap", "3", "--join", first.advertise}, "is already running at "+third.peer)
 	w.heal(true)
 
 	// All addresses change, and the old ones fall silent.

@@ -175,7 +175,7 @@ func TestMistakesLeaveTheLoadUndisturbed(t *testing.T) {
 	follower.start()
 	b.settle()
 
-	copied.refuses(nil, "is already running at "+follower.advertise)
+	copied.refuses(nil, "it was copied or moved")
 	copied.advertise = follower.advertise
 	copied.refuses(nil, "is already running at "+follower.advertise, "a copy of its data directory")
 

@@ -43,7 +43,7 @@ type Command struct {
 	Cluster     string   `group:"Cluster:" placeholder:"ADDR" help:"Run as a member of a cluster, and listen here for the other nodes and for 'weensydb cluster'."`
 	ClusterKey  string   `group:"Cluster:" placeholder:"FILE" help:"Key file of the cluster, written by 'weensydb cluster key new'."`
 	Join        []string `group:"Cluster:" placeholder:"ADDR" sep:"none" help:"Peer addresses of the nodes, separated by commas; a name stands for all its addresses. An empty directory joins the cluster through them. Repeatable."`
-	Bootstrap   string   `group:"Cluster:" placeholder:"N" help:"Found a cluster of N voters, 3 or 5, if all nodes to join are reachable and empty. Members ignore it."`
+	Bootstrap   string   `group:"Cluster:" placeholder:"N" help:"Found a cluster of N voters, 3 or 5, if all nodes to join are reachable and empty. It also lets a member change its address."`
 	Advertise   string   `group:"Cluster:" placeholder:"ADDR" help:"Address at which the other nodes reach this one. It is stored for later starts. Default: the address of the peer port."`
 	Election    string   `name:"election-timeout" group:"Cluster:" placeholder:"D" default:"1s" help:"How long followers wait for a silent leader before an election. Use the same value on every node."`
 	LogFormat   string   `group:"Monitoring:" placeholder:"FORMAT" default:"text" help:"Format of standard error: text or json."`

@@ -237,8 +237,8 @@ func TestBackupKeep(t *testing.T) {
 	dir := t.TempDir()
 	_, server := clitest.Open(t)
 	dated := func(year string) string { return "weensydb-" + year + "0102T030405Z.backup" }
-	others := []string{"monday.backup", dated("2000") + ".copy", "weensydb-old.backup"}
-	for _, name := range append(others, dated("2000")+".123.tmp", dated("2001"), dated("2002"), dated("2999")) {
+	others := []string{"monday.backup", dated("2000") + ".copy", "weensydb-old.backup", dated("2999")}
+	for _, name := range append(others, dated("2000")+".123.tmp", dated("2001"), dated("2002")) {
 		check(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
 	backup := func(args string, code int, want ...string) {
@@ -260,10 +260,10 @@ func TestBackupKeep(t *testing.T) {
 			t.Fatalf("%s: %+v\nleft %q\nwant %q", args, o, got, want)
 		}
 	}
-	all := []string{dated("2000") + ".123.tmp", dated("2001"), dated("2002"), dated("2999")}
+	all := []string{dated("2000") + ".123.tmp", dated("2001"), dated("2002")}
 	backup(dir+" --keep 0 --server "+server, exit.CodeUsage, all...)
 	backup(filepath.Join(dir, "missing")+" --keep 1 --server "+server, exit.CodeUsage, all...)
 	backup(dir+" --keep 1 --server "+testutil.ReserveAddr(t), exit.CodeUnreachable, all...)
-	backup(dir+" --keep 3 --server "+server, exit.CodeOK, dated("2002"), dated("2999"))
+	backup(dir+" --keep 2 --server "+server, exit.CodeOK, dated("2002"))
 	backup(dir+" --keep 1 --server "+server, exit.CodeOK)
 }

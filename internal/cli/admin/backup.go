@@ -56,13 +56,14 @@ func (c *BackupCommand) Run(s *session.Session) error {
 const datedName = "weensydb-20060102T150405Z.backup"
 
 // prune deletes the oldest dated backups in dir, so that keep remain, and the temporary files of
-// killed runs. The latest one stays even if the clock was set back.
+// killed runs. It ignores names after latest, which are due to a wrong clock or a concurrent run.
+// Otherwise they would displace recent backups, and two runs could delete each other's.
 func prune(dir, latest string, keep int) error {
 	entries, err := os.ReadDir(dir)
 	for _, entry := range slices.Backward(entries) {
 		name := entry.Name()
 		dated, rest := name[:min(len(name), len(datedName))], name[min(len(name), len(datedName)):]
-		if _, bad := time.Parse(datedName, dated); bad != nil || name == latest || !entry.Type().IsRegular() {
+		if _, bad := time.Parse(datedName, dated); bad != nil || name >= latest || !entry.Type().IsRegular() {
 			continue
 		}
 		if rest == "" {

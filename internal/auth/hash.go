@@ -77,7 +77,7 @@ func (h *Hash) String() string {
 }
 
 // errHashFormat does not quote the text, which may be a password.
-var errHashFormat = errors.New("the second field must be an argon2id hash, as 'weensydb user add' writes it, or - for no password")
+var errHashFormat = errors.New("the second field must be an argon2id hash, as 'weensydb user add' writes it, sha256: and 64 hexadecimal digits, or - for no password")
 
 func parseHash(text string) (*Hash, error) {
 	if digits, ok := strings.CutPrefix(text, sha256Prefix); ok {
@@ -85,7 +85,11 @@ func parseHash(text string) (*Hash, error) {
 		if err != nil || len(sum) != sha256.Size {
 			return nil, errors.New(sha256Prefix + " must be followed by 64 hexadecimal digits")
 		}
-		return &Hash{sum: sum}, nil
+		h := &Hash{sum: sum}
+		if h.Matches(nil) || h.Matches([]byte("\n")) { // from a script with an unset variable
+			return nil, errors.New("this is the hash of an empty password")
+		}
+		return h, nil
 	}
 	rest, ok := strings.CutPrefix(text, hashPrefix)
 	parts := strings.SplitN(rest, "$", 3)

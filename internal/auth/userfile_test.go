@@ -1,6 +1,8 @@
 package auth
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -47,12 +49,17 @@ func TestSHA256Users(t *testing.T) {
 }
 
 func TestInvalidUsers(t *testing.T) {
+	sum := func(password string) string {
+		return fmt.Sprintf("a sha256:%x read *", sha256.Sum256([]byte(password)))
+	}
 	hash := func(old, new string) string { return "a " + strings.Replace(referenceHash, old, new, 1) + " read *" }
 	for line, want := range map[string]string{
 		"a:hunter2":                           "expected a name",
 		"a - read":                            "expected a name", // cut short, it must not mean all keys
 		"a hunter2 read *":                    "argon2id hash",
 		"a sha256:hunter2 read *":             "64 hexadecimal",
+		sum(""):                               "empty password",
+		sum("\n"):                             "empty password",
 		"a sha256: read *":                    "64 hexadecimal",
 		"a " + abcHash + "00 read *":          "64 hexadecimal",
 		hash("m=256,t=2,p=1", "m=0,t=0,p=0"):  "argon2id hash",

@@ -108,6 +108,9 @@ func (s *Session) stall() admission.Stall {
 		return admission.StallReply
 	case s.waiting && s.ticket.Cancel != nil && !s.ticket.Done():
 		if !s.acquired && !s.tx.large() && len(s.in)-s.begin+len(s.op.Value) <= smallBuffer && s.holding() <= 3*deskSize {
+			if s.window != nil {
+				return admission.NotStalled // it could not shrink its buffers
+			}
 			return admission.StallQueued
 		}
 		return admission.StallWait

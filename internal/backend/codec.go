@@ -2,6 +2,7 @@ package backend
 
 import (
 	"encoding/binary"
+	"math"
 
 	"weensydb/internal/binread"
 	"weensydb/lock"
@@ -32,6 +33,10 @@ func Number[T ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](c *Codec, v *T) {
 }
 
 func (c *Codec) uvarint() uint64 {
+	if d := c.Data; len(d) > 0 && d[0] < 0x80 {
+		c.Data = d[1:]
+		return uint64(d[0])
+	}
 	r := binread.Reader{Rest: c.Data}
 	v := r.Uvarint()
 	c.Data, c.Bad = r.Rest, c.Bad || r.Bad
@@ -139,16 +144,19 @@ func (c *Codec) Request(r *store.Request) {
 
 // single codes a request without its transaction.
 func (c *Codec) single(r *store.Request) {
-	Number(c, &r.Op)
-	c.Bytes(&r.Key)
-	if c.Present(len(r.Value) > 0 || r.Flags != 0 || r.Expiry != 0) {
+	parts := uint64(r.Op) << 2
+	if !c.Decoding {
+		parts |= bit(len(r.Value) > 0 || r.Flags != 0 || r.Expiry != 0) | bit(hasOptions(r))<<1
+	}
+	if Number(c, &parts); c.Decoding {
+		r.Op = store.Op(min(parts>>2, math.MaxUint8))
+	}
+	if c.Bytes(&r.Key); parts&1 != 0 {
 		c.Bytes(&r.Value)
 		Number(c, &r.Flags)
 		Number(c, &r.Expiry)
 	}
-	if c.Present(r.HasCompare || r.HasNewCAS || r.Touch || r.Vivify || r.MayWin || r.Recache || r.TouchFirst || r.NoBump || r.Uncounted ||
-		r.NoValue || r.Stale || r.DropValue || r.Admin || len(r.Key2)+len(r.Old) > 0 ||
-		r.Delta|r.Compare|r.NewCAS|r.Initial|uint64(r.Owner)|uint64(r.VivifyExpiry|r.RecacheAt) != 0) {
+	if parts&2 != 0 {
 		c.Flags(&r.HasCompare, &r.HasNewCAS, &r.Touch, &r.Vivify, &r.MayWin, &r.Recache, &r.TouchFirst, &r.NoBump, &r.Uncounted,
 			&r.NoValue, &r.Stale, &r.DropValue, &r.Admin)
 		c.Bytes(&r.Key2)
@@ -170,6 +178,19 @@ func (c *Codec) single(r *store.Request) {
 	default:
 		c.Bad = true
 	}
+}
+
+func hasOptions(r *store.Request) bool {
+	return r.HasCompare || r.HasNewCAS || r.Touch || r.Vivify || r.MayWin || r.Recache || r.TouchFirst || r.NoBump || r.Uncounted ||
+		r.NoValue || r.Stale || r.DropValue || r.Admin || len(r.Key2)+len(r.Old) > 0 ||
+		r.Delta|r.Compare|r.NewCAS|r.Initial|uint64(r.Owner)|uint64(r.VivifyExpiry|r.RecacheAt) != 0
+}
+
+func bit(b bool) uint64 {
+	if b {
+		return 1
+	}
+	return 0
 }
 
 func (c *Codec) coordination(l *store.Coordination) {
@@ -238,13 +259,19 @@ func (c *Codec) outcome(o *store.Outcome, brief bool) {
 		*o = store.Outcome{}
 	}
 	it := &o.Item
-	Number(c, &o.Status)
-	Number(c, &it.Flags)
+	parts := uint64(o.Status)<<1 | bit(it.Flags != 0 || o.Number != 0 || o.ValueLen != len(o.Value))
+	Number(c, &parts)
 	Number(c, &it.ID)
 	Number(c, &it.CAS)
-	Number(c, &o.ValueLen)
-	Number(c, &o.Number)
-	if c.Bytes(&o.Value); brief {
+	if c.Bytes(&o.Value); c.Decoding {
+		o.Status, o.ValueLen = store.Status(parts>>1), len(o.Value)
+	}
+	if parts&1 != 0 {
+		Number(c, &it.Flags)
+		Number(c, &o.Number)
+		Number(c, &o.ValueLen)
+	}
+	if brief {
 		return
 	}
 	c.Flags(&it.Stale, &it.Won, &it.Fetched, &o.Created, &o.WonNow)

@@ -36,6 +36,7 @@ type memory struct {
 	newest     uint64        // see Session.newest
 	wait       *wait         // or nil
 	term       *backend.Term // see routing
+	gathering  gathering
 }
 
 // A wait for a lock or a message can last for hours: this is all that is kept of it.
@@ -56,6 +57,7 @@ func (d *desk) session(m *memory, c *client, wake func()) *Session {
 	}
 	s.dialect, s.newest, s.proven, s.unanswered = m.dialect, m.newest, m.proven, m.unanswered
 	if s.term, m.term = m.term, nil; d.env.router != nil {
+		s.gathering = m.gathering
 		s.stable = backend.Confirmed // the last user's may be that of another term
 	}
 	s.parser.Reset(m.dialect, m.begun)
@@ -88,7 +90,7 @@ func (s *Session) restsOnceSent() bool {
 // leave takes back a session that is at rest.
 func (d *desk) leave(s *Session, m *memory) {
 	m.dialect, m.newest, m.hurried, m.proven = s.dialect, s.newest, s.ticket.Impatient, s.proven
-	m.unanswered, m.term, s.term = s.unanswered, s.term, nil
+	m.unanswered, m.gathering, m.term, s.term = s.unanswered, s.gathering, s.term, nil
 	if s.waiting {
 		m.wait = &wait{s.ticket, s.req.Op, s.op.Lock}
 		s.ticket, s.waiting = nil, false

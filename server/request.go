@@ -58,6 +58,9 @@ func (s *Session) collect() {
 	if s.queued() {
 		s.resumeTiming()
 	}
+	if s.gatherTimer != nil {
+		s.checkGathered()
+	}
 	s.waiting, s.delayed = false, s.delayed || s.ticket.Delayed
 	if s.ticket.Collect(&s.op, &s.res); s.window != nil {
 		s.chargeResults()

@@ -2,6 +2,7 @@ package server
 
 import (
 	"sync"
+	"time"
 
 	"weensydb/internal/backend"
 	"weensydb/store"
@@ -17,6 +18,10 @@ type routing struct {
 	delayed  bool            // a window has waited for a leader since the input was last empty
 	window   *backend.Window // from when it is sent until its last result is used; otherwise nil
 	ahead    int64           // bytes charged for the results in window
+
+	gathering   gathering
+	gatherTimer *time.Timer // set during the wait of gathers
+	gathered    int         // len(Session.in) when that began
 }
 
 const (
@@ -56,6 +61,9 @@ func (s *Session) origin() int64 {
 // attach begins a turn. A session leaves a term that has ended once all of its results are confirmed,
 // and is aborted if that can no longer happen.
 func (s *Session) attach() {
+	if s.gatherTimer != nil && s.waiting {
+		s.checkGathered()
+	}
 	if t := s.term; t != nil {
 		if s.direct = t.Enter(); s.direct {
 			return
@@ -91,6 +99,7 @@ func (s *Session) detach() {
 		s.term.Leave()
 	}
 	if s.window != nil && !s.pointed() && s.window.Left() == 0 {
+		s.noteAnswered(s.window.Count, false)
 		s.endWindow()
 	}
 	s.delayed = s.delayed && s.more()
@@ -120,6 +129,7 @@ func (s *Session) route() (done bool) {
 		if s.executedAhead() && s.takeResult() {
 			return true
 		}
+		s.noteAnswered(s.window.Count, true)
 		s.endWindow()
 	}
 	if s.delayed && s.eof && backend.HasEffects(op) { // the client may have retried elsewhere
@@ -173,8 +183,13 @@ func windowed(op wire.Op) bool {
 func (s *Session) sendWindow() {
 	w := windows.Get().(*backend.Window)
 	s.window, w.Brief, w.Patient = w, !isMeta(s.req.Op), true
+	open := true
 	if w.Add(&s.op); (len(s.req.Keys) > 0 || len(s.in) > s.begin) && !(s.delayed && s.eof) {
-		s.addFollowing(w)
+		open = s.addFollowing(w)
+	}
+	if open && s.gathers(w.Count) {
+		s.endWindow()
+		return
 	}
 	if more := int64(min((w.Count-1)*keyAllowance, maxAllowance)); more > 0 && s.env.Buffers.budget().TakeOptional(more) {
 		s.ahead = more
@@ -188,8 +203,9 @@ func isMeta(op wire.Op) bool { return op >= wire.MetaGet && op <= wire.MetaDebug
 // scouts are sessions that only parse and plan, ahead of another.
 var scouts = sync.Pool{New: func() any { return new(Session) }}
 
-// addFollowing adds the requests that the session is certain to execute after op.
-func (s *Session) addFollowing(w *backend.Window) {
+// addFollowing adds the requests that the session is certain to execute after op. It reports whether
+// only the end of the input has stopped it.
+func (s *Session) addFollowing(w *backend.Window) (open bool) {
 	a, in := scouts.Get().(*Session), s.in[s.begin:]
 	a.env, a.login, a.dialect, a.parser, a.req, a.op = s.env, s.login, s.dialect, s.parser, s.req, s.op
 	for w.Count < backend.MaxWindow && len(w.Requests.Data) < windowBytes {
@@ -202,7 +218,7 @@ func (s *Session) addFollowing(w *backend.Window) {
 			break
 		}
 		n, ok := a.parser.Next(in, &a.req)
-		if in = in[n:]; !ok || !windowed(a.req.Op) || !a.permitted() {
+		if in, open = in[n:], !ok; !ok || !windowed(a.req.Op) || !a.permitted() {
 			break
 		}
 		a.plan(backend.Origin)
@@ -211,6 +227,7 @@ func (s *Session) addFollowing(w *backend.Window) {
 	}
 	a.env, a.login, a.parser, a.req, a.op = nil, nil, wire.Parser{}, wire.Request{}, store.Request{}
 	scouts.Put(a)
+	return open
 }
 
 // permitted reports whether authorize will let a request on items pass.

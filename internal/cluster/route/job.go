@@ -2,6 +2,7 @@ package route
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
@@ -148,9 +149,12 @@ func (j *job) executeFirst() {
 // park lets the job wait for its ticket.
 func (j *job) park() {
 	ch, l := j.channel, j.channel.leader
-	ch.held.Add(j.size())
+	size := j.size()
+	held := j.account().Add(size) - size
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	// As when a single node reclaims memory, a large request gives up its wait for a key.
+	j.abandoned = j.abandoned || j.ticket.Cancel != nil && size > smallWindow && held >= 2*int64(l.config.Limit)
 	j.cancel, j.waited, ch.parked[j.number] = j.ticket.Cancel, true, j
 	if !j.meetLocked() && (j.abandoned || l.resigning || ch.ended) {
 		l.cancelLocked(j)
@@ -168,7 +172,16 @@ func (j *job) meetLocked() bool {
 	return true
 }
 
-// size returns the bytes that count against the limit while the job waits.
+// account returns where the job is charged while it waits. A wait for another client can be long, so
+// it must not crowd the channel.
+func (j *job) account() *atomic.Int64 {
+	if j.ticket.Cancel != nil {
+		return &j.channel.queued
+	}
+	return &j.channel.held
+}
+
+// size returns what the job is charged while it waits, in bytes.
 func (j *job) size() int64 {
 	n := len(j.req.Value) + len(j.req.Old) + len(j.in.Data)
 	if tx := j.req.Tx; tx != nil {
@@ -188,8 +201,8 @@ func (j *job) wake() {
 
 // resume continues after a wait.
 func (j *job) resume() {
-	ch, l := j.channel, j.channel.leader
-	ch.held.Add(-j.size())
+	l := j.channel.leader
+	j.account().Add(-j.size())
 	l.mu.Lock()
 	stopping, abandoned, cancel, purges := l.resigning || l.closed, j.abandoned, j.cancel, j.purges
 	j.cancel, j.purges = nil, false

@@ -62,7 +62,8 @@ type Channel struct {
 	parked      map[uint64]*job // by number
 	answers     []*job          // waiting for their round
 	awaited     uint64          // the round at whose end release is called, or 0
-	held        atomic.Int64    // bytes in parked jobs and answers
+	held        atomic.Int64    // bytes in answers, and in jobs that wait for the log
+	queued      atomic.Int64    // bytes in jobs that wait for a lock, a message or a key
 }
 
 // NewLeader returns a Leader without channels.

@@ -1,0 +1,132 @@
+package route
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+
+	"weensydb/internal/backend"
+	"weensydb/lock"
+	"weensydb/store"
+)
+
+// fill gives every exported field of v a value of its own, except those named in skip.
+func fill(v reflect.Value, next *int, skip ...string) {
+	*next++
+	switch v.Kind() {
+	case reflect.Bool:
+		v.SetBool(true)
+	case reflect.Int, reflect.Int64:
+		v.SetInt(int64(*next) * 300)
+	case reflect.Uint8, reflect.Uint32, reflect.Uint64:
+		v.SetUint(uint64(*next%200 + 1))
+	case reflect.String:
+		v.SetString(string([]byte{0xff, byte(*next)}))
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fill(v.Elem(), next, skip...)
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 2, 2))
+		fallthrough
+	case reflect.Array:
+		for i := range v.Len() {
+			fill(v.Index(i), next, skip...)
+		}
+	case reflect.Struct:
+		for i := range v.NumField() {
+			if f := v.Type().Field(i); f.IsExported() && !slices.Contains(skip, f.Name) {
+				fill(v.Field(i), next, skip...)
+			}
+		}
+	}
+}
+
+func filled[T any](skip ...string) (v T) {
+	fill(reflect.ValueOf(&v).Elem(), new(int), skip...)
+	return v
+}
+
+// requests have every field set that a front end may set. A field that the codec lacks fails the test.
+func requests() []store.Request {
+	item := filled[store.Request]("Op", "Tx", "Lock", "GiveUp", "Now", "Elapsed")
+	coordination := filled[store.Coordination]("Now", "Waits", "Answer", "Position", "Replayed", "Done")
+	tx := filled[store.Transaction]("Requests", "Outcomes", "Elapsed", "Failed", "Number", "Repeated", "Replayed")
+	coordinate := store.Request{Op: store.Coordinate, Key: []byte{}, Lock: &coordination}
+	tx.Requests, tx.Outcomes = []store.Request{item, coordinate}, make([]store.Outcome, 2)
+	return []store.Request{item, coordinate, {Op: store.Transact, Key: []byte{}, Tx: &tx}}
+}
+
+func TestRequestsTravelWhole(t *testing.T) {
+	for _, want := range requests() {
+		var c backend.Codec
+		c.Request(&want)
+		for n := range len(c.Data) + 1 {
+			var got store.Request
+			d := backend.Decoder(c.Data[:n])
+			if d.Request(&got); d.Bad != (n < len(c.Data)) {
+				t.Fatalf("%d of %d bytes: Bad is %t", n, len(c.Data), d.Bad)
+			} else if !d.Bad && !reflect.DeepEqual(got, want) {
+				t.Errorf("got %+v, want %+v", got, want)
+			}
+		}
+	}
+}
+
+// Each option must travel also when it is the only one.
+func TestSingleOptions(t *testing.T) {
+	all := reflect.ValueOf(requests()[0])
+	for i := range all.NumField() {
+		var want, got store.Request
+		reflect.ValueOf(&want).Elem().Field(i).Set(all.Field(i))
+		var c backend.Codec
+		c.Request(&want)
+		d := backend.Decoder(c.Data)
+		if d.Request(&got); all.Field(i).Kind() != reflect.Func && !reflect.DeepEqual(reflect.ValueOf(got).Field(i).Interface(), all.Field(i).Interface()) {
+			t.Errorf("%s is lost", all.Type().Field(i).Name)
+		}
+	}
+}
+
+func TestResultsTravelWhole(t *testing.T) {
+	outcome := filled[store.Outcome]("Status")
+	for i := range requests() {
+		sent := requests()[i]
+		if tx := sent.Tx; tx != nil {
+			tx.Outcomes, tx.Failed, tx.Number, tx.Repeated = []store.Outcome{outcome, outcome}, 2, 7, true
+		}
+		if l := sent.Lock; l != nil {
+			l.Answer, l.Purge.Done = filled[lock.Decision]("Effect", "Waiter"), true
+		}
+		var c backend.Codec
+		c.Result(&sent, &store.Result{Outcome: outcome, Now: 9}, false)
+		got, res, d := requests()[i], store.Result{}, backend.Decoder(c.Data)
+		if d.Result(&got, &res, false); d.Bad || len(d.Data) > 0 || res.Now != 9 || !reflect.DeepEqual(res.Outcome, outcome) || !reflect.DeepEqual(got, sent) {
+			t.Errorf("got %+v and %+v, want %+v and %+v", got, res.Outcome, sent, outcome)
+		}
+	}
+}
+
+func TestQueriesTravelWhole(t *testing.T) {
+	want := filled[backend.Query]("Err", "Cursor", "Bucket")
+	want.Cursor = filled[store.Cursor]("Holder", "Position")
+	want.Cursor.Seek(12345)
+	want.Cursor.Holder = &store.Prepared{Holding: store.Holding{Keys: []string{"k"}}}
+	var got backend.Query
+	if !decodeQuery(encodeQuery(&want), &got) || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+// The bytes are part of format version 3: nodes of two releases exchange them, and logs hold them.
+func TestFormat(t *testing.T) {
+	c := backend.Codec{Data: appendMessage(nil, windowKind, 300)}
+	(&head{waited: 1, allowance: 2, prefixes: []string{"p"}, effects: true, brief: true}).code(&c)
+	set := store.Request{Op: store.Set, Key: []byte("k"), Value: []byte("v"), Flags: 5, Expiry: 6}
+	c.Request(&set)
+	c.Data = appendMessage(c.Data, answerKind, 300)
+	c.Result(&set, &store.Result{Outcome: store.Outcome{Item: store.Item{ID: 7, CAS: 8}, ValueLen: 1}}, true)
+	c.Data = appendMessage(appendMessage(c.Data, markKind, 9), endKind, 0)
+	if want := "\x03\xac\x02\x01\x02\x03\x01\x01p" + "\x09\x01k\x01v\x05\x06" + "\x12\xac\x02\x01\x07\x08\x00\x00\x00\x01" + "\x16\x09\x17\x00"; string(c.Data) != want {
+		t.Errorf("got %q, want %q", c.Data, want)
+	}
+}

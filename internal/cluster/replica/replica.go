@@ -155,6 +155,9 @@ func (r *Replica) Receive(m *pb.Message) {
 		return
 	}
 	r.now = r.config.Now()
+	if m.GetType() == pb.MsgPreVoteResp && r.learnCommit(m) { // also from an earlier term
+		return
+	}
 	if m.GetTerm() >= r.state.Term {
 		switch m.GetType() {
 		case pb.MsgHeartbeat:
@@ -168,10 +171,6 @@ func (r *Replica) Receive(m *pb.Message) {
 			r.postponeElection()
 		case pb.MsgTimeoutNow:
 			if !r.mayCampaign() {
-				return
-			}
-		case pb.MsgPreVoteResp:
-			if r.learnCommit(m) {
 				return
 			}
 		case pb.MsgVoteResp:

@@ -9,5 +9,5 @@ const (
 // The replies to Role.
 const (
 	RoleLeader   = "ROLE leader"   // also from a single node
-	RoleFollower = "ROLE follower" // the connection is relayed to the leader
+	RoleFollower = "ROLE follower" // the requests go on to the leader
 )

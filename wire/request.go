@@ -60,7 +60,7 @@ const (
 	Protocol                 // Delta: the Dialect of the requests that follow
 	Auth                     // Key: the user; Value: the password
 	Mechanisms               // list the SASL mechanisms
-	Role                     // ask whether the connection is relayed
+	Role                     // ask whether the node leads
 	Watch                    // Arg: prefix; Delta: 1 to start after the position in Compare
 	WatchKey                 // the same; Arg: the key
 	Position                 // ask for the position of the latest change

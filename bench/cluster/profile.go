@@ -31,7 +31,7 @@ func (b *benchmark) profile(ctx context.Context, c *weensyCluster, leader *node,
 		case leader:
 			role = "leader"
 		case c.follower(leader):
-			role = "follower1" // the one that relays
+			role = "follower1" // the one that the callers use
 		}
 		sources[role] = func(w io.Writer) error {
 			return download(ctx, w, fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", n.http, length/time.Second))

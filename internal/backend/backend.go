@@ -55,7 +55,7 @@ type Backend interface {
 	// fails first.
 	WhenStable(barrier uint64, wake func())
 
-	// Now returns the time from which a TTL counts, in Unix milliseconds.
+	// Now returns the time from which a TTL counts: Unix milliseconds, or Origin.
 	Now() int64
 
 	// Prefetch is a hint that requests for keys will follow. It does not keep keys.

@@ -1,5 +1,6 @@
-// Package relay accepts the client connections of a cluster node. The leader serves them
-// itself, and any other node relays their bytes to the leader.
+// Package relay accepts the client connections of a cluster node. In format version 2, the leader
+// serves them itself, and any other node relays their bytes to the leader. In later versions, every
+// node serves its own.
 package relay
 
 import (
@@ -28,7 +29,7 @@ type Config struct {
 
 // A Route says where sessions run. The zero value means that there is no leader.
 type Route struct {
-	Local  *server.Server // if this node leads and serves
+	Local  *server.Server // if this node serves its clients itself
 	Leader uint64         // otherwise the node that leads, or 0
 }
 

@@ -29,7 +29,7 @@
 //     its full length again, so it ends late but never early.
 //  7. A round is proposed once, and is proposed and completed only in its own term. If Raft drops
 //     it, Raft is restarted from the log, because the library has no call to step down.
-//  8. A deposed leader aborts its sessions. It keeps its Table if everything in it is known to be
+//  8. A deposed leader aborts the sessions that wait for a round. It keeps its Table if everything in it is known to be
 //     committed, and otherwise rebuilds it from the snapshot and the log. Meanwhile it votes and
 //     appends, but does not campaign.
 //  9. A planned transfer stops admission and completes all rounds first, so it needs no rebuild.

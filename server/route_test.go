@@ -288,3 +288,16 @@ func TestUnpin(t *testing.T) {
 		})
 	}
 }
+
+func TestClosedSessionDiscardsItsWindow(t *testing.T) {
+	r := newFakeRouter()
+	c := r.connect(t)
+	c.ask(setA, "")
+	w := r.take(t, 1)
+	if c.EOF(); w.ticket.Discarded() {
+		t.Fatal("a half-close has discarded the result")
+	}
+	if c.Close(); !w.ticket.Discarded() {
+		t.Fatal("the router would repeat the window, whose memory is no longer counted")
+	}
+}

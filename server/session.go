@@ -125,7 +125,7 @@ func newSession(d wire.Dialect, e *env, wake func()) *Session {
 
 // Close gives back what the session holds. Its driver calls it last.
 func (s *Session) Close() {
-	s.GiveUp()
+	s.discardResult()
 	if s.hashing() {
 		s.login.attempt.Cancel()
 	}
@@ -183,6 +183,13 @@ func (s *Session) EOF() {
 func (s *Session) GiveUp() {
 	if s.waiting {
 		s.env.Backend.Abandon(s.ticket)
+	}
+}
+
+// discardResult is GiveUp for a session that ends without the result.
+func (s *Session) discardResult() {
+	if s.GiveUp(); s.waiting {
+		s.ticket.Discard()
 	}
 }
 
@@ -325,9 +332,7 @@ func (s *Session) abort() {
 	s.stable = s.db().Stable()
 	unknown := s.Waiting() || s.following() != nil || s.newest > s.stable || s.executedAhead() || s.waiting && s.env.router != nil
 	s.settle()
-	if s.waiting {
-		s.env.Backend.Abandon(s.ticket)
-	}
+	s.discardResult()
 	if s.transfer != nil {
 		s.endTransfer()
 	}

@@ -66,6 +66,7 @@ func (c *Call) execute(b Backend, w Waiter) (unknown bool, err error) {
 				err = w.Wait(ForAbandoned, c.done)
 			}
 			if c.pending = err != nil; c.pending {
+				t.Discard()
 				return !t.NotExecuted, err
 			}
 		}

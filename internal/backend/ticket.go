@@ -34,6 +34,7 @@ type Ticket struct {
 	wake    func()
 	deliver func(*store.Request, *store.Result)
 	done    atomic.Bool
+	gone    atomic.Bool // see Discard
 }
 
 // NewTicket returns a Ticket whose completion calls wake, which must not block.
@@ -56,6 +57,13 @@ func (t *Ticket) Deliver(fill func(req *store.Request, res *store.Result)) {
 	t.deliver = fill
 	t.Complete()
 }
+
+// Discard follows Abandon if the caller will neither collect the result nor use t again. A Router then
+// stops repeating a request that was refused.
+func (t *Ticket) Discard() { t.gone.Store(true) }
+
+// Discarded reports whether Discard has been called.
+func (t *Ticket) Discarded() bool { return t.gone.Load() }
 
 // Done reports whether t has been completed.
 func (t *Ticket) Done() bool { return t.done.Load() }

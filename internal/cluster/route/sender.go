@@ -48,6 +48,10 @@ type Line struct {
 	number  uint64        // of the last window
 	pending map[uint64]*Flight
 
+	// cancelled has the numbers of abandoned windows. A cancellation can overtake a large window, so
+	// it is repeated at each heartbeat until the window is answered.
+	cancelled []uint64
+
 	settling *settlement // set when the channel is lost
 }
 
@@ -159,7 +163,15 @@ func (l *Line) sendLocked(f *Flight, now time.Duration) {
 	f.head.waited = (now - f.submitted).Milliseconds()
 	f.head.code(&c)
 	if l.link.Send(c.Data, f.body); f.abandoned {
-		l.link.Send(appendMessage(nil, cancelKind, f.number), nil)
+		l.cancelLocked(f.number)
+	}
+}
+
+// cancelLocked asks the Leader to end the wait of a window, unless that is answered.
+func (l *Line) cancelLocked(number uint64) {
+	if l.pending[number] != nil {
+		l.link.Send(appendMessage(nil, cancelKind, number), nil)
+		l.cancelled = append(l.cancelled, number)
 	}
 }
 
@@ -173,7 +185,7 @@ func (s *Sender) Abandon(f *Flight) {
 	if f.abandoned = true; f.line == nil {
 		s.config.Wake()
 	} else if f.call == nil {
-		f.line.link.Send(appendMessage(nil, cancelKind, f.number), nil)
+		f.line.cancelLocked(f.number)
 	}
 }
 
@@ -199,8 +211,9 @@ func (s *Sender) flushLocked(now time.Duration) {
 			f.delayed, f.stranded = true, now
 		}
 		left := f.abandoned && f.delayed && (f.head.effects || f.window == nil || !f.window.Patient)
+		discarded := f.ticket != nil && f.ticket.Discarded() // no budget counts its memory any more
 		switch {
-		case left && s.config.Without != AfterLeaving, s.current == nil && now-f.stranded >= s.wait:
+		case discarded, left && s.config.Without != AfterLeaving, s.current == nil && now-f.stranded >= s.wait:
 			s.endLocked(f, nil, backend.NoLeader)
 		case s.current != nil:
 			s.current.sendLocked(f, now)
@@ -258,6 +271,11 @@ func (l *Line) Receive(message []byte) {
 	case k == heartbeatKind:
 		l.echoed, l.commit = l.heard, s.config.Commit()
 		l.link.Urgent(appendMessage(nil, echoKind, number))
+		cancelled := l.cancelled
+		l.cancelled = nil
+		for _, window := range cancelled {
+			l.cancelLocked(window)
+		}
 	case k == goodbyeKind:
 		l.loseLocked(true)
 	case !l.resolveLocked(k, number, nil):

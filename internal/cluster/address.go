@@ -54,9 +54,9 @@ func (n *Node) locate() error {
 			c.Dir, n.identity.Node, stored, address, advice)}
 	}
 	switch oldFormat := version != 0 && version < group.MovesVersion; {
-	case (oldFormat || c.Bootstrap == 0) && c.Advertise == "" && port(address) == port(stored) && (last == storage.Placement{} || !isIP(address)):
+	case c.Advertise == "" && port(address) == port(stored) && (c.Bootstrap == 0 || oldFormat && (last == storage.Placement{} || !isIP(address))):
 		// Version 0.2.0 needed --advertise only once, so the stored address may still be the right one.
-		n.logger.Warn("keeping the stored address, although --cluster differs; to change it, run 'weensydb cluster upgrade', and pass --advertise and --bootstrap", "address", stored)
+		n.logger.Warn("keeping the stored address, although --cluster differs; a change needs --advertise, --bootstrap and format version 3", "address", stored)
 	case oldFormat:
 		return refuse(fmt.Sprintf("a cluster at format version %d cannot change addresses, so start it at its own address and run "+
 			"'weensydb cluster upgrade' first, or join with an empty directory", version))

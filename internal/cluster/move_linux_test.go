@@ -144,8 +144,12 @@ func TestMoveNeedsBootstrap(t *testing.T) {
 	f := startFleet(t, group.MaxVersion)
 	m := f.Members[0]
 	m.Stop()
+	stored := m.Peer
 	m.Peer, m.Bootstrap = f.ip(3), 0
-	wantRefusal(t, m.TryStart(f.Key), "no copy is left, add --bootstrap")
+	if m.Start(); m.Status().Address != stored { // as in version 0.2.0
+		t.Errorf("the address is %s, want %s", m.Status().Address, stored)
+	}
+	m.Stop()
 	m.Advertise = m.Peer
 	wantRefusal(t, m.TryStart(f.Key), "no copy is left, add --bootstrap")
 	m.Bootstrap = 3

@@ -209,8 +209,7 @@ func TestStockClientsOutliveTheLeader(t *testing.T) {
 }
 
 // loseLeadersUnderStockLoad requires that 90% of the connections on the other nodes see only a pause,
-// for each kind of fault. A connection may be lost if it has a write in progress, which is a matter
-// of chance, so a sample that falls short is enlarged by up to five faults.
+// for each kind of fault.
 func loseLeadersUnderStockLoad(t *testing.T, w *namespaces, program string, faults int) error {
 	b := startTestbed(t, max(shortTimeout(), 500*time.Millisecond), func(n *node) {
 		w.attach(t, n)
@@ -226,7 +225,7 @@ func loseLeadersUnderStockLoad(t *testing.T, w *namespaces, program string, faul
 		{"cut off", func(n *node) { w.cut(b.linksOf(n)...) }, func(*node) { w.heal(true) }},
 	} {
 		lost, all := 0, 0
-		for i := 0; i < faults || 10*lost > all && i < faults+5; i++ {
+		for range faults {
 			l.disturbed()
 			leader := b.settle()
 			kind.begin(leader)

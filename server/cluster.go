@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"slices"
 	"time"
 	"unique"
 
@@ -73,6 +74,18 @@ func (s *Server) dismiss(selected func(*client) bool) {
 			p.wake()
 			hurryWatcher(p)
 		}
+	}
+}
+
+// AwaitDismissed returns when the dismissed sessions have completed the requests that they had begun,
+// or after limit.
+func (s *Server) AwaitDismissed(limit time.Duration) {
+	busy := func(p peer) bool {
+		c := p.about()
+		return c.dismissed.Load() && !c.ended.Load() && (c.login == nil || !c.login.pending.Load())
+	}
+	for giveUp := time.Now().Add(limit); slices.ContainsFunc(s.connsNow(), busy) && time.Now().Before(giveUp); {
+		time.Sleep(time.Millisecond)
 	}
 }
 

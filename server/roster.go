@@ -19,6 +19,7 @@ type client struct {
 	relay       uint64      // see handover.Origin
 	adopted     bool        // it has an Origin
 	dismissed   atomic.Bool // see Server.Dismiss
+	ended       atomic.Bool // its session executes nothing more; see Server.AwaitDismissed
 	watching    atomic.Bool // see hurryWatcher
 	pinned      atomic.Bool // see Server.Unpin
 	toldLeader  bool        // see Session.role

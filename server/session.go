@@ -291,6 +291,9 @@ func (s *Session) endStep() {
 	if s.meter.unread = len(s.in) - s.begin; s.meter.busy() {
 		s.measure()
 	}
+	if s.ending && s.client != nil {
+		s.client.ended.Store(true)
+	}
 	s.tx.unlearn() // the input may move now
 	s.env.Buffers.refund(s.credit)
 	if s.credit = 0; s.env.router != nil {

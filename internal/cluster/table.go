@@ -63,6 +63,7 @@ func (w *tableWorker) do(job replica.Job) replica.Result {
 		w.lead(job.Cursor)
 	case replica.Resign:
 		w.engine.ReportProgress(w.term)
+		w.dismissSessions()
 		w.stopLeading()
 	case replica.Abort:
 		w.abort()
@@ -141,6 +142,20 @@ func (w *tableWorker) lead(at group.Cursor) {
 	w.engine.Start(at.Position)
 	w.term, w.endTerm = context.WithCancel(n.life)
 	n.router.Lead(at.Term, leaderBackend{w.engine, w})
+}
+
+// dismissSessions lets sessions that cannot continue on another leader complete their replies. The wait
+// for slow clients is short if it holds up a successor.
+func (w *tableWorker) dismissSessions() {
+	n := w.node
+	members, limit := n.view.members(), max(n.config.ElectionTimeout, DefaultElectionTimeout)
+	if len(members.Voters) == 1 && members.Voters[0] == n.identity.Node { // it resigns only to stop
+		limit = n.config.DrainTimeout
+	} else if members.Version >= group.RoutingVersion {
+		return
+	}
+	n.server.Dismiss(nil)
+	n.server.AwaitDismissed(limit)
 }
 
 // abort is stopLeading for a leader that was deposed.

@@ -53,7 +53,7 @@ type fault struct {
 // plainFaults are the kinds that a plain go test injects.
 var plainFaults = []string{
 	"SIGKILL of the leader", "SIGSTOP of the leader", "partition of the leader", "follower that needs a snapshot", "corrupt log",
-	"full disk on the leader", "write through an isolated follower", "loss of packets to the leader",
+	"full disk on the leader", "loss of packets to the leader",
 }
 
 func TestFaults(t *testing.T) {

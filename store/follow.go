@@ -46,3 +46,6 @@ func (t *Table) Boundary(f func()) (clock, expiry int64) {
 	expiry = t.lastExpiry.Load()
 	return t.clock.Load(), expiry
 }
+
+// LastExpiry returns the latest expiry time that has taken effect, as Boundary does. It takes no lock.
+func (t *Table) LastExpiry() int64 { return t.lastExpiry.Load() }

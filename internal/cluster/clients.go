@@ -35,7 +35,7 @@ func (n *Node) startRouter() {
 			conn, err := n.transport.DialChannel(ctx, id)
 			return tune(conn), err
 		},
-		Commit: n.commit.Load, Entries: n.notedEntries, Force: n.replica.Rounds().Force,
+		Commit: n.commit.Load, Term: n.term.Load, Entries: n.notedEntries, Force: n.replica.Rounds().Force,
 		Limit: int((c.Engine.Memory - engine.ItemsMemory(c.Engine.Memory, c.Engine.MaxItemSize)) / channelShare),
 		Clock: c.Engine.Now, Logger: n.logger,
 	})

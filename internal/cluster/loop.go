@@ -112,8 +112,9 @@ func (n *Node) publish() {
 		n.transport.SetMembership(v.membership)
 		n.table.setMemory(v.membership.Memory(n.config.Engine.Memory))
 	}
-	if now.Commit != before.Commit {
+	if now.Commit != n.commit.Load() || now.Term != n.term.Load() {
 		n.commit.Store(now.Commit)
+		n.term.Store(now.Term)
 	}
 	if now.Serving != before.Serving || now.Leader != before.Leader || now.Term != before.Term || v.membership.Version != n.version {
 		n.setRoute(now, v.membership.Version)

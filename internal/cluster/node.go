@@ -57,6 +57,7 @@ type Node struct {
 	router    *route.Router
 	server    *server.Server // of all sessions on this node
 	commit    atomic.Uint64  // Status.Commit of the Replica
+	term      atomic.Uint64  // Status.Term; a vote waits for an fsync, and so for a later step
 
 	mu       sync.Mutex       // held during a step; guards the next five
 	replica  *replica.Replica // its Rounds need no lock

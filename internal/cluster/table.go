@@ -141,7 +141,14 @@ func (w *tableWorker) lead(at group.Cursor) {
 	w.setLeading(true)
 	w.engine.Start(at.Position)
 	w.term, w.endTerm = context.WithCancel(n.life)
-	n.router.Lead(at.Term, leaderBackend{w.engine, w})
+	table, rounds := w.engine.Table(), n.replica.Rounds()
+	n.router.Lead(at.Term, leaderBackend{w.engine, w}, func(witness uint64, req *store.Request, res *store.Result) {
+		if table.Execute(req, req.Now, res); rounds.Witnessed(witness, table, res.Position) {
+			res.Position = 0
+		} else {
+			res.Position = rounds.Barrier(res.Position)
+		}
+	})
 }
 
 // dismissSessions lets sessions that cannot continue on another leader complete their replies. The wait

@@ -34,6 +34,9 @@
 //     appends, but does not campaign.
 //  9. A planned transfer stops admission and completes all rounds first, so it needs no rebuild.
 //     If it fails, admission resumes.
+//  10. Of three voters, the leader and one other are a quorum. A read from that node needs no round if
+//     the node was in no later term after the read began, and the result rests only on committed
+//     records and on expiries up to the committed clock.
 //
 // There are no lease reads: the library's lease counts ticks, so a paused leader would serve stale data.
 package replica

@@ -51,6 +51,7 @@ func (r *Replica) depose() {
 		r.complete()
 	}
 	r.lead.deposed = true
+	r.publishCommitted()
 	r.rounds.end()
 	r.config.Host.Deposed()
 	r.cancelSnapshot(ErrNotLeader)
@@ -166,7 +167,7 @@ func (r *Replica) leaderCommitted(e *pb.Entry) {
 		r.Stop(err)
 		return
 	}
-	switch {
+	switch r.publishCommitted(); {
 	case l.deposed:
 	case isRound(e):
 		l.lastRound = e.GetIndex()

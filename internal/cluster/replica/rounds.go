@@ -25,6 +25,8 @@ type Rounds struct {
 	wakeAt   atomic.Int64  // the number of arrivals at which the Replica wants to be woken
 	full     atomic.Bool   // the leader's disk, or those that a quorum needs
 
+	committed atomic.Pointer[committedState] // nil unless reads can be Witnessed
+
 	mu       lockcheck.Mutex // guards the rest
 	active   bool
 	position uint64 // the last one issued

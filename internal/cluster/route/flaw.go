@@ -6,6 +6,7 @@ type Flaw int
 // The flaws, with the rule that each breaks.
 const (
 	EarlyAnswer    Flaw = iota + 1 // 2: a result leaves before its round completes
+	FalseWitness                   // 2: a node in a later term confirms the leader of an earlier one
 	NoLease                        // 3: the Leader ignores the lease
 	LeaseOnArrival                 // 3: it checks the lease only when a window arrives
 	HastyUnknown                   // 4: the Sender gives up as soon as it loses a channel

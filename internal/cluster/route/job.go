@@ -134,7 +134,7 @@ func (j *job) room(n int) []byte {
 func (j *job) executeFirst() {
 	engine := j.channel.leader.config.Engine
 	j.ticket.Reset()
-	switch done := engine.Execute(&j.req, &j.res, &j.ticket); {
+	switch done := j.read() || engine.Execute(&j.req, &j.res, &j.ticket); {
 	case !done:
 		j.park()
 	case j.res.Status == store.OK && j.req.Lock != nil && j.req.Lock.Purge != nil && !j.req.Lock.Purge.Done:
@@ -144,6 +144,15 @@ func (j *job) executeFirst() {
 	default:
 		j.executeRest()
 	}
+}
+
+// read executes req if it is a witnessed Get that need not wait, and reports that.
+func (j *job) read() bool {
+	if !j.head.witnessed || j.req.Op != store.Get || j.waited {
+		return false
+	}
+	j.channel.leader.config.Read(j.channel.node, &j.req, &j.res)
+	return !j.res.Status.Again()
 }
 
 // park lets the job wait for its ticket.
@@ -230,7 +239,9 @@ func (j *job) executeRest() {
 		if !j.decode(req.Now) || req.Op > store.Touch {
 			break
 		}
-		engine.Execute(req, res, nil)
+		if !j.read() {
+			engine.Execute(req, res, nil)
+		}
 	}
 	if j.count == 0 {
 		j.finish(refusalKind)

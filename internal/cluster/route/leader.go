@@ -19,12 +19,17 @@ type Engine interface {
 	WhenStable(round uint64, wake func())
 }
 
+// A Reader is Engine.Execute without a ticket, for a Get that a node has witnessed. The barrier is 0 if the
+// result needs no round.
+type Reader func(witness uint64, req *store.Request, res *store.Result)
+
 // LeaderConfig configures a Leader. No function blocks or calls the Leader.
 type LeaderConfig struct {
 	Engine    Engine
 	Completed func() uint64 // see backend.Term
-	Force     func()        // makes the open round an entry
-	NextID    func() ID     // never repeats
+	Read      Reader
+	Force     func()    // makes the open round an entry
+	NextID    func() ID // never repeats
 
 	Now   func() time.Duration // a monotonic clock
 	Wake  func()               // asks for a call of Advance
@@ -50,7 +55,8 @@ type Leader struct {
 type Channel struct {
 	leader  *Leader
 	id      ID
-	link    Link // nil if the Channel only stands for the end of an earlier one
+	node    uint64 // of the Sender
+	link    Link   // nil if the Channel only stands for the end of an earlier one
 	lease   time.Duration
 	until   atomic.Int64 // the end of the lease
 	expired atomic.Bool  // for good; also set when it ends
@@ -78,7 +84,7 @@ func (l *Leader) Open(link Link, h Hello, lease time.Duration) *Channel {
 		link.Close(nil)
 		return nil
 	}
-	ch := &Channel{leader: l, id: l.config.NextID(), link: link, lease: lease, parked: map[uint64]*job{}}
+	ch := &Channel{leader: l, id: l.config.NextID(), node: h.Node, link: link, lease: lease, parked: map[uint64]*job{}}
 	ch.allowed = ch.valid
 	ch.until.Store(int64(l.config.Now() + lease))
 	for _, id := range h.Lost {

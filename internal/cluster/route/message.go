@@ -60,6 +60,7 @@ func (id *ID) code(c *backend.Codec) {
 
 // A Hello asks for a channel.
 type Hello struct {
+	Node            uint64
 	Lost            []ID // channels that the Sender has yet to settle; the Leader ends them
 	Users, ClientCA bool // the node checks its clients in these ways
 }
@@ -68,6 +69,7 @@ type Hello struct {
 const maxLost = 64
 
 func (h *Hello) code(c *backend.Codec) {
+	backend.Number(c, &h.Node)
 	backend.List(c, &h.Lost, maxLost, func(id *ID) { id.code(c) })
 	c.Flags(&h.Users, &h.ClientCA)
 }
@@ -105,12 +107,13 @@ type head struct {
 	prefixes  []string // of the user's Grant
 
 	effects, brief, impatient bool
+	witnessed                 bool // see SenderConfig.Term
 }
 
 func (h *head) code(c *backend.Codec) {
 	backend.Number(c, &h.waited)
 	backend.Number(c, &h.allowance)
-	c.Flags(&h.effects, &h.brief, &h.impatient)
+	c.Flags(&h.effects, &h.brief, &h.impatient, &h.witnessed)
 	backend.List(c, &h.prefixes, math.MaxInt, c.String)
 }
 

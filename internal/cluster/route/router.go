@@ -27,6 +27,7 @@ type Config struct {
 	Dial func(ctx context.Context, node uint64) (net.Conn, error)
 
 	Commit  func() uint64 // see SenderConfig
+	Term    func() uint64
 	Entries func(from uint64) []Entry
 	Force   func() // see LeaderConfig
 	Limit   int
@@ -67,7 +68,7 @@ func New(c Config) *Router {
 	r := &Router{config: c, began: time.Now(), wakeup: make(chan struct{}, 1), redial: make(chan struct{}, 1)}
 	r.life, r.end = context.WithCancel(context.Background())
 	r.changed, r.change = context.WithCancel(r.life)
-	r.sender = NewSender(SenderConfig{Now: r.elapsed, Wake: func() { signal(r.wakeup) }, Commit: c.Commit, Entries: c.Entries}, 0)
+	r.sender = NewSender(SenderConfig{Now: r.elapsed, Wake: func() { signal(r.wakeup) }, Commit: c.Commit, Term: c.Term, Entries: c.Entries}, 0)
 	r.running.Go(r.advance)
 	r.running.Go(r.connect)
 	return r
@@ -186,7 +187,7 @@ func (r *Router) dial(ctx context.Context, node uint64) {
 		return // the transport reports unreachable nodes
 	}
 	l, hello := newLink(conn), r.sender.Hello()
-	hello.Users, hello.ClientCA = r.config.Users, r.config.ClientCA
+	hello.Node, hello.Users, hello.ClientCA = r.config.Node, r.config.Users, r.config.ClientCA
 	c := backend.Codec{Data: appendMessage(nil, helloKind, 0)}
 	hello.code(&c)
 	hangUp := func() { handover.Raw(conn).Close() }

@@ -63,7 +63,8 @@ func run(t *testing.T, adjust func(*Config), test func(*rig)) {
 		r, began := &rig{t: t}, time.Now()
 		c := Config{
 			Node: 1, Timeout: timeout, MaxItemSize: 1 << 20, Limit: 1 << 20, Clock: time.Now, Logger: slog.New(slog.NewTextHandler(&r.logs, nil)),
-			Commit: func() uint64 { return 1 }, Entries: func(uint64) []Entry { return nil }, Force: func() {}, Dial: r.dial,
+			Commit: func() uint64 { return 1 }, Term: func() uint64 { return 1 },
+			Entries: func(uint64) []Entry { return nil }, Force: func() {}, Dial: r.dial,
 		}
 		r.engine = engine.New(engine.Config{
 			Memory: 64 << 20, MaxItemSize: 4 << 20, KeyTimeout: time.Minute, Replicated: true, Logger: slog.New(slog.DiscardHandler),
@@ -75,7 +76,7 @@ func run(t *testing.T, adjust func(*Config), test func(*rig)) {
 			adjust(&c)
 		}
 		r.leader, r.follower = New(c), New(follower)
-		r.leader.Lead(1, r.engine)
+		r.leader.Lead(1, r.engine, r.read)
 		r.follower.SetWait(5 * timeout)
 		r.follower.SetLeader(1, 1)
 		synctest.Wait()
@@ -136,6 +137,8 @@ func (r *rig) want(status store.Status, c *backend.Call) *backend.Call {
 	}
 	return c
 }
+
+func (r *rig) read(_ uint64, req *store.Request, res *store.Result) { r.engine.Execute(req, res, nil) }
 
 func (r *rig) direct(req store.Request) (res store.Result) {
 	r.engine.Execute(&req, &res, nil)
@@ -202,7 +205,7 @@ func TestWaiterOutlastsATransfer(t *testing.T) {
 		late := r.start(backend.Coordinate(ask))
 		time.Sleep(6 * time.Second)
 		r.leader.Resign()
-		r.leader.Lead(2, r.engine)
+		r.leader.Lead(2, r.engine, r.read)
 		r.follower.SetLeader(1, 2)
 		if a := late().Request.Lock.Answer; a.Status != lock.Busy || time.Since(began).Round(time.Second) != 8*time.Second {
 			r.t.Errorf("a wait of 8 s ended after %v with %+v", time.Since(began), a)
@@ -243,7 +246,7 @@ func TestUnguardedNodeIsRefused(t *testing.T) {
 // A member that misbehaves loses its channel, and the others are served.
 func TestBadPeers(t *testing.T) {
 	frame := func(what int, b []byte) []byte { return appendFrame(nil, what, b, nil) }
-	hello := frame(wholeFrame, append(appendMessage(nil, helloKind, 0), 0, 0))
+	hello := frame(wholeFrame, append(appendMessage(nil, helloKind, 0), 2, 0, 0))
 	for name, send := range map[string]func(net.Conn){
 		"silent":   func(net.Conn) {},
 		"no hello": func(c net.Conn) { c.Write(frame(wholeFrame, appendMessage(nil, windowKind, 1))) },
@@ -299,6 +302,7 @@ func FuzzWindow(f *testing.F) {
 	defer e.Free()
 	f.Fuzz(func(_ *testing.T, window []byte) {
 		l := NewLeader(LeaderConfig{
+			Read:   func(_ uint64, req *store.Request, res *store.Result) { e.Execute(req, res, nil) },
 			Engine: e, Completed: e.Stable, Force: func() {}, NextID: func() ID { return ID{} }, Now: func() time.Duration { return 0 }, Wake: func() {}, Limit: 1 << 20,
 		})
 		l.Open(nullLink{}, Hello{}, 0).Receive(append(appendMessage(nil, windowKind, 1), window...))

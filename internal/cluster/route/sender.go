@@ -18,6 +18,10 @@ type SenderConfig struct {
 	// Commit returns the last entry that this node knows to be committed.
 	Commit func() uint64
 
+	// Term returns this node's term in Raft. It rises before the node votes in a later one. A window that
+	// is sent in the term of its channel shows that its leader was not replaced by then with this node's vote.
+	Term func() uint64
+
 	// Entries returns some committed entries from an index on, or from the first that the log still has.
 	Entries func(from uint64) []Entry
 
@@ -161,6 +165,7 @@ func (l *Line) sendLocked(f *Flight, now time.Duration) {
 	}
 	c := backend.Codec{Data: appendMessage(space[:0], windowKind, f.number)}
 	f.head.waited = (now - f.submitted).Milliseconds()
+	f.head.witnessed = l.sender.config.Term() == l.id.Term || l.sender.config.Without == FalseWitness
 	f.head.code(&c)
 	if l.link.Send(c.Data, f.body); f.abandoned {
 		l.cancelLocked(f.number)

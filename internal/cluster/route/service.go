@@ -41,7 +41,7 @@ type service struct {
 
 // Lead begins to serve this node's clients and the other nodes from an engine that has been started.
 // The calls of Lead, Resign and Abort do not overlap.
-func (r *Router) Lead(term uint64, engine backend.Backend) {
+func (r *Router) Lead(term uint64, engine backend.Backend, read Reader) {
 	s := &service{wakeup: make(chan struct{}, 1), closed: make(chan struct{}), users: backend.NewCallers(nil)}
 	if old := r.service.Load(); old != nil && old.leadership.term == term {
 		s.leadership = old.leadership
@@ -51,7 +51,7 @@ func (r *Router) Lead(term uint64, engine backend.Backend) {
 	}
 	s.term = &backend.Term{Router: r, Callers: backend.NewCallers(s.deposed.Done()), Engine: engine, Completed: s.completed}
 	s.Leader = NewLeader(LeaderConfig{
-		Engine: engine, Completed: s.completed, Force: r.config.Force, NextID: func() ID { return ID{term, r.channels.Add(1)} },
+		Engine: engine, Read: read, Completed: s.completed, Force: r.config.Force, NextID: func() ID { return ID{term, r.channels.Add(1)} },
 		Now: r.elapsed, Wake: func() { signal(s.wakeup) }, Limit: r.config.Limit,
 	})
 	go s.run(r.config.Timeout / 10)

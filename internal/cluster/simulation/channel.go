@@ -18,7 +18,8 @@ type routing struct {
 	leader   *route.Leader // of the latest Lead job
 	resigned bool          // leader is closed
 	channels uint64
-	starved  time.Duration // until when the goroutine of leader does not run
+	starved  time.Duration // until when leader does not run, and no channel is dialed
+	mute     time.Duration // until when only channels work, and Raft does not
 	dialing  *socket
 	current  *socket // of the latest channel
 	dialed   time.Duration
@@ -74,7 +75,8 @@ func (s *socket) transmit() {
 func (n *node) startRouting() {
 	n.sender = route.NewSender(route.SenderConfig{
 		Now: func() time.Duration { return n.now }, Wake: func() { n.woken = true },
-		Commit: func() uint64 { return n.status.Commit }, Entries: n.notedEntries, Without: n.run.Flaw,
+		Commit: func() uint64 { return n.status.Commit }, Term: func() uint64 { return n.status.Term },
+		Entries: n.notedEntries, Without: n.run.Flaw,
 	}, n.run.mix.leaderWait)
 	n.after(routeTimer, 0)
 }
@@ -109,7 +111,7 @@ func (n *node) notes(entry []byte, round uint64, room int) []byte {
 
 func (n *node) startLeader(term uint64) {
 	n.resigned, n.leader = false, route.NewLeader(route.LeaderConfig{
-		Engine: engine{n}, Completed: n.log.Stable, Force: n.log.Force, Limit: math.MaxInt, Without: n.run.Flaw,
+		Engine: engine{n}, Read: engine{n}.read, Completed: n.log.Stable, Force: n.log.Force, Limit: math.MaxInt, Without: n.run.Flaw,
 		NextID: func() route.ID { n.channels++; return route.ID{Term: term, Sequence: n.channels} },
 		Now:    func() time.Duration { return n.now }, Wake: func() { n.woken = true },
 	})
@@ -119,6 +121,8 @@ func (n *node) startLeader(term uint64) {
 func (n *node) tickRouting() {
 	if n.after(routeTimer, n.run.Timeout/4); n.run.mix.flakyChannels && !n.calm() && n.chance(12) {
 		n.starved = n.now + 2*n.span()
+	} else if n.run.mix.flakyChannels && !n.calm() && n.serving && n.chance(12) {
+		n.mute = n.now + 2*n.span()
 	}
 	if n.leader != nil && n.now >= n.starved {
 		n.leader.Tick()
@@ -154,7 +158,7 @@ func (n *node) advanceRouting() {
 	}
 	n.sender.Advance()
 	place, known := n.run.homes[n.status.Leader]
-	if !known || n.sender.Term() >= n.status.Term || n.dialing != nil && n.now < n.dialed+n.run.Timeout/4 {
+	if !known || n.now < n.starved || n.sender.Term() >= n.status.Term || n.dialing != nil && n.now < n.dialed+n.run.Timeout/4 {
 		return
 	}
 	if n.dialing != nil {
@@ -162,6 +166,7 @@ func (n *node) advanceRouting() {
 	}
 	n.dialing, n.dialed = &socket{node: n, owner: n.sender, place: n.place}, n.now
 	n.dialing.peer = &socket{peer: n.dialing, place: place, hello: n.sender.Hello()}
+	n.dialing.peer.hello.Node = n.disk.id
 	n.dialing.transmit()
 }
 

@@ -277,7 +277,7 @@ func (n *node) perform(o *op, allowed func() bool) {
 		n.run.history.ops = slices.Delete(n.run.history.ops, place, place+1)
 		return
 	}
-	o.status, o.now, o.wrote = res.Status, res.Now, n.log.position != before
+	o.status, o.now, o.wrote, o.restsOn = res.Status, res.Now, n.log.position != before, res.Position
 	o.position = max(o.position, n.log.position)
 	n.reply(o)
 }

@@ -33,6 +33,7 @@ type op struct {
 
 	term     uint64
 	position uint64 // the last one issued after it
+	restsOn  uint64 // the last one that its result reflects
 	wrote    bool
 	now      int64 // the Table's clock
 	latest   int64 // the latest clock of any leader so far

@@ -75,7 +75,7 @@ func (n *node) Send(m *pb.Message) {
 		n.handedOver = true
 	}
 	m.Entries = slices.Clip(m.Entries) // the receiver shares them
-	if to, ok := n.run.homes[m.GetTo()]; ok {
+	if to, ok := n.run.homes[m.GetTo()]; ok && n.now >= n.mute {
 		report := replica.Peer{Memory: n.disk.memory, MaxVersion: group.MaxVersion, Full: n.disk.full, Busy: n.status.Rebuilding || n.status.Retiring}
 		n.post(to, kinds[m.GetType()], packet{message: m, report: report})
 	}
@@ -99,6 +99,7 @@ func (n *node) receive(msg *machine.Msg) {
 		}
 	case msg.Kind == installedKind:
 		n.endTransfer(slices.IndexFunc(n.outgoing, func(o outgoing) bool { return o.sent && o.packet == p.token }), p.ok)
+	case n.now < n.mute:
 	case p.message.GetTo() == n.disk.id: // and not a former node on this machine
 		n.receiveRaft(p, msg.Clock)
 	}

@@ -18,7 +18,7 @@ type mix struct {
 	sluggish bool   // some syncs and jobs take half an election timeout
 	requests []requestKind
 
-	routed        bool          // there are connections; their entries make rounds of reads rare
+	routed        []requestKind // of the connections
 	leaderWait    time.Duration // of a routed request
 	flakyChannels bool          // see disturbChannel
 	largeAnswers  bool          // no answer fits in an entry, so only the marks settle a channel
@@ -47,10 +47,15 @@ func (r *run) plan(random *rand.Rand) (commands []sim.Command) {
 	r.mix = mix{
 		pace: r.Pace << random.IntN(3), logLimit: []uint64{0, 4, 8, 20}[random.IntN(4)],
 		sluggish: random.IntN(3) == 0, requests: chooseRequests(random),
-		routed: r.workload == nil && random.IntN(4) > 0, leaderWait: r.Timeout << random.IntN(4) / 2, largeAnswers: random.IntN(2) == 0, flakyChannels: random.IntN(2) == 0,
+		leaderWait: r.Timeout << random.IntN(4) / 2, largeAnswers: random.IntN(2) == 0, flakyChannels: random.IntN(2) == 0,
 	}
-	if r.workload != nil {
-		r.mix.requests = r.workload
+	switch kind := random.IntN(4); {
+	case r.workload != nil:
+		r.mix.requests, r.mix.routed = r.workload, r.routedWorkload
+	case kind == 0: // writes would make rounds of reads rare
+		r.mix.routed = []requestKind{(*node).read}
+	default:
+		r.mix.routed = []requestKind{(*node).read, (*node).write, (*node).write, (*node).locking, (*node).messaging}
 	}
 	if random.IntN(4) > 0 {
 		for _, d := range r.disks {

@@ -28,7 +28,7 @@ type request struct {
 
 // useConnections lets an idle connection send a pipeline, or a waiting one leave.
 func (n *node) useConnections() {
-	if n.calm() || !n.run.mix.routed {
+	if n.calm() || len(n.run.mix.routed) == 0 {
 		return
 	}
 	n.after(routedTimer, n.about(2*n.run.mix.pace))
@@ -38,7 +38,7 @@ func (n *node) useConnections() {
 	}
 	var previous *request
 	for range 1 + n.random.IntN(3) {
-		kinds := []requestKind{(*node).read, (*node).write, (*node).write, (*node).locking, (*node).messaging}
+		kinds := n.run.mix.routed
 		q := &request{op: *kinds[n.random.IntN(len(kinds))](n), number: len(n.run.requests), previous: previous}
 		n.begin(&q.op)
 		n.run.requests, c.pipeline, previous = append(n.run.requests, q), append(c.pipeline, q), q
@@ -135,7 +135,15 @@ func (engine) Prefetch([][]byte)                      {}
 func (e engine) Now() int64                           { return e.wall() }
 func (e engine) WhenStable(round uint64, wake func()) { e.log.WhenStable(round, wake) }
 
+func (e engine) read(witness uint64, req *store.Request, res *store.Result) {
+	e.execute(witness, req, res, nil)
+}
+
 func (e engine) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
+	return e.execute(0, req, res, t)
+}
+
+func (e engine) execute(witness uint64, req *store.Request, res *store.Result, t *backend.Ticket) bool {
 	n, number := e.node, int(req.Flags)
 	if req.Lock != nil {
 		number = int(req.Lock.Number)
@@ -154,7 +162,12 @@ func (e engine) Execute(req *store.Request, res *store.Result, t *backend.Ticket
 	o, execution, waits := new(q.op), uint64(len(q.executions)), false
 	o.steps, o.by, o.origin, q.executions = slices.Clone(o.steps), n.leader, q, append(q.executions, o)
 	o.done = func() {
-		res.Outcome, res.Position = store.Outcome{Number: execution}, n.log.Barrier(o.position)
+		if res.Outcome = (store.Outcome{Number: execution}); n.log.Witnessed(witness, n.table.Table, o.restsOn) {
+			o.position, res.Position = o.restsOn, 0
+			n.run.count("read witnessed")
+		} else {
+			res.Position = n.log.Barrier(o.position)
+		}
 		if o.status == store.LogFailed {
 			res.Status = o.status
 		} else if req.Lock != nil {

@@ -34,11 +34,12 @@ type Config struct {
 	Flaw    route.Flaw
 
 	// For tests.
-	observe  func(*run)    // called after each run, from any goroutine
-	overlap  bool          // breaks rule 1 of package route
-	only     string        // if set, the only safety invariant that counts
-	workload []requestKind // if set, in place of a random mix
-	commands []sim.Command // if set, in place of random administrative events
+	observe        func(*run)    // called after each run, from any goroutine
+	overlap        bool          // breaks rule 1 of package route
+	only           string        // if set, the only safety invariant that counts
+	workload       []requestKind // if set, in place of a random mix
+	routedWorkload []requestKind // goes with workload
+	commands       []sim.Command // if set, in place of random administrative events
 }
 
 // The invariants.

@@ -81,7 +81,7 @@ func TestSearch(t *testing.T) {
 		"snapshot installed", "snapshot ahead of its entry", "snapshot discarded", "snapshot failed",
 		"joined", "removed", "disk replaced", "from 1 to 3 voters", "from 3 to 1 voters", "from 3 to 3 voters", "from 3 to 5 voters",
 		"digests compared", "clock reset", "waiter served", "expiry", "lease ended", "flush", "prepared commit", "disk full",
-		"routed answer", "window sent again", "no leader", "routed outcome unknown",
+		"routed answer", "read witnessed", "window sent again", "no leader", "routed outcome unknown",
 	} {
 		if covered[what] == 0 {
 			t.Errorf("no run covered %q", what)
@@ -128,6 +128,8 @@ func TestLeaderCrashesWhileTheClusterShrinks(t *testing.T) {
 	}
 }
 
+func (n *node) readFirst() *op { return onItems(n.step(store.Get, 0)) }
+
 func TestMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	for _, m := range []struct {
@@ -146,10 +148,14 @@ func TestMutants(t *testing.T) {
 		{7, Linearizable, nil},
 		{8, EqualDigests, nil},
 		{9, CleanHandoff, nil},
+		{10, Linearizable, []requestKind{(*node).write}},
 	} {
 		t.Run(fmt.Sprintf("rule %d/%s", m.rule, m.invariant), func(t *testing.T) {
 			c := stress(3, 0)
 			c.Without, c.only, c.workload = m.rule, m.invariant, m.workload
+			if m.rule == 10 {
+				c.routedWorkload = []requestKind{(*node).readFirst}
+			}
 			w := sim.NewWorld(Scenario(c))
 			for run := range uint64(2000) {
 				if f := w.Run(*seed + run); f != nil && f.Invariant == m.invariant {
@@ -167,6 +173,7 @@ func TestRoutingMutants(t *testing.T) {
 	for flaw, invariant := range []string{
 		0:                    InOrder, // Config.overlap
 		route.EarlyAnswer:    Linearizable,
+		route.FalseWitness:   Linearizable,
 		route.NoLease:        NoLateWrites,
 		route.LeaseOnArrival: NoLateWrites,
 		route.HastyUnknown:   NoLateWrites,
@@ -184,6 +191,9 @@ func TestRoutingMutants(t *testing.T) {
 			t.Parallel()
 			c := stress(3, 0)
 			c.Flaw, c.overlap, c.only = route.Flaw(flaw), flaw == 0, invariant
+			if c.Flaw == route.FalseWitness {
+				c.workload, c.routedWorkload = []requestKind{(*node).read}, []requestKind{(*node).readFirst}
+			}
 			w := sim.NewWorld(Scenario(c))
 			for run := range uint64(2000) {
 				if f := w.Run(*seed + run); f != nil && f.Invariant == invariant {

@@ -22,7 +22,8 @@ func (c *windowCounter) Send(head, _ []byte) {
 
 // A client that has half-closed still wants its reply. One that has gone must not keep memory.
 func TestRefusedWindowIsRepeatedUntilItsResultIsDiscarded(t *testing.T) {
-	s := NewSender(SenderConfig{Now: func() time.Duration { return 0 }, Wake: func() {}, Commit: func() uint64 { return 0 }}, time.Second)
+	zero := func() uint64 { return 0 }
+	s := NewSender(SenderConfig{Now: func() time.Duration { return 0 }, Wake: func() {}, Commit: zero, Term: zero}, time.Second)
 	link, w, ticket := new(windowCounter), new(backend.Window), backend.NewTicket(func() {})
 	line := s.Open(link, Welcome{})
 	w.Add(&store.Request{Op: store.Set, Key: []byte("k")})

@@ -81,7 +81,7 @@ func (n *node) lead() {
 	}
 	n.serving, n.handedOver, n.leasesDue = true, false, 0
 	if n.after(clientTimer, 0); n.run.Stress {
-		n.startLeader(n.job.Cursor.Term)
+		n.startLeader(n.status.Term)
 	}
 	if n.leader != nil && n.log.term == 0 { // deposed already
 		n.leader.Close()

@@ -121,3 +121,14 @@ func TestEndedBounds(t *testing.T) {
 		t.Errorf("%d names, %d in order", len(e.byName), len(e.all()))
 	}
 }
+
+func TestReadRestsOnTheAbortThatReleasedItsKey(t *testing.T) {
+	table := newHolder(16 << 20)
+	var abort, read Result
+	tx := &Transaction{Name: "t", Requests: []Request{{Op: Set, Key: []byte("k")}}, Outcomes: make([]Outcome, 1)}
+	table.Execute(&Request{Op: Transact, Tx: tx}, 1, new(Result))
+	table.Execute(&Request{Op: Abort, Key: []byte("t")}, 1, &abort)
+	if table.Execute(&Request{Op: Get, Key: []byte("k")}, 1, &read); read.Status != NotFound || read.Position != abort.Position {
+		t.Errorf("status %d at position %d, after an abort at %d", read.Status, read.Position, abort.Position)
+	}
+}

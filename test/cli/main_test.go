@@ -8,3 +8,10 @@ import (
 )
 
 func TestMain(m *testing.M) { clitest.Main(m, cli.Main, cli.Run) }
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -20,13 +20,6 @@ import (
 	"weensydb/internal/testutil/clitest"
 )
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // openPorts lists the TCP ports on which a process listens, and its UDP ports.
 func openPorts(t *testing.T, pid int) (ports []string) {
 	t.Helper()

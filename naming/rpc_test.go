@@ -234,9 +234,6 @@ func TestRPCOnFollower(t *testing.T) {
 	wantNext(t, next, "a:1=3")
 
 	cluster.Leader().Stop()
-	if _, err := next(); api.FailureOf(err).GetReason() != api.Reason_REASON_UNAVAILABLE {
-		t.Errorf("after the leader has stopped: %v", err)
-	}
-	testutil.Retry(t, func() error { return registerRPC(t, names, "files", "b:1", 4, longTTL) })
-	wantNext(t, watchRPC(t, names, "files"), "a:1=3 b:1=4")
+	must(t, registerRPC(t, names, "files", "b:1", 4, longTTL))
+	wantNext(t, next, "a:1=3 b:1=4") // the watch continues at the next leader
 }

@@ -58,7 +58,7 @@ func TestOnlyOKIsASuccess(t *testing.T) {
 			if strings.HasPrefix(got, c.success) != (status == store.OK) || got == "" {
 				t.Errorf("status %d of %q: %q", i, c.request, got)
 			}
-			if i > 100 && !strings.Contains(got, "outcome unknown") {
+			if i > 100 && status != backend.NoLeader && !strings.Contains(got, "outcome unknown") {
 				t.Errorf("unknown status %d of %q: %q", i, c.request, got)
 			}
 		}

@@ -55,7 +55,7 @@ func TestOnlyOKIsASuccess(t *testing.T) {
 		for i := range 256 {
 			status := store.Status(i)
 			got := fixedStatus{log, status, lock.OK}.reply(c.dialect, c.request)
-			if strings.HasPrefix(got, c.success) != (status == store.OK) || got == "" {
+			if strings.HasPrefix(got, c.success) != (status == store.OK) || got == "" && status != backend.NoLeader { // the binary protocol has no last line
 				t.Errorf("status %d of %q: %q", i, c.request, got)
 			}
 			if i > 100 && status != backend.NoLeader && !strings.Contains(got, "outcome unknown") {

@@ -45,6 +45,7 @@ func (r *fakeRouter) config() Config {
 }
 
 func (r *fakeRouter) Term() *backend.Term              { return r.term.Load() }
+func (r *fakeRouter) Connected() bool                  { return true }
 func (r *fakeRouter) Clock() int64                     { return r.log.Now() }
 func (r *fakeRouter) Now() int64                       { return backend.Origin }
 func (r *fakeRouter) Stable() uint64                   { return backend.Confirmed }

@@ -17,6 +17,9 @@ type Router interface {
 	// Term returns the engine of this node while it leads and admits requests, or else nil.
 	Term() *Term
 
+	// Connected reports whether there is a channel to a leader, which may be this node.
+	Connected() bool
+
 	// Clock reads the wall clock of this node, in Unix milliseconds.
 	Clock() int64
 }

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -77,6 +78,41 @@ func TestCallToAStoppedMember(t *testing.T) {
 	testutil.Retry(t, func() error { return errOf(s.stubs(t).kv.Put(t.Context(), put("k", ""))) })
 	m.Stop()
 	refused(t, api.Reason_REASON_UNAVAILABLE, errOf(s.stubs(t).kv.Put(t.Context(), put("k", ""))))
+}
+
+func TestDeadlineWithoutALeader(t *testing.T) {
+	t.Parallel()
+	c := clustertest.Start(t, 3, nil)
+	survivor, s := c.Follower(), serve(t, Options{})
+	s.SetNode(survivor.Node)
+	for _, m := range c.Members {
+		if m != survivor {
+			m.Stop()
+		}
+	}
+	hurried, ctx := s.stubs(t, header("Connect-Timeout-Ms", "100"), header("Grpc-Timeout", "100m")), t.Context()
+	status, names := api.NewStatusServiceClient(hurried.client, hurried.url), api.NewNameServiceClient(hurried.client, hurried.url)
+	for name, call := range map[string]func() error{
+		"Get":       func() error { return errOf(hurried.kv.Get(ctx, get("k"))) },
+		"Put":       func() error { return errOf(hurried.kv.Put(ctx, put("k", ""))) },
+		"List":      func() error { return errOf(hurried.kv.List(ctx, &api.ListRequest{})) },
+		"GetStatus": func() error { return errOf(status.GetStatus(ctx, &api.GetStatusRequest{})) },
+		"Resolve":   func() error { return errOf(names.Resolve(ctx, &api.ResolveRequest{Name: "n"})) },
+		"Watch": func() error {
+			stream := must(hurried.watch.Watch(ctx, &api.WatchRequest{}))
+			for stream.Receive() {
+			}
+			return stream.Err()
+		},
+	} {
+		// The node has yet to notice, and on a busy machine the deadline can pass before the call is read.
+		testutil.Retry(t, func() error {
+			if err := call(); fmt.Sprint(err) != "unavailable: not executed: no leader" {
+				return fmt.Errorf("%s ended with %v", name, err)
+			}
+			return nil
+		})
+	}
 }
 
 // checkStreamsEndWith cuts the connections of a leader while a watch in each protocol goes through them.

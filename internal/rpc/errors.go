@@ -98,6 +98,18 @@ func errInterrupted(cause error) error {
 	return failure(api.Reason_REASON_CANCELED, "the call was canceled")
 }
 
+// explainDeadline returns err, or its cause if the deadline has passed while there is no leader.
+func (c *call) explainDeadline(err error) error {
+	if err == nil || connect.CodeOf(err) != connect.CodeDeadlineExceeded {
+		return err
+	}
+	if router, ok := c.host.Backend.(backend.Router); !ok || router.Connected() {
+		return err
+	}
+	f := &api.Failure{Outcome: api.FailureOf(err).GetOutcome(), Reason: api.Reason_REASON_UNAVAILABLE}
+	return newError(connect.CodeUnavailable, f, backend.ErrNoLeader.Error())
+}
+
 var errorWriter = connect.NewErrorWriter()
 
 // Refuse answers a call that has not reached a Handler, in the protocol of the request.

@@ -138,7 +138,8 @@ func unary[Response any](ctx context.Context, f func(c *call) (*Response, error)
 	defer c.host.Leave()
 	c.observed.Arrived = time.Now()
 	defer c.observe()
-	return f(c)
+	response, err := f(c)
+	return response, c.explainDeadline(err)
 }
 
 // stream runs the handler f of a streaming call. Its c.ctx also ends when the Server stops or the
@@ -158,9 +159,9 @@ func stream(ctx context.Context, f func(c *call) error) error {
 	watching.Go(func() { cancel(c.interruption(ctx, nil)) })
 	err = f(c)
 	if ctx.Err() != nil {
-		return errInterrupted(context.Cause(ctx))
+		err = errInterrupted(context.Cause(ctx))
 	}
-	return err
+	return c.explainDeadline(err)
 }
 
 // send sends a message of about size bytes on a stream.

@@ -285,6 +285,9 @@ func (r *Router) WhenStable(_ uint64, wake func()) { wake() }
 // Now implements backend.Backend.
 func (r *Router) Now() int64 { return backend.Origin }
 
+// Connected implements backend.Router.
+func (r *Router) Connected() bool { return r.sender.Term() != 0 }
+
 // Clock implements backend.Router.
 func (r *Router) Clock() int64 { return r.config.Clock().UnixMilli() }
 

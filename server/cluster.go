@@ -169,7 +169,7 @@ func (s *Session) leave() bool {
 		line, s.asking = "", false
 	case prepared != nil && prepared.rest == nil: // it may be waiting for memory
 		s.asking = false
-	case s.long != nil && !s.pointed(): // its client may take any time over the rest of the line
+	case s.long != nil && !s.long.ended && !s.pointed(): // its client may take any time over the rest of the line
 		if s.long.begun {
 			line = ""
 		}

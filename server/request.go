@@ -117,6 +117,10 @@ func (s *Session) reply() bool {
 	}
 	switch {
 	case s.res.Status != store.OK && s.status().Stage != backend.Executed:
+		if s.res.Status == backend.NoLeader && s.finishingReply() {
+			s.held = true
+			return false
+		}
 		s.fail()
 		s.mark(s.res.Position)
 		s.laterKey = false

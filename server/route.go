@@ -132,7 +132,7 @@ func (s *Session) route() (done bool) {
 		s.noteAnswered(s.window.Count, true)
 		s.endWindow()
 	}
-	if s.delayed && s.eof && backend.HasEffects(op) { // the client may have retried elsewhere
+	if s.delayed && s.eof && backend.HasEffects(op) && !s.finishingReply() { // the client may have retried elsewhere
 		res.Outcome, res.Position = store.Outcome{Status: backend.NoLeader}, 0
 		return true
 	}
@@ -154,6 +154,12 @@ func (s *Session) route() (done bool) {
 	}
 	s.sendWindow()
 	return false
+}
+
+// finishingReply reports whether op continues a reply that a stopping node can still complete. A shutdown
+// ends the input and abandons the window as if the client had left, which must not cut off a gat.
+func (s *Session) finishingReply() bool {
+	return s.laterKey && s.leaving() && s.env.router != nil && s.env.router.Connected()
 }
 
 // chargeResults replaces the charge for the allowance of a window by one for its remaining results.
@@ -184,7 +190,7 @@ func (s *Session) sendWindow() {
 	w := windows.Get().(*backend.Window)
 	s.window, w.Brief, w.Patient = w, !isMeta(s.req.Op), true
 	open := true
-	if w.Add(&s.op); (len(s.req.Keys) > 0 || len(s.in) > s.begin) && !(s.delayed && s.eof) {
+	if w.Add(&s.op); len(s.req.Keys) > 0 || len(s.in) > s.begin {
 		open = s.addFollowing(w)
 	}
 	if open && s.gathers(w.Count) {
@@ -214,7 +220,7 @@ func (s *Session) addFollowing(w *backend.Window) (open bool) {
 			w.Add(&a.op)
 			continue
 		}
-		if s.long != nil {
+		if s.long != nil || s.delayed && s.eof {
 			break
 		}
 		n, ok := a.parser.Next(in, &a.req)

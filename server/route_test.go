@@ -100,6 +100,23 @@ func TestRoutedWriteIsNotSentForAClientThatLeftWhileWaiting(t *testing.T) {
 	}
 }
 
+func TestStoppingNodeCompletesOnlyTheReplyInProgress(t *testing.T) {
+	r := newFakeRouter()
+	c := r.connect(t)
+	c.ask(setA+"gat 0 a a a\r\n"+setA, "")
+	r.answer(r.take(t, 5), 2)
+	c.ask("", "STORED\r\n"+valueOfA)
+	c.env.resigned.Store(true)
+	c.EOF()
+	abandoned := r.take(t, 3)
+	abandoned.ticket.Delayed = true
+	abandoned.fail(backend.NoLeader)
+	c.ask("", "")
+	r.answer(r.take(t, 2), 2)
+	c.wantEnd(valueOfA + valueOfA + "END\r\n" + notLeaderLine)
+	wantNoWindow(t, r)
+}
+
 func TestRoutedLastLines(t *testing.T) {
 	for _, test := range []struct {
 		name, in string

@@ -97,6 +97,18 @@ func (n *Node) setRoute(status replica.Status, version int) {
 	n.front.SetRoute(front)
 }
 
+// awaitSuccessor waits for a channel to the node that has taken over, if any. Replies in progress
+// need one, and do not wait for it once stopClients has begun.
+func (n *Node) awaitSuccessor() {
+	giveUp := time.Now().Add(2 * max(n.config.ElectionTimeout, DefaultElectionTimeout))
+	for n.view.members().Version >= group.RoutingVersion && time.Now().Before(giveUp) {
+		if s, _ := n.view.current(); s.Leader == 0 || s.Leader == n.identity.Node || n.router.NotReady(s.Term) == "" {
+			return
+		}
+		time.Sleep(time.Millisecond)
+	}
+}
+
 // stopClients closes the listeners, and each connection between two requests, until ctx ends.
 func (n *Node) stopClients(ctx context.Context) error {
 	n.mu.Lock()

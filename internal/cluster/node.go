@@ -180,6 +180,7 @@ func (n *Node) Close() error {
 
 // retire returns when the node has handed over, or cannot.
 func (n *Node) retire() {
+	before, _ := n.view.current()
 	retired := make(chan struct{})
 	n.step(func() {
 		n.view.retired = retired
@@ -187,6 +188,9 @@ func (n *Node) retire() {
 	})
 	select {
 	case <-retired:
+		if before.Leader == n.identity.Node {
+			n.awaitSuccessor()
+		}
 	case <-n.failed:
 	case <-time.After(n.config.DrainTimeout + 5*n.config.ElectionTimeout):
 	}

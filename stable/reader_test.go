@@ -174,5 +174,10 @@ func TestFullDiskReleasesRetainedSegments(t *testing.T) {
 	if err := snapshotOf(l); err != nil { // it fits only in the space of the retained segments
 		t.Fatal(err)
 	}
+	testutil.Eventually(t, "the log has room again", func() bool { // the next segment is created in the background
+		room, verdict := l.Reserve(200, 0)
+		l.Release(room)
+		return verdict == OK
+	})
 	appendSynced(t, l, 1)
 }

@@ -16,6 +16,8 @@ const (
 	Committed                  // the transaction Key has happened
 	Aborted                    // the transaction Key never will
 	ClockReset                 // the clock goes back from Item.Expiry to the time of the record; what had expired is gone
+	Annotate                   // the annotation Key of a Shard has this value, or is removed if that is empty
+	Silent                     // what follows in the record moves items between shards, and causes no events
 
 	firstLock      = Kind(lock.Grant) // from here on they are those of package lock
 	removedMessage = Kind(lock.Removed)

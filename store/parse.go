@@ -60,12 +60,12 @@ func (r *reader) read(e *Effect, now int64) {
 		r.put(e, now)
 	case Remove, Hold, Committed, Aborted:
 		e.Key = r.key()
-	case Promise:
+	case Promise, Annotate:
 		e.Key = r.key()
 		e.parts[0].bytes = r.Bytes(r.Uvarint())
 	case FlushAt, ClockReset:
 		e.Item.Expiry = int64(r.Uvarint())
-	case FlushIt:
+	case FlushIt, Silent:
 	default:
 		r.Bad = true
 	}

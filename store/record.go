@@ -18,8 +18,8 @@ const RecordKind = 1
 //	                    expiry uvarint if hasExpiry, CAS uvarint if ownCAS, value
 //	          Remove:   key
 //	          FlushAt, ClockReset: expiry uvarint
-//	          FlushIt:  nothing
-//	          Promise:  key, value
+//	          FlushIt, Silent: nothing
+//	          Promise, Annotate: key, value
 //	          Hold, Committed, Aborted: key
 //	          others:   as package lock has them
 //	key       length 1, bytes
@@ -67,7 +67,7 @@ func (e *Effect) recordSize() int {
 		return n + binread.UvarintSize(uint64(v)) + v
 	case Remove, Hold, Committed, Aborted:
 		return 1 + 1 + len(e.Key)
-	case Promise:
+	case Promise, Annotate:
 		return 1 + 1 + len(e.Key) + binread.UvarintSize(uint64(e.ValueLen())) + e.ValueLen()
 	case FlushAt, ClockReset:
 		return 1 + binread.UvarintSize(uint64(e.Item.Expiry))
@@ -91,7 +91,7 @@ func (r *Record) AppendTo(dst []byte) []byte {
 			dst = e.appendPut(dst)
 		case Remove, Hold, Committed, Aborted:
 			dst = appendKey(dst, e.Key)
-		case Promise:
+		case Promise, Annotate:
 			dst = binary.AppendUvarint(appendKey(dst, e.Key), uint64(e.ValueLen()))
 			dst = e.AppendValue(dst)
 		case FlushAt, ClockReset:

@@ -130,6 +130,7 @@ const (
 	TooLarge                   // of a transaction: it reads or changes more than MaxTransaction bytes; nothing changed
 	Denied                     // see Request.Permits and lock.Request.Permits; nothing changed
 	Reused                     // the ID of its Receipt belongs to another request; nothing changed
+	Elsewhere                  // of a Shard: it does not serve the request, at least for now; nothing changed
 )
 
 // Again reports whether the request has not happened, but will if it is executed

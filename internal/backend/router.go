@@ -30,14 +30,16 @@ const Confirmed = 1
 
 // The statuses of a request that a Router has given up.
 const (
-	NoLeader  store.Status = 254 // it has had no effect, and will have none
-	Unsettled store.Status = 255 // it may take effect, but not after any request that begins later
+	Unavailable store.Status = 253 // as NoLeader, but only some shards are affected, so the session continues
+	NoLeader    store.Status = 254 // it has had no effect, and will have none
+	Unsettled   store.Status = 255 // it may take effect, but not after any request that begins later
 )
 
 // The errors of a Query that a change of leader has prevented.
 var (
-	ErrNoLeader   = errors.New("no leader")
-	ErrOtherOrder = errors.New("the leader has changed")
+	ErrNoLeader    = errors.New("no leader")
+	ErrUnavailable = errors.New("shard unavailable")
+	ErrOtherOrder  = errors.New("the leader has changed")
 )
 
 // A Term is the Backend of a leader's own clients, from when it admits requests until it resigns

@@ -78,6 +78,7 @@ var (
 	noLocks      = Status{Refused, wire.ErrLocksNoLog, "", errs.ErrNoLog, "NO_LOG", noLogMessage}
 	staleFence   = Status{Executed, "STALE", "", errs.ErrLost, "LEASE_LOST", "the lease has ended"}
 	noLeader     = Status{Refused, wire.ErrNotLeader, "", errs.ErrFailed, "UNAVAILABLE", "no leader"}
+	unavailable  = Status{Refused, wire.ErrShard, "", errs.ErrFailed, "UNAVAILABLE", "shard unavailable"}
 	unsettled    = Status{Unknown, wire.ErrOutcome, "", errs.ErrUnknownOutcome, "UNAVAILABLE", "the connection to the leader was lost"}
 	emptyMailbox = Status{Executed, "EMPTY", "", errs.ErrBusy, "BUSY", "the mailbox is empty"}
 )
@@ -93,6 +94,8 @@ func StatusOf(req *store.Request, status store.Status) *Status {
 		return find(answers[:], int(req.Lock.Answer.Status))
 	case status == NoLeader:
 		return &noLeader
+	case status == Unavailable, status == store.Elsewhere:
+		return &unavailable
 	case status == Unsettled:
 		return &unsettled
 	case status == store.NotStored && req.Op == store.Add:

@@ -1,0 +1,145 @@
+package shard
+
+import (
+	"errors"
+	"math"
+	"slices"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/slot"
+)
+
+// MaxShards limits the shards of a cluster. Their IDs are below it.
+const MaxShards = 64
+
+// CatalogKey is the key of the store.Annotate effect that logs a Catalog.
+const CatalogKey = "catalog"
+
+// A Catalog lists the shards and the owners of the slots. Shard 0 has the newest version, and every
+// other shard the last one that it has installed. Values are shared, and never modified.
+type Catalog struct {
+	Version  uint64
+	Database uint64  // the group ID that shard 0 had when shards were enabled; it never changes
+	Shards   []Shard // by ID
+
+	Flushes  uint64 // a shard that installs a higher count removes all items
+	FlushDue int64  // of a delayed flush in Unix ms, or 0
+
+	Moved     uint64 // after this position, only the present owners have changed items
+	Compacted uint64 // up to this position, a shard that was since removed may have changed items
+
+	Owners [slot.Count]uint8 // shard IDs
+}
+
+// A Shard is a Raft group.
+type Shard struct {
+	ID        int      `json:"id"`
+	Group     uint64   `json:"group"` // its cluster ID, which a recovery changes
+	State     State    `json:"state"`
+	Voters    int      `json:"voters"`
+	Addresses []string `json:"addresses"` // the peer ports of its members
+}
+
+// A State is a stage in the life of a shard.
+type State uint8
+
+// The states of a shard, in order.
+const (
+	Joining State = iota // it has never owned a slot, and no request depends on it
+	Active
+	Leaving // its slots are moving away
+)
+
+func (s State) String() string { return [...]string{"joining", "active", "leaving"}[min(s, Leaving)] }
+
+// Find returns the shard with an ID, or nil.
+func (c *Catalog) Find(id int) *Shard {
+	for i := range c.Shards {
+		if c.Shards[i].ID == id {
+			return &c.Shards[i]
+		}
+	}
+	return nil
+}
+
+// Owner returns the ID of the shard that owns a key.
+func (c *Catalog) Owner(key []byte) int { return int(c.Owners[slot.Of(key)]) }
+
+// Slots returns the slots that a shard owns.
+func (c *Catalog) Slots(id int) *slot.Set {
+	var owned slot.Set
+	for i, owner := range &c.Owners {
+		if int(owner) == id {
+			owned.Add(i)
+		}
+	}
+	return &owned
+}
+
+// Serving returns the shards that are not Joining. The first is shard 0.
+func (c *Catalog) Serving() []Shard {
+	return slices.DeleteFunc(slices.Clone(c.Shards), func(s Shard) bool { return s.State == Joining })
+}
+
+// next returns a copy to modify, with the next version.
+func (c *Catalog) next() *Catalog {
+	next := *c
+	next.Version, next.Shards = c.Version+1, slices.Clone(c.Shards)
+	return &next
+}
+
+// Encode returns the fields of c in order, as in backend.Codec. The owners are runs of an ID and a length.
+func (c *Catalog) Encode() []byte {
+	var out backend.Codec
+	c.codeHead(&out)
+	for rest := c.Owners[:]; len(rest) > 0; {
+		owner, n := rest[0], 1
+		for n < len(rest) && rest[n] == owner {
+			n++
+		}
+		backend.Number(&out, &owner)
+		backend.Number(&out, &n)
+		rest = rest[n:]
+	}
+	return out.Data
+}
+
+var errCatalog = errors.New("malformed shard catalog")
+
+// ParseCatalog is the inverse of Encode.
+func ParseCatalog(data []byte) (*Catalog, error) {
+	c, in := new(Catalog), backend.Decoder(data)
+	if c.codeHead(&in); in.Bad || len(c.Shards) == 0 || c.Shards[0].ID != 0 {
+		return nil, errCatalog
+	}
+	for rest := c.Owners[:]; len(rest) > 0; {
+		var owner, n int
+		backend.Number(&in, &owner)
+		if backend.Number(&in, &n); n <= 0 || n > len(rest) || c.Find(owner) == nil {
+			return nil, errCatalog
+		}
+		rest[0] = uint8(owner)
+		for filled := 1; filled < n; filled *= 2 {
+			copy(rest[filled:n], rest[:filled])
+		}
+		rest = rest[n:]
+	}
+	return c, nil
+}
+
+func (c *Catalog) codeHead(codec *backend.Codec) {
+	backend.Number(codec, &c.Version)
+	backend.Number(codec, &c.Database)
+	backend.List(codec, &c.Shards, MaxShards, func(s *Shard) {
+		backend.Number(codec, &s.ID)
+		backend.Number(codec, &s.Group)
+		backend.Number(codec, &s.State)
+		backend.Number(codec, &s.Voters)
+		backend.List(codec, &s.Addresses, math.MaxInt, codec.String)
+		codec.Bad = codec.Bad || uint(s.ID) >= MaxShards
+	})
+	backend.Number(codec, &c.Flushes)
+	backend.Number(codec, &c.FlushDue)
+	backend.Number(codec, &c.Moved)
+	backend.Number(codec, &c.Compacted)
+}

@@ -56,3 +56,6 @@ func (l roundLog) stream(term context.Context, t backend.Transfer) {
 		})
 	})
 }
+
+// capture implements shard.Config.Capture.
+func (w *tableWorker) capture(id uint64) store.Status { return store.LogFailed }

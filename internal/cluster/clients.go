@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/replica"
@@ -28,7 +29,7 @@ func (n *Node) Survey(ctx context.Context) Status { return n.survey(ctx) }
 // startRouter creates the Router and the Server, which last as long as the node.
 func (n *Node) startRouter() {
 	c := &n.config
-	n.router = route.New(route.Config{
+	own := route.Config{
 		Node: n.identity.Node, Timeout: c.ElectionTimeout, MaxItemSize: int(c.Engine.MaxItemSize),
 		Users: c.Server.Guard.HasUsers(), ClientCA: c.Server.Guard.HasClientCA(),
 		Dial: func(ctx context.Context, id uint64) (net.Conn, error) {
@@ -38,9 +39,11 @@ func (n *Node) startRouter() {
 		Commit: n.commit.Load, Term: n.term.Load, Entries: n.notedEntries, Force: n.replica.Rounds().Force,
 		Limit: int((c.Engine.Memory - engine.ItemsMemory(c.Engine.Memory, c.Engine.MaxItemSize)) / channelShare),
 		Clock: c.Engine.Now, Logger: n.logger,
-	})
+	}
+	n.gateway = gateway.New(gateway.Config{Route: own, Wait: n.leaderWait()})
+	n.router = n.gateway.Own()
 	config := c.Server
-	config.Backend = n.router
+	config.Backend = n.gateway
 	n.server = server.New(config)
 }
 

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/replica"
@@ -54,7 +55,8 @@ type Node struct {
 	storage   *storage.Storage
 	transport *transport.Transport
 	front     *relay.Front
-	router    *route.Router
+	gateway   *gateway.Router
+	router    *route.Router  // of its own shard
 	server    *server.Server // of all sessions on this node
 	commit    atomic.Uint64  // Status.Commit of the Replica
 	term      atomic.Uint64  // Status.Term; a vote waits for an fsync, and so for a later step
@@ -205,7 +207,7 @@ func (n *Node) release() error {
 	err = errors.Join(err, n.transport.Close())
 	n.running.Wait()
 	n.table.free()
-	n.router.Close()
+	n.gateway.Close()
 	if failure := n.Err(); failure != nil && !errors.Is(failure, ErrRemoved) {
 		if errors.Is(failure, ErrLostLog) { // a later leader would not know, and the node would vote
 			n.storage.MarkDamaged(errors.New("this node had lost log entries that it had acknowledged"))

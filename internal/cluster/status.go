@@ -1,6 +1,10 @@
 package cluster
 
-import "fmt"
+import (
+	"fmt"
+
+	"weensydb/internal/cluster/shard"
+)
 
 // Roles of a node in a NodeStatus.
 const (
@@ -17,11 +21,18 @@ type Status struct {
 	Leader   uint64       `json:"leader"`  // 0 if there is none
 	Nodes    []NodeStatus `json:"nodes"`
 	Warnings []string     `json:"warnings,omitempty"`
+
+	// Only with shards. Cluster is then the identity of the database, Leader is that of shard 0, and
+	// Version is the lowest of any shard.
+	Shards  []ShardStatus   `json:"shards,omitempty"`
+	Moving  *bool           `json:"moving,omitempty"`  // slots are moving, or are about to
+	Balance *shard.Progress `json:"balance,omitempty"` // nil without a coordinator
 }
 
 // NodeStatus describes a node. Of an unreachable one, only ID, Address, Role, Voter, Memory and Error are known.
 type NodeStatus struct {
 	ID      uint64 `json:"id"`
+	Shard   *int   `json:"shard,omitempty"` // nil without shards; an ID is unique only within its shard
 	Address string `json:"address"`
 	Role    string `json:"role"`
 	Voter   bool   `json:"voter"`

@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/engine"
 	"weensydb/store"
@@ -142,7 +143,7 @@ func (w *tableWorker) lead(at group.Cursor) {
 	w.engine.Start(at.Position)
 	w.term, w.endTerm = context.WithCancel(n.life)
 	table, rounds := w.engine.Table(), n.replica.Rounds()
-	n.router.Lead(at.Term, leaderBackend{w.engine, w}, func(witness uint64, req *store.Request, res *store.Result) {
+	n.router.Lead(at.Term, leaderBackend{w.engine, w, shard.NewLeader(shard.Config{Table: table, Engine: w.engine, Capture: w.capture})}, func(witness uint64, req *store.Request, res *store.Result) {
 		if table.Execute(req, req.Now, res); rounds.Witnessed(witness, table, res.Position) {
 			res.Position = 0
 		} else {
@@ -230,6 +231,7 @@ func (w *tableWorker) stats() (store.Stats, int64) {
 type leaderBackend struct {
 	*engine.Engine
 	worker *tableWorker
+	shard  *shard.Leader
 }
 
 // Query does not raise the memory limit above that of any member.

@@ -54,7 +54,7 @@ func (w *watcher) readPage(r *replay) (first Event, rest *cursor, err error) {
 		}
 	}
 	if len(events) > 0 {
-		if first, events = events[0], events[1:]; eventSize(first) > pageSize {
+		if first, events = events[0], events[1:]; first.Size() > pageSize {
 			first = h.large.share(w.selector, first)
 		}
 	}

@@ -20,6 +20,8 @@ func (s selector) selects(e *store.Effect) bool {
 		return (len(e.Key) == n || len(e.Key) > n && !s.exact) && string(e.Key[:n]) == s.key
 	case store.FlushIt:
 		return true
+	case store.Annotate:
+		return string(e.Key) == CatalogKey || string(e.Key) == HoldKey
 	}
 	return false
 }
@@ -35,7 +37,9 @@ func changeOf(e *store.Effect, position uint64) Change {
 	n := len(e.Key)
 	data := e.AppendValue(append(make([]byte, 0, n+e.ValueLen()), e.Key...))
 	c := Change{Kind: Put, Key: data[:n:n], Value: data[n:], Flags: e.Item.Flags, Expiry: e.Item.Expiry, CAS: e.Item.CAS, ID: e.Item.ID}
-	if e.FreshCAS {
+	if e.Kind == store.Annotate {
+		c.Kind = Annotation
+	} else if e.FreshCAS {
 		c.CAS = position
 	}
 	return c
@@ -45,14 +49,14 @@ const changeOverhead = int64(unsafe.Sizeof(Change{}))
 
 // changeSize returns the memory of changeOf(e), in bytes.
 func changeSize(e *store.Effect) int64 {
-	if e.Kind != store.Put {
+	if e.Kind != store.Put && e.Kind != store.Annotate {
 		return changeOverhead + int64(len(e.Key))
 	}
 	return changeOverhead + int64(len(e.Key)+e.ValueLen())
 }
 
-// eventSize returns the memory of a queued event, in bytes.
-func eventSize(e Event) int64 {
+// Size returns the memory of a queued event, in bytes.
+func (e Event) Size() int64 {
 	size := entrySize
 	for i := range e.Changes {
 		size += changeOverhead + int64(len(e.Changes[i].Key)+len(e.Changes[i].Value))
@@ -60,7 +64,7 @@ func eventSize(e Event) int64 {
 	return size
 }
 
-// sizeOf returns the eventSize of the effects that s selects, or 0 if there are none.
+// sizeOf returns the Event.Size of the effects that s selects, or 0 if there are none.
 func (s selector) sizeOf(effects []store.Effect) (size int64) {
 	for i := range effects {
 		if s.selects(&effects[i]) {

@@ -10,7 +10,7 @@
 // allocates nothing. A selected change is copied once and appended to the queue of its key or prefix.
 // All watchers of that key or prefix share the queue, each with a cursor, and an event is released when
 // the last cursor has passed it. Expiry, locks, mailboxes, and prepared transactions before their
-// commit cause no events.
+// commit cause no events. Nor do the records that move items between shards, which begin with store.Silent.
 //
 // One goroutine waits until the queued events are durable, in every durability mode, and wakes their
 // watchers. It wakes all watchers for a progress event every five seconds, and sooner if the log

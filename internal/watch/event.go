@@ -16,6 +16,8 @@ type Request struct {
 
 	// Identity, unless it is empty, is that of the database to which After belongs. The engine checks it.
 	Identity string
+
+	Goal Goal // may be nil
 }
 
 // An Event holds the selected changes of one log record, so a transaction is one Event. An Event
@@ -34,6 +36,16 @@ const (
 	Put    Kind = iota + 1 // the item was stored or changed
 	Delete                 // the item was deleted
 	Flush                  // all items were deleted; the Change has no key
+
+	// Only the watches of a shard have these kinds, and clients never see them.
+	Annotation // the annotation Key, which is CatalogKey or HoldKey, now has the Value
+	Reached    // the Event only reports progress, because of a Goal
+)
+
+// The annotations that every watcher receives.
+const (
+	CatalogKey = "catalog"
+	HoldKey    = "hold"
 )
 
 // A Change is the new state of one item. Only a Put has the fields after Key.

@@ -98,7 +98,7 @@ func (r *replay) effects(ctx context.Context, record Record) (logged, applied []
 		return nil, nil, err
 	}
 	switch logged[0].Kind {
-	case store.Promise:
+	case store.Promise, store.Silent:
 		return logged, nil, nil
 	case store.Committed:
 		applied, err = r.promises.commit(ctx, string(logged[0].Key), record.Position)

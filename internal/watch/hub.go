@@ -65,6 +65,8 @@ type Hub struct {
 	readers chan struct{}        // holds a token for each watcher that is reading the log
 	large   largeEvents
 
+	expected atomic.Bool // expecting has topics; written under mu
+
 	life  context.Context
 	end   context.CancelFunc
 	work  chan struct{} // holds one token
@@ -85,6 +87,8 @@ type Hub struct {
 	ticks   uint64    // counts progress intervals
 	report  uint64    // a watcher that is before this position gets a progress event
 	stopped bool
+
+	expecting map[*topic]struct{} // to be woken after the next record; see Goal
 }
 
 // Start returns a running Hub. A Table has at most one at a time.
@@ -92,6 +96,7 @@ func Start(c Config) *Hub {
 	h := &Hub{
 		config: c, filter: newFilter(), readers: make(chan struct{}, maxReaders),
 		work: make(chan struct{}, 1), grown: make(chan struct{}, 1), done: make(chan struct{}), topics: map[selector]*topic{},
+		expecting: map[*topic]struct{}{},
 	}
 	h.life, h.end = context.WithCancel(context.Background())
 	go h.run()

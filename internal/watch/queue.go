@@ -93,6 +93,7 @@ func (h *Hub) detachLocked(c *cursor) {
 	h.trim(t)
 	if len(t.cursors) == 0 && h.topics[t.selector] == t {
 		delete(h.topics, t.selector)
+		delete(h.expecting, t)
 		h.route(t.selector, nil)
 	}
 }
@@ -157,7 +158,7 @@ func (h *Hub) dropOldest(t *topic, position uint64) {
 // observe queues the changes of a record. The Table calls it for one record at a time.
 func (h *Hub) observe(position uint64, effects []store.Effect) {
 	root, topics := h.trie.Load(), h.selecting[:0]
-	for i := range effects {
+	for i := 0; i < len(effects) && effects[0].Kind != store.Silent; i++ {
 		e := &effects[i]
 		switch e.Kind {
 		case store.Put, store.Remove:
@@ -165,7 +166,10 @@ func (h *Hub) observe(position uint64, effects []store.Effect) {
 				continue
 			}
 			h.matches = root.match(e.Key, h.matches[:0])
-		case store.FlushIt:
+		case store.FlushIt, store.Annotate:
+			if !(selector{}).selects(e) {
+				continue
+			}
 			h.matches = root.all(h.matches[:0])
 		default:
 			continue
@@ -190,6 +194,9 @@ func (h *Hub) observe(position uint64, effects []store.Effect) {
 		h.enqueue(topics, position, effects)
 		clear(topics)
 		h.selecting = topics
+	}
+	if h.expected.Load() {
+		h.advanced()
 	}
 }
 
@@ -237,7 +244,7 @@ func (h *Hub) hold(events []Event) (*cursor, error) {
 	t := newTopic(selector{})
 	c := t.newCursor()
 	for _, event := range events {
-		if size := eventSize(event); h.makeRoom(t, size, event.Position) {
+		if size := event.Size(); h.makeRoom(t, size, event.Position) {
 			h.push(t, event, size)
 		}
 	}

@@ -23,11 +23,13 @@ type watcher struct {
 	hub   *Hub
 	ctx   context.Context
 	yield func(Event, error) bool
+	goals Goal
 
 	started   bool   // the first Event has been delivered
 	delivered uint64 // the position of the last Event
 	covered   uint64 // all selected changes up to this position have been delivered
 	ticks     uint64 // Hub.ticks at the last progress event
+	goal      uint64 // the latest from goals
 
 	stalled bool      // the consumer has just exceeded maxStall
 	behind  time.Time // of the first overflow since the watcher was last up to date, or zero
@@ -38,7 +40,7 @@ type watcher struct {
 func (h *Hub) Watch(ctx context.Context, r Request) iter.Seq2[Event, error] {
 	s := selector{string(r.Key), r.Exact}
 	return func(yield func(Event, error) bool) {
-		w := &watcher{selector: s, hub: h, ctx: ctx, yield: yield, covered: r.After, ticks: h.tickCount()}
+		w := &watcher{selector: s, hub: h, ctx: ctx, yield: yield, goals: r.Goal, covered: r.After, ticks: h.tickCount()}
 		err := w.subscribe(r.Resume)
 		for err == nil {
 			err = w.subscribe(true)
@@ -125,8 +127,12 @@ func (w *watcher) follow(c *cursor) error {
 			continue
 		}
 		w.stalled, w.behind = false, time.Time{}
+		if w.goal > w.delivered {
+			w.hub.expect(c.topic, w.goal)
+		}
 		select {
 		case <-wake:
+		case w.goal = <-w.goals:
 		case <-w.hub.done:
 		case <-w.ctx.Done():
 			return w.ctx.Err()
@@ -155,6 +161,8 @@ func (w *watcher) next(c *cursor) (_ Event, wake <-chan struct{}, _ error) {
 	case w.ticks != h.ticks, w.delivered < h.report, h.stopped && w.delivered < h.durable:
 		w.ticks = h.ticks
 		return Event{Position: h.durable}, nil, nil
+	case w.delivered < w.goal && w.goal <= h.durable:
+		return Event{h.durable, []Change{{Kind: Reached}}}, nil, nil
 	case h.stopped:
 		return Event{}, nil, ErrStopped
 	}

@@ -1,0 +1,226 @@
+package shard
+
+import (
+	"math"
+	"slices"
+
+	"weensydb/internal/slot"
+	"weensydb/internal/watch"
+)
+
+// AnySlot stands for the slots of a watch whose keys do not share one.
+const AnySlot = -1
+
+// SlotOf returns the slot of all keys that r selects, or AnySlot.
+func SlotOf(r watch.Request) int {
+	if r.Exact {
+		return slot.Of(r.Key)
+	}
+	if s, ok := slot.OfPrefix(r.Key); ok {
+		return s
+	}
+	return AnySlot
+}
+
+// Owning returns the shard that owns a slot, or for AnySlot shard 0 and all that own any.
+func (c *Catalog) Owning(slot int) []Shard {
+	var owns [MaxShards]bool
+	if slot != AnySlot {
+		owns[c.Owners[slot]] = true
+	} else {
+		owns[0] = true
+		for _, id := range &c.Owners {
+			owns[id] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(c.Shards), func(s Shard) bool { return !owns[s.ID] })
+}
+
+// mergeBytes limits the events that a Merge holds back, apart from one for each Source.
+const mergeBytes = 256 << 10
+
+// A Merge turns the watches of several shards into one, in the order of positions. It has no
+// goroutines, and is not safe for concurrent use.
+//
+// The caller keeps a watch open for each of Sources, passes its events to Add, and calls Next until
+// there is nothing to deliver. It then raises the shards of the Sources to their Goal.
+type Merge struct {
+	// Hasty delivers events without waiting for other shards or for holds. It is a mutant for simulations.
+	Hasty bool
+
+	slot    int
+	version uint64 // of the newest catalog
+	moved   uint64 // Catalog.Moved at the start
+	sources []*Source
+	guide   *Source // whose catalogs count: that of shard 0, or of the slot's owner
+
+	position uint64 // of the last event from Next
+	due      uint64 // progress is to be reported up to here
+	newest   uint64 // the highest position that was queued
+	bytes    int64  // in the queues
+}
+
+// A Source is the watch of one shard. A shard that loses slots and regains them can have several.
+type Source struct {
+	Shard Shard
+	After uint64 // the position after which the watch resumes
+
+	reached uint64 // all changes up to here were added
+	until   uint64 // it has no changes after this position
+	held    bool   // the watched slot may have a new owner already
+	queue   []watch.Event
+}
+
+// endless is Source.until for a present owner.
+const endless = math.MaxUint64
+
+// NewMerge begins after a position that is at least c.Compacted. slot is from SlotOf. Shard 0, or else
+// the owner of that slot, must have reported that position or a later one with a Version of at most
+// c.Version. The owner must also have reported that it holds no slots.
+func NewMerge(c *Catalog, slot int, after uint64) *Merge {
+	m := &Merge{slot: slot, moved: c.Moved, position: after}
+	for _, s := range c.Serving() {
+		m.open(s, after)
+	}
+	m.adopt(c)
+	m.prune()
+	return m
+}
+
+func (m *Merge) open(s Shard, after uint64) *Source {
+	source := &Source{Shard: s, After: after, reached: after, until: endless}
+	m.sources = append(m.sources, source)
+	return source
+}
+
+// adopt reads only the owners in c from its latest move on.
+func (m *Merge) adopt(c *Catalog) {
+	var owners []*Source
+	for _, owner := range c.Owning(m.slot) {
+		if i := slices.IndexFunc(m.sources, func(s *Source) bool { return s.Shard.ID == owner.ID && s.until == endless }); i >= 0 {
+			owners = append(owners, m.sources[i])
+		} else {
+			owners = append(owners, m.open(owner, max(c.Moved, m.position)))
+		}
+	}
+	for _, s := range m.sources {
+		if !slices.Contains(owners, s) {
+			s.until = min(s.until, c.Moved)
+		}
+	}
+	m.version, m.guide, m.due = c.Version, owners[0], max(m.due, c.Moved)
+}
+
+func (m *Merge) prune() {
+	m.sources = slices.DeleteFunc(m.sources, func(s *Source) bool { return s.Done() && len(s.queue) == 0 })
+}
+
+// Sources is valid until the next call of Add or Next.
+func (m *Merge) Sources() []*Source { return m.sources }
+
+// Done reports whether the watch of s can be closed.
+func (s *Source) Done() bool { return s.reached >= s.until }
+
+// Reached returns the position up to which s is complete.
+func (s *Source) Reached() uint64 { return s.reached }
+
+// Position returns that of the last event from Next, or of the start.
+func (m *Merge) Position() uint64 { return m.position }
+
+// HasRoom reports whether another event of s should be added.
+func (m *Merge) HasRoom(s *Source) bool { return len(s.queue) == 0 || m.bytes < mergeBytes }
+
+// Goal returns the position that s must reach for a pending delivery, or 0.
+func (m *Merge) Goal(s *Source) uint64 {
+	if goal := min(max(m.due, m.newest), s.until); goal > s.reached && !s.held {
+		return goal
+	}
+	return 0
+}
+
+// Add takes the next event of s, with its annotations. It fails if a catalog is malformed.
+func (m *Merge) Add(s *Source, e watch.Event) error {
+	requested := false
+	for i := range e.Changes {
+		if c := &e.Changes[i]; c.Kind == watch.Reached {
+			requested = true
+		} else if c.Kind == watch.Annotation && s == m.guide {
+			if err := m.annotate(s, string(c.Key), c.Value); err != nil {
+				return err
+			}
+		}
+	}
+	// Every shard logs a flush. While former owners are read, only the record of shard 0 is in order.
+	flushes := s.Shard.ID == 0 || m.slot != AnySlot && e.Position > m.moved
+	hidden := func(c watch.Change) bool { return c.Kind > watch.Flush || c.Kind == watch.Flush && !flushes }
+	if slices.ContainsFunc(e.Changes, hidden) {
+		e.Changes = slices.DeleteFunc(slices.Clone(e.Changes), hidden)
+	}
+	switch {
+	case e.Position > s.until:
+	case len(e.Changes) > 0: // during a hold, it proves that the watched slot is not among the held ones
+		s.queue, m.bytes, m.newest = append(s.queue, e), m.bytes+e.Size(), max(m.newest, e.Position)
+	case s.held:
+		return nil
+	case !requested:
+		m.due = max(m.due, e.Position)
+	}
+	s.reached = max(s.reached, e.Position)
+	return nil
+}
+
+func (m *Merge) annotate(s *Source, key string, value []byte) error {
+	switch key {
+	case watch.HoldKey:
+		s.held = len(value) > 0 && m.slot != AnySlot && !m.Hasty
+	case CatalogKey:
+		c, err := ParseCatalog(value)
+		if err != nil {
+			return err
+		}
+		if s.held = false; c.Version > m.version {
+			m.adopt(c)
+		}
+	}
+	return nil
+}
+
+// Next returns an event whose position all Sources have reached, if there is one.
+func (m *Merge) Next() (e watch.Event, ok bool) {
+	m.prune()
+	var first, complete uint64 = endless, endless
+	for _, s := range m.sources {
+		if len(s.queue) > 0 {
+			first = min(first, s.queue[0].Position)
+		}
+		if !s.Done() {
+			complete = min(complete, s.reached)
+		}
+	}
+	switch {
+	case first <= complete, m.Hasty && first != endless:
+		e = m.take(first)
+	case m.position < min(m.due, complete):
+		e.Position = complete
+	default:
+		return e, false
+	}
+	m.position = e.Position
+	return e, true
+}
+
+// take combines the queued events at a position.
+func (m *Merge) take(position uint64) (e watch.Event) {
+	for _, s := range m.sources {
+		if len(s.queue) == 0 || s.queue[0].Position != position {
+			continue
+		}
+		if m.bytes -= s.queue[0].Size(); e.Changes == nil {
+			e = s.queue[0]
+		} else {
+			e.Changes = slices.Concat(e.Changes, s.queue[0].Changes)
+		}
+		s.queue[0], s.queue = watch.Event{}, s.queue[1:]
+	}
+	return e
+}

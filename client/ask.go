@@ -39,6 +39,9 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 	began, retry := time.Now(), handshake.NewBackoff(firstRetry, maxRetry)
 	c.alarm.set(began.Add(cl.config.Timeout))
 	defer c.stopWaiting()
+	if !c.ours { // otherwise keys may name locks, mailboxes or a transaction
+		c.shard = cl.shardOf(keys...)
+	}
 	for sent := 0; ; {
 		err := cl.check(ctx, keys)
 		if err == nil {
@@ -99,12 +102,13 @@ func checkSize(key string, value []byte) error {
 // try hands c to a connection and waits until that has answered it, or has failed.
 func (cl *Client) try(ctx context.Context, c *call) error {
 	c.queue()
-	if err := cl.enqueue(ctx, c); err != nil {
+	q := cl.queueOf(c.shard)
+	if err := cl.enqueue(ctx, q, c); err != nil {
 		c.release()
 		return err
 	}
-	if cl.life.Err() != nil {
-		cl.refuseQueued() // Close may have done so before c was there
+	if q.life.Err() != nil {
+		q.refuseQueued() // its owner may have done so before c was there
 	}
 	var err error
 	select {
@@ -122,22 +126,24 @@ func (cl *Client) try(ctx context.Context, c *call) error {
 	return err
 }
 
-// enqueue passes c to the connections.
-func (cl *Client) enqueue(ctx context.Context, c *call) error {
+// enqueue passes c to the connections of q.
+func (cl *Client) enqueue(ctx context.Context, q *callQueue, c *call) error {
 	select {
-	case cl.calls <- c: // usually there is space, and this costs far less than the full select
+	case q.calls <- c: // usually there is space, and this costs far less than the full select
 		return nil
 	default:
 	}
 	select {
-	case cl.calls <- c:
+	case q.calls <- c:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-c.done: // the alarm, since no connection has c
 		return cl.late()
-	case <-cl.life.Done():
-		return ErrClosed
+	case <-q.life.Done():
+		c.take()
+		c.fail(ErrClosed, true)
+		return nil
 	}
 }
 
@@ -150,10 +156,10 @@ func (cl *Client) late() error {
 }
 
 // refuseQueued ends the calls that no connection will take any more.
-func (cl *Client) refuseQueued() {
+func (q *callQueue) refuseQueued() {
 	for {
 		select {
-		case c := <-cl.calls:
+		case c := <-q.calls:
 			if c.take() {
 				c.fail(ErrClosed, true)
 			}

@@ -45,6 +45,9 @@ type call struct {
 	// database, unless it is 0, is the only one in which it may be executed; see onlyIn.
 	database uint64
 
+	// shard is the one whose leader should get it.
+	shard uint8
+
 	// The connection's until done.
 	reached  uint64 // the database that it was last sent to
 	answers  []answer
@@ -75,7 +78,7 @@ var calls = sync.Pool{New: func() any {
 // newCall returns a call for one reply, to be released.
 func newCall(want wire.ReplyKind) *call {
 	c := calls.Get().(*call)
-	c.want, c.replies, c.commands, c.database = want, 1, 0, 0
+	c.want, c.replies, c.commands, c.database, c.shard = want, 1, 0, 0, 0
 	c.harmless, c.known, c.ours, c.tried = false, false, false, false
 	c.holders.Store(1)
 	return c

@@ -16,15 +16,27 @@ import (
 // done, and moves to a new connection if its own breaks. Once it has been sent, a read may be
 // retried; a write whose reply is lost fails with ErrUnknownOutcome, and may still take effect.
 type Client struct {
-	config  *Config    // a pointer, so that printing a Client does not show the password
-	calls   chan *call // for whichever connection comes first
+	callQueue // its life ends with Close
+
+	config  *Config // a pointer, so that printing a Client does not show the password
 	lanes   sync.WaitGroup
-	life    context.Context // ends with Close
-	end     context.CancelFunc
 	trouble atomic.Pointer[error] // why the newest connection could not be made, or has ended; nil: it lives
 	live    liveConns
 	origins origins
 	leader  *handshake.Tracker
+	shards  atomic.Pointer[shardRouter] // nil without shards, or with one address
+}
+
+// A callQueue holds calls for whichever connection of a pool comes first.
+type callQueue struct {
+	calls chan *call
+	life  context.Context // once it has ended, the connections stop taking calls
+	end   context.CancelFunc
+}
+
+func newCallQueue(parent context.Context) callQueue {
+	life, end := context.WithCancel(parent)
+	return callQueue{make(chan *call, maxSent), life, end}
 }
 
 // Open connects to the server at c.Addr, and waits up to c.Timeout for a cluster to elect a leader.
@@ -54,8 +66,7 @@ func Open(c Config) (*Client, error) {
 }
 
 func newClient(c Config) *Client {
-	cl := &Client{config: &c, calls: make(chan *call, maxSent)}
-	cl.life, cl.end = context.WithCancel(context.Background())
+	cl := &Client{config: &c, callQueue: newCallQueue(context.Background())}
 	cl.leader = c.handshake().Track(c.Addr, c.Timeout)
 	return cl
 }
@@ -88,6 +99,7 @@ func (cl *Client) keepConnected(n *conn) {
 		}
 		if err == nil {
 			cl.trouble.Store(nil)
+			cl.followShards(n)
 			begun := time.Now()
 			cl.live.add(1)
 			err = cl.serve(n)

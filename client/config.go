@@ -16,11 +16,12 @@ import (
 type Config struct {
 	// Addr is the address of either listener of the server, as "host:port" or "unix:/path".
 	// "weensydb serve" listens on 127.0.0.1:11211 by default. For a cluster, list its nodes
-	// separated by commas: the client follows the leader. Open rejects addresses of different
-	// databases; keys are not distributed over them.
+	// separated by commas: the client follows the leader, or that of each shard. Open rejects
+	// addresses of different databases; keys are not distributed over them.
 	Addr string
 
-	// Conns is the number of connections that all goroutines share. 0 means 4.
+	// Conns is the number of connections that all goroutines share. 0 means 4. With shards, the
+	// client opens as many again to the leader of each.
 	Conns int
 
 	// Timeout limits how long an operation waits for a connection, a leader and a reply, even if

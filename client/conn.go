@@ -22,6 +22,7 @@ type conn struct {
 	timeout   time.Duration
 	transacts bool        // the server knows transactions
 	database  uint64      // its identity, or 0
+	sharded   bool        // it has enabled shards
 	idle      func() bool // no reply is to come; nil: one always is
 
 	link handshake.Link // zero until the greeting has succeeded

@@ -89,6 +89,10 @@ var (
 	// ErrNotOneCluster means that the addresses in Config.Addr lead to different databases.
 	ErrNotOneCluster = handshake.ErrNotOneCluster
 
+	// ErrShardUnavailable means that the request needs a shard that has had no leader for several
+	// seconds. It was not executed, and is safe to retry. Keys on other shards remain available.
+	ErrShardUnavailable = errors.New("shard unavailable: the request was not executed")
+
 	// ErrDenied means that the user's rights or key prefixes do not allow the request. No part of
 	// the request or its transaction was executed, and the client does not retry it.
 	ErrDenied = errs.ErrDenied
@@ -156,7 +160,7 @@ var refusals = map[string]error{
 	wire.ErrLocksNoLog: ErrNoLog, wire.ErrPreparedNoLog: ErrNoLog, wire.ErrWatchNoLog: ErrNoLog, wire.ErrCompacted: ErrCompacted,
 	wire.ErrNoDisk: ErrNoDisk, wire.ErrStorage: ErrFailed, wire.ErrOutcome: fmt.Errorf("%w: %w", ErrUnknownOutcome, ErrFailed),
 	wire.ErrDenied: ErrDenied, wire.ErrNoDump: fmt.Errorf("%w: the server does not allow dumps", ErrDenied),
-	wire.ErrUnauthenticated: handshake.ErrRequired, wire.ErrUnknown: errUnknownRequest,
+	wire.ErrUnauthenticated: handshake.ErrRequired, wire.ErrUnknown: errUnknownRequest, wire.ErrShard: ErrShardUnavailable,
 }
 
 // refusal is the error that an error line means.

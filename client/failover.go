@@ -32,15 +32,9 @@ func (cl *Client) isFailover(err error) bool {
 // connect opens a connection to the server, or to the chosen node of a cluster, and makes sure
 // that it speaks memcached's protocol. room is that of the connection.
 func (cl *Client) connect(ctx context.Context, room int) (n *conn, err error) {
-	link, err := cl.leader.Connect(ctx, func(socket net.Conn, addr string) error {
-		n = &conn{Conn: rawsock.Wrap(socket), timeout: cl.config.Timeout, room: room}
-		limit := time.AfterFunc(n.timeout, func() { socket.Close() }) // also if bytes keep trickling in
-		if err := n.open(cl.config, addr); !limit.Stop() {
-			return fmt.Errorf("%s: %w", addr, errSilent)
-		} else if err != nil {
-			return fmt.Errorf("%s: %w", addr, err)
-		}
-		return nil
+	link, err := cl.leader.Connect(ctx, func(socket net.Conn, addr string) (err error) {
+		n, err = cl.start(socket, addr, room)
+		return err
 	})
 	if link.Node == nil {
 		return nil, unavailableError{cl.config.explain(err)}
@@ -48,6 +42,18 @@ func (cl *Client) connect(ctx context.Context, room int) (n *conn, err error) {
 		return nil, err
 	}
 	n.link = link
+	return n, nil
+}
+
+// start logs in on a new socket and greets the server.
+func (cl *Client) start(socket net.Conn, addr string, room int) (*conn, error) {
+	n := &conn{Conn: rawsock.Wrap(socket), timeout: cl.config.Timeout, room: room}
+	limit := time.AfterFunc(n.timeout, func() { socket.Close() }) // also if bytes keep trickling in
+	if err := n.open(cl.config, addr); !limit.Stop() {
+		return nil, fmt.Errorf("%s: %w", addr, errSilent)
+	} else if err != nil {
+		return nil, fmt.Errorf("%s: %w", addr, err)
+	}
 	return n, nil
 }
 

@@ -27,7 +27,7 @@ func (cl *Client) Identity(ctx context.Context) (string, error) {
 	}
 }
 
-// askIdentity sets n.database, unless the server is too old to report it.
+// askIdentity sets n.database and n.sharded, unless the server is too old to report them.
 func (n *conn) askIdentity() error {
 	n.Write(protocol.AppendIdentity(nil)) // a failure shows in the reply
 	var r wire.Reply
@@ -35,7 +35,7 @@ func (n *conn) askIdentity() error {
 	case err != nil:
 		return err
 	case r.Kind == wire.ReplyIdentity:
-		n.database = r.ID
+		n.database, n.sharded = r.ID, string(r.Data) == "sharded"
 	case string(r.Line) != wire.ErrUnknown:
 		return refusal(string(r.Line))
 	}

@@ -1,8 +1,10 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"strings"
+	"sync"
 	"time"
 
 	"weensydb/wire"
@@ -24,20 +26,48 @@ func (cl *Client) GetMulti(ctx context.Context, keys ...string) (map[string]Item
 	if len(keys) == 0 {
 		return items, nil
 	}
+	var err error
+	if groups := cl.keysByShard(keys); len(groups) > 1 {
+		err = cl.getParallel(ctx, groups, items)
+	} else {
+		err = cl.getEach(ctx, keys, func(item Item) { items[item.Key] = item })
+	}
+	if err != nil {
+		return nil, &OpError{"GetMulti", strings.Join(keys, " "), err}
+	}
+	return items, nil
+}
+
+// getParallel reads each group of keys with a call of its own, and returns the first error.
+func (cl *Client) getParallel(ctx context.Context, groups map[uint8][]string, items map[string]Item) (err error) {
+	var mu sync.Mutex // guards items
+	results := make(chan error)
+	for _, keys := range groups {
+		go func() {
+			results <- cl.getEach(ctx, keys, func(item Item) {
+				mu.Lock()
+				defer mu.Unlock()
+				items[item.Key] = item
+			})
+		}()
+	}
+	for range groups {
+		err = cmp.Or(err, <-results)
+	}
+	return err
+}
+
+func (cl *Client) getEach(ctx context.Context, keys []string, found func(Item)) error {
 	c := newCall(wire.ReplyMetaValue)
 	defer c.release()
 	c.harmless, c.replies = true, len(keys)
 	for _, key := range keys {
 		c.request = protocol.AppendFetch(c.request, key)
 	}
-	err := cl.do(ctx, c, keys)
-	if err == nil {
-		err = c.eachItem(keys, func(item Item) { items[item.Key] = item })
+	if err := cl.do(ctx, c, keys); err != nil {
+		return err
 	}
-	if err != nil {
-		return nil, &OpError{"GetMulti", strings.Join(keys, " "), err}
-	}
-	return items, nil
+	return c.eachItem(keys, found)
 }
 
 // GetAndTouch sets the item under key to expire after ttl, and returns the updated item. See [TTL]

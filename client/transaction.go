@@ -22,7 +22,7 @@ func (t network) ReadAll(ctx context.Context, keys []string) (map[string]Item, e
 	}
 	c := newCall(wire.ReplyMetaValue)
 	defer c.release()
-	c.harmless = true
+	c.harmless, c.shard = true, t.shardOf(keys...)
 	c.begin()
 	for _, key := range keys {
 		c.request = protocol.AppendFetch(c.request, key)
@@ -55,6 +55,7 @@ func (t network) Commit(ctx context.Context, name string, steps []Step) error {
 		c.add(&steps[i], now)
 	}
 	if name == "" {
+		c.shard = t.shardOfSteps(steps)
 		return t.commit(ctx, c, nil) // they have been read: they can be sent
 	}
 	c.harmless, c.known = false, true

@@ -84,7 +84,7 @@ var oversized = strings.Repeat("x", 1<<20)
 // requestRights lists requests with the rights that they need. K stands for a key, lock or
 // mailbox, and K64 for the key in base64. A leading ! selects the dialect.
 var requestRights = map[string][]string{
-	"": {"version", "mn", "help", "role", "identity", "nowait", "begin", "commit", "abort", "protocol weensy", "verbosity 1", "bogus"},
+	"": {"version", "mn", "help", "role", "identity", "shards", "nowait", "begin", "commit", "abort", "protocol weensy", "verbosity 1", "bogus"},
 	"read": {
 		"get K", "gets K", "get a:0 K", "get a:0  K a:1 ", "mg K v", "mg K64 b v", "me K", "me K64 b", "locks K", "mailboxes K", "!get K",
 		"watch prefix K", "watch key K", "watch prefix K64 b", "!watch key K after 0", "position",

@@ -24,8 +24,14 @@ func (s *Session) answer() {
 		s.role()
 	case wire.Identity:
 		s.query(backend.Query{Kind: backend.Identity}, func(q *backend.Query) {
-			s.line(strings.TrimSpace("IDENTITY " + wire.FormatIdentity(q.Database) + " " + wire.FormatIdentity(q.Process)))
+			rest := wire.FormatIdentity(q.Process)
+			if _, owners, _ := s.env.directory(); owners != nil {
+				rest = "0 sharded"
+			}
+			s.line(strings.TrimSpace("IDENTITY " + wire.FormatIdentity(q.Database) + " " + rest))
 		})
+	case wire.Shards:
+		s.shards()
 	case wire.Verbosity:
 		s.errorLine("OK")
 	case wire.MemLimit:

@@ -67,11 +67,12 @@ Watch:
   keys all                list the keys
   keys prefix PREFIX
 Other:
-  snapshot                write a snapshot to the data directory
-  backup [stream]         receive a snapshot, as binary data
-  protocol NAME           switch this connection to weensy or memcache
+  snapshot                write a snapshot to disk
+  backup [stream]         receive a binary snapshot
+  protocol NAME           switch to weensy or memcache
   auth USER PASSWORD      log in
   role                    show if this node leads
+  shards [VERSION]        list slot owners
   identity                identify the database
   help                    print this list
   quit                    close the connection

@@ -2,9 +2,8 @@ package wire
 
 // The last line of a connection to a cluster node (docs/protocol.md#clusters).
 const (
-	ErrNotLeader = "SERVER_ERROR not leader"        // no request after the last one answered was executed
-	ErrNoLeader  = "SERVER_ERROR no leader"         // no request was executed
-	ErrShard     = "SERVER_ERROR shard unavailable" // the request was not executed, and the connection stays open
+	ErrNotLeader = "SERVER_ERROR not leader" // no request after the last one answered was executed
+	ErrNoLeader  = "SERVER_ERROR no leader"  // no request was executed
 )
 
 // The replies to Role.

@@ -21,7 +21,7 @@ var coordinations = [...]struct {
 	{"lock", Lock}, {"lockall", Lock}, {"renew", Renew}, {"unlock", Unlock}, {"locks", Locks}, {"fence", Fence},
 	{"send", Send}, {"recv", Receive}, {"take", Take}, {"ack", Ack},
 	{"help", Help}, {"protocol", Protocol}, {"role", Role}, {"identity", Identity}, {"watch", Watch}, {"position", Position}, {"keys", ListKeys},
-	{"mailboxes", Mailboxes}, {"purge", Purge},
+	{"mailboxes", Mailboxes}, {"purge", Purge}, {"shards", Shards},
 }
 
 // parseCoordination parses the requests about locks and mailboxes (docs/protocol.md#locks,
@@ -45,7 +45,7 @@ func (p *Parser) parseCoordination(word, rest []byte, r *Request) {
 }
 
 func (p *Parser) coordinate(w *words, r *Request) {
-	if (r.Op == Help || r.Op == Protocol || r.Op == Watch || r.Op == Position || r.Op == Identity || r.Op == ListKeys || r.Op == Purge) && endsLikeHTTP(w.rest) {
+	if (r.Op == Help || r.Op == Protocol || r.Op == Watch || r.Op == Position || r.Op == Identity || r.Op == ListKeys || r.Op == Purge || r.Op == Shards) && endsLikeHTTP(w.rest) {
 		p.refuseHTTP(r)
 		return
 	}
@@ -69,6 +69,12 @@ func (p *Parser) coordinate(w *words, r *Request) {
 		r.Key, r.Delta, r.Exptime = w.name(), w.lease(), w.wait()
 	case Ack:
 		r.Key, r.Delta, r.Compare = w.name(), w.number(math.MaxUint64), w.number(math.MaxUint64)
+	case Shards:
+		if version := w.next(); len(version) > 0 {
+			var ok bool
+			r.Delta, ok = parseUint(version, math.MaxUint64)
+			w.bad = !ok
+		}
 	case Watch:
 		w.parseWatch(r)
 	case ListKeys:

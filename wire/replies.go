@@ -77,7 +77,9 @@ const (
 	ReplyScanning                           // of keys: the search continues
 	ReplyMailbox                            // Key; ID is the number of messages, ID2 of leased ones, CAS their bytes, Number how many wait
 	ReplyPurged                             // Number were purged, and ID kept for prepared transactions
-	ReplyIdentity                           // ID is that of the database; Number that of the process, or 0 in a cluster
+	ReplyIdentity                           // ID is that of the database; Number that of the process, or 0 in a cluster; Data is "sharded" or empty
+	ReplyShard                              // Number is the shard of the node, Data its role, ID the version of its catalog
+	ReplySlots                              // the slots from ID to ID2 belong to the shard Number
 )
 
 // Reply is one reply. Its slices point into the input of ParseReply.
@@ -151,6 +153,8 @@ func (r *Reply) parseLine(d Dialect, line []byte, limit int) (length int, err er
 		return r.parseWatch(limit)
 	case ReplyIdentity:
 		ok = r.parseIdentity()
+	case ReplyShard, ReplySlots:
+		ok = r.parseShards()
 	case ReplyKey:
 		ok = r.parseKey()
 	case ReplyMetaHeader:

@@ -37,6 +37,10 @@ func coordinationKind(word []byte) ReplyKind {
 		return ReplyMailbox
 	case "PURGED":
 		return ReplyPurged
+	case "SHARD":
+		return ReplyShard
+	case "SLOTS":
+		return ReplySlots
 	}
 	return watchKind(word)
 }

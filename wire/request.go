@@ -69,6 +69,7 @@ const (
 	Purge                    // Arg: prefix or name; Delta: PurgeMailboxes and PurgeExact
 	Advance                  // Delta: the position to use up to
 	Identity                 // ask which database this is
+	Shards                   // Delta: the version of the catalog that the client has, or 0
 	opCount
 )
 
@@ -77,7 +78,7 @@ var opNames = [opCount]string{
 	"touch", "exch", "flush_all", "mg", "ms", "md", "ma", "me", "mn", "stats", "version", "verbosity", "cache_memlimit",
 	"metadump", "mgdump", "snapshot", "backup", "begin", "commit", "abort", "prepare", "commit", "abort", "prepared", "nowait",
 	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup", "help", "protocol",
-	"auth", "mechanisms", "role", "watch", "watch", "position", "keys", "mailboxes", "purge", "advance", "identity",
+	"auth", "mechanisms", "role", "watch", "watch", "position", "keys", "mailboxes", "purge", "advance", "identity", "shards",
 }
 
 // String returns the word of the protocol.

@@ -108,7 +108,7 @@ var Operations = [256]Operation{
 	wire.Stats: admin, wire.MemLimit: admin, wire.MetaDump: admin, wire.MGDump: admin, wire.Snapshot: admin, wire.Backup: admin,
 
 	wire.Help: anyUser, wire.Protocol: anyUser, wire.Version: anyUser, wire.Role: anyUser, wire.Identity: anyUser,
-	wire.MetaNoop: anyUser, wire.NoWait: anyUser, wire.Verbosity: anyUser,
+	wire.MetaNoop: anyUser, wire.NoWait: anyUser, wire.Verbosity: anyUser, wire.Shards: anyUser,
 
 	wire.Nothing: public, wire.Quit: public, wire.Hangup: public, wire.Auth: public, wire.Mechanisms: public,
 }

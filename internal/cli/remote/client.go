@@ -233,6 +233,8 @@ func (c *Client) rejected(r *wire.Reply) error {
 		return exit.Refused("%w: the user has been removed or changed, or the server now requires --%suser", line, c.Security.Prefix)
 	case strings.HasSuffix(string(line), wire.ErrDenied): // also after ABORTED
 		return exit.Refused("%w: %s", line, DeniedAdvice)
+	case strings.HasSuffix(string(line), wire.ErrShard):
+		return exit.Refused("%w: the request was not executed, because it needs a shard that has no leader; see 'weensydb cluster status'", line)
 	default:
 		return exit.Refused("%w", line)
 	}

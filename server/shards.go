@@ -1,0 +1,57 @@
+package server
+
+import (
+	"fmt"
+
+	"weensydb/internal/slot"
+)
+
+// A shardDirectory is a backend.Router whose cluster may have shards.
+type shardDirectory interface {
+	// Directory returns the version of the catalog, the shard of each slot, and the node's own shard.
+	// owners is nil without shards.
+	Directory() (version uint64, owners *[slot.Count]uint8, own int)
+}
+
+func (e *env) directory() (version uint64, owners *[slot.Count]uint8, own int) {
+	if r, ok := e.router.(shardDirectory); ok {
+		return r.Directory()
+	}
+	return 0, nil, 0
+}
+
+// shards answers the request of that name from what this node knows, without asking a leader.
+func (s *Session) shards() {
+	version, owners, own := s.env.directory()
+	if owners != nil {
+		role := "follower"
+		if s.env.router.Term() != nil {
+			role = "leader"
+		}
+		s.line(fmt.Sprintf("SHARD %d %s %d", own, role, version))
+	}
+	if owners == nil || s.req.Delta == version {
+		s.putEnd()
+	} else {
+		s.list = &slotList{owners: owners}
+	}
+}
+
+// A slotList lists the ranges of slots that have one owner.
+type slotList struct {
+	owners *[slot.Count]uint8
+	next   int
+}
+
+func (l *slotList) step(s *Session) bool {
+	if l.next == len(l.owners) {
+		s.putEnd()
+		return true
+	}
+	first, owner := l.next, l.owners[l.next]
+	for l.next < len(l.owners) && l.owners[l.next] == owner {
+		l.next++
+	}
+	s.line(fmt.Sprintf("SLOTS %d %d %d", first, l.next-1, owner))
+	return false
+}

@@ -1,0 +1,29 @@
+package wire
+
+import (
+	"fmt"
+	"math"
+
+	"weensydb/internal/slot"
+)
+
+// ErrShard is the reply to a request that needs a shard without a leader. The request was not
+// executed, and the connection stays open.
+const ErrShard = "SERVER_ERROR shard unavailable"
+
+// AppendShards asks for a ReplyShard, the ReplySlots unless the catalog has the given version, and a
+// ReplyEnd. A server without shards sends only the last.
+func (d Dialect) AppendShards(dst []byte, version uint64) []byte {
+	return fmt.Appendf(dst, "shards %d\r\n", version)
+}
+
+// parseShards parses "SHARD ID ROLE VERSION" and "SLOTS FIRST LAST ID". Later releases may add words.
+func (r *Reply) parseShards() bool {
+	w := words{dialect: Memcache, rest: r.Rest}
+	if r.Kind == ReplyShard {
+		r.Number, r.Data, r.ID = w.number(math.MaxUint8), w.next(), w.number(math.MaxUint64)
+		return !w.bad
+	}
+	r.ID, r.ID2, r.Number = w.number(slot.Count-1), w.number(slot.Count-1), w.number(math.MaxUint8)
+	return !w.bad && r.ID <= r.ID2
+}

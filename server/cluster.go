@@ -142,7 +142,7 @@ func (s *Session) leave() bool {
 	prepared, _ := s.list.(*preparedList)
 	switch _, dumping := s.list.(*dump); {
 	case s.waiting:
-		if s.GiveUp(); !s.waitedInVain() {
+		if s.GiveUp(); !s.waitedInVain() || s.executedAhead() {
 			return false
 		}
 		s.waiting = false
@@ -183,7 +183,7 @@ func (s *Session) leave() bool {
 // sayNotLeader ends the session with line, which may be empty.
 func (s *Session) sayNotLeader(line string) {
 	if line != "" && !s.binary() {
-		if s.unanswered {
+		if s.unanswered || s.executedAhead() {
 			line = wire.ErrOutcome
 		}
 		s.forceRoom(replyRoom)

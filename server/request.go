@@ -115,15 +115,21 @@ func (s *Session) reply() bool {
 			return false // it has not happened, and is executed again
 		}
 	}
+	if s.window != nil {
+		s.window.Skipped = false
+	}
 	switch {
 	case s.res.Status != store.OK && s.status().Stage != backend.Executed:
 		if s.res.Status == backend.NoLeader && s.finishingReply() {
-			s.held = true
+			if s.held = true; s.window != nil {
+				s.window.Skipped = true
+			}
 			return false
 		}
 		s.fail()
 		s.mark(s.res.Position)
 		s.laterKey = false
+		s.dropResults()
 	case s.op.Lock == nil:
 		s.observeKey()
 		s.encode()

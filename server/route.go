@@ -125,10 +125,10 @@ func (s *Session) executedAhead() bool { return s.window != nil && s.window.Left
 // route is Backend.Execute for op.
 func (s *Session) route() (done bool) {
 	op, res, t := &s.op, &s.res, s.ticket
-	if s.window != nil {
-		if s.executedAhead() && s.takeResult() {
-			return true
-		}
+	if s.executedAhead() && !s.window.Skipped && s.takeResult() {
+		return true
+	}
+	if s.window != nil && !s.executedAhead() {
 		s.noteAnswered(s.window.Count, true)
 		s.endWindow()
 	}
@@ -146,7 +146,7 @@ func (s *Session) route() (done bool) {
 		res.Status, t.NotExecuted = store.LogBusy, true
 		s.term.WhenStable(s.newest, t.Complete)
 		return false
-	case s.tx != nil || !windowed(s.req.Op):
+	case s.tx != nil || !windowed(s.req.Op) || s.window != nil:
 		return s.env.router.Execute(op, res, t)
 	case t.Need > 0 && s.room(t.Need) == nil:
 		res.Outcome, res.Position = store.Outcome{Status: store.NoRoom}, 0
@@ -176,6 +176,14 @@ func (s *Session) takeResult() bool {
 	}
 	s.forceRoom(valueRoom + len(s.res.Value) + valueRoom)
 	return true
+}
+
+// dropResults skips the results for the other keys of a get that has failed.
+func (s *Session) dropResults() {
+	for s.executedAhead() && s.req.Op == wire.Get && s.dialect == wire.Memcache && s.req.NextKey() {
+		s.window.Next(&s.op, &s.res)
+		s.window.Skipped, s.ticket.Need = false, 0
+	}
 }
 
 // windowed reports whether requests of a kind can share a window.

@@ -85,6 +85,9 @@ func (t *Table) applyResetLocked(from, to int64, position uint64) (expiring int)
 			}
 		})
 	}
+	if t.tracker != nil {
+		t.tracker(nil)
+	}
 	t.clock.Store(to)
 	t.lastExpiry.Store(0)
 	t.loggedTime = to

@@ -80,7 +80,7 @@ func (t *Table) copyPage(c *Cursor) {
 		last = e.tag()
 		looked++
 		v.decode(t.arena, e.location())
-		if !v.hasPrefix(c.Prefix) {
+		if !v.hasPrefix(c.Prefix) || !t.access.Load().owns(v.key) {
 			continue
 		}
 		if holder := s.holder(v.key); holder != nil && !c.KeysOnly {

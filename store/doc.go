@@ -88,4 +88,5 @@
 // layout; room.go, compact.go and evict.go free memory. schedule.go tells Sweep where to look, and
 // prefetch.go warms the CPU cache for lookups. pin.go lets values be sent without a copy,
 // snapshot.go takes consistent snapshots, follow.go supports replication, and observe.go watches.
+// shard.go makes a Table one part of a sharded database.
 package store

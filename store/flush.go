@@ -6,6 +6,10 @@ package store
 func (t *Table) flush(req *Request, res *Result) {
 	t.appendMu.Lock()
 	defer t.appendMu.Unlock()
+	if t.access.Load() != nil {
+		res.Status = Elsewhere
+		return
+	}
 	res.Now = t.clock.Load()
 	t.flushWhenDueLocked(res.Now)
 	e := Effect{Kind: FlushIt}

@@ -17,6 +17,9 @@ func (t *Table) Observe(f func(position uint64, effects []Effect)) {
 
 // notify reports the record that was just appended. The caller holds appendMu.
 func (t *Table) notify(effects []Effect) {
+	if t.tracker != nil {
+		t.track(effects)
+	}
 	if f := t.observer.Load(); f != nil {
 		(*f)(t.last, effects)
 	}

@@ -14,6 +14,8 @@ type cell struct {
 	stripe int
 	tag    uint32
 
+	foreign bool // see Step
+
 	found   bool // in the Table, and alive
 	was     view // there
 	present bool // now
@@ -68,7 +70,7 @@ func (o *overlay) load(t *Table, now int64, floor uint64) {
 	o.prefetch(t)
 	for i := range o.cells {
 		c := &o.cells[i]
-		*c = cell{key: c.key, stripe: c.stripe, tag: c.tag}
+		*c = cell{key: c.key, stripe: c.stripe, tag: c.tag, foreign: c.foreign}
 		_, cur := t.stripes[c.stripe].alive(t, c.key, c.tag, &c.was, now, floor)
 		if c.found = cur != nil; c.found {
 			c.present, c.now = true, c.was

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"hash"
+	"strings"
 )
 
 // digestSize is how many bytes tell one transaction from another of the same name.
@@ -98,7 +99,8 @@ func (t *Table) prepare(w *work, tx *Transaction, res *Result, floor uint64) (sh
 		res.Status, res.Position = TooMany, max(position, t.ledger.newest)
 		return 0, false
 	}
-	if !t.arena.holds(size) {
+	// As in one Table, a full database still lets a transaction read, overwrite and delete.
+	if !t.arena.holds(size) && (!strings.HasPrefix(tx.Name, BriefPromise) || w.grows() || !t.arena.hasReserve()) {
 		return pagesOf(size), false
 	}
 	pledge, ok := t.pledge(tx.Name, res)

@@ -98,7 +98,7 @@ func newPrepared(position uint64, now int64, effects []Effect) *Prepared {
 		at = len(own)
 		own = e.AppendValue(own)
 		e.parts = [2]piece{raw(own[at:len(own):len(own)])}
-		if e.Kind != Promise {
+		if e.Kind != Promise && e.Kind != Annotate {
 			p.Keys = append(p.Keys, string(e.Key))
 		}
 	}
@@ -150,6 +150,9 @@ func (t *Table) release(p *Prepared, position uint64, end []Effect, now int64) (
 	l := &t.ledger
 	delete(l.open, p.Name)
 	l.size -= p.size
+	if end[0].Kind == Committed {
+		t.annotateLocked(p.effects)
+	}
 	l.remember(position, end)
 	t.chargeLocks()
 	for at := p.waiting.Front(); at != nil; at = p.waiting.Front() {
@@ -162,7 +165,9 @@ func (t *Table) release(p *Prepared, position uint64, end []Effect, now int64) (
 
 // remember keeps the outcome in the record of a commit or an abort, for each of its owners.
 func (l *ledger) remember(position uint64, end []Effect) {
-	l.newest = position
+	if l.newest = position; coordinated(string(end[0].Key)) {
+		return // the coordinator has the outcome
+	}
 	for _, owner := range ownersOf(end) {
 		l.ended.add(&ending{name: string(end[0].Key), position: position, owner: owner, committed: end[0].Kind == Committed})
 	}

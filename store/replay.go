@@ -103,6 +103,15 @@ func (t *Table) replay(position uint64, e *Effect, b bound) error {
 	if e.Lock != nil {
 		return t.replayLock(position, e.Lock, b)
 	}
+	if e.Kind == Silent {
+		return nil
+	}
+	if e.Kind == Annotate {
+		t.locksMu.Lock()
+		defer t.locksMu.Unlock()
+		t.annotateLocked([]Effect{*e})
+		return nil
+	}
 	if e.Kind == FlushAt || e.Kind == FlushIt {
 		t.appendMu.Lock()
 		defer t.appendMu.Unlock()
@@ -197,7 +206,7 @@ func (t *Table) Restore(position uint64, record []byte) error {
 		defer t.locksMu.Unlock()
 		t.restored = append(t.restored, lock.Change{Position: position, Effect: *e.Lock})
 		return nil
-	case e.Kind != Put:
+	case e.Kind != Put && e.Kind != Annotate:
 		return ErrRecord
 	}
 	return t.replay(position, &e, withinLimit)

@@ -1,6 +1,10 @@
 package store
 
-import "weensydb/lock"
+import (
+	"strings"
+
+	"weensydb/lock"
+)
 
 // Op is what a Table is asked to do.
 type Op uint8
@@ -83,7 +87,9 @@ type Request struct {
 	// Commit and Abort see the outcomes of Owner and those without one. With Admin they see all, and
 	// the abort of an unknown name holds for everyone.
 	Admin bool
-	Owner lock.Owner
+	// Coordinated lets a Shard execute Commit and Abort.
+	Coordinated bool
+	Owner       lock.Owner
 
 	// GiveUp is when the request waits no longer for what a prepared transaction holds, in ms by
 	// the clock of locks; 0: it has not waited yet. For whoever executes it again.
@@ -227,6 +233,9 @@ func (r *Result) allowed() bool { return r.Allowed == nil || r.Allowed() }
 func (r *Result) held(p *Prepared) {
 	r.reset(r.Now)
 	r.Status, r.Position, r.Holder = Held, p.Position, p
+	if strings.HasPrefix(p.Name, BriefPromise) {
+		r.Status = Elsewhere
+	}
 }
 
 // wait makes it the answer that a snapshot has no room.

@@ -291,7 +291,7 @@ func (t *Table) scan(bucket int, now int64, visit func(*view)) (position uint64)
 	var at Result
 	floor := t.instant(&at)
 	s.bucket(t.arena, bucket%bucketCount, func(_ int, v *view) {
-		if v.position >= floor && !t.expires(v, at.Now) {
+		if v.position >= floor && t.access.Load().owns(v.key) && !t.expires(v, at.Now) {
 			visit(v)
 		}
 	})

@@ -1,6 +1,10 @@
 package store
 
-import "weensydb/lock"
+import (
+	"maps"
+
+	"weensydb/lock"
+)
 
 // A bucket is a part of a stripe: the tags that agree in their upper bits. It is
 // the unit in which a snapshot goes through a stripe, and in which Scan and Sweep
@@ -68,9 +72,11 @@ func (t *Table) Snapshot(now int64, sink Sink) Image {
 		locks = t.locks.State()
 	}
 	open, ended := t.ledger.state()
+	annotations := maps.Clone(t.annotations)
 	t.locksMu.Unlock()
 	t.applyMu.Unlock()
 
+	sink.annotations(snap.image.Position, annotations)
 	sink.locks(locks)
 	sink.prepared(open, ended)
 	r := &Record{Effects: make([]Effect, 1)}

@@ -54,6 +54,7 @@ type Table struct {
 	snapshot  atomic.Pointer[snapshot] // the one that is being taken, or nil; written under appendMu
 
 	observer atomic.Pointer[func(uint64, []Effect)] // see Observe
+	access   atomic.Pointer[Access]                 // see Shard.Restrict
 
 	stripes [stripeCount]stripe
 	sparse  [stripeCount]atomic.Uint32 // which lists of each stripe have pages; see stripe.unlock
@@ -65,12 +66,14 @@ type Table struct {
 
 	applyMu lockcheck.Mutex // held by Apply, so that a snapshot begins between two records
 
-	locksMu  lockcheck.Mutex // guards locks, which is nil if there are none, ledger, restored and notes; taken after the stripes
+	locksMu  lockcheck.Mutex // guards locks, which is nil if there are none, ledger, restored, notes and annotations; taken after the stripes
 	locks    *lock.Table
 	ledger   ledger        // of prepared transactions
 	restored []lock.Change // from a snapshot, until Resume
 	notes    []note        // likewise, about prepared transactions
 	locksDue atomic.Int64  // when Proceed has to be called, by the clock of locks
+
+	annotations map[string][]byte // see Shard
 
 	wall       atomic.Pointer[func() int64] // set by ResetClock
 	lastExpiry atomic.Int64                 // the latest expiry time that has taken effect
@@ -79,11 +82,14 @@ type Table struct {
 	last       uint64          // the newest position
 	loggedTime int64           // a time that recovery is known to reach
 	given      uint64          // the newest that was given before the start, if that is later
+
+	tracker func(key []byte) // see Shard.Track
 }
 
 // New returns an empty Table.
 func New(o Options) *Table {
 	t := &Table{log: o.Log, arena: o.Arena, maxItemSize: o.MaxItemSize, evicting: o.Evict, seed: maphash.MakeSeed(), hash: o.Hash}
+	t.annotations = map[string][]byte{}
 	t.snapshotMu.SetRank(rankSnapshot)
 	t.applyMu.SetRank(rankApply)
 	t.locksMu.SetRank(rankLocks)
@@ -104,6 +110,10 @@ func New(o Options) *Table {
 func (t *Table) Execute(req *Request, now int64, res *Result) {
 	res.reset(t.advance(now))
 	res.Moved = 0
+	if req.Op >= Coordinate && t.access.Load().refuses(req) {
+		res.Status = Elsewhere
+		return
+	}
 	switch req.Op {
 	case Exchange:
 		t.exchange(req, res)
@@ -169,6 +179,11 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) 
 	s := &t.stripes[i]
 	s.mu.Lock()
 	defer s.unlock(t)
+	if !t.access.Load().serves(req.Key) {
+		res.reset(res.Now)
+		res.Status = Elsewhere
+		return 0
+	}
 	if p := s.holder(req.Key); p != nil {
 		res.held(p)
 		return 0

@@ -26,6 +26,7 @@ type Transaction struct {
 	digest []byte
 
 	Receipt *Receipt // or nil; not with a Name. It needs Elapsed.
+	Span    *Span    // or nil
 
 	Failed int    // the request that failed, counted from 1, or 0; the Result has its status
 	Number uint64 // never smaller than that of a transaction that was before
@@ -104,12 +105,12 @@ func (w *work) free() {
 func (t *Table) transact(req *Request, res *Result) {
 	w := works.Get().(*work)
 	defer w.free()
-	w.unbounded = req.Tx.Receipt != nil && len(req.Tx.Requests) == 1 && req.Tx.Requests[0].Op != Get
+	w.unbounded = (req.Tx.Receipt != nil || req.Tx.Span != nil) && len(req.Tx.Requests) == 1 && req.Tx.Requests[0].Op != Get
 	if t.locks == nil && (req.Tx.Name != "" || req.Tx.Receipt != nil) {
 		res.Status = NoLog
 		return
 	}
-	if req.Tx.Name != "" {
+	if req.Tx.Name != "" && !coordinated(req.Tx.Name) {
 		req.Tx.digest = digest(req.Tx.Requests)
 	}
 	t.runAll(w, req.Tx, res)
@@ -160,7 +161,7 @@ func (w *work) place(t *Table, tx *Transaction) {
 	w.steps = resized(w.steps, len(requests))
 	w.overlay.begin(2 * len(requests))
 	w.prepares, w.promised = tx.Name != "", false
-	w.coordinates = w.prepares || tx.Receipt != nil
+	w.coordinates = w.prepares || tx.Receipt != nil || tx.Span != nil
 	for i := range requests {
 		req := &requests[i]
 		if req.Op == Coordinate {
@@ -170,7 +171,9 @@ func (w *work) place(t *Table, tx *Transaction) {
 		w.steps[i] = step{cells: [2]int{w.cell(t, req.Key)}}
 		if req.Op == Exchange {
 			w.steps[i].cells[1] = w.cell(t, req.Key2)
+			w.overlay.cells[w.steps[i].cells[1]].foreign = tx.Span != nil && tx.Span.Steps[i].Foreign[1]
 		}
+		w.overlay.cells[w.steps[i].cells[0]].foreign = tx.Span.foreign(i)
 	}
 }
 
@@ -237,12 +240,20 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 		res.held(p)
 		return 0
 	}
+	if w.refused(t.access.Load(), tx) {
+		res.reset(res.Now)
+		res.Status = Elsewhere
+		return 0
+	}
 	for {
 		res.reset(res.Now)
 		floor := t.instant(res)
 		position := w.newest(t)
 		w.overlay.load(t, res.Now, floor)
 		status := t.decideAll(w, tx, res)
+		if tx.Span != nil && tx.Span.Wrong {
+			status = Elsewhere
+		}
 		moved := w.read + w.written + w.replaced
 		if status == OK && !t.fetchAll(w, tx, res) {
 			status = NoRoom
@@ -293,7 +304,9 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 			w.retreat(t)
 			continue // a flush came in between: what was decided may be wrong
 		}
-		w.apply(t, number, saver)
+		if w.apply(t, number, saver); tx.Span != nil {
+			t.annotateLocked(tx.Span.Annotations)
+		}
 		tx.Number = number
 		w.finish(t, tx, res, number)
 		res.Position = max(position, number)
@@ -335,6 +348,9 @@ func (w *work) finish(t *Table, tx *Transaction, res *Result, position uint64) {
 			out.Item.CAS = position
 		}
 		c := &w.overlay.cells[st.cells[0]]
+		if c.foreign {
+			continue
+		}
 		s := &t.stripes[c.stripe]
 		s.counters.count(req, out.Status, c.changed)
 		if c.found && !c.changed && (req.Op == Get && !req.NoBump) {

@@ -10,7 +10,12 @@ func (t *Table) decideAll(w *work, tx *Transaction, res *Result) Status {
 	w.elapsed = tx.Elapsed
 	for i := range tx.Requests {
 		req := &tx.Requests[i]
-		status := t.decideStep(w, req, &w.steps[i], res)
+		var status Status
+		if tx.Span == nil {
+			status = t.decideStep(w, req, &w.steps[i], res)
+		} else {
+			status = t.decideSpanned(w, tx, i, res)
+		}
 		if status != OK && (status != NotFound || req.Op != Get && req.Op != Peek) {
 			tx.Failed = i + 1
 			return status
@@ -151,10 +156,13 @@ func (w *work) gather(t *Table, tx *Transaction) {
 	if tx.Name != "" {
 		w.effects = append(w.effects, Effect{Kind: Promise, Key: []byte(tx.Name), parts: [2]piece{raw(tx.digest)}})
 	}
+	if tx.Span != nil {
+		w.effects = append(w.effects, tx.Span.Annotations...)
+	}
 	for i := range w.overlay.cells {
 		c := &w.overlay.cells[i]
 		if !c.other() {
-			if tx.Name != "" {
+			if tx.Name != "" && !(c.foreign && coordinated(tx.Name)) {
 				w.effects = append(w.effects, Effect{Kind: Hold, Key: c.key})
 			}
 			continue

@@ -226,7 +226,7 @@ func (c *Codec) Result(req *store.Request, res *store.Result, brief bool) {
 	if c.outcome(&res.Outcome, brief); !brief {
 		Number(c, &res.Now)
 	}
-	if res.Status == store.NoRoom {
+	if res.Status == store.NoRoom || res.Status == store.Elsewhere {
 		return
 	}
 	if tx := req.Tx; tx != nil {
@@ -253,6 +253,9 @@ func (c *Codec) Result(req *store.Request, res *store.Result, brief bool) {
 		}
 	}
 }
+
+// Outcome codes o in full.
+func (c *Codec) Outcome(o *store.Outcome) { c.outcome(o, false) }
 
 func (c *Codec) outcome(o *store.Outcome, brief bool) {
 	if c.Decoding {

@@ -65,7 +65,7 @@ func (t *Term) Try(req *store.Request, res *store.Result, ticket *Ticket) (done,
 	ticket.Impatient, ticket.Need = true, 0
 	done = t.Engine.Execute(req, res, ticket)
 	ticket.Impatient = impatient
-	return done, !done || res.Status != store.LogFailed && (res.Status != store.TimedOut || impatient)
+	return done, !done || res.Status != store.LogFailed && res.Status != store.Elsewhere && (res.Status != store.TimedOut || impatient)
 }
 
 // Execute implements Backend.

@@ -21,6 +21,8 @@ type Window struct {
 
 	// Patient keeps a Window without effects waiting for a leader after Abandon.
 	Patient bool
+	// Skipped is set by Next for a request that was not executed. With shards, later ones may have been.
+	Skipped bool
 
 	answer  []byte
 	results Codec // the rest of answer
@@ -51,7 +53,7 @@ func (w *Window) Add(req *store.Request) {
 	w.Effects = w.Effects || HasEffects(req)
 }
 
-// Deliver completes t with the encoded results, or else with the status NoLeader or Unsettled.
+// Deliver completes t with the encoded results, or else with a status such as NoLeader.
 // Ticket.Collect returns the first result. w keeps answer if owned is set, and otherwise copies it.
 func (w *Window) Deliver(t *Ticket, answer []byte, owned bool, failure store.Status) {
 	if !owned {
@@ -66,6 +68,9 @@ func (w *Window) Deliver(t *Ticket, answer []byte, owned bool, failure store.Sta
 	w.answer, w.failure, w.ticket = answer, failure, t
 	t.Deliver(w.first)
 }
+
+// Answer returns what Deliver was given.
+func (w *Window) Answer() (answer []byte, failure store.Status) { return w.answer, w.failure }
 
 // Left returns the size of the results that Next has yet to return, in bytes.
 func (w *Window) Left() int { return len(w.results.Data) }
@@ -82,11 +87,13 @@ func (w *Window) Next(req *store.Request, res *store.Result) {
 	switch res.Moved = len(req.Value) + len(res.Value); {
 	case w.results.Bad:
 		res.Outcome = store.Outcome{Status: Unsettled}
-	case res.Status == store.NoRoom:
-		res.Status, w.ticket.Need = store.LogBusy, res.ValueLen
+	case res.Status == store.NoRoom, res.Status == store.Elsewhere:
+		res.Status, w.ticket.Need, w.Skipped = store.LogBusy, res.ValueLen, true
 		if req.Lock != nil {
 			req.Lock.Waits = false
 		}
+	case res.Status >= Unavailable:
+		res.Position = 0
 	case !w.Brief:
 		Resolve(req, res.Now)
 	}

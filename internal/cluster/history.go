@@ -8,7 +8,6 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/internal/binread"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/watch"
 )
@@ -72,21 +71,17 @@ func (r *historyReader) readEntry(e *pb.Entry, visit func(watch.Record) bool) (m
 	if err != nil {
 		return false, err
 	}
-	records := binread.Reader{Rest: data}
-	for position := h.First; position < h.First+h.Records; position++ {
-		record := records.Bytes(records.Uvarint())
-		if records.Bad {
-			return false, group.ErrEntry
+	more = true
+	_, err = h.Each(data, func(previous, position uint64, record []byte) error {
+		// A cursor within a gap is valid: it is a position of another shard.
+		if more && position >= r.from {
+			if more = visit(watch.Record{Position: position, Previous: max(previous+1, r.from) - 1, Data: record}); more {
+				r.from = position + 1
+			}
 		}
-		if position < r.from {
-			continue
-		}
-		if !visit(watch.Record{Position: position, Previous: position - 1, Data: record}) {
-			return false, nil
-		}
-		r.from = position + 1
-	}
-	return true, nil
+		return nil
+	})
+	return more && err == nil, err
 }
 
 // search returns the first index after which all rounds end at r.from or later.

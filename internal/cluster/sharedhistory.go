@@ -20,7 +20,7 @@ type sharedHistory struct {
 func (h *sharedHistory) read(visit func(watch.Record) bool) error {
 	for r := &h.local; ; {
 		var oldest uint64 // the first local position from r.from on, or 0
-		if err := r.read(func(record watch.Record) bool { oldest = record.Position; return false }); err != nil {
+		if err := r.read(func(record watch.Record) bool { oldest = record.Previous + 1; return false }); err != nil {
 			return err
 		}
 		if oldest == r.from {
@@ -36,9 +36,10 @@ func (h *sharedHistory) read(visit func(watch.Record) bool) error {
 		if len(page.Records) == 0 || oldest != 0 && page.First >= oldest {
 			return r.read(visit)
 		}
+		position := page.First - 1
 		for i, data := range page.Records {
-			position := page.First + uint64(i)
-			if !visit(watch.Record{Position: position, Previous: position - 1, Data: data}) {
+			previous := position
+			if position += 1 + page.Gaps[i]; !visit(watch.Record{Position: position, Previous: previous, Data: data}) {
 				return nil
 			}
 			r.from = position + 1
@@ -57,6 +58,8 @@ type recordsPage struct {
 	First   uint64   `json:"first"`
 	Records [][]byte `json:"records"`
 	Partial bool     `json:"partial,omitempty"` // there is one record, and it continues
+
+	Gaps map[int]uint64 `json:"gaps,omitempty"` // the positions that are skipped before a record, by its index
 }
 
 // recordsBytes limits a recordsPage, so that it fits in a call as JSON.
@@ -71,10 +74,16 @@ func (q *recordsRequest) answer(log raft.Storage, commit uint64) (page recordsPa
 		data := r.Data
 		if len(page.Records) == 0 {
 			data = data[min(max(q.Offset, 0), len(data)):]
-			page.First, page.Partial = r.Position, len(data) > room
+			page.First, page.Partial = r.Previous+1, len(data) > room
 			data = data[:min(len(data), room)]
-		} else if len(data) > room || r.Position != page.First+uint64(len(page.Records)) {
+		} else if len(data) > room || r.Previous+1 != reader.from {
 			return false
+		}
+		if gap := r.Position - r.Previous - 1; gap > 0 {
+			if page.Gaps == nil {
+				page.Gaps = map[int]uint64{}
+			}
+			page.Gaps[len(page.Records)], room = gap, room-2*overhead
 		}
 		page.Records, room = append(page.Records, slices.Clone(data)), room-len(data)-overhead
 		return room > 0

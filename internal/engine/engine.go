@@ -204,8 +204,11 @@ func (e *Engine) Prefetch(keys [][]byte) { e.table.Prefetch(keys) }
 
 // apply runs req on the Table, and sets the position that its reply waits for.
 func (e *Engine) apply(req *store.Request, res *store.Result) {
-	e.table.Execute(req, e.timeOf(req), res)
-	res.Position = e.log.Barrier(res.Position)
+	if e.table.Execute(req, e.timeOf(req), res); res.Status == store.Elsewhere {
+		res.Position = 0 // it reveals nothing
+	} else {
+		res.Position = e.log.Barrier(res.Position)
+	}
 }
 
 // Abandon ends a wait for a lock, a message or a key. One for the log ends by itself.

@@ -81,6 +81,10 @@ func dumped(e *store.Effect, position uint64) DumpedEffect {
 		if e.NamesOwners() {
 			d.Kind, d.Key = "owners", nil
 		}
+	case store.Annotate:
+		d.Kind = "annotation"
+	case store.Silent:
+		d.Kind, d.Key = "silent", nil
 	case store.Hold:
 		d.Kind = "held"
 	case store.Committed:

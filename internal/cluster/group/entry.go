@@ -30,7 +30,8 @@ const (
 
 // A Header begins the entry of a round. Its fields are unsigned varints, in this order. Each
 // record follows as its length, an unsigned varint, and its bytes. From RoutingVersion on, the
-// rest of the entry is the notes of package route.
+// rest of the entry is the notes of package route. With shards, a record may follow a gap: a length
+// of 0, and the number of positions that are skipped. First and Records count those too.
 type Header struct {
 	Version int
 	First   uint64 // position of the first record, or of the next one if there is none
@@ -50,6 +51,33 @@ func (h *Header) AppendTo(dst []byte) []byte {
 // AppendRecord appends a record of a round to dst.
 func AppendRecord(dst []byte, r *store.Record) []byte {
 	return r.AppendTo(binary.AppendUvarint(dst, uint64(r.Size())))
+}
+
+// AppendGap appends a gap of n positions to dst. A record must follow.
+func AppendGap(dst []byte, n uint64) []byte { return binary.AppendUvarint(append(dst, 0), n) }
+
+// Each passes the records of a round to visit, each with its position and that of the one before, until
+// visit returns an error. It returns what follows the records.
+func (h *Header) Each(records []byte, visit func(previous, position uint64, record []byte) error) (notes []byte, err error) {
+	r := binread.Reader{Rest: records}
+	for n := uint64(0); n < h.Records; n++ {
+		previous, length := h.First+n-1, r.Uvarint()
+		if length == 0 {
+			n += min(r.Uvarint(), h.Records-n)
+			length = r.Uvarint()
+		}
+		record := r.Bytes(length)
+		if r.Bad || n == h.Records {
+			return nil, ErrEntry
+		}
+		if err := visit(previous, h.First+n, record); err != nil {
+			return nil, err
+		}
+	}
+	if r.More() && h.Version < RoutingVersion {
+		return nil, ErrEntry
+	}
+	return r.Rest, nil
 }
 
 // ErrEntry reports an entry that cannot be parsed.
@@ -72,11 +100,10 @@ func Notes(data []byte) (notes []byte, opaque bool) {
 		return nil, false
 	}
 	h, records, err := ParseEntry(data)
-	r := binread.Reader{Rest: records, Bad: err != nil}
-	for n := uint64(0); n < h.Records && !r.Bad; n++ {
-		r.Bytes(r.Uvarint())
+	if err == nil {
+		notes, err = h.Each(records, func(uint64, uint64, []byte) error { return nil })
 	}
-	return r.Rest, r.Bad || h.Version < RoutingVersion
+	return notes, err != nil || h.Version < RoutingVersion
 }
 
 // A Cursor is how far a Table has followed the log.
@@ -131,20 +158,13 @@ func (c *Cursor) applyRound(t *store.Table, data []byte) error {
 }
 
 func (c *Cursor) applyRecords(t *store.Table, h *Header, records []byte) error {
-	r := binread.Reader{Rest: records}
-	for n := range h.Records {
-		record := r.Bytes(r.Uvarint())
-		if r.Bad {
-			return ErrEntry
-		}
-		if position := h.First + n; position > c.Through {
+	_, err := h.Each(records, func(_, position uint64, record []byte) error {
+		if position > c.Through {
 			if err := t.Apply(position, record); err != nil {
 				return fmt.Errorf("position %d: %w", position, err)
 			}
 		}
-	}
-	if r.More() && h.Version < RoutingVersion {
-		return ErrEntry
-	}
-	return nil
+		return nil
+	})
+	return err
 }

@@ -30,6 +30,7 @@ type Rounds struct {
 	mu       lockcheck.Mutex // guards the rest
 	active   bool
 	position uint64 // the last one issued
+	after    uint64 // see Skip
 	nextID   uint64
 	data     []byte // of the open round: space for the header, then the records
 	records  uint64
@@ -116,6 +117,13 @@ func (r *Rounds) UnusedID() uint64 {
 	return r.nextID
 }
 
+// Skip makes the next record follow a position, and the next item ID at least nextID.
+func (r *Rounds) Skip(position, nextID uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.after, r.nextID = max(r.after, min(position, maxNumber)), max(r.nextID, min(nextID, maxNumber))
+}
+
 // Append implements store.Log.
 func (r *Rounds) Append(room store.Reservation, record *store.Record) (position uint64) {
 	r.mu.Lock()
@@ -123,6 +131,10 @@ func (r *Rounds) Append(room store.Reservation, record *store.Record) (position 
 	r.reserved -= room.Bytes
 	if r.data == nil { // Raft keeps the entry, so each round needs a new buffer
 		r.data = make([]byte, group.MaxHeader, group.MaxHeader+min(r.lastSize+r.lastSize/8, 64<<10))
+	}
+	if r.after > r.position {
+		gap := r.after - r.position
+		r.data, r.records, r.position = group.AppendGap(r.data, gap), r.records+gap, r.after
 	}
 	r.data = group.AppendRecord(r.data, record)
 	r.records++
@@ -187,7 +199,7 @@ func (r *Rounds) begin(position, nextID uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.active, r.position, r.nextID = true, position, nextID
-	r.data, r.records, r.forced = nil, 0, true
+	r.data, r.records, r.after, r.forced = nil, 0, 0, true
 	r.arrivals.Store(0)
 	r.open.Add(1)
 }

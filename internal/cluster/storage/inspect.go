@@ -3,7 +3,6 @@ package storage
 import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/internal/binread"
 	"weensydb/internal/cluster/group"
 	"weensydb/stable"
 )
@@ -38,22 +37,14 @@ func (i *Inspector) Record(from stable.Record, f func(Change) error) error {
 	if err != nil {
 		return err
 	}
-	c, b := &i.replay.meta.Checkpoint, binread.Reader{Rest: records}
-	for n := range h.Records {
-		change := Change{from.Index, r.entry.GetTerm(), h.First + n, b.Bytes(b.Uvarint())}
-		if b.Bad {
-			break
+	c := &i.replay.meta.Checkpoint
+	_, err = h.Each(records, func(_, position uint64, record []byte) error {
+		if from.Index <= c.Cursor.Index || position <= c.Image.Position {
+			return nil
 		}
-		if change.Index > c.Cursor.Index && change.Position > c.Image.Position {
-			if err := f(change); err != nil {
-				return err
-			}
-		}
-	}
-	if b.Bad || b.More() && h.Version < group.RoutingVersion {
-		return group.ErrEntry
-	}
-	return nil
+		return f(Change{from.Index, r.entry.GetTerm(), position, record})
+	})
+	return err
 }
 
 // Finish is called after the last record. It checks that the log is complete.

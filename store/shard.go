@@ -1,0 +1,158 @@
+package store
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"strings"
+
+	"weensydb/internal/slot"
+)
+
+// A Shard is a Table as one part of a larger database. Only a cluster uses it.
+//
+// An annotation is a named value beside the items. It is logged and kept in snapshots, and neither
+// expires nor is flushed. The cluster limits their number, so they do not count against the memory limit.
+type Shard struct{ t *Table }
+
+// Shard returns t as a Shard. Nothing changes until Restrict is called.
+func (t *Table) Shard() Shard { return Shard{t} }
+
+// An Access says which requests a Shard executes. The others end with Elsewhere, as do all that need
+// the coordinator: Flush, Advance, and prepared transactions that are not Coordinated.
+type Access struct {
+	Owned  *slot.Set // listings skip the items of other slots
+	Served *slot.Set // those of Owned that are not held
+	Locks  bool      // it has the locks, mailboxes and receipts
+}
+
+// Restrict sets the Access, which is not logged. No request uses the former one when it returns.
+func (s Shard) Restrict(a *Access) {
+	s.t.lockAll()
+	defer s.t.unlockAll()
+	s.t.access.Store(a)
+}
+
+// Without an Access, a Table owns and serves everything.
+func (a *Access) serves(key []byte) bool { return a == nil || a.Served.HasKey(key) }
+func (a *Access) owns(key []byte) bool   { return a == nil || a.Owned.HasKey(key) }
+
+// refuses decides for the requests that have no keys.
+func (a *Access) refuses(req *Request) bool {
+	return a != nil && (req.Op == Coordinate && !a.Locks || req.Op > Coordinate && !req.Coordinated)
+}
+
+// The names of the coordinator's promises begin with these. No client's name has a space.
+const (
+	// BriefPromise waits for no client. A request for one of its keys ends with Elsewhere and a Holder.
+	BriefPromise = " t"
+	// ClientPromise is a part of a transaction that a client has prepared.
+	ClientPromise = " p"
+)
+
+func coordinated(name string) bool { return strings.HasPrefix(name, " ") }
+
+// A skipper is a Log whose numbers can have gaps.
+type skipper interface {
+	Skip(position, nextID uint64)
+	UnusedID() uint64
+}
+
+// Numbers are the counters that must not go back when a key moves to another Shard.
+type Numbers struct {
+	Position uint64
+	NextID   uint64
+	Expiry   int64 // the latest expiry time that has taken effect
+}
+
+// Numbers returns the present ones. The Log must be that of a cluster, as for Skip.
+func (s Shard) Numbers() Numbers {
+	return Numbers{s.t.latest(), s.t.log.(skipper).UnusedID(), s.t.LastExpiry()}
+}
+
+// Skip makes the next record follow n.
+func (s Shard) Skip(n Numbers) {
+	s.t.log.(skipper).Skip(n.Position, n.NextID)
+	s.t.advance(n.Expiry)
+}
+
+// FlushDue returns when the delayed flush happens, or 0.
+func (s Shard) FlushDue() int64 { return s.t.flushDue.Load() }
+
+// Annotation returns the effect that sets an annotation, or removes it if value is empty.
+func Annotation(key string, value []byte) Effect {
+	return Effect{Kind: Annotate, Key: []byte(key), parts: [2]piece{raw(value)}}
+}
+
+// Log logs and applies one record, whose effects have the kinds Annotate, FlushIt, FlushAt or Silent.
+// allowed is Result.Allowed.
+func (s Shard) Log(allowed func() bool, effects ...Effect) (position uint64, status Status) {
+	t := s.t
+	t.locksMu.Lock()
+	defer t.locksMu.Unlock()
+	t.appendMu.Lock()
+	defer t.appendMu.Unlock()
+	res := &Result{Now: t.clock.Load(), Allowed: allowed}
+	room, ok := t.reserve(res, effects, 0)
+	if !ok {
+		return 0, res.Status
+	}
+	t.last = t.log.Append(room, &res.record)
+	for i := range effects {
+		if e := &effects[i]; e.Kind == FlushIt || e.Kind == FlushAt {
+			t.applyFlush(e, t.last)
+		}
+	}
+	t.annotateLocked(effects)
+	t.notify(effects)
+	return t.last, OK
+}
+
+// annotateLocked applies the annotations among effects. The caller holds locksMu.
+func (t *Table) annotateLocked(effects []Effect) {
+	for i := range effects {
+		switch e := &effects[i]; {
+		case e.Kind != Annotate:
+		case e.ValueLen() == 0:
+			delete(t.annotations, string(e.Key))
+		default:
+			t.annotations[string(e.Key)] = bytes.Clone(e.parts[0].bytes)
+		}
+	}
+}
+
+// Annotation returns a value, which must not be modified, or nil.
+func (s Shard) Annotation(key string) []byte {
+	s.t.locksMu.Lock()
+	defer s.t.locksMu.Unlock()
+	return s.t.annotations[key]
+}
+
+// Annotations returns all keys, in order.
+func (s Shard) Annotations() []string {
+	s.t.locksMu.Lock()
+	defer s.t.locksMu.Unlock()
+	return slices.Sorted(maps.Keys(s.t.annotations))
+}
+
+// annotations gives each annotation as a record.
+func (s *Sink) annotations(position uint64, all map[string][]byte) {
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		s.Await()
+		s.Item(position, &Record{Effects: []Effect{Annotation(key, all[key])}})
+	}
+}
+
+// Promise returns the position of an open promise, or 0, and the annotation that its commit sets, if any.
+func (s Shard) Promise(name string) (position uint64, key string, value []byte) {
+	s.t.locksMu.Lock()
+	defer s.t.locksMu.Unlock()
+	p := s.t.ledger.open[name]
+	if p == nil {
+		return 0, "", nil
+	}
+	if len(p.effects) > 1 && p.effects[1].Kind == Annotate {
+		key, value = string(p.effects[1].Key), p.effects[1].parts[0].bytes
+	}
+	return p.Position, key, value
+}

@@ -87,7 +87,7 @@ type Request struct {
 	// Commit and Abort see the outcomes of Owner and those without one. With Admin they see all, and
 	// the abort of an unknown name holds for everyone.
 	Admin bool
-	// Coordinated lets a Shard execute Commit and Abort.
+	// Coordinated lets a Shard execute Commit and Abort. With HasCompare, the promise must have the position Compare.
 	Coordinated bool
 	Owner       lock.Owner
 

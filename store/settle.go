@@ -42,6 +42,10 @@ func (t *Table) trySettle(w *work, p *Prepared, req *Request, res *Result, waiti
 	if t.ledger.open[string(req.Key)] != p {
 		return 0, true
 	}
+	if req.Coordinated && req.HasCompare && (p == nil || p.Position != req.Compare) {
+		res.Status = NotFound
+		return 0, false
+	}
 	// The caller's own outcome comes first: another user may have prepared the same name since.
 	if (p == nil || req.Owner != 0 && t.ledger.ended.own(p.Name, req.Owner) != nil) && t.settled(req, res) {
 		return 0, false

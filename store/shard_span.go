@@ -77,6 +77,9 @@ func (t *Table) decideHalf(w *work, span *Span, given *Step, req *Request, st *s
 	if t.correct(&given.Guess[own], sides[own]) {
 		span.Wrong = true
 	}
+	if given.Outcome.Status == Elsewhere {
+		return Elsewhere // the other guess was not checked
+	}
 	if decideExchange(sides[0], sides[1], req, res); res.Status != OK {
 		return res.Status
 	}

@@ -1,0 +1,210 @@
+package shard
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/slot"
+	"weensydb/store"
+)
+
+// A Command asks the coordinator for a change. All but Backup are safe to repeat.
+type Command struct {
+	Kind     CommandKind `json:"kind"`
+	Shard    Shard       `json:"shard"` // its State is ignored
+	Replaces uint64      `json:"replaces,omitempty"`
+	Backup   uint64      `json:"backup,omitempty"` // see Config.Capture
+}
+
+// A CommandKind says what a Command does.
+type CommandKind string
+
+// The kinds of commands.
+const (
+	Enable CommandKind = "enable" // creates the catalog; Shard describes shard 0
+	Add    CommandKind = "add"    // lists a new Shard, or fails with ErrExists
+	Update CommandKind = "update" // sets the Voters and Addresses of Shard, and after a recovery its Group, which Replaces another
+	Remove CommandKind = "remove" // begins to empty the shard Shard.ID, which is then deleted
+	Backup CommandKind = "backup" // calls Config.Capture on all serving shards at one instant
+)
+
+// Errors of a Command.
+var (
+	ErrStopped  = errors.New("the coordinator has changed")
+	ErrDisabled = errors.New("shards are not enabled; run 'weensydb cluster shard enable' first")
+	ErrExists   = errors.New("the shard exists already")
+	ErrUnlisted = errors.New("the shard was removed, or replaced by a recovery")
+)
+
+// Submit runs a command on shard 0. done gets the committed catalog, also with ErrExists and ErrUnlisted. After
+// a Backup, that has the owners at the instant of the snapshots. done must not block.
+func (l *Leader) Submit(command Command, done func(*Catalog, error)) {
+	c := l.coordinator
+	run := func() {
+		if err := c.command(&command); c.stopped {
+			done(nil, ErrStopped)
+		} else {
+			done(c.catalog, err)
+		}
+	}
+	if l.config.Shard != 0 || !c.post(func() { c.spawn(run) }) {
+		done(nil, ErrStopped)
+	}
+}
+
+var errRecovering = fmt.Errorf("%w: the recovered shard 0 is waiting for the other shards", ErrStopped)
+
+func (c *coordinator) command(command *Command) error {
+	if uint(command.Shard.ID) >= MaxShards {
+		return fmt.Errorf("the shard number %d is not between 0 and %d", command.Shard.ID, MaxShards-1)
+	}
+	if c.catalog != nil && !c.open.Load() {
+		c.redirect(command)
+		return errRecovering
+	}
+	defer c.unlock(catalogLock)
+	switch {
+	case !c.lock(never, catalogLock) || !c.confirm():
+		return ErrStopped
+	case command.Kind == Enable:
+		return c.enable(command.Shard)
+	case c.catalog == nil:
+		return ErrDisabled
+	case command.Kind == Add:
+		return c.add(command.Shard)
+	case command.Kind == Update:
+		return c.update(command.Shard, command.Replaces)
+	case command.Kind == Remove:
+		return c.remove(command.Shard.ID)
+	case command.Kind == Backup:
+		return errorOf(c.freeze(func(shards []Shard, _ store.Numbers) store.Status {
+			_, status := c.insist(shards, &message{kind: captureKind, session: command.Backup})
+			return status
+		}))
+	}
+	return fmt.Errorf("unknown shard command %.20q", command.Kind)
+}
+
+func errorOf(status store.Status) error {
+	switch status {
+	case store.OK:
+		return nil
+	case store.Held:
+		return errors.New("a prepared transaction is still open; commit or abort it")
+	case store.NoDisk:
+		return errors.New("the disk of a shard is full")
+	case store.NoMemory:
+		return errors.New("a shard is out of memory")
+	}
+	return backend.ErrUnavailable
+}
+
+// redirect lets a recovered shard 0 find a shard that has moved, or was recovered too. It logs nothing.
+func (c *coordinator) redirect(command *Command) {
+	next, s := c.catalog.next(), &command.Shard
+	next.Version--
+	if old := next.Find(s.ID); command.Kind == Update && s.ID != 0 && old != nil && (old.Group == s.Group || old.Group == command.Replaces) &&
+		(old.Group != s.Group || !slices.Equal(old.Addresses, s.Addresses)) {
+		old.Group, old.Addresses, c.catalog = s.Group, s.Addresses, next
+	}
+}
+
+// change publishes a catalog with other shards, and has the balance checked.
+func (c *coordinator) change(next *Catalog) error {
+	c.recheck()
+	return errorOf(c.publish(next, store.Numbers{}, nil, nil))
+}
+
+func (c *coordinator) enable(s Shard) error {
+	if c.catalog != nil {
+		return nil
+	}
+	s.ID, s.Group, s.State = 0, c.config.Group, Active
+	c.local.table.Restrict(&store.Access{Owned: slot.All(), Served: slot.All(), Locks: true}) // no flush is scheduled any more
+	first := &Catalog{Version: 1, Database: s.Group, Shards: []Shard{s}, FlushDue: c.local.table.FlushDue()}
+	if status := c.publish(first, store.Numbers{}, nil, nil); status != store.OK {
+		c.local.table.Restrict(nil)
+		return errorOf(status)
+	}
+	c.config.Logger.Info("shards are enabled")
+	c.begin()
+	return nil
+}
+
+func (c *coordinator) add(s Shard) error {
+	if old := c.catalog.Find(s.ID); old != nil && old.Group == s.Group {
+		return nil
+	} else if old != nil {
+		return ErrExists
+	}
+	next := c.catalog.next()
+	s.State = Joining
+	next.Shards = append(next.Shards, s)
+	slices.SortFunc(next.Shards, func(a, b Shard) int { return cmp.Compare(a.ID, b.ID) })
+	c.config.Logger.Info("adding a shard", "shard", s.ID)
+	return c.change(next)
+}
+
+func (c *coordinator) update(s Shard, replaces uint64) error {
+	next := c.catalog.next()
+	switch old := next.Find(s.ID); {
+	case old == nil || old.Group != s.Group && (old.Group != replaces || s.ID == 0):
+		return ErrUnlisted
+	case old.Group == s.Group && old.Voters == s.Voters && slices.Equal(old.Addresses, s.Addresses):
+		return nil
+	case old.Group != s.Group && c.call(old, &message{kind: probeKind}).status == store.OK:
+		return fmt.Errorf("shard %d still has a quorum, so a recovered copy cannot replace it", s.ID)
+	default:
+		if old.Group != s.Group {
+			r := c.call(&s, &message{kind: recallKind})
+			if r.status != store.OK {
+				return errorOf(r.status)
+			}
+			had, _ := ParseCatalog(r.data) // it may have none
+			c.reportLoss(s.ID, had)
+			next.Compacted = max(next.Compacted, r.numbers.Position) // a watcher may have seen what was lost
+			c.local.follow(store.Numbers{Position: r.numbers.Position})
+		}
+		old.Group, old.Voters, old.Addresses = s.Group, s.Voters, s.Addresses
+		return c.change(next)
+	}
+}
+
+func (c *coordinator) remove(id int) error {
+	next := c.catalog.next()
+	switch s := next.Find(id); {
+	case id == 0:
+		return errors.New("shard 0 holds the catalog and the locks, and cannot be removed")
+	case s == nil:
+		return fmt.Errorf("there is no shard %d", id)
+	case s.State == Leaving:
+		return nil
+	case next.Slots(id).Len() > 0:
+		if err := c.checkRoom(id); err != nil {
+			return err
+		}
+		fallthrough
+	case s.State == Active:
+		s.State = Leaving
+		c.config.Logger.Info("emptying a shard", "shard", id)
+		return c.change(next)
+	}
+	return c.drop(id)
+}
+
+// drop deletes a shard without slots from the catalog, and tells it so.
+func (c *coordinator) drop(id int) error {
+	next, s := c.catalog.next(), *c.catalog.Find(id)
+	next.Shards = slices.DeleteFunc(next.Shards, func(s Shard) bool { return s.ID == id })
+	next.Compacted = max(next.Compacted, c.emptied[id].position)
+	err := c.change(next)
+	if err == nil {
+		c.emptied[id] = emptied{}
+		c.config.Logger.Info("removed a shard", "shard", id)
+		c.spawn(func() { c.install([]Shard{s}) })
+	}
+	return err
+}

@@ -1,0 +1,191 @@
+package shard
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"weensydb/internal/slot"
+	"weensydb/store"
+)
+
+// Limits of the work for one message, which delays the clients of a shard.
+const (
+	batchBytes = 256 << 10
+	batchItems = 32 << 10 // that are examined
+)
+
+// maxChanged limits the memory for the keys that have changed during a move, in bytes.
+const maxChanged, changedOverhead = 2 << 20, 64
+
+func (c *Config) batchBytes() int { return cmp.Or(c.BatchBytes, batchBytes) }
+
+// A session is one side of a move. It is not logged, so it ends with its Leader.
+type session struct {
+	id, batch uint64
+	slots     *slot.Set
+}
+
+// continues reports whether m is the next message, and counts it.
+func (s *session) continues(m *message) bool {
+	if m.session != s.id || m.batch != s.batch+1 {
+		return false
+	}
+	s.batch++
+	return true
+}
+
+// handleMove answers the messages that copy or remove items.
+func (p *participant) handleMove(m *message) (r reply) {
+	p.moveMu.Lock()
+	defer p.moveMu.Unlock()
+	switch flaw := p.config.Without; {
+	case m.kind == sourceKind:
+		if r.number, r.status = p.table.Log(nil, emptyRecord); r.status == store.OK {
+			p.exporter = &exporter{session: session{id: r.number, slots: m.slots}, queued: map[string]bool{}}
+			p.table.Track(p.exporter.note)
+		}
+	case m.kind == targetKind && p.tidying.clean && p.importer == nil && !p.owned.Overlaps(m.slots):
+		if r.number, r.status = p.table.Log(nil, emptyRecord); r.status == store.OK {
+			p.importer = &session{id: r.number, slots: m.slots}
+		}
+	case m.kind == exportKind && p.exporter != nil && p.exporter.continues(m):
+		return p.exporter.export(p.table, p.config.batchBytes())
+	case m.kind == exportKind && flaw == AnySource:
+	case m.kind == importKind && p.importer != nil && (p.importer.continues(m) || flaw == AnyBatch):
+		return p.importBatch(m, p.importer.slots)
+	case m.kind == loadKind:
+		return p.importBatch(m, p.owned)
+	case m.kind == tidyKind && p.importer == nil:
+		return p.tidy()
+	default:
+		r.status = store.Elsewhere
+	}
+	return r
+}
+
+// endMove follows an install. The shard has owned the given slots before.
+func (p *participant) endMove(before *slot.Set, flushed bool) {
+	if flushed || !p.tidying.clean && *before != *p.owned || before.Without(p.owned).Len() > 0 || p.importer != nil && !p.owned.Overlaps(p.importer.slots) {
+		p.tidying = tidying{}
+	}
+	p.exporter, p.importer, p.tidying.validUntil = nil, nil, 0
+	p.table.Track(nil)
+}
+
+func (p *participant) importBatch(m *message, slots *slot.Set) reply {
+	p.follow(m.numbers)
+	_, status := p.table.Log(nil, emptyRecord) // for the numbers, even if the batch is empty
+	rest := m.data
+	if status == store.OK {
+		rest, status = p.table.Import(rest, slots.HasKey)
+	}
+	return reply{status: status, number: uint64(len(rest))}
+}
+
+// An exporter reads the items of some slots. It queues the keys that a scan finds, and those that change.
+type exporter struct {
+	session
+	place uint32
+
+	mu      sync.Mutex // guards the rest; taken under the Table's locks
+	queue   []string
+	queued  map[string]bool
+	bytes   int
+	failure store.Status
+}
+
+// note is the function of store.Shard.Track.
+func (e *exporter) note(key []byte) {
+	if key != nil && !e.slots.HasKey(key) {
+		return
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	switch {
+	case key == nil:
+		e.failure = store.Elsewhere
+	case e.bytes > maxChanged:
+		e.failure = store.TooMany
+	case !e.queued[string(key)]:
+		k := string(key)
+		e.queue, e.queued[k], e.bytes = append(e.queue, k), true, e.bytes+len(k)+changedOverhead
+	}
+}
+
+// take returns the next key, or "". A change after that queues the key again.
+func (e *exporter) take() (key string, failure store.Status) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if len(e.queue) > 0 {
+		key, e.queue = e.queue[0], e.queue[1:]
+		e.bytes -= len(key) + changedOverhead
+		delete(e.queued, key)
+	}
+	return key, e.failure
+}
+
+func (e *exporter) export(table store.Shard, limit int) (r reply) {
+	r.data = make([]byte, 0, limit+limit/16)
+	for examined := 0; len(r.data) < limit && examined < batchItems; {
+		switch key, failure := e.take(); {
+		case failure != store.OK:
+			return reply{status: failure}
+		case key != "":
+			r.data = table.Export(r.data, []byte(key))
+		case e.place == store.EndPlace:
+			return r
+		default:
+			e.place = table.Keys(e.place, func(key []byte, _ int) {
+				examined++
+				e.note(key)
+			})
+		}
+	}
+	r.more = true
+	return r
+}
+
+// tidying is a scan that removes unowned items, and measures the slots. The zero value has not begun.
+type tidying struct {
+	swept      bool // no flushed item counts in the statistics
+	clean      bool // a scan has ended
+	place      uint32
+	removals   []byte // a block that is still to be imported
+	sizes      map[int]int64
+	validUntil time.Duration // of the sizes
+}
+
+func (p *participant) tidy() (r reply) {
+	t := &p.tidying
+	if !t.swept {
+		_, dead := p.config.Table.Sweep(0, store.Buckets, batchItems)
+		if t.swept = dead < batchItems/8; !t.swept {
+			return reply{more: true}
+		}
+	}
+	if t.sizes == nil || t.place == store.EndPlace && t.clean && p.config.Now() >= t.validUntil {
+		t.place, t.sizes = 0, map[int]int64{}
+	}
+	for examined := 0; t.place < store.EndPlace && examined < batchItems && len(t.removals) < p.config.batchBytes()/4; {
+		t.place = p.table.Keys(t.place, func(key []byte, size int) {
+			examined++
+			if s := slot.Of(key); p.owned.Has(s) {
+				t.sizes[s] += int64(size)
+			} else if p.config.Without != DirtyImport {
+				t.removals = p.table.AppendRemoval(t.removals, key)
+			}
+		})
+		t.validUntil = p.config.Now() + p.config.Wait/5
+	}
+	t.removals, r.status = p.table.Import(t.removals, func(key []byte) bool { return !p.owned.HasKey(key) })
+	if r.more = t.place < store.EndPlace || len(t.removals) > 0; !r.more {
+		t.clean = true
+		for _, s := range slices.Sorted(maps.Keys(t.sizes)) {
+			r.sizes = append(r.sizes, size{s, t.sizes[s]})
+		}
+	}
+	return r
+}

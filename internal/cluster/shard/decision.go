@@ -1,0 +1,142 @@
+package shard
+
+import (
+	"slices"
+
+	"weensydb/internal/backend"
+	"weensydb/store"
+)
+
+// A decision is the commit of an attempt. It is an annotation of shard 0, under the attempt's name.
+type decision struct {
+	name  string
+	votes []vote
+}
+
+// A vote is a participant's promise.
+type vote struct {
+	shard    int
+	position uint64
+}
+
+func (d *decision) code(c *backend.Codec) {
+	backend.List(c, &d.votes, MaxShards, func(v *vote) {
+		backend.Number(c, &v.shard)
+		backend.Number(c, &v.position)
+	})
+}
+
+func (d *decision) encode() []byte {
+	var c backend.Codec
+	d.code(&c)
+	return c.Data
+}
+
+func parseDecision(name string, data []byte) decision {
+	d := decision{name: name}
+	d.code(new(backend.Decoder(data)))
+	return d
+}
+
+// tell sends an outcome to the participants, and reports whether all have acknowledged it.
+func (c *coordinator) tell(d decision, outcome kind) (acknowledged bool) {
+	after := store.Numbers{Position: c.local.table.Numbers().Position}
+	c.retry(c.config.Wait/10, func() bool {
+		calls, busy := make([]*call, 0, len(d.votes)), false
+		for _, v := range d.votes {
+			if to := c.catalog.Find(v.shard); to != nil {
+				calls = append(calls, c.start(to, &message{kind: outcome, promise: promise{d.name, v.position}, numbers: after}))
+			}
+		}
+		acknowledged = true
+		for _, pending := range calls {
+			status := c.finish(pending).status
+			acknowledged, busy = acknowledged && status == store.OK, busy || status.Again()
+		}
+		return !busy
+	})
+	return acknowledged
+}
+
+// abort tells the participants of an attempt that cannot commit. poll finds those that it misses.
+func (c *coordinator) abort(d decision) {
+	c.tell(d, abortKind)
+	delete(c.live, d.name)
+}
+
+// forgetBatch is how many decisions one record removes at most.
+const forgetBatch = 256
+
+// commit tells the participants of a logged decision. If it misses one, patrol repeats it.
+func (c *coordinator) commit(d decision) {
+	c.live[d.name] = true
+	flaw := c.config.Without
+	if flaw != EarlyCommit && !c.confirm() || !c.tell(d, commitKind) && flaw != EarlyForget {
+		delete(c.live, d.name)
+	} else if c.forgotten = append(c.forgotten, store.Annotation(d.name, nil)); len(c.forgotten) == forgetBatch {
+		c.forget()
+	}
+}
+
+// forget removes the acknowledged decisions. If the log has no room, patrol finds them again.
+func (c *coordinator) forget() {
+	if len(c.forgotten) > 0 && !c.stopped {
+		c.local.table.Log(nil, c.forgotten...)
+		c.config.Confirm(func() {})
+	}
+	for _, e := range c.forgotten {
+		delete(c.live, string(e.Key))
+	}
+	c.forgotten = nil
+}
+
+// patrol finishes what has lost its task or its messages: decisions, promises and installs.
+func (c *coordinator) patrol() {
+	for more := !c.stopped; more; more = c.sleep(c.config.Wait / 10) {
+		c.forget()
+		for _, name := range c.local.table.Annotations() {
+			if isAttempt(name) && !c.live[name] {
+				d := parseDecision(name, c.local.table.Annotation(name))
+				c.live[name] = true
+				c.spawn(func() { c.commit(d) })
+			}
+		}
+		for _, s := range c.catalog.Shards[1:] {
+			if !c.polling[s.ID] {
+				c.polling[s.ID] = true
+				c.spawn(func() { c.poll(s) })
+			}
+		}
+	}
+}
+
+// poll brings a shard to the present version, and aborts the promises that nothing can commit any more.
+func (c *coordinator) poll(s Shard) {
+	defer func() { c.polling[s.ID] = false }()
+	r := c.call(&s, &message{kind: inspectKind})
+	if r.status == store.OK && r.version < c.catalog.Version {
+		c.install([]Shard{s})
+	}
+	if len(r.promises) == 0 || c.stopped {
+		return
+	}
+	flaw, pending := c.config.Without, map[string][]byte{}
+	open, _ := c.config.Table.Prepared()
+	for _, h := range open {
+		if _, name, votes := c.local.table.Promise(h.Name); flaw != AbortPrepared {
+			pending[name] = votes
+		}
+	}
+	orphans := slices.DeleteFunc(r.promises, func(p promise) bool {
+		lists := func(votes []byte) bool {
+			return slices.Contains(parseDecision("", votes).votes, vote{s.ID, p.position})
+		}
+		return c.live[p.name] && flaw != AbortLive || lists(c.local.table.Annotation(p.name)) || lists(pending[p.name])
+	})
+	// Without the round, the promises could be those of a later coordinator.
+	if len(orphans) > 0 && (flaw == EarlyAbort || c.confirm()) {
+		for _, p := range orphans {
+			c.start(&s, &message{kind: abortKind, promise: p})
+		}
+	}
+}

@@ -1,0 +1,40 @@
+// Package shard divides a database among Raft groups.
+//
+// Every node has a Splitter, which divides its clients' windows by a Catalog. The leader of every shard
+// has a Leader, whose participant only answers messages. On shard 0 it also has the coordinator, which
+// sends them. None of these does I/O or reads a clock, and the simulation runs them unchanged.
+//
+// # Transactions
+//
+// The coordinator runs two-phase commit with presumed abort. It first locks the transaction's keys in its
+// own memory, so attempts never conflict on a participant, and cannot deadlock. The other shards prepare
+// their parts in parallel. Shard 0 then executes the whole transaction with their outcomes, and logs the
+// decision in the same record. If the client only prepares, the decision is an effect of that promise.
+//
+// # Moves, flushes and backups
+//
+// Each runs under one version of the catalog, holds slots, and ends by publishing the next version, even
+// if it fails. A shard that installs a version ends its hold, and rejects the messages of earlier ones. A new
+// coordinator publishes a version first of all, which aborts whatever its predecessor had begun.
+//
+// # Rules
+//
+//  1. A shard executes a request only if it owns its slots and none is held, checked under the stripe
+//     locks. A Splitter's catalog is a hint.
+//  2. No vote, decision, presumed abort or catalog leaves a shard before its round completes.
+//  3. A window is answered when all of its parts are. A request is reported as not executed only if it has
+//     had no effect and will have none.
+//  4. Each attempt has a new name, and commits only with every vote.
+//  5. A participant never decides. It commits only the promise whose position a decision lists. It is told
+//     to abort only if the attempt has ended, and neither a decision nor a client's promise lists that.
+//  6. A decision is forgotten only after all acknowledgements.
+//  7. A promise blocks reads and writes of all its keys until it is settled.
+//  8. Slots are held only when no promise has a key in them, and until the next version.
+//  9. A move commits only if one Leader of the source has copied and held, without a clock reset, and one
+//     Leader of the target has imported every batch in order.
+//  10. A shard imports only after it has removed all unowned items. Listings and backups skip those.
+//  11. A decision's position exceeds every vote's, and participants pass it before they settle. A new owner
+//     also adopts the source's next item ID and latest expiry.
+//  12. A request with an ID goes through shard 0, which keeps all receipts.
+//  13. A merged watch delivers a position only after every shard has committed it.
+package shard

@@ -1,0 +1,105 @@
+package shard
+
+import (
+	"time"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/slot"
+	"weensydb/store"
+)
+
+// freeze holds all slots, and then calls f. Unless that publishes a version, it releases them unchanged.
+// The caller has catalogLock.
+func (c *coordinator) freeze(f func(shards []Shard, after store.Numbers) store.Status) store.Status {
+	before, shards := c.catalog, c.catalog.Serving()
+	if !c.install(shards) { // so that a shard that is down does not block the others
+		return backend.Unavailable
+	}
+	after, status := c.hold(shards, slot.All())
+	if status == store.OK {
+		status = f(shards, after)
+	}
+	if c.catalog == before {
+		c.supersede(shards)
+	}
+	return status
+}
+
+// flush removes all items. The caller has catalogLock.
+func (c *coordinator) flush(allowed func() bool) store.Status {
+	return c.freeze(func(shards []Shard, after store.Numbers) store.Status {
+		next := c.catalog.next()
+		next.Flushes, next.FlushDue = next.Flushes+1, 0
+		return c.publish(next, after, allowed, shards)
+	})
+}
+
+// preempt is lock for catalogLock, and cancels a move.
+func (c *coordinator) preempt(deadline time.Duration) bool {
+	c.flushes++
+	defer func() { c.flushes-- }()
+	return c.lock(deadline, catalogLock)
+}
+
+func (c *coordinator) flushIsDue() bool {
+	return c.catalog.FlushDue != 0 && c.config.Engine.Now() >= c.catalog.FlushDue
+}
+
+// flushAll answers flush_all.
+func (c *coordinator) flushAll(r request) {
+	defer c.unlock(catalogLock)
+	status := backend.Unavailable
+	switch {
+	case !c.preempt(r.arrival + 2*c.config.Wait):
+	case r.Expiry <= c.config.Engine.Now():
+		status = c.flush(r.result.Allowed)
+	case !c.flushIsDue() || c.flush(nil) == store.OK: // one that is late must not be replaced
+		next := c.catalog.next()
+		next.FlushDue = r.Expiry
+		status = c.publish(next, store.Numbers{}, r.result.Allowed, nil)
+	}
+	switch status {
+	case store.OK:
+		c.config.Engine.Execute(&store.Request{Op: store.Transact, Tx: new(store.Transaction)}, r.result, nil) // for its barrier
+		r.ticket.Complete()
+	case store.Held:
+		c.refuse(r, store.TimedOut)
+	case store.NoDisk, store.Elsewhere:
+		c.refuse(r, status)
+	default:
+		c.refuse(r, backend.Unavailable)
+	}
+}
+
+// timeFlushes performs the delayed flush.
+func (c *coordinator) timeFlushes() {
+	for pause := time.Duration(0); c.sleep(pause); {
+		if c.flushIsDue() {
+			if c.preempt(never) && c.flushIsDue() {
+				c.flush(nil)
+			}
+			c.unlock(catalogLock)
+		}
+		pause = c.config.Wait / 10
+		if left := c.catalog.FlushDue - c.config.Engine.Now(); left > 0 && left < pause.Milliseconds() {
+			pause = time.Duration(left) * time.Millisecond
+		}
+	}
+}
+
+// advanceStep limits how far one store.Advance raises the shards, since the number is a client's.
+const advanceStep = 1 << 16
+
+// advancePositions answers store.Advance with a position that all shards have reached.
+func (c *coordinator) advancePositions(r request) {
+	reached := c.local.table.Numbers().Position
+	reached = max(reached, min(r.NewCAS, reached+advanceStep))
+	for _, answer := range c.callAll(c.catalog.Serving(), &message{kind: probeKind, numbers: store.Numbers{Position: reached}}) {
+		if reached = min(reached, answer.numbers.Position); answer.status != store.OK {
+			c.refuse(r, backend.Unavailable)
+			return
+		}
+	}
+	r.result.Outcome = store.Outcome{Number: reached}
+	r.ticket.Complete()
+}

@@ -1,0 +1,159 @@
+package shard
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"weensydb/internal/slot"
+	"weensydb/store"
+)
+
+// moveRate limits a move, in bytes per second.
+const moveRate = 64 << 20
+
+// A move is the coordinator's state of one.
+type move struct {
+	Move
+	slots          *slot.Set
+	shards         []Shard // the source and the target
+	source, target session
+	numbers        store.Numbers // of the source, at its last batch
+}
+
+func (m *move) add(s size) {
+	m.slots.Add(s.slot)
+	m.Slots, m.Total = m.Slots+1, m.Total+s.bytes
+}
+
+func (s *session) next(k kind) *message {
+	s.batch++
+	return &message{kind: k, session: s.id, batch: s.batch}
+}
+
+var (
+	errPreempted = errors.New("another command needs the catalog")
+	errDiverges  = errors.New("the items change faster than they are copied")
+)
+
+// move transfers slots, or leaves them where they are. The caller has catalogLock.
+func (c *coordinator) move(m *move) error {
+	began := c.now()
+	m.shards = []Shard{*c.catalog.Find(m.From), *c.catalog.Find(m.To)}
+	c.report(func(p *Progress) { p.Moving, p.Move = true, new(m.Move) })
+	err := c.transfer(m)
+	if err == nil {
+		next := c.catalog.next()
+		for s := range next.Owners {
+			if m.slots.Has(s) {
+				next.Owners[s] = uint8(m.To)
+			}
+		}
+		next.Moved = max(next.Moved+1, m.numbers.Position)
+		err = errorOf(c.publish(next, store.Numbers{Position: next.Moved}, nil, m.shards))
+	}
+	if err == nil {
+		c.maxSlots = min(2*c.maxSlots, slot.Count)
+		c.report(func(p *Progress) { p.Move, p.Moves = nil, p.Moves+1 })
+		c.config.Logger.Info("moved slots", "from", m.From, "to", m.To, "slots", m.Slots, "bytes", m.Done, "took", (c.now() - began).Round(time.Millisecond).String())
+		return nil
+	}
+	c.supersede(m.shards)
+	c.report(func(p *Progress) { p.Move, p.FailedMoves = nil, p.FailedMoves+1 })
+	if err == errDiverges {
+		c.maxSlots = max(1, m.Slots/4)
+	} else if err == errPreempted {
+		return err
+	}
+	return fmt.Errorf("the move from shard %d to shard %d will be repeated: %w", m.From, m.To, err)
+}
+
+// transfer returns when the source holds the slots, and the target has logged all of their items.
+func (c *coordinator) transfer(m *move) error {
+	c.install(m.shards) // after a failure, the next messages fail too
+	err := cmp.Or(c.openSession(&m.shards[0], &m.source, sourceKind, m.slots), c.openSession(&m.shards[1], &m.target, targetKind, m.slots))
+	if err == nil && c.maxSlots != 1 { // a single slot that diverges is held from the start
+		err = c.copyItems(m)
+	}
+	c.retry(6*c.config.Wait, func() bool {
+		if err != nil || !slices.ContainsFunc(c.callAll(c.catalog.Serving(), &message{kind: inspectKind}), func(r *reply) bool { return r.listed }) {
+			return true
+		}
+		if err = c.copyItems(m); len(c.queues[catalogLock]) > 1 {
+			err = errPreempted
+		}
+		return err != nil
+	})
+	if err != nil {
+		return err
+	}
+	if _, status := c.hold(m.shards[:1], m.slots); status != store.OK {
+		return errorOf(status)
+	}
+	return c.copyItems(m)
+}
+
+func (c *coordinator) openSession(to *Shard, s *session, k kind, slots *slot.Set) error {
+	var r *reply
+	c.retry(c.config.Wait, func() bool {
+		r = c.call(to, &message{kind: k, slots: slots})
+		return !r.status.Again()
+	})
+	s.id = r.number
+	return errorOf(r.status)
+}
+
+// copyItems copies batches until the source has no more. It reads one while the target logs the previous.
+func (c *coordinator) copyItems(m *move) error {
+	held, limit := c.closed != nil, m.Done+3*m.Total+16*int64(c.config.batchBytes())
+	for reading := c.start(&m.shards[0], m.source.next(exportKind)); ; {
+		began := c.now()
+		batch := c.finish(reading)
+		switch {
+		case batch.status == store.TooMany || m.Done > limit && !held:
+			return errDiverges
+		case batch.status != store.OK:
+			return errorOf(batch.status)
+		case c.flushes > 0:
+			return errPreempted
+		case batch.more:
+			reading = c.start(&m.shards[0], m.source.next(exportKind))
+		}
+		if m.numbers = batch.numbers; len(batch.data) > 0 || held {
+			if err := c.importBlock(&m.shards[1], batch.data, m.numbers, func() *message { return m.target.next(importKind) }); err != nil {
+				return err
+			}
+		}
+		m.Done += int64(len(batch.data))
+		c.report(func(p *Progress) {
+			p.Move, p.MovedBytes = new(m.Move), p.MovedBytes+uint64(len(batch.data))
+			p.Move.Total = max(m.Total, m.Done)
+		})
+		if !batch.more {
+			return nil
+		}
+		if !held {
+			c.pace(began, len(batch.data))
+		}
+	}
+}
+
+// importBlock sends items, and then the rest of them for as long as the shard's log is busy.
+func (c *coordinator) importBlock(to *Shard, block []byte, after store.Numbers, next func() *message) error {
+	var r *reply
+	c.retry(c.config.Wait/2, func() bool {
+		m := next()
+		m.data, m.numbers = block, after
+		r = c.call(to, m)
+		block = block[len(block)-int(min(r.number, uint64(len(block)))):]
+		return !r.status.Again()
+	})
+	return errorOf(r.status)
+}
+
+// pace waits until so many bytes are within moveRate.
+func (c *coordinator) pace(began time.Duration, bytes int) {
+	c.sleep(began + time.Duration(bytes)*time.Second/moveRate - c.now())
+}

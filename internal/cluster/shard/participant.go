@@ -1,0 +1,273 @@
+package shard
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/slot"
+	"weensydb/store"
+)
+
+// HoldKey is the annotation with the slots that are held.
+const HoldKey = "hold"
+
+// A participant answers the coordinator's messages. It never waits: the coordinator tries again.
+type participant struct {
+	config      *Config
+	tasks       *scheduler
+	table       store.Shard
+	listedUntil atomic.Int64 // by Config.Now
+	announced   uint64       // a version; only for the scheduler
+
+	// mu guards the next four. Holds and installs lock it for writing, and all other messages for reading.
+	mu      sync.RWMutex
+	catalog *Catalog // nil until the first install
+	owned   *slot.Set
+	hold    *slot.Set // or nil
+	stopped bool
+
+	moveMu   sync.Mutex // guards the rest while mu is locked for reading
+	exporter *exporter
+	importer *session
+	tidying  tidying
+}
+
+func newParticipant(c *Config, tasks *scheduler) *participant {
+	p := &participant{config: c, tasks: tasks, table: c.Table.Shard(), catalog: Stored(c.Table)}
+	if data := p.table.Annotation(HoldKey); data != nil && c.Without != ForgetHold {
+		codeSlots(new(backend.Decoder(data)), &p.hold)
+	}
+	if p.restrict(); p.catalog != nil {
+		c.Announce(p.table.Annotation(CatalogKey))
+	}
+	return p
+}
+
+// listed reports whether the catalog has this group. A recovered one serves nothing before that.
+func (p *participant) listed() bool {
+	return p.catalog != nil && slices.ContainsFunc(p.catalog.Shards, func(s Shard) bool { return s.ID == p.config.Shard && s.Group == p.config.Group })
+}
+
+// restrict passes the catalog and the hold to the Table.
+func (p *participant) restrict() {
+	c := p.config
+	if p.owned = new(slot.Set); p.listed() {
+		p.owned = p.catalog.Slots(c.Shard)
+	}
+	a := &store.Access{Owned: p.owned, Served: p.owned, Locks: c.Shard == 0 && p.listed() || c.Without == LocalReceipt}
+	if c.Without == ServeUnowned {
+		a.Served = slot.All()
+	}
+	if p.hold != nil && c.Without != ServeHeld {
+		a.Served = a.Served.Without(p.hold)
+	}
+	if p.catalog == nil && c.Shard == 0 {
+		a = nil
+	}
+	p.table.Restrict(a)
+}
+
+func (p *participant) stop() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.stopped, p.exporter = true, nil
+	p.table.Track(nil)
+}
+
+func (p *participant) version() uint64 {
+	if p.catalog == nil {
+		return 0
+	}
+	return p.catalog.Version
+}
+
+func (p *participant) handle(m *message) (r reply) {
+	if m.kind == installKind || m.kind == holdKind {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+	} else {
+		p.mu.RLock()
+		defer p.mu.RUnlock()
+	}
+	switch {
+	case p.catalog == nil && p.config.Shard == 0, m.kind >= holdKind && (m.version != p.version() || !p.listed() || p.stopped):
+		r.status = store.Elsewhere
+	case m.kind == probeKind:
+		r.number = p.probe(m.numbers.Position)
+	case m.kind == inspectKind:
+		r.survey = p.survey()
+	case m.kind == recallKind:
+		r.data = p.table.Annotation(CatalogKey)
+	case m.kind == prepareKind:
+		r.data = p.prepare(m.tx)
+	case m.kind == commitKind, m.kind == abortKind:
+		r.status = p.settle(m)
+	case m.kind == installKind:
+		r.status = p.installLocked(m.data, m.numbers, nil)
+	case m.kind == holdKind:
+		r.status = p.holdSlots(m.slots)
+	case m.kind == captureKind:
+		r.status = p.config.Capture(m.session)
+	default:
+		r = p.handleMove(m)
+	}
+	r.numbers, r.version, r.held = p.table.Numbers(), p.version(), p.hold != nil
+	return r
+}
+
+// follow makes the next record follow the numbers of another shard.
+func (p *participant) follow(n store.Numbers) {
+	if p.config.Without != NoRaise {
+		p.table.Skip(n)
+	}
+}
+
+var emptyRecord = store.Effect{Kind: store.Silent}
+
+// probe returns Report.Unsettled.
+func (p *participant) probe(position uint64) uint64 {
+	if p.table.Numbers().Position < position {
+		p.table.Skip(store.Numbers{Position: position - 1})
+		p.table.Log(nil, emptyRecord)
+	}
+	open, _ := p.config.Table.Prepared()
+	for _, h := range open {
+		if strings.HasPrefix(h.Name, store.BriefPromise) {
+			return h.Position
+		}
+	}
+	return 0
+}
+
+func (p *participant) survey() survey {
+	stats := p.config.Table.Stats()
+	s := survey{
+		listed: p.config.Now() < time.Duration(p.listedUntil.Load()),
+		items:  stats.Items, bytes: stats.Live, capacity: stats.Free + stats.Bytes - stats.IndexBytes, memory: stats.Limit,
+	}
+	open, _ := p.config.Table.Prepared()
+	for _, h := range open {
+		if isAttempt(h.Name) {
+			s.promises = append(s.promises, promise{h.Name, h.Position})
+		}
+	}
+	p.moveMu.Lock()
+	defer p.moveMu.Unlock()
+	s.untidy = !p.tidying.clean
+	return s
+}
+
+// isAttempt reports whether the coordinator has chosen the name of a promise, or of its decision.
+func isAttempt(name string) bool {
+	return strings.HasPrefix(name, store.BriefPromise) || strings.HasPrefix(name, store.ClientPromise)
+}
+
+// prepare returns the vote.
+func (p *participant) prepare(tx *store.Transaction) []byte {
+	if p.config.Without == FreeReads && !slices.ContainsFunc(tx.Requests, func(r store.Request) bool { return r.Op != store.Get }) {
+		tx.Name = ""
+	}
+	res := results.Get().(*store.Result)
+	defer recycle(res)
+	p.config.Table.Execute(&store.Request{Op: store.Transact, Tx: tx}, p.config.Engine.Now(), res)
+	if res.Status == store.TooMany && p.config.Table.Stats().Prepared == 0 { // waiting would not help
+		res.Status = store.NoMemory
+	}
+	vote := backend.Codec{Data: make([]byte, 0, 128)}
+	codeVote(&vote, tx, res)
+	return vote.Data
+}
+
+var results = sync.Pool{New: func() any { return new(store.Result) }}
+
+func recycle(res *store.Result) {
+	*res = store.Result{}
+	results.Put(res)
+}
+
+// settle returns store.OK if the promise has ended, now or before.
+func (p *participant) settle(m *message) store.Status {
+	req := store.Request{Op: store.Abort, Key: []byte(m.promise.name), Coordinated: true, Compare: m.promise.position}
+	if m.kind == commitKind {
+		req.Op = store.Commit
+		p.follow(m.numbers)
+	}
+	req.HasCompare = p.config.Without != AnyPromise
+	res := results.Get().(*store.Result)
+	defer recycle(res)
+	if p.config.Table.Execute(&req, p.config.Engine.Now(), res); res.Status == store.NotFound {
+		return store.OK
+	}
+	return res.Status
+}
+
+// pinned returns the slots in which a promise has a key. On shard 0, a client's promise has all of its keys.
+func (p *participant) pinned() *slot.Set {
+	var pinned slot.Set
+	open, _ := p.config.Table.Prepared()
+	for _, h := range open {
+		for _, key := range h.Keys {
+			pinned.Add(slot.Of([]byte(key)))
+		}
+	}
+	return &pinned
+}
+
+func (p *participant) holdSlots(slots *slot.Set) store.Status {
+	if p.hold != nil {
+		return store.OK // a version has one hold
+	}
+	if p.pinned().Overlaps(slots) && p.config.Without != HoldPromised {
+		return store.Held
+	}
+	p.hold = slots
+	p.restrict()
+	var value backend.Codec
+	codeSlots(&value, &slots)
+	_, status := p.table.Log(nil, store.Annotation(HoldKey, value.Data))
+	if status != store.OK {
+		p.hold = nil
+		p.restrict()
+	}
+	return status
+}
+
+// installLocked logs a catalog, unless it has a later one, and ends the hold and the move.
+func (p *participant) installLocked(data []byte, after store.Numbers, allowed func() bool) store.Status {
+	next, err := ParseCatalog(data)
+	switch {
+	case err != nil || p.catalog != nil && next.Database != p.catalog.Database:
+		return store.Denied
+	case next.Version <= p.version():
+		return store.OK
+	}
+	effects := []store.Effect{store.Annotation(CatalogKey, data), store.Annotation(HoldKey, nil)}
+	flushes := p.catalog != nil && next.Flushes > p.catalog.Flushes
+	if flushes {
+		effects = append(effects, store.Effect{Kind: store.FlushIt})
+	} else if p.catalog == nil { // the catalog takes over a delayed flush
+		effects = append(effects, store.Effect{Kind: store.FlushAt})
+	}
+	p.follow(after)
+	if _, status := p.table.Log(allowed, effects...); status != store.OK {
+		return status
+	}
+	before := p.owned
+	p.catalog, p.hold = next, nil
+	p.restrict()
+	p.endMove(before, flushes)
+	data = p.table.Annotation(CatalogKey)
+	p.config.Confirm(func() {
+		p.tasks.post(func() {
+			if next.Version > p.announced {
+				p.announced = next.Version
+				p.config.Announce(data)
+			}
+		})
+	})
+	return store.OK
+}

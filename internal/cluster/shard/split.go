@@ -1,0 +1,267 @@
+package shard
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"weensydb/internal/backend"
+	"weensydb/store"
+)
+
+// A Splitter divides the windows of a node's clients among the shards. It is safe for concurrent use.
+type Splitter struct {
+	Catalog func() *Catalog // the newest that the node has seen; not nil
+	// Route is route.Sender.Send for the channel to a shard.
+	Route func(to *Shard, w *backend.Window, t *backend.Ticket, waiter bool)
+	// Isolated reports whether clients should try another node: this one is stopping, or reaches no shard.
+	Isolated func() bool
+
+	Now   func() time.Duration // a monotonic clock
+	After func(pause time.Duration, f func())
+	Wait  time.Duration // for a slot that no shard serves
+
+	Without Flaw
+}
+
+// A split is a window on its way. It proceeds in phases, each of which divides the open requests by one
+// catalog and waits for all parts. The requests of a slot therefore keep their order.
+type split struct {
+	*Splitter
+	window    *backend.Window
+	ticket    *backend.Ticket
+	waiter    bool
+	entries   []entry
+	allowance int
+	stalled   time.Duration // since when no request has been answered; 0 before the first refusal
+	delayed   bool
+	failure   store.Status // of the whole window
+
+	mu        sync.Mutex // guards the rest
+	parts     []*piece
+	pending   int // parts, and 1 while they are being sent
+	sending   bool
+	abandoned bool
+}
+
+// An entry is a request of a split.
+type entry struct {
+	request, result []byte // encoded; result is nil while the request is open
+	effects         bool
+	skipped         bool // the session executes it later, by itself
+}
+
+// A piece is the part of a split for one shard.
+type piece struct {
+	shard   int
+	entries []int
+	window  backend.Window
+	ticket  backend.Ticket
+}
+
+// Send is route.Sender.Send for the whole cluster.
+func (s *Splitter) Send(w *backend.Window, t *backend.Ticket, waiter bool) {
+	f := &split{Splitter: s, window: w, ticket: t, waiter: waiter, entries: make([]entry, w.Count), allowance: w.Allowance}
+	t.Cancel = f.abandon
+	f.send()
+}
+
+// divide returns the parts for the open requests.
+func (f *split) divide(catalog *Catalog) (parts []*piece, open int) {
+	var byShard [MaxShards]*piece
+	in := backend.Decoder(f.window.Requests.Data)
+	req := new(store.Request)
+	for i := range f.entries {
+		e, rest := &f.entries[i], in.Data
+		if e.result != nil {
+			in.Data = rest[len(e.request):]
+			continue
+		}
+		*req = store.Request{}
+		in.Request(req)
+		e.request, e.effects = rest[:len(rest)-len(in.Data)], backend.HasEffects(req)
+		id := 0
+		if !in.Bad { // or shard 0 names the limit that it exceeds
+			id = catalog.destination(req, f.Without)
+		}
+		p := byShard[id]
+		if p == nil {
+			p = &piece{shard: id, window: backend.Window{Brief: f.window.Brief, Patient: f.window.Patient}}
+			byShard[id], parts = p, append(parts, p)
+		}
+		w := &p.window
+		if w.Count == 0 {
+			w.Requests.Data = slices.Clip(e.request)
+		} else {
+			w.Requests.Data = append(w.Requests.Data, e.request...)
+		}
+		p.entries, w.Count, w.Effects, open = append(p.entries, i), w.Count+1, w.Effects || e.effects, open+1
+	}
+	return parts, open
+}
+
+// send begins a phase.
+func (f *split) send() {
+	catalog := f.Catalog()
+	parts, open := f.divide(catalog)
+	f.mu.Lock()
+	f.parts, f.pending, f.sending = parts, len(parts)+1, true
+	f.mu.Unlock()
+	for _, p := range parts {
+		// Only the first request may wait for another client, or it would delay the replies before it.
+		first := p.entries[0] == 0
+		if p.window.Allowance = max(0, f.allowance) / open * p.window.Count; first {
+			p.window.Allowance = max(p.window.Allowance, min(f.ticket.Need, f.window.Allowance))
+		}
+		p.ticket.Impatient, p.ticket.Grant = f.ticket.Impatient || !first, f.ticket.Grant
+		p.ticket.SetWake(func() {
+			if _, failure := p.window.Answer(); f.Without == EarlyWindow && failure == backend.Unsettled && !f.ticket.Done() {
+				f.window.Deliver(f.ticket, nil, true, failure)
+				return
+			}
+			f.arrive()
+		})
+		f.Route(catalog.Find(p.shard), &p.window, &p.ticket, f.waiter)
+	}
+	f.mu.Lock()
+	f.sending = false
+	abandoned := f.abandoned
+	if f.mu.Unlock(); abandoned {
+		f.abandon()
+	}
+	f.arrive()
+}
+
+func (f *split) abandon() {
+	f.mu.Lock()
+	parts := f.parts
+	if f.abandoned = true; f.sending {
+		parts = nil
+	}
+	f.mu.Unlock()
+	for _, p := range parts {
+		if p.ticket.Cancel != nil {
+			p.ticket.Cancel()
+		}
+	}
+}
+
+// arrive counts a part. After the last, it answers the window or begins the next phase.
+func (f *split) arrive() {
+	f.mu.Lock()
+	f.pending--
+	last := f.pending == 0
+	if f.mu.Unlock(); !last {
+		return
+	}
+	progress := false
+	for _, p := range f.parts {
+		f.delayed = f.delayed || p.ticket.Delayed
+		progress = f.take(p) || progress
+	}
+	switch now := f.Now(); {
+	case !slices.ContainsFunc(f.entries, func(e entry) bool { return e.result == nil }):
+		f.deliver()
+	case progress:
+		f.stalled = 0
+		f.resume()
+	case f.stalled == 0:
+		f.stalled = now
+		fallthrough
+	default:
+		f.After(backoff(now-f.stalled), f.resume)
+	}
+}
+
+// resume begins another phase, unless that is too late.
+func (f *split) resume() {
+	f.mu.Lock()
+	abandoned := f.abandoned
+	f.mu.Unlock()
+	var waited time.Duration
+	if f.stalled != 0 {
+		waited = f.Now() - f.stalled
+	}
+	// A client that has left during a long wait may have retried elsewhere.
+	f.delayed = f.delayed || waited > f.Wait/10
+	if waited < f.Wait && !f.ticket.Discarded() && !(abandoned && f.delayed && f.window.Effects) {
+		f.send()
+		return
+	}
+	for i := range f.entries {
+		if f.entries[i].result == nil {
+			f.fail([]int{i}, backend.Unavailable)
+		}
+	}
+	f.deliver()
+}
+
+// take moves the results of a part to their entries, and reports whether there were any.
+func (f *split) take(p *piece) (progress bool) {
+	answer, failure := p.window.Answer()
+	if failure == backend.NoLeader && !f.Isolated() || failure == backend.Unsettled && f.Without == FalseRefusal {
+		failure = backend.Unavailable
+	}
+	if failure != store.OK {
+		f.fail(p.entries, failure)
+		return true
+	}
+	in := backend.Decoder(answer)
+	res := results.Get().(*store.Result)
+	defer recycle(res)
+	for n, i := range p.entries {
+		rest := in.Data
+		if len(rest) == 0 {
+			return n > 0
+		}
+		if in.Result(&store.Request{}, res, f.window.Brief); len(f.entries) == 1 {
+			in.Data = nil // the results of its steps or its lock follow
+		}
+		switch result := rest[:len(rest)-len(in.Data)]; {
+		case res.Status == store.Elsewhere:
+			return n > 0
+		case res.Status == store.NoRoom:
+			f.fail(p.entries[n:], store.NoRoom)
+			f.entries[i].result = result // it has the size
+			return true
+		case res.Status == store.TimedOut && p.ticket.Impatient && !f.ticket.Impatient:
+			f.fail(p.entries[n:], store.NoRoom)
+			return true
+		default:
+			f.entries[i].result, f.allowance = result, f.allowance-len(res.Value)
+		}
+	}
+	return true
+}
+
+// fail gives entries a status. With store.NoRoom they are skipped.
+func (f *split) fail(entries []int, status store.Status) {
+	if len(f.entries) == 1 && status != store.NoRoom {
+		f.failure = status
+	}
+	var out backend.Codec
+	out.Result(&store.Request{}, &store.Result{Outcome: store.Outcome{Status: status}}, f.window.Brief)
+	for _, i := range entries {
+		e := &f.entries[i]
+		e.result, e.skipped, e.effects = out.Data, status == store.NoRoom, e.effects && status == backend.Unsettled
+	}
+}
+
+// deliver answers the window. It ends at a skipped request, unless a later one has had an effect.
+func (f *split) deliver() {
+	end, size := len(f.entries), 0
+	for i := end - 1; i >= 0 && !f.entries[i].effects; i-- {
+		if f.entries[i].skipped {
+			end = i + 1
+		}
+	}
+	for _, e := range f.entries[1:end] {
+		size += len(e.result)
+	}
+	answer := slices.Grow(slices.Clip(f.entries[0].result), size)
+	for _, e := range f.entries[1:end] {
+		answer = append(answer, e.result...)
+	}
+	f.ticket.Delayed = f.delayed
+	f.window.Deliver(f.ticket, answer, true, f.failure)
+}

@@ -1,0 +1,273 @@
+package shard
+
+import (
+	"slices"
+	"strconv"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/slot"
+	"weensydb/store"
+)
+
+// A transaction is a request that spans shards, through all of its attempts.
+type transaction struct {
+	request
+	whole *store.Request // a Transact
+	span  store.Span
+	keys  []string
+}
+
+// A part is what one participant prepares in an attempt.
+type part struct {
+	shard *Shard
+	steps []int // the index of each request in the whole
+	tx    store.Transaction
+	call  *call
+}
+
+// keysOf returns the keys of a step, which are the same unless it is an exchange. A lock has none.
+func keysOf(r *store.Request) (keys [2][]byte, ok bool) {
+	if r.Op == store.Exchange {
+		return [2][]byte{r.Key, r.Key2}, true
+	}
+	return [2][]byte{r.Key, r.Key}, r.Op < store.Exchange
+}
+
+// ownersOf returns the shards of a step's keys, or shard 0 if it has none.
+func (c *Catalog) ownersOf(r *store.Request) (a, b int) {
+	if r.Op > store.Exchange {
+		return 0, 0
+	}
+	if a = c.Owner(r.Key); r.Op == store.Exchange {
+		return a, c.Owner(r.Key2)
+	}
+	return a, a
+}
+
+// destination returns the shard to which a request goes: its only one, or else shard 0.
+func (c *Catalog) destination(r *store.Request, flaw Flaw) int {
+	if r.Op != store.Transact {
+		if a, b := c.ownersOf(r); a == b {
+			return a
+		}
+		return 0
+	}
+	tx := r.Tx
+	if tx.Name != "" || tx.Receipt != nil && flaw != LocalReceipt || len(tx.Requests) == 0 {
+		return 0
+	}
+	first := c.destination(&tx.Requests[0], flaw)
+	for i := 1; i < len(tx.Requests) && first != 0; i++ {
+		if c.destination(&tx.Requests[i], flaw) != first {
+			return 0
+		}
+	}
+	return first
+}
+
+func newTransaction(r request) *transaction {
+	t := &transaction{request: r, whole: r.Request}
+	if r.Op == store.Exchange {
+		t.whole = &store.Request{Op: store.Transact, Tx: &store.Transaction{Requests: []store.Request{*r.Request}, Outcomes: make([]store.Outcome, 1)}}
+	}
+	steps := t.whole.Tx.Requests
+	for i := range steps {
+		if keys, ok := keysOf(&steps[i]); ok {
+			t.keys = append(t.keys, string(keys[0]), string(keys[1]))
+		}
+	}
+	slices.Sort(t.keys)
+	t.keys, t.span.Steps = slices.Compact(t.keys), make([]store.Step, len(steps))
+	return t
+}
+
+func (t *transaction) touches(slots *slot.Set) bool {
+	return slots != nil && slices.ContainsFunc(t.keys, func(key string) bool { return slots.HasKey([]byte(key)) })
+}
+
+// transact keeps the keys locked until the participants have settled. Requests that wait for those
+// promises therefore have a round before the next attempt on their keys.
+func (c *coordinator) transact(r request) {
+	t := newTransaction(r)
+	defer c.unlock(t.keys...)
+	queued := slices.ContainsFunc(t.keys, func(key string) bool { return c.queues[key] != nil })
+	done := c.lock(r.arrival+4*c.config.Wait, t.keys...) && c.retry(max(r.arrival+c.config.Wait-c.now(), c.config.Wait/50), func() bool {
+		if queued && !c.stopped && c.execute(t, nil) { // it is a repetition, or a client's promise holds a key now
+			t.answer()
+			return true
+		}
+		queued = false
+		for range len(t.span.Steps) + 1 { // each corrects at least one guess
+			if t.touches(c.closed) || t.whole.Tx.Name != "" && t.touches(c.draining) {
+				return false
+			}
+			if done := c.attempt(t); done || !t.span.Wrong {
+				return done
+			}
+		}
+		return false
+	})
+	if !done {
+		c.refuse(r, backend.Unavailable)
+	}
+}
+
+// execute runs the transaction on shard 0, and reports whether that gives its result. store.Held is
+// one: the request is executed again, and waits in the queue of the key.
+func (c *coordinator) execute(t *transaction, span *store.Span) bool {
+	t.whole.Tx.Span, t.whole.Now = span, 0
+	c.retry(c.config.Wait, func() bool {
+		c.config.Engine.Execute(t.whole, t.result, nil)
+		return !t.result.Status.Again() || t.result.Status == store.Held
+	})
+	t.whole.Tx.Span = nil
+	return t.result.Status != store.Elsewhere
+}
+
+// answer gives the request back, with its memory.
+func (t *transaction) answer() {
+	if t.Op == store.Exchange && t.result.Status == store.OK {
+		t.result.Outcome = t.whole.Tx.Outcomes[0]
+	}
+	t.ticket.Complete()
+}
+
+// attempt runs two-phase commit once, and reports whether it has answered the request.
+func (c *coordinator) attempt(t *transaction) (answered bool) {
+	if c.catalog.destination(t.Request, c.config.Without) != 0 { // the Splitter's catalog was old
+		c.refuse(t.request, store.Elsewhere)
+		return true
+	}
+	name, prepares := store.BriefPromise, t.whole.Tx.Name != ""
+	if prepares {
+		name = store.ClientPromise
+	}
+	c.attempts++
+	d := decision{name: name + c.config.Name + "." + strconv.FormatUint(c.attempts, 36)}
+	c.live[d.name] = true
+
+	reached := c.gatherVotes(t, &d)
+	if t.span.Annotations = nil; len(d.votes) > 0 {
+		t.span.Annotations = []store.Effect{store.Annotation(d.name, d.encode())}
+	}
+	if !reached || c.stopped {
+		c.refuse(t.request, backend.Unavailable)
+		c.abort(d)
+		return true
+	}
+	answered = c.execute(t, &t.span)
+	_, pending, _ := c.local.table.Promise(t.whole.Tx.Name)
+	if answered {
+		t.answer()
+	}
+	switch {
+	case pending == d.name:
+		delete(c.live, d.name)
+	case c.local.table.Annotation(d.name) != nil:
+		c.report(func(p *Progress) { p.Transactions++ })
+		c.commit(d)
+	default:
+		c.abort(d)
+	}
+	return answered
+}
+
+// gatherVotes prepares all parts, and puts their outcomes into the span. It reports false if a shard is unavailable.
+func (c *coordinator) gatherVotes(t *transaction, d *decision) (reached bool) {
+	parts := t.divide(c.catalog, d.name)
+	for _, p := range parts {
+		p.call = c.start(p.shard, &message{kind: prepareKind, tx: &p.tx})
+	}
+	reached = true
+	res := results.Get().(*store.Result)
+	defer recycle(res)
+	for _, p := range parts {
+		in := backend.Decoder(c.finish(p.call).data)
+		p.tx.Outcomes = make([]store.Outcome, len(p.steps))
+		if codeVote(&in, &p.tx, res); in.Bad {
+			reached = reached && c.config.Without == MissingVote
+			continue
+		}
+		if res.Status == store.OK {
+			d.votes = append(d.votes, vote{p.shard.ID, p.tx.Number})
+			c.local.follow(store.Numbers{Position: p.tx.Number})
+		}
+		t.learn(p, res.Status)
+	}
+	return reached
+}
+
+// divide resets the span, except for its guesses, and returns the parts of shards other than 0.
+func (t *transaction) divide(catalog *Catalog, name string) (parts []*part) {
+	t.span.Wrong = false
+	for i := range t.span.Steps {
+		req, step := &t.whole.Tx.Requests[i], &t.span.Steps[i]
+		a, b := catalog.ownersOf(req)
+		if step.Foreign, step.Outcome = [2]bool{a != 0, b != 0}, (store.Outcome{}); a != b && step.Guess == nil {
+			step.Guess = new([2]store.Outcome)
+		}
+		for side, id := range [...]int{a, b} {
+			if id == 0 || side == 1 && a == b {
+				continue
+			}
+			n := slices.IndexFunc(parts, func(p *part) bool { return p.shard.ID == id })
+			if n < 0 {
+				n, parts = len(parts), append(parts, &part{shard: catalog.Find(id), tx: store.Transaction{Name: name, Span: new(store.Span)}})
+			}
+			p := parts[n]
+			p.steps, p.tx.Requests = append(p.steps, i), append(p.tx.Requests, *req)
+			p.tx.Span.Steps = append(p.tx.Span.Steps, store.Step{Foreign: [2]bool{a != id, b != id}, Guess: step.Guess})
+		}
+	}
+	return parts
+}
+
+// learn puts a vote into the span.
+func (t *transaction) learn(p *part, status store.Status) {
+	t.span.Wrong = t.span.Wrong || p.tx.Span.Wrong
+	for n, i := range p.steps {
+		there, step := &p.tx.Span.Steps[n], &t.span.Steps[i]
+		switch failure, id2 := step.Outcome.Status, step.Outcome.ID2; {
+		case there.Foreign[0]:
+			step.Guess[1], step.Outcome.ID2 = there.Guess[1], p.tx.Outcomes[n].ID2
+		case there.Foreign[1]:
+			step.Guess[0], step.Outcome = there.Guess[0], p.tx.Outcomes[n]
+			step.Outcome.Status, step.Outcome.ID2 = failure, id2
+		default:
+			step.Outcome = p.tx.Outcomes[n]
+		}
+	}
+	switch {
+	case status == store.OK && !p.tx.Repeated, p.tx.Span.Wrong: // shard 0 goes on, to correct its own guesses
+	case status == store.OK, status.Again(), status == store.TooMany, status == store.LogFailed, status == store.Elsewhere:
+		// Nothing may be decided, not even a failure: it could follow from a guess that nobody has checked.
+		t.span.Steps[p.steps[0]].Outcome.Status = store.Elsewhere
+	default:
+		if failed := &t.span.Steps[p.steps[min(max(p.tx.Failed, 1), len(p.steps))-1]].Outcome; failed.Status != store.Elsewhere {
+			failed.Status = status
+		}
+	}
+}
+
+// settlePrepared commits or aborts a client's promise. It answers after the participants, if they
+// are available, so that the client does not find its own keys held.
+func (c *coordinator) settlePrepared(r request) {
+	defer r.ticket.Complete()
+	var d decision
+	r.Coordinated = true
+	c.retry(c.config.Wait, func() bool {
+		_, name, votes := c.local.table.Promise(string(r.Key))
+		d = parseDecision(name, votes)
+		c.config.Engine.Execute(r.Request, r.result, nil)
+		return !r.result.Status.Again()
+	})
+	r.Coordinated = false
+	switch _, pending, _ := c.local.table.Promise(string(r.Key)); {
+	case pending == d.name:
+	case r.Op == store.Commit:
+		c.report(func(p *Progress) { p.Transactions++ })
+		c.commit(d)
+	case c.confirm():
+		c.abort(d)
+	}
+}

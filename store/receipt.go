@@ -79,9 +79,7 @@ func (t *Table) replayTransaction(tx *Transaction, res *Result) bool {
 // addReceipt adds the result of tx, which has been decided with status, to the decisions of w. If
 // tx has failed, it logs that at once. It returns the status to answer with, or the pages it lacks.
 func (t *Table) addReceipt(w *work, tx *Transaction, status Status, res *Result) (answer Status, short int) {
-	switch status {
-	case OK, NotFound, NotStored, Exists, NonNumeric, Lost:
-	default:
+	if status != OK && !status.failedCondition() {
 		return status, 0
 	}
 	if status == OK && !w.unbounded && w.read+w.written > MaxTransaction {

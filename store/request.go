@@ -143,6 +143,11 @@ const (
 // again a little later.
 func (s Status) Again() bool { return s == LogBusy || s == SnapshotBusy || s == Held }
 
+// failedCondition reports whether the data, rather than a lack of resources, has made a request fail.
+func (s Status) failedCondition() bool {
+	return s == NotFound || s == NotStored || s == Exists || s == NonNumeric || s == Lost
+}
+
 // Item is a copy of an item's fields.
 type Item struct {
 	Flags      uint32

@@ -109,5 +109,17 @@ func (t *Table) correct(guess *Outcome, v *view) bool {
 	return true
 }
 
+// discard drops the changes of a part that has failed. Its promise still holds the keys, so that the
+// failure is true at the instant at which the coordinator decides the requests before it.
+func (w *work) discard() {
+	w.overlay.insertions, w.written = 0, 0
+	for i := range w.overlay.cells {
+		w.overlay.cells[i].changed, w.overlay.cells[i].insertion = false, 0
+	}
+	for i := range w.steps {
+		w.steps[i].insertions = [2]int{}
+	}
+}
+
 // grows reports whether a transaction adds more bytes of items than it removes, apart from CAS tokens.
 func (w *work) grows() bool { return w.overlay.insertions > 0 || w.written > w.replaced }

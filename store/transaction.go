@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"math/bits"
 	"sync"
 
@@ -264,6 +265,11 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 			}
 			position = max(position, t.locks.Position())
 		}
+		failure := OK
+		if coordinated(tx.Name) && status.failedCondition() {
+			failure, status = status, OK
+			w.discard()
+		}
 		if status == OK {
 			w.gather(t, tx)
 		}
@@ -281,6 +287,7 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 			if short, again = t.prepare(w, tx, res, floor); again {
 				continue
 			}
+			res.Status = cmp.Or(res.Status, failure)
 			return short
 		}
 		if len(w.effects)+w.overlay.insertions == 0 {

@@ -78,7 +78,7 @@ var (
 	noLocks      = Status{Refused, wire.ErrLocksNoLog, "", errs.ErrNoLog, "NO_LOG", noLogMessage}
 	staleFence   = Status{Executed, "STALE", "", errs.ErrLost, "LEASE_LOST", "the lease has ended"}
 	noLeader     = Status{Refused, wire.ErrNotLeader, "", errs.ErrFailed, "UNAVAILABLE", "no leader"}
-	unavailable  = Status{Refused, wire.ErrShard, "", errs.ErrFailed, "UNAVAILABLE", "shard unavailable"}
+	unavailable  = Status{Refused, wire.ErrShard, "", ErrUnavailable, "UNAVAILABLE", "shard unavailable"}
 	unsettled    = Status{Unknown, wire.ErrOutcome, "", errs.ErrUnknownOutcome, "UNAVAILABLE", "the connection to the leader was lost"}
 	emptyMailbox = Status{Executed, "EMPTY", "", errs.ErrBusy, "BUSY", "the mailbox is empty"}
 )

@@ -37,7 +37,8 @@ type Shard struct {
 	Group     uint64   `json:"group"` // its cluster ID, which a recovery changes
 	State     State    `json:"state"`
 	Voters    int      `json:"voters"`
-	Addresses []string `json:"addresses"` // the peer ports of its members
+	Addresses []string `json:"addresses"`       // the peer ports of its members
+	Since     uint64   `json:"since,omitempty"` // Catalog.Moved of its first move; it has changed no item up to there
 }
 
 // A State is a stage in the life of a shard.
@@ -135,6 +136,7 @@ func (c *Catalog) codeHead(codec *backend.Codec) {
 		backend.Number(codec, &s.Group)
 		backend.Number(codec, &s.State)
 		backend.Number(codec, &s.Voters)
+		backend.Number(codec, &s.Since)
 		backend.List(codec, &s.Addresses, math.MaxInt, codec.String)
 		codec.Bad = codec.Bad || uint(s.ID) >= MaxShards
 	})

@@ -141,7 +141,7 @@ func (c *coordinator) add(s Shard) error {
 		return ErrExists
 	}
 	next := c.catalog.next()
-	s.State = Joining
+	s.State, s.Since = Joining, 0
 	next.Shards = append(next.Shards, s)
 	slices.SortFunc(next.Shards, func(a, b Shard) int { return cmp.Compare(a.ID, b.ID) })
 	c.config.Logger.Info("adding a shard", "shard", s.ID)
@@ -165,7 +165,6 @@ func (c *coordinator) update(s Shard, replaces uint64) error {
 			}
 			had, _ := ParseCatalog(r.data) // it may have none
 			c.reportLoss(s.ID, had)
-			next.Compacted = max(next.Compacted, r.numbers.Position) // a watcher may have seen what was lost
 			c.local.follow(store.Numbers{Position: r.numbers.Position})
 		}
 		old.Group, old.Voters, old.Addresses = s.Group, s.Voters, s.Addresses

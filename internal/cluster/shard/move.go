@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"weensydb/internal/slot"
@@ -21,6 +20,7 @@ type move struct {
 	shards         []Shard // the source and the target
 	source, target session
 	numbers        store.Numbers // of the source, at its last batch
+	highest        uint64        // the position of any shard, during the move
 }
 
 func (m *move) add(s size) {
@@ -51,7 +51,10 @@ func (c *coordinator) move(m *move) error {
 				next.Owners[s] = uint8(m.To)
 			}
 		}
-		next.Moved = max(next.Moved+1, m.numbers.Position)
+		next.Moved = max(c.local.table.Numbers().Position, m.numbers.Position, m.highest)
+		if to := next.Find(m.To); to.Since == 0 && to.ID != 0 {
+			to.Since = next.Moved
+		}
 		err = errorOf(c.publish(next, store.Numbers{Position: next.Moved}, nil, m.shards))
 	}
 	if err == nil {
@@ -74,11 +77,11 @@ func (c *coordinator) move(m *move) error {
 func (c *coordinator) transfer(m *move) error {
 	c.install(m.shards) // after a failure, the next messages fail too
 	err := cmp.Or(c.openSession(&m.shards[0], &m.source, sourceKind, m.slots), c.openSession(&m.shards[1], &m.target, targetKind, m.slots))
-	if err == nil && c.maxSlots != 1 { // a single slot that diverges is held from the start
+	if m.highest = m.target.id; err == nil && c.maxSlots != 1 { // a single slot that diverges is held from the start
 		err = c.copyItems(m)
 	}
 	c.retry(6*c.config.Wait, func() bool {
-		if err != nil || !slices.ContainsFunc(c.callAll(c.catalog.Serving(), &message{kind: inspectKind}), func(r *reply) bool { return r.listed }) {
+		if err != nil || !c.listed(m) {
 			return true
 		}
 		if err = c.copyItems(m); len(c.queues[catalogLock]) > 1 {
@@ -93,6 +96,14 @@ func (c *coordinator) transfer(m *move) error {
 		return errorOf(status)
 	}
 	return c.copyItems(m)
+}
+
+// listed reports whether a listing is in progress on any shard.
+func (c *coordinator) listed(m *move) (listed bool) {
+	for _, r := range c.callAll(c.catalog.Serving(), &message{kind: inspectKind}) {
+		listed, m.highest = listed || r.listed, max(m.highest, r.numbers.Position)
+	}
+	return listed
 }
 
 func (c *coordinator) openSession(to *Shard, s *session, k kind, slots *slot.Set) error {

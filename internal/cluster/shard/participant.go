@@ -9,11 +9,9 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/slot"
+	"weensydb/internal/watch"
 	"weensydb/store"
 )
-
-// HoldKey is the annotation with the slots that are held.
-const HoldKey = "hold"
 
 // A participant answers the coordinator's messages. It never waits: the coordinator tries again.
 type participant struct {
@@ -38,7 +36,7 @@ type participant struct {
 
 func newParticipant(c *Config, tasks *scheduler) *participant {
 	p := &participant{config: c, tasks: tasks, table: c.Table.Shard(), catalog: Stored(c.Table)}
-	if data := p.table.Annotation(HoldKey); data != nil && c.Without != ForgetHold {
+	if data := p.table.Annotation(watch.HoldKey); data != nil && c.Without != ForgetHold {
 		codeSlots(new(backend.Decoder(data)), &p.hold)
 	}
 	if p.restrict(); p.catalog != nil {
@@ -228,7 +226,7 @@ func (p *participant) holdSlots(slots *slot.Set) store.Status {
 	p.restrict()
 	var value backend.Codec
 	codeSlots(&value, &slots)
-	_, status := p.table.Log(nil, store.Annotation(HoldKey, value.Data))
+	_, status := p.table.Log(nil, store.Annotation(watch.HoldKey, value.Data))
 	if status != store.OK {
 		p.hold = nil
 		p.restrict()
@@ -245,7 +243,7 @@ func (p *participant) installLocked(data []byte, after store.Numbers, allowed fu
 	case next.Version <= p.version():
 		return store.OK
 	}
-	effects := []store.Effect{store.Annotation(CatalogKey, data), store.Annotation(HoldKey, nil)}
+	effects := []store.Effect{store.Annotation(CatalogKey, data), store.Annotation(watch.HoldKey, nil)}
 	flushes := p.catalog != nil && next.Flushes > p.catalog.Flushes
 	if flushes {
 		effects = append(effects, store.Effect{Kind: store.FlushIt})

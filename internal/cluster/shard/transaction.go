@@ -188,7 +188,7 @@ func (c *coordinator) gatherVotes(t *transaction, d *decision) (reached bool) {
 			reached = reached && c.config.Without == MissingVote
 			continue
 		}
-		if res.Status == store.OK {
+		if p.tx.Number != 0 { // it may have promised only to keep a failure true
 			d.votes = append(d.votes, vote{p.shard.ID, p.tx.Number})
 			c.local.follow(store.Numbers{Position: p.tx.Number})
 		}

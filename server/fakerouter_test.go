@@ -211,3 +211,5 @@ func (c *routedClient) wantEnd(last string) {
 		c.t.Fatal("the session goes on")
 	}
 }
+
+func (*fakeRouter) Sharded() bool { return false }

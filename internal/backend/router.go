@@ -20,6 +20,9 @@ type Router interface {
 	// Connected reports whether there is a channel to a leader, which may be this node.
 	Connected() bool
 
+	// Sharded reports whether the node knows that shards are enabled.
+	Sharded() bool
+
 	// Clock reads the wall clock of this node, in Unix milliseconds.
 	Clock() int64
 }
@@ -81,7 +84,7 @@ func (t *Term) Execute(req *store.Request, res *store.Result, ticket *Ticket) bo
 
 // Query implements Backend.
 func (t *Term) Query(q *Query, ticket *Ticket) bool {
-	if !t.Enter() {
+	if t.Sharded() || !t.Enter() {
 		return t.Router.Query(q, ticket)
 	}
 	defer t.Leave()

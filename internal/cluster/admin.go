@@ -3,12 +3,13 @@ package cluster
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
 	"weensydb/internal/cluster/founding"
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/transport"
 )
 
@@ -21,8 +22,9 @@ var (
 // An Admin administers a cluster through the peer port of any node, which forwards changes to
 // the leader.
 type Admin struct {
-	Addr string
-	Key  *transport.Key
+	Addr  string
+	Key   *transport.Key
+	Shard *int // that a change concerns; with several shards, Transfer and Remove need it
 }
 
 // Status describes every member. It works without a quorum.
@@ -50,21 +52,42 @@ func (a Admin) Upgrade(ctx context.Context) (from, to int, err error) {
 	return answer.From, answer.To, err
 }
 
+// EnableShards lets nodes join other shards than 0. It cannot be undone.
+func (a Admin) EnableShards(ctx context.Context) error {
+	_, err := a.atLeader(ctx, &call{Command: &shard.Command{Kind: shard.Enable}})
+	return err
+}
+
+// RemoveShard begins to move the slots of a shard to the others. When it has none, its nodes stop.
+func (a Admin) RemoveShard(ctx context.Context, id int) error {
+	_, err := a.atLeader(ctx, &call{Command: &shard.Command{Kind: shard.Remove, Shard: shard.Shard{ID: id}}})
+	return err
+}
+
 func (a Admin) change(ctx context.Context, kind replica.RequestKind, id uint64) (answer, error) {
-	q := &call{Change: &replica.Request{Kind: kind, ID: id}}
+	return a.atLeader(ctx, &call{Change: &replica.Request{Kind: kind, ID: id}, Shard: a.Shard})
+}
+
+func (a Admin) atLeader(ctx context.Context, q *call) (answer, error) {
 	if deadline, ok := ctx.Deadline(); ok { // so that the error is the lack of a leader, not a timeout
 		q.Wait = time.Until(deadline) * 3 / 4
 	}
 	return exchange(ctx, a.Key, a.Addr, 0, q)
 }
 
-// A call is a request on the peer port, as JSON. Without Change or Records it asks for the status.
+// A call is a request on the peer port, as JSON. Without Change, Command or Records it asks for the status.
 type call struct {
 	Change      *replica.Request `json:"change,omitempty"`
 	MaxItemSize int64            `json:"max_item_size,omitempty"` // of a joining node
 	Forwarded   bool             `json:"forwarded,omitempty"`     // the receiver asks no other node
 	Wait        time.Duration    `json:"wait,omitempty"`          // for a leader, at most
 	Records     *recordsRequest  `json:"records,omitempty"`
+
+	Command  *shard.Command `json:"command,omitempty"`
+	Shard    *int           `json:"shard,omitempty"`  // of the Change
+	Locate   bool           `json:"locate,omitempty"` // a node with a catalog adds it and its Members to its own status
+	Users    bool           `json:"users,omitempty"`  // of a node that joins a shard, as in route.Hello
+	ClientCA bool           `json:"client_ca,omitempty"`
 }
 
 // An answer is the reply to a call.
@@ -72,6 +95,11 @@ type answer struct {
 	Error   string `json:"error,omitempty"`
 	Retry   bool   `json:"retry,omitempty"` // the error is the lack of a leader
 	Cluster uint64 `json:"cluster"`
+	Shard   int    `json:"shard,omitempty"`
+	Cause   int    `json:"cause,omitempty"` // of the error: 1 plus an index of causes, or 0
+
+	Catalog []byte           `json:"catalog,omitempty"`
+	Members group.Membership `json:"members,omitzero"`
 
 	Status Status `json:"status,omitzero"`
 	ID     uint64 `json:"id,omitempty"`
@@ -93,8 +121,8 @@ func exchange(ctx context.Context, key *transport.Key, addr string, cluster uint
 	if err := json.Unmarshal(reply, &a); err != nil {
 		return answer{}, fmt.Errorf("invalid answer from %s: %w", addr, err)
 	}
-	if a.Error != "" {
-		return a, errors.New(a.Error)
+	if q.Command != nil && len(a.Status.Nodes) > 0 { // it has ignored the command
+		a.Error = "the node runs a release without shards; restart all nodes with this one, and run 'weensydb cluster upgrade'"
 	}
-	return a, nil
+	return a, a.err()
 }

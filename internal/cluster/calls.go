@@ -27,16 +27,23 @@ func (h handler) Call(ctx context.Context, request []byte) []byte {
 	case q.Records != nil:
 		status, _ := h.view.current()
 		a.Records = q.Records.answer(h.storage, status.Commit)
+	case q.Command != nil && q.Forwarded:
+		a = h.coordinate(ctx, &q)
+	case q.Command != nil:
+		a = h.forwardTo(ctx, 0, q)
 	case q.Change == nil && q.Forwarded:
 		a.Status.Nodes = []NodeStatus{h.Status()}
+		if c := h.gateway.Catalog(); c != nil && q.Locate {
+			a.Catalog, a.Members = c.Encode(), h.view.members()
+		}
 	case q.Change == nil:
 		a.Status = h.survey(ctx)
 	case q.Forwarded:
 		a = h.submit(ctx, &q)
 	default:
-		a = h.forward(ctx, q)
+		a = h.change(ctx, q)
 	}
-	a.Cluster = h.identity.Cluster
+	a.Cluster, a.Shard = h.identity.Cluster, h.identity.Shard
 	reply, _ := json.Marshal(a) // it has only numbers and strings
 	return reply
 }
@@ -80,6 +87,9 @@ func (n *Node) askLeader(ctx context.Context, leader uint64, q *call) answer {
 
 // submit makes a change, if this node leads.
 func (n *Node) submit(ctx context.Context, q *call) answer {
+	if q.Command != nil {
+		return n.coordinate(ctx, q)
+	}
 	if q.Change.Kind == replica.Join {
 		if err := n.checkJoiner(ctx, q.Change.Member, q.MaxItemSize); err != nil {
 			return answer{Error: err.Error(), Retry: ctx.Err() != nil || errors.Is(err, errByName)}
@@ -100,20 +110,31 @@ var errByName = errors.New("check the DNS record")
 
 // checkJoiner refuses a node whose limits do not suit the cluster, or that cannot be reached.
 func (n *Node) checkJoiner(ctx context.Context, m group.Member, maxItemSize int64) error {
-	if maxItemSize != n.identity.MaxItemSize {
-		return fmt.Errorf("the cluster's --max-item-size is %d bytes, but the joining node's is %d", n.identity.MaxItemSize, maxItemSize)
+	if err := n.checkItemSize(maxItemSize); err != nil {
+		return err
 	}
 	// The items of a full cluster can exceed its limit, because each node packs them differently.
 	smaller := m.Memory < n.table.memory.Load()
 	if stats, _ := n.table.stats(); m.Memory < engine.MinMemory || smaller && engine.ItemsMemory(m.Memory, maxItemSize) < stats.Bytes {
 		return fmt.Errorf("the cluster's items take %d bytes, which the joining node's --memory of %d bytes cannot hold", stats.Bytes, m.Memory)
 	}
-	if err := CheckAddress(m.Address); err != nil {
+	return n.checkReachable(ctx, m.Address)
+}
+
+func (n *Node) checkItemSize(maxItemSize int64) error {
+	if maxItemSize != n.identity.MaxItemSize {
+		return fmt.Errorf("the cluster's --max-item-size is %d bytes, but the joining node's is %d", n.identity.MaxItemSize, maxItemSize)
+	}
+	return nil
+}
+
+func (n *Node) checkReachable(ctx context.Context, address string) error {
+	if err := CheckAddress(address); err != nil {
 		return err
 	}
-	c, err := (&net.Dialer{Timeout: n.leaderWait()}).DialContext(ctx, "tcp", m.Address)
+	c, err := (&net.Dialer{Timeout: n.leaderWait()}).DialContext(ctx, "tcp", address)
 	if err != nil {
-		if host, _, _ := net.SplitHostPort(m.Address); net.ParseIP(host) == nil {
+		if host, _, _ := net.SplitHostPort(address); net.ParseIP(host) == nil {
 			err = fmt.Errorf("%w; %w", err, errByName)
 		}
 		return fmt.Errorf("the leader cannot connect to the advertised address; check --advertise and the firewall: %w", err)
@@ -124,17 +145,24 @@ func (n *Node) checkJoiner(ctx context.Context, m group.Member, maxItemSize int6
 
 // survey asks every member for its status.
 func (n *Node) survey(ctx context.Context) Status {
-	members := n.view.members()
+	if c := n.gateway.Catalog(); c != nil {
+		return n.surveyShards(ctx, c)
+	}
+	return n.surveyGroup(ctx, n.identity.Cluster, n.view.members())
+}
+
+// surveyGroup is survey for one Raft group.
+func (n *Node) surveyGroup(ctx context.Context, cluster uint64, members group.Membership) Status {
 	if len(members.Members) == 0 { // it has not received its first snapshot
 		members.Members = []group.Member{{ID: n.identity.Node, Address: n.identity.Address}}
 	}
-	status := Status{Cluster: fmt.Sprintf("%016x", n.identity.Cluster), Version: members.Version, Nodes: make([]NodeStatus, len(members.Members))}
+	status := Status{Cluster: fmt.Sprintf("%016x", cluster), Version: members.Version, Nodes: make([]NodeStatus, len(members.Members))}
 	ctx, cancel := context.WithTimeout(ctx, max(n.config.ElectionTimeout, DefaultElectionTimeout))
 	defer cancel()
 	var asking sync.WaitGroup
 	for i, m := range members.Members {
 		asking.Go(func() {
-			node, err := n.statusOf(ctx, m)
+			node, err := n.statusOf(ctx, cluster, m)
 			if err != nil {
 				node = NodeStatus{ID: m.ID, Address: m.Address, Role: Unreachable, Voter: members.Votes(m.ID), Memory: m.Memory, Error: err.Error()}
 			}
@@ -148,14 +176,18 @@ func (n *Node) survey(ctx context.Context) Status {
 	return status
 }
 
-func (n *Node) statusOf(ctx context.Context, m group.Member) (NodeStatus, error) {
-	if m.ID == n.identity.Node {
-		return n.Status(), nil
+func (n *Node) statusOf(ctx context.Context, cluster uint64, m group.Member) (NodeStatus, error) {
+	if cluster == n.identity.Cluster {
+		if m.ID == n.identity.Node {
+			return n.Status(), nil
+		}
+		m.Address = n.addressOf(m)
 	}
-	a, err := exchange(ctx, n.config.Key, n.addressOf(m), n.identity.Cluster, &call{Forwarded: true})
+	a, err := exchange(ctx, n.config.Key, m.Address, cluster, &call{Forwarded: true, Locate: true})
 	if err != nil {
 		return NodeStatus{}, err
 	}
+	n.gateway.Offer(a.catalog())
 	if i := slices.IndexFunc(a.Status.Nodes, func(s NodeStatus) bool { return s.ID == m.ID }); i >= 0 {
 		return a.Status.Nodes[i], nil
 	}

@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/route"
+	"weensydb/internal/cluster/transport"
 	"weensydb/internal/engine"
 	"weensydb/internal/handover"
 	"weensydb/internal/rawsock"
@@ -40,7 +41,13 @@ func (n *Node) startRouter() {
 		Limit: int((c.Engine.Memory - engine.ItemsMemory(c.Engine.Memory, c.Engine.MaxItemSize)) / channelShare),
 		Clock: c.Engine.Now, Logger: n.logger,
 	}
-	n.gateway = gateway.New(gateway.Config{Route: own, Wait: n.leaderWait()})
+	n.gateway = gateway.New(gateway.Config{
+		Route: own, Shard: n.identity.Shard, Database: n.identity.Database, Wait: n.leaderWait(), Command: n.command,
+		Dial: func(ctx context.Context, address string, group uint64) (net.Conn, error) {
+			conn, err := transport.DialShard(ctx, c.Key, n.identity, address, group)
+			return tune(conn), err
+		},
+	})
 	n.router = n.gateway.Own()
 	config := c.Server
 	config.Backend = n.gateway
@@ -116,7 +123,7 @@ func (n *Node) awaitSuccessor() {
 func (n *Node) stopClients(ctx context.Context) error {
 	n.mu.Lock()
 	n.draining = true
-	n.router.SetWait(0)
+	n.gateway.Drain()
 	n.mu.Unlock()
 	if n.Err() != nil && !errors.Is(n.Err(), ErrRemoved) {
 		n.server.Abort()

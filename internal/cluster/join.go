@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +30,7 @@ func (n *Node) openStorage(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err = storage.RemoveFounding(c.Dir); err == nil {
+	if err = cmp.Or(c.checkShard(n.storage.Identity()), storage.RemoveFounding(c.Dir)); err == nil {
 		err = n.locate()
 	}
 	if err == nil {
@@ -45,11 +46,11 @@ func (n *Node) openStorage(ctx context.Context) (err error) {
 // after "cluster init" on a replaced disk. Other members ignore Join: the node there may be the stale one.
 func (n *Node) checkJoin(ctx context.Context) error {
 	c, id := &n.config, n.storage.Identity()
-	if len(n.storage.Newest().Membership.Members) != 1 {
+	if len(n.storage.Newest().Membership.Members) != 1 || id.Shard != 0 {
 		return nil
 	}
 	replies := c.askSeeds(ctx, id.Address)
-	i := slices.IndexFunc(replies, func(r reply) bool { return r.Cluster != 0 })
+	i := slices.IndexFunc(replies, func(r reply) bool { return r.Cluster != 0 && r.shard == 0 })
 	if i < 0 || slices.ContainsFunc(replies, func(r reply) bool { return r.Cluster == id.Cluster }) {
 		return nil
 	}

@@ -48,9 +48,12 @@ func (n *Node) advance(f func()) {
 }
 
 // wake has the loop take a step, for a caller that must not block.
-func (n *Node) wake() {
+func (n *Node) wake() { signal(n.wakeup) }
+
+// signal puts a token in c, unless it has one.
+func signal(c chan<- struct{}) {
 	select {
-	case n.wakeup <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
@@ -118,6 +121,9 @@ func (n *Node) publish() {
 	}
 	if now.Serving != before.Serving || now.Leader != before.Leader || now.Term != before.Term || v.membership.Version != n.version {
 		n.setRoute(now, v.membership.Version)
+	}
+	if now.Serving != before.Serving || now.Memberships != before.Memberships {
+		signal(n.relist)
 	}
 	if now.Retired && v.retired != nil {
 		close(v.retired)

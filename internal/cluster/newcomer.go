@@ -35,7 +35,7 @@ func (c *Config) enter(ctx context.Context, options storage.Options) (*storage.S
 		return nil, fmt.Errorf("%w; set --advertise", err)
 	}
 	record, err := storage.ReadFounding(c.Dir)
-	if err == nil && record.Disk == 0 && c.Bootstrap > 0 {
+	if err == nil && record.Disk == 0 && (c.Bootstrap > 0 || c.wantedShard() != 0) {
 		record.Disk = rand.Uint64() | 1
 		err = storage.WriteFounding(c.Dir, record)
 	}
@@ -78,7 +78,7 @@ func (n *newcomer) run(ctx context.Context) (*storage.Storage, error) {
 
 // publish tells other nodes the Machine's state, which is durable, and everyone what the node waits for.
 func (n *newcomer) publish(reason string) {
-	n.answer.Store(&answer{Error: "the node is not a member of a cluster yet: it is " + reason, Retry: true, Empty: new(n.machine.State())})
+	n.answer.Store(&answer{Error: "the node is not a member of a cluster yet: it is " + reason, Retry: true, Shard: n.wantedShard(), Empty: new(n.machine.State())})
 	if n.Waiting != nil {
 		n.Waiting(reason)
 	}
@@ -99,12 +99,17 @@ func (n *newcomer) round(ctx context.Context) (s *storage.Storage, reason string
 	if n.Bootstrap == 0 && len(replies) > 0 && !slices.ContainsFunc(replies, func(r reply) bool { return r.refusal == nil }) {
 		return nil, "", fmt.Errorf("cannot join the cluster at %s: %w", replies[0].Address, replies[0].refusal)
 	}
-	var listed []founding.Answer
-	for _, r := range replies {
-		listed = append(listed, r.Answer)
+	if n.wantedShard() != 0 {
+		return n.enterShard(ctx, replies)
 	}
-	recalled := inParallel(m.Recalled(), func(other founding.Node) founding.Answer { return n.ask(ctx, other.Address).Answer })
-	switch d := m.Step(listed, recalled); d.Action {
+	recalled := inParallel(m.Recalled(), func(other founding.Node) founding.Answer {
+		r := n.ask(ctx, other.Address)
+		if r.shard != 0 {
+			return founding.Answer{Address: r.Address, Failure: "a node of another shard answers"}
+		}
+		return r.Answer
+	})
+	switch d := m.Step(ofFirstShard(replies), recalled); d.Action {
 	case founding.Store:
 		return nil, d.Reason, storage.WriteFounding(n.Dir, m.Record)
 	case founding.Found:
@@ -113,7 +118,7 @@ func (n *newcomer) round(ctx context.Context) (s *storage.Storage, reason string
 		}
 		return s, "", err
 	case founding.Join:
-		return n.join(ctx, d.Members[rand.IntN(len(d.Members))]) // any one of them may be cut off from the leader
+		return n.join(ctx, d.Members[rand.IntN(len(d.Members))], 0) // any one of them may be cut off from the leader
 	default:
 		return nil, d.Reason, nil
 	}
@@ -122,8 +127,8 @@ func (n *newcomer) round(ctx context.Context) (s *storage.Storage, reason string
 // joinTimeouts is how many election timeouts a member has to answer a request for admission.
 const joinTimeouts = 15
 
-// join asks a member for admission as a learner.
-func (n *newcomer) join(ctx context.Context, member founding.Answer) (s *storage.Storage, reason string, err error) {
+// join asks a member for admission as a learner. database is that of group.Identity.
+func (n *newcomer) join(ctx context.Context, member founding.Answer, database uint64) (s *storage.Storage, reason string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeouts*max(n.ElectionTimeout, DefaultElectionTimeout))
 	defer cancel()
 	self := n.machine.Self
@@ -134,7 +139,9 @@ func (n *newcomer) join(ctx context.Context, member founding.Answer) (s *storage
 	switch {
 	case err == nil:
 		n.Engine.Logger.Info("joined the cluster as a learner", "node", a.ID)
-		s, err = storage.Create(n.options, group.Identity{Cluster: a.Cluster, Node: a.ID, Address: me.Address, MaxItemSize: n.Engine.MaxItemSize})
+		s, err = storage.Create(n.options, group.Identity{
+			Cluster: a.Cluster, Node: a.ID, Address: me.Address, MaxItemSize: n.Engine.MaxItemSize, Shard: a.Shard, Database: database,
+		})
 		return s, "", err
 	case a.Error != "" && !a.Retry:
 		return nil, "", fmt.Errorf("cannot join the cluster at %s: %w", member.Address, &transport.Refusal{Text: a.Error})

@@ -35,6 +35,7 @@ type Config struct {
 	Advertise string             // where peers reach it; "": see wantedAddress
 	Join      []string           // addresses of other nodes, and perhaps of this one; a name stands for all its IP addresses
 	Bootstrap int                // the voters with which empty nodes found a cluster; 0: an empty node only joins
+	Shard     *int               // nil: that of the directory, or 0 if it is empty
 	Key       *transport.Key
 
 	ElectionTimeout time.Duration // 0: DefaultElectionTimeout
@@ -70,6 +71,7 @@ type Node struct {
 
 	began  time.Time     // the zero of the Replica's clock
 	wakeup chan struct{} // holds one token
+	relist chan struct{} // likewise, for keepListed
 	synced atomic.Uint64
 
 	table     tableWorker
@@ -99,7 +101,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	c.Engine.Replicated = true
 	n := &Node{
 		config: c, logger: c.Engine.Logger,
-		wakeup: make(chan struct{}, 1),
+		wakeup: make(chan struct{}, 1), relist: make(chan struct{}, 1),
 		loaded: make(chan struct{}), failed: make(chan struct{}), began: time.Now(),
 	}
 	if err := n.openStorage(ctx); err != nil {
@@ -115,6 +117,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 		n.running.Go(n.snapshots.run)
 		select {
 		case <-n.loaded:
+			n.running.Go(n.keepListed)
 			return n, nil
 		case <-n.failed:
 			err = n.err
@@ -156,7 +159,7 @@ func (n *Node) assemble() (err error) {
 	defer close(ready)
 	n.transport = transport.Start(c.Listener, transport.Options{
 		Key: c.Key, Identity: n.identity, Handler: handler{n, ready}, Logger: n.logger, Timeout: c.ElectionTimeout, Seeds: c.seeds,
-		Channel: func(c net.Conn) { n.router.Accept(tune(c)) },
+		Channel: func(c net.Conn) { n.router.Accept(tune(c)) }, ShardChannel: func(c net.Conn) { n.router.AcceptForeign(tune(c)) },
 	})
 	return nil
 }

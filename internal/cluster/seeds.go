@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"weensydb/internal/cluster/founding"
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/textio"
 )
@@ -52,6 +54,11 @@ type reply struct {
 	founding.Answer
 	ipv6    bool
 	refusal *transport.Refusal // the cause of the Failure, if it is one
+
+	shard   int
+	leads   bool
+	catalog *shard.Catalog   // nil without shards
+	members group.Membership // only with a catalog
 }
 
 func failedReply(address string, err error) reply {
@@ -66,11 +73,12 @@ func failedReply(address string, err error) reply {
 func (c *Config) ask(ctx context.Context, address string) reply {
 	ctx, cancel := context.WithTimeout(ctx, 2*max(c.ElectionTimeout, DefaultElectionTimeout))
 	defer cancel()
-	switch a, err := exchange(ctx, c.Key, address, 0, &call{Forwarded: true}); {
+	switch a, err := exchange(ctx, c.Key, address, 0, &call{Forwarded: true, Locate: true}); {
 	case a.Cluster != 0:
-		return reply{Answer: founding.Answer{Address: address, Cluster: a.Cluster}}
+		leads := len(a.Status.Nodes) == 1 && a.Status.Nodes[0].Role == Leader
+		return reply{Answer: founding.Answer{Address: address, Cluster: a.Cluster}, shard: a.Shard, leads: leads, catalog: a.catalog(), members: a.Members}
 	case a.Empty != nil && CheckAddress(a.Empty.Address) == nil:
-		return reply{Answer: founding.Answer{Address: address, Empty: a.Empty}}
+		return reply{Answer: founding.Answer{Address: address, Empty: a.Empty}, shard: a.Shard}
 	default:
 		return failedReply(address, cmp.Or(err, errors.New("invalid answer")))
 	}

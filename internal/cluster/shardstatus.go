@@ -1,6 +1,12 @@
 package cluster
 
-import "weensydb/internal/cluster/shard"
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"weensydb/internal/cluster/shard"
+)
 
 // ShardStatus describes a shard.
 type ShardStatus struct {
@@ -25,5 +31,104 @@ func (n *Node) Shards() (shards []ShardStatus, progress *shard.Progress) {
 	for _, s := range catalog.Shards {
 		shards = append(shards, ShardStatus{ID: s.ID, Slots: catalog.Slots(s.ID).Len(), State: s.State.String(), Available: n.gateway.Reaches(&s)})
 	}
-	return shards, nil
+	return shards, n.balance()
 }
+
+// balance returns nil unless this node is the coordinator.
+func (n *Node) balance() *shard.Progress {
+	if l := n.table.leader.Load(); l != nil && n.identity.Shard == 0 {
+		return new(l.Progress())
+	}
+	return nil
+}
+
+// surveyShards asks the members of all shards for their status.
+func (n *Node) surveyShards(ctx context.Context, c *shard.Catalog) Status {
+	groups := map[int]Status{}
+	for { // the answers may bring a catalog with further shards
+		missing := slices.DeleteFunc(slices.Clone(c.Shards), func(s shard.Shard) bool { _, ok := groups[s.ID]; return ok })
+		if len(missing) == 0 {
+			break
+		}
+		for i, g := range inParallel(missing, func(s shard.Shard) Status { return n.surveyShard(ctx, &s) }) {
+			groups[missing[i].ID] = g
+		}
+		c = n.gateway.Catalog()
+	}
+	status := Status{Cluster: fmt.Sprintf("%016x", c.Database), Leader: groups[0].Leader, Moving: new(false)}
+	for _, s := range c.Shards {
+		status.addShard(&s, c.Slots(s.ID).Len(), groups[s.ID])
+	}
+	if b := status.Balance; b != nil {
+		if *status.Moving = b.Moving; b.Problem != "" {
+			status.warn("slots cannot move: %s", b.Problem)
+		}
+	}
+	return status
+}
+
+func (n *Node) surveyShard(ctx context.Context, s *shard.Shard) (status Status) {
+	if s.ID == n.identity.Shard {
+		return n.surveyGroup(ctx, n.identity.Cluster, n.view.members())
+	}
+	search, cancel := context.WithTimeout(ctx, max(n.config.ElectionTimeout, DefaultElectionTimeout))
+	defer cancel()
+	if r := n.find(search, s.Addresses, func(r *reply) bool { return r.shard == s.ID && len(r.members.Members) > 0 }); r != nil {
+		return n.surveyGroup(ctx, r.Cluster, r.members)
+	}
+	for _, address := range s.Addresses {
+		status.Nodes = append(status.Nodes, NodeStatus{Address: address, Role: Unreachable, Error: "no answer"})
+	}
+	status.warn("no node answers, so the shard is unavailable")
+	return status
+}
+
+// addShard adds the status of a shard's group.
+func (s *Status) addShard(listed *shard.Shard, slots int, g Status) {
+	added := ShardStatus{ID: listed.ID, Slots: slots, State: listed.State.String(), Leader: g.Leader, Available: g.Leader != 0, Version: g.Version}
+	if added.Available && g.Cluster != fmt.Sprintf("%016x", listed.Group) {
+		added.Available = false
+		g.warn("it was recovered, and is unavailable until shard 0 has reached all shards and rebuilt the catalog")
+	}
+	for _, n := range g.Nodes {
+		if n.Role == Leader || g.Leader == 0 && n.Role != Unreachable {
+			added.Items, added.Bytes = n.Items, n.Bytes
+		}
+		if n.Role == Leader && listed.ID == 0 {
+			s.Balance = n.Balance
+		}
+		if i := slices.IndexFunc(s.Nodes, func(n NodeStatus) bool { return n.Role == Leader }); n.Role == Leader && i >= 0 && n.Users != s.Nodes[i].Users {
+			g.warn("its leader has other users than that of shard %d; give all nodes the same auth file", *s.Nodes[i].Shard)
+		}
+		n.Shard, n.Balance = new(listed.ID), nil
+		s.Nodes = append(s.Nodes, n)
+	}
+	for _, warning := range g.Warnings {
+		s.warn("shard %d: %s", listed.ID, warning)
+	}
+	if g.Version != 0 && (s.Version == 0 || g.Version < s.Version) {
+		s.Version = g.Version
+	}
+	s.Shards, *s.Moving = append(s.Shards, added), *s.Moving || listed.State != shard.Active
+}
+
+// Of returns the nodes, leader and version of one shard. A cluster without shards is shard 0.
+func (s Status) Of(id int) Status {
+	if len(s.Shards) == 0 && id == 0 {
+		return s
+	}
+	part := Status{Cluster: s.Cluster, Nodes: slices.DeleteFunc(slices.Clone(s.Nodes), func(n NodeStatus) bool { return n.Shard == nil || *n.Shard != id })}
+	if i := slices.IndexFunc(s.Shards, func(s ShardStatus) bool { return s.ID == id }); i >= 0 {
+		part.Leader, part.Version = s.Shards[i].Leader, s.Shards[i].Version
+	}
+	return part
+}
+
+// Balanced reports whether all shards are available and own slots, and no slot has to move.
+func (s Status) Balanced() bool {
+	return s.Balance != nil && !s.Balance.Moving &&
+		!slices.ContainsFunc(s.Shards, func(s ShardStatus) bool { return !s.Available || s.Slots == 0 || s.State != shard.Active.String() })
+}
+
+// Catalog returns the newest catalog that the node has seen, or nil if shards are not enabled.
+func (n *Node) Catalog() *shard.Catalog { return n.gateway.Catalog() }

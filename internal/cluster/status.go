@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 
 	"weensydb/internal/cluster/shard"
 )
@@ -52,6 +53,9 @@ type NodeStatus struct {
 
 	Progress *Progress `json:"progress,omitempty"`
 
+	Bytes   int64           `json:"bytes,omitempty"`   // of its items; only with shards
+	Balance *shard.Progress `json:"balance,omitempty"` // only of the coordinator
+
 	Items      int64    `json:"items"`
 	Memory     int64    `json:"memory"` // its limit, in bytes
 	DiskFull   bool     `json:"disk_full"`
@@ -83,6 +87,10 @@ const maxSkewMillis = 500
 
 // compare fills in what follows from the nodes' own reports.
 func (s *Status) compare() {
+	unit, lost := "cluster", "nothing is served"
+	if slices.ContainsFunc(s.Nodes, func(n NodeStatus) bool { return n.Shard != nil }) {
+		unit, lost = "shard", "the shard is unavailable"
+	}
 	var leader *NodeStatus
 	var largest int64 // memory limit
 	for i := range s.Nodes {
@@ -92,7 +100,7 @@ func (s *Status) compare() {
 		}
 	}
 	if leader == nil {
-		s.warn("there is no leader, so nothing is served")
+		s.warn("there is no leader, so %s", lost)
 	} else {
 		s.Leader = leader.ID
 	}
@@ -103,7 +111,7 @@ func (s *Status) compare() {
 			voters++
 		}
 		if n.Memory != 0 && n.Memory < largest {
-			s.warn("node %d has a memory limit of only %d MiB; the smallest limit applies to the whole cluster, also while its node is down", n.ID, n.Memory>>20)
+			s.warn("node %d has a memory limit of only %d MiB; the smallest limit applies to the whole %s, also while its node is down", n.ID, n.Memory>>20, unit)
 		}
 		if n.DiskFull {
 			s.warn("the disk of node %d is full", n.ID)
@@ -113,7 +121,7 @@ func (s *Status) compare() {
 		}
 	}
 	if voters == 1 {
-		s.warn("there is only one voter, so the cluster does not survive its loss; learners are promoted in pairs")
+		s.warn("there is only one voter, so the %s does not survive its loss; learners are promoted in pairs", unit)
 	}
 }
 

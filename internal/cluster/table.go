@@ -26,6 +26,7 @@ type tableWorker struct {
 	term     context.Context // from a Lead until the end of a Resign or Abort
 	endTerm  context.CancelFunc
 	backups  sync.WaitGroup
+	leader   atomic.Pointer[shardLeader] // while it admits requests
 
 	// mu guards engine and leading. Other goroutines hold it for reading while they use the
 	// Table, whose memory a Load frees. The snapshotter need not: no Load overlaps with a capture.
@@ -59,6 +60,7 @@ func (w *tableWorker) do(job replica.Job) replica.Result {
 		if w.unfollow == nil {
 			w.unfollow = w.engine.Follow()
 		}
+		defer w.offerCatalog()
 		return job.Apply(w.node.storage, w.engine.Table())
 	case replica.Lead:
 		w.lead(job.Cursor)
@@ -100,6 +102,7 @@ func (w *tableWorker) load() replica.Result {
 	w.mu.Lock()
 	w.engine, w.unfollow = e, e.Follow()
 	w.mu.Unlock()
+	w.offerCatalog()
 	if first {
 		close(n.loaded)
 	}
@@ -143,13 +146,15 @@ func (w *tableWorker) lead(at group.Cursor) {
 	w.engine.Start(at.Position)
 	w.term, w.endTerm = context.WithCancel(n.life)
 	table, rounds := w.engine.Table(), n.replica.Rounds()
-	n.router.Lead(at.Term, leaderBackend{w.engine, w, shard.NewLeader(shard.Config{Table: table, Engine: w.engine, Capture: w.capture})}, func(witness uint64, req *store.Request, res *store.Result) {
+	leader := w.startShardLeader()
+	n.router.Lead(at.Term, leaderBackend{w.engine, w, leader.Leader}, func(witness uint64, req *store.Request, res *store.Result) {
 		if table.Execute(req, req.Now, res); rounds.Witnessed(witness, table, res.Position) {
 			res.Position = 0
 		} else {
 			res.Position = rounds.Barrier(res.Position)
 		}
-	})
+	}, leader)
+	w.leader.Store(leader)
 }
 
 // dismissSessions lets sessions that cannot continue on another leader complete their replies. The wait
@@ -181,6 +186,7 @@ func (w *tableWorker) stopLeading() {
 	if n.view.members().Version < group.RoutingVersion {
 		n.server.Dismiss(nil)
 	}
+	w.leader.Swap(nil).stop() // first, because Resign waits for its requests
 	n.router.Resign()
 	w.endTerm()
 	w.endTerm = nil
@@ -246,7 +252,7 @@ type roundLog struct {
 	worker *tableWorker
 }
 
-func (l roundLog) Identity() uint64                     { return l.worker.node.identity.Cluster }
+func (l roundLog) Identity() uint64                     { return l.worker.node.database() }
 func (roundLog) Lazy() bool                             { return false }
 func (l roundLog) WhenSynced(round uint64, wake func()) { l.WhenStable(round, wake) }
 func (l roundLog) Failed() <-chan struct{}              { return l.worker.node.failed }

@@ -117,6 +117,8 @@ func (n *Node) NotReady() string {
 		return "catching up"
 	case status.Leader == n.identity.Node && !status.Serving:
 		return "changing leader"
+	case n.identity.Shard != 0 && n.gateway.Catalog().Version == 0:
+		return "waiting for the catalog of shards"
 	case n.view.members().Version >= group.RoutingVersion:
 		return n.router.NotReady(status.Term)
 	}
@@ -134,6 +136,9 @@ func (n *Node) Status() NodeStatus {
 		SnapshotsSent: n.snapshots.sent.Load(), Relays: n.front.Counters().Relays,
 	}
 	s.Ready = s.Error == ""
+	if n.gateway.Sharded() {
+		s.Shard, s.Bytes, s.Balance = new(n.identity.Shard), stats.Bytes, n.balance()
+	}
 	n.view.describe(&s)
 	return s
 }

@@ -4,6 +4,8 @@ package gateway
 
 import (
 	"context"
+	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +13,7 @@ import (
 	"weensydb/internal/cluster/route"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/slot"
+	"weensydb/store"
 )
 
 // Config configures a Router.
@@ -18,6 +21,12 @@ type Config struct {
 	Route route.Config  // of the node's own shard
 	Shard int           // its ID
 	Wait  time.Duration // for an unavailable shard
+
+	// Database is that of the catalog. It is 0 on shard 0, which may have none.
+	Database uint64
+
+	// Dial opens a connection to the route.Router.AcceptForeign of a member of a group.
+	Dial func(ctx context.Context, address string, group uint64) (net.Conn, error)
 
 	// Command has the coordinator run a command.
 	Command func(context.Context, shard.Command) (*shard.Catalog, error)
@@ -32,28 +41,51 @@ type Router struct {
 	view   atomic.Pointer[view]
 	life   context.Context // ends at Close
 	end    context.CancelFunc
+
+	splitter shard.Splitter
+	draining atomic.Bool
+	running  sync.WaitGroup // added to under mu, and only until life ends
+
+	mu    sync.Mutex       // guards peers, and orders the changes of view
+	peers map[uint64]*peer // by group
 }
 
 // A view is one catalog, with the routers of its shards. It is never modified.
 type view struct {
 	catalog  *shard.Catalog
+	peers    [shard.MaxShards]*peer
 	replaced chan struct{}
 }
 
-// New returns a Router without a catalog.
+// New returns a Router without a catalog. A node of a shard other than 0 must not act as if it had all
+// data, so it begins with version 0, in which a shard 0 at an unknown address owns everything.
 func New(c Config) *Router {
-	r := &Router{config: c}
+	r := &Router{config: c, peers: map[uint64]*peer{}}
+	r.config.Route.Gateway, r.config.Route.Catalog = r, r.receive
 	r.life, r.end = context.WithCancel(context.Background())
 	r.view.Store(&view{replaced: make(chan struct{})})
-	r.own = route.New(c.Route)
+	r.own = route.New(r.config.Route)
 	r.Router = r.own
+	began := time.Now()
+	r.splitter = shard.Splitter{
+		Catalog: r.Catalog, Isolated: r.isolated, Wait: c.Wait,
+		Route: func(to *shard.Shard, w *backend.Window, t *backend.Ticket, waiter bool) { r.to(to).Route(w, t, waiter) },
+		Now:   func() time.Duration { return time.Since(began) }, After: func(pause time.Duration, f func()) { time.AfterFunc(pause, f) },
+	}
+	if c.Shard != 0 {
+		r.Offer(&shard.Catalog{Database: c.Database, Shards: []shard.Shard{{State: shard.Active}}})
+	}
 	return r
 }
 
 // Close closes all channels.
 func (r *Router) Close() {
+	r.Drain()
+	r.mu.Lock()
 	r.end()
+	r.mu.Unlock()
 	r.own.Close()
+	r.running.Wait()
 }
 
 // Own returns the router of the node's own shard.
@@ -65,6 +97,72 @@ func (r *Router) Catalog() *shard.Catalog { return r.view.Load().catalog }
 // changed returns a channel that is closed at the next catalog. Call it before Catalog.
 func (r *Router) changed() <-chan struct{} { return r.view.Load().replaced }
 
+// Changed is changed for other packages.
+func (r *Router) Changed() <-chan struct{} { return r.changed() }
+
+// Sharded implements backend.Router.
+func (r *Router) Sharded() bool { return r.Catalog() != nil }
+
+// Announce implements shard.Config.Announce.
+func (r *Router) Announce(catalog []byte) {
+	r.receive(catalog)
+	r.own.Announce(catalog)
+}
+
+// receive takes a catalog from a leader.
+func (r *Router) receive(catalog []byte) {
+	if c, err := shard.ParseCatalog(catalog); err == nil {
+		r.adopt(c, true)
+	}
+}
+
+// Offer takes a committed catalog from another source, if it is newer. c may be nil.
+func (r *Router) Offer(c *shard.Catalog) {
+	if c != nil {
+		r.adopt(c, false)
+	}
+}
+
+func (r *Router) adopt(c *shard.Catalog, replaceEqual bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	old, next := r.view.Load(), &view{catalog: c, replaced: make(chan struct{})}
+	if has := old.catalog; has != nil && (c.Database != has.Database || c.Version < has.Version || c.Version == has.Version && !replaceEqual) {
+		return
+	}
+	if p, group := r.peers[0], c.Shards[0].Group; p != nil && r.peers[group] == nil { // requests may be waiting in it
+		delete(r.peers, 0)
+		p.group.Store(group)
+		r.peers[group] = p
+	}
+	for _, s := range c.Shards {
+		if s.ID != r.config.Shard {
+			next.peers[s.ID] = r.peerLocked(&s)
+		}
+	}
+	if len(c.Shards) > 1 {
+		r.own.FailFast()
+	}
+	r.view.Store(next)
+	close(old.replaced)
+}
+
+// Send implements backend.Router.
+func (r *Router) Send(w *backend.Window, t *backend.Ticket) { r.send(w, t, false) }
+
+// Execute implements backend.Backend.
+func (r *Router) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
+	return route.Execute(r.send, req, res, t)
+}
+
+func (r *Router) send(w *backend.Window, t *backend.Ticket, waiter bool) {
+	if r.Sharded() {
+		r.splitter.Send(w, t, waiter)
+	} else {
+		r.own.Route(w, t, waiter)
+	}
+}
+
 // Directory returns the version of the catalog, the shard of each slot, and the node's own shard.
 // owners is nil without shards, and must not be modified.
 func (r *Router) Directory() (version uint64, owners *[slot.Count]uint8, own int) {
@@ -74,16 +172,28 @@ func (r *Router) Directory() (version uint64, owners *[slot.Count]uint8, own int
 	return version, owners, r.config.Shard
 }
 
-// to returns the router of a shard.
-func (r *Router) to(s *shard.Shard) *route.Router { return r.own }
+// Message implements shard.Config.Send.
+func (r *Router) Message(to shard.Shard, m []byte, done func(reply []byte)) {
+	router := r.to(&to)
+	if router != r.own && !router.Connected() { // during a recovery, the coordinator knows more than the catalog
+		router.SetAddresses(to.Addresses)
+	}
+	router.Message(m, done)
+}
 
 // message returns the reply of shard.Leader.Handle, or nil if the shard is unavailable or ctx ends.
-func (r *Router) message(ctx context.Context, s *shard.Shard, m []byte) []byte { return nil }
+func (r *Router) message(ctx context.Context, s *shard.Shard, m []byte) []byte {
+	replies := make(chan []byte, 1)
+	r.to(s).Message(m, func(reply []byte) { replies <- reply })
+	select {
+	case reply := <-replies:
+		return reply
+	case <-ctx.Done():
+		return nil
+	}
+}
 
 // command has the coordinator run c. Its errors include those of package shard, and backend.ErrUnavailable.
 func (r *Router) command(ctx context.Context, c shard.Command) (*shard.Catalog, error) {
 	return r.config.Command(ctx, c)
 }
-
-// Reaches reports whether the node has a channel to the leader of a shard.
-func (r *Router) Reaches(s *shard.Shard) bool { return r.to(s).Connected() }

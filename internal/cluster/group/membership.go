@@ -17,9 +17,12 @@ const FirstVersion = 2
 // entries carry notes about those. Before it, followers relay connections.
 const RoutingVersion = 3
 
+// ShardsVersion is the first format version in which shards can be enabled.
+const ShardsVersion = 4
+
 // MaxVersion is the newest format version that this program reads and writes. Only the test of
 // an upgrade changes it.
-var MaxVersion = RoutingVersion
+var MaxVersion = ShardsVersion
 
 // MovesVersion is the first format version in which a member can change its address.
 const MovesVersion = 3
@@ -31,6 +34,10 @@ type Identity struct {
 	Address     string `json:"address"` // the advertised peer address
 	MaxItemSize int64  `json:"max_item_size"`
 	Moves       uint64 `json:"moves,omitempty"` // how often Address has changed
+
+	// Only in a shard other than 0. Cluster is then the ID of the shard's Raft group.
+	Shard    int    `json:"shard,omitempty"`
+	Database uint64 `json:"database,omitempty"` // as in the catalog
 }
 
 // A Member is a node as the replicated log describes it.

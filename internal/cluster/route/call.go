@@ -31,6 +31,12 @@ const (
 	closeCall                    // ends a stream
 )
 
+// These first bytes mark the calls between shards, which have their own formats.
+const (
+	messageCall = 0x40 + iota // see Router.Message
+	entriesCall               // see Router.fetchEntries
+)
+
 func (q *call) code(c *backend.Codec) {
 	backend.Number(c, &q.kind)
 	c.Bytes(&q.query)
@@ -50,8 +56,15 @@ func (r *Router) start(q *call, done func(answer []byte)) *Flight {
 
 // exchange sends q and waits for the answer.
 func (r *Router) exchange(ctx context.Context, q *call) ([]byte, error) {
+	var c backend.Codec
+	q.code(&c)
+	return r.await(ctx, c.Data)
+}
+
+// await is exchange for an encoded call.
+func (r *Router) await(ctx context.Context, body []byte) ([]byte, error) {
 	answers := make(chan []byte, 1)
-	f := r.start(q, func(answer []byte) { answers <- answer })
+	f := r.sender.Call(body, func(answer []byte) { answers <- answer })
 	select {
 	case answer := <-answers:
 		if answer == nil {
@@ -115,6 +128,14 @@ func newCallServer(r *Router, s *service, ch *Channel) *callServer {
 
 // serve does not block. Its caller is one of the service's users.
 func (s *callServer) serve(number uint64, body []byte) {
+	switch {
+	case len(body) > 0 && body[0] == messageCall:
+		s.message(number, body[1:])
+		return
+	case len(body) > 0 && body[0] == entriesCall:
+		s.entries(number, backend.Decoder(body[1:]))
+		return
+	}
 	var q call
 	c := backend.Decoder(bytes.Clone(body))
 	engine := s.service.term.Engine

@@ -10,6 +10,10 @@
 // allowance for values, after a refusal, or before a request that must wait, unless that is the first.
 // It answers what it has executed, and the session sends the rest as a new window.
 //
+// With shards, a node also keeps a channel to the leader of every other group. It never witnesses a read
+// there, and for rule 5 it reads that group's committed log over its next channel. Channels also carry
+// the messages of package shard, and the catalog.
+//
 // # Rules
 //
 //  1. A client has one window at a time, even with noreply.

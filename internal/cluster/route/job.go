@@ -152,7 +152,7 @@ func (j *job) read() bool {
 		return false
 	}
 	j.channel.leader.config.Read(j.channel.node, &j.req, &j.res)
-	return !j.res.Status.Again()
+	return !j.res.Status.Again() && j.res.Status != store.Elsewhere
 }
 
 // park lets the job wait for its ticket.

@@ -28,8 +28,9 @@ type LeaderConfig struct {
 	Engine    Engine
 	Completed func() uint64 // see backend.Term
 	Read      Reader
-	Force     func()    // makes the open round an entry
-	NextID    func() ID // never repeats
+	Force     func()        // makes the open round an entry
+	NextID    func() ID     // never repeats
+	Commit    func() uint64 // see SenderConfig; only for foreign nodes
 
 	Now   func() time.Duration // a monotonic clock
 	Wake  func()               // asks for a call of Advance
@@ -42,11 +43,13 @@ type LeaderConfig struct {
 // resigns or is deposed. It is safe for concurrent use.
 type Leader struct {
 	config LeaderConfig
+	count  atomic.Int64 // of channels, at the last Tick
 
 	mu        sync.Mutex // guards the rest, the channels and the parked jobs; never held across a call of the Engine
 	channels  []*Channel // until their end is in an entry
 	ready     []*job     // whose wait has ended
 	cancels   []func()   // of waits, for Advance to call
+	catalog   []byte     // see Announce
 	resigning bool
 	closed    bool
 }
@@ -55,8 +58,9 @@ type Leader struct {
 type Channel struct {
 	leader  *Leader
 	id      ID
-	node    uint64 // of the Sender
-	link    Link   // nil if the Channel only stands for the end of an earlier one
+	node    uint64 // of the Sender; 0 if it is foreign, and so no witness
+	foreign bool
+	link    Link // nil if the Channel only stands for the end of an earlier one
 	lease   time.Duration
 	until   atomic.Int64 // the end of the lease
 	expired atomic.Bool  // for good; also set when it ends
@@ -96,7 +100,12 @@ func (l *Leader) Open(link Link, h Hello, lease time.Duration) *Channel {
 		}
 	}
 	l.channels = append(l.channels, ch)
-	link.Send((&Welcome{ID: ch.id, Lease: lease}).message(), nil)
+	welcome := Welcome{ID: ch.id, Lease: lease}
+	if h.Foreign {
+		ch.node, ch.foreign, welcome.Commit = 0, true, l.config.Commit()
+	}
+	link.Send(welcome.message(), nil)
+	sendCatalog(link, l.catalog)
 	return ch
 }
 
@@ -139,9 +148,14 @@ func (ch *Channel) Reply(number uint64, body []byte, round uint64) {
 	ch.answer(&job{out: backend.Codec{Data: append(appendMessage(nil, answerKind, number), body...)}, round: round}, 0)
 }
 
+// fullChannels is how many channels may each hold LeaderConfig.Limit: those of the largest group. With
+// more, from other shards, all share that total.
+const fullChannels = 9
+
 // Crowded reports whether the channel holds as much memory as it may.
 func (ch *Channel) Crowded() bool {
-	return int(ch.held.Load())+ch.link.Backlog() >= ch.leader.config.Limit
+	l := ch.leader
+	return (ch.held.Load()+int64(ch.link.Backlog()))*max(fullChannels, l.count.Load()) >= fullChannels*int64(l.config.Limit)
 }
 
 // answer sends the answer of j when its round has completed. ran is 1 if j counts as running.
@@ -228,11 +242,17 @@ func (l *Leader) Tick() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	heartbeat := appendMessage(nil, heartbeatKind, uint64(l.config.Now()))
+	l.count.Store(int64(len(l.channels)))
 	for _, ch := range l.channels {
-		if !ch.ended && ch.valid() {
-			ch.link.Urgent(heartbeat)
-		} else {
+		switch {
+		case ch.ended || !ch.valid():
 			ch.endLocked()
+		case ch.foreign:
+			c := backend.Codec{Data: slices.Clone(heartbeat)}
+			backend.Number(&c, new(l.config.Commit()))
+			ch.link.Urgent(c.Data)
+		default:
+			ch.link.Urgent(heartbeat)
 		}
 	}
 }

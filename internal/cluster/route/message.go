@@ -22,13 +22,14 @@ const (
 // The kinds of messages from a Leader. An answer or a refusal can be a note in the log too.
 const (
 	welcomeKind   kind = iota + 16 // a Welcome
-	heartbeatKind                  // nothing; the number is the Leader's clock
+	heartbeatKind                  // Welcome.Commit, if any; the number is the Leader's clock
 	answerKind                     // the results of a window or a call
 	refusalKind                    // nothing; the window has had no effect, and may be sent again
 	invalidKind                    // nothing; the first request exceeds a limit of the codec
 	goodbyeKind                    // nothing; no unanswered window has had an effect
 	markKind                       // only a note; the number is the high-water mark
 	endKind                        // only a note; the channel executes nothing more
+	catalogKind                    // a piece of a catalog; the number says how many bytes are left
 )
 
 func appendMessage(dst []byte, k kind, number uint64) []byte {
@@ -63,6 +64,8 @@ type Hello struct {
 	Node            uint64
 	Lost            []ID // channels that the Sender has yet to settle; the Leader ends them
 	Users, ClientCA bool // the node checks its clients in these ways
+
+	Foreign bool // it belongs to another group; set by the accepting side
 }
 
 // maxLost bounds Hello.Lost.
@@ -79,6 +82,7 @@ type Welcome struct {
 	ID      ID
 	Lease   time.Duration // 0 within one process, where the channel ends only with the term
 	Refusal string        // if set, there is no channel
+	Commit  uint64        // the Leader's commit index, only for a foreign node
 }
 
 func (w *Welcome) code(c *backend.Codec) {
@@ -89,14 +93,18 @@ func (w *Welcome) code(c *backend.Codec) {
 
 func (w *Welcome) message() []byte {
 	c := backend.Codec{Data: appendMessage(nil, welcomeKind, 0)}
-	w.code(&c)
+	if w.code(&c); w.Commit != 0 {
+		backend.Number(&c, &w.Commit)
+	}
 	return c.Data
 }
 
 // ParseWelcome returns the content of the first message of a channel.
 func ParseWelcome(message []byte) (w Welcome, ok bool) {
 	k, _, c := parseMessage(message)
-	w.code(&c)
+	if w.code(&c); len(c.Data) > 0 {
+		backend.Number(&c, &w.Commit)
+	}
 	return w, k == welcomeKind && !c.Bad && w.Lease >= 0
 }
 

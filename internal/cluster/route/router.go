@@ -29,8 +29,12 @@ type Config struct {
 	Commit  func() uint64 // see SenderConfig
 	Term    func() uint64
 	Entries func(from uint64) []Entry
+	Catalog func([]byte)
 	Force   func() // see LeaderConfig
 	Limit   int
+
+	// Gateway is the Router of each backend.Term. If it is nil, that is this Router.
+	Gateway backend.Router
 
 	Clock  func() time.Time
 	Logger *slog.Logger
@@ -53,11 +57,15 @@ type Router struct {
 	end     context.CancelFunc
 	running sync.WaitGroup // added to under mu, and only until life ends
 
-	mu      sync.Mutex // guards the rest
-	target  target
-	changed context.Context // ends when target is replaced, or this node begins to lead
-	change  context.CancelFunc
-	refusal string // of the last attempt to connect
+	announcing sync.Mutex // guards catalog, and orders it with changes of service
+	catalog    []byte
+
+	mu        sync.Mutex // guards the rest
+	addresses []string   // of a foreign group, in place of target
+	target    target
+	changed   context.Context // ends when target is replaced, or this node begins to lead
+	change    context.CancelFunc
+	refusal   string // of the last attempt to connect
 }
 
 // A target is the leader of a term. The zero value means that there is none.
@@ -65,12 +73,17 @@ type target struct{ node, term uint64 }
 
 // New returns a Router without a leader, whose requests do not wait for one until SetWait.
 func New(c Config) *Router {
+	r := newRouter(c)
+	r.sender = NewSender(SenderConfig{Now: r.elapsed, Wake: func() { signal(r.wakeup) }, Commit: c.Commit, Term: c.Term, Entries: c.Entries, Catalog: c.Catalog}, 0)
+	r.running.Go(r.advance)
+	r.running.Go(r.connect)
+	return r
+}
+
+func newRouter(c Config) *Router {
 	r := &Router{config: c, began: time.Now(), wakeup: make(chan struct{}, 1), redial: make(chan struct{}, 1)}
 	r.life, r.end = context.WithCancel(context.Background())
 	r.changed, r.change = context.WithCancel(r.life)
-	r.sender = NewSender(SenderConfig{Now: r.elapsed, Wake: func() { signal(r.wakeup) }, Commit: c.Commit, Term: c.Term, Entries: c.Entries}, 0)
-	r.running.Go(r.advance)
-	r.running.Go(r.connect)
 	return r
 }
 
@@ -99,6 +112,9 @@ func (r *Router) Close() {
 
 // SetWait sets how long a request waits for a leader.
 func (r *Router) SetWait(wait time.Duration) { r.sender.SetWait(wait) }
+
+// FailFast is Sender.FailFast.
+func (r *Router) FailFast() { r.sender.FailFast() }
 
 // SetLeader names the node to open a channel to, or none with 0. It does not block.
 func (r *Router) SetLeader(node, term uint64) {
@@ -156,7 +172,7 @@ func (r *Router) connect() {
 		to, current := r.watchTarget()
 		var retry <-chan time.Time
 		if to.node != 0 && r.sender.Term() < to.term {
-			r.dial(current, to.node)
+			r.open(current, to.node, func(ctx context.Context) (net.Conn, error) { return r.dialNode(ctx, to.node) })
 			retry, pause = time.After(pause), min(2*pause, r.config.Timeout/4)
 		} else {
 			pause = retryPause
@@ -178,13 +194,13 @@ func (r *Router) lostUnless(retry <-chan time.Time) <-chan struct{} {
 	return r.redial
 }
 
-// dial makes one attempt to open a channel.
-func (r *Router) dial(ctx context.Context, node uint64) {
+// open makes one attempt to open a channel. node is an ID or an address, for the server log.
+func (r *Router) open(ctx context.Context, node any, dial func(context.Context) (net.Conn, error)) bool {
 	ctx, cancel := context.WithTimeout(ctx, max(2*r.config.Timeout, openTimeout))
 	defer cancel()
-	conn, err := r.dialNode(ctx, node)
+	conn, err := dial(ctx)
 	if err != nil {
-		return // the transport reports unreachable nodes
+		return false // the transport reports unreachable nodes
 	}
 	l, hello := newLink(conn), r.sender.Hello()
 	hello.Node, hello.Users, hello.ClientCA = r.config.Node, r.config.Users, r.config.ClientCA
@@ -200,7 +216,7 @@ func (r *Router) dial(ctx context.Context, node uint64) {
 	}
 	if !stop() || !ok || w.Refusal != "" {
 		hangUp()
-		return
+		return false
 	}
 	line := r.sender.Open(l, w)
 	serve := func() {
@@ -212,6 +228,7 @@ func (r *Router) dial(ctx context.Context, node uint64) {
 	if !r.spawn(serve) {
 		hangUp()
 	}
+	return true
 }
 
 func (r *Router) dialNode(ctx context.Context, node uint64) (net.Conn, error) {
@@ -219,13 +236,13 @@ func (r *Router) dialNode(ctx context.Context, node uint64) (net.Conn, error) {
 		return r.config.Dial(ctx, node)
 	}
 	here, there := net.Pipe()
-	if !r.spawn(func() { r.accept(there, 0) }) {
+	if !r.spawn(func() { r.accept(there, 0, false) }) {
 		return nil, net.ErrClosed
 	}
 	return here, nil
 }
 
-func (r *Router) noteRefusal(node uint64, text string) {
+func (r *Router) noteRefusal(node any, text string) {
 	r.mu.Lock()
 	news := r.refusal != ": "+text
 	r.refusal = ": " + text
@@ -247,11 +264,21 @@ func (r *Router) maxMessage() int { return 8*store.MaxTransaction + 4*r.config.M
 // Send implements backend.Router.
 func (r *Router) Send(w *backend.Window, t *backend.Ticket) { r.sender.Send(w, t, false) }
 
+// Route is Sender.Send.
+func (r *Router) Route(w *backend.Window, t *backend.Ticket, waiter bool) {
+	r.sender.Send(w, t, waiter)
+}
+
 // baseAllowance is what the result of a request may have without memory from its front end, in bytes.
 const baseAllowance = 8 << 10
 
 // Execute implements backend.Backend.
 func (r *Router) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
+	return Execute(r.sender.Send, req, res, t)
+}
+
+// Execute is backend.Backend.Execute by means of a function such as Sender.Send.
+func Execute(send func(*backend.Window, *backend.Ticket, bool), req *store.Request, res *store.Result, t *backend.Ticket) bool {
 	if t.Need > 0 && res.Room != nil && res.Room(t.Need) == nil {
 		res.Outcome, res.Position = store.Outcome{Status: store.NoRoom}, 0
 		return true
@@ -262,7 +289,7 @@ func (r *Router) Execute(req *store.Request, res *store.Result, t *backend.Ticke
 	if req.Lock != nil {
 		req.Lock.Waits = waits
 	}
-	r.sender.Send(w, t, waits)
+	send(w, t, waits)
 	return false
 }
 
@@ -284,6 +311,9 @@ func (r *Router) WhenStable(_ uint64, wake func()) { wake() }
 
 // Now implements backend.Backend.
 func (r *Router) Now() int64 { return backend.Origin }
+
+// Sharded implements backend.Router.
+func (r *Router) Sharded() bool { return false }
 
 // Connected implements backend.Router.
 func (r *Router) Connected() bool { return r.sender.Term() != 0 }

@@ -76,7 +76,7 @@ func run(t *testing.T, adjust func(*Config), test func(*rig)) {
 			adjust(&c)
 		}
 		r.leader, r.follower = New(c), New(follower)
-		r.leader.Lead(1, r.engine, r.read)
+		r.leader.Lead(1, r.engine, r.read, nil)
 		r.follower.SetWait(5 * timeout)
 		r.follower.SetLeader(1, 1)
 		synctest.Wait()
@@ -205,7 +205,7 @@ func TestWaiterOutlastsATransfer(t *testing.T) {
 		late := r.start(backend.Coordinate(ask))
 		time.Sleep(6 * time.Second)
 		r.leader.Resign()
-		r.leader.Lead(2, r.engine, r.read)
+		r.leader.Lead(2, r.engine, r.read, nil)
 		r.follower.SetLeader(1, 2)
 		if a := late().Request.Lock.Answer; a.Status != lock.Busy || time.Since(began).Round(time.Second) != 8*time.Second {
 			r.t.Errorf("a wait of 8 s ended after %v with %+v", time.Since(began), a)

@@ -15,7 +15,8 @@ type SenderConfig struct {
 	Now  func() time.Duration // a monotonic clock
 	Wake func()               // asks for a call of Advance
 
-	// Commit returns the last entry that this node knows to be committed.
+	// Commit returns the last entry that this node knows to be committed. It is nil on a node of another
+	// group, which learns that from the Leader.
 	Commit func() uint64
 
 	// Term returns this node's term in Raft. It rises before the node votes in a later one. A window that
@@ -24,6 +25,9 @@ type SenderConfig struct {
 
 	// Entries returns some committed entries from an index on, or from the first that the log still has.
 	Entries func(from uint64) []Entry
+
+	// Catalog receives what Leader.Announce sends, and may keep it. It may call the Sender.
+	Catalog func([]byte)
 
 	Without Flaw
 }
@@ -38,6 +42,10 @@ type Sender struct {
 	lines   []*Line   // open or unsettled
 	queue   []*Flight // waiting for a channel, or after a refusal
 	ended   []*Flight // for unlock to report
+
+	failFast bool
+	vacant   time.Duration // when current became nil
+	closed   bool
 }
 
 // A Line is a Sender's end of one channel.
@@ -56,6 +64,7 @@ type Line struct {
 	// it is repeated at each heartbeat until the window is answered.
 	cancelled []uint64
 
+	catalog  []byte      // the pieces so far; only Receive uses it
 	settling *settlement // set when the channel is lost
 }
 
@@ -93,6 +102,21 @@ func (s *Sender) SetWait(wait time.Duration) {
 	s.config.Wake()
 }
 
+// FailFast makes the wait for a leader count from the loss of the last one, for all windows together.
+func (s *Sender) FailFast() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failFast = true
+}
+
+// commit returns the last entry that is known to be committed, given what the Leader has reported.
+func (s *Sender) commit(reported uint64) uint64 {
+	if s.config.Commit == nil {
+		return reported
+	}
+	return s.config.Commit()
+}
+
 // Term returns that of the channel for new windows, or 0 if there is none.
 func (s *Sender) Term() uint64 {
 	s.mu.Lock()
@@ -120,7 +144,7 @@ func (s *Sender) Open(link Link, w Welcome) *Line {
 	s.mu.Lock()
 	defer s.unlock()
 	now := s.config.Now()
-	s.current = &Line{sender: s, id: w.ID, link: link, lease: w.Lease, heard: now, echoed: now, commit: s.config.Commit(), pending: map[uint64]*Flight{}}
+	s.current = &Line{sender: s, id: w.ID, link: link, lease: w.Lease, heard: now, echoed: now, commit: s.commit(w.Commit), pending: map[uint64]*Flight{}}
 	s.lines = append(s.lines, s.current)
 	s.flushLocked(now)
 	return s.current
@@ -150,6 +174,8 @@ func (s *Sender) submit(f *Flight) {
 	f.submitted = s.config.Now()
 	if s.current != nil {
 		s.current.sendLocked(f, f.submitted)
+	} else if s.closed {
+		s.endLocked(f, nil, backend.NoLeader)
 	} else {
 		s.strandLocked(f, f.submitted)
 	}
@@ -217,8 +243,9 @@ func (s *Sender) flushLocked(now time.Duration) {
 		}
 		left := f.abandoned && f.delayed && (f.head.effects || f.window == nil || !f.window.Patient)
 		discarded := f.ticket != nil && f.ticket.Discarded() // no budget counts its memory any more
+		late := now-f.stranded >= s.wait || s.failFast && now-s.vacant >= s.wait
 		switch {
-		case discarded, left && s.config.Without != AfterLeaving, s.current == nil && now-f.stranded >= s.wait:
+		case discarded, left && s.config.Without != AfterLeaving, s.current == nil && late:
 			s.endLocked(f, nil, backend.NoLeader)
 		case s.current != nil:
 			s.current.sendLocked(f, now)
@@ -259,6 +286,10 @@ func (f *Flight) report(answer []byte, owned bool, failure store.Status) {
 func (l *Line) Receive(message []byte) {
 	s := l.sender
 	k, number, rest := parseMessage(message)
+	if k == catalogKind {
+		l.receiveCatalog(rest.Data, number)
+		return
+	}
 	s.mu.Lock()
 	if f := l.pending[number]; k == answerKind && f != nil && l.settling == nil {
 		delete(l.pending, number)
@@ -274,7 +305,9 @@ func (l *Line) Receive(message []byte) {
 	switch l.heard = s.config.Now(); {
 	case message == nil:
 	case k == heartbeatKind:
-		l.echoed, l.commit = l.heard, s.config.Commit()
+		var reported uint64
+		backend.Number(&rest, &reported)
+		l.echoed, l.commit = l.heard, s.commit(reported)
 		l.link.Urgent(appendMessage(nil, echoKind, number))
 		cancelled := l.cancelled
 		l.cancelled = nil
@@ -319,7 +352,7 @@ func (l *Line) Lose() {
 func (l *Line) loseLocked(harmless bool) {
 	s, now := l.sender, l.sender.config.Now()
 	if l.link.Close(nil); s.current == l {
-		s.current = nil
+		s.current, s.vacant = nil, now
 	}
 	l.settling = &settlement{lost: now, next: l.commit}
 	for _, f := range l.flights() {
@@ -368,6 +401,6 @@ func (s *Sender) Close() {
 		}
 		clear(l.pending)
 	}
-	s.lines, s.wait = nil, 0
+	s.lines, s.wait, s.closed = nil, 0, true
 	s.flushLocked(s.config.Now())
 }

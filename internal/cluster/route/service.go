@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"sync/atomic"
@@ -34,28 +35,36 @@ type service struct {
 	*Leader
 	*leadership
 	term   *backend.Term
+	shard  Shard
 	users  *backend.Callers // the goroutines of channels, while they use the engine
 	wakeup chan struct{}    // holds one token
 	closed chan struct{}
 }
 
 // Lead begins to serve this node's clients and the other nodes from an engine that has been started.
-// The calls of Lead, Resign and Abort do not overlap.
-func (r *Router) Lead(term uint64, engine backend.Backend, read Reader) {
-	s := &service{wakeup: make(chan struct{}, 1), closed: make(chan struct{}), users: backend.NewCallers(nil)}
+// shard may be nil. The calls of Lead, Resign and Abort do not overlap.
+func (r *Router) Lead(term uint64, engine backend.Backend, read Reader, shard Shard) {
+	s := &service{shard: shard, wakeup: make(chan struct{}, 1), closed: make(chan struct{}), users: backend.NewCallers(nil)}
 	if old := r.service.Load(); old != nil && old.leadership.term == term {
 		s.leadership = old.leadership
 	} else {
 		s.leadership = &leadership{term: term, stable: engine.Stable}
 		s.deposed, s.depose = context.WithCancel(context.Background())
 	}
-	s.term = &backend.Term{Router: r, Callers: backend.NewCallers(s.deposed.Done()), Engine: engine, Completed: s.completed}
+	s.term = &backend.Term{Router: cmp.Or[backend.Router](r.config.Gateway, r), Callers: backend.NewCallers(s.deposed.Done()), Engine: engine, Completed: s.completed}
+	var executor Engine = engine
+	if shard != nil {
+		executor = shardEngine{engine, shard}
+	}
 	s.Leader = NewLeader(LeaderConfig{
-		Engine: engine, Read: read, Completed: s.completed, Force: r.config.Force, NextID: func() ID { return ID{term, r.channels.Add(1)} },
-		Now: r.elapsed, Wake: func() { signal(s.wakeup) }, Limit: r.config.Limit,
+		Engine: executor, Read: read, Completed: s.completed, Force: r.config.Force, NextID: func() ID { return ID{term, r.channels.Add(1)} },
+		Now: r.elapsed, Wake: func() { signal(s.wakeup) }, Limit: r.config.Limit, Commit: r.config.Commit,
 	})
 	go s.run(r.config.Timeout / 10)
+	r.announcing.Lock()
+	s.Announce(r.catalog)
 	r.service.Store(s)
+	r.announcing.Unlock()
 	r.term.Store(s.term)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -121,12 +130,12 @@ const (
 
 // Accept takes over a connection from another node's Dial.
 func (r *Router) Accept(conn net.Conn) {
-	if !r.spawn(func() { r.accept(conn, r.config.Timeout) }) {
+	if !r.spawn(func() { r.accept(conn, r.config.Timeout, false) }) {
 		handover.Raw(conn).Close()
 	}
 }
 
-func (r *Router) accept(conn net.Conn, lease time.Duration) {
+func (r *Router) accept(conn net.Conn, lease time.Duration, foreign bool) {
 	hangUp := func() { handover.Raw(conn).Close() }
 	defer hangUp()
 	l := newLink(conn)
@@ -134,7 +143,7 @@ func (r *Router) accept(conn net.Conn, lease time.Duration) {
 	stop := context.AfterFunc(r.life, hangUp)
 	_, message, _ := l.readFrame()
 	k, _, c := parseMessage(message)
-	var hello Hello
+	hello := Hello{Foreign: foreign}
 	if hello.code(&c); !stop() || k != helloKind || c.Bad {
 		return
 	}
@@ -142,7 +151,11 @@ func (r *Router) accept(conn net.Conn, lease time.Duration) {
 		conn.Write(appendFrame(nil, wholeFrame, (&Welcome{Refusal: refusal}).message(), nil))
 		return
 	}
-	s := r.awaitService()
+	wait := acceptWait
+	if foreign {
+		wait = foreignWait
+	}
+	s := r.awaitService(wait)
 	if conn.SetDeadline(time.Time{}); s == nil {
 		return
 	}
@@ -175,9 +188,9 @@ func (r *Router) check(h Hello) string {
 	return ""
 }
 
-// awaitService returns the service of this node, if it has one within acceptWait.
-func (r *Router) awaitService() *service {
-	for timeout := time.After(acceptWait); r.life.Err() == nil; {
+// awaitService returns the service of this node, if it has one within wait.
+func (r *Router) awaitService(wait time.Duration) *service {
+	for timeout := time.After(wait); r.life.Err() == nil; {
 		_, current := r.watchTarget()
 		if r.Term() != nil {
 			return r.service.Load()

@@ -54,6 +54,17 @@ func Found(o Options, plan founding.Plan, node uint64) (*Storage, error) {
 	}
 	me, _ := members.Find(node)
 	id := group.Identity{Cluster: plan.Cluster(), Node: me.ID, Address: me.Address, MaxItemSize: plan.MaxItemSize}
+	return found(o, id, members)
+}
+
+// FoundShard makes an empty directory that of the only voter of a new shard.
+func FoundShard(o Options, id group.Identity) (*Storage, error) {
+	members := group.Alone(group.Member{ID: id.Node, Address: id.Address, Memory: o.Memory, MaxVersion: group.MaxVersion})
+	members.Version = group.ShardsVersion
+	return found(o, id, members)
+}
+
+func found(o Options, id group.Identity, members group.Membership) (*Storage, error) {
 	c := group.Checkpoint{Cursor: group.Cursor{Index: 1, Term: 1, NextID: 1}, Membership: members}
 	return create(o, meta{id, group.HardState{Term: 1, Commit: 1}, 1, pointOf(&c), c})
 }

@@ -46,7 +46,7 @@ func Recover(o Options, address string) (Recovered, error) {
 func (s *Storage) recover(address string, maxItemSize int64) (r Recovered, err error) {
 	r.Before = s.identity
 	r.Identity = group.Identity{
-		Cluster: newClusterID(), Node: r.Before.Node,
+		Cluster: newClusterID(), Node: r.Before.Node, Shard: r.Before.Shard, Database: r.Before.Database,
 		Address: cmp.Or(address, r.Before.Address), MaxItemSize: cmp.Or(maxItemSize, r.Before.MaxItemSize),
 	}
 	if err := checkIdentity(r.Identity); err != nil {

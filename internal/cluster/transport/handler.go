@@ -98,5 +98,8 @@ type Options struct {
 	// Channel takes over a connection from DialChannel. If it is nil, those are refused.
 	Channel func(net.Conn)
 
+	// ShardChannel does the same for DialShard.
+	ShardChannel func(net.Conn)
+
 	oneConnection bool // for tests: peers are told to send everything on one connection, as by version 0.2.0
 }

@@ -27,6 +27,7 @@ const (
 	kindSnapshot kind = "snapshot"
 	kindRelay    kind = "relay"
 	kindChannel  kind = "channel" // of package route
+	kindShard    kind = "shard"   // a channel from a node of another shard; its hello names the accepting group
 	kindCall     kind = "call"
 	kindProbe    kind = "probe" // only asks who answers
 	kindMove     kind = "move"  // only asks whether a node that has moved would be accepted
@@ -158,7 +159,9 @@ func (t *Transport) check(h *hello) *Refusal {
 		return refuse(WrongNode, "a node with an empty directory answers at %s", own.Address)
 	case h.Cluster != own.Cluster && (h.Kind != kindCall || h.Cluster != 0):
 		return refuse(WrongCluster, "the node at %s belongs to cluster %016x, not to cluster %016x", own.Address, own.Cluster, h.Cluster)
-	case h.Kind == kindCall:
+	case h.Kind == kindShard && h.MaxItemSize != own.MaxItemSize:
+		return refuse(WrongLimit, "the maximum item size is %d bytes on shard %d, but %d bytes on shard %d", own.MaxItemSize, own.Shard, h.MaxItemSize, h.Shard)
+	case h.Kind == kindCall, h.Kind == kindShard && t.ShardChannel != nil:
 		return nil
 	case !slices.Contains([]kind{kindRaft, kindEntries, kindSnapshot, kindRelay, kindMove}, h.Kind) && (h.Kind != kindChannel || t.Channel == nil):
 		return refuse(WrongVersion, "node %d does not support connections of kind %.20q", own.Node, h.Kind)

@@ -48,6 +48,9 @@ func (t *Transport) accept(raw net.Conn) {
 	case h.Kind == kindChannel && stop():
 		t.Channel(c.release())
 		return
+	case h.Kind == kindShard && stop():
+		t.ShardChannel(c.release())
+		return
 	case h.Kind == kindRelay && stop():
 		t.Handler.Relay(c.release())
 		return

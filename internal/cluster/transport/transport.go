@@ -138,6 +138,16 @@ func (t *Transport) DialChannel(ctx context.Context, id uint64) (net.Conn, error
 	return t.dialForCaller(ctx, kindChannel, id)
 }
 
+// DialShard opens a connection from the node own to the Options.ShardChannel of a member of another group.
+func DialShard(ctx context.Context, key *Key, own group.Identity, addr string, cluster uint64) (net.Conn, error) {
+	own.Cluster = cluster
+	c, _, err := dial(ctx, key, addr, &hello{Identity: own, Protocol: protocol, MaxVersion: group.MaxVersion, Kind: kindShard})
+	if err != nil {
+		return nil, err
+	}
+	return c.release(), nil
+}
+
 func (t *Transport) dialForCaller(ctx context.Context, k kind, id uint64) (net.Conn, error) {
 	c, err := t.dialPeer(ctx, k, id)
 	if err != nil {

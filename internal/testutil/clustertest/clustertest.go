@@ -54,6 +54,7 @@ type Member struct {
 	Peer      string
 	Join      []string
 	Bootstrap int
+	Shard     int
 	Advertise string
 	Waiting   func(reason string) // see cluster.Config
 
@@ -158,7 +159,7 @@ func (m *Member) TryStart(key *transport.Key) error {
 	}
 	node, err := cluster.Start(m.cluster.t.Context(), cluster.Config{
 		Dir: m.Config.Dir, Listener: peer.(*net.TCPListener), Join: m.Join, Bootstrap: m.Bootstrap, Advertise: m.Advertise, Key: key, Engine: settings.Engine, Server: settings.Server,
-		ElectionTimeout: m.cluster.ElectionTimeout, DrainTimeout: 5 * time.Second, Waiting: m.Waiting,
+		ElectionTimeout: m.cluster.ElectionTimeout, DrainTimeout: 5 * time.Second, Waiting: m.Waiting, Shard: new(m.Shard),
 	})
 	if err != nil {
 		return err
@@ -180,8 +181,10 @@ func (m *Member) Stop() {
 	m.Node = nil
 }
 
-// Admin administers the cluster through the Member.
-func (m *Member) Admin() cluster.Admin { return cluster.Admin{Addr: m.Peer, Key: m.cluster.Key} }
+// Admin administers the cluster through the Member. Changes concern the Member's shard.
+func (m *Member) Admin() cluster.Admin {
+	return cluster.Admin{Addr: m.Peer, Key: m.cluster.Key, Shard: new(m.Shard)}
+}
 
 // MemcacheAddrs returns the memcache addresses of all Members, separated by commas.
 func (c *Cluster) MemcacheAddrs() string {
@@ -195,20 +198,20 @@ func (c *Cluster) MemcacheAddrs() string {
 // Leader waits for a Member that leads and is ready.
 func (c *Cluster) Leader() *Member {
 	c.t.Helper()
-	return c.await(cluster.Leader)
+	return c.await(0, cluster.Leader)
 }
 
 // Follower waits for a voter that follows and is ready.
 func (c *Cluster) Follower() *Member {
 	c.t.Helper()
-	return c.await(cluster.Follower)
+	return c.await(0, cluster.Follower)
 }
 
-func (c *Cluster) await(role string) (found *Member) {
+func (c *Cluster) await(shard int, role string) (found *Member) {
 	c.t.Helper()
 	testutil.Eventually(c.t, "a ready "+role, func() bool {
 		for _, m := range c.Members {
-			if m.Node == nil {
+			if m.Node == nil || m.Shard != shard {
 				continue
 			}
 			if s := m.Status(); s.Role == role && s.Ready {
@@ -221,7 +224,7 @@ func (c *Cluster) await(role string) (found *Member) {
 	return found
 }
 
-// AwaitVoters waits until the cluster has so many voters, and all its members are ready.
+// AwaitVoters waits until the cluster has so many voters in all its shards together, and all its members are ready.
 func (c *Cluster) AwaitVoters(want int) (status cluster.Status) {
 	c.t.Helper()
 	testutil.Retry(c.t, func() (err error) {

@@ -1,0 +1,128 @@
+package route
+
+import (
+	"context"
+	"math"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/handover"
+)
+
+// NewForeign returns the Router to a Raft group of which this node is no member. It looks for the
+// leader at the addresses from SetAddresses, and reads the group's log through that leader. dial opens a
+// connection to AcceptForeign. Of c, it ignores Dial, Commit, Term, Entries and Force.
+func NewForeign(c Config, dial func(ctx context.Context, address string) (net.Conn, error)) *Router {
+	r := newRouter(c)
+	r.sender = NewSender(SenderConfig{
+		Now: r.elapsed, Wake: func() { signal(r.wakeup) }, Term: func() uint64 { return 0 }, Entries: r.fetchEntries, Catalog: c.Catalog,
+	}, 0)
+	r.FailFast()
+	r.running.Go(r.advance)
+	r.running.Go(func() {
+		for r.life.Err() == nil {
+			if !r.Connected() {
+				r.search(dial)
+				continue
+			}
+			select {
+			case <-r.redial:
+			case <-r.life.Done():
+			}
+		}
+	})
+	return r
+}
+
+// SetAddresses names the members of a foreign group. It does not block.
+func (r *Router) SetAddresses(addresses []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !slices.Equal(addresses, r.addresses) {
+		r.addresses = addresses
+		r.announceLocked()
+	}
+}
+
+// search asks all members for a channel, until one grants it or the addresses change. Each is asked
+// at its own pace, so that a silent one delays no other.
+func (r *Router) search(dial func(context.Context, string) (net.Conn, error)) {
+	r.mu.Lock()
+	addresses := r.addresses
+	ctx, found := context.WithCancel(r.changed)
+	r.mu.Unlock()
+	defer found()
+	var attempts sync.WaitGroup
+	for _, address := range addresses {
+		attempts.Go(func() {
+			for pause := retryPause; ctx.Err() == nil; pause = min(2*pause, r.config.Timeout/4) {
+				if r.open(ctx, address, func(ctx context.Context) (net.Conn, error) { return dial(ctx, address) }) {
+					found()
+				}
+				select {
+				case <-time.After(pause):
+				case <-ctx.Done():
+				}
+			}
+		})
+	}
+	<-ctx.Done()
+	attempts.Wait()
+}
+
+// foreignWait replaces acceptWait for a node of another group, which asks all members during an election.
+const foreignWait = time.Second
+
+// AcceptForeign takes over a connection from a Router of NewForeign.
+func (r *Router) AcceptForeign(conn net.Conn) {
+	if !r.spawn(func() { r.accept(conn, r.config.Timeout, true) }) {
+		handover.Raw(conn).Close()
+	}
+}
+
+// fetchEntries implements SenderConfig.Entries over the current channel.
+func (r *Router) fetchEntries(from uint64) (entries []Entry) {
+	if !r.Connected() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(r.life, r.config.Timeout)
+	defer cancel()
+	question := backend.Codec{Data: []byte{entriesCall}}
+	backend.Number(&question, &from)
+	answer, _ := r.await(ctx, question.Data) // after an error it is asked again
+	c := backend.Decoder(answer)
+	if codeEntries(&c, &entries); c.Bad {
+		return nil
+	}
+	return entries
+}
+
+// entries answers fetchEntries. They are committed, and so need no round.
+func (s *callServer) entries(number uint64, question backend.Codec) {
+	var from uint64
+	backend.Number(&question, &from)
+	s.router.spawn(func() {
+		if !s.awaitRoom() {
+			return
+		}
+		entries, size := s.router.config.Entries(from), 0
+		if i := slices.IndexFunc(entries, func(e Entry) bool { size += len(e.Notes); return size > 4*maxNotes }); i >= 0 {
+			entries = entries[:i+1]
+		}
+		var c backend.Codec
+		codeEntries(&c, &entries)
+		s.channel.Reply(number, c.Data, 0)
+	})
+}
+
+func codeEntries(c *backend.Codec, entries *[]Entry) {
+	backend.List(c, entries, math.MaxInt, func(e *Entry) {
+		backend.Number(c, &e.Index)
+		backend.Number(c, &e.Term)
+		c.Bytes(&e.Notes)
+		c.Flags(&e.Opaque)
+	})
+}

@@ -1,0 +1,75 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"weensydb/internal/cluster/shard"
+)
+
+// ownEntry describes the node's group for the catalog.
+func (n *Node) ownEntry() shard.Shard {
+	members := n.view.members()
+	s := shard.Shard{ID: n.identity.Shard, Group: n.identity.Cluster, Voters: len(members.Voters)}
+	for _, m := range members.Members {
+		s.Addresses = append(s.Addresses, m.Address)
+	}
+	return s
+}
+
+// keepListed keeps the catalog's entry for the node's group current, and stops the node when that
+// group is no longer a shard.
+func (n *Node) keepListed() {
+	for warned := false; n.life.Err() == nil; {
+		changed := n.gateway.Changed()
+		var retry <-chan time.Time
+		if c := n.gateway.Catalog(); c != nil {
+			err := n.checkListed(c)
+			if errors.Is(err, shard.ErrUnlisted) {
+				n.step(func() {
+					n.replica.Stop(fmt.Errorf("%w: shard %d: %w", ErrRemoved, n.identity.Shard, shard.ErrUnlisted))
+				})
+				return
+			}
+			if err != nil && !warned && n.life.Err() == nil {
+				n.logger.Warn("cannot update the shard's entry in the catalog; retrying", "error", err)
+			}
+			warned, retry = err != nil, time.After(n.config.ElectionTimeout)
+		}
+		select {
+		case <-changed:
+		case <-n.relist:
+		case <-retry:
+		case <-n.life.Done():
+		}
+	}
+}
+
+// checkListed compares the newest catalog with the node's group, and tells the coordinator if they differ.
+func (n *Node) checkListed(c *shard.Catalog) error {
+	ctx, cancel := context.WithTimeout(n.life, 2*n.leaderWait())
+	defer cancel()
+	own, leads := n.ownEntry(), n.table.leader.Load() != nil
+	update := shard.Command{Kind: shard.Update, Shard: own}
+	if listed := c.Find(own.ID); listed != nil && listed.Group == own.Group {
+		if !leads || listed.Voters == own.Voters && slices.Equal(listed.Addresses, own.Addresses) {
+			return nil
+		}
+	} else if stored := n.table.storedCatalog(); stored != nil && stored.Find(own.ID) != nil {
+		switch before := stored.Find(own.ID).Group; {
+		case before == own.Group && c.Version > stored.Version:
+			return shard.ErrUnlisted
+		case before == own.Group, !leads:
+			return nil
+		default:
+			update.Replaces = before
+		}
+	} else if own.Voters == 0 { // it has not received its first snapshot
+		return nil
+	}
+	_, err := n.command(ctx, update)
+	return err
+}

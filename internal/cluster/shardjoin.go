@@ -1,0 +1,101 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"weensydb/internal/cluster/founding"
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/shard"
+	"weensydb/internal/cluster/storage"
+	"weensydb/internal/cluster/transport"
+)
+
+// wantedShard returns the shard that a node with an empty directory enters.
+func (c *Config) wantedShard() int {
+	if c.Shard == nil {
+		return 0
+	}
+	return *c.Shard
+}
+
+// checkShard refuses the directory of another shard.
+func (c *Config) checkShard(id group.Identity) error {
+	if c.Shard == nil || *c.Shard == id.Shard {
+		return nil
+	}
+	return &transport.Refusal{Cause: transport.WrongCluster, Text: fmt.Sprintf(
+		"%s belongs to shard %d, not to shard %d: correct --shard, or use an empty directory; a copy of another node's directory cannot be used",
+		c.Dir, id.Shard, *c.Shard)}
+}
+
+// ofFirstShard returns the answers that concern a new node of shard 0. If no member of that shard is
+// among them, a member of another stands for one, so that no second cluster is founded.
+func ofFirstShard(replies []reply) (answers []founding.Answer) {
+	direct := slices.ContainsFunc(replies, func(r reply) bool { return r.shard == 0 && r.Cluster != 0 })
+	for _, r := range replies {
+		switch {
+		case r.shard == 0:
+			answers = append(answers, r.Answer)
+		case direct || r.Cluster == 0:
+		case r.catalog == nil || len(r.catalog.Shards[0].Addresses) == 0:
+			answers = append(answers, founding.Answer{Address: r.Address, Failure: "it does not know the nodes of shard 0 yet"})
+		default:
+			answers = append(answers, anyMember(&r.catalog.Shards[0]))
+		}
+	}
+	return answers
+}
+
+func anyMember(s *shard.Shard) founding.Answer {
+	return founding.Answer{Address: s.Addresses[rand.IntN(len(s.Addresses))], Cluster: s.Group}
+}
+
+// enterShard is the round of a node for a shard other than 0. It proposes the group ID that its directory
+// holds. The coordinator lists the first proposal without voters, until that directory has founded the group.
+func (n *newcomer) enterShard(ctx context.Context, replies []reply) (s *storage.Storage, reason string, err error) {
+	self, id := n.machine.Self, n.wantedShard()
+	members := slices.DeleteFunc(slices.Clone(replies), func(r reply) bool { return r.Cluster == 0 })
+	if len(members) == 0 {
+		reason = fmt.Sprintf("waiting for a member of a cluster to admit it to shard %d", id)
+		if i := slices.IndexFunc(replies, func(r reply) bool { return r.Failure != "" }); i >= 0 {
+			reason += ": " + replies[i].Address + ": " + replies[i].Failure
+		}
+		return nil, reason, nil
+	}
+	via := members[rand.IntN(len(members))]
+	proposal := shard.Shard{ID: id, Group: self.Disk + 2*uint64(id), Addresses: []string{self.Address}} // Disk is odd, so this is not 0
+	ctx, cancel := context.WithTimeout(ctx, joinTimeouts*max(n.ElectionTimeout, DefaultElectionTimeout))
+	defer cancel()
+	a, err := exchange(ctx, n.Key, via.Address, via.Cluster, &call{
+		Command: &shard.Command{Kind: shard.Add, Shard: proposal}, Wait: n.ElectionTimeout,
+		MaxItemSize: n.Engine.MaxItemSize, Users: n.Server.Guard.HasUsers(), ClientCA: n.Server.Guard.HasClientCA(),
+	})
+	c, confirmed := a.catalog(), err == nil || errors.Is(err, shard.ErrExists)
+	if !confirmed && a.Error != "" && !a.Retry {
+		return nil, "", fmt.Errorf("cannot join shard %d at %s: %w", id, via.Address, &transport.Refusal{Text: a.Error})
+	}
+	if !confirmed { // an existing shard can be repaired without the coordinator
+		c = via.catalog
+	}
+	if c == nil || c.Find(id) == nil || len(c.Find(id).Addresses) == 0 {
+		return nil, fmt.Sprintf("waiting for admission to shard %d: %v", id, err), nil
+	}
+	switch listed := c.Find(id); {
+	case listed.Voters > 0:
+		return n.join(ctx, anyMember(listed), c.Database)
+	case !confirmed || listed.Group != proposal.Group || listed.Addresses[0] != self.Address:
+		return nil, fmt.Sprintf("waiting for the node at %s to found shard %d; if it has lost its directory or its address, run 'weensydb cluster shard remove %[2]d'",
+			listed.Addresses[0], id), nil
+	}
+	s, err = storage.FoundShard(n.options, group.Identity{
+		Cluster: proposal.Group, Node: 1, Address: self.Address, MaxItemSize: n.Engine.MaxItemSize, Shard: id, Database: c.Database,
+	})
+	if err == nil {
+		n.Engine.Logger.Info("founded a shard", "shard", id)
+	}
+	return s, "", err
+}

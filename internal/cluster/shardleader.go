@@ -1,0 +1,85 @@
+package cluster
+
+import (
+	"context"
+	"math/rand/v2"
+	"strconv"
+	"time"
+
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/shard"
+)
+
+// A shardLeader is a shard.Leader with its goroutine. It implements route.Shard.
+type shardLeader struct {
+	*shard.Leader
+	rounds  *replica.Rounds
+	end     context.CancelFunc
+	stopped chan struct{}
+}
+
+// startShardLeader is called when the engine has started, and before it admits requests.
+func (w *tableWorker) startShardLeader() *shardLeader {
+	n, wakeup := w.node, make(chan struct{}, 1)
+	life, end := context.WithCancel(context.Background())
+	l := &shardLeader{rounds: n.replica.Rounds(), end: end, stopped: make(chan struct{})}
+	now := func() time.Duration { return time.Since(n.began) }
+	l.Leader = shard.NewLeader(shard.Config{
+		Shard: n.identity.Shard, Group: n.identity.Cluster, Name: strconv.FormatUint(rand.Uint64(), 36),
+		Table: w.engine.Table(), Engine: w.engine,
+		Confirm: func(done func()) { l.rounds.WhenStable(l.rounds.Barrier(0), done) },
+		Send:    n.gateway.Message, Announce: n.gateway.Announce, Capture: w.capture,
+		Now: now, Wake: func() { signal(wakeup) }, Wait: n.leaderWait(), Logger: n.logger,
+	})
+	go func() {
+		defer close(l.stopped)
+		defer l.Stop()
+		for timer := time.NewTimer(0); ; timer.Reset(l.Advance() - now()) {
+			select {
+			case <-wakeup:
+			case <-timer.C:
+			case <-life.Done():
+				return
+			}
+		}
+	}()
+	return l
+}
+
+// stop returns when the Leader has ended its requests and commands.
+func (l *shardLeader) stop() {
+	l.end()
+	<-l.stopped
+}
+
+func (l *shardLeader) Handle(message []byte) (reply []byte, round uint64) {
+	reply = l.Leader.Handle(message)
+	return reply, l.rounds.Barrier(0)
+}
+
+func (*shardLeader) Slow(message []byte) bool { return shard.Slow(message) }
+
+// offerCatalog passes the catalog of a follower's Table to a gateway that gets none from a leader.
+func (w *tableWorker) offerCatalog() {
+	if g := w.node.gateway; g.Catalog() == nil || !w.node.router.Connected() {
+		g.Offer(shard.Stored(w.engine.Table()))
+	}
+}
+
+// storedCatalog returns the catalog that the node's shard has installed, or nil.
+func (w *tableWorker) storedCatalog() *shard.Catalog {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	if w.engine == nil {
+		return nil
+	}
+	return shard.Stored(w.engine.Table())
+}
+
+// database returns the identity of the database, which all its shards share.
+func (n *Node) database() uint64 {
+	if c := n.gateway.Catalog(); c != nil {
+		return c.Database
+	}
+	return n.identity.Cluster
+}

@@ -16,6 +16,7 @@ import (
 type transferCommand struct {
 	ID *uint64 `arg:"" name:"ID" optional:"" help:"The voter that should lead. Default: the leader chooses one."`
 	Remote
+	OneShard
 }
 
 // Help returns the detailed help text.
@@ -24,6 +25,9 @@ func (*transferCommand) Help() string {
 }
 
 func (c *transferCommand) Run(s *session.Session) error {
+	if err := c.check(); err != nil {
+		return err
+	}
 	var to uint64
 	if c.ID != nil {
 		if to = *c.ID; to == 0 {
@@ -31,8 +35,9 @@ func (c *transferCommand) Run(s *session.Session) error {
 		}
 	}
 	return c.call(func(ctx context.Context, admin cluster.Admin) error {
+		admin.Shard = c.Shard
 		leader, err := admin.Transfer(ctx, to)
-		return s.Say(fmt.Sprintf("node %d is the leader", leader), err)
+		return s.Say(fmt.Sprintf("node %d is the leader%s", leader, ofShard(c.Shard)), err)
 	})
 }
 
@@ -41,6 +46,7 @@ var errNodeZero = exit.Misused("node IDs start at 1; see 'weensydb cluster statu
 type removeCommand struct {
 	ID uint64 `arg:"" name:"ID" help:"The node's ID, as 'weensydb cluster status' shows it."`
 	Remote
+	OneShard
 }
 
 // Help returns the detailed help text.
@@ -51,6 +57,9 @@ The number of voters stays 1, 3 or 5. A learner that has caught up takes the pla
 }
 
 func (c *removeCommand) Run(s *session.Session) error {
+	if err := c.check(); err != nil {
+		return err
+	}
 	if c.ID == 0 {
 		return errNodeZero
 	}
@@ -59,10 +68,13 @@ func (c *removeCommand) Run(s *session.Session) error {
 		if err != nil {
 			return err
 		}
-		if err := s.Say(fmt.Sprintf("removed node %d", c.ID), admin.Remove(ctx, c.ID)); err != nil {
+		if admin.Shard = c.Shard; len(before.Of(c.id()).Nodes) == 0 { // an older node would ignore the shard
+			return exit.Refused("the cluster has no shard %d", c.id())
+		}
+		if err := s.Say(fmt.Sprintf("removed node %d%s", c.ID, ofShard(c.Shard)), admin.Remove(ctx, c.ID)); err != nil {
 			return err
 		}
-		after, ok := statusWithout(ctx, admin, before, c.ID)
+		after, ok := statusWithout(ctx, admin, before.Of(c.id()), c.ID)
 		if !ok {
 			warn(s, "cannot list the remaining nodes; see 'weensydb cluster status'")
 			return nil
@@ -85,6 +97,7 @@ func statusWithout(ctx context.Context, admin cluster.Admin, before cluster.Stat
 	for i := 0; ; i++ {
 		admin.Addr = addrs[i%len(addrs)]
 		status, err := admin.Status(ctx)
+		status = status.Of(OneShard{admin.Shard}.id())
 		if err == nil && !slices.ContainsFunc(status.Nodes, func(n cluster.NodeStatus) bool { return n.ID == id || n.Changing }) {
 			return status, true
 		}
@@ -109,7 +122,11 @@ func reportVoters(s *session.Session, status cluster.Status) error {
 	}
 	err := s.Say(line, nil)
 	if tolerance(status) < 1 {
-		warn(s, "the cluster does not tolerate the failure of a voter now; add nodes with 'weensydb serve --join'")
+		flags := "--join"
+		if len(status.Nodes) > 0 && status.Nodes[0].Shard != nil {
+			flags += fmt.Sprint(" ADDR --shard ", *status.Nodes[0].Shard)
+		}
+		warn(s, "the cluster does not tolerate the failure of a voter now; add nodes with 'weensydb serve "+flags+"'")
 	}
 	return err
 }
@@ -118,7 +135,7 @@ type upgradeCommand struct{ Remote }
 
 // Help returns the detailed help text.
 func (*upgradeCommand) Help() string {
-	return `Run it after every node has been restarted with a new release. Until then the cluster writes the old format, and nodes can return to the old release. Afterwards they cannot.`
+	return `Run it after every node has been restarted with a new release. Until then the cluster writes the old format, and nodes can return to the old release. Afterwards they cannot. It upgrades all shards.`
 }
 
 func (c *upgradeCommand) Run(s *session.Session) error {

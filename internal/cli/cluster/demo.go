@@ -23,7 +23,8 @@ import (
 )
 
 const (
-	demoNodes        = 3
+	demoNodes        = 3 // of each shard
+	maxDemoShards    = 8
 	demoStartTimeout = time.Minute
 	demoStartPoll    = 20 * time.Millisecond
 	demoLeaderPoll   = 500 * time.Millisecond
@@ -32,6 +33,7 @@ const (
 
 type demoCommand struct {
 	RestartDelay time.Duration `env:"-" placeholder:"D" default:"10s" help:"Restart a node this long after it has stopped; 0 means never."`
+	Shards       *int          `env:"-" placeholder:"N" help:"Enable shards, and run N of three nodes each, at most 8."`
 }
 
 // Help returns the detailed help text.
@@ -41,9 +43,10 @@ func (*demoCommand) Help() string {
 
 // A demo is a cluster of child processes.
 type demo struct {
-	dir   string
-	key   *transport.Key
-	nodes []*demoNode // in order of ID, from 1
+	dir    string
+	key    *transport.Key
+	nodes  []*demoNode // in order of shard, and then of ID
+	shards int         // 0 if they are not enabled
 
 	mu  sync.Mutex // orders the output
 	out *session.Session
@@ -53,6 +56,12 @@ func (c *demoCommand) Run(s *session.Session) (err error) {
 	if c.RestartDelay < 0 {
 		return exit.Misused("--restart-delay %v: the duration must not be negative", c.RestartDelay)
 	}
+	d := &demo{out: s}
+	if c.Shards != nil {
+		if d.shards = *c.Shards; d.shards < 1 || d.shards > maxDemoShards {
+			return exit.Misused("--shards %d: the demo runs 1 to %d shards", d.shards, maxDemoShards)
+		}
+	}
 	ends := []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGQUIT}
 	if !signal.Ignored(syscall.SIGHUP) {
 		ends = append(ends, syscall.SIGHUP)
@@ -61,7 +70,6 @@ func (c *demoCommand) Run(s *session.Session) (err error) {
 	defer stop()
 	signal.Ignore(syscall.SIGPIPE) // a closed output must not skip the cleanup
 
-	d := &demo{out: s}
 	if d.dir, err = os.MkdirTemp("", "weensydb-demo-"); err != nil {
 		return err
 	}
@@ -71,15 +79,15 @@ func (c *demoCommand) Run(s *session.Session) (err error) {
 	} else if err != nil {
 		return err
 	}
-	leader := d.leader(ctx)
-	if err := s.Say(d.instructions(leader), nil); err != nil {
+	status := d.anyStatus(ctx)
+	if err := s.Say(d.instructions(status), nil); err != nil {
 		return exit.Ended(err)
 	}
 	var running sync.WaitGroup
 	for _, n := range d.nodes {
 		running.Go(func() { d.supervise(ctx, n, c.RestartDelay) })
 	}
-	d.followLeader(ctx, leader)
+	d.followLeaders(ctx, status)
 	running.Wait()
 	return nil
 }
@@ -92,11 +100,11 @@ func (d *demo) say(format string, args ...any) {
 	d.out.Say(fmt.Sprintf(format, args...), nil) // the cluster is useful without its output
 }
 
-// start creates the cluster and waits until all nodes vote.
+// start creates the cluster and waits until all nodes vote, and the slots are spread.
 func (d *demo) start(ctx context.Context) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, demoStartTimeout)
+	ctx, cancel := context.WithTimeout(ctx, d.startTimeout())
 	defer cancel()
-	for range demoNodes {
+	for range demoNodes * max(d.shards, 1) {
 		n := &demoNode{dir: d.dir}
 		d.nodes = append(d.nodes, n)
 		if err := n.reservePorts(); err != nil {
@@ -108,23 +116,63 @@ func (d *demo) start(ctx context.Context) (err error) {
 	if d.key, err = transport.CreateKey(d.keyFile()); err != nil {
 		return err
 	}
+	founders := d.nodes[:demoNodes]
 	for i, n := range d.nodes {
-		n.configure(uint64(i+1), d.keyFile(), d.nodes)
+		if d.shards > 0 {
+			n.shard = new(i / demoNodes)
+		}
+		n.configure(uint64(i%demoNodes+1), d.keyFile(), founders)
+	}
+	for _, n := range founders {
 		if err := n.start(); err != nil {
 			return err
 		}
 	}
-	for ready := (goal{voters: demoNodes, keys: d.key.Fingerprints()}); ; {
-		if status, err := d.status(ctx, d.nodes[0]); err == nil && ready.missing(status) == nil {
+	ready := goal{voters: demoNodes, keys: d.key.Fingerprints()}
+	if err := d.await(ctx, func(s cluster.Status) bool { return ready.missing(s) == nil }); err != nil || d.shards == 0 {
+		return err
+	}
+	if err := d.addShards(ctx); err != nil {
+		return err
+	}
+	return d.await(ctx, func(s cluster.Status) bool { return s.Balanced() && ready.missing(s) == nil })
+}
+
+func (d *demo) startTimeout() time.Duration {
+	return demoStartTimeout * time.Duration(max(d.shards, 1))
+}
+
+// addShards starts the nodes of each further shard in turn, so that they get their IDs in order.
+func (d *demo) addShards(ctx context.Context) error {
+	if err := (cluster.Admin{Addr: d.nodes[0].peer, Key: d.key}).EnableShards(ctx); err != nil {
+		return err
+	}
+	for place := range demoNodes {
+		for shard := 1; shard < d.shards; shard++ {
+			if err := d.nodes[shard*demoNodes+place].start(); err != nil {
+				return err
+			}
+		}
+		if err := d.await(ctx, func(s cluster.Status) bool { return len(s.Nodes) == demoNodes+(d.shards-1)*(place+1) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// await waits for a status during the start.
+func (d *demo) await(ctx context.Context, reached func(cluster.Status) bool) error {
+	for {
+		if status, err := d.status(ctx, d.nodes[0]); err == nil && reached(status) {
 			return nil
 		}
 		for _, n := range d.nodes {
 			if n.hasExited() {
-				return fmt.Errorf("node %d did not start (%v): %s", n.id, n.cmd.ProcessState, n.lastLogLine())
+				return fmt.Errorf("%v did not start (%v): %s", n, n.cmd.ProcessState, n.lastLogLine())
 			}
 		}
-		if !sleep(ctx, demoStartPoll) {
-			return fmt.Errorf("the cluster did not form within %v: %s", demoStartTimeout, d.nodes[0].lastLogLine())
+		if !sleep(ctx, demoStartPoll*time.Duration(1+d.shards)) {
+			return fmt.Errorf("the cluster did not form within %v: %s", d.startTimeout(), d.nodes[0].lastLogLine())
 		}
 	}
 }
@@ -135,28 +183,30 @@ func (d *demo) status(ctx context.Context, n *demoNode) (cluster.Status, error) 
 	return cluster.Admin{Addr: n.peer, Key: d.key}.Status(ctx)
 }
 
-// leader returns the leader as the first reachable node knows it, or 0.
-func (d *demo) leader(ctx context.Context) uint64 {
+// anyStatus returns the status from the first reachable node, or the zero value.
+func (d *demo) anyStatus(ctx context.Context) cluster.Status {
 	for _, n := range d.nodes {
 		if status, err := d.status(ctx, n); err == nil {
-			return status.Leader
+			return status
 		}
 	}
-	return 0
+	return cluster.Status{}
 }
 
-// followLeader reports each change of leader until ctx ends.
-func (d *demo) followLeader(ctx context.Context, known uint64) {
+// followLeaders reports each change of leader until ctx ends.
+func (d *demo) followLeaders(ctx context.Context, known cluster.Status) {
 	for sleep(ctx, demoLeaderPoll) {
-		switch leader := d.leader(ctx); {
-		case leader == known || ctx.Err() != nil:
-		case leader == 0:
-			known = leader
-			d.say("there is no leader")
-		default:
-			known = leader
-			d.say("node %d is the leader", leader)
+		status := d.anyStatus(ctx)
+		for shard := range max(d.shards, 1) {
+			switch leader, of := status.Of(shard).Leader, ofShard(d.nodes[shard*demoNodes].shard); {
+			case leader == known.Of(shard).Leader || ctx.Err() != nil:
+			case leader == 0:
+				d.say("there is no leader%s", of)
+			default:
+				d.say("node %d is the leader%s", leader, of)
+			}
 		}
+		known = status
 	}
 }
 
@@ -173,22 +223,22 @@ func (d *demo) supervise(ctx context.Context, n *demoNode, delay time.Duration) 
 		}
 		switch state := n.cmd.ProcessState; {
 		case state.ExitCode() == exit.CodeUsage:
-			d.say("node %d has stopped for good: %s", n.id, n.lastLogLine())
+			d.say("%v has stopped for good: %s", n, n.lastLogLine())
 			return
 		case delay == 0:
-			d.say("node %d has stopped (%v)", n.id, state)
+			d.say("%v has stopped (%v)", n, state)
 			return
 		default:
-			d.say("node %d has stopped (%v); restarting it in %v", n.id, state, delay)
+			d.say("%v has stopped (%v); restarting it in %v", n, state, delay)
 		}
 		if !sleep(ctx, delay) {
 			return
 		}
 		if err := n.start(); err != nil {
-			d.say("cannot restart node %d: %v", n.id, err)
+			d.say("cannot restart %v: %v", n, err)
 			return
 		}
-		d.say("restarted node %d as process %d", n.id, n.cmd.Process.Pid)
+		d.say("restarted %v as process %d", n, n.cmd.Process.Pid)
 	}
 }
 
@@ -200,19 +250,29 @@ func (d *demo) close() error {
 	return os.RemoveAll(d.dir)
 }
 
-func (d *demo) instructions(leaderID uint64) string {
+func (d *demo) instructions(status cluster.Status) string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "A cluster of %d nodes is running. Its data and logs are in %s.\n\n", demoNodes, textio.Line(d.dir))
+	fmt.Fprintf(&text, "A cluster of %d nodes is running. Its data and logs are in %s.\n\n", len(d.nodes), textio.Line(d.dir))
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "  NODE\tPID\tROLE\tMEMCACHE\tWEENSY\tHTTP\tCLUSTER")
+	if fmt.Fprint(w, "  "); d.shards > 0 {
+		fmt.Fprint(w, "SHARD\t")
+	}
+	fmt.Fprintln(w, "NODE\tPID\tROLE\tMEMCACHE\tWEENSY\tHTTP\tCLUSTER")
 	leader, all := d.nodes[0], []string(nil)
-	for _, n := range d.nodes {
-		role := cluster.Follower
-		if n.id == leaderID {
-			leader, role = n, cluster.Leader
+	for i, n := range d.nodes {
+		role, shard := cluster.Follower, i/demoNodes
+		if n.id == status.Of(shard).Leader {
+			role = cluster.Leader
 		}
-		all = append(all, n.memcache)
-		fmt.Fprintf(w, "  %d\t%d\t%s\t%s\t%s\t%s\t%s\n", n.id, n.cmd.Process.Pid, role, n.memcache, n.weensy, n.http, n.peer)
+		if shard == 0 {
+			if all = append(all, n.memcache); role == cluster.Leader {
+				leader = n
+			}
+		}
+		if fmt.Fprint(w, "  "); d.shards > 0 {
+			fmt.Fprint(w, shard, "\t")
+		}
+		fmt.Fprintf(w, "%d\t%d\t%s\t%s\t%s\t%s\t%s\n", n.id, n.cmd.Process.Pid, role, n.memcache, n.weensy, n.http, n.peer)
 	}
 	w.Flush()
 	survivor, program := d.nodes[leader.id%demoNodes], textio.ShellJoin(os.Args[0])

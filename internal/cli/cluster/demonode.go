@@ -18,6 +18,7 @@ const demoMemory = 256 << 20 // of each node, in bytes
 // A demoNode is a server of the demo. It keeps its addresses when it is restarted.
 type demoNode struct {
 	id                           uint64
+	shard                        *int   // nil without shards
 	dir                          string // of the demo
 	peer, weensy, memcache, http string
 	args                         []string
@@ -27,7 +28,14 @@ type demoNode struct {
 	exited chan struct{} // closed when cmd has exited
 }
 
-func (n *demoNode) dataDir() string { return filepath.Join(n.dir, fmt.Sprint("node", n.id)) }
+func (n *demoNode) dataDir() string {
+	if n.shard != nil {
+		return filepath.Join(n.dir, fmt.Sprintf("shard%d-node%d", *n.shard, n.id))
+	}
+	return filepath.Join(n.dir, fmt.Sprint("node", n.id))
+}
+
+func (n *demoNode) String() string  { return fmt.Sprint("node ", n.id, ofShard(n.shard)) }
 func (n *demoNode) logFile() string { return n.dataDir() + ".log" }
 
 func (n *demoNode) reservePorts() error {
@@ -42,13 +50,16 @@ func (n *demoNode) reservePorts() error {
 }
 
 // configure builds the node's command line.
-func (n *demoNode) configure(id uint64, keyFile string, all []*demoNode) {
+func (n *demoNode) configure(id uint64, keyFile string, founders []*demoNode) {
 	n.id = id
 	n.args = []string{
-		"serve", "--dir", n.dataDir(), "--cluster", n.peer, "--cluster-key", keyFile, "--bootstrap", fmt.Sprint(len(all)),
+		"serve", "--dir", n.dataDir(), "--cluster", n.peer, "--cluster-key", keyFile, "--bootstrap", fmt.Sprint(len(founders)),
 		"--memcache", n.memcache, "--weensy", n.weensy, "--http", n.http, "--memory", fmt.Sprint(demoMemory),
 	}
-	for _, other := range all {
+	if n.shard != nil {
+		n.args = append(n.args, "--shard", fmt.Sprint(*n.shard))
+	}
+	for _, other := range founders {
 		n.args = append(n.args, "--join", other.peer)
 	}
 }

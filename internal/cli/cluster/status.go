@@ -28,7 +28,9 @@ type statusCommand struct {
 func (*statusCommand) Help() string {
 	return `Asks one node, which asks the others. It works without a quorum. LAG is the number of committed entries that a node has not applied, and SKEW is how far its clock is ahead of the leader's.
 
-Exit codes: 0 the cluster has a leader, even if some nodes are unreachable; 1 it has none, --wait timed out, or the key was refused; 3 the node at --cluster is unreachable. With --json, a missing leader is reported only in the output.`
+Exit codes: 0 the cluster has a leader, even if some nodes are unreachable; 1 it has none, --wait timed out, or the key was refused; 3 the node at --cluster is unreachable. With --json, a missing leader is reported only in the output.
+
+With shards, --wait and the exit code apply to every shard. --wait does not wait for slots to move.`
 }
 
 func (c *statusCommand) Run(s *session.Session) error {
@@ -62,7 +64,7 @@ func (c *statusCommand) print(s *session.Session, status cluster.Status) error {
 	for _, warning := range status.Warnings {
 		warn(s, warning)
 	}
-	if status.Leader == 0 {
+	if status.Leader == 0 || slices.ContainsFunc(status.Shards, func(s cluster.ShardStatus) bool { return !s.Available }) {
 		return &exit.Failure{Code: exit.CodeRefused} // a warning has said so
 	}
 	return nil
@@ -91,6 +93,14 @@ func tolerance(status cluster.Status) int64 {
 }
 
 func summary(status cluster.Status) string {
+	if len(status.Shards) > 0 {
+		return shardSummary(status)
+	}
+	return fmt.Sprintf("cluster %s, format %d: %s", textio.Line(status.Cluster), status.Version, quorum(status))
+}
+
+// quorum describes the voters of one Raft group.
+func quorum(status cluster.Status) string {
 	all, reachable := countVoters(status)
 	margin := "no quorum"
 	switch n := tolerance(status); {
@@ -99,13 +109,15 @@ func summary(status cluster.Status) string {
 	case n == 0:
 		margin = "tolerates no failure"
 	}
-	return fmt.Sprintf("cluster %s, format %d: %d of %s reachable, %s",
-		textio.Line(status.Cluster), status.Version, reachable, textio.Plural(all, "voter", "voters"), margin)
+	return fmt.Sprintf("%d of %s reachable, %s", reachable, textio.Plural(all, "voter", "voters"), margin)
 }
 
 func table(status cluster.Status) string {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	if len(status.Shards) > 0 {
+		fmt.Fprint(w, "SHARD\t")
+	}
 	fmt.Fprintln(w, "ID\tADDRESS\tROLE\tTERM\tAPPLIED\tLAG\tSKEW\tITEMS\tRELEASE\tSTATE")
 	showKeys := isRotating(status)
 	for _, n := range status.Nodes {
@@ -115,6 +127,12 @@ func table(status cluster.Status) string {
 			if showKeys {
 				cells[9] += "; keys " + strings.Join(n.Keys, " and ")
 			}
+		}
+		if n.ID == 0 { // no node of its shard has answered
+			cells[0] = "-"
+		}
+		if len(status.Shards) > 0 && n.Shard != nil {
+			fmt.Fprint(w, *n.Shard, "\t")
 		}
 		for i := range cells {
 			cells[i] = strings.ReplaceAll(textio.Line(cells[i]), "\t", " ")

@@ -17,12 +17,16 @@ const waitPoll = 50 * time.Millisecond
 // A goal is the state that status --wait waits for.
 type goal struct {
 	voters int64
-	keys   []string // fingerprints
-	commit uint64   // the leader's commit index when it was first seen; under load the lag is never 0
+	keys   []string      // fingerprints
+	commit uint64        // the leader's commit index when it was first seen; under load the lag is never 0
+	shards map[int]*goal // by ID
 }
 
 // missing returns what status lacks, or nil.
 func (g *goal) missing(status cluster.Status) error {
+	if len(status.Shards) > 0 {
+		return g.missingInShards(status)
+	}
 	leader := slices.IndexFunc(status.Nodes, func(n cluster.NodeStatus) bool { return n.ID == status.Leader && n.Role == cluster.Leader })
 	if leader < 0 {
 		return errors.New("there is no leader")
@@ -46,6 +50,27 @@ func (g *goal) missing(status cluster.Status) error {
 			return fmt.Errorf("node %d has not caught up", n.ID)
 		case !slices.Equal(n.Keys, g.keys):
 			return fmt.Errorf("node %d has not loaded this version of the key file", n.ID)
+		}
+	}
+	return nil
+}
+
+func (g *goal) missingInShards(status cluster.Status) error {
+	if g.shards == nil {
+		g.shards = map[int]*goal{}
+	}
+	for _, s := range status.Shards {
+		if g.shards[s.ID] == nil {
+			g.shards[s.ID] = &goal{voters: g.voters, keys: g.keys}
+		}
+		part := status.Of(s.ID)
+		if all, _ := countVoters(part); !s.Available {
+			return fmt.Errorf("shard %d is unavailable", s.ID)
+		} else if all != g.voters {
+			return fmt.Errorf("shard %d has %s", s.ID, textio.Plural(all, "voter", "voters"))
+		}
+		if err := g.shards[s.ID].missing(part); err != nil {
+			return fmt.Errorf("shard %d: %w", s.ID, err)
 		}
 	}
 	return nil

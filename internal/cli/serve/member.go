@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/assembly"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/disk"
@@ -39,7 +40,7 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 	}
 	node, err := cluster.Start(context.Background(), cluster.Config{
 		Dir: config.Dir, Listener: peers.(*net.TCPListener), Listen: m.listen, Advertise: m.advertise, Join: m.join, Bootstrap: m.bootstrap, Key: m.key,
-		ElectionTimeout: m.electionTimeout, DrainTimeout: config.DrainTimeout,
+		Shard: m.shard, ElectionTimeout: m.electionTimeout, DrainTimeout: config.DrainTimeout,
 		Engine: settings.Engine, Server: settings.Server, Progress: config.Progress,
 		Waiting: func(reason string) {
 			m.waiting.Store(&reason)
@@ -62,6 +63,9 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 	}
 	status := node.Status()
 	membership := fmt.Sprintf("node %d at %s", status.ID, status.Address)
+	if status.Shard != nil {
+		membership = fmt.Sprintf("node %d of shard %d at %s", status.ID, *status.Shard, status.Address)
+	}
 	if status.Address != m.listen {
 		membership += "; listening on " + m.listen
 	}
@@ -93,6 +97,8 @@ func (p *process) explainMember(err error) error {
 	var refusal *transport.Refusal
 	refused := errors.As(err, &refusal)
 	switch dir := p.Config.Dir; {
+	case errors.Is(err, shard.ErrUnlisted):
+		return exit.Misused("%w; to add the machine again, empty %s and start it with --join", err, dir)
 	case errors.Is(err, cluster.ErrRemoved), refused && refusal.Cause == transport.Removed:
 		return exit.Misused("%w; to add the machine again, empty %s and start it with --join", cluster.ErrRemoved, dir)
 	case errors.Is(err, storage.ErrEmpty):

@@ -33,6 +33,7 @@ type member struct {
 	listen, advertise string
 	join              []string
 	bootstrap         int
+	shard             *int
 	keyFile           string
 	key               *transport.Key
 	electionTimeout   time.Duration
@@ -52,7 +53,7 @@ func (m *member) waitingFor() string {
 func (r *reader) member(o *Options) {
 	text := func(name string) string { return strings.TrimSpace(r.text(name)) }
 	if text("cluster") == "" {
-		for _, name := range []string{"join", "bootstrap", "advertise", "cluster-key", "election-timeout"} {
+		for _, name := range []string{"join", "bootstrap", "shard", "advertise", "cluster-key", "election-timeout"} {
 			// The last two are harmless in the environment or a file that other commands share.
 			counts := name != "cluster-key" && name != "election-timeout" || strings.HasPrefix(r.settings[name].label, "--")
 			if counts && r.settings[name].given && len(r.list(name)) > 0 {
@@ -81,6 +82,7 @@ func (r *reader) member(o *Options) {
 		r.wrong("election-timeout", "must be between %v and %v", minElectionTimeout, maxElectionTimeout)
 	}
 	r.bootstrap(m)
+	r.shard(m, errors.Is(err, storage.ErrEmpty))
 	r.peerAddresses(m, slices.Concat(o.Config.Weensy, o.Config.Memcache, []string{o.HTTP}))
 	if m.keyFile == "" {
 		r.wrong("cluster", "needs --cluster-key, the file that 'weensydb cluster key new' writes")
@@ -137,6 +139,23 @@ func (r *reader) bootstrap(m *member) {
 		r.wrong("bootstrap", "needs --join with the addresses of the nodes")
 	default:
 		m.bootstrap, _ = strconv.Atoi(text)
+	}
+}
+
+func (r *reader) shard(m *member, empty bool) {
+	text := strings.TrimSpace(r.text("shard"))
+	id, err := strconv.Atoi(text)
+	if err != nil {
+		id = -1
+	}
+	switch err := cluster.CheckShard(id); {
+	case text == "":
+	case err != nil:
+		r.wrong("shard", "%w", err)
+	case id != 0 && empty && len(m.join) == 0:
+		r.wrong("shard", "needs --join with the address of a node of the cluster")
+	default:
+		m.shard = &id
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/shard"
 	"weensydb/internal/engine"
 	"weensydb/stable"
 )
@@ -25,6 +26,7 @@ type Recovered struct {
 	Identity group.Identity // the new one
 	Before   group.Identity
 	Last     group.Cursor // the end of the old log
+	Sharded  bool         // the cluster is the shard Identity.Shard
 }
 
 // Recover makes a new cluster of one voter from the whole log of a stopped member. An empty
@@ -67,6 +69,7 @@ func (s *Storage) recover(address string, maxItemSize int64) (r Recovered, err e
 			return r, err
 		}
 	}
+	r.Sharded = r.Before.Shard != 0 || shard.Stored(e.Table()) != nil
 	used := stable.SnapshotInfo{Positions: max(r.Last.Position, r.Last.Through), IDs: r.Last.NextID}
 	if used.CheckRestorable() != nil {
 		return r, fmt.Errorf("too few positions or IDs are left: %d of 2^48 are used, and a recovery skips 2^40", max(used.Positions, used.IDs))

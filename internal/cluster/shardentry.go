@@ -43,6 +43,9 @@ func (n *Node) keepListed() {
 		case <-changed:
 		case <-n.relist:
 		case <-retry:
+			if n.identity.Shard != 0 && !n.gateway.Reaches(n.Catalog().Find(0)) {
+				n.findLeader(n.life, 0) // after a recovery or a change of addresses, that brings a newer catalog
+			}
 		case <-n.life.Done():
 		}
 	}
@@ -67,7 +70,7 @@ func (n *Node) checkListed(c *shard.Catalog) error {
 		default:
 			update.Replaces = before
 		}
-	} else if own.Voters == 0 { // it has not received its first snapshot
+	} else if own.Voters == 0 || c.Version == 0 && !leads { // it is new, and has yet to catch up
 		return nil
 	}
 	_, err := n.command(ctx, update)

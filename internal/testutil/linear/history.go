@@ -23,6 +23,9 @@ const never = math.MaxInt64
 // A History records what clients saw of a server and of its successors, from a
 // moment at which nobody else was connected and all that it held was known.
 type History struct {
+	// Sharded lets keys share an ID, and orders the numbers of transactions only if they share a key.
+	Sharded bool
+
 	start   time.Time
 	initial []Group // of each group
 
@@ -65,6 +68,12 @@ func (h *History) AddAbandoned(client int, op Op, call int64) {
 	h.add(client, op, call, Answer{Unknown: true, crashed: true}, h.Now())
 }
 
+// AddAt records a request by another clock. One with an Unknown answer counts as abandoned.
+func (h *History) AddAt(client int, op Op, call, back int64, got Answer) {
+	got.crashed = got.Unknown
+	h.add(client, op, call, got, back)
+}
+
 func (h *History) add(client int, op Op, call int64, got Answer, back int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -104,7 +113,11 @@ func (h *History) At(i int) (Op, Answer) {
 // Check judges the history, after all clients have ended. The error has a *Violation if
 // the model does not explain it.
 func (h *History) Check() error {
-	return errors.Join(h.checkOrder(), checkIDs(h.entries), checkNumbers(h.entries))
+	err := errors.Join(h.checkOrder(), checkNumbers(h.entries, h.Sharded))
+	if h.Sharded {
+		return err
+	}
+	return errors.Join(err, checkIDs(h.entries))
 }
 
 // checkIDs wants no ID to belong to two keys.

@@ -144,14 +144,20 @@ func (s Group) explainTransaction(parts []Op, got Answer) (bool, Group) {
 	return got.Failed == 0, next
 }
 
+func (op Op) sharesKey(other Op) bool {
+	return op.Group == other.Group && slices.ContainsFunc(op.Requests(), func(a Op) bool {
+		return slices.ContainsFunc(other.Requests(), func(b Op) bool { return a.Key == b.Key })
+	})
+}
+
 // checkNumbers wants the number of a transaction not to be smaller than that of one
 // that was over before it began.
-func checkNumbers(entries []porcupine.Operation) error {
+func checkNumbers(entries []porcupine.Operation, sharded bool) error {
 	entries = slices.DeleteFunc(slices.Clone(entries), func(e porcupine.Operation) bool { return e.Output.(Answer).Parts == nil })
 	for _, before := range entries {
 		for _, after := range entries {
 			n, m := before.Output.(Answer).Number, after.Output.(Answer).Number
-			if before.Return < after.Call && m > 0 && n > m {
+			if before.Return < after.Call && m > 0 && n > m && (!sharded || before.Input.(Op).sharesKey(after.Input.(Op))) {
 				return fmt.Errorf("a transaction was committed as #%d, and one after it as #%d", n, m)
 			}
 		}

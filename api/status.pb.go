@@ -75,7 +75,9 @@ type GetSessionResponse struct {
 	// In bytes, including the key.
 	MaxItemSize uint32 `protobuf:"varint,7,opt,name=max_item_size,json=maxItemSize,proto3" json:"max_item_size,omitempty"`
 	// The ID of this node in its cluster, or 0 for a single node.
-	Node          uint64 `protobuf:"varint,8,opt,name=node,proto3" json:"node,omitempty"`
+	Node uint64 `protobuf:"varint,8,opt,name=node,proto3" json:"node,omitempty"`
+	// The shard of this node. Unset without shards.
+	Shard         *uint32 `protobuf:"varint,9,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -162,6 +164,13 @@ func (x *GetSessionResponse) GetMaxItemSize() uint32 {
 func (x *GetSessionResponse) GetNode() uint64 {
 	if x != nil {
 		return x.Node
+	}
+	return 0
+}
+
+func (x *GetSessionResponse) GetShard() uint32 {
+	if x != nil && x.Shard != nil {
+		return *x.Shard
 	}
 	return 0
 }
@@ -850,10 +859,18 @@ func (*GetClusterRequest) Descriptor() ([]byte, []int) {
 type GetClusterResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// 0 if there is no leader.
-	Leader        uint64   `protobuf:"varint,2,opt,name=leader,proto3" json:"leader,omitempty"`
-	Nodes         []*Node  `protobuf:"bytes,3,rep,name=nodes,proto3" json:"nodes,omitempty"`
-	Warnings      []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// 0 if there is no leader. With shards, the leader of shard 0.
+	Leader   uint64   `protobuf:"varint,2,opt,name=leader,proto3" json:"leader,omitempty"`
+	Nodes    []*Node  `protobuf:"bytes,3,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	Warnings []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// Empty without shards.
+	Shards []*Shard `protobuf:"bytes,5,rep,name=shards,proto3" json:"shards,omitempty"`
+	// Slots are moving, or are about to.
+	Moving bool `protobuf:"varint,6,opt,name=moving,proto3" json:"moving,omitempty"`
+	// Unset between moves.
+	Move *Move `protobuf:"bytes,7,opt,name=move,proto3" json:"move,omitempty"`
+	// Why slots cannot move.
+	MoveProblem   string `protobuf:"bytes,8,opt,name=move_problem,json=moveProblem,proto3" json:"move_problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -916,6 +933,207 @@ func (x *GetClusterResponse) GetWarnings() []string {
 	return nil
 }
 
+func (x *GetClusterResponse) GetShards() []*Shard {
+	if x != nil {
+		return x.Shards
+	}
+	return nil
+}
+
+func (x *GetClusterResponse) GetMoving() bool {
+	if x != nil {
+		return x.Moving
+	}
+	return false
+}
+
+func (x *GetClusterResponse) GetMove() *Move {
+	if x != nil {
+		return x.Move
+	}
+	return nil
+}
+
+func (x *GetClusterResponse) GetMoveProblem() string {
+	if x != nil {
+		return x.MoveProblem
+	}
+	return ""
+}
+
+// Shard is a Raft group that owns some of the 16,384 slots.
+type Shard struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	// "joining", "active" or "leaving".
+	State     string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
+	Available bool   `protobuf:"varint,3,opt,name=available,proto3" json:"available,omitempty"`
+	// 0 if there is no leader.
+	Leader        uint64 `protobuf:"varint,4,opt,name=leader,proto3" json:"leader,omitempty"`
+	Slots         uint32 `protobuf:"varint,5,opt,name=slots,proto3" json:"slots,omitempty"`
+	Items         uint64 `protobuf:"varint,6,opt,name=items,proto3" json:"items,omitempty"`
+	Bytes         uint64 `protobuf:"varint,7,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Shard) Reset() {
+	*x = Shard{}
+	mi := &file_weensydb_v1_status_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Shard) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Shard) ProtoMessage() {}
+
+func (x *Shard) ProtoReflect() protoreflect.Message {
+	mi := &file_weensydb_v1_status_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Shard.ProtoReflect.Descriptor instead.
+func (*Shard) Descriptor() ([]byte, []int) {
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Shard) GetId() uint32 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Shard) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *Shard) GetAvailable() bool {
+	if x != nil {
+		return x.Available
+	}
+	return false
+}
+
+func (x *Shard) GetLeader() uint64 {
+	if x != nil {
+		return x.Leader
+	}
+	return 0
+}
+
+func (x *Shard) GetSlots() uint32 {
+	if x != nil {
+		return x.Slots
+	}
+	return 0
+}
+
+func (x *Shard) GetItems() uint64 {
+	if x != nil {
+		return x.Items
+	}
+	return 0
+}
+
+func (x *Shard) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+// Move is a transfer of slots between two shards.
+type Move struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Source      uint32                 `protobuf:"varint,1,opt,name=source,proto3" json:"source,omitempty"`
+	Target      uint32                 `protobuf:"varint,2,opt,name=target,proto3" json:"target,omitempty"`
+	Slots       uint32                 `protobuf:"varint,3,opt,name=slots,proto3" json:"slots,omitempty"`
+	CopiedBytes uint64                 `protobuf:"varint,4,opt,name=copied_bytes,json=copiedBytes,proto3" json:"copied_bytes,omitempty"`
+	// An estimate, which copied_bytes can exceed.
+	TotalBytes    uint64 `protobuf:"varint,5,opt,name=total_bytes,json=totalBytes,proto3" json:"total_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Move) Reset() {
+	*x = Move{}
+	mi := &file_weensydb_v1_status_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Move) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Move) ProtoMessage() {}
+
+func (x *Move) ProtoReflect() protoreflect.Message {
+	mi := &file_weensydb_v1_status_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Move.ProtoReflect.Descriptor instead.
+func (*Move) Descriptor() ([]byte, []int) {
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Move) GetSource() uint32 {
+	if x != nil {
+		return x.Source
+	}
+	return 0
+}
+
+func (x *Move) GetTarget() uint32 {
+	if x != nil {
+		return x.Target
+	}
+	return 0
+}
+
+func (x *Move) GetSlots() uint32 {
+	if x != nil {
+		return x.Slots
+	}
+	return 0
+}
+
+func (x *Move) GetCopiedBytes() uint64 {
+	if x != nil {
+		return x.CopiedBytes
+	}
+	return 0
+}
+
+func (x *Move) GetTotalBytes() uint64 {
+	if x != nil {
+		return x.TotalBytes
+	}
+	return 0
+}
+
 // Node is a member of a cluster. The fields after error are unset if it is unreachable.
 type Node struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -937,14 +1155,16 @@ type Node struct {
 	// Set while it is receiving or loading a snapshot.
 	Activity string `protobuf:"bytes,12,opt,name=activity,proto3" json:"activity,omitempty"`
 	// Of the activity, from 0 to 1.
-	Progress      float64 `protobuf:"fixed64,13,opt,name=progress,proto3" json:"progress,omitempty"`
+	Progress float64 `protobuf:"fixed64,13,opt,name=progress,proto3" json:"progress,omitempty"`
+	// Unset without shards, and otherwise always set. An ID is unique only within its shard.
+	Shard         *uint32 `protobuf:"varint,14,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_weensydb_v1_status_proto_msgTypes[13]
+	mi := &file_weensydb_v1_status_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -956,7 +1176,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_status_proto_msgTypes[13]
+	mi := &file_weensydb_v1_status_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -969,7 +1189,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{13}
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Node) GetId() uint64 {
@@ -1063,12 +1283,19 @@ func (x *Node) GetProgress() float64 {
 	return 0
 }
 
+func (x *Node) GetShard() uint32 {
+	if x != nil && x.Shard != nil {
+		return *x.Shard
+	}
+	return 0
+}
+
 var File_weensydb_v1_status_proto protoreflect.FileDescriptor
 
 const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\n" +
 	"\x18weensydb/v1/status.proto\x12\vweensydb.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x13\n" +
-	"\x11GetSessionRequest\"\xef\x01\n" +
+	"\x11GetSessionRequest\"\x94\x02\n" +
 	"\x12GetSessionResponse\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06rights\x18\x02 \x03(\tR\x06rights\x12\x1a\n" +
@@ -1077,7 +1304,9 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\x05cache\x18\x05 \x01(\bR\x05cache\x12)\n" +
 	"\x10listing_disabled\x18\x06 \x01(\bR\x0flistingDisabled\x12\"\n" +
 	"\rmax_item_size\x18\a \x01(\rR\vmaxItemSize\x12\x12\n" +
-	"\x04node\x18\b \x01(\x04R\x04node\"\x12\n" +
+	"\x04node\x18\b \x01(\x04R\x04node\x12\x19\n" +
+	"\x05shard\x18\t \x01(\rH\x00R\x05shard\x88\x01\x01B\b\n" +
+	"\x06_shard\"\x12\n" +
 	"\x10GetStatusRequest\"\xf9\x06\n" +
 	"\x11GetStatusResponse\x129\n" +
 	"\n" +
@@ -1131,13 +1360,32 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\x03key\x18\a \x01(\fR\x03key\x12\x16\n" +
 	"\x06client\x18\b \x01(\tR\x06client\x12\x12\n" +
 	"\x04user\x18\t \x01(\tR\x04user\"\x13\n" +
-	"\x11GetClusterRequest\"\x90\x01\n" +
+	"\x11GetClusterRequest\"\x9e\x02\n" +
 	"\x12GetClusterResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\x04R\x06leader\x12'\n" +
 	"\x05nodes\x18\x03 \x03(\v2\x11.weensydb.v1.NodeR\x05nodes\x12\x1a\n" +
-	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"\xb0\x02\n" +
+	"\bwarnings\x18\x04 \x03(\tR\bwarnings\x12*\n" +
+	"\x06shards\x18\x05 \x03(\v2\x12.weensydb.v1.ShardR\x06shards\x12\x16\n" +
+	"\x06moving\x18\x06 \x01(\bR\x06moving\x12%\n" +
+	"\x04move\x18\a \x01(\v2\x11.weensydb.v1.MoveR\x04move\x12!\n" +
+	"\fmove_problem\x18\b \x01(\tR\vmoveProblem\"\xa5\x01\n" +
+	"\x05Shard\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\rR\x02id\x12\x14\n" +
+	"\x05state\x18\x02 \x01(\tR\x05state\x12\x1c\n" +
+	"\tavailable\x18\x03 \x01(\bR\tavailable\x12\x16\n" +
+	"\x06leader\x18\x04 \x01(\x04R\x06leader\x12\x14\n" +
+	"\x05slots\x18\x05 \x01(\rR\x05slots\x12\x14\n" +
+	"\x05items\x18\x06 \x01(\x04R\x05items\x12\x14\n" +
+	"\x05bytes\x18\a \x01(\x04R\x05bytes\"\x90\x01\n" +
+	"\x04Move\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\rR\x06source\x12\x16\n" +
+	"\x06target\x18\x02 \x01(\rR\x06target\x12\x14\n" +
+	"\x05slots\x18\x03 \x01(\rR\x05slots\x12!\n" +
+	"\fcopied_bytes\x18\x04 \x01(\x04R\vcopiedBytes\x12\x1f\n" +
+	"\vtotal_bytes\x18\x05 \x01(\x04R\n" +
+	"totalBytes\"\xd5\x02\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x12\n" +
@@ -1152,7 +1400,9 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	" \x01(\x04R\x05items\x12\x18\n" +
 	"\aversion\x18\v \x01(\tR\aversion\x12\x1a\n" +
 	"\bactivity\x18\f \x01(\tR\bactivity\x12\x1a\n" +
-	"\bprogress\x18\r \x01(\x01R\bprogress2\xac\x03\n" +
+	"\bprogress\x18\r \x01(\x01R\bprogress\x12\x19\n" +
+	"\x05shard\x18\x0e \x01(\rH\x00R\x05shard\x88\x01\x01B\b\n" +
+	"\x06_shard2\xac\x03\n" +
 	"\rStatusService\x12M\n" +
 	"\n" +
 	"GetSession\x12\x1e.weensydb.v1.GetSessionRequest\x1a\x1f.weensydb.v1.GetSessionResponse\x12J\n" +
@@ -1174,7 +1424,7 @@ func file_weensydb_v1_status_proto_rawDescGZIP() []byte {
 	return file_weensydb_v1_status_proto_rawDescData
 }
 
-var file_weensydb_v1_status_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_weensydb_v1_status_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_weensydb_v1_status_proto_goTypes = []any{
 	(*GetSessionRequest)(nil),        // 0: weensydb.v1.GetSessionRequest
 	(*GetSessionResponse)(nil),       // 1: weensydb.v1.GetSessionResponse
@@ -1189,40 +1439,44 @@ var file_weensydb_v1_status_proto_goTypes = []any{
 	(*SlowRequest)(nil),              // 10: weensydb.v1.SlowRequest
 	(*GetClusterRequest)(nil),        // 11: weensydb.v1.GetClusterRequest
 	(*GetClusterResponse)(nil),       // 12: weensydb.v1.GetClusterResponse
-	(*Node)(nil),                     // 13: weensydb.v1.Node
-	nil,                              // 14: weensydb.v1.GetStatusResponse.RequestsEntry
-	(*timestamppb.Timestamp)(nil),    // 15: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 16: google.protobuf.Duration
+	(*Shard)(nil),                    // 13: weensydb.v1.Shard
+	(*Move)(nil),                     // 14: weensydb.v1.Move
+	(*Node)(nil),                     // 15: weensydb.v1.Node
+	nil,                              // 16: weensydb.v1.GetStatusResponse.RequestsEntry
+	(*timestamppb.Timestamp)(nil),    // 17: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 18: google.protobuf.Duration
 }
 var file_weensydb_v1_status_proto_depIdxs = []int32{
-	15, // 0: weensydb.v1.GetStatusResponse.start_time:type_name -> google.protobuf.Timestamp
-	16, // 1: weensydb.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
-	14, // 2: weensydb.v1.GetStatusResponse.requests:type_name -> weensydb.v1.GetStatusResponse.RequestsEntry
-	16, // 3: weensydb.v1.GetStatusResponse.latency_bounds:type_name -> google.protobuf.Duration
+	17, // 0: weensydb.v1.GetStatusResponse.start_time:type_name -> google.protobuf.Timestamp
+	18, // 1: weensydb.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
+	16, // 2: weensydb.v1.GetStatusResponse.requests:type_name -> weensydb.v1.GetStatusResponse.RequestsEntry
+	18, // 3: weensydb.v1.GetStatusResponse.latency_bounds:type_name -> google.protobuf.Duration
 	7,  // 4: weensydb.v1.ListHotKeysResponse.keys:type_name -> weensydb.v1.HotKey
-	16, // 5: weensydb.v1.ListHotKeysResponse.window:type_name -> google.protobuf.Duration
+	18, // 5: weensydb.v1.ListHotKeysResponse.window:type_name -> google.protobuf.Duration
 	10, // 6: weensydb.v1.ListSlowRequestsResponse.requests:type_name -> weensydb.v1.SlowRequest
-	16, // 7: weensydb.v1.ListSlowRequestsResponse.threshold:type_name -> google.protobuf.Duration
-	15, // 8: weensydb.v1.SlowRequest.end_time:type_name -> google.protobuf.Timestamp
-	16, // 9: weensydb.v1.SlowRequest.duration:type_name -> google.protobuf.Duration
-	16, // 10: weensydb.v1.SlowRequest.fsync_wait:type_name -> google.protobuf.Duration
-	13, // 11: weensydb.v1.GetClusterResponse.nodes:type_name -> weensydb.v1.Node
-	4,  // 12: weensydb.v1.GetStatusResponse.RequestsEntry.value:type_name -> weensydb.v1.Histogram
-	0,  // 13: weensydb.v1.StatusService.GetSession:input_type -> weensydb.v1.GetSessionRequest
-	2,  // 14: weensydb.v1.StatusService.GetStatus:input_type -> weensydb.v1.GetStatusRequest
-	5,  // 15: weensydb.v1.StatusService.ListHotKeys:input_type -> weensydb.v1.ListHotKeysRequest
-	8,  // 16: weensydb.v1.StatusService.ListSlowRequests:input_type -> weensydb.v1.ListSlowRequestsRequest
-	11, // 17: weensydb.v1.StatusService.GetCluster:input_type -> weensydb.v1.GetClusterRequest
-	1,  // 18: weensydb.v1.StatusService.GetSession:output_type -> weensydb.v1.GetSessionResponse
-	3,  // 19: weensydb.v1.StatusService.GetStatus:output_type -> weensydb.v1.GetStatusResponse
-	6,  // 20: weensydb.v1.StatusService.ListHotKeys:output_type -> weensydb.v1.ListHotKeysResponse
-	9,  // 21: weensydb.v1.StatusService.ListSlowRequests:output_type -> weensydb.v1.ListSlowRequestsResponse
-	12, // 22: weensydb.v1.StatusService.GetCluster:output_type -> weensydb.v1.GetClusterResponse
-	18, // [18:23] is the sub-list for method output_type
-	13, // [13:18] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	18, // 7: weensydb.v1.ListSlowRequestsResponse.threshold:type_name -> google.protobuf.Duration
+	17, // 8: weensydb.v1.SlowRequest.end_time:type_name -> google.protobuf.Timestamp
+	18, // 9: weensydb.v1.SlowRequest.duration:type_name -> google.protobuf.Duration
+	18, // 10: weensydb.v1.SlowRequest.fsync_wait:type_name -> google.protobuf.Duration
+	15, // 11: weensydb.v1.GetClusterResponse.nodes:type_name -> weensydb.v1.Node
+	13, // 12: weensydb.v1.GetClusterResponse.shards:type_name -> weensydb.v1.Shard
+	14, // 13: weensydb.v1.GetClusterResponse.move:type_name -> weensydb.v1.Move
+	4,  // 14: weensydb.v1.GetStatusResponse.RequestsEntry.value:type_name -> weensydb.v1.Histogram
+	0,  // 15: weensydb.v1.StatusService.GetSession:input_type -> weensydb.v1.GetSessionRequest
+	2,  // 16: weensydb.v1.StatusService.GetStatus:input_type -> weensydb.v1.GetStatusRequest
+	5,  // 17: weensydb.v1.StatusService.ListHotKeys:input_type -> weensydb.v1.ListHotKeysRequest
+	8,  // 18: weensydb.v1.StatusService.ListSlowRequests:input_type -> weensydb.v1.ListSlowRequestsRequest
+	11, // 19: weensydb.v1.StatusService.GetCluster:input_type -> weensydb.v1.GetClusterRequest
+	1,  // 20: weensydb.v1.StatusService.GetSession:output_type -> weensydb.v1.GetSessionResponse
+	3,  // 21: weensydb.v1.StatusService.GetStatus:output_type -> weensydb.v1.GetStatusResponse
+	6,  // 22: weensydb.v1.StatusService.ListHotKeys:output_type -> weensydb.v1.ListHotKeysResponse
+	9,  // 23: weensydb.v1.StatusService.ListSlowRequests:output_type -> weensydb.v1.ListSlowRequestsResponse
+	12, // 24: weensydb.v1.StatusService.GetCluster:output_type -> weensydb.v1.GetClusterResponse
+	20, // [20:25] is the sub-list for method output_type
+	15, // [15:20] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_weensydb_v1_status_proto_init() }
@@ -1230,13 +1484,15 @@ func file_weensydb_v1_status_proto_init() {
 	if File_weensydb_v1_status_proto != nil {
 		return
 	}
+	file_weensydb_v1_status_proto_msgTypes[1].OneofWrappers = []any{}
+	file_weensydb_v1_status_proto_msgTypes[15].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weensydb_v1_status_proto_rawDesc), len(file_weensydb_v1_status_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   15,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -109,7 +109,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: The node has no leader and serves no requests.
+          summary: The node has no leader, so it cannot serve the data of its cluster or shard.
 
       - alert: WeensyDBFrequentLeaderChanges
         expr: increase(weensydb_cluster_leader_changes_total[15m]) > 5
@@ -130,3 +130,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The clocks of the nodes differ by more than 1 second.
+
+      - alert: WeensyDBShardUnavailable
+        # A shard without slots is still joining, and no request needs it.
+        expr: weensydb_shard_available == 0 and weensydb_shard_slots > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The node cannot reach the leader of a shard, so requests for its keys fail.
+
+      - alert: WeensyDBMovesStalled
+        expr: (weensydb_shard_moving == 1 or weensydb_shard_moves_blocked == 1) unless increase(weensydb_shard_moves_total[15m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Slots should move between shards, but no move completes.

@@ -205,7 +205,7 @@ tests:
         exp_alerts:
           - exp_labels: {instance: bad, severity: critical}
             exp_annotations:
-              summary: The node has no leader and serves no requests.
+              summary: The node has no leader, so it cannot serve the data of its cluster or shard.
 
   - interval: 1m
     input_series:
@@ -242,3 +242,35 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: The clocks of the nodes differ by more than 1 second.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_shard_available{instance="a",shard="0"}', values: 1x19 0 1x10}
+      - {series: 'weensydb_shard_available{instance="a",shard="1"}', values: 1x10 0x20}
+      - {series: 'weensydb_shard_available{instance="a",shard="2"}', values: 0x30}
+      - {series: 'weensydb_shard_slots{instance="a",shard="0"}', values: 8192x30}
+      - {series: 'weensydb_shard_slots{instance="a",shard="1"}', values: 8192x30}
+      - {series: 'weensydb_shard_slots{instance="a",shard="2"}', values: 0x30}
+    alert_rule_test:
+      - alertname: WeensyDBShardUnavailable
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: a, shard: "1", severity: critical}
+            exp_annotations:
+              summary: The node cannot reach the leader of a shard, so requests for its keys fail.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_shard_moving{instance="bad"}', values: 1x30}
+      - {series: 'weensydb_shard_moves_total{instance="bad"}', values: 3x30}
+      - {series: 'weensydb_shard_moving{instance="good"}', values: 1x30}
+      - {series: 'weensydb_shard_moves_total{instance="good"}', values: 0+1x30}
+      - {series: 'weensydb_shard_moving{instance="idle"}', values: 0x30}
+      - {series: 'weensydb_shard_moves_total{instance="idle"}', values: 3x30}
+    alert_rule_test:
+      - alertname: WeensyDBMovesStalled
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: Slots should move between shards, but no move completes.

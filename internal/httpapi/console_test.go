@@ -34,7 +34,7 @@ func TestConsole(t *testing.T) {
 		{"overview", false, testOverview}, {"modules", false, testModules}, {"keyboard", false, testKeyboard}, {"paging", false, testPaging},
 		{"scan", false, testScan}, {"bytes", false, testBytes}, {"invalid input", false, testInvalidInput}, {"lost reply", false, testLostReply},
 		{"connection", false, testConnection}, {"login", false, testLogin}, {"rights", false, testRights}, {"cache", false, testCache},
-		{"cluster", false, testCluster}, {"policy catches markup", false, testPolicyCatches},
+		{"cluster", false, testCluster}, {"shards", false, testShards}, {"policy catches markup", false, testPolicyCatches},
 	} {
 		if c.quick || !testutil.Quick() {
 			t.Run(c.name, func(t *testing.T) {

@@ -3,6 +3,7 @@
 package httpapi
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -15,6 +16,8 @@ import (
 
 	"weensydb"
 	"weensydb/api"
+	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/shard"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -221,4 +224,31 @@ func testCluster(t *testing.T, b browser) {
 	p.Until("#state", "No leader")
 	p.Until("#view", "there is no leader")
 	p.Screenshot("console-no-leader")
+}
+
+// A restagedNode is a real node that reports the status of another.
+type restagedNode struct {
+	*cluster.Node
+	fake fakeNode
+}
+
+func (n restagedNode) Status() cluster.NodeStatus            { return n.fake.status }
+func (n restagedNode) Survey(context.Context) cluster.Status { return n.fake.survey }
+
+func testShards(t *testing.T, b browser) {
+	s := serve(t, Options{})
+	n := restagedNode{clustertest.StartCalm(t, 1, nil).Leader().Node, shardedNode(nil)}
+	s.SetNode(n)
+	p := b.console(t, "http://"+s.addr, "cluster", "503|504")
+	p.Until("#server", "Shard 0, node 1")
+	p.Until("#view", "Moving 512 slots from shard 0 to shard 1: 25% of 4")
+	p.row("0", "available", "active", "8,192", "50%", "5,000")
+	p.row("2", "unavailable", "leaving", "4,096", "25%", "–")
+	p.row("Shard 0, node 1 (this node)", "a1:6164", "leader")
+	p.row("Shard 1, node 1", "b1:6164", "leader")
+	p.Screenshot("console-shards")
+
+	n.fake.survey.Balance = &shard.Progress{Problem: "<b>full</b>"}
+	s.SetNode(n)
+	p.Until("#view", "Slots cannot move: <b>full</b>.")
 }

@@ -107,7 +107,7 @@ func fullSite(t *testing.T) (s *site, keyFile string, expiry time.Time) {
 	own := ca.IssueUntil("server", expiry)
 	s = serve(t, Options{Guard: guard(t, auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile})})
 	s.tls = ca.Client()
-	s.SetNode(fakeNode{db: open(t, weensydb.Config{Dir: t.TempDir()})})
+	s.SetNode(shardedNode(open(t, weensydb.Config{Dir: t.TempDir()})))
 	return s, own.KeyFile, expiry
 }
 

@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/assembly"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/relay"
+	"weensydb/internal/cluster/shard"
 	"weensydb/internal/counters"
 	"weensydb/server"
 )
@@ -21,6 +22,7 @@ type fakeNode struct {
 	err      error
 	notReady string
 	status   cluster.NodeStatus
+	survey   cluster.Status
 }
 
 func (n fakeNode) Err() error                 { return n.err }
@@ -48,7 +50,10 @@ func TestReadinessOfANode(t *testing.T) {
 	}
 }
 
-func (fakeNode) Survey(context.Context) cluster.Status { return cluster.Status{} }
+func (n fakeNode) Survey(context.Context) cluster.Status { return n.survey }
+func (n fakeNode) Shards() ([]cluster.ShardStatus, *shard.Progress) {
+	return n.survey.Shards, n.survey.Balance
+}
 func (fakeNode) ServerConfig() *server.Config {
 	return &server.Config{Gate: admission.NewGate(admission.Limits{}, admission.NewBudget(0))}
 }

@@ -21,6 +21,7 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/relay"
+	"weensydb/internal/cluster/shard"
 	"weensydb/internal/counters"
 	"weensydb/internal/handover"
 	"weensydb/internal/metrics"
@@ -131,6 +132,7 @@ func (s *Server) setSource(db *source) {
 	options := rpc.Options{Guard: s.options.Guard, Limits: db.limits}
 	if db.node != nil {
 		options.Cluster, options.Node = db.node.Survey, db.node.Status().ID
+		options.Shard = func() *int { return db.node.Status().Shard }
 	}
 	db.handler = rpc.New(options)
 	s.roster.moveTo(db.limits.Gate)
@@ -150,6 +152,7 @@ type Node interface {
 	NotReady() string
 	Status() cluster.NodeStatus
 	Survey(ctx context.Context) cluster.Status
+	Shards() ([]cluster.ShardStatus, *shard.Progress)
 	Front() *relay.Front
 }
 
@@ -226,6 +229,7 @@ func (s *Server) state() metrics.State {
 	if db := s.db.Load(); db != nil {
 		if db.node != nil {
 			state.Node = new(db.node.Status())
+			state.Shards, state.Balance = db.node.Shards()
 		}
 		state.DB = db.Counters()
 	}

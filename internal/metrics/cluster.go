@@ -4,6 +4,9 @@ import "weensydb/internal/cluster"
 
 func (o output) cluster(n *cluster.NodeStatus) {
 	o.gauge("cluster_node_id", "ID of this node in its cluster.", int64(n.ID))
+	if n.Shard != nil {
+		o.gauge("cluster_shard", "The shard of this node.", int64(*n.Shard))
+	}
 	for _, role := range []string{cluster.Leader, cluster.Follower, cluster.Learner} {
 		o.flag("cluster_role", "1 for the current role of this node.", n.Role == role, "role", role)
 	}

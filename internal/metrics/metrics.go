@@ -1,5 +1,5 @@
 // Package metrics exports the counters of a database to Prometheus. docs/monitoring.md lists
-// the metrics. Label values are constants of the program, never text from a client.
+// the metrics. Label values are constants or shard numbers, never text from a client.
 package metrics
 
 import (
@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/shard"
 	"weensydb/internal/counters"
 	"weensydb/internal/version"
 )
@@ -18,6 +19,9 @@ type State struct {
 	DB    *counters.DB        // nil until recovery has finished
 	Node  *cluster.NodeStatus // nil for a single node
 	Ready bool
+
+	Shards  []cluster.ShardStatus // nil without shards
+	Balance *shard.Progress       // nil except on the coordinator
 
 	HasTLS, HasUsers  bool
 	CertificateExpiry int64 // Unix seconds
@@ -49,6 +53,10 @@ func (read collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	if s.Node != nil {
 		out.cluster(s.Node)
+		out.shards(s.Shards)
+	}
+	if s.Balance != nil {
+		out.coordinator(s.Balance)
 	}
 	if s.DB == nil {
 		return

@@ -24,6 +24,8 @@ type Options struct {
 
 	// Cluster surveys the members. It is nil on a single node.
 	Cluster func(ctx context.Context) cluster.Status
+	// Shard returns cluster.NodeStatus.Shard. It is nil on a single node.
+	Shard func() *int
 }
 
 // Limits are the settings of a node that concern calls.

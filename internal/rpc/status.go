@@ -27,6 +27,9 @@ func (statusService) GetSession(ctx context.Context, _ *api.GetSessionRequest) (
 			Rights: (auth.Read | auth.Write | auth.Admin).Names(), Version: version.String(),
 			Cache: o.Cache, ListingDisabled: o.DisableDump, MaxItemSize: uint32(o.MaxItemSize), Node: o.Node,
 		}
+		if o.Shard != nil {
+			reply.Shard = shardID(o.Shard())
+		}
 		if c.User == nil {
 			return reply, nil
 		}

@@ -62,12 +62,31 @@ func clusterResponse(s *cluster.Status) *api.GetClusterResponse {
 	for _, n := range s.Nodes {
 		node := &api.Node{
 			Id: n.ID, Address: text(n.Address), Role: n.Role, Voter: n.Voter, Error: text(n.Error), Ready: n.Ready,
-			Term: n.Term, Lag: n.Lag, Position: n.Position, Items: uint64(n.Items), Version: n.Release,
+			Term: n.Term, Lag: n.Lag, Position: n.Position, Items: uint64(n.Items), Version: n.Release, Shard: shardID(n.Shard),
 		}
 		if p := n.Progress; p != nil {
 			node.Activity, node.Progress = p.Activity, float64(p.Done)/float64(max(p.Total, p.Done, 1))
 		}
 		reply.Nodes = append(reply.Nodes, node)
 	}
+	for _, shard := range s.Shards {
+		reply.Shards = append(reply.Shards, &api.Shard{
+			Id: uint32(shard.ID), State: shard.State, Available: shard.Available, Leader: shard.Leader,
+			Slots: uint32(shard.Slots), Items: uint64(shard.Items), Bytes: uint64(shard.Bytes),
+		})
+	}
+	if b := s.Balance; b != nil {
+		reply.Moving, reply.MoveProblem = b.Moving, text(b.Problem)
+		if m := b.Move; m != nil {
+			reply.Move = &api.Move{Source: uint32(m.From), Target: uint32(m.To), Slots: uint32(m.Slots), CopiedBytes: uint64(m.Done), TotalBytes: uint64(m.Total)}
+		}
+	}
 	return reply
+}
+
+func shardID(id *int) *uint32 {
+	if id == nil {
+		return nil
+	}
+	return new(uint32(*id))
 }

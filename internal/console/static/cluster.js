@@ -6,11 +6,14 @@ import {badge, data, h, notice, placeholder, update} from './dom.js';
 import * as format from './format.js';
 import {refresh} from './poll.js';
 import {needRight, session} from './session.js';
+import {Shards} from './shards.js';
 import {Table} from './table.js';
 
 const roleKinds = {leader: 'good', follower: 'info', learner: '', unreachable: 'error'};
 
 const reported = (title, cell) => ({title, class: 'number', cell: node => node.role === 'unreachable' ? '–' : cell(node)});
+
+const nameOf = node => node.shard === undefined ? node.id : `Shard ${node.shard}, node ${node.id ?? '?'}`;
 
 const stateOf = node => node.activity ? `${node.activity}, ${format.percent(node.progress ?? 0)}` : node.ready ? 'ready' : showName(node.error).replace(/^dial tcp \S+ (connect: )?/, '');
 
@@ -19,26 +22,29 @@ export function cluster(signal) {
   const unavailable = needRight('read');
   if (unavailable) return unavailable;
 
-  let hasLeader = false;
+  let status;
+  const hasLeader = node => (status.shards?.find(shard => (shard.id ?? 0) === node.shard) ?? status).leader;
+  const shards = new Shards();
   const table = new Table('Nodes', [
-    {title: 'Node', class: 'nowrap', cell: node => [node.id, node.id === session.node && h('span', {class: 'muted'}, ' (this node)')]},
+    {title: 'Node', class: 'nowrap', cell: node => [nameOf(node), node.id === session.node && node.shard === session.shard && h('span', {class: 'muted'}, ' (this node)')]},
     {title: 'Address', class: 'nowrap', cell: node => data(showName(node.address))},
     {title: 'Role', cell: node => badge(roleKinds[node.role], node.role)},
     {title: 'State', cell: stateOf},
-    reported('Lag', node => hasLeader ? format.plural(node.lag, 'entry', 'entries') : '–'),
+    reported('Lag', node => hasLeader(node) ? format.plural(node.lag, 'entry', 'entries') : '–'),
     reported('Term', node => format.integer(node.term)),
     reported('Position', node => format.integer(node.position)),
     reported('Items', node => format.integer(node.items)),
     reported('Version', node => showName(node.version)),
-  ], node => node.id);
+  ], node => `${nameOf(node)} ${node.address}`);
   const message = h('div', {role: 'status'}), warnings = h('div', {class: 'stack', role: 'status'}), caption = h('p', {class: 'muted'});
   refresh(signal, {message, content: table.element}, async () => {
-    const status = await call('StatusService/GetCluster', {}, {signal}), voters = status.nodes.filter(node => node.voter);
-    hasLeader = Boolean(status.leader);
+    status = await call('StatusService/GetCluster', {}, {signal});
+    const voters = status.nodes.filter(node => node.voter);
+    shards.show(status);
     table.show(status.nodes);
     update(warnings, (status.warnings ?? []).map(warning => notice('warning', `Warning: ${warning}.`)));
     update(caption, `Cluster ${status.clusterId}: ${voters.filter(node => node.ready).length} of ${format.plural(voters.length, 'voter')} ready. `,
       'Lag counts the committed log entries that a node has not applied.');
   });
-  return h('div', {class: 'stack'}, message, warnings, table.element, caption);
+  return h('div', {class: 'stack'}, message, warnings, shards.element, table.element, caption);
 }

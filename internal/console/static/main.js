@@ -60,7 +60,8 @@ function useSession(response) {
   if (session && session.user !== response.user) return location.reload();
   described = description;
   setSession(response);
-  update(byId('server'), `${session.node ? `Node ${session.node}` : session.cache ? 'Cache' : 'Single node'} · version ${session.version}`);
+  const node = session.shard === undefined ? `Node ${session.node}` : `Shard ${session.shard}, node ${session.node}`;
+  update(byId('server'), `${session.node ? node : session.cache ? 'Cache' : 'Single node'} · version ${session.version}`);
   update(byId('user'), session.user && [data(showName(session.user)), ` · ${session.rights.join(', ')}`]);
   showView();
 }
@@ -70,9 +71,11 @@ let trouble = null; // the Failure of the latest heartbeat
 function showState() {
   const lost = trouble?.reason === Reason.disconnected || trouble?.reason === Reason.timedOut;
   const leaderless = trouble?.reason === Reason.unavailable && trouble.message === 'No leader.';
+  const partial = trouble?.reason === Reason.unavailable && trouble.message === 'Shard unavailable.';
   const [kind, label, text] = isHeld('paused') ? ['', 'Paused']
     : lost ? ['error', 'Disconnected', 'The server is not reachable. The console shows what it last received, and keeps trying.']
     : leaderless ? ['error', 'No leader', 'The cluster has no leader, so it serves no requests. The Cluster view shows which nodes are reachable.']
+    : partial ? ['error', 'Shard unavailable', 'A shard has no leader, so requests for its keys fail. The Cluster view shows which one.']
     : trouble ? ['error', 'Unavailable', trouble.message]
     : ['good', 'Live'];
   byId('state').className = `badge ${kind}`;

@@ -31,7 +31,7 @@ func TestKubernetes(t *testing.T) {
 			testutil.Lacks(t, "root, for chroot and network namespaces")
 		}
 		_, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
-		cmd := exec.Command(os.Args[0], "-test.v", "-test.timeout=10m", "-test.parallel=3", "-test.run=^TestKubernetes$/"+subtests)
+		cmd := exec.Command(os.Args[0], "-test.v", "-test.timeout=10m", "-test.parallel=4", "-test.run=^TestKubernetes$/"+subtests)
 		cmd.Env = append(os.Environ(), isolated+"=1")
 		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWPID}
 		out, err := cmd.CombinedOutput()
@@ -41,7 +41,7 @@ func TestKubernetes(t *testing.T) {
 	}
 	syscall.Umask(0o022)
 	im, api := buildImage(t, shell{dir: ".."}), startAPIServer(t)
-	for name, test := range map[string]func(*namespace){"cache": testCaches, "single": testSingleNode, "cluster": testCluster} {
+	for name, test := range map[string]func(*namespace){"cache": testCaches, "single": testSingleNode, "cluster": testCluster, "shards": testShards} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(newNamespace(t, api, im, name))
@@ -82,7 +82,19 @@ func (n *namespace) setSecret(method, resource, name string, data map[string][]b
 	n.send(method, resource, fmt.Sprintf(`{"metadata": {"name": %q}, "data": %s}`, name, encoded))
 }
 
-type selector struct{ MatchLabels labels }
+type selector struct {
+	MatchLabels      labels
+	MatchExpressions []struct{ Key, Operator string }
+}
+
+func (s selector) selects(p *pod) bool {
+	for _, e := range s.MatchExpressions {
+		if e.Operator != "DoesNotExist" || p.labels[e.Key] != "" {
+			return false
+		}
+	}
+	return s.MatchLabels.selects(p)
+}
 
 type networkPolicy struct {
 	Spec struct {

@@ -281,13 +281,15 @@ type statefulSet struct {
 	}
 }
 
-// startServers starts the missing pods of the StatefulSet, and returns all of its pods once they are ready.
-func (n *namespace) startServers() (pods []*pod) {
+func (n *namespace) startServers() []*pod { return n.startSet("db-weensydb") }
+
+// startSet starts the missing pods of a StatefulSet, and returns all of its pods once they are ready.
+func (n *namespace) startSet(setName string) (pods []*pod) {
 	n.Helper()
-	for i := range get[statefulSet](n, "statefulsets/db-weensydb").Spec.Replicas {
-		name := fmt.Sprint("db-weensydb-", i)
+	for i := range get[statefulSet](n, "statefulsets/"+setName).Spec.Replicas {
+		name := fmt.Sprint(setName, "-", i)
 		if n.pods[name] == nil {
-			set := get[statefulSet](n, "statefulsets/db-weensydb").Spec
+			set := get[statefulSet](n, "statefulsets/"+setName).Spec
 			if set.PodManagementPolicy != "Parallel" {
 				n.Fatal("the second pod would wait for the first to be ready")
 			}

@@ -7,6 +7,10 @@ mode: single
 # caches. The default is 3 for a cluster, and otherwise 1.
 replicas: null
 
+# The number of shards of a cluster, each with that many pods. More than 1 enables shards, which
+# cannot be undone. Before you lower it, empty the last shards with "weensydb cluster shard remove".
+shards: 1
+
 # Build the image from deploy/Dockerfile, and push it to your registry.
 image:
   repository: weensydb
@@ -58,9 +62,9 @@ networkPolicy:
   # auth is enabled, and otherwise the pods of this namespace.
   clients: []
 
-# required keeps the pods on different machines; preferred lets them share one if they must.
+# required keeps the pods of a shard on different machines; preferred lets them share one if they must.
 antiAffinity: required
-podDisruptionBudget: true # with several pods, evictions take one at a time
+podDisruptionBudget: true # with several pods, evictions take one of each shard at a time
 
 # Both need the Prometheus Operator.
 monitoring:

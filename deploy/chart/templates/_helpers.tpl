@@ -7,6 +7,25 @@
 {{ .Values.replicas | default (eq .Values.mode "cluster" | ternary 3 1) | int }}
 {{- end }}
 
+{{- define "weensydb.shards" -}}
+{{ .Values.shards | default 1 | int }}
+{{- end }}
+
+{{/* The name of a shard's StatefulSet. The argument is a list of the root context and the shard. */}}
+{{- define "weensydb.shardName" -}}
+{{ include "weensydb.name" (first .) }}{{ with last . }}-shard{{ . }}{{ end }}
+{{- end }}
+
+{{/* Selects the servers of one shard, with the same argument. Those of shard 0 have no label for it. */}}
+{{- define "weensydb.shardSelector" -}}
+matchLabels: {{- include "weensydb.selector" (first .) | nindent 2 }}
+{{- if last . }}
+  weensydb/shard: {{ last . | quote }}
+{{- else if ne (include "weensydb.shards" (first .)) "1" }}
+matchExpressions: [{key: weensydb/shard, operator: DoesNotExist}]
+{{- end }}
+{{- end }}
+
 {{/* The DNS name of the client Service. */}}
 {{- define "weensydb.host" -}}
 {{ include "weensydb.name" . }}.{{ .Release.Namespace }}.svc
@@ -18,7 +37,7 @@
 {{- end }}
 
 {{/* Not empty for several caches, which hold different items and so have no common Service. */}}
-{{- define "weensydb.sharded" -}}
+{{- define "weensydb.severalCaches" -}}
 {{ if and (eq .Values.mode "cache") (ne (include "weensydb.replicas" .) "1") }}true{{ end }}
 {{- end }}
 
@@ -51,12 +70,15 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end }}
 
-{{/* The metadata of a pod. The argument is a list of the root context and the component. */}}
+{{/* The metadata of a pod. The argument is a list of the root context, the component and optionally the shard. */}}
 {{- define "weensydb.podMetadata" -}}
 {{- $root := first . -}}
 labels:
   {{- include "weensydb.instance" $root | nindent 2 }}
-  app.kubernetes.io/component: {{ last . }}
+  app.kubernetes.io/component: {{ index . 1 }}
+  {{- with slice . 2 | first }}
+  weensydb/shard: {{ quote . }}
+  {{- end }}
   {{- with $root.Values.podLabels }}
   {{- toYaml . | nindent 2 }}
   {{- end }}

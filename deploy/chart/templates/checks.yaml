@@ -1,6 +1,7 @@
 {{- /* The rules that involve several values or the installed release. values.schema.json has the others. */}}
 {{- $name := include "weensydb.name" . }}
 {{- $replicas := include "weensydb.replicas" . | int }}
+{{- $shards := include "weensydb.shards" . | int }}
 {{- $mode := .Values.mode }}
 {{- $settings := .Values.settings | default dict }}
 {{- $backup := .Values.backup }}
@@ -14,15 +15,18 @@
 {{- if and (eq $mode "cluster") (ne $replicas 3) (ne $replicas 5) }}
   {{- fail "replicas must be 3 or 5 in mode cluster" }}
 {{- end }}
+{{- if and (ne $mode "cluster") (ne $shards 1) }}
+  {{- fail "shards needs mode cluster" }}
+{{- end }}
 {{- if and (eq $mode "cluster") (ne (dig "durability" "always" $settings) "always") }}
   {{- fail "settings.durability must be always in mode cluster" }}
 {{- end }}
 {{- if not (or $settings.memory (dig "limits" "memory" "" (.Values.resources | default dict))) }}
   {{- fail "set resources.limits.memory or settings.memory: otherwise the server takes half of the machine's memory" }}
 {{- end }}
-{{- range $label := list "name" "instance" "component" }}
-  {{- if hasKey ($.Values.podLabels | default dict) (print "app.kubernetes.io/" $label) }}
-    {{- fail (printf "podLabels must not set app.kubernetes.io/%s, by which the chart selects its pods" $label) }}
+{{- range $label := list "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component" "weensydb/shard" }}
+  {{- if hasKey ($.Values.podLabels | default dict) $label }}
+    {{- fail (printf "podLabels must not set %s, by which the chart selects its pods" $label) }}
   {{- end }}
 {{- end }}
 
@@ -61,13 +65,24 @@
   {{- if and $backup.restore .spec.replicas }}
     {{- fail "backup.restore would stop the running servers: restore into a new release" }}
   {{- end }}
-  {{- if and (eq $mode "cluster") (gt (int .spec.replicas) $replicas) }}
-    {{- fail (printf "replicas cannot drop from %v to %d: first remove the last nodes with 'weensydb cluster remove', and scale the StatefulSet down" .spec.replicas $replicas) }}
+{{- end }}
+{{- if eq $mode "cluster" }}
+  {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+    {{- $labels := .spec.selector.matchLabels | default dict }}
+    {{- $shard := get $labels "weensydb/shard" | int }}
+    {{- if eq .metadata.name (include "weensydb.shardName" (list $ $shard)) }}
+      {{- if and (ge $shard $shards) .spec.replicas }}
+        {{- fail (printf "shards cannot drop to %d: first run 'weensydb cluster shard remove %d', wait until that shard is gone, and scale %s to 0" $shards $shard .metadata.name) }}
+      {{- end }}
+      {{- if gt (int .spec.replicas) $replicas }}
+        {{- fail (printf "replicas cannot drop from %v to %d: first remove the last nodes with 'weensydb cluster remove', and scale the StatefulSet %s down" .spec.replicas $replicas .metadata.name) }}
+      {{- end }}
+    {{- end }}
   {{- end }}
 {{- end }}
 {{- if $backup.restore }}
-  {{- range until $replicas }}
-    {{- $claim := printf "data-%s-%d" $name . }}
+  {{- range until (mul $shards $replicas | int) }}
+    {{- $claim := printf "data-%s-%d" (include "weensydb.shardName" (list $ (div . $replicas))) (mod . $replicas) }}
     {{- /* During an upgrade, the first claim is the one that the restore has made. */}}
     {{- if and (or . $.Release.IsInstall) (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim) }}
       {{- fail (printf "backup.restore needs empty volumes, but the claim %s exists: delete it, or choose another release name" $claim) }}

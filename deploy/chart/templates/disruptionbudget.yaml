@@ -1,12 +1,14 @@
-{{- if and .Values.podDisruptionBudget (ne (include "weensydb.replicas" .) "1") -}}
+{{- if and .Values.podDisruptionBudget (ne (include "weensydb.replicas" .) "1") }}
+{{- range until (include "weensydb.shards" . | int) }}
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "weensydb.name" . }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "weensydb.labels" . | nindent 4 }}
+  name: {{ include "weensydb.shardName" (list $ .) }}
+  namespace: {{ $.Release.Namespace | quote }}
+  labels: {{- include "weensydb.labels" $ | nindent 4 }}
 spec:
   maxUnavailable: 1
-  selector:
-    matchLabels: {{- include "weensydb.selector" . | nindent 6 }}
+  selector: {{- include "weensydb.shardSelector" (list $ .) | nindent 4 }}
+{{- end }}
 {{- end }}

@@ -24,5 +24,10 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "weensydb.selector" . | nindent 14 }}
+        {{- if ne (include "weensydb.shards" .) "1" }}
+        - podSelector:
+            matchLabels: {{- include "weensydb.instance" . | nindent 14 }}
+              app.kubernetes.io/component: enable
+        {{- end }}
     {{- end }}
 {{- end }}

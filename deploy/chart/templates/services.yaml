@@ -19,7 +19,7 @@ spec:
     {{- if eq .Values.mode "cluster" }}
     - {name: cluster, port: 6164, targetPort: cluster}
     {{- end }}
-{{- if not (include "weensydb.sharded" .) }}
+{{- if not (include "weensydb.severalCaches" .) }}
 ---
 apiVersion: v1
 kind: Service

@@ -3,11 +3,15 @@
 {{- $cache := eq .Values.mode "cache" }}
 {{- $cluster := eq .Values.mode "cluster" }}
 {{- $scheme := .Values.tls.enabled | ternary "HTTPS" "HTTP" }}
-{{- $selector := dict "matchLabels" (include "weensydb.selector" . | fromYaml) | toJson -}}
+{{- $servers := dict "matchLabels" (include "weensydb.selector" . | fromYaml) | toJson }}
+{{- range $shard := until (include "weensydb.shards" . | int) }}
+{{- with $ }}
+{{- $selector := include "weensydb.shardSelector" (list . $shard) | fromYaml | toJson }}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ include "weensydb.shardName" (list . $shard) }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "weensydb.labels" . | nindent 4 }}
   annotations: {weensydb/mode: {{ .Values.mode }}}
@@ -19,9 +23,10 @@ spec:
   {{- if $cluster }}
   minReadySeconds: 10 # lets a restarted node catch up before the next one stops
   {{- end }}
-  selector: {{ $selector }}
+  {{- /* A selector is immutable, so that of shard 0 matches all servers. A StatefulSet adopts only pods with its name. */}}
+  selector: {{ if $shard }}{{ $selector }}{{ else }}{{ $servers }}{{ end }}
   template:
-    metadata: {{- include "weensydb.podMetadata" (list . "server") | nindent 6 }}
+    metadata: {{- include "weensydb.podMetadata" (list . "server" $shard) | nindent 6 }}
     spec:
       {{- include "weensydb.pod" . | nindent 6 }}
       # The margin is for the transfer of leadership and the last fsync.
@@ -37,6 +42,10 @@ spec:
               podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {{ $selector }}}
             - weight: 50
               podAffinityTerm: {topologyKey: topology.kubernetes.io/zone, labelSelector: {{ $selector }}}
+            {{- if ne $selector $servers }}
+            - weight: 10
+              podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {{ $servers }}}
+            {{- end }}
       containers:
         - name: weensydb
           {{- include "weensydb.container" . | nindent 10 }}
@@ -70,7 +79,11 @@ spec:
             - --advertise=$(POD_NAME).{{ $domain }}:6164
             - --cluster-key=/secrets/cluster/cluster.key
             - --join={{ join "," $nodes }}
+            {{- if $shard }}
+            - --shard={{ $shard }}
+            {{- else }}
             - --bootstrap={{ $replicas }}
+            {{- end }}
             {{- end }}
             {{- include "weensydb.flags" .Values.settings | trim | nindent 12 }}
           env:
@@ -132,3 +145,5 @@ spec:
       metadata: {name: data}
       spec: {{- include "weensydb.dataClaim" . | nindent 8 }}
   {{- end }}
+{{- end }}
+{{- end }}

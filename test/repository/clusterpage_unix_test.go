@@ -19,11 +19,13 @@ import (
 )
 
 // skewWarning matches what a busy machine can cause by delaying a report.
-var skewWarning = regexp.MustCompile(`weensydb: warning: the clock of node .*\n`)
+var skewWarning = regexp.MustCompile(`weensydb: warning: .*the clock of node .*\n`)
 
-// TestClusterPage runs the commands of docs/cluster.md. They share one shell, because they use
-// its variables and jobs.
-func TestClusterPage(t *testing.T) {
+func TestClusterPage(t *testing.T) { playRunbook(t, "docs/cluster.md") }
+func TestShardsPage(t *testing.T)  { playRunbook(t, "docs/shards.md") }
+
+// playRunbook runs the commands of a page. They share one shell, because they use its variables and jobs.
+func playRunbook(t *testing.T, page string) {
 	t.Parallel()
 	dir := t.TempDir()
 	p := &player{ports: map[string]string{}}
@@ -32,7 +34,7 @@ func TestClusterPage(t *testing.T) {
 	}
 	sh := startShell(t, dir, installed(t), "WEENSYDB_ELECTION_TIMEOUT=500ms", "WEENSYDB_MEMORY=64MiB", "WEENSYDB_TIMEOUT=30s")
 	commands := 0
-	for _, b := range blocksOf(string(mustRead(repository, "docs/cluster.md"))) {
+	for _, b := range blocksOf(string(mustRead(repository, page))) {
 		if b.lang != "console" {
 			continue
 		}
@@ -48,12 +50,12 @@ func TestClusterPage(t *testing.T) {
 					log, _ := os.ReadFile(name)
 					t.Logf("%s:\n%s", filepath.Base(name), log)
 				}
-				t.Fatalf("docs/cluster.md, block at line %d: %s: %v\n%s", b.line, lines[0], err, output)
+				t.Fatalf("%s, block at line %d: %s: %v\n%s", page, b.line, lines[0], err, output)
 			}
 		}
 	}
 	if commands == 0 {
-		t.Error("docs/cluster.md has no commands")
+		t.Errorf("%s has no commands", page)
 	}
 }
 

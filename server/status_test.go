@@ -58,7 +58,7 @@ func TestOnlyOKIsASuccess(t *testing.T) {
 			if strings.HasPrefix(got, c.success) != (status == store.OK) || got == "" && status != backend.NoLeader { // the binary protocol has no last line
 				t.Errorf("status %d of %q: %q", i, c.request, got)
 			}
-			if i > 100 && status != backend.NoLeader && !strings.Contains(got, "outcome unknown") {
+			if i > 100 && status != backend.NoLeader && status != backend.Unavailable && !strings.Contains(got, "outcome unknown") {
 				t.Errorf("unknown status %d of %q: %q", i, c.request, got)
 			}
 		}

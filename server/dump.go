@@ -46,7 +46,8 @@ type dump struct {
 	bucket   int    // the next one
 	room     int    // bytes that this bucket was found to need, or 0
 	examined int
-	order    uint64         // see backend.Query.Order
+	order    uint64 // see backend.Query.Order
+	tour     backend.Tour
 	query    *backend.Query // in progress, or nil
 }
 
@@ -61,6 +62,7 @@ func (d *dump) step(s *Session) bool {
 		}
 		d.query = scans.Get().(*backend.Query)
 		d.query.Bucket, d.query.Range.Prefix, d.query.Lengths, d.query.Order = d.bucket, d.prefix, s.req.Op == wire.Stats, d.order
+		d.query.Tour = d.tour
 	}
 	q := d.query
 	if !s.ask(q) {
@@ -74,6 +76,9 @@ func (d *dump) step(s *Session) bool {
 	}
 	sign := s.req.Op == wire.ListKeys && d.examined/keysPerSign != (d.examined+q.Examined)/keysPerSign
 	d.bucket, d.left, d.examined, d.order = q.Bucket+1, d.left-uint64(len(entries)), d.examined+q.Examined, q.Order
+	if d.tour = q.Tour; d.bucket == store.Buckets && d.tour.Next() {
+		d.bucket, d.order = 0, 0
+	}
 	switch {
 	case d.bucket < store.Buckets && d.left > 0:
 		if sign {

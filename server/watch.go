@@ -7,6 +7,7 @@ import (
 	"iter"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/watch"
 	"weensydb/wire"
 )
@@ -185,6 +186,8 @@ func (s *Session) failWatch(f *follower, err error) {
 		return
 	case compacted:
 		s.line(wire.ErrCompacted)
+	case errors.Is(err, backend.ErrUnavailable):
+		s.line(wire.ErrShard)
 	case errors.Is(err, watch.ErrNoLog):
 		s.line(wire.ErrWatchNoLog)
 	default:

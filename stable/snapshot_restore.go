@@ -17,6 +17,12 @@ const restoreGap = 1 << 40
 // would issue the same CAS tokens.
 const restoreSpread = 1 << 31
 
+// RestoredNumbers returns the position and the ID after which a restore of the backup continues.
+func (s *SnapshotInfo) RestoredNumbers() (position, id uint64) {
+	gap := restoreGap + random()%restoreSpread
+	return s.Positions + gap, s.IDs + gap
+}
+
 // RestoreOptions say where a backup goes.
 type RestoreOptions struct {
 	// Dir is the directory; it is made if it is not there. Unused with an FS.
@@ -76,8 +82,7 @@ func restore(fs FS, o *RestoreOptions, backup io.Reader) (info SnapshotInfo, err
 	}
 	info.Identity = c.identity
 	c.cutoff.snapshot, c.cutoff.last = info.Position, info.Position
-	gap := restoreGap + random()%restoreSpread
-	c.positions, c.ids = info.Positions+gap, info.IDs+gap
+	c.positions, c.ids = info.RestoredNumbers()
 	file, err = c.create(fs) // it syncs the directory
 	if err != nil {
 		return info, errors.Join(err, markFailed(fs), fs.Remove(info.Name))

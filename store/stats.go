@@ -136,6 +136,13 @@ type Stats struct {
 	PreparedSince int64 // since when the oldest of them waits, in Unix ms, or 0
 }
 
+// AddItems adds the statistics of another Table, except those of locks and prepared transactions.
+func (s *Stats) AddItems(o *Stats) {
+	s.add(&o.Counters)
+	s.Items, s.Bytes, s.Live, s.IndexBytes = s.Items+o.Items, s.Bytes+o.Bytes, s.Live+o.Live, s.IndexBytes+o.IndexBytes
+	s.Limit, s.Free, s.Evictions, s.Refused = s.Limit+o.Limit, s.Free+o.Free, s.Evictions+o.Evictions, s.Refused+o.Refused
+}
+
 // Stats adds up the stripes, one lock at a time.
 func (t *Table) Stats() Stats {
 	st := Stats{Evictions: t.evictions.Load(), Limit: t.arena.Limit(), Free: t.arena.free(), Refused: t.refused.Load()}

@@ -67,6 +67,11 @@ type Transfer struct {
 	WithBytes bool // the client wants a backup, not only a snapshot on the server's disk
 	Unsized   bool // it accepts a backup whose size is announced as 0
 	Receiver
+
+	// Part, unless it is 0, asks a shard for its part of the backup with this ID. The shard announces
+	// its turn to take a snapshot, and keeps it until the coordinator starts that, or Life ends.
+	Part uint64
+	Life context.Context
 }
 
 // A Receiver takes a snapshot from a Backend, on any goroutine. The calls are Announce and, for a

@@ -2,6 +2,7 @@ package backend
 
 import (
 	"bytes"
+	"errors"
 
 	"weensydb/lock"
 	"weensydb/store"
@@ -32,6 +33,10 @@ type Query struct {
 	Lengths    bool // Entry.Size is the length of the value, not the memory of the item
 	Cursor     store.Cursor
 	Memory     int64
+	Tour       Tour
+
+	// Slots is set in the query for one shard. For a Scan or a Page, it is the slot.Set.Digest that the shard must have.
+	Slots uint64
 
 	// Err is errs.ErrNoLog for what a cache lacks, and errors.ErrUnsupported if the backend cannot
 	// answer this Kind. The other fields of the answer are then unset.
@@ -57,6 +62,31 @@ type Query struct {
 	Entries  []Entry
 	Examined int // items in the bucket, with or without the prefix
 	keys     []byte
+}
+
+// The errors of a Query in a cluster with shards.
+var (
+	ErrMoved = errors.New("slots have moved during the listing")
+
+	// ErrSharded is a shard's answer if it does not serve Query.Slots. Front ends never get it.
+	ErrSharded = errors.New("the shard does not serve these slots")
+)
+
+// A Tour is the way of a Scan or a Cursor through the shards. It stays zero without shards.
+type Tour struct {
+	Moved  uint64 // identifies the owners of the slots
+	Done   int    // shards that were listed
+	Shards int    // in all; part of the answer
+}
+
+// Next is called at the end of a shard, and reports whether another follows. The listing then
+// continues with Bucket, Order and the Cursor's place at 0.
+func (t *Tour) Next() bool {
+	if t.Done+1 >= t.Shards {
+		return false
+	}
+	t.Done++
+	return true
 }
 
 // An Entry describes an item without its value.

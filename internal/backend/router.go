@@ -88,7 +88,10 @@ func (t *Term) Query(q *Query, ticket *Ticket) bool {
 		return t.Router.Query(q, ticket)
 	}
 	defer t.Leave()
-	return t.Engine.Query(q, ticket)
+	if done := t.Engine.Query(q, ticket); !done || q.Err != ErrSharded {
+		return done
+	}
+	return t.Router.Query(q, ticket) // shards have just been enabled
 }
 
 // Stable implements Backend.

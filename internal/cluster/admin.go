@@ -82,6 +82,7 @@ type call struct {
 	Forwarded   bool             `json:"forwarded,omitempty"`     // the receiver asks no other node
 	Wait        time.Duration    `json:"wait,omitempty"`          // for a leader, at most
 	Records     *recordsRequest  `json:"records,omitempty"`
+	Restore     *restoreRequest  `json:"restore,omitempty"`
 
 	Command  *shard.Command `json:"command,omitempty"`
 	Shard    *int           `json:"shard,omitempty"`  // of the Change

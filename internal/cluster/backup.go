@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"io"
 
 	"weensydb/internal/backend"
@@ -15,9 +16,17 @@ import (
 func (l roundLog) Snapshot(t backend.Transfer) {
 	w, term := l.worker, l.worker.term
 	w.backups.Go(func() {
+		if t.Part != 0 {
+			if err := l.sendPart(term, t); err != nil {
+				engine.FailBackup(t, err)
+			}
+			return
+		}
 		switch err, ok := await(term, w.node, w.node.replica.Snapshot); {
 		case !ok: // a Load waits for this goroutine, and the next snapshot for that Load
 			engine.FailBackup(t, replica.ErrNotLeader)
+		case t.WithBytes && w.storedCatalog() != nil:
+			engine.FailBackup(t, errors.New("shards were enabled meanwhile; try again"))
 		case t.WithBytes && disk.IsFull(err):
 			l.stream(term, t)
 		case err != nil:
@@ -43,13 +52,8 @@ func (l roundLog) stream(term context.Context, t backend.Transfer) {
 	l.worker.engine.StreamBackup(t, term.Done(), func(to io.Writer, capture engine.CaptureFunc) error {
 		return l.worker.node.storage.StreamBackup(to, func(block func([]byte) error) (store.Image, uint64, error) {
 			image, err := capture(block)
-			nextID, committed := l.UnusedID(), make(chan struct{})
-			l.WhenStable(l.Barrier(0), func() { close(committed) })
-			select {
-			case <-committed:
-			case <-term.Done():
-			}
-			if term.Err() != nil { // the round may be one of a later term
+			nextID := l.UnusedID()
+			if !l.awaitCommit(term) {
 				err = replica.ErrNotLeader
 			}
 			return image, nextID, err
@@ -57,5 +61,13 @@ func (l roundLog) stream(term context.Context, t backend.Transfer) {
 	})
 }
 
-// capture implements shard.Config.Capture.
-func (w *tableWorker) capture(id uint64) store.Status { return store.LogFailed }
+// awaitCommit reports whether all that is appended commits in this term.
+func (l roundLog) awaitCommit(term context.Context) bool {
+	committed := make(chan struct{})
+	l.WhenStable(l.Barrier(0), func() { close(committed) })
+	select {
+	case <-committed:
+	case <-term.Done():
+	}
+	return term.Err() == nil // the round may be one of a later term
+}

@@ -24,6 +24,11 @@ func (h handler) Call(ctx context.Context, request []byte) []byte {
 	switch err := json.Unmarshal(request, &q); {
 	case err != nil:
 		a.Error = "invalid request: " + err.Error()
+	case q.Restore != nil:
+		a.ID = q.Restore.ID
+		if err := h.restore(ctx, q.Restore); err != nil {
+			a.Error = err.Error()
+		}
 	case q.Records != nil:
 		status, _ := h.view.current()
 		a.Records = q.Records.answer(h.storage, status.Commit)

@@ -76,6 +76,7 @@ type Node struct {
 
 	table     tableWorker
 	snapshots snapshotter
+	restorer  restorer
 	view      view
 	syncs     engine.SyncStats
 

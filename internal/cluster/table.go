@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/backend"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
@@ -26,6 +25,7 @@ type tableWorker struct {
 	term     context.Context // from a Lead until the end of a Resign or Abort
 	endTerm  context.CancelFunc
 	backups  sync.WaitGroup
+	parts    sync.Map                    // of backups: from an ID to its *pendingPart
 	leader   atomic.Pointer[shardLeader] // while it admits requests
 
 	// mu guards engine and leading. Other goroutines hold it for reading while they use the
@@ -238,12 +238,6 @@ type leaderBackend struct {
 	*engine.Engine
 	worker *tableWorker
 	shard  *shard.Leader
-}
-
-// Query does not raise the memory limit above that of any member.
-func (b leaderBackend) Query(q *backend.Query, t *backend.Ticket) bool {
-	q.Memory = min(q.Memory, b.worker.memory.Load())
-	return b.Engine.Query(q, t)
 }
 
 // roundLog completes replica.Rounds to an engine.Log.

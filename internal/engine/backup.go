@@ -120,7 +120,7 @@ func (s *snapshotter) send(t backend.Transfer) {
 	}
 	s.sending.Go(func() {
 		defer s.close(snapshot)
-		transmit(t, snapshotBytes(snapshot))
+		Transmit(t, snapshotBytes(snapshot))
 	})
 }
 
@@ -147,11 +147,11 @@ func (e *Engine) sendStream(t backend.Transfer, b *backupStream) {
 		t.Fail(`SERVER_ERROR no snapshot: the disk is full; use "backup stream"`)
 		return
 	}
-	transmit(t, io.MultiReader(bytes.NewReader(head), b))
+	Transmit(t, io.MultiReader(bytes.NewReader(head), b))
 }
 
-// transmit sends the bytes of a backup that has been announced.
-func transmit(t backend.Transfer, source io.Reader) {
+// Transmit sends the bytes of a backup that has been announced.
+func Transmit(t backend.Transfer, source io.Reader) {
 	err := copyPieces(source, func(piece []byte) error {
 		if !t.Put(piece) {
 			return errGone

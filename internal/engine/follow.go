@@ -32,7 +32,7 @@ func ItemsMemory(memory, maxItemSize int64) int64 {
 func SendBackup(t backend.Transfer, position uint64, size int64, source io.Reader) {
 	t.Announce(position, size)
 	if t.WithBytes {
-		transmit(t, &exactReader{io.LimitedReader{R: source, N: size}})
+		Transmit(t, &exactReader{io.LimitedReader{R: source, N: size}})
 	}
 }
 

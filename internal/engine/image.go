@@ -12,10 +12,30 @@ import (
 // Capture passes the Table's state to write, in blocks, from a number of goroutines.
 // Requests continue meanwhile. A second Capture waits for the first.
 func (e *Engine) Capture(workers int, write func(block []byte) error) (image store.Image, items int64, err error) {
+	defer e.takeTurn()()
+	return e.capture(workers, func() {}, write)
+}
+
+// CaptureWhen is Capture at a chosen instant. It calls start when no other capture can delay it, and
+// proceeds when that returns nil. It calls begun, possibly often, once the snapshot has its position.
+func (e *Engine) CaptureWhen(start func() error, begun func(), write func(block []byte) error) (image store.Image, err error) {
+	defer e.takeTurn()()
+	if err = start(); err == nil {
+		image, _, err = e.capture(1, begun, write)
+	}
+	return image, err
+}
+
+func (e *Engine) takeTurn() (release func()) {
 	e.captures.Add(1)
-	defer e.captures.Add(-1)
 	e.capturing <- struct{}{}
-	defer func() { <-e.capturing }()
+	return func() {
+		<-e.capturing
+		e.captures.Add(-1)
+	}
+}
+
+func (e *Engine) capture(workers int, begun func(), write func(block []byte) error) (image store.Image, items int64, err error) {
 	sink := newImageSink(int(e.maxUnsynced), write)
 	e.sink.Store(sink)
 	var writers sync.WaitGroup
@@ -26,7 +46,13 @@ func (e *Engine) Capture(workers int, write func(block []byte) error) (image sto
 	if e.replicated {
 		now = loggedTime
 	}
-	image = e.table.Snapshot(now(), sink.sink())
+	to := sink.sink()
+	to.Await = func() {
+		begun()
+		sink.await()
+	}
+	image = e.table.Snapshot(now(), to)
+	begun()
 	sink.end()
 	writers.Wait()
 	e.sink.Store(nil)

@@ -59,6 +59,9 @@ func (c *call) ask(q *backend.Query) error {
 	if errors.Is(err, backend.ErrOtherOrder) {
 		return errOtherOrder()
 	}
+	if errors.Is(err, backend.ErrMoved) {
+		return failure(api.Reason_REASON_COMPACTED, "%v: start it again", err)
+	}
 	if err != nil && api.FailureOf(err) == nil {
 		return failure(api.Reason_REASON_UNAVAILABLE, "%v", err)
 	}

@@ -3,6 +3,8 @@ package rpc
 import (
 	"context"
 	"encoding/binary"
+	"math"
+	"strings"
 
 	"weensydb/api"
 	"weensydb/internal/backend"
@@ -23,14 +25,27 @@ type listToken struct {
 	order, position uint64
 	place           uint32
 	after           string
+	tour            backend.Tour // it follows a dot, unless it is zero
 }
 
 func (t *listToken) String() string {
 	b := binary.AppendUvarint(binary.AppendUvarint(nil, t.order), t.position)
-	return tokens.EncodeToString(append(binary.AppendUvarint(b, uint64(t.place)), t.after...))
+	s := tokens.EncodeToString(append(binary.AppendUvarint(b, uint64(t.place)), t.after...))
+	if t.tour != (backend.Tour{}) {
+		s += "." + tokens.EncodeToString(binary.AppendUvarint(binary.AppendUvarint(nil, t.tour.Moved), uint64(t.tour.Done)))
+	}
+	return s
 }
 
 func parseListToken(s string) (t listToken, ok bool) {
+	s, tour, sharded := strings.Cut(s, ".")
+	if sharded {
+		b, err := tokens.DecodeString(tour)
+		r := binread.Reader{Rest: b}
+		if t.tour.Moved, t.tour.Done = r.Uvarint(), int(min(r.Uvarint(), math.MaxInt16)); err != nil || r.Bad || r.More() {
+			return t, false
+		}
+	}
 	b, err := tokens.DecodeString(s)
 	r := binread.Reader{Rest: b}
 	t.order, t.position = r.Uvarint(), r.Uvarint()
@@ -49,7 +64,7 @@ func (kvService) List(ctx context.Context, m *api.ListRequest) (*api.ListRespons
 		if err != nil {
 			return nil, err
 		}
-		token, err := c.resumeList(m.PageToken, id.Order)
+		token, err := c.resumeList(m.PageToken)
 		if err != nil {
 			return nil, err
 		}
@@ -58,7 +73,8 @@ func (kvService) List(ctx context.Context, m *api.ListRequest) (*api.ListRespons
 		if err != nil {
 			return nil, err
 		}
-		if reply.Progress = float64(token.place) / store.EndPlace; token.place < store.EndPlace {
+		reply.Progress = (float64(token.tour.Done) + float64(token.place)/store.EndPlace) / float64(max(token.tour.Shards, 1))
+		if token.place < store.EndPlace {
 			reply.NextPageToken = token.String()
 		}
 		return reply, c.await(barrier)
@@ -74,19 +90,19 @@ func (c *call) checkKeyPrefix(prefix []byte) error {
 }
 
 // resumeList parses a page token, or returns that of the first page.
-func (c *call) resumeList(s string, order uint64) (listToken, error) {
+func (c *call) resumeList(s string) (listToken, error) {
 	if s == "" {
 		position, err := c.host.Position(c.ctx)
 		if err != nil && !c.limits.Cache {
 			return listToken{}, watchError(err)
 		}
-		return listToken{order: order, position: position}, nil
+		return listToken{position: position}, nil
 	}
 	token, ok := parseListToken(s)
 	switch {
 	case !ok:
 		return token, errToken()
-	case token.order != order:
+	case token.order == 0 && token.tour.Done == 0: // the backend checks any other
 		return token, errOtherOrder()
 	}
 	return token, nil
@@ -98,7 +114,7 @@ func errOtherOrder() error {
 
 // listPage adds items to reply and advances token. It returns the barrier of what it has seen.
 func (c *call) listPage(m *api.ListRequest, token *listToken, reply *api.ListResponse) (barrier uint64, err error) {
-	q := &backend.Query{Kind: backend.Page, Order: token.order, Cursor: store.Cursor{Prefix: string(m.Prefix), KeysOnly: m.KeysOnly}}
+	q := &backend.Query{Kind: backend.Page, Order: token.order, Tour: token.tour, Cursor: store.Cursor{Prefix: string(m.Prefix), KeysOnly: m.KeysOnly}}
 	cursor := &q.Cursor
 	cursor.Seek(token.place)
 	bytes := 0
@@ -106,7 +122,7 @@ func (c *call) listPage(m *api.ListRequest, token *listToken, reply *api.ListRes
 		if err := c.ask(q); err != nil || !q.More {
 			return barrier, err
 		}
-		barrier = max(barrier, q.Barrier)
+		barrier, token.order, token.tour = max(barrier, q.Barrier), q.Order, q.Tour
 		for i := range cursor.Page {
 			it := &cursor.Page[i]
 			if it.Place == token.place && it.Key <= token.after {
@@ -125,6 +141,10 @@ func (c *call) listPage(m *api.ListRequest, token *listToken, reply *api.ListRes
 		}
 		if cursor.Place() != token.place {
 			token.place, token.after = cursor.Place(), ""
+		}
+		if token.place == store.EndPlace && token.tour.Next() {
+			token.order, token.place, q.Order, q.Tour = 0, 0, 0, token.tour
+			cursor.Seek(0)
 		}
 		if cursor.Holder == nil {
 			continue

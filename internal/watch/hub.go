@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// progressInterval is the time between two progress events.
-	progressInterval = 5 * time.Second
+	// ProgressInterval is the time between two progress events.
+	ProgressInterval = 5 * time.Second
 
 	// reportPause is the minimum time between two progress events for Config.ReportBytes.
 	reportPause = 100 * time.Millisecond
@@ -154,7 +154,7 @@ func (h *Hub) interrupted(ctx context.Context) error {
 // run wakes watchers when their events are durable. One barrier serves all of them.
 func (h *Hub) run() {
 	defer h.finish()
-	ticker := time.NewTicker(progressInterval)
+	ticker := time.NewTicker(ProgressInterval)
 	defer ticker.Stop()
 	grown := h.grown
 	var pause <-chan time.Time

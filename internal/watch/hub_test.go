@@ -234,7 +234,7 @@ func TestProgressSharesOneBarrier(t *testing.T) {
 				c.want(position, 0)
 			}
 		}
-		if n := f.log.Barrier(0) - before - 1; n != 2 || time.Since(began) != 2*progressInterval {
+		if n := f.log.Barrier(0) - before - 1; n != 2 || time.Since(began) != 2*ProgressInterval {
 			f.t.Errorf("%d barriers in %v", n, time.Since(began))
 		}
 	})
@@ -288,7 +288,7 @@ func TestStalledWatcherIsSlow(t *testing.T) {
 		if used := f.budget.used.Load(); used != 0 || prompt.Load() != 5 || f.log.reads.Load() != 0 {
 			f.t.Errorf("%d bytes are queued; the prompt watcher has %d changes after %d reads", used, prompt.Load(), f.log.reads.Load())
 		}
-		time.Sleep(2 * maxStall)
+		time.Sleep(2 * MaxStall)
 		stalled.wantError(ErrSlow, "")
 	})
 }
@@ -296,7 +296,7 @@ func TestStalledWatcherIsSlow(t *testing.T) {
 func TestWatcherThatStaysBehindIsSlow(t *testing.T) {
 	withHub(t, 4<<10, func(f *fixture) {
 		c, began := f.follow("a"), time.Now()
-		for position := uint64(0); time.Since(began) < 4*maxBehind; time.Sleep(maxStall / 2) {
+		for position := uint64(0); time.Since(began) < 4*maxBehind; time.Sleep(MaxStall / 2) {
 			f.set("a", 1<<10)
 			f.set("a", 1<<10)
 			e, err, _ := c.next()

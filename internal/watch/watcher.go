@@ -10,7 +10,7 @@ import (
 
 // A watcher whose queue has overflowed is slow if either limit is exceeded.
 const (
-	maxStall  = time.Second      // for the consumer to take one event
+	MaxStall  = time.Second      // for the consumer to take one event
 	maxBehind = 30 * time.Second // to catch up
 )
 
@@ -31,7 +31,7 @@ type watcher struct {
 	ticks     uint64 // Hub.ticks at the last progress event
 	goal      uint64 // the latest from goals
 
-	stalled bool      // the consumer has just exceeded maxStall
+	stalled bool      // the consumer has just exceeded MaxStall
 	behind  time.Time // of the first overflow since the watcher was last up to date, or zero
 }
 
@@ -95,7 +95,7 @@ func (w *watcher) deliver(e Event) error {
 	if !w.yield(e, nil) {
 		return errBreak
 	}
-	w.stalled = time.Since(began) > maxStall
+	w.stalled = time.Since(began) > MaxStall
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/migrate"
@@ -21,7 +22,8 @@ type dump struct {
 	out    *bufio.Writer
 	failed error // of out
 
-	member *storage.Inspector // nil unless the directory is that of a cluster member
+	member  *storage.Inspector // nil unless the directory is that of a cluster member
+	sharded atomic.Bool        // an annotation was seen
 }
 
 // dumpedRecord is a line.
@@ -38,9 +40,15 @@ type dumpedRecord struct {
 // snapshot prints the items of a snapshot.
 func (d *dump) snapshot(s *stable.Snapshot) error {
 	w := &migrate.LineWriter{Inspect: true, Out: d.out}
-	each := w.Each
-	if d.silent {
-		each = nil
+	each := func() (func(uint64, *store.Record) error, func() error) {
+		item, end := func(uint64, *store.Record) error { return nil }, func() error { return nil }
+		if !d.silent {
+			item, end = w.Each()
+		}
+		return func(position uint64, r *store.Record) error {
+			d.note(r)
+			return item(position, r)
+		}, end
 	}
 	var err error
 	if s.Member {
@@ -56,6 +64,13 @@ func (d *dump) snapshot(s *stable.Snapshot) error {
 		return d.failed
 	}
 	return err
+}
+
+// note recognizes the directory of a shard.
+func (d *dump) note(r *store.Record) {
+	if len(r.Effects) > 0 && r.Effects[0].Kind == store.Annotate {
+		d.sharded.Store(true)
+	}
 }
 
 // record prints a record. An error that is not d.failed says that the record
@@ -78,7 +93,7 @@ func (d *dump) print(line dumpedRecord, payload []byte) error {
 		return d.failed
 	}
 	record, err := store.ParseRecord(payload)
-	if err != nil || d.silent {
+	if d.note(&record); err != nil || d.silent {
 		return err
 	}
 	line.Time, line.Effects = migrate.TimeText(record.Now), migrate.DumpedAll(record.Effects, line.Position)

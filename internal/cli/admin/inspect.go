@@ -93,7 +93,7 @@ func remark(s *session.Session, d *dump, in *stable.Inspection, err error) error
 	if err != nil {
 		return exit.Refused("%s", d.verdict(in, err))
 	}
-	if in.Recovery.Cut.Bytes > 0 || in.Recovery.MayLackSegments {
+	if in.Recovery.Cut.Bytes > 0 || in.Recovery.MayLackSegments || d.sharded.Load() {
 		fmt.Fprintln(s.Stderr, "weensydb:", d.verdict(in, nil))
 	}
 	return nil

@@ -20,6 +20,9 @@ func (d *dump) verdict(in *stable.Inspection, err error) string {
 		return line
 	}
 	m := d.member.Summary()
+	if d.sharded.Load() || m.Identity.Shard != 0 {
+		line += fmt.Sprintf("; only shard %d of the database", m.Identity.Shard)
+	}
 	return fmt.Sprintf("%s; node %d of cluster %016x, up to entry %d of term %d", line, m.Identity.Node, m.Identity.Cluster, m.Last, m.LastTerm)
 }
 

@@ -1,6 +1,149 @@
 package gateway
 
-import "weensydb/internal/backend"
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/cluster/route"
+	"weensydb/internal/cluster/shard"
+	"weensydb/internal/watch"
+)
+
+// statsWait is how long statistics wait for another shard before they leave it out.
+const statsWait = time.Second
 
 // Query implements backend.Backend.
-func (r *Router) Query(q *backend.Query, t *backend.Ticket) bool { return r.own.Query(q, t) }
+func (r *Router) Query(q *backend.Query, t *backend.Ticket) bool {
+	sharded := func() {
+		q.Err, q.Barrier = nil, 0
+		err := r.queryShards(q)
+		if errors.Is(err, backend.ErrUnavailable) && r.isolated() {
+			err = backend.ErrNoLeader
+		}
+		q.Err = err
+		t.Complete()
+	}
+	if q.Kind != backend.Identity && r.Catalog() != nil {
+		go sharded()
+		return false
+	}
+	own := backend.NewTicket(func() {
+		if errors.Is(q.Err, backend.ErrSharded) {
+			go sharded()
+		} else {
+			t.Complete()
+		}
+	})
+	r.own.Query(q, own)
+	t.Cancel = own.Cancel
+	return false
+}
+
+func (r *Router) queryShards(q *backend.Query) error {
+	ctx, cancel := context.WithTimeout(r.life, r.config.Wait)
+	defer cancel()
+	if err := r.awaitCatalog(ctx); err != nil {
+		return err
+	}
+	switch c := r.Catalog(); q.Kind {
+	case backend.Scan, backend.Page:
+		return r.list(ctx, q)
+	case backend.Stats, backend.ItemStats:
+		return r.sumStats(ctx, c.Serving(), q)
+	case backend.SetMemory:
+		return forEach(c.Serving(), func(_ int, s *shard.Shard) error { return ask(ctx, r.to(s), new(*q), anySlots) })
+	default:
+		return ask(ctx, r.to(c.Find(0)), q, anySlots)
+	}
+}
+
+// anySlots is backend.Query.Slots for a query that lists no items.
+const anySlots = 1
+
+// ask has one shard answer q, which an error leaves unchanged.
+func ask(ctx context.Context, to *route.Router, q *backend.Query, slots uint64) error {
+	part, done := *q, make(chan struct{})
+	part.Slots = slots
+	t := backend.NewTicket(func() { close(done) })
+	to.Query(&part, t)
+	select {
+	case <-done:
+	case <-ctx.Done():
+		to.Abandon(t)
+		return backend.ErrUnavailable
+	}
+	if errors.Is(part.Err, backend.ErrNoLeader) {
+		return backend.ErrUnavailable
+	} else if part.Err == nil {
+		part.Slots, part.Tour = 0, q.Tour
+		*q = part
+	}
+	return part.Err
+}
+
+// sumStats adds up the shards that answer.
+func (r *Router) sumStats(ctx context.Context, shards []shard.Shard, q *backend.Query) error {
+	parts := slices.Repeat([]backend.Query{{Kind: q.Kind}}, len(shards))
+	brief, cancel := context.WithTimeout(ctx, statsWait)
+	defer cancel()
+	err := forEach(shards, func(i int, s *shard.Shard) error {
+		wait := brief
+		if r.Reaches(s) || s.ID == r.config.Shard {
+			wait = ctx
+		}
+		parts[i].Err = ask(wait, r.to(s), &parts[i], anySlots)
+		return parts[i].Err
+	})
+	q.Stats, q.OldestAccess = parts[0].Stats, 0
+	for i := range parts {
+		if parts[i].Err != nil {
+			continue
+		}
+		if err = nil; i > 0 {
+			q.Stats.AddItems(&parts[i].Stats)
+		}
+		if q.OldestAccess == 0 || parts[i].OldestAccess < q.OldestAccess {
+			q.OldestAccess = parts[i].OldestAccess
+		}
+	}
+	return err
+}
+
+// list reads a page from the shard that q.Tour has reached. Each shard checks that it has the slots that
+// it had when the tour began, so no key is left out or repeated. A listing within one slot needs only
+// q.Order for that, and so survives the moves of other slots.
+func (r *Router) list(ctx context.Context, q *backend.Query) error {
+	prefix, tour := q.Cursor.Prefix, &q.Tour
+	if q.Kind == backend.Scan {
+		prefix = q.Range.Prefix
+	}
+	slot := shard.SlotOf(watch.Request{Key: []byte(prefix)})
+	if c := r.Catalog(); tour.Moved > c.Moved { // the page token is from a node with a newer catalog
+		if _, err := r.probe(ctx, c.Find(0), 0); err != nil {
+			return err
+		}
+	}
+	for ; ctx.Err() == nil; pause(ctx, pollPause) {
+		c := r.Catalog()
+		owners := c.Owning(slot)
+		if tour.Shards = len(owners); q.Order == 0 && tour.Done == 0 || slot != shard.AnySlot {
+			tour.Moved = c.Moved
+		}
+		if tour.Moved != c.Moved || tour.Done >= len(owners) {
+			return backend.ErrMoved
+		}
+		s := &owners[tour.Done]
+		if q.Order == 0 {
+			if _, err := r.settled(ctx, s, 0, false); err != nil {
+				return err
+			}
+		}
+		if err := ask(ctx, r.to(s), q, c.Slots(s.ID).Digest()); !errors.Is(err, backend.ErrSharded) {
+			return err
+		}
+	}
+	return backend.ErrUnavailable
+}

@@ -43,6 +43,7 @@ type Router struct {
 	end    context.CancelFunc
 
 	splitter shard.Splitter
+	raisers  [shard.MaxShards]raiser
 	draining atomic.Bool
 	running  sync.WaitGroup // added to under mu, and only until life ends
 

@@ -2,15 +2,263 @@ package gateway
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"iter"
+	"slices"
+	"time"
 
+	"weensydb/internal/cluster/shard"
 	"weensydb/internal/watch"
+	"weensydb/wire"
 )
 
-// Watch implements backend.Backend.
-func (r *Router) Watch(ctx context.Context, request watch.Request) iter.Seq2[watch.Event, error] {
-	return r.own.Watch(ctx, request)
+// watchRetry is the time after which a lost watch of a shard, or an unanswered watch.Goal, is repeated.
+const watchRetry = 100 * time.Millisecond
+
+// errBreak ends a watch whose consumer has left the loop.
+var errBreak = errors.New("the consumer has stopped")
+
+// A watcher is the watch of one client.
+type watcher struct {
+	router  *Router
+	request watch.Request // it resumes after the last event
+	yield   func(watch.Event, error) bool
+
+	delivered time.Time // when the last event was; zero before the first
+	stalled   time.Time // when the consumer last took longer than watch.MaxStall
+
+	merge    *shard.Merge
+	feeds    map[*shard.Source]*feed
+	arrivals chan arrival
 }
 
-// Position implements backend.Backend.
-func (r *Router) Position(ctx context.Context) (uint64, error) { return r.own.Position(ctx) }
+// A feed reads a shard.Source, one event at a time.
+type feed struct {
+	source  *shard.Source
+	cancel  context.CancelFunc
+	goal    watch.Goal
+	proceed chan struct{} // holds one token: the next event may arrive
+
+	// Only for the watcher's goroutine:
+	confirmed bool // the shard's log has the starting position
+	waiting   bool // for proceed
+	asked     uint64
+}
+
+type arrival struct {
+	feed  *feed
+	event watch.Event
+	err   error
+}
+
+// Watch implements backend.Backend. While a shard that it reads is unavailable, it only repeats its position.
+func (r *Router) Watch(ctx context.Context, request watch.Request) iter.Seq2[watch.Event, error] {
+	return func(yield func(watch.Event, error) bool) {
+		w := &watcher{router: r, request: request, yield: yield}
+		err := w.followOwn(ctx)
+		if err == nil {
+			err = w.begin(ctx)
+		}
+		if err == nil {
+			err = w.followShards(ctx)
+		}
+		if err != errBreak {
+			yield(watch.Event{}, err)
+		}
+	}
+}
+
+// followOwn returns nil when shards are enabled.
+func (w *watcher) followOwn(ctx context.Context) error {
+	r := w.router
+	if r.Catalog() != nil {
+		return nil
+	}
+	for event, err := range r.own.Watch(ctx, w.request) {
+		if r.Catalog() != nil || slices.ContainsFunc(event.Changes, func(c watch.Change) bool { return c.Kind == watch.Annotation }) {
+			break
+		}
+		if err == nil {
+			err = w.deliver(event)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return r.awaitCatalog(ctx)
+}
+
+func (w *watcher) deliver(e watch.Event) error {
+	w.request.Resume, w.request.After, w.delivered = true, e.Position, time.Now()
+	if !w.yield(e, nil) {
+		return errBreak
+	}
+	return nil
+}
+
+// begin checks the cursor and creates the merge.
+func (w *watcher) begin(ctx context.Context) error {
+	r, q, slot := w.router, &w.request, shard.SlotOf(w.request)
+	if q.Identity != "" && q.Identity != wire.FormatIdentity(r.Catalog().Database) {
+		return watch.ErrOtherDatabase
+	}
+	c, position, err := r.align(ctx, slot)
+	if err == nil && q.Resume && q.After > position && slot != shard.AnySlot { // another shard may have got that far
+		if _, err = r.Position(ctx); err == nil {
+			c, position, err = r.align(ctx, slot)
+		}
+	}
+	switch {
+	case err != nil:
+		return err
+	case !q.Resume:
+		q.After = position
+	case q.After > position:
+		return fmt.Errorf("%w: %d is ahead of the log, which ends at %d", watch.ErrCompacted, q.After, position)
+	case q.After < c.Compacted:
+		return fmt.Errorf("%w: %d is from before the removal of a shard", watch.ErrCompacted, q.After)
+	}
+	w.merge, w.feeds, w.arrivals = shard.NewMerge(c, slot, q.After), map[*shard.Source]*feed{}, make(chan arrival)
+	return nil
+}
+
+// followShards drives the merge until there is an error.
+func (w *watcher) followShards(ctx context.Context) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	heartbeat := time.NewTimer(watch.ProgressInterval)
+	var retry <-chan time.Time
+	for err == nil {
+		if lagging := w.steer(ctx); lagging && retry == nil {
+			retry = time.After(watchRetry)
+		}
+		select {
+		case a := <-w.arrivals:
+			err = w.receive(a)
+		case <-retry:
+			retry = nil
+			for _, f := range w.feeds {
+				f.asked = 0
+			}
+		case <-heartbeat.C:
+			if time.Since(w.delivered) >= watch.ProgressInterval {
+				err = w.deliver(watch.Event{Position: w.merge.Position()})
+			}
+			heartbeat.Reset(watch.ProgressInterval - time.Since(w.delivered))
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
+	}
+	return err
+}
+
+// steer opens, closes and resumes the feeds. It reports whether a delivery waits for any of them.
+func (w *watcher) steer(ctx context.Context) (lagging bool) {
+	for _, s := range w.merge.Sources() {
+		if w.feeds[s] == nil && !s.Done() {
+			w.feeds[s] = w.open(ctx, s)
+		}
+	}
+	for s, f := range w.feeds {
+		if s.Done() {
+			f.cancel()
+			delete(w.feeds, s)
+			continue
+		}
+		if f.waiting && w.merge.HasRoom(s) {
+			f.waiting = false
+			f.proceed <- struct{}{}
+		}
+		if goal := w.merge.Goal(s); goal != 0 && f.confirmed {
+			lagging = true
+			if w.router.raise(s.Shard.ID, goal); f.asked <= s.Reached() {
+				f.asked = goal
+				f.goal.Set(goal)
+			}
+		}
+	}
+	return lagging
+}
+
+// receive adds an event, and delivers what that makes complete.
+func (w *watcher) receive(a arrival) (err error) {
+	switch a.feed.waiting = true; {
+	case a.feed.source.Done():
+		return nil
+	case errors.Is(a.err, watch.ErrSlow) && time.Since(w.stalled) > watch.ProgressInterval:
+		return nil // the feed has waited for another shard, and continues from the log
+	case a.err != nil:
+		return a.err
+	}
+	a.feed.confirmed = true
+	if err := w.merge.Add(a.feed.source, a.event); err != nil {
+		return err
+	}
+	if w.delivered.IsZero() {
+		for _, f := range w.feeds {
+			if !f.confirmed {
+				return nil
+			}
+		}
+		err = w.deliver(watch.Event{Position: w.merge.Position()})
+	}
+	for err == nil {
+		event, ok := w.merge.Next()
+		if !ok {
+			break
+		}
+		if err = w.deliver(event); time.Since(w.delivered) > watch.MaxStall {
+			w.stalled = time.Now()
+		}
+	}
+	return err
+}
+
+func (w *watcher) open(ctx context.Context, s *shard.Source) *feed {
+	f := &feed{source: s, goal: watch.NewGoal(), proceed: make(chan struct{}, 1)}
+	ctx, f.cancel = context.WithCancel(ctx)
+	request := watch.Request{Key: w.request.Key, Exact: w.request.Exact, Resume: true, After: s.After, Goal: f.goal}
+	go func() {
+		for w.read(ctx, f, &request) && pause(ctx, watchRetry) {
+		}
+	}()
+	return f
+}
+
+// read passes on the events of one watch on a shard, and reports whether another should follow.
+func (w *watcher) read(ctx context.Context, f *feed, request *watch.Request) (again bool) {
+	r, id := w.router, f.source.Shard.ID
+	s := &f.source.Shard
+	if now := r.Catalog().Find(id); now == nil || now.Group != s.Group {
+		return w.pass(ctx, arrival{feed: f, err: fmt.Errorf("%w: shard %d was removed or recovered", watch.ErrCompacted, id)})
+	}
+	if _, err := r.probe(ctx, s, request.After); err != nil { // a new owner may be behind
+		// A client of an isolated node should try another.
+		return !r.isolated() || w.pass(ctx, arrival{feed: f, err: watch.ErrStopped})
+	}
+	for event, err := range r.to(s).Watch(ctx, *request) {
+		if errors.Is(err, watch.ErrStopped) {
+			break
+		}
+		if !w.pass(ctx, arrival{f, event, err}) {
+			return false
+		}
+		request.After = max(request.After, event.Position)
+	}
+	return true
+}
+
+// pass hands an arrival to the watcher's goroutine, and reports whether the feed may proceed.
+func (w *watcher) pass(ctx context.Context, a arrival) bool {
+	select {
+	case w.arrivals <- a:
+	case <-ctx.Done():
+	}
+	select {
+	case <-a.feed.proceed:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -18,7 +18,8 @@ type call struct {
 	opened bool   // it has pulled from this stream before
 
 	watch              watch.Request
-	withBytes, unsized bool // see backend.Transfer
+	withBytes, unsized bool   // see backend.Transfer
+	argument           uint64 // a watch.Goal, or backend.Transfer.Part; only with shards
 }
 
 type callType uint8
@@ -41,10 +42,14 @@ func (q *call) code(c *backend.Codec) {
 	backend.Number(c, &q.kind)
 	c.Bytes(&q.query)
 	backend.Number(c, &q.stream)
-	c.Flags(&q.opened, &q.watch.Exact, &q.watch.Resume, &q.withBytes, &q.unsized)
+	extended := q.argument != 0
+	c.Flags(&q.opened, &q.watch.Exact, &q.watch.Resume, &q.withBytes, &q.unsized, &extended)
 	c.Bytes(&q.watch.Key)
 	backend.Number(c, &q.watch.After)
 	c.String(&q.watch.Identity)
+	if extended {
+		backend.Number(c, &q.argument)
+	}
 }
 
 // start sends q. done gets nil if there was no leader.
@@ -84,7 +89,7 @@ type failure struct {
 }
 
 // failureKinds are the errors that front ends tell apart. The first stands for all others.
-var failureKinds = [...]error{watch.ErrStopped, watch.ErrOtherDatabase, watch.ErrCompacted, watch.ErrSlow, errors.ErrUnsupported, backend.ErrOtherOrder}
+var failureKinds = [...]error{watch.ErrStopped, watch.ErrOtherDatabase, watch.ErrCompacted, watch.ErrSlow, errors.ErrUnsupported, backend.ErrOtherOrder, backend.ErrSharded}
 
 func failureOf(err error) failure {
 	if err == nil {

@@ -48,6 +48,7 @@ func decodeQuery(b []byte, q *backend.Query) bool {
 func (r *Router) Query(q *backend.Query, t *backend.Ticket) bool {
 	question := backend.Query{
 		Kind: q.Kind, Range: q.Range, MaxWaiters: q.MaxWaiters, Bucket: q.Bucket, Lengths: q.Lengths, Cursor: q.Cursor, Memory: q.Memory, Order: q.Order,
+		Slots: q.Slots,
 	}
 	question.Cursor.Page, question.Cursor.Holder = nil, nil
 	f := r.start(&call{kind: queryCall, query: encodeQuery(&question)}, func(answer []byte) {

@@ -33,7 +33,7 @@ func codePieces(c *backend.Codec, pieces *[]piece) {
 			backend.Number(c, &change.Expiry)
 			backend.Number(c, &change.CAS)
 			backend.Number(c, &change.ID)
-			c.Bad = c.Bad || change.Kind < watch.Put || change.Kind > watch.Flush
+			c.Bad = c.Bad || change.Kind < watch.Put || change.Kind > watch.Reached
 		})
 		backend.Number(c, &p.size)
 		c.Bytes(&p.data)
@@ -54,6 +54,7 @@ type stream struct {
 	life      context.Context
 	end       context.CancelFunc
 	allowance int
+	goal      watch.Goal
 	ready     chan struct{} // holds one token: there are pieces
 	room      chan struct{} // likewise: they were taken
 
@@ -121,6 +122,10 @@ func (s *callServer) pull(number uint64, q *call) {
 	case st == nil && (q.opened || q.kind == closeCall):
 		s.reply(number, nil)
 		return
+	case st != nil && q.kind == watchCall && q.argument != 0:
+		st.goal.Set(q.argument)
+		s.reply(number, nil)
+		return
 	case st == nil:
 		st = s.open(q)
 		s.streams[q.stream] = st
@@ -129,12 +134,13 @@ func (s *callServer) pull(number uint64, q *call) {
 }
 
 func (s *callServer) open(q *call) *stream {
-	st, engine := &stream{allowance: watchAllowance, ready: make(chan struct{}, 1), room: make(chan struct{}, 1)}, s.service.term.Engine
+	st, engine := &stream{allowance: watchAllowance, goal: watch.NewGoal(), ready: make(chan struct{}, 1), room: make(chan struct{}, 1)}, s.service.term.Engine
 	if st.life, st.end = context.WithCancel(s.life); q.kind == snapshotCall {
 		st.allowance = backupAllowance
-		engine.Snapshot(backend.Transfer{WithBytes: q.withBytes, Unsized: q.unsized, Receiver: st})
+		engine.Snapshot(backend.Transfer{WithBytes: q.withBytes, Unsized: q.unsized, Receiver: st, Part: q.argument, Life: st.life})
 		return st
 	}
+	q.watch.Goal = st.goal
 	events := engine.Watch(st.life, q.watch)
 	s.router.spawn(func() {
 		for event, err := range events {
@@ -171,6 +177,11 @@ func (r *Router) pieces(ctx context.Context, q call) iter.Seq2[piece, error] {
 			q.stream = r.streams.Add(1)
 			defer r.start(&call{kind: closeCall, stream: q.stream}, func([]byte) {})
 		}
+		if q.watch.Goal != nil {
+			ctx, cancel := context.WithCancel(ctx)
+			defer cancel()
+			go r.sendGoals(ctx, q.stream, q.watch.Goal)
+		}
 		for ; ; q.opened = true {
 			answer, err := r.exchange(ctx, &q)
 			var pieces []piece
@@ -187,6 +198,18 @@ func (r *Router) pieces(ctx context.Context, q call) iter.Seq2[piece, error] {
 					return
 				}
 			}
+		}
+	}
+}
+
+// sendGoals passes the goals of a watch to the leader, until ctx ends.
+func (r *Router) sendGoals(ctx context.Context, stream uint64, goal watch.Goal) {
+	for {
+		select {
+		case position := <-goal:
+			r.exchange(ctx, &call{kind: watchCall, stream: stream, opened: true, argument: position}) // a lost goal is set again
+		case <-ctx.Done():
+			return
 		}
 	}
 }

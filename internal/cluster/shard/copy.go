@@ -56,7 +56,7 @@ func (p *participant) handleMove(m *message) (r reply) {
 	case m.kind == exportKind && flaw == AnySource:
 	case m.kind == importKind && p.importer != nil && (p.importer.continues(m) || flaw == AnyBatch):
 		return p.importBatch(m, p.importer.slots)
-	case m.kind == loadKind:
+	case m.kind == loadKind && p.hold == nil:
 		return p.importBatch(m, p.owned)
 	case m.kind == tidyKind && p.importer == nil:
 		return p.tidy()

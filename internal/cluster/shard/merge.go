@@ -50,7 +50,7 @@ type Merge struct {
 
 	slot    int
 	version uint64 // of the newest catalog
-	moved   uint64 // Catalog.Moved at the start
+	moved   uint64 // up to here, all shards are read
 	sources []*Source
 	guide   *Source // whose catalogs count: that of shard 0, or of the slot's owner
 
@@ -78,13 +78,21 @@ const endless = math.MaxUint64
 // the owner of that slot, must have reported that position or a later one with a Version of at most
 // c.Version. The owner must also have reported that it holds no slots.
 func NewMerge(c *Catalog, slot int, after uint64) *Merge {
-	m := &Merge{slot: slot, moved: c.Moved, position: after}
-	for _, s := range c.Serving() {
-		m.open(s, after)
-	}
+	m := &Merge{slot: slot, position: after}
+	m.openAll(c, after)
 	m.adopt(c)
 	m.prune()
 	return m
+}
+
+// openAll reads all shards beside the guide, because the owners from a position up to c.Moved are unknown.
+func (m *Merge) openAll(c *Catalog, after uint64) {
+	m.moved = c.Moved
+	for _, s := range c.Serving() {
+		if (s.ID == 0 || s.Since != 0) && (m.guide == nil || s.ID != m.guide.Shard.ID) {
+			m.open(s, max(after, s.Since))
+		}
+	}
 }
 
 func (m *Merge) open(s Shard, after uint64) *Source {
@@ -138,7 +146,7 @@ func (m *Merge) Goal(s *Source) uint64 {
 	return 0
 }
 
-// Add takes the next event of s, with its annotations. It fails if a catalog is malformed.
+// Add takes the next event of s, with its annotations. An error ends the watch.
 func (m *Merge) Add(s *Source, e watch.Event) error {
 	requested := false
 	for i := range e.Changes {
@@ -178,9 +186,16 @@ func (m *Merge) annotate(s *Source, key string, value []byte) error {
 		if err != nil {
 			return err
 		}
-		if s.held = false; c.Version > m.version {
-			m.adopt(c)
+		if s.held = false; c.Version <= m.version {
+			break
 		}
+		if m.slot != AnySlot && c.Version > m.version+1 && int(c.Owners[m.slot]) != s.Shard.ID { // s has missed catalogs
+			if s.reached < c.Compacted {
+				return watch.ErrCompacted
+			}
+			m.openAll(c, s.reached)
+		}
+		m.adopt(c)
 	}
 	return nil
 }

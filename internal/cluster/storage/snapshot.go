@@ -174,3 +174,8 @@ func (s *Storage) StreamBackup(to io.Writer, capture func(block func([]byte) err
 		return image.Position, nextID, image.AppendTo(nil), err
 	})
 }
+
+// StreamPart writes a backup that has only blocks, for stable.Joined.
+func (s *Storage) StreamPart(to io.Writer, capture func(block func([]byte) error) error) error {
+	return s.log.StreamBackup(to, func(block func([]byte) error) (uint64, uint64, []byte, error) { return 0, 0, nil, capture(block) })
+}

@@ -1,0 +1,175 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"weensydb/internal/cli/backupfile"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/files"
+	"weensydb/internal/cli/progress"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/cluster"
+	"weensydb/internal/textio"
+	"weensydb/lock"
+	"weensydb/store"
+)
+
+// restoreCommand loads a backup into a running cluster.
+type restoreCommand struct {
+	Remote
+	File string `arg:"" name:"FILE" help:"A file written by weensydb backup."`
+}
+
+// Help returns the detailed help text.
+func (*restoreCommand) Help() string {
+	return `Use it for a backup that is too large for one node. The cluster must have shards enabled, and no items or messages. Keep clients away until the command has ended: the restore is not atomic, and causes no watch events. --timeout applies to each step.
+
+Items keep their IDs, CAS tokens and expiry times. Messages are sent again in order, and get new numbers. Locks, request IDs and the outcomes of prepared transactions are not restored, and the command reports them. A backup with an open prepared transaction is refused. 'weensydb restore' keeps all of these.`
+}
+
+// contents is what the first pass over a backup finds.
+type contents struct {
+	cluster.Restore
+	messages                 []lock.Change
+	locks, answers, prepared int64
+}
+
+func (c *contents) note(position uint64, r *store.Record) error {
+	switch e := &r.Effects[0]; e.Kind {
+	case store.Put:
+		c.Bytes, c.Largest = c.Bytes+int64(len(e.Key)+e.ValueLen()), max(c.Largest, int64(e.ValueLen()))
+	case store.Kind(lock.Sent):
+		e.Lock.Body = slices.Clone(e.Lock.Body)
+		c.Bytes, c.messages = c.Bytes+int64(len(e.Lock.Body)), append(c.messages, lock.Change{Position: position, Effect: *e.Lock})
+	case store.Kind(lock.Grant):
+		c.locks++
+	case store.Kind(lock.Answered), store.Committed, store.Aborted:
+		c.answers++
+	case store.Promise:
+		c.prepared++
+	}
+	return nil
+}
+
+// Run executes the command.
+func (c *restoreCommand) Run(s *session.Session) error {
+	if info, err := os.Stat(c.File); c.File == files.Standard || err == nil && !info.Mode().IsRegular() {
+		return exit.Misused("%s is not a regular file; the backup is verified first, and then read again", c.File)
+	}
+	var found contents
+	b, err := c.read(s, "verifying", found.note)
+	if err == nil {
+		err = b.CheckRestorable()
+	}
+	if err != nil {
+		return err
+	}
+	if found.prepared > 0 {
+		return exit.Refused("%s has an open prepared transaction, which only 'weensydb restore' can keep", c.File)
+	}
+	found.After.Position, found.After.NextID = b.RestoredNumbers()
+	u := &upload{remote: &c.Remote}
+	if err := u.begin(found.Restore); err != nil {
+		return err
+	}
+	if err := c.load(s, u, b.Image, found.messages); err != nil {
+		return fmt.Errorf("%w; the cluster has a part of the backup, so empty it before the next attempt", err)
+	}
+	if found.locks > 0 {
+		fmt.Fprintf(s.Stderr, "weensydb: warning: not restored: %s\n", textio.Plural(found.locks, "lock", "locks"))
+	}
+	if found.answers > 0 {
+		fmt.Fprintln(s.Stderr, "weensydb: warning: not restored: request IDs and the outcomes of prepared transactions")
+	}
+	items, messages := textio.Plural(b.Items, "item", "items"), textio.Plural(int64(len(found.messages)), "message", "messages")
+	return s.Say(fmt.Sprintf("%s: restored %s and %s of position %d", c.File, items, messages, b.Position), nil)
+}
+
+// read passes each record of the backup to visit, one at a time.
+func (c *restoreCommand) read(s *session.Session, doing string, visit func(uint64, *store.Record) error) (backupfile.Backup, error) {
+	in, err := files.OpenInput(s, c.File)
+	if err != nil {
+		return backupfile.Backup{}, err
+	}
+	defer in.Close()
+	bar := progress.New(doing, s.Stderr, slog.New(slog.DiscardHandler))
+	defer bar.End()
+	var mu sync.Mutex
+	return backupfile.Read(&progress.Counter{Source: in, Total: in.Size, Show: bar.Show}, c.File, func() (func(uint64, *store.Record) error, func() error) {
+		mu.Lock()
+		return visit, func() error { mu.Unlock(); return nil }
+	})
+}
+
+// messagesPerBlock keeps a call short, because each message takes a round.
+const messagesPerBlock = 128
+
+// load sends the items, then the messages, and then a delayed flush, which may be due.
+func (c *restoreCommand) load(s *session.Session, u *upload, image store.Image, messages []lock.Change) error {
+	_, err := c.read(s, "restoring", func(position uint64, r *store.Record) error {
+		if e := &r.Effects[0]; e.Kind == store.Put && (e.Item.Expiry == store.Never || e.Item.Expiry > image.Clock) {
+			u.add(position, r)
+		}
+		return u.err
+	})
+	if u.flush(); u.err == nil && err != nil {
+		return err
+	}
+	slices.SortFunc(messages, lock.Change.Compare)
+	for some := range slices.Chunk(messages, messagesPerBlock) {
+		for _, m := range some {
+			u.add(0, &store.Record{Effects: []store.Effect{{Lock: &m.Effect}}})
+		}
+		u.flush()
+	}
+	if image.FlushDue != 0 {
+		u.add(0, &store.Record{Effects: []store.Effect{{Kind: store.FlushAt, Item: store.Item{Expiry: image.FlushDue}}}})
+		u.flush()
+	}
+	return u.err
+}
+
+// An upload sends records in blocks, until the first error.
+type upload struct {
+	remote *Remote
+	id     uint64
+	block  []byte
+	err    error
+}
+
+// begin waits until new shards have their slots, or the first shards would fill up.
+func (u *upload) begin(r cluster.Restore) error {
+	return u.remote.call(func(ctx context.Context, admin cluster.Admin) error {
+		status, err := admin.Status(ctx)
+		for err == nil && status.Moving != nil && *status.Moving {
+			time.Sleep(50 * time.Millisecond)
+			if status, err = admin.Status(ctx); ctx.Err() != nil {
+				err = errors.New("slots are still moving")
+			}
+		}
+		if err == nil {
+			u.id, err = admin.BeginRestore(ctx, r)
+		}
+		return err
+	})
+}
+
+func (u *upload) add(position uint64, r *store.Record) {
+	if u.block = store.AppendItem(u.block, position, r); len(u.block) >= cluster.RestoreBytes*7/8 {
+		u.flush()
+	}
+}
+
+func (u *upload) flush() {
+	if u.err == nil {
+		u.err = u.remote.call(func(ctx context.Context, admin cluster.Admin) error { return admin.Restore(ctx, u.id, u.block) })
+	}
+	u.block = u.block[:0]
+}

@@ -1,0 +1,159 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/cluster/shard"
+)
+
+const (
+	// pollPause is the time between two questions to a shard that is not ready to answer.
+	pollPause = 2 * time.Millisecond
+
+	// raisePause is the minimum time between two raises of a shard for the watches of one node.
+	raisePause = 10 * time.Millisecond
+)
+
+// Position implements backend.Backend. It raises all shards to the highest position among them.
+func (r *Router) Position(ctx context.Context) (uint64, error) {
+	if r.Catalog() == nil {
+		if position, err := r.own.Position(ctx); err != nil || r.Catalog() == nil {
+			return position, err
+		}
+	}
+	_, position, err := r.align(ctx, shard.AnySlot)
+	return position, err
+}
+
+// align brings the owners of a slot, or of shard.AnySlot, to one position that follows all of their
+// acknowledged changes. The catalog has the owners at that position.
+func (r *Router) align(caller context.Context, slot int) (*shard.Catalog, uint64, error) {
+	ctx, cancel := context.WithTimeout(caller, r.config.Wait)
+	defer cancel()
+	for {
+		c := r.Catalog()
+		owners := c.Owning(slot)
+		positions := make([]uint64, len(owners))
+		err := forEach(owners, func(i int, s *shard.Shard) (err error) {
+			positions[i], err = r.settled(ctx, s, max(c.Moved, c.Compacted), slot != shard.AnySlot)
+			return err
+		})
+		highest := slices.Max(positions)
+		if err == nil {
+			err = forEach(owners, func(i int, s *shard.Shard) (err error) {
+				if positions[i] < highest {
+					_, err = r.probe(ctx, s, highest)
+				}
+				return err
+			})
+		}
+		if now := r.Catalog(); now.Moved == c.Moved && now.Compacted == c.Compacted || ctx.Err() != nil && err != nil {
+			return now, highest, cmp.Or(caller.Err(), err)
+		}
+	}
+}
+
+// settled raises a shard, and returns its position once it has applied the transactions that were
+// acknowledged before the call. With unheld, it also waits until no slots are held.
+func (r *Router) settled(ctx context.Context, s *shard.Shard, position uint64, unheld bool) (uint64, error) {
+	report, err := r.probe(ctx, s, position)
+	for first := report.Position; err == nil && (report.Unsettled != 0 && report.Unsettled <= first || unheld && report.Held); {
+		pause(ctx, pollPause)
+		report, err = r.probe(ctx, s, 0)
+	}
+	return report.Position, err
+}
+
+// probe raises a shard. Afterwards the node's catalog is at least as new as that of the shard.
+func (r *Router) probe(ctx context.Context, s *shard.Shard, position uint64) (shard.Report, error) {
+	for ; ctx.Err() == nil; pause(ctx, pollPause) {
+		report, ok := shard.ParseReport(r.message(ctx, s, shard.Probe(position)))
+		if !ok {
+			break
+		}
+		if report.Position >= position && r.Catalog().Version >= report.Version {
+			return report, nil
+		}
+	}
+	return shard.Report{}, backend.ErrUnavailable
+}
+
+// A raiser combines the raises of one shard that the watches of a node want.
+type raiser struct {
+	mu      sync.Mutex // guards the rest
+	goal    uint64
+	running bool
+}
+
+// raise tries to raise a shard soon, to a position that another shard has reported. It does not block.
+func (r *Router) raise(id int, position uint64) {
+	x := &r.raisers[id]
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.goal = max(x.goal, position); x.running {
+		return
+	}
+	x.running = true
+	go func() {
+		var report shard.Report
+		for goal := x.take(0); goal != 0; goal = x.take(report.Position) {
+			next := time.Now().Add(raisePause)
+			if s := r.Catalog().Find(id); s != nil {
+				report, _ = shard.ParseReport(r.message(r.life, s, shard.Probe(goal)))
+			}
+			pause(r.life, time.Until(next))
+		}
+	}()
+}
+
+// take returns the goal if it is above reached. Otherwise it returns 0, and the goroutine must end.
+func (x *raiser) take(reached uint64) (goal uint64) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.running = x.goal > reached; x.running {
+		goal = x.goal
+	}
+	x.goal = 0
+	return goal
+}
+
+// awaitCatalog waits for the first catalog, which a leader is known to have logged.
+func (r *Router) awaitCatalog(ctx context.Context) error {
+	changed := r.changed()
+	if c := r.Catalog(); c != nil && c.Version > 0 {
+		return nil
+	}
+	select {
+	case <-changed:
+		return nil
+	case <-ctx.Done():
+	case <-time.After(r.config.Wait):
+	}
+	return backend.ErrNoLeader
+}
+
+// forEach calls f for all shards concurrently, and returns the first error.
+func forEach(shards []shard.Shard, f func(i int, s *shard.Shard) error) error {
+	errs := make([]error, len(shards))
+	var all sync.WaitGroup
+	for i := range shards {
+		all.Go(func() { errs[i] = f(i, &shards[i]) })
+	}
+	all.Wait()
+	return cmp.Or(errs...)
+}
+
+// pause reports false if ctx ends first.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,67 @@
+package stable
+
+import (
+	"bytes"
+	"io"
+)
+
+// Joined is one backup that is made of the blocks of several, which have no meta.
+type Joined struct {
+	Identity uint64
+	Position uint64 // it is also the highest one claimed
+	IDs      uint64
+	Meta     []byte
+
+	parts  []io.Reader
+	blocks int64 // bytes
+}
+
+// Add adds a backup of size bytes. It is not read before Write.
+func (j *Joined) Add(part io.Reader, size int64) {
+	j.parts, j.blocks = append(j.parts, io.LimitReader(part, size)), j.blocks+size-leastSnapshotSize
+}
+
+// Size returns how many bytes Write writes.
+func (j *Joined) Size() int64 { return leastSnapshotSize + j.blocks + int64(len(j.Meta)) }
+
+// Write writes the backup, whose footer is missing unless all parts are complete. The blocks keep
+// their compression and their checksums.
+func (j *Joined) Write(to io.Writer) error {
+	w := &SnapshotWriter{file: sequentialFile{to}, header: snapshotHeader{identity: j.Identity, salt: random()}, at: snapshotHeaderSize, number: 1}
+	if _, err := to.Write(w.header.encode()); err != nil {
+		return err
+	}
+	for _, part := range j.parts {
+		if err := w.copyBlocks(to, part); err != nil {
+			return err
+		}
+	}
+	_, err := w.finishWith(footer{position: j.Position, positions: j.Position, ids: j.IDs}, j.Meta)
+	return err
+}
+
+// copyBlocks renumbers the blocks of another snapshot.
+func (w *SnapshotWriter) copyBlocks(to io.Writer, from io.Reader) error {
+	b := make([]byte, snapshotHeaderSize)
+	if _, err := io.ReadFull(from, b); err != nil {
+		return short(err, 0, 0)
+	}
+	header, err := parseSnapshotHeader(b, "a part of the backup")
+	if err != nil {
+		return err
+	}
+	r := &blockReader{source: from, at: snapshotHeaderSize, salt: header.salt, number: 1}
+	for stored := new(bytes.Buffer); ; {
+		h, more, err := r.next(stored)
+		if !more {
+			return err
+		}
+		b = append(b[:blockHeaderSize], stored.Bytes()...)
+		if _, _, err = w.place(&h, b); err == nil {
+			_, err = to.Write(b)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}

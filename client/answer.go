@@ -45,10 +45,9 @@ func (c *call) keep(r *wire.Reply) error {
 	return nil
 }
 
-// isHeld reports whether a prepared transaction holds a key of the call, so that it has not
-// happened.
-func (c *call) isHeld() bool {
-	return c.refusal == ErrHeld || slices.ContainsFunc(c.answers, func(a answer) bool { return a.err == ErrHeld })
+// refusedWith reports whether err is the answer to the call, or to one of its keys.
+func (c *call) refusedWith(err error) bool {
+	return c.refusal == err || slices.ContainsFunc(c.answers, func(a answer) bool { return a.err == err })
 }
 
 // eachItem calls found for each of the keys, which the call has asked for in this order,

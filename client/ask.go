@@ -50,7 +50,7 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 		switch {
 		case err != nil:
 			return c.failure(err)
-		case c.err == nil && c.isHeld() && time.Since(began) < cl.config.Timeout-2*maxRetry:
+		case c.err == nil && c.refusedWith(ErrHeld) && time.Since(began) < cl.config.Timeout-2*maxRetry:
 			if !retry.Pause(ctx) {
 				return c.failure(fmt.Errorf("%w: %w", ErrHeld, ctx.Err()))
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"runtime"
+	"sync/atomic"
 	"time"
 
 	"weensydb/internal/handshake"
@@ -20,6 +21,7 @@ type pipeline struct {
 	over    chan struct{} // closed when no more are read
 	written uint64        // bytes; the writer's, and once it has ended the reader's
 	head    *call         // the reader's: the first of those sent, if it was taken from sent
+	hungUp  atomic.Bool   // the sending side is closed
 }
 
 const (
@@ -145,6 +147,7 @@ func (p *pipeline) put(out []byte, c *call) []byte {
 
 // hangUp ends the sending side, and waits until the server does the same.
 func (p *pipeline) hangUp() {
+	p.hungUp.Store(true)
 	if half, ok := p.Conn.(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
 		p.Close()
 		return
@@ -185,9 +188,14 @@ func (p *pipeline) deliver(r *wire.Reply) error {
 		return handshake.ErrRequired // the user was removed: only a new connection can log in
 	}
 	last, err := p.head.accept(r)
-	if last {
+	switch {
+	case !last:
+		return err
+	case p.hungUp.Load() && p.head.refusedWith(ErrShardUnavailable):
+		p.head.fail(ErrShardUnavailable, true) // after a half-close, the server does not wait for an election
+	default:
 		p.head.finish()
-		p.head = nil
 	}
+	p.head = nil
 	return err
 }

@@ -63,7 +63,8 @@ func openFakeShards(t *testing.T, replies map[string]string) (*fakeShards, *clie
 				return
 			}
 			defer far.Close()
-			go io.Copy(near, far)
+			var replies sync.WaitGroup
+			replies.Go(func() { io.Copy(near, far) })
 			for in := bufio.NewScanner(near); in.Scan(); {
 				if reply, own := f.answer(node, in.Text()); own {
 					io.WriteString(near, reply)
@@ -71,6 +72,10 @@ func openFakeShards(t *testing.T, replies map[string]string) (*fakeShards, *clie
 					io.WriteString(far, in.Text()+"\r\n")
 				}
 			}
+			far.(*net.TCPConn).CloseWrite()
+			replies.Wait()
+			last, _ := f.answer(node, "EOF")
+			io.WriteString(near, last)
 		}))
 	}
 	return f, openConfig(t, client.Config{Addr: strings.Join(addrs, ","), Conns: 1})
@@ -83,6 +88,14 @@ func (f *fakeShards) await(t *testing.T, do func() error, request string, nodes 
 		f.change(func() { f.seen[request] = -1 })
 		must(t, do())
 		f.change(func() { arrived = slices.Contains(nodes, f.seen[request]) })
+		return arrived
+	})
+}
+
+func (f *fakeShards) awaitRequest(t *testing.T, request string) {
+	t.Helper()
+	testutil.Eventually(t, request+" arrives", func() (arrived bool) {
+		f.change(func() { _, arrived = f.seen[request] })
 		return arrived
 	})
 }
@@ -122,14 +135,23 @@ func TestCallsGoToTheLeadersOfShards(t *testing.T) {
 	f.await(t, read, "mg "+high, 0)
 }
 
+func TestRefusalAfterHalfCloseIsRetried(t *testing.T) {
+	t.Parallel()
+	f, cl := openFakeShards(t, map[string]string{"identity": shardedIdentity, "delete k": "", "EOF": "SERVER_ERROR shard unavailable\r\n"})
+	f.change(func() { f.split = 1 })
+	f.await(t, func() error { return cl.Set(t.Context(), "k", []byte("v")) }, "ms k", 1)
+	deleted := make(chan error, 1)
+	go func() { deleted <- cl.Delete(t.Context(), "k") }()
+	f.awaitRequest(t, "delete k")
+	f.change(func() { f.leader = 2; delete(f.replies, "delete k") })
+	must(t, <-deleted)
+}
+
 func TestMalformedSlotsAreIgnored(t *testing.T) {
 	t.Parallel()
 	for _, slots := range []string{"0 16384 0", "0 16383 256", "1 16383 0", "0 5 0", "0 16383 0\r\nSLOTS 0 16383 0"} {
 		f, cl := openFakeShards(t, map[string]string{"identity": shardedIdentity, "shards 0": "SHARD 0 leader 1\r\nSLOTS " + slots + "\r\nEND\r\n"})
-		testutil.Eventually(t, "the client asks for the slots", func() (asked bool) {
-			f.change(func() { _, asked = f.seen["shards 0"] })
-			return asked
-		})
+		f.awaitRequest(t, "shards 0")
 		f.await(t, func() error { return cl.Set(t.Context(), "k", []byte("v")) }, "ms k", 3)
 	}
 }

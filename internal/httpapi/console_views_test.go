@@ -237,7 +237,8 @@ func (n restagedNode) Survey(context.Context) cluster.Status { return n.fake.sur
 
 func testShards(t *testing.T, b browser) {
 	s := serve(t, Options{})
-	n := restagedNode{clustertest.StartCalm(t, 1, nil).Leader().Node, shardedNode(nil)}
+	c := clustertest.StartSharded(t, 2, 1, nil)
+	n := restagedNode{c.Leader().Node, shardedNode(nil)}
 	s.SetNode(n)
 	p := b.console(t, "http://"+s.addr, "cluster", "503|504")
 	p.Until("#server", "Shard 0, node 1")
@@ -251,4 +252,13 @@ func testShards(t *testing.T, b browser) {
 	n.fake.survey.Balance = &shard.Progress{Problem: "<b>full</b>"}
 	s.SetNode(n)
 	p.Until("#view", "Slots cannot move: <b>full</b>.")
+
+	s.SetNode(n.Node)
+	p.row("1", "available", "active")
+	p.Until("#view", "No slots are moving.")
+	c.LeaderOf(1).Stop()
+	p.row("1", "unavailable", "active")
+	p.Until("#state", "Shard unavailable")
+	p.Screenshot("console-shard-unavailable")
+	s.wantMetrics(t, map[string]float64{`shard_available{shard="0"}`: 1, `shard_available{shard="1"}`: 0})
 }

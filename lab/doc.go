@@ -15,7 +15,7 @@
 //
 // scenario.go has the types, and find.go the lookup by name. mutex.go, file.go and commit.go define
 // nodes, programs and invariants; ricartagrawala.go, views.go, fences.go and twophasecommit.go are
-// scenarios built on them. raft.go runs the replica of a cluster. coordinator.go, tokenring.go and
+// scenarios built on them. raft.go and shards.go run the cores of a cluster. coordinator.go, tokenring.go and
 // bully.go (with election.go) go from a textbook algorithm to its fault-tolerant version. sync.go,
 // philosophers.go and passtheball.go run the programs of internal/lab/threads. rpc.go (with
 // calls.go) has remote procedure calls.

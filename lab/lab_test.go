@@ -43,7 +43,7 @@ func TestScenarios(t *testing.T) {
 		if testutil.Quick() && s.Outcome() == Green { // the others end with the first that is not
 			runs /= 5
 		}
-		if s.Protocol == raft { // its runs are long, and its own package searches it
+		if s.Protocol == raft || s.Protocol == shards { // their runs are long, and their own packages search them
 			runs /= 10
 		} else if s.World.End >= 6*epochLease && s.Outcome() == Green { // likewise, in peer/mutex
 			runs /= 5

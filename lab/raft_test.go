@@ -19,6 +19,12 @@ func TestRaftLessons(t *testing.T) {
 			"3 sends PREVOTE", "3 sends VOTE", "3 serves clients", "3 stored", "3 crashes",
 			"[^3] serves clients", "3 starts", "3 receives APPEND", "[^3] the value is",
 		}},
+		"shards/move": {events: []string{
+			"0 adds shard 1", "0 sends IMPORT", "1 crashes", "0 sends TIDY", "0 sends IMPORT", "0 HOLDING", "0 has committed the move", "0 sends PREPARE",
+		}},
+		"shards/transaction": {events: []string{
+			"client transfers", "1 PREPARED", "2 PREPARED", "0 crashes", "0 sends ABORT", "client outcome unknown", "client is committed", "client 1000 999 1001",
+		}},
 		"raft/partition": {events: []string{"3 serves clients", "1 CANDIDATE", "3 stored", "1 FOLLOWER", "1 receives APPEND"}, never: "sends VOTE to 3"},
 		"raft/deposed-leader": {events: []string{
 			"3 serves clients", "3 set x.*outcome unknown", "3 discards its data", "3 receives APPEND", "[^3] stored",

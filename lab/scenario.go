@@ -39,7 +39,7 @@ const (
 	dependsOnTiming = "its result depends on how long transmissions take, and an exploration ignores time"
 	seededTraitors  = "the seed chooses its traitors and their lies, and an exploration does not vary the seed"
 	realTable       = "its server runs WeensyDB's real Table, whose state cannot be copied"
-	realReplicas    = "its nodes run the real Raft code and storage, whose state cannot be copied"
+	realReplicas    = "its nodes run the real cluster code and storage, whose state cannot be copied"
 )
 
 // Outcome is what a scenario comes to, and has to come to.

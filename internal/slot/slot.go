@@ -4,6 +4,8 @@ package slot
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
 	"hash/crc32"
 	"math/bits"
 )
@@ -68,6 +70,13 @@ type Set [Count / 64]uint64
 // Add adds a slot.
 func (s *Set) Add(slot int) { s[slot/64] |= 1 << (slot % 64) }
 
+// AddRange adds the slots from first up to, but not including, end.
+func (s *Set) AddRange(first, end int) {
+	for ; first < end; first = first&^63 + 64 {
+		s[first/64] |= (1<<min(end-first, 64) - 1) << (first % 64)
+	}
+}
+
 // Has reports whether s has a slot.
 func (s *Set) Has(slot int) bool { return s[slot/64]>>(slot%64)&1 != 0 }
 
@@ -95,19 +104,18 @@ func (s *Set) Without(other *Set) *Set {
 func (s *Set) Overlaps(other *Set) bool { return *s.Without(other) != *s }
 
 // Digest tells s from other sets. It is the same in all processes, and never 0.
-func (s *Set) Digest() (d uint64) {
+func (s *Set) Digest() uint64 {
+	data := make([]byte, 0, Count/8)
 	for _, word := range s {
-		d = (d ^ word + 1) * 0x9e3779b97f4a7c15
-		d ^= d >> 29
+		data = binary.BigEndian.AppendUint64(data, word)
 	}
-	return d | 1
+	sum := sha256.Sum256(data)
+	return binary.BigEndian.Uint64(sum[:]) | 1
 }
 
 // All returns the set of all slots.
 func All() *Set {
 	var s Set
-	for i := range s {
-		s[i] = ^uint64(0)
-	}
+	s.AddRange(0, Count)
 	return &s
 }

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"bytes"
 	"errors"
 	"math"
 	"slices"
@@ -69,12 +70,28 @@ func (c *Catalog) Owner(key []byte) int { return int(c.Owners[slot.Of(key)]) }
 // Slots returns the slots that a shard owns.
 func (c *Catalog) Slots(id int) *slot.Set {
 	var owned slot.Set
-	for i, owner := range &c.Owners {
-		if int(owner) == id {
-			owned.Add(i)
+	for first, n := range c.runs {
+		if int(c.Owners[first]) == id {
+			owned.AddRange(first, first+n)
 		}
 	}
 	return &owned
+}
+
+// runs yields the first slot and the length of each sequence with one owner.
+func (c *Catalog) runs(yield func(first, n int) bool) {
+	const stride = 128
+	for first, end := 0, 1; first < slot.Count; first, end = end, end+1 {
+		for end+stride <= slot.Count && bytes.Equal(c.Owners[end:end+stride], c.Owners[end-1:end+stride-1]) {
+			end += stride
+		}
+		for end < slot.Count && c.Owners[end] == c.Owners[first] {
+			end++
+		}
+		if !yield(first, end-first) {
+			return
+		}
+	}
 }
 
 // Serving returns the shards that are not Joining. The first is shard 0.
@@ -93,14 +110,9 @@ func (c *Catalog) next() *Catalog {
 func (c *Catalog) Encode() []byte {
 	var out backend.Codec
 	c.codeHead(&out)
-	for rest := c.Owners[:]; len(rest) > 0; {
-		owner, n := rest[0], 1
-		for n < len(rest) && rest[n] == owner {
-			n++
-		}
-		backend.Number(&out, &owner)
+	for first, n := range c.runs {
+		backend.Number(&out, &c.Owners[first])
 		backend.Number(&out, &n)
-		rest = rest[n:]
 	}
 	return out.Data
 }

@@ -114,7 +114,7 @@ func (c *coordinator) redirect(command *Command) {
 
 // change publishes a catalog with other shards, and has the balance checked.
 func (c *coordinator) change(next *Catalog) error {
-	c.recheck()
+	defer c.recheck()
 	return errorOf(c.publish(next, store.Numbers{}, nil, nil))
 }
 

@@ -29,8 +29,8 @@ func (c *Catalog) Owning(slot int) []Shard {
 		owns[c.Owners[slot]] = true
 	} else {
 		owns[0] = true
-		for _, id := range &c.Owners {
-			owns[id] = true
+		for first := range c.runs {
+			owns[c.Owners[first]] = true
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(c.Shards), func(s Shard) bool { return !owns[s.ID] })

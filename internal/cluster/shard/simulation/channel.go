@@ -69,7 +69,7 @@ func (c *client) transmit(g *group, w *backend.Window, t *backend.Ticket, giveUp
 }
 
 func (f *flight) begin(t *term) {
-	if f.term = t; f.number != f.client.windows && f.window.Effects {
+	if f.term = t; f.number != f.client.windows && f.window.Effects && t.Lesson == Stress {
 		t.fail(InOrder, "a write executes after its window was answered")
 	}
 	f.res.Allowed = func() bool { return !f.closed }

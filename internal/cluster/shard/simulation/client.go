@@ -118,7 +118,7 @@ func transaction(steps ...store.Request) store.Request {
 
 // next begins the next request, after a pause.
 func (c *client) next() {
-	c.front().after(c.about(6*time.Millisecond), func() {
+	c.front().after(c.about(6*time.Millisecond)*c.slowdown(), func() {
 		switch choice := c.random.IntN(100); {
 		case c.calm():
 			c.finished = true

@@ -89,7 +89,7 @@ func (g *group) elect() {
 	t.leader = shard.NewLeader(shard.Config{
 		Shard: g.shard, Group: g.id, Name: fmt.Sprint(g.terms), Table: t.table.Table, Engine: t,
 		Confirm: t.confirm, Send: t.call, Announce: g.announce, Capture: t.capture,
-		Now: g.world.Now, Wake: func() { g.after(0, t.advance) }, Wait: wait, Logger: slog.New(slog.DiscardHandler),
+		Now: g.world.Now, Wake: func() { g.after(0, t.advance) }, Wait: wait * g.slowdown(), Logger: slog.New(slog.DiscardHandler),
 		BatchBytes: 32, Without: g.Without,
 	})
 	g.after(0, t.advance)
@@ -195,7 +195,7 @@ func (r *run) exchange(to shard.Shard, message []byte, stopped func() bool, done
 	}
 	var attempt func()
 	attempt = func() {
-		if over || stopped() || r.world.Now() >= giveUp {
+		if over || stopped() || r.world.Now() >= giveUp || r.chance(150) {
 			finish(nil)
 			return
 		}

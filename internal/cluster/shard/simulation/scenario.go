@@ -127,6 +127,17 @@ func (r *run) about(d time.Duration) time.Duration {
 	return d/4 + time.Duration(r.random.Int64N(int64(d*3/2))).Truncate(time.Microsecond)
 }
 
+// slowdown spaces out the requests and the polls of a lesson, which keeps its trace short.
+func (r *run) slowdown() time.Duration {
+	if r.workload != nil {
+		return 25 // the wait of a real cluster
+	}
+	if r.Lesson == Stress {
+		return 1
+	}
+	return 4
+}
+
 func (r *run) fail(invariant, format string, args ...any) {
 	if len(r.violations) == 0 {
 		r.violations[invariant] = fmt.Errorf(format, args...)

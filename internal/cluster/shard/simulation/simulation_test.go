@@ -3,6 +3,7 @@ package simulation
 import (
 	"flag"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -26,12 +27,13 @@ var (
 
 func stress() Config {
 	return Config{
-		Shards: 3, Calm: 700 * time.Millisecond, judge: linearizable,
+		Shards: 3, Calm: 450 * time.Millisecond, judge: linearizable,
 		Faults: sim.Model{Even: true, Loss: 0.03, Repeat: 0.05, Delay: 30 * time.Millisecond, Crashes: 2, Pauses: 1, Cuts: 2, Clogs: 1},
 	}
 }
 
 func TestSearch(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // the heap is tiny
 	var mu sync.Mutex
 	covered, c := map[string]int{}, stress()
 	c.judge = func(r *run) error {

@@ -20,7 +20,7 @@ type table struct {
 	arena *store.Arena
 }
 
-// hash puts all keys at the start of one stripe, which keeps scans short.
+// hash puts all keys at the start of one stripe, which keeps scans short. Beyond a few keys, that is slow.
 type hash struct{}
 
 func (hash) Hash(key []byte) uint64 { return uint64(crc32.ChecksumIEEE(key)) << 24 }

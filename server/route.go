@@ -145,6 +145,7 @@ func (s *Session) route() (done bool) {
 	case s.newest > s.stable: // another leader could execute op, and lose what came before it
 		res.Status, t.NotExecuted = store.LogBusy, true
 		s.term.WhenStable(s.newest, t.Complete)
+		s.efforts = 0 // t may be complete already, and only the next turn updates s.stable
 		return false
 	case s.tx != nil || !windowed(s.req.Op) || s.window != nil:
 		return s.env.router.Execute(op, res, t)

@@ -64,10 +64,12 @@ func (t *Term) Try(req *store.Request, res *store.Result, ticket *Ticket) (done,
 	if req.Lock != nil && req.Lock.Wait > 0 {
 		return false, false
 	}
-	impatient := ticket.Impatient
+	impatient, need := ticket.Impatient, ticket.Need
 	ticket.Impatient, ticket.Need = true, 0
 	done = t.Engine.Execute(req, res, ticket)
-	ticket.Impatient = impatient
+	if ticket.Impatient = impatient; done && res.Status == store.Elsewhere {
+		ticket.Need = need // the Router has asked for it
+	}
 	return done, !done || res.Status != store.LogFailed && res.Status != store.Elsewhere && (res.Status != store.TimedOut || impatient)
 }
 

@@ -43,10 +43,19 @@ func (n *Node) keepListed() {
 		case <-changed:
 		case <-n.relist:
 		case <-retry:
-			if n.identity.Shard != 0 && !n.gateway.Reaches(n.Catalog().Find(0)) {
-				n.findLeader(n.life, 0) // after a recovery or a change of addresses, that brings a newer catalog
-			}
+			n.seekCatalog()
 		case <-n.life.Done():
+		}
+	}
+}
+
+// seekCatalog looks for a shard that the node does not reach. If the node has missed a recovery or a
+// change of addresses, the answers bring a newer catalog. Only shard 0 looks for the others.
+func (n *Node) seekCatalog() {
+	for _, s := range n.Catalog().Serving() {
+		if (s.ID == 0) != (n.identity.Shard == 0) && !n.gateway.Reaches(&s) {
+			n.findLeader(n.life, s.ID)
+			return
 		}
 	}
 }

@@ -88,6 +88,9 @@ func TestClusterCommandMistakes(t *testing.T) {
 	expect(t, "cluster status"+flags, exit.CodeUnreachable, `cannot reach `+peer)
 	expect(t, "cluster status --wait 2"+flags, exit.CodeUsage, `1, 3 or 5 voters`)
 	expect(t, "cluster status --timeout 100ms --cluster-key "+key+" --cluster "+clitest.Silent(t), exit.CodeUnreachable, `no result .* within 100ms|i/o timeout`)
+	expect(t, "cluster shard remove 64"+flags, exit.CodeUsage, `from 0 to 63`)
+	expect(t, "cluster remove 1 --shard 64"+flags, exit.CodeUsage, `from 0 to 63`)
+	expect(t, "cluster demo --shards 0", exit.CodeUsage, `1 to 8 shards`)
 	expect(t, "cluster transfer 0"+flags, exit.CodeUsage, `IDs start at 1`)
 	expect(t, "cluster key retire --cluster-key "+key, exit.CodeRefused, `weensydb: `)
 }

@@ -83,3 +83,29 @@ func TestDemoNodesEndWhenItIsKilled(t *testing.T) {
 		testutil.Eventually(t, "the end of process "+pid, func() bool { return !isRunning(pid) })
 	}
 }
+
+func TestShardedDemo(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	t.Parallel()
+	demo := clitest.StartAs(t, exec.Command("sh", "-c", `TMPDIR=$1 exec "$0" cluster demo --shards 2 >&2`, os.Args[0], t.TempDir()))
+	node := strings.Fields(demo.Expect(`^  1 +2 +\d+ +(?:leader|follower) +(.*)`))
+	server := " --timeout 1m --server " + demo.Expect(` get greeting --server (.*)`)
+	flags := " --timeout 1m --cluster " + node[3] + demo.Expect(`( --cluster-key .*)`)
+	expect(t, "set k v"+server, exit.CodeOK, `STORED`)
+	expect(t, "cluster status --wait 3"+flags, exit.CodeOK, `(?s)2 shards, .*\n1 +active +8\d\d\d .*\n1 +2 +`+node[3])
+	expect(t, "cluster status --json"+flags, exit.CodeOK, `"shard":0.*"shard":1.*"shards":\[\{"id":0,"slots":8\d+,"items":\d,"bytes":.*"moving":`)
+	expect(t, "cluster shard enable"+flags, exit.CodeOK, `shards are enabled`)
+	expect(t, "cluster upgrade"+flags, exit.CodeOK, `already uses format 4`)
+	expect(t, "cluster transfer"+flags, exit.CodeRefused, `name one with --shard`)
+	expect(t, "cluster transfer --shard 2"+flags, exit.CodeRefused, `no shard 2`)
+	expect(t, "cluster transfer --shard 0"+flags, exit.CodeOK, `is the leader of shard 0`)
+	expect(t, "cluster remove 3 --shard 1"+flags, exit.CodeOK, `^removed node 3 of shard 1\nvoters: \d; learners: \d\n`)
+	expect(t, "cluster shard remove 2"+flags, exit.CodeRefused, `no shard 2`)
+	expect(t, "cluster shard remove 1"+flags, exit.CodeOK, `^removed shard 1\n`)
+	demo.Expect(`^node 2 of shard 1 has stopped for good: .*the shard was removed`)
+	expect(t, "get k"+server, exit.CodeOK, `^v$`)
+	demo.Signal(os.Interrupt)
+	if code, output := demo.Exit(); code != exit.CodeOK {
+		t.Errorf("exit code %d:\n%s", code, output)
+	}
+}

@@ -70,7 +70,7 @@ func New(c Config) *Router {
 	began := time.Now()
 	r.splitter = shard.Splitter{
 		Catalog: r.Catalog, Isolated: r.isolated, Wait: c.Wait,
-		Route: func(to *shard.Shard, w *backend.Window, t *backend.Ticket, waiter bool) { r.to(to).Route(w, t, waiter) },
+		Route: r.route,
 		Now:   func() time.Duration { return time.Since(began) }, After: func(pause time.Duration, f func()) { time.AfterFunc(pause, f) },
 	}
 	if c.Shard != 0 {
@@ -131,7 +131,7 @@ func (r *Router) adopt(c *shard.Catalog, replaceEqual bool) {
 	if has := old.catalog; has != nil && (c.Database != has.Database || c.Version < has.Version || c.Version == has.Version && !replaceEqual) {
 		return
 	}
-	if p, group := r.peers[0], c.Shards[0].Group; p != nil && r.peers[group] == nil { // requests may be waiting in it
+	if p, group := r.peers[0], c.Shards[0].Group; p != nil && r.peers[group] == nil { // queries may be waiting in it
 		delete(r.peers, 0)
 		p.group.Store(group)
 		r.peers[group] = p
@@ -161,6 +161,16 @@ func (r *Router) send(w *backend.Window, t *backend.Ticket, waiter bool) {
 		r.splitter.Send(w, t, waiter)
 	} else {
 		r.own.Route(w, t, waiter)
+	}
+}
+
+// route implements shard.Splitter.Route. Under version 0 it tries the node's own shard, whose leader
+// sends the catalog before it refuses anything, so that a start does not depend on shard 0.
+func (r *Router) route(to *shard.Shard, w *backend.Window, t *backend.Ticket, waiter bool) {
+	if to.Group == 0 {
+		r.own.Route(w, t, waiter)
+	} else {
+		r.to(to).Route(w, t, waiter)
 	}
 }
 

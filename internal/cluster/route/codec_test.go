@@ -48,9 +48,9 @@ func filled[T any](skip ...string) (v T) {
 
 // requests have every field set that a front end may set. A field that the codec lacks fails the test.
 func requests() []store.Request {
-	item := filled[store.Request]("Op", "Tx", "Lock", "GiveUp", "Now", "Elapsed")
+	item := filled[store.Request]("Op", "Tx", "Lock", "GiveUp", "Now", "Elapsed", "Coordinated")
 	coordination := filled[store.Coordination]("Now", "Waits", "Answer", "Position", "Replayed", "Done")
-	tx := filled[store.Transaction]("Requests", "Outcomes", "Elapsed", "Failed", "Number", "Repeated", "Replayed")
+	tx := filled[store.Transaction]("Requests", "Outcomes", "Elapsed", "Failed", "Number", "Repeated", "Replayed", "Span")
 	coordinate := store.Request{Op: store.Coordinate, Key: []byte{}, Lock: &coordination}
 	tx.Requests, tx.Outcomes = []store.Request{item, coordinate}, make([]store.Outcome, 2)
 	return []store.Request{item, coordinate, {Op: store.Transact, Key: []byte{}, Tx: &tx}}

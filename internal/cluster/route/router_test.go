@@ -53,6 +53,7 @@ type rig struct {
 	leader, follower *Router
 	engine           *engine.Engine
 	logs             bytes.Buffer
+	foreign          bool // see makeForeign
 
 	cut  atomic.Bool  // the wire holds back all bytes
 	rate atomic.Int64 // bytes a second, if not 0
@@ -99,7 +100,11 @@ func (r *rig) dial(context.Context, uint64) (net.Conn, error) {
 	b, there := net.Pipe()
 	go r.carry(a, b)
 	go r.carry(b, a)
-	r.leader.Accept(there)
+	if r.foreign {
+		r.leader.AcceptForeign(there)
+	} else {
+		r.leader.Accept(there)
+	}
 	return here, nil
 }
 
@@ -267,12 +272,14 @@ func TestBadPeers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, nil, func(r *rig) {
-				here, there := net.Pipe()
-				r.leader.Accept(there)
-				here.SetDeadline(time.Now().Add(2 * openTimeout))
-				send(here)
-				if _, err := io.Copy(io.Discard, here); err != nil {
-					r.t.Errorf("the connection stayed open: %v", err)
+				for _, accept := range []func(net.Conn){r.leader.Accept, r.leader.AcceptForeign} {
+					here, there := net.Pipe()
+					accept(there)
+					here.SetDeadline(time.Now().Add(2 * openTimeout))
+					send(here)
+					if _, err := io.Copy(io.Discard, here); err != nil {
+						r.t.Errorf("the connection stayed open: %v", err)
+					}
 				}
 				r.want(store.OK, r.start(set("k", 1))())
 			})

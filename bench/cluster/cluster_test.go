@@ -57,6 +57,10 @@ func TestQuick(t *testing.T) {
 		}
 		quick(t, programs.WeensyDB, []string{"-rpc"}, patterns...)
 	})
+	t.Run("shards", func(t *testing.T) {
+		testutil.NeedTools(t, "etcd")
+		quick(t, programs.WeensyDB, []string{"-shards"}, `\| sets \| 3 shards \| `+positive, `\| transactions \| etcd \| `+positive, `\| copying \| `+positive)
+	})
 	t.Run("recovery", func(t *testing.T) {
 		quick(t, programs.WeensyDB, []string{"-only", "catch-up,failover"},
 			`catches up \| `+positive+` \| `+positive, `\| new node \| `+positive, `acknowledged write \| `+positive)

@@ -5,7 +5,8 @@
 //
 //	go run ./cluster -dir /tmp -etcd /path/to/etcd
 //
-// With -rpc it compares the RPC API of a single node with a single etcd instead.
+// With -rpc it compares the RPC API of a single node with a single etcd instead, and with
+// -shards it compares three shards with one.
 // All nodes and the callers run on this machine and share its CPUs and one disk.
 package main
 
@@ -44,8 +45,9 @@ type benchmark struct {
 
 	rows               []row
 	catchUp, failover  bool
+	scaling, moves     bool
 	withOurs, withEtcd bool
-	rpc                bool
+	rpc, shards        bool
 
 	out, progress, logs io.Writer
 }
@@ -70,6 +72,7 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	flags.StringVar(&b.dir, "dir", ".", "create the data directories in this `directory`, which must be on a disk")
 	only := flags.String("only", "", "run only this comma-separated `list` of: "+strings.Join(b.partNames(), ", "))
 	flags.BoolVar(&b.rpc, "rpc", false, "compare the RPC API of a single node with a single etcd")
+	flags.BoolVar(&b.shards, "shards", false, "compare three shards with one and with etcd (-only scaling), and measure moves (-only moves)")
 	servers := flags.String("servers", "weensydb,etcd", "comma-separated `list` of the servers to measure")
 	flags.IntVar(&b.plan.Rounds, "rounds", 5, "number of rounds per row")
 	flags.DurationVar(&b.plan.Length, "time", 1500*time.Millisecond, "measurement time per round")
@@ -78,7 +81,7 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	flags.IntVar(&b.connections, "connections", 8, "number of connections that the callers share, except in the unpipelined rows")
 	flags.IntVar(&b.data.keys, "keys", 10_000, "number of keys in the comparison")
 	flags.IntVar(&b.data.size, "size", 100, "value size in the comparison, in bytes")
-	flags.IntVar(&b.megabytes, "data", 1000, "`megabytes` of values stored for catch-up and failover")
+	flags.IntVar(&b.megabytes, "data", 1000, "`megabytes` of values stored for catch-up, failover and moves")
 	flags.Float64Var(&b.full, "full", 0.95, "`share` of the memory for items that is used in catch-up and failover")
 	flags.IntVar(&b.kills, "kills", 5, "number of times that the leader is killed")
 	flags.StringVar(&b.profiles, "profile", "", "write CPU profiles of the WeensyDB nodes and the callers, for each row and round, to this `directory`")
@@ -111,6 +114,9 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 
 // partNames returns the names that -only accepts.
 func (b *benchmark) partNames() (names []string) {
+	if b.shards {
+		return []string{"scaling", "moves"}
+	}
 	for _, r := range b.knownRows() {
 		names = append(names, r.name())
 	}
@@ -136,11 +142,12 @@ func (b *benchmark) choose(only, servers string) error {
 	}
 	b.rows = slices.DeleteFunc(b.knownRows(), func(r row) bool { return !slices.Contains(parts, r.name()) })
 	b.withOurs = slices.Contains(systems, "weensydb")
-	b.withEtcd = slices.Contains(systems, "etcd") && len(b.rows) > 0
+	b.scaling, b.moves = b.withOurs && slices.Contains(parts, "scaling"), b.withOurs && slices.Contains(parts, "moves")
+	b.withEtcd = slices.Contains(systems, "etcd") && (len(b.rows) > 0 || b.scaling)
 	b.catchUp = b.withOurs && slices.Contains(parts, "catch-up")
 	b.failover = b.withOurs && slices.Contains(parts, "failover")
 	if !b.withOurs && !b.withEtcd {
-		return errors.New("catch-up and failover are measured only for weensydb")
+		return errors.New("catch-up, failover and shards are measured only for weensydb")
 	}
 	return nil
 }
@@ -183,6 +190,14 @@ func run(ctx context.Context, args []string, out, progress io.Writer) error {
 		if err := b.compare(ctx); err != nil {
 			return err
 		}
+	}
+	if b.scaling {
+		if err := b.compareShards(ctx); err != nil {
+			return err
+		}
+	}
+	if b.moves {
+		return b.measureMoves(ctx)
 	}
 	if b.catchUp || b.failover {
 		return b.measureRecovery(ctx)

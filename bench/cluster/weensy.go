@@ -54,7 +54,7 @@ func (c *weensyCluster) create(ctx context.Context) error {
 }
 
 // grow starts a new node, which founds the cluster or joins it.
-func (c *weensyCluster) grow(ctx context.Context) (*node, error) {
+func (c *weensyCluster) grow(ctx context.Context, flags ...string) (*node, error) {
 	n, err := c.add()
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func (c *weensyCluster) grow(ctx context.Context) (*node, error) {
 	dir := filepath.Join(c.dir, n.name)
 	n.args = []string{c.program, "serve", "--dir", dir, "--memory", c.memory, "--memcache", n.client, "--weensy", "",
 		"--http", n.http, "--cluster", n.peer, "--cluster-key", c.keyFile()}
-	if c.pprof {
+	if n.args = append(n.args, flags...); c.pprof {
 		n.args = append(n.args, "--pprof")
 	}
 	if len(c.nodes) > 1 {
@@ -89,6 +89,9 @@ func (c *weensyCluster) admin(ctx context.Context, args ...string) ([]byte, erro
 type status struct {
 	Leader uint64
 	Nodes  []nodeStatus
+
+	Shards []struct{ Slots int }
+	Moving bool
 }
 
 type nodeStatus struct {

@@ -7,6 +7,8 @@
 //	locks    grants and fenced writes, checked against the model in lock_model_test.go
 //	mail     tasks, which take effect exactly once, and letters, which arrive at most once
 //
+// TestShardsUnderFaults grows and shrinks a cluster under items, bank transfers, a watcher and backups.
+//
 // A request that gets "not leader" or "no leader" is left out of its history, so the check fails
 // if it was executed. One that gets "outcome unknown" must not be ordered after a request that began
 // later. A request without any line may take effect at any later time, or never.

@@ -37,6 +37,7 @@ type keyGroup struct {
 
 // items is the workload of requests for items.
 type items struct {
+	sharded  bool
 	values   atomic.Int64
 	outcomes [invalid + 1]atomic.Int64
 
@@ -48,7 +49,7 @@ type items struct {
 // newGroup returns unused keys. The caller holds mu.
 func (w *items) newGroup() *keyGroup {
 	g := &keyGroup{items: w, number: len(w.groups), began: time.Now(), history: linear.NewHistory(make([]linear.Group, 1))}
-	w.groups = append(w.groups, g)
+	w.groups, g.history.Sharded = append(w.groups, g), w.sharded
 	return g
 }
 

@@ -93,7 +93,7 @@ func (s *session) judge(err error) (this, rest outcome) {
 		return unknown, unknown
 	case says("not leader"), says("no leader") && s.replies == 0:
 		return refused, refused
-	case says("out of disk space"):
+	case says("out of disk space"), says("shard unavailable"):
 		return refused, unknown
 	}
 	return invalid, unknown

@@ -139,6 +139,7 @@ func (c *coordinator) advanceStates(catalog *Catalog) (changed bool, err error) 
 			})
 		case s.State != Leaving || catalog.Slots(s.ID).Len() > 0:
 		case e.until == 0:
+			c.config.Logger.Info("a shard is empty", "shard", s.ID)
 			*e = emptied{c.now() + c.config.Wait*3/5, catalog.Moved}
 		case c.now() >= e.until:
 			return true, c.exclusively(catalog, func() error { return c.drop(s.ID) })

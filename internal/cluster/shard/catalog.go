@@ -52,6 +52,7 @@ const (
 	Leaving // its slots are moving away
 )
 
+// String returns the name in lower case.
 func (s State) String() string { return [...]string{"joining", "active", "leaving"}[min(s, Leaving)] }
 
 // Find returns the shard with an ID, or nil.

@@ -41,6 +41,6 @@ func (c *coordinator) report(f func(*Progress)) {
 func (c *coordinator) setProblem(format string, args ...any) {
 	problem, before := fmt.Sprintf(format, args...), ""
 	if c.report(func(p *Progress) { before, p.Problem = p.Problem, problem }); problem != before && problem != "" && !c.stopped {
-		c.config.Logger.Warn("slots cannot move", "reason", problem)
+		c.config.Logger.Info("slots cannot move yet", "reason", problem)
 	}
 }

@@ -33,6 +33,7 @@ type split struct {
 	waiter    bool
 	entries   []entry
 	allowance int
+	began     time.Duration
 	stalled   time.Duration // since when no request has been answered; 0 before the first refusal
 	delayed   bool
 	failure   store.Status // of the whole window
@@ -48,7 +49,7 @@ type split struct {
 type entry struct {
 	request, result []byte // encoded; result is nil while the request is open
 	effects         bool
-	skipped         bool // the session executes it later, by itself
+	skipped         bool // the session executes it later by itself, or ends there
 }
 
 // A piece is the part of a split for one shard.
@@ -61,7 +62,7 @@ type piece struct {
 
 // Send is route.Sender.Send for the whole cluster.
 func (s *Splitter) Send(w *backend.Window, t *backend.Ticket, waiter bool) {
-	f := &split{Splitter: s, window: w, ticket: t, waiter: waiter, entries: make([]entry, w.Count), allowance: w.Allowance}
+	f := &split{Splitter: s, window: w, ticket: t, waiter: waiter, entries: make([]entry, w.Count), allowance: w.Allowance, began: s.Now()}
 	t.Cancel = f.abandon
 	f.send()
 }
@@ -173,18 +174,22 @@ func (f *split) arrive() {
 	}
 }
 
+// left reports whether the client has ended its input, and whether the window has taken long. After both, the
+// client may have retried elsewhere. One that half-closes during a transfer or a move still gets its results.
+func (f *split) left() (left, long bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.abandoned, f.Now()-f.began > f.Wait/10
+}
+
 // resume begins another phase, unless that is too late.
 func (f *split) resume() {
-	f.mu.Lock()
-	abandoned := f.abandoned
-	f.mu.Unlock()
 	var waited time.Duration
 	if f.stalled != 0 {
 		waited = f.Now() - f.stalled
 	}
-	// A client that has left during a long wait may have retried elsewhere.
 	f.delayed = f.delayed || waited > f.Wait/10
-	if waited < f.Wait && !f.ticket.Discarded() && !(abandoned && f.delayed && f.window.Effects) {
+	if left, long := f.left(); waited < f.Wait && !f.ticket.Discarded() && !(left && long && f.delayed && f.window.Effects) {
 		f.send()
 		return
 	}
@@ -200,6 +205,9 @@ func (f *split) resume() {
 func (f *split) take(p *piece) (progress bool) {
 	answer, failure := p.window.Answer()
 	if failure == backend.NoLeader && !f.Isolated() || failure == backend.Unsettled && f.Without == FalseRefusal {
+		if left, long := f.left(); left && !long {
+			return false
+		}
 		failure = backend.Unavailable
 	}
 	if failure != store.OK {
@@ -243,7 +251,7 @@ func (f *split) fail(entries []int, status store.Status) {
 	out.Result(&store.Request{}, &store.Result{Outcome: store.Outcome{Status: status}}, f.window.Brief)
 	for _, i := range entries {
 		e := &f.entries[i]
-		e.result, e.skipped, e.effects = out.Data, status == store.NoRoom, e.effects && status == backend.Unsettled
+		e.result, e.skipped, e.effects = out.Data, status == store.NoRoom || status == backend.NoLeader, e.effects && status == backend.Unsettled
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/slot"
 	"weensydb/wire"
 )
@@ -15,6 +16,18 @@ type shardedRouter struct {
 }
 
 func (r shardedRouter) Directory() (uint64, *[slot.Count]uint8, int) { return 7, r.owners, 2 }
+
+func TestUnavailableShardFailsOnlyItsRequest(t *testing.T) {
+	r := newFakeRouter()
+	c := r.connect(t)
+	c.ask("get down\r\n", "")
+	w := r.take(t, 1)
+	w.Deliver(w.ticket, []byte("ignored"), true, backend.Unavailable)
+	c.ask("", wire.ErrShard+"\r\n")
+	c.ask("get up\r\n", "")
+	r.answer(r.take(t, 1), 1)
+	c.ask("", "END\r\n")
+}
 
 func TestShardsListsTheOwners(t *testing.T) {
 	r := shardedRouter{newFakeRouter(), &[slot.Count]uint8{5: 2, 6: 2}}

@@ -56,6 +56,9 @@ func (w *Window) Add(req *store.Request) {
 // Deliver completes t with the encoded results, or else with a status such as NoLeader.
 // Ticket.Collect returns the first result. w keeps answer if owned is set, and otherwise copies it.
 func (w *Window) Deliver(t *Ticket, answer []byte, owned bool, failure store.Status) {
+	if failure != store.OK {
+		answer = nil // or Left would never reach 0
+	}
 	if !owned {
 		answer = append(w.answer[:0], answer...)
 	}

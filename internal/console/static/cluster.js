@@ -13,7 +13,7 @@ const roleKinds = {leader: 'good', follower: 'info', learner: '', unreachable: '
 
 const reported = (title, cell) => ({title, class: 'number', cell: node => node.role === 'unreachable' ? '–' : cell(node)});
 
-const nameOf = node => node.shard === undefined ? node.id : `Shard ${node.shard}, node ${node.id ?? '?'}`;
+const nameOf = node => node.shard === undefined ? node.id : `Shard ${node.shard}${node.id ? `, node ${node.id}` : ''}`;
 
 const stateOf = node => node.activity ? `${node.activity}, ${format.percent(node.progress ?? 0)}` : node.ready ? 'ready' : showName(node.error).replace(/^dial tcp \S+ (connect: )?/, '');
 

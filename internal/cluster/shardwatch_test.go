@@ -176,6 +176,7 @@ func TestWatchesFollowGrowthAndShrinking(t *testing.T) {
 }
 
 func TestMergedWatchFollowsLeaders(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	c := clustertest.StartSharded(t, 1, 1, nil)
 	members := c.AddShard(1, 3)

@@ -50,6 +50,7 @@ func (d *Download) pull() (piece, error) {
 	}
 }
 
+// Read implements io.Reader.
 func (d *Download) Read(b []byte) (int, error) {
 	if len(d.rest) == 0 {
 		p, err := d.pull()

@@ -142,7 +142,7 @@ func (s *Session) route() (done bool) {
 		}
 	}
 	switch {
-	case s.newest > s.stable: // another leader could execute op, and lose what came before it
+	case s.awaitsRound(op):
 		res.Status, t.NotExecuted = store.LogBusy, true
 		s.term.WhenStable(s.newest, t.Complete)
 		s.efforts = 0 // t may be complete already, and only the next turn updates s.stable
@@ -155,6 +155,12 @@ func (s *Session) route() (done bool) {
 	}
 	s.sendWindow()
 	return false
+}
+
+// awaitsRound reports whether op must wait for the direct results before it. Another leader could execute
+// it, and lose those. A read of another shard goes ahead, so that a get takes one round for all shards.
+func (s *Session) awaitsRound(op *store.Request) bool {
+	return s.newest > s.stable && (!s.direct || backend.HasEffects(op) || !s.env.router.Sharded())
 }
 
 // finishingReply reports whether op continues a reply that a stopping node can still complete. A shutdown
@@ -236,7 +242,9 @@ func (s *Session) addFollowing(w *backend.Window) (open bool) {
 		if in, open = in[n:], !ok; !ok || !windowed(a.req.Op) || !a.permitted() {
 			break
 		}
-		a.plan(backend.Origin)
+		if a.plan(backend.Origin); s.awaitsRound(&a.op) {
+			break
+		}
 		w.Add(&a.op)
 		w.Brief = w.Brief && !isMeta(a.req.Op)
 	}

@@ -7,10 +7,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"weensydb/internal/slot"
@@ -139,11 +141,29 @@ func (b *benchmark) shardTurn(ctx context.Context, r *shardRow) error {
 	return cmp.Or(err, t.stop(), finish(), r.system.tidy(ctx, leader))
 }
 
+// A journal collects the logs of running nodes.
+type journal struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (j *journal) Write(b []byte) (int, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.text.Write(b)
+}
+
+func (j *journal) String() string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.text.String()
+}
+
 var movedLine = regexp.MustCompile(`moved slots.* bytes=(\d+) took=(\S+)`)
 
-// movesOf returns the bytes that the coordinator has moved, and the time that its moves have taken.
-func movesOf(n *node) (bytes float64, took time.Duration) {
-	for _, m := range movedLine.FindAllStringSubmatch(n.Log(), -1) {
+// moves returns the bytes that the coordinator has moved, and the time that its moves have taken.
+func (j *journal) moves() (bytes float64, took time.Duration) {
+	for _, m := range movedLine.FindAllStringSubmatch(j.String(), -1) {
 		size, _ := strconv.ParseFloat(m[1], 64)
 		d, _ := time.ParseDuration(m[2])
 		bytes, took = bytes+size, took+d
@@ -156,6 +176,8 @@ func (b *benchmark) measureMoves(ctx context.Context) (err error) {
 	data := dataSet{b.megabytes * 1000, 1000}
 	c := b.newWeensy(fmt.Sprint(64+2*b.megabytes, "M"))
 	defer c.stop(&err)
+	log := new(journal)
+	c.logs = io.MultiWriter(log, c.logs)
 	if err := c.create(ctx); err != nil {
 		return err
 	}
@@ -168,7 +190,7 @@ func (b *benchmark) measureMoves(ctx context.Context) (err error) {
 		return err
 	}
 	defer p.close()
-	idleBytes, idleTime := movesOf(leader)
+	idleBytes, idleTime := log.moves()
 	t := p.start(ctx, func(c *caller, ctx context.Context) error {
 		if c.random.Uint64()%10 == 0 {
 			return c.set(ctx)
@@ -184,7 +206,7 @@ func (b *benchmark) measureMoves(ctx context.Context) (err error) {
 		removal <- err
 	}()
 	err = cmp.Or(err, c.await(ctx, 20*time.Millisecond, func() error {
-		if !strings.Contains(leader.Log(), "a shard is empty") && len(removal) == 0 {
+		if !strings.Contains(log.String(), "a shard is empty") && len(removal) == 0 {
 			return errors.New("the shard has slots")
 		}
 		return nil
@@ -193,7 +215,7 @@ func (b *benchmark) measureMoves(ctx context.Context) (err error) {
 	if err = cmp.Or(err, t.stop(), <-removal); err != nil {
 		return err
 	}
-	bytes, took := movesOf(leader)
+	bytes, took := log.moves()
 	speed := func(bytes float64, d time.Duration) string { return load.Number(bytes/1e6/d.Seconds(), 1) }
 	fmt.Fprintf(b.out, "\n%d MB in values of %d bytes, of which half move; %d callers, 10%% sets.\n", b.megabytes, data.size, b.callers)
 	b.printHead("Phase", "MB/s", "Operations/s", "p50, ms", "p99, ms")

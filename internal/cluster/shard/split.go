@@ -35,6 +35,7 @@ type split struct {
 	allowance int
 	began     time.Duration
 	stalled   time.Duration // since when no request has been answered; 0 before the first refusal
+	moved     uint64        // Catalog.Moved of this phase
 	delayed   bool
 	failure   store.Status // of the whole window
 
@@ -104,6 +105,7 @@ func (f *split) divide(catalog *Catalog) (parts []*piece, open int) {
 // send begins a phase.
 func (f *split) send() {
 	catalog := f.Catalog()
+	f.moved = catalog.Moved
 	parts, open := f.divide(catalog)
 	f.mu.Lock()
 	f.parts, f.pending, f.sending = parts, len(parts)+1, true
@@ -205,7 +207,7 @@ func (f *split) resume() {
 func (f *split) take(p *piece) (progress bool) {
 	answer, failure := p.window.Answer()
 	if failure == backend.NoLeader && !f.Isolated() || failure == backend.Unsettled && f.Without == FalseRefusal {
-		if left, long := f.left(); left && !long {
+		if left, long := f.left(); left && !long || f.Catalog().Moved != f.moved {
 			return false
 		}
 		failure = backend.Unavailable

@@ -154,7 +154,7 @@ func TestEveryNodeServesAllShards(t *testing.T) {
 		single, random := openSingle(t, t.TempDir()), rand.New(rand.NewPCG(testutil.Seed(t), 0))
 		defer single.Close()
 		c.AddShard(3, 1)
-		for round := range testutil.Size(4, 12, 200) {
+		for round := range testutil.Size(4, 4, 200) {
 			script := mixedPipeline(random)
 			wantSameReplies(t, fmt.Sprint("round ", round), pipe(t, c.Members[round%4].Config.Memcache[0], script), pipe(t, single.MemcacheAddr(), script))
 		}

@@ -124,7 +124,7 @@ func (x *raiser) take(reached uint64) (goal uint64) {
 
 // awaitCatalog waits for the first catalog, which a leader is known to have logged.
 func (r *Router) awaitCatalog(ctx context.Context) error {
-	changed := r.changed()
+	changed := r.Changed()
 	if c := r.Catalog(); c != nil && c.Version > 0 {
 		return nil
 	}

@@ -95,11 +95,8 @@ func (r *Router) Own() *route.Router { return r.own }
 // Catalog returns the newest catalog that the node has seen, or nil if it has seen none.
 func (r *Router) Catalog() *shard.Catalog { return r.view.Load().catalog }
 
-// changed returns a channel that is closed at the next catalog. Call it before Catalog.
-func (r *Router) changed() <-chan struct{} { return r.view.Load().replaced }
-
-// Changed is changed for other packages.
-func (r *Router) Changed() <-chan struct{} { return r.changed() }
+// Changed returns a channel that is closed at the next catalog. Call it before Catalog.
+func (r *Router) Changed() <-chan struct{} { return r.view.Load().replaced }
 
 // Sharded implements backend.Router.
 func (r *Router) Sharded() bool { return r.Catalog() != nil }

@@ -39,7 +39,7 @@ type Config struct {
 	Wait   time.Duration        // for an unavailable shard
 	Logger *slog.Logger
 
-	BatchBytes int // of a move; 0: the default
+	BatchBytes int // of a move, and eight times those of a small vote; 0: the default
 	Without    Flaw
 }
 

@@ -165,3 +165,11 @@ func FuzzHandle(f *testing.F) {
 		}
 	})
 }
+
+func TestLargeVoteNeedsALane(t *testing.T) {
+	l := newLone(t)
+	l.set("k", 1+l.config.smallVote())
+	if p, status := l.prepare(store.Request{Key: []byte("k")}); status != store.NoRoom || l.table.Knows(p.name) {
+		t.Errorf("status %d", status)
+	}
+}

@@ -15,7 +15,7 @@ const (
 	probeKind   kind = iota // numbers
 	inspectKind             // nothing; the reply has a survey
 	recallKind              // nothing; the reply has the catalog
-	prepareKind             // tx
+	prepareKind             // tx, large
 	commitKind              // promise, numbers
 	abortKind               // promise
 	installKind             // data, numbers
@@ -49,6 +49,7 @@ type message struct {
 	promise promise
 	session uint64 // the position at which this side of the move began
 	batch   uint64 // counted from 1
+	large   bool   // the vote may exceed smallVote
 	data    []byte
 	slots   *slot.Set
 	tx      *store.Transaction // with a Span
@@ -72,6 +73,7 @@ func (m *message) code(c *backend.Codec) {
 	m.promise.code(c)
 	backend.Number(c, &m.session)
 	backend.Number(c, &m.batch)
+	c.Flags(&m.large)
 	c.Bytes(&m.data)
 	switch m.kind {
 	case holdKind, sourceKind, targetKind:

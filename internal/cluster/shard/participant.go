@@ -101,7 +101,7 @@ func (p *participant) handle(m *message) (r reply) {
 	case m.kind == recallKind:
 		r.data = p.table.Annotation(CatalogKey)
 	case m.kind == prepareKind:
-		r.data = p.prepare(m.tx)
+		r.data = p.prepare(m.tx, m.large)
 	case m.kind == commitKind, m.kind == abortKind:
 		r.status = p.settle(m)
 	case m.kind == installKind:
@@ -164,19 +164,29 @@ func isAttempt(name string) bool {
 	return strings.HasPrefix(name, store.BriefPromise) || strings.HasPrefix(name, store.ClientPromise)
 }
 
-// prepare returns the vote.
-func (p *participant) prepare(tx *store.Transaction) []byte {
+// prepare returns the vote. Its status is store.NoRoom if it has more values than the coordinator allows.
+func (p *participant) prepare(tx *store.Transaction, large bool) []byte {
 	if p.config.Without == FreeReads && !slices.ContainsFunc(tx.Requests, func(r store.Request) bool { return r.Op != store.Get }) {
 		tx.Name = ""
 	}
 	res := results.Get().(*store.Result)
 	defer recycle(res)
+	limit := p.config.smallVote()
+	res.Room = func(n int) []byte {
+		if n > limit && !large {
+			return nil
+		}
+		return make([]byte, 0, n)
+	}
 	p.config.Table.Execute(&store.Request{Op: store.Transact, Tx: tx}, p.config.Engine.Now(), res)
 	if res.Status == store.TooMany && p.config.Table.Stats().Prepared == 0 { // waiting would not help
 		res.Status = store.NoMemory
 	}
 	vote := backend.Codec{Data: make([]byte, 0, 128)}
-	codeVote(&vote, tx, res)
+	if codeVote(&vote, tx, res); tx.Span.Wrong && len(vote.Data) > limit && !large {
+		vote.Data, res.Status, tx.Span.Wrong = nil, store.NoRoom, false
+		codeVote(&vote, tx, res)
+	}
 	return vote.Data
 }
 

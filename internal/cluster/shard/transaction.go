@@ -3,6 +3,7 @@ package shard
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"weensydb/internal/backend"
 	"weensydb/internal/slot"
@@ -15,7 +16,18 @@ type transaction struct {
 	whole *store.Request // a Transact
 	span  store.Span
 	keys  []string
+	large bool   // a participant has more values than smallVote
+	lane  string // that it has locked for those, or ""
 }
+
+// The coordinator's memory for votes is limited: only one transaction in each lane may have large ones.
+const lanes = 4
+
+// laneLock begins the name of a lane. It is too long for a key.
+var laneLock = strings.Repeat("-", store.MaxKeyLen)
+
+// smallVote is in bytes.
+func (c *Config) smallVote() int { return c.batchBytes() / 8 }
 
 // A part is what one participant prepares in an attempt.
 type part struct {
@@ -97,16 +109,23 @@ func (c *coordinator) transact(r request) {
 			return true
 		}
 		queued = false
-		for range len(t.span.Steps) + 1 { // each corrects at least one guess
+		for range len(t.span.Steps) + 2 { // each corrects at least one guess
+			if t.large && t.lane == "" {
+				t.lane = laneLock + strconv.FormatUint(c.attempts%lanes, 10)
+				c.lock(never, t.lane)
+			}
 			if t.touches(c.closed) || t.whole.Tx.Name != "" && t.touches(c.draining) {
 				return false
 			}
-			if done := c.attempt(t); done || !t.span.Wrong {
+			if done := c.attempt(t); done || !t.span.Wrong && t.large == (t.lane != "") {
 				return done
 			}
 		}
 		return false
 	})
+	if t.lane != "" {
+		c.unlock(t.lane)
+	}
 	if !done {
 		c.refuse(r, backend.Unavailable)
 	}
@@ -176,7 +195,7 @@ func (c *coordinator) attempt(t *transaction) (answered bool) {
 func (c *coordinator) gatherVotes(t *transaction, d *decision) (reached bool) {
 	parts := t.divide(c.catalog, d.name)
 	for _, p := range parts {
-		p.call = c.start(p.shard, &message{kind: prepareKind, tx: &p.tx})
+		p.call = c.start(p.shard, &message{kind: prepareKind, tx: &p.tx, large: t.large})
 	}
 	reached = true
 	res := results.Get().(*store.Result)
@@ -224,7 +243,7 @@ func (t *transaction) divide(catalog *Catalog, name string) (parts []*part) {
 
 // learn puts a vote into the span.
 func (t *transaction) learn(p *part, status store.Status) {
-	t.span.Wrong = t.span.Wrong || p.tx.Span.Wrong
+	t.span.Wrong, t.large = t.span.Wrong || p.tx.Span.Wrong, t.large || status == store.NoRoom
 	for n, i := range p.steps {
 		there, step := &p.tx.Span.Steps[n], &t.span.Steps[i]
 		switch failure, id2 := step.Outcome.Status, step.Outcome.ID2; {
@@ -239,7 +258,7 @@ func (t *transaction) learn(p *part, status store.Status) {
 	}
 	switch {
 	case status == store.OK && !p.tx.Repeated, p.tx.Span.Wrong: // shard 0 goes on, to correct its own guesses
-	case status == store.OK, status.Again(), status == store.TooMany, status == store.LogFailed, status == store.Elsewhere:
+	case status == store.OK, status.Again(), status == store.TooMany, status == store.NoRoom, status == store.LogFailed, status == store.Elsewhere:
 		// Nothing may be decided, not even a failure: it could follow from a guess that nobody has checked.
 		t.span.Steps[p.steps[0]].Outcome.Status = store.Elsewhere
 	default:

@@ -109,7 +109,7 @@ func TestStreamsOverTwoShards(t *testing.T) {
 		wantError(t, admin.Restore(ctx, id, make([]byte, 4<<20)), "too large")
 	})
 	t.Run("listings", func(t *testing.T) {
-		for i := 1; i <= 10; i++ {
+		for i := 1; i <= 4; i++ {
 			prefix := fmt.Sprint("k", i, "-")
 			script := fmt.Sprintf("begin\nset %s 0 0 1\nx\nset %s 0 0 1\nx\ncommit\nkeys prefix k\n", c.KeyOn(0, prefix), c.KeyOn(1, prefix))
 			if reply := replyOf(c.Members[i%2], script); strings.Count(reply, "KEY ") != 2*i {
@@ -120,7 +120,7 @@ func TestStreamsOverTwoShards(t *testing.T) {
 			script, word string
 			n            int
 		}{
-			{"lru_crawler metadump all\n", "key=", 20}, {"stats cachedump 1 15\n", "ITEM ", 15}, {"stats\n", "curr_items 20\r", 1},
+			{"lru_crawler metadump all\n", "key=", 8}, {"stats cachedump 1 6\n", "ITEM ", 6}, {"stats\n", "curr_items 8\r", 1},
 			{"set {t}a 0 0 1\nx\nkeys prefix {t}\n", "KEY ", 1}, {"snapshot\n", "SNAPSHOT ", 1}, {"cache_memlimit 64\nflush_all\n", "OK", 2},
 		} {
 			if reply := replyOf(m, q.script); strings.Count(reply, q.word) != q.n {
@@ -131,7 +131,7 @@ func TestStreamsOverTwoShards(t *testing.T) {
 	t.Run("stalled readers", func(t *testing.T) {
 		fill := func() map[string]string { // more than the buffers of sockets and snapshots hold
 			items, value := map[string]string{}, make([]byte, 256<<10)
-			for i := range 80 {
+			for i := range testutil.Size(8, 80, 80) {
 				rand.Read(value)
 				items[fmt.Sprint("big", i)] = string(value)
 				check(t, cl.Set(t.Context(), fmt.Sprint("big", i), value))

@@ -90,7 +90,7 @@ func (g *group) elect() {
 		Shard: g.shard, Group: g.id, Name: fmt.Sprint(g.terms), Table: t.table.Table, Engine: t,
 		Confirm: t.confirm, Send: t.call, Announce: g.announce, Capture: t.capture,
 		Now: g.world.Now, Wake: func() { g.after(0, t.advance) }, Wait: wait * g.slowdown(), Logger: slog.New(slog.DiscardHandler),
-		BatchBytes: 48, Without: g.Without,
+		BatchBytes: 48 * int(g.slowdown()), Without: g.Without,
 	})
 	g.after(0, t.advance)
 }

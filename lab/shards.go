@@ -40,7 +40,7 @@ var shards = &Protocol{
 			Lesson: "The accounts rent and food are on shards 1 and 2. Both promise their part of a transfer, and then the coordinator " +
 				"crashes before it has decided. A participant never decides, so both stay PREPARED. The next leader of shard 0 finds " +
 				"promises without a decision, and aborts them. The client learns only that the outcome is unknown, and no money is lost.",
-			Faults: "crash 0 at 157ms for 20ms",
+			Faults: "crash 0 at 162ms for 20ms",
 			World:  sharded(3, simulation.Transaction, 280*time.Millisecond),
 
 			Unexplorable: realReplicas,

@@ -140,6 +140,9 @@ func (s *Session) route() (done bool) {
 		if done, ok := s.term.Try(op, res, t); ok {
 			return done
 		}
+		if res.Status == store.Elsewhere && s.tx == nil && windowed(s.req.Op) { // its TTL counts by the owner's clock
+			s.relative = s.plan(backend.Origin)
+		}
 	}
 	switch {
 	case s.awaitsRound(op):

@@ -21,9 +21,10 @@ func (t *Table) Shard() Shard { return Shard{t} }
 // An Access says which requests a Shard executes. The others end with Elsewhere, as do all that need
 // the coordinator: Flush, Advance, and prepared transactions that are not Coordinated.
 type Access struct {
-	Owned  *slot.Set // listings skip the items of other slots
-	Served *slot.Set // those of Owned that are not held
-	Locks  bool      // it has the locks, mailboxes and receipts
+	Owned   *slot.Set // listings skip the items of other slots
+	Spanned *slot.Set // for transactions with a Span: those of Owned that are not held
+	Served  *slot.Set // for all other requests
+	Locks   bool      // it has the locks, mailboxes and receipts
 }
 
 // Restrict sets the Access, which is not logged. No request uses the former one when it returns.

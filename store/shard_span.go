@@ -1,5 +1,7 @@
 package store
 
+import "weensydb/lock"
+
 // A Span extends a Transaction to the keys of other Shards.
 //
 // A participant prepares only the requests that have one of its keys. The coordinator executes the
@@ -36,12 +38,27 @@ func (w *work) refused(a *Access, tx *Transaction) bool {
 	if tx.Span == nil && (tx.Name != "" || w.coordinates && !a.Locks) {
 		return true
 	}
+	served := a.Served
+	if tx.Span != nil {
+		served = a.Spanned
+	}
 	for i := range w.overlay.cells {
-		if c := &w.overlay.cells[i]; !c.foreign && !a.serves(c.key) {
+		if c := &w.overlay.cells[i]; !c.foreign && !served.HasKey(c.key) {
 			return true
 		}
 	}
 	return false
+}
+
+// pinnerOf returns the promise that depends on a message of tx, or nil.
+func (t *Table) pinnerOf(tx *Transaction) *Prepared {
+	for i := range tx.Requests {
+		if c := tx.Requests[i].Lock; c != nil && t.locks.Decide(&c.Request, tx.Elapsed).Status == lock.Bound {
+			tx.Failed = i + 1
+			return t.ledger.pinner(&c.Request)
+		}
+	}
+	return nil
 }
 
 // decideSpanned is decideStep for request i of a transaction with a Span.
@@ -112,7 +129,7 @@ func (t *Table) correct(guess *Outcome, v *view) bool {
 // discard drops the changes of a part that has failed. Its promise still holds the keys, so that the
 // failure is true at the instant at which the coordinator decides the requests before it.
 func (w *work) discard() {
-	w.overlay.insertions, w.written = 0, 0
+	w.overlay.insertions = 0
 	for i := range w.overlay.cells {
 		w.overlay.cells[i].changed, w.overlay.cells[i].insertion = false, 0
 	}
@@ -122,4 +139,16 @@ func (w *work) discard() {
 }
 
 // grows reports whether a transaction adds more bytes of items than it removes, apart from CAS tokens.
-func (w *work) grows() bool { return w.overlay.insertions > 0 || w.written > w.replaced }
+func (w *work) grows() bool {
+	grown := 0
+	for i := range w.overlay.cells {
+		c := &w.overlay.cells[i]
+		if c.other() && c.present {
+			grown += minItem + len(c.key) + c.now.value.len()
+		}
+		if c.other() && c.found {
+			grown -= minItem + len(c.key) + c.was.value.len()
+		}
+	}
+	return grown > 0
+}

@@ -244,6 +244,9 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 	if w.refused(t.access.Load(), tx) {
 		res.reset(res.Now)
 		res.Status = Elsewhere
+		if p := t.pinnerOf(tx); p != nil { // it waits here, as for a key
+			res.held(p)
+		}
 		return 0
 	}
 	for {

@@ -182,7 +182,10 @@ func (b *benchmark) measureMoves(ctx context.Context) (err error) {
 		return err
 	}
 	leader, err := c.leader(ctx)
-	if err = cmp.Or(err, fill(ctx, c, data), c.addShard(ctx), c.awaitBalance(ctx)); err != nil {
+	began := time.Now()
+	err = cmp.Or(err, fill(ctx, c, data))
+	filling := time.Since(began)
+	if err = cmp.Or(err, c.addShard(ctx), c.awaitBalance(ctx)); err != nil {
 		return err
 	}
 	p, err := newPool(ctx, c, leader.client, b.callers, b.connections, data)
@@ -219,6 +222,7 @@ func (b *benchmark) measureMoves(ctx context.Context) (err error) {
 	speed := func(bytes float64, d time.Duration) string { return load.Number(bytes/1e6/d.Seconds(), 1) }
 	fmt.Fprintf(b.out, "\n%d MB in values of %d bytes, of which half move; %d callers, 10%% sets.\n", b.megabytes, data.size, b.callers)
 	b.printHead("Phase", "MB/s", "Operations/s", "p50, ms", "p99, ms")
+	b.printRow("filling one shard through clients", speed(float64(b.megabytes)*1e6, filling), "", "", "")
 	b.printRow("copying without clients", speed(idleBytes, idleTime), "", "", "")
 	b.printRow("quiet", "", load.Number(quiet.Rate, 0), load.Number(p50(quiet), 2), load.Number(p99(quiet), 2))
 	b.printRow("copying", speed(bytes-idleBytes, took-idleTime), "", "", "")

@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/client"
 	"weensydb/internal/cluster"
 	"weensydb/internal/testutil"
 )
@@ -242,6 +244,28 @@ func TestShardsAddCapacity(t *testing.T) {
 	for _, n := range slices.Concat(b.shards[:]...) {
 		n.checkPeakMemory()
 	}
+}
+
+func TestFullCoordinatorBlocksNoShard(t *testing.T) {
+	t.Parallel()
+	testutil.SkipInPlainRun(t)
+	b := startShardbed(t, calmTimeout(), mountSmallDisk)
+	b.add(1)
+	b.awaitBalance()
+	db := b.client()
+	b.await("shard 0 is full", func() bool {
+		for _, n := range b.nodes {
+			n.takeSpace()
+		}
+		return errors.Is(db.Set(t.Context(), "services/bulk", make([]byte, 3*bulkSize/4)), client.ErrNoDisk)
+	})
+	s := &session{nodes: b.shards[1], patience: testutil.Timeout}
+	defer s.close()
+	if lines, o, _ := s.ask("flush_all\r\n", "OK"); o == unknown {
+		t.Errorf("flush_all: %q", lines)
+	}
+	_, _, _, err := insist(s, "get a b c d e f g h\r\n", "END")
+	check(t, err)
 }
 
 // checkPeakMemory allows for the program, the Go runtime and the log's buffers beside --memory.

@@ -20,6 +20,8 @@ type job struct {
 	round   uint64        // that the answer waits for
 	lacked  int           // the size of the value that room has refused
 
+	charged atomic.Int64 // while it waits; a shard's coordinator executes it meanwhile
+
 	waited bool // it is in Channel.parked
 	purges bool // it waits between two steps of a purge
 
@@ -121,7 +123,7 @@ func (j *job) decode(now int64) bool {
 
 // room is store.Result.Room.
 func (j *job) room(n int) []byte {
-	if j.lacked = n; n > j.head.allowance || len(j.out.Data)+n > smallWindow && j.channel.Crowded() {
+	if j.lacked = n; n > j.head.allowance || len(j.out.Data)+n > smallWindow && j.channel.crowdedWithout(j.charged.Load()) {
 		return nil
 	}
 	if cap(j.value) < n || j.value == nil {
@@ -159,6 +161,7 @@ func (j *job) read() bool {
 func (j *job) park() {
 	ch, l := j.channel, j.channel.leader
 	size := j.size()
+	j.charged.Store(size)
 	held := j.account().Add(size) - size
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -211,7 +214,7 @@ func (j *job) wake() {
 // resume continues after a wait.
 func (j *job) resume() {
 	l := j.channel.leader
-	j.account().Add(-j.size())
+	j.account().Add(-j.charged.Swap(0))
 	l.mu.Lock()
 	stopping, abandoned, cancel, purges := l.resigning || l.closed, j.abandoned, j.cancel, j.purges
 	j.cancel, j.purges = nil, false

@@ -153,9 +153,11 @@ func (ch *Channel) Reply(number uint64, body []byte, round uint64) {
 const fullChannels = 9
 
 // Crowded reports whether the channel holds as much memory as it may.
-func (ch *Channel) Crowded() bool {
+func (ch *Channel) Crowded() bool { return ch.crowdedWithout(0) }
+
+func (ch *Channel) crowdedWithout(own int64) bool {
 	l := ch.leader
-	return (ch.held.Load()+int64(ch.link.Backlog()))*max(fullChannels, l.count.Load()) >= fullChannels*int64(l.config.Limit)
+	return (ch.held.Load()-own+int64(ch.link.Backlog()))*max(fullChannels, l.count.Load()) >= fullChannels*int64(l.config.Limit)
 }
 
 // answer sends the answer of j when its round has completed. ran is 1 if j counts as running.

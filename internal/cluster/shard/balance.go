@@ -19,7 +19,7 @@ const startSkew, stopSkew = 0.05, 0.02
 // upset an even division. The bases add up to 1/baseShare of a shard's memory, and at least minBase bytes.
 const baseShare, minBase = 64, 4 << 20
 
-// A move takes 1/moveShare of a shard's items at most, or minMove bytes.
+// A move takes 1/moveShare of the larger shard's items at most, or minMove bytes.
 const moveShare, minMove = 16, 1 << 20
 
 // movedOverhead is what an item adds to its size on another shard: its CAS token and its place in the index.
@@ -51,7 +51,7 @@ type load struct {
 }
 
 // room returns the bytes that the shard can take. Compaction may leave an eighth of each page unused.
-func (l *load) room() int64 { return l.capacity*7/8 - l.bytes }
+func (l *load) room() int64 { return max(0, l.capacity*7/8-l.bytes) }
 
 // recheck follows a change of the shards.
 func (c *coordinator) recheck() {
@@ -112,6 +112,9 @@ func (c *coordinator) balanceOnce() (busy bool, err error) {
 			continue
 		}
 		m, err := c.plan(&from, &loads[0], base)
+		for i := 1; err != nil && from.State == Leaving && loads[i].State == Active; i++ {
+			m, err = c.plan(&from, &loads[i], base)
+		}
 		if err != nil {
 			c.resting[from.ID], c.obstacle = c.now()+c.config.Wait/5+time.Duration(from.items)*10*time.Microsecond, err
 			continue
@@ -171,13 +174,13 @@ func (c *coordinator) measure() ([]load, error) {
 // tidy has a shard remove its unowned items, and returns the last reply.
 func (c *coordinator) tidy(s *Shard) *reply {
 	for {
-		began := c.now()
+		began, version := c.now(), c.catalog.Version
 		r := c.call(s, &message{kind: tidyKind})
-		behind := r.status == store.Elsewhere && r.version < c.catalog.Version && c.install([]Shard{*s})
-		if !behind && !r.status.Again() && (r.status != store.OK || !r.more) {
+		outdated := r.status == store.Elsewhere && r.version != version && c.install([]Shard{*s})
+		if !outdated && !r.status.Again() && (r.status != store.OK || !r.more) {
 			return r
 		}
-		c.pace(began, c.config.batchBytes()/2)
+		c.pace(began, c.config.batchBytes()/4)
 	}
 }
 
@@ -218,10 +221,10 @@ func (c *coordinator) plan(from, to *load, base int64) (*move, error) {
 	m := &move{Move: Move{From: from.ID, To: to.ID}, slots: new(slot.Set)}
 	wanted, gap := min(from.excess, -to.excess), from.excess-to.excess
 	if from.State == Leaving {
-		wanted, gap = -to.excess+to.fair/100, math.MaxInt64
+		wanted, gap = max(0, -to.excess)+to.fair/100, math.MaxInt64
 	}
 	room := int64(float64(to.room()) / (1 + movedOverhead*float64(from.items)/float64(from.bytes+1)))
-	free, sizes, limit := from.slots.Without(c.local.pinned()), r.sizes, min(max(from.bytes/moveShare, minMove), room)
+	free, sizes, limit := from.slots.Without(c.local.pinned()), r.sizes, min(max(max(from.bytes, to.bytes)/moveShare, minMove), room)
 	smallest := size{bytes: math.MaxInt64}
 	for s := slot.Count - 1; s > 0 && m.Slots < cmp.Or(c.maxSlots, slot.Count); s-- { // slot 0 stays on shard 0
 		var bytes int64
@@ -264,7 +267,7 @@ func (c *coordinator) checkRoom(id int) error {
 		if l.ID == id || l.State == Leaving {
 			needed += l.bytes + movedOverhead*l.items
 		} else {
-			room, most = room+max(0, l.room()), max(most, l.room())
+			room, most = room+l.room(), max(most, l.room())
 		}
 	}
 	if needed > room {

@@ -123,7 +123,7 @@ func (c *coordinator) enable(s Shard) error {
 		return nil
 	}
 	s.ID, s.Group, s.State = 0, c.config.Group, Active
-	c.local.table.Restrict(&store.Access{Owned: slot.All(), Served: slot.All(), Locks: true}) // no flush is scheduled any more
+	c.local.table.Restrict(&store.Access{Owned: slot.All(), Spanned: slot.All(), Served: slot.All(), Locks: true}) // no flush is scheduled any more
 	first := &Catalog{Version: 1, Database: s.Group, Shards: []Shard{s}, FlushDue: c.local.table.FlushDue()}
 	if status := c.publish(first, store.Numbers{}, nil, nil); status != store.OK {
 		c.local.table.Restrict(nil)

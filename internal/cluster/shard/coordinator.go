@@ -57,7 +57,11 @@ func newCoordinator(config *Config, tasks *scheduler, local *participant) *coord
 func (c *coordinator) takeOver() {
 	c.lock(never, catalogLock)
 	defer c.unlock(catalogLock)
-	if c.open.Load() || c.retry(never, c.recall) {
+	if c.open.Load() && c.confirm() {
+		c.position = c.local.table.Numbers().Position
+		c.begin() // promises must end even if the disk is full
+		c.supersede(nil)
+	} else if !c.stopped && c.retry(never, c.recall) {
 		c.supersede(nil)
 		c.begin()
 	}
@@ -204,6 +208,7 @@ func (c *coordinator) publish(next *Catalog, after store.Numbers, allowed func()
 
 // supersede publishes a version without changes, which aborts whatever runs under the present one.
 func (c *coordinator) supersede(shards []Shard) {
+	c.closed, c.draining = nil, nil
 	c.retry(never, func() bool { return c.publish(c.catalog.next(), store.Numbers{}, nil, shards) == store.OK })
 }
 
@@ -214,11 +219,23 @@ func (c *coordinator) install(shards []Shard) bool {
 	return status == store.OK && !c.stopped
 }
 
+// checkDisk fails if shard 0 could not log the version that ends a hold.
+func (c *coordinator) checkDisk() store.Status {
+	if _, status := c.local.table.Log(nil, emptyRecord); status == store.NoDisk {
+		return status
+	}
+	c.config.Confirm(func() {})
+	return store.OK
+}
+
 // hold holds slots on shards that have the present version. The caller must publish the next, even after a failure.
 func (c *coordinator) hold(shards []Shard, slots *slot.Set) (after store.Numbers, status store.Status) {
 	c.draining = slots
 	if !c.retry(c.config.Wait/2, func() bool { return !c.local.pinned().Overlaps(slots) }) {
 		return after, store.Held
+	}
+	if status = c.checkDisk(); status != store.OK {
+		return after, status
 	}
 	c.closed = slots
 	return c.insist(shards, &message{kind: holdKind, slots: slots})

@@ -13,7 +13,7 @@ import (
 
 // Limits of the work for one message, which delays the clients of a shard.
 const (
-	batchBytes = 256 << 10
+	batchBytes = 512 << 10
 	batchItems = 32 << 10 // that are examined
 )
 
@@ -169,7 +169,7 @@ func (p *participant) tidy() (r reply) {
 	if t.sizes == nil || t.place == store.EndPlace && t.clean && p.config.Now() >= t.validUntil {
 		t.place, t.sizes = 0, map[int]int64{}
 	}
-	for examined := 0; t.place < store.EndPlace && examined < batchItems && len(t.removals) < p.config.batchBytes()/4; {
+	for examined := 0; t.place < store.EndPlace && examined < batchItems && len(t.removals) < p.config.batchBytes()/16; {
 		t.place = p.table.Keys(t.place, func(key []byte, size int) {
 			examined++
 			if s := slot.Of(key); p.owned.Has(s) {

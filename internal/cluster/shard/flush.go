@@ -12,6 +12,9 @@ import (
 // The caller has catalogLock.
 func (c *coordinator) freeze(f func(shards []Shard, after store.Numbers) store.Status) store.Status {
 	before, shards := c.catalog, c.catalog.Serving()
+	if status := c.checkDisk(); status != store.OK {
+		return status
+	}
 	if !c.install(shards) { // so that a shard that is down does not block the others
 		return backend.Unavailable
 	}
@@ -74,13 +77,15 @@ func (c *coordinator) flushAll(r request) {
 // timeFlushes performs the delayed flush.
 func (c *coordinator) timeFlushes() {
 	for pause := time.Duration(0); c.sleep(pause); {
-		if c.flushIsDue() {
+		if pause = c.config.Wait / 10; c.flushIsDue() {
 			if c.preempt(never) && c.flushIsDue() {
-				c.flush(nil)
+				if err := errorOf(c.flush(nil)); err != nil {
+					c.config.Logger.Warn("the delayed flush is late, and will also remove the items written meanwhile", "reason", err)
+					pause = c.config.Wait
+				}
 			}
 			c.unlock(catalogLock)
 		}
-		pause = c.config.Wait / 10
 		if left := c.catalog.FlushDue - c.config.Engine.Now(); left > 0 && left < pause.Milliseconds() {
 			pause = time.Duration(left) * time.Millisecond
 		}

@@ -109,6 +109,12 @@ func TestFullShardPreparesWhatDoesNotGrow(t *testing.T) {
 			t.Errorf("%+v: status %d", c, got)
 		}
 	}
+	exchange := prepareOf(store.Request{Op: store.Exchange, Key: []byte("10"), Key2: []byte("foreign")})
+	item := store.Outcome{Value: make([]byte, 1000)}
+	exchange.tx.Span.Steps[0] = store.Step{Foreign: [2]bool{false, true}, Guess: &[2]store.Outcome{item, item}}
+	if l.ask(exchange); !l.table.Knows(exchange.tx.Name) {
+		t.Error("an exchange of equal sizes is refused")
+	}
 }
 
 func TestExportFailsIfItMissesChanges(t *testing.T) {

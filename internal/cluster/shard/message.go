@@ -19,6 +19,7 @@ const (
 	commitKind              // promise, numbers
 	abortKind               // promise
 	installKind             // data, numbers
+	reserveKind             // slots
 
 	// These apply only under their version of the catalog.
 	holdKind    // slots
@@ -32,7 +33,8 @@ const (
 )
 
 var kindNames = [...]string{
-	"PROBE", "INSPECT", "RECALL", "PREPARE", "COMMIT", "ABORT", "INSTALL", "HOLD", "CAPTURE", "BEGIN-EXPORT", "BEGIN-IMPORT", "EXPORT", "IMPORT", "TIDY", "LOAD",
+	"PROBE", "INSPECT", "RECALL", "PREPARE", "COMMIT", "ABORT", "INSTALL", "RESERVE",
+	"HOLD", "CAPTURE", "BEGIN-EXPORT", "BEGIN-IMPORT", "EXPORT", "IMPORT", "TIDY", "LOAD",
 }
 
 // KindOf names the kind of a message that Config.Send was given.
@@ -76,7 +78,7 @@ func (m *message) code(c *backend.Codec) {
 	c.Flags(&m.large)
 	c.Bytes(&m.data)
 	switch m.kind {
-	case holdKind, sourceKind, targetKind:
+	case reserveKind, holdKind, sourceKind, targetKind:
 		codeSlots(c, &m.slots)
 	case prepareKind:
 		req := store.Request{Op: store.Transact, Tx: m.tx}

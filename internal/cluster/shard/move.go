@@ -40,6 +40,9 @@ var (
 
 // move transfers slots, or leaves them where they are. The caller has catalogLock.
 func (c *coordinator) move(m *move) error {
+	if status := c.checkDisk(); status != store.OK {
+		return errorOf(status)
+	}
 	began := c.now()
 	m.shards = []Shard{*c.catalog.Find(m.From), *c.catalog.Find(m.To)}
 	c.report(func(p *Progress) { p.Moving, p.Move = true, new(m.Move) })
@@ -129,13 +132,14 @@ func (c *coordinator) copyItems(m *move) error {
 			return errorOf(batch.status)
 		case c.flushes > 0:
 			return errPreempted
-		case batch.more:
+		}
+		m.numbers = batch.numbers
+		writing := c.startImport(m, batch.data)
+		if batch.more {
 			reading = c.start(&m.shards[0], m.source.next(exportKind))
 		}
-		if m.numbers = batch.numbers; len(batch.data) > 0 || held {
-			if err := c.importBlock(&m.shards[1], batch.data, m.numbers, func() *message { return m.target.next(importKind) }); err != nil {
-				return err
-			}
+		if err := c.finishImport(m, batch.data, writing); err != nil {
+			return err
 		}
 		m.Done += int64(len(batch.data))
 		c.report(func(p *Progress) {
@@ -151,14 +155,20 @@ func (c *coordinator) copyItems(m *move) error {
 	}
 }
 
-// importBlock sends items, and then the rest of them for as long as the shard's log is busy.
-func (c *coordinator) importBlock(to *Shard, block []byte, after store.Numbers, next func() *message) error {
-	var r *reply
+func (c *coordinator) startImport(m *move, block []byte) *call {
+	batch := m.target.next(importKind)
+	batch.data, batch.numbers = block, m.numbers
+	return c.start(&m.shards[1], batch)
+}
+
+// finishImport sends the rest of a block for as long as the target's log is busy.
+func (c *coordinator) finishImport(m *move, block []byte, writing *call) error {
+	r := c.finish(writing)
 	c.retry(c.config.Wait/2, func() bool {
-		m := next()
-		m.data, m.numbers = block, after
-		r = c.call(to, m)
-		block = block[len(block)-int(min(r.number, uint64(len(block)))):]
+		if r.status.Again() {
+			block = block[len(block)-int(min(r.number, uint64(len(block)))):]
+			r = c.finish(c.startImport(m, block))
+		}
 		return !r.status.Again()
 	})
 	return errorOf(r.status)

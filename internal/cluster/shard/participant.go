@@ -21,12 +21,13 @@ type participant struct {
 	listedUntil atomic.Int64 // by Config.Now
 	announced   uint64       // a version; only for the scheduler
 
-	// mu guards the next four. Holds and installs lock it for writing, and all other messages for reading.
-	mu      sync.RWMutex
-	catalog *Catalog // nil until the first install
-	owned   *slot.Set
-	hold    *slot.Set // or nil
-	stopped bool
+	// mu guards the next five. Holds, reservations and installs lock it for writing, and all other messages for reading.
+	mu       sync.RWMutex
+	catalog  *Catalog // nil until the first install
+	owned    *slot.Set
+	hold     *slot.Set // or nil
+	reserved *slot.Set // or nil
+	stopped  bool
 
 	moveMu   sync.Mutex // guards the rest while mu is locked for reading
 	exporter *exporter
@@ -63,6 +64,9 @@ func (p *participant) restrict() {
 	if p.hold != nil && c.Without != ServeHeld {
 		a.Served = a.Served.Without(p.hold)
 	}
+	if a.Spanned = a.Served; p.reserved != nil {
+		a.Served = a.Served.Without(p.reserved)
+	}
 	if p.catalog == nil && c.Shard == 0 {
 		a = nil
 	}
@@ -84,7 +88,7 @@ func (p *participant) version() uint64 {
 }
 
 func (p *participant) handle(m *message) (r reply) {
-	if m.kind == installKind || m.kind == holdKind {
+	if m.kind == installKind || m.kind == holdKind || m.kind == reserveKind {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 	} else {
@@ -106,6 +110,8 @@ func (p *participant) handle(m *message) (r reply) {
 		r.status = p.settle(m)
 	case m.kind == installKind:
 		r.status = p.installLocked(m.data, m.numbers, nil)
+	case m.kind == reserveKind:
+		p.reserve(m.slots)
 	case m.kind == holdKind:
 		r.status = p.holdSlots(m.slots)
 	case m.kind == captureKind:
@@ -223,6 +229,24 @@ func (p *participant) pinned() *slot.Set {
 		}
 	}
 	return &pinned
+}
+
+// reserve keeps all but the coordinator out of some slots, until the next reservation or a timeout. It only
+// lets a guess stay right, so it is not logged.
+func (p *participant) reserve(slots *slot.Set) {
+	p.reserved = slots
+	p.restrict()
+	p.tasks.post(func() {
+		p.tasks.spawn(func() {
+			p.tasks.sleep(p.config.Wait / 10)
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			if p.reserved == slots {
+				p.reserved = nil
+				p.restrict()
+			}
+		})
+	})
 }
 
 func (p *participant) holdSlots(slots *slot.Set) store.Status {

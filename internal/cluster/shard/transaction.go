@@ -16,8 +16,7 @@ type transaction struct {
 	whole *store.Request // a Transact
 	span  store.Span
 	keys  []string
-	large bool   // a participant has more values than smallVote
-	lane  string // that it has locked for those, or ""
+	large bool // a participant has more values than smallVote
 }
 
 // The coordinator's memory for votes is limited: only one transaction in each lane may have large ones.
@@ -109,25 +108,50 @@ func (c *coordinator) transact(r request) {
 			return true
 		}
 		queued = false
-		for range len(t.span.Steps) + 2 { // each corrects at least one guess
-			if t.large && t.lane == "" {
-				t.lane = laneLock + strconv.FormatUint(c.attempts%lanes, 10)
-				c.lock(never, t.lane)
-			}
-			if t.touches(c.closed) || t.whole.Tx.Name != "" && t.touches(c.draining) {
-				return false
-			}
-			if done := c.attempt(t); done || !t.span.Wrong && t.large == (t.lane != "") {
-				return done
-			}
-		}
-		return false
+		return c.converge(t)
 	})
-	if t.lane != "" {
-		c.unlock(t.lane)
-	}
 	if !done {
 		c.refuse(r, backend.Unavailable)
+	}
+}
+
+// converge repeats attempts while they correct guesses or find large values, and reports whether it has answered.
+func (c *coordinator) converge(t *transaction) bool {
+	const freeAttempts = 3
+	for n, lane := 0, false; n <= freeAttempts+len(t.span.Steps); n++ {
+		if t.large = t.large || n == freeAttempts; t.large && !lane { // a lane is never locked after the reservation
+			name := laneLock + strconv.FormatUint(c.attempts%lanes, 10)
+			c.lock(never, name)
+			defer c.unlock(name)
+			lane = true
+		}
+		if n == freeAttempts {
+			defer c.reserve(t)()
+		}
+		if t.touches(c.closed) || t.whole.Tx.Name != "" && t.touches(c.draining) {
+			return false
+		}
+		if answered := c.attempt(t); answered || !t.span.Wrong && t.large == lane {
+			return answered
+		}
+	}
+	return false
+}
+
+// reserve keeps other clients away from the keys of an exchange that they change faster than it can guess them.
+func (c *coordinator) reserve(t *transaction) (release func()) {
+	c.lock(never, laneLock+"reservation")
+	var slots slot.Set
+	var owns [MaxShards]bool
+	for _, key := range t.keys {
+		slots.Add(slot.Of([]byte(key)))
+		owns[c.catalog.Owner([]byte(key))] = true
+	}
+	owners := slices.DeleteFunc(c.catalog.Serving(), func(s Shard) bool { return !owns[s.ID] })
+	c.callAll(owners, &message{kind: reserveKind, slots: &slots})
+	return func() {
+		c.callAll(owners, &message{kind: reserveKind, slots: new(slot.Set)})
+		c.unlock(laneLock + "reservation")
 	}
 }
 

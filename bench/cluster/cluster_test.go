@@ -59,7 +59,7 @@ func TestQuick(t *testing.T) {
 	})
 	t.Run("shards", func(t *testing.T) {
 		testutil.NeedTools(t, "etcd")
-		quick(t, programs.WeensyDB, []string{"-shards"}, `\| sets \| 3 shards \| `+positive, `\| transactions \| etcd \| `+positive, `\| copying \| `+positive)
+		quick(t, programs.WeensyDB, []string{"-shards"}, `\| sets \| 3 shards \| 12 \| `+positive, `\| transactions \| etcd \| 4 \| `+positive, `\| copying \| `+positive)
 	})
 	t.Run("recovery", func(t *testing.T) {
 		quick(t, programs.WeensyDB, []string{"-only", "catch-up,failover"},

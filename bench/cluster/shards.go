@@ -58,6 +58,7 @@ func transactOn(data dataSet, step int) operation {
 type shardRow struct {
 	name   string
 	system system
+	scale  int // of the callers; with 3, each of three shards has the load of the single one
 	do     operation
 	base   int // the row that it is compared with
 	rounds []load.Result
@@ -68,13 +69,13 @@ func (b *benchmark) compareShards(ctx context.Context) (err error) {
 	one, three := b.newWeensy(b.programs.Memory), b.newWeensy(b.programs.Memory)
 	one.name, three.name, three.dir = "1 shard", "3 shards", three.dir+"3"
 	systems, rows := []system{one, three}, []shardRow{
-		{"sets", one, (*caller).set, 0, nil}, {"sets", three, (*caller).set, 0, nil},
-		{"gets", one, (*caller).get, 2, nil}, {"gets", three, (*caller).get, 2, nil},
-		{"local-transactions", three, transactOn(b.data, 0), 4, nil}, {"cross-shard-transactions", three, transactOn(b.data, 1), 4, nil},
+		{"sets", one, 1, (*caller).set, 0, nil}, {"sets", three, 1, (*caller).set, 0, nil}, {"sets", three, 3, (*caller).set, 0, nil},
+		{"gets", one, 1, (*caller).get, 3, nil}, {"gets", three, 1, (*caller).get, 3, nil}, {"gets", three, 3, (*caller).get, 3, nil},
+		{"local-transactions", three, 1, transactOn(b.data, 0), 6, nil}, {"cross-shard-transactions", three, 1, transactOn(b.data, 1), 6, nil},
 	}
 	if b.withEtcd {
 		systems = append(systems, b.newEtcd())
-		rows = append(rows, shardRow{"transactions", systems[2], (*caller).transact, 5, nil})
+		rows = append(rows, shardRow{"transactions", systems[2], 1, (*caller).transact, 7, nil})
 	}
 	for _, s := range systems {
 		defer s.processes().stop(&err)
@@ -95,14 +96,14 @@ func (b *benchmark) compareShards(ctx context.Context) (err error) {
 			}
 		}
 	}
-	fmt.Fprintf(b.out, "\n%d callers on %d clients; %d rounds of %v.\n", b.callers, b.connections, b.plan.Rounds, b.plan.Length)
-	b.printHead("Workload", "Cluster", "Operations/s", "Ratio to the row above", "Nodes' CPU, µs", "Busiest node's CPU, µs", "Ratio")
+	fmt.Fprintf(b.out, "\n%d clients; %d rounds of %v. Ratios are to one shard, or for transactions to the row above.\n", b.connections, b.plan.Rounds, b.plan.Length)
+	b.printHead("Workload", "Cluster", "Callers", "Operations/s", "Ratio", "Nodes' CPU, µs", "Busiest node's CPU, µs", "Ratio")
 	for i, r := range rows {
 		all, base, ratios := [][]load.Result{r.rounds}, rows[r.base].rounds, [2]string{}
 		if r.base != i {
 			ratios = [2]string{throughputRatio(r.rounds, base, 2), load.SampleOf(r.rounds, clientCPU).Ratios(load.SampleOf(base, clientCPU)).Show(2)}
 		}
-		b.printRow(r.name, r.system.processes().name, medians(all, rate, 0), ratios[0], medians(all, nodesCPU, 1), medians(all, clientCPU, 1), ratios[1])
+		b.printRow(r.name, r.system.processes().name, strconv.Itoa(r.scale*b.callers), medians(all, rate, 0), ratios[0], medians(all, nodesCPU, 1), medians(all, clientCPU, 1), ratios[1])
 	}
 	return nil
 }
@@ -116,7 +117,7 @@ func (b *benchmark) shardTurn(ctx context.Context, r *shardRow) error {
 	for _, n := range nodes[voters:] {
 		addresses = append(addresses, n.client)
 	}
-	p, err := newPool(ctx, r.system, strings.Join(addresses, ","), b.callers, b.connections, b.data)
+	p, err := newPool(ctx, r.system, strings.Join(addresses, ","), r.scale*b.callers, b.connections, b.data)
 	if err != nil {
 		return err
 	}

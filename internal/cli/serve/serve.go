@@ -44,7 +44,7 @@ type Command struct {
 	ClusterKey  string   `group:"Cluster:" placeholder:"FILE" help:"Key file of the cluster, written by 'weensydb cluster key new'."`
 	Join        []string `group:"Cluster:" placeholder:"ADDR" sep:"none" help:"Peer addresses of the nodes, separated by commas; a name stands for all its addresses. An empty directory joins the cluster through them. Repeatable."`
 	Bootstrap   string   `group:"Cluster:" placeholder:"N" help:"Found a cluster of N voters, 3 or 5, if all nodes to join are reachable and empty. It also lets a member change its address."`
-	Shard       string   `group:"Cluster:" placeholder:"N" help:"The shard that an empty directory joins or founds, from 0 to 63. Default: 0, or that of the directory."`
+	Shard       string   `group:"Cluster:" placeholder:"N" help:"The shard that an empty directory joins or founds, from 0 to 63. Later starts may omit it. Default: 0."`
 	Advertise   string   `group:"Cluster:" placeholder:"ADDR" help:"Address at which the other nodes reach this one. It is stored for later starts. Default: the address of the peer port."`
 	Election    string   `name:"election-timeout" group:"Cluster:" placeholder:"D" default:"1s" help:"How long followers wait for a silent leader before an election. Use the same value on every node."`
 	LogFormat   string   `group:"Monitoring:" placeholder:"FORMAT" default:"text" help:"Format of standard error: text or json."`

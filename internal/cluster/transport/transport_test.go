@@ -135,7 +135,8 @@ func TestPartitionHealsWithoutBacklog(t *testing.T) {
 		for range 16 {
 			a.Send(appendOf(2, 1<<20))
 		}
-		testutil.Eventually(t, "node 2 is unreachable", func() bool { return a.lastError(2) != nil })
+		// The link for entries has its own errors and queue, and lasts as long as the main connection.
+		testutil.Eventually(t, "node 2 is unreachable", func() bool { return a.lastError(2) != nil && a.link(2).current.Load() == nil })
 	}
 	testutil.Eventually(t, "the queue is empty", func() bool {
 		q := &a.link(2).queue

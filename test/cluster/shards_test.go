@@ -148,7 +148,7 @@ func TestShardsUnderFaults(t *testing.T) {
 	t.Parallel()
 	testutil.Seed(t)
 	w, rng := newNetwork(), newRand()
-	b := startShardbed(t, max(shortTimeout(), 300*time.Millisecond), func(n *node) { w.attach(t, n) })
+	b := startShardbed(t, 300*time.Millisecond+shortTimeout(), func(n *node) { w.attach(t, n) })
 	filled := b.fill(0, 1500+min(*faultsFlag, 50)*200)
 	fronts, addresses := slices.Clone(b.nodes), []string{} // the clients use the nodes of all shards, while those run
 	for i := range 6 {

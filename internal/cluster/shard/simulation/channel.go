@@ -90,6 +90,12 @@ func (f *flight) executeFirst() {
 	}
 }
 
+func (f *flight) noteSuccess() {
+	if f.res.Status == store.OK {
+		f.client.succeeded[f.number] = true
+	}
+}
+
 // proceed takes the first result, and executes the other requests as long as none has to wait.
 func (f *flight) proceed() {
 	t, res := f.term, &f.res
@@ -97,7 +103,7 @@ func (f *flight) proceed() {
 		t.after(2*roundTime, f.executeFirst)
 		return
 	}
-	for !t.ended && !res.Status.Again() && res.Status != store.LogFailed {
+	for f.noteSuccess(); !t.ended && !res.Status.Again() && res.Status != store.LogFailed; f.noteSuccess() {
 		if res.Status == store.NoRoom {
 			res.Outcome = store.Outcome{Status: store.NoRoom, ValueLen: f.lacked}
 		}

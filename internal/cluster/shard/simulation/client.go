@@ -27,6 +27,8 @@ type client struct {
 	values   int // that it has made
 	finished bool
 
+	succeeded map[int]bool // the windows in which a leader has executed a request successfully
+
 	repeat   *store.Request // a request with an ID, to be sent again
 	position uint64         // of its first result, or 0
 }
@@ -35,8 +37,8 @@ type client struct {
 type operation struct {
 	store.Request
 	store.Outcome
-	client     int
-	call, back int64
+	client, window int
+	call, back     int64
 }
 
 func (r *run) startClients() {
@@ -52,7 +54,7 @@ func (r *run) startClients() {
 		r.watch(catalog, registers[r.random.IntN(len(registers))])
 	}
 	for i := range clients {
-		c := &client{run: r, number: i, catalog: catalog}
+		c := &client{run: r, number: i, catalog: catalog, succeeded: map[int]bool{}}
 		c.splitter = shard.Splitter{
 			Catalog: func() *shard.Catalog { return c.catalog }, Route: c.route, Isolated: func() bool { return false },
 			Now: r.world.Now, After: r.front().after, Wait: wait, Without: r.Without,
@@ -82,6 +84,7 @@ func (c *client) submit(ops, some []operation, allowance int, done func([]operat
 	w, t := &backend.Window{Allowance: allowance}, new(backend.Ticket)
 	for i := range some {
 		w.Add(&some[i].Request)
+		some[i].window = c.windows
 	}
 	t.SetWake(func() {
 		c.windows++

@@ -129,8 +129,10 @@ func linearizable(r *run) error {
 		op, got := translate(&o.Request, &o.Outcome)
 		switch backend.StatusOf(&o.Request, o.Status).Stage {
 		case backend.Unknown:
-			r.counts["outcome unknown"]++
-			h.AddAt(o.client, op, o.call, o.back, linear.Answer{Unknown: true})
+			// The search is exponential in these. One that is left out must have had no effect.
+			if r.counts["outcome unknown"]++; r.clients[o.client].succeeded[o.window] {
+				h.AddAt(o.client, op, o.call, o.back, linear.Answer{Unknown: true})
+			}
 		case backend.Executed:
 			if r.counts["register request"]++; o.Op == store.Exchange && o.Status == store.OK {
 				r.counts["exchange"]++

@@ -28,7 +28,7 @@ const (
 	Add    CommandKind = "add"    // lists a new Shard, or fails with ErrExists
 	Update CommandKind = "update" // sets the Voters and Addresses of Shard, and after a recovery its Group, which Replaces another
 	Remove CommandKind = "remove" // begins to empty the shard Shard.ID, which is then deleted
-	Backup CommandKind = "backup" // calls Config.Capture on all serving shards at one instant
+	Backup CommandKind = "backup" // calls Config.Capture on all serving shards while their slots are held
 )
 
 // Errors of a Command.

@@ -4,12 +4,10 @@
 package auth
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"os"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +23,7 @@ type Files struct {
 // A Guard holds the current certificates and users. A nil Guard has neither.
 type Guard struct {
 	files  Files
+	policy TLSPolicy
 	state  atomic.Pointer[state]
 	hasher hasher
 
@@ -34,29 +33,34 @@ type Guard struct {
 
 // A state is the result of one load.
 type state struct {
-	tls       *tls.Config // or nil
-	directory *directory  // or nil
-	warnings  []string    // about the certificates
+	tls       *certificates // or nil
+	directory *directory    // or nil
 	replaced  chan struct{}
 }
 
 // Load reads the files and reports the errors of all of them.
-func Load(f Files) (*Guard, error) {
-	s, err := load(f)
+func Load(f Files) (*Guard, error) { return LoadWith(f, TLSPolicy{}) }
+
+// LoadWith is Load with other than the default TLS settings.
+func LoadWith(f Files, p TLSPolicy) (*Guard, error) {
+	g := &Guard{files: f, policy: p.withDefaults(f)}
+	s, err := g.load()
 	if err != nil {
 		return nil, err
 	}
-	g := &Guard{files: f}
 	g.hasher.init()
 	g.state.Store(s)
 	return g, nil
 }
 
-func load(f Files) (*state, error) {
-	config, warnings, tlsErr := loadTLS(f)
-	users, usersErr := loadUsers(f)
-	return &state{config, users, warnings, make(chan struct{})}, errors.Join(tlsErr, usersErr)
+func (g *Guard) load() (*state, error) {
+	certs, tlsErr := g.loadCertificates()
+	users, usersErr := loadUsers(g.files)
+	return &state{certs, users, make(chan struct{})}, errors.Join(tlsErr, usersErr)
 }
+
+// Settings returns the files and the policy, with its defaults resolved. g must not be nil.
+func (g *Guard) Settings() (Files, TLSPolicy) { return g.files, g.policy }
 
 // Reload reads the files again. Nothing changes if any of them is invalid, or holds a new
 // certificate that has expired.
@@ -67,10 +71,7 @@ func (g *Guard) Reload() error {
 	g.reloading.Lock()
 	defer g.reloading.Unlock()
 	old := g.state.Load()
-	s, err := load(g.files)
-	if err == nil && s.tls != nil && !leaf(s.tls).Equal(leaf(old.tls)) {
-		err = g.checkValidity(s.tls)
-	}
+	s, err := g.load()
 	if g.failed.Store(err != nil); err != nil {
 		return err
 	}
@@ -80,6 +81,17 @@ func (g *Guard) Reload() error {
 	g.state.Store(s)
 	close(old.replaced)
 	return nil
+}
+
+// ReloadTLS is Reload for the certificates alone. It affects neither Reloaded nor ReloadFailed.
+func (g *Guard) ReloadTLS() (err error) {
+	g.reloading.Lock()
+	defer g.reloading.Unlock()
+	s := *g.state.Load()
+	if s.tls, err = g.loadCertificates(); err == nil {
+		g.state.Store(&s)
+	}
+	return err
 }
 
 // Reloaded returns a channel that is closed after the next successful reload.
@@ -139,13 +151,14 @@ func (g *Guard) Warnings() []string {
 		return nil
 	}
 	s := g.state.Load()
-	warnings := slices.Clone(s.warnings)
+	var warnings []string
 	if s.directory != nil {
 		for _, w := range s.directory.warnings {
 			warnings = append(warnings, "auth file "+g.files.AuthFile+g.files.PasswordFile+": "+w)
 		}
 	}
 	if s.tls != nil {
+		warnings = append(warnings, s.tls.warnings...)
 		if err := g.checkValidity(s.tls); err != nil {
 			warnings = append(warnings, err.Error()+": clients will reject it")
 		} else if expiry := g.CertificateExpiry(); time.Until(expiry) < expiryWarning {

@@ -11,6 +11,27 @@ import (
 	"time"
 )
 
+// certificates are the result of one load of the TLS files.
+type certificates struct {
+	configs  map[TLSMode]*tls.Config
+	leaf     *x509.Certificate
+	loaded   time.Time
+	warnings []string
+}
+
+// loadCertificates returns nil without TLS. It rejects an expired certificate that would replace another.
+func (g *Guard) loadCertificates() (*certificates, error) {
+	base, warnings, err := loadTLS(g.files)
+	if base == nil {
+		return nil, err
+	}
+	c := &certificates{g.policy.configs(base), base.Certificates[0].Leaf, time.Now(), warnings}
+	if old := g.state.Load(); old != nil && !c.leaf.Equal(old.tls.leaf) {
+		err = g.checkValidity(c)
+	}
+	return c, err
+}
+
 // loadTLS returns the server's configuration, or nil if f asks for no TLS. Each load has its
 // own session ticket keys, so no session is resumed under a client CA that has been removed.
 func loadTLS(f Files) (config *tls.Config, warnings []string, err error) {
@@ -33,8 +54,9 @@ func loadTLS(f Files) (config *tls.Config, warnings []string, err error) {
 	if warning := keyWarning(pair.PrivateKey); warning != "" {
 		warnings = append(warnings, f.TLSKey+" "+warning)
 	}
-	config = &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12, DynamicRecordSizingDisabled: true}
+	config = &tls.Config{Certificates: []tls.Certificate{pair}, DynamicRecordSizingDisabled: true}
 	if f.TLSClientCA == "" {
+		config.ClientCAs = Pool(nil) // nil would trust the system's CAs
 		return config, warnings, nil
 	}
 	text, err := ReadFile(f.TLSClientCA)
@@ -48,7 +70,7 @@ func loadTLS(f Files) (config *tls.Config, warnings []string, err error) {
 		}
 		warnings = append(warnings, fmt.Sprintf("TLS client CA: %s %v; it is skipped", f.TLSClientCA, err))
 	}
-	config.ClientAuth, config.ClientCAs = tls.RequireAndVerifyClientCert, Pool(certs)
+	config.ClientCAs = Pool(certs)
 	return config, warnings, nil
 }
 
@@ -61,10 +83,8 @@ func Pool(certs []*x509.Certificate) *x509.CertPool {
 	return pool
 }
 
-func leaf(c *tls.Config) *x509.Certificate { return c.Certificates[0].Leaf }
-
-func (g *Guard) checkValidity(c *tls.Config) error {
-	if expiry := leaf(c).NotAfter; time.Now().After(expiry) {
+func (g *Guard) checkValidity(c *certificates) error {
+	if expiry := c.leaf.NotAfter; time.Now().After(expiry) {
 		return fmt.Errorf("TLS certificate %s expired at %s", g.files.TLSCert, expiry.Format(time.RFC3339))
 	}
 	return nil
@@ -73,15 +93,18 @@ func (g *Guard) checkValidity(c *tls.Config) error {
 // HasTLS reports whether TCP connections use TLS.
 func (g *Guard) HasTLS() bool { return g != nil && g.files.TLSCert != "" }
 
-// HasClientCA reports whether TLS clients must present a certificate.
-func (g *Guard) HasClientCA() bool { return g != nil && g.files.TLSClientCA != "" }
+// HasClientCA reports whether TLS clients must present a certificate, on a listener with DefaultTLS.
+func (g *Guard) HasClientCA() bool { return g != nil && g.policy.Mode == RequiredCert }
+
+// CertificatesLoaded returns when the certificates were last loaded. g must have TLS.
+func (g *Guard) CertificatesLoaded() time.Time { return g.state.Load().tls.loaded }
 
 // CertificateExpiry returns when the server's certificate expires, or the zero time without TLS.
 func (g *Guard) CertificateExpiry() time.Time {
 	if !g.HasTLS() {
 		return time.Time{}
 	}
-	return leaf(g.state.Load().tls).NotAfter
+	return g.state.Load().tls.leaf.NotAfter
 }
 
 // CertificateUser returns the user that is named by the common name of a verified client
@@ -92,7 +115,7 @@ func (g *Guard) CertificateUser(c *tls.ConnectionState) *User {
 
 // CertificateName returns the common name of a verified client certificate, or "".
 func (g *Guard) CertificateName(c *tls.ConnectionState) string {
-	if !g.HasClientCA() || c == nil || len(c.VerifiedChains) == 0 {
+	if g == nil || g.files.TLSClientCA == "" || c == nil || len(c.VerifiedChains) == 0 {
 		return ""
 	}
 	return c.VerifiedChains[0][0].Subject.CommonName
@@ -110,7 +133,12 @@ func (g *Guard) NamedUser(name string) *User {
 func (g *Guard) Secures(local net.Addr) bool { return g.HasTLS() && local.Network() != "unix" }
 
 // Server returns the server side of a TLS connection over c, with the current certificates.
-func (g *Guard) Server(c net.Conn) *tls.Conn { return tls.Server(c, g.state.Load().tls) }
+func (g *Guard) Server(c net.Conn) *tls.Conn { return g.ServerWith(c, DefaultTLS) }
+
+// ServerWith is Server for a listener with its own mode, which must not be NoTLS.
+func (g *Guard) ServerWith(c net.Conn, mode TLSMode) *tls.Conn {
+	return tls.Server(c, g.state.Load().tls.configs[mode])
+}
 
 // Listener returns l with TLS, if Secures says so. It offers HTTP/2 and HTTP/1.1.
 func (g *Guard) Listener(l net.Listener) net.Listener {
@@ -135,7 +163,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if base := l.guard.state.Load().tls; base != l.base {
+	if base := l.guard.state.Load().tls.configs[DefaultTLS]; base != l.base {
 		l.base, l.config = base, base.Clone()
 		l.config.NextProtos = []string{"h2", "http/1.1"}
 	}

@@ -30,7 +30,7 @@ func TestChecked(t *testing.T) {
 	}
 	s := New(Config{})
 	defer s.stopLoops()
-	s.listeners[l] = wire.Memcache
+	s.listeners[l] = listener{dialect: wire.Memcache}
 	s.roster.add(&conn{server: s, nc: nc})
 	for _, c := range []struct {
 		name   string

@@ -9,6 +9,7 @@ import (
 	"unique"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/endpoint"
 	"weensydb/internal/handover"
 	"weensydb/wire"
 )
@@ -19,7 +20,7 @@ import (
 func (s *Server) Adopt(nc net.Conn, d wire.Dialect, o *handover.Origin) bool {
 	s.startLoops()
 	if o == nil {
-		return s.accept(nc, d)
+		return s.accept(nc, d, endpoint.Options{})
 	}
 	socket := handover.SocketOf(nc)
 	if socket != nil {

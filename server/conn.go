@@ -134,6 +134,8 @@ func (c *conn) cut() {
 	c.wake()
 }
 
+func (c *conn) skipDetection() { c.session.parser.Reset(c.session.dialect, true) }
+
 func (c *conn) serve() { go c.run() }
 
 // run drives the session to its end.

@@ -35,14 +35,15 @@ Administration:
   flush_all [DELAY]
   cache_memlimit MIB
   advance POSITION
+  refresh_certs
   verbosity N
   version
 `
 
 const sharedHelp = `Transactions:
   begin                   queue the commands that follow
-  commit|abort [TXID]     end the open transaction, or a prepared one
-  prepare TXID            prepare the open transaction for two-phase commit
+  commit|abort [TXID]     end an open or prepared transaction
+  prepare TXID            prepare for two-phase commit
   prepared                list the keys that prepared transactions hold
   nowait                  fail instead of waiting for such keys
   fence NAME TOKEN        commit only if this lock is still held

@@ -42,7 +42,7 @@ type login struct {
 
 // logins logs what access control refuses.
 type logins struct {
-	failureLog, handshakeLog, timeoutLog refusalLog
+	failureLog, handshakeLog, timeoutLog, refreshLog refusalLog
 }
 
 // A refusalLog limits one kind of message.

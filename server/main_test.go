@@ -66,6 +66,9 @@ func TestPortableDriver(t *testing.T) {
 		"WatchSlow":        TestSlowWatcherIsDisconnectedWithItsPosition,
 		"WatchEnd":         TestWatchEndsWithTheServer,
 		"WatchRights":      TestWatchEndsWhenRightsAreLost,
+		"ListenerOptions":  TestListenerOptions,
+		"RefreshCerts":     TestRefreshCerts,
+		"States":           TestConnectionStates,
 		"AbortFrozen":      TestAbortWithAFrozenLog,
 	} {
 		if !testutil.Plain() || slices.Contains(inPlainRun, name) {

@@ -6,6 +6,7 @@ import (
 	"unique"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/endpoint"
 )
 
 // client is what anybody may know of a connection, whichever driver it has.
@@ -16,14 +17,16 @@ type client struct {
 	local       unique.Handle[string] // most have the same
 	lastRequest atomic.Int64          // Unix ms
 	admitted    admission.Place
-	relay       uint64      // see handover.Origin
-	adopted     bool        // it has an Origin
-	dismissed   atomic.Bool // see Server.Dismiss
-	ended       atomic.Bool // its session executes nothing more; see Server.AwaitDismissed
-	watching    atomic.Bool // see hurryWatcher
-	pinned      atomic.Bool // see Server.Unpin
-	toldLeader  bool        // see Session.role
-	login       *login      // nil without TLS and users
+	relay       uint64            // see handover.Origin
+	dismissed   atomic.Bool       // see Server.Dismiss
+	ended       atomic.Bool       // its session executes nothing more; see Server.AwaitDismissed
+	watching    atomic.Bool       // see hurryWatcher
+	pinned      atomic.Bool       // see Server.Unpin
+	adopted     bool              // it has an Origin
+	toldLeader  bool              // see Session.role
+	protocol    endpoint.Protocol // of its listener
+	state       atomic.Uint32     // see publishState
+	login       *login            // nil without TLS and users
 }
 
 func (c *client) init(nc net.Conn, e *env) {
@@ -58,6 +61,9 @@ func (c *client) noteRequests(s *Session, served uint64) {
 // A peer is a connection as the Server sees it. There is one kind for each driver.
 type peer interface {
 	about() *client
+
+	// skipDetection keeps the first byte from selecting the binary protocol. It is called before serve.
+	skipDetection()
 
 	// serve drives the connection until its end. The roster has it from before
 	// then until it calls removeConn.

@@ -17,6 +17,7 @@ import (
 	"weensydb/internal/admission"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
+	"weensydb/internal/endpoint"
 	"weensydb/internal/handover"
 	"weensydb/lockcheck"
 	"weensydb/wire"
@@ -67,6 +68,7 @@ type env struct {
 	stats     stats
 	hangups   hangups
 	backups   backups
+	refreshes atomic.Int32                                   // refresh_certs requests in progress
 	someConns func(place int, found []*client) (n, next int) // see roster.some
 	aborted   atomic.Bool                                    // the log has failed; see Session.abort
 	resigned  atomic.Bool                                    // see Server.Resign
@@ -93,7 +95,7 @@ type Server struct {
 	mu        lockcheck.Mutex // guards the rest; drainEnd is read without, once done is closed
 	closing   bool
 	drainEnd  time.Time // what has arrived by then is answered; set when closing is
-	listeners map[net.Listener]wire.Dialect
+	listeners map[net.Listener]listener
 	roster    roster
 	nextConn  uint64
 }
@@ -115,7 +117,7 @@ func New(c Config) *Server {
 		env:       env{Config: c},
 		portable:  portableOnly,
 		done:      make(chan struct{}),
-		listeners: map[net.Listener]wire.Dialect{},
+		listeners: map[net.Listener]listener{},
 	}
 	s.cutOff, s.cutNow = context.WithCancel(context.Background())
 	s.callers = backend.NewCallers(s.cutOff.Done())
@@ -147,6 +149,7 @@ func (s *Server) Direct() backend.Host {
 
 // Serve accepts connections of one dialect until Shutdown, and closes l.
 func (s *Server) Serve(l net.Listener, d wire.Dialect) error {
+	own, _ := l.(endpoint.Listener)
 	l = checked(l)
 	defer l.Close()
 	s.startLoops()
@@ -155,20 +158,29 @@ func (s *Server) Serve(l net.Listener, d wire.Dialect) error {
 	}
 	defer s.removeListener(l)
 	admission.Accept(l, func() *admission.Gate { return s.env.Gate }, s.done, s.env.Logger, func(c net.Conn) {
-		if !s.accept(c, d) {
+		if !s.accept(c, d, own.Options) {
 			c.Close()
 		}
 	})
 	return ErrClosed
 }
 
+// A listener is what the statistics show of a net.Listener.
+type listener struct {
+	id      uint64 // from the same sequence as those of connections
+	addr    net.Addr
+	dialect wire.Dialect
+}
+
 func (s *Server) addListener(l net.Listener, d wire.Dialect) bool {
+	addr := l.Addr()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing {
 		return false
 	}
-	s.listeners[l] = d
+	s.nextConn++
+	s.listeners[l] = listener{s.nextConn, addr, d}
 	return true
 }
 
@@ -189,21 +201,16 @@ func (s *Server) removeListener(l net.Listener) {
 	delete(s.listeners, l)
 }
 
-// memcacheAddrs returns the addresses of the memcache listeners, sorted.
-func (e *env) memcacheAddrs() (addrs []net.Addr) {
+// listeners returns the open listeners, sorted by address.
+func (e *env) listeners() []listener {
 	if e.server == nil {
 		return nil
 	}
 	e.server.mu.Lock()
-	listeners := maps.Clone(e.server.listeners)
+	all := slices.Collect(maps.Values(e.server.listeners))
 	e.server.mu.Unlock()
-	for l, d := range listeners {
-		if d == wire.Memcache {
-			addrs = append(addrs, l.Addr())
-		}
-	}
-	slices.SortFunc(addrs, func(a, b net.Addr) int { return strings.Compare(a.String(), b.String()) })
-	return addrs
+	slices.SortFunc(all, func(a, b listener) int { return strings.Compare(a.addr.String(), b.addr.String()) })
+	return all
 }
 
 func (s *Server) stopped() bool {
@@ -217,13 +224,24 @@ func (s *Server) stopped() bool {
 
 // accept starts a session for nc, or refuses it. It does neither, and returns false, if the server
 // has stopped.
-func (s *Server) accept(nc net.Conn, d wire.Dialect) bool {
+func (s *Server) accept(nc net.Conn, d wire.Dialect, o endpoint.Options) bool {
 	if !s.env.Gate.Allows(nc) {
 		nc.Close()
 		return true
 	}
-	nc = s.env.secure(nc)
-	return s.admit(s.newPeer(nc, d), nc, nil)
+	if o.Protocol == endpoint.Binary {
+		d = wire.Binary
+	}
+	nc = s.env.secure(nc, o.TLS)
+	p := s.newPeer(nc, d)
+	c := p.about()
+	if c.protocol = o.Protocol; o.Protocol != endpoint.Auto {
+		p.skipDetection()
+	}
+	if o.TLS == auth.NoTLS && c.login != nil && !s.env.users {
+		c.login.complete(nil) // there is no handshake to wait for
+	}
+	return s.admit(p, nc, nil)
 }
 
 func (s *Server) newPeer(nc net.Conn, d wire.Dialect) peer {

@@ -132,6 +132,7 @@ func (s *Session) stall() admission.Stall {
 // report tells the budget what the session holds. A driver calls it before it waits (blocked) or
 // lets others run.
 func (s *Session) report(blocked bool) {
+	s.publishState(blocked)
 	if s.starved || s.claim == nil && s.in == nil && s.out == nil && s.tx == nil && s.listed == 0 && !s.acquired {
 		return
 	}

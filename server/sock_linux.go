@@ -53,6 +53,8 @@ func newSock(l *loop, nc net.Conn, d wire.Dialect) *sock {
 	return c
 }
 
+func (c *sock) skipDetection() { c.memory.begun = true }
+
 func (c *sock) wake() { c.loop.post(c) }
 
 func (c *sock) cut() {

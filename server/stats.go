@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -35,8 +36,12 @@ func (e *env) resetStats(t *store.Stats) {
 	e.stats.detail.clear()
 }
 
-// statistics answers stats and its variants.
+// statistics answers stats and its variants, and refresh_certs.
 func (s *Session) statistics() {
+	if s.req.Delta == 1 {
+		s.refreshCerts()
+		return
+	}
 	switch string(s.req.Arg) {
 	case "":
 		s.tableStats(backend.Stats, s.generalStats)
@@ -115,11 +120,15 @@ func (e *env) eachStat(t *store.Stats, value func(name string, v any), counter f
 	counter("total_connections", e.Gate.Accepted.Load())
 	counter("rejected_connections", e.Gate.Rejected.Load()+e.Gate.Barred.Load())
 	e.eachRequestStat(t, counter)
+	if e.Guard.HasTLS() {
+		value("time_since_server_cert_refresh", int64(time.Since(e.Guard.CertificatesLoaded()).Seconds()))
+	}
 	counter("bytes_read", e.Gate.BytesRead.Load())
 	counter("bytes_written", e.Gate.BytesWritten.Load())
 	value("limit_maxbytes", t.Limit)
 	value("accepting_conns", 1)
 	counter("listen_disabled_num", e.Gate.Pauses.Load())
+	counter("time_in_listen_disabled_us", e.Gate.Paused.Load())
 	value("threads", e.Threads)
 	counter("conn_yields", e.stats.yields.Load())
 	value("hash_bytes", t.IndexBytes)
@@ -199,7 +208,7 @@ func (s *Session) settingsStats(q *backend.Query, _ baseline) {
 	s.stat("detail_enabled", yesNo(e.stats.detail.on.Load()))
 	s.stat("reqs_per_event", effortsPerTurn)
 	s.stat("cas_enabled", "yes")
-	s.stat("binding_protocol", "auto-negotiate")
+	s.stat("binding_protocol", cmp.Or(s.client, &client{}).protocol)
 	s.stat("auth_enabled_sasl", yesNo(e.Guard.HasUsers()))
 	s.stat("auth_enabled_ascii", yesNo(e.Guard.HasUsers()))
 	s.stat("item_size_max", e.MaxItemSize)
@@ -208,7 +217,7 @@ func (s *Session) settingsStats(q *backend.Query, _ baseline) {
 	s.stat("flush_enabled", yesNo(!e.DisableFlush))
 	s.stat("dump_enabled", yesNo(!e.DisableDump))
 	s.stat("track_sizes", "no")
-	s.stat("ssl_enabled", yesNo(e.Guard.HasTLS()))
+	s.tlsStats()
 	s.stat("slow_threshold_us", e.stats.SlowThreshold.Microseconds())
 }
 
@@ -223,8 +232,11 @@ func yesNo(yes bool) string {
 func (s *Session) listenerStats() {
 	port, socket := 0, "NULL"
 	var interfaces []string
-	for _, a := range s.env.memcacheAddrs() {
-		switch a := a.(type) {
+	for _, l := range s.env.listeners() {
+		if l.dialect != wire.Memcache {
+			continue
+		}
+		switch a := l.addr.(type) {
 		case *net.TCPAddr:
 			if interfaces = append(interfaces, a.String()); port == 0 {
 				port = a.Port
@@ -278,30 +290,4 @@ func (s *Session) slabsStats(q *backend.Query, b baseline) {
 	})
 	s.stat("active_slabs", 1)
 	s.stat("total_malloced", t.Bytes)
-}
-
-// connsPerStep is how many connections are told of before others have their turn.
-const connsPerStep = 10
-
-// listConns lists the connections. One that is open throughout appears exactly once.
-func (s *Session) listConns() listFunc {
-	place := 0
-	return func() bool {
-		var found [connsPerStep]*client
-		n, next := s.env.someConns(place, found[:])
-		now := s.env.now()
-		for _, c := range found[:n] {
-			prefix := strconv.FormatUint(c.id, 10) + ":"
-			s.stat(prefix+"addr", escapeIfUnsafe(c.remote))
-			s.stat(prefix+"listen_addr", c.local.Value())
-			s.stat(prefix+"secs_since_last_cmd", (now-c.lastRequest.Load())/1000)
-			if user := c.userName(); user != "" {
-				s.stat(prefix+"user", escape(user))
-			}
-		}
-		if place = next; next == 0 {
-			s.putEnd()
-		}
-		return next == 0
-	}
 }

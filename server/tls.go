@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 
+	"weensydb/internal/auth"
 	"weensydb/internal/handover"
 )
 
@@ -39,12 +40,12 @@ func (t *transport) Read(b []byte) (int, error) {
 // NetConn returns the underlying connection.
 func (t *transport) NetConn() net.Conn { return t.Conn }
 
-// secure adds TLS to a new connection, if the server has it.
-func (e *env) secure(nc net.Conn) net.Conn {
-	if !e.Guard.Secures(nc.LocalAddr()) {
+// secure adds TLS to a new connection, if its listener has it.
+func (e *env) secure(nc net.Conn, mode auth.TLSMode) net.Conn {
+	if mode == auth.NoTLS || !e.Guard.Secures(nc.LocalAddr()) {
 		return nc
 	}
-	return e.Guard.Server(&transport{Conn: nc, left: maxHandshake})
+	return e.Guard.ServerWith(&transport{Conn: nc, left: maxHandshake}, mode)
 }
 
 // isTLS reports whether nc uses TLS, the server's own or that of its listener.

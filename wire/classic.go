@@ -233,6 +233,8 @@ func (p *Parser) parseAdmin(line []byte, r *Request) {
 		if r.Delta, ok = parseUint(t.at[1], math.MaxUint64); t.n != 2 || !ok {
 			r.fail(ErrFormat)
 		}
+	case "refresh_certs": // it shares an Op, because a set of all Ops must fit in 64 bits
+		r.Op, r.Arg, r.Delta, r.NoReply = Stats, t.at[0], 1, false
 	case "shutdown":
 		r.fail(ErrShutdown)
 	default:

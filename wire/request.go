@@ -29,7 +29,7 @@ const (
 	MetaArith                // Meta
 	MetaDebug                //
 	MetaNoop                 //
-	Stats                    // Arg: the first word; Keys: the other words, see NextKey
+	Stats                    // Arg: the first word; Keys: the other words, see NextKey; Delta: 1 for refresh_certs
 	Version                  //
 	Verbosity                //
 	MemLimit                 // Delta: megabytes

@@ -31,6 +31,7 @@ func Accept(l net.Listener, current func() *Gate, stop <-chan struct{}, logger *
 		logger.Warn("cannot accept a connection", "error", err, "pause", pause)
 		select {
 		case <-time.After(pause):
+			current().Paused.Add(uint64(pause.Microseconds()))
 		case <-stop:
 		}
 	}

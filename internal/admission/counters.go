@@ -14,6 +14,7 @@ type Counters struct {
 	Rejected atomic.Uint64 // connections and calls, by a limit
 	Barred   atomic.Uint64 // by Limits.Allow
 	Pauses   atomic.Uint64 // of a listener, after an error
+	Paused   atomic.Uint64 // their total length, in microseconds
 	Timeouts atomic.Uint64 // closed for idling, or for a request or a reply that took too long
 	Replaced atomic.Uint64 // closed to make room for a new connection
 

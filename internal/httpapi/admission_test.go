@@ -166,5 +166,5 @@ func TestAcceptPausesAreCounted(t *testing.T) {
 	l.failures <- struct{}{} // during recovery
 	s.SetDB(node(open(t, weensydb.Config{Cache: true})))
 	l.failures <- struct{}{}
-	testutil.Eventually(t, "the database counts the pause", func() bool { return s.gate().Pauses.Load() > 0 })
+	testutil.Eventually(t, "the database counts the pause", func() bool { return s.gate().Pauses.Load() > 0 && s.gate().Paused.Load() > 0 })
 }

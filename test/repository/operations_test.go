@@ -153,7 +153,7 @@ func compareFlags(page, help string) []string {
 // memcachedStatistics are those of our statistics that memcached's protocol.txt defines.
 var memcachedStatistics = strings.Fields(`pid uptime time version pointer_size rusage_user rusage_system threads
 	max_connections curr_connections total_connections rejected_connections accepting_conns listen_disabled_num
-	idle_kicks conn_yields bytes_read bytes_written auth_cmds auth_errors ssl_handshake_errors
+	idle_kicks conn_yields bytes_read bytes_written auth_cmds auth_errors ssl_handshake_errors time_in_listen_disabled_us
 	cmd_get cmd_set cmd_flush cmd_touch cmd_meta get_hits get_misses get_expired get_flushed
 	delete_hits delete_misses incr_hits incr_misses decr_hits decr_misses touch_hits touch_misses
 	cas_hits cas_badval cas_misses store_too_large store_no_memory

@@ -1,0 +1,34 @@
+// Package endpoint describes listeners that have their own TLS mode or protocol, as memcached's -l
+// and -B allow. The command opens them, and package server applies their options.
+package endpoint
+
+import (
+	"net"
+
+	"weensydb/internal/auth"
+)
+
+// A Protocol restricts a memcache listener to the text or the binary protocol.
+type Protocol uint8
+
+// With Auto, the first byte of a connection selects its protocol.
+const (
+	Auto Protocol = iota
+	ASCII
+	Binary
+)
+
+// String returns the name that "stats settings" reports.
+func (p Protocol) String() string { return [...]string{"auto-negotiate", "ascii", "binary"}[p] }
+
+// Options are the settings of one listener. The zero value follows the server's.
+type Options struct {
+	TLS      auth.TLSMode
+	Protocol Protocol
+}
+
+// A Listener carries its options to server.Server.Serve, which must receive it unwrapped.
+type Listener struct {
+	net.Listener
+	Options
+}

@@ -22,9 +22,9 @@ var extended = []extendedGroup{
 	{"ssl_chain_cert", "Certificate chain in PEM format.", stores(func(s *settings) *string { return &s.files.TLSCert })},
 	{"ssl_key", "Private key, unless it is in the file of ssl_chain_cert.", stores(func(s *settings) *string { return &s.files.TLSKey })},
 	{"ssl_ca_cert", "CA certificates for verifying clients.", stores(func(s *settings) *string { return &s.files.TLSClientCA })},
-	{"ssl_verify_mode", "0: no client certificates; 2 or 3: require one.", counts(0, 3, func(s *settings) *int { return &s.verifyMode })},
+	{"ssl_verify_mode", "0: no client certificates; 1: verify one if presented; 2 or 3: require one.", counts(0, 3, func(s *settings) *int { return &s.verifyMode })},
 	{"ssl_keyformat", "Only 1 (PEM).", only("1", "convert the key to PEM")},
-	{"ssl_min_version", "Only 2 (TLS 1.2).", only("2", "the server accepts TLS 1.2 and 1.3")},
+	{"ssl_min_version", "Oldest accepted version: 0 to 3 for TLS 1.0 to 1.3. Default: 2.", counts(0, 3, func(s *settings) *int { return &s.minTLS })},
 	{"maxconns_fast no_drop_privileges", "Always in effect.", always},
 
 	{"slab_reassign no_slab_reassign slab_automove no_slab_automove slab_automove_ratio slab_automove_window " +

@@ -91,7 +91,7 @@ func init() {
 			return err
 		})},
 		{'U', "udp-port", "0", "Only 0: there is no UDP.", only("0", "there is no UDP listener")},
-		{'B', "protocol", "auto", "Only auto: text, meta and binary are always served.", only("auto", "the text and binary protocols cannot be disabled, and both require the same login")},
+		{'B', "protocol", "NAME", "Accept only ascii (text and meta), only binary, or both. Default: auto.", honored((*settings).setProtocol)},
 		{'m', "memory-limit", "MIB", "Memory for items, in MiB. Default: 64.", honored((*settings).setMemory)},
 		{'M', "disable-evictions", "", "Reject writes instead of evicting when memory is full.", enables(func(s *settings) *bool { return &s.config.NoEviction })},
 		{'I', "max-item-size", "SIZE", "Maximum item size, from 1k to 512m. Default: 1m.", honored((*settings).setMaxItemSize)},

@@ -11,6 +11,10 @@ Run a server with memcached's command line. It is a cache unless --dir is given,
 listeners that the flags name. WEENSYDB_ variables do not apply. If the program is named memcached,
 it runs this command. Changed certificates and users are reloaded, also on SIGHUP.
 
+With -Z, an address of -l may start with notls: (no TLS), btls: (no client certificate) or mtls:
+(client certificate required). A further prefix proto[ascii]:, proto[binary]: or proto[negotiating]:
+overrides -B.
+
 Flags:
 `
 

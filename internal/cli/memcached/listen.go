@@ -13,14 +13,19 @@ import (
 	"syscall"
 
 	"weensydb"
+	"weensydb/internal/auth"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/endpoint"
 	"weensydb/internal/textio"
+	"weensydb/listen"
 )
 
 // An address is one element of -l.
 type address struct {
-	host string // "": all interfaces
-	port int
+	host     string // "": all interfaces
+	port     int
+	tls      auth.TLSMode
+	protocol string // a key of protocols; "": that of -B
 }
 
 // defaultPort stands for the port of -p, which may follow on the command line.
@@ -30,9 +35,26 @@ func (a address) String() string { return net.JoinHostPort(a.host, strconv.Itoa(
 
 var (
 	// listenerPrefix matches what memcached accepts before an address.
-	listenerPrefix = regexp.MustCompile(`^((no|b|m)tls:|proto\[|tag(\[|_.*_:))`)
+	listenerPrefix = regexp.MustCompile(`^(?:(notls|btls|mtls):)?(?:proto\[(\w+)\]:)?`)
+	misplaced      = regexp.MustCompile(`^((no|b|m)tls:|proto\[|tag(\[|_.*_:))`)
 	hostName       = regexp.MustCompile(`^\w[\w.-]*$`)
+
+	tlsModes  = map[string]auth.TLSMode{"notls": auth.NoTLS, "btls": auth.NoCert, "mtls": auth.RequiredCert}
+	protocols = map[string]endpoint.Protocol{"auto": endpoint.Auto, "negotiating": endpoint.Auto, "ascii": endpoint.ASCII, "binary": endpoint.Binary}
 )
+
+func (s *settings) setProtocol(name string) error {
+	if _, ok := protocols[name]; !ok {
+		return errors.New("must be auto, ascii or binary")
+	}
+	s.protocol = name
+	return nil
+}
+
+// listensWith reports whether an address of -l has one of the modes.
+func (s *settings) listensWith(modes ...auth.TLSMode) bool {
+	return slices.ContainsFunc(s.listen, func(a address) bool { return slices.Contains(modes, a.tls) })
+}
 
 func (s *settings) addListen(list string) error {
 	parts := strings.FieldsFunc(list, func(c rune) bool { return c == ',' || c == ';' })
@@ -49,18 +71,21 @@ func (s *settings) addListen(list string) error {
 	return nil
 }
 
-// parseAddress accepts host, host:port, an IPv6 address, [IPv6], [IPv6]:port, and * as a host.
+// parseAddress accepts host, host:port, an IPv6 address, [IPv6], [IPv6]:port, and * as a host,
+// after any prefixes.
 func parseAddress(text string) (address, error) {
-	if listenerPrefix.MatchString(text) {
-		return address{}, errors.New("not supported: all listeners have the same TLS settings and protocols")
+	prefix := listenerPrefix.FindStringSubmatch(text)
+	text = text[len(prefix[0]):]
+	a := address{text, defaultPort, tlsModes[prefix[1]], prefix[2]}
+	if _, known := protocols[a.protocol]; !known && a.protocol != "" || misplaced.MatchString(text) {
+		return a, errors.New("prefix not supported: use notls:, btls: or mtls:, and then proto[ascii]:, proto[binary]: or proto[negotiating]:")
 	}
-	a := address{text, defaultPort}
 	if host, port, err := net.SplitHostPort(text); err == nil {
 		n, err := strconv.ParseUint(port, 10, 16)
 		if err != nil {
 			return a, fmt.Errorf("invalid port %q: must be a number from 0 to 65535", textio.Excerpt(port, exit.MaxExcerpt))
 		}
-		a = address{host, int(n)}
+		a.host, a.port = host, int(n)
 	} else if strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") {
 		a.host = text[1 : len(text)-1]
 	}
@@ -72,9 +97,18 @@ func parseAddress(text string) (address, error) {
 	return a, nil
 }
 
+// listenOnSocket opens the listener of -s.
+func (s *settings) listenOnSocket() ([]endpoint.Listener, error) {
+	l, err := listen.UnixMode(s.socket, s.config.SocketMode)
+	if err != nil {
+		return nil, &weensydb.ListenError{Listener: "memcache", Address: "unix:" + s.socket, Err: err}
+	}
+	return []endpoint.Listener{{Listener: l, Options: endpoint.Options{Protocol: protocols[s.protocol]}}}, nil
+}
+
 // listenOn opens all listeners, or none. Unlike Config.Memcache, it follows memcached: a
 // host name stands for all its addresses, and 0.0.0.0 does not include IPv6.
-func listenOn(addrs []address) (listeners []net.Listener, err error) {
+func listenOn(addrs []address) (listeners []endpoint.Listener, err error) {
 	for _, a := range addrs {
 		var failed error
 		listeners, failed = a.listen(listeners)
@@ -91,7 +125,8 @@ func listenOn(addrs []address) (listeners []net.Listener, err error) {
 
 // listen adds the listeners of a to those that are open. It skips addresses of a host name
 // that this machine lacks, such as ::1 without IPv6, as long as one remains.
-func (a address) listen(open []net.Listener) (_ []net.Listener, err error) {
+func (a address) listen(open []endpoint.Listener) (_ []endpoint.Listener, err error) {
+	options := endpoint.Options{TLS: a.tls, Protocol: protocols[a.protocol]}
 	failure := func(at address, err error) error {
 		return &weensydb.ListenError{Listener: "listen", Address: at.String(), Err: err}
 	}
@@ -100,7 +135,7 @@ func (a address) listen(open []net.Listener) (_ []net.Listener, err error) {
 		if err != nil {
 			return open, failure(a, err)
 		}
-		return append(open, l), nil
+		return append(open, endpoint.Listener{Listener: l, Options: options}), nil
 	}
 	ips, err := net.DefaultResolver.LookupIPAddr(context.Background(), a.host)
 	if err != nil {
@@ -108,18 +143,21 @@ func (a address) listen(open []net.Listener) (_ []net.Listener, err error) {
 	}
 	found := false
 	for _, ip := range ips {
-		at, network := address{ip.String(), a.port}, "tcp6"
+		at, network := address{host: ip.String(), port: a.port}, "tcp6"
 		if ip.IP.To4() != nil {
 			network = "tcp4"
 		}
-		if slices.ContainsFunc(open, func(l net.Listener) bool { return l.Addr().String() == at.String() }) {
+		if i := slices.IndexFunc(open, func(l endpoint.Listener) bool { return l.Addr().String() == at.String() }); i >= 0 {
+			if open[i].Options != options {
+				return open, failure(at, errors.New("-l names it twice, with different prefixes"))
+			}
 			found = true
 			continue
 		}
 		l, failed := net.Listen(network, at.String())
 		switch {
 		case failed == nil:
-			open, found = append(open, l), true
+			open, found = append(open, endpoint.Listener{Listener: l, Options: options}), true
 		case errors.Is(failed, syscall.EADDRNOTAVAIL), errors.Is(failed, syscall.EAFNOSUPPORT):
 			err = failure(at, failed)
 		default:

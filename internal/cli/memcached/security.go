@@ -2,6 +2,7 @@ package memcached
 
 import (
 	"cmp"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"os"
@@ -53,24 +54,38 @@ func (s *settings) checkEnvironment(getenv func(string) string) {
 	}
 }
 
+// defaultMinTLS is TLS 1.2, as a value of ssl_min_version.
+const defaultMinTLS = 2
+
+func (s *settings) tlsPolicy() auth.TLSPolicy {
+	modes := [...]auth.TLSMode{auth.NoCert, auth.OptionalCert, auth.RequiredCert, auth.RequiredCert}
+	return auth.TLSPolicy{MinVersion: tls.VersionTLS10 + uint16(s.minTLS), Mode: modes[s.verifyMode]}
+}
+
 // checkTLS reports whether -Z and the ssl options agree, and completes the files.
 func (s *settings) checkTLS() bool {
 	before, f := len(s.mistakes), &s.files
+	verifies := s.verifyMode > 0 || s.listensWith(auth.RequiredCert)
 	switch {
-	case !s.tls && (f.TLSCert+f.TLSKey+f.TLSClientCA != "" || s.verifyMode != 0):
+	case !s.tls && (f.TLSCert+f.TLSKey+f.TLSClientCA != "" || s.verifyMode != 0 || s.minTLS != defaultMinTLS):
 		s.wrong("-o", errors.New("the ssl options need -Z; without it, connections would not be encrypted"))
+	case !s.tls && s.listensWith(auth.NoTLS, auth.NoCert, auth.RequiredCert):
+		s.wrong("-l", errors.New("notls:, btls: and mtls: need -Z"))
 	case !s.tls:
 	case s.socket != "":
 		s.wrong("-Z", errors.New("not supported with -s: TLS is only for TCP"))
 	case f.TLSCert == "":
 		s.wrong("-Z", errors.New("needs -o ssl_chain_cert=FILE"))
-	case s.verifyMode == 1:
-		s.wrong("-o ssl_verify_mode=1", errors.New("not supported: use 2 to require a client certificate, or 0 to request none"))
 	case s.verifyMode > 1 && f.TLSClientCA == "":
 		s.wrong(fmt.Sprint("-o ssl_verify_mode=", s.verifyMode), errors.New("needs -o ssl_ca_cert=FILE"))
-	case s.verifyMode == 0 && f.TLSClientCA != "":
+	case verifies && f.TLSClientCA == "": // memcached starts too
+		s.notices = append(s.notices, "without -o ssl_ca_cert, every client certificate is rejected")
+	case !verifies && f.TLSClientCA != "":
 		f.TLSClientCA = ""
-		s.notices = append(s.notices, "-o ssl_ca_cert has no effect without ssl_verify_mode=2: as in memcached, clients need no certificate")
+		s.notices = append(s.notices, "-o ssl_ca_cert has no effect without ssl_verify_mode or an mtls listener: as in memcached, clients need no certificate")
+	}
+	if s.minTLS < defaultMinTLS {
+		s.notices = append(s.notices, fmt.Sprintf("-o ssl_min_version=%d accepts TLS 1.%[1]d, which is obsolete and has known weaknesses", s.minTLS))
 	}
 	f.TLSKey = cmp.Or(f.TLSKey, f.TLSCert)
 	return len(s.mistakes) == before

@@ -5,15 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"slices"
 	"time"
 
 	"github.com/docker/go-units"
 
 	"weensydb"
+	"weensydb/internal/auth"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/serve"
+	"weensydb/internal/endpoint"
 	"weensydb/internal/engine"
 )
 
@@ -22,9 +23,11 @@ type settings struct {
 	config     weensydb.Config
 	files      weensydb.SecurityFiles
 	listen     []address
-	listeners  []net.Listener // of these addresses, once they are open
+	listeners  []endpoint.Listener // of these addresses, once they are open
 	port       int
 	socket     string
+	protocol   string // a key of protocols, or ""
+	minTLS     int    // the minor version
 	http       string
 	rpc        bool
 	itemMemory int64 // bytes
@@ -44,7 +47,7 @@ type settings struct {
 // parse reads a command line. The flags of --config files come first, so that the others
 // override them.
 func parse(args []string) *settings {
-	s := &settings{port: 11211, itemMemory: 64 << 20, config: weensydb.Config{MaxConns: 1024, MaxItemSize: 1 << 20, SocketMode: 0o700}}
+	s := &settings{port: 11211, minTLS: defaultMinTLS, itemMemory: 64 << 20, config: weensydb.Config{MaxConns: 1024, MaxItemSize: 1 << 20, SocketMode: 0o700}}
 	var uses []use
 	uses, s.mistakes = getopt(args, "")
 	for _, u := range uses {
@@ -110,17 +113,17 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 
 	s.chooseUsers(getenv)
 	s.checkEnvironment(getenv)
-	if s.checkTLS() {
+	if o.TLS = s.tlsPolicy(); s.checkTLS() {
 		s.mistakes = exit.JoinMistakes(s.mistakes, o.LoadSecurity(s.files))
 	}
-	authenticates := s.users != "" || s.files.TLSClientCA != ""
+	authenticates := s.users != "" || s.verifyMode > 1
 	if s.http != "" {
 		s.wrong("--http "+s.http, serve.CheckHTTP(s.http, authenticates || o.Config.Insecure))
-		if o.NoRPC = !s.rpc && !authenticates && (s.socket != "" || serve.IsExposed(s.http)); o.NoRPC {
+		if o.NoRPC = !s.rpc && !authenticates && (s.socket != "" || s.listensWith(auth.RequiredCert) || serve.IsExposed(s.http)); o.NoRPC {
 			s.notices = append(s.notices, serve.RPCWithheld)
 		}
 	}
-	s.chooseListeners(o, authenticates)
+	s.chooseListeners(o)
 	s.noteUnusedFlags()
 	s.mistakes = exit.JoinMistakes(s.mistakes, o.Config.Validate())
 	o.Warnings = append(o.Warnings, s.notices...)
@@ -129,10 +132,10 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 
 // chooseListeners follows memcached: -s disables TCP, and so does -p 0, even for an address
 // with its own port.
-func (s *settings) chooseListeners(o *serve.Options, authenticates bool) {
+func (s *settings) chooseListeners(o *serve.Options) {
 	switch {
 	case s.socket != "":
-		o.Config.Memcache = []string{"unix:" + s.socket}
+		o.Listen = s.listenOnSocket
 		if len(s.listen) > 0 {
 			s.notices = append(s.notices, "-l has no effect: -s disables TCP")
 		}
@@ -142,7 +145,7 @@ func (s *settings) chooseListeners(o *serve.Options, authenticates bool) {
 		return
 	}
 	if len(s.listen) == 0 {
-		s.listen = []address{{"127.0.0.1", defaultPort}}
+		s.listen = []address{{host: "127.0.0.1", port: defaultPort}}
 		o.Warnings = append(o.Warnings, "without -l, only this machine or container can connect; memcached's default is -l 0.0.0.0,::")
 	}
 	var addrs []address
@@ -150,15 +153,16 @@ func (s *settings) chooseListeners(o *serve.Options, authenticates bool) {
 		if a.port == defaultPort {
 			a.port = max(s.port, 0)
 		}
+		a.protocol = cmp.Or(a.protocol, s.protocol)
 		if slices.Contains(addrs, a) {
 			continue
 		}
 		addrs = append(addrs, a)
-		if !authenticates && serve.IsExposed(a.String()) {
+		if s.users == "" && cmp.Or(a.tls, o.TLS.Mode) != auth.RequiredCert && serve.IsExposed(a.String()) {
 			s.notices = append(s.notices, a.String()+" is reachable from other machines without authentication: anyone who can connect can read and write all data")
 		}
 	}
-	o.Listen = func() (_ []net.Listener, err error) {
+	o.Listen = func() (_ []endpoint.Listener, err error) {
 		s.listeners, err = listenOn(addrs)
 		return s.listeners, err
 	}

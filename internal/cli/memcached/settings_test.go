@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -68,9 +67,9 @@ func TestSettings(t *testing.T) {
 	}
 	s, o = configure("-s /s -a 660 -m 128m -I 512k -c 7 -t 3 -MFX -U 0 -B auto -o idle_timeout=5,,maxconns_fast --dir d --durability none --http [::1]:1 --rpc --log-format json")
 	c := o.Config
-	got := fmt.Sprintln(c.Memcache, o.Listen == nil, c.SocketMode, s.itemMemory>>20, c.MaxItemSize>>10, c.MaxConns, o.Threads, c.NoEviction, c.DisableFlush, c.DisableDump,
+	got := fmt.Sprintln(s.socket, c.SocketMode, s.itemMemory>>20, c.MaxItemSize>>10, c.MaxConns, o.Threads, c.NoEviction, c.DisableFlush, c.DisableDump,
 		c.IdleTimeout, c.Cache, c.Dir, c.Durability, o.HTTP, o.JSON, s.mistakes, s.notices)
-	if want := "[unix:/s] true -rw-rw---- 128 512 7 3 true true true 5s false d none [::1]:1 true [] []\n"; got != want {
+	if want := "/s -rw-rw---- 128 512 7 3 true true true 5s false d none [::1]:1 true [] []\n"; got != want {
 		t.Errorf("got  %swant %s", got, want)
 	}
 	for line, want := range map[string]bool{"--http [::1]:1": false, "--http [::1]:1 -s /s": true, "--http :1 --insecure": true, "--http :1 --insecure --rpc": false} {
@@ -106,12 +105,14 @@ func TestMistakes(t *testing.T) {
 		"-l a:b":               `invalid port "b"`,
 		"-l [::1":              "invalid host",
 		"-l :1":                "invalid host",
-		"-l notls:127.0.0.1:1": "not supported",
-		"-l btls:localhost":    "not supported",
-		"-l proto[ascii]:a:1":  "not supported",
+		"-l notls:127.0.0.1:1": "need -Z",
+		"-l mtls:localhost":    "need -Z",
+		"-l mtls:notls:1":      "not supported",
+		"-l notls:":            "invalid host",
+		"-l proto[proxy]:a:1":  "not supported",
 		"-l tag_x_:a:1":        "not supported",
 		"-U 11211":             "-U 11211: only 0 is supported",
-		"-B ascii":             "only auto is supported",
+		"-B http":              "must be auto, ascii or binary",
 		"-A":                   "-A: not supported",
 		"-e /f":                "use --dir",
 		"-S":                   "-S: needs users",
@@ -121,7 +122,8 @@ func TestMistakes(t *testing.T) {
 		"-o ssl_chain_cert=c":  "need -Z",
 		"-o ssl_verify_mode=2": "need -Z",
 		"-o ssl_ciphers=HIGH":  "not supported",
-		"-o ssl_min_version=3": "only 2 is supported",
+		"-o ssl_min_version=3": "need -Z",
+		"-o ssl_min_version=4": "from 0 to 3",
 		"-o drop_privileges":   "not supported",
 		"-o sock_cookie_id=1":  "not supported",
 		"-o modern,bogus=1":    "-o bogus=1: unknown extended option",
@@ -130,7 +132,6 @@ func TestMistakes(t *testing.T) {
 		"--durability none":    "needs --dir",
 		"--config /no/such":    "--config /no/such: open",
 
-		"-Z -o ssl_chain_cert=c,ssl_verify_mode=1": "ssl_verify_mode=1: not supported",
 		"-Z -o ssl_chain_cert=c,ssl_verify_mode=2": "needs -o ssl_ca_cert",
 	} {
 		if s, _ := configure(line); len(s.mistakes) != 1 || !strings.Contains(s.mistakes[0].Error(), want) {
@@ -156,8 +157,8 @@ func TestNotices(t *testing.T) {
 
 func TestAddresses(t *testing.T) {
 	s, _ := configure("-l 127.0.0.1,::1;[::1]:2 --listen=cache-1.example:3 -l [fe80::1%lo],*,*:4,tagged")
-	want := []address{{"127.0.0.1", -1}, {"::1", -1}, {"::1", 2}, {"cache-1.example", 3}, {"fe80::1%lo", -1}, {"", -1}, {"", 4}, {"tagged", -1}}
-	if !slices.Equal(s.listen, want) || s.mistakes != nil {
+	want := "[127.0.0.1:-1 [::1]:-1 [::1]:2 cache-1.example:3 [fe80::1%lo]:-1 :-1 :4 tagged:-1]"
+	if fmt.Sprint(s.listen) != want || s.mistakes != nil {
 		t.Errorf("got %v, %v", s.listen, s.mistakes)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/docker/go-units"
 
 	"weensydb"
+	"weensydb/internal/assembly"
 	"weensydb/internal/textio"
 	"weensydb/internal/version"
 )
@@ -23,7 +24,11 @@ import (
 func (p *process) announce(db *instance, http string) {
 	memcache := bound(db.memcache, p.Config.Memcache)
 	if len(db.own) > 0 {
-		memcache = strings.Join(slices.Concat(p.Config.Memcache, db.own), " ")
+		addrs := slices.Clone(p.Config.Memcache)
+		for _, l := range db.own {
+			addrs = append(addrs, assembly.FormatAddr(l.Addr()))
+		}
+		memcache = strings.Join(addrs, " ")
 	}
 	lines := [][2]string{
 		{"weensy", bound(db.weensy, p.Config.Weensy)},
@@ -32,7 +37,7 @@ func (p *process) announce(db *instance, http string) {
 		{"mode", p.promise()},
 		{"memory", units.BytesSize(float64(p.Config.Memory)) + "; max item size " + units.BytesSize(float64(p.Config.MaxItemSize))},
 		{"directory", p.directory()},
-		{"security", p.protection()},
+		{"security", p.protection() + exceptions(db.own)},
 		{"stop", fmt.Sprintf("Ctrl-C, or SIGTERM to process %d; drain timeout %v", os.Getpid(), p.Config.DrainTimeout)},
 	}
 	if db.membership != "" {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"os/signal"
 	"runtime"
@@ -15,10 +14,12 @@ import (
 
 	"weensydb"
 	"weensydb/internal/assembly"
+	"weensydb/internal/auth"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
+	"weensydb/internal/endpoint"
 	"weensydb/internal/httpapi"
 	"weensydb/internal/supervise"
 	"weensydb/wire"
@@ -27,16 +28,17 @@ import (
 // Options describe a server process. The caller has validated them.
 type Options struct {
 	Config   weensydb.Config
-	Threads  int        // 0: the runtime follows the cgroup's limit
-	HTTP     string     // address of the HTTP listener; "": none
-	NoRPC    bool       // do not serve the RPC API and the console there
-	Pprof    bool       // serve the profiler there
-	JSON     bool       // log as JSON
-	Level    slog.Level // of the least important message that is logged
-	Warnings []string   // logged after the banner
+	TLS      auth.TLSPolicy // for LoadSecurity
+	Threads  int            // 0: the runtime follows the cgroup's limit
+	HTTP     string         // address of the HTTP listener; "": none
+	NoRPC    bool           // do not serve the RPC API and the console there
+	Pprof    bool           // serve the profiler there
+	JSON     bool           // log as JSON
+	Level    slog.Level     // of the least important message that is logged
+	Warnings []string       // logged after the banner
 
 	// Listen, if set, opens more memcache listeners after recovery.
-	Listen func() ([]net.Listener, error)
+	Listen func() ([]endpoint.Listener, error)
 
 	// Listening, if set, is called once all listeners are open. flush waits until the
 	// messages logged so far are written.
@@ -66,9 +68,9 @@ type database interface {
 // An instance is a database whose listeners are open.
 type instance struct {
 	database
-	weensy, memcache string   // the first address of each dialect, as it was bound
-	own              []string // the addresses of Options.Listen
-	membership       string   // for the banner; "" for a single node
+	weensy, memcache string              // the first address of each dialect, as it was bound
+	own              []endpoint.Listener // those of Options.Listen
+	membership       string              // for the banner; "" for a single node
 	monitor          func(*httpapi.Server)
 }
 
@@ -135,8 +137,7 @@ func (p *process) serve(recovery *progress.Progress) error {
 	}
 	db.monitor(web)
 	p.announce(db, webAddr)
-	addrs := slices.Concat(p.Config.Weensy, p.Config.Memcache, db.own, []string{p.HTTP})
-	for _, warning := range slices.Concat(p.Warnings, p.securityWarnings(), p.passwordWarnings(addrs)) {
+	for _, warning := range slices.Concat(p.Warnings, p.securityWarnings(), p.passwordWarnings(db.own)) {
 		p.log.Warn(warning)
 	}
 	if p.Listening != nil {
@@ -203,17 +204,16 @@ func (p *process) openSingle(config weensydb.Config) (*instance, error) {
 	}, nil
 }
 
-// serveOwn serves the listeners of Options.Listen until db closes, and returns their addresses.
-func (p *process) serveOwn(db *assembly.DB) (addrs []string, err error) {
+// serveOwn serves the listeners of Options.Listen until db closes, and returns them.
+func (p *process) serveOwn(db *assembly.DB) ([]endpoint.Listener, error) {
 	if p.Listen == nil {
 		return nil, nil
 	}
 	listeners, err := p.Listen()
 	for _, l := range listeners {
-		addrs = append(addrs, l.Addr().String())
 		go db.Serve(l, wire.Memcache)
 	}
-	return addrs, err
+	return listeners, err
 }
 
 // waitForStop blocks until a signal, or until the database fails.

@@ -3,19 +3,24 @@ package serve
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 
 	"weensydb"
+	"weensydb/internal/assembly"
 	"weensydb/internal/auth"
+	"weensydb/internal/endpoint"
 	"weensydb/listen"
 )
 
 // LoadSecurity reads the files, if there are any, into the configuration. Run reloads them.
-func (o *Options) LoadSecurity(files weensydb.SecurityFiles) (err error) {
-	if files != (weensydb.SecurityFiles{}) {
-		o.files = append(o.files, o.followSecurity(auth.Files(files)))
-		o.Config.Security, err = weensydb.LoadSecurity(files)
+func (o *Options) LoadSecurity(files weensydb.SecurityFiles) error {
+	if files == (weensydb.SecurityFiles{}) {
+		return nil
 	}
+	o.files = append(o.files, o.followSecurity(auth.Files(files)))
+	g, err := auth.LoadWith(auth.Files(files), o.TLS)
+	o.Config.Security = (*weensydb.Security)(g)
 	return err
 }
 
@@ -44,6 +49,17 @@ func (o *Options) protection() string {
 	return text
 }
 
+// exceptions continues protection with the listeners that have their own TLS mode.
+func exceptions(own []endpoint.Listener) (text string) {
+	modes := map[auth.TLSMode]string{auth.NoTLS: "has no TLS", auth.NoCert: "needs no certificate", auth.RequiredCert: "needs a certificate"}
+	for _, l := range own {
+		if mode, ok := modes[l.TLS]; ok {
+			text += fmt.Sprintf("; exception: %s %s", l.Addr(), mode)
+		}
+	}
+	return text
+}
+
 func (o *Options) securityWarnings() []string {
 	if o.Config.Security == nil {
 		return nil
@@ -52,9 +68,18 @@ func (o *Options) securityWarnings() []string {
 }
 
 // passwordWarnings names the listeners on which passwords cross a network unencrypted.
-func (o *Options) passwordWarnings(addrs []string) (warnings []string) {
+func (o *Options) passwordWarnings(own []endpoint.Listener) (warnings []string) {
+	var addrs []string
+	if !o.guard().HasTLS() {
+		addrs = slices.Concat(o.Config.Weensy, o.Config.Memcache, []string{o.HTTP})
+	}
+	for _, l := range own {
+		if !o.guard().HasTLS() || l.TLS == auth.NoTLS {
+			addrs = append(addrs, assembly.FormatAddr(l.Addr()))
+		}
+	}
 	for _, addr := range addrs {
-		if o.guard().HasUsers() && !o.guard().HasTLS() && IsExposed(addr) {
+		if o.guard().HasUsers() && IsExposed(addr) {
 			warnings = append(warnings, fmt.Sprintf("%s is reachable from other machines without TLS: passwords and data cross the network unencrypted", addr))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -16,9 +17,11 @@ import (
 	"github.com/alecthomas/kong"
 
 	"weensydb"
+	"weensydb/internal/auth"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/grammar"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/endpoint"
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clitest"
 )
@@ -177,6 +180,10 @@ func TestHTTPListener(t *testing.T) {
 	}
 }
 
+type exposedListener struct{ net.Listener }
+
+func (exposedListener) Addr() net.Addr { return &net.TCPAddr{Port: 3} }
+
 func TestPasswordWarnings(t *testing.T) {
 	pair := certs.NewCA(t).Issue("server")
 	addrs := []string{"127.0.0.1:1", "unix:1", "", "0.0.0.0:2"}
@@ -184,7 +191,12 @@ func TestPasswordWarnings(t *testing.T) {
 		"": 0, "--auth-file=FILE": 1, "--auth-file=FILE --tls-cert=" + pair.CertFile + " --tls-key=" + pair.KeyFile: 0,
 	} {
 		opts, mistakes := configure(t, strings.Fields(args), nil, "a - read *")
-		if got := opts.passwordWarnings(addrs); len(mistakes) > 0 || len(got) != want || want > 0 && !strings.HasPrefix(got[0], "0.0.0.0:2 ") {
+		own := []endpoint.Listener{{Listener: exposedListener{}, Options: endpoint.Options{TLS: auth.NoTLS}}}
+		if got := opts.passwordWarnings(own); (len(got) == 1) != (args != "") {
+			t.Errorf("%q with a notls listener: %q", args, got)
+		}
+		opts.Config.Memcache = addrs
+		if got := opts.passwordWarnings(nil); len(mistakes) > 0 || len(got) != want || want > 0 && !strings.HasPrefix(got[0], "0.0.0.0:2 ") {
 			t.Errorf("%q: %q, %v", args, got, mistakes)
 		}
 	}

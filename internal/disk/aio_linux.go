@@ -14,7 +14,7 @@ import (
 
 // aioRequest is the kernel's struct iocb.
 type aioRequest struct {
-	_                      [2]uint64
+	tag, _                 uint64
 	operation, _           uint16
 	fd                     uint32
 	buffer, length, offset uint64
@@ -24,7 +24,7 @@ type aioRequest struct {
 
 // aioEvent is the kernel's struct io_event.
 type aioEvent struct {
-	_      [2]uint64
+	tag, _ uint64
 	result int64 // bytes, or a negated errno
 	_      int64
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -57,7 +56,7 @@ func (a *Appender) Write(b []byte, at int64) (done bool, err error) {
 		return false, nil
 	}
 	if length > len(a.buffer) {
-		grown := aligned(min(2*length, maxDirect))
+		grown := Aligned(min(2*length, maxDirect))
 		copy(grown[:head], a.buffer)
 		a.buffer = grown
 	}
@@ -84,10 +83,3 @@ func (a *Appender) Write(b []byte, at int64) (done bool, err error) {
 
 // Close releases a. It does not close the caller's file.
 func (a *Appender) Close() error { return errors.Join(a.direct.Close(), a.waiter.close()) }
-
-// aligned returns a buffer that begins at a multiple of DirectBlock.
-func aligned(size int) []byte {
-	b := make([]byte, size+DirectBlock)
-	skip := int(-uintptr(unsafe.Pointer(&b[0])) % DirectBlock)
-	return b[skip : skip+size]
-}

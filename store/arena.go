@@ -122,6 +122,7 @@ const (
 	adding   claim = iota // something new: the reserve is not for that
 	moving                // something that gives back as much
 	promised              // a prepared transaction, whose memory counted before: the limit does not matter
+	deferred              // none: the request has to wait for the SSD
 )
 
 // roomLocked reports whether the limit allows n more pages.

@@ -16,7 +16,7 @@ const (
 type Copied struct {
 	Item
 	Key    string
-	Value  []byte
+	Value  []byte // nil if it is on the SSD
 	Length int    // of the value, also with KeysOnly
 	Place  uint32 // see Cursor.Place
 	tag    uint32
@@ -88,13 +88,15 @@ func (t *Table) copyPage(c *Cursor) {
 			c.Page = slices.DeleteFunc(c.Page, func(it Copied) bool { return it.tag == last })
 			return
 		}
-		if v.position >= floor && !t.expires(&v, now) {
+		if v.position >= floor && !t.expires(&v, now) && t.resolve(&v) {
 			var value []byte
 			if !c.KeysOnly {
-				value = t.arena.append(make([]byte, 0, v.value.len()), v.value)
+				if copied += v.value.len(); !v.value.blob.onSSD {
+					value = t.arena.append(make([]byte, 0, v.value.len()), v.value)
+				}
 			}
 			c.Page = append(c.Page, Copied{v.Item, string(v.key), value, v.value.len(), uint32(c.stripe)<<tagBits | last, last})
-			copied += len(v.key) + len(value)
+			copied += len(v.key)
 		}
 	}
 	c.stripe, c.tag = c.stripe+1, 0

@@ -56,6 +56,17 @@ func (e *Effect) AppendValue(dst []byte) []byte {
 	return dst
 }
 
+// keepsStub reports whether the value is one that stays on the SSD.
+func (e *Effect) keepsStub() bool { return e.parts[0].blob.onSSD && e.parts[1].len() == 0 }
+
+// storedLen returns how many bytes of memory the value takes.
+func (e *Effect) storedLen() int {
+	if e.keepsStub() {
+		return stubSize
+	}
+	return e.ValueLen()
+}
+
 // ownCAS reports whether the CAS token has to be kept beside the position.
 func (e *Effect) ownCAS() bool { return !e.FreshCAS }
 

@@ -15,56 +15,71 @@ const youngShare = 10
 
 // chainFor returns the chain that the new item of an effect is put in. An item
 // stays in the chain that its predecessor is in.
-func (t *Table) chainFor(s *stripe, tag uint32, cur *view) int {
+func (t *Table) chainFor(s *stripe, tag uint32, cur *view, e *Effect) int {
 	switch {
 	case !t.evicting:
 		return old
+	case e.keepsStub():
+		return stubs
 	case cur != nil:
-		return int(t.arena.at(cur.loc.page())[pageChain])
+		return t.sizeClass(e) + t.arena.chainOf(cur.loc)&old
 	case s.ghosts.has(tag):
-		return old
+		return t.sizeClass(e) + old
 	}
-	return young
+	return t.sizeClass(e) + young
+}
+
+// sizeClass returns large if the value of e may go to an SSD, and otherwise 0.
+func (t *Table) sizeClass(e *Effect) int {
+	if t.ssd != nil && e.ValueLen() >= t.spill.minValue {
+		return large
+	}
+	return 0
+}
+
+// victim returns the chain of a size class that has more than its share.
+func (s *stripe) victim(class int, spare bool) int {
+	y, o := s.log.chains[class+young].pages, s.log.chains[class+old].pages
+	if (o <= 1 || y > 1 && y*youngShare > y+o) && (spare || y > 0) {
+		return class + young
+	}
+	return class + old
 }
 
 // evict empties the oldest page of the chain that has more than its share, and
 // reports whether there was one. With spare, items that were read are moved instead.
 func (s *stripe) evict(t *Table, now int64, floor uint64, spare bool) bool {
-	y, o := &s.log.chains[young], &s.log.chains[old]
-	which := old
-	if o.pages <= 1 || y.pages > 1 && y.pages*youngShare > y.pages+o.pages {
-		which = young
-	}
-	if !spare && y.pages == 0 {
-		which = old
+	which := s.victim(0, spare)
+	if t.ssd != nil {
+		which = s.victimWithSSD(t, spare)
 	}
 	c := &s.log.chains[which]
 	id := c.tail
 	if id == 0 {
 		return false
 	}
-	if id == c.head {
+	// A sealed page must become empty, but large items stay while the SSD is busy.
+	if id == c.head && (which&large == 0 || c.live == 0) {
 		s.log.seal(t.arena, which)
 	}
-	a := t.arena
-	a.addLive(id, 1) // so that the page stays while its items are looked at
-	s.log.items(a, id, func(loc location, v *view) bool {
-		s.judge(t, which, v, now, floor, spare)
-		return true
-	})
-	if a.addLive(id, -1) == 0 {
-		s.log.drop(a, which, id)
-	}
+	s.visit(t, which, id, func(slot int, tag uint32, v *view) { s.judge(t, which, slot, tag, v, now, floor, spare) })
 	return true
 }
 
-// judge decides what becomes of an item at the end of its chain.
-func (s *stripe) judge(t *Table, which int, v *view, now int64, floor uint64, spare bool) {
-	_, tag := t.place(v.key)
-	slot, ok := s.slotOf(tag, v.loc)
-	if !ok {
-		return
+// visit is indexed for a function that may move or remove the items.
+func (s *stripe) visit(t *Table, which int, id pageID, f func(slot int, tag uint32, v *view)) {
+	a := t.arena
+	a.addLive(id, 1) // so that the page stays while its items are looked at
+	s.indexed(t, id, f)
+	if a.addLive(id, -1) == 0 {
+		s.log.drop(a, which, id)
+	} else if id != s.log.chains[which].head {
+		s.log.sparse.note(a, id)
 	}
+}
+
+// judge decides what becomes of an item at the end of its chain.
+func (s *stripe) judge(t *Table, which, slot int, tag uint32, v *view, now int64, floor uint64, spare bool) {
 	if v.position < floor || t.expires(v, now) {
 		t.snapshot.Load().save(t, s, tag, v) // whether there is room or not
 		s.counters.countReclaimed(v, now)
@@ -73,16 +88,21 @@ func (s *stripe) judge(t *Table, which int, v *view, now int64, floor uint64, sp
 	}
 	p := t.arena.at(v.loc.page())[v.loc.offset():]
 	if visits := p[offMarks] & visitMask; visits != 0 && spare {
-		if which == old {
+		if which&old != 0 {
 			p[offMarks] -= visitLow
 		} else {
 			p[offMarks] &^= visitMask
 		}
-		if s.moveIfLive(t, old, v) {
+		if s.moveIfLive(t, min(which|old, stubs), v) {
 			return
 		}
 	} else if which == young {
 		s.ghosts.add(tag)
+	}
+	if which&large != 0 {
+		if status := s.spill(t, slot, v); status == OK || status == SSDBusy || status == NoMemory && spare {
+			return
+		}
 	}
 	t.evictions.Add(1)
 	s.countEviction(v, now)

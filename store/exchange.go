@@ -14,8 +14,8 @@ func decideExchange(v1, v2 *view, req *Request, res *Result) {
 	res.Item = exchanged(v1, v2)
 	res.effects[0] = Effect{Kind: Put, Key: req.Key, Item: res.Item, FreshCAS: true}
 	res.effects[1] = Effect{Kind: Put, Key: req.Key2, Item: exchanged(v2, v1), FreshCAS: true}
-	res.effects[0].parts[0] = v2.value
-	res.effects[1].parts[0] = v1.value
+	res.effects[0].parts[0] = v2.value.detached()
+	res.effects[1].parts[0] = v1.value.detached()
 	res.n = 2
 }
 

@@ -60,7 +60,12 @@ type view struct {
 }
 
 // size is how many bytes the item occupies.
-func (v *view) size() int { return v.head + v.value.len() }
+func (v *view) size() int {
+	if v.value.blob.onSSD {
+		return v.head + stubSize
+	}
+	return v.head + v.value.len()
+}
 
 // decode reads the item at loc into v.
 func (v *view) decode(a *Arena, loc location) {
@@ -92,7 +97,7 @@ func (v *view) decode(a *Arena, loc location) {
 	v.position, v.loc = position, loc
 	v.head = i + int(p[offKeyLen])
 	v.key = p[i:v.head:v.head]
-	v.value.bytes, v.value.blob = nil, blob{loc.page(), loc.offset() + v.head, int(n)}
+	v.value.bytes, v.value.blob = nil, blob{loc.page(), false, loc.offset() + v.head, int(n)}
 }
 
 // headSize returns how many bytes stand before the value of an item.

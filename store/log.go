@@ -34,29 +34,45 @@ func (c *chain) pagesFor(head, value int) int {
 
 // log is the memory of one stripe. Its stripe's lock guards it.
 type log struct {
-	chains [2]chain // young, then old: see evict.go. Without eviction all is old
-	spare  []pageID // taken from the arena, for what is about to be added
-	sparse sparse   // the pages that are worth compacting
+	chains [stubs + 1]chain // see evict.go. Without eviction all is old
+	spare  []pageID         // taken from the arena, for what is about to be added
+	sparse sparse           // the pages that are worth compacting
+	ssd    SSD              // of the Table
 }
 
 const (
 	young = iota
 	old
+	large // added to young or old for the values that may go to an SSD
+	_
+	stubs // of the values that are there
 )
 
 // live returns how many bytes of items it holds that are alive.
-func (l *log) live() int64 { return l.chains[young].live + l.chains[old].live }
+func (l *log) live() (n int64) {
+	for i := range l.chains {
+		n += l.chains[i].live
+	}
+	return n
+}
 
 // add puts the item of e at the head of e.chain. Its pages are in l.spare.
 func (l *log) add(a *Arena, e *Effect, position uint64) location {
 	which := e.chain
-	n := e.ValueLen()
+	n := e.storedLen()
 	head := headSize(&e.Item, e.ownCAS(), len(e.Key), n)
 	loc, p := l.begin(a, which, head)
 	encodeHead(p, e.Key, &e.Item, e.ownCAS(), position, n)
 	l.written(a, which, head)
-	l.write(a, which, e.parts[0])
-	l.write(a, which, e.parts[1])
+	if e.keepsStub() {
+		l.write(a, which, piece{blob: e.parts[0].blob.stub()})
+	} else {
+		l.write(a, which, e.parts[0])
+		l.write(a, which, e.parts[1])
+	}
+	if which == stubs {
+		l.countStub(a, loc, 1)
+	}
 	return loc
 }
 
@@ -66,6 +82,9 @@ func (l *log) move(a *Arena, which int, v *view) location {
 	copy(p, a.at(v.loc.page())[v.loc.offset():v.loc.offset()+v.head])
 	l.written(a, which, v.head)
 	l.write(a, which, v.value)
+	if which == stubs {
+		l.countStub(a, loc, 1)
+	}
 	return loc
 }
 
@@ -142,6 +161,9 @@ func (l *log) extend(a *Arena, which int) {
 func (l *log) kill(a *Arena, loc location, size int) {
 	id, off := loc.page(), loc.offset()
 	which := int(a.at(id)[pageChain])
+	if which == stubs {
+		l.countStub(a, loc, -1)
+	}
 	l.chains[which].live -= int64(size)
 	for size > 0 {
 		n := min(size, PageSize-off)
@@ -216,10 +238,19 @@ func (l *log) items(a *Arena, id pageID, f func(loc location, v *view) bool) {
 	}
 }
 
-// A piece of a value: bytes, or else a blob.
+// A piece is the handle of a value, or of a part of one: bytes, or else a blob. If the blob is on the
+// SSD, only its length is known until borrow has set bytes.
 type piece struct {
 	bytes []byte
 	blob  blob
+}
+
+// detached returns p for another key. The SSD stores each value under its key.
+func (p *piece) detached() piece {
+	if p.blob.onSSD {
+		return raw(p.bytes)
+	}
+	return *p
 }
 
 func (p *piece) len() int {

@@ -16,11 +16,12 @@ type cell struct {
 
 	foreign bool // see Step
 
-	found   bool // in the Table, and alive
-	was     view // there
-	present bool // now
-	now     view
-	changed bool
+	found    bool // in the Table, and alive
+	was      view // there
+	present  bool // now
+	now      view
+	changed  bool
+	borrowed bool // its value has been requested from the SSD
 
 	fresh     bool     // its CAS token is the position that the transaction will get
 	insertion int      // its ID is that which this insertion will get, or 0: it has one

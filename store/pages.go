@@ -67,9 +67,10 @@ func (a *Arena) setFirst(id pageID, off int) {
 
 // A blob is n bytes from an offset of a page on, over as many pages as it takes.
 type blob struct {
-	page pageID
-	off  int
-	n    int
+	page  pageID
+	onSSD bool // the n bytes are on the SSD, and the page has their stub; see Table.resolve
+	off   int
+	n     int
 }
 
 // part takes the next piece, which lies in one page, from b. That is b.page then.
@@ -107,6 +108,13 @@ func (a *Arena) append(dst []byte, p piece) []byte {
 		return append(dst, p.bytes...)
 	}
 	return a.appendBlob(dst, p.blob)
+}
+
+// overwrite copies from, which has the length of b, to b.
+func (a *Arena) overwrite(b blob, from []byte) {
+	for b.n > 0 {
+		from = from[copy(a.part(&b), from):]
+	}
 }
 
 // equal reports whether p holds want.

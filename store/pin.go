@@ -31,7 +31,7 @@ const maxPins = givenBack/2 - 1
 // streams reports whether the value of cur, which is longer than a page, is to be pinned for
 // Result.Stream.
 func (t *Table) streams(cur *view, req *Request, res *Result) bool {
-	if req.NoValue || res.Stream == nil {
+	if req.NoValue || res.Stream == nil || cur.value.blob.onSSD {
 		return false
 	}
 	b := cur.value.blob

@@ -137,11 +137,15 @@ const (
 	Denied                     // see Request.Permits and lock.Request.Permits; nothing changed
 	Reused                     // the ID of its Receipt belongs to another request; nothing changed
 	Elsewhere                  // of a Shard: it does not serve the request, at least for now; nothing changed
+	SSDRead                    // nothing happened: execute it again when the SSD has read Result.Needed
+	SSDBusy                    // nothing happened: execute it again when the SSD accepts writes
 )
 
 // Again reports whether the request has not happened, but will if it is executed
 // again a little later.
-func (s Status) Again() bool { return s == LogBusy || s == SnapshotBusy || s == Held }
+func (s Status) Again() bool {
+	return s == LogBusy || s == SnapshotBusy || s == Held || s == SSDRead || s == SSDBusy
+}
 
 // failedCondition reports whether the data, rather than a lack of resources, has made a request fail.
 func (s Status) failedCondition() bool {
@@ -219,6 +223,10 @@ type Result struct {
 	// Holder is who holds the key, if the Status is Held.
 	Holder *Prepared
 
+	// Needed lists the values that the request needs, if the Status is SSDRead.
+	Needed []SSDRef
+	loans  []loan
+
 	effects [2]Effect // room for what is decided, so that nothing is allocated
 	n       int
 	record  Record
@@ -230,6 +238,12 @@ type Result struct {
 func (r *Result) reset(now int64) {
 	r.Outcome, r.Now, r.Position = Outcome{}, now, 0
 	r.n, r.loc = 0, 0
+}
+
+// fail makes it the result of a request that has not happened.
+func (r *Result) fail(s Status) {
+	r.reset(r.Now)
+	r.Status = s
 }
 
 func (r *Result) allowed() bool { return r.Allowed == nil || r.Allowed() }

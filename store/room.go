@@ -30,6 +30,13 @@ func (t *Table) findRoom(n, try int, now int64) (claim, bool) {
 		t.makeRoomByEviction(n, now)
 	}
 	made := t.makeRoom(n, now)
+	if t.blocked() && t.arena.shortage(n) > 0 {
+		// While a large request waited, small ones would take what it has freed.
+		if n > roomStep && t.arena.shortage(0) == 0 && t.arena.supply(n) {
+			return promised, true
+		}
+		return deferred, true
+	}
 	if made && t.arena.shortage(0) > roomStep && t.arena.supply(n) {
 		// The limit was lowered. The request has freed more than it takes; the sweeper does the rest.
 		return promised, true
@@ -94,7 +101,7 @@ const evictHalf = levels / 2
 func (t *Table) makeRoomByEviction(n int, now int64) bool {
 	freed := 0
 	for range sparingRounds*stripeCount + n {
-		if freed += t.evictIn(&t.stripes[t.hand.Add(1)%stripeCount], now); freed >= n {
+		if freed += t.evictIn(&t.stripes[t.hand.Add(1)%stripeCount], now); freed >= n || t.blocked() {
 			return true
 		}
 	}
@@ -104,12 +111,12 @@ func (t *Table) makeRoomByEviction(n int, now int64) bool {
 		for i := range stripeCount {
 			pages := t.forceOut(&t.stripes[(first+i)%stripeCount], now)
 			t.hand.Add(1)
-			if freed, found = freed+pages, found || pages > 0; freed >= n {
+			if freed, found = freed+pages, found || pages > 0; freed >= n || t.blocked() {
 				return true
 			}
 		}
 	}
-	return freed > 0
+	return freed > 0 || t.spilling()
 }
 
 // sparingRounds is how often eviction visits each stripe before it stops sparing items.
@@ -127,7 +134,7 @@ func (t *Table) evictIn(s *stripe, now int64) (freed int) {
 	return before - s.pages()
 }
 
-// forceOut is evictIn without sparing. It returns 0 only if the stripe holds no memory.
+// forceOut is evictIn without sparing. Without an SSD, it returns 0 only if the stripe holds no memory.
 func (t *Table) forceOut(s *stripe, now int64) (freed int) {
 	s.mu.Lock()
 	defer s.unlock(t)
@@ -154,7 +161,11 @@ func (t *Table) reclaim(now int64) bool {
 
 // pages returns how many pages the stripe holds.
 func (s *stripe) pages() int {
-	return len(s.index.ids) + len(s.ghosts.ids) + len(s.log.spare) + s.log.chains[young].pages + s.log.chains[old].pages
+	n := len(s.index.ids) + len(s.ghosts.ids) + len(s.log.spare)
+	for i := range s.log.chains {
+		n += s.log.chains[i].pages
+	}
+	return n
 }
 
 // Sweep buries dead items and gives memory back that has become free, going on where the
@@ -204,7 +215,7 @@ func (t *Table) sweepChunk(i int, now int64) (seen, dead int) {
 	s.mu.Lock()
 	defer s.unlock(t)
 	floor := t.floor.Load()
-	if s.newest < floor && t.snapshot.Load() == nil {
+	if s.newest < floor && t.snapshot.Load() == nil && s.log.chains[stubs].live == 0 { // the SSD counts each stub
 		s.counters.Reclaimed += uint64(s.index.count)
 		s.clear(t.arena)
 		t.publishIndex(s)
@@ -257,7 +268,7 @@ func (s *stripe) clear(a *Arena) {
 			a.give(id)
 		}
 	}
-	s.index, s.log, s.ghosts = index{}, log{}, ghosts{}
+	s.index, s.log, s.ghosts = index{}, log{ssd: s.log.ssd}, ghosts{}
 }
 
 // shrink gives back what the index does not need any more, and spare pages.
@@ -291,7 +302,7 @@ func (t *Table) scan(bucket int, now int64, visit func(*view)) (position uint64)
 	var at Result
 	floor := t.instant(&at)
 	s.bucket(t.arena, bucket%bucketCount, func(_ int, v *view) {
-		if v.position >= floor && t.access.Load().owns(v.key) && !t.expires(v, at.Now) {
+		if v.position >= floor && t.access.Load().owns(v.key) && !t.expires(v, at.Now) && t.resolve(v) {
 			visit(v)
 		}
 	})

@@ -6,24 +6,29 @@ import "weensydb/lockcheck"
 type stripe struct {
 	number int
 
-	mu       lockcheck.Mutex // guards the rest
-	index    index
-	log      log
-	newest   uint64               // position of the newest change of any key in it
-	holders  map[string]*Prepared // of the keys that a prepared transaction holds; nil if there are none
-	schedule schedule
-	counters Counters
-	evicted  eviction
-	ghosts   ghosts              // see evict.go
-	scanned  view                // for between and replayOne, which would otherwise make garbage all the time
-	saved    [bucketCount]uint32 // the snapshot for which each bucket was saved last
-	_        [64]byte            // keeps the lock of one stripe out of the next one's cache line
+	mu         lockcheck.Mutex // guards the rest
+	index      index
+	log        log
+	newest     uint64               // position of the newest change of any key in it
+	holders    map[string]*Prepared // of the keys that a prepared transaction holds; nil if there are none
+	schedule   schedule
+	counters   Counters
+	evicted    eviction
+	ghosts     ghosts              // see evict.go
+	scanned    view                // for between and replayOne, which would otherwise make garbage all the time
+	saved      [bucketCount]uint32 // the snapshot for which each bucket was saved last
+	largeBytes int64               // its part of spillState.largeBytes
+	parts      [][]byte            // reused by spill
+	_          [64]byte            // keeps the lock of one stripe out of the next one's cache line
 }
 
 // unlock unlocks the stripe, and tells those who make room what it has to offer.
 func (s *stripe) unlock(t *Table) {
 	if some := s.log.sparse.some; t.sparse[s.number].Load() != some {
 		t.sparse[s.number].Store(some)
+	}
+	if t.ssd != nil {
+		s.reportLarge(t)
 	}
 	s.mu.Unlock()
 }
@@ -61,6 +66,17 @@ func (s *stripe) slotOf(tag uint32, loc location) (slot int, ok bool) {
 			return 0, false
 		}
 	}
+}
+
+// indexed calls f for each item that begins in a page and is in the index.
+func (s *stripe) indexed(t *Table, id pageID, f func(slot int, tag uint32, v *view)) {
+	s.log.items(t.arena, id, func(loc location, v *view) bool {
+		_, tag := t.place(v.key)
+		if slot, ok := s.slotOf(tag, loc); ok {
+			f(slot, tag, v)
+		}
+		return true
+	})
 }
 
 // prepare takes the pages that a new item needs, and those for a larger index if

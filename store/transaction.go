@@ -140,6 +140,10 @@ func (t *Table) runAll(w *work, tx *Transaction, res *Result) {
 			return
 		}
 		how, ok := t.findRoom(short, try, res.Now)
+		if how == deferred {
+			res.fail(SSDBusy)
+			return
+		}
 		if w.promised = how == promised; !ok {
 			w.lock(t)
 			position := w.newest(t)
@@ -254,6 +258,11 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 		floor := t.instant(res)
 		position := w.newest(t)
 		w.overlay.load(t, res.Now, floor)
+		if t.ssd != nil {
+			if res.Status = w.borrowAll(t, tx, res); res.Status != OK {
+				return 0
+			}
+		}
 		status := t.decideAll(w, tx, res)
 		if tx.Span != nil && tx.Span.Wrong {
 			status = Elsewhere

@@ -1,6 +1,10 @@
 package store
 
-import "weensydb/lock"
+import (
+	"math/bits"
+
+	"weensydb/lock"
+)
 
 // ready reports whether a snapshot lets all change that would. See snapshot.ready.
 func (w *work) ready(t *Table) bool {
@@ -65,7 +69,8 @@ func (w *work) admit(t *Table) (short int) {
 // A need is what a transaction adds to a stripe.
 type need struct {
 	items, bytes int
-	head, chain  int // of the last item
+	head, chain  int  // of the last item
+	chains       uint // a bit for each that gets an item
 }
 
 func (n *need) add(t *Table, w *work, c *cell) {
@@ -78,14 +83,15 @@ func (n *need) add(t *Table, w *work, c *cell) {
 	if c.inPlace = !w.exchanged && e.fits(t.arena, cur); c.inPlace {
 		return
 	}
-	e.chain = t.chainFor(s, c.tag, cur)
-	n.head, n.chain = headSize(&e.Item, e.ownCAS(), len(e.Key), e.ValueLen()), e.chain
+	e.chain = t.chainFor(s, c.tag, cur, e)
+	n.chains |= 1 << e.chain
+	n.head, n.chain = headSize(&e.Item, e.ownCAS(), len(e.Key), e.storedLen()), e.chain
 	n.items++
-	n.bytes += n.head + e.ValueLen()
+	n.bytes += n.head + e.storedLen()
 }
 
 // pages returns how many pages are enough. The end of each may stay empty, where the
-// head of the next item does not fit; and there may be two chains.
+// head of the next item does not fit; and there may be several chains.
 func (n *need) pages(s *stripe) int {
 	switch n.items {
 	case 0:
@@ -93,7 +99,7 @@ func (n *need) pages(s *stripe) int {
 	case 1:
 		return s.log.chains[n.chain].pagesFor(n.head, n.bytes-n.head)
 	}
-	return n.bytes/(pageRoom-maxHead) + 2
+	return n.bytes/(pageRoom-maxHead) + max(2, bits.OnesCount(n.chains))
 }
 
 // insert puts an entry into the index for each key that was absent, which points to

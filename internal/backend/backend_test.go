@@ -40,7 +40,7 @@ func TestOnlyOKIsASuccess(t *testing.T) {
 			status *Status
 			known  bool
 		}{
-			{StatusOf(&coordinate, store.Status(i)), i <= int(store.Elsewhere) && i != int(store.Waits) || i == int(NoLeader) || i == int(Unavailable)},
+			{StatusOf(&coordinate, store.Status(i)), i <= int(store.SSDBusy) && i != int(store.Waits) || i == int(NoLeader) || i == int(Unavailable)},
 			{StatusOf(&coordinate, store.OK), i <= int(lock.Denied)},
 		} {
 			s := c.status

@@ -58,6 +58,8 @@ var statuses = [...]Status{
 	store.Held:         {Retry, wire.ErrHeld, "", errs.ErrHeld, "KEY_HELD", "a prepared transaction holds the key"},
 	store.LogBusy:      {Retry, wire.ErrNoMemory, "", errs.ErrNoMemory, "OVERLOADED", "the log is busy"},
 	store.SnapshotBusy: {Retry, wire.ErrNoMemory, "", errs.ErrNoMemory, "OVERLOADED", "a snapshot is busy"},
+	store.SSDRead:      {Retry, wire.ErrNoMemoryGet, "", errs.ErrNoMemory, "OVERLOADED", "the SSD is busy"},
+	store.SSDBusy:      {Retry, wire.ErrNoMemory, "", errs.ErrNoMemory, "OVERLOADED", "the SSD is busy"},
 }
 
 // answers are the statuses of a request about locks or mailboxes that was executed.

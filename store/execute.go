@@ -1,0 +1,282 @@
+package store
+
+// executeOne runs a request on one key.
+func (t *Table) executeOne(req *Request, res *Result) {
+	i, tag := t.place(req.Key)
+	for try, how, ok := 0, adding, true; ; try++ {
+		short := t.tryOne(i, tag, req, res, how)
+		if short == 0 {
+			return
+		}
+		if how, ok = t.findRoom(short, try, res.Now); !ok {
+			t.refuse(i, tag, req, res)
+			return
+		}
+		if how == deferred {
+			res.fail(SSDBusy)
+			return
+		}
+	}
+}
+
+// tryOne takes the four steps. It returns 0, or how many pages could not be
+// taken; then nothing has happened.
+func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) (short int) {
+	s := &t.stripes[i]
+	s.mu.Lock()
+	defer s.unlock(t)
+	if !t.access.Load().serves(req.Key) {
+		res.fail(Elsewhere)
+		return 0
+	}
+	if p := s.holder(req.Key); p != nil {
+		res.held(p)
+		return 0
+	}
+	for {
+		floor := t.instant(res)
+		slot, cur := s.alive(t, req.Key, tag, &res.view, res.Now, floor)
+		if cur != nil && cur.value.blob.onSSD && req.readsValue() {
+			switch res.Needed = res.Needed[:0]; s.borrow(t, req.Key, tag, cur, req, res) {
+			case SSDRead:
+				res.fail(SSDRead)
+				return 0
+			case NotFound:
+				cur = nil
+			}
+		}
+		t.decide(cur, req, res)
+		res.Moved = len(req.Value)
+		if cur != nil && !req.NoValue {
+			res.Moved += cur.value.len()
+		}
+		if cur != nil {
+			res.loc, res.Size = cur.loc, cur.size()+slotSize
+		}
+		found := req.Op == Get && res.Status == OK
+		stream := found && cur != nil && cur.value.len() > PageSize && t.streams(cur, req, res)
+		if found && !stream && !t.fetch(s, cur, req, res) {
+			res.reset(res.Now)
+			res.Status, res.Position = NoRoom, max(s.newest, floor)
+			return 0
+		}
+		if res.n > 0 {
+			if res.view.stuck || !t.snapshot.Load().ready(s, tag, cur) {
+				return res.wait(s.newest, floor)
+			}
+			if short := t.admit(s, tag, cur, &res.effects[0], how); short > 0 {
+				return short
+			}
+			room, ok := t.reserve(res, res.effects[:res.n], res.inserts())
+			if !ok {
+				res.Position = max(s.newest, floor)
+				return 0
+			}
+			position, saver, ok := t.append(res, room, floor)
+			if !ok {
+				continue // a flush came in between: what was decided may be wrong
+			}
+			saver.save(t, s, tag, cur)
+			if stream { // before apply, which may move the item
+				res.Pinned.pin(t, s, cur.value.blob)
+			}
+			res.loc = t.apply(s, slot, tag, cur, &res.effects[0], position)
+			res.learn()
+		} else if stream {
+			res.Pinned.pin(t, s, cur.value.blob)
+		}
+		s.touch(t.arena, req, res)
+		res.Position = max(s.newest, floor)
+		return 0
+	}
+}
+
+// fetch copies the value that a Get found, or pins it, and reports whether there was room.
+func (t *Table) fetch(s *stripe, cur *view, req *Request, res *Result) bool {
+	if cur == nil || req.NoValue {
+		return true
+	}
+	n := cur.value.len()
+	var to []byte
+	if res.Room == nil {
+		to = make([]byte, 0, n)
+	} else if to = res.Room(n); to == nil {
+		return false
+	}
+	if res.Pin && n > PageSize && res.n == 0 && !cur.value.blob.onSSD {
+		res.Pinned.pin(t, s, cur.value.blob)
+		res.Value = to[:n]
+		return true
+	}
+	res.Value = t.arena.append(to[:0], cur.value)
+	return true
+}
+
+// admit takes the pages that applying e needs, before anything has changed. It
+// returns 0, or how many it could not get.
+func (t *Table) admit(s *stripe, tag uint32, cur *view, e *Effect, c claim) (short int) {
+	if e.Kind != Put || e.fits(t.arena, cur) {
+		return 0
+	}
+	n := e.storedLen()
+	if c == adding && cur != nil && n <= cur.value.len() && t.arena.pinned(cur.value.blob) { // it gives back as much in a moment
+		c = moving
+	}
+	head := headSize(&e.Item, e.ownCAS(), len(e.Key), n)
+	e.chain = t.chainFor(s, tag, cur, e)
+	return s.prepare(t, e.chain, head, n, cur == nil, c)
+}
+
+// fits reports whether the item of e can be written over that of cur.
+func (e *Effect) fits(a *Arena, cur *view) bool {
+	if cur == nil || cur.value.blob.onSSD || e.ValueLen() != cur.value.len() || headSize(&e.Item, e.ownCAS(), len(e.Key), cur.value.len()) != cur.head {
+		return false
+	}
+	return e.keeps(cur) || e.ValueLen() == 0 || e.parts[0].bytes != nil && !a.pinned(cur.value.blob)
+}
+
+// keeps reports whether the value of e is the very one of cur.
+func (e *Effect) keeps(cur *view) bool {
+	return e.parts[0].bytes == nil && e.parts[0].blob == cur.value.blob && e.parts[1].len() == 0
+}
+
+// inserts returns how many IDs a request on one key needs.
+func (r *Result) inserts() int {
+	if r.effects[0].insert {
+		return 1
+	}
+	return 0
+}
+
+// reserve makes a record of the effects and takes room for it in the log, before
+// anything has changed. If it reports false, res has the answer.
+func (t *Table) reserve(res *Result, effects []Effect, inserts int) (room Reservation, ok bool) {
+	res.record = Record{res.Now, effects}
+	for i := range effects {
+		effects[i].arena = t.arena
+	}
+	size := res.record.maxSize()
+	status := LogFailed
+	if res.allowed() {
+		room, status = t.log.Reserve(size, inserts)
+	}
+	if status != OK {
+		res.reset(res.Now)
+		res.Status, res.RecordSize, res.Inserts = status, size, inserts
+	}
+	return room, status == OK
+}
+
+// append numbers the effects of res, unless they were decided under a floor that
+// is no longer in force. It also learns of the snapshot for which the old state
+// has to be saved first.
+func (t *Table) append(res *Result, room Reservation, floor uint64) (position uint64, saver *snapshot, ok bool) {
+	t.appendMu.Lock()
+	defer t.appendMu.Unlock()
+	if t.floor.Load() != floor {
+		t.log.Release(room)
+		return 0, nil, false
+	}
+	for i := range res.record.Effects {
+		if e := &res.record.Effects[i]; e.insert {
+			e.Item.ID, room = t.log.NextID(room)
+		}
+	}
+	t.last, t.loggedTime = t.log.Append(room, &res.record), res.Now
+	t.notify(res.record.Effects)
+	return t.last, t.snapshot.Load(), true
+}
+
+// apply makes e true and returns where the item is then. Its pages have been
+// taken.
+func (t *Table) apply(s *stripe, slot int, tag uint32, cur *view, e *Effect, position uint64) location {
+	s.newest = max(s.newest, position) // what is restored comes in any order
+	if e.FreshCAS {
+		e.Item.CAS = position
+	}
+	if e.Kind == Remove {
+		s.bury(t.arena, slot, cur)
+		return 0
+	}
+	s.schedule.note(tag, e.Item.Expiry)
+	if e.fits(t.arena, cur) {
+		t.overwrite(cur, e, position)
+		return cur.loc
+	}
+	loc := s.log.add(t.arena, e, position)
+	if cur != nil {
+		s.index.set(slot, makeEntry(tag, loc))
+		s.log.kill(t.arena, cur.loc, cur.size())
+	} else {
+		s.index.insert(makeEntry(tag, loc))
+	}
+	return loc
+}
+
+// overwrite writes the item of e over that of cur.
+func (t *Table) overwrite(cur *view, e *Effect, position uint64) {
+	p := t.arena.at(cur.loc.page())[cur.loc.offset():]
+	visits := p[offMarks] & visitMask
+	encodeHead(p, e.Key, &e.Item, e.ownCAS(), position, cur.value.len())
+	p[offMarks] |= visits
+	if !e.keeps(cur) {
+		t.arena.overwrite(cur.value.blob, e.parts[0].bytes)
+	}
+}
+
+// learn completes res with what only the position told.
+func (r *Result) learn() {
+	if e := &r.effects[0]; e.Kind == Put {
+		r.Item.ID, r.Item.CAS = e.Item.ID, e.Item.CAS
+	}
+}
+
+// touch notes an access and counts the request.
+func (s *stripe) touch(a *Arena, req *Request, res *Result) {
+	s.counters.count(req, res.Status, res.n > 0)
+	if res.loc != 0 && (req.Op == Get && !req.NoBump || req.Op == Touch) {
+		bump(a, res.loc, res.Now)
+	}
+}
+
+// alive looks for an item that is alive; it buries a dead one, unless a snapshot
+// has no room for it: then nothing can be put in its place for the moment. The
+// item is decoded into v.
+func (s *stripe) alive(t *Table, key []byte, tag uint32, v *view, now int64, floor uint64) (slot int, cur *view) {
+	v.stuck = false
+	slot, ok := s.find(t.arena, key, tag, v)
+	if !ok {
+		return slot, nil
+	}
+	switch {
+	case v.position < floor:
+		s.counters.Flushed++
+		if v.stuck = !t.saveBefore(s, tag, v); v.stuck {
+			return slot, nil
+		}
+	case v.expired(now):
+		s.counters.Expired++
+		if !v.Fetched {
+			s.counters.ExpiredUnfetched++
+		}
+		t.noteExpiry(v.Expiry)
+	case t.resolve(v):
+		return slot, v
+	}
+	s.bury(t.arena, slot, v)
+	return slot, nil
+}
+
+func (v *view) expired(now int64) bool { return v.Expiry != Never && v.Expiry <= now }
+
+// refuse answers a request for which there is no memory. In a cache the value
+// that a set should have replaced goes, since it is known to be old.
+func (t *Table) refuse(i int, tag uint32, req *Request, res *Result) {
+	t.refused.Add(1)
+	op := Peek
+	if t.evicting && req.Op == Set {
+		op = Delete
+	}
+	t.tryOne(i, tag, &Request{Op: op, Key: req.Key}, res, adding) // neither needs room
+	res.Status, res.Holder, res.n = NoMemory, nil, 0
+}

@@ -8,6 +8,7 @@ import (
 
 	"weensydb/internal/assembly"
 	"weensydb/internal/engine"
+	"weensydb/internal/ssd"
 )
 
 // Durability selects when the write-ahead log is fsynced.
@@ -54,15 +55,25 @@ type Config struct {
 	SegmentSize int64
 
 	// Progress, if not nil, is called during Open with the bytes read and the total, first for the
-	// snapshot and then for the log. It is never called concurrently.
+	// snapshot and then for the log, or for CacheFile. It is never called concurrently.
 	Progress func(done, total int64)
 
-	// Cache keeps the data in memory only, and evicts items when memory is full. Otherwise a full
+	// Cache keeps no log, and evicts items when memory is full. Otherwise a full
 	// database rejects new values and keeps the existing ones.
 	Cache bool
 
 	// NoEviction makes a full Cache reject writes instead of evicting.
 	NoEviction bool
+
+	// SSD lets a Cache move large, rarely read values to files instead of evicting them.
+	SSD SSDConfig
+
+	// CacheFile is where Close saves a Cache, and from where Open restores it. After a crash, the
+	// cache starts empty.
+	CacheFile string
+
+	// SaveProgress is like Progress, and is called while Close writes CacheFile.
+	SaveProgress func(done, total int64)
 
 	// Memory limits the total size of items and connection buffers, in bytes. 0 means 64 MiB, as in
 	// memcached.
@@ -135,6 +146,18 @@ type Config struct {
 	// means the system's clock. It is meant for tests.
 	Elapsed func() time.Duration
 }
+
+// SSDConfig configures the SSD files of a cache. Sizes are in bytes. Its fields are:
+//
+//	Files        the files, each an [SSDFile]; without any, all values stay in memory
+//	MinValue     the length from which a value may be moved; 0 means 512
+//	Timeout      how long a request waits for the disk; 0 means 1 s
+//	WriteBuffer  how much may wait to be written; 0 means 4 MiB
+//	RegionSize   the unit of reclaiming, at most 64 MiB; 0 derives it from the files
+type SSDConfig = ssd.Config
+
+// An SSDFile has the fields Path and Size, which is in bytes and at least 1 MiB.
+type SSDFile = ssd.File
 
 // DefaultConfig returns the default configuration of "weensydb serve".
 func DefaultConfig() Config { return Config(assembly.DefaultConfig()) }

@@ -47,6 +47,8 @@ func (s *Session) submit() bool {
 	switch {
 	case !s.waiting:
 		s.executed()
+	case s.ticket.Disk != nil:
+		s.readAhead(s.ticket.Disk)
 	case s.eof:
 		s.GiveUp()
 	}

@@ -27,9 +27,9 @@ func (s *stats) loadBaseline() baseline {
 	return nil
 }
 
-func (e *env) resetStats(t *store.Stats) {
+func (e *env) resetStats(q *backend.Query) {
 	b := baseline{}
-	e.eachStat(t, func(string, any) {}, func(name string, n uint64) { b[name] = n })
+	e.eachStat(q, func(string, any) {}, func(name string, n uint64) { b[name] = n })
 	e.stats.baseline.Store(&b)
 	e.stats.Slow.Clear()
 	e.stats.Hot.Clear(time.Since(epoch))
@@ -53,7 +53,7 @@ func (s *Session) statistics() {
 		s.tableStats(backend.Stats, s.slabsStats)
 	case "reset":
 		s.query(backend.Query{Kind: backend.Stats}, func(q *backend.Query) {
-			s.env.resetStats(&q.Stats)
+			s.env.resetStats(q)
 			s.line("RESET")
 		})
 	case "sizes":
@@ -85,7 +85,7 @@ func (s *Session) tableStats(kind backend.Kind, put func(q *backend.Query, b bas
 }
 
 func (s *Session) generalStats(q *backend.Query, b baseline) {
-	s.env.eachStat(&q.Stats, s.stat, func(name string, n uint64) { s.stat(name, n-b[name]) })
+	s.env.eachStat(q, s.stat, func(name string, n uint64) { s.stat(name, n-b[name]) })
 }
 
 // stat puts a line into the output. Statistics never wait for memory.
@@ -104,8 +104,8 @@ func (s *Session) stat(name string, value any) {
 
 // eachStat reports the general statistics: to counter those that "stats reset" clears, and to
 // value the others.
-func (e *env) eachStat(t *store.Stats, value func(name string, v any), counter func(name string, n uint64)) {
-	now := time.Now()
+func (e *env) eachStat(q *backend.Query, value func(name string, v any), counter func(name string, n uint64)) {
+	now, t := time.Now(), &q.Stats
 	value("pid", os.Getpid())
 	value("uptime", int64(now.Sub(e.stats.Started).Seconds()))
 	value("time", now.Unix())
@@ -158,6 +158,9 @@ func (e *env) eachStat(t *store.Stats, value func(name string, v any), counter f
 	}
 	value("prepared_transactions", t.Prepared)
 	value("prepared_oldest_ms", age)
+	if q.SSD != nil {
+		eachSSDStat(q.SSD, value, counter)
+	}
 }
 
 func (e *env) eachRequestStat(t *store.Stats, counter func(name string, n uint64)) {
@@ -218,6 +221,10 @@ func (s *Session) settingsStats(q *backend.Query, _ baseline) {
 	s.stat("dump_enabled", yesNo(!e.DisableDump))
 	s.stat("track_sizes", "no")
 	s.tlsStats()
+	if q.SSD != nil {
+		s.stat("ext_item_size", q.SSD.MinValue)
+		s.stat("ext_wbuf_size", q.SSD.WriteBuffer)
+	}
 	s.stat("slow_threshold_us", e.stats.SlowThreshold.Microseconds())
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"weensydb/internal/auth"
 	"weensydb/internal/engine"
+	"weensydb/internal/ssd"
 	"weensydb/listen"
 	"weensydb/stable"
 	"weensydb/store"
@@ -28,6 +29,9 @@ type Config struct {
 	Progress        func(done, total int64)
 	Cache           bool
 	NoEviction      bool
+	SSD             ssd.Config
+	CacheFile       string
+	SaveProgress    func(done, total int64)
 	Memory          int64
 	MemoryForItems  bool
 	MaxItemSize     int64
@@ -146,6 +150,14 @@ func (c Config) Validate() error {
 	}
 	if c.Dir == "" && !c.Cache {
 		mistake("no data directory: set one, or enable cache mode")
+	}
+	if errs = append(errs, c.SSD.Validate()); len(c.SSD.Files) > 0 && !c.Cache {
+		mistake("an SSD file needs cache mode: it loses values when it is full or damaged, and snapshots would grow with it")
+	} else if len(c.SSD.Files) > 0 && c.NoEviction {
+		mistake("an SSD file needs eviction: it loses its oldest values when it is full")
+	}
+	if c.CacheFile != "" && !c.Cache {
+		mistake("a cache file needs cache mode: a durable database keeps its items in the data directory")
 	}
 	if c.Memory != 0 && c.Memory < engine.MinMemory {
 		mistake("memory limit of %d bytes is below the minimum of %d MiB", c.Memory, engine.MinMemory>>20)

@@ -15,6 +15,7 @@ import (
 	"weensydb/internal/backend/errs"
 	"weensydb/internal/counters"
 	"weensydb/internal/engine"
+	"weensydb/internal/ssd"
 	"weensydb/server"
 	"weensydb/stable"
 	"weensydb/wire"
@@ -39,7 +40,7 @@ type DB struct {
 // have finished, and returns when that Backend no longer uses the engine.
 type Route func(engine backend.Backend) (b backend.Backend, stop func())
 
-// Open recovers the data, or creates an empty cache, and serves the listeners that c names. route
+// Open recovers the data, or opens a cache, and serves the listeners that c names. route
 // may be nil.
 func Open(c Config, route Route) (*DB, error) {
 	if err := c.Validate(); err != nil {
@@ -70,7 +71,9 @@ func Open(c Config, route Route) (*DB, error) {
 
 func (c Config) openEngine(settings engine.Config) (*engine.Local, error) {
 	if c.Cache {
-		return engine.NewCache(settings), nil
+		return engine.OpenCache(settings, engine.CacheOptions{
+			SSD: ssd.Options{Config: c.SSD}, File: c.CacheFile, LoadProgress: c.Progress, SaveProgress: c.SaveProgress,
+		})
 	}
 	return engine.Open(settings, stable.Options{
 		Dir: c.Dir, Mode: modes[c.withDefaults().Durability], Progress: c.Progress, Retain: engine.RetainedLog(settings.Memory),
@@ -129,7 +132,7 @@ func (db *DB) Addr(d wire.Dialect) string { return db.listeners.First(d) }
 
 // Counters returns the statistics, also after Close.
 func (db *DB) Counters() *counters.DB {
-	return &counters.DB{Table: db.engine.Stats(), Log: db.engine.LogCounters(), Now: db.engine.Now(), Server: db.server.Counters()}
+	return &counters.DB{Table: db.engine.Stats(), Log: db.engine.LogCounters(), SSD: db.engine.SSDCounters(), Now: db.engine.Now(), Server: db.server.Counters()}
 }
 
 // Failed returns a channel that is closed when the log fails.

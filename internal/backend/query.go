@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 
+	"weensydb/internal/counters"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -12,7 +13,7 @@ import (
 type Kind uint8
 
 const (
-	Stats     Kind = iota // Stats
+	Stats     Kind = iota // Stats and SSD
 	ItemStats             // Stats and OldestAccess, which takes longer
 	Identity              // Database, Process and Order
 	SetMemory             // Memory, in bytes; no answer
@@ -44,7 +45,8 @@ type Query struct {
 	Barrier uint64
 
 	Stats        store.Stats
-	OldestAccess int64 // of the next items to be evicted, in Unix ms; 0 if unknown
+	SSD          *counters.SSD // or nil
+	OldestAccess int64         // of the next items to be evicted, in Unix ms; 0 if unknown
 
 	Database uint64 // the identity of the database
 	Process  uint64 // tells a single node from one on a copy of its directory; 0 in a cluster

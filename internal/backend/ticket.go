@@ -31,10 +31,19 @@ type Ticket struct {
 	// when the request is executed again. A caller that gives up the request instead sets Need to 0.
 	Need int
 
+	// Disk is set by the backend if the request has started a disk read.
+	Disk Disk
+
 	wake    func()
 	deliver func(*store.Request, *store.Result)
 	done    atomic.Bool
 	gone    atomic.Bool // see Discard
+}
+
+// A Disk can read the values of later requests while one waits.
+type Disk interface {
+	// ReadAhead is a hint that a get of key will follow. It reports false if it accepts no more.
+	ReadAhead(key []byte) bool
 }
 
 // NewTicket returns a Ticket whose completion calls wake, which must not block.
@@ -81,7 +90,7 @@ func (t *Ticket) Collect(req *store.Request, res *store.Result) {
 func (t *Ticket) Reset() {
 	if t.done.Load() { // an unconditional store would be a memory barrier for every request
 		t.done.Store(false)
-		t.Cancel, t.NotExecuted, t.Delayed, t.deliver = nil, false, false, nil
+		t.Cancel, t.NotExecuted, t.Delayed, t.deliver, t.Disk = nil, false, false, nil, nil
 	}
 }
 

@@ -13,6 +13,7 @@ type DB struct {
 	Table  store.Stats
 	Server Server
 	Log    *Log  // nil in a cache
+	SSD    *SSD  // or nil
 	Now    int64 // the database's clock, in Unix ms
 }
 

@@ -55,7 +55,7 @@ func (s *simDB) open() {
 	c := testConfig()
 	c.MaxItemSize, c.Now, c.Logger = 128<<10, s.now, slog.New(slog.NewTextHandler(&s.lines, nil))
 	if s.cache {
-		s.Local = NewCache(c)
+		s.Local = newLocal(New(c, nil), nil)
 	} else {
 		local, err := Open(c, stable.Options{FS: s.disk, SegmentSize: 1 << 20})
 		s.ok(err)

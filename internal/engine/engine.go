@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"log/slog"
 	"math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"weensydb/internal/admission"
 	"weensydb/internal/backend"
 	"weensydb/internal/keyqueue"
+	"weensydb/internal/ssd"
 	"weensydb/internal/watch"
 	"weensydb/lock"
 	"weensydb/store"
@@ -30,6 +32,8 @@ type Config struct {
 	Now     func() time.Time     // the wall clock, for expiry
 	Elapsed func() time.Duration // a monotonic clock, for leases
 	Logger  *slog.Logger
+
+	ssd *ssd.Store // set by OpenCache
 }
 
 // Engine executes requests on a Table whose changes go to a Log. It implements
@@ -49,6 +53,9 @@ type Engine struct {
 	capturing chan struct{} // holds a token during a Capture
 	captures  atomic.Int32  // running or waiting
 	buffering atomic.Bool   // a client has the one buffer of sendStream
+
+	ssd         *ssd.Store     // or nil
+	pageReaders sync.WaitGroup // see readPage
 
 	itemMemory atomic.Int64 // see Config.ItemMemory
 
@@ -98,6 +105,9 @@ func New(c Config, log Log) *Engine {
 		options.Log, e.log = counter, cacheLog{counter}
 	} else {
 		options.Mailboxes = &lock.Options{MaxMessages: maxMessages, MaxBytes: max(items/mailboxShare, c.MaxItemSize)}
+	}
+	if e.ssd = c.ssd; e.ssd != nil {
+		options.SSD, options.SSDMinValue = e.ssd, int(e.ssd.Stats().MinValue)
 	}
 	e.syncsSeldom = e.log.Lazy()
 	e.table = store.New(options)
@@ -191,6 +201,12 @@ func (e *Engine) Execute(req *store.Request, res *store.Result, t *backend.Ticke
 	switch res.Status {
 	case store.Held:
 		t.Cancel = e.whenReleased(req, res, t.Complete)
+	case store.SSDRead:
+		if e.ssd.Fetch(res.Needed, t.Complete) {
+			t.Disk = e
+		}
+	case store.SSDBusy:
+		e.ssd.WhenWritable(t.Complete)
 	case store.SnapshotBusy:
 		e.whenSnapshotRoom(t.Complete)
 	default:

@@ -3,7 +3,6 @@ package engine
 import (
 	"runtime"
 	"sync"
-	"sync/atomic"
 
 	"weensydb/stable"
 	"weensydb/store"
@@ -90,17 +89,7 @@ func (e *Engine) Recover(read func() error) error {
 // Load reads the items of a snapshot into the empty Table. image is from the snapshot's
 // metadata. progress may be nil.
 func (e *Engine) Load(image store.Image, s *stable.Snapshot, progress func(done, total int64)) error {
-	var done atomic.Int64
-	turn := make(chan struct{}, 1) // to report: the others go on
-	report := func(n int) {
-		done.Add(int64(n))
-		select {
-		case turn <- struct{}{}:
-			progress(done.Load(), s.Raw)
-			<-turn
-		default:
-		}
-	}
+	report := newProgress(progress, s.Raw)
 	workers := int(min(int64(runtime.GOMAXPROCS(0)), 1+s.Raw/loadShare))
 	return e.table.Load(image, workers, func(restorers ...func(block []byte) error) error {
 		for i, restore := range restorers {

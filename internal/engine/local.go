@@ -13,13 +13,9 @@ type Local struct {
 	// Calls is for the embedded API. Its Backend is the Engine, unless the owner replaces it.
 	Calls backend.Host
 
-	wal     *wal // nil in a cache
+	wal     *wal        // nil in a cache
+	saved   *savedCache // or nil
 	started bool
-}
-
-// NewCache returns a Local without a log.
-func NewCache(c Config) *Local {
-	return newLocal(New(c, nil), nil)
 }
 
 func newLocal(e *Engine, log *wal) *Local {
@@ -60,7 +56,7 @@ func (l *Local) Close() error {
 		l.Stop()
 	}
 	if l.wal == nil {
-		return nil
+		return l.closeCache()
 	}
 	if l.started {
 		l.wal.snapshots.stop()

@@ -11,8 +11,8 @@ import (
 	"weensydb/store"
 )
 
-// Query answers q at once.
-func (e *Engine) Query(q *backend.Query, _ *backend.Ticket) bool {
+// Query answers q at once, unless it needs values from the SSD.
+func (e *Engine) Query(q *backend.Query, t *backend.Ticket) bool {
 	if e.cache && (q.Kind == backend.Locks || q.Kind == backend.Mailboxes || q.Kind == backend.Prepared) {
 		q.Err = errs.ErrNoLog
 		return true
@@ -43,6 +43,13 @@ func (e *Engine) Query(q *backend.Query, _ *backend.Ticket) bool {
 	case backend.Page:
 		q.More = e.table.Next(&q.Cursor, e.Now())
 		position = q.Cursor.Position
+		if e.ssd != nil && !q.Cursor.KeysOnly && slices.ContainsFunc(q.Cursor.Page, lacksValue) {
+			e.pageReaders.Go(func() {
+				e.readPage(&q.Cursor)
+				t.Complete()
+			})
+			return false
+		}
 	default:
 		e.queryNode(q)
 		return true
@@ -55,7 +62,7 @@ func (e *Engine) Query(q *backend.Query, _ *backend.Ticket) bool {
 func (e *Engine) queryNode(q *backend.Query) {
 	switch q.Kind {
 	case backend.Stats:
-		q.Stats = e.Stats()
+		q.Stats, q.SSD = e.Stats(), e.SSDCounters()
 	case backend.ItemStats:
 		q.Stats, q.OldestAccess = e.Stats(), e.table.OldestAccess(e.Now())
 	case backend.Identity:

@@ -64,6 +64,9 @@ func (read collector) Collect(ch chan<- prometheus.Metric) {
 	out.requests(s.DB)
 	out.memory(s.DB)
 	out.connections(&s.DB.Server)
+	if s.DB.SSD != nil {
+		out.ssd(s.DB.SSD)
+	}
 	if s.DB.Log != nil {
 		out.log(s.DB.Log)
 		out.coordination(s.DB)

@@ -25,6 +25,11 @@ var extended = []extendedGroup{
 	{"ssl_verify_mode", "0: no client certificates; 1: verify one if presented; 2 or 3: require one.", counts(0, 3, func(s *settings) *int { return &s.verifyMode })},
 	{"ssl_keyformat", "Only 1 (PEM).", only("1", "convert the key to PEM")},
 	{"ssl_min_version", "Oldest accepted version: 0 to 3 for TLS 1.0 to 1.3. Default: 2.", counts(0, 3, func(s *settings) *int { return &s.minTLS })},
+	{"ext_path", "FILE:SIZE for large, rarely read values. Repeatable.", honored((*settings).addSSDFile)},
+	{"ext_item_size", "Shorter values stay in memory. Default: 512.", sizes(1, func(s *settings) *int64 { return &s.config.SSD.MinValue })},
+	{"ext_wbuf_size", "MiB that may wait to be written. Default: 4.", sizes(1<<20, func(s *settings) *int64 { return &s.config.SSD.WriteBuffer })},
+	{"ext_page_size", "MiB that are reclaimed at a time; at most 64 and a 16th of a file.", sizes(1<<20, func(s *settings) *int64 { return &s.config.SSD.RegionSize })},
+	{"ext_timeout", "How long a request waits for the disk; not in memcached. Default: 1s.", honored((*settings).setSSDTimeout)},
 	{"maxconns_fast no_drop_privileges", "Always in effect.", always},
 
 	{"slab_reassign no_slab_reassign slab_automove no_slab_automove slab_automove_ratio slab_automove_window " +
@@ -38,10 +43,10 @@ var extended = []extendedGroup{
 	{"no_maxconns_fast", "", ignored("a connection over the limit is always rejected at once")},
 	{"ssl_session_cache", "", ignored("TLS sessions are resumed with tickets")},
 	{"ssl_kernel_tls", "", ignored("TLS is not offloaded to the kernel")},
-	{"ext_page_size ext_wbuf_size ext_threads ext_io_depth ext_item_size ext_item_age ext_low_ttl ext_recache_rate " +
-		"ext_compact_under ext_drop_under ext_max_sleep ext_max_frag ext_drop_unread", "", ignored("there is no external storage")},
+	{"ext_threads ext_io_depth", "", ignored("disk I/O is asynchronous")},
+	{"ext_item_age ext_low_ttl ext_max_sleep ext_recache_rate", "", ignored("values move to the file when memory is full, and back when they are read often")},
+	{"ext_compact_under ext_drop_under ext_max_frag ext_drop_unread", "", ignored("compaction needs no tuning")},
 
-	{"ext_path", "", refused("all items must fit in memory")},
 	{"proxy_config proxy_arg proxy_uring proxy_memprofile", "", refused("there is no proxy")},
 	{"ssl_ciphers", "", refused("the cipher suites are not configurable")},
 	{"drop_privileges", "", refused("use a system call filter instead, such as systemd's SystemCallFilter")},

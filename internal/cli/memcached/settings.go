@@ -87,6 +87,7 @@ func (s *settings) wrong(label string, err error) {
 // options checks the settings against each other, loads the security files, and returns the
 // server to run. It is valid only if there are no mistakes.
 func (s *settings) options(getenv func(string) string) *serve.Options {
+	s.checkSSD()
 	o := &serve.Options{Config: s.config, Threads: s.threads, HTTP: s.http, JSON: s.json, Level: slog.LevelWarn}
 	o.Config.Cache = o.Config.Dir == ""
 	o.Config.IdleTimeout = time.Duration(s.idleSeconds) * time.Second

@@ -2,6 +2,7 @@
 package progress
 
 import (
+	"cmp"
 	"io"
 	"log/slog"
 	"time"
@@ -16,6 +17,7 @@ import (
 // for a short operation.
 type Progress struct {
 	Doing string // "recovering"; it may change on the way
+	Verb  string // labels the amount in the log; "read" if empty
 	Items bool   // they are counted, not bytes
 	out   io.Writer
 	Bars  bool // there is a terminal to draw on
@@ -53,7 +55,7 @@ func (p *Progress) Show(done, total int64) {
 		p.bar.Describe(p.Doing)
 	case now.Sub(p.told) >= progressPause:
 		p.told = now
-		p.log.Info(p.Doing, "read", units.BytesSize(float64(done)), "of", units.BytesSize(float64(total)))
+		p.log.Info(p.Doing, cmp.Or(p.Verb, "read"), units.BytesSize(float64(done)), "of", units.BytesSize(float64(total)))
 	}
 }
 

@@ -40,6 +40,13 @@ func (p *process) announce(db *instance, http string) {
 		{"security", p.protection() + exceptions(db.own)},
 		{"stop", fmt.Sprintf("Ctrl-C, or SIGTERM to process %d; drain timeout %v", os.Getpid(), p.Config.DrainTimeout)},
 	}
+	var files []string
+	for _, f := range p.Config.SSD.Files {
+		files = append(files, f.Path+" ("+units.BytesSize(float64(f.Size))+")")
+	}
+	if files != nil {
+		lines = slices.Insert(lines, 5, [2]string{"ssd", strings.Join(files, ", ")})
+	}
 	if db.membership != "" {
 		lines = slices.Insert(lines, 3, [2]string{"cluster", db.membership})
 	}
@@ -68,6 +75,12 @@ func (o *Options) promise() string {
 		if o.Config.NoEviction {
 			full = "rejects writes"
 		}
+		switch {
+		case o.Config.CacheFile != "":
+			return "cache: " + full + " when full; a crash loses all data, and a clean stop saves it to " + o.Config.CacheFile
+		case len(o.Config.SSD.Files) > 0:
+			return "cache: " + full + " when full; a restart or crash loses all data"
+		}
 		return "cache: " + full + " when full; in memory only, so a restart or crash loses all data"
 	}
 	return map[weensydb.Durability]string{
@@ -78,6 +91,9 @@ func (o *Options) promise() string {
 }
 
 func (o *Options) directory() string {
+	if o.Config.CacheFile != "" || len(o.Config.SSD.Files) > 0 {
+		return "none"
+	}
 	if o.Config.Cache {
 		return "none: nothing is written to disk"
 	}

@@ -35,6 +35,8 @@ func (s settings) options() (*Options, []error) {
 		Dir:             r.text("dir"),
 		Durability:      r.durability(),
 		Cache:           r.onOff("cache"),
+		CacheFile:       r.text("cache-file"),
+		SSD:             r.ssd(),
 		Memory:          r.size("memory", DefaultMemory()),
 		MaxItemSize:     r.size("max-item-size", 0),
 		MaxConnsPerAddr: int(r.optionalCount("max-conns-per-addr")),

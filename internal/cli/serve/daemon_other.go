@@ -6,3 +6,5 @@ import "os"
 
 // handleDaemonSignals does nothing: only Unix has these signals.
 func handleDaemonSignals(chan<- os.Signal) {}
+
+func notifySave(chan<- os.Signal) {}

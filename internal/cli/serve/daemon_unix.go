@@ -15,3 +15,6 @@ func handleDaemonSignals(reload chan<- os.Signal) {
 	signal.Notify(reload, syscall.SIGHUP)
 	signal.Ignore(syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGPIPE, syscall.SIGTTIN, syscall.SIGTTOU)
 }
+
+// notifySave makes SIGUSR1 stop the server, as memcached's -e expects.
+func notifySave(stop chan<- os.Signal) { signal.Notify(stop, syscall.SIGUSR1) }

@@ -30,13 +30,13 @@ func extendTimeout(d time.Duration) string {
 	return fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", d.Microseconds())
 }
 
-// recovering reports progress at most once a second. The start times out only if it stalls.
-func (n *notifier) recovering(done, total int64) {
+// progress reports at most once a second. A start or stop times out only if it stalls.
+func (n *notifier) progress(doing string, done, total int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if time.Since(n.told) >= time.Second {
 		n.told = time.Now()
-		notify(fmt.Sprintf("STATUS=recovering: read %s of %s", units.BytesSize(float64(done)), units.BytesSize(float64(total))), extendTimeout(progressTimeout))
+		notify(fmt.Sprintf("STATUS=%s %s of %s", doing, units.BytesSize(float64(done)), units.BytesSize(float64(total))), extendTimeout(progressTimeout))
 	}
 }
 

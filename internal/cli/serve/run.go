@@ -105,6 +105,9 @@ func (o *Options) Run(s *session.Session) error {
 	}
 	reloads := make(chan os.Signal, 1)
 	handleDaemonSignals(reloads)
+	if o.Config.CacheFile != "" {
+		notifySave(p.signals)
+	}
 
 	// The final error goes through the queue too, or a stalled reader would block the exit.
 	p.log = o.newLog(s.Stderr)
@@ -165,7 +168,18 @@ func (p *process) openUnlessStopped(recovery *progress.Progress) (*instance, err
 	config := p.Config
 	config.Progress = func(done, total int64) {
 		recovery.Show(done, total)
-		p.systemd.recovering(done, total)
+		p.systemd.progress("recovering: read", done, total)
+	}
+	var saving *progress.Progress
+	config.SaveProgress = func(done, total int64) {
+		if saving == nil {
+			saving = progress.New("saving the cache", p.log.out, p.log.Logger)
+			saving.Bars, saving.Verb = recovery.Bars, "saved"
+		}
+		if saving.Show(done, total); done == total {
+			saving.End()
+		}
+		p.systemd.progress("saving the cache:", done, total)
 	}
 	open := p.openSingle
 	if p.member != nil {

@@ -40,7 +40,7 @@ func TestReloadDuringRecovery(t *testing.T) {
 	p.log = p.newLog(t.Output())
 	defer p.log.out.Close()
 	p.reload()
-	p.systemd.recovering(1, 2)
+	p.systemd.progress("recovering: read", 1, 2)
 	message := make([]byte, 1024)
 	if n, _, err := systemd.ReadFrom(message); err != nil || !strings.HasPrefix(string(message[:n]), "STATUS=recovering") {
 		t.Errorf("the first message is %q, %v", message[:n], err)

@@ -23,7 +23,11 @@ type Command struct {
 
 	Dir         string   `group:"Storage:" placeholder:"DIR" default:"${dir}" help:"Data directory, created if missing. Only one server can use it at a time."`
 	Durability  string   `group:"Storage:" placeholder:"MODE" default:"always" help:"When the write-ahead log is fsynced: always (before each reply), interval (a crash can lose the last second) or none (a crash can lose everything since startup)."`
-	Cache       onOff    `group:"Storage:" help:"Run as a cache: keep nothing on disk, and evict items when memory is full. Without it, a full server rejects writes that need memory."`
+	Cache       onOff    `group:"Storage:" help:"Run as a cache: keep no write-ahead log, and evict items when memory is full. Without it, a full server rejects writes that need memory."`
+	CacheFile   string   `group:"Storage:" placeholder:"FILE" help:"With --cache: save the items to this file at a clean stop, and restore them at the next start."`
+	SSD         []string `name:"ssd" group:"Storage:" placeholder:"FILE:SIZE" sep:"none" help:"With --cache: move large, rarely read values to this file instead of evicting them. Repeatable."`
+	SSDMinValue string   `name:"ssd-min-value" group:"Storage:" placeholder:"SIZE" default:"512" help:"Shorter values stay in memory."`
+	SSDTimeout  string   `name:"ssd-timeout" group:"Storage:" placeholder:"D" default:"1s" help:"How long a request waits for the SSD before a read misses or a write evicts."`
 	Memory      string   `group:"Storage:" placeholder:"SIZE" help:"Memory limit for items and connection buffers, such as 512MiB or 4G. Default: half of RAM or of the cgroup limit."`
 	MaxItemSize string   `group:"Storage:" placeholder:"SIZE" default:"1MiB" help:"Maximum combined size of a key and its value."`
 	Threads     string   `group:"Limits:" placeholder:"N" help:"Maximum number of threads that run at once. Default: the number of CPUs."`

@@ -1,0 +1,177 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+
+	"weensydb/internal/cachefile"
+	"weensydb/internal/ssd"
+	"weensydb/store"
+)
+
+// CacheOptions name the files of a cache. All are optional.
+type CacheOptions struct {
+	SSD  ssd.Options // OpenCache sets Logger and ReadBuffer
+	File string      // for warm restarts
+
+	LoadProgress, SaveProgress func(done, total int64)
+}
+
+// OpenCache returns a Local without a log, with the items that the last run has saved.
+func OpenCache(c Config, o CacheOptions) (l *Local, err error) {
+	var saved *savedCache
+	if o.File != "" {
+		saved = &savedCache{CacheOptions: o, workers: min(runtime.GOMAXPROCS(0), 8)}
+		if saved.file, err = cachefile.Open(o.File); err != nil {
+			return nil, err
+		}
+		defer func() {
+			if err != nil {
+				saved.file.Close()
+			}
+		}()
+	}
+	if len(o.SSD.Files) > 0 {
+		o.SSD.Logger, o.SSD.ReadBuffer = c.Logger, min(max(c.Memory/8, 8<<20), 256<<20)
+		if c.ssd, err = ssd.Open(o.SSD); err != nil {
+			return nil, err
+		}
+	}
+	l = newLocal(New(c, nil), nil)
+	if c.ssd != nil {
+		c.ssd.Start(l.table)
+	}
+	if saved != nil {
+		saved.Engine = l.Engine
+		saved.restore()
+		if err := saved.file.Invalidate(); err != nil {
+			return nil, errors.Join(fmt.Errorf("cannot mark the cache file as in use: %w", err), l.Close())
+		}
+	}
+	l.saved = saved
+	return l, nil
+}
+
+// closeCache is the last step of Close.
+func (l *Local) closeCache() (err error) {
+	if l.ssd != nil {
+		l.pageReaders.Wait()
+		err = l.ssd.Close()
+	}
+	if l.saved == nil {
+		return err
+	}
+	if failure := l.saved.save(); failure != nil {
+		err = errors.Join(err, fmt.Errorf("cannot save the cache, so the next start is cold: %w", failure), l.saved.file.Abort())
+	}
+	return errors.Join(err, l.saved.file.Close())
+}
+
+// A savedCache connects an Engine to its cache file.
+type savedCache struct {
+	*Engine
+	CacheOptions
+	file    *cachefile.File
+	workers int
+}
+
+// restore loads what it can, and logs the outcome.
+func (c *savedCache) restore() {
+	err := c.file.Unusable
+	if err == nil {
+		err = c.load()
+	}
+	switch logger, items := c.logger.With("file", c.File), c.table.Stats().Items; {
+	case err == nil:
+		logger.Info("restored the cache", "items", items)
+	case err == cachefile.ErrNew:
+		logger.Info("the cache starts empty: " + err.Error())
+	case items == 0:
+		logger.Warn("the cache starts empty: " + err.Error())
+	default:
+		logger.Warn("restored only a part of the cache: "+err.Error(), "items", items)
+	}
+}
+
+func (c *savedCache) load() (partial error) {
+	cache := store.Cache{Table: c.table}
+	if err := c.file.Read(cachefile.TableState, 1, func(state []byte) error { return cache.Resume(state, c.Now()) }); err != nil {
+		return err
+	}
+	var withStubs, superseded bool
+	if err := c.file.Read(cachefile.SSDState, 1, func(state []byte) error {
+		if c.ssd != nil {
+			withStubs, superseded = c.ssd.Restore(state)
+		}
+		if !withStubs {
+			partial = errors.New("the SSD files are missing or have another size")
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	if superseded {
+		return errors.New("another run has used the SSD file since the save")
+	}
+	advance := newProgress(c.LoadProgress, c.file.Size())
+	load := func(block []byte) error {
+		defer advance(len(block))
+		return cache.Load(block, func() {
+			writable := make(chan struct{})
+			c.ssd.WhenWritable(func() { close(writable) })
+			<-writable
+		})
+	}
+	// The stubs come first: until then, the SSD takes its regions for empty.
+	if withStubs {
+		partial = c.file.Read(cachefile.Stubs, c.workers, load)
+	}
+	if err := c.file.Read(cachefile.Items, c.workers, load); err != nil {
+		return err
+	}
+	return partial
+}
+
+func (c *savedCache) save() error {
+	if err := c.file.Begin(); err != nil {
+		return err
+	}
+	cache, stats := store.Cache{Table: c.table}, c.table.Stats()
+	c.logger.Info("saving the cache", "file", c.File, "items", stats.Items)
+	states := [...][]byte{cachefile.TableState: cache.State(c.Now()), cachefile.SSDState: nil}
+	if c.ssd != nil {
+		states[cachefile.SSDState] = c.ssd.State()
+	}
+	for section, state := range states {
+		if err := c.file.Write(cachefile.Section(section), 1, func(int) error { return c.file.Append(state) }); err != nil {
+			return err
+		}
+	}
+	advance := newProgress(c.SaveProgress, stats.Live)
+	write := func(block []byte, memory int) error {
+		defer advance(memory)
+		return c.file.Append(block)
+	}
+	for _, section := range [...]cachefile.Section{cachefile.Stubs, cachefile.Items} {
+		part := func(worker int) error { return cache.Save(section == cachefile.Stubs, worker, c.workers, write) }
+		if err := c.file.Write(section, c.workers, part); err != nil {
+			return err
+		}
+	}
+	return c.file.Commit()
+}
+
+// newProgress returns a function, safe for concurrent use, that adds to the work that is done. show may be nil.
+func newProgress(show func(done, total int64), total int64) func(n int) {
+	var mu sync.Mutex
+	var done int64
+	return func(n int) {
+		mu.Lock()
+		defer mu.Unlock()
+		if done += int64(n); show != nil {
+			show(done, total)
+		}
+	}
+}

@@ -1,0 +1,249 @@
+package engine
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/disk"
+	"weensydb/internal/ssd"
+	"weensydb/internal/testutil"
+	"weensydb/store"
+)
+
+// A testCache is a cache with a cache file, a clock that the test moves, and optionally an SSD.
+type testCache struct {
+	*Local
+	t       *testing.T
+	config  Config
+	options CacheOptions
+	logPath string
+	time    atomic.Int64 // Unix ms
+	fault   atomic.Pointer[diskFault]
+}
+
+type diskFault func(op *disk.Op, start func(...*disk.Op))
+
+// newTestCache returns one that is not open yet, with an SSD file of each size.
+func newTestCache(t *testing.T, sizes ...int64) *testCache {
+	dir := t.TempDir()
+	c := &testCache{t: t, logPath: filepath.Join(dir, "log")}
+	log, err := os.Create(c.logPath)
+	c.must(err)
+	c.time.Store(1_800_000_000_000)
+	c.config = Config{
+		Memory: MinMemory, MaxItemSize: 1 << 20, KeyTimeout: time.Minute, Logger: CheckedLogger(slog.New(slog.NewTextHandler(log, nil))),
+		Now: func() time.Time { return time.UnixMilli(c.time.Load()) }, Elapsed: func() time.Duration { return 0 },
+	}
+	c.options.File, c.options.SSD.Timeout = filepath.Join(dir, "cache"), time.Hour
+	for i, size := range sizes {
+		c.options.SSD.Files = append(c.options.SSD.Files, ssd.File{Path: filepath.Join(dir, fmt.Sprint("values", i)), Size: size})
+	}
+	c.options.SSD.Intercept = func(op *disk.Op, start func(...*disk.Op)) {
+		if f := c.fault.Load(); f != nil && *f != nil {
+			(*f)(op, start)
+		} else {
+			start(op)
+		}
+	}
+	t.Cleanup(func() {
+		c.stop()
+		log.Close()
+	})
+	return c
+}
+
+func (c *testCache) must(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *testCache) inject(f diskFault) { c.fault.Store(&f) }
+
+// start opens c, after a clean stop if it is open.
+func (c *testCache) start() *testCache {
+	c.t.Helper()
+	c.stop()
+	l, err := OpenCache(c.config, c.options)
+	c.must(err)
+	c.Local = l
+	c.Start()
+	return c
+}
+
+func (c *testCache) stop() {
+	c.t.Helper()
+	if l := c.Local; l != nil {
+		c.Local = nil
+		c.must(l.Close())
+	}
+}
+
+// crash leaves the cache file as it is now.
+func (c *testCache) crash() {
+	c.saved.file.Close()
+	c.saved = nil
+	c.stop()
+}
+
+func (c *testCache) do(req store.Request) store.Outcome {
+	call := backend.Call{Request: req}
+	call.Run(c.Engine, untilDone{})
+	return call.Result.Outcome
+}
+
+func (c *testCache) awaitLog(text string) {
+	c.t.Helper()
+	testutil.Eventually(c.t, "the log says "+text, func() bool {
+		log, _ := os.ReadFile(c.logPath)
+		return strings.Contains(string(log), text)
+	})
+}
+
+// noise is the source of values.
+var noise = func() []byte {
+	b := make([]byte, 2<<20)
+	rand.NewChaCha8([32]byte{}).Read(b)
+	return b
+}()
+
+func keyOf(i int) []byte { return fmt.Append(nil, "key", i) }
+
+// fill sets the keys from first up to end.
+func (c *testCache) fill(first, end, size int) {
+	c.t.Helper()
+	for i := first; i < end; i++ {
+		if got := c.do(store.Request{Op: store.Set, Key: keyOf(i), Value: noise[i:][:size]}).Status; got != store.OK {
+			c.t.Fatalf("set %d: status %d", i, got)
+		}
+	}
+}
+
+// hits returns how many of the keys of fill exist, and checks their values.
+func (c *testCache) hits(first, end, size int) (n int) {
+	c.t.Helper()
+	for i := first; i < end; i++ {
+		if got := c.do(store.Request{Op: store.Get, Key: keyOf(i), NoBump: true}); bytes.Equal(got.Value, noise[i:][:size]) {
+			n++
+		} else if got.Status != store.NotFound {
+			c.t.Fatalf("get %d: status %d with a wrong value", i, got.Status)
+		}
+	}
+	return n
+}
+
+func (c *testCache) wantHits(first, end, size, want int) {
+	c.t.Helper()
+	if got := c.hits(first, end, size); got != want {
+		c.t.Fatalf("%d hits among the keys from %d to %d, want %d; %+v", got, first, end, want, c.SSDCounters())
+	}
+}
+
+func TestWarmRestartWithOtherLimits(t *testing.T) {
+	c := newTestCache(t)
+	c.config.Memory = 64 << 20
+	var saved, loaded [2]int64
+	c.options.SaveProgress = func(done, total int64) { saved = [2]int64{done, total} }
+	c.options.LoadProgress = func(done, total int64) { loaded = [2]int64{done, total} }
+	c.start().fill(0, 30_000, 1000)
+	c.fill(30_000, 30_001, 5000)
+	c.start().wantHits(0, 30_000, 1000, 30_000)
+	if saved[0] != saved[1] || saved[0] < 30e6 || loaded[0] < 30e6 || loaded[0] > loaded[1] {
+		t.Errorf("progress ended at %v and %v", saved, loaded)
+	}
+
+	c.config.MaxItemSize = 2000
+	c.start().wantHits(30_000, 30_001, 5000, 0)
+	for _, refusing := range []bool{false, true} {
+		c.config.Memory, c.config.NoEviction = map[bool]int64{false: 24 << 20, true: 16 << 20}[refusing], refusing
+		if n := c.start().hits(0, 30_000, 1000); n < 9000 || c.arena.Used() > c.arena.Limit() {
+			t.Errorf("%d items in %d bytes, with a limit of %d", n, c.arena.Used(), c.arena.Limit())
+		}
+	}
+
+	c.do(store.Request{Op: store.Flush, Expiry: c.Now() + 1000})
+	c.stop()
+	c.time.Add(1000)
+	c.start().wantHits(0, 30_000, 1000, 0)
+}
+
+func TestDamagedCacheFile(t *testing.T) {
+	c := newTestCache(t).start()
+	c.fill(0, 2000, 1000)
+	c.must(os.Remove(c.options.File)) // the save creates it again
+	c.stop()
+	intact, err := os.ReadFile(c.options.File)
+	c.must(err)
+	for _, at := range []int{16, 20, 30, 58, 63, 66, 75, len(intact) / 2, len(intact) - 1} {
+		flipped := bytes.Clone(intact)
+		flipped[at] ^= 0x40
+		for _, content := range [][]byte{flipped, intact[:at]} {
+			c.must(os.WriteFile(c.options.File, content, 0o600))
+			if n := c.start().hits(0, 2000, 1000); n == 2000 || (n > 0) != (at > 100) {
+				t.Errorf("%d items after damage at byte %d", n, at)
+			}
+			c.stop()
+		}
+	}
+	c.awaitLog("the cache starts empty: the file is corrupt or truncated")
+	c.awaitLog("the cache starts empty: the file is from a later release")
+	c.awaitLog("restored only a part of the cache")
+}
+
+func TestWarmRestartWithOtherSSD(t *testing.T) {
+	for name, change := range map[string]func(c *testCache){
+		"removed": func(c *testCache) { c.must(os.Remove(c.options.SSD.Files[0].Path)) },
+		"resized": func(c *testCache) { c.options.SSD.Files[0].Size *= 2 },
+		"unused":  func(c *testCache) { c.options.SSD.Files = nil },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newTestCache(t, 16<<20).start()
+			c.fill(0, 600, 20_000)
+			inMemory := 600 - c.SSDCounters().Values
+			c.stop()
+			change(c)
+			if c.start(); c.Stats().Items != inMemory || inMemory == 600 {
+				t.Errorf("%d items, and %d were in memory", c.Stats().Items, inMemory)
+			}
+			c.wantHits(0, 600, 20_000, int(inMemory))
+			c.awaitLog("the SSD files are missing or have another size")
+		})
+	}
+	t.Run("used by another run", func(t *testing.T) {
+		c := newTestCache(t, 16<<20).start()
+		c.fill(0, 10, 10)
+		file := c.options.File
+		c.options.File = ""
+		c.start()
+		c.options.File = file
+		c.start().wantHits(0, 10, 10, 0)
+		c.awaitLog("another run has used the SSD file")
+	})
+}
+
+func TestCacheFilesAreExclusive(t *testing.T) {
+	c := newTestCache(t, 1<<20).start()
+	for _, o := range []CacheOptions{{File: c.options.File}, {SSD: c.options.SSD}} {
+		if _, err := OpenCache(c.config, o); err == nil || !strings.Contains(err.Error(), "in use") {
+			t.Errorf("a second server: %v", err)
+		}
+	}
+	c.stop()
+	for _, path := range []string{c.logPath, c.options.SSD.Files[0].Path, t.TempDir()} {
+		before, _ := os.ReadFile(path)
+		_, err := OpenCache(c.config, CacheOptions{File: path})
+		if after, _ := os.ReadFile(path); err == nil || !bytes.Equal(before, after) {
+			t.Errorf("%s as the cache file: %v", path, err)
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package engine
+
+import (
+	"slices"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/counters"
+	"weensydb/store"
+)
+
+// SSDCounters returns the counters of the SSD files, or nil if there are none.
+func (e *Engine) SSDCounters() *counters.SSD {
+	if e.ssd == nil {
+		return nil
+	}
+	return e.ssd.Stats()
+}
+
+// ReadAhead implements backend.Disk.
+func (e *Engine) ReadAhead(key []byte) bool {
+	ref, onSSD := e.table.Locate(key)
+	return !onSSD || e.ssd.ReadAhead(ref)
+}
+
+func lacksValue(it store.Copied) bool { return len(it.Value) < it.Length }
+
+// readPage reads the values of a page that are on the SSD, and omits the items that are lost.
+func (e *Engine) readPage(c *store.Cursor) {
+	for _, it := range c.Page {
+		e.ReadAhead([]byte(it.Key))
+	}
+	var call backend.Call
+	for i := range c.Page {
+		if it := &c.Page[i]; lacksValue(*it) {
+			call.Request = store.Request{Op: store.Get, Key: []byte(it.Key), NoBump: true, Uncounted: true}
+			if call.Run(e, untilDone{}); call.Result.Status == store.OK {
+				it.Item, it.Value, it.Length = call.Result.Item, call.Result.Value, call.Result.ValueLen
+			}
+		}
+	}
+	c.Page = slices.DeleteFunc(c.Page, lacksValue)
+}
+
+// untilDone is a backend.Waiter that relies on the timeout of the SSD.
+type untilDone struct{}
+
+func (untilDone) Err() error { return nil }
+
+func (untilDone) Wait(_ backend.Wait, done <-chan struct{}) error {
+	<-done
+	return nil
+}

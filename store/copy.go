@@ -68,7 +68,11 @@ func (t *Table) copyPage(c *Cursor) {
 	looked, copied := 0, 0
 	last := c.tag
 	var v view
-	for slot := s.index.start(c.tag); slot < s.index.slots(); slot++ {
+	for slot, loaded := s.index.start(c.tag), 0; slot < s.index.slots(); slot++ {
+		if slot >= loaded {
+			s.loadKeys(t.arena, slot, len(c.Prefix))
+			loaded = slot + lookahead
+		}
 		e := s.index.get(slot)
 		if e == 0 || e.tag() < c.tag {
 			continue

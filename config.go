@@ -126,7 +126,7 @@ type Config struct {
 	// umask.
 	SocketMode fs.FileMode
 
-	// DisableFlush rejects flush_all from network clients.
+	// DisableFlush rejects flush_all and deleting by prefix from network clients.
 	DisableFlush bool
 
 	// DisableDump rejects the network requests that list keys: dumps, keys,

@@ -3,6 +3,7 @@ package weensydb
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"math"
 	"strings"
@@ -69,6 +70,21 @@ func (db *DB) CompareAndSwap(ctx context.Context, item Item) error {
 // Delete removes the item under key, or returns ErrNotFound.
 func (db *DB) Delete(ctx context.Context, key string) error {
 	return db.finish(ctx, newCall("Delete", store.Delete, key))
+}
+
+// DeletePrefix deletes the items whose keys begin with prefix, and returns their number. When it
+// succeeds, no such item from before the call remains. An empty prefix fails with ErrKey.
+//
+// It scans all keys, and is not atomic: after an error, some items may have been deleted.
+func (db *DB) DeletePrefix(ctx context.Context, prefix string) (deleted int, err error) {
+	if prefix == "" || len(prefix) > store.MaxKeyLen {
+		return 0, &OpError{Op: "DeletePrefix", Key: prefix, Err: fmt.Errorf("%w: a prefix must have 1 to %d bytes", ErrKey, store.MaxKeyLen)}
+	}
+	deleted, failure := db.host().DeletePrefix(ctx, ctx, backend.Deletion{Prefix: prefix})
+	if failure != nil {
+		return deleted, &OpError{Op: "DeletePrefix", Key: prefix, Err: failure.Err}
+	}
+	return deleted, nil
 }
 
 // Increment adds delta to the decimal number stored under key and returns the sum, which wraps

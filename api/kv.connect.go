@@ -38,6 +38,8 @@ const (
 	KVServicePutProcedure = "/weensydb.v1.KVService/Put"
 	// KVServiceDeleteProcedure is the fully-qualified name of the KVService's Delete RPC.
 	KVServiceDeleteProcedure = "/weensydb.v1.KVService/Delete"
+	// KVServiceDeletePrefixProcedure is the fully-qualified name of the KVService's DeletePrefix RPC.
+	KVServiceDeletePrefixProcedure = "/weensydb.v1.KVService/DeletePrefix"
 	// KVServiceIncrementProcedure is the fully-qualified name of the KVService's Increment RPC.
 	KVServiceIncrementProcedure = "/weensydb.v1.KVService/Increment"
 	// KVServiceTouchProcedure is the fully-qualified name of the KVService's Touch RPC.
@@ -54,6 +56,9 @@ type KVServiceClient interface {
 	Put(context.Context, *PutRequest) (*PutResponse, error)
 	// Delete removes an item, or fails with not_found.
 	Delete(context.Context, *DeleteRequest) (*DeleteResponse, error)
+	// DeletePrefix removes all items with a prefix. It is not atomic: if it fails after it has
+	// removed some, the outcome is unknown.
+	DeletePrefix(context.Context, *DeletePrefixRequest) (*DeletePrefixResponse, error)
 	// Increment adds to a decimal value, or subtracts from it.
 	Increment(context.Context, *IncrementRequest) (*IncrementResponse, error)
 	// Touch changes the expiry of an item.
@@ -91,6 +96,12 @@ func NewKVServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...c
 			connect.WithSchema(kVServiceMethods.ByName("Delete")),
 			connect.WithClientOptions(opts...),
 		),
+		deletePrefix: connect.NewClient[DeletePrefixRequest, DeletePrefixResponse](
+			httpClient,
+			baseURL+KVServiceDeletePrefixProcedure,
+			connect.WithSchema(kVServiceMethods.ByName("DeletePrefix")),
+			connect.WithClientOptions(opts...),
+		),
 		increment: connect.NewClient[IncrementRequest, IncrementResponse](
 			httpClient,
 			baseURL+KVServiceIncrementProcedure,
@@ -114,12 +125,13 @@ func NewKVServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...c
 
 // kVServiceClient implements KVServiceClient.
 type kVServiceClient struct {
-	get       *connect.Client[GetRequest, GetResponse]
-	put       *connect.Client[PutRequest, PutResponse]
-	delete    *connect.Client[DeleteRequest, DeleteResponse]
-	increment *connect.Client[IncrementRequest, IncrementResponse]
-	touch     *connect.Client[TouchRequest, TouchResponse]
-	list      *connect.Client[ListRequest, ListResponse]
+	get          *connect.Client[GetRequest, GetResponse]
+	put          *connect.Client[PutRequest, PutResponse]
+	delete       *connect.Client[DeleteRequest, DeleteResponse]
+	deletePrefix *connect.Client[DeletePrefixRequest, DeletePrefixResponse]
+	increment    *connect.Client[IncrementRequest, IncrementResponse]
+	touch        *connect.Client[TouchRequest, TouchResponse]
+	list         *connect.Client[ListRequest, ListResponse]
 }
 
 // Get calls weensydb.v1.KVService.Get.
@@ -143,6 +155,15 @@ func (c *kVServiceClient) Put(ctx context.Context, req *PutRequest) (*PutRespons
 // Delete calls weensydb.v1.KVService.Delete.
 func (c *kVServiceClient) Delete(ctx context.Context, req *DeleteRequest) (*DeleteResponse, error) {
 	response, err := c.delete.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// DeletePrefix calls weensydb.v1.KVService.DeletePrefix.
+func (c *kVServiceClient) DeletePrefix(ctx context.Context, req *DeletePrefixRequest) (*DeletePrefixResponse, error) {
+	response, err := c.deletePrefix.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -184,6 +205,9 @@ type KVServiceHandler interface {
 	Put(context.Context, *PutRequest) (*PutResponse, error)
 	// Delete removes an item, or fails with not_found.
 	Delete(context.Context, *DeleteRequest) (*DeleteResponse, error)
+	// DeletePrefix removes all items with a prefix. It is not atomic: if it fails after it has
+	// removed some, the outcome is unknown.
+	DeletePrefix(context.Context, *DeletePrefixRequest) (*DeletePrefixResponse, error)
 	// Increment adds to a decimal value, or subtracts from it.
 	Increment(context.Context, *IncrementRequest) (*IncrementResponse, error)
 	// Touch changes the expiry of an item.
@@ -217,6 +241,12 @@ func NewKVServiceHandler(svc KVServiceHandler, opts ...connect.HandlerOption) (s
 		connect.WithSchema(kVServiceMethods.ByName("Delete")),
 		connect.WithHandlerOptions(opts...),
 	)
+	kVServiceDeletePrefixHandler := connect.NewUnaryHandlerSimple(
+		KVServiceDeletePrefixProcedure,
+		svc.DeletePrefix,
+		connect.WithSchema(kVServiceMethods.ByName("DeletePrefix")),
+		connect.WithHandlerOptions(opts...),
+	)
 	kVServiceIncrementHandler := connect.NewUnaryHandlerSimple(
 		KVServiceIncrementProcedure,
 		svc.Increment,
@@ -243,6 +273,8 @@ func NewKVServiceHandler(svc KVServiceHandler, opts ...connect.HandlerOption) (s
 			kVServicePutHandler.ServeHTTP(w, r)
 		case KVServiceDeleteProcedure:
 			kVServiceDeleteHandler.ServeHTTP(w, r)
+		case KVServiceDeletePrefixProcedure:
+			kVServiceDeletePrefixHandler.ServeHTTP(w, r)
 		case KVServiceIncrementProcedure:
 			kVServiceIncrementHandler.ServeHTTP(w, r)
 		case KVServiceTouchProcedure:
@@ -268,6 +300,10 @@ func (UnimplementedKVServiceHandler) Put(context.Context, *PutRequest) (*PutResp
 
 func (UnimplementedKVServiceHandler) Delete(context.Context, *DeleteRequest) (*DeleteResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weensydb.v1.KVService.Delete is not implemented"))
+}
+
+func (UnimplementedKVServiceHandler) DeletePrefix(context.Context, *DeletePrefixRequest) (*DeletePrefixResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weensydb.v1.KVService.DeletePrefix is not implemented"))
 }
 
 func (UnimplementedKVServiceHandler) Increment(context.Context, *IncrementRequest) (*IncrementResponse, error) {

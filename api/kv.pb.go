@@ -509,6 +509,96 @@ func (*DeleteResponse) Descriptor() ([]byte, []int) {
 	return file_weensydb_v1_kv_proto_rawDescGZIP(), []int{6}
 }
 
+type DeletePrefixRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 1 to 250 bytes.
+	Prefix        []byte `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeletePrefixRequest) Reset() {
+	*x = DeletePrefixRequest{}
+	mi := &file_weensydb_v1_kv_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeletePrefixRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeletePrefixRequest) ProtoMessage() {}
+
+func (x *DeletePrefixRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weensydb_v1_kv_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeletePrefixRequest.ProtoReflect.Descriptor instead.
+func (*DeletePrefixRequest) Descriptor() ([]byte, []int) {
+	return file_weensydb_v1_kv_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *DeletePrefixRequest) GetPrefix() []byte {
+	if x != nil {
+		return x.Prefix
+	}
+	return nil
+}
+
+type DeletePrefixResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of items that were removed.
+	Deleted       uint64 `protobuf:"varint,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeletePrefixResponse) Reset() {
+	*x = DeletePrefixResponse{}
+	mi := &file_weensydb_v1_kv_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeletePrefixResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeletePrefixResponse) ProtoMessage() {}
+
+func (x *DeletePrefixResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weensydb_v1_kv_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeletePrefixResponse.ProtoReflect.Descriptor instead.
+func (*DeletePrefixResponse) Descriptor() ([]byte, []int) {
+	return file_weensydb_v1_kv_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *DeletePrefixResponse) GetDeleted() uint64 {
+	if x != nil {
+		return x.Deleted
+	}
+	return 0
+}
+
 type IncrementRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -526,7 +616,7 @@ type IncrementRequest struct {
 
 func (x *IncrementRequest) Reset() {
 	*x = IncrementRequest{}
-	mi := &file_weensydb_v1_kv_proto_msgTypes[7]
+	mi := &file_weensydb_v1_kv_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -538,7 +628,7 @@ func (x *IncrementRequest) String() string {
 func (*IncrementRequest) ProtoMessage() {}
 
 func (x *IncrementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_kv_proto_msgTypes[7]
+	mi := &file_weensydb_v1_kv_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -551,7 +641,7 @@ func (x *IncrementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncrementRequest.ProtoReflect.Descriptor instead.
 func (*IncrementRequest) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_kv_proto_rawDescGZIP(), []int{7}
+	return file_weensydb_v1_kv_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *IncrementRequest) GetKey() []byte {
@@ -599,7 +689,7 @@ type IncrementResponse struct {
 
 func (x *IncrementResponse) Reset() {
 	*x = IncrementResponse{}
-	mi := &file_weensydb_v1_kv_proto_msgTypes[8]
+	mi := &file_weensydb_v1_kv_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -611,7 +701,7 @@ func (x *IncrementResponse) String() string {
 func (*IncrementResponse) ProtoMessage() {}
 
 func (x *IncrementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_kv_proto_msgTypes[8]
+	mi := &file_weensydb_v1_kv_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -624,7 +714,7 @@ func (x *IncrementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncrementResponse.ProtoReflect.Descriptor instead.
 func (*IncrementResponse) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_kv_proto_rawDescGZIP(), []int{8}
+	return file_weensydb_v1_kv_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *IncrementResponse) GetValue() uint64 {
@@ -654,7 +744,7 @@ type TouchRequest struct {
 
 func (x *TouchRequest) Reset() {
 	*x = TouchRequest{}
-	mi := &file_weensydb_v1_kv_proto_msgTypes[9]
+	mi := &file_weensydb_v1_kv_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -666,7 +756,7 @@ func (x *TouchRequest) String() string {
 func (*TouchRequest) ProtoMessage() {}
 
 func (x *TouchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_kv_proto_msgTypes[9]
+	mi := &file_weensydb_v1_kv_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -679,7 +769,7 @@ func (x *TouchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TouchRequest.ProtoReflect.Descriptor instead.
 func (*TouchRequest) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_kv_proto_rawDescGZIP(), []int{9}
+	return file_weensydb_v1_kv_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TouchRequest) GetKey() []byte {
@@ -711,7 +801,7 @@ type TouchResponse struct {
 
 func (x *TouchResponse) Reset() {
 	*x = TouchResponse{}
-	mi := &file_weensydb_v1_kv_proto_msgTypes[10]
+	mi := &file_weensydb_v1_kv_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -723,7 +813,7 @@ func (x *TouchResponse) String() string {
 func (*TouchResponse) ProtoMessage() {}
 
 func (x *TouchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_kv_proto_msgTypes[10]
+	mi := &file_weensydb_v1_kv_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -736,7 +826,7 @@ func (x *TouchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TouchResponse.ProtoReflect.Descriptor instead.
 func (*TouchResponse) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_kv_proto_rawDescGZIP(), []int{10}
+	return file_weensydb_v1_kv_proto_rawDescGZIP(), []int{12}
 }
 
 type ListRequest struct {
@@ -754,7 +844,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_weensydb_v1_kv_proto_msgTypes[11]
+	mi := &file_weensydb_v1_kv_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -766,7 +856,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_kv_proto_msgTypes[11]
+	mi := &file_weensydb_v1_kv_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -779,7 +869,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_kv_proto_rawDescGZIP(), []int{11}
+	return file_weensydb_v1_kv_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListRequest) GetPrefix() []byte {
@@ -828,7 +918,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_weensydb_v1_kv_proto_msgTypes[12]
+	mi := &file_weensydb_v1_kv_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -840,7 +930,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_kv_proto_msgTypes[12]
+	mi := &file_weensydb_v1_kv_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -853,7 +943,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_kv_proto_rawDescGZIP(), []int{12}
+	return file_weensydb_v1_kv_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListResponse) GetItems() []*Item {
@@ -931,7 +1021,11 @@ const file_weensydb_v1_kv_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x0f \x01(\tR\trequestIdB\t\n" +
 	"\a_if_cas\"\x10\n" +
-	"\x0eDeleteResponse\"\xb1\x01\n" +
+	"\x0eDeleteResponse\"-\n" +
+	"\x13DeletePrefixRequest\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\fR\x06prefix\"0\n" +
+	"\x14DeletePrefixResponse\x12\x18\n" +
+	"\adeleted\x18\x01 \x01(\x04R\adeleted\"\xb1\x01\n" +
 	"\x10IncrementRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05delta\x18\x02 \x01(\x03R\x05delta\x12\x1d\n" +
@@ -961,11 +1055,12 @@ const file_weensydb_v1_kv_proto_rawDesc = "" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1a\n" +
 	"\bposition\x18\x03 \x01(\x04R\bposition\x12\x1a\n" +
 	"\bprogress\x18\x04 \x01(\x01R\bprogress\x12\x1a\n" +
-	"\bidentity\x18\x05 \x01(\tR\bidentity2\x8b\x03\n" +
+	"\bidentity\x18\x05 \x01(\tR\bidentity2\xe0\x03\n" +
 	"\tKVService\x128\n" +
 	"\x03Get\x12\x17.weensydb.v1.GetRequest\x1a\x18.weensydb.v1.GetResponse\x128\n" +
 	"\x03Put\x12\x17.weensydb.v1.PutRequest\x1a\x18.weensydb.v1.PutResponse\x12A\n" +
-	"\x06Delete\x12\x1a.weensydb.v1.DeleteRequest\x1a\x1b.weensydb.v1.DeleteResponse\x12J\n" +
+	"\x06Delete\x12\x1a.weensydb.v1.DeleteRequest\x1a\x1b.weensydb.v1.DeleteResponse\x12S\n" +
+	"\fDeletePrefix\x12 .weensydb.v1.DeletePrefixRequest\x1a!.weensydb.v1.DeletePrefixResponse\x12J\n" +
 	"\tIncrement\x12\x1d.weensydb.v1.IncrementRequest\x1a\x1e.weensydb.v1.IncrementResponse\x12>\n" +
 	"\x05Touch\x12\x19.weensydb.v1.TouchRequest\x1a\x1a.weensydb.v1.TouchResponse\x12;\n" +
 	"\x04List\x12\x18.weensydb.v1.ListRequest\x1a\x19.weensydb.v1.ListResponseB\x0eZ\fweensydb/apib\x06proto3"
@@ -982,7 +1077,7 @@ func file_weensydb_v1_kv_proto_rawDescGZIP() []byte {
 	return file_weensydb_v1_kv_proto_rawDescData
 }
 
-var file_weensydb_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_weensydb_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_weensydb_v1_kv_proto_goTypes = []any{
 	(*Item)(nil),                  // 0: weensydb.v1.Item
 	(*GetRequest)(nil),            // 1: weensydb.v1.GetRequest
@@ -991,37 +1086,41 @@ var file_weensydb_v1_kv_proto_goTypes = []any{
 	(*PutResponse)(nil),           // 4: weensydb.v1.PutResponse
 	(*DeleteRequest)(nil),         // 5: weensydb.v1.DeleteRequest
 	(*DeleteResponse)(nil),        // 6: weensydb.v1.DeleteResponse
-	(*IncrementRequest)(nil),      // 7: weensydb.v1.IncrementRequest
-	(*IncrementResponse)(nil),     // 8: weensydb.v1.IncrementResponse
-	(*TouchRequest)(nil),          // 9: weensydb.v1.TouchRequest
-	(*TouchResponse)(nil),         // 10: weensydb.v1.TouchResponse
-	(*ListRequest)(nil),           // 11: weensydb.v1.ListRequest
-	(*ListResponse)(nil),          // 12: weensydb.v1.ListResponse
-	(*timestamppb.Timestamp)(nil), // 13: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 14: google.protobuf.Duration
+	(*DeletePrefixRequest)(nil),   // 7: weensydb.v1.DeletePrefixRequest
+	(*DeletePrefixResponse)(nil),  // 8: weensydb.v1.DeletePrefixResponse
+	(*IncrementRequest)(nil),      // 9: weensydb.v1.IncrementRequest
+	(*IncrementResponse)(nil),     // 10: weensydb.v1.IncrementResponse
+	(*TouchRequest)(nil),          // 11: weensydb.v1.TouchRequest
+	(*TouchResponse)(nil),         // 12: weensydb.v1.TouchResponse
+	(*ListRequest)(nil),           // 13: weensydb.v1.ListRequest
+	(*ListResponse)(nil),          // 14: weensydb.v1.ListResponse
+	(*timestamppb.Timestamp)(nil), // 15: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 16: google.protobuf.Duration
 }
 var file_weensydb_v1_kv_proto_depIdxs = []int32{
-	13, // 0: weensydb.v1.Item.expire_time:type_name -> google.protobuf.Timestamp
+	15, // 0: weensydb.v1.Item.expire_time:type_name -> google.protobuf.Timestamp
 	0,  // 1: weensydb.v1.GetResponse.item:type_name -> weensydb.v1.Item
-	14, // 2: weensydb.v1.PutRequest.ttl:type_name -> google.protobuf.Duration
-	13, // 3: weensydb.v1.PutRequest.expire_time:type_name -> google.protobuf.Timestamp
-	14, // 4: weensydb.v1.IncrementRequest.ttl:type_name -> google.protobuf.Duration
-	14, // 5: weensydb.v1.TouchRequest.ttl:type_name -> google.protobuf.Duration
+	16, // 2: weensydb.v1.PutRequest.ttl:type_name -> google.protobuf.Duration
+	15, // 3: weensydb.v1.PutRequest.expire_time:type_name -> google.protobuf.Timestamp
+	16, // 4: weensydb.v1.IncrementRequest.ttl:type_name -> google.protobuf.Duration
+	16, // 5: weensydb.v1.TouchRequest.ttl:type_name -> google.protobuf.Duration
 	0,  // 6: weensydb.v1.ListResponse.items:type_name -> weensydb.v1.Item
 	1,  // 7: weensydb.v1.KVService.Get:input_type -> weensydb.v1.GetRequest
 	3,  // 8: weensydb.v1.KVService.Put:input_type -> weensydb.v1.PutRequest
 	5,  // 9: weensydb.v1.KVService.Delete:input_type -> weensydb.v1.DeleteRequest
-	7,  // 10: weensydb.v1.KVService.Increment:input_type -> weensydb.v1.IncrementRequest
-	9,  // 11: weensydb.v1.KVService.Touch:input_type -> weensydb.v1.TouchRequest
-	11, // 12: weensydb.v1.KVService.List:input_type -> weensydb.v1.ListRequest
-	2,  // 13: weensydb.v1.KVService.Get:output_type -> weensydb.v1.GetResponse
-	4,  // 14: weensydb.v1.KVService.Put:output_type -> weensydb.v1.PutResponse
-	6,  // 15: weensydb.v1.KVService.Delete:output_type -> weensydb.v1.DeleteResponse
-	8,  // 16: weensydb.v1.KVService.Increment:output_type -> weensydb.v1.IncrementResponse
-	10, // 17: weensydb.v1.KVService.Touch:output_type -> weensydb.v1.TouchResponse
-	12, // 18: weensydb.v1.KVService.List:output_type -> weensydb.v1.ListResponse
-	13, // [13:19] is the sub-list for method output_type
-	7,  // [7:13] is the sub-list for method input_type
+	7,  // 10: weensydb.v1.KVService.DeletePrefix:input_type -> weensydb.v1.DeletePrefixRequest
+	9,  // 11: weensydb.v1.KVService.Increment:input_type -> weensydb.v1.IncrementRequest
+	11, // 12: weensydb.v1.KVService.Touch:input_type -> weensydb.v1.TouchRequest
+	13, // 13: weensydb.v1.KVService.List:input_type -> weensydb.v1.ListRequest
+	2,  // 14: weensydb.v1.KVService.Get:output_type -> weensydb.v1.GetResponse
+	4,  // 15: weensydb.v1.KVService.Put:output_type -> weensydb.v1.PutResponse
+	6,  // 16: weensydb.v1.KVService.Delete:output_type -> weensydb.v1.DeleteResponse
+	8,  // 17: weensydb.v1.KVService.DeletePrefix:output_type -> weensydb.v1.DeletePrefixResponse
+	10, // 18: weensydb.v1.KVService.Increment:output_type -> weensydb.v1.IncrementResponse
+	12, // 19: weensydb.v1.KVService.Touch:output_type -> weensydb.v1.TouchResponse
+	14, // 20: weensydb.v1.KVService.List:output_type -> weensydb.v1.ListResponse
+	14, // [14:21] is the sub-list for method output_type
+	7,  // [7:14] is the sub-list for method input_type
 	7,  // [7:7] is the sub-list for extension type_name
 	7,  // [7:7] is the sub-list for extension extendee
 	0,  // [0:7] is the sub-list for field type_name
@@ -1039,14 +1138,14 @@ func file_weensydb_v1_kv_proto_init() {
 		(*PutRequest_IfExists)(nil),
 	}
 	file_weensydb_v1_kv_proto_msgTypes[5].OneofWrappers = []any{}
-	file_weensydb_v1_kv_proto_msgTypes[7].OneofWrappers = []any{}
+	file_weensydb_v1_kv_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weensydb_v1_kv_proto_rawDesc), len(file_weensydb_v1_kv_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -25,6 +25,7 @@ type database interface {
 	Replace(ctx context.Context, key string, value []byte, options ...client.Option) error
 	CompareAndSwap(ctx context.Context, item client.Item) error
 	Delete(ctx context.Context, key string) error
+	DeletePrefix(ctx context.Context, prefix string) (int, error)
 	Increment(ctx context.Context, key string, delta uint64) (uint64, error)
 	Decrement(ctx context.Context, key string, delta uint64) (uint64, error)
 	Exchange(ctx context.Context, key1, key2 string) error
@@ -60,6 +61,7 @@ var behaviours = []struct {
 	{"touch", checkTouch},
 	{"too large", checkTooLarge},
 	{"all", checkAll},
+	{"delete by prefix", checkDeletePrefix},
 	{"update", checkUpdate},
 	{"update, what it may read and change", checkUpdateLimits},
 	{"a bank", func(t *testing.T, db database) { must(t, bank(t.Context(), db, 8, 50)) }},

@@ -160,6 +160,7 @@ var refusals = map[string]error{
 	wire.ErrLocksNoLog: ErrNoLog, wire.ErrPreparedNoLog: ErrNoLog, wire.ErrWatchNoLog: ErrNoLog, wire.ErrCompacted: ErrCompacted,
 	wire.ErrNoDisk: ErrNoDisk, wire.ErrStorage: ErrFailed, wire.ErrOutcome: fmt.Errorf("%w: %w", ErrUnknownOutcome, ErrFailed),
 	wire.ErrDenied: ErrDenied, wire.ErrNoDump: fmt.Errorf("%w: the server does not allow dumps", ErrDenied),
+	wire.ErrNoFlush:         fmt.Errorf("%w: the server does not allow flush_all or delete_prefix", ErrDenied),
 	wire.ErrUnauthenticated: handshake.ErrRequired, wire.ErrUnknown: errUnknownRequest, wire.ErrShard: ErrShardUnavailable,
 }
 

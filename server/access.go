@@ -48,7 +48,7 @@ func (s *Session) authorize() bool {
 		}
 	}
 	switch {
-	case r.Op == wire.FlushAll && s.env.DisableFlush:
+	case (r.Op == wire.FlushAll || r.Op == wire.DeletePrefix) && s.env.DisableFlush:
 		s.refuse(wire.ErrNoFlush)
 	case s.env.DisableDump && backend.ListsKeys(r):
 		s.refuse(wire.ErrNoDump)

@@ -43,6 +43,8 @@ func (s *Session) answer() {
 		s.list = &dump{left: math.MaxUint64}
 	case wire.ListKeys:
 		s.list = &dump{left: math.MaxUint64, prefix: string(s.req.Arg)}
+	case wire.DeletePrefix:
+		s.beginDeletePrefix()
 	case wire.Snapshot, wire.Backup:
 		s.transfer = newTransfer(s.req.Op == wire.Backup, s.wake)
 		s.transfer.Unsized = bytes.EqualFold(s.req.Arg, []byte("stream"))

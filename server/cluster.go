@@ -175,6 +175,7 @@ func (s *Session) leave() bool {
 			line = ""
 		}
 	case s.inProgress():
+		s.stopDeletion()
 		return false
 	}
 	s.sayNotLeader(line)

@@ -11,6 +11,7 @@ const weensyHelp = `Items:
   set KEY LEN             store the LEN bytes that follow this line
   cas KEY OLDLEN NEWLEN   compare and swap; the old and the new bytes follow
   delete KEY              delete an item
+  delete_prefix PREFIX    delete all items with a prefix
   exch KEY1 KEY2          swap two values
 `
 
@@ -22,6 +23,7 @@ const memcacheHelp = `Items (LEN bytes and a line end follow a command with LEN)
   incr|decr KEY N
   touch KEY EXPTIME
   delete KEY
+  delete_prefix PREFIX
   exch KEY1 KEY2
 Meta commands:
   mg|md|ma|me KEY [FLAG...]
@@ -75,8 +77,8 @@ Other:
   role                    show if this node leads
   shards [VERSION]        list slot owners
   identity                identify the database
-  help                    print this list
-  quit                    close the connection
+  help
+  quit
 END
 `
 

@@ -31,6 +31,7 @@ func (s *Session) stepList() {
 }
 
 func (s *Session) endList() {
+	s.stopDeletion()
 	s.env.Buffers.refund(s.listed)
 	s.list, s.listed = nil, 0
 }

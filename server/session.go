@@ -188,6 +188,7 @@ func (s *Session) GiveUp() {
 
 // discardResult is GiveUp for a session that ends without the result.
 func (s *Session) discardResult() {
+	s.stopDeletion()
 	if s.GiveUp(); s.waiting {
 		s.ticket.Discard()
 	}

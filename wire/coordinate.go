@@ -21,7 +21,7 @@ var coordinations = [...]struct {
 	{"lock", Lock}, {"lockall", Lock}, {"renew", Renew}, {"unlock", Unlock}, {"locks", Locks}, {"fence", Fence},
 	{"send", Send}, {"recv", Receive}, {"take", Take}, {"ack", Ack},
 	{"help", Help}, {"protocol", Protocol}, {"role", Role}, {"identity", Identity}, {"watch", Watch}, {"position", Position}, {"keys", ListKeys},
-	{"mailboxes", Mailboxes}, {"purge", Purge}, {"shards", Shards},
+	{"mailboxes", Mailboxes}, {"purge", Purge}, {"shards", Shards}, {"delete_prefix", DeletePrefix},
 }
 
 // parseCoordination parses the requests about locks and mailboxes (docs/protocol.md#locks,
@@ -45,7 +45,7 @@ func (p *Parser) parseCoordination(word, rest []byte, r *Request) {
 }
 
 func (p *Parser) coordinate(w *words, r *Request) {
-	if (r.Op == Help || r.Op == Protocol || r.Op == Watch || r.Op == Position || r.Op == Identity || r.Op == ListKeys || r.Op == Purge || r.Op == Shards) && endsLikeHTTP(w.rest) {
+	if (r.Op == Help || r.Op == Protocol || r.Op == Watch || r.Op == Position || r.Op == Identity || r.Op == ListKeys || r.Op == Purge || r.Op == Shards || r.Op == DeletePrefix) && endsLikeHTTP(w.rest) {
 		p.refuseHTTP(r)
 		return
 	}
@@ -61,6 +61,8 @@ func (p *Parser) coordinate(w *words, r *Request) {
 		r.Arg = w.id()
 	case Purge:
 		w.parsePurge(r)
+	case DeletePrefix:
+		w.parseDeletePrefix(r)
 	case Send:
 		p.send(w, r)
 	case Receive:

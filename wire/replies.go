@@ -80,6 +80,7 @@ const (
 	ReplyIdentity                           // ID is that of the database; Number that of the process, or 0 in a cluster; Data is "sharded" or empty
 	ReplyShard                              // Number is the shard of the node, Data its role, ID the version of its catalog
 	ReplySlots                              // the slots from ID to ID2 belong to the shard Number
+	ReplyDeletedPrefix                      // Number items were deleted
 )
 
 // Reply is one reply. Its slices point into the input of ParseReply.
@@ -178,7 +179,12 @@ func (r *Reply) parseLine(d Dialect, line []byte, limit int) (length int, err er
 		r.ID, ok = parseUint(position, math.MaxUint64)
 		r.Number, ok2 = parseUint(size, math.MaxInt64)
 		ok = ok && ok2 && len(rest) == 0
-	case ReplyStored, ReplyDeleted:
+	case ReplyDeleted:
+		if ok = r.parseIDs(d, &r.ID); !ok {
+			r.Kind = ReplyDeletedPrefix
+			r.Number, ok = parseUint(rest, math.MaxInt)
+		}
+	case ReplyStored:
 		ok = r.parseIDs(d, &r.ID)
 	case ReplyExchanged:
 		ok = r.parseIDs(d, &r.ID, &r.ID2)

@@ -70,6 +70,7 @@ const (
 	Advance                  // Delta: the position to use up to
 	Identity                 // ask which database this is
 	Shards                   // Delta: the version of the catalog that the client has, or 0
+	DeletePrefix             // Arg: prefix
 	opCount
 )
 
@@ -79,6 +80,7 @@ var opNames = [opCount]string{
 	"metadump", "mgdump", "snapshot", "backup", "begin", "commit", "abort", "prepare", "commit", "abort", "prepared", "nowait",
 	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup", "help", "protocol",
 	"auth", "mechanisms", "role", "watch", "watch", "position", "keys", "mailboxes", "purge", "advance", "identity", "shards",
+	"delete_prefix",
 }
 
 // String returns the word of the protocol.

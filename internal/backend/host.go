@@ -29,7 +29,8 @@ type Callers struct {
 	// CutOff is closed when barriers may never become stable.
 	CutOff <-chan struct{}
 
-	count      atomic.Int64 // plus stopped
+	steps      chan struct{} // holds a token for each step of a deletion that may begin
+	count      atomic.Int64  // plus stopped
 	left       context.Context
 	end, empty context.CancelFunc
 }
@@ -38,7 +39,10 @@ const stopped = 1 << 62
 
 // NewCallers returns Callers with the given CutOff.
 func NewCallers(cutOff <-chan struct{}) *Callers {
-	c := &Callers{CutOff: cutOff}
+	c := &Callers{CutOff: cutOff, steps: make(chan struct{}, maxSteps)}
+	for range maxSteps {
+		c.steps <- struct{}{}
+	}
 	c.Life, c.end = context.WithCancel(context.Background())
 	c.left, c.empty = context.WithCancel(context.Background())
 	return c

@@ -102,6 +102,8 @@ var Operations = [256]Operation{
 	wire.Purge:    {Names: Nameless, Rights: auth.Admin, Store: store.Coordinate},
 	wire.Error:    {Names: Nameless, Store: store.Delete}, // in a cache, a failed set deletes the old value
 
+	wire.DeletePrefix: {Names: Prefix, Rights: auth.Write},
+
 	wire.Locks: listing, wire.Mailboxes: listing, wire.ListKeys: listing, wire.Watch: listing, wire.WatchKey: listing,
 	wire.Position: reader,
 

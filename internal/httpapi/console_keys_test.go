@@ -304,3 +304,29 @@ func testLostReply(t *testing.T, b browser) {
 		p.closeEditor()
 	}
 }
+
+func testDeletePrefix(t *testing.T, b browser) {
+	r := newRig(t, weensydb.Config{})
+	for _, key := range []string{markup + "1", markup + "2", "other"} {
+		must(r.kv.Put(t.Context(), &api.PutRequest{Key: []byte(key)}))
+	}
+	p := b.console(t, r.url, "keys", "404")
+	if p.Until("#summary", "3 keys"); evaluate[bool](p, `document.querySelector('#delete-prefix').checkVisibility()`) {
+		t.Error("the console offers to delete the empty prefix")
+	}
+	p.search(markup)
+	p.Until("#summary", "2 keys")
+	p.Click("#delete-prefix")
+	p.focused("#cancel-prefix")
+	p.Click("#cancel-prefix")
+	r.wantValue(t, markup+"1", "")
+
+	p.fill("#search", "other") // without a search, it does not count
+	p.Click("#delete-prefix")
+	p.Until(".notice.warning", "begins with "+markup)
+	p.Screenshot("console-delete-prefix")
+	p.Click("#confirm-prefix")
+	p.Until(".notice.good", "Deleted 2 keys")
+	p.Until("#summary", "0 keys")
+	r.wantValue(t, "other", "")
+}

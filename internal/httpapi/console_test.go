@@ -35,6 +35,7 @@ func TestConsole(t *testing.T) {
 		{"scan", false, testScan}, {"bytes", false, testBytes}, {"invalid input", false, testInvalidInput}, {"lost reply", false, testLostReply},
 		{"connection", false, testConnection}, {"login", false, testLogin}, {"rights", false, testRights}, {"cache", false, testCache},
 		{"cluster", false, testCluster}, {"shards", false, testShards}, {"policy catches markup", false, testPolicyCatches},
+		{"delete by prefix", false, testDeletePrefix},
 	} {
 		if c.quick || !testutil.Quick() {
 			t.Run(c.name, func(t *testing.T) {

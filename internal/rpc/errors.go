@@ -122,13 +122,17 @@ func LoseOutcome(w http.ResponseWriter, r *http.Request) {
 	errorWriter.Write(w, r, errUnknown(failure(api.Reason_REASON_UNAVAILABLE, "the connection to the leader was lost")))
 }
 
+func failureOf(s *backend.Status) error {
+	return failure(api.Reason(api.Reason_value["REASON_"+s.Reason]), "%s", s.Message)
+}
+
 // statusError returns the error that the status of req stands for, or nil.
 func statusError(req *store.Request, status store.Status) error {
 	s := backend.StatusOf(req, status)
 	if s.Err == nil {
 		return nil
 	}
-	err := failure(api.Reason(api.Reason_value["REASON_"+s.Reason]), "%s", s.Message)
+	err := failureOf(s)
 	if s.Stage == backend.Unknown {
 		return errUnknown(err)
 	}

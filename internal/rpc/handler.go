@@ -31,6 +31,7 @@ type Options struct {
 // Limits are the settings of a node that concern calls.
 type Limits struct {
 	Cache, DisableDump           bool
+	DisableFlush                 bool
 	MaxItemSize                  int
 	RequestTimeout, WriteTimeout time.Duration
 	Gate                         *admission.Gate

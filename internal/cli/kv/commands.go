@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/coordinate"
+	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/version"
@@ -37,7 +38,7 @@ type itemCommands struct {
 	Get    getCommand    `cmd:"" group:"Items:" help:"Print the values of one or more keys."`
 	Set    setCommand    `cmd:"" group:"Items:" help:"Store a value."`
 	Add    addCommand    `cmd:"" group:"Items:" help:"Store a value only if the key does not exist."`
-	Delete deleteCommand `cmd:"" group:"Items:" help:"Delete a key."`
+	Delete deleteCommand `cmd:"" group:"Items:" help:"Delete a key, or all keys with a prefix."`
 	Exch   exchCommand   `cmd:"" group:"Items:" help:"Swap the values of two keys atomically."`
 	Cas    casCommand    `cmd:"" group:"Items:" help:"Store a value only if the current value matches (compare-and-swap)."`
 	Incr   incrCommand   `cmd:"" group:"Items:" help:"Increment a number and print the result."`
@@ -83,15 +84,29 @@ func (c *addCommand) Run(s *session.Session) error {
 
 type deleteCommand struct {
 	session.Target
-	Key string `arg:"" name:"KEY" help:"The key."`
+	Key    *string `arg:"" optional:"" name:"KEY" help:"The key."`
+	Prefix *string `placeholder:"PREFIX" env:"-" help:"Delete all keys with this prefix, and print their number."`
+}
+
+func (*deleteCommand) Help() string {
+	return "With --prefix, the server scans all keys, so a large database may need a longer --timeout. The deletion is not atomic, and cannot be part of a transaction."
 }
 
 func (c *deleteCommand) Run(s *session.Session) error {
+	switch {
+	case (c.Key == nil) == (c.Prefix == nil):
+		return exit.Misused("delete needs either a KEY or --prefix")
+	case c.Prefix != nil && (*c.Prefix == "" || len(*c.Prefix) > wire.MaxKeyLen):
+		return exit.Misused("the prefix must have 1 to %d bytes", wire.MaxKeyLen)
+	}
 	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
 	if err != nil {
 		return err
 	}
-	return s.Say(conn.Delete(c.Key))
+	if c.Prefix != nil {
+		return s.Say(conn.DeletePrefix(*c.Prefix))
+	}
+	return s.Say(conn.Delete(*c.Key))
 }
 
 type exchCommand struct {

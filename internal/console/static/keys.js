@@ -1,8 +1,8 @@
 // The key browser. Keys have no order, so a search scans all of them, in calls of bounded length.
 
 import {call, Failure, Reason} from './api.js';
-import {escape, toBase64} from './bytes.js';
-import {badge, button, h, notice, placeholder, update} from './dom.js';
+import {escape, fromBase64, toBase64} from './bytes.js';
+import {badge, button, data, h, notice, placeholder, update} from './dom.js';
 import {createItem, edits, keyButton, maxKeyLength} from './editor.js';
 import * as format from './format.js';
 import {searchForm} from './search.js';
@@ -29,6 +29,7 @@ class KeyBrowser {
   #examined = h('span', {class: 'muted'});
   #toggle = button('Stop', () => this.#scan ? this.#stop() : this.#continue(), {id: 'toggle-scan'});
   #scanning = h('span', {class: 'toolbar'}, this.#progress, this.#examined, this.#toggle);
+  #deleteAll = button('Delete all with this prefix', () => this.#askToDelete(), {id: 'delete-prefix', class: 'danger', hidden: true});
   #table = new Table('Keys', [
     {title: 'Key', cell: item => keyButton(item.key)},
     {title: h('span', {class: 'hidden'}, 'Match'), class: 'number match', cell: item => item.key === this.#prefix && badge('info', 'exact match')},
@@ -45,7 +46,7 @@ class KeyBrowser {
     });
     form.addEventListener('keydown', event => event.key === 'ArrowDown' && this.#table.focus() && event.preventDefault());
     this.element = h('div', {class: 'stack', keydown: event => this.#onKey(event)}, form, this.#message,
-      h('div', {class: 'toolbar results'}, this.#summary, this.#scanning, h('span', {class: 'grow'}), this.#pager.element), this.#table.element);
+      h('div', {class: 'toolbar results'}, this.#summary, this.#scanning, h('span', {class: 'grow'}), this.#deleteAll, this.#pager.element), this.#table.element);
     edits.addEventListener('edit', event => this.#edited(event.detail), {signal});
   }
 
@@ -61,7 +62,7 @@ class KeyBrowser {
     this.#scan = this.#exact = null;
     this.#items.clear();
     this.#pager.reset();
-    this.#complete = true;
+    this.#complete = this.#deleteAll.hidden = true;
   }
 
   #refuse(reason) {
@@ -75,10 +76,42 @@ class KeyBrowser {
     this.#reset();
     lastSearch = escape(prefix);
     this.#prefix = toBase64(prefix);
+    this.#deleteAll.hidden = prefix.length === 0 || !can('write');
     if (prefix.length > 0) this.#lookUp();
     if (!session.listingDisabled) return this.#loadPage();
     update(this.#message, notice('info', 'Listing keys is disabled on this server. You can open a key by its full name.'));
     this.#draw(prefix.length > 0 ? 'Searching…' : 'Enter a key.');
+  }
+
+  #askToDelete() {
+    const prefix = fromBase64(this.#prefix);
+    const cancel = button('Cancel', () => {
+      update(this.#message);
+      this.#deleteAll.focus();
+    }, {id: 'cancel-prefix'});
+    this.#message.replaceChildren(notice('warning',
+      h('span', {class: 'grow'}, 'Delete every key that begins with ', data(escape(prefix)), ', including those not shown? That cannot be undone.'),
+      h('div', {class: 'toolbar'}, cancel, button('Delete them', () => this.#deletePrefix(prefix), {id: 'confirm-prefix', class: 'danger'}))));
+    cancel.focus();
+  }
+
+  // deletePrefix continues if the user searches again or leaves the view.
+  async #deletePrefix(prefix) {
+    this.#reset();
+    this.#draw('Deleting…');
+    update(this.#message);
+    this.element.querySelector('input').focus();
+    let result;
+    try {
+      const {deleted = 0} = await call('KVService/DeletePrefix', {prefix: toBase64(prefix)}, {timeout: 600000});
+      result = notice('good', h('span', {}, `Deleted ${format.plural(Number(deleted), 'key')} with the prefix `, data(escape(prefix)), '.'));
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      result = notice('warning', `${error.notExecuted ? 'Nothing was deleted.' : 'Some keys may remain.'} ${error.message}`);
+    }
+    if (this.signal.aborted) return;
+    this.#start(fromBase64(this.#prefix));
+    update(this.#message, result);
   }
 
   // lookUp finds the key that equals the prefix without waiting for the scan.

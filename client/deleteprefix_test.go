@@ -1,0 +1,48 @@
+package client
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"testing"
+
+	"weensydb/wire"
+)
+
+func TestDeletePrefixRetries(t *testing.T) {
+	for _, c := range []struct {
+		replies []string // then the server is silent
+		deleted int
+		err     error
+	}{
+		{[]string{wire.ErrHeld + " after deleting 2", wire.ErrNotLeader, "DELETED 3"}, 5, nil},
+		{[]string{wire.ErrNoDisk + " after deleting 2"}, 2, ErrNoDisk},
+		{[]string{wire.ErrOutcome, "DELETED 3"}, 0, ErrUnknownOutcome},
+		{[]string{"DELETED"}, 0, ErrUnknownOutcome},
+		{nil, 0, ErrUnknownOutcome},
+	} {
+		ctx, cancel := context.WithCancel(t.Context())
+		replies := make(chan string, len(c.replies))
+		for _, reply := range c.replies {
+			replies <- reply
+		}
+		addr := serveTalk(t, greeted(func(in *bufio.Reader, out io.Writer) error {
+			for {
+				if _, err := in.ReadString('\n'); err != nil {
+					return err
+				} else if len(replies) == 0 {
+					cancel()
+				} else {
+					io.WriteString(out, <-replies+"\r\n")
+				}
+			}
+		}))
+		cl, err := Open(Config{Addr: addr})
+		must(t, err)
+		defer cl.Close()
+		if n, err := cl.DeletePrefix(ctx, "p"); n != c.deleted || !errors.Is(err, c.err) {
+			t.Errorf("%q: deleted %d: %v", c.replies, n, err)
+		}
+	}
+}

@@ -1,0 +1,7 @@
+//go:build !linux
+
+package backend
+
+import "runtime"
+
+func yield() { runtime.Gosched() }

@@ -78,7 +78,7 @@ func parseAddress(text string) (address, error) {
 	text = text[len(prefix[0]):]
 	a := address{text, defaultPort, tlsModes[prefix[1]], prefix[2]}
 	if _, known := protocols[a.protocol]; !known && a.protocol != "" || misplaced.MatchString(text) {
-		return a, errors.New("prefix not supported: use notls:, btls: or mtls:, and then proto[ascii]:, proto[binary]: or proto[negotiating]:")
+		return a, errors.New("prefix not supported: see 'weensydb memcached --help'")
 	}
 	if host, port, err := net.SplitHostPort(text); err == nil {
 		n, err := strconv.ParseUint(port, 10, 16)

@@ -10,7 +10,7 @@ const (
 	classStub
 )
 
-const savedBlockSize = 256 << 10
+const savedBlockSize = 512 << 10
 
 // A Cache saves and loads a Table whose Log is a Counter. The Table must serve no requests meanwhile.
 type Cache struct{ Table *Table }
@@ -59,7 +59,7 @@ func (c Cache) saveChain(which, part, parts int, write func(block []byte, memory
 	now, floor := t.clock.Load(), t.floor.Load()
 	block, memory := []byte{[...]byte{classYoung, classOld, classYoung, classOld, classStub}[which]}, 0
 	r := Record{Effects: []Effect{{Kind: Put, arena: t.arena}}}
-	add := func(_ int, _ uint32, v *view) {
+	add := func(v *view) {
 		if memory += v.size(); v.position >= floor && !v.expired(now) {
 			e := &r.Effects[0]
 			r.Now, e.Key, e.Item, e.FreshCAS, e.parts[0] = v.LastAccess, v.key, v.Item, v.CAS == v.position, v.value
@@ -67,6 +67,7 @@ func (c Cache) saveChain(which, part, parts int, write func(block []byte, memory
 		}
 	}
 	var next [stripeCount]pageID
+	var entries []entry
 	left := 0
 	for i := part; i < stripeCount; i += parts {
 		next[i], left = t.stripes[i].log.chains[which].tail, left+t.stripes[i].log.chains[which].pages
@@ -75,7 +76,15 @@ func (c Cache) saveChain(which, part, parts int, write func(block []byte, memory
 		if next[i] == 0 {
 			continue
 		}
-		t.stripes[i].indexed(t, next[i], add)
+		s := &t.stripes[i]
+		entries = s.entriesOf(t, next[i], entries[:0])
+		s.index.prefetch(entries)
+		for _, e := range entries {
+			if _, alive := s.slotOf(e.tag(), e.location()); alive {
+				s.scanned.decode(t.arena, e.location())
+				add(&s.scanned)
+			}
+		}
 		next[i] = t.arena.nextOf(next[i])
 		if left--; len(block) >= savedBlockSize || left == 0 {
 			if err := write(block, memory); err != nil {
@@ -87,75 +96,23 @@ func (c Cache) saveChain(which, part, parts int, write func(block []byte, memory
 	return nil
 }
 
-// Load adds the items of a block, and may be called concurrently. It frees memory as a write does,
-// and calls wait while the SSD is busy. It skips the items that have expired, exceed a limit, or
-// whose value the SSD does not have. The error is ErrRecord.
-func (c Cache) Load(block []byte, wait func()) error {
-	if len(block) == 0 || block[0] > classStub {
-		return ErrRecord
-	}
-	t, class, now := c.Table, block[0], c.Table.clock.Load()
-	e := Effect{Kind: Put}
-	return Items(block[1:], func(position uint64, record []byte) error {
-		r := newReader(record)
-		accessed := int64(r.Uvarint())
-		if Kind(r.Byte()) != Put || !r.More() {
-			return ErrRecord
-		}
-		fetched := r.Rest[0]&isFetched != 0
-		if r.put(&e, accessed); r.Bad || class == classStub && e.ValueLen() != stubSize {
-			return ErrRecord
-		}
-		if e.Item.Fetched = fetched; !c.assignChain(class, &e) || e.Item.Expiry != Never && e.Item.Expiry <= now {
-			return nil
-		}
-		for try, how, ok := 0, adding, true; ok; try++ {
-			short := c.insert(position, &e, how)
-			if short == 0 {
-				break
-			}
-			if !t.evicting {
-				ok = t.arena.prefault() || t.arena.grow(short)
-			} else if t.arena.prefault() {
-				try--
-			} else if how, ok = t.findRoom(short, try, now); how == deferred {
-				wait()
-				try, how = 0, adding
-			}
-		}
-		return nil
+// entriesOf returns the index entries that the items of a page would have if they were alive.
+func (s *stripe) entriesOf(t *Table, id pageID, entries []entry) []entry {
+	s.log.items(t.arena, id, func(loc location, v *view) bool {
+		_, tag := t.place(v.key)
+		entries = append(entries, makeEntry(tag, loc))
+		return true
 	})
+	return entries
 }
 
-// assignChain sets e.chain, and reports whether the Table accepts the item.
-func (c Cache) assignChain(class byte, e *Effect) bool {
-	t, length := c.Table, e.ValueLen()
-	switch {
-	case class == classStub:
-		ref := decodeStub(e.parts[0].bytes).SSDRef
-		if e.chain, length = stubs, int(ref.Length); t.ssd == nil || !t.ssd.Holds(ref) {
-			return false
-		}
-	case class == classOld || !t.evicting:
-		e.chain = t.sizeClass(e) + old
-	default:
-		e.chain = t.sizeClass(e) + young
+// prefetch loads the home slots of entries into the CPU's cache. The result only keeps the loads.
+//
+//go:noinline
+func (x *index) prefetch(entries []entry) (sum entry) {
+	for i := 0; i < len(entries) && x.count > 0; i++ {
+		home := x.home(entries[i].tag())
+		sum += x.get(home) + x.get(home+cacheLine/slotSize)
 	}
-	return len(e.Key)+length <= t.maxItemSize
-}
-
-// insert adds an item, unless its key exists. It returns 0, or how many pages it could not get.
-func (c Cache) insert(position uint64, e *Effect, how claim) (short int) {
-	t := c.Table
-	i, tag := t.place(e.Key)
-	s, n := &t.stripes[i], e.ValueLen()
-	s.mu.Lock()
-	defer s.unlock(t)
-	if _, exists := s.find(t.arena, e.Key, tag, &s.scanned); exists {
-		return 0
-	}
-	if short = s.prepare(t, e.chain, headSize(&e.Item, e.ownCAS(), len(e.Key), n), n, true, how); short == 0 {
-		t.apply(s, 0, tag, nil, e, position)
-	}
-	return short
+	return sum
 }

@@ -89,5 +89,5 @@
 // prefetch.go warms the CPU cache for lookups. pin.go lets values be sent without a copy,
 // snapshot.go takes consistent snapshots, follow.go supports replication, and observe.go watches.
 // shard.go makes a Table one part of a sharded database. ssd.go moves values of a cache to an SSD,
-// and cache_save.go saves a cache for a restart.
+// and cache_save.go and cache_load.go keep a cache across a restart.
 package store

@@ -66,11 +66,17 @@ func (s *stripe) evict(t *Table, now int64, floor uint64, spare bool) bool {
 	return true
 }
 
-// visit is indexed for a function that may move or remove the items.
+// visit calls f for each indexed item that begins in a page. f may move or remove it.
 func (s *stripe) visit(t *Table, which int, id pageID, f func(slot int, tag uint32, v *view)) {
 	a := t.arena
 	a.addLive(id, 1) // so that the page stays while its items are looked at
-	s.indexed(t, id, f)
+	s.log.items(a, id, func(loc location, v *view) bool {
+		_, tag := t.place(v.key)
+		if slot, ok := s.slotOf(tag, loc); ok {
+			f(slot, tag, v)
+		}
+		return true
+	})
 	if a.addLive(id, -1) == 0 {
 		s.log.drop(a, which, id)
 	} else if id != s.log.chains[which].head {

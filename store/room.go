@@ -20,7 +20,7 @@ func (t *Table) findRoom(n, try int, now int64) (claim, bool) {
 		return adding, try < roomTries && t.makeRoom(n, now)
 	}
 	capacity := t.arena.capacity()
-	if n > capacity || try == evictTries {
+	if n > capacity || try >= evictTries {
 		return adding, false // without emptying the cache in vain
 	}
 	if try > 1 { // other writers take what this one frees, so it frees more

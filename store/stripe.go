@@ -68,17 +68,6 @@ func (s *stripe) slotOf(tag uint32, loc location) (slot int, ok bool) {
 	}
 }
 
-// indexed calls f for each item that begins in a page and is in the index.
-func (s *stripe) indexed(t *Table, id pageID, f func(slot int, tag uint32, v *view)) {
-	s.log.items(t.arena, id, func(loc location, v *view) bool {
-		_, tag := t.place(v.key)
-		if slot, ok := s.slotOf(tag, loc); ok {
-			f(slot, tag, v)
-		}
-		return true
-	})
-}
-
 // prepare takes the pages that a new item needs, and those for a larger index if
 // the item is an insertion. It returns 0, or how many pages it could not get.
 func (s *stripe) prepare(t *Table, which, head, value int, insert bool, c claim) (short int) {

@@ -16,6 +16,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/auth"
+	"weensydb/internal/counters"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
 )
@@ -100,6 +101,15 @@ func TestMetricsFollowTheDatabase(t *testing.T) {
 	}
 }
 
+// withSSD adds the counters that only a cache has.
+type withSSD struct{ fakeNode }
+
+func (n withSSD) Counters() *counters.DB {
+	c := n.fakeNode.Counters()
+	c.SSD = new(counters.SSD)
+	return c
+}
+
 // fullSite returns a site that has every metric.
 func fullSite(t *testing.T) (s *site, keyFile string, expiry time.Time) {
 	ca := certs.NewCA(t)
@@ -107,7 +117,7 @@ func fullSite(t *testing.T) (s *site, keyFile string, expiry time.Time) {
 	own := ca.IssueUntil("server", expiry)
 	s = serve(t, Options{Guard: guard(t, auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile})})
 	s.tls = ca.Client()
-	s.SetNode(shardedNode(open(t, weensydb.Config{Dir: t.TempDir()})))
+	s.SetNode(withSSD{shardedNode(open(t, weensydb.Config{Dir: t.TempDir()}))})
 	return s, own.KeyFile, expiry
 }
 

@@ -24,6 +24,7 @@ import (
 
 	"weensydb/internal/counters"
 	"weensydb/internal/disk"
+	"weensydb/lockcheck"
 	"weensydb/store"
 )
 
@@ -58,7 +59,7 @@ type Store struct {
 	inFlight  sync.WaitGroup // operations
 	reclaimer sync.WaitGroup
 
-	mu sync.Mutex // guards the rest; taken after the locks of the Table, and never held during I/O
+	mu lockcheck.Mutex // guards the rest; taken after the locks of the Table, and never held during I/O
 
 	// Time is counted in ticks, so that a pause of the process is not taken for a slow disk.
 	now      int64
@@ -165,6 +166,7 @@ func (s *Store) serve(due signal, work func()) {
 
 // start starts operations, whose Done must call s.inFlight.Done.
 func (s *Store) start(f *file, ops ...*disk.Op) {
+	lockcheck.NoneHeld("SSD I/O")
 	s.inFlight.Add(len(ops))
 	if s.options.Intercept == nil {
 		f.async.Start(ops...)
@@ -181,6 +183,7 @@ func (s *Store) unlock() {
 	s.wakes = nil
 	s.mu.Unlock()
 	for _, wake := range wakes {
+		lockcheck.NoneHeld("wake")
 		wake()
 	}
 }

@@ -5,5 +5,6 @@
 //
 // The fixtures are in testdata/COMMIT.zip, written by testdata/generate.sh with
 // the code of that commit. Never regenerate them with newer code.
+// testdata/cache1.zip is a saved cache, written by TestSavedCache.
 // Those of "peer agree" are tested with that command, in internal/cli/peer.
 package compat

@@ -43,6 +43,7 @@ type Config struct {
 
 	Guard         *auth.Guard   // TLS and users; nil: neither
 	NoEviction    bool          // for statistics: a Cache does not evict
+	CacheFile     string        // for statistics: where a Cache is saved
 	DisableFlush  bool          // refuse flush_all
 	DisableDump   bool          // refuse the requests that list keys
 	SlowThreshold time.Duration // of the slow log; 0: the default

@@ -221,6 +221,9 @@ func (s *Session) settingsStats(q *backend.Query, _ baseline) {
 	s.stat("dump_enabled", yesNo(!e.DisableDump))
 	s.stat("track_sizes", "no")
 	s.tlsStats()
+	if e.CacheFile != "" {
+		s.stat("memory_file", escapeIfUnsafe(e.CacheFile))
+	}
 	if q.SSD != nil {
 		s.stat("ext_item_size", q.SSD.MinValue)
 		s.stat("ext_wbuf_size", q.SSD.WriteBuffer)

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -290,4 +291,13 @@ func TestRefusedWritesAndSettings(t *testing.T) {
 	c.statValues(t, "stats items").want(t, "items:1:outofmemory 2")
 	c.statValues(t, "stats settings").want(t, fmt.Sprintf("evictions off flush_enabled no dump_enabled yes tcpport %d inter %s domain_socket NULL",
 		c.RemoteAddr().(*net.TCPAddr).Port, c.RemoteAddr()))
+}
+
+func TestSettingsNameTheCacheFile(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "saved")
+	rows := openStatsCache(t, func(c *weensydb.Config) { c.CacheFile = file }).rows(t, "stats settings")
+	if !slices.ContainsFunc(rows, regexp.MustCompile(`^STAT memory_file \S+saved$`).MatchString) {
+		t.Errorf("no memory_file in %q", rows)
+	}
 }

@@ -47,6 +47,7 @@ func (c Config) Resolve(descriptors int) Settings {
 			Allow:           c.Allow,
 			Guard:           c.Security.guard(),
 			NoEviction:      c.NoEviction,
+			CacheFile:       c.CacheFile,
 			DisableFlush:    c.DisableFlush,
 			DisableDump:     c.DisableDump,
 			SlowThreshold:   c.SlowThreshold,

@@ -7,11 +7,10 @@ import (
 	"syscall"
 )
 
-// yield lets other threads run, and the goroutines whose sockets have become ready. runtime.Gosched
+// yield lets other goroutines run, including those whose sockets have become ready. runtime.Gosched
 // would not poll the network, and time.Sleep takes a millisecond in an idle process. So yield waits
 // in the runtime's poller, for an event that it has just raised.
 func yield() {
-	syscall.RawSyscall(syscall.SYS_SCHED_YIELD, 0, 0, 0)
 	event, raised := yieldEvent(), false
 	if event == nil {
 		runtime.Gosched()

@@ -68,21 +68,13 @@ func (t *Table) copyPage(c *Cursor) {
 	looked, copied := 0, 0
 	last := c.tag
 	var v view
-	for slot, loaded := s.index.start(c.tag), 0; slot < s.index.slots(); slot++ {
-		if slot >= loaded {
-			s.loadKeys(t.arena, slot, len(c.Prefix))
-			loaded = slot + lookahead
-		}
-		e := s.index.get(slot)
-		if e == 0 || e.tag() < c.tag {
-			continue
-		}
+	for e, examined := range s.candidates(t.arena, c.tag, c.Prefix) {
 		if e.tag() != last && (looked >= pageItems || copied >= pageBytes) {
 			c.tag = e.tag()
 			return
 		}
 		last = e.tag()
-		looked++
+		looked += examined
 		v.decode(t.arena, e.location())
 		if !v.hasPrefix(c.Prefix) || !t.access.Load().owns(v.key) {
 			continue

@@ -1,24 +1,77 @@
 package store
 
-// loadKeys loads the keys of the next index slots into the CPU cache, so that the cache
-// misses of a scan overlap. The stripe is locked. The result only makes the compiler keep the loads.
-//
-//go:noinline
-func (s *stripe) loadKeys(a *Arena, slot, prefixLen int) (sum byte) {
-	var first, last [lookahead]*byte
-	n := 0
-	for end := min(slot+lookahead, s.index.slots()); slot < end; slot++ {
-		if e := s.index.get(slot); e != 0 {
-			p, offset := notNil(a.at(e.location().page())), e.location().offset()
-			first[n], last[n] = &p[offset], &p[min(offset+minItem+prefixLen, PageSize-1)]
-			n++
+import (
+	"encoding/binary"
+	"iter"
+)
+
+// lookahead is how many index slots a scan reads together, so that their cache misses overlap.
+// It divides slotsPerPage.
+const lookahead = 64
+
+// candidates yields, in order, the entries from a tag on whose keys have a prefix. It also yields the last
+// entry of each batch, so that the caller can stop. Each comes with the number of entries that were
+// examined since the previous one. The stripe is locked.
+func (s *stripe) candidates(a *Arena, from uint32, prefix string) iter.Seq2[entry, int] {
+	return func(yield func(entry, int) bool) {
+		var b scanBatch
+		for slot := s.index.start(from); slot < s.index.slots(); slot += lookahead - slot%lookahead {
+			b.read(&s.index, slot, from)
+			b.load(a, len(prefix))
+			previous := -1
+			for i, e := range b.entries[:b.n] {
+				if i == b.n-1 || keyHasPrefix(notNil(b.pages[i])[e.location().offset():], prefix) {
+					if !yield(e, i-previous) {
+						return
+					}
+					previous = i
+				}
+			}
 		}
 	}
-	for i := range n {
+}
+
+// A scanBatch is consecutive entries of an index, and the pages of their items.
+type scanBatch struct {
+	n       int
+	entries [lookahead]entry
+	pages   [lookahead]*page
+}
+
+// read takes the entries from slot to the end of its batch, except those before a tag.
+func (b *scanBatch) read(x *index, slot int, from uint32) {
+	n, lowest := 0, makeEntry(from, 1) // a gap is 0
+	slots := notNil(x.pages[slot/slotsPerPage])[slot%slotsPerPage*slotSize:]
+	for i := range lookahead - slot%lookahead {
+		e := entry(binary.LittleEndian.Uint64(slots[i*slotSize:]))
+		b.entries[n] = e
+		n += int(markIf(e >= lowest, 1)) // a branch would be unpredictable
+	}
+	b.n = n
+}
+
+// load finds the pages, and loads the start of each key into the CPU cache. The result only makes
+// the compiler keep the loads.
+//
+//go:noinline
+func (b *scanBatch) load(a *Arena, prefixLen int) (sum byte) {
+	var first, last [lookahead]*byte
+	for i, e := range b.entries[:b.n] {
+		p, offset := notNil(a.at(e.location().page())), e.location().offset()
+		b.pages[i], first[i], last[i] = p, &p[offset], &p[min(offset+minItem+prefixLen, PageSize-1)]
+	}
+	for i := range first[:b.n] {
 		sum += *first[i] + *last[i]
 	}
 	return sum
 }
 
-// lookahead is how many slots loadKeys covers.
-const lookahead = 64
+// keyHasPrefix is view.hasPrefix for the item at the start of p, without decoding the rest.
+func keyHasPrefix(p []byte, prefix string) bool {
+	marks := p[offMarks]
+	i := offRest + int(markIf(marks&hasFlags != 0, 4)+markIf(marks&hasExpiry != 0, 6)+markIf(marks&ownCAS != 0, 8))
+	for p[i] >= 0x80 { // the length of the value
+		i++
+	}
+	return int(p[offKeyLen]) >= len(prefix) && string(p[i+1:i+1+len(prefix)]) == prefix
+}

@@ -22,8 +22,9 @@ const (
 	// maxRestarts is how often a deletion begins again after a change of leader or a move of slots.
 	maxRestarts = 16
 
-	// timeSlice is how long a deletion runs before it lets requests go first.
-	timeSlice = 50 * time.Microsecond
+	// A deletion runs for a time slice, and then lets requests go first. The next slice is a quarter
+	// of that pause, within these limits, so that it also finishes on a saturated server.
+	minSlice, maxSlice = 50 * time.Microsecond, 2 * time.Millisecond
 )
 
 // A Deletion is a request to delete the items with a prefix.
@@ -73,10 +74,10 @@ func (d *deletion) run() *Status {
 	}
 	defer d.host.Leave() // before the wait for the barrier, as in Do
 	d.rewind(Tour{})
-	for yielded := time.Now(); ; {
+	for resumed, slice := time.Now(), minSlice; ; {
 		failure := d.step()
 		if failure != nil && failure.Err == errs.ErrHeld && !d.Impatient {
-			failure = d.deleteOne(d.held.Key, false) // between steps, so that it delays no other deletion
+			failure = d.deleteOne(d.held.Key, 0, false) // between steps, so that it delays no other deletion
 		}
 		if failure != nil {
 			return failure
@@ -87,9 +88,10 @@ func (d *deletion) run() *Status {
 			}
 			d.rewind(q.Tour)
 		}
-		if time.Since(yielded) > timeSlice {
+		if ran := time.Since(resumed); ran > slice {
 			yield()
-			yielded = time.Now()
+			slice = min(max((time.Since(resumed)-ran)/4, minSlice), maxSlice)
+			resumed = time.Now()
 		}
 	}
 }
@@ -127,14 +129,14 @@ func (d *deletion) step() *Status {
 	}
 	page := slices.DeleteFunc(q.Cursor.Page, func(it store.Copied) bool { return it.Place == d.held.Place && it.Key <= d.held.Key })
 	q.Cursor.Page, d.barrier = nil, max(d.barrier, q.Barrier)
-	for len(page) > 0 {
+	for now := d.host.Now(); len(page) > 0; {
 		first, failure := page[0], d.interruption()
 		switch router, routed := d.host.Backend.(Router); {
 		case failure != nil:
 		case routed:
 			page, failure = d.deleteWindow(router, page)
 		default:
-			page, failure = page[1:], d.deleteOne(first.Key, true)
+			page, failure = page[1:], d.deleteOne(first.Key, now, true)
 		}
 		if failure != nil {
 			d.held = first
@@ -152,8 +154,9 @@ func (d *deletion) request(key string) *store.Request {
 	return req
 }
 
-func (d *deletion) deleteOne(key string, impatient bool) *Status {
-	d.request(key)
+// deleteOne deletes key. now is store.Request.Now.
+func (d *deletion) deleteOne(key string, now int64, impatient bool) *Status {
+	d.request(key).Now = now
 	d.call.Ticket.Impatient = impatient
 	if unknown, err := d.call.execute(d.host.Backend, &d.waiter); unknown {
 		return unknownAfter(err)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/store"
 	"weensydb/wire"
@@ -86,5 +87,8 @@ func TestDeletePrefixWithShards(t *testing.T) {
 			wantReplies(t, m, nil, "begin\nmg p1000\nmg p1001\nprepare t\nnowait\ndelete_prefix p1000\n", "OK\nQUEUED\nQUEUED\nHD\nHD\nPREPARED\nOK\n"+wire.ErrHeld+"\n")
 		})
 	})
-	t.Run("a shard is removed", func(t *testing.T) { deleteDuring(t, c.Leader(), func() { c.RemoveShard(1) }) })
+	t.Run("a shard is removed", func(t *testing.T) {
+		testutil.SkipInPlainRun(t)
+		deleteDuring(t, c.Leader(), func() { c.RemoveShard(1) })
+	})
 }

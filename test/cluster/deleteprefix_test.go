@@ -10,6 +10,7 @@ import (
 
 // An isolated leader lacks the newer items, so its empty listing must not count as a success.
 func TestDeletePrefixInASilentPartition(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	w := enterNamespaces(t)
 	if w == nil {

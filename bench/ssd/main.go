@@ -25,8 +25,9 @@ import (
 	"weensydb/bench/rival"
 )
 
-// tunedMemcached is the fastest configuration found for two CPUs.
-const tunedMemcached = "-t 2 -o ext_threads=8,ext_page_size=8,ext_wbuf_size=4,ext_max_sleep=10000"
+// tunedMemcached is for two CPUs. Small pages raise the hit ratio of a full file, and frequent
+// recaching saves reads under a skewed load.
+const tunedMemcached = "-t 2 -o ext_threads=16,ext_recache_rate=10,ext_page_size=8"
 
 type options struct {
 	rival.Programs

@@ -89,9 +89,10 @@ class KeyBrowser {
       update(this.#message);
       this.#deleteAll.focus();
     }, {id: 'cancel-prefix'});
+    const confirm = event => event.detail <= 1 && this.#deletePrefix(prefix); // it appears under the pointer, so a double click must not count
     this.#message.replaceChildren(notice('warning',
       h('span', {class: 'grow'}, 'Delete every key that begins with ', data(escape(prefix)), ', including those not shown? That cannot be undone.'),
-      h('div', {class: 'toolbar'}, cancel, button('Delete them', () => this.#deletePrefix(prefix), {id: 'confirm-prefix', class: 'danger'}))));
+      h('div', {class: 'toolbar'}, cancel, button('Delete them', confirm, {id: 'confirm-prefix', class: 'danger'}))));
     cancel.focus();
   }
 

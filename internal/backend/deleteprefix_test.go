@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/assembly"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
+	"weensydb/internal/testutil"
 	"weensydb/store"
 )
 
@@ -43,7 +44,7 @@ func TestDeletePrefix(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	const keys = 40_000 // more than a page per stripe
+	keys := testutil.Size(2000, 40_000, 400_000) // at full size, more than a page per stripe
 	ctx, request := t.Context(), backend.Deletion{Prefix: "p"}
 	fill := func(prefix string, n int) {
 		for i := range n {

@@ -63,10 +63,17 @@ func deleteThroughEveryNode(t *testing.T, c *clustertest.Cluster) {
 	}
 }
 
+func deleteHeldKeys(t *testing.T, m *clustertest.Member) {
+	deleteDuring(t, m, func() {
+		wantReplies(t, m, nil, "begin\nmg p1000\nmg p1001\nprepare t\nnowait\ndelete_prefix p1000\n", "OK\nQUEUED\nQUEUED\nHD\nHD\nPREPARED\nOK\n"+wire.ErrHeld+"\n")
+	})
+}
+
 func TestDeletePrefix(t *testing.T) {
 	t.Parallel()
 	c := clustertest.StartCalm(t, 3, nil)
 	deleteThroughEveryNode(t, c)
+	t.Run("held keys", func(t *testing.T) { deleteHeldKeys(t, c.Follower()) })
 	t.Run("the leader changes", func(t *testing.T) { deleteDuring(t, c.Leader(), func() { lead(t, c.Follower()) }) })
 }
 
@@ -81,12 +88,7 @@ func TestDeletePrefixWithShards(t *testing.T) {
 		})
 	})
 	deleteThroughEveryNode(t, c)
-	t.Run("held keys", func(t *testing.T) {
-		m := c.LeaderOf(1)
-		deleteDuring(t, m, func() {
-			wantReplies(t, m, nil, "begin\nmg p1000\nmg p1001\nprepare t\nnowait\ndelete_prefix p1000\n", "OK\nQUEUED\nQUEUED\nHD\nHD\nPREPARED\nOK\n"+wire.ErrHeld+"\n")
-		})
-	})
+	t.Run("held keys", func(t *testing.T) { deleteHeldKeys(t, c.LeaderOf(1)) })
 	t.Run("a shard is removed", func(t *testing.T) {
 		testutil.SkipInPlainRun(t)
 		deleteDuring(t, c.Leader(), func() { c.RemoveShard(1) })

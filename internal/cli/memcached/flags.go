@@ -102,7 +102,7 @@ func init() {
 		{'u', "user", "NAME", "If started as root, run as this user.", stores(func(s *settings) *string { return &s.user })},
 		{'P', "pidfile", "FILE", "Write the process ID to this file, and remove it at exit.", stores(func(s *settings) *string { return &s.pidFile })},
 		{'v', "verbose", "", "Log INFO messages too. With -d, keep standard error open.", honored(func(s *settings, _ string) error { s.verbosity++; return nil })},
-		{'F', "disable-flush-all", "", "Reject flush_all.", enables(func(s *settings) *bool { return &s.config.DisableFlush })},
+		{'F', "disable-flush-all", "", "Reject flush_all and delete_prefix.", enables(func(s *settings) *bool { return &s.config.DisableFlush })},
 		{'X', "disable-dumping", "", "Reject the commands that list keys, and backups.", enables(func(s *settings) *bool { return &s.config.DisableDump })},
 		{'Y', "auth-file", "FILE", "Require a login. FILE has user:password lines, or is from 'weensydb user'.", stores(func(s *settings) *string { return &s.users })},
 		{'S', "enable-sasl", "", "Require a login, with the users of -Y or of $MEMCACHED_SASL_PWDB.", enables(func(s *settings) *bool { return &s.sasl })},

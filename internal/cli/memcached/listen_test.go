@@ -2,6 +2,7 @@ package memcached
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -36,17 +37,22 @@ func TestProtocolsOfListeners(t *testing.T) {
 func TestOnlyRequiredCertificatesAuthenticate(t *testing.T) {
 	ca := certs.NewCA(t)
 	pair := ca.Issue("server")
+	users := filepath.Join(t.TempDir(), "users")
+	if err := os.WriteFile(users, []byte("user:password\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	withTLS := "-Z -o ssl_chain_cert=" + pair.CertFile + ",ssl_key=" + pair.KeyFile + ",ssl_ca_cert=" + ca.CertFile + ",ssl_verify_mode="
 	for line, want := range map[string]string{
-		"2 -l * --http :1":           "[] []",
-		"0 -l mtls:proto[ascii]:*":   "[] []",
-		"1 -l *":                     "[] [:11211 is reachable",
-		"2 -l notls:*":               "[] [:11211 is reachable",
-		"2 -l btls:*":                "[] [:11211 is reachable",
-		"1 --http :1":                "[--http :1: ",
-		"0 -l mtls:* --http :1":      "[--http :1: ",
-		"0 -l mtls:* --http [::1]:1": "[] [the RPC API and the console are off",
-		"2,ssl_min_version=1":        "[] [-o ssl_min_version=1 accepts TLS 1.1",
+		"2 -l * --http :1":                  "[] []",
+		"0 -l mtls:proto[ascii]:*":          "[] []",
+		"1 -l *":                            "[] [:11211 is reachable",
+		"2 -l notls:*":                      "[] [:11211 is reachable",
+		"2 -l btls:*":                       "[] [:11211 is reachable",
+		"1 --http :1":                       "[--http :1: ",
+		"0 -l mtls:* --http :1":             "[--http :1: ",
+		"0 -l mtls:* --http [::1]:1":        "[] [the RPC API and the console are off",
+		"0 -l mtls:* --http :1 -Y " + users: "[] [the RPC API and the console are off",
+		"2,ssl_min_version=1":               "[] [-o ssl_min_version=1 accepts TLS 1.1",
 	} {
 		if s, _ := configure(withTLS + line); !strings.HasPrefix(fmt.Sprint(s.mistakes, s.notices), want) {
 			t.Errorf("%s: got %v %v, want %s", line, s.mistakes, s.notices, want)

@@ -120,7 +120,8 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 	authenticates := s.users != "" || s.verifyMode > 1
 	if s.http != "" {
 		s.wrong("--http "+s.http, serve.CheckHTTP(s.http, authenticates || o.Config.Insecure))
-		if o.NoRPC = !s.rpc && !authenticates && (s.socket != "" || s.listensWith(auth.RequiredCert) || serve.IsExposed(s.http)); o.NoRPC {
+		skipsCertificates := s.verifyMode < 2 && s.listensWith(auth.RequiredCert)
+		if o.NoRPC = !s.rpc && (skipsCertificates || !authenticates && (s.socket != "" || serve.IsExposed(s.http))); o.NoRPC {
 			s.notices = append(s.notices, serve.RPCWithheld)
 		}
 	}

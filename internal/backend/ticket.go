@@ -35,6 +35,7 @@ type Ticket struct {
 	Disk Disk
 
 	wake    func()
+	release func() // see Hold
 	deliver func(*store.Request, *store.Result)
 	done    atomic.Bool
 	gone    atomic.Bool // see Discard
@@ -69,7 +70,20 @@ func (t *Ticket) Deliver(fill func(req *store.Request, res *store.Result)) {
 
 // Discard follows Abandon if the caller will neither collect the result nor use t again. A Router then
 // stops repeating a request that was refused.
-func (t *Ticket) Discard() { t.gone.Store(true) }
+func (t *Ticket) Discard() {
+	if t.gone.Store(true); t.release != nil {
+		t.Hold(nil)
+	}
+}
+
+// Hold is for a backend that keeps memory for a request until it is executed again. release, which
+// may be nil, is called by the next Hold or by Discard.
+func (t *Ticket) Hold(release func()) {
+	if t.release != nil {
+		t.release()
+	}
+	t.release = release
+}
 
 // Discarded reports whether Discard has been called.
 func (t *Ticket) Discarded() bool { return t.gone.Load() }

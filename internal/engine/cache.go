@@ -50,7 +50,11 @@ func OpenCache(c Config, o CacheOptions) (l *Local, err error) {
 			return nil, errors.Join(fmt.Errorf("cannot mark the cache file as in use: %w", err), l.Close())
 		}
 	}
-	l.saved = saved
+	if l.saved = saved; c.ssd != nil {
+		if err := c.ssd.Claim(); err != nil {
+			return nil, errors.Join(err, l.Close())
+		}
+	}
 	return l, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -229,6 +230,19 @@ func TestWarmRestartWithOtherSSD(t *testing.T) {
 		c.start().wantHits(0, 10, 10, 0)
 		c.awaitLog("another run has used the SSD file")
 	})
+}
+
+func TestInterruptedWarmStart(t *testing.T) {
+	c := newTestCache(t, 16<<20).start()
+	c.fill(0, 600, 20_000)
+	dir, interrupted := filepath.Dir(c.options.File), t.TempDir()
+	copyFiles := sync.OnceValue(func() error { return os.CopyFS(interrupted, os.DirFS(dir)) })
+	c.options.LoadProgress = func(_, _ int64) { copyFiles() }
+	c.start().must(copyFiles())
+	c.stop()
+	c.options.File, c.options.SSD.Files[0].Path = filepath.Join(interrupted, "cache"), filepath.Join(interrupted, "values0")
+	c.start().wantHits(0, 600, 20_000, 600)
+	c.stop()
 }
 
 func TestCacheFilesAreExclusive(t *testing.T) {

@@ -191,6 +191,9 @@ func (e *Engine) Execute(req *store.Request, res *store.Result, t *backend.Ticke
 		return false
 	}
 	if !res.Status.Again() || t == nil {
+		if e.ssd != nil && t != nil && res.Status != store.NoRoom {
+			t.Hold(nil)
+		}
 		return true
 	}
 	if res.Status == store.Held && t.Impatient {
@@ -202,7 +205,8 @@ func (e *Engine) Execute(req *store.Request, res *store.Result, t *backend.Ticke
 	case store.Held:
 		t.Cancel = e.whenReleased(req, res, t.Complete)
 	case store.SSDRead:
-		if e.ssd.Fetch(res.Needed, t.Complete) {
+		end, fresh := e.ssd.Fetch(res.Needed, t.Complete)
+		if t.Hold(end); fresh {
 			t.Disk = e
 		}
 	case store.SSDBusy:

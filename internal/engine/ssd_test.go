@@ -181,6 +181,44 @@ func TestStalledSSDGivesMisses(t *testing.T) {
 	})
 }
 
+func TestUnneededReadsFreeTheirBuffers(t *testing.T) {
+	c := newTestCache(t, 64<<20).start()
+	c.fill(0, 50, 1_000_000)
+	keys := c.onDisk(30)
+	reads, resume := c.stall()
+	var tickets []*backend.Ticket
+	for i, key := range keys {
+		tickets = append(tickets, backend.NewTicket(func() {}))
+		c.Execute(&store.Request{Op: store.Get, Key: key}, new(store.Result), tickets[i])
+	}
+	for _, disconnected := range tickets[1:] {
+		disconnected.Discard()
+	}
+	deleted, _ := c.table.Locate(keys[0])
+	c.do(store.Request{Op: store.Delete, Key: keys[0]})
+	resume()
+	for _, ticket := range tickets {
+		testutil.Eventually(t, "every ticket is completed", ticket.Done)
+	}
+	c.Execute(&store.Request{Op: store.Get, Key: keys[0]}, new(store.Result), tickets[0])
+	if _, status := c.ssd.Acquire(deleted); status != store.SSDRead || reads.Load() != 8 {
+		t.Errorf("the deleted value has status %d, after %d reads", status, reads.Load())
+	}
+	c.wantHits(0, 50, 1_000_000, 49)
+}
+
+func TestRestartsWasteNoSpace(t *testing.T) {
+	c := newTestCache(t, 32<<20).start()
+	c.fill(0, 500, valueSize)
+	for i := range 5 {
+		c.stop()
+		c.start().fill(500+20*i, 520+20*i, valueSize)
+	}
+	if s := c.SSDCounters(); s.UsedRegions > s.Bytes/2e6+1 {
+		t.Errorf("%+v", s)
+	}
+}
+
 func TestSSDOnFullDisk(t *testing.T) {
 	for _, space := range []int64{0, 15 << 20} {
 		c := newTestCache(t, 1<<30)

@@ -39,13 +39,13 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// regionSize divides the smallest file into 64 regions, of which about two are free at any time.
-// A small file has 16, so that they hold larger values.
+// regionSize divides the smallest file into 128 regions, of which one is free at any time.
+// A small file has as few as 16, so that they hold larger values.
 func (c Config) regionSize() int64 {
 	size := int64(maxRegionSize)
 	for _, f := range c.Files {
 		space := f.Size - headerSize
-		size = min(size, space/16, cmp.Or(c.RegionSize, max(space/64, 2<<20)))
+		size = min(size, space/16, cmp.Or(c.RegionSize, max(space/128, 2<<20)))
 	}
 	return size &^ (disk.DirectBlock - 1)
 }

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	maxReading = 128 // operations in flight
+	maxReading = 128 // operations in flight, per file
 
 	// A value that has been read waits this long for the requests that have claimed it, which may
-	// belong to clients that have stalled or disconnected.
+	// belong to clients that have stalled.
 	claimTime          = time.Second
 	contendedClaimTime = 100 * time.Millisecond // while others wait for buffer memory
 )
@@ -31,43 +31,58 @@ type read struct {
 	status  store.Status // for Acquire
 	since   int64        // the tick at which it began, or was last offered to a request
 	waiters []*fetch
-	claims  int  // requests that are expected to acquire it
-	ahead   bool // one of the claims is from ReadAhead
+	claims  int  // fetches that have not ended
+	ahead   bool // ReadAhead has started it, and no request has come for it yet
 	pins    int  // by the operation, incomplete fetches and Acquire
 }
 
-// A fetch is a request that waits for its values.
+// A fetch is a request's claim to its values.
 type fetch struct {
 	refs    []store.SSDRef
+	reads   []*read // nil while it is queued
 	missing int
-	since   int64 // tick
 	wake    func()
 }
 
 // reader is the state of reading.
 type reader struct {
-	reads     map[uint64]*read // by address
-	buffered  int64            // bytes of their buffers
-	queue     []*fetch         // waiting for buffer memory
+	reads    map[uint64]*read // by address
+	buffered int64            // bytes of their buffers
+	queue    []*fetch         // waiting for buffer memory
+	readsDue signal
+}
+
+// fileReads are the reads of one file, so that a disk that hangs does not affect those of others.
+type fileReads struct {
 	unstarted []*read
 	reading   int // operations in flight
 	overdue   int // operations that have timed out and not ended; meanwhile, new reads fail at once
-	readsDue  signal
 }
 
-// Fetch reads values, and calls wake once, when Acquire has an answer for all of them. It reports
-// whether the first was not being read already.
-func (s *Store) Fetch(refs []store.SSDRef, wake func()) (fresh bool) {
+// Fetch reads values, and calls wake once, when Acquire has an answer for all of them. fresh says
+// that the first was not being read already. end should be called once, when they are no longer needed.
+func (s *Store) Fetch(refs []store.SSDRef, wake func()) (end func(), fresh bool) {
 	s.mu.Lock()
 	defer s.unlock()
-	f := &fetch{refs: slices.Clone(refs), since: s.now, wake: wake}
+	f := &fetch{refs: slices.Clone(refs), wake: wake}
 	fresh = s.reads[refs[0].Address] == nil
-	if !fresh && len(refs) == 1 || len(s.queue) == 0 && s.buffered < s.options.ReadBuffer || s.overdue > 0 {
-		s.admit(f, false)
+	if !fresh && len(refs) == 1 || len(s.queue) == 0 && s.buffered < s.options.ReadBuffer {
+		s.admit(f)
 	} else {
 		s.queue = append(s.queue, f)
 	}
-	return fresh
+	return func() { s.end(f) }, fresh
+}
+
+func (s *Store) end(f *fetch) {
+	s.mu.Lock()
+	defer s.unlock()
+	f.refs = nil // if it is queued, it now needs nothing
+	for _, r := range f.reads {
+		r.claims--
+		s.collect(r)
+	}
+	s.admitQueued()
 }
 
 // ReadAhead starts to read a value that a request will need. It reports false if the buffers that
@@ -75,28 +90,25 @@ func (s *Store) Fetch(refs []store.SSDRef, wake func()) (fresh bool) {
 func (s *Store) ReadAhead(ref store.SSDRef) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.buffered+int64(ref.Length) > s.options.ReadBuffer/4*3 || len(s.queue) > 0 || s.overdue > 0 {
+	if s.buffered+int64(ref.Length) > s.options.ReadBuffer/4*3 || len(s.queue) > 0 {
 		return false
 	}
 	if s.reads[ref.Address] == nil {
-		r := s.newRead(ref, false)
-		r.claims, r.ahead = 1, true
+		s.newRead(ref).ahead = true
 	}
 	return true
 }
 
 // admit gives f all its buffers at once, so that transactions cannot deadlock. That may exceed the limit.
-func (s *Store) admit(f *fetch, timedOut bool) {
+func (s *Store) admit(f *fetch) {
 	f.missing = 1
 	for _, ref := range f.refs {
 		r := s.reads[ref.Address]
 		if r == nil {
-			r = s.newRead(ref, timedOut || s.overdue > 0)
+			r = s.newRead(ref)
 		}
-		if !r.ahead {
-			r.claims++
-		}
-		if r.ahead, r.pins = false, r.pins+1; r.status == store.SSDRead {
+		r.ahead, r.claims, r.pins = false, r.claims+1, r.pins+1
+		if f.reads = append(f.reads, r); r.status == store.SSDRead {
 			r.waiters, f.missing = append(r.waiters, f), f.missing+1
 		}
 	}
@@ -104,14 +116,10 @@ func (s *Store) admit(f *fetch, timedOut bool) {
 }
 
 func (s *Store) admitQueued() {
-	for len(s.queue) > 0 {
+	for len(s.queue) > 0 && s.buffered < s.options.ReadBuffer {
 		f := s.queue[0]
-		timedOut := s.now-f.since >= s.timeout
-		if s.buffered >= s.options.ReadBuffer && !timedOut {
-			return
-		}
 		s.queue[0], s.queue = nil, s.queue[1:]
-		s.admit(f, timedOut)
+		s.admit(f)
 	}
 }
 
@@ -120,22 +128,18 @@ func (s *Store) arrive(f *fetch) {
 	if f.missing--; f.missing > 0 {
 		return
 	}
-	for _, ref := range f.refs {
-		r := s.reads[ref.Address]
+	for _, r := range f.reads {
 		r.pins, r.since = r.pins-1, s.now
+		s.collect(r)
 	}
 	s.wakes = append(s.wakes, f.wake)
 }
 
 // newRead queues a read, or takes the value from a batch that has not been written yet.
-func (s *Store) newRead(ref store.SSDRef, timedOut bool) *read {
+func (s *Store) newRead(ref store.SSDRef) *read {
 	region, offset := s.locate(ref)
 	r := &read{ref: ref, region: region, status: store.NotFound, since: s.now}
 	if s.reads[ref.Address] = r; region == nil {
-		return r
-	}
-	if timedOut {
-		s.readTimedOut()
 		return r
 	}
 	block := region.file.async.ReadBlock
@@ -151,42 +155,42 @@ func (s *Store) newRead(ref store.SSDRef, timedOut bool) *read {
 			return r
 		}
 	}
+	if region.file.overdue > 0 {
+		s.conclude(r, os.ErrDeadlineExceeded, false)
+		return r
+	}
 	r.status, r.pins = store.SSDRead, 1
 	r.op = disk.Op{Data: r.buffer.bytes[:size], Offset: region.start + int64(offset-skip), Done: func(err error) { s.finishRead(r, err) }}
-	s.unstarted = append(s.unstarted, r)
+	region.file.unstarted = append(region.file.unstarted, r)
 	s.readsDue.send()
 	return r
 }
 
 func (s *Store) startReads() {
-	var taken [maxReading]*read
-	s.mu.Lock()
-	n := copy(taken[:maxReading-s.reading], s.unstarted)
-	s.unstarted, s.reading = slices.Delete(s.unstarted, 0, n), s.reading+n
-	s.mu.Unlock()
 	for _, f := range s.files {
 		ops := make([]*disk.Op, 0, maxReading)
-		for _, r := range taken[:n] {
-			if r.region.file == f {
-				ops = append(ops, &r.op)
-			}
+		s.mu.Lock()
+		for _, r := range f.unstarted[:min(len(f.unstarted), maxReading-f.reading)] {
+			ops = append(ops, &r.op)
 		}
+		f.unstarted, f.reading = slices.Delete(f.unstarted, 0, len(ops)), f.reading+len(ops)
+		s.mu.Unlock()
 		s.start(f, ops...)
 	}
 }
 
 func (s *Store) finishRead(r *read, err error) {
 	defer s.inFlight.Done()
-	intact := err == nil && checksum(r.value) == r.ref.Checksum
+	f, intact := r.region.file, err == nil && checksum(r.value) == r.ref.Checksum
 	s.mu.Lock()
 	defer s.unlock()
-	if s.reading--; len(s.unstarted) > 0 {
+	if f.reading--; len(f.unstarted) > 0 {
 		s.readsDue.send()
 	}
 	if r.status == store.SSDRead {
 		s.conclude(r, err, intact)
 	} else {
-		s.overdue--
+		f.overdue--
 	}
 	s.unpin(r)
 }
@@ -201,7 +205,7 @@ func (s *Store) conclude(r *read, err error, intact bool) {
 		s.stats.Read++
 		s.stats.ReadBytes += uint64(r.ref.Length)
 	case err == os.ErrDeadlineExceeded:
-		s.readTimedOut()
+		s.report(&s.stats.Timeouts, "the SSD does not keep up with reads; values are misses", fmt.Errorf("%s: %w", r.region.file.Name(), err))
 	case err != nil:
 		s.readFailed(r.region, err)
 	case s.Holds(r.ref): // or else its region has been reused
@@ -211,10 +215,6 @@ func (s *Store) conclude(r *read, err error, intact bool) {
 		s.arrive(f)
 	}
 	r.waiters = nil
-}
-
-func (s *Store) readTimedOut() {
-	s.report(&s.stats.Timeouts, "the SSD does not keep up with reads; values are misses", os.ErrDeadlineExceeded)
 }
 
 func (s *Store) readFailed(r *region, err error) {
@@ -243,36 +243,33 @@ func (s *Store) Release(ref store.SSDRef, used, promoted bool) {
 	r := s.reads[ref.Address]
 	if r.since = s.now; used {
 		s.stats.Hits++
-		r.claims, r.ahead = max(0, r.claims-1), false
+		r.ahead = false
 	}
 	if promoted {
 		s.stats.Promoted++
-		r.claims = 0
 	}
 	s.unpin(r)
 }
 
-// unpin frees the buffer of r once nobody needs it. A failed read stays known until it expires.
 func (s *Store) unpin(r *read) {
-	if r.pins--; r.pins == 0 && r.claims == 0 {
-		s.forget(r)
-	} else if r.status == store.NotFound {
-		s.freeBuffer(r)
-	}
+	r.pins--
+	s.collect(r)
 	s.admitQueued()
 }
 
-func (s *Store) forget(r *read) {
-	delete(s.reads, r.ref.Address)
-	s.freeBuffer(r)
+// collect forgets r if nobody needs it.
+func (s *Store) collect(r *read) {
+	if r.pins == 0 && r.claims == 0 && !r.ahead && s.reads[r.ref.Address] == r {
+		s.forget(r)
+	}
 }
 
-func (s *Store) freeBuffer(r *read) {
-	if r.buffer != nil {
+func (s *Store) forget(r *read) {
+	if delete(s.reads, r.ref.Address); r.buffer != nil {
 		s.buffered -= int64(len(r.buffer.bytes))
 		r.buffer.free()
-		r.buffer, r.value, r.op.Data = nil, nil, nil
 	}
+	r.buffer, r.value, r.op.Data = nil, nil, nil
 }
 
 // expireReads fails the reads that have timed out, and drops the values that nobody has acquired.
@@ -284,7 +281,8 @@ func (s *Store) expireReads() {
 	for _, r := range s.reads {
 		switch age := s.now - r.since; {
 		case r.status == store.SSDRead && age >= s.timeout:
-			s.overdue++
+			r.region.file.overdue++
+			s.buffered, r.buffer = s.buffered-int64(len(r.buffer.bytes)), nil // the operation keeps it
 			s.conclude(r, os.ErrDeadlineExceeded, false)
 		case r.pins == 0 && age >= keep:
 			s.forget(r)

@@ -9,7 +9,7 @@ import (
 	"weensydb/internal/disk"
 )
 
-// minFree is how many regions are kept free: one for new values, and one for relocation.
+// minFree is how many regions must be free before new values get one. The other is for relocation.
 const minFree = 2
 
 // reclaim frees regions until there are minFree.
@@ -61,6 +61,9 @@ func (s *Store) victim() (r *region, compact bool) {
 	}
 	if emptiest != nil {
 		return emptiest, true
+	}
+	if s.streams[spillStream].region != nil {
+		return nil, false // eviction takes no time, so it can wait until the space is needed
 	}
 	if oldest == relocation.region {
 		relocation.region = nil

@@ -137,7 +137,8 @@ func (s *Store) layout() []byte {
 }
 
 // State returns what Restore needs, after Close. As varints: the run, the length of the layout, the
-// layout, and the generation, sequence, filled and stored bytes of each region.
+// layout, the generation, sequence, filled and stored bytes of each region, and for each stream the
+// number of its region plus 1, or 0.
 func (s *Store) State() []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -147,6 +148,9 @@ func (s *Store) State() []byte {
 		for _, n := range [...]uint64{uint64(r.generation.Load()), r.sequence, uint64(r.filled), uint64(r.stored)} {
 			b = binary.AppendUvarint(b, n)
 		}
+	}
+	for _, w := range s.streams {
+		b = binary.AppendUvarint(b, uint64(slices.Index(s.regions, w.region)+1))
 	}
 	return b
 }
@@ -170,6 +174,11 @@ func (s *Store) Restore(state []byte) (ok, superseded bool) {
 		r.sequence, r.filled, r.stored = in.Uvarint(), int(min(in.Uvarint(), uint64(s.regionSize))), int64(in.Uvarint())
 		r.written, s.sequence = r.sequence != 0, max(s.sequence, r.sequence)
 	}
+	for i := range s.streams {
+		if n := in.Uvarint() - 1; n < uint64(len(s.regions)) {
+			s.streams[i].region = s.regions[n]
+		}
+	}
 	s.free = slices.DeleteFunc(s.free, func(r *region) bool { return r.sequence != 0 })
 	return true, false
 }
@@ -182,7 +191,9 @@ func (s *Store) Stats() *counters.SSD {
 	for _, r := range s.regions {
 		c.Values, c.Bytes, c.Fragmented = c.Values+r.values, c.Bytes+r.bytes, c.Fragmented+max(0, int64(r.filled)-r.bytes)
 	}
-	c.Queued += int64(s.reading + len(s.unstarted))
+	for _, f := range s.files {
+		c.Queued += int64(f.reading + len(f.unstarted))
+	}
 	c.FreeRegions = int64(len(s.free) + len(s.parked))
 	c.UsedRegions, c.Limit = int64(len(s.regions))-c.FreeRegions, int64(len(s.regions))*int64(s.regionSize)
 	c.MinValue, c.WriteBuffer = max(s.options.MinValue, store.MinSSDValue), s.options.WriteBuffer

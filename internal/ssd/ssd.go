@@ -75,6 +75,8 @@ type file struct {
 	disk.Owned
 	async   *disk.Async
 	lastRun uint64 // from the header; 0 in a new file
+
+	fileReads // guarded by Store.mu
 }
 
 // Open opens or creates the files of a valid Config. The Store is empty until Restore.
@@ -101,7 +103,7 @@ func Open(o Options) (*Store, error) {
 	return s, nil
 }
 
-// prepare marks f as used by this run, and sets its size. The file is sparse until it is written.
+// prepare reads or creates the header of f, and sets its size. The file is sparse until it is written.
 func (s *Store) prepare(f *file, size int64) error {
 	var run [8]byte
 	if _, err := f.ReadAt(run[:], int64(len(magic))); err == nil {
@@ -111,9 +113,9 @@ func (s *Store) prepare(f *file, size int64) error {
 		if free, _ := disk.Space(disk.Parent(f.Name())); free > 0 && free < size {
 			s.options.Logger.Warn("the disk has less free space than the SSD file may use", "file", f.Name(), "size", size, "free", free)
 		}
-	}
-	if err := s.writeHeader(f); err != nil {
-		return err
+		if err := f.writeHeader(0); err != nil {
+			return err
+		}
 	}
 	if err := f.Truncate(size); err != nil {
 		return err
@@ -122,8 +124,17 @@ func (s *Store) prepare(f *file, size int64) error {
 	return nil
 }
 
-func (s *Store) writeHeader(f *file) error {
-	_, err := f.WriteAt(binary.LittleEndian.AppendUint64([]byte(magic), s.run), 0)
+// Claim marks the files as used by this run, before it serves requests. Until then, a start that is
+// interrupted leaves the saved state valid.
+func (s *Store) Claim() (err error) {
+	for _, f := range s.files {
+		err = errors.Join(err, f.writeHeader(s.run))
+	}
+	return err
+}
+
+func (f *file) writeHeader(run uint64) error {
+	_, err := f.WriteAt(binary.LittleEndian.AppendUint64([]byte(magic), run), 0)
 	return cmp.Or(err, f.Sync())
 }
 
@@ -255,9 +266,7 @@ func (s *Store) Close() error {
 		s.workers.Wait()
 		s.startWrites()
 		s.inFlight.Wait()
-		for _, f := range s.files {
-			s.writeHeader(f) // in case the file was damaged; the next start would refuse it
-		}
+		s.Claim() // in case a header was damaged; the next start would refuse the file
 		closed <- s.closeFiles()
 	}()
 	select {

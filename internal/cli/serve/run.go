@@ -298,7 +298,11 @@ func (p *process) stop(db database) error {
 			for window = nil; len(p.signals) > 0; {
 				<-p.signals
 			}
-			p.log.Info("still stopping; send another signal to exit immediately")
+			message := "still stopping; send another signal to exit immediately"
+			if p.Config.CacheFile != "" {
+				message += ", without saving the cache"
+			}
+			p.log.Info(message)
 		case got := <-p.signals:
 			if window == nil {
 				return fmt.Errorf("shutdown aborted by a second signal (%v)", got)

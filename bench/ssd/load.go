@@ -51,7 +51,16 @@ func (o *options) compareLoad(ctx context.Context, w workload, out io.Writer) er
 		}
 		defer os.RemoveAll(dir)
 		d := &driver{options: o, workload: w, draw: w.distribution()}
-		if d.server, err = r.Start(dir, rival.StartTimeout); err != nil {
+		start := func() (err error) {
+			d.server, err = r.Start(dir, rival.StartTimeout)
+			return err
+		}
+		if o.pin {
+			err = rival.On(0, start)
+		} else {
+			err = start()
+		}
+		if err != nil {
 			return err
 		}
 		defer d.server.End(syscall.SIGKILL)
@@ -92,9 +101,6 @@ func (o *options) compareLoad(ctx context.Context, w workload, out io.Writer) er
 func (d *driver) warmUp(ctx context.Context) error {
 	const maxPasses, steady = 10, 0.5 // percentage points
 	defer d.evictor.start()()
-	if err := load.Fill(ctx, d.server.Target(), probe()); err != nil {
-		return err
-	}
 	c := d.clients[0]
 	if err := c.scan(ctx, c.set); err != nil {
 		return err
@@ -159,26 +165,16 @@ func (d *driver) request(c *client, r *rand.Rand, keys []int) error {
 	return c.set(keys)
 }
 
-// probe is a paced reader of a few small keys, which stay in memory.
-func probe() load.Config {
-	c := load.DefaultConfig()
-	c.Connections, c.Threads, c.Keys, c.ValueSize, c.Reads, c.Rate = 1, 1, 8, "100", 1, 500
-	c.Pipeline = 64 // reads that fall due during a slow reply go together, so no backlog grows
-	return c
-}
-
 // playProbed is play with the probe beside it.
-func (d *driver) playProbed(ctx context.Context, rate int) (counts, load.Result, error) {
-	if err := load.Fill(ctx, d.server.Target(), probe()); err != nil {
-		return counts{}, load.Result{}, err
-	}
-	run, err := load.Start(ctx, d.server.Target(), probe())
-	if err != nil {
-		return counts{}, load.Result{}, err
-	}
-	n, err := d.play(ctx, rate)
-	result, stopErr := run.Stop()
-	return n, result, errors.Join(err, stopErr)
+func (d *driver) playProbed(ctx context.Context, rate int) (n counts, l latencies, err error) {
+	playing, stop := context.WithCancel(ctx)
+	var probeErr error
+	var probing sync.WaitGroup
+	probing.Go(func() { l, probeErr = probe(playing, d.server) })
+	n, err = d.play(ctx, rate)
+	stop()
+	probing.Wait()
+	return n, l, cmp.Or(err, probeErr)
 }
 
 // round measures the server saturated, and then paced, so that latency is also compared at equal load.
@@ -211,11 +207,10 @@ func (d *driver) round(ctx context.Context, f *figures) error {
 	f.add("device bytes per file read", 0, float64(after.io.ReadBytes-before.io.ReadBytes)/max(fileReads, 1))
 	f.add("device bytes written per key", 0, float64(after.io.WriteBytes-before.io.WriteBytes)/operations)
 	f.add("rejected sets", 0, float64(n.rejected))
-	f.add("memory hit p99, µs", 0, saturated.Latency.P99)
+	f.add("memory hit p99, µs", 0, saturated.micros(99))
 	f.add("paced: keys/s", 0, float64(pacedCounts.operations())/pacedCounts.elapsed.Seconds())
-	f.add("paced: memory hit p50, µs", 0, paced.Latency.P50)
-	f.add("paced: memory hit p99, µs", 0, paced.Latency.P99)
-	f.add("probe misses", 0, float64(saturated.Misses+saturated.Failed+paced.Misses+paced.Failed))
+	f.add("paced: memory hit p50, µs", 0, paced.micros(50))
+	f.add("paced: memory hit p99, µs", 0, paced.micros(99))
 	return err
 }
 

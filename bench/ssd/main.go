@@ -42,6 +42,7 @@ type options struct {
 	rate        int
 	restart     bool
 	stats       bool
+	pin         bool
 }
 
 func main() {
@@ -71,6 +72,7 @@ func parse(args []string) (o options, err error) {
 	flags.IntVar(&o.rate, "rate", 5000, "keys per second of the paced load")
 	flags.BoolVar(&o.restart, "restart", false, "time the stop and the warm start of a full cache")
 	flags.BoolVar(&o.stats, "stats", false, "print each server's extstore statistics after a workload")
+	flags.BoolVar(&o.pin, "pin", false, "run the servers with one thread on CPU 0, and the load on CPU 1")
 	flags.Parse(args)
 	if o.memory == 0 {
 		o.memory = 64
@@ -122,6 +124,11 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	compare := o.compareLoad
 	if o.restart {
 		compare = o.compareRestart
+	} else if o.pin {
+		runtime.GOMAXPROCS(1)
+		if err := rival.Stay(1); err != nil {
+			return err
+		}
 	}
 	for _, w := range selected {
 		if err := compare(ctx, w, out); err != nil {
@@ -139,6 +146,9 @@ func (o *options) rivals(w workload) (rivals []rival.Rival, err error) {
 		path := fmt.Sprintf("-o ext_path={dir}/file:%dM", w.file)
 		// memcached has no timeout, and a server is suspended while the other has its turn.
 		ours, theirs = path+",ext_timeout=60s", tunedMemcached+" "+path
+		if o.pin {
+			theirs += " -t 1"
+		}
 	}
 	if os.Getuid() == 0 {
 		theirs += " -u root"

@@ -128,7 +128,7 @@ func (t *Table) evictIn(s *stripe, now int64) (freed int) {
 	s.mu.Lock()
 	defer s.unlock(t)
 	before := s.pages()
-	if !s.compact(t, evictHalf) {
+	if s.spillsNext(t) || !s.compact(t, evictHalf) {
 		s.evict(t, t.notAfterReset(now), t.floor.Load(), true)
 	}
 	return before - s.pages()

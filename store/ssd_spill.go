@@ -34,6 +34,15 @@ func (s *stripe) victimWithSSD(t *Table, spare bool) int {
 	return s.victim(large, spare)
 }
 
+// spillsNext reports whether the page that compaction would copy is the next to be spilled anyway.
+func (s *stripe) spillsNext(t *Table) bool {
+	if t.ssd == nil {
+		return false
+	}
+	id := s.log.sparse.least(evictHalf)
+	return (id == s.log.chains[large+young].tail || id == s.log.chains[large+old].tail) && t.spilling()
+}
+
 // spill replaces v by a stub. It returns the status of SSD.Write, or NoMemory.
 func (s *stripe) spill(t *Table, slot int, v *view) Status {
 	// This frees more than it takes, so it may exceed the limit. maxFixed is enough for any head.

@@ -10,8 +10,8 @@ import (
 // A buffer is memory for direct I/O.
 type buffer struct{ bytes []byte }
 
-// pools holds unused buffers by size, from one block to 2 MiB in powers of two.
-var pools [10]sync.Pool
+// pools holds unused buffers by size, from one block to 8 MiB in powers of two.
+var pools [12]sync.Pool
 
 func poolOf(size int) int { return bits.Len(uint(size-1) / disk.DirectBlock) }
 

@@ -36,6 +36,8 @@ type read struct {
 	pins    int  // by the operation, incomplete fetches and Acquire
 }
 
+func (r *read) intact() bool { return checksum(r.ref.Length, r.value) == r.ref.Checksum }
+
 // A fetch is a request's claim to its values.
 type fetch struct {
 	refs    []store.SSDRef
@@ -151,7 +153,7 @@ func (s *Store) newRead(ref store.SSDRef) *read {
 	for _, b := range region.batches {
 		if at := offset - b.offset; 0 <= at && at < len(b.op.Data) {
 			copy(r.value, b.op.Data[at:])
-			s.conclude(r, nil, checksum(r.value) == ref.Checksum) // a relocated value may be corrupt
+			s.conclude(r, nil, r.intact()) // a relocated value may be corrupt
 			return r
 		}
 	}
@@ -181,7 +183,7 @@ func (s *Store) startReads() {
 
 func (s *Store) finishRead(r *read, err error) {
 	defer s.inFlight.Done()
-	f, intact := r.region.file, err == nil && checksum(r.value) == r.ref.Checksum
+	f, intact := r.region.file, err == nil && r.intact()
 	s.mu.Lock()
 	defer s.unlock()
 	if f.reading--; len(f.unstarted) > 0 {

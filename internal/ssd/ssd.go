@@ -289,11 +289,14 @@ func (s *Store) closeFiles() (err error) {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// checksum combines two CRCs, because all values that end with their own CRC have the same one.
-func checksum(parts ...[]byte) uint64 {
-	var high, low uint32
+// checksum has a CRC-32C for each half of a value. A single one would be the same for all values
+// that end with their own.
+func checksum(length uint32, parts ...[]byte) uint64 {
+	var first, second uint32
+	left := int(length / 2)
 	for _, p := range parts {
-		high, low = crc32.Update(high, castagnoli, p), crc32.Update(low, crc32.IEEETable, p)
+		n := min(left, len(p))
+		first, second, left = crc32.Update(first, castagnoli, p[:n]), crc32.Update(second, castagnoli, p[n:]), left-n
 	}
-	return uint64(high)<<32 | uint64(low)
+	return uint64(first)<<32 | uint64(second)
 }

@@ -61,7 +61,7 @@ func (s *Store) Write(key []byte, value [][]byte, relocated bool) (store.SSDRef,
 	}
 	size, w := recordHeader+len(key)+int(ref.Length), &s.streams[relocationStream]
 	if !relocated && size <= s.regionSize {
-		w, ref.Checksum = &s.streams[spillStream], checksum(value...)
+		w, ref.Checksum = &s.streams[spillStream], checksum(ref.Length, value...)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -86,7 +86,7 @@ func (c Cache) saveChain(which, part, parts int, write func(block []byte, memory
 			}
 		}
 		next[i] = t.arena.nextOf(next[i])
-		if left--; len(block) >= savedBlockSize || left == 0 {
+		if left--; len(block) >= savedBlockSize || left == 0 && memory > 0 {
 			if err := write(block, memory); err != nil {
 				return err
 			}

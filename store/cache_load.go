@@ -37,6 +37,17 @@ func (b *sortedBlock) fill(t *Table, block []byte) error {
 	})
 }
 
+// sizeIndexes prepares the indexes for a number of items, so that Load need not rebuild them.
+func (c Cache) sizeIndexes(items int) {
+	t, pages := c.Table, indexPagesFor(items/stripeCount)
+	for i := 0; i < stripeCount && pages > 1 && t.arena.grow(2*pages); i++ { // with the ghosts
+		s := &t.stripes[i]
+		s.mu.Lock()
+		s.resize(t, pages, adding)
+		s.unlock(t)
+	}
+}
+
 // Load adds the items of a block, and may be called concurrently. It frees memory as a write does,
 // and calls wait while the SSD is busy. It skips the items that have expired, exceed a limit, or
 // whose value the SSD does not have. The error is ErrRecord.

@@ -15,24 +15,32 @@ const savedBlockSize = 512 << 10
 // A Cache saves and loads a Table whose Log is a Counter. The Table must serve no requests meanwhile.
 type Cache struct{ Table *Table }
 
-// State returns the last ID as a varint, and the Image.
+// State returns the last ID, the number of items and their size as varints, and the Image.
 func (c Cache) State(now int64) []byte {
 	t := c.Table
 	t.flushWhenDue(t.advance(now))
 	counter := t.log.(*Counter)
 	image := Image{counter.position, t.floor.Load(), t.flushDue.Load(), t.clock.Load()}
-	return image.AppendTo(binary.AppendUvarint(nil, counter.id))
+	var state []byte
+	stats := t.Stats()
+	for _, n := range [...]uint64{counter.id, uint64(stats.Items), uint64(stats.Live)} {
+		state = binary.AppendUvarint(state, n)
+	}
+	return image.AppendTo(state)
 }
 
 // Resume is the inverse of State, and precedes Load. The error is ErrRecord.
 func (c Cache) Resume(state []byte, now int64) error {
 	r := newReader(state)
-	id := r.Uvarint()
+	id, items, size := r.Uvarint(), r.Uvarint(), r.Uvarint()
 	image, err := ParseImage(r.Rest)
 	if err != nil {
 		return err
 	}
 	*c.Table.log.(*Counter) = Counter{image.Position, id}
+	if size <= uint64(c.Table.arena.free()) && items <= size/minItem {
+		c.sizeIndexes(int(items))
+	}
 	image.Clock = max(image.Clock, now)
 	return c.Table.Resume(image)
 }

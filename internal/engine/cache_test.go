@@ -178,6 +178,12 @@ func TestWarmRestartWithOtherLimits(t *testing.T) {
 	c.start().wantHits(0, 30_000, 1000, 0)
 }
 
+func TestWarmRestartWithManyItems(t *testing.T) {
+	c := newTestCache(t).start()
+	c.fill(0, 120_000, 1) // every index has several pages
+	c.start().wantHits(0, 120_000, 1, 120_000)
+}
+
 func TestDamagedCacheFile(t *testing.T) {
 	c := newTestCache(t).start()
 	c.fill(0, 2000, 1000)

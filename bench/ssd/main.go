@@ -46,7 +46,7 @@ type options struct {
 }
 
 func main() {
-	// The latency probe and the page cache evictor must not queue behind the load in Go's scheduler.
+	// The page cache evictor must not queue behind the load in Go's scheduler.
 	runtime.GOMAXPROCS(runtime.NumCPU() + 2)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

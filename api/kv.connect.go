@@ -22,6 +22,8 @@ const _ = connect.IsAtLeastVersion1_13_0
 const (
 	// KVServiceName is the fully-qualified name of the KVService service.
 	KVServiceName = "weensydb.v1.KVService"
+	// PrefixServiceName is the fully-qualified name of the PrefixService service.
+	PrefixServiceName = "weensydb.v1.PrefixService"
 )
 
 // These constants are the fully-qualified names of the RPCs defined in this package. They're
@@ -38,14 +40,15 @@ const (
 	KVServicePutProcedure = "/weensydb.v1.KVService/Put"
 	// KVServiceDeleteProcedure is the fully-qualified name of the KVService's Delete RPC.
 	KVServiceDeleteProcedure = "/weensydb.v1.KVService/Delete"
-	// KVServiceDeletePrefixProcedure is the fully-qualified name of the KVService's DeletePrefix RPC.
-	KVServiceDeletePrefixProcedure = "/weensydb.v1.KVService/DeletePrefix"
 	// KVServiceIncrementProcedure is the fully-qualified name of the KVService's Increment RPC.
 	KVServiceIncrementProcedure = "/weensydb.v1.KVService/Increment"
 	// KVServiceTouchProcedure is the fully-qualified name of the KVService's Touch RPC.
 	KVServiceTouchProcedure = "/weensydb.v1.KVService/Touch"
 	// KVServiceListProcedure is the fully-qualified name of the KVService's List RPC.
 	KVServiceListProcedure = "/weensydb.v1.KVService/List"
+	// PrefixServiceDeletePrefixProcedure is the fully-qualified name of the PrefixService's
+	// DeletePrefix RPC.
+	PrefixServiceDeletePrefixProcedure = "/weensydb.v1.PrefixService/DeletePrefix"
 )
 
 // KVServiceClient is a client for the weensydb.v1.KVService service.
@@ -56,9 +59,6 @@ type KVServiceClient interface {
 	Put(context.Context, *PutRequest) (*PutResponse, error)
 	// Delete removes an item, or fails with not_found.
 	Delete(context.Context, *DeleteRequest) (*DeleteResponse, error)
-	// DeletePrefix removes all items with a prefix. It is not atomic: if it fails after it has
-	// removed some, the outcome is unknown.
-	DeletePrefix(context.Context, *DeletePrefixRequest) (*DeletePrefixResponse, error)
 	// Increment adds to a decimal value, or subtracts from it.
 	Increment(context.Context, *IncrementRequest) (*IncrementResponse, error)
 	// Touch changes the expiry of an item.
@@ -96,12 +96,6 @@ func NewKVServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...c
 			connect.WithSchema(kVServiceMethods.ByName("Delete")),
 			connect.WithClientOptions(opts...),
 		),
-		deletePrefix: connect.NewClient[DeletePrefixRequest, DeletePrefixResponse](
-			httpClient,
-			baseURL+KVServiceDeletePrefixProcedure,
-			connect.WithSchema(kVServiceMethods.ByName("DeletePrefix")),
-			connect.WithClientOptions(opts...),
-		),
 		increment: connect.NewClient[IncrementRequest, IncrementResponse](
 			httpClient,
 			baseURL+KVServiceIncrementProcedure,
@@ -125,13 +119,12 @@ func NewKVServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...c
 
 // kVServiceClient implements KVServiceClient.
 type kVServiceClient struct {
-	get          *connect.Client[GetRequest, GetResponse]
-	put          *connect.Client[PutRequest, PutResponse]
-	delete       *connect.Client[DeleteRequest, DeleteResponse]
-	deletePrefix *connect.Client[DeletePrefixRequest, DeletePrefixResponse]
-	increment    *connect.Client[IncrementRequest, IncrementResponse]
-	touch        *connect.Client[TouchRequest, TouchResponse]
-	list         *connect.Client[ListRequest, ListResponse]
+	get       *connect.Client[GetRequest, GetResponse]
+	put       *connect.Client[PutRequest, PutResponse]
+	delete    *connect.Client[DeleteRequest, DeleteResponse]
+	increment *connect.Client[IncrementRequest, IncrementResponse]
+	touch     *connect.Client[TouchRequest, TouchResponse]
+	list      *connect.Client[ListRequest, ListResponse]
 }
 
 // Get calls weensydb.v1.KVService.Get.
@@ -155,15 +148,6 @@ func (c *kVServiceClient) Put(ctx context.Context, req *PutRequest) (*PutRespons
 // Delete calls weensydb.v1.KVService.Delete.
 func (c *kVServiceClient) Delete(ctx context.Context, req *DeleteRequest) (*DeleteResponse, error) {
 	response, err := c.delete.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// DeletePrefix calls weensydb.v1.KVService.DeletePrefix.
-func (c *kVServiceClient) DeletePrefix(ctx context.Context, req *DeletePrefixRequest) (*DeletePrefixResponse, error) {
-	response, err := c.deletePrefix.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -205,9 +189,6 @@ type KVServiceHandler interface {
 	Put(context.Context, *PutRequest) (*PutResponse, error)
 	// Delete removes an item, or fails with not_found.
 	Delete(context.Context, *DeleteRequest) (*DeleteResponse, error)
-	// DeletePrefix removes all items with a prefix. It is not atomic: if it fails after it has
-	// removed some, the outcome is unknown.
-	DeletePrefix(context.Context, *DeletePrefixRequest) (*DeletePrefixResponse, error)
 	// Increment adds to a decimal value, or subtracts from it.
 	Increment(context.Context, *IncrementRequest) (*IncrementResponse, error)
 	// Touch changes the expiry of an item.
@@ -241,12 +222,6 @@ func NewKVServiceHandler(svc KVServiceHandler, opts ...connect.HandlerOption) (s
 		connect.WithSchema(kVServiceMethods.ByName("Delete")),
 		connect.WithHandlerOptions(opts...),
 	)
-	kVServiceDeletePrefixHandler := connect.NewUnaryHandlerSimple(
-		KVServiceDeletePrefixProcedure,
-		svc.DeletePrefix,
-		connect.WithSchema(kVServiceMethods.ByName("DeletePrefix")),
-		connect.WithHandlerOptions(opts...),
-	)
 	kVServiceIncrementHandler := connect.NewUnaryHandlerSimple(
 		KVServiceIncrementProcedure,
 		svc.Increment,
@@ -273,8 +248,6 @@ func NewKVServiceHandler(svc KVServiceHandler, opts ...connect.HandlerOption) (s
 			kVServicePutHandler.ServeHTTP(w, r)
 		case KVServiceDeleteProcedure:
 			kVServiceDeleteHandler.ServeHTTP(w, r)
-		case KVServiceDeletePrefixProcedure:
-			kVServiceDeletePrefixHandler.ServeHTTP(w, r)
 		case KVServiceIncrementProcedure:
 			kVServiceIncrementHandler.ServeHTTP(w, r)
 		case KVServiceTouchProcedure:
@@ -302,10 +275,6 @@ func (UnimplementedKVServiceHandler) Delete(context.Context, *DeleteRequest) (*D
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weensydb.v1.KVService.Delete is not implemented"))
 }
 
-func (UnimplementedKVServiceHandler) DeletePrefix(context.Context, *DeletePrefixRequest) (*DeletePrefixResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weensydb.v1.KVService.DeletePrefix is not implemented"))
-}
-
 func (UnimplementedKVServiceHandler) Increment(context.Context, *IncrementRequest) (*IncrementResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weensydb.v1.KVService.Increment is not implemented"))
 }
@@ -316,4 +285,82 @@ func (UnimplementedKVServiceHandler) Touch(context.Context, *TouchRequest) (*Tou
 
 func (UnimplementedKVServiceHandler) List(context.Context, *ListRequest) (*ListResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weensydb.v1.KVService.List is not implemented"))
+}
+
+// PrefixServiceClient is a client for the weensydb.v1.PrefixService service.
+type PrefixServiceClient interface {
+	// DeletePrefix removes all items with a prefix. It is not atomic: if it fails after it has
+	// removed some, the outcome is unknown.
+	DeletePrefix(context.Context, *DeletePrefixRequest) (*DeletePrefixResponse, error)
+}
+
+// NewPrefixServiceClient constructs a client for the weensydb.v1.PrefixService service. By default,
+// it uses the Connect protocol with the binary Protobuf Codec, asks for gzipped responses, and
+// sends uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the connect.WithGRPC()
+// or connect.WithGRPCWeb() options.
+//
+// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
+// http://api.acme.com or https://acme.com/grpc).
+func NewPrefixServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) PrefixServiceClient {
+	baseURL = strings.TrimRight(baseURL, "/")
+	prefixServiceMethods := File_weensydb_v1_kv_proto.Services().ByName("PrefixService").Methods()
+	return &prefixServiceClient{
+		deletePrefix: connect.NewClient[DeletePrefixRequest, DeletePrefixResponse](
+			httpClient,
+			baseURL+PrefixServiceDeletePrefixProcedure,
+			connect.WithSchema(prefixServiceMethods.ByName("DeletePrefix")),
+			connect.WithClientOptions(opts...),
+		),
+	}
+}
+
+// prefixServiceClient implements PrefixServiceClient.
+type prefixServiceClient struct {
+	deletePrefix *connect.Client[DeletePrefixRequest, DeletePrefixResponse]
+}
+
+// DeletePrefix calls weensydb.v1.PrefixService.DeletePrefix.
+func (c *prefixServiceClient) DeletePrefix(ctx context.Context, req *DeletePrefixRequest) (*DeletePrefixResponse, error) {
+	response, err := c.deletePrefix.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// PrefixServiceHandler is an implementation of the weensydb.v1.PrefixService service.
+type PrefixServiceHandler interface {
+	// DeletePrefix removes all items with a prefix. It is not atomic: if it fails after it has
+	// removed some, the outcome is unknown.
+	DeletePrefix(context.Context, *DeletePrefixRequest) (*DeletePrefixResponse, error)
+}
+
+// NewPrefixServiceHandler builds an HTTP handler from the service implementation. It returns the
+// path on which to mount the handler and the handler itself.
+//
+// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
+// and JSON codecs. They also support gzip compression.
+func NewPrefixServiceHandler(svc PrefixServiceHandler, opts ...connect.HandlerOption) (string, http.Handler) {
+	prefixServiceMethods := File_weensydb_v1_kv_proto.Services().ByName("PrefixService").Methods()
+	prefixServiceDeletePrefixHandler := connect.NewUnaryHandlerSimple(
+		PrefixServiceDeletePrefixProcedure,
+		svc.DeletePrefix,
+		connect.WithSchema(prefixServiceMethods.ByName("DeletePrefix")),
+		connect.WithHandlerOptions(opts...),
+	)
+	return "/weensydb.v1.PrefixService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case PrefixServiceDeletePrefixProcedure:
+			prefixServiceDeletePrefixHandler.ServeHTTP(w, r)
+		default:
+			http.NotFound(w, r)
+		}
+	})
+}
+
+// UnimplementedPrefixServiceHandler returns CodeUnimplemented from all methods.
+type UnimplementedPrefixServiceHandler struct{}
+
+func (UnimplementedPrefixServiceHandler) DeletePrefix(context.Context, *DeletePrefixRequest) (*DeletePrefixResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weensydb.v1.PrefixService.DeletePrefix is not implemented"))
 }

@@ -1055,15 +1055,16 @@ const file_weensydb_v1_kv_proto_rawDesc = "" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1a\n" +
 	"\bposition\x18\x03 \x01(\x04R\bposition\x12\x1a\n" +
 	"\bprogress\x18\x04 \x01(\x01R\bprogress\x12\x1a\n" +
-	"\bidentity\x18\x05 \x01(\tR\bidentity2\xe0\x03\n" +
+	"\bidentity\x18\x05 \x01(\tR\bidentity2\x8b\x03\n" +
 	"\tKVService\x128\n" +
 	"\x03Get\x12\x17.weensydb.v1.GetRequest\x1a\x18.weensydb.v1.GetResponse\x128\n" +
 	"\x03Put\x12\x17.weensydb.v1.PutRequest\x1a\x18.weensydb.v1.PutResponse\x12A\n" +
-	"\x06Delete\x12\x1a.weensydb.v1.DeleteRequest\x1a\x1b.weensydb.v1.DeleteResponse\x12S\n" +
-	"\fDeletePrefix\x12 .weensydb.v1.DeletePrefixRequest\x1a!.weensydb.v1.DeletePrefixResponse\x12J\n" +
+	"\x06Delete\x12\x1a.weensydb.v1.DeleteRequest\x1a\x1b.weensydb.v1.DeleteResponse\x12J\n" +
 	"\tIncrement\x12\x1d.weensydb.v1.IncrementRequest\x1a\x1e.weensydb.v1.IncrementResponse\x12>\n" +
 	"\x05Touch\x12\x19.weensydb.v1.TouchRequest\x1a\x1a.weensydb.v1.TouchResponse\x12;\n" +
-	"\x04List\x12\x18.weensydb.v1.ListRequest\x1a\x19.weensydb.v1.ListResponseB\x0eZ\fweensydb/apib\x06proto3"
+	"\x04List\x12\x18.weensydb.v1.ListRequest\x1a\x19.weensydb.v1.ListResponse2d\n" +
+	"\rPrefixService\x12S\n" +
+	"\fDeletePrefix\x12 .weensydb.v1.DeletePrefixRequest\x1a!.weensydb.v1.DeletePrefixResponseB\x0eZ\fweensydb/apib\x06proto3"
 
 var (
 	file_weensydb_v1_kv_proto_rawDescOnce sync.Once
@@ -1108,17 +1109,17 @@ var file_weensydb_v1_kv_proto_depIdxs = []int32{
 	1,  // 7: weensydb.v1.KVService.Get:input_type -> weensydb.v1.GetRequest
 	3,  // 8: weensydb.v1.KVService.Put:input_type -> weensydb.v1.PutRequest
 	5,  // 9: weensydb.v1.KVService.Delete:input_type -> weensydb.v1.DeleteRequest
-	7,  // 10: weensydb.v1.KVService.DeletePrefix:input_type -> weensydb.v1.DeletePrefixRequest
-	9,  // 11: weensydb.v1.KVService.Increment:input_type -> weensydb.v1.IncrementRequest
-	11, // 12: weensydb.v1.KVService.Touch:input_type -> weensydb.v1.TouchRequest
-	13, // 13: weensydb.v1.KVService.List:input_type -> weensydb.v1.ListRequest
+	9,  // 10: weensydb.v1.KVService.Increment:input_type -> weensydb.v1.IncrementRequest
+	11, // 11: weensydb.v1.KVService.Touch:input_type -> weensydb.v1.TouchRequest
+	13, // 12: weensydb.v1.KVService.List:input_type -> weensydb.v1.ListRequest
+	7,  // 13: weensydb.v1.PrefixService.DeletePrefix:input_type -> weensydb.v1.DeletePrefixRequest
 	2,  // 14: weensydb.v1.KVService.Get:output_type -> weensydb.v1.GetResponse
 	4,  // 15: weensydb.v1.KVService.Put:output_type -> weensydb.v1.PutResponse
 	6,  // 16: weensydb.v1.KVService.Delete:output_type -> weensydb.v1.DeleteResponse
-	8,  // 17: weensydb.v1.KVService.DeletePrefix:output_type -> weensydb.v1.DeletePrefixResponse
-	10, // 18: weensydb.v1.KVService.Increment:output_type -> weensydb.v1.IncrementResponse
-	12, // 19: weensydb.v1.KVService.Touch:output_type -> weensydb.v1.TouchResponse
-	14, // 20: weensydb.v1.KVService.List:output_type -> weensydb.v1.ListResponse
+	10, // 17: weensydb.v1.KVService.Increment:output_type -> weensydb.v1.IncrementResponse
+	12, // 18: weensydb.v1.KVService.Touch:output_type -> weensydb.v1.TouchResponse
+	14, // 19: weensydb.v1.KVService.List:output_type -> weensydb.v1.ListResponse
+	8,  // 20: weensydb.v1.PrefixService.DeletePrefix:output_type -> weensydb.v1.DeletePrefixResponse
 	14, // [14:21] is the sub-list for method output_type
 	7,  // [7:14] is the sub-list for method input_type
 	7,  // [7:7] is the sub-list for extension type_name
@@ -1147,7 +1148,7 @@ func file_weensydb_v1_kv_proto_init() {
 			NumEnums:      0,
 			NumMessages:   15,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_weensydb_v1_kv_proto_goTypes,
 		DependencyIndexes: file_weensydb_v1_kv_proto_depIdxs,

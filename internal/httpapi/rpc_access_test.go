@@ -32,7 +32,7 @@ var sampleCalls = []struct{ procedure, body, rights string }{
 	{"KVService/Get", `{"key":"YQ=="}`, "read"},
 	{"KVService/Put", `{"key":"YQ=="}`, "write"},
 	{"KVService/Delete", `{"key":"YQ=="}`, "write"},
-	{"KVService/DeletePrefix", `{"prefix":"YQ=="}`, "write"},
+	{"PrefixService/DeletePrefix", `{"prefix":"YQ=="}`, "write"},
 	{"KVService/Touch", `{"key":"YQ=="}`, "write"},
 	{"KVService/Increment", `{"key":"YQ=="}`, "read,write"},
 	{"KVService/List", `{"prefix":"YQ=="}`, "read"},

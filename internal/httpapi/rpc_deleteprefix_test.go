@@ -15,9 +15,9 @@ func TestDeletePrefix(t *testing.T) {
 	for _, key := range []string{"p \x00", "p 1", "p"} {
 		must(r.kv.Put(ctx, &api.PutRequest{Key: []byte(key)}))
 	}
-	refused(t, api.Reason_REASON_INVALID, errOf(r.kv.DeletePrefix(ctx, request(""))))
-	refused(t, api.Reason_REASON_INVALID, errOf(r.kv.DeletePrefix(ctx, request(strings.Repeat("p", 251)))))
-	same(t, must(r.kv.DeletePrefix(ctx, request("p "))), &api.DeletePrefixResponse{Deleted: 2})
+	refused(t, api.Reason_REASON_INVALID, errOf(r.prefix.DeletePrefix(ctx, request(""))))
+	refused(t, api.Reason_REASON_INVALID, errOf(r.prefix.DeletePrefix(ctx, request(strings.Repeat("p", 251)))))
+	same(t, must(r.prefix.DeletePrefix(ctx, request("p "))), &api.DeletePrefixResponse{Deleted: 2})
 	must(r.kv.Get(ctx, get("p")))
-	refused(t, api.Reason_REASON_DENIED, errOf(newRig(t, weensydb.Config{DisableFlush: true}).kv.DeletePrefix(ctx, request("p"))))
+	refused(t, api.Reason_REASON_DENIED, errOf(newRig(t, weensydb.Config{DisableFlush: true}).prefix.DeletePrefix(ctx, request("p"))))
 }

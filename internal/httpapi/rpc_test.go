@@ -20,11 +20,12 @@ import (
 
 // stubs are gRPC clients of a site, on one connection.
 type stubs struct {
-	kv    api.KVServiceClient
-	tx    api.TransactionServiceClient
-	locks api.LockServiceClient
-	mail  api.MailboxServiceClient
-	watch api.WatchServiceClient
+	kv     api.KVServiceClient
+	tx     api.TransactionServiceClient
+	locks  api.LockServiceClient
+	prefix api.PrefixServiceClient
+	mail   api.MailboxServiceClient
+	watch  api.WatchServiceClient
 
 	client *http.Client
 	url    string
@@ -54,7 +55,7 @@ func (s *site) stubs(t *testing.T, options ...option) *stubs {
 	}
 	return &stubs{
 		api.NewKVServiceClient(c, url, grpc), api.NewTransactionServiceClient(c, url, grpc), api.NewLockServiceClient(c, url, grpc),
-		api.NewMailboxServiceClient(c, url, grpc), api.NewWatchServiceClient(c, url, grpc), c, url,
+		api.NewPrefixServiceClient(c, url, grpc), api.NewMailboxServiceClient(c, url, grpc), api.NewWatchServiceClient(c, url, grpc), c, url,
 	}
 }
 

@@ -10,7 +10,10 @@ import (
 	"weensydb/wire"
 )
 
-func (kvService) DeletePrefix(ctx context.Context, m *api.DeletePrefixRequest) (*api.DeletePrefixResponse, error) {
+// prefixService is separate from kvService, whose Go interfaces are released and cannot grow.
+type prefixService struct{}
+
+func (prefixService) DeletePrefix(ctx context.Context, m *api.DeletePrefixRequest) (*api.DeletePrefixResponse, error) {
 	return unary(ctx, func(c *call) (*api.DeletePrefixResponse, error) {
 		if len(m.Prefix) == 0 || len(m.Prefix) > wire.MaxKeyLen {
 			return nil, errInvalid("the prefix must have 1 to %d bytes", wire.MaxKeyLen)

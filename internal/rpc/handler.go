@@ -57,7 +57,7 @@ type Handler struct {
 // Services returns the full names of the services.
 func Services() []string {
 	return []string{
-		api.KVServiceName, api.TransactionServiceName, api.LockServiceName, api.MailboxServiceName, api.WatchServiceName,
+		api.KVServiceName, api.PrefixServiceName, api.TransactionServiceName, api.LockServiceName, api.MailboxServiceName, api.WatchServiceName,
 		api.NameServiceName, api.StatusServiceName,
 	}
 }
@@ -82,6 +82,7 @@ func New(o Options) *Handler {
 	)
 	add := func(path string, service http.Handler) { h.services[path] = service }
 	add(api.NewKVServiceHandler(kvService{}, options))
+	add(api.NewPrefixServiceHandler(prefixService{}, options))
 	add(api.NewTransactionServiceHandler(transactionService{}, options))
 	add(api.NewLockServiceHandler(lockService{}, options))
 	add(api.NewMailboxServiceHandler(mailboxService{}, options))

@@ -104,7 +104,7 @@ class KeyBrowser {
     this.element.querySelector('input').focus();
     let result;
     try {
-      const {deleted = 0} = await call('KVService/DeletePrefix', {prefix: toBase64(prefix)}, {timeout: 600000});
+      const {deleted = 0} = await call('PrefixService/DeletePrefix', {prefix: toBase64(prefix)}, {timeout: 600000});
       result = notice('good', h('span', {}, `Deleted ${format.plural(Number(deleted), 'key')} with the prefix `, data(escape(prefix)), '.'));
     } catch (error) {
       if (!(error instanceof Failure)) throw error;

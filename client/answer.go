@@ -21,11 +21,15 @@ type answer struct {
 
 // item is the answer as the item of key.
 func (a *answer) item(key string) Item {
-	it := Item{Key: key, Value: a.value, Flags: a.flags, CAS: a.cas}
+	var now time.Time
 	if a.ttl >= 0 {
-		it.Expiry = expiry(a.ttl, time.Now())
+		now = time.Now()
 	}
-	return it
+	return a.itemAt(key, now)
+}
+
+func (a *answer) itemAt(key string, now time.Time) Item {
+	return Item{Key: key, Value: a.value, Flags: a.flags, CAS: a.cas, Expiry: expiry(a.ttl, now)}
 }
 
 // keep adds what a reply says to the answers.
@@ -39,10 +43,27 @@ func (c *call) keep(r *wire.Reply) error {
 		if r.Kind != c.want && !within {
 			return wire.ErrReply
 		}
-		a.value = bytes.Clone(r.Data)
+		a.value = c.copyValue(r.Data)
 	}
 	c.answers = append(c.answers, a)
 	return nil
+}
+
+// maxBlock limits the bytes that the values of a call share, because a caller who keeps one value
+// keeps its whole block allocated.
+const maxBlock = 4 << 10
+
+// copyValue returns a copy of the next answer's value. Small values share an allocation.
+func (c *call) copyValue(value []byte) []byte {
+	if len(value) == 0 || len(value) > maxBlock/4 || c.replies == 1 {
+		return bytes.Clone(value)
+	}
+	if len(value) > cap(c.block)-len(c.block) {
+		expected := max(c.replies-len(c.answers), 1)
+		c.block = make([]byte, 0, min(expected, maxBlock/len(value))*len(value))
+	}
+	c.block = append(c.block, value...)
+	return slices.Clip(c.block[len(c.block)-len(value):])
 }
 
 // refusedWith reports whether err is the answer to the call, or to one of its keys.
@@ -53,10 +74,11 @@ func (c *call) refusedWith(err error) bool {
 // eachItem calls found for each of the keys, which the call has asked for in this order,
 // that has an item.
 func (c *call) eachItem(keys []string, found func(Item)) error {
+	now := time.Now()
 	for i := range c.answers {
 		switch a := &c.answers[i]; a.err {
 		case nil:
-			found(a.item(keys[i]))
+			found(a.itemAt(keys[i], now))
 		case ErrNotFound:
 		default:
 			return a.err

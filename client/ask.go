@@ -37,14 +37,20 @@ func (cl *Client) ask(ctx context.Context, op string, c *call, keys ...string) e
 // again and again.
 func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 	began, retry := time.Now(), handshake.NewBackoff(firstRetry, maxRetry)
+	if !c.posted.IsZero() {
+		began = c.posted
+	}
 	c.alarm.set(began.Add(cl.config.Timeout))
 	defer c.stopWaiting()
 	if !c.ours { // otherwise keys may name locks, mailboxes or a transaction
 		c.shard = cl.shardOf(keys...)
 	}
 	for sent := 0; ; {
-		err := cl.check(ctx, keys)
-		if err == nil {
+		var err error
+		if !c.posted.IsZero() {
+			c.posted = time.Time{}
+			err = cl.awaitReply(ctx, c)
+		} else if err = cl.check(ctx, keys); err == nil {
 			err = cl.try(ctx, c)
 		}
 		switch {
@@ -68,7 +74,7 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 			sent++
 		}
 		if !c.harmless && !c.known || sent > cl.config.Conns+1 {
-			return c.failure(c.err)
+			return c.failure(cl.breaker.lost(c))
 		}
 	}
 }
@@ -87,7 +93,7 @@ func (cl *Client) check(ctx context.Context, keys []string) error {
 			return fmt.Errorf("%w: %w", ErrKey, err)
 		}
 	}
-	return nil
+	return cl.breaker.err()
 }
 
 // checkSize refuses what no server takes. It must not be sent: a server that does not believe
@@ -110,6 +116,11 @@ func (cl *Client) try(ctx context.Context, c *call) error {
 	if q.life.Err() != nil {
 		q.refuseQueued() // its owner may have done so before c was there
 	}
+	return cl.awaitReply(ctx, c)
+}
+
+// awaitReply waits until a connection has answered c, which is queued, or has failed.
+func (cl *Client) awaitReply(ctx context.Context, c *call) error {
 	var err error
 	select {
 	case finished := <-c.done:
@@ -149,6 +160,9 @@ func (cl *Client) enqueue(ctx context.Context, q *callQueue, c *call) error {
 
 // late is the error of an operation that has taken too long.
 func (cl *Client) late() error {
+	if cl.breaker != nil {
+		return cl.breaker.trip(errSilent)
+	}
 	if trouble := cl.trouble.Load(); trouble != nil {
 		return fmt.Errorf("%w: %w", context.DeadlineExceeded, *trouble)
 	}

@@ -48,9 +48,13 @@ type call struct {
 	// shard is the one whose leader should get it.
 	shard uint8
 
+	// posted, unless it is zero, is when Client.post queued the first attempt.
+	posted time.Time
+
 	// The connection's until done.
 	reached  uint64 // the database that it was last sent to
 	answers  []answer
+	block    []byte    // holds the latest small values of answers, and has space for more
 	received int       // replies, of a transaction
 	refusal  error     // why the transaction has not happened, or what is ours was not sent
 	err      error     // why there are no answers
@@ -100,7 +104,7 @@ func (c *call) release() {
 	default:
 	}
 	clear(c.answers) // the values are their readers'
-	c.answers, c.request = c.answers[:0], c.request[:0]
+	c.answers, c.request, c.block = c.answers[:0], c.request[:0], nil
 	if cap(c.request) > maxKept || cap(c.answers) > maxKeptAnswers {
 		c.alarm.discard()
 		return

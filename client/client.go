@@ -25,6 +25,7 @@ type Client struct {
 	origins origins
 	leader  *handshake.Tracker
 	shards  atomic.Pointer[shardRouter] // nil without shards, or with one address
+	breaker *breaker                    // nil outside a Fleet
 }
 
 // A callQueue holds calls for whichever connection of a pool comes first.
@@ -58,11 +59,16 @@ func Open(c Config) (*Client, error) {
 		cl.Close()
 		return nil, err
 	}
+	cl.startPool(first)
+	return cl, nil
+}
+
+// startPool maintains the shared connections until Close. first may be nil.
+func (cl *Client) startPool(first *conn) {
 	cl.lanes.Go(func() { cl.keepConnected(first) })
-	for range c.Conns - 1 {
+	for range cl.config.Conns - 1 {
 		cl.lanes.Go(func() { cl.keepConnected(nil) })
 	}
-	return cl, nil
 }
 
 func newClient(c Config) *Client {
@@ -109,6 +115,9 @@ func (cl *Client) keepConnected(n *conn) {
 			}
 		}
 		rejected := n == nil && isRejected(err)
+		if cl.breaker != nil && !rejected {
+			cl.connectionFailed(n != nil, err)
+		}
 		n = nil
 		if cl.trouble.Store(&err); rejected {
 			cl.whileRejected(err)

@@ -1,10 +1,7 @@
 package client
 
 import (
-	"cmp"
 	"context"
-	"strings"
-	"sync"
 	"time"
 
 	"weensydb/wire"
@@ -17,57 +14,6 @@ func (cl *Client) Get(ctx context.Context, key string) (Item, error) {
 	c.harmless = true
 	c.request = protocol.AppendFetch(c.request, key)
 	return cl.fetch(ctx, "Get", c, key)
-}
-
-// GetMulti reads keys in one round trip, and omits missing keys from the result. The reads are not
-// atomic as a group: use Update for a consistent snapshot.
-func (cl *Client) GetMulti(ctx context.Context, keys ...string) (map[string]Item, error) {
-	items := make(map[string]Item, len(keys))
-	if len(keys) == 0 {
-		return items, nil
-	}
-	var err error
-	if groups := cl.keysByShard(keys); len(groups) > 1 {
-		err = cl.getParallel(ctx, groups, items)
-	} else {
-		err = cl.getEach(ctx, keys, func(item Item) { items[item.Key] = item })
-	}
-	if err != nil {
-		return nil, &OpError{"GetMulti", strings.Join(keys, " "), err}
-	}
-	return items, nil
-}
-
-// getParallel reads each group of keys with a call of its own, and returns the first error.
-func (cl *Client) getParallel(ctx context.Context, groups map[uint8][]string, items map[string]Item) (err error) {
-	var mu sync.Mutex // guards items
-	results := make(chan error)
-	for _, keys := range groups {
-		go func() {
-			results <- cl.getEach(ctx, keys, func(item Item) {
-				mu.Lock()
-				defer mu.Unlock()
-				items[item.Key] = item
-			})
-		}()
-	}
-	for range groups {
-		err = cmp.Or(err, <-results)
-	}
-	return err
-}
-
-func (cl *Client) getEach(ctx context.Context, keys []string, found func(Item)) error {
-	c := newCall(wire.ReplyMetaValue)
-	defer c.release()
-	c.harmless, c.replies = true, len(keys)
-	for _, key := range keys {
-		c.request = protocol.AppendFetch(c.request, key)
-	}
-	if err := cl.do(ctx, c, keys); err != nil {
-		return err
-	}
-	return c.eachItem(keys, found)
 }
 
 // GetAndTouch sets the item under key to expire after ttl, and returns the updated item. See [TTL]

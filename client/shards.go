@@ -92,19 +92,6 @@ func (cl *Client) shardOfSteps(steps []Step) (shard uint8) {
 	return shard
 }
 
-// keysByShard groups keys by their owners. It returns nil without a shardRouter.
-func (cl *Client) keysByShard(keys []string) map[uint8][]string {
-	if cl.shards.Load() == nil {
-		return nil
-	}
-	groups := map[uint8][]string{}
-	for _, key := range keys {
-		shard := cl.shardOf(key)
-		groups[shard] = append(groups[shard], key)
-	}
-	return groups
-}
-
 // complete reports whether every shard with slots has a known leader.
 func (r *shardRouter) complete() bool {
 	return !slices.ContainsFunc(r.slots.Load().shards, func(shard uint8) bool { return !r.leaders[shard].Load().active() })

@@ -57,7 +57,11 @@ func (s *Session) answer() {
 		s.beginTransaction()
 		s.line("OK")
 	case wire.Commit, wire.Abort, wire.Prepare:
-		s.line(wire.ErrNoTransaction)
+		if len(s.req.Arg) > 0 && s.env.Cache { // so that a client can find out in advance
+			s.line(wire.ErrOnceNoLog)
+		} else {
+			s.line(wire.ErrNoTransaction)
+		}
 	case wire.Fence:
 		s.line(wire.ErrOnlyWithin)
 	case wire.Locks:

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"strconv"
 	"sync"
 	"unsafe"
@@ -70,8 +72,22 @@ func (s *Session) newBatch() *batch {
 	if b.Name = s.tx.name; b.Name != "" {
 		b.Owner = s.owner()
 	}
+	if s.tx.id != "" {
+		b.Receipt = s.receipt()
+	}
 	b.Outcomes = append(b.Outcomes, make([]store.Outcome, len(b.Requests))...)
 	return b
+}
+
+// receipt identifies the queued commands by their bytes, in which TTLs are still relative.
+func (s *Session) receipt() *store.Receipt {
+	digest := sha256.New()
+	fmt.Fprintf(digest, "%d", s.tx.dialects)
+	digest.Write(s.tx.queue)
+	if !s.env.users {
+		return backend.NewReceipt(nil, nil, s.tx.id, digest.Sum(nil))
+	}
+	return backend.NewReceipt(s.login.user.Load(), s.login.grant, s.tx.id, digest.Sum(nil))
 }
 
 // eachQueued makes s.req each queued request in turn, and s.dialect the one in which it

@@ -45,8 +45,9 @@ Administration:
 const sharedHelp = `Transactions:
   begin                   queue the commands that follow
   commit|abort [TXID]     end an open or prepared transaction
+  commit_once REQUEST_ID
   prepare TXID            prepare for two-phase commit
-  prepared                list the keys that prepared transactions hold
+  prepared                list the held keys
   nowait                  fail instead of waiting for such keys
   fence NAME TOKEN        commit only if this lock is still held
 Locks:

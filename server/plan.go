@@ -79,7 +79,7 @@ func (s *Session) planMeta(now int64) {
 		// Only its reply can tell the winner, and a user who may only read could not renew the item.
 		op.MayWin = !s.env.users || s.login.grant.Has(auth.Write)
 	case wire.MetaSet:
-		op.Op = metaModes[m.Mode]
+		op.Op, op.KeepTTL = metaModes[m.Mode], m.KeepTTL
 		if m.Mode == 'E' {
 			op.HasCompare = false // memcached's add does not compare
 		}

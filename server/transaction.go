@@ -16,6 +16,7 @@ type transaction struct {
 	queue    []byte         // lent by Buffers
 	dialects []wire.Dialect // of each command in queue
 	name     string         // of one that is to be prepared
+	id       string         // the request ID of commit_once
 	commands int
 	requests int // of the Table: a get has one for each key
 	recall   *recall
@@ -68,7 +69,10 @@ func (s *Session) queue(sent []byte) bool {
 		s.line("OK")
 		return true
 	case wire.Commit, wire.Prepare:
-		if tx.name = string(s.req.Key); tx.failed > 0 {
+		if tx.name, tx.id = string(s.req.Key), string(s.req.Arg); tx.id != "" && s.env.Cache {
+			s.failTransaction(1, wire.ErrOnceNoLog)
+		}
+		if tx.failed > 0 {
 			s.aborted(tx.failed)
 			s.line(tx.reason)
 			s.endTransaction()

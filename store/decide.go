@@ -121,6 +121,9 @@ func decideStore(cur *view, req *Request, res *Result) {
 	item := Item{Flags: req.Flags, Expiry: req.Expiry}
 	if cur != nil {
 		item.ID = cur.ID
+		if req.KeepTTL {
+			item.Expiry = cur.Expiry
+		}
 	}
 	if stale {
 		item.Expiry, item.Stale, item.Won = cur.Expiry, true, cur.Won

@@ -17,7 +17,7 @@ func digest(requests []Request) []byte {
 	for i := range requests {
 		r := &requests[i]
 		var flags [13]byte
-		for j, set := range [...]bool{r.HasCompare, r.HasNewCAS, r.Touch, r.Vivify, r.MayWin, r.Recache, r.TouchFirst, r.NoBump, r.NoValue, r.Stale, r.DropValue} {
+		for j, set := range [...]bool{r.HasCompare, r.HasNewCAS, r.Touch, r.Vivify, r.MayWin, r.Recache, r.TouchFirst, r.NoBump, r.NoValue, r.Stale, r.DropValue, r.KeepTTL} {
 			if set {
 				flags[j] = 1
 			}

@@ -68,7 +68,7 @@ func (t *Table) replayTransaction(tx *Transaction, res *Result) bool {
 		*out = Outcome{Status: Status(r.Uvarint())}
 		fresh := r.Uvarint() == 1
 		out.Item.CAS, out.Number, out.Item.Flags, out.Item.Expiry = r.Uvarint(), r.Uvarint(), uint32(r.Uvarint()), int64(r.Uvarint())
-		out.Value = r.Bytes(r.Uvarint())
+		out.Value, out.Before = r.Bytes(r.Uvarint()), out.Item.Expiry
 		if out.ValueLen = len(out.Value); fresh {
 			out.Item.CAS = position
 		}

@@ -82,6 +82,7 @@ type Request struct {
 	Uncounted bool // Get: neither a hit nor a miss in Stats
 	NoValue   bool // Get: the value is not wanted
 	Stale     bool // Delete: mark, do not remove. Set with HasCompare: a lower token stores, marked stale
+	KeepTTL   bool // Set, Replace: Expiry applies only if the item is absent
 	DropValue bool // Delete: keep the item, with no value, flags or expiry
 
 	// Commit and Abort see the outcomes of Owner and those without one. With Admin they see all, and

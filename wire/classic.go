@@ -60,7 +60,7 @@ func (p *Parser) parseMemcache(line []byte, r *Request) {
 		r.Op = Begin
 	case "quit":
 		r.Op = Quit
-	case "commit", "abort", "prepare", "prepared", "nowait", "lock", "lockall", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack",
+	case "commit", "commit_once", "abort", "prepare", "prepared", "nowait", "lock", "lockall", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack",
 		"help", "protocol", "role", "identity", "watch", "position", "keys", "mailboxes", "purge", "shards", "delete_prefix":
 		p.parseCoordination(word, rest, r)
 	default:

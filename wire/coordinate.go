@@ -17,7 +17,7 @@ var coordinations = [...]struct {
 	word string
 	op   Op
 }{
-	{"commit", Commit}, {"abort", Abort}, {"prepare", Prepare}, {"prepared", ListPrepared}, {"nowait", NoWait},
+	{"commit", Commit}, {"commit_once", Commit}, {"abort", Abort}, {"prepare", Prepare}, {"prepared", ListPrepared}, {"nowait", NoWait},
 	{"lock", Lock}, {"lockall", Lock}, {"renew", Renew}, {"unlock", Unlock}, {"locks", Locks}, {"fence", Fence},
 	{"send", Send}, {"recv", Receive}, {"take", Take}, {"ack", Ack},
 	{"help", Help}, {"protocol", Protocol}, {"role", Role}, {"identity", Identity}, {"watch", Watch}, {"position", Position}, {"keys", ListKeys},
@@ -32,7 +32,7 @@ func (p *Parser) parseCoordination(word, rest []byte, r *Request) {
 		c := &coordinations[i]
 		if string(word) == c.word || p.Dialect == Weensy && isWord(word, c.word) {
 			r.Op = c.op
-			w := words{dialect: p.Dialect, rest: rest}
+			w := words{dialect: p.Dialect, rest: rest, once: c.word == "commit_once"}
 			if c.word == "lockall" {
 				w.locks = w.number(MaxLocks)
 				w.bad = w.bad || w.locks == 0
@@ -88,7 +88,9 @@ func (p *Parser) coordinate(w *words, r *Request) {
 	case Prepare:
 		r.Key = w.name()
 	case Commit, Abort:
-		if r.Key = w.id(); len(r.Key) > 0 {
+		if w.once {
+			r.Arg = w.name()
+		} else if r.Key = w.id(); len(r.Key) > 0 {
 			r.Op = ofPrepared[r.Op]
 		}
 	}
@@ -128,6 +130,7 @@ type words struct {
 	dialect Dialect
 	rest    []byte
 	locks   uint64 // how many names lockall has; 0: it is another request
+	once    bool   // it is commit_once
 	bad     bool
 }
 

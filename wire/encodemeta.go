@@ -33,6 +33,31 @@ func (d Dialect) AppendFetchTouch(dst []byte, key string, exptime int64) []byte 
 	return append(strconv.AppendInt(dst, exptime, 10), fetched...)
 }
 
+// AppendClaim is AppendFetch with the recache flags N and R. A recache of 0 omits R.
+func (d Dialect) AppendClaim(dst []byte, key string, vivify, recache int64) []byte {
+	dst = strconv.AppendInt(append(append(append(dst, "mg "...), key...), " N"...), vivify, 10)
+	if recache != 0 {
+		dst = strconv.AppendInt(append(dst, " R"...), recache, 10)
+	}
+	return append(dst, fetched...)
+}
+
+// AppendInvalidate marks key stale if its CAS token is compare. An exptime of 0 keeps its expiry.
+func (d Dialect) AppendInvalidate(dst []byte, key string, compare uint64, exptime int64) []byte {
+	dst = strconv.AppendUint(append(append(append(dst, "md "...), key...), " I C"...), compare, 10)
+	if exptime != 0 {
+		dst = strconv.AppendInt(append(dst, " T"...), exptime, 10)
+	}
+	return append(dst, "\r\n"...)
+}
+
+// AppendIncrOrAdd increments key, or creates it with initial and exptime. The reply is ReplyMetaValue.
+func (d Dialect) AppendIncrOrAdd(dst []byte, key string, delta, initial uint64, exptime int64) []byte {
+	dst = strconv.AppendInt(append(append(append(dst, "ma "...), key...), " N"...), exptime, 10)
+	dst = strconv.AppendUint(append(dst, " J"...), initial, 10)
+	return append(strconv.AppendUint(append(dst, " D"...), delta, 10), " v\r\n"...)
+}
+
 // Store says how an ms stores a value.
 type Store struct {
 	Mode       byte   // 0: whatever is there; E: if the key is missing; R: if it is there; A: behind what is there
@@ -41,6 +66,7 @@ type Store struct {
 	Flags      uint32 // the client's
 	Exptime    int64  // seconds, or a Unix time if above 30 days; 0: never
 	Token      uint64 // the CAS token that the item gets; 0: a new one
+	KeepTTL    bool   // Exptime applies only if the key is missing
 }
 
 // AppendStore stores value at key. The reply is ReplyMetaHeader, or says which
@@ -59,6 +85,9 @@ func (d Dialect) AppendStore(dst []byte, key string, value []byte, s Store) []by
 	}
 	if s.Exptime != 0 {
 		dst = strconv.AppendInt(append(dst, " T"...), s.Exptime, 10)
+	}
+	if s.KeepTTL {
+		dst = append(dst, " K"...)
 	}
 	if s.Token != 0 {
 		dst = strconv.AppendUint(append(dst, " E"...), s.Token, 10)
@@ -99,6 +128,11 @@ func (d Dialect) AppendBegin(dst []byte) []byte { return appendLine(dst, "begin"
 // AppendCommit ends a transaction. The replies of all its requests come, in their
 // order, and then ReplyCommitted; or ReplyAborted alone.
 func (d Dialect) AppendCommit(dst []byte) []byte { return appendLine(dst, "commit") }
+
+// AppendCommitOnce is AppendCommit with a request ID: a repetition gets the result of the first attempt.
+func (d Dialect) AppendCommitOnce(dst []byte, id string) []byte {
+	return appendLine(dst, "commit_once ", id)
+}
 
 // AppendAbort ends a transaction of which nothing happens.
 func (d Dialect) AppendAbort(dst []byte) []byte { return appendLine(dst, "abort") }

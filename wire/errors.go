@@ -35,6 +35,8 @@ const (
 	ErrNameUsed      = "CLIENT_ERROR another transaction has this name"
 	ErrNotPrepared   = "CLIENT_ERROR no prepared transaction of this name"
 	ErrWasAborted    = "CLIENT_ERROR the transaction was aborted"
+	ErrOnceNoLog     = "SERVER_ERROR request IDs need a log"
+	ErrReused        = "CLIENT_ERROR the request ID was used with other commands"
 	ErrLocksNoLog    = "SERVER_ERROR locks need a log"
 	ErrMailboxFull   = "SERVER_ERROR mailbox full"
 	ErrNoLog         = "SERVER_ERROR snapshots need a log"

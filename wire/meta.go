@@ -194,6 +194,8 @@ func (r *Request) parseFlag(flag byte, arg []byte) (err string) {
 		m.Drop = true
 	case 'I':
 		m.Stale = true
+	case 'K':
+		m.KeepTTL, ok, err = true, r.Op == MetaSet, ErrInvalidFlag
 	case 'O':
 		m.longOpaque = 1+len(arg) > MaxOpaque
 	case 'M':

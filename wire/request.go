@@ -38,7 +38,7 @@ const (
 	Snapshot                 // make the state durable as a file
 	Backup                   // and send it
 	Begin                    // what follows is queued
-	Commit                   // and executed at one instant, all or none
+	Commit                   // and executed atomically; Arg: the request ID of commit_once
 	Abort                    // or forgotten
 	Prepare                  // Key: its name; decided, and held until
 	CommitPrepared           // Key: the name; it happens
@@ -155,6 +155,7 @@ type Meta struct {
 	HasTouch bool // T: Request.Exptime
 	Vivify   bool // N: VivifyTTL
 	Recache  bool // R: RecacheTTL
+	KeepTTL  bool // K, of ms; not in memcached
 
 	// TouchBeforeRecache and TouchAfterVivify say in which order T came: the
 	// flags act in the order sent.

@@ -26,6 +26,9 @@ type Call struct {
 	Result  store.Result
 	Ticket  Ticket
 
+	// Deferred, if set, is raised to the barrier of the result, and the caller must Await it.
+	Deferred *uint64
+
 	done    chan struct{} // holds one token: Ticket was completed
 	pending bool          // the backend has yet to complete Ticket
 	waiter  contextWaiter // of Host.Do, which would otherwise allocate it
@@ -78,7 +81,9 @@ func (c *Call) execute(b Backend, w Waiter) (unknown bool, err error) {
 }
 
 func (c *Call) await(b Backend, w Waiter) (unknown bool, err error) {
-	if c.Result.Status != store.NoRoom {
+	if c.Deferred != nil {
+		*c.Deferred = max(*c.Deferred, c.Result.Position)
+	} else if c.Result.Status != store.NoRoom {
 		err = Await(b, c.Result.Position, w)
 	}
 	return err != nil, err
@@ -88,7 +93,7 @@ func (c *Call) await(b Backend, w Waiter) (unknown bool, err error) {
 // request. It may not if Run has left it with the backend.
 func (c *Call) Recycle() bool {
 	if !c.pending {
-		c.Request, c.Result, c.waiter = store.Request{}, store.Result{}, contextWaiter{}
+		c.Request, c.Result, c.waiter, c.Deferred = store.Request{}, store.Result{}, contextWaiter{}, nil
 		c.Ticket.Reset()
 	}
 	return !c.pending

@@ -112,7 +112,12 @@ func (h Host) Read(ctx context.Context, q *Query) error {
 	if h.Leave(); err != nil {
 		return err
 	}
-	if err := Await(h.Backend, q.Barrier, w); err != nil {
+	return h.Await(ctx, q.Barrier)
+}
+
+// Await blocks until barrier is stable. Any error is an unknown outcome.
+func (h Host) Await(ctx context.Context, barrier uint64) error {
+	if err := Await(h.Backend, barrier, &contextWaiter{ctx, ctx, h.Callers}); err != nil {
 		return fmt.Errorf("%w: %w", errs.ErrUnknownOutcome, err)
 	}
 	return nil

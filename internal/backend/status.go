@@ -45,12 +45,12 @@ var statuses = [...]Status{
 	store.NoDisk:    {Refused, wire.ErrNoDisk, "", errs.ErrNoDisk, "NO_DISK", "the disk is full"},
 	store.LogFailed: {Refused, wire.ErrStorage, "", errs.ErrFailed, "UNAVAILABLE", "the storage has failed, or this node no longer leads"},
 	store.TimedOut:  {Refused, wire.ErrHeld, "", errs.ErrHeld, "KEY_HELD", "a prepared transaction holds the key"},
-	store.NameUsed:  {Refused, wire.ErrNameUsed, "", errs.ErrDecided, "DECIDED", "another transaction has or had this name"},
-	store.TooMany:   {Refused, wire.ErrManyPrepared, "", errs.ErrNoMemory, "OVERLOADED", "too many transactions are prepared"},
+	store.NameUsed:  {Refused, wire.ErrNameUsed, "", errs.ErrNameUsed, "DECIDED", "another transaction has or had this name"},
+	store.TooMany:   {Refused, wire.ErrManyPrepared, "", errs.ErrManyPrepared, "OVERLOADED", "too many transactions are prepared"},
 	store.NoLog:     {Refused, wire.ErrPreparedNoLog, "", errs.ErrNoLog, "NO_LOG", noLogMessage},
 	store.Denied:    {Refused, wire.ErrDenied, "", errs.ErrDenied, "DENIED", "permission denied"},
-	store.Reused:    {Refused, wire.ErrFormat, "", errors.New("request ID reused"), "REQUEST_ID_REUSED", "the request ID was used with other arguments"},
-	store.TooLarge: {Refused, wire.ErrManyRequests, "", errs.ErrTooLarge, "TOO_LARGE",
+	store.Reused:    {Refused, wire.ErrReused, "", errors.New("request ID reused"), "REQUEST_ID_REUSED", "the request ID was used with other arguments"},
+	store.TooLarge: {Refused, wire.ErrManyRequests, "", errs.ErrLargeTransaction, "TOO_LARGE",
 		fmt.Sprintf("the call reads, writes or stores with its request ID more than %d MiB", store.MaxTransaction>>20)},
 
 	// A front end retries these, and reports them only if it gives up.

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend"
 	"weensydb/lock"
 	"weensydb/store"
 	"weensydb/wire"
@@ -103,8 +103,7 @@ type mutation interface {
 	GetRequestId() string
 }
 
-// receipt returns the Receipt for the ID of m, or nil if m has none. IDs are private to a user.
-// The hashes are stored, so their input must stay the same in all releases.
+// receipt returns the Receipt for the ID of m, or nil if m has none.
 func (c *call) receipt(m mutation) (*store.Receipt, error) {
 	id := m.GetRequestId()
 	switch {
@@ -114,16 +113,8 @@ func (c *call) receipt(m mutation) (*store.Receipt, error) {
 		return nil, errInvalid("a request ID may have at most %d bytes", lock.MaxNameLen)
 	case c.limits.Cache:
 		return nil, c.needLog("request IDs")
-	case c.User != nil && !c.grant.Has(auth.Write): // it can only read, and must not fill the log and the memory
-		return nil, nil
 	}
-	user := ""
-	if c.User != nil {
-		user = c.User.Name
-	}
-	name := sha256.Sum256([]byte(user + ":" + id)) // a user's name has no colon
-	digest := digestOf(m.ProtoReflect())
-	return &store.Receipt{ID: lock.ReceiptID(name[:16]), Digest: [16]byte(digest[:16])}, nil
+	return backend.NewReceipt(c.User, c.grant, id, digestOf(m.ProtoReflect())), nil
 }
 
 // digestOf hashes the type and the arguments of a request. A retry may change only its wait.

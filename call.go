@@ -2,10 +2,13 @@ package weensydb
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"sync"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/hook"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -38,16 +41,20 @@ func (c *call) free() {
 func (db *DB) host() backend.Host { return db.node().Local().Calls }
 
 // do runs c, and returns nil or an *OpError.
-func (db *DB) do(ctx context.Context, c *call) error {
-	err := db.run(ctx, ctx, &c.Call)
-	if err == nil {
-		return nil
+func (db *DB) do(ctx context.Context, c *call) (err error) {
+	keys := []string{c.key, c.key2}
+	if c.Request.Op != store.Exchange {
+		keys = keys[:1]
 	}
-	failed := &OpError{Op: c.op, Key: c.key, Err: err}
-	if c.Request.Op == store.Exchange {
-		failed.Key += " " + c.key2
+	defer db.observe(ctx, c.op, keys...).End(&err)
+	if err := db.run(ctx, ctx, &c.Call); err != nil {
+		return &OpError{Op: c.op, Key: strings.Join(keys, " "), Err: err}
 	}
-	return failed
+	return nil
+}
+
+func (db *DB) observe(ctx context.Context, op string, keys ...string) hook.Span {
+	return hook.Start(ctx, db.node().Hook(), op, keys...)
 }
 
 // finish is do for a call without a result. It frees c.
@@ -62,8 +69,10 @@ func (db *DB) run(ctx, patience context.Context, c *backend.Call) error {
 	err := check(req, db.node().ServerConfig().MaxItemSize)
 	switch {
 	case err == nil, ctx.Err() != nil, host.Stopped(): // Do reports the last two first
-		return host.Do(ctx, patience, c)
-	case err == ErrTooLarge && req.Op == store.Set && !req.HasCompare && db.node().ServerConfig().Cache:
+		if err = host.Do(ctx, patience, c); err == ErrNoMemory {
+			return errFull
+		}
+	case errors.Is(err, ErrTooLarge) && req.Op == store.Set && !req.HasCompare && db.node().ServerConfig().Cache:
 		// A cache must not go on serving what the new value would have replaced.
 		*req = store.Request{Op: store.Delete, Key: req.Key}
 		host.Do(ctx, patience, c)
@@ -71,12 +80,14 @@ func (db *DB) run(ctx, patience context.Context, c *backend.Call) error {
 	return err
 }
 
+var errFull = fmt.Errorf("%w: delete items, or raise Config.Memory", ErrNoMemory)
+
 // check says what is wrong with a request before anything is done for it.
 func check(req *store.Request, maxItemSize int) error {
 	if req.Op == store.Transact {
 		if name := req.Tx.Name; name != "" {
-			if err := wire.CheckKey(wire.Memcache, []byte(name)); err != nil {
-				return fmt.Errorf("%w: %w", ErrKey, err)
+			if err := checkKey([]byte(name)); err != nil {
+				return err
 			}
 		}
 		for i := range req.Tx.Requests {
@@ -91,12 +102,19 @@ func check(req *store.Request, maxItemSize int) error {
 		keys = keys[:1]
 	}
 	for _, key := range keys {
-		if err := wire.CheckKey(wire.Memcache, key); err != nil {
-			return fmt.Errorf("%w: %w", ErrKey, err)
+		if err := checkKey(key); err != nil {
+			return err
 		}
 	}
-	if len(req.Key)+len(req.Value) > maxItemSize {
-		return ErrTooLarge
+	if size := len(req.Key) + len(req.Value); size > maxItemSize {
+		return fmt.Errorf("%w: %d bytes, and Config.MaxItemSize is %d", ErrTooLarge, size, maxItemSize)
+	}
+	return nil
+}
+
+func checkKey(key []byte) error {
+	if err := wire.CheckKey(wire.Memcache, key); err != nil {
+		return fmt.Errorf("%w: %w", ErrKey, err)
 	}
 	return nil
 }

@@ -139,6 +139,9 @@ type Config struct {
 	// Logger receives diagnostic messages. If it is nil, they are discarded.
 	Logger *slog.Logger
 
+	// Hook, if not nil, observes the operations of the DB, but not those of network clients.
+	Hook Hook
+
 	// Now returns the wall-clock time. nil means time.Now. It is meant for tests.
 	Now func() time.Time
 

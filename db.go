@@ -4,7 +4,9 @@ import (
 	"context"
 	"io"
 
+	"weensydb/client"
 	"weensydb/internal/assembly"
+	"weensydb/internal/backend"
 	"weensydb/internal/version"
 )
 
@@ -21,6 +23,18 @@ const Version = version.Source
 // both directions. A failed operation returns an [*OpError].
 type DB assembly.DB
 
+// A Database has all the operations that a [*DB] and a network client share; see [client.Database].
+type Database = client.Database
+
+// A Cache has the operations on independent items, which a fleet of caches also has; see [client.Cache].
+type Cache = client.Cache
+
+// A Hook observes operations through its method Start, for tracing and metrics; see [client.Hook].
+type Hook = client.Hook
+
+// Stats is the result of [DB.Stats], with Items, Bytes, Limit, Hits, Misses and Evictions; see [client.Stats].
+type Stats = client.Stats
+
 func (db *DB) node() *assembly.DB { return (*assembly.DB)(db) }
 
 // Open opens the database, and listens on the addresses in c.Weensy and c.Memcache, if any. It
@@ -36,6 +50,33 @@ func Open(c Config) (*DB, error) {
 // the write-ahead log has failed, it returns that error. Later calls return the same result.
 // Operations in progress finish first, and new ones return ErrClosed as soon as Close begins.
 func (db *DB) Close() error { return db.node().Close() }
+
+// Ping checks that the database is open and has not failed.
+func (db *DB) Ping(ctx context.Context) (err error) {
+	defer db.observe(ctx, "Ping").End(&err)
+	switch {
+	case ctx.Err() != nil:
+		err = ctx.Err()
+	case db.Err() != nil:
+		err = ErrFailed
+	case db.host().Stopped():
+		err = ErrClosed
+	default:
+		return nil
+	}
+	return &OpError{Op: "Ping", Err: err}
+}
+
+// Stats returns the statistics of the database.
+func (db *DB) Stats(ctx context.Context) (_ Stats, err error) {
+	defer db.observe(ctx, "Stats").End(&err)
+	q := &backend.Query{Kind: backend.Stats}
+	if err := db.host().Read(ctx, q); err != nil {
+		return Stats{}, &OpError{Op: "Stats", Err: err}
+	}
+	t := &q.Stats
+	return Stats{Items: uint64(t.Items), Bytes: uint64(t.Live), Limit: uint64(t.Limit), Hits: t.GetHits, Misses: t.GetMisses, Evictions: t.Evictions}, nil
+}
 
 // Failed returns a channel that is closed when a write or fsync of the write-ahead log fails, or
 // when another program removes or changes its files. The failure is permanent: unacknowledged

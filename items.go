@@ -2,11 +2,9 @@ package weensydb
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"math"
-	"strings"
 	"time"
 
 	"weensydb/client"
@@ -17,22 +15,6 @@ import (
 // Get returns the item stored under key, or ErrNotFound.
 func (db *DB) Get(ctx context.Context, key string) (Item, error) {
 	return db.get(ctx, newCall("Get", store.Get, key))
-}
-
-// GetMulti reads several keys, and omits missing keys from the result. The reads are not atomic as
-// a group: use Update for a consistent snapshot.
-func (db *DB) GetMulti(ctx context.Context, keys ...string) (map[string]Item, error) {
-	items := make(map[string]Item, len(keys))
-	for _, key := range keys {
-		item, err := db.get(ctx, newCall("GetMulti", store.Get, key))
-		switch {
-		case err == nil:
-			items[key] = item
-		case !errors.Is(err, ErrNotFound):
-			return nil, &OpError{Op: "GetMulti", Key: strings.Join(keys, " "), Err: errors.Unwrap(err)}
-		}
-	}
-	return items, nil
 }
 
 // GetAndTouch sets the item under key to expire after ttl, and returns the updated item. See [TTL]
@@ -77,6 +59,7 @@ func (db *DB) Delete(ctx context.Context, key string) error {
 //
 // It scans all keys, and is not atomic: after an error, some items may have been deleted.
 func (db *DB) DeletePrefix(ctx context.Context, prefix string) (deleted int, err error) {
+	defer db.observe(ctx, "DeletePrefix", prefix).End(&err)
 	if prefix == "" || len(prefix) > store.MaxKeyLen {
 		return 0, &OpError{Op: "DeletePrefix", Key: prefix, Err: fmt.Errorf("%w: a prefix must have 1 to %d bytes", ErrKey, store.MaxKeyLen)}
 	}
@@ -92,6 +75,14 @@ func (db *DB) DeletePrefix(ctx context.Context, prefix string) (deleted int, err
 // value.
 func (db *DB) Increment(ctx context.Context, key string, delta uint64) (uint64, error) {
 	return db.count(ctx, newCall("Increment", store.Incr, key), delta)
+}
+
+// IncrementOrAdd is like Increment, but if the key is missing it stores and returns initial, which
+// expires after ttl. An existing item keeps its expiry. See [TTL] for the meaning of a zero ttl.
+func (db *DB) IncrementOrAdd(ctx context.Context, key string, delta, initial uint64, ttl time.Duration) (uint64, error) {
+	c := newCall("IncrementOrAdd", store.Incr, key)
+	c.Request.Vivify, c.Request.Initial, c.Request.VivifyExpiry = true, initial, expiryIn(ttl, db.host().Now())
+	return db.count(ctx, c, delta)
 }
 
 // Decrement subtracts delta from the decimal number stored under key and returns the result, which
@@ -126,7 +117,7 @@ func (db *DB) get(ctx context.Context, c *call) (Item, error) {
 
 func (db *DB) put(ctx context.Context, c *call, value []byte, options []Option) error {
 	p := client.NewProperties(options)
-	c.Request.Value, c.Request.Flags, c.Request.Expiry = value, p.Flags, expiryOf(&p, db.host().Now())
+	setValue(&c.Request, value, &p, db.host().Now())
 	return db.finish(ctx, c)
 }
 
@@ -190,7 +181,7 @@ func (db *DB) nextPage(ctx context.Context, q *backend.Query) error {
 // Flags, Expiry, CAS and ID; see [client.Item].
 type Item = client.Item
 
-// An Option sets a property of an item when it is stored: [Flags], [TTL] or [ExpireAt]. By default
+// An Option sets a property of an item when it is stored: [Flags], [TTL], [ExpireAt] or [KeepTTL]. By default
 // an item has flags 0 and never expires, even if it replaces one that differs. See [client.Option].
 type Option = client.Option
 
@@ -204,6 +195,10 @@ func TTL(d time.Duration) Option { return client.TTL(d) }
 // ExpireAt makes the item expire at t, rounded up to a millisecond. With the zero Time, the item
 // never expires.
 func ExpireAt(t time.Time) Option { return client.ExpireAt(t) }
+
+// KeepTTL keeps the expiry of the item that is replaced, also in a transaction. [TTL] and [ExpireAt] then
+// apply only if the key is missing.
+func KeepTTL() Option { return client.KeepTTL() }
 
 // newItem is an item in the words of the caller. value is not copied.
 func newItem(key string, value []byte, it *store.Item) Item {
@@ -221,12 +216,12 @@ const (
 	maxExpiry = 1<<48 - 1
 )
 
-// expiryOf is when an item with these properties expires that is stored now.
-func expiryOf(p *client.Properties, now int64) int64 {
+// setValue makes req store value with the properties p.
+func setValue(req *store.Request, value []byte, p *client.Properties, now int64) {
+	req.Value, req.Flags, req.Expiry, req.KeepTTL = value, p.Flags, expiryAt(p.Expiry), p.KeepTTL
 	if p.TTL != 0 {
-		return expiryIn(p.TTL, now)
+		req.Expiry = expiryIn(p.TTL, now)
 	}
-	return expiryAt(p.Expiry)
 }
 
 func expiryIn(d time.Duration, now int64) int64 {

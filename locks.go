@@ -57,7 +57,8 @@ func (db *DB) Election(name string) *Election { return client.NewElection(embedd
 func (db *DB) Mailbox(name string) *Mailbox { return client.NewMailbox(embedded{db}, name) }
 
 // Locks returns the held locks whose names begin with prefix, in order of their names.
-func (db *DB) Locks(ctx context.Context, prefix string) ([]HeldLock, error) {
+func (db *DB) Locks(ctx context.Context, prefix string) (_ []HeldLock, err error) {
+	defer db.observe(ctx, "Locks", prefix).End(&err)
 	q := &backend.Query{Kind: backend.Locks, Range: lock.Range{Prefix: prefix}}
 	if err := db.host().Read(ctx, q); err != nil {
 		return nil, &OpError{Op: "Locks", Key: prefix, Err: err}
@@ -77,7 +78,8 @@ func (db *DB) Coordinator() client.Coordinator { return embedded{db} }
 func (e embedded) Life() context.Context { return e.db.host().Life }
 
 // Coordinate answers r when the log is synced up to all that the answer rests on.
-func (e embedded) Coordinate(ctx, patience context.Context, r *wire.Coordination) (client.Answer, error) {
+func (e embedded) Coordinate(ctx, patience context.Context, r *wire.Coordination) (_ client.Answer, err error) {
+	defer e.db.observe(ctx, r.Op.String(), r.Names...).End(&err)
 	c, began := &backend.Call{Request: backend.Coordinate(backend.LockRequest(r))}, time.Now()
 	c.Request.Key, c.Request.Value = []byte(r.Names[0]), r.Body // for check
 	if err := e.db.run(ctx, patience, c); err != nil {

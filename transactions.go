@@ -6,6 +6,7 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/errs"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -29,7 +30,8 @@ type Tx = client.Tx
 // If f returns an error, Update commits nothing and returns that error. If f makes no changes, it
 // is called only once. A transaction is limited to about 1,000 keys and 8 MiB of values, where a
 // key that f found missing counts twice. A larger one fails with ErrTooLarge.
-func (db *DB) Update(ctx context.Context, keys []string, f func(tx *Tx) error) error {
+func (db *DB) Update(ctx context.Context, keys []string, f func(tx *Tx) error) (err error) {
+	defer db.observe(ctx, "Update", keys...).End(&err)
 	return client.Transact(ctx, embedded{db}, "", keys, f)
 }
 
@@ -74,7 +76,7 @@ func (e embedded) Commit(ctx context.Context, name string, steps []client.Step) 
 // name.
 func (e embedded) transact(ctx context.Context, name string, requests []store.Request) ([]store.Outcome, error) {
 	if len(requests) > store.MaxRequests {
-		return nil, ErrTooLarge
+		return nil, errs.ErrLargeTransaction
 	}
 	tx := store.Transaction{Requests: requests, Outcomes: make([]store.Outcome, len(requests)), Name: name}
 	c := newCall("Update", store.Transact, "")
@@ -96,7 +98,8 @@ func appendStep(requests []store.Request, s *client.Step, now int64) []store.Req
 	case s.Kind == client.Expect:
 		return backend.AppendCheck(requests, req.Key, s.Seen)
 	default:
-		req.Op, req.Value, req.Flags, req.Expiry = store.Set, s.Value, s.Flags, expiryOf(&s.Properties, now)
+		req.Op = store.Set
+		setValue(&req, s.Value, &s.Properties, now)
 		req.HasNewCAS, req.NewCAS = s.Token != 0, s.Token
 		if s.Guarded && s.Seen == 0 {
 			req.Op = store.Add
@@ -116,7 +119,8 @@ type PreparedTx = client.PreparedTx
 //
 // The name follows the rules for keys. If a recent transaction had the same name, Prepare returns
 // ErrDecided. After ErrUnknownOutcome, call AbortPrepared.
-func (db *DB) Prepare(ctx context.Context, name string, keys []string, f func(tx *Tx) error) error {
+func (db *DB) Prepare(ctx context.Context, name string, keys []string, f func(tx *Tx) error) (err error) {
+	defer db.observe(ctx, "Prepare", name).End(&err)
 	if name == "" || len(keys) == 0 {
 		return &OpError{Op: "Prepare", Key: name, Err: ErrKey}
 	}
@@ -138,7 +142,8 @@ func (db *DB) AbortPrepared(ctx context.Context, name string) error {
 }
 
 // Prepared returns the prepared transactions, oldest first.
-func (db *DB) Prepared(ctx context.Context) ([]PreparedTx, error) {
+func (db *DB) Prepared(ctx context.Context) (_ []PreparedTx, err error) {
+	defer db.observe(ctx, "Prepared").End(&err)
 	q := &backend.Query{Kind: backend.Prepared}
 	if err := db.host().Read(ctx, q); err != nil {
 		return nil, &OpError{Op: "Prepared", Err: err}

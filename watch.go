@@ -8,6 +8,7 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/errs"
 	"weensydb/internal/watch"
 	"weensydb/store"
 	"weensydb/wire"
@@ -52,7 +53,8 @@ var ErrOtherDatabase = client.ErrOtherDatabase
 
 // Identity returns the identity of the database. It stays the same when the directory is opened
 // again, and is new after a restore and in each cache. Positions of different databases are unrelated.
-func (db *DB) Identity(context.Context) (string, error) {
+func (db *DB) Identity(ctx context.Context) (_ string, err error) {
+	defer db.observe(ctx, "Identity").End(&err)
 	q := &backend.Query{Kind: backend.Identity}
 	if err := db.host().Read(context.Background(), q); err != nil {
 		return "", &OpError{Op: "Identity", Err: err}
@@ -62,7 +64,8 @@ func (db *DB) Identity(context.Context) (string, error) {
 
 // Position returns the position of the latest change, once that is durable. To list items and then
 // follow them without missing a change, call Position, then All, then Watch with After.
-func (db *DB) Position(ctx context.Context) (uint64, error) {
+func (db *DB) Position(ctx context.Context) (_ uint64, err error) {
+	defer db.observe(ctx, "Position").End(&err)
 	if db.host().Stopped() {
 		return 0, &OpError{Op: "Position", Err: ErrClosed}
 	}
@@ -126,7 +129,7 @@ func (db *DB) watchError(err error) error {
 	case errors.Is(err, watch.ErrOtherDatabase):
 		return ErrOtherDatabase
 	case errors.Is(err, watch.ErrCompacted):
-		return compactedError(err.Error())
+		return errs.Detail(ErrCompacted, err.Error())
 	case !errors.Is(err, watch.ErrStopped):
 		return err
 	case db.Err() != nil:
@@ -134,12 +137,6 @@ func (db *DB) watchError(err error) error {
 	}
 	return ErrClosed
 }
-
-// A compactedError is ErrCompacted with a message that gives the reason.
-type compactedError string
-
-func (e compactedError) Error() string { return string(e) }
-func (e compactedError) Unwrap() error { return ErrCompacted }
 
 var changeKinds = [...]ChangeKind{watch.Put: Stored, watch.Delete: Deleted, watch.Flush: Flushed}
 

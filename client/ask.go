@@ -2,31 +2,42 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"weensydb/internal/handshake"
+	"weensydb/internal/hook"
 	"weensydb/wire"
 )
 
 // ask sends c, whose request names keys, and returns what went wrong, or what its
 // one reply says.
-func (cl *Client) ask(ctx context.Context, op string, c *call, keys ...string) error {
-	err := cl.do(ctx, c, keys)
+func (cl *Client) ask(ctx context.Context, op string, c *call, keys ...string) (err error) {
+	defer hook.Start(ctx, cl.config.Hook, op, keys...).End(&err)
+	if err := cl.result(ctx, c, keys); err != nil {
+		return &OpError{op, strings.Join(keys, " "), err}
+	}
+	return nil
+}
+
+// result is ask without the hook and the OpError.
+func (cl *Client) result(ctx context.Context, c *call, keys []string) (err error) {
+	if cl.config.ExactlyOnce && !c.harmless && !c.known {
+		err = cl.doOnce(ctx, c, keys)
+	} else {
+		err = cl.do(ctx, c, keys)
+	}
 	switch {
 	case err != nil:
+		return err
 	case c.refusal != nil:
-		err = c.failure(c.refusal)
+		return c.failure(c.refusal)
 	case c.answers[0].err == ErrDecided: // a decision is final, so no attempt has succeeded
-		err = ErrDecided
-	default:
-		err = c.failure(c.answers[0].err)
+		return ErrDecided
 	}
-	if err == nil {
-		return nil
-	}
-	return &OpError{op, strings.Join(keys, " "), err}
+	return c.failure(c.answers[0].err)
 }
 
 // do sends c, whose request names keys, and waits until it is answered. If the
@@ -40,7 +51,11 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 	if !c.posted.IsZero() {
 		began = c.posted
 	}
-	c.alarm.set(began.Add(cl.config.Timeout))
+	timeout := cl.config.Timeout
+	if c.once {
+		timeout = min(timeout, sendFor)
+	}
+	c.alarm.set(began.Add(timeout))
 	defer c.stopWaiting()
 	if !c.ours { // otherwise keys may name locks, mailboxes or a transaction
 		c.shard = cl.shardOf(keys...)
@@ -50,13 +65,23 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 		if !c.posted.IsZero() {
 			c.posted = time.Time{}
 			err = cl.awaitReply(ctx, c)
+		} else if c.once && time.Since(began) > timeout { // after a process pause, the alarm may be late
+			err = cl.late()
 		} else if err = cl.check(ctx, keys); err == nil {
 			err = cl.try(ctx, c)
 		}
 		switch {
 		case err != nil:
 			return c.failure(err)
-		case c.err == nil && c.refusedWith(ErrHeld) && time.Since(began) < cl.config.Timeout-2*maxRetry:
+		case c.partial && len(c.answers) > 0 && (c.err == nil || c.unsent || errors.Is(c.err, handshake.ErrNoLeader)):
+			return nil
+		case c.err == nil && c.once && (c.refusal == nil || isStoredFailure(c.refusal)) && !differ(c.database, c.reached):
+			c.tried = false // this is the result of all attempts
+			return nil
+		case c.err == nil && c.once && c.tried && (c.refusal == ErrShardUnavailable || c.refusal == ErrFailed):
+			retry.Pause(ctx) // the next leader knows the outcome
+			continue
+		case c.err == nil && c.refusedWith(ErrHeld) && time.Since(began) < timeout-2*maxRetry:
 			if !retry.Pause(ctx) {
 				return c.failure(fmt.Errorf("%w: %w", ErrHeld, ctx.Err()))
 			}
@@ -70,7 +95,7 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 		}
 		c.tried = true
 		// That all connections break together explains no more than so many failures.
-		if !cl.isFailover(c.err) {
+		if !cl.isFailover(c.err) && !c.once {
 			sent++
 		}
 		if !c.harmless && !c.known || sent > cl.config.Conns+1 {

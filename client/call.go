@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/recache"
 	"weensydb/wire"
 )
 
@@ -29,6 +30,28 @@ type call struct {
 	// shows that the server does not speak in order.
 	want wire.ReplyKind
 
+	callMode
+
+	// The connection's until done.
+	reached  uint64 // the database that it was last sent to
+	answers  []answer
+	marks    recache.Marks
+	block    []byte    // holds the latest small values of answers, and has space for more
+	received int       // replies, of a transaction
+	refusal  error     // why the transaction has not happened, or what is ours was not sent
+	err      error     // why there are no answers
+	unsent   bool      // with err: the server has executed nothing of it, and will not
+	offset   uint64    // of request in all that the connection sends
+	sent     time.Time // if it is known: the last time
+
+	done    chan bool // true from the connection, false from the alarm; it has space for both
+	alarm   *alarm
+	state   atomic.Uint32 // queued, taken or left
+	holders atomic.Int32
+}
+
+// callMode has the fields that are zero in a new call.
+type callMode struct {
 	// harmless: it changes nothing, so it may be sent again.
 	harmless bool
 
@@ -51,21 +74,11 @@ type call struct {
 	// posted, unless it is zero, is when Client.post queued the first attempt.
 	posted time.Time
 
-	// The connection's until done.
-	reached  uint64 // the database that it was last sent to
-	answers  []answer
-	block    []byte    // holds the latest small values of answers, and has space for more
-	received int       // replies, of a transaction
-	refusal  error     // why the transaction has not happened, or what is ours was not sent
-	err      error     // why there are no answers
-	unsent   bool      // with err: the server has executed nothing of it, and will not
-	offset   uint64    // of request in all that the connection sends
-	sent     time.Time // if it is known: the last time
-
-	done    chan bool // true from the connection, false from the alarm; it has space for both
-	alarm   *alarm
-	state   atomic.Uint32 // queued, taken or left
-	holders atomic.Int32
+	once    bool   // it is a transaction with a request ID
+	single  bool   // that transaction wraps a single write
+	partial bool   // it has independent writes, and the caller repeats those that were not executed
+	claims  bool   // its reply has marks
+	stats   *Stats // receives the reply to stats
 }
 
 const (
@@ -82,8 +95,7 @@ var calls = sync.Pool{New: func() any {
 // newCall returns a call for one reply, to be released.
 func newCall(want wire.ReplyKind) *call {
 	c := calls.Get().(*call)
-	c.want, c.replies, c.commands, c.database, c.shard = want, 1, 0, 0, 0
-	c.harmless, c.known, c.ours, c.tried = false, false, false, false
+	c.want, c.replies, c.commands, c.callMode = want, 1, 0, callMode{}
 	c.holders.Store(1)
 	return c
 }
@@ -146,11 +158,15 @@ func (c *call) leave() bool { return c.state.CompareAndSwap(queued, left) }
 
 // accept takes a reply and reports whether it was the last.
 func (c *call) accept(r *wire.Reply) (last bool, err error) {
-	if c.commands > 0 {
+	switch {
+	case c.commands > 0:
 		return c.acceptAtomic(r)
-	}
-	if c.want == wire.ReplyLock {
+	case c.want == wire.ReplyLock:
 		return c.acceptLock(r)
+	case c.want == wire.ReplyStat:
+		return c.acceptStat(r)
+	case c.claims:
+		c.marks = marksOf(r)
 	}
 	err = c.keep(r)
 	return len(c.answers) == c.replies, err

@@ -38,6 +38,17 @@ type Config struct {
 	// line breaks. Packages fmt, log/slog and encoding/json do not print the password.
 	User     string `json:",omitempty"`
 	Password string `json:"-"`
+
+	// ExactlyOnce gives every write of an item and every Update a request ID, and repeats it until the
+	// server answers. A lost connection or leader then causes no ErrUnknownOutcome, unless the context
+	// ends or no server answers within Timeout or 50 s. DeletePrefix and Mailbox.Receive are not covered.
+	//
+	// The server keeps each result for a minute, in about 230 bytes plus any value that it returns. A
+	// write is limited to 8 MiB. Open fails if the server is a cache.
+	ExactlyOnce bool `json:",omitempty"`
+
+	// Hook, if not nil, observes the operations.
+	Hook Hook `json:"-"`
 }
 
 // Format prints c as fmt prints any struct, but with the password hidden.

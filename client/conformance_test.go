@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"maps"
 	"math"
 	"strings"
@@ -16,32 +15,7 @@ import (
 )
 
 // A database is what a program uses, whether it is in it or on the network.
-type database interface {
-	Get(ctx context.Context, key string) (client.Item, error)
-	GetMulti(ctx context.Context, keys ...string) (map[string]client.Item, error)
-	GetAndTouch(ctx context.Context, key string, ttl time.Duration) (client.Item, error)
-	Set(ctx context.Context, key string, value []byte, options ...client.Option) error
-	Add(ctx context.Context, key string, value []byte, options ...client.Option) error
-	Replace(ctx context.Context, key string, value []byte, options ...client.Option) error
-	CompareAndSwap(ctx context.Context, item client.Item) error
-	Delete(ctx context.Context, key string) error
-	DeletePrefix(ctx context.Context, prefix string) (int, error)
-	Increment(ctx context.Context, key string, delta uint64) (uint64, error)
-	Decrement(ctx context.Context, key string, delta uint64) (uint64, error)
-	Exchange(ctx context.Context, key1, key2 string) error
-	Touch(ctx context.Context, key string, ttl time.Duration) error
-	All(ctx context.Context, prefix string) iter.Seq2[client.Item, error]
-	Update(ctx context.Context, keys []string, f func(tx *client.Tx) error) error
-	Prepare(ctx context.Context, name string, keys []string, f func(tx *client.Tx) error) error
-	CommitPrepared(ctx context.Context, name string) error
-	AbortPrepared(ctx context.Context, name string) error
-	Prepared(ctx context.Context) ([]client.PreparedTx, error)
-	Mutex(names ...string) *client.Mutex
-	Locks(ctx context.Context, prefix string) ([]client.HeldLock, error)
-	Election(name string) *client.Election
-	Mailbox(name string) *client.Mailbox
-	Close() error
-}
+type database = client.Database
 
 // behaviours are what both do alike. Each begins with an empty database.
 var behaviours = []struct {

@@ -59,6 +59,9 @@ func (n *conn) open(c *Config, addr string) error {
 			}
 		}
 	}
+	if err == nil && c.ExactlyOnce {
+		err = n.checkRequestIDs()
+	}
 	return c.explain(err)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"weensydb/internal/handover"
 	"weensydb/internal/handshake"
+	"weensydb/internal/hook"
 	"weensydb/wire"
 )
 
@@ -17,7 +18,8 @@ func (t network) Life() context.Context { return t.life }
 
 // Coordinate asks over the shared connections first, where nothing may wait, and only if
 // its turn has not come yet over one of its own. If that breaks it begins anew.
-func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination) (Answer, error) {
+func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination) (_ Answer, err error) {
+	defer hook.Start(ctx, t.config.Hook, r.Op.String(), r.Names...).End(&err)
 	at := *r
 	at.Wait = 0
 	tried := false // an answer was lost: whatever fails now, r may have happened

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb/internal/handshake"
+	"weensydb/internal/hook"
 	"weensydb/wire"
 )
 
@@ -18,6 +19,7 @@ import (
 // the server may still be deleting. The server scans all keys, so DeletePrefix uses a connection of its own,
 // and a deadline of ctx replaces Config.Timeout. memcached does not support it.
 func (cl *Client) DeletePrefix(ctx context.Context, prefix string) (deleted int, err error) {
+	defer hook.Start(ctx, cl.config.Hook, "DeletePrefix", prefix).End(&err)
 	if err = cl.check(ctx, nil); err == nil && (prefix == "" || len(prefix) > wire.MaxKeyLen) {
 		err = fmt.Errorf("%w: a prefix must have 1 to %d bytes", ErrKey, wire.MaxKeyLen)
 	}

@@ -154,9 +154,12 @@ var errUnknownRequest = errors.New("server error: " + wire.ErrUnknown)
 // refusals are the errors that error lines stand for.
 var refusals = map[string]error{
 	wire.ErrNonNumeric: ErrNotNumber, wire.ErrNotPrepared: ErrNotFound, wire.ErrMailboxFull: ErrFull, wire.ErrHeld: ErrHeld,
-	wire.ErrNoMemory: ErrNoMemory, wire.ErrNoMemoryGet: ErrNoMemory, wire.ErrManyPrepared: ErrNoMemory,
-	wire.ErrTooLarge: ErrTooLarge, wire.ErrManyRequests: ErrTooLarge,
-	wire.ErrNameUsed: ErrDecided, wire.ErrWasAborted: ErrDecided,
+	wire.ErrNoMemory:     fmt.Errorf("%w: delete items, or raise the server's --memory", ErrNoMemory),
+	wire.ErrNoMemoryGet:  fmt.Errorf("%w for the server's connection buffers: retry, or raise its --memory", ErrNoMemory),
+	wire.ErrTooLarge:     fmt.Errorf("%w for the server's --max-item-size", ErrTooLarge),
+	wire.ErrOnceNoLog:    errs.Detail(ErrNoLog, "the server is a cache, which has no log for request IDs"),
+	wire.ErrInvalidFlag:  errors.New("the server does not support an option: KeepTTL requires WeensyDB 0.3 or later"),
+	wire.ErrManyPrepared: errs.ErrManyPrepared, wire.ErrManyRequests: errs.ErrLargeTransaction, wire.ErrNameUsed: errs.ErrNameUsed, wire.ErrWasAborted: ErrDecided,
 	wire.ErrLocksNoLog: ErrNoLog, wire.ErrPreparedNoLog: ErrNoLog, wire.ErrWatchNoLog: ErrNoLog, wire.ErrCompacted: ErrCompacted,
 	wire.ErrNoDisk: ErrNoDisk, wire.ErrStorage: ErrFailed, wire.ErrOutcome: fmt.Errorf("%w: %w", ErrUnknownOutcome, ErrFailed),
 	wire.ErrDenied: ErrDenied, wire.ErrNoDump: fmt.Errorf("%w: the server does not allow dumps", ErrDenied),

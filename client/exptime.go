@@ -3,6 +3,8 @@ package client
 import (
 	"math"
 	"time"
+
+	"weensydb/wire"
 )
 
 // The protocol's times are whole seconds: up to 30 days they count from when the
@@ -29,6 +31,12 @@ func (p *Properties) exptime(now time.Time) int64 {
 		return noExpiry
 	}
 	return absolute(p.Expiry)
+}
+
+// store returns how with the properties added.
+func (p *Properties) store(how wire.Store, now time.Time) wire.Store {
+	how.Flags, how.Exptime, how.KeepTTL = p.Flags, p.exptime(now), p.KeepTTL
+	return how
 }
 
 // exptimeIn is the exptime of what expires after ttl.

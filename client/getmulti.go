@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/hook"
 	"weensydb/internal/slot"
 	"weensydb/wire"
 )
@@ -15,17 +16,23 @@ import (
 // GetMulti reads keys in one round trip, and omits missing keys from the result. The reads are not
 // atomic as a group: use Update for a consistent snapshot. Small values share allocations of up to
 // 4 KiB, so clone one that is kept much longer than the others.
-func (cl *Client) GetMulti(ctx context.Context, keys ...string) (map[string]Item, error) {
+func (cl *Client) GetMulti(ctx context.Context, keys ...string) (_ map[string]Item, err error) {
+	defer hook.Start(ctx, cl.config.Hook, "GetMulti", keys...).End(&err)
+	items, _, err := getGroups(ctx, cl.keysByShard(keys), func(int) *Client { return cl })
+	if err != nil {
+		return nil, &OpError{"GetMulti", strings.Join(keys, " "), err}
+	}
+	return items, nil
+}
+
+// keysByShard groups keys by their owners. Groups may be empty.
+func (cl *Client) keysByShard(keys []string) [][]string {
 	groups := [][]string{keys}
 	if r := cl.shards.Load(); r != nil {
 		m := r.slots.Load()
 		groups = groupBy(keys, int(slices.Max(m.shards))+1, func(key string) int { return int(m.owners[slot.Of([]byte(key))]) })
 	}
-	items, _, err := getGroups(ctx, groups, func(int) *Client { return cl })
-	if err != nil {
-		return nil, &OpError{"GetMulti", strings.Join(keys, " "), err}
-	}
-	return items, nil
+	return groups
 }
 
 // groupBy divides elements into n groups, and keeps their order within each.

@@ -25,11 +25,12 @@ type Item struct {
 type Option func(*Properties)
 
 // Properties is the result of applying Options. It is exported for implementations of [Transactor];
-// applications use [Flags], [TTL] and [ExpireAt].
+// applications use [Flags], [TTL], [ExpireAt] and [KeepTTL].
 type Properties struct {
-	Flags  uint32
-	TTL    time.Duration // counted from the write; if negative, the item expires immediately
-	Expiry time.Time     // used if TTL is 0; the zero Time means no expiry
+	Flags   uint32
+	TTL     time.Duration // counted from the write; if negative, the item expires immediately
+	Expiry  time.Time     // used if TTL is 0; the zero Time means no expiry
+	KeepTTL bool          // TTL and Expiry apply only if the key is missing
 }
 
 // Flags sets the item's flags, which the database stores but does not interpret.
@@ -47,6 +48,12 @@ func TTL(d time.Duration) Option {
 // expires.
 func ExpireAt(t time.Time) Option {
 	return func(p *Properties) { p.TTL, p.Expiry = 0, t }
+}
+
+// KeepTTL keeps the expiry of the item that is replaced, also in a transaction. [TTL] and [ExpireAt] then
+// apply only if the key is missing. memcached and WeensyDB before 0.3 reject it.
+func KeepTTL() Option {
+	return func(p *Properties) { p.KeepTTL = true }
 }
 
 // NewProperties applies options in order and returns the result.

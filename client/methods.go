@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"strconv"
 	"time"
 
 	"weensydb/wire"
@@ -65,6 +66,22 @@ func (cl *Client) Increment(ctx context.Context, key string, delta uint64) (uint
 	return cl.count(ctx, "Increment", c, key)
 }
 
+// IncrementOrAdd is like Increment, but if the key is missing it stores and returns initial, which
+// expires after ttl. An existing item keeps its expiry. See [TTL] for the meaning of a zero ttl.
+func (cl *Client) IncrementOrAdd(ctx context.Context, key string, delta, initial uint64, ttl time.Duration) (uint64, error) {
+	c := newCall(wire.ReplyMetaValue)
+	defer c.release()
+	c.request = protocol.AppendIncrOrAdd(c.request, key, delta, initial, exptimeIn(ttl))
+	if err := cl.ask(ctx, "IncrementOrAdd", c, key); err != nil {
+		return 0, err
+	}
+	n, err := strconv.ParseUint(string(c.answers[0].value), 10, 64)
+	if err != nil {
+		return 0, &OpError{"IncrementOrAdd", key, unknownIf(true, wire.ErrReply)}
+	}
+	return n, nil
+}
+
 // Decrement subtracts delta from the decimal number stored under key and returns the result, which
 // stops at 0. As in memcached, the value is padded with spaces to its previous length.
 func (cl *Client) Decrement(ctx context.Context, key string, delta uint64) (uint64, error) {
@@ -105,8 +122,7 @@ func (cl *Client) store(ctx context.Context, op, key string, value []byte, p Pro
 	}
 	c := newCall(wire.ReplyMetaHeader)
 	defer c.release()
-	how.Flags, how.Exptime = p.Flags, p.exptime(time.Now())
-	c.request = protocol.AppendStore(c.request, key, value, how)
+	c.request = protocol.AppendStore(c.request, key, value, p.store(how, time.Now()))
 	return cl.ask(ctx, op, c, key)
 }
 

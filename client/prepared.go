@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"weensydb/internal/hook"
 	"weensydb/wire"
 )
 
@@ -23,7 +24,8 @@ type PreparedTx struct {
 //
 // The name follows the rules for keys. If a recent transaction had the same name, Prepare returns
 // ErrDecided. After ErrUnknownOutcome, call AbortPrepared.
-func (cl *Client) Prepare(ctx context.Context, name string, keys []string, f func(tx *Tx) error) error {
+func (cl *Client) Prepare(ctx context.Context, name string, keys []string, f func(tx *Tx) error) (err error) {
+	defer hook.Start(ctx, cl.config.Hook, "Prepare", name).End(&err)
 	if name == "" || len(keys) == 0 {
 		return &OpError{"Prepare", name, ErrKey}
 	}
@@ -55,9 +57,10 @@ func (cl *Client) settle(ctx context.Context, op, name string, c *call) error {
 }
 
 // Prepared returns the prepared transactions, oldest first.
-func (cl *Client) Prepared(ctx context.Context) ([]PreparedTx, error) {
+func (cl *Client) Prepared(ctx context.Context) (_ []PreparedTx, err error) {
+	defer hook.Start(ctx, cl.config.Hook, "Prepared").End(&err)
 	var all []PreparedTx
-	err := cl.acrossFailover(ctx, func() (err error) {
+	err = cl.acrossFailover(ctx, func() (err error) {
 		all, err = cl.listPrepared(ctx)
 		return err
 	})

@@ -54,6 +54,10 @@ func (t network) Commit(ctx context.Context, name string, steps []Step) error {
 		c.database = max(c.database, steps[i].database)
 		c.add(&steps[i], now)
 	}
+	if name == "" && t.config.ExactlyOnce && !c.harmless {
+		c.commitOnce()
+		return t.finish(ctx, c, nil)
+	}
 	if name == "" {
 		c.shard = t.shardOfSteps(steps)
 		return t.commit(ctx, c, nil) // they have been read: they can be sent
@@ -85,7 +89,7 @@ func (c *call) begin() {
 // add appends the requests of a step.
 func (c *call) add(s *Step, now time.Time) {
 	c.commands++
-	how := wire.Store{Flags: s.Flags, Exptime: s.exptime(now), Token: s.Token}
+	how := s.store(wire.Store{Token: s.Token}, now)
 	switch {
 	case s.Kind == Hold:
 		c.request = protocol.AppendCoordination(c.request, &wire.Coordination{Op: wire.Fence, Names: []string{s.Key}, Number: s.Seen})
@@ -128,7 +132,7 @@ func (c *call) acceptAtomic(r *wire.Reply) (last bool, err error) {
 	case c.received < toCommit && (r.Kind == wire.ReplyQueued || isError(r)):
 		return false, nil
 	case c.received == toCommit && r.Kind == wire.ReplyAborted:
-		c.refusal = abortion(string(r.Data))
+		c.refusal = c.abortion(string(r.Data))
 		return true, nil
 	case c.received == toCommit && r.Kind == wire.ReplyPrepared:
 		return true, nil
@@ -145,7 +149,10 @@ func (c *call) acceptAtomic(r *wire.Reply) (last bool, err error) {
 
 // abortion is why a transaction did not happen; reason is the reply that one of its
 // requests would have had.
-func abortion(reason string) error {
+func (c *call) abortion(reason string) error {
+	if err := singleFailures[reason]; c.single && err != nil {
+		return err
+	}
 	switch reason {
 	case "NS", "NF", "EX":
 		return ErrAborted

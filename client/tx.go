@@ -88,19 +88,29 @@ func (tx *Tx) Get(key string) (Item, error) {
 	return item, nil
 }
 
-// Set stores value under key, replacing any existing item.
+// Set stores value under key, replacing any existing item. Pass [KeepTTL] to keep its expiry.
 func (tx *Tx) Set(key string, value []byte, options ...Option) error {
 	e, err := tx.entry("Set", key)
 	if err != nil {
 		return err
 	}
 	p := NewProperties(options)
+	expiry := p.Expiry
+	if p.TTL != 0 {
+		expiry = time.Now().Add(p.TTL)
+	}
+	if p.KeepTTL && e.here {
+		expiry = e.item.Expiry
+	}
+	// The database sees only the last change to a key.
+	if before := &e.step; p.KeepTTL && before.Kind == Put {
+		p.TTL, p.Expiry, p.KeepTTL = before.TTL, before.Expiry, before.KeepTTL
+	} else if before.Kind == Remove {
+		p.KeepTTL = false
+	}
 	value = bytes.Clone(value)
 	e.step.Kind, e.step.Value, e.step.Properties = Put, value, p
-	e.item, e.here = Item{Key: key, Value: value, Flags: p.Flags, Expiry: p.Expiry, ID: e.item.ID}, true
-	if p.TTL != 0 {
-		e.item.Expiry = time.Now().Add(p.TTL)
-	}
+	e.item, e.here = Item{Key: key, Value: value, Flags: p.Flags, Expiry: expiry, ID: e.item.ID}, true
 	return nil
 }
 

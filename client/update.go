@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb/internal/handshake"
+	"weensydb/internal/hook"
 )
 
 // Update runs f as an optimistic transaction over keys. It reads a consistent snapshot of the keys,
@@ -18,7 +19,8 @@ import (
 // If f returns an error, Update commits nothing and returns that error. If f makes no changes, it
 // is called only once. A transaction is limited to about 1,000 keys and 8 MiB of values, where a
 // key that f found missing counts twice. A larger one fails with ErrTooLarge.
-func (cl *Client) Update(ctx context.Context, keys []string, f func(tx *Tx) error) error {
+func (cl *Client) Update(ctx context.Context, keys []string, f func(tx *Tx) error) (err error) {
+	defer hook.Start(ctx, cl.config.Hook, "Update", keys...).End(&err)
 	return Transact(ctx, network{cl}, "", keys, f)
 }
 

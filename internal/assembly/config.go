@@ -13,6 +13,7 @@ import (
 
 	"weensydb/internal/auth"
 	"weensydb/internal/engine"
+	"weensydb/internal/hook"
 	"weensydb/internal/ssd"
 	"weensydb/listen"
 	"weensydb/stable"
@@ -49,6 +50,7 @@ type Config struct {
 	DisableDump     bool
 	SlowThreshold   time.Duration
 	Logger          *slog.Logger
+	Hook            hook.Hook
 	Now             func() time.Time
 	Elapsed         func() time.Duration
 }

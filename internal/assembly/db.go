@@ -15,6 +15,7 @@ import (
 	"weensydb/internal/backend/errs"
 	"weensydb/internal/counters"
 	"weensydb/internal/engine"
+	"weensydb/internal/hook"
 	"weensydb/internal/ssd"
 	"weensydb/server"
 	"weensydb/stable"
@@ -29,6 +30,7 @@ type DB struct {
 	listeners    Listeners
 	drainTimeout time.Duration
 	stopRoute    func()
+	hook         hook.Hook
 
 	serving   sync.WaitGroup
 	drained   chan struct{} // closed when the server has shut down
@@ -51,7 +53,7 @@ func Open(c Config, route Route) (*DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	db := &DB{engine: local, config: settings.Server, drainTimeout: c.withDefaults().DrainTimeout, drained: make(chan struct{})}
+	db := &DB{engine: local, config: settings.Server, hook: c.Hook, drainTimeout: c.withDefaults().DrainTimeout, drained: make(chan struct{})}
 	if db.stopRoute = func() {}; route != nil {
 		local.Calls.Backend, db.stopRoute = route(local.Engine)
 	}
@@ -140,3 +142,6 @@ func (db *DB) Failed() <-chan struct{} { return db.engine.Failed() }
 
 // Err returns why the log has failed, or nil.
 func (db *DB) Err() error { return db.engine.Err() }
+
+// Hook returns Config.Hook.
+func (db *DB) Hook() hook.Hook { return db.hook }

@@ -22,6 +22,19 @@ func (e *Engine) ReadAhead(key []byte) bool {
 	return !onSSD || e.ssd.ReadAhead(ref)
 }
 
+// ReadAheadAll starts the disk reads for keys, as far as the SSD accepts them.
+func (l *Local) ReadAheadAll(keys []string) {
+	if l.ssd == nil || !l.Calls.Enter() {
+		return
+	}
+	defer l.Calls.Leave()
+	for _, key := range keys {
+		if !l.ReadAhead([]byte(key)) {
+			return
+		}
+	}
+}
+
 func lacksValue(it store.Copied) bool { return len(it.Value) < it.Length }
 
 // readPage reads the values of a page that are on the SSD, and omits the items that are lost.

@@ -1,0 +1,66 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"strconv"
+
+	"weensydb/wire"
+)
+
+// Stats describes the items of a database. The counters restart with the server, and in a cluster they
+// are the leader's.
+type Stats struct {
+	Items     uint64
+	Bytes     uint64 // memory that the items use
+	Limit     uint64 // memory for items and their index, in bytes
+	Hits      uint64 // keys that were read and found
+	Misses    uint64 // keys that were read and not found
+	Evictions uint64
+}
+
+// Ping checks that the server answers.
+func (cl *Client) Ping(ctx context.Context) error {
+	c := newCall(wire.ReplyMetaNoop)
+	defer c.release()
+	c.harmless = true
+	c.request = protocol.AppendNoop(c.request)
+	return cl.ask(ctx, "Ping", c)
+}
+
+// Stats returns the statistics of the database.
+func (cl *Client) Stats(ctx context.Context) (Stats, error) {
+	c := newCall(wire.ReplyStat)
+	defer c.release()
+	c.harmless, c.stats = true, new(Stats)
+	c.request = append(c.request, "stats\r\n"...)
+	if err := cl.ask(ctx, "Stats", c); err != nil {
+		return Stats{}, err
+	}
+	return *c.stats, nil
+}
+
+// maxStats limits the lines of a reply to stats.
+const maxStats = 10_000
+
+// acceptStat is accept for Stats.
+func (c *call) acceptStat(r *wire.Reply) (last bool, err error) {
+	switch c.received++; {
+	case r.Kind == wire.ReplyEnd, isError(r):
+		c.answers = append(c.answers, answer{err: outcome(r)})
+		return true, nil
+	case r.Kind != wire.ReplyStat, c.received > maxStats:
+		return false, wire.ErrReply
+	}
+	s := c.stats
+	fields := map[string]*uint64{
+		"curr_items": &s.Items, "bytes": &s.Bytes, "limit_maxbytes": &s.Limit, "get_hits": &s.Hits, "get_misses": &s.Misses, "evictions": &s.Evictions,
+	}
+	name, value, _ := bytes.Cut(r.Rest, []byte(" "))
+	if field := fields[string(name)]; field != nil {
+		if *field, err = strconv.ParseUint(string(value), 10, 64); err != nil {
+			return false, wire.ErrReply
+		}
+	}
+	return false, nil
+}

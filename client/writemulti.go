@@ -1,0 +1,128 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"weensydb/internal/handshake"
+	"weensydb/internal/hook"
+	"weensydb/wire"
+)
+
+// SetMulti stores values under their keys in one round trip. The writes share fsyncs, but are not
+// atomic: an error names one key that failed, and any of the others may have been stored. If a key is
+// invalid, nothing is stored.
+func (cl *Client) SetMulti(ctx context.Context, values map[string][]byte, options ...Option) error {
+	for key, value := range values {
+		if err := checkSize(key, value); err != nil {
+			return &OpError{"SetMulti", key, err}
+		}
+	}
+	p := NewProperties(options)
+	how := p.store(wire.Store{}, time.Now())
+	w := multiWrite{cl, "SetMulti", wire.ReplyMetaHeader, func(dst []byte, key string) []byte {
+		return protocol.AppendStore(dst, key, values[key], how)
+	}}
+	return w.run(ctx, slices.Collect(maps.Keys(values)))
+}
+
+// DeleteMulti removes the items under keys in one round trip, and ignores missing keys. Like SetMulti,
+// it is not atomic.
+func (cl *Client) DeleteMulti(ctx context.Context, keys ...string) error {
+	return multiWrite{cl, "DeleteMulti", wire.ReplyDeleted, protocol.AppendDelete}.run(ctx, keys)
+}
+
+// A multiWrite makes the same kind of request for many keys.
+type multiWrite struct {
+	client *Client
+	op     string
+	want   wire.ReplyKind
+	encode func(dst []byte, key string) []byte
+}
+
+// run writes the keys of each shard in parallel. An unknown outcome takes precedence over other errors.
+func (w multiWrite) run(ctx context.Context, keys []string) (err error) {
+	cl := w.client
+	defer hook.Start(ctx, cl.config.Hook, w.op, keys...).End(&err)
+	for i, key := range keys {
+		if err := cl.check(ctx, keys[i:i+1]); err != nil {
+			return &OpError{w.op, key, err}
+		}
+	}
+	parts, write := cl.keysByShard(keys), w.pipelined
+	if cl.config.ExactlyOnce {
+		parts, write = slices.Collect(slices.Chunk(keys, len(keys)/maxSent+1)), w.separately
+	}
+	if len(parts) <= 1 {
+		return write(ctx, keys)
+	}
+	results := make([]error, len(parts))
+	var writers sync.WaitGroup
+	for i, part := range parts {
+		writers.Go(func() { results[i] = write(ctx, part) })
+	}
+	writers.Wait()
+	for _, result := range results {
+		if err == nil || errors.Is(result, ErrUnknownOutcome) {
+			err = result
+		}
+	}
+	return err
+}
+
+// separately makes a call for each key, so that each has a request ID.
+func (w multiWrite) separately(ctx context.Context, keys []string) error {
+	for i, key := range keys {
+		c := newCall(w.want)
+		c.request = w.encode(c.request, key)
+		err := w.client.result(ctx, c, keys[i:i+1])
+		if c.release(); err != nil && err != ErrNotFound {
+			return &OpError{w.op, key, err}
+		}
+	}
+	return nil
+}
+
+// pipelined makes one call for all keys, and further calls for those whose requests were not executed.
+func (w multiWrite) pipelined(ctx context.Context, keys []string) (err error) {
+	began, retry := time.Now(), handshake.NewBackoff(firstRetry, maxRetry)
+	for len(keys) > 0 {
+		var cause error
+		switch keys, cause, err = w.attempt(ctx, keys); {
+		case len(keys) == 0:
+		case time.Since(began) > w.client.config.Timeout:
+			return &OpError{w.op, keys[0], cause}
+		case !retry.Pause(ctx):
+			return &OpError{w.op, keys[0], fmt.Errorf("%w: %w", cause, ctx.Err())}
+		}
+	}
+	return err
+}
+
+// attempt returns either the keys to try again and the cause, or the result.
+func (w multiWrite) attempt(ctx context.Context, keys []string) (again []string, cause, err error) {
+	c := newCall(w.want)
+	defer c.release()
+	c.partial, c.replies = true, len(keys)
+	for _, key := range keys {
+		c.request = w.encode(c.request, key)
+	}
+	if err := w.client.do(ctx, c, keys); err != nil {
+		return nil, nil, &OpError{w.op, keys[0], err}
+	}
+	for i := range c.answers {
+		switch err := c.answers[i].err; {
+		case err == ErrHeld, err == ErrShardUnavailable && c.unsent:
+			again, cause = append(again, keys[i]), cmp.Or(cause, err)
+		case err != nil && err != ErrNotFound:
+			return nil, nil, &OpError{w.op, keys[i], err}
+		}
+	}
+	return append(again, keys[len(c.answers):]...), cmp.Or(cause, c.err, c.refusal), nil
+}

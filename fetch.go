@@ -1,0 +1,43 @@
+package weensydb
+
+import (
+	"context"
+	"time"
+
+	"weensydb/client"
+	"weensydb/internal/recache"
+	"weensydb/store"
+)
+
+// Fetch returns the value that is cached under key. If there is none, one caller runs load and caches
+// the result for ttl, while the others wait. See [client.Fetch] for the details and the options.
+func Fetch[T any](ctx context.Context, db Cache, key string, ttl time.Duration, load func(context.Context) (T, error), options ...client.FetchOption) (T, error) {
+	return client.Fetch(ctx, db, key, ttl, load, options...)
+}
+
+// Recache executes one step of [Fetch]. Applications do not call it.
+func (db *DB) Recache(ctx context.Context, r recache.Request) (recache.Reply, error) {
+	c, now := newCall(r.Op.String(), store.Get, r.Key), db.host().Now()
+	defer c.free()
+	req, expiry := &c.Request, expiryIn(r.TTL, now)
+	req.HasCompare, req.Compare = r.Op != recache.Claim, r.CAS
+	switch r.Op {
+	case recache.Claim:
+		req.MayWin, req.Vivify, req.VivifyExpiry = true, true, expiry
+		req.Recache, req.RecacheAt = r.Early > 0, expiryIn(r.Early, now)
+	case recache.Store:
+		req.Op, req.Value, req.Flags, req.Expiry = store.Set, r.Value, r.Flags, expiry
+	case recache.Reopen:
+		req.Op, req.Stale, req.Touch, req.Expiry = store.Delete, true, r.TTL != 0, expiry
+	}
+	if err := db.do(ctx, c); err != nil {
+		return recache.Reply{}, err
+	}
+	res, it := &c.Result, &c.Result.Item
+	reply := recache.Reply{Value: res.Value, Flags: it.Flags, CAS: it.CAS, TTL: -1}
+	reply.Won, reply.Lost, reply.Stale = res.WonNow, it.Won && !res.WonNow, it.Stale
+	if it.Expiry != store.Never {
+		reply.TTL = time.UnixMilli(it.Expiry).Sub(time.UnixMilli(res.Now))
+	}
+	return reply, nil
+}

@@ -53,6 +53,17 @@ func (h handler) Call(ctx context.Context, request []byte) []byte {
 	return reply
 }
 
+// TransferLeadership makes a voter the leader of its shard. A cluster without shards is shard 0.
+func (n *Node) TransferLeadership(ctx context.Context, shard int, to uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*n.leaderWait())
+	defer cancel()
+	a := n.change(ctx, call{Change: &replica.Request{Kind: replica.Transfer, ID: to}, Shard: &shard})
+	if a.Error != "" && ctx.Err() != nil {
+		return errors.New("the leader did not confirm the transfer in time")
+	}
+	return a.err()
+}
+
 // forward has the leader make a change, and follows changes of leader.
 func (n *Node) forward(ctx context.Context, q call) answer {
 	q.Forwarded = true

@@ -38,7 +38,7 @@ func serve(t *testing.T, o Options) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.Logger = quiet
+	o.Logger = cmp.Or(o.Logger, quiet)
 	s := Serve(l, o)
 	t.Cleanup(func() { s.Close() })
 	return &site{Server: s, addr: l.Addr().String()}

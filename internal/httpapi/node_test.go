@@ -59,6 +59,8 @@ func (fakeNode) ServerConfig() *server.Config {
 }
 func (fakeNode) Front() *relay.Front { return relay.New(relay.Config{}) }
 
+func (fakeNode) TransferLeadership(context.Context, int, uint64) error { return errors.ErrUnsupported }
+
 func TestMetricsOfANode(t *testing.T) {
 	t.Parallel()
 	s, db := serve(t, Options{ReloadFailed: func() bool { return true }}), open(t, weensydb.Config{Cache: true})

@@ -36,6 +36,8 @@ var sampleCalls = []struct{ procedure, body, rights string }{
 	{"KVService/Touch", `{"key":"YQ=="}`, "write"},
 	{"KVService/Increment", `{"key":"YQ=="}`, "read,write"},
 	{"KVService/List", `{"prefix":"YQ=="}`, "read"},
+	{"TreeService/CountKeys", `{"prefix":"YQ=="}`, "read"},
+	{"AdminService/TakeSnapshot", `{}`, "admin"},
 	{"TransactionService/Execute", `{"operations":[{"get":{"key":"YQ=="}}]}`, "read"},
 	{"TransactionService/Execute", `{"operations":[{"check":{"key":"YQ=="}}]}`, "read"},
 	{"TransactionService/Execute", `{"operations":[{"put":{"key":"YQ=="}}]}`, "write"},
@@ -62,7 +64,7 @@ func TestEveryCallNeedsRights(t *testing.T) {
 	t.Parallel()
 	s := guardedSite(t, auth.Files{AuthFile: authtest.File(t,
 		"read secret read a b", "write secret write a b", "read,write secret read,write a b", "admin secret admin", "other secret read,write b")})
-	covered := map[string]bool{"WatchService/Watch": true}
+	covered := map[string]bool{"WatchService/Watch": true, "AdminService/TransferLeadership": true}
 	for _, c := range sampleCalls {
 		covered[c.procedure] = true
 		s.wantJSON(t, c.procedure, c.body, 401, "REASON_UNAUTHENTICATED")

@@ -130,9 +130,9 @@ func (s *Server) setSource(db *source) {
 		Cache: c.Cache, DisableDump: c.DisableDump, DisableFlush: c.DisableFlush,
 		MaxItemSize: c.MaxItemSize, RequestTimeout: c.RequestTimeout, WriteTimeout: c.WriteTimeout, Gate: c.Gate,
 	}
-	options := rpc.Options{Guard: s.options.Guard, Limits: db.limits}
+	options := rpc.Options{Guard: s.options.Guard, Limits: db.limits, Logger: s.options.Logger}
 	if db.node != nil {
-		options.Cluster, options.Node = db.node.Survey, db.node.Status().ID
+		options.Member, options.Cluster, options.Node = db.node, db.node.Survey, db.node.Status().ID
 		options.Shard = func() *int { return db.node.Status().Shard }
 	}
 	db.handler = rpc.New(options)
@@ -150,7 +150,7 @@ type database interface {
 // A Node is a member of a cluster, as *cluster.Node implements it.
 type Node interface {
 	database
-	NotReady() string
+	rpc.Member
 	Status() cluster.NodeStatus
 	Survey(ctx context.Context) cluster.Status
 	Shards() ([]cluster.ShardStatus, *shard.Progress)

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"strings"
 	"sync"
@@ -26,6 +27,9 @@ type Options struct {
 	Cluster func(ctx context.Context) cluster.Status
 	// Shard returns cluster.NodeStatus.Shard. It is nil on a single node.
 	Shard func() *int
+
+	Member Member       // nil on a single node
+	Logger *slog.Logger // for the calls of AdminService
 }
 
 // Limits are the settings of a node that concern calls.
@@ -58,18 +62,20 @@ type Handler struct {
 func Services() []string {
 	return []string{
 		api.KVServiceName, api.PrefixServiceName, api.TransactionServiceName, api.LockServiceName, api.MailboxServiceName, api.WatchServiceName,
-		api.NameServiceName, api.StatusServiceName,
+		api.NameServiceName, api.StatusServiceName, api.TreeServiceName, api.AdminServiceName,
 	}
 }
 
 // Local reports whether a procedure is answered by the node that receives it, without a Host.
 func Local(procedure string) bool {
-	return procedure == api.StatusServiceGetSessionProcedure || procedure == api.StatusServiceGetClusterProcedure
+	return procedure == api.StatusServiceGetSessionProcedure || procedure == api.StatusServiceGetClusterProcedure ||
+		procedure == api.AdminServiceTransferLeadershipProcedure
 }
 
 // Waits reports whether a procedure can wait for as long as its caller likes before it replies.
 func Waits(procedure string) bool {
-	return procedure == api.LockServiceLockProcedure || procedure == api.MailboxServiceReceiveProcedure || procedure == api.MailboxServiceTakeProcedure
+	return procedure == api.LockServiceLockProcedure || procedure == api.MailboxServiceReceiveProcedure || procedure == api.MailboxServiceTakeProcedure ||
+		procedure == api.AdminServiceTakeSnapshotProcedure
 }
 
 // New returns a Handler.
@@ -87,6 +93,8 @@ func New(o Options) *Handler {
 	add(api.NewLockServiceHandler(lockService{}, options))
 	add(api.NewMailboxServiceHandler(mailboxService{}, options))
 	add(api.NewWatchServiceHandler(watchService{}, options))
+	add(api.NewTreeServiceHandler(treeService{}, options))
+	add(api.NewAdminServiceHandler(adminService{}, options))
 	add(api.NewNameServiceHandler(nameService{}, options))
 	add(api.NewStatusServiceHandler(statusService{new(surveyor)}, options))
 	return h

@@ -5,6 +5,7 @@ go 1.26.0
 replace weensydb => ..
 
 require (
+	github.com/bradfitz/gomemcache v0.0.0-20260422231931-4d751bb6e37c
 	github.com/hanwen/go-fuse/v2 v2.12.1
 	github.com/prometheus/procfs v0.23.0
 	go.etcd.io/etcd/client/v3 v3.7.4

@@ -21,6 +21,7 @@ func TestPages(t *testing.T) {
 	}{
 		{"peers", "peer/example_test.go dsm/example_test.go", []string{"7001", "7002", "7003"}}, // the longest starts first
 		{"cli", "", nil},
+		{"fleet", "client/example_fleet_test.go", nil},
 		{"laboratory", "", nil},
 		{"lab-concurrency", "", nil},
 		{"lab-network", "", nil},

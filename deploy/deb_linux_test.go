@@ -53,6 +53,7 @@ func testDeb(t *testing.T, dist shell) {
 	for _, c := range []struct{ line, from, to string }{
 		{`weensy = ["%"]`, "127.0.0.1:6162", testutil.ReserveAddr(t)},
 		{`memcache = ["%"]`, "127.0.0.1:11211", addr},
+		{`http = "%"`, "127.0.0.1:6163", testutil.ReserveAddr(t)},
 		{`dir = "%"`, dir, root + dir},
 	} {
 		line := "\n" + strings.Replace(c.line, "%", c.from, 1) + "\n"

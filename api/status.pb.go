@@ -77,7 +77,9 @@ type GetSessionResponse struct {
 	// The ID of this node in its cluster, or 0 for a single node.
 	Node uint64 `protobuf:"varint,8,opt,name=node,proto3" json:"node,omitempty"`
 	// The shard of this node. Unset without shards.
-	Shard         *uint32 `protobuf:"varint,9,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
+	Shard *uint32 `protobuf:"varint,9,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
+	// The problems of the server or its cluster, critical ones first. Empty without the read right.
+	Conditions    []*HealthCondition `protobuf:"bytes,10,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -175,6 +177,94 @@ func (x *GetSessionResponse) GetShard() uint32 {
 	return 0
 }
 
+func (x *GetSessionResponse) GetConditions() []*HealthCondition {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
+// HealthCondition is a problem that needs an operator's attention.
+type HealthCondition struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Such as "memory_full". docs/monitoring.md lists the names.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// "warning" or "critical".
+	Severity string `protobuf:"bytes,2,opt,name=severity,proto3" json:"severity,omitempty"`
+	// Such as "shard 1, node 2". Empty if it concerns the whole database.
+	Where   string `protobuf:"bytes,3,opt,name=where,proto3" json:"where,omitempty"`
+	Summary string `protobuf:"bytes,4,opt,name=summary,proto3" json:"summary,omitempty"`
+	// What to do.
+	Advice        string `protobuf:"bytes,5,opt,name=advice,proto3" json:"advice,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HealthCondition) Reset() {
+	*x = HealthCondition{}
+	mi := &file_weensydb_v1_status_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HealthCondition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HealthCondition) ProtoMessage() {}
+
+func (x *HealthCondition) ProtoReflect() protoreflect.Message {
+	mi := &file_weensydb_v1_status_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HealthCondition.ProtoReflect.Descriptor instead.
+func (*HealthCondition) Descriptor() ([]byte, []int) {
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *HealthCondition) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *HealthCondition) GetSeverity() string {
+	if x != nil {
+		return x.Severity
+	}
+	return ""
+}
+
+func (x *HealthCondition) GetWhere() string {
+	if x != nil {
+		return x.Where
+	}
+	return ""
+}
+
+func (x *HealthCondition) GetSummary() string {
+	if x != nil {
+		return x.Summary
+	}
+	return ""
+}
+
+func (x *HealthCondition) GetAdvice() string {
+	if x != nil {
+		return x.Advice
+	}
+	return ""
+}
+
 type GetStatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -183,7 +273,7 @@ type GetStatusRequest struct {
 
 func (x *GetStatusRequest) Reset() {
 	*x = GetStatusRequest{}
-	mi := &file_weensydb_v1_status_proto_msgTypes[2]
+	mi := &file_weensydb_v1_status_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -195,7 +285,7 @@ func (x *GetStatusRequest) String() string {
 func (*GetStatusRequest) ProtoMessage() {}
 
 func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_status_proto_msgTypes[2]
+	mi := &file_weensydb_v1_status_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -208,7 +298,7 @@ func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetStatusRequest) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{2}
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{3}
 }
 
 // The counters only increase, and are not affected by "stats reset".
@@ -239,6 +329,10 @@ type GetStatusResponse struct {
 	// The memory in use: items, the index, and free space in their pages.
 	MemoryBytes      uint64 `protobuf:"varint,12,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
 	MemoryLimitBytes uint64 `protobuf:"varint,13,opt,name=memory_limit_bytes,json=memoryLimitBytes,proto3" json:"memory_limit_bytes,omitempty"`
+	// The memory of items, their index and messages, and how much they can have. The rest of the
+	// limit is for connection buffers and a reserve.
+	DataBytes         uint64 `protobuf:"varint,22,opt,name=data_bytes,json=dataBytes,proto3" json:"data_bytes,omitempty"`
+	DataCapacityBytes uint64 `protobuf:"varint,23,opt,name=data_capacity_bytes,json=dataCapacityBytes,proto3" json:"data_capacity_bytes,omitempty"`
 	// Those that count against max_connections, of all listeners.
 	Connections    uint32 `protobuf:"varint,14,opt,name=connections,proto3" json:"connections,omitempty"`
 	MaxConnections uint32 `protobuf:"varint,15,opt,name=max_connections,json=maxConnections,proto3" json:"max_connections,omitempty"`
@@ -255,7 +349,7 @@ type GetStatusResponse struct {
 
 func (x *GetStatusResponse) Reset() {
 	*x = GetStatusResponse{}
-	mi := &file_weensydb_v1_status_proto_msgTypes[3]
+	mi := &file_weensydb_v1_status_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -267,7 +361,7 @@ func (x *GetStatusResponse) String() string {
 func (*GetStatusResponse) ProtoMessage() {}
 
 func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_status_proto_msgTypes[3]
+	mi := &file_weensydb_v1_status_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -280,7 +374,7 @@ func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusResponse.ProtoReflect.Descriptor instead.
 func (*GetStatusResponse) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{3}
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *GetStatusResponse) GetStartTime() *timestamppb.Timestamp {
@@ -381,6 +475,20 @@ func (x *GetStatusResponse) GetMemoryLimitBytes() uint64 {
 	return 0
 }
 
+func (x *GetStatusResponse) GetDataBytes() uint64 {
+	if x != nil {
+		return x.DataBytes
+	}
+	return 0
+}
+
+func (x *GetStatusResponse) GetDataCapacityBytes() uint64 {
+	if x != nil {
+		return x.DataCapacityBytes
+	}
+	return 0
+}
+
 func (x *GetStatusResponse) GetConnections() uint32 {
 	if x != nil {
 		return x.Connections
@@ -441,7 +549,7 @@ type Histogram struct {
 
 func (x *Histogram) Reset() {
 	*x = Histogram{}
-	mi := &file_weensydb_v1_status_proto_msgTypes[4]
+	mi := &file_weensydb_v1_status_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -453,7 +561,7 @@ func (x *Histogram) String() string {
 func (*Histogram) ProtoMessage() {}
 
 func (x *Histogram) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_status_proto_msgTypes[4]
+	mi := &file_weensydb_v1_status_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -466,7 +574,7 @@ func (x *Histogram) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Histogram.ProtoReflect.Descriptor instead.
 func (*Histogram) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{4}
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Histogram) GetCounts() []uint64 {
@@ -484,7 +592,7 @@ type ListHotKeysRequest struct {
 
 func (x *ListHotKeysRequest) Reset() {
 	*x = ListHotKeysRequest{}
-	mi := &file_weensydb_v1_status_proto_msgTypes[5]
+	mi := &file_weensydb_v1_status_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -496,7 +604,7 @@ func (x *ListHotKeysRequest) String() string {
 func (*ListHotKeysRequest) ProtoMessage() {}
 
 func (x *ListHotKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_status_proto_msgTypes[5]
+	mi := &file_weensydb_v1_status_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -509,7 +617,7 @@ func (x *ListHotKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHotKeysRequest.ProtoReflect.Descriptor instead.
 func (*ListHotKeysRequest) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{5}
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{6}
 }
 
 type ListHotKeysResponse struct {
@@ -523,7 +631,7 @@ type ListHotKeysResponse struct {
 
 func (x *ListHotKeysResponse) Reset() {
 	*x = ListHotKeysResponse{}
-	mi := &file_weensydb_v1_status_proto_msgTypes[6]
+	mi := &file_weensydb_v1_status_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -535,7 +643,7 @@ func (x *ListHotKeysResponse) String() string {
 func (*ListHotKeysResponse) ProtoMessage() {}
 
 func (x *ListHotKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_status_proto_msgTypes[6]
+	mi := &file_weensydb_v1_status_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -548,7 +656,7 @@ func (x *ListHotKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHotKeysResponse.ProtoReflect.Descriptor instead.
 func (*ListHotKeysResponse) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{6}
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListHotKeysResponse) GetKeys() []*HotKey {
@@ -576,7 +684,7 @@ type HotKey struct {
 
 func (x *HotKey) Reset() {
 	*x = HotKey{}
-	mi := &file_weensydb_v1_status_proto_msgTypes[7]
+	mi := &file_weensydb_v1_status_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -588,7 +696,7 @@ func (x *HotKey) String() string {
 func (*HotKey) ProtoMessage() {}
 
 func (x *HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_status_proto_msgTypes[7]
+	mi := &file_weensydb_v1_status_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -601,7 +709,7 @@ func (x *HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HotKey.ProtoReflect.Descriptor instead.
 func (*HotKey) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{7}
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *HotKey) GetKey() []byte {
@@ -626,7 +734,7 @@ type ListSlowRequestsRequest struct {
 
 func (x *ListSlowRequestsRequest) Reset() {
 	*x = ListSlowRequestsRequest{}
-	mi := &file_weensydb_v1_status_proto_msgTypes[8]
+	mi := &file_weensydb_v1_status_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -638,7 +746,7 @@ func (x *ListSlowRequestsRequest) String() string {
 func (*ListSlowRequestsRequest) ProtoMessage() {}
 
 func (x *ListSlowRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_status_proto_msgTypes[8]
+	mi := &file_weensydb_v1_status_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -651,7 +759,7 @@ func (x *ListSlowRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSlowRequestsRequest.ProtoReflect.Descriptor instead.
 func (*ListSlowRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{8}
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{9}
 }
 
 type ListSlowRequestsResponse struct {
@@ -665,7 +773,7 @@ type ListSlowRequestsResponse struct {
 
 func (x *ListSlowRequestsResponse) Reset() {
 	*x = ListSlowRequestsResponse{}
-	mi := &file_weensydb_v1_status_proto_msgTypes[9]
+	mi := &file_weensydb_v1_status_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -677,7 +785,7 @@ func (x *ListSlowRequestsResponse) String() string {
 func (*ListSlowRequestsResponse) ProtoMessage() {}
 
 func (x *ListSlowRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_status_proto_msgTypes[9]
+	mi := &file_weensydb_v1_status_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -690,7 +798,7 @@ func (x *ListSlowRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSlowRequestsResponse.ProtoReflect.Descriptor instead.
 func (*ListSlowRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{9}
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListSlowRequestsResponse) GetRequests() []*SlowRequest {
@@ -728,7 +836,7 @@ type SlowRequest struct {
 
 func (x *SlowRequest) Reset() {
 	*x = SlowRequest{}
-	mi := &file_weensydb_v1_status_proto_msgTypes[10]
+	mi := &file_weensydb_v1_status_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -740,7 +848,7 @@ func (x *SlowRequest) String() string {
 func (*SlowRequest) ProtoMessage() {}
 
 func (x *SlowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_status_proto_msgTypes[10]
+	mi := &file_weensydb_v1_status_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -753,7 +861,7 @@ func (x *SlowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlowRequest.ProtoReflect.Descriptor instead.
 func (*SlowRequest) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{10}
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SlowRequest) GetId() uint64 {
@@ -827,7 +935,7 @@ type GetClusterRequest struct {
 
 func (x *GetClusterRequest) Reset() {
 	*x = GetClusterRequest{}
-	mi := &file_weensydb_v1_status_proto_msgTypes[11]
+	mi := &file_weensydb_v1_status_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -839,7 +947,7 @@ func (x *GetClusterRequest) String() string {
 func (*GetClusterRequest) ProtoMessage() {}
 
 func (x *GetClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_status_proto_msgTypes[11]
+	mi := &file_weensydb_v1_status_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -852,7 +960,7 @@ func (x *GetClusterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetClusterRequest.ProtoReflect.Descriptor instead.
 func (*GetClusterRequest) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{11}
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{12}
 }
 
 // On a single node, the response is empty.
@@ -877,7 +985,7 @@ type GetClusterResponse struct {
 
 func (x *GetClusterResponse) Reset() {
 	*x = GetClusterResponse{}
-	mi := &file_weensydb_v1_status_proto_msgTypes[12]
+	mi := &file_weensydb_v1_status_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -889,7 +997,7 @@ func (x *GetClusterResponse) String() string {
 func (*GetClusterResponse) ProtoMessage() {}
 
 func (x *GetClusterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_status_proto_msgTypes[12]
+	mi := &file_weensydb_v1_status_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -902,7 +1010,7 @@ func (x *GetClusterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetClusterResponse.ProtoReflect.Descriptor instead.
 func (*GetClusterResponse) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{12}
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GetClusterResponse) GetClusterId() string {
@@ -979,7 +1087,7 @@ type Shard struct {
 
 func (x *Shard) Reset() {
 	*x = Shard{}
-	mi := &file_weensydb_v1_status_proto_msgTypes[13]
+	mi := &file_weensydb_v1_status_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -991,7 +1099,7 @@ func (x *Shard) String() string {
 func (*Shard) ProtoMessage() {}
 
 func (x *Shard) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_status_proto_msgTypes[13]
+	mi := &file_weensydb_v1_status_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1004,7 +1112,7 @@ func (x *Shard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shard.ProtoReflect.Descriptor instead.
 func (*Shard) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{13}
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Shard) GetId() uint32 {
@@ -1071,7 +1179,7 @@ type Move struct {
 
 func (x *Move) Reset() {
 	*x = Move{}
-	mi := &file_weensydb_v1_status_proto_msgTypes[14]
+	mi := &file_weensydb_v1_status_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1083,7 +1191,7 @@ func (x *Move) String() string {
 func (*Move) ProtoMessage() {}
 
 func (x *Move) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_status_proto_msgTypes[14]
+	mi := &file_weensydb_v1_status_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1096,7 +1204,7 @@ func (x *Move) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Move.ProtoReflect.Descriptor instead.
 func (*Move) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{14}
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Move) GetSource() uint32 {
@@ -1164,7 +1272,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_weensydb_v1_status_proto_msgTypes[15]
+	mi := &file_weensydb_v1_status_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1176,7 +1284,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_status_proto_msgTypes[15]
+	mi := &file_weensydb_v1_status_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1189,7 +1297,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{15}
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Node) GetId() uint64 {
@@ -1295,7 +1403,7 @@ var File_weensydb_v1_status_proto protoreflect.FileDescriptor
 const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\n" +
 	"\x18weensydb/v1/status.proto\x12\vweensydb.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x13\n" +
-	"\x11GetSessionRequest\"\x94\x02\n" +
+	"\x11GetSessionRequest\"\xd2\x02\n" +
 	"\x12GetSessionResponse\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06rights\x18\x02 \x03(\tR\x06rights\x12\x1a\n" +
@@ -1305,9 +1413,19 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\x10listing_disabled\x18\x06 \x01(\bR\x0flistingDisabled\x12\"\n" +
 	"\rmax_item_size\x18\a \x01(\rR\vmaxItemSize\x12\x12\n" +
 	"\x04node\x18\b \x01(\x04R\x04node\x12\x19\n" +
-	"\x05shard\x18\t \x01(\rH\x00R\x05shard\x88\x01\x01B\b\n" +
-	"\x06_shard\"\x12\n" +
-	"\x10GetStatusRequest\"\xf9\x06\n" +
+	"\x05shard\x18\t \x01(\rH\x00R\x05shard\x88\x01\x01\x12<\n" +
+	"\n" +
+	"conditions\x18\n" +
+	" \x03(\v2\x1c.weensydb.v1.HealthConditionR\n" +
+	"conditionsB\b\n" +
+	"\x06_shard\"\x89\x01\n" +
+	"\x0fHealthCondition\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
+	"\bseverity\x18\x02 \x01(\tR\bseverity\x12\x14\n" +
+	"\x05where\x18\x03 \x01(\tR\x05where\x12\x18\n" +
+	"\asummary\x18\x04 \x01(\tR\asummary\x12\x16\n" +
+	"\x06advice\x18\x05 \x01(\tR\x06advice\"\x12\n" +
+	"\x10GetStatusRequest\"\xc8\a\n" +
 	"\x11GetStatusResponse\x129\n" +
 	"\n" +
 	"start_time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\x121\n" +
@@ -1325,7 +1443,10 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\n" +
 	"item_bytes\x18\v \x01(\x04R\titemBytes\x12!\n" +
 	"\fmemory_bytes\x18\f \x01(\x04R\vmemoryBytes\x12,\n" +
-	"\x12memory_limit_bytes\x18\r \x01(\x04R\x10memoryLimitBytes\x12 \n" +
+	"\x12memory_limit_bytes\x18\r \x01(\x04R\x10memoryLimitBytes\x12\x1d\n" +
+	"\n" +
+	"data_bytes\x18\x16 \x01(\x04R\tdataBytes\x12.\n" +
+	"\x13data_capacity_bytes\x18\x17 \x01(\x04R\x11dataCapacityBytes\x12 \n" +
 	"\vconnections\x18\x0e \x01(\rR\vconnections\x12'\n" +
 	"\x0fmax_connections\x18\x0f \x01(\rR\x0emaxConnections\x12\x14\n" +
 	"\x05locks\x18\x10 \x01(\rR\x05locks\x12\x18\n" +
@@ -1424,59 +1545,61 @@ func file_weensydb_v1_status_proto_rawDescGZIP() []byte {
 	return file_weensydb_v1_status_proto_rawDescData
 }
 
-var file_weensydb_v1_status_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_weensydb_v1_status_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_weensydb_v1_status_proto_goTypes = []any{
 	(*GetSessionRequest)(nil),        // 0: weensydb.v1.GetSessionRequest
 	(*GetSessionResponse)(nil),       // 1: weensydb.v1.GetSessionResponse
-	(*GetStatusRequest)(nil),         // 2: weensydb.v1.GetStatusRequest
-	(*GetStatusResponse)(nil),        // 3: weensydb.v1.GetStatusResponse
-	(*Histogram)(nil),                // 4: weensydb.v1.Histogram
-	(*ListHotKeysRequest)(nil),       // 5: weensydb.v1.ListHotKeysRequest
-	(*ListHotKeysResponse)(nil),      // 6: weensydb.v1.ListHotKeysResponse
-	(*HotKey)(nil),                   // 7: weensydb.v1.HotKey
-	(*ListSlowRequestsRequest)(nil),  // 8: weensydb.v1.ListSlowRequestsRequest
-	(*ListSlowRequestsResponse)(nil), // 9: weensydb.v1.ListSlowRequestsResponse
-	(*SlowRequest)(nil),              // 10: weensydb.v1.SlowRequest
-	(*GetClusterRequest)(nil),        // 11: weensydb.v1.GetClusterRequest
-	(*GetClusterResponse)(nil),       // 12: weensydb.v1.GetClusterResponse
-	(*Shard)(nil),                    // 13: weensydb.v1.Shard
-	(*Move)(nil),                     // 14: weensydb.v1.Move
-	(*Node)(nil),                     // 15: weensydb.v1.Node
-	nil,                              // 16: weensydb.v1.GetStatusResponse.RequestsEntry
-	(*timestamppb.Timestamp)(nil),    // 17: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 18: google.protobuf.Duration
+	(*HealthCondition)(nil),          // 2: weensydb.v1.HealthCondition
+	(*GetStatusRequest)(nil),         // 3: weensydb.v1.GetStatusRequest
+	(*GetStatusResponse)(nil),        // 4: weensydb.v1.GetStatusResponse
+	(*Histogram)(nil),                // 5: weensydb.v1.Histogram
+	(*ListHotKeysRequest)(nil),       // 6: weensydb.v1.ListHotKeysRequest
+	(*ListHotKeysResponse)(nil),      // 7: weensydb.v1.ListHotKeysResponse
+	(*HotKey)(nil),                   // 8: weensydb.v1.HotKey
+	(*ListSlowRequestsRequest)(nil),  // 9: weensydb.v1.ListSlowRequestsRequest
+	(*ListSlowRequestsResponse)(nil), // 10: weensydb.v1.ListSlowRequestsResponse
+	(*SlowRequest)(nil),              // 11: weensydb.v1.SlowRequest
+	(*GetClusterRequest)(nil),        // 12: weensydb.v1.GetClusterRequest
+	(*GetClusterResponse)(nil),       // 13: weensydb.v1.GetClusterResponse
+	(*Shard)(nil),                    // 14: weensydb.v1.Shard
+	(*Move)(nil),                     // 15: weensydb.v1.Move
+	(*Node)(nil),                     // 16: weensydb.v1.Node
+	nil,                              // 17: weensydb.v1.GetStatusResponse.RequestsEntry
+	(*timestamppb.Timestamp)(nil),    // 18: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 19: google.protobuf.Duration
 }
 var file_weensydb_v1_status_proto_depIdxs = []int32{
-	17, // 0: weensydb.v1.GetStatusResponse.start_time:type_name -> google.protobuf.Timestamp
-	18, // 1: weensydb.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
-	16, // 2: weensydb.v1.GetStatusResponse.requests:type_name -> weensydb.v1.GetStatusResponse.RequestsEntry
-	18, // 3: weensydb.v1.GetStatusResponse.latency_bounds:type_name -> google.protobuf.Duration
-	7,  // 4: weensydb.v1.ListHotKeysResponse.keys:type_name -> weensydb.v1.HotKey
-	18, // 5: weensydb.v1.ListHotKeysResponse.window:type_name -> google.protobuf.Duration
-	10, // 6: weensydb.v1.ListSlowRequestsResponse.requests:type_name -> weensydb.v1.SlowRequest
-	18, // 7: weensydb.v1.ListSlowRequestsResponse.threshold:type_name -> google.protobuf.Duration
-	17, // 8: weensydb.v1.SlowRequest.end_time:type_name -> google.protobuf.Timestamp
-	18, // 9: weensydb.v1.SlowRequest.duration:type_name -> google.protobuf.Duration
-	18, // 10: weensydb.v1.SlowRequest.fsync_wait:type_name -> google.protobuf.Duration
-	15, // 11: weensydb.v1.GetClusterResponse.nodes:type_name -> weensydb.v1.Node
-	13, // 12: weensydb.v1.GetClusterResponse.shards:type_name -> weensydb.v1.Shard
-	14, // 13: weensydb.v1.GetClusterResponse.move:type_name -> weensydb.v1.Move
-	4,  // 14: weensydb.v1.GetStatusResponse.RequestsEntry.value:type_name -> weensydb.v1.Histogram
-	0,  // 15: weensydb.v1.StatusService.GetSession:input_type -> weensydb.v1.GetSessionRequest
-	2,  // 16: weensydb.v1.StatusService.GetStatus:input_type -> weensydb.v1.GetStatusRequest
-	5,  // 17: weensydb.v1.StatusService.ListHotKeys:input_type -> weensydb.v1.ListHotKeysRequest
-	8,  // 18: weensydb.v1.StatusService.ListSlowRequests:input_type -> weensydb.v1.ListSlowRequestsRequest
-	11, // 19: weensydb.v1.StatusService.GetCluster:input_type -> weensydb.v1.GetClusterRequest
-	1,  // 20: weensydb.v1.StatusService.GetSession:output_type -> weensydb.v1.GetSessionResponse
-	3,  // 21: weensydb.v1.StatusService.GetStatus:output_type -> weensydb.v1.GetStatusResponse
-	6,  // 22: weensydb.v1.StatusService.ListHotKeys:output_type -> weensydb.v1.ListHotKeysResponse
-	9,  // 23: weensydb.v1.StatusService.ListSlowRequests:output_type -> weensydb.v1.ListSlowRequestsResponse
-	12, // 24: weensydb.v1.StatusService.GetCluster:output_type -> weensydb.v1.GetClusterResponse
-	20, // [20:25] is the sub-list for method output_type
-	15, // [15:20] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	2,  // 0: weensydb.v1.GetSessionResponse.conditions:type_name -> weensydb.v1.HealthCondition
+	18, // 1: weensydb.v1.GetStatusResponse.start_time:type_name -> google.protobuf.Timestamp
+	19, // 2: weensydb.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
+	17, // 3: weensydb.v1.GetStatusResponse.requests:type_name -> weensydb.v1.GetStatusResponse.RequestsEntry
+	19, // 4: weensydb.v1.GetStatusResponse.latency_bounds:type_name -> google.protobuf.Duration
+	8,  // 5: weensydb.v1.ListHotKeysResponse.keys:type_name -> weensydb.v1.HotKey
+	19, // 6: weensydb.v1.ListHotKeysResponse.window:type_name -> google.protobuf.Duration
+	11, // 7: weensydb.v1.ListSlowRequestsResponse.requests:type_name -> weensydb.v1.SlowRequest
+	19, // 8: weensydb.v1.ListSlowRequestsResponse.threshold:type_name -> google.protobuf.Duration
+	18, // 9: weensydb.v1.SlowRequest.end_time:type_name -> google.protobuf.Timestamp
+	19, // 10: weensydb.v1.SlowRequest.duration:type_name -> google.protobuf.Duration
+	19, // 11: weensydb.v1.SlowRequest.fsync_wait:type_name -> google.protobuf.Duration
+	16, // 12: weensydb.v1.GetClusterResponse.nodes:type_name -> weensydb.v1.Node
+	14, // 13: weensydb.v1.GetClusterResponse.shards:type_name -> weensydb.v1.Shard
+	15, // 14: weensydb.v1.GetClusterResponse.move:type_name -> weensydb.v1.Move
+	5,  // 15: weensydb.v1.GetStatusResponse.RequestsEntry.value:type_name -> weensydb.v1.Histogram
+	0,  // 16: weensydb.v1.StatusService.GetSession:input_type -> weensydb.v1.GetSessionRequest
+	3,  // 17: weensydb.v1.StatusService.GetStatus:input_type -> weensydb.v1.GetStatusRequest
+	6,  // 18: weensydb.v1.StatusService.ListHotKeys:input_type -> weensydb.v1.ListHotKeysRequest
+	9,  // 19: weensydb.v1.StatusService.ListSlowRequests:input_type -> weensydb.v1.ListSlowRequestsRequest
+	12, // 20: weensydb.v1.StatusService.GetCluster:input_type -> weensydb.v1.GetClusterRequest
+	1,  // 21: weensydb.v1.StatusService.GetSession:output_type -> weensydb.v1.GetSessionResponse
+	4,  // 22: weensydb.v1.StatusService.GetStatus:output_type -> weensydb.v1.GetStatusResponse
+	7,  // 23: weensydb.v1.StatusService.ListHotKeys:output_type -> weensydb.v1.ListHotKeysResponse
+	10, // 24: weensydb.v1.StatusService.ListSlowRequests:output_type -> weensydb.v1.ListSlowRequestsResponse
+	13, // 25: weensydb.v1.StatusService.GetCluster:output_type -> weensydb.v1.GetClusterResponse
+	21, // [21:26] is the sub-list for method output_type
+	16, // [16:21] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_weensydb_v1_status_proto_init() }
@@ -1485,14 +1608,14 @@ func file_weensydb_v1_status_proto_init() {
 		return
 	}
 	file_weensydb_v1_status_proto_msgTypes[1].OneofWrappers = []any{}
-	file_weensydb_v1_status_proto_msgTypes[15].OneofWrappers = []any{}
+	file_weensydb_v1_status_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weensydb_v1_status_proto_rawDesc), len(file_weensydb_v1_status_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,6 +19,7 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/endpoint"
 	"weensydb/internal/handover"
+	"weensydb/internal/health"
 	"weensydb/lockcheck"
 	"weensydb/wire"
 )
@@ -54,6 +55,9 @@ type Config struct {
 
 	// Backend, if set, replaces Executor. It is for this module's own databases.
 	Backend backend.Backend
+
+	// Health answers "stats health". It is for this module's own databases.
+	Health *health.Monitor
 
 	// Deprecated: Share has no effect.
 	Share *handover.Share

@@ -62,6 +62,8 @@ func (s *Session) statistics() {
 	case "hotkeys":
 		s.hotKeyStats()
 		s.putEnd()
+	case "health":
+		s.healthStats()
 	case "conns":
 		s.list = s.listConns()
 	case "slowlog":

@@ -15,6 +15,7 @@ import (
 	"weensydb/internal/backend/errs"
 	"weensydb/internal/counters"
 	"weensydb/internal/engine"
+	"weensydb/internal/health"
 	"weensydb/internal/hook"
 	"weensydb/internal/ssd"
 	"weensydb/server"
@@ -58,12 +59,16 @@ func Open(c Config, route Route) (*DB, error) {
 		local.Calls.Backend, db.stopRoute = route(local.Engine)
 	}
 	db.config.Backend = local.Calls.Backend
+	rules := health.Local{Dir: c.Dir, Guard: db.config.Guard, Evicts: c.Cache && !c.NoEviction}
+	db.config.Health = health.NewMonitor(db.config.Logger, func(now time.Time) []health.Condition { return rules.Check(now, db.dataCounters(), true) })
 	db.server = server.New(db.config)
 	if db.listeners, err = settings.Listen(); err != nil {
 		db.stopRoute()
 		return nil, errors.Join(err, local.Close())
 	}
 	local.Start()
+	db.config.Health.Check(time.Now())
+	db.serving.Go(func() { db.config.Health.Run(local.Calls.Life) })
 	go db.abortOnFailure()
 	for _, l := range db.listeners {
 		db.serving.Go(func() { db.server.Serve(l.Listener, l.Dialect) })
@@ -134,7 +139,13 @@ func (db *DB) Addr(d wire.Dialect) string { return db.listeners.First(d) }
 
 // Counters returns the statistics, also after Close.
 func (db *DB) Counters() *counters.DB {
-	return &counters.DB{Table: db.engine.Stats(), Log: db.engine.LogCounters(), SSD: db.engine.SSDCounters(), Now: db.engine.Now(), Server: db.server.Counters()}
+	c := db.dataCounters()
+	c.Server = db.server.Counters()
+	return c
+}
+
+func (db *DB) dataCounters() *counters.DB {
+	return &counters.DB{Table: db.engine.Stats(), Log: db.engine.LogCounters(), SSD: db.engine.SSDCounters(), Now: db.engine.Now()}
 }
 
 // Failed returns a channel that is closed when the log fails.

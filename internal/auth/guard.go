@@ -145,6 +145,13 @@ func (g *Guard) Hashes() uint64 {
 // expiryWarning is how long before a certificate expires Warnings mentions it.
 const expiryWarning = 14 * 24 * time.Hour
 
+// RenewalPeriod returns how long before its expiry the certificate should have been replaced. Tools
+// renew a short-lived one when a third of its lifetime is left. The Guard must have TLS.
+func (g *Guard) RenewalPeriod() time.Duration {
+	leaf := g.state.Load().tls.leaf
+	return min(expiryWarning, leaf.NotAfter.Sub(leaf.NotBefore)/4)
+}
+
 // Warnings returns what an operator should know about the current files.
 func (g *Guard) Warnings() []string {
 	if g == nil {

@@ -123,7 +123,7 @@ func OperationOf(r *wire.Request) Operation {
 		o.Rights |= auth.Write
 	case r.Op == wire.Error && r.Drop:
 		o = Operations[wire.Delete]
-	case r.Op == wire.Stats && slices.Contains([]string{"", "settings", "items", "slabs", "sizes"}, string(r.Arg)):
+	case r.Op == wire.Stats && slices.Contains([]string{"", "settings", "items", "slabs", "sizes", "health"}, string(r.Arg)):
 		o.Rights = auth.Read
 	}
 	return o

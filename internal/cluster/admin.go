@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/transport"
+	"weensydb/internal/health"
 )
 
 // Errors that stop a node permanently: it is no longer a member, or has lost part of its log.
@@ -106,6 +107,8 @@ type answer struct {
 	ID     uint64 `json:"id,omitempty"`
 	From   int    `json:"from,omitempty"`
 	To     int    `json:"to,omitempty"`
+
+	Health []health.Condition `json:"health,omitempty"` // of its group, with its own status
 
 	Records recordsPage `json:"records,omitzero"`
 

@@ -38,6 +38,7 @@ func (h handler) Call(ctx context.Context, request []byte) []byte {
 		a = h.forwardTo(ctx, 0, q)
 	case q.Change == nil && q.Forwarded:
 		a.Status.Nodes = []NodeStatus{h.Status()}
+		_, a.Health = h.health.current()
 		if c := h.gateway.Catalog(); c != nil && q.Locate {
 			a.Catalog, a.Members = c.Encode(), h.view.members()
 		}

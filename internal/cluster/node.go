@@ -20,6 +20,7 @@ import (
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/engine"
+	"weensydb/internal/health"
 	"weensydb/server"
 	"weensydb/wire"
 )
@@ -78,6 +79,7 @@ type Node struct {
 	snapshots snapshotter
 	restorer  restorer
 	view      view
+	health    healthState
 	syncs     engine.SyncStats
 
 	memoryChecked atomic.Bool // see checkMemory
@@ -119,6 +121,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 		select {
 		case <-n.loaded:
 			n.running.Go(n.keepListed)
+			n.startHealth()
 			return n, nil
 		case <-n.failed:
 			err = n.err
@@ -151,6 +154,7 @@ func (n *Node) assemble() (err error) {
 	if n.storage.Newest().Cursor.Index == 0 {
 		close(n.loaded)
 	}
+	c.Server.Health = health.NewMonitor(n.logger, n.checkHealth)
 	n.startRouter()
 	n.front = relay.New(relay.Config{
 		Server: c.Server, Wait: n.leaderWait(),

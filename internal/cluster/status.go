@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weensydb/internal/cluster/shard"
+	"weensydb/internal/health"
 )
 
 // Roles of a node in a NodeStatus.
@@ -82,9 +83,6 @@ type Progress struct {
 	Total    int64  `json:"total"`
 }
 
-// maxSkewMillis is the clock difference above which Status warns.
-const maxSkewMillis = 500
-
 // compare fills in what follows from the nodes' own reports.
 func (s *Status) compare() {
 	unit, lost := "cluster", "nothing is served"
@@ -130,7 +128,7 @@ func (s *Status) compareWith(leader, n *NodeStatus) {
 		n.Role, n.Ready, n.Error = Follower, false, "deposed"
 	}
 	n.Lag = max(leader.Commit, n.Applied) - n.Applied
-	if abs(n.SkewMillis) > maxSkewMillis {
+	if abs(n.SkewMillis) > health.MaxSkew.Milliseconds() {
 		s.warn("the clock of node %d differs from the leader's by %d ms; expiry follows the leader's clock", n.ID, n.SkewMillis)
 	}
 	if n.Users != leader.Users {

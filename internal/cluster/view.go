@@ -3,6 +3,7 @@ package cluster
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
@@ -25,9 +26,9 @@ type view struct {
 }
 
 type peerView struct {
-	commit     uint64
-	reported   bool
-	offsets    []int64 // of its clock, in the last reports, in ms
+	last       transport.Report
+	heard      time.Time // when that arrived; zero before the first
+	offsets    []int64   // of its clock, in the last reports, in ms
 	otherUsers bool
 	refusal    *transport.Refusal // of the last attempt to reach it
 }
@@ -67,7 +68,7 @@ func (v *view) checkCaughtUp() {
 		v.caughtUp = true
 	case !v.caughtUp && s.Leader != 0:
 		leader := v.peer(s.Leader)
-		v.caughtUp = leader.reported && s.Applied >= leader.commit
+		v.caughtUp = !leader.heard.IsZero() && s.Applied >= leader.last.Commit
 	}
 }
 
@@ -78,7 +79,7 @@ func (v *view) report(from uint64, r transport.Report, clock int64, users string
 	p := v.peer(from)
 	p.offsets = append(p.offsets[max(0, len(p.offsets)+1-skewSamples):], r.Clock-clock)
 	differs = r.Users != users && !p.otherUsers
-	p.commit, p.reported, p.otherUsers, p.refusal = r.Commit, true, r.Users != users, nil
+	p.last, p.heard, p.otherUsers, p.refusal = r, time.Now(), r.Users != users, nil
 	v.checkCaughtUp()
 	return differs
 }
@@ -173,7 +174,7 @@ func (v *view) describe(s *NodeStatus) {
 		}
 	default:
 		leader := v.peer(r.Leader)
-		s.SkewMillis, s.Lag = -leader.offset(), max(leader.commit, r.Commit, r.Applied)-r.Applied
+		s.SkewMillis, s.Lag = -leader.offset(), max(leader.last.Commit, r.Commit, r.Applied)-r.Applied
 	}
 }
 
@@ -181,11 +182,17 @@ func abs(n int64) int64 { return max(n, -n) }
 
 // Counters returns the statistics of the local Table, log and sessions.
 func (n *Node) Counters() *counters.DB {
+	c := n.dataCounters()
+	c.Server = n.server.Counters()
+	return c
+}
+
+func (n *Node) dataCounters() *counters.DB {
 	status, _ := n.view.current()
 	log := engine.NewLogCounters(&n.syncs, &n.snapshots.stats)
 	log.SinceSnapshot, log.SnapshotBytes = n.storage.SinceSnapshot()
 	log.Position, log.Full, log.Failed = status.Position, n.storage.Full(), n.storage.Err() != nil
-	c := &counters.DB{Log: log, Server: n.server.Counters()}
+	c := &counters.DB{Log: log}
 	c.Table, c.Now = n.table.stats()
 	c.Now = max(c.Now, n.config.Engine.Now().UnixMilli())
 	return c

@@ -27,3 +27,12 @@ func RefreshSpace(string) {}
 
 // FillHoles does nothing on this system.
 func FillHoles(string) error { return nil }
+
+// Capacity returns the bytes available in dir and the size of its volume, or zeros if they are not known.
+func Capacity(dir string) (free, size int64) {
+	var s unix.Statfs_t
+	if unix.Statfs(dir, &s) != nil {
+		return 0, 0
+	}
+	return int64(s.Bavail) * int64(s.Bsize), int64(s.Blocks) * int64(s.Bsize)
+}

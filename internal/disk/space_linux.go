@@ -73,3 +73,12 @@ func FillHoles(path string) error {
 		}
 	}
 }
+
+// Capacity returns the bytes available in dir and the size of its volume, or zeros if they are not known.
+func Capacity(dir string) (free, size int64) {
+	var s unix.Statfs_t
+	if unix.Statfs(dir, &s) != nil {
+		return 0, 0
+	}
+	return int64(s.Bavail) * int64(s.Frsize), int64(s.Blocks) * int64(s.Frsize)
+}

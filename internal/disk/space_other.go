@@ -15,3 +15,6 @@ func RefreshSpace(string) {}
 
 // FillHoles does nothing on this system.
 func FillHoles(string) error { return nil }
+
+// Capacity returns zeros: the size of a volume is not known.
+func Capacity(string) (free, size int64) { return 0, 0 }

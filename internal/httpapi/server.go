@@ -130,7 +130,7 @@ func (s *Server) setSource(db *source) {
 		Cache: c.Cache, DisableDump: c.DisableDump, DisableFlush: c.DisableFlush,
 		MaxItemSize: c.MaxItemSize, RequestTimeout: c.RequestTimeout, WriteTimeout: c.WriteTimeout, Gate: c.Gate,
 	}
-	options := rpc.Options{Guard: s.options.Guard, Limits: db.limits, Logger: s.options.Logger}
+	options := rpc.Options{Guard: s.options.Guard, Limits: db.limits, Logger: s.options.Logger, Health: c.Health}
 	if db.node != nil {
 		options.Member, options.Cluster, options.Node = db.node, db.node.Survey, db.node.Status().ID
 		options.Shard = func() *int { return db.node.Status().Shard }
@@ -232,7 +232,7 @@ func (s *Server) state() metrics.State {
 			state.Node = new(db.node.Status())
 			state.Shards, state.Balance = db.node.Shards()
 		}
-		state.DB = db.Counters()
+		state.DB, state.Conditions = db.Counters(), db.ServerConfig().Health.Report().Conditions
 	}
 	return state
 }

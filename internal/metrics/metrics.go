@@ -4,6 +4,7 @@ package metrics
 
 import (
 	"runtime"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -11,6 +12,7 @@ import (
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/counters"
+	"weensydb/internal/health"
 	"weensydb/internal/version"
 )
 
@@ -19,6 +21,8 @@ type State struct {
 	DB    *counters.DB        // nil until recovery has finished
 	Node  *cluster.NodeStatus // nil for a single node
 	Ready bool
+
+	Conditions []health.Condition
 
 	Shards  []cluster.ShardStatus // nil without shards
 	Balance *shard.Progress       // nil except on the coordinator
@@ -45,6 +49,11 @@ func (read collector) Collect(ch chan<- prometheus.Metric) {
 	s, out := read(), output(ch)
 	out.gauge("build_info", "Always 1. The labels identify the build.", 1, "version", version.String(), "goversion", runtime.Version())
 	out.flag("ready", "1 while /readyz reports success.", s.Ready)
+	out.flag("healthy", "1 while the database is open and has no health condition.", s.DB != nil && len(s.Conditions) == 0)
+	for _, name := range slices.Concat(health.LocalNames, health.ClusterNames) {
+		found := slices.ContainsFunc(s.Conditions, func(c health.Condition) bool { return c.Name == name })
+		out.flag("health_condition", "1 while the server or its cluster has this problem.", found, "condition", name)
+	}
 	if s.HasTLS {
 		out.gauge("tls_certificate_expiry_timestamp_seconds", "When the server certificate expires.", s.CertificateExpiry)
 	}

@@ -15,6 +15,7 @@ import (
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster"
+	"weensydb/internal/health"
 )
 
 // Options configures a Handler.
@@ -23,6 +24,8 @@ type Options struct {
 	Limits
 	Node uint64 // the ID of this member; 0 on a single node
 
+	// Health may be nil.
+	Health *health.Monitor
 	// Cluster surveys the members. It is nil on a single node.
 	Cluster func(ctx context.Context) cluster.Status
 	// Shard returns cluster.NodeStatus.Shard. It is nil on a single node.

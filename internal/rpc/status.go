@@ -13,6 +13,7 @@ import (
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/internal/counters"
+	"weensydb/internal/health"
 	"weensydb/internal/version"
 	"weensydb/wire"
 )
@@ -29,6 +30,13 @@ func (statusService) GetSession(ctx context.Context, _ *api.GetSessionRequest) (
 		}
 		if o.Shard != nil {
 			reply.Shard = shardID(o.Shard())
+		}
+		if c.User == nil || c.grant.Has(auth.Read) {
+			for _, found := range o.Health.Report().Conditions {
+				reply.Conditions = append(reply.Conditions, &api.HealthCondition{
+					Name: found.Name, Severity: found.Severity, Where: found.Where, Summary: text(found.Summary), Advice: found.Advice,
+				})
+			}
 		}
 		if c.User == nil {
 			return reply, nil
@@ -68,6 +76,8 @@ func (statusService) GetStatus(ctx context.Context, _ *api.GetStatusRequest) (*a
 			Locks: uint32(table.Locks.Grants), Waiters: uint32(table.Locks.Waiters), Mailboxes: uint32(table.Locks.Mailboxes),
 			Messages: uint32(table.Locks.Messages), PreparedTransactions: uint32(table.Prepared),
 		}
+		used, capacity := health.Memory(table)
+		reply.DataBytes, reply.DataCapacityBytes = uint64(used), uint64(capacity)
 		for kind, latency := range totals.Latency {
 			reply.Requests[kind] = &api.Histogram{Counts: latency.Counts[:]}
 		}

@@ -24,6 +24,7 @@ var otherCommands = []string{
 // for the whole output, in which # stands for the item ID that a dialect listener adds.
 var clientSteps = []struct{ args, stdin, stdout string }{
 	{"ping", "", `\S+ answered in .*\n`},
+	{"health", "", `healthy\n`},
 	{"version", "", `client \S+\nserver 1\.6\.45-weensydb-\S+\n`},
 	{"set a 1", "", `STORED#\n`},
 	{"set b 2 --ttl 1h", "", `STORED\n`},

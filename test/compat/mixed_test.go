@@ -81,4 +81,8 @@ func checkMixedCluster(t *testing.T, current string) {
 	retry("v", released, "get", "--server", nodes[2].memcache, "imported")
 	lead(0, released)
 	exchange()
+	testutil.Eventually(t, "a leader finds its released peers healthy", func() bool {
+		lead(0, current) // in this format, a follower relays the request
+		return exec.Command(current, "health", "--server", nodes[0].memcache).Run() == nil
+	})
 }

@@ -11,6 +11,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/health"
 )
 
 // A Report is what a node tells each peer about itself at regular intervals.
@@ -22,6 +23,9 @@ type Report struct {
 	Full       bool   `json:"full"`  // its disk
 	Ready      bool   `json:"ready"` // it could lead
 	Users      string `json:"users"` // digest of its users
+
+	// Its own conditions. All of health.LocalNames together must fit in maxEnvelope.
+	Health []health.Condition `json:"health,omitempty"`
 
 	// Only from a node that has moved, as in its Identity.
 	Address string `json:"address,omitempty"`

@@ -2,10 +2,11 @@
 
 import {activity} from './activity.js';
 import {call, Failure, hasCredentials, Reason} from './api.js';
+import {showHealth} from './banner.js';
 import {showName} from './bytes.js';
 import {cluster} from './cluster.js';
 import {locks, mailboxes, services, transactions} from './coordination.js';
-import {byId, data, h, notice, svg, update} from './dom.js';
+import {byId, data, h, svg, update} from './dom.js';
 import {createItem} from './editor.js';
 import {keys} from './keys.js';
 import {logIn, logOut} from './login.js';
@@ -53,8 +54,10 @@ function go(id) {
 }
 
 let described = ''; // the session for which the view was built
+let conditions = []; // of the server's health; empty while it does not answer
 
-function useSession(response) {
+function useSession({conditions: current = [], ...response}) {
+  conditions = current;
   const description = JSON.stringify(response);
   if (description === described) return;
   if (session && session.user !== response.user) return location.reload();
@@ -69,18 +72,7 @@ function useSession(response) {
 let trouble = null; // the Failure of the latest heartbeat
 
 function showState() {
-  const lost = trouble?.reason === Reason.disconnected || trouble?.reason === Reason.timedOut;
-  const leaderless = trouble?.reason === Reason.unavailable && trouble.message === 'No leader.';
-  const partial = trouble?.reason === Reason.unavailable && trouble.message === 'Shard unavailable.';
-  const [kind, label, text] = isHeld('paused') ? ['', 'Paused']
-    : lost ? ['error', 'Disconnected', 'The server is not reachable. The console shows what it last received, and keeps trying.']
-    : leaderless ? ['error', 'No leader', 'The cluster has no leader, so it serves no requests. The Cluster view shows which nodes are reachable.']
-    : partial ? ['error', 'Shard unavailable', 'A shard has no leader, so requests for its keys fail. The Cluster view shows which one.']
-    : trouble ? ['error', 'Unavailable', trouble.message]
-    : ['good', 'Live'];
-  byId('state').className = `badge ${kind}`;
-  update(byId('state'), label);
-  update(byId('banner'), text && notice(kind, text));
+  showHealth(trouble, conditions);
   update(byId('pause'), isHeld('paused') ? 'Resume' : 'Pause');
 }
 
@@ -88,10 +80,12 @@ function showState() {
 async function heartbeat() {
   try {
     useSession(await call('StatusService/GetSession', {}, {timeout: 5000}).catch(error => {
+      conditions = [];
       if (error.reason !== Reason.unauthenticated) throw error;
       return logIn();
     }));
     byId('sign-out').hidden = !hasCredentials();
+    if (conditions.length > 0) showState(); // without a leader, the next call is slow
     if (can('read')) record(await call('StatusService/GetStatus', {}, {timeout: 3000}));
     trouble = null;
   } catch (error) {

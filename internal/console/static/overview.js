@@ -26,10 +26,12 @@ const definitions = [
 let shownSeconds = 60;
 
 function figures(s) {
+  // A leader of version 0.2.0 reports only the limit, part of which the data cannot use.
+  const [used = 0, capacity] = s.dataCapacityBytes ? [s.dataBytes, s.dataCapacityBytes] : [s.memoryBytes, s.memoryLimitBytes];
   const all = [
     ['Items', format.integer(s.items), session.cache ? `${format.integer(s.evictions)} evicted` : `at position ${format.integer(s.position)}`],
     ['Requests', format.rate(samples.at(-1).total), `${format.integer(s.slowRequests)} slow in total`],
-    ['Memory', format.size(s.memoryBytes), `of ${format.size(s.memoryLimitBytes)}`],
+    ['Memory', `${Math.round(100 * used / capacity)}%`, `of ${format.size(capacity)} usable`],
     ['Connections', format.integer(s.connections), `of ${format.integer(s.maxConnections)}`],
     !session.cache && ['Locks', format.integer(s.locks), format.plural(s.waiters, 'waiter')],
     [session.node ? 'Leader for' : 'Uptime', format.span(format.seconds(s.uptime)), format.dateTime(s.startTime).slice(0, -3)],

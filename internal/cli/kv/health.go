@@ -1,0 +1,92 @@
+package kv
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/listing"
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/health"
+	"weensydb/internal/textio"
+	"weensydb/wire"
+)
+
+type healthCommand struct {
+	session.Target
+	listing.Format
+}
+
+func (*healthCommand) Help() string {
+	return `Prints each problem and what to do about it, or 'healthy'. Any node of a cluster reports on all nodes, and needs no leader for that. The command needs the read right.
+
+Exit codes: 0 all is well; 1 there is a problem, or the server is unreachable; 2 usage error.`
+}
+
+// healthPause is the time between requests while the command waits for the server's next check.
+const healthPause = 50 * time.Millisecond
+
+func (c *healthCommand) Run(s *session.Session) error {
+	stats, err := c.fetch(s)
+	if exit.Code(err) == exit.CodeUnreachable {
+		return exit.Refused("%w", err)
+	} else if err != nil {
+		return err
+	}
+	healthy := stats["conditions"] == "0"
+	if healthy && !c.JSON {
+		return s.Say("healthy", nil)
+	}
+	out, listed := c.Array(s.Stdout), 0
+	field := func(name string) string { return stats[fmt.Sprint(listed+1, ":", name)] }
+	for ; err == nil && field("name") != ""; listed++ {
+		err = out.Add(condition{Name: field("name"), Severity: field("severity"), Where: field("where"), Summary: field("summary"), Advice: field("advice")})
+	}
+	switch err = out.End(err); {
+	case healthy:
+		return err
+	case err == nil && stats["conditions"] != strconv.Itoa(listed):
+		return exit.Refused("listed %d of %s problems; the console and the server log have all", listed, stats["conditions"])
+	}
+	return cmp.Or[error](err, &exit.Failure{Code: exit.CodeRefused})
+}
+
+// fetch returns the result of a check that began after the command did, so that a script sees the
+// effects of its previous step.
+func (c *healthCommand) fetch(s *session.Session) (map[string]string, error) {
+	began := time.Now()
+	conn, err := s.ConnectWeensyDB(c.Target, "health")
+	if err != nil {
+		return nil, err
+	}
+	for ; ; time.Sleep(healthPause) {
+		stats, waited := map[string]string{}, time.Since(began)
+		err := conn.List(conn.Dialect.AppendStats(nil, "health"), wire.ReplyStat, func(r *wire.Reply) error {
+			name, value, _ := strings.Cut(string(r.Rest), " ")
+			stats[name] = value
+			return nil
+		})
+		switch age, invalid := time.ParseDuration(stats["age_us"] + "us"); {
+		case errors.Is(err, remote.ReplyError(wire.ErrUnknown)), err == nil && invalid != nil:
+			return nil, exit.Refused("%s does not report its health: upgrade the server", conn.Addr)
+		case err != nil || age <= waited:
+			return stats, err
+		case waited > max(c.Timeout, time.Second):
+			return nil, exit.Refused("%s has completed no health check for %v: check its disk and its load", conn.Addr, age.Round(time.Second))
+		}
+	}
+}
+
+type condition health.Condition
+
+func (c condition) String() string {
+	if c.Where != "" {
+		c.Severity += ": " + c.Where
+	}
+	return textio.Line(c.Severity+": "+c.Summary) + "\n  " + textio.Line(c.Advice)
+}

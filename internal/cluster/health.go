@@ -1,0 +1,128 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/shard"
+	"weensydb/internal/health"
+)
+
+// Every node knows the health of the whole cluster. Within a group, the nodes add their own
+// conditions to the reports that they send each other anyway. Other shards are asked in turn, so
+// that the cost to a node does not grow with their number.
+
+// shardPollInterval is the pause before the next shard is asked.
+const shardPollInterval = 2 * time.Second
+
+// healthState holds the inputs of a node's health.Monitor.
+type healthState struct {
+	local health.Local // only checkHealth uses these two
+	group health.Group
+
+	mu           sync.Mutex // guards the rest; the slices and the map are replaced, never modified
+	own, ofGroup []health.Condition
+	ofShards     map[uint64][]health.Condition // by shard.Shard.Group
+}
+
+func (h *healthState) current() (own, ofGroup []health.Condition) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.own, h.ofGroup
+}
+
+func (n *Node) startHealth() {
+	n.health.local = health.Local{Dir: n.config.Dir, Guard: n.config.Server.Guard, Member: true}
+	monitor := n.config.Server.Health
+	monitor.Check(time.Now())
+	n.running.Go(func() { monitor.Run(n.life) })
+	n.running.Go(n.pollShards)
+}
+
+func (n *Node) checkHealth(now time.Time) []health.Condition {
+	h := &n.health
+	status, caughtUp := n.view.current()
+	own := h.local.Check(now, n.dataCounters(), status.Serving)
+	self := health.Member{ID: n.identity.Node, Ready: caughtUp && !status.Retiring, Conditions: own}
+	members := n.view.memberHealth(self, now.Add(-2*max(n.config.ElectionTimeout, DefaultElectionTimeout)))
+	version := n.view.members().Version // 0 until it has received its first snapshot
+	found := h.group.Check(members, status.Leader != 0 && version != 0 && (version < group.RoutingVersion || n.router.NotReady(status.Term) == ""))
+	h.mu.Lock()
+	h.own, h.ofGroup = own, found
+	ofShards := h.ofShards
+	h.mu.Unlock()
+
+	if n.gateway.Catalog() != nil {
+		found = health.Within("shard", uint64(n.identity.Shard), found...)
+	}
+	for _, s := range n.otherShards() {
+		conditions := ofShards[s.Group]
+		if !n.gateway.Reaches(&s) {
+			conditions = []health.Condition{health.Unreached}
+		}
+		found = append(found, health.Within("shard", uint64(s.ID), conditions...)...)
+	}
+	return found
+}
+
+// memberHealth describes the members. A peer is silent if its last report came before cutoff.
+func (v *view) memberHealth(self health.Member, cutoff time.Time) (members []health.Member) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	measured := func(id uint64) bool { return id == self.ID || id != 0 && len(v.peer(id).offsets) == skewSamples }
+	for _, listed := range v.membership.Members {
+		m, p := self, v.peer(listed.ID)
+		if listed.ID != self.ID {
+			m = health.Member{ID: listed.ID, Silent: p.heard.Before(cutoff), Ready: p.last.Ready, Conditions: p.last.Health, DiskFull: p.last.Full}
+		}
+		if leader := v.status.Leader; measured(m.ID) && measured(leader) {
+			m.Skew = time.Duration(p.offset()-v.peer(leader).offset()) * time.Millisecond
+		}
+		m.Address, m.Voter = listed.Address, v.membership.Votes(m.ID)
+		members = append(members, m)
+	}
+	return members
+}
+
+func (n *Node) otherShards() []shard.Shard {
+	catalog := n.gateway.Catalog()
+	if catalog == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(catalog.Shards), func(s shard.Shard) bool { return s.ID == n.identity.Shard })
+}
+
+// pollShards keeps healthState.ofShards current until the node stops.
+func (n *Node) pollShards() {
+	var known map[uint64][]health.Condition
+	for turn := 0; sleep(n.life, shardPollInterval); turn++ {
+		shards, next := n.otherShards(), map[uint64][]health.Condition{}
+		for i, s := range shards {
+			if next[s.Group] = known[s.Group]; i == turn%len(shards) && n.gateway.Reaches(&s) {
+				if conditions, ok := n.askHealth(&s); ok {
+					next[s.Group] = conditions
+				}
+			}
+		}
+		n.health.mu.Lock()
+		n.health.ofShards, known = next, next
+		n.health.mu.Unlock()
+	}
+}
+
+// askHealth returns the conditions of a shard, as the first of its nodes that has a leader sees them.
+func (n *Node) askHealth(s *shard.Shard) (conditions []health.Condition, ok bool) {
+	for _, address := range s.Addresses {
+		ctx, cancel := context.WithTimeout(n.life, max(n.config.ElectionTimeout, DefaultElectionTimeout))
+		a, err := exchange(ctx, n.config.Key, address, s.Group, &call{Forwarded: true})
+		cancel()
+		ready := err == nil && len(a.Status.Nodes) == 1 && a.Status.Nodes[0].Ready
+		if ready && !slices.ContainsFunc(a.Health, func(c health.Condition) bool { return c.Name == health.NoLeader }) {
+			return a.Health, true
+		}
+	}
+	return nil, false
+}

@@ -1,0 +1,66 @@
+// Package health decides whether a server needs an operator's attention.
+//
+// Local holds the rules for one node and Group those for a Raft group. Both turn plain figures into
+// Conditions. A Monitor applies them at intervals and logs the changes. The console, the metrics
+// and "stats health" only read its result.
+package health
+
+import "fmt"
+
+// A Condition is a problem and its remedy. Every user with the read right sees it, whatever the
+// user's prefixes, so its texts never include a key, a name or a path. Nodes exchange it as JSON.
+type Condition struct {
+	Name     string `json:"name"`
+	Severity string `json:"severity"`
+	Where    string `json:"where,omitempty"` // such as "shard 1, node 2"; "" for the whole database
+	Summary  string `json:"summary"`
+	Advice   string `json:"advice"`
+}
+
+// Severities of a Condition.
+const (
+	Warning  = "warning"
+	Critical = "critical" // requests fail
+)
+
+// Names of Conditions.
+const (
+	MemoryLow           = "memory_low"
+	MemoryFull          = "memory_full"
+	DiskLow             = "disk_low"
+	DiskFull            = "disk_full"
+	SnapshotFailed      = "snapshot_failed"
+	TransactionStuck    = "transaction_stuck"
+	CertificateExpiring = "certificate_expiring"
+	SSDFailing          = "ssd_failing"
+	NodeUnavailable     = "node_unavailable"
+	NoFaultTolerance    = "no_fault_tolerance"
+	NoLeader            = "no_leader"
+	ShardUnavailable    = "shard_unavailable"
+	ClockSkew           = "clock_skew"
+)
+
+// LocalNames are the names that any server can report, and ClusterNames the others.
+var (
+	LocalNames   = []string{MemoryLow, MemoryFull, DiskLow, DiskFull, SnapshotFailed, TransactionStuck, CertificateExpiring, SSDFailing}
+	ClusterNames = []string{NodeUnavailable, NoFaultTolerance, NoLeader, ShardUnavailable, ClockSkew}
+)
+
+// A finding is a list of Conditions under construction.
+type finding []Condition
+
+func (f *finding) add(name, severity, summary, advice string) {
+	*f = append(*f, Condition{Name: name, Severity: severity, Summary: summary, Advice: advice})
+}
+
+// Within returns a copy of conditions that are located in a unit, which is "node" or "shard".
+func Within(unit string, id uint64, conditions ...Condition) (located []Condition) {
+	for _, c := range conditions {
+		if c.Where != "" {
+			c.Where = ", " + c.Where
+		}
+		c.Where = fmt.Sprintf("%s %d%s", unit, id, c.Where)
+		located = append(located, c)
+	}
+	return located
+}

@@ -1,0 +1,124 @@
+package health
+
+import (
+	"encoding/json"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb/internal/counters"
+	"weensydb/store"
+)
+
+func at(seconds int) time.Time { return time.Unix(2e9+int64(seconds), 0) }
+
+// expect compares conditions with a list such as "no_leader; disk_low node 2".
+func expect(t *testing.T, step any, conditions []Condition, want string) {
+	t.Helper()
+	var got []string
+	for _, c := range conditions {
+		if got = append(got, strings.TrimSpace(c.Name+" "+c.Where)); c.Summary == "" || c.Advice == "" {
+			t.Errorf("%+v lacks a text", c)
+		}
+	}
+	if strings.Join(got, "; ") != want {
+		t.Errorf("%+v: got %q, want %q", step, got, want)
+	}
+}
+
+func TestMemory(t *testing.T) {
+	database, follower, cache := Local{}, Local{}, Local{Evicts: true}
+	for _, step := range []struct {
+		second, percent, refused int
+		want                     string
+	}{
+		{0, 89, 0, ""}, {1, 90, 0, MemoryLow}, {2, 86, 0, MemoryLow}, {3, 84, 0, ""}, {4, 89, 0, ""},
+		{5, 99, 1, MemoryFull}, {900, 97, 1, MemoryFull}, {901, 92, 1, MemoryLow},
+		{902, 10, 2, MemoryFull}, {903, 10, 2, ""}, // freed just after a refusal
+		{904, 60, 3, MemoryFull}, {960, 60, 3, MemoryFull}, {965, 60, 3, ""}, // a large item
+	} {
+		db := &counters.DB{Table: store.Stats{Limit: 120, Bytes: 100, Live: int64(step.percent), Refused: uint64(step.refused)}}
+		expect(t, step, database.Check(at(step.second), db, true), step.want)
+		expect(t, step, follower.Check(at(step.second), db, false), "")
+		expect(t, step, cache.Check(at(step.second), db, true), "")
+	}
+}
+
+func TestDisk(t *testing.T) {
+	var l Local
+	for _, step := range []struct {
+		free, size, data int64 // MiB
+		want             string
+	}{
+		{0, 0, 0, ""}, {101, 1000, 0, ""}, {99, 1000, 0, DiskLow}, {140, 1000, 0, DiskLow}, {160, 1000, 0, ""},
+		{5000, 1e6, 0, ""}, {5000, 1e6, 3000, DiskLow}, {1000, 1e6, 0, DiskLow},
+	} {
+		var f finding
+		l.checkDisk(&f, &counters.DB{Log: &counters.Log{}, Table: store.Stats{Live: step.data << 20}}, step.free<<20, step.size<<20)
+		expect(t, step, f, step.want)
+	}
+}
+
+func TestAllLocalConditions(t *testing.T) {
+	var l Local
+	db := &counters.DB{
+		Table: store.Stats{Refused: 1 << 60, PreparedSince: 1}, Now: 60_001,
+		Log: &counters.Log{Full: true, SnapshotFailed: true}, SSD: &counters.SSD{WriteErrors: 1},
+	}
+	f := finding(l.Check(at(0), db, true))
+	checkCertificate(&f, at(1), at(0), time.Hour)
+	expect(t, "at first", f, "memory_full; disk_full; snapshot_failed; transaction_stuck; ssd_failing; certificate_expiring")
+	if encoded, _ := json.Marshal(f); len(encoded) > 2<<10 {
+		t.Errorf("they take %d bytes, and a peer refuses a report of more than 4 KiB", len(encoded))
+	}
+	db.Log, db.Table.PreparedSince = &counters.Log{}, 2
+	expect(t, "a minute later", l.Check(at(60), db, true), "")
+}
+
+func TestGroup(t *testing.T) {
+	kinds := map[string]Member{
+		"ok": {Voter: true, Ready: true}, "dead": {Voter: true, Ready: true, Silent: true, DiskFull: true}, "behind": {Voter: true},
+		"learner": {Ready: true}, "full": {Voter: true, Ready: true, DiskFull: true},
+		"400ms": {Voter: true, Ready: true, Skew: 400 * time.Millisecond}, "-1s": {Voter: true, Ready: true, Skew: -time.Second},
+	}
+	var g Group
+	for _, step := range [][2]string{
+		{"ok", ""}, {"ok learner", NoFaultTolerance}, {"ok ok full", "disk_full node 3"},
+		{"ok ok dead learner", "no_fault_tolerance; node_unavailable node 3"}, {"ok ok behind", "no_fault_tolerance; node_unavailable node 3"},
+		{"ok ok ok ok dead", "node_unavailable node 5"}, {"ok dead dead", "no_leader; node_unavailable node 2; node_unavailable node 3"},
+		{"ok ok 400ms", ""}, {"ok ok -1s", "clock_skew node 3"}, {"ok 400ms 400ms", "clock_skew node 3"}, {"ok ok ok", ""},
+	} {
+		var members []Member
+		for i, kind := range strings.Fields(step[0]) {
+			members = append(members, kinds[kind])
+			members[i].ID = uint64(i + 1)
+		}
+		expect(t, step[0], g.Check(members, step[0] != "ok dead dead"), step[1])
+	}
+}
+
+func TestMonitor(t *testing.T) {
+	var log strings.Builder
+	var found finding
+	m := NewMonitor(slog.New(slog.NewTextHandler(&log, nil)), func(time.Time) []Condition { return found })
+	for _, step := range []struct {
+		second               int
+		found, shown, logged string
+	}{
+		{0, MemoryLow, MemoryLow, "condition=memory_low severity=warning advice=act"}, {1, "", MemoryLow, ""}, {2, MemoryLow, MemoryLow, ""},
+		{3, MemoryFull, MemoryFull, "condition=memory_full"}, {4, MemoryLow, MemoryFull, ""}, {6, "", "", `resolved" condition=memory_full`},
+		{7, NoLeader, NoLeader, ""}, {8, "", "", ""}, // an election
+		{9, NoLeader, NoLeader, ""}, {12, NoLeader, NoLeader, "WARN"}, {13, "", NoLeader, ""}, {15, "", "", "resolved"},
+	} {
+		if found = nil; step.found != "" {
+			found.add(step.found, Warning, "trouble", "act")
+		}
+		log.Reset()
+		m.Check(at(step.second))
+		expect(t, step, m.Report().Conditions, step.shown)
+		if got := log.String(); !strings.Contains(got, step.logged) || strings.Count(got, "\n") != min(1, len(step.logged)) {
+			t.Errorf("%+v: logged %q", step, got)
+		}
+	}
+}

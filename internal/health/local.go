@@ -1,0 +1,144 @@
+package health
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/docker/go-units"
+
+	"weensydb/internal/auth"
+	"weensydb/internal/counters"
+	"weensydb/internal/disk"
+	"weensydb/store"
+)
+
+const (
+	memoryLow    = 0.90 // of the capacity
+	memoryMargin = 0.05 // by which usage must fall to end a condition
+
+	maxPreparedAge = time.Minute
+	errorMemory    = time.Minute // how long a refused write or an SSD error counts as recent
+)
+
+// Local finds the conditions of one node. It remembers earlier checks, so that a condition ends at
+// a safer level than it began. It is not safe for concurrent use.
+type Local struct {
+	Dir    string      // the data directory; unused in a cache
+	Guard  *auth.Guard // may be nil
+	Evicts bool        // a full memory is normal
+	Member bool        // of a cluster
+
+	refusals, ssdErrors            events
+	usage, refusedUsage            float64 // of memory, at the previous check and at the latest refusal
+	memoryFull, memoryLow, diskLow bool
+}
+
+// events follows a counter.
+type events struct {
+	count  uint64
+	latest time.Time
+}
+
+func (e *events) rose(count uint64, now time.Time) bool {
+	rose := count > e.count
+	if e.count = count; rose {
+		e.latest = now
+	}
+	return rose
+}
+
+func (e *events) recent(now time.Time) bool { return now.Sub(e.latest) < errorMemory }
+
+// Check returns the current conditions. It does not use db.Server. The data is the same on all
+// nodes of a group, so only the one that leads reports on it. A single node leads.
+func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
+	var f finding
+	if leads && !l.Evicts {
+		l.checkMemory(&f, now, &db.Table)
+	} else {
+		l.refusals.count, l.memoryFull = db.Table.Refused, false
+	}
+	if db.Log != nil {
+		free, size := disk.Capacity(l.Dir)
+		l.checkDisk(&f, db, free, size)
+	}
+	if age := time.Duration(db.Now-db.Table.PreparedSince) * time.Millisecond; leads && db.Table.PreparedSince != 0 && age >= maxPreparedAge {
+		f.add(TransactionStuck, Warning, fmt.Sprintf("A prepared transaction has blocked its keys for %d min.", age/time.Minute),
+			"Find it with 'weensydb prepared'. Restart its coordinator, or commit or abort it as the coordinator decided.")
+	}
+	if s := db.SSD; s != nil {
+		if l.ssdErrors.rose(s.Corrupt+s.ReadErrors+s.WriteErrors, now); l.ssdErrors.recent(now) {
+			f.add(SSDFailing, Warning, "An SSD file has had errors in the last minute, so the cache is losing values.",
+				"Check the device and its free space. The server log gives the cause.")
+		}
+	}
+	if l.Guard.HasTLS() {
+		checkCertificate(&f, now, l.Guard.CertificateExpiry(), l.Guard.RenewalPeriod())
+	}
+	return f
+}
+
+// Memory returns the bytes that the data takes, and how many it can take. The capacity is below the
+// memory limit, which includes connection buffers and a reserve. Gaps in pages count as free,
+// because a write compacts them.
+func Memory(t *store.Stats) (used, capacity int64) {
+	return t.Live + t.IndexBytes + t.Locks.MessageBytes, t.Bytes + t.Free + t.Locks.MessageBytes
+}
+
+func (l *Local) checkMemory(f *finding, now time.Time, t *store.Stats) {
+	used, capacity := Memory(t)
+	usage := float64(used) / float64(max(1, capacity))
+	high := usage >= memoryLow-memoryMargin
+	l.memoryLow = usage >= memoryLow || l.memoryLow && high
+	if l.refusals.rose(t.Refused, now) {
+		l.memoryFull, l.refusedUsage = true, max(usage, l.usage)
+	} else if usage < l.refusedUsage-memoryMargin || !high && !l.refusals.recent(now) {
+		l.memoryFull = false
+	}
+	l.usage = usage
+	advice := "Delete items, or raise --memory."
+	if l.Member {
+		advice = "Delete items, raise --memory on every node, or add a shard."
+	}
+	switch {
+	case l.memoryFull:
+		f.add(MemoryFull, Critical, fmt.Sprintf("Memory is full, and writes are refused (%d so far).", t.Refused), advice)
+	case l.memoryLow:
+		f.add(MemoryLow, Warning, fmt.Sprintf("Memory is nearly full: the data takes %.0f%% of the usable %s.", 100*usage, sizeText(capacity)), advice)
+	}
+}
+
+const diskAdvice = "Free space on the volume of the data directory, or enlarge it. Do not delete files in that directory."
+
+var diskFull = Condition{Name: DiskFull, Severity: Critical, Summary: "The disk is full, so the write-ahead log cannot grow.", Advice: diskAdvice}
+
+// checkDisk wants a tenth of the volume free, or enough for a snapshot and the log up to the next
+// one if that is less. size is 0 if it is unknown.
+func (l *Local) checkDisk(f *finding, db *counters.DB, free, size int64) {
+	wanted := min(size/10, max(1<<30, 2*db.Table.Live))
+	l.diskLow = free < wanted || l.diskLow && free < wanted+wanted/2
+	switch {
+	case db.Log.Full:
+		*f = append(*f, diskFull)
+	case l.diskLow:
+		f.add(DiskLow, Warning, fmt.Sprintf("The disk is nearly full: %s of %s is free.", sizeText(free), sizeText(size)), diskAdvice)
+	}
+	if db.Log.SnapshotFailed {
+		f.add(SnapshotFailed, Warning, "The last snapshot failed, so the write-ahead log is not truncated.",
+			"Correct the cause, which the server log gives. Then run 'weensydb snapshot', or wait for the next one.")
+	}
+}
+
+func checkCertificate(f *finding, now, expiry time.Time, renewal time.Duration) {
+	const advice, layout = "Replace the certificate and key files. The server reloads them by itself.", "2006-01-02 15:04 MST"
+	switch left := expiry.Sub(now); {
+	case left < 0:
+		f.add(CertificateExpiring, Critical, "The TLS certificate expired on "+expiry.UTC().Format(layout)+", so clients reject it.", advice)
+	case left < renewal:
+		f.add(CertificateExpiring, Warning, "The TLS certificate expires on "+expiry.UTC().Format(layout)+".", advice)
+	}
+}
+
+func sizeText(n int64) string {
+	return units.CustomSize("%.1f %s", float64(n), 1024, []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB"})
+}

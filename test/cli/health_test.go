@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/authtest"
+	"weensydb/internal/testutil/certs"
+	"weensydb/internal/testutil/clitest"
+)
+
+func wantHealth(t *testing.T, code int, text string, flags ...string) {
+	t.Helper()
+	got := clitest.Invoke(t, "", slices.Concat([]string{"health", "--timeout=30s"}, flags)...)
+	if got.Code != code || !strings.Contains(got.Stdout+got.Stderr, text) {
+		t.Errorf("health %v: got %+v, want code %d and %q", flags, got, code, text)
+	}
+}
+
+func TestHealthOfAFullServer(t *testing.T) {
+	t.Parallel()
+	c := clitest.Start(t, "serve", "--dir", t.TempDir(), "--durability=none", "--memory=16MiB", "--weensy=127.0.0.1:0", "--memcache=127.0.0.1:0", "--http=")
+	weensy, memcache := c.Expect(`^  weensy +(\S+)$`), c.Expect(`^  memcache +(\S+)$`)
+	wantHealth(t, 0, "healthy\n", "--server", weensy)
+	conn := clitest.Connect(t, memcache)
+	each := func(format string) {
+		for i := range 120 {
+			fmt.Fprintf(conn, format, i)
+		}
+		clitest.Talk(t, conn, "mn\r\n", "MN\r\n")
+	}
+	each("set k%d 0 0 100000 noreply\r\n" + strings.Repeat("v", 100_000) + "\r\n")
+	wantHealth(t, 1, "critical: Memory is full, and writes are refused", "--server", memcache)
+	wantHealth(t, 1, `{"name":"memory_full","severity":"critical",`, "--server", weensy, "--json")
+	c.Expect(`WARN.*Memory is full.*raise --memory`)
+	if !testutil.Quick() {
+		each("delete k%d noreply\r\n")
+		c.Expect(`INFO.*health: resolved.*memory_full`)
+		wantHealth(t, 0, "[]\n", "--server", memcache, "--json")
+	}
+}
+
+func TestHealthNeedsTheReadRight(t *testing.T) {
+	t.Parallel()
+	ca := certs.NewCA(t)
+	pair := ca.Issue("server")
+	c := clitest.Start(t, "serve", "--cache", "--weensy=", "--memcache=127.0.0.1:0", "--http=", "--tls-cert", pair.CertFile, "--tls-key", pair.KeyFile,
+		"--auth-file", authtest.File(t, "reader secret read app:", "writer secret write"))
+	addr := c.Expect(`^  memcache +(\S+)$`)
+	flags := []string{"--server", addr, "--tls-ca", ca.CertFile, "--password-file", clitest.InputFile(t, "secret")}
+	wantHealth(t, 0, "healthy", append(flags, "--user=reader")...)
+	wantHealth(t, 1, "denied", append(flags, "--user=writer")...)
+	clitest.Talk(t, tls.Client(clitest.Connect(t, addr), ca.Client()), "stats health\r\n", "CLIENT_ERROR unauthenticated\r\n")
+}
+
+func TestHealthWithoutAnAnswer(t *testing.T) {
+	t.Parallel()
+	_, memcache := clitest.Open(t)
+	wantHealth(t, 1, "no server at", "--server", testutil.ReserveAddr(t))
+	wantHealth(t, 1, "", "--server", clitest.Silent(t), "--timeout=50ms")
+	wantHealth(t, 1, "upgrade the server", "--server", clitest.Interfere(t, memcache, "stats health", "ERROR\r\n", false))
+	wantHealth(t, 2, "must be host:port", "--server=nowhere")
+}
+
+// TestDebianConfiguration moves the listeners to free ports. The tests of the package check their addresses.
+func TestDebianConfiguration(t *testing.T) {
+	t.Parallel()
+	config, err := filepath.Abs("../../deploy/debian/weensydb.toml")
+	check(t, err)
+	c := clitest.Start(t, "serve", "--config", config, "--dir", t.TempDir(), "--memory=16MiB",
+		"--weensy=127.0.0.1:0", "--memcache=127.0.0.1:0", "--http=127.0.0.1:0")
+	addr := c.Expect(`^  http +(\S+)$`)
+	for path, want := range map[string]string{
+		"/healthz": "ok", "/readyz": "ok", "/metrics": "\nweensydb_healthy 1\n", "/": "are off", "/weensydb.v1.KVService/Get": "are off",
+	} {
+		response, err := http.Get("http://" + addr + path)
+		check(t, err)
+		body, _ := io.ReadAll(response.Body)
+		if response.Body.Close(); !strings.Contains(string(body), want) {
+			t.Errorf("%s: got %.200q, want %q", path, body, want)
+		}
+	}
+}

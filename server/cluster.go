@@ -111,7 +111,8 @@ func (s *Server) Unpin(grace time.Duration) {
 }
 
 // role answers the request of that name, once there is a leader. A client that was told of a leader
-// notices a change only through an error.
+// notices a change only through an error. Its checks must not wait for the next leader: it would
+// consider this node dead, and close connections with writes in progress.
 func (s *Session) role() {
 	c := cmp.Or(s.client, &client{})
 	reply := func(leads bool) {
@@ -127,6 +128,8 @@ func (s *Session) role() {
 	}
 	if r := s.env.router; r == nil || s.direct {
 		reply(true)
+	} else if c.toldLeader {
+		reply(r.Term() != nil)
 	} else {
 		s.query(backend.Query{Kind: backend.Identity}, func(*backend.Query) { reply(r.Term() != nil) })
 	}

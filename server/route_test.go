@@ -248,9 +248,8 @@ func TestRoleWaitsForALeaderAndIsNeverRetracted(t *testing.T) {
 	term := r.lead()
 	c.ask("role\r\n", wire.RoleLeader+"\r\n")
 	term.depose()
-	c.ask("role\r\n", "")
-	r.query.Complete()
-	c.wantEnd(notLeaderLine)
+	c.ask("role\r\n", notLeaderLine) // without waiting for the next leader
+	c.wantEnd("")
 }
 
 func TestUnpin(t *testing.T) {

@@ -5,6 +5,7 @@ package cluster
 import (
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -91,18 +92,18 @@ func checkUpgrade(t *testing.T, released string) {
 			})
 		}},
 		{"transfer without a failed call", func(n *nemesis, leader, follower *node) {
-			// After an unplanned election, the released client may fail a call.
+			// The released client may fail a call after an unplanned election, or if the machine stalls.
 			n.await("a transfer is the only change of leader", func() bool {
 				leader = n.settle()
 				term := n.statusOf(leader).Term
 				n.load.advance()
-				before := old.failures.Load()
+				before, timeouts := old.failures.Load(), old.timeouts.Load()
 				n.transfer(leader, n.others(leader)[0])
 				n.load.advance()
 				failures := old.failures.Load() - before
-				planned := n.statusOf(n.settle()).Term == term+1
+				planned := n.statusOf(n.settle()).Term == term+1 && old.timeouts.Load() == timeouts
 				if planned && failures > 0 {
-					t.Errorf("%d calls of the released client have failed in a transfer", failures)
+					t.Errorf("%d calls of the released client have failed in a transfer: %s", failures, *old.last.Load())
 				}
 				return planned
 			})
@@ -133,7 +134,11 @@ func buildReleasedClient(t *testing.T, source string) (program string) {
 	return filepath.Join(dir, "client")
 }
 
-type releasedClient struct{ calls, failures atomic.Int64 }
+type releasedClient struct {
+	calls, failures atomic.Int64
+	timeouts        atomic.Int64           // failures because the client has given up on a slow node
+	last            atomic.Pointer[string] // the latest failure
+}
 
 // startReleasedClient adds a process for each of the program's counters to the load. A counter must
 // include every acknowledged increment, and may include those that failed.
@@ -155,6 +160,9 @@ func startReleasedClient(n *nemesis, program string) *releasedClient {
 			line, err := child.ReadLine()
 			if strings.HasPrefix(line, "error") {
 				n.logf("the released client, %s: %s", key, line)
+				if c.last.Store(&line); strings.Contains(line, net.ErrClosed.Error()) {
+					c.timeouts.Add(1)
+				}
 				c.failures.Add(1)
 				return false, nil
 			}

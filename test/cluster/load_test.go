@@ -39,8 +39,7 @@ func (l *load) repeat(pause time.Duration, do step) {
 			served, err := do(rng)
 			l.idle.RUnlock()
 			if err != nil {
-				l.bed.logf("%v", err)
-				l.bed.t.Fail()
+				l.bed.t.Error(time.Now().Format("15:04:05.000"), err)
 				return
 			}
 			if served {

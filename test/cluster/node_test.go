@@ -58,7 +58,8 @@ func newNode(t *testing.T, name, key string) *node {
 	t.Cleanup(func() {
 		if t.Failed() {
 			lines := strings.Split(n.output(), "\n")
-			t.Logf("end of the log of %s:\n%s", name, strings.Join(lines[max(0, len(lines)-100):], "\n"))
+			// Not t.Log: the summary of a CI run repeats the last messages, which must be the cause.
+			fmt.Fprintf(t.Output(), "end of the log of %s:\n%s\n", name, strings.Join(lines[max(0, len(lines)-100):], "\n"))
 		}
 	})
 	return n

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -21,12 +22,17 @@ import (
 )
 
 // shortTimeout is an election timeout that keeps failovers short. It grows with the load of the
-// machine, since nodes that wait longer than that for a CPU do little but hold elections.
+// machine, since nodes that wait longer than that for a CPU do little but hold elections. The load
+// average lags and is read once, so the race detector, which slows the nodes down, raises the minimum.
 var shortTimeout = sync.OnceValue(func() time.Duration {
+	least := 200 * time.Millisecond
+	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		least = 600 * time.Millisecond
+	}
 	var load float64
 	text, _ := os.ReadFile("/proc/loadavg")
 	fmt.Sscan(string(text), &load) // it stays 0 after an error
-	return min(max(time.Duration(load)*50*time.Millisecond/time.Duration(runtime.NumCPU()), 200*time.Millisecond), time.Second)
+	return min(max(time.Duration(load)*50*time.Millisecond/time.Duration(runtime.NumCPU()), least), time.Second)
 })
 
 // A testbed is a cluster of three processes. Only the test's goroutine may control it.
@@ -155,8 +161,7 @@ func (b *testbed) client() *client.Client {
 	return db
 }
 
-// logf logs with the time of day, which the nodes' logs also have.
+// logf reports progress with the time of day, which the nodes' logs also have.
 func (b *testbed) logf(format string, args ...any) {
-	b.t.Helper()
-	b.t.Log(time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
+	fmt.Fprintln(b.t.Output(), time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
 }

@@ -139,8 +139,9 @@ func (r *reporter) fail(t *test, name string) {
 	r.failures = append(r.failures, name+cause(t.output.String()))
 }
 
-// crash matches the first lines of a report of the runtime or the race detector.
-var crash = regexp.MustCompile(`(?m)^(panic: |fatal error: |signal: |SIG[A-Z]+: |WARNING: DATA RACE).*(\n.*){0,10}`)
+// crash matches the first lines of a report of the runtime or the race detector. The latter is
+// indented if a test quotes it from another process.
+var crash = regexp.MustCompile(`(?m)^(panic: |fatal error: |signal: |SIG[A-Z]+: | *WARNING: DATA RACE).*(\n.*){0,10}`)
 
 // cause returns the beginning of a crash report, or else a test's last messages, as indented lines.
 func cause(output string) (text string) {

@@ -15,11 +15,12 @@ import (
 func TestReport(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	cases := []struct{ name, source, detail, summary string }{
-		{"pass", `func TestA(*testing.T) {}`, "ok  \tm/pass", " passed, 6 failed, 2 skipped"},
+		{"pass", `func TestA(*testing.T) {}`, "ok  \tm/pass", " passed, 7 failed, 2 skipped"},
 		{"allowed", `func TestA(t *testing.T) { t.Log("first"); t.Skip("no disk") }`, "ok  \tm/allowed", "SKIPPED: m/allowed TestA: no disk\n"},
 		{"skip", `func TestA(t *testing.T) { t.Skip("broken") }`, "SKIPPED: m/skip TestA: broken\n", "FAILED: m/skip TestA: broken (this skip"},
 		{"fail", `func TestA(t *testing.T) { t.Error("mismatch") }`, "mismatch", "FAILED: m/fail TestA\n    a_test.go:3: mismatch\n"},
 		{"crash", `func TestA(*testing.T) { go panic("boom"); select {} }`, "panic: boom", "FAILED: m/crash TestA (running when the process crashed or timed out)\n    panic: boom\n"},
+		{"child", `func TestA(t *testing.T) { t.Error("log:\nWARNING: DATA RACE\nRead at") }`, "log:", "FAILED: m/child TestA\n    WARNING: DATA RACE\n    Read at\n"},
 		{"hang", `func TestA(*testing.T) { select {} }`, "test timed out", "FAILED: m/hang TestA (running"},
 		{"build", `func TestA(*testing.T) { missing() }`, "undefined: missing", "FAILED: m/build (build failed)"},
 		{"setup", `func TestMain(*testing.M) { panic("early") }`, "panic: early", "FAILED: m/setup (outside"},

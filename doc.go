@@ -19,7 +19,8 @@
 // A failed operation returns an [*OpError]. It wraps one of this package's errors, such
 // as [ErrNotFound], or the error of the context.
 //
-// Package client has the same methods for a database on the network.
+// Package client has the same methods for a database on the network; see [Database].
+// [Fetch] caches typed values in either.
 //
 // # Serving
 //

@@ -11,13 +11,15 @@
 //
 // The server is "weensydb serve", or a program that embeds the database and has a listener.
 //
+// Both implement [Database]. [Fetch] adds cache-aside for typed values, and a [Hook] adds tracing.
+//
 // # Clusters
 //
 // Config.Addr may list the nodes of a cluster. The client follows the leader, and resends requests
 // that a node has declined to execute, so a planned change of leader fails no call. When a leader
 // is lost, a write that it may have executed returns [ErrUnknownOutcome], unless the server can
 // deduplicate a retry. Locks and leases survive a failover that is shorter than two thirds of their
-// TTL.
+// TTL. With Config.ExactlyOnce, writes of items and Update are retried too.
 //
 // # TLS and users
 //

@@ -89,3 +89,25 @@ func BenchmarkLock(b *testing.B) {
 		}
 	}
 }
+
+// BenchmarkSetMulti stores 2,000 items with fsyncs, together and one at a time.
+func BenchmarkSetMulti(b *testing.B) {
+	server, err := weensydb.Open(weensydb.Config{Dir: b.TempDir(), Memcache: []string{"127.0.0.1:0"}})
+	must(b, err)
+	b.Cleanup(func() { server.Close() })
+	values, _ := numbered("k", 2000)
+	for name, db := range map[string]database{"embedded": server, "network": openClient(b, server.MemcacheAddr()), "once": openOnce(b, server.MemcacheAddr())} {
+		b.Run(name+"/SetMulti", func(b *testing.B) {
+			for b.Loop() {
+				must(b, db.SetMulti(b.Context(), values))
+			}
+		})
+		b.Run(name+"/Set", func(b *testing.B) {
+			for b.Loop() {
+				for key, value := range values {
+					must(b, db.Set(b.Context(), key, value))
+				}
+			}
+		})
+	}
+}

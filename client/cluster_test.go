@@ -38,7 +38,12 @@ func counting(t *testing.T, cl *client.Client, prefix string) (progress, stop fu
 	}
 	increment := func(key string, _ int64) error { _, err := cl.Increment(ctx, key, 1); return err }
 	ways := []func(key string, n int64) error{
-		increment, increment, increment, increment,
+		increment, increment, increment,
+		func(key string, n int64) error {
+			values, keys := numbered(key+"-", 20)
+			values[key] = strconv.AppendInt(nil, n+1, 10)
+			return errors.Join(cl.SetMulti(ctx, values), cl.DeleteMulti(ctx, keys...))
+		},
 		func(key string, _ int64) error { return cl.Update(ctx, []string{key}, add(key)) },
 		func(key string, n int64) error {
 			name := key + "-" + strconv.FormatInt(n, 10)

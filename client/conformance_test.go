@@ -31,6 +31,12 @@ var behaviours = []struct {
 	{"numbers", checkNumbers},
 	{"exchange", checkExchange},
 	{"several at once", checkMulti},
+	{"several writes", checkWriteMulti},
+	{"several writes with a held key", checkWriteMultiHeld},
+	{"a counter with an initial value", checkIncrementOrAdd},
+	{"keep the TTL", checkKeepTTL},
+	{"ping and stats", checkStats},
+	{"errors name their cause", checkCauses},
 	{"expiry", checkExpiry},
 	{"touch", checkTouch},
 	{"too large", checkTooLarge},
@@ -66,6 +72,7 @@ func TestConformance(t *testing.T) {
 	for _, b := range behaviours {
 		t.Run("embedded/"+b.name, func(t *testing.T) { b.check(t, openServer(t)) })
 		t.Run("network/"+b.name, func(t *testing.T) { b.check(t, openClient(t, openServer(t).MemcacheAddr())) })
+		t.Run("exactly once/"+b.name, func(t *testing.T) { b.check(t, openOnce(t, openServer(t).MemcacheAddr())) })
 	}
 }
 
@@ -98,6 +105,12 @@ func operationsOn(key string) []operation {
 		{"GetMulti", key, func(ctx context.Context, db database) error { _, err := db.GetMulti(ctx, key); return err }},
 		{"GetAndTouch", key, func(ctx context.Context, db database) error { _, err := db.GetAndTouch(ctx, key, 0); return err }},
 		{"Set", key, func(ctx context.Context, db database) error { return db.Set(ctx, key, value) }},
+		{"SetMulti", key, func(ctx context.Context, db database) error { return db.SetMulti(ctx, map[string][]byte{key: value}) }},
+		{"DeleteMulti", key, func(ctx context.Context, db database) error { return db.DeleteMulti(ctx, key) }},
+		{"IncrementOrAdd", key, func(ctx context.Context, db database) error {
+			_, err := db.IncrementOrAdd(ctx, key, 1, 1, 0)
+			return err
+		}},
 		{"Add", key, func(ctx context.Context, db database) error { return db.Add(ctx, key, value) }},
 		{"Replace", key, func(ctx context.Context, db database) error { return db.Replace(ctx, key, value) }},
 		{"CompareAndSwap", key, func(ctx context.Context, db database) error {

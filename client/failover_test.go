@@ -17,7 +17,7 @@ import (
 )
 
 // wantValue checks the value of a key.
-func wantValue(t *testing.T, cl *client.Client, key, want string) {
+func wantValue(t *testing.T, cl client.Cache, key, want string) {
 	t.Helper()
 	if item, err := cl.Get(t.Context(), key); err != nil || string(item.Value) != want {
 		t.Errorf("%s is %q, %v; want %q", key, item.Value, err, want)

@@ -49,7 +49,18 @@ func openServer(t testing.TB) *weensydb.DB {
 // openClient opens a client until the test ends.
 func openClient(t testing.TB, addr string) *client.Client {
 	t.Helper()
-	db, err := client.Open(client.Config{Addr: addr, Timeout: longWait})
+	return openWith(t, client.Config{Addr: addr})
+}
+
+func openOnce(t testing.TB, addr string) *client.Client {
+	t.Helper()
+	return openWith(t, client.Config{Addr: addr, Conns: 1, ExactlyOnce: true})
+}
+
+func openWith(t testing.TB, c client.Config) *client.Client {
+	t.Helper()
+	c.Timeout = longWait
+	db, err := client.Open(c)
 	must(t, err)
 	t.Cleanup(func() { must(t, db.Close()) })
 	return db

@@ -11,6 +11,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/handshake"
 	"weensydb/internal/testutil"
 )
 
@@ -28,8 +29,12 @@ const (
 
 // openMeddled opens a client with one shared connection, all of whose lines go through meddle.
 func openMeddled(t *testing.T, db *weensydb.DB, meddle meddler) *client.Client {
+	return openWith(t, client.Config{Addr: meddle.serve(t, db), Conns: 1})
+}
+
+func (meddle meddler) serve(t *testing.T, db *weensydb.DB) (addr string) {
 	var accepted atomic.Int32
-	addr := testutil.Serve(t, func(near net.Conn) {
+	return testutil.Serve(t, func(near net.Conn) {
 		n := int(accepted.Add(1)) - 1
 		far, err := net.Dial("tcp", db.MemcacheAddr())
 		if err != nil {
@@ -40,10 +45,6 @@ func openMeddled(t *testing.T, db *weensydb.DB, meddle meddler) *client.Client {
 		meddle.carry(n, near, far)
 		replies.Wait()
 	})
-	cl, err := client.Open(client.Config{Addr: addr, Conns: 1, Timeout: longWait})
-	must(t, err)
-	t.Cleanup(func() { cl.Close() })
-	return cl
 }
 
 func (meddle meddler) carry(n int, from, to net.Conn) {
@@ -80,7 +81,7 @@ func tell(t *testing.T, db *weensydb.DB, request string) string {
 }
 
 func tellAt(t *testing.T, addr, request string) string {
-	c, err := net.Dial("tcp", addr)
+	c, err := handshake.Dial(t.Context(), addr)
 	if err != nil {
 		t.Error(err)
 		return ""

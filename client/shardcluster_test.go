@@ -29,9 +29,12 @@ func TestShardedCluster(t *testing.T) {
 		}
 	}
 	awaitDirect()
+	checkKeepTTL(t, openClient(t, c.LeaderOf(1).Config.Memcache[0]))
 	must(t, bank(t.Context(), cl, 4, 10))
 	progress, stop := counting(t, cl, "n")
 	defer stop()
+	_, stopOnce := counting(t, openOnce(t, c.MemcacheAddrs()), "once")
+	defer stopOnce()
 	if progress(); voters > 1 {
 		for shard := range 2 {
 			admin := c.LeaderOf(shard).Admin()

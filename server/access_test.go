@@ -231,3 +231,14 @@ func TestDisabledCommands(t *testing.T) {
 		c.ask(t, request+"\r\n", wire.ErrNoDump+"\r\n")
 	}
 }
+
+func TestCommitOnceIsPrivate(t *testing.T) {
+	db := openWithUsers(t, nil)
+	db.dial(t, db.MemcacheAddr()).ask(t, "commit_once id\r\n", unauthenticated)
+	for i, user := range []string{"a", "b", "a", "b"} {
+		db.as(t, user).ask(t, "begin\r\nma shared:n N0 v\r\ncommit_once id\r\n", fmt.Sprintf("OK\r\nQUEUED\r\nVA 1\r\n%d\r\n", i%2))
+	}
+	for _, key := range []string{"x", "y"} { // nothing is stored for a reader, so the ID is not reused
+		db.as(t, "reader").ask(t, "begin\r\nmg "+key+"\r\ncommit_once id\r\n", "OK\r\nQUEUED\r\nEN\r\n")
+	}
+}

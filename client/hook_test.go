@@ -1,0 +1,49 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb"
+	"weensydb/client"
+)
+
+// A journal is a Hook that records operations as they end.
+type journal []string
+
+func (j *journal) Start(_ context.Context, op string, keys []string) func(error) {
+	return func(err error) { *j = append(*j, fmt.Sprintf("%s %s: %v", op, strings.Join(keys, " "), err)) }
+}
+
+func (j *journal) want(t *testing.T, want ...string) {
+	t.Helper()
+	if !slices.Equal(*j, want) {
+		t.Errorf("the hook saw %q, want %q", *j, want)
+	}
+	*j = nil
+}
+
+func TestHook(t *testing.T) {
+	ctx, j := t.Context(), new(journal)
+	embedded, err := weensydb.Open(weensydb.Config{Dir: t.TempDir(), Durability: "none", Hook: j})
+	must(t, err)
+	defer embedded.Close()
+	for _, db := range []database{embedded, openWith(t, client.Config{Addr: openServer(t).MemcacheAddr(), Hook: j})} {
+		for _, o := range append(operationsOn("k"), operationsOn("bad\n")...) {
+			err := o.call(ctx, db)
+			j.want(t, fmt.Sprintf("%s %s: %v", o.name, o.key, err))
+		}
+		mutex := db.Mutex("m")
+		mutex.TTL = time.Hour
+		grant, err := mutex.Lock(ctx)
+		must(t, err)
+		_, err = client.Fetch(ctx, db, "f", 0, returning("v"))
+		must(t, errors.Join(err, grant.Unlock(ctx), db.Ping(ctx)))
+		j.want(t, "lock m: <nil>", "Fetch f: <nil>", "FetchStore f: <nil>", "unlock m: <nil>", "Ping : <nil>")
+	}
+}

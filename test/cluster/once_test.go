@@ -31,6 +31,7 @@ func TestExactlyOnce(t *testing.T) {
 	var results sync.Map
 	ctx, permits, l := context.Background(), make(chan struct{}, total), &load{bed: b}
 	defer l.stop()
+	check(t, db.Add(ctx, "incremented", []byte("0")))
 	for range callers {
 		l.repeat(time.Microsecond, func(*rand.Rand) (bool, error) {
 			select {
@@ -39,7 +40,7 @@ func TestExactlyOnce(t *testing.T) {
 				return false, nil
 			}
 			defer finished.Add(1)
-			n, err := db.IncrementOrAdd(ctx, "incremented", 1, 1, 0)
+			n, err := db.Increment(ctx, "incremented", 1)
 			if _, seen := results.LoadOrStore(n, true); err == nil && seen {
 				err = fmt.Errorf("two increments have returned %d", n)
 			}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/assembly"
 	"weensydb/internal/testutil"
 )
 
@@ -82,5 +83,21 @@ func TestLargeWritesInNewDatabase(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestSetMultiWaitsForTheLog(t *testing.T) {
+	db, err := weensydb.Open(weensydb.Config{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	for range 10 {
+		err := db.SetMulti(t.Context(), map[string][]byte{"a": nil, "b": nil})
+		stable := (*assembly.DB)(db).Local().Calls.Stable()
+		items, _ := db.GetMulti(t.Context(), "a", "b")
+		if position := max(items["a"].CAS, items["b"].CAS); err != nil || len(items) != 2 || stable < position {
+			t.Fatalf("stored %v (%v), with the log synced up to %d", items, err, stable)
+		}
 	}
 }

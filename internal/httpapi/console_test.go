@@ -36,6 +36,9 @@ func TestConsole(t *testing.T) {
 		{"connection", false, testConnection}, {"login", false, testLogin}, {"rights", false, testRights}, {"cache", false, testCache},
 		{"cluster", false, testCluster}, {"shards", false, testShards}, {"policy catches markup", false, testPolicyCatches},
 		{"delete by prefix", false, testDeletePrefix},
+		{"release", false, testRelease}, {"abort", false, testAbort}, {"snapshot", false, testSnapshot}, {"transfer", false, testTransfer},
+		{"actions need rights", false, testActionRights}, {"tree", false, testTree}, {"partial tree", false, testPartialTree},
+		{"JSON", false, testJSON}, {"feed", false, testFeed},
 	} {
 		if c.quick || !testutil.Quick() {
 			t.Run(c.name, func(t *testing.T) {

@@ -116,8 +116,9 @@ func testModules(t *testing.T, b browser) {
 			startTime, uptime, hits, misses, latencyBounds: ["0.001s", "0.003s"],
 			requests: {read: {counts}, write: {counts: ["0", "0", "0"]}, coordination: {counts: ["0", "0", "0"]}},
 		}), first = status("a", "1s", ["18446744073709551000", "0", "0"], "9007199254740993");`
-	reasons := fmt.Sprintf("[%d,%d,%d,%d,%d,%d,%d]", api.Reason_REASON_NOT_FOUND, api.Reason_REASON_EXISTS, api.Reason_REASON_CAS_MISMATCH,
-		api.Reason_REASON_COMPACTED, api.Reason_REASON_UNAVAILABLE, api.Reason_REASON_UNAUTHENTICATED, api.Reason_REASON_DENIED)
+	reasons := fmt.Sprintf("[%d,%d,%d,%d,%d,%d,%d,%d,%d,%d]", api.Reason_REASON_NOT_FOUND, api.Reason_REASON_EXISTS, api.Reason_REASON_CAS_MISMATCH,
+		api.Reason_REASON_LEASE_LOST, api.Reason_REASON_DECIDED, api.Reason_REASON_COMPACTED, api.Reason_REASON_SLOW_WATCHER,
+		api.Reason_REASON_UNAVAILABLE, api.Reason_REASON_UNAUTHENTICATED, api.Reason_REASON_DENIED)
 	for expression, want := range map[string]string{
 		`Object.values(Reason).filter(n => n > 0)`: reasons,
 		`samples.rates(first, status("a", "3s", ["18446744073709551050", "40", "10"], "9007199254740996", "1"))`: `{"read":50,"write":0,"coordination":0,"total":50,` +
@@ -189,6 +190,11 @@ func testCache(t *testing.T, b browser) {
 	p.fill("#value", "new")
 	p.save("Saved.") // a cache refuses a request ID
 	r.wantValue(t, "k", "new")
+	p.closeEditor()
+	p.mode("tree", "Listing keys is disabled")
+	p.mode("changes", "Not available in a cache")
+	p.show("cluster", "single node")
+	p.lacks("#snapshot")
 }
 
 func testCluster(t *testing.T, b browser) {

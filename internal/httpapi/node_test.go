@@ -54,7 +54,10 @@ func (n fakeNode) Survey(context.Context) cluster.Status { return n.survey }
 func (n fakeNode) Shards() ([]cluster.ShardStatus, *shard.Progress) {
 	return n.survey.Shards, n.survey.Balance
 }
-func (fakeNode) ServerConfig() *server.Config {
+func (n fakeNode) ServerConfig() *server.Config {
+	if n.db != nil {
+		return node(n.db).ServerConfig()
+	}
 	return &server.Config{Gate: admission.NewGate(admission.Limits{}, admission.NewBudget(0))}
 }
 func (fakeNode) Front() *relay.Front { return relay.New(relay.Config{}) }

@@ -14,8 +14,9 @@ func TestListAcrossShards(t *testing.T) {
 	const keys = 30
 	c, ctx := clustertest.StartSharded(t, 2, 1, nil), t.Context()
 	var nodes []api.KVServiceClient
+	var s *site
 	for _, m := range c.Members {
-		s := serve(t, Options{})
+		s = serve(t, Options{})
 		s.SetNode(m.Node)
 		nodes = append(nodes, s.stubs(t).kv)
 	}
@@ -36,6 +37,8 @@ func TestListAcrossShards(t *testing.T) {
 	if len(seen) != keys || last.Progress != 1 {
 		t.Errorf("listed %d keys, up to %v", len(seen), last.Progress)
 	}
+
+	s.stubs(t).wantCounts(t, &api.CountKeysRequest{Delimiters: "k"}, map[string]uint64{"": 0, "k": keys})
 
 	token, leader := must(nodes[0].List(ctx, &api.ListRequest{PageSize: 1})).NextPageToken, c.Leader()
 	refused(t, api.Reason_REASON_INVALID, errOf(nodes[0].List(ctx, &api.ListRequest{PageToken: token + ".x"})))

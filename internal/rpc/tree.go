@@ -21,7 +21,7 @@ const (
 type treeService struct{}
 
 func (treeService) CountKeys(ctx context.Context, m *api.CountKeysRequest) (*api.CountKeysResponse, error) {
-	return unary(ctx, func(c *call) (*api.CountKeysResponse, error) {
+	return unary(ctx, func(c *call) (_ *api.CountKeysResponse, err error) {
 		if err := c.checkKeyPrefix(m.Prefix); err != nil {
 			return nil, err
 		}
@@ -29,9 +29,11 @@ func (treeService) CountKeys(ctx context.Context, m *api.CountKeysRequest) (*api
 		if len(m.Delimiters) > maxDelimiters || strings.ContainsFunc(m.Delimiters, func(r rune) bool { return r > unicode.MaxASCII }) {
 			return nil, errInvalid("delimiters must be at most %d ASCII characters", maxDelimiters)
 		}
-		token, err := c.resumeList(m.PageToken)
-		if err != nil {
-			return nil, err
+		var token listToken
+		if m.PageToken != "" {
+			if token, err = c.resumeList(m.PageToken); err != nil {
+				return nil, err
+			}
 		}
 		if token.place >= store.Buckets {
 			return nil, errToken()

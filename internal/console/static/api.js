@@ -4,7 +4,7 @@ import {fromBase64, toBase64, utf8} from './bytes.js';
 
 // The values of enum Reason in failure.proto that the console tells apart. The last two are its own.
 export const Reason = {
-  notFound: 2, exists: 3, casMismatch: 4, compacted: 15, unavailable: 18, unauthenticated: 20, denied: 21,
+  notFound: 2, exists: 3, casMismatch: 4, leaseLost: 10, decided: 13, compacted: 15, slowWatcher: 16, unavailable: 18, unauthenticated: 20, denied: 21,
   disconnected: -1, timedOut: -2,
 };
 
@@ -59,19 +59,78 @@ export async function call(procedure, request = {}, {signal, timeout = 10000, cr
     text = await response.text();
   } catch {
     signal?.throwIfAborted();
-    throw deadline.aborted ? new Failure('the server did not answer in time', Reason.timedOut, false)
-      : new Failure('the connection to the server was lost', Reason.disconnected, false);
+    throw noReply(deadline.aborted);
   }
   signal?.throwIfAborted();
   let body;
   try {
     body = JSON.parse(text);
   } catch { // from a proxy
-    throw new Failure(`unexpected reply with HTTP status ${response.status}`, Reason.disconnected, false);
+    throw unexpectedReply(response);
   }
   if (response.ok) return body;
   throw failureOf(body);
 }
+
+// silenceMillis is how long a stream may deliver nothing. The server sends a message every few seconds.
+const silenceMillis = 20000;
+
+// burstMessages is how many messages are handled before input and drawing get a turn.
+const burstMessages = 500;
+
+// Each message of a stream follows a byte of flags and its length in four bytes.
+const headerLength = 5, endFlag = 2;
+
+// stream yields the responses of a streaming procedure. It ends only by throwing, as call does.
+export async function* stream(procedure, request, signal) {
+  const headers = {'Content-Type': 'application/connect+json', 'Connect-Protocol-Version': '1'};
+  if (authorization) headers.Authorization = authorization;
+  const body = utf8('\0'.repeat(headerLength) + JSON.stringify(request)), closed = new AbortController(), decoder = new TextDecoder();
+  new DataView(body.buffer).setUint32(1, body.length - headerLength);
+  const inTime = promise => {
+    const timer = setTimeout(() => closed.abort(), silenceMillis);
+    return promise.finally(() => clearTimeout(timer));
+  };
+  try {
+    const response = await inTime(fetch(`weensydb.v1.${procedure}`, {method: 'POST', headers, body, redirect: 'error', signal: AbortSignal.any([signal, closed.signal])}));
+    if (response.headers.get('Content-Type') !== headers['Content-Type']) throw unexpectedReply(response);
+    const reader = response.body.getReader(), read = exactReader(() => inTime(reader.read()));
+    for (let count = 1; ; count++) {
+      if (count % burstMessages === 0) await new Promise(done => setTimeout(done));
+      const header = new DataView((await read(headerLength)).buffer), message = JSON.parse(decoder.decode(await read(header.getUint32(1))));
+      signal.throwIfAborted();
+      if (header.getUint8(0) & endFlag) throw failureOf(message.error ?? {});
+      yield message;
+    }
+  } catch (error) {
+    signal.throwIfAborted();
+    throw error instanceof Failure ? error : noReply(closed.signal.aborted);
+  } finally {
+    closed.abort();
+  }
+}
+
+// exactReader returns a function that reads a number of bytes from the chunks that next delivers.
+function exactReader(next) {
+  let chunk = new Uint8Array();
+  return async length => {
+    const bytes = new Uint8Array(length);
+    for (let filled = 0; filled < length;) {
+      if (chunk.length === 0) chunk = (await next()).value;
+      if (!chunk) throw noReply(false);
+      const part = chunk.subarray(0, length - filled);
+      bytes.set(part, filled);
+      filled += part.length;
+      chunk = chunk.subarray(part.length);
+    }
+    return bytes;
+  };
+}
+
+const noReply = timedOut => timedOut ? new Failure('the server did not answer in time', Reason.timedOut, false)
+  : new Failure('the connection to the server was lost', Reason.disconnected, false);
+
+const unexpectedReply = response => new Failure(`unexpected reply with HTTP status ${response.status}`, Reason.disconnected, false);
 
 // failureOf decodes a Connect error. Its detail is binary protobuf, in which the outcome and the
 // reason each take a tag byte and a value byte.

@@ -1,5 +1,6 @@
 // The nodes of the cluster.
 
+import {snapshotButton, transferColumn} from './actions.js';
 import {call} from './api.js';
 import {showName} from './bytes.js';
 import {badge, data, h, notice, placeholder, update} from './dom.js';
@@ -18,6 +19,12 @@ const nameOf = node => node.shard === undefined ? node.id : `Shard ${node.shard}
 const stateOf = node => node.activity ? `${node.activity}, ${format.percent(node.progress ?? 0)}` : node.ready ? 'ready' : showName(node.error).replace(/^dial tcp \S+ (connect: )?/, '');
 
 export function cluster(signal) {
+  const writer = !session.node ? 'The server' : session.shard === undefined ? 'The leader' : 'The leader of each shard';
+  const snapshot = !session.cache && snapshotButton(writer);
+  return h('div', {class: 'stack'}, nodes(signal), snapshot && h('div', {class: 'toolbar'}, snapshot));
+}
+
+function nodes(signal) {
   if (!session.node) return placeholder('This server is a single node', 'It does not belong to a cluster. See "weensydb cluster --help" for how to form one.');
   const unavailable = needRight('read');
   if (unavailable) return unavailable;
@@ -35,6 +42,7 @@ export function cluster(signal) {
     reported('Position', node => format.integer(node.position)),
     reported('Items', node => format.integer(node.items)),
     reported('Version', node => showName(node.version)),
+    ...transferColumn(),
   ], node => `${nameOf(node)} ${node.address}`);
   const message = h('div', {role: 'status'}), warnings = h('div', {class: 'stack', role: 'status'}), caption = h('p', {class: 'muted'});
   refresh(signal, {message, content: table.element}, async () => {

@@ -1,5 +1,6 @@
 // Locks, mailboxes, prepared transactions and services.
 
+import {abortColumn, releaseColumn} from './actions.js';
 import {call} from './api.js';
 import {decode, showKey, showName, startsWith, utf8} from './bytes.js';
 import {badge, data, h, notice, placeholder, update} from './dom.js';
@@ -47,7 +48,7 @@ function listing(signal, {label, procedure, rows, columns, id, empty, prefixes})
 
 const name = title => ({title, cell: row => data(showName(row.name))});
 const count = (title, field) => ({title, class: 'number', cell: row => format.integer(row[field])});
-const lease = {title: 'Lease left', class: 'number', cell: row => format.span(format.seconds(row.ttl))};
+const lease = {title: 'Lease left', class: 'number', cell: row => format.remaining(row.ttl)};
 const waiters = kind => ({title: 'Waiters', class: 'number', cell: row => row.waiters ? badge(kind, `${format.integer(row.waiters)} waiting`) : '0'});
 
 // Two names with invalid UTF-8 can look the same in the API, so the ID of a row adds a count.
@@ -57,15 +58,16 @@ function numbered(rows = []) {
 }
 
 function waiter({waited, waitLeft, locks, address, user}) {
-  const who = [user, address].filter(Boolean).join(' at '), span = duration => format.span(format.seconds(duration));
-  return h('li', {}, who !== '' && [data(showName(who)), ': '], `waited ${span(waited)}, ${span(waitLeft)} left`, locks > 1 && `, needs ${locks} locks`);
+  const who = [user, address].filter(Boolean).join(' at ');
+  const times = `waited ${format.span(format.seconds(waited))}, ${format.remaining(waitLeft, ' left')}`;
+  return h('li', {}, who !== '' && [data(showName(who)), ': '], h('span', {class: 'nowrap'}, times), locks > 1 && `, needs ${locks} locks`);
 }
 
 const queue = {title: 'Next in line', cell: ({queue = []}) => queue.length > 0 && h('ol', {class: 'queue'}, queue.map(waiter))};
 
 export const locks = signal => needLog('Locks') ?? needRight('read') ?? listing(signal, {
   label: 'Locks', procedure: 'LockService/ListLocks', rows: response => numbered(response.locks), id: row => row.id, empty: 'No lock is held.',
-  columns: [name('Lock'), {title: 'Fencing token', class: 'number', cell: row => row.fence}, lease, waiters('warning'), queue],
+  columns: [name('Lock'), {title: 'Fencing token', class: 'number', cell: row => row.fence}, lease, waiters('warning'), queue, ...releaseColumn()],
 });
 
 export const mailboxes = signal => needLog('Mailboxes') ?? needRight('read') ?? listing(signal, {
@@ -127,6 +129,7 @@ export function transactions(signal) {
     {title: 'Prepared at', class: 'nowrap', cell: row => format.dateTime(row.prepareTime)},
     {title: 'Age', class: 'number', cell: row => format.span((Date.now() - new Date(row.prepareTime)) / 1000)},
     {title: 'Held keys', cell: heldKeys},
+    ...abortColumn(),
   ], row => row.id);
   const omitted = h('p', {class: 'muted'});
   return live(signal, table, async () => {

@@ -38,6 +38,12 @@ export function span(s) {
   return parts.slice(first, first + 2).filter(([n]) => n > 0).map(part => part.join(' ')).join(' ');
 }
 
+// A client asks for no limit with the longest time that the protocol has, 34 years, which then counts down.
+const unlimitedSeconds = 30 * 365 * 86400;
+
+// remaining formats a Duration that is left of a wait or a lease.
+export const remaining = (duration, suffix = '') => seconds(duration) > unlimitedSeconds ? 'no time limit' : span(seconds(duration)) + suffix;
+
 const two = n => String(n).padStart(2, '0');
 
 // clock and dateTime format a timestamp or Unix milliseconds in the browser's time zone.

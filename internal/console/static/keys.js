@@ -4,14 +4,26 @@ import {call, Failure, Reason} from './api.js';
 import {escape, fromBase64, toBase64} from './bytes.js';
 import {badge, button, data, h, notice, placeholder, update} from './dom.js';
 import {createItem, edits, keyButton, maxKeyLength} from './editor.js';
+import {Feed} from './feed.js';
 import * as format from './format.js';
 import {searchForm} from './search.js';
-import {can, session} from './session.js';
+import {can, needLog, session} from './session.js';
 import {Pager, Table} from './table.js';
+import {KeyTree} from './tree.js';
 
 const pageSize = 100;
 
 let lastSearch; // restored when the user returns to the view
+
+// keyForm is a searchForm for keys, whose prefix the modes of the view share.
+const keyForm = ({label, search, refuse}) => searchForm({
+  label, refuse, initial: lastSearch, actions: [can('write') && newKeyButton()],
+  search(prefix) {
+    if (prefix.length > maxKeyLength) return refuse(`A key has at most ${maxKeyLength} bytes.`);
+    lastSearch = escape(prefix);
+    search(prefix);
+  },
+});
 
 class KeyBrowser {
   #prefix = '';         // base64
@@ -40,10 +52,7 @@ class KeyBrowser {
 
   constructor(signal) {
     this.signal = signal;
-    const form = searchForm({
-      label: session.listingDisabled ? 'Key' : 'Key or prefix', initial: lastSearch,
-      search: prefix => this.#start(prefix), refuse: reason => this.#refuse(reason), actions: [can('write') && newKeyButton()],
-    });
+    const form = keyForm({label: session.listingDisabled ? 'Key' : 'Key or prefix', search: prefix => this.#start(prefix), refuse: reason => this.#refuse(reason)});
     form.addEventListener('keydown', event => event.key === 'ArrowDown' && this.#table.focus() && event.preventDefault());
     this.element = h('div', {class: 'stack', keydown: event => this.#onKey(event)}, form, this.#message,
       h('div', {class: 'toolbar results'}, this.#summary, this.#scanning, h('span', {class: 'grow'}), this.#deleteAll, this.#pager.element), this.#table.element);
@@ -72,9 +81,7 @@ class KeyBrowser {
   }
 
   #start(prefix) {
-    if (prefix.length > maxKeyLength) return this.#refuse(`A key has at most ${maxKeyLength} bytes.`);
     this.#reset();
-    lastSearch = escape(prefix);
     this.#prefix = toBase64(prefix);
     this.#deleteAll.hidden = prefix.length === 0 || !can('write');
     if (prefix.length > 0) this.#lookUp();
@@ -204,8 +211,37 @@ class KeyBrowser {
 
 const newKeyButton = () => button('New key', createItem, {id: 'new-key', class: 'primary'});
 
+const needListing = () => session.listingDisabled ? placeholder('Listing keys is disabled on this server', 'You can open a key by its full name under List.') : null;
+
+// browse shows one of three modes, and the buttons that select them.
+function browse(signal) {
+  const modes = {
+    List: signal => new KeyBrowser(signal).element,
+    Tree: signal => needListing() ?? new KeyTree(signal, keyForm, list).element,
+    Changes: signal => needLog('Live changes') ?? needListing() ?? new Feed(signal, keyForm).element,
+  };
+  const buttons = Object.keys(modes).map(name => button(name, () => select(name), {id: `mode-${name.toLowerCase()}`})), content = h('div', {});
+  let mounted;
+
+  function select(name) {
+    mounted?.abort();
+    mounted = new AbortController();
+    for (const b of buttons) b.setAttribute('aria-pressed', b.textContent === name);
+    content.replaceChildren(modes[name](AbortSignal.any([signal, mounted.signal])));
+  }
+
+  function list(prefix) {
+    lastSearch = escape(fromBase64(prefix));
+    select('List');
+    content.querySelector('input').focus();
+  }
+
+  select('List');
+  return h('div', {class: 'stack'}, h('div', {class: 'modes', role: 'group', 'aria-label': 'Show keys as'}, buttons), content);
+}
+
 export function keys(signal) {
-  if (can('read')) return new KeyBrowser(signal).element;
+  if (can('read')) return browse(signal);
   const view = placeholder('Browsing keys needs the read right', `You are signed in with these rights: ${session.rights.join(', ')}.`);
   if (can('write')) view.append(newKeyButton());
   return view;

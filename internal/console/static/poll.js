@@ -5,15 +5,21 @@ import {notice, update} from './dom.js';
 
 const holds = new Set();
 const changes = new EventTarget();
+let running = new AbortController(); // aborted while there is a hold
 
 // hold stops all polling for a cause, or releases it. Polling resumes when no cause is left.
 export function hold(cause, held) {
   if (held) holds.add(cause);
   else holds.delete(cause);
+  if (holds.size > 0) running.abort();
+  else if (running.signal.aborted) running = new AbortController();
   changes.dispatchEvent(new Event('change'));
 }
 
 export const isHeld = cause => holds.has(cause);
+
+// untilHeld returns a signal that aborts when polling stops.
+export const untilHeld = () => running.signal;
 
 document.addEventListener('visibilitychange', () => hold('hidden', document.hidden));
 hold('hidden', document.hidden);

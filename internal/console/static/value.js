@@ -3,6 +3,7 @@
 import {equal, notations} from './bytes.js';
 import {button, h, notice, update, verbatim} from './dom.js';
 import * as format from './format.js';
+import {indentJSON} from './json.js';
 import {session} from './session.js';
 
 // A text area becomes slow with more than maxEditable bytes, so a larger value gets a preview.
@@ -20,7 +21,7 @@ export class ValueField {
     this.readOnly = readOnly;
     this.area = h('textarea', {id, class: 'data', dir: 'ltr', ...verbatim, input: () => this.#onInput()});
     this.select = h('select', {id: `${id}-notation`, 'aria-label': `Notation of ${label}`, change: () => this.#convert()},
-      Object.keys(notations).map(name => h('option', {}, name)));
+      [...Object.keys(notations), 'JSON'].map(name => h('option', {}, name)));
     const file = h('input', {id: `${id}-file`, type: 'file', hidden: true, change: () => this.#upload(file)});
     this.element = h('div', {class: 'value'},
       h('div', {class: 'toolbar'}, h('label', {for: id}, label), this.#size, this.select,
@@ -34,7 +35,7 @@ export class ValueField {
   set bytes(bytes) {
     this.#bytes = bytes;
     this.#expanded = false;
-    this.#render('Text');
+    this.#render('JSON', true);
   }
 
   // showSize replaces the note that the value was edited.
@@ -48,25 +49,29 @@ export class ValueField {
     }
   }
 
-  #render(wanted) {
-    const bytes = this.#bytes, text = notations.Text.format(bytes);
-    this.#notation = this.select.value = wanted === 'Text' && text === null ? 'Escaped' : wanted;
-    const plain = this.#notation === 'Text', partial = bytes.length > maxEditable && !(plain && this.#expanded);
+  // render falls back from JSON to Text to Escaped. JSON is read-only, so its indentation is never saved.
+  #render(wanted, guessed = false) {
+    const bytes = this.#bytes, stored = notations.Text.format(bytes), textual = wanted === 'Text' || wanted === 'JSON';
+    const json = wanted === 'JSON' && stored !== null ? indentJSON(stored) : null, text = json ?? stored;
+    this.#notation = this.select.value = !textual || json ? wanted : text === null ? 'Escaped' : 'Text';
+    const plain = textual && text !== null, partial = (json ?? bytes).length > maxEditable && !(plain && this.#expanded);
     this.area.value = plain ? text.slice(0, partial ? previewLength : undefined)
       : notations[this.#notation].format(bytes.subarray(0, partial ? previewLength : undefined));
     this.area.setSelectionRange(0, 0);
-    this.area.readOnly = this.readOnly || partial;
+    this.area.readOnly = this.readOnly || partial || json !== null;
     this.#typed = false;
     this.showSize(bytes.length);
     this.#note.replaceChildren(h('div', {class: 'muted'},
-      wanted !== this.#notation && 'This value is not plain text, so it is shown with escapes. ',
+      textual && !plain && 'This value is not plain text, so it is shown with escapes. ',
+      wanted === 'JSON' && plain && !json && !guessed && 'This value cannot be formatted as a JSON object or array. ',
+      json && ['Formatted for reading. ', !this.readOnly && button('Edit the stored text', () => this.#expand('Text'), {class: 'link edit'}), ' '],
       partial && 'Only the beginning of this large value is shown. ',
-      partial && plain && button('Show all', () => this.#expand(), {class: 'link'})));
+      partial && plain && button('Show all', () => this.#expand(this.#notation), {class: 'link'})));
   }
 
-  #expand() {
+  #expand(notation) {
     this.#expanded = true;
-    this.#render('Text');
+    this.#render(notation);
     this.area.focus();
   }
 

@@ -1,0 +1,118 @@
+package httpapi
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"weensydb"
+	"weensydb/api"
+	"weensydb/internal/auth"
+	"weensydb/internal/cluster"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/authtest"
+	"weensydb/internal/testutil/clustertest"
+	"weensydb/store"
+)
+
+const takeSnapshot, transferLeadership = "AdminService/TakeSnapshot", "AdminService/TransferLeadership"
+
+func TestAdminCallsAreGuardedAndLogged(t *testing.T) {
+	t.Parallel()
+	log := must(os.Create(filepath.Join(t.TempDir(), "log")))
+	defer log.Close()
+	g := guard(t, auth.Files{AuthFile: authtest.File(t, "root secret admin", "app secret read,write")})
+	s, root := serve(t, Options{Guard: g, Logger: slog.New(slog.NewTextHandler(log, nil))}), as("root", "secret")
+	s.SetDB(node(open(t, weensydb.Config{Dir: t.TempDir(), Security: (*weensydb.Security)(g)})))
+	for _, procedure := range []string{takeSnapshot, transferLeadership} {
+		s.wantJSON(t, procedure, "{}", 403, "permission denied", as("app", "secret"))
+		s.wantJSON(t, procedure, "{}", 403, "other web pages", root, header("Sec-Fetch-Site", "cross-site"))
+	}
+	s.wantJSON(t, takeSnapshot, "{}", 200, `"bytes"`, root)
+	s.wantJSON(t, transferLeadership, `{"node":2}`, 400, "single node", root)
+	logged := string(must(os.ReadFile(log.Name())))
+	for _, line := range []string{`completed" action=snapshot remote=tcp:\S+ user=root`, `failed" action=transfer-leadership to=2 .* user=root err=`} {
+		if !regexp.MustCompile(line).MatchString(logged) || strings.Contains(logged, "user=app") {
+			t.Errorf("want %s, and only by root, in:\n%s", line, logged)
+		}
+	}
+	newRig(t, weensydb.Config{Cache: true}).wantJSON(t, takeSnapshot, "{}", 400, "has no snapshots")
+}
+
+func TestTransfersThatAreRefused(t *testing.T) {
+	t.Parallel()
+	s, db := serve(t, Options{}), open(t, weensydb.Config{Cache: true})
+	survey := cluster.Status{Leader: 1, Nodes: []cluster.NodeStatus{{ID: 1, Voter: true}, {ID: 2, Voter: true, Role: cluster.Unreachable}, {ID: 3}}}
+	for _, c := range []struct {
+		node   fakeNode
+		body   string
+		status int
+		want   string
+	}{
+		{fakeNode{survey: survey}, `{}`, 400, "node 0 is not a voter"},
+		{fakeNode{survey: survey}, `{"node":3}`, 400, "node 3 is not a voter"},
+		{fakeNode{survey: survey}, `{"node":2}`, 503, "node 2 is unreachable"},
+		{fakeNode{survey: survey}, `{"node":1,"shard":7}`, 400, "the cluster has no shard 7"},
+		{fakeNode{survey: survey, notReady: "it has no users"}, `{"node":1}`, 503, "this node is not ready"},
+		{fakeNode{survey: cluster.Status{Nodes: survey.Nodes}}, `{"node":1}`, 503, "no leader"},
+		{shardedNode(nil), `{"node":1}`, 400, "the cluster has several shards"},
+	} {
+		c.node.db = db
+		s.SetNode(c.node)
+		s.wantJSON(t, transferLeadership, c.body, c.status, "not executed: "+c.want)
+	}
+}
+
+// The calls arrive at shard 0, which has one voter. Shard 1 has three.
+func TestAdminCallsAcrossShards(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	t.Parallel()
+	c, s, ctx := clustertest.StartSharded(t, 1, 1, nil), serve(t, Options{}), t.Context()
+	s.SetNode(c.Leader().Node)
+	c.AddShard(1, 3)
+	c.AwaitVoters(4)
+	c.AwaitBalance()
+	calls, keys := s.stubs(t), []string{c.KeyOn(0, "k"), c.KeyOn(1, "k")}
+	admin := api.NewAdminServiceClient(calls.client, calls.url)
+	testutil.Retry(t, func() error { return errOf(calls.execute(ctx, put(keys[0], "old"), put(keys[1], "old"))) })
+	testutil.Retry(t, func() error {
+		return errOf(calls.tx.Prepare(ctx, &api.PrepareRequest{Name: "t", Operations: operations(put(keys[0], "new"), put(keys[1], "new"))}))
+	})
+
+	// The part on shard 1 has an internal name, which a client can neither list nor abort.
+	testutil.Retry(t, func() error {
+		list, err := calls.tx.ListPrepared(ctx, &api.ListPreparedRequest{})
+		if err == nil && (len(list.Transactions) != 1 || list.Transactions[0].Name != "t" || list.Transactions[0].KeyCount != 2) {
+			t.Errorf("prepared: %v", list)
+		}
+		return err
+	})
+	for _, internal := range []string{store.BriefPromise, store.ClientPromise} {
+		refused(t, api.Reason_REASON_INVALID, errOf(calls.tx.Abort(ctx, &api.AbortRequest{Name: internal + "1.1"})))
+	}
+	testutil.Retry(t, func() error { return errOf(calls.tx.Abort(ctx, &api.AbortRequest{Name: "t"})) })
+	for _, key := range keys {
+		testutil.Eventually(t, "the old value", func() bool {
+			reply, _ := calls.kv.Get(ctx, get(key))
+			return string(reply.GetItem().GetValue()) == "old"
+		})
+	}
+
+	testutil.Retry(t, func() error { return errOf(admin.TakeSnapshot(ctx, &api.TakeSnapshotRequest{})) })
+	if s.scrape(t)["snapshots_total"] == 0 {
+		t.Error("shard 0 has taken no snapshot")
+	}
+	testutil.Retry(t, func() error {
+		next := c.FollowerOf(1)
+		_, err := admin.TransferLeadership(ctx, &api.TransferLeadershipRequest{Node: next.Status().ID, Shard: new(uint32(1))})
+		if c.LeaderOf(1) != next {
+			return cmp.Or(err, fmt.Errorf("%s does not lead", next.Peer))
+		}
+		return err
+	})
+}

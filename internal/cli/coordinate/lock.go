@@ -147,7 +147,17 @@ type lockEntry struct {
 }
 
 func (e lockEntry) String() string {
-	return fmt.Sprintf("%v %d %v %d", e.Name, e.Fence, time.Duration(e.TTLMS)*time.Millisecond, e.Waiters)
+	return fmt.Sprintf("%v %d %v %d", e.Name, e.Fence, leaseLeft(e.TTLMS), e.Waiters)
+}
+
+// leaseLeft formats the remaining milliseconds of a lease. A client asks for no limit with
+// wire.MaxTime, 34 years, which then counts down.
+func leaseLeft(ms int64) string {
+	left := time.Duration(ms) * time.Millisecond
+	if left > 30*365*24*time.Hour {
+		return "unlimited"
+	}
+	return left.String()
 }
 
 // FenceCommand makes a transaction conditional on a fencing token.

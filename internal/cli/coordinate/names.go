@@ -190,5 +190,5 @@ func entries(endpoints []naming.Endpoint) []endpointEntry {
 }
 
 func (e endpointEntry) String() string {
-	return fmt.Sprintf("%s %d %v", e.Addr, e.Load, time.Duration(e.TTLMS)*time.Millisecond)
+	return fmt.Sprintf("%s %d %v", e.Addr, e.Load, leaseLeft(e.TTLMS))
 }

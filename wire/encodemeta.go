@@ -9,7 +9,7 @@ import (
 // must have passed CheckKey. But for the transactions they are for Memcache only.
 
 // fetched are the flags for all that a reply can tell of an item.
-const fetched = " v f c t\r\n"
+const fetched = fetchedFlags + "\r\n"
 
 // AppendFetch asks for the item of key: its value, client flags, CAS token and
 // seconds to live. The reply is ReplyMetaValue or ReplyMetaMiss.

@@ -144,6 +144,10 @@ func tokensKnown(flags []byte) bool {
 func (r *Request) parseFlags(flags []byte, before int) (err string) {
 	m := &r.Meta
 	m.used, m.Tokens = true, flags
+	if string(flags) == fetchedFlags && keyFits(r.Key, false) {
+		m.Value = true
+		return ""
+	}
 	n, known, encoded := before, true, false
 	for tok, rest := nextToken(flags); len(tok) > 0; tok, rest = nextToken(rest) {
 		n, known, encoded = n+1, known && isToken(tok[0]), encoded || tok[0] == 'b'

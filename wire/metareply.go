@@ -9,8 +9,13 @@ import (
 // behind it. withValue is false also if the flag v was given but C matched.
 func AppendMetaGet(dst []byte, r *Request, it *Item, withValue bool) []byte {
 	dst = appendMetaStatus(dst, it, withValue)
-	ttl := it.TTLBefore
-	for tok, rest := nextToken(r.Meta.Tokens); len(tok) > 0; tok, rest = nextToken(rest) {
+	ttl, flags := it.TTLBefore, r.Meta.Tokens
+	if string(flags) == fetchedFlags {
+		dst = strconv.AppendUint(append(dst, " f"...), uint64(it.Flags), 10)
+		dst = strconv.AppendUint(append(dst, " c"...), it.CAS, 10)
+		dst, flags = strconv.AppendInt(append(dst, " t"...), ttl, 10), nil
+	}
+	for tok, rest := nextToken(flags); len(tok) > 0; tok, rest = nextToken(rest) {
 		switch tok[0] {
 		case 'T':
 			ttl = it.TTLTouched

@@ -139,6 +139,9 @@ func ParseReply(d Dialect, in []byte, limit int, r *Reply) (n int, err error) {
 
 // parseLine fills r from a line and returns the length of its data block.
 func (r *Reply) parseLine(d Dialect, line []byte, limit int) (length int, err error) {
+	if length, ok := r.parseFetched(line, limit); ok {
+		return length, nil
+	}
 	word, rest, _ := bytes.Cut(line, []byte(" "))
 	*r = Reply{Kind: replyKind(word), Line: line, Rest: rest}
 	ok := true

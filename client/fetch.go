@@ -39,9 +39,9 @@ func Fetch[T any](ctx context.Context, db Cache, key string, ttl time.Duration, 
 		return value, nil
 	}
 
-	stored := false
+	settled := claim.CAS == 0 // there is no placeholder to replace
 	defer func() {
-		if !stored {
+		if !settled {
 			f.release(ctx, claim)
 		}
 	}()
@@ -54,7 +54,7 @@ func Fetch[T any](ctx context.Context, db Cache, key string, ttl time.Duration, 
 	if err != nil {
 		return zero, &OpError{"Fetch", key, fmt.Errorf("encoding the loaded value: %w", err)}
 	}
-	stored = f.store(ctx, claim, data)
+	settled = settled || f.store(ctx, claim, data)
 	return value, nil
 }
 

@@ -38,9 +38,14 @@ func TestSavedCache(t *testing.T) {
 	must(t, db.Set(t.Context(), "next", nil))
 	next, err := db.Get(t.Context(), "next")
 	must(t, err)
+	var keys []string
 	for i := range items {
-		it, err := db.Get(t.Context(), fmt.Sprint(i))
-		must(t, err)
+		keys = append(keys, fmt.Sprint(i))
+	}
+	found, err := db.GetMulti(t.Context(), keys...)
+	must(t, err)
+	for i, key := range keys {
+		it := found[key]
 		if !bytes.Equal(it.Value, value(i)) || it.Flags != uint32(i) || !it.Expiry.Equal(now.Add(time.Hour)) || it.CAS != next.CAS-items+uint64(i) {
 			t.Errorf("item %d has %d bytes, flags %d, expiry %v and token %d", i, len(it.Value), it.Flags, it.Expiry, it.CAS)
 		}

@@ -43,7 +43,9 @@ func TestHealthOfAFullServer(t *testing.T) {
 	if !testutil.Quick() {
 		each("delete k%d noreply\r\n")
 		c.Expect(`INFO.*health: resolved.*memory_full`)
-		wantHealth(t, 0, "[]\n", "--server", memcache, "--json")
+		testutil.Eventually(t, "the server is healthy", func() bool { // slow deletes pass through memory_low
+			return clitest.Invoke(t, "", "health", "--server", memcache, "--json") == clitest.Outcome{Stdout: "[]\n"}
+		})
 	}
 }
 

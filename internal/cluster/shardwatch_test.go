@@ -120,7 +120,7 @@ func beginReply(t *testing.T, m *clustertest.Member, request string) (first stri
 
 func TestWatchesFollowGrowthAndShrinking(t *testing.T) {
 	t.Parallel()
-	c := clustertest.Start(t, 1, nil)
+	c := clustertest.StartCalm(t, 1, nil)
 	first, counts := c.Leader(), map[string]int{}
 	cl, prefixes := dialMember(t, first), []string{"", "{a}", "{b}", "{c}", "{d}", "{e}", "{f}", "dsm/g/", "dsm/h/"}
 	origin, err := cl.Position(t.Context())

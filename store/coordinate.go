@@ -40,7 +40,9 @@ func (t *Table) coordinate(req *Request, res *Result) {
 		answered = append(answered, former.Answered)
 	}
 	answered = t.proceed(c.Now, answered)
-	c.Waits = status == Waits
+	if c.Waits = status == Waits; status == NoMemory {
+		t.refused.Add(1)
+	}
 	res.Status, res.Position = status, t.locks.Position()
 	t.locksMu.Unlock()
 	callAll(answered)

@@ -65,7 +65,8 @@ func TestCoordinateFull(t *testing.T) {
 		run(lock.Request{Op: lock.Send, Names: name, Body: make([]byte, 100)})
 	}
 	tab.arena.SetLimit(PageSize)
-	if status, _ := run(lock.Request{Op: lock.Send, Names: name}); status != NoMemory {
+	refused := tab.refused.Load()
+	if status, _ := run(lock.Request{Op: lock.Send, Names: name}); status != NoMemory || tab.refused.Load() != refused+1 {
 		t.Errorf("send: status %d", status)
 	}
 	if status, _ := run(lock.Request{Op: lock.Lock, Names: []string{"other"}, TTL: 1}); status != NoMemory {

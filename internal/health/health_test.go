@@ -34,7 +34,7 @@ func TestMemory(t *testing.T) {
 		want                     string
 	}{
 		{0, 89, 0, ""}, {1, 90, 0, MemoryLow}, {2, 86, 0, MemoryLow}, {3, 84, 0, ""}, {4, 89, 0, ""},
-		{5, 99, 1, MemoryFull}, {900, 97, 1, MemoryFull}, {901, 92, 1, MemoryLow},
+		{5, 99, 1, MemoryFull}, {6, 97, 1, MemoryFull}, {900, 99, 1, MemoryFull}, {901, 97, 1, MemoryLow},
 		{902, 10, 2, MemoryFull}, {903, 10, 2, ""}, // freed just after a refusal
 		{904, 60, 3, MemoryFull}, {960, 60, 3, MemoryFull}, {965, 60, 3, ""}, // a large item
 	} {
@@ -42,6 +42,9 @@ func TestMemory(t *testing.T) {
 		expect(t, step, database.Check(at(step.second), db, true), step.want)
 		expect(t, step, follower.Check(at(step.second), db, false), "")
 		expect(t, step, cache.Check(at(step.second), db, true), "")
+	}
+	if c := database.Check(at(999), &counters.DB{Table: store.Stats{Limit: 120, Bytes: 1, Refused: 4}}, true); !strings.Contains(c[0].Advice, "request IDs") {
+		t.Errorf("full without items: %v", c)
 	}
 }
 

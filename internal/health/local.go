@@ -92,13 +92,16 @@ func (l *Local) checkMemory(f *finding, now time.Time, t *store.Stats) {
 	l.memoryLow = usage >= memoryLow || l.memoryLow && high
 	if l.refusals.rose(t.Refused, now) {
 		l.memoryFull, l.refusedUsage = true, max(usage, l.usage)
-	} else if usage < l.refusedUsage-memoryMargin || !high && !l.refusals.recent(now) {
+	} else if usage < l.refusedUsage-memoryMargin || (!high || usage < l.refusedUsage-memoryMargin/5) && !l.refusals.recent(now) {
 		l.memoryFull = false
 	}
 	l.usage = usage
 	advice := "Delete items, or raise --memory."
 	if l.Member {
 		advice = "Delete items, raise --memory on every node, or add a shard."
+	}
+	if capacity < t.Limit/2 {
+		advice = "Most memory holds locks, prepared transactions or the results of request IDs, which are kept for a minute. Use fewer, or raise --memory."
 	}
 	switch {
 	case l.memoryFull:

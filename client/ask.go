@@ -186,7 +186,7 @@ func (cl *Client) enqueue(ctx context.Context, q *callQueue, c *call) error {
 // late is the error of an operation that has taken too long.
 func (cl *Client) late() error {
 	if cl.breaker != nil {
-		return cl.breaker.trip(errSilent)
+		return cl.breaker.late(cl.config.Timeout)
 	}
 	if trouble := cl.trouble.Load(); trouble != nil {
 		return fmt.Errorf("%w: %w", context.DeadlineExceeded, *trouble)

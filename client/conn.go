@@ -25,7 +25,8 @@ type conn struct {
 	sharded   bool        // it has enabled shards
 	idle      func() bool // no reply is to come; nil: one always is
 
-	link handshake.Link // zero until the greeting has succeeded
+	breaker *breaker       // of a shared connection in a Fleet, or nil
+	link    handshake.Link // zero until the greeting has succeeded
 
 	maxValue int // limit of a value in a reply, in bytes; 0 where none is expected
 
@@ -164,6 +165,7 @@ func (n *conn) receive() error {
 		n.in = n.in[:len(n.in)+size]
 		switch {
 		case size > 0:
+			n.breaker.hear()
 			return nil
 		case !errors.Is(err, os.ErrDeadlineExceeded):
 			return err

@@ -70,6 +70,7 @@ func (cl *Client) serve(n *conn) error {
 	life, end := context.WithCancel(cl.life)
 	defer end()
 	defer context.AfterFunc(n.link.Replaced, end)()
+	n.breaker = cl.breaker
 	return newPipeline(n).serve(cl.calls, life)
 }
 

@@ -15,7 +15,8 @@ import (
 // result for ttl, where 0 means no expiry. Values are encoded as JSON unless [WithCodec] is given.
 //
 // Of all the callers that miss a key, in any process, one loads and the others wait. If load fails or
-// panics, nothing is cached and the next caller loads. Fetch returns load's error unchanged.
+// panics, nothing is cached and the next caller loads. A caller that has waited for three loads
+// runs its own, without caching it. Fetch returns load's error unchanged.
 //
 // If the key is deleted or set during the load, the loaded value is returned but not cached. So update
 // the source first and delete the key afterwards, and the cache never keeps an outdated value.
@@ -67,12 +68,13 @@ func WithCodec(marshal func(v any) ([]byte, error), unmarshal func(data []byte, 
 }
 
 // ServeStale keeps a value for d, rounded up to a second, after its TTL. In that time one caller reloads
-// it, and the others get the old value instead of waiting.
+// it, and the others get the old value instead of waiting. If that caller's process dies, they get it
+// for the rest of d.
 func ServeStale(d time.Duration) FetchOption {
 	return func(f *fetcher) { f.stale = wholeSeconds(d) }
 }
 
-// LoadTimeout limits the context that load receives. If the loader's process dies, another caller takes
+// LoadTimeout limits the context that load receives. If the loader's process dies, a waiting caller takes
 // over shortly after this time. The default, also for 0, is 10 s.
 func LoadTimeout(d time.Duration) FetchOption {
 	return func(f *fetcher) {
@@ -84,6 +86,9 @@ func LoadTimeout(d time.Duration) FetchOption {
 
 const (
 	defaultLoadTimeout = 10 * time.Second
+
+	// maxAwaitedLoads keeps the callers of a value that cannot be cached from loading one at a time.
+	maxAwaitedLoads = 3
 
 	// emptyValue is the flag that distinguishes an empty encoding from a placeholder.
 	emptyValue = 1 << 30
@@ -113,11 +118,13 @@ func isPlaceholder(r recache.Reply) bool {
 // claim waits until there is a value, or this caller must load it.
 func (f *fetcher) claim(ctx context.Context) (recache.Reply, error) {
 	lease := wholeSeconds(f.timeout) + time.Second // memcached's clock can expire an item a second early
+	uncached, began := recache.Reply{Marks: recache.Marks{Won: true}}, time.Now()
+	loads, awaited := 0, uint64(0) // how many placeholders it has seen, and the token of the last
 	for retry := handshake.NewBackoff(firstRetry, maxRetry); ctx.Err() == nil; retry.Pause(ctx) {
 		r, err := f.ask(ctx, recache.Request{Op: recache.Claim, TTL: lease, Early: f.stale})
 		switch {
 		case errors.Is(err, ErrNoMemory), errors.Is(err, ErrNoDisk), errors.Is(err, ErrNotFound): // no placeholder could be stored
-			return recache.Reply{Marks: recache.Marks{Won: true}}, nil
+			return uncached, nil
 		case err != nil:
 			return r, err
 		case r.Stale && (r.TTL < 0 || r.TTL > max(lease, f.stale)+time.Second):
@@ -128,6 +135,10 @@ func (f *fetcher) claim(ctx context.Context) (recache.Reply, error) {
 			}
 		case r.Won || !isPlaceholder(r):
 			return r, nil
+		case r.CAS != awaited && loads == maxAwaitedLoads, time.Since(began)/maxAwaitedLoads > lease:
+			return uncached, nil
+		case r.CAS != awaited:
+			loads, awaited = loads+1, r.CAS
 		}
 	}
 	return recache.Reply{}, &OpError{"Fetch", f.key, ctx.Err()}

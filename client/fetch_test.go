@@ -185,3 +185,21 @@ func TestFetch(t *testing.T) {
 		})
 	}
 }
+
+// alwaysLoading is a Cache in which another caller has just begun each load.
+type alwaysLoading struct {
+	client.Cache
+	requests uint64
+}
+
+func (c *alwaysLoading) Recache(context.Context, recache.Request) (recache.Reply, error) {
+	c.requests++
+	return recache.Reply{CAS: c.requests, Marks: recache.Marks{Lost: true}}, nil
+}
+
+func TestFetchStopsWaiting(t *testing.T) {
+	db := new(alwaysLoading)
+	if (&fetchTest{T: t, db: db}).want("a", returning("a")); db.requests != 4 {
+		t.Errorf("it made %d requests, want four claims and no store", db.requests)
+	}
+}

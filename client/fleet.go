@@ -14,7 +14,7 @@ import (
 // A Fleet distributes keys over independent caches, which may be WeensyDB or memcached 1.6 servers.
 // It places keys as libmemcached's weighted ketama does. It is safe for concurrent use.
 //
-// A server is down from when it refuses connections or exceeds Config.Timeout until it answers a
+// A server is down from when it refuses connections or is silent for Config.Timeout until it answers a
 // background probe. Meanwhile, reads of its keys miss and writes fail with [ErrServerDown], both
 // without waiting. Keys never move to another server.
 type Fleet struct {

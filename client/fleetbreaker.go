@@ -19,6 +19,7 @@ var ErrServerDown = errors.New("the server is down")
 type breaker struct {
 	addr    string
 	down    atomic.Pointer[error] // nil while the server is up
+	heard   atomic.Int64          // when a shared connection last received data, in ns since started
 	tripped chan struct{}         // wakes Client.probeWhileDown
 }
 
@@ -44,6 +45,24 @@ func (b *breaker) trip(cause error) error {
 		b.tripped <- struct{}{} // has space: down is cleared only after a receive
 	}
 	return err
+}
+
+// started is the origin of monotonic times.
+var started = time.Now()
+
+// hear notes that the server has sent data. b may be nil.
+func (b *breaker) hear() {
+	if b != nil {
+		b.heard.Store(int64(time.Since(started)))
+	}
+}
+
+// late returns the error of a call that has timed out. A server that is still replying, as to a large call, stays up.
+func (b *breaker) late(timeout time.Duration) error {
+	if time.Since(started)-time.Duration(b.heard.Load()) < timeout/2 {
+		return b.wrap(errors.New("the call took longer than Config.Timeout"))
+	}
+	return b.trip(errSilent)
 }
 
 // lost returns the error of a call that is given up because its connection broke. b may be nil.

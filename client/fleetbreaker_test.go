@@ -112,3 +112,15 @@ func TestFleetReadsInParallel(t *testing.T) {
 		t.Errorf("found %d keys: %v", len(items), err)
 	}
 }
+
+func TestFleetKeepsAServerThatReplies(t *testing.T) {
+	f, err := OpenFleet(Config{Addr: serveMuted(t, new(atomic.Bool)), Timeout: time.Hour})
+	must(t, err)
+	defer f.Close()
+	cl := f.servers[0]
+	cl.breaker.heard.Store(int64(-time.Hour))
+	must(t, f.Ping(t.Context()))
+	if err := cl.late(); !strings.Contains(err.Error(), "Config.Timeout") || cl.breaker.err() != nil {
+		t.Errorf("one slow call marks the server as down: %v", err)
+	}
+}

@@ -172,17 +172,27 @@ func TestBurstOfCallsIsServed(t *testing.T) {
 	testutil.Eventually(t, "the allowance is free", func() bool { return s.roster.allowance.Used() == 0 })
 }
 
+// The server reclaims an upload that gets no CPU time for admission.StallGrace. So the test is not
+// parallel, and repeats a round in which that has happened.
 func TestUploadsOfOneConnectionTakeTurns(t *testing.T) {
-	t.Parallel()
 	r, value := newRig(t, weensydb.Config{Cache: true}), strings.Repeat("v", 900<<10)
 	must(r.kv.Put(t.Context(), put("k", "")))
-	var puts []func() (*api.PutResponse, error)
-	for range 30 { // of which the budget holds two
-		puts = append(puts, later(func() (*api.PutResponse, error) { return r.kv.Put(t.Context(), put("k", value)) }))
-	}
-	for _, put := range puts {
-		must(put())
-	}
+	reclaimed, failed := &r.gate().Reclaimed[admission.StallRequest], uint64(0)
+	testutil.Retry(t, func() (last error) {
+		var puts []func() (*api.PutResponse, error)
+		for range 30 { // of which the budget holds two
+			puts = append(puts, later(func() (*api.PutResponse, error) { return r.kv.Put(t.Context(), put("k", value)) }))
+		}
+		for _, put := range puts {
+			if _, err := put(); err != nil {
+				last, failed = err, failed+1
+			}
+		}
+		if failed > reclaimed.Load() {
+			t.Fatalf("%d uploads have failed, but only %d were reclaimed: %v", failed, reclaimed.Load(), last)
+		}
+		return last
+	})
 	testutil.Eventually(t, "all is released", func() bool { return r.bufferBytes() == 0 && r.roster.allowance.Used() == 0 })
 }
 

@@ -101,7 +101,8 @@ func (p *Tab) listen(event any) {
 			complaint = "request for " + url
 		}
 	}
-	if complaint != "" {
+	// Once the test has returned, its cleanups stop servers that the page may still be polling.
+	if complaint != "" && p.T.Context().Err() == nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.complaints = append(p.complaints, complaint)

@@ -39,7 +39,7 @@ func bind(o options) (filepb.FileServiceClient, func(), error) {
 	switch {
 	case o.dir != "": // in process: the implementation itself
 		root, err := os.OpenRoot(o.dir)
-		return directory{root}, func() { root.Close() }, err
+		return o.service(root), func() { root.Close() }, err
 
 	case o.socket != "": // in another process on this machine
 		transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {

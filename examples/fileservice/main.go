@@ -9,16 +9,21 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
 	"syscall"
 )
 
 const usage = `usage:
   fileservice serve -dir DIR (-socket PATH | -name NAME [-listen ADDR] [-db ADDR])
-  fileservice read (-dir DIR | -socket PATH | -name NAME [-db ADDR]) FILE`
+  fileservice read (-dir DIR | -socket PATH | -name NAME [-db ADDR]) FILE
+  fileservice crash`
 
-// options are the flags of both commands.
-type options struct{ dir, socket, name, listen, db string }
+// options are the flags of all commands.
+type options struct {
+	dir, socket, name, listen, db string
+	bug                           bool
+}
 
 func main() {
 	if err := run(os.Args[1:]); err != nil {
@@ -38,6 +43,7 @@ func run(args []string) error {
 	flags.StringVar(&o.name, "name", "", "the name of the service")
 	flags.StringVar(&o.listen, "listen", "127.0.0.1:0", "the TCP address to listen on and register")
 	flags.StringVar(&o.db, "db", cmp.Or(os.Getenv("WEENSYDB_SERVER"), "127.0.0.1:11211"), "the address of WeensyDB")
+	flags.BoolVar(&o.bug, "bug", false, "make the service crash in the middle of a large file")
 	flags.Parse(args[1:])
 
 	switch {
@@ -52,6 +58,12 @@ func run(args []string) error {
 		}
 		defer release()
 		return copyFile(context.Background(), os.Stdout, files, flags.Arg(0))
+	case args[0] == "crash" && len(args) == 1:
+		self, err := os.Executable()
+		if err != nil {
+			return err
+		}
+		return crash(os.Stdout, func(args ...string) *exec.Cmd { return exec.Command(self, args...) })
 	}
 	return errors.New(usage)
 }

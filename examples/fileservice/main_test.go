@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -150,5 +151,20 @@ func TestBrokenResponseIsRetried(t *testing.T) {
 	err = copyFile(t.Context(), &got, stub(server.Client().Transport, server.Listener.Addr().String()), "data")
 	if err != nil || !bytes.Equal(got.Bytes(), content) {
 		t.Errorf("%d bytes, %v", got.Len(), err)
+	}
+}
+
+func TestCrash(t *testing.T) {
+	var out strings.Builder
+	must(t, crash(&out, func(args ...string) *exec.Cmd {
+		cmd := program.Command(args)
+		_, err := cmd.StdinPipe()
+		must(t, err)
+		return cmd
+	}))
+	readme, err := os.ReadFile("README.md")
+	must(t, err)
+	if !strings.Contains(string(readme), "crash\n"+out.String()+"```") {
+		t.Errorf("the output differs from README.md:\n%s", &out)
 	}
 }

@@ -50,6 +50,14 @@ func (d directory) Read(_ context.Context, req *filepb.ReadRequest) (*filepb.Rea
 	return &filepb.ReadResponse{Data: data[:n]}, nil
 }
 
+// service returns the implementation for a directory.
+func (o options) service(root *os.Root) filepb.FileServiceHandler {
+	if o.bug {
+		return buggy{directory{root}}
+	}
+	return directory{root}
+}
+
 // serve serves a directory until ctx ends.
 func serve(ctx context.Context, o options) error {
 	root, err := os.OpenRoot(o.dir)
@@ -57,7 +65,7 @@ func serve(ctx context.Context, o options) error {
 		return err
 	}
 	defer root.Close()
-	_, handler := filepb.NewFileServiceHandler(directory{root}, connect.WithReadMaxBytes(maxRequest))
+	_, handler := filepb.NewFileServiceHandler(o.service(root), connect.WithReadMaxBytes(maxRequest))
 
 	network, addr := "tcp", o.listen
 	if o.socket != "" {

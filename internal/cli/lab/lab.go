@@ -33,7 +33,9 @@ type Command struct {
 	Misbehave labMisbehaveCommand `cmd:"" help:"Run a bad client beside a healthy one, and report what the healthy one saw."`
 	Steps     labStepsCommand     `cmd:"" help:"Run every bad client against every step of the server, and print the results."`
 
-	IPC labIPCCommand `cmd:"" name:"ipc" help:"Measure a round trip by each kind of interprocess communication."`
+	IPC     labIPCCommand     `cmd:"" name:"ipc" help:"Measure a round trip by each kind of interprocess communication."`
+	Sockets labSocketsCommand `cmd:"" help:"Make the socket system calls one at a time, and show what each does."`
+	Subnet  labSubnetCommand  `cmd:"" help:"Show the subnet, class and range of an IPv4 address."`
 }
 
 // Help returns the detailed help text.

@@ -14,7 +14,7 @@ var raft = &Protocol{
 	Facts: []Fact{
 		{"states", "LOADING: the node reads its data. FOLLOWER: it stores and applies the leader's entries. CANDIDATE: it " +
 			"has heard no leader for an election timeout, and asks for votes. LEADER: it serves clients. A trace also " +
-			"shows the term, and the last entry that is in the log, committed and applied."},
+			"shows the term, the last entry that is in the log, committed and applied, and the term of each entry."},
 		{"messages", "PREVOTE asks whether a vote would be granted, and changes nothing. VOTE asks for it in a new term. " +
 			"APPEND carries log entries. HEARTBEAT shows that the leader is alive, and confirms its leadership for reads. " +
 			"Each has a _REPLY."},
@@ -37,7 +37,7 @@ var raft = &Protocol{
 				"the others elect a new leader in a later term. A node votes only for a log that is at least as recent as its own, " +
 				"so the winner has every acknowledged write. Node 3 restarts as a follower and catches up.",
 			Faults: "crash 3 at 100ms for 110ms",
-			World:  in(sim.Model{Even: true, Crashes: 3, Loss: 0.1, Delay: 10 * time.Millisecond}, replicas(), ""),
+			World:  in(sim.Model{Even: true, Crashes: 3, Loss: 0.1, Delay: 10 * time.Millisecond}, replicas(3), ""),
 
 			Unexplorable: realReplicas,
 		},
@@ -47,7 +47,7 @@ var raft = &Protocol{
 				"becomes a candidate, but nobody answers its PREVOTE, so it does not raise its term. When the partition " +
 				"heals, it therefore causes no election: it follows the same leader, and receives the entries that it missed.",
 			Faults: "cut 1<->* at 100ms for 120ms",
-			World:  in(sim.Model{Even: true, Cuts: 3, Clogs: 1}, replicas(), ""),
+			World:  in(sim.Model{Even: true, Cuts: 3, Clogs: 1}, replicas(3), ""),
 
 			Unexplorable: realReplicas,
 		},
@@ -58,17 +58,29 @@ var raft = &Protocol{
 				"majority for an election timeout, reports that the outcomes are unknown, and rebuilds its data from the " +
 				"committed log. The others elect a leader, whose entries replace the uncommitted one when the partition heals.",
 			Faults: "cut 3<->* at 100ms for 120ms",
-			World:  in(sim.Model{Even: true, Cuts: 2, Pauses: 2, Drift: 0.1}, replicas(), ""),
+			World:  in(sim.Model{Even: true, Cuts: 2, Pauses: 2, Drift: 0.1}, replicas(3), ""),
+
+			Unexplorable: realReplicas,
+		},
+		{
+			Name: "conflicting-logs", Line: "a new leader overwrites the uncommitted entries of a deposed one",
+			Lesson: "The leader, node 3, and node 2 are partitioned from the other three. Both store set x=2 as entry 5 of term 2, " +
+				"but two of five are no majority, so it stays uncommitted. The others elect a leader, which commits a different " +
+				"entry 5 in term 3. When the partition heals, its APPEND follows entry 4, the last on which the logs agree, and " +
+				"nodes 2 and 3 overwrite their entry 5. No acknowledged write is lost: the client of set x=2 was told that the " +
+				"outcome is unknown.",
+			Faults: "cut 2,3<->1,4,5 at 105ms for 105ms",
+			World:  in(sim.Model{Even: true, Cuts: 3, Crashes: 1}, replicas(5), ""),
 
 			Unexplorable: realReplicas,
 		},
 	},
 }
 
-// replicas is a cluster of three, whose clients alternately set and get one key.
-func replicas() *sim.Scenario {
+// replicas is a cluster whose clients alternately set and get one key.
+func replicas(voters int) *sim.Scenario {
 	return simulation.Scenario(simulation.Config{
-		Voters: 3, Timeout: 50 * time.Millisecond, Latency: time.Millisecond, Sync: time.Millisecond,
+		Voters: voters, Timeout: 50 * time.Millisecond, Latency: time.Millisecond, Sync: time.Millisecond,
 		Pace: 20 * time.Millisecond, Calm: 220 * time.Millisecond,
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"weensydb/machine"
 )
 
 // maxLabelDepth limits how far a label follows nested values, which may form a cycle.
@@ -21,6 +23,15 @@ func text(v any) string {
 	}
 	name, _, _ := strings.Cut(value.Type().Name(), "[") // without type arguments
 	return strings.Trim(lowerWords(name)+": "+describeFields(value, 0), ": ")
+}
+
+// traceState returns the state of a core for a trace. A search calls State after every step, so a
+// core can keep costly details for a method TraceState.
+func traceState(core machine.Machine) any {
+	if detailed, ok := core.(interface{ TraceState() any }); ok {
+		return detailed.TraceState()
+	}
+	return core.State()
 }
 
 // ownLabel returns the result of the value's String or Error method, if it has one.

@@ -35,7 +35,7 @@ func (w *World) step(n *node, t trace.Event, e machine.Event) {
 	core := n.core
 	effects := w.probe.step(core, e)
 	if w.recorder != nil {
-		t.Message, t.State = w.message(e.Msg), core.State()
+		t.Message, t.State = w.message(e.Msg), traceState(core)
 		if e.Cmd != nil {
 			t.Text = text(e.Cmd)
 		}

@@ -60,7 +60,7 @@ func describe(m *pb.Message) []byte {
 	case t == pb.MsgPreVoteResp || t == pb.MsgVoteResp:
 		return append(text, ", granted"...)
 	case t == pb.MsgApp:
-		return fmt.Appendf(text, ", %d after entry %d, commit %d", len(m.GetEntries()), m.GetIndex(), m.GetCommit())
+		return fmt.Appendf(text, ", %d new after entry %d, commit %d", len(m.GetEntries()), m.GetIndex(), m.GetCommit())
 	case t == pb.MsgAppResp:
 		return fmt.Appendf(text, ", has entry %d", m.GetIndex())
 	case t == pb.MsgHeartbeat:

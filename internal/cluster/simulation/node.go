@@ -292,5 +292,21 @@ func (n *node) State() any {
 	return State{n.role(), s.Term, s.Leader, n.disk.visible.last(), s.Commit, s.Applied}
 }
 
+// TraceState adds the term of each log entry to the State, from index 1 on. It is 0 where only a
+// snapshot has the entry. The simulator calls it only in a traced run.
+func (n *node) TraceState() any {
+	if n.run.Stress { // its logs are too long to read
+		return n.State()
+	}
+	terms := make([]uint64, n.disk.visible.last())
+	for i := range terms {
+		terms[i], _ = n.disk.Term(uint64(i + 1))
+	}
+	return struct {
+		State
+		Terms []uint64 `json:"terms"`
+	}{n.State().(State), terms}
+}
+
 // Clone panics, because neither Raft nor a Table can be copied.
 func (n *node) Clone() machine.Machine { panic("a replica cannot be cloned") }

@@ -45,7 +45,7 @@ func TestRaftLessons(t *testing.T) {
 		}
 		for _, event := range c.events {
 			node, text, _ := strings.Cut(event, " ")
-			at := regexp.MustCompile(`(?m)^\d+ +\S+ +` + node + ` +\d+ .*` + text).FindStringIndex(rest)
+			at := regexp.MustCompile(`(?m)^\d+ +\S+ +` + node + ` .*` + text).FindStringIndex(rest)
 			if at == nil {
 				t.Errorf("%s lacks %q", name, event)
 				break

@@ -41,8 +41,12 @@ func changes(before, after []field) string {
 		}
 	}
 	for _, f := range before {
-		if !slices.ContainsFunc(after, func(a field) bool { return a.name == f.name }) {
-			all = append(all, "no "+f.name)
+		switch {
+		case f.name == "" || slices.ContainsFunc(after, func(a field) bool { return a.name == f.name }):
+		case f.value == "true":
+			all = append(all, f.name+" false")
+		default:
+			all = append(all, f.name+" none")
 		}
 	}
 	return strings.Join(all, ", ")

@@ -9,7 +9,8 @@ func TestChanges(t *testing.T) {
 	for _, c := range []struct{ before, after, want string }{
 		{`null`, `{"state":"INIT","locks":["a:b, \"c\""]}`, `state INIT, locks [a:b, \"c\"]`},
 		{`{"state":"INIT","locks":["a"]}`, `{"state":"READY","locks":["a"],"peers":[{"id":1}]}`, `state READY, peers [{id 1}]`},
-		{`{"state":"READY","locks":["a"]}`, `{"state":"READY"}`, `no locks`},
+		{`{"state":"READY","locks":["a"]}`, `{"state":"READY"}`, `locks none`},
+		{`{"blocked":true}`, `{}`, `blocked false`},
 		{`3`, `4`, `4`},
 		{`{"n":3}`, `{"n":3}`, ``},
 	} {

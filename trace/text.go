@@ -7,13 +7,15 @@ import (
 	"strconv"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"weensydb/internal/textio"
 	"weensydb/machine"
 )
 
 // WriteText writes a trace as a log for people: a line for each event, in columns, with what
-// has changed in the node's state.
+// has changed in the node's state. Idle events are only counted. The recorder's logical clocks are
+// left out, because they would contradict those in a protocol's state.
 func WriteText(w io.Writer, t Trace) error {
 	if err := t.Check(); err != nil {
 		return fmt.Errorf("trace: %w", err)
@@ -28,13 +30,15 @@ func WriteText(w io.Writer, t Trace) error {
 		marks[node] = "*"
 		fmt.Fprintf(columns, "faulty: node %s, marked *, does not follow the protocol\n", oneLine(string(node)))
 	}
-	fmt.Fprint(columns, "\n#\ttime\tnode\tclock\tevent\n")
+	fmt.Fprint(columns, "\n#\ttime\tnode\tevent\n")
 	states := map[machine.NodeID][]field{}
+	idle := 0
 	for _, e := range t.Events {
-		clock, what := "", oneLine(e.String())
-		if e.Lamport > 0 {
-			clock = strconv.FormatUint(uint64(e.Lamport), 10)
+		if e.Idle {
+			idle++
+			continue
 		}
+		what := oneLine(e.String())
 		if e.Message != nil {
 			what += fmt.Sprintf("  (message %d)", e.Message.ID)
 			if body := e.Message.Body; e.Kind == Send && json.Valid([]byte(body)) {
@@ -48,7 +52,13 @@ func WriteText(w io.Writer, t Trace) error {
 			what += "  " + textio.Line(changes(states[e.Node], state))
 			states[e.Node] = state
 		}
-		fmt.Fprintf(columns, "%d\t%v\t%s\t%s\t%s\n", e.Seq, e.Time, oneLine(string(e.Node))+marks[e.Node], clock, strings.TrimSpace(what))
+		if e.Time > time.Millisecond {
+			e.Time = e.Time.Round(time.Microsecond)
+		}
+		fmt.Fprintf(columns, "%d\t%v\t%s\t%s\n", e.Seq, e.Time, oneLine(string(e.Node))+marks[e.Node], strings.TrimSpace(what))
+	}
+	if idle > 0 {
+		fmt.Fprintf(columns, "\n%d of %d events are hidden: heartbeats and idle retries. Use --all to show them.\n", idle, len(t.Events))
 	}
 	return columns.Flush()
 }

@@ -45,6 +45,10 @@ type Event struct {
 	Lamport clock.Lamport  `json:"lamport,omitempty"` // of the node, after it
 	Vector  clock.Vector   `json:"vector,omitempty"`  // likewise; by the order of Header.Nodes
 	State   any            `json:"state,omitempty"`   // of the node, if it is another than before
+
+	// Idle marks a heartbeat or a retry that changes nothing. WriteText leaves it out, and the page
+	// of WriteHTML hides it at first. A Recorder marks no events.
+	Idle bool `json:"idle,omitempty"`
 }
 
 // Message is a machine.Msg as people see it.

@@ -13,6 +13,7 @@ import (
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/lab/readable"
 	"weensydb/internal/lab/traffic"
 	"weensydb/internal/textio"
 	"weensydb/lab"
@@ -129,6 +130,7 @@ type labRunCommand struct {
 	scenarioName
 	Seed  uint64  `env:"-" default:"1" placeholder:"N" help:"Random seed; the same seed reproduces the same run."`
 	Fault *string `env:"-" placeholder:"SCRIPT" help:"Faults to inject instead of the scenario's own: 'crash 2 at 5ms; lose 1->3 REPLY 1', or @FILE. An empty script injects none."`
+	All   bool    `env:"-" help:"Also show heartbeats and idle retries, which text and html hide. Other formats never hide them."`
 	traceFile
 	goroutineFlags
 }
@@ -169,7 +171,7 @@ func (c *labRunCommand) Run(s *session.Session, parsed *kong.Context) error {
 		return exit.Misused("--fault: %w", err)
 	}
 	run, failure := one.World.Trace(c.Seed, faults)
-	err = c.show(s, one, run, lab.Judge(failure))
+	err = c.show(s, one, run, lab.Judge(failure), c.All)
 	if c.Fault != nil { // after the trace, which would scroll the warnings away
 		for _, idle := range one.World.IdleFaults(c.Seed, faults) {
 			fmt.Fprintf(s.Stderr, "weensydb: '%s' had no effect: %s\n", textio.Line(idle.Fault.String()), textio.Line(idle.Reason))
@@ -184,8 +186,9 @@ type traceFile struct {
 	Out    string `env:"-" placeholder:"FILE" help:"Output file; '-' is standard output. Default: standard output, or a file in the current directory for html, and for pcap on a terminal."`
 }
 
-// show writes a trace, and what the run has come to, unless a program reads it.
-func (f traceFile) show(s *session.Session, one *lab.Scenario, run trace.Trace, verdict lab.Verdict) error {
+// show writes a trace, and what the run has come to, unless a program reads it. all includes
+// the idle events.
+func (f traceFile) show(s *session.Session, one *lab.Scenario, run trace.Trace, verdict lab.Verdict, all bool) error {
 	format, name := lab.FormatOf(f.Format, f.Out), f.Out
 	binaryOnTerminal := format.Name == "pcap" && session.IsTerminal(s.Stdout)
 	if name == "" && (format.Name == "html" || binaryOnTerminal) {
@@ -194,8 +197,15 @@ func (f traceFile) show(s *session.Session, one *lab.Scenario, run trace.Trace, 
 	if name == files.Standard && binaryOnTerminal {
 		return exit.Misused("standard output is a terminal: give --out a file name")
 	}
+	shown := run
+	switch forPeople := format.Name == "text" || format.Name == "html"; {
+	case forPeople && !all:
+		shown = readable.Trace(one.Protocol.Name, run)
+	case forPeople || format.Name == "mermaid":
+		shown = readable.Relabel(one.Protocol.Name, run)
+	}
 	write := func(w io.Writer) error {
-		err := format.Write(w, run)
+		err := format.Write(w, shown)
 		if errors.Is(err, lab.ErrNoFrames) {
 			return exit.Misused("%s: %w; pcap is for runs that carry packets, such as network/set-and-get", one.Name, err)
 		}

@@ -73,7 +73,7 @@ func (c *labExploreCommand) Run(s *session.Session) error {
 	case r.Failure == nil:
 		return s.Say(verdict.String(), nil)
 	case c.Format != "" || c.Out != "":
-		err = c.show(s, one, r.Failure.Trace(one.World), verdict)
+		err = c.show(s, one, r.Failure.Trace(one.World), verdict, true)
 	default:
 		err = s.Say(c.path(one, r.Failure)+verdict.String(), nil)
 	}

@@ -31,7 +31,7 @@ func (g goroutineFlags) checkFlags(parsed *kong.Context) error {
 	for _, element := range parsed.Path {
 		switch flag := element.Flag; {
 		case flag == nil:
-		case g.Goroutines && slices.Contains([]string{"seed", "fault", "format", "out"}, flag.Name):
+		case g.Goroutines && slices.Contains([]string{"seed", "fault", "all", "format", "out"}, flag.Name):
 			return exit.Misused("--%s cannot be used with --goroutines: only a simulated run has a seed, faults and a trace", flag.Name)
 		case !g.Goroutines && slices.Contains([]string{"rounds", "time-limit"}, flag.Name):
 			return exit.Misused("--%s requires --goroutines", flag.Name)

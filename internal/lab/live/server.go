@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/lab/readable"
 	"weensydb/internal/lab/viewer"
 	"weensydb/lab"
 	"weensydb/listen"
@@ -121,14 +122,14 @@ func answer(ctx context.Context, rawQuery string) (*run, int, error) {
 func writeRun(w http.ResponseWriter, r *run, row int) {
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	json.NewEncoder(w).Encode(r.summary(row))
-	trace.Write(w, r.trace)
+	trace.Write(w, readable.Trace(r.scenario.Protocol.Name, r.trace))
 }
 
 func writeFile(w http.ResponseWriter, r *run, _ int) {
 	format := lab.FormatOf("html", "")
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Content-Disposition", fmt.Sprintf("attachment; filename=%q", strings.ReplaceAll(r.scenario.Name, "/", "-")+format.Extension))
-	format.Write(w, r.trace)
+	format.Write(w, readable.Trace(r.scenario.Protocol.Name, r.trace))
 }
 
 // Listen listens on loopback, on port if that is not nil, and otherwise on preferred or a free port.

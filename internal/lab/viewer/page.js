@@ -31,6 +31,7 @@ function refilter(n, ahead) {
 // move shows the run as it was after event n.
 function move(n) {
   setCursor(n);
+  markLeaders();
   showRow();
   draw();
   showCauses();
@@ -43,6 +44,7 @@ function setCursor(n) {
   showEvent();
   showLockOrder();
   showPlots();
+  showRaft();
   showNodes();
   showMessages();
   at("slider").value = cursor;
@@ -93,6 +95,7 @@ function showCauses() {
 function fit(ahead) {
   diagram = new Diagram(at("diagram").clientWidth);
   at("names").replaceChildren(diagram.names());
+  markLeaders();
   at("run").style.height = shown.events.length * row + "px";
   drawn = "";
   showRow(ahead);

@@ -23,8 +23,6 @@ function showEvent() {
   at("event-title").textContent = `Event ${cursor} of ${events.length}`;
   if (!e) return;
   const facts = {time: duration(e.time)};
-  if (e.lamport) facts["Lamport clock"] = e.lamport;
-  if (e.vector) facts["vector clock"] = header.nodes.map((_, lane) => e.vector[lane] ?? 0).join(" ");
   if (e.message) facts.message = `number ${e.message.id}`;
   at("what").ariaLive = timer ? "off" : "polite"; // nobody reads aloud as fast as it plays
   at("what").replaceChildren(make("b", {}, e.node ?? ""), " ", words(e).join(""));
@@ -34,8 +32,8 @@ function showEvent() {
 // stateLines is lines for the state of a node after event n. The lock order has its own panel.
 function stateLines(node, n) {
   const state = states.last(node, n)?.state;
-  if (!hasLockOrder(state)) return lines(state);
-  const {lockOrder, ...rest} = state;
+  if (!usesLocks || !hasLockOrder(state)) return lines(state);
+  const {lockOrder, "lock order": relabeled, ...rest} = state;
   return lines(rest);
 }
 
@@ -50,7 +48,7 @@ function showNodes() {
 function showLockOrder() {
   at("lock-order").hidden = !usesLocks;
   if (!usesLocks) return;
-  const edges = header.nodes.map(node => states.last(node, cursor)?.state).filter(hasLockOrder).flatMap(state => state.lockOrder ?? []);
+  const edges = header.nodes.map(node => states.last(node, cursor)?.state).filter(hasLockOrder).flatMap(lockEdges);
   at("lock-graph").replaceChildren(lockGraph(edges));
 }
 

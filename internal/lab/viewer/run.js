@@ -38,10 +38,11 @@ let sent;       // by kind of message
 let kinds;      // of messages
 let violations; // of safety, or of liveness at the end
 let arrows;     // {message, from, to}: from its sending to what became of it
-let usesLocks;  // whether any state has a lock order
+let usesLocks;  // whether the threads' shared memory has a lock order
 
 const parseLines = text => text.trim().split("\n").map(line => JSON.parse(line));
-const hasLockOrder = state => state?.lockOrder === null || Array.isArray(state?.lockOrder);
+const lockEdges = state => state?.["lock order"] ?? state?.lockOrder;
+const hasLockOrder = state => Array.isArray(lockEdges(state));
 
 // index makes a trace, which is a header and events, the run.
 function index(trace) {
@@ -65,7 +66,7 @@ function index(trace) {
   }
   for (const arrow of open.values()) if (!arrow.to) arrows.push(arrow);
   kinds = [...sent.keys()];
-  usesLocks = events.some(e => hasLockOrder(e.state));
+  usesLocks = events.some(e => e.node === "memory" && hasLockOrder(e.state));
 }
 
 // standing returns what a node does after event n: "up", "down" or "paused".

@@ -5,14 +5,10 @@ const deepest = 4; // how far in a line may be; what is further in is JSON
 const isNested = value => value !== null && typeof value === "object";
 const isFlat = value => !isNested(value) || !Object.values(value).some(isNested);
 
-// isClock recognizes a reading of a node's clock, in nanoseconds. A logical time is much smaller.
-const isClock = (name, value) => ["time", "since", "until"].includes(name) && typeof value === "number" && value >= 1e6;
-
-// brief returns a value that fits in a line, or undefined. field is its name, if it has one.
-function brief(value, field) {
-  if (isClock(field, value)) return `${(value / 1e9).toFixed(3)}\u00a0s`;
+// brief returns a value that fits in a line, or undefined.
+function brief(value) {
   if (!isNested(value)) return typeof value === "string" ? value : JSON.stringify(value);
-  if (!Array.isArray(value)) return isFlat(value) ? Object.entries(value).map(([name, v]) => `${name}\u00a0${brief(v, name)}`).join(", ") || "none" : undefined;
+  if (!Array.isArray(value)) return isFlat(value) ? Object.entries(value).map(([name, v]) => `${name}\u00a0${brief(v)}`).join(", ") || "none" : undefined;
   if (value.every(isFlat)) return value.map(brief).join(value.some(isNested) ? "; " : ", ") || "none";
   return value.some(Array.isArray) ? JSON.stringify(value) : undefined;
 }
@@ -22,7 +18,7 @@ function brief(value, field) {
 function lines(state) {
   const found = new Map();
   const add = (path, name, value, depth) => {
-    const text = depth < deepest ? brief(value, name) : JSON.stringify(value);
+    const text = depth < deepest ? brief(value) : JSON.stringify(value);
     if (text === undefined && Array.isArray(value)) return value.forEach((item, i) => add(`${path}\0${i}`, `${name} ${i + 1}`, item, depth));
     found.set(path, {name, text: text ?? "", depth});
     if (text === undefined) for (const inner in value) add(`${path}\0${inner}`, inner, value[inner], depth + 1);

@@ -2,8 +2,8 @@
 // the live laboratory are both made from it.
 //
 // page.html and page.css are the layout. The scripts share one scope: run.js indexes a trace,
-// filter.js selects its rows, state.js, locks.js, plots.js and diagram.js draw, panels.js fills
-// the side panels, and page.js moves the cursor.
+// filter.js selects its rows, state.js, locks.js, plots.js, raft.js and diagram.js draw, panels.js
+// fills the side panels, and page.js moves the cursor.
 package viewer
 
 import (
@@ -33,10 +33,12 @@ type Page struct {
 	Code    string // further JavaScript, which may send requests to the page's origin
 }
 
-func (p Page) style() string { return Concat(files, "page.css", "locks.css", "plots.css") + p.Style }
+func (p Page) style() string {
+	return Concat(files, "page.css", "locks.css", "plots.css", "raft.css") + p.Style
+}
 
 func (p Page) code() string {
-	return Concat(files, "run.js", "filter.js", "state.js", "locks.js", "plots.js", "diagram.js", "panels.js", "page.js") + p.Code
+	return Concat(files, "run.js", "filter.js", "state.js", "locks.js", "plots.js", "raft.js", "diagram.js", "panels.js", "page.js") + p.Code
 }
 
 // Policy returns the page's Content-Security-Policy, which allows no script or style but its own.

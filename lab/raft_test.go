@@ -1,10 +1,14 @@
 package lab
 
 import (
+	"encoding/json"
+	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"weensydb/machine"
 	"weensydb/sim"
 	"weensydb/trace"
 )
@@ -25,7 +29,8 @@ func TestRaftLessons(t *testing.T) {
 		"shards/transaction": {events: []string{
 			"client transfers", "1 PREPARED", "2 PREPARED", "0 crashes", "0 sends ABORT", "client outcome unknown", "client is committed", "client 1000 999 1001",
 		}},
-		"raft/partition": {events: []string{"3 serves clients", "1 CANDIDATE", "3 stored", "1 FOLLOWER", "1 receives APPEND"}, never: "sends VOTE to 3"},
+		"raft/partition":        {events: []string{"3 serves clients", "1 CANDIDATE", "3 stored", "1 FOLLOWER", "1 receives APPEND"}, never: "sends VOTE to 3"},
+		"raft/conflicting-logs": {events: []string{"3 log 5", "3 set x=2: received", "2 log 5", "3 set x=2: outcome unknown", "[145] serves clients"}, never: "x=2: stored"},
 		"raft/deposed-leader": {events: []string{
 			"3 serves clients", "3 set x.*outcome unknown", "3 discards its data", "3 receives APPEND", "[^3] stored",
 		}},
@@ -59,5 +64,42 @@ func TestRaftRefusesExploration(t *testing.T) {
 	r := raft.Scenarios[0].Explore(t.Context(), sim.Bounds{}, 10, nil)
 	if r.Complete || r.Failure == nil || !strings.Contains(r.Failure.Reason, "cannot be cloned") {
 		t.Errorf("%+v", r)
+	}
+}
+
+func TestRaftOverwritesUncommittedEntries(t *testing.T) {
+	s, err := Find("raft/conflicting-logs")
+	if err != nil {
+		t.Fatal(err)
+	}
+	type log struct {
+		Commit int
+		Terms  []int
+	}
+	run, _ := lesson(t, s)
+	logs := map[machine.NodeID]log{}
+	var overwritten []string
+	for _, e := range run.Events {
+		if e.State == nil {
+			continue
+		}
+		var now log
+		if err := json.Unmarshal(e.State.(json.RawMessage), &now); err != nil {
+			t.Fatal(err)
+		}
+		for i, term := range logs[e.Node].Terms {
+			if now.Terms[i] != term {
+				overwritten = append(overwritten, fmt.Sprintf("node %s, commit %d: entry %d, term %d to %d", e.Node, logs[e.Node].Commit, i+1, term, now.Terms[i]))
+			}
+		}
+		logs[e.Node] = now
+	}
+	if want := []string{"node 2, commit 4: entry 5, term 2 to 3", "node 3, commit 4: entry 5, term 2 to 3"}; !slices.Equal(overwritten, want) {
+		t.Errorf("overwritten: %q, want %q", overwritten, want)
+	}
+	for node, l := range logs {
+		if l.Commit < 5 || !slices.Equal(l.Terms, logs["1"].Terms) {
+			t.Errorf("node %s ends with %v, and node 1 with %v", node, l, logs["1"])
+		}
 	}
 }

@@ -69,6 +69,10 @@ func TestLab(t *testing.T) {
 		{"lab run sync/bakery --goroutines --out run.html", exit.CodeUsage, "--out cannot be used with --goroutines"},
 		{"lab run sync/bakery --goroutines --rounds 0", exit.CodeUsage, "must be positive"},
 		{"lab run sync/bakery --rounds 5", exit.CodeUsage, "--rounds requires --goroutines"},
+		{"lab run raft/election", exit.CodeOK, "events are hidden: heartbeats and idle retries. Use --all"},
+		{"lab run raft/election --all", exit.CodeOK, "\n7    5.001ms    1     timer: tick\n"},
+		{"lab run raft/election --format ndjson", exit.CodeOK, `{"seq":7,"time":5001000,"node":"1","kind":"timer","text":"tick","lamport":3,"vector":[3]}`},
+		{"lab run sync/bakery --goroutines --all", exit.CodeUsage, "--all cannot be used with --goroutines"},
 		{"lab run raft/election --goroutines", exit.CodeUsage, "cannot run on goroutines"},
 	} {
 		if o := clitest.Invoke(t, "", strings.Fields(c.args)...); o.Code != c.code || !strings.Contains(o.Stdout+o.Stderr, c.want) {

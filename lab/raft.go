@@ -64,7 +64,7 @@ var raft = &Protocol{
 		},
 		{
 			Name: "conflicting-logs", Line: "a new leader overwrites the uncommitted entries of a deposed one",
-			Lesson: "The leader, node 3, and node 2 are partitioned from the other three. Both store set x=2 as entry 5 of term 2, " +
+			Lesson: "Node 3 leads when it and node 2 are partitioned from the other three. Both store set x=2 as entry 5 of term 2, " +
 				"but two of five are no majority, so it stays uncommitted. The others elect a leader, which commits a different " +
 				"entry 5 in term 3. When the partition heals, its APPEND follows entry 4, the last on which the logs agree, and " +
 				"nodes 2 and 3 overwrite their entry 5. No acknowledged write is lost: the client of set x=2 was told that the " +

@@ -85,6 +85,8 @@ func checkGrid(p *tab, page string) {
 	p.selectFirst(`e.node === "3" && e.state?.["log terms"][4] === 3`)
 	p.wantValue(gridRow("3"), "follower,term 3,1 2 2 2 3/2? 3? 3?")
 	p.Screenshot("raft-" + page + "-overwritten")
+	p.wantValue(`(at("raft-back").click(), `+gridRow("3")+`)`, "follower,term 3,1 2 2 2 2?")
+	p.wantValue(`(at("raft-next").click(), `+gridRow("3")+`)`, "follower,term 3,1 2 2 2 3/2? 3? 3?")
 
 	p.selectFirst(`e.text === "set x=2: received"`)
 	p.wantValue(markedLeaders, "3")

@@ -61,7 +61,7 @@ func styleOf(protocol string, nodes []machine.NodeID) style {
 				"since": omit, "unsure": "READY replies", "silent": "awaits", "asked": "inquired", "open": "undecided workers",
 			},
 			body:     replace(`^\[.*\]$`, `{"workers":$0}`),
-			periodic: []string{"timeout", "retry"}, timerNames: map[string]string{"silence": "timeout"},
+			periodic: []string{"silence", "retry"},
 			volatile: []string{"READY replies"},
 		}
 	case "raft":

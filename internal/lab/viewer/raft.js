@@ -31,9 +31,20 @@ function logCell({log, commit, replaced}, i) {
   return make("td", {class: `entry term${log[i] % 5} ${status}`, title, "aria-label": title}, log[i] || "·", ...old ? [make("del", {}, old)] : []);
 }
 
+// logChanges returns the numbers of the events that change a role, a term or the entries of a log.
+function logChanges() {
+  const key = e => String([e?.state.state, e?.state.term, logTerms(e?.state)]);
+  return events.filter(e => e.kind === "crash" || e.state && key(e) !== key(states.last(e.node, e.seq - 1))).map(e => e.seq);
+}
+
 function showRaft() {
   at("raft").hidden = !usesRaft();
   if (at("raft").hidden) return;
+  const changes = logChanges();
+  for (const [id, n] of [["raft-back", changes.findLast(n => n < cursor)], ["raft-next", changes.find(n => n > cursor)]]) {
+    at(id).disabled = !n;
+    at(id).onclick = () => go(n);
+  }
   const longest = events.reduce((most, e) => Math.max(most, logTerms(e.state)?.length ?? 0), 0), indexes = [...Array(longest).keys()];
   const column = text => make("th", {scope: "col"}, text);
   at("raft-logs").replaceChildren(

@@ -36,15 +36,12 @@ func TestPages(t *testing.T) {
 	} {
 		t.Run(page.name, func(t *testing.T) {
 			t.Parallel() // it waits most of the time
-			if page.name == "security" {
-				testutil.NeedTools(t, "openssl")
+			if tool, ok := map[string]string{"security": "openssl", "rpc": "curl", "lab-writing": "python3"}[page.name]; ok {
+				testutil.NeedTools(t, tool)
 			}
 			dir := t.TempDir()
 			p := newPlayer(t, installed(t), filepath.Join(dir, "db"))
 			p.at = dir
-			if page.name == "rpc" {
-				testutil.NeedTools(t, "curl")
-			}
 			for _, port := range page.ports {
 				p.ports[port] = strings.TrimPrefix(testutil.ReserveAddr(t), loopback)
 			}

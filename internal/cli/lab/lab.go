@@ -30,6 +30,9 @@ type Command struct {
 	Explore labExploreCommand `cmd:"" help:"Explore every interleaving of a scenario (model checking)."`
 	Serve   labServeCommand   `cmd:"" help:"Serve a web page in which you inject faults by clicking."`
 
+	Exercise labExerciseCommand `cmd:"" help:"Write the skeleton of a protocol for you to complete."`
+	Grade    labGradeCommand    `cmd:"" help:"Check your solution of an exercise with fault injection."`
+
 	Server    labServerCommand    `cmd:"" help:"Run one step of a small server whose bugs are fixed one at a time."`
 	Misbehave labMisbehaveCommand `cmd:"" help:"Run a bad client beside a healthy one, and report what the healthy one saw."`
 	Steps     labStepsCommand     `cmd:"" help:"Run every bad client against every step of the server, and print the results."`

@@ -87,7 +87,9 @@ func boundaries(d *demo) {
 }
 
 func addresses(d *demo) {
-	connectTo(d, listenOn(d, unix.AF_INET, anyPort()), unix.AF_INET, "1")
+	listener := listenOn(d, unix.AF_INET, anyPort())
+	connectTo(d, listener, unix.AF_INET, "1")
+	d.do(listener.close())
 	d.note("An Internet address is an IP address and a port. connect gave the client a port too.")
 
 	dir, err := os.MkdirTemp("", "lab")
@@ -97,7 +99,7 @@ func addresses(d *demo) {
 	}
 	defer os.RemoveAll(dir)
 	path := &unix.SockaddrUnix{Name: filepath.Join(dir, "socket")}
-	listener := listenOn(d, unix.AF_UNIX, path)
+	listener = listenOn(d, unix.AF_UNIX, path)
 	connectTo(d, listener, unix.AF_UNIX, "2")
 	d.note("A Unix address is a file name, valid on this machine only. The calls are the same.")
 	d.do(listener.close())

@@ -1,0 +1,202 @@
+package exercise
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb/internal/testutil"
+	"weensydb/trace"
+)
+
+// A variant is the skeleton, or the reference solution in testdata with old replaced by new.
+type variant struct {
+	exercise, name, old, new string
+	want                     string // the start of its Problem; empty if it passes
+}
+
+const skeleton, reference = "skeleton", "reference"
+
+var goVariants = []variant{
+	{"lamport", reference, "", "", ""},
+	{"lamport", skeleton, "", "", "red: a receive is later"},
+	{"lamport", "equal to the send", "max(n.Clock, seen) + 1", "max(n.Clock+1, seen)", "red: a receive is later"},
+	{"lamport", "no log", "n.Persist(Record(n.Clock))", "", "red: a node's timestamps increase"},
+	{"lamport", "ignores messages", "n.tick(body.Time)", "", "red: each event gets one"},
+	{"lamport", "sends nothing", `name == "send"`, "false", "red: only the command send"},
+	{"lamport", "lower-case field", "Clock int", "Clock, hidden int", "crashes: "},
+
+	{"ricart-agrawala", reference, "", "", ""},
+	{"ricart-agrawala", skeleton, "", "", "blocked: every waiter enters"},
+	{"ricart-agrawala", "both defer in a tie", " && n.ID < from", "", "blocked: every waiter enters"},
+	{"ricart-agrawala", "local clock", "n.Clock = max(n.Clock, body.Time)", "", "red: one holder"},
+	{"ricart-agrawala", "enters at each reply", "; n.Replies == len(n.Others)", "; true", "red: one entry"},
+	{"ricart-agrawala", "asks itself", "range n.Others", "range n.Nodes", "red: at most 2(N-1)"},
+	{"ricart-agrawala", "asks one node", "range n.Others", "range n.Others[1:]", "red: every other node"},
+
+	{"bully", reference, "", "", ""},
+	{"bully", skeleton, "", "", "blocked: all learn"},
+	{"bully", "no OK", `n.Send(from, "OK", Body{})`, "", "red: no leader below"},
+	{"bully", "trusts an OK", `n.SetTimer("wait", 30)`, `n.CancelTimer("wait")`, "blocked: all learn"},
+	{"bully", "no election at a restart", "Record) { n.elect() }", "Record) { n.follow(4) }", "blocked: all learn"},
+
+	{"two-phase-commit", reference, "", "", ""},
+	{"two-phase-commit", skeleton, "", "", "blocked: every worker decides"},
+	{"two-phase-commit", "aborts in READY", `n.Phase == "READY"`, "false", "red: all decide the same"},
+	{"two-phase-commit", "vote not logged", `n.enter("READY")`, `n.Phase = "READY"`, "red: all decide the same"},
+	{"two-phase-commit", "counts duplicates", "n.Votes[from]", "n.Votes[len(n.Votes)]", "red: commit only if"},
+	{"two-phase-commit", "always aborts", `n.enter("WAIT")`, `n.enter("ABORT")`, "red: abort only"},
+
+	{"rpc", reference, "", "", ""},
+	{"rpc", skeleton, "", "", "blocked: every call ends"},
+	{"rpc", "executes stale requests", "body.Call > latest.Call", "body.Call != latest.Call", "red: a call executes at most once"},
+	{"rpc", "no log", `n.Persist(Record{body.Call, "unknown"})`, "", "red: a call executes at most once"},
+	{"rpc", "hides a crash", `"unknown"`, `"return"`, "red: a call that returns is done"},
+	{"rpc", "gives up", `body.Call, ""`, `body.Call, "unknown"`, "red: unknown only"},
+	{"rpc", "takes stale replies", "body.Call == n.Pending", "n.Pending > 0", "red: the server executes, and a client"},
+
+	{"paxos", reference, "", "", ""},
+	{"paxos", skeleton, "", "", "blocked: every proposer"},
+	{"paxos", "keeps its own value", "body.Accepted > n.Best", "false", "red: one value"},
+	{"paxos", "breaks its promise", `"ACCEPT" && body.Ballot >= n.Promised`, `"ACCEPT"`, "red: one value"},
+	{"paxos", "takes the last value", "body.Accepted > n.Best", "body.Accepted > 0", "red: one value"},
+	{"paxos", "counts duplicates", "n.Votes[from]", "n.Votes[len(n.Votes)]", "red: one value"},
+	{"paxos", "counts stale replies", " && body.Ballot == n.Ballot", "", "red: one value"},
+	{"paxos", "promise not logged", "n.Persist(n.Record) // the promise", "", "red: one value"},
+	{"paxos", "value not logged", "n.Persist(n.Record) // the value", "", "red: one value"},
+	{"paxos", "accepts without a promise", "n.Value = body.Ballot,", "n.Value = n.Promised,", "red: one value"},
+	{"paxos", "needs all nodes", "<= len(n.Nodes)/2", "< len(n.Nodes)", "blocked: every proposer"},
+	{"paxos", "invents a value", "n.Proposal = value", "n.Proposal = 7", "red: a decided value"},
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func find(name string) *Exercise {
+	all := All()
+	return &all[slices.IndexFunc(all, func(e Exercise) bool { return e.Name == name })]
+}
+
+// rewrite copies a file, and replaces each old text, which must occur, by the new one after it.
+func rewrite(t *testing.T, from, to string, oldNew ...string) {
+	t.Helper()
+	content, err := os.ReadFile(from)
+	check(t, err)
+	text := string(content)
+	for pair := range slices.Chunk(oldNew, 2) {
+		if !strings.Contains(text, pair[0]) {
+			t.Fatalf("%s has no %q", from, pair[0])
+		}
+		text = strings.Replace(text, pair[0], pair[1], 1)
+	}
+	check(t, os.WriteFile(to, []byte(text), 0o666))
+}
+
+func (v variant) write(t *testing.T, dir, language string) {
+	file, err := find(v.exercise).WriteSkeleton(dir, language)
+	check(t, err)
+	if v.name != skeleton {
+		rewrite(t, "testdata/"+v.exercise+filepath.Ext(file), file, v.old, v.new)
+	}
+}
+
+func (v variant) grade(t *testing.T, dir string, command ...string) *Problem {
+	runs := 400 // fewer than the command's default, so that no bug is found only by luck
+	if v.want == "" {
+		runs = testutil.Size(100, 1000, 20_000)
+	}
+	p := find(v.exercise).Grade(t.Context(), Program{dir, command, time.Minute}, runs, func(Stage) {})
+	if (p == nil) != (v.want == "") || p != nil && !strings.HasPrefix(p.String(), v.want) {
+		t.Fatalf("got %v, want %q", p, v.want)
+	}
+	if p != nil && p.Verdict != NotDeterministic {
+		check(t, trace.WriteHTML(io.Discard, *p.Run))
+		t.Logf("%s, seed %d, %d events:\n%s%v", p.Run.Title, p.Run.Seed, len(p.Run.Events), p.Run.Script, p)
+	}
+	return p
+}
+
+// TestGoSolutions links all variants into one program, each as a package.
+func TestGoSolutions(t *testing.T) {
+	t.Parallel()
+	testutil.NeedTools(t, "go")
+	var variants []variant
+	count := map[string]int{}
+	for _, v := range goVariants {
+		if count[v.exercise]++; count[v.exercise] <= 4 || !testutil.Quick() {
+			variants = append(variants, v)
+		}
+	}
+	root, imports, cases := t.TempDir(), "", ""
+	for i, v := range variants {
+		name := fmt.Sprint("v", i)
+		dir := filepath.Join(root, name)
+		v.write(t, dir, "go")
+		check(t, os.Rename(dir+"/go.mod", root+"/go.mod"))
+		rewrite(t, dir+"/solution.go", dir+"/solution.go", "package main", "package "+name)
+		rewrite(t, dir+"/node.go", dir+"/node.go", "package main", "package "+name, "func main", "func Main")
+		imports += fmt.Sprintf("import \"solution/%s\"\n", name)
+		cases += fmt.Sprintf("case %q: %[1]s.Main()\n", name)
+	}
+	check(t, os.WriteFile(root+"/solution.go", []byte("package main\nimport \"os\"\n"+imports+"func main() { switch os.Args[1] {\n"+cases+"}}"), 0o666))
+	command, p, err := Build(t.Context(), root, root)
+	if check(t, err); p != nil {
+		t.Fatal(p, p.Stderr)
+	}
+	if !testutil.Quick() { // "go vet ./..." of the repository omits these files
+		if output, err := exec.Command("go", "vet", "-C", root, "./...").CombinedOutput(); err != nil {
+			t.Errorf("go vet: %v\n%s", err, output)
+		}
+	}
+	for i, v := range variants {
+		t.Run(v.exercise+"/"+v.name, func(t *testing.T) {
+			t.Parallel()
+			v.grade(t, root, command[0], fmt.Sprint("v", i))
+		})
+	}
+}
+
+func gradePython(t *testing.T, v variant) *Problem {
+	t.Parallel()
+	testutil.NeedTools(t, "python3")
+	dir := t.TempDir()
+	v.write(t, dir, "python")
+	command, _, err := Build(t.Context(), dir, "")
+	check(t, err)
+	return v.grade(t, dir, command...)
+}
+
+func TestPythonSolutions(t *testing.T) {
+	t.Parallel()
+	skeletons := slices.DeleteFunc(slices.Clone(goVariants), func(v variant) bool { return v.name != skeleton })
+	if len(skeletons) != len(All()) {
+		t.Errorf("%d exercises are tested", len(skeletons))
+	}
+	for _, v := range append(skeletons,
+		variant{"rpc", reference, "", "", ""},
+		variant{"rpc", "no log", "self.persist(call)", "", "red: a call executes at most once"},
+		variant{"rpc", "no second reply", "elif self.replies[str(call)]", "elif False", "blocked: every call ends"},
+		variant{"rpc", "number as a key", "[str(value)]", "[value]", "crashes: "},
+	) {
+		t.Run(v.exercise+"/"+v.name, func(t *testing.T) { gradePython(t, v) })
+	}
+}
+
+// The run has one client and one fault, and standard error has only what was printed in that run.
+func TestSmallestRun(t *testing.T) {
+	p := gradePython(t, variant{"rpc", "", "self.replies[str(call)] = None", `print("executing")`, "red: a call executes at most once"})
+	commands := slices.DeleteFunc(p.Run.Events, func(e trace.Event) bool { return e.Kind != trace.Command })
+	if len(commands) != 1 || strings.Count(p.Run.Script, "\n") != 1 || len(strings.Fields(p.Stderr)) != 2 {
+		t.Errorf("%d commands, faults %q, standard error %q", len(commands), p.Run.Script, p.Stderr)
+	}
+}

@@ -1,0 +1,59 @@
+package exercise
+
+import (
+	"fmt"
+	"math/rand/v2"
+
+	"weensydb/sim"
+)
+
+const stamp = "stamp"
+
+func lamport() Exercise {
+	return Exercise{Name: "lamport", Title: "Lamport clocks", nodes: 3, notices: []string{stamp}, stages: []stage{
+		{"no faults", sim.Model{}, lamportRun},
+		{"lost, late and duplicate messages", sim.Model{Loss: 0.2, Repeat: 0.3, Delay: 20 * ms}, lamportRun},
+		{"crashes", sim.Model{Delay: 20 * ms, Crashes: 3}, lamportRun},
+	}}
+}
+
+func lamportRun(r *run, random *rand.Rand) {
+	for range 12 {
+		if from, to := 1+random.IntN(3), 1+random.IntN(3); from == to {
+			r.command(upTo(random, 20), from, "local", 0)
+		} else {
+			r.command(upTo(random, 20), from, "send", to)
+		}
+	}
+	r.Invariants = []sim.Invariant{
+		{Name: "each event gets one timestamp", Step: eachStep(func(n *node) error {
+			if (n.event.Cmd != nil || n.event.Msg != nil) && len(n.Notify) != 1 {
+				return fmt.Errorf("node %s reported %d", n.id, len(n.Notify))
+			}
+			return nil
+		})},
+		{Name: "only the command send sends a message", Step: eachStep(func(n *node) error {
+			asked := n.event.Cmd != nil && n.command.Name == "send"
+			if asked && (len(n.Send) != 1 || n.Send[0].To != n.command.Value) {
+				return fmt.Errorf("node %s did not send exactly one, to node %d", n.id, n.command.Value)
+			} else if !asked && len(n.Send) > 0 {
+				return fmt.Errorf("node %s sent one without it", n.id)
+			}
+			return nil
+		})},
+		{Name: "a node's timestamps increase", Always: eachNotice(func(_ *sim.World, n notice, earlier []notice) error {
+			for _, e := range earlier {
+				if e.node == n.node && e.Value >= n.Value {
+					return fmt.Errorf("node %s reported %d after %d", n.node, n.Value, e.Value)
+				}
+			}
+			return nil
+		}, stamp)},
+		{Name: "a receive is later than its send", Step: eachStep(func(n *node) error {
+			if m := n.event.Msg; m != nil && n.timestamp() <= int(m.Clock) {
+				return fmt.Errorf("node %s received at %d what node %s sent at %d", n.id, n.timestamp(), m.From, int(m.Clock))
+			}
+			return nil
+		})},
+	}
+}

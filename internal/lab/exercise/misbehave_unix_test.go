@@ -1,0 +1,95 @@
+//go:build unix
+
+package exercise
+
+import (
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"weensydb/internal/testutil"
+	"weensydb/trace"
+)
+
+// replying returns a shell script that answers each event with these fields, in which ' stands for ".
+func replying(fields string) string {
+	return `while read -r event; do id=$((id+1)); echo "{\"id\":$id` + strings.ReplaceAll(fields, "'", `\"`) + `}"; done`
+}
+
+func gradeScript(ctx context.Context, dir, script string, timeout time.Duration) *Problem {
+	return find("two-phase-commit").Grade(ctx, Program{dir, []string{"sh", "-c", script}, timeout}, 3, func(Stage) {})
+}
+
+func TestMisbehavingPrograms(t *testing.T) {
+	t.Parallel()
+	testutil.NeedTools(t, "sh")
+	for _, c := range []struct{ want, script string }{
+		{"blocked: ", replying("")},
+		{"blocked: ", `printf '\357\273\277'; ` + strings.Replace(replying(",'send':null"), `}"`, "}\r\"", 1)}, // as on Windows
+		{"crashes: the program ended without a reply (exit status 0)", "true"},
+		{"crashes: the program ended without a reply (signal: killed)", "read -r event; kill -9 $$"},
+		{"crashes: the program ended without a reply (exit status 3)", "yes | head -c 1000000 >&2; exit 3"},
+		{"hangs: ", "while :; do :; done"},
+		{"hangs: ", `printf '{"id":1}'; sleep 600`},
+		{"hangs: ", "exec sleep 600 >&-"},
+		{"hangs: ", "yes >&2"},
+		{"floods: a line", "cat /dev/zero"},
+		{"floods: more than one reply", `yes '{"id":1}'`},
+		{"floods: 101 effects", replying(",'persist':[" + strings.Repeat("1,", 100) + "1]")},
+		{"floods: more than 3000 events", replying(",'timers':[{'name':'again','ms':0}]")},
+		{"floods: more than 3000 events", replying(",'send':[{'to':1,'name':'A'},{'to':2,'name':'B'}]")},
+		{"floods: more than 300 notices", replying(",'notify':[{'name':'prepare'}]")},
+		{"not deterministic: one event", replying(",'state':$$")},
+		{"not deterministic: one event", replying(",'state':$id")},
+		{`invalid reply: the output "y" is not`, "yes"},
+		{"invalid reply: the reply {} does not repeat", "yes {}"},
+		{"invalid reply: reply cannot be a JSON array", "yes []"},
+		{`invalid reply: unknown field "sends"`, replying(",'sends':[]")},
+		{"to cannot be a JSON string", replying(",'send':[{'to':'1'}]")},
+		{"invalid reply: a message to node 4", replying(",'send':[{'to':4,'name':'A'}]")},
+		{`invalid reply: the name "A B" of a message`, replying(",'send':[{'to':1,'name':'A B'}]")},
+		{`invalid reply: the name "" of a timer`, replying(",'timers':[{'ms':1}]")},
+		{"invalid reply: a timer of 1e+30 ms", replying(",'timers':[{'name':'t','ms':1e30}]")},
+		{`invalid reply: the notice "done"`, replying(",'notify':[{'name':'done'}]")},
+	} {
+		timeout := time.Minute
+		if c.want == "hangs: " {
+			timeout = 100 * time.Millisecond
+		}
+		p := gradeScript(t.Context(), t.TempDir(), c.script, timeout)
+		if p == nil || !strings.Contains(p.String(), c.want) || len(p.Stderr) > maxStderr {
+			t.Errorf("%.200s: got %v, want %q", c.script, p, c.want)
+		} else if p.Verdict != NotDeterministic {
+			check(t, trace.WriteHTML(io.Discard, *p.Run))
+		}
+	}
+}
+
+// The time limit ends the program's children too: the pipe then has no writer.
+func TestTimeLimit(t *testing.T) {
+	dir := t.TempDir()
+	check(t, syscall.Mkfifo(filepath.Join(dir, "pipe"), 0o600))
+	ctx, expire := context.WithCancel(t.Context())
+	result := make(chan *Problem, 1)
+	go func() { result <- gradeScript(ctx, dir, "(sleep 100; echo survived) >pipe & wait", time.Hour) }()
+	pipe, err := os.Open(filepath.Join(dir, "pipe"))
+	expire()
+	check(t, err)
+	defer pipe.Close()
+	output, err := io.ReadAll(pipe)
+	if p := <-result; p.Verdict != TooSlow || len(output) > 0 || err != nil {
+		t.Errorf("%v; the child printed %q, %v", p, output, err)
+	}
+}
+
+func TestOrderOfKeysIsIgnored(t *testing.T) {
+	state := func(text string) string { return reply{State: []byte(text)}.canonical() }
+	if state(`{"a":1, "b":2}`) != state(`{"b":2,"a":1}`) || state(`[1,2]`) == state(`[2,1]`) {
+		t.Error("only the order of an object's keys may differ")
+	}
+}

@@ -1,0 +1,71 @@
+package exercise
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+)
+
+//go:embed _skeletons
+var skeletons embed.FS
+
+// WriteSkeleton writes the task and an incomplete solution in "go" or "python" to dir, which must be
+// new or empty. It returns the path of the file to complete.
+func (e *Exercise) WriteSkeleton(dir, language string) (string, error) {
+	if entries, _ := os.ReadDir(dir); len(entries) > 0 {
+		return "", errors.New("the directory is not empty")
+	}
+	read := func(name string) string {
+		text, _ := skeletons.ReadFile("_skeletons/" + name)
+		return string(text)
+	}
+	extension, files := ".py", map[string]string{}
+	if language == "go" {
+		extension, files["go.mod"] = ".go", "module solution\n\ngo 1.22\n"
+	}
+	files["README.md"] = read(e.Name+".md") + "\n" + strings.ReplaceAll(read("protocol.md"), "EXERCISE", e.Name)
+	files["node"+extension] = read("node" + extension)
+	files["solution"+extension] = read(e.Name + extension)
+	err := os.MkdirAll(dir, 0o777)
+	for name, text := range files {
+		if err == nil {
+			err = os.WriteFile(filepath.Join(dir, name), []byte(text), 0o666)
+		}
+	}
+	return filepath.Join(dir, "solution"+extension), err
+}
+
+// Build returns the command that runs the Go or Python solution in dir, and may keep a program in the
+// directory scratch. An error means that the solution cannot be graded here.
+func Build(ctx context.Context, dir, scratch string) ([]string, *Problem, error) {
+	has := func(name string) bool {
+		_, err := os.Stat(filepath.Join(dir, name))
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	switch inGo, inPython := has("solution.go"), has("solution.py"); {
+	case inGo == inPython:
+		return nil, nil, errors.New("the directory must have either solution.go or solution.py; for another language, add -- COMMAND")
+	case inPython:
+		name := "python3"
+		if runtime.GOOS == "windows" {
+			name = "python"
+		}
+		python, err := exec.LookPath(name)
+		return []string{python, "-B", "solution.py"}, nil, err
+	}
+	program := filepath.Join(scratch, "solution.exe")
+	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", program, ".")
+	build.Dir, build.Env = dir, append(os.Environ(), "GOWORK=off")
+	output, err := build.CombinedOutput()
+	if _, failed := err.(*exec.ExitError); failed {
+		return nil, &Problem{Verdict: DoesNotStart, Reason: fmt.Sprintf("go build failed (%v)", err), Stderr: string(output)}, nil
+	}
+	return []string{program}, nil, err
+}

@@ -17,6 +17,7 @@
 // nodes, programs and invariants; ricartagrawala.go, views.go, fences.go and twophasecommit.go are
 // scenarios built on them. raft.go and shards.go run the cores of a cluster. coordinator.go, tokenring.go and
 // bully.go (with election.go) go from a textbook algorithm to its fault-tolerant version. sync.go,
-// philosophers.go and passtheball.go run the programs of internal/lab/threads. rpc.go (with
-// calls.go) has remote procedure calls.
+// philosophers.go, passtheball.go and mailbox.go run the programs of internal/lab/threads. rpc.go (with
+// calls.go) has remote procedure calls, clocks.go (with causality.go) has logical clocks, and
+// paxos.go (with consensus.go) has Paxos.
 package lab

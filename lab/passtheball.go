@@ -7,10 +7,10 @@ var passTheBall = &Protocol{
 		threadStates,
 		{"messages", "LOCK and UNLOCK use a player's mutex, and TRYLOCK fails instead of waiting. LOAD, STORE and ADD access a " +
 			"player's count of balls. RETRY counts a retry, and YIELD backs off."},
-		{"cost", "Destination first never retries, but locks both players even if there is no ball. Re-check retries once for " +
+		{"cost", "Locking in order (destination-first) never retries, but locks both players even if there is no ball. Re-check retries once for " +
 			"each pass against the lock order. Try-lock retries only under contention, at most three times here."},
 		threadFailures,
-		{"limitations", "Destination first must know both players in advance. Re-check must read again all that it read before " +
+		{"limitations", "Locking in order must know both players in advance. Re-check must read again all that it read before " +
 			"the release. Try-lock alone can livelock: threads keep retrying, and none succeeds."},
 		{"remedy", "Lock in one global order where both locks are known in advance, as the exch command does for its two keys."},
 		{"source", "An exercise from the lectures that WeensyDB grew out of. The code is in internal/lab/threads/passtheball.go."},
@@ -24,8 +24,17 @@ var passTheBall = &Protocol{
 			World: threadWorld("pass-the-ball/deadlock"),
 		},
 		{
+			Name: "destination-first-literal", Line: "locking the destination before the source still deadlocks",
+			Lesson: "Each thread locks its destination and then its source. But the destination of one pass is the source of the " +
+				"opposite pass, so thread 1 holds player 1, thread 2 holds player 2, and each waits for the other. A lock order " +
+				"must rank the mutexes themselves, not their roles in a call. The scenario destination-first does that.",
+			World: threadWorld("pass-the-ball/destination-first-literal"),
+		},
+		{
 			Name: "destination-first", Line: "choose the destination first, then lock both players in order",
-			Lesson: "A thread that knows both players before it locks either can always lock player 1 before player 2, " +
+			Lesson: "Despite the name, this thread only chooses the destination first. Always locking it first would still " +
+				"deadlock: see destination-first-literal. The cure is a global lock order. " +
+				"A thread that knows both players before it locks either can always lock player 1 before player 2, " +
 				"whichever way the ball goes. It looks for a ball only when it holds both.",
 			World: threadWorld("pass-the-ball/destination-first"),
 		},

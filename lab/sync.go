@@ -15,7 +15,7 @@ var synchronization = &Protocol{
 			"thread whose turn it is. Real processors reorder plain loads and stores, which breaks the bakery."},
 		{"remedy", "Each faulty scenario is followed by its cure. In Go, use sync.Mutex, sync.Cond and sync/atomic."},
 		{"source", "Semaphores are due to E. W. Dijkstra (1965), and the bakery to L. Lamport (1974). The code is in " +
-			"internal/lab/threads: counter.go, buffer.go, semaphore.go and locks.go."},
+			"internal/lab/threads: counter.go, tocttou.go, buffer.go, semaphore.go and locks.go."},
 	},
 	Scenarios: []Scenario{
 		{
@@ -43,6 +43,23 @@ var synchronization = &Protocol{
 				"CAS of thread 1 succeeds. That of thread 2 fails, so it retries, loads 0 and sells nothing. The gets and cas " +
 				"commands work like this, but compare a version, so they also detect a value that was changed and changed back.",
 			World: threadWorld("sync/cas"),
+		},
+		{
+			Name: "tocttou", Line: "a file is replaced between the time of check and the time of use",
+			Lesson: "Thread 1 is a privileged program that writes to a path for a user. It calls access, which finds that the path " +
+				"leads to the user's own notes. The user, thread 2, replaces the path with a symbolic link to the password file. " +
+				"Thread 1 then calls open, which resolves the path again, and writes to a file that it never checked. This is " +
+				"a time-of-check-to-time-of-use (TOCTTOU) race. A mutex cannot help, because the user would not lock it.",
+			Faults: "delay 2->memory STORE 1 by 3ms",
+			World:  threadWorld("sync/tocttou"),
+		},
+		{
+			Name: "tocttou-fixed", Line: "open the file first, then check the open file",
+			Lesson: "Thread 1 resolves the path once, with open, and checks the descriptor with fstat. The user replaces the path as " +
+				"before, but the descriptor still refers to the notes. If the link comes before the open, the check fails and " +
+				"nothing is written. Better still, a real program drops its privileges, so that open itself makes the check.",
+			Faults: "delay 2->memory STORE 1 by 3ms",
+			World:  threadWorld("sync/tocttou-fixed"),
 		},
 		{
 			Name: "lost-wake-up", Line: "a consumer misses the signal and sleeps forever",

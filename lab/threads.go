@@ -6,7 +6,7 @@ import (
 )
 
 // threadProtocols are the topics about threads that share memory.
-var threadProtocols = []*Protocol{synchronization, philosophers, passTheBall}
+var threadProtocols = []*Protocol{synchronization, philosophers, passTheBall, mailboxes}
 
 // threadLiveness names their liveness invariants.
 var threadLiveness = []string{threads.Progress}

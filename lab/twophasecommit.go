@@ -52,6 +52,24 @@ var twoPhaseCommit = &Protocol{
 			World:  in(sim.Model{Loss: 0.5}, Transaction(2), ""),
 		},
 		{
+			Name: "worker-dies-before-vote", Line: "the coordinator times out in WAIT and aborts",
+			Lesson: "Worker 2 crashes permanently before PREPARE (also called VOTE-REQ) reaches it. Worker 1 votes YES. After " +
+				"20 ms without the second vote, the coordinator goes from WAIT to ABORT and tells worker 1, which releases " +
+				"its lock. That is safe, because no worker can commit before the coordinator has decided. In the random runs " +
+				"of 'lab check', crashed nodes restart.",
+			Faults: "crash 2 at 1.5ms",
+			World:  in(sim.Model{Crashes: 2}, Transaction(2), ""),
+		},
+		{
+			Name: "coordinator-dies-before-vote", Line: "the workers time out in INIT and abort",
+			Lesson: "The coordinator crashes permanently before it sends PREPARE (also called VOTE-REQ). After 20 ms each worker " +
+				"goes from INIT to ABORT and releases its lock. That is safe, because the transaction cannot commit without " +
+				"its vote. After voting YES it would have to wait: see coordinator-dead. In the random runs of 'lab check', " +
+				"crashed nodes restart.",
+			Faults: "crash c after event 2",
+			World:  in(sim.Model{Crashes: 2}, Transaction(2), ""),
+		},
+		{
 			Name: "worker-crash", Line: "a worker votes, crashes and recovers from its log",
 			Lesson: "Worker 2 votes YES and crashes. It recovers in READY from its prepare record, asks for the " +
 				"decision and receives COMMIT. If it had voted before logging, it would restart in INIT and " +

@@ -13,8 +13,8 @@
 //
 // # Reading the package
 //
-// The algorithms are in counter.go, buffer.go, semaphore.go, locks.go, philosophers.go and
-// passtheball.go; examples.go names them. They use thread.go and program.go.
+// The algorithms are in counter.go, tocttou.go, buffer.go, semaphore.go, locks.go, mailbox.go,
+// philosophers.go and passtheball.go; examples.go names them. They use thread.go and program.go.
 //
 // world.go, replay.go and memory.go are the simulated back end, and goroutines.go is the real one.
 // Both keep track of waiting threads with monitor.go. graph.go draws the lock-order graph, and

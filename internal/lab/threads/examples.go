@@ -17,6 +17,8 @@ var Examples = map[string]Example{
 	"sync/atomic-increment": {counter(atomicIncrement), Size{2, 1}, Size{4, 1000}, ""},
 	"sync/check-then-use":   {boxOffice(checkThenUse), Size{2, 1}, Size{8, 10}, noOversell},
 	"sync/cas":              {boxOffice(compareAndSwap), Size{2, 1}, Size{8, 10}, ""},
+	"sync/tocttou":          {privilegedWriter(checkThenOpen), Size{2, 1}, Size{2, 1000}, passwordsIntact},
+	"sync/tocttou-fixed":    {privilegedWriter(openThenCheck), Size{2, 1}, Size{2, 1000}, ""},
 	"sync/lost-wake-up":     {producerConsumer(unlockThenSleep), Size{2, 1}, Size{2, 1000}, Progress},
 	"sync/bounded-buffer":   {producerConsumer(waitInLoop), Size{3, 1}, Size{4, 100}, ""},
 	"sync/semaphore":        {pool(2, waitInLoop), Size{3, 1}, Size{5, 100}, ""},
@@ -27,8 +29,15 @@ var Examples = map[string]Example{
 	"philosophers/naive":         {philosophers(leftThenRight), Size{3, 1}, Size{5, 100}, Progress},
 	"philosophers/ordered-forks": {philosophers(lockInOrder), Size{3, 1}, Size{5, 100}, ""},
 
-	"pass-the-ball/deadlock":          {ballGame(sourceFirst), Size{3, 1}, Size{4, 100}, Progress},
-	"pass-the-ball/destination-first": {ballGame(destinationFirst), Size{3, 1}, Size{4, 100}, ""},
-	"pass-the-ball/re-check":          {ballGame(releaseAndRecheck), Size{3, 1}, Size{4, 100}, ""},
-	"pass-the-ball/try-lock":          {ballGame(tryLock), Size{2, 1}, Size{4, 100}, ""},
+	"pass-the-ball/deadlock":                  {ballGame(sourceFirst), Size{3, 1}, Size{4, 100}, Progress},
+	"pass-the-ball/destination-first-literal": {ballGame(lockDestinationFirst), Size{2, 1}, Size{4, 100}, Progress},
+	"pass-the-ball/destination-first":         {ballGame(destinationFirst), Size{3, 1}, Size{4, 100}, ""},
+	"pass-the-ball/re-check":                  {ballGame(releaseAndRecheck), Size{3, 1}, Size{4, 100}, ""},
+	"pass-the-ball/try-lock":                  {ballGame(tryLock), Size{2, 1}, Size{4, 100}, ""},
+
+	"mailbox/producer-consumer": {delivery(1, (*mailbox).receive), Size{2, 2}, Size{4, 50}, ""},
+	"mailbox/double-delivery":   {delivery(2, (*mailbox).peekThenRemove), Size{3, 1}, Size{4, 50}, deliveredOnce},
+	"mailbox/two-receivers":     {delivery(2, (*mailbox).receive), Size{3, 1}, Size{4, 50}, ""},
+	"mailbox/shared-replies":    {clientServer(sharedReplies), Size{3, 1}, Size{4, 50}, ownReply},
+	"mailbox/client-server":     {clientServer(privateReplies), Size{3, 1}, Size{4, 50}, ""},
 }

@@ -41,6 +41,17 @@ func sourceFirst(t *Thread, from, to player) {
 	t.Unlock(from.mutex)
 }
 
+// lockDestinationFirst only mirrors sourceFirst: opposite passes still lock in opposite orders.
+func lockDestinationFirst(t *Thread, from, to player) {
+	t.Lock(to.mutex)
+	t.Lock(from.mutex)
+	if n := t.Load(from.balls); n > 0 {
+		move(t, from, to, n)
+	}
+	t.Unlock(from.mutex)
+	t.Unlock(to.mutex)
+}
+
 // destinationFirst settles on the destination before it locks anything, so it can lock in order.
 func destinationFirst(t *Thread, from, to player) {
 	lockInOrder(t, from.mutex, to.mutex)

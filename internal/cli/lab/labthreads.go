@@ -21,7 +21,7 @@ import (
 
 // goroutineFlags are the flags of lab run for real goroutines.
 type goroutineFlags struct {
-	Goroutines bool          `env:"-" help:"Run a sync, philosophers or pass-the-ball scenario on real goroutines instead of the simulator."`
+	Goroutines bool          `env:"-" help:"Run a sync, mailbox, philosophers or pass-the-ball scenario on real goroutines instead of the simulator."`
 	Rounds     int           `env:"-" default:"100" placeholder:"N" help:"With --goroutines: stop after this many rounds without a violation."`
 	TimeLimit  time.Duration `env:"-" default:"10s" placeholder:"D" help:"With --goroutines: stop after this time."`
 }
@@ -46,7 +46,7 @@ func (g goroutineFlags) checkFlags(parsed *kong.Context) error {
 func (g goroutineFlags) runGoroutines(s *session.Session, one *lab.Scenario) error {
 	example, ok := threads.Examples[one.Name]
 	if !ok {
-		return exit.Misused("%s cannot run on goroutines; only the sync, philosophers and pass-the-ball scenarios can", one.Name)
+		return exit.Misused("%s cannot run on goroutines; only the sync, mailbox, philosophers and pass-the-ball scenarios can", one.Name)
 	}
 	interrupt, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

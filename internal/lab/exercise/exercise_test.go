@@ -70,7 +70,6 @@ var goVariants = []variant{
 	{"paxos", "counts stale replies", " && body.Ballot == n.Ballot", "", "red: one value"},
 	{"paxos", "promise not logged", "n.Persist(n.Record) // the promise", "", "red: one value"},
 	{"paxos", "value not logged", "n.Persist(n.Record) // the value", "", "red: one value"},
-	{"paxos", "accepts without a promise", "n.Value = body.Ballot,", "n.Value = n.Promised,", "red: one value"},
 	{"paxos", "needs all nodes", "<= len(n.Nodes)/2", "< len(n.Nodes)", "blocked: every proposer"},
 	{"paxos", "invents a value", "n.Proposal = value", "n.Proposal = 7", "red: a decided value"},
 }

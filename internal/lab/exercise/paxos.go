@@ -14,9 +14,9 @@ func paxos() Exercise {
 		{"one proposer, and a node may die", sim.Model{Deaths: 1}, paxosRun(1)},
 		{"competing proposers", sim.Model{}, paxosRun(3)},
 		{"lost, late and duplicate messages", sim.Model{Loss: 0.5, Repeat: 0.5, Delay: 20 * ms, Cuts: 2}, paxosRun(3)},
-		{"broken and slow links", sim.Model{}, paxosStorm(0)},
+		{"broken and slow links", sim.Model{}, paxosBadLinks},
 		{"crashes", sim.Model{Loss: 0.4, Delay: 10 * ms, Crashes: 8}, paxosRun(5)},
-		{"broken links and quick restarts", sim.Model{}, paxosStorm(6)},
+		{"a shared acceptor restarts", sim.Model{}, paxosSharedAcceptor},
 	}}
 }
 
@@ -50,25 +50,29 @@ func paxosRun(proposals int) func(*run, *rand.Rand) {
 	}
 }
 
-// paxosStorm scripts faults that a sim.Model rarely combines. Most mistakes show only if two
-// proposers reach different majorities, and the node that they share is slow or restarts.
-func paxosStorm(restarts int) func(*run, *rand.Rand) {
-	return func(r *run, random *rand.Rand) {
-		paxosRun(4)(r, random)
-		for _, from := range r.Nodes {
-			for _, to := range r.Nodes {
-				link := sim.Fault{Do: sim.Cut, From: string(from), To: string(to), At: upTo(random, 4), For: ms + upTo(random, 40)}
-				if restarts == 0 && random.IntN(2) == 0 {
-					link.Do = sim.Clog
-				}
-				if from != to && random.IntN(3+restarts/2) < 2 {
-					r.script = append(r.script, link)
-				}
+// The remaining stages script faults that a sim.Model rarely combines. Most mistakes show only if
+// two proposers reach different majorities, and the node that they share is slow or restarts.
+
+func paxosBadLinks(r *run, random *rand.Rand) {
+	paxosRun(4)(r, random)
+	for _, from := range r.Nodes {
+		for _, to := range r.Nodes {
+			if verb := random.IntN(3); from != to && verb < 2 {
+				r.script = append(r.script, sim.Fault{
+					Do: []sim.Verb{sim.Cut, sim.Clog}[verb], From: string(from), To: string(to), At: upTo(random, 4), For: ms + upTo(random, 40),
+				})
 			}
 		}
-		victim := string(r.Nodes[random.IntN(len(r.Nodes))])
-		for _, at := range random.Perm(10)[:restarts] {
-			r.script = append(r.script, sim.Fault{Do: sim.Crash, From: victim, At: time.Duration(at)*ms + ms/2, For: ms / 10})
-		}
+	}
+}
+
+func paxosSharedAcceptor(r *run, random *rand.Rand) {
+	paxosRun(2)(r, random)
+	order := random.Perm(3)
+	a, b, shared := r.Nodes[order[0]], r.Nodes[order[1]], r.Nodes[order[2]]
+	r.Commands[0].Node, r.Commands[1].Node = a, b
+	r.script = sim.Script{{Do: sim.Cut, From: string(a), To: string(b), Both: true, For: r.Calm}}
+	for _, at := range random.Perm(10)[:4] {
+		r.script = append(r.script, sim.Fault{Do: sim.Crash, From: string(shared), At: time.Duration(at)*ms + ms/2, For: ms / 10})
 	}
 }

@@ -3,6 +3,8 @@ package lab
 import (
 	"fmt"
 	"strings"
+
+	"weensydb/internal/textio"
 )
 
 // width is how long a line of a text is at most, in letters.
@@ -57,19 +59,4 @@ func (p *Protocol) explain() string {
 	return b.String()
 }
 
-// wrap breaks a text into lines, behind a heading.
-func wrap(heading, text string) string {
-	var b strings.Builder
-	for paragraph := range strings.SplitSeq(text, "\n") {
-		line := heading
-		for word := range strings.FieldsSeq(paragraph) {
-			if len(line)+len(word) >= width {
-				b.WriteString(strings.TrimRight(line, " ") + "\n")
-				line = strings.Repeat(" ", len(heading))
-			}
-			line += word + " "
-		}
-		b.WriteString(strings.TrimRight(line, " ") + "\n")
-	}
-	return b.String()
-}
+func wrap(heading, text string) string { return textio.Wrap(heading, text, width) }

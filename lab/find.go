@@ -33,18 +33,25 @@ func Find(name string) (*Scenario, error) {
 	if count, ok := strings.CutPrefix(name, twoGenerals.Name+"/acks-"); ok {
 		return withAcks(count)
 	}
-	return nil, fmt.Errorf("unknown scenario %q; did you mean %s?", name, strings.Join(like(name), " or "))
+	if names := like(name); len(names) > 0 {
+		return nil, fmt.Errorf("unknown scenario %q; did you mean %s?", name, strings.Join(names, " or "))
+	}
+	return nil, fmt.Errorf("unknown scenario %q; 'weensydb lab' lists the scenarios", name)
 }
 
 // like returns names that a person may have meant: those that this is a part of, or the
-// nearest one by edit distance.
+// nearest one by edit distance, unless more than half of the name would have to change.
 func like(name string) []string {
 	const some = 3
 	names := Names()
 	if parts := slices.DeleteFunc(slices.Clone(names), func(n string) bool { return !strings.Contains(n, name) }); len(parts) > 0 {
 		return parts[:min(len(parts), some)]
 	}
-	return []string{slices.MinFunc(names, func(a, b string) int {
+	nearest := slices.MinFunc(names, func(a, b string) int {
 		return cmp.Compare(levenshtein.ComputeDistance(a, name), levenshtein.ComputeDistance(b, name))
-	})}
+	})
+	if levenshtein.ComputeDistance(nearest, name) > len(name)/2 {
+		return nil
+	}
+	return []string{nearest}
 }

@@ -18,8 +18,16 @@ import (
 	"weensydb/internal/lab/live"
 )
 
-// openLab starts a live laboratory, and opens it at a query.
+// openLab is visitLab for a query that names a run, and waits for that run.
 func (b browser) openLab(t testing.TB, query string) *tab {
+	t.Helper()
+	p := b.visitLab(t, query)
+	p.Until("#command", "weensydb lab run")
+	return p
+}
+
+// visitLab starts a live laboratory, and opens it at a query.
+func (b browser) visitLab(t testing.TB, query string) *tab {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -34,9 +42,7 @@ func (b browser) openLab(t testing.TB, query string) *tab {
 			t.Error(err)
 		}
 	})
-	p := &tab{b.Visit(t, "http://"+l.Addr().String()+"/", query, 1360, 860)}
-	p.Until("#command", "weensydb lab run")
-	return p
+	return &tab{b.Visit(t, "http://"+l.Addr().String()+"/", query, 1360, 860)}
 }
 
 // want checks that the text of each element contains the string after its selector.
@@ -56,7 +62,7 @@ func (p *tab) enter(selector, expression string) {
 }
 
 func testLive(t *testing.T, b browser) {
-	p := b.openLab(t, "")
+	p := b.openLab(t, "?scenario=two-phase-commit/fault-free")
 	for _, step := range []func(*tab){blockAndCommit, dropAndUndo, cutAndHeal, rejectInput, fitPhone} {
 		step(p)
 	}

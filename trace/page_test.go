@@ -27,7 +27,7 @@ func TestPage(t *testing.T) {
 	}{
 		{"steps", testSteps}, {"steps that are wrong", testWrongSteps}, {"controls", testControls}, {"play", testPlay}, {"long", testLong}, {"states", testStates},
 		{"phone", testPhone}, {"paper", testPaper}, {"hostile", testHostile}, {"complaints", testComplaints},
-		{"filter", testFilter}, {"live", testLive}, {"plots", testPlots}, {"live plots", testLivePlots},
+		{"filter", testFilter}, {"live", testLive}, {"course", testCourse}, {"plots", testPlots}, {"live plots", testLivePlots},
 		{"topology", testTopology}, {"lies", testLies}, {"raft", testRaft}, {"foreign", testForeign},
 	} {
 		if testutil.Quick() && !slices.Contains([]string{"hostile", "filter", "live", "plots"}, c.name) {

@@ -11,14 +11,15 @@ var (
 	scenarioName   = regexp.MustCompile("`([a-z-]+/[a-z0-9-]+|[a-z]+(?:-[a-z]+)+)`")
 )
 
-// checkScenarios compares the laboratory's pages with the output of "weensydb lab". The topic map
-// must name every topic. In the guides, code that looks like a scenario's full or short name must be one.
-func checkScenarios(list, topicMap, guides string) (faults []string) {
+// checkScenarios compares the laboratory's pages with the output of "weensydb lab". The topic table
+// must have a command for every topic, which TestCourse runs. In the guides,
+// code that looks like a scenario's full or short name must be one.
+func checkScenarios(list, table, guides string) (faults []string) {
 	known := map[string]bool{}
 	for _, s := range listedScenario.FindAllStringSubmatch(list, -1) {
 		topic, name := s[1], s[2]
-		if !known[topic] && !strings.Contains(topicMap, "`"+topic+"`") {
-			faults = append(faults, "the topic map lacks "+topic)
+		if !known[topic] && !strings.Contains(table, "`lab run "+topic+"/") {
+			faults = append(faults, "the topic table lacks "+topic)
 		}
 		known[topic], known[name], known[topic+"/"+name] = true, true, true
 	}
@@ -30,22 +31,25 @@ func checkScenarios(list, topicMap, guides string) (faults []string) {
 	return faults
 }
 
+func topicTable() string {
+	return section(string(mustRead(repository, "docs/laboratory.md")), "Topics")
+}
+
 func TestLaboratoryScenarios(t *testing.T) {
 	t.Parallel()
 	var guides string
 	for _, name := range []string{"concurrency", "protocols", "network"} {
 		guides += string(mustRead(repository, "docs/lab-"+name+".md"))
 	}
-	topicMap := section(string(mustRead(repository, "docs/laboratory.md")), "Topic map")
-	for _, fault := range checkScenarios(runProgram(t, "lab"), topicMap, guides) {
+	for _, fault := range checkScenarios(runProgram(t, "lab"), topicTable(), guides) {
 		t.Error(fault)
 	}
 }
 
 func TestLaboratoryScenariosCatches(t *testing.T) {
 	const list = "Bully\n  bully/best-case  green  a line\n"
-	wantFault(t, checkScenarios(list, "`bully`", "`bully/best-case`, `best-case`, `--flag-name`"), "")
+	wantFault(t, checkScenarios(list, "`lab run bully/best-case`", "`bully/best-case`, `best-case`, `--flag-name`"), "")
 	wantFault(t, checkScenarios(list, "`raft`", ""), "lacks bully")
-	wantFault(t, checkScenarios(list, "`bully`", "`bully/good-case`"), "no scenario bully/good-case")
-	wantFault(t, checkScenarios(list, "`bully`", "`good-case`"), "no scenario good-case")
+	wantFault(t, checkScenarios(list, "`lab run bully/best-case`", "`bully/good-case`"), "no scenario bully/good-case")
+	wantFault(t, checkScenarios(list, "`lab run bully/best-case`", "`good-case`"), "no scenario good-case")
 }

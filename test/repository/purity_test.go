@@ -197,7 +197,7 @@ func (p *purity) check(from importFrom, dir string) (*types.Package, error) {
 		return nil, err
 	}
 	for _, name := range names {
-		if strings.HasSuffix(name, "_test.go") {
+		if strings.HasSuffix(name, "_test.go") || name == "commit/source.go" { // it only embeds files for the course
 			continue
 		}
 		file, err := parser.ParseFile(p.files, name, mustRead(from.tree, name), parser.SkipObjectResolution)

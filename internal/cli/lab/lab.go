@@ -24,11 +24,11 @@ import (
 // Command groups the subcommands of lab.
 type Command struct {
 	List    labListCommand    `cmd:"" default:"1" help:"List the scenarios."`
-	Explain labExplainCommand `cmd:"" help:"Describe a scenario and its protocol, or a topic such as pbft."`
+	Explain labExplainCommand `cmd:"" help:"Define a term such as 2PC, or describe a topic or a scenario."`
 	Run     labRunCommand     `cmd:"" help:"Run a scenario once and show its trace."`
 	Check   labCheckCommand   `cmd:"" help:"Run a scenario many times with random fault injection."`
 	Explore labExploreCommand `cmd:"" help:"Explore every interleaving of a scenario (model checking)."`
-	Serve   labServeCommand   `cmd:"" help:"Serve a web page in which you inject faults by clicking."`
+	Serve   labServeCommand   `cmd:"" help:"Serve the course, and a page in which you inject faults by clicking."`
 
 	Exercise labExerciseCommand `cmd:"" help:"Write the skeleton of a protocol for you to complete."`
 	Grade    labGradeCommand    `cmd:"" help:"Check your solution of an exercise with fault injection."`
@@ -112,21 +112,6 @@ func (n scenarioName) find() (*lab.Scenario, error) {
 		err = exit.Misused("%w", err)
 	}
 	return one, err
-}
-
-type labExplainCommand struct{ scenarioName }
-
-func (c *labExplainCommand) Run(s *session.Session) error {
-	if text, ok := lab.ExplainTopic(c.Name); ok {
-		_, err := io.WriteString(s.Stdout, text)
-		return err
-	}
-	one, err := c.find()
-	if err != nil {
-		return err
-	}
-	_, err = io.WriteString(s.Stdout, one.Explain())
-	return err
 }
 
 type labRunCommand struct {

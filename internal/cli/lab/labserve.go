@@ -20,7 +20,9 @@ type labServeCommand struct {
 }
 
 func (*labServeCommand) Help() string {
-	return `Prints the address of a page in which you choose a scenario, step through its run, and click a node, a message or a link to inject a fault. The address of the page reproduces the run.
+	return `Prints the address of the course: five chapters of lessons, and a glossary. The browser keeps your progress.
+
+Under "All scenarios" you choose a scenario, step through its run, and click a node, a message or a link to inject a fault. The address of the page reproduces the run.
 
 Listens on loopback only, writes no files, and runs until it is interrupted.`
 }

@@ -28,7 +28,7 @@ const (
 	maxRuns      = 4 // in memory at a time
 )
 
-//go:embed page
+//go:embed page course
 var files embed.FS
 
 // Serve serves the laboratory on l until ctx is done, and closes l.
@@ -47,25 +47,30 @@ func handler() http.Handler {
 		Heading: viewer.Concat(files, "page/heading.html"),
 		Panel:   viewer.Concat(files, "page/panel.html"),
 		Style:   viewer.Concat(files, "page/live.css"),
-		Code:    viewer.Concat(files, "page/menu.js", "page/network.js", "page/guide.js", "page/live.js"),
+		Code:    viewer.Concat(files, "page/get.js", "page/menu.js", "page/network.js", "page/guide.js", "page/live.js"),
 	}
-	policy := page.Policy() + "; frame-ancestors 'none'"
+	steering, lessons := servePage(page), servePage(coursePage())
 	slots := make(chan struct{}, maxRuns)
 
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		page.Write(w)
+	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, req *http.Request) {
+		if query := req.URL.Query(); query.Has("scenario") || query.Has("seed") || query.Has("faults") {
+			steering(w, req)
+		} else {
+			lessons(w, req)
+		}
 	})
+	mux.HandleFunc("GET /chapters", writeChapters)
+	mux.HandleFunc("GET /source", writeSource)
+	mux.HandleFunc("GET /terms", writeTerms)
 	mux.HandleFunc("GET /scenarios", func(w http.ResponseWriter, req *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		json.NewEncoder(w).Encode(protocols(req.URL.Query().Get("scenario")))
+		writeJSON(w, protocols(req.URL.Query().Get("scenario")))
 	})
 	mux.Handle("GET /run", withRun(slots, writeRun))
 	mux.Handle("GET /export", withRun(slots, writeFile))
 
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		w.Header().Set("Content-Security-Policy", policy)
+		w.Header().Set("Content-Security-Policy", "default-src 'none'"+noFrames)
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Set("Cache-Control", "no-cache")
 		// A site that uses DNS rebinding reaches this address under its own name.
@@ -73,18 +78,29 @@ func handler() http.Handler {
 			http.Error(w, "the laboratory answers only as localhost or a loopback address", http.StatusForbidden)
 			return
 		}
+		if site := req.Header.Get("Sec-Fetch-Site"); req.URL.Path != "/" && (site == "cross-site" || site == "same-site") {
+			http.Error(w, "other sites may link to the page, but not request its data", http.StatusForbidden)
+			return
+		}
 		mux.ServeHTTP(w, req)
 	})
+}
+
+const noFrames = "; frame-ancestors 'none'"
+
+func servePage(page viewer.Page) http.HandlerFunc {
+	policy := page.Policy() + noFrames
+	return func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Security-Policy", policy)
+		w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		page.Write(w)
+	}
 }
 
 // withRun replays the run that a request names, applies its click if it has one, and passes
 // the result to write. An error is a line of plain text, which the page shows.
 func withRun(slots chan struct{}, write func(w http.ResponseWriter, r *run, row int)) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
-		if site := req.Header.Get("Sec-Fetch-Site"); site == "cross-site" || site == "same-site" {
-			http.Error(w, "other sites may link to the page, but not request runs", http.StatusForbidden)
-			return
-		}
 		ctx, cancel := context.WithTimeout(req.Context(), runTimeout)
 		defer cancel()
 		select {

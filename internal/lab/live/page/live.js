@@ -1,7 +1,6 @@
 // The requests to the server, and the address, which names the run and the cursor.
 
 const firstScenario = "two-phase-commit/fault-free";
-const maxField = 20000; // characters; more than the server accepts, so that it reports the limit
 let current;            // the summary of the run on the page; see summary.go
 let latest = 0;         // counts requests: only the answer to the last one is shown
 let address;            // the query under which the run on the page is known
@@ -9,20 +8,6 @@ let kept;               // the last request for a run: {key, answer}
 let saving;             // the timer that puts the cursor into the address
 
 const identity = () => ({scenario: current.scenario, seed: current.seed, faults: scriptOf(current.faults).trim()});
-
-// get returns the body of an answer, or throws an error for the user.
-async function get(path, fields = {}) {
-  const query = new URLSearchParams(Object.entries(fields).map(([name, value]) => [name, String(value).slice(0, maxField)]));
-  let response, text;
-  try {
-    response = await fetch(`${path}?${query}`);
-    text = await response.text();
-  } catch {
-    throw new Error("The server does not answer. Is “weensydb lab serve” still running?");
-  }
-  if (!response.ok) throw new Error(text.trim());
-  return text;
-}
 
 // getRun is get for a run. It keeps the last answer, so that a menu can request the result of
 // an item as soon as the pointer or the focus is on it.

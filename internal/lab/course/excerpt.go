@@ -1,0 +1,55 @@
+package course
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"weensydb/internal/source"
+
+	// These register their files with package source.
+	_ "weensydb/commit"
+	_ "weensydb/examples"
+	_ "weensydb/internal/cluster/replica"
+	_ "weensydb/internal/lab"
+	_ "weensydb/lab"
+	_ "weensydb/peer"
+)
+
+// An Excerpt is a declaration with its doc comment.
+type Excerpt struct {
+	Path string `json:"path"` // in the repository
+	Line int    `json:"line"` // where Text starts
+	Text string `json:"text"`
+}
+
+// Excerpts returns the declarations that Source names.
+func (l *Lesson) Excerpts() (all []Excerpt, err error) {
+	for _, reference := range l.Source {
+		path, names, _ := strings.Cut(reference, " ")
+		content, err := source.Read(path)
+		if err != nil {
+			return nil, fmt.Errorf("%s is not embedded: %w", path, err)
+		}
+		text := strings.ReplaceAll(string(content), "\r\n", "\n")
+		for name := range strings.FieldsSeq(names) {
+			at := declaration(name).FindStringIndex(text)
+			if at == nil {
+				return nil, fmt.Errorf("%s does not declare %s", path, name)
+			}
+			all = append(all, Excerpt{path, 1 + strings.Count(text[:at[0]], "\n"), text[at[0]:at[1]]})
+		}
+	}
+	return all, nil
+}
+
+// declaration matches a function, method or type of Go, or a service or message of protobuf. It
+// relies on formatted source, which keeps go/parser out of the server's binary.
+func declaration(name string) *regexp.Regexp {
+	start := `(?:func|type|service|message) `
+	if receiver, method, ok := strings.Cut(name, "."); ok {
+		start, name = `func \((?:\w+ )?\*?`+regexp.QuoteMeta(receiver)+`\) `, method
+	}
+	const comment, block, oneLine = `(?://.*\n)*`, `.*\{\n(?:.*\n)*?\}$`, `.*`
+	return regexp.MustCompile(`(?m)^` + comment + start + regexp.QuoteMeta(name) + `\b(?:` + block + `|` + oneLine + `)`)
+}

@@ -1,0 +1,44 @@
+package live
+
+import (
+	"encoding/json"
+	"net/http"
+
+	"weensydb/internal/lab/course"
+	"weensydb/internal/lab/viewer"
+)
+
+func coursePage() viewer.Page {
+	return viewer.Page{
+		Title:   "WeensyDB laboratory",
+		Heading: viewer.Concat(files, "course/heading.html"),
+		Panel:   viewer.Concat(files, "course/panel.html"),
+		Style:   viewer.Concat(files, "course/course.css"),
+		Code:    viewer.Concat(files, "page/get.js", "course/progress.js", "course/source.js", "course/lesson.js", "course/course.js"),
+	}
+}
+
+func writeChapters(w http.ResponseWriter, _ *http.Request) { writeJSON(w, course.Chapters()) }
+
+func writeTerms(w http.ResponseWriter, req *http.Request) {
+	writeJSON(w, course.Search(req.URL.Query().Get("q")))
+}
+
+func writeSource(w http.ResponseWriter, req *http.Request) {
+	lesson := course.FindLesson(req.URL.Query().Get("lesson"))
+	if lesson == nil {
+		http.Error(w, "unknown lesson", http.StatusNotFound)
+		return
+	}
+	excerpts, err := lesson.Excerpts()
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	writeJSON(w, excerpts)
+}
+
+func writeJSON(w http.ResponseWriter, value any) {
+	w.Header().Set("Content-Type", "application/json")
+	json.NewEncoder(w).Encode(value)
+}

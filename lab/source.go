@@ -1,0 +1,18 @@
+package lab
+
+import (
+	"embed"
+
+	"weensydb/internal/source"
+)
+
+// courseFiles are shown in the laboratory's lessons.
+//
+//go:embed internal/clocks/clocks.go internal/generals/oral.go internal/generals/two.go internal/network/bus.go
+//go:embed internal/network/congestion.go internal/network/link.go internal/network/route.go
+//go:embed internal/network/router.go internal/network/stream.go internal/pages/invalidate.go
+//go:embed internal/pages/update.go internal/paxos/acceptor.go internal/paxos/proposer.go internal/rpc/client.go
+//go:embed internal/rpc/server.go internal/textbook/coordinator.go internal/textbook/ring.go
+var courseFiles embed.FS
+
+func init() { source.Register("lab", courseFiles) }

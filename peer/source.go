@@ -1,0 +1,14 @@
+package peer
+
+import (
+	"embed"
+
+	"weensydb/internal/source"
+)
+
+// courseFiles are shown in the laboratory's lessons.
+//
+//go:embed clock/clock.go election/bully.go election/contest.go mutex/classic.go mutex/lock.go
+var courseFiles embed.FS
+
+func init() { source.Register("peer", courseFiles) }

@@ -69,7 +69,7 @@ func define(t *course.Term) string {
 	const width = 100
 	title, lesson := t.Names[0], course.FindLesson(t.Lesson)
 	if len(t.Names) > 1 {
-		title += " (also: " + strings.Join(t.Names[1:], ", ") + ")"
+		title += " (also covers " + strings.Join(t.Names[1:], ", ") + ")"
 	}
 	return textio.Wrap("", title, width) + textio.Wrap("  ", t.Definition, width) +
 		fmt.Sprintf("\nCommand: %s\nLesson:  %s %s, in 'weensydb lab serve'\n         http://127.0.0.1:%d/?lesson=%s\n",

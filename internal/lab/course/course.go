@@ -34,6 +34,7 @@ type Lesson struct {
 	Explanation string   `json:"explanation"`
 
 	Scenario string   `json:"scenario,omitempty"` // empty if the student runs Command in a terminal
+	Start    string   `json:"start,omitempty"`    // the kind of event at which the trace opens; default: its first
 	Command  string   `json:"command"`            // default: the one that runs Scenario
 	Source   []string `json:"-"`                  // each is a path and names, such as "a/b.go T T.Method"
 	Related  []string `json:"related,omitempty"`  // scenarios to compare

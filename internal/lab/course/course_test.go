@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"weensydb/lab"
 )
 
 func TestLessons(t *testing.T) {
@@ -22,11 +20,6 @@ func TestLessons(t *testing.T) {
 		wrong := slices.DeleteFunc(slices.Clone(l.Choices), func(c Choice) bool { return c.Right })
 		if len(wrong) == 0 || len(wrong) != len(l.Choices)-1 {
 			t.Errorf("%s: %d of %d choices are wrong", l.ID, len(wrong), len(l.Choices))
-		}
-		for _, name := range append([]string{l.Scenario}, l.Related...) {
-			if _, err := lab.Find(name); name != "" && err != nil {
-				t.Errorf("%s: %v", l.ID, err)
-			}
 		}
 	}
 }

@@ -38,7 +38,7 @@ async function loadGlossary(q) {
     at("found").textContent = `${terms.length || "No"} ${terms.length === 1 ? "term" : "terms"}` + (q ? ` for “${q}”` : "");
     at("terms").replaceChildren(...terms.flatMap(({names, definition, command, lesson: id}) => {
       const lesson = lessons.find(l => l.id === id);
-      return [make("dt", {}, names[0], " ", make("small", {}, names.slice(1).join(", "))),
+      return [make("dt", {}, names[0], " ", make("small", {}, names.length > 1 ? `also covers ${names.slice(1).join(", ")}` : "")),
         make("dd", {}, make("p", {}, definition), make("a", {href: lessonAddress(lesson)}, `Lesson ${lessonName(lesson)}`), " ", make("code", {}, command))];
     }));
     setView("glossary");

@@ -7,8 +7,8 @@ const successor = lesson => lessons[lessons.indexOf(lesson) + 1];
 
 function showQuestion(lesson) {
   document.title = `${lesson.title} · WeensyDB laboratory`;
-  const {title, lessons: siblings} = lesson.chapter;
-  at("place").replaceChildren(make("a", {href: "./"}, "Contents"), ` · ${title} · lesson ${siblings.indexOf(lesson) + 1} of ${siblings.length}`);
+  const [chapter, place] = lesson.number.split("."); // a chapter's title, such as Deadlock, would be a hint
+  at("place").replaceChildren(make("a", {href: "./"}, "Contents"), ` · Chapter ${chapter}, lesson ${place} of ${lesson.chapter.lessons.length}`);
   at("lesson-title").textContent = lessonName(lesson);
   at("question").replaceChildren(...prose(lesson.question));
   at("choices").replaceChildren(...lesson.choices.map((choice, i) =>
@@ -62,6 +62,6 @@ async function loadLesson(lesson) {
     const [summary, ...trace] = parseLines(run);
     if (summary.outcome === "blocked") trace.at(-1).kind = "blocked";
     Object.values(hidden).forEach(set => set.clear());
-    show(trace, 1);
+    show(trace, lesson.start ? trace.find(e => e.kind === lesson.start).seq : 1, true);
   };
 }

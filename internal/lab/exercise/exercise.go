@@ -2,8 +2,8 @@
 // simulator.
 //
 // A solution is a program that computes a pure function: it reads an event with a node's state, and
-// writes the new state and the effects (_skeletons/protocol.md). One process therefore plays every
-// node in every run, and a reply can be reused when its event occurs again.
+// writes the new state and the effects. One process therefore plays every node
+// in every run, and a reply can be reused when its event occurs again.
 //
 // protocol.go defines the lines, process.go exchanges them, solution.go remembers the replies, and
 // node.go connects them to the simulator. grade.go searches for a failure and reduces it. Each

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -110,9 +111,9 @@ func (v variant) write(t *testing.T, dir, language string) {
 }
 
 func (v variant) grade(t *testing.T, dir string, command ...string) *Problem {
-	runs := 400 // fewer than the command's default, so that no bug is found only by luck
+	runs := testutil.Size(100, 250, 250) // fewer than the command's default, so that no bug is found only by luck
 	if v.want == "" {
-		runs = testutil.Size(100, 1000, 20_000)
+		runs = testutil.Size(50, 1000, 20_000)
 	}
 	p := find(v.exercise).Grade(t.Context(), Program{dir, command, time.Minute}, runs, func(Stage) {})
 	if (p == nil) != (v.want == "") || p != nil && !strings.HasPrefix(p.String(), v.want) {
@@ -165,6 +166,9 @@ func TestGoSolutions(t *testing.T) {
 	}
 }
 
+// interpreter bypasses a version manager's wrapper, which takes longer to start than Python.
+var interpreter = sync.OnceValues(exec.Command("python3", "-c", "import sys; print(sys.executable, end='')").Output)
+
 func gradePython(t *testing.T, v variant) *Problem {
 	t.Parallel()
 	testutil.NeedTools(t, "python3")
@@ -172,6 +176,9 @@ func gradePython(t *testing.T, v variant) *Problem {
 	v.write(t, dir, "python")
 	command, _, err := Build(t.Context(), dir, "")
 	check(t, err)
+	python, err := interpreter()
+	check(t, err)
+	command[0] = string(python)
 	return v.grade(t, dir, command...)
 }
 

@@ -59,7 +59,7 @@ func TestMisbehavingPrograms(t *testing.T) {
 	} {
 		timeout := time.Minute
 		if c.want == "hangs: " {
-			timeout = 100 * time.Millisecond
+			timeout = 20 * time.Millisecond
 		}
 		p := gradeScript(t.Context(), t.TempDir(), c.script, timeout)
 		if p == nil || !strings.Contains(p.String(), c.want) || len(p.Stderr) > maxStderr {

@@ -15,8 +15,8 @@ func paxos() Exercise {
 		{"competing proposers", sim.Model{}, paxosRun(3)},
 		{"lost, late and duplicate messages", sim.Model{Loss: 0.5, Repeat: 0.5, Delay: 20 * ms, Cuts: 2}, paxosRun(3)},
 		{"broken and slow links", sim.Model{}, paxosBadLinks},
-		{"crashes", sim.Model{Loss: 0.4, Delay: 10 * ms, Crashes: 8}, paxosRun(5)},
 		{"a shared acceptor restarts", sim.Model{}, paxosSharedAcceptor},
+		{"crashes", sim.Model{Loss: 0.4, Delay: 10 * ms, Crashes: 8}, paxosRun(5)},
 	}}
 }
 
@@ -50,7 +50,7 @@ func paxosRun(proposals int) func(*run, *rand.Rand) {
 	}
 }
 
-// The remaining stages script faults that a sim.Model rarely combines. Most mistakes show only if
+// Two stages script faults that a sim.Model rarely combines. Most mistakes show only if
 // two proposers reach different majorities, and the node that they share is slow or restarts.
 
 func paxosBadLinks(r *run, random *rand.Rand) {

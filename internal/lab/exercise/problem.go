@@ -35,4 +35,5 @@ func problem(v Verdict, format string, args ...any) *Problem {
 	return &Problem{Verdict: v, Reason: fmt.Sprintf(format, args...)}
 }
 
+// String returns the verdict and its reason.
 func (p *Problem) String() string { return string(p.Verdict) + ": " + p.Reason }

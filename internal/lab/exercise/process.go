@@ -10,7 +10,10 @@ import (
 	"time"
 )
 
-const maxStderr = 4 << 10 // bytes kept
+const (
+	maxStderr   = 4 << 10 // bytes kept
+	startFactor = 3       // times the timeout, for the first reply: an interpreter may start slowly
+)
 
 // A Program says how to run a solution.
 type Program struct {
@@ -56,8 +59,11 @@ func (p Program) start(ctx context.Context) (*process, error) {
 // exchange sends an event with the next id, and returns the next line of output, which is valid
 // until the next call. After a Problem, the process can only be stopped.
 func (p *process) exchange(event string) ([]byte, *Problem) {
-	timeout := time.AfterFunc(p.timeout, p.kill)
-	p.events++
+	limit := p.timeout
+	if p.events++; p.events == 1 {
+		limit = max(limit, startFactor*limit)
+	}
+	timeout := time.AfterFunc(limit, p.kill)
 	fmt.Fprintf(p.in, "{\"id\":%d,%s\n", p.events, event[1:]) // a failure shows in the read
 	line, err := p.out.ReadSlice('\n')
 	if err == io.EOF {
@@ -65,7 +71,7 @@ func (p *process) exchange(event string) ([]byte, *Problem) {
 	}
 	switch {
 	case !timeout.Stop():
-		return nil, problem(Hangs, "no reply in %v; look for an endless loop, or output that is not flushed or lacks its newline", p.timeout)
+		return nil, problem(Hangs, "no reply in %v; look for an endless loop, or output that is not flushed or lacks its newline", limit)
 	case err == bufio.ErrBufferFull:
 		return nil, problem(Floods, "a line of more than %d bytes", maxLine)
 	case err != nil:

@@ -60,8 +60,9 @@ func Build(ctx context.Context, dir, scratch string) ([]string, *Problem, error)
 		python, err := exec.LookPath(name)
 		return []string{python, "-B", "solution.py"}, nil, err
 	}
+	// Optimizing a solution takes longer than it saves.
 	program := filepath.Join(scratch, "solution.exe")
-	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", program, ".")
+	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-w", "-gcflags=-N -l -dwarf=false", "-o", program, ".")
 	build.Dir, build.Env = dir, append(os.Environ(), "GOWORK=off")
 	output, err := build.CombinedOutput()
 	if _, failed := err.(*exec.ExitError); failed {

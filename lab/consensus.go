@@ -46,7 +46,7 @@ func consensus(n int, slot time.Duration, starts ...time.Duration) *sim.Scenario
 			{Name: decidedChosen, Always: e.decidedChosen},
 			{Name: proposersDecide, Finally: allProposersDecide},
 		},
-		Calm: 100 * time.Millisecond,
+		End: 2 * time.Second, // enough for several long back-offs after the last fault
 	}
 	for i, id := range proposers {
 		s.Commands = append(s.Commands, sim.Command{After: starts[i], Node: id, Do: e.values[i]})
@@ -123,6 +123,20 @@ func wrapCores(s *sim.Scenario, wrapper func(machine.Machine) machine.Machine) *
 	return s
 }
 
+// rivals returns a world in which the majorities of Ann and Ben share only acceptor 2, and his
+// PREPARE arrives between her two phases. Random faults come before her ACCEPT arrives.
+func rivals(slot time.Duration) *sim.Scenario {
+	s := consensus(3, slot, time.Millisecond, 1500*time.Microsecond)
+	s.Links = append(sim.Star("ann", "1", "2"), sim.Star("ben", "2", "3")...)
+	s.Calm = 3900 * time.Microsecond
+	return wrapCores(s, func(m machine.Machine) machine.Machine {
+		if p, ok := m.(*paxos.Proposer); ok {
+			p.Acceptors = p.Acceptors[p.ID-1:][:2] // it needs both
+		}
+		return m
+	})
+}
+
 // forgetfulAcceptor logs what it accepts, but keeps a promise only in memory.
 type forgetfulAcceptor struct{ machine.Machine }
 
@@ -168,9 +182,3 @@ func (p *slowProposer) Step(e machine.Event) (out machine.Effects) {
 
 // Clone implements machine.Machine.
 func (p *slowProposer) Clone() machine.Machine { return &slowProposer{p.Machine.Clone(), p.held} }
-
-// cutShort shortens a world whose proposers may retry forever.
-func cutShort(end time.Duration, s *sim.Scenario) *sim.Scenario {
-	s.Calm, s.End = end/2, end
-	return s
-}

@@ -82,17 +82,18 @@ func TestCosts(t *testing.T) {
 	}
 	for n := 1; n <= 7; n++ {
 		check("Ricart-Agrawala, all enter once", n, func() *sim.Scenario { return Classic(n, 1) }, n*2*(n-1), 0)
+		check("Paxos", n, func() *sim.Scenario { return consensus(n, backOffSlot, 0) }, 4*n, 2*n+1)
 		check("two-phase commit", n, func() *sim.Scenario { return Transaction(n) }, 4*n, 2*n+1)
 	}
 }
 
-// TestEveryMessage loses each message of a run in turn. Two-phase commit bears that, and
+// TestEveryMessage loses each message of a run in turn. Two-phase commit and Paxos bear that, and
 // the algorithm of Ricart and Agrawala bears none.
 func TestEveryMessage(t *testing.T) {
 	for _, c := range []struct {
 		world *sim.Scenario
 		fails string
-	}{{Transaction(3), ""}, {Classic(3, 1), progress}} {
+	}{{Transaction(3), ""}, {consensus(3, backOffSlot, 0), ""}, {Classic(3, 1), progress}} {
 		run, _ := c.world.Trace(1, nil)
 		for _, e := range run.Events {
 			if e.Kind != trace.Send {

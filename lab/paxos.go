@@ -22,6 +22,8 @@ var singleDecree = &Protocol{
 		{"remedy", "Back off for a random time, or elect one proposer, as raft does for a whole log of values. Sync before every vote."},
 		{"source", "L. Lamport, The Part-Time Parliament, 1998, and Paxos Made Simple, 2001. The code is in lab/internal/paxos."},
 	},
+	ExploreWarning: "two proposers that each use three acceptors, as in proposer-dies and back-off, can have too many states " +
+		"for a complete search; durable-promise is small enough",
 	Scenarios: []Scenario{
 		{
 			Name: "fault-free", Line: "a value is chosen in two round trips",
@@ -40,25 +42,27 @@ var singleDecree = &Protocol{
 		},
 		{
 			Name: "forgotten-promise", Line: "an acceptor forgets its promise, and two values are chosen",
-			Lesson: "These acceptors incorrectly keep promises only in memory. Acceptors 2 and 3 promise ballot 2 and report no value, " +
-				"so Ben may propose coffee. Acceptor 2 restarts, and joins acceptor 1 in accepting Ann's tea in ballot 1, which " +
-				"it had promised to reject. Tea is chosen, and then so is coffee. The scenario durable-promise cures this.",
+			Lesson: "These acceptors incorrectly keep promises only in memory. Ann uses the majority 1 and 2, and Ben uses 2 and 3. " +
+				"His acceptors promise ballot 2 and report no value, so he may propose coffee. Acceptor 2 restarts and accepts " +
+				"Ann's tea in ballot 1, which it had promised to reject. Tea is chosen, and then so is coffee. The scenario " +
+				"durable-promise cures this.",
 			Faults: restartAfterPromise,
-			World:  in(restarts, wrapCores(rivals(), forgetPromises), oneChosen),
+			World:  in(restarts, wrapCores(rivals(backOffSlot), forgetPromises), oneChosen),
 		},
 		{
 			Name: "durable-promise", Line: "an acceptor recovers its promise from its log",
-			Lesson: "The faults are those of forgotten-promise, but acceptor 2 has synced its promise before sending it. After the " +
-				"restart it rejects ballot 1, so tea gets only one vote. Coffee is chosen, and Ann's next ballot adopts it.",
+			Lesson: "Acceptor 2 crashes as in forgotten-promise, but has synced its promise before sending it. After the " +
+				"restart it rejects ballot 1, so tea gets only one vote. Coffee is chosen. Ann's next ballot finds both " +
+				"values, and adopts the one with the higher ballot.",
 			Faults: restartAfterPromise,
-			World:  in(restarts, rivals(), ""),
+			World:  in(restarts, rivals(backOffSlot), ""),
 		},
 		{
 			Name: "dueling-proposers", Line: "two proposers preempt each other forever",
 			Lesson: "These proposers take 2 ms between their phases, and retry at once when rejected. Ben's PREPARE arrives before " +
 				"Ann's ACCEPT, which is therefore rejected. Her next PREPARE does the same to him, and so on. This is a " +
 				"livelock: nothing fails, but no value is ever chosen. The scenario back-off cures this.",
-			World:        in(sim.Model{Delay: 200 * time.Microsecond}, cutShort(24*time.Millisecond, duel(0)), proposersDecide),
+			World:        in(sim.Model{Delay: 200 * time.Microsecond}, endingAt(24*time.Millisecond, duel(0)), proposersDecide),
 			Unexplorable: "a livelock is an endless run, and an exploration checks liveness only where a run ends",
 		},
 		{
@@ -82,19 +86,11 @@ var singleDecree = &Protocol{
 				"from a partition behind which the other two have chosen a value, so she must not decide. Tolerating F " +
 				"failures takes 2F+1 acceptors.",
 			Faults: "crash 2 at 0s\ncrash 3 at 0s",
-			World:  in(sim.Model{Deaths: 3}, cutShort(80*time.Millisecond, consensus(3, backOffSlot, time.Millisecond)), proposersDecide),
+			World:  in(sim.Model{Deaths: 3}, endingAt(80*time.Millisecond, consensus(3, backOffSlot, time.Millisecond)), proposersDecide),
 		},
 	},
 }
 
-// rivals returns a world in which Ben's PREPARE arrives between Ann's two phases. Random faults
-// come before her ACCEPT arrives, which is when a forgotten promise matters.
-func rivals() *sim.Scenario {
-	s := consensus(3, backOffSlot, time.Millisecond, 1500*time.Microsecond)
-	s.Calm = 3900 * time.Microsecond
-	return s
-}
+const restartAfterPromise = "crash 2 after send PROMISE 2 for 1ms"
 
-const restartAfterPromise = "lose ben->1 PREPARE 1\ncrash 2 after send PROMISE 2 for 1ms"
-
-var restarts = sim.Model{Crashes: 16, Even: true, Ordered: true}
+var restarts = sim.Model{Crashes: 16, Even: true}

@@ -26,7 +26,7 @@ type mailbox struct {
 
 func (p *Program) newMailbox(name string, slots int) *mailbox {
 	b := &mailbox{mutex: p.newMutex(name), head: p.newVar(name+" head", 0), tail: p.newVar(name+" tail", 0)}
-	b.notEmpty = p.newCond(name+" not empty", b.mutex)
+	b.notEmpty = p.newCond(name+" arrival", b.mutex)
 	for i := range slots {
 		b.from = append(b.from, p.newVar(fmt.Sprintf("%s[%d] from", name, i), 0))
 		b.body = append(b.body, p.newVar(fmt.Sprintf("%s[%d] body", name, i), 0))
@@ -82,7 +82,7 @@ func delivery(consumers int, receive func(*mailbox, *Thread) message) func(Size)
 		perProducer, total := consumers*s.Times, producers*consumers*s.Times
 		box, receipts := p.newMailbox("mailbox", total), make([]Var, total)
 		for i := range receipts {
-			receipts[i] = p.newVar(fmt.Sprint("receipts of message ", i+1), 0)
+			receipts[i] = p.newVar(fmt.Sprintf("message %d receipts", i+1), 0)
 		}
 		whole := p.newLimit(deliveredWhole, "incomplete messages", 0)
 		once := p.newLimit(deliveredOnce, "receipts of one message", 1)

@@ -60,6 +60,30 @@ func casResultIgnored(t *Thread, seats Var) bool {
 	return n > 0
 }
 
+// receiveUnlocked copies a message that its sender may still be writing.
+func receiveUnlocked(b *mailbox, t *Thread) message {
+	slot := t.Add(b.head, 1) - 1
+	t.Await(b.from[slot], func(n int) bool { return n != 0 })
+	return message{t.Load(b.from[slot]), t.Load(b.body[slot])}
+}
+
+// receiveNewest treats the mailbox as a stack.
+func receiveNewest(b *mailbox, t *Thread) message {
+	t.Lock(b.mutex)
+	b.peek(t)
+	slot := t.Add(b.tail, -1)
+	m := message{t.Load(b.from[slot]), t.Load(b.body[slot])}
+	t.Unlock(b.mutex)
+	return m
+}
+
+// openThenCheckPath checks the path instead of the open file.
+func openThenCheckPath(t *Thread, fs fileSystem) {
+	if f := fs.lookup(t); t.Load(fs.lookup(t).userMayWrite) == 1 {
+		t.Add(f.writes, 1)
+	}
+}
+
 // TestExploreCatches explores a mutant of each correct algorithm.
 func TestExploreCatches(t *testing.T) {
 	lock := func(mutate func(*Program, int) spinLock) *Program { return contend(mutate)(Size{2, 1}) }
@@ -77,6 +101,9 @@ func TestExploreCatches(t *testing.T) {
 		{"semaphore that unlocks, then sleeps", pool(1, unlockThenSleep)(Size{2, 1}), Progress},
 		{"release without re-check", ballGame(releaseWithoutRecheck)(Size{3, 1}), ballsConserved},
 		{"cas whose result is ignored", boxOffice(casResultIgnored)(Size{2, 1}), noOversell},
+		{"receive without the mutex", delivery(1, receiveUnlocked)(Size{2, 1}), deliveredWhole},
+		{"receive of the newest message", delivery(1, receiveNewest)(Size{2, 2}), deliveredInOrder},
+		{"open, then check the path", privilegedWriter(openThenCheckPath)(Size{2, 2}), passwordsIntact},
 		{"right fork first", philosophers(func(t *Thread, left, right Mutex) { leftThenRight(t, right, left) })(Size{3, 1}), Progress},
 	} {
 		t.Run(c.name, func(t *testing.T) { explore(t, c.mutant, c.violates) })

@@ -84,10 +84,13 @@ func (p *Program) newLimit(invariant, quantity string, max int) Limit {
 
 // check returns how n violates the limit, or the zero Violation.
 func (l Limit) check(n int) Violation {
-	if n < 0 || n > l.max {
-		return Violation{l.invariant, fmt.Sprintf("%s: %d, allowed 0 to %d", l.quantity, n, l.max)}
+	switch {
+	case n >= 0 && n <= l.max:
+		return Violation{}
+	case l.max == 0:
+		return Violation{l.invariant, fmt.Sprintf("%s: %d", l.quantity, n)}
 	}
-	return Violation{}
+	return Violation{l.invariant, fmt.Sprintf("%s: %d, allowed 0 to %d", l.quantity, n, l.max)}
 }
 
 // total is a safety invariant: when all threads have finished, some variables have a known sum.

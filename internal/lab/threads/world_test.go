@@ -51,17 +51,21 @@ func play(t *testing.T, name, script string) (trace.Trace, *sim.Failure) {
 
 func TestExplore(t *testing.T) {
 	eachExample(t, func(t *testing.T, e Example) {
-		if t.Name() == "TestExplore/sync/semaphore" { // more states than all others together
+		if t.Name() == "TestExplore/sync/semaphore" { // the most states
 			testutil.SkipInPlainRun(t)
+		}
+		if t.Name() == "TestExplore/mailbox/client-server" && testutil.Quick() {
+			e.Small = Size{2, 2}
 		}
 		explore(t, e.New(e.Small), e.Violates)
 	})
 }
 
 // TestExploreLarger covers what the small sizes do not reach: a ring that wraps around, a CAS
-// that succeeds on a retry, more threads at a fair lock, and bakery numbers that grow.
+// that succeeds on a retry, a path that is switched back, two senders,
+// more threads at a fair lock, and bakery numbers that grow.
 func TestExploreLarger(t *testing.T) {
-	sizes := map[string]Size{"sync/bounded-buffer": {2, 3}, "sync/cas": {2, 2}}
+	sizes := map[string]Size{"sync/bounded-buffer": {2, 3}, "sync/cas": {2, 2}, "sync/tocttou-fixed": {2, 2}, "mailbox/producer-consumer": {3, 1}}
 	if !testutil.Plain() {
 		maps.Copy(sizes, map[string]Size{"sync/ticket-lock": {3, 1}, "sync/bakery": {2, 2}, "philosophers/ordered-forks": {4, 1}})
 	}

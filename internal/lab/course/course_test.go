@@ -74,7 +74,7 @@ func TestSearch(t *testing.T) {
 	for query, want := range map[string]string{
 		"2pc": "two-phase commit", "Two Phase Commit protocol": "two-phase commit", "vote_req": "VOTE-REQ", "toctou": "TOCTTOU",
 		"marshaling": "marshalling", "serialisation": "marshalling", "micro-kernels": "microkernel", "csma cd": "CSMA/CD",
-		"the General’s Paradox": "two generals", "mutexes": "mutex", "nat": "NAT", "idl": "IDL",
+		"the General’s Paradox": "two generals", "mutexes": "mutex", "nat": "NAT", "idl": "IDL", "tcp socket": "TCP",
 		"philos": "dining philosophers", "dijkstra": "dining philosophers", // part of a name, and of a definition
 		"paxso": "Paxos", "tpc": "TCP", "semafore": "semaphore", "microkernal": "microkernel", "dedlock": "deadlock",
 		"banana": "", "xyz": "", "pizza": "", "kubernetes": "", "hello": "", "?": "", "\xff": "", strings.Repeat("a ", maxQuery): "",

@@ -76,7 +76,7 @@ func Lookup(name string) *Term {
 
 // Search returns the terms that a query may mean, best first: the one with that name, those with
 // its words in a name, and those with its words in the definition. If there are none, it assumes
-// a typing error. An empty query finds all terms.
+// a typing error, and then looks up each word. An empty query finds all terms.
 func Search(query string) []*Term {
 	wanted := words(query)
 	if len(query) > maxQuery || len(wanted) == 0 && strings.TrimSpace(query) != "" {
@@ -101,7 +101,16 @@ func Search(query string) []*Term {
 	if found := slices.Concat(exact, named, mentioned); len(found) > 0 {
 		return found
 	}
-	return misspelled(key(query))
+	if found := misspelled(key(query)); len(found) > 0 {
+		return found
+	}
+	var parts []*Term
+	for word := range strings.FieldsSeq(query) {
+		if t := Lookup(word); t != nil && !slices.Contains(parts, t) {
+			parts = append(parts, t)
+		}
+	}
+	return parts
 }
 
 // misspelled returns the nearest terms to a key. It allows one edit from five letters on, and two

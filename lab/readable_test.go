@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -24,8 +23,13 @@ var internals = regexp.MustCompile(strings.Join([]string{
 	`\b(since|life|echo|caller|unsure|presence) [\d\[{]`, // bookkeeping
 }, "|"))
 
-// corruptible matches the numbers of a packet, which a flipped bit makes large.
-var corruptible = regexp.MustCompile(`seq \d+ ack \d+`)
+// shape replaces the digits 2 to 9 by 1, so that few distinct phrases remain to be matched.
+func shape(r rune) rune {
+	if '2' <= r && r <= '9' {
+		return '1'
+	}
+	return r
+}
 
 func textOf(t *testing.T, run trace.Trace) string {
 	t.Helper()
@@ -38,6 +42,7 @@ func textOf(t *testing.T, run trace.Trace) string {
 
 // The text has every label, body and state field that the page has.
 func TestTracesShowNoInternals(t *testing.T) {
+	checked := map[string]bool{}
 	each(t, func(t *testing.T, s *Scenario) {
 		run, _ := lesson(t, s)
 		_, rows, _ := strings.Cut(textOf(t, readable.Relabel(s.Protocol.Name, run)), "\n#")
@@ -45,8 +50,16 @@ func TestTracesShowNoInternals(t *testing.T) {
 			t.Errorf("the columns are %q; only a state may show a clock", titles)
 		}
 		for row := range strings.Lines(rows) {
-			if found := internals.FindString(corruptible.ReplaceAllString(row, "")); found != "" {
-				t.Fatalf("%q in row %s", found, row)
+			before := ""
+			for word := range strings.FieldsSeq(strings.Map(shape, row)) {
+				phrase := before + " " + word
+				corruptible := s.Protocol.Name == "network" && (before == "seq" || before == "ack") // a flipped bit makes these large
+				if corruptible {
+					word = ""
+				} else if !checked[phrase] && internals.MatchString(phrase) {
+					t.Fatalf("a phrase like %q is in row %s", phrase, row)
+				}
+				checked[phrase], before = !corruptible, word
 			}
 		}
 	})
@@ -99,12 +112,7 @@ func checkHidden(run trace.Trace) error {
 func TestHidingKeepsWhatMatters(t *testing.T) {
 	each(t, func(t *testing.T, s *Scenario) {
 		run, _ := lesson(t, s)
-		var before, after bytes.Buffer
-		trace.Write(&before, run)
 		shown := readable.Trace(s.Protocol.Name, run)
-		if trace.Write(&after, run); !bytes.Equal(before.Bytes(), after.Bytes()) || len(shown.Events) != len(run.Events) {
-			t.Error("the recorded trace or the number of rows has changed")
-		}
 		if err := checkHidden(shown); err != nil {
 			t.Error(err)
 		}
@@ -146,6 +154,9 @@ func TestIdleEventsAreHidden(t *testing.T) {
 		}
 		run, _ := lesson(t, &variant)
 		shown := readable.Trace(s.Protocol.Name, run)
+		if again, _ := lesson(t, &variant); !reflect.DeepEqual(run, again) {
+			t.Errorf("%s: the recorded trace was modified", c.name)
+		}
 		text := textOf(t, shown)
 		if n := strings.Count(text, c.row); n < c.least || n > c.most {
 			t.Errorf("%s shows %q %d times, want %d to %d", c.name, c.row, n, c.least, c.most)

@@ -25,7 +25,7 @@ func TestLab(t *testing.T) {
 		code int
 		want string // in what is said
 	}{
-		{"lab", exit.CodeOK, "two-phase-commit/coordinator-dead  blocked"},
+		{"lab", exit.CodeOK, "  blocked  the coordinator fails and the workers keep their locks"},
 		{"lab list", exit.CodeOK, "Ricart and Agrawala"},
 		{"lab list --json", exit.CodeOK, "\n" + `{"name":"ricart-agrawala/one-entry","protocol":"Ricart and Agrawala: mutual exclusion without a coordinator","outcome":"green","summary":"one node`},
 		{"lab explain two-phase-commit/fault-free", exit.CodeOK, "4N. Forced writes: 2 at each"},

@@ -43,16 +43,12 @@ func TestLabServe(t *testing.T) {
 		{"scenario": {"raft/election"}, "seed": {"18446744073709551615"}, "do": {"pause"}, "target": {"2"}, "row": {"100"}},
 	} {
 		command, want := fetchRun(t, address+"run?"+query.Encode())
-		words, err := exec.Command("sh", "-c", `weensydb() { printf '%s\0' "$@"; }; `+command+" --format html --out -").Output()
+		words, err := exec.Command("sh", "-c", `weensydb() { printf '%s\0' "$@"; }; `+command+" --format ndjson").Output()
 		if err != nil {
 			t.Fatalf("%s: %v", command, err)
 		}
-		o := clitest.Invoke(t, "", strings.Split(strings.TrimSuffix(string(words), "\x00"), "\x00")...)
-		_, got, _ := strings.Cut(o.Stdout, "id=\"trace\">")
-		got, _, _ = strings.Cut(strings.TrimSpace(got), "</script>")
-		got = strings.Replace(got, `"kind":"blocked"`, `"kind":"violation"`, 1) // the live page learns this from its summary
-		if got != want {
-			t.Errorf("%s prints another trace:\n%.300s%s\nwant\n%.300s", command, got, o.Stderr, want)
+		if o := clitest.Invoke(t, "", strings.Split(strings.TrimSuffix(string(words), "\x00"), "\x00")...); o.Stdout != want {
+			t.Errorf("%s prints another trace:\n%.300s%s\nwant\n%.300s", command, o.Stdout, o.Stderr, want)
 		}
 	}
 

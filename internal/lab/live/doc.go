@@ -11,6 +11,7 @@
 //	GET /terms      a search of the glossary, as JSON
 //	GET /scenarios  the protocols and their scenarios, as JSON
 //	GET /run        a summary on one line, then the trace as NDJSON
+//	GET /view       the same with readable labels, for the pages
 //	GET /export     the run as a self-contained HTML file
 //
 // run.go replays within limits, click.go turns a click into a script, and summary.go describes

@@ -67,6 +67,7 @@ func handler() http.Handler {
 		writeJSON(w, protocols(req.URL.Query().Get("scenario")))
 	})
 	mux.Handle("GET /run", withRun(slots, writeRun))
+	mux.Handle("GET /view", withRun(slots, writeView))
 	mux.Handle("GET /export", withRun(slots, writeFile))
 
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -135,10 +136,17 @@ func answer(ctx context.Context, rawQuery string) (*run, int, error) {
 	return r.apply(ctx, click{query.Get("do"), query.Get("target"), query.Get("by"), row})
 }
 
-func writeRun(w http.ResponseWriter, r *run, row int) {
+func writeRun(w http.ResponseWriter, r *run, row int) { writeTrace(w, r, row, r.trace) }
+
+// writeView is writeRun for the pages: with readable labels, and idle events marked.
+func writeView(w http.ResponseWriter, r *run, row int) {
+	writeTrace(w, r, row, readable.Trace(r.scenario.Protocol.Name, r.trace))
+}
+
+func writeTrace(w http.ResponseWriter, r *run, row int, t trace.Trace) {
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	json.NewEncoder(w).Encode(r.summary(row))
-	trace.Write(w, readable.Trace(r.scenario.Protocol.Name, r.trace))
+	trace.Write(w, t)
 }
 
 func writeFile(w http.ResponseWriter, r *run, _ int) {

@@ -50,7 +50,7 @@ async function loadLesson(lesson) {
     setView("question");
     at("lesson-title").focus({preventScroll: true});
   };
-  const [excerpts, run] = await Promise.all([get("source", {lesson: lesson.id}), lesson.scenario && get("run", {scenario: lesson.scenario})]);
+  const [excerpts, run] = await Promise.all([get("source", {lesson: lesson.id}), lesson.scenario && get("view", {scenario: lesson.scenario})]);
   return () => {
     showQuestion(lesson);
     showAnswer(lesson);

@@ -14,7 +14,7 @@ const identity = () => ({scenario: current.scenario, seed: current.seed, faults:
 function getRun(fields) {
   const key = JSON.stringify(fields);
   if (kept?.key !== key) {
-    kept = {key, answer: get("run", fields).then(parseLines)};
+    kept = {key, answer: get("view", fields).then(parseLines)};
     kept.answer.catch(() => { kept = undefined; });
   }
   return kept.answer;

@@ -53,13 +53,14 @@ func Describe(p netip.Prefix) string {
 	row("address", address)
 	row("mask", mask)
 	row("network", first)
-	if p.Bits() < 31 { // smaller subnets reserve no addresses (RFC 3021)
+	name, length := class(p.Addr())
+	if length > 0 && p.Bits() < 31 { // smaller subnets reserve no addresses (RFC 3021)
 		row("broadcast", last)
 		first, last = first+1, last-1
 	}
 	fmt.Fprintf(&b, "subnet     %v\n", p.Masked())
-	fmt.Fprintf(&b, "hosts      %d, from %v to %v\n", last-first+1, dotted(first), dotted(last))
-	if name, length := class(p.Addr()); length > 0 {
+	if length > 0 {
+		fmt.Fprintf(&b, "hosts      %d, from %v to %v\n", last-first+1, dotted(first), dotted(last))
 		fmt.Fprintf(&b, "class      %c, whose default mask is /%d\n", name, length)
 	} else {
 		fmt.Fprintf(&b, "class      %c, which is not assigned to hosts\n", name)

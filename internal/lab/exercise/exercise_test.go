@@ -71,6 +71,9 @@ var goVariants = []variant{
 	{"paxos", "counts stale replies", " && body.Ballot == n.Ballot", "", "red: one value"},
 	{"paxos", "promise not logged", "n.Persist(n.Record) // the promise", "", "red: one value"},
 	{"paxos", "value not logged", "n.Persist(n.Record) // the value", "", "red: one value"},
+	{"paxos", "ballot not logged", "n.Persist(n.Record) // the ballot", "", "red: one value"},
+	{"paxos", "accepts without promising", "n.Promised, n.Accepted, n.Value = body.Ballot,", "n.Accepted, n.Value =", "red: one value"},
+	{"paxos", "counts a stale ACCEPTED", "body.Ballot == n.Ballot", `(body.Ballot == n.Ballot || name == "ACCEPTED")`, "red: one value"},
 	{"paxos", "needs all nodes", "<= len(n.Nodes)/2", "< len(n.Nodes)", "blocked: every proposer"},
 	{"paxos", "invents a value", "n.Proposal = value", "n.Proposal = 7", "red: a decided value"},
 }

@@ -36,7 +36,7 @@ func (e *Exercise) Grade(ctx context.Context, program Program, runs int, report 
 		result := "not run"
 		if p == nil {
 			if p = g.grade(s, runs); ctx.Err() != nil {
-				p = problem(TooSlow, "grading did not end within the time limit")
+				p = problem(TooSlow, "grading did not end in time; raise --time-limit or lower --runs")
 			}
 			if result = "passed"; p != nil {
 				result = "failed"
@@ -124,8 +124,10 @@ func (g *grader) rules() []sim.Invariant {
 			Always: eachNode(func(w *sim.World, n *node) error {
 				if t := w.Tally(); max(t.Steps, t.Messages) > maxSteps {
 					return violate(problem(Floods, "more than %d events or messages in %v; look for an endless exchange or a very short timer", maxSteps, w.Now()))
-				} else if max(len(w.History()), len(w.Log(n.id))) > maxNotices {
-					return violate(problem(Floods, "more than %d notices, or records of one node, in %v", maxNotices, w.Now()))
+				} else if len(w.History()) > maxNotices {
+					return violate(problem(Floods, "more than %d notices in %v; do not keep reporting what has not changed", maxNotices, w.Now()))
+				} else if len(w.Log(n.id)) > maxNotices {
+					return violate(problem(Floods, "node %s persisted more than %d records in %v; look for endless retries", n.id, maxNotices, w.Now()))
 				}
 				return nil
 			}),

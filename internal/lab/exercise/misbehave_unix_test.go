@@ -43,6 +43,7 @@ func TestMisbehavingPrograms(t *testing.T) {
 		{"floods: 101 effects", replying(",'persist':[" + strings.Repeat("1,", 100) + "1]")},
 		{"floods: more than 3000 events", replying(",'timers':[{'name':'again','ms':0}]")},
 		{"floods: more than 3000 events", replying(",'send':[{'to':1,'name':'A'},{'to':2,'name':'B'}]")},
+		{"persisted more than 300 records", replying(",'persist':[1],'timers':[{'name':'again','ms':1}]")},
 		{"floods: more than 300 notices", replying(",'notify':[{'name':'prepare'}]")},
 		{"not deterministic: one event", replying(",'state':$$")},
 		{"not deterministic: one event", replying(",'state':$id")},

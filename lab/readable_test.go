@@ -173,7 +173,7 @@ func TestIdleEventsAreHidden(t *testing.T) {
 
 func TestProtocolClocksAreShown(t *testing.T) {
 	for name, row := range map[string]string{
-		"ricart-agrawala/contention": `13 +2ms +2 +receives REQUEST from 1  \(message 1\)  clock 2`,
+		"ricart-agrawala/contention": `13 +2ms +2 +receives REQUEST from 1  \(message 1\)  clock 2\n14 .* sends REPLY to 1 .*\{clock 2, .*`,
 		"clocks/lamport":             `11 +100ms +2 +receives ORDER from 1  \(message 1\)  clock \(3, process 2\)`,
 		"clocks/vector":              `11 +100ms +2 +receives ORDER from 1  \(message 1\)  clock \[2 1 0\]`,
 	} {

@@ -11,9 +11,11 @@ package readable
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 
+	"weensydb/machine"
 	"weensydb/trace"
 )
 
@@ -28,6 +30,9 @@ func Trace(protocol string, t trace.Trace) trace.Trace {
 func Relabel(protocol string, t trace.Trace) trace.Trace {
 	s := styleOf(protocol, t.Nodes)
 	t.Events = slices.Clone(t.Events)
+	if s.stamped {
+		showTimestamps(t.Events)
+	}
 	for i := range t.Events {
 		e := &t.Events[i]
 		if state, ok := e.State.(json.RawMessage); ok {
@@ -52,6 +57,27 @@ func Relabel(protocol string, t trace.Trace) trace.Trace {
 		}
 	}
 	return t
+}
+
+// showTimestamps adds the sender's clock to the body of each message, which explains the receiver's.
+func showTimestamps(events []trace.Event) {
+	type state struct{ Clock uint64 }
+	states := map[machine.NodeID]state{}
+	stamps := map[uint64]uint64{}
+	for i, e := range events {
+		var now state
+		if text, ok := e.State.(json.RawMessage); ok && json.Unmarshal(text, &now) == nil {
+			states[e.Node] = now
+		}
+		if e.Kind == trace.Send {
+			stamps[e.Message.ID] = states[e.Node].Clock
+		}
+		if e.Message != nil && strings.HasPrefix(e.Message.Body, `{"`) {
+			m := *e.Message
+			m.Body = fmt.Sprintf(`{"clock":%d,%s`, stamps[m.ID], m.Body[1:])
+			events[i].Message = &m
+		}
+	}
 }
 
 // rewrite applies the style to valid JSON, and keeps the order of its fields. parent is the name

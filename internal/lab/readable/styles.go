@@ -20,6 +20,7 @@ type style struct {
 	timerNames map[string]string
 	notice     func(string) string
 	body       func(string) string
+	stamped    bool // each message carries the field "clock" of its sender's state, outside its body
 
 	// The rules for idle events use the labels that result from the rules above.
 	periodic   []string // timers that poll, retry or send heartbeats
@@ -49,7 +50,11 @@ func styleOf(protocol string, nodes []machine.NodeID) style {
 	switch protocol {
 	case "coordinator", "bully", "token-ring":
 		return electionStyle(nodes)
-	case "ricart-agrawala", "membership-views":
+	case "ricart-agrawala":
+		s := permissionStyle(nodes)
+		s.stamped = true
+		return s
+	case "membership-views":
 		return permissionStyle(nodes)
 	case "fences":
 		s := permissionStyle(nodes)
@@ -138,6 +143,7 @@ func permissionStyle(nodes []machine.NodeID) style {
 		names: map[string]string{
 			"sent": omit, "got": omit, "caller": omit, "presence": "sender", "lonely": "in a minority", "joined": "member since view",
 			"silent": "unreachable", "fences": "accepted tokens", "refused": "refused writes",
+			"REPLY.time": "for the request of time",
 		},
 		values: map[string]format{
 			"number": view, "view": view, "joined": view,

@@ -41,8 +41,8 @@ var mailboxes = &Protocol{
 		},
 		{
 			Name: "shared-replies", Line: "two clients share a mailbox, and one takes the other's reply",
-			Lesson: "Clients 1 and 2 ask the server, thread 3, to double 10 and 20. Both expect the reply in the same mailbox. Client 1 " +
-				"is preempted, so client 2 receives the first reply: 20 instead of 40. A message is addressed to a mailbox, not " +
+			Lesson: "Clients 1 and 2 ask the server, thread 3, to double 11 and 12. Both expect the reply in the same mailbox. Client 1 " +
+				"is preempted, so client 2 receives the first reply: 22 instead of 24. A message is addressed to a mailbox, not " +
 				"to a thread. The scenario client-server cures this.",
 			Faults: "delay 1->memory LOCK 2 by 80ms",
 			World:  threadWorld("mailbox/shared-replies"),

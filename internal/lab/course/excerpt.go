@@ -10,7 +10,7 @@ import (
 	// These register their files with package source.
 	_ "weensydb/commit"
 	_ "weensydb/examples"
-	_ "weensydb/internal/cluster/replica"
+	_ "weensydb/internal/cluster/storage"
 	_ "weensydb/internal/lab"
 	_ "weensydb/lab"
 	_ "weensydb/peer"

@@ -63,7 +63,7 @@ func key(name string) string { return strings.Join(words(name), "") }
 // as "algorithm".
 func Lookup(name string) *Term {
 	wanted := key(strings.TrimPrefix(strings.ToLower(name), "the "))
-	for _, suffix := range []string{"", "s", "es", "algorithm", "protocol", "problem"} {
+	for _, suffix := range []string{"", "s", "es", "algorithm", "protocol", "problem", "semantics"} {
 		stem, ok := strings.CutSuffix(wanted, suffix)
 		for _, t := range Terms() {
 			if ok && slices.ContainsFunc(t.Names, func(n string) bool { return key(n) == stem }) {

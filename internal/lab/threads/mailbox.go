@@ -111,9 +111,9 @@ func clientServer(replyBoxes func(p *Program, clients, calls int) []*mailbox) fu
 	return func(s Size) *Program {
 		p, clients := new(Program), s.Threads-1
 		requests, replies := p.newMailbox("requests", clients*s.Times), replyBoxes(p, clients, s.Times)
-		wrong := p.newLimit(ownReply, "replies taken by the wrong client", 0)
+		wrong := p.newLimit(ownReply, "misdirected replies", 0)
 		p.spawn(clients, s.Times, func(t *Thread) {
-			n := 10 * t.ID
+			n := 10 + t.ID
 			requests.send(t, n)
 			reply := replies[t.ID-1].receive(t)
 			t.Observe(wrong, bit(reply.body != 2*n))

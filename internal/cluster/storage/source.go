@@ -1,4 +1,4 @@
-package replica
+package storage
 
 import (
 	"embed"
@@ -8,7 +8,7 @@ import (
 
 // courseFiles are shown in the laboratory's lessons.
 //
-//go:embed lead.go
+//go:embed outline.go
 var courseFiles embed.FS
 
-func init() { source.Register("internal/cluster/replica", courseFiles) }
+func init() { source.Register("internal/cluster/storage", courseFiles) }

@@ -272,14 +272,17 @@ func TestMemoryStats(t *testing.T) {
 	}
 }
 
+// TestRefusedWritesAndSettings runs alone. A full table sweeps its buckets before it refuses a write,
+// which takes seconds with the build tag lockcheck, and ten times as long beside other tests.
 func TestRefusedWritesAndSettings(t *testing.T) {
-	t.Parallel()
 	c := openStatsCache(t, func(c *weensydb.Config) { c.Memory, c.NoEviction, c.DisableFlush = 16<<20, true, true })
 	c.ask(t, fmt.Sprintf("set big 0 0 %d\r\n%s\r\n", 2<<20, strings.Repeat("x", 2<<20)), "SERVER_ERROR object too large for cache\r\n")
 	refused, value := 0, strings.Repeat("x", 500_000)
 	for i := 0; refused < 2; i++ {
 		c.send(t, fmt.Sprintf("set k%d 0 0 %d\r\n%s\r\n", i, len(value), value))
-		if line, _ := readLine(c.in); line != "STORED" {
+		if line, err := readLine(c.in); err != nil {
+			t.Fatal(err)
+		} else if line != "STORED" {
 			refused++
 		}
 	}

@@ -243,7 +243,7 @@ type talkConn struct {
 	patience time.Duration
 }
 
-const patience = longWait // see peer
+var patience = longWait // see peer
 
 // hold holds a conversation with p. Recording, it replaces c's answers.
 func (p *peer) hold(c *conversation, cut cutting) error {

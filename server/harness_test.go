@@ -13,9 +13,11 @@ import (
 
 	"weensydb"
 	"weensydb/internal/testutil"
+	"weensydb/lockcheck"
 )
 
-const longWait = testutil.Timeout
+// With lockcheck, a request that visits every bucket takes a stack trace for each.
+var longWait = map[bool]time.Duration{false: testutil.Timeout, true: 4 * testutil.Timeout}[lockcheck.Enabled]
 
 // newSeed returns the seed of -seed, or a new one if that is 0.
 func newSeed(t *testing.T) uint64 {

@@ -70,7 +70,7 @@ var longAgo = time.Unix(1, 0)
 
 func newConn(s *Server, nc net.Conn, d wire.Dialect) *conn {
 	c := &conn{server: s, nc: nc, wakings: make(chan struct{}, 1)}
-	c.init(nc, &s.env)
+	c.init(nc.RemoteAddr(), nc.LocalAddr(), &s.env)
 	c.session = newSession(d, &s.env, c.wake)
 	c.session.lastRequest, c.session.login, c.session.client = &c.lastRequest, c.login, &c.client
 	c.session.interrupt = c.interruptWrite

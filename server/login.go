@@ -62,8 +62,8 @@ func (l *refusalLog) log(e *env, message string, c *client, detail slog.Attr) {
 }
 
 // newLogin returns the state of a new connection, or nil if it needs no handshake or login.
-func (e *env) newLogin(nc net.Conn) *login {
-	if !e.users && !e.Guard.Secures(nc.LocalAddr()) {
+func (e *env) newLogin(local net.Addr) *login {
+	if !e.users && !e.Guard.Secures(local) {
 		return nil
 	}
 	l := &login{textLogin: true}

@@ -21,14 +21,16 @@ type loop struct {
 	began  time.Time
 	size   atomic.Int32 // how many connections it has
 
-	mu     lockcheck.Mutex // guards the rest of this block, and sock.woken
-	woken  []*sock
-	taken  []*sock // woken's other array
-	asleep bool    // whoever wakes somebody has to end the wait
-	over   bool    // it is to end
+	mu        lockcheck.Mutex // guards the rest of this block, and sock.woken
+	woken     []*sock
+	taken     []*sock // woken's other array
+	asleep    bool    // whoever wakes somebody has to end the wait
+	over      bool    // it is to end
+	acceptors []*acceptor
 
 	desk       desk
 	round      round
+	hold       hold
 	vector     vector
 	sendQueues sendQueues
 	socks      []*sock // by descriptor
@@ -50,7 +52,7 @@ type loop struct {
 const effortPerYield = 100
 
 func newLoop(s *Server) (*loop, error) {
-	p, err := openPoller()
+	p, err := openPoller(s.env.Dedicated && s.env.Cache)
 	if err != nil {
 		return nil, err
 	}
@@ -66,12 +68,28 @@ func (l *loop) run() {
 		l.clock = 0
 		events := l.wait()
 		woken, ended := l.takeWoken()
-		l.serve(events)
+		l.serve(l.sift(events))
 		l.heed(woken)
 		l.goOn()
 		l.expire()
 		over = ended
 	}
+}
+
+// sift handles the events of the timer and the listeners, and returns those of the connections.
+func (l *loop) sift(events []syscall.EpollEvent) []syscall.EpollEvent {
+	saturated, rest := len(events) == maxEvents || len(l.eager) > 0, events[:0]
+	for _, e := range events {
+		switch {
+		case e.Fd >= 0:
+			rest = append(rest, e)
+		case e.Fd == timerEvent:
+			l.timerExpired()
+		default:
+			l.accept(e.Fd, saturated)
+		}
+	}
+	return rest
 }
 
 // eagerPerRound is how many connections that always have more to do can come before
@@ -104,11 +122,17 @@ func (l *loop) wait() []syscall.EpollEvent {
 		return l.poller.poll()
 	}
 	// Interrupts end the wait also if they come before it, but not before this.
-	l.poller.setDeadline(l.began, l.nextDue())
-	if !l.fallAsleep() {
-		return l.poller.poll()
+	holding := l.poller.blocks.Load()
+	if !holding {
+		l.poller.setDeadline(l.began, l.nextDue())
 	}
-	return l.poller.wait()
+	switch {
+	case !l.fallAsleep():
+		return l.poller.poll()
+	case holding:
+		return l.block()
+	}
+	return l.park()
 }
 
 func (l *loop) yield() {
@@ -157,11 +181,16 @@ func (l *loop) post(c *sock) {
 
 // arrive is post for a connection that is new to the loop.
 func (l *loop) arrive(c *sock) {
+	l.adopt(c)
+	l.post(c)
+}
+
+// adopt counts a new connection, and lets it be woken.
+func (l *loop) adopt(c *sock) {
 	l.size.Add(1)
 	l.mu.Lock()
 	c.woken = false
 	l.mu.Unlock()
-	l.post(c)
 }
 
 // end has the loop end, which has no connections any more.

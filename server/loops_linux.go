@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"net"
 	"sync"
+	"sync/atomic"
 
 	"weensydb/wire"
 )
@@ -12,6 +13,7 @@ import (
 type loops struct {
 	all     []*loop
 	running sync.WaitGroup
+	holding atomic.Int32 // loops with a hold in progress
 }
 
 // open opens what the loops need. Without them the portable driver has all
@@ -66,15 +68,20 @@ func (ls *loops) take(nc net.Conn, d wire.Dialect) peer {
 	if len(ls.all) == 0 {
 		return nil
 	}
+	c := newSock(ls.least(), nc, d)
+	if secure != nil {
+		c.tls = &tlsSocket{Conn: nc, tls: secure}
+	}
+	return c
+}
+
+// least returns the loop with the fewest connections.
+func (ls *loops) least() *loop {
 	least := ls.all[0]
 	for _, l := range ls.all[1:] {
 		if l.size.Load() < least.size.Load() {
 			least = l
 		}
 	}
-	c := newSock(least, nc, d)
-	if secure != nil {
-		c.tls = &tlsSocket{Conn: nc, tls: secure}
-	}
-	return c
+	return least
 }

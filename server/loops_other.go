@@ -5,13 +5,15 @@ package server
 import (
 	"net"
 
+	"weensydb/internal/endpoint"
 	"weensydb/wire"
 )
 
 // loops is empty where there are none: the portable driver has all connections.
 type loops struct{}
 
-func (*loops) open(*Server)                     {}
-func (*loops) start()                           {}
-func (*loops) stop()                            {}
-func (*loops) take(net.Conn, wire.Dialect) peer { return nil }
+func (*loops) open(*Server)                                        {}
+func (*loops) start()                                              {}
+func (*loops) stop()                                               {}
+func (*loops) listen(endpoint.Listener, wire.Dialect) net.Listener { return nil }
+func (*loops) take(net.Conn, wire.Dialect) peer                    { return nil }

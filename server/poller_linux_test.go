@@ -10,7 +10,7 @@ import (
 // TestPoller: an event, a deadline and an interrupt end a wait, also if they come
 // before it. That none of the waits lasts for ever is the test.
 func TestPoller(t *testing.T) {
-	p, err := openPoller()
+	p, err := openPoller(false)
 	if err != nil {
 		t.Fatal(err)
 	}

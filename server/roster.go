@@ -29,10 +29,10 @@ type client struct {
 	login       *login            // nil without TLS and users
 }
 
-func (c *client) init(nc net.Conn, e *env) {
-	c.remote, c.local = address(nc.RemoteAddr()), unique.Make(address(nc.LocalAddr()))
+func (c *client) init(remote, local net.Addr, e *env) {
+	c.remote, c.local = address(remote), unique.Make(address(local))
 	c.lastRequest.Store(e.now())
-	c.login = e.newLogin(nc)
+	c.login = e.newLogin(local)
 }
 
 // address writes an address as memcached does: with its network first.

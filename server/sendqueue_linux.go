@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/endpoint"
 )
 
 // sendQueues limits what the kernel queues for a driver's connections. By default that is up to
@@ -53,7 +54,7 @@ type wideQueue struct {
 }
 
 const (
-	minUnsent     = 32 << 10
+	minUnsent     = endpoint.MinUnsent
 	maxUnsent     = 4 << 20
 	drainedQueue  = 4 * minUnsent // what any connection may queue, with a segment or two in flight
 	widenInterval = 20 * time.Millisecond

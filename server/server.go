@@ -49,6 +49,10 @@ type Config struct {
 	DisableDump   bool          // refuse the requests that list keys
 	SlowThreshold time.Duration // of the slow log; 0: the default
 
+	// Dedicated says that the process does little else than serve. The event loops of a Cache may then
+	// keep their threads while they wait for requests, and delay other goroutines by up to 4 ms.
+	Dedicated bool
+
 	// Gate is shared with the other listeners of the node, and replaces MaxConns, MaxConnsPerAddr
 	// and Allow. If it is nil, the Server has its own.
 	Gate *admission.Gate
@@ -107,7 +111,7 @@ type Server struct {
 
 // SpareDescriptors returns how many descriptors a Server may have open beyond those of its
 // listeners and of MaxConns connections: for those that it refuses, and for event loops.
-func SpareDescriptors(threads int) int { return admission.MaxRefusals + 2*max(1, threads) }
+func SpareDescriptors(threads int) int { return admission.MaxRefusals + 4*max(1, threads) }
 
 // ErrClosed is what Serve returns after Shutdown.
 var ErrClosed = errors.New("server: closed")
@@ -155,9 +159,12 @@ func (s *Server) Direct() backend.Host {
 // Serve accepts connections of one dialect until Shutdown, and closes l.
 func (s *Server) Serve(l net.Listener, d wire.Dialect) error {
 	own, _ := l.(endpoint.Listener)
+	s.startLoops()
+	if faster := s.loops.listen(own, d); faster != nil {
+		l = faster
+	}
 	l = checked(l)
 	defer l.Close()
-	s.startLoops()
 	if !s.addListener(l, d) {
 		return ErrClosed
 	}
@@ -234,19 +241,28 @@ func (s *Server) accept(nc net.Conn, d wire.Dialect, o endpoint.Options) bool {
 		nc.Close()
 		return true
 	}
-	if o.Protocol == endpoint.Binary {
-		d = wire.Binary
-	}
 	nc = s.env.secure(nc, o.TLS)
-	p := s.newPeer(nc, d)
+	p := s.newPeer(nc, dialectOf(d, o.Protocol))
+	setProtocol(p, o.Protocol)
 	c := p.about()
-	if c.protocol = o.Protocol; o.Protocol != endpoint.Auto {
-		p.skipDetection()
-	}
 	if o.TLS == auth.NoTLS && c.login != nil && !s.env.users {
 		c.login.complete(nil) // there is no handshake to wait for
 	}
 	return s.admit(p, nc, nil)
+}
+
+// dialectOf returns the dialect in which the connections of a listener begin.
+func dialectOf(d wire.Dialect, protocol endpoint.Protocol) wire.Dialect {
+	if protocol == endpoint.Binary {
+		return wire.Binary
+	}
+	return d
+}
+
+func setProtocol(p peer, protocol endpoint.Protocol) {
+	if p.about().protocol = protocol; protocol != endpoint.Auto {
+		p.skipDetection()
+	}
 }
 
 func (s *Server) newPeer(nc net.Conn, d wire.Dialect) peer {

@@ -47,8 +47,14 @@ type sock struct {
 const readsPerTurn = 3
 
 func newSock(l *loop, nc net.Conn, d wire.Dialect) *sock {
-	c := &sock{loop: l, nc: nc, fd: -1, woken: true, writable: true, memory: memory{dialect: d}}
-	c.init(nc, &l.server.env)
+	c := l.newSock(nc.RemoteAddr(), nc.LocalAddr(), d)
+	c.nc = nc
+	return c
+}
+
+func (l *loop) newSock(remote, local net.Addr, d wire.Dialect) *sock {
+	c := &sock{loop: l, fd: -1, woken: true, writable: true, memory: memory{dialect: d}}
+	c.init(remote, local, &l.server.env)
 	c.wakeUp = c.wake
 	return c
 }
@@ -76,7 +82,8 @@ func (c *sock) serve() {
 
 // takeOver gives c the descriptor of nc, or else removes c.
 func (c *sock) takeOver(nc net.Conn) bool {
-	fd, err := takeDescriptor(nc)
+	fd, err := duplicate(nc.(syscall.Conn))
+	nc.Close() // or the runtime would go on watching the socket
 	if err != nil {
 		if !c.dropped.Load() {
 			c.loop.server.env.Logger.Warn("cannot take over a connection", "error", err)
@@ -85,14 +92,13 @@ func (c *sock) takeOver(nc net.Conn) bool {
 		return false
 	}
 	c.fd, c.nc = fd, nil
+	limitUnsent(fd, minUnsent)
 	return true
 }
 
-// takeDescriptor returns a descriptor of nc's socket, and closes nc, with which the
-// runtime would go on watching it.
-func takeDescriptor(nc net.Conn) (int, error) {
-	defer nc.Close()
-	raw, err := nc.(syscall.Conn).SyscallConn()
+// duplicate returns another descriptor of a socket.
+func duplicate(socket syscall.Conn) (int, error) {
+	raw, err := socket.SyscallConn()
 	if err != nil {
 		return -1, err
 	}

@@ -48,6 +48,9 @@ func (l *loop) turn(c *sock) {
 	if len(s.marks) > 0 { // so that the log's writer syncs some pipelines while the loop executes others
 		l.efforts += int(s.Served()-served) / 4
 	}
+	if l.poller.timer != nil && s.Waiting() { // for the SSD or a password hash, for example
+		l.backOff(holdBackoff)
+	}
 	l.limit(c, s.Served() != served)
 	if more {
 		l.again(c)
@@ -70,7 +73,6 @@ func (l *loop) admit(c *sock) bool {
 		l.socks = append(l.socks, nil)
 	}
 	l.socks[c.fd] = c
-	limitUnsent(c.fd, minUnsent)
 	return l.poller.add(c.fd) == nil
 }
 

@@ -17,14 +17,19 @@ const MaxRefusals = 64
 // error, most likely a lack of file descriptors, it pauses, and counts that in the current Gate.
 func Accept(l net.Listener, current func() *Gate, stop <-chan struct{}, logger *slog.Logger, serve func(net.Conn)) {
 	for pause := time.Duration(0); ; {
+		began := time.Now()
 		c, err := l.Accept()
 		if err == nil {
 			pause = 0
+			current().Dispatched.Add(1)
 			serve(c)
 			continue
 		}
 		if isClosed(stop) || errors.Is(err, net.ErrClosed) {
 			return
+		}
+		if time.Since(began) > time.Second { // an event loop may have accepted connections meanwhile
+			pause = 0
 		}
 		current().Pauses.Add(1)
 		pause = min(max(2*pause, 5*time.Millisecond), time.Second)
@@ -49,14 +54,33 @@ func isClosed(c <-chan struct{}) bool {
 // Allows reports whether Limits.Allow admits the peer of c. Clients of a Unix socket are always allowed.
 func (g *Gate) Allows(c net.Conn) bool {
 	addr, ok := c.RemoteAddr().(*net.TCPAddr)
-	if !ok || len(g.limits.Allow) == 0 {
-		return true
-	}
-	ip := addr.AddrPort().Addr().Unmap().WithZone("")
-	if ok = slices.ContainsFunc(g.limits.Allow, func(p netip.Prefix) bool { return p.Contains(ip) }); !ok {
+	if ok && !g.allows(addr) {
 		g.Barred.Add(1)
+		return false
 	}
-	return ok
+	return true
+}
+
+func (g *Gate) allows(addr *net.TCPAddr) bool {
+	ip := addr.AddrPort().Addr().Unmap().WithZone("")
+	return len(g.limits.Allow) == 0 || slices.ContainsFunc(g.limits.Allow, func(p netip.Prefix) bool { return p.Contains(ip) })
+}
+
+// TryEnter is Allows and Enter for a caller that must not block. It admits a connection only if a
+// place is free. Otherwise it counts nothing, and the caller must have Allows and Enter decide.
+func (g *Gate) TryEnter(p *Place, addr *net.TCPAddr, ip string) bool {
+	if !g.allows(addr) {
+		return false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.fullLocked() || g.addrFullLocked(ip) {
+		return false
+	}
+	p.gate, p.ip = g, ip
+	p.countLocked()
+	g.Accepted.Add(1)
+	return true
 }
 
 // Refuse runs explain in the background, which tells the client of c why it is refused and closes

@@ -42,6 +42,10 @@ type Gate struct {
 	conns, calls atomic.Int64 // conns changes under mu
 	Counters
 
+	// Dispatched counts the connections and calls that goroutines have handled. While it grows, event
+	// loops do not keep their threads from those goroutines.
+	Dispatched atomic.Uint64
+
 	mu        lockcheck.Mutex // guards the rest, and the Places
 	connsByIP tally
 	callsByIP tally

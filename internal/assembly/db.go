@@ -14,6 +14,7 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
 	"weensydb/internal/counters"
+	"weensydb/internal/endpoint"
 	"weensydb/internal/engine"
 	"weensydb/internal/health"
 	"weensydb/internal/hook"
@@ -45,7 +46,12 @@ type Route func(engine backend.Backend) (b backend.Backend, stop func())
 
 // Open recovers the data, or opens a cache, and serves the listeners that c names. route
 // may be nil.
-func Open(c Config, route Route) (*DB, error) {
+func Open(c Config, route Route) (*DB, error) { return open(c, route, false) }
+
+// OpenDedicated is Open for a process that only serves; see server.Config.Dedicated.
+func OpenDedicated(c Config) (*DB, error) { return open(c, nil, true) }
+
+func open(c Config, route Route, dedicated bool) (*DB, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
@@ -58,7 +64,7 @@ func Open(c Config, route Route) (*DB, error) {
 	if db.stopRoute = func() {}; route != nil {
 		local.Calls.Backend, db.stopRoute = route(local.Engine)
 	}
-	db.config.Backend = local.Calls.Backend
+	db.config.Backend, db.config.Dedicated = local.Calls.Backend, dedicated
 	rules := health.Local{Dir: c.Dir, Guard: db.config.Guard, Evicts: c.Cache && !c.NoEviction}
 	db.config.Health = health.NewMonitor(db.config.Logger, func(now time.Time) []health.Condition { return rules.Check(now, db.dataCounters(), true) })
 	db.server = server.New(db.config)
@@ -71,7 +77,7 @@ func Open(c Config, route Route) (*DB, error) {
 	db.serving.Go(func() { db.config.Health.Run(local.Calls.Life) })
 	go db.abortOnFailure()
 	for _, l := range db.listeners {
-		db.serving.Go(func() { db.server.Serve(l.Listener, l.Dialect) })
+		db.serving.Go(func() { db.server.Serve(endpoint.Listener{Listener: l.Listener}, l.Dialect) })
 	}
 	return db, nil
 }

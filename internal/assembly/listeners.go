@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 
+	"weensydb/internal/endpoint"
 	"weensydb/listen"
 	"weensydb/lockcheck"
 	"weensydb/wire"
@@ -72,7 +73,7 @@ func (c Config) listen() (listeners Listeners, err error) {
 func listenOn(addr string, mode fs.FileMode) (net.Listener, error) {
 	path, ok := strings.CutPrefix(addr, "unix:")
 	if !ok {
-		return net.Listen("tcp", addr)
+		return endpoint.ListenTCP("tcp", addr)
 	}
 	return listen.UnixMode(path, mode)
 }

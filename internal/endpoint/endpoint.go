@@ -3,6 +3,7 @@
 package endpoint
 
 import (
+	"context"
 	"net"
 
 	"weensydb/internal/auth"
@@ -27,8 +28,17 @@ type Options struct {
 	Protocol Protocol
 }
 
-// A Listener carries its options to server.Server.Serve, which must receive it unwrapped.
+// A Listener carries its options to server.Server.Serve, which must receive it unwrapped. Serve may
+// replace its descriptor, so only the server's shutdown closes it from then on.
 type Listener struct {
 	net.Listener
 	Options
+}
+
+// ListenTCP is net.Listen for a listener whose connections inherit their socket options, so that an
+// event loop can accept them cheaply. That rules out Multipath TCP: a client that asks for it gets plain TCP.
+func ListenTCP(network, address string) (net.Listener, error) {
+	config := net.ListenConfig{Control: prepare}
+	config.SetMultipathTCP(false)
+	return config.Listen(context.Background(), network, address)
 }

@@ -131,7 +131,7 @@ func (a address) listen(open []endpoint.Listener) (_ []endpoint.Listener, err er
 		return &weensydb.ListenError{Listener: "listen", Address: at.String(), Err: err}
 	}
 	if a.host == "" {
-		l, err := net.Listen("tcp", a.String())
+		l, err := endpoint.ListenTCP("tcp", a.String())
 		if err != nil {
 			return open, failure(a, err)
 		}
@@ -154,7 +154,7 @@ func (a address) listen(open []endpoint.Listener) (_ []endpoint.Listener, err er
 			found = true
 			continue
 		}
-		l, failed := net.Listen(network, at.String())
+		l, failed := endpoint.ListenTCP(network, at.String())
 		switch {
 		case failed == nil:
 			open, found = append(open, endpoint.Listener{Listener: l, Options: options}), true

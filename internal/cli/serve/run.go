@@ -204,7 +204,7 @@ func (p *process) openUnlessStopped(recovery *progress.Progress) (*instance, err
 
 // openSingle opens the database of a single node and its listeners.
 func (p *process) openSingle(config weensydb.Config) (*instance, error) {
-	db, err := assembly.Open(assembly.Config(config), nil)
+	db, err := assembly.OpenDedicated(assembly.Config(config))
 	if err != nil {
 		return nil, explainSingle(err, config.Dir)
 	}

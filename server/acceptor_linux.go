@@ -1,0 +1,208 @@
+package server
+
+import (
+	"errors"
+	"net"
+	"os"
+	"sync"
+	"syscall"
+
+	"weensydb/internal/endpoint"
+	"weensydb/lockcheck"
+	"weensydb/wire"
+)
+
+// An acceptor lets a loop accept the connections of a TCP listener. Compared with net.Listener,
+// that saves a switch of goroutines and ten system calls per connection.
+//
+// The loop admits a connection only if that is immediate. Anything else, such as a refusal or an
+// error, goes to Accept, and the loop ignores the listener until Accept is called again.
+type acceptor struct {
+	loop     *loop
+	id       int32 // the Fd of its events
+	addr     *net.TCPAddr
+	dialect  wire.Dialect
+	protocol endpoint.Protocol
+
+	passed chan accepted // from the loop to Accept; it has room for one
+	closed chan struct{}
+
+	mu      sync.Mutex // guards the rest; it is held across system calls that cannot block
+	fd      int        // -1 once closed
+	watched bool       // by the loop
+}
+
+// accepted is a descriptor or an error.
+type accepted struct {
+	fd  int
+	err error
+}
+
+// firstListenerEvent is the id of a loop's first acceptor. The others count down from it.
+const firstListenerEvent = timerEvent - 1
+
+// acceptBurst is how many connections a saturated loop accepts in one round. Any other accepts
+// one, because its next round comes soon, and finding the queue empty is expensive.
+const acceptBurst = 128
+
+// listen replaces own by an acceptor and closes it. It returns nil if the loops cannot take own,
+// which then is unchanged.
+func (ls *loops) listen(own endpoint.Listener, d wire.Dialect) net.Listener {
+	tcp, ok := own.Listener.(*net.TCPListener)
+	if !ok || len(ls.all) == 0 || ls.all[0].server.env.Guard.HasTLS() {
+		return nil
+	}
+	fd, err := duplicate(tcp)
+	if err != nil {
+		return nil
+	}
+	if !endpoint.Prepared(fd) {
+		syscall.Close(fd)
+		return nil
+	}
+	tcp.Close()
+	a := &acceptor{
+		loop: ls.all[0], addr: tcp.Addr().(*net.TCPAddr), dialect: dialectOf(d, own.Protocol), protocol: own.Protocol,
+		passed: make(chan accepted, 1), closed: make(chan struct{}), fd: fd,
+	}
+	a.loop.mu.Lock()
+	defer a.loop.mu.Unlock()
+	a.id = firstListenerEvent - int32(len(a.loop.acceptors))
+	a.loop.acceptors = append(a.loop.acceptors, a)
+	return a
+}
+
+func (a *acceptor) Addr() net.Addr { return a.addr }
+
+// Accept returns the next connection or error that the loop has left to it.
+func (a *acceptor) Accept() (net.Conn, error) {
+	a.mu.Lock()
+	err := a.watchLocked(a.fd >= 0)
+	a.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case <-a.closed:
+		return nil, net.ErrClosed
+	case next := <-a.passed:
+		if next.err != nil {
+			return nil, os.NewSyscallError("accept4", next.err)
+		}
+		file := os.NewFile(uintptr(next.fd), "connection")
+		defer file.Close()
+		return net.FileConn(file)
+	}
+}
+
+// Close closes the listener. The server calls it before it ends the loops.
+func (a *acceptor) Close() error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.fd < 0 {
+		return net.ErrClosed
+	}
+	err := errors.Join(a.watchLocked(false), syscall.Close(a.fd))
+	a.fd = -1
+	close(a.closed)
+	select {
+	case next := <-a.passed:
+		if next.err == nil {
+			syscall.Close(next.fd)
+		}
+	default:
+	}
+	return err
+}
+
+func (a *acceptor) watchLocked(watch bool) error {
+	if watch == a.watched {
+		return nil
+	}
+	op := syscall.EPOLL_CTL_DEL
+	if watch {
+		op = syscall.EPOLL_CTL_ADD
+	}
+	err := a.loop.poller.control(op, a.fd, syscall.EPOLLIN, a.id)
+	a.watched = watch && err == nil
+	return err
+}
+
+// accept starts the sessions of connections that wait at a listener.
+func (l *loop) accept(id int32, saturated bool) {
+	l.mu.Lock()
+	a := l.acceptors[firstListenerEvent-id]
+	l.mu.Unlock()
+	for i := 0; i == 0 || saturated && i < acceptBurst; i++ {
+		c := a.next()
+		if c == nil {
+			return
+		}
+		if !l.server.addConn(c) {
+			c.admitted.Leave()
+			syscall.Close(c.fd)
+			return
+		}
+		setProtocol(c, a.protocol)
+		c.admitted.ExpectRequest(c.cut)
+		l.server.startDeadline(c)
+		if c.loop.adopt(c); c.loop == l {
+			l.heed([]*sock{c}) // a shutdown since addConn could not wake it
+		} else {
+			c.wake()
+		}
+	}
+}
+
+// next returns a connection that has a place in the Gate, or nil if the loop has none to serve.
+func (a *acceptor) next() *sock {
+	lockcheck.NoneHeld("accept")
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.watched {
+		return nil
+	}
+	fd, peer, err := syscall.Accept4(a.fd, syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC)
+	switch err {
+	case syscall.EAGAIN, syscall.EINTR, syscall.ECONNABORTED:
+		return nil
+	case nil:
+		if c := a.enter(fd, tcpAddr(peer)); c != nil {
+			return c
+		}
+	}
+	a.watchLocked(false)
+	a.passed <- accepted{fd, err}
+	a.loop.backOff(holdBackoff)
+	return nil
+}
+
+// enter gives a connection a place in the Gate, if one is free.
+func (a *acceptor) enter(fd int, remote *net.TCPAddr) *sock {
+	local, s := a.addr, a.loop.server
+	if local.IP.IsUnspecified() {
+		own, _ := syscall.Getsockname(fd)
+		local = tcpAddr(own)
+	}
+	if remote == nil || local == nil {
+		return nil
+	}
+	c := s.loops.least().newSock(remote, local, a.dialect)
+	if c.fd = fd; !s.env.Gate.TryEnter(&c.admitted, remote, c.ip()) {
+		return nil
+	}
+	return c
+}
+
+// tcpAddr returns nil for an address with a zone, whose name takes system calls to find.
+func tcpAddr(a syscall.Sockaddr) *net.TCPAddr {
+	switch a := a.(type) {
+	case *syscall.SockaddrInet4:
+		return &net.TCPAddr{IP: a.Addr[:], Port: a.Port}
+	case *syscall.SockaddrInet6:
+		if a.ZoneId == 0 {
+			return &net.TCPAddr{IP: a.Addr[:], Port: a.Port}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,128 @@
+package server
+
+import (
+	"bufio"
+	"context"
+	"net"
+	"net/netip"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"weensydb/internal/admission"
+	"weensydb/internal/endpoint"
+	"weensydb/internal/testutil"
+	"weensydb/wire"
+)
+
+// serveOwned serves a listener that the loops may take over, and returns its loopback address.
+func serveOwned(t *testing.T, s *Server) string {
+	l, err := endpoint.ListenTCP("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	go s.Serve(endpoint.Listener{Listener: l}, wire.Memcache)
+	return l.Addr().String()
+}
+
+func dialTCP(t *testing.T, addr string) net.Conn {
+	c, err := net.Dial("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { c.Close() })
+	c.SetDeadline(time.Now().Add(time.Minute))
+	return c
+}
+
+// noop returns the reply to mn, or "".
+func noop(c net.Conn) string {
+	c.Write([]byte("mn\r\n"))
+	line, _ := bufio.NewReader(c).ReadString('\n')
+	return line
+}
+
+func acceptingServer(t *testing.T, limits admission.Limits) (*Server, string) {
+	config := testConfig(newSlowLog())
+	config.Threads, config.Gate = 2, admission.NewGate(limits, config.Buffers.budget())
+	s := New(config)
+	s.portable = false
+	t.Cleanup(func() { s.Shutdown(context.Background()) })
+	return s, serveOwned(t, s)
+}
+
+// TestLoopAcceptsLikeGoroutine compares a connection that a loop has accepted with one from net.Listener.
+func TestLoopAcceptsLikeGoroutine(t *testing.T) {
+	s, owned := acceptingServer(t, admission.Limits{MaxConns: 10})
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	go s.Serve(endpoint.Listener{Listener: l}, wire.Memcache)
+	var options [2][6]int
+	var loops [2]*loop
+	for i, addr := range []string{owned, l.Addr().String()} {
+		c := dialTCP(t, addr)
+		if got := noop(c); got != "MN\r\n" {
+			t.Fatalf("%q", got)
+		}
+		if n := s.env.Gate.Dispatched.Load(); n != uint64(i) {
+			t.Errorf("after connection %d, goroutines have accepted %d", i, n)
+		}
+		p := s.connsNow()[i].(*sock)
+		if p.remote != "tcp:"+c.LocalAddr().String() || p.local.Value() != "tcp:"+addr {
+			t.Errorf("connection %d is from %s to %s", i, p.remote, p.local.Value())
+		}
+		loops[i] = p.loop
+		options[i][0], _ = syscall.GetsockoptInt(p.fd, syscall.SOL_SOCKET, syscall.SO_KEEPALIVE)
+		for j, name := range []int{syscall.TCP_NODELAY, tcpNotSentLowat, syscall.TCP_KEEPIDLE, syscall.TCP_KEEPINTVL, syscall.TCP_KEEPCNT} {
+			options[i][1+j], _ = syscall.GetsockoptInt(p.fd, syscall.IPPROTO_TCP, name)
+		}
+	}
+	if options[0] != options[1] || options[0][2] != endpoint.MinUnsent {
+		t.Errorf("socket options %v, and from net.Listener %v", options[0], options[1])
+	}
+	if loops[0] == loops[1] {
+		t.Error("one loop has both connections")
+	}
+}
+
+func TestLoopLeavesRefusalsToGoroutine(t *testing.T) {
+	for _, limits := range []admission.Limits{{MaxConns: 1}, {MaxConns: 10, MaxConnsPerAddr: 1}} {
+		s, addr := acceptingServer(t, limits)
+		gate := s.env.Gate
+		for round := range uint64(3) {
+			first := dialTCP(t, addr)
+			if got := noop(first); got != "MN\r\n" {
+				t.Fatalf("the first connection: %q", got)
+			}
+			if got := noop(dialTCP(t, addr)); !strings.HasPrefix(got, wire.ErrManyConns) {
+				t.Fatalf("the second connection: %q", got)
+			}
+			if a, r, d := gate.Accepted.Load(), gate.Rejected.Load(), gate.Dispatched.Load(); a != round+1 || r != a || d != a {
+				t.Fatalf("round %d: %d accepted, %d rejected, %d dispatched", round, a, r, d)
+			}
+			first.Close()
+			testutil.Eventually(t, "a free place", func() bool { return gate.Conns() == 0 })
+		}
+	}
+	s, addr := acceptingServer(t, admission.Limits{MaxConns: 10, Allow: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}})
+	if got := noop(dialTCP(t, addr)); got != "" || s.env.Gate.Barred.Load() != 1 {
+		t.Errorf("a barred client got %q, and %d are counted", got, s.env.Gate.Barred.Load())
+	}
+}
+
+func TestShutdownClosesAcceptor(t *testing.T) {
+	s, addr := acceptingServer(t, admission.Limits{MaxConns: 10})
+	c := dialTCP(t, addr)
+	noop(c)
+	c.Close()
+	s.loops.all[0].mu.Lock()
+	a := s.loops.all[0].acceptors[0]
+	s.loops.all[0].mu.Unlock()
+	s.Shutdown(context.Background())
+	if _, err := a.Accept(); err != net.ErrClosed || a.next() != nil {
+		t.Errorf("Accept after Shutdown: %v", err)
+	}
+}

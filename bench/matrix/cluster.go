@@ -38,16 +38,28 @@ func measureCluster(ctx context.Context, b *benchmark) error {
 	if err := rival.GoBuild(filepath.Join(programs.Source, "bench"), "./cluster", program); err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, program, "-weensydb", programs.WeensyDB, "-source", programs.Source, "-etcd", *etcdProgram, "-dir", b.dir,
-		"-only", *clusterRows, "-rounds", strconv.Itoa(min(*rounds, 9)), "-time", (2 * *length).String(), "-warm", (2 * *warm).String())
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it stops its nodes
-	cmd.Stderr = b.progress
-	out, err := cmd.Output()
-	if err != nil {
-		return fmt.Errorf("bench/cluster: %w", err)
+	compare := func(kind string, args ...string) (*replication, error) {
+		cmd := exec.CommandContext(ctx, program, append(args, "-weensydb", programs.WeensyDB, "-source", programs.Source, "-etcd", *etcdProgram, "-dir", b.dir,
+			"-rounds", strconv.Itoa(min(*rounds, 9)), "-time", (2**length).String(), "-warm", (2**warm).String())...)
+		cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it stops its nodes
+		cmd.Stderr = b.progress
+		out, err := cmd.Output()
+		if err != nil {
+			return nil, fmt.Errorf("bench/cluster: %w", err)
+		}
+		return parseCluster(kind, string(out))
 	}
-	b.report.Cluster, err = parseCluster(string(out))
-	return err
+	var err error
+	if b.report.Cluster, err = compare("replicated", "-only", *clusterRows); err != nil {
+		return err
+	}
+	rpc, err := compare("gRPC", "-rpc", "-only", "sets,gets")
+	if err != nil {
+		return err
+	}
+	b.report.Cluster.Tables += "\n\n## One node over gRPC\n\n" + rpc.Tables
+	b.report.Cluster.rows = append(b.report.Cluster.rows, rpc.rows...)
+	return nil
 }
 
 // The cells of a row of the comparison: its name, the pair of rates, the ratio with its range,
@@ -55,7 +67,7 @@ func measureCluster(ctx context.Context, b *benchmark) error {
 var clusterRow = regexp.MustCompile(`(?m)^\| (\S+) \| [\d,]+ : [\d,]+ \| ([\d,.]+)[^|]* \| [^|]+ \| (\S+) : (\S+) \| (\S+) : (\S+) \|`)
 
 // parseCluster takes the tables, which follow the command, from the output of bench/cluster.
-func parseCluster(out string) (*replication, error) {
+func parseCluster(kind, out string) (*replication, error) {
 	const fence = "```\n"
 	rows, heading := clusterRow.FindAllStringSubmatch(out, -1), strings.LastIndex(out, fence)
 	if rows == nil || heading < 0 {
@@ -68,7 +80,7 @@ func parseCluster(out string) (*replication, error) {
 			return n
 		}
 		r.rows = append(r.rows, replicatedRow{
-			name: "replicated " + cells[1], rate: number(2), p99: number(3) / number(4), cpu: number(5) / number(6),
+			name: kind + " " + cells[1], rate: number(2), p99: number(3) / number(4), cpu: number(5) / number(6),
 		})
 	}
 	return r, nil

@@ -17,6 +17,7 @@ type contest struct {
 	setup    setup
 	change   func(*load.Config)
 	meta     bool // with memcached's meta commands, which Pogocache lacks
+	redials  bool // with a new connection for each request
 	scales   bool // it is repeated with -items keys
 	large    bool // it is that repetition
 }
@@ -36,6 +37,8 @@ func contests() []contest {
 	all := []contest{
 		{id: "reads", name: "reads only", change: func(c *load.Config) { c.Reads = 1 }},
 		{id: "mixed", name: "90% reads", change: defaults, scales: true},
+		{id: "single", name: "90% reads, one connection", change: func(c *load.Config) { c.Connections = 1 }},
+		{id: "reconnect", name: "a connection per read", change: defaults, redials: true},
 		{id: "pipeline", name: "90% reads, pipeline 16", change: pipelined, scales: true},
 		{id: "meta", name: "90% reads, pipeline 16, meta", change: pipelined, meta: true},
 		{id: "sets", name: "sets, pipeline 16", change: batchedSets, scales: true},
@@ -76,6 +79,8 @@ func (c contest) plays(r rival.Rival) bool {
 	switch {
 	case r.Name == ours || r.Name == baseline:
 		return true
+	case c.redials:
+		return r.Protocol == load.Classic
 	case c.meta:
 		return r.Name == memcached || r.Name == plainLRU
 	}
@@ -120,7 +125,11 @@ func (c contest) playPair(ctx context.Context, b *benchmark, servers []server, o
 		if c.meta {
 			target.Protocol = load.Meta
 		}
-		turns = append(turns, s.Load(target, c.config(), plan()))
+		turn := s.Load(target, c.config(), plan())
+		if c.redials {
+			turn = s.Reconnect(c.config(), plan())
+		}
+		turns = append(turns, turn)
 	}
 	results, err := takeTurns(ctx, turns)
 	if err != nil {

@@ -58,7 +58,7 @@ func (b *benchmark) turn(ctx context.Context, w workload) (rival.Turn, error) {
 		return rival.Turn{}, err
 	}
 	if w.pipeline == 0 {
-		return rival.Turn{On: s.Server, Measure: func(ctx context.Context, _ int) ([]load.Result, error) { return b.reconnect(ctx, s) }}, nil
+		return s.Reconnect(b.config, b.plan), nil
 	}
 	target, config := s.Target(), b.config
 	target.Protocol, config.Pipeline = w.protocol, w.pipeline

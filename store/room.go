@@ -1,9 +1,15 @@
 package store
 
-// reclaimPause is how long a full Table that does not evict waits before it
-// looks for dead items again, in ms: refused requests must not make it look all
+import "math"
+
+// reclaimPause is how long a full Table that does not evict waits after it has
+// found too few dead items, in ms: refused requests must not make it look all
 // the time.
 const reclaimPause = 1000
+
+// reclaimBudget returns how many live items a request that lacks n pages may read
+// in search of dead ones: about 2 ms of work, plus 0.1 ms per page.
+func reclaimBudget(n int) int { return (16 + n) << 10 }
 
 // roomStep bounds how many pages one request gives back beyond those that it
 // needs, after the limit was lowered.
@@ -17,7 +23,7 @@ const roomTries, evictTries = 8, 256
 // returns the claim for its next attempt, or false if it must be refused. The caller holds no lock.
 func (t *Table) findRoom(n, try int, now int64) (claim, bool) {
 	if !t.evicting {
-		return adding, try < roomTries && t.makeRoom(n, now)
+		return adding, try < roomTries && t.makeRoomWithin(n, now, reclaimBudget(n))
 	}
 	capacity := t.arena.capacity()
 	if n > capacity || try >= evictTries {
@@ -46,7 +52,10 @@ func (t *Table) findRoom(n, try int, now int64) (claim, bool) {
 
 // makeRoom makes n pages free, if it can, and reports whether it is worth trying
 // to take them. The caller holds no lock.
-func (t *Table) makeRoom(n int, now int64) bool {
+func (t *Table) makeRoom(n int, now int64) bool { return t.makeRoomWithin(n, now, math.MaxInt) }
+
+// makeRoomWithin is makeRoom for a request that can be refused; see reclaim for the budget.
+func (t *Table) makeRoomWithin(n int, now int64, budget int) bool {
 	if t.arena.grow(n) {
 		return true
 	}
@@ -69,7 +78,7 @@ func (t *Table) makeRoom(n int, now int64) bool {
 			}
 		}
 	}
-	return freed > 0 || t.reclaim(now)
+	return freed > 0 || t.reclaim(n, now, budget)
 }
 
 // compactIn gives back up to n pages of a stripe that are at most level
@@ -146,18 +155,31 @@ func (t *Table) forceOut(s *stripe, now int64) (freed int) {
 	return before - s.pages()
 }
 
-// reclaim buries all dead items, if that was not tried a moment ago.
-func (t *Table) reclaim(now int64) bool {
-	last := t.reclaimed.Load()
-	if max(now-last, last-now) < reclaimPause && last != 0 || !t.reclaimed.CompareAndSwap(last, now) {
+// reclaim continues the sweep until n pages are free, it has read budget live items, or it has
+// completed a round. It reports whether it freed any page.
+func (t *Table) reclaim(n int, now int64, budget int) bool {
+	if last := t.reclaimed.Load(); max(now-last, last-now) < reclaimPause && last != 0 {
 		return false
 	}
-	before := t.arena.Used()
-	for i := range Buckets << chunkBits {
-		t.sweepChunk(i, now)
+	freed, used, floor := 0, t.arena.Used(), t.floor.Load()
+	for range Buckets << chunkBits {
+		i := t.nextChunk()
+		seen, dead, pages := t.sweepChunk(i, now)
+		if freed += pages; dead > 0 {
+			freed += t.compactIn(&t.stripes[i/perStripe], n-freed, levels-1)
+		}
+		if budget -= seen - dead; freed >= n || budget <= 0 {
+			return freed > 0
+		}
 	}
-	return t.arena.Used() < before
+	if t.reclaimed.Store(now); t.floor.Load() != floor {
+		t.reclaimed.Store(0) // a flush came during the round
+	}
+	return freed > 0 || t.arena.Used() < used
 }
+
+// nextChunk advances the sweep.
+func (t *Table) nextChunk() int { return int(t.swept.Add(1) % (Buckets << chunkBits)) }
 
 // pages returns how many pages the stripe holds.
 func (s *stripe) pages() int {
@@ -176,13 +198,13 @@ func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
 	now = t.advance(now)
 	t.flushWhenDue(now)
 	for n <<= chunkBits; n > 0 && seen < items; n-- {
-		i := int(t.swept.Add(1) % (Buckets << chunkBits))
+		i := t.nextChunk()
 		if i%perStripe == 0 && n >= perStripe && t.stripes[i/perStripe].unused() {
 			t.swept.Add(perStripe - 1)
 			n -= perStripe - 1
 			continue
 		}
-		s, d := t.sweepChunk(i, now)
+		s, d, _ := t.sweepChunk(i, now)
 		seen, dead = seen+s, dead+d
 	}
 	if t.evicting && t.arena.shortage(0) > 0 { // the limit was lowered
@@ -209,26 +231,31 @@ func (s *stripe) unused() bool {
 // sweepPages bounds how many pages a sweep empties with a lock held.
 const sweepPages = 8
 
-// sweepChunk buries the dead items of a chunk, counted from 0, of all buckets.
-func (t *Table) sweepChunk(i int, now int64) (seen, dead int) {
+// sweepChunk buries the dead items of a chunk, counted from 0, of all buckets. It returns how
+// many items it read, how many of them were dead, and how many pages that freed. Pages count
+// only if items were removed: a request would otherwise free its own spare pages for ever.
+func (t *Table) sweepChunk(i int, now int64) (seen, dead, freed int) {
 	s := &t.stripes[i/perStripe]
 	s.mu.Lock()
 	defer s.unlock(t)
+	defer func(items, pages int) {
+		if s.index.count < items {
+			freed = pages - s.pages()
+		}
+	}(s.index.count, s.pages())
 	floor := t.floor.Load()
 	if s.newest < floor && t.snapshot.Load() == nil && s.log.chains[stubs].live == 0 { // the SSD counts each stub
 		s.counters.Reclaimed += uint64(s.index.count)
 		s.clear(t.arena)
 		t.publishIndex(s)
-		return 0, 0
+		return
 	}
 	now = t.notAfterReset(now)
 	if low := uint32(i%perStripe) * chunkTags; s.index.count > 0 && s.schedule.take(i%perStripe, now, floor) {
 		s.between(t.arena, low, low+chunkTags, func(slot int, v *view) {
 			seen++
 			switch {
-			case v.position < floor && t.saveBefore(s, low, v) || t.expires(v, now):
-				s.counters.countReclaimed(v, now)
-				s.bury(t.arena, slot, v)
+			case s.buryIfDead(t, slot, low, v, now, floor):
 				dead++
 			case v.position < floor:
 				s.schedule.note(low, atOnce)
@@ -240,7 +267,17 @@ func (t *Table) sweepChunk(i int, now int64) (seen, dead int) {
 	if (i+1)%(1<<chunkBits) == 0 {
 		s.tidy(t)
 	}
-	return seen, dead
+	return
+}
+
+// buryIfDead removes an item that has expired or was flushed, unless a snapshot has no room for it.
+func (s *stripe) buryIfDead(t *Table, slot int, tag uint32, v *view, now int64, floor uint64) bool {
+	dead := v.position < floor && t.saveBefore(s, tag, v) || t.expires(v, now)
+	if dead {
+		s.counters.countReclaimed(v, now)
+		s.bury(t.arena, slot, v)
+	}
+	return dead
 }
 
 // tidy gives back memory that the stripe does not need. Pages that are half empty are

@@ -55,7 +55,7 @@ type Table struct {
 	refused   atomic.Uint64            // see Stats
 	hand      atomic.Uint32            // the stripe in which to make room next
 	swept     atomic.Uint32            // the stripe to sweep next
-	reclaimed atomic.Int64             // when a full Table last looked for dead items
+	reclaimed atomic.Int64             // when a full Table last found too few dead items
 	snapshot  atomic.Pointer[snapshot] // the one that is being taken, or nil; written under appendMu
 
 	observer atomic.Pointer[func(uint64, []Effect)] // see Observe

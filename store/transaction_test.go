@@ -187,8 +187,8 @@ func TestTransactionRefused(t *testing.T) {
 	defer tab.arena.Close()
 	var res Result
 	var requests []Request
-	tab.reclaim(linearNow) // it does not do so again at once
-	for i := range 80 {    // too much, even if all keys share a stripe
+	tab.reclaimed.Store(linearNow) // so that no sweep frees the spare pages
+	for i := range 80 {            // too much, even if all keys share a stripe
 		requests = append(requests, Request{Op: Set, Key: fmt.Append(nil, i), Value: make([]byte, 100_000)})
 	}
 	if transact(tab, &res, requests...); res.Status != NoMemory {

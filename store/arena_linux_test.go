@@ -153,3 +153,27 @@ func TestTrimReturnsMemory(t *testing.T) {
 		}
 	})
 }
+
+// TestTrimStepIsShort checks that a step makes few system calls, and that the steps together
+// return everything.
+func TestTrimStepIsShort(t *testing.T) {
+	eachPageSize(t, func(t *testing.T, k *kernel) {
+		calls := 0
+		madvise = func(b []byte, advice int) error {
+			calls++
+			return k.madvise(b, advice)
+		}
+		a := NewArena(64<<20, 0)
+		defer a.Close()
+		a.grow(2 * trimPages)
+		for more := true; more; {
+			calls = 0
+			if more = a.TrimStep(0); calls > 64 {
+				t.Fatalf("%d system calls in one step", calls)
+			}
+		}
+		if limit := int64(lowWater+2*a.framePages) * PageSize; a.Resident() > limit {
+			t.Errorf("%d bytes resident, limit %d", a.Resident(), limit)
+		}
+	})
+}

@@ -15,16 +15,26 @@ func (a *Arena) frame(first pageID) []byte {
 	return unsafe.Slice(&a.at(first)[0], a.framePages*PageSize)
 }
 
-// trimPages limits how many surplus pages one Trim handles, since requests that
-// need more memory wait for it: a few milliseconds.
-const trimPages = 8 * extentPages
+// How many surplus pages Trim and TrimStep handle. Each page can take a system call that
+// interrupts the other CPUs, and requests that need more memory wait meanwhile.
+const trimPages, trimStepPages = 8 * extentPages, 32
 
 // Trim returns free pages to the system, except for slack bytes and a small
 // reserve. One call handles about 16 MiB. No stripe may be locked.
 func (a *Arena) Trim(slack int64) {
+	for range trimPages / trimStepPages {
+		if !a.TrimStep(slack) {
+			return
+		}
+	}
+}
+
+// TrimStep is like Trim, but handles about 256 KiB, so that it hardly delays
+// requests. It reports whether more is left to return.
+func (a *Arena) TrimStep(slack int64) (more bool) {
 	a.growMu.Lock()
 	defer a.growMu.Unlock()
-	frames := a.surplusFrames(int(slack/PageSize) + lowWater)
+	frames, more := a.surplusFrames(int(slack/PageSize) + lowWater)
 	if len(frames) > 0 && len(a.cold) == 0 {
 		a.mapping.useHugePages(false) // or Linux fills the holes again to form huge pages
 	}
@@ -34,18 +44,19 @@ func (a *Arena) Trim(slack int64) {
 			a.cold = append(a.cold, first+i)
 		}
 	}
+	return more
 }
 
 // surplusFrames removes entirely free frames from the arena, leaving keep pages
 // ready, and returns the first page of each.
-func (a *Arena) surplusFrames(keep int) (frames []pageID) {
+func (a *Arena) surplusFrames(keep int) (frames []pageID, more bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	surplus := len(a.warm) - keep
 	if surplus < a.framePages {
-		return nil
+		return nil, false
 	}
-	n := min(surplus, trimPages)
+	n := min(surplus, trimStepPages)
 	if a.framePages > 1 && n == surplus {
 		n = len(a.warm) // or each page that is kept could hold back a whole frame
 	}
@@ -60,8 +71,8 @@ func (a *Arena) surplusFrames(keep int) (frames []pageID) {
 			frames = append(frames, first)
 		}
 	}
-	a.warm = a.partial.fill(a.warm[:copy(a.warm, a.warm[n:])], keep)
-	return frames
+	a.warm = a.partial.fill(a.warm[n:], keep)
+	return frames, surplus > trimStepPages
 }
 
 // reuseTrimmed returns about an extent of the pages that Trim has taken,

@@ -22,8 +22,9 @@ const (
 	sweepBuckets = store.Buckets / 100
 	sweepItems   = 500 // 50 µs, if none of them is in the processor's cache
 
-	trimPause = 100 * time.Millisecond
-	trimSlack = 8 << 20 // bytes that are not given back to the system
+	trimPause     = 100 * time.Millisecond
+	trimStepPause = time.Millisecond // while more is left to give back
+	trimSlack     = 8 << 20          // bytes that are not given back to the system
 )
 
 // pauseAfter returns how long the sweeper pauses when it has seen so many items, of which
@@ -44,7 +45,7 @@ func (s *sweeper) start(now func() int64) {
 }
 
 func (s *sweeper) run(now func() int64) {
-	sweep, trim := time.NewTimer(sweepPause), time.NewTicker(trimPause)
+	sweep, trim := time.NewTimer(sweepPause), time.NewTimer(trimPause)
 	defer sweep.Stop()
 	defer trim.Stop()
 	for {
@@ -52,7 +53,11 @@ func (s *sweeper) run(now func() int64) {
 		case <-sweep.C:
 			sweep.Reset(pauseAfter(s.engine.table.Sweep(now(), sweepBuckets, sweepItems)))
 		case <-trim.C:
-			s.engine.arena.Trim(trimSlack)
+			if s.engine.arena.TrimStep(trimSlack) {
+				trim.Reset(trimStepPause)
+			} else {
+				trim.Reset(trimPause)
+			}
 		case <-s.engine.arena.Low():
 			s.engine.arena.Provide()
 		case <-s.quit:

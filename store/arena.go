@@ -95,7 +95,7 @@ func (a *Arena) take(into []pageID, n int, c claim) ([]pageID, bool) {
 	rest := len(a.warm) - n
 	into = append(into, a.warm[rest:]...)
 	a.warm = a.warm[:rest]
-	if rest < lowWater {
+	if rest < a.aheadLocked() {
 		select {
 		case a.low <- struct{}{}:
 		default: // it was said before
@@ -108,12 +108,21 @@ func (a *Arena) take(into []pageID, n int, c claim) ([]pageID, bool) {
 // for the system: what is written in some milliseconds.
 const lowWater = 2 * extentPages
 
+// aheadLocked returns how many pages to get ahead of need. For a small database, lowWater
+// would be a large part of its resident memory.
+func (a *Arena) aheadLocked() int { return min(a.used/16, lowWater) }
+
 // Low is sent to when few pages are ready. Somebody should then call Provide.
 func (a *Arena) Low() <-chan struct{} { return a.low }
 
 // Provide gets pages from the system ahead of need, as far as the limit allows.
 // No stripe may be locked.
-func (a *Arena) Provide() { a.grow(lowWater) }
+func (a *Arena) Provide() {
+	a.mu.Lock()
+	n := a.aheadLocked()
+	a.mu.Unlock()
+	a.grow(n)
+}
 
 // A claim is what pages are wanted for.
 type claim uint8

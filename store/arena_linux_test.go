@@ -177,3 +177,22 @@ func TestTrimStepIsShort(t *testing.T) {
 		}
 	})
 }
+
+// TestProvideScalesWithUse checks that a small arena keeps little memory ready, and a large one lowWater.
+func TestProvideScalesWithUse(t *testing.T) {
+	a := NewArena(128<<20, 0)
+	defer a.Close()
+	for a.Provide(); a.Used() < 72<<20; {
+		if _, ok := a.take(nil, 1, adding); !ok {
+			t.Fatalf("no page is ready with %d bytes in use", a.Used())
+		}
+		select {
+		case <-a.Low():
+			a.Provide()
+		default:
+		}
+		if ready := a.Resident() - a.Used(); ready > a.Used()/16+extentSize+minReserve*PageSize || a.Used() >= 64<<20 && ready < lowWater*PageSize {
+			t.Fatalf("%d bytes are ready with %d in use", ready, a.Used())
+		}
+	}
+}

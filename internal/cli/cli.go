@@ -114,7 +114,7 @@ func run(args []string, s *session.Session) int {
 	case done:
 		return exit.CodeOK
 	case selects(ctx, "serve"):
-		return s.Report(new(serve.Command).Serve(s, ctx, exit.JoinMistakes(mistakes, err)))
+		return s.Report(new(serve.Command).Serve(s, ctx, exit.JoinMistakes(mistakes, err), Parser))
 	case err != nil:
 		fmt.Fprintf(s.Stderr, "weensydb: %s\n%s\n", exit.ErrorText(err), seeHelp(ctx))
 		return exit.CodeUsage
@@ -141,7 +141,7 @@ func warnOfRepeats(s *session.Session, ctx *kong.Context) {
 // names a command, it leaves out the others: building them takes longer than most commands run.
 func newProgramParser(first string, s *session.Session) *kong.Kong {
 	root := reflect.TypeFor[program]()
-	if first != "serve" && first != "completion" { // these look at the flags of all commands
+	if first != "completion" { // it looks at the flags of all commands
 		for _, field := range reflect.VisibleFields(root) {
 			if _, ok := field.Tag.Lookup("cmd"); ok && strings.ToLower(field.Name) == first {
 				flag, _ := root.FieldByName("Version")

@@ -67,14 +67,20 @@ The leader of a cluster transfers leadership before it stops. A node that is rem
 }
 
 // Serve runs a server until it is stopped. mistakes are the errors found while parsing.
-func (*Command) Serve(s *session.Session, ctx *kong.Context, mistakes []error) error {
+// program builds the parser of all commands. That takes megabytes, so Serve calls it only to look
+// up an environment variable that is not its own.
+func (*Command) Serve(s *session.Session, ctx *kong.Context, mistakes []error, program func() *kong.Kong) error {
 	flags := ctx.Selected().Flags
 	settings, wrong := gather(flags, givenFlags(ctx), os.LookupEnv)
 	opts, more := settings.options()
 	if mistakes = exit.JoinMistakes(mistakes, append(wrong, more...)...); len(mistakes) > 0 {
 		return opts.Reject(s, mistakes)
 	}
-	opts.Warnings = append(opts.Warnings, unreadVariables(ctx.Model, os.Environ(), opts.guard().HasUsers())...)
+	unread := unreadVariables(ctx.Model, os.Environ(), opts.guard().HasUsers())
+	if len(unread) > 0 {
+		unread = unreadVariables(program().Model, os.Environ(), opts.guard().HasUsers())
+	}
+	opts.Warnings = append(opts.Warnings, unread...)
 	followTether(s.Stdin)
 	return opts.Run(s)
 }

@@ -1,0 +1,57 @@
+package cli
+
+import (
+	"io"
+	"net/http"
+	"regexp"
+	"strconv"
+	"syscall"
+	"testing"
+
+	"weensydb/internal/testutil/clitest"
+)
+
+// sumOf adds up the numbers that the group of a pattern matches, of which there must be some.
+func sumOf(t *testing.T, pattern, text string) (sum float64) {
+	t.Helper()
+	for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+		n, err := strconv.ParseFloat(match[1], 64)
+		check(t, err)
+		sum += n
+	}
+	if sum == 0 {
+		t.Fatalf("no match for %s in\n%s", pattern, text)
+	}
+	return sum
+}
+
+// TestServeStartsSmall bounds what a server allocates before its first request. That stays
+// resident, since serving items hardly allocates and so does not start the garbage collector.
+func TestServeStartsSmall(t *testing.T) {
+	t.Setenv("GODEBUG", "inittrace=1")
+	t.Setenv("WEENSYDB_MEMORY", "64M")
+	c := clitest.Start(t, "serve", "--cache", "--threads", "1", "--memcache", "127.0.0.1:0", "--weensy", "127.0.0.1:0", "--http", "127.0.0.1:0")
+	response, err := http.Get("http://" + c.Expect(`^  http +(.*)$`) + "/metrics")
+	check(t, err)
+	defer response.Body.Close()
+	metrics, err := io.ReadAll(response.Body)
+	check(t, err)
+	c.Signal(syscall.SIGKILL)
+	_, log := c.Exit()
+	if n := sumOf(t, `(?m)^init weensydb\S* .* (\d+) bytes`, log); n > 1e6 {
+		t.Errorf("the module's package initialization allocates %.0f bytes; see GODEBUG=inittrace=1", n)
+	}
+	if n := sumOf(t, `(?m)^go_memstats_alloc_bytes_total (\S+)`, string(metrics)); n > 6.5e6 {
+		t.Errorf("starting a server allocates %.0f bytes", n)
+	}
+}
+
+// TestServeKnowsClientVariables checks that only a variable that no command reads gets a warning.
+func TestServeKnowsClientVariables(t *testing.T) {
+	t.Setenv("WEENSYDB_TIMEOUT", "1s")
+	t.Setenv("WEENSYDB_TYPO", "1")
+	c := clitest.Start(t, "serve", "--cache", "--memcache", "127.0.0.1:0", "--weensy", "127.0.0.1:0", "--http", "127.0.0.1:0")
+	if first := c.Expect(`(WEENSYDB_\w+) has no effect`); first != "WEENSYDB_TYPO" {
+		t.Errorf("a warning about %s", first)
+	}
+}

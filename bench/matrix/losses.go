@@ -42,6 +42,14 @@ func (r report) Losses() (all []string) {
 		if ours, other := r.Footprints[0].PerItem.Median(), f.PerItem.Median(); math.Round(ours) > math.Round(other) {
 			lost("memory per item", f.Name, pairOf(ours, other, 0)+" bytes")
 		}
+		if ours := r.Footprints[0].Total; math.Round(ours) > math.Round(f.Total) {
+			lost("total memory at "+count(*keys)+" items", f.Name, pairOf(ours, f.Total, 0)+" MB")
+		}
+	}
+	for _, e := range r.Expiries {
+		if ours := r.Expiries[0].During; math.Round(ours*10) > math.Round(e.During*10) {
+			lost("slowest set during mass expiry", e.Name, pairOf(ours, e.During, 1)+" ms")
+		}
 	}
 	for _, s := range r.Strains {
 		if ours := r.Strains[0].PerConnection; math.Round(ours) > math.Round(s.PerConnection) {

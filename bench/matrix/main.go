@@ -49,6 +49,7 @@ var (
 	memoryItems     = flag.Int("memory-items", 1_000_000, "number of items whose memory is measured; 0 skips that row")
 	recoverItems    = flag.Int("recover", 1_000_000, "number of items to recover; 0 skips those rows")
 	idle            = flag.Int("idle", 10_000, "number of idle connections; 0 skips that row")
+	expiring        = flag.Int("expiring", 1_300_000, "number of items that expire at once; 0 skips that row")
 	pace            = flag.Float64("rate", 20_000, "operations per second in the rows with a fixed rate")
 	clusterRows     = flag.String("cluster", "sets,gets,transactions,locks,sets-unpipelined", "comma-separated `list` of bench/cluster's rows")
 	seed            = flag.Uint64("seed", 1, "random seed for choosing keys")
@@ -115,6 +116,9 @@ func parts() (all []part) {
 	}
 	if *idle > 0 {
 		alone("strain", "idle connections", measureStrains)
+	}
+	if *expiring > 0 {
+		alone("expiry", "mass expiry", measureExpiries)
 	}
 	for _, r := range restarts() {
 		alone(r.id, r.name(), r.measure)

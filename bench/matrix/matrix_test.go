@@ -40,7 +40,8 @@ func sound() report {
 			{contest{name: "sets & more"}, redis, slow, fast},
 		},
 		Recoveries: []recovery{{restart{items: 1_000_000, size: 984}, true, ours, load.Sample{3}}},
-		Footprints: []footprint{{ours, load.Sample{39.4}}, {pogocache, load.Sample{30}}, {baseline, load.Sample{40}}},
+		Footprints: []footprint{{ours, load.Sample{39.4}, 45}, {pogocache, load.Sample{30}, 20}, {baseline, load.Sample{40}, 50}},
+		Expiries:   []expiry{{ours, 1, 3, 100}, {memcached, 1, 2, 90}, {baseline, 1, 30, 100}},
 		Cluster:    cluster,
 	}
 }
@@ -58,11 +59,15 @@ func TestReplace(t *testing.T) {
 	for _, want := range []string{
 		"| reads | memcached | 0.53 (0.50 to 0.55) | 1.05 (1.00 to 1.10) | 1.00 (1.00 to 1.00) | 10.50 : 20.00 | 105 : 100 | 0 : 0 |\n",
 		"after a reboot | WeensyDB | 3.00 | 3.00 |\n",
+		"| Pogocache | 30.0 | 20.0 |\n",
+		"| memcached | 1.0 | 2.0 | 90 |\n",
 		`loses
 
 - sets & more, to Redis: CPU time 1.50, throughput 0.50
 - replicated locks, to etcd: CPU time 1.50, p99 2.00
 - memory per item, to Pogocache: 39 : 30 bytes
+- total memory at 100,000 items, to Pogocache: 45 : 20 MB
+- slowest set during mass expiry, to memcached: 3.0 : 2.0 ms
 
 `,
 	} {
@@ -128,7 +133,7 @@ func TestRun(t *testing.T) {
 	for name, value := range map[string]string{
 		"dir": t.TempDir(), "baseline": programs.WeensyDB, "memory": "512M", "pogocache": "no-such-program", "valkey": "",
 		"rounds": "1", "time": "5ms", "warm": "1ms", "connections": "4", "cluster": "sets",
-		"keys": "100", "items": "200", "memory-items": "1000", "recover": "100", "idle": "10",
+		"keys": "100", "items": "200", "memory-items": "1000", "recover": "100", "idle": "10", "expiring": "100",
 	} {
 		old := flag.Lookup(name).Value.String()
 		t.Cleanup(func() { flag.Set(name, old) })
@@ -155,6 +160,7 @@ func TestRun(t *testing.T) {
 		`\| 90% reads \| memcached-plain \| \d`, `\| 2-key transactions \| Redis \| \d`,
 		`(?s)with 200 keys.*\| 100-key reads \| other \| \d`, `\| sets \| [\d,]+ : [\d,]+ \| \d`,
 		`from a snapshot, 100 items of 100 bytes, after a restart \| baseline \| \d`, `\| baseline \| -?\d`, `idle connections : none \|\n.*\n\| WeensyDB \| -?\d`,
+		`Reclaimed by the end, % \|\n.*\n\| WeensyDB \| \d.*\n\| memcached \| \d`,
 	} {
 		if !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("no match for %s in\n%s", want, &out)

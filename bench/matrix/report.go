@@ -29,6 +29,7 @@ type report struct {
 	rows       []row
 	Footprints []footprint // WeensyDB is the first
 	Strains    []strain    // likewise
+	Expiries   []expiry    // likewise
 	Recoveries []recovery
 	Cluster    *replication
 }
@@ -87,15 +88,23 @@ The same loads with {{flag "items"}} keys.
 {{end}}{{end}}{{with .Footprints}}
 ## Memory per item
 
-| Server | Resident bytes beyond key and value, at {{flag "memory-items"}} items |
-|---|---|
-{{range .}}| {{.Name}} | {{.PerItem.Show 1}} |
+| Server | Resident bytes beyond key and value, at {{flag "memory-items"}} items | Total resident MB, at {{flag "keys"}} items |
+|---|---|---|
+{{range .}}| {{.Name}} | {{.PerItem.Show 1}} | {{printf "%.1f" .Total}} |
 {{end}}{{end}}{{with .Strains}}
 ## Idle connections
 
 | Server | Resident bytes per idle connection | p99 ratio, {{flag "idle"}} idle connections : none |
 |---|---|---|
 {{range .}}| {{.Name}} | {{printf "%.0f" .PerConnection}} | {{.P99.Show 2}} |
+{{end}}{{end}}{{with .Expiries}}
+## Mass expiry
+
+Sets at {{flag "rate"}} per second, before and after {{flag "expiring"}} items expire at once.
+
+| Server | Slowest set before, ms | Slowest set during expiry, ms | Reclaimed by the end, % |
+|---|---|---|---|
+{{range .}}| {{.Name}} | {{printf "%.1f" .Quiet}} | {{printf "%.1f" .During}} | {{printf "%.0f" .Reclaimed}} |
 {{end}}{{end}}
 ## Where WeensyDB loses
 

@@ -12,10 +12,11 @@ import (
 	"weensydb/load"
 )
 
-// A footprint is a cache's resident memory per item, beyond keys and values, in bytes.
+// A footprint is a cache's resident memory.
 type footprint struct {
 	Name    string
-	PerItem load.Sample
+	PerItem load.Sample // bytes beyond key and value
+	Total   float64     // MB of the whole process, with -keys items
 }
 
 const (
@@ -28,7 +29,11 @@ func measureFootprints(ctx context.Context, b *benchmark) error {
 	c := common()
 	c.Keys = *memoryItems
 	for _, r := range cache.servers(true) {
-		f := footprint{Name: r.Name}
+		total, err := b.residentMB(ctx, r)
+		if err != nil {
+			return err
+		}
+		f := footprint{Name: r.Name, Total: total}
 		for range min(*rounds, footprintRounds) {
 			s, err := b.start(r, cache)
 			if err != nil {
@@ -41,10 +46,24 @@ func measureFootprints(ctx context.Context, b *benchmark) error {
 			}
 			f.PerItem = append(f.PerItem, bytes/float64(c.Keys)-payload)
 		}
-		fmt.Fprintf(b.progress, "  %s: %s bytes per item\n", f.Name, f.PerItem.Show(1))
+		fmt.Fprintf(b.progress, "  %s: %s bytes per item, %.1f MB with %s items\n", f.Name, f.PerItem.Show(1), f.Total, count(*keys))
 		b.report.Footprints = append(b.report.Footprints, f)
 	}
 	return nil
+}
+
+// residentMB returns the resident memory of a new server that holds the keys of the default load.
+func (b *benchmark) residentMB(ctx context.Context, r rival.Rival) (float64, error) {
+	defer b.stopServers()
+	if r.Name == memcached { // with -L, it would preallocate 1 MB for each size class
+		r = programs.MemcachedServer(memcached, "-t", cache.threads(), "-m", "4096")
+	}
+	servers, err := b.filled(ctx, cache, []rival.Rival{r}, common())
+	if err != nil {
+		return 0, err
+	}
+	bytes, _, err := servers[0].Resident()
+	return float64(bytes) / 1e6, err
 }
 
 // growth returns by how many bytes f increases the resident memory of s.

@@ -56,7 +56,7 @@ func (r row) name() string {
 func (b *benchmark) compare(ctx context.Context) (err error) {
 	var systems []system
 	if b.withOurs && b.rpc {
-		systems = append(systems, b.newRPCNode())
+		systems = append(systems, &rpcNode{b.newWeensy(b.programs.Memory)})
 	} else if b.withOurs {
 		systems = append(systems, b.newWeensy(b.programs.Memory))
 	}
@@ -121,8 +121,8 @@ func (b *benchmark) turn(ctx context.Context, s system, r row, round int) (resul
 	t := p.start(ctx, operations[r.kind])
 	sleep(ctx, b.plan.Warm) // measure reports an interruption
 	finish := func() error { return nil }
-	if ours, ok := s.(*weensyCluster); ok && ours.pprof {
-		finish = b.profile(ctx, ours, leader, fmt.Sprint(r.name(), "-", round+1))
+	if _, etcd := s.(*etcdCluster); !etcd && b.profiles != "" {
+		finish = b.profile(ctx, s.processes(), leader, fmt.Sprint(r.name(), "-", round+1))
 	}
 	result, err = b.measure(ctx, t, s.processes())
 	err = cmp.Or(err, t.stop(), finish())

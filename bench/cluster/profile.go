@@ -16,7 +16,7 @@ import (
 
 // profile starts CPU profiles of the nodes and of this process, for the whole seconds of one
 // round. The function that it returns waits until they are written.
-func (b *benchmark) profile(ctx context.Context, c *weensyCluster, leader *node, name string) (finish func() error) {
+func (b *benchmark) profile(ctx context.Context, g *group, leader *node, name string) (finish func() error) {
 	length := b.plan.Length.Truncate(time.Second)
 	sources := map[string]func(io.Writer) error{"callers": func(w io.Writer) error {
 		if err := pprof.StartCPUProfile(w); err != nil {
@@ -25,12 +25,12 @@ func (b *benchmark) profile(ctx context.Context, c *weensyCluster, leader *node,
 		defer pprof.StopCPUProfile()
 		return sleep(ctx, length)
 	}}
-	for _, n := range c.nodes {
+	for _, n := range g.nodes {
 		role := "follower2"
 		switch n {
 		case leader:
 			role = "leader"
-		case c.follower(leader):
+		case g.follower(leader):
 			role = "follower1" // the one that the callers use
 		}
 		sources[role] = func(w io.Writer) error {

@@ -29,17 +29,7 @@ func rpcRows() []row {
 
 // An rpcNode is a single WeensyDB node with default settings. It is called through the gRPC
 // library that etcd's client uses.
-type rpcNode struct {
-	group
-	program, memory string
-}
-
-func (b *benchmark) newRPCNode() *rpcNode {
-	c := b.newWeensy(b.programs.Memory)
-	return &rpcNode{c.group, c.program, c.memory}
-}
-
-func (c *rpcNode) processes() *group { return &c.group }
+type rpcNode struct{ *weensyCluster }
 
 func (c *rpcNode) create(ctx context.Context) error {
 	n, err := c.add()
@@ -47,6 +37,9 @@ func (c *rpcNode) create(ctx context.Context) error {
 		return err
 	}
 	n.args = []string{c.program, "serve", "--dir", c.dir, "--memory", c.memory, "--memcache", n.peer, "--weensy", "", "--http", n.client}
+	if n.http = n.client; c.pprof {
+		n.args = append(n.args, "--pprof")
+	}
 	if err := c.start(n); err != nil {
 		return err
 	}
@@ -67,8 +60,6 @@ func (c *rpcNode) leader(ctx context.Context) (*node, error) {
 		return nil
 	})
 }
-
-func (c *rpcNode) tidy(context.Context, *node) error { return nil }
 
 func (c *rpcNode) dial(_ context.Context, addr string) (connection, error) {
 	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()))

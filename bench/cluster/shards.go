@@ -126,7 +126,7 @@ func (b *benchmark) shardTurn(ctx context.Context, r *shardRow) error {
 	sleep(ctx, b.plan.Warm) // measure reports an interruption
 	finish, used := func() error { return nil }, make([]time.Duration, len(nodes))
 	if ours, ok := r.system.(*weensyCluster); ok && ours.pprof && len(nodes) > voters {
-		finish = b.profile(ctx, ours, leader, fmt.Sprint(r.name, "-", len(r.rounds)+1))
+		finish = b.profile(ctx, ours.processes(), leader, fmt.Sprint(r.name, "-", len(r.rounds)+1))
 	}
 	lap := func() {
 		for i, n := range nodes {

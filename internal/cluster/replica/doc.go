@@ -21,7 +21,8 @@
 //  3. Every result, including a miss, a refusal or a grant to a waiter, waits for the round that
 //     is open after it was computed.
 //  4. A round completes when its entry is committed. With nothing to log, it uses one ReadIndex
-//     instead. Both prove leadership, so reads are linearizable.
+//     instead. Both prove leadership, so reads are linearizable. Frequent ReadIndex rounds ask only
+//     the fastest quorum; see readQuorum.
 //  5. A round is also an entry if it is the first of its term, if an ID was issued, or if an
 //     expiry later than the logged clock has taken effect. Otherwise a successor with a slower
 //     clock would revive expired items.

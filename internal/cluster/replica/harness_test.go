@@ -22,7 +22,8 @@ const timeout = time.Second
 type network struct {
 	t     *testing.T
 	now   time.Duration
-	nodes []*node // by ID, from 1
+	pace  time.Duration // of a step
+	nodes []*node       // by ID, from 1
 	queue []*pb.Message
 	drop  func(*pb.Message) bool
 }
@@ -41,7 +42,7 @@ type node struct {
 }
 
 func newNetwork(t *testing.T, voters int) *network {
-	n := &network{t: t, drop: func(*pb.Message) bool { return false }}
+	n := &network{t: t, pace: 10 * time.Millisecond, drop: func(*pb.Message) bool { return false }}
 	first := group.Checkpoint{Cursor: group.Cursor{Index: 1, Term: 1, NextID: 1}, Membership: group.Membership{Version: group.FirstVersion}}
 	for id := range uint64(voters) {
 		m := &first.Membership
@@ -119,9 +120,9 @@ func newTable(t *testing.T, log store.Log) *store.Table {
 	return store.New(store.Options{Log: log, Arena: arena, MaxItemSize: 1 << 20, Mailboxes: &lock.Options{MaxMessages: 1, MaxBytes: 1}})
 }
 
-// step lets 10 ms pass.
+// step delivers the queued messages, and lets each node work.
 func (n *network) step() {
-	n.now += 10 * time.Millisecond
+	n.now += n.pace
 	queue := n.queue
 	n.queue = nil
 	for _, m := range queue {

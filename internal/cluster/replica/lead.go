@@ -24,7 +24,8 @@ type leadership struct {
 	lastRound uint64    // index of the last committed round
 	marks     [2]uint64 // the commit index at the last two ticks, the older one first
 
-	gather gathering
+	gather  gathering
+	readers readQuorum
 }
 
 // leading reports whether rounds can complete.
@@ -127,7 +128,7 @@ func (r *Replica) propose() {
 		r.complete()
 		r.config.Wake()
 	default:
-		r.raft.ReadIndex(l.readContext())
+		r.readIndex()
 	}
 }
 
@@ -177,7 +178,7 @@ func (r *Replica) leaderCommitted(e *pb.Entry) {
 		// A commit index is stored only with an entry, and followers must not forget this one.
 		r.rounds.force()
 		if l.flight != nil && !l.flight.isEntry { // the quorum that it waits for has changed
-			r.raft.ReadIndex(l.readContext())
+			r.readIndex()
 		}
 	}
 }

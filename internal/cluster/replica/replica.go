@@ -179,6 +179,7 @@ func (r *Replica) Receive(m *pb.Message) {
 			}
 		case pb.MsgHeartbeatResp:
 			r.probed = true
+			r.chooseReader(m)
 		}
 	}
 	if t := m.GetType(); t == pb.MsgHeartbeatResp || t == pb.MsgAppResp { // these prove both directions
@@ -246,7 +247,7 @@ func (r *Replica) Advance() (deadline time.Duration) {
 			r.config.Wake()
 			break
 		}
-		deadline = min(r.nextTick, r.advanceElection(), r.advanceRound())
+		deadline = min(r.nextTick, r.advanceElection(), r.advanceRound(), r.advanceRead())
 		r.advanceRequests()
 		r.advanceTransfer()
 		r.advanceTable()
@@ -312,7 +313,7 @@ func (r *Replica) drain() (worked bool) {
 				r.respond(m.GetResponses())
 			case m.GetType() == pb.MsgSnap:
 				r.sendSnapshot(m)
-			case !r.redundant(m, ready.CommittedEntries):
+			case !r.redundant(m, ready.CommittedEntries) && !r.needless(m):
 				r.trimProbe(m)
 				r.config.Host.Send(m)
 			}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bufio"
 	"errors"
 	"io"
 	"net/http"
@@ -16,7 +17,8 @@ import (
 // waits for memory or for the client to read.
 type exchange struct {
 	http.ResponseWriter
-	body     io.ReadCloser
+	body     io.Closer
+	input    *bufio.Reader // of body, where each read is a message to the connection's goroutine
 	conn     *conn
 	complete atomic.Bool // the body was read to its end, or the call has ended
 	timedOut atomic.Bool // or was interrupted
@@ -26,9 +28,12 @@ type exchange struct {
 	forwarded atomic.Bool
 }
 
+// smallRequest is the size up to which a message is read together with its prefix, in bytes.
+const smallRequest = 256
+
 // beginExchange replaces the body of r. The caller must call end.
 func beginExchange(c *conn, w http.ResponseWriter, r *http.Request) *exchange {
-	x := &exchange{ResponseWriter: w, body: r.Body, conn: c}
+	x := &exchange{ResponseWriter: w, body: r.Body, input: bufio.NewReaderSize(r.Body, smallRequest), conn: c}
 	r.Body = x
 	return x
 }
@@ -40,7 +45,7 @@ func (x *exchange) end() {
 }
 
 func (x *exchange) Read(p []byte) (int, error) {
-	n, err := x.body.Read(p)
+	n, err := x.input.Read(p)
 	if err != io.EOF {
 		x.countTimeout(err)
 	} else if !x.forwarded.Load() {

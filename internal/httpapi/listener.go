@@ -7,6 +7,7 @@ import (
 
 	"weensydb/internal/admission"
 	"weensydb/internal/handover"
+	"weensydb/internal/rawsock"
 )
 
 // minAllowance is the least memory for HTTP/2 streams that wait for their clients, in bytes. Three
@@ -21,7 +22,7 @@ func (l socketListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &handover.Socket{Conn: c}, nil
+	return &handover.Socket{Conn: rawsock.Wrap(c)}, nil
 }
 
 // A queue is a net.Listener for connections that were accepted elsewhere.

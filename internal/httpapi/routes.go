@@ -3,11 +3,13 @@ package httpapi
 import (
 	"net/http"
 	"net/http/pprof"
+	"net/url"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"weensydb/internal/console"
 	"weensydb/internal/metrics"
+	"weensydb/internal/rpc"
 )
 
 // maxScrapes limits concurrent scrapes. Each locks every stripe and opens files in /proc.
@@ -46,6 +48,10 @@ func (s *Server) handler() http.Handler {
 	for _, r := range s.routes() {
 		mux.Handle(r.pattern, s.guarded(r))
 	}
+	procedures := map[string]http.Handler{} // a shortcut: mux takes as long to match as a get takes to execute
+	for _, path := range rpc.Procedures() {
+		procedures[path], _ = mux.Handler(&http.Request{Method: http.MethodPost, URL: &url.URL{Path: path}})
+	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost { // a call
 			growStack(0)
@@ -53,7 +59,11 @@ func (s *Server) handler() http.Handler {
 		c := connOf(r.Context())
 		c.used.Store(true)
 		r.TLS = c.tls
-		mux.ServeHTTP(w, r)
+		if h := procedures[r.URL.Path]; h != nil && r.URL.RawPath == "" {
+			h.ServeHTTP(w, r)
+		} else {
+			mux.ServeHTTP(w, r)
+		}
 	})
 }
 
@@ -62,8 +72,11 @@ func (s *Server) handler() http.Handler {
 //
 //go:noinline
 func growStack(i int) byte {
-	var frame [10 << 10]byte
-	return frame[i]
+	if i > 0 { // never, so that the frame is not zeroed
+		var frame [10 << 10]byte
+		return frame[i]
+	}
+	return 0
 }
 
 // scrapes returns the handler of /metrics. It sends a scrape from a buffer, so that clients that do

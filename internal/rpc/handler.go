@@ -3,7 +3,9 @@ package rpc
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -68,6 +70,9 @@ func Services() []string {
 		api.NameServiceName, api.StatusServiceName, api.TreeServiceName, api.AdminServiceName,
 	}
 }
+
+// Procedures returns the paths of all methods.
+func Procedures() []string { return slices.Collect(maps.Keys(streaming())) }
 
 // Local reports whether a procedure is answered by the node that receives it, without a Host.
 func Local(procedure string) bool {

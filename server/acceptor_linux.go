@@ -7,6 +7,8 @@ import (
 	"sync"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"weensydb/internal/endpoint"
 	"weensydb/lockcheck"
 	"weensydb/wire"
@@ -16,7 +18,7 @@ import (
 // that saves a switch of goroutines and ten system calls per connection.
 //
 // The loop admits a connection only if that is immediate. Anything else, such as a refusal or an
-// error, goes to Accept, and the loop ignores the listener until Accept is called again.
+// error, goes to Accept, and the loop ignores the listener until Accept has emptied its queue.
 type acceptor struct {
 	loop     *loop
 	id       int32 // the Fd of its events
@@ -30,20 +32,21 @@ type acceptor struct {
 	mu      sync.Mutex // guards the rest; it is held across system calls that cannot block
 	fd      int        // -1 once closed
 	watched bool       // by the loop
+	left    bool       // the loop has left something to Accept before
 }
 
-// accepted is a descriptor or an error.
+// accepted is a connection or an error.
 type accepted struct {
-	fd  int
-	err error
+	fd   int
+	peer syscall.Sockaddr
+	err  error
 }
 
 // firstListenerEvent is the id of a loop's first acceptor. The others count down from it.
 const firstListenerEvent = timerEvent - 1
 
-// acceptBurst is how many connections a saturated loop accepts in one round. Any other accepts
-// one, because its next round comes soon, and finding the queue empty is expensive.
-const acceptBurst = 128
+// acceptBurst is how many connections a loop accepts in one round.
+const acceptBurst = 256
 
 // listen replaces own by an acceptor and closes it. It returns nil if the loops cannot take own,
 // which then is unchanged.
@@ -74,25 +77,58 @@ func (ls *loops) listen(own endpoint.Listener, d wire.Dialect) net.Listener {
 
 func (a *acceptor) Addr() net.Addr { return a.addr }
 
-// Accept returns the next connection or error that the loop has left to it.
+// Accept makes the loop watch the listener, and waits until the loop leaves a connection or an error
+// to it. From then on it accepts by itself, until the queue is empty.
 func (a *acceptor) Accept() (net.Conn, error) {
-	a.mu.Lock()
-	err := a.watchLocked(a.fd >= 0)
-	a.mu.Unlock()
-	if err != nil {
-		return nil, err
+	for {
+		next := a.await()
+		if next.err != nil {
+			return nil, next.err
+		}
+		file := os.NewFile(uintptr(next.fd), "connection")
+		nc, err := net.FileConn(file)
+		file.Close()
+		if err != nil || nc.RemoteAddr() != nil {
+			return nc, err
+		}
+		nc.Close() // the client has reset it, and no limit can be applied without its address
+	}
+}
+
+func (a *acceptor) await() accepted {
+	if next, watched := a.acceptOrWatch(); !watched {
+		return next
 	}
 	select {
 	case <-a.closed:
-		return nil, net.ErrClosed
+		return accepted{err: net.ErrClosed}
 	case next := <-a.passed:
-		if next.err != nil {
-			return nil, os.NewSyscallError("accept4", next.err)
-		}
-		file := os.NewFile(uintptr(next.fd), "connection")
-		defer file.Close()
-		return net.FileConn(file)
+		return next
 	}
+}
+
+func (a *acceptor) acceptOrWatch() (next accepted, watched bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.fd < 0 {
+		return accepted{err: net.ErrClosed}, false
+	}
+	if a.left {
+		if next, ok := a.acceptLocked(); ok {
+			return next, false
+		}
+	}
+	err := a.watchLocked(true)
+	return accepted{err: err}, err == nil
+}
+
+// acceptLocked reports false if no connection is waiting.
+func (a *acceptor) acceptLocked() (next accepted, ok bool) {
+	fd, peer, err := syscall.Accept4(a.fd, syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC)
+	if err == syscall.EAGAIN || err == syscall.EINTR || err == syscall.ECONNABORTED {
+		return next, false
+	}
+	return accepted{fd, peer, os.NewSyscallError("accept4", err)}, true
 }
 
 // Close closes the listener. The server calls it before it ends the loops.
@@ -129,29 +165,39 @@ func (a *acceptor) watchLocked(watch bool) error {
 }
 
 // accept starts the sessions of connections that wait at a listener.
-func (l *loop) accept(id int32, saturated bool) {
+func (l *loop) accept(id int32) {
 	l.mu.Lock()
 	a := l.acceptors[firstListenerEvent-id]
 	l.mu.Unlock()
-	for i := 0; i == 0 || saturated && i < acceptBurst; i++ {
+	for range min(a.queued(), acceptBurst) {
 		c := a.next()
 		if c == nil {
 			return
 		}
+		setProtocol(c, a.protocol)
 		if !l.server.addConn(c) {
 			c.admitted.Leave()
 			syscall.Close(c.fd)
 			return
 		}
-		setProtocol(c, a.protocol)
 		c.admitted.ExpectRequest(c.cut)
 		l.server.startDeadline(c)
-		if c.loop.adopt(c); c.loop == l {
-			l.heed([]*sock{c}) // a shutdown since addConn could not wake it
-		} else {
-			c.wake()
+		if c.loop != l {
+			c.loop.arrive(c)
+			continue
 		}
+		l.adopt(c)
+		l.heed([]*sock{c}) // a shutdown since addConn could not wake it
 	}
+}
+
+// queued returns how many connections wait, and at least 1. Asking is much cheaper than an accept4
+// that finds none, because that allocates a socket first.
+func (a *acceptor) queued() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	info, _ := unix.GetsockoptTCPInfo(a.fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	return max(1, int(info.Unacked)) // for a listener, Linux reports the accept queue there
 }
 
 // next returns a connection that has a place in the Gate, or nil if the loop has none to serve.
@@ -162,17 +208,18 @@ func (a *acceptor) next() *sock {
 	if !a.watched {
 		return nil
 	}
-	fd, peer, err := syscall.Accept4(a.fd, syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC)
-	switch err {
-	case syscall.EAGAIN, syscall.EINTR, syscall.ECONNABORTED:
+	next, ok := a.acceptLocked()
+	if !ok {
 		return nil
-	case nil:
-		if c := a.enter(fd, tcpAddr(peer)); c != nil {
+	}
+	if next.err == nil {
+		if c := a.enter(next.fd, tcpAddr(next.peer)); c != nil {
 			return c
 		}
 	}
 	a.watchLocked(false)
-	a.passed <- accepted{fd, err}
+	a.left = true
+	a.passed <- next
 	a.loop.backOff(holdBackoff)
 	return nil
 }
@@ -188,7 +235,8 @@ func (a *acceptor) enter(fd int, remote *net.TCPAddr) *sock {
 		return nil
 	}
 	c := s.loops.least().newSock(remote, local, a.dialect)
-	if c.fd = fd; !s.env.Gate.TryEnter(&c.admitted, remote, c.ip()) {
+	c.fd = fd
+	if !s.env.Gate.TryEnter(&c.admitted, remote, c.ip()) {
 		return nil
 	}
 	return c

@@ -100,8 +100,8 @@ func TestLoopLeavesRefusalsToGoroutine(t *testing.T) {
 			if got := noop(dialTCP(t, addr)); !strings.HasPrefix(got, wire.ErrManyConns) {
 				t.Fatalf("the second connection: %q", got)
 			}
-			if a, r, d := gate.Accepted.Load(), gate.Rejected.Load(), gate.Dispatched.Load(); a != round+1 || r != a || d != a {
-				t.Fatalf("round %d: %d accepted, %d rejected, %d dispatched", round, a, r, d)
+			if a, r := gate.Accepted.Load(), gate.Rejected.Load(); a != round+1 || r != a {
+				t.Fatalf("round %d: %d accepted, %d rejected", round, a, r)
 			}
 			first.Close()
 			testutil.Eventually(t, "a free place", func() bool { return gate.Conns() == 0 })
@@ -125,4 +125,60 @@ func TestShutdownClosesAcceptor(t *testing.T) {
 	if _, err := a.Accept(); err != net.ErrClosed || a.next() != nil {
 		t.Errorf("Accept after Shutdown: %v", err)
 	}
+}
+
+// acceptorRig returns an acceptor whose loop does not run, but watches it, with n connections in its queue.
+func acceptorRig(t *testing.T, maxConns, n int) (*acceptor, []net.Conn) {
+	config := testConfig(newSlowLog())
+	config.Gate = admission.NewGate(admission.Limits{MaxConns: maxConns}, config.Buffers.budget())
+	l := idleLoops(t, config)[0]
+	listener, err := endpoint.ListenTCP("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := l.server.loops.listen(endpoint.Listener{Listener: listener}, wire.Memcache).(*acceptor)
+	t.Cleanup(func() {
+		a.Close()
+		for _, p := range l.server.connsNow() {
+			l.remove(p.(*sock))
+		}
+	})
+	a.acceptOrWatch()
+	var clients []net.Conn
+	for range n {
+		clients = append(clients, dialTCP(t, a.addr.String()))
+	}
+	testutil.Eventually(t, "a full queue", func() bool { return a.queued() == n })
+	return a, clients
+}
+
+func TestLoopAcceptsQueueInOneRound(t *testing.T) {
+	a, _ := acceptorRig(t, 100, 50)
+	a.loop.sift(a.loop.poller.poll())
+	if n := a.loop.server.env.Gate.Conns(); n != 50 {
+		t.Errorf("%d connections were accepted", n)
+	}
+}
+
+// TestAcceptEmptiesQueue checks that refusals do not take a round of the loop each, and that Accept
+// drops connections that have lost their address, which would pass an allow list.
+func TestAcceptEmptiesQueue(t *testing.T) {
+	a, clients := acceptorRig(t, 0, 6)
+	for _, c := range clients[1:3] {
+		c.(*net.TCPConn).SetLinger(0)
+		c.Close()
+	}
+	a.loop.sift(a.loop.poller.poll())
+	syscall.Close((<-a.passed).fd)
+	for i := 1; i < len(clients); i++ {
+		nc, err := a.Accept()
+		if err != nil || nc.RemoteAddr() == nil {
+			t.Fatalf("connection %d: %v, %v", i, nc, err)
+		}
+		nc.Close()
+		if nc.RemoteAddr().String() == clients[len(clients)-1].LocalAddr().String() {
+			return
+		}
+	}
+	t.Error("the last connection was not accepted")
 }

@@ -12,13 +12,14 @@ import (
 // So a loop blocks only during a hold, which begins when requests arrive often and lasts until a
 // timer ends it. None begins while clients need other goroutines; see loop.mayHold.
 //
-// The last processor is special. Its hold is never extended, because the loop must park before the
-// runtime polls for anyone else. And the runtime's monitor takes it away from a call that blocks for
-// more than about 70 µs, which costs more than parking. So that hold needs shorter gaps.
+// A hold is exclusive if it leaves no processor free. It is never extended, because the loop must park
+// before the runtime polls for anyone else. And the runtime's monitor then takes the processor from a
+// call that blocks for more than about 70 µs, which costs more than parking. So it needs shorter gaps.
 type hold struct {
-	last  bool          // all other loops were holding when it began
-	waits int           // if it is the last, only those beyond lastHoldGap
-	until time.Duration // by the loop's clock
+	exclusive bool // all other loops were holding when it began
+	waits     int
+	longWaits int           // beyond exclusiveGap
+	until     time.Duration // by the loop's clock
 
 	penalty    time.Duration // the pause after the latest hold, if that did not pay
 	notBefore  time.Duration // by the loop's clock
@@ -29,9 +30,9 @@ const (
 	holdTime    = 4 * time.Millisecond // below the 10 ms after which the runtime preempts a goroutine
 	holdBackoff = 100 * time.Millisecond
 
-	holdGap        = 500 * time.Microsecond // the longest mean time between requests that is worth a hold
-	lastHoldGap    = 50 * time.Microsecond
-	lastHoldMisses = 8 // so many longer gaps end the last hold
+	holdGap      = 500 * time.Microsecond // the longest mean time between requests that is worth a hold
+	exclusiveGap = 50 * time.Microsecond
+	maxLongWaits = 8 // so many longer gaps end an exclusive hold
 )
 
 // park waits in the runtime's poller, and then begins a hold if that is likely to pay.
@@ -49,34 +50,37 @@ func (l *loop) considerHold(gap time.Duration) {
 		return
 	}
 	all := &l.server.loops
-	l.hold.last = int(all.holding.Add(1)) >= len(all.all)
-	if l.hold.last && gap > lastHoldGap {
+	l.hold.exclusive = int(all.holding.Add(1)) >= len(all.all)
+	if l.hold.exclusive && gap > exclusiveGap {
 		all.holding.Add(-1)
 		return
 	}
-	if l.poller.blocks.Store(true); !l.hold.last {
+	l.poller.blocks.Store(true)
+	if !l.hold.exclusive {
 		l.poller.unregister() // or each event would also wake an idle thread
 	}
 	l.extendHold()
 }
 
 func (l *loop) extendHold() {
-	l.hold.waits, l.hold.until = 0, l.now()+holdTime
-	if l.poller.ringAfter(holdTime); !l.hold.last {
+	l.hold.waits, l.hold.longWaits, l.hold.until = 0, 0, l.now()+holdTime
+	l.poller.ringAfter(holdTime)
+	if !l.hold.exclusive {
 		l.yield() // this wakes another thread, which then polls for the runtime
 	}
 }
 
 // block waits during a hold. It returns with the timer at the latest, so a deadline can be missed by holdTime.
 func (l *loop) block() []syscall.EpollEvent {
-	if !l.hold.last {
+	if !l.hold.exclusive {
 		l.hold.waits++
 		return l.poller.block()
 	}
 	began := time.Since(l.began)
 	events := l.poller.block()
-	if l.now()-began > lastHoldGap {
-		if l.hold.waits++; l.hold.waits == lastHoldMisses {
+	if l.now()-began > exclusiveGap {
+		l.hold.longWaits++
+		if l.hold.longWaits == maxLongWaits {
 			l.abandonHold()
 		}
 	}
@@ -89,7 +93,7 @@ func (l *loop) timerExpired() {
 	case !l.poller.blocks.Load():
 	case l.now() < h.until: // an interrupt
 		l.poller.ringAfter(h.until - l.now())
-	case h.last:
+	case h.exclusive:
 		h.penalty = 0
 		l.endHold()
 	case h.waits < int(holdTime/holdGap) || !l.mayHold():
@@ -106,7 +110,7 @@ func (l *loop) abandonHold() {
 	l.backOff(l.hold.penalty)
 }
 
-// mayHold reports whether a hold is allowed. Connections and calls that goroutines serve postpone it.
+// mayHold reports whether a hold is allowed. Connections and requests that goroutines serve postpone it.
 func (l *loop) mayHold() bool {
 	if n := l.server.env.Gate.Dispatched.Load(); n != l.hold.dispatched {
 		l.hold.dispatched, l.hold.notBefore = n, l.now()+holdBackoff
@@ -121,12 +125,16 @@ func (l *loop) backOff(d time.Duration) {
 }
 
 func (l *loop) endHold() {
-	switch p := l.poller; {
-	case !p.blocks.Load():
-	case p.file.Load() == nil && p.register() != nil: // most likely for lack of a descriptor
-		l.extendHold()
-	default:
-		p.blocks.Store(false)
-		l.server.loops.holding.Add(-1)
+	p := l.poller
+	if !p.blocks.Load() {
+		return
 	}
+	if !l.hold.exclusive {
+		if err := p.register(); err != nil { // most likely for lack of a descriptor
+			l.extendHold()
+			return
+		}
+	}
+	p.blocks.Store(false)
+	l.server.loops.holding.Add(-1)
 }

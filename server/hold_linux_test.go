@@ -33,7 +33,7 @@ func wantHold(t *testing.T, l *loop, want bool, when string) {
 	if got := l.poller.blocks.Load(); got != want {
 		t.Fatalf("%s: holding is %v", when, got)
 	}
-	if registered := l.poller.file.Load() != nil; registered != (!want || l.hold.last) {
+	if registered := l.poller.file.Load() != nil; registered != (!want || l.hold.exclusive) {
 		t.Fatalf("%s: registered with the runtime is %v", when, registered)
 	}
 }
@@ -49,7 +49,7 @@ func TestOnlyDedicatedCachesHold(t *testing.T) {
 		for _, cache := range []bool{false, true} {
 			c := dedicatedCache(1)
 			c.Dedicated, c.Cache = dedicated, cache
-			if holds := idleLoops(t, c)[0].poller.timer != nil; holds != (dedicated && cache) {
+			if holds := idleLoops(t, c)[0].poller.canBlock(); holds != (dedicated && cache) {
 				t.Errorf("dedicated %v, cache %v: holds %v", dedicated, cache, holds)
 			}
 		}
@@ -82,16 +82,16 @@ func TestLastProcessorIsReleased(t *testing.T) {
 	all := idleLoops(t, dedicatedCache(2))
 	first, last := all[0], all[1]
 	first.considerHold(1)
-	last.considerHold(lastHoldGap + 1)
+	last.considerHold(exclusiveGap + 1)
 	wantHold(t, last, false, "after a gap in which the runtime would take the processor")
-	last.considerHold(lastHoldGap)
+	last.considerHold(exclusiveGap)
 	wantHold(t, last, true, "after a short gap")
 	expireHold(last, 100)
 	wantHold(t, last, false, "at the end of the hold")
 
 	last.considerHold(1)
 	last.clock += time.Hour // every wait seems long
-	for range lastHoldMisses {
+	for range maxLongWaits {
 		wantHold(t, last, true, "before too many long gaps")
 		last.poller.interrupt()
 		last.block()
@@ -105,7 +105,7 @@ func TestLastProcessorIsReleased(t *testing.T) {
 func TestHoldYieldsToCalls(t *testing.T) {
 	l := idleLoops(t, dedicatedCache(2))[0]
 	l.considerHold(1)
-	l.server.env.Gate.BeginCall("", true)
+	l.server.env.Gate.Dispatched.Add(1)
 	expireHold(l, 100)
 	wantHold(t, l, false, "after a call")
 	l.clock += holdBackoff - 1

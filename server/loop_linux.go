@@ -78,7 +78,7 @@ func (l *loop) run() {
 
 // sift handles the events of the timer and the listeners, and returns those of the connections.
 func (l *loop) sift(events []syscall.EpollEvent) []syscall.EpollEvent {
-	saturated, rest := len(events) == maxEvents || len(l.eager) > 0, events[:0]
+	rest := events[:0]
 	for _, e := range events {
 		switch {
 		case e.Fd >= 0:
@@ -86,7 +86,7 @@ func (l *loop) sift(events []syscall.EpollEvent) []syscall.EpollEvent {
 		case e.Fd == timerEvent:
 			l.timerExpired()
 		default:
-			l.accept(e.Fd, saturated)
+			l.accept(e.Fd)
 		}
 	}
 	return rest

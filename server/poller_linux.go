@@ -131,6 +131,8 @@ func (p *poller) wait() []syscall.EpollEvent {
 	return p.events[:p.found]
 }
 
+func (p *poller) canBlock() bool { return p.timer != nil }
+
 // block is wait during a hold. The timer takes the place of the deadline.
 func (p *poller) block() []syscall.EpollEvent {
 	lockcheck.NoneHeld("wait")
@@ -140,7 +142,7 @@ func (p *poller) block() []syscall.EpollEvent {
 
 func (p *poller) lookBeforeParking(uintptr) bool {
 	found := p.lookOnce()
-	if !found && p.timer != nil && p.parked == 0 {
+	if !found && p.canBlock() && p.parked == 0 {
 		p.parked = time.Since(epoch)
 	}
 	return found

@@ -110,7 +110,8 @@ type Server struct {
 }
 
 // SpareDescriptors returns how many descriptors a Server may have open beyond those of its
-// listeners and of MaxConns connections: for those that it refuses, and for event loops.
+// listeners and of MaxConns connections: for those that it refuses, and for event loops,
+// each of which has an epoll instance, its duplicate, a timer and an io_uring instance.
 func SpareDescriptors(threads int) int { return admission.MaxRefusals + 4*max(1, threads) }
 
 // ErrClosed is what Serve returns after Shutdown.

@@ -48,7 +48,7 @@ func (l *loop) turn(c *sock) {
 	if len(s.marks) > 0 { // so that the log's writer syncs some pipelines while the loop executes others
 		l.efforts += int(s.Served()-served) / 4
 	}
-	if l.poller.timer != nil && s.Waiting() { // for the SSD or a password hash, for example
+	if l.poller.canBlock() && s.Waiting() { // for the SSD or a password hash, for example
 		l.backOff(holdBackoff)
 	}
 	l.limit(c, s.Served() != served)

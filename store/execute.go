@@ -103,7 +103,7 @@ func plainHit(cur *view, req *Request) bool {
 }
 
 // readPlain does what the rest of tryOne would do for a plainHit, which is the most common request.
-// It saves a tenth of the CPU time of a multi-key get.
+// Execute has reset res, and an earlier attempt of such a request leaves nothing in it.
 func (s *stripe) readPlain(a *Arena, cur *view, res *Result) {
 	b := &cur.value.blob
 	res.Item, res.ValueLen, res.Before, res.Moved = cur.Item, b.n, cur.Expiry, b.n

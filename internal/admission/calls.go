@@ -7,7 +7,6 @@ package admission
 //
 // If BeginCall returns true, the caller must call EndCall.
 func (g *Gate) BeginCall(ip string, first bool) bool {
-	g.Dispatched.Add(1)
 	calls, limit := g.calls.Add(1)-1, int64(g.limits.MaxConns)
 	if g.callsByIP != nil {
 		g.mu.Lock()

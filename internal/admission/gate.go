@@ -42,7 +42,7 @@ type Gate struct {
 	conns, calls atomic.Int64 // conns changes under mu
 	Counters
 
-	// Dispatched counts the connections and calls that goroutines have handled. While it grows, event
+	// Dispatched counts the connections and HTTP requests that goroutines have handled. While it grows, event
 	// loops do not keep their threads from those goroutines.
 	Dispatched atomic.Uint64
 

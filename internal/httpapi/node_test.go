@@ -86,3 +86,17 @@ func TestMetricsOfANode(t *testing.T) {
 }
 
 func node(db *weensydb.DB) *assembly.DB { return (*assembly.DB)(db) }
+
+// TestRequestsEndHolds checks that the event loops learn of every request, also on an open connection.
+func TestRequestsEndHolds(t *testing.T) {
+	t.Parallel()
+	s, db := serve(t, Options{}), node(open(t, weensydb.Config{Cache: true}))
+	s.SetDB(db)
+	dispatched := &db.ServerConfig().Gate.Dispatched
+	for range 3 {
+		before := dispatched.Load()
+		if s.get("/healthz"); dispatched.Load() == before {
+			t.Fatal("the request was not counted")
+		}
+	}
+}

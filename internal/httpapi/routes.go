@@ -56,6 +56,7 @@ func (s *Server) handler() http.Handler {
 		if r.Method == http.MethodPost { // a call
 			growStack(0)
 		}
+		s.gate().Dispatched.Add(1)
 		c := connOf(r.Context())
 		c.used.Store(true)
 		r.TLS = c.tls

@@ -4,7 +4,7 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags="-s -w" -o /out/weensydb ./cmd/weensydb && mkdir /out/data
+RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -pgo=deploy/release.pgo -ldflags="-s -w" -o /out/weensydb ./cmd/weensydb && mkdir /out/data
 
 FROM scratch
 COPY --from=build /out/weensydb /weensydb

@@ -15,6 +15,10 @@ type file struct {
 	mode   fs.FileMode
 }
 
+// profile guides the compiler's optimization; bench/profile.sh writes it. As cmd/weensydb/default.pgo
+// it would apply to every build, and make the tests compile all packages twice.
+const profile = "deploy/release.pgo"
+
 // compile builds the program for t in a subdirectory of work, unless it is already there.
 // The result does not depend on the location of the source.
 func (r *release) compile(t target, work string) (file, error) {
@@ -26,7 +30,7 @@ func (r *release) compile(t target, work string) (file, error) {
 	if _, err := os.Stat(program.source); err == nil {
 		return program, nil
 	}
-	cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false",
+	cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-pgo="+profile,
 		"-ldflags=-s -w -X weensydb/internal/version.stamp="+r.version, "-o", program.source, "./cmd/weensydb")
 	cmd.Dir = r.source
 	// An empty GOFLAGS would not override the user's "go env -w".

@@ -44,6 +44,7 @@ func TestInstall(t *testing.T) {
 		if slices.ContainsFunc(program.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP || p.Type == elf.PT_DYNAMIC }) {
 			t.Error("the program is dynamically linked")
 		}
+		unpacked.run(t, "go version -m weensydb | grep -e -pgo=release.pgo")
 	})
 	t.Run("deb", func(t *testing.T) {
 		t.Parallel()

@@ -45,7 +45,7 @@ var (
 	warm            = flag.Duration("warm", 100*time.Millisecond, "warm-up time per round")
 	connections     = flag.Int("connections", 50, "number of concurrent clients")
 	keys            = flag.Int("keys", 100_000, "number of keys in workloads with small values")
-	items           = flag.Int("items", 2_000_000, "number of keys in the large stores; 0 skips those rows")
+	items           = flag.Int("items", 10_000_000, "number of keys in the large stores; 0 skips those rows")
 	memoryItems     = flag.Int("memory-items", 1_000_000, "number of items whose memory is measured; 0 skips that row")
 	recoverItems    = flag.Int("recover", 1_000_000, "number of items to recover; 0 skips those rows")
 	idle            = flag.Int("idle", 10_000, "number of idle connections; 0 skips that row")

@@ -26,7 +26,7 @@ func TestCommittedPage(t *testing.T) {
 			}
 		}
 	}
-	page := []string{"| sets-unpipelined | ", "## Memory per item", "## Idle connections", "The same loads with " + count(*items) + " keys"}
+	page := []string{"| sets-unpipelined | ", "## Memory per item", "## Idle connections", "## Mass expiry", "## One node over gRPC", "The same loads with " + count(*items) + " keys"}
 	var chart []string
 	for _, c := range contests() {
 		peer := c.setup.peers()[0].Name

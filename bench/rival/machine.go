@@ -39,7 +39,11 @@ func (p *Programs) Revision() string {
 	if err != nil {
 		commit = []byte("of unknown revision")
 	}
-	return fmt.Sprintf("WeensyDB %s, %s", strings.TrimSpace(string(commit)), runtime.Version())
+	build := "plain build"
+	if p.Release {
+		build = "release build"
+	}
+	return fmt.Sprintf("WeensyDB %s, %s, %s", strings.TrimSpace(string(commit)), build, runtime.Version())
 }
 
 var versionNumber = regexp.MustCompile(`\d+(\.\d+)+`)

@@ -21,6 +21,7 @@ type Programs struct {
 	WeensyDB  string // empty: Build makes it
 	Source    string // folder of WeensyDB's source
 	Memory    string // of WeensyDB
+	Release   bool   // build it with the profile and the flags of a release
 	Redis     string
 	Memcached string
 	Pogocache string
@@ -45,6 +46,7 @@ func (p *Programs) AllFlags(flags *flag.FlagSet) {
 func (p *Programs) WeensyFlags(flags *flag.FlagSet) {
 	flags.StringVar(&p.WeensyDB, "weensydb", "", "the WeensyDB `program`; built from source if empty")
 	flags.StringVar(&p.Source, "source", "..", "WeensyDB's source `directory`")
+	flags.BoolVar(&p.Release, "release", false, "build WeensyDB as a release is, with profile-guided optimization")
 	flags.StringVar(&p.Memory, "memory", "2G", "the --memory of WeensyDB")
 }
 
@@ -54,13 +56,19 @@ func (p *Programs) Build(dir string) error {
 		return nil
 	}
 	p.WeensyDB, p.built = filepath.Join(dir, "weensydb"), true
+	if p.Release {
+		return goBuild(p.Source, []string{"CGO_ENABLED=0"}, "-trimpath", "-pgo=deploy/release.pgo", "-o", p.WeensyDB, "./cmd/weensydb")
+	}
 	return GoBuild(p.Source, "./cmd/weensydb", p.WeensyDB)
 }
 
 // GoBuild builds a package of the module in dir as program, which is an absolute path.
-func GoBuild(dir, pkg, program string) error {
-	cmd := exec.Command("go", "build", "-o", program, pkg)
+func GoBuild(dir, pkg, program string) error { return goBuild(dir, nil, "-o", program, pkg) }
+
+func goBuild(dir string, env []string, args ...string) error {
+	cmd := exec.Command("go", append([]string{"build"}, args...)...)
 	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), env...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("go build: %w\n%s", err, out)
 	}

@@ -195,6 +195,11 @@ func (b *benchmark) measure(ctx context.Context, parts []part) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+		for _, s := range b.running {
+			if crash := s.Crash(); crash != nil {
+				err = errors.Join(crash, err)
+			}
+		}
 		fmt.Fprintln(b.progress, " ", err)
 		summary, _, _ := strings.Cut(err.Error(), "\n")
 		b.report.Absent = append(b.report.Absent, fmt.Sprintf("%s (%s)", p.name, summary))

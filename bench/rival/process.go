@@ -27,7 +27,7 @@ func Launch(args []string, log io.Writer) (*Process, error) {
 		return nil, err
 	}
 	go func() {
-		p.cmd.Wait() // how it ends does not matter any more
+		p.cmd.Wait() // ProcessState tells how it ended
 		close(p.exited)
 	}()
 	return p, nil

@@ -60,6 +60,16 @@ func (r Rival) Start(dir string, timeout time.Duration) (*Server, error) {
 	}
 }
 
+// Crash returns nil while the server runs, and afterwards how it ended and what it logged.
+func (s *Server) Crash() error {
+	select {
+	case <-s.exited:
+		return fmt.Errorf("%s ended with %v\n%s", s.Name, s.cmd.ProcessState, s.Log())
+	default:
+		return nil
+	}
+}
+
 // Target is the server as package load sees it.
 func (s *Server) Target() load.Target {
 	return load.Target{Name: s.Name, Address: s.addr, Protocol: s.Protocol, PID: s.PID(), Security: s.Security}

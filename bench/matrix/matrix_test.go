@@ -26,7 +26,7 @@ func result(rate, cpu float64) load.Result {
 }
 
 func sound() report {
-	cluster, _ := parseCluster("replicated", "```\n" + `
+	cluster, _ := parseCluster("replicated", "```\n"+`
 | sets | 9,960 : 1,000 | 9.96 (9.00 to 11.00) | 1.00 : 2.00 | 1.00 : 2.00 | 1.0 : 2.0 | 1.0 : 2.0 |
 | gets | 15 : 1 | 15.00 | 1.00 : 2.00 | 1.00 : 2.00 | 1.0 : 2.0 | 1.0 : 2.0 |
 | locks | 2 : 1 | 2.00 | 1.00 : 2.00 | 4.00 : 2.00 | 1,500.0 : 1,000.0 | 1.0 : 2.0 |`)

@@ -48,6 +48,7 @@ func acceptingServer(t *testing.T, limits admission.Limits) (*Server, string) {
 	config.Threads, config.Gate = 2, admission.NewGate(limits, config.Buffers.budget())
 	s := New(config)
 	s.portable = false
+	s.startLoops()
 	t.Cleanup(func() { s.Shutdown(context.Background()) })
 	return s, serveOwned(t, s)
 }
@@ -74,10 +75,13 @@ func TestLoopAcceptsLikeGoroutine(t *testing.T) {
 		if p.remote != "tcp:"+c.LocalAddr().String() || p.local.Value() != "tcp:"+addr {
 			t.Errorf("connection %d is from %s to %s", i, p.remote, p.local.Value())
 		}
+		p.loop.mu.Lock() // the loop owns fd, and takes this lock in each round
+		fd := p.fd
+		p.loop.mu.Unlock()
 		loops[i] = p.loop
-		options[i][0], _ = syscall.GetsockoptInt(p.fd, syscall.SOL_SOCKET, syscall.SO_KEEPALIVE)
+		options[i][0], _ = syscall.GetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_KEEPALIVE)
 		for j, name := range []int{syscall.TCP_NODELAY, tcpNotSentLowat, syscall.TCP_KEEPIDLE, syscall.TCP_KEEPINTVL, syscall.TCP_KEEPCNT} {
-			options[i][1+j], _ = syscall.GetsockoptInt(p.fd, syscall.IPPROTO_TCP, name)
+			options[i][1+j], _ = syscall.GetsockoptInt(fd, syscall.IPPROTO_TCP, name)
 		}
 	}
 	if options[0] != options[1] || options[0][2] != endpoint.MinUnsent {

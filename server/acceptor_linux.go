@@ -29,10 +29,10 @@ type acceptor struct {
 	passed chan accepted // from the loop to Accept; it has room for one
 	closed chan struct{}
 
-	mu      sync.Mutex // guards the rest; it is held across system calls that cannot block
-	fd      int        // -1 once closed
-	watched bool       // by the loop
-	left    bool       // the loop has left something to Accept before
+	mu        sync.Mutex // guards the rest; it is held across system calls that cannot block
+	fd        int        // -1 once closed
+	watched   bool       // by the loop
+	hasPassed bool       // the loop has used passed at least once
 }
 
 // accepted is a connection or an error.
@@ -113,7 +113,7 @@ func (a *acceptor) acceptOrWatch() (next accepted, watched bool) {
 	if a.fd < 0 {
 		return accepted{err: net.ErrClosed}, false
 	}
-	if a.left {
+	if a.hasPassed {
 		if next, ok := a.acceptLocked(); ok {
 			return next, false
 		}
@@ -218,7 +218,7 @@ func (a *acceptor) next() *sock {
 		}
 	}
 	a.watchLocked(false)
-	a.left = true
+	a.hasPassed = true
 	a.passed <- next
 	a.loop.backOff(holdBackoff)
 	return nil

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/admission"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 	"weensydb/wire"
@@ -184,10 +185,12 @@ func TestTooManyTLSConnections(t *testing.T) {
 	t.Parallel()
 	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, func(c *weensydb.Config) { c.MaxConns = 1 })
 	db.dial(t, db.MemcacheAddr()).ask(t, "mn\r\n", "MN\r\n")
-	for range longWait/time.Second + 10 { // a second each, if the accept loop waited for their handshakes
+	const stalled = admission.MaxRefusals - 1 // with one more, the last client could be closed without a reason
+	for range stalled {
 		dial(t, db.MemcacheAddr()).Write([]byte("\x16"))
 	}
 	c := db.dial(t, db.MemcacheAddr())
+	c.SetDeadline(time.Now().Add((stalled - 5) * time.Second)) // an accept loop that waited for handshakes would take a second for each
 	if line, err := readLine(c.in); line != wire.ErrManyConns {
 		t.Errorf("got %q, %v", line, err)
 	}

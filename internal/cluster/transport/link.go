@@ -75,7 +75,7 @@ func (l *link) peerConnected(nonce uint64) {
 }
 
 func (l *link) run() {
-	for {
+	for first := true; ; first = false {
 		o, err := l.open()
 		if err == nil {
 			err = l.serve(o)
@@ -86,7 +86,8 @@ func (l *link) run() {
 		l.queue.take(nil) // Raft sends again what is still needed
 		l.t.Handler.Unreachable(l.id, err)
 		pause := l.t.Timeout / 10
-		if _, refused := errors.AsType[*Refusal](err); refused {
+		// A node that has just been added refuses until it has stored its identity.
+		if _, refused := errors.AsType[*Refusal](err); refused && !first {
 			pause = l.t.Timeout / 2
 		}
 		select {

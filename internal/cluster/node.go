@@ -188,6 +188,12 @@ func (n *Node) Close() error {
 	return n.closeErr
 }
 
+// Abandon is Close without the transfer, for which the last node of a cluster would wait in vain.
+func (n *Node) Abandon() error {
+	n.closeOnce.Do(func() { n.closeErr = n.release() })
+	return n.closeErr
+}
+
 // retire returns when the node has handed over, or cannot.
 func (n *Node) retire() {
 	before, _ := n.view.current()

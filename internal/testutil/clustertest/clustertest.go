@@ -116,7 +116,7 @@ func (c *Cluster) Add() *Member {
 	c.Members = append(c.Members, m)
 	t.Cleanup(func() {
 		if m.Node != nil {
-			m.Close()
+			m.Abandon()
 		}
 	})
 	return m

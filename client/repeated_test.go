@@ -18,6 +18,7 @@ func wantDoubt(t *testing.T, err error) {
 
 // TestRepetitionRefused: that the second copy of a request is refused says nothing of the first.
 func TestRepetitionRefused(t *testing.T) {
+	t.Parallel()
 	t.Run("Prepare", func(t *testing.T) {
 		db := openServer(t)
 		cl := openMeddled(t, db, atFirst("PREPARED", func(string) fate {

@@ -12,6 +12,7 @@ import (
 
 // TestIncidentSurvivesRestart makes changes that leave a valid older log, or none.
 func TestIncidentSurvivesRestart(t *testing.T) {
+	t.Parallel()
 	segment := string(filepath.Separator) + segmentName(2)
 	for name, c := range map[string]struct {
 		moved, want string // what is replaced by its older copy, within the directory

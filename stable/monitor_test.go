@@ -35,6 +35,7 @@ func wantFailure(t *testing.T, err error, text string) {
 }
 
 func TestChangedFileFailsLog(t *testing.T) {
+	t.Parallel()
 	other := t.TempDir()
 	noError(t, openPopulated(t, other, 0).Close())
 	copyOther := func(path, to string) error {

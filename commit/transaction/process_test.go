@@ -42,6 +42,7 @@ type errand struct {
 }
 
 func TestMain(m *testing.M) {
+	testutil.ParallelInPlainRun(6)
 	errandRole.Main(func(e errand) error {
 		if e.Listen != "" {
 			return e.serve()

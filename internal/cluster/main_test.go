@@ -16,7 +16,7 @@ import (
 
 func TestMain(m *testing.M) {
 	if flag.Parse(); !testing.Short() {
-		flag.Set("test.parallel", "6") // without the race detector, the tests mostly wait for timeouts
+		flag.Set("test.parallel", testutil.Pick("10", "6")) // without the race detector, the tests mostly wait for timeouts
 	}
 	goleak.VerifyTestMain(m)
 }

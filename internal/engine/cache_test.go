@@ -151,6 +151,7 @@ func (c *testCache) wantHits(first, end, size, want int) {
 }
 
 func TestWarmRestartWithOtherLimits(t *testing.T) {
+	t.Parallel()
 	c := newTestCache(t)
 	c.config.Memory = 64 << 20
 	var saved, loaded [2]int64
@@ -179,6 +180,7 @@ func TestWarmRestartWithOtherLimits(t *testing.T) {
 }
 
 func TestWarmRestartWithManyItems(t *testing.T) {
+	t.Parallel()
 	c := newTestCache(t).start()
 	c.fill(0, 120_000, 1) // every index has several pages
 	c.start().wantHits(0, 120_000, 1, 120_000)
@@ -208,6 +210,7 @@ func TestDamagedCacheFile(t *testing.T) {
 }
 
 func TestWarmRestartWithOtherSSD(t *testing.T) {
+	t.Parallel()
 	for name, change := range map[string]func(c *testCache){
 		"removed": func(c *testCache) { c.must(os.Remove(c.options.SSD.Files[0].Path)) },
 		"resized": func(c *testCache) { c.options.SSD.Files[0].Size *= 2 },

@@ -17,6 +17,7 @@ import (
 // TestFencedTransactionIsSynced: a transaction that has to do with locks or mailboxes is on
 // disk before it is answered, in every mode, as they are.
 func TestFencedTransactionIsSynced(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(5) {
 		disk := sim.NewDisk(seed)
 		db := openNode(t, wire.Memcache, stable.Options{FS: disk, Mode: stable.None})

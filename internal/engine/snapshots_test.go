@@ -14,6 +14,7 @@ import (
 // TestSnapshotMakesRoom: the disk has no room for the four segments after which a snapshot is due.
 // One is taken all the same, or a single item would fill the disk for ever.
 func TestSnapshotMakesRoom(t *testing.T) {
+	t.Parallel()
 	const segment, size = 1 << 20, 100 << 10
 	disk := sim.NewDisk(1)
 	disk.Refuse = func(op, name string) error {

@@ -45,6 +45,7 @@ func (c *testCache) stall() (reads *atomic.Int64, resume func()) {
 }
 
 func TestSSDKeepsWhatFits(t *testing.T) {
+	t.Parallel()
 	c := newTestCache(t, 20<<20, 20<<20).start()
 	c.fill(10_000, 15_000, 100)
 	c.fill(0, 1200, valueSize)
@@ -88,6 +89,7 @@ func TestFullSSDEvictsOldestRegion(t *testing.T) {
 }
 
 func TestStubsFillMemory(t *testing.T) {
+	t.Parallel()
 	c := newTestCache(t, 64<<20)
 	c.options.SSD.MinValue = 1
 	c.start().fill(0, 150_000, 150)
@@ -98,6 +100,7 @@ func TestStubsFillMemory(t *testing.T) {
 }
 
 func TestHotValueReturnsToMemory(t *testing.T) {
+	t.Parallel()
 	c := newTestCache(t, 64<<20).start()
 	c.fill(0, 1200, valueSize)
 	keys := c.onDisk(500)
@@ -208,6 +211,7 @@ func TestUnneededReadsFreeTheirBuffers(t *testing.T) {
 }
 
 func TestRestartsWasteNoSpace(t *testing.T) {
+	t.Parallel()
 	c := newTestCache(t, 32<<20).start()
 	c.fill(0, 500, valueSize)
 	for i := range 5 {

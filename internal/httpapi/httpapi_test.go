@@ -24,6 +24,11 @@ import (
 	"weensydb/internal/testutil/certs"
 )
 
+func TestMain(m *testing.M) {
+	testutil.ParallelInPlainRun(8)
+	m.Run()
+}
+
 var quiet = slog.New(slog.DiscardHandler)
 
 // A site is a Server with a client for it.

@@ -1,7 +1,9 @@
 package testutil
 
 import (
+	"flag"
 	"os"
+	"strconv"
 	"testing"
 )
 
@@ -20,6 +22,15 @@ func SkipInPlainRun(t testing.TB) {
 	t.Helper()
 	if Plain() {
 		t.Skip("slow: runs with CI=true")
+	}
+}
+
+// ParallelInPlainRun lets a plain go test run n tests of this package at a time, unless -parallel
+// is given. It is for a TestMain whose tests mostly wait at their reduced size: go test runs only
+// one package or compiler per processor, so a processor is idle while they do.
+func ParallelInPlainRun(n int) {
+	if Plain() {
+		flag.Set("test.parallel", strconv.Itoa(n))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 )
 
 func TestBench(t *testing.T) {
+	t.Parallel()
 	weensy, memcache := clitest.Open(t)
 	small := []string{"bench", "--server", weensy, "--keys", "100", "--warm", "0s", "--time", "50ms"}
 	got := clitest.Invoke(t, "", small...)

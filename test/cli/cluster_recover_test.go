@@ -11,6 +11,7 @@ import (
 )
 
 func TestRecoverRefusesWhileAnotherMemberRuns(t *testing.T) {
+	t.Parallel()
 	c := clustertest.Start(t, 3, nil)
 	stopped := c.Follower()
 	stopped.Stop()

@@ -13,6 +13,7 @@ import (
 )
 
 func TestBackupsPassBetweenShardsAndASingleNode(t *testing.T) {
+	t.Parallel()
 	run := func(code int, want string, args ...string) {
 		t.Helper()
 		if o := clitest.Invoke(t, "", args...); o.Code != code || !strings.Contains(o.Stdout+o.Stderr, want) {

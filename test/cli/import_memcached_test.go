@@ -150,6 +150,7 @@ func clockOf(t *testing.T, addr string) (behind int64) {
 // TestImportMemcached moves the items of a real memcached: all are there, with their
 // flags and, within a second, their times.
 func TestImportMemcached(t *testing.T) {
+	t.Parallel()
 	if testutil.Quick() {
 		*movedItems = min(*movedItems, 4000)
 	}
@@ -232,6 +233,7 @@ func ttlOf(t *testing.T, conn net.Conn, i int) int64 {
 // TestImportFromCache: a server of this program is a memcached, too, and tells the
 // marks of its items.
 func TestImportFromCache(t *testing.T) {
+	t.Parallel()
 	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true})
 	if err != nil {
 		t.Fatal(err)

@@ -63,6 +63,7 @@ func comparables(t *testing.T, lines []string) []string {
 // TestExportImport: all that an import can keep is in the other server. A second import
 // differs only in the CAS tokens.
 func TestExportImport(t *testing.T) {
+	t.Parallel()
 	_, from := clitest.OpenIn(t, t.TempDir())
 	_, to := clitest.OpenIn(t, t.TempDir())
 	clitest.AllKinds(t, from)

@@ -30,6 +30,7 @@ func wantNotReissued(t *testing.T, addr string, token uint64) {
 }
 
 func TestImportedTokenIsNotReissued(t *testing.T) {
+	t.Parallel()
 	const token = 20_000 // more than one step
 	for name, open := range map[string]func(*testing.T) string{
 		"single node": func(t *testing.T) string { _, addr := clitest.Open(t); return addr },

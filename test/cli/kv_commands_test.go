@@ -94,6 +94,7 @@ func TestCommands(t *testing.T) {
 
 // TestIncrRace: no addition is lost, even where incr is emulated.
 func TestIncrRace(t *testing.T) {
+	t.Parallel()
 	weensy, _ := clitest.Open(t)
 	weensy = clitest.WithoutProtocol(t, weensy)
 	if o := clitest.Invoke(t, "", "set", "--server", weensy, "n", "0"); o.Code != exit.CodeOK {

@@ -4,10 +4,14 @@ import (
 	"testing"
 
 	"weensydb/internal/cli"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
-func TestMain(m *testing.M) { clitest.Main(m, cli.Main, cli.Run) }
+func TestMain(m *testing.M) {
+	testutil.ParallelInPlainRun(8)
+	clitest.Main(m, cli.Main, cli.Run)
+}
 
 func check(t *testing.T, err error) {
 	t.Helper()

@@ -24,6 +24,7 @@ func needSignals(t *testing.T) {
 // TestServe: the life of a server, from the start to each of the signals that
 // stop it.
 func TestServe(t *testing.T) {
+	t.Parallel()
 	needSignals(t)
 	for _, s := range []os.Signal{os.Interrupt, syscall.SIGTERM} {
 		t.Run(s.String(), func(t *testing.T) {
@@ -66,6 +67,7 @@ func TestServeCache(t *testing.T) {
 // TestServeSecondSignal: a client takes no replies, so the stop waits for it;
 // the next signal does not.
 func TestServeSecondSignal(t *testing.T) {
+	t.Parallel()
 	needSignals(t)
 	c := clitest.Start(t, "serve", "--weensy", "127.0.0.1:0", "--memcache", "", "--drain-timeout", "10m", "--write-timeout", "10m")
 	conn := clitest.Connect(t, c.Expect(`^  weensy +(.*)$`))

@@ -32,6 +32,7 @@ func startOnSocket(t *testing.T, out *os.File) (*exec.Cmd, net.Conn) {
 }
 
 func TestServeSurvivesSignalsAndLogFailures(t *testing.T) {
+	t.Parallel()
 	for _, state := range []string{"closed", "stalled", "full"} {
 		t.Run(state, func(t *testing.T) {
 			r, w, err := os.Pipe()

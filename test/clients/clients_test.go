@@ -16,7 +16,10 @@ import (
 	"weensydb/internal/testutil/clitest"
 )
 
-func TestMain(m *testing.M) { clitest.Main(m, cli.Main, cli.Run) }
+func TestMain(m *testing.M) {
+	testutil.ParallelInPlainRun(4)
+	clitest.Main(m, cli.Main, cli.Run)
+}
 
 const (
 	python        = "/usr/bin/python3" // Debian's modules are installed for this one only

@@ -36,6 +36,7 @@ type bank struct {
 
 // TestBank: transfers keep the total, for audits meanwhile and after crashes.
 func TestBank(t *testing.T) {
+	t.Parallel()
 	kills := (*killsFlag + 1) / 2
 	if testing.Short() {
 		kills = min(kills, 2)

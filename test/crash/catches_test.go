@@ -164,6 +164,7 @@ func TestCatchesLoss(t *testing.T) {
 // TestCatchesRollback: a directory that is replaced by an older copy of itself
 // is refused, or what is missing is found.
 func TestCatchesRollback(t *testing.T) {
+	t.Parallel()
 	dir := newDir(t)
 	tr := &trial{orders: orders{Dir: dir, Durability: weensydb.DurabilityAlways}, rng: newRand(t)}
 	tr.end = tr.kill

@@ -16,6 +16,7 @@ import (
 // TestCrash: nothing acknowledged is lost, nothing else is half there, and no
 // reply contradicts what survives.
 func TestCrash(t *testing.T) {
+	t.Parallel()
 	rng := newRand(t)
 	for _, sockets := range []bool{false, true} {
 		tr := &trial{orders: orders{Dir: newDir(t), Durability: weensydb.DurabilityAlways, Sockets: sockets, Snapshots: sockets}, rng: rng}
@@ -27,6 +28,7 @@ func TestCrash(t *testing.T) {
 
 // TestOrderlyStop: that loses nothing, in any mode.
 func TestOrderlyStop(t *testing.T) {
+	t.Parallel()
 	rng := newRand(t)
 	for _, durability := range modes {
 		t.Run(string(durability), func(t *testing.T) {
@@ -45,6 +47,7 @@ var modes = []weensydb.Durability{weensydb.DurabilityAlways, weensydb.Durability
 // survives is a prefix; in every mode, but in always it has all that was
 // acknowledged.
 func TestLedger(t *testing.T) {
+	t.Parallel()
 	rng := newRand(t)
 	kills := map[weensydb.Durability]int{
 		weensydb.DurabilityAlways:   *killsFlag,
@@ -64,6 +67,7 @@ func TestLedger(t *testing.T) {
 // TestInterval: in that mode what was acknowledged is written soon, though
 // nothing follows it and nobody stops the server.
 func TestInterval(t *testing.T) {
+	t.Parallel()
 	o := orders{Dir: newDir(t), Durability: weensydb.DurabilityInterval}
 	const value = "written without being asked to"
 	set := linear.Op{Verb: linear.Store, Dialect: linear.Weensy, Value: value}

@@ -69,6 +69,7 @@ func killsOfMode() int {
 // TestLocks: whenever the server is killed, in every mode, there is at most one holder
 // whose lease is not over, fences grow, and no old one is accepted.
 func TestLocks(t *testing.T) {
+	t.Parallel()
 	rng := newRand(t)
 	for _, durability := range modes {
 		t.Run(string(durability), func(t *testing.T) {

@@ -189,6 +189,7 @@ func (o *office) run(orders orders, kills int, rng *rand.Rand) error {
 // TestMailboxes: whenever the server is killed, in every mode, a message is received at
 // most once, and what is taken and done in one transaction is done exactly once.
 func TestMailboxes(t *testing.T) {
+	t.Parallel()
 	rng := newRand(t)
 	for _, durability := range modes {
 		t.Run(string(durability), func(t *testing.T) {

@@ -16,6 +16,7 @@ var (
 
 // TestMain makes the test binary a server if a test has started it as one.
 func TestMain(m *testing.M) {
+	testutil.ParallelInPlainRun(4)
 	serverRole.Main(serve)
 	os.Exit(m.Run())
 }

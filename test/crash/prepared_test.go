@@ -43,6 +43,7 @@ const clearingAccounts = 12
 // TestPreparedTransfers kills the server between prepare and commit, in a mode that syncs nothing
 // else.
 func TestPreparedTransfers(t *testing.T) {
+	t.Parallel()
 	kills := (*killsFlag + 1) / 2
 	if testing.Short() {
 		kills = min(kills, 2)

@@ -21,6 +21,7 @@ import (
 // TestSnapshot: what was there is there again, from the snapshot and from the log
 // behind it, and the log before it is gone.
 func TestSnapshot(t *testing.T) {
+	t.Parallel()
 	ctx, dir := t.Context(), t.TempDir()
 	config := weensydb.Config{Dir: dir, Memory: 64 << 20, SegmentSize: 4 << 20}
 	db, err := weensydb.Open(config)

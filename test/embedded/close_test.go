@@ -42,6 +42,7 @@ func TestClosed(t *testing.T) {
 // its work or answers ErrClosed. One that went on in memory that is given back
 // would crash the test.
 func TestCloseUnderWay(t *testing.T) {
+	t.Parallel()
 	for range testutil.Pick(3, 10) {
 		db, err := weensydb.Open(weensydb.Config{Dir: t.TempDir()})
 		must(t, err)

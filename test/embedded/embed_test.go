@@ -72,6 +72,7 @@ func TestDependenciesCatches(t *testing.T) {
 // TestExampleEmbed builds the example, a module of its own, and counts words with
 // it. A memcached client looks on, and counts, too.
 func TestExampleEmbed(t *testing.T) {
+	t.Parallel()
 	program := filepath.Join(t.TempDir(), "embed")
 	if runtime.GOOS == "windows" {
 		program += ".exe"

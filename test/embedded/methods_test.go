@@ -107,6 +107,7 @@ func operationsOn(key string) []operation {
 // TestOutcomes: what each method answers when there is no item, when there is
 // one, and when it holds a number.
 func TestOutcomes(t *testing.T) {
+	t.Parallel()
 	absent := map[string]error{"Get": weensydb.ErrNotFound, "GetAndTouch": weensydb.ErrNotFound, "Replace": weensydb.ErrNotStored,
 		"CompareAndSwap": weensydb.ErrNotFound, "Delete": weensydb.ErrNotFound, "Increment": weensydb.ErrNotFound,
 		"Decrement": weensydb.ErrNotFound, "Exchange": weensydb.ErrNotFound, "Touch": weensydb.ErrNotFound}
@@ -337,6 +338,7 @@ func (c *clock) advance(d time.Duration) { c.ms.Add(d.Milliseconds()) }
 
 // TestExpiry: each way to say when an item expires, to the millisecond.
 func TestExpiry(t *testing.T) {
+	t.Parallel()
 	begin := newClock().now()
 	never := time.Time{}
 	for _, c := range []struct {

@@ -116,6 +116,7 @@ var refusedSyscalls = []struct{ name, fault, why string }{
 // TestRefusedSyscalls: no reply that rests on what was refused is sent; the server
 // says why and ends; what had been acknowledged is there after a restart.
 func TestRefusedSyscalls(t *testing.T) {
+	t.Parallel()
 	testutil.NeedTools(t, "strace")
 	for _, c := range refusedSyscalls {
 		t.Run(c.name, func(t *testing.T) {
@@ -146,6 +147,7 @@ func TestRefusedSyscalls(t *testing.T) {
 
 // TestRefusedSyscallsCatches: a mode that replies before it syncs is found out.
 func TestRefusedSyscallsCatches(t *testing.T) {
+	t.Parallel()
 	testutil.NeedTools(t, "strace")
 	dir := filepath.Join(t.TempDir(), "data")
 	s := startServer(t, dir, "--durability", "interval")

@@ -170,6 +170,7 @@ func TestDirectoryInLowerLayer(t *testing.T) {
 }
 
 func TestSparseCopyOnFullDisk(t *testing.T) {
+	t.Parallel()
 	d, dir := mountSmallDisk(t, "20m"), t.TempDir()
 	s := startServer(t, dir)
 	storeNumbers(t, s, dir)

@@ -30,7 +30,10 @@ import (
 	"weensydb/wire"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testutil.ParallelInPlainRun(8)
+	goleak.VerifyTestMain(m)
+}
 
 // A pair is two nodes on real transports, which share one database in place of replication.
 type pair struct {

@@ -22,7 +22,10 @@ import (
 	"weensydb/internal/testutil"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testutil.ParallelInPlainRun(8)
+	goleak.VerifyTestMain(m)
+}
 
 const testCluster = 0xc1
 

@@ -1,4 +1,4 @@
-package backend
+package backend_test
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"weensydb/internal/auth"
+	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
 	"weensydb/internal/counters"
 	"weensydb/lock"
@@ -17,41 +18,41 @@ import (
 func TestEveryCommandHasAnOperation(t *testing.T) {
 	op := wire.Op(0)
 	for ; op.Valid(); op++ {
-		switch o := Operations[op]; {
-		case o.Names == Undefined:
+		switch o := backend.Operations[op]; {
+		case o.Names == backend.Undefined:
 			t.Errorf("%v is not in Operations, so it is denied to every user", op)
-		case o.Names >= OneKey && o.Names != Prefix && o.Class == counters.Other:
+		case o.Names >= backend.OneKey && o.Names != backend.Prefix && o.Class == counters.Other:
 			t.Errorf("%v names a key, and has no latency class", op)
 		}
 	}
 	if op > counters.MaxOps {
 		t.Error("raise counters.MaxOps, and widen the sets of operations")
 	}
-	if Permits(&auth.Grant{Rights: readWrite | auth.Admin}, wire.Memcache, &wire.Request{Op: op}) {
+	if backend.Permits(&auth.Grant{Rights: auth.Read | auth.Write | auth.Admin}, wire.Memcache, &wire.Request{Op: op}) {
 		t.Error("a command that is not in Operations is permitted")
 	}
 }
 
 func TestOnlyOKIsASuccess(t *testing.T) {
 	for i := range 256 {
-		coordinate := Coordinate(lock.Request{Op: lock.Lock})
+		coordinate := backend.Coordinate(lock.Request{Op: lock.Lock})
 		coordinate.Lock.Answer.Status = lock.Status(i)
 		for _, c := range []struct {
-			status *Status
+			status *backend.Status
 			known  bool
 		}{
-			{StatusOf(&coordinate, store.Status(i)), i <= int(store.SSDBusy) && i != int(store.Waits) || i == int(NoLeader) || i == int(Unavailable)},
-			{StatusOf(&coordinate, store.OK), i <= int(lock.Denied)},
+			{backend.StatusOf(&coordinate, store.Status(i)), i <= int(store.SSDBusy) && i != int(store.Waits) || i == int(backend.NoLeader) || i == int(backend.Unavailable)},
+			{backend.StatusOf(&coordinate, store.OK), i <= int(lock.Denied)},
 		} {
 			s := c.status
 			if ok := i == 0; (s.Err == nil) != ok || (s.Reply == "") != ok || (s.Reason == "") != ok {
 				t.Errorf("status %d: %+v", i, s)
 			}
-			if (s.Stage != Unknown) != c.known || errors.Is(s.Err, errs.ErrUnknownOutcome) == c.known {
+			if (s.Stage != backend.Unknown) != c.known || errors.Is(s.Err, errs.ErrUnknownOutcome) == c.known {
 				t.Errorf("status %d, known %t: %+v", i, c.known, s)
 			}
 		}
-		if status := store.Status(i); (StatusOf(&coordinate, status).Stage == Retry) != (status.Again() || status == store.NoRoom) {
+		if status := store.Status(i); (backend.StatusOf(&coordinate, status).Stage == backend.Retry) != (status.Again() || status == store.NoRoom) {
 			t.Errorf("the table and store.Status.Again disagree about %d", i)
 		}
 	}
@@ -59,22 +60,22 @@ func TestOnlyOKIsASuccess(t *testing.T) {
 
 // A manual backend completes a request, and makes it stable, when the test says so.
 type manual struct {
-	Backend
+	backend.Backend
 	notExecuted         bool
-	ticket              *Ticket
+	ticket              *backend.Ticket
 	executed, abandoned int
 	stable              uint64 // beyond 7
 	stabilize           func()
 }
 
-func (m *manual) Execute(_ *store.Request, _ *store.Result, t *Ticket) bool {
+func (m *manual) Execute(_ *store.Request, _ *store.Result, t *backend.Ticket) bool {
 	m.executed++
 	m.ticket, t.NotExecuted = t, m.notExecuted
 	return false
 }
 
-func (m *manual) Abandon(*Ticket) { m.abandoned++ }
-func (m *manual) Stable() uint64  { return max(7, m.stable) }
+func (m *manual) Abandon(*backend.Ticket) { m.abandoned++ }
+func (m *manual) Stable() uint64          { return max(7, m.stable) }
 
 func (m *manual) WhenStable(barrier uint64, wake func()) {
 	m.stabilize = func() {
@@ -121,7 +122,7 @@ func TestDo(t *testing.T) {
 			defer cancel()
 			defer losePatience()
 			failed, m := make(chan struct{}), &manual{notExecuted: c.notExecuted}
-			host, call, result := Host{Backend: m, Callers: NewCallers(failed)}, new(Call), make(chan error, 1)
+			host, call, result := backend.Host{Backend: m, Callers: backend.NewCallers(failed)}, new(backend.Call), make(chan error, 1)
 			go func() { result <- host.Do(ctx, patience, call) }()
 			for i, step := range c.steps {
 				if synctest.Wait(); len(result) > 0 {
@@ -144,7 +145,7 @@ func TestDo(t *testing.T) {
 
 func TestCallers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, left := NewCallers(nil), make(chan bool, 1)
+		c, left := backend.NewCallers(nil), make(chan bool, 1)
 		go func() {
 			c.Wait()
 			left <- true

@@ -113,10 +113,20 @@ func (m *Merge) adopt(c *Catalog) {
 	}
 	for _, s := range m.sources {
 		if !slices.Contains(owners, s) {
-			s.until = min(s.until, c.Moved)
+			m.end(s, c.Moved)
 		}
 	}
 	m.version, m.guide, m.due = c.Version, owners[0], max(m.due, c.Moved)
+}
+
+// end limits s to a position. s may be ahead of the guide, and have changes from a time when its shard
+// owns slots again. Those are dropped, because a later Source reads them.
+func (m *Merge) end(s *Source, position uint64) {
+	s.until = min(s.until, position)
+	for n := len(s.queue); n > 0 && s.queue[n-1].Position > s.until; n-- {
+		m.bytes -= s.queue[n-1].Size()
+		s.queue = slices.Delete(s.queue, n-1, n)
+	}
 }
 
 func (m *Merge) prune() {

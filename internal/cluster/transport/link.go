@@ -75,7 +75,7 @@ func (l *link) peerConnected(nonce uint64) {
 }
 
 func (l *link) run() {
-	for first := true; ; first = false {
+	for wasRefused := false; ; {
 		o, err := l.open()
 		if err == nil {
 			err = l.serve(o)
@@ -86,10 +86,11 @@ func (l *link) run() {
 		l.queue.take(nil) // Raft sends again what is still needed
 		l.t.Handler.Unreachable(l.id, err)
 		pause := l.t.Timeout / 10
-		// A node that has just been added refuses until it has stored its identity.
-		if _, refused := errors.AsType[*Refusal](err); refused && !first {
+		_, refused := errors.AsType[*Refusal](err)
+		if refused && wasRefused { // a node that has just been added refuses until it has stored its identity
 			pause = l.t.Timeout / 2
 		}
+		wasRefused = refused
 		select {
 		case <-time.After(pause):
 		case <-l.redial:

@@ -18,7 +18,7 @@ import (
 // that saves a switch of goroutines and ten system calls per connection.
 //
 // The loop admits a connection only if that is immediate. Anything else, such as a refusal or an
-// error, goes to Accept, and the loop ignores the listener until Accept has emptied its queue.
+// error, goes to Accept, and the loop ignores the listener until Accept hands it back.
 type acceptor struct {
 	loop     *loop
 	id       int32 // the Fd of its events
@@ -29,10 +29,10 @@ type acceptor struct {
 	passed chan accepted // from the loop to Accept; it has room for one
 	closed chan struct{}
 
-	mu        sync.Mutex // guards the rest; it is held across system calls that cannot block
-	fd        int        // -1 once closed
-	watched   bool       // by the loop
-	hasPassed bool       // the loop has used passed at least once
+	mu       sync.Mutex // guards the rest; it is held across system calls that cannot block
+	fd       int        // -1 once closed
+	watched  bool       // by the loop
+	draining bool       // Accept takes the next connection by itself
 }
 
 // accepted is a connection or an error.
@@ -78,7 +78,8 @@ func (ls *loops) listen(own endpoint.Listener, d wire.Dialect) net.Listener {
 func (a *acceptor) Addr() net.Addr { return a.addr }
 
 // Accept makes the loop watch the listener, and waits until the loop leaves a connection or an error
-// to it. From then on it accepts by itself, until the queue is empty.
+// to it. After a connection it accepts by itself, until the queue is empty. After an error it returns
+// to the loop, which needs one descriptor for a connection instead of two.
 func (a *acceptor) Accept() (net.Conn, error) {
 	for {
 		next := a.await()
@@ -113,8 +114,9 @@ func (a *acceptor) acceptOrWatch() (next accepted, watched bool) {
 	if a.fd < 0 {
 		return accepted{err: net.ErrClosed}, false
 	}
-	if a.hasPassed {
+	if a.draining {
 		if next, ok := a.acceptLocked(); ok {
+			a.draining = next.err == nil
 			return next, false
 		}
 	}
@@ -218,7 +220,7 @@ func (a *acceptor) next() *sock {
 		}
 	}
 	a.watchLocked(false)
-	a.hasPassed = true
+	a.draining = next.err == nil
 	a.passed <- next
 	a.loop.backOff(holdBackoff)
 	return nil

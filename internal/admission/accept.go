@@ -17,6 +17,7 @@ const MaxRefusals = 64
 // error, most likely a lack of file descriptors, it pauses, and counts that in the current Gate.
 func Accept(l net.Listener, current func() *Gate, stop <-chan struct{}, logger *slog.Logger, serve func(net.Conn)) {
 	for pause := time.Duration(0); ; {
+		began := time.Now()
 		c, err := l.Accept()
 		if err == nil {
 			pause = 0
@@ -26,6 +27,9 @@ func Accept(l net.Listener, current func() *Gate, stop <-chan struct{}, logger *
 		}
 		if isClosed(stop) || errors.Is(err, net.ErrClosed) {
 			return
+		}
+		if time.Since(began) > time.Second { // an event loop may have accepted connections meanwhile
+			pause = 0
 		}
 		current().Pauses.Add(1)
 		pause = min(max(2*pause, 5*time.Millisecond), time.Second)

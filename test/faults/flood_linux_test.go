@@ -5,11 +5,16 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -49,5 +54,37 @@ func TestFlood(t *testing.T) {
 	flood.Wait()
 	if said := s.stop(); strings.Contains(said, "cannot accept") {
 		t.Errorf("the server said:\n%s", said)
+	}
+}
+
+// TestLastDescriptor checks that a client that waits for a descriptor gets the first that is freed.
+func TestLastDescriptor(t *testing.T) {
+	t.Parallel()
+	const free, waiting = 8, 3
+	s := startServer(t, t.TempDir())
+	call(t, s.weensy).ask("version\r\n") // the event loops have opened their descriptors
+	call(t, s.memcache).ask("version\r\n")
+	var open []string
+	testutil.Eventually(t, "the log has opened its spare segment", func() bool {
+		open, _ = filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", s.Cmd.Process.Pid))
+		return slices.ContainsFunc(open, func(link string) bool {
+			target, _ := os.Readlink(link)
+			return strings.HasSuffix(target, "2.log")
+		})
+	})
+	limit := uint64(len(open) + free)
+	if err := unix.Prlimit(s.Cmd.Process.Pid, unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: limit, Max: limit}, nil); err != nil {
+		t.Fatal(err)
+	}
+	var clients []*caller
+	for range free + waiting {
+		clients = append(clients, call(t, s.memcache))
+	}
+	s.Expect("cannot accept")
+	for i, c := range clients[len(clients)-waiting:] {
+		clients[i].conn.Close()
+		if got := c.ask("mn\r\n"); got != "MN" {
+			t.Errorf("waiting client %d got %q", i, got)
+		}
 	}
 }

@@ -135,11 +135,17 @@ func (c *Codec) Request(r *store.Request) {
 	c.receipt(&tx.Receipt)
 	List(c, &tx.Requests, store.MaxRequests, func(step *store.Request) {
 		c.single(step)
-		c.Bad = c.Bad || step.Op > store.Exchange && step.Op != store.Coordinate
+		c.Bad = c.Bad || step.Op > store.Exchange && !isLockStep(step)
 	})
 	if c.Decoding {
+		c.Bad = c.Bad || tx.Name != "" && tx.Receipt != nil
 		tx.Outcomes = make([]store.Outcome, len(tx.Requests))
 	}
+}
+
+// isLockStep reports whether r is a request on a lock or a mailbox that a transaction may have.
+func isLockStep(r *store.Request) bool {
+	return r.Op == store.Coordinate && (r.Lock.Op == lock.Fence || r.Lock.Op == lock.Ack) && len(r.Lock.Names) == 1
 }
 
 // single codes a request without its transaction.

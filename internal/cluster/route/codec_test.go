@@ -52,8 +52,31 @@ func requests() []store.Request {
 	coordination := filled[store.Coordination]("Now", "Waits", "Answer", "Position", "Replayed", "Done")
 	tx := filled[store.Transaction]("Requests", "Outcomes", "Elapsed", "Failed", "Number", "Repeated", "Replayed", "Span")
 	coordinate := store.Request{Op: store.Coordinate, Key: []byte{}, Lock: &coordination}
-	tx.Requests, tx.Outcomes = []store.Request{item, coordinate}, make([]store.Outcome, 2)
-	return []store.Request{item, coordinate, {Op: store.Transact, Key: []byte{}, Tx: &tx}}
+	fence := store.Request{Op: store.Coordinate, Key: []byte{}, Lock: new(coordination)}
+	fence.Lock.Op, fence.Lock.Names = lock.Fence, []string{"name"}
+	tx.Requests, tx.Outcomes = []store.Request{item, fence}, make([]store.Outcome, 2)
+	prepared, once := tx, tx
+	prepared.Receipt, once.Name = nil, ""
+	return []store.Request{item, coordinate, {Op: store.Transact, Key: []byte{}, Tx: &prepared}, {Op: store.Transact, Key: []byte{}, Tx: &once}}
+}
+
+// The Table relies on these rules of a Transaction.
+func TestInvalidTransactionsAreRejected(t *testing.T) {
+	step := func(op lock.Op, names ...string) []store.Request {
+		return []store.Request{{Op: store.Coordinate, Lock: &store.Coordination{Request: lock.Request{Op: op, Names: names}}}}
+	}
+	for name, tx := range map[string]store.Transaction{
+		"a name and a receipt": {Name: "t", Receipt: new(store.Receipt)},
+		"a fence without name": {Name: "t", Requests: step(lock.Fence)},
+		"a send":               {Name: "t", Requests: step(lock.Send, "box")},
+	} {
+		var c backend.Codec
+		c.Request(&store.Request{Op: store.Transact, Tx: &tx})
+		d := backend.Decoder(c.Data)
+		if d.Request(new(store.Request)); !d.Bad {
+			t.Errorf("%s is accepted", name)
+		}
+	}
 }
 
 func TestRequestsTravelWhole(t *testing.T) {

@@ -79,7 +79,9 @@ func (s *Session) postpone() bool {
 		return true
 	}
 	b, need, held := s.env.Buffers.budget(), s.missing, s.holding()
-	if s.missing = 0; need == 0 || held+need > b.Limit() {
+	// Space that is left from earlier requests is no reason to refuse this one.
+	unused := bufferCost(cap(s.out)) + bufferCost(cap(s.in)) - bufferCost(len(s.in)-s.begin)
+	if s.missing = 0; need == 0 || held-unused+need > b.Limit() {
 		return false
 	}
 	s.starved = true

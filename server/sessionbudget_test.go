@@ -37,3 +37,25 @@ func TestRetainedValuesStopNewStreams(t *testing.T) {
 		t.Error("want small requests admitted, and no new stream")
 	}
 }
+
+// With the least memory, the buffers for the largest item and for its reply fill the whole budget. A
+// follower, which cannot stream the value, needs both in a pipeline that stores the item and reads it.
+func TestUnusedSpaceRefusesNoReply(t *testing.T) {
+	const item, limit = 1<<20 + 2*valueRoom, 4 << 20
+	for reply, waits := range map[int]bool{item: true, limit + 1: false} {
+		s := newTestSession(newSlowLog())
+		b := s.env.Buffers
+		b.SetLimit(limit)
+		s.moveInput(b.force(item))
+		s.replaceOutput(b.force(32 << 10))
+		if s.require(reply) {
+			t.Fatalf("%d bytes are free", reply)
+		}
+		if got := s.postpone(); got != waits || waits && !s.claim.Granted() {
+			t.Errorf("a reply of %d bytes: postponed is %t", reply, got)
+		}
+		if s.Close(); b.budget().Used() != 0 {
+			t.Errorf("%d bytes stay charged", b.budget().Used())
+		}
+	}
+}

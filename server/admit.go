@@ -41,7 +41,7 @@ func setProtocol(p peer, protocol endpoint.Protocol) {
 }
 
 func (s *Server) newPeer(nc net.Conn, d wire.Dialect) peer {
-	if p := s.loops.take(nc, d); p != nil {
+	if p := s.loops.take(s, nc, d); p != nil {
 		return p
 	}
 	return newConn(s, nc, d)

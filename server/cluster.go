@@ -18,7 +18,7 @@ import (
 // is treated like one from a listener. If the Server has stopped, Adopt returns false and leaves
 // nc untouched.
 func (s *Server) Adopt(nc net.Conn, d wire.Dialect, o *handover.Origin) bool {
-	s.startLoops()
+	s.watchUsers()
 	if o == nil {
 		return s.accept(nc, d, endpoint.Options{})
 	}

@@ -48,7 +48,7 @@ func (ls *loops) stop() {
 
 // take returns nc as a connection of the loop that has the fewest, or nil if it is
 // neither a plain socket nor one with the server's own TLS.
-func (ls *loops) take(nc net.Conn, d wire.Dialect) peer {
+func (ls *loops) take(s *Server, nc net.Conn, d wire.Dialect) peer {
 	var secure *tls.Conn
 	if t := transportOf(nc); t != nil {
 		secure, nc = nc.(*tls.Conn), t.Conn
@@ -65,6 +65,7 @@ func (ls *loops) take(nc net.Conn, d wire.Dialect) peer {
 	default:
 		return nil
 	}
+	s.startLoops()
 	if len(ls.all) == 0 {
 		return nil
 	}

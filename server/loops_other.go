@@ -16,4 +16,4 @@ func (*loops) open(*Server)                                        {}
 func (*loops) start()                                              {}
 func (*loops) stop()                                               {}
 func (*loops) listen(endpoint.Listener, wire.Dialect) net.Listener { return nil }
-func (*loops) take(net.Conn, wire.Dialect) peer                    { return nil }
+func (*loops) take(*Server, net.Conn, wire.Dialect) peer           { return nil }

@@ -61,7 +61,7 @@ func TestPoller(t *testing.T) {
 func TestOnlySocketsLoop(t *testing.T) {
 	s := New(testConfig(newSlowLog()))
 	s.portable = false
-	s.loops.open(s)
+	s.openLoops.Do(func() { s.loops.open(s) })
 	defer s.loops.all[0].poller.close()
 	pipe, other := net.Pipe()
 	defer other.Close()
@@ -79,7 +79,7 @@ func TestOnlySocketsLoop(t *testing.T) {
 		nc   net.Conn
 		want bool
 	}{{socket, true}, {checkedConn{socket}, true}, {pipe, false}, {struct{ net.Conn }{socket}, false}} {
-		if took := s.loops.take(test.nc, 0) != nil; took != test.want {
+		if took := s.loops.take(s, test.nc, 0) != nil; took != test.want {
 			t.Errorf("%T: taken %v", test.nc, took)
 		}
 	}

@@ -96,6 +96,7 @@ type Server struct {
 	cut      atomic.Bool      // connections are to be closed at once
 	portable bool             // there are no loops
 
+	usersWatched          sync.Once
 	openLoops, closeLoops sync.Once
 	loops                 loops
 
@@ -160,7 +161,10 @@ func (s *Server) Direct() backend.Host {
 // Serve accepts connections of one dialect until Shutdown, and closes l.
 func (s *Server) Serve(l net.Listener, d wire.Dialect) error {
 	own, _ := l.(endpoint.Listener)
-	s.startLoops()
+	s.watchUsers()
+	if own.Listener != nil { // while there are descriptors to spare
+		s.startLoops()
+	}
 	if faster := s.loops.listen(own, d); faster != nil {
 		l = faster
 	}
@@ -197,15 +201,20 @@ func (s *Server) addListener(l net.Listener, d wire.Dialect) bool {
 	return true
 }
 
-// startLoops starts what connections need, unless that was done or Shutdown has returned.
+// startLoops starts the event loops, unless that was done or Shutdown has returned. A Server that
+// never gets a socket has none.
 func (s *Server) startLoops() {
 	s.openLoops.Do(func() {
 		s.loops.open(s)
 		s.loops.start()
-		if s.env.users {
-			go s.followReloads(s.env.Guard.Reloaded())
-		}
 	})
+}
+
+// watchUsers makes sure that reloads of the users reach the connections.
+func (s *Server) watchUsers() {
+	if s.env.users {
+		s.usersWatched.Do(func() { go s.followReloads(s.env.Guard.Reloaded()) })
+	}
 }
 
 func (s *Server) removeListener(l net.Listener) {

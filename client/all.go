@@ -46,7 +46,7 @@ func (cl *Client) All(ctx context.Context, prefix string) iter.Seq2[Item, error]
 
 // peekAll returns the items of keys, which may be any that a server has.
 func (cl *Client) peekAll(ctx context.Context, keys []string) (items []Item, err error) {
-	c := newCall(wire.ReplyMetaValue)
+	c := cl.newCall(wire.ReplyMetaValue)
 	defer c.release()
 	c.harmless, c.replies = true, len(keys)
 	for _, key := range keys {

@@ -44,6 +44,7 @@ type call struct {
 	offset   uint64    // of request in all that the connection sends
 	sent     time.Time // if it is known: the last time
 
+	pool    *sync.Pool
 	done    chan bool // true from the connection, false from the alarm; it has space for both
 	alarm   *alarm
 	state   atomic.Uint32 // queued, taken or left
@@ -87,14 +88,13 @@ const (
 	left                 // the caller was gone before: it is never sent
 )
 
-var calls = sync.Pool{New: func() any {
-	done := make(chan bool, 2)
-	return &call{done: done, alarm: &alarm{ring: done}}
-}}
-
 // newCall returns a call for one reply, to be released.
-func newCall(want wire.ReplyKind) *call {
-	c := calls.Get().(*call)
+func (cl *Client) newCall(want wire.ReplyKind) *call {
+	c, ok := cl.idleCalls.Get().(*call)
+	if !ok {
+		done := make(chan bool, 2)
+		c = &call{pool: &cl.idleCalls, done: done, alarm: &alarm{ring: done}}
+	}
 	c.want, c.replies, c.commands, c.callMode = want, 1, 0, callMode{}
 	c.holders.Store(1)
 	return c
@@ -121,7 +121,7 @@ func (c *call) release() {
 		c.alarm.discard()
 		return
 	}
-	calls.Put(c)
+	c.pool.Put(c)
 }
 
 // stopWaiting turns the alarm off, and removes a signal that the caller has not received.

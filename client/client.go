@@ -26,6 +26,10 @@ type Client struct {
 	leader  *handshake.Tracker
 	shards  atomic.Pointer[shardRouter] // nil without shards, or with one address
 	breaker *breaker                    // nil outside a Fleet
+
+	// idleCalls is not shared with other Clients, because the channels and timers of calls
+	// cannot pass between the bubbles of package testing/synctest.
+	idleCalls sync.Pool
 }
 
 // A callQueue holds calls for whichever connection of a pool comes first.

@@ -48,8 +48,8 @@ var wanted = map[wire.Op]wire.ReplyKind{
 }
 
 // newCoordination returns a call for r, which was tried before or not, to be released.
-func newCoordination(ctx context.Context, r *wire.Coordination, tried bool) *call {
-	c := newCall(wanted[r.Op])
+func (cl *Client) newCoordination(ctx context.Context, r *wire.Coordination, tried bool) *call {
+	c := cl.newCall(wanted[r.Op])
 	c.ours, c.tried = true, tried
 	c.database, _ = ctx.Value(databaseKey{}).(uint64)
 	c.known = r.Op != wire.Receive // by its ID, its fence or its token; and what is taken twice comes back
@@ -62,7 +62,7 @@ func (t network) atOnce(ctx context.Context, r *wire.Coordination, tried bool) (
 	if err := checkSize(r.Names[0], r.Body); err != nil {
 		return Answer{}, err
 	}
-	c := newCoordination(ctx, r, tried)
+	c := t.newCoordination(ctx, r, tried)
 	defer c.release()
 	if err := t.do(ctx, c, r.Names); err != nil {
 		return Answer{}, err
@@ -80,7 +80,7 @@ func (t network) atOnce(ctx context.Context, r *wire.Coordination, tried bool) (
 // wait carries out r on a connection of its own, which ends with the answer. To leave it
 // ends its side of the connection: then the server ends the wait, and answers truly.
 func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answer, error) {
-	c := newCoordination(ctx, r, false)
+	c := t.newCoordination(ctx, r, false)
 	defer c.release()
 	n, err := t.connect(ctx, waitRoom)
 	if err != nil {

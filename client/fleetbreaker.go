@@ -106,7 +106,7 @@ func (cl *Client) probeWhileDown() {
 
 // probe reports whether the server responds. A rejected login counts, so that callers get ErrAuth.
 func (cl *Client) probe() bool {
-	c := newCall(wire.ReplyMetaNoop)
+	c := cl.newCall(wire.ReplyMetaNoop)
 	defer c.release()
 	c.request = protocol.AppendNoop(c.request)
 	c.alarm.set(time.Now().Add(cl.config.Timeout))

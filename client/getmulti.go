@@ -60,7 +60,7 @@ func getGroups(ctx context.Context, groups [][]string, clientOf func(group int) 
 		if len(keys) == 0 {
 			continue
 		}
-		c := newCall(wire.ReplyMetaValue)
+		c := clientOf(g).newCall(wire.ReplyMetaValue)
 		c.harmless, c.replies = true, len(keys)
 		for _, key := range keys {
 			c.request = protocol.AppendFetch(c.request, key)

@@ -13,7 +13,7 @@ import (
 // leader, and is new after a restore, a forced recovery or the restart of a cache. Positions of
 // different databases are unrelated. It is empty if the server is too old to report one.
 func (cl *Client) Identity(ctx context.Context) (string, error) {
-	c := newCall(wire.ReplyIdentity)
+	c := cl.newCall(wire.ReplyIdentity)
 	defer c.release()
 	c.harmless = true
 	c.request = protocol.AppendIdentity(c.request)

@@ -19,7 +19,7 @@ type HeldLock struct {
 
 // Locks returns the held locks whose names begin with prefix, in order of their names.
 func (cl *Client) Locks(ctx context.Context, prefix string) ([]HeldLock, error) {
-	c := newCall(wire.ReplyLock)
+	c := cl.newCall(wire.ReplyLock)
 	defer c.release()
 	c.ours, c.harmless = true, true
 	c.request = protocol.AppendLocks(c.request, prefix)

@@ -36,7 +36,7 @@ func (cl *Client) Prepare(ctx context.Context, name string, keys []string, f fun
 // ErrUnknownOutcome. It returns ErrDecided if the transaction was aborted, and ErrNotFound if it
 // was never prepared or ended so long ago that its outcome is no longer recorded.
 func (cl *Client) CommitPrepared(ctx context.Context, name string) error {
-	c := newCall(wire.ReplyCommitted)
+	c := cl.newCall(wire.ReplyCommitted)
 	c.request = protocol.AppendCommitPrepared(c.request, name)
 	return cl.settle(ctx, "CommitPrepared", name, c)
 }
@@ -45,7 +45,7 @@ func (cl *Client) CommitPrepared(ctx context.Context, name string) error {
 // unknown name it succeeds, and a later Prepare with that name is rejected. It returns ErrDecided
 // if the transaction was committed.
 func (cl *Client) AbortPrepared(ctx context.Context, name string) error {
-	c := newCall(wire.ReplyOK)
+	c := cl.newCall(wire.ReplyOK)
 	c.request = protocol.AppendAbortPrepared(c.request, name)
 	return cl.settle(ctx, "AbortPrepared", name, c)
 }

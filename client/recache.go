@@ -14,7 +14,7 @@ func (cl *Client) Recache(ctx context.Context, r recache.Request) (recache.Reply
 	if err := checkSize(r.Key, r.Value); err != nil {
 		return recache.Reply{}, &OpError{r.Op.String(), r.Key, err}
 	}
-	c := newCall(wire.ReplyMetaHeader)
+	c := cl.newCall(wire.ReplyMetaHeader)
 	defer c.release()
 	c.harmless = true // a repeated Claim loses, and the others are conditional
 	switch exptime := exptimeIn(r.TTL); r.Op {

@@ -21,7 +21,7 @@ type Stats struct {
 
 // Ping checks that the server answers.
 func (cl *Client) Ping(ctx context.Context) error {
-	c := newCall(wire.ReplyMetaNoop)
+	c := cl.newCall(wire.ReplyMetaNoop)
 	defer c.release()
 	c.harmless = true
 	c.request = protocol.AppendNoop(c.request)
@@ -30,7 +30,7 @@ func (cl *Client) Ping(ctx context.Context) error {
 
 // Stats returns the statistics of the database.
 func (cl *Client) Stats(ctx context.Context) (Stats, error) {
-	c := newCall(wire.ReplyStat)
+	c := cl.newCall(wire.ReplyStat)
 	defer c.release()
 	c.harmless, c.stats = true, new(Stats)
 	c.request = append(c.request, "stats\r\n"...)

@@ -20,7 +20,7 @@ func (t network) ReadAll(ctx context.Context, keys []string) (map[string]Item, e
 	if len(keys) == 0 {
 		return nil, t.check(ctx, nil)
 	}
-	c := newCall(wire.ReplyMetaValue)
+	c := t.newCall(wire.ReplyMetaValue)
 	defer c.release()
 	c.harmless, c.shard = true, t.shardOf(keys...)
 	c.begin()
@@ -38,7 +38,7 @@ func (t network) ReadAll(ctx context.Context, keys []string) (map[string]Item, e
 
 // Commit gives every change the condition that it was decided under.
 func (t network) Commit(ctx context.Context, name string, steps []Step) error {
-	c := newCall(wire.ReplyMetaHeader)
+	c := t.newCall(wire.ReplyMetaHeader)
 	defer c.release()
 	c.harmless = true
 	c.begin()

@@ -16,7 +16,7 @@ import (
 // reflects all changes up to it. To keep a copy of some keys, call Position, list them with All,
 // and then Watch After that position.
 func (cl *Client) Position(ctx context.Context) (uint64, error) {
-	c := newCall(wire.ReplyPosition)
+	c := cl.newCall(wire.ReplyPosition)
 	defer c.release()
 	c.harmless, c.ours = true, true
 	c.request = protocol.AppendPosition(c.request)

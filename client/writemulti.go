@@ -79,7 +79,7 @@ func (w multiWrite) run(ctx context.Context, keys []string) (err error) {
 // separately makes a call for each key, so that each has a request ID.
 func (w multiWrite) separately(ctx context.Context, keys []string) error {
 	for i, key := range keys {
-		c := newCall(w.want)
+		c := w.client.newCall(w.want)
 		c.request = w.encode(c.request, key)
 		err := w.client.result(ctx, c, keys[i:i+1])
 		if c.release(); err != nil && err != ErrNotFound {
@@ -107,7 +107,7 @@ func (w multiWrite) pipelined(ctx context.Context, keys []string) (err error) {
 
 // attempt returns either the keys to try again and the cause, or the result.
 func (w multiWrite) attempt(ctx context.Context, keys []string) (again []string, cause, err error) {
-	c := newCall(w.want)
+	c := w.client.newCall(w.want)
 	defer c.release()
 	c.partial, c.replies = true, len(keys)
 	for _, key := range keys {

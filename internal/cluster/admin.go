@@ -28,9 +28,11 @@ type Admin struct {
 	Shard *int // that a change concerns; with several shards, Transfer and Remove need it
 }
 
+func (a Admin) dialer() transport.Dialer { return transport.Dialer{Key: a.Key} }
+
 // Status describes every member. It works without a quorum.
 func (a Admin) Status(ctx context.Context) (Status, error) {
-	answer, err := exchange(ctx, a.Key, a.Addr, 0, &call{})
+	answer, err := exchange(ctx, a.dialer(), a.Addr, 0, &call{})
 	return answer.Status, err
 }
 
@@ -73,7 +75,7 @@ func (a Admin) atLeader(ctx context.Context, q *call) (answer, error) {
 	if deadline, ok := ctx.Deadline(); ok { // so that the error is the lack of a leader, not a timeout
 		q.Wait = time.Until(deadline) * 3 / 4
 	}
-	return exchange(ctx, a.Key, a.Addr, 0, q)
+	return exchange(ctx, a.dialer(), a.Addr, 0, q)
 }
 
 // A call is a request on the peer port, as JSON. Without Change, Command or Records it asks for the status.
@@ -116,9 +118,9 @@ type answer struct {
 }
 
 // exchange makes a call. The answer's Error is also returned as an error.
-func exchange(ctx context.Context, key *transport.Key, addr string, cluster uint64, q *call) (a answer, err error) {
+func exchange(ctx context.Context, d transport.Dialer, addr string, cluster uint64, q *call) (a answer, err error) {
 	request, _ := json.Marshal(q) // it has only numbers and strings
-	reply, err := transport.Call(ctx, key, addr, cluster, request)
+	reply, err := d.Call(ctx, addr, cluster, request)
 	if err != nil {
 		return a, err
 	}

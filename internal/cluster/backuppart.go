@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
-	"os"
 	"slices"
 	"sync/atomic"
 
@@ -46,18 +45,15 @@ func (w *tableWorker) capture(id uint64) store.Status {
 // known, and a slow reader holds up no write.
 func (l roundLog) sendPart(term context.Context, t backend.Transfer) error {
 	w, p := l.worker, &pendingPart{start: make(chan struct{}, 1)}
-	file, err := os.CreateTemp(w.node.config.Dir, "backup-*.tmp")
+	file, discard, err := w.node.storage.CreateTemp()
 	if err != nil {
 		return err
 	}
-	if os.Remove(file.Name()) != nil { // Windows does not remove an open file
-		defer os.Remove(file.Name())
-	}
-	defer file.Close()
+	defer discard()
 	w.parts.Store(t.Part, p)
 	context.AfterFunc(t.Life, func() { w.parts.Delete(t.Part) })
 	var h gateway.PartHeader
-	err = w.node.storage.StreamPart(file, func(block func([]byte) error) (err error) {
+	err = w.node.storage.StreamPart(io.NewOffsetWriter(file, 0), func(block func([]byte) error) (err error) {
 		h.Image, err = w.capturePart(t, p, block)
 		return err
 	})
@@ -67,7 +63,7 @@ func (l roundLog) sendPart(term context.Context, t backend.Transfer) error {
 	if h.NextID = l.UnusedID(); !l.awaitCommit(term) {
 		return replica.ErrNotLeader
 	}
-	if h.Size, err = file.Seek(0, io.SeekCurrent); err != nil {
+	if h.Size, err = file.Size(); err != nil {
 		return err
 	}
 	header, _ := binary.Append(nil, binary.LittleEndian, &h) // it has only numbers

@@ -127,7 +127,7 @@ func (f *fleet) pledge(version int) founding.Plan {
 		plan.Nodes = append(plan.Nodes, founding.Node{Process: uint64(i + 1), Disk: uint64(i + 1), Address: m.Peer, MaxVersion: version})
 	}
 	for i, m := range f.Members {
-		check(f.t, storage.WriteFounding(m.Config.Dir, founding.Record{Disk: uint64(i + 1), Pledge: plan}))
+		check(f.t, storage.WriteFounding(m.StorageOptions(), founding.Record{Disk: uint64(i + 1), Pledge: plan}))
 	}
 	return plan
 }

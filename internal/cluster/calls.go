@@ -95,7 +95,7 @@ func (n *Node) askLeader(ctx context.Context, leader uint64, q *call) answer {
 			}
 		}
 	}()
-	a, err := exchange(ctx, n.config.Key, n.transport.Address(leader), n.identity.Cluster, q)
+	a, err := exchange(ctx, n.config.dialer(), n.transport.Address(leader), n.identity.Cluster, q)
 	if err != nil && a.Error == "" {
 		return answer{Error: fmt.Sprintf("cannot reach the leader, node %d: %v", leader, err), Retry: true}
 	}
@@ -149,7 +149,9 @@ func (n *Node) checkReachable(ctx context.Context, address string) error {
 	if err := CheckAddress(address); err != nil {
 		return err
 	}
-	c, err := (&net.Dialer{Timeout: n.leaderWait()}).DialContext(ctx, "tcp", address)
+	ctx, cancel := context.WithTimeout(ctx, n.leaderWait())
+	defer cancel()
+	c, err := n.config.Network.Dial(ctx, address)
 	if err != nil {
 		if host, _, _ := net.SplitHostPort(address); net.ParseIP(host) == nil {
 			err = fmt.Errorf("%w; %w", err, errByName)
@@ -200,7 +202,7 @@ func (n *Node) statusOf(ctx context.Context, cluster uint64, m group.Member) (No
 		}
 		m.Address = n.addressOf(m)
 	}
-	a, err := exchange(ctx, n.config.Key, m.Address, cluster, &call{Forwarded: true, Locate: true})
+	a, err := exchange(ctx, n.config.dialer(), m.Address, cluster, &call{Forwarded: true, Locate: true})
 	if err != nil {
 		return NodeStatus{}, err
 	}

@@ -11,7 +11,6 @@ import (
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/route"
-	"weensydb/internal/cluster/transport"
 	"weensydb/internal/engine"
 	"weensydb/internal/handover"
 	"weensydb/internal/rawsock"
@@ -44,7 +43,7 @@ func (n *Node) startRouter() {
 	n.gateway = gateway.New(gateway.Config{
 		Route: own, Shard: n.identity.Shard, Database: n.identity.Database, Wait: n.leaderWait(), Command: n.command,
 		Dial: func(ctx context.Context, address string, group uint64) (net.Conn, error) {
-			conn, err := transport.DialShard(ctx, c.Key, n.identity, address, group)
+			conn, err := c.dialer().DialShard(ctx, n.identity, address, group)
 			return tune(conn), err
 		},
 	})

@@ -117,7 +117,7 @@ func (n *Node) pollShards() {
 func (n *Node) askHealth(s *shard.Shard) (conditions []health.Condition, ok bool) {
 	for _, address := range s.Addresses {
 		ctx, cancel := context.WithTimeout(n.life, max(n.config.ElectionTimeout, DefaultElectionTimeout))
-		a, err := exchange(ctx, n.config.Key, address, s.Group, &call{Forwarded: true})
+		a, err := exchange(ctx, n.config.dialer(), address, s.Group, &call{Forwarded: true})
 		cancel()
 		ready := err == nil && len(a.Status.Nodes) == 1 && a.Status.Nodes[0].Ready
 		if ready && !slices.ContainsFunc(a.Health, func(c health.Condition) bool { return c.Name == health.NoLeader }) {

@@ -18,7 +18,7 @@ import (
 func (n *Node) openStorage(ctx context.Context) (err error) {
 	c := &n.config
 	options := storage.Options{
-		Dir: c.Dir, Memory: c.Engine.Memory, MaxItemSize: c.Engine.MaxItemSize, Logger: n.logger,
+		Dir: c.Dir, FS: c.FS, LogLimit: c.LogLimit, Memory: c.Engine.Memory, MaxItemSize: c.Engine.MaxItemSize, Logger: n.logger,
 		Progress: c.Progress, OnSync: n.syncs.Record, Synced: n.onSynced,
 	}
 	n.storage, err = storage.Open(options)
@@ -30,7 +30,7 @@ func (n *Node) openStorage(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err = cmp.Or(c.checkShard(n.storage.Identity()), storage.RemoveFounding(c.Dir)); err == nil {
+	if err = cmp.Or(c.checkShard(n.storage.Identity()), n.storage.RemoveFounding()); err == nil {
 		err = n.locate()
 	}
 	if err == nil {

@@ -34,10 +34,10 @@ func (c *Config) enter(ctx context.Context, options storage.Options) (*storage.S
 	if err := CheckAddress(address); err != nil {
 		return nil, fmt.Errorf("%w; set --advertise", err)
 	}
-	record, err := storage.ReadFounding(c.Dir)
+	record, err := storage.ReadFounding(options)
 	if err == nil && record.Disk == 0 && (c.Bootstrap > 0 || c.wantedShard() != 0) {
 		record.Disk = rand.Uint64() | 1
-		err = storage.WriteFounding(c.Dir, record)
+		err = storage.WriteFounding(options, record)
 	}
 	if err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func (c *Config) enter(ctx context.Context, options storage.Options) (*storage.S
 	}}
 	n.publish("waiting for an answer from the nodes in --join")
 	defer transport.Lobby(c.Listener, transport.Options{
-		Key: c.Key, Identity: group.Identity{Address: address}, Logger: c.Engine.Logger, Timeout: c.ElectionTimeout,
+		Key: c.Key, Network: c.Network, Identity: group.Identity{Address: address}, Logger: c.Engine.Logger, Timeout: c.ElectionTimeout,
 	}, func() []byte {
 		b, _ := json.Marshal(n.answer.Load()) // it has only numbers and strings
 		return b
@@ -111,7 +111,7 @@ func (n *newcomer) round(ctx context.Context) (s *storage.Storage, reason string
 	})
 	switch d := m.Step(ofFirstShard(replies), recalled); d.Action {
 	case founding.Store:
-		return nil, d.Reason, storage.WriteFounding(n.Dir, m.Record)
+		return nil, d.Reason, storage.WriteFounding(n.options, m.Record)
 	case founding.Found:
 		if s, err = storage.Found(n.options, m.Record.Pledge, d.ID); err == nil {
 			n.Engine.Logger.Info("founded the cluster", "cluster", fmt.Sprintf("%016x", s.Identity().Cluster), "node", d.ID)
@@ -133,7 +133,7 @@ func (n *newcomer) join(ctx context.Context, member founding.Answer, database ui
 	defer cancel()
 	self := n.machine.Self
 	me := group.Member{Address: self.Address, Memory: self.Memory, MaxVersion: self.MaxVersion, Token: self.Process}
-	a, err := exchange(ctx, n.Key, member.Address, member.Cluster, &call{
+	a, err := exchange(ctx, n.dialer(), member.Address, member.Cluster, &call{
 		Change: &replica.Request{Kind: replica.Join, Member: me}, MaxItemSize: n.Engine.MaxItemSize, Wait: n.ElectionTimeout,
 	})
 	switch {

@@ -21,7 +21,9 @@ import (
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/engine"
 	"weensydb/internal/health"
+	"weensydb/internal/network"
 	"weensydb/server"
+	"weensydb/stable"
 	"weensydb/wire"
 )
 
@@ -47,7 +49,14 @@ type Config struct {
 
 	Progress func(done, total int64) // of the recovery in Start; may be nil
 	Waiting  func(reason string)     // is told what a node with an empty directory waits for, and "" at the end; may be nil
+
+	// The rest is for simulations.
+	Network  network.Network // nil: network.Default
+	FS       stable.FS       // replaces Dir
+	LogLimit int64           // see storage.Options
 }
+
+func (c *Config) dialer() transport.Dialer { return transport.Dialer{Key: c.Key, Network: c.Network} }
 
 // A Node is a running member of a cluster. It is safe for concurrent use.
 type Node struct {
@@ -101,6 +110,7 @@ type Node struct {
 func Start(ctx context.Context, c Config) (*Node, error) {
 	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, DefaultElectionTimeout)
 	c.Listen = cmp.Or(c.Listen, c.Listener.Addr().String())
+	c.Network = cmp.Or(c.Network, network.Default)
 	c.Engine.Replicated = true
 	n := &Node{
 		config: c, logger: c.Engine.Logger,
@@ -163,7 +173,8 @@ func (n *Node) assemble() (err error) {
 	ready := make(chan struct{})
 	defer close(ready)
 	n.transport = transport.Start(c.Listener, transport.Options{
-		Key: c.Key, Identity: n.identity, Handler: handler{n, ready}, Logger: n.logger, Timeout: c.ElectionTimeout, Seeds: c.seeds,
+		Key: c.Key, Network: c.Network, Identity: n.identity, Handler: handler{n, ready}, Logger: n.logger,
+		Timeout: c.ElectionTimeout, Seeds: c.seeds,
 		Channel: func(c net.Conn) { n.router.Accept(tune(c)) }, ShardChannel: func(c net.Conn) { n.router.AcceptForeign(tune(c)) },
 	})
 	return nil

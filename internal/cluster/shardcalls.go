@@ -160,7 +160,7 @@ func (n *Node) callWhileAlive(ctx context.Context, to *reply, q *call) answer {
 			}
 		}
 	}()
-	a, err := exchange(ctx, n.config.Key, to.Address, to.Cluster, q)
+	a, err := exchange(ctx, n.config.dialer(), to.Address, to.Cluster, q)
 	if err != nil && a.Error == "" {
 		return answerWith(fmt.Errorf("%w: cannot reach the leader of shard %d: %v", backend.ErrUnavailable, to.shard, err), true)
 	}

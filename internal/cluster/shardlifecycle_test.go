@@ -202,7 +202,7 @@ func TestShardChannelChecksItsPeer(t *testing.T) {
 	c := clustertest.StartSharded(t, 1, 1, nil)
 	listed := c.Leader().Catalog().Find(0)
 	dial := func(key *transport.Key, maxItemSize int64, cluster uint64) error {
-		conn, err := transport.DialShard(t.Context(), key, group.Identity{Shard: 1, MaxItemSize: maxItemSize}, listed.Addresses[0], cluster)
+		conn, err := transport.Dialer{Key: key}.DialShard(t.Context(), group.Identity{Shard: 1, MaxItemSize: maxItemSize}, listed.Addresses[0], cluster)
 		if err == nil {
 			conn.Close()
 		}

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"weensydb/internal/network"
 )
 
 // Split returns the addresses of a comma-separated list. The path of a Unix socket may
@@ -46,5 +48,5 @@ func Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
 		return new(net.Dialer).DialContext(ctx, "unix", path)
 	}
-	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	return network.Default.Dial(ctx, addr)
 }

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"weensydb/internal/cluster/group"
+	"weensydb/stable"
 )
 
 // addressName is the side file with a Placement.
@@ -14,14 +15,17 @@ type Placement struct {
 }
 
 // Pin records that the address of a new cluster's only member was given apart from its listener's.
-func Pin(dir string) error { return writeSideFile(dir, addressName, Placement{Pinned: true}) }
+func Pin(path string) error {
+	dir, err := stable.Dir(path)
+	if err != nil {
+		return err
+	}
+	return writeSideFile(dir, addressName, Placement{Pinned: true})
+}
 
 // loadPlacement is called by Open, which holds the directory's lock.
 func (s *Storage) loadPlacement() (err error) {
-	if s.options.FS != nil {
-		return nil
-	}
-	s.placement, err = readSideFile[Placement](s.options.Dir, addressName)
+	s.placement, err = readSideFile[Placement](s.dir, addressName)
 	if id := s.placement.Identity; id.Cluster == s.identity.Cluster && id.Node == s.identity.Node && id.Moves > s.identity.Moves {
 		s.identity.Address, s.identity.Moves = id.Address, id.Moves
 	}
@@ -37,7 +41,7 @@ func (s *Storage) Place(p Placement) error {
 	if p == s.placement {
 		return nil
 	}
-	if err := writeSideFile(s.options.Dir, addressName, p); err != nil {
+	if err := writeSideFile(s.dir, addressName, p); err != nil {
 		return err
 	}
 	s.placement, s.identity = p, p.Identity

@@ -3,24 +3,27 @@ package storage
 import (
 	"errors"
 	"io/fs"
-	"os"
 
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/disk"
 )
 
 // foundingName is the side file with the founding.Record of an empty directory.
 const foundingName = "founding"
 
 // ReadFounding returns the Record of an empty directory, or the zero value.
-func ReadFounding(dir string) (founding.Record, error) {
+func ReadFounding(o Options) (founding.Record, error) {
+	dir, err := o.directory()
+	if err != nil {
+		return founding.Record{}, err
+	}
 	return readSideFile[founding.Record](dir, foundingName)
 }
 
-// WriteFounding stores the Record of an empty directory, which it creates if necessary.
-func WriteFounding(dir string, r founding.Record) error {
-	if err := disk.MakeDir(dir); err != nil {
+// WriteFounding stores the Record of an empty directory.
+func WriteFounding(o Options, r founding.Record) error {
+	dir, err := o.directory()
+	if err != nil {
 		return err
 	}
 	return writeSideFile(dir, foundingName, r)
@@ -28,14 +31,14 @@ func WriteFounding(dir string, r founding.Record) error {
 
 // RemoveFounding must be called before a member votes. Otherwise it could take its place in the
 // cluster a second time, if only its log were deleted.
-func RemoveFounding(dir string) error {
-	switch err := os.Remove(disk.Join(dir, foundingName)); {
+func (s *Storage) RemoveFounding() error {
+	switch err := s.dir.Remove(foundingName); {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
 		return err
 	}
-	return disk.SyncDir(dir)
+	return s.dir.SyncDir()
 }
 
 // Found makes an empty directory that of one founder of a new cluster. Its first snapshot has no

@@ -43,6 +43,10 @@ func open(o Options) (*Storage, error) {
 	if err := o.completeFor(id); err != nil {
 		return nil, err
 	}
+	dir, err := o.directory()
+	if err != nil {
+		return nil, err
+	}
 	var r replay
 	logOptions := o.logOptions()
 	logOptions.OnSnapshot = r.snapshot
@@ -58,7 +62,7 @@ func open(o Options) (*Storage, error) {
 		return nil, errors.Join(err, log.Close())
 	}
 	s := &Storage{
-		options: o, identity: r.meta.Identity, log: log,
+		options: o, dir: dir, identity: r.meta.Identity, log: log,
 		wake: make(chan struct{}, 1), stop: make(chan struct{}), failed: make(chan struct{}),
 		outline: r.outline, state: r.state, newest: r.meta.Checkpoint, stream: r.meta.Stream, position: log.Recovery().Last,
 	}

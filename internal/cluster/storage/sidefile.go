@@ -6,12 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"io/fs"
-	"os"
+	"math"
 	"strings"
 
-	"weensydb/internal/disk"
 	"weensydb/internal/textio"
+	"weensydb/stable"
 )
 
 // A side file is a small file beside the log: one line of JSON, and one with its CRC-32 in hexadecimal.
@@ -23,12 +24,17 @@ func sideFileText(line string) string {
 }
 
 // readSideFile returns the zero value if the file is missing.
-func readSideFile[T any](dir, name string) (v T, err error) {
-	path := disk.Join(dir, name)
-	text, err := textio.ReadFile(path, maxSideFile)
+func readSideFile[T any](dir stable.FS, name string) (v T, err error) {
+	path := dir.Path(name)
+	f, err := dir.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return v, nil
 	}
+	if err != nil {
+		return v, fmt.Errorf("%s: %w", path, err)
+	}
+	defer f.Close()
+	text, err := textio.ReadText(io.NewSectionReader(f, 0, math.MaxInt64), maxSideFile)
 	if err != nil {
 		return v, fmt.Errorf("%s: %w", path, err)
 	}
@@ -39,20 +45,20 @@ func readSideFile[T any](dir, name string) (v T, err error) {
 }
 
 // writeSideFile replaces the file atomically and durably.
-func writeSideFile[T any](dir, name string, v T) error {
+func writeSideFile[T any](dir stable.FS, name string, v T) error {
 	line, _ := json.Marshal(v) // it has only numbers and strings
-	path := disk.Join(dir, name)
-	f, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	temporary := name + ".tmp"
+	f, err := dir.Create(temporary)
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteString(sideFileText(string(line)))
+	_, err = f.WriteAt([]byte(sideFileText(string(line))), 0)
 	if err = cmp.Or(err, f.Sync(), f.Close()); err == nil {
-		err = disk.Rename(f.Name(), path)
+		err = dir.Rename(temporary, name)
 	}
 	if err != nil {
-		os.Remove(f.Name())
+		dir.Remove(temporary)
 		return err
 	}
-	return disk.SyncDir(dir)
+	return dir.SyncDir()
 }

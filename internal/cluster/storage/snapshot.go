@@ -2,9 +2,11 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 
 	"weensydb/internal/cluster/group"
 	"weensydb/stable"
@@ -17,7 +19,7 @@ const leastLog = 4
 // Overdue reports whether a snapshot should be taken, because the log has outgrown the last
 // one, or because a snapshot would free space on a full disk.
 func (s *Storage) Overdue() bool {
-	if log, snapshot := s.SinceSnapshot(); log > max(leastLog*s.options.sizes.segment, snapshot) {
+	if log, snapshot := s.SinceSnapshot(); log > max(cmp.Or(s.options.LogLimit, leastLog*s.options.sizes.segment), snapshot) {
 		return true
 	}
 	s.mu.Lock()
@@ -178,4 +180,20 @@ func (s *Storage) StreamBackup(to io.Writer, capture func(block func([]byte) err
 // StreamPart writes a backup that has only blocks, for stable.Joined.
 func (s *Storage) StreamPart(to io.Writer, capture func(block func([]byte) error) error) error {
 	return s.log.StreamBackup(to, func(block func([]byte) error) (uint64, uint64, []byte, error) { return 0, 0, nil, capture(block) })
+}
+
+// CreateTemp creates a file for a part of a backup in the member's directory. discard closes and removes it.
+func (s *Storage) CreateTemp() (f stable.File, discard func(), err error) {
+	name := fmt.Sprintf("backup-%016x.tmp", rand.Uint64())
+	f, err = s.dir.Create(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	removeErr := s.dir.Remove(name) // so that a crash leaves nothing behind
+	return f, func() {
+		f.Close()
+		if removeErr != nil { // Windows does not remove an open file
+			s.dir.Remove(name)
+		}
+	}, nil
 }

@@ -33,6 +33,10 @@ type Options struct {
 	// possibly within Save, with rising numbers and no lock held. The next fsync waits for it.
 	Synced func(number uint64)
 
+	// LogLimit, if set, is the size of the log in bytes above which a snapshot is due. The first segment
+	// and the retained entries shrink with it, so that a short simulation reaches each limit.
+	LogLimit int64
+
 	sizes *sizes // tests: instead of those derived from Memory
 
 	Version int // of the cluster that Init creates; 0: the newest
@@ -70,8 +74,21 @@ func (o *Options) completeFor(id group.Identity) error {
 			recent:       min(max(o.Memory/32, 2<<20), 8<<20),
 			tail:         engine.RetainedLog(o.Memory),
 		}
+		if o.LogLimit > 0 {
+			o.sizes.firstSegment = o.LogLimit
+			o.sizes.recent = o.LogLimit / 16
+			o.sizes.tail = o.LogLimit / 4
+		}
 	}
 	return nil
+}
+
+// directory returns the member's directory, which it creates if necessary.
+func (o *Options) directory() (stable.FS, error) {
+	if o.FS != nil {
+		return o.FS, nil
+	}
+	return stable.Dir(o.Dir)
 }
 
 // logOptions uses mode None, in which the log never waits for more records: it syncs when
@@ -97,6 +114,7 @@ var ErrMember = errors.New("the directory is already a member of a cluster")
 // concurrent use.
 type Storage struct {
 	options   Options
+	dir       stable.FS
 	identity  group.Identity
 	placement Placement
 	log       *stable.Log

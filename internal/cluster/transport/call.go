@@ -15,11 +15,11 @@ const maxCall = 1 << 20
 // Call sends one request to the node at addr and returns its answer. It needs only the key, so it
 // serves administrators and joining nodes. With a cluster other than 0, a node of another
 // cluster refuses it.
-func Call(ctx context.Context, key *Key, addr string, cluster uint64, request []byte) ([]byte, error) {
+func (d Dialer) Call(ctx context.Context, addr string, cluster uint64, request []byte) ([]byte, error) {
 	if len(request) > maxCall {
 		return nil, fmt.Errorf("a request of %d bytes exceeds the limit of %d", len(request), maxCall)
 	}
-	c, _, err := dial(ctx, key, addr, &hello{Identity: group.Identity{Cluster: cluster}, Protocol: protocol, Kind: kindCall})
+	c, _, err := d.dial(ctx, addr, &hello{Identity: group.Identity{Cluster: cluster}, Protocol: protocol, Kind: kindCall})
 	if err != nil {
 		return nil, err
 	}

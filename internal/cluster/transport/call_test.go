@@ -22,14 +22,14 @@ func callee(t *testing.T, call func(context.Context, []byte) []byte) *node {
 func TestCall(t *testing.T) {
 	n := callee(t, func(_ context.Context, request []byte) []byte { return append(request, '!') })
 	for _, cluster := range []uint64{0, testCluster} {
-		if answer, err := Call(t.Context(), n.Key, n.addr(), cluster, []byte("hi")); string(answer) != "hi!" {
+		if answer, err := n.dialer().Call(t.Context(), n.addr(), cluster, []byte("hi")); string(answer) != "hi!" {
 			t.Errorf("got %q, %v", answer, err)
 		}
 	}
-	_, err := Call(t.Context(), n.Key, n.addr(), testCluster+1, nil)
+	_, err := n.dialer().Call(t.Context(), n.addr(), testCluster+1, nil)
 	must(t, checkRefusal(err, WrongCluster, "00c2"))
 	for _, size := range []int{maxCall, maxCall + 1} { // the answer is too long, and then the request
-		if _, err := Call(t.Context(), n.Key, n.addr(), 0, make([]byte, size)); err == nil || !strings.Contains(err.Error(), "exceeds the limit") {
+		if _, err := n.dialer().Call(t.Context(), n.addr(), 0, make([]byte, size)); err == nil || !strings.Contains(err.Error(), "exceeds the limit") {
 			t.Errorf("%d bytes: %v", size, err)
 		}
 	}
@@ -37,7 +37,7 @@ func TestCall(t *testing.T) {
 		io.WriteString(c, "ERROR\r\n")
 		io.Copy(io.Discard, c)
 	})
-	if _, err := Call(t.Context(), n.Key, other, 0, nil); err == nil || !strings.Contains(err.Error(), "peer port") {
+	if _, err := n.dialer().Call(t.Context(), other, 0, nil); err == nil || !strings.Contains(err.Error(), "peer port") {
 		t.Errorf("a client port: %v", err)
 	}
 }
@@ -51,7 +51,7 @@ func TestCallIsCanceledOnBothSides(t *testing.T) {
 		close(ended)
 		return nil
 	})
-	if _, err := Call(ctx, n.Key, n.addr(), 0, nil); !errors.Is(err, context.Canceled) {
+	if _, err := n.dialer().Call(ctx, n.addr(), 0, nil); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
 	<-ended
@@ -68,7 +68,7 @@ func TestCallIsAnsweredDuringClose(t *testing.T) {
 		<-begun
 		n.Close()
 	}()
-	if answer, err := Call(t.Context(), n.Key, n.addr(), 0, nil); string(answer) != "stopping" {
+	if answer, err := n.dialer().Call(t.Context(), n.addr(), 0, nil); string(answer) != "stopping" {
 		t.Errorf("got %q, %v", answer, err)
 	}
 }

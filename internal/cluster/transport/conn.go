@@ -51,12 +51,12 @@ func (c *conn) release() net.Conn {
 }
 
 // connectTo connects to target, one of the IP addresses of addr, and completes the TLS handshake.
-func connectTo(ctx context.Context, key *Key, addr, target string) (*conn, error) {
-	raw, err := new(net.Dialer).DialContext(ctx, "tcp", target)
+func (d Dialer) connectTo(ctx context.Context, addr, target string) (*conn, error) {
+	raw, err := d.network().Dial(ctx, target)
 	if err != nil {
 		return nil, err
 	}
-	c := newConn(raw, key, tls.Client)
+	c := newConn(raw, d.Key, tls.Client)
 	if err := c.HandshakeContext(ctx); err != nil {
 		c.close()
 		if refusal, ok := errors.AsType[*Refusal](err); ok {

@@ -1,27 +1,38 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
 	"net"
 	"sync"
 	"time"
+
+	"weensydb/internal/network"
 )
 
 // attemptDelay is how long one IP address of a name has before the next is tried as well.
 const attemptDelay = 250 * time.Millisecond
 
+// A Dialer opens connections to peer ports.
+type Dialer struct {
+	Key     *Key
+	Network network.Network // nil: network.Default
+}
+
+func (d Dialer) network() network.Network { return cmp.Or(d.Network, network.Default) }
+
 // connect resolves addr, connects to it and completes the TLS handshake. The IP addresses of a name
 // are tried in random order, so that a caller that repeats a request reaches each of them.
-func connect(ctx context.Context, key *Key, addr string) (*conn, error) {
+func (d Dialer) connect(ctx context.Context, addr string) (*conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	host, port, _ := net.SplitHostPort(addr)
 	if host == "" { // the local system, or an error that the dialer describes
-		return connectTo(ctx, key, addr, addr)
+		return d.connectTo(ctx, addr, addr)
 	}
-	targets, err := net.DefaultResolver.LookupHost(ctx, host)
+	targets, err := d.network().LookupHost(ctx, host)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
 	}
@@ -29,13 +40,13 @@ func connect(ctx context.Context, key *Key, addr string) (*conn, error) {
 		targets[i] = net.JoinHostPort(ip, port)
 	}
 	rand.Shuffle(len(targets), func(i, j int) { targets[i], targets[j] = targets[j], targets[i] })
-	return connectAny(ctx, key, addr, targets)
+	return d.connectAny(ctx, addr, targets)
 }
 
 // connectAny returns the first connection that completes its handshake. A TCP connection proves too
 // little: a joining node, which may be the caller itself, listens before it answers. If all targets
 // fail, a Refusal is preferred to other errors.
-func connectAny(ctx context.Context, key *Key, addr string, targets []string) (_ *conn, err error) {
+func (d Dialer) connectAny(ctx context.Context, addr string, targets []string) (_ *conn, err error) {
 	type result struct {
 		c   *conn
 		err error
@@ -52,7 +63,7 @@ func connectAny(ctx context.Context, key *Key, addr string, targets []string) (_
 			target := targets[started]
 			started, next = started+1, time.After(attemptDelay)
 			attempts.Go(func() {
-				c, err := connectTo(ctx, key, addr, target)
+				c, err := d.connectTo(ctx, addr, target)
 				select {
 				case results <- result{c, err}:
 				case <-done:

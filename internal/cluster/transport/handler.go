@@ -12,6 +12,7 @@ import (
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/health"
+	"weensydb/internal/network"
 )
 
 // A Report is what a node tells each peer about itself at regular intervals.
@@ -91,6 +92,7 @@ type Handler interface {
 // Options configure a Transport.
 type Options struct {
 	Key      *Key
+	Network  network.Network // nil: network.Default
 	Identity group.Identity
 	Handler  Handler
 	Logger   *slog.Logger
@@ -107,3 +109,5 @@ type Options struct {
 
 	oneConnection bool // for tests: peers are told to send everything on one connection, as by version 0.2.0
 }
+
+func (o *Options) dialer() Dialer { return Dialer{Key: o.Key, Network: o.Network} }

@@ -92,8 +92,8 @@ func keyRejected(err error) bool {
 }
 
 // dial opens a connection and exchanges hellos.
-func dial(ctx context.Context, key *Key, addr string, own *hello) (*conn, hello, error) {
-	c, err := connect(ctx, key, addr)
+func (d Dialer) dial(ctx context.Context, addr string, own *hello) (*conn, hello, error) {
+	c, err := d.connect(ctx, addr)
 	if err != nil {
 		return nil, hello{}, err
 	}
@@ -107,13 +107,13 @@ func (t *Transport) dialPeer(ctx context.Context, k kind, id uint64) (*conn, err
 	if addr == "" {
 		return nil, fmt.Errorf("node %d has no known address", id)
 	}
-	c, _, err := dial(ctx, t.Key, addr, t.hello(k, id))
+	c, _, err := t.dialer().dial(ctx, addr, t.hello(k, id))
 	return c, err
 }
 
 // probe returns the hello of the process that answers at addr.
 func (t *Transport) probe(ctx context.Context, addr string) (hello, error) {
-	c, answer, err := dial(ctx, t.Key, addr, t.hello(kindProbe, 0))
+	c, answer, err := t.dialer().dial(ctx, addr, t.hello(kindProbe, 0))
 	if err == nil {
 		c.close()
 	}

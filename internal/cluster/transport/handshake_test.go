@@ -39,7 +39,7 @@ func TestHandshakeRefusals(t *testing.T) {
 		for _, k := range []kind{kindRaft, kindRelay} {
 			h := b.hello(k, 1)
 			c.change(h)
-			_, _, err := dial(t.Context(), b.Key, a.addr(), h)
+			_, _, err := b.dialer().dial(t.Context(), a.addr(), h)
 			if err := checkRefusal(err, c.cause, c.text); err != nil {
 				t.Error(err)
 			}
@@ -118,12 +118,12 @@ func TestConnectTriesEveryAddressOfAName(t *testing.T) {
 		io.WriteString(c, "ERROR\r\n")
 		io.Copy(io.Discard, c)
 	})
-	c, err := connectAny(t.Context(), a.Key, "db", []string{joining.Addr().String(), down, foreign, a.addr()})
+	c, err := a.dialer().connectAny(t.Context(), "db", []string{joining.Addr().String(), down, foreign, a.addr()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.close()
-	_, err = connectAny(t.Context(), a.Key, "db", []string{foreign, down})
+	_, err = a.dialer().connectAny(t.Context(), "db", []string{foreign, down})
 	if err := checkRefusal(err, WrongNode, "not the peer port"); err != nil {
 		t.Error(err)
 	}
@@ -138,7 +138,7 @@ func TestNewProcessCannotDisplaceAConnectedOne(t *testing.T) {
 	b.port.Close() // node 1 cannot ask who is at the address
 	h := b.hello(kindRaft, 1)
 	h.Nonce++
-	_, _, err := dial(t.Context(), b.Key, a.addr(), h)
+	_, _, err := b.dialer().dial(t.Context(), a.addr(), h)
 	must(t, checkRefusal(err, WrongNode, "still connected as node 2"))
 	reach(t, b, a, 2)
 }

@@ -105,7 +105,7 @@ func TestRotation(t *testing.T) {
 		n.call = func(context.Context, []byte) []byte { return nil }
 		n.start(t, group.Membership{})
 		for j, caller := range keys {
-			_, err := Call(t.Context(), caller, n.addr(), 0, nil)
+			_, err := Dialer{Key: caller}.Call(t.Context(), n.addr(), 0, nil)
 			if max(i-j, j-i) > 1 {
 				err = checkRefusal(err, WrongKey, "wrong cluster key")
 			}

@@ -137,7 +137,7 @@ func (l *link) connect() (*conn, error) {
 	defer again.Stop()
 	for {
 		attempts.Go(func() {
-			c, err := connect(ctx, l.t.Key, l.addr)
+			c, err := l.t.dialer().connect(ctx, l.addr)
 			select {
 			case results <- result{c, err}:
 			case <-ctx.Done():

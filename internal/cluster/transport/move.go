@@ -95,7 +95,7 @@ func (t *Transport) CheckMove(ctx context.Context, known []string) error {
 			ctx, cancel := context.WithTimeout(ctx, t.silence())
 			defer cancel()
 			var c *conn
-			if c, _, verdicts[i] = dial(ctx, t.Key, h.Address, t.hello(kindMove, h.Node)); verdicts[i] == nil {
+			if c, _, verdicts[i] = t.dialer().dial(ctx, h.Address, t.hello(kindMove, h.Node)); verdicts[i] == nil {
 				c.close()
 			}
 		})

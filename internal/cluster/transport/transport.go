@@ -139,9 +139,9 @@ func (t *Transport) DialChannel(ctx context.Context, id uint64) (net.Conn, error
 }
 
 // DialShard opens a connection from the node own to the Options.ShardChannel of a member of another group.
-func DialShard(ctx context.Context, key *Key, own group.Identity, addr string, cluster uint64) (net.Conn, error) {
+func (d Dialer) DialShard(ctx context.Context, own group.Identity, addr string, cluster uint64) (net.Conn, error) {
 	own.Cluster = cluster
-	c, _, err := dial(ctx, key, addr, &hello{Identity: own, Protocol: protocol, MaxVersion: group.MaxVersion, Kind: kindShard})
+	c, _, err := d.dial(ctx, addr, &hello{Identity: own, Protocol: protocol, MaxVersion: group.MaxVersion, Kind: kindShard})
 	if err != nil {
 		return nil, err
 	}

@@ -207,7 +207,7 @@ func TestInvalidFramesCloseTheConnection(t *testing.T) {
 		a, b := newPairOfNodes(t)
 		patiently(a, b)
 		a.start(t, membershipOf(a, b))
-		c, _, err := dial(t.Context(), a.Key, a.addr(), (&Transport{Options: b.opts}).hello(kindRaft, 1))
+		c, _, err := a.dialer().dial(t.Context(), a.addr(), (&Transport{Options: b.opts}).hello(kindRaft, 1))
 		if err != nil {
 			t.Fatal(err)
 		}

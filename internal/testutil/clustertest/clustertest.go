@@ -1,10 +1,10 @@
-// Package clustertest runs the nodes of a cluster inside a test's process, on loopback.
+// Package clustertest runs the nodes of a cluster inside a test's process: on loopback and real
+// directories, or with Simulate in virtual time, on a simulated network and simulated disks.
 package clustertest
 
 import (
 	"fmt"
 	"log/slog"
-	"net"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -40,10 +40,12 @@ type Cluster struct {
 	Key     *transport.Key
 	KeyFile string
 
-	ElectionTimeout time.Duration // of Members that start later
+	ElectionTimeout time.Duration          // of Members that start later
+	Adjust          func(*weensydb.Config) // changes the settings of Members that are added later; may be nil
 
-	t      testing.TB
-	adjust func(*weensydb.Config)
+	*Simulation // nil in real time
+
+	t testing.TB
 }
 
 // A Member is a directory and its addresses, which stay the same across restarts.
@@ -58,13 +60,16 @@ type Member struct {
 	Advertise string
 	Waiting   func(reason string) // see cluster.Config
 
+	*Machine // nil in real time
+
 	cluster *Cluster
+	process *Process // the latest
 }
 
 // New returns a Cluster without members. adjust may be nil.
 func New(t testing.TB, adjust func(*weensydb.Config)) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, ElectionTimeout: usualTimeout(), adjust: adjust, KeyFile: filepath.Join(t.TempDir(), "cluster.key")}
+	c := &Cluster{t: t, ElectionTimeout: usualTimeout(), Adjust: adjust, KeyFile: filepath.Join(t.TempDir(), "cluster.key")}
 	var err error
 	if c.Key, err = transport.CreateKey(c.KeyFile); err != nil {
 		t.Fatal(err)
@@ -75,7 +80,7 @@ func New(t testing.TB, adjust func(*weensydb.Config)) *Cluster {
 // Start starts a cluster of 1, 3 or 5 voters, and waits until all are ready. adjust may be nil.
 func Start(t testing.TB, voters int, adjust func(*weensydb.Config)) *Cluster {
 	t.Helper()
-	return New(t, adjust).start(voters)
+	return New(t, adjust).Start(voters)
 }
 
 // StartCalm is like Start, with the election timeout Calm.
@@ -83,10 +88,11 @@ func StartCalm(t testing.TB, voters int, adjust func(*weensydb.Config)) *Cluster
 	t.Helper()
 	c := New(t, adjust)
 	c.ElectionTimeout = Calm
-	return c.start(voters)
+	return c.Start(voters)
 }
 
-func (c *Cluster) start(voters int) *Cluster {
+// Start starts 1, 3 or 5 voters, and waits until all are ready. It returns c.
+func (c *Cluster) Start(voters int) *Cluster {
 	c.t.Helper()
 	c.Add().Init()
 	for len(c.Members) < voters {
@@ -102,13 +108,21 @@ func (c *Cluster) start(voters int) *Cluster {
 // Add adds a stopped Member with an empty directory, which joins through the first one.
 func (c *Cluster) Add() *Member {
 	t := c.t
-	m := &Member{cluster: c, Peer: testutil.ReserveAddr(t), Config: weensydb.Config{
-		Dir: t.TempDir(), Memory: 64 << 20, MaxConns: 500,
-		Weensy: []string{testutil.ReserveAddr(t)}, Memcache: []string{testutil.ReserveAddr(t)},
-	}}
+	m := &Member{cluster: c, Config: weensydb.Config{Memory: 64 << 20, MaxConns: 500}}
+	if c.Simulation != nil {
+		m.Machine = c.newMachine()
+		m.Config.Dir = "/simulated"
+		m.Config.Now = m.Machine.now
+		m.MoveTo(c.Net.NewHost())
+	} else {
+		m.Config.Dir = t.TempDir()
+		m.Peer = testutil.ReserveAddr(t)
+		m.Config.Weensy = []string{testutil.ReserveAddr(t)}
+		m.Config.Memcache = []string{testutil.ReserveAddr(t)}
+	}
 	m.Config.Logger = slog.New(slog.NewTextHandler(t.Output(), nil)).With("member", len(c.Members))
-	if c.adjust != nil {
-		c.adjust(&m.Config)
+	if c.Adjust != nil {
+		c.Adjust(&m.Config)
 	}
 	if len(c.Members) > 0 {
 		m.Join = []string{c.Members[0].Peer}
@@ -125,7 +139,12 @@ func (c *Cluster) Add() *Member {
 // StorageOptions returns the options of the Member's directory.
 func (m *Member) StorageOptions() storage.Options {
 	e := assembly.Config(m.Config).Resolve(2).Engine
-	return storage.Options{Dir: m.Config.Dir, Memory: e.Memory, MaxItemSize: e.MaxItemSize, Logger: e.Logger}
+	o := storage.Options{Dir: m.Config.Dir, Memory: e.Memory, MaxItemSize: e.MaxItemSize, Logger: e.Logger}
+	if m.Machine != nil {
+		o.FS = m.Disk
+		o.LogLimit = m.cluster.LogLimit
+	}
+	return o
 }
 
 // Init makes the Member's directory a cluster of one voter.
@@ -152,22 +171,9 @@ func (m *Member) Start() {
 
 // TryStart starts the Member with a key, and returns why that failed.
 func (m *Member) TryStart(key *transport.Key) error {
-	settings := assembly.Config(m.Config).Resolve(2)
-	peer, err := net.Listen("tcp", m.Peer)
-	if err != nil {
-		return err
-	}
-	node, err := cluster.Start(m.cluster.t.Context(), cluster.Config{
-		Dir: m.Config.Dir, Listener: peer.(*net.TCPListener), Join: m.Join, Bootstrap: m.Bootstrap, Advertise: m.Advertise, Key: key, Engine: settings.Engine, Server: settings.Server,
-		ElectionTimeout: m.cluster.ElectionTimeout, DrainTimeout: 5 * time.Second, Waiting: m.Waiting, Shard: new(m.Shard),
-	})
-	if err != nil {
-		return err
-	}
-	m.Node = node
-	listeners, err := settings.Listen()
-	for _, l := range listeners {
-		go node.Serve(l.Listener, l.Dialect)
+	node, err := m.Launch(key).Wait()
+	if err == nil {
+		m.Node = node
 	}
 	return err
 }

@@ -13,7 +13,17 @@ import (
 // until the slots are spread. Members are in order of shard. adjust may be nil.
 func StartSharded(t testing.TB, shards, voters int, adjust func(*weensydb.Config)) *Cluster {
 	t.Helper()
-	c := StartCalm(t, voters, adjust)
+	return StartCalm(t, voters, adjust).grow(shards, voters)
+}
+
+// StartSharded starts so many shards of so many voters each, and waits until the slots are spread. It returns c.
+func (c *Cluster) StartSharded(shards, voters int) *Cluster {
+	c.t.Helper()
+	return c.Start(voters).grow(shards, voters)
+}
+
+func (c *Cluster) grow(shards, voters int) *Cluster {
+	c.t.Helper()
 	c.EnableShards()
 	for id := 1; id < shards; id++ {
 		c.AddShard(id, voters)

@@ -1,0 +1,124 @@
+package clustertest
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"runtime"
+	"strings"
+	"sync"
+	"time"
+
+	"weensydb/internal/testutil/simnet"
+	"weensydb/sim"
+)
+
+// UsualSyncTime is the mean duration of an fsync on a healthy simulated disk.
+const UsualSyncTime = time.Millisecond
+
+// A Machine is the simulated hardware of a Member.
+type Machine struct {
+	Host *simnet.Host
+	Disk *sim.Disk // Kill and PowerOff replace it
+
+	mu       sync.Mutex // guards the rest
+	rng      *rand.Rand
+	syncTime time.Duration
+	skew     time.Duration
+	refuse   func(op, name string) error
+}
+
+func (s *Simulation) newMachine() *Machine {
+	m := &Machine{rng: rand.New(rand.NewPCG(s.rng.Uint64(), 0)), syncTime: UsualSyncTime}
+	m.ReplaceDisk()
+	return m
+}
+
+// ReplaceDisk gives a stopped Machine an empty disk.
+func (m *Machine) ReplaceDisk() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.Disk = sim.NewDisk(m.rng.Uint64())
+	m.Disk.Hold = m.delay
+	m.Disk.Refuse = m.refusal
+}
+
+// delay slows only syncs. A node may read while it holds a mutex, and a wait for that stops virtual time.
+func (m *Machine) delay(op, _ string) {
+	if !strings.HasPrefix(op, "sync") {
+		runtime.Gosched() // as a system call would
+		return
+	}
+	m.mu.Lock()
+	d := time.Duration(m.rng.Int64N(int64(2*m.syncTime) + 1))
+	m.mu.Unlock()
+	time.Sleep(d)
+}
+
+func (m *Machine) refusal(op, name string) error {
+	m.mu.Lock()
+	refuse := m.refuse
+	m.mu.Unlock()
+	if refuse == nil {
+		return nil
+	}
+	return refuse(op, name)
+}
+
+// SetDiskFault sets a function like sim.Disk.Refuse, or nil, while the disk is in use.
+func (m *Machine) SetDiskFault(refuse func(op, name string) error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.refuse = refuse
+}
+
+// SetSyncTime sets the mean duration of an fsync.
+func (m *Machine) SetSyncTime(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.syncTime = d
+}
+
+// SetSkew sets how far the wall clock is ahead of virtual time.
+func (m *Machine) SetSkew(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.skew = d
+}
+
+func (m *Machine) now() time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return time.Now().Add(m.skew)
+}
+
+// MoveTo gives a stopped, simulated Member the addresses of a host.
+func (m *Member) MoveTo(h *simnet.Host) {
+	addr := func(port uint16) string { return netip.AddrPortFrom(h.IP, port).String() }
+	m.Host = h
+	m.Peer = addr(6164)
+	m.Config.Weensy = []string{addr(6162)}
+	m.Config.Memcache = []string{addr(11211)}
+}
+
+// Kill stops a simulated Member as SIGKILL would: it takes the network and the disk from it at once.
+// The goroutines of the node then end unobserved.
+func (m *Member) Kill() {
+	m.process.sockets.Kill()
+	m.Disk = m.Disk.Kill()
+	m.abandon()
+}
+
+// PowerOff is Kill, except that peers are not told, and the disk may lose what was not synced.
+func (m *Member) PowerOff() {
+	m.process.sockets.PowerOff()
+	m.Disk = m.Disk.Crash()
+	m.abandon()
+}
+
+func (m *Member) abandon() {
+	m.process.Interrupt()
+	if node := m.Node; node != nil {
+		m.cluster.background.Go(func() { node.Abandon() })
+	}
+	m.Node = nil
+}

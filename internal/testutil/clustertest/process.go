@@ -1,0 +1,93 @@
+package clustertest
+
+import (
+	"context"
+	"errors"
+	"net"
+	"time"
+
+	"weensydb/internal/assembly"
+	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/transport"
+	"weensydb/internal/testutil/simnet"
+	"weensydb/wire"
+)
+
+// A Process is one run of a Member. It is safe for concurrent use.
+type Process struct {
+	sockets *simnet.Process // nil in real time
+	cancel  context.CancelFunc
+
+	started chan struct{} // closed when the next two are set
+	node    *cluster.Node
+	err     error
+}
+
+// Launch begins what "weensydb serve" does, and returns at once. It does not set m.Node, and the
+// caller must close the node that Wait returns.
+func (m *Member) Launch(key *transport.Key) *Process {
+	ctx, cancel := context.WithCancel(m.cluster.t.Context())
+	p := &Process{cancel: cancel, started: make(chan struct{})}
+	m.process = p
+	settings := assembly.Config(m.Config).Resolve(2)
+	storage := m.StorageOptions()
+	config := cluster.Config{
+		Dir: storage.Dir, FS: storage.FS, LogLimit: storage.LogLimit,
+		Join: m.Join, Bootstrap: m.Bootstrap, Advertise: m.Advertise, Shard: new(m.Shard), Key: key,
+		ElectionTimeout: m.cluster.ElectionTimeout, DrainTimeout: 5 * time.Second, Waiting: m.Waiting,
+		Engine: settings.Engine, Server: settings.Server,
+	}
+	if m.Machine != nil {
+		p.sockets = m.Host.Start()
+		config.Network = p.sockets
+	}
+	peer := m.Peer
+	addrs := map[wire.Dialect][]string{wire.Weensy: m.Config.Weensy, wire.Memcache: m.Config.Memcache}
+	go func() {
+		defer close(p.started)
+		p.node, p.err = p.start(ctx, config, peer, addrs)
+	}()
+	return p
+}
+
+func (p *Process) start(ctx context.Context, config cluster.Config, peer string, addrs map[wire.Dialect][]string) (_ *cluster.Node, err error) {
+	config.Listener, err = p.Listen(peer)
+	if err != nil {
+		return nil, err
+	}
+	node, err := cluster.Start(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	for _, dialect := range []wire.Dialect{wire.Weensy, wire.Memcache} {
+		for _, addr := range addrs[dialect] {
+			l, err := p.Listen(addr)
+			if err != nil {
+				return nil, errors.Join(err, node.Abandon())
+			}
+			go node.Serve(l, dialect)
+		}
+	}
+	return node, nil
+}
+
+// Listen opens a listener of the Process.
+func (p *Process) Listen(addr string) (transport.Listener, error) {
+	if p.sockets != nil {
+		return p.sockets.Listen(addr)
+	}
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	return l.(*net.TCPListener), nil
+}
+
+// Wait returns the result of cluster.Start, which lasts until the node has joined or founded a cluster.
+func (p *Process) Wait() (*cluster.Node, error) {
+	<-p.started
+	return p.node, p.err
+}
+
+// Interrupt ends a start that is in progress.
+func (p *Process) Interrupt() { p.cancel() }

@@ -27,7 +27,9 @@ func (c Config) Resolve(descriptors int) Settings {
 	c = c.withDefaults()
 	c.Logger = engine.CheckedLogger(c.Logger)
 	c.lowerMaxConns(descriptors)
-	gate := admission.NewGate(admission.Limits{MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr, Allow: c.Allow}, admission.NewBudget(0))
+	// A cluster node that has joined serves clients before it has an Engine.
+	buffers := admission.NewBudget(c.Memory - engine.ItemsMemory(c.Memory, c.MaxItemSize))
+	gate := admission.NewGate(admission.Limits{MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr, Allow: c.Allow}, buffers)
 	return Settings{
 		Engine: engine.Config{
 			Memory: c.Memory, ItemMemory: itemMemory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weensydb/internal/handover"
+	"weensydb/internal/network"
 )
 
 // handshakeTimeout covers connecting and the TLS handshake, and again the exchange of hellos.
@@ -72,16 +73,19 @@ func (d Dialer) connectTo(ctx context.Context, addr, target string) (*conn, erro
 
 // Answers reports whether some cluster node is running at addr. It needs no key.
 func Answers(ctx context.Context, addr string) (running bool) {
-	dialer := tls.Dialer{Config: &tls.Config{
+	raw, err := network.Default.Dial(ctx, addr)
+	if err != nil {
+		return false
+	}
+	c := tls.Client(raw, &tls.Config{
 		InsecureSkipVerify: true, // nothing is sent or trusted
 		VerifyConnection: func(s tls.ConnectionState) error {
 			running = s.PeerCertificates[0].Subject.CommonName == keyName
 			return nil
 		},
-	}}
-	if c, err := dialer.DialContext(ctx, "tcp", addr); err == nil {
-		c.Close()
-	}
+	})
+	defer c.Close()
+	_ = c.HandshakeContext(ctx) // the certificate suffices, even if the handshake then fails
 	return running
 }
 

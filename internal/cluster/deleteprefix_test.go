@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/store"
 	"weensydb/wire"
@@ -70,27 +69,28 @@ func deleteHeldKeys(t *testing.T, m *clustertest.Member) {
 }
 
 func TestDeletePrefix(t *testing.T) {
-	t.Parallel()
-	c := clustertest.StartCalm(t, 3, nil)
-	deleteThroughEveryNode(t, c)
-	t.Run("held keys", func(t *testing.T) { deleteHeldKeys(t, c.Follower()) })
-	t.Run("the leader changes", func(t *testing.T) { deleteDuring(t, c.Leader(), func() { lead(t, c.Follower()) }) })
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Start(3)
+		deleteThroughEveryNode(t, c)
+		step(t, "held keys", func() { deleteHeldKeys(t, c.Follower()) })
+		step(t, "the leader changes", func() { deleteDuring(t, c.Leader(), func() { lead(t, c.Follower()) }) })
+	})
 }
 
 func TestDeletePrefixWithShards(t *testing.T) {
-	t.Parallel()
-	c := clustertest.StartCalm(t, 1, nil)
-	t.Run("slots move", func(t *testing.T) {
-		deleteDuring(t, c.Leader(), func() {
-			c.EnableShards()
-			c.AddShard(1, 1)
-			c.AwaitBalance()
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Start(1)
+		step(t, "slots move", func() {
+			deleteDuring(t, c.Leader(), func() {
+				c.EnableShards()
+				c.AddShard(1, 1)
+				c.AwaitBalance()
+			})
 		})
-	})
-	deleteThroughEveryNode(t, c)
-	t.Run("held keys", func(t *testing.T) { deleteHeldKeys(t, c.LeaderOf(1)) })
-	t.Run("a shard is removed", func(t *testing.T) {
-		testutil.SkipInPlainRun(t)
-		deleteDuring(t, c.Leader(), func() { c.RemoveShard(1) })
+		deleteThroughEveryNode(t, c)
+		step(t, "held keys", func() { deleteHeldKeys(t, c.LeaderOf(1)) })
+		step(t, "a shard is removed", func() {
+			deleteDuring(t, c.Leader(), func() { c.RemoveShard(1) })
+		})
 	})
 }

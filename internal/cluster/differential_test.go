@@ -2,9 +2,7 @@ package cluster_test
 
 import (
 	"io"
-	"log/slog"
 	"math/rand/v2"
-	"net"
 	"regexp"
 	"strings"
 	"sync"
@@ -13,6 +11,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/admission"
+	"weensydb/internal/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"
@@ -21,7 +20,7 @@ import (
 // sendPipeline sends a script that ends with quit, and returns all replies. Until calm is closed, it
 // spreads the script over time, so that a change of leader meets requests in flight.
 func sendPipeline(t *testing.T, addr, script string, calm <-chan struct{}) string {
-	c, err := net.Dial("tcp", addr)
+	c, err := network.Default.Dial(t.Context(), addr)
 	if err != nil {
 		t.Error(err)
 		return ""
@@ -76,15 +75,21 @@ func wantSameReplies(t *testing.T, what, got, want string) {
 
 func TestRandomPipelinesGetTheRepliesOfASingleNode(t *testing.T) {
 	t.Parallel()
-	t.Run("Plain", func(t *testing.T) { comparePipelines(t, 1, 64<<20, false) })
-	t.Run("PrefixAndLittleMemory", func(t *testing.T) { comparePipelines(t, 2, 16<<20, true) })
+	t.Run("EventLoops", func(t *testing.T) { // they serve only real sockets
+		t.Parallel()
+		c := clustertest.New(t, nil)
+		c.ElectionTimeout = clustertest.Calm
+		comparePipelines(t, c, 1, 64<<20, false)
+	})
+	t.Run("PrefixAndLittleMemory", func(t *testing.T) {
+		simulate(t, func(t *testing.T, c *clustertest.Cluster) { comparePipelines(t, c, 2, 16<<20, true) })
+	})
 }
 
-func comparePipelines(t *testing.T, stream uint64, memory int64, login bool) {
-	t.Parallel()
+func comparePipelines(t *testing.T, c *clustertest.Cluster, stream uint64, memory int64, login bool) {
 	g, start := &generator{Rand: rand.New(rand.NewPCG(testutil.Seed(t), stream)), login: login}, time.Now()
 	users := authtest.File(t, "ann secret read,write app:")
-	adjust := func(config *weensydb.Config) {
+	c.Adjust = func(config *weensydb.Config) {
 		config.Memory, config.Now = memory, func() time.Time { return start }
 		if login {
 			var err error
@@ -92,12 +97,8 @@ func comparePipelines(t *testing.T, stream uint64, memory int64, login bool) {
 			check(t, err)
 		}
 	}
-	config := weensydb.Config{Dir: t.TempDir(), Weensy: []string{"127.0.0.1:0"}, Memcache: []string{"127.0.0.1:0"}, Logger: slog.New(slog.DiscardHandler)}
-	adjust(&config)
-	single, err := weensydb.Open(config)
-	check(t, err)
-	defer single.Close()
-	c := clustertest.StartCalm(t, 3, adjust)
+	single := startSingle(t, c)
+	c.Start(3)
 	always := make(chan struct{})
 	close(always)
 
@@ -105,13 +106,13 @@ func comparePipelines(t *testing.T, stream uint64, memory int64, login bool) {
 	lead(t, c.Members[leader])
 	for round := range testutil.Size(5, 20, 200) {
 		dialect, m := []string{"text", "binary", "text", "weensy"}[round%4], c.Members[(leader+1+g.IntN(2))%3]
-		reference, addr := single.MemcacheAddr(), m.Config.Memcache[0]
+		reference, addr := single.Memcache[0], m.Config.Memcache[0]
 		if round%5 == 4 { // its sessions begin on the engine, and continue through the router
 			m = c.Members[leader]
 			addr = m.Config.Memcache[0]
 		}
 		if dialect == "weensy" {
-			reference, addr = single.WeensyAddr(), m.Config.Weensy[0]
+			reference, addr = single.Weensy[0], m.Config.Weensy[0]
 		}
 		script := g.pipeline(dialect, 300)
 		want := sendPipeline(t, reference, script, always)
@@ -129,7 +130,7 @@ func comparePipelines(t *testing.T, stream uint64, memory int64, login bool) {
 		// A change of leader would cut a dump off.
 		dump := g.greeting() + g.pick("keys prefix app:", "keys all", "lru_crawler metadump all", "lru_crawler mgdump all", "stats cachedump 1 0") + "\r\nquit\r\n"
 		sorted := func(addr string) string { return sortedLines(sendPipeline(t, addr, dump, always)) }
-		wantSameReplies(t, dump, sorted(c.Members[(leader+1)%3].Config.Memcache[0]), sorted(single.MemcacheAddr()))
+		wantSameReplies(t, dump, sorted(c.Members[(leader+1)%3].Config.Memcache[0]), sorted(single.Memcache[0]))
 		if g.oneIn(4) {
 			leader = (leader + 1) % 3
 			lead(t, c.Members[leader])
@@ -140,7 +141,8 @@ func comparePipelines(t *testing.T, stream uint64, memory int64, login bool) {
 		const idlePerThread = 64 << 10 // an event loop keeps one buffer for each direction
 		budget, idle := (*admission.Budget)(m.ServerConfig().Buffers), int64(m.ServerConfig().Threads)*idlePerThread
 		testutil.Eventually(t, "the node holds only the buffers of its loops", func() bool { return budget.Used() <= idle })
-		if m.Stop(); budget.Used() != 0 {
+		m.Stop()
+		if budget.Used() != 0 {
 			t.Errorf("%d bytes of buffers are charged after the node has stopped", budget.Used())
 		}
 	}

@@ -33,99 +33,104 @@ func watchedKeys(t *testing.T, watch func(context.Context, string, ...client.Wat
 	return "", errors.New("the watch has ended without an error")
 }
 
-func positionOf(t *testing.T, c *client.Client) (position uint64) {
+func positionOf(t *testing.T, c *client.Client) uint64 {
 	t.Helper()
-	testutil.Retry(t, func() (err error) {
-		position, err = c.Position(t.Context())
-		return err
-	})
+	position, err := c.Position(t.Context())
+	check(t, err)
 	return position
 }
 
 func TestWatchResumesOnEveryReplica(t *testing.T) {
-	t.Parallel()
-	cl := clustertest.StartCalm(t, 3, nil)
-	c := dial(t, cl.MemcacheAddrs())
-	var positions []uint64
-	var keys []string
-	for i := range 12 {
-		positions, keys = append(positions, positionOf(t, c)), append(keys, fmt.Sprint("k", i))
-		set(t, c, keys[i], "v")
-		if i%4 == 3 {
-			m := cl.Members[(i/4+1)%3]
-			lead(t, m)
-			converse(t, m.Config.Memcache[0], lines("snapshot\n"))
-		}
-	}
-	converse(t, cl.Leader().Config.Memcache[0], lines("begin\nset p 0 0 1\np\nprepare t\n"))
-	positions, keys = append(positions, positionOf(t, c)), append(keys, "p")
-	converse(t, cl.Leader().Config.Memcache[0], lines("commit t\n"))
-	set(t, c, "end", "v")
-	restarted := cl.Follower()
-	restarted.Stop()
-	restarted.Start() // it now reads its entries from disk
-	for _, m := range cl.Members {
-		lead(t, m)
-		reader := dialMember(t, m)
-		for i, position := range positions {
-			if got, err := watchedKeys(t, reader.Watch, position); got != strings.Join(keys[i:], " ") {
-				t.Fatalf("after %d: %q (%v), want %q", position, got, err, keys[i:])
+	simulate(t, func(t *testing.T, cl *clustertest.Cluster) {
+		cl.Start(3)
+		c := dial(t, cl.MemcacheAddrs())
+		var positions []uint64
+		var keys []string
+		for i := range 12 {
+			positions, keys = append(positions, positionOf(t, c)), append(keys, fmt.Sprint("k", i))
+			set(t, c, keys[i], "v")
+			if i%4 == 3 {
+				m := cl.Members[(i/4+1)%3]
+				lead(t, m)
+				converse(t, m.Config.Memcache[0], lines("snapshot\n"))
 			}
 		}
-	}
+		converse(t, cl.Leader().Config.Memcache[0], lines("begin\nset p 0 0 1\np\nprepare t\n"))
+		positions, keys = append(positions, positionOf(t, c)), append(keys, "p")
+		converse(t, cl.Leader().Config.Memcache[0], lines("commit t\n"))
+		set(t, c, "end", "v")
+		restarted := cl.Follower()
+		restarted.Stop()
+		restarted.Start() // it now reads its entries from disk
+		for _, m := range cl.Members {
+			lead(t, m)
+			reader := dialMember(t, m)
+			for i, position := range positions {
+				if got, err := watchedKeys(t, reader.Watch, position); got != strings.Join(keys[i:], " ") {
+					t.Fatalf("after %d: %q (%v), want %q", position, got, err, keys[i:])
+				}
+			}
+		}
+	})
 }
 
 func TestWatchAfterInit(t *testing.T) {
-	t.Parallel()
-	m := clustertest.New(t, func(c *weensydb.Config) { c.Memory = 16 << 20 }).Add()
-	db := openSingle(t, m.Config.Dir)
-	check(t, db.Set(t.Context(), "a", nil))
-	check(t, db.Set(t.Context(), "b", nil))
-	single, err := db.Position(t.Context())
-	check(t, errors.Join(err, db.Close()))
-	m.Init()
-	m.Start()
-	c := dialMember(t, m)
-	first := positionOf(t, c)
-	set(t, c, "c", "v")
-	set(t, c, "end", "v")
-	for _, position := range []uint64{single, first} {
-		if got, err := watchedKeys(t, c.Watch, position); got != "c" {
-			t.Errorf("after %d: %q (%v)", position, got, err)
+	simulate(t, func(t *testing.T, cl *clustertest.Cluster) {
+		cl.LogLimit = 0 // it also limits what a snapshot retains
+		m := cl.Add()
+		m.Config.Memory = 16 << 20
+		stop := m.StartSingle()
+		db := dialMember(t, m)
+		set(t, db, "a", "")
+		set(t, db, "b", "")
+		single := positionOf(t, db)
+		stop()
+		m.Init()
+		m.Start()
+		c := dialMember(t, m)
+		first := positionOf(t, c)
+		set(t, c, "c", "v")
+		set(t, c, "end", "v")
+		for _, position := range []uint64{single, first} {
+			if got, err := watchedKeys(t, c.Watch, position); got != "c" {
+				t.Errorf("after %d: %q (%v)", position, got, err)
+			}
 		}
-	}
-	if _, err := watchedKeys(t, c.Watch, single-1); !errors.Is(err, client.ErrCompacted) {
-		t.Errorf("a position from before the cluster: %v", err)
-	}
-	for range 3 { // more than a snapshot retains
-		set(t, c, "large", strings.Repeat("v", 1000<<10))
-	}
-	converse(t, m.Config.Memcache[0], lines("snapshot\n"))
-	if _, err := watchedKeys(t, c.Watch, first); !errors.Is(err, client.ErrCompacted) {
-		t.Errorf("a compacted position: %v", err)
-	}
+		if _, err := watchedKeys(t, c.Watch, single-1); !errors.Is(err, client.ErrCompacted) {
+			t.Errorf("a position from before the cluster: %v", err)
+		}
+		for range 3 { // more than a snapshot retains
+			set(t, c, "large", strings.Repeat("v", 1000<<10))
+		}
+		converse(t, m.Config.Memcache[0], lines("snapshot\n"))
+		if _, err := watchedKeys(t, c.Watch, first); !errors.Is(err, client.ErrCompacted) {
+			t.Errorf("a compacted position: %v", err)
+		}
+	})
 }
 
 func TestWatchResumesOnALeaderThatBeganFromASnapshot(t *testing.T) {
-	t.Parallel()
-	cl := clustertest.New(t, func(c *weensydb.Config) { c.MaxItemSize = 2 << 20 })
-	first := cl.Add()
-	first.Init()
-	first.Start()
-	c := dialMember(t, first)
-	converse(t, first.Config.Memcache[0], lines("begin\nset p 0 0 1\np\nprepare t\n"))
-	position := positionOf(t, c)
-	set(t, c, "a", "v")
-	set(t, c, "large", strings.Repeat("v", 1200<<10)) // more than one call carries
-	converse(t, first.Config.Memcache[0], lines("commit t\n"))
-	cl.Add().Start()
-	cl.Add().Start()
-	cl.AwaitVoters(3)
-	heir := cl.Members[2]
-	c = dialMember(t, heir)
-	testutil.Retry(t, func() error { return c.Set(t.Context(), "end", nil) })
-	lead(t, heir)
-	if got, err := watchedKeys(t, c.Watch, position); got != "a large p" {
-		t.Errorf("%q (%v)", got, err)
-	}
+	simulate(t, func(t *testing.T, cl *clustertest.Cluster) {
+		cl.LogLimit = 0 // it also limits what a snapshot retains
+		cl.Adjust = func(c *weensydb.Config) { c.MaxItemSize = 2 << 20 }
+		first := cl.Add()
+		first.Init()
+		first.Start()
+		c := dialMember(t, first)
+		converse(t, first.Config.Memcache[0], lines("begin\nset p 0 0 1\np\nprepare t\n"))
+		position := positionOf(t, c)
+		set(t, c, "a", "v")
+		set(t, c, "large", strings.Repeat("v", 1200<<10)) // more than one call carries
+		converse(t, first.Config.Memcache[0], lines("commit t\n"))
+		cl.Add().Start()
+		cl.Add().Start()
+		cl.AwaitVoters(3)
+		heir := cl.Members[2]
+		c = dialMember(t, heir)
+		set(t, c, "end", "")
+		lead(t, heir)
+		if got, err := watchedKeys(t, c.Watch, position); got != "a large p" {
+			t.Errorf("%q (%v)", got, err)
+		}
+	})
 }

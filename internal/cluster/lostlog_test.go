@@ -10,6 +10,7 @@ import (
 )
 
 // TestLostLogSurvivesRestart: only the leader that had the node's acknowledgment knows of the loss.
+// It runs in real time, because only a real directory can be marked as damaged.
 func TestLostLogSurvivesRestart(t *testing.T) {
 	t.Parallel()
 	c := clustertest.StartCalm(t, 3, nil)
@@ -17,7 +18,7 @@ func TestLostLogSurvivesRestart(t *testing.T) {
 	m.Stop()
 	check(t, os.CopyFS(older, os.DirFS(m.Config.Dir)))
 	m.Start()
-	set(t, dial(t, c.MemcacheAddrs()), "k", "v")
+	set(t, dialMember(t, c.Leader()), "k", "v")
 	position := c.Leader().Status().Position
 	testutil.Eventually(t, "the follower has the write", func() bool { return m.Status().Position >= position })
 	m.Stop()

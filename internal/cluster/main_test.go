@@ -1,24 +1,39 @@
+//go:debug tlsmlkem=0
+
 package cluster_test
 
 import (
-	"context"
-	"errors"
-	"flag"
+	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 
 	"weensydb/client"
+	"weensydb/internal/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
 
-func TestMain(m *testing.M) {
-	if flag.Parse(); !testing.Short() {
-		flag.Set("test.parallel", testutil.Pick("10", "6")) // without the race detector, the tests mostly wait for timeouts
-	}
-	goleak.VerifyTestMain(m)
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// simulate runs a parallel test in virtual time. Nothing but the test causes an election there, so
+// it waits for a condition, and then each request must succeed at once.
+func simulate(t *testing.T, test func(t *testing.T, c *clustertest.Cluster)) {
+	t.Helper()
+	t.Parallel()
+	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.LogLimit = 256 << 10
+		test(t, c)
+	})
+}
+
+// step stands in for t.Run, which a bubble does not allow.
+func step(t *testing.T, name string, run func()) {
+	t.Helper()
+	t.Log("step:", name)
+	run()
 }
 
 func check(t *testing.T, err error) {
@@ -35,13 +50,20 @@ func wantError(t *testing.T, err error, text string) {
 	}
 }
 
-// dial retries, because a deposed leader closes the connections that it was greeting.
-func dial(t *testing.T, addr string) (c *client.Client) {
+// connect returns a connection with a deadline.
+func connect(t *testing.T, addr string) net.Conn {
 	t.Helper()
-	testutil.Retry(t, func() (err error) {
-		c, err = client.Open(client.Config{Addr: addr, Conns: 1})
-		return err
-	})
+	conn, err := network.Default.Dial(t.Context(), addr)
+	check(t, err)
+	t.Cleanup(func() { conn.Close() })
+	conn.SetDeadline(time.Now().Add(testutil.Timeout))
+	return conn
+}
+
+func dial(t *testing.T, addr string) *client.Client {
+	t.Helper()
+	c, err := client.Open(client.Config{Addr: addr, Conns: 1})
+	check(t, err)
 	t.Cleanup(func() { c.Close() })
 	return c
 }
@@ -51,36 +73,30 @@ func dialMember(t *testing.T, m *clustertest.Member) *client.Client {
 	return dial(t, m.Config.Memcache[0])
 }
 
-// set retries, because an election can interrupt it.
 func set(t *testing.T, c *client.Client, key, value string) {
 	t.Helper()
-	testutil.Retry(t, func() error { return c.Set(t.Context(), key, []byte(value)) })
+	check(t, c.Set(t.Context(), key, []byte(value)))
 }
 
-type getter interface {
-	Get(context.Context, string) (client.Item, error)
-}
-
-// wantValue retries a read that an election interrupts, but not a miss or a wrong value.
-func wantValue(t *testing.T, c getter, key, want string) (item client.Item) {
+func wantValue(t *testing.T, c *client.Client, key, want string) client.Item {
 	t.Helper()
-	var err error
-	testutil.Poll(func() bool {
-		item, err = c.Get(t.Context(), key)
-		return err == nil || errors.Is(err, client.ErrNotFound)
-	})
+	item, err := c.Get(t.Context(), key)
 	if err != nil || string(item.Value) != want {
 		t.Fatalf("%s is %.40q (%v), want %.40q", key, item.Value, err, want)
 	}
 	return item
 }
 
+func awaitReady(t *testing.T, m *clustertest.Member) {
+	t.Helper()
+	testutil.Eventually(t, "the node is ready", func() bool { return m.NotReady() == "" })
+}
+
 // lead makes m the leader.
 func lead(t *testing.T, m *clustertest.Member) {
 	t.Helper()
-	testutil.Retry(t, func() error {
-		_, err := m.Admin().Transfer(t.Context(), m.Status().ID)
-		return err
-	})
-	testutil.Eventually(t, "the new leader is ready", func() bool { return m.NotReady() == "" })
+	awaitReady(t, m)
+	_, err := m.Admin().Transfer(t.Context(), m.Status().ID)
+	check(t, err)
+	awaitReady(t, m)
 }

@@ -8,40 +8,38 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
-	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/wire"
 )
 
 // In format 2 a session ends with its leader, so a reply that has begun must be completed first.
 func TestRelayingLeaderCompletesAGetBeforeItHandsOver(t *testing.T) {
-	t.Parallel()
-	c := clustertest.New(t, nil)
-	c.ElectionTimeout = clustertest.Calm
-	c.Add().InitRelaying()
-	c.Add()
-	c.Add()
-	for _, m := range c.Members {
-		m.Start()
-	}
-	c.AwaitVoters(3)
-	successor := c.Follower()
-	wantCompleteGet(t, c.Leader(), 0, func() { lead(t, successor) })
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Add().InitRelaying()
+		c.Add()
+		c.Add()
+		for _, m := range c.Members {
+			m.Start()
+		}
+		c.AwaitVoters(3)
+		successor := c.Follower()
+		wantCompleteGet(t, c.Leader(), 0, func() { lead(t, successor) })
+	})
 }
 
 func TestOnlyVoterCompletesAGetBeforeItStops(t *testing.T) {
-	t.Parallel()
-	for _, padding := range []int{0, wire.MaxGetLine} {
-		m := clustertest.StartCalm(t, 1, nil).Leader()
-		wantCompleteGet(t, m, padding, m.Stop)
-	}
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		for _, padding := range []int{0, wire.MaxGetLine} {
+			m := c.NewCluster(t).Start(1).Leader()
+			wantCompleteGet(t, m, padding, m.Stop)
+		}
+	})
 }
 
 // wantCompleteGet calls resign while a client is in the middle of a reply. padding lengthens the request, in bytes.
 func wantCompleteGet(t *testing.T, leader *clustertest.Member, padding int, resign func()) {
-	const size, keys = 500 << 10, 24 // more than the kernel buffers
+	const size, keys = 500 << 10, 24 // more than the network buffers
 	_, idle := awaitReply(t, leader, fmt.Sprintf("set k 0 0 %d\r\n%s\r\n", size, strings.Repeat("v", size)))
 	_, busy := awaitReply(t, leader, "get"+strings.Repeat(" k"+strings.Repeat(" ", padding/keys), keys)+"\r\n")
 
@@ -59,43 +57,41 @@ func wantCompleteGet(t *testing.T, leader *clustertest.Member, padding int, resi
 
 // These replies are in progress while there is no channel, between the two leaders.
 func TestStoppingLeaderCompletesRepliesThroughItsSuccessor(t *testing.T) {
-	t.Parallel()
-	leader := clustertest.StartCalm(t, 3, nil).Leader()
-	const size, keys = 8 << 10, 100 // several windows
-	var clients sync.WaitGroup
-	defer clients.Wait()
-	for _, verb := range []string{"get", "gets", "gat 0", "gats 0"} {
-		conn, replies := awaitReply(t, leader, fmt.Sprintf("set k 0 0 %d\r\n%s\r\n", size, strings.Repeat("v", size)))
-		clients.Go(func() {
-			defer conn.Close()
-			line, err := replies.ReadString('\n')
-			values := 0
-			for line == "STORED\r\n" || line == "END\r\n" && values == keys {
-				io.WriteString(conn, verb+strings.Repeat(" k", keys)+"\r\n")
-				for values = 0; ; values++ {
-					if line, err = replies.ReadString('\n'); !strings.HasPrefix(line, "VALUE") {
-						break
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		leader := c.Start(3).Leader()
+		const size, keys = 8 << 10, 100 // several windows
+		var clients sync.WaitGroup
+		defer clients.Wait()
+		for _, verb := range []string{"get", "gets", "gat 0", "gats 0"} {
+			conn, replies := awaitReply(t, leader, fmt.Sprintf("set k 0 0 %d\r\n%s\r\n", size, strings.Repeat("v", size)))
+			clients.Go(func() {
+				defer conn.Close()
+				line, err := replies.ReadString('\n')
+				values := 0
+				for line == "STORED\r\n" || line == "END\r\n" && values == keys {
+					io.WriteString(conn, verb+strings.Repeat(" k", keys)+"\r\n")
+					for values = 0; ; values++ {
+						if line, err = replies.ReadString('\n'); !strings.HasPrefix(line, "VALUE") {
+							break
+						}
+						replies.Discard(size + len("\r\n"))
 					}
-					replies.Discard(size + len("\r\n"))
 				}
-			}
-			if values > 0 || line != wire.ErrNotLeader+"\r\n" {
-				t.Errorf("%s: %d values of %d, then %q, %v", verb, values, keys, line, err)
-			}
-		})
-	}
-	leader.Stop()
+				if values > 0 || line != wire.ErrNotLeader+"\r\n" {
+					t.Errorf("%s: %d values of %d, then %q, %v", verb, values, keys, line, err)
+				}
+			})
+		}
+		leader.Stop()
+	})
 }
 
 // awaitReply sends a request on a new connection, and waits until its reply begins.
 func awaitReply(t *testing.T, m *clustertest.Member, request string) (net.Conn, *bufio.Reader) {
-	conn, err := net.Dial("tcp", m.Config.Memcache[0])
-	check(t, err)
-	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(testutil.Timeout))
+	conn := connect(t, m.Config.Memcache[0])
 	io.WriteString(conn, request)
 	replies := bufio.NewReader(conn)
-	_, err = replies.Peek(1)
+	_, err := replies.Peek(1)
 	check(t, err)
 	return conn, replies
 }

@@ -6,13 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
-	"net"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -29,13 +26,11 @@ import (
 // converse sends a script in one piece, half-closes, and returns all replies.
 func converse(t *testing.T, addr, script string) string {
 	t.Helper()
-	c, err := net.Dial("tcp", addr)
-	check(t, err)
+	c := connect(t, addr)
 	defer c.Close()
-	c.SetDeadline(time.Now().Add(testutil.Timeout))
-	_, err = io.WriteString(c, script)
+	_, err := io.WriteString(c, script)
 	check(t, err)
-	check(t, c.(*net.TCPConn).CloseWrite())
+	check(t, c.(interface{ CloseWrite() error }).CloseWrite())
 	replies, err := io.ReadAll(c)
 	check(t, err)
 	return string(replies)
@@ -43,14 +38,20 @@ func converse(t *testing.T, addr, script string) string {
 
 func lines(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") }
 
-func openSingle(t *testing.T, dir string) *weensydb.DB {
-	t.Helper()
-	db, err := weensydb.Open(weensydb.Config{
-		Dir: dir, Memory: 64 << 20, Weensy: []string{"127.0.0.1:0"}, Memcache: []string{"127.0.0.1:0"}, Logger: slog.New(slog.DiscardHandler),
-	})
-	check(t, err)
-	t.Cleanup(func() { db.Close() })
-	return db
+// startSingle starts a server without a cluster, with the settings of c's members. It returns them.
+func startSingle(t *testing.T, c *clustertest.Cluster) weensydb.Config {
+	if c.Simulation == nil {
+		config := clustertest.New(t, c.Adjust).Add().Config
+		db, err := weensydb.Open(config)
+		check(t, err)
+		t.Cleanup(func() { db.Close() })
+		return config
+	}
+	other := c.NewCluster(t)
+	other.Adjust = c.Adjust
+	m := other.Add()
+	m.StartSingle()
+	return m.Config
 }
 
 // The scripts run in order, each on the next node. Positions and IDs must match a single node's.
@@ -81,193 +82,194 @@ func unordered(replies string) string {
 }
 
 func TestEveryNodeAnswersLikeASingleNode(t *testing.T) {
-	t.Parallel()
-	single, c := openSingle(t, t.TempDir()), clustertest.StartCalm(t, 3, nil)
-	for i, script := range scripts {
-		lead(t, c.Members[i/2%3]) // the state passes through every Table
-		m := c.Members[i%3]
-		testutil.Eventually(t, "the node is ready", func() bool { return m.NotReady() == "" })
-		reference, addr := single.MemcacheAddr(), m.Config.Memcache[0]
-		if script.weensy {
-			reference, addr = single.WeensyAddr(), m.Config.Weensy[0]
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Start(3)
+		single := startSingle(t, c)
+		for i, script := range scripts {
+			lead(t, c.Members[i/2%3]) // the state passes through every Table
+			m := c.Members[i%3]
+			awaitReady(t, m)
+			reference, addr := single.Memcache[0], m.Config.Memcache[0]
+			if script.weensy {
+				reference, addr = single.Weensy[0], m.Config.Weensy[0]
+			}
+			got, want := converse(t, addr, script.text), converse(t, reference, script.text)
+			if unordered(got) != unordered(want) || want == "" {
+				t.Errorf("script %d: got\n%s\nwant\n%s", i, got, want)
+			}
 		}
-		got, want := converse(t, addr, script.text), converse(t, reference, script.text)
-		if unordered(got) != unordered(want) || want == "" {
-			t.Errorf("script %d: got\n%s\nwant\n%s", i, got, want)
+		for _, m := range c.Members {
+			if n := m.Status().Rebuilds; n != 0 {
+				t.Errorf("planned transfers caused %d rebuilds", n)
+			}
 		}
-	}
-	for _, m := range c.Members {
-		if n := m.Status().Rebuilds; n != 0 {
-			t.Errorf("planned transfers caused %d rebuilds", n)
-		}
-	}
+	})
 }
 
 func TestNotReadyWithoutAListener(t *testing.T) {
-	t.Parallel()
-	m := clustertest.New(t, func(c *weensydb.Config) { c.Weensy, c.Memcache = nil, nil }).Add()
-	m.Init()
-	m.Start()
-	testutil.Eventually(t, "it has served a round", func() bool { return m.Status().Rounds > 0 })
-	if reason := m.NotReady(); reason != "recovering" {
-		t.Errorf("the reason is %q", reason)
-	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
-	go m.Serve(l, wire.Memcache)
-	testutil.Eventually(t, "it is ready", func() bool { return m.NotReady() == "" })
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		m := c.Add()
+		addr := m.Config.Memcache[0]
+		m.Config.Weensy, m.Config.Memcache = nil, nil
+		m.Init()
+		m.Start()
+		testutil.Eventually(t, "it has served a round", func() bool { return m.Status().Rounds > 0 })
+		if reason := m.NotReady(); reason != "recovering" {
+			t.Errorf("the reason is %q", reason)
+		}
+		l, err := m.Host.Start().Listen(addr)
+		check(t, err)
+		go m.Serve(l, wire.Memcache)
+		awaitReady(t, m)
+	})
 }
 
 func TestLargeConcurrentWritesReachEveryNode(t *testing.T) {
-	t.Parallel()
-	c := clustertest.StartCalm(t, 3, nil)
-	value := strings.Repeat("v", 700<<10) // two fill a round
-	var clients [8]*client.Client
-	for i := range clients {
-		clients[i] = dialMember(t, c.Members[i%3])
-	}
-	var writers sync.WaitGroup
-	for i, cl := range clients {
-		writers.Go(func() {
-			if !testutil.Poll(func() bool { return cl.Set(t.Context(), fmt.Sprint("k", i), []byte(value)) == nil }) {
-				t.Errorf("write %d failed", i)
-			}
-		})
-	}
-	writers.Wait()
-	follower := c.Follower()
-	lead(t, follower)
-	cl := dialMember(t, follower)
-	for i := range 8 {
-		wantValue(t, cl, fmt.Sprint("k", i), value)
-	}
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Start(3)
+		value := strings.Repeat("v", 700<<10) // two fill a round
+		var clients [8]*client.Client
+		for i := range clients {
+			clients[i] = dialMember(t, c.Members[i%3])
+		}
+		var writers sync.WaitGroup
+		for i, cl := range clients {
+			writers.Go(func() {
+				if err := cl.Set(t.Context(), fmt.Sprint("k", i), []byte(value)); err != nil {
+					t.Errorf("write %d: %v", i, err)
+				}
+			})
+		}
+		writers.Wait()
+		follower := c.Follower()
+		lead(t, follower)
+		cl := dialMember(t, follower)
+		for i := range 8 {
+			wantValue(t, cl, fmt.Sprint("k", i), value)
+		}
+	})
 }
 
 func TestExpiryIsFinalUnderASlowerLeader(t *testing.T) {
-	t.Parallel()
-	var clocks []*atomic.Int64
-	c := clustertest.StartCalm(t, 3, func(config *weensydb.Config) {
-		ahead := new(atomic.Int64)
-		clocks = append(clocks, ahead)
-		config.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	})
-	lead(t, c.Members[0])
-	cl := dial(t, c.MemcacheAddrs())
-	check(t, cl.Set(t.Context(), "brief", []byte("v"), client.TTL(time.Minute)))
-	check(t, cl.Set(t.Context(), "long", []byte("v"), client.TTL(24*time.Hour)))
-	clocks[0].Store(int64(time.Hour))
-	wantMiss := func() {
-		t.Helper()
-		if _, err := cl.Get(t.Context(), "brief"); !errors.Is(err, client.ErrNotFound) {
-			t.Fatalf("the expired item gives %v", err)
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Start(3)
+		lead(t, c.Members[0])
+		cl := dial(t, c.MemcacheAddrs())
+		check(t, cl.Set(t.Context(), "brief", []byte("v"), client.TTL(time.Minute)))
+		check(t, cl.Set(t.Context(), "long", []byte("v"), client.TTL(24*time.Hour)))
+		c.Members[0].SetSkew(time.Hour)
+		wantMiss := func() {
+			t.Helper()
+			if _, err := cl.Get(t.Context(), "brief"); !errors.Is(err, client.ErrNotFound) {
+				t.Fatalf("the expired item gives %v", err)
+			}
 		}
-	}
-	wantMiss()
-	testutil.Eventually(t, "the skew is reported", func() bool {
+		wantMiss()
+		testutil.Eventually(t, "the skew is measured", func() bool { return c.Members[1].Status().SkewMillis < -3_500_000 })
 		status, err := c.Members[1].Admin().Status(t.Context())
-		return err == nil && strings.Contains(strings.Join(status.Warnings, ""), "clock of node") && status.Nodes[1].SkewMillis < -3_500_000
+		if err != nil || !strings.Contains(strings.Join(status.Warnings, ""), "clock of node") || status.Nodes[1].SkewMillis > -3_500_000 {
+			t.Errorf("the status is %+v (%v)", status, err)
+		}
+		lead(t, c.Members[1])
+		wantMiss()
+		wantValue(t, cl, "long", "v")
+		check(t, cl.Set(t.Context(), "new", []byte("v"), client.TTL(time.Minute)))
+		wantValue(t, cl, "new", "v")
 	})
-	lead(t, c.Members[1])
-	wantMiss()
-	wantValue(t, cl, "long", "v")
-	check(t, cl.Set(t.Context(), "new", []byte("v"), client.TTL(time.Minute)))
-	wantValue(t, cl, "new", "v")
 }
 
 func TestFollowerAppliesTLSAndUsers(t *testing.T) {
-	t.Parallel()
-	ca := certs.NewCA(t)
-	pair, users := ca.Issue("server"), authtest.File(t, "ann secret read,write app:", "bob - read")
-	c := clustertest.StartCalm(t, 3, func(config *weensydb.Config) {
-		security, err := weensydb.LoadSecurity(weensydb.SecurityFiles{TLSCert: pair.CertFile, TLSKey: pair.KeyFile, TLSClientCA: ca.CertFile, AuthFile: users})
-		check(t, err)
-		config.Security = security
-	})
-	addr := c.Follower().Config.Memcache[0]
-	open := func(config *tls.Config, user, password string) *client.Client {
-		cl, err := client.Open(client.Config{Addr: addr, Conns: 1, TLS: config, User: user, Password: password})
-		check(t, err)
-		t.Cleanup(func() { cl.Close() })
-		return cl
-	}
-	ann, bob := open(ca.Client(ca.Issue("host")), "ann", "secret"), open(ca.Client(ca.Issue("bob")), "", "")
-	set(t, ann, "app:k", "v")
-	wantValue(t, bob, "app:k", "v")
-	for who, err := range map[string]error{"ann outside her prefix": ann.Set(t.Context(), "k", nil), "bob": bob.Set(t.Context(), "app:k", nil)} {
-		if !errors.Is(err, client.ErrDenied) {
-			t.Errorf("a write by %s gives %v", who, err)
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		ca := certs.NewCA(t)
+		pair, users := ca.Issue("server"), authtest.File(t, "ann secret read,write app:", "bob - read")
+		c.Adjust = func(config *weensydb.Config) {
+			security, err := weensydb.LoadSecurity(weensydb.SecurityFiles{TLSCert: pair.CertFile, TLSKey: pair.KeyFile, TLSClientCA: ca.CertFile, AuthFile: users})
+			check(t, err)
+			config.Security = security
 		}
-	}
+		c.Start(3)
+		addr := c.Follower().Config.Memcache[0]
+		open := func(config *tls.Config, user, password string) *client.Client {
+			cl, err := client.Open(client.Config{Addr: addr, Conns: 1, TLS: config, User: user, Password: password})
+			check(t, err)
+			t.Cleanup(func() { cl.Close() })
+			return cl
+		}
+		ann, bob := open(ca.Client(ca.Issue("host")), "ann", "secret"), open(ca.Client(ca.Issue("bob")), "", "")
+		set(t, ann, "app:k", "v")
+		wantValue(t, bob, "app:k", "v")
+		for who, err := range map[string]error{"ann outside her prefix": ann.Set(t.Context(), "k", nil), "bob": bob.Set(t.Context(), "app:k", nil)} {
+			if !errors.Is(err, client.ErrDenied) {
+				t.Errorf("a write by %s gives %v", who, err)
+			}
+		}
+	})
 }
 
 func TestBackupThroughAFollowerRestores(t *testing.T) {
-	t.Parallel()
-	c := clustertest.StartCalm(t, 3, nil)
-	follower := c.Follower()
-	cl := dialMember(t, follower)
-	set(t, cl, "k", "v")
-	before := wantValue(t, cl, "k", "v")
-	head, body, _ := strings.Cut(converse(t, follower.Config.Memcache[0], "backup\r\n"), "\r\n")
-	var position uint64
-	var size int
-	if _, err := fmt.Sscanf(head, "BACKUP %d %d", &position, &size); err != nil || size > len(body) {
-		t.Fatalf("reply %q with %d bytes", head, len(body))
-	}
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Start(3)
+		follower := c.Follower()
+		cl := dialMember(t, follower)
+		set(t, cl, "k", "v")
+		before := wantValue(t, cl, "k", "v")
+		head, body, _ := strings.Cut(converse(t, follower.Config.Memcache[0], "backup\r\n"), "\r\n")
+		var position uint64
+		var size int
+		if _, err := fmt.Sscanf(head, "BACKUP %d %d", &position, &size); err != nil || size > len(body) {
+			t.Fatalf("reply %q with %d bytes", head, len(body))
+		}
 
-	restored := clustertest.New(t, nil)
-	m := restored.Add()
-	_, err := stable.RestoreTo(stable.RestoreOptions{Dir: m.Config.Dir, Workers: 1}, bytes.NewReader([]byte(body[:size])))
-	check(t, err)
-	m.Init()
-	m.Start()
-	cl = dialMember(t, m)
-	if after := wantValue(t, cl, "k", "v"); after.CAS != before.CAS {
-		t.Errorf("the CAS token changed from %d to %d", before.CAS, after.CAS)
-	}
-	set(t, cl, "k", "w")
-	if token := wantValue(t, cl, "k", "w").CAS; token < 1<<40 {
-		t.Errorf("a new CAS token is %d, which the old cluster may have issued", token)
-	}
+		m := c.NewCluster(t).Add()
+		_, err := stable.RestoreTo(stable.RestoreOptions{FS: m.Disk, Workers: 1}, bytes.NewReader([]byte(body[:size])))
+		check(t, err)
+		m.Init()
+		m.Start()
+		cl = dialMember(t, m)
+		if after := wantValue(t, cl, "k", "v"); after.CAS != before.CAS {
+			t.Errorf("the CAS token changed from %d to %d", before.CAS, after.CAS)
+		}
+		set(t, cl, "k", "w")
+		if token := wantValue(t, cl, "k", "w").CAS; token < 1<<40 {
+			t.Errorf("a new CAS token is %d, which the old cluster may have issued", token)
+		}
+	})
 }
 
 func TestSmallestMemoryLimitBinds(t *testing.T) {
-	testutil.SkipInPlainRun(t)
-	t.Parallel()
-	members := 0
-	c := clustertest.StartCalm(t, 3, func(config *weensydb.Config) {
-		if members++; members == 3 {
-			config.Memory = 32 << 20
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		members := 0
+		c.Adjust = func(config *weensydb.Config) {
+			if members++; members == 3 {
+				config.Memory = 32 << 20
+			}
+		}
+		c.Start(3)
+		lead(t, c.Members[0])
+		replies := converse(t, c.Members[0].Config.Memcache[0], "cache_memlimit 1000\r\nstats\r\n")
+		if want := fmt.Sprint("STAT limit_maxbytes ", 32<<20, "\r\n"); !strings.Contains(replies, want) {
+			t.Errorf("no %q in\n%s", want, replies)
+		}
+		c.Members[2].Stop()
+		if status, err := c.Members[0].Admin().Status(t.Context()); err != nil || !strings.Contains(strings.Join(status.Warnings, ""), "only 32 MiB") {
+			t.Errorf("warnings %q, %v", status.Warnings, err)
 		}
 	})
-	lead(t, c.Members[0])
-	replies := converse(t, c.Members[0].Config.Memcache[0], "cache_memlimit 1000\r\nstats\r\n")
-	if want := fmt.Sprint("STAT limit_maxbytes ", 32<<20, "\r\n"); !strings.Contains(replies, want) {
-		t.Errorf("no %q in\n%s", want, replies)
-	}
-	c.Members[2].Stop()
-	if status, err := c.Members[0].Admin().Status(t.Context()); err != nil || !strings.Contains(strings.Join(status.Warnings, ""), "only 32 MiB") {
-		t.Errorf("warnings %q, %v", status.Warnings, err)
-	}
 }
 
 func TestDeposedLeaderRebuildsDespiteAPendingSnapshot(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, 3, nil)
-	old := c.Leader()
-	conn, err := net.Dial("tcp", old.Config.Memcache[0])
-	check(t, err)
-	defer conn.Close()
-	testutil.Eventually(t, "the session is open", func() bool { return old.Counters().Server.Connections == 1 })
-	resume, term := sync.OnceFunc(old.PauseLoop()), old.Status().Term
-	defer resume()
-	testutil.Eventually(t, "another node leads", func() bool {
-		return slices.ContainsFunc(c.Members, func(m *clustertest.Member) bool { s := m.Status(); return s.Term > term && s.Ready })
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Start(3)
+		old := c.Leader()
+		conn := connect(t, old.Config.Memcache[0])
+		c.Net.Isolate(old.Host)
+		io.WriteString(conn, lines("set lost 0 0 1\nv\nsnapshot\n"))
+		testutil.Eventually(t, "the write is in its Table", func() bool { return old.Status().Items == 1 })
+		if replies, _ := io.ReadAll(conn); string(replies) != lines("SERVER_ERROR outcome unknown\n") {
+			t.Errorf("replies %q", replies)
+		}
+		testutil.Eventually(t, "another node leads", func() bool { return c.Leader() != old })
+		c.Net.Heal()
+		testutil.Eventually(t, "it has rebuilt", func() bool { s := old.Status(); return s.Rebuilds == 1 && s.Ready && s.Items == 0 })
 	})
-	io.WriteString(conn, lines("set lost 0 0 1\nv\nsnapshot\n"))
-	testutil.Eventually(t, "the write is in its Table", func() bool { return old.Status().Items == 1 })
-	resume()
-	if replies, _ := io.ReadAll(conn); string(replies) != lines("SERVER_ERROR outcome unknown\n") {
-		t.Errorf("replies %q", replies)
-	}
-	testutil.Eventually(t, "it has rebuilt", func() bool { s := old.Status(); return s.Rebuilds == 1 && s.Ready && s.Items == 0 })
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"strconv"
 	"strings"
 	"sync"
@@ -106,11 +105,8 @@ func keepDoing(t *testing.T, step func() error) (stop func()) {
 // beginReply sends a request, and reads only the first line of its reply.
 func beginReply(t *testing.T, m *clustertest.Member, request string) (first string, rest *bufio.Reader) {
 	t.Helper()
-	c, err := net.Dial("tcp", m.Config.Memcache[0])
-	check(t, err)
-	t.Cleanup(func() { c.Close() })
-	c.SetDeadline(time.Now().Add(2 * testutil.Timeout))
-	_, err = io.WriteString(c, request+"\r\n")
+	c := connect(t, m.Config.Memcache[0])
+	_, err := io.WriteString(c, request+"\r\n")
 	check(t, err)
 	rest = bufio.NewReader(c)
 	first, err = rest.ReadString('\n')
@@ -119,107 +115,109 @@ func beginReply(t *testing.T, m *clustertest.Member, request string) (first stri
 }
 
 func TestWatchesFollowGrowthAndShrinking(t *testing.T) {
-	t.Parallel()
-	c := clustertest.StartCalm(t, 1, nil)
-	first, counts := c.Leader(), map[string]int{}
-	cl, prefixes := dialMember(t, first), []string{"", "{a}", "{b}", "{c}", "{d}", "{e}", "{f}", "dsm/g/", "dsm/h/"}
-	origin, err := cl.Position(t.Context())
-	check(t, err)
-	var copies []*counterCopy
-	watchAll := func(m *clustertest.Member, options ...client.WatchOption) {
-		for _, prefix := range prefixes {
-			copies = append(copies, copyCounters(t, m, prefix, options...))
-		}
-	}
-	count := func() (err error) {
-		for _, prefix := range prefixes {
-			counts[prefix+"k"]++
-			err = errors.Join(err, cl.Set(context.Background(), prefix+"k", []byte(strconv.Itoa(counts[prefix+"k"]))))
-		}
-		return err
-	}
-	awaitAll := func(flushes int) {
-		for _, w := range copies {
-			w.await(t, counts, flushes)
-		}
-	}
-	watchAll(first)
-	stop := keepDoing(t, count)
-	c.EnableShards()
-	second := c.AddShard(1, 1)[0]
-	c.AddShard(2, 1)
-	c.AwaitBalance()
-	stop()
-	if got := converse(t, second.Config.Memcache[0], "flush_all\r\n"); got != "OK\r\n" {
-		t.Fatal(got)
-	}
-	clear(counts)
-	check(t, count())
-	watchAll(second, client.After(origin))
-	awaitAll(1)
-
-	stop = keepDoing(t, count)
-	c.RemoveShard(2)
-	stop()
-	check(t, count())
-	awaitAll(1)
-	for _, cursor := range []uint64{origin, 1 << 47} {
-		for _, prefix := range []string{"k", "{a}"} {
-			if got, _ := beginReply(t, second, strings.TrimSpace(string(wire.Memcache.AppendWatch(nil, prefix, false, &cursor)))); got != wire.ErrCompacted {
-				t.Errorf("a watch of %s after %d: %s", prefix, cursor, got)
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Start(1)
+		first, counts := c.Leader(), map[string]int{}
+		cl, prefixes := dialMember(t, first), []string{"", "{a}", "{b}", "{c}", "{d}", "{e}", "{f}", "dsm/g/", "dsm/h/"}
+		origin, err := cl.Position(t.Context())
+		check(t, err)
+		var copies []*counterCopy
+		watchAll := func(m *clustertest.Member, options ...client.WatchOption) {
+			for _, prefix := range prefixes {
+				copies = append(copies, copyCounters(t, m, prefix, options...))
 			}
 		}
-	}
-	if position, err := cl.Position(t.Context()); err != nil || position >= 1<<47 {
-		t.Errorf("the position is %d (%v)", position, err)
-	}
+		count := func() (err error) {
+			for _, prefix := range prefixes {
+				counts[prefix+"k"]++
+				err = errors.Join(err, cl.Set(context.Background(), prefix+"k", []byte(strconv.Itoa(counts[prefix+"k"]))))
+			}
+			return err
+		}
+		awaitAll := func(flushes int) {
+			for _, w := range copies {
+				w.await(t, counts, flushes)
+			}
+		}
+		watchAll(first)
+		stop := keepDoing(t, count)
+		c.EnableShards()
+		second := c.AddShard(1, 1)[0]
+		c.AddShard(2, 1)
+		c.AwaitBalance()
+		stop()
+		if got := converse(t, second.Config.Memcache[0], "flush_all\r\n"); got != "OK\r\n" {
+			t.Fatal(got)
+		}
+		clear(counts)
+		check(t, count())
+		watchAll(second, client.After(origin))
+		awaitAll(1)
+
+		stop = keepDoing(t, count)
+		c.RemoveShard(2)
+		stop()
+		check(t, count())
+		awaitAll(1)
+		for _, cursor := range []uint64{origin, 1 << 47} {
+			for _, prefix := range []string{"k", "{a}"} {
+				if got, _ := beginReply(t, second, strings.TrimSpace(string(wire.Memcache.AppendWatch(nil, prefix, false, &cursor)))); got != wire.ErrCompacted {
+					t.Errorf("a watch of %s after %d: %s", prefix, cursor, got)
+				}
+			}
+		}
+		if position, err := cl.Position(t.Context()); err != nil || position >= 1<<47 {
+			t.Errorf("the position is %d (%v)", position, err)
+		}
+	})
 }
 
 func TestMergedWatchFollowsLeaders(t *testing.T) {
-	testutil.SkipInPlainRun(t)
-	t.Parallel()
-	c := clustertest.StartSharded(t, 1, 1, nil)
-	members := c.AddShard(1, 3)
-	c.AwaitVoters(4)
-	c.AwaitBalance()
-	copies := []*counterCopy{copyCounters(t, c.Leader(), ""), copyCounters(t, members[0], "")}
-	cl, counts := dialMember(t, c.Leader()), map[string]int{}
-	for i := 1; i <= 3; i++ {
-		lead(t, members[i%3])
-		for id := range 2 {
-			key := c.KeyOn(id, "k")
-			counts[key] = i
-			check(t, cl.Set(t.Context(), key, []byte(strconv.Itoa(i))))
-			for _, w := range copies {
-				w.await(t, counts, 0)
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.StartSharded(1, 1)
+		members := c.AddShard(1, 3)
+		c.AwaitVoters(4)
+		c.AwaitBalance()
+		copies := []*counterCopy{copyCounters(t, c.Leader(), ""), copyCounters(t, members[0], "")}
+		cl, counts := dialMember(t, c.Leader()), map[string]int{}
+		for i := 1; i <= 3; i++ {
+			lead(t, members[i%3])
+			for id := range 2 {
+				key := c.KeyOn(id, "k")
+				counts[key] = i
+				check(t, cl.Set(t.Context(), key, []byte(strconv.Itoa(i))))
+				for _, w := range copies {
+					w.await(t, counts, 0)
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestStreamsWithAnUnavailableShard(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, 1, nil)
-	c.EnableShards()
-	lost, m := c.Leader(), c.AddShard(1, 1)[0]
-	c.AwaitBalance()
-	key, addr := c.KeyOn(1, "k"), m.Config.Memcache[0]
-	merged, identity := copyCounters(t, m, ""), converse(t, lost.Config.Memcache[0], "identity\r\n")
-	lost.Stop()
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Start(1)
+		c.EnableShards()
+		lost, m := c.Leader(), c.AddShard(1, 1)[0]
+		c.AwaitBalance()
+		key, addr := c.KeyOn(1, "k"), m.Config.Memcache[0]
+		merged, identity := copyCounters(t, m, ""), converse(t, lost.Config.Memcache[0], "identity\r\n")
+		lost.Stop()
 
-	single, counts := copyCounters(t, m, key, client.ExactKey()), map[string]int{key: 1}
-	set(t, dialMember(t, m), key, "1")
-	single.await(t, counts, 0)
-	failure := wire.ErrShard + "\r\n"
-	for request, want := range map[string]string{
-		"position\nmn\n": failure + "MN", "watch all\nmn\n": failure + "MN", "backup\nmn\n": failure + "MN", "snapshot\nmn\n": failure + "MN",
-		"locks\nmn\n": failure + "MN", "keys all\n": failure, "stats\n": "curr_items 1\r\n", "identity\n": identity,
-	} {
-		if got := converse(t, addr, lines(request)); !strings.Contains(got, want) {
-			t.Errorf("%q: got %q, want %q", request, got, want)
+		single, counts := copyCounters(t, m, key, client.ExactKey()), map[string]int{key: 1}
+		set(t, dialMember(t, m), key, "1")
+		single.await(t, counts, 0)
+		failure := wire.ErrShard + "\r\n"
+		for request, want := range map[string]string{
+			"position\nmn\n": failure + "MN", "watch all\nmn\n": failure + "MN", "backup\nmn\n": failure + "MN", "snapshot\nmn\n": failure + "MN",
+			"locks\nmn\n": failure + "MN", "keys all\n": failure, "stats\n": "curr_items 1\r\n", "identity\n": identity,
+		} {
+			if got := converse(t, addr, lines(request)); !strings.Contains(got, want) {
+				t.Errorf("%q: got %q, want %q", request, got, want)
+			}
 		}
-	}
-	merged.await(t, nil, 0)
-	lost.Start()
-	merged.await(t, counts, 0)
+		merged.await(t, nil, 0)
+		lost.Start()
+		merged.await(t, counts, 0)
+	})
 }

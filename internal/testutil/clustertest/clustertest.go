@@ -161,6 +161,18 @@ func (m *Member) init(version int) {
 	}
 }
 
+// CopyDisk replaces the disk of a stopped, simulated Member by a copy of another's.
+func (m *Member) CopyDisk(from *Member) {
+	names, err := from.Disk.List()
+	if err != nil {
+		m.cluster.t.Fatal(err)
+	}
+	m.ReplaceDisk()
+	for _, name := range names {
+		m.Disk.SetContent(name, from.Disk.Content(name))
+	}
+}
+
 // Start starts the Member.
 func (m *Member) Start() {
 	m.cluster.t.Helper()

@@ -1,0 +1,45 @@
+package clustertest
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"weensydb/internal/assembly"
+	"weensydb/internal/engine"
+	"weensydb/server"
+	"weensydb/stable"
+	"weensydb/wire"
+)
+
+// StartSingle runs a server without a cluster on the disk and the client addresses of a stopped,
+// simulated Member, until stop is called or the test ends.
+func (m *Member) StartSingle() (stop func()) {
+	t := m.cluster.t
+	t.Helper()
+	settings := assembly.Config(m.Config).Resolve(1)
+	local, err := engine.Open(settings.Engine, stable.Options{FS: m.Disk, MinSegmentSize: 64 << 10, SegmentSize: 4 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	local.Start()
+	settings.Server.Backend = local.Calls.Backend
+	s := server.New(settings.Server)
+	stop = sync.OnceFunc(func() {
+		local.Calls.Stop()
+		err := s.Shutdown(context.Background())
+		if err = errors.Join(err, local.Close()); err != nil {
+			t.Error(err)
+		}
+	})
+	t.Cleanup(stop)
+	sockets := m.Host.Start()
+	for dialect, addr := range map[wire.Dialect]string{wire.Weensy: m.Config.Weensy[0], wire.Memcache: m.Config.Memcache[0]} {
+		l, err := sockets.Listen(addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		go s.Serve(l, dialect)
+	}
+	return stop
+}

@@ -2,13 +2,12 @@ package compat
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"weensydb"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
+	"weensydb/internal/testutil/clitest"
 	"weensydb/stable"
 )
 
@@ -25,6 +24,17 @@ func checkConversion(t *testing.T, release string) {
 			checkMember(t, dir)
 		})
 	}
+}
+
+// TestMember recovers the member that each release creates.
+func TestMember(t *testing.T) {
+	sinceVersion2(t, func(t *testing.T, release string) {
+		dir := extract(t, release, "member")
+		run(t, "", current, "verify", dir)
+		run(t, "", current, "inspect", "--records", dir)
+		run(t, "", current, "cluster", "recover", "--dir", dir, "--memory=16M") // it applies the log
+		checkMember(t, dir)
+	})
 }
 
 // checkMember verifies the snapshot of a member, through a backup.
@@ -48,12 +58,17 @@ func checkMember(t *testing.T, dir string) {
 }
 
 // TestClusterKey checks that a key file still yields the same key.
-func TestClusterKey(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "key")
-	must(t, os.WriteFile(path, []byte(fixtureFile(t, version2, "cluster.key")), 0o600))
-	key, err := transport.LoadKey(path)
-	must(t, err)
-	if want := fixtureFile(t, version2, "cluster.fingerprint"); key.Fingerprints()[0] != want {
-		t.Errorf("fingerprint %s, want %s", key.Fingerprints()[0], want)
+func TestClusterKey(t *testing.T) { sinceVersion2(t, checkClusterKey) }
+
+func checkClusterKey(t *testing.T, release string) {
+	got := loadKey(t, release).Fingerprints()[0]
+	if want := fixtureFile(t, release, "cluster.fingerprint"); got != want {
+		t.Errorf("fingerprint %s, want %s", got, want)
 	}
+}
+
+func loadKey(t *testing.T, release string) *transport.Key {
+	key, err := transport.LoadKey(clitest.InputFile(t, fixtureFile(t, release, "cluster.key")))
+	must(t, err)
+	return key
 }

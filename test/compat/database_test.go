@@ -81,50 +81,48 @@ UNLOCKED`
 
 func TestMain(m *testing.M) { clitest.Main(m, cli.Main, cli.Run) }
 
-func TestDatabase(t *testing.T) {
-	program, err := os.Executable()
-	must(t, err)
-	t.Setenv(clitest.AsProgram, "yes")
-	eachRelease(t, func(t *testing.T, release string) { checkSingleNode(t, program, release) })
-	t.Run("member", func(t *testing.T) {
-		dir := extract(t, version2, "member")
-		run(t, "", program, "verify", dir)
-		run(t, "", program, "inspect", "--records", dir)
-		run(t, "", program, "cluster", "recover", "--dir", dir, "--memory=16M") // it applies the log
-		checkMember(t, dir)
-	})
-	for _, name := range []string{"log", "snapshot"} {
-		t.Run("receipts-"+name, func(t *testing.T) { checkReceipts(t, program, name) })
-	}
-	t.Run("mixed", func(t *testing.T) { checkMixedCluster(t, program) })
+// current is the program of this version: the test binary, when it has clitest.AsProgram set.
+var current = os.Args[0]
+
+// command returns a command that runs current or the program of a release.
+func command(program string, args ...string) *exec.Cmd {
+	cmd := exec.Command(program, args...)
+	cmd.Env = append(os.Environ(), clitest.AsProgram+"=yes")
+	return cmd
 }
 
-func checkSingleNode(t *testing.T, program, release string) {
+func TestDatabase(t *testing.T) { eachRelease(t, checkSingleNode) }
+
+func checkSingleNode(t *testing.T, release string) {
 	for _, name := range []string{"clean", "killed", "killed-no-snapshot"} {
 		t.Run(name, func(t *testing.T) {
 			dir := extract(t, release, name)
-			run(t, "", program, "verify", dir)
-			run(t, "", program, "inspect", dir)
+			run(t, "", current, "verify", dir)
+			run(t, "", current, "inspect", dir)
 			checkDirectory(t, dir)
-			run(t, "", program, "verify", dir)
+			run(t, "", current, "verify", dir)
 		})
 	}
 	t.Run("backup", func(t *testing.T) {
-		backup, dir := fixtureFile(t, release, "backup"), filepath.Join(t.TempDir(), "restored")
-		run(t, backup, program, "verify", "-")
-		run(t, backup, program, "restore", "-", dir)
-		checkDirectory(t, dir)
+		checkDirectory(t, restore(t, fixtureFile(t, release, "backup")))
 	})
 	t.Run("export", func(t *testing.T) {
 		db := open(t, t.TempDir())
-		run(t, fixtureFile(t, release, "export"), program, "import", "--server", db.MemcacheAddr())
+		run(t, fixtureFile(t, release, "export"), current, "import", "--server", db.MemcacheAddr())
 		checkItems(t, db, false) // import assigns new IDs
 	})
 }
 
+func restore(t *testing.T, backup string) (dir string) {
+	dir = filepath.Join(t.TempDir(), "restored")
+	run(t, backup, current, "verify", "-")
+	run(t, backup, current, "restore", "-", dir)
+	return dir
+}
+
 func run(t *testing.T, stdin, program string, args ...string) {
 	t.Helper()
-	cmd := exec.Command(program, args...)
+	cmd := command(program, args...)
 	cmd.Stdin = strings.NewReader(stdin)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v\n%s", cmd, err, out)
@@ -133,7 +131,7 @@ func run(t *testing.T, stdin, program string, args ...string) {
 
 // open opens a database in which leases do not run.
 func open(t *testing.T, dir string) *weensydb.DB {
-	db, err := weensydb.Open(weensydb.Config{Dir: dir, Memcache: []string{"127.0.0.1:0"}, Elapsed: func() time.Duration { return 0 }})
+	db, err := weensydb.Open(weensydb.Config{Dir: dir, Memcache: []string{"127.0.0.1:0"}, Now: now, Elapsed: noTimeElapsed})
 	must(t, err)
 	t.Cleanup(func() { db.Close() })
 	return db
@@ -143,7 +141,7 @@ func open(t *testing.T, dir string) *weensydb.DB {
 func checkDirectory(t *testing.T, dir string) {
 	db := open(t, dir)
 	checkItems(t, db, true)
-	checkTranscript(t, db, coordination)
+	checkTranscript(t, db.MemcacheAddr(), coordination)
 	must(t, db.Set(t.Context(), "new", nil))
 	must(t, db.Close())
 
@@ -170,9 +168,9 @@ func checkItems(t *testing.T, db *weensydb.DB, compareIDs bool) {
 	}
 }
 
-func checkTranscript(t *testing.T, db *weensydb.DB, transcript string) {
+func checkTranscript(t *testing.T, addr, transcript string) {
 	t.Helper()
-	conn, err := net.Dial("tcp", db.MemcacheAddr())
+	conn, err := net.Dial("tcp", addr)
 	must(t, err)
 	defer conn.Close()
 	must(t, conn.SetDeadline(time.Now().Add(timeout)))

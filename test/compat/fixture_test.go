@@ -12,6 +12,12 @@ import (
 // timeout limits the wait for something that must happen.
 const timeout = time.Minute
 
+// now is the wall clock of the databases in this process, so that no item of a fixture expires.
+func now() time.Time { return time.Unix(1_800_000_000, 0) }
+
+// noTimeElapsed keeps leases from running.
+func noTimeElapsed() time.Duration { return 0 }
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -20,7 +26,7 @@ func must(t *testing.T, err error) {
 }
 
 // The releases, by their newest format version.
-const version1, version2 = "884233e", "e19f093"
+const version1, version2, version4 = "884233e", "e19f093", "72421ec"
 
 func fixtures(t *testing.T, commit string) fs.FS {
 	archive, err := zip.OpenReader("testdata/" + commit + ".zip")
@@ -31,7 +37,16 @@ func fixtures(t *testing.T, commit string) fs.FS {
 
 // eachRelease runs test with the fixtures that all releases have.
 func eachRelease(t *testing.T, test func(t *testing.T, release string)) {
-	for _, release := range []string{version1, version2} {
+	eachOf(t, test, version1, version2, version4)
+}
+
+// sinceVersion2 runs test with the fixtures that the first release lacks.
+func sinceVersion2(t *testing.T, test func(t *testing.T, release string)) {
+	eachOf(t, test, version2, version4)
+}
+
+func eachOf(t *testing.T, test func(t *testing.T, release string), releases ...string) {
+	for _, release := range releases {
 		t.Run(release, func(t *testing.T) { test(t, release) })
 	}
 }

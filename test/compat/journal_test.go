@@ -12,11 +12,15 @@ import (
 	"weensydb/peer"
 )
 
-// TestPeerLog checks that fencing tokens continue above those of 0.1.0 and 0.2.0.
+// TestPeerLog checks that fencing tokens continue above those of each release.
 func TestPeerLog(t *testing.T) {
 	eachRelease(t, func(t *testing.T, release string) { checkPeerLog(t, release, "peer", peer.RicartAgrawala) })
 	for _, algorithm := range []peer.Algorithm{peer.Bully, peer.Coordinator, peer.TokenRing} {
-		t.Run(string(algorithm), func(t *testing.T) { checkPeerLog(t, version2, "elections/"+string(algorithm), algorithm) })
+		t.Run(string(algorithm), func(t *testing.T) {
+			sinceVersion2(t, func(t *testing.T, release string) {
+				checkPeerLog(t, release, "elections/"+string(algorithm), algorithm)
+			})
+		})
 	}
 }
 

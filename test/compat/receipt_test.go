@@ -3,7 +3,6 @@ package compat
 import (
 	"encoding/json"
 	"net/http"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -11,14 +10,22 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// checkReceipts repeats the recorded calls, and expects the recorded replies. This pins the hashes
+// TestReceipts repeats the recorded calls, and expects the recorded replies. This pins the hashes
 // of request IDs and arguments, and the encoding of results.
-func checkReceipts(t *testing.T, program, name string) {
-	root, addr := extract(t, version2, "receipts"), testutil.ReserveAddr(t)
+func TestReceipts(t *testing.T) {
+	for _, name := range []string{"log", "snapshot"} {
+		t.Run(name, func(t *testing.T) {
+			sinceVersion2(t, func(t *testing.T, release string) { checkReceipts(t, release, name) })
+		})
+	}
+}
+
+func checkReceipts(t *testing.T, release, name string) {
+	root, addr := extract(t, release, "receipts"), testutil.ReserveAddr(t)
 	dir := filepath.Join(root, name)
-	run(t, "", program, "verify", dir)
-	run(t, "", program, "inspect", "--records", dir)
-	server, err := testutil.StartChild(exec.Command(program, "serve", "--dir", dir, "--auth-file", filepath.Join(root, "users"),
+	run(t, "", current, "verify", dir)
+	run(t, "", current, "inspect", "--records", dir)
+	server, err := testutil.StartChild(command(current, "serve", "--dir", dir, "--auth-file", filepath.Join(root, "users"),
 		"--memory=32M", "--weensy=", "--memcache=127.0.0.1:0", "--http", addr))
 	must(t, err)
 	defer server.Kill()
@@ -34,7 +41,7 @@ func checkReceipts(t *testing.T, program, name string) {
 		must(t, json.NewDecoder(response.Body).Decode(&reply))
 		return reply
 	}
-	for line := range strings.Lines(fixtureFile(t, version2, "receipts/"+name+".calls")) {
+	for line := range strings.Lines(fixtureFile(t, release, "receipts/"+name+".calls")) {
 		call := strings.Split(line, "\t") // method, request, reply
 		var want map[string]any
 		must(t, json.Unmarshal([]byte(call[2]), &want))

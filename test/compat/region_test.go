@@ -6,8 +6,10 @@ import (
 	"weensydb/dsm"
 )
 
-func TestRegion(t *testing.T) {
-	db := open(t, extract(t, version2, "dsm"))
+func TestRegion(t *testing.T) { sinceVersion2(t, checkRegion) }
+
+func checkRegion(t *testing.T, release string) {
+	db := open(t, extract(t, release, "dsm"))
 	r, err := dsm.Attach(t.Context(), db, "region", dsm.ReadWrite)
 	must(t, err)
 	defer r.Detach()

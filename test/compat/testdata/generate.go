@@ -20,8 +20,8 @@ import (
 
 var ctx = context.Background()
 
-// version2 is set by generate2.go, which the first release cannot compile.
-var version2 func(workload string)
+// These are set by generate2.go and generate3.go, which earlier releases cannot compile.
+var version2, version4 func(workload string)
 
 func main() {
 	workload := strings.NewReplacer("\n", "\r\n", "LARGE", strings.Repeat("0123456789", 2000), "BINARY", "\x00\xff\r\n").
@@ -29,6 +29,9 @@ func main() {
 	version1(workload)
 	if version2 != nil {
 		version2(workload)
+	}
+	if version4 != nil {
+		version4(workload)
 	}
 	archive := zip.NewWriter(os.Stdout)
 	check(archive.AddFS(os.DirFS(".")))

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Usage: generate.sh COMMIT
 # Writes COMMIT.zip: every stored format, as written by the code of that commit.
+# For 0.3.0 and later it needs root, and also writes a routed query for internal/cluster/route.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 source=$(mktemp -d)
@@ -15,8 +16,15 @@ sed -E -i.orig 's/(journalCut += ).*/\1400/' peer/node/journal.go
 mkdir generate
 cp "$here/generate.go" generate
 if [ -d dsm ]; then cp "$here/generate2.go" generate; fi
+if [ -d internal/cluster/shard ]; then cp "$here/generate3.go" generate; fi
 go build -o bin/ ./cmd/weensydb ./generate
 mkdir out
 cd out
 PATH=$source/bin:$PATH generate "$here/workload.txt" >"$source/out.zip"
 mv "$source/out.zip" "$here/$1.zip"
+
+route=internal/cluster/route
+if [ -d "$source/$route" ]; then
+	cp "$here/generate_query.go.txt" "$source/$route/generate_test.go"
+	QUERY_FILE=$here/../../../$route/testdata/$1.gob go test -C "$source/$route" -run '^TestGenerateQuery$'
+fi

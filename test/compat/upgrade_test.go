@@ -1,0 +1,249 @@
+//go:build unix
+
+package compat
+
+import (
+	"fmt"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"weensydb/internal/cli/serve"
+	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/transport"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/clustertest"
+)
+
+// TestUpgrade upgrades a cluster of each release node by node, rolls it back, upgrades it again and
+// switches its format, while the Go client of that release uses it. It needs SIGTERM, and so Unix.
+func TestUpgrade(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	t.Parallel()
+	for _, c := range []struct {
+		name, commit string
+		format       int
+		shards       []int // of each node
+	}{
+		{"0.2.0", version2, 2, []int{0, 0, 0}},
+		{"0.3.0", version4, 4, []int{0, 0, 0}},
+		{"0.3.0-shards", version4, 4, []int{0, 1}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			released := testutil.BuildRelease(t, c.commit)
+			client := testutil.BuildWithRelease(t, c.commit, "testdata/released_client.go")
+			t.Parallel() // after the builds, which the cases share
+			m := foundMixedCluster(t, released, client, c.shards)
+			for _, program := range []string{released, current, released, current} {
+				m.roll(program)
+			}
+			m.switchFormat(c.format)
+		})
+	}
+}
+
+// A mixedCluster is a cluster whose nodes run either of two programs.
+type mixedCluster struct {
+	t             *testing.T
+	released, key string
+	nodes         []*node
+	sharded       bool            // each node is a shard of its own
+	client        *testutil.Child // testdata/released_client.go
+	stored        string          // a transcript that reads all items
+	checks        int             // each has left an item and a message
+}
+
+// A node is a directory and its addresses, which successive processes use.
+type node struct {
+	peer, memcache, http string
+	args                 []string
+	program              string
+	process              *testutil.Child
+}
+
+// foundMixedCluster lets the nodes join through each other, with alternating programs.
+func foundMixedCluster(t *testing.T, released, client string, shards []int) *mixedCluster {
+	root := t.TempDir()
+	m := &mixedCluster{t: t, released: released, key: filepath.Join(root, "key"), sharded: shards[1] != 0}
+	var addrs []string
+	for i, shard := range shards {
+		n := &node{peer: testutil.ReserveAddr(t), memcache: testutil.ReserveAddr(t), http: testutil.ReserveAddr(t)}
+		flags := []string{"--dir", filepath.Join(root, fmt.Sprint(i)), "--memory=32M", "--cluster", n.peer, "--cluster-key", m.key}
+		n.args = append([]string{"serve", "--weensy=", "--memcache", n.memcache, "--http", n.http, "--election-timeout", clustertest.Calm.String()}, flags...)
+		if i == 0 {
+			run(t, "", released, append([]string{"cluster", "init"}, flags...)...)
+		} else {
+			n.args = append(n.args, "--join", m.nodes[i-1].peer)
+		}
+		if shard != 0 {
+			n.args = append(n.args, "--shard", fmt.Sprint(shard))
+		}
+		m.nodes = append(m.nodes, n)
+		addrs = append(addrs, n.memcache)
+	}
+	m.start(m.nodes[0], released)
+	checkTranscript(t, m.nodes[0].memcache, "> lock held 3600000\nLOCKED 1 ...")
+	m.client = m.spawn(client, strings.Join(addrs, ","))
+	m.awaitClient()
+	if m.sharded {
+		m.admin(released, m.nodes[0], "shard", "enable")
+	}
+	for i, n := range m.nodes[1:] {
+		m.start(n, []string{current, released}[i%2])
+	}
+	m.check()
+	return m
+}
+
+// roll restarts every node that runs another program. The first node leads before and after its
+// restart, so each program both leads and follows the other. The second is killed, and so leaves
+// a log that has not been closed.
+func (m *mixedCluster) roll(program string) {
+	for i, n := range m.nodes {
+		if n.program == program {
+			continue
+		}
+		m.t.Logf("restarting node %d with %s", i+1, program)
+		if i == 1 {
+			n.process.Kill()
+		} else {
+			m.stop(n)
+		}
+		m.start(n, program)
+		m.check()
+		if i == 0 && !m.sharded {
+			m.admin(m.released, n, "transfer", "1")
+			if program == current {
+				m.leadReleasedNodes(n)
+			}
+			m.check()
+		}
+	}
+}
+
+// leadReleasedNodes uses features of the leader that its followers may lack.
+func (m *mixedCluster) leadReleasedNodes(leader *node) {
+	testutil.Eventually(m.t, "the leader finds its followers healthy", func() bool {
+		return clitest.Invoke(m.t, "", "health", "--server", leader.memcache).Code == 0
+	})
+	token := 100_000 * m.checks // the log position skips ahead to it
+	run(m.t, fmt.Sprintf(`{"key":"imported%d","value":"v","cas":%[1]d}`, token), current, "import", "--server", leader.memcache)
+	m.stored += fmt.Sprintf("> gets imported%d\nVALUE imported%[1]d 0 1 %[1]d\nv\nEND\n", token)
+}
+
+// switchFormat ends the upgrade of a cluster that the release has created in the given format.
+func (m *mixedCluster) switchFormat(format int) {
+	t, last := m.t, m.nodes[len(m.nodes)-1]
+	if got := m.status().Version; got != format {
+		t.Fatalf("the format has changed from %d to %d by itself", format, got)
+	}
+	m.admin(current, last, "upgrade")
+	testutil.Eventually(t, "the last node has switched", func() bool { return m.status().Version == group.MaxVersion })
+	if format < group.MaxVersion {
+		m.stop(last)
+		refused := clitest.StartAs(t, exec.Command(m.released, last.args...))
+		if code, output := refused.Exit(); code <= 0 || !strings.Contains(output, "format version") {
+			t.Fatalf("after the switch, the release exits with code %d:\n%s", code, output)
+		}
+		m.start(last, current)
+	}
+	m.check()
+	if !m.sharded {
+		before := m.awaitClient()
+		m.admin(current, last, "transfer")
+		if after := m.awaitClient(); after != before {
+			t.Errorf("a transfer has raised the failed calls of the released client from %s to %s", before, after)
+		}
+	}
+	for i := range m.checks {
+		checkTranscript(t, last.memcache, fmt.Sprintf("> recv box\nMESSAGE box 3 ...\n%03d", i))
+	}
+	checkTranscript(t, last.memcache, "> recv box\nEMPTY\n> unlock held 1\nUNLOCKED")
+}
+
+// check waits for all nodes, adds an item and a message, and verifies the data through every node.
+func (m *mixedCluster) check() {
+	m.t.Helper()
+	if m.sharded {
+		testutil.Eventually(m.t, "the shards are balanced", func() bool {
+			status := m.status()
+			return len(status.Shards) == len(m.nodes) && status.Balanced()
+		})
+	} else {
+		m.admin(current, m.nodes[0], "status", "--wait=3")
+	}
+	m.awaitClient()
+	writer := m.nodes[m.checks%len(m.nodes)]
+	checkTranscript(m.t, writer.memcache, fmt.Sprintf("> set item%d %[1]d 0 3\n> %03[1]d\nSTORED\n> send box 3\n> %03[1]d\nSENT ...", m.checks))
+	m.stored += fmt.Sprintf("> get item%d\nVALUE item%[1]d %[1]d 3\n%03[1]d\nEND\n", m.checks)
+	m.checks++
+	for _, n := range m.nodes {
+		checkTranscript(m.t, n.memcache, m.stored+"> locks held\nLOCK held 1 ...\nEND")
+		keys := clitest.Invoke(m.t, "", "keys", "item", "--server", n.memcache)
+		if strings.Count(keys.Stdout, "\n") != m.checks {
+			m.t.Fatalf("keys through %s: %+v, want %d", n.memcache, keys, m.checks)
+		}
+	}
+}
+
+// awaitClient waits for a round without a failed call, and returns the number of earlier failures.
+func (m *mixedCluster) awaitClient() (failures string) {
+	m.t.Helper()
+	fmt.Fprintln(m.client.Stdin) // if the client has exited, ReadLine fails
+	failures, err := m.client.ReadLine()
+	if err != nil {
+		m.t.Fatal("the released client has failed or hangs: ", err)
+	}
+	return failures
+}
+
+// start returns when the node serves requests.
+func (m *mixedCluster) start(n *node, program string) {
+	m.t.Helper()
+	n.program = program
+	n.process = m.spawn(program, n.args...)
+	testutil.Eventually(m.t, "the node is ready", func() bool {
+		response, err := http.Get("http://" + n.http + "/readyz")
+		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
+	})
+}
+
+func (m *mixedCluster) stop(n *node) {
+	m.t.Helper()
+	must(m.t, n.process.Process.Signal(syscall.SIGTERM))
+	n.process.ReadLine() // it prints nothing, so this waits for the exit
+	must(m.t, n.process.Stop())
+}
+
+// spawn starts a process that ends with the test, even if the test binary is killed.
+func (m *mixedCluster) spawn(program string, args ...string) *testutil.Child {
+	cmd := command(program, args...)
+	cmd.Env = append(cmd.Env, serve.TetherVariable+"=yes")
+	cmd.Stderr = m.t.Output()
+	child, err := testutil.StartChild(cmd)
+	must(m.t, err)
+	m.t.Cleanup(child.Kill)
+	return child
+}
+
+// admin runs a subcommand of "weensydb cluster" against a node.
+func (m *mixedCluster) admin(program string, n *node, args ...string) {
+	m.t.Helper()
+	args = append(args, "--cluster", n.peer, "--cluster-key", m.key, "--timeout", timeout.String())
+	run(m.t, "", program, append([]string{"cluster"}, args...)...)
+}
+
+// status returns the view of the last node.
+func (m *mixedCluster) status() cluster.Status {
+	m.t.Helper()
+	key, err := transport.LoadKey(m.key)
+	must(m.t, err)
+	status, err := cluster.Admin{Addr: m.nodes[len(m.nodes)-1].peer, Key: key}.Status(m.t.Context())
+	must(m.t, err)
+	return status
+}

@@ -262,7 +262,7 @@ func TestRejectedReconnect(t *testing.T) {
 
 			must(t, os.WriteFile(file, good[file], 0o600))
 			must(t, s.security.Reload())
-			testutil.Retry(t, func() error { return db.Set(ctx, "k", nil) })
+			testutil.RetryOn(t, client.ErrAuth, func() error { return db.Set(ctx, "k", nil) })
 		})
 	}
 }
@@ -282,7 +282,7 @@ func TestRejectedBesideWorking(t *testing.T) {
 		return &bad.Certificate, nil
 	}
 	db := openConfig(t, c)
-	testutil.Poll(func() bool { return handshakes.Load() >= 3 })
+	testutil.Eventually(t, "three handshakes", func() bool { return handshakes.Load() >= 3 })
 	for range 200 {
 		must(t, db.Set(ctx, "k", nil))
 	}

@@ -57,7 +57,7 @@ func checkWriteMultiHeld(t *testing.T, db database) {
 	must(t, db.Prepare(ctx, "tx", []string{"held"}, func(tx *client.Tx) error { return tx.Set("held", nil) }))
 	result := make(chan error, 1)
 	go func() { result <- db.DeleteMulti(ctx, "free", "held") }()
-	testutil.Retry(t, func() error { return db.Add(ctx, "free", []byte("new")) })
+	testutil.RetryOn(t, client.ErrNotStored, func() error { return db.Add(ctx, "free", []byte("new")) })
 	must(t, db.CommitPrepared(ctx, "tx"))
 	must(t, <-result)
 	wantValue(t, db, "free", "new")

@@ -144,7 +144,9 @@ var fetchChecks = map[string]func(f *fetchTest){
 			all.Go(func() {
 				own.want("a", func(context.Context) (string, error) {
 					loads.Add(1)
-					testutil.Poll(func() bool { return arrived.Load() == clients })
+					if !testutil.Poll(func() bool { return arrived.Load() == clients }) {
+						f.Errorf("only %d clients got a reply during the load", arrived.Load())
+					}
 					return "a", nil
 				})
 			})

@@ -58,7 +58,7 @@ func TestWrongAnswers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			await(r, func() bool { return r.Operations() >= 10 || r.seesFailure() })
+			await(t, r, func() bool { return r.Operations() >= 10 || r.seesFailure() })
 			result, err := r.Stop()
 			if (err != nil) != (c.err != "") || err != nil && !strings.Contains(err.Error(), c.err) {
 				t.Errorf("error %v, want %q", err, c.err)
@@ -132,7 +132,7 @@ func TestLocks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	await(r, func() bool { return r.Operations() >= 100 })
+	await(t, r, func() bool { return r.Operations() >= 100 })
 	if result, err := r.Stop(); err != nil || result.Failed > 0 || result.Misses == 0 || result.Operations < 100 {
 		t.Errorf("%+v (error: %v)", result, err)
 	}
@@ -151,7 +151,7 @@ func TestLocksOfWeensyDB(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	await(r, func() bool { return r.Operations() >= 20 })
+	await(t, r, func() bool { return r.Operations() >= 20 })
 	if result, err := r.Stop(); err != nil || result.Failed > 0 || result.Operations < 20 {
 		t.Errorf("%+v (error: %v)", result, err)
 	}

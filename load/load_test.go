@@ -74,22 +74,22 @@ func TestLoads(t *testing.T) {
 // and no miss.
 func succeed(t *testing.T, name string, r *Run, n int64) {
 	t.Helper()
-	await(r, func() bool { return r.Operations() >= n })
+	await(t, r, func() bool { return r.Operations() >= n })
 	result, err := r.Stop()
 	if err != nil || result.Operations < n || result.Failed > 0 || result.Misses > 0 {
 		t.Errorf("%s: %+v (error: %v)", name, result, err)
 	}
 }
 
-// await returns when it is so, or the load has failed, or after a long time, when
-// what is wanted is missing.
-func await(r *Run, so func() bool) {
-	testutil.Poll(func() bool {
+// await waits until a condition holds or the load has failed.
+func await(t *testing.T, r *Run, holds func() bool) {
+	t.Helper()
+	testutil.Eventually(t, "the load makes progress or fails", func() bool {
 		select {
 		case <-r.Failed():
 			return true
 		default:
-			return so()
+			return holds()
 		}
 	})
 }

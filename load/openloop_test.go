@@ -25,7 +25,7 @@ func waited(t *testing.T, rate float64, stall, d time.Duration) (n int64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	await(r, func() bool { return r.Operations() > 0 })
+	await(t, r, func() bool { return r.Operations() > 0 })
 	r.end()
 	r.ended.Wait()
 	for _, bar := range r.workers[0].tally.latency.Distribution() {
@@ -91,7 +91,7 @@ func TestServerThatDoesNotKeepUp(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	await(r, func() bool { return r.Operations() >= 10 })
+	await(t, r, func() bool { return r.Operations() >= 10 })
 	if result, err := r.Stop(); !errors.Is(err, ErrBehind) || result.Operations < 10 {
 		t.Errorf("%+v (error: %v)", result, err)
 	}

@@ -224,8 +224,8 @@ func TestGracePeriod(t *testing.T) {
 	s.manager("other/", time.Hour, time.Millisecond, nil)
 	s.manager("p/", time.Hour, time.Millisecond, func(string) error { lookups.Add(1); return nil })
 	err := s.count(s.manager("p/", time.Hour, time.Hour, nil), "n", func(step string) error {
-		if step == "after prepare b" {
-			testutil.Poll(func() bool { return lookups.Load() > 40 })
+		if step == "after prepare b" && !testutil.Poll(func() bool { return lookups.Load() > 40 }) {
+			t.Error("the other manager does not look at the transaction")
 		}
 		return nil
 	})

@@ -212,7 +212,7 @@ func testCluster(t *testing.T, b browser) {
 	}
 	id := func(m *clustertest.Member) string { return fmt.Sprint(m.Status().ID) }
 	otherID := id(other)
-	testutil.Retry(t, func() error { return errOf(s.stubs(t).kv.Put(t.Context(), put("k", "old"))) })
+	retryRefused(t, api.Reason_REASON_UNAVAILABLE, func() error { return errOf(s.stubs(t).kv.Put(t.Context(), put("k", "old"))) })
 	p := b.console(t, "http://"+s.addr, "keys", "503|504")
 	p.edit("k")
 	p.fill("#value", "new")

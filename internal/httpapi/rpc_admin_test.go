@@ -79,31 +79,25 @@ func TestAdminCallsAcrossShards(t *testing.T) {
 	c.AwaitBalance()
 	calls, keys := s.stubs(t), []string{c.KeyOn(0, "k"), c.KeyOn(1, "k")}
 	admin := api.NewAdminServiceClient(calls.client, calls.url)
-	testutil.Retry(t, func() error { return errOf(calls.execute(ctx, put(keys[0], "old"), put(keys[1], "old"))) })
-	testutil.Retry(t, func() error {
-		return errOf(calls.tx.Prepare(ctx, &api.PrepareRequest{Name: "t", Operations: operations(put(keys[0], "new"), put(keys[1], "new"))}))
-	})
+	must(calls.execute(ctx, put(keys[0], "old"), put(keys[1], "old")))
+	must(calls.tx.Prepare(ctx, &api.PrepareRequest{Name: "t", Operations: operations(put(keys[0], "new"), put(keys[1], "new"))}))
 
 	// The part on shard 1 has an internal name, which a client can neither list nor abort.
-	testutil.Retry(t, func() error {
-		list, err := calls.tx.ListPrepared(ctx, &api.ListPreparedRequest{})
-		if err == nil && (len(list.Transactions) != 1 || list.Transactions[0].Name != "t" || list.Transactions[0].KeyCount != 2) {
-			t.Errorf("prepared: %v", list)
-		}
-		return err
-	})
+	list := must(calls.tx.ListPrepared(ctx, &api.ListPreparedRequest{})).Transactions
+	if len(list) != 1 || list[0].Name != "t" || list[0].KeyCount != 2 {
+		t.Errorf("prepared: %v", list)
+	}
 	for _, internal := range []string{store.BriefPromise, store.ClientPromise} {
 		refused(t, api.Reason_REASON_INVALID, errOf(calls.tx.Abort(ctx, &api.AbortRequest{Name: internal + "1.1"})))
 	}
-	testutil.Retry(t, func() error { return errOf(calls.tx.Abort(ctx, &api.AbortRequest{Name: "t"})) })
+	must(calls.tx.Abort(ctx, &api.AbortRequest{Name: "t"}))
 	for _, key := range keys {
-		testutil.Eventually(t, "the old value", func() bool {
-			reply, _ := calls.kv.Get(ctx, get(key))
-			return string(reply.GetItem().GetValue()) == "old"
-		})
+		if value := must(calls.kv.Get(ctx, get(key))).GetItem().GetValue(); string(value) != "old" {
+			t.Errorf("%s is %q after the abort", key, value)
+		}
 	}
 
-	testutil.Retry(t, func() error { return errOf(admin.TakeSnapshot(ctx, &api.TakeSnapshotRequest{})) })
+	must(admin.TakeSnapshot(ctx, &api.TakeSnapshotRequest{}))
 	if s.scrape(t)["snapshots_total"] == 0 {
 		t.Error("shard 0 has taken no snapshot")
 	}

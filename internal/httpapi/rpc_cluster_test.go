@@ -75,7 +75,7 @@ func TestCallToAStoppedMember(t *testing.T) {
 	m.Start()
 	s := serve(t, Options{})
 	s.SetNode(m.Node)
-	testutil.Retry(t, func() error { return errOf(s.stubs(t).kv.Put(t.Context(), put("k", ""))) })
+	retryRefused(t, api.Reason_REASON_UNAVAILABLE, func() error { return errOf(s.stubs(t).kv.Put(t.Context(), put("k", ""))) })
 	m.Stop()
 	refused(t, api.Reason_REASON_UNAVAILABLE, errOf(s.stubs(t).kv.Put(t.Context(), put("k", ""))))
 }
@@ -181,7 +181,7 @@ func TestForwarding(t *testing.T) {
 	learner.Start()
 	s.SetNode(learner.Node)
 	healthy := s.stubs(t)
-	testutil.Retry(t, func() error { return errOf(healthy.kv.Put(ctx, put("k", "v"))) })
+	retryRefused(t, api.Reason_REASON_UNAVAILABLE, func() error { return errOf(healthy.kv.Put(ctx, put("k", "v"))) })
 
 	// curl --http2 and Java's HttpClient offer an upgrade, which HTTP/2 cannot carry.
 	s.wantJSON(t, "KVService/Get", `{"key":"aw=="}`, 200, `"dg=="`, header("Connection", "Upgrade"), header("Upgrade", "h2c"))
@@ -207,7 +207,7 @@ func TestForwarding(t *testing.T) {
 		return healthy.mail.Receive(t.Context(), &api.ReceiveRequest{Mailbox: "m", Wait: hour})
 	})
 	healthy.awaitWaiters(t, 1)
-	testutil.Retry(t, func() error { return errOf(healthy.kv.Put(t.Context(), put("k", strings.Repeat("v", 900<<10)))) })
+	retryRefused(t, api.Reason_REASON_NO_MEMORY, func() error { return errOf(healthy.kv.Put(t.Context(), put("k", strings.Repeat("v", 900<<10)))) })
 	testutil.Eventually(t, "memory is reclaimed", func() bool { return voter.Node.Counters().Server.Shed["reclaimed_replies"] > 0 })
 	must(healthy.mail.Send(t.Context(), &api.SendRequest{Mailbox: "m"}))
 	must(waiting())

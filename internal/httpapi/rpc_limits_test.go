@@ -65,7 +65,7 @@ func TestLimitsOnCallsAndAddresses(t *testing.T) {
 	}
 	refused(t, api.Reason_REASON_OVERLOADED, errOf(r.kv.Put(t.Context(), put("k", ""))))
 	cancel()
-	testutil.Retry(t, func() error { return errOf(r.kv.Put(t.Context(), put("k", ""))) })
+	retryRefused(t, api.Reason_REASON_OVERLOADED, func() error { return errOf(r.kv.Put(t.Context(), put("k", ""))) })
 	refused(t, api.Reason_REASON_OVERLOADED, errOf(r.site.stubs(t).kv.Put(t.Context(), put("k", ""))))
 }
 
@@ -189,7 +189,7 @@ func TestMemoryIsReclaimedFromStalledStreams(t *testing.T) {
 		c := node(r.db).Counters().Server
 		return c.BufferBytes > 3<<20 || c.Shed["reclaimed_replies"] > 0
 	})
-	testutil.Retry(t, func() error { return errOf(r.kv.Put(ctx, large)) })
+	retryRefused(t, api.Reason_REASON_NO_MEMORY, func() error { return errOf(r.kv.Put(ctx, large)) })
 }
 
 func TestWaitForMemoryEndsAtShutdown(t *testing.T) {

@@ -95,6 +95,18 @@ func refused(t *testing.T, reason api.Reason, err error) {
 	}
 }
 
+// retryRefused repeats a call while it is refused for a reason. Any other error ends the test.
+func retryRefused(t *testing.T, reason api.Reason, call func() error) {
+	t.Helper()
+	testutil.Retry(t, func() error {
+		err := call()
+		if err != nil && api.FailureOf(err).GetReason() != reason {
+			t.Fatalf("got %v, want success or %v", err, reason)
+		}
+		return err
+	})
+}
+
 func same(t *testing.T, got, want proto.Message) {
 	t.Helper()
 	if !proto.Equal(got, want) {

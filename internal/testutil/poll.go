@@ -1,6 +1,7 @@
 package testutil
 
 import (
+	"errors"
 	"testing"
 	"time"
 )
@@ -39,4 +40,16 @@ func Retry(t testing.TB, check func() error) {
 	if !Poll(func() bool { err = check(); return err == nil }) {
 		t.Fatalf("still failing after %v: %v", Timeout, err)
 	}
+}
+
+// RetryOn is like Retry, but ends the test at once on an error other than transient.
+func RetryOn(t testing.TB, transient error, call func() error) {
+	t.Helper()
+	Retry(t, func() error {
+		err := call()
+		if err != nil && !errors.Is(err, transient) {
+			t.Fatalf("got %v, want success or %v", err, transient)
+		}
+		return err
+	})
 }

@@ -22,7 +22,7 @@ func TestPasswordAtTheTerminal(t *testing.T) {
 	term := pty.Start(t, cmd)
 	for _, then := range []string{"STORED", "weensydb> "} {
 		term.Expect("Password for --user root: ")
-		testutil.Poll(func() bool { return !echoes(t, term) })
+		testutil.Eventually(t, "echo is off", func() bool { return !echoes(t, term) })
 		term.WriteString(testPassword + "\r")
 		if shown := term.Expect("(?s)^(.*?)" + then); strings.Contains(shown, testPassword) {
 			t.Errorf("the terminal shows %q", shown)

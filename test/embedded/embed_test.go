@@ -23,7 +23,7 @@ func goCommand(t *testing.T, dir string, arguments ...string) string {
 	cmd := exec.Command("go", arguments...)
 	cmd.Dir = dir
 	// Everything is here: a module that would have to be fetched is one too many.
-	cmd.Env = append(os.Environ(), "GOFLAGS=-mod=readonly", "GOPROXY=off", "GOWORK=off")
+	cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -mod=readonly", "GOPROXY=off", "GOWORK=off")
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("go %s: %v\n%s", strings.Join(arguments, " "), err, out)

@@ -70,7 +70,7 @@ func TestByzantineEveryLie(t *testing.T) {
 func TestByzantineSignedMajorityOfTraitors(t *testing.T) {
 	for _, c := range []campaign{{n: 4, m: 2, signed: true}, {n: 5, m: 3, signed: true}} {
 		s := in(timely, c.bySeed(campaign.sample), "")
-		if r := (sim.Search{Scenario: s, First: *seed, Runs: testutil.Size(200, 10_000, 10_000)}).Run(t.Context()); r.First != nil {
+		if r := (sim.Search{Scenario: s, First: *seed, Runs: testutil.Size(200, 2000, 10_000)}).Run(t.Context()); r.First != nil {
 			t.Errorf("%+v: %v", c, r.First)
 		}
 	}

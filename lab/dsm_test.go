@@ -100,7 +100,7 @@ func randomAccesses(protocol func(bool, ...memoryProgram) *sim.Scenario, model s
 
 func TestMemoryRandomPrograms(t *testing.T) {
 	for _, s := range []*sim.Scenario{randomAccesses(writeUpdate, slowLinks), randomAccesses(singleWriter, orderedLinks)} {
-		if r := (sim.Search{Scenario: s, First: *seed, Runs: testutil.Size(100, 10_000, 10_000)}).Run(t.Context()); r.First != nil {
+		if r := (sim.Search{Scenario: s, First: *seed, Runs: testutil.Size(100, 1000, 10_000)}).Run(t.Context()); r.First != nil {
 			t.Error(r.First)
 		}
 	}

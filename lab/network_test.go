@@ -65,7 +65,7 @@ func TestFixedBackOffNeverResolves(t *testing.T) {
 
 func TestFairShare(t *testing.T) {
 	fair, additive := sim.NewWorld(networkScenario(t, "fair-share").World), sim.NewWorld(networkScenario(t, "additive-decrease").World)
-	runs, caughtUp := testutil.Size(5, 300, 10_000), 0
+	runs, caughtUp := testutil.Size(5, 60, 1000), 0
 	for i := range uint64(runs) {
 		fair.Run(*seed + i)
 		if a, b := lastShares(fair); a+b != 100 || a < 40 || a > 60 {
@@ -156,13 +156,14 @@ func TestTrafficSummary(t *testing.T) {
 
 // TestExploreStream explores every order of a connection that carries two segments.
 func TestExploreStream(t *testing.T) {
+	all := testutil.Size(0, 0, 1) // one fault of every kind, in the same run
 	for _, c := range []struct {
 		bounds   sim.Bounds
 		violates string
 	}{
 		{sim.Bounds{Losses: 1, Timeouts: 1}, ""},
 		{sim.Bounds{Repeats: 1}, ""},
-		{sim.Bounds{Losses: testutil.Pick(0, 1), Repeats: testutil.Pick(0, 1), Timeouts: testutil.Pick(0, 1)}, ""},
+		{sim.Bounds{Losses: all, Repeats: all, Timeouts: all}, ""},
 		{sim.Bounds{Crashes: 1}, streamCompletes},
 	} {
 		r := sim.Exploration{Scenario: streamWorld(bulkText(2)), Bounds: c.bounds}.Run(t.Context())

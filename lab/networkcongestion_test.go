@@ -20,7 +20,7 @@ func TestSharesAfterLoss(t *testing.T) {
 			t.Errorf("%s, %s: %v", name, fault, got)
 		}
 	}
-	for n := 170; n > 0; n -= testutil.Pick(40, 1) {
+	for n := 170; n > 0; n -= testutil.Size(40, 5, 1) {
 		check("fair-share", fmt.Sprint("lose a->link DATA ", n), Green)
 		check("fair-share", fmt.Sprint("lose b->link DATA ", n), Green)
 	}

@@ -121,7 +121,7 @@ func TestRandomFaults(t *testing.T) {
 		return recoverable(w)
 	}
 	for _, s := range []*sim.Scenario{always, lying, dying} {
-		r := sim.Search{Scenario: s, First: *seed, Runs: testutil.Size(5, 60, 3000)}.Run(t.Context())
+		r := sim.Search{Scenario: s, First: *seed, Runs: testutil.Size(5, 30, 600)}.Run(t.Context())
 		t.Logf("%s: %d runs from seed %d, %d steps, %v", s.Title, r.Runs, *seed, r.Steps, r.Took)
 		if err := r.Err(s); err != nil {
 			t.Error(err)

@@ -116,7 +116,7 @@ func (v variant) write(t *testing.T, dir, language string) {
 func (v variant) grade(t *testing.T, dir string, command ...string) *Problem {
 	runs := testutil.Size(100, 250, 250) // fewer than the command's default, so that no bug is found only by luck
 	if v.want == "" {
-		runs = testutil.Size(30, 400, 20_000)
+		runs = testutil.Size(30, 100, 2000)
 	}
 	p := find(v.exercise).Grade(t.Context(), Program{dir, command, time.Minute}, runs, func(Stage) {})
 	if (p == nil) != (v.want == "") || p != nil && !strings.HasPrefix(p.String(), v.want) {

@@ -4,17 +4,29 @@ set -euo pipefail
 export CI=true                  # a test whose tool is missing fails instead of skipping
 export GORACE=atexit_sleep_ms=0 # or every child process sleeps a second before it exits
 
+# With -trimpath, clones in different directories share the build cache.
+GOFLAGS="$(go env GOFLAGS) -trimpath"
+export GOFLAGS
+
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/weensydb # may be deleted between runs
 grpcurl=github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4
 javascript=$PWD/examples/javascript
 tools=$(go env GOPATH | cut -d: -f1)/bin
 kubernetes_packages="kubernetes-helm=4.2.0 kubernetes-server=1.34.3"
-kubernetes=${XDG_CACHE_HOME:-$HOME/.cache}/weensydb/${kubernetes_packages//[ =]/-}
+kubernetes=$cache/${kubernetes_packages//[ =]/-}
 PATH=$kubernetes/bin:$PATH:$tools
+
+# The race detector has nothing to find in pure state machines and formats, tests that only run
+# other programs, mutants, and long sequential tests.
+sequential_packages='commit|internal/cluster/(founding|simulation|shard/simulation)|lab|lock|peer/(clock|mutex)|trace|wire|test/(compat|report|repository)'
+sequential_tests='Catch|^Test(Commands|Lab|Explore|UsageMistakes|BackupDamage|Differential|SessionInAnyWeather|Flip|Truncate|PageEnds|EverySize|Trim)'
+sequential_tests+='|^Test(Prepared|Growth|(Transaction)?Churn|Deterministic|CursorOrder)$'
 
 selected=("$@")
 steps=()
+background= # the process group of in_idle_time
 work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+trap 'end_idle_time; rm -rf "$work"' EXIT
 
 # step NAME COMMAND... runs a command, and ends the script if it fails.
 step() {
@@ -48,11 +60,90 @@ finish() {
 	echo "=== passed in $SECONDS s, with TEST_SEED=$TEST_SEED"
 }
 
+# unless_passed IGNORED COMMAND... runs a command, unless it has passed on this machine with the
+# same inputs and FORCE is empty. Every file is an input unless its path, which starts with "./",
+# matches the extended regular expression IGNORED.
+unless_passed() {
+	local before after
+	before=$(inputs "$@" | digest)
+	if [[ -z ${FORCE-} && -s $cache/passed/$before ]]; then
+		echo "skipped: the same inputs passed on this machine at $(<"$cache/passed/$before"); FORCE=1 runs every step"
+		return
+	fi
+	rm -f "$cache/passed/$before"
+	"${@:2}"
+	after=$(inputs "$@" | digest)
+	if [ "$after" = "$before" ]; then
+		mkdir -p "$cache/passed"
+		date -u +%FT%TZ >"$cache/passed/$before"
+	fi
+}
+
+# inputs IGNORED COMMAND... describes everything on which a command's result depends.
+inputs() (
+	set -e # a command substitution clears it
+	printf '%s\n' "$@"
+	# The lock file stands for node_modules.
+	find -L . -regextype posix-extended \( -name .git -o -name node_modules -o -regex "$1" \) -prune \
+		-o -type f -exec sha256sum {} + -executable -fprint "$work/executable" | sort
+	sort "$work/executable"
+	go env | grep -vE '^(GOGCCFLAGS|GOMOD)=' # these name a temporary directory and the clone
+	env | grep -E '^(CI=|GO|TEST_|WEENSYDB_)' | sort
+	uname -a
+	id
+	nproc
+	if command -v dpkg-query; then
+		dpkg-query -W
+	fi
+	IFS=:
+	for dir in $PATH; do
+		[ ! -d "$dir" ] || find -L "$dir" -maxdepth 1 -type f -printf '%p %s %T@\n' | sort
+	done
+)
+
+digest() { sha256sum | cut -c-32; }
+
+# provide DIR COMMAND... creates DIR in the cache unless it exists. The command gets an empty
+# directory as its last argument, which becomes DIR only if the command succeeds.
+provide() (
+	local dir=$1
+	[ ! -d "$dir" ] || return 0
+	mkdir -p "$cache"
+	new=$(mktemp -d "$cache/incomplete.XXXXXX")
+	trap 'rm -rf "$new"' EXIT
+	"${@:2}" "$new"
+	mv -T "$new" "$dir" || [ -d "$dir" ] # another run was faster
+)
+
+# in_idle_time COMMAND... runs a command at the lowest priority, until end_idle_time. It is for
+# filling the build cache while tests wait, so its output and status are discarded.
+in_idle_time() {
+	set -m # gives it a process group
+	TMPDIR=$work "$@" </dev/null &>/dev/null &
+	background=$!
+	set +m
+	disown
+	renice -n 19 -g "$background" &>/dev/null || true # it may have ended
+}
+
+end_idle_time() {
+	[ -z "$background" ] || kill -- "-$background" 2>/dev/null || true # likewise
+	background=
+}
+
 # reported go test ... runs tests without the result cache and ends with a list of
 # the skips and failures.
 reported() {
-	[ -x "$work/report" ] || go build -o "$work/report" ./test/report
-	GOFLAGS="${GOFLAGS-} -count=1 -vet=off -timeout=20m" "$@" -json | "$work/report" .ci/allowed-skips
+	build_report
+	GOFLAGS="$GOFLAGS -count=1 -vet=off -timeout=20m" "$@" -json | "$work/report" .ci/allowed-skips
+}
+
+build_report() { [ -x "$work/report" ] || go build -o "$work/report" ./test/report; }
+
+# list_except PATTERN... lists the packages whose directories match none of the regular expressions.
+list_except() {
+	local IFS='|'
+	go list ./... | grep -vxE "weensydb/($*)"
 }
 
 # in_modules COMMAND... runs a command in every Go module.
@@ -101,18 +192,30 @@ install_kubernetes() {
 		echo "install micromamba, or put helm and kube-apiserver on the PATH (conda-forge: $kubernetes_packages)"
 		return 1
 	fi
+	provide "$kubernetes" download_kubernetes
+}
+
+download_kubernetes() {
 	micromamba create -qy -p "$work/kubernetes" --override-channels -c conda-forge $kubernetes_packages
-	mkdir -p "$kubernetes/new"
-	cp "$work/kubernetes/bin/helm" "$work/kubernetes/bin/kube-apiserver" "$kubernetes/new"
-	mv "$kubernetes/new" "$kubernetes/bin"
+	mkdir "$1/bin"
+	cp "$work/kubernetes/bin/helm" "$work/kubernetes/bin/kube-apiserver" "$1/bin"
 }
 
 # install_npm_packages installs the locked packages of the JavaScript example, which include buf.
+# The clone gets a copy, because "npm ci" would empty the target of a link.
 install_npm_packages() {
-	local installed=$javascript/node_modules/installed-lock.json
+	local packages installed=$javascript/node_modules/installed-lock.json
 	cmp -s "$javascript/package-lock.json" "$installed" && return
-	(cd "$javascript" && npm ci --ignore-scripts --no-audit --no-fund)
+	packages=$cache/npm-$(cat "$javascript"/package{,-lock}.json | digest)
+	provide "$packages" download_npm_packages
+	rm -rf "$javascript/node_modules"
+	cp -RP "$packages/node_modules" "$javascript"
 	cp "$javascript/package-lock.json" "$installed"
+}
+
+download_npm_packages() {
+	cp "$javascript"/package{,-lock}.json "$1"
+	(cd "$1" && npm ci --ignore-scripts --no-audit --no-fund)
 }
 
 # extract_tool PROGRAM PACKAGE copies a program out of a Debian package, since installing the package starts a server.

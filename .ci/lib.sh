@@ -97,7 +97,7 @@ inputs() (
 	fi
 	IFS=:
 	for dir in $PATH; do
-		[ ! -d "$dir" ] || find -L "$dir" -maxdepth 1 -type f -printf '%p %s %T@\n' | sort
+		[ ! -d "$dir" ] || find -H "$dir" -maxdepth 1 -xtype f -exec stat -Lc '%n %s %Y' {} + | sort
 	done
 )
 

@@ -237,3 +237,54 @@ func TestWaitingNodeWithstandsStrangers(t *testing.T) {
 		f.wantVoters(1, 2, 3)
 	})
 }
+
+func TestBootstrapUnderSilentPartitions(t *testing.T) {
+	simulate(t, func(t *testing.T, empty *clustertest.Cluster) {
+		f := newFleet(t, empty, 3)
+		f.publish(f.Members...)
+		a, b, c := f.Members[0], f.Members[1], f.Members[2]
+		f.Net.Cut(a.Host, c.Host)
+		first, second, third := f.begin(a), f.begin(b), f.begin(c)
+		first.waitsFor("an answer from " + c.Peer)
+		second.waitsFor(" to reach the same 3 nodes")
+		f.Net.Heal()
+		first.end()
+		second.end()
+		third.end()
+		f.wantVoters(1, 2, 3)
+		set(t, dialMember(t, a), "k", "v")
+
+		// The first node loses its disk while it is cut off.
+		f.Net.Isolate(a.Host)
+		a.Kill()
+		a.ReplaceDisk()
+		first = f.begin(a)
+		first.waitsFor("an answer from " + b.Peer)
+		f.Net.Heal()
+		first.end()
+		f.wantVoters(2, 3, 4)
+		wantValue(t, dialMember(t, a), "k", "v")
+
+		// A copy cannot reach its original, but the other members can.
+		c.Kill()
+		copied := f.Add()
+		copied.CopyDisk(c)
+		c.Start()
+		f.wantVoters(2, 3, 4)
+		f.Net.Cut(copied.Host, c.Host)
+		copied.Bootstrap = 3
+		wantRefusal(t, copied.TryStart(f.Key), "is already running at "+c.Peer)
+
+		// All addresses change, and the old ones fall silent.
+		for _, m := range f.Members[:3] {
+			m.PowerOff()
+			m.MoveTo(f.Net.NewHost())
+		}
+		f.publish(a, b, c)
+		f.start(a, b, c)
+		f.wantVoters(2, 3, 4)
+		for _, m := range f.Members[:3] {
+			wantValue(t, dialMember(t, m), "k", "v")
+		}
+	})
+}

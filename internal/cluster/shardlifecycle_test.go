@@ -117,27 +117,32 @@ func TestFullClusterGrowsAndShrinks(t *testing.T) {
 			}
 			return strings.Count(pipe(t, c.Members[0].Config.Memcache[0], script.String()), text)
 		}
-		const tried, more, kept = 1600, 600, 100
+		const tried, more, kept = 1600, 3200, 100
 		write := "set %d 0 0 8000\n" + value + "\n"
 		count := each(0, tried, write, "STORED")
 		if count == tried {
 			t.Fatal("the cluster is not full")
 		}
 		added := c.AddShard(1, 1)[0]
+		c.AddShard(2, 1)
 		for _, s := range c.AwaitBalance().Shards {
-			if share := float64(s.Items) / float64(count); share < 0.42 || share > 0.58 {
+			if share := float64(s.Items) / float64(count); share < 0.28 || share > 0.39 {
 				t.Errorf("shard %d has %d of %d items", s.ID, s.Items, count)
 			}
 		}
-		if each(tried, tried+more, write, "STORED") != more || each(0, tried+more, "get %d\n", value) != count+more {
-			t.Error("the second shard adds no capacity, or items are lost")
+		grown := count + each(tried, tried+more, write, "STORED")
+		if 10*grown < 27*count {
+			t.Errorf("one shard holds %d items, and three hold only %d", count, grown)
+		}
+		if got := each(0, tried+more, "get %d\n", value); got != grown {
+			t.Errorf("%d of %d items are there", got, grown)
 		}
 		wantError(t, admin.RemoveShard(ctx, 1), "cannot hold the data")
 		wantError(t, admin.RemoveShard(ctx, 0), "cannot be removed")
 
 		each(kept, tried+more, "delete %d\n", "DELETED")
 		down := c.AddShard(1, 1)[0]
-		c.AwaitVoters(2)
+		c.AwaitVoters(3)
 		down.Stop()
 		check(t, admin.RemoveShard(ctx, 1))
 		wantUnlisted(t, awaitFailure(t, added))

@@ -3,58 +3,41 @@
 package cluster
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
 	"weensydb/internal/testutil"
 )
 
-var diskFaults = []fault{
-	{"full disk on the leader", func(n *nemesis, leader, _ *node) {
-		n.await("another node leads", func() bool {
-			n.fillDisk(leader) // again, since a snapshot may have made room
-			return slices.ContainsFunc(n.others(leader), (*node).leads)
-		})
-		n.load.advance()
-		n.freeDisk(leader)
-	}},
-	{"full disk on a follower", func(n *nemesis, _, follower *node) {
-		n.fillDisk(follower)
-		n.writeBulk(memory / 8) // more than it has reserved
-		n.load.advance()
-		n.freeDisk(follower)
-	}},
-}
-
-// moreDiskFaults are only for long runs.
-var moreDiskFaults = []fault{
-	{"full disk and SIGKILL of all nodes", func(n *nemesis, _, _ *node) {
-		full := n.nodes[n.rng.IntN(len(n.nodes))]
-		n.fillDisk(full)
-		n.crash(n.nodes...)
-		n.load.advance()
-		n.freeDisk(full)
-	}},
-	{"full disk on all nodes", func(n *nemesis, _, _ *node) {
-		n.fillDisk(n.nodes...)
-		n.linger()
-		n.freeDisk(n.nodes...)
-	}},
-}
-
-func TestFullDisks(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+func TestLeaderWithAFullDiskHandsOver(t *testing.T) {
 	t.Parallel()
-	kinds := diskFaults
-	if *faultsFlag > 0 {
-		kinds = append(kinds, moreDiskFaults...)
+	b := newTestbed(t, calmTimeout)
+	for _, n := range b.nodes {
+		mountSmallDisk(n)
 	}
-	startNemesis(t, newNetwork(), mountSmallDisk).run(kinds, (*faultsFlag+9)/10)
+	b.start(b.nodes...)
+	l := startCounters(b)
+	defer l.stop()
+	full := b.settle()
+	const size = 512 << 10
+	bulk := fmt.Sprintf("set bulk 0 0 %d\r\n%s\r\n", size, strings.Repeat("v", size))
+	b.await("another node leads", func() bool {
+		full.takeSpace() // again, since the log releases segments
+		full.ask(bulk)   // it may be refused
+		return slices.ContainsFunc(b.others(full), (*node).leads)
+	})
+	if !strings.Contains(full.output(), "no space left") {
+		t.Errorf("%s has not logged its full disk", full.name)
+	}
+	l.advance()
+	check(t, full.resizeDisk(diskSize))
+	b.settle()
+	l.advance()
 }
 
 const diskSize = 64 << 20
@@ -81,35 +64,4 @@ func (n *node) takeSpace() {
 	if err := n.resizeDisk(int64(fs.Blocks-fs.Bfree) * int64(fs.Bsize)); !errors.Is(err, syscall.EINVAL) {
 		check(n.t, err)
 	}
-}
-
-// fillDisk writes until the leader, or a majority of the given nodes, reports a full disk. Either
-// can stop further writes.
-func (n *nemesis) fillDisk(nodes ...*node) {
-	value := bytes.Repeat([]byte("bulk"), 3*bulkSize/4)
-	n.await("the disk is full", func() bool {
-		for _, node := range nodes {
-			node.takeSpace() // again, since the log releases segments
-		}
-		ctx, cancel := impatient()
-		defer cancel()
-		n.db.Set(ctx, "bulk", value) // it may be refused
-		n.refresh(nodes[0])
-		full := 0
-		for _, node := range nodes {
-			if s := n.statusOf(node); s.DiskFull && s.ID == n.status.Leader {
-				return true
-			} else if s.DiskFull {
-				full++
-			}
-		}
-		return full > len(nodes)/2
-	})
-}
-
-func (n *nemesis) freeDisk(nodes ...*node) {
-	for _, node := range nodes {
-		check(n.t, node.resizeDisk(diskSize))
-	}
-	n.store("bulk", nil)
 }

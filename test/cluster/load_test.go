@@ -3,8 +3,6 @@
 package cluster
 
 import (
-	"context"
-	"fmt"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -17,7 +15,6 @@ import (
 type load struct {
 	bed      *testbed
 	stopping atomic.Bool
-	idle     sync.RWMutex // held to pause the workers between their steps
 	workers  sync.WaitGroup
 	progress []*atomic.Int64 // of each worker, the steps that the cluster has served
 }
@@ -35,9 +32,7 @@ func (l *load) repeat(pause time.Duration, do step) {
 	l.progress = append(l.progress, progress)
 	l.workers.Go(func() {
 		for !l.stopping.Load() {
-			l.idle.RLock()
 			served, err := do(rng)
-			l.idle.RUnlock()
 			if err != nil {
 				l.bed.t.Error(time.Now().Format("15:04:05.000"), err)
 				return
@@ -68,30 +63,4 @@ func (l *load) advance() {
 func (l *load) stop() {
 	l.stopping.Store(true)
 	l.workers.Wait()
-}
-
-// session returns a session that connects to one of the nodes, at random each time.
-func (l *load) session(nodes ...*node) *session {
-	s := &session{nodes: nodes}
-	l.bed.t.Cleanup(s.close)
-	return s
-}
-
-// insist asks until there is a reply, and returns when it sent the last attempt. The request must
-// be safe to repeat. If an earlier attempt may have been executed, repeated is set.
-func insist(s *session, request string, last ...string) (lines []string, sent time.Time, repeated bool, err error) {
-	for deadline := time.Now().Add(testutil.Timeout); time.Now().Before(deadline) && !s.nodes[0].t.Failed(); time.Sleep(20 * time.Millisecond) {
-		sent = time.Now()
-		lines, o, err := s.ask(request, last...)
-		if o == answered || err != nil {
-			return lines, sent, repeated, err
-		}
-		repeated = repeated || o == unknown
-	}
-	return nil, sent, repeated, fmt.Errorf("no node has answered %q in time", request)
-}
-
-// impatient returns the context for one operation of the Go client.
-func impatient() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), patience())
 }

@@ -1,14 +1,14 @@
 package cluster
 
 import (
+	"flag"
 	"testing"
 
 	"weensydb/internal/cli"
-	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
 func TestMain(m *testing.M) {
-	testutil.ParallelInPlainRun(5)
+	flag.Set("test.parallel", "5") // the tests mostly wait; -parallel overrides this
 	clitest.Main(m, cli.Main, cli.Run)
 }

@@ -3,16 +3,14 @@
 package cluster
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
+	"slices"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -29,15 +27,12 @@ type node struct {
 	t                    *testing.T
 	name, dir, log, key  string
 	peer, memcache, http string
-	advertise            string
 	flags                []string // added to every start
-	program              string   // of the next start; "" for this version
-	host                 *host    // nil for the test's own network namespace
 
-	pid    atomic.Int64 // 0 while no process should be running
-	cmd    *exec.Cmd
-	exited chan struct{}
-	logged int // bytes in log before the last start
+	running bool // a process should be running
+	cmd     *exec.Cmd
+	exited  chan struct{}
+	logged  int // bytes in log before the last start
 }
 
 func check(t *testing.T, err error) {
@@ -54,7 +49,6 @@ func newNode(t *testing.T, name, key string) *node {
 		t: t, name: name, dir: filepath.Join(root, "data"), log: filepath.Join(root, "log"), key: key,
 		peer: testutil.ReserveAddr(t), memcache: testutil.ReserveAddr(t), http: testutil.ReserveAddr(t),
 	}
-	n.advertise = n.peer
 	t.Cleanup(func() {
 		if t.Failed() {
 			lines := strings.Split(n.output(), "\n")
@@ -66,19 +60,20 @@ func newNode(t *testing.T, name, key string) *node {
 }
 
 func (n *node) peerFlags() []string {
-	return []string{"--dir", n.dir, "--cluster", n.peer, "--advertise", n.advertise, "--cluster-key", n.key, "--memory", fmt.Sprint(memory)}
+	return []string{"--dir", n.dir, "--cluster", n.peer, "--cluster-key", n.key, "--memory", fmt.Sprint(memory)}
 }
 
 // found makes the directory the first node of a new cluster.
-func (n *node) found() {
+func (n *node) found(flags ...string) {
 	n.t.Helper()
-	if output, err := n.command(append([]string{"cluster", "init"}, n.peerFlags()...)...).CombinedOutput(); err != nil {
+	output, err := n.command(slices.Concat([]string{"cluster", "init"}, n.peerFlags(), flags)...).CombinedOutput()
+	if err != nil {
 		n.t.Fatalf("cluster init: %v\n%s", err, output)
 	}
 }
 
 func (n *node) command(args ...string) *exec.Cmd {
-	cmd := exec.Command(cmp.Or(n.program, os.Args[0]), args...)
+	cmd := exec.Command(os.Args[0], args...)
 	cmd.Env = append(os.Environ(), clitest.AsProgram+"=yes")
 	return cmd
 }
@@ -92,9 +87,9 @@ func (n *node) start(flags ...string) {
 	args := append([]string{"serve", "--weensy=", "--memcache", n.memcache, "--http", n.http, "--log-format", "json"}, n.peerFlags()...)
 	cmd, exited := n.command(append(append(args, n.flags...), flags...)...), make(chan struct{})
 	cmd.Stderr, cmd.SysProcAttr = log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	check(n.t, n.host.do(cmd.Start))
+	check(n.t, cmd.Start())
 	n.cmd, n.exited = cmd, exited
-	n.pid.Store(int64(cmd.Process.Pid))
+	n.running = true
 	go func() {
 		cmd.Wait() // its error is the exit code
 		close(exited)
@@ -114,7 +109,7 @@ func (n *node) output() string {
 func (n *node) crashed() bool {
 	select {
 	case <-n.exited:
-		return n.pid.Load() != 0
+		return n.running
 	default:
 		return false
 	}
@@ -137,7 +132,7 @@ func (n *node) wait() (code int, output string) {
 		<-n.exited
 		n.t.Fatalf("%s does not exit:\n%s", n.name, n.output()[n.logged:])
 	}
-	n.pid.Store(0)
+	n.running = false
 	output = n.output()[n.logged:]
 	if strings.Contains(output, "DATA RACE") || strings.Contains(output, "\ngoroutine ") {
 		n.t.Fatalf("%s has crashed:\n%s", n.name, output)
@@ -178,28 +173,37 @@ func (n *node) refuses(flags []string, parts ...string) {
 
 var web = http.Client{Timeout: testutil.Timeout, Transport: new(http.Transport)}
 
-// get returns the body of an HTTP endpoint, or "" unless its status is 200.
-func (n *node) get(path string) string {
+// get returns the status and the body of an HTTP endpoint, or 0 if the node does not answer.
+func (n *node) get(path string) (status int, body string) {
 	response, err := web.Get("http://" + n.http + path)
 	if err != nil {
-		return ""
+		return 0, ""
 	}
 	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode != http.StatusOK {
-		return ""
+	text, err := io.ReadAll(response.Body)
+	if err != nil {
+		return 0, ""
 	}
-	return string(body)
+	return response.StatusCode, string(text)
 }
 
-func (n *node) ready() bool { return n.get("/readyz") != "" }
-
-// metric returns the value of weensydb_cluster_NAME, or 0 if the node does not answer.
-func (n *node) metric(name string) int {
-	_, rest, _ := strings.Cut(n.get("/metrics"), "\nweensydb_cluster_"+name+" ")
-	line, _, _ := strings.Cut(rest, "\n")
-	value, _ := strconv.ParseFloat(line, 64)
-	return int(value)
+func (n *node) ready() bool {
+	status, _ := n.get("/readyz")
+	return status == http.StatusOK
 }
 
-func (n *node) leads() bool { return n.ready() && n.metric(`role{role="leader"}`) == 1 }
+func (n *node) leads() bool {
+	if !n.ready() {
+		return false
+	}
+	_, metrics := n.get("/metrics")
+	return strings.Contains(metrics, `weensydb_cluster_role{role="leader"} 1`)
+}
+
+// store sets a key.
+func (n *node) store(key, value string) {
+	n.t.Helper()
+	if reply := n.ask(fmt.Sprintf("set %s 0 0 %d\r\n%s\r\n", key, len(value), value)); reply != "STORED\r\n" {
+		n.t.Fatalf("%s replies %q to a set", n.name, reply)
+	}
+}

@@ -3,7 +3,6 @@
 package cluster
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -13,6 +12,7 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	stockPause   = flag.Duration("stock.pause", 20*time.Millisecond, "the mean pause between the calls on a connection of a stock client")
+	stockPause   = flag.Duration("stock.pause", 50*time.Millisecond, "the mean pause between the calls on a connection of a stock client")
 	stockTimeout = flag.Int("stock.timeout", 30, "the timeout of the stock clients in seconds, or 0 for their defaults")
 )
 
@@ -174,23 +174,18 @@ func (l *stockLoad) disturbed() map[*stockClient]string {
 func TestStockClientsSurviveTransfers(t *testing.T) {
 	t.Parallel()
 	needStockClients(t)
-	check(t, transferUnderStockLoad(t, "", testutil.Size(3, 20, 20)+*faultsFlag/5))
-}
-
-func transferUnderStockLoad(t *testing.T, program string, transfers int) error {
-	b := startTestbed(t, calmTimeout(), func(n *node) { n.program = program })
+	b := startTestbed(t, calmTimeout)
 	l, rng := startStockLoad(b), newRand()
 	defer l.stop()
 	l.advance()
-	for i := range transfers {
+	for i := range testutil.Size(3, 20, 120) {
 		successor := b.others(b.settle())[rng.IntN(2)]
 		_, err := b.admin(b.nodes[i%len(b.nodes)]).Transfer(t.Context(), b.statusOf(successor).ID)
 		check(t, err)
 		if disturbed := l.disturbed(); len(disturbed) > 0 {
-			return fmt.Errorf("transfer %d has disturbed %d of %d clients:%s", i+1, len(disturbed), len(l.clients), lines(disturbed))
+			t.Fatalf("transfer %d has disturbed %d of %d clients:%s", i+1, len(disturbed), len(l.clients), lines(disturbed))
 		}
 	}
-	return nil
 }
 
 func lines(disturbed map[*stockClient]string) (text string) {
@@ -200,21 +195,11 @@ func lines(disturbed map[*stockClient]string) (text string) {
 	return text
 }
 
+// For each kind of fault, 90% of the connections on the other nodes must see only a pause.
 func TestStockClientsOutliveTheLeader(t *testing.T) {
 	t.Parallel()
 	needStockClients(t)
-	if w := enterNamespaces(t); w != nil {
-		check(t, loseLeadersUnderStockLoad(t, w, "", testutil.Size(1, 3, 3)+*faultsFlag/25))
-	}
-}
-
-// loseLeadersUnderStockLoad requires that 90% of the connections on the other nodes see only a pause,
-// for each kind of fault.
-func loseLeadersUnderStockLoad(t *testing.T, w *namespaces, program string, faults int) error {
-	b := startTestbed(t, max(shortTimeout(), 500*time.Millisecond), func(n *node) {
-		w.attach(t, n)
-		n.program = program
-	})
+	b := startTestbed(t, failoverTimeout)
 	l := startStockLoad(b)
 	defer l.stop()
 	for _, kind := range []struct {
@@ -222,28 +207,25 @@ func loseLeadersUnderStockLoad(t *testing.T, w *namespaces, program string, faul
 		begin, end func(leader *node)
 	}{
 		{"killed", (*node).kill, func(n *node) { n.start() }},
-		{"cut off", func(n *node) { w.cut(b.linksOf(n)...) }, func(*node) { w.heal(true) }},
+		{"silent", func(n *node) { n.signal(syscall.SIGSTOP) }, func(n *node) { n.signal(syscall.SIGCONT) }},
 	} {
 		lost, all := 0, 0
-		for range faults {
+		for range testutil.Size(1, 2, 20) {
 			l.disturbed()
 			leader := b.settle()
 			kind.begin(leader)
+			b.leaderAmong(b.others(leader))
 			for _, n := range b.others(leader) {
-				b.await(n.name+" has a new leader", func() bool {
-					return b.refresh(n) && b.status.Leader != b.statusOf(leader).ID && n.ready()
-				})
+				b.await(n.name+" is ready", n.ready)
 			}
 			kind.end(leader)
 			disturbed := l.disturbed()
 			maps.DeleteFunc(disturbed, func(c *stockClient, _ string) bool { return c.node == leader })
 			lost, all = lost+len(disturbed), all+len(l.clients)*2/3
-			b.logf("%s was %s%s", leader.name, kind.name, lines(disturbed))
+			t.Logf("%s was %s%s", leader.name, kind.name, lines(disturbed))
 		}
-		summary := fmt.Sprintf("when the leader was %s, %d of %d connections on the other nodes were disturbed", kind.name, lost, all)
-		if t.Log(summary); 10*lost > all {
-			return errors.New(summary)
+		if 10*lost > all {
+			t.Errorf("when the leader was %s, %d of %d connections on the other nodes were disturbed", kind.name, lost, all)
 		}
 	}
-	return nil
 }

@@ -4,36 +4,22 @@ package cluster
 
 import (
 	"context"
-	"fmt"
-	"os"
 	"path/filepath"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"weensydb/client"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/testutil"
 )
 
-// shortTimeout is an election timeout that keeps failovers short. It grows with the load of the
-// machine, since nodes that wait longer than that for a CPU do little but hold elections. The load
-// average lags and is read once, so the race detector, which slows the nodes down, raises the minimum.
-var shortTimeout = sync.OnceValue(func() time.Duration {
-	least := 200 * time.Millisecond
-	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
-		least = 600 * time.Millisecond
-	}
-	var load float64
-	text, _ := os.ReadFile("/proc/loadavg")
-	fmt.Sscan(string(text), &load) // it stays 0 after an error
-	return min(max(time.Duration(load)*50*time.Millisecond/time.Duration(runtime.NumCPU()), least), time.Second)
-})
+// Election timeouts.
+const (
+	failoverTimeout = cluster.DefaultElectionTimeout // for a test that waits for elections
+	calmTimeout     = 5 * time.Second                // a busy machine does not reach it
+)
 
 // A testbed is a cluster of three processes. Only the test's goroutine may control it.
 type testbed struct {
@@ -44,33 +30,44 @@ type testbed struct {
 	status  cluster.Status // as of the last settle
 }
 
-// startTestbed calls prepare for each node before its first start.
-func startTestbed(t *testing.T, electionTimeout time.Duration, prepare func(*node)) *testbed {
+// newTestbed returns three nodes with empty directories and the same flags. They are not started.
+func newTestbed(t *testing.T, electionTimeout time.Duration) *testbed {
 	b, key := &testbed{t: t, timeout: electionTimeout}, filepath.Join(t.TempDir(), "key")
+	var err error
+	b.key, err = transport.CreateKey(key)
+	check(t, err)
+	var peers []string
 	for _, name := range []string{"A", "B", "C"} {
 		n := newNode(t, "node "+name, key)
-		n.flags = []string{"--election-timeout", electionTimeout.String()}
-		prepare(n)
+		n.peer = strings.Replace(n.peer, "127.0.0.1", "localhost", 1) // for the real resolver
+		peers = append(peers, n.peer)
 		b.nodes = append(b.nodes, n)
 	}
-	first := b.nodes[0]
-	first.found()
-	var err error
-	b.key, err = transport.LoadKey(key)
-	check(t, err)
-	first.start()
-	b.await("the first node is ready", first.ready)
-	for _, n := range b.others(first) {
-		n.start("--join", first.advertise)
+	for _, n := range b.nodes {
+		n.flags = []string{"--election-timeout", electionTimeout.String(), "--bootstrap", "3", "--join", strings.Join(peers, ",")}
+	}
+	return b
+}
+
+func startTestbed(t *testing.T, electionTimeout time.Duration) *testbed {
+	b := newTestbed(t, electionTimeout)
+	b.start(b.nodes...)
+	return b
+}
+
+// start starts nodes, and waits until the cluster is healthy.
+func (b *testbed) start(nodes ...*node) {
+	b.t.Helper()
+	for _, n := range nodes {
+		n.start()
 	}
 	b.settle()
-	return b
 }
 
 // await polls a condition, at a rate that costs little. It ends the test if a node crashes.
 func (b *testbed) await(what string, holds func() bool) {
 	b.t.Helper()
-	for deadline := time.Now().Add(testutil.Timeout); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(testutil.Timeout); ; time.Sleep(50 * time.Millisecond) {
 		for _, n := range b.nodes {
 			if n.crashed() {
 				b.t.Fatalf("%s has exited by itself: %v", n.name, n.cmd.ProcessState)
@@ -98,7 +95,7 @@ func (b *testbed) refresh(n *node) bool {
 // statusOf returns the newest member at the address of n in b.status.
 func (b *testbed) statusOf(n *node) (status cluster.NodeStatus) {
 	for _, s := range b.status.Nodes {
-		if s.Address == n.advertise && s.ID > status.ID {
+		if s.Address == n.peer && s.ID > status.ID {
 			status = s
 		}
 	}
@@ -117,7 +114,7 @@ func (b *testbed) settle() (leader *node) {
 		}
 		for _, n := range b.nodes {
 			s := b.statusOf(n)
-			if !s.Voter || !s.Ready || s.DiskFull || s.Leader != b.status.Leader {
+			if !s.Voter || !s.Ready || s.Changing || s.DiskFull || s.Leader != b.status.Leader {
 				return false
 			}
 			if s.ID == b.status.Leader {
@@ -151,17 +148,4 @@ func (b *testbed) addresses() string {
 		all = append(all, n.memcache)
 	}
 	return strings.Join(all, ",")
-}
-
-func (b *testbed) client() *client.Client {
-	b.t.Helper()
-	db, err := client.Open(client.Config{Addr: b.addresses(), Conns: 2, Timeout: testutil.Timeout})
-	check(b.t, err)
-	b.t.Cleanup(func() { db.Close() })
-	return db
-}
-
-// logf reports progress with the time of day, which the nodes' logs also have.
-func (b *testbed) logf(format string, args ...any) {
-	fmt.Fprintln(b.t.Output(), time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
 }

@@ -18,11 +18,8 @@ import (
 // transferLeadership moves leadership to another node.
 func transferLeadership(t *testing.T, c *clustertest.Cluster) {
 	t.Helper()
-	old := c.Leader()
-	testutil.Retry(t, func() error {
-		_, err := old.Admin().Transfer(t.Context(), 0)
-		return err
-	})
+	_, err := c.Leader().Admin().Transfer(t.Context(), 0)
+	must(t, err)
 }
 
 // counting runs callers that each add 1 to a key of their own, in different ways, and fail the
@@ -77,7 +74,7 @@ func counting(t *testing.T, cl *client.Client, prefix string) (progress, stop fu
 		key := prefix + strconv.Itoa(i)
 		must(t, cl.Set(ctx, key, []byte("0")))
 		callers.Go(func() {
-			for ; running.Err() == nil; time.Sleep(time.Millisecond) {
+			for ; running.Err() == nil; time.Sleep(5 * time.Millisecond) {
 				if err := way(key, counts[i].Load()); err != nil {
 					t.Errorf("%s: %v", key, err)
 					cancel()
@@ -104,91 +101,97 @@ func counting(t *testing.T, cl *client.Client, prefix string) (progress, stop fu
 // TestRollingRestart checks that planned changes of leader fail no call and repeat none.
 func TestRollingRestart(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartCalm(t, 3, nil)
-	progress, stop := counting(t, openClient(t, c.MemcacheAddrs()), "listed")
-	defer stop()
+	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.LogLimit = 256 << 10
+		c.Start(3)
+		progress, stop := counting(t, openClient(t, c.MemcacheAddrs()), "listed")
+		defer stop()
 
-	// A client with one address gets through transfers, if not through a restart of its node.
-	relayed, stopRelayed := counting(t, openClient(t, c.Follower().Config.Weensy[0]), "relayed")
-	defer stopRelayed()
-	for range 2 {
-		transferLeadership(t, c)
-		progress()
-		relayed()
-	}
-	stopRelayed()
+		// A client with one address gets through transfers, if not through a restart of its node.
+		relayed, stopRelayed := counting(t, openClient(t, c.Follower().Config.Weensy[0]), "relayed")
+		defer stopRelayed()
+		for range 2 {
+			transferLeadership(t, c)
+			progress()
+			relayed()
+		}
+		stopRelayed()
 
-	for _, next := range []func() *clustertest.Member{c.Leader, c.Follower, c.Leader} {
-		m := next()
-		m.Stop()
-		progress()
-		m.Start()
-		c.AwaitVoters(3)
-	}
+		for _, next := range []func() *clustertest.Member{c.Leader, c.Follower, c.Leader} {
+			m := next()
+			m.Stop()
+			progress()
+			m.Start()
+			c.AwaitVoters(3)
+		}
+	})
 }
 
 // TestLeasesAcrossFailover holds a lock, an election and a message, and has waiters for each,
 // through a transfer and through the loss of the leader.
 func TestLeasesAcrossFailover(t *testing.T) {
 	t.Parallel()
-	c := clustertest.Start(t, 3, nil)
-	ctx, cancel := context.WithCancel(t.Context())
-	cl := openClient(t, c.MemcacheAddrs())
-	mutex, election, box := cl.Mutex("m"), cl.Election("e"), cl.Mailbox("b")
-	mutex.TTL, election.TTL, box.Lease = longWait, longWait, longWait
-	held, err := mutex.Lock(ctx)
-	must(t, err)
-	elected, err := election.Campaign(ctx, []byte("first"))
-	must(t, err)
-	must(t, box.Send(ctx, []byte("first")))
-	message, err := box.Take(ctx)
-	must(t, err)
+	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.LogLimit = 256 << 10
+		c.Start(3)
+		ctx, cancel := context.WithCancel(t.Context())
+		cl := openClient(t, c.MemcacheAddrs())
+		mutex, election, box := cl.Mutex("m"), cl.Election("e"), cl.Mailbox("b")
+		mutex.TTL, election.TTL, box.Lease = longWait, longWait, longWait
+		held, err := mutex.Lock(ctx)
+		must(t, err)
+		elected, err := election.Campaign(ctx, []byte("first"))
+		must(t, err)
+		must(t, box.Send(ctx, []byte("first")))
+		message, err := box.Take(ctx)
+		must(t, err)
 
-	var waiters sync.WaitGroup
-	defer waiters.Wait()
-	defer cancel()
-	var released atomic.Bool
-	after := func(first *client.Grant, wait func() (*client.Grant, error)) {
+		var waiters sync.WaitGroup
+		defer waiters.Wait()
+		defer cancel()
+		var released atomic.Bool
+		after := func(first *client.Grant, wait func() (*client.Grant, error)) {
+			waiters.Go(func() {
+				if next, err := wait(); err != nil || !released.Load() || next.Fence() <= first.Fence() {
+					t.Errorf("a waiter got %v, %v; released: %v", next, err, released.Load())
+				}
+			})
+		}
+		after(held, func() (*client.Grant, error) { return cl.Mutex("m").Lock(ctx) })
+		after(elected, func() (*client.Grant, error) { return cl.Election("e").Campaign(ctx, nil) })
 		waiters.Go(func() {
-			if next, err := wait(); err != nil || !released.Load() || next.Fence() <= first.Fence() {
-				t.Errorf("a waiter got %v, %v; released: %v", next, err, released.Load())
+			if next, err := box.Take(ctx); err != nil || string(next.Body) != "second" {
+				t.Errorf("the waiting Take got %v, %v", next, err)
 			}
 		})
-	}
-	after(held, func() (*client.Grant, error) { return cl.Mutex("m").Lock(ctx) })
-	after(elected, func() (*client.Grant, error) { return cl.Election("e").Campaign(ctx, nil) })
-	waiters.Go(func() {
-		if next, err := box.Take(ctx); err != nil || string(next.Body) != "second" {
-			t.Errorf("the waiting Take got %v, %v", next, err)
+		waiting := func() bool {
+			return strings.HasSuffix(tellAt(t, c.Leader().Config.Memcache[0], "locks m\r\n"), " 1")
 		}
+		testutil.Eventually(t, "a waiter", waiting)
+		transferLeadership(t, c)
+		testutil.Eventually(t, "a waiter after the transfer", waiting)
+
+		// Without its followers the leader is deposed, and there is none until they return.
+		leader := c.Leader()
+		for _, m := range c.Members {
+			if m != leader {
+				m.Stop()
+			}
+		}
+		testutil.Eventually(t, "no leader", func() bool { return leader.Status().Role != "leader" })
+		for _, m := range c.Members {
+			if m != leader {
+				m.Start()
+			}
+		}
+
+		must(t, cl.Update(ctx, nil, func(tx *client.Tx) error {
+			tx.Fenced(held)
+			tx.Fenced(elected)
+			return nil
+		}))
+		released.Store(true)
+		must(t, errors.Join(held.Unlock(ctx), election.Resign(ctx), message.Ack(ctx), box.Send(ctx, []byte("second"))))
+		waiters.Wait()
 	})
-	waiting := func() bool {
-		return strings.HasSuffix(tellAt(t, c.Leader().Config.Memcache[0], "locks m\r\n"), " 1")
-	}
-	testutil.Eventually(t, "a waiter", waiting)
-	transferLeadership(t, c)
-	testutil.Eventually(t, "a waiter after the transfer", waiting)
-
-	// Without its followers the leader is deposed, and there is none until they return.
-	leader := c.Leader()
-	for _, m := range c.Members {
-		if m != leader {
-			m.Stop()
-		}
-	}
-	testutil.Eventually(t, "no leader", func() bool { return leader.Status().Role != "leader" })
-	for _, m := range c.Members {
-		if m != leader {
-			m.Start()
-		}
-	}
-
-	must(t, cl.Update(ctx, nil, func(tx *client.Tx) error {
-		tx.Fenced(held)
-		tx.Fenced(elected)
-		return nil
-	}))
-	released.Store(true)
-	must(t, errors.Join(held.Unlock(ctx), election.Resign(ctx), message.Ack(ctx), box.Send(ctx, []byte("second"))))
-	waiters.Wait()
 }

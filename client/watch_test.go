@@ -246,24 +246,28 @@ func TestWatchResumesAfterARestart(t *testing.T) {
 // Watchers with all addresses, and with only a follower's, see each increment once.
 func TestWatchContinuesAcrossLeaders(t *testing.T) {
 	t.Parallel()
-	c, ctx := clustertest.StartCalm(t, 3, nil), t.Context()
-	cl := openClient(t, c.MemcacheAddrs())
-	must(t, cl.Set(ctx, "n", []byte("100")))
-	watches := []*watching{startWatch(t, cl, "n"), startWatch(t, openClient(t, c.Follower().Config.Weensy[0]), "n")}
-	n := 100
-	for range 2 {
-		for step := range 10 {
-			if step == 5 {
-				transferLeadership(t, c)
+	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.LogLimit = 256 << 10
+		c.Start(3)
+		ctx := t.Context()
+		cl := openClient(t, c.MemcacheAddrs())
+		must(t, cl.Set(ctx, "n", []byte("100")))
+		watches := []*watching{startWatch(t, cl, "n"), startWatch(t, openClient(t, c.Follower().Config.Weensy[0]), "n")}
+		n := 100
+		for range 2 {
+			for step := range 10 {
+				if step == 5 {
+					transferLeadership(t, c)
+				}
+				_, err := cl.Increment(ctx, "n", 1)
+				must(t, err)
 			}
-			_, err := cl.Increment(ctx, "n", 1)
-			must(t, err)
-		}
-		for range 10 {
-			n++
-			for _, w := range watches {
-				w.want(fmt.Sprint("n=", n))
+			for range 10 {
+				n++
+				for _, w := range watches {
+					w.want(fmt.Sprint("n=", n))
+				}
 			}
 		}
-	}
+	})
 }

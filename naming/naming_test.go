@@ -176,15 +176,18 @@ func TestDatabaseRestart(t *testing.T) {
 
 func TestClusterFailover(t *testing.T) {
 	t.Parallel()
-	cluster := clustertest.Start(t, 3, nil)
-	cl := openClient(t, client.Config{Addr: cluster.MemcacheAddrs()})
-	r := register(t, cl, "files", "a:1", 1)
-	wantResolved(t, openClient(t, client.Config{Addr: cluster.Follower().Config.Memcache[0]}), "files", "a:1=1")
-	expect := watch(t, cl, "files")
-	expect("a:1=1")
-	cluster.Leader().Stop()
-	r.SetLoad(2)
-	expect("a:1=2")
+	clustertest.Simulate(t, func(t *testing.T, cluster *clustertest.Cluster) {
+		cluster.LogLimit = 256 << 10
+		cluster.Start(3)
+		cl := openClient(t, client.Config{Addr: cluster.MemcacheAddrs()})
+		r := register(t, cl, "files", "a:1", 1)
+		wantResolved(t, openClient(t, client.Config{Addr: cluster.Follower().Config.Memcache[0]}), "files", "a:1=1")
+		expect := watch(t, cl, "files")
+		expect("a:1=1")
+		cluster.Leader().Stop()
+		r.SetLoad(2)
+		expect("a:1=2")
+	})
 }
 
 func TestForeignEntries(t *testing.T) {

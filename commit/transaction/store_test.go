@@ -146,7 +146,7 @@ var deadline = regexp.MustCompile(`"deadline":"\d+`)
 // expireDeadlines makes all transactions overdue.
 func (s shop) expireDeadlines(prefix string) {
 	for _, item := range s.records(prefix) {
-		item.Value = deadline.ReplaceAll(item.Value, []byte(`"deadline":"2001`))
+		item.Value = deadline.ReplaceAll(item.Value, []byte(`"deadline":"1999`))
 		check(s.t, s.store.CompareAndSwap(s.t.Context(), item))
 	}
 }
@@ -245,7 +245,7 @@ func TestManagersRace(t *testing.T) {
 		err := s.count(owner, "n", func(step string) error {
 			if step == "after prepare b" {
 				for _, item := range s.records("p/") {
-					item.Value = deadline.ReplaceAll(item.Value, []byte(`"deadline":"2001`))
+					item.Value = deadline.ReplaceAll(item.Value, []byte(`"deadline":"1999`))
 					s.store.CompareAndSwap(t.Context(), item) // an earlier record may be gone
 				}
 				time.Sleep(time.Duration(i) * 50 * time.Microsecond)

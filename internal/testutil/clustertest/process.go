@@ -91,3 +91,6 @@ func (p *Process) Wait() (*cluster.Node, error) {
 
 // Interrupt ends a start that is in progress.
 func (p *Process) Interrupt() { p.cancel() }
+
+// Exit closes the sockets that a simulated Process has left open, as the end of a program does.
+func (p *Process) Exit() { p.sockets.Kill() }

@@ -46,6 +46,7 @@ func (p *Process) PowerOff() {
 	for _, c := range n.conns {
 		if c.owner == p && !c.closed {
 			c.closed = true
+			c.changed.notify()
 			c.peer.dropInFlightLocked()
 			time.AfterFunc(keepAlive, c.answerProbe)
 		}

@@ -6,14 +6,18 @@ import (
 	"strconv"
 	"time"
 
+	"weensydb/internal/backend"
+	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
+	"weensydb/store"
 )
 
 // A shardLeader is a shard.Leader with its goroutine. It implements route.Shard.
 type shardLeader struct {
 	*shard.Leader
 	rounds  *replica.Rounds
+	gateway *gateway.Router
 	end     context.CancelFunc
 	stopped chan struct{}
 }
@@ -22,7 +26,7 @@ type shardLeader struct {
 func (w *tableWorker) startShardLeader() *shardLeader {
 	n, wakeup := w.node, make(chan struct{}, 1)
 	life, end := context.WithCancel(context.Background())
-	l := &shardLeader{rounds: n.replica.Rounds(), end: end, stopped: make(chan struct{})}
+	l := &shardLeader{rounds: n.replica.Rounds(), gateway: n.gateway, end: end, stopped: make(chan struct{})}
 	now := func() time.Duration { return time.Since(n.began) }
 	l.Leader = shard.NewLeader(shard.Config{
 		Shard: n.identity.Shard, Group: n.identity.Cluster, Name: strconv.FormatUint(rand.Uint64(), 36),
@@ -50,6 +54,16 @@ func (w *tableWorker) startShardLeader() *shardLeader {
 func (l *shardLeader) stop() {
 	l.end()
 	<-l.stopped
+}
+
+// Execute makes the answer store.Elsewhere wait for a round while shards are being enabled. The Table
+// has the first catalog before it is committed, and a gateway without one repeats the request at once.
+func (l *shardLeader) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
+	done := l.Leader.Execute(req, res, t)
+	if done && res.Status == store.Elsewhere && !l.gateway.Sharded() {
+		res.Position = l.rounds.Barrier(0)
+	}
+	return done
 }
 
 func (l *shardLeader) Handle(message []byte) (reply []byte, round uint64) {

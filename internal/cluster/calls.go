@@ -109,7 +109,7 @@ func (n *Node) submit(ctx context.Context, q *call) answer {
 	}
 	if q.Change.Kind == replica.Join {
 		if err := n.checkJoiner(ctx, q.Change.Member, q.MaxItemSize); err != nil {
-			return answer{Error: err.Error(), Retry: ctx.Err() != nil || errors.Is(err, errByName)}
+			return answer{Error: err.Error(), Retry: ctx.Err() != nil || errors.Is(err, errTemporary)}
 		}
 	}
 	outcome, ok := await(ctx, n, func(done func(replica.Outcome)) { n.replica.Submit(*q.Change, done) })
@@ -122,8 +122,9 @@ func (n *Node) submit(ctx context.Context, q *call) answer {
 	return answer{ID: outcome.ID, From: outcome.From, To: outcome.To}
 }
 
-// errByName marks a failure to reach a joining node under a host name, whose record may not be current yet.
-var errByName = errors.New("check the DNS record")
+// errTemporary marks a failure to reach a joining node that may end by itself: packets were lost, or
+// the record of its host name is not current yet.
+var errTemporary = errors.New("the node keeps trying")
 
 // checkJoiner refuses a node whose limits do not suit the cluster, or that cannot be reached.
 func (n *Node) checkJoiner(ctx context.Context, m group.Member, maxItemSize int64) error {
@@ -153,8 +154,11 @@ func (n *Node) checkReachable(ctx context.Context, address string) error {
 	defer cancel()
 	c, err := n.config.Network.Dial(ctx, address)
 	if err != nil {
-		if host, _, _ := net.SplitHostPort(address); net.ParseIP(host) == nil {
-			err = fmt.Errorf("%w; %w", err, errByName)
+		netErr, _ := errors.AsType[net.Error](err)
+		if !isIP(address) {
+			err = fmt.Errorf("%w; check the DNS record; %w", err, errTemporary)
+		} else if netErr != nil && netErr.Timeout() {
+			err = fmt.Errorf("%w; %w", err, errTemporary)
 		}
 		return fmt.Errorf("the leader cannot connect to the advertised address; check --advertise and the firewall: %w", err)
 	}

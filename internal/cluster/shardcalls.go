@@ -174,14 +174,16 @@ func (n *Node) coordinate(ctx context.Context, q *call) answer {
 		return answerWith(shard.ErrStopped, true)
 	}
 	if err := n.checkCommand(ctx, q); err != nil {
-		return answerWith(err, ctx.Err() != nil || errors.Is(err, errByName))
+		return answerWith(err, ctx.Err() != nil || errors.Is(err, errTemporary))
 	}
 	if c.Kind == shard.Enable {
 		c.Shard = n.ownEntry()
 	}
 	answers := make(chan answer, 1)
 	leader.Submit(c, func(catalog *shard.Catalog, err error) {
-		a := answerWith(err, errors.Is(err, shard.ErrStopped))
+		// A joining node waits through everything else, such as a full disk.
+		final := c.Kind != shard.Add || errors.Is(err, shard.ErrExists) || errors.Is(err, shard.ErrDisabled)
+		a := answerWith(err, !final || errors.Is(err, shard.ErrStopped))
 		if catalog != nil {
 			a.Catalog = catalog.Encode()
 		}

@@ -1,11 +1,15 @@
 package simulated
 
 import (
+	"errors"
+	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"weensydb/client"
 	"weensydb/internal/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
@@ -40,4 +44,54 @@ func TestJoinerServesLargeValues(t *testing.T) {
 		}
 		c.AwaitVoters(3)
 	})
+}
+
+// A node that exits at its start has the exit code of a configuration error, and is not restarted.
+func TestJoinerWaitsThroughFaults(t *testing.T) {
+	cut := func(_ *testing.T, c *clustertest.Cluster, m *clustertest.Member) {
+		m.Join = []string{c.Follower().Peer}
+		c.Net.Cut(c.Leader().Host, m.Host)
+	}
+	fill := func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Member) {
+		for _, m := range c.Members[:3] {
+			m.Disk.SetCapacity(1)
+		}
+		db, err := client.Open(client.Config{Addr: c.Leader().Config.Memcache[0]})
+		must(t, err)
+		defer db.Close()
+		testutil.Eventually(t, "the log is full", func() bool { return errors.Is(db.Set(t.Context(), "key", make([]byte, 10_000)), client.ErrNoDisk) })
+	}
+	for _, test := range []struct {
+		reason string
+		shard  int
+		fault  func(*testing.T, *clustertest.Cluster, *clustertest.Member)
+	}{
+		{"the firewall", 0, cut},
+		{"the firewall", 1, cut},
+		{"the disk of a shard is full", 1, fill},
+	} {
+		t.Run(fmt.Sprint(test.reason, " ", test.shard), func(t *testing.T) {
+			t.Parallel()
+			clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+				c.LogLimit = 1 << 20
+				m := c.StartSharded(1, 3).Add()
+				m.Shard = test.shard
+				var explained atomic.Bool
+				m.Waiting = func(reason string) { explained.CompareAndSwap(false, strings.Contains(reason, test.reason)) }
+				test.fault(t, c, m)
+				p := m.Launch(c.Key)
+				time.Sleep(20 * time.Second)
+				c.Net.Heal()
+				for _, m := range c.Members {
+					m.Disk.SetCapacity(0)
+				}
+				node, err := p.Wait()
+				must(t, err)
+				m.Node = node
+				if !explained.Load() {
+					t.Error("the node has not said what it waits for")
+				}
+			})
+		})
+	}
 }

@@ -1,0 +1,139 @@
+package simulated
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"strconv"
+	"sync"
+
+	"weensydb/internal/testutil/linear"
+	"weensydb/stable"
+	"weensydb/store"
+)
+
+const accounts, openingBalance = 6, 5_000_000
+
+// counterKey counts the transfers. It follows the keys of the accounts.
+var counterKey = linear.KeyName(bankGroup, accounts)
+
+// A bank is the workload of transfers between accounts, whose total never changes. The first transfer
+// opens all accounts, and so does the first after a flush.
+type bank struct {
+	load *load
+
+	mu        sync.Mutex
+	transfers int // the highest acknowledged value of the counter
+}
+
+func (b *bank) transfer(u user, rng *rand.Rand) error {
+	order, amount := rng.Perm(accounts), 1+rng.Uint64N(99)
+	got, err := u.execute(transactionOf([]linear.Op{
+		{Verb: linear.Count, Group: bankGroup, Key: accounts, Delta: 1},
+		{Verb: linear.Count, Group: bankGroup, Key: order[0], Delta: amount, Down: true},
+		{Verb: linear.Count, Group: bankGroup, Key: order[1], Delta: amount},
+	}))
+	switch {
+	case err != nil:
+		return err
+	case got.Failed == 1:
+		return b.open(u)
+	case got.Failed != 0:
+		return fmt.Errorf("the counter exists without account %d", order[got.Failed-2])
+	}
+	count, err := strconv.Atoi(*(*got.Parts)[0].Value)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.transfers = max(b.transfers, count)
+	return err
+}
+
+func (b *bank) open(u user) error {
+	adds := []linear.Op{{Verb: linear.Store, Mode: linear.ModeAdd, Group: bankGroup, Key: accounts, Value: "0"}}
+	for key := range accounts {
+		adds = append(adds, linear.Op{Verb: linear.Store, Mode: linear.ModeAdd, Group: bankGroup, Key: key, Value: fmt.Sprint(openingBalance)})
+	}
+	got, err := u.execute(transactionOf(adds))
+	if err == nil && got.Failed > 1 {
+		return fmt.Errorf("account %d exists without the counter", got.Failed-2)
+	}
+	return err
+}
+
+func (b *bank) acknowledged() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.transfers
+}
+
+// audit reads all accounts in one transaction.
+func (b *bank) audit(u user, _ *rand.Rand) error {
+	var gets []linear.Op
+	for key := range accounts + 1 {
+		gets = append(gets, linear.Op{Verb: linear.Get, Group: bankGroup, Key: key})
+	}
+	before := b.acknowledged()
+	got, err := u.execute(transactionOf(gets))
+	if err != nil {
+		return err
+	}
+	items := contents{}
+	for op, got := range transactionOf(gets).Replies(got) {
+		if got.Status == linear.Done {
+			items[op.KeyName()] = version{value: *got.Value}
+		}
+	}
+	return b.check(items, before)
+}
+
+// check wants an atomic view of the bank, with at least so many transfers.
+func (b *bank) check(items contents, transfers int) error {
+	var balances []int
+	total := 0
+	for key := range accounts {
+		if v, ok := items[linear.KeyName(bankGroup, key)]; ok {
+			balances = append(balances, v.number())
+			total += v.number()
+		}
+	}
+	counter, opened := items[counterKey]
+	switch {
+	case opened && total != accounts*openingBalance, !opened && len(balances) > 0:
+		return fmt.Errorf("the balances %v have the total %d, with the counter %q", balances, total, counter.value)
+	case counter.number() < transfers && !b.load.flushed.Load():
+		return fmt.Errorf("the counter is %q after transfer %d was acknowledged", counter.value, transfers)
+	}
+	return nil
+}
+
+// backUp takes a backup, and checks the bank in it.
+func (b *bank) backUp(u *textUser) error {
+	before := b.acknowledged()
+	lines, err := u.maintain("backup\r\n", "BACKUP ")
+	if err != nil {
+		return err
+	}
+	var position, size int
+	if _, err := fmt.Sscanf(lines[0], "BACKUP %d %d", &position, &size); err != nil {
+		return err
+	}
+	backup := make([]byte, size+len("\r\n"))
+	if _, err := io.ReadFull(u.in, backup); err != nil {
+		return failed(unknown, err)
+	}
+	items := contents{}
+	_, _, err = stable.ReadSnapshot(bytes.NewReader(backup[:size]), "backup", 1, func(block []byte) error {
+		return store.Items(block, func(_ uint64, data []byte) error {
+			r, err := store.ParseRecord(data)
+			if err == nil && r.Effects[0].Kind == store.Put {
+				items[string(r.Effects[0].Key)] = version{value: string(r.Effects[0].AppendValue(nil))}
+			}
+			return err
+		})
+	})
+	if err != nil {
+		return err
+	}
+	return b.check(items, before)
+}

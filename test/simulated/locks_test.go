@@ -1,0 +1,79 @@
+package simulated
+
+import (
+	"math"
+	"math/rand/v2"
+	"strconv"
+	"sync"
+	"time"
+
+	"weensydb/internal/testutil/linear"
+)
+
+// A long lease outlasts some failovers. A short one is left to expire.
+const (
+	longLease  = 1500 * time.Millisecond
+	shortLease = 50 * time.Millisecond
+)
+
+// locks is the workload of one lock, and of the item that it protects.
+type locks struct {
+	load *load
+
+	mu     sync.Mutex
+	events []lockEvent
+}
+
+// record adds an event that has just ended with err.
+func (w *locks) record(e lockEvent, err error) error {
+	e.back = w.load.now()
+	if err != nil {
+		e.unknown, e.back = true, math.MaxInt64
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if outcomeOf(err) != refused {
+		w.events = append(w.events, e)
+	}
+	return err
+}
+
+func (w *locks) attempt(verb lockVerb, g *grant, request func() (bool, error)) error {
+	call := w.load.now()
+	current, err := request()
+	return w.record(lockEvent{verb: verb, fence: g.fence, call: call, lost: !current}, err)
+}
+
+func (w *locks) use(u user, rng *rand.Rand) error {
+	call, lease := w.load.now(), pick(rng, shortLease, longLease, longLease)
+	g, err := u.lock(lease)
+	if g == nil || err != nil {
+		return err
+	}
+	w.record(lockEvent{verb: granted, fence: g.fence, call: call, until: call + lease}, nil)
+	time.Sleep(upTo(rng, 2*shortLease))
+	writeErr := w.attempt(written, g, g.write)
+	err = w.attempt(released, g, g.unlock)
+	if writeErr != nil {
+		return writeErr
+	}
+	if err == nil && rng.IntN(3) == 0 { // with an old token
+		err = w.attempt(written, g, g.write)
+	}
+	if err != nil {
+		return err
+	}
+	return w.read(u)
+}
+
+func (w *locks) read(u user) error {
+	e := lockEvent{verb: seen, call: w.load.now()}
+	got, err := u.execute(linear.Op{Verb: linear.Get, Group: fencedGroup})
+	if err != nil || got.Status == linear.NotFound && w.load.flushed.Load() {
+		return err
+	}
+	if got.Status == linear.Done {
+		e.fence, err = strconv.ParseUint(*got.Value, 10, 64)
+	}
+	return w.record(e, err)
+}

@@ -1,0 +1,195 @@
+package simulated
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"weensydb/internal/cluster"
+	shardcore "weensydb/internal/cluster/shard"
+	"weensydb/internal/cluster/transport"
+	"weensydb/internal/httpapi"
+	"weensydb/internal/testutil/clustertest"
+)
+
+// A machine runs "weensydb serve" under a supervisor. Its methods belong to the run's main goroutine.
+type machine struct {
+	*clustertest.Member
+	world   *world
+	name    string
+	shard   *shard
+	leaving bool     // the operator removes it
+	current *process // nil while it is down
+
+	life   context.Context // of its clients; it ends when the machine leaves for good
+	retire context.CancelFunc
+}
+
+// A process is one run of the program on a machine.
+type process struct {
+	*clustertest.Process
+	stop      context.CancelFunc
+	killed    atomic.Bool
+	node      atomic.Pointer[cluster.Node] // nil until it has started
+	ended     chan struct{}
+	err       error // set before ended is closed
+	diskFault bool  // its disk has been full or has failed, so it may exit
+}
+
+// addMachine adds a stopped machine, with a wall clock of its own.
+func (w *world) addMachine(s *shard, rng *rand.Rand) *machine {
+	m := &machine{Member: w.cluster.Add(), world: w, shard: s}
+	m.name = fmt.Sprint("m", m.Host.IP.As4()[3])
+	m.life, m.retire = context.WithCancel(w.life)
+	m.Shard = s.id
+	if s.id == 0 {
+		m.Bootstrap = 3
+	}
+	m.Config.Memory = 16 << 20
+	m.SetSyncTime(w.syncTime)
+	m.SetSkew(upTo(rng, time.Second))
+	w.setMachines(append(w.machines, m))
+	w.note(m.name, "is a machine of shard %d at %v", s.id, m.Host.IP)
+	return m
+}
+
+func (w *world) setMachines(machines []*machine) {
+	w.machines = machines
+	var addrs []string
+	for _, m := range machines {
+		addrs = append(addrs, m.Config.Memcache[0])
+	}
+	w.load.addrs.Store(&addrs)
+}
+
+func (m *machine) httpAddr() string { return netip.AddrPortFrom(m.Host.IP, 6163).String() }
+
+func (m *machine) start() {
+	w := m.world
+	w.note(m.name, "starts")
+	m.Join = nil
+	for _, seed := range w.members(w.shards[0]) {
+		m.Join = append(m.Join, seed.Peer)
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	p := &process{stop: stop, ended: make(chan struct{})}
+	m.Config.Logger = w.logger(m.name, p.killed.Load)
+	p.Process = m.Launch(w.cluster.Key)
+	m.current = p
+	options := httpapi.Options{Logger: m.Config.Logger}
+	w.running.Go(func() {
+		defer close(p.ended)
+		p.err = p.serve(ctx, m.httpAddr(), options)
+		if !p.killed.Load() {
+			w.note(m.name, "exits: %v", p.err)
+		}
+	})
+}
+
+// serve returns when the node has failed, or has stopped at the end of ctx.
+func (p *process) serve(ctx context.Context, httpAddr string, options httpapi.Options) error {
+	defer p.Exit()
+	defer context.AfterFunc(ctx, p.Interrupt)()
+	node, err := p.Wait()
+	if err != nil {
+		return err
+	}
+	listener, err := p.Listen(httpAddr)
+	if err != nil {
+		return errors.Join(err, node.Abandon())
+	}
+	web := httpapi.Serve(listener, options)
+	defer web.Close()
+	web.SetNode(node)
+	p.node.Store(node)
+	select {
+	case <-ctx.Done():
+	case <-node.Failed():
+	}
+	if p.killed.Load() {
+		return node.Abandon()
+	}
+	web.Drain()
+	closeErr := node.Close()
+	return cmp.Or(node.Err(), closeErr)
+}
+
+func (p *process) hasEnded() bool {
+	select {
+	case <-p.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+// node returns nil unless the machine has a running node.
+func (m *machine) node() *cluster.Node {
+	if m.current == nil {
+		return nil
+	}
+	return m.current.node.Load()
+}
+
+func (m *machine) status() cluster.NodeStatus {
+	node := m.node()
+	if node == nil {
+		return cluster.NodeStatus{Error: "it has not started"}
+	}
+	return node.Status()
+}
+
+// kill is SIGKILL.
+func (m *machine) kill() { m.halt(m.Kill) }
+
+func (m *machine) powerOff() { m.halt(m.PowerOff) }
+
+func (m *machine) halt(how func()) {
+	p := m.current
+	if p == nil {
+		return
+	}
+	status := m.status()
+	m.world.counts.add("elections", int(status.Elections))
+	m.world.counts.add("rebuilds of a deposed leader", int(status.Rebuilds))
+	m.world.counts.add("snapshots received", int(status.SnapshotsReceived))
+	p.killed.Store(true)
+	how()
+	p.stop()
+	m.current = nil
+}
+
+// supervise starts the machines that are down, and fails the run if a process has exited without a reason.
+func (w *world) supervise() {
+	for _, m := range slices.Clone(w.machines) {
+		if m.current != nil && m.current.hasEnded() {
+			m.reap()
+		}
+		if m.current == nil && m.life.Err() == nil {
+			m.start()
+		}
+	}
+}
+
+func (m *machine) reap() {
+	w, p := m.world, m.current
+	m.powerOff() // a failed fsync may have lost data
+	switch stopped := p.err == nil || errors.Is(p.err, context.Canceled); {
+	case wasRemoved(p.err) && (m.leaving || m.shard.leaving):
+		m.retire()
+		w.setMachines(slices.DeleteFunc(w.machines, func(other *machine) bool { return other == m }))
+	case !stopped && !p.diskFault:
+		w.t.Fatalf("%s has exited: %v", m.name, p.err)
+	}
+}
+
+func wasRemoved(err error) bool {
+	refusal, refused := errors.AsType[*transport.Refusal](err)
+	return errors.Is(err, cluster.ErrRemoved) || errors.Is(err, shardcore.ErrUnlisted) || refused && refusal.Cause == transport.Removed
+}

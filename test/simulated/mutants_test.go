@@ -1,0 +1,101 @@
+package simulated
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"weensydb/internal/testutil"
+)
+
+// A mutant breaks the wiring between a node's parts, which the simulations of the cores do not run.
+// It replaces a piece of the source. The replacement is active if the variable mutant holds its name.
+type mutant struct {
+	name, search   string
+	file, old, new string
+}
+
+var mutants = []mutant{
+	{
+		"disk: a write is reported without an fsync", "TestCluster",
+		"storage/save.go", "s.log.WhenSynced(position, s.onSynced)",
+		"if active { s.onSynced() } else { s.log.WhenSynced(position, s.onSynced) }",
+	},
+	{
+		"router: the notes of entries are dropped", "TestCluster",
+		"clients.go", "noted = append(noted, route.NewEntry(e))",
+		"noted = append(noted, route.NewEntry(e)); if active { noted[len(noted)-1].Notes = nil }",
+	},
+	{
+		"gateway: a listing ends with the first shard", "TestShards",
+		"gateway/query.go", "		s := &owners[tour.Done]",
+		"s := &owners[tour.Done]; if active { tour.Shards = 1 }",
+	},
+	{
+		"shard leader: a reply leaves before its round", "TestShards",
+		"shardleader.go", "return reply, l.rounds.Barrier(0)",
+		"round = l.rounds.Barrier(0); if active { round = 0 }; return reply, round",
+	},
+}
+
+// buildMutants builds this package's tests once, with all mutants. MUTANT selects one at run time.
+func buildMutants(t *testing.T) (program string) {
+	dir := t.TempDir()
+	root, err := filepath.Abs("../../internal/cluster")
+	must(t, err)
+	sources := map[string]string{}
+	for _, m := range mutants {
+		path := filepath.Join(root, m.file)
+		if sources[path] == "" {
+			source, err := os.ReadFile(path)
+			must(t, err)
+			sources[path] = string(source)
+		}
+		if strings.Count(sources[path], m.old) != 1 {
+			t.Fatalf("%s: %s does not contain %q exactly once", m.name, m.file, m.old)
+		}
+		sources[path] = strings.Replace(sources[path], m.old, strings.ReplaceAll(m.new, "active", `(mutant == "`+m.name+`")`), 1)
+		pkg := filepath.Dir(path)
+		sources[filepath.Join(pkg, "mutant.go")] = "package " + filepath.Base(pkg) + `; import "os"; var mutant = os.Getenv("MUTANT")`
+	}
+	replace := map[string]string{}
+	for path, source := range sources {
+		replace[path] = filepath.Join(dir, filepath.Base(filepath.Dir(path))+"-"+filepath.Base(path))
+		must(t, os.WriteFile(replace[path], []byte(source), 0o600))
+	}
+	overlay, err := json.Marshal(map[string]map[string]string{"Replace": replace})
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o600))
+	program = filepath.Join(dir, "mutants.exe")
+	output, err := exec.Command("go", "test", "-c", "-vet=off", "-overlay", filepath.Join(dir, "overlay.json"), "-o", program).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, output)
+	}
+	return program
+}
+
+var firstError = regexp.MustCompile(`(?m)^\s+\w+_test\.go:\d+: .*`)
+
+// TestSearchesCatchMutants runs the default seeds against each mutant. The order of goroutines is
+// random, so a seed that usually catches one can miss it, and the seeds get a few passes.
+func TestSearchesCatchMutants(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	t.Parallel()
+	program := buildMutants(t)
+	for _, m := range mutants {
+		t.Run(m.name, func(t *testing.T) {
+			cmd := exec.Command(program, "-test.run=^"+m.search+"$", "-test.count=8", "-test.failfast", "-test.cpu=1", "-test.parallel=1", "-seed=1")
+			cmd.Env = append(os.Environ(), "MUTANT="+m.name)
+			output, _ := cmd.CombinedOutput() // a crash does not count as a catch
+			caught := firstError.Find(output)
+			if caught == nil || !strings.Contains(string(output), "--- FAIL: "+m.search+"/") {
+				t.Fatalf("the mutant survives:\n%.5000s", output)
+			}
+			t.Logf("%.200s", caught)
+		})
+	}
+}

@@ -1,0 +1,174 @@
+package simulated
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/storage"
+)
+
+// addShard starts three empty machines with one command line, and their clients.
+func (w *world) addShard(id int) {
+	s := &shard{id: id, complete: id == 0} // the founders of a cluster survive the loss of a disk
+	w.shards = append(w.shards, s)
+	rng := fork(w.rng)
+	for range 3 {
+		w.addMachine(s, rng)
+	}
+	for _, m := range w.members(s) {
+		m.start()
+		w.load.startClients(m, rng)
+	}
+}
+
+func (w *world) enableShards() {
+	if err := w.machines[0].Admin().EnableShards(w.life); err != nil {
+		w.t.Fatalf("enabling shards in a healthy cluster: %v", err)
+	}
+}
+
+func (w *world) removeShard(id int) {
+	w.shards[id].leaving = true
+	w.shards[id].complete = false
+	w.note("operator", "removes shard %d", id)
+	w.counts.add("shards removed", 1)
+	if err := w.machines[0].Admin().RemoveShard(w.life, id); err != nil {
+		w.t.Fatalf("removing a shard from a healthy cluster: %v", err)
+	}
+}
+
+// inBackground runs a task of the operator beside the faults.
+func (w *world) inBackground(task func()) {
+	w.tasks.Add(1)
+	w.running.Go(func() {
+		defer w.tasks.Add(-1)
+		task()
+	})
+}
+
+// startTask starts a task through any machine. A fault may make it fail.
+func (w *world) startTask(rng *rand.Rand) {
+	name := pick(rng, "transfer", "transfer", "snapshot", "backup", "backup", "flush", "bulk")
+	m := pick(rng, w.machines...)
+	admin, l := m.Admin(), w.load
+	w.note("operator", "%s through %s", name, m.name)
+	w.inBackground(func() {
+		s := newTextUser(l, m)
+		defer s.close()
+		switch name {
+		case "transfer":
+			ctx, cancel := l.context()
+			defer cancel()
+			_, err := admin.Transfer(ctx, 0)
+			l.report("operator", name, failed(unknown, err))
+		case "snapshot":
+			_, err := s.maintain("snapshot\r\n", "SNAPSHOT ")
+			l.report("operator", name, err)
+		case "backup":
+			l.report("operator", name, l.bank.backUp(s))
+		case "flush":
+			l.report("operator", name, l.items.flush(s))
+		case "bulk":
+			l.report("operator", name, s.storeBulk())
+		}
+	})
+}
+
+// mayLoseOne reports whether a shard survives the loss of a member, and assumes that loss.
+func (w *world) mayLoseOne(s *shard) bool {
+	w.checkShard(s) // only to update s.complete
+	if !s.complete {
+		w.note("operator", "skips that: shard %d is not complete", s.id)
+		w.counts.add("faults skipped in an incomplete shard", 1)
+		return false
+	}
+	s.complete = false
+	return true
+}
+
+// loseDisk lets a machine join again at its address, where it replaces its former self.
+func (w *world) loseDisk(m *machine, _ *rand.Rand) {
+	if w.mayLoseOne(m.shard) {
+		m.powerOff()
+		m.ReplaceDisk()
+	}
+}
+
+// replaceMachine starts a new machine, and removes a member until the cluster confirms that.
+func (w *world) replaceMachine(old *machine, rng *rand.Rand) {
+	status := old.status()
+	if !status.Voter || !w.mayLoseOne(old.shard) {
+		return
+	}
+	var admins []cluster.Admin
+	for _, m := range w.members(old.shard) {
+		if m != old {
+			admins = append(admins, m.Admin())
+		}
+	}
+	old.leaving = true
+	m := w.addMachine(old.shard, rng)
+	m.start()
+	w.load.startClients(m, rng)
+	pause := upTo(rng, 2*time.Second)
+	w.inBackground(func() {
+		for attempt := 0; w.life.Err() == nil; attempt++ {
+			time.Sleep(pause)
+			ctx, cancel := context.WithTimeout(w.life, patience)
+			err := admins[attempt%len(admins)].Remove(ctx, status.ID)
+			cancel()
+			w.note("operator", "removal of node %d: %v", status.ID, err)
+			if err == nil || strings.Contains(err.Error(), "not a member") {
+				return
+			}
+			pause = time.Second
+		}
+	})
+}
+
+// recoverShard follows the manual after the loss of two disks. The survivor has the newest log,
+// so no acknowledged write may be lost.
+func (w *world) recoverShard(m *machine, _ *rand.Rand) {
+	if !m.status().Voter || !w.mayLoseOne(m.shard) {
+		return
+	}
+	members := w.members(m.shard)
+	ends := map[*machine][2]uint64{}
+	for _, m := range members {
+		m.powerOff()
+	}
+	for _, m := range members {
+		m.repairDisk()
+		ends[m] = m.endOfLog()
+	}
+	survivor := slices.MaxFunc(members, func(a, b *machine) int {
+		return cmp.Or(cmp.Compare(ends[a][0], ends[b][0]), cmp.Compare(ends[a][1], ends[b][1]))
+	})
+	w.note("operator", "recovers shard %d from %s", m.shard.id, survivor.name)
+	w.load.recovered.Store(true)
+	_, err := storage.Recover(survivor.StorageOptions(), "")
+	must(w.t, err)
+	for _, m := range members {
+		if m != survivor {
+			m.ReplaceDisk()
+		}
+	}
+}
+
+// endOfLog returns the term and the index of a stopped machine's last entry, or zeros if it has none.
+func (m *machine) endOfLog() [2]uint64 {
+	s, err := storage.Open(m.StorageOptions())
+	if err == storage.ErrEmpty {
+		return [2]uint64{}
+	}
+	must(m.world.t, err)
+	defer s.Close()
+	index, _ := s.LastIndex()
+	term, _ := s.Term(index)
+	return [2]uint64{term, index}
+}

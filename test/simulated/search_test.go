@@ -1,0 +1,124 @@
+//go:debug tlsmlkem=0
+
+package simulated
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"testing"
+
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clustertest"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", testutil.DefaultSeed(), "the first seed of each search")
+	seeds     = flag.Uint64("seeds", 0, "how many seeds each search runs; 0: a few")
+	fullTrace = flag.Bool("trace", false, "print the trace as it happens, with all requests; for a single seed")
+)
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(800) // a run allocates much, and keeps little
+	m.Run()
+}
+
+// TestCluster founds a cluster of three nodes, and injects faults from the start.
+func TestCluster(t *testing.T) {
+	search(t, 16, func(w *world) {
+		w.addShard(0)
+		if w.chance(3) {
+			w.disturb(2)
+		}
+		w.awaitHealth()
+		w.disturb(4)
+	})
+}
+
+// TestShards injects faults while shards are founded, receive slots and are removed.
+func TestShards(t *testing.T) {
+	search(t, 8, func(w *world) {
+		w.load.sharded = true
+		w.addShard(0)
+		w.awaitHealth()
+		w.enableShards()
+		w.addShard(1)
+		if w.chance(2) {
+			w.disturb(2)
+		}
+		w.awaitHealth()
+		w.disturb(2)
+		if w.chance(8) {
+			w.addShard(2)
+		}
+		if w.chance(3) {
+			w.awaitHealth()
+			w.removeShard(1)
+		}
+		w.disturb(2)
+	})
+}
+
+// search runs a scenario once for each seed, and reports what the runs have reached.
+func search(t *testing.T, few uint64, scenario func(*world)) {
+	t.Parallel()
+	count := *seeds
+	if count == 0 {
+		count = few
+	}
+	var total counts
+	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
+		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { runSeed(t, seed, &total, scenario) }) {
+			t.Logf("to try seed %d again: go test ./test/simulated -run '%s$' -seed %[1]d -seeds 1 -count 20", seed, t.Name())
+		}
+	}
+	t.Logf("%d seeds:%v", count, &total)
+}
+
+func runSeed(t *testing.T, seed uint64, total *counts, scenario func(*world)) {
+	trace := &trace{results: map[string]string{}}
+	defer func() {
+		if t.Failed() {
+			t.Logf("trace of seed %d:\n%v", seed, trace)
+		}
+	}()
+	var histories *load
+	t.Run("run", func(t *testing.T) { // a failure in the bubble ends only this subtest
+		clustertest.SimulateSeed(t, seed, func(t *testing.T, c *clustertest.Cluster) {
+			w := newWorld(t, c, seed, trace, total)
+			histories = w.load
+			defer w.close()
+			scenario(w)
+			w.finish()
+		})
+	})
+	// The checker's time limit needs real time.
+	if err := histories.check(); err != nil {
+		t.Error(err)
+	}
+}
+
+// counts are events by name. They are safe for concurrent use.
+type counts struct {
+	mu     sync.Mutex
+	byName map[string]int
+}
+
+func (c *counts) add(name string, n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byName == nil {
+		c.byName = map[string]int{}
+	}
+	c.byName[name] += n
+}
+
+func (c *counts) String() (text string) {
+	for _, name := range slices.Sorted(maps.Keys(c.byName)) {
+		text += fmt.Sprintf("\n%9d %s", c.byName[name], name)
+	}
+	return text
+}

@@ -1,0 +1,201 @@
+package simulated
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weensydb/internal/cluster"
+	"weensydb/internal/testutil/clustertest"
+)
+
+// recoveryLimit is how much virtual time a cluster has to become healthy after its last fault.
+const recoveryLimit = time.Minute
+
+// A world is one run. Its methods belong to the run's main goroutine.
+type world struct {
+	*trace
+	t       *testing.T
+	rng     *rand.Rand // the faults that it draws do not depend on the course of the run
+	cluster *clustertest.Cluster
+	counts  *counts
+	load    *load
+
+	shards   []*shard
+	machines []*machine // that have not left for good
+	syncTime time.Duration
+	round    time.Duration // about how long replicating an entry takes
+
+	life    context.Context // ends with the run
+	end     context.CancelFunc
+	running sync.WaitGroup // processes and tasks
+	tasks   atomic.Int64   // of the operator, in progress
+}
+
+// A shard is what the operator knows of one. A cluster without shards is shard 0.
+type shard struct {
+	id       int
+	complete bool // it has three voters with their data, so one may be lost
+	leaving  bool
+}
+
+func newWorld(t *testing.T, c *clustertest.Cluster, seed uint64, trace *trace, counts *counts) *world {
+	trace.began = time.Now()
+	w := &world{trace: trace, t: t, rng: rand.New(rand.NewPCG(seed, 2)), cluster: c, counts: counts}
+	w.life, w.end = context.WithCancel(context.Background())
+	w.load = newLoad(w)
+	latency := pick(w.rng, 100*time.Microsecond, time.Millisecond, 10*time.Millisecond)
+	window := pick(w.rng, 4<<10, 256<<10)
+	w.syncTime = pick(w.rng, 500*time.Microsecond, 3*time.Millisecond, 15*time.Millisecond)
+	w.round = 3*latency + w.syncTime
+	c.LogLimit = pick[int64](w.rng, 8<<10, 32<<10)
+	c.Net.SetLatency(latency)
+	c.Net.SetWindow(window)
+	w.note("world", "latency %v, TCP window %d, fsync %v, snapshot after %d bytes", latency, window, w.syncTime, c.LogLimit)
+	return w
+}
+
+func pick[T any](rng *rand.Rand, choices ...T) T { return choices[rng.IntN(len(choices))] }
+
+func upTo(rng *rand.Rand, d time.Duration) time.Duration { return time.Duration(rng.Int64N(int64(d))) }
+
+func fork(rng *rand.Rand) *rand.Rand { return rand.New(rand.NewPCG(rng.Uint64(), 0)) }
+
+// chance reports true once in n times.
+func (w *world) chance(n int) bool { return w.rng.IntN(n) == 0 }
+
+// members returns the machines of a shard.
+func (w *world) members(s *shard) []*machine {
+	return slices.DeleteFunc(slices.Clone(w.machines), func(m *machine) bool { return m.shard != s })
+}
+
+// leader returns the machine that leads a shard in the highest term, or nil.
+func (w *world) leader(s *shard) (leader *machine) {
+	var term uint64
+	for _, m := range w.members(s) {
+		status := m.status()
+		if status.Role == cluster.Leader && status.Term > term {
+			leader, term = m, status.Term
+		}
+	}
+	return leader
+}
+
+// checkShard returns why the machines of a shard are not three ready voters.
+func (w *world) checkShard(s *shard) error {
+	for _, m := range w.members(s) {
+		switch status := m.status(); {
+		case m.leaving || s.leaving:
+			return fmt.Errorf("%s has not stopped after its removal", m.name)
+		case !status.Ready:
+			return fmt.Errorf("%s is not ready: %s", m.name, status.Error)
+		case !status.Voter || status.Changing:
+			return fmt.Errorf("%s is not a voter yet", m.name)
+		case status.DiskFull:
+			return fmt.Errorf("%s reports a full disk", m.name)
+		}
+	}
+	s.complete = !s.leaving
+	return nil
+}
+
+// checkBalance returns why the slots are not spread, or a node does not reach all of them.
+func (w *world) checkBalance() error {
+	coordinator := w.leader(w.shards[0])
+	if coordinator == nil {
+		return errors.New("shard 0 has no leader")
+	}
+	if w.moving() {
+		return errors.New("slots are moving")
+	}
+	want := coordinator.node().Catalog()
+	for _, m := range w.machines {
+		if got := m.node().Catalog(); got == nil || got.Version != want.Version {
+			return fmt.Errorf("%s lacks version %d of the catalog", m.name, want.Version)
+		}
+		shards, _ := m.node().Shards()
+		for _, s := range shards {
+			if !s.Available || s.State != "active" || s.Slots == 0 {
+				return fmt.Errorf("%s sees the shard %+v", m.name, s)
+			}
+		}
+	}
+	return nil
+}
+
+func (w *world) moving() bool {
+	coordinator := w.leader(w.shards[0])
+	if coordinator == nil {
+		return false
+	}
+	_, progress := coordinator.node().Shards()
+	return progress != nil && progress.Moving
+}
+
+func (w *world) checkHealth() (err error) {
+	w.supervise()
+	for _, s := range w.shards {
+		err = errors.Join(err, w.checkShard(s))
+	}
+	switch {
+	case err != nil:
+		return err
+	case w.tasks.Load() > 0:
+		return errors.New("a task of the operator has not ended")
+	case len(w.shards) > 1:
+		return w.checkBalance()
+	}
+	return nil
+}
+
+func (w *world) awaitHealth() { w.await("the cluster is not healthy", w.checkHealth) }
+
+// await ends the run unless check succeeds within recoveryLimit.
+func (w *world) await(failure string, check func() error) {
+	began := time.Now()
+	for err := check(); err != nil; err = check() {
+		if w.t.Failed() {
+			w.t.FailNow()
+		}
+		if time.Since(began) > recoveryLimit {
+			w.t.Fatalf("%s after %v without a fault: %v", failure, recoveryLimit, err)
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+// finish checks the cluster after the last fault.
+func (w *world) finish() {
+	// A node looks healthy until it has noticed a fault, which takes up to two election timeouts.
+	unhealthy := time.Now()
+	w.await("the cluster is not healthy", func() error {
+		err := w.checkHealth()
+		if err != nil {
+			unhealthy = time.Now()
+		} else if time.Since(unhealthy) < 2*cluster.DefaultElectionTimeout {
+			err = errors.New("it does not stay healthy")
+		}
+		return err
+	})
+	w.note("world", "healthy")
+	w.load.finish()
+	w.compareReplicas()
+	w.counts.add("virtual seconds", int(w.now().Seconds()))
+}
+
+// close ends all goroutines. The bubble reports any that remain.
+func (w *world) close() {
+	w.note("world", "end")
+	w.end()
+	w.load.startBurst(0) // to wake the workers
+	for _, m := range w.machines {
+		m.kill()
+	}
+	w.running.Wait()
+}

@@ -16,9 +16,7 @@ kubernetes_packages="kubernetes-helm=4.2.0 kubernetes-server=1.34.3"
 kubernetes=$cache/${kubernetes_packages//[ =]/-}
 PATH=$kubernetes/bin:$PATH:$tools
 
-# The race detector has nothing to find in pure state machines and formats, tests that only run
-# other programs, mutants, and long sequential tests.
-sequential_packages='commit|internal/cluster/(founding|simulation|shard/simulation)|lab|lock|peer/(clock|mutex)|trace|wire|test/(compat|report|repository)'
+# The race detector has nothing to find in mutants and long sequential tests.
 sequential_tests='Catch|^Test(Commands|Lab|Explore|UsageMistakes|BackupDamage|Differential|SessionInAnyWeather|Flip|Truncate|PageEnds|EverySize|Trim)'
 sequential_tests+='|^Test(Prepared|Growth|(Transaction)?Churn|Deterministic|CursorOrder)$'
 
@@ -139,12 +137,6 @@ reported() {
 }
 
 build_report() { [ -x "$work/report" ] || go build -o "$work/report" ./test/report; }
-
-# list_except PATTERN... lists the packages whose directories match none of the regular expressions.
-list_except() {
-	local IFS='|'
-	go list ./... | grep -vxE "weensydb/($*)"
-}
 
 # in_modules COMMAND... runs a command in every Go module.
 in_modules() {

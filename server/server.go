@@ -162,8 +162,9 @@ func (s *Server) Direct() backend.Host {
 func (s *Server) Serve(l net.Listener, d wire.Dialect) error {
 	own, _ := l.(endpoint.Listener)
 	s.watchUsers()
-	if own.Listener != nil { // while there are descriptors to spare
-		s.startLoops()
+	switch l.(type) {
+	case endpoint.Listener, *net.TCPListener, *net.UnixListener:
+		s.startLoops() // before connections can take the last descriptors
 	}
 	if faster := s.loops.listen(own, d); faster != nil {
 		l = faster

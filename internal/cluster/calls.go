@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"weensydb/internal/cluster/group"
@@ -154,16 +155,21 @@ func (n *Node) checkReachable(ctx context.Context, address string) error {
 	defer cancel()
 	c, err := n.config.Network.Dial(ctx, address)
 	if err != nil {
-		netErr, _ := errors.AsType[net.Error](err)
 		if !isIP(address) {
 			err = fmt.Errorf("%w; check the DNS record; %w", err, errTemporary)
-		} else if netErr != nil && netErr.Timeout() {
+		} else if isPacketLoss(err) {
 			err = fmt.Errorf("%w; %w", err, errTemporary)
 		}
 		return fmt.Errorf("the leader cannot connect to the advertised address; check --advertise and the firewall: %w", err)
 	}
 	c.Close() // the node is listening, but accepts only once it has joined
 	return nil
+}
+
+// isPacketLoss reports whether an attempt to connect has had no answer from the host.
+func isPacketLoss(err error) bool {
+	netErr, ok := errors.AsType[net.Error](err)
+	return ok && netErr.Timeout() || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH)
 }
 
 // survey asks every member for its status.

@@ -181,9 +181,9 @@ func (n *Node) coordinate(ctx context.Context, q *call) answer {
 	}
 	answers := make(chan answer, 1)
 	leader.Submit(c, func(catalog *shard.Catalog, err error) {
-		// A joining node waits through everything else, such as a full disk.
-		final := c.Kind != shard.Add || errors.Is(err, shard.ErrExists) || errors.Is(err, shard.ErrDisabled)
-		a := answerWith(err, !final || errors.Is(err, shard.ErrStopped))
+		refused := errors.Is(err, shard.ErrExists) || errors.Is(err, shard.ErrDisabled)
+		joinerWaits := c.Kind == shard.Add && !refused // for disk space, for example
+		a := answerWith(err, joinerWaits || errors.Is(err, shard.ErrStopped))
 		if catalog != nil {
 			a.Catalog = catalog.Encode()
 		}

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"sync"
+	"time"
 
 	"weensydb/internal/testutil/linear"
 	"weensydb/stable"
@@ -23,11 +24,18 @@ var counterKey = linear.KeyName(bankGroup, accounts)
 type bank struct {
 	load *load
 
-	mu        sync.Mutex
-	transfers int // the highest acknowledged value of the counter
+	mu     sync.Mutex
+	latest receipt // of the acknowledged transfers, the one that began last
+}
+
+// A receipt is the value of the counter after a transfer.
+type receipt struct {
+	count int
+	call  time.Duration
 }
 
 func (b *bank) transfer(u user, rng *rand.Rand) error {
+	call := b.load.now()
 	order, amount := rng.Perm(accounts), 1+rng.Uint64N(99)
 	got, err := u.execute(transactionOf([]linear.Op{
 		{Verb: linear.Count, Group: bankGroup, Key: accounts, Delta: 1},
@@ -45,7 +53,9 @@ func (b *bank) transfer(u user, rng *rand.Rand) error {
 	count, err := strconv.Atoi(*(*got.Parts)[0].Value)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.transfers = max(b.transfers, count)
+	if call > b.latest.call {
+		b.latest = receipt{count, call}
+	}
 	return err
 }
 
@@ -61,10 +71,10 @@ func (b *bank) open(u user) error {
 	return err
 }
 
-func (b *bank) acknowledged() int {
+func (b *bank) acknowledged() receipt {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.transfers
+	return b.latest
 }
 
 // audit reads all accounts in one transaction.
@@ -87,8 +97,8 @@ func (b *bank) audit(u user, _ *rand.Rand) error {
 	return b.check(items, before)
 }
 
-// check wants an atomic view of the bank, with at least so many transfers.
-func (b *bank) check(items contents, transfers int) error {
+// check wants an atomic view of the bank, which has an earlier transfer.
+func (b *bank) check(items contents, earlier receipt) error {
 	var balances []int
 	total := 0
 	for key := range accounts {
@@ -101,8 +111,8 @@ func (b *bank) check(items contents, transfers int) error {
 	switch {
 	case opened && total != accounts*openingBalance, !opened && len(balances) > 0:
 		return fmt.Errorf("the balances %v have the total %d, with the counter %q", balances, total, counter.value)
-	case counter.number() < transfers && !b.load.flushed.Load():
-		return fmt.Errorf("the counter is %q after transfer %d was acknowledged", counter.value, transfers)
+	case counter.number() < earlier.count && !b.load.items.flushedSince(earlier.call):
+		return fmt.Errorf("the counter is %q after transfer %d was acknowledged", counter.value, earlier.count)
 	}
 	return nil
 }

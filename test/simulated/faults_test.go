@@ -29,7 +29,10 @@ var faults = []fault{
 	{"partition from all nodes", 3, func(w *world, m *machine, _ *rand.Rand) { w.cluster.Net.Isolate(m.Host) }},
 	{"loss of its packets", 2, func(w *world, m *machine, _ *rand.Rand) { w.cut([]*machine{m}, w.machines) }},
 	{"loss of packets to it", 2, func(w *world, m *machine, _ *rand.Rand) { w.cut(w.machines, []*machine{m}) }},
-	{"loss of packets on one link", 1, func(w *world, m *machine, rng *rand.Rand) { w.cluster.Net.Cut(m.Host, pick(rng, w.machines...).Host) }},
+	{"loss of packets on one link", 1, func(w *world, m *machine, rng *rand.Rand) {
+		others := slices.DeleteFunc(slices.Clone(w.machines), func(other *machine) bool { return other == m })
+		w.cluster.Net.Cut(m.Host, pick(rng, others...).Host)
+	}},
 	{"loss of replies", 2, func(w *world, m *machine, _ *rand.Rand) {
 		w.cluster.Net.Cut(m.Host, w.cluster.Net.Clients)
 		time.Sleep(300 * time.Millisecond)
@@ -103,7 +106,12 @@ func (w *world) disturb(n int) {
 		if w.moving() {
 			w.counts.add("faults while slots were moving", 1)
 		}
+		w.noteCompleteShards()
+		down := slices.DeleteFunc(slices.Clone(w.machines), func(m *machine) bool { return m.current != nil })
 		f.inject(w, victim, rng)
+		for _, m := range down { // they start during the new fault
+			m.supervise()
+		}
 		time.Sleep(duration)
 		if !overlap {
 			w.repair()
@@ -127,6 +135,7 @@ func (m *machine) repairDisk() {
 	m.SetSyncTime(m.world.syncTime)
 	m.SetDiskFault(nil)
 	m.Disk.SetCapacity(0)
+	m.diskError = nil
 }
 
 func (m *machine) terminate() {
@@ -168,7 +177,10 @@ func (w *world) crashAtDiskOperation(m *machine, rng *rand.Rand) {
 func (w *world) fillDisks(machines ...*machine) {
 	for _, m := range machines {
 		m.Disk.SetCapacity(max(1, m.Disk.Used()))
-		m.expectDiskError(m.node() == nil) // a running node must survive a full disk
+		m.diskError = syscall.ENOSPC
+		if m.node() == nil { // a running node must survive a full disk
+			m.excuse(syscall.ENOSPC)
+		}
 	}
 	w.load.writeBulk(machines[0])
 }
@@ -182,11 +194,6 @@ func (w *world) failDisk(m *machine, rng *rand.Rand) {
 		}
 		return nil
 	})
-	m.expectDiskError(true)
-}
-
-func (m *machine) expectDiskError(expected bool) {
-	if m.current != nil && expected {
-		m.current.diskFault = true
-	}
+	m.diskError = syscall.EIO
+	m.excuse(syscall.EIO)
 }

@@ -67,6 +67,9 @@ func judgeClient(err error) error {
 			return err
 		}
 	}
+	if err != nil && strings.Contains(err.Error(), "CLIENT_ERROR") {
+		return err
+	}
 	return failed(refused, err)
 }
 
@@ -253,7 +256,11 @@ func (u *goUser) lock(lease time.Duration) (*grant, error) {
 // confirmRepeated is confirm for an operation that the client repeats by itself. Its first attempt may
 // have ended the lease, so only success is certain.
 func (u *goUser) confirmRepeated(operation func(context.Context) error) (bool, error) {
-	return true, failed(unknown, u.call(operation))
+	err := u.call(operation)
+	if outcomeOf(err) == refused {
+		err = failed(unknown, err)
+	}
+	return true, err
 }
 
 func (u *goUser) send(body string) error {

@@ -132,15 +132,22 @@ func (w *items) record(g *keyGroup, r request) {
 }
 
 func (w *items) flush(u *textUser) error {
-	w.load.flushed.Store(true)
-	call := w.load.now()
+	w.mu.Lock()
+	i := len(w.flushes)
+	w.flushes = append(w.flushes, request{op: linear.Op{Verb: linear.Flush}, call: w.load.now(), outcome: unknown})
+	w.mu.Unlock()
 	_, err := u.maintain("flush_all\r\n", "OK")
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if outcomeOf(err) != refused {
-		w.flushes = append(w.flushes, request{linear.Op{Verb: linear.Flush}, call, w.load.now(), linear.Answer{}, outcomeOf(err)})
-	}
+	w.flushes[i].back, w.flushes[i].outcome = w.load.now(), outcomeOf(err)
 	return err
+}
+
+// flushedSince reports whether a flush may have taken effect after a time.
+func (w *items) flushedSince(t time.Duration) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.flushes, func(r request) bool { return r.outcome == unknown || r.outcome == answered && r.back >= t })
 }
 
 // readAll reads every key once more. The workers must have stopped.
@@ -165,6 +172,7 @@ func (w *items) check() (err error) {
 			switch r.outcome {
 			case answered:
 				h.AddAt(h.NewClient(), op, int64(r.call), int64(r.back), r.got)
+			case refused:
 			case abandoned:
 				h.AddAt(h.NewClient(), op, int64(r.call), int64(r.back), linear.Answer{Unknown: true})
 			default:

@@ -32,7 +32,9 @@ func TestJoinerServesLargeValues(t *testing.T) {
 		m.Start()
 		testutil.Eventually(t, "the node knows the leader", func() bool { return m.Status().Leader != 0 })
 		value := strings.Repeat("v", 5000)
-		for began := time.Now(); m.NotReady() != "" && time.Since(began) < time.Minute; time.Sleep(100 * time.Millisecond) {
+		requests := 0
+		for ; m.NotReady() != ""; time.Sleep(100 * time.Millisecond) {
+			requests++
 			conn, err := network.Default.Dial(t.Context(), m.Config.Memcache[0])
 			must(t, err)
 			io.WriteString(conn, "set large 0 0 5000\r\n"+value+"\r\nget large\r\nquit\r\n")
@@ -42,7 +44,9 @@ func TestJoinerServesLargeValues(t *testing.T) {
 				t.Fatalf("while the node is %q: got %.100q, %v", m.NotReady(), got, err)
 			}
 		}
-		c.AwaitVoters(3)
+		if requests < 5 {
+			t.Errorf("only %d requests came before the node was ready", requests)
+		}
 	})
 }
 

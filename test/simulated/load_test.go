@@ -30,7 +30,6 @@ type load struct {
 
 	stopping  atomic.Bool
 	strict    atomic.Bool // the cluster is healthy, so no request may fail
-	flushed   atomic.Bool // a flush has begun
 	recovered atomic.Bool // a recovery has begun, which gives a cluster a new identity
 }
 
@@ -99,19 +98,28 @@ func (l *load) startClients(m *machine, rng *rand.Rand) {
 	l.startWatcher(m, fork(rng))
 }
 
+// maxDeadConns is how many connections a client may have whose loss it notices only when it uses them.
+const maxDeadConns = 2
+
 // work performs random actions. When the load stops, it goes on until one more request has been served.
 func (l *load) work(ctx context.Context, name string, u user, rng *rand.Rand) {
-	for ; ctx.Err() == nil; l.rest(rng) {
+	for lateFailures := 0; ctx.Err() == nil; l.rest(rng) {
 		a, last := l.pickAction(rng), l.stopping.Load()
 		if last {
 			a = l.actions[0]
 		}
 		err := a.do(u, rng)
 		l.report(name, a.name, err)
-		if err != nil {
-			time.Sleep(upTo(rng, 100*time.Millisecond))
-		} else if last {
+		switch {
+		case err == nil && last:
 			return
+		case last && lateFailures == maxDeadConns:
+			l.t.Errorf("at %.6f, %s keeps failing in a healthy cluster: %v", l.now().Seconds(), name, err)
+			return
+		case last:
+			lateFailures++
+		case err != nil:
+			time.Sleep(upTo(rng, 100*time.Millisecond))
 		}
 	}
 }

@@ -69,7 +69,7 @@ func (w *locks) use(u user, rng *rand.Rand) error {
 func (w *locks) read(u user) error {
 	e := lockEvent{verb: seen, call: w.load.now()}
 	got, err := u.execute(linear.Op{Verb: linear.Get, Group: fencedGroup})
-	if err != nil || got.Status == linear.NotFound && w.load.flushed.Load() {
+	if err != nil || got.Status == linear.NotFound && w.load.items.flushedSince(0) {
 		return err
 	}
 	if got.Status == linear.Done {

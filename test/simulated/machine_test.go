@@ -21,11 +21,12 @@ import (
 // A machine runs "weensydb serve" under a supervisor. Its methods belong to the run's main goroutine.
 type machine struct {
 	*clustertest.Member
-	world   *world
-	name    string
-	shard   *shard
-	leaving bool     // the operator removes it
-	current *process // nil while it is down
+	world     *world
+	name      string
+	shard     *shard
+	leaving   bool     // the operator removes it
+	current   *process // nil while it is down
+	diskError error    // of the present fault of its disk, or nil
 
 	life   context.Context // of its clients; it ends when the machine leaves for good
 	retire context.CancelFunc
@@ -34,12 +35,12 @@ type machine struct {
 // A process is one run of the program on a machine.
 type process struct {
 	*clustertest.Process
-	stop      context.CancelFunc
-	killed    atomic.Bool
-	node      atomic.Pointer[cluster.Node] // nil until it has started
-	ended     chan struct{}
-	err       error // set before ended is closed
-	diskFault bool  // its disk has been full or has failed, so it may exit
+	stop    context.CancelFunc
+	killed  atomic.Bool
+	node    atomic.Pointer[cluster.Node] // nil until it has started
+	ended   chan struct{}
+	err     error   // set before ended is closed
+	excuses []error // disk errors with which it may exit
 }
 
 // addMachine adds a stopped machine, with a wall clock of its own.
@@ -79,9 +80,10 @@ func (m *machine) start() {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	p := &process{stop: stop, ended: make(chan struct{})}
-	m.Config.Logger = w.logger(m.name, p.killed.Load)
+	m.Config.Logger = w.logger(w.t, m.name, p.killed.Load)
 	p.Process = m.Launch(w.cluster.Key)
 	m.current = p
+	m.excuse(m.diskError)
 	options := httpapi.Options{Logger: m.Config.Logger}
 	w.running.Go(func() {
 		defer close(p.ended)
@@ -145,51 +147,66 @@ func (m *machine) status() cluster.NodeStatus {
 	return node.Status()
 }
 
+// excuse lets the running process exit with a disk error, which may be nil.
+func (m *machine) excuse(diskError error) {
+	if m.current != nil && diskError != nil {
+		m.current.excuses = append(m.current.excuses, diskError)
+	}
+}
+
 // kill is SIGKILL.
 func (m *machine) kill() { m.halt(m.Kill) }
 
 func (m *machine) powerOff() { m.halt(m.PowerOff) }
 
 func (m *machine) halt(how func()) {
-	p := m.current
+	w, p := m.world, m.current
 	if p == nil {
 		return
 	}
+	if p.hasEnded() && !m.mayExit(p) {
+		w.t.Errorf("%s has exited: %v", m.name, p.err)
+	}
 	status := m.status()
-	m.world.counts.add("elections", int(status.Elections))
-	m.world.counts.add("rebuilds of a deposed leader", int(status.Rebuilds))
-	m.world.counts.add("snapshots received", int(status.SnapshotsReceived))
+	w.counts.add("elections", int(status.Elections))
+	w.counts.add("rebuilds of a deposed leader", int(status.Rebuilds))
+	w.counts.add("snapshots received", int(status.SnapshotsReceived))
 	p.killed.Store(true)
 	how()
 	p.stop()
 	m.current = nil
 }
 
-// supervise starts the machines that are down, and fails the run if a process has exited without a reason.
-func (w *world) supervise() {
-	for _, m := range slices.Clone(w.machines) {
-		if m.current != nil && m.current.hasEnded() {
-			m.reap()
-		}
-		if m.current == nil && m.life.Err() == nil {
-			m.start()
-		}
-	}
-}
-
-func (m *machine) reap() {
-	w, p := m.world, m.current
-	m.powerOff() // a failed fsync may have lost data
-	switch stopped := p.err == nil || errors.Is(p.err, context.Canceled); {
-	case wasRemoved(p.err) && (m.leaving || m.shard.leaving):
-		m.retire()
-		w.setMachines(slices.DeleteFunc(w.machines, func(other *machine) bool { return other == m }))
-	case !stopped && !p.diskFault:
-		w.t.Fatalf("%s has exited: %v", m.name, p.err)
-	}
+// mayExit reports whether there is a reason for the exit of a process.
+func (m *machine) mayExit(p *process) bool {
+	terminated := p.err == nil || errors.Is(p.err, context.Canceled)
+	removed := wasRemoved(p.err) && (m.leaving || m.shard.leaving)
+	return terminated || removed || slices.ContainsFunc(p.excuses, func(excuse error) bool { return errors.Is(p.err, excuse) })
 }
 
 func wasRemoved(err error) bool {
 	refusal, refused := errors.AsType[*transport.Refusal](err)
 	return errors.Is(err, cluster.ErrRemoved) || errors.Is(err, shardcore.ErrUnlisted) || refused && refusal.Cause == transport.Removed
+}
+
+func (w *world) supervise() {
+	for _, m := range slices.Clone(w.machines) {
+		m.supervise()
+	}
+}
+
+// supervise starts a machine that is down, unless it has been removed.
+func (m *machine) supervise() {
+	w, p := m.world, m.current
+	if p != nil && p.hasEnded() {
+		m.powerOff() // a failed fsync may have lost data
+		if wasRemoved(p.err) {
+			m.retire()
+			w.setMachines(slices.DeleteFunc(w.machines, func(other *machine) bool { return other == m }))
+			return
+		}
+	}
+	if m.current == nil {
+		m.start()
+	}
 }

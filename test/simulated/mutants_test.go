@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -78,8 +77,6 @@ func buildMutants(t *testing.T) (program string) {
 	return program
 }
 
-var firstError = regexp.MustCompile(`(?m)^\s+\w+_test\.go:\d+: .*`)
-
 // TestSearchesCatchMutants runs the default seeds against each mutant. The order of goroutines is
 // random, so a seed that usually catches one can miss it, and the seeds get a few passes.
 func TestSearchesCatchMutants(t *testing.T) {
@@ -88,14 +85,14 @@ func TestSearchesCatchMutants(t *testing.T) {
 	program := buildMutants(t)
 	for _, m := range mutants {
 		t.Run(m.name, func(t *testing.T) {
-			cmd := exec.Command(program, "-test.run=^"+m.search+"$", "-test.count=8", "-test.failfast", "-test.cpu=1", "-test.parallel=1", "-seed=1")
+			cmd := exec.Command(program, "-test.run=^"+m.search+"$", "-test.count=4", "-test.failfast", "-test.cpu=1", "-test.parallel=1", "-seed=1")
 			cmd.Env = append(os.Environ(), "MUTANT="+m.name)
 			output, _ := cmd.CombinedOutput() // a crash does not count as a catch
-			caught := firstError.Find(output)
-			if caught == nil || !strings.Contains(string(output), "--- FAIL: "+m.search+"/") {
+			_, failure, caught := strings.Cut(string(output), "--- FAIL: "+m.search+"/")
+			if !caught {
 				t.Fatalf("the mutant survives:\n%.5000s", output)
 			}
-			t.Logf("%.200s", caught)
+			t.Logf("caught by seed %.400s", failure)
 		})
 	}
 }

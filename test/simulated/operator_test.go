@@ -79,21 +79,19 @@ func (w *world) startTask(rng *rand.Rand) {
 	})
 }
 
-// mayLoseOne reports whether a shard survives the loss of a member, and assumes that loss.
-func (w *world) mayLoseOne(s *shard) bool {
-	w.checkShard(s) // only to update s.complete
-	if !s.complete {
-		w.note("operator", "skips that: shard %d is not complete", s.id)
+// isExpendable reports whether a machine's shard survives its loss.
+func (w *world) isExpendable(m *machine) bool {
+	if !m.shard.complete {
+		w.note("operator", "skips that: shard %d is not complete", m.shard.id)
 		w.counts.add("faults skipped in an incomplete shard", 1)
-		return false
 	}
-	s.complete = false
-	return true
+	return m.shard.complete
 }
 
 // loseDisk lets a machine join again at its address, where it replaces its former self.
 func (w *world) loseDisk(m *machine, _ *rand.Rand) {
-	if w.mayLoseOne(m.shard) {
+	if w.isExpendable(m) {
+		m.shard.complete = false
 		m.powerOff()
 		m.ReplaceDisk()
 	}
@@ -102,9 +100,10 @@ func (w *world) loseDisk(m *machine, _ *rand.Rand) {
 // replaceMachine starts a new machine, and removes a member until the cluster confirms that.
 func (w *world) replaceMachine(old *machine, rng *rand.Rand) {
 	status := old.status()
-	if !status.Voter || !w.mayLoseOne(old.shard) {
+	if !status.Voter || !w.isExpendable(old) {
 		return
 	}
+	old.shard.complete = false
 	var admins []cluster.Admin
 	for _, m := range w.members(old.shard) {
 		if m != old {
@@ -134,9 +133,10 @@ func (w *world) replaceMachine(old *machine, rng *rand.Rand) {
 // recoverShard follows the manual after the loss of two disks. The survivor has the newest log,
 // so no acknowledged write may be lost.
 func (w *world) recoverShard(m *machine, _ *rand.Rand) {
-	if !m.status().Voter || !w.mayLoseOne(m.shard) {
+	if !m.status().Voter || !w.isExpendable(m) {
 		return
 	}
+	m.shard.complete = false
 	members := w.members(m.shard)
 	ends := map[*machine][2]uint64{}
 	for _, m := range members {

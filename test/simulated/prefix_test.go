@@ -18,6 +18,7 @@ type prefixes struct {
 // use stores the keys 10 to 13 and 20 in one transaction, and deletes those that begin with 1.
 func (w *prefixes) use(u user, rng *rand.Rand) error {
 	group := firstPrefixGroup + int(w.rounds.Add(1))
+	began := w.load.now()
 	keys := []int{10, 11, 12, 13, 20}
 	var sets, gets []linear.Op
 	for _, key := range keys {
@@ -41,7 +42,7 @@ func (w *prefixes) use(u user, rng *rand.Rand) error {
 		if exists && matches {
 			return fmt.Errorf("delete_prefix %s has left %s", prefix, op.KeyName())
 		}
-		if !exists && !matches && !w.load.flushed.Load() {
+		if !exists && !matches && !w.load.items.flushedSince(began) {
 			return fmt.Errorf("%s is missing after delete_prefix %s", op.KeyName(), prefix)
 		}
 	}

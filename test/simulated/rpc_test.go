@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
 	"connectrpc.com/connect"
@@ -70,16 +71,20 @@ func (u *rpcUser) newID() string {
 	return u.load.unique("request")
 }
 
+var transientReasons = []api.Reason{
+	api.Reason_REASON_CANCELED, api.Reason_REASON_NO_DISK, api.Reason_REASON_KEY_HELD,
+}
+
 // judgeRPC turns the errors that a fault may cause into a *failure. Others are the result of the call.
 func judgeRPC(err error) error {
-	switch api.FailureOf(err).GetReason() {
-	case api.Reason_REASON_UNSPECIFIED, api.Reason_REASON_UNAVAILABLE, api.Reason_REASON_CANCELED, api.Reason_REASON_NO_DISK, api.Reason_REASON_KEY_HELD:
-		if api.NotExecuted(err) {
-			return failed(refused, err)
-		}
-		return failed(unknown, err)
+	transient := connect.CodeOf(err) == connect.CodeUnavailable || slices.Contains(transientReasons, api.FailureOf(err).GetReason())
+	switch {
+	case connect.IsWireError(err) && !transient:
+		return err
+	case api.NotExecuted(err):
+		return failed(refused, err)
 	}
-	return err
+	return failed(unknown, err)
 }
 
 // call makes a call, and repeats it if it has a request ID.

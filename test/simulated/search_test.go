@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 
 // TestCluster founds a cluster of three nodes, and injects faults from the start.
 func TestCluster(t *testing.T) {
-	search(t, 16, func(w *world) {
+	search(t, 16, "rebuilds of a deposed leader", func(w *world) {
 		w.addShard(0)
 		if w.chance(3) {
 			w.disturb(2)
@@ -40,7 +40,7 @@ func TestCluster(t *testing.T) {
 
 // TestShards injects faults while shards are founded, receive slots and are removed.
 func TestShards(t *testing.T) {
-	search(t, 8, func(w *world) {
+	search(t, 8, "faults while slots were moving", func(w *world) {
 		w.load.sharded = true
 		w.addShard(0)
 		w.awaitHealth()
@@ -62,8 +62,9 @@ func TestShards(t *testing.T) {
 	})
 }
 
-// search runs a scenario once for each seed, and reports what the runs have reached.
-func search(t *testing.T, few uint64, scenario func(*world)) {
+// search runs a scenario once for each seed, and reports what the runs have reached. The
+// default seeds must reach an event that is typical of the scenario.
+func search(t *testing.T, few uint64, typical string, scenario func(*world)) {
 	t.Parallel()
 	count := *seeds
 	if count == 0 {
@@ -76,9 +77,15 @@ func search(t *testing.T, few uint64, scenario func(*world)) {
 		}
 	}
 	t.Logf("%d seeds:%v", count, &total)
+	for _, event := range []string{typical, "snapshots received", "items: unknown", "items: refused", "backup: answered", "flush: answered"} {
+		if *seeds == 0 && *firstSeed == 1 && total.byName[event] == 0 {
+			t.Errorf("the default seeds have no %q", event)
+		}
+	}
 }
 
 func runSeed(t *testing.T, seed uint64, total *counts, scenario func(*world)) {
+	fmt.Println(t.Name()) // a panic in a node prints no log
 	trace := &trace{results: map[string]string{}}
 	defer func() {
 		if t.Failed() {

@@ -133,10 +133,11 @@ func (u *textUser) confirm(request, success, denial string) (bool, error) {
 	return err == nil && strings.HasPrefix(lines[len(lines)-1], success), err
 }
 
-// maintain sends a request that involves several steps or shards, and may fail with any server error.
+// maintain sends a request that involves several steps or shards, and may fail with any server error
+// but the lack of memory.
 func (u *textUser) maintain(request, success string) ([]string, error) {
 	lines, err := u.ask(request, success)
-	if err != nil && strings.Contains(err.Error(), "SERVER_ERROR") {
+	if err != nil && strings.Contains(err.Error(), "SERVER_ERROR") && !strings.Contains(err.Error(), "memory") {
 		return nil, failed(unknown, err)
 	}
 	return lines, err
@@ -228,7 +229,11 @@ func (u *textUser) list() (items contents, position uint64, err error) {
 	return items, position, err
 }
 
-var compacted = regexp.MustCompile(`STOPPED \d+ compacted|CLIENT_ERROR the position is not in the log`)
+// The lines with which a watch may end.
+var (
+	compacted = regexp.MustCompile(`STOPPED \d+ compacted|CLIENT_ERROR the position is not in the log`)
+	mayResume = regexp.MustCompile(`STOPPED \d+ (leader|shutdown|unavailable|slow)$`)
+)
 
 func (u *textUser) watch(ctx context.Context, after uint64) iter.Seq2[client.Event, error] {
 	return func(yield func(client.Event, error) bool) {
@@ -263,8 +268,11 @@ func (u *textUser) readEvent() (event client.Event, err error) {
 	var kind string
 	var changes int
 	fmt.Sscan(lines[0], &kind, &event.Position, &changes) // only EVENT has the last
-	if kind == "STOPPED" {
+	if kind == "STOPPED" && mayResume.MatchString(lines[0]) {
 		return event, errors.New(lines[0])
+	}
+	if kind != "WATCHING" && kind != "PROGRESS" && kind != "EVENT" {
+		return event, fmt.Errorf("%w: %q", linear.ErrUnexpected, lines[0])
 	}
 	for range changes {
 		line, err := linear.ReadLine(u.in)

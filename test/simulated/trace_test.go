@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 )
 
@@ -52,23 +53,27 @@ func (t *trace) noteResult(who, action string, err error) {
 func (t *trace) String() string { return t.text.String() }
 
 // logger returns the server log of one process. It drops what is logged while silent reports true.
-func (t *trace) logger(who string, silent func() bool) *slog.Logger {
+func (t *trace) logger(test *testing.T, who string, silent func() bool) *slog.Logger {
 	omit := func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.TimeKey || a.Key == slog.LevelKey || a.Key == "advice" {
 			return slog.Attr{}
 		}
 		return a
 	}
-	return slog.New(slog.NewTextHandler(logWriter{t, who, silent}, &slog.HandlerOptions{ReplaceAttr: omit}))
+	return slog.New(slog.NewTextHandler(logWriter{test, t, who, silent}, &slog.HandlerOptions{ReplaceAttr: omit}))
 }
 
 type logWriter struct {
+	test   *testing.T
 	trace  *trace
 	who    string
 	silent func() bool
 }
 
 func (w logWriter) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("panic")) { // net/http recovers from it
+		w.test.Errorf("%s: %s", w.who, line)
+	}
 	routine := bytes.HasPrefix(line, []byte(`msg="health: `)) || bytes.HasPrefix(line, []byte(`msg="snapshot taken`))
 	if !w.silent() && (!routine || *fullTrace) {
 		w.trace.note(w.who, "%s", strings.TrimSpace(strings.TrimPrefix(string(line), "msg=")))

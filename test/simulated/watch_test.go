@@ -139,12 +139,13 @@ func (w *watcher) setMirror(m *mirror) {
 // follow returns when one listing has failed or one stream has ended.
 func (w *watcher) follow(l *load, u user) error {
 	if w.mirror == nil {
+		began := l.now()
 		items, position, err := u.list()
 		if err != nil {
 			return err
 		}
 		m := newMirror(items, position, l.sharded)
-		if l.flushed.Load() { // the listing may have seen the bank opened again
+		if l.items.flushedSince(began) { // the listing may have seen the bank opened again
 			m.listed = math.MaxInt
 		}
 		w.setMirror(m)

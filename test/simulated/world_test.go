@@ -51,7 +51,8 @@ func newWorld(t *testing.T, c *clustertest.Cluster, seed uint64, trace *trace, c
 	w.life, w.end = context.WithCancel(context.Background())
 	w.load = newLoad(w)
 	latency := pick(w.rng, 100*time.Microsecond, time.Millisecond, 10*time.Millisecond)
-	window := pick(w.rng, 4<<10, 256<<10)
+	// A joining node relays RPC calls with net/http, which must never block in a write; see simnet.Network.SetWindow.
+	window := pick(w.rng, 32<<10, 1<<20)
 	w.syncTime = pick(w.rng, 500*time.Microsecond, 3*time.Millisecond, 15*time.Millisecond)
 	w.round = 3*latency + w.syncTime
 	c.LogLimit = pick[int64](w.rng, 8<<10, 32<<10)
@@ -101,8 +102,15 @@ func (w *world) checkShard(s *shard) error {
 			return fmt.Errorf("%s reports a full disk", m.name)
 		}
 	}
-	s.complete = !s.leaving
 	return nil
+}
+
+func (w *world) noteCompleteShards() {
+	for _, s := range w.shards {
+		if !s.leaving && w.checkShard(s) == nil {
+			s.complete = true
+		}
+	}
 }
 
 // checkBalance returns why the slots are not spread, or a node does not reach all of them.
@@ -140,6 +148,7 @@ func (w *world) moving() bool {
 
 func (w *world) checkHealth() (err error) {
 	w.supervise()
+	w.noteCompleteShards()
 	for _, s := range w.shards {
 		err = errors.Join(err, w.checkShard(s))
 	}

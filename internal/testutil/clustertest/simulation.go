@@ -44,9 +44,10 @@ func SimulateSeed(t *testing.T, seed uint64, test func(t *testing.T, c *Cluster)
 		go w.feed(ended)
 		t.Cleanup(func() {
 			s.background.Wait()
-			s.Net.Close()
+			s.Net.KillClients()
 			close(ended)
 			time.Sleep(time.Minute) // for goroutines that end after a timeout; time stops with this one
+			s.Net.Close()
 		})
 		test(t, s.NewCluster(t))
 	})

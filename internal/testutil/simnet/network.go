@@ -63,11 +63,11 @@ func New(seed uint64) *Network {
 	return n
 }
 
-// Close closes the connections of the clients, and frees the Network's addresses.
-func (n *Network) Close() {
-	n.clients.Kill()
-	unregister(n)
-}
+// KillClients closes the connections of the clients, and refuses new ones.
+func (n *Network) KillClients() { n.clients.Kill() }
+
+// Close frees the Network's addresses for another bubble. Nothing may dial them any more.
+func (n *Network) Close() { unregister(n) }
 
 // NewHost adds a Host.
 func (n *Network) NewHost() *Host {

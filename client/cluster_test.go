@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,78 +23,95 @@ func transferLeadership(t *testing.T, c *clustertest.Cluster) {
 	must(t, err)
 }
 
-// counting runs callers that each add 1 to a key of their own, in different ways, and fail the
-// test on any error. progress waits until each has made another call. stop checks the sums.
-func counting(t *testing.T, cl *client.Client, prefix string) (progress, stop func()) {
-	ctx := t.Context()
+// waysToIncrement returns functions that add 1 to a key, each with another feature.
+func waysToIncrement(ctx context.Context, cl *client.Client) map[string]func(key string) error {
+	next := func(item client.Item) []byte {
+		n, _ := strconv.Atoi(string(item.Value)) // the final sum shows a bad value
+		return []byte(strconv.Itoa(n + 1))
+	}
 	add := func(key string) func(*client.Tx) error {
 		return func(tx *client.Tx) error {
 			item, err := tx.Get(key)
-			n, _ := strconv.Atoi(string(item.Value))
-			return errors.Join(err, tx.Set(key, []byte(strconv.Itoa(n+1))))
+			return errors.Join(err, tx.Set(key, next(item)))
 		}
 	}
-	increment := func(key string, _ int64) error { _, err := cl.Increment(ctx, key, 1); return err }
-	ways := []func(key string, n int64) error{
-		increment, increment, increment,
-		func(key string, n int64) error {
-			values, keys := numbered(key+"-", 20)
-			values[key] = strconv.AppendInt(nil, n+1, 10)
-			return errors.Join(cl.SetMulti(ctx, values), cl.DeleteMulti(ctx, keys...))
-		},
-		func(key string, _ int64) error { return cl.Update(ctx, []string{key}, add(key)) },
-		func(key string, n int64) error {
-			name := key + "-" + strconv.FormatInt(n, 10)
+	increment := func(key string) error { _, err := cl.Increment(ctx, key, 1); return err }
+	mailed := func(finish func(key string, m *client.Message) error) func(string) error {
+		return func(key string) error {
+			if err := cl.Mailbox(key).Send(ctx, nil); err != nil {
+				return err
+			}
+			m, err := cl.Mailbox(key).TryTake(ctx)
+			if err != nil {
+				return err
+			}
+			return finish(key, m)
+		}
+	}
+	var names atomic.Int64
+	return map[string]func(key string) error{
+		"incremented": increment,
+		"updated":     func(key string) error { return cl.Update(ctx, []string{key}, add(key)) },
+		"prepared": func(key string) error {
+			name := fmt.Sprint(key, names.Add(1))
 			err := cl.Prepare(ctx, name, []string{key}, add(key))
 			_, listed := cl.Prepared(ctx)
 			return errors.Join(err, listed, cl.CommitPrepared(ctx, name))
 		},
-		func(key string, n int64) error {
+		"locked": func(key string) error {
 			grant, err := cl.Mutex(key).Lock(ctx)
 			if err != nil {
 				return err
 			}
-			return errors.Join(increment(key, n), grant.Unlock(ctx))
+			item, err := cl.Get(ctx, key)
+			values, others := numbered(key+"-", 20)
+			values[key] = next(item)
+			return errors.Join(err, cl.SetMulti(ctx, values), cl.DeleteMulti(ctx, others...), grant.Unlock(ctx))
 		},
-		func(key string, n int64) error {
-			box := cl.Mailbox(key)
-			if err := box.Send(ctx, nil); err != nil {
-				return err
-			}
-			message, err := box.TryTake(ctx)
-			if err != nil {
-				return err
-			}
-			return errors.Join(increment(key, n), message.Ack(ctx))
-		},
+		"acked": mailed(func(key string, m *client.Message) error { return errors.Join(increment(key), m.Ack(ctx)) }),
+		"acked-in-update": mailed(func(key string, m *client.Message) error {
+			return cl.Update(ctx, []string{key}, func(tx *client.Tx) error {
+				tx.Ack(m)
+				return add(key)(tx)
+			})
+		}),
 	}
-	running, cancel := context.WithCancel(ctx)
+}
+
+// counting runs two callers for each way to increment, with a mean pause between their calls, and
+// fails the test on any error. progress waits for another call in each way. stop checks the sums.
+func counting(t *testing.T, cl *client.Client, prefix string, pause time.Duration) (progress, stop func()) {
+	const callersPerKey = 2
+	running, cancel := context.WithCancel(t.Context())
 	var callers sync.WaitGroup
-	counts := make([]atomic.Int64, len(ways))
-	for i, way := range ways {
-		key := prefix + strconv.Itoa(i)
-		must(t, cl.Set(ctx, key, []byte("0")))
-		callers.Go(func() {
-			for ; running.Err() == nil; time.Sleep(5 * time.Millisecond) {
-				if err := way(key, counts[i].Load()); err != nil {
-					t.Errorf("%s: %v", key, err)
-					cancel()
+	counts := map[string]*atomic.Int64{}
+	for way, increment := range waysToIncrement(t.Context(), cl) {
+		key, count := prefix+"-"+way, new(atomic.Int64)
+		counts[key] = count
+		must(t, cl.Set(running, key, []byte("0")))
+		for range callersPerKey {
+			callers.Go(func() {
+				for ; running.Err() == nil; time.Sleep(testutil.N(2 * pause)) {
+					if err := increment(key); err != nil {
+						t.Errorf("%s: %v", key, err)
+						cancel()
+					}
+					count.Add(1)
 				}
-				counts[i].Add(1)
-			}
-		})
+			})
+		}
 	}
 	progress = func() {
-		for i := range counts {
-			before := counts[i].Load()
-			testutil.Eventually(t, "another call", func() bool { return counts[i].Load() > before+1 || running.Err() != nil })
+		for _, count := range counts {
+			before := count.Load()
+			testutil.Eventually(t, "another call", func() bool { return count.Load() > before+callersPerKey || running.Err() != nil })
 		}
 	}
 	return progress, sync.OnceFunc(func() {
 		cancel()
 		callers.Wait()
-		for i := range counts {
-			wantValue(t, cl, prefix+strconv.Itoa(i), strconv.FormatInt(counts[i].Load(), 10))
+		for key, count := range counts {
+			wantValue(t, cl, key, fmt.Sprint(count.Load()))
 		}
 	})
 }
@@ -104,11 +122,11 @@ func TestRollingRestart(t *testing.T) {
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 256 << 10
 		c.Start(3)
-		progress, stop := counting(t, openClient(t, c.MemcacheAddrs()), "listed")
+		progress, stop := counting(t, openClient(t, c.MemcacheAddrs()), "listed", 10*time.Millisecond)
 		defer stop()
 
 		// A client with one address gets through transfers, if not through a restart of its node.
-		relayed, stopRelayed := counting(t, openClient(t, c.Follower().Config.Weensy[0]), "relayed")
+		relayed, stopRelayed := counting(t, openClient(t, c.Follower().Config.Weensy[0]), "relayed", 10*time.Millisecond)
 		defer stopRelayed()
 		for range 2 {
 			transferLeadership(t, c)
@@ -117,12 +135,58 @@ func TestRollingRestart(t *testing.T) {
 		}
 		stopRelayed()
 
-		for _, next := range []func() *clustertest.Member{c.Leader, c.Follower, c.Leader} {
-			m := next()
+		restart := func(m *clustertest.Member) {
 			m.Stop()
 			progress()
 			m.Start()
 			c.AwaitVoters(3)
+			progress()
+		}
+		leader := c.Leader()
+		for _, m := range c.Members {
+			if m != leader {
+				restart(m)
+			}
+		}
+		restart(leader)
+		restart(c.Leader()) // its successor
+	})
+}
+
+// While a follower is down, other nodes run at its address.
+func TestImpostorsFailNoCall(t *testing.T) {
+	t.Parallel()
+	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.LogLimit = 256 << 10
+		leader, follower := c.Start(3).Leader(), c.Follower()
+		term, id := leader.Status().Term, follower.Status().ID
+		wantReason := func(text string) {
+			time.Sleep(2 * c.ElectionTimeout)
+			status := leader.Survey(t.Context())
+			if reason := status.Nodes[id-1].Error; !strings.Contains(reason, text) {
+				t.Errorf("the follower is reported as %q, want %q", reason, text)
+			}
+		}
+		progress, stop := counting(t, openClient(t, c.MemcacheAddrs()), "n", 200*time.Millisecond)
+		defer stop()
+		follower.Stop()
+		other := c.NewCluster(t)
+		stranger := other.Add()
+		stranger.MoveTo(follower.Host)
+		stranger.Config.Weensy, stranger.Config.Memcache = nil, nil
+		stranger.Init()
+		must(t, stranger.TryStart(c.Key))
+		wantReason("belongs to cluster")
+		stranger.Stop()
+
+		must(t, follower.TryStart(other.Key))
+		wantReason("wrong cluster key")
+		follower.Stop()
+		follower.Start()
+		c.AwaitVoters(3)
+		progress()
+		if s := leader.Status(); s.Leader != s.ID || s.Term != term {
+			t.Errorf("it led in term %d, and now its status is %+v", term, s)
 		}
 	})
 }

@@ -10,7 +10,9 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"weensydb"
 	"weensydb/client"
@@ -122,22 +124,11 @@ func runTeller(c tellerConfig) error {
 	}
 }
 
-// TestFourProcessesMoveMoney kills one of four processes, and then stops the cluster's leader. Every
-// View of every process has the right total, and each transfer of the others takes effect once.
+// TestFourProcessesMoveMoney kills one of four processes. Every View of every process has the
+// right total, and each transfer of the others takes effect once.
 func TestFourProcessesMoveMoney(t *testing.T) {
 	t.Parallel()
-	addr, failover := "", func() {}
-	if testutil.Quick() {
-		addr = openDB(t, weensydb.Config{}).MemcacheAddr()
-	} else {
-		cluster := clustertest.Start(t, 3, nil)
-		addr, failover = cluster.MemcacheAddrs(), func() {
-			leader := cluster.Leader()
-			leader.Stop()
-			cluster.Leader()
-			leader.Start()
-		}
-	}
+	addr := openDB(t, weensydb.Config{}).MemcacheAddr()
 	r := newRegion(t, openClient(t, client.Config{Addr: addr}), accounts*PageSize)
 	var children []*testutil.Child
 	for id := range tellers {
@@ -160,8 +151,6 @@ func TestFourProcessesMoveMoney(t *testing.T) {
 	progress(0)
 	children[0].Kill()
 	progress(1)
-	failover()
-	progress(1)
 	for id := 1; id < tellers; id++ {
 		children[id].Stdin.Close()
 		collect(id)
@@ -176,6 +165,63 @@ func TestFourProcessesMoveMoney(t *testing.T) {
 		}
 		return checkTotal(mem)
 	}))
+}
+
+// TestRegionSurvivesLostLeaders kills or stops the leader while each teller uses its own attachment.
+// No call fails, every View has the right total, and no transfer is lost or repeated.
+func TestRegionSurvivesLostLeaders(t *testing.T) {
+	t.Parallel()
+	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.LogLimit = 256 << 10
+		db, ctx := openClient(t, client.Config{Addr: c.Start(3).MemcacheAddrs(), Timeout: testutil.Timeout}), t.Context()
+		must(t, Create(ctx, db, name, accounts*PageSize))
+		var regions []*Region
+		var done atomic.Int64 // transfers, which all count in the page of teller 0
+		var stopped atomic.Bool
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer stopped.Store(true)
+		for id := range tellers {
+			r, random := attach(t, db, ReadWrite), rand.New(rand.NewPCG(testutil.Seed(t), uint64(id)))
+			regions = append(regions, r)
+			running.Go(func() {
+				for ; !stopped.Load(); time.Sleep(testutil.N(2 * time.Millisecond)) {
+					if err := errors.Join(transfer(ctx, r, random, 0), r.View(ctx, checkTotal)); err != nil {
+						t.Error(err)
+						return
+					}
+					done.Add(1)
+				}
+			})
+		}
+		progress := func() {
+			before := done.Load()
+			testutil.Eventually(t, "more transfers", func() bool { return done.Load() > before+20 || t.Failed() })
+		}
+		for round := range testutil.Size(3, 4, 24) {
+			progress()
+			leader := c.Leader()
+			if round%4 == 1 {
+				leader.Stop()
+			} else {
+				leader.Kill()
+			}
+			progress()
+			leader.Start()
+			c.AwaitVoters(3)
+		}
+		stopped.Store(true)
+		running.Wait()
+		for _, r := range regions {
+			must(t, r.Sync(ctx))
+			must(t, r.View(ctx, func(mem []byte) error {
+				if got := word(mem, 0, 1); got != done.Load() {
+					return fmt.Errorf("the region has %d of %d transfers", got, done.Load())
+				}
+				return checkTotal(mem)
+			}))
+		}
+	})
 }
 
 // TestAuditCatches leaves a page out of the broadcast of a transfer.

@@ -62,13 +62,8 @@ func (h *History) AddLost(client int, op Op, call int64) {
 	h.add(client, op, call, Answer{Unknown: true}, never)
 }
 
-// AddAbandoned records a request that was sent at the time call, and that the server has just
-// given up. It is ordered before every request that begins later, or has no effect.
-func (h *History) AddAbandoned(client int, op Op, call int64) {
-	h.add(client, op, call, Answer{Unknown: true, crashed: true}, h.Now())
-}
-
-// AddAt records a request by another clock. One with an Unknown answer counts as abandoned.
+// AddAt records a request by another clock. One with an Unknown answer was abandoned by the server:
+// it is ordered before every request that begins after the time back, or has no effect.
 func (h *History) AddAt(client int, op Op, call, back int64, got Answer) {
 	got.crashed = got.Unknown
 	h.add(client, op, call, got, back)

@@ -21,6 +21,7 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
+	"weensydb/internal/testutil/dbtest"
 )
 
 var users = []string{"root s3cret read,write,admin", "alice s3cret read,write a:", "reader s3cret read", "robot - read,write"}
@@ -55,14 +56,6 @@ func (s *secured) config(user string) client.Config {
 	c := client.Config{Addr: s.MemcacheAddr(), Timeout: longWait, Conns: 1, TLS: s.ca.Client(s.ca.Issue("host")), User: user, Password: "s3cret"}
 	c.TLS.ServerName = ""
 	return c
-}
-
-func openConfig(t *testing.T, c client.Config) *client.Client {
-	t.Helper()
-	db, err := client.Open(c)
-	must(t, err)
-	t.Cleanup(func() { db.Close() })
-	return db
 }
 
 func wantOnly(t *testing.T, what string, err, want error) {
@@ -105,7 +98,7 @@ func TestEveryConnectionIsSecured(t *testing.T) {
 	for _, addr := range []string{s.MemcacheAddr(), s.WeensyAddr()} {
 		c := s.config("root")
 		c.Addr = addr
-		db := openConfig(t, c)
+		db := dbtest.Connect(t, c)
 		large := bytes.Repeat([]byte("x"), 300_000)
 		must(t, db.Set(ctx, "k", large))
 		for item, err := range db.All(ctx, "") {
@@ -129,7 +122,7 @@ func TestEveryConnectionIsSecured(t *testing.T) {
 		must(t, err)
 		must(t, grant.Unlock(ctx))
 	}
-	byCertificate := openConfig(t, client.Config{Addr: s.MemcacheAddr(), TLS: s.ca.Client(s.ca.Issue("robot"))})
+	byCertificate := dbtest.Connect(t, client.Config{Addr: s.MemcacheAddr(), TLS: s.ca.Client(s.ca.Issue("robot"))})
 	must(t, byCertificate.Set(ctx, "k", nil))
 }
 
@@ -178,7 +171,7 @@ func TestDenied(t *testing.T) {
 	t.Parallel()
 	s, ctx := openSecured(t), t.Context()
 	must(t, s.Prepare(ctx, "held", []string{"b:held"}, func(tx *client.Tx) error { tx.Set("b:held", nil); return nil }))
-	alice := openConfig(t, s.config("alice"))
+	alice := dbtest.Connect(t, s.config("alice"))
 	for name, operation := range operations(ctx, alice, "b:1") {
 		wantOnly(t, name, operation(), client.ErrDenied)
 		must(t, alice.Set(ctx, "a:1", nil)) // the connection is still in step
@@ -187,7 +180,7 @@ func TestDenied(t *testing.T) {
 	c := s.config("reader")
 	proxy, accepted, _ := countConnections(t, c.Addr)
 	c.Addr = proxy
-	reader := openConfig(t, c)
+	reader := dbtest.Connect(t, c)
 	for _, name := range []string{"Update", "Prepare"} {
 		wantOnly(t, "a reader's "+name, operations(ctx, reader, "b:1")[name](), client.ErrDenied)
 		if _, err := reader.Get(ctx, "b:1"); !errors.Is(err, client.ErrNotFound) || accepted.Load() != 1 {
@@ -244,7 +237,7 @@ func TestRejectedReconnect(t *testing.T) {
 			c := s.config("root")
 			proxy, accepted, cut := countConnections(t, c.Addr)
 			c.Addr = proxy
-			db := openConfig(t, c)
+			db := dbtest.Connect(t, c)
 			file := spoil(t, s)
 			must(t, s.security.Reload())
 			cut()
@@ -281,7 +274,7 @@ func TestRejectedBesideWorking(t *testing.T) {
 		}
 		return &bad.Certificate, nil
 	}
-	db := openConfig(t, c)
+	db := dbtest.Connect(t, c)
 	testutil.Eventually(t, "three handshakes", func() bool { return handshakes.Load() >= 3 })
 	for range 200 {
 		must(t, db.Set(ctx, "k", nil))

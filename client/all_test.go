@@ -8,6 +8,7 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/testutil/authtest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // allKeys returns the sorted keys of All.
@@ -30,7 +31,7 @@ func TestReaderOfOnePrefixListsThenWatches(t *testing.T) {
 	for _, addr := range []string{s.MemcacheAddr(), s.WeensyAddr()} {
 		c := s.config("alice")
 		c.Addr = addr
-		cl := openConfig(t, c)
+		cl := dbtest.Connect(t, c)
 		must(t, s.Set(ctx, "a:1", nil))
 		position, err := cl.Position(ctx)
 		must(t, err)

@@ -9,13 +9,12 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // benchClient is a client of a cache in this process, with an item of 100 bytes.
 func benchClient(b *testing.B) *client.Client {
-	server, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 64 << 20})
-	must(b, err)
-	b.Cleanup(func() { server.Close() })
+	server := dbtest.Open(b, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 64 << 20})
 	db := openClient(b, server.MemcacheAddr())
 	must(b, db.Set(b.Context(), "key", make([]byte, 100)))
 	return db
@@ -70,9 +69,7 @@ func BenchmarkLock(b *testing.B) {
 	for _, shared := range []bool{false, true} {
 		for _, callers := range []int{1, 64} {
 			b.Run(fmt.Sprintf("shared=%v/callers=%d", shared, callers), func(b *testing.B) {
-				server, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: b.TempDir()})
-				must(b, err)
-				b.Cleanup(func() { server.Close() })
+				server := dbtest.Open(b, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: b.TempDir()})
 				db := openClient(b, server.MemcacheAddr())
 				together(b, callers, func(caller int) error {
 					name := "all"
@@ -92,9 +89,7 @@ func BenchmarkLock(b *testing.B) {
 
 // BenchmarkSetMulti stores 2,000 items with fsyncs, together and one at a time.
 func BenchmarkSetMulti(b *testing.B) {
-	server, err := weensydb.Open(weensydb.Config{Dir: b.TempDir(), Memcache: []string{"127.0.0.1:0"}})
-	must(b, err)
-	b.Cleanup(func() { server.Close() })
+	server := dbtest.Open(b, weensydb.Config{Dir: b.TempDir(), Memcache: []string{"127.0.0.1:0"}})
 	values, _ := numbered("k", 2000)
 	for name, db := range map[string]database{"embedded": server, "network": openClient(b, server.MemcacheAddr()), "once": openOnce(b, server.MemcacheAddr())} {
 		b.Run(name+"/SetMulti", func(b *testing.B) {

@@ -5,13 +5,12 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // TestCache: a cache says that it has no locks and mailboxes.
 func TestCache(t *testing.T) {
-	server, err := weensydb.Open(weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}})
-	must(t, err)
-	defer server.Close()
+	server := dbtest.Open(t, weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}})
 	for _, db := range []database{server, openClient(t, server.MemcacheAddr())} {
 		ctx := t.Context()
 		_, err := db.Mutex("a").Lock(ctx)

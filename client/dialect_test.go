@@ -6,19 +6,12 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func TestDialectListener(t *testing.T) {
-	db, err := weensydb.Open(weensydb.Config{Cache: true, Weensy: []string{"127.0.0.1:0"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
-	c, err := client.Open(client.Config{Addr: db.WeensyAddr(), Timeout: time.Minute})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	db := dbtest.Open(t, weensydb.Config{Cache: true, Weensy: []string{"127.0.0.1:0"}})
+	c := dbtest.Connect(t, client.Config{Addr: db.WeensyAddr(), Timeout: time.Minute})
 	if err := c.Set(t.Context(), "k", []byte("v"), client.Flags(7)); err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // wantValue checks the value of a key.
@@ -109,9 +110,7 @@ func TestFrozenLeaderIsGivenUp(t *testing.T) {
 	t.Parallel()
 	db := openServer(t)
 	cluster := testutil.NewFakeCluster(t, db.MemcacheAddr())
-	cl, err := client.Open(client.Config{Addr: cluster.List(), Timeout: time.Hour})
-	must(t, err)
-	defer cl.Close()
+	cl := dbtest.Connect(t, client.Config{Addr: cluster.List(), Timeout: time.Hour})
 	must(t, cl.Set(t.Context(), "k", []byte("v")))
 	held, err := db.Mutex("m").Lock(t.Context())
 	must(t, err)

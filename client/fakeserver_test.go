@@ -14,13 +14,7 @@ import (
 
 const longWait = testutil.Timeout
 
-// must ends the test on an error.
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 // A talk is what a false server says on one connection. Its end closes it.
 type talk func(in *bufio.Reader, out io.Writer) error

@@ -14,14 +14,12 @@ import (
 	"weensydb/client"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func startFleetServer(t *testing.T, addr string, security *weensydb.Security) *weensydb.DB {
 	t.Helper()
-	db, err := weensydb.Open(weensydb.Config{Cache: true, Memory: 64 << 20, Memcache: []string{addr}, Security: security})
-	must(t, err)
-	t.Cleanup(func() { db.Close() })
-	return db
+	return dbtest.Open(t, weensydb.Config{Cache: true, Memory: 64 << 20, Memcache: []string{addr}, Security: security})
 }
 
 // A fleetHook remembers the operations, and the last result.

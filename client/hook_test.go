@@ -11,6 +11,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // A journal is a Hook that records operations as they end.
@@ -30,9 +31,7 @@ func (j *journal) want(t *testing.T, want ...string) {
 
 func TestHook(t *testing.T) {
 	ctx, j := t.Context(), new(journal)
-	embedded, err := weensydb.Open(weensydb.Config{Dir: t.TempDir(), Durability: "none", Hook: j})
-	must(t, err)
-	defer embedded.Close()
+	embedded := dbtest.Open(t, weensydb.Config{Dir: t.TempDir(), Durability: "none", Hook: j})
 	for _, db := range []database{embedded, openWith(t, client.Config{Addr: openServer(t).MemcacheAddr(), Hook: j})} {
 		for _, o := range append(operationsOn("k"), operationsOn("bad\n")...) {
 			err := o.call(ctx, db)

@@ -9,15 +9,13 @@ import (
 	"weensydb"
 	"weensydb/client"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/stable"
 )
 
 func openAt(t *testing.T, addr, dir string) *weensydb.DB {
 	t.Helper()
-	db, err := weensydb.Open(weensydb.Config{Memcache: []string{addr}, Dir: dir, Cache: dir == "", Memory: 32 << 20})
-	must(t, err)
-	t.Cleanup(func() { db.Close() })
-	return db
+	return dbtest.Open(t, weensydb.Config{Memcache: []string{addr}, Dir: dir, Cache: dir == "", Memory: 32 << 20})
 }
 
 func identityOf(t *testing.T, db *weensydb.DB) string {

@@ -10,14 +10,15 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // TestLockOutlivesRestart: the server is killed and started again while one client holds a
 // lock and another waits for it. Neither notices: the lock is held by one at a time, with
 // growing fences.
 func TestLockOutlivesRestart(t *testing.T) {
-	server := newChild(t)
-	db := openClient(t, socketOf(server.dir))
+	server := dbtest.StartServer(t)
+	db := openClient(t, server.Addr)
 	m := db.Mutex("a")
 	m.TTL = time.Hour
 	first := lock(t, m)
@@ -30,7 +31,7 @@ func TestLockOutlivesRestart(t *testing.T) {
 		next <- g
 	}()
 	server.Kill()
-	server.start(t)
+	server.Start(t)
 	select {
 	case <-next:
 		t.Fatal("two hold the lock")
@@ -50,8 +51,8 @@ func TestLockOutlivesRestart(t *testing.T) {
 // TestLostWithServer: a holder learns that its lease is over from a server that is dead.
 func TestLostWithServer(t *testing.T) {
 	testutil.SkipInPlainRun(t)
-	server := newChild(t)
-	m := openClient(t, socketOf(server.dir)).Mutex("a")
+	server := dbtest.StartServer(t)
+	m := openClient(t, server.Addr).Mutex("a")
 	m.TTL = 200 * time.Millisecond
 	g := lock(t, m)
 	server.Kill()

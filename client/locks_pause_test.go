@@ -12,6 +12,7 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // TestPausedHolder: RELIABILITY, the resource must reject old tokens. A holder is stopped
@@ -48,11 +49,9 @@ func TestPausedHolder(t *testing.T) {
 // over, nor from leaving; and when it goes on, what it then grants to those who have left
 // is given back, not held for an hour.
 func TestSilentServer(t *testing.T) {
-	server := newChild(t)
+	server := dbtest.StartServer(t)
 	// With one connection the server sees the requests in their order.
-	db, err := client.Open(client.Config{Addr: socketOf(server.dir), Timeout: longWait, Conns: 1})
-	must(t, err)
-	defer db.Close()
+	db := dbtest.Connect(t, client.Config{Addr: server.Addr, Timeout: longWait, Conns: 1})
 	short := db.Mutex("short")
 	short.TTL = 200 * time.Millisecond
 	g := lock(t, short)
@@ -74,8 +73,8 @@ func TestSilentServer(t *testing.T) {
 // comes when it has gone.
 func TestSilentServerQueue(t *testing.T) {
 	testutil.SkipInPlainRun(t)
-	server := newChild(t)
-	db := openClient(t, socketOf(server.dir))
+	server := dbtest.StartServer(t)
+	db := openClient(t, server.Addr)
 	m := db.Mutex("long")
 	m.TTL = time.Hour
 	holder := lock(t, m)

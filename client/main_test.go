@@ -9,6 +9,7 @@ import (
 	"weensydb"
 	"weensydb/client"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 const longWait = testutil.Timeout
@@ -16,19 +17,13 @@ const longWait = testutil.Timeout
 // TestMain makes the test binary a server, or a client, if a test has started it as one, and makes
 // sure that no goroutine stays behind.
 func TestMain(m *testing.M) {
-	serverRole.Main(serve)
+	dbtest.ServerMain()
 	holderRole.Main(hold)
 	flag.Set("test.parallel", "8") // the parallel tests mostly wait
 	goleak.VerifyTestMain(m)
 }
 
-// must ends the test on an error.
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 // openServer opens a database with a listener until the test ends.
 func openServer(t testing.TB) *weensydb.DB {

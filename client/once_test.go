@@ -10,6 +10,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // TestExactlyOnceLosesReplies drops the connection at the first two replies to every commit.
@@ -56,10 +57,9 @@ func TestExactlyOnceLosesReplies(t *testing.T) {
 
 func TestFullDatabase(t *testing.T) {
 	t.Parallel()
-	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Memory: weensydb.MinMemory, Dir: t.TempDir(), Durability: "none"})
-	must(t, err)
-	t.Cleanup(func() { db.Close() })
+	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Memory: weensydb.MinMemory, Dir: t.TempDir(), Durability: "none"})
 	ctx, cl, value := t.Context(), openOnce(t, db.MemcacheAddr()), make([]byte, 500<<10)
+	var err error
 	for i := 0; err == nil; i++ {
 		err = db.Set(ctx, fmt.Sprint(i), value)
 	}
@@ -79,9 +79,7 @@ func TestFullDatabase(t *testing.T) {
 }
 
 func TestExactlyOnceRefusesCache(t *testing.T) {
-	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true})
-	must(t, err)
-	defer db.Close()
-	_, err = client.Open(client.Config{Addr: db.MemcacheAddr(), ExactlyOnce: true})
+	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true})
+	_, err := client.Open(client.Config{Addr: db.MemcacheAddr(), ExactlyOnce: true})
 	wantCause(t, err, client.ErrNoLog, "Config.ExactlyOnce: the server is a cache")
 }

@@ -12,6 +12,7 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // A counter counts what a goroutine has been told of its own key.
@@ -24,8 +25,8 @@ type counter struct {
 // the reply, while the server is killed and started again. Every read succeeds, and no
 // increment is lost, made twice, or made though it was said not to be.
 func TestRestart(t *testing.T) {
-	server := newChild(t)
-	db := openClient(t, socketOf(server.dir))
+	server := dbtest.StartServer(t)
+	db := openClient(t, server.Addr)
 	counters := make([]counter, 100)
 	for i := range counters {
 		counters[i].key = fmt.Sprint("counter", i)
@@ -52,7 +53,7 @@ func TestRestart(t *testing.T) {
 	for range kills {
 		waitForMore(t, &done, 1000)
 		server.Kill()
-		server.start(t)
+		server.Start(t)
 	}
 	waitForMore(t, &done, 1000)
 	quit.Store(true)

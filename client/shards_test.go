@@ -14,6 +14,7 @@ import (
 	"weensydb/client"
 	"weensydb/internal/slot"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // fakeShards are proxies in front of one server, which record where each request arrives. Node 0 leads
@@ -78,7 +79,7 @@ func openFakeShards(t *testing.T, replies map[string]string) (*fakeShards, *clie
 			io.WriteString(near, last)
 		}))
 	}
-	return f, openConfig(t, client.Config{Addr: strings.Join(addrs, ","), Conns: 1})
+	return f, dbtest.Connect(t, client.Config{Addr: strings.Join(addrs, ","), Conns: 1})
 }
 
 // await repeats do, which must succeed, until a request arrives at one of the nodes.

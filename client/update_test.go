@@ -78,22 +78,15 @@ func bank(ctx context.Context, db updater, clients, transfers int) error {
 		}
 		return nil
 	})
-	errs := make(chan error, clients)
-	for range clients {
-		go func() {
-			var err error
-			for i := 0; i < transfers && err == nil; i++ {
-				if err = transfer(ctx, db, keys); err == nil && i%4 == 0 {
-					err = audit(ctx, db, keys)
-				}
+	moved := testutil.Concurrently(clients, func(int) (err error) {
+		for i := 0; i < transfers && err == nil; i++ {
+			if err = transfer(ctx, db, keys); err == nil && i%4 == 0 {
+				err = audit(ctx, db, keys)
 			}
-			errs <- err
-		}()
-	}
-	for range clients {
-		err = errors.Join(err, <-errs)
-	}
-	return errors.Join(err, audit(ctx, db, keys))
+		}
+		return err
+	})
+	return errors.Join(err, moved, audit(ctx, db, keys))
 }
 
 // transfer moves some of an account to another. An account without money has no item.

@@ -15,6 +15,7 @@ import (
 	"weensydb/client"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // A watching is a watch that a test reads event by event.
@@ -119,7 +120,7 @@ func TestWatchErrors(t *testing.T) {
 	}
 	never := func() { t.Fatal("the watch has started") }
 	s, ctx := openSecured(t), t.Context()
-	cl := openConfig(t, s.config("alice"))
+	cl := dbtest.Connect(t, s.config("alice"))
 	ends(ctx, cl, client.ErrKey, "a: b", never)
 	ends(ctx, cl, client.ErrKey, "", never, client.ExactKey())
 	ends(ctx, cl, client.ErrDenied, "", never)
@@ -134,15 +135,13 @@ func TestWatchErrors(t *testing.T) {
 	}
 	ends(ctx, cl, client.ErrDenied, "a:", reload("alice s3cret read b:", "root s3cret read"))
 	ends(ctx, cl, client.ErrAuth, "b:", reload("root s3cret read"))
-	cl = openConfig(t, s.config("root"))
+	cl = dbtest.Connect(t, s.config("root"))
 	ends(ctx, cl, client.ErrClosed, "", func() { cl.Close() })
 
-	cache, err := weensydb.Open(weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}})
-	must(t, err)
-	defer cache.Close()
+	cache := dbtest.Open(t, weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}})
 	cl = openClient(t, cache.MemcacheAddr())
 	ends(ctx, cl, client.ErrNoLog, "", never)
-	_, err = cl.Position(ctx)
+	_, err := cl.Position(ctx)
 	wantError(t, err, "Position", "", client.ErrNoLog)
 }
 
@@ -228,14 +227,14 @@ func watchAcrossABreak(t *testing.T, line string, flaw func(*client.WatchSetting
 
 func TestWatchResumesAfterARestart(t *testing.T) {
 	t.Parallel()
-	server, ctx := newChild(t), t.Context()
-	cl := openClient(t, socketOf(server.dir))
+	server, ctx := dbtest.StartServer(t), t.Context()
+	cl := openClient(t, server.Addr)
 	w := startWatch(t, cl, "k")
 	for i, stop := range []func(){func() { server.Kill() }, func() { must(t, server.Stop()) }} {
 		must(t, cl.Set(ctx, "k", fmt.Append(nil, "before", i)))
 		stop()
-		server.start(t)
-		must(t, openClient(t, socketOf(server.dir)).Set(ctx, "k", fmt.Append(nil, "after", i)))
+		server.Start(t)
+		must(t, openClient(t, server.Addr).Set(ctx, "k", fmt.Append(nil, "after", i)))
 		w.want(fmt.Sprint("k=before", i))
 		w.want(fmt.Sprint("k=after", i))
 		_, err := cl.Position(ctx) // wait for a new connection

@@ -8,6 +8,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/testutil/dbtest"
 )
 
 var scanned uint64
@@ -23,11 +24,9 @@ func scan(mem []byte) error {
 }
 
 func benchRegion(b *testing.B, data []byte) *Region {
-	db, err := weensydb.Open(weensydb.Config{Dir: b.TempDir(), Memcache: []string{"127.0.0.1:0"}})
-	must(b, err)
-	b.Cleanup(func() { db.Close() })
+	db := dbtest.Open(b, weensydb.Config{Dir: b.TempDir(), Memcache: []string{"127.0.0.1:0"}})
 	r := newRegion(b, openClient(b, client.Config{Addr: db.MemcacheAddr()}), len(data))
-	_, err = r.WriteAt(data, 0)
+	_, err := r.WriteAt(data, 0)
 	must(b, err)
 	return r
 }

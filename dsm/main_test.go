@@ -12,6 +12,8 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func TestMain(m *testing.M) {
@@ -21,12 +23,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 func wantError(t testing.TB, what string, err, want error) {
 	t.Helper()
@@ -47,19 +44,13 @@ func openDB(t testing.TB, c weensydb.Config) *weensydb.DB {
 	if c.Memcache == nil {
 		c.Memcache = []string{"127.0.0.1:0"}
 	}
-	db, err := weensydb.Open(c)
-	must(t, err)
-	t.Cleanup(func() { db.Close() })
-	return db
+	return dbtest.Open(t, c)
 }
 
 func openClient(t testing.TB, c client.Config) *client.Client {
 	t.Helper()
 	c.Conns = 1
-	db, err := client.Open(c)
-	must(t, err)
-	t.Cleanup(func() { db.Close() })
-	return db
+	return dbtest.Connect(t, c)
 }
 
 // onBoth runs a test on an embedded database and on a client.

@@ -16,18 +16,9 @@ import (
 	"weensydb/trace"
 )
 
-func networkScenario(t *testing.T, name string) *Scenario {
-	t.Helper()
-	s, err := Find("network/" + name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
-}
-
 // TestStreamArrivesIntact runs the stream with loss, duplication, reordering and corruption at once.
 func TestStreamArrivesIntact(t *testing.T) {
-	w, runs := sim.NewWorld(networkScenario(t, "checksum").World), testutil.Size(200, 10_000, 100_000)
+	w, runs := sim.NewWorld(scenarioNamed(t, "network/checksum").World), testutil.Size(200, 10_000, 100_000)
 	faults, corrupt := map[sim.Verb]int{}, 0
 	for i := range uint64(runs) {
 		if f := w.Run(*seed + i); f != nil {
@@ -64,7 +55,7 @@ func TestFixedBackOffNeverResolves(t *testing.T) {
 }
 
 func TestFairShare(t *testing.T) {
-	fair, additive := sim.NewWorld(networkScenario(t, "fair-share").World), sim.NewWorld(networkScenario(t, "additive-decrease").World)
+	fair, additive := sim.NewWorld(scenarioNamed(t, "network/fair-share").World), sim.NewWorld(scenarioNamed(t, "network/additive-decrease").World)
 	runs, caughtUp := testutil.Size(5, 60, 1000), 0
 	for i := range uint64(runs) {
 		fair.Run(*seed + i)
@@ -83,7 +74,7 @@ func TestFairShare(t *testing.T) {
 
 // TestSawtooth checks the shape of the congestion window: slow start, then halvings with linear growth between them.
 func TestSawtooth(t *testing.T) {
-	run, _ := lesson(t, networkScenario(t, "slow-start"))
+	run, _ := lesson(t, scenarioNamed(t, "network/slow-start"))
 	window, halvings := 1.0, 0
 	for _, e := range run.Events {
 		var state struct{ Cwnd float64 }
@@ -142,7 +133,7 @@ func TestTrafficSummary(t *testing.T) {
 		{"circuit-switching", 2 * packets * network.PacketTime, "mean delay 5ms"}, // 2, 4, 6 and 8 ms in each burst
 		{"packet-switching", 3 * packets * network.PacketTime, "packets dropped: 0"},
 	} {
-		run, _ := lesson(t, networkScenario(t, c.name))
+		run, _ := lesson(t, scenarioNamed(t, "network/"+c.name))
 		end := run.Events[len(run.Events)-1].Time
 		want := fmt.Sprintf("utilization: %.0f%% of %v", 100*float64(c.busy)/float64(end), end)
 		if got := traffic.Summary(run); !strings.HasPrefix(got, want) || !strings.Contains(got, c.more) {

@@ -82,7 +82,7 @@ func dissect(t *testing.T, pcap []byte, options ...string) (d dissection) {
 }
 
 func TestWiresharkReadsSetAndGet(t *testing.T) {
-	run, _ := lesson(t, networkScenario(t, "set-and-get"))
+	run, _ := lesson(t, scenarioNamed(t, "network/set-and-get"))
 	d := dissect(t, pcapOf(t, run))
 	frames := 0
 	for _, e := range run.Events {
@@ -105,7 +105,7 @@ func TestWiresharkReadsSetAndGet(t *testing.T) {
 // memcache dissector is off, because it reports some repeated segments as reassembly errors.
 func TestWiresharkFollowsRandomFaults(t *testing.T) {
 	testutil.SkipInPlainRun(t)
-	s := networkScenario(t, "set-and-get").World
+	s := scenarioNamed(t, "network/set-and-get").World
 	w := sim.NewWorld(s)
 	for i := range uint64(testutil.Size(1, 6, 100)) {
 		w.Run(*seed + i)
@@ -142,7 +142,7 @@ func TestCaptures(t *testing.T) {
 // TestWiresharkCatchesCorruption wants tshark to reject as many frames as the server does.
 func TestWiresharkCatchesCorruption(t *testing.T) {
 	testutil.SkipInPlainRun(t)
-	run, _ := lesson(t, networkScenario(t, "checksum"))
+	run, _ := lesson(t, scenarioNamed(t, "network/checksum"))
 	dropped := 0
 	for _, e := range run.Events {
 		if e.Node == "server" && strings.HasSuffix(e.Text, "wrong checksum") {

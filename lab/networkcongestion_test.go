@@ -11,7 +11,7 @@ import (
 // TestSharesAfterLoss loses single segments of either flow. AIMD converges again.
 func TestSharesAfterLoss(t *testing.T) {
 	check := func(name, fault string, want Outcome) {
-		world := networkScenario(t, name).World
+		world := scenarioNamed(t, "network/"+name).World
 		script, err := world.Parse(fault)
 		if err != nil {
 			t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // three is the value of 3 bytes of the key that a get asks for, as memcached
@@ -140,11 +141,7 @@ func TestLocks(t *testing.T) {
 
 // TestLocksOfWeensyDB: the same with a server that has them.
 func TestLocksOfWeensyDB(t *testing.T) {
-	db, err := weensydb.Open(weensydb.Config{Weensy: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	db := dbtest.Open(t, weensydb.Config{Weensy: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
 	c := DefaultConfig()
 	c.Connections, c.Locks, c.Pipeline = 2, true, 4
 	r, err := Start(t.Context(), Target{Address: db.WeensyAddr(), Protocol: Weensy}, c)

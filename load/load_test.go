@@ -8,6 +8,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // pollers are tried alike, so that the one of other systems is tested on Linux.
@@ -32,13 +33,9 @@ var tried = map[string]func(*Config){
 }
 
 func TestLoads(t *testing.T) {
-	db, err := weensydb.Open(weensydb.Config{
+	db := dbtest.Open(t, weensydb.Config{
 		Weensy: []string{"127.0.0.1:0"}, Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 256 << 20,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
 	targets := []Target{
 		{Address: db.WeensyAddr(), Protocol: Weensy},
 		{Address: db.MemcacheAddr(), Protocol: Classic},
@@ -96,11 +93,7 @@ func await(t *testing.T, r *Run, holds func() bool) {
 
 // TestFill: every key is there, and only those.
 func TestFill(t *testing.T) {
-	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 64 << 20})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 64 << 20})
 	c := DefaultConfig()
 	c.Keys, c.Threads = 10_001, 3
 	if err := Fill(t.Context(), Target{Address: db.MemcacheAddr(), Protocol: Classic}, c); err != nil {

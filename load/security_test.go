@@ -9,6 +9,7 @@ import (
 	"weensydb/internal/handshake"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func TestTLSAndLogin(t *testing.T) {
@@ -21,11 +22,7 @@ func TestTLSAndLogin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 128 << 20, Security: security})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 128 << 20, Security: security})
 	for _, protocol := range []Protocol{Classic, Binary} {
 		target := Target{Address: db.MemcacheAddr(), Protocol: protocol, Security: &Security{ca.Client(), "bench", "secret"}}
 		c := DefaultConfig()

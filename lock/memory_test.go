@@ -4,16 +4,9 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
-)
 
-// inUse returns how many bytes are in use.
-func inUse() int64 {
-	runtime.GC()
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
-}
+	"weensydb/internal/testutil"
+)
 
 // TestMemory compares what the Table says that it occupies with the heap.
 func TestMemory(t *testing.T) {
@@ -51,12 +44,12 @@ func TestMemory(t *testing.T) {
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			before := inUse()
+			before := testutil.LiveHeap()
 			table := New(Options{MaxMessages: count, MaxBytes: 1 << 40})
 			for i := range count {
 				c.fill(table, i)
 			}
-			real, said := (inUse()-before)/count, table.Memory()/count
+			real, said := (testutil.LiveHeap()-before)/count, table.Memory()/count
 			runtime.KeepAlive(table)
 			t.Logf("%d bytes each, and it says %d", real, said)
 			if real > c.most || said < real*3/4 || said > real*2 {

@@ -13,6 +13,7 @@ import (
 	"weensydb"
 	"weensydb/client"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/naming"
 )
 
@@ -26,12 +27,7 @@ const (
 	longTTL  = time.Hour              // for one whose end and renewal must play no part
 )
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 // openDB opens a database with a listener until the test ends.
 func openDB(t *testing.T, c weensydb.Config) *weensydb.DB {
@@ -45,19 +41,13 @@ func openDB(t *testing.T, c weensydb.Config) *weensydb.DB {
 	if c.Memcache == nil {
 		c.Memcache = []string{"127.0.0.1:0"}
 	}
-	db, err := weensydb.Open(c)
-	must(t, err)
-	t.Cleanup(func() { db.Close() })
-	return db
+	return dbtest.Open(t, c)
 }
 
 func openClient(t *testing.T, c client.Config) *client.Client {
 	t.Helper()
 	c.Conns = 1
-	db, err := client.Open(c)
-	must(t, err)
-	t.Cleanup(func() { db.Close() })
-	return db
+	return dbtest.Connect(t, c)
 }
 
 // onBoth runs a test on an embedded database and on a client.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -24,8 +23,7 @@ import (
 
 // listenHTTP starts an HTTP listener. Its clients log in if they have a user.
 func listenHTTP(t *testing.T, guard *auth.Guard) (s *httpapi.Server, dial func(user string) api.NameServiceClient) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	l := testutil.Listen(t)
 	s = httpapi.Serve(l, httpapi.Options{Guard: guard, Logger: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() { s.Close() })
 	return s, func(user string) api.NameServiceClient {

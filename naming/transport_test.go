@@ -36,8 +36,7 @@ func startBackend(t *testing.T, label string) *backend {
 }
 
 func startHandler(t *testing.T, handle http.HandlerFunc) *backend {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	l := testutil.Listen(t)
 	return serveOn(t, l, l.Addr().String(), handle)
 }
 
@@ -330,8 +329,7 @@ func TestTransportFollowsRights(t *testing.T) {
 func TestServerDiesOnAReusedConnection(t *testing.T) {
 	t.Parallel()
 	db := openDB(t, weensydb.Config{})
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	l := testutil.Listen(t)
 	register(t, db, "files", serveOn(t, l, l.Addr().String(), func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
 			l.Close()

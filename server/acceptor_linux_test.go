@@ -8,7 +8,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"weensydb/internal/admission"
 	"weensydb/internal/endpoint"
@@ -24,16 +23,6 @@ func serveOwned(t *testing.T, s *Server) string {
 	}
 	go s.Serve(endpoint.Listener{Listener: l}, wire.Memcache)
 	return l.Addr().String()
-}
-
-func dialTCP(t *testing.T, addr string) net.Conn {
-	c, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { c.Close() })
-	c.SetDeadline(time.Now().Add(time.Minute))
-	return c
 }
 
 // noop returns the reply to mn, or "".
@@ -56,15 +45,12 @@ func acceptingServer(t *testing.T, limits admission.Limits) (*Server, string) {
 // TestLoopAcceptsLikeGoroutine compares a connection that a loop has accepted with one from net.Listener.
 func TestLoopAcceptsLikeGoroutine(t *testing.T) {
 	s, owned := acceptingServer(t, admission.Limits{MaxConns: 10})
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testutil.Listen(t)
 	go s.Serve(endpoint.Listener{Listener: l}, wire.Memcache)
 	var options [2][6]int
 	var loops [2]*loop
 	for i, addr := range []string{owned, l.Addr().String()} {
-		c := dialTCP(t, addr)
+		c := testutil.Dial(t, addr)
 		if got := noop(c); got != "MN\r\n" {
 			t.Fatalf("%q", got)
 		}
@@ -97,11 +83,11 @@ func TestLoopLeavesRefusalsToGoroutine(t *testing.T) {
 		s, addr := acceptingServer(t, limits)
 		gate := s.env.Gate
 		for round := range uint64(3) {
-			first := dialTCP(t, addr)
+			first := testutil.Dial(t, addr)
 			if got := noop(first); got != "MN\r\n" {
 				t.Fatalf("the first connection: %q", got)
 			}
-			if got := noop(dialTCP(t, addr)); !strings.HasPrefix(got, wire.ErrManyConns) {
+			if got := noop(testutil.Dial(t, addr)); !strings.HasPrefix(got, wire.ErrManyConns) {
 				t.Fatalf("the second connection: %q", got)
 			}
 			if a, r := gate.Accepted.Load(), gate.Rejected.Load(); a != round+1 || r != a {
@@ -112,14 +98,14 @@ func TestLoopLeavesRefusalsToGoroutine(t *testing.T) {
 		}
 	}
 	s, addr := acceptingServer(t, admission.Limits{MaxConns: 10, Allow: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}})
-	if got := noop(dialTCP(t, addr)); got != "" || s.env.Gate.Barred.Load() != 1 {
+	if got := noop(testutil.Dial(t, addr)); got != "" || s.env.Gate.Barred.Load() != 1 {
 		t.Errorf("a barred client got %q, and %d are counted", got, s.env.Gate.Barred.Load())
 	}
 }
 
 func TestShutdownClosesAcceptor(t *testing.T) {
 	s, addr := acceptingServer(t, admission.Limits{MaxConns: 10})
-	c := dialTCP(t, addr)
+	c := testutil.Dial(t, addr)
 	noop(c)
 	c.Close()
 	s.loops.all[0].mu.Lock()
@@ -150,7 +136,7 @@ func acceptorRig(t *testing.T, maxConns, n int) (*acceptor, []net.Conn) {
 	a.acceptOrWatch()
 	var clients []net.Conn
 	for range n {
-		clients = append(clients, dialTCP(t, a.addr.String()))
+		clients = append(clients, testutil.Dial(t, a.addr.String()))
 	}
 	testutil.Eventually(t, "a full queue", func() bool { return a.queued() == n })
 	return a, clients

@@ -48,11 +48,8 @@ func openAtRest(t *testing.T, adjust func(*weensydb.Config)) *weensydb.DB {
 
 // holds measures after the collector has done all it can.
 func holds() holding {
-	var stats runtime.MemStats
-	runtime.GC()
-	runtime.GC() // sync.Pool gives up what it holds at the second
-	runtime.ReadMemStats(&stats)
-	h := holding{runtime.NumGoroutine(), -1, stats.HeapAlloc}
+	heap := testutil.LiveHeap()
+	h := holding{runtime.NumGoroutine(), -1, uint64(heap)}
 	if entries, err := os.ReadDir("/proc/self/fd"); err == nil {
 		h.descriptors = len(entries)
 	}

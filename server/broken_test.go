@@ -6,13 +6,13 @@ import (
 	"errors"
 	"log/slog"
 	"math"
-	"net"
 	"runtime"
 	"slices"
 	"strconv"
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/linear"
 	"weensydb/lock"
 	"weensydb/server"
@@ -127,10 +127,7 @@ func serveTorn(t *testing.T, torn store.Op) addresses {
 	var addrs [2]string
 	served := make(chan error, 2)
 	for i, dialect := range []wire.Dialect{wire.Weensy, wire.Memcache} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		l := testutil.Listen(t)
 		addrs[i] = l.Addr().String()
 		go func() { served <- s.Serve(l, dialect) }()
 	}

@@ -88,11 +88,7 @@ func checkSlowLogIsNotIdle(t *testing.T, timeout time.Duration) bool {
 	config.IdleTimeout = timeout
 	_, replies, c := serveWith(t, config)
 	io.WriteString(c, "set a 0 0 1\r\nx\r\n")
-	idle, err := net.Dial("tcp", c.RemoteAddr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer idle.Close()
+	idle := testutil.Dial(t, c.RemoteAddr().String())
 	if n, err := idle.Read(make([]byte, 1)); err != io.EOF { // closed later than c would be
 		t.Fatalf("read %d bytes from a server that closes who idles (%v)", n, err)
 	}
@@ -113,18 +109,10 @@ func serveOn(t *testing.T, e Executor) (*Server, *bufio.Reader, net.Conn) {
 
 func serveWith(t *testing.T, config Config) (*Server, *bufio.Reader, net.Conn) {
 	srv := New(config)
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	ln := testutil.Listen(t)
 	go srv.Serve(ln, wire.Memcache)
 	t.Cleanup(func() { srv.Shutdown(t.Context()) })
-	c, err := net.Dial("tcp", ln.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { c.Close() })
-	c.SetDeadline(time.Now().Add(20 * time.Second))
+	c := testutil.Dial(t, ln.Addr().String())
 	return srv, bufio.NewReader(c), c
 }
 

@@ -3,10 +3,10 @@
 package server
 
 import (
-	"net"
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/lockcheck"
 	"weensydb/wire"
 )
@@ -14,16 +14,9 @@ import (
 // TestChecked: every socket call of a server panics with a lock held. The
 // connection of this test is none of a client's, so that nothing waits.
 func TestChecked(t *testing.T) {
-	inner, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	inner := testutil.Listen(t)
 	l := checked(inner)
-	client, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
+	testutil.Dial(t, l.Addr().String())
 	nc, err := l.Accept()
 	if err != nil {
 		t.Fatal(err)

@@ -196,19 +196,11 @@ func openPeer(t *testing.T, c *conversation) *peer {
 // openDB opens a database with both listeners on free ports until the test ends.
 func openDB(t testing.TB, cfg weensydb.Config) *weensydb.DB {
 	t.Helper()
-	cfg.Weensy, cfg.Memcache = []string{"127.0.0.1:0"}, []string{"127.0.0.1:0"}
-	cfg.Memory, cfg.Dir = 64<<20, t.TempDir()
-	cfg.SegmentSize = 2200 << 10 // hundreds are opened, and each fills two with zeros
-	db, err := open(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := db.Close(); err != nil {
-			t.Error(err)
-		}
+	return openWith(t, func(c *weensydb.Config) {
+		cfg.Weensy, cfg.Memcache, cfg.Memory, cfg.Dir = c.Weensy, c.Memcache, c.Memory, c.Dir
+		cfg.SegmentSize = 2200 << 10 // hundreds are opened, and each fills two with zeros
+		*c = cfg
 	})
-	return db
 }
 
 type fakeClock struct {

@@ -139,7 +139,7 @@ func randomBinaryRequest(r *rand.Rand, keys []string, tokens int) pk {
 // TestDifferentialBinaryStreams compares the replies to random pipelines of valid requests.
 func TestDifferentialBinaryStreams(t *testing.T) {
 	t.Parallel()
-	seed := randomSeed(t)
+	seed := newSeed(t)
 	ours, theirs := binarySides(t)
 	statuses := map[uint16]bool{}
 	for stream := range *streams {

@@ -10,11 +10,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
-
-	"weensydb/internal/testutil"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 var (
@@ -214,26 +212,10 @@ func scenesOf(file string) (scenes [][]request, err error) {
 	return scenes, nil
 }
 
-// randomSeed is always the same in the normal run: there is no end to what an
-// old memcached makes of a number with a stray byte in it, and a new case of that
-// shall not fail a change that has nothing to do with it. By hand,
-//
-//	go test ./server -run Differential -seed 0 -streams 2000
-//
-// looks for more.
-func randomSeed(t *testing.T) uint64 {
-	s := *seed
-	if s == 0 {
-		s = uint64(time.Now().UnixNano())
-	}
-	t.Logf("-seed %d", s)
-	return s
-}
-
 // TestDifferentialRandom compares random requests one by one, each cut at
 // random bytes.
 func TestDifferentialRandom(t *testing.T) {
-	s := randomSeed(t)
+	s := newSeed(t)
 	c := newComparison(t)
 	failures := 0
 	for i := range *streams {
@@ -262,7 +244,7 @@ func TestDifferentialRandom(t *testing.T) {
 // TestDifferentialPipelined compares random streams that are sent at once, cut
 // at random bytes. They hold nothing that meets an accepted difference.
 func TestDifferentialPipelined(t *testing.T) {
-	s := randomSeed(t)
+	s := newSeed(t)
 	c := newComparison(t)
 	for i := range *streams {
 		g := newGenerator(rand.New(rand.NewPCG(s, uint64(i))), i)

@@ -1,7 +1,6 @@
 package server_test
 
 import (
-	"net"
 	"os"
 	"regexp"
 	"slices"
@@ -22,10 +21,7 @@ func TestListenerOptions(t *testing.T) {
 	noop, noopReply := "\x80\x0a"+strings.Repeat("\x00", 22), "\x81\x0a"+strings.Repeat("\x00", 22)
 	for _, mode := range []auth.TLSMode{auth.NoTLS, auth.DefaultTLS} {
 		serve := func(p endpoint.Protocol) func() *conn {
-			l, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				t.Fatal(err)
-			}
+			l := testutil.Listen(t)
 			go db.Serve(endpoint.Listener{Listener: l, Options: endpoint.Options{TLS: mode, Protocol: p}})
 			return func() *conn {
 				if mode == auth.NoTLS {

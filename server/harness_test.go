@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"net"
 	"runtime/debug"
 	"strings"
@@ -19,15 +18,7 @@ import (
 // With lockcheck, a request that visits every bucket takes a stack trace for each.
 var longWait = map[bool]time.Duration{false: testutil.Timeout, true: 4 * testutil.Timeout}[lockcheck.Enabled]
 
-// newSeed returns the seed of -seed, or a new one if that is 0.
-func newSeed(t *testing.T) uint64 {
-	n := *seed
-	if n == 0 {
-		n = rand.Uint64() >> 16
-	}
-	t.Logf("reproduce with -run '^%s$' -seed %d", t.Name(), n)
-	return n
-}
+func newSeed(t *testing.T) uint64 { return testutil.FlagSeed(t, *seed) }
 
 // openWith opens a database as openDB does, after adjust has had its say about
 // the configuration.

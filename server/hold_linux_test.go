@@ -169,7 +169,7 @@ func TestIdleTimeoutAfterHold(t *testing.T) {
 		if c != nil {
 			c.Close()
 		}
-		c = dialTCP(t, addr)
+		c = testutil.Dial(t, addr)
 		for i := 0; i < 200 && noop(c) == "MN\r\n"; i++ {
 			if s.loops.holding.Load() > 0 {
 				return true

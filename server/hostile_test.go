@@ -337,11 +337,7 @@ func TestBoundedMemoryIsNoticed(t *testing.T) {
 
 // TestBlockingIsNoticed: where nobody answers, the healthy client says so.
 func TestBlockingIsNoticed(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+	l := testutil.Listen(t)
 	if _, err := stayHealthy(l.Addr().String(), shortly, func() bool { return false }); !isTimeout(err) {
 		t.Errorf("%v, want a time-out", err)
 	}

@@ -48,23 +48,13 @@ var (
 // record lets the clients of one history loose on a server.
 func record(at addresses, seed uint64, of shape) (*linear.History, error) {
 	h := linear.NewHistory(make([]linear.Group, len(of.groups)))
-	errs := make(chan error, of.clients)
-	for i := range of.clients {
-		go func() {
-			c := &historian{
-				history: h, at: at, kinds: of.groups, steady: of.steady, author: i, id: h.NewClient(),
-				rng: rand.New(rand.NewPCG(seed, uint64(i))), seen: map[string]sighting{},
-			}
-			errs <- c.run(of.steps)
-		}()
-	}
-	var first error
-	for range of.clients {
-		if err := <-errs; err != nil && first == nil {
-			first = err
+	return h, testutil.Concurrently(of.clients, func(i int) error {
+		c := &historian{
+			history: h, at: at, kinds: of.groups, steady: of.steady, author: i, id: h.NewClient(),
+			rng: rand.New(rand.NewPCG(seed, uint64(i))), seen: map[string]sighting{},
 		}
-	}
-	return h, first
+		return c.run(of.steps)
+	})
 }
 
 func TestLinearizable(t *testing.T) {

@@ -258,16 +258,11 @@ func TestLockRush(t *testing.T) {
 	for _, mode := range []weensydb.Durability{weensydb.DurabilityAlways, weensydb.DurabilityNone} {
 		t.Run(string(mode), func(t *testing.T) {
 			db := openWith(t, func(c *weensydb.Config) { c.Durability = mode })
-			ended := make(chan error, clients)
+			var conns []*conn
 			for range clients {
-				c := dial(t, db.WeensyAddr())
-				go func() { ended <- c.rush(rounds) }()
+				conns = append(conns, dial(t, db.WeensyAddr()))
 			}
-			for range clients {
-				if err := <-ended; err != nil {
-					t.Error(err)
-				}
-			}
+			testutil.Must(t, testutil.Concurrently(clients, func(i int) error { return conns[i].rush(rounds) }))
 		})
 	}
 }

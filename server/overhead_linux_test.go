@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weensydb/internal/auth"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/store"
 	"weensydb/wire"
@@ -111,10 +112,7 @@ func serveOverhead(b *testing.B, e Executor, on features) (port int) {
 			b.Fatal(err)
 		}
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		b.Fatal(err)
-	}
+	l := testutil.Listen(b)
 	s := New(config)
 	s.env.stats.unmetered = !on.metrics
 	go s.Serve(l, wire.Memcache)

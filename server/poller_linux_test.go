@@ -5,6 +5,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // TestPoller: an event, a deadline and an interrupt end a wait, also if they come
@@ -65,16 +67,8 @@ func TestOnlySocketsLoop(t *testing.T) {
 	defer s.loops.all[0].poller.close()
 	pipe, other := net.Pipe()
 	defer other.Close()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	socket, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer socket.Close()
+	l := testutil.Listen(t)
+	socket := testutil.Dial(t, l.Addr().String())
 	for _, test := range []struct {
 		nc   net.Conn
 		want bool

@@ -37,7 +37,7 @@ func TestIdleKeepsNothing(t *testing.T) {
 			})
 			other := dial(t, db.MemcacheAddr())
 			other.ask(t, set, "STORED\r\n")
-			before := heap()
+			before := testutil.LiveHeap()
 			for range clients {
 				c := dial(t, db.MemcacheAddr())
 				c.send(t, test.request)
@@ -52,20 +52,11 @@ func TestIdleKeepsNothing(t *testing.T) {
 				runtime.GC()
 			}
 			testutil.Retry(t, func() error {
-				if grown := heap() - before; grown > clients*size/4 {
+				if grown := testutil.LiveHeap() - before; grown > clients*size/4 {
 					return fmt.Errorf("%d idle clients keep %d bytes", clients, grown)
 				}
 				return nil
 			})
 		})
 	}
-}
-
-// heap returns how many bytes are alive.
-func heap() int {
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.GC() // what is in a sync.Pool outlives one
-	runtime.ReadMemStats(&m)
-	return int(m.HeapAlloc)
 }

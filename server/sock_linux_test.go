@@ -7,21 +7,15 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/wire"
 )
 
 // TestUrgentData: telnet marks the end of an interrupt as urgent. The system ends a read
 // there, and what has come behind it is served all the same.
 func TestUrgentData(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	l := testutil.Listen(t)
+	c := testutil.Dial(t, l.Addr().String())
 	raw, err := c.(*net.TCPConn).SyscallConn()
 	if err != nil {
 		t.Fatal(err)

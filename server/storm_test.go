@@ -60,17 +60,7 @@ func storm(at addresses, seed uint64, batches int, compose func(rng *rand.Rand, 
 		}
 		return nil
 	}
-	errs := make(chan error, stormClients)
-	for client := range stormClients {
-		go func() { errs <- run(client) }()
-	}
-	var first error
-	for range stormClients {
-		if err := <-errs; err != nil && first == nil {
-			first = err
-		}
-	}
-	return first
+	return testutil.Concurrently(stormClients, run)
 }
 
 // composeExch exchanges a random pair.
@@ -224,15 +214,7 @@ func TestExchWithinAStripe(t *testing.T) {
 	for i := range keys {
 		c.expect(t, fmt.Sprintf("STORED #%d\r\n", i+1))
 	}
-	errs := make(chan error, 2)
-	for direction := range 2 {
-		go func() { errs <- exchWithAll(db.WeensyAddr(), keys, direction == 1) }()
-	}
-	for range 2 {
-		if err := <-errs; err != nil {
-			t.Error(err)
-		}
-	}
+	testutil.Must(t, testutil.Concurrently(2, func(direction int) error { return exchWithAll(db.WeensyAddr(), keys, direction == 1) }))
 }
 
 // exchWithAll exchanges the first key with each other. The IDs stay with the keys.

@@ -1,10 +1,8 @@
 package server
 
 import (
-	"bufio"
 	"log/slog"
 	"math"
-	"net"
 	"sync"
 	"testing"
 	"time"
@@ -251,20 +249,7 @@ func TestConditionHoldsUpTheNext(t *testing.T) {
 // so, although the client sends nothing more and no thread waits for it.
 func TestDriverIsWoken(t *testing.T) {
 	l := newSlowLog()
-	srv := New(testConfig(l))
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	go srv.Serve(ln, wire.Memcache)
-	defer srv.Shutdown(t.Context())
-	c, err := net.Dial("tcp", ln.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	c.SetDeadline(time.Now().Add(20 * time.Second))
-	replies := bufio.NewReader(c)
+	_, replies, c := serveOn(t, l)
 	for i := uint64(1); i <= 200; i++ {
 		before := l.count()
 		c.Write([]byte("set a 0 0 1\r\nx\r\n"))
@@ -275,11 +260,7 @@ func TestDriverIsWoken(t *testing.T) {
 		}
 	}
 	c.Write([]byte("touch lock 0\r\nmn\r\n"))
-	for done := false; !done; {
-		l.mu.Lock()
-		done = len(l.waiting) == 1
-		l.mu.Unlock()
-	}
+	l.awaitWaiting(t)
 	l.grant()
 	for _, want := range []string{"NOT_FOUND\r\n", "MN\r\n"} {
 		if line, err := replies.ReadString('\n'); err != nil || line != want {

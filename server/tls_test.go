@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/admission"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 	"weensydb/wire"
@@ -85,10 +85,7 @@ func TestTLS(t *testing.T) {
 	db.dial(t, db.WeensyAddr()).ask(t, "get none\r\n", "END\r\n")
 	dial(t, socket).ask(t, "mg k s\r\n", "HD s1000000\r\n")
 
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testutil.Listen(t)
 	go db.Serve(l)
 	for _, addr := range []string{db.MemcacheAddr(), db.WeensyAddr(), l.Addr().String()} {
 		dial(t, addr).expectRejected(t, "")

@@ -75,30 +75,22 @@ func (keys crossing) perform(c *conn) error {
 // the time given, and returns how many each has made.
 func crossingStorm(at addresses, seed uint64, each int, lasts time.Duration) (made []int, err error) {
 	made = make([]int, crossingClients)
-	errs := make(chan error, crossingClients)
 	end := time.Now().Add(lasts)
-	for client := range made {
+	return made, testutil.Concurrently(crossingClients, func(client int) error {
 		addr, _ := at.of(client)
-		go func() {
-			c, err := connect(addr)
-			if err != nil {
-				errs <- err
-				return
+		c, err := connect(addr)
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		rng := rand.New(rand.NewPCG(seed, uint64(client)))
+		for ; made[client] < each && (lasts == 0 || time.Now().Before(end)); made[client]++ {
+			if err := newCrossing(rng).perform(c); err != nil {
+				return err
 			}
-			defer c.Close()
-			rng := rand.New(rand.NewPCG(seed, uint64(client)))
-			for err == nil && made[client] < each && (lasts == 0 || time.Now().Before(end)) {
-				if err = newCrossing(rng).perform(c); err == nil {
-					made[client]++
-				}
-			}
-			errs <- err
-		}()
-	}
-	for range made {
-		err = errors.Join(err, <-errs)
-	}
-	return made, err
+		}
+		return nil
+	})
 }
 
 func TestTransactionStorm(t *testing.T) {

@@ -6,15 +6,11 @@ import (
 	"io/fs"
 	"syscall"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
-// must ends the test on an error.
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 // create makes a file whose name is stable, filled with n bytes c, which are not.
 func create(t *testing.T, d *Disk, name string, c byte, n int) File {

@@ -10,12 +10,7 @@ import (
 	"weensydb/sim"
 )
 
-func noError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var noError = testutil.Must
 
 func snapshotAll(l *Log) error {
 	w, err := l.CreateSnapshot()

@@ -14,12 +14,7 @@ var seedFlag = flag.Uint64("seed", testutil.DefaultSeed(), "seed of the random t
 
 // newRand returns a generator whose seed is printed and can be given again.
 func newRand(t testing.TB) *rand.Rand {
-	seed := *seedFlag
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Logf("-seed %d", seed)
-	return rand.New(rand.NewPCG(seed, 1))
+	return rand.New(rand.NewPCG(testutil.FlagSeed(t, *seedFlag), 1))
 }
 
 // churnSize draws the size of a value: mostly small, sometimes over many pages.

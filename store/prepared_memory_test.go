@@ -5,17 +5,9 @@ import (
 	"runtime"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/lock"
 )
-
-// inUse returns how many bytes are in use.
-func inUse() int64 {
-	runtime.GC()
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
-}
 
 // TestPreparedMemory compares what prepared transactions are said to occupy with the heap.
 func TestPreparedMemory(t *testing.T) {
@@ -40,7 +32,7 @@ func TestPreparedMemory(t *testing.T) {
 				}
 			}
 			const count = 100
-			before := inUse()
+			before := testutil.LiveHeap()
 			for n := range count {
 				for i := range requests {
 					requests[i].Key = fmt.Appendf(nil, "%0*d", c.key, n*c.requests+i)
@@ -52,7 +44,7 @@ func TestPreparedMemory(t *testing.T) {
 				}
 			}
 			clear(requests)
-			real, said := (inUse()-before)/count, tab.ledger.size/count
+			real, said := (testutil.LiveHeap()-before)/count, tab.ledger.size/count
 			runtime.KeepAlive(tab)
 			t.Logf("%d bytes each, and it says %d", real, said)
 			if said < real*4/5 || said > real*2 {

@@ -7,7 +7,6 @@ package trace_test
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"weensydb/internal/lab/live"
+	"weensydb/internal/testutil"
 )
 
 // openLab is visitLab for a query that names a run, and waits for that run.
@@ -29,10 +29,7 @@ func (b browser) openLab(t testing.TB, query string) *tab {
 // visitLab starts a live laboratory, and opens it at a query.
 func (b browser) visitLab(t testing.TB, query string) *tab {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testutil.Listen(t)
 	ctx, stop := context.WithCancel(context.Background())
 	served := make(chan error)
 	go func() { served <- live.Serve(ctx, l) }()

@@ -10,6 +10,7 @@ import (
 	"weensydb/commit/transaction"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // TestSuccessorAcrossFailover stops two managers, one before its decision and one after it,
@@ -20,10 +21,7 @@ func TestSuccessorAcrossFailover(t *testing.T) {
 		c.LogLimit = 256 << 10
 		c.Start(3)
 		open := func(addr string) *client.Client {
-			db, err := client.Open(client.Config{Addr: addr, Timeout: testutil.Timeout})
-			check(t, err)
-			t.Cleanup(func() { db.Close() })
-			return db
+			return dbtest.Connect(t, client.Config{Addr: addr, Timeout: testutil.Timeout})
 		}
 		participant := func() *client.Client {
 			m := c.NewCluster(t).Add()

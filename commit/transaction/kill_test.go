@@ -13,6 +13,7 @@ import (
 	"weensydb/client"
 	"weensydb/commit/transaction"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/sim"
 )
 
@@ -50,7 +51,7 @@ func TestKillCatches(t *testing.T) {
 // it did, and how much was moved by those who died.
 func killEverywhere(t *testing.T, hasty bool) (killed, moved int, err error) {
 	a, b := startServer(t, total), startServer(t, 0)
-	order := errand{Dir: t.TempDir(), Servers: []string{a.Listen, b.Listen}, Hasty: hasty}
+	order := errand{Dir: t.TempDir(), Servers: []string{a.process.Addr, b.process.Addr}, Hasty: hasty}
 	for {
 		order.Settle, order.Dies = false, killed+1
 		died := errandRole.Command(order).Run() != nil
@@ -88,7 +89,7 @@ func audit(t *testing.T, order errand, a, b *server) error {
 func TestKillBusy(t *testing.T) {
 	t.Parallel()
 	a, b := startServer(t, total), startServer(t, 0)
-	order := errand{Dir: t.TempDir(), Servers: []string{a.Listen, b.Listen}}
+	order := errand{Dir: t.TempDir(), Servers: []string{a.process.Addr, b.process.Addr}}
 	for range testutil.Pick(2, 5) {
 		busy := order
 		busy.Busy = true
@@ -125,7 +126,7 @@ func (r reviving) Commit(ctx context.Context, id string) error {
 // commit in vain.
 func TestServerKilled(t *testing.T) {
 	a, b := startServer(t, total), startServer(t, 0)
-	config := client.Config{Addr: b.Listen, Timeout: 200 * time.Millisecond}
+	config := client.Config{Addr: b.process.Addr, Timeout: 200 * time.Millisecond}
 	impatient, err := client.Open(config)
 	for err != nil && config.Timeout < time.Minute { // the timeout also limits the greeting
 		config.Timeout *= 2
@@ -138,7 +139,7 @@ func TestServerKilled(t *testing.T) {
 	missed := 0
 	m := open(t, sim.NewDisk(1), transaction.On(a), reviving{transaction.On(impatient), func() {
 		if missed++; missed == 2 {
-			b.start(t)
+			b.process.Start(t)
 		}
 	}})
 	err = m.Commit(t.Context(),
@@ -185,16 +186,10 @@ func add(db database, amount int) func(context.Context, string) error {
 // openDatabase opens a database in this process whose account has this balance.
 func openDatabase(t *testing.T, balance int) *weensydb.DB {
 	t.Helper()
-	db, err := weensydb.Open(weensydb.Config{
+	db := dbtest.Open(t, weensydb.Config{
 		Dir: t.TempDir(), Memory: 32 << 20, MaxItemSize: 256 << 10, SegmentSize: 1 << 20, Logger: slog.New(slog.DiscardHandler),
 	})
-	if err == nil {
-		t.Cleanup(func() { db.Close() })
-		err = db.Set(t.Context(), "account", strconv.AppendInt(nil, int64(balance), 10))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, db.Set(t.Context(), "account", strconv.AppendInt(nil, int64(balance), 10)))
 	return db
 }
 

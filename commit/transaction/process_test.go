@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -15,10 +13,10 @@ import (
 
 	"go.uber.org/goleak"
 
-	"weensydb"
 	"weensydb/client"
 	"weensydb/commit/transaction"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/stable"
 )
 
@@ -27,10 +25,7 @@ const errandRole = testutil.Role[errand]("WEENSYDB_TRANSACTION_ERRAND")
 
 // An errand is what a process is there for. It passes through the environment as JSON.
 type errand struct {
-	// A server of the database in Dir, if there is an address to listen on.
-	Listen string
-
-	// Otherwise a coordinator, whose log is in Dir. It transfers 1 from the first server to the
+	// It is a coordinator, whose log is in Dir. It transfers 1 from the first server to the
 	// second; or it transfers for ever, in both directions, and prints a line each time; or it does
 	// nothing but wait until what was left behind is ended.
 	Dir     string
@@ -43,58 +38,24 @@ type errand struct {
 
 func TestMain(m *testing.M) {
 	testutil.ParallelInPlainRun(6)
-	errandRole.Main(func(e errand) error {
-		if e.Listen != "" {
-			return e.serve()
-		}
-		return e.coordinate()
-	})
+	dbtest.ServerMain()
+	errandRole.Main(errand.coordinate)
 	goleak.VerifyTestMain(m)
-}
-
-// serve runs a server until its standard input ends, which also happens if the test dies.
-func (e errand) serve() error {
-	db, err := weensydb.Open(weensydb.Config{
-		Memcache: []string{e.Listen}, Dir: e.Dir, Memory: 32 << 20, MaxItemSize: 256 << 10, SegmentSize: 1 << 20,
-		Logger: slog.New(slog.DiscardHandler),
-	})
-	if err != nil {
-		return err
-	}
-	fmt.Println("ready")
-	_, _ = io.Copy(io.Discard, os.Stdin)
-	return db.Close()
 }
 
 // A server is a WeensyDB in a process of its own, and a client of it.
 type server struct {
 	*client.Client
-	errand
-	process *testutil.Child
+	process *dbtest.Server
 }
 
 // startServer starts a server whose account has this balance.
 func startServer(t *testing.T, balance int) *server {
 	t.Helper()
-	dir := testutil.SocketDir(t)
-	s := &server{errand: errand{Listen: "unix:" + filepath.Join(dir, "socket"), Dir: filepath.Join(dir, "db")}}
-	s.start(t)
-	var err error
-	if s.Client, err = client.Open(client.Config{Addr: s.Listen}); err == nil {
-		t.Cleanup(func() { s.Close() })
-		err = s.Set(t.Context(), "account", strconv.AppendInt(nil, int64(balance), 10))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	process := dbtest.StartServer(t)
+	s := &server{dbtest.Connect(t, client.Config{Addr: process.Addr}), process}
+	check(t, s.Set(t.Context(), "account", strconv.AppendInt(nil, int64(balance), 10)))
 	return s
-}
-
-// start starts the process, and returns when it listens.
-func (s *server) start(t *testing.T) {
-	t.Helper()
-	s.process = errandRole.Start(t, s.errand)
-	s.process.Expect(t, "ready")
 }
 
 // coordinate is the coordinator's process.

@@ -18,24 +18,15 @@ import (
 	"weensydb/client"
 	"weensydb/commit/transaction"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var check = testutil.Must
 
 // serverClient returns a client of a new server.
 func serverClient(t *testing.T) *client.Client {
-	db, err := weensydb.Open(weensydb.Config{Dir: t.TempDir(), Durability: "none", Memcache: []string{"127.0.0.1:0"}})
-	check(t, err)
-	t.Cleanup(func() { db.Close() })
-	cl, err := client.Open(client.Config{Addr: db.MemcacheAddr(), Conns: 1})
-	check(t, err)
-	t.Cleanup(func() { cl.Close() })
-	return cl
+	db := dbtest.Open(t, weensydb.Config{Dir: t.TempDir(), Durability: "none", Memcache: []string{"127.0.0.1:0"}})
+	return dbtest.Connect(t, client.Config{Addr: db.MemcacheAddr(), Conns: 1})
 }
 
 // A shop is two servers on which a transaction adds to the same key, and a decision store.
@@ -317,9 +308,7 @@ func TestStoreFailures(t *testing.T) {
 var errLasting = errors.New("for a long time")
 
 func TestStoreIsChecked(t *testing.T) {
-	cache, err := weensydb.Open(weensydb.Config{Cache: true})
-	check(t, err)
-	defer cache.Close()
+	cache := dbtest.Open(t, weensydb.Config{Cache: true})
 	store := serverClient(t)
 	check(t, store.Set(t.Context(), "user/name", []byte("alice")))
 	for want, c := range map[string]transaction.Config{

@@ -12,6 +12,7 @@ import (
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/store"
 )
 
@@ -39,11 +40,7 @@ func (h *hooked) Stable() uint64 {
 func (h *hooked) WhenStable(uint64, func()) { h.unstable() }
 
 func TestDeletePrefix(t *testing.T) {
-	db, err := weensydb.Open(weensydb.Config{Cache: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	db := dbtest.Open(t, weensydb.Config{Cache: true})
 	keys := testutil.Size(2000, 40_000, 400_000) // at full size, more than a page per stripe
 	ctx, request := t.Context(), backend.Deletion{Prefix: "p"}
 	fill := func(prefix string, n int) {

@@ -14,6 +14,7 @@ import (
 	"weensydb/internal/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -36,12 +37,7 @@ func step(t *testing.T, name string, run func()) {
 	run()
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var check = testutil.Must
 
 func wantError(t *testing.T, err error, text string) {
 	t.Helper()
@@ -62,10 +58,7 @@ func connect(t *testing.T, addr string) net.Conn {
 
 func dial(t *testing.T, addr string) *client.Client {
 	t.Helper()
-	c, err := client.Open(client.Config{Addr: addr, Conns: 1})
-	check(t, err)
-	t.Cleanup(func() { c.Close() })
-	return c
+	return dbtest.Connect(t, client.Config{Addr: addr, Conns: 1})
 }
 
 func dialMember(t *testing.T, m *clustertest.Member) *client.Client {

@@ -19,6 +19,7 @@ import (
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/stable"
 	"weensydb/wire"
 )
@@ -42,9 +43,7 @@ func lines(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") }
 func startSingle(t *testing.T, c *clustertest.Cluster) weensydb.Config {
 	if c.Simulation == nil {
 		config := clustertest.New(t, c.Adjust).Add().Config
-		db, err := weensydb.Open(config)
-		check(t, err)
-		t.Cleanup(func() { db.Close() })
+		dbtest.Open(t, config)
 		return config
 	}
 	other := c.NewCluster(t)
@@ -190,10 +189,7 @@ func TestFollowerAppliesTLSAndUsers(t *testing.T) {
 		c.Start(3)
 		addr := c.Follower().Config.Memcache[0]
 		open := func(config *tls.Config, user, password string) *client.Client {
-			cl, err := client.Open(client.Config{Addr: addr, Conns: 1, TLS: config, User: user, Password: password})
-			check(t, err)
-			t.Cleanup(func() { cl.Close() })
-			return cl
+			return dbtest.Connect(t, client.Config{Addr: addr, Conns: 1, TLS: config, User: user, Password: password})
 		}
 		ann, bob := open(ca.Client(ca.Issue("host")), "ann", "secret"), open(ca.Client(ca.Issue("bob")), "", "")
 		set(t, ann, "app:k", "v")

@@ -6,14 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 // enterTree changes to a new directory with a file and two symbolic links.
 func enterTree(t *testing.T) {

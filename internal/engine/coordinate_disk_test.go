@@ -4,12 +4,11 @@ import (
 	"bufio"
 	"bytes"
 	"fmt"
-	"net"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/stable"
 	"weensydb/wire"
@@ -18,12 +17,8 @@ import (
 // tellnet speaks to a database and returns what it says, but for the ends of lines.
 func tellnet(t *testing.T, db node, request string, lines int) string {
 	t.Helper()
-	c, err := net.Dial("tcp", db.addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := testutil.Dial(t, db.addr)
 	defer c.Close()
-	c.SetDeadline(time.Now().Add(30 * time.Second))
 	fmt.Fprint(c, request)
 	in, said := bufio.NewReader(c), []string{}
 	for range lines {

@@ -3,11 +3,10 @@ package engine
 import (
 	"bufio"
 	"fmt"
-	"net"
 	"strings"
 	"testing"
-	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/stable"
 	"weensydb/store"
@@ -21,17 +20,13 @@ func TestFencedTransactionIsSynced(t *testing.T) {
 	for seed := range uint64(5) {
 		disk := sim.NewDisk(seed)
 		db := openNode(t, wire.Memcache, stable.Options{FS: disk, Mode: stable.None})
-		c, err := net.Dial("tcp", db.addr)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
-		c.SetDeadline(time.Now().Add(30 * time.Second))
+		c := testutil.Dial(t, db.addr)
 		in := bufio.NewReader(c)
 		expect := func(request string, last string) {
 			t.Helper()
 			fmt.Fprint(c, request)
 			for line := ""; !strings.HasPrefix(line, last); {
+				var err error
 				if line, err = in.ReadString('\n'); err != nil || strings.HasPrefix(line, "ABORTED") {
 					t.Fatal(line, err)
 				}

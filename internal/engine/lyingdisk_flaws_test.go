@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/stable"
 	"weensydb/store"
@@ -106,7 +107,7 @@ var flaws = []flaw{
 func TestLyingDiskCatches(t *testing.T) {
 	for _, f := range flaws {
 		t.Run(f.name, func(t *testing.T) {
-			sum, err := survive(t, firstSeed(t), 2000, f.mode, &f)
+			sum, err := survive(t, testutil.FlagSeed(t, *seedFlag), 2000, f.mode, &f)
 			if err == nil {
 				t.Fatal("nothing was found in", sum.crashes, "crashes")
 			}

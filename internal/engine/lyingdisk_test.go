@@ -356,15 +356,6 @@ func survive(t *testing.T, seed uint64, crashes int, mode stable.Mode, f *flaw) 
 	return sum, fault
 }
 
-func firstSeed(t *testing.T) uint64 {
-	seed := *seedFlag
-	if seed == 0 {
-		seed = rand.Uint64N(1e9)
-	}
-	t.Logf("-seed=%d", seed)
-	return seed
-}
-
 // TestLyingDisk: whatever the disk loses that was not synced, what is recovered is
 // what the Table was at one position, no reply that was given rested on a later
 // one, and no number is given twice.
@@ -378,7 +369,7 @@ func TestLyingDisk(t *testing.T) {
 					crashes = 100
 				}
 			}
-			began, seed := time.Now(), firstSeed(t)
+			began, seed := time.Now(), testutil.FlagSeed(t, *seedFlag)
 			sum, err := survive(t, seed, crashes, mode, nil)
 			// Few worlds fill their disk, and the seed alone does not decide which.
 			for err == nil && crashes >= 300 && !sum.complete() && sum.crashes < 10*crashes {

@@ -3,12 +3,12 @@ package engine
 import (
 	"context"
 	"log/slog"
-	"net"
 	"sync"
 	"testing"
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/testutil"
 	"weensydb/server"
 	"weensydb/stable"
 	"weensydb/store"
@@ -73,10 +73,7 @@ func openNode(t *testing.T, d wire.Dialect, o stable.Options) node {
 // serve returns the address on which e is served until the test ends.
 func serve(t *testing.T, e *Engine, d wire.Dialect) string {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	listener := testutil.Listen(t)
 	s := server.New(server.Config{
 		Backend: e, Buffers: (*server.Buffers)(e.Buffers()), Logger: e.logger, Threads: 1, MaxItemSize: int(e.maxItemSize),
 		MaxConns: 100, RequestTimeout: time.Minute, WriteTimeout: time.Minute,

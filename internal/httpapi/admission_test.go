@@ -37,7 +37,7 @@ func TestOversizedCalls(t *testing.T) {
 		value := strings.Repeat("v", size)
 		refused(t, api.Reason_REASON_TOO_LARGE, errOf(r.kv.Put(t.Context(), put("k", value))))
 		// Like most HTTP/1 clients, this one reads only after it has sent all.
-		c, body := dial(t, r.addr), `{"key":"aw==","value":"`+value+value[:size/2]+`"}`
+		c, body := testutil.Dial(t, r.addr), `{"key":"aw==","value":"`+value+value[:size/2]+`"}`
 		must(io.WriteString(c, jsonHeader(api.KVServicePutProcedure, len(body))+body))
 		if reply := must(http.ReadResponse(bufio.NewReader(c), nil)); reply.StatusCode != 400 {
 			t.Errorf("%d bytes of JSON got %s", size, must(io.ReadAll(reply.Body)))
@@ -73,7 +73,7 @@ func TestHandshakeIsLimited(t *testing.T) {
 	for range 200 {
 		config.NextProtos = append(config.NextProtos, strings.Repeat("p", 250))
 	}
-	if err := tls.Client(dial(t, s.addr), config).Handshake(); err == nil {
+	if err := tls.Client(testutil.Dial(t, s.addr), config).Handshake(); err == nil {
 		t.Error("a hello of 50 kB was accepted")
 	}
 }

@@ -104,7 +104,7 @@ func testAbort(t *testing.T, b browser) {
 	r.wantValue(t, "k", "kept")
 	refused(t, api.Reason_REASON_DECIDED, errOf(r.tx.Commit(ctx, &api.CommitRequest{Name: markup})))
 
-	fmt.Fprint(dial(t, r.db.MemcacheAddr()), "begin\r\nset k 0 0 0\r\n\r\nprepare \xff\r\n")
+	fmt.Fprint(testutil.Dial(t, r.db.MemcacheAddr()), "begin\r\nset k 0 0 0\r\n\r\nprepare \xff\r\n")
 	p.Until("td.action", "Not UTF-8")
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"weensydb"
 	"weensydb/api"
+	"weensydb/internal/testutil"
 )
 
 // mode selects a mode of the Keys view, and waits for a text.
@@ -122,7 +123,7 @@ func testFeed(t *testing.T, b browser) {
 	large := strings.Repeat("v", 600<<10) // two of them arrive as fragments
 	must(r.execute(ctx, put("a", large), put("b", large)))
 	must(r.kv.Delete(ctx, &api.DeleteRequest{Key: []byte("a")}))
-	fmt.Fprint(dial(t, r.db.MemcacheAddr()), "flush_all\r\n")
+	fmt.Fprint(testutil.Dial(t, r.db.MemcacheAddr()), "flush_all\r\n")
 	p.Until("#summary", "5 changes")
 	p.row("", "put", markup+`\xff`, markup)
 	p.row("", "put", "a", large[:60]+"…", "600 KiB")

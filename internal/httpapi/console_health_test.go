@@ -50,12 +50,7 @@ func (p *tab) healthy() {
 	p.Until("main:has(#banner[hidden]) #state.good", "Live")
 }
 
-func succeeds(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var succeeds = testutil.Must
 
 // setLarge writes values of 100 KiB to a range of keys, and returns how many were refused.
 func (r *rig) setLarge(t *testing.T, from, to int) (refused int) {

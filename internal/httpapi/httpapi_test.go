@@ -14,7 +14,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"weensydb"
 	"weensydb/internal/admission"
@@ -22,6 +21,7 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func TestMain(m *testing.M) {
@@ -39,10 +39,7 @@ type site struct {
 }
 
 func serve(t *testing.T, o Options) *site {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testutil.Listen(t)
 	o.Logger = cmp.Or(o.Logger, quiet)
 	s := Serve(l, o)
 	t.Cleanup(func() { s.Close() })
@@ -51,12 +48,7 @@ func serve(t *testing.T, o Options) *site {
 
 func open(t *testing.T, c weensydb.Config) *weensydb.DB {
 	c.Logger, c.Memory = quiet, cmp.Or(c.Memory, 32<<20)
-	db, err := weensydb.Open(c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { db.Close() })
-	return db
+	return dbtest.Open(t, c)
 }
 
 func guard(t *testing.T, f auth.Files) *auth.Guard {
@@ -99,16 +91,6 @@ func (s *site) want(t *testing.T, path string, status int, text string, options 
 	if got, body := s.get(path, options...); got != status || !strings.Contains(body, text) {
 		t.Errorf("%s: got %d %.100q, want %d %q", path, got, body, status, text)
 	}
-}
-
-func dial(t *testing.T, addr string) net.Conn {
-	c, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { c.Close() })
-	c.SetDeadline(time.Now().Add(testutil.Timeout))
-	return c
 }
 
 func TestReadiness(t *testing.T) {
@@ -244,7 +226,7 @@ func TestConnectionLimit(t *testing.T) {
 	s := serve(t, Options{})
 	var stalled []net.Conn
 	for range 2 * admission.SpareConns {
-		c := dial(t, s.addr)
+		c := testutil.Dial(t, s.addr)
 		io.WriteString(c, "GET /healthz HTTP/1.1\r\n")
 		stalled = append(stalled, c)
 	}

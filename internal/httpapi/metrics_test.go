@@ -47,7 +47,7 @@ func (s *site) wantMetrics(t *testing.T, want map[string]float64) {
 
 // converse sends requests on a new connection, and returns the replies.
 func converse(t *testing.T, db *weensydb.DB, requests string) string {
-	c := dial(t, db.MemcacheAddr())
+	c := testutil.Dial(t, db.MemcacheAddr())
 	io.WriteString(c, requests+"quit\r\n")
 	replies, err := io.ReadAll(c)
 	if err != nil {
@@ -66,7 +66,7 @@ func TestMetricsFollowTheDatabase(t *testing.T) {
 	s.SetDB(node(db))
 	converse(t, db, "set a 0 0 1\r\nx\r\nget a b c\r\nget a\r\nsecret\r\nlock l 600000\r\nlock m 600000\r\n"+
 		"send box 3\r\nabc\r\nsend box 2\r\nde\r\nsend box 1\r\nf\r\nrecv box\r\nbegin\r\nset b 0 0 1\r\nx\r\nprepare tx\r\n")
-	waiter := dial(t, db.MemcacheAddr())
+	waiter := testutil.Dial(t, db.MemcacheAddr())
 	io.WriteString(waiter, "mn\r\nlock l 1000 600000\r\n")
 	bufio.NewReader(waiter).ReadString('\n')
 	seconds.Add(90)

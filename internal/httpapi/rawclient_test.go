@@ -11,6 +11,8 @@ import (
 	"unsafe"
 
 	"google.golang.org/protobuf/proto"
+
+	"weensydb/internal/testutil"
 )
 
 const goAwayFrame = 0x7
@@ -63,7 +65,7 @@ func jsonHeader(procedure string, size int) string {
 
 // send opens a connection, and writes input in the background since the server may not read it all.
 func send(t *testing.T, addr, input string) net.Conn {
-	c := dial(t, addr)
+	c := testutil.Dial(t, addr)
 	go c.Write(unsafe.Slice(unsafe.StringData(input), len(input))) // a copy would count as memory of the server
 	return c
 }

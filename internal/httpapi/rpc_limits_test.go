@@ -21,7 +21,7 @@ func (r *rig) bufferBytes() int64 { return node(r.db).Counters().Server.BufferBy
 
 // firstLine returns the reply of a text listener to a request.
 func firstLine(t *testing.T, addr, request string) (net.Conn, string) {
-	c := dial(t, addr)
+	c := testutil.Dial(t, addr)
 	io.WriteString(c, request+"\r\n")
 	line, _ := bufio.NewReader(c).ReadString('\n')
 	return c, line
@@ -32,7 +32,7 @@ func TestCallsShareTheConnectionLimit(t *testing.T) {
 	r, ctx := newRig(t, weensydb.Config{Cache: true, MaxConns: 3, Memcache: []string{"127.0.0.1:0"}}), t.Context()
 	var silent []net.Conn
 	for range admission.SpareConns + 3 {
-		silent = append(silent, dial(t, r.addr))
+		silent = append(silent, testutil.Dial(t, r.addr))
 	}
 	gate := r.site.gate()
 	testutil.Eventually(t, "silent connections use the limit", func() bool { return gate.Conns() == 3 })
@@ -72,7 +72,7 @@ func TestLimitsOnCallsAndAddresses(t *testing.T) {
 func TestCallsUseTheMemoryBudget(t *testing.T) {
 	t.Parallel()
 	r, ctx := newRig(t, weensydb.Config{Cache: true}), t.Context()
-	upload := dial(t, r.addr)
+	upload := testutil.Dial(t, r.addr)
 	fmt.Fprintf(upload, "POST /weensydb.v1.KVService/Put HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 1000000\r\n\r\n%500000s", "")
 	testutil.Eventually(t, "the part that has arrived is charged", func() bool { n := r.bufferBytes(); return n >= 990_000 && n <= 1_000_000 })
 	upload.Close()

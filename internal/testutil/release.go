@@ -21,7 +21,7 @@ func BuildRelease(t testing.TB, commit string) (program string) {
 func BuildWithRelease(t testing.TB, commit, file string) (program string) {
 	t.Helper()
 	source, err := os.ReadFile(file)
-	mustSucceed(t, err)
+	Must(t, err)
 	name := fmt.Sprintf("program-%.8x", sha256.Sum256(source))
 	return buildAt(t, commit, name, "./testprogram", source)
 }
@@ -31,7 +31,7 @@ func BuildWithRelease(t testing.TB, commit, file string) (program string) {
 func buildAt(t testing.TB, commit, name, pkg string, source []byte) (program string) {
 	t.Helper()
 	cache, err := os.UserCacheDir()
-	mustSucceed(t, err)
+	Must(t, err)
 	key := fmt.Sprintf("%s-%s-%s-%s", commit, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	dir := filepath.Join(cache, "weensydb", "releases", key)
 	program = filepath.Join(dir, name+".exe")
@@ -52,24 +52,17 @@ func buildAt(t testing.TB, commit, name, pkg string, source []byte) (program str
 	run("git", "-C", "../..", "archive", "-o", archive, commit) // the callers are in test/NAME
 	run("tar", "-xf", archive, "-C", tree)
 	if source != nil {
-		mustSucceed(t, os.Mkdir(filepath.Join(tree, pkg), 0o700))
-		mustSucceed(t, os.WriteFile(filepath.Join(tree, pkg, "main.go"), source, 0o600))
+		Must(t, os.Mkdir(filepath.Join(tree, pkg), 0o700))
+		Must(t, os.WriteFile(filepath.Join(tree, pkg, "main.go"), source, 0o600))
 	}
 
 	// The rename keeps other test processes from seeing an incomplete program.
-	mustSucceed(t, os.MkdirAll(dir, 0o700))
+	Must(t, os.MkdirAll(dir, 0o700))
 	staging, err := os.MkdirTemp(dir, "building")
-	mustSucceed(t, err)
+	Must(t, err)
 	defer os.RemoveAll(staging)
 	built := filepath.Join(staging, "program.exe")
 	run("go", "build", "-C", tree, "-ldflags=-s", "-o", built, pkg)
-	mustSucceed(t, os.Rename(built, program))
+	Must(t, os.Rename(built, program))
 	return program
-}
-
-func mustSucceed(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -40,3 +40,11 @@ func N[T ~int | ~int64 | ~uint8](n T) T {
 	defer sharedMu.Unlock()
 	return T(shared.Int64N(int64(n)))
 }
+
+// FlagSeed logs and returns the value of a flag -seed, or a new seed if that is 0.
+func FlagSeed(t testing.TB, seed uint64) uint64 {
+	t.Helper()
+	seed = cmp.Or(seed, rand.Uint64()>>16)
+	t.Logf("reproduce with -run '^%s$' -seed %d", t.Name(), seed)
+	return seed
+}

@@ -12,10 +12,7 @@ import (
 // At the end of the test, Serve closes all connections and waits for their handlers.
 func Serve(t testing.TB, handle func(net.Conn)) (addr string) {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	listener := Listen(t)
 	// Not t.Context, which is canceled before the cleanups of the server's clients run.
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup

@@ -16,12 +16,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const longWait = testutil.Timeout
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 // A notebook is a machine that sends what it is told to, and persists what it gets.
 type notebook struct {

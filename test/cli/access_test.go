@@ -26,6 +26,7 @@ import (
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 const testPassword = "s3cret"
@@ -49,11 +50,7 @@ func openSecured(t *testing.T) *securedServer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir(), SegmentSize: 4 << 20, Security: security})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { db.Close() })
+	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir(), SegmentSize: 4 << 20, Security: security})
 	return &securedServer{db.MemcacheAddr(), ca, ca.Issue("host"), clitest.InputFile(t, testPassword+"\n")}
 }
 

@@ -140,8 +140,8 @@ func TestBackupPipe(t *testing.T) {
 func TestBackupDamage(t *testing.T) {
 	dir := t.TempDir()
 	_, memcache := clitest.OpenIn(t, filepath.Join(dir, "data"))
-	conn := clitest.Connect(t, memcache)
-	clitest.Talk(t, conn, "set a 0 0 5\r\nhello\r\n", "STORED\r\n")
+	conn := testutil.Dial(t, memcache)
+	testutil.Talk(t, conn, "set a 0 0 5\r\nhello\r\n", "STORED\r\n")
 	conn.Close()
 	whole := []byte(clitest.Invoke(t, "", "backup", "--server", memcache, "-").Stdout)
 	step := 5 // package stable looks at each byte; here it is that the commands say so

@@ -22,6 +22,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // newDirectory plays each kind of effect to a database, and returns a copy of its
@@ -33,17 +34,17 @@ func newDirectory(t *testing.T, clean bool) (dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn := clitest.Connect(t, db.MemcacheAddr())
-	clitest.Talk(t, conn, "set bin 5 60 4\r\n\x00\xff\"<\r\n", "STORED\r\n")
-	clitest.Talk(t, conn, "set text 0 0 6\r\na\"\n<é\r\n", "STORED\r\n")
-	clitest.Talk(t, conn, "set e 0 0 0\r\n\r\n", "STORED\r\n")
-	clitest.Talk(t, conn, "exch bin text\r\n", "EXCHANGED\r\n")
-	clitest.Talk(t, conn, "ms AP9r 1 b E99\r\n1\r\n", "HD\r\n")
-	clitest.Talk(t, conn, "md text I\r\n", "HD\r\n")
-	clitest.Talk(t, conn, "mg text s\r\n", "HD s4 X W\r\n")
-	clitest.Talk(t, conn, "delete e\r\n", "DELETED\r\n")
-	clitest.Talk(t, conn, "flush_all 100\r\n", "OK\r\n")
-	clitest.Talk(t, conn, "flush_all\r\n", "OK\r\n")
+	conn := testutil.Dial(t, db.MemcacheAddr())
+	testutil.Talk(t, conn, "set bin 5 60 4\r\n\x00\xff\"<\r\n", "STORED\r\n")
+	testutil.Talk(t, conn, "set text 0 0 6\r\na\"\n<é\r\n", "STORED\r\n")
+	testutil.Talk(t, conn, "set e 0 0 0\r\n\r\n", "STORED\r\n")
+	testutil.Talk(t, conn, "exch bin text\r\n", "EXCHANGED\r\n")
+	testutil.Talk(t, conn, "ms AP9r 1 b E99\r\n1\r\n", "HD\r\n")
+	testutil.Talk(t, conn, "md text I\r\n", "HD\r\n")
+	testutil.Talk(t, conn, "mg text s\r\n", "HD s4 X W\r\n")
+	testutil.Talk(t, conn, "delete e\r\n", "DELETED\r\n")
+	testutil.Talk(t, conn, "flush_all 100\r\n", "OK\r\n")
+	testutil.Talk(t, conn, "flush_all\r\n", "OK\r\n")
 	awaitFile(t, filepath.Join(dir, "0000000000000002.log")) // it is made meanwhile
 	taken := dir
 	if !clean {
@@ -178,11 +179,7 @@ func remove(t *testing.T, dir, name string) {
 // TestInspectInUse: a directory is left to the server that has it.
 func TestInspectInUse(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
-	db, err := weensydb.Open(clitest.Small(dir))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	dbtest.Open(t, clitest.Small(dir))
 	for _, flags := range [][]string{nil, {"--records"}} {
 		o := inspected(t, dir, flags...)
 		if o.Code != exit.CodeRefused || o.Stdout != "" || !strings.HasPrefix(o.Stderr, "weensydb: DIR is in use: stop the server first, or inspect a copy") {
@@ -334,9 +331,9 @@ func TestInspectLocks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn := clitest.Connect(t, db.MemcacheAddr())
-	clitest.Talk(t, conn, "lock a 60000 0 mine\r\n", "LOCKED 1 60000 0\r\n")
-	clitest.Talk(t, conn, "send box 2\r\nhi\r\n", "SENT #2\r\n")
+	conn := testutil.Dial(t, db.MemcacheAddr())
+	testutil.Talk(t, conn, "lock a 60000 0 mine\r\n", "LOCKED 1 60000 0\r\n")
+	testutil.Talk(t, conn, "send box 2\r\nhi\r\n", "SENT #2\r\n")
 	if o := clitest.Invoke(t, "", "export", "--server", db.MemcacheAddr()); o != (clitest.Outcome{}) {
 		t.Errorf("export: %+v", o)
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -51,7 +52,7 @@ func connectCache(t *testing.T, child *clitest.Child) *cacheProcess {
 
 // reconnect returns c with a new connection, for a subtest.
 func (c cacheProcess) reconnect(t *testing.T) *cacheProcess {
-	c.t, c.conn = t, clitest.Connect(t, c.addr)
+	c.t, c.conn = t, testutil.Dial(t, c.addr)
 	c.in = bufio.NewReader(c.conn)
 	return &c
 }

@@ -69,7 +69,7 @@ func TestTakeWithHangingWorker(t *testing.T) {
 	hang := clitest.ChildStep{Args: "take box --lease 50ms", Script: "sleep 1000 & wait", Code: 1, Stderr: "longer than the lease"}
 	// A lock that outlasts the lease shows that the server has expired the lease too.
 	expire := func() {
-		clitest.Talk(t, clitest.Connect(t, memcache), "lock timer 60\r\n", "LOCKED")
+		testutil.Talk(t, testutil.Dial(t, memcache), "lock timer 60\r\n", "LOCKED")
 		clitest.Play(t, []clitest.ChildStep{{Args: "lock timer", Script: "true"}})
 	}
 	clitest.Invoke(t, "", "send", "box", "hangs")

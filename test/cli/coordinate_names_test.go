@@ -9,17 +9,14 @@ import (
 	"weensydb"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/naming"
 )
 
 func TestRegisterAndResolve(t *testing.T) {
 	clitest.NeedShell(t)
 	weensy, memcache := clitest.Open(t)
-	cache, err := weensydb.Open(weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cache.Close()
+	cache := dbtest.Open(t, weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}})
 	t.Setenv("WEENSYDB_SERVER", memcache)
 	clitest.Play(t, []clitest.ChildStep{
 		{Args: "register web a:1 --load 5 --ttl 1h", Script: `$weensydb register web b:1 -- $weensydb resolve web`, Stdout: `b:1 0 \S+s\na:1 5 (1h|59m)\S+\n`},

@@ -11,19 +11,16 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func TestWatch(t *testing.T) {
 	weensy, memcache := clitest.Open(t)
 	t.Setenv("WEENSYDB_SERVER", weensy)
-	clitest.Talk(t, clitest.Connect(t, memcache),
+	testutil.Talk(t, testutil.Dial(t, memcache),
 		"set a1 7 2000000000 3\r\n\x1b\n\xff\r\nset b 0 0 0\r\n\r\nbegin\r\ndelete a1\r\nms YRs= 1 b\r\nx\r\ncommit\r\nflush_all\r\nset a2 0 0 1\r\ny\r\n",
 		"STORED\r\nSTORED\r\nOK\r\nQUEUED\r\nQUEUED\r\nDELETED\r\nHD\r\nCOMMITTED #3\r\nOK\r\nSTORED\r\n")
-	cache, err := weensydb.Open(weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cache.Close()
+	cache := dbtest.Open(t, weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}})
 	clitest.Play(t, []clitest.ChildStep{
 		{Args: "watch a --after 0 --count 3",
 			Stdout: `1 PUT a1 "\\x1b\\n\\xff"\n3 DELETE a1\n3 PUT "a\\x1b" "x"\n4 FLUSH\n`},

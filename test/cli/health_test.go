@@ -29,12 +29,12 @@ func TestHealthOfAFullServer(t *testing.T) {
 	c := clitest.Start(t, "serve", "--dir", t.TempDir(), "--durability=none", "--memory=16MiB", "--weensy=127.0.0.1:0", "--memcache=127.0.0.1:0", "--http=")
 	weensy, memcache := c.Expect(`^  weensy +(\S+)$`), c.Expect(`^  memcache +(\S+)$`)
 	wantHealth(t, 0, "healthy\n", "--server", weensy)
-	conn := clitest.Connect(t, memcache)
+	conn := testutil.Dial(t, memcache)
 	each := func(format string) {
 		for i := range 120 {
 			fmt.Fprintf(conn, format, i)
 		}
-		clitest.Talk(t, conn, "mn\r\n", "MN\r\n")
+		testutil.Talk(t, conn, "mn\r\n", "MN\r\n")
 	}
 	each("set k%d 0 0 100000 noreply\r\n" + strings.Repeat("v", 100_000) + "\r\n")
 	wantHealth(t, 1, "critical: Memory is full, and writes are refused", "--server", memcache)
@@ -59,7 +59,7 @@ func TestHealthNeedsTheReadRight(t *testing.T) {
 	flags := []string{"--server", addr, "--tls-ca", ca.CertFile, "--password-file", clitest.InputFile(t, "secret")}
 	wantHealth(t, 0, "healthy", append(flags, "--user=reader")...)
 	wantHealth(t, 1, "denied", append(flags, "--user=writer")...)
-	clitest.Talk(t, tls.Client(clitest.Connect(t, addr), ca.Client()), "stats health\r\n", "CLIENT_ERROR unauthenticated\r\n")
+	testutil.Talk(t, tls.Client(testutil.Dial(t, addr), ca.Client()), "stats health\r\n", "CLIENT_ERROR unauthenticated\r\n")
 }
 
 func TestHealthWithoutAnAnswer(t *testing.T) {

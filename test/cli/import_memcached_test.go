@@ -22,6 +22,7 @@ import (
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/wire"
 )
 
@@ -157,13 +158,9 @@ func TestImportMemcached(t *testing.T) {
 	t.Logf("-moved %d -moved-seed %d", *movedItems, *movedSeed)
 	from := clitest.Memcached(t, "-m", "2048")
 	want := fillMemcached(t, from, *movedItems, rand.New(rand.NewPCG(*movedSeed, 0)))
-	db, err := weensydb.Open(weensydb.Config{
+	db := dbtest.Open(t, weensydb.Config{
 		Weensy: []string{"127.0.0.1:0"}, Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir(), Memory: 2 << 30, SegmentSize: 8 << 20, Durability: weensydb.DurabilityInterval,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
 	behind := clockOf(t, from)
 	began := time.Now()
 	o := clitest.Invoke(t, "", "import", "--server", db.MemcacheAddr(), "--from-memcached", from)
@@ -201,14 +198,14 @@ func TestImportMemcachedTimes(t *testing.T) {
 	from := clitest.Memcached(t)
 	_, to := clitest.OpenIn(t, t.TempDir())
 	times := []int64{10, 1000, maxRelative, time.Now().Unix() + 2*maxRelative}
-	conn := clitest.ConnectTo(t, from)
+	conn := testutil.Dial(t, from)
 	for i, ttl := range times {
-		clitest.Talk(t, conn, fmt.Sprintf("set k%d 0 %d 1\r\nv\r\n", i, ttl), "STORED\r\n")
+		testutil.Talk(t, conn, fmt.Sprintf("set k%d 0 %d 1\r\nv\r\n", i, ttl), "STORED\r\n")
 	}
 	if o := clitest.Invoke(t, "", "import", "--server", to, "--from-memcached", from); o.Code != exit.CodeOK {
 		t.Fatal(o)
 	}
-	other := clitest.ConnectTo(t, to)
+	other := testutil.Dial(t, to)
 	for i := range times {
 		a, b := ttlOf(t, conn, i), ttlOf(t, other, i)
 		if d := a - b; d < -1 || d > 1 || a == 0 {
@@ -234,11 +231,7 @@ func ttlOf(t *testing.T, conn net.Conn, i int) int64 {
 // marks of its items.
 func TestImportFromCache(t *testing.T) {
 	t.Parallel()
-	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true})
 	_, to := clitest.OpenIn(t, t.TempDir())
 	if o := clitest.Invoke(t, "", "import", "--server", to, "--from-memcached", db.MemcacheAddr()); o != (clitest.Outcome{Code: 0, Stdout: "0 items imported\n", Stderr: ""}) {
 		t.Errorf("from an empty one: %+v", o)
@@ -262,17 +255,13 @@ func TestImportFromCache(t *testing.T) {
 // TestImportRefused: what the target does not take is told, and the rest is moved.
 func TestImportRefused(t *testing.T) {
 	from := clitest.Memcached(t)
-	conn := clitest.ConnectTo(t, from)
+	conn := testutil.Dial(t, from)
 	big := strings.Repeat("v", 5000)
-	clitest.Talk(t, conn, fmt.Sprintf("set big 0 0 %d\r\n%s\r\n", len(big), big), "STORED\r\n")
-	clitest.Talk(t, conn, "set small 0 0 1\r\nv\r\n", "STORED\r\n")
+	testutil.Talk(t, conn, fmt.Sprintf("set big 0 0 %d\r\n%s\r\n", len(big), big), "STORED\r\n")
+	testutil.Talk(t, conn, "set small 0 0 1\r\nv\r\n", "STORED\r\n")
 	c := clitest.Small(t.TempDir())
 	c.Now = nil
-	db, err := weensydb.Open(c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	db := dbtest.Open(t, c)
 	o := clitest.Invoke(t, "", "import", "--server", db.MemcacheAddr(), "--from-memcached", from)
 	if o.Code != exit.CodeRefused || o.Stdout != "1 item imported\n1 not imported: too large for the server\n" ||
 		!strings.HasPrefix(o.Stderr, `weensydb: key "big": SERVER_ERROR object too large`) {
@@ -327,11 +316,7 @@ func TestOddMemcacheds(t *testing.T) {
 
 // twoScripts is a script for the first connection and another for the second.
 func twoScripts(t *testing.T, first, second []string) (addr string) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { listener.Close() })
+	listener := testutil.Listen(t)
 	go func() {
 		defer listener.Close()
 		for _, replies := range [][]string{first, second} {

@@ -18,6 +18,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/wire"
 )
 
@@ -277,26 +278,26 @@ func TestImportRetries(t *testing.T) {
 
 func TestImportAltersNothing(t *testing.T) {
 	_, target := clitest.Open(t)
-	conn := clitest.Connect(t, target)
+	conn := testutil.Dial(t, target)
 	clitest.Invoke(t, `{"key":"k","value":"1"}`+"\n"+`{"key":"k","value":"2"}`, "import", "--server", clitest.Interfere(t, target, "ms", wire.ErrNoMemory, false))
-	clitest.Talk(t, conn, "mg k v\r\n", "VA 1\r\n2\r\n") // the retry did not overtake the later line
+	testutil.Talk(t, conn, "mg k v\r\n", "VA 1\r\n2\r\n") // the retry did not overtake the later line
 	clitest.Invoke(t, `{"key":"k","value":"3","stale":true}`, "import", "--server", clitest.Interfere(t, target, "ms", wire.ErrTooLarge, false))
-	clitest.Talk(t, conn, "mg k v\r\n", "VA 1\r\n2\r\n") // the rejected item's mark is not on the old one
+	testutil.Talk(t, conn, "mg k v\r\n", "VA 1\r\n2\r\n") // the rejected item's mark is not on the old one
 }
 
 func TestImportEveryKeyByte(t *testing.T) {
 	source := clitest.Memcached(t)
 	_, target := clitest.Open(t)
-	from, to := clitest.ConnectTo(t, source), clitest.Connect(t, target)
+	from, to := testutil.Dial(t, source), testutil.Dial(t, target)
 	key := func(i int) string { return base64.StdEncoding.EncodeToString([]byte{'a', byte(i), 'z'}) }
 	for i := range 256 {
-		clitest.Talk(t, from, fmt.Sprintf("ms %s 3 b\r\n%03d\r\n", key(i), i), "HD\r\n")
+		testutil.Talk(t, from, fmt.Sprintf("ms %s 3 b\r\n%03d\r\n", key(i), i), "HD\r\n")
 	}
 	if o := clitest.Invoke(t, "", "import", "--from-memcached", source, "--server", target); o.Stdout != "256 items imported\n" {
 		t.Fatalf("%+v", o)
 	}
 	for i := range 256 {
-		clitest.Talk(t, to, "mg "+key(i)+" b v\r\n", fmt.Sprintf("VA 3\r\n%03d\r\n", i))
+		testutil.Talk(t, to, "mg "+key(i)+" b v\r\n", fmt.Sprintf("VA 3\r\n%03d\r\n", i))
 	}
 }
 
@@ -304,11 +305,7 @@ func TestImportLargeItems(t *testing.T) {
 	if testutil.Quick() {
 		t.Skip("needs 30 MiB of JSON to exceed the limits")
 	}
-	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 16 << 20, MaxItemSize: 3 << 19})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 16 << 20, MaxItemSize: 3 << 19})
 	line := func(key int, text string, n int) string {
 		return fmt.Sprintf(`{"key":"%d","value":"%s"}`+"\n", key, strings.Repeat(text, n))
 	}

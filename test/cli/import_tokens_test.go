@@ -9,6 +9,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func importToken(t *testing.T, addr string, token uint64) {
@@ -39,11 +40,7 @@ func TestImportedTokenIsNotReissued(t *testing.T) {
 			return addr
 		},
 		"cache": func(t *testing.T) string {
-			db, err := weensydb.Open(weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { db.Close() })
+			db := dbtest.Open(t, weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}})
 			return db.MemcacheAddr()
 		},
 	} {

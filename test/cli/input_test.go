@@ -9,6 +9,7 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -101,7 +102,7 @@ func TestOutputEscapesControlCharacters(t *testing.T) {
 	const name = "a\x1bb"
 	clitest.Invoke(t, "", "set", name, "v")
 	clitest.Invoke(t, "set x"+name+" v", "txn", "--prepare", name)
-	clitest.Talk(t, clitest.Connect(t, memcache), "lock "+name+" 600000\r\n", "LOCKED")
+	testutil.Talk(t, testutil.Dial(t, memcache), "lock "+name+" 600000\r\n", "LOCKED")
 	for _, args := range [][]string{{"keys"}, {"locks"}, {"prepared"}, {name}, {"txn", name + "\nforged"}, {"serve", "--memory", name}} {
 		o := clitest.Invoke(t, "", args...)
 		if out := o.Stdout + o.Stderr; strings.Contains(out, "\x1b") || strings.Contains(out, "\nforged") || !strings.Contains(out, `a\x1bb`) {

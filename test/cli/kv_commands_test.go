@@ -13,6 +13,7 @@ import (
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // TestCommands plays the same commands to both listeners. They differ in the
@@ -181,11 +182,7 @@ func TestListing(t *testing.T) {
 
 func TestUnixSocket(t *testing.T) {
 	addr := "unix:" + filepath.Join(testutil.SocketDir(t), "s")
-	db, err := weensydb.Open(weensydb.Config{Weensy: []string{addr}, Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	dbtest.Open(t, weensydb.Config{Weensy: []string{addr}, Dir: t.TempDir()})
 	if o := clitest.Invoke(t, "", "set", "--server", addr, "k", "v"); o.Stdout != "STORED #1\n" {
 		t.Errorf("%+v", o)
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -38,8 +39,8 @@ func TestExpiry(t *testing.T) {
 	}
 
 	// ttl leaves the right to refresh a stale item to the application.
-	conn := clitest.Connect(t, memcache)
-	clitest.Talk(t, conn, "ms stale 1\r\nv\r\nmd stale I\r\n", "HD\r\nHD\r\n")
+	conn := testutil.Dial(t, memcache)
+	testutil.Talk(t, conn, "ms stale 1\r\nv\r\nmd stale I\r\n", "HD\r\nHD\r\n")
 	clitest.Play(t, []clitest.ChildStep{{Args: "ttl stale", Stdout: `never\n`}})
-	clitest.Talk(t, conn, "mg stale\r\n", "HD X W\r\n")
+	testutil.Talk(t, conn, "mg stale\r\n", "HD X W\r\n")
 }

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -24,7 +25,7 @@ func TestSeveralKeysAndJSON(t *testing.T) {
 	}
 	clitest.Invoke(t, "set p 1\nset q\xff 2", "txn", "--prepare", "t\xff")
 	clitest.Invoke(t, "", "txn", "--prepare", "u")
-	clitest.Talk(t, clitest.Connect(t, memcache), "lock l\xff 600000\r\n", "LOCKED")
+	testutil.Talk(t, testutil.Dial(t, memcache), "lock l\xff 600000\r\n", "LOCKED")
 	exactly := regexp.QuoteMeta
 	clitest.Play(t, []clitest.ChildStep{
 		{Args: "get empty word missing lines b\xff empty", Code: 1, Stdout: exactly(`empty ""

@@ -5,14 +5,11 @@ import (
 
 	"weensydb"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func TestStatsArguments(t *testing.T) {
-	db, err := weensydb.Open(weensydb.Config{Weensy: []string{"127.0.0.1:0"}, Cache: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	db := dbtest.Open(t, weensydb.Config{Weensy: []string{"127.0.0.1:0"}, Cache: true})
 	t.Setenv("WEENSYDB_SERVER", db.WeensyAddr())
 	clitest.Play(t, []clitest.ChildStep{
 		{Args: "stats detail on", Stdout: `OK\n`},

@@ -49,7 +49,7 @@ func TestLabStepServer(t *testing.T) {
 
 func TestLabStepServerReportsWaits(t *testing.T) {
 	server := clitest.Start(t, "lab", "server", "--step", "6", "--listen", "127.0.0.1:0")
-	io.WriteString(clitest.Connect(t, server.Expect(`listening on (\S+);`)), "exch a a\n")
+	io.WriteString(testutil.Dial(t, server.Expect(`listening on (\S+);`)), "exch a a\n")
 	server.Expect(`waits for bucket 97, held by (\S+): deadlock`)
 }
 

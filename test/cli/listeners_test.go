@@ -12,6 +12,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // otherCommands are the commands that are not clients of one server.
@@ -105,11 +106,7 @@ func TestEitherListener(t *testing.T) {
 			if strings.HasPrefix(name, "weensy") {
 				config.Weensy, config.Memcache, id = config.Memcache, nil, ` #\d+`
 			}
-			db, err := weensydb.Open(config)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer db.Close()
+			dbtest.Open(t, config)
 			t.Setenv("WEENSYDB_SERVER", addr)
 			for _, step := range clientSteps {
 				args, stdin := strings.Fields(step.args), step.stdin

@@ -13,9 +13,4 @@ func TestMain(m *testing.M) {
 	clitest.Main(m, cli.Main, cli.Run)
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var check = testutil.Must

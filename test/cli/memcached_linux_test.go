@@ -61,11 +61,11 @@ func TestMemcachedOnTCP(t *testing.T) {
 	if got := openPorts(t, c.Cmd.Process.Pid); !slices.Equal(got, []string{port}) {
 		t.Errorf("ports %v are open, want only %s", got, port)
 	}
-	conn, value := clitest.Connect(t, "127.0.0.1:"+port), strings.Repeat("x", 10<<20-100)
-	clitest.Talk(t, conn, fmt.Sprintf("set k 0 0 %d\r\n%s\r\n", len(value), value), "STORED\r\n")
+	conn, value := testutil.Dial(t, "127.0.0.1:"+port), strings.Repeat("x", 10<<20-100)
+	testutil.Talk(t, conn, fmt.Sprintf("set k 0 0 %d\r\n%s\r\n", len(value), value), "STORED\r\n")
 	version := strings.Fields(clitest.Invoke(t, "", "memcached", "-V").Stdout)[1]
-	clitest.Talk(t, conn, "version\r\nflush_all\r\n", "VERSION "+version+"\r\nCLIENT_ERROR flush_all not allowed\r\n")
-	clitest.Talk(t, conn, "mg k s\r\nlru_crawler metadump all\r\n", fmt.Sprintf("HD s%d\r\nCLIENT_ERROR dumps not allowed\r\n", len(value)))
+	testutil.Talk(t, conn, "version\r\nflush_all\r\n", "VERSION "+version+"\r\nCLIENT_ERROR flush_all not allowed\r\n")
+	testutil.Talk(t, conn, "mg k s\r\nlru_crawler metadump all\r\n", fmt.Sprintf("HD s%d\r\nCLIENT_ERROR dumps not allowed\r\n", len(value)))
 
 	code, stderr := asMemcached(t, "-d", "-p", port).Exit()
 	if code != exit.CodeRefused || !strings.Contains(stderr, port+" is in use") {
@@ -85,7 +85,7 @@ func TestMemcachedOnSocket(t *testing.T) {
 		if got := openPorts(t, c.Cmd.Process.Pid); got != nil {
 			t.Errorf("ports %v are open", got)
 		}
-		clitest.Talk(t, clitest.ConnectTo(t, "unix:"+socket), step[0], step[1])
+		testutil.Talk(t, testutil.Dial(t, "unix:"+socket), step[0], step[1])
 		c.Signal(os.Kill)
 		c.Exit()
 	}
@@ -97,8 +97,8 @@ func TestMemcachedWithTLSAndPasswords(t *testing.T) {
 	pair := ca.Issue("server")
 	c := asMemcached(t, "-l", "127.0.0.1:0", "-Y", clitest.InputFile(t, "alice:secret\n"), "-Z", "-o", "ssl_chain_cert="+pair.CertFile+",ssl_key="+pair.KeyFile)
 	addr := c.Expect(`^  memcache +(\S+)$`)
-	clitest.Talk(t, tls.Client(clitest.Connect(t, addr), ca.Client()), "get k\r\n", "CLIENT_ERROR unauthenticated\r\n")
-	clitest.Talk(t, tls.Client(clitest.Connect(t, addr), ca.Client()), "set x 0 0 12\r\nalice secret\r\nget k\r\n", "STORED\r\nEND\r\n")
+	testutil.Talk(t, tls.Client(testutil.Dial(t, addr), ca.Client()), "get k\r\n", "CLIENT_ERROR unauthenticated\r\n")
+	testutil.Talk(t, tls.Client(testutil.Dial(t, addr), ca.Client()), "set x 0 0 12\r\nalice secret\r\nget k\r\n", "STORED\r\nEND\r\n")
 }
 
 // TestMemcachedDaemon starts a daemon from a Debian configuration. As root, it also checks -u.
@@ -121,7 +121,7 @@ func TestMemcachedDaemon(t *testing.T) {
 	if code, stderr := c.Exit(); code != exit.CodeOK { // which also shows that the daemon has closed standard error
 		t.Fatalf("exit code %d:\n%s", code, stderr)
 	}
-	clitest.Talk(t, clitest.ConnectTo(t, "unix:"+dir+"/s"), "mn\r\n", "MN\r\n")
+	testutil.Talk(t, testutil.Dial(t, "unix:"+dir+"/s"), "mn\r\n", "MN\r\n")
 	if text, _ := os.ReadFile(dir + "/pid"); string(text) != fmt.Sprintln(pid) || pid == cmd.Process.Pid {
 		t.Errorf("the pid file holds %q, want %d", text, pid)
 	}

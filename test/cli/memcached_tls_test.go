@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clitest"
 )
@@ -21,7 +22,7 @@ func startWithTLS(t *testing.T, ca *certs.CA, args ...string) (*clitest.Child, [
 
 // accessWith returns "served", "login" if a password is needed, or "rejected". A nil config is plain text.
 func accessWith(t *testing.T, addr string, config *tls.Config) string {
-	conn := clitest.Connect(t, addr)
+	conn := testutil.Dial(t, addr)
 	defer conn.Close()
 	if config != nil {
 		conn = tls.Client(conn, config)
@@ -59,7 +60,7 @@ func TestMemcachedVerifyModes(t *testing.T) {
 				t.Errorf("mode %d, listener %d: got %q, want %s", mode, i, got, want)
 			}
 		}
-		clitest.Talk(t, clitest.Connect(t, addrs[3]), "get k\r\nauth alice secret\r\nget k\r\n", "CLIENT_ERROR unauthenticated\r\nOK\r\nEND\r\n")
+		testutil.Talk(t, testutil.Dial(t, addrs[3]), "get k\r\nauth alice secret\r\nget k\r\n", "CLIENT_ERROR unauthenticated\r\nOK\r\nEND\r\n")
 	}
 }
 
@@ -78,7 +79,7 @@ func TestMemcachedMinTLSVersion(t *testing.T) {
 	ca := certs.NewCA(t)
 	for option, oldest := range map[string]uint16{"ssl_min_version=0": tls.VersionTLS10, "modern": tls.VersionTLS12, "ssl_min_version=3": tls.VersionTLS13} {
 		_, addrs := startWithTLS(t, ca, "-l", "127.0.0.1", "-o", option)
-		clitest.Talk(t, tls.Client(clitest.Connect(t, addrs[0]), ca.Client()), "refresh_certs\r\n", "OK\r\n")
+		testutil.Talk(t, tls.Client(testutil.Dial(t, addrs[0]), ca.Client()), "refresh_certs\r\n", "OK\r\n")
 		for version := uint16(tls.VersionTLS10); version <= tls.VersionTLS13; version++ {
 			config := ca.Client()
 			config.MinVersion, config.MaxVersion = version, version

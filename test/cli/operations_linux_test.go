@@ -33,8 +33,8 @@ func TestServeReload(t *testing.T) {
 	c.Expect(`WARN.*TLS certificate .* expires`)
 	login := func(credentials, reply, server string) {
 		t.Helper()
-		conn := tls.Client(clitest.Connect(t, addr), ca.Client())
-		clitest.Talk(t, conn, "auth "+credentials+"\r\n", reply+"\r\n")
+		conn := tls.Client(testutil.Dial(t, addr), ca.Client())
+		testutil.Talk(t, conn, "auth "+credentials+"\r\n", reply+"\r\n")
 		if got := conn.ConnectionState().PeerCertificates[0].Subject.CommonName; got != server {
 			t.Errorf("the certificate is %q, want %q", got, server)
 		}

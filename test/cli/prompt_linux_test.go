@@ -8,16 +8,13 @@ import (
 
 	"weensydb"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/internal/testutil/pty"
 )
 
 func TestPromptShowsTransaction(t *testing.T) {
 	clitest.NeedShell(t)
-	db, err := weensydb.Open(weensydb.Config{Weensy: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	db := dbtest.Open(t, weensydb.Config{Weensy: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
 	home := t.TempDir()
 	inputrc := clitest.InputFile(t, "set cursor-position-probe off\n") // no terminal emulator answers
 	cmd := exec.Command(os.Args[0], "cli", "--server", db.WeensyAddr())

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -35,9 +36,9 @@ func TestServe(t *testing.T) {
 			c.Expect(`^  memory +64MiB; max item size 1MiB`)
 			dir := c.Expect(`^  directory +(.*weensydb-data)$`)
 			c.Expect(fmt.Sprintf(`^  stop .*Ctrl-C, or SIGTERM to process %d`, c.Cmd.Process.Pid))
-			clitest.Talk(t, clitest.Connect(t, weensy), "set k 5\r\nhello", "STORED #1\r\n")
-			conn := clitest.Connect(t, memcache)
-			clitest.Talk(t, conn, "get k\r\n", "VALUE k 0 5\r\nhello\r\nEND\r\n")
+			testutil.Talk(t, testutil.Dial(t, weensy), "set k 5\r\nhello", "STORED #1\r\n")
+			conn := testutil.Dial(t, memcache)
+			testutil.Talk(t, conn, "get k\r\n", "VALUE k 0 5\r\nhello\r\nEND\r\n")
 			c.Signal(s)
 			if rest, err := io.ReadAll(conn); err != nil || len(rest) > 0 {
 				t.Errorf("at the stop the connection gives %q and %v", rest, err)
@@ -46,7 +47,7 @@ func TestServe(t *testing.T) {
 				t.Errorf("exit code %d:\n%s", code, stderr)
 			}
 			again := clitest.Start(t, "serve", "--dir", dir, "--weensy", "127.0.0.1:0", "--memcache", "")
-			clitest.Talk(t, clitest.Connect(t, again.Expect(`^  weensy +(.*)$`)), "get k\r\n", "VALUE k 5 #1\r\nhello\r\nEND\r\n")
+			testutil.Talk(t, testutil.Dial(t, again.Expect(`^  weensy +(.*)$`)), "get k\r\n", "VALUE k 5 #1\r\nhello\r\nEND\r\n")
 		})
 	}
 }
@@ -70,10 +71,10 @@ func TestServeSecondSignal(t *testing.T) {
 	t.Parallel()
 	needSignals(t)
 	c := clitest.Start(t, "serve", "--weensy", "127.0.0.1:0", "--memcache", "", "--drain-timeout", "10m", "--write-timeout", "10m")
-	conn := clitest.Connect(t, c.Expect(`^  weensy +(.*)$`))
+	conn := testutil.Dial(t, c.Expect(`^  weensy +(.*)$`))
 	const size, gets = 1 << 19, 64 // more in all than any socket buffers
-	clitest.Talk(t, conn, fmt.Sprintf("set k %d\r\n%s", size, strings.Repeat("x", size)), "STORED #1\r\n")
-	clitest.Talk(t, conn, strings.Repeat("get k\r\n", gets), "VALUE k")
+	testutil.Talk(t, conn, fmt.Sprintf("set k %d\r\n%s", size, strings.Repeat("x", size)), "STORED #1\r\n")
+	testutil.Talk(t, conn, strings.Repeat("get k\r\n", gets), "VALUE k")
 	c.Signal(syscall.SIGTERM)
 	c.Expect("send another signal to exit immediately")
 	c.Signal(syscall.SIGTERM)

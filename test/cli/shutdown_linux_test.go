@@ -11,7 +11,6 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
-	"weensydb/internal/testutil/clitest"
 )
 
 func TestShutdownDelay(t *testing.T) {
@@ -30,16 +29,16 @@ func TestShutdownDelay(t *testing.T) {
 			c := startServer(t, args+" --http 127.0.0.1:0 --shutdown-delay 1h")
 			addr, web := c.Expect(`^  memcache +(.*)$`), "http://"+c.Expect(`^  http +(.*)$`)
 			testutil.Eventually(t, "the server is ready", func() bool { return fetch(t, web+"/readyz") == "ok\n" })
-			conn := clitest.Connect(t, addr)
-			clitest.Talk(t, conn, "set k 0 0 1\r\n1\r\n", "STORED\r\n")
+			conn := testutil.Dial(t, addr)
+			testutil.Talk(t, conn, "set k 0 0 1\r\n1\r\n", "STORED\r\n")
 
 			c.Signal(syscall.SIGTERM)
 			c.Expect("send another signal to end the delay")
 			if ready, live := fetch(t, web+"/readyz"), fetch(t, web+"/healthz"); ready != "shutting down\n" || live != "ok\n" {
 				t.Errorf("/readyz: %s/healthz: %s", ready, live)
 			}
-			clitest.Talk(t, conn, "incr k 1\r\n", "2\r\n")
-			clitest.Talk(t, clitest.Connect(t, addr), "incr k 1\r\n", "3\r\n")
+			testutil.Talk(t, conn, "incr k 1\r\n", "2\r\n")
+			testutil.Talk(t, testutil.Dial(t, addr), "incr k 1\r\n", "3\r\n")
 			reply, err := http.Post(web+"/weensydb.v1.KVService/Get", "application/json", strings.NewReader(`{"key":"aw=="}`))
 			check(t, err)
 			if reply.Body.Close(); reply.StatusCode != http.StatusOK || reply.Close {
@@ -82,7 +81,7 @@ func TestServeReloadsWithoutSignal(t *testing.T) {
 	}
 	check(t, os.Rename(authtest.File(t, "bob two read"), users))
 	c.Expect(`reloaded certificates and users`)
-	clitest.Talk(t, clitest.Connect(t, addr), "auth bob two\r\n", "OK\r\n")
+	testutil.Talk(t, testutil.Dial(t, addr), "auth bob two\r\n", "OK\r\n")
 
 	expect(t, "cluster key add --cluster-key "+key, exit.CodeOK, ``)
 	c.Expect(`reloaded the cluster key.* fingerprints="\w+ \w+"`)

@@ -28,7 +28,7 @@ func startOnSocket(t *testing.T, out *os.File) (*exec.Cmd, net.Conn) {
 		t.Fatal(err)
 	}
 	testutil.Eventually(t, "the server answers", func() bool { return clitest.Invoke(t, "", "ping", "--server", "unix:"+socket).Code == exit.CodeOK })
-	return cmd, clitest.ConnectTo(t, "unix:"+socket)
+	return cmd, testutil.Dial(t, "unix:"+socket)
 }
 
 func TestServeSurvivesSignalsAndLogFailures(t *testing.T) {
@@ -56,7 +56,7 @@ func TestServeSurvivesSignalsAndLogFailures(t *testing.T) {
 			cmd, conn := startOnSocket(t, w)
 			for _, sig := range []os.Signal{syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGPIPE, syscall.SIGTTOU, syscall.SIGWINCH, syscall.SIGXFSZ} {
 				cmd.Process.Signal(sig)
-				clitest.Talk(t, conn, "mn\r\n", "MN\r\n")
+				testutil.Talk(t, conn, "mn\r\n", "MN\r\n")
 			}
 			cmd.Process.Signal(syscall.SIGTERM)
 			if err := cmd.Wait(); err != nil {
@@ -75,8 +75,8 @@ func TestServeSurvivesItsTerminal(t *testing.T) {
 	server, _ := os.FindProcess(pid)
 	defer server.Kill()
 	term.Close()
-	conn := clitest.Connect(t, addr)
-	clitest.Talk(t, conn, "mn\r\n", "MN\r\n")
+	conn := testutil.Dial(t, addr)
+	testutil.Talk(t, conn, "mn\r\n", "MN\r\n")
 	server.Signal(syscall.SIGTERM)
 	if _, err := io.ReadAll(conn); err != nil {
 		t.Errorf("stopping: %v", err)

@@ -114,7 +114,7 @@ func TestMemccapable(t *testing.T) {
 // serveItems starts a server that holds the items "one" and "two".
 func serveItems(t *testing.T) (addr string) {
 	addr = net.JoinHostPort(serve(t))
-	clitest.Talk(t, clitest.Connect(t, addr), "set one 5 0 1\r\n1\r\nset two 0 0 2\r\n22\r\n", "STORED\r\nSTORED\r\n")
+	testutil.Talk(t, testutil.Dial(t, addr), "set one 5 0 1\r\n1\r\nset two 0 0 2\r\n22\r\n", "STORED\r\nSTORED\r\n")
 	return addr
 }
 

@@ -35,12 +35,7 @@ type node struct {
 	logged  int // bytes in log before the last start
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var check = testutil.Must
 
 // newNode does not start a process. If the test fails, it prints the end of the node's log.
 func newNode(t *testing.T, name, key string) *node {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -69,7 +70,7 @@ func TestShardsBackup(t *testing.T) {
 	dir := restore(t, fixtureFile(t, version4, "shards/backup"))
 	db := open(t, dir)
 	checkTranscript(t, db.MemcacheAddr(), repeatOnce)
-	conn := clitest.Connect(t, db.MemcacheAddr())
+	conn := testutil.Dial(t, db.MemcacheAddr())
 	_, err := io.WriteString(conn, fixtureFile(t, version4, "shards/prepare")+"quit\r\n")
 	must(t, err)
 	_, err = io.ReadAll(conn)

@@ -23,10 +23,5 @@ func TestMain(m *testing.M) {
 
 // newRand is a random stream of the seed that -seed gives, or of a new one.
 func newRand(t *testing.T) *rand.Rand {
-	seed := *seedFlag
-	if seed == 0 {
-		seed = rand.Uint64() >> 16
-	}
-	t.Logf("reproduce with -run '^%s$' -seed %d", t.Name(), seed)
-	return rand.New(rand.NewPCG(seed, 0))
+	return rand.New(rand.NewPCG(testutil.FlagSeed(t, *seedFlag), 0))
 }

@@ -27,7 +27,7 @@ func TestClosed(t *testing.T) {
 		t.Errorf("the message is %q", err)
 	}
 	for _, serve := range []func(net.Listener) error{db.Serve, db.ServeWeensy} {
-		l := listenLoopback(t)
+		l := testutil.Listen(t)
 		if err := serve(l); !errors.Is(err, weensydb.ErrClosed) {
 			t.Errorf("serve: %v", err)
 		}
@@ -80,13 +80,4 @@ func TestCloseUnderWay(t *testing.T) {
 		closes.Wait()
 		calls.Wait()
 	}
-}
-
-// listenLoopback opens a listener until the test ends.
-func listenLoopback(t testing.TB) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	t.Cleanup(func() { l.Close() })
-	return l
 }

@@ -10,6 +10,7 @@ import (
 	"weensydb"
 	"weensydb/internal/assembly"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // segmentBytes returns the number and total size of the segments in dir.
@@ -87,11 +88,7 @@ func TestLargeWritesInNewDatabase(t *testing.T) {
 }
 
 func TestSetMultiWaitsForTheLog(t *testing.T) {
-	db, err := weensydb.Open(weensydb.Config{Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	db := dbtest.Open(t, weensydb.Config{Dir: t.TempDir()})
 	for range 10 {
 		err := db.SetMulti(t.Context(), map[string][]byte{"a": nil, "b": nil})
 		stable := (*assembly.DB)(db).Local().Calls.Stable()

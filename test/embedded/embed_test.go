@@ -102,9 +102,9 @@ func TestExampleEmbed(t *testing.T) {
 	}
 	_, err = io.WriteString(stdin, "to be or not to be\n")
 	must(t, err)
-	client := dialLoopback(t, tcpAddr(addr))
+	client := testutil.Dial(t, addr)
 	testutil.Eventually(t, "the word is counted twice", func() bool { return askValue(t, client, "be") == "2" })
-	converse(t, client, "incr be 5\r\n", "7\r\n")
+	testutil.Talk(t, client, "incr be 5\r\n", "7\r\n")
 	stdin.Close()
 	rest, err := io.ReadAll(out)
 	must(t, err)
@@ -112,12 +112,6 @@ func TestExampleEmbed(t *testing.T) {
 		t.Errorf("it ends with %q, want %q", rest, want)
 	}
 }
-
-// tcpAddr is a net.Addr of what a program printed.
-type tcpAddr string
-
-func (tcpAddr) Network() string  { return "tcp" }
-func (a tcpAddr) String() string { return string(a) }
 
 // askValue gets a value as a memcached client does; "" if there is none.
 func askValue(t *testing.T, client io.ReadWriter, key string) string {

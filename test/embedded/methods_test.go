@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // longWait is how long a test waits for what must happen.
@@ -35,13 +36,7 @@ func openEmbedded(t testing.TB, config weensydb.Config) *weensydb.DB {
 	return db
 }
 
-// must ends the test on an error.
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 // wantError wants err to be an OpError of op and key around want, or nil.
 func wantError(t *testing.T, err error, op, key string, want error) {

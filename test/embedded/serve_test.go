@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // TestServe: listeners of the embedder speak their dialects and see the data of
@@ -16,15 +17,15 @@ import (
 func TestServe(t *testing.T) {
 	ctx, db := t.Context(), openEmbedded(t, weensydb.Config{})
 	ended := make(chan error, 2)
-	memcache, weensy := listenLoopback(t), listenLoopback(t)
+	memcache, weensy := testutil.Listen(t), testutil.Listen(t)
 	go func() { ended <- db.Serve(memcache) }()
 	go func() { ended <- db.ServeWeensy(weensy) }()
 	must(t, db.Set(ctx, "greeting", []byte("Hi"), weensydb.Flags(5)))
 
-	client := dialLoopback(t, memcache.Addr())
-	converse(t, client, "get greeting\r\n", "VALUE greeting 5 2\r\nHi\r\nEND\r\n")
-	converse(t, client, "set reply 9 0 5\r\nHello\r\n", "STORED\r\n")
-	converse(t, dialLoopback(t, weensy.Addr()), "get greeting\r\n", "VALUE greeting 2 #1\r\nHi\r\nEND\r\n")
+	client := testutil.Dial(t, memcache.Addr().String())
+	testutil.Talk(t, client, "get greeting\r\n", "VALUE greeting 5 2\r\nHi\r\nEND\r\n")
+	testutil.Talk(t, client, "set reply 9 0 5\r\nHello\r\n", "STORED\r\n")
+	testutil.Talk(t, testutil.Dial(t, weensy.Addr().String()), "get greeting\r\n", "VALUE greeting 2 #1\r\nHi\r\nEND\r\n")
 	if it, err := db.Get(ctx, "reply"); err != nil || string(it.Value) != "Hello" || it.Flags != 9 || it.ID != 2 {
 		t.Errorf("what the client stored: %+v, %v", it, err)
 	}
@@ -43,17 +44,17 @@ func TestServe(t *testing.T) {
 // database, and the connections, as they are.
 func TestServeListenerClosed(t *testing.T) {
 	db := openEmbedded(t, weensydb.Config{})
-	l := listenLoopback(t)
+	l := testutil.Listen(t)
 	ended := make(chan error, 1)
 	go func() { ended <- db.Serve(l) }()
-	client := dialLoopback(t, l.Addr())
-	converse(t, client, "mn\r\n", "MN\r\n")
+	client := testutil.Dial(t, l.Addr().String())
+	testutil.Talk(t, client, "mn\r\n", "MN\r\n")
 	must(t, l.Close())
 	err := receive(t, ended)
 	if !errors.Is(err, net.ErrClosed) || errors.Is(err, weensydb.ErrClosed) || !strings.Contains(err.Error(), l.Addr().String()) {
 		t.Errorf("serve ended with %v", err)
 	}
-	converse(t, client, "mn\r\n", "MN\r\n")
+	testutil.Talk(t, client, "mn\r\n", "MN\r\n")
 	must(t, db.Set(t.Context(), "a", nil))
 }
 
@@ -65,26 +66,5 @@ func receive(t *testing.T, errs <-chan error) error {
 	case <-time.After(longWait):
 		t.Fatal("it does not end")
 		return nil
-	}
-}
-
-func dialLoopback(t *testing.T, addr net.Addr) net.Conn {
-	t.Helper()
-	conn, err := net.Dial(addr.Network(), addr.String())
-	must(t, err)
-	t.Cleanup(func() { conn.Close() })
-	must(t, conn.SetDeadline(time.Now().Add(longWait)))
-	return conn
-}
-
-// converse sends a request and wants the reply.
-func converse(t *testing.T, conn net.Conn, request, want string) {
-	t.Helper()
-	_, err := io.WriteString(conn, request)
-	must(t, err)
-	got := make([]byte, len(want))
-	n, err := io.ReadFull(conn, got)
-	if err != nil || string(got) != want {
-		t.Fatalf("%q: got %q (%v), want %q", request, got[:n], err, want)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/stable"
 )
 
@@ -83,11 +84,9 @@ func TestWatchDeliversCopies(t *testing.T) {
 }
 
 func TestWatchEnds(t *testing.T) {
-	cache, err := weensydb.Open(weensydb.Config{Cache: true})
-	must(t, err)
-	defer cache.Close()
+	cache := dbtest.Open(t, weensydb.Config{Cache: true})
 	watch(t, cache, "").wantError(t, weensydb.ErrNoLog, "")
-	_, err = cache.Position(t.Context())
+	_, err := cache.Position(t.Context())
 	wantError(t, err, "Position", "", weensydb.ErrNoLog)
 
 	db := openEmbedded(t, weensydb.Config{Durability: weensydb.DurabilityNone})

@@ -21,15 +21,7 @@ var (
 	cuts = flag.Int("cuts", 8, "how often the power goes")
 )
 
-// newSeed says how the test can be repeated; the processes' interleaving cannot.
-func newSeed(t *testing.T) uint64 {
-	s := *seed
-	if s == 0 {
-		s = rand.Uint64()
-	}
-	t.Logf("-seed %d", s)
-	return s
-}
+func newSeed(t *testing.T) uint64 { return testutil.FlagSeed(t, *seed) }
 
 // loaded runs tenants against a server until there are so many replies, and then
 // end, which ends the server.
@@ -42,7 +34,7 @@ func loaded(t *testing.T, s *served, tenants []*tenant, enough int64, end func()
 		if c.weensy {
 			addr = s.weensy
 		}
-		conn := clitest.Connect(t, addr)
+		conn := testutil.Dial(t, addr)
 		running.Go(func() { c.load(t, conn, &replies) })
 	}
 	testutil.Eventually(t, "there are enough replies", func() bool { return replies.Load() >= enough || t.Failed() })
@@ -182,7 +174,7 @@ func TestKilledThenPowerCut(t *testing.T) {
 		s := startServer(t, dir)
 		testutil.Eventually(t, "the spare segment is there", func() bool { return disk.Content("0000000000000002.log") != nil })
 		hold.Store(true)
-		if _, err := io.WriteString(clitest.Connect(t, s.memcache), "set k 0 0 8\r\nunsynced\r\n"); err != nil {
+		if _, err := io.WriteString(testutil.Dial(t, s.memcache), "set k 0 0 8\r\nunsynced\r\n"); err != nil {
 			t.Fatal(err)
 		}
 		select {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -66,7 +67,7 @@ type caller struct {
 
 func call(t *testing.T, addr string) *caller {
 	t.Helper()
-	conn := clitest.Connect(t, addr)
+	conn := testutil.Dial(t, addr)
 	return &caller{t, conn, bufio.NewReader(conn)}
 }
 

@@ -236,7 +236,7 @@ func unfounded(t *testing.T, s *served) (claims []string) {
 		{addr: s.weensy, change: "cas k9 1 3\r\n9new", read: "get k9\r\n"},
 	}
 	for _, d := range all {
-		d.conn = clitest.Connect(t, d.addr)
+		d.conn = testutil.Dial(t, d.addr)
 		d.send(t, d.read)
 		for some := make([]byte, 100); !strings.HasSuffix(d.old, "END\r\n"); {
 			n, err := d.conn.Read(some)

@@ -9,6 +9,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 const migrationPage = "docs/migration.md"
@@ -33,11 +34,7 @@ func TestMigrationClients(t *testing.T) {
 			if exec.Command(c.probe[0], c.probe[1:]...).Run() != nil {
 				testutil.NeedTools(t, "Debian's package "+c.debianPackage)
 			}
-			db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer db.Close()
+			db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
 			program := strings.Join(blocks[i].lines, "\n")
 			if !strings.Contains(program, "11211") {
 				t.Fatal("the program does not name the port")

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // TestOperationsFlags: docs/configuration.md has a row for each flag of serve, with its
@@ -69,11 +70,7 @@ func runProgram(t *testing.T, args ...string) string {
 // TestOperationsStatistics: docs/monitoring.md names each statistic that memcached lacks, and
 // none that stats does not show.
 func TestOperationsStatistics(t *testing.T) {
-	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
 	conn, err := net.DialTimeout("tcp", db.MemcacheAddr(), 10*time.Second)
 	if err != nil {
 		t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil/dbtest"
 )
 
 var protocolPages = []string{"docs/protocol.md", "docs/memcached.md"}
@@ -34,11 +35,7 @@ func playProtocolPage(t *testing.T, page string) {
 		}
 		examples++
 		t.Run(fmt.Sprint("line ", b.line), func(t *testing.T) {
-			db, err := weensydb.Open(weensydb.Config{Weensy: []string{"127.0.0.1:0"}, Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer db.Close()
+			db := dbtest.Open(t, weensydb.Config{Weensy: []string{"127.0.0.1:0"}, Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
 			p := &player{
 				ports:   map[string]string{"6162": portOf(t, db.WeensyAddr()), "11211": portOf(t, db.MemcacheAddr())},
 				timeout: 30 * time.Second,

@@ -21,7 +21,7 @@ import (
 // TestBenchInterrupted: what was measured so far is printed.
 func TestBenchInterrupted(t *testing.T) {
 	_, memcache := clitest.Open(t)
-	conn := clitest.Connect(t, memcache)
+	conn := testutil.Dial(t, memcache)
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
 		defer cancel()

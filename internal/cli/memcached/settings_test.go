@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -226,12 +225,9 @@ func TestItemMemory(t *testing.T) {
 		for db.Set(t.Context(), fmt.Sprint(held), value) == nil {
 			held += len(value)
 		}
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		l := testutil.Listen(t)
 		go db.Serve(l)
-		conn := clitest.Connect(t, l.Addr().String())
+		conn := testutil.Dial(t, l.Addr().String())
 		io.WriteString(conn, "stats\r\ncache_memlimit 100\r\nstats settings\r\nquit\r\n")
 		stats, _ := io.ReadAll(conn)
 		if text := string(stats); !strings.Contains(text, fmt.Sprintf("limit_maxbytes %d\r", want<<20)) || !strings.Contains(text, "STAT maxbytes 104857600\r") {

@@ -12,6 +12,7 @@ import (
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/wire"
 )
 
@@ -47,16 +48,12 @@ func TestImportBatchesRepeatedKeys(t *testing.T) {
 		if err := i.store(i.batch); err != nil || i.tally.stored != 2 {
 			t.Errorf("%d stored: %v", i.tally.stored, err)
 		}
-		clitest.Talk(t, clitest.Connect(t, target), "mg "+key+" v\r\n", "VA 1\r\n2\r\n")
+		testutil.Talk(t, testutil.Dial(t, target), "mg "+key+" v\r\n", "VA 1\r\n2\r\n")
 	}
 }
 
 func TestImportReportsDeletedValues(t *testing.T) {
-	cache, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 16 << 20, MaxItemSize: 1 << 10})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cache.Close()
+	cache := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 16 << 20, MaxItemSize: 1 << 10})
 	_, durable := clitest.OpenIn(t, t.TempDir())
 	full := clitest.Memcached(t, "-M", "-m", "2")
 	set := func(key string, size int) {

@@ -11,16 +11,12 @@ import (
 
 	"weensydb"
 	"weensydb/internal/cluster/transport"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 func contents(t *testing.T, name string) []byte {
 	t.Helper()

@@ -46,7 +46,7 @@ func TestUsersThroughARelay(t *testing.T) {
 
 		socket, err := net.Listen("unix", filepath.Join(testutil.SocketDir(t), "s"))
 		must(t, err)
-		anonymous := dial(t, "unix", p.follower.serve(socket, wire.Memcache)).ask("get k\r\n", wire.ErrUnauthenticated+"\r\n")
+		anonymous := dial(t, "unix:"+p.follower.serve(socket, wire.Memcache)).ask("get k\r\n", wire.ErrUnauthenticated+"\r\n")
 
 		authtest.Write(t, users, "ann secret read")
 		must(t, p.leader.config.Server.Guard.Reload())

@@ -36,7 +36,7 @@ func TestRelay(t *testing.T) {
 		}
 		c.ask("get k\r\nget k\r\n", "").Conn.(*net.TCPConn).CloseWrite()
 		c.ends(strings.Repeat("VALUE k 0 300000\r\n"+value+"\r\nEND\r\n", 2))
-		dial(t, "tcp", p.follower.serve(listen(t), wire.Weensy)).ask("SET j 1\r\nx\r\nquit\r\n", "").ends("STORED #2\r\n")
+		dial(t, p.follower.serve(testutil.Listen(t), wire.Weensy)).ask("SET j 1\r\nx\r\nquit\r\n", "").ends("STORED #2\r\n")
 		testutil.Eventually(t, "no relay is open", func() bool { return p.follower.Counters().Relays == 0 })
 	})
 }

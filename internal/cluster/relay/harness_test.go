@@ -69,18 +69,7 @@ func (n *node) Relay(c net.Conn) {
 // An opaque connection is one that an event loop does not take.
 type opaque struct{ *net.TCPConn }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func listen(t *testing.T) net.Listener {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	return l
-}
+var must = testutil.Must
 
 // onBothDrivers runs a test with relayed sessions on the event loops and on the portable driver.
 func onBothDrivers(t *testing.T, test func(t *testing.T, portable bool)) {
@@ -104,7 +93,7 @@ func newPair(t *testing.T, portable bool, adjust func(id uint64, c *relay.Config
 	key, err := transport.CreateKey(filepath.Join(t.TempDir(), "key"))
 	must(t, err)
 	p := &pair{t: t, engine: local, portable: portable}
-	ports := []net.Listener{listen(t), listen(t)}
+	ports := []net.Listener{testutil.Listen(t), testutil.Listen(t)}
 	for i, l := range ports {
 		p.members.Members = append(p.members.Members, group.Member{ID: uint64(i + 1), Address: l.Addr().String()})
 	}
@@ -131,7 +120,7 @@ func newPair(t *testing.T, portable bool, adjust func(id uint64, c *relay.Config
 		})
 		peers.SetMembership(p.members)
 		t.Cleanup(func() { peers.Close() })
-		n.addr = n.serve(listen(t), wire.Memcache)
+		n.addr = n.serve(testutil.Listen(t), wire.Memcache)
 	}
 	return p
 }
@@ -172,15 +161,12 @@ type client struct {
 	in *bufio.Reader
 }
 
-func dial(t *testing.T, network, addr string) *client {
-	c, err := net.Dial(network, addr)
-	must(t, err)
-	t.Cleanup(func() { c.Close() })
-	c.SetDeadline(time.Now().Add(testutil.Timeout))
+func dial(t *testing.T, addr string) *client {
+	c := testutil.Dial(t, addr)
 	return &client{c, t, bufio.NewReader(c)}
 }
 
-func (n *node) dial() *client { return dial(n.pair.t, "tcp", n.addr) }
+func (n *node) dial() *client { return dial(n.pair.t, n.addr) }
 
 func (n *node) dialTLS(config *tls.Config) *client {
 	c := tls.Client(n.dial().Conn, config)

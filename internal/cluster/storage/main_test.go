@@ -23,12 +23,7 @@ var tiny = sizes{firstSegment: 2 << 10, segment: 4 << 10, unsynced: 2 << 10, rec
 
 var testIdentity = group.Identity{Cluster: 7, Node: 2, Address: "b:1", MaxItemSize: 1 << 10}
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 // A member is a Storage on a simulated disk.
 type member struct {

@@ -3,21 +3,14 @@ package transport
 import (
 	"bytes"
 	"io"
-	"net"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 func TestEagerSocketNeverBlocksAndKeepsTheOrder(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	near, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer near.Close()
+	l := testutil.Listen(t)
+	near := testutil.Dial(t, l.Addr().String())
 	far, err := l.Accept()
 	if err != nil {
 		t.Fatal(err)

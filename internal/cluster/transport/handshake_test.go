@@ -109,11 +109,7 @@ func TestConnectTriesEveryAddressOfAName(t *testing.T) {
 	t.Parallel()
 	a, _ := newPairOfNodes(t)
 	a.start(t, group.Membership{})
-	joining, err := net.Listen("tcp", "127.0.0.1:0") // it listens, and does not accept
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer joining.Close()
+	joining := testutil.Listen(t) // it listens, and does not accept
 	down, foreign := testutil.ReserveAddr(t), testutil.Serve(t, func(c net.Conn) {
 		io.WriteString(c, "ERROR\r\n")
 		io.Copy(io.Discard, c)

@@ -12,14 +12,10 @@ import (
 	"testing"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/testutil"
 )
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 func textOf(t *testing.T, k *Key) string {
 	text, err := os.ReadFile(k.path)

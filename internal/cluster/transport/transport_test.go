@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"io"
-	"net"
 	"slices"
 	"testing"
 	"time"
@@ -246,11 +245,7 @@ func TestUnauthenticatedConnectionsMakeRoom(t *testing.T) {
 	m := membershipOf(a, b)
 	a.start(t, m)
 	for range maxStrangers + 10 {
-		c, err := net.Dial("tcp", a.addr())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
+		testutil.Dial(t, a.addr())
 	}
 	reach(t, b.start(t, m), a, 1)
 	a.strangers.mu.Lock()

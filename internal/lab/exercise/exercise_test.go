@@ -78,12 +78,7 @@ var goVariants = []variant{
 	{"paxos", "invents a value", "n.Proposal = value", "n.Proposal = 7", "red: a decided value"},
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var check = testutil.Must
 
 func find(name string) *Exercise {
 	all := All()

@@ -14,6 +14,7 @@ import (
 	"weensydb"
 	"weensydb/internal/lab/stepserver"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func named(name string) Client {
@@ -74,11 +75,7 @@ func TestAlreadyDeadlocked(t *testing.T) {
 func neverWaits(string) (stepserver.Wait, bool) { return stepserver.Wait{}, false }
 
 func TestKeepsOtherData(t *testing.T) {
-	db, err := weensydb.Open(weensydb.Config{Weensy: []string{"127.0.0.1:0"}, Memcache: []string{"127.0.0.1:0"}, Cache: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	db := dbtest.Open(t, weensydb.Config{Weensy: []string{"127.0.0.1:0"}, Memcache: []string{"127.0.0.1:0"}, Cache: true})
 	if err := db.Set(t.Context(), "a", []byte("mine")); err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,6 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"time"
 
 	"weensydb/internal/testutil"
 	"weensydb/wire"
@@ -22,16 +21,7 @@ func start(t *testing.T, step int) *Server {
 	return s
 }
 
-func dial(t *testing.T, s *Server) *net.TCPConn {
-	t.Helper()
-	c, err := net.Dial("tcp", s.Addr())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { c.Close() })
-	c.SetDeadline(time.Now().Add(testutil.Timeout))
-	return c.(*net.TCPConn)
-}
+func dial(t *testing.T, s *Server) *net.TCPConn { return testutil.Dial(t, s.Addr()).(*net.TCPConn) }
 
 // converse sends requests on a new connection, half-closes it, and checks all replies.
 func converse(t *testing.T, s *Server, requests, want string) {
@@ -41,16 +31,6 @@ func converse(t *testing.T, s *Server, requests, want string) {
 	c.CloseWrite()
 	if got, err := io.ReadAll(c); err != nil || string(got) != want {
 		t.Errorf("%.80q: got %.200q (%v), want %.200q", requests, got, err, want)
-	}
-}
-
-// talk sends requests on an open connection and checks the next replies.
-func talk(t *testing.T, c net.Conn, requests, want string) {
-	t.Helper()
-	io.WriteString(c, requests)
-	got := make([]byte, len(want))
-	if _, err := io.ReadFull(c, got); err != nil || string(got) != want {
-		t.Fatalf("%q: got %q (%v), want %q", requests, got, err, want)
 	}
 }
 
@@ -101,9 +81,9 @@ func TestConnectionLimit(t *testing.T) {
 	var last net.Conn
 	for range MaxConns {
 		last = dial(t, s)
-		talk(t, last, "get k\n", "END\r\n")
+		testutil.Talk(t, last, "get k\n", "END\r\n")
 	}
-	talk(t, dial(t, s), "", wire.ErrManyConns+"\r\n")
+	testutil.Talk(t, dial(t, s), "", wire.ErrManyConns+"\r\n")
 	last.Close()
 	testutil.Eventually(t, "a free connection", func() bool { return s.openConns() < MaxConns })
 	converse(t, s, "get k\n", "END\r\n")

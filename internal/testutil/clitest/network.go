@@ -6,7 +6,6 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"time"
 
 	"weensydb/internal/testutil"
 )
@@ -30,48 +29,8 @@ func Silent(t *testing.T) (addr string) {
 	return Listen(t, "127.0.0.1:0") // the system accepts, nobody answers
 }
 
-// ConnectTo is Connect for an address that may be unix:/path.
-func ConnectTo(t *testing.T, addr string) net.Conn {
-	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
-		conn, err := net.Dial("unix", path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { conn.Close() })
-		conn.SetDeadline(time.Now().Add(Patience))
-		return conn
-	}
-	return Connect(t, addr)
-}
-
 // Patience is the timeout for operations that normally take milliseconds.
 const Patience = testutil.Timeout
-
-// Connect opens a TCP connection that is closed when the test ends.
-func Connect(t *testing.T, addr string) net.Conn {
-	t.Helper()
-	conn, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(Patience)); err != nil {
-		t.Fatal(err)
-	}
-	return conn
-}
-
-// Talk sends a request and checks the bytes that follow.
-func Talk(t *testing.T, conn net.Conn, send, want string) {
-	t.Helper()
-	if _, err := io.WriteString(conn, send); err != nil {
-		t.Fatal(err)
-	}
-	got := make([]byte, len(want))
-	if n, err := io.ReadFull(conn, got); err != nil || string(got) != want {
-		t.Fatalf("%q is answered with %q (%v), want %q", send, got[:n], err, want)
-	}
-}
 
 // Listen occupies an address until the test ends.
 func Listen(t *testing.T, addr string) string {
@@ -87,7 +46,7 @@ func Listen(t *testing.T, addr string) string {
 // Ask sends requests, each with a reply of one line, and returns the last reply.
 func Ask(t *testing.T, addr string, requests ...string) (reply string) {
 	t.Helper()
-	conn := ConnectTo(t, addr)
+	conn := testutil.Dial(t, addr)
 	defer conn.Close()
 	in := bufio.NewReader(conn)
 	for _, request := range requests {

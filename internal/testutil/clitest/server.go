@@ -10,6 +10,8 @@ import (
 
 	"weensydb"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // OpenIn opens a database in dir and returns it with its memcache address.
@@ -19,18 +21,14 @@ func OpenIn(t *testing.T, dir string) (db *weensydb.DB, memcache string) {
 	if testing.Short() {
 		c.SegmentSize = 4 << 20
 	}
-	db, err := weensydb.Open(c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { db.Close() })
+	db = dbtest.Open(t, c)
 	return db, db.MemcacheAddr()
 }
 
 // AllKinds stores an item of each kind.
 func AllKinds(t *testing.T, memcache string) {
 	t.Helper()
-	conn := Connect(t, memcache)
+	conn := testutil.Dial(t, memcache)
 	defer conn.Close()
 	big := strings.Repeat("\x00\xffbinary", 100_000)
 	for _, step := range [][2]string{
@@ -51,7 +49,7 @@ func AllKinds(t *testing.T, memcache string) {
 		{"set gone 0 0 1\r\nx\r\n", "STORED\r\n"},
 		{"delete gone\r\n", "DELETED\r\n"},
 	} {
-		Talk(t, conn, step[0], step[1])
+		testutil.Talk(t, conn, step[0], step[1])
 	}
 }
 

@@ -1,0 +1,73 @@
+// Package dbtest opens databases and clients for tests, and calls their methods.
+package dbtest
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"weensydb"
+	"weensydb/client"
+	"weensydb/internal/testutil"
+)
+
+// Open opens a database until the test ends.
+func Open(t testing.TB, config weensydb.Config) *weensydb.DB {
+	t.Helper()
+	db, err := weensydb.Open(config)
+	testutil.Must(t, err)
+	t.Cleanup(func() { db.Close() })
+	return db
+}
+
+// Connect opens a client until the test ends.
+func Connect(t testing.TB, config client.Config) *client.Client {
+	t.Helper()
+	db, err := client.Open(config)
+	testutil.Must(t, err)
+	t.Cleanup(func() { db.Close() })
+	return db
+}
+
+// A Server is a database in a child process, which can be killed and started again.
+type Server struct {
+	*testutil.Child `json:"-"`
+	Addr, Dir       string
+}
+
+const serverRole = testutil.Role[Server]("WEENSYDB_TEST_SERVER")
+
+// ServerMain belongs in the TestMain of a package that calls StartServer.
+func ServerMain() { serverRole.Main(serve) }
+
+// serve ends when its standard input does, which also happens when the test dies.
+func serve(s Server) error {
+	db, err := weensydb.Open(weensydb.Config{
+		Memcache: []string{s.Addr}, Dir: s.Dir, Memory: 32 << 20, MaxItemSize: 256 << 10, SegmentSize: 1 << 20,
+		Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		return err
+	}
+	fmt.Println("ready")
+	io.Copy(io.Discard, os.Stdin)
+	return db.Close()
+}
+
+// StartServer starts a Server that is killed at the end of the test.
+func StartServer(t testing.TB) *Server {
+	dir := testutil.SocketDir(t)
+	s := &Server{Addr: "unix:" + filepath.Join(dir, "socket"), Dir: filepath.Join(dir, "db")}
+	s.Start(t)
+	return s
+}
+
+// Start starts a new process, and returns when it listens.
+func (s *Server) Start(t testing.TB) {
+	t.Helper()
+	s.Child = serverRole.Start(t, *s)
+	s.Expect(t, "ready")
+}

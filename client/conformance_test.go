@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // A database is what a program uses, whether it is in it or on the network.
@@ -22,8 +22,9 @@ var behaviours = []struct {
 	name  string
 	check func(t *testing.T, db database)
 }{
-	{"a missing key", checkMissing},
+	{"the outcome of each method", checkOutcomes},
 	{"an item comes back as it was stored", checkItem},
+	{"values belong to the caller", checkOwnership},
 	{"keys and values of any bytes", checkBytes},
 	{"bad keys", checkBadKeys},
 	{"keys that are words of the protocol", checkWords},
@@ -76,67 +77,24 @@ func TestConformance(t *testing.T) {
 	}
 }
 
-// wantError wants err to be an OpError around want that names op and key.
-func wantError(t *testing.T, err error, op, key string, want error) {
-	t.Helper()
-	var failed *weensydb.OpError
-	switch {
-	case want == nil && err != nil:
-		t.Errorf("%v, want no error", err)
-	case want == nil:
-	case !errors.Is(err, want) || !errors.As(err, &failed):
-		t.Errorf("%s %q: %v, want %v", op, key, err, want)
-	case failed.Op != op || failed.Key != key:
-		t.Errorf("the error names %s %q, want %s %q", failed.Op, failed.Key, op, key)
-	}
-}
+var wantError = dbtest.WantError
 
-// An operation is one method, called as simply as can be.
-type operation struct {
-	name, key string // as an OpError gives them
-	call      func(ctx context.Context, db database) error
-}
-
-// operationsOn are all methods on keys, called with key.
-func operationsOn(key string) []operation {
-	value := []byte("1")
-	return []operation{
-		{"Get", key, func(ctx context.Context, db database) error { _, err := db.Get(ctx, key); return err }},
-		{"GetMulti", key, func(ctx context.Context, db database) error { _, err := db.GetMulti(ctx, key); return err }},
-		{"GetAndTouch", key, func(ctx context.Context, db database) error { _, err := db.GetAndTouch(ctx, key, 0); return err }},
-		{"Set", key, func(ctx context.Context, db database) error { return db.Set(ctx, key, value) }},
-		{"SetMulti", key, func(ctx context.Context, db database) error { return db.SetMulti(ctx, map[string][]byte{key: value}) }},
-		{"DeleteMulti", key, func(ctx context.Context, db database) error { return db.DeleteMulti(ctx, key) }},
-		{"IncrementOrAdd", key, func(ctx context.Context, db database) error {
-			_, err := db.IncrementOrAdd(ctx, key, 1, 1, 0)
-			return err
-		}},
-		{"Add", key, func(ctx context.Context, db database) error { return db.Add(ctx, key, value) }},
-		{"Replace", key, func(ctx context.Context, db database) error { return db.Replace(ctx, key, value) }},
-		{"CompareAndSwap", key, func(ctx context.Context, db database) error {
-			return db.CompareAndSwap(ctx, client.Item{Key: key, Value: value, CAS: 1})
-		}},
-		{"Delete", key, func(ctx context.Context, db database) error { return db.Delete(ctx, key) }},
-		{"Increment", key, func(ctx context.Context, db database) error { _, err := db.Increment(ctx, key, 1); return err }},
-		{"Decrement", key, func(ctx context.Context, db database) error { _, err := db.Decrement(ctx, key, 1); return err }},
-		{"Exchange", key + " b", func(ctx context.Context, db database) error { return db.Exchange(ctx, key, "b") }},
-		{"Exchange", "b " + key, func(ctx context.Context, db database) error { return db.Exchange(ctx, "b", key) }},
-		{"Touch", key, func(ctx context.Context, db database) error { return db.Touch(ctx, key, 0) }},
-		{"Update", key, func(ctx context.Context, db database) error {
-			return db.Update(ctx, []string{key}, func(tx *client.Tx) error { return tx.Set(key, value) })
-		}},
-	}
-}
-
-func checkMissing(t *testing.T, db database) {
+// checkOutcomes calls each method on a key without an item, with a text, and with a number.
+func checkOutcomes(t *testing.T, db database) {
+	ctx := t.Context()
 	missing := map[string]error{"Get": client.ErrNotFound, "GetAndTouch": client.ErrNotFound, "Replace": client.ErrNotStored,
 		"CompareAndSwap": client.ErrNotFound, "Delete": client.ErrNotFound, "Increment": client.ErrNotFound,
 		"Decrement": client.ErrNotFound, "Exchange": client.ErrNotFound, "Touch": client.ErrNotFound}
-	must(t, db.Set(t.Context(), "b", nil))
-	for i, op := range operationsOn("a") {
-		wantError(t, op.call(t.Context(), db), op.name, op.key, missing[op.name])
-		if err := db.Delete(t.Context(), "a"); err != nil && !errors.Is(err, client.ErrNotFound) {
-			t.Fatal(i, err)
+	text := map[string]error{"Add": client.ErrNotStored, "CompareAndSwap": client.ErrExists,
+		"Increment": client.ErrNotNumber, "Decrement": client.ErrNotNumber, "IncrementOrAdd": client.ErrNotNumber}
+	number := map[string]error{"Add": client.ErrNotStored, "CompareAndSwap": client.ErrExists}
+	for _, op := range append(dbtest.OperationsOn("a"), dbtest.All("a")) {
+		must(t, db.Set(ctx, "b", nil))
+		must(t, db.DeleteMulti(ctx, "a"))
+		wantError(t, op.Call(ctx, db), op.Name, op.Key, missing[op.Name])
+		for value, want := range map[string]map[string]error{"Hi": text, "": text, "41": number} {
+			must(t, db.Set(ctx, "a", []byte(value)))
+			wantError(t, op.Call(ctx, db), op.Name, op.Key, want[op.Name])
 		}
 	}
 }
@@ -153,10 +111,28 @@ func checkItem(t *testing.T, db database) {
 	if again, err := db.Get(ctx, "a"); err != nil || again.Flags != 0 || len(again.Value) != 0 || again.CAS == first.CAS || again.ID != first.ID {
 		t.Errorf("a set without options: %+v, %v", again, err)
 	}
-	first.Value[0] = 'X' // the caller's own
-	must(t, db.Set(ctx, "a", []byte("one")))
-	if again, err := db.Get(ctx, "a"); err != nil || string(again.Value) != "one" {
-		t.Errorf("%+v, %v", again, err)
+}
+
+// checkOwnership: neither side's changes of a value reach the other's.
+func checkOwnership(t *testing.T, db database) {
+	ctx, value := t.Context(), []byte("value")
+	must(t, db.Set(ctx, "a", value))
+	clear(value)
+	first, err := db.Get(ctx, "a")
+	must(t, err)
+	clear(first.Value)
+	for it, err := range db.All(ctx, "") {
+		must(t, err)
+		if string(it.Value) != "value" {
+			t.Errorf("All gives %q", it.Value)
+		}
+		clear(it.Value)
+	}
+	kept, err := db.Get(ctx, "a")
+	must(t, err)
+	must(t, db.Set(ctx, "a", []byte("other")))
+	if string(kept.Value) != "value" {
+		t.Errorf("it has become %q", kept.Value)
 	}
 }
 
@@ -174,8 +150,12 @@ func checkBytes(t *testing.T, db database) {
 
 func checkBadKeys(t *testing.T, db database) {
 	for _, key := range []string{"", "two words", "two\nlines", "cr\r", strings.Repeat("k", 251), strings.Repeat("k", 1<<20)} {
-		for _, op := range operationsOn(key) {
-			wantError(t, op.call(t.Context(), db), op.name, op.key, client.ErrKey)
+		for _, op := range dbtest.OperationsOn(key) {
+			err := op.Call(t.Context(), db)
+			wantError(t, err, op.Name, op.Key, client.ErrKey)
+			if length := len(fmt.Sprint(err)); length > 1000 {
+				t.Errorf("%s: the message has %d bytes", op.Name, length)
+			}
 		}
 	}
 }
@@ -184,11 +164,11 @@ func checkBadKeys(t *testing.T, db database) {
 // caller gets that of another.
 func checkWords(t *testing.T, db database) {
 	for _, key := range []string{"noreply", "0", "q"} {
-		for _, op := range operationsOn(key) {
+		for _, op := range dbtest.OperationsOn(key) {
 			must(t, db.Set(t.Context(), "b", []byte("1")))
 			must(t, db.Set(t.Context(), key, []byte("1")))
-			want := map[string]error{"Add": client.ErrNotStored, "CompareAndSwap": client.ErrExists}[op.name]
-			wantError(t, op.call(t.Context(), db), op.name, op.key, want)
+			want := map[string]error{"Add": client.ErrNotStored, "CompareAndSwap": client.ErrExists}[op.Name]
+			wantError(t, op.Call(t.Context(), db), op.Name, op.Key, want)
 		}
 	}
 }
@@ -203,8 +183,8 @@ func checkConditions(t *testing.T, db database) {
 	must(t, db.CompareAndSwap(ctx, it))
 	wantError(t, db.CompareAndSwap(ctx, it), "CompareAndSwap", "a", client.ErrExists)
 	wantError(t, db.CompareAndSwap(ctx, client.Item{Key: "a"}), "CompareAndSwap", "a", client.ErrExists)
-	if it, err := db.Get(ctx, "a"); err != nil || string(it.Value) != "two" || it.Flags != 7 {
-		t.Errorf("after the swap: %+v, %v", it, err)
+	if now, err := db.Get(ctx, "a"); err != nil || string(now.Value) != "two" || now.Flags != 7 || now.CAS == it.CAS {
+		t.Errorf("after the swap: %+v, %v", now, err)
 	}
 	must(t, db.Replace(ctx, "a", []byte("three"), client.Flags(8)))
 	if it, err := db.Get(ctx, "a"); err != nil || string(it.Value) != "three" || it.Flags != 8 {
@@ -224,6 +204,7 @@ func checkNumbers(t *testing.T, db database) {
 		left  string
 	}{
 		{"41", db.Increment, 1, 42, "42"},
+		{"99", db.Increment, 1, 100, "100"},
 		{"18446744073709551615", db.Increment, 2, 1, "1                   "},
 		{"0", db.Increment, math.MaxUint64, math.MaxUint64, "18446744073709551615"},
 		{"10", db.Decrement, 1, 9, "9 "},
@@ -236,25 +217,28 @@ func checkNumbers(t *testing.T, db database) {
 			t.Errorf("%s and %d: %d, %v, left %q; want %d, left %q", c.value, c.delta, got, err, it.Value, c.want, c.left)
 		}
 	}
-	must(t, db.Set(ctx, "n", []byte("word")))
-	_, err := db.Increment(ctx, "n", 1)
-	wantError(t, err, "Increment", "n", client.ErrNotNumber)
-	_, err = db.Decrement(ctx, "n", 1)
-	wantError(t, err, "Decrement", "n", client.ErrNotNumber)
 }
 
+// checkExchange: values and flags change places; IDs and expiries do not.
 func checkExchange(t *testing.T, db database) {
 	ctx := t.Context()
 	must(t, db.Set(ctx, "a", []byte("one"), client.Flags(1), client.TTL(time.Hour)))
 	must(t, db.Set(ctx, "b", []byte("zwei"), client.Flags(2)))
+	before, err := db.GetMulti(ctx, "a", "b")
+	must(t, err)
 	must(t, db.Exchange(ctx, "a", "b"))
-	a, err := db.Get(ctx, "a")
-	must(t, err)
-	b, err := db.Get(ctx, "b")
-	must(t, err)
-	if string(a.Value) != "zwei" || a.Flags != 2 || a.Expiry.IsZero() || string(b.Value) != "one" || b.Flags != 1 || !b.Expiry.IsZero() {
-		t.Errorf("%+v and %+v", a, b)
+	_, remote := db.(*client.Client) // which derives an expiry from the seconds that remain
+	for key, want := range map[string]client.Item{"a": {Value: []byte("zwei"), Flags: 2}, "b": {Value: []byte("one"), Flags: 1}} {
+		got, err := db.Get(ctx, key)
+		must(t, err)
+		was := before[key]
+		sameExpiry := got.Expiry.IsZero() == (key == "b") && (remote || got.Expiry.Equal(was.Expiry))
+		if string(got.Value) != string(want.Value) || got.Flags != want.Flags || got.ID != was.ID || got.CAS == was.CAS || !sameExpiry {
+			t.Errorf("%s was %+v, is %+v", key, was, got)
+		}
 	}
+	must(t, db.Exchange(ctx, "a", "a"))
+	wantError(t, db.Exchange(ctx, "a", "c"), "Exchange", "a c", client.ErrNotFound)
 }
 
 func checkMulti(t *testing.T, db database) {
@@ -396,15 +380,15 @@ func checkEndedContext(t *testing.T, db database) {
 	cancel()
 	late, cancel := context.WithDeadline(t.Context(), time.Unix(1, 0))
 	defer cancel()
-	for _, op := range operationsOn("a") {
-		err := op.call(canceled, db)
-		wantError(t, err, op.name, op.key, context.Canceled)
+	for _, op := range append(dbtest.OperationsOn("a"), dbtest.All("a")) {
+		err := op.Call(canceled, db)
+		wantError(t, err, op.Name, op.Key, context.Canceled)
 		if errors.Is(err, client.ErrUnknownOutcome) {
 			t.Errorf("%v, though nothing can have happened", err)
 		}
-		wantError(t, op.call(late, db), op.name, op.key, context.DeadlineExceeded)
+		wantError(t, op.Call(late, db), op.Name, op.Key, context.DeadlineExceeded)
 	}
-	if after, err := db.Get(t.Context(), "a"); err != nil || after.CAS != before.CAS {
+	if after, err := db.Get(t.Context(), "a"); err != nil || after.CAS != before.CAS || after.ID != before.ID {
 		t.Errorf("it was %+v and is %+v, %v", before, after, err)
 	}
 }
@@ -413,8 +397,8 @@ func checkClosed(t *testing.T, db database) {
 	must(t, db.Set(t.Context(), "a", nil))
 	must(t, db.Close())
 	must(t, db.Close())
-	for _, op := range operationsOn("a") {
-		wantError(t, op.call(t.Context(), db), op.name, op.key, client.ErrClosed)
+	for _, op := range dbtest.OperationsOn("a") {
+		wantError(t, op.Call(t.Context(), db), op.Name, op.Key, client.ErrClosed)
 	}
 	wantError(t, db.Update(t.Context(), nil, func(*client.Tx) error { return nil }), "Update", "", client.ErrClosed)
 	for _, err := range db.All(t.Context(), "") {

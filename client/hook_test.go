@@ -33,9 +33,9 @@ func TestHook(t *testing.T) {
 	ctx, j := t.Context(), new(journal)
 	embedded := dbtest.Open(t, weensydb.Config{Dir: t.TempDir(), Durability: "none", Hook: j})
 	for _, db := range []database{embedded, openWith(t, client.Config{Addr: openServer(t).MemcacheAddr(), Hook: j})} {
-		for _, o := range append(operationsOn("k"), operationsOn("bad\n")...) {
-			err := o.call(ctx, db)
-			j.want(t, fmt.Sprintf("%s %s: %v", o.name, o.key, err))
+		for _, o := range append(dbtest.OperationsOn("k"), dbtest.OperationsOn("bad\n")...) {
+			err := o.Call(ctx, db)
+			j.want(t, fmt.Sprintf("%s %s: %v", o.Name, o.Key, err))
 		}
 		mutex := db.Mutex("m")
 		mutex.TTL = time.Hour

@@ -20,7 +20,9 @@ func TestClosed(t *testing.T) {
 	must(t, db.Close())
 	for _, key := range []string{"a", "bad key"} {
 		for _, op := range operationsOn(key) {
-			wantError(t, op.call(t.Context(), db), op.name, op.key, weensydb.ErrClosed)
+			if key == "a" || op.Name != "SetMulti" && op.Name != "DeleteMulti" { // these check their keys first
+				wantError(t, op.Call(t.Context(), db), op.Name, op.Key, weensydb.ErrClosed)
+			}
 		}
 	}
 	if _, err := db.Get(t.Context(), "a"); err.Error() != `Get "a": already closed` {
@@ -55,11 +57,11 @@ func TestCloseUnderWay(t *testing.T) {
 		begun.Add(len(ops))
 		for _, op := range ops {
 			calls.Go(func() {
-				err := op.call(t.Context(), db)
+				err := op.Call(t.Context(), db)
 				begun.Done()
 				for deadline := time.Now().Add(longWait); !errors.Is(err, weensydb.ErrClosed); {
-					if err = op.call(t.Context(), db); time.Now().After(deadline) {
-						t.Errorf("%s still answers %v", op.name, err)
+					if err = op.Call(t.Context(), db); time.Now().After(deadline) {
+						t.Errorf("%s still answers %v", op.Name, err)
 						return
 					}
 				}

@@ -130,6 +130,18 @@ func TestLeaderCrashesWhileTheClusterShrinks(t *testing.T) {
 
 func (n *node) readFirst() *op { return onItems(n.step(store.Get, 0)) }
 
+// wantCaught wants some run to violate the invariant c.only.
+func wantCaught(t *testing.T, c Config) {
+	w := sim.NewWorld(Scenario(c))
+	for run := range uint64(2000) {
+		if f := w.Run(*seed + run); f != nil && f.Invariant == c.only {
+			t.Logf("run %d: %s", run+1, f.Reason)
+			return
+		}
+	}
+	t.Error("no run noticed")
+}
+
 func TestMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	for _, m := range []struct {
@@ -156,14 +168,7 @@ func TestMutants(t *testing.T) {
 			if m.rule == 10 {
 				c.routedWorkload = []requestKind{(*node).readFirst}
 			}
-			w := sim.NewWorld(Scenario(c))
-			for run := range uint64(2000) {
-				if f := w.Run(*seed + run); f != nil && f.Invariant == m.invariant {
-					t.Logf("run %d: %s", run+1, f.Reason)
-					return
-				}
-			}
-			t.Error("no run noticed")
+			wantCaught(t, c)
 		})
 	}
 }
@@ -194,14 +199,7 @@ func TestRoutingMutants(t *testing.T) {
 			if c.Flaw == route.FalseWitness {
 				c.workload, c.routedWorkload = []requestKind{(*node).read}, []requestKind{(*node).readFirst}
 			}
-			w := sim.NewWorld(Scenario(c))
-			for run := range uint64(2000) {
-				if f := w.Run(*seed + run); f != nil && f.Invariant == invariant {
-					t.Logf("run %d: %s", run+1, f.Reason)
-					return
-				}
-			}
-			t.Error("no run noticed")
+			wantCaught(t, c)
 		})
 	}
 }

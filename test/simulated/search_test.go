@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"os"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -22,7 +23,9 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(800) // a run allocates much, and keeps little
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(800) // a run allocates much, and keeps little
+	}
 	m.Run()
 }
 
@@ -73,7 +76,7 @@ func search(t *testing.T, few uint64, typical string, scenario func(*world)) {
 	var total counts
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { runSeed(t, seed, &total, scenario) }) {
-			t.Logf("to try seed %d again: go test ./test/simulated -run '%s$' -seed %[1]d -seeds 1 -count 20", seed, t.Name())
+			t.Logf("to find a repeatable failure: test/simulated/replay.sh %s %d", t.Name(), seed)
 		}
 	}
 	t.Logf("%d seeds:%v", count, &total)

@@ -70,10 +70,11 @@ type watchdog struct {
 	stopped chan struct{}
 }
 
-// Limits of a watchdog, in seconds.
+// Limits of a watchdog. It looks seldom, because that changes the order of goroutines in a replay.
 const (
-	maxStandstill  = 120 // of real time, in which no virtual second passes
-	maxVirtualTime = 1800
+	watchInterval  = 20 * time.Second
+	maxStandstill  = 6    // intervals in which no virtual second passes
+	maxVirtualTime = 1800 // seconds
 )
 
 // startWatchdog must be called outside the bubble.
@@ -85,7 +86,7 @@ func startWatchdog(name string) *watchdog {
 			select {
 			case <-w.stopped:
 				return
-			case <-time.After(time.Second):
+			case <-time.After(watchInterval):
 			}
 			if now := w.seconds.Load(); now != last {
 				last, standstill = now, 0

@@ -86,10 +86,12 @@ func agreed(t *testing.T, count int, peers ...*agreeing) (decisions []string) {
 	var first []byte
 	for i, p := range peers {
 		var output []byte
-		testutil.Eventually(t, fmt.Sprintf("%d decisions from %q", count, p.Cmd.Args[1:]), func() bool {
-			output, _ = os.ReadFile(p.output) // an error shows as a timeout
-			return bytes.Count(output, []byte("\n")) >= count
-		})
+		for printed := 0; printed < count; printed = bytes.Count(output, []byte("\n")) { // only a standstill times out
+			testutil.Eventually(t, fmt.Sprintf("decision %d of %d from %q", printed+1, count, p.Cmd.Args[1:]), func() bool {
+				output, _ = os.ReadFile(p.output) // an error shows as a timeout
+				return bytes.Count(output, []byte("\n")) > printed
+			})
+		}
 		if i == 0 {
 			first = output
 		} else if !bytes.Equal(output, first) {

@@ -56,29 +56,20 @@ func TestJoinerWaitsThroughFaults(t *testing.T) {
 		m.Join = []string{c.Follower().Peer}
 		c.Net.Cut(c.Leader().Host, m.Host)
 	}
-	fill := func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Member) {
-		for _, m := range c.Members[:3] {
-			m.Disk.SetCapacity(1)
-		}
-		db, err := client.Open(client.Config{Addr: c.Leader().Config.Memcache[0]})
-		must(t, err)
-		defer db.Close()
-		testutil.Eventually(t, "the log is full", func() bool { return errors.Is(db.Set(t.Context(), "key", make([]byte, 10_000)), client.ErrNoDisk) })
-	}
+	fill := func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Member) { fillDisk(t, c.Leader()) }
 	for _, test := range []struct {
-		reason string
-		shard  int
-		fault  func(*testing.T, *clustertest.Cluster, *clustertest.Member)
+		reason        string
+		voters, shard int
+		fault         func(*testing.T, *clustertest.Cluster, *clustertest.Member)
 	}{
-		{"the firewall", 0, cut},
-		{"the firewall", 1, cut},
-		{"the disk of a shard is full", 1, fill},
+		{"the firewall", 3, 0, cut},
+		{"the firewall", 3, 1, cut},
+		{"the disk of a shard is full", 1, 1, fill},
 	} {
 		t.Run(fmt.Sprint(test.reason, " ", test.shard), func(t *testing.T) {
 			t.Parallel()
 			clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
-				c.LogLimit = 1 << 20
-				m := c.StartSharded(1, 3).Add()
+				m := c.StartSharded(1, test.voters).Add()
 				m.Shard = test.shard
 				var explained atomic.Bool
 				m.Waiting = func(reason string) { explained.CompareAndSwap(false, strings.Contains(reason, test.reason)) }
@@ -98,4 +89,15 @@ func TestJoinerWaitsThroughFaults(t *testing.T) {
 			})
 		})
 	}
+}
+
+// fillDisk writes until the only member of shard 0 has used the space that its log had reserved.
+func fillDisk(t *testing.T, m *clustertest.Member) {
+	m.Disk.SetCapacity(1)
+	db, err := client.Open(client.Config{Addr: m.Config.Memcache[0]})
+	must(t, err)
+	defer db.Close()
+	testutil.Eventually(t, "the log is full", func() bool {
+		return errors.Is(db.Set(t.Context(), "key", make([]byte, 100_000)), client.ErrNoDisk)
+	})
 }

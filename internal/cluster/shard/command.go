@@ -114,8 +114,11 @@ func (c *coordinator) redirect(command *Command) {
 
 // change publishes a catalog with other shards, and has the balance checked.
 func (c *coordinator) change(next *Catalog) error {
-	defer c.recheck()
-	return errorOf(c.publish(next, store.Numbers{}, nil, nil))
+	status := c.publish(next, store.Numbers{}, nil, nil)
+	if status == store.OK { // after a failure, the balancer would repeat its own change without a pause
+		c.recheck()
+	}
+	return errorOf(status)
 }
 
 func (c *coordinator) enable(s Shard) error {

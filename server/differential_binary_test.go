@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -153,15 +154,22 @@ func TestDifferentialBinaryStreams(t *testing.T) {
 			for range 1 + r.IntN(8) {
 				p := randomBinaryRequest(r, keys, len(ours.tokens))
 				// memcached does not pad a counter that an unsent reply refers to.
-				if len(p.Extras) == 20 && slices.ContainsFunc(batch, func(q pk) bool { return q.Key == p.Key && len(q.Extras) <= 4 }) {
+				if counts(p) && slices.ContainsFunc(batch, func(q pk) bool { return q.Key == p.Key && len(q.Extras) <= 4 }) {
 					break
 				}
 				batch = append(batch, p)
+				if counts(p) {
+					break // see refusedLargeCounter
+				}
 			}
 			history = append(history, batch...)
 			a, errA := ours.ask(batch, r)
 			b, errB := theirs.ask(batch, r)
 			if errA != nil || errB != nil || !slices.Equal(a, b) {
+				if errA == nil && errB == nil && theirs.refusedLargeCounter(batch[len(batch)-1], a, b, r) {
+					t.Logf("stream %d ends early: memcached refused a large counter", stream)
+					break
+				}
 				t.Fatalf("stream %d:\n%s\nours (%v):\n%s\ntheirs (%v):\n%s", stream, packetLines(history), errA, packetLines(a), errB, packetLines(b))
 			}
 			for _, p := range a {
@@ -172,6 +180,31 @@ func TestDifferentialBinaryStreams(t *testing.T) {
 	if *streams >= 40 && len(statuses) < 6 {
 		t.Errorf("the streams produced only the statuses %v", statuses)
 	}
+}
+
+// counts reports whether a valid request is an incr or a decr.
+func counts(p pk) bool { return len(p.Extras) == 20 }
+
+// refusedLargeCounter reports whether the replies to a batch differ only because this side refused
+// to count, in the last request, from a number of at least 2^63. Before 1.6.22, memcached then looks
+// for a minus sign beyond the end of the value, and may find one that an earlier item left there.
+func (s *binarySide) refusedLargeCounter(last pk, ours, theirs []pk, random *rand.Rand) bool {
+	const nonNumeric = 0x06
+	answersLast := func(p pk) bool { return p.Opaque == last.Opaque }
+	i := slices.IndexFunc(theirs, answersLast)
+	if i < 0 || theirs[i].Status != nonNumeric {
+		return false
+	}
+	if !slices.Equal(slices.DeleteFunc(slices.Clone(ours), answersLast), theirs[:i]) {
+		return false
+	}
+	stored, err := s.ask([]pk{{Op: packet.Get, Key: last.Key}}, random)
+	if err != nil {
+		return false
+	}
+	digits, _, _ := strings.Cut(stored[0].Value, " ") // a counter that got shorter is padded
+	number, err := strconv.ParseUint(digits, 10, 64)
+	return err == nil && number >= 1<<63
 }
 
 func packetLines(packets []pk) string { return strings.ReplaceAll(fmt.Sprint(packets), "} {", "}\n {") }

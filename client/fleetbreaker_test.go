@@ -66,7 +66,7 @@ func TestFleetSilentServer(t *testing.T) {
 					return err == nil && errors.Is(failure, ErrServerDown) && !errors.Is(failure, ErrUnknownOutcome)
 				})
 				muted.Store(false)
-				testutil.Retry(t, func() error { _, err := f.Get(t.Context(), "a"); return err })
+				testutil.RetryOn(t, ErrNotFound, func() error { _, err := f.Get(t.Context(), "a"); return err })
 				muted.Store(true)
 			}
 		})

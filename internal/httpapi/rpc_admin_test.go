@@ -1,8 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
-	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -101,12 +99,12 @@ func TestAdminCallsAcrossShards(t *testing.T) {
 	if s.scrape(t)["snapshots_total"] == 0 {
 		t.Error("shard 0 has taken no snapshot")
 	}
-	testutil.Retry(t, func() error {
-		next := c.FollowerOf(1)
-		_, err := admin.TransferLeadership(ctx, &api.TransferLeadershipRequest{Node: next.Status().ID, Shard: new(uint32(1))})
-		if c.LeaderOf(1) != next {
-			return cmp.Or(err, fmt.Errorf("%s does not lead", next.Peer))
-		}
-		return err
+	testutil.Eventually(t, "the chosen voter leads", func() bool { // in real time, a pause can cause an election
+		var next *clustertest.Member
+		retryRefused(t, api.Reason_REASON_UNAVAILABLE, func() error {
+			next = c.FollowerOf(1)
+			return errOf(admin.TransferLeadership(ctx, &api.TransferLeadershipRequest{Node: next.Status().ID, Shard: new(uint32(1))}))
+		})
+		return c.LeaderOf(1) == next
 	})
 }

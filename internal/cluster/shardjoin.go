@@ -87,9 +87,11 @@ func (n *newcomer) enterShard(ctx context.Context, replies []reply) (s *storage.
 	switch listed := c.Find(id); {
 	case listed.Voters > 0:
 		return n.join(ctx, anyMember(listed), c.Database)
-	case !confirmed || listed.Group != proposal.Group || listed.Addresses[0] != self.Address:
+	case listed.Group != proposal.Group || listed.Addresses[0] != self.Address:
 		return nil, fmt.Sprintf("waiting for the node at %s to found shard %d; if it has lost its directory or its address, run 'weensydb cluster shard remove %[2]d'",
 			listed.Addresses[0], id), nil
+	case !confirmed:
+		return nil, fmt.Sprintf("waiting for admission to shard %d: %v", id, err), nil
 	}
 	s, err = storage.FoundShard(n.options, group.Identity{
 		Cluster: proposal.Group, Node: 1, Address: self.Address, MaxItemSize: n.Engine.MaxItemSize, Shard: id, Database: c.Database,

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb"
 	"weensydb/client"
 	"weensydb/internal/network"
 	"weensydb/internal/testutil"
@@ -69,6 +70,8 @@ func TestJoinerWaitsThroughFaults(t *testing.T) {
 		t.Run(fmt.Sprint(test.reason, " ", test.shard), func(t *testing.T) {
 			t.Parallel()
 			clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+				log := &trace{began: time.Now()}
+				c.Adjust = func(config *weensydb.Config) { config.Logger = log.logger(t, "node", func() bool { return false }) }
 				m := c.StartSharded(1, test.voters).Add()
 				m.Shard = test.shard
 				var explained atomic.Bool
@@ -85,6 +88,9 @@ func TestJoinerWaitsThroughFaults(t *testing.T) {
 				m.Node = node
 				if !explained.Load() {
 					t.Error("the node has not said what it waits for")
+				}
+				if n := strings.Count(log.String(), "adding a shard"); n != test.shard {
+					t.Errorf("%d additions of a shard were logged:\n%s", n, log)
 				}
 			})
 		})

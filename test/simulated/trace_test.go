@@ -50,7 +50,11 @@ func (t *trace) noteResult(who, action string, err error) {
 	}
 }
 
-func (t *trace) String() string { return t.text.String() }
+func (t *trace) String() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.text.String()
+}
 
 // logger returns the server log of one process. It drops what is logged while silent reports true.
 func (t *trace) logger(test *testing.T, who string, silent func() bool) *slog.Logger {

@@ -147,8 +147,11 @@ func (c *coordinator) add(s Shard) error {
 	s.State, s.Since = Joining, 0
 	next.Shards = append(next.Shards, s)
 	slices.SortFunc(next.Shards, func(a, b Shard) int { return cmp.Compare(a.ID, b.ID) })
+	if err := c.change(next); err != nil {
+		return err
+	}
 	c.config.Logger.Info("adding a shard", "shard", s.ID)
-	return c.change(next)
+	return nil
 }
 
 func (c *coordinator) update(s Shard, replaces uint64) error {

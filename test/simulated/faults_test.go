@@ -140,6 +140,7 @@ func (m *machine) repairDisk() {
 
 func (m *machine) terminate() {
 	if p := m.current; p != nil {
+		p.signaled = true
 		p.stop()
 	}
 }
@@ -178,9 +179,7 @@ func (w *world) fillDisks(machines ...*machine) {
 	for _, m := range machines {
 		m.Disk.SetCapacity(max(1, m.Disk.Used()))
 		m.diskError = syscall.ENOSPC
-		if m.node() == nil { // a running node must survive a full disk
-			m.excuse(syscall.ENOSPC)
-		}
+		m.excuse(syscall.ENOSPC)
 	}
 	w.load.writeBulk(machines[0])
 }

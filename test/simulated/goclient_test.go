@@ -210,19 +210,24 @@ func (u *goUser) inTwoPhases(parts []linear.Op) (got linear.Answer, err error) {
 	if got.Failed != 0 {
 		return got, nil
 	}
+	if outcomeOf(err) == invalid {
+		return got, err
+	}
 	return got, failed(refused, err)
 }
 
 // resolve repeats the end of a prepared transaction through random machines, until one confirms it.
+// After the last fault, the first attempt must succeed.
 func (l *load) resolve(request, want string, rng *rand.Rand) error {
 	for ; l.life.Err() == nil; time.Sleep(200 * time.Millisecond) {
+		strict := l.strict.Load()
 		u := &textUser{load: l, addr: pick(rng, *l.addrs.Load()...)}
 		lines, err := u.ask(request+"\r\n", "")
 		u.close()
 		switch {
 		case err == nil && !strings.HasPrefix(lines[0], want):
 			return fmt.Errorf("%q is answered with %q", request, lines[0])
-		case err == nil, outcomeOf(err) == invalid:
+		case err == nil, strict, outcomeOf(err) == invalid:
 			return err
 		}
 	}

@@ -20,8 +20,9 @@ const (
 type locks struct {
 	load *load
 
-	mu     sync.Mutex
-	events []lockEvent
+	mu        sync.Mutex
+	events    []lockEvent
+	lastWrite time.Duration // when the latest acknowledged write of the item began
 }
 
 // record adds an event that has just ended with err.
@@ -34,6 +35,9 @@ func (w *locks) record(e lockEvent, err error) error {
 	defer w.mu.Unlock()
 	if outcomeOf(err) != refused {
 		w.events = append(w.events, e)
+	}
+	if e.verb == written && err == nil && !e.lost {
+		w.lastWrite = max(w.lastWrite, e.call)
 	}
 	return err
 }
@@ -67,9 +71,12 @@ func (w *locks) use(u user, rng *rand.Rand) error {
 }
 
 func (w *locks) read(u user) error {
+	w.mu.Lock()
+	lastWrite := w.lastWrite
+	w.mu.Unlock()
 	e := lockEvent{verb: seen, call: w.load.now()}
 	got, err := u.execute(linear.Op{Verb: linear.Get, Group: fencedGroup})
-	if err != nil || got.Status == linear.NotFound && w.load.items.flushedSince(0) {
+	if err != nil || got.Status == linear.NotFound && w.load.items.flushedSince(lastWrite) {
 		return err
 	}
 	if got.Status == linear.Done {

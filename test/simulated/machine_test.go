@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"weensydb/internal/cluster"
@@ -35,12 +36,13 @@ type machine struct {
 // A process is one run of the program on a machine.
 type process struct {
 	*clustertest.Process
-	stop    context.CancelFunc
-	killed  atomic.Bool
-	node    atomic.Pointer[cluster.Node] // nil until it has started
-	ended   chan struct{}
-	err     error   // set before ended is closed
-	excuses []error // disk errors with which it may exit
+	stop     context.CancelFunc
+	killed   atomic.Bool
+	node     atomic.Pointer[cluster.Node] // nil until it has started
+	ended    chan struct{}
+	err      error   // set before ended is closed
+	excuses  []error // disk errors with which it may exit
+	signaled bool    // with SIGTERM
 }
 
 // addMachine adds a stopped machine, with a wall clock of its own.
@@ -179,7 +181,10 @@ func (m *machine) halt(how func()) {
 
 // mayExit reports whether there is a reason for the exit of a process.
 func (m *machine) mayExit(p *process) bool {
-	terminated := p.err == nil || errors.Is(p.err, context.Canceled)
+	if errors.Is(p.err, syscall.ENOSPC) && p.node.Load() != nil {
+		return false // a running node must survive a full disk
+	}
+	terminated := p.signaled && (p.err == nil || errors.Is(p.err, context.Canceled))
 	removed := wasRemoved(p.err) && (m.leaving || m.shard.leaving)
 	return terminated || removed || slices.ContainsFunc(p.excuses, func(excuse error) bool { return errors.Is(p.err, excuse) })
 }

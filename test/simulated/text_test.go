@@ -134,9 +134,12 @@ func (u *textUser) confirm(request, success, denial string) (bool, error) {
 }
 
 // maintain sends a request that involves several steps or shards, and may fail with any server error
-// but the lack of memory.
+// but the lack of memory. Only the lack of a leader shows that none of its steps was executed.
 func (u *textUser) maintain(request, success string) ([]string, error) {
 	lines, err := u.ask(request, success)
+	if outcomeOf(err) == refused && strings.Contains(err.Error(), " leader") {
+		return nil, err
+	}
 	if err != nil && strings.Contains(err.Error(), "SERVER_ERROR") && !strings.Contains(err.Error(), "memory") {
 		return nil, failed(unknown, err)
 	}

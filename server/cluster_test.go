@@ -1,7 +1,6 @@
 package server_test
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -83,21 +82,12 @@ func (m *term) WhenStable(position uint64, wake func()) {
 func (m *term) Snapshot(backend.Transfer) {} // it never ends
 
 func (m *term) open(t *testing.T, o *handover.Origin) *conn {
-	c := dialPlain(t, m.port.Addr().String())
+	c := dial(t, m.port.Addr().String())
 	nc, err := m.port.Accept()
 	if err != nil || !m.server.Adopt(nc, wire.Memcache, o) {
 		t.Fatal("the connection was not adopted", err)
 	}
 	return c
-}
-
-func dialPlain(t *testing.T, addr string) *conn {
-	nc, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { nc.Close() })
-	return &conn{nc, bufio.NewReader(nc)}
 }
 
 // begin sends requests on a new connection, and waits for some calls of Execute and for a reply.
@@ -247,7 +237,7 @@ func TestAdoptAfterShutdown(t *testing.T) {
 	if err := m.server.Shutdown(t.Context()); err != nil {
 		t.Error(err)
 	}
-	c := dialPlain(t, m.port.Addr().String())
+	c := dial(t, m.port.Addr().String())
 	nc, _ := m.port.Accept()
 	if m.server.Adopt(nc, wire.Memcache, nil) || !newTerm(t).server.Adopt(nc, wire.Memcache, nil) {
 		t.Fatal("the connection did not pass to the next Server")

@@ -12,6 +12,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/linear"
 	"weensydb/lockcheck"
 )
 
@@ -127,11 +128,7 @@ func (c *conn) ask(t testing.TB, request, want string) {
 	c.expect(t, want)
 }
 
-// readLine reads a line and drops its end.
-func readLine(in *bufio.Reader) (string, error) {
-	line, err := in.ReadString('\n')
-	return strings.TrimSuffix(line, "\r\n"), err
-}
+var readLine = linear.ReadLine
 
 func isTimeout(err error) bool {
 	var timeout net.Error

@@ -127,35 +127,26 @@ func TestWriteTimeout(t *testing.T) {
 
 func TestMaxConns(t *testing.T) {
 	const limit, more = 40, 200
-	const refusal = "ERROR Too many open connections\r\n"
 	db := openWith(t, func(c *weensydb.Config) { c.MaxConns = limit })
 	at := addresses{db.WeensyAddr(), db.MemcacheAddr()}
-	var admitted []*conn
+	var conns []*conn
 	for i := range limit {
 		addr, _ := at.of(i)
 		c := dial(t, addr)
 		c.ask(t, "get k\r\n", "END\r\n")
-		admitted = append(admitted, c)
+		conns = append(conns, c)
 	}
 	for i := range more {
 		addr, _ := at.of(i)
 		c := dial(t, addr)
-		c.expect(t, refusal)
+		c.expect(t, tooManyConns)
 		c.expectEOF(t)
 	}
-	for _, c := range admitted {
+	for _, c := range conns {
 		c.ask(t, "get k\r\n", "END\r\n")
 	}
-	admitted[0].Close()
-	testutil.Retry(t, func() error {
-		c := dial(t, db.MemcacheAddr())
-		c.send(t, "get k\r\n")
-		line, err := readLine(c.in)
-		if line != "END" {
-			return fmt.Errorf("a place is free, but %q (%v)", line, err)
-		}
-		return nil
-	})
+	conns[0].Close()
+	admitted(t, db).ask(t, "get k\r\n", "END\r\n")
 }
 
 func TestAllow(t *testing.T) {

@@ -2,7 +2,6 @@ package server_test
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"log/slog"
@@ -17,6 +16,7 @@ import (
 	"weensydb/internal/auth"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
+	"weensydb/internal/testutil/packet"
 	"weensydb/wire"
 )
 
@@ -24,13 +24,9 @@ func asciiLogin(credentials string) string {
 	return fmt.Sprintf("set auth 0 0 %d\r\n%s\r\n", len(credentials), credentials)
 }
 
-// loginPacket returns a binary request.
+// loginPacket returns a binary request whose extras are so many zeros.
 func loginPacket(opcode byte, extras int, key, value string) string {
-	header := make([]byte, 24+extras)
-	header[0], header[1], header[4] = 0x80, opcode, byte(extras)
-	binary.BigEndian.PutUint16(header[2:], uint16(len(key)))
-	binary.BigEndian.PutUint32(header[8:], uint32(extras+len(key)+len(value)))
-	return string(header) + key + value
+	return packet.Requests(pk{Op: opcode, Extras: string(make([]byte, extras)), Key: key, Value: value})
 }
 
 func saslLogin(user, password string) string {
@@ -41,13 +37,8 @@ func saslLogin(user, password string) string {
 func (c *conn) expectStatuses(t *testing.T, want ...uint16) {
 	t.Helper()
 	for i, status := range want {
-		header, err := c.take(24)
-		if err != nil {
-			t.Fatalf("reply %d: %v", i, err)
-		}
-		body, _ := c.take(int(binary.BigEndian.Uint32([]byte(header[8:]))))
-		if got := binary.BigEndian.Uint16([]byte(header[6:])); got != status {
-			t.Fatalf("reply %d has status %#x (%q), want %#x", i, got, body, status)
+		if reply, err := packet.ReadReply(c.in); err != nil || reply.Status != status {
+			t.Fatalf("reply %d is %v (%v), want status %#x", i, reply, err, status)
 		}
 	}
 }

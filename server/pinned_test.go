@@ -37,28 +37,22 @@ func TestLargeValues(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			ended := make(chan error, readers+writers)
-			for i := range readers + writers {
-				c := dial(t, db.MemcacheAddr())
+			var conns []*conn
+			for range readers + writers {
+				conns = append(conns, dial(t, db.MemcacheAddr()))
+			}
+			testutil.Must(t, testutil.Concurrently(len(conns), func(i int) (err error) {
 				r := rand.New(rand.NewPCG(seed, uint64(i)))
 				work := readLarge
 				if i < writers {
 					work = writeLarge
 				}
-				go func() {
-					var err error
-					for n := 0; n < rounds && err == nil; n++ {
-						c.extend()
-						err = work(c, fmt.Sprint("key", r.IntN(keys)), r)
-					}
-					ended <- err
-				}()
-			}
-			for range cap(ended) {
-				if err := <-ended; err != nil {
-					t.Error(err)
+				for n := 0; n < rounds && err == nil; n++ {
+					conns[i].extend()
+					err = work(conns[i], fmt.Sprint("key", r.IntN(keys)), r)
 				}
-			}
+				return err
+			}))
 			first.send(t, "mg key0 c\r\n") // who has the value does not get it again
 			token, _ := readLine(first.in)
 			first.ask(t, "mg key0 v C"+strings.TrimPrefix(token, "HD c")+"\r\nmn\r\n", "HD\r\nMN\r\n")

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil/packet"
 	"weensydb/wire"
 )
 
@@ -17,11 +18,6 @@ type prefetchLog struct {
 
 func (l *prefetchLog) Prefetch(keys [][]byte) {
 	l.batches = append(l.batches, strings.Trim(fmt.Sprintf("%s", keys), "[]"))
-}
-
-func binaryRequest(opcode byte, extras, key, value string) string {
-	header := [24]byte{0: 0x80, 1: opcode, 3: byte(len(key)), 4: byte(len(extras)), 11: byte(len(extras + key + value))}
-	return string(header[:]) + extras + key + value
 }
 
 func TestPrefetch(t *testing.T) {
@@ -40,7 +36,7 @@ func TestPrefetch(t *testing.T) {
 		{"classic", wire.Memcache, "get a b\r\nset c 0 0 7\r\nget x\r\n\r\ngets d e\ndelete f noreply\r\nincr g 1\r\n", []string{"a b c d e f g"}},
 		{"meta", wire.Memcache, "mg a v\r\nms b 6 T0\r\nmg x\r\n\r\nmd c\r\n", []string{"a b c"}},
 		{"dialect", wire.Weensy, "get a\r\nset b 7\r\nget x\r\nget c\r\n", []string{"a b c"}},
-		{"binary", wire.Memcache, binaryRequest(0, "", "a", "") + binaryRequest(1, "\x00\x00\x00\x00\x00\x00\x00\x00", "b", "value") + binaryRequest(0, "", "c", ""), []string{"a b c"}},
+		{"binary", wire.Memcache, packet.Requests(pk{Op: packet.Get, Key: "a"}, binarySet(packet.Set, 0, "b", "value"), pk{Op: packet.Get, Key: "c"}), []string{"a b c"}},
 		{"transactions", wire.Memcache, "begin\r\nget a\r\ndelete b\r\ncommit\r\nbegin\r\nget c\r\ncommit\r\nget d\r\n", []string{"a b c d"}},
 		{"long get", wire.Memcache, "get " + strings.Join(many, " ") + "\r\n", inTwo},
 		{"long pipeline", wire.Memcache, "get " + strings.Join(many, "\r\nget ") + "\r\n", inTwo},
@@ -87,7 +83,7 @@ func TestPrefetchScanIsBounded(t *testing.T) {
 func FuzzPrefetch(f *testing.F) {
 	for _, in := range []string{
 		"", "get", "get ", "get  a", "set a", "set a 0 0 99999999999999999999999\r\nget b\r\n", "ms a -1\r\nmg b", "mg\r\nmg\r\n",
-		binaryRequest(0, "", "key", "")[:25], strings.Repeat("\xff", 30), strings.Repeat("mg a\n", 2*maxPrefetch),
+		packet.Requests(pk{Op: packet.Get, Key: "key"})[:25], strings.Repeat("\xff", 30), strings.Repeat("mg a\n", 2*maxPrefetch),
 	} {
 		f.Add([]byte(in))
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil/packet"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -32,7 +33,7 @@ func TestReadAhead(t *testing.T) {
 		{wire.Memcache, "get a\r\n", ""},
 		{wire.Memcache, "get a b\r\nset x 0 0 7\r\nget y\r\n\r\ngat 1 c d\r\ndelete z\r\nget e", "b c d"},
 		{wire.Memcache, "mg a v\r\nmg x s\r\nmg Yg== b v\r\nnonsense\r\nmg c v\r\n", "b c"},
-		{wire.Memcache, binaryRequest(0, "", "a", "") + binaryRequest(4, "", "x", "") + binaryRequest(0x0d, "", "b", ""), "b"},
+		{wire.Memcache, packet.Requests(pk{Op: packet.Get, Key: "a"}, pk{Op: packet.Delete, Key: "x"}, pk{Op: packet.GetKQ, Key: "b"}), "b"},
 		{wire.Weensy, "get a\r\nget b\r\nget last\r\nget c\r\n", "b last"},
 		{wire.Memcache, "get" + strings.Repeat(" a", 2*maxReadAhead) + "\r\n", strings.Repeat(" a", maxReadAhead)[1:]},
 	} {

@@ -5,7 +5,6 @@ import (
 	"net"
 	"syscall"
 	"testing"
-	"time"
 
 	"weensydb/internal/testutil"
 	"weensydb/wire"
@@ -28,9 +27,5 @@ func TestUrgentData(t *testing.T) {
 	s := New(testConfig(newSlowLog()))
 	go s.Serve(l, wire.Memcache) // all has come before the first read
 	defer s.Shutdown(t.Context())
-	c.SetDeadline(time.Now().Add(20 * time.Second))
-	got := make([]byte, len("MN\r\nMN\r\n"))
-	if n, err := io.ReadFull(c, got); string(got[:n]) != "MN\r\nMN\r\n" {
-		t.Errorf("got %q (%v)", got[:n], err)
-	}
+	testutil.Talk(t, c, "", "MN\r\nMN\r\n")
 }

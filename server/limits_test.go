@@ -24,12 +24,7 @@ const beyondPauses = 1500 * time.Millisecond
 // expectConnections waits until the server has n connections, that of c among them.
 func expectConnections(t testing.TB, c *conn, n int) {
 	t.Helper()
-	testutil.Retry(t, func() error {
-		if now := statOf(t, c, "curr_connections"); now != n {
-			return fmt.Errorf("%d connections, want %d", now, n)
-		}
-		return nil
-	})
+	awaitStat(t, c, "curr_connections", func(now int) bool { return now == n })
 }
 
 func TestRequestTimeout(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"runtime/pprof"
 	"strings"
 	"testing"
-	"time"
 
 	"weensydb"
 	"weensydb/internal/testutil"
@@ -47,23 +46,20 @@ func (c *conn) unlock(t *testing.T, fence uint64) {
 	c.ask(t, fmt.Sprintf("unlock a %d\r\n", fence), "UNLOCKED\r\n")
 }
 
-// awaitWaiting asks until n clients wait for the lock a, which somebody holds.
+// waiting returns how many clients wait for a lock, which somebody holds.
+func (c *conn) waiting(t *testing.T, name string) int {
+	t.Helper()
+	rows := c.rows(t, "locks "+name)
+	if len(rows) != 1 || !strings.HasPrefix(rows[0], "LOCK "+name+" ") {
+		t.Fatalf("got %q, want the lock", rows)
+	}
+	return atoi(strings.Fields(rows[0])[4])
+}
+
+// awaitWaiting asks until n clients wait for the lock a.
 func (c *conn) awaitWaiting(t *testing.T, n int) {
 	t.Helper()
-	for deadline := time.Now().Add(longWait); ; {
-		c.send(t, "locks a\r\n")
-		line, err := readLine(c.in)
-		if err != nil || !strings.HasPrefix(line, "LOCK a ") {
-			t.Fatalf("got %q (%v), want the lock", line, err)
-		}
-		c.expect(t, "END\r\n")
-		if strings.HasSuffix(line, fmt.Sprintf(" %d", n)) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%q, want %d clients to wait", line, n)
-		}
-	}
+	testutil.Eventually(t, fmt.Sprint(n, " clients wait"), func() bool { return c.waiting(t, "a") == n })
 }
 
 // leave ends the connection of a client that waits, in one of the ways in which they

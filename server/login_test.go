@@ -204,13 +204,8 @@ func TestLoginStorm(t *testing.T) {
 	}
 	db.as(t, "root").ask(t, "mn\r\n", "MN\r\n")
 	db.as(t, "app").ask(t, "mn\r\n", "MN\r\n") // a first login, from the same address
-	root.send(t, "stats\r\n")
-	for line := ""; line != "END"; {
-		line, _ = readLine(root.in)
-		var held int
-		if n, _ := fmt.Sscanf(line, "STAT buffer_bytes %d", &held); n == 1 && held > storm*4<<10 {
-			t.Errorf("%d bytes of buffers for %d connections without a login", held, storm)
-		}
+	if held := statOf(t, root, "buffer_bytes"); held > storm*4<<10 {
+		t.Errorf("%d bytes of buffers for %d connections without a login", held, storm)
 	}
 	// Nor does shutdown wait for the queue.
 	if err := db.Close(); err != nil || db.hashes() > storm/2 {

@@ -1,12 +1,8 @@
 package server_test
 
 import (
-	"bufio"
 	"errors"
-	"fmt"
-	"net"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -147,42 +143,11 @@ var monitored = []string{
 	"curr_items", "total_items", "bytes", "evictions", "idle_kicks",
 }
 
-// stats asks for the statistics.
-func (p *peer) stats() (map[string]string, error) {
-	conn, err := net.Dial("tcp", p.memcache)
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(p.patience))
-	if _, err := conn.Write([]byte("stats\r\n")); err != nil {
-		return nil, err
-	}
-	stats := map[string]string{}
-	for lines := bufio.NewScanner(conn); lines.Scan(); {
-		if lines.Text() == "END" {
-			return stats, nil
-		}
-		words := strings.SplitN(lines.Text(), " ", 3)
-		if len(words) != 3 || words[0] != "STAT" {
-			return nil, fmt.Errorf("%q is no line of stats", lines.Text())
-		}
-		stats[words[1]] = words[2]
-	}
-	return nil, fmt.Errorf("stats has no END")
-}
-
 // TestMonitoredStats wants all of them, and each counter to count.
 func TestMonitoredStats(t *testing.T) {
 	p := &peer{memcache: openDB(t, weensydb.Config{}).MemcacheAddr(), now: time.Now, patience: patience}
-	names := func() map[string]string {
-		stats, err := p.stats()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return stats
-	}
-	before := names()
+	monitor := dial(t, p.memcache)
+	before := monitor.statValues(t, "stats")
 	for _, name := range monitored {
 		if _, ok := before[name]; !ok {
 			t.Errorf("stats has no %s", name)
@@ -200,16 +165,10 @@ func TestMonitoredStats(t *testing.T) {
 	if err := p.hold(c, whole); err != nil {
 		t.Fatal(err)
 	}
-	after := names()
-	for name, want := range map[string]string{
-		"cmd_set": "4", "cmd_touch": "2", "get_misses": "1", "delete_misses": "1", "delete_hits": "1",
-		"incr_misses": "1", "incr_hits": "1", "decr_misses": "1", "decr_hits": "1", "cas_misses": "1", "cas_badval": "1",
-		"cas_hits": "0", "touch_hits": "1", "touch_misses": "1", "curr_items": "1", "total_items": "2", "get_hits": "3", "cmd_get": "4",
-	} {
-		if after[name] != want {
-			t.Errorf("%s is %s, want %s", name, after[name], want)
-		}
-	}
+	after := monitor.statValues(t, "stats")
+	after.want(t, `cmd_set 4 cmd_touch 2 get_misses 1 delete_misses 1 delete_hits 1
+		incr_misses 1 incr_hits 1 decr_misses 1 decr_hits 1 cas_misses 1 cas_badval 1
+		cas_hits 0 touch_hits 1 touch_misses 1 curr_items 1 total_items 2 get_hits 3 cmd_get 4`)
 	if !slices.Contains([]string{"32", "64"}, after["pointer_size"]) {
 		t.Errorf("pointer_size is %s", after["pointer_size"])
 	}

@@ -29,15 +29,7 @@ func TestReloadAppliesToOpenConnections(t *testing.T) {
 	conns["b"].send(t, "lock shared:l 1000 600000\r\n")
 	widened := db.as(t, "writer")
 	widened.send(t, "lock shared:l 1000 600000\r\n")
-	waiters := func(want string) {
-		t.Helper()
-		testutil.Eventually(t, want+" waiters", func() bool {
-			line := conns["root"].firstLine(t, "locks\r\n")
-			conns["root"].expect(t, "END\r\n")
-			return strings.HasSuffix(line, " "+want+"\r\n")
-		})
-	}
-	waiters("2")
+	testutil.Eventually(t, "two waiters", func() bool { return conns["root"].waiting(t, "shared:l") == 2 })
 
 	db.reloadUsers(t, "root secret read,write,admin", "app secret read", "writer secret read,write",
 		"admin changed admin", "a secret read,write a:", "b secret read,write b:", "new secret read")
@@ -49,7 +41,7 @@ func TestReloadAppliesToOpenConnections(t *testing.T) {
 	conns["admin"].expectEOF(t)
 	conns["b"].expect(t, "BUSY\r\n")
 	conns["b"].expectEOF(t)
-	waiters("1")
+	testutil.Eventually(t, "one waiter", func() bool { return conns["root"].waiting(t, "shared:l") == 1 })
 	widened.Close()
 	db.expectAbsent(t, "shared:k")
 
@@ -68,20 +60,16 @@ func TestReloadEndsTheWaitOfABlockedClient(t *testing.T) {
 	root := db.as(t, "root")
 	root.ask(t, "set k 0 0 20000\r\n"+strings.Repeat("x", 20000)+"\r\nlock l 600000\r\n", "STORED\r\nLOCKED")
 	readLine(root.in)
-	waiters := func() string {
-		defer root.expect(t, "END\r\n")
-		return strings.Fields(root.firstLine(t, "locks\r\n"))[4]
-	}
 	for gets := 1; gets < 24; gets++ {
 		c := db.as(t, "app")
 		c.send(t, strings.Repeat("get k\r\n", gets)+"lock l 1000 600000\r\n")
 		for range gets { // each lets the server take another turn
-			waiters()
+			root.waiting(t, "l")
 		}
 	}
-	testutil.Eventually(t, "waiters", func() bool { return waiters() != "0" })
+	testutil.Eventually(t, "waiters", func() bool { return root.waiting(t, "l") != 0 })
 	db.reloadUsers(t, "root secret read,write")
-	testutil.Eventually(t, "no waiters", func() bool { return waiters() == "0" })
+	testutil.Eventually(t, "no waiters", func() bool { return root.waiting(t, "l") == 0 })
 }
 
 func TestReloadEndsADump(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -26,22 +25,7 @@ func valueOf(key string, size int) string {
 // statOf returns one number of the stats command.
 func statOf(t testing.TB, c *conn, name string) int {
 	t.Helper()
-	c.send(t, "stats\r\n")
-	value := ""
-	for line := ""; line != "END"; {
-		var err error
-		if line, err = readLine(c.in); err != nil {
-			t.Fatal(err)
-		}
-		if rest, ok := strings.CutPrefix(line, "STAT "+name+" "); ok {
-			value = rest
-		}
-	}
-	n, err := strconv.Atoi(value)
-	if err != nil {
-		t.Fatalf("%s: %v", name, err)
-	}
-	return n
+	return c.statValues(t, "stats").number(t, name)
 }
 
 // concurrently runs subtests that mostly wait, without the limit of -parallel.
@@ -137,12 +121,7 @@ func TestStalledClients(t *testing.T) {
 				stalled.Close()
 			}
 			c.ask(t, "abort t\r\n", "OK\r\n")
-			testutil.Retry(t, func() error {
-				if n := statOf(t, c, "buffer_bytes"); n > limit/2 {
-					return fmt.Errorf("%d bytes of buffers after the clients have left", n)
-				}
-				return nil
-			})
+			awaitStat(t, c, "buffer_bytes", func(n int) bool { return n <= limit/2 })
 		}
 	}
 	if n <= 100 && !testing.Short() {
@@ -211,12 +190,7 @@ func TestPausedReadersAreStreamedTo(t *testing.T) {
 
 func expectPositive(t *testing.T, c *conn, stat string) {
 	t.Helper()
-	testutil.Retry(t, func() error {
-		if statOf(t, c, stat) == 0 {
-			return fmt.Errorf("%s is 0", stat)
-		}
-		return nil
-	})
+	awaitStat(t, c, stat, func(n int) bool { return n != 0 })
 }
 
 // A reclaimed transaction commits nothing, and its connection stays usable.

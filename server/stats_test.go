@@ -28,7 +28,7 @@ func openStatsCache(t *testing.T, adjust func(*weensydb.Config)) *conn {
 }
 
 // rows sends a request and returns the lines before END.
-func (c *conn) rows(t *testing.T, request string) (rows []string) {
+func (c *conn) rows(t testing.TB, request string) (rows []string) {
 	t.Helper()
 	c.send(t, request+"\r\n")
 	for {
@@ -45,7 +45,7 @@ func (c *conn) rows(t *testing.T, request string) (rows []string) {
 
 type statValues map[string]string
 
-func (c *conn) statValues(t *testing.T, request string) statValues {
+func (c *conn) statValues(t testing.TB, request string) statValues {
 	t.Helper()
 	values := statValues{}
 	for _, row := range c.rows(t, request) {
@@ -58,7 +58,7 @@ func (c *conn) statValues(t *testing.T, request string) statValues {
 	return values
 }
 
-func (v statValues) number(t *testing.T, name string) int {
+func (v statValues) number(t testing.TB, name string) int {
 	t.Helper()
 	n, err := strconv.Atoi(v[name])
 	if err != nil {

@@ -38,7 +38,7 @@ func (c *conn) expectWatch(t *testing.T, lines ...string) {
 	}
 }
 
-func awaitStat(t *testing.T, c *conn, name string, holds func(int) bool) {
+func awaitStat(t testing.TB, c *conn, name string, holds func(int) bool) {
 	t.Helper()
 	testutil.Retry(t, func() error {
 		if n := statOf(t, c, name); !holds(n) {

@@ -1,23 +1,16 @@
 package server
 
 import (
-	"log/slog"
 	"strings"
 	"testing"
 
-	"weensydb/store"
 	"weensydb/wire"
 )
 
 // TestRecallIsGivenUp: who is within a transaction and says nothing more has no memory for
 // parsed requests, which no budget counts; the replies are the same as if all came at once.
 func TestRecallIsGivenUp(t *testing.T) {
-	arena := store.NewArena(8<<20, 1<<20)
-	defer arena.Close()
-	table := store.New(store.Options{Log: store.NewCounter(1), Arena: arena, MaxItemSize: 1 << 10})
-	env := &env{Config: Config{
-		Backend: executorBackend{&tableExecutor{table: table}}, Buffers: NewBuffers(1 << 20), Logger: slog.New(slog.DiscardHandler), MaxItemSize: 1 << 10,
-	}}
+	env := tableEnv(t, 8<<20, 1<<20, 1<<10)
 	talk := func(pieces ...string) (replies string) {
 		s := newSession(wire.Memcache, env, func() {})
 		defer s.Close()

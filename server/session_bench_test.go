@@ -22,15 +22,40 @@ func (e *tableExecutor) Execute(req *store.Request, res *store.Result, _ *Ticket
 	return true
 }
 
+// tableEnv is the environment of sessions on a Table without a log.
+func tableEnv(t testing.TB, memory, buffers int64, maxItemSize int) *env {
+	arena := store.NewArena(memory, 1<<20)
+	t.Cleanup(arena.Close)
+	table := store.New(store.Options{Log: store.NewCounter(1), Arena: arena, MaxItemSize: maxItemSize})
+	return &env{Config: Config{
+		Backend: executorBackend{&tableExecutor{table: table}}, Buffers: NewBuffers(buffers), Logger: slog.New(slog.DiscardHandler), MaxItemSize: maxItemSize,
+	}}
+}
+
+// benchPipelines gives a session the request b.N times, in pipelines of 16.
+func benchPipelines(b *testing.B, e *env, request string) {
+	s := newSession(wire.Memcache, e, func() {})
+	defer s.Close()
+	const pipeline = 16
+	in := []byte(strings.Repeat(request, pipeline))
+	b.ReportAllocs()
+	for range b.N / pipeline {
+		for rest := in; len(rest) > 0; {
+			n := copy(s.Room(), rest)
+			s.Received(n)
+			rest = rest[n:]
+			for s.Step() != WantInput {
+				s.Sent(len(s.Output()))
+			}
+			s.Sent(len(s.Output()))
+		}
+	}
+}
+
 // BenchmarkSession feeds sessions with requests: what a request costs between the bytes
 // that come and those that go, without a socket.
 func BenchmarkSession(b *testing.B) {
-	arena := store.NewArena(1<<30, 1<<20)
-	defer arena.Close()
-	table := store.New(store.Options{Log: store.NewCounter(1), Arena: arena, MaxItemSize: 1 << 20})
-	env := &env{Config: Config{
-		Backend: executorBackend{&tableExecutor{table: table}}, Buffers: NewBuffers(64 << 20), Logger: slog.New(slog.DiscardHandler), MaxItemSize: 1 << 20,
-	}}
+	env := tableEnv(b, 1<<30, 64<<20, 1<<20)
 	value := strings.Repeat("x", 100)
 	set := func(key string) string { return "set " + key + " 0 0 100\r\n" + value + "\r\n" }
 	for _, c := range []struct{ name, request string }{
@@ -38,23 +63,6 @@ func BenchmarkSession(b *testing.B) {
 		{"set", set("one")},
 		{"transaction of 2 sets", "begin\r\n" + set("one") + set("two") + "commit\r\n"},
 	} {
-		b.Run(c.name, func(b *testing.B) {
-			s := newSession(wire.Memcache, env, func() {})
-			defer s.Close()
-			const pipeline = 16
-			in := []byte(strings.Repeat(c.request, pipeline))
-			b.ReportAllocs()
-			for range b.N / pipeline {
-				for rest := in; len(rest) > 0; {
-					n := copy(s.Room(), rest)
-					s.Received(n)
-					rest = rest[n:]
-					for s.Step() != WantInput {
-						s.Sent(len(s.Output()))
-					}
-					s.Sent(len(s.Output()))
-				}
-			}
-		})
+		b.Run(c.name, func(b *testing.B) { benchPipelines(b, env, c.request) })
 	}
 }

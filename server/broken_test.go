@@ -188,15 +188,22 @@ func judge(t *testing.T, torn store.Op, seed uint64, of shape) error {
 	return h.Check()
 }
 
-func TestBrokenExchIsCaughtByStorm(t *testing.T) {
-	at, first := serveTorn(t, store.Exchange), newSeed(t)
+// expectCaught runs storms with one seed after the other until one ends with the error want.
+func expectCaught(t *testing.T, want error, storm func(seed uint64) error) {
+	t.Helper()
+	first := newSeed(t)
 	for try := range brokenTries {
-		if err := exchStorm(at, first+uint64(try), 10); errors.Is(err, errLostOrDoubled) {
+		if err := storm(first + uint64(try)); errors.Is(err, want) {
 			t.Logf("found by storm %d: %v", try+1, err)
 			return
 		} else if err != nil {
 			t.Fatal(err)
 		}
 	}
-	t.Fatalf("%d storms in a database whose exch drops its locks, and nothing found", brokenTries)
+	t.Fatalf("%d storms in a database whose command drops its locks, and nothing found", brokenTries)
+}
+
+func TestBrokenExchIsCaughtByStorm(t *testing.T) {
+	at := serveTorn(t, store.Exchange)
+	expectCaught(t, errLostOrDoubled, func(seed uint64) error { return exchStorm(at, seed, 10) })
 }

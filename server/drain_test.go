@@ -11,30 +11,36 @@ import (
 	"weensydb"
 )
 
-// TestDrainAnswers: what the server has received when it is told to stop is
-// answered before it closes.
-func TestDrainAnswers(t *testing.T) {
-	const requests = 100
+// drainBehind sends so many gets of a value of size bytes, and closes the database when the client
+// has read some of the replies. The client must get all the others, and then the end.
+func drainBehind(t *testing.T, size, requests, read int) *weensydb.DB {
 	db := openWith(t, func(c *weensydb.Config) { c.DrainTimeout = longWait })
 	idle := dial(t, db.WeensyAddr())
 	idle.ask(t, "get k\r\n", "END\r\n")
-	busy := dial(t, db.MemcacheAddr())
-	busy.ask(t, "set big 0 0 100000\r\n"+strings.Repeat("b", 100_000)+"\r\n", "STORED\r\n")
-	// The replies are far more than the buffers between hold, so that most of
-	// the requests are still to be executed when Close begins.
-	busy.send(t, strings.Repeat("get big\r\n", requests))
-	reply := "VALUE big 0 100000\r\n" + strings.Repeat("b", 100_000) + "\r\nEND\r\n"
-	busy.expect(t, reply)
+	busy, reply := dial(t, db.MemcacheAddr()), valueOf("some", size)
+	busy.ask(t, setOf("some", size), "STORED\r\n")
+	busy.send(t, strings.Repeat("get some\r\n", requests))
+	busy.expect(t, strings.Repeat(reply, read))
+
 	closed := make(chan error, 1)
 	go func() { closed <- db.Close() }()
 	idle.expectEOF(t)
-	for range requests - 1 {
+	for range requests - read {
 		busy.expect(t, reply)
 	}
 	busy.expectEOF(t)
 	if err := <-closed; err != nil {
 		t.Error(err)
 	}
+	return db
+}
+
+// TestDrainAnswers: what the server has received when it is told to stop is
+// answered before it closes.
+func TestDrainAnswers(t *testing.T) {
+	// The replies are far more than the buffers between hold, so that most of
+	// the requests are still to be executed when Close begins.
+	db := drainBehind(t, 100_000, 100, 1)
 	for _, addr := range []string{db.WeensyAddr(), db.MemcacheAddr()} {
 		if c, err := connect(addr); err == nil {
 			c.Close()
@@ -46,24 +52,7 @@ func TestDrainAnswers(t *testing.T) {
 // TestDrainAnswersBacklog: also what the system has received and the server has
 // not read yet, because the client was slow to take its replies.
 func TestDrainAnswersBacklog(t *testing.T) {
-	const requests = 20_000
-	db := openWith(t, func(c *weensydb.Config) { c.DrainTimeout = longWait })
-	idle := dial(t, db.WeensyAddr())
-	idle.ask(t, "get k\r\n", "END\r\n")
-	slow := dial(t, db.MemcacheAddr())
-	value := strings.Repeat("v", 1000)
-	slow.ask(t, "set some 0 0 1000\r\n"+value+"\r\n", "STORED\r\n")
-	slow.send(t, strings.Repeat("get some\r\n", requests))
-	closed := make(chan error, 1)
-	go func() { closed <- db.Close() }()
-	idle.expectEOF(t)
-	for range requests {
-		slow.expect(t, "VALUE some 0 1000\r\n"+value+"\r\nEND\r\n")
-	}
-	slow.expectEOF(t)
-	if err := <-closed; err != nil {
-		t.Error(err)
-	}
+	drainBehind(t, 1000, 20_000, 0)
 }
 
 // TestDrainEnds: clients that do not take their replies, or do not finish what

@@ -120,31 +120,33 @@ func collect(c *conn, keys int) (values []string, err error) {
 	return values, nil
 }
 
+// filledStorm sets the keys, runs a storm, and returns the values before and after it, in order.
+func filledStorm(at addresses, run func() error) (before, after []string, err error) {
+	c, err := connect(at.memcache)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer c.Close()
+	if before, err = fill(c, stormKeys); err != nil {
+		return nil, nil, err
+	}
+	if err := run(); err != nil {
+		return nil, nil, err
+	}
+	after, err = collect(c, stormKeys)
+	slices.Sort(after)
+	return before, after, err
+}
+
 // exchStorm lets the clients exchange, and nothing else: the values that were
 // there are there afterwards.
 func exchStorm(at addresses, seed uint64, batches int) error {
-	c, err := connect(at.memcache)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	before, err := fill(c, stormKeys)
-	if err != nil {
-		return err
-	}
 	isExchanged := func(line string) bool { return strings.HasPrefix(line, "EXCHANGED") }
-	if err := storm(at, seed, batches, composeExch, isExchanged); err != nil {
-		return err
-	}
-	after, err := collect(c, stormKeys)
-	if err != nil {
-		return err
-	}
-	slices.Sort(after)
-	if !slices.Equal(before, after) {
+	before, after, err := filledStorm(at, func() error { return storm(at, seed, batches, composeExch, isExchanged) })
+	if err == nil && !slices.Equal(before, after) {
 		return fmt.Errorf("%w: %q became %q", errLostOrDoubled, before, after)
 	}
-	return nil
+	return err
 }
 
 // errLostOrDoubled is what a storm finds if an exchange was not one step.
@@ -152,30 +154,15 @@ var errLostOrDoubled = fmt.Errorf("values were lost or doubled")
 
 // mixedStorm sets and deletes meanwhile: a value is then in at most one place.
 func mixedStorm(at addresses, seed uint64, batches int) error {
-	c, err := connect(at.memcache)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	if _, err := fill(c, stormKeys); err != nil {
-		return err
-	}
 	isReply := func(line string) bool {
 		word, _, _ := strings.Cut(line, " ")
 		return slices.Contains([]string{"EXCHANGED", "NOT_FOUND", "DELETED", "STORED"}, word)
 	}
-	if err := storm(at, seed, batches, composeAny, isReply); err != nil {
-		return err
-	}
-	values, err := collect(c, stormKeys)
-	if err != nil {
-		return err
-	}
-	slices.Sort(values)
-	if len(slices.Compact(slices.Clone(values))) < len(values) {
+	_, values, err := filledStorm(at, func() error { return storm(at, seed, batches, composeAny, isReply) })
+	if err == nil && len(slices.Compact(slices.Clone(values))) < len(values) {
 		return fmt.Errorf("%w: %q", errLostOrDoubled, values)
 	}
-	return nil
+	return err
 }
 
 func TestExchStorm(t *testing.T) {

@@ -133,18 +133,13 @@ func TestTransactionStorm(t *testing.T) {
 }
 
 func TestBrokenTransactionIsCaughtByStorm(t *testing.T) {
-	at, first := serveTorn(t, store.Transact), newSeed(t)
+	at := serveTorn(t, store.Transact)
 	c := dial(t, at.memcache)
 	if _, err := fill(c, crossingKeys); err != nil {
 		t.Fatal(err)
 	}
-	for try := range brokenTries {
-		if _, err := crossingStorm(at, first+uint64(try), 5, 0); errors.Is(err, errTwoInstants) {
-			t.Logf("found by storm %d", try+1)
-			return
-		} else if err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Fatalf("%d storms in a database whose transactions drop their locks, and nothing found", brokenTries)
+	expectCaught(t, errTwoInstants, func(seed uint64) error {
+		_, err := crossingStorm(at, seed, 5, 0)
+		return err
+	})
 }

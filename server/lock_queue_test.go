@@ -153,10 +153,7 @@ func inTurn(clients []*conn, begin func()) error {
 // TestLockQueue: a lock is granted in the order of arrival, to those who are still
 // there. That many wait costs no threads and holds up nobody.
 func TestLockQueue(t *testing.T) {
-	n := 1000
-	if testutil.Quick() {
-		n = 100
-	}
+	n := testutil.Size(100, 1000, 1000)
 	if err := queue(t, crowdSize(t, n, 1), false); err != nil {
 		t.Error(err)
 	}
@@ -246,10 +243,7 @@ func TestLockWaitAtStop(t *testing.T) {
 // they can. Each gets its own replies, and nobody is forgotten.
 func TestLockRush(t *testing.T) {
 	const clients = 8
-	rounds := 30
-	if testutil.Quick() {
-		rounds = 10
-	}
+	rounds := testutil.Size(10, 30, 30)
 	defer watchdog(2 * longWait)()
 	for _, mode := range []weensydb.Durability{weensydb.DurabilityAlways, weensydb.DurabilityNone} {
 		t.Run(string(mode), func(t *testing.T) {

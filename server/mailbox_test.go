@@ -123,10 +123,7 @@ func (c *conn) message() (body string, err error) {
 // TestMailboxes: of many senders and receivers, every message goes to one receiver,
 // once, and those of a sender come to it in order.
 func TestMailboxes(t *testing.T) {
-	p := post{senders: 100, each: 1000, got: make([][]letter, 100), all: make(chan struct{})}
-	if testutil.Quick() {
-		p.each = 50
-	}
+	p := post{senders: 100, each: testutil.Size(50, 1000, 1000), got: make([][]letter, 100), all: make(chan struct{})}
 	defer watchdog(4 * longWait)()
 	db := openWith(t, nil)
 	received := make(chan error, len(p.got))

@@ -136,10 +136,7 @@ func TestStalledClients(t *testing.T) {
 // Prompt clients that together need many times the budget all succeed.
 func TestPromptClientsWait(t *testing.T) {
 	const size = 900_000
-	clients := 50
-	if testutil.Quick() {
-		clients = 16
-	}
+	clients := testutil.Size(16, 50, 50)
 	set, value := setOf("k", size), valueOf("k", size)
 	for name, exchange := range map[string][2]string{
 		"get":         {"get k\r\n", value},

@@ -166,10 +166,7 @@ func mixedStorm(at addresses, seed uint64, batches int) error {
 }
 
 func TestExchStorm(t *testing.T) {
-	batches := 200
-	if testutil.Quick() {
-		batches = 50
-	}
+	batches := testutil.Size(50, 200, 200)
 	db := openWith(t, nil)
 	at := addresses{db.WeensyAddr(), db.MemcacheAddr()}
 	defer watchdog(2 * longWait)()

@@ -94,10 +94,7 @@ func crossingStorm(at addresses, seed uint64, each int, lasts time.Duration) (ma
 }
 
 func TestTransactionStorm(t *testing.T) {
-	each := 40
-	if testutil.Quick() {
-		each = 5
-	}
+	each := testutil.Size(5, 40, 40)
 	if *stormTime > 0 {
 		each = math.MaxInt
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	seedFlag    = flag.Uint64("seed", 0, "the one seed that the crash tests run with")
+	seedFlag    = flag.Uint64("seed", testutil.DefaultSeed(), "the first seed that the crash tests run with; 0 takes a new one")
 	crashesFlag = flag.Int("crashes", 0, "how many crashes the crash test makes; 0: the default")
 )
 
@@ -234,14 +234,7 @@ func survive(seed uint64, crashes int, mode Mode, prepare func(*world)) (w *worl
 	return w, nil
 }
 
-func seed(t *testing.T) uint64 {
-	s := *seedFlag
-	if s == 0 {
-		s = testutil.DefaultSeed()
-	}
-	t.Logf("-seed=%d", s)
-	return s
-}
+func seed(t *testing.T) uint64 { return testutil.FlagSeed(t, *seedFlag) }
 
 // TestCrashes: what was stable survives any crash, in order; numbers are never
 // given twice; and so after a crash while recovering from one.

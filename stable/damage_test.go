@@ -109,10 +109,7 @@ func sameRecords(a, b []Record) bool {
 // stride is how far apart the bytes are that are tried: all of them, or some of
 // them in a quick run.
 func stride() int {
-	if testutil.Quick() {
-		return 7
-	}
-	return 1
+	return testutil.Size(7, 1, 1)
 }
 
 // TestFlipUnclean: a flip of any byte before the last batch is refused. Within it

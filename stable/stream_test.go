@@ -182,10 +182,7 @@ func TestStreams(t *testing.T) {
 	for mode, name := range []string{"always", "interval", "none"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			crashes := 1000
-			if testutil.Quick() {
-				crashes = 100
-			}
+			crashes := testutil.Size(100, 1000, 1000)
 			found := map[string]int{}
 			if _, err := survive(seed(t), crashes, Mode(mode), func(w *world) { w.reading = &reading{found: found} }); err != nil {
 				t.Fatal(err)

@@ -51,10 +51,7 @@ func churn(t *testing.T, evict bool) {
 	for i := range fill {
 		fill[i] = byte(r.Uint32())
 	}
-	steps := 60_000
-	if testutil.Quick() {
-		steps = 30_000
-	}
+	steps := testutil.Size(30_000, 60_000, 60_000)
 	refused := 0
 	for i := range steps {
 		key := fmt.Sprintf("key-%d", r.IntN(churnKeys))

@@ -189,10 +189,7 @@ func (s *shelf) at(n, room int) {
 
 // TestEverySize goes through all sizes up to three pages.
 func TestEverySize(t *testing.T) {
-	step := 1
-	if testutil.Quick() {
-		step = 11
-	}
+	step := testutil.Size(11, 1, 1)
 	s := newShelf(t, []byte("key"))
 	was := s.value(0, 0)
 	s.set(s.others[0], was)

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -362,13 +363,7 @@ func survive(t *testing.T, seed uint64, crashes int, mode stable.Mode, f *flaw) 
 func TestLyingDisk(t *testing.T) {
 	for name, mode := range modes {
 		t.Run(name, func(t *testing.T) {
-			crashes := *crashesFlag
-			if crashes == 0 {
-				crashes = 300
-				if testutil.Quick() {
-					crashes = 100
-				}
-			}
+			crashes := cmp.Or(*crashesFlag, testutil.Size(100, 300, 300))
 			began, seed := time.Now(), testutil.FlagSeed(t, *seedFlag)
 			sum, err := survive(t, seed, crashes, mode, nil)
 			// Few worlds fill their disk, and the seed alone does not decide which.

@@ -2,6 +2,7 @@ package stable
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -21,10 +22,7 @@ type sample struct {
 func newSample(t testing.TB, clean bool) *sample {
 	t.Helper()
 	s := &sample{disk: sim.NewDisk(1)}
-	l, err := Open(s.options(nil))
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := open(t, s.options(nil))
 	l.addSegment()
 	for i := range 3 {
 		s.batches = append(s.batches, l.offset)
@@ -90,6 +88,15 @@ func blank(at int) func([]byte) []byte {
 
 func cutAt(at int) func([]byte) []byte {
 	return func(b []byte) []byte { return b[:at:at] }
+}
+
+// newerVersion raises the version in a header whose checksum is at offset sum.
+func newerVersion(sum int) func([]byte) []byte {
+	return func(b []byte) []byte {
+		b[8] = memberVersion + 1
+		binary.LittleEndian.PutUint32(b[sum:], checksum(b[:sum]))
+		return b
+	}
 }
 
 func wantDamage(t *testing.T, err error, format string, args ...any) {
@@ -232,13 +239,7 @@ func TestChain(t *testing.T) {
 	}
 }
 
-func saltOf(segment []byte) uint64 {
-	var v uint64
-	for i := 7; i >= 0; i-- {
-		v = v<<8 | uint64(segment[24+i])
-	}
-	return v
-}
+func saltOf(segment []byte) uint64 { return binary.LittleEndian.Uint64(segment[24:]) }
 
 // TestStoredCopy: somebody stores a copy of the log as a value, and the batch with
 // it is torn. That is a torn tail, although there are whole batches in it.
@@ -266,26 +267,22 @@ func TestMissing(t *testing.T) {
 	}
 }
 
-// TestNewerVersion: a file of a newer version is refused as such.
+// TestNewerVersion: a segment, control file or snapshot of a newer version is refused as such.
 func TestNewerVersion(t *testing.T) {
-	s := newSample(t, true)
-	_, _, err := s.with(segmentName(1), func(b []byte) []byte {
-		b[8] = memberVersion + 1
-		sum := checksum(b[:60])
-		copy(b[60:], []byte{byte(sum), byte(sum >> 8), byte(sum >> 16), byte(sum >> 24)})
-		return b
-	})
-	if !errors.Is(err, ErrVersion) {
-		t.Error("segment:", err)
-	}
-	_, _, err = s.with(controlName, func(b []byte) []byte {
-		b[8] = memberVersion + 1
-		sum := checksum(b[:124])
-		copy(b[124:], []byte{byte(sum), byte(sum >> 8), byte(sum >> 16), byte(sum >> 24)})
-		return b
-	})
-	if !errors.Is(err, ErrVersion) {
-		t.Error("control:", err)
+	plain := newSample(t, true)
+	snapshotted, snapshot := snapshotSample(t)
+	for _, c := range []struct {
+		sample *sample
+		name   string
+		sum    int
+	}{
+		{plain, segmentName(1), 60},
+		{plain, controlName, 124},
+		{snapshotted, snapshot, 60},
+	} {
+		if _, _, err := c.sample.with(c.name, newerVersion(c.sum)); !errors.Is(err, ErrVersion) {
+			t.Errorf("%s: %v", c.name, err)
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -45,10 +46,7 @@ func newFiles(t *testing.T, clean bool) files {
 
 // with returns the files after change has been made to one; nil removes it.
 func (f files) with(name string, change func([]byte) []byte) files {
-	changed := files{}
-	for n, content := range f {
-		changed[n] = content
-	}
+	changed := maps.Clone(f)
 	if delete(changed, name); change != nil {
 		changed[name] = change(slices.Clone(f[name]))
 	}
@@ -250,18 +248,10 @@ func (s Segment) as(state SegmentState) Segment {
 
 // TestInspectNewer: a newer format is told as such, and a log is read up to it.
 func TestInspectNewer(t *testing.T) {
-	newer := func(sum int) func([]byte) []byte {
-		return func(b []byte) []byte {
-			b[8] = memberVersion + 1
-			c := checksum(b[:sum])
-			copy(b[sum:], []byte{byte(c), byte(c >> 8), byte(c >> 16), byte(c >> 24)})
-			return b
-		}
-	}
-	if _, _, err := newFiles(t, true).with(controlName, newer(124)).inspect(t); !errors.Is(err, ErrVersion) {
+	if _, _, err := newFiles(t, true).with(controlName, newerVersion(124)).inspect(t); !errors.Is(err, ErrVersion) {
 		t.Error(err)
 	}
-	in, found, err := newFiles(t, true).with(segmentName(2), newer(60)).inspect(t)
+	in, found, err := newFiles(t, true).with(segmentName(2), newerVersion(60)).inspect(t)
 	if !errors.Is(err, ErrVersion) || len(in.Segments) != 1 || len(found) != 4 {
 		t.Error(err, in.Segments, len(found))
 	}

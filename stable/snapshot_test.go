@@ -2,7 +2,6 @@ package stable
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -137,19 +136,6 @@ func TestSnapshotTruncate(t *testing.T) {
 	s.disk.Lose(segmentName(2))
 	_, err = Open(s.options(new([]Record)))
 	wantDamage(t, err, "a snapshot alone")
-}
-
-// TestSnapshotNewer: a snapshot of a newer version is refused as such.
-func TestSnapshotNewer(t *testing.T) {
-	s, name := snapshotSample(t)
-	_, _, err := s.with(name, func(b []byte) []byte {
-		b[8] = memberVersion + 1
-		binary.LittleEndian.PutUint32(b[60:], checksum(b[:60]))
-		return b
-	})
-	if !errors.Is(err, ErrVersion) {
-		t.Error(err)
-	}
 }
 
 // TestSnapshotForeign: a snapshot of another log, or of another position than its

@@ -239,23 +239,32 @@ func seed(t *testing.T) uint64 { return testutil.FlagSeed(t, *seedFlag) }
 // TestCrashes: what was stable survives any crash, in order; numbers are never
 // given twice; and so after a crash while recovering from one.
 func TestCrashes(t *testing.T) {
-	for mode, name := range []string{"always", "interval", "none"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			crashes := *crashesFlag
-			if crashes == 0 {
-				crashes = testutil.Size(400, 1200, 4000)
-			}
-			w, err := survive(seed(t), crashes, Mode(mode), nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if w.cuts == 0 || w.lostSome == 0 {
-				t.Errorf("%d torn tails, %d crashes that lost anything: the test does not test", w.cuts, w.lostSome)
-			}
-			t.Logf("%d torn tails, %d crashes lost records that were not stable", w.cuts, w.lostSome)
-		})
-	}
+	inEveryMode(t, func(t *testing.T, mode Mode) {
+		crashes := *crashesFlag
+		if crashes == 0 {
+			crashes = testutil.Size(400, 1200, 4000)
+		}
+		w, err := survive(seed(t), crashes, mode, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if w.cuts == 0 || w.lostSome == 0 {
+			t.Errorf("%d torn tails, %d crashes that lost anything: the test does not test", w.cuts, w.lostSome)
+		}
+		t.Logf("%d torn tails, %d crashes lost records that were not stable", w.cuts, w.lostSome)
+	})
+}
+
+// wantCaught runs a parallel subtest, which passes if the crash test finds the flaw.
+func wantCaught(t *testing.T, name string, mode Mode, flaw func(*world)) {
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		w, err := survive(seed(t), 20000, mode, flaw)
+		if err == nil {
+			t.Fatal("nothing was found in", w.crashes, "crashes")
+		}
+		t.Log(err)
+	})
 }
 
 // TestCrashesCatch: the same test finds a log that is wrong.
@@ -281,13 +290,6 @@ func TestCrashesCatch(t *testing.T) {
 			return func(op, name string) bool { return op == "sync" && isSegment(name) && w.log == nil }
 		}},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			w, err := survive(seed(t), 20000, Always, func(w *world) { w.disk.Lie = c.lie(w) })
-			if err == nil {
-				t.Fatal("nothing was found in", w.crashes, "crashes")
-			}
-			t.Log(err)
-		})
+		wantCaught(t, c.name, Always, func(w *world) { w.disk.Lie = c.lie(w) })
 	}
 }

@@ -10,6 +10,18 @@ import (
 	"weensydb/sim"
 )
 
+// refuseOnce makes d fail the next such operation whenever the result is set to true.
+func refuseOnce(d *sim.Disk, op, name string, err error) *atomic.Bool {
+	refusing := new(atomic.Bool)
+	d.Refuse = func(o, n string) error {
+		if o == op && n == name && refusing.CompareAndSwap(true, false) {
+			return err
+		}
+		return nil
+	}
+	return refusing
+}
+
 // TestFailure: a write or a sync that the disk refuses is final, even if the disk
 // would go on: nothing becomes stable any more.
 func TestFailure(t *testing.T) {
@@ -17,35 +29,20 @@ func TestFailure(t *testing.T) {
 		for _, name := range []string{segmentName(1), temporaryName, controlName} {
 			t.Run(op+" "+name, func(t *testing.T) {
 				d := sim.NewDisk(1)
-				var refusing atomic.Bool
-				d.Refuse = func(o, n string) error {
-					if o == op && n == name && refusing.CompareAndSwap(true, false) { // once
-						return syscall.EIO
-					}
-					return nil
-				}
+				refusing := refuseOnce(d, op, name, syscall.EIO)
 				l := open(t, Options{FS: d, SegmentSize: 1 << 10, claimBlock: 16})
 				testutil.Eventually(t, "a spare", func() bool { wanted, _ := l.wantsSegment(); return !wanted })
 				produce(t, l, 1, 1)
 				refusing.Store(true)
 				var woken atomic.Int64
 				var last uint64
-			fill:
-				for {
-					room, v := l.Reserve(100, 0)
-					switch v {
-					case OK:
-						last = l.Append(room, 0, 0, 0, make(Bytes, 100))
-						l.WhenStable(last, func() { woken.Add(1) })
-					case Broken:
-						break fill
-					case Wait:
-						room := make(chan struct{})
-						l.WhenRoom(100, 0, func() { close(room) })
-						<-room
-					default:
-						t.Fatal(v)
-					}
+				room, v := awaitRoom(l, 100)
+				for ; v == OK; room, v = awaitRoom(l, 100) {
+					last = l.Append(room, 0, 0, 0, make(Bytes, 100))
+					l.WhenStable(last, func() { woken.Add(1) })
+				}
+				if v != Broken {
+					t.Fatal(v)
 				}
 				<-l.Failed()
 				stable := l.Stable()
@@ -79,21 +76,13 @@ func TestDiskFull(t *testing.T) {
 	o := Options{FS: d, SegmentSize: size}
 	var taken int
 	fillUp := func(l *Log) {
-		for {
-			room, v := l.Reserve(100, 0)
-			switch v {
-			case OK:
-				waitStable(l, l.Append(room, 0, 0, 0, make(Bytes, 100)))
-				taken++
-			case Wait:
-				room := make(chan struct{})
-				l.WhenRoom(100, 0, func() { close(room) })
-				<-room
-			case Full:
-				return
-			default:
-				t.Fatal(v, l.Err())
-			}
+		room, v := awaitRoom(l, 100)
+		for ; v == OK; room, v = awaitRoom(l, 100) {
+			waitStable(l, l.Append(room, 0, 0, 0, make(Bytes, 100)))
+			taken++
+		}
+		if v != Full {
+			t.Fatal(v, l.Err())
 		}
 	}
 	l := open(t, o)
@@ -110,11 +99,7 @@ func TestDiskFull(t *testing.T) {
 	}
 	fillUp(l)
 	d.SetCapacity(capacity + 10*size)
-	testutil.Eventually(t, "room again", func() bool {
-		room, v := l.Reserve(100, 0)
-		l.Release(room)
-		return v == OK
-	})
+	awaitVerdict(t, l, 100, OK)
 	produce(t, l, 1, 5)
 	if err := l.Close(); err != nil {
 		t.Fatal(err)

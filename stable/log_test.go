@@ -27,22 +27,25 @@ func open(t testing.TB, o Options) *Log {
 	return l
 }
 
+// awaitRoom returns the first verdict of Reserve that is not Wait.
+func awaitRoom(l *Log, payload int) (Reservation, Verdict) {
+	for {
+		if r, v := l.Reserve(payload, 0); v != Wait {
+			return r, v
+		}
+		room := make(chan struct{})
+		l.WhenRoom(payload, 0, func() { close(room) })
+		<-room
+	}
+}
+
 // reserve waits until there is room.
 func reserve(t testing.TB, l *Log, payload int) Reservation {
-	for {
-		r, v := l.Reserve(payload, 0)
-		switch v {
-		case OK:
-			return r
-		case Wait:
-			room := make(chan struct{})
-			l.WhenRoom(payload, 0, func() { close(room) })
-			<-room
-		default:
-			t.Errorf("no room: %v, %v", v, l.Err())
-			return Reservation{}
-		}
+	r, v := awaitRoom(l, payload)
+	if v != OK {
+		t.Errorf("no room: %v, %v", v, l.Err())
 	}
+	return r
 }
 
 // waitStable waits until a position is stable.
@@ -71,50 +74,57 @@ func produce(t testing.TB, l *Log, goroutines, n int) {
 	all.Wait()
 }
 
-// TestRoundTrip: in every mode, on a real directory, what many goroutines appended
-// is there after a clean stop, numbered without gaps, in the order of each.
-func TestRoundTrip(t *testing.T) {
+// inEveryMode runs a parallel subtest for each mode.
+func inEveryMode(t *testing.T, test func(t *testing.T, mode Mode)) {
 	for mode, name := range []string{"always", "interval", "none"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			const goroutines, n = 8, 50
-			o := Options{Dir: t.TempDir(), SegmentSize: 16 << 10, MaxUnsynced: 4 << 10, Mode: Mode(mode)}
-			for round := range 2 {
-				l := open(t, o)
-				produce(t, l, goroutines, n)
-				if got := l.Stable(); got != uint64((round+1)*goroutines*n) {
-					t.Errorf("stable up to %d", got)
-				}
-				if err := l.Close(); err != nil {
-					t.Fatal(err)
-				}
-			}
-			var last uint64
-			next := map[uint32]uint32{}
-			o.OnRecord = func(r Record) error {
-				if r.Position != last+1 {
-					return fmt.Errorf("position %d after %d", r.Position, last)
-				}
-				last = r.Position
-				g, i := binary.BigEndian.Uint32(r.Payload), binary.BigEndian.Uint32(r.Payload[4:])
-				if next[g] != i {
-					return fmt.Errorf("goroutine %d: %d, not %d", g, i, next[g])
-				}
-				next[g] = (i + 1) % n
-				return nil
-			}
-			var done, total int64
-			o.Progress = func(d, of int64) { done, total = d, of }
-			l := open(t, o)
-			defer l.Close()
-			if last != 2*goroutines*n || l.NextPosition() != last+1 || !l.Recovery().Clean || l.Recovery().Records != int64(last) {
-				t.Errorf("%d records, next %d, %+v", last, l.NextPosition(), l.Recovery())
-			}
-			if done != total || total == 0 {
-				t.Errorf("progress ended at %d of %d", done, total)
-			}
+			test(t, Mode(mode))
 		})
 	}
+}
+
+// TestRoundTrip: in every mode, on a real directory, what many goroutines appended
+// is there after a clean stop, numbered without gaps, in the order of each.
+func TestRoundTrip(t *testing.T) {
+	inEveryMode(t, func(t *testing.T, mode Mode) {
+		const goroutines, n = 8, 50
+		o := Options{Dir: t.TempDir(), SegmentSize: 16 << 10, MaxUnsynced: 4 << 10, Mode: mode}
+		for round := range 2 {
+			l := open(t, o)
+			produce(t, l, goroutines, n)
+			if got := l.Stable(); got != uint64((round+1)*goroutines*n) {
+				t.Errorf("stable up to %d", got)
+			}
+			if err := l.Close(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var last uint64
+		next := map[uint32]uint32{}
+		o.OnRecord = func(r Record) error {
+			if r.Position != last+1 {
+				return fmt.Errorf("position %d after %d", r.Position, last)
+			}
+			last = r.Position
+			g, i := binary.BigEndian.Uint32(r.Payload), binary.BigEndian.Uint32(r.Payload[4:])
+			if next[g] != i {
+				return fmt.Errorf("goroutine %d: %d, not %d", g, i, next[g])
+			}
+			next[g] = (i + 1) % n
+			return nil
+		}
+		var done, total int64
+		o.Progress = func(d, of int64) { done, total = d, of }
+		l := open(t, o)
+		defer l.Close()
+		if last != 2*goroutines*n || l.NextPosition() != last+1 || !l.Recovery().Clean || l.Recovery().Records != int64(last) {
+			t.Errorf("%d records, next %d, %+v", last, l.NextPosition(), l.Recovery())
+		}
+		if done != total || total == 0 {
+			t.Errorf("progress ended at %d of %d", done, total)
+		}
+	})
 }
 
 // TestInUse: a directory is opened once.

@@ -121,11 +121,7 @@ func TestReaderSeesOnlySyncedRecords(t *testing.T) {
 	l.Append(reserve(t, l, 200), 0, 0, 0, Bytes(payloadAt(1)))
 	_, early := readPositions(t, r, 10)
 	if len(early) > 0 { // a writer that wakes up to update the control file also syncs what it finds
-		testutil.Eventually(t, "the record that was read is synced without a request", func() bool {
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			return l.synced == 1
-		})
+		testutil.Eventually(t, "the record that was read is synced without a request", func() bool { return l.lastSynced() == 1 })
 	}
 	appendSynced(t, l, 1)
 	if _, got := readPositions(t, r, 10); len(early)+len(got) != 2 {
@@ -174,10 +170,6 @@ func TestFullDiskReleasesRetainedSegments(t *testing.T) {
 	if err := snapshotOf(l); err != nil { // it fits only in the space of the retained segments
 		t.Fatal(err)
 	}
-	testutil.Eventually(t, "the log has room again", func() bool { // the next segment is created in the background
-		room, verdict := l.Reserve(200, 0)
-		l.Release(room)
-		return verdict == OK
-	})
+	awaitVerdict(t, l, 200, OK) // the next segment is created in the background
 	appendSynced(t, l, 1)
 }

@@ -106,45 +106,42 @@ func (g *generations) floor(index uint64) (least uint64) {
 // writer and the allocator are at work, the others read no record that was cut
 // before they began. Those that still read when the log is closed are told.
 func TestReadConcurrently(t *testing.T) {
-	for mode, name := range []string{"always", "interval", "none"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			var files atomic.Int64
-			l := open(t, Options{FS: countingFS{sim.NewDisk(1), &files}, SegmentSize: 2 << 10, MaxUnsynced: 4 << 10, Mode: Mode(mode)})
-			const streams, appends = 3, 400
-			var known [streams + 1]generations
-			var writers, readers sync.WaitGroup
-			for stream := uint64(1); stream <= streams; stream++ {
-				writers.Go(func() { appendAndCut(t, l, stream, &known[stream], appends) })
-			}
-			writers.Go(func() { produce(t, l, 2, 100) }) // stream 0
-			var reads atomic.Int64
-			var closed atomic.Bool
-			for g := range uint64(3) {
-				readers.Go(func() {
-					rng := rand.New(rand.NewPCG(g, 1))
-					for over := false; readUncut(t, l, rng, known[1:]); over = closed.Load() {
-						if over {
-							t.Error("Read does not know that the log is closed")
-							return
-						}
-						reads.Add(1)
+	inEveryMode(t, func(t *testing.T, mode Mode) {
+		var files atomic.Int64
+		l := open(t, Options{FS: countingFS{sim.NewDisk(1), &files}, SegmentSize: 2 << 10, MaxUnsynced: 4 << 10, Mode: mode})
+		const streams, appends = 3, 400
+		var known [streams + 1]generations
+		var writers, readers sync.WaitGroup
+		for stream := uint64(1); stream <= streams; stream++ {
+			writers.Go(func() { appendAndCut(t, l, stream, &known[stream], appends) })
+		}
+		writers.Go(func() { produce(t, l, 2, 100) }) // stream 0
+		var reads atomic.Int64
+		var closed atomic.Bool
+		for g := range uint64(3) {
+			readers.Go(func() {
+				rng := rand.New(rand.NewPCG(g, 1))
+				for over := false; readUncut(t, l, rng, known[1:]); over = closed.Load() {
+					if over {
+						t.Error("Read does not know that the log is closed")
+						return
 					}
-				})
-			}
-			writers.Wait()
-			testutil.Eventually(t, "reads", func() bool { return reads.Load() > 1000 || t.Failed() })
-			if err := l.Close(); err != nil {
-				t.Error(err)
-			}
-			closed.Store(true)
-			readers.Wait()
-			if got := files.Load(); got != 0 {
-				t.Errorf("%d segments are open", got)
-			}
-			t.Log(reads.Load(), "reads")
-		})
-	}
+					reads.Add(1)
+				}
+			})
+		}
+		writers.Wait()
+		testutil.Eventually(t, "reads", func() bool { return reads.Load() > 1000 || t.Failed() })
+		if err := l.Close(); err != nil {
+			t.Error(err)
+		}
+		closed.Store(true)
+		readers.Wait()
+		if got := files.Load(); got != 0 {
+			t.Errorf("%d segments are open", got)
+		}
+		t.Log(reads.Load(), "reads")
+	})
 }
 
 // appendAndCut is alone with its stream, and hence knows what it holds.

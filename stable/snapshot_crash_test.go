@@ -148,28 +148,25 @@ func (s *snapping) recovered(history []Record) ([]Record, error) {
 // that were stable or in a snapshot that was committed; and streams what they held
 // after the segments that were dropped.
 func TestSnapshotCrashes(t *testing.T) {
-	for mode, name := range []string{"always", "interval", "none"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			crashes := max(*crashesFlag, testutil.Size(200, 600, 1500))
-			var all []*snapping
-			_, err := survive(seed(t), crashes, Mode(mode), func(w *world) {
-				w.snapping, w.reading = &snapping{}, &reading{found: map[string]int{}}
-				all = append(all, w.snapping)
-			})
-			if err != nil {
-				t.Fatal(err)
-			}
-			var sum snapping
-			for _, s := range all {
-				sum.commits, sum.dropped, sum.restores = sum.commits+s.commits, sum.dropped+s.dropped, sum.restores+s.restores
-			}
-			if sum.commits < crashes/10 || sum.dropped < crashes/10 || sum.restores < crashes/10 {
-				t.Error("the test does not test")
-			}
-			t.Logf("%d snapshots, %d segments dropped, %d snapshots loaded", sum.commits, sum.dropped, sum.restores)
+	inEveryMode(t, func(t *testing.T, mode Mode) {
+		crashes := max(*crashesFlag, testutil.Size(200, 600, 1500))
+		var all []*snapping
+		_, err := survive(seed(t), crashes, mode, func(w *world) {
+			w.snapping, w.reading = &snapping{}, &reading{found: map[string]int{}}
+			all = append(all, w.snapping)
 		})
-	}
+		if err != nil {
+			t.Fatal(err)
+		}
+		var sum snapping
+		for _, s := range all {
+			sum.commits, sum.dropped, sum.restores = sum.commits+s.commits, sum.dropped+s.dropped, sum.restores+s.restores
+		}
+		if sum.commits < crashes/10 || sum.dropped < crashes/10 || sum.restores < crashes/10 {
+			t.Error("the test does not test")
+		}
+		t.Logf("%d snapshots, %d segments dropped, %d snapshots loaded", sum.commits, sum.dropped, sum.restores)
+	})
 }
 
 // TestSnapshotCrashesCatch: the same test finds snapshots that are wrong.
@@ -192,16 +189,9 @@ func TestSnapshotCrashesCatch(t *testing.T) {
 		{"one that is being written taken for a whole one", Always, func(w *world) { w.snapping.partial = true }},
 		{"records of the snapshot handed out again", Always, func(w *world) { w.options.twice = true }},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			w, err := survive(seed(t), 20000, c.mode, func(w *world) {
-				w.snapping = &snapping{}
-				c.flaw(w)
-			})
-			if err == nil {
-				t.Fatal("nothing was found in", w.crashes, "crashes")
-			}
-			t.Log(err)
+		wantCaught(t, c.name, c.mode, func(w *world) {
+			w.snapping = &snapping{}
+			c.flaw(w)
 		})
 	}
 }
@@ -233,53 +223,50 @@ func (w *world) script() error {
 // TestSnapshotEveryStep: the process or the machine stops at each operation of the
 // disk in turn.
 func TestSnapshotEveryStep(t *testing.T) {
-	for mode, name := range []string{"always", "interval", "none"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			first := seed(t)
-			step := stride()
-			if lockcheck.Enabled { // each operation of the disk takes long
-				step = 31
-			}
-			for at := 0; ; at += step {
-				crashed := false
-				for n := range uint64(4) {
-					w := newWorld(first, Mode(mode)) // the same up to the crash
-					w.disk = sim.NewDisk(first + n)
-					w.snapping, w.reading = &snapping{}, &reading{found: map[string]int{}}
-					must(w.open() == nil, "test: a new disk")
-					w.disk.CrashAfter(at)
+	inEveryMode(t, func(t *testing.T, mode Mode) {
+		first := seed(t)
+		step := stride()
+		if lockcheck.Enabled { // each operation of the disk takes long
+			step = 31
+		}
+		for at := 0; ; at += step {
+			crashed := false
+			for n := range uint64(4) {
+				w := newWorld(first, mode) // the same up to the crash
+				w.disk = sim.NewDisk(first + n)
+				w.snapping, w.reading = &snapping{}, &reading{found: map[string]int{}}
+				must(w.open() == nil, "test: a new disk")
+				w.disk.CrashAfter(at)
+				if err := w.script(); err != nil {
+					t.Fatal(err)
+				}
+				if mode == Always {
+					w.stable = max(w.stable, w.log.Stable())
+				}
+				crashed = w.disk.Crashed()
+				if w.snapping.writer, w.log = nil, nil; n == 0 {
+					w.disk = w.disk.Kill()
+				} else {
+					w.disk = w.disk.Crash()
+				}
+				w.disk.CrashAfter(-1)
+				for range 2 {
+					if err := w.open(); err != nil {
+						t.Fatalf("operation %d, %d: %v", at, n, err)
+					}
 					if err := w.script(); err != nil {
-						t.Fatal(err)
+						t.Fatalf("operation %d, %d: %v", at, n, err)
 					}
-					if Mode(mode) == Always {
-						w.stable = max(w.stable, w.log.Stable())
-					}
-					crashed = w.disk.Crashed()
-					if w.snapping.writer, w.log = nil, nil; n == 0 {
-						w.disk = w.disk.Kill()
-					} else {
-						w.disk = w.disk.Crash()
-					}
-					w.disk.CrashAfter(-1)
-					for range 2 {
-						if err := w.open(); err != nil {
-							t.Fatalf("operation %d, %d: %v", at, n, err)
-						}
-						if err := w.script(); err != nil {
-							t.Fatalf("operation %d, %d: %v", at, n, err)
-						}
-						w.stable = max(w.stable, w.log.synced)
-						w.disk, w.log = w.disk.Kill(), nil
-					}
-				}
-				if !crashed {
-					t.Log(at, "operations")
-					break
+					w.stable = max(w.stable, w.log.synced)
+					w.disk, w.log = w.disk.Kill(), nil
 				}
 			}
-		})
-	}
+			if !crashed {
+				t.Log(at, "operations")
+				break
+			}
+		}
+	})
 }
 
 // takeForWhole gives a snapshot that is being written the name of a whole one, as

@@ -2,7 +2,6 @@ package stable
 
 import (
 	"errors"
-	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -40,13 +39,7 @@ func TestSnapshotFaults(t *testing.T) {
 	} {
 		t.Run(c.op+" "+c.name+" "+c.err.Error(), func(t *testing.T) {
 			d := sim.NewDisk(1)
-			var refusing atomic.Bool
-			d.Refuse = func(op, name string) error {
-				if op == c.op && name == c.name && refusing.CompareAndSwap(true, false) { // once
-					return c.err
-				}
-				return nil
-			}
+			refusing := refuseOnce(d, c.op, c.name, c.err)
 			o := Options{FS: d, SegmentSize: 1 << 10}
 			l := open(t, o)
 			ready := func() { // nobody else is at the disk

@@ -188,89 +188,86 @@ func TestSnapshotAllocation(t *testing.T) {
 // TestSnapshotRoundTrip: on a real directory, in every mode, beside producers, with
 // blocks of all sizes written and read by several: what is there is what was given.
 func TestSnapshotRoundTrip(t *testing.T) {
-	for mode, name := range []string{"always", "interval", "none"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			rng := rand.New(rand.NewPCG(seed(t), 1))
-			o := Options{Dir: t.TempDir(), SegmentSize: 16 << 10, MaxUnsynced: 8 << 10, Mode: Mode(mode)}
-			l := open(t, o)
-			var producers sync.WaitGroup
-			producers.Go(func() { produce(t, l, 4, 200) })
-			want := map[string]bool{}
-			for round := range 5 {
-				clear(want)
-				w, err := l.CreateSnapshot()
-				if err != nil {
-					t.Fatal(err)
-				}
-				if _, err := l.CreateSnapshot(); err != ErrSnapshot {
-					t.Error("a second one beside it:", err)
-				}
-				position := l.NextPosition() - 1
-				var writers sync.WaitGroup
-				for i := range 40 {
-					b := make([]byte, 1+rng.IntN(200<<10)/(1+rng.IntN(100)))
-					for j := range b {
-						b[j] = byte(rng.Uint32() >> (8 * (i % 5)) & 7)
-					}
-					if i == 0 && round == 4 && mode < testutil.Pick(1, 3) {
-						b = make([]byte, maxCompressed+1)
-					}
-					want[string(b)] = true
-					writers.Go(func() {
-						if err := w.Block(b); err != nil {
-							t.Error(err)
-						}
-					})
-				}
-				writers.Wait()
-				if err := w.Commit(position, fmt.Append(nil, position)); err != nil {
-					t.Fatal(err)
-				}
-				if synced := l.lastSynced(); l.SinceSnapshot() < 0 || synced < position {
-					t.Errorf("durable to %d only, %d bytes since", synced, l.SinceSnapshot())
-				}
-			}
-			producers.Wait()
-			newest, ok := l.NewestSnapshot()
-			read := func(s *Snapshot) error {
-				if s.SnapshotInfo != newest || !ok || string(s.Meta) != fmt.Sprint(newest.Position) {
-					return fmt.Errorf("%+v, not %+v", s.SnapshotInfo, newest)
-				}
-				return wantBlocks(want, func(f func([]byte) error) error { return s.Blocks(4, f) })
-			}
-			s, err := l.OpenSnapshot()
+	inEveryMode(t, func(t *testing.T, mode Mode) {
+		rng := rand.New(rand.NewPCG(seed(t), 1))
+		o := Options{Dir: t.TempDir(), SegmentSize: 16 << 10, MaxUnsynced: 8 << 10, Mode: mode}
+		l := open(t, o)
+		var producers sync.WaitGroup
+		producers.Go(func() { produce(t, l, 4, 200) })
+		want := map[string]bool{}
+		for round := range 5 {
+			clear(want)
+			w, err := l.CreateSnapshot()
 			if err != nil {
 				t.Fatal(err)
 			}
-			backup, err := io.ReadAll(io.NewSectionReader(s, 0, s.Size))
-			if err = errors.Join(err, read(s), s.Close()); err != nil {
-				t.Error(err)
+			if _, err := l.CreateSnapshot(); err != ErrSnapshot {
+				t.Error("a second one beside it:", err)
 			}
-			if err := l.Close(); err != nil {
+			position := l.NextPosition() - 1
+			var writers sync.WaitGroup
+			for i := range 40 {
+				b := make([]byte, 1+rng.IntN(200<<10)/(1+rng.IntN(100)))
+				for j := range b {
+					b[j] = byte(rng.Uint32() >> (8 * (i % 5)) & 7)
+				}
+				if i == 0 && round == 4 && int(mode) < testutil.Pick(1, 3) {
+					b = make([]byte, maxCompressed+1)
+				}
+				want[string(b)] = true
+				writers.Go(func() {
+					if err := w.Block(b); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			writers.Wait()
+			if err := w.Commit(position, fmt.Append(nil, position)); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := l.CreateSnapshot(); err != ErrClosed {
-				t.Error("after Close:", err)
+			if synced := l.lastSynced(); l.SinceSnapshot() < 0 || synced < position {
+				t.Errorf("durable to %d only, %d bytes since", synced, l.SinceSnapshot())
 			}
-			var replayed, since int64
-			o.OnSnapshot = read
-			o.OnRecord = func(r Record) error {
-				if r.Position != newest.Position+uint64(replayed)+1 {
-					return fmt.Errorf("position %d comes %d behind the snapshot", r.Position, replayed)
-				}
-				replayed++
-				return nil
+		}
+		producers.Wait()
+		newest, ok := l.NewestSnapshot()
+		read := func(s *Snapshot) error {
+			if s.SnapshotInfo != newest || !ok || string(s.Meta) != fmt.Sprint(newest.Position) {
+				return fmt.Errorf("%+v, not %+v", s.SnapshotInfo, newest)
 			}
-			l = open(t, o)
-			since = l.SinceSnapshot()
-			if newest.Position+uint64(replayed) != 800 || l.Recovery().Snapshot != newest.Position || since > 110*replayed || since < 100*replayed {
-				t.Errorf("snapshot at %d, %d records of %d bytes behind it, %+v", newest.Position, replayed, since, l.Recovery())
+			return wantBlocks(want, func(f func([]byte) error) error { return s.Blocks(4, f) })
+		}
+		s, err := l.OpenSnapshot()
+		if err != nil {
+			t.Fatal(err)
+		}
+		backup, err := io.ReadAll(io.NewSectionReader(s, 0, s.Size))
+		if err = errors.Join(err, read(s), s.Close()); err != nil {
+			t.Error(err)
+		}
+		if err := l.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := l.CreateSnapshot(); err != ErrClosed {
+			t.Error("after Close:", err)
+		}
+		var replayed, since int64
+		o.OnSnapshot = read
+		o.OnRecord = func(r Record) error {
+			if r.Position != newest.Position+uint64(replayed)+1 {
+				return fmt.Errorf("position %d comes %d behind the snapshot", r.Position, replayed)
 			}
-			l.Close()
-			wantRestored(t, backup, newest, want)
-		})
-	}
+			replayed++
+			return nil
+		}
+		l = open(t, o)
+		since = l.SinceSnapshot()
+		if newest.Position+uint64(replayed) != 800 || l.Recovery().Snapshot != newest.Position || since > 110*replayed || since < 100*replayed {
+			t.Errorf("snapshot at %d, %d records of %d bytes behind it, %+v", newest.Position, replayed, since, l.Recovery())
+		}
+		l.Close()
+		wantRestored(t, backup, newest, want)
+	})
 }
 
 func (l *Log) lastSynced() uint64 {

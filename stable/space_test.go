@@ -47,10 +47,10 @@ func (d *cowDisk) open(t *testing.T) *Log {
 	return l
 }
 
-func awaitVerdict(t *testing.T, l *Log, want Verdict) {
+func awaitVerdict(t *testing.T, l *Log, payload int, want Verdict) {
 	t.Helper()
 	testutil.Eventually(t, "verdict "+want.String(), func() bool {
-		r, v := l.Reserve(1, 0)
+		r, v := l.Reserve(payload, 0)
 		l.Release(r)
 		return v == want
 	})
@@ -61,9 +61,9 @@ func appendByte(t *testing.T, l *Log) uint64 { return l.Append(reserve(t, l, 1),
 func TestLowSpaceRefusesRecords(t *testing.T) {
 	withCOWLog(t, func(t *testing.T, d *cowDisk, l *Log) {
 		d.low.Store(true)
-		awaitVerdict(t, l, Full)
+		awaitVerdict(t, l, 1, Full)
 		d.low.Store(false)
-		awaitVerdict(t, l, OK)
+		awaitVerdict(t, l, 1, OK)
 	})
 }
 
@@ -71,14 +71,14 @@ func TestWriteWaitsForSpace(t *testing.T) {
 	withCOWLog(t, func(t *testing.T, d *cowDisk, l *Log) {
 		d.full.Store(true)
 		position := appendByte(t, l)
-		awaitVerdict(t, l, Full)
+		awaitVerdict(t, l, 1, Full)
 		time.Sleep(time.Minute)
 		if err := l.Sync(position); !errors.Is(err, syscall.ENOSPC) || l.Err() != nil || l.Stable() >= position {
 			t.Fatalf("Sync: %v, Err: %v, stable: %d", err, l.Err(), l.Stable())
 		}
 		noError(t, l.StreamSnapshot(io.Discard, func(func([]byte) error) (uint64, []byte, error) { return position, nil, nil }))
 		d.full.Store(false)
-		awaitVerdict(t, l, OK)
+		awaitVerdict(t, l, 1, OK)
 		waitStable(l, position)
 
 		d.full.Store(true)
@@ -97,7 +97,7 @@ func TestFailedSyncIsFinalOnCopyOnWrite(t *testing.T) {
 	withCOWLog(t, func(t *testing.T, d *cowDisk, l *Log) {
 		d.syncFails.Store(true)
 		appendByte(t, l)
-		awaitVerdict(t, l, Broken)
+		awaitVerdict(t, l, 1, Broken)
 	})
 }
 
@@ -116,7 +116,7 @@ func TestOpenWithoutSpace(t *testing.T) {
 				t.Fatalf("verdict %v, %+v", v, l.Recovery())
 			}
 			d.full.Store(false)
-			awaitVerdict(t, l, OK)
+			awaitVerdict(t, l, 1, OK)
 			produce(t, l, 1, 1)
 			d.Disk = d.Crash()
 			if r := d.open(t).Recovery(); r.Records != 2 || r.Cut.Bytes > 0 {

@@ -179,22 +179,19 @@ func (l *Log) whereabouts(stream, index uint64) string {
 // TestStreams: in every mode and after any crash, Read returns what was appended
 // last at an index, if it was not cut since, and no other; wherever it is.
 func TestStreams(t *testing.T) {
-	for mode, name := range []string{"always", "interval", "none"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			crashes := testutil.Size(100, 1000, 1000)
-			found := map[string]int{}
-			if _, err := survive(seed(t), crashes, Mode(mode), func(w *world) { w.reading = &reading{found: found} }); err != nil {
-				t.Fatal(err)
+	inEveryMode(t, func(t *testing.T, mode Mode) {
+		crashes := testutil.Size(100, 1000, 1000)
+		found := map[string]int{}
+		if _, err := survive(seed(t), crashes, mode, func(w *world) { w.reading = &reading{found: found} }); err != nil {
+			t.Fatal(err)
+		}
+		for _, where := range []string{"nowhere", "fill", "sealed", "flight", "current segment", "earlier segment"} {
+			if found[where] == 0 {
+				t.Errorf("nothing was read from %s: the test does not test", where)
 			}
-			for _, where := range []string{"nowhere", "fill", "sealed", "flight", "current segment", "earlier segment"} {
-				if found[where] == 0 {
-					t.Errorf("nothing was read from %s: the test does not test", where)
-				}
-			}
-			t.Log(found)
-		})
-	}
+		}
+		t.Log(found)
+	})
 }
 
 // TestStreamsCatch: the same test finds streams that are wrong.
@@ -206,15 +203,8 @@ func TestStreamsCatch(t *testing.T) {
 		{"a suffix comes back at replay", true, false},
 		{"a record that was cut is read", false, true},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			w, err := survive(seed(t), 20000, Always, func(w *world) {
-				w.options.stale, w.reading = c.replay, &reading{stale: c.live, found: map[string]int{}}
-			})
-			if err == nil {
-				t.Fatal("nothing was found in", w.crashes, "crashes")
-			}
-			t.Log(err)
+		wantCaught(t, c.name, Always, func(w *world) {
+			w.options.stale, w.reading = c.replay, &reading{stale: c.live, found: map[string]int{}}
 		})
 	}
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -122,13 +123,8 @@ func TestCoordinateReplayMemory(t *testing.T) {
 	for _, pages := range []int64{32, 128} {
 		after, _ := (&setting{pages: pages}).newTable(rand.New(rand.NewPCG(1, 1)))
 		defer after.arena.Close()
-		var err error
-		for i := range rec.records {
-			if err == nil {
-				err = after.Replay(rec.records[i].position, rec.records[i].bytes)
-			}
-		}
-		if want := map[int64]error{32: ErrMemory}[pages]; err != want {
+		err := feed(after.Replay, rec.records)
+		if want := map[int64]error{32: ErrMemory}[pages]; errors.Unwrap(err) != want {
 			t.Errorf("replayed with %d pages: %v", pages, err)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/lock"
 )
 
@@ -33,14 +34,8 @@ func restored(t *testing.T, tab *Table) *Table {
 	next.log = tab.log
 	t.Cleanup(next.arena.Close)
 	photo := shoot(tab, (*Table).Snapshot, linearNow)
-	for _, r := range photo.records {
-		if err := next.Restore(r.position, r.bytes); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := next.Resume(photo.image); err != nil {
-		t.Fatal(err)
-	}
+	testutil.Must(t, feed(next.Restore, photo.records))
+	testutil.Must(t, next.Resume(photo.image))
 	return next
 }
 

@@ -7,7 +7,6 @@ import (
 	"hash/fnv"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"testing"
 
 	"weensydb/internal/testutil"
@@ -16,22 +15,17 @@ import (
 // loadAll is Load with blocks of a few items, which go to the goroutines in turn.
 func loadAll(t *Table, image Image, items []kept, workers int) error {
 	return t.Load(image, workers, func(restorers ...func([]byte) error) error {
-		errs := make([]error, len(restorers))
-		var running sync.WaitGroup
-		for w, restore := range restorers {
-			running.Go(func() {
-				var block []byte
-				for i := w; i < len(items) && errs[w] == nil; i += len(restorers) {
-					block = binary.AppendUvarint(block, items[i].position)
-					block = append(binary.AppendUvarint(block, uint64(len(items[i].bytes))), items[i].bytes...)
-					if i%5 == 0 || i+len(restorers) >= len(items) {
-						errs[w], block = restore(block), block[:0]
-					}
+		return testutil.Concurrently(len(restorers), func(w int) (err error) {
+			var block []byte
+			for i := w; i < len(items) && err == nil; i += len(restorers) {
+				block = binary.AppendUvarint(block, items[i].position)
+				block = append(binary.AppendUvarint(block, uint64(len(items[i].bytes))), items[i].bytes...)
+				if i%5 == 0 || i+len(restorers) >= len(items) {
+					err, block = restorers[w](block), block[:0]
 				}
-			})
-		}
-		running.Wait()
-		return errors.Join(errs...)
+			}
+			return err
+		})
 	})
 }
 
@@ -109,11 +103,7 @@ func TestLoadEqualsRestore(t *testing.T) {
 	items = append(items, items[:9]...) // a key may come twice
 	image := Image{Position: uint64(len(items)), Clock: linearNow}
 	want := recoveryTable(t, 64<<20)
-	for _, k := range items {
-		if err := want.Restore(k.position, k.bytes); err != nil {
-			t.Fatal(err)
-		}
-	}
+	testutil.Must(t, feed(want.Restore, items))
 	if err := want.Resume(image); err != nil {
 		t.Fatal(err)
 	}
@@ -153,11 +143,7 @@ func TestReplayerEqualsReplay(t *testing.T) {
 		}
 	}
 	want := recoveryTable(t, 64<<20)
-	for _, k := range records {
-		if err := want.Replay(k.position, k.bytes); err != nil {
-			t.Fatal(err)
-		}
-	}
+	testutil.Must(t, feed(want.Replay, records))
 	for _, c := range []struct{ workers, perBuffer int }{{1, len(records)}, {2, 7}, {8, 1500}} {
 		got := recoveryTable(t, 64<<20)
 		if _, err := replayAll(got, records, c.workers, c.perBuffer); err != nil {

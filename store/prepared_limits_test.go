@@ -19,11 +19,7 @@ func prepare(t *Table, name string, value []byte) Status {
 	return res.Status
 }
 
-func settle(t *Table, op Op, name string) Status {
-	var res Result
-	t.Execute(&Request{Op: op, Key: []byte(name)}, linearNow, &res)
-	return res.Status
-}
+func settle(t *Table, op Op, name string) Status { return actor{Table: t}.settle(op, name) }
 
 // TestPreparedBounds: there is a most of prepared transactions, in number and in memory, and room for
 // another when one has ended.
@@ -97,17 +93,7 @@ func TestEndedBounds(t *testing.T) {
 	if held := tab.arena.held * PageSize; held > maxEnded+PageSize || held < maxEnded/2 {
 		t.Errorf("they take %d bytes", held)
 	}
-	next := newHolder(16 << 20)
-	defer next.arena.Close()
-	photo := shoot(tab, (*Table).Snapshot, linearNow)
-	for _, r := range photo.records {
-		if err := next.Restore(r.position, r.bytes); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := next.Resume(photo.image); err != nil {
-		t.Fatal(err)
-	}
+	next := restored(t, tab)
 	if next.arena.held != tab.arena.held {
 		t.Errorf("after a restart they take %d pages, not %d", next.arena.held, tab.arena.held)
 	}

@@ -3,6 +3,7 @@ package store
 import (
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/lock"
 )
 
@@ -17,22 +18,12 @@ func (t *Table) ask(r lock.Request, now int64) (Status, lock.Decision) {
 // again makes a Table of a snapshot of t, or of its log, as a restart does.
 func again(t *testing.T, old *Table, rec *recording, fromLog bool) *Table {
 	next := New(Options{Log: rec, Arena: NewArena(64<<20, linearMaxItem), MaxItemSize: linearMaxItem, Mailboxes: &testMailboxes})
-	var err error
 	if fromLog {
-		for _, r := range rec.records {
-			err = next.Replay(r.position, r.bytes)
-		}
+		testutil.Must(t, feed(next.Replay, rec.records))
 	} else {
 		photo := shoot(old, (*Table).Snapshot, linearNow)
-		for _, r := range photo.records {
-			err = next.Restore(r.position, r.bytes)
-		}
-		if err == nil {
-			err = next.Resume(photo.image)
-		}
-	}
-	if err != nil {
-		t.Fatal(err)
+		testutil.Must(t, feed(next.Restore, photo.records))
+		testutil.Must(t, next.Resume(photo.image))
 	}
 	old.arena.Close()
 	next.Restart(0, 0)

@@ -256,21 +256,14 @@ func (p *promiser) restart() error {
 		}
 	}
 	next := New(Options{Log: p.rec, Arena: NewArena(64<<20, linearMaxItem), MaxItemSize: linearMaxItem, Mailboxes: &testMailboxes})
-	for _, r := range records {
-		if err := next.Restore(r.position, r.bytes); err != nil {
-			return err
-		}
+	if err := feed(next.Restore, records); err != nil {
+		return err
 	}
 	if err := next.Resume(image); err != nil {
 		return err
 	}
-	for _, r := range p.rec.records {
-		if r.position <= image.Position {
-			continue
-		}
-		if err := next.Replay(r.position, r.bytes); err != nil {
-			return fmt.Errorf("replay %d: %w", r.position, err)
-		}
+	if err := feed(next.Replay, recordsAfter(image.Position, p.rec.records)); err != nil {
+		return err
 	}
 	next.Restart(p.now, 0)
 	p.tab.arena.Close()

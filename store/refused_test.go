@@ -14,16 +14,10 @@ func TestSystemRefusesMemory(t *testing.T) {
 		e.parts[0].bytes = make([]byte, 50_000)
 		records = append(records, kept{position, (&Record{linearNow, []Effect{e}}).AppendTo(nil)})
 	}
-	each := func(apply func(position uint64, record []byte) error) (err error) {
-		for i := 0; i < len(records) && err == nil; i++ {
-			err = apply(records[i].position, records[i].bytes)
-		}
-		return err
-	}
 	for name, fill := range map[string]func(*Table) error{
-		"Replay":   func(t *Table) error { return each(t.Replay) },
-		"Restore":  func(t *Table) error { return each(t.Restore) },
-		"Apply":    func(t *Table) error { return each(t.Apply) },
+		"Replay":   func(t *Table) error { return feed(t.Replay, records) },
+		"Restore":  func(t *Table) error { return feed(t.Restore, records) },
+		"Apply":    func(t *Table) error { return feed(t.Apply, records) },
 		"Load":     func(t *Table) error { return loadAll(t, Image{Position: 100}, records, 2) },
 		"Replayer": func(t *Table) error { _, err := replayAll(t, records, 2, 10); return err },
 	} {

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"runtime"
+	"slices"
 	"testing"
 
 	"weensydb/internal/testutil"
@@ -36,6 +37,21 @@ type recording struct {
 type kept struct {
 	position uint64
 	bytes    []byte
+}
+
+// feed passes records to apply, such as Table.Replay, until it fails.
+func feed(apply func(position uint64, record []byte) error, records []kept) error {
+	for _, r := range records {
+		if err := apply(r.position, r.bytes); err != nil {
+			return fmt.Errorf("record at %d: %w", r.position, err)
+		}
+	}
+	return nil
+}
+
+// recordsAfter returns the records of a log that follow a position.
+func recordsAfter(position uint64, records []kept) []kept {
+	return slices.DeleteFunc(slices.Clone(records), func(r kept) bool { return r.position <= position })
 }
 
 // keep keeps r as bytes, too, if the room that the Table asks for is enough.
@@ -206,13 +222,14 @@ func sameItems(got, want map[string]logged) error {
 
 // dump reads a whole Table by Scan, and each value by Get.
 func dump(t *Table, now int64) (map[string]logged, error) {
-	items := map[string]logged{}
+	items, n := map[string]logged{}, 0
 	for b := range Buckets {
 		t.Scan(b, now, func(key []byte, it *Item, _ int) {
 			items[string(key)] = logged{item: local(*it)}
+			n++
 		})
 	}
-	if n := t.scanned(now); n != len(items) {
+	if n != len(items) {
 		return nil, fmt.Errorf("Scan visits %d items, %d different ones", n, len(items))
 	}
 	var res Result
@@ -225,13 +242,6 @@ func dump(t *Table, now int64) (map[string]logged, error) {
 		items[key] = e
 	}
 	return items, nil
-}
-
-func (t *Table) scanned(now int64) (n int) {
-	for b := range Buckets {
-		t.Scan(b, now, func([]byte, *Item, int) { n++ })
-	}
-	return n
 }
 
 // checkNumbers checks that no position and no ID was given twice. What a cache

@@ -267,13 +267,8 @@ func (p *photo) checkRestored(t *Table, records []kept, now int64) error {
 	if err := loadAll(restored, p.image, p.records, 2); err != nil {
 		return err
 	}
-	for _, r := range records {
-		if r.position <= p.position {
-			continue
-		}
-		if err := restored.Replay(r.position, r.bytes); err != nil {
-			return err
-		}
+	if err := feed(restored.Replay, recordsAfter(p.position, records)); err != nil {
+		return err
 	}
 	if restored.last != t.last || restored.floor.Load() != t.floor.Load() || restored.flushDue.Load() != t.flushDue.Load() {
 		return fmt.Errorf("restored, the last position, the floor and the delayed flush are %d %d %d, not %d %d %d",

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // BenchmarkGC runs the collector with ten thousand and with ten million items of
@@ -30,7 +32,7 @@ func BenchmarkGC(b *testing.B) {
 			b.ReportMetric(float64(wall[len(wall)/2].Microseconds()), "median-µs")
 			b.ReportMetric(spent*1e6/float64(b.N), "cpu-µs/cycle")
 			b.ReportMetric(float64((gcPauses()-before).Microseconds())/float64(b.N), "paused-µs/cycle")
-			b.ReportMetric(float64(heapBytes())/(1<<20), "heap-MiB")
+			b.ReportMetric(float64(testutil.LiveHeap())/(1<<20), "heap-MiB")
 			b.ReportMetric(0, "ns/op")
 		})
 		runtime.KeepAlive(t)
@@ -60,11 +62,4 @@ func gcPauses() time.Duration {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return time.Duration(m.PauseTotalNs)
-}
-
-// heapBytes returns how much memory the collector looks after.
-func heapBytes() uint64 {
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return m.HeapAlloc
 }

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/lock"
 )
 
@@ -13,12 +14,6 @@ import (
 // connection excepted: 10,000 of them for one lock, and for as many that are held.
 func BenchmarkWaiting(b *testing.B) {
 	const waiting = 10_000
-	occupied := func() uint64 {
-		var stats runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&stats)
-		return stats.HeapAlloc
-	}
 	for name, locks := range map[string]int{"one": 1, "each": waiting} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
@@ -34,11 +29,11 @@ func BenchmarkWaiting(b *testing.B) {
 					ask(i)
 				}
 				all := make([]*Coordination, waiting)
-				before := occupied()
+				before := testutil.LiveHeap()
 				for i := range all {
 					all[i] = ask(i)
 				}
-				b.ReportMetric(float64(occupied()-before)/waiting, "B/waiting")
+				b.ReportMetric(float64(testutil.LiveHeap()-before)/waiting, "B/waiting")
 				runtime.KeepAlive(all)
 				tab.arena.Close()
 			}

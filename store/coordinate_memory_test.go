@@ -15,19 +15,13 @@ import (
 func TestCoordinateMemory(t *testing.T) {
 	tab, _ := (&setting{pages: 64}).newTable(rand.New(rand.NewPCG(1, 1)))
 	defer tab.arena.Close()
-	run := func(r lock.Request) (status Status, number uint64) {
-		c := &Coordination{Now: linearNow, Request: r, Answered: func() {}}
-		var res Result
-		tab.Execute(&Request{Op: Coordinate, Lock: c}, linearNow, &res)
-		return res.Status, c.Answer.Number
-	}
 	var fences []uint64
 	for i := 0; ; i++ {
-		status, fence := run(lock.Request{Op: lock.Lock, Names: []string{fmt.Sprint(i)}, TTL: 1000})
+		status, grant := tab.ask(lock.Request{Op: lock.Lock, Names: []string{fmt.Sprint(i)}, TTL: 1000}, linearNow)
 		if status == NoMemory {
 			break
 		}
-		if fences = append(fences, fence); status != OK || i > 100_000 {
+		if fences = append(fences, grant.Number); status != OK || i > 100_000 {
 			t.Fatalf("lock %d: status %d", i, status)
 		}
 	}
@@ -37,7 +31,7 @@ func TestCoordinateMemory(t *testing.T) {
 		t.Errorf("an item finds room: status %d", res.Status)
 	}
 	for i, fence := range fences {
-		if status, _ := run(lock.Request{Op: lock.Unlock, Names: []string{fmt.Sprint(i)}, Number: fence}); status != OK {
+		if status, _ := tab.ask(lock.Request{Op: lock.Unlock, Names: []string{fmt.Sprint(i)}, Number: fence}, linearNow); status != OK {
 			t.Fatalf("unlock %d: status %d", i, status)
 		}
 	}
@@ -54,38 +48,32 @@ func TestCoordinateMemory(t *testing.T) {
 func TestCoordinateFull(t *testing.T) {
 	tab, _ := (&setting{pages: 256}).newTable(rand.New(rand.NewPCG(1, 1)))
 	defer tab.arena.Close()
-	run := func(r lock.Request) (Status, *lock.Decision) {
-		c := &Coordination{Now: linearNow, Request: r, Answered: func() {}}
-		var res Result
-		tab.Execute(&Request{Op: Coordinate, Lock: c}, linearNow, &res)
-		return res.Status, &c.Answer
-	}
 	name := []string{"name"}
-	_, grant := run(lock.Request{Op: lock.Lock, Names: name, TTL: 1000})
+	_, grant := tab.ask(lock.Request{Op: lock.Lock, Names: name, TTL: 1000}, linearNow)
 	for range 3 {
-		run(lock.Request{Op: lock.Send, Names: name, Body: make([]byte, 100)})
+		tab.ask(lock.Request{Op: lock.Send, Names: name, Body: make([]byte, 100)}, linearNow)
 	}
 	tab.arena.SetLimit(PageSize)
 	refused := tab.refused.Load()
-	if status, _ := run(lock.Request{Op: lock.Send, Names: name}); status != NoMemory || tab.refused.Load() != refused+1 {
+	if status, _ := tab.ask(lock.Request{Op: lock.Send, Names: name}, linearNow); status != NoMemory || tab.refused.Load() != refused+1 {
 		t.Errorf("send: status %d", status)
 	}
-	if status, _ := run(lock.Request{Op: lock.Lock, Names: []string{"other"}, TTL: 1}); status != NoMemory {
+	if status, _ := tab.ask(lock.Request{Op: lock.Lock, Names: []string{"other"}, TTL: 1}, linearNow); status != NoMemory {
 		t.Errorf("lock: status %d", status)
 	}
-	if status, _ := run(lock.Request{Op: lock.Lock, Names: name, TTL: 1, Wait: 1}); status != NoMemory {
+	if status, _ := tab.ask(lock.Request{Op: lock.Lock, Names: name, TTL: 1, Wait: 1}, linearNow); status != NoMemory {
 		t.Errorf("lock, to wait: status %d", status)
 	}
-	if status, d := run(lock.Request{Op: lock.Receive, Names: name, Wait: 1}); status != OK || d.Number == 0 {
+	if status, d := tab.ask(lock.Request{Op: lock.Receive, Names: name, Wait: 1}, linearNow); status != OK || d.Number == 0 {
 		t.Errorf("recv: status %d, %+v", status, d)
 	}
-	_, m := run(lock.Request{Op: lock.Take, Names: name, TTL: 1000})
+	_, m := tab.ask(lock.Request{Op: lock.Take, Names: name, TTL: 1000}, linearNow)
 	for _, r := range []lock.Request{
 		{Op: lock.Ack, Names: name, Number: m.Number, Token: m.Token},
 		{Op: lock.Renew, Names: name, Number: grant.Number, TTL: 2000},
 		{Op: lock.Unlock, Names: name, Number: grant.Number},
 	} {
-		if status, d := run(r); status != OK || d.Status != lock.OK {
+		if status, d := tab.ask(r, linearNow); status != OK || d.Status != lock.OK {
 			t.Errorf("operation %d: status %d, %+v", r.Op, status, d)
 		}
 	}
@@ -97,8 +85,7 @@ func TestCoordinateSnapshot(t *testing.T) {
 	tab, _ := (&setting{}).newTable(rand.New(rand.NewPCG(1, 1)))
 	defer tab.arena.Close()
 	for range 10 {
-		c := &Coordination{Request: lock.Request{Op: lock.Send, Names: []string{"a"}, Body: make([]byte, 10_000)}}
-		tab.Execute(&Request{Op: Coordinate, Lock: c}, linearNow, &Result{})
+		tab.ask(lock.Request{Op: lock.Send, Names: []string{"a"}, Body: make([]byte, 10_000)}, 0)
 	}
 	held, most := 0, 0
 	tab.Snapshot(linearNow, Sink{
@@ -117,8 +104,7 @@ func TestCoordinateReplayMemory(t *testing.T) {
 	tab, rec := (&setting{}).newTable(rand.New(rand.NewPCG(1, 1)))
 	defer tab.arena.Close()
 	for range 50 {
-		c := &Coordination{Request: lock.Request{Op: lock.Send, Names: []string{"a"}, Body: make([]byte, 10_000)}}
-		tab.Execute(&Request{Op: Coordinate, Lock: c}, linearNow, &Result{})
+		tab.ask(lock.Request{Op: lock.Send, Names: []string{"a"}, Body: make([]byte, 10_000)}, 0)
 	}
 	for _, pages := range []int64{32, 128} {
 		after, _ := (&setting{pages: pages}).newTable(rand.New(rand.NewPCG(1, 1)))

@@ -182,8 +182,7 @@ func TestCoordinateMany(t *testing.T) {
 	defer tab.arena.Close()
 	const many = 5 * mostAtOnce / 2
 	for i := range many {
-		c := &Coordination{Request: lock.Request{Op: lock.Lock, Names: []string{fmt.Sprint(i)}, TTL: 10}}
-		tab.Execute(&Request{Op: Coordinate, Lock: c}, linearNow, &Result{})
+		tab.ask(lock.Request{Op: lock.Lock, Names: []string{fmt.Sprint(i)}, TTL: 10}, 0)
 	}
 	turns := 0
 	for due := int64(0); due <= 100; turns++ {

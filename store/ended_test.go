@@ -102,9 +102,8 @@ func TestRequestIDOwners(t *testing.T) {
 	tab := newHolder(16 << 20)
 	defer tab.arena.Close()
 	ask := func(op lock.Op, user, id string) lock.Decision {
-		c := &Coordination{Request: lock.Request{Op: op, Names: []string{id}, TTL: 1000, ID: id, Owner: lock.OwnerOf(user)}}
-		tab.Execute(&Request{Op: Coordinate, Lock: c}, linearNow, new(Result))
-		return c.Answer
+		_, answer := tab.ask(lock.Request{Op: op, Names: []string{id}, TTL: 1000, ID: id, Owner: lock.OwnerOf(user)}, 0)
+		return answer
 	}
 	a, b, old, grant := ask(lock.Send, "a", "1"), ask(lock.Send, "b", "1"), ask(lock.Send, "", "2"), ask(lock.Lock, "a", "1")
 	if a.Number == b.Number || a.Effect.ID != "1" {

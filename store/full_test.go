@@ -8,8 +8,7 @@ import (
 // TestFlushMakesRoom fills a Table until it refuses, flushes it, and fills it
 // again, all in one instant of its clock: what is dead must not be in the way.
 func TestFlushMakesRoom(t *testing.T) {
-	tab := newTestTable(8<<20, 1<<20, false)
-	defer tab.arena.Close()
+	tab := checkedTable(t, 8<<20, 1<<20, false)
 	var res Result
 	fill := func() (stored int) {
 		for ; ; stored++ {
@@ -24,9 +23,6 @@ func TestFlushMakesRoom(t *testing.T) {
 	// How well they fit depends on which of them share a stripe, a little.
 	if second := fill(); first < 1000 || second < first*98/100 {
 		t.Fatalf("%d items fitted, and %d after a flush", first, second)
-	}
-	if err := tab.checkInvariants(); err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -53,13 +49,7 @@ const expiryTime = 10 * reclaimPause
 // fillExpiring fills a Table until it refuses even the smallest item. It returns how many items
 // it holds, of which those that expires selects are dead at expiryTime.
 func fillExpiring(t *testing.T, expires func(i int) bool) (tab *Table, stored int) {
-	tab = newTestTable(16<<20, 1000, false)
-	t.Cleanup(func() {
-		if err := tab.checkInvariants(); err != nil {
-			t.Error(err)
-		}
-		tab.arena.Close()
-	})
+	tab = checkedTable(t, 16<<20, 1000, false)
 	var res Result
 	for i := 0; i-stored < 5000; i++ {
 		req := Request{Op: Set, Key: fmt.Appendf(nil, "%040d", i)}

@@ -15,6 +15,18 @@ func newTestTable(memory int64, maxItem int, evict bool) *Table {
 	})
 }
 
+// checkedTable is newTestTable for a whole test, at whose end it checks the invariants.
+func checkedTable(t *testing.T, memory int64, maxItem int, evict bool) *Table {
+	tab := newTestTable(memory, maxItem, evict)
+	t.Cleanup(func() {
+		if err := tab.checkInvariants(); err != nil {
+			t.Error(err)
+		}
+		tab.arena.Close()
+	})
+	return tab
+}
+
 var testKeys = []string{"a", "b", "c", "d"}
 
 func drawRequest(r *rapid.T, now int64) *Request {

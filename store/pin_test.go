@@ -101,8 +101,7 @@ func playPinned(r *rand.Rand, steps int, evict, known bool) error {
 // TestPinnedWhenFull: a value that fits the place of the old one is not refused because
 // somebody sends that.
 func TestPinnedWhenFull(t *testing.T) {
-	tab := newTestTable(4<<20, 60_000, false)
-	defer tab.arena.Close()
+	tab := checkedTable(t, 4<<20, 60_000, false)
 	value := make([]byte, 50_000)
 	var res Result
 	for i := 0; res.Status == OK; i++ {
@@ -113,9 +112,6 @@ func TestPinnedWhenFull(t *testing.T) {
 		t.Errorf("status %d", res.Status)
 	}
 	reading.res.Pinned.Unpin()
-	if err := tab.checkInvariants(); err != nil {
-		t.Error(err)
-	}
 }
 
 // pin reads a value as one does who sends it from where it lies.

@@ -7,10 +7,10 @@ import (
 	"weensydb/lock"
 )
 
-// ask executes a request about a lock or a mailbox that does not wait.
+// ask executes a request about a lock or a mailbox, and returns its immediate answer.
 func (t *Table) ask(r lock.Request, now int64) (Status, lock.Decision) {
 	var res Result
-	c := &Coordination{Request: r, Now: now}
+	c := &Coordination{Request: r, Now: now, Answered: func() {}}
 	t.Execute(&Request{Op: Coordinate, Lock: c}, linearNow, &res)
 	return res.Status, c.Answer
 }

@@ -6,17 +6,6 @@ import (
 	"testing"
 )
 
-func newEvicting(t *testing.T, memory int64, maxItem int) *Table {
-	tab := New(Options{Log: NewCounter(0), Arena: NewArena(memory, int64(maxItem)), MaxItemSize: maxItem, Evict: true})
-	t.Cleanup(func() {
-		if err := tab.checkInvariants(); err != nil {
-			t.Error(err)
-		}
-		tab.arena.Close()
-	})
-	return tab
-}
-
 // setAndRead stores items and reads each three times. It returns how many were refused.
 func setAndRead(tab *Table, prefix string, n, size int) (refused int) {
 	var res Result
@@ -37,11 +26,11 @@ func TestCacheRefusesNothingThatFits(t *testing.T) {
 	const mib = 1 << 20
 	for name, run := range map[string]func(t *testing.T) (refused int){
 		"all items are read": func(t *testing.T) int {
-			tab := newEvicting(t, 32*mib, mib)
+			tab := checkedTable(t, 32*mib, mib, true)
 			return setAndRead(tab, "k", 9000, 4000) + setAndRead(tab, "large", 40, mib-100)
 		},
 		"other writers take the freed pages": func(t *testing.T) (refused int) {
-			tab := newEvicting(t, 12*mib, mib)
+			tab := checkedTable(t, 12*mib, mib, true)
 			var counts [8]int
 			var writers sync.WaitGroup
 			for i := range counts {
@@ -55,7 +44,7 @@ func TestCacheRefusesNothingThatFits(t *testing.T) {
 			return refused
 		},
 		"the limit was lowered": func(t *testing.T) int {
-			tab := newEvicting(t, 32*mib, mib)
+			tab := checkedTable(t, 32*mib, mib, true)
 			setAndRead(tab, "k", 600, 50_000)
 			tab.arena.SetLimit(8 * mib)
 			refused := setAndRead(tab, "new", 100, 50_000)
@@ -65,11 +54,11 @@ func TestCacheRefusesNothingThatFits(t *testing.T) {
 			return refused
 		},
 		"an item needs most of the memory": func(t *testing.T) int {
-			tab := newEvicting(t, 8*mib, 3*mib)
+			tab := checkedTable(t, 8*mib, 3*mib, true)
 			return setAndRead(tab, "k", 50_000, 10) + setAndRead(tab, "large", 3, 3*mib-100)
 		},
 		"every value is pinned": func(t *testing.T) (refused int) {
-			tab := newEvicting(t, 8*mib, mib)
+			tab := checkedTable(t, 8*mib, mib, true)
 			tab.arena.ChargeRetained(func(int64) {})
 			for i := range 30 {
 				refused += setAndRead(tab, fmt.Sprint(i, ":"), 1, mib/2)
@@ -89,7 +78,7 @@ func TestCacheRefusesNothingThatFits(t *testing.T) {
 }
 
 func TestCacheKeepsItemsForOneThatCannotFit(t *testing.T) {
-	tab := newEvicting(t, 16<<20, 4<<20)
+	tab := checkedTable(t, 16<<20, 4<<20, true)
 	setAndRead(tab, "k", 10, 10)
 	tab.arena.SetLimit(7 << 20)
 	if refused := setAndRead(tab, "large", 1, 3<<20); refused != 1 || tab.evictions.Load() != 0 {

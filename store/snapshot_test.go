@@ -366,8 +366,7 @@ func TestSnapshotSavesTheDead(t *testing.T) {
 		}},
 	} {
 		t.Run(v.name, func(t *testing.T) {
-			tab := newTestTable(1<<30, 1000, v.evict)
-			defer tab.arena.Close()
+			tab := checkedTable(t, 1<<30, 1000, v.evict)
 			var res Result
 			keys := map[string]bool{}
 			for i := range 500 {
@@ -396,9 +395,6 @@ func TestSnapshotSavesTheDead(t *testing.T) {
 			}
 			if left := tab.Stats().Items; left > int64(len(keys)/2) {
 				t.Errorf("%d items are left: the test shows little", left)
-			}
-			if err := tab.checkInvariants(); err != nil {
-				t.Error(err)
 			}
 		})
 	}

@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"testing"
@@ -71,10 +72,7 @@ func TestTransactionChurn(t *testing.T) {
 // drawLarge draws a transaction that cannot fail but for want of memory, and returns
 // what it makes of the items.
 func drawLarge(r *rand.Rand, keys [][]byte, items map[string]string) (after map[string]string, requests []Request) {
-	after = map[string]string{}
-	for k, v := range items {
-		after[k] = v
-	}
+	after = maps.Clone(items)
 	most := []int{3, 30, 400}[r.IntN(3)]
 	size := []int{10, 300, 6_000}[r.IntN(3)]
 	for range 1 + r.IntN(most) {
@@ -180,8 +178,7 @@ func TestTransactionVanishes(t *testing.T) {
 // TestTransactionRefused: a transaction for which there is no memory leaves what there is to
 // others.
 func TestTransactionRefused(t *testing.T) {
-	tab := newTestTable(8<<20, 200_000, false)
-	defer tab.arena.Close()
+	tab := checkedTable(t, 8<<20, 200_000, false)
 	var res Result
 	var requests []Request
 	tab.reclaimed.Store(linearNow) // so that no sweep frees the spare pages
@@ -196,9 +193,6 @@ func TestTransactionRefused(t *testing.T) {
 	}
 	if tab.Execute(&requests[0], linearNow, &res); res.Status != OK {
 		t.Errorf("status %d of another request: %d bytes are used", res.Status, tab.arena.Used())
-	}
-	if err := tab.checkInvariants(); err != nil {
-		t.Error(err)
 	}
 }
 

@@ -105,11 +105,17 @@ func (s *stage) dequeue(n int) {
 
 // replayed checks that the log leads to the same state.
 func (s *stage) replayed() {
-	t := New(s.table.options)
-	for i := range s.log {
-		t.Replay(&s.log[i].Effect, s.log[i].Position)
-	}
+	t := replayAll(s.table.options, s.log)
 	s.check(fmt.Sprint(history(t)) == fmt.Sprint(history(s.table)), "L8: the log gives the state again")
+}
+
+// replayAll returns the Table that the changes lead to.
+func replayAll(o Options, changes []Change) *Table {
+	t := New(o)
+	for i := range changes {
+		t.Replay(&changes[i].Effect, changes[i].Position)
+	}
+	return t
 }
 
 // history is the State in order.

@@ -167,18 +167,11 @@ func (b *both) restart() {
 	for _, w := range b.waiters {
 		b.table.Leave(w)
 	}
-	changes, replay := b.log, true
 	switch rapid.SampledFrom([]string{"log", "snapshot", "memory"}).Draw(b.T, "from") {
+	case "log":
+		b.table = replayAll(modelOptions, b.log)
 	case "snapshot":
-		changes = history(b.table)
-	case "memory":
-		replay = false
-	}
-	if replay {
-		b.table = New(modelOptions)
-		for i := range changes {
-			b.table.Replay(&changes[i].Effect, changes[i].Position)
-		}
+		b.table = replayAll(modelOptions, history(b.table))
 	}
 	b.table.Restart(b.model.now)
 	b.model.restart()
@@ -196,10 +189,7 @@ func (b *both) compare() {
 	if got, want := describe(state), b.model.describe(); got != want {
 		b.Fatalf("the Table has\n%s\nthe model\n%s", got, want)
 	}
-	copied := New(modelOptions)
-	for i := range state {
-		copied.Replay(&state[i].Effect, state[i].Position)
-	}
+	copied := replayAll(modelOptions, state)
 	if got, want := fmt.Sprint(history(copied)), fmt.Sprint(state); got != want {
 		b.Fatalf("a snapshot gives\n%s\nnot\n%s", got, want)
 	}

@@ -119,10 +119,7 @@ func FuzzReplay(f *testing.F) {
 
 // checkCopy checks that the State of a Table gives the same again.
 func checkCopy(t *testing.T, table *Table) {
-	copied := New(Options{})
-	for _, c := range history(table) {
-		copied.Replay(&c.Effect, c.Position)
-	}
+	copied := replayAll(Options{}, history(table))
 	if got, want := fmt.Sprint(history(copied)), fmt.Sprint(history(table)); got != want {
 		t.Fatalf("a snapshot gives\n%s\nnot\n%s", got, want)
 	}

@@ -2,23 +2,17 @@ package lock
 
 import "testing"
 
-func replayAll(changes []Change) *Table {
-	t := New(Options{MaxMessages: 10, MaxBytes: 100})
-	for i := range changes {
-		t.Replay(&changes[i].Effect, changes[i].Position)
-	}
-	return t
-}
+var requeueOptions = Options{MaxMessages: 10, MaxBytes: 100}
 
 // TestRequeue has one worker that hangs on the messages X and Y. The order of
 // delivery must be the same if the table is recovered after every step.
 func TestRequeue(t *testing.T) {
 	for name, recovered := range map[string]func(*stage) *Table{
 		"memory":   func(s *stage) *Table { return s.table },
-		"log":      func(s *stage) *Table { return replayAll(s.log) },
-		"snapshot": func(s *stage) *Table { return replayAll(history(s.table)) },
+		"log":      func(s *stage) *Table { return replayAll(requeueOptions, s.log) },
+		"snapshot": func(s *stage) *Table { return replayAll(requeueOptions, history(s.table)) },
 	} {
-		s := &stage{variant: sound, table: replayAll(nil)}
+		s := &stage{variant: sound, table: replayAll(requeueOptions, nil)}
 		apply := func(d Decision) Decision {
 			s.commit(&d, 0)
 			s.table = recovered(s)
@@ -58,7 +52,7 @@ func TestReplayWithoutRequeue(t *testing.T) {
 	for i, kind := range []Kind{Sent, Sent, Taken, Returned, Taken, Returned, Taken, Returned, Taken, Returned, Taken} {
 		log = append(log, Change{uint64(i + 1), Effect{Kind: kind, Names: []string{"box"}, Number: 1, TTL: lease}})
 	}
-	table := replayAll(log)
+	table := replayAll(requeueOptions, log)
 	if d := table.Decide(&Request{Op: Ack, Names: []string{"box"}, Number: 1, Token: uint64(len(log))}, 0); d.Status != OK {
 		t.Errorf("ack of the leased message: %+v", d)
 	}

@@ -67,23 +67,27 @@ var requestTable = []struct {
 
 func raw(s string) []byte { return []byte(s) }
 
+// firstRequest parses the first request of in, which must be complete, and returns what follows it.
+func firstRequest(t *testing.T, d Dialect, in []byte) (r Request, rest []byte) {
+	t.Helper()
+	p := Parser{Dialect: d, MaxItemSize: 1 << 20}
+	for ok := false; !ok; {
+		var n int
+		if n, ok = p.Next(in, &r); n == 0 && !ok {
+			t.Fatalf("%v: the parser wants more than %q", d, in)
+		}
+		in = in[n:]
+	}
+	return r, in
+}
+
 func TestEncode(t *testing.T) {
 	for _, c := range requestTable {
 		if string(c.got) != c.want {
 			t.Errorf("%v: %q, want %q", c.dialect, c.got, c.want)
 		}
-		p := Parser{Dialect: c.dialect, MaxItemSize: 1 << 20}
-		var r Request
-		n, ok := 0, false
-		for !ok && n < len(c.got) {
-			var m int
-			m, ok = p.Next(c.got[n:], &r)
-			if n += m; m == 0 {
-				break
-			}
-		}
-		if !ok || n != len(c.got) || !sameEncoded(&r, &c.request) {
-			t.Errorf("%v: the parser reads %q as %v %+v (%d bytes)", c.dialect, c.got, ok, r, n)
+		if r, rest := firstRequest(t, c.dialect, c.got); len(rest) > 0 || !sameEncoded(&r, &c.request) {
+			t.Errorf("%v: the parser reads %q as %+v, and leaves %q", c.dialect, c.got, r, rest)
 		}
 	}
 }

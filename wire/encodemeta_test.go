@@ -38,15 +38,8 @@ func TestEncodeMeta(t *testing.T) {
 		}
 		rest := c.got
 		for _, want := range c.request {
-			p := Parser{Dialect: Memcache, MaxItemSize: 1 << 20}
 			var r Request
-			for ok := false; !ok; {
-				var n int
-				if n, ok = p.Next(rest, &r); n == 0 && !ok {
-					t.Fatalf("%q: the parser wants more than %q", c.want, rest)
-				}
-				rest = rest[n:]
-			}
+			r, rest = firstRequest(t, Memcache, rest)
 			if !sameEncoded(&r, &want) || !sameMeta(&r.Meta, &want.Meta) {
 				t.Errorf("the parser reads %q as %+v", c.got, r)
 			}

@@ -154,6 +154,21 @@ func TestBacklog(t *testing.T) {
 	}
 }
 
+// stallAll lets the claims stall that were granted, and returns those that were not revoked.
+// The others leave.
+func stallAll(t *testing.T, b *Budget, claims []*Claim) []*Claim {
+	return slices.DeleteFunc(claims, func(c *Claim) bool {
+		if c.granted.Load() {
+			hold(t, b, c)
+		}
+		revoked := c.revoked.Load()
+		if revoked {
+			leave(b, c)
+		}
+		return revoked
+	})
+}
+
 // Healthy requests that pass a backlog of stalled clients do not keep it from being cleared quickly.
 func TestBacklogBesideNewcomers(t *testing.T) {
 	exhausted(t, func(t *testing.T, b *Budget, holders []*Claim) {
@@ -164,27 +179,17 @@ func TestBacklogBesideNewcomers(t *testing.T) {
 		for range 200 {
 			claims = append(claims, ask(b, 0))
 		}
-		healthy, revoked := ask(b, 0), 0
+		healthy, backlog := ask(b, 0), len(claims)
 		for start := time.Now(); time.Since(start) < 8*StallGrace; time.Sleep(5 * busyInterval) {
 			synctest.Wait()
-			claims = slices.DeleteFunc(claims, func(c *Claim) bool {
-				if c.granted.Load() {
-					hold(t, b, c)
-				}
-				if !c.revoked.Load() {
-					return false
-				}
-				revoked++
-				leave(b, c)
-				return true
-			})
+			claims = stallAll(t, b, claims)
 			for healthy.granted.Load() {
 				done := hold(t, b, healthy)
 				healthy = ask(b, 0)
 				leave(b, done)
 			}
 		}
-		if revoked < 20 {
+		if revoked := backlog - len(claims); revoked < 20 {
 			t.Errorf("%d stalled clients were revoked in 8 grace periods, want at least 20", revoked)
 		}
 	})
@@ -211,16 +216,7 @@ func TestNewcomersDoNotStarveWaiter(t *testing.T) {
 			}
 			time.Sleep(busyInterval)
 			synctest.Wait()
-			stalled = slices.DeleteFunc(stalled, func(c *Claim) bool {
-				if c.granted.Load() {
-					hold(t, b, c)
-				}
-				revoked := c.revoked.Load()
-				if revoked {
-					leave(b, c)
-				}
-				return revoked
-			})
+			stalled = stallAll(t, b, stalled)
 			for i, c := range healthy {
 				if c.granted.Load() {
 					healthy[i] = ask(b, 0)

@@ -1,12 +1,9 @@
 package engine
 
 import (
-	"bufio"
-	"fmt"
 	"strings"
 	"testing"
 
-	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/stable"
 	"weensydb/store"
@@ -20,20 +17,10 @@ func TestFencedTransactionIsSynced(t *testing.T) {
 	for seed := range uint64(5) {
 		disk := sim.NewDisk(seed)
 		db := openNode(t, wire.Memcache, stable.Options{FS: disk, Mode: stable.None})
-		c := testutil.Dial(t, db.addr)
-		in := bufio.NewReader(c)
-		expect := func(request string, last string) {
-			t.Helper()
-			fmt.Fprint(c, request)
-			for line := ""; !strings.HasPrefix(line, last); {
-				var err error
-				if line, err = in.ReadString('\n'); err != nil || strings.HasPrefix(line, "ABORTED") {
-					t.Fatal(line, err)
-				}
-			}
+		said := tellnet(t, db, "lock a 10000\r\n", 1) + "; " + tellnet(t, db, "begin\r\nfence a 1\r\nset k 0 0 1\r\nx\r\ncommit\r\n", 6)
+		if !strings.HasPrefix(said, "LOCKED 1 ") || !strings.Contains(said, "; COMMITTED") {
+			t.Fatal(said)
 		}
-		expect("lock a 10000\r\n", "LOCKED 1 ")
-		expect("begin\r\nfence a 1\r\nset k 0 0 1\r\nx\r\ncommit\r\n", "COMMITTED")
 		after := openNode(t, wire.Memcache, stable.Options{FS: disk.Crash(), Mode: stable.None})
 		if err := do(t.Context(), after.Calls, getRequest("k")); err != nil {
 			t.Fatalf("seed %d: after a crash: %v", seed, err)

@@ -22,14 +22,9 @@ type roundLog struct {
 	mu       sync.Mutex
 	complete uint64 // rounds
 	waiters  []func()
-	records  []loggedRecord
+	records  []record
 
 	pledges atomic.Int32 // not yet redeemed
-}
-
-type loggedRecord struct {
-	position uint64
-	payload  []byte
 }
 
 // Round numbers start above every position, so a position that is used in place of a round is
@@ -38,11 +33,11 @@ func newRoundLog() *roundLog {
 	return &roundLog{cacheLog: cacheLog{store.NewCounter(0)}, complete: 1000}
 }
 
-func (l *roundLog) Append(r store.Reservation, record *store.Record) uint64 {
+func (l *roundLog) Append(r store.Reservation, rec *store.Record) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	position := l.Counter.Append(r, record)
-	l.records = append(l.records, loggedRecord{position, record.AppendTo(nil)})
+	position := l.Counter.Append(r, rec)
+	l.records = append(l.records, record{position, rec.AppendTo(nil)})
 	return position
 }
 

@@ -204,16 +204,8 @@ func runCacheModel(c *testCache, seed uint64, kind string) (runs []*counters.SSD
 		clients = append(clients, &modelClient{rand.New(rand.NewPCG(seed, uint64(i))), c, model, i * clientKeys, map[uint64]uint64{}, kind != "lossless"})
 	}
 	for _, event := range []string{"grow", "shrink", "restart", "truncate", "restart", "crash", "flush", ""} {
-		var running sync.WaitGroup
-		for _, m := range clients {
-			running.Go(func() {
-				if err := m.run(1200); err != nil {
-					c.t.Errorf("before %q: %v\n%+v", event, err, c.SSDCounters())
-				}
-			})
-		}
-		if running.Wait(); c.t.Failed() {
-			c.t.FailNow()
+		if err := testutil.Concurrently(len(clients), func(i int) error { return clients[i].run(1200) }); err != nil {
+			c.t.Fatalf("before %q: %v\n%+v", event, err, c.SSDCounters())
 		}
 		runs = append(runs, c.SSDCounters())
 		switch c.time.Add(1000); event {

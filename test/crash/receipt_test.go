@@ -2,7 +2,6 @@ package crash_test
 
 import (
 	"bytes"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -12,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"weensydb/api"
+	"weensydb/internal/testutil/clitest"
 )
 
 // stubs are the RPC clients of one server process.
@@ -64,18 +64,6 @@ func (s stubs) callAll(t *testing.T) (replies []proto.Message) {
 	return replies
 }
 
-func takeSnapshot(t *testing.T, c *child) {
-	conn, err := connect(c.Memcache)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	io.WriteString(conn, "snapshot\r\n") // the read fails too
-	if reply, err := conn.in.ReadString('\n'); !strings.HasPrefix(reply, "SNAPSHOT ") {
-		t.Fatalf("snapshot: %q, %v", reply, err)
-	}
-}
-
 func TestRetriesAfterRestarts(t *testing.T) {
 	t.Parallel()
 	o := orders{Dir: newDir(t), HTTP: true}
@@ -104,7 +92,9 @@ func TestRetriesAfterRestarts(t *testing.T) {
 			}
 		}
 		if round.snapshot {
-			takeSnapshot(t, c)
+			if reply := clitest.Ask(t, c.Memcache, "snapshot"); !strings.HasPrefix(reply, "SNAPSHOT ") {
+				t.Fatalf("snapshot: %q", reply)
+			}
 		}
 		if round.kill {
 			c.Kill()

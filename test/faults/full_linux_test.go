@@ -132,9 +132,7 @@ const scratch = 50
 func setScratch(c *caller) {
 	for i := range scratch {
 		for _, key := range []string{"s", "n"} {
-			if reply := c.ask(fmt.Sprintf("set %s%d 0 0 1\r\n5\r\n", key, i)); reply != "STORED" {
-				c.t.Fatal(reply)
-			}
+			c.want(fmt.Sprintf("set %s%d 0 0 1\r\n5\r\n", key, i), "STORED")
 		}
 	}
 }
@@ -171,9 +169,7 @@ func wantAll(t *testing.T, s *served, stored map[string]string) {
 	if reply := call(t, s.weensy).ask("get k0\r\n"); !strings.HasPrefix(reply, fmt.Sprintf("VALUE k0 %d #", len(stored["k0"]))) {
 		t.Errorf("weensy has %q", reply)
 	}
-	if reply := c.ask("get missing\r\n"); reply != "END" {
-		t.Errorf("a miss is %q", reply)
-	}
+	c.want("get missing\r\n", "END")
 }
 
 // TestFullDisk: other files fill the disk. What would need more of the log is

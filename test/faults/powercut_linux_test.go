@@ -133,23 +133,17 @@ func TestPowerCutWithoutDurability(t *testing.T) {
 	disk := sim.NewDisk(1)
 	dir, unmount := mountDisk(t, disk)
 	s := startServer(t, dir, "--durability", "none")
-	ask := func(request, want string) {
-		t.Helper()
-		if got := call(t, s.memcache).ask(request); got != want {
-			t.Errorf("%q is answered with %q, want %q", request, got, want)
-		}
-	}
-	ask("set old 0 0 3\r\nold\r\n", "STORED")
+	call(t, s.memcache).want("set old 0 0 3\r\nold\r\n", "STORED")
 	s.stop()
 	s = startServer(t, dir, "--durability", "none")
-	ask("set new 0 0 3\r\nnew\r\n", "STORED")
-	ask("set old 0 0 3\r\nnew\r\n", "STORED")
+	call(t, s.memcache).want("set new 0 0 3\r\nnew\r\n", "STORED")
+	call(t, s.memcache).want("set old 0 0 3\r\nnew\r\n", "STORED")
 	s.kill()
 	unmount()
 	dir, _ = mountDisk(t, disk.Crash())
 	s = startServer(t, dir, "--durability", "none")
 	call(t, s.memcache).wantValue("old", "old")
-	ask("get new\r\n", "END")
+	call(t, s.memcache).want("get new\r\n", "END")
 	s.stop()
 }
 

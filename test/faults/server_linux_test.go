@@ -86,6 +86,14 @@ func (c *caller) ask(request string) string {
 	return first
 }
 
+// want ends the test unless the first line of the reply is the one given.
+func (c *caller) want(request, reply string) {
+	c.t.Helper()
+	if got := c.ask(request); got != reply {
+		c.t.Fatalf("%.60q is answered with %q, want %q", request, got, reply)
+	}
+}
+
 func (c *caller) line(request string) string {
 	c.t.Helper()
 	line, err := c.r.ReadString('\n')

@@ -174,18 +174,14 @@ func storeNumbers(t *testing.T, s *served, dir string) map[string]string {
 	for i := range 100 {
 		value := strconv.Itoa(i)
 		stored["k"+value] = value
-		if reply := c.ask(fmt.Sprintf("set k%s 0 0 %d\r\n%s\r\n", value, len(value), value)); reply != "STORED" {
-			t.Fatal(reply)
-		}
+		c.want(fmt.Sprintf("set k%s 0 0 %d\r\n%s\r\n", value, len(value), value), "STORED")
 	}
 	testutil.Eventually(t, "the control file lists the spare segment", func() bool {
 		const newest = 4096 + 40 // offset of the field in the second copy
 		b, err := os.ReadFile(filepath.Join(dir, "control"))
 		return err == nil && binary.LittleEndian.Uint64(b[newest:]) == 2
 	})
-	if reply := c.ask("touch k0 0\r\n"); reply != "TOUCHED" { // acknowledged after the control file's sync
-		t.Fatal(reply)
-	}
+	c.want("touch k0 0\r\n", "TOUCHED") // acknowledged after the control file's sync
 	return stored
 }
 
@@ -208,9 +204,7 @@ func wantNumbers(t *testing.T, s *served, stored map[string]string) {
 	if swapped == 1 {
 		t.Error("half of an exch has happened")
 	}
-	if reply := c.ask("set k0 0 0 1\r\nx\r\n"); reply != "STORED" {
-		t.Error(reply)
-	}
+	c.want("set k0 0 0 1\r\nx\r\n", "STORED")
 }
 
 // A doomed change is sent together with a read of what it would change.

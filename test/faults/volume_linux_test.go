@@ -54,9 +54,7 @@ func storeNoise(t *testing.T, s *served, n int) map[string]string {
 	c := call(t, s.memcache)
 	for i := range n {
 		key, value := fmt.Sprint("k", i), noise(100_000)
-		if reply := c.ask(fmt.Sprintf("set %s 0 0 %d\r\n%s\r\n", key, len(value), value)); reply != "STORED" {
-			t.Fatal(reply)
-		}
+		c.want(fmt.Sprintf("set %s 0 0 %d\r\n%s\r\n", key, len(value), value), "STORED")
 		stored[key] = value
 	}
 	return stored
@@ -87,9 +85,7 @@ func TestFullBtrfs(t *testing.T) {
 			s.Expect(`WARN.*writes are refused`)
 			const set = "set more 0 0 4\r\nmore\r\n"
 			for _, end := range []func(){func() { s.kill() }, func() { s.stop() }} {
-				if reply := call(t, s.memcache).ask(set); reply != outOfSpace {
-					t.Fatalf("a set is answered with %q", reply)
-				}
+				call(t, s.memcache).want(set, outOfSpace)
 				wantAll(t, s, stored)
 				succeed(t, "export", "--server", s.weensy)
 				end()
@@ -194,9 +190,7 @@ func TestSparseCopyOnDiskFullAtStart(t *testing.T) {
 	s = startServer(t, d.path)
 	c, value := call(t, s.memcache), noise(100_000)
 	set := fmt.Sprintf("set more 0 0 %d\r\n%s\r\n", len(value), value)
-	if reply := c.ask(set); reply != outOfSpace {
-		t.Fatalf("got %q, want %q", reply, outOfSpace)
-	}
+	c.want(set, outOfSpace)
 	wantAll(t, s, stored)
 	d.giveBack(20 << 20)
 	testutil.Eventually(t, "writes resume", func() bool { return c.ask(set) == "STORED" })

@@ -24,8 +24,7 @@ func TestSnapshot(t *testing.T) {
 	t.Parallel()
 	ctx, dir := t.Context(), t.TempDir()
 	config := weensydb.Config{Dir: dir, Memory: 64 << 20, SegmentSize: 4 << 20}
-	db, err := weensydb.Open(config)
-	must(t, err)
+	db := openEmbedded(t, config)
 	value := bytes.Repeat([]byte("v"), 10_000)
 	for i := range 2000 { // some segments
 		must(t, db.Set(ctx, fmt.Sprint("key", i%500), append(value, fmt.Sprint(i)...)))
@@ -38,9 +37,7 @@ func TestSnapshot(t *testing.T) {
 	must(t, db.Set(ctx, "later", []byte("x")))
 	must(t, db.Delete(ctx, "key7"))
 	must(t, db.Close())
-	db, err = weensydb.Open(config)
-	must(t, err)
-	defer db.Close()
+	db = openEmbedded(t, config)
 	for i := range 500 {
 		item, err := db.Get(ctx, fmt.Sprint("key", i))
 		if i == 7 {
@@ -62,8 +59,7 @@ func TestSnapshot(t *testing.T) {
 // of it.
 func TestBackupExact(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	db, err := weensydb.Open(weensydb.Config{Dir: t.TempDir(), Memory: 64 << 20, Durability: weensydb.DurabilityNone})
-	must(t, err)
+	db := openEmbedded(t, weensydb.Config{Memory: 64 << 20, Durability: weensydb.DurabilityNone})
 	const accounts = 200
 	want := 0
 	for i := range accounts {
@@ -94,7 +90,6 @@ func TestBackupExact(t *testing.T) {
 	}
 	cancel()
 	working.Wait()
-	must(t, db.Close())
 }
 
 // sum adds up the accounts of a backup.
@@ -125,8 +120,7 @@ func TestSnapshotRefused(t *testing.T) {
 	if err := cache.Snapshot(t.Context()); !errors.Is(err, weensydb.ErrNoLog) {
 		t.Errorf("a cache: %v", err)
 	}
-	db, err := weensydb.Open(weensydb.Config{Dir: t.TempDir()})
-	must(t, err)
+	db := openEmbedded(t, weensydb.Config{})
 	must(t, db.Close())
 	if err := db.Backup(t.Context(), os.Stdout); !errors.Is(err, weensydb.ErrClosed) {
 		t.Errorf("closed: %v", err)

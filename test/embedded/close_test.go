@@ -46,8 +46,7 @@ func TestClosed(t *testing.T) {
 func TestCloseUnderWay(t *testing.T) {
 	t.Parallel()
 	for range testutil.Pick(3, 10) {
-		db, err := weensydb.Open(weensydb.Config{Dir: t.TempDir()})
-		must(t, err)
+		db := openEmbedded(t, weensydb.Config{})
 		must(t, db.Set(t.Context(), "b", []byte("1")))
 		for i := range 100 {
 			must(t, db.Set(t.Context(), fmt.Sprintf("a%d", i), make([]byte, 1000)))

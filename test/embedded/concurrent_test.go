@@ -43,17 +43,12 @@ func TestLostUpdates(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ctx, db := t.Context(), openEmbedded(t, weensydb.Config{})
 			must(t, db.Set(ctx, "n", []byte("0")))
-			var all sync.WaitGroup
-			for range workers {
-				all.Go(func() {
-					for range each {
-						if err := addOne(ctx, db); err != nil {
-							t.Error(err)
-						}
-					}
-				})
-			}
-			all.Wait()
+			must(t, testutil.Concurrently(workers, func(int) (err error) {
+				for i := 0; i < each && err == nil; i++ {
+					err = addOne(ctx, db)
+				}
+				return err
+			}))
 			if it, err := db.Get(ctx, "n"); err != nil || string(it.Value) != strconv.Itoa(workers*each) {
 				t.Errorf("counted to %s (%v), want %d", it.Value, err, workers*each)
 			}
@@ -98,17 +93,12 @@ func TestExchangeStorm(t *testing.T) {
 	for i := range keys {
 		must(t, db.Set(ctx, key(i), []byte(strconv.Itoa(i))))
 	}
-	var all sync.WaitGroup
-	for range 4 {
-		all.Go(func() {
-			for range testutil.Pick(400, 2000) {
-				if err := db.Exchange(ctx, key(testutil.N(keys)), key(testutil.N(keys))); err != nil {
-					t.Error(err)
-				}
-			}
-		})
-	}
-	all.Wait()
+	must(t, testutil.Concurrently(4, func(int) (err error) {
+		for i := 0; i < testutil.Pick(400, 2000) && err == nil; i++ {
+			err = db.Exchange(ctx, key(testutil.N(keys)), key(testutil.N(keys)))
+		}
+		return err
+	}))
 	seen := map[string]bool{}
 	for it, err := range db.All(ctx, "key:") {
 		must(t, err)

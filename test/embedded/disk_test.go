@@ -37,8 +37,7 @@ func TestSmallDatabaseUsesLittleDisk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c.config.Dir = t.TempDir()
 			for range 3 {
-				db, err := weensydb.Open(c.config)
-				must(t, err)
+				db := openEmbedded(t, c.config)
 				for _, key := range []string{"a", "b", "c"} {
 					must(t, db.Set(t.Context(), key, []byte("value")))
 				}
@@ -62,8 +61,7 @@ func TestLargeWritesInNewDatabase(t *testing.T) {
 			for i := range c.items {
 				keys = append(keys, fmt.Sprint(i))
 			}
-			db, err := weensydb.Open(config)
-			must(t, err)
+			db := openEmbedded(t, config)
 			if c.items == 1 {
 				must(t, db.Set(t.Context(), keys[0], value))
 			} else {
@@ -75,9 +73,7 @@ func TestLargeWritesInNewDatabase(t *testing.T) {
 				}))
 			}
 			must(t, db.Close())
-			db, err = weensydb.Open(config)
-			must(t, err)
-			defer db.Close()
+			db = openEmbedded(t, config)
 			for _, key := range keys {
 				if item, err := db.Get(t.Context(), key); err != nil || !bytes.Equal(item.Value, value) {
 					t.Errorf("%s: %d bytes, %v", key, len(item.Value), err)

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"weensydb/internal/testutil"
 )
@@ -78,39 +77,29 @@ func TestExampleEmbed(t *testing.T) {
 		program += ".exe"
 	}
 	goCommand(t, "../../examples/embed", "build", "-ldflags=-s", "-o", program, ".")
-	cmd := exec.Command(program)
-	stdin, err := cmd.StdinPipe()
+	example, err := testutil.StartChild(exec.Command(program))
 	must(t, err)
-	stdout, err := cmd.StdoutPipe()
-	must(t, err)
-	must(t, cmd.Start())
-	t.Cleanup(func() {
-		stdin.Close()
-		if err := cmd.Wait(); err != nil {
-			t.Error(err)
-		}
-	})
-	timeout := time.AfterFunc(longWait, func() { cmd.Process.Kill() })
-	defer timeout.Stop()
+	t.Cleanup(example.Kill)
 
-	out := bufio.NewReader(stdout)
-	first, err := out.ReadString('\n')
+	first, err := example.ReadLine()
 	must(t, err)
 	addr, ok := strings.CutPrefix(strings.TrimSpace(first), "serving memcached clients on ")
 	if !ok {
 		t.Fatalf("it begins with %q", first)
 	}
-	_, err = io.WriteString(stdin, "to be or not to be\n")
+	_, err = io.WriteString(example.Stdin, "to be or not to be\n")
 	must(t, err)
 	client := testutil.Dial(t, addr)
 	testutil.Eventually(t, "the word is counted twice", func() bool { return askValue(t, client, "be") == "2" })
 	testutil.Talk(t, client, "incr be 5\r\n", "7\r\n")
-	stdin.Close()
-	rest, err := io.ReadAll(out)
-	must(t, err)
-	if want := "2 to\n7 be\n1 or\n1 not\n"; string(rest) != want {
-		t.Errorf("it ends with %q, want %q", rest, want)
+	example.Stdin.Close()
+	for _, line := range []string{"2 to", "7 be", "1 or", "1 not"} {
+		example.Expect(t, line)
 	}
+	if rest, err := example.ReadLine(); rest != "" || err != io.EOF {
+		t.Errorf("it ends with %q (%v)", rest, err)
+	}
+	must(t, example.Stop())
 }
 
 // askValue gets a value as a memcached client does; "" if there is none.

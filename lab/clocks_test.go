@@ -22,10 +22,7 @@ func TestClocksExplore(t *testing.T) {
 		"vector that is too short": {timestamped(sharedCounter, causesFirst, detectsConcurrency), detectsConcurrency},
 		"no merge on receipt":      {timestamped(physicalClock, causesFirst), causesFirst},
 	} {
-		r := sim.Exploration{Scenario: c.world}.Run(t.Context())
-		if !r.Complete || (r.Failure == nil) != (c.violates == "") || r.Failure != nil && r.Failure.Invariant != c.violates {
-			t.Errorf("%s: %+v, want %q", name, r, c.violates)
-		}
+		wantComplete(t, name, sim.Exploration{Scenario: c.world}.Run(t.Context()), c.violates)
 	}
 }
 

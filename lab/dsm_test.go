@@ -73,7 +73,7 @@ func TestExploreMemory(t *testing.T) {
 		case s.Outcome() == Blocked: // an exploration has no permanent crash
 			wantExplored(t, s, sim.Bounds{Losses: 1}, accessesEnd)
 		case !testutil.Quick() || s.Name != "dsm/update-contention":
-			t.Logf("%s: %d states", s.Name, wantExplored(t, s, sim.Bounds{}, s.World.Expect).States)
+			wantExplored(t, s, sim.Bounds{}, s.World.Expect)
 		}
 	}
 }

@@ -11,18 +11,11 @@ import (
 
 // TestElectionCosts checks the exact numbers of messages for groups of all sizes.
 func TestElectionCosts(t *testing.T) {
-	check := func(what string, world func() *sim.Scenario, messages int) {
-		for fewer := range 2 {
-			if _, f := costs(world(), messages-fewer, 0).Trace(*seed, nil); (f != nil) != (fewer > 0) {
-				t.Errorf("%s, %d messages: %v", what, messages-fewer, f)
-			}
-		}
-	}
 	for n := 2; n <= 9; n++ {
-		check(fmt.Sprint("bully, best case of ", n), func() *sim.Scenario { return succession(n, peers(n)[n-2]) }, n-1)
-		check(fmt.Sprint("bully, worst case of ", n), func() *sim.Scenario { return succession(n, "1") }, n*n-n-1)
-		check(fmt.Sprint("coordinator with ", n), func() *sim.Scenario { return centralized(n, 2) }, 3*2*n)
-		check(fmt.Sprint("ring of ", n), func() *sim.Scenario { return plainRing(n, 2, 0) }, 2*n)
+		wantCost(t, fmt.Sprint("bully, best case of ", n), func() *sim.Scenario { return succession(n, peers(n)[n-2]) }, n-1, 0)
+		wantCost(t, fmt.Sprint("bully, worst case of ", n), func() *sim.Scenario { return succession(n, "1") }, n*n-n-1, 0)
+		wantCost(t, fmt.Sprint("coordinator with ", n), func() *sim.Scenario { return centralized(n, 2) }, 3*2*n, 0)
+		wantCost(t, fmt.Sprint("ring of ", n), func() *sim.Scenario { return plainRing(n, 2, 0) }, 2*n, 0)
 	}
 }
 
@@ -43,15 +36,7 @@ func TestExploreTextbook(t *testing.T) {
 		if testutil.Plain() && c.bounds.Timeouts > 4 {
 			continue
 		}
-		s, err := Find(c.name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r := s.Explore(t.Context(), c.bounds, 0, nil)
-		t.Logf("%s, %+v: %d states, %v", c.name, c.bounds, r.States, r.Took)
-		if !r.Complete || (r.Failure == nil) != (c.violates == "") || r.Failure != nil && r.Failure.Invariant != c.violates {
-			t.Errorf("%s: complete %v, %v", c.name, r.Complete, r.Failure)
-		}
+		wantExplored(t, scenarioNamed(t, c.name), c.bounds, c.violates)
 	}
 }
 
@@ -71,29 +56,11 @@ func TestCuresRecover(t *testing.T) {
 		{"two-phase-commit/fault-free", "crash c at 2500us for 1h", Blocked},
 		{"raft/election", "crash 1 at 90ms for 1s; crash 2 at 90ms for 1s", Green},
 	} {
-		s, err := Find(c.name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := scenarioNamed(t, c.name)
 		if f, err := s.World.Replay("seed 1\n" + c.script); err != nil || Judge(f).Outcome != c.want {
 			t.Errorf("%s, %s: %v, %v", c.name, c.script, Judge(f), err)
 		}
 	}
-}
-
-// deaf is a node that ignores one kind of message.
-type deaf struct {
-	machine.Machine
-	kind string
-}
-
-func (d deaf) Clone() machine.Machine { return deaf{d.Machine.Clone(), d.kind} }
-
-func (d deaf) Step(e machine.Event) machine.Effects {
-	if e.Msg != nil && e.Msg.Kind == d.kind {
-		return machine.Effects{}
-	}
-	return d.Machine.Step(e)
 }
 
 // TestBullyCatches: the invariants notice a node that ignores any message of the algorithm.
@@ -103,11 +70,8 @@ func TestBullyCatches(t *testing.T) {
 		if kind != "COORDINATOR" {
 			s, want = in(timely, costs(succession(5, "1"), 19, 0), ""), exactCost
 		}
-		sound := s.New
-		s.New = func(id machine.NodeID) machine.Machine { return deaf{sound(id), kind} }
-		if r := (sim.Search{Scenario: s, First: 1, Runs: 5000}).Run(t.Context()); r.First == nil || r.First.Invariant != want {
-			t.Errorf("without %s: %v", kind, r.First)
-		}
+		deaf := ignores(func(e machine.Event) bool { return e.Msg != nil && e.Msg.Kind == kind })
+		wantCaught(t, "without "+kind, withMutant(s, deaf), want)
 	}
 }
 

@@ -17,10 +17,7 @@ func TestUnexplorableHasReason(t *testing.T) {
 // TestExploreStalled: an exploration reports when pending timers kept it from checking liveness.
 func TestExploreStalled(t *testing.T) {
 	for name, want := range map[string]bool{"pbft/two-silent": true, "two-phase-commit/fault-free": false, "network/stream": false} {
-		s, err := Find(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := scenarioNamed(t, name)
 		if r := s.Explore(t.Context(), sim.Bounds{}, 0, nil); !r.Complete || r.Stalled != want {
 			t.Errorf("%s: %+v", name, r)
 		}

@@ -15,13 +15,18 @@ import (
 )
 
 // wantExplored explores a scenario completely, and requires a violation of this invariant, or none.
-func wantExplored(t *testing.T, s *Scenario, bounds sim.Bounds, violates string) sim.Explored {
+func wantExplored(t *testing.T, s *Scenario, bounds sim.Bounds, violates string) {
 	t.Helper()
-	r := s.Explore(t.Context(), bounds, 0, nil)
-	if !r.Complete || invariantOf(r.Failure) != violates {
-		t.Errorf("%s, %+v: complete %v, want %q, got %v", s.Name, bounds, r.Complete, violates, r.Failure)
+	wantComplete(t, fmt.Sprintf("%s, %+v", s.Name, bounds), s.Explore(t.Context(), bounds, 0, nil), violates)
+}
+
+// wantComplete is wantExplored for the result of any exploration.
+func wantComplete(t *testing.T, what string, r sim.Explored, violates string) {
+	t.Helper()
+	t.Logf("%s: %d states, %v", what, r.States, r.Took)
+	if !r.Complete || invariantOf(r.Failure) != violates || violates == "" && r.Failure != nil {
+		t.Errorf("%s: complete %v, want %q, got %v", what, r.Complete, violates, r.Failure)
 	}
-	return r
 }
 
 func invariantOf(f *sim.Failure) string {
@@ -157,6 +162,16 @@ func withMutant(s *sim.Scenario, step func(machine.Machine, machine.Event) machi
 		}
 	}
 	return &mutant
+}
+
+// ignores returns a step that drops some events.
+func ignores(ignored func(machine.Event) bool) func(machine.Machine, machine.Event) machine.Effects {
+	return func(m machine.Machine, e machine.Event) machine.Effects {
+		if ignored(e) {
+			return machine.Effects{}
+		}
+		return m.Step(e)
+	}
 }
 
 func wantCaught(t *testing.T, mutant string, s *sim.Scenario, violates string) {

@@ -70,20 +70,23 @@ func TestScenariosCatches(t *testing.T) {
 	}
 }
 
+// wantCost requires that a world keeps to these costs, and cannot do with one message less.
+func wantCost(t *testing.T, what string, world func() *sim.Scenario, messages, writes int) {
+	t.Helper()
+	for fewer := range 2 {
+		if _, f := costs(world(), messages-fewer, writes).Trace(*seed, nil); (f != nil) != (fewer > 0) {
+			t.Errorf("%s, %d messages, %d forced writes: %v", what, messages-fewer, writes, f)
+		}
+	}
+}
+
 // TestCosts counts messages and forced writes, for groups of all sizes; and one more is
 // too many.
 func TestCosts(t *testing.T) {
-	check := func(what string, n int, world func() *sim.Scenario, messages, writes int) {
-		for more := range 2 {
-			if _, f := costs(world(), messages-more, writes).Trace(*seed, nil); (f != nil) != (more > 0) {
-				t.Errorf("%s, %d nodes, %d messages, %d forced writes: %v", what, n, messages-more, writes, f)
-			}
-		}
-	}
 	for n := 1; n <= 7; n++ {
-		check("Ricart-Agrawala, all enter once", n, func() *sim.Scenario { return Classic(n, 1) }, n*2*(n-1), 0)
-		check("Paxos", n, func() *sim.Scenario { return consensus(n, backOffSlot, 0) }, 4*n, 2*n+1)
-		check("two-phase commit", n, func() *sim.Scenario { return Transaction(n) }, 4*n, 2*n+1)
+		wantCost(t, fmt.Sprint("Ricart-Agrawala, all enter once, with ", n), func() *sim.Scenario { return Classic(n, 1) }, n*2*(n-1), 0)
+		wantCost(t, fmt.Sprint("Paxos with ", n), func() *sim.Scenario { return consensus(n, backOffSlot, 0) }, 4*n, 2*n+1)
+		wantCost(t, fmt.Sprint("two-phase commit with ", n), func() *sim.Scenario { return Transaction(n) }, 4*n, 2*n+1)
 	}
 }
 

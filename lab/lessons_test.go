@@ -13,11 +13,7 @@ import (
 
 func namedLesson(t *testing.T, name string) trace.Trace {
 	t.Helper()
-	s, err := Find(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	run, _ := lesson(t, s)
+	run, _ := lesson(t, scenarioNamed(t, name))
 	return run
 }
 
@@ -61,12 +57,9 @@ func TestLessonEvents(t *testing.T) {
 		// A send wakes exactly one of two sleepers.
 		"mailbox/two-receivers": {`condition \(1 waits\) \(2 waits\)`, `receives SIGNAL from 3.*condition \(2 waits\)`},
 	} {
-		var text strings.Builder
-		if err := trace.WriteText(&text, namedLesson(t, name)); err != nil {
-			t.Fatal(err)
-		}
-		if !regexp.MustCompile(strings.Join(events, "(?s:.*)")).MatchString(text.String()) {
-			t.Errorf("%s lacks %q:\n%s", name, events, &text)
+		text := textOf(t, namedLesson(t, name))
+		if !regexp.MustCompile(strings.Join(events, "(?s:.*)")).MatchString(text) {
+			t.Errorf("%s lacks %q:\n%s", name, events, text)
 		}
 	}
 }

@@ -7,7 +7,6 @@ import (
 
 	"weensydb/machine"
 	"weensydb/sim"
-	"weensydb/trace"
 )
 
 // TestLinks compares the links of each scenario with the messages of its lesson.
@@ -42,17 +41,13 @@ func TestFaultyNodesAreMarked(t *testing.T) {
 		"pbft/fault-free": nil, "pbft/lying-primary": {"1"}, "pbft/two-silent": {"3", "4"},
 		"byzantine/fault-free": nil, "byzantine/collusion": {"c", "3"}, "byzantine/seven-generals": {"1", "5"}, // drawn by the seed
 	} {
-		s, err := Find(name)
-		if err != nil {
-			t.Fatal(err)
+		run := namedLesson(t, name)
+		if !slices.Equal(run.Faulty, want) {
+			t.Fatalf("%s: the faulty nodes are %v, want %v", name, run.Faulty, want)
 		}
-		run, _ := lesson(t, s)
-		var text strings.Builder
-		if err := trace.WriteText(&text, run); err != nil || !slices.Equal(run.Faulty, want) {
-			t.Fatalf("%s: the faulty nodes are %v, want %v; error %v", name, run.Faulty, want, err)
-		}
+		text := textOf(t, run)
 		for _, id := range run.Nodes {
-			if marked := strings.Contains(text.String(), " "+string(id)+"* "); marked != slices.Contains(want, id) {
+			if marked := strings.Contains(text, " "+string(id)+"* "); marked != slices.Contains(want, id) {
 				t.Errorf("%s: node %s is marked in the text: %t", name, id, marked)
 			}
 		}

@@ -158,10 +158,7 @@ func TestExploreStream(t *testing.T) {
 		{sim.Bounds{Crashes: 1}, streamCompletes},
 	} {
 		r := sim.Exploration{Scenario: streamWorld(bulkText(2)), Bounds: c.bounds}.Run(t.Context())
-		t.Logf("%+v: %d states, %v", c.bounds, r.States, r.Took)
-		if !r.Complete || (r.Failure == nil) != (c.violates == "") || r.Failure != nil && r.Failure.Invariant != c.violates {
-			t.Errorf("%+v: complete %v, %v", c.bounds, r.Complete, r.Failure)
-		}
+		wantComplete(t, fmt.Sprintf("%+v", c.bounds), r, c.violates)
 	}
 }
 
@@ -187,14 +184,6 @@ func TestNetworkSurvivesAnyFault(t *testing.T) {
 
 func TestNetworkCatches(t *testing.T) {
 	type step = func(machine.Machine, machine.Event) machine.Effects
-	ignores := func(ignored func(machine.Event) bool) step {
-		return func(m machine.Machine, e machine.Event) machine.Effects {
-			if ignored(e) {
-				return machine.Effects{}
-			}
-			return m.Step(e)
-		}
-	}
 	rewrites := func(old, replacement string) step {
 		return func(m machine.Machine, e machine.Event) machine.Effects {
 			if w, ok := e.Cmd.(network.Write); ok {

@@ -5,19 +5,13 @@ import (
 	"testing"
 
 	"weensydb/internal/testutil"
-	"weensydb/sim"
 )
 
 // TestSharesAfterLoss loses single segments of either flow. AIMD converges again.
 func TestSharesAfterLoss(t *testing.T) {
 	check := func(name, fault string, want Outcome) {
-		world := scenarioNamed(t, "network/"+name).World
-		script, err := world.Parse(fault)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := Judge(sim.NewWorld(world).Replay(1, script, nil)); got.Outcome != want {
-			t.Errorf("%s, %s: %v", name, fault, got)
+		if f, err := scenarioNamed(t, "network/"+name).World.Replay("seed 1\n" + fault); err != nil || Judge(f).Outcome != want {
+			t.Errorf("%s, %s: %v, %v", name, fault, Judge(f), err)
 		}
 	}
 	for n := 170; n > 0; n -= testutil.Size(40, 5, 1) {

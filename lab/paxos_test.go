@@ -29,11 +29,7 @@ func TestPaxosExplore(t *testing.T) {
 		if c.size > testutil.Size(0, 1, 2) {
 			continue
 		}
-		r := sim.Exploration{Scenario: c.world, Bounds: c.bounds}.Run(t.Context())
-		t.Logf("%s: %d states, %v", c.name, r.States, r.Took)
-		if !r.Complete || r.Failure != nil {
-			t.Errorf("%s: %+v", c.name, r)
-		}
+		wantComplete(t, c.name, sim.Exploration{Scenario: c.world, Bounds: c.bounds}.Run(t.Context()), "")
 	}
 }
 

@@ -39,11 +39,7 @@ func TestPBFTLessons(t *testing.T) {
 		"checkpoints":    {"1 CHECKPOINT", `1 decision 3 is "ann 3"`},
 		"state-transfer": {"3 FETCH", "4 STATE", "3 FETCH", "1 STATE", "3 fetched decisions 1 to 2"},
 	} {
-		s, err := Find("pbft/" + name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		run, _ := lesson(t, s)
+		run := namedLesson(t, "pbft/"+name)
 		for _, e := range run.Events {
 			text := e.Text
 			if e.Kind == trace.Send {
@@ -111,11 +107,7 @@ func TestExplorePBFT(t *testing.T) {
 		if c.size > testutil.Size(0, 1, 2) {
 			continue
 		}
-		r := sim.Exploration{Scenario: c.world, Bounds: c.bounds}.Run(t.Context())
-		t.Logf("%s, %+v: %d states, %v", c.name, c.bounds, r.States, r.Took)
-		if !r.Complete || (r.Failure == nil) != (c.violates == "") || r.Failure != nil && r.Failure.Invariant != c.violates {
-			t.Errorf("%s: complete %v, %v", c.name, r.Complete, r.Failure)
-		}
+		wantComplete(t, c.name, sim.Exploration{Scenario: c.world, Bounds: c.bounds}.Run(t.Context()), c.violates)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"weensydb/machine"
 	"weensydb/sim"
-	"weensydb/trace"
 )
 
 // The explanations name nodes and events, which depend on the seed and on the replica.
@@ -35,16 +34,7 @@ func TestRaftLessons(t *testing.T) {
 			"3 serves clients", "3 set x.*outcome unknown", "3 discards its data", "3 receives APPEND", "[^3] stored",
 		}},
 	} {
-		s, err := Find(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		run, _ := lesson(t, s)
-		var b strings.Builder
-		if err := trace.WriteText(&b, run); err != nil {
-			t.Fatal(err)
-		}
-		rest := b.String()
+		rest := textOf(t, namedLesson(t, name))
 		if c.never != "" && strings.Contains(rest, c.never) {
 			t.Errorf("%s reaches %q", name, c.never)
 		}
@@ -68,15 +58,11 @@ func TestRaftRefusesExploration(t *testing.T) {
 }
 
 func TestRaftOverwritesUncommittedEntries(t *testing.T) {
-	s, err := Find("raft/conflicting-logs")
-	if err != nil {
-		t.Fatal(err)
-	}
 	type log struct {
 		Commit int
 		Terms  []int
 	}
-	run, _ := lesson(t, s)
+	run := namedLesson(t, "raft/conflicting-logs")
 	logs := map[machine.NodeID]log{}
 	var overwritten []string
 	for _, e := range run.Events {

@@ -144,10 +144,7 @@ func TestIdleEventsAreHidden(t *testing.T) {
 		// A fault on a single heartbeat is shown.
 		{"raft/election", "lose 3->1 HEARTBEAT 9", "HEARTBEAT from 3 to 1 is lost", 1, 1},
 	} {
-		s, err := Find(c.name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := scenarioNamed(t, c.name)
 		variant := *s
 		if c.faults != "" {
 			variant.Faults = c.faults
@@ -177,10 +174,7 @@ func TestProtocolClocksAreShown(t *testing.T) {
 		"clocks/lamport":             `11 +100ms +2 +receives ORDER from 1  \(message 1\)  clock \(3, process 2\)`,
 		"clocks/vector":              `11 +100ms +2 +receives ORDER from 1  \(message 1\)  clock \[2 1 0\]`,
 	} {
-		s, err := Find(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := scenarioNamed(t, name)
 		run, _ := lesson(t, s)
 		text := textOf(t, readable.Trace(s.Protocol.Name, run))
 		if !regexp.MustCompile(`(?m)^`+row+`$`).MatchString(text) || strings.Contains(text, "hidden") {

@@ -26,15 +26,7 @@ func TestExploreCalls(t *testing.T) {
 		{"rpc/stale-binding", sim.Bounds{Crashes: 1, Losses: 1, Timeouts: testutil.Pick(1, 2)}, ""},
 		{"rpc/rebinding", sim.Bounds{Crashes: 1, Timeouts: testutil.Pick(0, 1)}, ""},
 	} {
-		s, err := Find(c.name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r := s.Explore(t.Context(), c.bounds, 0, nil)
-		t.Logf("%s, %+v: %d states, %v", c.name, c.bounds, r.States, r.Took)
-		if !r.Complete || (r.Failure == nil) != (c.violates == "") || r.Failure != nil && r.Failure.Invariant != c.violates {
-			t.Errorf("%s: complete %v, %v", c.name, r.Complete, r.Failure)
-		}
+		wantExplored(t, scenarioNamed(t, c.name), c.bounds, c.violates)
 	}
 }
 
@@ -45,10 +37,7 @@ func TestCallOutcomes(t *testing.T) {
 		"rpc/stale-binding": {rpc.Unknown, rpc.Returned, rpc.NotExecuted, rpc.Returned},
 		"rpc/rebinding":     {rpc.Returned, rpc.Unknown, rpc.Returned},
 	} {
-		s, err := Find(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := scenarioNamed(t, name)
 		faults, err := s.World.Parse(s.Faults)
 		if err != nil {
 			t.Fatal(err)
@@ -119,11 +108,6 @@ func TestCallsCatches(t *testing.T) {
 			return m.Step(e)
 		}},
 	} {
-		s := in(withDeath(unreliable), named(2), "")
-		sound := s.New
-		s.New = func(id machine.NodeID) machine.Machine { return altered{sound(id), c.step} }
-		if r := (sim.Search{Scenario: s, First: 1, Runs: 5000}).Run(t.Context()); r.First == nil || r.First.Invariant != c.violates {
-			t.Errorf("%s: %v", c.mutant, r.First)
-		}
+		wantCaught(t, c.mutant, withMutant(in(withDeath(unreliable), named(2), ""), c.step), c.violates)
 	}
 }

@@ -37,20 +37,10 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// html returns the page of a run.
-func html(t *testing.T, run trace.Trace) string {
-	t.Helper()
-	var b bytes.Buffer
-	if err := trace.WriteHTML(&b, run); err != nil {
-		t.Fatal(err)
-	}
-	return b.String()
-}
-
 // show opens the page of a run, about which the browser must not complain.
 func (b browser) show(t *testing.T, run trace.Trace, width, height int64) *tab {
 	t.Helper()
-	p := b.open(t, html(t, run), width, height)
+	p := b.open(t, written(t, "html", run), width, height)
 	t.Cleanup(func() {
 		if complaints := p.Complaints(); len(complaints) > 0 {
 			t.Errorf("the browser complains: %q", complaints)
@@ -271,7 +261,7 @@ func testHostile(t *testing.T, b browser) {
 
 // testComplaints shows that errors, and requests for something, are found.
 func testComplaints(t *testing.T, b browser) {
-	page := html(t, sample())
+	page := written(t, "html", sample())
 	free := strings.Replace(page, `http-equiv="Content-Security-Policy"`, "", 1)
 	foreign := `<img src="http://127.0.0.1:1/x.png"><script>undefined.x</script></body>`
 	for name, c := range map[string]struct {

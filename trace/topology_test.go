@@ -10,9 +10,7 @@ import (
 // wantAll checks a property of all elements that match a selector.
 func (p *tab) wantAll(selector, property, want string) {
 	p.T.Helper()
-	if got := evaluate[string](p, fmt.Sprintf(`[...document.querySelectorAll(%q)].map(e => e.%s).join(" ")`, selector, property)); got != want {
-		p.T.Errorf("%s: %s is %q, want %q", selector, property, got, want)
-	}
+	p.wantValue(fmt.Sprintf(`[...document.querySelectorAll(%q)].map(e => e.%s).join(" ")`, selector, property), want)
 }
 
 // wantVisible checks that a row in the diagram has a body that matches a pattern before it is cut off.

@@ -95,8 +95,6 @@ func crashAt(t *testing.T, where string, step int, forgets bool) (crashed bool, 
 	b.failWith(nil)
 	m = open(t, next, a, b)
 	defer m.Close()
-	testutil.Eventually(t, "everything ended", func() bool { _, p := a.state(); _, q := b.state(); return p+q == 0 })
-	x, _ = a.state()
-	y, _ = b.state()
+	x, y = ended(t, a, b)
 	return true, x, y
 }

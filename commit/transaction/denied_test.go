@@ -37,7 +37,6 @@ func TestDeniedCommit(t *testing.T) {
 	b.rejections <- client.ErrDenied
 	b.rejections <- client.ErrAuth
 	m := open(t, sim.NewDisk(1), a, transaction.On(b))
-	defer m.Close()
 	if err := transfer(t.Context(), m, a, b.account, 30); err != nil {
 		t.Errorf("Commit: %v", err)
 	}

@@ -21,21 +21,16 @@ func hang(ctx context.Context, _ string) error {
 // limited opens a manager with little patience, and room for one transaction.
 func limited(t *testing.T, timeout time.Duration, a, b transaction.Resource) *transaction.Manager {
 	t.Helper()
-	m, err := transaction.Open(transaction.Config{
+	return mustOpen(t, transaction.Config{
 		FS: sim.NewDisk(1), Resources: map[string]transaction.Resource{"a": a, "b": b},
 		Timeout: timeout, MaxTransactions: 1, Logger: slog.New(slog.DiscardHandler),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return m
 }
 
 // TestTimeout has a branch that does not get ready.
 func TestTimeout(t *testing.T) {
 	a, b := newAccount(100), newAccount(0)
 	m := limited(t, 50*time.Millisecond, a, b)
-	defer m.Close()
 	err := m.Commit(t.Context(), transaction.Branch{Resource: "a", Prepare: a.add(-1)}, transaction.Branch{Resource: "b", Prepare: hang})
 	if !errors.Is(err, transaction.ErrAborted) || !strings.Contains(err.Error(), "not prepared within 50ms") {
 		t.Errorf("a time-out: %v", err)
@@ -47,7 +42,6 @@ func TestTimeout(t *testing.T) {
 func TestMaxTransactions(t *testing.T) {
 	a, b := newAccount(100), newAccount(0)
 	m := limited(t, time.Minute, a, b)
-	defer m.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	err := m.Commit(t.Context(), transaction.Branch{Resource: "a", Prepare: func(context.Context, string) error {

@@ -19,27 +19,29 @@ import (
 // open opens a manager of two accounts.
 func open(t *testing.T, disk stable.FS, a, b transaction.Resource) *transaction.Manager {
 	t.Helper()
-	m, err := transaction.Open(transaction.Config{
+	return mustOpen(t, transaction.Config{
 		FS: disk, Resources: map[string]transaction.Resource{"a": a, "b": b},
 		Timeout: time.Minute, Poll: 10 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return m
 }
 
-// want waits until nothing is prepared, and compares the balances.
-func want(t *testing.T, a, b *account, balanceA, balanceB int) {
+// ended waits until nothing is prepared, and returns the balances.
+func ended(t *testing.T, a, b *account) (x, y int) {
 	t.Helper()
 	testutil.Eventually(t, "everything ended", func() bool {
 		_, p := a.state()
 		_, q := b.state()
 		return p+q == 0
 	})
-	x, _ := a.state()
-	y, _ := b.state()
-	if x != balanceA || y != balanceB {
+	x, _ = a.state()
+	y, _ = b.state()
+	return x, y
+}
+
+// want waits until nothing is prepared, and compares the balances.
+func want(t *testing.T, a, b *account, balanceA, balanceB int) {
+	t.Helper()
+	if x, y := ended(t, a, b); x != balanceA || y != balanceB {
 		t.Errorf("the balances are %d and %d, want %d and %d", x, y, balanceA, balanceB)
 	}
 }
@@ -77,7 +79,6 @@ func TestCommit(t *testing.T) {
 func TestCommitRefuses(t *testing.T) {
 	a := newAccount(100)
 	m := open(t, sim.NewDisk(1), a, a)
-	defer m.Close()
 	part := transaction.Branch{Resource: "a", Prepare: a.add(1)}
 	for reason, branches := range map[string][]transaction.Branch{
 		"no branches": nil, `two branches for resource "a"`: {part, part}, `no resource "c"`: {part, {Resource: "c", Prepare: a.add(1)}},
@@ -129,7 +130,6 @@ func TestAway(t *testing.T) {
 func TestCancel(t *testing.T) {
 	a, b := newAccount(100), newAccount(0)
 	m := open(t, sim.NewDisk(1), a, b)
-	defer m.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	err := m.Commit(ctx,
 		transaction.Branch{Resource: "a", Prepare: a.add(-30)},
@@ -169,12 +169,8 @@ func TestUnknownOutcome(t *testing.T) {
 		t.Error("Close does not say that the log has failed")
 	}
 	broken.Store(false)
-	m = open(t, disk.Kill(), a, b)
-	defer m.Close()
-	testutil.Eventually(t, "everything ended", func() bool { _, p := a.state(); _, q := b.state(); return p+q == 0 })
-	x, _ := a.state()
-	y, _ := b.state()
-	if x+y != 100 {
+	open(t, disk.Kill(), a, b)
+	if x, y := ended(t, a, b); x+y != 100 {
 		t.Errorf("half of it has happened: %d and %d", x, y)
 	}
 }

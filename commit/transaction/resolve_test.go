@@ -28,7 +28,9 @@ func leftBehind(t *testing.T, n int) (c transaction.Config, a *account) {
 	return c, a
 }
 
+// mustOpen opens a Manager until the test ends.
 func mustOpen(t *testing.T, c transaction.Config) *transaction.Manager {
+	t.Helper()
 	m, err := transaction.Open(c)
 	if err != nil {
 		t.Fatal(err)

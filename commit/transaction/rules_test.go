@@ -22,7 +22,6 @@ import (
 func TestOrder(t *testing.T) {
 	a, b := newAccount(0), newAccount(0)
 	m := open(t, sim.NewDisk(1), a, b)
-	defer m.Close()
 	var mu sync.Mutex // guards calls
 	var calls string
 	note := func(what string) {
@@ -65,7 +64,6 @@ func TestOrder(t *testing.T) {
 func TestCrossing(t *testing.T) {
 	a, b := openDatabase(t, 100), openDatabase(t, 100)
 	m := open(t, sim.NewDisk(1), transaction.On(a), transaction.On(b))
-	defer m.Close()
 	var wg sync.WaitGroup
 	for i := range 6 {
 		amount := 1 - i%2*2
@@ -89,14 +87,11 @@ func TestCrossing(t *testing.T) {
 func TestHeuristic(t *testing.T) {
 	a, b := openDatabase(t, 100), openDatabase(t, 0)
 	var log bytes.Buffer
-	m, err := transaction.Open(transaction.Config{
+	m := mustOpen(t, transaction.Config{
 		FS: sim.NewDisk(1), Logger: slog.New(slog.NewTextHandler(&log, nil)),
 		Resources: map[string]transaction.Resource{"a": transaction.On(a), "b": transaction.On(b)},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = m.Commit(t.Context(),
+	err := m.Commit(t.Context(),
 		transaction.Branch{Resource: "a", Prepare: add(a, -30)},
 		transaction.Branch{Resource: "b", Prepare: func(ctx context.Context, id string) error {
 			return errors.Join(add(b, 30)(ctx, id), b.AbortPrepared(ctx, id))
@@ -115,20 +110,14 @@ func TestHeuristic(t *testing.T) {
 // TestInUse: a log has one Manager.
 func TestInUse(t *testing.T) {
 	c := transaction.Config{Dir: t.TempDir(), Resources: map[string]transaction.Resource{"a": newAccount(0)}}
-	m, err := transaction.Open(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	m := mustOpen(t, c)
 	if _, err := transaction.Open(c); !errors.Is(err, stable.ErrInUse) {
 		t.Errorf("a second one: %v", err)
 	}
 	if err := m.Close(); err != nil {
 		t.Error(err)
 	}
-	if m, err = transaction.Open(c); err != nil {
-		t.Fatalf("after Close: %v", err)
-	}
-	m.Close()
+	mustOpen(t, c)
 }
 
 // TestStrangers: what another Manager has prepared is none of this one's business, and their
@@ -136,8 +125,6 @@ func TestInUse(t *testing.T) {
 func TestStrangers(t *testing.T) {
 	a, b := newAccount(100), newAccount(0)
 	first, second := open(t, sim.NewDisk(1), a, b), open(t, sim.NewDisk(1), a, b)
-	defer first.Close()
-	defer second.Close()
 	var mine string
 	err := first.Commit(t.Context(), transaction.Branch{Resource: "a", Prepare: func(ctx context.Context, id string) error {
 		mine = id

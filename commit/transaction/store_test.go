@@ -76,13 +76,10 @@ func (s hookedStore) CommitPrepared(ctx context.Context, id string) error {
 
 // manager opens a Manager until the test ends.
 func (s shop) manager(prefix string, timeout, poll time.Duration, h hook) *transaction.Manager {
-	m, err := transaction.Open(transaction.Config{
+	return mustOpen(s.t, transaction.Config{
 		Store: hookedStore{s.store, h}, Prefix: prefix, Timeout: timeout, Poll: poll, Logger: slog.New(slog.DiscardHandler),
 		Resources: map[string]transaction.Resource{"a": transaction.On(hookedStore{s.a, h}), "b": transaction.On(hookedStore{s.b, h})},
 	})
-	check(s.t, err)
-	s.t.Cleanup(func() { m.Close() })
-	return m
 }
 
 // count adds 1 to the key on both servers.
@@ -347,8 +344,7 @@ func TestSweepKeepsNeededDecision(t *testing.T) {
 		}
 		return nil
 	})
-	m, err := transaction.Open(config)
-	check(t, err)
+	m := mustOpen(t, config)
 	if err := transfer(ctx, m, a, b, 1); !errors.Is(err, transaction.ErrPending) {
 		t.Fatal(err)
 	}
@@ -356,9 +352,7 @@ func TestSweepKeepsNeededDecision(t *testing.T) {
 	s.expireDeadlines("p/")
 	var sweeps atomic.Int32
 	config.Store = sweptStore{s.store, &sweeps}
-	m, err = transaction.Open(config)
-	check(t, err)
-	defer m.Close()
+	mustOpen(t, config)
 	for _, down := range []bool{false, true} {
 		unlisted.Store(down)
 		before := sweeps.Load()

@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"weensydb/internal/testutil"
 	"weensydb/peer"
-	"weensydb/peer/mutex"
 )
 
 var electedAlgorithms = []peer.Algorithm{peer.Coordinator, peer.TokenRing, peer.Bully}
@@ -112,54 +110,5 @@ func TestElect(t *testing.T) {
 	}
 	if err := <-released; !errors.Is(err, peer.ErrLost) || higher.Fence() <= lower.Fence() {
 		t.Errorf("fencing token %d after %d; Unlock: %v", higher.Fence(), lower.Fence(), err)
-	}
-}
-
-// TestMismatchedPeers: peers with different algorithms or secrets grant nothing, and say why.
-func TestMismatchedPeers(t *testing.T) {
-	t.Parallel()
-	for want, change := range map[string]func(*peer.Config){
-		"different members or settings": func(c *peer.Config) { c.Algorithm = peer.TokenRing },
-		"closed the connection":         func(c *peer.Config) { c.Secret = []byte("another secret of 24 bytes") },
-	} {
-		t.Run(want, func(t *testing.T) {
-			t.Parallel()
-			all := join(t, "unix", 2, func(c *peer.Config) {
-				if c.Algorithm = peer.Coordinator; c.ID == "2" {
-					change(c)
-				}
-			})
-			testutil.Eventually(t, "the peer says why", func() bool { return strings.Contains(fmt.Sprint(all[1].Away()), want) })
-			soon, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-			defer cancel()
-			if _, err := all[1].Mutex("a").Lock(soon); !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("Lock: %v", err)
-			}
-		})
-	}
-}
-
-// TestDirectoryOfAnotherAlgorithm: fencing tokens would start over, so the peer refuses it.
-func TestDirectoryOfAnotherAlgorithm(t *testing.T) {
-	for _, order := range [][2]peer.Algorithm{{peer.RicartAgrawala, peer.Coordinator}, {peer.TokenRing, peer.RicartAgrawala}} {
-		c := peer.Config{ID: "1", Peers: addresses(t, "unix", 1), Dir: t.TempDir(), Algorithm: order[0]}
-		p, err := peer.Join(c)
-		must(t, err)
-		must(t, p.Close())
-		c.Algorithm = order[1]
-		if _, err := peer.Join(c); !errors.Is(err, mutex.ErrForeign) {
-			t.Errorf("%v: %v", order, err)
-		}
-	}
-}
-
-func TestValidateAlgorithm(t *testing.T) {
-	for want, c := range map[string]peer.Config{
-		`unknown algorithm "paxos"`: {Algorithm: "paxos"},
-		"has no classic variant":    {Algorithm: peer.TokenRing, Classic: true},
-	} {
-		if err := c.Validate(); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %q", err, want)
-		}
 	}
 }

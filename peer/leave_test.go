@@ -3,20 +3,17 @@ package peer
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // TestLeave: who leaves waits for those that may still want a lock, and neither for those that do
 // not nor for one that was never there.
 func TestLeave(t *testing.T) {
 	t.Parallel()
-	sockets := t.TempDir()
-	places := map[string]string{}
-	for _, id := range []string{"1", "2", "3"} {
-		places[id] = "unix:" + filepath.Join(sockets, id)
-	}
+	places := testutil.PeerAddrs[string](t, "unix", 3)
 	join := func(id string) *Peer {
 		p, err := Join(Config{ID: id, Peers: places, Classic: true})
 		if err != nil {

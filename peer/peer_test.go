@@ -97,43 +97,57 @@ func TestCutOff(t *testing.T) {
 // TestMisfits: peers that were not given the same settings have no lock together, and say why.
 func TestMisfits(t *testing.T) {
 	t.Parallel()
-	for name, change := range map[string]func(*peer.Config){
-		"TTL": func(c *peer.Config) { c.TTL = time.Second },
-		"Peers": func(c *peer.Config) {
+	const differ = "different members or settings"
+	for name, c := range map[string]struct {
+		algorithm peer.Algorithm
+		change    func(*peer.Config) // of peer 2
+		why       string
+	}{
+		"TTL": {"", func(c *peer.Config) { c.TTL = time.Second }, differ},
+		"Peers": {"", func(c *peer.Config) {
 			c.Peers = map[string]string{"1": c.Peers["1"], "2": c.Peers["2"], "3": c.Peers["1"]}
-		},
+		}, differ},
+		"Algorithm": {peer.Coordinator, func(c *peer.Config) { c.Algorithm = peer.TokenRing }, differ},
+		"Secret":    {peer.Coordinator, func(c *peer.Config) { c.Secret = []byte("another secret of 24 bytes") }, "closed the connection"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			all := join(t, "unix", 2, func(c *peer.Config) {
-				if c.ID == "2" {
-					change(c)
+			all := join(t, "unix", 2, func(config *peer.Config) {
+				config.Algorithm = c.algorithm
+				if config.ID == "2" {
+					c.change(config)
 				}
 			})
 			for _, p := range all {
-				testutil.Eventually(t, "it says why", func() bool {
-					return p.Away() != nil && strings.Contains(p.Away().Error(), "different members or settings")
-				})
-			}
-			soon, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-			defer cancel()
-			if _, err := all[0].Mutex("a").Lock(soon); !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("Lock: %v", err)
+				testutil.Eventually(t, "it says why", func() bool { return strings.Contains(fmt.Sprint(p.Away()), c.why) })
+				soon, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+				defer cancel()
+				if _, err := p.Mutex("a").Lock(soon); !errors.Is(err, context.DeadlineExceeded) {
+					t.Errorf("Lock: %v", err)
+				}
 			}
 		})
 	}
 }
 
 // TestForeign: the directory of a peer is of no use to one in another group, which says so at once.
+// Nor is it under another algorithm, whose fencing tokens would start over.
 func TestForeign(t *testing.T) {
 	t.Parallel()
-	c := peer.Config{ID: "1", Peers: addresses(t, "unix", 3), Dir: t.TempDir()}
-	p, err := peer.Join(c)
-	must(t, err)
-	must(t, p.Close())
-	c.Peers = addresses(t, "unix", 4)
-	if p, err := peer.Join(c); !errors.Is(err, mutex.ErrForeign) || !strings.Contains(err.Error(), c.Dir) {
-		t.Errorf("%v, %v", p, err)
+	alone := addresses(t, "unix", 1)
+	for _, lives := range [][2]peer.Config{
+		{{Peers: addresses(t, "unix", 3)}, {Peers: addresses(t, "unix", 4)}},
+		{{Peers: alone, Algorithm: peer.RicartAgrawala}, {Peers: alone, Algorithm: peer.Coordinator}},
+		{{Peers: alone, Algorithm: peer.TokenRing}, {Peers: alone, Algorithm: peer.RicartAgrawala}},
+	} {
+		c := peer.Config{ID: "1", Peers: lives[0].Peers, Dir: t.TempDir(), Algorithm: lives[0].Algorithm}
+		p, err := peer.Join(c)
+		must(t, err)
+		must(t, p.Close())
+		c.Peers, c.Algorithm = lives[1].Peers, lives[1].Algorithm
+		if p, err := peer.Join(c); !errors.Is(err, mutex.ErrForeign) || !strings.Contains(err.Error(), c.Dir) {
+			t.Errorf("%+v: %v, %v", c, p, err)
+		}
 	}
 }
 
@@ -172,9 +186,16 @@ func TestTurns(t *testing.T) {
 }
 
 func TestValidate(t *testing.T) {
-	err := peer.Config{ID: "x", Peers: map[string]string{"1": "nowhere"}, TTL: -1}.Validate()
-	for _, want := range []string{`"x" is not in the list of nodes`, `"nowhere"`, "a TTL of -1ns", "no directory"} {
-		if err == nil || !strings.Contains(err.Error(), want) {
+	faulty := peer.Config{ID: "x", Peers: map[string]string{"1": "nowhere"}, TTL: -1}
+	for want, c := range map[string]peer.Config{
+		`"x" is not in the list of nodes`: faulty,
+		`"nowhere"`:                       faulty,
+		"a TTL of -1ns":                   faulty,
+		"no directory":                    faulty,
+		`unknown algorithm "paxos"`:       {Algorithm: "paxos"},
+		"has no classic variant":          {Algorithm: peer.TokenRing, Classic: true},
+	} {
+		if err := c.Validate(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
 	}

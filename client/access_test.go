@@ -42,12 +42,7 @@ func openSecured(t *testing.T) *secured {
 	var err error
 	s.security, err = weensydb.LoadSecurity(s.files)
 	must(t, err)
-	s.DB, err = weensydb.Open(weensydb.Config{
-		Memcache: []string{"127.0.0.1:0"}, Weensy: []string{"127.0.0.1:0"}, Memory: 64 << 20, Security: s.security,
-		Dir: t.TempDir(), Durability: "none", SegmentSize: 4 << 20,
-	})
-	must(t, err)
-	t.Cleanup(func() { must(t, s.Close()) })
+	s.DB = openServerWith(t, weensydb.Config{Memory: 64 << 20, Security: s.security, SegmentSize: 4 << 20})
 	return s
 }
 

@@ -10,8 +10,8 @@ import (
 
 // TestCache: a cache says that it has no locks and mailboxes.
 func TestCache(t *testing.T) {
-	server := dbtest.Open(t, weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}})
-	for _, db := range []database{server, openClient(t, server.MemcacheAddr())} {
+	server := dbtest.Open(t, weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}, Weensy: []string{"127.0.0.1:0"}})
+	for _, db := range []database{server, openClient(t, server.MemcacheAddr()), openClient(t, server.WeensyAddr())} {
 		ctx := t.Context()
 		_, err := db.Mutex("a").Lock(ctx)
 		wantError(t, err, "Lock", "a", client.ErrNoLog)

@@ -200,9 +200,7 @@ func checkFenced(t *testing.T, db database) {
 	wantError(t, db.Update(ctx, nil, func(tx *client.Tx) error { tx.Fenced(first); return nil }), "Update", "", client.ErrLost)
 	must(t, db.Update(ctx, nil, func(tx *client.Tx) error { tx.Fenced(second); return nil }))
 	must(t, second.Unlock(ctx))
-	if it, err := db.Get(ctx, "k"); err != nil || string(it.Value) != "second" {
-		t.Errorf("%q, %v", it.Value, err)
-	}
+	wantValue(t, db, "k", "second")
 }
 
 func checkMailbox(t *testing.T, db database) {
@@ -269,9 +267,7 @@ func checkAck(t *testing.T, db database) {
 	wantError(t, slow.Ack(ctx), "Ack", "box", client.ErrLost)
 	must(t, count(quick))
 	wantError(t, count(quick), "Update", "count", client.ErrLost)
-	if it, err := db.Get(ctx, "count"); err != nil || string(it.Value) != "1" {
-		t.Errorf("counted %q, %v", it.Value, err)
-	}
+	wantValue(t, db, "count", "1")
 }
 
 func checkElection(t *testing.T, db database) {

@@ -326,9 +326,7 @@ func checkTooLarge(t *testing.T, db database) {
 	large := make([]byte, 1<<20)
 	wantError(t, db.Set(t.Context(), "a", large), "Set", "a", client.ErrTooLarge)
 	must(t, db.Set(t.Context(), "b", large[:len(large)-1]))
-	if it, err := db.Get(t.Context(), "a"); err != nil || string(it.Value) != "old" {
-		t.Errorf("%+v, %v", it, err)
-	}
+	wantValue(t, db, "a", "old")
 }
 
 func checkAll(t *testing.T, db database) {

@@ -70,9 +70,7 @@ func TestAnswerLost(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			server := &forgetful{}
-			cl, err := Open(Config{Addr: serveTalk(t, greeted(server.speak)), Conns: 1, Timeout: longWait})
-			must(t, err)
-			defer cl.Close()
+			cl := openTalk(t, greeted(server.speak))
 			if err := c.call(cl); !errors.Is(err, c.want) {
 				t.Errorf("%v, want %v", err, c.want)
 			}
@@ -93,9 +91,7 @@ func TestAnswerLost(t *testing.T) {
 // knows the grant no more is no failure.
 func TestUnlockRepeated(t *testing.T) {
 	server := &forgetful{asked: []string{"something before"}}
-	cl, err := Open(Config{Addr: serveTalk(t, greeted(server.speak)), Conns: 1, Timeout: longWait})
-	must(t, err)
-	defer cl.Close()
+	cl := openTalk(t, greeted(server.speak))
 	g, err := cl.Mutex("a").Lock(t.Context())
 	must(t, err)
 	server.mu.Lock()
@@ -131,7 +127,7 @@ func TestAnswerLostForGood(t *testing.T) {
 			}
 			return err
 		})
-		cl, err := Open(Config{Conns: 1, Timeout: longWait, Addr: serveTalk(t, func(in *bufio.Reader, out io.Writer) error {
+		cl := openTalk(t, func(in *bufio.Reader, out io.Writer) error {
 			select {
 			case <-dead:
 				cancel()
@@ -139,8 +135,7 @@ func TestAnswerLostForGood(t *testing.T) {
 			default:
 				return alive(in, out)
 			}
-		})})
-		must(t, err)
+		})
 		if _, err := (network{cl}).Coordinate(ctx, t.Context(), &r); !errors.Is(err, ErrUnknownOutcome) || !errors.Is(err, context.Canceled) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -152,33 +147,19 @@ func TestAnswerLostForGood(t *testing.T) {
 // more is then its own doing, if the lease cannot be over; otherwise nobody knows.
 func TestAckRepeated(t *testing.T) {
 	for ends, want := range map[time.Time]error{time.Now().Add(time.Hour): nil, {}: ErrUnknownOutcome} {
-		server := &forgetful{}
-		cl, err := Open(Config{Addr: serveTalk(t, greeted(server.speak)), Conns: 1, Timeout: longWait})
-		must(t, err)
+		cl := openTalk(t, greeted(new(forgetful).speak))
 		m := &Message{box: cl.Mailbox("box"), number: 8, token: 9, ends: ends}
 		if err := m.Ack(t.Context()); !errors.Is(err, want) {
 			t.Errorf("%v, want %v", err, want)
 		}
-		must(t, cl.Close())
 	}
 }
 
 // TestStorageFails: the disk of the server fails while it sends a message on its way to somebody
 // who has waited. The message may be gone.
 func TestStorageFails(t *testing.T) {
-	speak := func(in *bufio.Reader, out io.Writer) error {
-		reply := map[string]string{"recv box 0\r\n": "EMPTY"}
-		for {
-			line, err := in.ReadString('\n')
-			if err != nil {
-				return err
-			}
-			io.WriteString(out, cmp.Or(reply[line], wire.ErrOutcome)+"\r\n")
-		}
-	}
-	cl, err := Open(Config{Addr: serveTalk(t, greeted(speak)), Conns: 1, Timeout: longWait})
-	must(t, err)
-	defer cl.Close()
+	reply := map[string]string{"recv box 0\r\n": "EMPTY"}
+	cl := openTalk(t, greeted(eachLine(func(line string) string { return cmp.Or(reply[line], wire.ErrOutcome) + "\r\n" })))
 	if _, err := cl.Mailbox("box").Receive(t.Context()); !errors.Is(err, ErrUnknownOutcome) || !errors.Is(err, ErrFailed) {
 		t.Error(err)
 	}
@@ -187,17 +168,7 @@ func TestStorageFails(t *testing.T) {
 // TestLeaveBeforeSent: who has no patience left when the connection for the wait is made has
 // not asked for a message, and so has lost none.
 func TestLeaveBeforeSent(t *testing.T) {
-	empty := func(in *bufio.Reader, out io.Writer) error {
-		for {
-			if _, err := in.ReadString('\n'); err != nil {
-				return err
-			}
-			io.WriteString(out, "EMPTY\r\n")
-		}
-	}
-	cl, err := Open(Config{Addr: serveTalk(t, greeted(empty)), Conns: 1, Timeout: longWait})
-	must(t, err)
-	defer cl.Close()
+	cl := openTalk(t, greeted(eachLine(func(string) string { return "EMPTY\r\n" })))
 	patience, cancel := context.WithCancel(t.Context())
 	cancel()
 	for range 200 {
@@ -212,15 +183,13 @@ func TestLeaveBeforeSent(t *testing.T) {
 // memcached is there instead.
 func TestServerReplaced(t *testing.T) {
 	var conns atomic.Int32
-	cl, err := Open(Config{Conns: 1, Timeout: longWait, Addr: serveTalk(t, func(in *bufio.Reader, out io.Writer) error {
+	cl := openTalk(t, func(in *bufio.Reader, out io.Writer) error {
 		if conns.Add(1) == 1 {
 			return greeted(after(""))(in, out)
 		}
 		io.WriteString(out, "VERSION 1.6.18\r\nMN\r\nERROR\r\nERROR\r\nERROR\r\n")
 		return silence(in, out)
-	})})
-	must(t, err)
-	defer cl.Close()
+	})
 	if err := cl.Mailbox("box").Send(t.Context(), nil); !errors.Is(err, errNoTransactions) || !errors.Is(err, ErrUnknownOutcome) {
 		t.Error(err)
 	}

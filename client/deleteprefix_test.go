@@ -1,10 +1,8 @@
 package client
 
 import (
-	"bufio"
 	"context"
 	"errors"
-	"io"
 	"testing"
 
 	"weensydb/wire"
@@ -27,20 +25,13 @@ func TestDeletePrefixRetries(t *testing.T) {
 		for _, reply := range c.replies {
 			replies <- reply
 		}
-		addr := serveTalk(t, greeted(func(in *bufio.Reader, out io.Writer) error {
-			for {
-				if _, err := in.ReadString('\n'); err != nil {
-					return err
-				} else if len(replies) == 0 {
-					cancel()
-				} else {
-					io.WriteString(out, <-replies+"\r\n")
-				}
+		cl := openTalk(t, greeted(eachLine(func(string) string {
+			if len(replies) == 0 {
+				cancel()
+				return ""
 			}
-		}))
-		cl, err := Open(Config{Addr: addr})
-		must(t, err)
-		defer cl.Close()
+			return <-replies + "\r\n"
+		})))
 		if n, err := cl.DeletePrefix(ctx, "p"); n != c.deleted || !errors.Is(err, c.err) {
 			t.Errorf("%q: deleted %d: %v", c.replies, n, err)
 		}

@@ -174,10 +174,8 @@ func TestRenewalAcrossFailover(t *testing.T) {
 		cluster.FailAt("renew", fault)
 		testutil.Eventually(t, "another renewal", cluster.Failed)
 	}
-	select {
-	case <-grant.Lost():
+	if isLost(grant) {
 		t.Error("the lock was lost")
-	default:
 	}
 	must(t, grant.Unlock(t.Context()))
 }

@@ -39,19 +39,35 @@ func greeted(speak talk) talk {
 	}
 }
 
-// echo answers every mg with the key as its value, and calls each before.
-func echo(each func()) talk {
+// openTalk opens a client with one connection to a false server, until the test ends.
+func openTalk(t *testing.T, speak talk) *Client {
+	t.Helper()
+	cl, err := Open(Config{Addr: serveTalk(t, speak), Conns: 1, Timeout: longWait})
+	must(t, err)
+	t.Cleanup(func() { must(t, cl.Close()) })
+	return cl
+}
+
+// eachLine is a talk that writes what answer returns for each line.
+func eachLine(answer func(line string) string) talk {
 	return func(in *bufio.Reader, out io.Writer) error {
 		for {
 			line, err := in.ReadString('\n')
 			if err != nil {
 				return err
 			}
-			each()
-			key := strings.Fields(line)[1]
-			if _, err := fmt.Fprintf(out, "VA %d f0 c1 t-1\r\n%s\r\n", len(key), key); err != nil {
+			if _, err := io.WriteString(out, answer(line)); err != nil {
 				return err
 			}
 		}
 	}
+}
+
+// echo answers every mg with the key as its value, and calls each before.
+func echo(each func()) talk {
+	return eachLine(func(line string) string {
+		each()
+		key := strings.Fields(line)[1]
+		return fmt.Sprintf("VA %d f0 c1 t-1\r\n%s\r\n", len(key), key)
+	})
 }

@@ -14,10 +14,15 @@ import (
 )
 
 // after says text when a request has come, and closes.
-func after(text string) talk {
+func after(text string) talk { return afterLines(1, text) }
+
+// afterLines is after for a request of n lines.
+func afterLines(n int, text string) talk {
 	return func(in *bufio.Reader, out io.Writer) error {
-		if _, err := in.ReadString('\n'); err != nil {
-			return err
+		for range n {
+			if _, err := in.ReadString('\n'); err != nil {
+				return err
+			}
 		}
 		_, err := io.WriteString(out, text)
 		return err

@@ -16,12 +16,10 @@ import (
 func openGaining(t *testing.T) (db *weensydb.DB, gain func(time.Duration)) {
 	var ahead atomic.Int64
 	began := time.Now()
-	db, err := weensydb.Open(weensydb.Config{
-		Memcache: []string{"127.0.0.1:0"}, Memory: 256 << 20, Dir: t.TempDir(), Durability: "none",
+	db = openServerWith(t, weensydb.Config{
+		Memory:  256 << 20,
 		Elapsed: func() time.Duration { return time.Since(began) + time.Duration(ahead.Load()) },
 	})
-	must(t, err)
-	t.Cleanup(func() { must(t, db.Close()) })
 	return db, func(d time.Duration) { ahead.Add(int64(d)) }
 }
 

@@ -37,11 +37,8 @@ func TestPausedHolder(t *testing.T) {
 	holder.Expect(t, "unfenced: <nil>")
 	holder.Expect(t, `fenced: Update "fenced": lost: the lease expired`)
 	holder.Expect(t, "lost")
-	for key, want := range map[string]string{"unfenced": "the sleeper", "fenced": "the heir"} {
-		if it, err := db.Get(t.Context(), key); err != nil || string(it.Value) != want {
-			t.Errorf("%s is %q, %v, want %q", key, it.Value, err, want)
-		}
-	}
+	wantValue(t, db, "unfenced", "the sleeper")
+	wantValue(t, db, "fenced", "the heir")
 	must(t, heir.Unlock(t.Context()))
 }
 

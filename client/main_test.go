@@ -28,16 +28,17 @@ var must = testutil.Must
 // openServer opens a database with a listener until the test ends.
 func openServer(t testing.TB) *weensydb.DB {
 	t.Helper()
-	db, err := weensydb.Open(weensydb.Config{
-		Memcache: []string{"127.0.0.1:0"}, Weensy: []string{"127.0.0.1:0"}, Memory: 256 << 20,
-		Dir: t.TempDir(), Durability: "none", DrainTimeout: longWait,
-	})
+	return openServerWith(t, weensydb.Config{Memory: 256 << 20, DrainTimeout: longWait})
+}
+
+// openServerWith is openServer with other settings.
+func openServerWith(t testing.TB, c weensydb.Config) *weensydb.DB {
+	t.Helper()
+	c.Memcache, c.Weensy = []string{"127.0.0.1:0"}, []string{"127.0.0.1:0"}
+	c.Dir, c.Durability = t.TempDir(), "none"
+	db, err := weensydb.Open(c)
 	must(t, err)
-	t.Cleanup(func() {
-		if err := db.Close(); err != nil {
-			t.Errorf("close: %v", err)
-		}
-	})
+	t.Cleanup(func() { must(t, db.Close()) })
 	return db
 }
 

@@ -39,22 +39,18 @@ func TestDeniedRenewalIsNotRepeated(t *testing.T) {
 // TestRemovedUser: the server refuses the first request after it has removed the user, and closes.
 func TestRemovedUser(t *testing.T) {
 	t.Parallel()
-	addr := serveTalk(t, greeted(func(in *bufio.Reader, out io.Writer) error {
-		in.ReadString('\n')
-		io.WriteString(out, wire.ErrUnauthenticated+"\r\n")
-		_, err := io.Copy(io.Discard, in)
-		return err
-	}))
+	refuse := greeted(func(in *bufio.Reader, out io.Writer) error {
+		after(wire.ErrUnauthenticated+"\r\n")(in, out)
+		return silence(in, out)
+	})
 	for name, operation := range map[string]func(*Client) error{
 		"Set":      func(cl *Client) error { return cl.Set(t.Context(), "k", nil) },
 		"GetMulti": func(cl *Client) error { _, err := cl.GetMulti(t.Context(), "a", "b"); return err },
 		"Commit":   func(cl *Client) error { return network{cl}.Commit(t.Context(), "", []Step{{Kind: Put, Key: "k"}}) },
 	} {
-		cl, err := Open(Config{Addr: addr, Conns: 1, Timeout: longWait})
-		must(t, err)
+		cl := openTalk(t, refuse)
 		if err := operation(cl); !errors.Is(err, ErrAuth) || errors.Is(err, ErrUnknownOutcome) {
 			t.Errorf("%s: %v", name, err)
 		}
-		must(t, cl.Close())
 	}
 }

@@ -30,18 +30,9 @@ func TestTransactionReplies(t *testing.T) {
 		{"a reply too many", "OK|QUEUED|HD|HD|COMMITTED #7", ErrUnknownOutcome},
 		{"the end before it is committed", "OK|QUEUED|HD", ErrUnknownOutcome},
 	} {
-		speak := func(in *bufio.Reader, out io.Writer) error {
-			for range 4 { // begin, ms and its value, commit
-				if _, err := in.ReadString('\n'); err != nil {
-					return err
-				}
-			}
-			_, err := io.WriteString(out, strings.ReplaceAll(c.replies, "|", "\r\n")+"\r\n")
-			return err
-		}
-		cl, err := Open(Config{Addr: serveTalk(t, greeted(speak)), Conns: 1, Timeout: longWait})
-		must(t, err)
-		err = network{cl}.Commit(t.Context(), "", []Step{{Kind: Put, Key: "k"}})
+		speak := afterLines(4, strings.ReplaceAll(c.replies, "|", "\r\n")+"\r\n") // begin, ms and its value, commit
+		cl := openTalk(t, greeted(speak))
+		err := network{cl}.Commit(t.Context(), "", []Step{{Kind: Put, Key: "k"}})
 		if c.name == "no transaction after all" {
 			if err == nil || errors.Is(err, ErrUnknownOutcome) || errors.Is(err, ErrAborted) {
 				t.Errorf("%s: %v", c.name, err)
@@ -49,7 +40,6 @@ func TestTransactionReplies(t *testing.T) {
 		} else if !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", c.name, err, c.want)
 		}
-		must(t, cl.Close())
 	}
 }
 
@@ -57,23 +47,21 @@ func TestTransactionReplies(t *testing.T) {
 // what it would carry out one by one; nor a message, which it would take for requests.
 func TestNoTransactions(t *testing.T) {
 	asked := make(chan string, 1)
-	addr := serveTalk(t, func(in *bufio.Reader, out io.Writer) error {
-		for range 5 {
-			in.ReadString('\n')
-		}
-		io.WriteString(out, "VERSION 1.6.18\r\nMN\r\nERROR\r\nERROR\r\nERROR\r\n")
+	cl := openTalk(t, func(in *bufio.Reader, out io.Writer) error {
+		afterLines(5, "VERSION 1.6.18\r\nMN\r\nERROR\r\nERROR\r\nERROR\r\n")(in, out)
 		line, err := in.ReadString('\n')
 		asked <- line
 		return err
 	})
-	cl, err := Open(Config{Addr: addr, Conns: 1, Timeout: longWait})
-	must(t, err)
-	err = cl.Update(t.Context(), []string{"k"}, func(tx *Tx) error { return tx.Set("k", nil) })
-	if !errors.Is(err, errNoTransactions) {
-		t.Errorf("%v, want %v", err, errNoTransactions)
-	}
-	if err := cl.Mailbox("box").Send(t.Context(), []byte("flush_all")); !errors.Is(err, errNoTransactions) {
-		t.Errorf("a Send: %v, want %v", err, errNoTransactions)
+	for name, err := range map[string]error{
+		"Update":         cl.Update(t.Context(), []string{"k"}, func(tx *Tx) error { return tx.Set("k", nil) }),
+		"Send":           cl.Mailbox("box").Send(t.Context(), []byte("flush_all")),
+		"CommitPrepared": cl.CommitPrepared(t.Context(), "t1"),
+		"AbortPrepared":  cl.AbortPrepared(t.Context(), "t1"),
+	} {
+		if !errors.Is(err, errNoTransactions) {
+			t.Errorf("%s: %v, want %v", name, err, errNoTransactions)
+		}
 	}
 	must(t, cl.Close())
 	if line := <-asked; line != "" {
@@ -97,8 +85,6 @@ func TestLookRepeated(t *testing.T) {
 		_, err := io.WriteString(out, "OK\r\nQUEUED\r\nFENCED\r\nCOMMITTED #7\r\n")
 		return err
 	}
-	cl, err := Open(Config{Addr: serveTalk(t, greeted(speak)), Conns: 1, Timeout: longWait})
-	must(t, err)
+	cl := openTalk(t, greeted(speak))
 	must(t, network{cl}.Commit(t.Context(), "", []Step{{Kind: Hold, Key: "k", Seen: 7}}))
-	must(t, cl.Close())
 }

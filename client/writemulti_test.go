@@ -14,15 +14,7 @@ import (
 // TestMultiWriteIsOneRoundTrip uses a server that replies only when it has all requests.
 func TestMultiWriteIsOneRoundTrip(t *testing.T) {
 	const n = 5000
-	cl, err := Open(Config{Conns: 1, Addr: serveTalk(t, greeted(func(in *bufio.Reader, out io.Writer) error {
-		for range n {
-			in.ReadString('\n')
-		}
-		_, err := io.WriteString(out, strings.Repeat("DELETED\r\n", n))
-		return err
-	}))})
-	must(t, err)
-	defer cl.Close()
+	cl := openTalk(t, greeted(afterLines(n, strings.Repeat("DELETED\r\n", n))))
 	must(t, cl.DeleteMulti(t.Context(), strings.Fields(strings.Repeat("k ", n))...))
 }
 
@@ -30,15 +22,14 @@ func TestMultiWriteIsOneRoundTrip(t *testing.T) {
 func TestMultiWriteResumes(t *testing.T) {
 	for last, want := range map[string]error{wire.ErrNotLeader + "\r\n": nil, wire.ErrOutcome + "\r\n": ErrUnknownOutcome, "": ErrUnknownOutcome} {
 		var second atomic.Bool
-		cl, err := Open(Config{Conns: 1, Addr: serveTalk(t, greeted(func(in *bufio.Reader, out io.Writer) error {
+		cl := openTalk(t, greeted(func(in *bufio.Reader, out io.Writer) error {
 			line, err := in.ReadString('\n')
 			if err == nil && second.Swap(true) && (!strings.HasPrefix(line, "delete b") || want != nil) {
 				t.Errorf("after %q, the client sends %q", last, line)
 			}
 			io.WriteString(out, "DELETED\r\n"+last)
 			return err
-		}))})
-		must(t, err)
+		}))
 		if err := cl.DeleteMulti(t.Context(), "a", "b"); !errors.Is(err, want) {
 			t.Errorf("after %q: got %v, want %v", last, err, want)
 		}
@@ -47,11 +38,7 @@ func TestMultiWriteResumes(t *testing.T) {
 }
 
 func TestExactlyOnceNeedsSupport(t *testing.T) {
-	_, err := Open(Config{ExactlyOnce: true, Addr: serveTalk(t, greeted(func(in *bufio.Reader, out io.Writer) error {
-		_, err := in.ReadString('\n')
-		io.WriteString(out, "ERROR\r\n")
-		return err
-	}))})
+	_, err := Open(Config{ExactlyOnce: true, Addr: serveTalk(t, greeted(after("ERROR\r\n")))})
 	if !errors.Is(err, errNoRequestIDs) {
 		t.Errorf("got %v", err)
 	}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -86,25 +85,14 @@ func TestEveryCommandIsSecured(t *testing.T) {
 	clitest.NeedShell(t)
 	openSecured(t).setenv(t)
 	ran := map[string]bool{}
-	steps := append(slices.Clone(clientSteps), []struct{ args, stdin, stdout string }{
+	steps := append(slices.Clone(clientSteps), []clientStep{
 		{briefBench, "", `(?s).*\(memcache\).*`},
 		{briefBench + " --binary", "", `(?s).*\(binary\).*`},
 	}...)
+	runSteps(t, steps, "")
 	for _, step := range steps {
-		args, stdin := strings.Fields(step.args), step.stdin
-		switch last := &args[len(args)-1]; *last {
-		case "FILE":
-			*last = filepath.Join(t.TempDir(), "backup")
-		case "-c":
-			args, stdin = append(args, stdin), ""
-		}
-		o := clitest.Invoke(t, stdin, args...)
-		want := regexp.MustCompile("^(?:" + strings.ReplaceAll(step.stdout, "#", "") + ")$")
 		for _, command := range stepCommands(step.args, step.stdin) {
 			ran[command] = true
-		}
-		if o.Code != exit.CodeOK || o.Stderr != "" || !want.MatchString(o.Stdout) {
-			t.Errorf("%s: %+v, want %s", step.args, o, want)
 		}
 	}
 
@@ -214,9 +202,7 @@ func TestCredentialsStayWithTheirServer(t *testing.T) {
 	root := append(s.flags("", "root"), "--server", s.addr)
 	expectText(t, exit.CodeOK, "WEENSYDB_FENCE", "", slices.Concat([]string{"lock", "l"}, root, []string{"--", "env"})...)
 
-	weensy, memcache := remote.DefaultWeensy, remote.DefaultMemcache
-	defer func() { remote.DefaultWeensy, remote.DefaultMemcache = weensy, memcache }()
-	remote.DefaultWeensy, remote.DefaultMemcache = testutil.ReserveAddr(t), other
+	setDefaults(t, testutil.ReserveAddr(t), other)
 	login := []string{"--user", "root", "--password-file", s.file}
 	expectText(t, exit.CodeUnreachable, "no server at "+remote.DefaultWeensy, "", append([]string{"get", "k"}, login...)...)
 	expectText(t, exit.CodeUnreachable, "no server at "+remote.DefaultWeensy, "stats\n", append([]string{"cli"}, login...)...)

@@ -76,11 +76,7 @@ func TestBackupFile(t *testing.T) {
 	if err := os.WriteFile(file, []byte("mine"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []struct {
-		args string
-		code int
-		want string
-	}{
+	for _, c := range []commandLine{
 		{"backup FILE", exit.CodeUsage, "exists: use a different name, or --force"},
 		{"export FILE", exit.CodeUsage, "exists: use a different name, or --force"},
 		{"backup DIR", exit.CodeUsage, "is a directory"},
@@ -102,10 +98,7 @@ func TestBackupFile(t *testing.T) {
 		{"verify FILE", exit.CodeOK, "whole: 0 items in 0 blocks"},
 	} {
 		args := strings.NewReplacer("FILE", file, "DIR", dir).Replace(c.args)
-		o := clitest.Invoke(t, "", strings.Split(args, " ")...)
-		if o.Code != c.code || !strings.Contains(o.Stdout+o.Stderr, c.want) {
-			t.Errorf("%s: %+v, want %d and %q", c.args, o, c.code, c.want)
-		}
+		says(t, c.code, c.want, strings.Split(args, " ")...)
 	}
 	if left, _ := filepath.Glob(filepath.Join(dir, "*.tmp")); len(left) > 0 {
 		t.Errorf("left behind: %q", left)

@@ -30,10 +30,7 @@ import (
 func newDirectory(t *testing.T, clean bool) (dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "data")
-	db, err := weensydb.Open(clitest.Small(dir))
-	if err != nil {
-		t.Fatal(err)
-	}
+	db := dbtest.Open(t, clitest.Small(dir))
 	conn := testutil.Dial(t, db.MemcacheAddr())
 	testutil.Talk(t, conn, "set bin 5 60 4\r\n\x00\xff\"<\r\n", "STORED\r\n")
 	testutil.Talk(t, conn, "set text 0 0 6\r\na\"\n<é\r\n", "STORED\r\n")
@@ -237,10 +234,7 @@ func newLarge(t *testing.T) (dir string) {
 	c := clitest.Small(dir)
 	c.MaxItemSize, c.SegmentSize = 0, 0
 	c.Durability = weensydb.DurabilityNone
-	db, err := weensydb.Open(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	db := dbtest.Open(t, c)
 	for i := range 40 {
 		if err := db.Set(context.Background(), fmt.Sprint(i), bytes.Repeat([]byte("v"), 100_000)); err != nil {
 			t.Fatal(err)
@@ -327,10 +321,7 @@ func (w *largestWrite) Write(b []byte) (int, error) {
 // out by export.
 func TestInspectLocks(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
-	db, err := weensydb.Open(clitest.Small(dir))
-	if err != nil {
-		t.Fatal(err)
-	}
+	db := dbtest.Open(t, clitest.Small(dir))
 	conn := testutil.Dial(t, db.MemcacheAddr())
 	testutil.Talk(t, conn, "lock a 60000 0 mine\r\n", "LOCKED 1 60000 0\r\n")
 	testutil.Talk(t, conn, "send box 2\r\nhi\r\n", "SENT #2\r\n")

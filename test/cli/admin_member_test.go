@@ -3,14 +3,12 @@ package cli
 import (
 	"fmt"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
-	"weensydb/internal/testutil/clitest"
 	"weensydb/store"
 )
 
@@ -32,25 +30,19 @@ func TestMemberDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	expect := func(code int, want string, args ...string) {
-		t.Helper()
-		if o := clitest.Invoke(t, "", args...); o.Code != code || !strings.Contains(o.Stdout+o.Stderr, want) {
-			t.Errorf("%v: %+v, want code %d and %q", args, o, code, want)
-		}
-	}
-	expect(0, fmt.Sprintf("; node 1 of cluster %016x, up to entry 2 of term 3\n", id.Cluster), "verify", dir)
-	expect(0, `
+	says(t, 0, fmt.Sprintf("; node 1 of cluster %016x, up to entry 2 of term 3\n", id.Cluster), "verify", dir)
+	says(t, 0, `
 node      1 at a:1
 term      3, voted for node 1
 snapshot  entry 1 of term 1, position 10, voters [1]
 entries   2 to 2, committed at least up to 1
 `, "inspect", dir)
-	expect(0, `{"position":11,"index":2,"term":3,"segment":1,`, "inspect", "--records", dir)
+	says(t, 0, `{"position":11,"index":2,"term":3,"segment":1,`, "inspect", "--records", dir)
 
 	snapshot := filepath.Join(dir, "0000000000000010.snap")
-	expect(1, "not a backup", "verify", snapshot)
-	expect(1, "not a backup", "restore", snapshot, t.TempDir())
+	says(t, 1, "not a backup", "verify", snapshot)
+	says(t, 1, "not a backup", "restore", snapshot, t.TempDir())
 
 	overwrite(t, dir, firstSegment, 110, "xx")
-	expect(1, "this is a cluster member: move the directory away", "verify", dir)
+	says(t, 1, "this is a cluster member: move the directory away", "verify", dir)
 }

@@ -2,8 +2,6 @@ package cli
 
 import (
 	"encoding/json"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -39,16 +37,6 @@ func expectRefusal(t *testing.T, args string, want ...string) {
 			t.Errorf("serve %s: exit code %d, want %d and %q in\n%s", args, code, exit.CodeUsage, part, stderr)
 		}
 	}
-}
-
-func fetch(t *testing.T, url string) string {
-	t.Helper()
-	response, err := http.Get(url)
-	check(t, err)
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	check(t, err)
-	return string(body)
 }
 
 func TestNewKey(t *testing.T) {
@@ -153,7 +141,5 @@ func TestServeConvertedDirectory(t *testing.T) {
 		}
 	}
 	node.Signal(syscall.SIGTERM)
-	if code, stderr := node.Exit(); code != exit.CodeOK {
-		t.Errorf("exit code %d:\n%s", code, stderr)
-	}
+	wantCleanExit(t, node)
 }

@@ -14,12 +14,6 @@ import (
 
 func TestBackupsPassBetweenShardsAndASingleNode(t *testing.T) {
 	t.Parallel()
-	run := func(code int, want string, args ...string) {
-		t.Helper()
-		if o := clitest.Invoke(t, "", args...); o.Code != code || !strings.Contains(o.Stdout+o.Stderr, want) {
-			t.Fatalf("%q: %+v, want code %d and %q", args, o, code, want)
-		}
-	}
 	source := clustertest.Start(t, 1, nil).Leader().Config.Memcache[0]
 	c, file := clustertest.StartSharded(t, 2, 1, nil), filepath.Join(t.TempDir(), "backup")
 	m := c.LeaderOf(1)
@@ -27,16 +21,16 @@ func TestBackupsPassBetweenShardsAndASingleNode(t *testing.T) {
 	clitest.AllKinds(t, source)
 	clitest.Ask(t, source, "set larger-than-a-call 0 0 1000000\r\n"+strings.Repeat("x", 1000000),
 		"send box 3\r\none", "send box 3\r\ntwo", "lock printer 600000", "flush_all 100000", "begin", "set p 0 0 1\r\np", "prepare open")
-	run(0, "verified", "backup", file, "--server", source)
-	run(exit.CodeRefused, "open prepared transaction", restore...)
+	says(t, 0, "verified", "backup", file, "--server", source)
+	says(t, exit.CodeRefused, "open prepared transaction", restore...)
 	clitest.Ask(t, source, "abort open")
-	run(0, "verified", "backup", file, "--force", "--server", source)
-	run(0, "not restored: 1 lock", restore...)
-	run(exit.CodeRefused, "not empty", restore...)
+	says(t, 0, "verified", "backup", file, "--force", "--server", source)
+	says(t, 0, "not restored: 1 lock", restore...)
+	says(t, exit.CodeRefused, "not empty", restore...)
 
 	dir := t.TempDir()
-	run(0, "verified", "backup", file, "--force", "--server", sharded)
-	run(0, "position", "restore", file, dir)
+	says(t, 0, "verified", "backup", file, "--force", "--server", sharded)
+	says(t, 0, "position", "restore", file, dir)
 	_, single := clitest.OpenIn(t, dir)
 	items := func(addr string) []string {
 		o := clitest.Invoke(t, "", "export", "--server", addr)
@@ -46,8 +40,8 @@ func TestBackupsPassBetweenShardsAndASingleNode(t *testing.T) {
 		if got, want := items(addr), items(source); !slices.Equal(got, want) || len(want) < clitest.Kinds {
 			t.Errorf("restore %d has\n%.200q, want\n%.200q", i, got, want)
 		}
-		run(0, "one", "recv", "box", "--server", addr)
-		run(0, "two", "recv", "box", "--server", addr)
+		says(t, 0, "one", "recv", "box", "--server", addr)
+		says(t, 0, "two", "recv", "box", "--server", addr)
 		var token uint64
 		if fmt.Sscanf(clitest.Ask(t, addr, "ms "+c.KeyOn(1, "new")+" 1 c\r\nx"), "HD c%d", &token); token>>40 <= uint64(i) {
 			t.Errorf("restore %d continues with the CAS token %d", i, token)
@@ -55,7 +49,7 @@ func TestBackupsPassBetweenShardsAndASingleNode(t *testing.T) {
 	}
 	for id, m := range c.Members {
 		m.Stop()
-		run(0, fmt.Sprint("only shard ", id), "verify", m.Config.Dir)
-		run(0, fmt.Sprint("only shard ", id), "inspect", "--records", m.Config.Dir)
+		says(t, 0, fmt.Sprint("only shard ", id), "verify", m.Config.Dir)
+		says(t, 0, fmt.Sprint("only shard ", id), "inspect", "--records", m.Config.Dir)
 	}
 }

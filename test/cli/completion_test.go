@@ -20,10 +20,7 @@ import (
 func TestBashCompletion(t *testing.T) {
 	testutil.NeedTools(t, "bash")
 	dir := t.TempDir()
-	completion := filepath.Join(dir, "completion")
-	if err := os.WriteFile(completion, []byte(clitest.Invoke(t, "", "completion", "bash").Stdout), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	completion := clitest.InputFile(t, clitest.Invoke(t, "", "completion", "bash").Stdout)
 	if err := os.WriteFile(filepath.Join(dir, "settings.toml"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

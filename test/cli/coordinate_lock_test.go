@@ -1,11 +1,8 @@
 package cli
 
 import (
-	"bufio"
-	"bytes"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -15,6 +12,7 @@ import (
 	"weensydb"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func TestLock(t *testing.T) {
@@ -88,14 +86,8 @@ func TestElect(t *testing.T) {
 	clitest.NeedShell(t)
 	addr, dir, seen := "unix:"+filepath.Join(testutil.SocketDir(t), "s"), t.TempDir(), filepath.Join(t.TempDir(), "seen")
 	t.Setenv("WEENSYDB_SERVER", addr)
-	serve := func() *weensydb.DB {
-		db, err := weensydb.Open(weensydb.Config{Memcache: []string{addr}, Dir: dir})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return db
-	}
-	db := serve()
+	config := weensydb.Config{Memcache: []string{addr}, Dir: dir}
+	db := dbtest.Open(t, config)
 	// The first time it runs, the server goes away, and all that the shell has started with it.
 	script := fmt.Sprintf(`if [ -e %[1]s ]; then echo again; exit 4; fi; echo once; touch %[1]s; sleep 1000; echo never`, seen)
 	done := make(chan clitest.Outcome)
@@ -105,8 +97,7 @@ func TestElect(t *testing.T) {
 	testutil.Eventually(t, "the command has started", func() bool { _, err := os.Stat(seen); return err == nil })
 	db.Close()
 	time.Sleep(2 * time.Second) // the lease expires
-	db = serve()
-	defer db.Close()
+	dbtest.Open(t, config)
 	if o := <-done; o.Code != 4 || o.Stdout != "once\nagain\n" || !strings.Contains(o.Stderr, "the lock is lost") {
 		t.Errorf("%+v", o)
 	}
@@ -119,24 +110,14 @@ func TestElect(t *testing.T) {
 // says bye and exits with that code.
 func terminated(t *testing.T, code int, args ...string) {
 	t.Helper()
-	script := fmt.Sprintf(`trap 'echo bye; exit %d' TERM; echo ready; while :; do sleep 0.01; done`, code)
-	program := exec.Command(os.Getenv("weensydb"), append(args, "--", "sh", "-c", script)...)
-	program.Env = append(os.Environ(), "WEENSYDB_TIMEOUT=30s")
-	stdout, err := program.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var stderr bytes.Buffer
-	program.Stderr = &stderr
-	if err := program.Start(); err != nil {
-		t.Fatal(err)
-	}
-	lines := bufio.NewScanner(stdout)
-	lines.Scan()
-	program.Process.Signal(syscall.SIGTERM)
-	lines.Scan()
-	if program.Wait(); lines.Text() != "bye" || program.ProcessState.ExitCode() != code {
-		t.Errorf("%q, exit code %d, %s", lines.Text(), program.ProcessState.ExitCode(), &stderr)
+	t.Setenv("WEENSYDB_TIMEOUT", "30s")
+	script := fmt.Sprintf(`trap 'echo bye >&2; exit %d' TERM; echo ready >&2; while :; do sleep 0.01; done`, code)
+	program := clitest.Start(t, append(args, "--", "sh", "-c", script)...)
+	program.Expect("^ready$")
+	program.Signal(syscall.SIGTERM)
+	program.Expect("^bye$")
+	if got, stderr := program.Exit(); got != code {
+		t.Errorf("exit code %d, %s", got, stderr)
 	}
 }
 

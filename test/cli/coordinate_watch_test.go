@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/dbtest"
@@ -75,7 +74,5 @@ func TestWatchOutlivesItsServer(t *testing.T) {
 	}
 	watcher.Signal(os.Interrupt)
 	watcher.Expect(`to continue, use --after \d+$`)
-	if code, output := watcher.Exit(); code != exit.CodeOK {
-		t.Errorf("exit code %d:\n%s", code, output)
-	}
+	wantCleanExit(t, watcher)
 }

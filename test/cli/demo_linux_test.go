@@ -62,9 +62,7 @@ func TestDemo(t *testing.T) {
 	demo.Expect(`^node ` + asked + ` has stopped for good: this node was removed`)
 
 	demo.Signal(os.Interrupt)
-	if code, output := demo.Exit(); code != exit.CodeOK {
-		t.Errorf("exit code %d:\n%s", code, output)
-	}
+	wantCleanExit(t, demo)
 	for _, pid := range pids {
 		if isRunning(pid) {
 			t.Errorf("process %s outlives the demo", pid)
@@ -105,7 +103,5 @@ func TestShardedDemo(t *testing.T) {
 	demo.Expect(`^node 2 of shard 1 has stopped for good: .*the shard was removed`)
 	expect(t, "get k"+server, exit.CodeOK, `^v$`)
 	demo.Signal(os.Interrupt)
-	if code, output := demo.Exit(); code != exit.CodeOK {
-		t.Errorf("exit code %d:\n%s", code, output)
-	}
+	wantCleanExit(t, demo)
 }

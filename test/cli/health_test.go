@@ -3,8 +3,6 @@ package cli
 import (
 	"crypto/tls"
 	"fmt"
-	"io"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,10 +16,7 @@ import (
 
 func wantHealth(t *testing.T, code int, text string, flags ...string) {
 	t.Helper()
-	got := clitest.Invoke(t, "", slices.Concat([]string{"health", "--timeout=30s"}, flags)...)
-	if got.Code != code || !strings.Contains(got.Stdout+got.Stderr, text) {
-		t.Errorf("health %v: got %+v, want code %d and %q", flags, got, code, text)
-	}
+	says(t, code, text, slices.Concat([]string{"health", "--timeout=30s"}, flags)...)
 }
 
 func TestHealthOfAFullServer(t *testing.T) {
@@ -82,10 +77,7 @@ func TestDebianConfiguration(t *testing.T) {
 	for path, want := range map[string]string{
 		"/healthz": "ok", "/readyz": "ok", "/metrics": "\nweensydb_healthy 1\n", "/": "are off", "/weensydb.v1.KVService/Get": "are off",
 	} {
-		response, err := http.Get("http://" + addr + path)
-		check(t, err)
-		body, _ := io.ReadAll(response.Body)
-		if response.Body.Close(); !strings.Contains(string(body), want) {
+		if body := fetch(t, "http://"+addr+path); !strings.Contains(body, want) {
 			t.Errorf("%s: got %.200q, want %q", path, body, want)
 		}
 	}

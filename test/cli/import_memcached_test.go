@@ -205,9 +205,8 @@ func TestImportMemcachedTimes(t *testing.T) {
 	if o := clitest.Invoke(t, "", "import", "--server", to, "--from-memcached", from); o.Code != exit.CodeOK {
 		t.Fatal(o)
 	}
-	other := testutil.Dial(t, to)
 	for i := range times {
-		a, b := ttlOf(t, conn, i), ttlOf(t, other, i)
+		a, b := ttlOf(t, from, i), ttlOf(t, to, i)
 		if d := a - b; d < -1 || d > 1 || a == 0 {
 			t.Errorf("time %d: %d s are left in memcached, %d s afterwards", i, a, b)
 		}
@@ -215,15 +214,10 @@ func TestImportMemcachedTimes(t *testing.T) {
 }
 
 // ttlOf asks how many seconds are left of an item.
-func ttlOf(t *testing.T, conn net.Conn, i int) int64 {
+func ttlOf(t *testing.T, addr string, i int) int64 {
 	t.Helper()
-	fmt.Fprintf(conn, "mg k%d t\r\n", i)
-	b := make([]byte, 100)
-	n, err := conn.Read(b)
-	left, bad := strconv.ParseInt(strings.TrimSuffix(strings.TrimPrefix(string(b[:n]), "HD t"), "\r\n"), 10, 64)
-	if err != nil || bad != nil {
-		t.Fatalf("%q %v", b[:n], err)
-	}
+	left, err := strconv.ParseInt(strings.TrimPrefix(clitest.Ask(t, addr, fmt.Sprintf("mg k%d t", i)), "HD t"), 10, 64)
+	check(t, err)
 	return left
 }
 
@@ -306,10 +300,7 @@ func TestOddMemcacheds(t *testing.T) {
 			}
 			_, to := clitest.OpenIn(t, t.TempDir())
 			from := twoScripts(t, append([]string{version}, c.list...), append([]string{version}, c.items...))
-			o := clitest.Invoke(t, "", "import", "--server", to, "--from-memcached", from)
-			if o.Code != c.code || !strings.Contains(o.Stdout+o.Stderr, c.want) {
-				t.Errorf("%+v, want %d and %q", o, c.code, c.want)
-			}
+			says(t, c.code, c.want, "import", "--server", to, "--from-memcached", from)
 		})
 	}
 }

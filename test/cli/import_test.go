@@ -215,11 +215,9 @@ func TestImportSlowInput(t *testing.T) {
 	}()
 	for i := range 3 {
 		fmt.Fprintf(w, "{\"key\":\"k%d\",\"value\":\"v\"}\n", i)
-		for end := time.Now().Add(clitest.Patience); clitest.Invoke(t, "", "get", "--server", weensy, fmt.Sprint("k", i)).Stdout != "v"; {
-			if time.Now().After(end) {
-				t.Fatal("the item is not there")
-			}
-		}
+		testutil.Eventually(t, "the item is there", func() bool {
+			return clitest.Invoke(t, "", "get", "--server", weensy, fmt.Sprint("k", i)).Stdout == "v"
+		})
 	}
 	w.Close()
 	if got := <-code; got != exit.CodeOK {

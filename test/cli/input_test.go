@@ -86,8 +86,11 @@ func TestFileEncodings(t *testing.T) {
 func TestCarriageReturnWithinCommand(t *testing.T) {
 	_, memcache := clitest.Open(t)
 	t.Setenv("WEENSYDB_SERVER", memcache)
-	for _, command := range clitest.Sample([]string{"txn", "cli"}) {
-		for script, want := range map[string]string{"set a#1 \"x\ry\"": "x\ry", "set a#1\r v": "v", "\rset a#1 '#\r'\r": "#\r"} {
+	for _, command := range []string{"txn", "cli"} {
+		for script, want := range map[string]string{
+			"set a#1 \"x\ry\"": "x\ry", "set a#1\r v": "v", "\rset a#1 '#\r'\r": "#\r",
+			"set a#1 '#\\'\rset a#1 c": "c", "set a#1 \"\\\"\rd\"": "\"\rd", "# it's\rset a#1 e": "e",
+		} {
 			o := clitest.Invoke(t, script, command)
 			if got := clitest.Invoke(t, "", "get", "a#1").Stdout; o.Code != exit.CodeOK || got != want {
 				t.Errorf("%s, %q: stored %q: %+v", command, script, got, o)

@@ -2,10 +2,8 @@ package cli
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"weensydb"
@@ -13,7 +11,6 @@ import (
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
-	"weensydb/internal/testutil/dbtest"
 )
 
 // TestCommands plays the same commands to both listeners. They differ in the
@@ -102,24 +99,19 @@ func TestIncrRace(t *testing.T) {
 		t.Fatal(o)
 	}
 	const clients, times = 8, 50
-	var group sync.WaitGroup
-	for range clients {
-		group.Go(func() {
-			c, err := remote.Dial(weensy, clitest.Patience)
-			if err != nil {
-				t.Error(err)
-				return
+	check(t, testutil.Concurrently(clients, func(int) error {
+		c, err := remote.Dial(weensy, clitest.Patience)
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		for range times {
+			if _, err := c.Incr("n", 1); err != nil {
+				return err
 			}
-			defer c.Close()
-			for range times {
-				if _, err := c.Incr("n", 1); err != nil {
-					t.Error(err)
-					return
-				}
-			}
-		})
-	}
-	group.Wait()
+		}
+		return nil
+	}))
 	if o, want := clitest.Invoke(t, "", "get", "--server", weensy, "n"), fmt.Sprint(clients*times); o.Stdout != want {
 		t.Errorf("%d clients added 1 %d times each: %s, want %s", clients, times, o.Stdout, want)
 	}
@@ -173,17 +165,6 @@ func TestListing(t *testing.T) {
 		{[]string{"stats", "--server", weensy}, exit.CodeOK, fmt.Sprintf("\ncurr_items %d\n", len(want))},
 		{[]string{"version", "--server", weensy}, exit.CodeOK, "\nserver 1.6.45-weensydb-"},
 	} {
-		o := clitest.Invoke(t, "", c.args...)
-		if o.Code != c.code || !strings.Contains(o.Stdout+o.Stderr, c.want) {
-			t.Errorf("%q: %+v, want %d and %q", c.args, o, c.code, c.want)
-		}
-	}
-}
-
-func TestUnixSocket(t *testing.T) {
-	addr := "unix:" + filepath.Join(testutil.SocketDir(t), "s")
-	dbtest.Open(t, weensydb.Config{Weensy: []string{addr}, Dir: t.TempDir()})
-	if o := clitest.Invoke(t, "", "set", "--server", addr, "k", "v"); o.Stdout != "STORED #1\n" {
-		t.Errorf("%+v", o)
+		says(t, c.code, c.want, c.args...)
 	}
 }

@@ -26,6 +26,7 @@ func TestCliLines(t *testing.T) {
 		{"set k v\nset k\n", "STORED #1\n", "a value is required; put it in quotes if it contains spaces\n", exit.CodeUsage},
 		{"set k -\n", "STORED #1\n", "", exit.CodeOK},
 		{"get 'k\n", "", "unterminated quote\n", exit.CodeUsage},
+		{"begin\nset a 1\n", "OK\nQUEUED\n", "weensydb: the transaction was not committed: its changes were discarded\n", exit.CodeRefused},
 		{"keys --server " + memcache + "\n", "k\n", "", exit.CodeOK},
 	} {
 		o := clitest.Invoke(t, c.lines, "cli", "--server", weensy)
@@ -54,21 +55,6 @@ func TestCliHelp(t *testing.T) {
 		o := clitest.Invoke(t, lines, "cli", "--server", "127.0.0.1:1")
 		if o.Code != exit.CodeOK || !strings.Contains(o.Stdout, want) {
 			t.Errorf("%q: %+v, want %q", lines, o, want)
-		}
-	}
-}
-
-func TestQuotedCarriageReturn(t *testing.T) {
-	_, memcache := clitest.Open(t)
-	t.Setenv("WEENSYDB_SERVER", memcache)
-	for _, command := range clitest.Sample([]string{"cli", "txn"}) {
-		for script, want := range map[string]string{
-			"set k \"a\rb\"": "a\rb", "set k '#\\'\rset k c": "c", "set k \"\\\"\rd\"": "\"\rd", "# it's\rset k e": "e",
-		} {
-			o := clitest.Invoke(t, script, command)
-			if got := clitest.Invoke(t, "", "get", "k").Stdout; got != want || o.Code != exit.CodeOK {
-				t.Errorf("%s %q stored %q: %+v", command, script, got, o)
-			}
 		}
 	}
 }

@@ -1,9 +1,6 @@
 package cli
 
 import (
-	"bytes"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -35,35 +32,20 @@ func TestTxn(t *testing.T) {
 		{"nothing at all", weensy, "", 0, "COMMITTED #", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			var stdout, stderr bytes.Buffer
-			code := clitest.Run([]string{"txn", "--server", c.server}, strings.NewReader(c.script), &stdout, &stderr)
-			if code != c.code || !strings.HasPrefix(stdout.String(), c.stdout) || !strings.Contains(stderr.String(), c.stderr) {
-				t.Errorf("exit code %d, %q, %q", code, stdout.String(), stderr.String())
+			o := clitest.Invoke(t, c.script, "txn", "--server", c.server)
+			if o.Code != c.code || !strings.HasPrefix(o.Stdout, c.stdout) || !strings.Contains(o.Stderr, c.stderr) {
+				t.Errorf("%+v", o)
 			}
-			if c.stdout == "" && stdout.Len() > 0 || c.stderr == "" && stderr.Len() > 0 {
-				t.Errorf("it also says %q, %q", stdout.String(), stderr.String())
+			if c.stdout == "" && o.Stdout != "" || c.stderr == "" && o.Stderr != "" {
+				t.Errorf("it also says %q, %q", o.Stdout, o.Stderr)
 			}
 		})
 	}
 	t.Run("a file", func(t *testing.T) {
-		file := filepath.Join(t.TempDir(), "script")
-		if err := os.WriteFile(file, []byte("get stock"), 0o600); err != nil {
-			t.Fatal(err)
+		file := clitest.InputFile(t, "get stock")
+		if o := clitest.Invoke(t, "", "txn", file, "--server", weensy); o.Code != 0 || !strings.HasPrefix(o.Stdout, "7\nCOMMITTED") {
+			t.Errorf("%+v", o)
 		}
-		var stdout, stderr bytes.Buffer
-		if code := clitest.Run([]string{"txn", file, "--server", weensy}, nil, &stdout, &stderr); code != 0 || !strings.HasPrefix(stdout.String(), "7\nCOMMITTED") {
-			t.Errorf("exit code %d, %q, %q", code, stdout.String(), stderr.String())
-		}
-		if code := clitest.Run([]string{"txn", file + "x", "--server", weensy}, nil, &stdout, &stderr); code != exit.CodeUsage {
-			t.Errorf("a missing file: exit code %d, %q", code, stderr.String())
-		}
+		says(t, exit.CodeUsage, "", "txn", file+"x", "--server", weensy)
 	})
-}
-
-// TestUncommitted: a script that ends within a transaction is told that nothing came of it.
-func TestUncommitted(t *testing.T) {
-	weensy, _ := clitest.Open(t)
-	if o := clitest.Invoke(t, "begin\nset a 1\n", "cli", "--server", weensy); o.Code != exit.CodeRefused || !strings.Contains(o.Stderr, "was not committed") {
-		t.Errorf("%+v", o)
-	}
 }

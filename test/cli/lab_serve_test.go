@@ -4,9 +4,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
 	"net/url"
 	"os"
 	"os/exec"
@@ -14,7 +12,6 @@ import (
 	"testing"
 
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -60,15 +57,10 @@ func TestLabServe(t *testing.T) {
 
 func fetchRun(t *testing.T, address string) (command, trace string) {
 	t.Helper()
-	response, err := (&http.Client{Timeout: testutil.Timeout}).Get(address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	first, trace, _ := strings.Cut(string(body), "\n")
+	body := fetch(t, address)
+	first, trace, _ := strings.Cut(body, "\n")
 	var summary struct{ Command string }
-	if err != nil || json.Unmarshal([]byte(first), &summary) != nil {
+	if err := json.Unmarshal([]byte(first), &summary); err != nil {
 		t.Fatalf("%s: %.300s, %v", address, body, err)
 	}
 	return summary.Command, trace

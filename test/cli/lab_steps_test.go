@@ -55,11 +55,7 @@ func TestLabStepServerReportsWaits(t *testing.T) {
 
 func TestLabStepArguments(t *testing.T) {
 	unused := testutil.ReserveAddr(t)
-	for _, c := range []struct {
-		args string
-		code int
-		want string
-	}{
+	allSay(t, "lab", []commandLine{
 		{"misbehave half-set --step 4", exit.CodeOK, "to send a value\n  served after the bad client disconnected\nresult: blocked\n"},
 		{"misbehave silent --step 9", exit.CodeUsage, "the steps are 1 to 8"},
 		{"misbehave silent --step 1 --addr " + unused, exit.CodeUsage, "can't be used together"},
@@ -68,12 +64,7 @@ func TestLabStepArguments(t *testing.T) {
 		{"misbehave silent --addr " + unused, exit.CodeUnreachable, "weensydb lab server --step N"},
 		{"server --step 0 --listen 127.0.0.1:0", exit.CodeUsage, "the steps are 1 to 8"},
 		{"server --step 1 --listen " + clitest.Listen(t, "127.0.0.1:0"), exit.CodeRefused, "is in use"},
-	} {
-		o := clitest.Invoke(t, "", strings.Fields("lab "+c.args)...)
-		if o.Code != c.code || !strings.Contains(o.Stdout+o.Stderr, c.want) {
-			t.Errorf("%s: %+v, want exit code %d and %q", c.args, o, c.code, c.want)
-		}
-	}
+	})
 }
 
 func TestLabMisbehaveKinds(t *testing.T) {

@@ -20,11 +20,7 @@ func TestLab(t *testing.T) {
 	if err := os.WriteFile("faults", []byte("# from a file\nlose c->1 COMMIT 1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []struct {
-		args string
-		code int
-		want string // in what is said
-	}{
+	allSay(t, "", []commandLine{
 		{"lab", exit.CodeOK, "  blocked  the coordinator fails and the workers keep their locks"},
 		{"lab list", exit.CodeOK, "Ricart and Agrawala"},
 		{"lab list --json", exit.CodeOK, "\n" + `{"name":"ricart-agrawala/one-entry","protocol":"Ricart and Agrawala: mutual exclusion without a coordinator","outcome":"green","summary":"one node`},
@@ -74,11 +70,7 @@ func TestLab(t *testing.T) {
 		{"lab run raft/election --format ndjson", exit.CodeOK, `{"seq":7,"time":5001000,"node":"1","kind":"timer","text":"tick","lamport":3,"vector":[3]}`},
 		{"lab run sync/bakery --goroutines --all", exit.CodeUsage, "--all cannot be used with --goroutines"},
 		{"lab run raft/election --goroutines", exit.CodeUsage, "cannot run on goroutines"},
-	} {
-		if o := clitest.Invoke(t, "", strings.Fields(c.args)...); o.Code != c.code || !strings.Contains(o.Stdout+o.Stderr, c.want) {
-			t.Errorf("%s: exit code %d, want %d and %q:\n%s%s", c.args, o.Code, c.code, c.want, o.Stdout, o.Stderr)
-		}
-	}
+	})
 	for _, name := range []string{"two-phase-commit-fault-free.html", "run.json"} {
 		if info, err := os.Stat(name); err != nil || info.Size() < 1000 {
 			t.Errorf("%s: %v, %v", name, info, err)

@@ -21,9 +21,11 @@ var otherCommands = []string{
 	"bench", // measures the protocol of the listener that it is given
 }
 
+type clientStep struct{ args, stdin, stdout string }
+
 // clientSteps use every client command, in order, on one database. stdout is a pattern
 // for the whole output, in which # stands for the item ID that a dialect listener adds.
-var clientSteps = []struct{ args, stdin, stdout string }{
+var clientSteps = []clientStep{
 	{"ping", "", `\S+ answered in .*\n`},
 	{"health", "", `healthy\n`},
 	{"version", "", `client \S+\nserver 1\.6\.45-weensydb-\S+\n`},
@@ -73,6 +75,25 @@ var clientSteps = []struct{ args, stdin, stdout string }{
 	{"export", "", `(?s).*"key":"i",[^\n]*"value":"imported".*`},
 }
 
+// runSteps runs steps in order. id is the pattern that replaces # in their output.
+func runSteps(t *testing.T, steps []clientStep, id string) {
+	t.Helper()
+	for _, step := range steps {
+		args, stdin := strings.Fields(step.args), step.stdin
+		switch last := &args[len(args)-1]; *last {
+		case "FILE":
+			*last = filepath.Join(t.TempDir(), "backup")
+		case "-c":
+			args, stdin = append(args, stdin), ""
+		}
+		o := clitest.Invoke(t, stdin, args...)
+		want := regexp.MustCompile("^(?:" + strings.ReplaceAll(step.stdout, "#", id) + ")$")
+		if o.Code != exit.CodeOK || o.Stderr != "" || !want.MatchString(o.Stdout) {
+			t.Errorf("%s: %+v, want %s", step.args, o, want)
+		}
+	}
+}
+
 // stepCommands returns the commands that a step runs, also in its shell script.
 func stepCommands(args, stdin string) []string {
 	commands := strings.Fields(args)[:1]
@@ -108,20 +129,7 @@ func TestEitherListener(t *testing.T) {
 			}
 			dbtest.Open(t, config)
 			t.Setenv("WEENSYDB_SERVER", addr)
-			for _, step := range clientSteps {
-				args, stdin := strings.Fields(step.args), step.stdin
-				switch last := &args[len(args)-1]; *last {
-				case "FILE":
-					*last = filepath.Join(t.TempDir(), "backup")
-				case "-c":
-					args, stdin = append(args, stdin), ""
-				}
-				o := clitest.Invoke(t, stdin, args...)
-				want := regexp.MustCompile("^(?:" + strings.ReplaceAll(step.stdout, "#", id) + ")$")
-				if o.Code != exit.CodeOK || o.Stderr != "" || !want.MatchString(o.Stdout) {
-					t.Errorf("%s: %+v, want %s", step.args, o, want)
-				}
-			}
+			runSteps(t, clientSteps, id)
 		})
 	}
 }

@@ -165,7 +165,5 @@ func TestServeLifecycle(t *testing.T) {
 	expect("READY=1")
 	c.Signal(syscall.SIGTERM)
 	expect("STOPPING=1")
-	if code, stderr := c.Exit(); code != exit.CodeOK {
-		t.Errorf("exit code %d:\n%s", code, stderr)
-	}
+	wantCleanExit(t, c)
 }

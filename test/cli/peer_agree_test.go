@@ -174,9 +174,7 @@ func TestAgreeInput(t *testing.T) {
 		t.Errorf("%+v", o)
 	}
 	for _, p := range others {
-		if code, stderr := p.Exit(); code != exit.CodeOK {
-			t.Errorf("exit code %d: %s", code, stderr)
-		}
+		wantCleanExit(t, p.Child)
 	}
 	agreed(t, 3, others...)
 
@@ -200,9 +198,7 @@ func TestAgreeAlone(t *testing.T) {
 		t.Errorf("%+v", o)
 	}
 	p.Signal(os.Interrupt)
-	if code, stderr := p.Exit(); code != exit.CodeOK {
-		t.Errorf("exit code %d: %s", code, stderr)
-	}
+	wantCleanExit(t, p.Child)
 }
 
 func TestKeygen(t *testing.T) {

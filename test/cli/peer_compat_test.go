@@ -16,28 +16,22 @@ import (
 // TestAgreeStoredFormat continues a group whose keys, group file and directories are in format 1.
 func TestAgreeStoredFormat(t *testing.T) {
 	t.Parallel()
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	archive, err := zip.OpenReader("../compat/testdata/e19f093.zip")
-	check(err)
+	check(t, err)
 	defer archive.Close()
 	dir := t.TempDir()
 	fixture, err := fs.Sub(archive, "agree")
-	check(err)
-	check(os.CopyFS(dir, fixture))
+	check(t, err)
+	check(t, os.CopyFS(dir, fixture))
 	file := filepath.Join(dir, "group.txt")
 	content, err := os.ReadFile(file)
-	check(err)
+	check(t, err)
 	group := string(content)
 	for id, address := range testutil.PeerAddrs[string](t, "unix", 4) {
 		group = strings.Replace(group, "unix:"+id+".sock", address, 1)
-		check(os.Rename(filepath.Join(dir, "weensydb-peer-"+id+"-agree"), filepath.Join(dir, "state"+id)))
+		check(t, os.Rename(filepath.Join(dir, "weensydb-peer-"+id+"-agree"), filepath.Join(dir, "state"+id)))
 	}
-	check(os.WriteFile(file, []byte(group), 0o600))
+	check(t, os.WriteFile(file, []byte(group), 0o600))
 
 	var peers []*agreeing
 	for id := 1; id <= 4; id++ {

@@ -1,18 +1,14 @@
 package cli
 
 import (
-	"bufio"
 	"fmt"
-	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
@@ -56,24 +52,13 @@ func testPeer(t *testing.T, algorithm string) {
 // SIGTERM, and returns its exit code and what else it has said.
 func startPeer(t *testing.T, says string, args ...string) (end func() (int, string)) {
 	t.Helper()
-	program := exec.Command(os.Getenv("weensydb"), append([]string{"peer", "mutex"}, args...)...)
-	stderr, err := program.StderrPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := program.Start(); err != nil {
-		t.Fatal(err)
-	}
-	late := time.AfterFunc(clitest.Patience, func() { program.Process.Kill() })
-	lines := bufio.NewScanner(stderr)
-	for lines.Scan() && !strings.Contains(lines.Text(), says) {
-	}
+	program := clitest.Start(t, append([]string{"peer", "mutex"}, args...)...)
+	program.Expect(says)
 	return func() (int, string) {
-		program.Process.Signal(syscall.SIGTERM)
-		rest, _ := io.ReadAll(stderr)
-		program.Wait()
-		late.Stop()
-		return program.ProcessState.ExitCode(), string(rest)
+		program.Signal(syscall.SIGTERM)
+		code, stderr := program.Exit()
+		_, rest, _ := strings.Cut(stderr, says)
+		return code, rest
 	}
 }
 

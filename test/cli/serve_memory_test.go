@@ -3,8 +3,6 @@
 package cli
 
 import (
-	"io"
-	"net/http"
 	"regexp"
 	"strconv"
 	"syscall"
@@ -33,17 +31,13 @@ func TestServeStartsSmall(t *testing.T) {
 	t.Setenv("GODEBUG", "inittrace=1")
 	t.Setenv("WEENSYDB_MEMORY", "64M")
 	c := clitest.Start(t, "serve", "--cache", "--threads", "1", "--memcache", "127.0.0.1:0", "--weensy", "127.0.0.1:0", "--http", "127.0.0.1:0")
-	response, err := http.Get("http://" + c.Expect(`^  http +(.*)$`) + "/metrics")
-	check(t, err)
-	defer response.Body.Close()
-	metrics, err := io.ReadAll(response.Body)
-	check(t, err)
+	metrics := fetch(t, "http://"+c.Expect(`^  http +(.*)$`)+"/metrics")
 	c.Signal(syscall.SIGKILL)
 	_, log := c.Exit()
 	if n := sumOf(t, `(?m)^init weensydb\S* .* (\d+) bytes`, log); n > 1e6 {
 		t.Errorf("the module's package initialization allocates %.0f bytes; see GODEBUG=inittrace=1", n)
 	}
-	if n := sumOf(t, `(?m)^go_memstats_alloc_bytes_total (\S+)`, string(metrics)); n > 6.5e6 {
+	if n := sumOf(t, `(?m)^go_memstats_alloc_bytes_total (\S+)`, metrics); n > 6.5e6 {
 		t.Errorf("starting a server allocates %.0f bytes", n)
 	}
 }

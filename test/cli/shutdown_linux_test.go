@@ -46,9 +46,7 @@ func TestShutdownDelay(t *testing.T) {
 			}
 
 			c.Signal(syscall.SIGTERM)
-			if code, stderr := c.Exit(); code != exit.CodeOK {
-				t.Errorf("exit code %d:\n%s", code, stderr)
-			}
+			wantCleanExit(t, c)
 		})
 	}
 }

@@ -35,12 +35,7 @@ func TestServeSurvivesSignalsAndLogFailures(t *testing.T) {
 	t.Parallel()
 	for _, state := range []string{"closed", "stalled", "full"} {
 		t.Run(state, func(t *testing.T) {
-			r, w, err := os.Pipe()
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer r.Close()
-			defer w.Close()
+			r, w := clitest.Pipe(t)
 			switch state {
 			case "closed":
 				r.Close()
@@ -48,9 +43,9 @@ func TestServeSurvivesSignalsAndLogFailures(t *testing.T) {
 				size, _, _ := syscall.Syscall(syscall.SYS_FCNTL, w.Fd(), syscall.F_GETPIPE_SZ, 0)
 				w.Write(make([]byte, size))
 			case "full":
-				if w, err = os.OpenFile("/dev/full", os.O_WRONLY, 0); err != nil {
-					t.Fatal(err)
-				}
+				var err error
+				w, err = os.OpenFile("/dev/full", os.O_WRONLY, 0)
+				check(t, err)
 				defer w.Close()
 			}
 			cmd, conn := startOnSocket(t, w)

@@ -14,6 +14,7 @@ import (
 	"weensydb/internal/cli/session"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func TestSplitWords(t *testing.T) {
@@ -112,11 +113,7 @@ func TestHint(t *testing.T) {
 func TestReconnect(t *testing.T) {
 	addr := "unix:" + filepath.Join(testutil.SocketDir(t), "s")
 	open := func() *weensydb.DB {
-		db, err := weensydb.Open(weensydb.Config{Weensy: []string{addr}, Dir: t.TempDir(), DrainTimeout: time.Second})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return db
+		return dbtest.Open(t, weensydb.Config{Weensy: []string{addr}, Dir: t.TempDir(), DrainTimeout: time.Second})
 	}
 	p, stdout, stderr := testPrompt(addr)
 	defer p.session.Close()

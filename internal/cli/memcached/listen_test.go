@@ -2,13 +2,13 @@ package memcached
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
+	"weensydb/internal/testutil/clitest"
 )
 
 func TestProtocolsOfListeners(t *testing.T) {
@@ -37,10 +37,7 @@ func TestProtocolsOfListeners(t *testing.T) {
 func TestOnlyRequiredCertificatesAuthenticate(t *testing.T) {
 	ca := certs.NewCA(t)
 	pair := ca.Issue("server")
-	users := filepath.Join(t.TempDir(), "users")
-	if err := os.WriteFile(users, []byte("user:password\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	users := clitest.InputFile(t, "user:password\n")
 	withTLS := "-Z -o ssl_chain_cert=" + pair.CertFile + ",ssl_key=" + pair.KeyFile + ",ssl_ca_cert=" + ca.CertFile + ",ssl_verify_mode="
 	for line, want := range map[string]string{
 		"2 -l * --http :1":                  "[] []",

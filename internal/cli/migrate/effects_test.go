@@ -6,23 +6,13 @@ import (
 	"testing"
 )
 
-func TestUnicodeIsText(t *testing.T) {
-	for value, want := range map[string]bool{
-		"10\u00a0EUR": true, "山田\u3000太郎": true, "👩\u200d💻": true, "\ufeffa\u00ad\ue000\ufffd\r\n": true,
-		"\x1b": false, "\x7f": false, "\u009b": false, "\xff": false,
-	} {
-		if text, _ := TextOrBytes([]byte(value)); (text != nil) != want {
-			t.Errorf("%q: exported as text: %v", value, !want)
-		}
-	}
-}
-
 // TestTextOrBytes: what cannot be shown as it is becomes base64, and comes back
 // from JSON as it was.
 func TestTextOrBytes(t *testing.T) {
 	for value, text := range map[string]bool{
 		"": true, "plain": true, "two\r\nlines\t": true, "\"\\<&>": true, "日本": true, "\ufffd": true,
-		"\x00": false, "\x1b[31m": false, "\xff": false, "é"[:1]: false, "\x7f": false,
+		"10\u00a0EUR": true, "山田\u3000太郎": true, "👩\u200d💻": true, "\ufeffa\u00ad\ue000\ufffd\r\n": true,
+		"\x00": false, "\x1b": false, "\x1b[31m": false, "\xff": false, "é"[:1]: false, "\x7f": false, "\u009b": false,
 	} {
 		shown, bytes := TextOrBytes([]byte(value))
 		line, err := json.Marshal(dumpedItem{Value: shown, ValueBase64: bytes})

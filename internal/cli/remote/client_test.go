@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -27,11 +28,7 @@ func TestAlive(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	for end := time.Now().Add(clitest.Patience); c.Alive(); {
-		if time.Now().After(end) {
-			t.Fatal("a connection that the server closed is taken for alive")
-		}
-	}
+	testutil.Eventually(t, "the close by the server is noticed", func() bool { return !c.Alive() })
 	if c.Heard = time.Now().Add(time.Hour); !c.Alive() {
 		t.Error("it is looked at right after a reply: each line of a script would take 20 ms")
 	}

@@ -7,10 +7,10 @@ import (
 	"syscall"
 	"testing"
 
-	"weensydb"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func TestAnnounceSeveral(t *testing.T) {
@@ -24,10 +24,7 @@ func TestAnnounceSeveral(t *testing.T) {
 }
 
 func TestServeDuplicateSignal(t *testing.T) {
-	db, err := weensydb.Open(clitest.Small(t.TempDir()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	db := dbtest.Open(t, clitest.Small(t.TempDir()))
 	signals := make(chan os.Signal, 2)
 	signals <- syscall.SIGTERM
 	signals <- syscall.SIGTERM

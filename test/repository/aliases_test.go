@@ -61,9 +61,7 @@ func checkAliases(t *testing.T, tree fs.FS) (faults []string) {
 
 func TestAliasesLeadToMethods(t *testing.T) {
 	t.Parallel()
-	for _, fault := range checkAliases(t, repository) {
-		t.Error(fault)
-	}
+	wantFault(t, checkAliases(t, repository), "")
 	for comment, fault := range map[string]string{
 		"Call Lock or TryLock; see [client.Mutex].": "",
 		"Call Lock or TryLock.":                     "does not link",

@@ -65,9 +65,7 @@ func checkCitations(tree fs.FS) []string {
 
 func TestCitations(t *testing.T) {
 	t.Parallel()
-	for _, fault := range checkCitations(repository) {
-		t.Error(fault)
-	}
+	wantFault(t, checkCitations(repository), "")
 }
 
 func TestCitationsCatches(t *testing.T) {

@@ -41,9 +41,7 @@ func TestLaboratoryScenarios(t *testing.T) {
 	for _, name := range []string{"concurrency", "protocols", "network"} {
 		guides += string(mustRead(repository, "docs/lab-"+name+".md"))
 	}
-	for _, fault := range checkScenarios(runProgram(t, "lab"), topicTable(), guides) {
-		t.Error(fault)
-	}
+	wantFault(t, checkScenarios(runProgram(t, "lab"), topicTable(), guides), "")
 }
 
 func TestLaboratoryScenariosCatches(t *testing.T) {

@@ -128,9 +128,7 @@ func (g importGraph) check(from string) (faults []string) {
 func TestLayers(t *testing.T) {
 	graph := readImports(t, repository)
 	for _, from := range slices.Sorted(maps.Keys(graph)) {
-		for _, fault := range graph.check(from) {
-			t.Error(fault)
-		}
+		wantFault(t, graph.check(from), "")
 	}
 }
 

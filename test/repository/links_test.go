@@ -62,9 +62,7 @@ func anchors(markdown string) map[string]bool {
 }
 
 func TestLinks(t *testing.T) {
-	for _, fault := range checkLinks(repository) {
-		t.Error(fault)
-	}
+	wantFault(t, checkLinks(repository), "")
 }
 
 func TestLinksCatches(t *testing.T) {

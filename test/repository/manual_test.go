@@ -34,9 +34,7 @@ func checkManual(tree fs.FS, maxWords int) (faults []string) {
 }
 
 func TestManual(t *testing.T) {
-	for _, fault := range checkManual(repository, maxManualWords) {
-		t.Error(fault)
-	}
+	wantFault(t, checkManual(repository, maxManualWords), "")
 }
 
 func TestManualCatches(t *testing.T) {

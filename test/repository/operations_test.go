@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,9 +12,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 )
 
@@ -24,9 +23,7 @@ import (
 func TestOperationsFlags(t *testing.T) {
 	t.Parallel()
 	help := runProgram(t, "serve", "--help")
-	for _, fault := range compareFlags(string(mustRead(repository, "docs/configuration.md")), help) {
-		t.Error(fault)
-	}
+	wantFault(t, compareFlags(string(mustRead(repository, "docs/configuration.md")), help), "")
 }
 
 // TestOperationsFile: the program has nothing to say against the settings file
@@ -71,12 +68,7 @@ func runProgram(t *testing.T, args ...string) string {
 // none that stats does not show.
 func TestOperationsStatistics(t *testing.T) {
 	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
-	conn, err := net.DialTimeout("tcp", db.MemcacheAddr(), 10*time.Second)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(10 * time.Second))
+	conn := testutil.Dial(t, db.MemcacheAddr())
 	if _, err := io.WriteString(conn, "stats\r\nquit\r\n"); err != nil {
 		t.Fatal(err)
 	}
@@ -84,9 +76,7 @@ func TestOperationsStatistics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, fault := range compareStatistics(string(mustRead(repository, "docs/monitoring.md")), string(reply)) {
-		t.Error(fault)
-	}
+	wantFault(t, compareStatistics(string(mustRead(repository, "docs/monitoring.md")), string(reply)), "")
 }
 
 // section returns the part of a Markdown document below a heading.

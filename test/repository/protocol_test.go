@@ -74,9 +74,7 @@ func TestProtocolErrors(t *testing.T) {
 	for _, page := range protocolPages {
 		pages = append(pages, mustRead(repository, page)...)
 	}
-	for _, fault := range missingLines(string(pages), lines) {
-		t.Error(fault)
-	}
+	wantFault(t, missingLines(string(pages), lines), "")
 }
 
 func TestProtocolErrorsCatches(t *testing.T) {

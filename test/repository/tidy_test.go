@@ -236,15 +236,11 @@ func TestTidy(t *testing.T) {
 			if r.name == "gofmt" {
 				testutil.SkipInPlainRun(t)
 			}
-			for _, fault := range checkRule(repository, r) {
-				t.Error(fault)
-			}
+			wantFault(t, checkRule(repository, r), "")
 		})
 	}
 	t.Run("package comments", func(t *testing.T) {
-		for _, fault := range checkPackageDocs(repository) {
-			t.Error(fault)
-		}
+		wantFault(t, checkPackageDocs(repository), "")
 	})
 	t.Run("README", func(t *testing.T) {
 		if n := bytes.Count(mustRead(repository, "README.md"), []byte("\n")); n > maxReadmeLines {
@@ -300,7 +296,7 @@ func wantFault(t *testing.T, faults []string, want string) {
 	t.Helper()
 	switch {
 	case want == "" && len(faults) > 0:
-		t.Errorf("faults in a sound tree: %q", faults)
+		t.Error(strings.Join(faults, "\n"))
 	case want != "" && (len(faults) != 1 || !strings.Contains(faults[0], want)):
 		t.Errorf("faults %q, want one with %q", faults, want)
 	}

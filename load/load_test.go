@@ -1,7 +1,6 @@
 package load
 
 import (
-	"fmt"
 	"net"
 	"testing"
 	"time"
@@ -53,28 +52,28 @@ func TestLoads(t *testing.T) {
 			if set(&c); c.Transaction > 0 && target.Protocol == Binary {
 				continue
 			}
-			if err := Fill(t.Context(), target, c); err != nil {
-				t.Fatalf("%s, %s: %v", target.Protocol, name, err)
-			}
-			for kind, newPoller := range pollers {
-				r, err := start(t.Context(), target, c, newPoller, false)
-				if err != nil {
-					t.Fatal(err)
-				}
-				succeed(t, fmt.Sprintf("%s, %s, %s poller", target.Protocol, name, kind), r, 20)
-			}
+			succeed(t, name, target, c, 20)
 		}
 	}
 }
 
-// succeed waits until a load has done n operations, ends it, and wants no failure
-// and no miss.
-func succeed(t *testing.T, name string, r *Run, n int64) {
+// succeed fills a target and runs a load with each poller. It waits until that has done
+// n operations, ends it, and wants no failure and no miss.
+func succeed(t *testing.T, name string, target Target, c Config, n int64) {
 	t.Helper()
-	await(t, r, func() bool { return r.Operations() >= n })
-	result, err := r.Stop()
-	if err != nil || result.Operations < n || result.Failed > 0 || result.Misses > 0 {
-		t.Errorf("%s: %+v (error: %v)", name, result, err)
+	if err := Fill(t.Context(), target, c); err != nil {
+		t.Fatalf("%s, %s: %v", target.Protocol, name, err)
+	}
+	for kind, newPoller := range pollers {
+		r, err := start(t.Context(), target, c, newPoller, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		await(t, r, func() bool { return r.Operations() >= n })
+		result, err := r.Stop()
+		if err != nil || result.Operations < n || result.Failed > 0 || result.Misses > 0 {
+			t.Errorf("%s, %s, %s poller: %+v (error: %v)", target.Protocol, name, kind, result, err)
+		}
 	}
 }
 

@@ -2,7 +2,6 @@ package load
 
 import (
 	"errors"
-	"fmt"
 	"testing"
 
 	"weensydb"
@@ -30,16 +29,7 @@ func TestTLSAndLogin(t *testing.T) {
 			c = DefaultConfig()
 			c.Connections, c.Keys = 2, 50
 			tried[name](&c)
-			if err := Fill(t.Context(), target, c); err != nil {
-				t.Fatalf("%s, %s: %v", protocol, name, err)
-			}
-			for kind, newPoller := range pollers {
-				r, err := start(t.Context(), target, c, newPoller, false)
-				if err != nil {
-					t.Fatal(err)
-				}
-				succeed(t, fmt.Sprintf("%s, %s, %s poller", protocol, name, kind), r, 40)
-			}
+			succeed(t, name, target, c, 40)
 		}
 		target.Security.User = "other"
 		if err := Fill(t.Context(), target, c); !errors.Is(err, ErrRefused) {

@@ -276,10 +276,7 @@ func TestTransportWithoutDB(t *testing.T) {
 
 func TestUnixSocket(t *testing.T) {
 	t.Parallel()
-	dir, err := os.MkdirTemp("", "naming") // shorter than t.TempDir, since socket paths are limited
-	must(t, err)
-	defer os.RemoveAll(dir)
-	l, err := net.Listen("unix", filepath.Join(dir, "s"))
+	l, err := net.Listen("unix", filepath.Join(testutil.SocketDir(t), "s"))
 	must(t, err)
 	b := serveOn(t, l, "unix:"+l.Addr().String(), func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.Host) })
 	db := openDB(t, weensydb.Config{})

@@ -4,7 +4,6 @@ package httpapi
 
 import (
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 
@@ -55,15 +54,7 @@ func testTree(t *testing.T, b browser) {
 func testPartialTree(t *testing.T, b browser) {
 	proxy, turns := newFaultyProxy(t, wideRig(t).site), make(chan struct{}, 1)
 	turns <- struct{}{}
-	proxy.set(func(procedure string, w http.ResponseWriter, forward func(http.ResponseWriter)) {
-		if procedure == "CountKeys" {
-			select {
-			case <-turns:
-			case <-t.Context().Done():
-			}
-		}
-		forward(w)
-	})
+	proxy.holdBack(t, "CountKeys", turns)
 	p := b.console(t, proxy.url, "keys", "")
 	p.mode("tree", "Counting: 9")
 	p.Click("#toggle-scan")

@@ -177,8 +177,7 @@ func testPaging(t *testing.T, b browser) {
 
 // testScan searches more keys than one call examines.
 func testScan(t *testing.T, b browser) {
-	db := must(weensydb.Open(weensydb.Config{Cache: true, Memory: 128 << 20, Logger: quiet}))
-	t.Cleanup(func() { db.Close() })
+	db := open(t, weensydb.Config{Cache: true, Memory: 128 << 20})
 	for i := range 600_000 {
 		must(0, db.Set(t.Context(), fmt.Sprint(i), nil))
 	}
@@ -187,15 +186,7 @@ func testScan(t *testing.T, b browser) {
 	proxy, turns := newFaultyProxy(t, s), make(chan struct{}, 1)
 	p := b.console(t, proxy.url, "keys", "")
 	p.Until("#summary", "100 keys")
-	proxy.set(func(procedure string, w http.ResponseWriter, forward func(http.ResponseWriter)) {
-		if procedure == "List" {
-			select {
-			case <-turns:
-			case <-t.Context().Done():
-			}
-		}
-		forward(w)
-	})
+	proxy.holdBack(t, "List", turns)
 	p.search("59999")
 	p.row("59999", "exact match") // before the first page of the scan
 	turns <- struct{}{}

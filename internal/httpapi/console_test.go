@@ -195,4 +195,17 @@ func newFaultyProxy(t *testing.T, s *site) *faultyProxy {
 	return p
 }
 
+// holdBack lets each call of a procedure wait for a value from turns.
+func (p *faultyProxy) holdBack(t *testing.T, held string, turns <-chan struct{}) {
+	p.set(func(procedure string, w http.ResponseWriter, forward func(http.ResponseWriter)) {
+		if procedure == held {
+			select {
+			case <-turns:
+			case <-t.Context().Done():
+			}
+		}
+		forward(w)
+	})
+}
+
 func (p *faultyProxy) set(f interceptor) { p.intercept.Store(&f) }

@@ -144,8 +144,7 @@ func TestAbandonedDialIsNotLogged(t *testing.T) {
 	a, _ := newPairOfNodes(t)
 	a.start(t, group.Membership{})
 	for _, sent := range []string{"", "\x16\x03\x01\x02", "version\r\n"} {
-		c, err := net.Dial("tcp", a.addr())
-		must(t, err)
+		c := testutil.Dial(t, a.addr())
 		io.WriteString(c, sent)
 		c.(*net.TCPConn).CloseWrite()
 		io.Copy(io.Discard, c)

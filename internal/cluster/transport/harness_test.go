@@ -106,7 +106,7 @@ func listen(t testing.TB, addr string) net.Listener {
 
 // newNode returns a node that listens, but has not started.
 func newNode(t testing.TB, key *Key, id uint64) *node {
-	n := &node{port: listen(t, "127.0.0.1:0"), reports: map[uint64]Report{}, errs: map[uint64]error{}}
+	n := &node{port: testutil.Listen(t), reports: map[uint64]Report{}, errs: map[uint64]error{}}
 	n.opts = Options{
 		Key: key, Handler: n, Logger: slog.New(slog.NewTextHandler(n, nil)), Timeout: 200 * time.Millisecond,
 		Identity: group.Identity{Cluster: testCluster, Node: id, Address: n.port.Addr().String(), MaxItemSize: 1 << 20},
@@ -204,39 +204,25 @@ type proxy struct {
 	target      string
 	partitioned bool
 	epoch       int
-	conns       []net.Conn
 }
 
 // proxied makes n advertise the address of a new proxy.
 func proxied(t testing.TB, n *node) *proxy {
-	l := listen(t, "127.0.0.1:0")
-	p := &proxy{addr: l.Addr().String()}
+	p := new(proxy)
+	p.addr = testutil.Serve(t, func(c net.Conn) {
+		p.mu.Lock()
+		addr, epoch := p.target, p.epoch
+		p.mu.Unlock()
+		target, err := net.Dial("tcp", addr)
+		if err != nil {
+			return
+		}
+		defer target.Close()
+		go p.forward(c, target, epoch)
+		p.forward(target, c, epoch)
+		<-t.Context().Done() // a connection that a partition has stopped stays open
+	})
 	p.retarget(n)
-	var accepting sync.WaitGroup
-	accepting.Go(func() {
-		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
-			p.mu.Lock()
-			addr := p.target
-			p.mu.Unlock()
-			target, err := net.Dial("tcp", addr)
-			if err != nil {
-				c.Close()
-				continue
-			}
-			p.mu.Lock()
-			p.conns = append(p.conns, c, target)
-			go p.forward(c, target, p.epoch)
-			go p.forward(target, c, p.epoch)
-			p.mu.Unlock()
-		}
-	})
-	t.Cleanup(func() {
-		l.Close()
-		accepting.Wait()
-		for _, c := range p.conns {
-			c.Close()
-		}
-	})
 	return p
 }
 

@@ -32,12 +32,18 @@ func patiently(nodes ...*node) {
 	}
 }
 
-func TestAppendsArriveInOrder(t *testing.T) {
+// connectedPair returns patient nodes, after a has reached b. It makes the test parallel.
+func connectedPair(t *testing.T) (a, b *node) {
 	t.Parallel()
-	a, b := newPairOfNodes(t)
+	a, b = newPairOfNodes(t)
 	patiently(a, b)
 	startPair(t, a, b)
 	reach(t, a, b, 1)
+	return a, b
+}
+
+func TestAppendsArriveInOrder(t *testing.T) {
+	a, b := connectedPair(t)
 	const count = 500
 	largest := group.MaxEntry(a.opts.Identity.MaxItemSize)
 	for i := range uint64(count) {
@@ -75,11 +81,7 @@ func TestReportsRepeat(t *testing.T) {
 }
 
 func TestCloseSendsWhatIsQueued(t *testing.T) {
-	t.Parallel()
-	a, b := newPairOfNodes(t)
-	patiently(a, b)
-	startPair(t, a, b)
-	reach(t, a, b, 1)
+	a, b := connectedPair(t)
 	socket := a.link(2).current.Load().socket
 	socket.mu.Lock()
 	socket.raw = nil // as outside Linux, only the link's goroutine can write
@@ -93,11 +95,7 @@ func TestCloseSendsWhatIsQueued(t *testing.T) {
 }
 
 func TestClosedPeerIsUnreachableAtOnce(t *testing.T) {
-	t.Parallel()
-	a, b := newPairOfNodes(t)
-	patiently(a, b)
-	startPair(t, a, b)
-	reach(t, a, b, 1)
+	a, b := connectedPair(t)
 	b.Close()
 	testutil.Eventually(t, "node 2 is unreachable", func() bool { return a.lastError(2) != nil })
 }
@@ -229,11 +227,7 @@ func TestRelayOutlivesTheTransports(t *testing.T) {
 	}
 	defer c.Close()
 	for range 2 {
-		echo := make([]byte, 4)
-		io.WriteString(c, "ping")
-		if _, err := io.ReadFull(c, echo); string(echo) != "ping" {
-			t.Fatalf("got %q, %v", echo, err)
-		}
+		testutil.Talk(t, c, "ping", "ping")
 		a.Close()
 		b.Close()
 	}

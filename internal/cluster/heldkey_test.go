@@ -14,10 +14,7 @@ func TestLargeWritesThatWaitForAKeyOnAFollower(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Add().Init()
 		c.Add().Config.Memory = 256 << 20 // so that its own budget reclaims nothing
-		for _, m := range c.Members {
-			m.Start()
-		}
-		c.AwaitVoters(1)
+		c.StartMembers(1)
 		addr, keyHeld := c.Members[1].Config.Memcache[0], lines(wire.ErrHeld+"\n")
 		setOf := func(key string, size int) string {
 			return fmt.Sprintf("set %s 0 0 %d\r\n%s\r\n", key, size, strings.Repeat("v", size))

@@ -113,9 +113,7 @@ func TestWatchResumesOnALeaderThatBeganFromASnapshot(t *testing.T) {
 	simulate(t, func(t *testing.T, cl *clustertest.Cluster) {
 		cl.LogLimit = 0 // it also limits what a snapshot retains
 		cl.Adjust = func(c *weensydb.Config) { c.MaxItemSize = 2 << 20 }
-		first := cl.Add()
-		first.Init()
-		first.Start()
+		first := cl.Start(1).Leader()
 		c := dialMember(t, first)
 		converse(t, first.Config.Memcache[0], lines("begin\nset p 0 0 1\np\nprepare t\n"))
 		position := positionOf(t, c)

@@ -57,12 +57,7 @@ func TestConvertedDirectoryKeepsItsState(t *testing.T) {
 		converse(t, first.Config.Memcache[0], lines("set k 0 0 1\nv\nlock l 600000\nsend box 2\nhi\nbegin\nset p 0 0 1\np\nprepare t\n"))
 		stop()
 		first.Init()
-		c.Add()
-		c.Add()
-		for _, m := range c.Members {
-			m.Start()
-		}
-		c.AwaitVoters(3)
+		c.StartMembers(3)
 		joined := c.Members[2]
 		lead(t, joined)
 		if n := joined.Status().SnapshotsReceived; n == 0 {

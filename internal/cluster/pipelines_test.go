@@ -3,11 +3,12 @@ package cluster_test
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
 	"strings"
+
+	"weensydb/internal/testutil/packet"
 )
 
 // A generator writes random pipelines, whose replies depend neither on timing nor on the memory layout.
@@ -181,32 +182,30 @@ func (g *generator) weensy() {
 	}
 }
 
-func (g *generator) packet(opcode byte, extras []byte, key, value string, cas uint64) {
-	b := binary.BigEndian.AppendUint16([]byte{0x80, opcode}, uint16(len(key)))
-	b = binary.BigEndian.AppendUint32(append(b, byte(len(extras)), 0, 0, 0), uint32(len(extras)+len(key)+len(value)))
-	b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(b, g.Uint32()), cas)
-	g.script.Write(append(b, extras...))
-	g.script.WriteString(key + value)
+func (g *generator) packet(p packet.Packet) {
+	p.Opaque = g.Uint32()
+	g.script.WriteString(packet.Requests(p))
 }
 
 func (g *generator) binary() {
-	key, ttl := g.key(), []byte{0, 0, 0, byte(g.IntN(2) * 100)}
+	key, ttl := g.key(), uint32(g.IntN(2)*100)
 	opcode := func(choices ...byte) byte { return choices[g.IntN(len(choices))] }
 	switch g.IntN(12) {
 	case 0, 1, 2, 3: // get, and its variants that are quiet or return the key
-		g.packet(opcode(0x00, 0x09, 0x0c, 0x0d), nil, key, "", 0)
+		g.packet(packet.Packet{Op: opcode(packet.Get, packet.GetQ, packet.GetK, packet.GetKQ), Key: key})
 	case 4, 5, 6: // set, add, replace
-		g.packet(opcode(0x01, 0x11, 0x01, 0x11, 0x02, 0x12, 0x03, 0x13), append([]byte{0, 0, 0, 9}, ttl...), key, g.value(key), uint64(g.IntN(9)/8))
+		op := opcode(packet.Set, packet.SetQ, packet.Set, packet.SetQ, packet.Add, packet.AddQ, packet.Replace, packet.ReplaceQ)
+		g.packet(packet.Packet{Op: op, Extras: packet.Words(9, ttl), Key: key, Value: g.value(key), CAS: uint64(g.IntN(9) / 8)})
 	case 7: // append, prepend
-		g.packet(opcode(0x0e, 0x0f, 0x19, 0x1a), nil, key, g.value(key), 0)
+		g.packet(packet.Packet{Op: opcode(packet.Append, packet.Prepend, packet.AppendQ, packet.PrependQ), Key: key, Value: g.value(key)})
 	case 8: // increment, decrement
-		g.packet(opcode(0x05, 0x06, 0x15, 0x16), append([]byte{7: 3, 15: 40}, ttl...), key, "", 0)
+		g.packet(packet.Packet{Op: opcode(packet.Incr, packet.Decr, packet.IncrQ, packet.DecrQ), Extras: packet.Counter(3, 40, ttl), Key: key})
 	case 9: // touch, get and touch
-		g.packet(opcode(0x1c, 0x1d, 0x1e), ttl, key, "", 0)
+		g.packet(packet.Packet{Op: opcode(packet.Touch, packet.Gat, packet.GatQ), Extras: packet.Words(ttl), Key: key})
 	case 10: // delete
-		g.packet(opcode(0x04, 0x14), nil, key, "", 0)
+		g.packet(packet.Packet{Op: opcode(packet.Delete, packet.DeleteQ), Key: key})
 	default: // no-op
-		g.packet(0x0a, nil, "", "", 0)
+		g.packet(packet.Packet{Op: packet.Noop})
 	}
 }
 
@@ -271,12 +270,12 @@ func (g *generator) pipeline(dialect string, n int) string {
 	g.script.Reset()
 	if dialect == "binary" {
 		if g.login {
-			g.packet(0x21, nil, "PLAIN", "\x00ann\x00secret", 0)
+			g.packet(packet.Packet{Op: packet.SASLAuth, Key: "PLAIN", Value: "\x00ann\x00secret"})
 		}
 		for range n {
 			g.binary()
 		}
-		g.packet(0x07, nil, "", "", 0)
+		g.packet(packet.Packet{Op: packet.Quit})
 		return g.script.String()
 	}
 	item, end := func() { []func(){g.classic, g.meta}[g.IntN(2)]() }, "\r\n"

@@ -17,12 +17,7 @@ import (
 func TestRelayingLeaderCompletesAGetBeforeItHandsOver(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Add().InitRelaying()
-		c.Add()
-		c.Add()
-		for _, m := range c.Members {
-			m.Start()
-		}
-		c.AwaitVoters(3)
+		c.StartMembers(3)
 		successor := c.Follower()
 		wantCompleteGet(t, c.Leader(), 0, func() { lead(t, successor) })
 	})
@@ -89,9 +84,10 @@ func TestStoppingLeaderCompletesRepliesThroughItsSuccessor(t *testing.T) {
 // awaitReply sends a request on a new connection, and waits until its reply begins.
 func awaitReply(t *testing.T, m *clustertest.Member, request string) (net.Conn, *bufio.Reader) {
 	conn := connect(t, m.Config.Memcache[0])
-	io.WriteString(conn, request)
+	_, err := io.WriteString(conn, request)
+	check(t, err)
 	replies := bufio.NewReader(conn)
-	_, err := replies.Peek(1)
+	_, err = replies.Peek(1)
 	check(t, err)
 	return conn, replies
 }

@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"
+	"weensydb/internal/testutil/packet"
 	"weensydb/stable"
 	"weensydb/wire"
 )
@@ -63,7 +63,7 @@ var scripts = []struct {
 	{false, lines("lock printer 600000\nlock printer 1000\nlockall 2 x y 600000\nsend box 2 id1\nhi\nsend box 2 id1\nhi\nsend box 2\nho\ntake box 600000\n")},
 	{false, lines("begin\nset p 0 0 1\np\nprepare t1\nbegin\nset q 0 0 1\nq\nprepare t2\nnowait\nget p\n")},
 	{false, lines("prepared\ncommit t1\nabort t2\ncommit t1\nlocks printer\nrecv box\nrecv box\ngets p q\nlru_crawler metadump all\n")},
-	{false, "\x80\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00p"},
+	{false, packet.Requests(packet.Packet{Op: packet.Get, Key: "p"})},
 	{true, lines("get p\nget c\ndump\n")},
 	{false, lines("flush_all\nget a b c p\nset z 0 0 1\nz\ngets z\nnonsense\n")},
 }
@@ -131,15 +131,9 @@ func TestLargeConcurrentWritesReachEveryNode(t *testing.T) {
 		for i := range clients {
 			clients[i] = dialMember(t, c.Members[i%3])
 		}
-		var writers sync.WaitGroup
-		for i, cl := range clients {
-			writers.Go(func() {
-				if err := cl.Set(t.Context(), fmt.Sprint("k", i), []byte(value)); err != nil {
-					t.Errorf("write %d: %v", i, err)
-				}
-			})
-		}
-		writers.Wait()
+		check(t, testutil.Concurrently(len(clients), func(i int) error {
+			return clients[i].Set(t.Context(), fmt.Sprint("k", i), []byte(value))
+		}))
 		follower := c.Follower()
 		lead(t, follower)
 		cl := dialMember(t, follower)

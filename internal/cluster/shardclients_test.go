@@ -193,16 +193,10 @@ func TestReplicatedShard(t *testing.T) {
 		for range 3 {
 			c.Add()
 		}
-		var running sync.WaitGroup
 		for _, m := range c.Members[1:] {
 			m.Shard, m.Bootstrap, m.Join = 1, 3, []string{c.Members[0].Peer, c.Members[1].Peer, c.Members[2].Peer, c.Members[3].Peer}
-			running.Go(func() {
-				if err := m.TryStart(c.Key); err != nil {
-					t.Error(err)
-				}
-			})
 		}
-		running.Wait()
+		check(t, testutil.Concurrently(3, func(i int) error { return c.Members[1+i].TryStart(c.Key) }))
 		c.AwaitVoters(1 + 3)
 		testutil.Eventually(t, "three listed voters", func() bool { return c.Leader().Catalog().Find(1).Voters == 3 })
 		c.AwaitBalance()
@@ -213,6 +207,7 @@ func TestReplicatedShard(t *testing.T) {
 		admin.Shard = new(1)
 		set(t, db, key, "0")
 		transfers, done := context.WithCancel(t.Context())
+		var running sync.WaitGroup
 		defer running.Wait()
 		running.Go(func() {
 			defer done()

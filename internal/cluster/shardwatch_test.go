@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"strconv"
 	"strings"
@@ -105,11 +104,8 @@ func keepDoing(t *testing.T, step func() error) (stop func()) {
 // beginReply sends a request, and reads only the first line of its reply.
 func beginReply(t *testing.T, m *clustertest.Member, request string) (first string, rest *bufio.Reader) {
 	t.Helper()
-	c := connect(t, m.Config.Memcache[0])
-	_, err := io.WriteString(c, request+"\r\n")
-	check(t, err)
-	rest = bufio.NewReader(c)
-	first, err = rest.ReadString('\n')
+	_, rest = awaitReply(t, m, request+"\r\n")
+	first, err := rest.ReadString('\n')
 	check(t, err)
 	return strings.TrimSpace(first), rest
 }
@@ -119,8 +115,7 @@ func TestWatchesFollowGrowthAndShrinking(t *testing.T) {
 		c.Start(1)
 		first, counts := c.Leader(), map[string]int{}
 		cl, prefixes := dialMember(t, first), []string{"", "{a}", "{b}", "{c}", "{d}", "{e}", "{f}", "dsm/g/", "dsm/h/"}
-		origin, err := cl.Position(t.Context())
-		check(t, err)
+		origin := positionOf(t, cl)
 		var copies []*counterCopy
 		watchAll := func(m *clustertest.Member, options ...client.WatchOption) {
 			for _, prefix := range prefixes {

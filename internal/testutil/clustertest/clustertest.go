@@ -95,6 +95,12 @@ func StartCalm(t testing.TB, voters int, adjust func(*weensydb.Config)) *Cluster
 func (c *Cluster) Start(voters int) *Cluster {
 	c.t.Helper()
 	c.Add().Init()
+	return c.StartMembers(voters)
+}
+
+// StartMembers is Start for a Cluster whose first Member is initialized, and whose Members are stopped.
+func (c *Cluster) StartMembers(voters int) *Cluster {
+	c.t.Helper()
 	for len(c.Members) < voters {
 		c.Add()
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io/fs"
+	"slices"
 	"syscall"
 	"testing"
 
@@ -30,6 +31,15 @@ func outcomes(happen func(d *Disk) string) map[string]int {
 		counts[happen(NewDisk(seed))]++
 	}
 	return counts
+}
+
+// wantOutcomes checks that happen returns each of want for some seed, and nothing else.
+func wantOutcomes(t *testing.T, want []string, happen func(d *Disk) string) {
+	t.Helper()
+	got := outcomes(happen)
+	if len(got) != len(want) || slices.ContainsFunc(want, func(outcome string) bool { return got[outcome] == 0 }) {
+		t.Errorf("got %#v, want %q", got, want)
+	}
 }
 
 // TestWrites: of a write that was not synced every subset of the sectors persists
@@ -59,32 +69,26 @@ func TestWrites(t *testing.T) {
 
 // TestGrown: a file can be as long as it was written, with zeros at its end.
 func TestGrown(t *testing.T) {
-	got := outcomes(func(d *Disk) string {
+	wantOutcomes(t, []string{"", "\x00\x00", "xx"}, func(d *Disk) string {
 		create(t, d, "a", 'x', 2)
 		return string(d.Crash().Content("a"))
 	})
-	if len(got) != 3 || got["\x00\x00"] == 0 {
-		t.Error(got)
-	}
 }
 
 // TestOverwritten: what was stable stays where a later write did not persist.
 func TestOverwritten(t *testing.T) {
-	got := outcomes(func(d *Disk) string {
+	wantOutcomes(t, []string{"xx", "yy"}, func(d *Disk) string {
 		f := create(t, d, "a", 'x', 2)
 		must(t, f.Sync())
 		_, err := f.WriteAt([]byte("yy"), 0)
 		must(t, err)
 		return string(d.Crash().Content("a"))
 	})
-	if len(got) != 2 || got["xx"] == 0 || got["yy"] == 0 {
-		t.Error(got)
-	}
 }
 
 // TestNames: names that were not synced may be lost, each by itself.
 func TestNames(t *testing.T) {
-	got := outcomes(func(d *Disk) string {
+	wantOutcomes(t, []string{"new old ", "new ", "a old ", "a "}, func(d *Disk) string {
 		must(t, create(t, d, "new", 'x', 1).Sync())
 		must(t, create(t, d, "old", 'x', 1).Sync())
 		must(t, d.Rename("new", "a"))
@@ -97,14 +101,11 @@ func TestNames(t *testing.T) {
 		}
 		return all
 	})
-	if len(got) != 4 || got["new old "] == 0 || got["new "] == 0 || got["a old "] == 0 || got["a "] == 0 {
-		t.Error(got)
-	}
 }
 
 // TestKill: the next process sees all, and a crash may still take it.
 func TestKill(t *testing.T) {
-	got := outcomes(func(d *Disk) string {
+	wantOutcomes(t, []string{"", "\x00", "x"}, func(d *Disk) string {
 		create(t, d, "a", 'x', 1)
 		d = d.Kill()
 		if c := d.Content("a"); string(c) != "x" {
@@ -112,9 +113,6 @@ func TestKill(t *testing.T) {
 		}
 		return string(d.Crash().Content("a"))
 	})
-	if got["x"] == 0 || got[""] == 0 {
-		t.Error(got)
-	}
 }
 
 // TestLeftBehind: who uses a disk from before a crash does no harm.
@@ -145,7 +143,7 @@ func TestLeftBehind(t *testing.T) {
 
 // TestCrashAfter: the write at which it happens may persist, or not.
 func TestCrashAfter(t *testing.T) {
-	got := outcomes(func(d *Disk) string {
+	wantOutcomes(t, []string{"x", "y"}, func(d *Disk) string {
 		f := create(t, d, "a", 'x', 1)
 		d.CrashAfter(1)
 		must(t, f.Sync())
@@ -157,9 +155,6 @@ func TestCrashAfter(t *testing.T) {
 		}
 		return string(d.Crash().Content("a"))
 	})
-	if len(got) != 2 || got["x"] == 0 || got["y"] == 0 {
-		t.Error(got)
-	}
 }
 
 // TestRefusals: what a test lets a disk refuse or pretend.

@@ -5,14 +5,11 @@ import (
 	"os/exec"
 	"slices"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 // A shell runs scripts in a directory, with variables added to the environment.
 type shell struct {

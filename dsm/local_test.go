@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"runtime"
-	"sync"
 	"testing"
 	"time"
 
@@ -105,11 +104,8 @@ func TestLocalLockExcludes(t *testing.T) {
 		defer l.Unlock()
 		return binary.LittleEndian.Uint64(l.Bytes()) > 0
 	})
-	var group sync.WaitGroup
-	for _, l := range []*Local{l, l, attachLocal(t, name, ReadWrite)} {
-		group.Go(func() { wantError(t, "count", count(l, increments), nil) })
-	}
-	group.Wait()
+	locals := []*Local{l, l, attachLocal(t, name, ReadWrite)}
+	must(t, testutil.Concurrently(len(locals), func(i int) error { return count(locals[i], increments) }))
 	for _, child := range children {
 		must(t, child.Stop())
 	}

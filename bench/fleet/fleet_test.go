@@ -22,6 +22,7 @@ import (
 
 	"weensydb/bench/rival"
 	"weensydb/client"
+	"weensydb/internal/testutil"
 )
 
 const (
@@ -41,12 +42,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 // A reader reads a page with one of the clients, and checks that all keys were found.
 type reader func(page int)

@@ -18,6 +18,7 @@ import (
 	"weensydb"
 	"weensydb/examples/fileservice/filepb"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 const program = testutil.Role[[]string]("FILESERVICE_TEST_ARGS")
@@ -33,21 +34,14 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 // setUp returns a directory with the file "data", the content of that file, and a database's address.
 func setUp(t *testing.T, size int) (dir string, content []byte, addr string) {
 	dir, content = t.TempDir(), make([]byte, size)
 	rand.Read(content)
 	must(t, os.WriteFile(filepath.Join(dir, "data"), content, 0o600))
-	db, err := weensydb.Open(weensydb.Config{Dir: t.TempDir(), Durability: "none", Memcache: []string{"127.0.0.1:0"}})
-	must(t, err)
-	t.Cleanup(func() { db.Close() })
+	db := dbtest.Open(t, weensydb.Config{Dir: t.TempDir(), Durability: "none", Memcache: []string{"127.0.0.1:0"}})
 	return dir, content, db.MemcacheAddr()
 }
 
@@ -70,10 +64,7 @@ func TestThreeBindings(t *testing.T) {
 	if os.Symlink(outside, filepath.Join(dir, "link")) == nil { // Windows may not allow it
 		refused = append(refused, "link")
 	}
-	sockets, err := os.MkdirTemp("", "files") // shorter than t.TempDir, since socket paths are limited
-	must(t, err)
-	defer os.RemoveAll(sockets)
-	socket := filepath.Join(sockets, "s")
+	socket := filepath.Join(testutil.SocketDir(t), "s")
 	startServer(t, "-dir", dir, "-socket", socket)
 	startServer(t, "-dir", dir, "-name", "files", "-db", db)
 

@@ -2,7 +2,6 @@ package auth
 
 import (
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -34,8 +33,7 @@ func TestUsersDigest(t *testing.T) {
 
 func TestUsersDigestOmitsPlainPasswords(t *testing.T) {
 	digest := func(text string) string {
-		file := filepath.Join(t.TempDir(), "passwords")
-		os.WriteFile(file, []byte(text), 0o600)
+		file := writeText(t, text)
 		g, err := Load(Files{PasswordFile: file})
 		if err != nil {
 			t.Fatal(err)

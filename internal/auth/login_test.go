@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,8 +15,7 @@ import (
 // newGuard returns a Guard whose users have the password "password".
 func newGuard(t *testing.T, names ...string) *Guard {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "users")
-	os.WriteFile(file, []byte(strings.Join(names, " "+referenceHash+" read *\n")+" "+referenceHash+" read *\n"), 0o600)
+	file := writeText(t, strings.Join(names, " "+referenceHash+" read *\n")+" "+referenceHash+" read *\n")
 	g, err := Load(Files{AuthFile: file})
 	if err != nil {
 		t.Fatal(err)

@@ -3,7 +3,6 @@ package auth
 import (
 	"crypto/sha256"
 	"fmt"
-	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -34,8 +33,7 @@ func TestParseUsers(t *testing.T) {
 const abcHash = "sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
 
 func TestSHA256Users(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "users")
-	os.WriteFile(file, []byte("alice "+abcHash+" read *\nbob - read *\n"), 0o600)
+	file := writeText(t, "alice "+abcHash+" read *\nbob - read *\n")
 	g, err := Load(Files{AuthFile: file})
 	if err != nil {
 		t.Fatal(err)
@@ -92,24 +90,17 @@ func TestInvalidUsers(t *testing.T) {
 
 func TestInvalidFiles(t *testing.T) {
 	dir := t.TempDir()
-	write := func(name, text string) string {
-		name = filepath.Join(dir, name)
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return name
-	}
-	users := write("users", "a - read *\n")
+	users := writeText(t, "a - read *\n")
 	for want, files := range map[string]Files{
-		"is empty":               {AuthFile: write("empty", "")},
+		"is empty":               {AuthFile: writeText(t, "")},
 		"not a regular file":     {AuthFile: dir},
 		"missing":                {AuthFile: filepath.Join(dir, "missing")},
 		"used together":          {AuthFile: users, PasswordFile: users},
 		"expected user:password": {PasswordFile: users},
-		"1 to 256 bytes":         {PasswordFile: write("blank", "a:\n")},
+		"1 to 256 bytes":         {PasswordFile: writeText(t, "a:\n")},
 		"both a server":          {TLSClientCA: users},
 		"no certificate in PEM":  {TLSCert: users, TLSKey: users},
-		"truncated":              {TLSCert: write("cut", "-----BEGIN CERTIFICATE-----\nMIIB"), TLSKey: users},
+		"truncated":              {TLSCert: writeText(t, "-----BEGIN CERTIFICATE-----\nMIIB"), TLSKey: users},
 	} {
 		if g, err := Load(files); g != nil || err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v; want an error with %q", files, err, want)

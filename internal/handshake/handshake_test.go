@@ -8,7 +8,6 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"time"
 
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
@@ -101,13 +100,9 @@ func TestPasswordFollowsVerification(t *testing.T) {
 		received <- line
 	})
 	for name, valid := range map[string]bool{addr: true, ":1": true, "[::1]:1": true, "elsewhere.test:1": false} {
-		socket, err := net.Dial("tcp", addr)
-		if err != nil {
-			t.Fatal(err)
-		}
-		socket.SetDeadline(time.Now().Add(testutil.Timeout))
+		socket := testutil.Dial(t, addr)
 		o := Options{&tls.Config{RootCAs: ca.Client().RootCAs}, "alice", password}
-		_, err = o.Run(socket, name)
+		_, err := o.Run(socket, name)
 		socket.Close()
 		if line := <-received; (err == nil) != valid || errors.Is(err, ErrAuth) == valid || (line != "") != valid || o.TLS.ServerName != "" {
 			t.Errorf("as %s: the server received %q, error %v", name, line, err)

@@ -9,22 +9,19 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 func pair(t *testing.T) (near, far net.Conn) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l := testutil.Listen(t)
+	near = testutil.Dial(t, l.Addr().String())
+	far, err := l.Accept()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.Close()
-	if near, err = net.Dial("tcp", l.Addr().String()); err == nil {
-		far, err = l.Accept()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { near.Close(); far.Close() })
+	t.Cleanup(func() { far.Close() })
 	return near, far
 }
 

@@ -21,8 +21,6 @@ import (
 	"weensydb/internal/testutil/pty"
 )
 
-const deadline = 30 * time.Second
-
 // TestMain lets scripts run a shell command under a supervisor, as: $supervise SCRIPT.
 func TestMain(m *testing.M) {
 	if os.Getenv("supervise") != "" {
@@ -58,14 +56,14 @@ func outputOf(t *testing.T, cmd *exec.Cmd) (*bufio.Reader, io.Closer) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { r.Close() })
-	r.SetReadDeadline(time.Now().Add(deadline))
+	r.SetReadDeadline(time.Now().Add(testutil.Timeout))
 	cmd.Stdout = w
 	return bufio.NewReader(r), w
 }
 
 func startScript(t *testing.T, setup, text string) *script {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), deadline)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, "sh", "-c", setup+"\n"+`exec "$supervise" "$0"`, text)
 	cmd.Dir, cmd.SysProcAttr = t.TempDir(), &syscall.SysProcAttr{Setpgid: true}
@@ -230,7 +228,7 @@ func TestSignalsWhileIdle(t *testing.T) {
 	syscall.Kill(os.Getpid(), unix.SIGALRM)
 	select {
 	case <-s.Context().Done():
-	case <-time.After(deadline):
+	case <-time.After(testutil.Timeout):
 		t.Error("SIGALRM did not end the wait")
 	}
 }

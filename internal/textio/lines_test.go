@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
 )
 
 // TestLineReader: lines that the buffer does not hold, and those that are too long.
@@ -42,14 +43,10 @@ func TestLineReader(t *testing.T) {
 			t.Errorf("%q: %q, want %q", c.input, got, c.want)
 		}
 	}
-	failing := &LineReader{in: bufio.NewReader(io.MultiReader(strings.NewReader("a"), brokenFile{}))}
+	failing := &LineReader{in: bufio.NewReader(io.MultiReader(strings.NewReader("a"), iotest.ErrReader(errBrokenFile)))}
 	if _, err := failing.Next(); err != errBrokenFile {
 		t.Errorf("a file that cannot be read: %v", err)
 	}
 }
 
-type brokenFile struct{}
-
 var errBrokenFile = errors.New("broken")
-
-func (brokenFile) Read([]byte) (int, error) { return 0, errBrokenFile }

@@ -175,30 +175,24 @@ func (g grpcurl) checkWatch() {
 func TestJavaScript(t *testing.T) {
 	t.Parallel()
 	testutil.NeedTools(t, "node", "npm", "sh")
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	source, err := filepath.Abs("../../examples/javascript")
-	check(err)
+	testutil.Must(t, err)
 	if _, err := os.Stat(filepath.Join(source, "node_modules/.bin/protoc-gen-es")); err != nil {
 		testutil.Lacks(t, "the packages of examples/javascript: run npm ci there")
 	}
 	root := t.TempDir()
 	dir := filepath.Join(root, "examples/javascript")
-	check(os.CopyFS(filepath.Join(root, "api"), os.DirFS("../../api")))
-	check(os.MkdirAll(dir, 0o777))
+	testutil.Must(t, os.CopyFS(filepath.Join(root, "api"), os.DirFS("../../api")))
+	testutil.Must(t, os.MkdirAll(dir, 0o777))
 	for _, name := range []string{"package.json", "buf.gen.yaml", "fenced-write.js"} {
 		content, err := os.ReadFile(filepath.Join(source, name))
-		check(err)
-		check(os.WriteFile(filepath.Join(dir, name), content, 0o666))
+		testutil.Must(t, err)
+		testutil.Must(t, os.WriteFile(filepath.Join(dir, name), content, 0o666))
 	}
-	check(os.Symlink(filepath.Join(source, "node_modules"), filepath.Join(dir, "node_modules")))
+	testutil.Must(t, os.Symlink(filepath.Join(source, "node_modules"), filepath.Join(dir, "node_modules")))
 
 	readme, err := os.ReadFile(filepath.Join(source, "README.md"))
-	check(err)
+	testutil.Must(t, err)
 	_, block, _ := strings.Cut(string(readme), "```console\n")
 	block, _, _ = strings.Cut(strings.ReplaceAll(block, "127.0.0.1:6163", serveRPC(t)), "```")
 	var script, want string

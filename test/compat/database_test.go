@@ -3,7 +3,6 @@ package compat
 import (
 	"bufio"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,7 +12,9 @@ import (
 
 	"weensydb"
 	"weensydb/internal/cli"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // items are the result of testdata/workload.txt.
@@ -131,10 +132,7 @@ func run(t *testing.T, stdin, program string, args ...string) {
 
 // open opens a database in which leases do not run.
 func open(t *testing.T, dir string) *weensydb.DB {
-	db, err := weensydb.Open(weensydb.Config{Dir: dir, Memcache: []string{"127.0.0.1:0"}, Now: now, Elapsed: noTimeElapsed})
-	must(t, err)
-	t.Cleanup(func() { db.Close() })
-	return db
+	return dbtest.Open(t, weensydb.Config{Dir: dir, Memcache: []string{"127.0.0.1:0"}, Now: now, Elapsed: noTimeElapsed})
 }
 
 // checkDirectory verifies the contents of dir, writes to it, and reopens it.
@@ -170,8 +168,7 @@ func checkItems(t *testing.T, db *weensydb.DB, compareIDs bool) {
 
 func checkTranscript(t *testing.T, addr, transcript string) {
 	t.Helper()
-	conn, err := net.Dial("tcp", addr)
-	must(t, err)
+	conn := testutil.Dial(t, addr)
 	defer conn.Close()
 	must(t, conn.SetDeadline(time.Now().Add(timeout)))
 	replies := bufio.NewReader(conn)

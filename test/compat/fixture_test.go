@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // timeout limits the wait for something that must happen.
@@ -18,12 +20,7 @@ func now() time.Time { return time.Unix(1_800_000_000, 0) }
 // noTimeElapsed keeps leases from running.
 func noTimeElapsed() time.Duration { return 0 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 // The releases, by their newest format version.
 const version1, version2, version4 = "884233e", "e19f093", "72421ec"

@@ -182,6 +182,23 @@ func TestDifferentialBinaryStreams(t *testing.T) {
 	}
 }
 
+// TestDifferentialBinaryCounters pipelines requests behind small counters, which the random streams do not.
+func TestDifferentialBinaryCounters(t *testing.T) {
+	t.Parallel()
+	ours, theirs := binarySides(t)
+	r := rand.New(rand.NewPCG(newSeed(t), 0))
+	var batch []pk
+	for _, op := range []byte{packet.Incr, packet.IncrQ, packet.Decr, packet.DecrQ} {
+		count := packet.Counter(7, 500, 0)
+		batch = append(batch, pk{Op: op, Key: "a", Extras: count}, pk{Op: op, Key: "b", Extras: count}, pk{Op: packet.GetK, Key: "a"})
+	}
+	a, errA := ours.ask(batch, r)
+	b, errB := theirs.ask(batch, r)
+	if errA != nil || errB != nil || !slices.Equal(a, b) {
+		t.Errorf("ours (%v):\n%s\ntheirs (%v):\n%s", errA, packetLines(a), errB, packetLines(b))
+	}
+}
+
 // counts reports whether a valid request is an incr or a decr.
 func counts(p pk) bool { return len(p.Extras) == 20 }
 
@@ -195,7 +212,10 @@ func (s *binarySide) refusedLargeCounter(last pk, ours, theirs []pk, random *ran
 	if i < 0 || theirs[i].Status != nonNumeric {
 		return false
 	}
-	if !slices.Equal(slices.DeleteFunc(slices.Clone(ours), answersLast), theirs[:i]) {
+	if len(ours) == i+1 && answersLast(ours[i]) && ours[i].Status == 0 {
+		ours = ours[:i] // a quiet request has no such reply
+	}
+	if !slices.Equal(ours, theirs[:i]) {
 		return false
 	}
 	stored, err := s.ask([]pk{{Op: packet.Get, Key: last.Key}}, random)

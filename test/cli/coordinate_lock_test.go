@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -111,8 +112,10 @@ func TestElect(t *testing.T) {
 func terminated(t *testing.T, code int, args ...string) {
 	t.Helper()
 	t.Setenv("WEENSYDB_TIMEOUT", "30s")
-	script := fmt.Sprintf(`trap 'echo bye >&2; exit %d' TERM; echo ready >&2; while :; do sleep 0.01; done`, code)
-	program := clitest.Start(t, append(args, "--", "sh", "-c", script)...)
+	script := fmt.Sprintf(`trap 'echo bye; exit %d' TERM; echo ready; while :; do sleep 0.01; done`, code)
+	// The shell's standard output must arrive while it runs. Expect reads only standard error.
+	redirected := append([]string{"-c", `exec "$weensydb" "$@" >&2`, "sh"}, args...)
+	program := clitest.StartAs(t, exec.Command("sh", append(redirected, "--", "sh", "-c", script)...))
 	program.Expect("^ready$")
 	program.Signal(syscall.SIGTERM)
 	program.Expect("^bye$")

@@ -36,11 +36,7 @@ func isLost(g *client.Grant) bool {
 // waitLost waits until g knows that it is lost.
 func waitLost(t *testing.T, g *client.Grant) {
 	t.Helper()
-	select {
-	case <-g.Lost():
-	case <-time.After(longWait):
-		t.Fatal("the grant is not lost")
-	}
+	testutil.Receive(t, "the grant is lost", g.Lost())
 }
 
 func checkLock(t *testing.T, db database) {

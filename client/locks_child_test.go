@@ -38,13 +38,9 @@ func TestLockOutlivesRestart(t *testing.T) {
 	case <-time.After(10 * time.Millisecond): // more would show more, but it is not what is tested
 	}
 	must(t, first.Unlock(t.Context()))
-	select {
-	case g := <-next:
-		if g == nil || g.Fence() <= first.Fence() {
-			t.Errorf("%+v after fence %d", g, first.Fence())
-		}
-	case <-time.After(longWait):
-		t.Fatal("nobody gets the lock")
+	g := testutil.Receive(t, "the waiter gets the lock", next)
+	if g == nil || g.Fence() <= first.Fence() {
+		t.Errorf("%+v after fence %d", g, first.Fence())
 	}
 }
 

@@ -83,11 +83,7 @@ func TestCutOff(t *testing.T) {
 	g := lock(t, all[0])
 	must(t, all[1].Close())
 	must(t, all[2].Close())
-	select {
-	case <-g.Lost():
-	case <-time.After(longWait):
-		t.Fatal("it still believes that it has the lock")
-	}
+	testutil.Receive(t, "the holder learns that it has lost the lock", g.Lost())
 	if err := g.Unlock(t.Context()); !errors.Is(err, peer.ErrLost) {
 		t.Errorf("Unlock: %v", err)
 	}

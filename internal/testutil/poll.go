@@ -53,3 +53,15 @@ func RetryOn(t testing.TB, transient error, call func() error) {
 		return err
 	})
 }
+
+// Receive returns the next value of a channel, described by what, and ends the test if
+// none arrives within Timeout.
+func Receive[T any](t testing.TB, what string, c <-chan T) (value T) {
+	t.Helper()
+	select {
+	case value = <-c:
+	case <-time.After(Timeout):
+		t.Fatalf("timed out after %v waiting for: %s", Timeout, what)
+	}
+	return value
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/commit/transaction"
+	"weensydb/internal/testutil"
 	"weensydb/peer"
 )
 
@@ -71,15 +72,11 @@ func checkManagerLog(t *testing.T, release string) {
 	must(t, err)
 	defer m.Close()
 	for want := []string{"commit " + pending[0], "commit " + pending[1], "abort " + undecided}; len(want) > 0; {
-		select {
-		case got := <-r.decisions:
-			i := slices.Index(want, got)
-			if i < 0 {
-				t.Fatalf("got %q, want one of %q", got, want)
-			}
-			want = slices.Delete(want, i, i+1)
-		case <-time.After(timeout):
-			t.Fatalf("not delivered: %q", want)
+		got := testutil.Receive(t, "the decisions "+strings.Join(want, ", "), r.decisions)
+		i := slices.Index(want, got)
+		if i < 0 {
+			t.Fatalf("got %q, want one of %q", got, want)
 		}
+		want = slices.Delete(want, i, i+1)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"time"
 
 	"weensydb"
 	"weensydb/internal/testutil"
@@ -31,7 +30,7 @@ func TestServe(t *testing.T) {
 	}
 	must(t, db.Close())
 	for range 2 {
-		if err := receive(t, ended); !errors.Is(err, weensydb.ErrClosed) {
+		if err := testutil.Receive(t, "serve returns", ended); !errors.Is(err, weensydb.ErrClosed) {
 			t.Errorf("serve ended with %v", err)
 		}
 	}
@@ -50,21 +49,10 @@ func TestServeListenerClosed(t *testing.T) {
 	client := testutil.Dial(t, l.Addr().String())
 	testutil.Talk(t, client, "mn\r\n", "MN\r\n")
 	must(t, l.Close())
-	err := receive(t, ended)
+	err := testutil.Receive(t, "serve returns", ended)
 	if !errors.Is(err, net.ErrClosed) || errors.Is(err, weensydb.ErrClosed) || !strings.Contains(err.Error(), l.Addr().String()) {
 		t.Errorf("serve ended with %v", err)
 	}
 	testutil.Talk(t, client, "mn\r\n", "MN\r\n")
 	must(t, db.Set(t.Context(), "a", nil))
-}
-
-func receive(t *testing.T, errs <-chan error) error {
-	t.Helper()
-	select {
-	case err := <-errs:
-		return err
-	case <-time.After(longWait):
-		t.Fatal("it does not end")
-		return nil
-	}
 }

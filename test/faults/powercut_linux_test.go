@@ -8,7 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
@@ -171,11 +170,7 @@ func TestKilledThenPowerCut(t *testing.T) {
 		if _, err := io.WriteString(testutil.Dial(t, s.memcache), "set k 0 0 8\r\nunsynced\r\n"); err != nil {
 			t.Fatal(err)
 		}
-		select {
-		case <-syncing:
-		case <-time.After(clitest.Patience):
-			t.Fatal("nothing is synced")
-		}
+		testutil.Receive(t, "a sync", syncing)
 		s.Cmd.Process.Kill()
 		disk = disk.Kill()
 		letGo()

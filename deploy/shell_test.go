@@ -41,9 +41,5 @@ func (s shell) command(name string, args ...string) *exec.Cmd {
 // run returns the output of a script, and ends the test if one of its commands fails.
 func (s shell) run(t *testing.T, script string, args ...string) string {
 	t.Helper()
-	out, err := s.command("sh", append([]string{"-ec", script, "sh"}, args...)...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s\n%v\n%s", script, err, out)
-	}
-	return string(out)
+	return testutil.Output(t, s.command("sh", append([]string{"-ec", script, "sh"}, args...)...))
 }

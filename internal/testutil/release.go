@@ -40,17 +40,10 @@ func buildAt(t testing.TB, commit, name, pkg string, source []byte) (program str
 	}
 
 	NeedTools(t, "git", "tar")
-	run := func(args ...string) {
-		t.Helper()
-		output, err := exec.Command(args[0], args[1:]...).CombinedOutput()
-		if err != nil {
-			t.Fatalf("%q: %v\n%s", args, err, output)
-		}
-	}
 	tree := t.TempDir()
 	archive := filepath.Join(tree, "source.tar")
-	run("git", "-C", "../..", "archive", "-o", archive, commit) // the callers are in test/NAME
-	run("tar", "-xf", archive, "-C", tree)
+	Output(t, exec.Command("git", "-C", "../..", "archive", "-o", archive, commit)) // the callers are in test/NAME
+	Output(t, exec.Command("tar", "-xf", archive, "-C", tree))
 	if source != nil {
 		Must(t, os.Mkdir(filepath.Join(tree, pkg), 0o700))
 		Must(t, os.WriteFile(filepath.Join(tree, pkg, "main.go"), source, 0o600))
@@ -62,7 +55,7 @@ func buildAt(t testing.TB, commit, name, pkg string, source []byte) (program str
 	Must(t, err)
 	defer os.RemoveAll(staging)
 	built := filepath.Join(staging, "program.exe")
-	run("go", "build", "-C", tree, "-ldflags=-s", "-o", built, pkg)
+	Output(t, exec.Command("go", "build", "-C", tree, "-ldflags=-s", "-o", built, pkg))
 	Must(t, os.Rename(built, program))
 	return program
 }

@@ -25,3 +25,13 @@ func NeedTools(t testing.TB, programs ...string) {
 		}
 	}
 }
+
+// Output runs cmd and returns its standard output and error. It ends the test if cmd fails.
+func Output(t testing.TB, cmd *exec.Cmd) string {
+	t.Helper()
+	output, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %v\n%s", cmd, err, output)
+	}
+	return string(output)
+}

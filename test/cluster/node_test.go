@@ -61,10 +61,7 @@ func (n *node) peerFlags() []string {
 // found makes the directory the first node of a new cluster.
 func (n *node) found(flags ...string) {
 	n.t.Helper()
-	output, err := n.command(slices.Concat([]string{"cluster", "init"}, n.peerFlags(), flags)...).CombinedOutput()
-	if err != nil {
-		n.t.Fatalf("cluster init: %v\n%s", err, output)
-	}
+	testutil.Output(n.t, n.command(slices.Concat([]string{"cluster", "init"}, n.peerFlags(), flags)...))
 }
 
 func (n *node) command(args ...string) *exec.Cmd {

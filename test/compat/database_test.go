@@ -125,9 +125,7 @@ func run(t *testing.T, stdin, program string, args ...string) {
 	t.Helper()
 	cmd := command(program, args...)
 	cmd.Stdin = strings.NewReader(stdin)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %v\n%s", cmd, err, out)
-	}
+	testutil.Output(t, cmd)
 }
 
 // open opens a database in which leases do not run.

@@ -23,11 +23,7 @@ func goCommand(t *testing.T, dir string, arguments ...string) string {
 	cmd.Dir = dir
 	// Everything is here: a module that would have to be fetched is one too many.
 	cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -mod=readonly", "GOPROXY=off", "GOWORK=off")
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("go %s: %v\n%s", strings.Join(arguments, " "), err, out)
-	}
-	return string(out)
+	return testutil.Output(t, cmd)
 }
 
 // allowed is what a program that embeds the database depends on: packages of

@@ -17,9 +17,7 @@ import (
 
 func runTool(t *testing.T, name string, args ...string) {
 	t.Helper()
-	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", name, err, out)
-	}
+	testutil.Output(t, exec.Command(name, args...))
 }
 
 func succeed(t *testing.T, args ...string) (stdout string) {

@@ -15,15 +15,7 @@ func TestStampedVersion(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	dir := t.TempDir()
-	output := func(name string, args ...string) string {
-		t.Helper()
-		out, err := exec.Command(name, args...).CombinedOutput()
-		if err != nil {
-			t.Fatalf("%s %q: %v\n%s", name, args, err, out)
-		}
-		return string(out)
-	}
-	output("go", "build", "-ldflags", "-s -X weensydb/internal/version.stamp=7.8.9", "-o", dir, "./cmd/weensydb")
+	testutil.Output(t, exec.Command("go", "build", "-ldflags", "-s -X weensydb/internal/version.stamp=7.8.9", "-o", dir, "./cmd/weensydb"))
 	program, addr := filepath.Join(dir, "weensydb"), testutil.ReserveAddr(t)
 
 	server := exec.Command(program, "serve", "--cache", "--memory=64M", "--weensy=", "--memcache="+addr)
@@ -40,10 +32,10 @@ func TestStampedVersion(t *testing.T) {
 	if banner, err := bufio.NewReader(stderr).ReadString('\n'); banner != "weensydb 7.8.9\n" {
 		t.Fatalf("serve prints %q, %v", banner, err)
 	}
-	if got := output(program, "version", "--server", addr, "--timeout=1m"); got != "client 7.8.9\nserver 1.6.45-weensydb-7.8.9\n" {
+	if got := testutil.Output(t, exec.Command(program, "version", "--server", addr, "--timeout=1m")); got != "client 7.8.9\nserver 1.6.45-weensydb-7.8.9\n" {
 		t.Errorf("version prints %q", got)
 	}
-	if got := output(program, "--version"); got != "7.8.9\n" {
+	if got := testutil.Output(t, exec.Command(program, "--version")); got != "7.8.9\n" {
 		t.Errorf("--version prints %q", got)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -215,8 +214,7 @@ func TestLoginStorm(t *testing.T) {
 
 func TestMemcachedPasswordFile(t *testing.T) {
 	t.Parallel()
-	file := filepath.Join(t.TempDir(), "passwords")
-	os.WriteFile(file, []byte("app:old\napp:n:e w\n"), 0o600)
+	file := testutil.TempFile(t, "app:old\napp:n:e w\n")
 	db := openSecured(t, weensydb.SecurityFiles{PasswordFile: file}, nil)
 	for _, password := range []string{"old", "n:e w"} {
 		dial(t, db.MemcacheAddr()).ask(t, asciiLogin("app "+password)+"flush_all\r\n", "STORED\r\nOK\r\n")

@@ -56,8 +56,7 @@ func startServer(t *testing.T, args ...string) *testutil.Child {
 
 func TestThreeBindings(t *testing.T) {
 	dir, content, db := setUp(t, 2*chunk)
-	outside := filepath.Join(t.TempDir(), "outside")
-	must(t, os.WriteFile(outside, []byte("secret"), 0o600))
+	outside := testutil.TempFile(t, "secret")
 	relative, err := filepath.Rel(dir, outside)
 	must(t, err)
 	refused := []string{outside, relative, ".", ""}

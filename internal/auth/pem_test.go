@@ -8,10 +8,10 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
 )
 
@@ -24,14 +24,7 @@ func readText(t *testing.T, name string) string {
 	return string(text)
 }
 
-func writeText(t *testing.T, text string) string {
-	t.Helper()
-	name := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return name
-}
+var writeText = testutil.TempFile
 
 // outcome loads files, and returns the error or the warnings.
 func outcome(f Files) string {

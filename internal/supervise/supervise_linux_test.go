@@ -51,11 +51,7 @@ type script struct {
 }
 
 func outputOf(t *testing.T, cmd *exec.Cmd) (*bufio.Reader, io.Closer) {
-	r, w, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { r.Close() })
+	r, w := testutil.Pipe(t)
 	r.SetReadDeadline(time.Now().Add(testutil.Timeout))
 	cmd.Stdout = w
 	return bufio.NewReader(r), w

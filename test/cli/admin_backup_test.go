@@ -211,7 +211,7 @@ func TestBackupLost(t *testing.T) {
 func TestExportPipe(t *testing.T) {
 	_, memcache := clitest.OpenIn(t, t.TempDir())
 	clitest.AllKinds(t, memcache)
-	r, w := clitest.Pipe(t)
+	r, w := testutil.Pipe(t)
 	r.Close()
 	var stderr bytes.Buffer
 	if code := clitest.Run([]string{"export", "--server", memcache}, nil, w, &stderr); code != exit.CodeOK || stderr.Len() > 0 {

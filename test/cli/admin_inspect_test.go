@@ -261,7 +261,7 @@ func TestInspectPipe(t *testing.T) {
 		r.Close()
 	}
 	t.Run("program", func(t *testing.T) {
-		r, w := clitest.Pipe(t)
+		r, w := testutil.Pipe(t)
 		var stderr bytes.Buffer
 		cmd := exec.Command(os.Args[0], "inspect", "--records", dir)
 		cmd.Env = append(os.Environ(), clitest.AsProgram+"=yes")
@@ -278,7 +278,7 @@ func TestInspectPipe(t *testing.T) {
 		}
 	})
 	t.Run("another file", func(t *testing.T) {
-		r, w := clitest.Pipe(t)
+		r, w := testutil.Pipe(t)
 		var stderr bytes.Buffer
 		code := make(chan int)
 		go func() { code <- clitest.Run([]string{"inspect", "--records", dir}, nil, w, &stderr) }()

@@ -208,7 +208,7 @@ func TestImportServerGone(t *testing.T) {
 // TestImportSlowInput: what was read is stored before more is waited for.
 func TestImportSlowInput(t *testing.T) {
 	weensy, memcache := clitest.Open(t)
-	r, w := clitest.Pipe(t)
+	r, w := testutil.Pipe(t)
 	code := make(chan int)
 	go func() {
 		code <- clitest.Run([]string{"import", "--server", memcache}, r, io.Discard, io.Discard)

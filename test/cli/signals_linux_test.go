@@ -35,7 +35,7 @@ func TestServeSurvivesSignalsAndLogFailures(t *testing.T) {
 	t.Parallel()
 	for _, state := range []string{"closed", "stalled", "full"} {
 		t.Run(state, func(t *testing.T) {
-			r, w := clitest.Pipe(t)
+			r, w := testutil.Pipe(t)
 			switch state {
 			case "closed":
 				r.Close()

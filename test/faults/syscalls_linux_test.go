@@ -56,10 +56,7 @@ func directResult(result int64) string {
 func attach(t *testing.T, pid int, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.Command("strace", append([]string{"-f", "-o", "/dev/null", "-p", fmt.Sprint(pid)}, args...)...)
-	stderr, input, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	stderr, input := testutil.Pipe(t)
 	defer input.Close()
 	cmd.Stderr = input
 	if err := cmd.Start(); err != nil {
@@ -68,7 +65,6 @@ func attach(t *testing.T, pid int, args ...string) *exec.Cmd {
 	t.Cleanup(func() {
 		cmd.Process.Kill() // fails if it has ended, with its process
 		cmd.Wait()
-		stderr.Close()
 	})
 	if err := stderr.SetReadDeadline(time.Now().Add(clitest.Patience)); err != nil {
 		t.Fatal(err)

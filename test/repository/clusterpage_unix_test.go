@@ -68,10 +68,7 @@ type shell struct {
 
 // startShell starts a shell in dir. It is killed with its jobs at the end of the test.
 func startShell(t *testing.T, dir string, env ...string) *shell {
-	output, input, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	output, input := testutil.Pipe(t)
 	defer input.Close()
 	cmd := exec.Command("sh")
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, append(os.Environ(), env...), input, input
@@ -86,7 +83,6 @@ func startShell(t *testing.T, dir string, env ...string) *shell {
 	t.Cleanup(func() {
 		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 		cmd.Wait()
-		output.Close()
 	})
 	fmt.Fprintln(in, "trap 'kill -s KILL 0' EXIT") // in case the test binary dies
 	return &shell{in, output, bufio.NewReader(output)}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"runtime/debug"
-	"strings"
 	"testing"
 	"time"
 
@@ -69,16 +68,12 @@ func dial(t testing.TB, addr string) *conn {
 // connect is dial for other goroutines. Unless they say otherwise, all must be
 // over after longWait.
 func connect(addr string) (*conn, error) {
-	network := "tcp"
-	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
-		network, addr = "unix", path
-	}
-	c, err := net.Dial(network, addr)
+	c, err := testutil.Connect(addr)
 	if err != nil {
 		return nil, err
 	}
 	wrapped := &conn{c, bufio.NewReader(c)}
-	if overTLS.client != nil && network == "tcp" {
+	if overTLS.client != nil && c.RemoteAddr().Network() == "tcp" {
 		wrapped = withTLS(wrapped, overTLS.client)
 	}
 	return wrapped, wrapped.extend()

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -29,8 +28,7 @@ import (
 type frontEnd func(op linear.Op) (linear.Answer, error)
 
 func textFrontEnd(t *testing.T, addr string) frontEnd {
-	c := must(net.Dial("tcp", addr))
-	t.Cleanup(func() { c.Close() })
+	c := testutil.Dial(t, addr)
 	in := bufio.NewReader(c)
 	return func(op linear.Op) (linear.Answer, error) {
 		c.SetDeadline(time.Now().Add(testutil.Timeout))

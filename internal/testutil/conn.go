@@ -17,14 +17,18 @@ func Listen(t testing.TB) net.Listener {
 	return listener
 }
 
+// Connect connects to "host:port" or "unix:/path".
+func Connect(addr string) (net.Conn, error) {
+	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
+		return net.Dial("unix", path)
+	}
+	return net.Dial("tcp", addr)
+}
+
 // Dial connects to "host:port" or "unix:/path" until the test ends, with a deadline of Timeout.
 func Dial(t testing.TB, addr string) net.Conn {
 	t.Helper()
-	network := "tcp"
-	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
-		network, addr = "unix", path
-	}
-	conn, err := net.Dial(network, addr)
+	conn, err := Connect(addr)
 	Must(t, err)
 	t.Cleanup(func() { conn.Close() })
 	Must(t, conn.SetDeadline(time.Now().Add(Timeout)))

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -67,7 +68,7 @@ func fetchRun(t *testing.T, address string) (command, trace string) {
 }
 
 func TestLabServePortTaken(t *testing.T) {
-	_, port, _ := net.SplitHostPort(clitest.Listen(t, "127.0.0.1:0"))
+	_, port, _ := net.SplitHostPort(testutil.Listen(t).Addr().String())
 	if o := clitest.Invoke(t, "", "lab", "serve", "--port", port); o.Code != exit.CodeRefused || !strings.Contains(o.Stderr, "--port") {
 		t.Errorf("%+v", o)
 	}

@@ -63,7 +63,7 @@ func TestLabStepArguments(t *testing.T) {
 		{"misbehave rude --step 1", exit.CodeUsage, "never-reads"},
 		{"misbehave silent --addr " + unused, exit.CodeUnreachable, "weensydb lab server --step N"},
 		{"server --step 0 --listen 127.0.0.1:0", exit.CodeUsage, "the steps are 1 to 8"},
-		{"server --step 1 --listen " + clitest.Listen(t, "127.0.0.1:0"), exit.CodeRefused, "is in use"},
+		{"server --step 1 --listen " + testutil.Listen(t).Addr().String(), exit.CodeRefused, "is in use"},
 	})
 }
 

@@ -64,7 +64,7 @@ func TestServeLogsJSON(t *testing.T) {
 		code       int
 	}{
 		{"--memcache=unix:" + socket + " --socket-mode=0606", `"msg":"stopped"`, exit.CodeOK},
-		{"--memcache=" + clitest.Listen(t, "127.0.0.1:0"), "is in use", exit.CodeRefused},
+		{"--memcache=" + testutil.Listen(t).Addr().String(), "is in use", exit.CodeRefused},
 		{"--bogus --auth-file=missing", "auth file: open missing", exit.CodeUsage},
 	} {
 		c := clitest.Start(t, strings.Fields("serve --log-format json --weensy= "+run.args)...)

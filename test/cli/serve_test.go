@@ -86,7 +86,7 @@ func TestServeSecondSignal(t *testing.T) {
 
 // TestServeAddressesInUse: both are named, with what would work instead.
 func TestServeAddressesInUse(t *testing.T) {
-	weensy, memcache := clitest.Listen(t, "127.0.0.1:0"), clitest.Listen(t, "127.0.0.1:0")
+	weensy, memcache := testutil.Listen(t).Addr().String(), testutil.Listen(t).Addr().String()
 	c := clitest.Start(t, "serve", "--weensy", weensy, "--memcache", memcache)
 	code, stderr := c.Exit()
 	if code != exit.CodeRefused {

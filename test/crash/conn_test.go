@@ -3,9 +3,9 @@ package crash_test
 import (
 	"bufio"
 	"net"
-	"strings"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/linear"
 )
 
@@ -17,11 +17,7 @@ type conn struct {
 
 // connect connects to "host:port" or "unix:/path". All must be over after longWait.
 func connect(addr string) (*conn, error) {
-	network := "tcp"
-	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
-		network, addr = "unix", path
-	}
-	c, err := net.Dial(network, addr)
+	c, err := testutil.Connect(addr)
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil"
 )
 
 func TestListeningInodes(t *testing.T) {
@@ -22,7 +22,7 @@ func TestListeningInodes(t *testing.T) {
 }
 
 func TestHolder(t *testing.T) {
-	addr := clitest.Listen(t, "127.0.0.1:0")
+	addr := testutil.Listen(t).Addr().String()
 	if pid, _ := Holder(addr); pid != strconv.Itoa(os.Getpid()) {
 		t.Errorf("process %q holds %s, and it is this one", pid, addr)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/cli/ports"
-	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil"
 )
 
 // TestAdvice: what is said to be free can be listened on, and is neither the
@@ -17,7 +17,7 @@ import (
 func TestAdvice(t *testing.T) {
 	const tries = 5 // another process may take the port between the probe and the check
 	for try := 1; ; try++ {
-		addr := clitest.Listen(t, "127.0.0.1:0")
+		addr := testutil.Listen(t).Addr().String()
 		_, text, _ := net.SplitHostPort(addr)
 		port, _ := strconv.Atoi(text)
 		next := net.JoinHostPort("127.0.0.1", strconv.Itoa(port+1))
@@ -43,7 +43,7 @@ func TestAdviceEnd(t *testing.T) {
 }
 
 func TestExplainOpen(t *testing.T) {
-	taken := clitest.Listen(t, "127.0.0.1:0")
+	taken := testutil.Listen(t).Addr().String()
 	config := weensydb.Config{Cache: true, Weensy: []string{taken}, Memcache: []string{"unix:" + filepath.Join(t.TempDir(), "missing", "socket")}}
 	_, err := weensydb.Open(config)
 	if !ports.IsInUse(err) {

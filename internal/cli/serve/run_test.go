@@ -10,11 +10,10 @@ import (
 	"testing"
 
 	"weensydb/internal/testutil"
-	"weensydb/internal/testutil/clitest"
 )
 
 func TestOptionalHTTPInUse(t *testing.T) {
-	p := &process{Options: &Options{HTTP: clitest.Listen(t, "127.0.0.1:0"), httpOptional: true}}
+	p := &process{Options: &Options{HTTP: testutil.Listen(t).Addr().String(), httpOptional: true}}
 	p.log = p.newLog(t.Output())
 	defer p.log.out.Close()
 	web, addr, err := p.serveHTTP()

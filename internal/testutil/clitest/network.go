@@ -26,22 +26,11 @@ func Script(t *testing.T, replies ...string) (addr string) {
 
 // Silent starts a server that never replies.
 func Silent(t *testing.T) (addr string) {
-	return Listen(t, "127.0.0.1:0") // the system accepts, nobody answers
+	return testutil.Listen(t).Addr().String() // the system accepts, nobody answers
 }
 
 // Patience is the timeout for operations that normally take milliseconds.
 const Patience = testutil.Timeout
-
-// Listen occupies an address until the test ends.
-func Listen(t *testing.T, addr string) string {
-	t.Helper()
-	listener, err := net.Listen("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { listener.Close() })
-	return listener.Addr().String()
-}
 
 // Ask sends requests, each with a reply of one line, and returns the last reply.
 func Ask(t *testing.T, addr string, requests ...string) (reply string) {

@@ -3,9 +3,9 @@
 package lab
 
 import (
-	"syscall"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -19,23 +19,14 @@ func BenchmarkSteps(b *testing.B) {
 				b.Fatal(err)
 			}
 			w := sim.NewWorld(s.World)
-			steps, began := 0, cpuSeconds(b)
+			steps, began := 0, testutil.CPUTime()
 			for seed := uint64(1); steps < b.N; seed++ {
 				if f := w.Run(seed); f != nil {
 					b.Fatal(f)
 				}
 				steps += w.Tally().Steps
 			}
-			b.ReportMetric(float64(steps)/(cpuSeconds(b)-began), "steps/cpu-s")
+			b.ReportMetric(float64(steps)/(testutil.CPUTime()-began).Seconds(), "steps/cpu-s")
 		})
 	}
-}
-
-// cpuSeconds returns how long the process has computed.
-func cpuSeconds(b *testing.B) float64 {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return float64(u.Utime.Nano()+u.Stime.Nano()) / 1e9
 }

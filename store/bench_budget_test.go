@@ -10,6 +10,8 @@ import (
 	"runtime/debug"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // BenchmarkBudget lives through a day of a Table whose values have 1 byte to
@@ -29,9 +31,9 @@ func BenchmarkBudget(b *testing.B) {
 				for b.Loop() {
 					d := newDay(b, limit, evict)
 					for _, p := range phases {
-						began, ops, refused := cpuTime(), d.ops, d.refused
+						began, ops, refused := testutil.CPUTime(), d.ops, d.refused
 						d.live(p)
-						b.Logf("%-32s %8d operations, %7d refused, %v each", p.name, d.ops-ops, d.refused-refused, (cpuTime()-began)/time.Duration(d.ops-ops))
+						b.Logf("%-32s %8d operations, %7d refused, %v each", p.name, d.ops-ops, d.refused-refused, (testutil.CPUTime()-began)/time.Duration(d.ops-ops))
 					}
 					d.report()
 					d.arena.Close()

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
-	"syscall"
 	"testing"
-	"time"
+
+	"weensydb/internal/testutil"
 )
 
 const (
@@ -73,7 +73,7 @@ func benchOps(b *testing.B, t *Table, draw func(c *client)) {
 // other processes disturb less.
 func benchParallel(b *testing.B, run func(c *client)) {
 	b.ReportAllocs()
-	began := cpuTime()
+	began := testutil.CPUTime()
 	b.RunParallel(func(pb *testing.PB) {
 		c := &client{room: make([]byte, 0, 1<<17)}
 		c.pcg.Seed(rand.Uint64(), 0)
@@ -83,16 +83,7 @@ func benchParallel(b *testing.B, run func(c *client)) {
 			run(c)
 		}
 	})
-	b.ReportMetric(float64(cpuTime()-began)/float64(b.N), "cpu-ns/op")
-}
-
-// cpuTime returns how long the process has computed.
-func cpuTime() time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		panic(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	b.ReportMetric(float64(testutil.CPUTime()-began)/float64(b.N), "cpu-ns/op")
 }
 
 // BenchmarkDraw is what the other benchmarks cost without the Table. With two

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/rusage"
+	"weensydb/internal/testutil"
 	"weensydb/internal/watch"
 	"weensydb/stable"
 	"weensydb/store"
@@ -41,9 +41,9 @@ func BenchmarkIdleWatchers(b *testing.B) {
 				for _, watched := range []int{i % 2, 1 - i%2} {
 					stop := startWatchers(db.Engine, 1000*watched)
 					runtime.GC()
-					began, cpuBefore := time.Now(), cpuTime()
+					began, cpuBefore := time.Now(), testutil.CPUTime()
 					writeDurably(b, db.Engine, requests, c.depth, c.rounds)
-					elapsed[watched], cpu[watched] = float64(time.Since(began)), float64(cpuTime()-cpuBefore)
+					elapsed[watched], cpu[watched] = float64(time.Since(began)), float64(testutil.CPUTime()-cpuBefore)
 					stop()
 				}
 				elapsedRatios, cpuRatios = append(elapsedRatios, elapsed[1]/elapsed[0]), append(cpuRatios, cpu[1]/cpu[0])
@@ -56,11 +56,6 @@ func BenchmarkIdleWatchers(b *testing.B) {
 			b.ReportMetric(median(cpuAlone)/float64(len(requests)*c.rounds), "cpu-ns/write")
 		})
 	}
-}
-
-func cpuTime() time.Duration {
-	user, system, _ := rusage.CPU()
-	return user + system
 }
 
 // startWatchers returns when n watchers of different prefixes are waiting.

@@ -36,15 +36,9 @@ func wantError(t testing.TB, what string, err, want error) {
 func openDB(t testing.TB, c weensydb.Config) *weensydb.DB {
 	t.Helper()
 	if !c.Cache {
-		c.Durability, c.SegmentSize = "none", 16<<20
-		if c.Dir == "" {
-			c.Dir = t.TempDir()
-		}
+		c.SegmentSize = 16 << 20
 	}
-	if c.Memcache == nil {
-		c.Memcache = []string{"127.0.0.1:0"}
-	}
-	return dbtest.Open(t, c)
+	return dbtest.OpenUnsynced(t, c)
 }
 
 func openClient(t testing.TB, c client.Config) *client.Client {

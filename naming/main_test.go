@@ -29,20 +29,7 @@ const (
 
 var must = testutil.Must
 
-// openDB opens a database with a listener until the test ends.
-func openDB(t *testing.T, c weensydb.Config) *weensydb.DB {
-	t.Helper()
-	if c.Dir == "" && !c.Cache {
-		c.Dir = t.TempDir()
-	}
-	if !c.Cache {
-		c.Durability, c.SegmentSize = "none", 4<<20
-	}
-	if c.Memcache == nil {
-		c.Memcache = []string{"127.0.0.1:0"}
-	}
-	return dbtest.Open(t, c)
-}
+var openDB = dbtest.OpenUnsynced
 
 func openClient(t *testing.T, c client.Config) *client.Client {
 	t.Helper()

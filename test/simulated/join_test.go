@@ -16,12 +16,7 @@ import (
 	"weensydb/internal/testutil/clustertest"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testutil.Must
 
 // A node that has joined routes requests before it has loaded its first snapshot.
 func TestJoinerServesLargeValues(t *testing.T) {

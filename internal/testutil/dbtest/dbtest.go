@@ -2,6 +2,7 @@
 package dbtest
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"log/slog"
@@ -21,6 +22,22 @@ func Open(t testing.TB, config weensydb.Config) *weensydb.DB {
 	testutil.Must(t, err)
 	t.Cleanup(func() { db.Close() })
 	return db
+}
+
+// OpenUnsynced is Open for a database that does not sync. By default it has a memcache listener
+// and, unless it is a cache, a temporary directory and segments of 4 MiB.
+func OpenUnsynced(t testing.TB, c weensydb.Config) *weensydb.DB {
+	t.Helper()
+	if !c.Cache {
+		c.Durability, c.SegmentSize = "none", cmp.Or(c.SegmentSize, 4<<20)
+		if c.Dir == "" {
+			c.Dir = t.TempDir()
+		}
+	}
+	if c.Memcache == nil {
+		c.Memcache = []string{"127.0.0.1:0"}
+	}
+	return Open(t, c)
 }
 
 // Connect opens a client until the test ends.

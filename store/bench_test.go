@@ -166,9 +166,8 @@ func BenchmarkExchange(b *testing.B) {
 
 // BenchmarkIncr adds to one of 1,000,000 counters.
 func BenchmarkIncr(b *testing.B) {
-	a := NewArena(16<<30, 1<<20)
-	t := New(Options{Log: NewCounter(0), Arena: a, MaxItemSize: 1 << 20})
-	defer a.Close()
+	t, done := benchTable(b, 0, 0)
+	defer done()
 	benchFill(b, t, 0, benchItems, []byte("1000000000"))
 	b.Run("digits=10", func(b *testing.B) {
 		benchOps(b, t, func(c *client) {

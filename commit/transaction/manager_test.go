@@ -195,8 +195,7 @@ func TestStorm(t *testing.T) {
 		wg.Go(func() {
 			for range 25 {
 				amount := testutil.N(200) - 100
-				err := m.Commit(t.Context(),
-					transaction.Branch{Resource: "a", Prepare: a.add(-amount)}, transaction.Branch{Resource: "b", Prepare: b.add(amount)})
+				err := transfer(t.Context(), m, a, b, amount)
 				if err == nil {
 					mu.Lock()
 					moved += amount

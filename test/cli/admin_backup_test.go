@@ -117,9 +117,7 @@ func TestBackupPipe(t *testing.T) {
 	if o := clitest.Invoke(t, b.Stdout, "verify", "-"); o.Code != exit.CodeOK || !strings.HasPrefix(o.Stdout, "whole: 10 items") {
 		t.Errorf("verify: %+v", o)
 	}
-	if o := clitest.Invoke(t, b.Stdout, "restore", "-", filepath.Join(dir, "new")); o.Code != exit.CodeOK {
-		t.Errorf("restore: %+v", o)
-	}
+	clitest.Succeed(t, b.Stdout, "restore", "-", filepath.Join(dir, "new"))
 	if o := clitest.Invoke(t, b.Stdout[:len(b.Stdout)-1], "restore", "-", filepath.Join(dir, "cut")); o.Code != exit.CodeRefused || !strings.Contains(o.Stderr, "standard input is damaged") {
 		t.Errorf("restore what is cut: %+v", o)
 	}
@@ -238,9 +236,7 @@ func TestBackupKeep(t *testing.T) {
 		t.Helper()
 		o := clitest.Invoke(t, "", strings.Fields("backup --force "+args)...)
 		if written, _, ok := strings.Cut(o.Stdout, ": position"); ok {
-			if o := clitest.Invoke(t, "", "verify", written); o.Code != exit.CodeOK {
-				t.Fatalf("the new backup: %+v", o)
-			}
+			clitest.Succeed(t, "", "verify", written)
 			check(t, os.Remove(written))
 		}
 		entries, err := os.ReadDir(dir)

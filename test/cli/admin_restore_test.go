@@ -47,9 +47,7 @@ func TestLastRestore(t *testing.T) {
 		t.Fatalf("restore 255: %+v", o)
 	}
 	_, old := clitest.OpenIn(t, last)
-	if o := clitest.Invoke(t, "", "set", "--server", old, "k", "v"); o.Code != exit.CodeOK {
-		t.Fatalf("set: %+v", o)
-	}
+	clitest.Succeed(t, "", "set", "--server", old, "k", "v")
 	file := filepath.Join(dir, "backup")
 	for _, c := range []struct {
 		args []string
@@ -65,9 +63,7 @@ func TestLastRestore(t *testing.T) {
 		}
 	}
 	_, fresh := clitest.OpenIn(t, filepath.Join(dir, "fresh"))
-	if o := clitest.Invoke(t, clitest.Invoke(t, "", "inspect", "--records", file).Stdout, "import", "--server", fresh); o.Code != exit.CodeOK {
-		t.Errorf("import: %+v", o)
-	}
+	clitest.Succeed(t, clitest.Invoke(t, "", "inspect", "--records", file).Stdout, "import", "--server", fresh)
 	if o := clitest.Invoke(t, "", "get", "--server", fresh, "k"); strings.TrimSpace(o.Stdout) != "v" {
 		t.Errorf("get: %+v", o)
 	}

@@ -202,9 +202,7 @@ func TestImportMemcachedTimes(t *testing.T) {
 	for i, ttl := range times {
 		testutil.Talk(t, conn, fmt.Sprintf("set k%d 0 %d 1\r\nv\r\n", i, ttl), "STORED\r\n")
 	}
-	if o := clitest.Invoke(t, "", "import", "--server", to, "--from-memcached", from); o.Code != exit.CodeOK {
-		t.Fatal(o)
-	}
+	clitest.Succeed(t, "", "import", "--server", to, "--from-memcached", from)
 	for i := range times {
 		a, b := ttlOf(t, from, i), ttlOf(t, to, i)
 		if d := a - b; d < -1 || d > 1 || a == 0 {

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"
@@ -14,9 +13,7 @@ import (
 
 func importToken(t *testing.T, addr string, token uint64) {
 	t.Helper()
-	if o := clitest.Invoke(t, fmt.Sprintf(`{"key":"k","value":"imported","cas":%d}`, token), "import", "--server", addr); o.Code != exit.CodeOK {
-		t.Fatalf("%+v", o)
-	}
+	clitest.Succeed(t, fmt.Sprintf(`{"key":"k","value":"imported","cas":%d}`, token), "import", "--server", addr)
 }
 
 // wantNotReissued changes and recreates k, and expects no token up to the given one.
@@ -86,8 +83,6 @@ func TestTokenOfMemcachedIsNotReissued(t *testing.T) {
 	from := clitest.Memcached(t)
 	clitest.Ask(t, from, "ms k 1\r\na", "ms k 1\r\nb", "ms k 1\r\nc")
 	_, to := clitest.Open(t)
-	if o := clitest.Invoke(t, "", "import", "--from-memcached", from, "--server", to); o.Code != exit.CodeOK {
-		t.Fatalf("%+v", o)
-	}
+	clitest.Succeed(t, "", "import", "--from-memcached", from, "--server", to)
 	wantNotReissued(t, to, 3)
 }

@@ -51,9 +51,7 @@ func TestOddServers(t *testing.T) {
 func TestLongReplies(t *testing.T) {
 	addr, _ := clitest.Open(t)
 	value := strings.Repeat("0123456789", 50_000)
-	if o := clitest.Invoke(t, value, "set", "--server", addr, "k"); o.Code != exit.CodeOK {
-		t.Fatal(o)
-	}
+	clitest.Succeed(t, value, "set", "--server", addr, "k")
 	if o := clitest.Invoke(t, "", "get", "--server", addr, "k"); o.Stdout != value {
 		t.Errorf("%d bytes come back as %d", len(value), len(o.Stdout))
 	}

@@ -95,9 +95,7 @@ func TestIncrRace(t *testing.T) {
 	t.Parallel()
 	weensy, _ := clitest.Open(t)
 	weensy = clitest.WithoutProtocol(t, weensy)
-	if o := clitest.Invoke(t, "", "set", "--server", weensy, "n", "0"); o.Code != exit.CodeOK {
-		t.Fatal(o)
-	}
+	clitest.Succeed(t, "", "set", "--server", weensy, "n", "0")
 	const clients, times = 8, 50
 	check(t, testutil.Concurrently(clients, func(int) error {
 		c, err := remote.Dial(weensy, clitest.Patience)

@@ -159,9 +159,7 @@ func TestLabCheckCatches(t *testing.T) {
 func TestLabOverwrites(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "run.mmd")
 	for _, scenario := range []string{"two-phase-commit/fault-free", "ricart-agrawala/one-entry"} {
-		if o := clitest.Invoke(t, "", "lab", "run", scenario, "--out", name); o.Code != exit.CodeOK {
-			t.Errorf("%+v", o)
-		}
+		clitest.Succeed(t, "", "lab", "run", scenario, "--out", name)
 	}
 	if text, err := os.ReadFile(name); err != nil || !strings.Contains(string(text), "REQUEST") || strings.Contains(string(text), "PREPARE") {
 		t.Errorf("%s, %v", text, err)

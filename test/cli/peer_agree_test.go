@@ -27,9 +27,7 @@ func makeGroup(t *testing.T) (dir string) {
 		peers = append(peers, id+"="+address)
 	}
 	dir = t.TempDir()
-	if o := clitest.Invoke(t, "", "peer", "keygen", "--dir", dir, "--peers", strings.Join(peers, ",")); o.Code != exit.CodeOK {
-		t.Fatalf("%+v", o)
-	}
+	clitest.Succeed(t, "", "peer", "keygen", "--dir", dir, "--peers", strings.Join(peers, ","))
 	return dir
 }
 

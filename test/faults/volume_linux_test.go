@@ -20,15 +20,6 @@ func runTool(t *testing.T, name string, args ...string) {
 	testutil.Output(t, exec.Command(name, args...))
 }
 
-func succeed(t *testing.T, args ...string) (stdout string) {
-	t.Helper()
-	o := clitest.Invoke(t, "", args...)
-	if o.Code != exit.CodeOK {
-		t.Fatalf("%q: exit code %d\n%.200s%s", args, o.Code, o.Stdout, o.Stderr)
-	}
-	return o.Stdout
-}
-
 func mountBtrfs(t *testing.T) *smallDisk {
 	t.Helper()
 	testutil.NeedTools(t, "mkfs.btrfs")
@@ -85,7 +76,7 @@ func TestFullBtrfs(t *testing.T) {
 			for _, end := range []func(){func() { s.kill() }, func() { s.stop() }} {
 				call(t, s.memcache).want(set, outOfSpace)
 				wantAll(t, s, stored)
-				succeed(t, "export", "--server", s.weensy)
+				clitest.Succeed(t, "", "export", "--server", s.weensy)
 				end()
 				s = startServer(t, dir)
 			}
@@ -130,14 +121,14 @@ func TestBackupOfFullDisk(t *testing.T) {
 			t.Errorf("got %q, want %q", reply, announced)
 		}
 		c.conn.Close()
-		succeed(t, "backup", "--server", s.weensy, file)
-		if n := strings.Count(succeed(t, "export", "--server", s.memcache), "\n"); n != 100 {
+		clitest.Succeed(t, "", "backup", "--server", s.weensy, file)
+		if n := strings.Count(clitest.Succeed(t, "", "export", "--server", s.memcache), "\n"); n != 100 {
 			t.Errorf("%d items were exported", n)
 		}
 		s.stop()
 		runTool(t, "mkdir", volume+"/lost+found", volume+"/.snapshot")
-		succeed(t, "restore", file, volume)
-		succeed(t, "verify", volume)
+		clitest.Succeed(t, "", "restore", file, volume)
+		clitest.Succeed(t, "", "verify", volume)
 		s = startServer(t, volume)
 		wantAll(t, s, stored)
 		s.stop()
@@ -206,11 +197,11 @@ func TestPathSpellings(t *testing.T) {
 	s := startServer(t, root+"/link/../a//b/")
 	storeNoise(t, s, 1)
 	file := root + "/link/../backups/" + strings.Repeat("n", 255)
-	succeed(t, "backup", "--server", s.weensy, file)
+	clitest.Succeed(t, "", "backup", "--server", s.weensy, file)
 	s.stop()
-	succeed(t, "restore", file, root+"/link/../c/d/.")
+	clitest.Succeed(t, "", "restore", file, root+"/link/../c/d/.")
 	for _, dir := range []string{"/real/a/b", "/real/c/d", "/link/../c/d/"} {
-		if out := succeed(t, "inspect", "--records", root+dir); !strings.Contains(out, `"k0"`) {
+		if out := clitest.Succeed(t, "", "inspect", "--records", root+dir); !strings.Contains(out, `"k0"`) {
 			t.Errorf("%s has %.100q", dir, out)
 		}
 	}
@@ -232,7 +223,7 @@ func TestInspectEscapesControlCharacters(t *testing.T) {
 	const controls = "\x1b\a\u009b\u202e"
 	dir := filepath.Join(t.TempDir(), controls+"\nforged")
 	s := startServer(t, dir)
-	succeed(t, "set", "--server", s.memcache, "k\u009b", controls)
+	clitest.Succeed(t, "", "set", "--server", s.memcache, "k\u009b", controls)
 	s.stop()
 	runTool(t, "truncate", "-s", "100", dir+"/0000000000000001.log")
 	for _, args := range [][]string{

@@ -62,5 +62,15 @@ func Invoke(t *testing.T, stdin string, args ...string) Outcome {
 	return Outcome{code, stdout.String(), stderr.String()}
 }
 
+// Succeed is Invoke for a command line that must exit with code 0. It returns standard output.
+func Succeed(t *testing.T, stdin string, args ...string) string {
+	t.Helper()
+	o := Invoke(t, stdin, args...)
+	if o.Code != 0 {
+		t.Fatalf("%q: exit code %d\n%.200s%s", args, o.Code, o.Stdout, o.Stderr)
+	}
+	return o.Stdout
+}
+
 // Run runs a command line in the test process, on the given streams. Main sets it.
 var Run func(args []string, stdin io.Reader, stdout, stderr io.Writer) int

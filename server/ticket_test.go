@@ -133,6 +133,14 @@ func drive(s *Session, in string) string {
 	return out
 }
 
+// wantSent ends the test, with a message that begins with what, unless drive returns want.
+func wantSent(t *testing.T, s *Session, in, want, what string) {
+	t.Helper()
+	if out := drive(s, in); out != want {
+		t.Fatalf("%s: got %q, want %q", what, out, want)
+	}
+}
+
 func newTestSession(e Executor) *Session {
 	return newSession(wire.Memcache, &env{Config: testConfig(e)}, func() {})
 }
@@ -143,31 +151,19 @@ func newTestSession(e Executor) *Session {
 func TestReplyWaitsForTheLog(t *testing.T) {
 	l := newSlowLog()
 	s := newTestSession(l)
-	if out := drive(s, "get a\r\nset a 0 0 1\r\nx\r\nadd a 0 0 1\r\ny\r\nversion\r\n"); out != "END\r\n" {
-		t.Fatalf("the miss rests on nothing and may go; what comes after may not: %q", out)
-	}
+	wantSent(t, s, "get a\r\nset a 0 0 1\r\nx\r\nadd a 0 0 1\r\ny\r\nversion\r\n", "END\r\n", "the miss rests on nothing and may go; what comes after may not")
 	if l.count() != 3 {
 		t.Fatalf("%d requests executed: one that waits for the log must not hold up the next", l.count())
 	}
-	if out := drive(s, "set b 0 0 1\r\nx\r\nget b\r\n"); out != "" {
-		t.Fatalf("sent before it was stable: %q", out)
-	}
+	wantSent(t, s, "set b 0 0 1\r\nx\r\nget b\r\n", "", "sent before it was stable")
 	l.sync(1)
-	if out := drive(s, ""); out != "STORED\r\nNOT_STORED\r\nVERSION \r\n" {
-		t.Fatalf("after position 1: %q", out)
-	}
+	wantSent(t, s, "", "STORED\r\nNOT_STORED\r\nVERSION \r\n", "after position 1")
 	l.sync(2)
-	if out := drive(s, ""); out != "STORED\r\nVALUE b 0 1\r\nx\r\nEND\r\n" {
-		t.Fatalf("after position 2: %q", out)
-	}
+	wantSent(t, s, "", "STORED\r\nVALUE b 0 1\r\nx\r\nEND\r\n", "after position 2")
 	// A miss rests on the deletion that caused it.
-	if out := drive(s, "delete a noreply\r\nget a\r\n"); out != "" {
-		t.Fatalf("a miss was sent that a crash could take back: %q", out)
-	}
+	wantSent(t, s, "delete a noreply\r\nget a\r\n", "", "a miss was sent that a crash could take back")
 	l.sync(3)
-	if out := drive(s, ""); out != "END\r\n" {
-		t.Fatalf("after position 3: %q", out)
-	}
+	wantSent(t, s, "", "END\r\n", "after position 3")
 }
 
 // TestTransactionIsAnsweredAtOnce: what is said before commit comes with its reply, unless
@@ -176,23 +172,13 @@ func TestTransactionIsAnsweredAtOnce(t *testing.T) {
 	l := newSlowLog()
 	s := newTestSession(l)
 	const begin, set = "begin\r\n", "set a 0 0 1\r\nx\r\n"
-	if out := drive(s, "version\r\n"+begin+set+"commit\r\n"); out != "VERSION \r\n" {
-		t.Fatalf("before it is stable: %q", out)
-	}
+	wantSent(t, s, "version\r\n"+begin+set+"commit\r\n", "VERSION \r\n", "before it is stable")
 	l.sync(1)
-	if out := drive(s, ""); out != "OK\r\nQUEUED\r\nSTORED\r\nCOMMITTED #1\r\n" {
-		t.Fatalf("after position 1: %q", out)
-	}
-	if out := drive(s, begin); out != "OK\r\n" {
-		t.Fatalf("begin alone: %q", out)
-	}
-	if out := drive(s, set+"commit\r\n"); out != "" {
-		t.Fatalf("before it is stable: %q", out)
-	}
+	wantSent(t, s, "", "OK\r\nQUEUED\r\nSTORED\r\nCOMMITTED #1\r\n", "after position 1")
+	wantSent(t, s, begin, "OK\r\n", "begin alone")
+	wantSent(t, s, set+"commit\r\n", "", "before it is stable")
 	l.sync(2)
-	if out := drive(s, ""); out != "QUEUED\r\nSTORED\r\nCOMMITTED #2\r\n" {
-		t.Fatalf("after position 2: %q", out)
-	}
+	wantSent(t, s, "", "QUEUED\r\nSTORED\r\nCOMMITTED #2\r\n", "after position 2")
 }
 
 // TestNoReplyKeepsItsPlace: mn answers when all before it is stable, also what
@@ -200,13 +186,9 @@ func TestTransactionIsAnsweredAtOnce(t *testing.T) {
 func TestNoReplyKeepsItsPlace(t *testing.T) {
 	l := newSlowLog()
 	s := newTestSession(l)
-	if out := drive(s, "set a 0 0 1 noreply\r\nx\r\nmn\r\n"); out != "" {
-		t.Fatalf("mn overtook a set without a reply: %q", out)
-	}
+	wantSent(t, s, "set a 0 0 1 noreply\r\nx\r\nmn\r\n", "", "mn overtook a set without a reply")
 	l.sync(1)
-	if out := drive(s, ""); out != "MN\r\n" {
-		t.Fatalf("got %q", out)
-	}
+	wantSent(t, s, "", "MN\r\n", "after position 1")
 	for range 10_000 {
 		drive(s, "set a 0 0 1 noreply\r\nx\r\n")
 	}
@@ -220,9 +202,7 @@ func TestNoReplyKeepsItsPlace(t *testing.T) {
 func TestLyingLogIsCaught(t *testing.T) {
 	l := newSlowLog()
 	l.lying = true
-	if out := drive(newTestSession(l), "set a 0 0 1\r\nx\r\n"); out != "STORED\r\n" {
-		t.Fatalf("the tests above would not see a reply that is sent too early: %q", out)
-	}
+	wantSent(t, newTestSession(l), "set a 0 0 1\r\nx\r\n", "STORED\r\n", "the tests above would not see a reply that is sent too early")
 }
 
 // TestConditionHoldsUpTheNext: a request that waits for a condition does not let

@@ -16,15 +16,11 @@ func TestSnapshotCommand(t *testing.T) {
 		t.Fatalf("sent %q, executed %d", out, l.count())
 	}
 	(<-l.transfers).Announce(7, 100)
-	if out := drive(s, ""); out != "SNAPSHOT 7 100\r\nEND\r\n" {
-		t.Fatalf("got %q", out)
-	}
+	wantSent(t, s, "", "SNAPSHOT 7 100\r\nEND\r\n", "after the snapshot")
 	for _, path := range []string{"", strings.Repeat("/path", 1000)} {
 		drive(s, "snapshot\r\nget b\r\n")
 		(<-l.transfers).Fail("SERVER_ERROR no " + path)
-		if out := drive(s, ""); out != "SERVER_ERROR no "+path+"\r\nEND\r\n" {
-			t.Fatalf("got %q", out)
-		}
+		wantSent(t, s, "", "SERVER_ERROR no "+path+"\r\nEND\r\n", "after the failure")
 	}
 	s.Close() // gives back buffers that were lent, and no others
 }

@@ -173,9 +173,10 @@ func TestFirstNodeLosesItsDisk(t *testing.T) {
 		first.waitsFor("admission to cluster " + before.Cluster + ": no leader")
 		c.Start()
 		first.end()
-		if after := f.wantVoters(2, 3, 4); after.Cluster != before.Cluster {
-			t.Fatalf("cluster %s has become %s", before.Cluster, after.Cluster)
+		if after := f.wantVoters(2, 3, 4); after.Cluster != before.Cluster || len(after.Nodes) != 3 {
+			t.Fatalf("cluster %s has become %+v", before.Cluster, after)
 		}
+		lead(t, a)
 		wantValue(t, dialMember(t, a), "k", "v")
 	})
 }

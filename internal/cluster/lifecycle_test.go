@@ -121,26 +121,6 @@ func TestFollowerBehindTheLogGetsASnapshot(t *testing.T) {
 	})
 }
 
-func TestLostDiskIsReplaced(t *testing.T) {
-	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
-		c.Start(3)
-		set(t, dial(t, c.MemcacheAddrs()), "k", "v")
-		lost := c.Members[0]
-		lost.Stop()
-		lost.ReplaceDisk()
-		if err := lost.TryStart(c.Key); !errors.Is(err, storage.ErrEmpty) {
-			t.Fatalf("an empty directory without Join gives %v", err)
-		}
-		lost.Join = []string{c.Members[1].Peer}
-		lost.Start()
-		if voters, learners := roles(c.AwaitVoters(3)); !slices.Equal(voters, []uint64{2, 3, 4}) || len(learners) > 0 {
-			t.Fatalf("voters %v and learners %v", voters, learners)
-		}
-		lead(t, lost)
-		wantValue(t, dialMember(t, lost), "k", "v")
-	})
-}
-
 func TestRemove(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Start(3)
@@ -275,6 +255,10 @@ func TestMistakesHarmNobody(t *testing.T) {
 		m = c.Add()
 		m.Config.Memory = 16 << 20
 		wantRefusal(t, m.TryStart(c.Key), "--memory")
+		m.Join = nil
+		if err := m.TryStart(c.Key); !errors.Is(err, storage.ErrEmpty) {
+			t.Fatalf("an empty directory without Join gives %v", err)
+		}
 
 		m = c.Add()
 		m.Advertise = c.Net.NewHost().IP.String() + ":6164"

@@ -9,6 +9,7 @@ import (
 	"weensydb/client"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // A member with a flipped bit in a file refuses to start, and joins again with an empty directory.
@@ -19,9 +20,7 @@ func TestDamagedMemberJoinsAgain(t *testing.T) {
 			clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 				c.LogLimit = 64 << 10
 				m, marker := c.Start(3).Members[2], []byte("a value to find")
-				db, err := client.Open(client.Config{Addr: c.Members[0].Config.Memcache[0]})
-				must(t, err)
-				defer db.Close()
+				db := dbtest.Connect(t, client.Config{Addr: c.Members[0].Config.Memcache[0]})
 				must(t, db.Set(t.Context(), "key", marker))
 				testutil.Eventually(t, "the member has the item", func() bool { return m.Status().Items == 1 })
 				m.Stop()

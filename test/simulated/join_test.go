@@ -14,6 +14,7 @@ import (
 	"weensydb/internal/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 var must = testutil.Must
@@ -95,9 +96,7 @@ func TestJoinerWaitsThroughFaults(t *testing.T) {
 // fillDisk writes until the only member of shard 0 has used the space that its log had reserved.
 func fillDisk(t *testing.T, m *clustertest.Member) {
 	m.Disk.SetCapacity(1)
-	db, err := client.Open(client.Config{Addr: m.Config.Memcache[0]})
-	must(t, err)
-	defer db.Close()
+	db := dbtest.Connect(t, client.Config{Addr: m.Config.Memcache[0]})
 	testutil.Eventually(t, "the log is full", func() bool {
 		return errors.Is(db.Set(t.Context(), "key", make([]byte, 100_000)), client.ErrNoDisk)
 	})

@@ -8,6 +8,7 @@ import (
 	"weensydb/client"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // A retry without a pause stops virtual time, so these tests would hang.
@@ -18,9 +19,7 @@ func TestRequestWaitsWhileShardsAreEnabled(t *testing.T) {
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		m := c.Start(1).Leader()
-		db, err := client.Open(client.Config{Addr: m.Config.Memcache[0]})
-		must(t, err)
-		defer db.Close()
+		db := dbtest.Connect(t, client.Config{Addr: m.Config.Memcache[0]})
 		m.SetSyncTime(500 * time.Millisecond)
 		enabled := make(chan error)
 		go func() { enabled <- m.Admin().EnableShards(t.Context()) }()

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -22,6 +20,7 @@ import (
 	"weensydb/internal/cli/grammar"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/endpoint"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clitest"
 )
@@ -36,10 +35,7 @@ type serveOnly struct {
 // serving. FILE in an argument stands for a file with the content.
 func configure(t *testing.T, args []string, env map[string]string, file string) (*Options, []error) {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "weensydb.toml")
-	if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	path := testutil.TempFile(t, file)
 	args = append([]string{"serve"}, args...)
 	for i := range args {
 		args[i] = strings.ReplaceAll(args[i], "FILE", path)

@@ -3,6 +3,7 @@ package simulated
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -122,7 +123,7 @@ func (w *world) replaceMachine(old *machine, rng *rand.Rand) {
 			err := admins[attempt%len(admins)].Remove(ctx, status.ID)
 			cancel()
 			w.note("operator", "removal of node %d: %v", status.ID, err)
-			if err == nil || strings.Contains(err.Error(), "not a member") {
+			if err == nil || strings.Contains(err.Error(), fmt.Sprintf("node %d is not a member", status.ID)) {
 				return
 			}
 			pause = time.Second

@@ -24,7 +24,7 @@ type textUser struct {
 
 	conn    net.Conn
 	in      *bufio.Reader
-	replies int // on conn
+	replies int // on conn, without those of listings
 }
 
 func newTextUser(l *load, m *machine) *textUser {
@@ -211,6 +211,7 @@ func (u *textUser) list() (items contents, position uint64, err error) {
 	if err != nil {
 		return nil, 0, err
 	}
+	u.replies--
 	if _, err := fmt.Sscanf(lines[0], "POSITION %d", &position); err != nil {
 		return nil, 0, err
 	}

@@ -23,11 +23,13 @@ slow_with_lockcheck='Weather|Ledger|Yield|Upload|Within|Crashes$|HalfClose|Nobod
 
 selected=("$@")
 steps=()
+failed=()
+keep_going= # whether the steps after a failed one still run
 background= # the process group of in_idle_time
 work=$(mktemp -d)
 trap 'end_idle_time; rm -rf "$work"' EXIT
 
-# step NAME COMMAND... runs a command, and ends the script if it fails.
+# step NAME COMMAND... runs a command, and ends the script if it fails, unless keep_going is set.
 step() {
 	local name=$1 began=$SECONDS status
 	shift
@@ -43,7 +45,9 @@ step() {
 	set -e
 	if [ $status != 0 ]; then
 		echo "FAILED: step $name after $((SECONDS - began)) s, with TEST_SEED=$TEST_SEED"
-		exit 1
+		[ -n "$keep_going" ] || exit 1
+		failed+=("$name")
+		return
 	fi
 	echo "--- ok: $name, $((SECONDS - began)) s"
 }
@@ -56,6 +60,10 @@ finish() {
 			exit 2
 		fi
 	done
+	if [ ${#failed[@]} != 0 ]; then
+		echo "FAILED: ${failed[*]}, in $SECONDS s, with TEST_SEED=$TEST_SEED"
+		exit 1
+	fi
 	echo "=== passed in $SECONDS s, with TEST_SEED=$TEST_SEED"
 }
 

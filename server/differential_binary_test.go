@@ -212,10 +212,11 @@ func (s *binarySide) refusedLargeCounter(last pk, ours, theirs []pk, random *ran
 	if i < 0 || theirs[i].Status != nonNumeric {
 		return false
 	}
-	if len(ours) == i+1 && answersLast(ours[i]) && ours[i].Status == 0 {
-		ours = ours[:i] // a quiet request has no such reply
+	if quiet := last.Op == packet.IncrQ || last.Op == packet.DecrQ; quiet {
+		ours = append(slices.Clone(ours), pk{Opaque: last.Opaque}) // its success has no reply
 	}
-	if !slices.Equal(ours, theirs[:i]) {
+	succeeded := len(ours) == i+1 && answersLast(ours[i]) && ours[i].Status == 0
+	if !succeeded || !slices.Equal(ours[:i], theirs[:i]) {
 		return false
 	}
 	stored, err := s.ask([]pk{{Op: packet.Get, Key: last.Key}}, random)

@@ -208,7 +208,7 @@ type proxy struct {
 
 // proxied makes n advertise the address of a new proxy.
 func proxied(t testing.TB, n *node) *proxy {
-	p := new(proxy)
+	p, ended := new(proxy), make(chan struct{})
 	p.addr = testutil.Serve(t, func(c net.Conn) {
 		p.mu.Lock()
 		addr, epoch := p.target, p.epoch
@@ -220,8 +220,9 @@ func proxied(t testing.TB, n *node) *proxy {
 		defer target.Close()
 		go p.forward(c, target, epoch)
 		p.forward(target, c, epoch)
-		<-t.Context().Done() // a connection that a partition has stopped stays open
+		<-ended // a connection that a partition has stopped stays open
 	})
+	t.Cleanup(func() { close(ended) })
 	p.retarget(n)
 	return p
 }

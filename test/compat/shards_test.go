@@ -83,6 +83,7 @@ func TestShardsBackup(t *testing.T) {
 func startMembers(t *testing.T, names ...string) *clustertest.Cluster {
 	c := clustertest.New(t, func(config *weensydb.Config) {
 		config.Now, config.Elapsed, config.MaxItemSize = now, noTimeElapsed, 64<<10
+		config.Memory = 16 << 20 // as in the fixture, or slots move to the shard that first reports more
 	})
 	c.ElectionTimeout = clustertest.Calm
 	c.Key = loadKey(t, version4)

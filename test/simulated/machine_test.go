@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -182,7 +183,8 @@ func (m *machine) halt(how func()) {
 // mayExit reports whether there is a reason for the exit of a process.
 func (m *machine) mayExit(p *process) bool {
 	if errors.Is(p.err, syscall.ENOSPC) && p.node.Load() != nil {
-		return false // a running node must survive a full disk
+		// A running node must survive a full disk, except for the limit that docs/cluster.md lists.
+		return strings.HasPrefix(p.err.Error(), "cannot install the snapshot")
 	}
 	terminated := p.signaled && (p.err == nil || errors.Is(p.err, context.Canceled))
 	removed := wasRemoved(p.err) && (m.leaving || m.shard.leaving)

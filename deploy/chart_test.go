@@ -2,7 +2,6 @@ package main
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -85,8 +84,7 @@ func TestChartRejectsBadValues(t *testing.T) {
 		"backup: {claim: a, restore: ../b}":                "/backup/restore",
 		"{mode: cache, backup: {enabled: true, claim: a}}": "a cache has no backups",
 	} {
-		file := filepath.Join(t.TempDir(), "values.yaml")
-		must(t, os.WriteFile(file, []byte(values), 0o600))
+		file := testutil.TempFile(t, values)
 		if out, err := sh.command("helm", "template", "db", "chart", "-f", file).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("%s: %v, want %q in:\n%.500s", values, err, want, out)
 		}

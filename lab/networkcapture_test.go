@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -45,10 +44,7 @@ func dissect(t *testing.T, pcap []byte, options ...string) (d dissection) {
 	t.Helper()
 	testutil.NeedTools(t, "tshark")
 	dir := t.TempDir()
-	file := filepath.Join(dir, "run.pcap")
-	if err := os.WriteFile(file, pcap, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := testutil.TempFile(t, string(pcap))
 	args := append([]string{"-n", "-r", file, "-z", "follow,tcp,raw,0", "-T", "fields", "-E", "separator=|"}, options...)
 	for _, protocol := range []string{"ip", "tcp", "udp"} {
 		args = append(args, "-o", protocol+".check_checksum:TRUE")

@@ -92,6 +92,9 @@ type call struct {
 	Locate   bool           `json:"locate,omitempty"` // a node with a catalog adds it and its Members to its own status
 	Users    bool           `json:"users,omitempty"`  // of a node that joins a shard, as in route.Hello
 	ClientCA bool           `json:"client_ca,omitempty"`
+
+	// ForClient is set in a call that a node makes for one of its clients, and says how it checks them.
+	ForClient *health.Protection `json:"for_client,omitempty"`
 }
 
 // An answer is the reply to a call.
@@ -111,6 +114,8 @@ type answer struct {
 	To     int    `json:"to,omitempty"`
 
 	Health []health.Condition `json:"health,omitempty"` // of its group, with its own status
+
+	Unprotected bool `json:"unprotected,omitempty"` // the error is ErrUnprotected
 
 	Records recordsPage `json:"records,omitzero"`
 

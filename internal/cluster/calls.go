@@ -14,6 +14,7 @@ import (
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/transport"
 	"weensydb/internal/engine"
 )
 
@@ -22,9 +23,28 @@ func (h handler) Call(ctx context.Context, request []byte) []byte {
 	<-h.assembled
 	var q call
 	var a answer
-	switch err := json.Unmarshal(request, &q); {
-	case err != nil:
+	if err := json.Unmarshal(request, &q); err != nil {
 		a.Error = "invalid request: " + err.Error()
+	} else if action, ok := q.action(); ok {
+		action.Remote = transport.Caller(ctx)
+		h.audit.Requested(action)
+		a = h.answerCall(ctx, q)
+		h.audit.Ended(action, a.err())
+	} else {
+		a = h.answerCall(ctx, q)
+	}
+	a.Cluster, a.Shard = h.identity.Cluster, h.identity.Shard
+	reply, _ := json.Marshal(a) // it has only numbers and strings
+	return reply
+}
+
+func (h handler) answerCall(ctx context.Context, q call) (a answer) {
+	if q.ForClient != nil {
+		if err := h.checkProtection(*q.ForClient); err != nil {
+			return answer{Error: err.Error(), Unprotected: true}
+		}
+	}
+	switch {
 	case q.Restore != nil:
 		a.ID = q.Restore.ID
 		if err := h.restore(ctx, q.Restore); err != nil {
@@ -38,7 +58,7 @@ func (h handler) Call(ctx context.Context, request []byte) []byte {
 	case q.Command != nil:
 		a = h.forwardTo(ctx, 0, q)
 	case q.Change == nil && q.Forwarded:
-		a.Status.Nodes = []NodeStatus{h.Status()}
+		a.Status.Nodes = []NodeStatus{h.surveyedStatus()}
 		_, a.Health = h.health.current()
 		if c := h.gateway.Catalog(); c != nil && q.Locate {
 			a.Catalog, a.Members = c.Encode(), h.view.members()
@@ -50,20 +70,7 @@ func (h handler) Call(ctx context.Context, request []byte) []byte {
 	default:
 		a = h.change(ctx, q)
 	}
-	a.Cluster, a.Shard = h.identity.Cluster, h.identity.Shard
-	reply, _ := json.Marshal(a) // it has only numbers and strings
-	return reply
-}
-
-// TransferLeadership makes a voter the leader of its shard. A cluster without shards is shard 0.
-func (n *Node) TransferLeadership(ctx context.Context, shard int, to uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, 3*n.leaderWait())
-	defer cancel()
-	a := n.change(ctx, call{Change: &replica.Request{Kind: replica.Transfer, ID: to}, Shard: &shard})
-	if a.Error != "" && ctx.Err() != nil {
-		return errors.New("the leader did not confirm the transfer in time")
-	}
-	return a.err()
+	return a
 }
 
 // forward has the leader make a change, and follows changes of leader.
@@ -208,7 +215,7 @@ func (n *Node) surveyGroup(ctx context.Context, cluster uint64, members group.Me
 func (n *Node) statusOf(ctx context.Context, cluster uint64, m group.Member) (NodeStatus, error) {
 	if cluster == n.identity.Cluster {
 		if m.ID == n.identity.Node {
-			return n.Status(), nil
+			return n.surveyedStatus(), nil
 		}
 		m.Address = n.addressOf(m)
 	}

@@ -25,7 +25,23 @@ type healthState struct {
 
 	mu           sync.Mutex // guards the rest; the slices and the map are replaced, never modified
 	own, ofGroup []health.Condition
-	ofShards     map[uint64][]health.Condition // by shard.Shard.Group
+	ofShards     map[uint64]shardHealth // by shard.Shard.Group
+}
+
+// shardHealth is the latest answer of another shard.
+type shardHealth struct {
+	conditions []health.Condition
+	protection health.Protection // of the node that has answered
+}
+
+// shardProtection returns the checks that any other shard has reported.
+func (h *healthState) shardProtection() (all health.Protection) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, s := range h.ofShards {
+		all = all.With(s.protection)
+	}
+	return all
 }
 
 func (h *healthState) current() (own, ofGroup []health.Condition) {
@@ -59,7 +75,7 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 		found = health.Within("shard", uint64(n.identity.Shard), found...)
 	}
 	for _, s := range n.otherShards() {
-		conditions := ofShards[s.Group]
+		conditions := ofShards[s.Group].conditions
 		if !n.gateway.Reaches(&s) {
 			conditions = []health.Condition{health.Unreached}
 		}
@@ -97,14 +113,16 @@ func (n *Node) otherShards() []shard.Shard {
 
 // pollShards keeps healthState.ofShards current until the node stops.
 func (n *Node) pollShards() {
-	var known map[uint64][]health.Condition
+	var known map[uint64]shardHealth
 	for turn := 0; sleep(n.life, shardPollInterval); turn++ {
-		shards, next := n.otherShards(), map[uint64][]health.Condition{}
+		shards, next := n.otherShards(), map[uint64]shardHealth{}
 		for i, s := range shards {
-			if next[s.Group] = known[s.Group]; i == turn%len(shards) && n.gateway.Reaches(&s) {
-				if conditions, ok := n.askHealth(&s); ok {
-					next[s.Group] = conditions
-				}
+			next[s.Group] = known[s.Group]
+			if i != turn%len(shards) {
+				continue
+			}
+			if found, ok := n.askHealth(&s); ok {
+				next[s.Group] = found
 			}
 		}
 		n.health.mu.Lock()
@@ -113,16 +131,19 @@ func (n *Node) pollShards() {
 	}
 }
 
-// askHealth returns the conditions of a shard, as the first of its nodes that has a leader sees them.
-func (n *Node) askHealth(s *shard.Shard) (conditions []health.Condition, ok bool) {
+// askHealth returns the health of a shard, as the first of its nodes that has a leader sees it.
+func (n *Node) askHealth(s *shard.Shard) (found shardHealth, ok bool) {
 	for _, address := range s.Addresses {
 		ctx, cancel := context.WithTimeout(n.life, max(n.config.ElectionTimeout, DefaultElectionTimeout))
 		a, err := exchange(ctx, n.config.dialer(), address, s.Group, &call{Forwarded: true})
 		cancel()
-		ready := err == nil && len(a.Status.Nodes) == 1 && a.Status.Nodes[0].Ready
-		if ready && !slices.ContainsFunc(a.Health, func(c health.Condition) bool { return c.Name == health.NoLeader }) {
-			return a.Health, true
+		if err != nil || len(a.Status.Nodes) != 1 {
+			continue
+		}
+		node := &a.Status.Nodes[0]
+		if node.Ready && !slices.ContainsFunc(a.Health, func(c health.Condition) bool { return c.Name == health.NoLeader }) {
+			return shardHealth{a.Health, health.Protection{Users: node.Users != "", ClientCA: node.ClientCA}}, true
 		}
 	}
-	return nil, false
+	return found, false
 }

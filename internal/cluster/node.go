@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/audit"
 	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/relay"
@@ -89,6 +90,7 @@ type Node struct {
 	restorer  restorer
 	view      view
 	health    healthState
+	audit     *audit.Log // of calls
 	syncs     engine.SyncStats
 
 	memoryChecked atomic.Bool // see checkMemory
@@ -164,6 +166,7 @@ func (n *Node) assemble() (err error) {
 	if n.storage.Newest().Cursor.Index == 0 {
 		close(n.loaded)
 	}
+	n.audit = audit.New(n.logger)
 	c.Server.Health = health.NewMonitor(n.logger, n.checkHealth)
 	n.startRouter()
 	n.front = relay.New(relay.Config{
@@ -231,6 +234,7 @@ func (n *Node) release() error {
 	n.end()
 	err = errors.Join(err, n.transport.Close())
 	n.running.Wait()
+	n.audit.Close()
 	n.table.free()
 	n.gateway.Close()
 	if failure := n.Err(); failure != nil && !errors.Is(failure, ErrRemoved) {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/health"
@@ -65,6 +66,9 @@ type NodeStatus struct {
 	MaxVersion int      `json:"max_version"`
 	Keys       []string `json:"keys"`  // fingerprints of the cluster keys, the presented one first
 	Users      string   `json:"users"` // digest of its users
+	ClientCA   bool     `json:"client_ca,omitempty"`
+
+	Load *Load `json:"load,omitempty"` // only in a survey; version 0.3.0 reports none
 
 	// Counted since the process started.
 	Elections         uint64 `json:"elections"`      // that it began
@@ -74,6 +78,38 @@ type NodeStatus struct {
 	SnapshotsSent     uint64 `json:"snapshots_sent"`
 	SnapshotsReceived uint64 `json:"snapshots_received"`
 	Relays            int64  `json:"relays"` // open client connections that it relays
+}
+
+// Load counts what a node has done since its process started.
+type Load struct {
+	Started time.Time     `json:"started"`
+	Uptime  time.Duration `json:"uptime_ns"`
+
+	// Of its own clients.
+	Requests       map[string][]uint64 `json:"requests"` // by kind, in the buckets of counters.Bounds
+	SlowRequests   uint64              `json:"slow_requests"`
+	Connections    int64               `json:"connections"`
+	MaxConnections int64               `json:"max_connections"`
+
+	// Keys that it has read as a leader, for any node. A rebuild resets them.
+	Hits   uint64 `json:"hits"`
+	Misses uint64 `json:"misses"`
+}
+
+// surveyedStatus is Status with the fields that only other nodes and the console need.
+func (n *Node) surveyedStatus() NodeStatus {
+	table, _ := n.table.stats()
+	server := n.server.Counters()
+	load := &Load{
+		Started: n.began, Uptime: time.Since(n.began), Requests: map[string][]uint64{}, SlowRequests: server.SlowRequests,
+		Connections: server.Connections, MaxConnections: server.MaxConnections, Hits: table.GetHits, Misses: table.GetMisses,
+	}
+	for kind, latency := range server.Latency {
+		load.Requests[kind] = latency.Counts[:]
+	}
+	s := n.Status()
+	s.ClientCA, s.Load = n.protection().ClientCA, load
+	return s
 }
 
 // Progress describes a long operation of a node.

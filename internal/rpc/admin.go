@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"strings"
@@ -77,14 +78,16 @@ func (adminService) TransferLeadership(ctx context.Context, m *api.TransferLeade
 			if c.options.Member == nil {
 				return errInvalid("the server is a single node")
 			}
-			// The transfer uses the cluster key, so a node that the leader refuses for having no users must not make it.
 			if reason := c.options.Member.NotReady(); reason != "" {
 				return failure(api.Reason_REASON_UNAVAILABLE, "this node is not ready: %s", reason)
 			}
 			if err := checkSuccessor(c.options.Cluster(ctx), m); err != nil {
 				return err
 			}
-			if err := c.options.Member.TransferLeadership(ctx, int(m.GetShard()), m.Node); err != nil {
+			err := c.options.Member.TransferLeadership(ctx, int(m.GetShard()), m.Node)
+			if errors.Is(err, cluster.ErrUnprotected) {
+				return failure(api.Reason_REASON_DENIED, "%v", err)
+			} else if err != nil {
 				return errUnknown(failure(api.Reason_REASON_UNAVAILABLE, "%v", err))
 			}
 			return nil

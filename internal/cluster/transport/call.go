@@ -50,7 +50,7 @@ func (t *Transport) answerCall(c *conn, keepOpen func() bool) {
 		c.Read(make([]byte, 1)) // returns when either side closes
 		cancel()
 	})
-	answer := t.Handler.Call(ctx, request)
+	answer := t.Handler.Call(withCaller(ctx, c), request)
 	c.SetWriteDeadline(time.Now().Add(t.silence()))
 	c.writeFrame(answer)
 }

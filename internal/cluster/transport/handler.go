@@ -25,6 +25,9 @@ type Report struct {
 	Ready      bool   `json:"ready"` // it could lead
 	Users      string `json:"users"` // digest of its users
 
+	// It requires client certificates. Version 0.3.0 does not say.
+	ClientCA *bool `json:"client_ca,omitempty"`
+
 	// Its own conditions. All of health.LocalNames together must fit in maxEnvelope.
 	Health []health.Condition `json:"health,omitempty"`
 

@@ -1,0 +1,73 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/transport"
+	"weensydb/internal/health"
+)
+
+// ErrUnprotected is the result of an action that a client has asked of a node which checks its
+// clients less than others do. Nothing has changed.
+var ErrUnprotected = errors.New("this node may not administer the cluster")
+
+// TransferLeadership makes a voter the leader of its shard, for a client. A cluster without shards is shard 0.
+func (n *Node) TransferLeadership(ctx context.Context, shard int, to uint64) error {
+	own := n.protection()
+	if err := n.checkProtection(own); err != nil { // the leader may be this node, or run version 0.3.0
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 3*n.leaderWait())
+	defer cancel()
+	a := n.change(ctx, call{Change: &replica.Request{Kind: replica.Transfer, ID: to}, Shard: &shard, ForClient: &own})
+	switch {
+	case a.Unprotected:
+		return remoteError{a.Error, ErrUnprotected}
+	case a.Error != "" && ctx.Err() != nil:
+		return errors.New("the leader did not confirm the transfer in time")
+	}
+	return a.err()
+}
+
+// protection returns how this node checks its clients.
+func (n *Node) protection() health.Protection {
+	guard := n.config.Server.Guard
+	return health.Protection{Users: guard.HasUsers(), ClientCA: guard.HasClientCA()}
+}
+
+// requiredProtection returns the checks that any node is known to make.
+func (n *Node) requiredProtection() health.Protection {
+	return n.protection().With(n.view.peerProtection()).With(n.health.shardProtection())
+}
+
+// checkProtection refuses a call for a client of a node with the protection p, if that node would
+// let in someone whom another keeps out. The call has the cluster key, so nothing else checks it.
+func (n *Node) checkProtection(p health.Protection) error {
+	if flag := p.Lacks(n.requiredProtection()); flag != "" {
+		return fmt.Errorf("%w: it has no %s, unlike other nodes", ErrUnprotected, flag)
+	}
+	return nil
+}
+
+// peerProtection returns the checks that any member has reported.
+func (v *view) peerProtection() (all health.Protection) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, m := range v.membership.Members {
+		all = all.With(reportedProtection(&v.peer(m.ID).last, false))
+	}
+	return all
+}
+
+// reportedProtection returns the protection of a peer. Version 0.3.0 does not report its client CA,
+// for which assumeCA then stands.
+func reportedProtection(r *transport.Report, assumeCA bool) health.Protection {
+	p := health.Protection{Users: r.Users != "", ClientCA: assumeCA}
+	if r.ClientCA != nil {
+		p.ClientCA = *r.ClientCA
+	}
+	return p
+}

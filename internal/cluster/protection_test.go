@@ -1,0 +1,104 @@
+package cluster_test
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"weensydb"
+	"weensydb/internal/cluster"
+	"weensydb/internal/testutil/authtest"
+	"weensydb/internal/testutil/clustertest"
+)
+
+// requireUsers gives users to the members that are added later.
+func requireUsers(t *testing.T, c *clustertest.Cluster) {
+	security, err := weensydb.LoadSecurity(weensydb.SecurityFiles{AuthFile: authtest.File(t, "root secret read,write,admin")})
+	check(t, err)
+	c.Adjust = func(config *weensydb.Config) { config.Security = security }
+}
+
+func restartWith(m *clustertest.Member, security *weensydb.Security) {
+	m.Stop()
+	m.Config.Security = security
+	m.Start()
+}
+
+func wantNoTransfer(t *testing.T, through *clustertest.Member, shard int, to uint64) {
+	t.Helper()
+	if err := through.TransferLeadership(t.Context(), shard, to); !errors.Is(err, cluster.ErrUnprotected) {
+		t.Fatalf("transfer in shard %d: %v", shard, err)
+	}
+}
+
+func TestShardWithoutUsers(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		requireUsers(t, c)
+		c.Start(3).EnableShards()
+		open := c.AddShard(1, 1)[0]
+		c.AwaitVoters(4)
+		security := open.Config.Security
+		restartWith(open, nil)
+		wantNoTransfer(t, open, 0, c.Follower().Status().ID)
+
+		restartWith(open, security)
+		c.AwaitVoters(4)
+		check(t, open.TransferLeadership(t.Context(), 0, c.Follower().Status().ID))
+	})
+}
+
+func TestLeaderWithoutUsers(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		requireUsers(t, c)
+		open := c.Start(3).Follower()
+		restartWith(open, nil)
+		id := open.Status().ID
+		_, err := c.Leader().Admin().Transfer(t.Context(), id)
+		check(t, err)
+		awaitReady(t, open)
+		wantNoTransfer(t, open, 0, id%3+1)
+	})
+}
+
+func TestCallsWithTheClusterKeyAreLogged(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+		check(t, err)
+		defer log.Close()
+		c.Adjust = func(config *weensydb.Config) { config.Logger = slog.New(slog.NewTextHandler(log, nil)) }
+		c.Start(3).EnableShards()
+		c.AddShard(1, 1)
+		entry := c.Follower()
+		admin := entry.Admin()
+		admin.Shard = new(0)
+		wantError(t, admin.Remove(t.Context(), 9), "9")
+		wantError(t, admin.RemoveShard(t.Context(), 7), "no shard 7")
+		_, _, err = admin.Upgrade(t.Context())
+		check(t, err)
+		for _, m := range c.Members {
+			m.Kill()
+		}
+
+		logged, err := os.ReadFile(log.Name())
+		check(t, err)
+		var got string
+		for _, match := range regexp.MustCompile(`admin action (\w+)" action=(.*) remote=tcp:\S+ user="cluster key"`).FindAllSubmatch(logged, -1) {
+			got += string(match[1]) + " " + string(match[2]) + "\n"
+		}
+		const want = `requested shard-enable of_shard=0
+completed shard-enable of_shard=0
+requested cluster-remove target=9 of_shard=0
+failed cluster-remove target=9 of_shard=0
+requested shard-remove of_shard=7
+failed shard-remove of_shard=7
+requested cluster-upgrade of_shard=0
+completed cluster-upgrade of_shard=0
+`
+		if got != want {
+			t.Errorf("logged:\n%swant:\n%s", got, want)
+		}
+	})
+}

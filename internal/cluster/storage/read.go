@@ -24,7 +24,8 @@ func (s *Storage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 }
 
 // Entries implements raft.Storage. If an entry cannot be read, the Storage fails and the error
-// is raft.ErrCompacted, since Raft panics on any other.
+// is raft.ErrCompacted, since Raft panics on any other. If a compaction has removed an entry,
+// FirstIndex is beyond it when Entries returns.
 func (s *Storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	var entries []*pb.Entry
 	var size uint64
@@ -44,6 +45,9 @@ func (s *Storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 			return entries, nil
 		}
 		e, _, err := s.read(stream, next)
+		if errors.Is(err, stable.ErrNoRecord) {
+			s.noteCompacted(next.Index)
+		}
 		if err != nil {
 			return nil, raft.ErrCompacted
 		}

@@ -96,16 +96,36 @@ func (w *Writer) Publish(c group.Checkpoint) error {
 		return err
 	}
 	defer s.endSnapshot()
+	s.setCompaction(&m)
+	defer s.setCompaction(nil)
 	err = w.writer.Commit(position, m.encode())
 	if err != nil && !s.isNewest(&m) { // on a full disk, Commit can fail after its effect
 		return err
 	}
+	s.noteCompacted(m.Base.Index)
+	return nil
+}
+
+func (s *Storage) setCompaction(m *meta) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.newest = c
+	s.compaction = m
+}
+
+// noteCompacted is told that the log on disk no longer has an entry. If the compaction in progress
+// covers that entry, its snapshot is durable, and it takes effect in memory too. The disk drops entries
+// several syncs before Commit returns, so a reader may notice it first.
+func (s *Storage) noteCompacted(index uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m := s.compaction
+	if m == nil || index > m.Base.Index {
+		return
+	}
+	s.compaction = nil
+	s.newest = m.Checkpoint
 	s.outline.compact(m.Base)
 	s.recent.evict(m.Base.Index+1, 0)
-	return nil
 }
 
 // planCompaction returns the meta of a snapshot at c, and the position of its base. The log is

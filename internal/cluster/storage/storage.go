@@ -141,6 +141,8 @@ type Storage struct {
 	stream   uint64
 	received *Received // until a Save takes it
 
+	compaction *meta // of the snapshot that Publish is committing, until the state above reflects it
+
 	backlog  []write
 	position uint64 // of the last record appended
 	payload  record // being appended; a field, so that it is not allocated each time

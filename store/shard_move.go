@@ -82,8 +82,9 @@ func (Shard) AppendRemoval(block, key []byte) []byte {
 	return AppendItem(block, 0, &Record{Effects: []Effect{{Kind: Remove, Key: key}}})
 }
 
-// Import logs and applies each item of a block as a Silent record, and returns the part that it has
+// Import logs and applies each item of a block as a record, and returns the part that it has
 // not done, with the reason. An item that is malformed, or that accepts rejects, ends it with Denied.
+// The record is Silent unless the Shard owns the key.
 func (s Shard) Import(block []byte, accepts func(key []byte) bool) (rest []byte, status Status) {
 	t, res := s.t, new(Result)
 	res.effects[0].Kind = Silent
@@ -133,7 +134,7 @@ func (t *Table) tryImport(res *Result) (short int) {
 	if short := t.admit(s, tag, cur, e, adding); short > 0 {
 		return short
 	}
-	room, ok := t.reserve(res, res.effects[:], 0)
+	room, ok := t.reserve(res, t.importedEffects(res), 0)
 	if !ok {
 		return 0
 	}

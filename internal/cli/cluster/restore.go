@@ -29,7 +29,7 @@ type restoreCommand struct {
 
 // Help returns the detailed help text.
 func (*restoreCommand) Help() string {
-	return `Use it for a backup that is too large for one node. The cluster must have shards enabled, and no items or messages. Keep clients away until the command has ended: the restore is not atomic, and causes no watch events. --timeout applies to each step.
+	return `Use it for a backup that is too large for one node. The cluster must have shards enabled, and no items or messages. Keep clients away until the command has ended: the restore is not atomic. Watchers receive each item as a put. --timeout applies to each step.
 
 Items keep their IDs, CAS tokens and expiry times. Messages are sent again in order, and get new numbers. Locks, request IDs and the outcomes of prepared transactions are not restored, and the command reports them. A backup with an open prepared transaction is refused. 'weensydb restore' keeps all of these.`
 }

@@ -3,7 +3,7 @@ package shard
 import "weensydb/store"
 
 // Load returns the message that raises a shard's counters and stores the items of a snapshot's block,
-// without events. The shard must own them in that version of the catalog.
+// each with an event. The shard must own them in that version of the catalog.
 func Load(version uint64, after store.Numbers, block []byte) []byte {
 	return (&message{kind: loadKind, version: version, numbers: after, data: block}).encode()
 }

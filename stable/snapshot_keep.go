@@ -31,6 +31,7 @@ type keeping struct {
 	newest   SnapshotInfo
 	is       bool               // there is a newest one
 	writing  bool               // one is being written
+	waiting  bool               // it waits for free space
 	readers  map[snapshotID]int // of snapshots: those files stay
 	bytes    int64              // appended to the log, since what the newest snapshot at Open holds
 	bytesNow int64              // of those, what was there when the newest snapshot began

@@ -19,6 +19,8 @@ type SnapshotWriter struct {
 	header   snapshotHeader
 	logBytes int64 // that were appended to the log when the snapshot began
 
+	stopWaiting <-chan struct{} // nil unless Commit waits for space; see prepareCommit
+
 	mu       lockcheck.Mutex // guards the rest
 	err      error           // the first
 	at       int64           // where the next block begins
@@ -115,7 +117,10 @@ func (w *SnapshotWriter) append(raw []byte, flags uint32) (at int64, err error) 
 	b, h := pack(w.buffer(), raw, flags)
 	at, syncs, err := w.place(&h, b)
 	if err == nil {
-		_, err = w.file.WriteAt(b, at)
+		err = w.retryWhileFull(func() error {
+			_, err := w.file.WriteAt(b, at)
+			return err
+		})
 	}
 	if err == nil && syncs {
 		err = w.file.Sync()
@@ -201,13 +206,16 @@ func (w *SnapshotWriter) Commit(position uint64, meta []byte) error {
 	l := w.log
 	info, err := w.finish(position, meta)
 	if err == nil && !l.options.hasty {
-		err = l.Sync(position)
+		err = w.retryWhileFull(func() error { return l.Sync(position) }) // it only waits for the writer
 	}
 	if err == nil && l.watched != nil {
 		err = w.checkFile()
 	}
 	if err == nil {
-		info.Name, err = l.nameSnapshot(position)
+		err = w.retryWhileFull(func() (err error) {
+			info.Name, err = l.nameSnapshot(position)
+			return err
+		})
 	}
 	if err == nil {
 		err = l.fs.SyncDir()

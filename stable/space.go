@@ -194,7 +194,7 @@ func (l *Log) finishOpen() bool {
 func (l *Log) Full() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.diskFull || l.nearlyFull || l.outOfSpace()
+	return l.diskFull || l.nearlyFull || l.outOfSpace() || l.kept.waiting
 }
 
 // outOfSpace reports whether measure 2 or 3 is in force. The caller holds l.mu.

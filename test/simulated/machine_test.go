@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -183,8 +182,7 @@ func (m *machine) halt(how func()) {
 // mayExit reports whether there is a reason for the exit of a process.
 func (m *machine) mayExit(p *process) bool {
 	if errors.Is(p.err, syscall.ENOSPC) && p.node.Load() != nil {
-		// A running node must survive a full disk, except for the limit that docs/cluster.md lists.
-		return strings.HasPrefix(p.err.Error(), "cannot install the snapshot")
+		return false // a running node must survive a full disk
 	}
 	terminated := p.signaled && (p.err == nil || errors.Is(p.err, context.Canceled))
 	removed := wasRemoved(p.err) && (m.leaving || m.shard.leaving)

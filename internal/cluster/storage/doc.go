@@ -39,8 +39,9 @@
 // for compaction, the snapshot covers all records and names a new stream. A directory of version
 // 2 without a snapshot or records is left by an interrupted Create or Init, and counts as empty.
 //
-// A received snapshot is written before Save installs it, except for its meta and footer. If the
-// disk has no space for those, the Storage fails, and the directory keeps the old state.
+// A received snapshot is written and synced before Save installs it, except for its meta and footer.
+// If the disk has no space for those, the installation and all later Writes wait. If it fails to sync
+// them, the Storage fails.
 //
 // # Concurrency
 //

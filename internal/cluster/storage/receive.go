@@ -6,6 +6,8 @@ import (
 	"io"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/disk"
+	"weensydb/internal/memberlog"
 	"weensydb/stable"
 	"weensydb/store"
 )
@@ -18,7 +20,7 @@ type Received struct {
 	writer *Writer
 }
 
-// Receive reads and verifies a snapshot. It returns stable.ErrSnapshot as CreateSnapshot does.
+// Receive reads, verifies and syncs a snapshot. It returns stable.ErrSnapshot as CreateSnapshot does.
 // It does not read beyond the end of the snapshot.
 func (s *Storage) Receive(source io.Reader) (*Received, error) {
 	w, err := s.CreateSnapshot()
@@ -26,6 +28,9 @@ func (s *Storage) Receive(source io.Reader) (*Received, error) {
 		return nil, err
 	}
 	c, err := s.copySnapshot(w, source)
+	if err == nil { // once Raft has accepted it, the leader does not send it again
+		err = memberlog.PrepareCommit(w.writer, s.stop)
+	}
 	if err != nil {
 		w.Abort()
 		return nil, err
@@ -105,12 +110,27 @@ func (s *Storage) beginInstall(state group.HardState) *installation {
 	return &installation{r.writer, meta{s.identity, state, s.stream, base, r.Checkpoint}}
 }
 
-// commit publishes the snapshot in place of all records, the last of which is at position.
+// errAbandoned ends a Storage that is closed while an installation waits for space. The directory
+// keeps its old state, so no later Write may reach it.
+var errAbandoned = errors.New("the disk is full, and the node is stopping")
+
+// commit publishes the snapshot in place of all records, the last of which is at position. On a full
+// disk it waits for space, or for Close.
 func (i *installation) commit(position uint64) error {
 	s := i.writer.storage
 	defer s.endSnapshot()
-	if err := i.writer.writer.Commit(position, i.meta.encode()); err != nil && !s.isNewest(&i.meta) {
-		return err
+	err := i.writer.writer.Commit(position, i.meta.encode())
+	switch {
+	case err == nil || s.isNewest(&i.meta):
+		return nil
+	case disk.IsFull(err) && s.isClosed():
+		return errAbandoned
 	}
-	return nil
+	return err
+}
+
+func (s *Storage) isClosed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.closed
 }

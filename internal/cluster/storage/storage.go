@@ -208,5 +208,8 @@ func (s *Storage) Close() error {
 		}
 	}
 	err := s.log.Close()
+	if errors.Is(s.Err(), errAbandoned) {
+		return err
+	}
 	return cmp.Or(s.Err(), err)
 }

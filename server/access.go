@@ -40,17 +40,19 @@ func (s *Session) authorize() bool {
 			s.refuseAnonymous()
 		case backend.Permits(l.grant, s.dialect, r):
 		case r.Op == wire.Prepare && s.tx != nil: // it ends the transaction all the same
-			s.env.Gate.Denied.Add(1)
+			s.noteDenied()
 			s.failTransaction(max(1, s.tx.commands), wire.ErrDenied)
 		default:
-			s.env.Gate.Denied.Add(1)
+			s.noteDenied()
 			s.refuse(wire.ErrDenied)
 		}
 	}
 	switch {
 	case (r.Op == wire.FlushAll || r.Op == wire.DeletePrefix) && s.env.DisableFlush:
+		s.logDenied()
 		s.refuse(wire.ErrNoFlush)
 	case s.env.DisableDump && backend.ListsKeys(r):
+		s.logDenied()
 		s.refuse(wire.ErrNoDump)
 	}
 	return true

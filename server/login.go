@@ -240,6 +240,7 @@ func (s *Session) refuseAnonymous() {
 	s.ending = l.requests >= maxAnonymous || !s.anonymous() || s.parser.Swallowing()
 	// Binary clients ask for the version before they log in.
 	if backend.Operations[r.Op].Names != backend.Public && (r.Op != wire.Version || !s.binary()) {
+		s.logDenied()
 		s.refuse(wire.ErrUnauthenticated)
 	}
 }

@@ -101,7 +101,7 @@ func (s *Session) fail() {
 		s.ending = true
 		return
 	case status.Err == errs.ErrDenied:
-		s.env.Gate.Denied.Add(1)
+		s.noteDenied()
 	}
 	s.errorLine(status.Reply)
 }

@@ -11,6 +11,9 @@ func (s *Session) handle(sent []byte) {
 	if s.env.guarded && !s.routine() && !s.authorize() {
 		return
 	}
+	if auditedOps>>(s.req.Op%maxOps)&1 != 0 {
+		s.audit()
+	}
 	s.count()
 	if s.tx != nil {
 		s.prefetch(s.req.Key)

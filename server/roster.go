@@ -24,6 +24,7 @@ type client struct {
 	pinned      atomic.Bool       // see Server.Unpin
 	adopted     bool              // it has an Origin
 	toldLeader  bool              // see Session.role
+	prepares    bool              // it has sent prepare; see Session.isAction
 	protocol    endpoint.Protocol // of its listener
 	state       atomic.Uint32     // see publishState
 	login       *login            // nil without TLS and users

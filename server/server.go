@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/audit"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/internal/endpoint"
@@ -74,6 +75,7 @@ type env struct {
 	users     bool           // clients must log in
 	guarded   bool           // some request may be refused; see Session.authorize
 	logins    logins
+	audit     *audit.Log // nil in tests of a Session
 	stats     stats
 	hangups   hangups
 	backups   backups
@@ -136,6 +138,7 @@ func New(c Config) *Server {
 		s.env.Backend = executorBackend{c.Executor}
 	}
 	s.env.router, _ = c.Backend.(backend.Router)
+	s.env.audit = audit.New(c.Logger)
 	s.env.users = c.Guard.HasUsers()
 	s.env.guarded = s.env.users || c.DisableFlush || c.DisableDump
 	if c.Gate == nil {
@@ -270,6 +273,7 @@ func (s *Server) Abort() {
 // Shutdown stops accepting, lets every session answer what it has received, and
 // returns when all are closed or ctx ends; then it closes those that are left.
 func (s *Server) Shutdown(ctx context.Context) error {
+	defer s.env.audit.Close()
 	defer s.stopLoops()
 	s.stopAccepting()
 	all := make(chan struct{})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/api"
+	"weensydb/internal/audit"
 	"weensydb/internal/auth"
 	"weensydb/internal/rpc"
 )
@@ -40,24 +41,37 @@ func (s *Server) guarded(r route) http.HandlerFunc {
 			if s.db.Load() != nil {
 				connOf(ctx).place.Promote()
 			}
+			s.audit.Requested(actionOf(req, r.pattern, user))
 			r.handle(w, req.WithContext(ctx))
 		case status == http.StatusOK:
 			r.handle(w, req)
 		case r.rule == callers:
 			s.gate().Denied.Add(1)
+			s.audit.Denied(actionOf(req, rpc.MethodName(req.URL.Path), nil))
 			rpc.Refuse(w, req, api.Reason_REASON_DENIED, message)
 		case status == http.StatusUnauthorized:
+			s.audit.Denied(actionOf(req, r.pattern, nil))
 			w.Header().Set("WWW-Authenticate", `Basic realm="WeensyDB", charset="UTF-8"`)
 			http.Error(w, message, status)
 		default:
 			s.gate().Denied.Add(1)
+			s.audit.Denied(actionOf(req, r.pattern, user))
 			http.Error(w, message, status)
 		}
 	}
 }
 
-// check returns http.StatusOK if req satisfies the rule, with its user if the rule needs one, or
-// else the error to send.
+// actionOf describes a request for the log. user may be nil.
+func actionOf(req *http.Request, name string, user *auth.User) audit.Action {
+	a := audit.Action{Name: name, Remote: "tcp:" + req.RemoteAddr}
+	if user != nil {
+		a.User = user.Name
+	}
+	return a
+}
+
+// check returns http.StatusOK if req satisfies the rule, or else the error to send. It also returns
+// the user who has logged in, if the rule needs one.
 func (s *Server) check(rule rule, req *http.Request) (user *auth.User, status int, message string) {
 	const denied = "permission denied"
 	switch {
@@ -83,7 +97,7 @@ func (s *Server) check(rule rule, req *http.Request) (user *auth.User, status in
 	case rule == readers && grant.Has(auth.Read), rule == admins && grant.Has(auth.Admin):
 		return user, http.StatusOK, ""
 	}
-	return nil, http.StatusForbidden, denied
+	return user, http.StatusForbidden, denied
 }
 
 // untilRevoked returns a context that also ends when user, which may be nil, loses rights.

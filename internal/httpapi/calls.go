@@ -41,6 +41,9 @@ func (s *Server) identify(w http.ResponseWriter, r *http.Request, certificateNam
 		return nil, true
 	}
 	if user = s.login(r, certificateName); user.Grant() == nil {
+		if r.URL.Path != api.StatusServiceGetSessionProcedure { // by which the console learns that it must log in
+			s.audit.Denied(actionOf(r, rpc.MethodName(r.URL.Path), nil))
+		}
 		rpc.Refuse(w, r, api.Reason_REASON_UNAUTHENTICATED, "a valid user name and password, or a client certificate, is required")
 		return nil, false
 	}

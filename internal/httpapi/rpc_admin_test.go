@@ -33,10 +33,24 @@ func TestAdminCallsAreGuardedAndLogged(t *testing.T) {
 	}
 	s.wantJSON(t, takeSnapshot, "{}", 200, `"bytes"`, root)
 	s.wantJSON(t, transferLeadership, `{"node":2}`, 400, "single node", root)
+	app, page := as("app", "secret"), header("Origin", "http://"+s.addr)
+	s.wantJSON(t, takeSnapshot, "{}", 401, "required")
+	s.wantJSON(t, "PrefixService/DeletePrefix", `{"prefix":"YQo="}`, 200, "{", app)
+	s.wantJSON(t, "TransactionService/Abort", `{"name":"stuck"}`, 200, "{", app)
+	s.wantJSON(t, "LockService/Unlock", `{"name":"broken","fence":1}`, 400, "not executed", app, page)
+	s.wantJSON(t, "LockService/Unlock", `{"name":"routine","fence":1}`, 400, "not executed", app)
+	s.wantJSON(t, "KVService/Get", `{"key":"YQ=="}`, 403, "permission denied", root)
+	s.want(t, "/metrics", 403, "permission denied", root)
+	s.Close()
 	logged := string(must(os.ReadFile(log.Name())))
-	for _, line := range []string{`completed" action=snapshot remote=tcp:\S+ user=root`, `failed" action=transfer-leadership to=2 .* user=root err=`} {
-		if !regexp.MustCompile(line).MatchString(logged) || strings.Contains(logged, "user=app") {
-			t.Errorf("want %s, and only by root, in:\n%s", line, logged)
+	for _, line := range []string{
+		`completed" action=snapshot remote=tcp:\S+ user=root`, `failed" action=transfer-leadership to=2 .* user=root err=`,
+		`denied" action=AdminService/TakeSnapshot remote=tcp:\S+ user=app`, `denied" action=AdminService/TransferLeadership remote=tcp:\S+\n`,
+		`completed" action=delete_prefix prefix="a\\n" remote=tcp:\S+ user=app`, `requested" action=abort name=stuck .* user=app`,
+		`requested" action=unlock name=broken .* user=app`, `denied" action=KVService/Get .* user=root`, `denied" action="GET /metrics" .* user=root`,
+	} {
+		if !regexp.MustCompile(line).MatchString(logged) || strings.Contains(logged, "routine") {
+			t.Errorf("want %s, and no routine call, in:\n%s", line, logged)
 		}
 	}
 	newRig(t, weensydb.Config{Cache: true}).wantJSON(t, takeSnapshot, "{}", 400, "has no snapshots")

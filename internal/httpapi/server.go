@@ -17,6 +17,7 @@ import (
 
 	"weensydb/internal/admission"
 	"weensydb/internal/assembly"
+	"weensydb/internal/audit"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster"
@@ -63,6 +64,7 @@ func http2Config() *http.HTTP2Config {
 // answered during recovery. Its methods are safe for concurrent use.
 type Server struct {
 	options    Options
+	audit      *audit.Log
 	http       http.Server
 	listener   net.Listener // or nil
 	roster     roster
@@ -84,7 +86,7 @@ func Serve(l net.Listener, o Options) *Server {
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 	defaults := assembly.DefaultConfig()
 	o.RequestTimeout, o.WriteTimeout = cmp.Or(o.RequestTimeout, defaults.RequestTimeout), cmp.Or(o.WriteTimeout, defaults.WriteTimeout)
-	s := &Server{options: o, roster: roster{conns: map[*conn]struct{}{}, allowance: admission.NewBudget(minAllowance)}}
+	s := &Server{options: o, audit: audit.New(o.Logger), roster: roster{conns: map[*conn]struct{}{}, allowance: admission.NewBudget(minAllowance)}}
 	s.closing, s.beginClose = context.WithCancel(context.Background())
 	s.roster.gate.Store(admission.NewGate(admission.Limits{Allow: o.Allow}, admission.NewBudget(0)))
 	s.forwarder = s.newForwarder()
@@ -130,7 +132,7 @@ func (s *Server) setSource(db *source) {
 		Cache: c.Cache, DisableDump: c.DisableDump, DisableFlush: c.DisableFlush,
 		MaxItemSize: c.MaxItemSize, RequestTimeout: c.RequestTimeout, WriteTimeout: c.WriteTimeout, Gate: c.Gate,
 	}
-	options := rpc.Options{Guard: s.options.Guard, Limits: db.limits, Logger: s.options.Logger, Health: c.Health}
+	options := rpc.Options{Guard: s.options.Guard, Limits: db.limits, Audit: s.audit, Health: c.Health}
 	if db.node != nil {
 		options.Member, options.Cluster, options.Node = db.node, db.node.Survey, db.node.Status().ID
 		options.Shard = func() *int { return db.node.Status().Shard }
@@ -196,6 +198,7 @@ func (s *Server) Close() (err error) {
 	s.running.Wait()
 	s.roster.cutIf(func(*conn) bool { return true })
 	s.forwarder.transport.CloseIdleConnections()
+	s.audit.Close()
 	return err
 }
 

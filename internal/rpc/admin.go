@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weensydb/api"
+	"weensydb/internal/audit"
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster"
 	"weensydb/wire"
@@ -15,29 +16,20 @@ import (
 
 type adminService struct{}
 
-// administer runs an action that needs the admin right, and logs who asked for it and how it ended.
-func (c *call) administer(logger *slog.Logger, action func() error) error {
+// administer runs an action that needs the admin right.
+func (c *call) administer(a audit.Action, run func() error) error {
 	if err := c.checkRights(wire.Snapshot); err != nil {
 		return err
 	}
-	if logger = logger.With("remote", c.Remote); c.User != nil {
-		logger = logger.With("user", c.User.Name)
-	}
 	c.setWriteDeadline(false)
 	defer c.setWriteDeadline(true)
-	logger.Info("admin action requested")
-	if err := action(); err != nil {
-		logger.Warn("admin action failed", "err", err)
-		return err
-	}
-	logger.Info("admin action completed")
-	return nil
+	return c.audited(a, run)
 }
 
 func (adminService) TakeSnapshot(ctx context.Context, _ *api.TakeSnapshotRequest) (*api.TakeSnapshotResponse, error) {
 	return unary(ctx, func(c *call) (*api.TakeSnapshotResponse, error) {
 		result := &snapshotResult{done: make(chan struct{})}
-		return &result.reply, c.administer(c.options.Logger.With("action", "snapshot"), func() error {
+		return &result.reply, c.administer(c.action("snapshot"), func() error {
 			if err := c.needLog("snapshots"); err != nil {
 				return err
 			}
@@ -73,8 +65,8 @@ func (*snapshotResult) Done()           {}
 
 func (adminService) TransferLeadership(ctx context.Context, m *api.TransferLeadershipRequest) (*api.TransferLeadershipResponse, error) {
 	return unary(ctx, func(c *call) (*api.TransferLeadershipResponse, error) {
-		logger := c.options.Logger.With("action", "transfer-leadership", "to", m.Node, "to_shard", m.GetShard())
-		return &api.TransferLeadershipResponse{}, c.administer(logger, func() error {
+		action := c.action("transfer-leadership", slog.Uint64("to", m.Node), slog.Int("to_shard", int(m.GetShard())))
+		return &api.TransferLeadershipResponse{}, c.administer(action, func() error {
 			if c.options.Member == nil {
 				return errInvalid("the server is a single node")
 			}

@@ -21,6 +21,9 @@ type call struct {
 	limits  *Limits
 	grant   *auth.Grant // as it was when the request was complete
 
+	path     string // of its procedure
+	fromPage bool   // a browser has sent it
+
 	ctx       context.Context
 	response  http.ResponseWriter
 	upload    upload

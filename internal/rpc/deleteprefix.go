@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"weensydb/api"
+	"weensydb/internal/audit"
 	"weensydb/internal/backend"
 	"weensydb/wire"
 )
@@ -24,7 +25,11 @@ func (prefixService) DeletePrefix(ctx context.Context, m *api.DeletePrefixReques
 		if c.limits.DisableFlush {
 			return nil, failure(api.Reason_REASON_DENIED, "flush_all and deleting by prefix are disabled on this server")
 		}
-		deleted, err := c.deletePrefix(string(m.Prefix))
+		var deleted int
+		err := c.audited(c.action(wire.DeletePrefix.String(), audit.Text("prefix", m.Prefix)), func() (err error) {
+			deleted, err = c.deletePrefix(string(m.Prefix))
+			return err
+		})
 		if err != nil {
 			return nil, err
 		}

@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"context"
-	"log/slog"
 	"maps"
 	"net/http"
 	"slices"
@@ -14,6 +13,7 @@ import (
 
 	"weensydb/api"
 	"weensydb/internal/admission"
+	"weensydb/internal/audit"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster"
@@ -33,8 +33,8 @@ type Options struct {
 	// Shard returns cluster.NodeStatus.Shard. It is nil on a single node.
 	Shard func() *int
 
-	Member Member       // nil on a single node
-	Logger *slog.Logger // for the calls of AdminService
+	Member Member     // nil on a single node
+	Audit  *audit.Log // may be nil
 }
 
 // Limits are the settings of a node that concern calls.
@@ -120,6 +120,7 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host backend.Hos
 	}
 	gate := h.options.Gate
 	c := &call{options: &h.options, limits: &h.options.Limits, host: host, Caller: who, response: w}
+	c.path, c.fromPage = r.URL.Path, len(r.Header["Origin"]) > 0
 	c.memory = admission.Account{Budget: gate.Budget, Counters: &gate.Counters, Meter: who.Meter}
 	r = r.WithContext(context.WithValue(r.Context(), callKey{}, c))
 	c.upload.begin(c, r)
@@ -150,7 +151,9 @@ func unary[Response any](ctx context.Context, f func(c *call) (*Response, error)
 		return nil, err
 	}
 	if c.ctx = ctx; c.host.Backend == nil {
-		return f(c)
+		response, err := f(c)
+		c.logDenial(err)
+		return response, err
 	}
 	if !c.host.Enter() {
 		return nil, errStopping()
@@ -159,6 +162,7 @@ func unary[Response any](ctx context.Context, f func(c *call) (*Response, error)
 	c.observed.Arrived = time.Now()
 	defer c.observe()
 	response, err := f(c)
+	c.logDenial(err)
 	return response, c.explainDeadline(err)
 }
 
@@ -181,6 +185,7 @@ func stream(ctx context.Context, f func(c *call) error) error {
 	if ctx.Err() != nil {
 		err = errInterrupted(context.Cause(ctx))
 	}
+	c.logDenial(err)
 	return c.explainDeadline(err)
 }
 

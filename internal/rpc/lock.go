@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"weensydb/api"
+	"weensydb/internal/audit"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/lock"
@@ -110,6 +111,9 @@ func (c *call) owner() lock.Owner {
 func (c *call) serveCoordination(op wire.Op, m mutation, r lock.Request, ttl, wait *durationpb.Duration) (d lock.Decision, err error) {
 	if err = c.checkNames(op, r.Names...); err != nil {
 		return d, err
+	}
+	if op == wire.Unlock && c.byOperator() {
+		c.options.Audit.Requested(c.action(op.String(), audit.Text("name", []byte(r.Names[0]))))
 	}
 	r.Op = backend.Operations[op].Lock
 	leased := r.Op == lock.Lock || r.Op == lock.Renew || r.Op == lock.Take

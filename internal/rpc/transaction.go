@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"weensydb/api"
+	"weensydb/internal/audit"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/lock"
@@ -69,6 +70,9 @@ func (c *call) checkTransactionName(op wire.Op, name string) error {
 func (c *call) settle(op wire.Op, name string) (position uint64, err error) {
 	if err := c.checkTransactionName(op, name); err != nil {
 		return 0, err
+	}
+	if op == wire.AbortPrepared || c.byOperator() {
+		c.options.Audit.Requested(c.action(op.String(), audit.Text("name", []byte(name))))
 	}
 	req := store.Request{Op: backend.Operations[op].Store, Key: []byte(name), Owner: c.owner(), Admin: c.grant.Has(auth.Admin)}
 	res, err := c.execute(req)

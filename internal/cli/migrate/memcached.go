@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -77,7 +78,7 @@ func (m *MemcachedSource) Close() {
 
 // IsServerOf reports whether the source is the WeensyDB server at the other end of a TCP
 // connection, which may have reached it through another address. If in doubt, it is not.
-func (m *MemcachedSource) IsServerOf(conn *remote.Client) (listed bool) {
+func (m *MemcachedSource) IsServerOf(conn *remote.Client) bool {
 	if !m.list.IsWeensyDB() || !conn.IsWeensyDB() || conn.Conn.LocalAddr().Network() != "tcp" {
 		return false
 	}
@@ -85,12 +86,25 @@ func (m *MemcachedSource) IsServerOf(conn *remote.Client) (listed bool) {
 	if target, _ := statistic(conn, "", "pid"); source != target {
 		return false
 	}
-	m.list.List(wire.Memcache.AppendStats(nil, "conns"), wire.ReplyStat, func(r *wire.Reply) error {
-		_, addr, _ := strings.Cut(string(r.Rest), ":addr ")
-		listed = listed || strings.HasSuffix(addr, conn.Conn.LocalAddr().String())
+	local := conn.Conn.LocalAddr().String()
+	atTarget := listenersOf(conn, local)
+	return slices.ContainsFunc(listenersOf(m.list, local), func(l string) bool { return slices.Contains(atTarget, l) })
+}
+
+// listenersOf returns the addresses at which a server has accepted connections from a client's address. That
+// address alone identifies no connection, because the system uses one port for several destinations.
+func listenersOf(server *remote.Client, client string) (listeners []string) {
+	matches := false
+	server.List(wire.Memcache.AppendStats(nil, "conns"), wire.ReplyStat, func(r *wire.Reply) error {
+		if _, addr, ok := strings.Cut(string(r.Rest), ":addr "); ok {
+			matches = strings.HasSuffix(addr, client)
+		}
+		if _, addr, ok := strings.Cut(string(r.Rest), ":listen_addr "); ok && matches {
+			listeners = append(listeners, addr)
+		}
 		return nil
 	})
-	return listed
+	return listeners
 }
 
 // ListKeys fetches the key list. A walk of the hash table lists each key once. Older

@@ -2,9 +2,13 @@ package migrate
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 	"testing"
 
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
 	"weensydb/wire"
 )
 
@@ -40,5 +44,23 @@ func TestFetchRequest(t *testing.T) {
 	}
 	if !memcachedCanCarry(bytes.Repeat([]byte("k"), wire.MaxKeyLen)) || memcachedCanCarry(bytes.Repeat([]byte(" "), 190)) {
 		t.Error("keys that can be carried")
+	}
+}
+
+// The system may give a connection to the source the same local port as that to the target.
+func TestOtherServerWithTheSameClientPort(t *testing.T) {
+	_, source := clitest.Open(t)
+	_, target := clitest.Open(t)
+	conn, err := remote.Dial(target, clitest.Patience)
+	testutil.Must(t, err)
+	defer conn.Close()
+	conns := fmt.Sprintf("STAT 9:addr tcp:%s\r\nSTAT 9:listen_addr tcp:%s\r\nEND", conn.Conn.LocalAddr(), source)
+	for addr, want := range map[string]bool{clitest.Interfere(t, source, "stats conns", conns, false): false, target: true} {
+		m, err := OpenMemcached("source", addr, remote.Security{}, clitest.Patience)
+		testutil.Must(t, err)
+		if got := m.IsServerOf(conn); got != want {
+			t.Errorf("IsServerOf is %t, want %t", got, want)
+		}
+		m.Close()
 	}
 }

@@ -39,8 +39,9 @@ func (r *Router) align(caller context.Context, slot int) (*shard.Catalog, uint64
 		c := r.Catalog()
 		owners := c.Owning(slot)
 		positions := make([]uint64, len(owners))
-		err := forEach(owners, func(i int, s *shard.Shard) (err error) {
-			positions[i], err = r.settled(ctx, s, max(c.Moved, c.Compacted), slot != shard.AnySlot)
+		err := forEach(owners, func(i int, s *shard.Shard) error {
+			report, err := r.settled(ctx, s, max(c.Moved, c.Compacted), slot != shard.AnySlot)
+			positions[i] = report.Position
 			return err
 		})
 		highest := slices.Max(positions)
@@ -58,15 +59,39 @@ func (r *Router) align(caller context.Context, slot int) (*shard.Catalog, uint64
 	}
 }
 
-// settled raises a shard, and returns its position once it has applied the transactions that were
+// settled raises a shard, and returns its report once it has applied the transactions that were
 // acknowledged before the call. With unheld, it also waits until no slots are held.
-func (r *Router) settled(ctx context.Context, s *shard.Shard, position uint64, unheld bool) (uint64, error) {
+func (r *Router) settled(ctx context.Context, s *shard.Shard, position uint64, unheld bool) (shard.Report, error) {
 	report, err := r.probe(ctx, s, position)
+	if err == nil && report.Prepared {
+		if err := r.awaitCommitted(ctx, s); err != nil {
+			return report, err
+		}
+		report, err = r.probe(ctx, s, 0)
+	}
 	for first := report.Position; err == nil && (report.Unsettled != 0 && report.Unsettled <= first || unheld && report.Held); {
 		pause(ctx, pollPause)
 		report, err = r.probe(ctx, s, 0)
 	}
-	return report.Position, err
+	return report, err
+}
+
+// awaitCommitted waits until a shard has settled the prepared transactions that clients have committed so
+// far. Only shard 0 knows those, and it acknowledges a commit even if another shard is unavailable.
+func (r *Router) awaitCommitted(ctx context.Context, s *shard.Shard) error {
+	committed, ok := shard.ParsePromises(r.message(ctx, r.Catalog().Find(0), shard.Inspect()))
+	for ok && len(committed) > 0 {
+		var open []string
+		open, ok = shard.ParsePromises(r.message(ctx, s, shard.Inspect()))
+		committed = slices.DeleteFunc(committed, func(name string) bool { return !slices.Contains(open, name) })
+		if len(committed) > 0 {
+			ok = pause(ctx, raisePause)
+		}
+	}
+	if !ok {
+		return backend.ErrUnavailable
+	}
+	return nil
 }
 
 // probe raises a shard. Afterwards the node's catalog is at least as new as that of the shard.

@@ -126,7 +126,8 @@ func (r *Router) list(ctx context.Context, q *backend.Query) error {
 			return err
 		}
 	}
-	for ; ctx.Err() == nil; pause(ctx, pollPause) {
+	for yielded := false; ctx.Err() == nil; pause(ctx, pollPause) {
+		changed := r.Changed()
 		c := r.Catalog()
 		owners := c.Owning(slot)
 		if tour.Shards = len(owners); q.Order == 0 && tour.Done == 0 || slot != shard.AnySlot {
@@ -137,8 +138,15 @@ func (r *Router) list(ctx context.Context, q *backend.Query) error {
 		}
 		s := &owners[tour.Done]
 		if q.Order == 0 {
-			if _, err := r.settled(ctx, s, 0, false); err != nil {
+			report, err := r.settled(ctx, s, 0, false)
+			if err != nil {
 				return err
+			}
+			moveWaits := report.Moving && report.Version >= c.Version
+			if moveWaits && tour.Done == 0 && !yielded {
+				yielded = true
+				r.awaitMove(changed)
+				continue
 			}
 		}
 		if err := ask(ctx, r.to(s), q, c.Slots(s.ID).Digest()); !errors.Is(err, backend.ErrSharded) {
@@ -146,4 +154,14 @@ func (r *Router) list(ctx context.Context, q *backend.Query) error {
 		}
 	}
 	return backend.ErrUnavailable
+}
+
+// awaitMove lets a move go before a new listing. Every move ends with a catalog, which closes changed.
+// The move may have to wait long for other listings, so this does not wait for long.
+func (r *Router) awaitMove(changed <-chan struct{}) {
+	select {
+	case <-changed:
+	case <-r.life.Done():
+	case <-time.After(r.config.Wait / 2):
+	}
 }

@@ -204,9 +204,9 @@ func (w *watcher) receive(a arrival) (err error) {
 		err = w.deliver(watch.Event{Position: w.merge.Position()})
 	}
 	for err == nil {
-		event, ok := w.merge.Next()
+		event, ok, failure := w.merge.Next()
 		if !ok {
-			break
+			return failure
 		}
 		if err = w.deliver(event); time.Since(w.delivered) > watch.MaxStall {
 			w.stalled = time.Now()

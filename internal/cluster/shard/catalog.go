@@ -24,7 +24,7 @@ type Catalog struct {
 	Shards   []Shard // by ID
 
 	Flushes  uint64 // a shard that installs a higher count removes all items
-	FlushDue int64  // of a delayed flush in Unix ms, or 0
+	FlushDue int64  // of a delayed flush in Unix ms, until all shards have performed it; or 0
 
 	Moved     uint64 // after this position, only the present owners have changed items
 	Compacted uint64 // up to this position, a shard that was since removed may have changed items

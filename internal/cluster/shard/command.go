@@ -80,7 +80,7 @@ func (c *coordinator) command(command *Command) error {
 	case command.Kind == Remove:
 		return c.remove(command.Shard.ID)
 	case command.Kind == Backup:
-		return errorOf(c.freeze(func(shards []Shard, _ store.Numbers) store.Status {
+		return errorOf(c.freezeOutsideFlush(func(shards []Shard, _ store.Numbers) store.Status {
 			_, status := c.insist(shards, &message{kind: captureKind, session: command.Backup})
 			return status
 		}))

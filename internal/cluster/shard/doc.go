@@ -17,6 +17,9 @@
 // if it fails. A shard that installs a version ends its hold, and rejects the messages of earlier ones. A new
 // coordinator publishes a version first of all, which aborts whatever its predecessor had begun.
 //
+// A delayed flush only publishes its deadline in this way. Each shard then performs it by its own clock, and
+// the coordinator removes the deadline when all have. A Merge joins their flushes into one event.
+//
 // # Rules
 //
 //  1. A shard executes a request only if it owns its slots and none is held, checked under the stripe
@@ -37,4 +40,5 @@
 //     also adopts the source's next item ID and latest expiry.
 //  12. A request with an ID goes through shard 0, which keeps all receipts.
 //  13. A merged watch delivers a position only after every shard has committed it.
+//  14. A move commits only if neither of its shards has performed the catalog's delayed flush.
 package shard

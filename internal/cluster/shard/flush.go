@@ -44,10 +44,6 @@ func (c *coordinator) preempt(deadline time.Duration) bool {
 	return c.lock(deadline, catalogLock)
 }
 
-func (c *coordinator) flushIsDue() bool {
-	return c.catalog.FlushDue != 0 && c.config.Engine.Now() >= c.catalog.FlushDue
-}
-
 // flushAll answers flush_all.
 func (c *coordinator) flushAll(r request) {
 	defer c.unlock(catalogLock)
@@ -56,10 +52,8 @@ func (c *coordinator) flushAll(r request) {
 	case !c.preempt(r.arrival + 2*c.config.Wait):
 	case r.Expiry <= c.config.Engine.Now():
 		status = c.flush(r.result.Allowed)
-	case !c.flushIsDue() || c.flush(nil) == store.OK: // one that is late must not be replaced
-		next := c.catalog.next()
-		next.FlushDue = r.Expiry
-		status = c.publish(next, store.Numbers{}, r.result.Allowed, nil)
+	default:
+		status = c.scheduleFlush(r.Expiry, r.result.Allowed)
 	}
 	switch status {
 	case store.OK:
@@ -71,24 +65,6 @@ func (c *coordinator) flushAll(r request) {
 		c.refuse(r, status)
 	default:
 		c.refuse(r, backend.Unavailable)
-	}
-}
-
-// timeFlushes performs the delayed flush.
-func (c *coordinator) timeFlushes() {
-	for pause := time.Duration(0); c.sleep(pause); {
-		if pause = c.config.Wait / 10; c.flushIsDue() {
-			if c.preempt(never) && c.flushIsDue() {
-				if err := errorOf(c.flush(nil)); err != nil {
-					c.config.Logger.Warn("the delayed flush is late, and will also remove the items written meanwhile", "reason", err)
-					pause = c.config.Wait
-				}
-			}
-			c.unlock(catalogLock)
-		}
-		if left := c.catalog.FlushDue - c.config.Engine.Now(); left > 0 && left < pause.Milliseconds() {
-			pause = time.Duration(left) * time.Millisecond
-		}
 	}
 }
 

@@ -68,7 +68,16 @@ type Source struct {
 	reached uint64 // all changes up to here were added
 	until   uint64 // it has no changes after this position
 	held    bool   // the watched slot may have a new owner already
-	queue   []watch.Event
+	queue   []queued
+
+	installed uint64 // the position of its last catalog
+}
+
+// A queued event waits for the other Sources.
+type queued struct {
+	watch.Event
+	flushes   bool   // it is the shard's part of a delayed flush
+	installed uint64 // Source.installed at that time
 }
 
 // endless is Source.until for a present owner.
@@ -160,16 +169,21 @@ func (m *Merge) Goal(s *Source) uint64 {
 func (m *Merge) Add(s *Source, e watch.Event) error {
 	requested := false
 	for i := range e.Changes {
-		if c := &e.Changes[i]; c.Kind == watch.Reached {
-			requested = true
-		} else if c.Kind == watch.Annotation && s == m.guide {
+		c := &e.Changes[i]
+		requested = requested || c.Kind == watch.Reached
+		if c.Kind == watch.Annotation && string(c.Key) == CatalogKey {
+			s.installed = e.Position
+		}
+		if c.Kind == watch.Annotation && s == m.guide {
 			if err := m.annotate(s, string(c.Key), c.Value); err != nil {
 				return err
 			}
 		}
 	}
-	// Every shard logs a flush. While former owners are read, only the record of shard 0 is in order.
-	flushes := s.Shard.ID == 0 || m.slot != AnySlot && e.Position > m.moved
+	// Every shard logs an immediate flush with a catalog. While former owners are read, only the record of
+	// shard 0 is in order.
+	delayed := len(e.Changes) > 0 && e.Changes[0].Kind == watch.Flush && s.installed != e.Position
+	flushes := delayed || s.Shard.ID == 0 || m.slot != AnySlot && e.Position > m.moved
 	hidden := func(c watch.Change) bool { return c.Kind > watch.Flush || c.Kind == watch.Flush && !flushes }
 	if slices.ContainsFunc(e.Changes, hidden) {
 		e.Changes = slices.DeleteFunc(slices.Clone(e.Changes), hidden)
@@ -177,7 +191,7 @@ func (m *Merge) Add(s *Source, e watch.Event) error {
 	switch {
 	case e.Position > s.until:
 	case len(e.Changes) > 0: // during a hold, it proves that the watched slot is not among the held ones
-		s.queue, m.bytes, m.newest = append(s.queue, e), m.bytes+e.Size(), max(m.newest, e.Position)
+		s.queue, m.bytes, m.newest = append(s.queue, queued{e, delayed, s.installed}), m.bytes+e.Size(), max(m.newest, e.Position)
 	case s.held:
 		return nil
 	case !requested:
@@ -210,8 +224,8 @@ func (m *Merge) annotate(s *Source, key string, value []byte) error {
 	return nil
 }
 
-// Next returns an event whose position all Sources have reached, if there is one.
-func (m *Merge) Next() (e watch.Event, ok bool) {
+// Next returns an event whose position all Sources have reached, if there is one. An error ends the watch.
+func (m *Merge) Next() (e watch.Event, ok bool, err error) {
 	m.prune()
 	var first, complete uint64 = endless, endless
 	for _, s := range m.sources {
@@ -222,16 +236,25 @@ func (m *Merge) Next() (e watch.Event, ok bool) {
 			complete = min(complete, s.reached)
 		}
 	}
+	flushes := slices.ContainsFunc(m.sources, func(s *Source) bool {
+		return len(s.queue) > 0 && s.queue[0].Position == first && s.queue[0].flushes
+	})
 	switch {
+	case first <= complete && flushes:
+		last, err := m.lastFlush(first)
+		if err != nil || last == endless || last > complete {
+			return e, false, err
+		}
+		e = m.takeFlush(first, last)
 	case first <= complete, m.Hasty && first != endless:
 		e = m.take(first)
 	case m.position < min(m.due, complete):
 		e.Position = complete
 	default:
-		return e, false
+		return e, false, nil
 	}
 	m.position = e.Position
-	return e, true
+	return e, true, nil
 }
 
 // take combines the queued events at a position.
@@ -240,12 +263,18 @@ func (m *Merge) take(position uint64) (e watch.Event) {
 		if len(s.queue) == 0 || s.queue[0].Position != position {
 			continue
 		}
-		if m.bytes -= s.queue[0].Size(); e.Changes == nil {
-			e = s.queue[0]
+		if next := m.pop(s); e.Changes == nil {
+			e = next.Event
 		} else {
-			e.Changes = slices.Concat(e.Changes, s.queue[0].Changes)
+			e.Changes = slices.Concat(e.Changes, next.Changes)
 		}
-		s.queue[0], s.queue = watch.Event{}, s.queue[1:]
 	}
 	return e
+}
+
+func (m *Merge) pop(s *Source) queued {
+	first := s.queue[0]
+	s.queue[0], s.queue = queued{}, s.queue[1:]
+	m.bytes -= first.Size()
+	return first
 }

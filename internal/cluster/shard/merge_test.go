@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -18,12 +19,19 @@ func threeShards(version, moved uint64, owner uint8) *Catalog {
 // describeMerge returns the deliverable events, and then each source as shard@reached>goal.
 func describeMerge(m *Merge) string {
 	var b strings.Builder
-	for e, ok := m.Next(); ok; e, ok = m.Next() {
+	e, ok, err := m.Next()
+	for ; ok; e, ok, err = m.Next() {
 		fmt.Fprint(&b, e.Position)
 		for _, c := range e.Changes {
 			b.Write(c.Key)
+			if c.Kind == watch.Flush {
+				b.WriteString("!")
+			}
 		}
 		b.WriteString(" ")
+	}
+	if errors.Is(err, watch.ErrCompacted) {
+		return b.String() + "compacted"
 	}
 	b.WriteString("|")
 	for _, s := range m.Sources() {
@@ -41,7 +49,8 @@ func TestMerge(t *testing.T) {
 	install := func(version, moved uint64, owner uint8) []watch.Change {
 		return change(watch.Annotation, watch.CatalogKey, threeShards(version, moved, owner).Encode()...)
 	}
-	a, b, flush := change(watch.Put, "a"), change(watch.Delete, "b"), change(watch.Flush, "!")
+	a, b, delayed := change(watch.Put, "a"), change(watch.Delete, "b"), change(watch.Flush, "")
+	flush, large := append(install(1, 10, 1), delayed...), change(watch.Put, "c", make([]byte, mergeBytes)...)
 	reached, hold := change(watch.Reached, ""), change(watch.Annotation, watch.HoldKey, 1)
 	type step struct {
 		shard    int
@@ -57,6 +66,16 @@ func TestMerge(t *testing.T) {
 		"equal positions": {AnySlot, 10, []step{{1, 12, b, "| 0@10>12 1@12"}, {0, 12, a, "12ab | 0@12 1@12"}}},
 		"progress":        {AnySlot, 10, []step{{1, 12, nil, "| 0@10>12 1@12"}, {0, 20, reached, "12 | 0@20 1@12"}}},
 		"one flush":       {AnySlot, 10, []step{{0, 11, flush, "| 0@11 1@10>11"}, {1, 12, flush, "11! | 0@11>12 1@12"}, {0, 12, reached, "12 | 0@12 1@12"}}},
+		"a delayed flush": {AnySlot, 10, []step{
+			{0, 11, delayed, "| 0@11 1@10>11"}, {0, 12, a, "| 0@12 1@10>12"}, {1, 13, b, "| 0@12>13 1@13"}, {1, 14, delayed, "| 0@12>14 1@14"},
+			{0, 15, b, "14b!a | 0@15 1@14>15"},
+		}},
+		"a watch begins within a delayed flush": {AnySlot, 10, []step{{1, 11, delayed, "| 0@10>11 1@11"}, {0, 12, install(2, 10, 1), "compacted"}}},
+		"two delayed flushes are not one": {AnySlot, 10, []step{
+			{0, 12, install(2, 10, 1), "| 0@12 1@10>12"}, {0, 13, delayed, "| 0@13 1@10>13"}, {1, 11, delayed, "compacted"},
+		}},
+		"too much before a delayed flush": {AnySlot, 10, []step{{0, 11, delayed, "| 0@11 1@10>11"}, {1, 12, large, "compacted"}}},
+		"too much after a delayed flush":  {AnySlot, 10, []step{{0, 11, delayed, "| 0@11 1@10>11"}, {0, 12, large, "| 0@12 1@10>12"}, {1, 13, delayed, "compacted"}}},
 		"a shard comes and goes": {AnySlot, 10, []step{
 			{0, 21, install(2, 20, 2), "| 0@21 1@10>21 2@20>21"}, {1, 40, reached, "20 | 0@21 1@40 2@20>21"},
 			{0, 31, install(3, 30, 1), "| 0@31 1@40 2@20>30"}, {2, 25, a, "25a | 0@31 1@40 2@25>30"}, {2, 30, reached, "31 | 0@31 1@40"},

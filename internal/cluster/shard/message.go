@@ -13,7 +13,7 @@ type kind uint8
 
 const (
 	probeKind   kind = iota // numbers
-	inspectKind             // nothing; the reply has a survey
+	inspectKind             // moving; the reply has a survey
 	recallKind              // nothing; the reply has the catalog
 	prepareKind             // tx, large
 	commitKind              // promise, numbers
@@ -52,6 +52,7 @@ type message struct {
 	session uint64 // the position at which this side of the move began
 	batch   uint64 // counted from 1
 	large   bool   // the vote may exceed smallVote
+	moving  bool   // a move waits for the listings in progress
 	data    []byte
 	slots   *slot.Set
 	tx      *store.Transaction // with a Span
@@ -75,7 +76,7 @@ func (m *message) code(c *backend.Codec) {
 	m.promise.code(c)
 	backend.Number(c, &m.session)
 	backend.Number(c, &m.batch)
-	c.Flags(&m.large)
+	c.Flags(&m.large, &m.moving)
 	c.Bytes(&m.data)
 	switch m.kind {
 	case reserveKind, holdKind, sourceKind, targetKind:
@@ -145,13 +146,16 @@ type reply struct {
 	data    []byte // a vote, a batch or a catalog
 	sizes   []size
 	survey
+
+	scheduled, flushed bool // see participant.flushState
+	prepared, moving   bool // see Report
 }
 
 // A survey describes a shard to the coordinator.
 type survey struct {
-	promises []promise
-	untidy   bool // it may have items that are unowned or flushed
-	listed   bool // a listing is in progress
+	promises []promise // on shard 0, the decisions of clients' transactions instead, without positions
+	untidy   bool      // it may have items that are unowned or flushed
+	listed   bool      // a listing is in progress
 	items    int64
 	bytes    int64 // of the items
 	capacity int64 // bytes that items may take, beside the present index
@@ -168,7 +172,7 @@ func (r *reply) code(c *backend.Codec) {
 	backend.Number(c, &r.status)
 	codeNumbers(c, &r.numbers)
 	backend.Number(c, &r.version)
-	c.Flags(&r.held, &r.more, &r.untidy, &r.listed)
+	c.Flags(&r.held, &r.more, &r.untidy, &r.listed, &r.scheduled, &r.flushed, &r.prepared, &r.moving)
 	backend.Number(c, &r.number)
 	c.Bytes(&r.data)
 	backend.List(c, &r.sizes, slot.Count, func(s *size) {
@@ -209,10 +213,27 @@ type Report struct {
 	Held     bool   // slots are held
 	// Unsettled is the position of the oldest promise of a transaction that may have been acknowledged, or 0.
 	Unsettled uint64
+	// Prepared says that the shard has a part of a client's prepared transaction, which may have been committed.
+	Prepared bool
+	// Moving says that a move waits for listings, so a new one should wait for the next catalog.
+	Moving bool
 }
 
 // ParseReport reports false if there was no reply.
 func ParseReport(reply []byte) (Report, bool) {
 	r := parseReply(reply)
-	return Report{r.numbers.Position, r.version, r.held, r.number}, r.status == store.OK
+	return Report{r.numbers.Position, r.version, r.held, r.number, r.prepared, r.moving}, r.status == store.OK
+}
+
+// Inspect returns the message whose reply ParsePromises takes.
+func Inspect() []byte { return (&message{kind: inspectKind}).encode() }
+
+// ParsePromises returns the names of a shard's promises. For shard 0, it returns those of the clients'
+// transactions that are committed, but may not be settled everywhere. It reports false if there was no reply.
+func ParsePromises(reply []byte) (names []string, ok bool) {
+	r := parseReply(reply)
+	for _, p := range r.promises {
+		names = append(names, p.name)
+	}
+	return names, r.status == store.OK
 }

@@ -43,10 +43,17 @@ func (c *coordinator) move(m *move) error {
 	if status := c.checkDisk(); status != store.OK {
 		return errorOf(status)
 	}
+	if c.flushIsDue() {
+		return errPreempted
+	}
 	began := c.now()
 	m.shards = []Shard{*c.catalog.Find(m.From), *c.catalog.Find(m.To)}
 	c.report(func(p *Progress) { p.Moving, p.Move = true, new(m.Move) })
 	err := c.transfer(m)
+	moved := max(c.local.table.Numbers().Position, m.numbers.Position, m.highest)
+	if err == nil {
+		err = c.precedeFlush(m.shards, moved)
+	}
 	if err == nil {
 		next := c.catalog.next()
 		for s := range next.Owners {
@@ -54,7 +61,7 @@ func (c *coordinator) move(m *move) error {
 				next.Owners[s] = uint8(m.To)
 			}
 		}
-		next.Moved = max(c.local.table.Numbers().Position, m.numbers.Position, m.highest)
+		next.Moved = moved
 		if to := next.Find(m.To); to.Since == 0 && to.ID != 0 {
 			to.Since = next.Moved
 		}
@@ -101,9 +108,9 @@ func (c *coordinator) transfer(m *move) error {
 	return c.copyItems(m)
 }
 
-// listed reports whether a listing is in progress on any shard.
+// listed reports whether a listing is in progress on any shard. It makes new ones wait, or they could starve the move.
 func (c *coordinator) listed(m *move) (listed bool) {
-	for _, r := range c.callAll(c.catalog.Serving(), &message{kind: inspectKind}) {
+	for _, r := range c.callAll(c.catalog.Serving(), &message{kind: inspectKind, moving: true}) {
 		listed, m.highest = listed || r.listed, max(m.highest, r.numbers.Position)
 	}
 	return listed

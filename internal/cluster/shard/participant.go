@@ -19,6 +19,7 @@ type participant struct {
 	tasks       *scheduler
 	table       store.Shard
 	listedUntil atomic.Int64 // by Config.Now
+	movingUntil atomic.Int64 // likewise, for Report.Moving
 	announced   uint64       // a version; only for the scheduler
 
 	// mu guards the next five. Holds, reservations and installs lock it for writing, and all other messages for reading.
@@ -95,12 +96,16 @@ func (p *participant) handle(m *message) (r reply) {
 		p.mu.RLock()
 		defer p.mu.RUnlock()
 	}
+	p.flushIfDue()
 	switch {
 	case p.catalog == nil && p.config.Shard == 0, m.kind >= holdKind && (m.version != p.version() || !p.listed() || p.stopped):
 		r.status = store.Elsewhere
 	case m.kind == probeKind:
-		r.number = p.probe(m.numbers.Position)
+		r = p.probe(m.numbers.Position)
 	case m.kind == inspectKind:
+		if m.moving {
+			p.movingUntil.Store(int64(p.config.Now() + p.config.Wait/5))
+		}
 		r.survey = p.survey()
 	case m.kind == recallKind:
 		r.data = p.table.Annotation(CatalogKey)
@@ -120,6 +125,7 @@ func (p *participant) handle(m *message) (r reply) {
 		r = p.handleMove(m)
 	}
 	r.numbers, r.version, r.held = p.table.Numbers(), p.version(), p.hold != nil
+	r.scheduled, r.flushed = p.flushState()
 	return r
 }
 
@@ -132,19 +138,21 @@ func (p *participant) follow(n store.Numbers) {
 
 var emptyRecord = store.Effect{Kind: store.Silent}
 
-// probe returns Report.Unsettled.
-func (p *participant) probe(position uint64) uint64 {
+// probe raises the shard, and returns the reply for a Report.
+func (p *participant) probe(position uint64) (r reply) {
 	if p.table.Numbers().Position < position {
 		p.table.Skip(store.Numbers{Position: position - 1})
 		p.table.Log(nil, emptyRecord)
 	}
 	open, _ := p.config.Table.Prepared()
 	for _, h := range open {
-		if strings.HasPrefix(h.Name, store.BriefPromise) {
-			return h.Position
+		if r.number == 0 && strings.HasPrefix(h.Name, store.BriefPromise) {
+			r.number = h.Position
 		}
+		r.prepared = r.prepared || strings.HasPrefix(h.Name, store.ClientPromise)
 	}
-	return 0
+	r.moving = p.config.Now() < time.Duration(p.movingUntil.Load())
+	return r
 }
 
 func (p *participant) survey() survey {
@@ -157,6 +165,11 @@ func (p *participant) survey() survey {
 	for _, h := range open {
 		if isAttempt(h.Name) {
 			s.promises = append(s.promises, promise{h.Name, h.Position})
+		}
+	}
+	for _, name := range p.table.Annotations() {
+		if strings.HasPrefix(name, store.ClientPromise) {
+			s.promises = append(s.promises, promise{name: name})
 		}
 	}
 	p.moveMu.Lock()
@@ -281,9 +294,9 @@ func (p *participant) installLocked(data []byte, after store.Numbers, allowed fu
 	flushes := p.catalog != nil && next.Flushes > p.catalog.Flushes
 	if flushes {
 		effects = append(effects, store.Effect{Kind: store.FlushIt})
-	} else if p.catalog == nil { // the catalog takes over a delayed flush
-		effects = append(effects, store.Effect{Kind: store.FlushAt})
 	}
+	effects = append(effects, p.scheduling(next.FlushDue, flushes)...)
+	_, flushed := p.flushState()
 	p.follow(after)
 	if _, status := p.table.Log(allowed, effects...); status != store.OK {
 		return status
@@ -291,7 +304,8 @@ func (p *participant) installLocked(data []byte, after store.Numbers, allowed fu
 	before := p.owned
 	p.catalog, p.hold = next, nil
 	p.restrict()
-	p.endMove(before, flushes)
+	p.endMove(before, flushes || flushed)
+	p.movingUntil.Store(0)
 	data = p.table.Annotation(CatalogKey)
 	p.config.Confirm(func() {
 		p.tasks.post(func() {

@@ -72,9 +72,11 @@ func (w *watcher) poll() {
 			must(w.merge.Add(s, e))
 		}
 	}
-	for e, ok := w.merge.Next(); ok; e, ok = w.merge.Next() {
+	e, ok, err := w.merge.Next()
+	for ; ok; e, ok, err = w.merge.Next() {
 		w.apply(e)
 	}
+	must(err)
 	for _, s := range w.merge.Sources() {
 		if goal, id := w.merge.Goal(s), s.Shard.ID; goal != 0 && !w.raising[id] {
 			w.raising[id] = true

@@ -1,0 +1,204 @@
+package cluster_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+	"testing"
+	"time"
+
+	"weensydb/client"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clustertest"
+)
+
+// A keyCopy follows the keys with a prefix, from an empty database.
+type keyCopy struct {
+	mu      sync.Mutex
+	keys    map[string]bool
+	flushes int
+	err     error // that has ended the watch
+}
+
+func copyKeys(t *testing.T, m *clustertest.Member, prefix string) *keyCopy {
+	c, cl := &keyCopy{keys: map[string]bool{}}, dialMember(t, m)
+	started, begin := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() {
+		for event, err := range cl.Watch(t.Context(), prefix) {
+			begin()
+			c.apply(event, err)
+		}
+	})
+	<-started.Done()
+	return c
+}
+
+func (c *keyCopy) apply(event client.Event, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.err = err
+	for _, change := range event.Changes {
+		if change.Kind == client.Flushed {
+			c.flushes++
+			clear(c.keys)
+		} else {
+			c.keys[change.Item.Key] = true
+		}
+	}
+}
+
+// await waits until the copy has seen one flush, and has exactly the given keys.
+func (c *keyCopy) await(t *testing.T, keys ...string) {
+	t.Helper()
+	want := map[string]bool{}
+	for _, key := range keys {
+		want[key] = true
+	}
+	testutil.Retry(t, func() error {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if !maps.Equal(c.keys, want) || c.flushes != 1 {
+			return fmt.Errorf("the watcher has %v after %d flushes (%v), want %v after 1", c.keys, c.flushes, c.err, keys)
+		}
+		return nil
+	})
+}
+
+func (c *keyCopy) awaitCompacted(t *testing.T) {
+	t.Helper()
+	testutil.Eventually(t, "the watcher is told to list again", func() bool {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return errors.Is(c.err, client.ErrCompacted)
+	})
+}
+
+func setKeys(t *testing.T, m *clustertest.Member, keys ...string) {
+	t.Helper()
+	for _, key := range keys {
+		wantReplies(t, m, nil, "set "+key+" 0 0 1\nx\n", "STORED\n")
+	}
+}
+
+// wantKeys checks which of the keys exist.
+func wantKeys(t *testing.T, m *clustertest.Member, exist bool, keys ...string) {
+	t.Helper()
+	for _, key := range keys {
+		wantReplies(t, m, nil, "mg "+key+"\n", map[bool]string{true: "HD\n", false: "EN\n"}[exist])
+	}
+}
+
+func awaitFlushEnded(t *testing.T, c *clustertest.Cluster) {
+	t.Helper()
+	testutil.Eventually(t, "the catalog has no delayed flush", func() bool { return c.Leader().Catalog().FlushDue == 0 })
+}
+
+func TestDelayedFlushKeepsLaterWrites(t *testing.T) {
+	t.Parallel()
+	for name, disturb := range map[string]func(t *testing.T, c *clustertest.Cluster) (end func()){
+		"healthy": func(*testing.T, *clustertest.Cluster) func() { return func() {} },
+		"shard 2 is down": func(_ *testing.T, c *clustertest.Cluster) func() {
+			c.Members[2].PowerOff()
+			return c.Members[2].Start
+		},
+		"shard 0 is down": func(_ *testing.T, c *clustertest.Cluster) func() {
+			c.Members[0].PowerOff()
+			return c.Members[0].Start
+		},
+		"a slow clock": func(_ *testing.T, c *clustertest.Cluster) func() {
+			c.Members[2].SetSkew(-1500 * time.Millisecond)
+			return func() {}
+		},
+		"a prepared transaction": func(t *testing.T, c *clustertest.Cluster) func() {
+			m, key := c.Members[0], c.KeyOn(1, "held")
+			wantReplies(t, m, nil, "begin\nset "+key+" 0 0 1\nx\nprepare t\n", "OK\nQUEUED\nSTORED\nPREPARED\n")
+			return func() { wantReplies(t, m, nil, "abort t\n", "OK\n") }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+				c.StartSharded(3, 1)
+				m := c.Members[1]
+				earlier, later := keyPerShard(c, "earlier"), c.KeyOn(1, "later")
+				all, one := copyKeys(t, m, ""), copyKeys(t, m, "{"+later+"}")
+				wantReplies(t, m, nil, "flush_all 3\n", "OK\n")
+				deadline := time.Now().Add(3 * time.Second)
+				setKeys(t, m, earlier...)
+				end := disturb(t, c)
+				time.Sleep(time.Until(deadline))
+
+				wantKeys(t, m, false, earlier[1])
+				setKeys(t, m, later, "{"+later+"}")
+				one.await(t, "{"+later+"}")
+				time.Sleep(8 * time.Second)
+				end()
+				c.AwaitBalance()
+				awaitFlushEnded(t, c)
+				wantKeys(t, m, false, earlier...)
+				wantKeys(t, m, true, later)
+				all.await(t, later, "{"+later+"}")
+			})
+		})
+	}
+}
+
+// While the clocks disagree on a delayed flush, a move or a backup must not mix the shards' states.
+func TestMovesAndBackupsWaitForAnUnevenFlush(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.StartSharded(2, 1)
+		coordinator, early := c.Members[0], c.Members[1]
+		earlier, later := keyPerShard(c, "earlier"), c.KeyOn(1, "later")
+		setKeys(t, coordinator, earlier...)
+		wantReplies(t, coordinator, nil, "flush_all 4\n", "OK\n")
+		early.SetSkew(4 * time.Second)
+		setKeys(t, coordinator, later)
+		begunInside := copyKeys(t, coordinator, "")
+		check(t, coordinator.Admin().RemoveShard(t.Context(), 1))
+		time.Sleep(2 * time.Second)
+		wantKeys(t, coordinator, true, earlier[0])
+
+		header, body := beginReply(t, coordinator, "backup")
+		items, err := readBackedUp(header, body)
+		if err != nil || !maps.Equal(items, map[string]string{later: "x"}) {
+			t.Errorf("the backup has %v (%v)", items, err)
+		}
+		begunInside.awaitCompacted(t)
+		wantUnlisted(t, awaitFailure(t, early))
+		wantKeys(t, coordinator, false, earlier...)
+		wantKeys(t, coordinator, true, later)
+	})
+}
+
+func TestDelayedFlushIsInherited(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		m := c.Start(1).Leader()
+		wantReplies(t, m, nil, "flush_all 20\n", "OK\n")
+		copies := []*keyCopy{copyKeys(t, m, ""), copyKeys(t, m, "{a}"), copyKeys(t, m, "{b}"), copyKeys(t, m, "{c}")}
+		setKeys(t, m, "{a}", "{b}", "{c}")
+		c.EnableShards()
+		c.AddShard(1, 1)
+		c.AwaitBalance()
+		keys := keyPerShard(c, "k")
+		setKeys(t, m, keys...)
+		awaitFlushEnded(t, c)
+		wantKeys(t, m, false, keys...)
+		for _, w := range copies {
+			w.await(t)
+		}
+
+		step(t, "a later flush replaces it", func() {
+			setKeys(t, m, keys...)
+			wantReplies(t, m, nil, "flush_all 2\nflush_all 6\n", "OK\nOK\n")
+			time.Sleep(4 * time.Second)
+			wantKeys(t, m, true, keys...)
+			wantReplies(t, m, nil, "flush_all\n", "OK\n")
+			setKeys(t, m, keys...)
+			time.Sleep(4 * time.Second)
+			wantKeys(t, m, true, keys...)
+		})
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
@@ -24,9 +25,13 @@ type newcomer struct {
 	machine founding.Machine
 	answer  atomic.Pointer[answer] // to every call on the peer port
 
-	logged    string    // the last reason
-	quietTill time.Time // no other reason is logged before then
+	logged    string     // the last reason
+	level     slog.Level // at which it was logged
+	quietTill time.Time  // no other reason is logged at that level before then
 }
+
+// longWait is how long nodes that are started together may wait for each other without a warning.
+const longWait = 20 * time.Second
 
 // enter makes an empty directory that of a member. It waits for as long as that takes.
 func (c *Config) enter(ctx context.Context, options storage.Options) (*storage.Storage, error) {
@@ -63,9 +68,13 @@ func (n *newcomer) run(ctx context.Context) (*storage.Storage, error) {
 		if s != nil || err != nil {
 			return s, err
 		}
+		cause := n.diagnoseLoopback(ctx, n.machine.Self.Address, n.Join)
+		if cause != "" {
+			reason += "; " + cause
+		}
 		if ctx.Err() == nil {
 			n.publish(reason)
-			n.log(reason, time.Since(began))
+			n.log(reason, time.Since(began), cause != "")
 			if reason != last {
 				last, since = reason, time.Now()
 			}
@@ -85,11 +94,19 @@ func (n *newcomer) publish(reason string) {
 }
 
 // log logs a new reason, at growing intervals: the text of a network error can differ each time.
-func (n *newcomer) log(reason string, waited time.Duration) {
-	if reason != n.logged && time.Now().After(n.quietTill) {
-		n.logged, n.quietTill = reason, time.Now().Add(min(waited/2, time.Minute))
-		n.Engine.Logger.Info("not a member of a cluster yet", "state", reason)
+// It warns once the wait is long, or if the node's own settings cause it.
+func (n *newcomer) log(reason string, waited time.Duration, misconfigured bool) {
+	level := slog.LevelInfo
+	if misconfigured || waited >= longWait {
+		level = slog.LevelWarn
 	}
+	isNews := reason != n.logged && time.Now().After(n.quietTill)
+	if !isNews && level <= n.level {
+		return
+	}
+	n.logged, n.level = reason, level
+	n.quietTill = time.Now().Add(min(waited/2, time.Minute))
+	n.Engine.Logger.Log(context.Background(), level, "not a member of a cluster yet", "state", reason)
 }
 
 // round returns the storage of a member, or what the node waits for.

@@ -128,6 +128,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	err := n.claimAddress(ctx)
 	if err == nil {
 		n.startLoop()
+		n.running.Go(n.warnOfLoopback)
 		n.running.Go(n.table.run)
 		n.running.Go(n.snapshots.run)
 		select {

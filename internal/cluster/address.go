@@ -108,6 +108,18 @@ func (c *Config) seeds(ctx context.Context) (addresses []string) {
 	return addresses
 }
 
+// catalogAddresses returns the addresses of the nodes of all shards, or nil without shards.
+func (n *Node) catalogAddresses() (addresses []string) {
+	c := n.gateway.Catalog()
+	if c == nil {
+		return nil
+	}
+	for _, s := range c.Shards {
+		addresses = append(addresses, s.Addresses...)
+	}
+	return addresses
+}
+
 // isCopy reports whether a peer's refusal shows that another process is the rightful owner of this
 // node's ID. Of two that run at once, the one whose new address is not committed gives way.
 func (n *Node) isCopy(refusal *transport.Refusal) bool {

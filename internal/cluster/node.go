@@ -178,7 +178,7 @@ func (n *Node) assemble() (err error) {
 	defer close(ready)
 	n.transport = transport.Start(c.Listener, transport.Options{
 		Key: c.Key, Network: c.Network, Identity: n.identity, Handler: handler{n, ready}, Logger: n.logger,
-		Timeout: c.ElectionTimeout, Seeds: c.seeds,
+		Timeout: c.ElectionTimeout, Seeds: c.seeds, AllNodes: n.catalogAddresses,
 		Channel: func(c net.Conn) { n.router.Accept(tune(c)) }, ShardChannel: func(c net.Conn) { n.router.AcceptForeign(tune(c)) },
 	})
 	return nil

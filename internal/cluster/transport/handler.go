@@ -104,6 +104,9 @@ type Options struct {
 	// Seeds returns addresses at which a node that has moved looks for its peers. It may be nil.
 	Seeds func(context.Context) []string
 
+	// AllNodes returns the addresses of the nodes of all shards, for one that has moved. It may be nil.
+	AllNodes func() []string
+
 	// Channel takes over a connection from DialChannel. If it is nil, those are refused.
 	Channel func(net.Conn)
 

@@ -48,7 +48,9 @@ type hello struct {
 	Cause Cause  `json:"cause,omitempty"` // from the accepting side, if it refuses
 	Text  string `json:"text,omitempty"`
 
-	Known []string `json:"known,omitempty"` // the addresses of its peers, for a probe from a node that has moved
+	// Only for a probe from a node that has moved:
+	Known     []string `json:"known,omitempty"`     // where that node's peers may be
+	Referrals []string `json:"referrals,omitempty"` // further nodes to ask
 }
 
 func (t *Transport) hello(k kind, to uint64) *hello {

@@ -76,7 +76,8 @@ func (t *Transport) welcome(c *conn) (h hello, ok bool) {
 	}
 	answer, refusal := t.hello("", 0), t.check(&h)
 	if h.Kind == kindProbe && h.Moves > 0 {
-		answer.Known = t.known()
+		answer.Known = t.knownTo(&h)
+		answer.Referrals = t.referrals()
 	}
 	if refusal != nil {
 		answer.Cause, answer.Text = refusal.Cause, refusal.Text

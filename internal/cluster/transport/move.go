@@ -41,36 +41,43 @@ func (t *Transport) known() (addresses []string) {
 	return addresses[:min(len(addresses), maxKnown)]
 }
 
-// search returns the processes of this cluster that answer at the seeds, at the given addresses, and
-// at the addresses that those processes know. It omits this process.
+// search returns the processes of this cluster that answer at the seeds, at the given addresses, at
+// the referrals of those, and at the addresses that any of them knows. It omits this process.
 func (t *Transport) search(ctx context.Context, addresses []string) []hello {
 	if t.Seeds != nil {
 		addresses = append(addresses, t.Seeds(ctx)...)
 	}
 	var mu sync.Mutex // guards found and asked
 	var probes sync.WaitGroup
-	var ask func(addresses []string)
+	var ask func(addresses []string, withReferrals bool)
 	found, asked := map[uint64]hello{}, map[string]bool{t.Identity.Address: true}
 	ctx, cancel := context.WithTimeout(ctx, max(t.silence(), time.Second))
 	defer cancel()
-	ask = func(addresses []string) {
+	ask = func(addresses []string, withReferrals bool) {
 		for _, addr := range addresses {
 			if asked[addr] {
 				continue
 			}
 			asked[addr] = true
 			probes.Go(func() {
-				if h, err := t.probe(ctx, addr); err == nil && h.Cluster == t.Identity.Cluster && h.Nonce != t.nonce {
-					mu.Lock()
-					defer mu.Unlock()
+				h, err := t.probe(ctx, addr)
+				if err != nil || h.Nonce == t.nonce {
+					return
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				if h.Cluster == t.Identity.Cluster {
 					found[h.Nonce] = h
-					ask(h.Known[:min(len(h.Known), maxKnown)])
+				}
+				ask(h.Known[:min(len(h.Known), maxKnown)], false)
+				if withReferrals {
+					ask(h.Referrals[:min(len(h.Referrals), maxReferrals)], false)
 				}
 			})
 		}
 	}
 	mu.Lock()
-	ask(addresses)
+	ask(addresses, true)
 	mu.Unlock()
 	probes.Wait()
 	return slices.Collect(maps.Values(found))

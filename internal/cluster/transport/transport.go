@@ -29,6 +29,7 @@ type Transport struct {
 	tasks  sync.WaitGroup
 
 	strangers strangers
+	visitors  visitors
 	warnings  warnings
 
 	links atomic.Pointer[map[uint64]*link] // replaced under mu, so that Send needs no lock

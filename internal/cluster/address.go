@@ -98,8 +98,11 @@ func (n *Node) claimAddress(ctx context.Context) error {
 }
 
 // seeds returns the addresses of Config.Join that resolve now.
-func (c *Config) seeds(ctx context.Context) (addresses []string) {
-	for _, target := range slices.Concat(inParallel(c.Join, func(seed string) []netip.AddrPort {
+func (c *Config) seeds(ctx context.Context) []string { return c.resolveAll(ctx, c.Join) }
+
+// resolveAll returns the IP addresses of those names that resolve now.
+func (c *Config) resolveAll(ctx context.Context, names []string) (addresses []string) {
+	for _, target := range slices.Concat(inParallel(names, func(seed string) []netip.AddrPort {
 		targets, _ := c.resolve(ctx, seed) // the search is repeated
 		return targets
 	})...) {

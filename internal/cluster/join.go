@@ -14,8 +14,9 @@ import (
 	"weensydb/internal/cluster/transport"
 )
 
-// openStorage opens the directory. If that is empty, it joins or founds a cluster first.
-func (n *Node) openStorage(ctx context.Context) (err error) {
+// openStorage opens the directory. If that is empty, it joins or founds a cluster first. It
+// returns the replies of Config.Join if the node is the only member of a shard 0.
+func (n *Node) openStorage(ctx context.Context) (seeds []reply, err error) {
 	c := &n.config
 	options := storage.Options{
 		Dir: c.Dir, FS: c.FS, LogLimit: c.LogLimit, Memory: c.Engine.Memory, MaxItemSize: c.Engine.MaxItemSize, Logger: n.logger,
@@ -28,34 +29,33 @@ func (n *Node) openStorage(ctx context.Context) (err error) {
 		}
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err = cmp.Or(c.checkShard(n.storage.Identity()), n.storage.RemoveFounding()); err == nil {
 		err = n.locate()
 	}
-	if err == nil {
-		err = n.checkJoin(ctx)
+	alone := len(n.storage.Newest().Membership.Members) == 1 && n.identity.Shard == 0
+	if err == nil && alone {
+		seeds = c.askSeeds(ctx, n.storage.Identity().Address)
+		err = n.checkJoin(seeds)
 	}
 	if err != nil {
-		return errors.Join(err, n.storage.Close())
+		return nil, errors.Join(err, n.storage.Close())
 	}
-	return nil
+	return seeds, nil
 }
 
 // checkJoin refuses to lead a cluster of one beside the cluster that Join names, as would happen
 // after "cluster init" on a replaced disk. Other members ignore Join: the node there may be the stale one.
-func (n *Node) checkJoin(ctx context.Context) error {
+func (n *Node) checkJoin(replies []reply) error {
 	c, id := &n.config, n.storage.Identity()
-	if len(n.storage.Newest().Membership.Members) != 1 || id.Shard != 0 {
-		return nil
-	}
-	replies := c.askSeeds(ctx, id.Address)
-	i := slices.IndexFunc(replies, func(r reply) bool { return r.Cluster != 0 && r.shard == 0 })
+	i := slices.IndexFunc(replies, reply.isOfFirstShard)
 	if i < 0 || slices.ContainsFunc(replies, func(r reply) bool { return r.Cluster == id.Cluster }) {
 		return nil
 	}
 	return &transport.Refusal{Cause: transport.WrongCluster, Text: fmt.Sprintf(
-		"%s is the only node of cluster %016x, but --join %s belongs to cluster %016x: empty the directory to join that one, or remove --join",
+		"%s is the only node of cluster %016x, but --join %s belongs to cluster %016x: to keep this node's data, as after 'cluster recover', "+
+			"remove --join; to join that cluster, move the directory away",
 		c.Dir, id.Cluster, replies[i].Address, replies[i].Cluster)}
 }
 

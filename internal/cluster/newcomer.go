@@ -24,6 +24,7 @@ type newcomer struct {
 	options storage.Options
 	machine founding.Machine
 	answer  atomic.Pointer[answer] // to every call on the peer port
+	callers callerList
 
 	logged    string     // the last reason
 	level     slog.Level // at which it was logged
@@ -54,10 +55,14 @@ func (c *Config) enter(ctx context.Context, options storage.Options) (*storage.S
 	n.publish("waiting for an answer from the nodes in --join")
 	defer transport.Lobby(c.Listener, transport.Options{
 		Key: c.Key, Network: c.Network, Identity: group.Identity{Address: address}, Logger: c.Engine.Logger, Timeout: c.ElectionTimeout,
+		Misdirected: n.callers.add,
 	}, func() []byte {
 		b, _ := json.Marshal(n.answer.Load()) // it has only numbers and strings
 		return b
 	})()
+	if c.Bootstrap > 0 { // the shards of a cluster that has lost shard 0 call twice in this time
+		sleep(ctx, min(c.ElectionTimeout, DefaultElectionTimeout)/2)
+	}
 	return n.run(ctx)
 }
 
@@ -119,6 +124,9 @@ func (n *newcomer) round(ctx context.Context) (s *storage.Storage, reason string
 	if n.wantedShard() != 0 {
 		return n.enterShard(ctx, replies)
 	}
+	if n.Bootstrap > 0 {
+		replies = append(replies, n.askCallers(ctx, &n.callers)...)
+	}
 	recalled := inParallel(m.Recalled(), func(other founding.Node) founding.Answer {
 		r := n.ask(ctx, other.Address)
 		if r.shard != 0 {
@@ -135,7 +143,11 @@ func (n *newcomer) round(ctx context.Context) (s *storage.Storage, reason string
 		}
 		return s, "", err
 	case founding.Join:
-		return n.join(ctx, d.Members[rand.IntN(len(d.Members))], 0) // any one of them may be cut off from the leader
+		s, reason, err = n.join(ctx, d.Members[rand.IntN(len(d.Members))], 0) // any one of them may be cut off from the leader
+		if reason != "" && !slices.ContainsFunc(replies, reply.isOfFirstShard) {
+			reason += "; only other shards answer, and " + lostShardAdvice
+		}
+		return s, reason, err
 	default:
 		return nil, d.Reason, nil
 	}

@@ -90,6 +90,7 @@ type Node struct {
 	restorer  restorer
 	view      view
 	health    healthState
+	callers   callerList
 	audit     *audit.Log // of calls
 	syncs     engine.SyncStats
 
@@ -119,13 +120,14 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 		wakeup: make(chan struct{}, 1), relist: make(chan struct{}, 1),
 		loaded: make(chan struct{}), failed: make(chan struct{}), began: time.Now(),
 	}
-	if err := n.openStorage(ctx); err != nil {
+	seeds, err := n.openStorage(ctx)
+	if err != nil {
 		return nil, errors.Join(err, c.Listener.Close())
 	}
 	if err := n.assemble(); err != nil {
 		return nil, errors.Join(err, c.Listener.Close(), n.storage.Close())
 	}
-	err := n.claimAddress(ctx)
+	err = n.claimAddress(ctx)
 	if err == nil {
 		n.startLoop()
 		n.running.Go(n.warnOfLoopback)
@@ -133,17 +135,20 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 		n.running.Go(n.snapshots.run)
 		select {
 		case <-n.loaded:
-			n.running.Go(n.keepListed)
-			n.startHealth()
-			return n, nil
+			err = n.checkDatabase(seeds)
 		case <-n.failed:
 			err = n.err
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
 	}
-	_ = n.release() // it repeats err, or follows from it
-	return nil, err
+	if err != nil {
+		_ = n.release() // it repeats err, or follows from it
+		return nil, err
+	}
+	n.running.Go(n.keepListed)
+	n.startHealth()
+	return n, nil
 }
 
 // assemble creates the parts of a node whose storage is open.
@@ -178,7 +183,7 @@ func (n *Node) assemble() (err error) {
 	defer close(ready)
 	n.transport = transport.Start(c.Listener, transport.Options{
 		Key: c.Key, Network: c.Network, Identity: n.identity, Handler: handler{n, ready}, Logger: n.logger,
-		Timeout: c.ElectionTimeout, Seeds: c.seeds, AllNodes: n.catalogAddresses,
+		Timeout: c.ElectionTimeout, Seeds: c.seeds, AllNodes: n.catalogAddresses, Misdirected: n.callers.add,
 		Channel: func(c net.Conn) { n.router.Accept(tune(c)) }, ShardChannel: func(c net.Conn) { n.router.AcceptForeign(tune(c)) },
 	})
 	return nil

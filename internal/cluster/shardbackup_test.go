@@ -32,6 +32,9 @@ func readBackedUp(header string, from io.Reader) (map[string]string, error) {
 				return err
 			}
 			e := &r.Effects[0]
+			if e.Kind == store.Committed { // the outcome of a prepared transaction
+				return nil
+			}
 			if e.Kind != store.Put || items[string(e.Key)] != "" || at > position {
 				return fmt.Errorf("unexpected record of kind %d for %q at %d", e.Kind, e.Key, at)
 			}

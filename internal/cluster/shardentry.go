@@ -29,9 +29,8 @@ func (n *Node) keepListed() {
 		if c := n.gateway.Catalog(); c != nil {
 			err := n.checkListed(c)
 			if errors.Is(err, shard.ErrUnlisted) {
-				n.step(func() {
-					n.replica.Stop(fmt.Errorf("%w: shard %d: %w", ErrRemoved, n.identity.Shard, shard.ErrUnlisted))
-				})
+				cause := n.unlisted()
+				n.step(func() { n.replica.Stop(cause) })
 				return
 			}
 			if err != nil && !warned && n.life.Err() == nil {
@@ -47,6 +46,17 @@ func (n *Node) keepListed() {
 		case <-n.life.Done():
 		}
 	}
+}
+
+// unlisted returns why the node stops. A shard that was removed in the usual way has no slots left.
+func (n *Node) unlisted() error {
+	err := fmt.Errorf("%w: shard %d: %w", ErrRemoved, n.identity.Shard, shard.ErrUnlisted)
+	if stored := n.table.storedCatalog(); stored != nil {
+		if slots := stored.Slots(n.identity.Shard).Len(); slots > 0 {
+			return fmt.Errorf("%w; keep its directory, which may hold the only copy of the items of %d slots", err, slots)
+		}
+	}
+	return err
 }
 
 // seekCatalog looks for a shard that the node does not reach. If the node has missed a recovery or a

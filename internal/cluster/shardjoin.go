@@ -32,10 +32,12 @@ func (c *Config) checkShard(id group.Identity) error {
 		c.Dir, id.Shard, *c.Shard)}
 }
 
+func (r reply) isOfFirstShard() bool { return r.shard == 0 && r.Cluster != 0 }
+
 // ofFirstShard returns the answers that concern a new node of shard 0. If no member of that shard is
 // among them, a member of another stands for one, so that no second cluster is founded.
 func ofFirstShard(replies []reply) (answers []founding.Answer) {
-	direct := slices.ContainsFunc(replies, func(r reply) bool { return r.shard == 0 && r.Cluster != 0 })
+	direct := slices.ContainsFunc(replies, reply.isOfFirstShard)
 	for _, r := range replies {
 		switch {
 		case r.shard == 0:

@@ -33,6 +33,9 @@ func (w *tableWorker) startShardLeader() *shardLeader {
 		Table: w.engine.Table(), Engine: w.engine,
 		Confirm: func(done func()) { l.rounds.WhenStable(l.rounds.Barrier(0), done) },
 		Send:    n.gateway.Message, Announce: n.gateway.Announce, Capture: w.capture,
+		Search: func(done func(*shard.Catalog, string)) {
+			n.running.Go(func() { done(n.searchShards(life)) })
+		},
 		Now: now, Wake: func() { signal(wakeup) }, Wait: n.leaderWait(), Logger: n.logger,
 	})
 	go func() {

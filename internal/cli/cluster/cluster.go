@@ -21,7 +21,7 @@ type Command struct {
 	Transfer transferCommand `cmd:"" set:"timeout=30s" help:"Make another node the leader."`
 	Remove   removeCommand   `cmd:"" set:"timeout=30s" help:"Remove a node from the cluster."`
 	Upgrade  upgradeCommand  `cmd:"" set:"timeout=30s" help:"Switch to the newest data format that every node supports."`
-	Shard    shardCommand    `cmd:"" help:"Enable shards, or remove one."`
+	Shard    shardCommand    `cmd:"" help:"Enable shards, remove one, or give up one that is lost."`
 	Key      keyCommand      `cmd:"" help:"Create the cluster key, or replace it in three steps."`
 	Restore  restoreCommand  `cmd:"" set:"timeout=60s" help:"Load a backup into an empty, running cluster with shards."`
 	Recover  recoverCommand  `cmd:"" help:"Create a new cluster from one survivor, after a majority is lost for good."`

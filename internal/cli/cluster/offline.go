@@ -151,9 +151,9 @@ type recoverCommand struct {
 func (*recoverCommand) Help() string {
 	return `Use this only if a majority of the voters is lost for good. Stop all remaining nodes, and run it on the one with the most recent data. DIR becomes the only node of a new cluster, with all that its log holds.
 
-Acknowledged writes that had not reached this node are lost, and writes that were never acknowledged may take effect. The other nodes must not run again with their old data: empty their directories, and start them with --join.
+Acknowledged writes that had not reached this node are lost, and writes that were never acknowledged may take effect. The other nodes must not run again with their old data: move their directories away, and start them with --join.
 
-With shards, this concerns only the shard of DIR, and the other shards keep running. Part of a cross-shard transaction, or slots that had just moved, may be lost.`
+With shards, this concerns only the shard of DIR, and the other shards keep running. Start DIR with a node of another shard in --join, also if it has missed their addition. Part of a cross-shard transaction, or slots that had just moved, may be lost.`
 }
 
 func (c *recoverCommand) Run(s *session.Session) error {
@@ -181,13 +181,13 @@ func (c *recoverCommand) Run(s *session.Session) error {
 	}
 	fmt.Fprintf(s.Stderr, "weensydb: warning: acknowledged writes that had not reached node %d are lost\n", r.Before.Node)
 	if id := r.Identity; r.Sharded {
-		warn(s, fmt.Sprintf("stop all other nodes of shard %d and empty their directories; keep the other shards running", id.Shard))
+		warn(s, fmt.Sprintf("stop all other nodes of shard %d and move their directories away; keep the other shards running", id.Shard))
 		return s.Say(fmt.Sprintf("%s is node %d of the recovered shard %d, with its log up to entry %d.\n"+
-			"Start it at %s with --join and a node of another shard, then start the emptied nodes with --join %[5]s --shard %[3]d.",
+			"Start it at %s with --join and a node of another shard, then start the other nodes, empty, with --join %[5]s --shard %[3]d.",
 			c.Dir, id.Node, id.Shard, r.Last.Index, id.Address), nil)
 	}
-	fmt.Fprintln(s.Stderr, "weensydb: warning: stop all other nodes of the old cluster and empty their directories, or clients may reach two clusters")
-	return s.Say(fmt.Sprintf("%s is node %d of the new cluster %016x, with the log of cluster %016x up to entry %d.\nStart it at %s, then start the emptied nodes with --join %[6]s.",
+	fmt.Fprintln(s.Stderr, "weensydb: warning: stop all other nodes of the old cluster and move their directories away, or clients may reach two clusters")
+	return s.Say(fmt.Sprintf("%s is node %d of the new cluster %016x, with the log of cluster %016x up to entry %d.\nStart it at %s, then start the other nodes, empty, with --join %[6]s.",
 		c.Dir, r.Identity.Node, r.Identity.Cluster, r.Before.Cluster, r.Last.Index, r.Identity.Address), nil)
 }
 

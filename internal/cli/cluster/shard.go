@@ -18,8 +18,9 @@ import (
 )
 
 type shardCommand struct {
-	Enable shardEnableCommand `cmd:"" set:"timeout=30s" help:"Allow the cluster to have several shards."`
-	Remove shardRemoveCommand `cmd:"" set:"timeout=1h" help:"Move the data of a shard to the others, and stop its nodes."`
+	Enable  shardEnableCommand  `cmd:"" set:"timeout=30s" help:"Allow the cluster to have several shards."`
+	Remove  shardRemoveCommand  `cmd:"" set:"timeout=1h" help:"Move the data of a shard to the others, and stop its nodes."`
+	Abandon shardAbandonCommand `cmd:"" set:"timeout=1m" help:"Give up a shard that is lost for good, with all its items."`
 }
 
 // OneShard holds the flag of the commands that concern one Raft group.
@@ -60,13 +61,14 @@ func (c *shardEnableCommand) Run(s *session.Session) error {
 }
 
 type shardRemoveCommand struct {
-	N int `arg:"" name:"N" help:"The shard's number, as 'weensydb cluster status' shows it."`
+	N      int  `arg:"" name:"N" help:"The shard's number, as 'weensydb cluster status' shows it."`
+	Cancel bool `env:"-" help:"Cancel the removal. Slots then move back to the shard."`
 	Remote
 }
 
 // Help returns the detailed help text.
 func (*shardRemoveCommand) Help() string {
-	return `Refuses if the other shards cannot hold the data. Otherwise it shows the progress, and waits until the shard is gone. The removal continues after Ctrl-C or a timeout; run the command again to follow it. Shard 0 cannot be removed.`
+	return `Refuses if the other shards cannot hold the data. Otherwise it shows the progress, and waits until the shard is gone. The removal continues after Ctrl-C or a timeout; run the command again to follow it, or with --cancel to end it. Shard 0 cannot be removed.`
 }
 
 func (c *shardRemoveCommand) Run(s *session.Session) error {
@@ -80,6 +82,9 @@ func (c *shardRemoveCommand) Run(s *session.Session) error {
 		}
 		if len(status.Shards) > 0 && !slices.ContainsFunc(status.Shards, c.matches) {
 			return exit.Refused("the cluster has no shard %d", c.N)
+		}
+		if c.Cancel {
+			return s.Say(fmt.Sprintf("shard %d stays in the cluster", c.N), admin.KeepShard(ctx, c.N))
 		}
 		if err := admin.RemoveShard(ctx, c.N); err != nil {
 			return err
@@ -109,6 +114,9 @@ func (c *shardRemoveCommand) follow(ctx context.Context, s *session.Session, adm
 			return nil
 		}
 		left := status.Shards[i]
+		if left.State == shard.Active.String() {
+			return exit.Refused("the removal of shard %d was canceled", c.N)
+		}
 		line := fmt.Sprintf("shard %d: %s and %s left", c.N, textio.Plural(int64(left.Slots), "slot", "slots"), textio.Plural(left.Items, "item", "items"))
 		if problem := status.Balance.Problem; problem != "" {
 			line += "; " + textio.Line(problem)

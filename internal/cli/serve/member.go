@@ -98,9 +98,9 @@ func (p *process) explainMember(err error) error {
 	refused := errors.As(err, &refusal)
 	switch dir := p.Config.Dir; {
 	case errors.Is(err, shard.ErrUnlisted):
-		return exit.Misused("%w; to add the machine again, empty %s and start it with --join", err, dir)
+		return exit.Misused("%w; to add the machine again, move %s away and start it with --join", err, dir)
 	case errors.Is(err, cluster.ErrRemoved), refused && refusal.Cause == transport.Removed:
-		return exit.Misused("%w; to add the machine again, empty %s and start it with --join", cluster.ErrRemoved, dir)
+		return exit.Misused("%w; to add the machine again, move %s away and start it with --join", cluster.ErrRemoved, dir)
 	case errors.Is(err, storage.ErrEmpty):
 		return exit.Misused("%s is not a member of a cluster: add --join with the addresses of the nodes and, if they are to found a new cluster, --bootstrap with their number", dir)
 	case errors.Is(err, storage.ErrSingleNode):

@@ -104,7 +104,7 @@ func (m *Machine) failures(listed, recalled []Answer) (failures []string) {
 	for i, n := range m.Recalled() {
 		moved := slices.ContainsFunc(answers, func(a Answer) bool { return a.Empty != nil && a.Empty.Disk == n.Disk })
 		if a := recalled[i]; a.Failure != "" && !moved {
-			failures = append(failures, a.Address+", which may have founded a cluster with this node (if it is gone for good, empty the directories): "+a.Failure)
+			failures = append(failures, a.Address+", which may have founded a cluster with this node (if it is gone for good, move the directories away): "+a.Failure)
 		}
 	}
 	return failures

@@ -19,7 +19,7 @@ import (
 var (
 	ErrRemoved = errors.New("this node was removed from the cluster")
 	ErrLostLog = errors.New("this node has lost log entries that it had acknowledged, so its directory is damaged or an old copy; " +
-		"empty the directory and start the node with --join")
+		"move the directory away and start the node with --join")
 )
 
 const (

@@ -24,11 +24,13 @@ type CommandKind string
 
 // The kinds of commands.
 const (
-	Enable CommandKind = "enable" // creates the catalog; Shard describes shard 0
-	Add    CommandKind = "add"    // lists a new Shard, or fails with ErrExists
-	Update CommandKind = "update" // sets the Voters and Addresses of Shard, and after a recovery its Group, which Replaces another
-	Remove CommandKind = "remove" // begins to empty the shard Shard.ID, which is then deleted
-	Backup CommandKind = "backup" // calls Config.Capture on all serving shards while their slots are held
+	Enable  CommandKind = "enable"  // creates the catalog; Shard describes shard 0
+	Add     CommandKind = "add"     // lists a new Shard, or fails with ErrExists
+	Update  CommandKind = "update"  // sets the Voters and Addresses of Shard, and after a recovery its Group, which Replaces another
+	Remove  CommandKind = "remove"  // begins to empty the shard Shard.ID, which is then deleted
+	Keep    CommandKind = "keep"    // cancels the removal of the shard Shard.ID
+	Abandon CommandKind = "abandon" // deletes the unavailable shard Shard.ID, with its items
+	Backup  CommandKind = "backup"  // calls Config.Capture on all serving shards while their slots are held
 )
 
 // Errors of a Command.
@@ -36,7 +38,7 @@ var (
 	ErrStopped  = errors.New("the coordinator has changed")
 	ErrDisabled = errors.New("shards are not enabled; run 'weensydb cluster shard enable' first")
 	ErrExists   = errors.New("the shard exists already")
-	ErrUnlisted = errors.New("the shard was removed, or replaced by a recovery")
+	ErrUnlisted = errors.New("the shard was removed, given up, or replaced by a recovery")
 )
 
 // Submit runs a command on shard 0. done gets the committed catalog, also with ErrExists and ErrUnlisted. After
@@ -55,15 +57,14 @@ func (l *Leader) Submit(command Command, done func(*Catalog, error)) {
 	}
 }
 
-var errRecovering = fmt.Errorf("%w: the recovered shard 0 is waiting for the other shards", ErrStopped)
-
 func (c *coordinator) command(command *Command) error {
 	if uint(command.Shard.ID) >= MaxShards {
 		return fmt.Errorf("the shard number %d is not between 0 and %d", command.Shard.ID, MaxShards-1)
 	}
 	if c.catalog != nil && !c.open.Load() {
-		c.redirect(command)
-		return errRecovering
+		if err := c.duringRecovery(command); err != nil {
+			return err
+		}
 	}
 	defer c.unlock(catalogLock)
 	switch {
@@ -79,6 +80,10 @@ func (c *coordinator) command(command *Command) error {
 		return c.update(command.Shard, command.Replaces)
 	case command.Kind == Remove:
 		return c.remove(command.Shard.ID)
+	case command.Kind == Keep:
+		return c.keep(command.Shard.ID)
+	case command.Kind == Abandon:
+		return c.abandon(command.Shard.ID)
 	case command.Kind == Backup:
 		return errorOf(c.freezeOutsideFlush(func(shards []Shard, _ store.Numbers) store.Status {
 			_, status := c.insist(shards, &message{kind: captureKind, session: command.Backup})
@@ -100,16 +105,6 @@ func errorOf(status store.Status) error {
 		return errors.New("a shard is out of memory")
 	}
 	return backend.ErrUnavailable
-}
-
-// redirect lets a recovered shard 0 find a shard that has moved, or was recovered too. It logs nothing.
-func (c *coordinator) redirect(command *Command) {
-	next, s := c.catalog.next(), &command.Shard
-	next.Version--
-	if old := next.Find(s.ID); command.Kind == Update && s.ID != 0 && old != nil && (old.Group == s.Group || old.Group == command.Replaces) &&
-		(old.Group != s.Group || !slices.Equal(old.Addresses, s.Addresses)) {
-		old.Group, old.Addresses, c.catalog = s.Group, s.Addresses, next
-	}
 }
 
 // change publishes a catalog with other shards, and has the balance checked.
@@ -198,6 +193,24 @@ func (c *coordinator) remove(id int) error {
 		return c.change(next)
 	}
 	return c.drop(id)
+}
+
+func (c *coordinator) keep(id int) error {
+	next := c.catalog.next()
+	s := next.Find(id)
+	if s == nil {
+		return fmt.Errorf("there is no shard %d", id)
+	}
+	if s.State != Leaving {
+		return nil
+	}
+	s.State = Active
+	err := c.change(next)
+	if err == nil {
+		c.emptied[id] = emptied{}
+		c.config.Logger.Info("canceled the removal of a shard", "shard", id)
+	}
+	return err
 }
 
 // drop deletes a shard without slots from the catalog, and tells it so.

@@ -35,6 +35,7 @@ type coordinator struct {
 	flushes          int // that wait; they cancel a move
 
 	balancer
+	recovery
 
 	progressMu sync.Mutex
 	progress   Progress
@@ -61,7 +62,7 @@ func (c *coordinator) takeOver() {
 		c.position = c.local.table.Numbers().Position
 		c.begin() // promises must end even if the disk is full
 		c.supersede(nil)
-	} else if !c.stopped && c.retry(never, c.recall) {
+	} else if !c.stopped && c.rebuild() {
 		c.supersede(nil)
 		c.begin()
 	}
@@ -72,44 +73,6 @@ func (c *coordinator) begin() {
 	c.spawn(c.patrol)
 	c.spawn(c.balance)
 	c.spawn(c.timeFlushes)
-}
-
-// recoveryGap separates the versions of a recovered shard 0 from those that only its lost members had.
-const recoveryGap = 1 << 20
-
-// recall adopts the newest catalog of any shard, after shard 0 was recovered. It needs all that serve.
-func (c *coordinator) recall() bool {
-	known, complete := c.catalog, true
-	others := known.Shards[1:]
-	for i, r := range c.callAll(others, &message{kind: recallKind}) {
-		if r.status != store.OK && others[i].State != Joining {
-			complete = false
-			c.setProblem("the recovered shard 0 waits for shard %d", others[i].ID)
-		}
-		if other, err := ParseCatalog(r.data); err == nil && other.Version > c.catalog.Version {
-			c.catalog = other
-		}
-		c.local.follow(store.Numbers{Position: r.numbers.Position})
-	}
-	if !complete || c.catalog != known {
-		return false
-	}
-	c.reportLoss(0, c.local.catalog)
-	c.catalog = known.next()
-	c.catalog.Version += recoveryGap
-	c.catalog.Shards[0].Group = c.config.Group
-	return true
-}
-
-// reportLoss logs the slots that a recovered shard has gained after the catalog that it had, which may be nil.
-func (c *coordinator) reportLoss(id int, had *Catalog) {
-	gained := c.catalog.Slots(id)
-	if had != nil {
-		gained = gained.Without(had.Slots(id))
-	}
-	if n := gained.Len(); n > 0 {
-		c.config.Logger.Error("a recovered shard may lack the items of slots that had moved to it", "shard", id, "slots", n)
-	}
 }
 
 // A call is a message whose reply one task waits for.

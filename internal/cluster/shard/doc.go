@@ -20,6 +20,11 @@
 // A delayed flush only publishes its deadline in this way. Each shard then performs it by its own clock, and
 // the coordinator removes the deadline when all have. A Merge joins their flushes into one event.
 //
+// # Recovery
+//
+// A recovered group serves nothing until a catalog lists it. A recovered shard 0 first adopts the newest
+// catalog that it can find, and waits until every serving shard in that has answered or was given up.
+//
 // # Rules
 //
 //  1. A shard executes a request only if it owns its slots and none is held, checked under the stripe

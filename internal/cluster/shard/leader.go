@@ -33,6 +33,9 @@ type Config struct {
 	// Capture starts the snapshot of the backup with an ID, while all slots are held. It is repeated
 	// as long as it returns store.LogBusy, and returns store.OK once the snapshot has its position.
 	Capture func(id uint64) store.Status
+	// Search looks for nodes of other shards, after shard 0 was recovered. It calls done once, with the newest
+	// catalog of this database that it knows, or nil, and with what the recovery must still wait for, or "".
+	Search func(done func(newest *Catalog, waitsFor string))
 
 	Now    func() time.Duration // a monotonic clock
 	Wake   func()               // asks for a call of Advance

@@ -14,6 +14,7 @@ import (
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/engine"
 	"weensydb/stable"
+	"weensydb/store"
 )
 
 // recoveryGap is how many positions and IDs Recover skips, as a restore does: the lost members
@@ -31,21 +32,58 @@ type Recovered struct {
 
 // Recover makes a new cluster of one voter from the whole log of a stopped member. An empty
 // address keeps the old one, and a MaxItemSize of 0 the old limit.
-func Recover(o Options, address string) (Recovered, error) {
+func Recover(o Options, address string) (Recovered, error) { return recoverDirectory(o, address, nil) }
+
+// Replace makes a directory the only voter of a new shard 0, for a database that has lost the old one. The
+// directory is empty, or that of a member which has stopped before shards were enabled, whose data it keeps.
+// Like any recovered shard 0, it serves once it has the newest catalog from the other shards.
+func Replace(o Options, address string, living *shard.Catalog) (Recovered, error) {
+	if _, err := o.probe(); errors.Is(err, ErrEmpty) {
+		if _, err := Init(o, address); err != nil {
+			return Recovered{}, err
+		}
+	}
+	first := &shard.Catalog{Version: 1, Database: living.Database, Shards: living.Shards}
+	return recoverDirectory(o, address, first)
+}
+
+// Errors of Replace.
+var (
+	ErrHasCatalog   = errors.New("the directory belongs to a shard")
+	ErrOtherCluster = errors.New("the directory belongs to another cluster")
+)
+
+// addCatalog gives a Table that has applied a whole log its first catalog.
+func (r *Recovered) addCatalog(e *engine.Engine, members *group.Membership, first *shard.Catalog) error {
+	alone := len(members.Members) == 1 // Init and Recover have changed its cluster ID
+	switch {
+	case r.Sharded:
+		return ErrHasCatalog
+	case r.Before.Cluster != first.Database && !alone:
+		return ErrOtherCluster
+	}
+	r.Sharded = true
+	members.Version = max(members.Version, group.ShardsVersion)
+	record := store.Record{Effects: []store.Effect{store.Annotation(shard.CatalogKey, first.Encode())}}
+	return e.Table().Apply(max(r.Last.Position, r.Last.Through)+1, record.AppendTo(nil))
+}
+
+// recoverDirectory implements Recover, and Replace if first is not nil.
+func recoverDirectory(o Options, address string, first *shard.Catalog) (Recovered, error) {
 	maxItemSize := o.MaxItemSize
 	o.MaxItemSize = 0
 	s, err := Open(o)
 	if err != nil {
 		return Recovered{}, err
 	}
-	r, err := s.recover(address, maxItemSize)
+	r, err := s.recover(address, maxItemSize, first)
 	if err := errors.Join(err, s.Close()); err != nil {
 		return Recovered{}, err
 	}
 	return r, nil
 }
 
-func (s *Storage) recover(address string, maxItemSize int64) (r Recovered, err error) {
+func (s *Storage) recover(address string, maxItemSize int64, first *shard.Catalog) (r Recovered, err error) {
 	r.Before = s.identity
 	r.Identity = group.Identity{
 		Cluster: newClusterID(), Node: r.Before.Node, Shard: r.Before.Shard, Database: r.Before.Database,
@@ -70,6 +108,11 @@ func (s *Storage) recover(address string, maxItemSize int64) (r Recovered, err e
 		}
 	}
 	r.Sharded = r.Before.Shard != 0 || shard.Stored(e.Table()) != nil
+	if first != nil {
+		if err := r.addCatalog(e, &members, first); err != nil {
+			return r, err
+		}
+	}
 	used := stable.SnapshotInfo{Positions: max(r.Last.Position, r.Last.Through), IDs: r.Last.NextID}
 	if used.CheckRestorable() != nil {
 		return r, fmt.Errorf("too few positions or IDs are left: %d of 2^48 are used, and a recovery skips 2^40", max(used.Positions, used.IDs))

@@ -107,6 +107,9 @@ type Options struct {
 	// AllNodes returns the addresses of the nodes of all shards, for one that has moved. It may be nil.
 	AllNodes func() []string
 
+	// Misdirected is told the address of a node whose DialShard was meant for another group. It may be nil.
+	Misdirected func(address string, group uint64)
+
 	// Channel takes over a connection from DialChannel. If it is nil, those are refused.
 	Channel func(net.Conn)
 

@@ -1,0 +1,131 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/serve"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/storage"
+	"weensydb/internal/slot"
+	"weensydb/internal/textio"
+)
+
+type shardAbandonCommand struct {
+	N     int  `arg:"" name:"N" help:"The shard's number, as 'weensydb cluster status' shows it."`
+	Force bool `env:"-" help:"Accept the loss. Without it, the command only says what would be lost."`
+	Remote
+
+	Dir         string `env:"-" group:"For shard 0:" placeholder:"DIR" help:"An empty data directory, which becomes the first node of the new shard 0."`
+	Advertise   string `env:"-" group:"For shard 0:" placeholder:"ADDR" help:"Peer address of that node."`
+	Memory      string `group:"For shard 0:" placeholder:"SIZE" help:"Memory limit of that node, as for serve."`
+	MaxItemSize string `group:"For shard 0:" placeholder:"SIZE" help:"The --max-item-size of the other shards, if it is not the default."`
+}
+
+// Help returns the detailed help text.
+func (*shardAbandonCommand) Help() string {
+	return `Use this only if no directory of the shard is left; otherwise use 'weensydb cluster recover'. The shard's items are lost, and its keys are absent from then on. The other shards keep theirs, and backups, flushes and moves work again. Never start the shard's nodes again with their old data.
+
+Shard 0 needs a replacement. Run the command on the machine of its first new node, with --dir, --advertise, and a node of another shard in --cluster. DIR may also be that of a node which has stopped before shards were enabled, and then keeps its data.`
+}
+
+func (c *shardAbandonCommand) Run(s *session.Session) error {
+	if err := c.check(); err != nil {
+		return err
+	}
+	return c.call(func(ctx context.Context, admin cluster.Admin) error {
+		status, err := admin.Status(ctx)
+		if err != nil {
+			return err
+		}
+		i := slices.IndexFunc(status.Shards, func(s cluster.ShardStatus) bool { return s.ID == c.N })
+		if i < 0 {
+			return exit.Refused("the cluster has no shard %d", c.N)
+		}
+		if err := c.checkLost(status, status.Shards[i]); err != nil {
+			return err
+		}
+		loss := c.loss(status.Shards[i].Slots)
+		switch {
+		case !c.Force:
+			return exit.Refused("giving up shard %d would lose %s; to accept that, repeat the command with --force", c.N, loss)
+		case c.N == 0:
+			return c.replaceFirst(ctx, s, admin, loss)
+		}
+		return s.Say(fmt.Sprintf("gave up shard %d, and lost %s", c.N, loss), admin.AbandonShard(ctx, c.N))
+	})
+}
+
+func (c *shardAbandonCommand) check() error {
+	if err := wrong("shard", fmt.Sprint(c.N), cluster.CheckShard(c.N)); err != nil {
+		return err
+	}
+	switch {
+	case c.N != 0 && (c.Dir != "" || c.Advertise != ""):
+		return exit.Misused("--dir and --advertise apply only to shard 0")
+	case c.N == 0 && (c.Dir == "" || c.Advertise == ""):
+		return exit.Misused("shard 0 needs a replacement: give the directory and the peer address of its first node with --dir and --advertise")
+	case c.N == 0:
+		return wrong("--advertise", c.Advertise, serve.CheckPeerAddress(c.Advertise))
+	}
+	return nil
+}
+
+// checkLost refuses to give up data that a running node still has.
+func (c *shardAbandonCommand) checkLost(status cluster.Status, lost cluster.ShardStatus) error {
+	if lost.Available {
+		return exit.Refused("shard %d is available, so there is nothing to give up; see 'weensydb cluster shard remove --help'", c.N)
+	}
+	for _, n := range status.Of(c.N).Nodes {
+		if n.Role != cluster.Unreachable {
+			return exit.Refused("node %d of shard %d is still running at %s: stop it, and keep its data with 'weensydb cluster recover'",
+				n.ID, c.N, textio.Line(n.Address))
+		}
+	}
+	return nil
+}
+
+// loss describes what is lost with the shard.
+func (c *shardAbandonCommand) loss(slots int) string {
+	if slots == 0 {
+		return "no items, because it has no slots"
+	}
+	loss := fmt.Sprintf("all items in %d of %d slots (about %.0f%% of the keys), including its part of any transaction",
+		slots, slot.Count, 100*float64(slots)/slot.Count)
+	if c.N == 0 {
+		loss += ", and all locks, mailboxes, names, request IDs and prepared transactions, unless " + c.Dir + " has them"
+	}
+	return loss
+}
+
+func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Session, admin cluster.Admin, loss string) error {
+	d := Directory{Dir: c.Dir, Memory: c.Memory}
+	o, err := d.options(s, c.MaxItemSize)
+	if err := misused(err); err != nil {
+		return err
+	}
+	living, err := admin.Catalog(ctx)
+	if err != nil {
+		return err
+	}
+	end := watch(s, "replacing", &o)
+	_, err = storage.Replace(o, c.Advertise, living)
+	end()
+	switch {
+	case errors.Is(err, storage.ErrHasCatalog):
+		return exit.Refused("%s has the data of a shard: keep it with 'weensydb cluster recover', or use an empty directory", c.Dir)
+	case errors.Is(err, storage.ErrOtherCluster), errors.Is(err, storage.ErrSingleNode):
+		return exit.Refused("%s has the data of another database: use an empty directory", c.Dir)
+	case err == nil:
+		err = storage.Pin(c.Dir)
+	}
+	if err != nil {
+		return d.explain(err)
+	}
+	return s.Say(fmt.Sprintf("gave up shard 0, and lost %s\n%s is the first node of the new shard 0. "+
+		"Start it at %s with --join %s, then start empty nodes with --join %[3]s.", loss, c.Dir, c.Advertise, c.Cluster), nil)
+}

@@ -1,0 +1,43 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/clustertest"
+)
+
+// wantShardCommand runs a subcommand of "cluster shard" through m.
+func wantShardCommand(t *testing.T, c *clustertest.Cluster, m *clustertest.Member, code int, text string, args ...string) {
+	t.Helper()
+	args = append([]string{"cluster", "shard"}, args...)
+	o := clitest.Invoke(t, "", append(args, "--cluster", m.Peer, "--cluster-key", c.KeyFile)...)
+	if o.Code != code || !strings.Contains(o.Stdout+o.Stderr, text) {
+		t.Fatalf("%q: %+v, want exit code %d and %q", args, o, code, text)
+	}
+}
+
+func TestAbandonFirstShard(t *testing.T) {
+	t.Parallel()
+	c := clustertest.StartSharded(t, 2, 1, nil)
+	first, second, key := c.Members[0], c.Members[1], c.KeyOn(1, "k")
+	clitest.Succeed(t, "", "set", key, "v", "--server", second.Config.Memcache[0])
+	wantShardCommand(t, c, second, exit.CodeOK, "shard 1 stays", "remove", "1", "--cancel")
+	wantShardCommand(t, c, second, exit.CodeRefused, "shard 1 is available", "abandon", "1", "--force")
+	wantShardCommand(t, c, second, exit.CodeRefused, "no shard 2", "abandon", "2", "--force")
+	wantShardCommand(t, c, second, exit.CodeUsage, "only to shard 0", "abandon", "1", "--dir", "d")
+	wantShardCommand(t, c, second, exit.CodeUsage, "needs a replacement", "abandon", "0")
+
+	first.Stop()
+	abandon := []string{"abandon", "0", "--advertise", first.Peer, "--memory", "64MiB", "--dir"}
+	wantShardCommand(t, c, second, exit.CodeRefused, "keep it with 'weensydb cluster recover'", append(abandon, first.Config.Dir, "--force")...)
+	first.Config.Dir = t.TempDir()
+	wantShardCommand(t, c, second, exit.CodeRefused, "would lose all items in ", append(abandon, first.Config.Dir)...)
+	wantShardCommand(t, c, second, exit.CodeOK, "and all locks", append(abandon, first.Config.Dir, "--force")...)
+	first.Start()
+	c.AwaitBalance()
+	testutil.Talk(t, testutil.Dial(t, first.Config.Memcache[0]), "mg "+key+" v\r\n", "VA 1\r\nv\r\n")
+}

@@ -245,6 +245,18 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'weensydb_health_condition{instance="bad",condition="node_unprotected"}', values: 1x10}
+      - {series: 'weensydb_health_condition{instance="good",condition="node_unprotected"}', values: 0x10}
+    alert_rule_test:
+      - alertname: WeensyDBNodeUnprotected
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {instance: bad, condition: node_unprotected, severity: critical}
+            exp_annotations:
+              summary: A node runs without the users or the client CA that other nodes require.
+
+  - interval: 1m
+    input_series:
       - {series: 'weensydb_shard_available{instance="a",shard="0"}', values: 1x19 0 1x10}
       - {series: 'weensydb_shard_available{instance="a",shard="1"}', values: 1x10 0x20}
       - {series: 'weensydb_shard_available{instance="a",shard="2"}', values: 0x30}

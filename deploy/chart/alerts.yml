@@ -131,6 +131,13 @@ groups:
         annotations:
           summary: The clocks of the nodes differ by more than 1 second.
 
+      - alert: WeensyDBNodeUnprotected
+        expr: weensydb_health_condition{condition="node_unprotected"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A node runs without the users or the client CA that other nodes require.
+
       - alert: WeensyDBShardUnavailable
         # A shard without slots is still joining, and no request needs it.
         expr: weensydb_shard_available == 0 and weensydb_shard_slots > 0

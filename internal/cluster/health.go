@@ -62,10 +62,14 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 	h := &n.health
 	status, caughtUp := n.view.current()
 	own := h.local.Check(now, n.dataCounters(), status.Serving)
-	self := health.Member{ID: n.identity.Node, Ready: caughtUp && !status.Retiring, Conditions: own}
-	members := n.view.memberHealth(self, now.Add(-2*max(n.config.ElectionTimeout, DefaultElectionTimeout)))
+	protection, required := n.protection(), n.requiredProtection()
+	self := health.Member{ID: n.identity.Node, Ready: caughtUp && !status.Retiring, Conditions: own, Lacks: protection.Lacks(required)}
+	members := n.view.memberHealth(self, required, now.Add(-2*max(n.config.ElectionTimeout, DefaultElectionTimeout)))
 	version := n.view.members().Version // 0 until it has received its first snapshot
-	found := h.group.Check(members, status.Leader != 0 && version != 0 && (version < group.RoutingVersion || n.router.NotReady(status.Term) == ""))
+	// Leaders refuse a node that lacks a check, and NodeUnprotected has the remedy for that.
+	refused := self.Lacks != ""
+	routes := version < group.RoutingVersion || refused || n.router.NotReady(status.Term) == ""
+	found := h.group.Check(members, status.Leader != 0 && version != 0 && routes)
 	h.mu.Lock()
 	h.own, h.ofGroup = own, found
 	ofShards := h.ofShards
@@ -76,7 +80,11 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 	}
 	for _, s := range n.otherShards() {
 		conditions := ofShards[s.Group].conditions
-		if !n.gateway.Reaches(&s) {
+		switch {
+		case n.gateway.Reaches(&s), protection.Lacks(ofShards[s.Group].protection) != "":
+		case n.gateway.Catalog().Slots(s.ID).Len() == 0:
+			conditions = []health.Condition{health.UnreachedEmpty}
+		default:
 			conditions = []health.Condition{health.Unreached}
 		}
 		found = append(found, health.Within("shard", uint64(s.ID), conditions...)...)
@@ -85,7 +93,7 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 }
 
 // memberHealth describes the members. A peer is silent if its last report came before cutoff.
-func (v *view) memberHealth(self health.Member, cutoff time.Time) (members []health.Member) {
+func (v *view) memberHealth(self health.Member, required health.Protection, cutoff time.Time) (members []health.Member) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	measured := func(id uint64) bool { return id == self.ID || id != 0 && len(v.peer(id).offsets) == skewSamples }
@@ -93,6 +101,7 @@ func (v *view) memberHealth(self health.Member, cutoff time.Time) (members []hea
 		m, p := self, v.peer(listed.ID)
 		if listed.ID != self.ID {
 			m = health.Member{ID: listed.ID, Silent: p.heard.Before(cutoff), Ready: p.last.Ready, Conditions: p.last.Health, DiskFull: p.last.Full}
+			m.New, m.Lacks = p.heard.IsZero(), reportedProtection(&p.last, true).Lacks(required)
 		}
 		if leader := v.status.Leader; measured(m.ID) && measured(leader) {
 			m.Skew = time.Duration(p.offset()-v.peer(leader).offset()) * time.Millisecond
@@ -142,7 +151,7 @@ func (n *Node) askHealth(s *shard.Shard) (found shardHealth, ok bool) {
 		}
 		node := &a.Status.Nodes[0]
 		if node.Ready && !slices.ContainsFunc(a.Health, func(c health.Condition) bool { return c.Name == health.NoLeader }) {
-			return shardHealth{a.Health, health.Protection{Users: node.Users != "", ClientCA: node.ClientCA}}, true
+			return shardHealth{a.Health, node.protection()}, true
 		}
 	}
 	return found, false

@@ -2,11 +2,14 @@ package cluster_test
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
+	"time"
 
 	"weensydb"
 	"weensydb/internal/cluster"
@@ -34,6 +37,19 @@ func wantNoTransfer(t *testing.T, through *clustertest.Member, shard int, to uin
 	}
 }
 
+// wantExposure checks that every node reports the open one, and nothing else.
+func wantExposure(t *testing.T, c *clustertest.Cluster, open *clustertest.Member, where string) {
+	t.Helper()
+	time.Sleep(healthDelay)
+	for _, m := range c.Members {
+		wantCauses(t, m, "critical node_unprotected "+where)
+	}
+	status := open.Survey(t.Context())
+	if warnings := strings.Join(status.Warnings, "\n"); !strings.Contains(warnings, open.Peer+" runs without --auth-file") || len(status.Notes) > 0 {
+		t.Errorf("warnings %q and notes %q", status.Warnings, status.Notes)
+	}
+}
+
 func TestShardWithoutUsers(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		requireUsers(t, c)
@@ -42,24 +58,29 @@ func TestShardWithoutUsers(t *testing.T) {
 		c.AwaitVoters(4)
 		security := open.Config.Security
 		restartWith(open, nil)
-		wantNoTransfer(t, open, 0, c.Follower().Status().ID)
+		wantNoTransfer(t, open, 0, c.Follower().Status().ID) // before it has heard of the users
+		wantExposure(t, c, open, "shard 1, node 1")
 
 		restartWith(open, security)
 		c.AwaitVoters(4)
 		check(t, open.TransferLeadership(t.Context(), 0, c.Follower().Status().ID))
+		time.Sleep(healthDelay)
+		wantCauses(t, c.Leader(), "")
 	})
 }
 
-func TestLeaderWithoutUsers(t *testing.T) {
+func TestMemberWithoutUsers(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		requireUsers(t, c)
 		open := c.Start(3).Follower()
 		restartWith(open, nil)
 		id := open.Status().ID
+		wantExposure(t, c, open, fmt.Sprint("node ", id))
 		_, err := c.Leader().Admin().Transfer(t.Context(), id)
 		check(t, err)
 		awaitReady(t, open)
 		wantNoTransfer(t, open, 0, id%3+1)
+		wantExposure(t, c, open, fmt.Sprint("node ", id))
 	})
 }
 

@@ -44,7 +44,7 @@ func (n *Node) balance() *shard.Progress {
 
 // surveyShards asks the members of all shards for their status.
 func (n *Node) surveyShards(ctx context.Context, c *shard.Catalog) Status {
-	groups := map[int]Status{}
+	groups, movedBefore := map[int]Status{}, c.Moved
 	for { // the answers may bring a catalog with further shards
 		missing := slices.DeleteFunc(slices.Clone(c.Shards), func(s shard.Shard) bool { _, ok := groups[s.ID]; return ok })
 		if len(missing) == 0 {
@@ -59,13 +59,19 @@ func (n *Node) surveyShards(ctx context.Context, c *shard.Catalog) Status {
 	for _, s := range c.Shards {
 		status.addShard(&s, c.Slots(s.ID).Len(), groups[s.ID])
 	}
+	status.compareProtection()
 	if b := status.Balance; b != nil {
-		if *status.Moving = b.Moving; b.Problem != "" {
+		b.Moving = b.Moving || c.Moved != movedBefore // the coordinator may have answered before that move began
+		*status.Moving = *status.Moving || b.Moving
+		if b.Problem != "" && !slices.ContainsFunc(status.Shards, holdsUpMoves) {
 			status.warn("slots cannot move: %s", b.Problem)
 		}
 	}
 	return status
 }
+
+// holdsUpMoves reports whether moves wait for a shard, which is normal or has a warning of its own.
+func holdsUpMoves(s ShardStatus) bool { return s.State == shard.Joining.String() || !s.Available }
 
 func (n *Node) surveyShard(ctx context.Context, s *shard.Shard) (status Status) {
 	if s.ID == n.identity.Shard {
@@ -76,8 +82,8 @@ func (n *Node) surveyShard(ctx context.Context, s *shard.Shard) (status Status) 
 	if r := n.find(search, s.Addresses, func(r *reply) bool { return r.shard == s.ID && len(r.members.Members) > 0 }); r != nil {
 		return n.surveyGroup(ctx, r.Cluster, r.members)
 	}
-	for _, address := range s.Addresses {
-		status.Nodes = append(status.Nodes, NodeStatus{Address: address, Role: Unreachable, Error: "no answer"})
+	for i, address := range s.Addresses { // the catalog says only how many vote; learners are usually the newest
+		status.Nodes = append(status.Nodes, NodeStatus{Address: address, Voter: i < s.Voters, Role: Unreachable, Error: "no answer"})
 	}
 	status.warn("no node answers, so the shard is unavailable")
 	return status
@@ -88,7 +94,7 @@ func (s *Status) addShard(listed *shard.Shard, slots int, g Status) {
 	added := ShardStatus{ID: listed.ID, Slots: slots, State: listed.State.String(), Leader: g.Leader, Available: g.Leader != 0, Version: g.Version}
 	if added.Available && g.Cluster != fmt.Sprintf("%016x", listed.Group) {
 		added.Available = false
-		g.warn("it was recovered, and is unavailable until shard 0 has reached all shards and rebuilt the catalog")
+		g.note("it was recovered, and is unavailable until shard 0 has reached all shards and rebuilt the catalog")
 	}
 	for _, n := range g.Nodes {
 		if n.Role == Leader || g.Leader == 0 && n.Role != Unreachable {
@@ -97,19 +103,26 @@ func (s *Status) addShard(listed *shard.Shard, slots int, g Status) {
 		if n.Role == Leader && listed.ID == 0 {
 			s.Balance = n.Balance
 		}
-		if i := slices.IndexFunc(s.Nodes, func(n NodeStatus) bool { return n.Role == Leader }); n.Role == Leader && i >= 0 && n.Users != s.Nodes[i].Users {
-			g.warn("its leader has other users than that of shard %d; give all nodes the same auth file", *s.Nodes[i].Shard)
+		first := slices.IndexFunc(s.Nodes, func(n NodeStatus) bool { return n.Role == Leader })
+		if n.Role == Leader && first >= 0 && usersDiffer(&n, &s.Nodes[first]) {
+			g.note("its leader has other users than that of shard %d; give all nodes the same auth file", *s.Nodes[first].Shard)
 		}
 		n.Shard, n.Balance = new(listed.ID), nil
 		s.Nodes = append(s.Nodes, n)
 	}
 	for _, warning := range g.Warnings {
-		s.warn("shard %d: %s", listed.ID, warning)
+		switch {
+		case listed.State == shard.Joining && warning == fmt.Sprintf(oneVoter, "shard"):
+		case slices.Contains(g.Notes, warning):
+			s.note("shard %d: %s", listed.ID, warning)
+		default:
+			s.warn("shard %d: %s", listed.ID, warning)
+		}
 	}
 	if g.Version != 0 && (s.Version == 0 || g.Version < s.Version) {
 		s.Version = g.Version
 	}
-	s.Shards, *s.Moving = append(s.Shards, added), *s.Moving || listed.State != shard.Active
+	s.Shards, *s.Moving = append(s.Shards, added), *s.Moving || listed.State != shard.Active || slots == 0
 }
 
 // Of returns the nodes, leader and version of one shard. A cluster without shards is shard 0.

@@ -24,6 +24,7 @@ type Status struct {
 	Leader   uint64       `json:"leader"`  // 0 if there is none
 	Nodes    []NodeStatus `json:"nodes"`
 	Warnings []string     `json:"warnings,omitempty"`
+	Notes    []string     `json:"-"` // those of the Warnings that no health condition repeats
 
 	// Only with shards. Cluster is then the identity of the database, Leader is that of shard 0, and
 	// Version is the lowest of any shard.
@@ -119,11 +120,15 @@ type Progress struct {
 	Total    int64  `json:"total"`
 }
 
+const oneVoter = "there is only one voter, so the %s does not survive its loss; learners are promoted in pairs"
+
 // compare fills in what follows from the nodes' own reports.
 func (s *Status) compare() {
 	unit, lost := "cluster", "nothing is served"
 	if slices.ContainsFunc(s.Nodes, func(n NodeStatus) bool { return n.Shard != nil }) {
 		unit, lost = "shard", "the shard is unavailable"
+	} else {
+		s.compareProtection() // with shards, surveyShards compares all nodes
 	}
 	var leader *NodeStatus
 	var largest int64 // memory limit
@@ -145,7 +150,7 @@ func (s *Status) compare() {
 			voters++
 		}
 		if n.Memory != 0 && n.Memory < largest {
-			s.warn("node %d has a memory limit of only %d MiB; the smallest limit applies to the whole %s, also while its node is down", n.ID, n.Memory>>20, unit)
+			s.note("node %d has a memory limit of only %d MiB; the smallest limit applies to the whole %s, also while its node is down", n.ID, n.Memory>>20, unit)
 		}
 		if n.DiskFull {
 			s.warn("the disk of node %d is full", n.ID)
@@ -155,7 +160,7 @@ func (s *Status) compare() {
 		}
 	}
 	if voters == 1 {
-		s.warn("there is only one voter, so the %s does not survive its loss; learners are promoted in pairs", unit)
+		s.warn(oneVoter, unit)
 	}
 }
 
@@ -167,9 +172,37 @@ func (s *Status) compareWith(leader, n *NodeStatus) {
 	if abs(n.SkewMillis) > health.MaxSkew.Milliseconds() {
 		s.warn("the clock of node %d differs from the leader's by %d ms; expiry follows the leader's clock", n.ID, n.SkewMillis)
 	}
-	if n.Users != leader.Users {
-		s.warn("node %d has other users than the leader; give all nodes the same auth file", n.ID)
+	if usersDiffer(n, leader) {
+		s.note("node %d has other users than the leader; give all nodes the same auth file", n.ID)
 	}
+}
+
+// usersDiffer leaves a node without users to compareProtection.
+func usersDiffer(a, b *NodeStatus) bool { return a.Users != b.Users && a.Users != "" && b.Users != "" }
+
+func (n *NodeStatus) protection() health.Protection {
+	return health.Protection{Users: n.Users != "", ClientCA: n.ClientCA}
+}
+
+// compareProtection warns of each node that checks its clients less than another.
+func (s *Status) compareProtection() {
+	var required health.Protection
+	for i := range s.Nodes {
+		required = required.With(s.Nodes[i].protection())
+	}
+	for _, n := range s.Nodes {
+		own := n.protection()
+		own.ClientCA = own.ClientCA || n.Load == nil // version 0.3.0 reports neither
+		if flag := own.Lacks(required); flag != "" && n.Role != Unreachable {
+			s.warn("%s runs without %s, unlike other nodes, so it can serve data to anyone", n.Address, flag)
+		}
+	}
+}
+
+// note adds a warning that is also one of the Notes.
+func (s *Status) note(format string, args ...any) {
+	s.warn(format, args...)
+	s.Notes = append(s.Notes, s.Warnings[len(s.Warnings)-1])
 }
 
 func (s *Status) warn(format string, args ...any) {

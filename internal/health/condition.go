@@ -15,12 +15,15 @@ type Condition struct {
 	Where    string `json:"where,omitempty"` // such as "shard 1, node 2"; "" for the whole database
 	Summary  string `json:"summary"`
 	Advice   string `json:"advice"`
+
+	// Transient says that it is normal while a node or a shard joins. A Monitor reports it only if it lasts.
+	Transient bool `json:"transient,omitempty"`
 }
 
 // Severities of a Condition.
 const (
 	Warning  = "warning"
-	Critical = "critical" // requests fail
+	Critical = "critical" // requests fail, or data is exposed
 )
 
 // Names of Conditions.
@@ -38,12 +41,13 @@ const (
 	NoLeader            = "no_leader"
 	ShardUnavailable    = "shard_unavailable"
 	ClockSkew           = "clock_skew"
+	NodeUnprotected     = "node_unprotected"
 )
 
 // LocalNames are the names that any server can report, and ClusterNames the others.
 var (
 	LocalNames   = []string{MemoryLow, MemoryFull, DiskLow, DiskFull, SnapshotFailed, TransactionStuck, CertificateExpiring, SSDFailing}
-	ClusterNames = []string{NodeUnavailable, NoFaultTolerance, NoLeader, ShardUnavailable, ClockSkew}
+	ClusterNames = []string{NodeUnavailable, NoFaultTolerance, NoLeader, ShardUnavailable, ClockSkew, NodeUnprotected}
 )
 
 // A finding is a list of Conditions under construction.
@@ -52,6 +56,9 @@ type finding []Condition
 func (f *finding) add(name, severity, summary, advice string) {
 	*f = append(*f, Condition{Name: name, Severity: severity, Summary: summary, Advice: advice})
 }
+
+// markTransient applies to the condition that was added last.
+func (f finding) markTransient(transient bool) { f[len(f)-1].Transient = transient }
 
 // Within returns a copy of conditions that are located in a unit, which is "node" or "shard".
 func Within(unit string, id uint64, conditions ...Condition) (located []Condition) {

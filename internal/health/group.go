@@ -14,12 +14,14 @@ type Member struct {
 	ID      uint64
 	Address string
 	Voter   bool
+	New     bool // it has not reported yet
 	Silent  bool // no recent report; the remaining fields are then ignored
 
 	Ready      bool
 	Skew       time.Duration // to the leader's clock; 0 if unknown
 	Conditions []Condition   // from its Local
 	DiskFull   bool          // version 0.2.0 reports only this
+	Lacks      string        // see Protection.Lacks
 }
 
 // Group finds the conditions of a Raft group. Like Local, it remembers earlier checks.
@@ -38,12 +40,14 @@ func (g *Group) Check(members []Member, hasLeader bool) []Condition {
 			}
 		}
 	}
+	growing := slices.ContainsFunc(members, func(m Member) bool { return !m.Voter && !m.Ready && !m.Silent })
 	switch {
 	case !hasLeader:
 		own.add(NoLeader, Critical, "This node reaches no leader, so requests fail.",
 			"Start a majority of the voters, or repair the network. See 'weensydb cluster status'.")
-	case voters == 1 && len(members) > 1:
+	case voters == 1 && len(members) > 1 && !growing:
 		own.add(NoFaultTolerance, Warning, "There is no fault tolerance: only one node votes.", "Run three nodes, because learners are promoted in pairs.")
+		own.markTransient(true)
 	case voters > 1 && available <= voters/2+1:
 		own.add(NoFaultTolerance, Warning, fmt.Sprintf("Fault tolerance is lost: %d of %d voters are available.", available, voters),
 			"Bring the others back: one more failure stops requests.")
@@ -54,12 +58,17 @@ func (g *Group) Check(members []Member, hasLeader bool) []Condition {
 func (g *Group) checkMember(m Member, hasLeader, wasSkewed bool) (f finding) {
 	if m.Silent {
 		f.add(NodeUnavailable, Warning, m.Address+" is unreachable.", "Start the node, repair the network, or replace it.")
+		f.markTransient(m.New && !m.Voter)
 		return f
 	}
 	if f = append(f, m.Conditions...); m.DiskFull && len(f) == 0 {
 		f = append(f, diskFull)
 	}
-	if !m.Ready && hasLeader {
+	if m.Lacks != "" {
+		f.add(NodeUnprotected, Critical, m.Address+" runs without "+m.Lacks+", unlike other nodes, so it can serve data to anyone.",
+			"Restart it with "+m.Lacks+".")
+	}
+	if m.Voter && !m.Ready && hasLeader {
 		f.add(NodeUnavailable, Warning, m.Address+" is catching up or shutting down.", "Follow its progress with 'weensydb cluster status'.")
 	}
 	if skew := m.Skew.Abs(); skew > MaxSkew || wasSkewed && skew > MaxSkew/2 {
@@ -74,4 +83,10 @@ func (g *Group) checkMember(m Member, hasLeader, wasSkewed bool) (f finding) {
 var Unreached = Condition{
 	Name: ShardUnavailable, Severity: Critical, Summary: "This node reaches no leader of the shard, so requests for its keys fail.",
 	Advice: "Start a majority of its voters, or repair the network. See 'weensydb cluster status'.",
+}
+
+// UnreachedEmpty is Unreached for a shard that is joining, or has been emptied.
+var UnreachedEmpty = Condition{
+	Name: ShardUnavailable, Severity: Warning, Summary: "This node reaches no leader of the shard, which owns no slots.",
+	Advice: "Start its nodes, or remove it with 'weensydb cluster shard remove'.", Transient: true,
 }

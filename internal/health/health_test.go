@@ -82,7 +82,8 @@ func TestAllLocalConditions(t *testing.T) {
 func TestGroup(t *testing.T) {
 	kinds := map[string]Member{
 		"ok": {Voter: true, Ready: true}, "dead": {Voter: true, Ready: true, Silent: true, DiskFull: true}, "behind": {Voter: true},
-		"learner": {Ready: true}, "full": {Voter: true, Ready: true, DiskFull: true},
+		"learner": {Ready: true}, "loading": {}, "open": {Voter: true, Ready: true, Lacks: Protection{}.Lacks(Protection{ClientCA: true})},
+		"full":  {Voter: true, Ready: true, DiskFull: true},
 		"400ms": {Voter: true, Ready: true, Skew: 400 * time.Millisecond}, "-1s": {Voter: true, Ready: true, Skew: -time.Second},
 	}
 	var g Group
@@ -91,6 +92,7 @@ func TestGroup(t *testing.T) {
 		{"ok ok dead learner", "no_fault_tolerance; node_unavailable node 3"}, {"ok ok behind", "no_fault_tolerance; node_unavailable node 3"},
 		{"ok ok ok ok dead", "node_unavailable node 5"}, {"ok dead dead", "no_leader; node_unavailable node 2; node_unavailable node 3"},
 		{"ok ok 400ms", ""}, {"ok ok -1s", "clock_skew node 3"}, {"ok 400ms 400ms", "clock_skew node 3"}, {"ok ok ok", ""},
+		{"ok learner loading", ""}, {"ok ok ok loading", ""}, {"ok open ok", "node_unprotected node 2"},
 	} {
 		var members []Member
 		for i, kind := range strings.Fields(step[0]) {
@@ -98,6 +100,18 @@ func TestGroup(t *testing.T) {
 			members[i].ID = uint64(i + 1)
 		}
 		expect(t, step[0], g.Check(members, step[0] != "ok dead dead"), step[1])
+	}
+}
+
+func TestTransientConditionsAppearIfTheyLast(t *testing.T) {
+	found := []Condition{UnreachedEmpty}
+	m := NewMonitor(slog.New(slog.DiscardHandler), func(time.Time) []Condition { return found })
+	for _, step := range []struct {
+		second int
+		shown  string
+	}{{0, ""}, {29, ""}, {30, ShardUnavailable}} {
+		m.Check(at(step.second))
+		expect(t, step, m.Report().Conditions, step.shown)
 	}
 }
 

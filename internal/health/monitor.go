@@ -15,10 +15,13 @@ const (
 	// settleTime is how long a condition must be absent before it ends. Those of a cluster are part of
 	// every start and election, so they must also last this long before they are logged and kept.
 	settleTime = 3 * time.Second
+
+	// transientTime is how long a Transient condition must last before it is reported.
+	transientTime = 30 * time.Second
 )
 
 // supersedes maps a condition to its milder form, which is not listed beside it.
-var supersedes = map[string]string{MemoryFull: MemoryLow, DiskFull: DiskLow, NoLeader: NoFaultTolerance}
+var supersedes = map[string]string{MemoryFull: MemoryLow, DiskFull: DiskLow, NoLeader: NoFaultTolerance, ShardUnavailable: NoFaultTolerance}
 
 // A Report is the result of a check. It must not be modified.
 type Report struct {
@@ -84,8 +87,16 @@ func (m *Monitor) Check(now time.Time) {
 		}) {
 			continue
 		}
-		if m.logChange(&e, now); !e.ended(now) {
-			kept, report.Conditions = append(kept, e), append(report.Conditions, e.Condition)
+		hidden := e.Transient && e.logged == "" && now.Sub(e.first) < transientTime
+		if !hidden {
+			m.logChange(&e, now)
+		}
+		if e.ended(now) {
+			continue
+		}
+		kept = append(kept, e)
+		if !hidden {
+			report.Conditions = append(report.Conditions, e.Condition)
 		}
 	}
 	slices.SortStableFunc(report.Conditions, func(a, b Condition) int {

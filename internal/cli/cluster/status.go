@@ -15,6 +15,7 @@ import (
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/shard"
 	"weensydb/internal/textio"
 )
 
@@ -97,6 +98,30 @@ func summary(status cluster.Status) string {
 		return shardSummary(status)
 	}
 	return fmt.Sprintf("cluster %s, format %d: %s", textio.Line(status.Cluster), status.Version, quorum(status))
+}
+
+// balance says how far the shards are from their balance. The coordinator's own report is not enough,
+// because it may be older than the list of shards.
+func balance(status cluster.Status) string {
+	p := status.Balance
+	if p == nil || p.Move != nil || status.Balanced() && p.Problem == "" {
+		return movement(p)
+	}
+	for _, s := range status.Shards {
+		if !s.Available {
+			return fmt.Sprintf("shard %d is unavailable", s.ID)
+		}
+	}
+	joining := slices.IndexFunc(status.Shards, func(s cluster.ShardStatus) bool { return s.State == shard.Joining.String() })
+	switch {
+	case joining >= 0 && p.Problem != "":
+		return "waiting: " + textio.Line(p.Problem)
+	case joining >= 0:
+		return fmt.Sprintf("shard %d is joining", status.Shards[joining].ID)
+	case p.Problem != "" || p.Moving:
+		return movement(p)
+	}
+	return "slots have yet to move"
 }
 
 // quorum describes the voters of one Raft group.

@@ -12,6 +12,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/shard"
 )
 
 func healthy() cluster.Status {
@@ -62,6 +63,21 @@ weensydb: warning: the users differ
 	var decoded cluster.Status
 	if err := errors.Join(c.print(s, status), json.Unmarshal(out.Bytes(), &decoded)); err != nil || !reflect.DeepEqual(decoded, status) {
 		t.Errorf("%v\n%s", err, &out)
+	}
+}
+
+// The coordinator has answered before it heard of the second shard.
+func TestBalancedOnlyOnceSlotsHaveMoved(t *testing.T) {
+	for want, second := range map[string]cluster.ShardStatus{
+		"shard 1 is joining":     {ID: 1, State: "joining", Available: true},
+		"slots have yet to move": {ID: 1, State: "active", Available: true},
+		"shard 1 is unavailable": {ID: 1, State: "active", Slots: 8192},
+		"balanced":               {ID: 1, State: "active", Slots: 8192, Available: true},
+	} {
+		status := cluster.Status{Balance: &shard.Progress{}, Shards: []cluster.ShardStatus{{State: "active", Slots: 8192, Available: true}, second}}
+		if got := summary(status); !strings.Contains(got, "2 shards, "+want+"\n") {
+			t.Errorf("want %q in:\n%s", want, got)
+		}
 	}
 }
 

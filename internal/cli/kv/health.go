@@ -42,10 +42,13 @@ func (c *healthCommand) Run(s *session.Session) error {
 	if healthy && !c.JSON {
 		return s.Say("healthy", nil)
 	}
-	out, listed := c.Array(s.Stdout), 0
-	field := func(name string) string { return stats[fmt.Sprint(listed+1, ":", name)] }
-	for ; err == nil && field("name") != ""; listed++ {
-		err = out.Add(condition{Name: field("name"), Severity: field("severity"), Where: field("where"), Summary: field("summary"), Advice: field("advice")})
+	conditions := parseConditions(stats)
+	out, listed := c.Array(s.Stdout), len(conditions)
+	if !c.JSON {
+		conditions = health.Causes(conditions)
+	}
+	for i := 0; err == nil && i < len(conditions); i++ {
+		err = out.Add(condition(conditions[i]))
 	}
 	switch err = out.End(err); {
 	case healthy:
@@ -54,6 +57,16 @@ func (c *healthCommand) Run(s *session.Session) error {
 		return exit.Refused("listed %d of %s problems; the console and the server log have all", listed, stats["conditions"])
 	}
 	return cmp.Or[error](err, &exit.Failure{Code: exit.CodeRefused})
+}
+
+func parseConditions(stats map[string]string) (all []health.Condition) {
+	field := func(name string) string { return stats[fmt.Sprint(len(all)+1, ":", name)] }
+	for field("name") != "" {
+		all = append(all, health.Condition{
+			Name: field("name"), Severity: field("severity"), Where: field("where"), Summary: field("summary"), Advice: field("advice"),
+		})
+	}
+	return all
 }
 
 // fetch returns the result of a check that began after the command did, so that a script sees the

@@ -53,7 +53,8 @@ type StatusServiceClient interface {
 	// GetSession describes the caller and the node that it has reached. It needs a login but no
 	// rights, and works without a leader.
 	GetSession(context.Context, *GetSessionRequest) (*GetSessionResponse, error)
-	// GetStatus returns the counters of the server, or of the leader. It needs the read right.
+	// GetStatus returns the counters of the server. In a cluster, those of requests and connections
+	// cover only the node that answers; GetCluster has those of every node. It needs the read right.
 	GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error)
 	// ListHotKeys returns the most requested keys, hottest first. It needs the admin right.
 	ListHotKeys(context.Context, *ListHotKeysRequest) (*ListHotKeysResponse, error)
@@ -166,7 +167,8 @@ type StatusServiceHandler interface {
 	// GetSession describes the caller and the node that it has reached. It needs a login but no
 	// rights, and works without a leader.
 	GetSession(context.Context, *GetSessionRequest) (*GetSessionResponse, error)
-	// GetStatus returns the counters of the server, or of the leader. It needs the read right.
+	// GetStatus returns the counters of the server. In a cluster, those of requests and connections
+	// cover only the node that answers; GetCluster has those of every node. It needs the read right.
 	GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error)
 	// ListHotKeys returns the most requested keys, hottest first. It needs the admin right.
 	ListHotKeys(context.Context, *ListHotKeysRequest) (*ListHotKeysResponse, error)

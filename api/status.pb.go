@@ -79,7 +79,9 @@ type GetSessionResponse struct {
 	// The shard of this node. Unset without shards.
 	Shard *uint32 `protobuf:"varint,9,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
 	// The problems of the server or its cluster, critical ones first. Empty without the read right.
-	Conditions    []*HealthCondition `protobuf:"bytes,10,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	Conditions []*HealthCondition `protobuf:"bytes,10,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	// The same problems for people to read: conditions that have one cause are merged.
+	Causes        []*HealthCondition `protobuf:"bytes,11,rep,name=causes,proto3" json:"causes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -180,6 +182,13 @@ func (x *GetSessionResponse) GetShard() uint32 {
 func (x *GetSessionResponse) GetConditions() []*HealthCondition {
 	if x != nil {
 		return x.Conditions
+	}
+	return nil
+}
+
+func (x *GetSessionResponse) GetCauses() []*HealthCondition {
+	if x != nil {
+		return x.Causes
 	}
 	return nil
 }
@@ -304,7 +313,7 @@ func (*GetStatusRequest) Descriptor() ([]byte, []int) {
 // The counters only increase, and are not affected by "stats reset".
 type GetStatusResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// When the counters began at zero: at the start of the server, or of the leader's term.
+	// When the counters began at zero: at the start of the server.
 	StartTime *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
 	// The time since start_time, on a monotonic clock.
 	Uptime *durationpb.Duration `protobuf:"bytes,2,opt,name=uptime,proto3" json:"uptime,omitempty"`
@@ -978,7 +987,11 @@ type GetClusterResponse struct {
 	// Unset between moves.
 	Move *Move `protobuf:"bytes,7,opt,name=move,proto3" json:"move,omitempty"`
 	// Why slots cannot move.
-	MoveProblem   string `protobuf:"bytes,8,opt,name=move_problem,json=moveProblem,proto3" json:"move_problem,omitempty"`
+	MoveProblem string `protobuf:"bytes,8,opt,name=move_problem,json=moveProblem,proto3" json:"move_problem,omitempty"`
+	// Those of the warnings that neither a health condition nor another field repeats.
+	Notes []string `protobuf:"bytes,9,rep,name=notes,proto3" json:"notes,omitempty"`
+	// As in GetStatusResponse, for the load of each node.
+	LatencyBounds []*durationpb.Duration `protobuf:"bytes,10,rep,name=latency_bounds,json=latencyBounds,proto3" json:"latency_bounds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1067,6 +1080,20 @@ func (x *GetClusterResponse) GetMoveProblem() string {
 		return x.MoveProblem
 	}
 	return ""
+}
+
+func (x *GetClusterResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
+func (x *GetClusterResponse) GetLatencyBounds() []*durationpb.Duration {
+	if x != nil {
+		return x.LatencyBounds
+	}
+	return nil
 }
 
 // Shard is a Raft group that owns some of the 16,384 slots.
@@ -1265,7 +1292,9 @@ type Node struct {
 	// Of the activity, from 0 to 1.
 	Progress float64 `protobuf:"fixed64,13,opt,name=progress,proto3" json:"progress,omitempty"`
 	// Unset without shards, and otherwise always set. An ID is unique only within its shard.
-	Shard         *uint32 `protobuf:"varint,14,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
+	Shard *uint32 `protobuf:"varint,14,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
+	// Unset if it runs version 0.3.0 or older.
+	Load          *Load `protobuf:"bytes,15,opt,name=load,proto3" json:"load,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1398,12 +1427,122 @@ func (x *Node) GetShard() uint32 {
 	return 0
 }
 
+func (x *Node) GetLoad() *Load {
+	if x != nil {
+		return x.Load
+	}
+	return nil
+}
+
+// Load counts what one node has done since it started. The fields are as in GetStatusResponse.
+type Load struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	StartTime *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
+	Uptime    *durationpb.Duration   `protobuf:"bytes,2,opt,name=uptime,proto3" json:"uptime,omitempty"`
+	// Of its own clients.
+	Requests       map[string]*Histogram `protobuf:"bytes,3,rep,name=requests,proto3" json:"requests,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	SlowRequests   uint64                `protobuf:"varint,4,opt,name=slow_requests,json=slowRequests,proto3" json:"slow_requests,omitempty"`
+	Connections    uint32                `protobuf:"varint,5,opt,name=connections,proto3" json:"connections,omitempty"`
+	MaxConnections uint32                `protobuf:"varint,6,opt,name=max_connections,json=maxConnections,proto3" json:"max_connections,omitempty"`
+	// Keys that it has read as a leader, for any node. They return to zero if it reloads its data.
+	Hits          uint64 `protobuf:"varint,7,opt,name=hits,proto3" json:"hits,omitempty"`
+	Misses        uint64 `protobuf:"varint,8,opt,name=misses,proto3" json:"misses,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Load) Reset() {
+	*x = Load{}
+	mi := &file_weensydb_v1_status_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Load) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Load) ProtoMessage() {}
+
+func (x *Load) ProtoReflect() protoreflect.Message {
+	mi := &file_weensydb_v1_status_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Load.ProtoReflect.Descriptor instead.
+func (*Load) Descriptor() ([]byte, []int) {
+	return file_weensydb_v1_status_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *Load) GetStartTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.StartTime
+	}
+	return nil
+}
+
+func (x *Load) GetUptime() *durationpb.Duration {
+	if x != nil {
+		return x.Uptime
+	}
+	return nil
+}
+
+func (x *Load) GetRequests() map[string]*Histogram {
+	if x != nil {
+		return x.Requests
+	}
+	return nil
+}
+
+func (x *Load) GetSlowRequests() uint64 {
+	if x != nil {
+		return x.SlowRequests
+	}
+	return 0
+}
+
+func (x *Load) GetConnections() uint32 {
+	if x != nil {
+		return x.Connections
+	}
+	return 0
+}
+
+func (x *Load) GetMaxConnections() uint32 {
+	if x != nil {
+		return x.MaxConnections
+	}
+	return 0
+}
+
+func (x *Load) GetHits() uint64 {
+	if x != nil {
+		return x.Hits
+	}
+	return 0
+}
+
+func (x *Load) GetMisses() uint64 {
+	if x != nil {
+		return x.Misses
+	}
+	return 0
+}
+
 var File_weensydb_v1_status_proto protoreflect.FileDescriptor
 
 const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\n" +
 	"\x18weensydb/v1/status.proto\x12\vweensydb.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x13\n" +
-	"\x11GetSessionRequest\"\xd2\x02\n" +
+	"\x11GetSessionRequest\"\x88\x03\n" +
 	"\x12GetSessionResponse\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06rights\x18\x02 \x03(\tR\x06rights\x12\x1a\n" +
@@ -1417,7 +1556,8 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\n" +
 	"conditions\x18\n" +
 	" \x03(\v2\x1c.weensydb.v1.HealthConditionR\n" +
-	"conditionsB\b\n" +
+	"conditions\x124\n" +
+	"\x06causes\x18\v \x03(\v2\x1c.weensydb.v1.HealthConditionR\x06causesB\b\n" +
 	"\x06_shard\"\x89\x01\n" +
 	"\x0fHealthCondition\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
@@ -1481,7 +1621,7 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\x03key\x18\a \x01(\fR\x03key\x12\x16\n" +
 	"\x06client\x18\b \x01(\tR\x06client\x12\x12\n" +
 	"\x04user\x18\t \x01(\tR\x04user\"\x13\n" +
-	"\x11GetClusterRequest\"\x9e\x02\n" +
+	"\x11GetClusterRequest\"\xf6\x02\n" +
 	"\x12GetClusterResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x16\n" +
@@ -1491,7 +1631,10 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\x06shards\x18\x05 \x03(\v2\x12.weensydb.v1.ShardR\x06shards\x12\x16\n" +
 	"\x06moving\x18\x06 \x01(\bR\x06moving\x12%\n" +
 	"\x04move\x18\a \x01(\v2\x11.weensydb.v1.MoveR\x04move\x12!\n" +
-	"\fmove_problem\x18\b \x01(\tR\vmoveProblem\"\xa5\x01\n" +
+	"\fmove_problem\x18\b \x01(\tR\vmoveProblem\x12\x14\n" +
+	"\x05notes\x18\t \x03(\tR\x05notes\x12@\n" +
+	"\x0elatency_bounds\x18\n" +
+	" \x03(\v2\x19.google.protobuf.DurationR\rlatencyBounds\"\xa5\x01\n" +
 	"\x05Shard\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x1c\n" +
@@ -1506,7 +1649,7 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\x05slots\x18\x03 \x01(\rR\x05slots\x12!\n" +
 	"\fcopied_bytes\x18\x04 \x01(\x04R\vcopiedBytes\x12\x1f\n" +
 	"\vtotal_bytes\x18\x05 \x01(\x04R\n" +
-	"totalBytes\"\xd5\x02\n" +
+	"totalBytes\"\xfc\x02\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x12\n" +
@@ -1522,8 +1665,22 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\aversion\x18\v \x01(\tR\aversion\x12\x1a\n" +
 	"\bactivity\x18\f \x01(\tR\bactivity\x12\x1a\n" +
 	"\bprogress\x18\r \x01(\x01R\bprogress\x12\x19\n" +
-	"\x05shard\x18\x0e \x01(\rH\x00R\x05shard\x88\x01\x01B\b\n" +
-	"\x06_shard2\xac\x03\n" +
+	"\x05shard\x18\x0e \x01(\rH\x00R\x05shard\x88\x01\x01\x12%\n" +
+	"\x04load\x18\x0f \x01(\v2\x11.weensydb.v1.LoadR\x04loadB\b\n" +
+	"\x06_shard\"\xa2\x03\n" +
+	"\x04Load\x129\n" +
+	"\n" +
+	"start_time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\x121\n" +
+	"\x06uptime\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06uptime\x12;\n" +
+	"\brequests\x18\x03 \x03(\v2\x1f.weensydb.v1.Load.RequestsEntryR\brequests\x12#\n" +
+	"\rslow_requests\x18\x04 \x01(\x04R\fslowRequests\x12 \n" +
+	"\vconnections\x18\x05 \x01(\rR\vconnections\x12'\n" +
+	"\x0fmax_connections\x18\x06 \x01(\rR\x0emaxConnections\x12\x12\n" +
+	"\x04hits\x18\a \x01(\x04R\x04hits\x12\x16\n" +
+	"\x06misses\x18\b \x01(\x04R\x06misses\x1aS\n" +
+	"\rRequestsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
+	"\x05value\x18\x02 \x01(\v2\x16.weensydb.v1.HistogramR\x05value:\x028\x012\xac\x03\n" +
 	"\rStatusService\x12M\n" +
 	"\n" +
 	"GetSession\x12\x1e.weensydb.v1.GetSessionRequest\x1a\x1f.weensydb.v1.GetSessionResponse\x12J\n" +
@@ -1545,7 +1702,7 @@ func file_weensydb_v1_status_proto_rawDescGZIP() []byte {
 	return file_weensydb_v1_status_proto_rawDescData
 }
 
-var file_weensydb_v1_status_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_weensydb_v1_status_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_weensydb_v1_status_proto_goTypes = []any{
 	(*GetSessionRequest)(nil),        // 0: weensydb.v1.GetSessionRequest
 	(*GetSessionResponse)(nil),       // 1: weensydb.v1.GetSessionResponse
@@ -1564,42 +1721,51 @@ var file_weensydb_v1_status_proto_goTypes = []any{
 	(*Shard)(nil),                    // 14: weensydb.v1.Shard
 	(*Move)(nil),                     // 15: weensydb.v1.Move
 	(*Node)(nil),                     // 16: weensydb.v1.Node
-	nil,                              // 17: weensydb.v1.GetStatusResponse.RequestsEntry
-	(*timestamppb.Timestamp)(nil),    // 18: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 19: google.protobuf.Duration
+	(*Load)(nil),                     // 17: weensydb.v1.Load
+	nil,                              // 18: weensydb.v1.GetStatusResponse.RequestsEntry
+	nil,                              // 19: weensydb.v1.Load.RequestsEntry
+	(*timestamppb.Timestamp)(nil),    // 20: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 21: google.protobuf.Duration
 }
 var file_weensydb_v1_status_proto_depIdxs = []int32{
 	2,  // 0: weensydb.v1.GetSessionResponse.conditions:type_name -> weensydb.v1.HealthCondition
-	18, // 1: weensydb.v1.GetStatusResponse.start_time:type_name -> google.protobuf.Timestamp
-	19, // 2: weensydb.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
-	17, // 3: weensydb.v1.GetStatusResponse.requests:type_name -> weensydb.v1.GetStatusResponse.RequestsEntry
-	19, // 4: weensydb.v1.GetStatusResponse.latency_bounds:type_name -> google.protobuf.Duration
-	8,  // 5: weensydb.v1.ListHotKeysResponse.keys:type_name -> weensydb.v1.HotKey
-	19, // 6: weensydb.v1.ListHotKeysResponse.window:type_name -> google.protobuf.Duration
-	11, // 7: weensydb.v1.ListSlowRequestsResponse.requests:type_name -> weensydb.v1.SlowRequest
-	19, // 8: weensydb.v1.ListSlowRequestsResponse.threshold:type_name -> google.protobuf.Duration
-	18, // 9: weensydb.v1.SlowRequest.end_time:type_name -> google.protobuf.Timestamp
-	19, // 10: weensydb.v1.SlowRequest.duration:type_name -> google.protobuf.Duration
-	19, // 11: weensydb.v1.SlowRequest.fsync_wait:type_name -> google.protobuf.Duration
-	16, // 12: weensydb.v1.GetClusterResponse.nodes:type_name -> weensydb.v1.Node
-	14, // 13: weensydb.v1.GetClusterResponse.shards:type_name -> weensydb.v1.Shard
-	15, // 14: weensydb.v1.GetClusterResponse.move:type_name -> weensydb.v1.Move
-	5,  // 15: weensydb.v1.GetStatusResponse.RequestsEntry.value:type_name -> weensydb.v1.Histogram
-	0,  // 16: weensydb.v1.StatusService.GetSession:input_type -> weensydb.v1.GetSessionRequest
-	3,  // 17: weensydb.v1.StatusService.GetStatus:input_type -> weensydb.v1.GetStatusRequest
-	6,  // 18: weensydb.v1.StatusService.ListHotKeys:input_type -> weensydb.v1.ListHotKeysRequest
-	9,  // 19: weensydb.v1.StatusService.ListSlowRequests:input_type -> weensydb.v1.ListSlowRequestsRequest
-	12, // 20: weensydb.v1.StatusService.GetCluster:input_type -> weensydb.v1.GetClusterRequest
-	1,  // 21: weensydb.v1.StatusService.GetSession:output_type -> weensydb.v1.GetSessionResponse
-	4,  // 22: weensydb.v1.StatusService.GetStatus:output_type -> weensydb.v1.GetStatusResponse
-	7,  // 23: weensydb.v1.StatusService.ListHotKeys:output_type -> weensydb.v1.ListHotKeysResponse
-	10, // 24: weensydb.v1.StatusService.ListSlowRequests:output_type -> weensydb.v1.ListSlowRequestsResponse
-	13, // 25: weensydb.v1.StatusService.GetCluster:output_type -> weensydb.v1.GetClusterResponse
-	21, // [21:26] is the sub-list for method output_type
-	16, // [16:21] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	2,  // 1: weensydb.v1.GetSessionResponse.causes:type_name -> weensydb.v1.HealthCondition
+	20, // 2: weensydb.v1.GetStatusResponse.start_time:type_name -> google.protobuf.Timestamp
+	21, // 3: weensydb.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
+	18, // 4: weensydb.v1.GetStatusResponse.requests:type_name -> weensydb.v1.GetStatusResponse.RequestsEntry
+	21, // 5: weensydb.v1.GetStatusResponse.latency_bounds:type_name -> google.protobuf.Duration
+	8,  // 6: weensydb.v1.ListHotKeysResponse.keys:type_name -> weensydb.v1.HotKey
+	21, // 7: weensydb.v1.ListHotKeysResponse.window:type_name -> google.protobuf.Duration
+	11, // 8: weensydb.v1.ListSlowRequestsResponse.requests:type_name -> weensydb.v1.SlowRequest
+	21, // 9: weensydb.v1.ListSlowRequestsResponse.threshold:type_name -> google.protobuf.Duration
+	20, // 10: weensydb.v1.SlowRequest.end_time:type_name -> google.protobuf.Timestamp
+	21, // 11: weensydb.v1.SlowRequest.duration:type_name -> google.protobuf.Duration
+	21, // 12: weensydb.v1.SlowRequest.fsync_wait:type_name -> google.protobuf.Duration
+	16, // 13: weensydb.v1.GetClusterResponse.nodes:type_name -> weensydb.v1.Node
+	14, // 14: weensydb.v1.GetClusterResponse.shards:type_name -> weensydb.v1.Shard
+	15, // 15: weensydb.v1.GetClusterResponse.move:type_name -> weensydb.v1.Move
+	21, // 16: weensydb.v1.GetClusterResponse.latency_bounds:type_name -> google.protobuf.Duration
+	17, // 17: weensydb.v1.Node.load:type_name -> weensydb.v1.Load
+	20, // 18: weensydb.v1.Load.start_time:type_name -> google.protobuf.Timestamp
+	21, // 19: weensydb.v1.Load.uptime:type_name -> google.protobuf.Duration
+	19, // 20: weensydb.v1.Load.requests:type_name -> weensydb.v1.Load.RequestsEntry
+	5,  // 21: weensydb.v1.GetStatusResponse.RequestsEntry.value:type_name -> weensydb.v1.Histogram
+	5,  // 22: weensydb.v1.Load.RequestsEntry.value:type_name -> weensydb.v1.Histogram
+	0,  // 23: weensydb.v1.StatusService.GetSession:input_type -> weensydb.v1.GetSessionRequest
+	3,  // 24: weensydb.v1.StatusService.GetStatus:input_type -> weensydb.v1.GetStatusRequest
+	6,  // 25: weensydb.v1.StatusService.ListHotKeys:input_type -> weensydb.v1.ListHotKeysRequest
+	9,  // 26: weensydb.v1.StatusService.ListSlowRequests:input_type -> weensydb.v1.ListSlowRequestsRequest
+	12, // 27: weensydb.v1.StatusService.GetCluster:input_type -> weensydb.v1.GetClusterRequest
+	1,  // 28: weensydb.v1.StatusService.GetSession:output_type -> weensydb.v1.GetSessionResponse
+	4,  // 29: weensydb.v1.StatusService.GetStatus:output_type -> weensydb.v1.GetStatusResponse
+	7,  // 30: weensydb.v1.StatusService.ListHotKeys:output_type -> weensydb.v1.ListHotKeysResponse
+	10, // 31: weensydb.v1.StatusService.ListSlowRequests:output_type -> weensydb.v1.ListSlowRequestsResponse
+	13, // 32: weensydb.v1.StatusService.GetCluster:output_type -> weensydb.v1.GetClusterResponse
+	28, // [28:33] is the sub-list for method output_type
+	23, // [23:28] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_weensydb_v1_status_proto_init() }
@@ -1615,7 +1781,7 @@ func file_weensydb_v1_status_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weensydb_v1_status_proto_rawDesc), len(file_weensydb_v1_status_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   18,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

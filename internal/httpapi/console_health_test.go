@@ -188,7 +188,7 @@ func testClusterHealth(t *testing.T, b browser) {
 	}
 	c.Members[2].Stop()
 	for _, p := range tabs {
-		p.reports(health.NodeUnavailable, c.Members[2].Peer+" is unreachable")
+		p.reports(health.NoFaultTolerance, c.Members[2].Peer+" is unreachable")
 		p.Wait(`!document.querySelector("[data-condition=clock_skew]")`)
 		p.reports(health.NoFaultTolerance, "2 of 3 voters")
 	}

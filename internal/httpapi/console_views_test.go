@@ -16,10 +16,12 @@ import (
 
 	"weensydb"
 	"weensydb/api"
+	"weensydb/client"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // testViews shows real data in each view, with HTML wherever users choose the text.
@@ -218,7 +220,12 @@ func testCluster(t *testing.T, b browser) {
 	p.fill("#value", "new")
 	p.save("Saved.")
 	p.closeEditor()
-	p.show("overview", "Leader for")
+	p.show("overview", "Node uptime", "the whole cluster, 3 nodes")
+	elsewhere := dbtest.Connect(t, client.Config{Addr: other.Config.Memcache[0], Conns: 1})
+	testutil.Eventually(t, "the reads of another node's client in the charts", func() bool {
+		must(elsewhere.Get(t.Context(), "k"))
+		return evaluate[bool](p, `/Reads [1-9].*Hits 100%/.test([...document.querySelectorAll(".plot")].map(e => e.ariaLabel).join())`)
+	})
 	p.show("cluster", "3 of 3 voters ready")
 	p.row(id(leader), leader.Peer, "leader", "ready", "0 entries")
 	p.row(id(follower)+" (this node)", follower.Peer, "follower", "ready", "0 entries")
@@ -228,7 +235,8 @@ func testCluster(t *testing.T, b browser) {
 	p.row(otherID, other.Peer, "unreachable")
 	leader.Stop()
 	p.Until("#state", "No leader")
-	p.Until("#view", "there is no leader")
+	p.Until("#view", "0 of 3 voters ready")
+	p.Wait(`document.querySelectorAll("main .notice").length === 1`)
 	p.Screenshot("console-no-leader")
 }
 
@@ -257,7 +265,7 @@ func testShards(t *testing.T, b browser) {
 
 	n.fake.survey.Balance = &shard.Progress{Problem: "<b>full</b>"}
 	s.SetNode(n)
-	p.Until("#view", "Slots cannot move: <b>full</b>.")
+	p.Until("#view", "Slots cannot move yet: <b>full</b>.")
 
 	s.SetNode(n.Node)
 	p.row("1", "available", "active")
@@ -265,6 +273,8 @@ func testShards(t *testing.T, b browser) {
 	c.LeaderOf(1).Stop()
 	p.row("1", "unavailable", "active")
 	p.Until("#state", "Shard unavailable")
+	p.Until("#view", "1 of 2 voters ready")
+	p.Wait(`document.querySelectorAll("main .notice").length === 1`)
 	p.Screenshot("console-shard-unavailable")
 	s.wantMetrics(t, map[string]float64{`shard_available{shard="0"}`: 1, `shard_available{shard="1"}`: 0})
 }

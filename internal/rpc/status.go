@@ -32,11 +32,8 @@ func (statusService) GetSession(ctx context.Context, _ *api.GetSessionRequest) (
 			reply.Shard = shardID(o.Shard())
 		}
 		if c.User == nil || c.grant.Has(auth.Read) {
-			for _, found := range o.Health.Report().Conditions {
-				reply.Conditions = append(reply.Conditions, &api.HealthCondition{
-					Name: found.Name, Severity: found.Severity, Where: found.Where, Summary: text(found.Summary), Advice: found.Advice,
-				})
-			}
+			conditions := o.Health.Report().Conditions
+			reply.Conditions, reply.Causes = healthConditions(conditions), healthConditions(health.Causes(conditions))
 		}
 		if c.User == nil {
 			return reply, nil
@@ -50,6 +47,13 @@ func (statusService) GetSession(ctx context.Context, _ *api.GetSessionRequest) (
 		}
 		return reply, nil
 	})
+}
+
+func healthConditions(conditions []health.Condition) (all []*api.HealthCondition) {
+	for _, c := range conditions {
+		all = append(all, &api.HealthCondition{Name: c.Name, Severity: c.Severity, Where: c.Where, Summary: text(c.Summary), Advice: c.Advice})
+	}
+	return all
 }
 
 func (statusService) GetStatus(ctx context.Context, _ *api.GetStatusRequest) (*api.GetStatusResponse, error) {
@@ -81,11 +85,16 @@ func (statusService) GetStatus(ctx context.Context, _ *api.GetStatusRequest) (*a
 		for kind, latency := range totals.Latency {
 			reply.Requests[kind] = &api.Histogram{Counts: latency.Counts[:]}
 		}
-		for _, bound := range counters.Bounds {
-			reply.LatencyBounds = append(reply.LatencyBounds, durationpb.New(bound))
-		}
+		reply.LatencyBounds = latencyBounds()
 		return reply, nil
 	})
+}
+
+func latencyBounds() (bounds []*durationpb.Duration) {
+	for _, bound := range counters.Bounds {
+		bounds = append(bounds, durationpb.New(bound))
+	}
+	return bounds
 }
 
 func (statusService) ListHotKeys(ctx context.Context, _ *api.ListHotKeysRequest) (*api.ListHotKeysResponse, error) {

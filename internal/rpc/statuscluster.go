@@ -4,6 +4,9 @@ import (
 	"context"
 	"sync"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
 	"weensydb/api"
 	"weensydb/internal/auth"
 	"weensydb/internal/cluster"
@@ -58,11 +61,12 @@ func (s *surveyor) join(ask func(context.Context) cluster.Status) *survey {
 }
 
 func clusterResponse(s *cluster.Status) *api.GetClusterResponse {
-	reply := &api.GetClusterResponse{ClusterId: s.Cluster, Leader: s.Leader, Warnings: s.Warnings}
+	reply := &api.GetClusterResponse{ClusterId: s.Cluster, Leader: s.Leader, Warnings: s.Warnings, Notes: s.Notes, LatencyBounds: latencyBounds()}
 	for _, n := range s.Nodes {
 		node := &api.Node{
 			Id: n.ID, Address: text(n.Address), Role: n.Role, Voter: n.Voter, Error: text(n.Error), Ready: n.Ready,
 			Term: n.Term, Lag: n.Lag, Position: n.Position, Items: uint64(n.Items), Version: n.Release, Shard: shardID(n.Shard),
+			Load: loadOf(n.Load),
 		}
 		if p := n.Progress; p != nil {
 			node.Activity, node.Progress = p.Activity, float64(p.Done)/float64(max(p.Total, p.Done, 1))
@@ -82,6 +86,20 @@ func clusterResponse(s *cluster.Status) *api.GetClusterResponse {
 		}
 	}
 	return reply
+}
+
+func loadOf(l *cluster.Load) *api.Load {
+	if l == nil {
+		return nil
+	}
+	load := &api.Load{
+		StartTime: timestamppb.New(l.Started), Uptime: durationpb.New(l.Uptime), Requests: map[string]*api.Histogram{}, SlowRequests: l.SlowRequests,
+		Connections: uint32(l.Connections), MaxConnections: uint32(l.MaxConnections), Hits: l.Hits, Misses: l.Misses,
+	}
+	for kind, counts := range l.Requests {
+		load.Requests[kind] = &api.Histogram{Counts: counts}
+	}
+	return load
 }
 
 func shardID(id *int) *uint32 {

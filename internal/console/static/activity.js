@@ -9,6 +9,8 @@ import {refresh} from './poll.js';
 import {needRight, session} from './session.js';
 import {Table} from './table.js';
 
+const scope = () => session.node ? ' Only requests through this node count.' : '';
+
 function section(signal, title, table, step) {
   const message = h('div', {role: 'status'}), caption = h('span', {class: 'muted'});
   refresh(signal, {message, content: table.element}, async () => update(caption, await step()));
@@ -25,7 +27,7 @@ function hotKeys(signal) {
   return section(signal, 'Hot keys', table, async () => {
     const {keys = [], window} = await call('StatusService/ListHotKeys', {}, {signal}), seconds = Math.max(1, format.seconds(window));
     table.show(keys.map(k => ({...k, share: k.requests / keys[0].requests, rate: k.requests / seconds})), 'No key is requested often enough to stand out.');
-    return `Estimated from a sample of the last ${format.span(seconds)}.`;
+    return `Estimated from a sample of the last ${format.span(seconds)}.${scope()}`;
   });
 }
 
@@ -42,7 +44,7 @@ function slowLog(signal) {
   return section(signal, 'Slow log', table, async () => {
     const {requests = [], threshold} = await call('StatusService/ListSlowRequests', {}, {signal});
     table.show(requests, 'No slow requests.');
-    return `The latest requests that took at least ${format.latency(format.seconds(threshold))}.`;
+    return `The latest requests that took at least ${format.latency(format.seconds(threshold))}.${scope()}`;
   });
 }
 

@@ -3,7 +3,7 @@
 import {Reason} from './api.js';
 import {byId, h, notice, update} from './dom.js';
 import {plural} from './format.js';
-import {isHeld} from './poll.js';
+import {isHeld, setOutage} from './poll.js';
 import {can, session} from './session.js';
 
 // The conditions that explain why calls fail, with their labels.
@@ -26,7 +26,8 @@ function describe(condition) {
 // showHealth takes the Failure of the latest heartbeat or null, and the conditions, critical ones first.
 export function showHealth(failure, conditions) {
   const lost = failure?.reason === Reason.disconnected || failure?.reason === Reason.timedOut;
-  const outage = conditions.map(c => outages[c.name]).find(Boolean);
+  const outage = conditions.filter(c => c.severity === 'critical').map(c => outages[c.name]).find(Boolean);
+  setOutage(Boolean(outage || failure));
   const [kind, label, text] = isHeld('paused') ? ['', 'Paused']
     : outage ? ['error', outage]
     : lost ? ['error', 'Disconnected', 'The server is not reachable. The console shows what it last received, and keeps trying.']

@@ -6,7 +6,7 @@ import {showName} from './bytes.js';
 import {badge, data, h, notice, placeholder, update} from './dom.js';
 import * as format from './format.js';
 import {refresh} from './poll.js';
-import {needRight, session} from './session.js';
+import {isThisNode, needRight, session} from './session.js';
 import {Shards} from './shards.js';
 import {Table} from './table.js';
 
@@ -33,7 +33,7 @@ function nodes(signal) {
   const hasLeader = node => (status.shards?.find(shard => (shard.id ?? 0) === node.shard) ?? status).leader;
   const shards = new Shards();
   const table = new Table('Nodes', [
-    {title: 'Node', class: 'nowrap', cell: node => [nameOf(node), node.id === session.node && node.shard === session.shard && h('span', {class: 'muted'}, ' (this node)')]},
+    {title: 'Node', class: 'nowrap', cell: node => [nameOf(node), isThisNode(node) && h('span', {class: 'muted'}, ' (this node)')]},
     {title: 'Address', class: 'nowrap', cell: node => data(showName(node.address))},
     {title: 'Role', cell: node => badge(roleKinds[node.role], node.role)},
     {title: 'State', cell: stateOf},
@@ -50,7 +50,7 @@ function nodes(signal) {
     const voters = status.nodes.filter(node => node.voter);
     shards.show(status);
     table.show(status.nodes);
-    update(warnings, (status.warnings ?? []).map(warning => notice('warning', `Warning: ${warning}.`)));
+    update(warnings, (status.notes ?? []).map(note => notice('warning', `Warning: ${note}.`)));
     update(caption, `Cluster ${status.clusterId}: ${voters.filter(node => node.ready).length} of ${format.plural(voters.length, 'voter')} ready. `,
       'Lag counts the committed log entries that a node has not applied.');
   });

@@ -12,7 +12,7 @@ import {keys} from './keys.js';
 import {logIn, logOut} from './login.js';
 import {overview} from './overview.js';
 import {hold, isHeld, poll} from './poll.js';
-import {record} from './samples.js';
+import {record, recordData, recordSurvey} from './samples.js';
 import {can, session, setSession} from './session.js';
 
 // A view is a function that returns an element, and keeps it current until its signal aborts.
@@ -54,10 +54,10 @@ function go(id) {
 }
 
 let described = ''; // the session for which the view was built
-let conditions = []; // of the server's health; empty while it does not answer
+let conditions = []; // of the server's health, one for each cause; empty while it does not answer
 
-function useSession({conditions: current = [], ...response}) {
-  conditions = current;
+function useSession({conditions: _, causes = [], ...response}) {
+  conditions = causes;
   const description = JSON.stringify(response);
   if (description === described) return;
   if (session && session.user !== response.user) return location.reload();
@@ -76,6 +76,30 @@ function showState() {
   update(byId('pause'), isHeld('paused') ? 'Resume' : 'Pause');
 }
 
+let surveying = false;
+
+async function sampleStatus() {
+  const status = call('StatusService/GetStatus', {}, {timeout: 3000});
+  if (!session.node) return record(await status);
+  if (!surveying) poll(new AbortController().signal, 2000, sampleLoad);
+  surveying = true;
+  try {
+    recordData(await status);
+  } catch (error) {
+    recordData(null);
+    throw error;
+  }
+}
+
+// sampleLoad has a loop of its own, because it works during an outage, and waits for silent nodes.
+async function sampleLoad() {
+  try {
+    if (can('read')) recordSurvey(await call('StatusService/GetCluster'));
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error; // the heartbeat reports a lost connection
+  }
+}
+
 // heartbeat follows the user's rights, and collects the samples of the charts in every view.
 async function heartbeat() {
   try {
@@ -86,7 +110,7 @@ async function heartbeat() {
     }));
     byId('sign-out').hidden = !hasCredentials();
     if (conditions.length > 0) showState(); // without a leader, the next call is slow
-    if (can('read')) record(await call('StatusService/GetStatus', {}, {timeout: 3000}));
+    if (can('read')) await sampleStatus();
     trouble = null;
   } catch (error) {
     if (!(error instanceof Failure)) throw error;

@@ -3,8 +3,8 @@
 import {Chart} from './chart.js';
 import {h, update} from './dom.js';
 import * as format from './format.js';
-import {historySeconds, latest, sampled, samples} from './samples.js';
-import {needRight, session} from './session.js';
+import {historySeconds, latest, sampled, samples, survey} from './samples.js';
+import {isThisNode, needRight, session} from './session.js';
 import {Table} from './table.js';
 
 const definitions = [
@@ -25,19 +25,40 @@ const definitions = [
 
 let shownSeconds = 60;
 
-function figures(s) {
+// loads returns the counters of each server that has reported them.
+const loads = () => session.node ? survey.nodes.map(node => node.load).filter(Boolean) : [latest];
+
+const total = field => loads().reduce((sum, load) => sum + Number(load[field] ?? 0), 0);
+
+const ownLoad = () => session.node ? survey.nodes.find(isThisNode)?.load : latest;
+
+// known returns the value and the detail of a figure, unless its source is missing.
+const known = (source, describe) => source ? describe(source) : ['–', 'unavailable'];
+
+function describeMemory(s) {
   // A leader of version 0.2.0 reports only the limit, part of which the data cannot use.
   const [used = 0, capacity] = s.dataCapacityBytes ? [s.dataBytes, s.dataCapacityBytes] : [s.memoryBytes, s.memoryLimitBytes];
+  return [`${Math.round(100 * used / capacity)}%`, `of ${format.size(capacity)} usable`];
+}
+
+function figures() {
   const all = [
-    ['Items', format.integer(s.items), session.cache ? `${format.integer(s.evictions)} evicted` : `at position ${format.integer(s.position)}`],
-    ['Requests', format.rate(samples.at(-1).total), `${format.integer(s.slowRequests)} slow in total`],
-    ['Memory', `${Math.round(100 * used / capacity)}%`, `of ${format.size(capacity)} usable`],
-    ['Connections', format.integer(s.connections), `of ${format.integer(s.maxConnections)}`],
-    !session.cache && ['Locks', format.integer(s.locks), format.plural(s.waiters, 'waiter')],
-    [session.node ? 'Leader for' : 'Uptime', format.span(format.seconds(s.uptime)), format.dateTime(s.startTime).slice(0, -3)],
+    ['Items', known(latest, s => [format.integer(s.items), session.cache ? `${format.integer(s.evictions)} evicted` : `at position ${format.integer(s.position)}`])],
+    ['Requests', [format.rate(samples.at(-1).total), `${format.integer(total('slowRequests'))} slow in total`]],
+    ['Memory', known(latest, describeMemory)],
+    ['Connections', [format.integer(total('connections')), `of ${format.integer(total('maxConnections'))}`]],
+    !session.cache && ['Locks', known(latest, s => [format.integer(s.locks), format.plural(s.waiters, 'waiter')])],
+    [session.node ? 'Node uptime' : 'Uptime', known(ownLoad(), s => [format.span(format.seconds(s.uptime)), format.dateTime(s.startTime).slice(0, -3)])],
   ];
-  return all.filter(Boolean).map(([label, value, detail]) =>
+  return all.filter(Boolean).map(([label, [value, detail]]) =>
     h('div', {class: 'card figure'}, h('dt', {}, label), h('dd', {}, h('b', {}, value), h('span', {class: 'muted'}, detail))));
+}
+
+function scope() {
+  if (!session.node) return 'Measured on the server, without network time.';
+  const counted = loads().length, nodes = format.plural(survey.nodes.length, 'node');
+  const which = counted === survey.nodes.length ? `the whole cluster, ${nodes}` : `only ${counted} of ${nodes}`;
+  return `Requests and connections of ${which}. Latency excludes the clients' network.`;
 }
 
 // summary is the text alternative of the charts: a row for each series.
@@ -55,6 +76,7 @@ export function overview(signal) {
   if (unavailable) return unavailable;
 
   const tiles = h('dl', {class: 'figures'}), charts = definitions.map(definition => new Chart(definition));
+  const caption = h('span', {class: 'muted grow'});
   const columns = ['Series', 'Now', 'Minimum', 'Mean', 'Maximum'].map((title, i) => ({title, class: i > 0 && 'number', cell: row => row[i]}));
   const table = new Table('Summary of the charts', columns, row => row[0]);
   const change = () => {
@@ -64,9 +86,10 @@ export function overview(signal) {
   const range = h('select', {change}, [60, 300, historySeconds].map(s => h('option', {value: s, selected: s === shownSeconds}, format.plural(s / 60, 'minute'))));
 
   function draw() {
-    if (!latest) return;
+    if (samples.length === 0) return;
     const shown = samples.filter(sample => sample.time >= samples.at(-1).time - 1000 * shownSeconds);
-    update(tiles, figures(latest));
+    update(tiles, figures());
+    update(caption, scope());
     for (const chart of charts) chart.show(shown, shownSeconds);
     table.show(summary(shown));
   }
@@ -78,7 +101,7 @@ export function overview(signal) {
   sampled.addEventListener('sample', draw, {signal});
   return h('div', {class: 'stack overview'}, tiles,
     h('div', {class: 'toolbar'},
-      h('span', {class: 'muted grow'}, session.node ? 'Measured on the leader, without network time.' : 'Measured on the server, without network time.'),
+      caption,
       h('label', {class: 'inline'}, 'Last', range)),
     grid, h('details', {}, h('summary', {}, 'Show the charts as a table'), table.element));
 }

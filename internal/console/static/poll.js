@@ -1,7 +1,7 @@
 // Repeats calls while somebody is looking at their results.
 
 import {Failure, Reason} from './api.js';
-import {notice, update} from './dom.js';
+import {h, notice, update} from './dom.js';
 
 const holds = new Set();
 const changes = new EventTarget();
@@ -38,6 +38,13 @@ export async function poll(signal, interval, step) {
   }
 }
 
+let outage = false;
+
+// setOutage says whether the banner explains why calls fail.
+export function setOutage(shown) {
+  outage = shown;
+}
+
 // refresh polls for a part of a view. While calls fail, message says why and content is marked as stale.
 export function refresh(signal, {message, content}, step) {
   poll(signal, 2000, async () => {
@@ -49,7 +56,8 @@ export function refresh(signal, {message, content}, step) {
       failure = error;
     }
     const inBanner = failure?.reason === Reason.disconnected || failure?.reason === Reason.unauthenticated;
-    update(message, failure && !inBanner && notice('warning', `Not updated. ${failure.message}`));
+    const text = failure && !inBanner && `Not updated. ${failure.message}`;
+    update(message, text && (outage ? h('p', {class: 'muted'}, text) : notice('warning', text)));
     content.classList.toggle('stale', failure !== null);
   });
 }

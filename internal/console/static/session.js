@@ -13,6 +13,9 @@ export function setSession(response) {
 
 export const can = right => session.rights.includes(right);
 
+// isThisNode takes a Node of a GetClusterResponse.
+export const isThisNode = node => node.id === session.node && node.shard === session.shard;
+
 export const permits = (name, prefixes = session.prefixes) => session.prefixes.length === 0 || prefixes.some(prefix => startsWith(name, prefix));
 
 export const outsidePrefixes = (prefixes = session.prefixes) =>

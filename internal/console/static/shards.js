@@ -33,7 +33,9 @@ export class Shards {
   show({shards = [], moving, move, moveProblem}) {
     this.element.hidden = shards.length === 0;
     this.#table.show(shards);
+    const awaited = shards.some(shard => shard.state === 'joining' || !shard.available); // normal, or in the banner
     update(this.#balance, move ? describeMove(move)
+      : moveProblem && awaited ? h('p', {class: 'muted'}, `Slots cannot move yet: ${showName(moveProblem)}.`)
       : moveProblem ? notice('warning', `Slots cannot move: ${showName(moveProblem)}.`)
       : h('p', {class: 'muted'}, moving ? 'Waiting for the next move.' : 'No slots are moving.'));
   }

@@ -52,6 +52,21 @@ func TestImportBatchesRepeatedKeys(t *testing.T) {
 	}
 }
 
+// Without nowait, an unavailable shard would end the new connection.
+func TestImportReconnectsWithNoWait(t *testing.T) {
+	_, target := clitest.Open(t)
+	testutil.Talk(t, testutil.Dial(t, target), "begin\r\nset k 0 0 1\r\n1\r\nprepare t\r\n", "OK\r\nQUEUED\r\nSTORED\r\n")
+	c, err := remote.Dial(target, clitest.Patience)
+	testutil.Must(t, err)
+	defer func() { c.Close() }()
+	c.Broken = true
+	testutil.Must(t, reconnect(c))
+	reply, err := c.RoundTrip([]byte("mg k\r\n"))
+	if err != nil || string(reply.Line) != wire.ErrHeld {
+		t.Errorf("got %+v, %v", reply, err)
+	}
+}
+
 func TestImportReportsDeletedValues(t *testing.T) {
 	cache := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 16 << 20, MaxItemSize: 1 << 10})
 	_, durable := clitest.OpenIn(t, t.TempDir())

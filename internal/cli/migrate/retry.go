@@ -79,7 +79,11 @@ func dialRetrying(addr string, security remote.Security, timeout time.Duration) 
 		if c, err = security.Dial(addr, timeout); err != nil {
 			return err
 		}
-		if err = c.Require(wire.Memcache, "import"); err != nil {
+		err = c.Require(wire.Memcache, "import")
+		if err == nil {
+			err = c.RefuseWaits() // or an unavailable shard would end the connection
+		}
+		if err != nil {
 			c.Close()
 		}
 		return err

@@ -81,8 +81,14 @@ func (n *Node) notedEntries(from uint64) (noted []route.Entry) {
 }
 
 // setRoute directs clients. It runs within a step. Before group.RoutingVersion, only a leader has sessions,
-// and they end with its term.
+// and they end with its term. Version 0 is unknown: connections wait, since a relay would have to end.
 func (n *Node) setRoute(status replica.Status, version int) {
+	if version == 0 {
+		if status.Leader != 0 {
+			n.running.Go(func() { n.askFormat(status.Leader) })
+		}
+		return
+	}
 	routes := version >= group.RoutingVersion
 	if routes && n.version == group.FirstVersion {
 		go n.server.DismissRelayed()
@@ -104,6 +110,17 @@ func (n *Node) setRoute(status replica.Status, version int) {
 	n.router.SetWait(wait)
 	n.router.SetLeader(leader, status.Term)
 	n.front.SetRoute(front)
+}
+
+// askFormat learns the format from a leader, so that a new member can serve clients while it
+// receives its first snapshot. If that fails, they wait for the snapshot.
+func (n *Node) askFormat(leader uint64) {
+	ctx, cancel := context.WithTimeout(n.life, n.leaderWait())
+	defer cancel()
+	a, err := exchange(ctx, n.config.dialer(), n.transport.Address(leader), n.identity.Cluster, &call{})
+	if err == nil {
+		n.step(func() { n.view.leaderFormat = max(n.view.leaderFormat, a.Status.Version) })
+	}
 }
 
 // awaitSuccessor waits for a channel to the node that has taken over, if any. Replies in progress

@@ -119,8 +119,9 @@ func (n *Node) publish() {
 		n.commit.Store(now.Commit)
 		n.term.Store(now.Term)
 	}
-	if now.Serving != before.Serving || now.Leader != before.Leader || now.Term != before.Term || v.membership.Version != n.version {
-		n.setRoute(now, v.membership.Version)
+	format := max(v.membership.Version, v.leaderFormat)
+	if now.Serving != before.Serving || now.Leader != before.Leader || now.Term != before.Term || format != n.version {
+		n.setRoute(now, format)
 	}
 	if now.Serving != before.Serving || now.Memberships != before.Memberships {
 		signal(n.relist)

@@ -17,6 +17,8 @@ import (
 type view struct {
 	retired chan struct{} // to be closed when the Replica has retired; guarded by Node.mu
 
+	leaderFormat int // see askFormat; guarded by Node.mu
+
 	mu         sync.Mutex // guards the rest
 	status     replica.Status
 	membership group.Membership

@@ -101,9 +101,8 @@ func (s *Session) setMemory() {
 	case mb > 1_000_000_000:
 		s.errorLine("MEMLIMIT_ADJUST_FAILED input value is megabytes not bytes")
 	default:
-		noReply := s.req.NoReply
 		s.query(backend.Query{Kind: backend.SetMemory, Memory: int64(mb) << 20}, func(*backend.Query) {
-			if !noReply {
+			if !s.req.NoReply {
 				s.line("OK")
 			}
 		})

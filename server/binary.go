@@ -50,16 +50,6 @@ func (s *Session) acknowledgeQuit() {
 	}
 }
 
-// outcomeUnknown reports that the log has failed with requests in flight. A binary client gets
-// the error in place of the first discarded reply, or else as the reply to its latest request.
-func (s *Session) outcomeUnknown(discarded []byte) {
-	if s.binary() && len(discarded) > 0 {
-		s.parser.Packet = wire.PacketOf(discarded)
-	}
-	s.forceRoom(replyRoom)
-	s.line(wire.ErrOutcome)
-}
-
 // moveLastByte moves the last byte of the streamed value to the output. The drivers need output
 // after a stream to know that the reply is incomplete, and a binary reply ends with its value.
 func (s *Session) moveLastByte() {

@@ -69,7 +69,7 @@ func TestBinaryOutcomeUnknown(t *testing.T) {
 		io.WriteString(conn, packet.Requests(binarySet(packet.SetQ, 0, "a", "x")))
 		l.awaitCount(t, 1)
 		srv.Abort()
-		if got, err := packet.ReadReplies(replies); len(got) != 1 || got[0] != unknown(got[0].Op, 0) || err != nil {
+		if got, err := packet.ReadReplies(replies); len(got) != 0 || err != nil { // a get may follow
 			t.Errorf("after a quiet write: %v, %v", got, err)
 		}
 	})

@@ -164,8 +164,10 @@ func TestAbort(t *testing.T) {
 		{"nothing waits", "get a\r\n", 1, "END\r\n"},
 		{"a set waits", "get a\r\nset a 0 0 1\r\nx\r\n", 2, "END\r\n" + unknown},
 		{"a set waits before quit", "set a 0 0 1\r\nx\r\nquit\r\n", 1, unknown},
-		{"a miss waits", "set a 0 0 1 noreply\r\nx\r\ndelete a noreply\r\nget a\r\n", 3, unknown},
-		{"what waits has no reply", "set a 0 0 1 noreply\r\nx\r\n", 1, unknown},
+		{"a miss waits", "set a 0 0 1 noreply\r\nx\r\ndelete a noreply\r\nmg a\r\n", 3, unknown},
+		{"a get waits", "set a 0 0 1 noreply\r\nx\r\nget a\r\n", 2, ""},
+		{"what waits has no reply", "ms a 1 q\r\nx\r\n", 1, unknown},
+		{"a get may follow", "set a 0 0 1 noreply\r\nx\r\n", 1, ""},
 		{"the first of two is stable", "set a 0 0 1\r\nx\r\nset b 0 0 1\r\nx\r\n", 2, "STORED\r\n" + unknown},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -174,12 +174,16 @@ func (s *Session) leave() bool {
 	case prepared != nil && prepared.rest == nil: // it may be waiting for memory
 		s.asking = false
 	case s.long != nil && !s.long.ended && !s.pointed(): // its client may take any time over the rest of the line
-		if s.long.begun {
+		if s.long.begun || s.stockClient() {
 			line = ""
 		}
 	case s.inProgress():
 		s.stopDeletion()
 		return false
+	case s.misreadsNextError():
+		line = ""
+	default:
+		s.req = wire.Request{} // the line does not answer the previous request
 	}
 	s.sayNotLeader(line)
 	return true
@@ -187,17 +191,13 @@ func (s *Session) leave() bool {
 
 // sayNotLeader ends the session with line, which may be empty.
 func (s *Session) sayNotLeader(line string) {
-	if line != "" && !s.binary() {
-		if s.unanswered || s.executedAhead() {
-			line = wire.ErrOutcome
-		}
-		s.forceRoom(replyRoom)
-		s.line(line)
-		s.mark(0)
+	switch {
+	case s.binary() && s.leaving(): // its library can repeat the request on another node
+		line = ""
+	case line != "" && (s.unanswered || s.executedAhead()):
+		line = wire.ErrOutcome
 	}
-	if s.ending = true; s.client != nil {
-		s.client.dismissed.Store(true) // its driver waits longer before it closes
-	}
+	s.hangUp(line)
 }
 
 // waitedInVain reports whether a wait has ended without an effect or any part of a reply.

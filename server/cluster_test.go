@@ -124,16 +124,21 @@ func TestResignEndsEverySession(t *testing.T) {
 		calls       int64
 		reply, last string
 	}{
-		{"", 0, "", notLeader},
+		{"", 0, "", ""}, // a get may follow
+		{"set q 0 0 1\r\nx\r\n", 1, "STORED\r\n", ""},
+		{"protocol weensy\r\n", 0, "OK\r\n", notLeader},
+		{"nowait\r\n", 0, "OK\r\n", notLeader},
 		{"role\r\n", 0, "ROLE leader\r\n", notLeader},
 		{"mn\r\nset later 0 0 5\r\nab", 0, "MN\r\n", notLeader},
 		{"begin\r\n" + later, 0, "OK\r\nQUEUED\r\n", notLeader},
 		{"lock l 1000 3600000\r\n" + later, 1, "", notLeader},
 		{"recv box 3600000\r\n" + later + strings.Repeat("mn\r\n", 10_000), 1, "", notLeader},
-		{"get h\r\n" + later, 1, "", notLeader},
+		{"get h\r\n" + later, 1, "", ""},
+		{"mg h\r\n" + later, 1, "", notLeader},
 		{"begin\r\nget h\r\n" + later + "commit\r\n", 1, "OK\r\nQUEUED\r\nQUEUED\r\n", notLeader},
 		{"get k h\r\n" + later, 2, "VALUE k 0 1\r\n1\r\n", wire.ErrHeld + "\r\n" + notLeader},
-		{"set q 0 0 1 noreply\r\nx\r\n", 1, "", unknown},
+		{"set q 0 0 1 noreply\r\nx\r\n", 1, "", ""},
+		{"nowait\r\nset q 0 0 1 noreply\r\nx\r\n", 1, "OK\r\n", unknown},
 		{"ms q 1 q\r\nx\r\nlock l 1000 3600000\r\n", 2, "", unknown},
 		{"ms q 1 q\r\nx\r\nmn\r\n", 1, "MN\r\n", notLeader},
 		{"mn\r\nbackup\r\n", 0, "MN\r\n", notLeader},
@@ -163,7 +168,7 @@ func TestResignUnderLoad(t *testing.T) {
 	const clients = 4
 	replies := make([]chan string, clients)
 	for i := range replies {
-		c := m.begin(t, fmt.Sprintf("set n%d 0 0 1\r\n0\r\n", i), 1, "STORED\r\n")
+		c := m.begin(t, fmt.Sprintf("nowait\r\nset n%d 0 0 1\r\n0\r\n", i), 1, "OK\r\nSTORED\r\n")
 		replies[i] = make(chan string, 1)
 		go func() {
 			for err := error(nil); err == nil; {
@@ -189,6 +194,7 @@ func TestResignUnderLoad(t *testing.T) {
 func TestDismissEndsOneRelay(t *testing.T) {
 	m := newTerm(t)
 	one, other, direct := m.open(t, &handover.Origin{Relay: 1}), m.open(t, &handover.Origin{Relay: 2}), m.open(t, nil)
+	one.ask(t, "mn\r\n", "MN\r\n")
 	m.server.Dismiss(&handover.Origin{Relay: 1})
 	one.expect(t, notLeader)
 	one.expectEOF(t)
@@ -204,7 +210,7 @@ func TestAbortWithAFrozenLog(t *testing.T) {
 		m.hold(t)
 		m.frozen.Store(m.Engine.Stable())
 		write := m.begin(t, "set k 0 0 1\r\n2\r\n", 1, "")
-		dump := m.begin(t, "get k\r\nlru_crawler metadump all\r\n", 1, "")
+		dump := m.begin(t, "mg k\r\nlru_crawler metadump all\r\n", 1, "")
 		others := []*conn{
 			m.begin(t, "lock l 1000 3600000\r\n", 1, ""), m.begin(t, "get h\r\n", 1, ""), m.begin(t, "mn\r\nbackup\r\n", 0, "MN\r\n"),
 		}

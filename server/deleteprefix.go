@@ -60,13 +60,14 @@ func (d *prefixDeletion) reply(s *Session) {
 	case f == nil && s.req.NoReply:
 	case f == nil:
 		s.out = wire.AppendNumbers(s.out, "DELETED", uint64(d.deleted))
+	case f.Reply == wire.ErrShard && s.misreadsError():
+		s.hangUp("")
 	case f.Stage != backend.Unknown && f.Reply != wire.ErrNotLeader && !s.leaving():
 		s.errorLine(wire.PartialError(f.Reply, d.deleted))
 	case f.Stage != backend.Unknown && d.deleted == 0:
 		s.noLeader(false)
 	default:
-		s.line(wire.ErrOutcome)
-		s.ending = true
+		s.hangUp(wire.ErrOutcome)
 	}
 	if s.env.router != nil {
 		s.mark(backend.Confirmed) // so that a later "not leader" does not deny it

@@ -33,6 +33,7 @@ type memory struct {
 	hurried    bool          // see Ticket.Impatient
 	proven     uint8         // see account.proven
 	unanswered bool          // see Session.unanswered
+	modern     bool          // see Session.modern
 	newest     uint64        // see Session.newest
 	wait       *wait         // or nil
 	term       *backend.Term // see routing
@@ -56,6 +57,7 @@ func (d *desk) session(m *memory, c *client, wake func()) *Session {
 		s = newSession(m.dialect, d.env, nil)
 	}
 	s.dialect, s.newest, s.proven, s.unanswered = m.dialect, m.newest, m.proven, m.unanswered
+	s.modern = m.modern
 	if s.term, m.term = m.term, nil; d.env.router != nil {
 		s.gathering = m.gathering
 		s.stable = backend.Confirmed // the last user's may be that of another term
@@ -91,6 +93,7 @@ func (s *Session) restsOnceSent() bool {
 func (d *desk) leave(s *Session, m *memory) {
 	m.dialect, m.newest, m.hurried, m.proven = s.dialect, s.newest, s.ticket.Impatient, s.proven
 	m.unanswered, m.gathering, m.term, s.term = s.unanswered, s.gathering, s.term, nil
+	m.modern = s.modern
 	if s.waiting {
 		m.wait = &wait{s.ticket, s.req.Op, s.op.Lock}
 		s.ticket, s.waiting = nil, false

@@ -54,14 +54,15 @@ func (s *Session) ask(q *backend.Query) bool {
 	case errors.Is(q.Err, backend.ErrNoLeader), errors.Is(q.Err, backend.ErrOtherOrder):
 		_, single := s.list.(listFunc)
 		s.noLeader(!single)
+	case errors.Is(q.Err, backend.ErrUnavailable) && s.misreadsError():
+		s.hangUp("")
 	case errors.Is(q.Err, backend.ErrUnavailable), errors.Is(q.Err, backend.ErrMoved):
 		s.line("SERVER_ERROR " + q.Err.Error())
 		if q.Kind == backend.Scan { // the reader of a dump may look only for its last line
 			s.ending = true
 		}
 	default:
-		s.line(wire.ErrOutcome)
-		s.ending = true
+		s.hangUp(wire.ErrOutcome)
 	}
 	s.endList()
 	return false

@@ -40,7 +40,7 @@ func TestLongGetInterrupted(t *testing.T) {
 	}
 	drive(s, line)
 	s.env.resigned.Store(true)
-	if out := drive(s, ""); out != wire.ErrNotLeader+"\r\n" {
+	if out := drive(s, ""); out != "" || !s.ending {
 		t.Errorf("after resigning: %q", out)
 	}
 }

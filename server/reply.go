@@ -86,7 +86,7 @@ func (s *Session) encodeWeensy() {
 func (s *Session) status() *backend.Status { return backend.StatusOf(&s.op, s.res.Status) }
 
 // fail answers with the reply of a status other than a success. An unknown status ends the
-// session, and is reported even to a request with noreply.
+// session, even after a request with noreply.
 func (s *Session) fail() {
 	status := s.status()
 	switch s.ticket.Need = 0; {
@@ -97,8 +97,10 @@ func (s *Session) fail() {
 		if s.res.Status != backend.Unsettled {
 			go s.env.Logger.Error("a request ended with an unexpected status", "request", s.req.Op.String(), "error", status.Message)
 		}
-		s.line(status.Reply)
-		s.ending = true
+		s.hangUp(status.Reply)
+		return
+	case s.endsInOutage():
+		s.hangUp(status.Reply)
 		return
 	case status.Err == errs.ErrDenied:
 		s.noteDenied()

@@ -15,6 +15,7 @@ func (s *Session) handle(sent []byte) {
 		s.audit()
 	}
 	s.count()
+	s.modern = s.modern || isModern(s.req.Op) && !s.binary()
 	if s.tx != nil {
 		s.prefetch(s.req.Key)
 	}

@@ -127,14 +127,14 @@ func TestRoutedLastLines(t *testing.T) {
 		last     string
 	}{
 		{"nothing executed", setA + setA, 2, 0, backend.NoLeader, "", noLeaderLine},
-		{"nothing executed, with noreply", setAQuietly, 1, 0, backend.NoLeader, "", noLeaderLine},
+		{"nothing executed, with noreply", setAQuietly, 1, 0, backend.NoLeader, "", ""},
 		{"between replies", setA + setA, 2, 1, backend.NoLeader, "STORED\r\n", notLeaderLine},
 		{"after noreply", setAQuietly + setA, 2, 1, backend.NoLeader, "", unknownLine},
 		{"after a quiet write", "ms a 1 q\r\n1\r\n" + setA, 2, 1, backend.NoLeader, "", unknownLine},
 		{"noreply before the last reply", setAQuietly + setA + setA, 3, 2, backend.NoLeader, "STORED\r\n", notLeaderLine},
 		{"within a reply", setA + "gat 0 a a\r\n", 3, 2, backend.NoLeader, "STORED\r\n" + valueOfA, ""},
 		{"unsettled", setA + setA, 2, 1, backend.Unsettled, "STORED\r\n", unknownLine},
-		{"unsettled, with noreply", setAQuietly, 1, 0, backend.Unsettled, "", unknownLine},
+		{"unsettled, with noreply", setAQuietly, 1, 0, backend.Unsettled, "", ""},
 		{"transaction not executed", "begin\r\n" + setA + "commit\r\n", 1, 0, backend.NoLeader, "OK\r\nQUEUED\r\n", noLeaderLine},
 		{"transaction unsettled", "begin\r\n" + setA + "commit\r\n", 1, 0, backend.Unsettled, "OK\r\nQUEUED\r\n", unknownLine},
 	} {
@@ -173,7 +173,7 @@ func TestRoutedPurgeThatHasBegunIsNotReportedAsRefused(t *testing.T) {
 func TestDismissedSessionAnswersWhatTheLeaderHasExecuted(t *testing.T) {
 	r := newFakeRouter()
 	c := r.connect(t)
-	c.ask(setA+setA+setA, "")
+	c.ask("nowait\r\n"+setA+setA+setA, "OK\r\n")
 	c.client.dismissed.Store(true)
 	c.ask("", "")
 	r.answer(r.take(t, 3), 2)
@@ -219,7 +219,7 @@ func TestSessionOfAResigningLeaderWaitsForItsRound(t *testing.T) {
 }
 
 func TestLaterTermConfirmsNothing(t *testing.T) {
-	for name, request := range map[string]string{"idle": setAQuietly, "with a reply": setA} {
+	for name, request := range map[string]string{"idle": "ms a 1 q\r\n1\r\n", "with a reply": setA} {
 		t.Run(name, func(t *testing.T) {
 			r := newFakeRouter()
 			term, c := r.lead(), r.connect(t)

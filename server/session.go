@@ -99,6 +99,7 @@ type Session struct {
 	stable   uint64 // what the log had reached when last asked
 
 	unanswered bool // a request was executed after the last reply, as with noreply
+	modern     bool // the client has sent a request for which isModern holds
 	laterKey   bool // op is not the first key of its get
 
 	upcoming   *keyBatch // allocated for the first pipeline or multi-get
@@ -335,6 +336,7 @@ func (s *Session) abort() {
 	}
 	s.stable = s.db().Stable()
 	unknown := s.Waiting() || s.following() != nil || s.newest > s.stable || s.executedAhead() || s.waiting && s.env.router != nil
+	answering := s.waiting || s.inProgress()
 	s.settle()
 	s.discardResult()
 	if s.transfer != nil {
@@ -350,7 +352,7 @@ func (s *Session) abort() {
 	s.out = s.out[:kept]
 	s.marks, s.waiting, s.asking, s.held, s.ending = nil, false, false, false, true
 	if unknown {
-		s.outcomeUnknown(discarded)
+		s.outcomeUnknown(discarded, answering)
 	}
 	s.free = s.base + uint64(len(s.out))
 }

@@ -64,7 +64,8 @@ func (s *Session) forget() {
 		return // it is not over, and points to none
 	}
 	s.parser.Forget()
-	s.req, s.op = wire.Request{Op: s.req.Op}, store.Request{} // a dump goes on by its Op
+	s.req = wire.Request{Op: s.req.Op, NoReply: s.req.NoReply && s.list != nil} // a listing goes on by these
+	s.op = store.Request{}
 	s.res = store.Result{Room: s.res.Room, Stream: s.res.Stream, Pinned: s.res.Pinned}
 }
 

@@ -20,7 +20,7 @@ func (r shardedRouter) Directory() (uint64, *[slot.Count]uint8, int) { return 7,
 func TestUnavailableShardFailsOnlyItsRequest(t *testing.T) {
 	r := newFakeRouter()
 	c := r.connect(t)
-	c.ask("get down\r\n", "")
+	c.ask("nowait\r\nget down\r\n", "OK\r\n")
 	w := r.take(t, 1)
 	w.Deliver(w.ticket, []byte("ignored"), true, backend.Unavailable)
 	c.ask("", wire.ErrShard+"\r\n")

@@ -28,6 +28,7 @@ func (f fixedStatus) Execute(req *store.Request, res *store.Result, _ *Ticket) b
 func (f fixedStatus) reply(d wire.Dialect, request string) string {
 	s := newSession(d, &env{Config: testConfig(f)}, func() {})
 	defer s.Close()
+	s.ticket.Impatient = true // as after nowait
 	return drive(s, request)
 }
 
@@ -55,7 +56,7 @@ func TestOnlyOKIsASuccess(t *testing.T) {
 		for i := range 256 {
 			status := store.Status(i)
 			got := fixedStatus{log, status, lock.OK}.reply(c.dialect, c.request)
-			if strings.HasPrefix(got, c.success) != (status == store.OK) || got == "" && status != backend.NoLeader { // the binary protocol has no last line
+			if strings.HasPrefix(got, c.success) != (status == store.OK) || got == "" {
 				t.Errorf("status %d of %q: %q", i, c.request, got)
 			}
 			if i > 100 && status != backend.NoLeader && status != backend.Unavailable && !strings.Contains(got, "outcome unknown") {

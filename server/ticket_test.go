@@ -161,7 +161,7 @@ func TestReplyWaitsForTheLog(t *testing.T) {
 	l.sync(2)
 	wantSent(t, s, "", "STORED\r\nVALUE b 0 1\r\nx\r\nEND\r\n", "after position 2")
 	// A miss rests on the deletion that caused it.
-	wantSent(t, s, "delete a noreply\r\nget a\r\n", "", "a miss was sent that a crash could take back")
+	wantSent(t, s, "delete a noreply\r\nget a\r\n", "", "a miss was sent that a crash could lose")
 	l.sync(3)
 	wantSent(t, s, "", "END\r\n", "after position 3")
 }

@@ -140,7 +140,7 @@ func (p Packet) failure(line string) (status uint16, message string) {
 		return statusAuthError, message
 	case line == ErrNoMemory, line == ErrNoMemoryGet:
 		return statusNoMemory, message
-	case line == ErrHeld, line == ErrNoDisk, line == ErrManyLogins, line == ErrShard:
+	case line == ErrHeld, line == ErrNoDisk, line == ErrManyLogins, line == ErrShard, line == ErrNoLeader, line == ErrNotLeader:
 		return statusTemporary, message
 	case kind == "CLIENT_ERROR":
 		return statusInvalid, message

@@ -8,7 +8,7 @@ import (
 )
 
 // ErrShard is the reply to a request that needs a shard without a leader. The request was not
-// executed, and the connection stays open.
+// executed. After a memcached command, the connection stays open only if it has sent nowait.
 const ErrShard = "SERVER_ERROR shard unavailable"
 
 // AppendShards asks for a ReplyShard, the ReplySlots unless the catalog has the given version, and a

@@ -33,7 +33,7 @@ const Confirmed = 1
 
 // The statuses of a request that a Router has given up.
 const (
-	Unavailable store.Status = 253 // as NoLeader, but only some shards are affected, so the session continues
+	Unavailable store.Status = 253 // as NoLeader, but only some shards are affected, so the session can continue
 	NoLeader    store.Status = 254 // it has had no effect, and will have none
 	Unsettled   store.Status = 255 // it may take effect, but not after any request that begins later
 )

@@ -45,7 +45,7 @@ func wantCompleteGet(t *testing.T, leader *clustertest.Member, padding int, resi
 		rest <- string(replies)
 	}()
 	resign()
-	if got := <-rest; strings.Count(got, "VALUE") != keys || !strings.HasSuffix(got, lines("END\n"+wire.ErrNotLeader+"\n")) {
+	if got := <-rest; strings.Count(got, "VALUE") != keys || !strings.HasSuffix(got, lines("END\n")) {
 		t.Errorf("%d values of %d, ending in %q", strings.Count(got, "VALUE"), keys, got[max(0, len(got)-40):])
 	}
 }
@@ -72,7 +72,7 @@ func TestStoppingLeaderCompletesRepliesThroughItsSuccessor(t *testing.T) {
 						replies.Discard(size + len("\r\n"))
 					}
 				}
-				if values > 0 || line != wire.ErrNotLeader+"\r\n" {
+				if values > 0 || line != "" {
 					t.Errorf("%s: %d values of %d, then %q, %v", verb, values, keys, line, err)
 				}
 			})

@@ -92,8 +92,8 @@ func TestUnavailableShard(t *testing.T) {
 		node.Start() // from its own catalog
 
 		const refused = "SERVER_ERROR shard unavailable\n"
-		wantReplies(t, node, keys, "incr $2 1\nincr $0 1\nincr $1 1\n"+strings.Repeat("exch $1 $2\n", 20)+"incr $2 1\n",
-			"3\n"+refused+"2\n"+strings.Repeat(refused, 20)+"4\n")
+		wantReplies(t, node, keys, "nowait\nincr $2 1\nincr $0 1\nincr $1 1\n"+strings.Repeat("exch $1 $2\n", 20)+"incr $2 1\n",
+			"OK\n3\n"+refused+"2\n"+strings.Repeat(refused, 20)+"4\n")
 		if s := node.Survey(t.Context()); node.NotReady() != "" || s.Shards[0].Available || !s.Shards[1].Available || !strings.HasPrefix(s.Warnings[0], "shard 0: no node answers") {
 			t.Errorf("the status is %+v", s)
 		}

@@ -17,14 +17,16 @@ import (
 	"weensydb/internal/testutil/linear"
 )
 
-// A textUser speaks memcached's text protocol. It never repeats a request, and reconnects after each error.
+// A textUser speaks memcached's text protocol without nowait, as a stock client does. It never
+// repeats a request, and reconnects after each error.
 type textUser struct {
 	load *load
 	addr string
 
 	conn    net.Conn
 	in      *bufio.Reader
-	replies int // on conn, without those of listings
+	replies int  // on conn, without those of listings
+	meta    bool // conn has carried a meta command, so it is not that of libmemcached
 }
 
 func newTextUser(l *load, m *machine) *textUser {
@@ -47,25 +49,46 @@ func (u *textUser) write(requests string) error {
 		if err != nil {
 			return failed(refused, err)
 		}
-		u.conn, u.in, u.replies = conn, bufio.NewReader(conn), 0
+		u.conn, u.in, u.replies, u.meta = conn, bufio.NewReader(conn), 0, false
 	}
+	u.meta = u.meta || metaCommand.MatchString(requests)
 	u.conn.SetDeadline(time.Now().Add(patience))
 	io.WriteString(u.conn, requests)
 	return nil
 }
 
-// judge interprets the result of reading a reply. It returns the error of that request, and that of
-// the requests pipelined behind it.
-func (u *textUser) judge(err error) (this, rest error) {
+var (
+	metaCommand      = regexp.MustCompile(`(?m)^m[gsda] `)
+	classicGet       = regexp.MustCompile(`^(get|gat)s? `)
+	memcachedCommand = regexp.MustCompile(`^(gets?|gats?|set|add|replace|append|prepend|cas|delete|incr|decr|touch|flush_all|m[gsda])\s`)
+)
+
+// staysOpen reports whether the server still answers on the connection.
+func (u *textUser) staysOpen() bool {
+	io.WriteString(u.conn, "version\r\n")
+	_, err := linear.ReadLine(u.in)
+	return err == nil
+}
+
+// judge interprets the result of reading the reply to request. It returns the error of that request,
+// and that of the requests pipelined behind it.
+func (u *textUser) judge(request string, err error) (this, rest error) {
 	if err == nil {
 		u.replies++
 		return nil, nil
 	}
-	u.close()
+	defer u.close()
 	says := func(reply string) bool { return strings.Contains(err.Error(), "SERVER_ERROR "+reply) }
+	outage := says("shard unavailable") || says("no leader") || says("storage has failed")
+	lastLine := says("not leader") || says("outcome unknown")
+	readsAsMiss := classicGet.MatchString(request) && (outage || lastLine && !u.meta)
 	switch {
 	case !errors.Is(err, linear.ErrUnexpected):
 		return failed(unknown, err), failed(unknown, err)
+	case readsAsMiss:
+		return fmt.Errorf("libmemcached would report a miss: %w", err), failed(unknown, err)
+	case says("shard unavailable") && memcachedCommand.MatchString(request) && u.staysOpen():
+		return fmt.Errorf("the connection has outlasted an outage: %w", err), failed(unknown, err)
 	case says("outcome unknown"):
 		return failed(abandoned, err), failed(abandoned, err)
 	case says("not leader"), says("no leader") && u.replies == 0:
@@ -88,7 +111,7 @@ func (u *textUser) pipeline(ops []linear.Op, report func(linear.Op, linear.Answe
 		err := rest
 		if err == nil {
 			got, err = op.ReadAnswer(u.in)
-			err, rest = u.judge(err)
+			err, rest = u.judge(op.Encode(), err)
 		}
 		report(op, got, err)
 	}
@@ -105,7 +128,7 @@ func (u *textUser) ask(request string, last ...string) ([]string, error) {
 		return nil, err
 	}
 	lines, err := u.readLines(last...)
-	err, _ = u.judge(err)
+	err, _ = u.judge(request, err)
 	return lines, err
 }
 
@@ -211,7 +234,7 @@ func (u *textUser) list() (items contents, position uint64, err error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	u.replies--
+	u.replies-- // a listing reads no item, so "no leader" may still follow it
 	if _, err := fmt.Sscanf(lines[0], "POSITION %d", &position); err != nil {
 		return nil, 0, err
 	}
@@ -255,7 +278,7 @@ func (u *textUser) watch(ctx context.Context, after uint64) iter.Seq2[client.Eve
 			if err != nil && compacted.MatchString(err.Error()) {
 				err = client.ErrCompacted
 			} else if err != nil {
-				err, _ = u.judge(err)
+				err, _ = u.judge("watch", err)
 			}
 			if !yield(event, err) || err != nil {
 				return

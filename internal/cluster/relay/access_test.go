@@ -52,7 +52,7 @@ func TestUsersThroughARelay(t *testing.T) {
 		must(t, p.leader.config.Server.Guard.Reload())
 		c.ends("")
 		must(t, s.Resign(t.Context()))
-		anonymous.ends(notLeader)
+		anonymous.ends("")
 	})
 }
 
@@ -66,7 +66,7 @@ func TestFollowerBecomesLeaderAfterTheHandshake(t *testing.T) {
 
 func TestNoLeaderOverTLS(t *testing.T) {
 	p, ca, _ := secured(t, false, time.Millisecond)
-	p.follower.dialTLS(ca.Client(ca.Issue("app"))).ends(noLeader)
+	p.follower.dialTLS(ca.Client(ca.Issue("app"))).ask("version\r\n", "").ends(noLeader)
 }
 
 func TestEachNodeAppliesItsOwnAllowList(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/backend"
 	"weensydb/internal/handover"
 	"weensydb/wire"
 )
@@ -155,8 +156,21 @@ func (c *client) refuse(line string) {
 	if !c.identify() {
 		return
 	}
-	c.conn.Write(wire.AppendLine(nil, line))
+	if line != wire.ErrNoLeader || !c.misreadsError() {
+		c.conn.Write(wire.AppendLine(nil, line))
+	}
 	c.closeGently()
+}
+
+// misreadsError reports whether c could take an error line for a miss. It consumes the first request.
+func (c *client) misreadsError() bool {
+	if c.dialect == wire.Weensy {
+		return false
+	}
+	input := make([]byte, minBuffer)
+	c.conn.SetReadDeadline(time.Now().Add(shutdownLinger))
+	n, _ := c.conn.Read(input) // without input, the request is unknown
+	return backend.ErrorReadsAsMiss(input[:n])
 }
 
 // closeGently closes the sending side, and discards input until the client closes too.

@@ -67,6 +67,14 @@ func TestNoLeader(t *testing.T) {
 	}
 }
 
+func TestNoLeaderIsNotSentWhereItWouldReadAsAMiss(t *testing.T) {
+	p := newPair(t, false, func(_ uint64, c *relay.Config) { c.Wait = 50 * time.Millisecond })
+	binaryNoop := "\x80\x0a" + strings.Repeat("\x00", 22)
+	for _, request := range []string{"get k\r\n", "delete k noreply\r\n", binaryNoop, ""} {
+		p.follower.dial().ask(request, "").ends("")
+	}
+}
+
 func TestConnectionsWaitForARoute(t *testing.T) {
 	p := newPair(t, false, nil)
 	must(t, p.elect().Resign(t.Context())) // the routes lead to a Server that has ended
@@ -106,7 +114,7 @@ func TestShutdownDrainsExactly(t *testing.T) {
 		direct.until("set n 0 0 1\r\n0\r\nlock l 3600000\r\n", "LOCKED")
 		idle, waiter := p.follower.dial().ask("mn\r\n", "MN\r\n"), p.follower.dial().ask("lock l 1000 3600000\r\n", "")
 		p.awaitWaiters(1)
-		busy := p.follower.dial().ask("incr n 1\r\n", "1\r\n")
+		busy := p.follower.dial().ask("nowait\r\nincr n 1\r\n", "OK\r\n1\r\n")
 		go func() {
 			for err := error(nil); err == nil; time.Sleep(time.Millisecond) {
 				_, err = io.WriteString(busy, strings.Repeat("incr n 1\r\n", 100))

@@ -1,0 +1,101 @@
+package server
+
+import (
+	"bytes"
+
+	"weensydb/internal/backend"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+// An outage must look to a memcached library like a server that has died, so it ends the
+// connection. The error is sent first, unless the library would misread it: libmemcached reports
+// any error in reply to a get as a miss, and only a closed connection as a failure.
+
+// stockClient reports whether the client may be a memcached library. WeensyDB's own clients send
+// nowait, or speak the dialect.
+func (s *Session) stockClient() bool { return s.dialect != wire.Weensy && !s.ticket.Impatient }
+
+// misreadsError reports whether the client could take an error in reply to req for a miss. After
+// noreply, it would read the error as the reply to its next request.
+func (s *Session) misreadsError() bool {
+	if s.binary() {
+		return isKeyedGet(s.parser.Packet)
+	}
+	return s.stockClient() && s.tx == nil && (s.req.Op == wire.Get || s.req.NoReply)
+}
+
+// misreadsErrorFor is misreadsError for the request whose reply begins replies.
+func (s *Session) misreadsErrorFor(replies []byte) bool {
+	if s.binary() {
+		return isKeyedGet(wire.PacketOf(replies))
+	}
+	ofGet := bytes.HasPrefix(replies, []byte("VALUE ")) || bytes.HasPrefix(replies, []byte("END\r\n"))
+	return s.stockClient() && ofGet
+}
+
+// misreadsNextError is misreadsError for a request that has not been parsed yet.
+func (s *Session) misreadsNextError() bool {
+	if !s.stockClient() || s.tx != nil || s.modern {
+		return false
+	}
+	return s.binary() || s.parser.Swallowing() || backend.ErrorReadsAsMiss(s.in[s.begin:])
+}
+
+// isModern reports whether op is a meta command or role, which libmemcached never sends.
+func isModern(op wire.Op) bool { return isMeta(op) || op == wire.MetaNoop || op == wire.Role }
+
+// isKeyedGet reports whether p is a binary get whose reply has the key, the only kind that
+// libmemcached sends. A plain get must have its error: Dalli repeats a request without end if the
+// connection just closes.
+func isKeyedGet(p wire.Packet) bool {
+	const key = "key"
+	return bytes.HasSuffix(p.AppendHit(nil, []byte(key), 0, 0, 0), []byte(key))
+}
+
+// endsInOutage reports whether the refusal of op must end the session.
+func (s *Session) endsInOutage() bool {
+	switch s.res.Status {
+	case backend.Unavailable, store.Elsewhere:
+		ofMemcached := s.tx == nil && s.req.Op <= wire.MetaDebug
+		return s.stockClient() && ofMemcached
+	case store.LogFailed:
+		return s.misreadsError()
+	}
+	return false
+}
+
+// hangUp ends the session with line, which may be empty, as the reply to req.
+func (s *Session) hangUp(line string) {
+	if line != "" && !s.misreadsError() {
+		s.forceRoom(replyRoom)
+		s.line(line)
+		s.mark(0)
+	}
+	s.ending = true
+	if s.client != nil {
+		s.client.dismissed.Store(true) // its driver waits longer before it closes
+	}
+}
+
+// outcomeUnknown reports that the log has failed with requests in flight. The error takes the
+// place of the first discarded reply, or else answers the latest request.
+func (s *Session) outcomeUnknown(discarded []byte, answering bool) {
+	var misread bool
+	switch {
+	case len(discarded) > 0:
+		misread = s.misreadsErrorFor(discarded)
+	case answering:
+		misread = s.misreadsError()
+	default:
+		misread = s.misreadsNextError()
+	}
+	if misread {
+		return
+	}
+	if s.binary() && len(discarded) > 0 {
+		s.parser.Packet = wire.PacketOf(discarded)
+	}
+	s.forceRoom(replyRoom)
+	s.line(wire.ErrOutcome)
+}

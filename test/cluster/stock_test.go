@@ -26,11 +26,27 @@ var (
 
 const python = "/usr/bin/python3" // Debian's modules are installed for this one only
 
-// stockLibraries are Debian's memcached clients. Each script makes one call per line of its input.
-var stockLibraries = []struct {
+type stockLibrary struct {
 	name           string // of the package
 	probe, command []string
-}{
+}
+
+// start runs the script for a server's address, and waits for it: many starts at once would keep the
+// nodes from running.
+func (l stockLibrary) start(t *testing.T, addr string, variant int) *testutil.Child {
+	host, port, _ := net.SplitHostPort(addr)
+	cmd := exec.Command(l.command[0], l.command[1:]...)
+	cmd.Args = append(cmd.Args, host, port, fmt.Sprint(*stockTimeout), fmt.Sprint(variant))
+	cmd.Stderr = t.Output()
+	child, err := testutil.StartChild(cmd)
+	check(t, err)
+	t.Cleanup(child.Kill)
+	child.Expect(t, "started")
+	return child
+}
+
+// stockLibraries are Debian's memcached clients. Each script makes one call per line of its input.
+var stockLibraries = []stockLibrary{
 	{"php-memcached", []string{"php", "--ri", "memcached"}, []string{"php", "testdata/stock.php"}},
 	{"ruby-dalli", []string{"ruby", "-rdalli", "-e", ""}, []string{"ruby", "testdata/stock.rb"}},
 	{"python3-pylibmc", []string{python, "-c", "import pylibmc"}, []string{python, "testdata/stock.py", "pylibmc"}},
@@ -136,15 +152,9 @@ type stockLoad struct {
 func startStockLoad(b *testbed) *stockLoad {
 	l := &stockLoad{load: load{bed: b}}
 	for _, n := range b.nodes {
-		host, port, _ := net.SplitHostPort(n.memcache)
 		for _, library := range stockLibraries {
 			for variant := range 2 {
-				cmd := exec.Command(library.command[0], library.command[1:]...)
-				cmd.Args, cmd.Stderr = append(cmd.Args, host, port, fmt.Sprint(*stockTimeout), fmt.Sprint(variant)), b.t.Output()
-				child, err := testutil.StartChild(cmd)
-				check(b.t, err)
-				b.t.Cleanup(child.Kill)
-				child.Expect(b.t, "started") // one at a time, or they keep the nodes from running
+				child := library.start(b.t, n.memcache, variant)
 				l.clients = append(l.clients, &stockClient{Child: child, name: fmt.Sprintf("%s %d on %s", library.name, variant, n.name), node: n})
 			}
 		}

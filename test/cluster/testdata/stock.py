@@ -1,7 +1,8 @@
 """Usage: stock.py pylibmc|pymemcache HOST PORT TIMEOUT VARIANT
 
-Prints the result of one call for each input line "set|get|incr KEY NUMBER". Variant 1 is pylibmc's
-binary protocol, or pymemcache waiting for the reply to a set. A TIMEOUT of 0 is the library's default.
+Prints the result of one call for each input line "set|get|incr KEY NUMBER", "setmany|getmany KEY,KEY NUMBER"
+or "connect - PORT". Variant 1 is pylibmc's binary protocol, or pymemcache waiting for the reply to a set.
+A TIMEOUT of 0 is the library's default.
 """
 import sys
 
@@ -24,7 +25,17 @@ print("started", flush=True)
 for line in sys.stdin:
     verb, key, number = line.split()
     try:
-        result = client.get(key) if verb == "get" else getattr(client, verb)(key, int(number))
+        if verb == "connect":
+            port = int(number)
+            client, result = connect(), True
+        elif verb == "get":
+            result = client.get(key)
+        elif verb == "getmany":
+            result = len(client.get_multi(key.split(",")))
+        elif verb == "setmany":
+            result = not client.set_multi(dict.fromkeys(key.split(","), int(number)))
+        else:
+            result = getattr(client, verb)(key, int(number))
         if result is False:
             raise RuntimeError("the call returned False")
         print(result.decode() if isinstance(result, bytes) else result, flush=True)

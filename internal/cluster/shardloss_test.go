@@ -114,13 +114,8 @@ func TestAbandonLostShards(t *testing.T) {
 		c.StartSharded(4, 1)
 		ctx := t.Context()
 		m, keys := c.Members[1], keyPerShard(c, "k")
-		db := dialMember(t, m)
 		all, one := copyKeys(t, m, ""), copyKeys(t, m, "{"+keys[2]+"}")
 		setKeys(t, m, keys...)
-		for range 100 {
-			setKeys(t, m, keys[2])
-		}
-		before := wantValue(t, db, keys[2], "x")
 		wantReplies(t, m, keys, "begin\nset $1 0 0 1\ny\nset $3 0 0 1\ny\nprepare t\n", "OK\nQUEUED\nQUEUED\nSTORED\nSTORED\nPREPARED\n")
 		wantError(t, m.Admin().AbandonShard(ctx, 2), "still has a quorum")
 		wantError(t, m.Admin().AbandonShard(ctx, 0), "still has a quorum")
@@ -139,9 +134,6 @@ func TestAbandonLostShards(t *testing.T) {
 			t.Errorf("the backup has %v (%v)", items, err)
 		}
 		setKeys(t, m, keys...)
-		if after := wantValue(t, db, keys[2], "x"); after.CAS <= before.CAS {
-			t.Errorf("the item %+v has become %+v", before, after)
-		}
 
 		err = startAndFail(t, c.Members[2], c.Key)
 		wantUnlisted(t, err)
@@ -165,6 +157,23 @@ func TestAbandonRevivesNoItem(t *testing.T) {
 		second.PowerOff()
 		check(t, first.Admin().AbandonShard(t.Context(), 1))
 		wantKeys(t, first, false, key)
+	})
+}
+
+func TestAbandonReusesNoToken(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		first := c.StartSharded(2, 1).Leader()
+		db, key := dialMember(t, first), c.KeyOn(1, "k")
+		for range 20 { // so that shard 1 is ahead
+			set(t, db, key, "old")
+		}
+		before := wantValue(t, db, key, "old")
+		c.Members[1].PowerOff()
+		check(t, first.Admin().AbandonShard(t.Context(), 1))
+		set(t, db, key, "new")
+		if after := wantValue(t, db, key, "new"); after.CAS <= before.CAS {
+			t.Errorf("the CAS token %d follows %d", after.CAS, before.CAS)
+		}
 	})
 }
 
@@ -209,7 +218,10 @@ func TestFirstShardLosesAllDisks(t *testing.T) {
 			check(t, grant.Unlock(ctx))
 			return grant.Fence()
 		}
-		before := fence()
+		var before uint64
+		for range 20 { // so that shard 0 is ahead
+			before = fence()
+		}
 
 		for _, m := range founders {
 			m.Kill()

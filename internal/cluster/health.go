@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"strings"
 	"context"
 	"slices"
 	"sync"
@@ -70,6 +71,7 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 	refused := self.Lacks != ""
 	routes := version < group.RoutingVersion || refused || n.router.NotReady(status.Term) == ""
 	found := h.group.Check(members, status.Leader != 0 && version != 0 && routes)
+	found = append(found, n.catalogHealth()...)
 	h.mu.Lock()
 	h.own, h.ofGroup = own, found
 	ofShards := h.ofShards
@@ -90,6 +92,22 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 		found = append(found, health.Within("shard", uint64(s.ID), conditions...)...)
 	}
 	return found
+}
+
+// catalogHealth reports a group that has a quorum, but is not the shard that the others expect.
+func (n *Node) catalogHealth() []health.Condition {
+	c := n.gateway.Catalog()
+	if c == nil {
+		if callers := n.callers.recent(); len(callers) > 0 {
+			first := slices.MinFunc(callers, func(a, b caller) int { return strings.Compare(a.address, b.address) })
+			return []health.Condition{health.Claimed(first.address)}
+		}
+		return nil
+	}
+	if listed := c.Find(n.identity.Shard); listed != nil && listed.Group != n.identity.Cluster {
+		return []health.Condition{health.Unlisted}
+	}
+	return nil
 }
 
 // memberHealth describes the members. A peer is silent if its last report came before cutoff.

@@ -193,6 +193,8 @@ func TestRecoveredCoordinatorGivesUpARemovedShard(t *testing.T) {
 		first.Start()
 		awaitProblem(t, first, "run 'weensydb cluster shard abandon 1'")
 		wantOutage(t, first, keys[0])
+		time.Sleep(healthDelay)
+		wantCauses(t, first, "critical shard_unavailable shard 0; critical shard_unavailable shard 1")
 		check(t, first.Admin().AbandonShard(t.Context(), 1))
 		wantKeys(t, first, true, keys[0])
 		wantKeys(t, first, false, keys[1])
@@ -261,6 +263,18 @@ func TestFirstShardLosesAllDisks(t *testing.T) {
 		if after := fence(); after <= before {
 			t.Errorf("the fencing token %d follows %d", after, before)
 		}
+	})
+}
+
+func TestClusterBesideLivingShardsIsCritical(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		first := c.StartSharded(2, 1).Leader()
+		first.Kill()
+		first.ReplaceDisk()
+		first.Init()
+		first.Start()
+		time.Sleep(healthDelay)
+		wantCauses(t, first, "critical shard_unavailable")
 	})
 }
 

@@ -85,6 +85,21 @@ var Unreached = Condition{
 	Advice: "Start a majority of its voters, or repair the network. See 'weensydb cluster status'.",
 }
 
+// Unlisted is the condition of a recovered shard until the catalog lists it.
+var Unlisted = Condition{
+	Name: ShardUnavailable, Severity: Critical, Summary: "The shard was recovered, and requests for its keys fail until shard 0 has accepted that.",
+	Advice: "'weensydb cluster status' says what it waits for.",
+}
+
+// Claimed is the condition of a cluster without shards that runs at the addresses of a lost shard 0.
+func Claimed(by string) Condition {
+	return Condition{
+		Name: ShardUnavailable, Severity: Critical,
+		Summary: "The node at " + by + " expects shard 0 of its cluster here, but this is another cluster, without that data.",
+		Advice:  "Stop this cluster and see 'weensydb cluster shard abandon --help', or stop that node if it is obsolete.",
+	}
+}
+
 // UnreachedEmpty is Unreached for a shard that is joining, or has been emptied.
 var UnreachedEmpty = Condition{
 	Name: ShardUnavailable, Severity: Warning, Summary: "This node reaches no leader of the shard, which owns no slots.",

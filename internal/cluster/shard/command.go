@@ -189,8 +189,11 @@ func (c *coordinator) remove(id int) error {
 		fallthrough
 	case s.State == Active:
 		s.State = Leaving
+		if err := c.change(next); err != nil {
+			return err
+		}
 		c.config.Logger.Info("emptying a shard", "shard", id)
-		return c.change(next)
+		return nil
 	}
 	return c.drop(id)
 }

@@ -38,9 +38,14 @@ func (w *world) removeShard(id int) {
 	w.shards[id].complete = false
 	w.note("operator", "removes shard %d", id)
 	w.counts.add("shards removed", 1)
-	if err := w.machines[0].Admin().RemoveShard(w.life, id); err != nil {
-		w.t.Fatalf("removing a shard from a healthy cluster: %v", err)
-	}
+	w.await("a shard cannot be removed", func() error {
+		err := w.machines[0].Admin().RemoveShard(w.life, id)
+		// A leader learns only from its followers' next reports that their disks have space again.
+		if err != nil && !strings.Contains(err.Error(), "the disk of a shard is full") {
+			w.t.Fatalf("removing a shard from a healthy cluster: %v", err)
+		}
+		return err
+	})
 }
 
 // inBackground runs a task of the operator beside the faults.

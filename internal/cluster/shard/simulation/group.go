@@ -217,7 +217,10 @@ func (t *term) Execute(req *store.Request, res *store.Result, ticket *backend.Ti
 }
 
 // Now implements shard.Engine.
-func (t *term) Now() int64 { return 1000 + t.world.Now().Milliseconds() }
+func (t *term) Now() int64 {
+	skew := t.skew * time.Duration((t.shard+1)%t.Shards)
+	return 1000 + (t.world.Now() + skew).Milliseconds()
+}
 
 // Reserve implements store.Log.
 func (t *term) Reserve(int, int) (store.Reservation, store.Status) {

@@ -31,6 +31,7 @@ type Config struct {
 
 	// For tests.
 	earlyVotes, hastyMerge bool
+	skew                   time.Duration    // between the clocks of neighboring shards
 	workload               func(*client)    // if set, in place of the usual requests
 	judge                  func(*run) error // checks the history at the end, from any goroutine
 }
@@ -129,7 +130,7 @@ func (r *run) about(d time.Duration) time.Duration {
 
 // slowdown spaces out the requests and the polls of a lesson, which keeps its trace short.
 func (r *run) slowdown() time.Duration {
-	if r.workload != nil {
+	if r.workload != nil && r.Lesson != Stress {
 		return 25 // the wait of a real cluster
 	}
 	if r.Lesson == Stress {

@@ -76,7 +76,11 @@ func (w *watcher) poll() {
 	for ; ok; e, ok, err = w.merge.Next() {
 		w.apply(e)
 	}
-	must(err)
+	if err != nil { // only a delayed flush ends a watch here
+		w.counts["watch compacted"]++
+		w.watchers = slices.DeleteFunc(w.watchers, func(other *watcher) bool { return other == w })
+		return
+	}
 	for _, s := range w.merge.Sources() {
 		if goal, id := w.merge.Goal(s), s.Shard.ID; goal != 0 && !w.raising[id] {
 			w.raising[id] = true

@@ -33,7 +33,7 @@ func (s *Session) isAction() bool {
 		return false
 	case wire.Unlock:
 		return admin
-	case wire.CommitPrepared:
+	case wire.CommitPrepared, wire.AbortPrepared:
 		return admin || !s.client.prepares
 	case wire.Stats:
 		return actionName(&s.req) != wire.Stats.String()

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"slices"
 
 	"weensydb/internal/backend"
 	"weensydb/store"
@@ -20,9 +21,16 @@ func (s *Session) stockClient() bool { return s.dialect != wire.Weensy && !s.tic
 // noreply, it would read the error as the reply to its next request.
 func (s *Session) misreadsError() bool {
 	if s.binary() {
-		return isKeyedGet(s.parser.Packet)
+		return isKeyedGet(s.parser.Packet) || s.isQuietWithoutValue()
 	}
 	return s.stockClient() && s.tx == nil && (s.req.Op == wire.Get || s.req.NoReply)
+}
+
+// isQuietWithoutValue reports whether req is a quiet binary write other than a store. libmemcached
+// skips the error of a quiet store, but takes that of the others for the reply to its next request.
+func (s *Session) isQuietWithoutValue() bool {
+	quiet := len(s.parser.Packet.AppendOK(nil, 0)) == 0
+	return quiet && slices.Contains([]wire.Op{wire.Delete, wire.Incr, wire.Decr, wire.FlushAll}, s.req.Op)
 }
 
 // misreadsErrorFor is misreadsError for the request whose reply begins replies.
@@ -58,7 +66,11 @@ func (s *Session) endsInOutage() bool {
 	switch s.res.Status {
 	case backend.Unavailable, store.Elsewhere:
 		ofMemcached := s.tx == nil && s.req.Op <= wire.MetaDebug
-		return s.stockClient() && ofMemcached
+		// Its client expects errors, and may be the import of a release that omits nowait.
+		answersMeta := isMeta(s.req.Op) && !s.req.Meta.Quiet
+		return s.stockClient() && ofMemcached && !answersMeta
+	case store.TimedOut: // a key stays held while shard 0 is unavailable
+		return s.env.router != nil && s.misreadsError()
 	case store.LogFailed:
 		return s.misreadsError()
 	}

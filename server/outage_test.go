@@ -28,13 +28,13 @@ func TestOutageEndsAStockConnection(t *testing.T) {
 		{"noreply", setAQuietly, false},
 		{"flush with noreply", "flush_all noreply\r\n", false},
 		{"set", setA, true},
-		{"meta get", "mg a v\r\n", true},
 		{"quiet meta get", "mg a v q\r\n", true},
 		{"quiet meta set", "ms a 1 q\r\n1\r\n", true},
 		{"binary get", binaryOnA(0x00), true},
 		{"binary getk", binaryOnA(0x0c), false},
 		{"binary getkq", binaryOnA(0x0d), false},
-		{"binary deleteq", binaryOnA(0x14), true},
+		{"binary delete", binaryOnA(0x04), true},
+		{"binary deleteq", binaryOnA(0x14), false},
 	} {
 		for status, line := range outages {
 			t.Run(test.name+", "+line, func(t *testing.T) {
@@ -61,6 +61,8 @@ func TestUnavailableShardKeepsOtherConnections(t *testing.T) {
 		{"nowait\r\n", "OK\r\n", setA, ""},
 		{"protocol weensy\r\n", "OK\r\n", "get a\r\n", ""},
 		{"begin\r\nget a\r\n", "OK\r\nQUEUED\r\n", "commit\r\n", "ABORTED 1 "},
+		{"", "", "mg a v\r\n", ""},
+		{"", "", "ms a 1\r\n1\r\n", ""},
 		{"", "", "lock l 1000\r\n", ""},
 	} {
 		r := newFakeRouter()
@@ -70,6 +72,16 @@ func TestUnavailableShardKeepsOtherConnections(t *testing.T) {
 		r.take(t, 1).fail(backend.Unavailable)
 		c.ask("", test.prefix+wire.ErrShard+"\r\n")
 		c.ask("abort\r\n", wire.ErrNoTransaction+"\r\n")
+	}
+}
+
+func TestHeldKeyDoesNotReadAsAMiss(t *testing.T) {
+	for _, request := range []string{"get a\r\n", setAQuietly, binaryOnA(0x0c)} {
+		r := newFakeRouter()
+		c := r.connect(t)
+		c.ask(request, "")
+		r.take(t, 1).fail(store.TimedOut)
+		c.wantEnd("")
 	}
 }
 

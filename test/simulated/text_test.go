@@ -58,9 +58,9 @@ func (u *textUser) write(requests string) error {
 }
 
 var (
-	metaCommand      = regexp.MustCompile(`(?m)^m[gsda] `)
-	classicGet       = regexp.MustCompile(`^(get|gat)s? `)
-	memcachedCommand = regexp.MustCompile(`^(gets?|gats?|set|add|replace|append|prepend|cas|delete|incr|decr|touch|flush_all|m[gsda])\s`)
+	metaCommand    = regexp.MustCompile(`(?m)^m[gsda] `)
+	classicGet     = regexp.MustCompile(`^(get|gat)s? `)
+	classicCommand = regexp.MustCompile(`^(gets?|gats?|set|add|replace|append|prepend|cas|delete|incr|decr|touch|flush_all)\s`)
 )
 
 // staysOpen reports whether the server still answers on the connection.
@@ -87,7 +87,7 @@ func (u *textUser) judge(request string, err error) (this, rest error) {
 		return failed(unknown, err), failed(unknown, err)
 	case readsAsMiss:
 		return fmt.Errorf("libmemcached would report a miss: %w", err), failed(unknown, err)
-	case says("shard unavailable") && memcachedCommand.MatchString(request) && u.staysOpen():
+	case says("shard unavailable") && classicCommand.MatchString(request) && u.staysOpen():
 		return fmt.Errorf("the connection has outlasted an outage: %w", err), failed(unknown, err)
 	case says("outcome unknown"):
 		return failed(abandoned, err), failed(abandoned, err)

@@ -1,9 +1,9 @@
 package cluster
 
 import (
-	"strings"
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 

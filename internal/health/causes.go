@@ -34,7 +34,7 @@ func concernsQuorum(c Condition) bool {
 func mergeShards(conditions []Condition) []Condition {
 	var shards []string
 	for _, c := range conditions {
-		if c.Name == ShardUnavailable {
+		if isUnreached(c) {
 			shards = append(shards, c.Where)
 		}
 	}
@@ -43,5 +43,10 @@ func mergeShards(conditions []Condition) []Condition {
 		return conditions
 	}
 	conditions[whole].Summary += " Also unavailable: " + strings.Join(shards, ", ") + "."
-	return slices.DeleteFunc(conditions, func(c Condition) bool { return c.Name == ShardUnavailable })
+	return slices.DeleteFunc(conditions, isUnreached)
+}
+
+// isUnreached reports whether c is Unreached or UnreachedEmpty, perhaps with merged nodes.
+func isUnreached(c Condition) bool {
+	return strings.HasPrefix(c.Summary, Unreached.Summary) || strings.HasPrefix(c.Summary, UnreachedEmpty.Summary)
 }

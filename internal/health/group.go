@@ -40,12 +40,11 @@ func (g *Group) Check(members []Member, hasLeader bool) []Condition {
 			}
 		}
 	}
-	growing := slices.ContainsFunc(members, func(m Member) bool { return !m.Voter && !m.Ready && !m.Silent })
 	switch {
 	case !hasLeader:
 		own.add(NoLeader, Critical, "This node reaches no leader, so requests fail.",
 			"Start a majority of the voters, or repair the network. See 'weensydb cluster status'.")
-	case voters == 1 && len(members) > 1 && !growing:
+	case voters == 1 && len(members) > 1:
 		own.add(NoFaultTolerance, Warning, "There is no fault tolerance: only one node votes.", "Run three nodes, because learners are promoted in pairs.")
 		own.markTransient(true)
 	case voters > 1 && available <= voters/2+1:

@@ -92,7 +92,7 @@ func TestGroup(t *testing.T) {
 		{"ok ok dead learner", "no_fault_tolerance; node_unavailable node 3"}, {"ok ok behind", "no_fault_tolerance; node_unavailable node 3"},
 		{"ok ok ok ok dead", "node_unavailable node 5"}, {"ok dead dead", "no_leader; node_unavailable node 2; node_unavailable node 3"},
 		{"ok ok 400ms", ""}, {"ok ok -1s", "clock_skew node 3"}, {"ok 400ms 400ms", "clock_skew node 3"}, {"ok ok ok", ""},
-		{"ok learner loading", ""}, {"ok ok ok loading", ""}, {"ok open ok", "node_unprotected node 2"},
+		{"ok learner loading", NoFaultTolerance}, {"ok ok ok loading", ""}, {"ok open ok", "node_unprotected node 2"},
 	} {
 		var members []Member
 		for i, kind := range strings.Fields(step[0]) {
@@ -138,4 +138,8 @@ func TestMonitor(t *testing.T) {
 			t.Errorf("%+v: logged %q", step, got)
 		}
 	}
+}
+
+func TestCausesKeepAnUnrelatedCause(t *testing.T) {
+	expect(t, "with a claim", Causes(append(new(Group).Check(nil, false), Claimed("a:1"))), "no_leader; shard_unavailable")
 }

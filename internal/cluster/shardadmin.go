@@ -2,20 +2,35 @@ package cluster
 
 import (
 	"context"
+	"errors"
+	"strings"
 
 	"weensydb/internal/cluster/shard"
 )
 
 // KeepShard cancels the removal of a shard. Slots then move back to it.
 func (a Admin) KeepShard(ctx context.Context, id int) error {
-	_, err := a.atLeader(ctx, &call{Command: &shard.Command{Kind: shard.Keep, Shard: shard.Shard{ID: id}}})
-	return err
+	return a.recentCommand(ctx, shard.Keep, id)
 }
 
 // AbandonShard deletes a shard that is lost for good, with its items. For shard 0, see storage.Replace.
 func (a Admin) AbandonShard(ctx context.Context, id int) error {
-	_, err := a.atLeader(ctx, &call{Command: &shard.Command{Kind: shard.Abandon, Shard: shard.Shard{ID: id}}})
+	return a.recentCommand(ctx, shard.Abandon, id)
+}
+
+// recentCommand runs a command that version 0.3.0 lacks.
+func (a Admin) recentCommand(ctx context.Context, kind shard.CommandKind, id int) error {
+	_, err := a.atLeader(ctx, &call{Command: &shard.Command{Kind: kind, Shard: shard.Shard{ID: id}}})
+	if err != nil && strings.HasPrefix(err.Error(), "unknown shard command") {
+		return errors.New("the leader of shard 0 runs a version without this command; upgrade the nodes of shard 0 first")
+	}
 	return err
+}
+
+// MaxItemSize returns the limit of the cluster, in bytes.
+func (a Admin) MaxItemSize(ctx context.Context) (int64, error) {
+	id, err := a.dialer().Identify(ctx, a.Addr)
+	return id.MaxItemSize, err
 }
 
 // Catalog returns the newest catalog that the node has seen.

@@ -5,13 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/cluster/storage"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/wire"
 )
 
 // A keyCopy follows the keys with a prefix, from an empty database.
@@ -201,4 +204,96 @@ func TestDelayedFlushIsInherited(t *testing.T) {
 			wantKeys(t, m, true, keys...)
 		})
 	})
+}
+
+func TestWatchAcrossAnUnevenFlushListsAgain(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		first := c.StartSharded(2, 1).Leader()
+		before := positionOf(t, dialMember(t, first))
+		wantReplies(t, first, nil, "flush_all 4\n", "OK\n")
+		c.Members[1].SetSkew(4 * time.Second)
+		setKeys(t, first, c.KeyOn(1, "later"))
+		copyKeys(t, first, "").awaitCompacted(t)
+		awaitFlushEnded(t, c)
+		wantNoResume(t, first, before)
+	})
+}
+
+// wantNoResume checks that a watch cannot resume after a position.
+func wantNoResume(t *testing.T, m *clustertest.Member, position uint64) {
+	t.Helper()
+	for _, prefix := range []string{"k", "{a}"} {
+		request := strings.TrimSpace(string(wire.Memcache.AppendWatch(nil, prefix, false, &position)))
+		if got, _ := beginReply(t, m, request); got != wire.ErrCompacted {
+			t.Errorf("%s: %s", request, got)
+		}
+	}
+}
+
+// keepOldCopy copies the disk of m. It returns a function that recovers m from that copy.
+func keepOldCopy(t *testing.T, c *clustertest.Cluster, m *clustertest.Member) (recoverOld func()) {
+	old := c.Add()
+	m.Stop()
+	old.CopyDisk(m)
+	m.Start()
+	awaitReady(t, m)
+	return func() {
+		m.PowerOff()
+		m.CopyDisk(old)
+		_, err := storage.Recover(m.StorageOptions(), "")
+		check(t, err)
+	}
+}
+
+func TestRecoveredShardFollowsTheCatalogsFlush(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		name, known, missed string
+		survives            bool
+	}{
+		{"it has missed the flush", "verbosity 0", "flush_all 2", false},
+		{"it has missed the deadline", "flush_all 8", "verbosity 0", false},
+		{"it has missed a postponement", "flush_all 8", "flush_all 1000", true},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+				first := c.StartSharded(2, 1).Leader()
+				keys := keyPerShard(c, "k")
+				setKeys(t, first, keys...)
+				wantReplies(t, first, nil, test.known+"\n", "OK\n")
+				recoverOld := keepOldCopy(t, c, c.Members[1])
+				wantReplies(t, first, nil, test.missed+"\n", "OK\n")
+				time.Sleep(10 * time.Second)
+				recoverOld()
+				c.Members[1].Start()
+				c.AwaitBalance()
+				wantKeys(t, first, test.survives, keys...)
+			})
+		})
+	}
+}
+
+// A shard that fails at any time during a postponement must agree with the reply.
+func TestPostponedFlushIsNotPerformed(t *testing.T) {
+	t.Parallel()
+	for delay := time.Duration(0); delay < 500*time.Millisecond; delay += 50 * time.Millisecond {
+		t.Run(delay.String(), func(t *testing.T) {
+			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+				first := c.StartSharded(2, 1).Leader()
+				keys := keyPerShard(c, "k")
+				setKeys(t, first, keys...)
+				wantReplies(t, first, nil, "flush_all 5\n", "OK\n")
+				first.SetSyncTime(100 * time.Millisecond)
+				reply := make(chan string, 1)
+				go func() { reply <- replyOf(first, "flush_all 1000\n") }()
+				time.Sleep(delay)
+				c.Members[1].PowerOff()
+				time.Sleep(6 * time.Second)
+				postponed := <-reply == "OK\r\n"
+				c.Members[1].Start()
+				c.AwaitBalance()
+				wantKeys(t, first, postponed, keys...)
+			})
+		})
+	}
 }

@@ -29,6 +29,18 @@ func TestListingsSeeCommittedPreparedTransactions(t *testing.T) {
 	})
 }
 
+func TestWatchOfOneKeyNeedsNoCoordinator(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		first := c.StartSharded(2, 1).Leader()
+		m, key := c.Members[1], c.KeyOn(1, "k")
+		wantReplies(t, m, nil, "begin\nset "+c.KeyOn(1, "held")+" 0 0 1\nx\nprepare t\n", "OK\nQUEUED\nSTORED\nPREPARED\n")
+		first.PowerOff()
+		if got, _ := beginReply(t, m, "watch key "+key); !strings.HasPrefix(got, "WATCHING") {
+			t.Errorf("got %q", got)
+		}
+	})
+}
+
 func TestFrequentListingsDoNotStallMoves(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		m := c.StartSharded(2, 1).Leader()

@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"strings"
 	"testing"
@@ -18,28 +19,33 @@ import (
 func missAddition(t *testing.T, c *clustertest.Cluster) (first, second *clustertest.Member, key string) {
 	first = c.StartSharded(1, 1).Leader()
 	wantReplies(t, first, nil, fillPrefix+"mn\n", "MN\n")
-	first.Stop()
-	old := c.Add()
-	old.CopyDisk(first)
-	first.Start()
+	recoverOld := keepOldCopy(t, c, first)
 	second = c.AddShard(1, 1)[0]
 	c.AwaitBalance()
 	key = c.KeyOn(1, "p")
 	set(t, dialMember(t, first), key, "new")
-	first.PowerOff()
-	first.CopyDisk(old)
-	_, err := storage.Recover(first.StorageOptions(), "")
-	check(t, err)
+	recoverOld()
 	return first, second, key
 }
 
-// awaitProblem waits until the coordinator says what it waits for.
+// awaitProblem waits until the status says what the coordinator waits for.
 func awaitProblem(t *testing.T, m *clustertest.Member, text string) {
 	t.Helper()
 	testutil.Eventually(t, "the coordinator reports "+text, func() bool {
 		_, progress := m.Shards()
 		return progress != nil && strings.Contains(progress.Problem, text)
 	})
+	if warnings := m.Survey(t.Context()).Warnings; !strings.Contains(strings.Join(warnings, "\n"), text) {
+		t.Errorf("the warnings are %q", warnings)
+	}
+}
+
+// replaceFirst makes the stopped first the new shard 0 of the cluster of living.
+func replaceFirst(t *testing.T, first, living *clustertest.Member) error {
+	catalog, err := living.Admin().Catalog(t.Context())
+	check(t, err)
+	_, err = storage.Replace(first.StorageOptions(), first.Peer, catalog)
+	return err
 }
 
 // wantOutage checks that reading a key fails.
@@ -81,13 +87,24 @@ func TestRecoveredCoordinatorFindsAnAddedShard(t *testing.T) {
 	}
 }
 
-func TestForgottenShardKeepsItsDirectory(t *testing.T) {
+func TestForgottenShardKeepsItsData(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
-		first, second, _ := missAddition(t, c)
+		first, second, key := missAddition(t, c)
 		second.PowerOff()
 		first.Start()
 		c.AwaitBalance()
 		wantError(t, startAndFail(t, second, c.Key), "keep its directory, which may hold the only copy")
+
+		own := c.KeyOn(0, "services/")
+		setKeys(t, first, own)
+		first.Stop()
+		second.Start()
+		awaitReady(t, second)
+		check(t, replaceFirst(t, first, second))
+		first.Start()
+		c.AwaitBalance()
+		wantValue(t, dialMember(t, first), key, "new")
+		wantKeys(t, second, true, own)
 	})
 }
 
@@ -180,16 +197,11 @@ func TestAbandonReusesNoToken(t *testing.T) {
 func TestRecoveredCoordinatorGivesUpARemovedShard(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		first := c.StartSharded(2, 1).Leader()
-		keys, old := keyPerShard(c, "k"), c.Add()
+		keys := keyPerShard(c, "k")
 		setKeys(t, first, keys...)
-		first.Stop()
-		old.CopyDisk(first)
-		first.Start()
+		recoverOld := keepOldCopy(t, c, first)
 		c.RemoveShard(1)
-		first.PowerOff()
-		first.CopyDisk(old)
-		_, err := storage.Recover(first.StorageOptions(), "")
-		check(t, err)
+		recoverOld()
 		first.Start()
 		awaitProblem(t, first, "run 'weensydb cluster shard abandon 1'")
 		wantOutage(t, first, keys[0])
@@ -244,11 +256,8 @@ func TestFirstShardLosesAllDisks(t *testing.T) {
 			t.Fatalf("the empty node has started: %v", err)
 		}
 
-		catalog, err := living.Admin().Catalog(ctx)
-		check(t, err)
-		_, err = storage.Replace(first.StorageOptions(), first.Peer, catalog)
-		check(t, err)
-		if _, err = storage.Replace(first.StorageOptions(), first.Peer, catalog); !errors.Is(err, storage.ErrHasCatalog) {
+		check(t, replaceFirst(t, first, living))
+		if err := replaceFirst(t, first, living); !errors.Is(err, storage.ErrHasCatalog) {
 			t.Errorf("replacing it again: %v", err)
 		}
 		first.Start()
@@ -275,37 +284,68 @@ func TestClusterBesideLivingShardsIsCritical(t *testing.T) {
 		first.Start()
 		time.Sleep(healthDelay)
 		wantCauses(t, first, "critical shard_unavailable")
+
+		setKeys(t, first, "foreign")
+		first.Stop()
+		if err := replaceFirst(t, first, c.Members[1]); !errors.Is(err, storage.ErrOtherCluster) {
+			t.Errorf("replacing shard 0 by another database: %v", err)
+		}
 	})
 }
 
 func TestSurvivorFromBeforeShards(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
-		first, old := c.Start(1).Leader(), c.Add()
+		first := c.Start(1).Leader()
 		wantReplies(t, first, nil, fillPrefix+"mn\n", "MN\n")
-		first.Stop()
-		old.CopyDisk(first)
-		first.Start()
+		recoverOld := keepOldCopy(t, c, first)
 		c.EnableShards()
 		second := c.AddShard(1, 1)[0]
 		c.AwaitBalance()
 		keys := keyPerShard(c, "p")
 		set(t, dialMember(t, first), keys[1], "new")
-		first.PowerOff()
-		first.CopyDisk(old)
-		_, err := storage.Recover(first.StorageOptions(), "")
-		check(t, err)
+		recoverOld()
 		first.Join = []string{second.Peer}
 		wantRefusal(t, first.TryStart(c.Key), "from before its shards were enabled")
 
-		catalog, err := second.Admin().Catalog(t.Context())
-		check(t, err)
-		_, err = storage.Replace(first.StorageOptions(), first.Peer, catalog)
-		check(t, err)
+		check(t, replaceFirst(t, first, second))
 		first.Start()
 		c.AwaitBalance()
 		wantKeys(t, first, true, keys[0])
 		wantValue(t, dialMember(t, first), keys[1], "new")
 	})
+}
+
+// Giving up a shard skips positions. A survivor from before that is still behind after its own skip.
+func TestRecoveryPassesEarlierGaps(t *testing.T) {
+	t.Parallel()
+	for victim := range 2 {
+		t.Run(fmt.Sprint(victim), func(t *testing.T) {
+			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+				c.StartSharded(4, 1)
+				m, other := c.Members[victim], c.Members[1-victim]
+				recoverOld := keepOldCopy(t, c, m)
+				for _, lost := range c.Members[2:4] {
+					lost.PowerOff()
+					check(t, other.Admin().AbandonShard(t.Context(), lost.Shard))
+				}
+				c.AwaitBalance()
+				db, key := dialMember(t, other), c.KeyOn(victim, "k")
+				position := positionOf(t, db)
+				for range 20 {
+					set(t, db, key, "lost")
+				}
+				before := wantValue(t, db, key, "lost")
+				recoverOld()
+				m.Start()
+				c.AwaitBalance()
+				set(t, db, key, "new")
+				if after := wantValue(t, db, key, "new"); after.CAS <= before.CAS {
+					t.Errorf("the CAS token %d follows %d", after.CAS, before.CAS)
+				}
+				wantNoResume(t, other, position)
+			})
+		})
+	}
 }
 
 func TestCancelRemoval(t *testing.T) {

@@ -63,7 +63,10 @@ func (n *Node) surveyShards(ctx context.Context, c *shard.Catalog) Status {
 	if b := status.Balance; b != nil {
 		b.Moving = b.Moving || c.Moved != movedBefore // the coordinator may have answered before that move began
 		*status.Moving = *status.Moving || b.Moving
-		if b.Problem != "" && !slices.ContainsFunc(status.Shards, holdsUpMoves) {
+		recovering := !status.Shards[0].Available
+		if b.Problem != "" && recovering {
+			status.note("%s", b.Problem)
+		} else if b.Problem != "" && !slices.ContainsFunc(status.Shards, holdsUpMoves) {
 			status.warn("slots cannot move: %s", b.Problem)
 		}
 	}

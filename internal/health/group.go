@@ -81,12 +81,12 @@ func (g *Group) checkMember(m Member, hasLeader, wasSkewed bool) (f finding) {
 // Unreached is the condition of another shard whose leader this node does not reach.
 var Unreached = Condition{
 	Name: ShardUnavailable, Severity: Critical, Summary: "This node reaches no leader of the shard, so requests for its keys fail.",
-	Advice: "Start a majority of its voters, or repair the network. See 'weensydb cluster status'.",
+	Advice: "Start a majority of its voters, or repair the network. See 'weensydb cluster status', and for a permanent loss 'cluster recover' and 'cluster shard abandon'.",
 }
 
 // Unlisted is the condition of a recovered shard until the catalog lists it.
 var Unlisted = Condition{
-	Name: ShardUnavailable, Severity: Critical, Summary: "The shard was recovered, and requests for its keys fail until shard 0 has accepted that.",
+	Name: ShardUnavailable, Severity: Critical, Summary: "The shard was recovered, and requests for its keys fail until the catalog of shards lists it again.",
 	Advice: "'weensydb cluster status' says what it waits for.",
 }
 

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
@@ -22,10 +23,10 @@ func wantShardCommand(t *testing.T, c *clustertest.Cluster, m *clustertest.Membe
 
 func TestAbandonFirstShard(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartSharded(t, 2, 1, nil)
+	c := clustertest.StartSharded(t, 2, 1, func(c *weensydb.Config) { c.MaxItemSize = 2 << 20 })
 	first, second, key := c.Members[0], c.Members[1], c.KeyOn(1, "k")
 	clitest.Succeed(t, "", "set", key, "v", "--server", second.Config.Memcache[0])
-	wantShardCommand(t, c, second, exit.CodeOK, "shard 1 stays", "remove", "1", "--cancel")
+	wantShardCommand(t, c, second, exit.CodeRefused, "not being removed", "remove", "1", "--cancel")
 	wantShardCommand(t, c, second, exit.CodeRefused, "shard 1 is available", "abandon", "1", "--force")
 	wantShardCommand(t, c, second, exit.CodeRefused, "no shard 2", "abandon", "2", "--force")
 	wantShardCommand(t, c, second, exit.CodeUsage, "only to shard 0", "abandon", "1", "--dir", "d")
@@ -36,8 +37,20 @@ func TestAbandonFirstShard(t *testing.T) {
 	wantShardCommand(t, c, second, exit.CodeRefused, "keep it with 'weensydb cluster recover'", append(abandon, first.Config.Dir, "--force")...)
 	first.Config.Dir = t.TempDir()
 	wantShardCommand(t, c, second, exit.CodeRefused, "would lose all items in ", append(abandon, first.Config.Dir)...)
+	wantShardCommand(t, c, second, exit.CodeRefused, "stop it first", append(abandon, first.Config.Dir, "--force", "--advertise", second.Peer)...)
 	wantShardCommand(t, c, second, exit.CodeOK, "and all locks", append(abandon, first.Config.Dir, "--force")...)
 	first.Start()
 	c.AwaitBalance()
 	testutil.Talk(t, testutil.Dial(t, first.Config.Memcache[0]), "mg "+key+" v\r\n", "VA 1\r\nv\r\n")
+}
+
+func TestCancelRemovalOfAShard(t *testing.T) {
+	t.Parallel()
+	c := clustertest.StartSharded(t, 2, 1, nil)
+	first := c.Members[0]
+	// A prepared transaction keeps its slot from moving, so the removal cannot end.
+	clitest.Succeed(t, "set "+c.KeyOn(1, "k")+" v\n", "txn", "--prepare", "t", "--server", first.Config.Memcache[0])
+	testutil.Must(t, first.Admin().RemoveShard(t.Context(), 1))
+	wantShardCommand(t, c, first, exit.CodeOK, "canceled the removal of shard 1", "remove", "1", "--cancel")
+	c.AwaitBalance()
 }

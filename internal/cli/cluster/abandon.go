@@ -10,7 +10,9 @@ import (
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/storage"
+	"weensydb/internal/cluster/transport"
 	"weensydb/internal/slot"
 	"weensydb/internal/textio"
 )
@@ -20,17 +22,16 @@ type shardAbandonCommand struct {
 	Force bool `env:"-" help:"Accept the loss. Without it, the command only says what would be lost."`
 	Remote
 
-	Dir         string `env:"-" group:"For shard 0:" placeholder:"DIR" help:"An empty data directory, which becomes the first node of the new shard 0."`
-	Advertise   string `env:"-" group:"For shard 0:" placeholder:"ADDR" help:"Peer address of that node."`
-	Memory      string `group:"For shard 0:" placeholder:"SIZE" help:"Memory limit of that node, as for serve."`
-	MaxItemSize string `group:"For shard 0:" placeholder:"SIZE" help:"The --max-item-size of the other shards, if it is not the default."`
+	Dir       string `env:"-" group:"For shard 0:" placeholder:"DIR" help:"An empty data directory, which becomes the first node of the new shard 0."`
+	Advertise string `env:"-" group:"For shard 0:" placeholder:"ADDR" help:"Peer address of that node."`
+	Memory    string `group:"For shard 0:" placeholder:"SIZE" help:"Memory limit of that node, as for serve."`
 }
 
 // Help returns the detailed help text.
 func (*shardAbandonCommand) Help() string {
 	return `Use this only if no directory of the shard is left; otherwise use 'weensydb cluster recover'. The shard's items are lost, and its keys are absent from then on. The other shards keep theirs, and backups, flushes and moves work again. Never start the shard's nodes again with their old data.
 
-Shard 0 needs a replacement. Run the command on the machine of its first new node, with --dir, --advertise, and a node of another shard in --cluster. DIR may also be that of a node which has stopped before shards were enabled, and then keeps its data.`
+Shard 0 needs a replacement. Stop its first new node, and run the command once on that machine, with --dir, --advertise, and a node of another shard in --cluster. DIR may also be that of a node of shard 0 which does not know the other shards, and then keeps its data.`
 }
 
 func (c *shardAbandonCommand) Run(s *session.Session) error {
@@ -41,6 +42,9 @@ func (c *shardAbandonCommand) Run(s *session.Session) error {
 		status, err := admin.Status(ctx)
 		if err != nil {
 			return err
+		}
+		if len(status.Shards) == 0 {
+			return shard.ErrDisabled
 		}
 		i := slices.IndexFunc(status.Shards, func(s cluster.ShardStatus) bool { return s.ID == c.N })
 		if i < 0 {
@@ -78,7 +82,7 @@ func (c *shardAbandonCommand) check() error {
 // checkLost refuses to give up data that a running node still has.
 func (c *shardAbandonCommand) checkLost(status cluster.Status, lost cluster.ShardStatus) error {
 	if lost.Available {
-		return exit.Refused("shard %d is available, so there is nothing to give up; see 'weensydb cluster shard remove --help'", c.N)
+		return exit.Refused("shard %d is available, so it is not lost", c.N)
 	}
 	for _, n := range status.Of(c.N).Nodes {
 		if n.Role != cluster.Unreachable {
@@ -97,14 +101,14 @@ func (c *shardAbandonCommand) loss(slots int) string {
 	loss := fmt.Sprintf("all items in %d of %d slots (about %.0f%% of the keys), including its part of any transaction",
 		slots, slot.Count, 100*float64(slots)/slot.Count)
 	if c.N == 0 {
-		loss += ", and all locks, mailboxes, names, request IDs and prepared transactions, unless " + c.Dir + " has them"
+		loss += ", and all locks, mailboxes, names, request IDs and prepared transactions"
 	}
 	return loss
 }
 
 func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Session, admin cluster.Admin, loss string) error {
 	d := Directory{Dir: c.Dir, Memory: c.Memory}
-	o, err := d.options(s, c.MaxItemSize)
+	o, err := d.options(s, "")
 	if err := misused(err); err != nil {
 		return err
 	}
@@ -112,8 +116,16 @@ func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Sessi
 	if err != nil {
 		return err
 	}
+	if o.MaxItemSize, err = admin.MaxItemSize(ctx); err != nil {
+		return err
+	}
+	probe, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	if transport.Answers(probe, c.Advertise) { // one that waits to join does not lock its directory
+		return exit.Refused("a node is running at %s: stop it first", c.Advertise)
+	}
 	end := watch(s, "replacing", &o)
-	_, err = storage.Replace(o, c.Advertise, living)
+	r, err := storage.Replace(o, c.Advertise, living)
 	end()
 	switch {
 	case errors.Is(err, storage.ErrHasCatalog):
@@ -125,6 +137,9 @@ func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Sessi
 	}
 	if err != nil {
 		return d.explain(err)
+	}
+	if r.Last.Position > 0 {
+		loss = "whatever " + c.Dir + " lacks of " + loss
 	}
 	return s.Say(fmt.Sprintf("gave up shard 0, and lost %s\n%s is the first node of the new shard 0. "+
 		"Start it at %s with --join %s, then start empty nodes with --join %[3]s.", loss, c.Dir, c.Advertise, c.Cluster), nil)

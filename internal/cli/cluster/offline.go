@@ -153,7 +153,7 @@ func (*recoverCommand) Help() string {
 
 Acknowledged writes that had not reached this node are lost, and writes that were never acknowledged may take effect. The other nodes must not run again with their old data: move their directories away, and start them with --join.
 
-With shards, this concerns only the shard of DIR, and the other shards keep running. Start DIR with a node of another shard in --join, also if it has missed their addition. Part of a cross-shard transaction, or slots that had just moved, may be lost.`
+With shards, this concerns only the shard of DIR, and the other shards keep running. Start DIR with a node of another shard in --join, also if it has missed their addition. Part of a cross-shard transaction, or slots that have moved to the shard without DIR, may be lost.`
 }
 
 func (c *recoverCommand) Run(s *session.Session) error {

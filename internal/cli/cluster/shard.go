@@ -84,13 +84,20 @@ func (c *shardRemoveCommand) Run(s *session.Session) error {
 			return exit.Refused("the cluster has no shard %d", c.N)
 		}
 		if c.Cancel {
-			return s.Say(fmt.Sprintf("shard %d stays in the cluster", c.N), admin.KeepShard(ctx, c.N))
+			return c.cancel(ctx, s, admin, status)
 		}
 		if err := admin.RemoveShard(ctx, c.N); err != nil {
 			return err
 		}
 		return s.Say(fmt.Sprintf("removed shard %d", c.N), c.follow(ctx, s, admin, status))
 	})
+}
+
+func (c *shardRemoveCommand) cancel(ctx context.Context, s *session.Session, admin cluster.Admin, status cluster.Status) error {
+	if i := slices.IndexFunc(status.Shards, c.matches); i >= 0 && status.Shards[i].State != shard.Leaving.String() {
+		return exit.Refused("shard %d is not being removed", c.N)
+	}
+	return s.Say(fmt.Sprintf("canceled the removal of shard %d", c.N), admin.KeepShard(ctx, c.N))
 }
 
 func (c *shardRemoveCommand) matches(s cluster.ShardStatus) bool { return s.ID == c.N }

@@ -60,10 +60,11 @@ func (r *Router) align(caller context.Context, slot int) (*shard.Catalog, uint64
 }
 
 // settled raises a shard, and returns its report once it has applied the transactions that were
-// acknowledged before the call. With unheld, it also waits until no slots are held.
+// acknowledged before the call. With unheld, it also waits until no slots are held. That is for the watch
+// of one slot, which must not need shard 0, and so gets the commit of a prepared transaction as an event.
 func (r *Router) settled(ctx context.Context, s *shard.Shard, position uint64, unheld bool) (shard.Report, error) {
 	report, err := r.probe(ctx, s, position)
-	if err == nil && report.Prepared {
+	if err == nil && report.Prepared && !unheld {
 		if err := r.awaitCommitted(ctx, s); err != nil {
 			return report, err
 		}

@@ -117,7 +117,7 @@ func (w *watcher) begin(ctx context.Context) error {
 	case q.After > position:
 		return fmt.Errorf("%w: %d is ahead of the log, which ends at %d", watch.ErrCompacted, q.After, position)
 	case q.After < c.Compacted:
-		return fmt.Errorf("%w: %d is from before the removal of a shard", watch.ErrCompacted, q.After)
+		return fmt.Errorf("%w: %d is from before a delayed flush, or the removal or recovery of a shard", watch.ErrCompacted, q.After)
 	}
 	w.merge, w.feeds, w.arrivals = shard.NewMerge(c, slot, q.After), map[*shard.Source]*feed{}, make(chan arrival)
 	return nil

@@ -35,7 +35,8 @@ type Identity struct {
 	MaxItemSize int64  `json:"max_item_size"`
 	Moves       uint64 `json:"moves,omitempty"` // how often Address has changed
 
-	// Only in a shard other than 0. Cluster is then the ID of the shard's Raft group.
+	// Only in a shard other than 0. Cluster is then the ID of the shard's Raft group. A node that was recovered
+	// without a catalog has its former Cluster in Database, since shards may have been enabled without it.
 	Shard    int    `json:"shard,omitempty"`
 	Database uint64 `json:"database,omitempty"` // as in the catalog
 }

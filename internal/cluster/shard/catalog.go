@@ -23,11 +23,11 @@ type Catalog struct {
 	Database uint64  // the group ID that shard 0 had when shards were enabled; it never changes
 	Shards   []Shard // by ID
 
-	Flushes  uint64 // a shard that installs a higher count removes all items
+	Flushes  uint64 // a shard that installs a higher count removes all items; see participant.mustFlush
 	FlushDue int64  // of a delayed flush in Unix ms, until all shards have performed it; or 0
 
 	Moved     uint64 // after this position, only the present owners have changed items
-	Compacted uint64 // up to this position, a shard that was since removed may have changed items
+	Compacted uint64 // no watch resumes before this position, because of a removal, a recovery or a delayed flush
 
 	Owners [slot.Count]uint8 // shard IDs
 }

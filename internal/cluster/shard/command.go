@@ -160,13 +160,9 @@ func (c *coordinator) update(s Shard, replaces uint64) error {
 		return fmt.Errorf("shard %d still has a quorum, so a recovered copy cannot replace it", s.ID)
 	default:
 		if old.Group != s.Group {
-			r := c.call(&s, &message{kind: recallKind})
-			if r.status != store.OK {
-				return errorOf(r.status)
+			if err := c.readmit(&s, next); err != nil {
+				return err
 			}
-			had, _ := ParseCatalog(r.data) // it may have none
-			c.reportLoss(s.ID, had)
-			c.local.follow(store.Numbers{Position: r.numbers.Position})
 		}
 		old.Group, old.Voters, old.Addresses = s.Group, s.Voters, s.Addresses
 		return c.change(next)

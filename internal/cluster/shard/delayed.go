@@ -36,11 +36,42 @@ func (p *participant) scheduling(due int64, flushes bool) []store.Effect {
 	return append(effects, store.Effect{Kind: store.FlushAt, Item: store.Item{Expiry: due}})
 }
 
-// flushIfDue makes an idle Table look at the time.
-func (p *participant) flushIfDue() {
-	if due := p.table.FlushDue(); due != 0 && p.config.Engine.Now() >= due {
-		p.config.Table.Sweep(p.config.Engine.Now(), 0, 0)
+// Unschedule returns the effects that take a pending delayed flush from a shard's Table, until it installs
+// the next catalog. They are for a shard that serves nothing before then, since that catalog may postpone it.
+func Unschedule(t store.Shard) []store.Effect {
+	if t.FlushDue() == 0 {
+		return nil
 	}
+	return []store.Effect{store.Annotation(deadlineKey, nil), {Kind: store.FlushAt}}
+}
+
+// tendFlush makes an idle Table look at the time, and gives it a deadline that version 0.3.0 has installed.
+func (p *participant) tendFlush() {
+	if p.catalog == nil || p.catalog.FlushDue == 0 {
+		return
+	}
+	now := p.config.Engine.Now()
+	if now >= p.catalog.FlushDue {
+		p.config.Table.Sweep(now, 0, 0)
+		return
+	}
+	serving := p.hold == nil && p.listed() && !p.stopped
+	if effects := p.scheduling(p.catalog.FlushDue, false); serving && effects != nil {
+		p.table.Log(nil, effects...) // after a failure, the next message repeats it
+	}
+}
+
+// mustFlush reports whether the shard has yet to perform a flush that a new catalog counts. It may have
+// performed the delayed one, which is the only kind that is counted without a hold.
+func (p *participant) mustFlush(next *Catalog) bool {
+	if p.catalog == nil {
+		return false
+	}
+	performed := p.catalog.Flushes
+	if _, flushed := p.flushState(); flushed && p.hold == nil {
+		performed++
+	}
+	return next.Flushes > performed
 }
 
 // flushState reports whether the Table was given the catalog's delayed flush, and whether it has performed it.
@@ -114,6 +145,10 @@ func (c *coordinator) endFlush() store.Status {
 	case flushed == len(shards):
 		next := c.catalog.next()
 		next.FlushDue = 0
+		next.Flushes++       // for a shard that is later recovered from before the flush
+		if len(shards) > 1 { // only a watch in progress can join the shards' flushes
+			next.Compacted = max(next.Compacted, after.Position)
+		}
 		return c.publish(next, after, nil, shards)
 	case scheduled < len(shards) && c.flushIsDue(): // see deadlineKey
 		return c.flush(nil)

@@ -96,7 +96,7 @@ func (p *participant) handle(m *message) (r reply) {
 		p.mu.RLock()
 		defer p.mu.RUnlock()
 	}
-	p.flushIfDue()
+	p.tendFlush()
 	switch {
 	case p.catalog == nil && p.config.Shard == 0, m.kind >= holdKind && (m.version != p.version() || !p.listed() || p.stopped):
 		r.status = store.Elsewhere
@@ -273,7 +273,11 @@ func (p *participant) holdSlots(slots *slot.Set) store.Status {
 	p.restrict()
 	var value backend.Codec
 	codeSlots(&value, &slots)
-	_, status := p.table.Log(nil, store.Annotation(watch.HoldKey, value.Data))
+	effects := []store.Effect{store.Annotation(watch.HoldKey, value.Data)}
+	if slots.Len() == slot.Count {
+		effects = append(effects, Unschedule(p.table)...)
+	}
+	_, status := p.table.Log(nil, effects...)
 	if status != store.OK {
 		p.hold = nil
 		p.restrict()
@@ -291,7 +295,7 @@ func (p *participant) installLocked(data []byte, after store.Numbers, allowed fu
 		return store.OK
 	}
 	effects := []store.Effect{store.Annotation(CatalogKey, data), store.Annotation(watch.HoldKey, nil)}
-	flushes := p.catalog != nil && next.Flushes > p.catalog.Flushes
+	flushes := p.mustFlush(next)
 	if flushes {
 		effects = append(effects, store.Effect{Kind: store.FlushIt})
 	}

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -43,6 +44,7 @@ func (c *coordinator) rebuild() bool {
 	c.catalog = c.catalog.next()
 	c.catalog.Version += recoveryGap
 	c.catalog.Shards[0].Group = c.config.Group
+	c.catalog.Compacted = max(c.catalog.Compacted, after.Position)
 	return true
 }
 
@@ -109,6 +111,24 @@ func (c *coordinator) redirect(command *Command) {
 		(old.Group != s.Group || !slices.Equal(old.Addresses, s.Addresses)) {
 		old.Group, old.Addresses, c.catalog = s.Group, s.Addresses, next
 	}
+}
+
+// readmit asks a recovered shard what it has, and changes next, in which it replaces its former group.
+func (c *coordinator) readmit(s *Shard, next *Catalog) error {
+	r := c.call(s, &message{kind: recallKind})
+	if err := errorOf(cmp.Or(r.status, c.checkDisk())); err != nil {
+		return err
+	}
+	had, _ := ParseCatalog(r.data) // it may have none
+	c.reportLoss(s.ID, had)
+	after, own := store.Numbers{Position: r.numbers.Position}, c.local.table.Numbers()
+	missedGap := after.Position < own.Position+numberGap/2 // so its own gap does not pass the lost members' numbers
+	if beyond, ok := beyondLost(own); ok && missedGap {
+		after = beyond
+		next.Compacted = after.Position
+	}
+	c.local.follow(after)
+	return nil
 }
 
 // reportLoss logs the slots that a recovered shard has gained after the catalog that it had, which may be nil.

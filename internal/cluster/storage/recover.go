@@ -35,7 +35,8 @@ type Recovered struct {
 func Recover(o Options, address string) (Recovered, error) { return recoverDirectory(o, address, nil) }
 
 // Replace makes a directory the only voter of a new shard 0, for a database that has lost the old one. The
-// directory is empty, or that of a member which has stopped before shards were enabled, whose data it keeps.
+// directory is empty, or keeps its data: it is then from before shards were enabled, or was recovered and has
+// served without knowing the living shards.
 // Like any recovered shard 0, it serves once it has the newest catalog from the other shards.
 func Replace(o Options, address string, living *shard.Catalog) (Recovered, error) {
 	if _, err := o.probe(); errors.Is(err, ErrEmpty) {
@@ -43,8 +44,7 @@ func Replace(o Options, address string, living *shard.Catalog) (Recovered, error
 			return Recovered{}, err
 		}
 	}
-	first := &shard.Catalog{Version: 1, Database: living.Database, Shards: living.Shards}
-	return recoverDirectory(o, address, first)
+	return recoverDirectory(o, address, living)
 }
 
 // Errors of Replace.
@@ -53,37 +53,67 @@ var (
 	ErrOtherCluster = errors.New("the directory belongs to another cluster")
 )
 
-// addCatalog gives a Table that has applied a whole log its first catalog.
-func (r *Recovered) addCatalog(e *engine.Engine, members *group.Membership, first *shard.Catalog) error {
-	alone := len(members.Members) == 1 // Init and Recover have changed its cluster ID
-	switch {
-	case r.Sharded:
+// checkReplacement refuses a directory whose data is not that of the living database, or that needs no
+// replacement. stored is its catalog, or nil.
+func (r *Recovered) checkReplacement(stored, living *shard.Catalog) error {
+	if stored == nil && r.Before.Shard == 0 {
+		ofDatabase := r.Before.Cluster == living.Database || r.Before.Database == living.Database
+		if !ofDatabase && r.Last.Position > 0 {
+			return ErrOtherCluster
+		}
+		return nil
+	}
+	if r.Before.Shard != 0 {
 		return ErrHasCatalog
-	case r.Before.Cluster != first.Database && !alone:
+	}
+	if stored.Database != living.Database {
 		return ErrOtherCluster
 	}
-	r.Sharded = true
-	members.Version = max(members.Version, group.ShardsVersion)
-	record := store.Record{Effects: []store.Effect{store.Annotation(shard.CatalogKey, first.Encode())}}
-	return e.Table().Apply(max(r.Last.Position, r.Last.Through)+1, record.AppendTo(nil))
+	forked := stored.Version > living.Version && stored.Moved < living.Moved // it has served without the living shards
+	if !forked {
+		return ErrHasCatalog
+	}
+	return nil
 }
 
-// recoverDirectory implements Recover, and Replace if first is not nil.
-func recoverDirectory(o Options, address string, first *shard.Catalog) (Recovered, error) {
+// prepareShard changes a Table that has applied a whole log, so that the next catalog decides what it keeps.
+// living is nil unless it replaces shard 0.
+func (r *Recovered) prepareShard(t *store.Table, living *shard.Catalog) error {
+	effects := shard.Unschedule(t.Shard())
+	if living != nil {
+		stored := shard.Stored(t)
+		if err := r.checkReplacement(stored, living); err != nil {
+			return err
+		}
+		first := &shard.Catalog{Version: 1, Database: living.Database, Shards: living.Shards}
+		if stored != nil {
+			first.Flushes = stored.Flushes
+		}
+		effects = append(effects, store.Annotation(shard.CatalogKey, first.Encode()))
+	}
+	if effects == nil {
+		return nil
+	}
+	record := store.Record{Effects: effects}
+	return t.Apply(max(r.Last.Position, r.Last.Through)+1, record.AppendTo(nil))
+}
+
+// recoverDirectory implements Recover, and Replace if living is not nil.
+func recoverDirectory(o Options, address string, living *shard.Catalog) (Recovered, error) {
 	maxItemSize := o.MaxItemSize
 	o.MaxItemSize = 0
 	s, err := Open(o)
 	if err != nil {
 		return Recovered{}, err
 	}
-	r, err := s.recover(address, maxItemSize, first)
+	r, err := s.recover(address, maxItemSize, living)
 	if err := errors.Join(err, s.Close()); err != nil {
 		return Recovered{}, err
 	}
 	return r, nil
 }
 
-func (s *Storage) recover(address string, maxItemSize int64, first *shard.Catalog) (r Recovered, err error) {
+func (s *Storage) recover(address string, maxItemSize int64, living *shard.Catalog) (r Recovered, err error) {
 	r.Before = s.identity
 	r.Identity = group.Identity{
 		Cluster: newClusterID(), Node: r.Before.Node, Shard: r.Before.Shard, Database: r.Before.Database,
@@ -107,11 +137,14 @@ func (s *Storage) recover(address string, maxItemSize int64, first *shard.Catalo
 			return r, err
 		}
 	}
-	r.Sharded = r.Before.Shard != 0 || shard.Stored(e.Table()) != nil
-	if first != nil {
-		if err := r.addCatalog(e, &members, first); err != nil {
-			return r, err
-		}
+	r.Sharded = r.Before.Shard != 0 || shard.Stored(e.Table()) != nil || living != nil
+	if !r.Sharded {
+		r.Identity.Database = r.Before.Cluster
+	} else if err := r.prepareShard(e.Table(), living); err != nil {
+		return r, err
+	}
+	if living != nil {
+		members.Version = max(members.Version, group.ShardsVersion)
 	}
 	used := stable.SnapshotInfo{Positions: max(r.Last.Position, r.Last.Through), IDs: r.Last.NextID}
 	if used.CheckRestorable() != nil {

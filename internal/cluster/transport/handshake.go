@@ -122,6 +122,15 @@ func (t *Transport) probe(ctx context.Context, addr string) (hello, error) {
 	return answer, err
 }
 
+// Identify returns the identity of the node at addr.
+func (d Dialer) Identify(ctx context.Context, addr string) (group.Identity, error) {
+	c, answer, err := d.dial(ctx, addr, &hello{Protocol: protocol, MaxVersion: group.MaxVersion, Kind: kindProbe})
+	if err == nil {
+		c.close()
+	}
+	return answer.Identity, err
+}
+
 // CheckUnique dials the node's advertised address, and returns a *Refusal if a copy of this node
 // answers there. Any other answer may come from a stale DNS record: that of another member or of an
 // empty node is only logged, and that of a foreign process is an error that a restart can fix.

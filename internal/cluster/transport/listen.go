@@ -79,12 +79,13 @@ func (t *Transport) welcome(c *conn) (h hello, ok bool) {
 		answer.Known = t.knownTo(&h)
 		answer.Referrals = t.referrals()
 	}
-	if h.Kind == kindShard && h.Cluster != t.Identity.Cluster && t.Misdirected != nil {
+	misdirected := h.Kind == kindShard && h.Cluster != t.Identity.Cluster
+	if misdirected && t.Misdirected != nil {
 		t.Misdirected(h.Address, h.Cluster)
 	}
 	if refusal != nil {
 		answer.Cause, answer.Text = refusal.Cause, refusal.Text
-		if refusal.Cause != WrongNode { // that is normal while a replaced node is still a member
+		if refusal.Cause != WrongNode && !misdirected { // those are normal after a replacement or a recovery
 			t.warn("peer connection refused", c.RemoteAddr(), refusal)
 		}
 	}

@@ -297,3 +297,15 @@ func TestPostponedFlushIsNotPerformed(t *testing.T) {
 		})
 	}
 }
+
+func TestImmediateFlushFollowsAnUnevenOne(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		first := c.StartSharded(2, 1).Leader()
+		keys := keyPerShard(c, "k")
+		wantReplies(t, first, nil, "flush_all 60\n", "OK\n")
+		c.Members[1].SetSkew(time.Minute)
+		setKeys(t, first, keys...)
+		wantReplies(t, first, nil, "flush_all\n", "OK\n")
+		wantKeys(t, first, false, keys...)
+	})
+}

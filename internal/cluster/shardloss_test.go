@@ -23,6 +23,7 @@ func missAddition(t *testing.T, c *clustertest.Cluster) (first, second *clustert
 	second = c.AddShard(1, 1)[0]
 	c.AwaitBalance()
 	key = c.KeyOn(1, "p")
+	wantReplies(t, first, nil, "flush_all\n", "OK\n")
 	set(t, dialMember(t, first), key, "new")
 	recoverOld()
 	return first, second, key
@@ -97,6 +98,7 @@ func TestForgottenShardKeepsItsData(t *testing.T) {
 
 		own := c.KeyOn(0, "services/")
 		setKeys(t, first, own)
+		forked := positionOf(t, dialMember(t, first))
 		first.Stop()
 		second.Start()
 		awaitReady(t, second)
@@ -105,6 +107,9 @@ func TestForgottenShardKeepsItsData(t *testing.T) {
 		c.AwaitBalance()
 		wantValue(t, dialMember(t, first), key, "new")
 		wantKeys(t, second, true, own)
+		if compacted := first.Catalog().Compacted; compacted <= forked {
+			t.Errorf("watches resume from %d, and the fork has reached %d", compacted, forked)
+		}
 	})
 }
 
@@ -306,6 +311,8 @@ func TestSurvivorFromBeforeShards(t *testing.T) {
 		recoverOld()
 		first.Join = []string{second.Peer}
 		wantRefusal(t, first.TryStart(c.Key), "from before its shards were enabled")
+		_, err := storage.Recover(first.StorageOptions(), "") // a repetition must not lose its origin
+		check(t, err)
 
 		check(t, replaceFirst(t, first, second))
 		first.Start()
@@ -346,6 +353,24 @@ func TestRecoveryPassesEarlierGaps(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRecoveriesAtOnceShareAGap(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		first := c.StartSharded(4, 1).Leader()
+		for _, m := range c.Members[1:] {
+			m.PowerOff()
+			_, err := storage.Recover(m.StorageOptions(), "")
+			check(t, err)
+		}
+		for _, m := range c.Members[1:] {
+			m.Start()
+		}
+		c.AwaitBalance()
+		if gaps := positionOf(t, dialMember(t, first)) >> 40; gaps != 1 {
+			t.Errorf("the recoveries have used %d of 256 gaps", gaps)
+		}
+	})
 }
 
 func TestCancelRemoval(t *testing.T) {

@@ -29,6 +29,7 @@ type coordinator struct {
 	live      map[string]bool // attempts that a task takes care of, and those in forgotten
 	forgotten []store.Effect  // remove the decisions that all participants have acknowledged
 	polling   [MaxShards]bool
+	lastSeen  [MaxShards]uint64 // the position of each shard in its last reply, or else that of shard 0 at the start
 
 	// No attempt begins in the slots of closed, and no client's prepare in those of draining. Both may be nil.
 	closed, draining *slot.Set
@@ -46,6 +47,9 @@ const catalogLock = ""
 
 func newCoordinator(config *Config, tasks *scheduler, local *participant) *coordinator {
 	c := &coordinator{scheduler: tasks, config: config, local: local, live: map[string]bool{}}
+	for id := range c.lastSeen {
+		c.lastSeen[id] = config.Table.Position()
+	}
 	if config.Shard == 0 && local.catalog != nil {
 		c.catalog, c.progress.Moving = local.catalog, len(local.catalog.Shards) > 1
 		c.open.Store(local.listed())
@@ -87,8 +91,12 @@ func (c *coordinator) start(to *Shard, m *message) *call {
 	if c.closed != nil && m.kind >= holdKind { // clients are waiting for the held slots
 		pending.deadline = c.now() + c.config.Wait/4
 	}
+	id, listed := to.ID, m.kind != recallKind // that is also sent to a recovered group
 	finish := func(r reply) {
 		c.post(func() {
+			if listed {
+				c.lastSeen[id] = max(c.lastSeen[id], r.numbers.Position)
+			}
 			pending.reply, pending.done = r, true
 			c.signal(waiter)
 		})

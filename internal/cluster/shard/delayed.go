@@ -117,6 +117,16 @@ func (c *coordinator) flushIsDue() bool {
 	return c.catalog.FlushDue != 0 && c.config.Engine.Now() >= c.catalog.FlushDue
 }
 
+// endFlush replaces the deadline by a count, for a shard that is later recovered from before the flush. The
+// shards' flushes are at or before position, and only a watch in progress can join them.
+func (c *Catalog) endFlush(position uint64) {
+	c.FlushDue = 0
+	c.Flushes++
+	if len(c.Serving()) > 1 {
+		c.Compacted = max(c.Compacted, position)
+	}
+}
+
 // endFlush removes the delayed flush from the catalog if all shards have performed it. It returns
 // store.LogBusy if only some have. The caller has catalogLock.
 func (c *coordinator) endFlush() store.Status {
@@ -144,11 +154,7 @@ func (c *coordinator) endFlush() store.Status {
 	switch {
 	case flushed == len(shards):
 		next := c.catalog.next()
-		next.FlushDue = 0
-		next.Flushes++       // for a shard that is later recovered from before the flush
-		if len(shards) > 1 { // only a watch in progress can join the shards' flushes
-			next.Compacted = max(next.Compacted, after.Position)
-		}
+		next.endFlush(after.Position)
 		return c.publish(next, after, nil, shards)
 	case scheduled < len(shards) && c.flushIsDue(): // see deadlineKey
 		return c.flush(nil)

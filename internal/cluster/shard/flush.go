@@ -32,7 +32,10 @@ func (c *coordinator) freeze(f func(shards []Shard, after store.Numbers) store.S
 func (c *coordinator) flush(allowed func() bool) store.Status {
 	return c.freeze(func(shards []Shard, after store.Numbers) store.Status {
 		next := c.catalog.next()
-		next.Flushes, next.FlushDue = next.Flushes+1, 0
+		if next.FlushDue != 0 { // some shards may have performed it
+			next.endFlush(after.Position)
+		}
+		next.Flushes++
 		return c.publish(next, after, allowed, shards)
 	})
 }

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -44,7 +43,7 @@ func (c *coordinator) rebuild() bool {
 	c.catalog = c.catalog.next()
 	c.catalog.Version += recoveryGap
 	c.catalog.Shards[0].Group = c.config.Group
-	c.catalog.Compacted = max(c.catalog.Compacted, after.Position)
+	c.catalog.Compacted = max(c.catalog.Compacted, after.Position, c.local.table.Numbers().Position)
 	return true
 }
 
@@ -116,16 +115,17 @@ func (c *coordinator) redirect(command *Command) {
 // readmit asks a recovered shard what it has, and changes next, in which it replaces its former group.
 func (c *coordinator) readmit(s *Shard, next *Catalog) error {
 	r := c.call(s, &message{kind: recallKind})
-	if err := errorOf(cmp.Or(r.status, c.checkDisk())); err != nil {
+	if err := errorOf(r.status); err != nil {
 		return err
 	}
 	had, _ := ParseCatalog(r.data) // it may have none
 	c.reportLoss(s.ID, had)
-	after, own := store.Numbers{Position: r.numbers.Position}, c.local.table.Numbers()
-	missedGap := after.Position < own.Position+numberGap/2 // so its own gap does not pass the lost members' numbers
-	if beyond, ok := beyondLost(own); ok && missedGap {
+	after := store.Numbers{Position: r.numbers.Position}
+	lost := store.Numbers{Position: c.lastSeen[s.ID]}
+	missedGap := after.Position < lost.Position+numberGap/2 // so its own gap does not pass the lost members' numbers
+	if beyond, ok := beyondLost(lost); ok && missedGap {
 		after = beyond
-		next.Compacted = after.Position
+		next.Compacted = max(next.Compacted, after.Position)
 	}
 	c.local.follow(after)
 	return nil

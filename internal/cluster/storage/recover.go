@@ -87,7 +87,7 @@ func (r *Recovered) prepareShard(t *store.Table, living *shard.Catalog) error {
 		}
 		first := &shard.Catalog{Version: 1, Database: living.Database, Shards: living.Shards}
 		if stored != nil {
-			first.Flushes = stored.Flushes
+			first.Flushes = max(stored.Flushes, living.Flushes) // a flush that it has missed precedes its latest writes
 		}
 		effects = append(effects, store.Annotation(shard.CatalogKey, first.Encode()))
 	}
@@ -138,9 +138,13 @@ func (s *Storage) recover(address string, maxItemSize int64, living *shard.Catal
 		}
 	}
 	r.Sharded = r.Before.Shard != 0 || shard.Stored(e.Table()) != nil || living != nil
-	if !r.Sharded {
+	stayedAlone := r.Before.Database != 0 && members.LastID == r.Before.Node // since its last recovery, so it has missed nothing
+	if r.Sharded {
+		err = r.prepareShard(e.Table(), living)
+	} else if !stayedAlone {
 		r.Identity.Database = r.Before.Cluster
-	} else if err := r.prepareShard(e.Table(), living); err != nil {
+	}
+	if err != nil {
 		return r, err
 	}
 	if living != nil {

@@ -122,16 +122,24 @@ func TestWatchesAreCounted(t *testing.T) {
 	r := newRig(t, weensydb.Config{WriteTimeout: time.Hour, Durability: weensydb.DurabilityNone})
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
-	stream := must(r.site.stubs(t).watch.Watch(ctx, &api.WatchRequest{}))
+	stream := must(r.site.stubs(t).watch.Watch(ctx, &api.WatchRequest{Fragments: true}))
 	stream.Receive()
 	r.wantMetrics(t, map[string]float64{"watchers": 1, "slow_watchers_total": 0})
-	for last, value := uint64(0), strings.Repeat("v", 500<<10); stream.Err() == nil; {
-		for range 30 {
-			last = must(r.kv.Put(ctx, put("k", value))).Cas
+	// The watcher must be blocked before its queue overflows, or it continues from the log. This event exceeds flow control.
+	keys := strings.Split("abcdefgh", "")
+	testutil.Must(t, r.db.Update(ctx, keys, func(tx *weensydb.Tx) error {
+		for _, key := range keys {
+			tx.Set(key, make([]byte, 1000<<10))
 		}
-		time.Sleep(1100 * time.Millisecond) // a watcher is slow if it reads nothing for a second
-		for stream.Receive() && stream.Msg().Position < last {
-		}
+		return nil
+	}))
+	for stream.Receive() && !stream.Msg().More {
+	}
+	for range 10 {
+		must(r.kv.Put(ctx, put("k", strings.Repeat("v", 500<<10))))
+	}
+	time.Sleep(1100 * time.Millisecond) // a watcher is slow if it reads nothing for a second
+	for stream.Receive() {
 	}
 	refused(t, api.Reason_REASON_SLOW_WATCHER, stream.Err())
 	r.wantMetrics(t, map[string]float64{"watchers": 0, "slow_watchers_total": 1})

@@ -141,7 +141,7 @@ func comparePipelines(t *testing.T, c *clustertest.Cluster, stream uint64, memor
 		const idlePerThread = 64 << 10 // an event loop keeps one buffer for each direction
 		budget, idle := (*admission.Budget)(m.ServerConfig().Buffers), int64(m.ServerConfig().Threads)*idlePerThread
 		testutil.Eventually(t, "the node holds only the buffers of its loops", func() bool { return budget.Used() <= idle })
-		m.Stop()
+		check(t, m.Abandon()) // the last node would wait for a successor
 		if budget.Used() != 0 {
 			t.Errorf("%d bytes of buffers are charged after the node has stopped", budget.Used())
 		}

@@ -4,6 +4,7 @@ package cluster_test
 
 import (
 	"net"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -17,7 +18,10 @@ import (
 	"weensydb/internal/testutil/dbtest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // simulated nodes allocate much, and keep little
+	goleak.VerifyTestMain(m)
+}
 
 // simulate runs a parallel test in virtual time. Nothing but the test causes an election there, so
 // it waits for a condition, and then each request must succeed at once.

@@ -255,7 +255,7 @@ func TestFirstShardLosesAllDisks(t *testing.T) {
 		for _, s := range waiting {
 			s.waitsFor("cluster shard abandon")
 		}
-		time.Sleep(10 * time.Second)
+		time.Sleep(2 * time.Second)
 		refused.Interrupt()
 		if _, err := refused.Wait(); !errors.Is(err, context.Canceled) {
 			t.Fatalf("the empty node has started: %v", err)

@@ -44,7 +44,7 @@ func TestAbandonFirstShard(t *testing.T) {
 	testutil.Talk(t, testutil.Dial(t, first.Config.Memcache[0]), "mg "+key+" v\r\n", "VA 1\r\nv\r\n")
 }
 
-func TestCancelRemovalOfAShard(t *testing.T) {
+func TestCancelRemovalAndAbandon(t *testing.T) {
 	t.Parallel()
 	c := clustertest.StartSharded(t, 2, 1, nil)
 	first := c.Members[0]
@@ -52,5 +52,9 @@ func TestCancelRemovalOfAShard(t *testing.T) {
 	clitest.Succeed(t, "set "+c.KeyOn(1, "k")+" v\n", "txn", "--prepare", "t", "--server", first.Config.Memcache[0])
 	testutil.Must(t, first.Admin().RemoveShard(t.Context(), 1))
 	wantShardCommand(t, c, first, exit.CodeOK, "canceled the removal of shard 1", "remove", "1", "--cancel")
-	c.AwaitBalance()
+	c.Members[1].Stop()
+	wantShardCommand(t, c, first, exit.CodeOK, "gave up shard 1, and lost all items in ", "abandon", "1", "--force")
+	if shards := c.AwaitBalance().Shards; len(shards) != 1 {
+		t.Errorf("the shards are %+v", shards)
+	}
 }

@@ -161,10 +161,10 @@ func testSingleNode(n *namespace) {
 	n.expectMissing("poddisruptionbudgets/db-weensydb", "cronjobs/db-weensydb-backup", "podmonitors/db-weensydb", "secrets/db-weensydb-cluster-key")
 	p := n.startServers()[0]
 	p.expect("app", "set k durable", "STORED")
-	p.expect("app", "snapshot", "permission denied")
 	if p.logged("WARN") {
 		n.Error("the server warns about the default values")
 	}
+	p.expect("app", "snapshot", "permission denied")
 	p.expect("", "get k", "TLS")
 
 	before := get[statefulSet](n, "statefulsets/db-weensydb")

@@ -9,8 +9,8 @@ import (
 	"weensydb/store"
 )
 
-// deadlineKey is the annotation with the Catalog.FlushDue that a shard has given to its Table. Version 0.3.0
-// logs neither, and leaves the flush to the coordinator.
+// deadlineKey is the annotation with the Catalog.FlushDue that a shard has given to its Table. A leader of
+// version 0.3.0 gives it none, and leaves the flush to the coordinator.
 const deadlineKey = "deadline"
 
 // deadline returns the value of deadlineKey, or 0.
@@ -117,9 +117,9 @@ func (c *coordinator) flushIsDue() bool {
 	return c.catalog.FlushDue != 0 && c.config.Engine.Now() >= c.catalog.FlushDue
 }
 
-// endFlush replaces the deadline by a count, for a shard that is later recovered from before the flush. The
+// countFlush replaces the deadline by a count, for a shard that is later recovered from before the flush. The
 // shards' flushes are at or before position, and only a watch in progress can join them.
-func (c *Catalog) endFlush(position uint64) {
+func (c *Catalog) countFlush(position uint64) {
 	c.FlushDue = 0
 	c.Flushes++
 	if len(c.Serving()) > 1 {
@@ -154,7 +154,7 @@ func (c *coordinator) endFlush() store.Status {
 	switch {
 	case flushed == len(shards):
 		next := c.catalog.next()
-		next.endFlush(after.Position)
+		next.countFlush(after.Position)
 		return c.publish(next, after, nil, shards)
 	case scheduled < len(shards) && c.flushIsDue(): // see deadlineKey
 		return c.flush(nil)

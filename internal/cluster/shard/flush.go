@@ -33,7 +33,7 @@ func (c *coordinator) flush(allowed func() bool) store.Status {
 	return c.freeze(func(shards []Shard, after store.Numbers) store.Status {
 		next := c.catalog.next()
 		if next.FlushDue != 0 { // some shards may have performed it
-			next.endFlush(after.Position)
+			next.countFlush(after.Position)
 		}
 		next.Flushes++
 		return c.publish(next, after, allowed, shards)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"weensydb/internal/storeop"
 	"weensydb/lockcheck"
 	"weensydb/store"
 )
@@ -33,14 +34,14 @@ type prefixCounts struct {
 func (d *detail) add(req *store.Request, status store.Status) {
 	prefix, _, found := bytes.Cut(req.Key, []byte(prefixDelimiter))
 	var n prefixCounts
-	switch req.Op {
-	case store.Get:
+	switch {
+	case req.Op == store.Get:
 		if n.gets = 1; status == store.OK {
 			n.hits = 1
 		}
-	case store.Set, store.Add, store.Replace, store.Append, store.Prepend, store.CompareSet:
+	case storeop.Of(req.Op).Stores:
 		n.sets = 1
-	case store.Delete:
+	case req.Op == store.Delete:
 		n.deletes = 1
 	default:
 		return

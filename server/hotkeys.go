@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weensydb/internal/counters"
-	"weensydb/store"
+	"weensydb/internal/storeop"
 	"weensydb/wire"
 )
 
@@ -38,7 +38,7 @@ func (s *Session) recordKey() {
 	if s.meter.skip = 0; !detailed {
 		s.meter.skip = nextSample()
 	}
-	if s.op.Op >= store.Flush || s.req.Op == wire.Error { // not a request for an item
+	if !storeop.Of(s.op.Op).OnItems() || s.req.Op == wire.Error { // not a request for an item
 		return
 	}
 	if detailed {

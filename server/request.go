@@ -72,7 +72,7 @@ func (s *Session) collect() {
 		s.chargeResults()
 	}
 	s.ticket.Reset() // or an idle connection would keep the result in memory
-	if s.res.Status.Again() {
+	if backend.Again(s.res.Status) {
 		s.execute()
 		return
 	}

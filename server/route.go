@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/storeop"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -181,7 +182,8 @@ func (s *Session) chargeResults() {
 
 // takeResult takes the result of op from the window, and reports false if op was not executed.
 func (s *Session) takeResult() bool {
-	if s.window.Next(&s.op, &s.res); s.res.Status.Again() {
+	s.window.Next(&s.op, &s.res)
+	if backend.Again(s.res.Status) {
 		return false
 	}
 	s.forceRoom(valueRoom + len(s.res.Value) + valueRoom)
@@ -199,7 +201,7 @@ func (s *Session) dropResults() {
 // windowed reports whether requests of a kind can share a window.
 func windowed(op wire.Op) bool {
 	o := &backend.Operations[op]
-	return o.InTx && o.Store <= store.Touch && o.Store != store.Peek
+	return o.InTx && storeop.Of(o.Store).OnOneItem() && o.Store != store.Peek
 }
 
 // sendWindow sends op, and the requests that follow it in the input. Those stay there, and take

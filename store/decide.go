@@ -1,6 +1,10 @@
 package store
 
-import "strconv"
+import (
+	"strconv"
+
+	"weensydb/internal/storeop"
+)
 
 // decide computes the result of a request on one key, and its effect if it has
 // one. cur is the present item, or nil if there is none that is alive.
@@ -45,7 +49,7 @@ func (r *Result) keep(key []byte, cur *view) {
 // put makes the effect that gives key a new value. r.Item holds the other
 // fields. Whatever marked the old value is gone with it.
 func (r *Result) put(req *Request, cur *view, value ...piece) {
-	if req.Op != Incr && req.Op != Decr || cur == nil {
+	if cur == nil || !storeop.Of(req.Op).Arithmetic {
 		// A counter that counts is the same item; anything else is a new one.
 		r.Item.LastAccess, r.Item.Fetched = r.Now, false
 	}

@@ -6,31 +6,6 @@ import (
 	"weensydb/lock"
 )
 
-// Op is what a Table is asked to do.
-type Op uint8
-
-const (
-	Get        Op = iota // read; Touch, Vivify and Recache may make it write
-	Peek                 // read without counting as an access
-	Set                  // store whatever is there
-	Add                  // store if absent
-	Replace              // store if present
-	Append               // put Value after the present one
-	Prepend              // put Value before the present one
-	CompareSet           // store if the present value equals Old
-	Delete               // remove, or mark stale, or drop the value
-	Incr                 // add Delta to a decimal value, wrapping at 2^64
-	Decr                 // subtract Delta from a decimal value, stopping at 0
-	Touch                // set the expiry
-	Exchange             // swap the values and client flags of Key and Key2
-	Flush                // kill all items, now or at Expiry
-	Transact             // execute the requests of Tx at one instant, all or none
-	Coordinate           // do what Lock asks of locks and mailboxes
-	Commit               // let the prepared transaction of the name Key happen
-	Abort                // or never
-	Advance              // use up some of the positions up to NewCAS; Number is the latest position
-)
-
 // Never is the Expiry of an item that does not expire.
 const Never int64 = 0
 

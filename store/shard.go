@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"weensydb/internal/slot"
+	"weensydb/internal/storeop"
 )
 
 // A Shard is a Table as one part of a larger database. Only a cluster uses it.
@@ -38,9 +39,19 @@ func (s Shard) Restrict(a *Access) {
 func (a *Access) serves(key []byte) bool { return a == nil || a.Served.HasKey(key) }
 func (a *Access) owns(key []byte) bool   { return a == nil || a.Owned.HasKey(key) }
 
-// refuses decides for the requests that have no keys.
+// refuses reports whether a shard must not execute req, whatever its keys are. Keys are checked later,
+// under the locks of their stripes.
 func (a *Access) refuses(req *Request) bool {
-	return a != nil && (req.Op == Coordinate && !a.Locks || req.Op > Coordinate && !req.Coordinated)
+	if a == nil {
+		return false
+	}
+	switch storeop.Of(req.Op).Scope {
+	case storeop.Locks:
+		return !a.Locks
+	case storeop.Database, storeop.Undefined:
+		return !req.Coordinated
+	}
+	return false
 }
 
 // The names of the coordinator's promises begin with these. No client's name has a space.

@@ -1,5 +1,7 @@
 package store
 
+import "weensydb/internal/storeop"
+
 // A request that needs a value from the SSD ends with SSDRead, and is executed again when the value
 // is in one of the SSD's buffers. It borrows that buffer until Execute returns.
 
@@ -19,7 +21,7 @@ func (req *Request) readsValue() bool {
 	case Append:
 		return len(req.Value) > 0
 	}
-	return req.Op == Prepend || req.Op == CompareSet || req.Op == Exchange
+	return storeop.Of(req.Op).ReadsValue
 }
 
 // borrow gives v, the resolved stub of key, the bytes of its value. It returns the status of

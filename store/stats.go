@@ -1,6 +1,9 @@
 package store
 
-import "weensydb/lock"
+import (
+	"weensydb/internal/storeop"
+	"weensydb/lock"
+)
 
 // Counters count operations since the start or the last reset.
 type Counters struct {
@@ -39,7 +42,8 @@ func (c *Counters) count(req *Request, status Status, stored bool) {
 		tally(&c.IncrHits, &c.IncrMisses, hit)
 	case Decr:
 		tally(&c.DecrHits, &c.DecrMisses, hit)
-	case Set, Add, Replace, Append, Prepend, CompareSet:
+	}
+	if storeop.Of(req.Op).Stores {
 		c.Sets++
 		if stored {
 			c.Stored++

@@ -118,7 +118,7 @@ func New(o Options) *Table {
 func (t *Table) Execute(req *Request, now int64, res *Result) {
 	res.reset(t.advance(now))
 	res.Moved = 0
-	if req.Op >= Coordinate && t.access.Load().refuses(req) {
+	if t.access.Load().refuses(req) {
 		res.Status = Elsewhere
 		return
 	}

@@ -1,6 +1,9 @@
 package store
 
-import "weensydb/lock"
+import (
+	"weensydb/internal/storeop"
+	"weensydb/lock"
+)
 
 // decideAll decides the requests one after the other over the overlay, and returns
 // the status of the first that fails, or OK.
@@ -16,7 +19,8 @@ func (t *Table) decideAll(w *work, tx *Transaction, res *Result) Status {
 		} else {
 			status = t.decideSpanned(w, tx, i, res)
 		}
-		if status != OK && (status != NotFound || req.Op != Get && req.Op != Peek) {
+		missed := status == NotFound && storeop.Of(req.Op).ReadOnly
+		if status != OK && !missed {
 			tx.Failed = i + 1
 			return status
 		}
@@ -115,7 +119,7 @@ func (w *work) note(t *Table, c *cell, e *Effect, op Op) bool {
 	switch {
 	case e.parts[0].len() == 0 && e.parts[1].len() > 0:
 		value = e.parts[1]
-	case e.parts[1].len() > 0, op == Incr, op == Decr: // the digits of a number do not stay where they are
+	case e.parts[1].len() > 0, storeop.Of(op).Arithmetic: // the next step overwrites Result.digits
 		e.arena = t.arena
 		at := len(w.bytes)
 		w.bytes = e.AppendValue(w.bytes)

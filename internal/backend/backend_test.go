@@ -41,7 +41,7 @@ func TestOnlyOKIsASuccess(t *testing.T) {
 			status *backend.Status
 			known  bool
 		}{
-			{backend.StatusOf(&coordinate, store.Status(i)), i <= int(store.SSDBusy) && i != int(store.Waits) || i == int(backend.NoLeader) || i == int(backend.Unavailable)},
+			{backend.StatusOf(&coordinate, store.Status(i)), i <= int(store.SSDBusy) && i != int(store.Waits) || i == int(backend.NoLeader) || i == int(backend.Unavailable) || backend.Again(store.Status(i))},
 			{backend.StatusOf(&coordinate, store.OK), i <= int(lock.Denied)},
 		} {
 			s := c.status
@@ -52,8 +52,8 @@ func TestOnlyOKIsASuccess(t *testing.T) {
 				t.Errorf("status %d, known %t: %+v", i, c.known, s)
 			}
 		}
-		if status := store.Status(i); (backend.StatusOf(&coordinate, status).Stage == backend.Retry) != (status.Again() || status == store.NoRoom) {
-			t.Errorf("the table and store.Status.Again disagree about %d", i)
+		if status := store.Status(i); (backend.StatusOf(&coordinate, status).Stage == backend.Retry) != (backend.Again(status) || status == store.NoRoom) {
+			t.Errorf("the table and Again disagree about %d", i)
 		}
 	}
 }
@@ -107,6 +107,7 @@ func TestDo(t *testing.T) {
 		"barrier":               {steps: []func(rig){unstable, stop, func(r rig) { r.stabilize() }}, executed: 1},
 		"miss":                  {steps: []func(rig){func(r rig) { r.answer(store.NotFound, 8) }, func(r rig) { r.stabilize() }}, want: []error{errs.ErrNotFound}, executed: 1},
 		"retry":                 {steps: []func(rig){func(r rig) { r.answer(store.LogBusy, 9) }, ok}, executed: 2},
+		"skipped":               {steps: []func(rig){func(r rig) { r.answer(backend.Skipped, 9) }, ok}, executed: 2},
 		"never stable":          {steps: []func(rig){unstable, cancel}, want: []error{errs.ErrUnknownOutcome, context.Canceled}, executed: 1},
 		"closing ends the wait": {steps: []func(rig){unstable, stop, func(r rig) { r.awaitCallers() }, fail}, want: []error{errs.ErrUnknownOutcome, errs.ErrFailed}, executed: 1},
 		"log fails":             {steps: []func(rig){unstable, fail}, want: []error{errs.ErrUnknownOutcome, errs.ErrFailed}, executed: 1},

@@ -52,7 +52,7 @@ func (c *Call) execute(b Backend, w Waiter) (unknown bool, err error) {
 		c.done = make(chan struct{}, 1)
 		t.wake = func() { c.done <- struct{}{} }
 	}
-	for first := true; first || res.Status.Again(); first = false {
+	for first := true; first || Again(res.Status); first = false {
 		if err := w.Err(); err != nil {
 			if !first {
 				b.Abandon(t) // it may have been given the turn for a key

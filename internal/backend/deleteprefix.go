@@ -185,7 +185,7 @@ func (d *deletion) deleteWindow(r Router, page []store.Copied) (rest []store.Cop
 	req, res := &d.call.Request, &d.call.Result
 	t.Collect(req, res)
 	for i := 0; ; i++ {
-		if res.Status.Again() || res.Status == store.TimedOut && i > 0 {
+		if Again(res.Status) || res.Status == store.TimedOut && i > 0 {
 			rest = append(rest, page[i])
 		} else if failed := d.count(res); failure == nil || failed != nil && failed.Stage == Unknown {
 			failure = failed

@@ -175,12 +175,6 @@ func ListsKeys(r *wire.Request) bool {
 	return false
 }
 
-// HasEffects reports whether req can change anything, so that repeating it is unsafe. That
-// includes gat, and every mg of a user who may write, which can win the right to renew an item.
-func HasEffects(req *store.Request) bool {
-	return req.Op != store.Peek && (req.Op != store.Get || req.Touch || req.Vivify || req.Recache || req.MayWin)
-}
-
 // Coordinate returns the request for r.
 func Coordinate(r lock.Request) store.Request {
 	return store.Request{Op: store.Coordinate, Lock: &store.Coordination{Request: r}}

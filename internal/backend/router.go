@@ -38,6 +38,13 @@ const (
 	Unsettled   store.Status = 255 // it may take effect, but not after any request that begins later
 )
 
+// Skipped is the status of a request in a Window that the leader did not execute.
+const Skipped store.Status = 252
+
+// Again reports whether a request has had no effect, and should be executed again. Unlike
+// store.Status.Again, it knows the statuses of this package.
+func Again(status store.Status) bool { return status == Skipped || status.Again() }
+
 // The errors of a Query that a change of leader has prevented.
 var (
 	ErrNoLeader    = errors.New("no leader")

@@ -98,6 +98,8 @@ func StatusOf(req *store.Request, status store.Status) *Status {
 		return &noLeader
 	case status == Unavailable, status == store.Elsewhere:
 		return &unavailable
+	case status == Skipped:
+		return &statuses[store.LogBusy] // clients are told the same
 	case status == Unsettled:
 		return &unsettled
 	case status == store.NotStored && req.Op == store.Add:

@@ -3,6 +3,7 @@ package backend
 import (
 	"math"
 
+	"weensydb/internal/storeop"
 	"weensydb/store"
 )
 
@@ -53,6 +54,15 @@ func (w *Window) Add(req *store.Request) {
 	w.Effects = w.Effects || HasEffects(req)
 }
 
+// HasEffects reports whether req can change anything, so that repeating it is unsafe. That
+// includes gat, and every mg of a user who may write, which can win the right to renew an item.
+func HasEffects(req *store.Request) bool {
+	if req.Op == store.Get {
+		return req.Touch || req.Vivify || req.Recache || req.MayWin
+	}
+	return !storeop.Of(req.Op).ReadOnly
+}
+
 // Deliver completes t with the encoded results, or else with a status such as NoLeader.
 // Ticket.Collect returns the first result. w keeps answer if owned is set, and otherwise copies it.
 func (w *Window) Deliver(t *Ticket, answer []byte, owned bool, failure store.Status) {
@@ -78,8 +88,8 @@ func (w *Window) Answer() (answer []byte, failure store.Status) { return w.answe
 // Left returns the size of the results that Next has yet to return, in bytes.
 func (w *Window) Left() int { return len(w.results.Data) }
 
-// Next sets res to the result of req, which is the next request of w. If its value did not fit in
-// the allowance, the status is one to try Again, and Ticket.Need has the size.
+// Next sets res to the result of req, which is the next request of w. The status is Skipped if the
+// leader did not execute it. If its value did not fit in the allowance, Ticket.Need then has the size.
 func (w *Window) Next(req *store.Request, res *store.Result) {
 	w.ticket.Need, res.Position = 0, Confirmed
 	if w.failure != store.OK {
@@ -91,7 +101,9 @@ func (w *Window) Next(req *store.Request, res *store.Result) {
 	case w.results.Bad:
 		res.Outcome = store.Outcome{Status: Unsettled}
 	case res.Status == store.NoRoom, res.Status == store.Elsewhere:
-		res.Status, w.ticket.Need, w.Skipped = store.LogBusy, res.ValueLen, true
+		res.Status = Skipped
+		w.ticket.Need = res.ValueLen
+		w.Skipped = true
 		if req.Lock != nil {
 			req.Lock.Waits = false
 		}

@@ -100,7 +100,7 @@ func (c *client) submit(ops, some []operation, allowance int, done func([]operat
 			some[i].Outcome, some[i].back = res.Outcome, c.instant
 		}
 		for i := range ops {
-			if ops[i].Status.Again() {
+			if backend.Again(ops[i].Status) {
 				c.counts["request skipped"]++
 				c.submit(ops, ops[i:i+1], 1<<20, done)
 				return

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/wire"
 )
 
@@ -87,9 +88,7 @@ func (g *Grant) keep() {
 	soon := time.Duration(g.ttl) * time.Millisecond / 30
 	third := func() time.Duration { return g.left() / 3 }
 	for pause, aside := third(), false; ; {
-		select {
-		case <-time.After(pause):
-		case <-g.held.Done():
+		if !chans.Sleep(g.held, pause) {
 			return
 		}
 		ctx, cancel := context.WithTimeout(g.held, max(third(), soon))

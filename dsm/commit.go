@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/chans"
 )
 
 const (
@@ -54,7 +55,7 @@ func (r *Region) transact(ctx context.Context, attempt func() (snapshot, map[int
 		if committed, err := r.commit(ctx, read, writes); committed || err != nil {
 			return err
 		}
-		if pause(ctx, rand.N(backoff)); ctx.Err() != nil {
+		if !chans.Sleep(ctx, rand.N(backoff)) {
 			return fmt.Errorf("%w: %w", client.ErrAborted, ctx.Err())
 		}
 		backoff = min(2*backoff, maxBackoff)
@@ -183,7 +184,7 @@ func commitSteps(ctx context.Context, home client.Transactor, steps []client.Ste
 			break
 		}
 		earlier = true
-		pause(ctx, firstBackoff<<resends)
+		chans.Sleep(ctx, firstBackoff<<resends)
 	}
 	if earlier && !isConflict(err) {
 		err = unknownOutcome(err)

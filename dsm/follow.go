@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/chans"
 )
 
 // startCache returns an empty cache that follows the region until it is closed.
@@ -63,7 +64,7 @@ func (c *cache) follow(life context.Context) {
 			return
 		}
 		if !restarted {
-			pause(life, watchPause)
+			chans.Sleep(life, watchPause)
 		}
 	}
 }
@@ -163,12 +164,4 @@ func (c *cache) applyToPage(change client.Change) (err error) {
 	c.pages[n], c.changed[n] = p, true
 	c.generation.Add(1)
 	return nil
-}
-
-// pause sleeps for d, or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"os"
+
+	"weensydb/internal/chans"
 )
 
 // Lock waits for the region's lock, until ctx ends. It excludes other goroutines and processes,
@@ -31,10 +33,8 @@ func (l *Local) Lock(ctx context.Context) (abandoned bool, err error) {
 
 // acquire takes the turn of this attachment, and then the file lock.
 func (l *Local) acquire(ctx context.Context) error {
-	select {
-	case <-l.detached:
+	if chans.IsClosed(l.detached) {
 		return ErrDetached
-	default:
 	}
 	if err := ctx.Err(); err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/chans"
 )
 
 // A call is one request with its attempts.
@@ -77,13 +78,8 @@ func (c *call) timedOut() bool {
 }
 
 func (c *call) canceled() bool {
-	select {
 	//lint:ignore SA1019 net/http still obeys it
-	case <-c.req.Cancel:
-		return true
-	default:
-		return c.req.Context().Err() != nil
-	}
+	return chans.IsClosed(c.req.Cancel) || c.req.Context().Err() != nil
 }
 
 // blames reports whether a failure counts against an endpoint that the call has waited for so long.

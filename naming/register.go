@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/chans"
 	"weensydb/internal/registry"
 	"weensydb/wire"
 )
@@ -56,10 +57,7 @@ func Register(ctx context.Context, db DB, name string, e Endpoint) (*Registratio
 // latest value is stored at most four times a second.
 func (r *Registration) SetLoad(load uint32) {
 	if r.load.Swap(load) != load {
-		select {
-		case r.changed <- struct{}{}:
-		default:
-		}
+		chans.Signal(r.changed)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"syscall"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/disk"
 )
 
@@ -98,7 +99,7 @@ func (l *Log) segmentFor(size int64) int64 {
 func (l *Log) requireSpare(bytes int64) {
 	if size := l.segmentFor(segmentHeaderSize + bytes); size > l.spareSize {
 		l.spareSize = size
-		signal(l.wakeAllocator)
+		chans.Signal(l.wakeAllocator)
 	}
 }
 
@@ -137,7 +138,7 @@ func (l *Log) gained(s *segment) {
 	l.diskFull = false
 	wake := l.takeRooms()
 	l.mu.Unlock()
-	signal(l.wakeWriter) // to record the segment in the control file
+	chans.Signal(l.wakeWriter) // to record the segment in the control file
 	if again {
 		l.options.Logger.Info("disk space is available again; writes resume")
 	}

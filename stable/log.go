@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/lockcheck"
 )
 
@@ -140,7 +141,7 @@ func (l *Log) Append(room Reservation, stream, index uint64, kind byte, payload 
 	}
 	l.mu.Unlock()
 	if wake {
-		signal(l.wakeWriter)
+		chans.Signal(l.wakeWriter)
 	}
 	return position
 }
@@ -180,7 +181,7 @@ func (l *Log) begin(b *batch, size int64, position uint64) {
 		l.retired = append(l.retired, l.segment)
 		l.segment, l.offset = l.spares[0], segmentHeaderSize
 		l.spares = append(l.spares[:0], l.spares[1:]...)
-		signal(l.wakeAllocator)
+		chans.Signal(l.wakeAllocator)
 	}
 	b.segment, b.offset, b.first = l.segment, l.offset, position
 	b.leftOut, l.leftOut = l.leftOut, false
@@ -225,8 +226,8 @@ func (l *Log) fail(err error) {
 	l.mu.Unlock()
 	l.options.Logger.Error("the write-ahead log has failed; no further writes can be made durable", "err", err)
 	close(l.failed)
-	signal(l.wakeWriter)
-	signal(l.wakeAllocator)
+	chans.Signal(l.wakeWriter)
+	chans.Signal(l.wakeAllocator)
 	wakeAll(wake)
 }
 
@@ -246,7 +247,7 @@ func (l *Log) Close() error {
 	if l.options.manual {
 		l.writeOut()
 	} else {
-		signal(l.wakeWriter)
+		chans.Signal(l.wakeWriter)
 		l.running.Wait()
 	}
 	l.checkFiles()
@@ -280,14 +281,6 @@ func (l *Log) release() error {
 	}
 	l.reopened.close()
 	return errors.Join(append(errs, l.lock.Close())...)
-}
-
-// signal leaves a token in c, if there is none.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }
 
 func wakeAll(wake []func()) {

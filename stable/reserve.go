@@ -1,6 +1,9 @@
 package stable
 
-import "weensydb/lockcheck"
+import (
+	"weensydb/internal/chans"
+	"weensydb/lockcheck"
+)
 
 // Verdict is the answer of Reserve.
 type Verdict int
@@ -80,7 +83,7 @@ func (l *Log) Reserve(payload, ids int) (Reservation, Verdict) {
 	hurry := v == Wait && l.hurry
 	l.mu.Unlock()
 	if hurry {
-		signal(l.wakeWriter)
+		chans.Signal(l.wakeWriter)
 	}
 	return r, v
 }
@@ -148,7 +151,7 @@ func (l *Log) Release(r Reservation) {
 	wake := l.released
 	l.mu.Unlock()
 	if wake {
-		signal(l.wakeWriter)
+		chans.Signal(l.wakeWriter)
 	}
 }
 
@@ -163,7 +166,7 @@ func (l *Log) ID(r Reservation) (uint64, Reservation) {
 	r.IDs--
 	l.reserved.ids--
 	if l.claimLow() {
-		signal(l.wakeWriter)
+		chans.Signal(l.wakeWriter)
 	}
 	return id, r
 }
@@ -177,7 +180,7 @@ func (l *Log) WhenRoom(payload, ids int, wake func()) {
 	if ok && l.judge(r) == Wait {
 		l.rooms = append(l.rooms, wake)
 		l.mu.Unlock()
-		signal(l.wakeWriter) // judge may have set hurry
+		chans.Signal(l.wakeWriter) // judge may have set hurry
 		return
 	}
 	l.mu.Unlock()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/disk"
 )
 
@@ -129,7 +130,7 @@ func (l *Log) published(info SnapshotInfo, bytes int64) error {
 			l.fail(err)
 		}
 	} else {
-		signal(l.wakeWriter)
+		chans.Signal(l.wakeWriter)
 	}
 	stall := l.nextStall()
 	select {

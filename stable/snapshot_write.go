@@ -3,6 +3,7 @@ package stable
 import (
 	"errors"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/disk"
 	"weensydb/lockcheck"
 )
@@ -85,7 +86,7 @@ func (l *Log) endSnapshot() {
 	l.mu.Lock()
 	l.kept.writing = false
 	l.mu.Unlock()
-	signal(l.wakeWriter) // it may have stayed for this
+	chans.Signal(l.wakeWriter) // it may have stayed for this
 	l.running.Done()
 }
 

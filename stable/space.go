@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/disk"
 )
 
@@ -83,7 +84,7 @@ func (l *Log) checkSpace() {
 	l.mu.Unlock()
 	switch {
 	case changed && low:
-		signal(l.wakeWriter)
+		chans.Signal(l.wakeWriter)
 		o.Logger.Warn("the disk is full: writes are refused until there is free space", "free", free, "required", margin)
 	case changed:
 		o.Logger.Info("disk space is available again; writes resume")

@@ -1,6 +1,9 @@
 package stable
 
-import "weensydb/lockcheck"
+import (
+	"weensydb/internal/chans"
+	"weensydb/lockcheck"
+)
 
 // stabilityWaiter waits for a position to be stable.
 type stabilityWaiter struct {
@@ -41,7 +44,7 @@ func (l *Log) await(position uint64, wake func()) bool {
 // been synced, whatever the mode: as WhenStable does.
 func (l *Log) WhenSynced(position uint64, wake func()) {
 	if waits, _ := l.awaitSync(position, wake); waits {
-		signal(l.wakeWriter)
+		chans.Signal(l.wakeWriter)
 		return
 	}
 	lockcheck.NoneHeld("wake")
@@ -81,7 +84,7 @@ func (l *Log) Sync(position uint64) error {
 	if !waits || err != nil {
 		return err
 	}
-	signal(l.wakeWriter)
+	chans.Signal(l.wakeWriter)
 	stall := l.nextStall()
 	select {
 	case <-stall.begun:

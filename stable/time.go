@@ -1,5 +1,7 @@
 package stable
 
+import "weensydb/internal/chans"
+
 // maxSavedTime is the latest time that the control file can hold, in Unix ms.
 const maxSavedTime = 1<<48 - 1
 
@@ -12,7 +14,7 @@ func (l *Log) SaveTime(ms int64) {
 		l.time = min(max(ms, 0), maxSavedTime)
 	}
 	l.mu.Unlock()
-	signal(l.wakeWriter)
+	chans.Signal(l.wakeWriter)
 }
 
 // SavedTime returns what SaveTime stored last, also before Open, or 0.

@@ -1,6 +1,9 @@
 package store
 
-import "weensydb/lockcheck"
+import (
+	"weensydb/internal/chans"
+	"weensydb/lockcheck"
+)
 
 // PageSize is the unit in which memory is handed out, in bytes. Larger pages
 // would leave more unused at the end of each stripe's log; smaller ones would
@@ -96,10 +99,7 @@ func (a *Arena) take(into []pageID, n int, c claim) ([]pageID, bool) {
 	into = append(into, a.warm[rest:]...)
 	a.warm = a.warm[:rest]
 	if rest < a.aheadLocked() {
-		select {
-		case a.low <- struct{}{}:
-		default: // it was said before
-		}
+		chans.Signal(a.low)
 	}
 	return into, true
 }

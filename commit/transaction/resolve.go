@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"weensydb/commit"
+	"weensydb/internal/chans"
 )
 
 // A resolver ends what was left prepared at a resource: by an earlier Manager that had not
@@ -19,10 +20,7 @@ type resolver struct {
 
 // look has the resource asked soon.
 func (r *resolver) look() {
-	select {
-	case r.wanted <- struct{}{}:
-	default:
-	}
+	chans.Signal(r.wanted)
 }
 
 // loop asks until the Manager is closed. Close does not cut the first time short: a program that

@@ -12,6 +12,7 @@ import (
 
 	"weensydb/client"
 	"weensydb/commit"
+	"weensydb/internal/chans"
 	"weensydb/machine"
 )
 
@@ -95,9 +96,7 @@ func untilKnown(ctx context.Context, try func() error) error {
 		if !errors.Is(err, client.ErrUnknownOutcome) {
 			return err
 		}
-		select {
-		case <-time.After(firstPause):
-		case <-ctx.Done():
+		if !chans.Sleep(ctx, firstPause) {
 			return err
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"weensydb/internal/chans"
 )
 
 // MaxRefusals limits how many refused connections are told the reason at a time.
@@ -25,7 +27,7 @@ func Accept(l net.Listener, current func() *Gate, stop <-chan struct{}, logger *
 			serve(c)
 			continue
 		}
-		if isClosed(stop) || errors.Is(err, net.ErrClosed) {
+		if chans.IsClosed(stop) || errors.Is(err, net.ErrClosed) {
 			return
 		}
 		if time.Since(began) > time.Second { // an event loop may have accepted connections meanwhile
@@ -34,20 +36,9 @@ func Accept(l net.Listener, current func() *Gate, stop <-chan struct{}, logger *
 		current().Pauses.Add(1)
 		pause = min(max(2*pause, 5*time.Millisecond), time.Second)
 		logger.Warn("cannot accept a connection", "error", err, "pause", pause)
-		select {
-		case <-time.After(pause):
+		if !chans.ClosedWithin(stop, pause) {
 			current().Paused.Add(uint64(pause.Microseconds()))
-		case <-stop:
 		}
-	}
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
 	}
 }
 

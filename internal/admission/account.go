@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"weensydb/internal/chans"
 )
 
 // An Account is the memory that a goroutine holds in a Budget. Set the exported fields before use.
@@ -34,10 +36,7 @@ type owner struct {
 }
 
 func (o *owner) wake() {
-	select {
-	case o.woken <- struct{}{}:
-	default:
-	}
+	chans.Signal(o.woken)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.interrupt != nil && o.Revoked() {

@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weensydb/internal/chans"
 )
 
 const (
@@ -53,7 +55,8 @@ type Meter struct {
 func NewMeter(allowance *Budget, p *Place, reclaim func()) *Meter {
 	m := &Meter{allowance: allowance, place: p, reclaim: reclaim, changed: make(chan struct{}, 1), turn: make(chan struct{}, 1), moved: maxMoved}
 	m.claim.Wake = func() {
-		if m.signal(); m.claim.Revoked() {
+		chans.Signal(m.changed)
+		if m.claim.Revoked() {
 			m.reclaim()
 		}
 	}
@@ -67,13 +70,6 @@ func (m *Meter) isPaused() bool { return m != nil && m.paused.Load() }
 func (m *Meter) trust(trusted bool) {
 	if m != nil {
 		m.trusted.Store(trusted)
-	}
-}
-
-func (m *Meter) signal() {
-	select {
-	case m.changed <- struct{}{}:
-	default:
 	}
 }
 
@@ -133,7 +129,7 @@ func (m *Meter) add(n, moved int64) {
 	defer m.mu.Unlock()
 	m.load += n
 	if m.isPaused() && n < 0 {
-		m.signal()
+		chans.Signal(m.changed)
 	}
 	if m.held == 0 {
 		return
@@ -199,5 +195,5 @@ func (m *Meter) Close() {
 	m.allowance.Refund(m.held)
 	m.withdrawLocked()
 	m.held, m.closed = 0, true
-	m.signal()
+	chans.Signal(m.changed)
 }

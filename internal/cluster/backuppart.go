@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
@@ -34,10 +35,7 @@ func (w *tableWorker) capture(id uint64) store.Status {
 	if p.begun.Load() {
 		return store.OK
 	}
-	select {
-	case p.start <- struct{}{}:
-	default:
-	}
+	chans.Signal(p.start)
 	return store.LogBusy
 }
 

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/transport"
@@ -86,7 +87,7 @@ func (n *Node) forward(ctx context.Context, q call) answer {
 		if q.Change.Kind == replica.Remove && q.Change.ID == n.identity.Node && errors.Is(n.Err(), ErrRemoved) {
 			return answer{ID: q.Change.ID}
 		}
-		if !a.Retry || time.Now().After(giveUp) || !sleep(ctx, n.config.ElectionTimeout/20) {
+		if !a.Retry || time.Now().After(giveUp) || !chans.Sleep(ctx, n.config.ElectionTimeout/20) {
 			return a
 		}
 	}
@@ -97,7 +98,7 @@ func (n *Node) askLeader(ctx context.Context, leader uint64, q *call) answer {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
-		for sleep(ctx, 3*n.config.ElectionTimeout) {
+		for chans.Sleep(ctx, 3*n.config.ElectionTimeout) {
 			if status, _ := n.view.current(); status.Leader != leader {
 				cancel()
 			}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/health"
@@ -141,7 +142,7 @@ func (n *Node) otherShards() []shard.Shard {
 // pollShards keeps healthState.ofShards current until the node stops.
 func (n *Node) pollShards() {
 	var known map[uint64]shardHealth
-	for turn := 0; sleep(n.life, shardPollInterval); turn++ {
+	for turn := 0; chans.Sleep(n.life, shardPollInterval); turn++ {
 		shards, next := n.otherShards(), map[uint64]shardHealth{}
 		for i, s := range shards {
 			next[s.Group] = known[s.Group]

@@ -6,6 +6,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 )
@@ -48,15 +49,7 @@ func (n *Node) advance(f func()) {
 }
 
 // wake has the loop take a step, for a caller that must not block.
-func (n *Node) wake() { signal(n.wakeup) }
-
-// signal puts a token in c, unless it has one.
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (n *Node) wake() { chans.Signal(n.wakeup) }
 
 // onSynced may be called within a step.
 func (n *Node) onSynced(number uint64) {
@@ -124,7 +117,7 @@ func (n *Node) publish() {
 		n.setRoute(now, format)
 	}
 	if now.Serving != before.Serving || now.Memberships != before.Memberships {
-		signal(n.relist)
+		chans.Signal(n.relist)
 	}
 	if now.Retired && v.retired != nil {
 		close(v.retired)

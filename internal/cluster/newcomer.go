@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
@@ -61,7 +62,7 @@ func (c *Config) enter(ctx context.Context, options storage.Options) (*storage.S
 		return b
 	})()
 	if c.Bootstrap > 0 { // the shards of a cluster that has lost shard 0 call twice in this time
-		sleep(ctx, min(c.ElectionTimeout, DefaultElectionTimeout)/2)
+		chans.Sleep(ctx, min(c.ElectionTimeout, DefaultElectionTimeout)/2)
 	}
 	return n.run(ctx)
 }
@@ -84,7 +85,7 @@ func (n *newcomer) run(ctx context.Context) (*storage.Storage, error) {
 				last, since = reason, time.Now()
 			}
 		}
-		if !sleep(ctx, min(n.ElectionTimeout/10+time.Since(since)/10, time.Second)) {
+		if !chans.Sleep(ctx, min(n.ElectionTimeout/10+time.Since(since)/10, time.Second)) {
 			return nil, fmt.Errorf("%w while %s", ctx.Err(), cmp.Or(last, "starting"))
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weensydb/internal/audit"
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/relay"
@@ -258,12 +259,10 @@ func (n *Node) Failed() <-chan struct{} { return n.failed }
 
 // Err returns why the node has failed, or nil. It wraps ErrRemoved if the node was removed.
 func (n *Node) Err() error {
-	select {
-	case <-n.failed:
+	if chans.IsClosed(n.failed) {
 		return n.err
-	default:
-		return nil
 	}
+	return nil
 }
 
 // errStopping is the result of whatever Close interrupts.

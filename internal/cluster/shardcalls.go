@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
@@ -102,7 +103,7 @@ func (n *Node) forwardTo(ctx context.Context, id int, q call) answer {
 		} else {
 			sent = false
 		}
-		if !a.Retry || sent && once || time.Now().After(giveUp) || !sleep(ctx, n.config.ElectionTimeout/10) {
+		if !a.Retry || sent && once || time.Now().After(giveUp) || !chans.Sleep(ctx, n.config.ElectionTimeout/10) {
 			n.gateway.Offer(a.catalog())
 			return a
 		}
@@ -154,7 +155,7 @@ func (n *Node) callWhileAlive(ctx context.Context, to *reply, q *call) answer {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
-		for sleep(ctx, 3*n.config.ElectionTimeout) {
+		for chans.Sleep(ctx, 3*n.config.ElectionTimeout) {
 			if n.config.ask(ctx, to.Address).Failure != "" {
 				cancel()
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
@@ -36,7 +37,7 @@ func (w *tableWorker) startShardLeader() *shardLeader {
 		Search: func(done func(*shard.Catalog, string)) {
 			n.running.Go(func() { done(n.searchShards(life)) })
 		},
-		Now: now, Wake: func() { signal(wakeup) }, Wait: n.leaderWait(), Logger: n.logger,
+		Now: now, Wake: func() { chans.Signal(wakeup) }, Wait: n.leaderWait(), Logger: n.logger,
 	})
 	go func() {
 		defer close(l.stopped)

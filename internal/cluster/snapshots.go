@@ -9,6 +9,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/engine"
@@ -108,7 +109,7 @@ func (s *snapshotter) send(m *pb.Message) {
 			s.sent.Add(1)
 		} else if ctx.Err() == nil {
 			n.logger.Warn("cannot send a snapshot", "node", to, "err", err)
-			sleep(ctx, n.config.ElectionTimeout) // Raft would try again at the next heartbeat
+			chans.Sleep(ctx, n.config.ElectionTimeout) // Raft would try again at the next heartbeat
 		}
 		n.step(func() {
 			delete(s.sending, to)
@@ -151,14 +152,4 @@ func (s *snapshotter) receive(m *pb.Message, size int64, body io.Reader) error {
 		received.Discard()
 	}
 	return nil
-}
-
-// sleep reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

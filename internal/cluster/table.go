@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
@@ -83,7 +84,7 @@ func (w *tableWorker) load() replica.Result {
 		return replica.Result{Err: err}
 	}
 	defer snapshot.Close()
-	first := !isClosed(n.loaded)
+	first := !chans.IsClosed(n.loaded)
 	progress := n.view.begin("loading a snapshot", n.logger)
 	defer progress.end()
 	e := engine.New(n.config.Engine, roundLog{n.replica.Rounds(), w})
@@ -107,15 +108,6 @@ func (w *tableWorker) load() replica.Result {
 		close(n.loaded)
 	}
 	return replica.Result{Table: e.Table(), Cursor: checkpoint.Start()}
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }
 
 // free releases the Table. It is called by the worker, or after it has ended.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/store"
 )
 
@@ -97,10 +98,7 @@ func newKeeper(t *store.Table, elapsed func() int64) *keeper {
 // look makes it look earlier than it would, if there is reason to.
 func (k *keeper) look() {
 	if k.table.LocksDue() < k.next.Load() {
-		select {
-		case k.earlier <- struct{}{}:
-		default:
-		}
+		chans.Signal(k.earlier)
 	}
 }
 

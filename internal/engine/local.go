@@ -2,6 +2,7 @@ package engine
 
 import (
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/stable"
 )
 
@@ -69,10 +70,8 @@ func (l *Local) Failed() <-chan struct{} { return l.log.Failed() }
 
 // Err returns why the log has failed, or nil.
 func (l *Local) Err() error {
-	select {
-	case <-l.Failed():
+	if chans.IsClosed(l.Failed()) {
 		return l.wal.log.Err()
-	default:
-		return nil
 	}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend/errs"
+	"weensydb/internal/chans"
 	"weensydb/lockcheck"
 	"weensydb/stable"
 )
@@ -99,10 +100,7 @@ func (s *snapshotter) request(done func(error)) {
 		done(errs.ErrClosed)
 		return
 	}
-	select {
-	case s.wanted <- struct{}{}:
-	default:
-	}
+	chans.Signal(s.wanted)
 }
 
 // take takes one, with a number of goroutines that compress and write, and tells

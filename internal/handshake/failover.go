@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/wire"
 )
 
@@ -88,5 +89,5 @@ func (b *Backoff) Failover() { b.limit = min(b.limit, failoverPause) }
 func (b *Backoff) Pause(ctx context.Context) bool {
 	d := rand.N(b.limit) + 1
 	b.limit = min(2*b.limit, b.max)
-	return sleep(ctx, d)
+	return chans.Sleep(ctx, d)
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/wire"
 )
 
@@ -167,7 +168,7 @@ func (o Options) keepProbing(ctx context.Context, addr string, results chan<- pr
 			p.close()
 			return
 		}
-		if final || !sleep(ctx, probePause) {
+		if final || !chans.Sleep(ctx, probePause) {
 			return
 		}
 	}
@@ -222,14 +223,4 @@ func askRole(conn net.Conn) (leads bool, err error) {
 		return false, ErrRequired
 	}
 	return false, ReplyError(reply)
-}
-
-// sleep waits, and reports whether ctx is still active.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

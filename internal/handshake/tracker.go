@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"weensydb/internal/chans"
 )
 
 const (
@@ -142,7 +144,7 @@ func (t *Tracker) follow(s *search) {
 			t.publish(next)
 			close(s.done)
 			pause = min(2*pause, checkEvery)
-			sleep(t.life, pause)
+			chans.Sleep(t.life, pause)
 		}
 		s = next
 	}

@@ -18,6 +18,7 @@ import (
 	"weensydb/api"
 	"weensydb/internal/admission"
 	"weensydb/internal/auth"
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/rpc"
 )
@@ -138,10 +139,7 @@ func (s *Server) routeCall(w http.ResponseWriter, r *http.Request, db *source, w
 		}
 		meter := connOf(r.Context()).meter
 		meter.Shift(-admission.StreamCost) // the client is not stalled
-		select {
-		case <-current.Done():
-		case <-time.After(retryPause):
-		}
+		chans.Sleep(current, retryPause)
 		meter.Shift(admission.StreamCost)
 	}
 	rpc.Refuse(w, r, api.Reason_REASON_UNAVAILABLE, "no leader")

@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"weensydb/internal/chans"
 )
 
 const (
@@ -64,10 +66,8 @@ func (w *Writer) Close() {
 	w.mu.Unlock()
 	w.ready.Signal()
 	for range closeSteps {
-		select {
-		case <-w.done:
+		if chans.ClosedWithin(w.done, closeStep) {
 			return
-		case <-time.After(closeStep):
 		}
 	}
 }

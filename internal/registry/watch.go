@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/chans"
 )
 
 // The pauses of a watcher.
@@ -94,10 +95,7 @@ func (w *watcher) follow(ctx context.Context, db Reader) {
 				pass(c)
 			}
 		}
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
-		}
+		chans.Sleep(ctx, retryPause)
 	}
 }
 

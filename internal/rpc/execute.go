@@ -8,6 +8,7 @@ import (
 	"weensydb/api"
 	"weensydb/internal/admission"
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/store"
 )
 
@@ -112,19 +113,10 @@ func (e *execution) Wait(what backend.Wait, done <-chan struct{}) error {
 	case <-c.host.CutOff:
 	case <-c.host.Deposed:
 	}
-	if isClosed(done) { // a planned transfer completes all rounds first
+	if chans.IsClosed(done) { // a planned transfer completes all rounds first
 		return nil
 	}
 	return statusError(&e.Request, store.LogFailed)
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }
 
 // wait is interruption for a request. If that can be abandoned, its memory may be reclaimed meanwhile.

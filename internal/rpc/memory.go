@@ -5,6 +5,7 @@ import (
 
 	"weensydb/api"
 	"weensydb/internal/admission"
+	"weensydb/internal/chans"
 )
 
 const (
@@ -58,12 +59,10 @@ func (c *call) reserveUntil(ctx context.Context, n int) error {
 		c.used += int64(n)
 		return nil
 	}
-	select {
-	case <-stopping:
+	if chans.IsClosed(stopping) {
 		return errStopping()
-	default:
-		return errNoBuffers()
 	}
+	return errNoBuffers()
 }
 
 // release returns the memory of the call to the budget.

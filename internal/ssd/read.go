@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/disk"
 	"weensydb/store"
 )
@@ -164,7 +165,7 @@ func (s *Store) newRead(ref store.SSDRef) *read {
 	r.status, r.pins = store.SSDRead, 1
 	r.op = disk.Op{Data: r.buffer.bytes[:size], Offset: region.start + int64(offset-skip), Done: func(err error) { s.finishRead(r, err) }}
 	region.file.unstarted = append(region.file.unstarted, r)
-	s.readsDue.send()
+	chans.Signal(s.readsDue)
 	return r
 }
 
@@ -187,7 +188,7 @@ func (s *Store) finishRead(r *read, err error) {
 	s.mu.Lock()
 	defer s.unlock()
 	if f.reading--; len(f.unstarted) > 0 {
-		s.readsDue.send()
+		chans.Signal(s.readsDue)
 	}
 	if r.status == store.SSDRead {
 		s.conclude(r, err, intact)

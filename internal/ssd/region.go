@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/binread"
+	"weensydb/internal/chans"
 	"weensydb/internal/counters"
 	"weensydb/store"
 )
@@ -93,7 +94,7 @@ func (s *Store) allocate() *region {
 	s.sequence++
 	s.stats.RegionsAllocated++
 	r.sequence, r.written = s.sequence, true
-	s.reclaimDue.send()
+	chans.Signal(s.reclaimDue)
 	return r
 }
 

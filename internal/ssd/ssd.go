@@ -152,13 +152,6 @@ type signal chan struct{}
 
 func newSignal() signal { return make(signal, 1) }
 
-func (c signal) send() {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // await reports false if s is closed first.
 func (s *Store) await(c signal) bool {
 	select {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/disk"
 	"weensydb/store"
 )
@@ -104,7 +105,7 @@ func (s *Store) reserve(w *stream, size int) bool {
 	}
 	if w.region == nil {
 		if len(s.free) == 0 || spills && len(s.free) < minFree {
-			s.reclaimDue.send()
+			chans.Signal(s.reclaimDue)
 			return false
 		}
 		w.region = s.allocate()
@@ -163,7 +164,7 @@ func (s *Store) seal(w *stream) {
 	b.region.filled += len(b.op.Data)
 	w.open, w.pending, s.sealed = nil, w.pending+int64(len(b.op.Data)), append(s.sealed, b)
 	s.stats.Queued++
-	s.writesDue.send()
+	chans.Signal(s.writesDue)
 }
 
 func (s *Store) startWrites() {
@@ -198,8 +199,8 @@ func (s *Store) finishWrite(w *stream, b *batch, since int64, err error) {
 		}
 	}
 	s.resumeWriters()
-	s.written.send()
+	chans.Signal(s.written)
 	if len(s.free) < minFree {
-		s.reclaimDue.send()
+		chans.Signal(s.reclaimDue)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"unsafe"
 
+	"weensydb/internal/chans"
 	"weensydb/store"
 )
 
@@ -185,10 +186,7 @@ func (h *Hub) observe(position uint64, effects []store.Effect) {
 	h.logged += int64((&store.Record{Effects: effects}).Size())
 	if limit := h.config.ReportBytes; limit > 0 && h.logged >= limit {
 		h.logged = 0
-		select {
-		case h.grown <- struct{}{}:
-		default:
-		}
+		chans.Signal(h.grown)
 	}
 	if len(topics) > 0 {
 		h.enqueue(topics, position, effects)
@@ -276,8 +274,5 @@ func (h *Hub) markDirty(t *topic) {
 		return
 	}
 	t.dirty, h.dirty = true, append(h.dirty, t)
-	select {
-	case h.work <- struct{}{}:
-	default:
-	}
+	chans.Signal(h.work)
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/machine"
 )
 
@@ -44,7 +45,7 @@ func (o *outbox) put(m machine.Msg, coalesce bool) {
 		o.since = time.Now()
 	}
 	o.waiting = append(o.waiting, m)
-	signal(o.wake)
+	chans.Signal(o.wake)
 }
 
 // next returns the next message to be sent, its number, and to which life of the peer.
@@ -90,7 +91,7 @@ func (o *outbox) acknowledged(life, number uint64) {
 		close(o.empty)
 		o.empty = nil
 	}
-	signal(o.wake)
+	chans.Signal(o.wake)
 }
 
 // A Debt is that a peer has not taken all that was sent to it.
@@ -126,12 +127,4 @@ func (o *outbox) whenEmpty() <-chan struct{} {
 		o.empty = make(chan struct{})
 	}
 	return o.empty
-}
-
-// signal puts a token into a channel that holds one.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

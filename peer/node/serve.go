@@ -8,6 +8,7 @@ import (
 	"net"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/listen"
 )
 
@@ -67,12 +68,7 @@ func (n *Node) goesOn(err error) bool {
 	if n.alive.Err() == nil {
 		n.config.Logger.Error("the listener reported an error", "err", err)
 	}
-	select {
-	case <-time.After(maxPause):
-		return true
-	case <-n.alive.Done():
-		return false
-	}
+	return chans.Sleep(n.alive, maxPause)
 }
 
 // serveStream answers the frames of a connection, and closes it if something else comes.
@@ -119,7 +115,7 @@ func (n *Node) answer(b []byte) (f frame, answer []byte, err error) {
 		return f, nil, errFrame
 	}
 	if f.kind == hello {
-		signal(n.links[f.from.id].soon)
+		chans.Signal(n.links[f.from.id].soon)
 	}
 	var taken frame
 	if err := n.call(func() { taken = n.receive(&f) }); err != nil {

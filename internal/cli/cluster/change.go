@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
@@ -101,7 +102,7 @@ func statusWithout(ctx context.Context, admin cluster.Admin, before cluster.Stat
 		if err == nil && !slices.ContainsFunc(status.Nodes, func(n cluster.NodeStatus) bool { return n.ID == id || n.Changing }) {
 			return status, true
 		}
-		if !sleep(ctx, waitPoll) {
+		if !chans.Sleep(ctx, waitPoll) {
 			return status, false
 		}
 	}

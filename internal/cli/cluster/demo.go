@@ -15,6 +15,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
@@ -171,7 +172,7 @@ func (d *demo) await(ctx context.Context, reached func(cluster.Status) bool) err
 				return fmt.Errorf("%v did not start (%v): %s", n, n.cmd.ProcessState, n.lastLogLine())
 			}
 		}
-		if !sleep(ctx, demoStartPoll*time.Duration(1+d.shards)) {
+		if !chans.Sleep(ctx, demoStartPoll*time.Duration(1+d.shards)) {
 			return fmt.Errorf("the cluster did not form within %v: %s", d.startTimeout(), d.nodes[0].lastLogLine())
 		}
 	}
@@ -195,7 +196,7 @@ func (d *demo) anyStatus(ctx context.Context) cluster.Status {
 
 // followLeaders reports each change of leader until ctx ends.
 func (d *demo) followLeaders(ctx context.Context, known cluster.Status) {
-	for sleep(ctx, demoLeaderPoll) {
+	for chans.Sleep(ctx, demoLeaderPoll) {
 		status := d.anyStatus(ctx)
 		for shard := range max(d.shards, 1) {
 			switch leader, of := status.Of(shard).Leader, ofShard(d.nodes[shard*demoNodes].shard); {
@@ -218,7 +219,7 @@ func (d *demo) supervise(ctx context.Context, n *demoNode, delay time.Duration) 
 			return
 		case <-n.exited:
 		}
-		if !sleep(ctx, demoStartPoll) { // Ctrl-C may reach the node first
+		if !chans.Sleep(ctx, demoStartPoll) { // Ctrl-C may reach the node first
 			return
 		}
 		switch state := n.cmd.ProcessState; {
@@ -231,7 +232,7 @@ func (d *demo) supervise(ctx context.Context, n *demoNode, delay time.Duration) 
 		default:
 			d.say("%v has stopped (%v); restarting it in %v", n, state, delay)
 		}
-		if !sleep(ctx, delay) {
+		if !chans.Sleep(ctx, delay) {
 			return
 		}
 		if err := n.start(); err != nil {
@@ -291,13 +292,4 @@ Press Ctrl-C to stop the nodes and delete their data.`,
 		program, leader.memcache, survivor.memcache, killCommand(leader.cmd.Process.Pid), strings.Join(all, ","),
 		survivor.peer, textio.ShellJoin(d.keyFile()), sleepCommand())
 	return text.String()
-}
-
-// sleep waits for d, and reports whether ctx is still live.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }

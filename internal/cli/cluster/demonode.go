@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/freeport"
 )
@@ -100,12 +101,7 @@ func isSetting(entry string) bool {
 }
 
 func (n *demoNode) hasExited() bool {
-	select {
-	case <-n.exited:
-		return true
-	default:
-		return false
-	}
+	return chans.IsClosed(n.exited)
 }
 
 func (n *demoNode) lastLogLine() string {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/docker/go-units"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
@@ -108,7 +109,7 @@ func (c *shardRemoveCommand) follow(ctx context.Context, s *session.Session, adm
 	for _, n := range before.Of(0).Nodes {
 		addrs = append(addrs, n.Address)
 	}
-	for pause, failures := waitPoll, 0; sleep(ctx, pause); pause = min(2*pause, time.Second) {
+	for pause, failures := waitPoll, 0; chans.Sleep(ctx, pause); pause = min(2*pause, time.Second) {
 		admin.Addr = addrs[failures%len(addrs)]
 		attempt, cancel := context.WithTimeout(ctx, time.Minute)
 		status, err := admin.Status(attempt)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cluster"
 	"weensydb/internal/textio"
@@ -89,7 +90,7 @@ func (g *goal) await(ctx context.Context, ask func(context.Context) (cluster.Sta
 		} else if err == nil || ctx.Err() == nil { // keep the reason that preceded the timeout
 			last, err = cluster.Status{}, failed
 		}
-		if !sleep(ctx, pause) {
+		if !chans.Sleep(ctx, pause) {
 			return last, err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cli/child"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
@@ -76,9 +77,7 @@ func (c *RegisterCommand) Run(s *session.Session) error {
 // reportRenewals prints a line when renewals begin to fail, and when they succeed again.
 func (c *RegisterCommand) reportRenewals(ctx context.Context, s *session.Session, r *naming.Registration) {
 	for failing := false; ; {
-		select {
-		case <-time.After(min(c.TTL/3, time.Second)):
-		case <-ctx.Done():
+		if !chans.Sleep(ctx, min(c.TTL/3, time.Second)) {
 			return
 		}
 		err := r.Err()

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/ports"
 	"weensydb/internal/cli/session"
@@ -185,9 +186,7 @@ func linger(ctx context.Context, log *logqueue.Writer, n *node.Node, timeout tim
 	for level := false; !level; {
 		state, err := n.State()
 		level = err != nil || len(state.(byzantine.Status).Behind) == 0
-		select {
-		case <-time.After(timeout / 3): // long enough for a STATUS, which tells the others about this peer
-		case <-ctx.Done():
+		if !chans.Sleep(ctx, timeout/3) { // long enough for a STATUS, which tells the others about this peer
 			return
 		}
 	}
@@ -197,9 +196,7 @@ func linger(ctx context.Context, log *logqueue.Writer, n *node.Node, timeout tim
 func reportUnreachable(ctx context.Context, log *logqueue.Writer, n *node.Node, timeout time.Duration) {
 	unreachable := map[machine.NodeID]bool{}
 	for {
-		select {
-		case <-time.After(max(timeout, time.Second)):
-		case <-ctx.Done():
+		if !chans.Sleep(ctx, max(timeout, time.Second)) {
 			return
 		}
 		owing := n.Owing()

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/textio"
 	"weensydb/peer/byzantine"
 	"weensydb/peer/node"
@@ -75,10 +76,7 @@ func (p *proposer) run(ctx context.Context, input io.Reader, n *node.Node) {
 			fmt.Fprintln(p.log, "End of input, and no proposal is waiting. This peer keeps voting; press Ctrl-C to exit.")
 			return
 		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
-		}
+		chans.Sleep(ctx, 100*time.Millisecond)
 	}
 }
 
@@ -132,10 +130,7 @@ func (p *printer) add(d byzantine.Decided) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.queue = append(p.queue, d)
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
+	chans.Signal(p.wake)
 }
 
 // run returns nil after the last decision.

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/logqueue"
@@ -65,10 +66,7 @@ type logSink struct {
 func (s *logSink) Write(message []byte) (int, error) {
 	switch {
 	case len(message) == 0:
-		select {
-		case s.flushed <- struct{}{}:
-		default:
-		}
+		chans.Signal(s.flushed)
 	case s.json && message[0] != '{': // the queue's own notice of dropped messages
 		_, text, _ := bytes.Cut(message, []byte(" msg="))
 		slog.New(slog.NewJSONHandler(s.out, nil)).Warn(string(bytes.ReplaceAll(bytes.TrimSpace(text), []byte(`"`), nil)))

@@ -4,8 +4,8 @@ import (
 	"context"
 	"net"
 	"sync/atomic"
-	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/route"
 	"weensydb/internal/cluster/shard"
 )
@@ -57,9 +57,7 @@ func (r *Router) peerLocked(s *shard.Shard) *peer {
 func (r *Router) keep(id int, p *peer) {
 	defer p.Close()
 	for !r.expire(id, p) {
-		select {
-		case <-time.After(2 * r.config.Wait):
-		case <-r.life.Done():
+		if !chans.Sleep(r.life, 2*r.config.Wait) {
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/shard"
 )
 
@@ -71,7 +72,7 @@ func (r *Router) settled(ctx context.Context, s *shard.Shard, position uint64, u
 		report, err = r.probe(ctx, s, 0)
 	}
 	for first := report.Position; err == nil && (report.Unsettled != 0 && report.Unsettled <= first || unheld && report.Held); {
-		pause(ctx, pollPause)
+		chans.Sleep(ctx, pollPause)
 		report, err = r.probe(ctx, s, 0)
 	}
 	return report, err
@@ -86,7 +87,7 @@ func (r *Router) awaitCommitted(ctx context.Context, s *shard.Shard) error {
 		open, ok = shard.ParsePromises(r.message(ctx, s, shard.Inspect()))
 		committed = slices.DeleteFunc(committed, func(name string) bool { return !slices.Contains(open, name) })
 		if len(committed) > 0 {
-			ok = pause(ctx, raisePause)
+			ok = chans.Sleep(ctx, raisePause)
 		}
 	}
 	if !ok {
@@ -97,7 +98,7 @@ func (r *Router) awaitCommitted(ctx context.Context, s *shard.Shard) error {
 
 // probe raises a shard. Afterwards the node's catalog is at least as new as that of the shard.
 func (r *Router) probe(ctx context.Context, s *shard.Shard, position uint64) (shard.Report, error) {
-	for ; ctx.Err() == nil; pause(ctx, pollPause) {
+	for ; ctx.Err() == nil; chans.Sleep(ctx, pollPause) {
 		report, ok := shard.ParseReport(r.message(ctx, s, shard.Probe(position)))
 		if !ok {
 			break
@@ -132,7 +133,7 @@ func (r *Router) raise(id int, position uint64) {
 			if s := r.Catalog().Find(id); s != nil {
 				report, _ = shard.ParseReport(r.message(r.life, s, shard.Probe(goal)))
 			}
-			pause(r.life, time.Until(next))
+			chans.Sleep(r.life, time.Until(next))
 		}
 	}()
 }
@@ -172,14 +173,4 @@ func forEach(shards []shard.Shard, f func(i int, s *shard.Shard) error) error {
 	}
 	all.Wait()
 	return cmp.Or(errs...)
-}
-
-// pause reports false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

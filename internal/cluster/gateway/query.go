@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/route"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/watch"
@@ -126,7 +127,7 @@ func (r *Router) list(ctx context.Context, q *backend.Query) error {
 			return err
 		}
 	}
-	for yielded := false; ctx.Err() == nil; pause(ctx, pollPause) {
+	for yielded := false; ctx.Err() == nil; chans.Sleep(ctx, pollPause) {
 		changed := r.Changed()
 		c := r.Catalog()
 		owners := c.Owning(slot)

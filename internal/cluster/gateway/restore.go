@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/shard"
 	"weensydb/lock"
 	"weensydb/store"
@@ -89,7 +90,7 @@ func (r *Router) load(ctx context.Context, after store.Numbers, block []byte) er
 			parts[s.ID], err = shard.ParseLoaded(r.message(ctx, s, shard.Load(c.Version, after, parts[s.ID])), parts[s.ID])
 			return err
 		})
-		if block = slices.Concat(parts[:]...); !errors.Is(err, backend.ErrUnavailable) || !pause(ctx, raisePause) {
+		if block = slices.Concat(parts[:]...); !errors.Is(err, backend.ErrUnavailable) || !chans.Sleep(ctx, raisePause) {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/watch"
 	"weensydb/wire"
@@ -220,7 +221,7 @@ func (w *watcher) open(ctx context.Context, s *shard.Source) *feed {
 	ctx, f.cancel = context.WithCancel(ctx)
 	request := watch.Request{Key: w.request.Key, Exact: w.request.Exact, Resume: true, After: s.After, Goal: f.goal}
 	go func() {
-		for w.read(ctx, f, &request) && pause(ctx, watchRetry) {
+		for w.read(ctx, f, &request) && chans.Sleep(ctx, watchRetry) {
 		}
 	}()
 	return f

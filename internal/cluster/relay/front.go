@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/chans"
 	"weensydb/internal/handover"
 	"weensydb/server"
 	"weensydb/wire"
@@ -191,10 +192,7 @@ func (f *Front) dismiss(ctx context.Context, node uint64) {
 	if err == nil {
 		handover.Raw(up).Close()
 	}
-	select {
-	case <-time.After(RouteGrace): // even after an error, the node may be ending them
-	case <-ctx.Done():
-	}
+	chans.Sleep(ctx, RouteGrace) // even after an error, the node may be ending them
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.clients.cutWatchers(node)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/internal/handover"
 )
 
@@ -18,7 +19,7 @@ import (
 func NewForeign(c Config, dial func(ctx context.Context, address string) (net.Conn, error)) *Router {
 	r := newRouter(c)
 	r.sender = NewSender(SenderConfig{
-		Now: r.elapsed, Wake: func() { signal(r.wakeup) }, Term: func() uint64 { return 0 }, Entries: r.fetchEntries, Catalog: c.Catalog,
+		Now: r.elapsed, Wake: func() { chans.Signal(r.wakeup) }, Term: func() uint64 { return 0 }, Entries: r.fetchEntries, Catalog: c.Catalog,
 	}, 0)
 	r.FailFast()
 	r.running.Go(r.advance)
@@ -62,10 +63,7 @@ func (r *Router) search(dial func(context.Context, string) (net.Conn, error)) {
 				if r.open(ctx, address, func(ctx context.Context) (net.Conn, error) { return dial(ctx, address) }) {
 					found()
 				}
-				select {
-				case <-time.After(pause):
-				case <-ctx.Done():
-				}
+				chans.Sleep(ctx, pause)
 			}
 		})
 	}

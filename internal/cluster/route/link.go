@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/handover"
 )
 
@@ -71,7 +72,7 @@ func (l *link) Send(head, body []byte) {
 		l.small, l.spare = append(l.small, appendFrame(l.spare, wholeFrame, head, body)), nil
 	}
 	l.backlog.Add(int64(len(head) + len(body)))
-	signal(l.wakeup)
+	chans.Signal(l.wakeup)
 }
 
 // Urgent implements Link.
@@ -80,7 +81,7 @@ func (l *link) Urgent(message []byte) {
 	defer l.mu.Unlock()
 	if !l.closing {
 		l.urgent = appendFrame(l.urgent, wholeFrame, message, nil)
-		signal(l.wakeup)
+		chans.Signal(l.wakeup)
 	}
 }
 
@@ -100,14 +101,7 @@ func (l *link) Close(last []byte) {
 		l.last = appendFrame(nil, wholeFrame, last, nil)
 		l.conn.SetDeadline(time.Now().Add(lingerTime))
 	}
-	signal(l.wakeup)
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	chans.Signal(l.wakeup)
 }
 
 // write sends until the link is closed. After a last message the other end closes first, because a

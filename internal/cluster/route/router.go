@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/internal/handover"
 	"weensydb/internal/textio"
 	"weensydb/store"
@@ -74,7 +75,7 @@ type target struct{ node, term uint64 }
 // New returns a Router without a leader, whose requests do not wait for one until SetWait.
 func New(c Config) *Router {
 	r := newRouter(c)
-	r.sender = NewSender(SenderConfig{Now: r.elapsed, Wake: func() { signal(r.wakeup) }, Commit: c.Commit, Term: c.Term, Entries: c.Entries, Catalog: c.Catalog}, 0)
+	r.sender = NewSender(SenderConfig{Now: r.elapsed, Wake: func() { chans.Signal(r.wakeup) }, Commit: c.Commit, Term: c.Term, Entries: c.Entries, Catalog: c.Catalog}, 0)
 	r.running.Go(r.advance)
 	r.running.Go(r.connect)
 	return r
@@ -223,7 +224,7 @@ func (r *Router) open(ctx context.Context, node any, dial func(context.Context) 
 		defer context.AfterFunc(r.life, hangUp)()
 		r.warn(l.serve(r.maxMessage(), line.Receive))
 		line.Lose()
-		signal(r.redial)
+		chans.Signal(r.redial)
 	}
 	if !r.spawn(serve) {
 		hangUp()

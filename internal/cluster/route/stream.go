@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/internal/watch"
 )
 
@@ -70,7 +71,7 @@ func (s *stream) put(p piece) bool {
 	for i := range p.Changes {
 		s.bytes += entryBytes + len(p.Changes[i].Key) + len(p.Changes[i].Value)
 	}
-	signal(s.ready)
+	chans.Signal(s.ready)
 	s.awaitLocked(s.room, func() bool { return s.bytes < s.allowance })
 	s.mu.Unlock()
 	return s.life.Err() == nil
@@ -87,7 +88,7 @@ func (s *stream) take(before func() bool) (pieces []piece) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	pieces, s.pieces, s.bytes = s.pieces, nil, 0
-	signal(s.room)
+	chans.Signal(s.room)
 	return pieces
 }
 

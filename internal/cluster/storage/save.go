@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/stable"
 )
@@ -38,7 +39,7 @@ func (s *Storage) Save(w group.Write) {
 		next.entries = slices.Clone(next.entries)
 		s.backlog = append(s.backlog, next)
 		s.mu.Unlock()
-		s.signal()
+		chans.Signal(s.wake)
 		return
 	}
 	s.recent.evict(s.outline.last()+1, s.options.sizes.recent)
@@ -138,20 +139,13 @@ func (s *Storage) reportAndUnlock(number uint64) {
 	s.mu.Unlock()
 }
 
-func (s *Storage) signal() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
-
 // drain works on the backlog until the Storage fails or is closed.
 func (s *Storage) drain() {
 	for stop := s.stop; ; {
 		var retry <-chan time.Time
 		switch verdict, size := s.flush(); {
 		case verdict == stable.Wait:
-			s.log.WhenRoom(size, 0, s.signal)
+			s.log.WhenRoom(size, 0, func() { chans.Signal(s.wake) })
 		case verdict == stable.TooBig:
 			s.fail(fmt.Errorf("an entry of %d bytes does not fit in a segment", size))
 			return

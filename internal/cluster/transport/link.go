@@ -11,6 +11,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/handover"
 )
 
@@ -71,7 +72,7 @@ func (l *link) peerConnected(nonce uint64) {
 		}
 		o.close()
 	}
-	signal(l.redial)
+	chans.Signal(l.redial)
 }
 
 func (l *link) run() {
@@ -228,7 +229,7 @@ func (l *link) sendNow(o *outbound, m *pb.Message) bool {
 	}
 	writeMessage(o.out, m)
 	if o.out.Flush() != nil || o.socket.behind() {
-		signal(l.queue.ready)
+		chans.Signal(l.queue.ready)
 	}
 	return true
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
 )
 
@@ -120,9 +121,7 @@ func (t *Transport) CheckMove(ctx context.Context, known []string) error {
 // keepSearching runs on a node that has moved, and looks for the peers that it cannot reach.
 func (t *Transport) keepSearching() {
 	for pause := t.Timeout / 2; ; {
-		select {
-		case <-time.After(pause):
-		case <-t.ctx.Done():
+		if !chans.Sleep(t.ctx, pause) {
 			return
 		}
 		links := slices.Collect(maps.Values(*t.links.Load()))

@@ -4,6 +4,8 @@ import (
 	"sync"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/chans"
 )
 
 // The limits of a queue. It takes one message of any size while it is below them.
@@ -44,7 +46,7 @@ func (q *queue) put(m *pb.Message) {
 		q.dropped = true
 	}
 	q.mu.Unlock()
-	signal(q.ready)
+	chans.Signal(q.ready)
 }
 
 // take empties the queue, which reuses the memory of spare. It reports whether messages were
@@ -55,11 +57,4 @@ func (q *queue) take(spare []*pb.Message) (messages []*pb.Message, dropped bool)
 	messages, dropped = q.messages, q.dropped
 	q.messages, q.bytes, q.dropped = spare[:0], 0, false
 	return messages, dropped
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

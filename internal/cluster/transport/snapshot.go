@@ -15,6 +15,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/textio"
 )
 
@@ -124,14 +125,9 @@ func (t *Transport) keepAlive(c *conn) (stop func()) {
 	done := make(chan struct{})
 	var writer sync.WaitGroup
 	writer.Go(func() {
-		for {
-			select {
-			case <-done:
-				return
-			case <-time.After(t.Timeout / 4):
-				c.SetWriteDeadline(time.Now().Add(t.idle()))
-				c.writeFrame(nil)
-			}
+		for !chans.ClosedWithin(done, t.Timeout/4) {
+			c.SetWriteDeadline(time.Now().Add(t.idle()))
+			c.writeFrame(nil)
 		}
 	})
 	return func() {

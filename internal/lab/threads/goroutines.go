@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+
+	"weensydb/internal/chans"
 )
 
 // round is one execution of a Program on goroutines. Variables are atomic even in the faulty
@@ -109,12 +111,7 @@ func (r *round) stopLocked() {
 }
 
 func (r *round) isStopped() bool {
-	select {
-	case <-r.stopped:
-		return true
-	default:
-		return false
-	}
+	return chans.IsClosed(r.stopped)
 }
 
 func (r *round) exitIfStopped() {

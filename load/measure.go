@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"weensydb/internal/alternate"
 )
 
 // A Plan says how long and how often is measured.
@@ -25,19 +27,15 @@ type Plan struct {
 // ctx ends, which is no error, or with an error.
 func Measure(ctx context.Context, targets []Target, c Config, p Plan) ([][]Result, error) {
 	results := make([][]Result, len(targets))
-	for round := range p.Rounds {
-		c.Seed++ // another load each time, and the same for all
-		for i := range targets {
-			if round%2 == 1 {
-				i = len(targets) - 1 - i
-			}
-			result, err := p.measure(ctx, targets[i], c, round)
-			if result.Operations+result.Failed > 0 {
-				results[i] = append(results[i], result)
-			}
-			if err != nil || ctx.Err() != nil {
-				return results, err
-			}
+	seed := c.Seed
+	for round, i := range alternate.Rounds(p.Rounds, len(targets)) {
+		c.Seed = seed + uint64(round) + 1 // a new load in each round, the same for all targets
+		result, err := p.measure(ctx, targets[i], c, round)
+		if result.Operations+result.Failed > 0 {
+			results[i] = append(results[i], result)
+		}
+		if err != nil || ctx.Err() != nil {
+			return results, err
 		}
 	}
 	return results, nil

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/alternate"
 	"weensydb/internal/slot"
 	"weensydb/load"
 )
@@ -89,11 +90,10 @@ func (b *benchmark) compareShards(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	for range b.plan.Rounds {
-		for i := range rows {
-			if err := b.shardTurn(ctx, &rows[i]); err != nil {
-				return fmt.Errorf("%s: %w", rows[i].name, err)
-			}
+	for _, i := range alternate.Rounds(b.plan.Rounds, len(rows)) {
+		err := b.shardTurn(ctx, &rows[i])
+		if err != nil {
+			return fmt.Errorf("%s: %w", rows[i].name, err)
 		}
 	}
 	fmt.Fprintf(b.out, "\n%d clients; %d rounds of %v. Ratios are to one shard, or for transactions to the row above.\n", b.connections, b.plan.Rounds, b.plan.Length)

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"weensydb/bench/rival"
+	"weensydb/internal/alternate"
 	"weensydb/load"
 )
 
@@ -84,18 +85,14 @@ func (c contest) play(ctx context.Context, dir string, pipeline int) (err error)
 	}
 	before := rival.LoadAverage()
 	results := make([][]result, len(servers))
-	for round := range *rounds {
-		asked.Seed++
-		for i := range servers {
-			if round%2 == 1 { // whoever is first is last in the next round
-				i = len(servers) - 1 - i
-			}
-			r, err := measure(ctx, servers[i], asked, disk)
-			if err != nil {
-				return fmt.Errorf("%s, round %d: %w", servers[i].Name, round+1, err)
-			}
-			results[i] = append(results[i], r)
+	seed := asked.Seed
+	for round, i := range alternate.Rounds(*rounds, len(servers)) {
+		asked.Seed = seed + uint64(round) + 1
+		r, err := measure(ctx, servers[i], asked, disk)
+		if err != nil {
+			return fmt.Errorf("%s, round %d: %w", servers[i].Name, round+1, err)
 		}
+		results[i] = append(results[i], r)
 	}
 	fmt.Printf("\n%s, pipeline %d. Load average before: %s.\n\n", c.name, pipeline, before)
 	c.print(results)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"syscall"
 
+	"weensydb/internal/alternate"
 	"weensydb/load"
 )
 
@@ -33,20 +34,17 @@ func (s *Server) Load(t load.Target, c load.Config, p load.Plan) Turn {
 // background work would count: memcached's maintenance threads wake a thousand times a second.
 func TakeTurns(ctx context.Context, turns []Turn, rounds int) ([][]load.Result, error) {
 	results := make([][]load.Result, len(turns))
-	for round := range rounds {
-		for i := range turns {
-			if round%2 == 1 {
-				i = len(turns) - 1 - i
-			}
-			err := signalOthers(turns, turns[i].On, syscall.SIGSTOP)
-			if err == nil {
-				var result []load.Result
-				result, err = turns[i].Measure(ctx, round)
-				results[i] = append(results[i], result...)
-			}
-			if err = errors.Join(err, signalOthers(turns, turns[i].On, syscall.SIGCONT), ctx.Err()); err != nil {
-				return nil, err
-			}
+	for round, i := range alternate.Rounds(rounds, len(turns)) {
+		err := signalOthers(turns, turns[i].On, syscall.SIGSTOP)
+		if err == nil {
+			var result []load.Result
+			result, err = turns[i].Measure(ctx, round)
+			results[i] = append(results[i], result...)
+		}
+		resumeErr := signalOthers(turns, turns[i].On, syscall.SIGCONT)
+		err = errors.Join(err, resumeErr, ctx.Err())
+		if err != nil {
+			return nil, err
 		}
 	}
 	return results, nil

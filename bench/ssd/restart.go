@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/internal/alternate"
 )
 
 // compareRestart fills and restarts each server once per round, in alternating order.
@@ -20,12 +21,10 @@ func (o *options) compareRestart(ctx context.Context, w workload, out io.Writer)
 		return err
 	}
 	columns := make([]figures, len(rivals))
-	for round := range o.rounds {
-		for i := range rivals {
-			i = (i + round) % len(rivals)
-			if err := o.timeRestart(ctx, rivals[i], w, &columns[i]); err != nil {
-				return fmt.Errorf("%s: %w", rivals[i].Name, err)
-			}
+	for _, i := range alternate.Rounds(o.rounds, len(rivals)) {
+		err := o.timeRestart(ctx, rivals[i], w, &columns[i])
+		if err != nil {
+			return fmt.Errorf("%s: %w", rivals[i].Name, err)
 		}
 	}
 	return report(out, w.name, rivals, columns)

@@ -3,7 +3,9 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -29,8 +31,8 @@ func rivals(p rival.Programs, mib int) []rival.Rival {
 
 // server is a running rival with one connection.
 type server struct {
-	*client
 	*rival.Server
+	client *rival.Client[uint64]
 }
 
 // playTimeout limits the life of a connection.
@@ -41,15 +43,56 @@ func start(r rival.Rival, dir string) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn, err := s.Dial(playTimeout)
+	client, err := rival.Connect(s, playTimeout, appendKey)
 	if err != nil {
 		s.End(syscall.SIGKILL)
 		return nil, err
 	}
-	return &server{newClient(conn), s}, nil
+	return &server{s, client}, nil
 }
 
 func (s *server) stop() {
-	s.conn.Close()
+	s.client.Close()
 	s.End(syscall.SIGKILL)
+}
+
+// keyLen is the length of every key.
+const keyLen = 16
+
+// appendKey appends key as 16 bytes to b.
+func appendKey(b []byte, key uint64) []byte {
+	const digits = "0123456789abcdef"
+	for shift := 60; shift >= 0; shift -= 4 {
+		b = append(b, digits[key>>shift&15])
+	}
+	return b
+}
+
+// batch is the number of keys per get. A missing key that occurs twice in a batch
+// counts as two misses, on every server.
+const batch = 100
+
+// Every value is a prefix of filler.
+var filler = bytes.Repeat([]byte("0123456789abcdef"), 1<<16)
+
+// outcome counts what play saw.
+type outcome struct{ requests, hits, refused int }
+
+// play reads keys and stores those that are missing.
+func (s *server) play(keys []uint64, size func(key uint64) int) (o outcome, err error) {
+	var missing []uint64
+	for part := range slices.Chunk(keys, batch) {
+		missing, err = s.client.Get(part, missing[:0], nil)
+		if err != nil {
+			return o, err
+		}
+		rejected, err := s.client.Set(missing, func(key uint64) []byte { return filler[:size(key)] })
+		if err != nil {
+			return o, err
+		}
+		o.requests += len(part)
+		o.hits += len(part) - len(missing)
+		o.refused += len(rejected)
+	}
+	return o, nil
 }

@@ -47,6 +47,9 @@ func (d *dataset) appendValue(b []byte, key int, version uint32) []byte {
 
 // verify checks that value is an intact value of key, with version oldest or later.
 func (d *dataset) verify(value []byte, key int, oldest uint32) error {
+	if len(value) != d.size {
+		return fmt.Errorf("key %d has a value of %d bytes, not %d", key, len(value), d.size)
+	}
 	version := binary.BigEndian.Uint32(value[4:])
 	if binary.BigEndian.Uint32(value) != uint32(key) || !bytes.Equal(value[headerSize:], d.body(key, version)) {
 		return fmt.Errorf("key %d has a corrupt value", key)

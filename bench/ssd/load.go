@@ -228,12 +228,12 @@ func (d *driver) usage() (usage, error) {
 	}
 	device, ioErr := process.IO()
 	cpu, cpuErr := load.ProcessorTime(d.server.PID())
-	stats, err := d.clients[0].stats()
+	stats, err := d.clients[0].Stats()
 	return usage{cpu, time.Duration(d.evictor.cpu.Load()), device, stats["get_extstore"] - stats["miss_from_extstore"]}, errors.Join(ioErr, cpuErr, err)
 }
 
 func (d *driver) printStats(out io.Writer) {
-	stats, _ := d.clients[0].stats() // the round has reported a broken connection
+	stats, _ := d.clients[0].Stats() // the round has reported a broken connection
 	fmt.Fprint(out, d.server.Name, ":")
 	for _, name := range slices.Sorted(maps.Keys(stats)) {
 		if strings.Contains(name, "extstore") || name == "evictions" || name == "curr_items" {

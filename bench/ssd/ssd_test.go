@@ -22,6 +22,9 @@ func TestVerify(t *testing.T) {
 	if d.verify(value, 0, 5) == nil || d.verify(value, 1, 6) == nil {
 		t.Error("a stale value or that of another key is accepted")
 	}
+	if d.verify(value[:2], 1, 5) == nil {
+		t.Error("a truncated value is accepted")
+	}
 	for i := range value {
 		if value[i] ^= 1; d.verify(value, 1, 0) == nil {
 			t.Errorf("a change of byte %d is accepted", i)

@@ -98,6 +98,9 @@ func (b *benchmark) compare(ctx context.Context) (err error) {
 		results[r] = all[i*len(systems):][:len(systems)]
 	}
 	b.printComparison(names, results)
+	if b.jsonFile != "" {
+		return b.saveComparison(names, results)
+	}
 	return nil
 }
 

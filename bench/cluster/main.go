@@ -34,6 +34,7 @@ type benchmark struct {
 	etcd     string
 	dir      string
 	profiles string
+	jsonFile string
 	plan     load.Plan
 
 	callers, connections int
@@ -85,6 +86,7 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	flags.Float64Var(&b.full, "full", 0.95, "`share` of the memory for items that is used in catch-up and failover")
 	flags.IntVar(&b.kills, "kills", 5, "number of times that the leader is killed")
 	flags.StringVar(&b.profiles, "profile", "", "write CPU profiles of the WeensyDB nodes and the callers, for each row and round, to this `directory`")
+	flags.StringVar(&b.jsonFile, "json", "", "also write the tables of the comparison and the results of each round to this `file`, as JSON")
 	verbose := flags.Bool("verbose", false, "copy the logs of the nodes to standard error")
 	quick := flags.Bool("quick", false, "run one short round with little data, to check that the benchmark works")
 	flags.Parse(args)

@@ -3,9 +3,12 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
+	"os"
 	"strings"
 
+	"weensydb/bench/rival"
 	"weensydb/load"
 )
 
@@ -68,4 +71,21 @@ func (b *benchmark) printComparison(systems []string, results map[row][][]load.R
 			b.printRow(cells...)
 		}
 	}
+}
+
+// saveComparison writes the file of -json.
+func (b *benchmark) saveComparison(systems []string, results map[row][][]load.Result) error {
+	var tables strings.Builder
+	printer := *b
+	printer.out = &tables
+	printer.printComparison(systems, results)
+	comparison := rival.Comparison{Tables: strings.TrimSpace(tables.String())}
+	for _, r := range b.rows {
+		comparison.Rows = append(comparison.Rows, rival.ComparedRow{Name: r.name(), Results: results[r]})
+	}
+	encoded, err := json.Marshal(comparison)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(b.jsonFile, encoded, 0o644)
 }

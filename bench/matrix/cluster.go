@@ -4,15 +4,16 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
-	"strings"
 	"syscall"
 
 	"weensydb/bench/rival"
+	"weensydb/load"
 )
 
 // A replication is the result of bench/cluster's comparison with etcd.
@@ -38,16 +39,17 @@ func measureCluster(ctx context.Context, b *benchmark) error {
 	if err := rival.GoBuild(filepath.Join(programs.Source, "bench"), "./cluster", program); err != nil {
 		return err
 	}
+	results := filepath.Join(b.dir, "cluster.json")
 	compare := func(kind string, args ...string) (*replication, error) {
 		cmd := exec.CommandContext(ctx, program, append(args, "-weensydb", programs.WeensyDB, "-source", programs.Source, "-etcd", *etcdProgram, "-dir", b.dir,
-			"-rounds", strconv.Itoa(min(*rounds, 9)), "-time", (2**length).String(), "-warm", (2**warm).String())...)
+			"-json", results, "-rounds", strconv.Itoa(min(*rounds, 9)), "-time", (2**length).String(), "-warm", (2**warm).String())...)
 		cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it stops its nodes
 		cmd.Stderr = b.progress
-		out, err := cmd.Output()
+		err := cmd.Run()
 		if err != nil {
 			return nil, fmt.Errorf("bench/cluster: %w", err)
 		}
-		return parseCluster(kind, string(out))
+		return readReplication(kind, results)
 	}
 	var err error
 	if b.report.Cluster, err = compare("replicated", "-only", *clusterRows); err != nil {
@@ -62,25 +64,28 @@ func measureCluster(ctx context.Context, b *benchmark) error {
 	return nil
 }
 
-// The cells of a row of the comparison: its name, the pair of rates, the ratio with its range,
-// and the pairs of p50, p99 and the nodes' CPU time.
-var clusterRow = regexp.MustCompile(`(?m)^\| (\S+) \| [\d,]+ : [\d,]+ \| ([\d,.]+)[^|]* \| [^|]+ \| (\S+) : (\S+) \| (\S+) : (\S+) \|`)
-
-// parseCluster takes the tables, which follow the command, from the output of bench/cluster.
-func parseCluster(kind, out string) (*replication, error) {
-	const fence = "```\n"
-	rows, heading := clusterRow.FindAllStringSubmatch(out, -1), strings.LastIndex(out, fence)
-	if rows == nil || heading < 0 {
-		return nil, fmt.Errorf("bench/cluster printed no ratios:\n%s", out)
+// readReplication reads the file of bench/cluster's -json, and prefixes the names of its rows with kind.
+func readReplication(kind, path string) (*replication, error) {
+	encoded, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
 	}
-	r := &replication{Tables: strings.TrimSpace(out[heading+len(fence):])}
-	for _, cells := range rows {
-		number := func(i int) float64 {
-			n, _ := strconv.ParseFloat(strings.ReplaceAll(cells[i], ",", ""), 64)
-			return n
+	var comparison rival.Comparison
+	err = json.Unmarshal(encoded, &comparison)
+	if err != nil {
+		return nil, fmt.Errorf("bench/cluster: %w", err)
+	}
+	r := &replication{Tables: comparison.Tables}
+	for _, row := range comparison.Rows {
+		ours, theirs := row.Results[0], row.Results[1]
+		ratioOfMedians := func(q quantity) float64 {
+			return load.SampleOf(ours, q.of).Median() / load.SampleOf(theirs, q.of).Median()
 		}
 		r.rows = append(r.rows, replicatedRow{
-			name: kind + " " + cells[1], rate: number(2), p99: number(3) / number(4), cpu: number(5) / number(6),
+			name: kind + " " + row.Name,
+			rate: rate.ratio(ours, theirs).Median(),
+			p99:  ratioOfMedians(p99),
+			cpu:  ratioOfMedians(cpu),
 		})
 	}
 	return r, nil

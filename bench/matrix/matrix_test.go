@@ -4,12 +4,14 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"encoding/xml"
 	"errors"
 	"flag"
 	"io"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"runtime"
 	"strings"
@@ -26,10 +28,10 @@ func result(rate, cpu float64) load.Result {
 }
 
 func sound() report {
-	cluster, _ := parseCluster("replicated", "```\n"+`
-| sets | 9,960 : 1,000 | 9.96 (9.00 to 11.00) | 1.00 : 2.00 | 1.00 : 2.00 | 1.0 : 2.0 | 1.0 : 2.0 |
-| gets | 15 : 1 | 15.00 | 1.00 : 2.00 | 1.00 : 2.00 | 1.0 : 2.0 | 1.0 : 2.0 |
-| locks | 2 : 1 | 2.00 | 1.00 : 2.00 | 4.00 : 2.00 | 1,500.0 : 1,000.0 | 1.0 : 2.0 |`)
+	cluster := &replication{rows: []replicatedRow{
+		{name: "replicated sets", rate: 9.96, p99: 0.5, cpu: 0.5},
+		{name: "replicated locks", rate: 2, p99: 2, cpu: 1.5},
+	}}
 	reads := contest{name: "reads"}
 	slow, fast := []load.Result{result(50, 30)}, []load.Result{result(100, 20)}
 	return report{
@@ -96,6 +98,24 @@ func TestReplace(t *testing.T) {
 	// The chart shows only the fastest peer of each load.
 	if !strings.Contains(texts, "sets & more vs. Redis") || !strings.Contains(texts, "reads vs. memcached-plain") || strings.Count(texts, "reads vs.") != 1 {
 		t.Error(texts)
+	}
+}
+
+func TestReadReplication(t *testing.T) {
+	ours, theirs := []load.Result{result(300, 10)}, []load.Result{result(100, 20)}
+	sets := rival.ComparedRow{Name: "sets", Results: [][]load.Result{ours, theirs}}
+	encoded, err := json.Marshal(rival.Comparison{Tables: "tables", Rows: []rival.ComparedRow{sets}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "cluster.json")
+	if err := os.WriteFile(path, encoded, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	got, err := readReplication("gRPC", path)
+	want := &replication{"tables", []replicatedRow{{name: "gRPC sets", rate: 3, p99: 1, cpu: 0.5}}}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v (error: %v)", got, want, err)
 	}
 }
 

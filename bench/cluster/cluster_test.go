@@ -13,6 +13,7 @@ import (
 
 	"weensydb/bench/rival"
 	"weensydb/internal/testutil"
+	"weensydb/load"
 )
 
 const positive = `[\d,.]*[1-9][\d,.]*`
@@ -61,6 +62,10 @@ func TestQuick(t *testing.T) {
 		testutil.NeedTools(t, "etcd")
 		quick(t, programs.WeensyDB, []string{"-shards"}, `\| sets \| 3 shards \| 12 \| `+positive, `\| transactions \| etcd \| 4 \| `+positive, `\| copying \| `+positive)
 	})
+	t.Run("baseline", func(t *testing.T) {
+		quick(t, programs.WeensyDB, []string{"-baseline", programs.WeensyDB, "-only", "gets-follower"},
+			`WeensyDB : baseline \|.*\n.*\n\| gets-follower \|  \| `+positive)
+	})
 	t.Run("recovery", func(t *testing.T) {
 		quick(t, programs.WeensyDB, []string{"-only", "catch-up,failover"},
 			`catches up \| `+positive+` \| `+positive, `\| new node \| `+positive, `acknowledged write \| `+positive)
@@ -100,11 +105,25 @@ func TestPercentiles(t *testing.T) {
 	}
 }
 
+// The ranks are those in tables of the sign test.
+func TestMedianInterval(t *testing.T) {
+	for n, want := range map[int]string{5: "", 6: "3.5 (1.0 to 6.0)", 9: "5.0 (2.0 to 8.0)", 35: "18.0 (12.0 to 24.0)"} {
+		var ranks load.Sample
+		for rank := n; rank > 0; rank-- {
+			ranks = append(ranks, float64(rank))
+		}
+		if got := medianInterval(ranks).Show(1); got != want {
+			t.Errorf("%d values: got %q, want %q", n, got, want)
+		}
+	}
+}
+
 func TestInvalidFlags(t *testing.T) {
 	for args, want := range map[string]string{
 		"-only set":                    `"set" is not one of sets,`,
 		"-servers redis":               `"redis" is not one of`,
 		"-servers etcd -only failover": "only for weensydb",
+		"-baseline old -shards":        "-baseline needs",
 		"-rounds 0":                    "must be positive",
 		"-keys 100":                    "two keys",
 		"-size 3":                      "at least 4",

@@ -52,17 +52,30 @@ func (r row) name() string {
 	return name
 }
 
-// compare measures the rows on the selected systems, which take turns, and prints the tables.
-func (b *benchmark) compare(ctx context.Context) (err error) {
-	var systems []system
-	if b.withOurs && b.rpc {
-		systems = append(systems, &rpcNode{b.newWeensy(b.programs.Memory)})
-	} else if b.withOurs {
-		systems = append(systems, b.newWeensy(b.programs.Memory))
+// systems returns the selected systems of the comparison, WeensyDB first.
+func (b *benchmark) systems() (all []system) {
+	add := func(c *weensyCluster) {
+		if b.rpc {
+			all = append(all, &rpcNode{c})
+		} else {
+			all = append(all, c)
+		}
+	}
+	if b.withOurs {
+		add(b.newWeensy(b.programs.Memory))
+	}
+	if b.baseline != "" {
+		add(b.newBaseline())
 	}
 	if b.withEtcd {
-		systems = append(systems, b.newEtcd())
+		all = append(all, b.newEtcd())
 	}
+	return all
+}
+
+// compare measures the rows on the selected systems, which take turns, and prints the tables.
+func (b *benchmark) compare(ctx context.Context) (err error) {
+	systems := b.systems()
 	var names []string
 	for _, s := range systems {
 		defer s.processes().stop(&err)
@@ -124,7 +137,7 @@ func (b *benchmark) turn(ctx context.Context, s system, r row, round int) (resul
 	t := p.start(ctx, operations[r.kind])
 	sleep(ctx, b.plan.Warm) // measure reports an interruption
 	finish := func() error { return nil }
-	if _, etcd := s.(*etcdCluster); !etcd && b.profiles != "" {
+	if s.processes().name == ours && b.profiles != "" {
 		finish = b.profile(ctx, s.processes(), leader, fmt.Sprint(r.name(), "-", round+1))
 	}
 	result, err = b.measure(ctx, t, s.processes())

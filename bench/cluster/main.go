@@ -6,7 +6,7 @@
 //	go run ./cluster -dir /tmp -etcd /path/to/etcd
 //
 // With -rpc it compares the RPC API of a single node with a single etcd instead, and with
-// -shards it compares three shards with one.
+// -shards it compares three shards with one. With -baseline, another build replaces etcd.
 // All nodes and the callers run on this machine and share its CPUs and one disk.
 package main
 
@@ -32,6 +32,7 @@ import (
 type benchmark struct {
 	programs rival.Programs
 	etcd     string
+	baseline string
 	dir      string
 	profiles string
 	jsonFile string
@@ -70,6 +71,7 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	b.programs.WeensyFlags(flags)
 	flags.Lookup("memory").Usage += " in the comparison"
 	flags.StringVar(&b.etcd, "etcd", "etcd", "the etcd `program`, version 3.4 or later")
+	flags.StringVar(&b.baseline, "baseline", "", "compare with this WeensyDB `program` instead of etcd")
 	flags.StringVar(&b.dir, "dir", ".", "create the data directories in this `directory`, which must be on a disk")
 	only := flags.String("only", "", "run only this comma-separated `list` of: "+strings.Join(b.partNames(), ", "))
 	flags.BoolVar(&b.rpc, "rpc", false, "compare the RPC API of a single node with a single etcd")
@@ -145,9 +147,14 @@ func (b *benchmark) choose(only, servers string) error {
 	b.rows = slices.DeleteFunc(b.knownRows(), func(r row) bool { return !slices.Contains(parts, r.name()) })
 	b.withOurs = slices.Contains(systems, "weensydb")
 	b.scaling, b.moves = b.withOurs && slices.Contains(parts, "scaling"), b.withOurs && slices.Contains(parts, "moves")
-	b.withEtcd = slices.Contains(systems, "etcd") && (len(b.rows) > 0 || b.scaling)
+	compares := len(b.rows) > 0 || b.scaling
+	b.withEtcd = slices.Contains(systems, "etcd") && compares && b.baseline == ""
 	b.catchUp = b.withOurs && slices.Contains(parts, "catch-up")
 	b.failover = b.withOurs && slices.Contains(parts, "failover")
+	hasOurRows := b.withOurs && len(b.rows) > 0
+	if b.baseline != "" && !hasOurRows {
+		return errors.New("-baseline needs weensydb and a row of the comparison, and does not apply to -shards")
+	}
 	if !b.withOurs && !b.withEtcd {
 		return errors.New("catch-up, failover and shards are measured only for weensydb")
 	}
@@ -210,6 +217,9 @@ func run(ctx context.Context, args []string, out, progress io.Writer) error {
 // printHeading prints the machine, the versions and the command.
 func (b *benchmark) printHeading(args []string) error {
 	versions := b.programs.Revision()
+	if b.baseline != "" {
+		versions += "; baseline " + filepath.Base(b.baseline)
+	}
 	if b.withEtcd {
 		version, err := etcdVersion(b.etcd)
 		if err != nil {

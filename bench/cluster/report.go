@@ -5,7 +5,9 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"os"
+	"slices"
 	"strings"
 
 	"weensydb/bench/rival"
@@ -71,6 +73,30 @@ func (b *benchmark) printComparison(systems []string, results map[row][][]load.R
 			b.printRow(cells...)
 		}
 	}
+	if b.baseline != "" {
+		b.printCPURatios(results)
+	}
+}
+
+// printCPURatios prints the nodes' CPU time per operation relative to the baseline's in the same round.
+func (b *benchmark) printCPURatios(results map[row][][]load.Result) {
+	b.printHead("Nodes' CPU, WeensyDB : baseline", "Median (95% confidence interval)", "Median (range)")
+	for _, r := range b.rows {
+		ratios := load.SampleOf(results[r][0], nodesCPU).Ratios(load.SampleOf(results[r][1], nodesCPU))
+		b.printRow(r.name(), medianInterval(ratios).Show(3), ratios.Show(3))
+	}
+}
+
+// medianInterval returns the values of s that lie in the 95% confidence interval of its median,
+// according to the sign test. Fewer than six values have no such interval, and the result is empty.
+func medianInterval(s load.Sample) load.Sample {
+	if len(s) < 6 {
+		return nil
+	}
+	n := float64(len(s))
+	outside := int((n-1)/2 - math.Sqrt(n)) // on each side; two standard deviations of the binomial distribution
+	sorted := slices.Sorted(slices.Values(s))
+	return sorted[outside : len(s)-outside]
 }
 
 // saveComparison writes the file of -json.

@@ -17,6 +17,9 @@ import (
 	"weensydb/client"
 )
 
+// ours is the name of the build under test.
+const ours = "WeensyDB"
+
 // A weensyCluster is a WeensyDB cluster with default settings, administered by its command line.
 type weensyCluster struct {
 	group
@@ -26,9 +29,18 @@ type weensyCluster struct {
 
 func (b *benchmark) newWeensy(memory string) *weensyCluster {
 	return &weensyCluster{
-		group:   group{name: "WeensyDB", dir: filepath.Join(b.dir, "ours"), logs: b.logs},
+		group:   group{name: ours, dir: filepath.Join(b.dir, "ours"), logs: b.logs},
 		program: b.programs.WeensyDB, memory: memory, pprof: b.profiles != "",
 	}
+}
+
+// newBaseline returns a cluster of the -baseline program, with the same settings.
+func (b *benchmark) newBaseline() *weensyCluster {
+	c := b.newWeensy(b.programs.Memory)
+	c.name = "baseline"
+	c.dir = filepath.Join(b.dir, "baseline")
+	c.program = b.baseline
+	return c
 }
 
 func (c *weensyCluster) processes() *group { return &c.group }

@@ -109,11 +109,9 @@ func (b *benchmark) compare(ctx context.Context) (err error) {
 	results := map[row][][]load.Result{}
 	for i, r := range b.rows {
 		results[r] = all[i*len(systems):][:len(systems)]
+		b.compared = append(b.compared, rival.ComparedRow{Name: r.name(), Results: results[r]})
 	}
 	b.printComparison(names, results)
-	if b.jsonFile != "" {
-		return b.saveComparison(names, results)
-	}
 	return nil
 }
 

@@ -12,6 +12,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -52,6 +53,8 @@ type benchmark struct {
 	rpc, shards        bool
 
 	out, progress, logs io.Writer
+
+	compared []rival.ComparedRow // for -json
 }
 
 func main() {
@@ -88,7 +91,7 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	flags.Float64Var(&b.full, "full", 0.95, "`share` of the memory for items that is used in catch-up and failover")
 	flags.IntVar(&b.kills, "kills", 5, "number of times that the leader is killed")
 	flags.StringVar(&b.profiles, "profile", "", "write CPU profiles of the WeensyDB nodes and the callers, for each row and round, to this `directory`")
-	flags.StringVar(&b.jsonFile, "json", "", "also write the tables of the comparison and the results of each round to this `file`, as JSON")
+	flags.StringVar(&b.jsonFile, "json", "", "also write the tables and each round of the comparison to this `file`, as JSON")
 	verbose := flags.Bool("verbose", false, "copy the logs of the nodes to standard error")
 	quick := flags.Bool("quick", false, "run one short round with little data, to check that the benchmark works")
 	flags.Parse(args)
@@ -195,6 +198,21 @@ func run(ctx context.Context, args []string, out, progress io.Writer) error {
 			return err
 		}
 	}
+	var tables strings.Builder
+	b.out = io.MultiWriter(out, &tables)
+	err = b.measureParts(ctx)
+	if err != nil || b.jsonFile == "" {
+		return err
+	}
+	encoded, err := json.Marshal(rival.Comparison{Tables: strings.TrimSpace(tables.String()), Rows: b.compared})
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(b.jsonFile, encoded, 0o644)
+}
+
+// measureParts measures the selected parts and prints their tables.
+func (b *benchmark) measureParts(ctx context.Context) error {
 	if len(b.rows) > 0 {
 		if err := b.compare(ctx); err != nil {
 			return err

@@ -3,14 +3,11 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"math"
-	"os"
 	"slices"
 	"strings"
 
-	"weensydb/bench/rival"
 	"weensydb/load"
 )
 
@@ -97,21 +94,4 @@ func medianInterval(s load.Sample) load.Sample {
 	outside := int((n-1)/2 - math.Sqrt(n)) // on each side; two standard deviations of the binomial distribution
 	sorted := slices.Sorted(slices.Values(s))
 	return sorted[outside : len(s)-outside]
-}
-
-// saveComparison writes the file of -json.
-func (b *benchmark) saveComparison(systems []string, results map[row][][]load.Result) error {
-	var tables strings.Builder
-	printer := *b
-	printer.out = &tables
-	printer.printComparison(systems, results)
-	comparison := rival.Comparison{Tables: strings.TrimSpace(tables.String())}
-	for _, r := range b.rows {
-		comparison.Rows = append(comparison.Rows, rival.ComparedRow{Name: r.name(), Results: results[r]})
-	}
-	encoded, err := json.Marshal(comparison)
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(b.jsonFile, encoded, 0o644)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/internal/chans"
 	"weensydb/load"
 )
 
@@ -133,7 +134,7 @@ func (b *benchmark) turn(ctx context.Context, s system, r row, round int) (resul
 		return result, err
 	}
 	t := p.start(ctx, operations[r.kind])
-	sleep(ctx, b.plan.Warm) // measure reports an interruption
+	chans.Sleep(ctx, b.plan.Warm) // measure reports an interruption
 	finish := func() error { return nil }
 	if s.processes().name == ours && b.profiles != "" {
 		finish = b.profile(ctx, s.processes(), leader, fmt.Sprint(r.name(), "-", round+1))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/internal/chans"
 	"weensydb/internal/freeport"
 	"weensydb/load"
 )
@@ -88,14 +89,12 @@ func (g *group) await(ctx context.Context, interval time.Duration, check func() 
 			return nil
 		}
 		for _, n := range g.nodes {
-			select {
-			case <-n.Exited():
+			if chans.IsClosed(n.Exited()) {
 				return fmt.Errorf("%s %s has exited", g.name, n.name)
-			default:
 			}
 		}
-		if ended := sleep(ctx, interval); ended != nil {
-			return fmt.Errorf("%s: %w: %w", g.name, ended, err)
+		if !chans.Sleep(ctx, interval) {
+			return fmt.Errorf("%s: %w: %w", g.name, ctx.Err(), err)
 		}
 	}
 }
@@ -118,13 +117,4 @@ func (g *group) cpuTime() (sum time.Duration, err error) {
 		sum += used
 	}
 	return sum, nil
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

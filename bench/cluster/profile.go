@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"runtime/pprof"
 	"time"
+
+	"weensydb/internal/chans"
 )
 
 // profile starts CPU profiles of the nodes and of this process, for the whole seconds of one
@@ -23,7 +25,8 @@ func (b *benchmark) profile(ctx context.Context, g *group, leader *node, name st
 			return err
 		}
 		defer pprof.StopCPUProfile()
-		return sleep(ctx, length)
+		chans.Sleep(ctx, length)
+		return ctx.Err()
 	}}
 	for _, n := range g.nodes {
 		role := "follower2"

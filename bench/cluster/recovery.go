@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/chans"
 	"weensydb/load"
 )
 
@@ -73,7 +74,7 @@ func (b *benchmark) measureCatchUp(ctx context.Context, c largeCluster) error {
 	defer p.close()
 	fmt.Fprintln(b.progress, "adding a node")
 	t := p.start(ctx, (*caller).set)
-	sleep(ctx, b.plan.Warm) // measure reports an interruption
+	chans.Sleep(ctx, b.plan.Warm) // measure reports an interruption
 	t.take()
 	before, beforeErr := t.measure(ctx, 2*b.plan.Length)
 	joined, joinErr := c.join(ctx, leader)
@@ -175,10 +176,8 @@ func (b *benchmark) killLeader(ctx context.Context, c largeCluster, leader *node
 	dead := leader.Exited()
 	t := p.start(ctx, func(c *caller, ctx context.Context) error {
 		var report chan time.Time
-		select {
-		case <-dead:
+		if chans.IsClosed(dead) {
 			report = resumed
-		default:
 		}
 		if err := c.set(ctx); errors.Is(err, client.ErrUnknownOutcome) {
 			return nil

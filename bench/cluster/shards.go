@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"weensydb/internal/alternate"
+	"weensydb/internal/chans"
 	"weensydb/internal/slot"
 	"weensydb/load"
 )
@@ -123,7 +124,7 @@ func (b *benchmark) shardTurn(ctx context.Context, r *shardRow) error {
 	}
 	defer p.close()
 	t := p.start(ctx, r.do)
-	sleep(ctx, b.plan.Warm) // measure reports an interruption
+	chans.Sleep(ctx, b.plan.Warm) // measure reports an interruption
 	finish, used := func() error { return nil }, make([]time.Duration, len(nodes))
 	if ours, ok := r.system.(*weensyCluster); ok && ours.pprof && len(nodes) > voters {
 		finish = b.profile(ctx, ours.processes(), leader, fmt.Sprint(r.name, "-", len(r.rounds)+1))
@@ -201,7 +202,7 @@ func (b *benchmark) measureMoves(ctx context.Context) (err error) {
 		}
 		return c.get(ctx)
 	})
-	sleep(ctx, b.plan.Length)
+	chans.Sleep(ctx, b.plan.Length)
 	t.take()
 	quiet, err := t.measure(ctx, 4*b.plan.Length)
 	began, removal := time.Now(), make(chan error, 1)

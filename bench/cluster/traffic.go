@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/load"
 )
 
@@ -86,13 +87,15 @@ func (t *traffic) take() load.Result {
 
 // measure waits for d, and then until an operation has succeeded or failed, and takes the results.
 func (t *traffic) measure(ctx context.Context, d time.Duration) (load.Result, error) {
-	err := sleep(ctx, d)
-	for began := time.Now(); err == nil && t.isEmpty(); err = sleep(ctx, time.Millisecond) {
+	chans.Sleep(ctx, d)
+	began := time.Now()
+	for ctx.Err() == nil && t.isEmpty() {
 		if time.Since(began) > replyPatience {
 			return load.Result{}, fmt.Errorf("no reply for %v", replyPatience)
 		}
+		chans.Sleep(ctx, time.Millisecond)
 	}
-	return t.take(), err
+	return t.take(), ctx.Err()
 }
 
 func (t *traffic) isEmpty() bool {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/internal/chans"
 	"weensydb/load"
 )
 
@@ -60,10 +61,7 @@ func (b *benchmark) expire(ctx context.Context, r rival.Rival) (expiry, error) {
 			return expiry{}, err
 		}
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(time.Until(at) - window):
-	}
+	chans.Sleep(ctx, time.Until(at)-window)
 	var slowest [2]float64
 	turn := s.Load(s.Target(), c, load.Plan{Length: window})
 	for i := range slowest {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/internal/chans"
 	"weensydb/load"
 )
 
@@ -105,10 +106,8 @@ func settle(ctx context.Context, servers ...server) error {
 		if !busy {
 			break
 		}
-		select {
-		case <-ctx.Done():
+		if !chans.Sleep(ctx, *length) {
 			return ctx.Err()
-		case <-time.After(*length):
 		}
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/freeport"
 	"weensydb/internal/handshake"
 	"weensydb/load"
@@ -62,12 +63,10 @@ func (r Rival) Start(dir string, timeout time.Duration) (*Server, error) {
 
 // Crash returns nil while the server runs, and afterwards how it ended and what it logged.
 func (s *Server) Crash() error {
-	select {
-	case <-s.exited:
-		return fmt.Errorf("%s ended with %v\n%s", s.Name, s.cmd.ProcessState, s.Log())
-	default:
+	if !chans.IsClosed(s.exited) {
 		return nil
 	}
+	return fmt.Errorf("%s ended with %v\n%s", s.Name, s.cmd.ProcessState, s.Log())
 }
 
 // Target is the server as package load sees it.
@@ -152,12 +151,10 @@ func (s *Server) Snapshot(ctx context.Context, patience time.Duration) error {
 		return err
 	}
 	for under := "1"; err == nil && under == "1"; {
-		select {
-		case <-ctx.Done():
+		if !chans.Sleep(ctx, 20*time.Millisecond) {
 			return ctx.Err()
-		case <-time.After(20 * time.Millisecond):
-			under, err = s.ask(time.Second, s.saving, "rdb_bgsave_in_progress:")
 		}
+		under, err = s.ask(time.Second, s.saving, "rdb_bgsave_in_progress:")
 	}
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"weensydb/internal/binread"
+	"weensydb/internal/storeop"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -135,7 +136,7 @@ func (c *Codec) Request(r *store.Request) {
 	c.receipt(&tx.Receipt)
 	List(c, &tx.Requests, store.MaxRequests, func(step *store.Request) {
 		c.single(step)
-		c.Bad = c.Bad || step.Op > store.Exchange && !isLockStep(step)
+		c.Bad = c.Bad || !isStep(step)
 	})
 	if c.Decoding {
 		c.Bad = c.Bad || tx.Name != "" && tx.Receipt != nil
@@ -143,9 +144,13 @@ func (c *Codec) Request(r *store.Request) {
 	}
 }
 
-// isLockStep reports whether r is a request on a lock or a mailbox that a transaction may have.
-func isLockStep(r *store.Request) bool {
-	return r.Op == store.Coordinate && (r.Lock.Op == lock.Fence || r.Lock.Op == lock.Ack) && len(r.Lock.Names) == 1
+// isStep reports whether a transaction may contain r.
+func isStep(r *store.Request) bool {
+	if r.Op != store.Coordinate {
+		return storeop.Of(r.Op).OnItems()
+	}
+	allowed := r.Lock.Op == lock.Fence || r.Lock.Op == lock.Ack
+	return allowed && len(r.Lock.Names) == 1
 }
 
 // single codes a request without its transaction.
@@ -176,7 +181,7 @@ func (c *Codec) single(r *store.Request) {
 		Number(c, &r.RecacheAt)
 	}
 	switch {
-	case r.Op > store.Advance || max(len(r.Key), len(r.Key2)) > store.MaxKeyLen:
+	case !storeop.Of(r.Op).Defined(), max(len(r.Key), len(r.Key2)) > store.MaxKeyLen:
 		c.Bad = true
 	case r.Op != store.Coordinate:
 	case optional(c, &r.Lock):

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/storeop"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -68,6 +69,9 @@ func TestInvalidTransactionsAreRejected(t *testing.T) {
 	for name, tx := range map[string]store.Transaction{
 		"a name and a receipt": {Name: "t", Receipt: new(store.Receipt)},
 		"a fence without name": {Name: "t", Requests: step(lock.Fence)},
+		"a flush":              {Requests: []store.Request{{Op: store.Flush}}},
+		"a transaction":        {Requests: []store.Request{{Op: store.Transact}}},
+		"an unknown operation": {Requests: []store.Request{{Op: 200}}},
 		"a send":               {Name: "t", Requests: step(lock.Send, "box")},
 	} {
 		var c backend.Codec
@@ -75,6 +79,37 @@ func TestInvalidTransactionsAreRejected(t *testing.T) {
 		d := backend.Decoder(c.Data)
 		if d.Request(new(store.Request)); !d.Bad {
 			t.Errorf("%s is accepted", name)
+		}
+	}
+}
+
+func TestOnlyDefinedOperationsAreDecoded(t *testing.T) {
+	for i := range 256 {
+		op := store.Op(i)
+		var c backend.Codec
+		c.Request(&store.Request{Op: op, Tx: new(store.Transaction), Lock: new(store.Coordination)})
+		d := backend.Decoder(c.Data)
+		d.Request(new(store.Request))
+		if d.Bad == storeop.Of(op).Defined() {
+			t.Errorf("operation %d: Bad is %t", op, d.Bad)
+		}
+	}
+}
+
+// Nodes of two releases exchange these numbers.
+func TestOperationNumbers(t *testing.T) {
+	for want, op := range []store.Op{
+		store.Get, store.Peek, store.Set, store.Add, store.Replace, store.Append, store.Prepend, store.CompareSet, store.Delete,
+		store.Incr, store.Decr, store.Touch, store.Exchange, store.Flush, store.Transact, store.Coordinate, store.Commit,
+		store.Abort, store.Advance,
+	} {
+		if int(op) != want {
+			t.Errorf("store.Op %d has become %d", want, op)
+		}
+	}
+	for i, op := range []lock.Op{lock.Lock, lock.Renew, lock.Unlock, lock.Fence, lock.Send, lock.Receive, lock.Take, lock.Ack} {
+		if int(op) != i+1 {
+			t.Errorf("lock.Op %d has become %d", i+1, op)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
+	"weensydb/internal/storeop"
 	"weensydb/store"
 )
 
@@ -239,7 +240,7 @@ func (j *job) executeRest() {
 	engine, req, res := j.channel.leader.config.Engine, &j.req, &j.res
 	for j.keepResult() && len(j.in.Data) > 0 && j.count < backend.MaxWindow {
 		j.prefetch()
-		if !j.decode(req.Now) || req.Op > store.Touch {
+		if !j.decode(req.Now) || !storeop.Of(req.Op).OnOneItem() {
 			break
 		}
 		if !j.read() {

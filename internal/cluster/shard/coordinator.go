@@ -241,8 +241,10 @@ func (c *coordinator) admit(r request) {
 				c.advancePositions(r)
 			case r.Op == store.Commit, r.Op == store.Abort:
 				c.settlePrepared(r)
-			default:
+			case r.Op == store.Transact, r.Op == store.Exchange:
 				c.transact(r)
+			default: // an operation for which the coordinator has no protocol
+				c.refuse(r, backend.Unavailable)
 			}
 		}
 		c.running--

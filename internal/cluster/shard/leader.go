@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/storeop"
 	"weensydb/store"
 )
 
@@ -67,19 +68,28 @@ func NewLeader(c Config) *Leader {
 // Execute is Engine.Execute for the requests of a channel.
 func (l *Leader) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
 	res.Holder = nil
-	if done := l.config.Engine.Execute(req, res, t); !done || res.Status != store.Elsewhere || t == nil {
+	done := l.config.Engine.Execute(req, res, t)
+	if !done || res.Status != store.Elsewhere || t == nil {
 		return done
 	}
-	switch {
-	case res.Holder != nil:
-		return !l.awaitPromise(res, t)
-	case req.Op < store.Exchange || req.Op == store.Coordinate || !l.coordinator.open.Load():
+	if res.Holder != nil {
+		waits := l.awaitPromise(res, t)
+		return !waits
+	}
+	if !maySpanShards(req.Op) || !l.coordinator.open.Load() {
 		return true
 	}
-	return !l.tasks.post(func() { l.coordinator.admit(request{req, res, t, l.config.Now()}) })
+	posted := l.tasks.post(func() { l.coordinator.admit(request{req, res, t, l.config.Now()}) })
+	return !posted
 }
 
-// A wait is that of a request for a store.BriefPromise.
+// maySpanShards reports whether an operation can involve several shards, and so need the coordinator.
+func maySpanShards(op store.Op) bool {
+	scope := storeop.Of(op).Scope
+	return scope == storeop.TwoItems || scope == storeop.Transaction || scope == storeop.Database
+}
+
+// A wait is a request that is blocked until a cross-shard transaction (store.BriefPromise) releases its key.
 type wait struct {
 	store.Wait
 	deadline time.Duration

@@ -7,6 +7,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/slot"
+	"weensydb/internal/storeop"
 	"weensydb/store"
 )
 
@@ -38,21 +39,25 @@ type part struct {
 
 // keysOf returns the keys of a step, which are the same unless it is an exchange. A lock has none.
 func keysOf(r *store.Request) (keys [2][]byte, ok bool) {
-	if r.Op == store.Exchange {
+	switch storeop.Of(r.Op).Scope {
+	case storeop.OneItem:
+		return [2][]byte{r.Key, r.Key}, true
+	case storeop.TwoItems:
 		return [2][]byte{r.Key, r.Key2}, true
 	}
-	return [2][]byte{r.Key, r.Key}, r.Op < store.Exchange
+	return keys, false
 }
 
 // ownersOf returns the shards of a step's keys, or shard 0 if it has none.
 func (c *Catalog) ownersOf(r *store.Request) (a, b int) {
-	if r.Op > store.Exchange {
-		return 0, 0
+	switch storeop.Of(r.Op).Scope {
+	case storeop.OneItem:
+		owner := c.Owner(r.Key)
+		return owner, owner
+	case storeop.TwoItems:
+		return c.Owner(r.Key), c.Owner(r.Key2)
 	}
-	if a = c.Owner(r.Key); r.Op == store.Exchange {
-		return a, c.Owner(r.Key2)
-	}
-	return a, a
+	return 0, 0
 }
 
 // destination returns the shard to which a request goes: its only one, or else shard 0.

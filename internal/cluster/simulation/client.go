@@ -318,7 +318,7 @@ func (n *node) coordinate(o *op, res *store.Result) {
 	c := &store.Coordination{Now: n.elapsed(), Request: lock.Request{
 		Op: o.lock, Names: locks[o.which : o.which+1], Number: o.number, Token: o.token, TTL: int64(o.ttl / leaseUnit),
 	}}
-	if o.lock >= lock.Send {
+	if o.onMailbox() {
 		c.Names, c.Body = []string{"box"}, strconv.AppendUint(nil, o.body, 10)
 	}
 	if n.chance(2) {

@@ -61,6 +61,11 @@ type step struct {
 	item   item // as found or left
 }
 
+// onMailbox reports whether o is a request on a mailbox.
+func (o *op) onMailbox() bool {
+	return o.lock == lock.Send || o.lock == lock.Receive || o.lock == lock.Take || o.lock == lock.Ack
+}
+
 var verbs = map[store.Op]string{
 	store.Get: "get", store.Set: "set", store.Add: "add", store.Incr: "incr", store.Delete: "delete", store.Touch: "touch",
 	store.Flush: "flush", store.Commit: "commit", store.Abort: "abort",

@@ -82,7 +82,7 @@ func (m model) apply(o *op) (_ model, v *violation) {
 		v = m.settle(o)
 	case o.timed != 0:
 		v = m.endLease(o)
-	case o.lock >= lock.Send:
+	case o.onMailbox():
 		v = m.deliver(o)
 	default:
 		v = m.coordinate(o)

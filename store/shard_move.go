@@ -140,7 +140,7 @@ func (t *Table) tryImport(res *Result) (short int) {
 	}
 	position, saver, ok := t.append(res, room, floor)
 	if !ok {
-		res.Status = LogBusy
+		res.Status = LogBusy // a flush came in between; the caller repeats the import, as for a busy log
 		return 0
 	}
 	saver.save(t, s, tag, cur)

@@ -232,12 +232,36 @@ func (c *Codec) receipt(r **store.Receipt) {
 	}
 }
 
-// Result codes the result of req. A brief one has only what the classic commands reply.
+// Result codes the result of req, a request of a Window. A brief one has only what the classic commands reply.
 func (c *Codec) Result(req *store.Request, res *store.Result, brief bool) {
-	if c.outcome(&res.Outcome, brief); !brief {
+	c.result(req, res, brief, Skipped)
+}
+
+// Vote codes the result of a participant's part of a cross-shard transaction.
+func (c *Codec) Vote(tx *store.Transaction, res *store.Result) {
+	c.result(&store.Request{Tx: tx}, res, false, VoteTooLarge)
+}
+
+// ReplyStatus codes the status of a participant's reply to the coordinator. The format has one number
+// for Pending and store.LogBusy, which is decoded as Pending.
+func (c *Codec) ReplyStatus(status *store.Status) {
+	number := toWire(*status)
+	Number(c, &number)
+	if c.Decoding {
+		*status = fromWire(fromWire(number, Pending), ExportOverflow)
+	}
+}
+
+// result codes a result. noRoom is the status that the number of store.NoRoom stands for.
+func (c *Codec) result(req *store.Request, res *store.Result, brief bool, noRoom store.Status) {
+	c.outcome(&res.Outcome, brief)
+	if c.Decoding {
+		res.Status = fromWire(res.Status, noRoom)
+	}
+	if !brief {
 		Number(c, &res.Now)
 	}
-	if res.Status == store.NoRoom || res.Status == store.Elsewhere {
+	if toWire(res.Status) == store.NoRoom || res.Status == store.Elsewhere {
 		return
 	}
 	if tx := req.Tx; tx != nil {
@@ -273,7 +297,7 @@ func (c *Codec) outcome(o *store.Outcome, brief bool) {
 		*o = store.Outcome{}
 	}
 	it := &o.Item
-	parts := uint64(o.Status)<<1 | bit(it.Flags != 0 || o.Number != 0 || o.ValueLen != len(o.Value))
+	parts := uint64(toWire(o.Status))<<1 | bit(it.Flags != 0 || o.Number != 0 || o.ValueLen != len(o.Value))
 	Number(c, &parts)
 	Number(c, &it.ID)
 	Number(c, &it.CAS)

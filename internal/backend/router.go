@@ -31,20 +31,6 @@ type Router interface {
 // higher numbers.
 const Confirmed = 1
 
-// The statuses of a request that a Router has given up.
-const (
-	Unavailable store.Status = 253 // as NoLeader, but only some shards are affected, so the session can continue
-	NoLeader    store.Status = 254 // it has had no effect, and will have none
-	Unsettled   store.Status = 255 // it may take effect, but not after any request that begins later
-)
-
-// Skipped is the status of a request in a Window that the leader did not execute.
-const Skipped store.Status = 252
-
-// Again reports whether a request has had no effect, and should be executed again. Unlike
-// store.Status.Again, it knows the statuses of this package.
-func Again(status store.Status) bool { return status == Skipped || status.Again() }
-
 // The errors of a Query that a change of leader has prevented.
 var (
 	ErrNoLeader    = errors.New("no leader")

@@ -98,7 +98,7 @@ func StatusOf(req *store.Request, status store.Status) *Status {
 		return &noLeader
 	case status == Unavailable, status == store.Elsewhere:
 		return &unavailable
-	case status == Skipped:
+	case status == Skipped, status == Unblocked, status == Pending:
 		return &statuses[store.LogBusy] // clients are told the same
 	case status == Unsettled:
 		return &unsettled

@@ -97,17 +97,18 @@ func (w *Window) Next(req *store.Request, res *store.Result) {
 		return
 	}
 	w.results.Result(req, res, w.Brief)
-	switch res.Moved = len(req.Value) + len(res.Value); {
+	res.Moved = len(req.Value) + len(res.Value)
+	switch {
 	case w.results.Bad:
 		res.Outcome = store.Outcome{Status: Unsettled}
-	case res.Status == store.NoRoom, res.Status == store.Elsewhere:
+	case res.Status == Skipped, res.Status == store.Elsewhere:
 		res.Status = Skipped
 		w.ticket.Need = res.ValueLen
 		w.Skipped = true
 		if req.Lock != nil {
 			req.Lock.Waits = false
 		}
-	case res.Status >= Unavailable:
+	case givenUp(res.Status):
 		res.Position = 0
 	case !w.Brief:
 		Resolve(req, res.Now)

@@ -36,7 +36,7 @@ func (w *tableWorker) capture(id uint64) store.Status {
 		return store.OK
 	}
 	chans.Signal(p.start)
-	return store.LogBusy
+	return backend.Pending
 }
 
 // sendPart sends this shard's part of a backup. It goes through a temporary file, so that its size is

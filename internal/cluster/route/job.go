@@ -221,7 +221,8 @@ func (j *job) resume() {
 	j.cancel, j.purges = nil, false
 	l.mu.Unlock()
 	j.ticket.Collect(&j.req, &j.res)
-	switch again := j.res.Status.Again(); {
+	again := backend.Again(j.res.Status)
+	switch {
 	case (again || purges) && !stopping:
 		j.executeFirst()
 	case again && cancel != nil:
@@ -260,8 +261,8 @@ func (j *job) keepResult() bool {
 	req, res := &j.req, &j.res
 	switch {
 	case res.Status == store.NoRoom && j.lacked > j.head.allowance:
-		res.Outcome, res.Position = store.Outcome{Status: store.NoRoom, ValueLen: j.lacked}, 0
-	case res.Status == store.NoRoom, res.Status == store.LogFailed, res.Status.Again():
+		res.Outcome, res.Position = store.Outcome{Status: backend.Skipped, ValueLen: j.lacked}, 0
+	case res.Status == store.NoRoom, res.Status == store.LogFailed, res.Status == backend.CoordinatorStopped, backend.Again(res.Status):
 		return false
 	case req.Lock != nil:
 		req.Lock.Answer.Waited += j.head.waited

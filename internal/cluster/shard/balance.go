@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/slot"
 	"weensydb/store"
 )
@@ -177,7 +178,8 @@ func (c *coordinator) tidy(s *Shard) *reply {
 		began, version := c.now(), c.catalog.Version
 		r := c.call(s, &message{kind: tidyKind})
 		outdated := r.status == store.Elsewhere && r.version != version && c.install([]Shard{*s})
-		if !outdated && !r.status.Again() && (r.status != store.OK || !r.more) {
+		unfinished := backend.Again(r.status) || r.status == store.OK && r.more
+		if !outdated && !unfinished {
 			return r
 		}
 		c.pace(began, c.config.batchBytes()/4)

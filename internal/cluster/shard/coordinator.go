@@ -140,7 +140,7 @@ func (c *coordinator) insist(shards []Shard, m *message) (after store.Numbers, s
 		for _, r := range c.callAll(shards, m) {
 			after.Position, status = max(after.Position, r.numbers.Position), cmp.Or(status, r.status)
 		}
-		return !status.Again()
+		return !backend.Again(status)
 	})
 	return after, status
 }
@@ -164,10 +164,12 @@ func (c *coordinator) publish(next *Catalog, after store.Numbers, allowed func()
 	c.retry(c.config.Wait, func() bool {
 		c.local.mu.Lock()
 		defer c.local.mu.Unlock()
-		if status = store.LogFailed; !c.stopped {
-			status = c.local.installLocked(next.Encode(), after, allowed)
+		if c.stopped {
+			status = backend.CoordinatorStopped
+			return true
 		}
-		return !status.Again()
+		status = c.local.installLocked(next.Encode(), after, allowed)
+		return !backend.Again(status)
 	})
 	position := c.local.table.Numbers().Position
 	if status == store.OK && (c.config.Without == EarlyCatalog || c.confirm()) {
@@ -234,7 +236,7 @@ func (c *coordinator) admit(r request) {
 			c.backlog[0], c.backlog = request{}, c.backlog[1:]
 			switch {
 			case c.stopped:
-				c.refuse(r, store.LogFailed)
+				c.refuse(r, backend.CoordinatorStopped)
 			case r.Op == store.Flush:
 				c.flushAll(r)
 			case r.Op == store.Advance:
@@ -254,7 +256,7 @@ func (c *coordinator) admit(r request) {
 // refuse answers a request that has had no effect. After Stop, it is left to the next coordinator.
 func (c *coordinator) refuse(r request, status store.Status) {
 	if c.stopped {
-		status = store.LogFailed
+		status = backend.CoordinatorStopped
 	}
 	if r.Tx != nil {
 		r.Tx.Failed = 0

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/slot"
 	"weensydb/store"
 )
@@ -66,12 +67,17 @@ func (p *participant) handleMove(m *message) (r reply) {
 	return r
 }
 
-// endMove follows an install. The shard has owned the given slots before.
+// endMove discards the state of a move after a new catalog is installed. It restarts the tidying if the
+// Table may now have items to remove. before is what the shard owned under the previous catalog.
 func (p *participant) endMove(before *slot.Set, flushed bool) {
-	if flushed || !p.tidying.clean && *before != *p.owned || before.Without(p.owned).Len() > 0 || p.importer != nil && !p.owned.Overlaps(p.importer.slots) {
+	changedDuringScan := !p.tidying.clean && *before != *p.owned
+	lostSlots := before.Without(p.owned).Len() > 0
+	importAborted := p.importer != nil && !p.owned.Overlaps(p.importer.slots)
+	if flushed || changedDuringScan || lostSlots || importAborted {
 		p.tidying = tidying{}
 	}
-	p.exporter, p.importer, p.tidying.validUntil = nil, nil, 0
+	p.tidying.validUntil = 0
+	p.exporter, p.importer = nil, nil
 	p.table.Track(nil)
 }
 
@@ -108,7 +114,7 @@ func (e *exporter) note(key []byte) {
 	case key == nil:
 		e.failure = store.Elsewhere
 	case e.bytes > maxChanged:
-		e.failure = store.TooMany
+		e.failure = backend.ExportOverflow
 	case !e.queued[string(key)]:
 		k := string(key)
 		e.queue, e.queued[k], e.bytes = append(e.queue, k), true, e.bytes+len(k)+changedOverhead

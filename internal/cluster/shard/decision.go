@@ -51,7 +51,8 @@ func (c *coordinator) tell(d decision, outcome kind) (acknowledged bool) {
 		acknowledged = true
 		for _, pending := range calls {
 			status := c.finish(pending).status
-			acknowledged, busy = acknowledged && status == store.OK, busy || status.Again()
+			acknowledged = acknowledged && status == store.OK
+			busy = busy || backend.Again(status)
 		}
 		return !busy
 	})

@@ -93,8 +93,9 @@ func (c *coordinator) scheduleFlush(due int64, allowed func() bool) store.Status
 // freezeOutsideFlush is freeze at a time when no shard has performed the catalog's delayed flush.
 func (c *coordinator) freezeOutsideFlush(f func(shards []Shard, after store.Numbers) store.Status) (status store.Status) {
 	c.retry(c.config.Wait, func() bool {
-		if status = c.endFlush(); status != store.OK {
-			return !status.Again()
+		status = c.endFlush()
+		if status != store.OK {
+			return !backend.Again(status)
 		}
 		overtaken := false
 		status = c.freeze(func(shards []Shard, after store.Numbers) store.Status {
@@ -128,7 +129,7 @@ func (c *Catalog) countFlush(position uint64) {
 }
 
 // endFlush removes the delayed flush from the catalog if all shards have performed it. It returns
-// store.LogBusy if only some have. The caller has catalogLock.
+// backend.Pending if only some have. The caller has catalogLock.
 func (c *coordinator) endFlush() store.Status {
 	if c.catalog.FlushDue == 0 {
 		return store.OK
@@ -159,7 +160,7 @@ func (c *coordinator) endFlush() store.Status {
 	case scheduled < len(shards) && c.flushIsDue(): // see deadlineKey
 		return c.flush(nil)
 	case flushed > 0:
-		return store.LogBusy
+		return backend.Pending
 	}
 	return store.OK
 }

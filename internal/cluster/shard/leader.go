@@ -32,7 +32,7 @@ type Config struct {
 	// are enabled, NewLeader calls it.
 	Announce func(catalog []byte)
 	// Capture starts the snapshot of the backup with an ID, while all slots are held. It is repeated
-	// as long as it returns store.LogBusy, and returns store.OK once the snapshot has its position.
+	// as long as it returns backend.Pending, and returns store.OK once the snapshot has its position.
 	Capture func(id uint64) store.Status
 	// Search looks for nodes of other shards, after shard 0 was recovered. It calls done once, with the newest
 	// catalog of this database that it knows, or nil, and with what the recovery must still wait for, or "".
@@ -101,7 +101,7 @@ func (l *Leader) awaitPromise(res *store.Result, t *backend.Ticket) bool {
 	w := &wait{deadline: l.config.Now() + l.config.Wait/10}
 	w.Ended = func(inVain bool) {
 		if !inVain {
-			res.Status = store.LogBusy
+			res.Status = backend.Unblocked
 		}
 		t.Complete()
 		res, t = nil, nil // w outlives the request

@@ -72,7 +72,7 @@ func (l *lone) prepare(step store.Request) (promise, store.Status) {
 }
 
 func TestNowaitWaitsForABriefPromise(t *testing.T) {
-	for name, want := range map[string]store.Status{"commit": store.LogBusy, "timeout": store.Elsewhere, "stop": store.Elsewhere} {
+	for name, want := range map[string]store.Status{"commit": backend.Unblocked, "timeout": store.Elsewhere, "stop": store.Elsewhere} {
 		l := newLone(t)
 		p, _ := l.prepare(store.Request{Op: store.Set, Key: []byte("k")})
 		var res store.Result
@@ -121,7 +121,7 @@ func TestExportFailsIfItMissesChanges(t *testing.T) {
 	for want, disturb := range map[store.Status]func(*lone){
 		store.OK:        func(*lone) {},
 		store.Elsewhere: func(l *lone) { l.table.ResetClock(func() int64 { return 1 }) },
-		store.TooMany: func(l *lone) {
+		backend.ExportOverflow: func(l *lone) {
 			for i := range maxChanged / 200 {
 				l.set(fmt.Sprint(i, strings.Repeat("k", 200)), 0)
 			}
@@ -175,7 +175,7 @@ func FuzzHandle(f *testing.F) {
 func TestLargeVoteNeedsALane(t *testing.T) {
 	l := newLone(t)
 	l.set("k", 1+l.config.smallVote())
-	if p, status := l.prepare(store.Request{Key: []byte("k")}); status != store.NoRoom || l.table.Knows(p.name) {
+	if p, status := l.prepare(store.Request{Key: []byte("k")}); status != backend.VoteTooLarge || l.table.Knows(p.name) {
 		t.Errorf("status %d", status)
 	}
 }

@@ -169,7 +169,7 @@ type size struct {
 }
 
 func (r *reply) code(c *backend.Codec) {
-	backend.Number(c, &r.status)
+	c.ReplyStatus(&r.status)
 	codeNumbers(c, &r.numbers)
 	backend.Number(c, &r.version)
 	c.Flags(&r.held, &r.more, &r.untidy, &r.listed, &r.scheduled, &r.flushed, &r.prepared, &r.moving)
@@ -195,7 +195,7 @@ func parseReply(data []byte) (r reply) {
 
 // codeVote codes the result of a prepare.
 func codeVote(c *backend.Codec, tx *store.Transaction, res *store.Result) {
-	c.Result(&store.Request{Tx: tx}, res, false)
+	c.Vote(tx, res)
 	if c.Present(tx.Span.Wrong) {
 		codeSpan(c, tx)
 	}

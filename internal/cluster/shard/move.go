@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/slot"
 	"weensydb/store"
 )
@@ -120,7 +121,7 @@ func (c *coordinator) openSession(to *Shard, s *session, k kind, slots *slot.Set
 	var r *reply
 	c.retry(c.config.Wait, func() bool {
 		r = c.call(to, &message{kind: k, slots: slots})
-		return !r.status.Again()
+		return !backend.Again(r.status)
 	})
 	s.id = r.number
 	return errorOf(r.status)
@@ -133,7 +134,7 @@ func (c *coordinator) copyItems(m *move) error {
 		began := c.now()
 		batch := c.finish(reading)
 		switch {
-		case batch.status == store.TooMany || m.Done > limit && !held:
+		case batch.status == backend.ExportOverflow || m.Done > limit && !held:
 			return errDiverges
 		case batch.status != store.OK:
 			return errorOf(batch.status)
@@ -172,11 +173,11 @@ func (c *coordinator) startImport(m *move, block []byte) *call {
 func (c *coordinator) finishImport(m *move, block []byte, writing *call) error {
 	r := c.finish(writing)
 	c.retry(c.config.Wait/2, func() bool {
-		if r.status.Again() {
+		if backend.Again(r.status) {
 			block = block[len(block)-int(min(r.number, uint64(len(block)))):]
 			r = c.finish(c.startImport(m, block))
 		}
-		return !r.status.Again()
+		return !backend.Again(r.status)
 	})
 	return errorOf(r.status)
 }

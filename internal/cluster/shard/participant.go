@@ -183,7 +183,7 @@ func isAttempt(name string) bool {
 	return strings.HasPrefix(name, store.BriefPromise) || strings.HasPrefix(name, store.ClientPromise)
 }
 
-// prepare returns the vote. Its status is store.NoRoom if it has more values than the coordinator allows.
+// prepare returns the vote. Its status is backend.VoteTooLarge if it has more values than the coordinator allows.
 func (p *participant) prepare(tx *store.Transaction, large bool) []byte {
 	if p.config.Without == FreeReads && !slices.ContainsFunc(tx.Requests, func(r store.Request) bool { return r.Op != store.Get }) {
 		tx.Name = ""
@@ -201,9 +201,16 @@ func (p *participant) prepare(tx *store.Transaction, large bool) []byte {
 	if res.Status == store.TooMany && p.config.Table.Stats().Prepared == 0 { // waiting would not help
 		res.Status = store.NoMemory
 	}
+	if res.Status == store.NoRoom {
+		res.Status = backend.VoteTooLarge
+	}
 	vote := backend.Codec{Data: make([]byte, 0, 128)}
-	if codeVote(&vote, tx, res); tx.Span.Wrong && len(vote.Data) > limit && !large {
-		vote.Data, res.Status, tx.Span.Wrong = nil, store.NoRoom, false
+	codeVote(&vote, tx, res)
+	exceedsLimit := !large && len(vote.Data) > limit
+	if tx.Span.Wrong && exceedsLimit { // the corrected guesses contain values
+		res.Status = backend.VoteTooLarge
+		tx.Span.Wrong = false
+		vote.Data = nil
 		codeVote(&vote, tx, res)
 	}
 	return vote.Data

@@ -129,7 +129,8 @@ func (f *split) send() {
 	f.mu.Lock()
 	f.sending = false
 	abandoned := f.abandoned
-	if f.mu.Unlock(); abandoned {
+	f.mu.Unlock()
+	if abandoned {
 		f.abandon()
 	}
 	f.arrive()
@@ -154,7 +155,8 @@ func (f *split) arrive() {
 	f.mu.Lock()
 	f.pending--
 	last := f.pending == 0
-	if f.mu.Unlock(); !last {
+	f.mu.Unlock()
+	if !last {
 		return
 	}
 	progress := false
@@ -224,18 +226,19 @@ func (f *split) take(p *piece) (progress bool) {
 		if len(rest) == 0 {
 			return n > 0
 		}
-		if in.Result(&store.Request{}, res, f.window.Brief); len(f.entries) == 1 {
+		in.Result(&store.Request{}, res, f.window.Brief)
+		if len(f.entries) == 1 {
 			in.Data = nil // the results of its steps or its lock follow
 		}
 		switch result := rest[:len(rest)-len(in.Data)]; {
 		case res.Status == store.Elsewhere:
 			return n > 0
-		case res.Status == store.NoRoom:
-			f.fail(p.entries[n:], store.NoRoom)
+		case res.Status == backend.Skipped:
+			f.fail(p.entries[n:], backend.Skipped)
 			f.entries[i].result = result // it has the size
 			return true
 		case res.Status == store.TimedOut && p.ticket.Impatient && !f.ticket.Impatient:
-			f.fail(p.entries[n:], store.NoRoom)
+			f.fail(p.entries[n:], backend.Skipped)
 			return true
 		default:
 			f.entries[i].result, f.allowance = result, f.allowance-len(res.Value)
@@ -244,16 +247,18 @@ func (f *split) take(p *piece) (progress bool) {
 	return true
 }
 
-// fail gives entries a status. With store.NoRoom they are skipped.
+// fail answers entries with a status instead of a result from their shard.
 func (f *split) fail(entries []int, status store.Status) {
-	if len(f.entries) == 1 && status != store.NoRoom {
+	if len(f.entries) == 1 && status != backend.Skipped {
 		f.failure = status
 	}
 	var out backend.Codec
 	out.Result(&store.Request{}, &store.Result{Outcome: store.Outcome{Status: status}}, f.window.Brief)
 	for _, i := range entries {
 		e := &f.entries[i]
-		e.result, e.skipped, e.effects = out.Data, status == store.NoRoom || status == backend.NoLeader, e.effects && status == backend.Unsettled
+		e.result = out.Data
+		e.skipped = status == backend.Skipped || status == backend.NoLeader
+		e.effects = e.effects && status == backend.Unsettled
 	}
 }
 

@@ -39,14 +39,17 @@ const never = time.Duration(math.MaxInt64)
 // post has the next advance call f, which must not wait. It reports false after stop.
 func (s *scheduler) post(f func()) bool {
 	s.mu.Lock()
-	ok, first := !s.stopped, len(s.inbox) == 0
-	if ok {
-		s.inbox = append(s.inbox, f)
+	if s.stopped {
+		s.mu.Unlock()
+		return false
 	}
-	if s.mu.Unlock(); ok && first {
+	wasEmpty := len(s.inbox) == 0
+	s.inbox = append(s.inbox, f)
+	s.mu.Unlock()
+	if wasEmpty {
 		s.wake()
 	}
-	return ok
+	return true
 }
 
 func (s *scheduler) spawn(run func()) {

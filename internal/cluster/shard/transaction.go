@@ -272,7 +272,8 @@ func (t *transaction) divide(catalog *Catalog, name string) (parts []*part) {
 
 // learn puts a vote into the span.
 func (t *transaction) learn(p *part, status store.Status) {
-	t.span.Wrong, t.large = t.span.Wrong || p.tx.Span.Wrong, t.large || status == store.NoRoom
+	t.span.Wrong = t.span.Wrong || p.tx.Span.Wrong
+	t.large = t.large || status == backend.VoteTooLarge
 	for n, i := range p.steps {
 		there, step := &p.tx.Span.Steps[n], &t.span.Steps[i]
 		switch failure, id2 := step.Outcome.Status, step.Outcome.ID2; {
@@ -287,7 +288,7 @@ func (t *transaction) learn(p *part, status store.Status) {
 	}
 	switch {
 	case status == store.OK && !p.tx.Repeated, p.tx.Span.Wrong: // shard 0 goes on, to correct its own guesses
-	case status == store.OK, status.Again(), status == store.TooMany, status == store.NoRoom, status == store.LogFailed, status == store.Elsewhere:
+	case status == store.OK, isTransient(status):
 		// Nothing may be decided, not even a failure: it could follow from a guess that nobody has checked.
 		t.span.Steps[p.steps[0]].Outcome.Status = store.Elsewhere
 	default:
@@ -295,6 +296,15 @@ func (t *transaction) learn(p *part, status store.Status) {
 			failed.Status = status
 		}
 	}
+}
+
+// isTransient reports whether a participant that voted with a status may prepare its part in a later attempt.
+func isTransient(status store.Status) bool {
+	switch status {
+	case store.TooMany, store.LogFailed, store.Elsewhere, backend.VoteTooLarge:
+		return true
+	}
+	return backend.Again(status)
 }
 
 // settlePrepared commits or aborts a client's promise. It answers after the participants, if they

@@ -99,13 +99,18 @@ func (f *flight) noteSuccess() {
 // proceed takes the first result, and executes the other requests as long as none has to wait.
 func (f *flight) proceed() {
 	t, res := f.term, &f.res
-	if res.Status.Again() {
+	if backend.Again(res.Status) {
 		t.after(2*roundTime, f.executeFirst)
 		return
 	}
-	for f.noteSuccess(); !t.ended && !res.Status.Again() && res.Status != store.LogFailed; f.noteSuccess() {
+	for {
+		f.noteSuccess()
+		refused := backend.Again(res.Status) || res.Status == store.LogFailed || res.Status == backend.CoordinatorStopped
+		if t.ended || refused {
+			break
+		}
 		if res.Status == store.NoRoom {
-			res.Outcome = store.Outcome{Status: store.NoRoom, ValueLen: f.lacked}
+			res.Outcome = store.Outcome{Status: backend.Skipped, ValueLen: f.lacked}
 		}
 		f.out.Result(&f.req, res, f.window.Brief)
 		if f.allowance -= len(res.Value); len(f.in.Data) == 0 || backend.StatusOf(&f.req, res.Status).Stage != backend.Executed {

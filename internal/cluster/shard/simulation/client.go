@@ -33,7 +33,7 @@ type client struct {
 	position uint64         // of its first result, or 0
 }
 
-// An operation is a request and its result. Its status is store.LogBusy until then.
+// An operation is a request and its result. Its status is backend.Skipped until then.
 type operation struct {
 	store.Request
 	store.Outcome
@@ -70,7 +70,7 @@ func (c *client) pipeline(requests []store.Request, done func([]operation)) {
 	ops := make([]operation, len(requests))
 	c.instant++
 	for i := range ops {
-		ops[i] = operation{Request: requests[i], Outcome: store.Outcome{Status: store.LogBusy}, client: c.number, call: c.instant}
+		ops[i] = operation{Request: requests[i], Outcome: store.Outcome{Status: backend.Skipped}, client: c.number, call: c.instant}
 	}
 	allowance := 1 << 10
 	if c.chance(4) {

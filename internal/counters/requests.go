@@ -13,8 +13,8 @@ import (
 // Epoch is the origin of the monotonic times in statistics.
 var Epoch = time.Now()
 
-// MaxOps bounds wire.Op, so that a set of them fits a uint64.
-const MaxOps = 64
+// MaxOps bounds wire.Op.
+const MaxOps = 128
 
 // A Class selects a latency histogram. The slow log shows the key of every class but Other.
 type Class uint8

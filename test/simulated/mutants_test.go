@@ -1,7 +1,6 @@
 package simulated
 
 import (
-	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -43,16 +42,13 @@ var mutants = []mutant{
 
 // buildMutants builds this package's tests once, with all mutants. MUTANT selects one at run time.
 func buildMutants(t *testing.T) (program string) {
-	dir := t.TempDir()
 	root, err := filepath.Abs("../../internal/cluster")
 	must(t, err)
 	sources := map[string]string{}
 	for _, m := range mutants {
 		path := filepath.Join(root, m.file)
 		if sources[path] == "" {
-			source, err := os.ReadFile(path)
-			must(t, err)
-			sources[path] = string(source)
+			sources[path] = readSource(t, path)
 		}
 		if strings.Count(sources[path], m.old) != 1 {
 			t.Fatalf("%s: %s does not contain %q exactly once", m.name, m.file, m.old)
@@ -61,16 +57,8 @@ func buildMutants(t *testing.T) (program string) {
 		pkg := filepath.Dir(path)
 		sources[filepath.Join(pkg, "mutant.go")] = "package " + filepath.Base(pkg) + `; import "os"; var mutant = os.Getenv("MUTANT")`
 	}
-	replace := map[string]string{}
-	for path, source := range sources {
-		replace[path] = filepath.Join(dir, filepath.Base(filepath.Dir(path))+"-"+filepath.Base(path))
-		must(t, os.WriteFile(replace[path], []byte(source), 0o600))
-	}
-	overlay, err := json.Marshal(map[string]map[string]string{"Replace": replace})
-	must(t, err)
-	must(t, os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o600))
-	program = filepath.Join(dir, "mutants.exe")
-	testutil.Output(t, exec.Command("go", "test", "-c", "-vet=off", "-overlay", filepath.Join(dir, "overlay.json"), "-o", program))
+	program = filepath.Join(t.TempDir(), "mutants.exe")
+	testutil.Output(t, exec.Command("go", "test", "-c", "-vet=off", "-overlay", writeOverlay(t, sources), "-o", program))
 	return program
 }
 

@@ -12,9 +12,6 @@ import (
 	"weensydb/internal/chans"
 )
 
-// MaxRefusals limits how many refused connections are told the reason at a time.
-const MaxRefusals = 64
-
 // Accept passes the connections of l to serve, until l is closed or stop is. After any other
 // error, most likely a lack of file descriptors, it pauses, and counts that in the current Gate.
 func Accept(l net.Listener, current func() *Gate, stop <-chan struct{}, logger *slog.Logger, serve func(net.Conn)) {
@@ -75,17 +72,16 @@ func (g *Gate) TryEnter(p *Place, addr *net.TCPAddr, ip string) bool {
 }
 
 // Refuse runs explain in the background, which tells the client of c why it is refused and closes
-// c. Beyond MaxRefusals, it only closes c.
+// c. Beyond MaxRefusals, or without a descriptor to spare, it only closes c.
 func (g *Gate) Refuse(c net.Conn, explain func()) {
-	select {
-	case g.refusals <- struct{}{}:
-		go func() {
-			explain()
-			<-g.refusals
-		}()
-	default:
+	if !g.beginRefusal() {
 		c.Close()
+		return
 	}
+	go func() {
+		explain()
+		g.endRefusal()
+	}()
 }
 
 // IP returns the host of a remote address that is written as "tcp:host:port", or "" for any other

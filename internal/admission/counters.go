@@ -37,7 +37,7 @@ func (g *Gate) Totals() counters.Server {
 			"timeout": g.Timeouts.Load(), "silent": g.Replaced.Load(), "login_timeout": g.LoginTimeouts.Load(),
 		},
 		TooLarge: g.TooLarge.Load(), NoMemory: g.NoMemory.Load(),
-		Connections: g.Conns(), MaxConnections: int64(g.limits.MaxConns),
+		Connections: g.Conns(), MaxConnections: int64(g.MaxConns()),
 		Accepted: g.Accepted.Load(), BytesRead: g.BytesRead.Load(), BytesWritten: g.BytesWritten.Load(),
 		BufferBytes: g.Budget.Used(), BufferLimit: g.Budget.Limit(), BufferWaiters: g.Budget.Waiters(),
 		Logins: g.Logins.Load(), LoginFailures: g.LoginFailures.Load(),

@@ -27,6 +27,10 @@ type Limits struct {
 	MaxConns        int
 	MaxConnsPerAddr int            // TCP connections from one IP address; 0: no limit
 	Allow           []netip.Prefix // empty: anyone
+
+	// Descriptors is how many file descriptors connections may use, besides those of MaxRefusals and
+	// SpareConns. 0: no limit.
+	Descriptors int
 }
 
 // A Gate admits the connections and calls of a node. It is safe for concurrent use.
@@ -35,9 +39,8 @@ type Limits struct {
 // connection. A silent one has sent no request, or has not logged in. A guest is an HTTP connection
 // that has made no call: it may only be a health check, which has to be answered at the limit too.
 type Gate struct {
-	limits   Limits
-	refusals chan struct{} // a token for each refused connection that is still open
-	Budget   *Budget
+	limits Limits
+	Budget *Budget
 
 	conns, calls atomic.Int64 // conns changes under mu
 	Counters
@@ -52,11 +55,13 @@ type Gate struct {
 	silent    list.List // of *Place, oldest first; active ones are removed lazily
 	guests    list.List // likewise, within the limits
 	spare     list.List // likewise, outside the limits
+
+	descriptors descriptorUse
 }
 
 // NewGate returns a Gate without connections.
 func NewGate(l Limits, b *Budget) *Gate {
-	g := &Gate{limits: l, Budget: b, refusals: make(chan struct{}, MaxRefusals)}
+	g := &Gate{limits: l, Budget: b}
 	if l.MaxConnsPerAddr > 0 {
 		g.connsByIP, g.callsByIP = tally{}, tally{}
 	}
@@ -82,6 +87,7 @@ type Place struct {
 	trial   *trial // or nil
 	active  atomic.Bool
 	counted bool // against the limits
+	doubled bool // see TakeSecondDescriptor
 }
 
 // A trial is the state of a connection that can be replaced.
@@ -157,7 +163,7 @@ func (g *Gate) count(p *Place, guest bool) bool {
 	}
 }
 
-func (g *Gate) fullLocked() bool { return g.conns.Load() >= int64(g.limits.MaxConns) }
+func (g *Gate) fullLocked() bool { return g.conns.Load() >= int64(g.maxConnsLocked()) }
 
 func (g *Gate) addrFullLocked(ip string) bool {
 	return g.connsByIP != nil && g.connsByIP[ip] >= g.limits.MaxConnsPerAddr
@@ -254,6 +260,10 @@ func (p *Place) Leave() {
 func (p *Place) leaveLocked() {
 	if t := p.trial; t != nil && t.gone != nil {
 		close(t.gone)
+	}
+	if p.doubled {
+		p.doubled = false
+		p.gate.descriptors.borrowed--
 	}
 	if p.unlistLocked(); p.counted {
 		p.counted = false

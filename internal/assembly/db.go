@@ -55,7 +55,7 @@ func open(c Config, route Route, dedicated bool) (*DB, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
-	settings := c.Resolve(1)
+	settings := c.Resolve()
 	local, err := c.openEngine(settings.Engine)
 	if err != nil {
 		return nil, err

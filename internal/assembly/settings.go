@@ -20,16 +20,16 @@ type Settings struct {
 	Listen func() (Listeners, error)
 }
 
-// Resolve returns the settings of a valid Config. descriptors is the number of file descriptors
-// that one client connection needs.
-func (c Config) Resolve(descriptors int) Settings {
+// Resolve returns the settings of a valid Config.
+func (c Config) Resolve() Settings {
 	c, itemMemory := c.withTotalMemory()
 	c = c.withDefaults()
 	c.Logger = engine.CheckedLogger(c.Logger)
-	c.lowerMaxConns(descriptors)
+	descriptors := c.lowerMaxConns()
 	// A cluster node that has joined serves clients before it has an Engine.
 	buffers := admission.NewBudget(c.Memory - engine.ItemsMemory(c.Memory, c.MaxItemSize))
-	gate := admission.NewGate(admission.Limits{MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr, Allow: c.Allow}, buffers)
+	limits := admission.Limits{MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr, Allow: c.Allow, Descriptors: descriptors}
+	gate := admission.NewGate(limits, buffers)
 	return Settings{
 		Engine: engine.Config{
 			Memory: c.Memory, ItemMemory: itemMemory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,
@@ -64,17 +64,20 @@ func (c Config) Resolve(descriptors int) Settings {
 const reservedDescriptors = 64
 
 // lowerMaxConns makes sure that no connection takes the descriptor that another, or a
-// segment of the log, needs: without one the log would fail.
-func (c *Config) lowerMaxConns(perConn int) {
+// segment of the log, needs: without one the log would fail. It returns the number of descriptors that
+// connections may use, or 0 if the system has no limit.
+func (c *Config) lowerMaxConns() int {
 	limit := rlimit.Descriptors()
-	most := (limit - reservedDescriptors - server.SpareDescriptors(runtime.GOMAXPROCS(0))) / perConn
-	if limit <= 0 || c.MaxConns <= most {
-		return
+	if limit <= 0 {
+		return 0
 	}
-	lowered := max(1, most)
-	c.Logger.Warn("max conns lowered to fit the file descriptor limit",
-		slog.Int("max_conns", lowered), slog.Int("descriptors", limit))
-	c.MaxConns = lowered
+	available := max(1, limit-reservedDescriptors-server.SpareDescriptors(runtime.GOMAXPROCS(0)))
+	if c.MaxConns > available {
+		c.Logger.Warn("max conns lowered to fit the file descriptor limit",
+			slog.Int("max_conns", available), slog.Int("descriptors", limit))
+		c.MaxConns = available
+	}
+	return available
 }
 
 // protocolVersion is what the version command answers: first the memcached whose

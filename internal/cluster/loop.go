@@ -113,6 +113,10 @@ func (n *Node) publish() {
 		n.term.Store(now.Term)
 	}
 	format := max(v.membership.Version, v.leaderFormat)
+	catalog := n.gateway.Catalog()
+	if now.Memberships != before.Memberships || format != n.version || catalog != n.reservedFor {
+		n.reserveDescriptors(format, catalog)
+	}
 	if now.Serving != before.Serving || now.Leader != before.Leader || now.Term != before.Term || format != n.version {
 		n.setRoute(now, format)
 	}

@@ -66,7 +66,7 @@ func runOnLoopback(t *testing.T, c *clustertest.Cluster, m *clustertest.Member, 
 	defer sockets.Kill()
 	listener, err := sockets.Listen(m.Peer)
 	check(t, err)
-	settings := assembly.Config(m.Config).Resolve(2)
+	settings := assembly.Config(m.Config).Resolve()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	node, err := cluster.Start(ctx, cluster.Config{

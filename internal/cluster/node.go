@@ -19,6 +19,7 @@ import (
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/route"
+	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/engine"
@@ -74,12 +75,14 @@ type Node struct {
 	commit    atomic.Uint64  // Status.Commit of the Replica
 	term      atomic.Uint64  // Status.Term; a vote waits for an fsync, and so for a later step
 
-	mu       sync.Mutex       // held during a step; guards the next five
+	mu       sync.Mutex       // held during a step; guards the next six
 	replica  *replica.Replica // its Rounds need no lock
 	timer    *time.Timer      // nil unless the loop runs
 	draining bool             // see stopClients
 	version  int              // the format at the last setRoute
 	deadline time.Duration    // of timer
+
+	reservedFor *shard.Catalog // at the last reserveDescriptors
 
 	began  time.Time     // the zero of the Replica's clock
 	wakeup chan struct{} // holds one token
@@ -184,7 +187,7 @@ func (n *Node) assemble() (err error) {
 	defer close(ready)
 	n.transport = transport.Start(c.Listener, transport.Options{
 		Key: c.Key, Network: c.Network, Identity: n.identity, Handler: handler{n, ready}, Logger: n.logger,
-		Timeout: c.ElectionTimeout, Seeds: c.seeds, AllNodes: n.catalogAddresses, Misdirected: n.callers.add,
+		Timeout: c.ElectionTimeout, Seeds: c.seeds, AllNodes: n.catalogAddresses, Misdirected: n.callers.add, Gate: c.Server.Gate,
 		Channel: func(c net.Conn) { n.router.Accept(tune(c)) }, ShardChannel: func(c net.Conn) { n.router.AcceptForeign(tune(c)) },
 	})
 	return nil

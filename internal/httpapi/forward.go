@@ -58,7 +58,7 @@ func (s *Server) newForwarder() *forwarder {
 	keepAlive.MaxReceiveBufferPerConnection = keepAlive.MaxConcurrentStreams * keepAlive.MaxReceiveBufferPerStream
 	f.transport = &http.Transport{
 		Protocols: &h2c, HTTP2: keepAlive, DisableCompression: true, IdleConnTimeout: idleTimeout / 2,
-		MaxConnsPerHost: 32, // or every call of a burst would dial
+		MaxConnsPerHost: relay.MaxCallConns, // or every call of a burst would dial
 		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
 			host, _, _ := net.SplitHostPort(addr)
 			node, _ := strconv.ParseUint(host, 10, 64)

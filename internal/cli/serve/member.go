@@ -22,13 +22,9 @@ import (
 	"weensydb/wire"
 )
 
-// relayDescriptors is the number of file descriptors of a client connection on a follower: its
-// own, and that of the connection to the leader.
-const relayDescriptors = 2
-
 // openMember starts a member of a cluster and opens its client listeners.
 func (p *process) openMember(config weensydb.Config) (*instance, error) {
-	m, settings := p.member, assembly.Config(config).Resolve(relayDescriptors)
+	m, settings := p.member, assembly.Config(config).Resolve()
 	if m.joining {
 		if err := checkCanServe(config.Dir, settings); err != nil {
 			return nil, err

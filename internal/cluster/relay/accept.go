@@ -116,11 +116,24 @@ func (f *Front) adopt(c net.Conn, r *request) bool {
 		if v.Local != nil && v.Local.Adopt(c, r.Dialect, &r.Origin) {
 			return true
 		}
-		select {
-		case <-v.ctx.Done():
-		case <-timeout:
+		if !f.awaitNextView(v, timeout) {
 			return false
 		}
 	}
 	return false
+}
+
+// awaitNextView keeps a connection that has no place in the Gate until v is replaced. It returns false
+// after the timeout, or at once if no file descriptor is free. The other node then tries again.
+func (f *Front) awaitNextView(v *view, timeout <-chan time.Time) bool {
+	if !f.gate.BorrowDescriptor() {
+		return false
+	}
+	defer f.gate.ReturnDescriptor()
+	select {
+	case <-v.ctx.Done():
+		return true
+	case <-timeout:
+		return false
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/auth"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/testutil"
@@ -97,6 +98,25 @@ func TestConnectionLimits(t *testing.T) {
 			first.Close()
 			awaitPlace(p)
 		})
+	}
+}
+
+func TestOnlyRelayedConnectionsTakeTwoDescriptors(t *testing.T) {
+	const descriptors = 3
+	p := newPair(t, false, func(_ uint64, c *relay.Config) {
+		c.Server.Gate = admission.NewGate(admission.Limits{MaxConns: descriptors, Descriptors: descriptors}, admission.NewBudget(0))
+	})
+	p.elect()
+	relayed := p.follower.dial().ask("mn\r\n", "MN\r\n")
+	refused := p.follower.dial().ask("mn\r\n", manyConns)
+	refused.Close()
+	relayed.Close()
+	gate := p.follower.config.Server.Gate
+	testutil.Eventually(t, "both connections have left", func() bool { return gate.Conns() == 0 })
+
+	p.follower.lead() // as after an upgrade of the format
+	for range descriptors {
+		p.follower.dial().ask("mn\r\n", "MN\r\n")
 	}
 }
 

@@ -13,6 +13,9 @@ import (
 // wire, so a release without the RPC API declines it.
 const callsDialect wire.Dialect = 255
 
+// MaxCallConns is how many connections a caller of DialCalls may have to one node.
+const MaxCallConns = 32
+
 // Route returns the current Route, and a context that ends when it is replaced or Shutdown begins.
 func (f *Front) Route() (Route, context.Context) {
 	v := f.view.Load()

@@ -113,7 +113,9 @@ func newPair(t *testing.T, portable bool, adjust func(id uint64, c *relay.Config
 			adjust(member.ID, &n.config)
 		}
 		limits := &n.config.Server
-		limits.Gate = admission.NewGate(admission.Limits{MaxConns: limits.MaxConns, MaxConnsPerAddr: limits.MaxConnsPerAddr, Allow: limits.Allow}, admission.NewBudget(0))
+		if limits.Gate == nil {
+			limits.Gate = admission.NewGate(admission.Limits{MaxConns: limits.MaxConns, MaxConnsPerAddr: limits.MaxConnsPerAddr, Allow: limits.Allow}, admission.NewBudget(0))
+		}
 		n.Front = relay.New(n.config)
 		peers = transport.Start(ports[i], transport.Options{
 			Key: key, Handler: n, Timeout: time.Hour, Identity: group.Identity{Cluster: 1, Node: member.ID, Address: member.Address},

@@ -10,6 +10,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/health"
 	"weensydb/internal/network"
@@ -100,6 +101,9 @@ type Options struct {
 	Handler  Handler
 	Logger   *slog.Logger
 	Timeout  time.Duration // the election timeout: redials, reports and dead connections scale with it
+
+	// Gate lends the file descriptors of handshakes beyond ReservedHandshakes. It may be nil.
+	Gate *admission.Gate
 
 	// Seeds returns addresses at which a node that has moved looks for its peers. It may be nil.
 	Seeds func(context.Context) []string

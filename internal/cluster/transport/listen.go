@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -162,46 +161,6 @@ func (a *acknowledger) Read(b []byte) (int, error) {
 		a.c.Write([]byte{0}) // after a failure there may still be messages to read
 	}
 	return a.c.Read(b)
-}
-
-const (
-	maxStrangers = 128
-
-	// strangerGrace is how long a TLS handshake may take before it can lose its place to another.
-	strangerGrace = 250 * time.Millisecond
-)
-
-// strangers are the connections that have not authenticated yet, oldest first.
-type strangers struct {
-	mu  sync.Mutex
-	all []stranger
-}
-
-type stranger struct {
-	net.Conn
-	since time.Time
-}
-
-// add waits for a free place, or closes the oldest connection when its grace period is over.
-func (s *strangers) add(c net.Conn) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for len(s.all) >= maxStrangers && time.Since(s.all[0].since) < strangerGrace {
-		s.mu.Unlock()
-		time.Sleep(time.Millisecond)
-		s.mu.Lock()
-	}
-	if len(s.all) >= maxStrangers {
-		s.all[0].Close()
-		s.all = slices.Delete(s.all, 0, 1)
-	}
-	s.all = append(s.all, stranger{c, time.Now()})
-}
-
-func (s *strangers) remove(c net.Conn) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.all = slices.DeleteFunc(s.all, func(other stranger) bool { return other.Conn == c })
 }
 
 // warningInterval is the least time between two log lines with the same message.

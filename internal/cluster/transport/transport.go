@@ -57,6 +57,7 @@ func Start(l net.Listener, o Options) *Transport {
 	t := &Transport{Options: o, listener: l, nonce: rand.Uint64() | 1, inbound: map[source]*conn{}, moves: map[uint64]uint64{}}
 	t.maxFrame = group.MaxEntry(o.Identity.MaxItemSize) + maxBatch + maxEnvelope
 	t.ctx, t.cancel = context.WithCancel(context.Background())
+	t.strangers.gate = o.Gate
 	t.warnings.last = map[string]time.Time{}
 	t.links.Store(&map[uint64]*link{})
 	t.tasks.Go(t.listen)

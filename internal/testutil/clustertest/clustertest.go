@@ -144,7 +144,7 @@ func (c *Cluster) Add() *Member {
 
 // StorageOptions returns the options of the Member's directory.
 func (m *Member) StorageOptions() storage.Options {
-	e := assembly.Config(m.Config).Resolve(2).Engine
+	e := assembly.Config(m.Config).Resolve().Engine
 	o := storage.Options{Dir: m.Config.Dir, Memory: e.Memory, MaxItemSize: e.MaxItemSize, Logger: e.Logger}
 	if m.Machine != nil {
 		o.FS = m.Disk

@@ -29,7 +29,7 @@ func (m *Member) Launch(key *transport.Key) *Process {
 	ctx, cancel := context.WithCancel(m.cluster.t.Context())
 	p := &Process{cancel: cancel, started: make(chan struct{})}
 	m.process = p
-	settings := assembly.Config(m.Config).Resolve(2)
+	settings := assembly.Config(m.Config).Resolve()
 	storage := m.StorageOptions()
 	config := cluster.Config{
 		Dir: storage.Dir, FS: storage.FS, LogLimit: storage.LogLimit,

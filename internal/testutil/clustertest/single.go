@@ -17,7 +17,7 @@ import (
 func (m *Member) StartSingle() (stop func()) {
 	t := m.cluster.t
 	t.Helper()
-	settings := assembly.Config(m.Config).Resolve(1)
+	settings := assembly.Config(m.Config).Resolve()
 	local, err := engine.Open(settings.Engine, stable.Options{FS: m.Disk, MinSegmentSize: 64 << 10, SegmentSize: 4 << 20})
 	if err != nil {
 		t.Fatal(err)

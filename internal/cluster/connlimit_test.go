@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"math"
+	"strings"
 	"testing"
 
 	"weensydb"
@@ -29,6 +30,9 @@ func TestUpgradeLiftsTheCostsOfFormat2(t *testing.T) {
 		for _, m := range c.Members {
 			testutil.Eventually(t, "the node has the limit of a single node", func() bool {
 				return m.ServerConfig().Gate.MaxConns() == single
+			})
+			testutil.Eventually(t, "the server accepts connections itself", func() bool {
+				return strings.Contains(replyOf(m, "stats conns\n"), "conn_listening")
 			})
 		}
 	})

@@ -45,6 +45,7 @@ type forwarder struct {
 	transport *http.Transport
 	server    http.Server
 	accepted  *queue
+	start     sync.Once // of server; only a leader in format 2 needs it
 }
 
 func (s *Server) newForwarder() *forwarder {
@@ -70,12 +71,12 @@ func (s *Server) newForwarder() *forwarder {
 		ReadTimeout: s.options.RequestTimeout, WriteTimeout: s.options.WriteTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: 2 * maxHeaderBytes,
 		ErrorLog: log.New(errorLog{s}, "", 0),
 	}
-	s.running.Go(func() { f.server.Serve(f.accepted) })
 	return f
 }
 
 // take passes the connection of a follower to the server.
 func (f *forwarder) take(c net.Conn) {
+	f.start.Do(func() { go f.server.Serve(f.accepted) }) // after Shutdown, Serve only closes the queue
 	batched := newBatchConn(c, f.server.WriteTimeout)
 	batched.startBatching()
 	f.accepted.put(bufferedConn{batched, bufio.NewReader(c)})

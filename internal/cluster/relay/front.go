@@ -14,6 +14,7 @@ import (
 
 	"weensydb/internal/admission"
 	"weensydb/internal/chans"
+	"weensydb/internal/endpoint"
 	"weensydb/internal/handover"
 	"weensydb/server"
 	"weensydb/wire"
@@ -32,6 +33,9 @@ type Config struct {
 type Route struct {
 	Local  *server.Server // if this node serves its clients itself
 	Leader uint64         // otherwise the node that leads, or 0
+
+	// Final says that Local serves for the rest of the node's life. It then takes over the listeners.
+	Final bool
 }
 
 // A Front owns the client listeners across changes of leader. It is safe for concurrent use.
@@ -82,7 +86,8 @@ func (f *Front) newView(r Route) *view {
 	return v
 }
 
-// Serve accepts connections until Shutdown, closes l and returns server.ErrClosed.
+// Serve accepts connections until Shutdown, closes l and returns server.ErrClosed. Once a final Route
+// has passed l to the local Server, it returns only when that shuts down.
 func (f *Front) Serve(l net.Listener, d wire.Dialect) error {
 	defer l.Close()
 	if !f.begin() {
@@ -90,12 +95,33 @@ func (f *Front) Serve(l net.Listener, d wire.Dialect) error {
 	}
 	defer f.tasks.Done()
 	defer context.AfterFunc(f.ctx, func() { l.Close() })()
-	admission.Accept(l, func() *admission.Gate { return f.gate }, f.ctx.Done(), f.config.Server.Logger, func(nc net.Conn) {
+	admission.Accept(untilFinal{l, f}, func() *admission.Gate { return f.gate }, f.ctx.Done(), f.config.Server.Logger, func(nc net.Conn) {
 		if local := f.view.Load().Local; local == nil || !local.Adopt(nc, d, nil) {
 			f.admit(nc, d)
 		}
 	})
-	return server.ErrClosed
+	v := f.view.Load()
+	if !v.Final || f.Stopping() {
+		return server.ErrClosed
+	}
+	if _, isTCP := l.(*net.TCPListener); isTCP { // an event loop can accept its connections
+		return v.Local.Serve(endpoint.Listener{Listener: l}, d)
+	}
+	return v.Local.Serve(l, d)
+}
+
+// An untilFinal listener appears closed once the Route is final. An Accept in progress still returns
+// one connection.
+type untilFinal struct {
+	net.Listener
+	front *Front
+}
+
+func (l untilFinal) Accept() (net.Conn, error) {
+	if l.front.view.Load().Final {
+		return nil, net.ErrClosed
+	}
+	return l.Listener.Accept()
 }
 
 // begin counts a task that Shutdown waits for. It returns false if Shutdown has begun.
@@ -157,7 +183,8 @@ func (f *Front) Counters() Counters {
 }
 
 // Shutdown closes the listeners and drains the relays, until ctx ends. Sessions on a local
-// Server are not its concern. Config.Dial must work until it returns.
+// Server are not its concern, but after a final Route it waits until that Server closes the listeners.
+// Config.Dial must work until it returns.
 func (f *Front) Shutdown(ctx context.Context) error {
 	f.mu.Lock()
 	f.cancel()

@@ -34,7 +34,7 @@ type link struct {
 	conn    net.Conn
 	in      *bufio.Reader
 	wakeup  chan struct{} // holds one token
-	backlog atomic.Int64
+	backlog atomic.Int64  // the bytes in small and large
 
 	mu      sync.Mutex // guards the rest
 	urgent  []byte     // frames
@@ -59,19 +59,22 @@ func appendFrame(dst []byte, what int, head, body []byte) []byte {
 func (l *link) Send(head, body []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	size := len(head) + len(body)
 	switch n := len(l.small); {
 	case l.closing:
 		return
 	case len(body) > frameSize:
 		l.large = append(l.large, largeMessage{append([]byte(nil), head...), body})
-	case len(head)+len(body) > frameSize:
+	case size > frameSize:
 		l.large = append(l.large, largeMessage{nil, append(append([]byte(nil), head...), body...)})
 	case n > 0 && len(l.small[n-1]) < frameSize:
 		l.small[n-1] = appendFrame(l.small[n-1], wholeFrame, head, body)
+		size += frameHeader
 	default:
 		l.small, l.spare = append(l.small, appendFrame(l.spare, wholeFrame, head, body)), nil
+		size += frameHeader
 	}
-	l.backlog.Add(int64(len(head) + len(body)))
+	l.backlog.Add(int64(size))
 	chans.Signal(l.wakeup)
 }
 
@@ -133,8 +136,8 @@ func (l *link) next(previous []byte) (batch []byte, done bool) {
 	case len(l.small) > 0:
 		batch, l.spare = l.small[0], batch
 		l.small = l.small[:copy(l.small, l.small[1:])]
+		l.backlog.Add(-int64(len(batch)))
 	case len(l.large) == 0:
-		l.backlog.Store(0)
 		return append(batch, l.last...), l.closing
 	}
 	if len(l.large) > 0 {
@@ -146,8 +149,8 @@ func (l *link) next(previous []byte) (batch []byte, done bool) {
 			what, l.large[0], l.large = lastPartFrame, largeMessage{}, l.large[1:]
 		}
 		batch = appendFrame(batch, what, head, body)
+		l.backlog.Add(-int64(len(head) + len(body)))
 	}
-	l.backlog.Store(max(0, l.backlog.Load()-int64(len(batch))))
 	return batch, false
 }
 

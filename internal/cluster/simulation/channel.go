@@ -53,7 +53,14 @@ func (s *socket) Send(head, body []byte) {
 }
 
 func (s *socket) Urgent(message []byte) { s.Send(message, nil) }
-func (s *socket) Backlog() int          { return 0 }
+
+// Backlog counts the bytes that the other end has not received.
+func (s *socket) Backlog() (queued int) {
+	for _, message := range s.sent[s.peer.got:] {
+		queued += len(message)
+	}
+	return queued
+}
 
 func (s *socket) Close(last []byte) {
 	if s.closed {

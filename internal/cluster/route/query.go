@@ -2,7 +2,7 @@ package route
 
 import (
 	"bytes"
-	"encoding/gob"
+	"errors"
 
 	"weensydb/internal/backend"
 	"weensydb/store"
@@ -26,14 +26,15 @@ func encodeQuery(q *backend.Query) []byte {
 	if sent.Query.Err, sent.Query.Cursor = nil, (store.Cursor{}); c.Holder != nil {
 		sent.Held = c.Holder.Keys[:1]
 	}
-	var b bytes.Buffer
-	gob.NewEncoder(&b).Encode(&sent) // it has only numbers and strings
-	return b.Bytes()
+	return sent.marshal()
 }
 
 func decodeQuery(b []byte, q *backend.Query) bool {
 	var got query
-	if gob.NewDecoder(bytes.NewReader(b)).Decode(&got) != nil || got.Place > store.EndPlace || uint(got.Query.Bucket) >= store.Buckets {
+	if err := got.unmarshal(b); err != nil {
+		return false
+	}
+	if got.Place > store.EndPlace || uint(got.Query.Bucket) >= store.Buckets {
 		return false
 	}
 	*q = got.Query
@@ -42,6 +43,19 @@ func decodeQuery(b []byte, q *backend.Query) bool {
 		q.Cursor.Holder = &store.Prepared{Holding: store.Holding{Keys: got.Held}}
 	}
 	return true
+}
+
+var errInvalidAnswer = errors.New("the leader's answer to a query cannot be decoded")
+
+// takeAnswer completes q with the answer to its call, which is nil if there was no leader.
+func (r *Router) takeAnswer(q *backend.Query, answer []byte) {
+	if answer == nil {
+		q.Err = backend.ErrNoLeader
+	} else if !decodeQuery(answer, q) {
+		q.Err = errInvalidAnswer
+		r.config.Logger.Warn(errInvalidAnswer.Error(), "bytes", len(answer)) // a session does not show the text
+	}
+	q.Barrier = 0
 }
 
 // Query implements backend.Backend.
@@ -53,10 +67,7 @@ func (r *Router) Query(q *backend.Query, t *backend.Ticket) bool {
 	question.Cursor.Page, question.Cursor.Holder = nil, nil
 	f := r.start(&call{kind: queryCall, query: encodeQuery(&question)}, func(answer []byte) {
 		go func() { // decoding would delay the answers behind this one
-			if !decodeQuery(answer, q) {
-				q.Err = backend.ErrNoLeader
-			}
-			q.Barrier = 0
+			r.takeAnswer(q, answer)
 			t.Complete()
 		}()
 	})

@@ -5,6 +5,7 @@ import (
 	"encoding/gob"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"reflect"
 	"regexp"
@@ -28,7 +29,7 @@ func TestQueryFormat(t *testing.T) {
 		return content
 	}
 	var q query
-	if err := gob.NewDecoder(bytes.NewReader(read("testdata/72421ec.gob"))).Decode(&q); err != nil {
+	if err := q.unmarshal(read("testdata/72421ec.gob")); err != nil {
 		t.Fatal(err)
 	}
 	got := describeFields("query", reflect.ValueOf(q))
@@ -54,6 +55,46 @@ func TestQueryFormat(t *testing.T) {
 	failures := []error{watch.ErrStopped, watch.ErrOtherDatabase, watch.ErrCompacted, watch.ErrSlow, errors.ErrUnsupported, backend.ErrOtherOrder, backend.ErrSharded}
 	if !slices.Equal(failureKinds[:], failures) {
 		t.Errorf("failures travel as indexes of %q, want %q", failureKinds, failures)
+	}
+}
+
+func TestReusedGobCodecs(t *testing.T) {
+	for bucket := range 20 {
+		sent := query{Query: backend.Query{Bucket: bucket}, Prefix: "p"}
+		var want bytes.Buffer
+		if err := gob.NewEncoder(&want).Encode(&sent); err != nil {
+			t.Fatal(err)
+		}
+		encoded := sent.marshal()
+		if !bytes.Equal(encoded, want.Bytes()) {
+			t.Fatalf("query %d differs from that of a new encoder", bucket)
+		}
+		var got query
+		if err := got.unmarshal(encoded); err != nil || !reflect.DeepEqual(got, sent) {
+			t.Fatalf("query %d was decoded as %+v: %v", bucket, got, err)
+		}
+		if bucket%3 == 0 && got.unmarshal(encoded[:len(encoded)-1]) == nil {
+			t.Fatalf("query %d was decoded without its last byte", bucket)
+		}
+	}
+
+	var q backend.Query
+	allocations := testing.AllocsPerRun(100, func() { decodeQuery(encodeQuery(&q), &q) })
+	if allocations > 700 { // with the race detector, a pool drops a quarter of its items
+		t.Errorf("a query takes %v allocations", allocations)
+	}
+}
+
+func TestInvalidAnswerIsNotALackOfALeader(t *testing.T) {
+	r := &Router{config: Config{Logger: slog.New(slog.DiscardHandler)}}
+	var q backend.Query
+	r.takeAnswer(&q, []byte("not gob"))
+	if q.Err != errInvalidAnswer {
+		t.Errorf("an invalid answer is reported as: %v", q.Err)
+	}
+	r.takeAnswer(&q, nil)
+	if q.Err != backend.ErrNoLeader {
+		t.Errorf("no answer is reported as: %v", q.Err)
 	}
 }
 

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,9 +9,7 @@ import (
 	"slices"
 	"sync"
 	"syscall"
-	"time"
 
-	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/transport"
@@ -70,43 +67,6 @@ func (h handler) answerCall(ctx context.Context, q call) (a answer) {
 		a = h.submit(ctx, &q)
 	default:
 		a = h.change(ctx, q)
-	}
-	return a
-}
-
-// forward has the leader make a change, and follows changes of leader.
-func (n *Node) forward(ctx context.Context, q call) answer {
-	q.Forwarded = true
-	for giveUp := time.Now().Add(min(cmp.Or(q.Wait, time.Hour), n.leaderWait())); ; {
-		a := answer{Error: "no leader: the cluster has no quorum, or an election is in progress", Retry: true}
-		if status, _ := n.view.current(); status.Leader == n.identity.Node {
-			a = n.submit(ctx, &q)
-		} else if status.Leader != 0 {
-			a = n.askLeader(ctx, status.Leader, &q)
-		}
-		if q.Change.Kind == replica.Remove && q.Change.ID == n.identity.Node && errors.Is(n.Err(), ErrRemoved) {
-			return answer{ID: q.Change.ID}
-		}
-		if !a.Retry || time.Now().After(giveUp) || !chans.Sleep(ctx, n.config.ElectionTimeout/20) {
-			return a
-		}
-	}
-}
-
-// askLeader forwards a call. It gives up on a frozen leader once that has been replaced.
-func (n *Node) askLeader(ctx context.Context, leader uint64, q *call) answer {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	go func() {
-		for chans.Sleep(ctx, 3*n.config.ElectionTimeout) {
-			if status, _ := n.view.current(); status.Leader != leader {
-				cancel()
-			}
-		}
-	}()
-	a, err := exchange(ctx, n.config.dialer(), n.transport.Address(leader), n.identity.Cluster, q)
-	if err != nil && a.Error == "" {
-		return answer{Error: fmt.Sprintf("cannot reach the leader, node %d: %v", leader, err), Retry: true}
 	}
 	return a
 }

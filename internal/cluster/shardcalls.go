@@ -7,10 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
@@ -90,26 +88,6 @@ func (n *Node) upgradeAll(ctx context.Context, c *shard.Catalog, q call) answer 
 	return all
 }
 
-// forwardTo has the leader of a shard answer a call, and follows changes of leader.
-func (n *Node) forwardTo(ctx context.Context, id int, q call) answer {
-	q.Forwarded = true
-	once := q.Command != nil && q.Command.Kind == shard.Backup
-	for giveUp := time.Now().Add(min(cmp.Or(q.Wait, time.Hour), n.leaderWait())); ; {
-		a, sent := answerWith(fmt.Errorf("%w: shard %d has no reachable leader", backend.ErrUnavailable, id), true), true
-		if id == n.identity.Shard && n.table.leader.Load() != nil {
-			a = n.submit(ctx, &q)
-		} else if leader := n.findLeader(ctx, id); leader != nil {
-			a = n.callWhileAlive(ctx, leader, &q)
-		} else {
-			sent = false
-		}
-		if !a.Retry || sent && once || time.Now().After(giveUp) || !chans.Sleep(ctx, n.config.ElectionTimeout/10) {
-			n.gateway.Offer(a.catalog())
-			return a
-		}
-	}
-}
-
 // findLeader returns the reply of a shard's leader, or nil. It accepts any group of this database, and
 // also asks the nodes of Config.Join, because a recovery or new addresses can outdate the catalog.
 func (n *Node) findLeader(ctx context.Context, id int) *reply {
@@ -148,24 +126,6 @@ func (n *Node) find(ctx context.Context, addresses []string, wanted func(*reply)
 	}
 	asking.Wait()
 	return found
-}
-
-// callWhileAlive makes a call that may take long. It gives up on a node that is frozen.
-func (n *Node) callWhileAlive(ctx context.Context, to *reply, q *call) answer {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	go func() {
-		for chans.Sleep(ctx, 3*n.config.ElectionTimeout) {
-			if n.config.ask(ctx, to.Address).Failure != "" {
-				cancel()
-			}
-		}
-	}()
-	a, err := exchange(ctx, n.config.dialer(), to.Address, to.Cluster, q)
-	if err != nil && a.Error == "" {
-		return answerWith(fmt.Errorf("%w: cannot reach the leader of shard %d: %v", backend.ErrUnavailable, to.shard, err), true)
-	}
-	return a
 }
 
 // coordinate runs a command, if this node is the coordinator.

@@ -1,0 +1,117 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/chans"
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/shard"
+)
+
+// forward has the leader of the node's own group make a change, and follows changes of leader.
+func (n *Node) forward(ctx context.Context, q call) answer {
+	q.Forwarded = true
+	removesSelf := q.Change.Kind == replica.Remove && q.Change.ID == n.identity.Node
+	return n.retry(ctx, q.Wait, n.config.ElectionTimeout/20, func() (answer, bool) {
+		a := n.askLeader(ctx, &q)
+		if removesSelf && errors.Is(n.Err(), ErrRemoved) {
+			return answer{ID: q.Change.ID}, false
+		}
+		return a, a.Retry
+	})
+}
+
+// askLeader makes one attempt at the leader that Raft reports. It gives up on a frozen leader once that
+// has been replaced.
+func (n *Node) askLeader(ctx context.Context, q *call) answer {
+	status, _ := n.view.current()
+	leader := status.Leader
+	switch leader {
+	case 0:
+		return answer{Error: "no leader: the cluster has no quorum, or an election is in progress", Retry: true}
+	case n.identity.Node:
+		return n.submit(ctx, q)
+	}
+	stillLeads := func(context.Context) bool {
+		status, _ := n.view.current()
+		return status.Leader == leader
+	}
+	a, err := n.exchangeWhile(ctx, n.transport.Address(leader), n.identity.Cluster, q, stillLeads)
+	if err != nil {
+		return answer{Error: fmt.Sprintf("cannot reach the leader, node %d: %v", leader, err), Retry: true}
+	}
+	return a
+}
+
+// forwardTo has the leader of a shard answer a call, and follows changes of leader.
+func (n *Node) forwardTo(ctx context.Context, id int, q call) answer {
+	q.Forwarded = true
+	atMostOnce := q.Command != nil && q.Command.Kind == shard.Backup
+	a := n.retry(ctx, q.Wait, n.config.ElectionTimeout/10, func() (answer, bool) {
+		a, sent := n.askShardLeader(ctx, id, &q)
+		if sent && atMostOnce {
+			return a, false
+		}
+		return a, a.Retry
+	})
+	n.gateway.Offer(a.catalog())
+	return a
+}
+
+// askShardLeader searches for the leader of a shard, and makes one attempt. It gives up on a leader that
+// stops answering other calls. sent is false if it has found none.
+func (n *Node) askShardLeader(ctx context.Context, id int, q *call) (a answer, sent bool) {
+	if id == n.identity.Shard && n.table.leader.Load() != nil {
+		return n.submit(ctx, q), true
+	}
+	leader := n.findLeader(ctx, id)
+	if leader == nil {
+		return answerWith(fmt.Errorf("%w: shard %d has no reachable leader", backend.ErrUnavailable, id), true), false
+	}
+	responds := func(ctx context.Context) bool { return n.config.ask(ctx, leader.Address).Failure == "" }
+	a, err := n.exchangeWhile(ctx, leader.Address, leader.Cluster, q, responds)
+	if err != nil {
+		a = answerWith(fmt.Errorf("%w: cannot reach the leader of shard %d: %v", backend.ErrUnavailable, id, err), true)
+	}
+	return a, true
+}
+
+// retry repeats attempt while that asks for it, and returns its last answer. It gives up after
+// leaderWait, or after wait if that is shorter and not 0.
+func (n *Node) retry(ctx context.Context, wait, pause time.Duration, attempt func() (a answer, again bool)) answer {
+	limit := n.leaderWait()
+	giveUp := time.Now().Add(min(cmp.Or(wait, limit), limit))
+	for {
+		a, again := attempt()
+		if !again || time.Now().After(giveUp) {
+			return a
+		}
+		if !chans.Sleep(ctx, pause) {
+			return a
+		}
+	}
+}
+
+// exchangeWhile makes a call that may take long, and cancels it when a periodic check fails. It returns
+// an error only if there was no answer.
+func (n *Node) exchangeWhile(ctx context.Context, address string, cluster uint64, q *call, check func(context.Context) bool) (answer, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		for chans.Sleep(ctx, 3*n.config.ElectionTimeout) {
+			if !check(ctx) {
+				cancel()
+			}
+		}
+	}()
+	a, err := exchange(ctx, n.config.dialer(), address, cluster, q)
+	if a.Error != "" {
+		return a, nil
+	}
+	return a, err
+}

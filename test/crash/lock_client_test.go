@@ -9,20 +9,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anishathalye/porcupine"
-
 	"weensydb/internal/testutil/linear"
 )
-
-var errLocks = errors.New("locks")
 
 // A lockHistory is what some clients saw of two locks and an item.
 type lockHistory struct {
 	prefix string // of all names
 	load   *lockLoad
 
-	mu      sync.Mutex
-	entries []porcupine.Operation // guarded by mu
+	mu     sync.Mutex
+	events []linear.LockEvent // guarded by mu
 }
 
 // A lockLoad is all clients of a server and of its successors.
@@ -38,11 +34,11 @@ type lockLoad struct {
 	over    atomic.Int64 // leases that were lost
 }
 
-func (l *lockLoad) now() int64 { return int64(time.Since(l.start)) }
+func (l *lockLoad) now() time.Duration { return time.Since(l.start) }
 
 // A twist is what a client does or tells wrongly once it has a reply, so that the checker
 // must find it.
-type twist func(c *lockClient, r lockRequest, got *lockReply)
+type twist func(c *lockClient, e *linear.LockEvent)
 
 // numbered counts requests, so that each has another ID, and writes another value.
 var numbered atomic.Int64
@@ -69,8 +65,8 @@ func (c *lockClient) run() error {
 		names := 1 + c.rng.IntN(3)
 		ttl := []int64{shortLease, longLease}[c.rng.IntN(2)]
 		got, err := c.lock(names, ttl)
-		if err == nil && !got.refused {
-			err = c.work(names, got.fence, ttl)
+		if err == nil && !got.Refused {
+			err = c.work(names, got.Fence, ttl)
 		} else if err == nil {
 			err = c.visit()
 		}
@@ -121,24 +117,24 @@ func (c *lockClient) visit() error {
 
 // lock asks until it has a reply. Whatever happens to the server, the ID makes of all
 // that it sends one request.
-func (c *lockClient) lock(names int, ttl int64) (got lockReply, err error) {
+func (c *lockClient) lock(names int, ttl int64) (got linear.LockEvent, err error) {
 	which := []string{"lock %sa", "lock %sb", "lockall 2 %[1]sa %[1]sb"}[names-1]
 	line := fmt.Sprintf(which, c.prefix) + fmt.Sprintf(" %d %d id%d\r\n", ttl, c.rng.IntN(3)*shortLease, numbered.Add(1))
-	got, err = c.insist(lockRequest{verb: doLock, names: names}, line)
-	if err == nil && !got.refused {
+	got, err = c.insist(linear.LockEvent{Verb: linear.Acquire, Names: names}, line)
+	if err == nil && !got.Refused {
 		c.load.granted.Add(1)
 	}
 	return got, err
 }
 
 func (c *lockClient) renew(name int, fence uint64, ttl int64) error {
-	_, err := c.insist(lockRequest{verb: doRenew, names: name, fence: fence}, fmt.Sprintf("renew %s %d %d\r\n", c.lockName(name), fence, ttl))
+	_, err := c.insist(linear.LockEvent{Verb: linear.Renew, Names: name, Fence: fence}, fmt.Sprintf("renew %s %d %d\r\n", c.lockName(name), fence, ttl))
 	return err
 }
 
 func (c *lockClient) unlock(name int, fence uint64) error {
-	got, err := c.insist(lockRequest{verb: doUnlock, names: name, fence: fence}, fmt.Sprintf("unlock %s %d\r\n", c.lockName(name), fence))
-	if got.refused {
+	got, err := c.insist(linear.LockEvent{Verb: linear.Release, Names: name, Fence: fence}, fmt.Sprintf("unlock %s %d\r\n", c.lockName(name), fence))
+	if got.Refused {
 		c.load.over.Add(1)
 	}
 	return err
@@ -147,43 +143,45 @@ func (c *lockClient) unlock(name int, fence uint64) error {
 func (c *lockClient) lockName(name int) string { return c.prefix + string("ab"[name>>1]) }
 
 // insist sends line until there is a reply.
-func (c *lockClient) insist(r lockRequest, line string) (got lockReply, err error) {
-	for call := c.load.now(); ; r.repeated = true {
+func (c *lockClient) insist(e linear.LockEvent, line string) (linear.LockEvent, error) {
+	e.Call = c.load.now()
+	for ; ; e.Repeated = true {
 		sent := c.load.now()
 		reply, err := c.ask(line, 1)
 		if errors.Is(err, errSilent) {
-			return got, err
+			return e, err
 		}
 		if err != nil {
 			continue
 		}
-		if got, err = r.understand(reply, sent); err != nil {
-			return got, err
+		if err := parseLockReply(&e, reply, sent); err != nil {
+			return e, err
 		}
-		c.add(r, call, &got)
-		return got, nil
+		c.add(&e)
+		return e, nil
 	}
 }
 
-// understand reads the reply to a request about locks that was sent at that time: from
-// then on the client counts its lease.
-func (r lockRequest) understand(reply string, sent int64) (got lockReply, err error) {
+// parseLockReply adds a reply to e. The client counts its lease from the time when it sent the request.
+func parseLockReply(e *linear.LockEvent, reply string, sent time.Duration) (err error) {
 	var left, waited int64
+	busy := e.Verb == linear.Acquire && reply == "BUSY"
+	lost := reply == "LOST" && (e.Verb != linear.Acquire || e.Repeated)
 	switch {
-	case r.verb == doLock && reply == "BUSY", reply == "LOST" && (r.verb != doLock || r.repeated):
-		got.refused = true
-	case r.verb == doLock:
-		_, err = fmt.Sscanf(reply, "LOCKED %d %d %d", &got.fence, &left, &waited)
-	case r.verb == doRenew:
+	case busy, lost:
+		e.Refused = true
+	case e.Verb == linear.Acquire:
+		_, err = fmt.Sscanf(reply, "LOCKED %d %d %d", &e.Fence, &left, &waited)
+	case e.Verb == linear.Renew:
 		_, err = fmt.Sscanf(reply, "RENEWED %d", &left)
 	case reply != "UNLOCKED":
 		err = linear.ErrUnexpected
 	}
 	if err != nil {
-		return got, fmt.Errorf("%+v: %w: %q", r, errors.Join(linear.ErrUnexpected, err), reply)
+		return fmt.Errorf("%+v: %w: %q", *e, errors.Join(linear.ErrUnexpected, err), reply)
 	}
-	got.until = sent + (waited+left)*int64(time.Millisecond)
-	return got, nil
+	e.Until = sent + time.Duration(waited+left)*time.Millisecond
+	return nil
 }
 
 // write writes the item, if fence is not 0 in a transaction that asks for it.
@@ -191,36 +189,37 @@ func (c *lockClient) write(name int, fence uint64) error {
 	if c.load.plain {
 		return nil
 	}
-	r := lockRequest{verb: doWrite, names: name, fence: fence, value: int(numbered.Add(1))}
-	line, lines := c.set(r.value), 1
+	e := linear.LockEvent{Verb: linear.WriteItem, Names: name, Fence: fence, Value: uint64(numbered.Add(1))}
+	line, lines := c.set(e.Value), 1
 	if fence != 0 {
 		line, lines = fmt.Sprintf("begin\r\nfence %s %d\r\n%s\r\ncommit\r\n", c.lockName(name), fence, line), 4
 	}
-	call := c.load.now()
+	e.Call = c.load.now()
 	reply, err := c.ask(line, lines)
-	got := lockReply{unknown: err != nil, refused: reply == "ABORTED 1 STALE"}
+	e.Unknown = err != nil
+	e.Refused = reply == "ABORTED 1 STALE"
 	switch {
 	case errors.Is(err, errSilent):
 		return err
 	case reply == "FENCED":
 		c.rest(2) // what else the transaction says; it has happened
-	case got.refused:
+	case e.Refused:
 		c.load.refused.Add(1)
 	case err == nil && !strings.HasPrefix(reply, "STORED "):
-		return fmt.Errorf("%+v: %w: %q", r, linear.ErrUnexpected, reply)
+		return fmt.Errorf("%+v: %w: %q", e, linear.ErrUnexpected, reply)
 	}
-	c.add(r, call, &got)
+	c.add(&e)
 	return nil
 }
 
-func (c *lockClient) set(value int) string {
+func (c *lockClient) set(value uint64) string {
 	text := fmt.Sprint(value)
 	return fmt.Sprintf("set %sitem %d\r\n%s", c.prefix, len(text), text)
 }
 
 // read reads the item, if it is there and the server lives for so long.
 func (c *lockClient) read() error {
-	call := c.load.now()
+	e := linear.LockEvent{Verb: linear.ReadItem, Call: c.load.now()}
 	reply, err := c.ask(fmt.Sprintf("get %sitem\r\n", c.prefix), 1)
 	if err == nil && reply != "END" {
 		reply, err = c.rest(1)
@@ -228,21 +227,22 @@ func (c *lockClient) read() error {
 	if err != nil || reply == "END" {
 		return nil
 	}
-	var got lockReply
-	if _, err := fmt.Sscan(reply, &got.value); err != nil {
+	if _, err := fmt.Sscan(reply, &e.Value); err != nil {
 		return fmt.Errorf("%w: %q", linear.ErrUnexpected, reply)
 	}
 	c.rest(1) // END
-	c.add(lockRequest{verb: doRead}, call, &got)
+	c.add(&e)
 	return nil
 }
 
-func (c *lockClient) add(r lockRequest, call int64, got *lockReply) {
+func (c *lockClient) add(e *linear.LockEvent) {
 	if c.load.twist != nil {
-		c.load.twist(c, r, got)
+		c.load.twist(c, e)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.entries = append(c.entries, porcupine.Operation{ClientId: c.id, Input: r, Call: call, Output: *got, Return: c.load.now()})
+	e.Client = c.id
+	e.Return = c.load.now()
+	c.events = append(c.events, *e)
 	c.load.replies.Add(1)
 }

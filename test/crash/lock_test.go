@@ -9,6 +9,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/linear"
 )
 
 // startLocks lets clients loose on two locks and an item each for groups of three.
@@ -35,7 +36,7 @@ func (l *lockLoad) stop(histories []*lockHistory, done chan error) error {
 		errs = append(errs, <-done)
 	}
 	for _, h := range histories {
-		errs = append(errs, checkLocks(h.entries))
+		errs = append(errs, linear.CheckLocks(h.events))
 	}
 	return errors.Join(errs...)
 }
@@ -108,20 +109,22 @@ func TestLocks(t *testing.T) {
 // twists are what a server could do wrongly, done by its clients.
 var twists = map[string]twist{
 	"nothing": nil,
-	"a lock is granted twice": func(c *lockClient, r lockRequest, got *lockReply) {
-		if r.verb == doLock && got.refused {
-			*got = lockReply{fence: c.newest() + 1, until: c.load.now() + int64(time.Hour)}
+	"a lock is granted twice": func(c *lockClient, e *linear.LockEvent) {
+		if e.Verb == linear.Acquire && e.Refused {
+			e.Refused = false
+			e.Fence = c.newest() + 1
+			e.Until = c.load.now() + time.Hour
 		}
 	},
-	"a fence is not checked": func(c *lockClient, r lockRequest, got *lockReply) {
-		if r.verb == doWrite && got.refused {
-			c.ask(c.set(r.value), 1)
-			got.refused = false
+	"a fence is not checked": func(c *lockClient, e *linear.LockEvent) {
+		if e.Verb == linear.WriteItem && e.Refused {
+			c.ask(c.set(e.Value), 1)
+			e.Refused = false
 		}
 	},
-	"a lease ends early": func(c *lockClient, r lockRequest, got *lockReply) {
-		if (r.verb == doLock || r.verb == doRenew) && !got.refused {
-			got.until += int64(time.Hour)
+	"a lease ends early": func(c *lockClient, e *linear.LockEvent) {
+		if (e.Verb == linear.Acquire || e.Verb == linear.Renew) && !e.Refused {
+			e.Until += time.Hour
 		}
 	},
 }
@@ -130,8 +133,8 @@ var twists = map[string]twist{
 func (h *lockHistory) newest() (fence uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, e := range h.entries {
-		fence = max(fence, e.Output.(lockReply).fence)
+	for _, e := range h.events {
+		fence = max(fence, e.Fence)
 	}
 	return fence
 }
@@ -150,7 +153,7 @@ func TestCatchesLocks(t *testing.T) {
 			l := &lockLoad{addr: c.Weensy, twist: twist}
 			histories, done := startLocks(l, 1, rng)
 			err := errors.Join(l.await(400, done), l.stop(histories, done))
-			if (err == nil) != (twist == nil) || twist != nil && !errors.Is(err, errLocks) {
+			if (err == nil) != (twist == nil) || twist != nil && !errors.Is(err, linear.ErrLockHistory) {
 				t.Errorf("the checker says %v", err)
 			}
 		})

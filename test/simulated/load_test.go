@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weensydb/internal/testutil/linear"
 )
 
 // A load is the clients of all machines, with their histories.
@@ -216,4 +218,4 @@ func (l *load) finish() {
 }
 
 // check judges the histories, after all clients have ended.
-func (l *load) check() error { return errors.Join(l.items.check(), checkLock(l.locks.events)) }
+func (l *load) check() error { return errors.Join(l.items.check(), linear.CheckLocks(l.locks.events)) }

@@ -16,36 +16,37 @@ const (
 	shortLease = 50 * time.Millisecond
 )
 
-// locks is the workload of one lock, and of the item that it protects.
+// locks is the workload of one lock, and of the item that it protects. A holder writes its fence there.
 type locks struct {
 	load *load
 
 	mu        sync.Mutex
-	events    []lockEvent
+	events    []linear.LockEvent
 	lastWrite time.Duration // when the latest acknowledged write of the item began
 }
 
 // record adds an event that has just ended with err.
-func (w *locks) record(e lockEvent, err error) error {
-	e.back = w.load.now()
+func (w *locks) record(e linear.LockEvent, err error) error {
+	e.Names = linear.FirstLock
+	e.Return = w.load.now()
 	if err != nil {
-		e.unknown, e.back = true, math.MaxInt64
+		e.Unknown, e.Return = true, math.MaxInt64
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if outcomeOf(err) != refused {
 		w.events = append(w.events, e)
 	}
-	if e.verb == written && err == nil && !e.lost {
-		w.lastWrite = max(w.lastWrite, e.call)
+	if e.Verb == linear.WriteItem && err == nil && !e.Refused {
+		w.lastWrite = max(w.lastWrite, e.Call)
 	}
 	return err
 }
 
-func (w *locks) attempt(verb lockVerb, g *grant, request func() (bool, error)) error {
+func (w *locks) attempt(verb linear.LockVerb, g *grant, request func() (bool, error)) error {
 	call := w.load.now()
 	current, err := request()
-	return w.record(lockEvent{verb: verb, fence: g.fence, call: call, lost: !current}, err)
+	return w.record(linear.LockEvent{Verb: verb, Fence: g.fence, Value: g.fence, Call: call, Refused: !current}, err)
 }
 
 func (w *locks) use(u user, rng *rand.Rand) error {
@@ -54,15 +55,15 @@ func (w *locks) use(u user, rng *rand.Rand) error {
 	if g == nil || err != nil {
 		return err
 	}
-	w.record(lockEvent{verb: granted, fence: g.fence, call: call, until: call + lease}, nil)
+	w.record(linear.LockEvent{Verb: linear.Acquire, Fence: g.fence, Call: call, Until: call + lease}, nil)
 	time.Sleep(upTo(rng, 2*shortLease))
-	writeErr := w.attempt(written, g, g.write)
-	err = w.attempt(released, g, g.unlock)
+	writeErr := w.attempt(linear.WriteItem, g, g.write)
+	err = w.attempt(linear.Release, g, g.unlock)
 	if writeErr != nil {
 		return writeErr
 	}
 	if err == nil && rng.IntN(3) == 0 { // with an old token
-		err = w.attempt(written, g, g.write)
+		err = w.attempt(linear.WriteItem, g, g.write)
 	}
 	if err != nil {
 		return err
@@ -74,13 +75,13 @@ func (w *locks) read(u user) error {
 	w.mu.Lock()
 	lastWrite := w.lastWrite
 	w.mu.Unlock()
-	e := lockEvent{verb: seen, call: w.load.now()}
+	e := linear.LockEvent{Verb: linear.ReadItem, Call: w.load.now()}
 	got, err := u.execute(linear.Op{Verb: linear.Get, Group: fencedGroup})
 	if err != nil || got.Status == linear.NotFound && w.load.items.flushedSince(lastWrite) {
 		return err
 	}
 	if got.Status == linear.Done {
-		e.fence, err = strconv.ParseUint(*got.Value, 10, 64)
+		e.Value, err = strconv.ParseUint(*got.Value, 10, 64)
 	}
 	return w.record(e, err)
 }

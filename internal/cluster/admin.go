@@ -32,7 +32,7 @@ func (a Admin) dialer() transport.Dialer { return transport.Dialer{Key: a.Key} }
 
 // Status describes every member. It works without a quorum.
 func (a Admin) Status(ctx context.Context) (Status, error) {
-	answer, err := exchange(ctx, a.dialer(), a.Addr, 0, &call{})
+	answer, err := exchange(ctx, a.dialer(), a.Addr, 0, &peerCall{})
 	return answer.Status, err
 }
 
@@ -57,29 +57,29 @@ func (a Admin) Upgrade(ctx context.Context) (from, to int, err error) {
 
 // EnableShards lets nodes join other shards than 0. It cannot be undone.
 func (a Admin) EnableShards(ctx context.Context) error {
-	_, err := a.atLeader(ctx, &call{Command: &shard.Command{Kind: shard.Enable}})
+	_, err := a.atLeader(ctx, &peerCall{Command: &shard.Command{Kind: shard.Enable}})
 	return err
 }
 
 // RemoveShard begins to move the slots of a shard to the others. When it has none, its nodes stop.
 func (a Admin) RemoveShard(ctx context.Context, id int) error {
-	_, err := a.atLeader(ctx, &call{Command: &shard.Command{Kind: shard.Remove, Shard: shard.Shard{ID: id}}})
+	_, err := a.atLeader(ctx, &peerCall{Command: &shard.Command{Kind: shard.Remove, Shard: shard.Shard{ID: id}}})
 	return err
 }
 
 func (a Admin) change(ctx context.Context, kind replica.RequestKind, id uint64) (answer, error) {
-	return a.atLeader(ctx, &call{Change: &replica.Request{Kind: kind, ID: id}, Shard: a.Shard})
+	return a.atLeader(ctx, &peerCall{Change: &replica.Request{Kind: kind, ID: id}, Shard: a.Shard})
 }
 
-func (a Admin) atLeader(ctx context.Context, q *call) (answer, error) {
+func (a Admin) atLeader(ctx context.Context, q *peerCall) (answer, error) {
 	if deadline, ok := ctx.Deadline(); ok { // so that the error is the lack of a leader, not a timeout
 		q.Wait = time.Until(deadline) * 3 / 4
 	}
 	return exchange(ctx, a.dialer(), a.Addr, 0, q)
 }
 
-// A call is a request on the peer port, as JSON. Without Change, Command or Records it asks for the status.
-type call struct {
+// A peerCall is a request on the peer port, as JSON. Without Change, Command or Records it asks for the status.
+type peerCall struct {
 	Change      *replica.Request `json:"change,omitempty"`
 	MaxItemSize int64            `json:"max_item_size,omitempty"` // of a joining node
 	Forwarded   bool             `json:"forwarded,omitempty"`     // the receiver asks no other node
@@ -97,7 +97,7 @@ type call struct {
 	ForClient *health.Protection `json:"for_client,omitempty"`
 }
 
-// An answer is the reply to a call.
+// An answer is the reply to a peerCall.
 type answer struct {
 	Error   string `json:"error,omitempty"`
 	Retry   bool   `json:"retry,omitempty"` // the error is the lack of a leader
@@ -123,7 +123,7 @@ type answer struct {
 }
 
 // exchange makes a call. The answer's Error is also returned as an error.
-func exchange(ctx context.Context, d transport.Dialer, addr string, cluster uint64, q *call) (a answer, err error) {
+func exchange(ctx context.Context, d transport.Dialer, addr string, cluster uint64, q *peerCall) (a answer, err error) {
 	request, _ := json.Marshal(q) // it has only numbers and strings
 	reply, err := d.Call(ctx, addr, cluster, request)
 	if err != nil {

@@ -13,7 +13,7 @@ const keyHolder = "cluster key"
 
 // action describes an administrator's call. It returns false for a question, for what nodes send by
 // themselves, and for a call that is logged on the node that has forwarded it.
-func (q *call) action() (a audit.Action, ok bool) {
+func (q *peerCall) action() (a audit.Action, ok bool) {
 	a.User = keyHolder
 	switch {
 	case q.Forwarded:

@@ -19,7 +19,7 @@ import (
 // Call answers an administrator, a joining node, or a member that forwards for them.
 func (h handler) Call(ctx context.Context, request []byte) []byte {
 	<-h.assembled
-	var q call
+	var q peerCall
 	var a answer
 	if err := json.Unmarshal(request, &q); err != nil {
 		a.Error = "invalid request: " + err.Error()
@@ -36,7 +36,7 @@ func (h handler) Call(ctx context.Context, request []byte) []byte {
 	return reply
 }
 
-func (h handler) answerCall(ctx context.Context, q call) (a answer) {
+func (h handler) answerCall(ctx context.Context, q peerCall) (a answer) {
 	if q.ForClient != nil {
 		if err := h.checkProtection(*q.ForClient); err != nil {
 			return answer{Error: err.Error(), Unprotected: true}
@@ -72,7 +72,7 @@ func (h handler) answerCall(ctx context.Context, q call) (a answer) {
 }
 
 // submit makes a change, if this node leads.
-func (n *Node) submit(ctx context.Context, q *call) answer {
+func (n *Node) submit(ctx context.Context, q *peerCall) answer {
 	if q.Command != nil {
 		return n.coordinate(ctx, q)
 	}
@@ -180,7 +180,7 @@ func (n *Node) statusOf(ctx context.Context, cluster uint64, m group.Member) (No
 		}
 		m.Address = n.addressOf(m)
 	}
-	a, err := exchange(ctx, n.config.dialer(), m.Address, cluster, &call{Forwarded: true, Locate: true})
+	a, err := exchange(ctx, n.config.dialer(), m.Address, cluster, &peerCall{Forwarded: true, Locate: true})
 	if err != nil {
 		return NodeStatus{}, err
 	}

@@ -117,7 +117,7 @@ func (n *Node) setRoute(status replica.Status, version int) {
 func (n *Node) askFormat(leader uint64) {
 	ctx, cancel := context.WithTimeout(n.life, n.leaderWait())
 	defer cancel()
-	a, err := exchange(ctx, n.config.dialer(), n.transport.Address(leader), n.identity.Cluster, &call{})
+	a, err := exchange(ctx, n.config.dialer(), n.transport.Address(leader), n.identity.Cluster, &peerCall{})
 	if err == nil {
 		n.step(func() { n.view.leaderFormat = max(n.view.leaderFormat, a.Status.Version) })
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // forward has the leader of the node's own group make a change, and follows changes of leader.
-func (n *Node) forward(ctx context.Context, q call) answer {
+func (n *Node) forward(ctx context.Context, q peerCall) answer {
 	q.Forwarded = true
 	removesSelf := q.Change.Kind == replica.Remove && q.Change.ID == n.identity.Node
 	return n.retry(ctx, q.Wait, n.config.ElectionTimeout/20, func() (answer, bool) {
@@ -28,7 +28,7 @@ func (n *Node) forward(ctx context.Context, q call) answer {
 
 // askLeader makes one attempt at the leader that Raft reports. It gives up on a frozen leader once that
 // has been replaced.
-func (n *Node) askLeader(ctx context.Context, q *call) answer {
+func (n *Node) askLeader(ctx context.Context, q *peerCall) answer {
 	status, _ := n.view.current()
 	leader := status.Leader
 	switch leader {
@@ -49,7 +49,7 @@ func (n *Node) askLeader(ctx context.Context, q *call) answer {
 }
 
 // forwardTo has the leader of a shard answer a call, and follows changes of leader.
-func (n *Node) forwardTo(ctx context.Context, id int, q call) answer {
+func (n *Node) forwardTo(ctx context.Context, id int, q peerCall) answer {
 	q.Forwarded = true
 	atMostOnce := q.Command != nil && q.Command.Kind == shard.Backup
 	a := n.retry(ctx, q.Wait, n.config.ElectionTimeout/10, func() (answer, bool) {
@@ -65,7 +65,7 @@ func (n *Node) forwardTo(ctx context.Context, id int, q call) answer {
 
 // askShardLeader searches for the leader of a shard, and makes one attempt. It gives up on a leader that
 // stops answering other calls. sent is false if it has found none.
-func (n *Node) askShardLeader(ctx context.Context, id int, q *call) (a answer, sent bool) {
+func (n *Node) askShardLeader(ctx context.Context, id int, q *peerCall) (a answer, sent bool) {
 	if id == n.identity.Shard && n.table.leader.Load() != nil {
 		return n.submit(ctx, q), true
 	}
@@ -99,7 +99,7 @@ func (n *Node) retry(ctx context.Context, wait, pause time.Duration, attempt fun
 
 // exchangeWhile makes a call that may take long, and cancels it when a periodic check fails. It returns
 // an error only if there was no answer.
-func (n *Node) exchangeWhile(ctx context.Context, address string, cluster uint64, q *call, check func(context.Context) bool) (answer, error) {
+func (n *Node) exchangeWhile(ctx context.Context, address string, cluster uint64, q *peerCall, check func(context.Context) bool) (answer, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {

@@ -163,7 +163,7 @@ func (n *Node) pollShards() {
 func (n *Node) askHealth(s *shard.Shard) (found shardHealth, ok bool) {
 	for _, address := range s.Addresses {
 		ctx, cancel := context.WithTimeout(n.life, max(n.config.ElectionTimeout, DefaultElectionTimeout))
-		a, err := exchange(ctx, n.config.dialer(), address, s.Group, &call{Forwarded: true})
+		a, err := exchange(ctx, n.config.dialer(), address, s.Group, &peerCall{Forwarded: true})
 		cancel()
 		if err != nil || len(a.Status.Nodes) != 1 {
 			continue

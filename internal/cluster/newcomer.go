@@ -163,7 +163,7 @@ func (n *newcomer) join(ctx context.Context, member founding.Answer, database ui
 	defer cancel()
 	self := n.machine.Self
 	me := group.Member{Address: self.Address, Memory: self.Memory, MaxVersion: self.MaxVersion, Token: self.Process}
-	a, err := exchange(ctx, n.dialer(), member.Address, member.Cluster, &call{
+	a, err := exchange(ctx, n.dialer(), member.Address, member.Cluster, &peerCall{
 		Change: &replica.Request{Kind: replica.Join, Member: me}, MaxItemSize: n.Engine.MaxItemSize, Wait: n.ElectionTimeout,
 	})
 	switch {

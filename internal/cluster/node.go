@@ -69,7 +69,7 @@ type Node struct {
 	storage   *storage.Storage
 	transport *transport.Transport
 	front     *relay.Front
-	gateway   *gateway.Router
+	gateway   *gateway.Gateway
 	router    *route.Router  // of its own shard
 	server    *server.Server // of all sessions on this node
 	commit    atomic.Uint64  // Status.Commit of the Replica

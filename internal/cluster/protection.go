@@ -22,7 +22,7 @@ func (n *Node) TransferLeadership(ctx context.Context, shard int, to uint64) err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 3*n.leaderWait())
 	defer cancel()
-	a := n.change(ctx, call{Change: &replica.Request{Kind: replica.Transfer, ID: to}, Shard: &shard, ForClient: &own})
+	a := n.change(ctx, peerCall{Change: &replica.Request{Kind: replica.Transfer, ID: to}, Shard: &shard, ForClient: &own})
 	switch {
 	case a.Unprotected:
 		return remoteError{a.Error, ErrUnprotected}

@@ -31,18 +31,18 @@ type restoreRequest struct {
 // BeginRestore returns the ID for Restore. It changes nothing if the cluster is not empty or too small.
 func (a Admin) BeginRestore(ctx context.Context, r Restore) (id uint64, err error) {
 	id = rand.Uint64() | 1
-	answer, err := exchange(ctx, a.dialer(), a.Addr, 0, &call{Restore: &restoreRequest{ID: id, Begin: &r}})
+	answer, err := exchange(ctx, a.dialer(), a.Addr, 0, &peerCall{Restore: &restoreRequest{ID: id, Begin: &r}})
 	if err == nil && answer.ID != id {
 		err = errors.New("the node runs a release without shards")
 	}
 	return id, err
 }
 
-// Restore passes a block to gateway.Router.Restore. It may exceed RestoreBytes by one item.
+// Restore passes a block to gateway.Gateway.Restore. It may exceed RestoreBytes by one item.
 func (a Admin) Restore(ctx context.Context, id uint64, block []byte) (err error) {
 	for len(block) > 0 && err == nil {
 		n := min(len(block), RestoreBytes)
-		_, err = exchange(ctx, a.dialer(), a.Addr, 0, &call{Restore: &restoreRequest{ID: id, Piece: block[:n], More: n < len(block)}})
+		_, err = exchange(ctx, a.dialer(), a.Addr, 0, &peerCall{Restore: &restoreRequest{ID: id, Piece: block[:n], More: n < len(block)}})
 		block = block[n:]
 	}
 	return err

@@ -73,7 +73,7 @@ func failedReply(address string, err error) reply {
 func (c *Config) ask(ctx context.Context, address string) reply {
 	ctx, cancel := context.WithTimeout(ctx, 2*max(c.ElectionTimeout, DefaultElectionTimeout))
 	defer cancel()
-	switch a, err := exchange(ctx, c.dialer(), address, 0, &call{Forwarded: true, Locate: true}); {
+	switch a, err := exchange(ctx, c.dialer(), address, 0, &peerCall{Forwarded: true, Locate: true}); {
 	case a.Cluster != 0:
 		leads := len(a.Status.Nodes) == 1 && a.Status.Nodes[0].Role == Leader
 		return reply{Answer: founding.Answer{Address: address, Cluster: a.Cluster}, shard: a.Shard, leads: leads, catalog: a.catalog(), members: a.Members}

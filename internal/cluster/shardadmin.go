@@ -20,7 +20,7 @@ func (a Admin) AbandonShard(ctx context.Context, id int) error {
 
 // recentCommand runs a command that version 0.3.0 lacks.
 func (a Admin) recentCommand(ctx context.Context, kind shard.CommandKind, id int) error {
-	_, err := a.atLeader(ctx, &call{Command: &shard.Command{Kind: kind, Shard: shard.Shard{ID: id}}})
+	_, err := a.atLeader(ctx, &peerCall{Command: &shard.Command{Kind: kind, Shard: shard.Shard{ID: id}}})
 	if err != nil && strings.HasPrefix(err.Error(), "unknown shard command") {
 		return errors.New("the leader of shard 0 runs a version without this command; upgrade the nodes of shard 0 first")
 	}
@@ -35,7 +35,7 @@ func (a Admin) MaxItemSize(ctx context.Context) (int64, error) {
 
 // Catalog returns the newest catalog that the node has seen.
 func (a Admin) Catalog(ctx context.Context) (*shard.Catalog, error) {
-	answer, err := exchange(ctx, a.dialer(), a.Addr, 0, &call{Forwarded: true, Locate: true})
+	answer, err := exchange(ctx, a.dialer(), a.Addr, 0, &peerCall{Forwarded: true, Locate: true})
 	if err != nil {
 		return nil, err
 	}

@@ -52,12 +52,12 @@ func (a *answer) catalog() *shard.Catalog {
 
 // command has the coordinator run c.
 func (n *Node) command(ctx context.Context, c shard.Command) (*shard.Catalog, error) {
-	a := n.forwardTo(ctx, 0, call{Command: &c})
+	a := n.forwardTo(ctx, 0, peerCall{Command: &c})
 	return a.catalog(), a.err()
 }
 
 // change has the leader of the shard that q names make a change. An upgrade concerns all by default.
-func (n *Node) change(ctx context.Context, q call) answer {
+func (n *Node) change(ctx context.Context, q peerCall) answer {
 	switch c := n.gateway.Catalog(); {
 	case q.Change.Kind == replica.Join, q.Shard == nil && c == nil, q.Shard != nil && *q.Shard == n.identity.Shard:
 		return n.forward(ctx, q)
@@ -76,7 +76,7 @@ func (n *Node) change(ctx context.Context, q call) answer {
 }
 
 // upgradeAll returns the lowest versions of any shard, before and after.
-func (n *Node) upgradeAll(ctx context.Context, c *shard.Catalog, q call) answer {
+func (n *Node) upgradeAll(ctx context.Context, c *shard.Catalog, q peerCall) answer {
 	answers := inParallel(c.Shards, func(s shard.Shard) answer { return n.forwardTo(ctx, s.ID, q) })
 	all := answers[0]
 	for i, a := range answers {
@@ -129,7 +129,7 @@ func (n *Node) find(ctx context.Context, addresses []string, wanted func(*reply)
 }
 
 // coordinate runs a command, if this node is the coordinator.
-func (n *Node) coordinate(ctx context.Context, q *call) answer {
+func (n *Node) coordinate(ctx context.Context, q *peerCall) answer {
 	leader, c := n.table.leader.Load(), *q.Command
 	if leader == nil || n.identity.Shard != 0 {
 		return answerWith(shard.ErrStopped, true)
@@ -159,7 +159,7 @@ func (n *Node) coordinate(ctx context.Context, q *call) answer {
 	return answerWith(shard.ErrStopped, true)
 }
 
-func (n *Node) checkCommand(ctx context.Context, q *call) error {
+func (n *Node) checkCommand(ctx context.Context, q *peerCall) error {
 	c, guard := q.Command, n.config.Server.Guard
 	switch version := n.view.members().Version; {
 	case c.Kind == shard.Enable && version < group.ShardsVersion:

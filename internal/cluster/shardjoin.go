@@ -72,7 +72,7 @@ func (n *newcomer) enterShard(ctx context.Context, replies []reply) (s *storage.
 	proposal := shard.Shard{ID: id, Group: self.Disk + 2*uint64(id), Addresses: []string{self.Address}} // Disk is odd, so this is not 0
 	ctx, cancel := context.WithTimeout(ctx, joinTimeouts*max(n.ElectionTimeout, DefaultElectionTimeout))
 	defer cancel()
-	a, err := exchange(ctx, n.dialer(), via.Address, via.Cluster, &call{
+	a, err := exchange(ctx, n.dialer(), via.Address, via.Cluster, &peerCall{
 		Command: &shard.Command{Kind: shard.Add, Shard: proposal}, Wait: n.ElectionTimeout,
 		MaxItemSize: n.Engine.MaxItemSize, Users: n.Server.Guard.HasUsers(), ClientCA: n.Server.Guard.HasClientCA(),
 	})

@@ -18,7 +18,7 @@ import (
 type shardLeader struct {
 	*shard.Leader
 	rounds  *replica.Rounds
-	gateway *gateway.Router
+	gateway *gateway.Gateway
 	end     context.CancelFunc
 	stopped chan struct{}
 }

@@ -127,6 +127,6 @@ func (n *Node) fetchRecords(from uint64) (best recordsPage, err error) {
 
 // askRecords returns an empty page if the member does not answer.
 func (n *Node) askRecords(ctx context.Context, addr string, q recordsRequest) recordsPage {
-	a, _ := exchange(ctx, n.config.dialer(), addr, n.identity.Cluster, &call{Records: &q, Forwarded: true})
+	a, _ := exchange(ctx, n.config.dialer(), addr, n.identity.Cluster, &peerCall{Records: &q, Forwarded: true})
 	return a.Records
 }

@@ -36,18 +36,18 @@ const holdWait = time.Minute
 var errOtherShards = errors.New("the shards or their leaders have changed")
 
 // Snapshot implements backend.Backend.
-func (r *Router) Snapshot(t backend.Transfer) {
-	if r.Catalog() == nil {
-		t.Receiver = &unsharded{Transfer: t, router: r}
-		r.own.Snapshot(t)
+func (g *Gateway) Snapshot(t backend.Transfer) {
+	if g.Catalog() == nil {
+		t.Receiver = &unsharded{Transfer: t, gateway: g}
+		g.own.Snapshot(t)
 		return
 	}
 	go func() {
-		take := r.snapshotShards
+		take := g.snapshotShards
 		if t.WithBytes {
-			take = r.backUp
+			take = g.backUp
 		}
-		err := r.awaitCatalog(r.life)
+		err := g.awaitCatalog(g.life)
 		if err == nil {
 			err = take(t)
 		}
@@ -67,13 +67,13 @@ func (r *Router) Snapshot(t backend.Transfer) {
 // unsharded passes on a snapshot of the node's own group, unless that turns out to be a shard.
 type unsharded struct {
 	backend.Transfer
-	router              *Router
+	gateway             *Gateway
 	announced, replaced bool
 }
 
 func (u *unsharded) Announce(position uint64, size int64) {
-	if u.announced, u.replaced = true, u.router.Catalog() != nil; u.replaced {
-		u.router.Snapshot(u.Transfer)
+	if u.announced, u.replaced = true, u.gateway.Catalog() != nil; u.replaced {
+		u.gateway.Snapshot(u.Transfer)
 	} else {
 		u.Transfer.Announce(position, size)
 	}
@@ -84,20 +84,20 @@ func (u *unsharded) Put(piece []byte) bool { return !u.replaced && u.Transfer.Pu
 func (u *unsharded) Fail(line string) {
 	switch {
 	case u.replaced:
-	case !u.announced && u.router.Catalog() != nil:
-		u.router.Snapshot(u.Transfer)
+	case !u.announced && u.gateway.Catalog() != nil:
+		u.gateway.Snapshot(u.Transfer)
 	default:
 		u.Transfer.Fail(line)
 	}
 }
 
 // snapshotShards has each leader write a snapshot, and announces the highest position and the total size.
-func (r *Router) snapshotShards(t backend.Transfer) error {
-	shards := r.Catalog().Serving()
+func (g *Gateway) snapshotShards(t backend.Transfer) error {
+	shards := g.Catalog().Serving()
 	positions := make([]uint64, len(shards))
 	var size atomic.Int64
 	err := forEach(shards, func(i int, s *shard.Shard) error {
-		d, err := r.to(s).Download(r.life, 0)
+		d, err := g.to(s).Download(g.life, 0)
 		if err == nil {
 			positions[i] = d.Position
 			size.Add(d.Size)
@@ -112,22 +112,22 @@ func (r *Router) snapshotShards(t backend.Transfer) error {
 }
 
 // backUp sends t the parts of all shards as one backup, in the format of a single node.
-func (r *Router) backUp(t backend.Transfer) error {
-	shards, id := r.Catalog().Serving(), rand.Uint64()|1
+func (g *Gateway) backUp(t backend.Transfer) error {
+	shards, id := g.Catalog().Serving(), rand.Uint64()|1
 	parts := make([]io.Reader, len(shards))
 	for i := range shards { // in ascending order, so that two backups cannot wait for each other's turns
-		d, err := r.to(&shards[i]).Download(r.life, id)
+		d, err := g.to(&shards[i]).Download(g.life, id)
 		if err != nil {
-			return r.unlessChanged(shards, err)
+			return g.unlessChanged(shards, err)
 		}
 		defer d.Close()
 		parts[i] = d
 	}
-	ctx, cancel := context.WithTimeout(r.life, holdWait)
+	ctx, cancel := context.WithTimeout(g.life, holdWait)
 	defer cancel()
-	c, err := r.command(ctx, shard.Command{Kind: shard.Backup, Backup: id})
+	c, err := g.command(ctx, shard.Command{Kind: shard.Backup, Backup: id})
 	if err != nil {
-		return r.unlessChanged(shards, err)
+		return g.unlessChanged(shards, err)
 	}
 	if !sameGroups(shards, c.Serving()) {
 		return errOtherShards
@@ -136,8 +136,8 @@ func (r *Router) backUp(t backend.Transfer) error {
 }
 
 // unlessChanged returns err, or errOtherShards if that may be its cause.
-func (r *Router) unlessChanged(shards []shard.Shard, err error) error {
-	if errors.Is(err, shard.ErrStopped) || !sameGroups(shards, r.Catalog().Serving()) {
+func (g *Gateway) unlessChanged(shards []shard.Shard, err error) error {
+	if errors.Is(err, shard.ErrStopped) || !sameGroups(shards, g.Catalog().Serving()) {
 		return errOtherShards
 	}
 	return err

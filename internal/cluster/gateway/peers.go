@@ -14,36 +14,36 @@ import (
 type peer struct {
 	*route.Router
 	group atomic.Uint64 // 0 for shard 0 until the node has a catalog
-	used  bool          // since the last check of expire; guarded by Router.mu
+	used  bool          // since the last check of expire; guarded by Gateway.mu
 }
 
 // to returns the router of a shard, which need not be in the catalog.
-func (r *Router) to(s *shard.Shard) *route.Router {
-	if s.ID == r.config.Shard {
-		return r.own
+func (g *Gateway) to(s *shard.Shard) *route.Router {
+	if s.ID == g.config.Shard {
+		return g.own
 	}
-	if p := r.view.Load().peers[s.ID]; p != nil && (s.Group == 0 || s.Group == p.group.Load()) {
+	if p := g.view.Load().peers[s.ID]; p != nil && (s.Group == 0 || s.Group == p.group.Load()) {
 		return p.Router
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.peerLocked(s).Router
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.peerLocked(s).Router
 }
 
 // peerLocked returns the peer for a group, which it creates if necessary.
-func (r *Router) peerLocked(s *shard.Shard) *peer {
-	p := r.peers[s.Group]
+func (g *Gateway) peerLocked(s *shard.Shard) *peer {
+	p := g.peers[s.Group]
 	if p == nil {
 		p = new(peer)
 		p.group.Store(s.Group)
-		p.Router = route.NewForeign(r.config.Route, func(ctx context.Context, address string) (net.Conn, error) {
-			return r.config.Dial(ctx, address, p.group.Load())
+		p.Router = route.NewForeign(g.config.Route, func(ctx context.Context, address string) (net.Conn, error) {
+			return g.config.Dial(ctx, address, p.group.Load())
 		})
-		if r.peers[s.Group] = p; !r.draining.Load() {
-			p.SetWait(r.config.Wait)
+		if g.peers[s.Group] = p; !g.draining.Load() {
+			p.SetWait(g.config.Wait)
 		}
-		if id := s.ID; r.life.Err() == nil {
-			r.running.Go(func() { r.keep(id, p) })
+		if id := s.ID; g.life.Err() == nil {
+			g.running.Go(func() { g.keep(id, p) })
 		} else {
 			p.Close()
 		}
@@ -53,50 +53,50 @@ func (r *Router) peerLocked(s *shard.Shard) *peer {
 	return p
 }
 
-// keep closes a peer with the Router, or when it has expired.
-func (r *Router) keep(id int, p *peer) {
+// keep closes a peer with the Gateway, or when it has expired.
+func (g *Gateway) keep(id int, p *peer) {
 	defer p.Close()
-	for !r.expire(id, p) {
-		if !chans.Sleep(r.life, 2*r.config.Wait) {
+	for !g.expire(id, p) {
+		if !chans.Sleep(g.life, 2*g.config.Wait) {
 			return
 		}
 	}
 }
 
 // expire forgets a peer that has been neither listed nor used since the last call, and reports that.
-func (r *Router) expire(id int, p *peer) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (g *Gateway) expire(id int, p *peer) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	used := p.used
-	if p.used = r.view.Load().peers[id] == p; !used {
-		delete(r.peers, p.group.Load())
+	if p.used = g.view.Load().peers[id] == p; !used {
+		delete(g.peers, p.group.Load())
 	}
 	return !used
 }
 
 // Reaches reports whether the node has a channel to the leader of a shard.
-func (r *Router) Reaches(s *shard.Shard) bool { return r.to(s).Connected() }
+func (g *Gateway) Reaches(s *shard.Shard) bool { return g.to(s).Connected() }
 
 // isolated implements shard.Splitter.Isolated.
-func (r *Router) isolated() bool {
-	if r.draining.Load() {
+func (g *Gateway) isolated() bool {
+	if g.draining.Load() {
 		return true
 	}
-	for _, p := range &r.view.Load().peers {
+	for _, p := range &g.view.Load().peers {
 		if p != nil && p.Connected() {
 			return false
 		}
 	}
-	return !r.own.Connected()
+	return !g.own.Connected()
 }
 
 // Drain ends all waits for a leader, because the node stops.
-func (r *Router) Drain() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.draining.Store(true)
-	r.own.SetWait(0)
-	for _, p := range r.peers {
+func (g *Gateway) Drain() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.draining.Store(true)
+	g.own.SetWait(0)
+	for _, p := range g.peers {
 		p.SetWait(0)
 	}
 }

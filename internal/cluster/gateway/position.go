@@ -21,27 +21,27 @@ const (
 )
 
 // Position implements backend.Backend. It raises all shards to the highest position among them.
-func (r *Router) Position(ctx context.Context) (uint64, error) {
-	if r.Catalog() == nil {
-		if position, err := r.own.Position(ctx); err != nil || r.Catalog() == nil {
+func (g *Gateway) Position(ctx context.Context) (uint64, error) {
+	if g.Catalog() == nil {
+		if position, err := g.own.Position(ctx); err != nil || g.Catalog() == nil {
 			return position, err
 		}
 	}
-	_, position, err := r.align(ctx, shard.AnySlot)
+	_, position, err := g.align(ctx, shard.AnySlot)
 	return position, err
 }
 
 // align brings the owners of a slot, or of shard.AnySlot, to one position that follows all of their
 // acknowledged changes. The catalog has the owners at that position.
-func (r *Router) align(caller context.Context, slot int) (*shard.Catalog, uint64, error) {
-	ctx, cancel := context.WithTimeout(caller, r.config.Wait)
+func (g *Gateway) align(caller context.Context, slot int) (*shard.Catalog, uint64, error) {
+	ctx, cancel := context.WithTimeout(caller, g.config.Wait)
 	defer cancel()
 	for {
-		c := r.Catalog()
+		c := g.Catalog()
 		owners := c.Owning(slot)
 		positions := make([]uint64, len(owners))
 		err := forEach(owners, func(i int, s *shard.Shard) error {
-			report, err := r.settled(ctx, s, max(c.Moved, c.Compacted), slot != shard.AnySlot)
+			report, err := g.settled(ctx, s, max(c.Moved, c.Compacted), slot != shard.AnySlot)
 			positions[i] = report.Position
 			return err
 		})
@@ -49,12 +49,12 @@ func (r *Router) align(caller context.Context, slot int) (*shard.Catalog, uint64
 		if err == nil {
 			err = forEach(owners, func(i int, s *shard.Shard) (err error) {
 				if positions[i] < highest {
-					_, err = r.probe(ctx, s, highest)
+					_, err = g.probe(ctx, s, highest)
 				}
 				return err
 			})
 		}
-		if now := r.Catalog(); now.Moved == c.Moved && now.Compacted == c.Compacted || ctx.Err() != nil && err != nil {
+		if now := g.Catalog(); now.Moved == c.Moved && now.Compacted == c.Compacted || ctx.Err() != nil && err != nil {
 			return now, highest, cmp.Or(caller.Err(), err)
 		}
 	}
@@ -63,28 +63,28 @@ func (r *Router) align(caller context.Context, slot int) (*shard.Catalog, uint64
 // settled raises a shard, and returns its report once it has applied the transactions that were
 // acknowledged before the call. With unheld, it also waits until no slots are held. That is for the watch
 // of one slot, which must not need shard 0, and so gets the commit of a prepared transaction as an event.
-func (r *Router) settled(ctx context.Context, s *shard.Shard, position uint64, unheld bool) (shard.Report, error) {
-	report, err := r.probe(ctx, s, position)
+func (g *Gateway) settled(ctx context.Context, s *shard.Shard, position uint64, unheld bool) (shard.Report, error) {
+	report, err := g.probe(ctx, s, position)
 	if err == nil && report.Prepared && !unheld {
-		if err := r.awaitCommitted(ctx, s); err != nil {
+		if err := g.awaitCommitted(ctx, s); err != nil {
 			return report, err
 		}
-		report, err = r.probe(ctx, s, 0)
+		report, err = g.probe(ctx, s, 0)
 	}
 	for first := report.Position; err == nil && (report.Unsettled != 0 && report.Unsettled <= first || unheld && report.Held); {
 		chans.Sleep(ctx, pollPause)
-		report, err = r.probe(ctx, s, 0)
+		report, err = g.probe(ctx, s, 0)
 	}
 	return report, err
 }
 
 // awaitCommitted waits until a shard has settled the prepared transactions that clients have committed so
 // far. Only shard 0 knows those, and it acknowledges a commit even if another shard is unavailable.
-func (r *Router) awaitCommitted(ctx context.Context, s *shard.Shard) error {
-	committed, ok := shard.ParsePromises(r.message(ctx, r.Catalog().Find(0), shard.Inspect()))
+func (g *Gateway) awaitCommitted(ctx context.Context, s *shard.Shard) error {
+	committed, ok := shard.ParsePromises(g.message(ctx, g.Catalog().Find(0), shard.Inspect()))
 	for ok && len(committed) > 0 {
 		var open []string
-		open, ok = shard.ParsePromises(r.message(ctx, s, shard.Inspect()))
+		open, ok = shard.ParsePromises(g.message(ctx, s, shard.Inspect()))
 		committed = slices.DeleteFunc(committed, func(name string) bool { return !slices.Contains(open, name) })
 		if len(committed) > 0 {
 			ok = chans.Sleep(ctx, raisePause)
@@ -97,13 +97,13 @@ func (r *Router) awaitCommitted(ctx context.Context, s *shard.Shard) error {
 }
 
 // probe raises a shard. Afterwards the node's catalog is at least as new as that of the shard.
-func (r *Router) probe(ctx context.Context, s *shard.Shard, position uint64) (shard.Report, error) {
+func (g *Gateway) probe(ctx context.Context, s *shard.Shard, position uint64) (shard.Report, error) {
 	for ; ctx.Err() == nil; chans.Sleep(ctx, pollPause) {
-		report, ok := shard.ParseReport(r.message(ctx, s, shard.Probe(position)))
+		report, ok := shard.ParseReport(g.message(ctx, s, shard.Probe(position)))
 		if !ok {
 			break
 		}
-		if report.Position >= position && r.Catalog().Version >= report.Version {
+		if report.Position >= position && g.Catalog().Version >= report.Version {
 			return report, nil
 		}
 	}
@@ -118,8 +118,8 @@ type raiser struct {
 }
 
 // raise tries to raise a shard soon, to a position that another shard has reported. It does not block.
-func (r *Router) raise(id int, position uint64) {
-	x := &r.raisers[id]
+func (g *Gateway) raise(id int, position uint64) {
+	x := &g.raisers[id]
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.goal = max(x.goal, position); x.running {
@@ -130,10 +130,10 @@ func (r *Router) raise(id int, position uint64) {
 		var report shard.Report
 		for goal := x.take(0); goal != 0; goal = x.take(report.Position) {
 			next := time.Now().Add(raisePause)
-			if s := r.Catalog().Find(id); s != nil {
-				report, _ = shard.ParseReport(r.message(r.life, s, shard.Probe(goal)))
+			if s := g.Catalog().Find(id); s != nil {
+				report, _ = shard.ParseReport(g.message(g.life, s, shard.Probe(goal)))
 			}
-			chans.Sleep(r.life, time.Until(next))
+			chans.Sleep(g.life, time.Until(next))
 		}
 	}()
 }
@@ -150,16 +150,16 @@ func (x *raiser) take(reached uint64) (goal uint64) {
 }
 
 // awaitCatalog waits for the first catalog, which a leader is known to have logged.
-func (r *Router) awaitCatalog(ctx context.Context) error {
-	changed := r.Changed()
-	if c := r.Catalog(); c != nil && c.Version > 0 {
+func (g *Gateway) awaitCatalog(ctx context.Context) error {
+	changed := g.Changed()
+	if c := g.Catalog(); c != nil && c.Version > 0 {
 		return nil
 	}
 	select {
 	case <-changed:
 		return nil
 	case <-ctx.Done():
-	case <-time.After(r.config.Wait):
+	case <-time.After(g.config.Wait):
 	}
 	return backend.ErrNoLeader
 }

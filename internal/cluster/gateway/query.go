@@ -17,17 +17,17 @@ import (
 const statsWait = time.Second
 
 // Query implements backend.Backend.
-func (r *Router) Query(q *backend.Query, t *backend.Ticket) bool {
+func (g *Gateway) Query(q *backend.Query, t *backend.Ticket) bool {
 	sharded := func() {
 		q.Err, q.Barrier = nil, 0
-		err := r.queryShards(q)
-		if errors.Is(err, backend.ErrUnavailable) && r.isolated() {
+		err := g.queryShards(q)
+		if errors.Is(err, backend.ErrUnavailable) && g.isolated() {
 			err = backend.ErrNoLeader
 		}
 		q.Err = err
 		t.Complete()
 	}
-	if q.Kind != backend.Identity && r.Catalog() != nil {
+	if q.Kind != backend.Identity && g.Catalog() != nil {
 		go sharded()
 		return false
 	}
@@ -38,26 +38,26 @@ func (r *Router) Query(q *backend.Query, t *backend.Ticket) bool {
 			t.Complete()
 		}
 	})
-	r.own.Query(q, own)
+	g.own.Query(q, own)
 	t.Cancel = own.Cancel
 	return false
 }
 
-func (r *Router) queryShards(q *backend.Query) error {
-	ctx, cancel := context.WithTimeout(r.life, r.config.Wait)
+func (g *Gateway) queryShards(q *backend.Query) error {
+	ctx, cancel := context.WithTimeout(g.life, g.config.Wait)
 	defer cancel()
-	if err := r.awaitCatalog(ctx); err != nil {
+	if err := g.awaitCatalog(ctx); err != nil {
 		return err
 	}
-	switch c := r.Catalog(); q.Kind {
+	switch c := g.Catalog(); q.Kind {
 	case backend.Scan, backend.Page:
-		return r.list(ctx, q)
+		return g.list(ctx, q)
 	case backend.Stats, backend.ItemStats:
-		return r.sumStats(ctx, c.Serving(), q)
+		return g.sumStats(ctx, c.Serving(), q)
 	case backend.SetMemory:
-		return forEach(c.Serving(), func(_ int, s *shard.Shard) error { return ask(ctx, r.to(s), new(*q), anySlots) })
+		return forEach(c.Serving(), func(_ int, s *shard.Shard) error { return ask(ctx, g.to(s), new(*q), anySlots) })
 	default:
-		return ask(ctx, r.to(c.Find(0)), q, anySlots)
+		return ask(ctx, g.to(c.Find(0)), q, anySlots)
 	}
 }
 
@@ -86,16 +86,16 @@ func ask(ctx context.Context, to *route.Router, q *backend.Query, slots uint64) 
 }
 
 // sumStats adds up the shards that answer.
-func (r *Router) sumStats(ctx context.Context, shards []shard.Shard, q *backend.Query) error {
+func (g *Gateway) sumStats(ctx context.Context, shards []shard.Shard, q *backend.Query) error {
 	parts := slices.Repeat([]backend.Query{{Kind: q.Kind}}, len(shards))
 	brief, cancel := context.WithTimeout(ctx, statsWait)
 	defer cancel()
 	err := forEach(shards, func(i int, s *shard.Shard) error {
 		wait := brief
-		if r.Reaches(s) || s.ID == r.config.Shard {
+		if g.Reaches(s) || s.ID == g.config.Shard {
 			wait = ctx
 		}
-		parts[i].Err = ask(wait, r.to(s), &parts[i], anySlots)
+		parts[i].Err = ask(wait, g.to(s), &parts[i], anySlots)
 		return parts[i].Err
 	})
 	q.Stats, q.OldestAccess = parts[0].Stats, 0
@@ -116,20 +116,20 @@ func (r *Router) sumStats(ctx context.Context, shards []shard.Shard, q *backend.
 // list reads a page from the shard that q.Tour has reached. Each shard checks that it has the slots that
 // it had when the tour began, so no key is left out or repeated. A listing within one slot needs only
 // q.Order for that, and so survives the moves of other slots.
-func (r *Router) list(ctx context.Context, q *backend.Query) error {
+func (g *Gateway) list(ctx context.Context, q *backend.Query) error {
 	prefix, tour := q.Cursor.Prefix, &q.Tour
 	if q.Kind == backend.Scan {
 		prefix = q.Range.Prefix
 	}
 	slot := shard.SlotOf(watch.Request{Key: []byte(prefix)})
-	if c := r.Catalog(); tour.Moved > c.Moved { // the page token is from a node with a newer catalog
-		if _, err := r.probe(ctx, c.Find(0), 0); err != nil {
+	if c := g.Catalog(); tour.Moved > c.Moved { // the page token is from a node with a newer catalog
+		if _, err := g.probe(ctx, c.Find(0), 0); err != nil {
 			return err
 		}
 	}
 	for yielded := false; ctx.Err() == nil; chans.Sleep(ctx, pollPause) {
-		changed := r.Changed()
-		c := r.Catalog()
+		changed := g.Changed()
+		c := g.Catalog()
 		owners := c.Owning(slot)
 		if tour.Shards = len(owners); q.Order == 0 && tour.Done == 0 || slot != shard.AnySlot {
 			tour.Moved = c.Moved
@@ -139,18 +139,18 @@ func (r *Router) list(ctx context.Context, q *backend.Query) error {
 		}
 		s := &owners[tour.Done]
 		if q.Order == 0 {
-			report, err := r.settled(ctx, s, 0, false)
+			report, err := g.settled(ctx, s, 0, false)
 			if err != nil {
 				return err
 			}
 			moveWaits := report.Moving && report.Version >= c.Version
 			if moveWaits && tour.Done == 0 && !yielded {
 				yielded = true
-				r.awaitMove(changed)
+				g.awaitMove(changed)
 				continue
 			}
 		}
-		if err := ask(ctx, r.to(s), q, c.Slots(s.ID).Digest()); !errors.Is(err, backend.ErrSharded) {
+		if err := ask(ctx, g.to(s), q, c.Slots(s.ID).Digest()); !errors.Is(err, backend.ErrSharded) {
 			return err
 		}
 	}
@@ -159,10 +159,10 @@ func (r *Router) list(ctx context.Context, q *backend.Query) error {
 
 // awaitMove lets a move go before a new listing. Every move ends with a catalog, which closes changed.
 // The move may have to wait long for other listings, so this does not wait for long.
-func (r *Router) awaitMove(changed <-chan struct{}) {
+func (g *Gateway) awaitMove(changed <-chan struct{}) {
 	select {
 	case <-changed:
-	case <-r.life.Done():
-	case <-time.After(r.config.Wait / 2):
+	case <-g.life.Done():
+	case <-time.After(g.config.Wait / 2):
 	}
 }

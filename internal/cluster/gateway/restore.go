@@ -16,12 +16,12 @@ import (
 var errNotEmpty = errors.New("the cluster is not empty; delete its items with flush_all, and purge its mailboxes")
 
 // BeginRestore checks that the cluster is empty and may hold so many bytes, and raises the counters of all shards.
-func (r *Router) BeginRestore(ctx context.Context, after store.Numbers, bytes int64) error {
-	if r.Catalog() == nil {
+func (g *Gateway) BeginRestore(ctx context.Context, after store.Numbers, bytes int64) error {
+	if g.Catalog() == nil {
 		return shard.ErrDisabled
 	}
 	for q := (backend.Query{Kind: backend.Page, Cursor: store.Cursor{KeysOnly: true}}); ; {
-		if err := r.queryShards(&q); err != nil {
+		if err := g.queryShards(&q); err != nil {
 			return err
 		} else if len(q.Cursor.Page) > 0 {
 			return errNotEmpty
@@ -34,7 +34,7 @@ func (r *Router) BeginRestore(ctx context.Context, after store.Numbers, bytes in
 		q.Cursor.Seek(0)
 	}
 	q := backend.Query{Kind: backend.Stats}
-	switch err := r.queryShards(&q); {
+	switch err := g.queryShards(&q); {
 	case err != nil:
 		return err
 	case q.Stats.Locks.Messages > 0:
@@ -42,13 +42,13 @@ func (r *Router) BeginRestore(ctx context.Context, after store.Numbers, bytes in
 	case q.Stats.Free+q.Stats.Bytes < bytes:
 		return fmt.Errorf("the backup needs at least %d bytes of memory, and the shards have %d; add a shard", bytes, q.Stats.Free+q.Stats.Bytes)
 	}
-	return r.load(ctx, after, nil)
+	return g.load(ctx, after, nil)
 }
 
 // Restore applies a block in the format of a snapshot. It stores items as they are, sends messages again,
 // and schedules a delayed flush.
-func (r *Router) Restore(ctx context.Context, after store.Numbers, block []byte) error {
-	host := backend.Host{Backend: r, Callers: backend.NewCallers(r.life.Done())}
+func (g *Gateway) Restore(ctx context.Context, after store.Numbers, block []byte) error {
+	host := backend.Host{Backend: g, Callers: backend.NewCallers(g.life.Done())}
 	err := eachRecord(block, func(_ uint64, record *store.Record) error {
 		var req store.Request
 		switch e := &record.Effects[0]; e.Kind {
@@ -66,15 +66,15 @@ func (r *Router) Restore(ctx context.Context, after store.Numbers, block []byte)
 	if err != nil {
 		return err
 	}
-	return r.load(ctx, after, block)
+	return g.load(ctx, after, block)
 }
 
 // load divides the items of a block among the shards, and again what a move or a failover has left over.
-func (r *Router) load(ctx context.Context, after store.Numbers, block []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, 3*r.config.Wait)
+func (g *Gateway) load(ctx context.Context, after store.Numbers, block []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*g.config.Wait)
 	defer cancel()
 	for {
-		c := r.Catalog()
+		c := g.Catalog()
 		var parts [shard.MaxShards][]byte
 		err := eachRecord(block, func(position uint64, record *store.Record) error {
 			if e := &record.Effects[0]; e.Kind == store.Put {
@@ -87,7 +87,7 @@ func (r *Router) load(ctx context.Context, after store.Numbers, block []byte) er
 			return err
 		}
 		err = forEach(c.Owning(shard.AnySlot), func(_ int, s *shard.Shard) (err error) {
-			parts[s.ID], err = shard.ParseLoaded(r.message(ctx, s, shard.Load(c.Version, after, parts[s.ID])), parts[s.ID])
+			parts[s.ID], err = shard.ParseLoaded(g.message(ctx, s, shard.Load(c.Version, after, parts[s.ID])), parts[s.ID])
 			return err
 		})
 		if block = slices.Concat(parts[:]...); !errors.Is(err, backend.ErrUnavailable) || !chans.Sleep(ctx, raisePause) {

@@ -22,7 +22,7 @@ var errBreak = errors.New("the consumer has stopped")
 
 // A watcher is the watch of one client.
 type watcher struct {
-	router  *Router
+	gateway *Gateway
 	request watch.Request // it resumes after the last event
 	yield   func(watch.Event, error) bool
 
@@ -54,9 +54,9 @@ type arrival struct {
 }
 
 // Watch implements backend.Backend. While a shard that it reads is unavailable, it only repeats its position.
-func (r *Router) Watch(ctx context.Context, request watch.Request) iter.Seq2[watch.Event, error] {
+func (g *Gateway) Watch(ctx context.Context, request watch.Request) iter.Seq2[watch.Event, error] {
 	return func(yield func(watch.Event, error) bool) {
-		w := &watcher{router: r, request: request, yield: yield}
+		w := &watcher{gateway: g, request: request, yield: yield}
 		err := w.followOwn(ctx)
 		if err == nil {
 			err = w.begin(ctx)
@@ -72,12 +72,12 @@ func (r *Router) Watch(ctx context.Context, request watch.Request) iter.Seq2[wat
 
 // followOwn returns nil when shards are enabled.
 func (w *watcher) followOwn(ctx context.Context) error {
-	r := w.router
-	if r.Catalog() != nil {
+	g := w.gateway
+	if g.Catalog() != nil {
 		return nil
 	}
-	for event, err := range r.own.Watch(ctx, w.request) {
-		if r.Catalog() != nil || slices.ContainsFunc(event.Changes, func(c watch.Change) bool { return c.Kind == watch.Annotation }) {
+	for event, err := range g.own.Watch(ctx, w.request) {
+		if g.Catalog() != nil || slices.ContainsFunc(event.Changes, func(c watch.Change) bool { return c.Kind == watch.Annotation }) {
 			break
 		}
 		if err == nil {
@@ -87,7 +87,7 @@ func (w *watcher) followOwn(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.awaitCatalog(ctx)
+	return g.awaitCatalog(ctx)
 }
 
 func (w *watcher) deliver(e watch.Event) error {
@@ -100,14 +100,14 @@ func (w *watcher) deliver(e watch.Event) error {
 
 // begin checks the cursor and creates the merge.
 func (w *watcher) begin(ctx context.Context) error {
-	r, q, slot := w.router, &w.request, shard.SlotOf(w.request)
-	if q.Identity != "" && q.Identity != wire.FormatIdentity(r.Catalog().Database) {
+	g, q, slot := w.gateway, &w.request, shard.SlotOf(w.request)
+	if q.Identity != "" && q.Identity != wire.FormatIdentity(g.Catalog().Database) {
 		return watch.ErrOtherDatabase
 	}
-	c, position, err := r.align(ctx, slot)
+	c, position, err := g.align(ctx, slot)
 	if err == nil && q.Resume && q.After > position && slot != shard.AnySlot { // another shard may have got that far
-		if _, err = r.Position(ctx); err == nil {
-			c, position, err = r.align(ctx, slot)
+		if _, err = g.Position(ctx); err == nil {
+			c, position, err = g.align(ctx, slot)
 		}
 	}
 	switch {
@@ -173,7 +173,7 @@ func (w *watcher) steer(ctx context.Context) (lagging bool) {
 		}
 		if goal := w.merge.Goal(s); goal != 0 && f.confirmed {
 			lagging = true
-			if w.router.raise(s.Shard.ID, goal); f.asked <= s.Reached() {
+			if w.gateway.raise(s.Shard.ID, goal); f.asked <= s.Reached() {
 				f.asked = goal
 				f.goal.Set(goal)
 			}
@@ -229,16 +229,16 @@ func (w *watcher) open(ctx context.Context, s *shard.Source) *feed {
 
 // read passes on the events of one watch on a shard, and reports whether another should follow.
 func (w *watcher) read(ctx context.Context, f *feed, request *watch.Request) (again bool) {
-	r, id := w.router, f.source.Shard.ID
+	g, id := w.gateway, f.source.Shard.ID
 	s := &f.source.Shard
-	if now := r.Catalog().Find(id); now == nil || now.Group != s.Group {
+	if now := g.Catalog().Find(id); now == nil || now.Group != s.Group {
 		return w.pass(ctx, arrival{feed: f, err: fmt.Errorf("%w: shard %d was removed or recovered", watch.ErrCompacted, id)})
 	}
-	if _, err := r.probe(ctx, s, request.After); err != nil { // a new owner may be behind
+	if _, err := g.probe(ctx, s, request.After); err != nil { // a new owner may be behind
 		// A client of an isolated node should try another.
-		return !r.isolated() || w.pass(ctx, arrival{feed: f, err: watch.ErrStopped})
+		return !g.isolated() || w.pass(ctx, arrival{feed: f, err: watch.ErrStopped})
 	}
-	for event, err := range r.to(s).Watch(ctx, *request) {
+	for event, err := range g.to(s).Watch(ctx, *request) {
 		if errors.Is(err, watch.ErrStopped) {
 			break
 		}

@@ -16,7 +16,7 @@ import (
 	"weensydb/store"
 )
 
-// Config configures a Router.
+// Config configures a Gateway.
 type Config struct {
 	Route route.Config  // of the node's own shard
 	Shard int           // its ID
@@ -32,8 +32,8 @@ type Config struct {
 	Command func(context.Context, shard.Command) (*shard.Catalog, error)
 }
 
-// A Router is the backend.Router of a node. It is safe for concurrent use.
-type Router struct {
+// A Gateway is the backend.Router of a node. It is safe for concurrent use.
+type Gateway struct {
 	backend.Router // own, for the calls that concern no other shard
 
 	config Config
@@ -58,141 +58,141 @@ type view struct {
 	replaced chan struct{}
 }
 
-// New returns a Router without a catalog. A node of a shard other than 0 must not act as if it had all
+// New returns a Gateway without a catalog. A node of a shard other than 0 must not act as if it had all
 // data, so it begins with version 0, in which a shard 0 at an unknown address owns everything.
-func New(c Config) *Router {
-	r := &Router{config: c, peers: map[uint64]*peer{}}
-	r.config.Route.Gateway, r.config.Route.Catalog = r, r.receive
-	r.life, r.end = context.WithCancel(context.Background())
-	r.view.Store(&view{replaced: make(chan struct{})})
-	r.own = route.New(r.config.Route)
-	r.Router = r.own
+func New(c Config) *Gateway {
+	g := &Gateway{config: c, peers: map[uint64]*peer{}}
+	g.config.Route.Gateway, g.config.Route.Catalog = g, g.receive
+	g.life, g.end = context.WithCancel(context.Background())
+	g.view.Store(&view{replaced: make(chan struct{})})
+	g.own = route.New(g.config.Route)
+	g.Router = g.own
 	began := time.Now()
-	r.splitter = shard.Splitter{
-		Catalog: r.Catalog, Isolated: r.isolated, Wait: c.Wait,
-		Route: r.route,
+	g.splitter = shard.Splitter{
+		Catalog: g.Catalog, Isolated: g.isolated, Wait: c.Wait,
+		Route: g.route,
 		Now:   func() time.Duration { return time.Since(began) }, After: func(pause time.Duration, f func()) { time.AfterFunc(pause, f) },
 	}
 	if c.Shard != 0 {
-		r.Offer(&shard.Catalog{Database: c.Database, Shards: []shard.Shard{{State: shard.Active}}})
+		g.Offer(&shard.Catalog{Database: c.Database, Shards: []shard.Shard{{State: shard.Active}}})
 	}
-	return r
+	return g
 }
 
 // Close closes all channels.
-func (r *Router) Close() {
-	r.Drain()
-	r.mu.Lock()
-	r.end()
-	r.mu.Unlock()
-	r.own.Close()
-	r.running.Wait()
+func (g *Gateway) Close() {
+	g.Drain()
+	g.mu.Lock()
+	g.end()
+	g.mu.Unlock()
+	g.own.Close()
+	g.running.Wait()
 }
 
 // Own returns the router of the node's own shard.
-func (r *Router) Own() *route.Router { return r.own }
+func (g *Gateway) Own() *route.Router { return g.own }
 
 // Catalog returns the newest catalog that the node has seen, or nil if it has seen none.
-func (r *Router) Catalog() *shard.Catalog { return r.view.Load().catalog }
+func (g *Gateway) Catalog() *shard.Catalog { return g.view.Load().catalog }
 
 // Changed returns a channel that is closed at the next catalog. Call it before Catalog.
-func (r *Router) Changed() <-chan struct{} { return r.view.Load().replaced }
+func (g *Gateway) Changed() <-chan struct{} { return g.view.Load().replaced }
 
 // Sharded implements backend.Router.
-func (r *Router) Sharded() bool { return r.Catalog() != nil }
+func (g *Gateway) Sharded() bool { return g.Catalog() != nil }
 
 // Announce implements shard.Config.Announce.
-func (r *Router) Announce(catalog []byte) {
-	r.receive(catalog)
-	r.own.Announce(catalog)
+func (g *Gateway) Announce(catalog []byte) {
+	g.receive(catalog)
+	g.own.Announce(catalog)
 }
 
 // receive takes a catalog from a leader.
-func (r *Router) receive(catalog []byte) {
+func (g *Gateway) receive(catalog []byte) {
 	if c, err := shard.ParseCatalog(catalog); err == nil {
-		r.adopt(c, true)
+		g.adopt(c, true)
 	}
 }
 
 // Offer takes a committed catalog from another source, if it is newer. c may be nil.
-func (r *Router) Offer(c *shard.Catalog) {
+func (g *Gateway) Offer(c *shard.Catalog) {
 	if c != nil {
-		r.adopt(c, false)
+		g.adopt(c, false)
 	}
 }
 
-func (r *Router) adopt(c *shard.Catalog, replaceEqual bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	old, next := r.view.Load(), &view{catalog: c, replaced: make(chan struct{})}
+func (g *Gateway) adopt(c *shard.Catalog, replaceEqual bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	old, next := g.view.Load(), &view{catalog: c, replaced: make(chan struct{})}
 	if has := old.catalog; has != nil && (c.Database != has.Database || c.Version < has.Version || c.Version == has.Version && !replaceEqual) {
 		return
 	}
-	if p, group := r.peers[0], c.Shards[0].Group; p != nil && r.peers[group] == nil { // queries may be waiting in it
-		delete(r.peers, 0)
+	if p, group := g.peers[0], c.Shards[0].Group; p != nil && g.peers[group] == nil { // queries may be waiting in it
+		delete(g.peers, 0)
 		p.group.Store(group)
-		r.peers[group] = p
+		g.peers[group] = p
 	}
 	for _, s := range c.Shards {
-		if s.ID != r.config.Shard {
-			next.peers[s.ID] = r.peerLocked(&s)
+		if s.ID != g.config.Shard {
+			next.peers[s.ID] = g.peerLocked(&s)
 		}
 	}
 	if len(c.Shards) > 1 {
-		r.own.FailFast()
+		g.own.FailFast()
 	}
-	r.view.Store(next)
+	g.view.Store(next)
 	close(old.replaced)
 }
 
 // Send implements backend.Router.
-func (r *Router) Send(w *backend.Window, t *backend.Ticket) { r.send(w, t, false) }
+func (g *Gateway) Send(w *backend.Window, t *backend.Ticket) { g.send(w, t, false) }
 
 // Execute implements backend.Backend.
-func (r *Router) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
-	return route.Execute(r.send, req, res, t)
+func (g *Gateway) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
+	return route.Execute(g.send, req, res, t)
 }
 
-func (r *Router) send(w *backend.Window, t *backend.Ticket, waiter bool) {
-	if r.Sharded() {
-		r.splitter.Send(w, t, waiter)
+func (g *Gateway) send(w *backend.Window, t *backend.Ticket, waiter bool) {
+	if g.Sharded() {
+		g.splitter.Send(w, t, waiter)
 	} else {
-		r.own.Route(w, t, waiter)
+		g.own.Route(w, t, waiter)
 	}
 }
 
 // route implements shard.Splitter.Route. Under version 0 it tries the node's own shard, whose leader
 // sends the catalog before it refuses anything, so that a start does not depend on shard 0.
-func (r *Router) route(to *shard.Shard, w *backend.Window, t *backend.Ticket, waiter bool) {
+func (g *Gateway) route(to *shard.Shard, w *backend.Window, t *backend.Ticket, waiter bool) {
 	if to.Group == 0 {
-		r.own.Route(w, t, waiter)
+		g.own.Route(w, t, waiter)
 	} else {
-		r.to(to).Route(w, t, waiter)
+		g.to(to).Route(w, t, waiter)
 	}
 }
 
 // Directory returns the version of the catalog, the shard of each slot, and the node's own shard.
 // owners is nil without shards, and must not be modified.
-func (r *Router) Directory() (version uint64, owners *[slot.Count]uint8, own int) {
-	if c := r.Catalog(); c != nil {
+func (g *Gateway) Directory() (version uint64, owners *[slot.Count]uint8, own int) {
+	if c := g.Catalog(); c != nil {
 		version, owners = c.Version, &c.Owners
 	}
-	return version, owners, r.config.Shard
+	return version, owners, g.config.Shard
 }
 
 // Message implements shard.Config.Send.
-func (r *Router) Message(to shard.Shard, m []byte, done func(reply []byte)) {
-	router := r.to(&to)
-	if router != r.own && !router.Connected() { // during a recovery, the coordinator knows more than the catalog
+func (g *Gateway) Message(to shard.Shard, m []byte, done func(reply []byte)) {
+	router := g.to(&to)
+	if router != g.own && !router.Connected() { // during a recovery, the coordinator knows more than the catalog
 		router.SetAddresses(to.Addresses)
 	}
 	router.Message(m, done)
 }
 
 // message returns the reply of shard.Leader.Handle, or nil if the shard is unavailable or ctx ends.
-func (r *Router) message(ctx context.Context, s *shard.Shard, m []byte) []byte {
+func (g *Gateway) message(ctx context.Context, s *shard.Shard, m []byte) []byte {
 	replies := make(chan []byte, 1)
-	r.to(s).Message(m, func(reply []byte) { replies <- reply })
+	g.to(s).Message(m, func(reply []byte) { replies <- reply })
 	select {
 	case reply := <-replies:
 		return reply
@@ -202,6 +202,6 @@ func (r *Router) message(ctx context.Context, s *shard.Shard, m []byte) []byte {
 }
 
 // command has the coordinator run c. Its errors include those of package shard, and backend.ErrUnavailable.
-func (r *Router) command(ctx context.Context, c shard.Command) (*shard.Catalog, error) {
-	return r.config.Command(ctx, c)
+func (g *Gateway) command(ctx context.Context, c shard.Command) (*shard.Catalog, error) {
+	return g.config.Command(ctx, c)
 }

@@ -33,6 +33,10 @@ type Operation struct {
 	Store  store.Op       // what the backend executes, if anything
 	Lock   lock.Op        // for store.Coordinate
 	Reply  string         // of a success in memcached's text protocol, if that is a single word
+
+	Meta    bool // it is a meta command with a key and flags
+	Modern  bool // libmemcached never sends it as text, so its client does not take an error for a miss
+	Audited bool // it can be an administrative or destructive action, which is logged
 }
 
 const readWrite = auth.Read | auth.Write
@@ -52,11 +56,23 @@ func coordination(names Names, rights auth.Rights, op lock.Op, reply string) Ope
 	return Operation{Names: names, Rights: rights, Class: counters.Coordination, InTx: inTx, Store: store.Coordinate, Lock: op, Reply: reply}
 }
 
+// meta describes a meta command on an item.
+func meta(rights auth.Rights, op store.Op) Operation {
+	o := item(OneKey, rights, op, "")
+	o.Meta, o.Modern = true, true
+	return o
+}
+
+func audited(o Operation) Operation {
+	o.Audited = true
+	return o
+}
+
 var (
 	public  = Operation{Names: Public}
 	anyUser = Operation{Names: Nameless}
 	reader  = Operation{Names: Nameless, Rights: auth.Read}
-	admin   = Operation{Names: Nameless, Rights: auth.Admin}
+	admin   = Operation{Names: Nameless, Rights: auth.Admin, Audited: true}
 	listing = Operation{Names: Prefix, Rights: auth.Read}
 )
 
@@ -75,15 +91,15 @@ var Operations = [256]Operation{
 	wire.Decr:       item(OneKey, readWrite, store.Decr, ""),
 	wire.Touch:      item(OneKey, auth.Write, store.Touch, "TOUCHED"),
 	wire.Exchange:   item(TwoKeys, readWrite, store.Exchange, "EXCHANGED"),
-	wire.MetaGet:    item(OneKey, auth.Read, store.Get, ""),
-	wire.MetaSet:    item(OneKey, auth.Write, store.Set, ""),
-	wire.MetaDelete: item(OneKey, auth.Write, store.Delete, ""),
-	wire.MetaArith:  item(OneKey, readWrite, store.Incr, ""),
-	wire.MetaDebug:  item(OneKey, auth.Read, store.Peek, ""),
+	wire.MetaGet:    meta(auth.Read, store.Get),
+	wire.MetaSet:    meta(auth.Write, store.Set),
+	wire.MetaDelete: meta(auth.Write, store.Delete),
+	wire.MetaArith:  meta(readWrite, store.Incr),
+	wire.MetaDebug:  meta(auth.Read, store.Peek),
 
 	wire.Lock:    coordination(LockNames, auth.Write, lock.Lock, ""),
 	wire.Renew:   coordination(OneKey, auth.Write, lock.Renew, ""),
-	wire.Unlock:  coordination(OneKey, auth.Write, lock.Unlock, "UNLOCKED"),
+	wire.Unlock:  audited(coordination(OneKey, auth.Write, lock.Unlock, "UNLOCKED")),
 	wire.Fence:   coordination(OneKey, auth.Write, lock.Fence, "FENCED"),
 	wire.Send:    coordination(OneKey, auth.Write, lock.Send, ""),
 	wire.Receive: coordination(OneKey, readWrite, lock.Receive, ""),
@@ -93,24 +109,27 @@ var Operations = [256]Operation{
 	// Each request of a transaction is checked when it is queued.
 	wire.Begin: anyUser, wire.Abort: anyUser, wire.ListPrepared: reader,
 	wire.Commit:         {Names: Nameless, Class: counters.Write, Store: store.Transact},
-	wire.Prepare:        {Names: Nameless, Rights: auth.Write, Class: counters.Write, Store: store.Transact},
-	wire.CommitPrepared: {Names: Nameless, Rights: auth.Write, Class: counters.Write, Store: store.Commit},
-	wire.AbortPrepared:  {Names: Nameless, Rights: auth.Write, Class: counters.Write, Store: store.Abort},
+	wire.Prepare:        {Names: Nameless, Rights: auth.Write, Class: counters.Write, Store: store.Transact, Audited: true},
+	wire.CommitPrepared: {Names: Nameless, Rights: auth.Write, Class: counters.Write, Store: store.Commit, Audited: true},
+	wire.AbortPrepared:  {Names: Nameless, Rights: auth.Write, Class: counters.Write, Store: store.Abort, Audited: true},
 
-	wire.FlushAll: {Names: Nameless, Rights: auth.Admin, Class: counters.Write, Store: store.Flush, Reply: "OK"},
-	wire.Advance:  {Names: Nameless, Rights: auth.Admin, Store: store.Advance},
-	wire.Purge:    {Names: Nameless, Rights: auth.Admin, Store: store.Coordinate},
+	wire.FlushAll: {Names: Nameless, Rights: auth.Admin, Class: counters.Write, Store: store.Flush, Reply: "OK", Audited: true},
+	wire.Advance:  {Names: Nameless, Rights: auth.Admin, Store: store.Advance, Audited: true},
+	wire.Purge:    {Names: Nameless, Rights: auth.Admin, Store: store.Coordinate, Audited: true},
 	wire.Error:    {Names: Nameless, Store: store.Delete}, // in a cache, a failed set deletes the old value
 
-	wire.DeletePrefix: {Names: Prefix, Rights: auth.Write},
+	wire.DeletePrefix: {Names: Prefix, Rights: auth.Write, Audited: true},
 
 	wire.Locks: listing, wire.Mailboxes: listing, wire.ListKeys: listing, wire.Watch: listing, wire.WatchKey: listing,
 	wire.Position: reader,
 
 	wire.Stats: admin, wire.MemLimit: admin, wire.MetaDump: admin, wire.MGDump: admin, wire.Snapshot: admin, wire.Backup: admin,
 
-	wire.Help: anyUser, wire.Protocol: anyUser, wire.Version: anyUser, wire.Role: anyUser, wire.Identity: anyUser,
-	wire.MetaNoop: anyUser, wire.NoWait: anyUser, wire.Verbosity: anyUser, wire.Shards: anyUser,
+	wire.Help: anyUser, wire.Protocol: anyUser, wire.Version: anyUser, wire.Identity: anyUser,
+	wire.NoWait: anyUser, wire.Verbosity: anyUser, wire.Shards: anyUser,
+
+	wire.Role:     {Names: Nameless, Modern: true},
+	wire.MetaNoop: {Names: Nameless, Modern: true},
 
 	wire.Nothing: public, wire.Quit: public, wire.Hangup: public, wire.Auth: public, wire.Mechanisms: public,
 }

@@ -3,63 +3,89 @@ package server
 import (
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
+	"weensydb/internal/counters"
 	"weensydb/wire"
 )
 
-// routineByRights has, for each set of rights, a bit for each operation on a key that they allow
-// with any arguments.
-var routineByRights = func() (ops [(auth.Read | auth.Write | auth.Admin) + 1]uint64) {
+// routineByRights has, for each set of rights, the operations on a key that they allow with any arguments.
+var routineByRights = func() (ops [(auth.Read | auth.Write | auth.Admin) + 1]counters.OpSet) {
 	for op := wire.Op(0); op.Valid(); op++ {
 		strictest := backend.OperationOf(&wire.Request{Op: op, Touch: true, Meta: wire.Meta{HasTouch: true}})
+		onKey := strictest.Names == backend.OneKey || strictest.Names == backend.ManyKeys
 		for rights := range auth.Rights(len(ops)) {
-			if (strictest.Names == backend.OneKey || strictest.Names == backend.ManyKeys) && rights&strictest.Rights == strictest.Rights {
-				ops[rights] |= 1 << op
+			if onKey && rights&strictest.Rights == strictest.Rights {
+				ops[rights].Add(op)
 			}
 		}
 	}
 	return ops
 }()
 
-// routine reports whether the request is in routineByRights, and has one permitted key. That is
-// most of the traffic, and it does not need authorize.
-func (s *Session) routine() bool {
-	l, r := s.login, &s.req
-	return l != nil && l.routine>>(r.Op%maxOps)&1 != 0 && len(r.Keys) == 0 && l.grant.Permits(r.Key)
+// isRoutine reports whether r is in routineByRights, and has one permitted key. That is most of the
+// traffic, and it does not need authorize. l may be nil.
+func (l *login) isRoutine(r *wire.Request) bool {
+	if l == nil || len(r.Keys) > 0 {
+		return false
+	}
+	return l.routine.Has(r.Op) && l.grant.Permits(r.Key)
 }
 
-// authorize is the one access check. It turns a request that is not allowed into its error
-// reply. It returns false if the request has to wait for a password check.
-func (s *Session) authorize() bool {
-	r := &s.req
+// authorize is the one access check. It turns a request that is not allowed into its error reply.
+// A login may leave the session blocked instead.
+func (s *Session) authorize() {
 	if s.env.users {
-		if (r.Op == wire.Auth || s.login.textLogin && s.isTextLogin()) && s.tx == nil && !s.logIn() {
-			return false
-		}
-		switch l := s.login; {
-		case l.grant == nil:
-			s.refuseAnonymous()
-		case backend.Permits(l.grant, s.dialect, r):
-		case r.Op == wire.Prepare && s.tx != nil: // it ends the transaction all the same
-			s.noteDenied()
-			s.failTransaction(max(1, s.tx.commands), wire.ErrDenied)
-		default:
-			s.noteDenied()
-			s.refuse(wire.ErrDenied)
-		}
+		s.checkRights()
 	}
+	r := &s.req
+	flushes := r.Op == wire.FlushAll || r.Op == wire.DeletePrefix
 	switch {
-	case (r.Op == wire.FlushAll || r.Op == wire.DeletePrefix) && s.env.DisableFlush:
+	case s.env.DisableFlush && flushes:
 		s.logDenied()
 		s.refuse(wire.ErrNoFlush)
 	case s.env.DisableDump && backend.ListsKeys(r):
 		s.logDenied()
 		s.refuse(wire.ErrNoDump)
 	}
-	return true
+}
+
+// checkRights is the part of authorize for a server with users.
+func (s *Session) checkRights() {
+	r := &s.req
+	isLogin := r.Op == wire.Auth
+	if !isLogin {
+		isLogin = s.detectTextLogin()
+	}
+	if isLogin && s.tx == nil {
+		s.logIn()
+	}
+	switch {
+	case s.blocked == forPassword:
+	case s.login.grant == nil:
+		s.refuseAnonymous()
+	case backend.Permits(s.login.grant, s.dialect, r):
+	case r.Op == wire.Prepare && s.tx != nil: // it ends the transaction all the same
+		s.noteDenied()
+		s.tx.fail(s.env.Buffers, wire.ErrDenied)
+	default:
+		s.noteDenied()
+		s.refuse(wire.ErrDenied)
+	}
+}
+
+// permitted reports whether authorize will let a request on items pass.
+func (s *Session) permitted() bool {
+	if !s.env.users || s.login.isRoutine(&s.req) {
+		return true
+	}
+	isLogin := s.detectTextLogin()
+	return !isLogin && backend.Permits(s.login.grant, s.dialect, &s.req)
 }
 
 // refuse replaces the request by an error reply that has no effect.
-func (s *Session) refuse(err string) { s.req.Op, s.req.Err, s.req.Drop = wire.Error, err, false }
+func (s *Session) refuse(err string) {
+	s.req.Op, s.req.Err = wire.Error, err
+	s.req.Drop = false
+}
 
 // followGrant is called at the start of a turn, also of one that only writes.
 func (s *Session) followGrant() {
@@ -78,13 +104,11 @@ func (s *Session) regrant() {
 	case l.grant.Covers(old):
 	case s.queued():
 		s.EOF() // it leaves the queue; a lock or a message that it already has is delivered
-	case s.following() != nil && s.following().open:
-		s.stopWatch(s.following(), stopRights)
-	case s.waiting || s.inProgress():
-		s.abort()
+	case s.blocked == forResult || s.inProgress():
+		s.interrupt()
 	case l.grant == nil:
 		s.ending = true
 	case s.tx != nil:
-		s.failTransaction(max(1, s.tx.commands), wire.ErrDenied)
+		s.tx.fail(s.env.Buffers, wire.ErrDenied)
 	}
 }

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"math"
 	"strings"
 
@@ -23,15 +22,9 @@ func (s *Session) answer() {
 	case wire.Role:
 		s.role()
 	case wire.Identity:
-		s.query(backend.Query{Kind: backend.Identity}, func(q *backend.Query) {
-			rest := wire.FormatIdentity(q.Process)
-			if _, owners, _ := s.env.directory(); owners != nil {
-				rest = "0 sharded"
-			}
-			s.line(strings.TrimSpace("IDENTITY " + wire.FormatIdentity(q.Database) + " " + rest))
-		})
+		s.query(backend.Query{Kind: backend.Identity}, func(q *backend.Query) { s.line(s.env.identity(q)) })
 	case wire.Shards:
-		s.shards()
+		s.listShards()
 	case wire.Verbosity:
 		s.errorLine("OK")
 	case wire.MemLimit:
@@ -40,19 +33,13 @@ func (s *Session) answer() {
 		s.statistics()
 	case wire.MetaDump, wire.MGDump:
 		s.line("OK")
-		s.list = &dump{left: math.MaxUint64}
+		s.start(&dump{format: s.req.Op, left: math.MaxUint64})
 	case wire.ListKeys:
-		s.list = &dump{left: math.MaxUint64, prefix: string(s.req.Arg)}
+		s.start(&dump{format: s.req.Op, left: math.MaxUint64, prefix: string(s.req.Arg)})
 	case wire.DeletePrefix:
 		s.beginDeletePrefix()
 	case wire.Snapshot, wire.Backup:
-		s.transfer = newTransfer(s.req.Op == wire.Backup, s.wake)
-		s.transfer.Unsized = bytes.EqualFold(s.req.Arg, []byte("stream"))
-		if s.transfer.WithBytes {
-			s.env.startBackup(s.transfer)
-		} else {
-			s.env.snapshot(s.transfer)
-		}
+		s.beginSnapshot()
 	case wire.Begin:
 		s.beginTransaction()
 		s.line("OK")
@@ -76,7 +63,7 @@ func (s *Session) answer() {
 	case wire.ListPrepared:
 		s.beginPrepared()
 	case wire.Help:
-		s.help()
+		s.start(helpReply{})
 	case wire.Protocol:
 		s.dialect = wire.Dialect(s.req.Delta)
 		s.parser.Dialect = s.dialect
@@ -84,13 +71,24 @@ func (s *Session) answer() {
 	case wire.Auth, wire.Mechanisms:
 		s.answerLogin()
 	case wire.Quit:
-		s.acknowledgeQuit()
+		if s.binary() { // the text protocol has no reply
+			s.line("OK")
+		}
 		s.ending = true
 	case wire.Hangup:
 		s.env.hangups.log(s.env.Logger, s.lastRequest.Load(), s.dialect, s.req.Err)
 		s.ending = true
 	}
 	s.mark(0)
+}
+
+// identity returns the reply to the request of that name.
+func (e *env) identity(q *backend.Query) string {
+	rest := wire.FormatIdentity(q.Process)
+	if _, owners, _ := e.directory(); owners != nil {
+		rest = "0 sharded"
+	}
+	return strings.TrimSpace("IDENTITY " + wire.FormatIdentity(q.Database) + " " + rest)
 }
 
 // setMemory answers cache_memlimit, whose unit is MiB.

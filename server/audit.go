@@ -8,35 +8,31 @@ import (
 	"weensydb/wire"
 )
 
-// auditedOps has a bit for each operation that Session.audit must see.
-const auditedOps uint64 = 1<<wire.FlushAll | 1<<wire.DeletePrefix | 1<<wire.Purge | 1<<wire.Advance | 1<<wire.MemLimit |
-	1<<wire.Snapshot | 1<<wire.Backup | 1<<wire.MetaDump | 1<<wire.MGDump | 1<<wire.Stats |
-	1<<wire.Unlock | 1<<wire.Prepare | 1<<wire.CommitPrepared | 1<<wire.AbortPrepared
-
-// audit logs a permitted request, if it is an administrative or destructive action.
+// audit logs a permitted request of an Audited operation, if it is an administrative or destructive action.
 func (s *Session) audit() {
 	switch {
 	case s.client == nil:
 	case s.tx != nil: // a transaction refuses all the others
 		s.client.prepares = s.client.prepares || s.req.Op == wire.Prepare
-	case s.isAction():
-		s.env.audit.Requested(s.action())
+	case s.client.isAction(&s.req, s.isAdmin()):
+		s.env.audit.Requested(s.client.action(&s.req))
 	}
 }
 
-// isAction tells the actions among auditedOps from routine requests. A session does not know who
-// holds a lock or has prepared a transaction, so it goes by who asks.
-func (s *Session) isAction() bool {
-	admin := s.env.users && s.login.grant.Has(auth.Admin)
-	switch s.req.Op {
+func (s *Session) isAdmin() bool { return s.env.users && s.login.grant.Has(auth.Admin) }
+
+// isAction tells actions from routine requests. A session does not know who holds a lock or has
+// prepared a transaction, so it goes by who asks.
+func (c *client) isAction(r *wire.Request, admin bool) bool {
+	switch r.Op {
 	case wire.Prepare:
 		return false
 	case wire.Unlock:
 		return admin
 	case wire.CommitPrepared, wire.AbortPrepared:
-		return admin || !s.client.prepares
+		return admin || !c.prepares
 	case wire.Stats:
-		return actionName(&s.req) != wire.Stats.String()
+		return actionName(r) != wire.Stats.String()
 	}
 	return true
 }
@@ -49,13 +45,13 @@ func (s *Session) noteDenied() {
 
 func (s *Session) logDenied() {
 	if s.client != nil {
-		s.env.audit.Denied(s.action())
+		s.env.audit.Denied(s.client.action(&s.req))
 	}
 }
 
-// action describes the request. It has no key of an item, which may be a secret.
-func (s *Session) action() audit.Action {
-	return audit.Action{Name: actionName(&s.req), Details: actionDetails(&s.req), Remote: s.client.remote, User: s.client.userName()}
+// action describes a request. It has no key of an item, which may be a secret.
+func (c *client) action(r *wire.Request) audit.Action {
+	return audit.Action{Name: actionName(r), Details: actionDetails(r), Remote: c.remote, User: c.userName()}
 }
 
 func actionName(r *wire.Request) string {

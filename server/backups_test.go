@@ -38,7 +38,7 @@ func (r backupRig) ask(t *testing.T, request string) *Session {
 // expectStarted checks that the transfer of s, or none if s is nil, has reached the Executor.
 func (r backupRig) expectStarted(t *testing.T, s *Session) {
 	t.Helper()
-	if s != nil && (len(r.started) == 0 || <-r.started != s.transfer) {
+	if s != nil && (len(r.started) == 0 || <-r.started != s.activity.(*snapshotReply).transfer) {
 		t.Fatal("the expected transfer has not started")
 	}
 	if len(r.started) > 0 {

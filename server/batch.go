@@ -26,36 +26,39 @@ var batches = sync.Pool{New: func() any { return new(batch) }}
 // requestCost is what a request of a batch takes in memory, in bytes.
 const requestCost = int(unsafe.Sizeof(store.Request{}) + unsafe.Sizeof(store.Outcome{}) + unsafe.Sizeof(int(0)))
 
-// commit executes the transaction, or tries it again. It leaves waiting or held set if
-// it has to be called again.
-func (s *Session) commit() {
-	tx := s.tx
-	s.held = false
+// commit executes the transaction, or tries it again. It leaves the session blocked or op pending if
+// there is no reply yet.
+func (tx *transaction) commit(s *Session) {
 	if tx.batch == nil {
-		tx.batch = s.newBatch()
+		tx.batch = tx.newBatch(s)
 	}
-	if tx.batch == nil || !s.require(s.repliesRoom()) {
+	hasMemory := tx.batch != nil
+	if hasMemory {
+		hasMemory = s.require(tx.repliesRoom())
+	}
+	if !hasMemory {
 		s.res.Status, s.res.Position = store.NoRoom, 0
-		s.replyTransaction()
+		tx.reply(s)
 		return
 	}
 	if s.op.Tx != &tx.batch.Transaction {
 		s.op = store.Request{Op: store.Transact, Tx: &tx.batch.Transaction}
 	}
-	if s.submit() {
-		s.replyTransaction()
+	s.submit()
+	if s.blocked == notBlocked {
+		tx.reply(s)
 	}
 }
 
 // newBatch translates what was queued. It returns nil if there is no memory.
-func (s *Session) newBatch() *batch {
-	cost := int64(max(0, s.tx.requests*requestCost-smallBuffer))
+func (tx *transaction) newBatch(s *Session) *batch {
+	cost := int64(max(0, tx.requests*requestCost-smallBuffer))
 	if !s.acquire(cost) {
 		return nil
 	}
 	b := batches.Get().(*batch)
 	b.cost = cost
-	s.eachQueued(func(command int) bool {
+	tx.eachQueued(s, func(command int) bool {
 		s.plan(s.origin())
 		for more := true; more; more = s.req.NextKey() {
 			s.op.Key = s.req.Key
@@ -69,42 +72,44 @@ func (s *Session) newBatch() *batch {
 		}
 		return true
 	})
-	if b.Name = s.tx.name; b.Name != "" {
+	b.Name = tx.name
+	if b.Name != "" {
 		b.Owner = s.owner()
 	}
-	if s.tx.id != "" {
-		b.Receipt = s.receipt()
+	if tx.id != "" {
+		b.Receipt = tx.receipt(s)
 	}
 	b.Outcomes = append(b.Outcomes, make([]store.Outcome, len(b.Requests))...)
 	return b
 }
 
 // receipt identifies the queued commands by their bytes, in which TTLs are still relative.
-func (s *Session) receipt() *store.Receipt {
+func (tx *transaction) receipt(s *Session) *store.Receipt {
 	digest := sha256.New()
-	fmt.Fprintf(digest, "%d", s.tx.dialects)
-	digest.Write(s.tx.queue)
+	fmt.Fprintf(digest, "%d", tx.dialects)
+	digest.Write(tx.queue)
 	if !s.env.users {
-		return backend.NewReceipt(nil, nil, s.tx.id, digest.Sum(nil))
+		return backend.NewReceipt(nil, nil, tx.id, digest.Sum(nil))
 	}
-	return backend.NewReceipt(s.login.user.Load(), s.login.grant, s.tx.id, digest.Sum(nil))
+	return backend.NewReceipt(s.login.user.Load(), s.login.grant, tx.id, digest.Sum(nil))
 }
 
 // eachQueued makes s.req each queued request in turn, and s.dialect the one in which it
 // was sent, until f returns false.
-func (s *Session) eachQueued(f func(command int) bool) {
+func (tx *transaction) eachQueued(s *Session, f func(command int) bool) {
 	defer func() { s.dialect = s.parser.Dialect }()
-	if r := s.tx.recall; r != nil {
+	if r := tx.recall; r != nil {
 		for i := range r.n {
-			if s.req, s.dialect = r.requests[i], s.tx.dialects[i]; !f(i + 1) {
+			s.req, s.dialect = r.requests[i], tx.dialects[i]
+			if !f(i + 1) {
 				return
 			}
 		}
 		return
 	}
 	p := wire.Parser{MaxItemSize: s.env.MaxItemSize}
-	in := s.tx.queue
-	for i, d := range s.tx.dialects {
+	in := tx.queue
+	for i, d := range tx.dialects {
 		s.dialect, p.Dialect = d, d
 		n, _ := p.Next(in, &s.req)
 		in = in[n:]
@@ -123,64 +128,60 @@ func (b *batch) free() {
 }
 
 // repliesRoom is enough for all replies without their values.
-func (s *Session) repliesRoom() int { return s.tx.requests*valueRoom + replyRoom }
+func (tx *transaction) repliesRoom() int { return tx.requests*valueRoom + replyRoom }
 
-// roomForAll makes room for the values of all replies, n bytes, behind that for their
+// roomForValues makes room for the values of all replies, n bytes, behind that for their
 // words: while replies are put together, none reaches a value that is not used yet.
-func (s *Session) roomForAll(n int) []byte {
-	if !s.require(s.repliesRoom() + n) {
+func (tx *transaction) roomForValues(s *Session, n int) []byte {
+	if !s.require(tx.repliesRoom() + n) {
 		return nil
 	}
-	at := len(s.out) + s.repliesRoom()
-	return s.out[at : at : at+n]
+	at := len(s.out.buf) + tx.repliesRoom()
+	return s.out.buf[at : at : at+n]
 }
 
-// replyTransaction answers a transaction that was executed, or could not be. If there
-// was no room for its replies, it is postponed if possible.
-func (s *Session) replyTransaction() {
-	status, b := s.res.Status, s.tx.batch
-	s.newest = max(s.newest, s.res.Position) // for whatever marks a part of the replies
+// reply answers a transaction that was executed, or could not be. If there was no room for its
+// replies, it is postponed if possible.
+func (tx *transaction) reply(s *Session) {
+	status, out := s.res.Status, &s.out
+	out.newest = max(out.newest, s.res.Position) // for whatever marks a part of the replies
+	if status == store.NoRoom {
+		s.pending = s.postpone()
+	}
 	switch {
-	case status == store.NoRoom && s.postpone():
-		s.held = true
+	case s.pending:
 		return
-	case b == nil:
-		s.aborted(1)
+	case tx.batch == nil:
+		out.buf = appendAborted(out.buf, 1)
 		s.line(wire.ErrNoMemory)
 	case status == backend.NoLeader, status == backend.Unsettled:
 		s.fail()
 	case status != store.OK:
-		s.replyAborted(status)
+		tx.replyAborted(s, status)
 	default:
-		s.replyCommitted()
+		tx.replyCommitted(s)
 	}
-	s.gather()
+	if out.unconfirmed() { // the unsent replies since begin wait too, so that one write does for all
+		out.free = min(out.free, max(tx.began, out.base+uint64(out.taken)))
+	}
 	s.mark(s.res.Position)
 	s.endTransaction()
 }
 
-// gather keeps what was said since begin, and is not sent yet, for the reply to commit, if
-// that has to wait for the log: one write does for all of it.
-func (s *Session) gather() {
-	if s.newest > s.stable {
-		s.free = min(s.free, max(s.tx.began, s.base+uint64(s.taken)))
-	}
-}
-
 // replyCommitted puts the replies of all commands together.
-func (s *Session) replyCommitted() {
-	b, i := s.tx.batch, 0
+func (tx *transaction) replyCommitted(s *Session) {
+	b, i := tx.batch, 0
 	if b.Repeated {
-		s.out = wire.AppendID(s.out, "PREPARED", b.Number)
+		s.out.buf = wire.AppendID(s.out.buf, "PREPARED", b.Number)
 		return
 	}
-	s.eachQueued(func(int) bool {
+	tx.eachQueued(s, func(int) bool {
 		for more := true; more; more = s.nextKey() {
 			s.op, s.res.Outcome = b.Requests[i], b.Outcomes[i]
 			if s.op.Lock != nil {
 				s.op.Lock.Answer.Status = lock.OK
 			}
-			s.observeKey()
+			s.meter.observeKey(s)
 			s.encode()
 			i++
 		}
@@ -190,13 +191,14 @@ func (s *Session) replyCommitted() {
 	if b.Name != "" {
 		done = "PREPARED"
 	}
-	s.out = wire.AppendID(s.out, done, b.Number)
+	s.out.buf = wire.AppendID(s.out.buf, done, b.Number)
 }
 
 // replyAborted names the command that failed, with the reply that it would have given.
-func (s *Session) replyAborted(status store.Status) {
-	b := s.tx.batch
-	if b.Name != "" && (status == store.NoLog || status == store.NameUsed || status == store.TooMany) { // no command is at fault
+func (tx *transaction) replyAborted(s *Session, status store.Status) {
+	b := tx.batch
+	noCommandAtFault := status == store.NoLog || status == store.NameUsed || status == store.TooMany
+	if b.Name != "" && noCommandAtFault {
 		s.fail()
 		return
 	}
@@ -204,13 +206,13 @@ func (s *Session) replyAborted(status store.Status) {
 	if request < len(b.commands) { // one without commands needs room too, if it is to be prepared
 		failed = b.commands[request]
 	}
-	s.aborted(failed)
+	s.out.buf = appendAborted(s.out.buf, failed)
 	if status == store.NoMemory || s.status().Stage != backend.Executed {
 		s.op = *backend.Step(&s.op)
 		s.fail()
 		return
 	}
-	s.eachQueued(func(command int) bool {
+	tx.eachQueued(s, func(command int) bool {
 		if command == failed {
 			s.op, s.res.Outcome = b.Requests[request], store.Outcome{Status: status}
 			s.encode()
@@ -219,7 +221,9 @@ func (s *Session) replyAborted(status store.Status) {
 	})
 }
 
-// aborted begins the line that says that nothing has happened.
-func (s *Session) aborted(command int) {
-	s.out = append(strconv.AppendInt(append(s.out, "ABORTED "...), int64(command), 10), ' ')
+// appendAborted begins the line that says that nothing has happened.
+func appendAborted(to []byte, command int) []byte {
+	to = append(to, "ABORTED "...)
+	to = strconv.AppendInt(to, int64(command), 10)
+	return append(to, ' ')
 }

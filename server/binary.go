@@ -27,38 +27,18 @@ func (s *Session) encodeBinary() {
 	r, res, p := &s.req, &s.res, s.parser.Packet
 	switch {
 	case r.Op == wire.Get && res.Status == store.OK:
-		s.value(p.AppendHit(s.out, r.Key, res.Item.Flags, res.Item.CAS, res.ValueLen), "")
+		s.value(p.AppendHit(s.out.buf, r.Key, res.Item.Flags, res.Item.CAS, res.ValueLen), "")
 	case r.Op == wire.Get && res.Status == store.NotFound:
-		s.out = p.AppendMiss(s.out, r.Key)
+		s.out.buf = p.AppendMiss(s.out.buf, r.Key)
 	case res.Status != store.OK:
 		s.fail()
 	case r.Op == wire.Touch:
-		s.out = p.AppendHit(s.out, nil, res.Item.Flags, res.Item.CAS, 0)
+		s.out.buf = p.AppendHit(s.out.buf, nil, res.Item.Flags, res.Item.CAS, 0)
 	case r.Op == wire.Incr || r.Op == wire.Decr:
-		s.out = p.AppendCounter(s.out, res.Number, res.Item.CAS)
+		s.out.buf = p.AppendCounter(s.out.buf, res.Number, res.Item.CAS)
 	case r.Op == wire.Delete || r.Op == wire.FlushAll:
-		s.out = p.AppendOK(s.out, 0)
+		s.out.buf = p.AppendOK(s.out.buf, 0)
 	default:
-		s.out = p.AppendOK(s.out, res.Item.CAS)
+		s.out.buf = p.AppendOK(s.out.buf, res.Item.CAS)
 	}
-}
-
-// acknowledgeQuit answers quit, which has a reply only in the binary protocol.
-func (s *Session) acknowledgeQuit() {
-	if s.binary() {
-		s.line("OK")
-	}
-}
-
-// moveLastByte moves the last byte of the streamed value to the output. The drivers need output
-// after a stream to know that the reply is incomplete, and a binary reply ends with its value.
-func (s *Session) moveLastByte() {
-	st := &s.stream
-	last := &st.parts[len(st.parts)-1]
-	n := len(*last) - 1
-	s.out = append(s.out, (*last)[n])
-	if *last = (*last)[:n]; n == 0 {
-		st.parts = st.parts[:len(st.parts)-1]
-	}
-	st.left--
 }

@@ -150,7 +150,7 @@ func TestMoveLastByte(t *testing.T) {
 			got += string(out)
 			s.Sent(len(out))
 		}
-		if got != "header abc" || s.streaming() {
+		if got != "header abc" || s.out.streaming() {
 			t.Errorf("%d parts: sent %q", len(parts), got)
 		}
 	}

@@ -126,85 +126,11 @@ func (s *Session) role() {
 			s.line(wire.RoleFollower)
 		}
 	}
-	if r := s.env.router; r == nil || s.direct {
+	if r := s.env.router; r == nil || s.routing.direct {
 		reply(true)
 	} else if c.toldLeader {
 		reply(r.Term() != nil)
 	} else {
 		s.query(backend.Query{Kind: backend.Identity}, func(*backend.Query) { reply(r.Term() != nil) })
 	}
-}
-
-// leaving reports whether the session must not begin another request.
-func (s *Session) leaving() bool {
-	return s.env.resigned.Load() || s.client != nil && s.client.dismissed.Load()
-}
-
-// leave ends the session and returns true, unless a request has to be completed first.
-func (s *Session) leave() bool {
-	line := wire.ErrNotLeader
-	prepared, _ := s.list.(*preparedList)
-	switch _, dumping := s.list.(*dump); {
-	case s.waiting:
-		if s.GiveUp(); !s.waitedInVain() || s.executedAhead() {
-			return false
-		}
-		s.waiting = false
-		s.endWindow()
-	case s.executedAhead():
-		return false
-	case s.following() != nil:
-		f := s.following()
-		if f.midEvent() {
-			return false
-		} else if f.open {
-			s.stopWatch(f, stopLeader)
-			return true
-		}
-		s.endTransfer()
-	case s.transfer != nil: // it could delay the next leader for minutes
-		if s.transfer.announced {
-			line = ""
-		} else if !s.transfer.WithBytes {
-			line = wire.ErrOutcome
-		}
-		s.endTransfer()
-	case dumping:
-		line, s.asking = "", false
-	case prepared != nil && prepared.rest == nil: // it may be waiting for memory
-		s.asking = false
-	case s.long != nil && !s.long.ended && !s.pointed(): // its client may take any time over the rest of the line
-		if s.long.begun || s.stockClient() {
-			line = ""
-		}
-	case s.inProgress():
-		s.stopDeletion()
-		return false
-	case s.misreadsNextError():
-		line = ""
-	default:
-		s.req = wire.Request{} // the line does not answer the previous request
-	}
-	s.sayNotLeader(line)
-	return true
-}
-
-// sayNotLeader ends the session with line, which may be empty.
-func (s *Session) sayNotLeader(line string) {
-	switch {
-	case s.binary() && s.leaving(): // its library can repeat the request on another node
-		line = ""
-	case line != "" && (s.unanswered || s.executedAhead()):
-		line = wire.ErrOutcome
-	}
-	s.hangUp(line)
-}
-
-// waitedInVain reports whether a wait has ended without an effect or any part of a reply.
-func (s *Session) waitedInVain() bool {
-	if !s.ticket.Done() {
-		return false
-	}
-	s.ticket.Collect(&s.op, &s.res)
-	return backend.WaitedInVain(&s.op, &s.res) && !s.laterKey
 }

@@ -72,8 +72,8 @@ func newConn(s *Server, nc net.Conn, d wire.Dialect) *conn {
 	c := &conn{server: s, nc: nc, wakings: make(chan struct{}, 1)}
 	c.init(nc.RemoteAddr(), nc.LocalAddr(), &s.env)
 	c.session = newSession(d, &s.env, c.wake)
-	c.session.lastRequest, c.session.login, c.session.client = &c.lastRequest, c.login, &c.client
-	c.session.interrupt = c.interruptWrite
+	c.session.attach(&c.client)
+	c.session.account.interrupt = c.interruptWrite
 	c.queue = newConnQueue(c)
 	return c
 }
@@ -147,7 +147,7 @@ func (c *conn) run() {
 		return
 	}
 	err := c.loop()
-	behind := c.session.sendable() > 0
+	behind := c.session.out.sendable() > 0
 	c.session.Close()
 	if err == nil {
 		err = c.queue.drain()
@@ -183,7 +183,7 @@ func (c *conn) loop() error {
 		}
 		want := c.session.Step()
 		c.noteRequests(c.session, 0)
-		if want != WantTurn || c.session.sendable() >= highWater {
+		if want != WantTurn || c.session.out.sendable() >= highWater {
 			if err := c.flush(); err != nil {
 				return err
 			}
@@ -233,10 +233,10 @@ func (c *conn) awaitBlindly() {
 // WriteTimeout.
 func (c *conn) flush() error {
 	s := c.session
-	if s.streaming() {
+	if s.out.streaming() {
 		s.shrink()
 	}
-	for s.sendable() > 0 {
+	for s.out.sendable() > 0 {
 		c.nc.SetWriteDeadline(time.Now().Add(c.server.env.WriteTimeout))
 		s.report(true)
 		if s.env.users && s.queued() {
@@ -249,7 +249,7 @@ func (c *conn) flush() error {
 		c.queue.endWrite()
 		s.Sent(n)
 		c.server.env.Gate.BytesWritten.Add(uint64(n))
-		if err != nil && s.mustRelease() {
+		if err != nil && s.account.mustRelease() {
 			return cmp.Or(s.release(), err)
 		}
 		if err != nil {
@@ -261,12 +261,12 @@ func (c *conn) flush() error {
 
 // write writes one piece.
 func (c *conn) write() (int, error) {
-	if !c.session.streaming() {
+	if !c.session.out.streaming() {
 		out := c.session.Output()
 		return c.nc.Write(out[:min(len(out), writePiece)])
 	}
 	var pieces net.Buffers
-	c.session.pieces(writePiece, func(b []byte) { pieces = append(pieces, b) })
+	c.session.out.pieces(writePiece, func(b []byte) { pieces = append(pieces, b) })
 	n, err := pieces.WriteTo(c.nc)
 	return int(n), err
 }
@@ -274,16 +274,17 @@ func (c *conn) write() (int, error) {
 // read waits for input, for a wake-up, or for the end of the time that the
 // client has.
 func (c *conn) read() error {
-	if c.session.waiting || c.session.inputOversized() || c.session.following() != nil {
+	if c.session.blocked == forResult || c.session.in.oversized() || c.watching.Load() {
 		c.session.shrink()
 	}
 	room := c.session.Room()
-	if c.session.report(true); c.session.mustRelease() {
+	c.session.report(true)
+	if c.session.account.mustRelease() {
 		return c.session.release()
 	}
 	if len(room) == 0 {
 		switch {
-		case c.session.starved:
+		case c.session.blocked == forMemory:
 			c.begun = time.Time{} // this wait does not count against the client
 			c.await()
 		case c.session.Waiting() && c.server.stopped() && !c.session.Ended():

@@ -53,10 +53,45 @@ func (s *Session) planPurge() {
 	s.op = store.Request{Op: store.Coordinate, Lock: &store.Coordination{Purge: p}}
 }
 
-// purging reports whether op is a purge that has more steps to take.
-func (s *Session) purging() bool {
-	p := s.op.Lock.Purge
-	return p != nil && !p.Done && s.res.Status == store.OK
+// replyCoordination is reply for a request about locks or mailboxes.
+func (s *Session) replyCoordination() (again bool) {
+	c := s.op.Lock
+	morePurging := c.Purge != nil && !c.Purge.Done && s.res.Status == store.OK
+	if morePurging {
+		s.out.newest = max(s.out.newest, s.res.Position)
+		s.out.unanswered = true
+		return true
+	}
+	need := len(c.Answer.Body) + replyRoom
+	fits := s.require(need)
+	if !fits && s.req.Op == wire.Take {
+		s.start(&leasedMessage{mailbox: c.Names[0], message: c.Answer})
+	} else {
+		s.out.forceRoom(need) // the message of a recv has left its mailbox, and must be charged here
+		s.encodeCoordination()
+	}
+	c.Answer.Body = nil // the Table may not count it any more, and op stays until the next request
+	s.mark(s.res.Position)
+	return false
+}
+
+// A leasedMessage is the reply to take while it waits for room in the output. If it is refused, the
+// message returns to its mailbox when the lease ends.
+type leasedMessage struct {
+	basicActivity
+	mailbox string
+	message lock.Decision
+}
+
+func (l *leasedMessage) step(s *Session) {
+	m := &l.message
+	fits := s.require(len(m.Body) + replyRoom)
+	if !fits {
+		s.postponeOrRefuse()
+		return
+	}
+	s.out.buf = wire.AppendMessage(s.out.buf, []byte(l.mailbox), m.Body, m.Number, m.Token)
+	s.endActivity()
 }
 
 // encodeCoordination answers in the words that both listeners share.
@@ -67,36 +102,16 @@ func (s *Session) encodeCoordination() {
 	}
 	switch d := &s.op.Lock.Answer; s.req.Op {
 	case wire.Lock:
-		s.out = wire.AppendNumbers(s.out, "LOCKED", d.Number, uint64(d.TTL), uint64(d.Waited))
+		s.out.buf = wire.AppendNumbers(s.out.buf, "LOCKED", d.Number, uint64(d.TTL), uint64(d.Waited))
 	case wire.Renew:
-		s.out = wire.AppendNumbers(s.out, "RENEWED", uint64(d.TTL))
+		s.out.buf = wire.AppendNumbers(s.out.buf, "RENEWED", uint64(d.TTL))
 	case wire.Send:
-		s.out = wire.AppendID(s.out, "SENT", d.Number)
+		s.out.buf = wire.AppendID(s.out.buf, "SENT", d.Number)
 	case wire.Receive, wire.Take:
-		s.out = wire.AppendMessage(s.out, s.req.Key, d.Body, d.Number, d.Token)
+		s.out.buf = wire.AppendMessage(s.out.buf, s.req.Key, d.Body, d.Number, d.Token)
 	case wire.Purge:
-		s.out = wire.AppendNumbers(s.out, "PURGED", s.op.Lock.Purge.Purged, s.op.Lock.Purge.Kept)
+		s.out.buf = wire.AppendNumbers(s.out.buf, "PURGED", s.op.Lock.Purge.Purged, s.op.Lock.Purge.Kept)
 	default:
 		s.line(backend.Operations[s.req.Op].Reply)
 	}
-}
-
-// replyMessage answers a request that may bring a message, which needs room that was
-// not asked for before. It leaves owing set if it has to be called again.
-func (s *Session) replyMessage() {
-	need := len(s.op.Lock.Answer.Body) + replyRoom
-	switch s.owing = false; {
-	case s.require(need):
-		s.encodeCoordination()
-	case s.req.Op == wire.Receive: // the message has left its mailbox, and must be charged here
-		s.forceRoom(need)
-		s.encodeCoordination()
-	case s.postpone():
-		s.owing = true
-		return
-	default: // one that was lent comes back
-		s.line(wire.ErrNoMemoryGet)
-	}
-	s.op.Lock.Answer.Body = nil // the Table may not count it any more, and op stays until the next request
-	s.mark(s.res.Position)
 }

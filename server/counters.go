@@ -25,9 +25,9 @@ type stats struct {
 // newMeter returns the meter of a new session.
 func (s *stats) newMeter() meter {
 	if s.unmetered {
-		return meter{skip: math.MaxInt}
+		return meter{stats: s, skip: math.MaxInt}
 	}
-	return meter{tally: s.NextTally(), skip: firstSample()}
+	return meter{stats: s, tally: s.NextTally(), skip: firstSample()}
 }
 
 // countError counts the writes that the parser has refused.

@@ -10,8 +10,9 @@ import (
 // A prefixDeletion is a delete_prefix in progress. It runs on a goroutine of its own, and the
 // session waits for it as for a query.
 type prefixDeletion struct {
+	basicActivity
 	request backend.Deletion
-	stop    context.CancelFunc // nil until it has started
+	cancel  context.CancelFunc // nil until it has started
 
 	// The goroutine's, until it completes the session's ticket.
 	deleted int
@@ -24,42 +25,44 @@ func (s *Session) beginDeletePrefix() {
 		return
 	}
 	d := &prefixDeletion{request: backend.Deletion{Prefix: string(s.req.Arg), Impatient: s.ticket.Impatient}}
-	if s.list = d; s.env.users {
+	if s.env.users {
 		d.request.User, d.request.Grant = s.login.user.Load(), s.login.grant
+	}
+	s.start(d)
+}
+
+func (d *prefixDeletion) step(s *Session) {
+	s.ticket.Reset()
+	switch {
+	case d.cancel != nil:
+		d.reply(s)
+		s.endActivity()
+	case s.leaving(), s.routing.abandoned(s):
+		s.noLeader(false)
+		s.endActivity()
+	case s.routing.term != nil && s.out.unconfirmed(): // see awaitsRound
+		s.blocked = s.routing.awaitRound(s)
+	default:
+		d.run(s.env.server.Direct(), s.ticket)
+		s.blocked = forTicket
 	}
 }
 
-func (d *prefixDeletion) step(s *Session) (done bool) {
-	t := s.ticket
-	t.Reset()
-	switch {
-	case d.stop != nil:
-		d.reply(s)
-		done = true
-	case s.leaving(), s.delayed && s.eof: // see route
-		s.noLeader(false)
-		done = true
-	case s.term != nil && s.newest > s.stable: // see awaitsRound
-		s.term.WhenStable(s.newest, t.Complete)
-		s.efforts = 0
-	default:
-		host := s.env.server.Direct()
-		patience, stop := context.WithCancel(context.Background())
-		d.stop = stop
-		go func() {
-			d.deleted, d.failure = host.DeletePrefix(context.Background(), patience, d.request)
-			t.Complete()
-		}()
-	}
-	s.asking = !done
-	return done
+// run starts the deletion, which completes t.
+func (d *prefixDeletion) run(host backend.Host, t *Ticket) {
+	patience, cancel := context.WithCancel(context.Background())
+	d.cancel = cancel
+	go func() {
+		d.deleted, d.failure = host.DeletePrefix(context.Background(), patience, d.request)
+		t.Complete()
+	}()
 }
 
 func (d *prefixDeletion) reply(s *Session) {
 	switch f := d.failure; {
 	case f == nil && s.req.NoReply:
 	case f == nil:
-		s.out = wire.AppendNumbers(s.out, "DELETED", uint64(d.deleted))
+		s.out.buf = wire.AppendNumbers(s.out.buf, "DELETED", uint64(d.deleted))
 	case f.Reply == wire.ErrShard && s.misreadsError():
 		s.hangUp("")
 	case f.Stage != backend.Unknown && f.Reply != wire.ErrNotLeader && !s.leaving():
@@ -74,9 +77,11 @@ func (d *prefixDeletion) reply(s *Session) {
 	}
 }
 
-// stopDeletion asks the delete_prefix in progress, if any, to end early.
-func (s *Session) stopDeletion() {
-	if d, ok := s.list.(*prefixDeletion); ok && d.stop != nil {
-		d.stop()
+// leave asks the deletion to end early. Its reply says how far it got.
+func (d *prefixDeletion) leave(s *Session) { d.close(s) }
+
+func (d *prefixDeletion) close(*Session) {
+	if d.cancel != nil {
+		d.cancel()
 	}
 }

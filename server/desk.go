@@ -32,9 +32,9 @@ type memory struct {
 	begun      bool          // the client has sent something
 	hurried    bool          // see Ticket.Impatient
 	proven     uint8         // see account.proven
-	unanswered bool          // see Session.unanswered
+	unanswered bool          // see output.unanswered
 	modern     bool          // see Session.modern
-	newest     uint64        // see Session.newest
+	newest     uint64        // see output.newest
 	wait       *wait         // or nil
 	term       *backend.Term // see routing
 	gathering  gathering
@@ -56,15 +56,20 @@ func (d *desk) session(m *memory, c *client, wake func()) *Session {
 	} else {
 		s = newSession(m.dialect, d.env, nil)
 	}
-	s.dialect, s.newest, s.proven, s.unanswered = m.dialect, m.newest, m.proven, m.unanswered
+	s.dialect = m.dialect
 	s.modern = m.modern
-	if s.term, m.term = m.term, nil; d.env.router != nil {
-		s.gathering = m.gathering
-		s.stable = backend.Confirmed // the last user's may be that of another term
+	s.out.newest = m.newest
+	s.out.unanswered = m.unanswered
+	s.account.proven = m.proven
+	if d.env.router != nil {
+		s.routing.term, m.term = m.term, nil
+		s.routing.gathering = m.gathering
+		s.out.stable = backend.Confirmed // the last user's may be that of another term
 	}
 	s.parser.Reset(m.dialect, m.begun)
 	if w := m.wait; w != nil {
-		s.ticket, s.waiting, m.wait = w.ticket, true, nil
+		m.wait = nil
+		s.ticket, s.blocked = w.ticket, forResult
 		s.req = wire.Request{Op: w.op, Key: []byte(w.lock.Names[0])} // nothing of the last user, such as noreply, may stay
 		s.op = store.Request{Op: store.Coordinate, Lock: w.lock}
 	} else {
@@ -75,33 +80,50 @@ func (d *desk) session(m *memory, c *client, wake func()) *Session {
 		s.ticket.Impatient = m.hurried
 	}
 	s.wake = wake
-	s.lastRequest, s.login, s.client = &c.lastRequest, c.login, c
+	s.attach(c)
 	return s
 }
 
+// attach makes s the session of c.
+func (s *Session) attach(c *client) {
+	s.client = c
+	s.login = c.login
+	s.lastRequest = &c.lastRequest
+}
+
 // atRest reports whether a memory keeps all that would be lost with s.
-func (s *Session) atRest() bool { return len(s.out) == s.taken && s.restsOnceSent() }
+func (s *Session) atRest() bool { return s.out.unsent() == 0 && s.restsOnceSent() }
 
 // restsOnceSent is atRest, apart from the output.
 func (s *Session) restsOnceSent() bool {
-	queued := s.op.Lock != nil && s.op.Lock.Waits // a wait keeps all of that
-	return (!s.waiting || queued) && len(s.in) == s.begin && len(s.marks) == 0 && !s.parser.Swallowing() &&
-		s.claim == nil && !s.pointed() && !s.eof && !s.ending && s.tx == nil && s.transfer == nil && s.list == nil && s.long == nil && !s.delayed
+	if s.inProgress() || s.tx != nil || s.ending {
+		return false
+	}
+	blocked := s.blocked != notBlocked && !s.queued() // a wait keeps all of a queued request
+	hasInput := s.in.size() > 0 || s.parser.Swallowing() || s.in.eof
+	hasState := len(s.out.marks) > 0 || s.account.claim != nil || s.routing.delayed
+	return !blocked && !hasInput && !hasState
 }
 
 // leave takes back a session that is at rest.
 func (d *desk) leave(s *Session, m *memory) {
-	m.dialect, m.newest, m.hurried, m.proven = s.dialect, s.newest, s.ticket.Impatient, s.proven
-	m.unanswered, m.gathering, m.term, s.term = s.unanswered, s.gathering, s.term, nil
+	m.dialect = s.dialect
 	m.modern = s.modern
-	if s.waiting {
+	m.hurried = s.ticket.Impatient
+	m.newest = s.out.newest
+	m.unanswered = s.out.unanswered
+	m.proven = s.account.proven
+	m.gathering = s.routing.gathering
+	m.term, s.routing.term = s.routing.term, nil
+	if s.blocked == forResult {
 		m.wait = &wait{s.ticket, s.req.Op, s.op.Lock}
-		s.ticket, s.waiting = nil, false
+		s.ticket, s.blocked = nil, notBlocked
 		s.forget()
 	} else {
 		s.ticket.SetWake(nil)
 	}
-	s.wake, s.lastRequest, s.login, s.client = nil, nil, nil, nil
+	s.wake, s.lastRequest = nil, nil
+	s.login, s.client = nil, nil
 	if len(d.sessions) < deskSessions {
 		d.sessions = append(d.sessions, s)
 	}
@@ -110,21 +132,19 @@ func (d *desk) leave(s *Session, m *memory) {
 // lend gives s the desk's memory where it has no bytes in its own. A request that
 // waits points into both buffers, and keeps them.
 func (d *desk) lend(s *Session) {
-	if s.pointed() {
+	if s.usesBuffers() {
 		return
 	}
-	if len(s.in) == s.begin && cap(s.in) < deskSize {
+	if s.in.size() == 0 && cap(s.in.buf) < deskSize {
 		if in := d.take(&d.in); in != nil {
-			d.env.Buffers.giveBack(s.in)
-			s.in, s.begin = in, 0
+			d.env.Buffers.giveBack(s.in.buf)
+			s.in.buf, s.in.start = in, 0
 		}
 	}
-	s.inFull = s.inFull || cap(s.in) == deskSize // so that Room keeps it
-	if len(s.out) == s.taken && cap(s.out) < deskSize {
+	s.in.full = s.in.full || cap(s.in.buf) == deskSize // so that Room keeps it
+	if s.out.unsent() == 0 && cap(s.out.buf) < deskSize {
 		if out := d.take(&d.out); out != nil {
-			old := s.out
-			s.moveOutput(out)
-			d.env.Buffers.giveBack(old)
+			s.out.replace(out)
 		}
 	}
 }
@@ -141,22 +161,24 @@ func (d *desk) take(from *[]byte) []byte {
 
 // clear takes back from s what it does not need for the bytes that it has.
 func (d *desk) clear(s *Session) {
-	if s.streaming() || s.waiting {
+	if s.out.streaming() || s.blocked == forResult {
 		defer s.shrink()
 	}
-	if s.pointed() {
+	if s.usesBuffers() {
 		return
 	}
-	if rest := len(s.in) - s.begin; rest == 0 || rest < smallBuffer && cap(s.in) > smallBuffer {
-		old := s.in
-		s.in, s.begin = append(d.small(rest), s.in[s.begin:]...), 0
-		if d.put(&d.in, old); cap(old) > deskSize || cap(old) > smallBuffer && d.in == nil {
+	if rest := s.in.size(); rest == 0 || rest < smallBuffer && cap(s.in.buf) > smallBuffer {
+		old := s.in.buf
+		s.in.moveTo(d.small(rest))
+		d.put(&d.in, old)
+		givenBack := cap(old) > deskSize || cap(old) > smallBuffer && d.in == nil
+		if givenBack {
 			s.forget()
 		}
 	}
-	if rest := len(s.out) - s.taken; rest == 0 || rest <= smallBuffer && cap(s.out) > smallBuffer {
-		old := s.out
-		s.moveOutput(d.small(rest))
+	if rest := s.out.unsent(); rest == 0 || rest <= smallBuffer && cap(s.out.buf) > smallBuffer {
+		old := s.out.buf
+		s.out.moveTo(d.small(rest))
 		d.put(&d.out, old)
 		s.res.Value = nil
 	}

@@ -95,27 +95,29 @@ func (s *Session) detailStats() {
 	switch word := string(s.req.Key); word {
 	case "on", "off":
 		s.env.stats.detail.on.Store(word == "on")
-		s.followDetail()
+		s.meter.followDetail()
 		s.line("OK")
 	case "dump":
-		s.list = s.listPrefixes()
+		s.start(new(prefixList))
 	default:
 		s.line("CLIENT_ERROR usage: stats detail on|off|dump")
 	}
 }
 
-// listPrefixes lists the counts of all prefixes.
-func (s *Session) listPrefixes() listFunc {
-	next := 0
-	return func() bool {
-		var found [prefixesPerStep]prefixCounts
-		n := s.env.stats.detail.some(next, found[:])
-		for _, p := range found[:n] {
-			s.putRow("PREFIX", escapeIfUnsafe(p.prefix), fmt.Sprintf("get %d hit %d set %d del %d", p.gets, p.hits, p.sets, p.deletes))
-		}
-		if next += n; n < len(found) {
-			s.putEnd()
-		}
-		return n < len(found)
+// A prefixList lists the counts of all prefixes.
+type prefixList struct {
+	basicActivity
+	next int
+}
+
+func (l *prefixList) step(s *Session) {
+	var found [prefixesPerStep]prefixCounts
+	n := s.env.stats.detail.some(l.next, found[:])
+	for _, p := range found[:n] {
+		s.rows().put("PREFIX", escapeIfUnsafe(p.prefix), fmt.Sprintf("get %d hit %d set %d del %d", p.gets, p.hits, p.sets, p.deletes))
+	}
+	l.next += n
+	if n < len(found) {
+		s.endListing()
 	}
 }

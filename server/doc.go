@@ -16,8 +16,10 @@
 // The backend is an implementation of the contract in internal/backend. An [Executor] that a
 // program supplies is adapted to that contract (executor.go).
 //
-// A [Session] is a state machine with no goroutine, socket or clock, and is independent of its
-// driver. There are two drivers. On Linux, event loops own all sockets (loop_linux.go,
+// A [Session] is a state machine with no goroutine, socket or clock. It has at most one reason for
+// being blocked (blocked.go), and at most one request that takes several steps (activity.go).
+//
+// It is independent of its driver. There are two drivers. On Linux, event loops own all sockets (loop_linux.go,
 // round_linux.go, turn_linux.go and sock_linux.go), and the connections of a loop share a session
 // and buffers (desk.go). The portable driver has a goroutine per connection (conn.go). The [Server]
 // tracks both kinds of connection through one interface (roster.go).

@@ -27,11 +27,11 @@ func (s *Session) beginCacheDump() {
 	case class > maxSlabClass:
 		s.line("CLIENT_ERROR Illegal slab id")
 	case class != 1:
-		s.putEnd()
+		s.rows().end()
 	case limit == 0:
-		s.list = &dump{left: math.MaxUint64}
+		s.start(&dump{format: wire.Stats, left: math.MaxUint64})
 	default:
-		s.list = &dump{left: limit}
+		s.start(&dump{format: wire.Stats, left: limit})
 	}
 }
 
@@ -41,6 +41,8 @@ const keysPerSign = 1 << 16
 
 // A dump lists items, a bucket at a time. It sees each item that exists throughout exactly once.
 type dump struct {
+	basicActivity
+	format   wire.Op // the command: MetaDump, MGDump, ListKeys, or Stats for cachedump
 	prefix   string
 	left     uint64 // items that it may still list
 	bucket   int    // the next one
@@ -48,88 +50,125 @@ type dump struct {
 	examined int
 	order    uint64 // see backend.Query.Order
 	tour     backend.Tour
-	query    *backend.Query // in progress, or nil
+	query    *query // in progress, or nil
 }
 
 // scans are queries with the memory for a bucket, which a stalled dump must not keep.
-var scans = sync.Pool{New: func() any { return &backend.Query{Kind: backend.Scan} }}
+var scans = sync.Pool{New: func() any { return &query{Query: backend.Query{Kind: backend.Scan}} }}
 
-func (d *dump) step(s *Session) bool {
+func (d *dump) step(s *Session) {
 	if d.query == nil {
-		if !s.require(d.room) {
-			s.ending = !s.postpone() // a dump that is cut short must not look whole
-			return false
+		fits := s.require(d.room)
+		if !fits {
+			postponed := s.postpone()
+			s.ending = !postponed // a dump that is cut short must not look whole
+			return
 		}
-		d.query = scans.Get().(*backend.Query)
-		d.query.Bucket, d.query.Range.Prefix, d.query.Lengths, d.query.Order = d.bucket, d.prefix, s.req.Op == wire.Stats, d.order
-		d.query.Tour = d.tour
+		d.query = d.newScan()
 	}
 	q := d.query
-	if !s.ask(q) {
-		return false
+	answered := q.ask(s)
+	if !answered {
+		return
 	}
 	d.query = nil
 	defer scans.Put(q)
 	entries := q.Entries[:min(uint64(len(q.Entries)), d.left)]
-	if d.room = s.putEntries(entries); d.room > 0 {
-		return false // scan the bucket again when all of it fits
+	d.room = d.put(s, entries)
+	if d.room > 0 {
+		return // scan the bucket again when all of it fits
 	}
-	sign := s.req.Op == wire.ListKeys && d.examined/keysPerSign != (d.examined+q.Examined)/keysPerSign
-	d.bucket, d.left, d.examined, d.order = q.Bucket+1, d.left-uint64(len(entries)), d.examined+q.Examined, q.Order
-	if d.tour = q.Tour; d.bucket == store.Buckets && d.tour.Next() {
-		d.bucket, d.order = 0, 0
-	}
+	signs := d.examined / keysPerSign
+	d.advance(&q.Query, len(entries))
+	complete := d.bucket >= store.Buckets || d.left == 0
 	switch {
-	case d.bucket < store.Buckets && d.left > 0:
-		if sign {
-			s.line("SCANNING")
-			s.flushing = true
-		}
-		return false
-	case s.req.Op == wire.MGDump:
+	case complete && d.format == wire.MGDump:
 		s.line("EN")
-	default:
-		s.putEnd()
+		s.endActivity()
+	case complete:
+		s.endListing()
+	case d.format == wire.ListKeys && d.examined/keysPerSign > signs:
+		s.line("SCANNING")
+		s.out.flushing = true
 	}
-	return true
 }
 
-// putEntries puts all entries into the output and returns 0, or none and returns the room they need.
-func (s *Session) putEntries(entries []backend.Entry) int {
-	var line []byte
-	written, needed, now := 0, 0, s.env.now()
-	for i := range entries {
-		line = s.appendDumpLine(line[:0], entries[i].Key, &entries[i].Item, entries[i].Size, now)
-		if written == needed && s.reserve(len(line)+rowOverhead) {
-			s.out = append(s.out, line...)
-			written += len(line)
-		}
-		needed += len(line)
+// leave ends the session without a last line: a dump could delay the next leader for minutes.
+func (*dump) leave(s *Session) {
+	s.endActivity()
+	s.sayNotLeader("")
+}
+
+// newScan returns the query for the next bucket.
+func (d *dump) newScan() *query {
+	q := scans.Get().(*query)
+	q.Bucket = d.bucket
+	q.Range.Prefix = d.prefix
+	q.Lengths = d.format == wire.Stats
+	q.Order = d.order
+	q.Tour = d.tour
+	return q
+}
+
+// advance moves past the bucket of q, of which so many items were listed. After the last one, it
+// continues with the next shard, if there is one.
+func (d *dump) advance(q *backend.Query, listed int) {
+	d.bucket = q.Bucket + 1
+	d.left -= uint64(listed)
+	d.examined += q.Examined
+	d.order = q.Order
+	d.tour = q.Tour
+	if d.bucket < store.Buckets {
+		return
 	}
-	if written == needed {
+	anotherShard := d.tour.Next()
+	if anotherShard {
+		d.bucket, d.order = 0, 0
+	}
+}
+
+// put puts all entries into the output and returns 0, or none and returns the room they need.
+func (d *dump) put(s *Session, entries []backend.Entry) int {
+	var line []byte
+	var written, needed int
+	w, now := s.rows(), s.env.now()
+	fits := true
+	for i := range entries {
+		line = d.appendLine(line[:0], w, &entries[i], now)
+		needed += len(line)
+		if fits {
+			fits = s.out.reserve(len(line) + rowOverhead)
+		}
+		if fits {
+			s.out.buf = append(s.out.buf, line...)
+			written = needed
+		}
+	}
+	if fits {
 		return 0
 	}
-	s.out = s.out[:len(s.out)-written]
+	s.out.buf = s.out.buf[:len(s.out.buf)-written]
 	return needed + replyRoom
 }
 
-// appendDumpLine appends one item. size is the length of its value for cachedump, and the
-// memory that it occupies otherwise.
-func (s *Session) appendDumpLine(to, key []byte, it *store.Item, size int, now int64) []byte {
-	switch s.req.Op {
+// appendLine appends one item. Its size is the length of its value for cachedump, and the memory that
+// it occupies otherwise.
+func (d *dump) appendLine(to []byte, w rows, e *backend.Entry, now int64) []byte {
+	switch d.format {
 	case wire.MGDump:
-		return wire.AppendMGDump(to, key)
+		return wire.AppendMGDump(to, e.Key)
 	case wire.ListKeys:
-		return wire.AppendKey(to, key, size)
+		return wire.AppendKey(to, e.Key, e.Size)
 	}
+	it := &e.Item
 	expiry := int64(-1)
 	if it.Expiry != store.Never {
 		expiry = now/1000 + ttl(it.Expiry, now)
 	}
-	if s.req.Op == wire.Stats {
-		text := "[" + strconv.Itoa(size) + " b; " + strconv.FormatInt(max(0, expiry), 10) + " s]"
-		return s.appendRow(to, "ITEM", escapeIfUnsafe(string(key)), text)
+	if d.format == wire.Stats {
+		text := "[" + strconv.Itoa(e.Size) + " b; " + strconv.FormatInt(max(0, expiry), 10) + " s]"
+		return w.append(to, "ITEM", escapeIfUnsafe(string(e.Key)), text)
 	}
-	w := wire.Item{Expiry: expiry, Accessed: it.LastAccess / 1000, Flags: it.Flags, CAS: it.CAS, Fetched: it.Fetched, Size: size}
-	return wire.AppendMetaDump(to, key, &w)
+	item := wire.Item{Expiry: expiry, Accessed: it.LastAccess / 1000, Flags: it.Flags, CAS: it.CAS, Fetched: it.Fetched, Size: e.Size}
+	return wire.AppendMetaDump(to, e.Key, &item)
 }

@@ -34,14 +34,14 @@ func TestEfforts(t *testing.T) {
 		many := strings.Repeat(test.request, 1+1500/len(test.request))
 		s.Received(copy(s.Room(), many))
 		want := s.Step()
-		done := (len(many) - (len(s.in) - s.begin)) / len(test.request)
-		if len(s.in) == s.begin { // all of them
+		done := (len(many) - (s.in.size())) / len(test.request)
+		if s.in.size() == 0 { // all of them
 			done = len(many) / len(test.request)
 		}
 		if done < 1 || done > test.most || want != WantTurn && done == test.most {
 			t.Errorf("%s: %d in a turn, want %d at most; it wants %d", test.name, done, test.most, want)
 		}
-		for len(s.in) > s.begin || s.held {
+		for s.in.size() > 0 || s.pending {
 			s.Step()
 			s.Sent(len(s.Output()))
 		}

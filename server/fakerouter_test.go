@@ -190,7 +190,7 @@ func (c *routedClient) ask(in, want string) {
 	got := ""
 	for more := true; more; {
 		want := s.Step()
-		more = want == WantTurn || want == WantFlush && !s.Stuck() || s.sendable() > 0 || s.gatherTimer != nil // that wait ends by itself
+		more = want == WantTurn || want == WantFlush && !s.Stuck() || s.out.sendable() > 0 || s.blocked == forRequests // that wait ends by itself
 		got += string(s.Output())
 		s.Sent(len(s.Output()))
 	}

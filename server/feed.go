@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/chans"
 	"weensydb/internal/watch"
 	"weensydb/lockcheck"
 )
@@ -97,10 +98,7 @@ func (f *feed) awaitRoom(ctx context.Context) bool {
 // done notes that an event is completely in the output.
 func (f *feed) done(event *watch.Event) {
 	if f.bytes.Add(-eventBytes(event)) < feedBytes/2 {
-		select {
-		case f.room <- struct{}{}:
-		default:
-		}
+		chans.Signal(f.room)
 	}
 }
 

@@ -1,9 +1,8 @@
 package server
 
 import (
+	"sync/atomic"
 	"time"
-
-	"weensydb/store"
 )
 
 // gathering is group commit for a connection that several callers share. Their requests arrive one by
@@ -24,38 +23,51 @@ const (
 	minEvidence, maxEvidence = 3, 8
 )
 
-// noteAnswered is called when the results of a window of n requests have been used.
-func (s *Session) noteAnswered(n int, overlaps bool) {
-	g := &s.gathering
+// noteWindow is called when the results of a window of n requests have been used, at now in Unix ms.
+func (g *gathering) noteWindow(n int, overlaps bool, now int64) {
 	if overlaps {
 		g.evidence = min(g.evidence+1, maxEvidence)
 	} else if g.evidence < minEvidence {
 		g.evidence = 0
 	}
-	g.expected, g.overlaps, g.answered = uint16(n), overlaps, uint32(s.now())
+	g.expected = uint16(n)
+	g.overlaps = overlaps
+	g.answered = uint32(now)
 }
 
-// gathers reports whether the session waits for more input before it sends a window of n requests.
-// It then executes op again.
-func (s *Session) gathers(n int) bool {
-	g := &s.gathering
+// A gatherWait ends when input arrives, or after maxGather.
+type gatherWait struct {
+	received int // the length of the input buffer when it began
+	timer    *time.Timer
+	expired  atomic.Bool
+}
+
+// wait begins a wait for more requests than the n that have arrived. It returns nil if they should be sent now.
+func (g *gathering) wait(s *Session, n int) *gatherWait {
 	if g.overlaps {
-		g.expected, g.overlaps = g.expected+uint16(n), false
+		g.expected += uint16(n)
+		g.overlaps = false
 	}
-	left := maxGather - time.Duration(uint32(s.now())-g.answered)*time.Millisecond
-	if g.evidence < minEvidence || n >= int(g.expected) || left <= 0 || left > maxGather || s.eof || s.laterKey {
-		return false
+	expectsMore := g.evidence >= minEvidence && n < int(g.expected)
+	sinceAnswer := time.Duration(uint32(s.now())-g.answered) * time.Millisecond
+	if !expectsMore || sinceAnswer >= maxGather {
+		return nil
 	}
-	s.res.Status, s.gathered, s.gatherTimer = store.LogBusy, len(s.in), time.AfterFunc(maxGather, s.ticket.Complete)
-	return true
+	w, wake := &gatherWait{received: len(s.in.buf)}, s.wake
+	w.timer = time.AfterFunc(maxGather, func() {
+		w.expired.Store(true)
+		wake()
+	})
+	return w
 }
 
-// checkGathered ends the wait of gathers when input has arrived or its time is over.
-func (s *Session) checkGathered() {
-	switch {
-	case s.ticket.Done():
-		s.gathering.evidence, s.gathering.expected, s.gatherTimer = s.gathering.evidence-2, 0, nil
-	case len(s.in) > s.gathered && s.gatherTimer.Stop():
-		s.waiting, s.held, s.gatherTimer = false, true, nil
+func (w *gatherWait) over(in *input) bool { return w.expired.Load() || len(in.buf) > w.received }
+
+// endWait learns from a wait that is over.
+func (g *gathering) endWait(w *gatherWait) {
+	w.timer.Stop()
+	if w.expired.Load() {
+		g.evidence -= 2
+		g.expected = 0
 	}
 }

@@ -89,12 +89,16 @@ var helpReplies = [...]string{
 	wire.Memcache: strings.ReplaceAll(memcacheHelp+sharedHelp, "\n", "\r\n"),
 }
 
-// help lists the commands of the connection's protocol.
-func (s *Session) help() {
+// helpReply lists the commands of the connection's protocol.
+type helpReply struct{ basicActivity }
+
+func (helpReply) step(s *Session) {
 	reply := helpReplies[s.dialect]
-	if s.require(len(reply)) {
-		s.out = append(s.out, reply...)
-	} else if s.repeat = s.postpone(); !s.repeat {
-		s.line(wire.ErrNoMemoryGet)
+	fits := s.require(len(reply))
+	if !fits {
+		s.postponeOrRefuse()
+		return
 	}
+	s.out.buf = append(s.out.buf, reply...)
+	s.endActivity()
 }

@@ -18,45 +18,47 @@ func nextSample() int { return rand.IntN(2*counters.SampleInterval - 1) }
 // so that short connections are sampled as often as long ones.
 func firstSample() int { return min(nextSample(), nextSample()) }
 
-// observeKey is called with each key that was executed in op, and its outcome in res.
-func (s *Session) observeKey() {
-	if s.meter.skip--; s.meter.skip < 0 {
-		s.recordKey()
+// observeKey is called with each key that was executed in the session's op, and its outcome in res.
+func (m *meter) observeKey(s *Session) {
+	m.skip--
+	if m.skip < 0 {
+		m.recordKey(s)
 	}
 }
 
 // followDetail makes observeKey skip no key while "stats detail" is on.
-func (s *Session) followDetail() {
-	if s.env.stats.detail.on.Load() {
-		s.meter.skip = 0
+func (m *meter) followDetail() {
+	if m.stats.detail.on.Load() {
+		m.skip = 0
 	}
 }
 
-func (s *Session) recordKey() {
-	stats := &s.env.stats
-	detailed := stats.detail.on.Load()
-	if s.meter.skip = 0; !detailed {
-		s.meter.skip = nextSample()
+func (m *meter) recordKey(s *Session) {
+	detailed := m.stats.detail.on.Load()
+	m.skip = 0
+	if !detailed {
+		m.skip = nextSample()
 	}
 	if !storeop.Of(s.op.Op).OnItems() || s.req.Op == wire.Error { // not a request for an item
 		return
 	}
 	if detailed {
-		stats.detail.add(&s.op, s.res.Status)
+		m.stats.detail.add(&s.op, s.res.Status)
 	}
 	if !detailed || rand.IntN(counters.SampleInterval) == 0 {
-		stats.Hot.Add(s.op.Key, s.meter.received)
+		m.stats.Hot.Add(s.op.Key, m.received)
 	}
 }
 
-func (s *Session) hotKeyStats() {
-	s.efforts = 0 // it looks at every slot
-	keys, covered := s.env.stats.Hot.Top(time.Since(epoch))
-	s.stat("window_seconds", int64((covered+time.Second-1)/time.Second))
-	s.stat("sample_interval", counters.SampleInterval)
+// hotKeyStats answers "stats hotkeys".
+func (e *env) hotKeyStats(w rows) {
+	keys, covered := e.stats.Hot.Top(time.Since(epoch))
+	w.stat("window_seconds", int64((covered+time.Second-1)/time.Second))
+	w.stat("sample_interval", counters.SampleInterval)
 	for i, k := range keys {
 		prefix := strconv.Itoa(i+1) + ":"
-		s.stat(prefix+"key", escape(string(k.Key)))
-		s.stat(prefix+"requests", k.Samples*counters.SampleInterval)
+		w.stat(prefix+"key", escape(string(k.Key)))
+		w.stat(prefix+"requests", k.Samples*counters.SampleInterval)
 	}
+	w.end()
 }

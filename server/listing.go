@@ -1,7 +1,6 @@
 package server
 
 import (
-	"errors"
 	"slices"
 	"unsafe"
 
@@ -11,79 +10,14 @@ import (
 	"weensydb/wire"
 )
 
-// A listing is a reply that takes several steps or needs a query. It must not point into the
-// input, which may move between steps.
-type listing interface {
-	// step is called with room for a line in the output, and reports whether the reply is complete.
-	step(s *Session) (done bool)
-}
-
-type listFunc func() (done bool)
-
-func (f listFunc) step(*Session) bool { return f() }
-
-func (s *Session) stepList() {
-	if s.list.step(s) {
-		s.endList()
-	}
-	s.mark(0)
-	s.efforts--
-}
-
-func (s *Session) endList() {
-	s.stopDeletion()
-	s.env.Buffers.refund(s.listed)
-	s.list, s.listed = nil, 0
-}
-
-// ask submits q for the listing in progress, and reports whether q has its answer. Otherwise the
-// step must return false. It is repeated when the answer has come, unless q has failed.
-func (s *Session) ask(q *backend.Query) bool {
-	if !s.asking {
-		s.ticket.Reset()
-		if s.asking = !s.db().Query(q, s.ticket); s.asking {
-			return false
-		}
-	}
-	s.asking, s.newest = false, max(s.newest, q.Barrier)
-	switch {
-	case q.Err == nil:
-		return true
-	case errors.Is(q.Err, errors.ErrUnsupported):
-		s.line(wire.ErrUnknown)
-	case errors.Is(q.Err, backend.ErrNoLeader), errors.Is(q.Err, backend.ErrOtherOrder):
-		_, single := s.list.(listFunc)
-		s.noLeader(!single)
-	case errors.Is(q.Err, backend.ErrUnavailable) && s.misreadsError():
-		s.hangUp("")
-	case errors.Is(q.Err, backend.ErrUnavailable), errors.Is(q.Err, backend.ErrMoved):
-		s.line("SERVER_ERROR " + q.Err.Error())
-		if q.Kind == backend.Scan { // the reader of a dump may look only for its last line
-			s.ending = true
-		}
-	default:
-		s.hangUp(wire.ErrOutcome)
-	}
-	s.endList()
-	return false
-}
-
-// query answers the request with one query: reply is called when q has its answer.
-func (s *Session) query(q backend.Query, reply func(q *backend.Query)) {
-	s.list = listFunc(func() bool {
-		answered := s.ask(&q)
-		if answered {
-			reply(&q)
-		}
-		return answered
-	})
-}
-
 // namesPerPage is how many locks or mailboxes are listed atomically.
 const namesPerPage = 128
 
 // A nameList lists locks or mailboxes. Between pages it keeps only the last name.
-type nameList struct{ query backend.Query }
+type nameList struct {
+	basicActivity
+	query query
+}
 
 // beginNames answers locks and mailboxes.
 func (s *Session) beginNames(kind backend.Kind) {
@@ -91,41 +25,48 @@ func (s *Session) beginNames(kind backend.Kind) {
 		s.line(wire.ErrLocksNoLog)
 		return
 	}
-	s.list = &nameList{backend.Query{Kind: kind, Range: lock.Range{Prefix: string(s.req.Arg), Limit: namesPerPage}}}
+	l := new(nameList)
+	l.query.Kind = kind
+	l.query.Range = lock.Range{Prefix: string(s.req.Arg), Limit: namesPerPage}
+	s.start(l)
 }
 
-func (l *nameList) step(s *Session) bool {
-	q := &l.query
-	if !s.ask(q) {
-		return false
+// step lists a page, or as much of it as the output has room for. The next page begins after that.
+func (l *nameList) step(s *Session) {
+	q, out := &l.query, &s.out
+	answered := q.ask(s)
+	if !answered {
+		return
 	}
 	locks, mailboxes := q.Locks, q.Mailboxes
 	q.Locks, q.Mailboxes = nil, nil
 	s.efforts -= len(locks) + len(mailboxes)
 	for _, h := range locks {
-		if !s.reserve(replyRoom) {
-			return false
+		if !out.roomForReply() {
+			return
 		}
-		s.out, q.Range.After = wire.AppendLock(s.out, h.Name, h.Fence, uint64(h.Left), uint64(h.Waiting)), h.Name
+		out.buf = wire.AppendLock(out.buf, h.Name, h.Fence, uint64(h.Left), uint64(h.Waiting))
+		q.Range.After = h.Name
 	}
 	for _, b := range mailboxes {
-		if !s.reserve(replyRoom) {
-			return false
+		if !out.roomForReply() {
+			return
 		}
-		s.out, q.Range.After = wire.AppendMailbox(s.out, b.Name, uint64(b.Messages), uint64(b.Leased), uint64(b.Bytes), uint64(b.Waiting)), b.Name
+		out.buf = wire.AppendMailbox(out.buf, b.Name, uint64(b.Messages), uint64(b.Leased), uint64(b.Bytes), uint64(b.Waiting))
+		q.Range.After = b.Name
 	}
-	if len(locks)+len(mailboxes) >= namesPerPage {
-		return false
+	if len(locks)+len(mailboxes) < namesPerPage {
+		s.endListing()
 	}
-	s.putEnd()
-	return true
 }
 
 // A preparedList lists the prepared transactions, which it holds in the buffer budget meanwhile.
 type preparedList struct {
-	query backend.Query
-	rest  []store.Holding // nil until they have been fetched
-	told  int             // keys of rest[0] that are in the output
+	basicActivity
+	query   query
+	rest    []store.Holding // nil until they have been fetched
+	told    int             // keys of rest[0] that are in the output
+	charged int64           // bytes
 }
 
 // beginPrepared answers prepared.
@@ -134,60 +75,82 @@ func (s *Session) beginPrepared() {
 		s.line(wire.ErrPreparedNoLog)
 		return
 	}
-	s.list = &preparedList{query: backend.Query{Kind: backend.Prepared}}
+	l := new(preparedList)
+	l.query.Kind = backend.Prepared
+	s.start(l)
 }
 
-func (l *preparedList) step(s *Session) bool {
+func (l *preparedList) step(s *Session) {
 	if l.rest == nil {
-		return s.ask(&l.query) && l.keep(s)
+		l.fetch(s)
+		return
 	}
 	p := &l.rest[0]
+	keys := p.Keys
+	if len(keys) == 0 {
+		keys = []string{""} // a transaction without keys has a line too
+	}
 	age := uint64(max(0, s.env.now()-p.Since))
-	for n := 0; n < effortsPerTurn && (l.told < len(p.Keys) || l.told == 0) && s.reserve(replyRoom); n++ {
-		key := ""
-		if len(p.Keys) > 0 {
-			key = p.Keys[l.told]
+	for _, key := range keys[l.told:min(len(keys), l.told+effortsPerTurn)] {
+		if !s.out.roomForReply() {
+			return
 		}
-		s.out = wire.AppendHeld(s.out, p.Name, age, key)
+		s.out.buf = wire.AppendHeld(s.out.buf, p.Name, age, key)
 		l.told++
 	}
-	if l.told < len(p.Keys) {
-		return false
+	if l.told == len(keys) {
+		l.rest, l.told = l.rest[1:], 0
 	}
-	if l.rest, l.told = l.rest[1:], 0; len(l.rest) > 0 {
-		return false
+	if len(l.rest) == 0 {
+		s.endListing()
 	}
-	s.putEnd()
-	return true
 }
 
-// keep takes the memory for the answer to the query, or else postpones the listing, which then
-// asks again. It reports whether the reply is complete.
-func (l *preparedList) keep(s *Session) (done bool) {
+// fetch asks for the transactions, and takes the memory for them. Without that it postpones the
+// listing, which then asks again.
+func (l *preparedList) fetch(s *Session) {
+	answered := l.query.ask(s)
+	if !answered {
+		return
+	}
 	all := l.query.Prepared
-	l.query.Prepared, s.efforts = nil, 0 // it looks at all of them
+	l.query.Prepared = nil
+	s.efforts = 0 // it looks at all of them
 	if s.env.users && s.login.grant.Restricted() {
 		all = slices.DeleteFunc(all, func(h store.Holding) bool { return !h.Within(s.login.grant.Permits) })
 	}
 	if len(all) == 0 {
-		s.line("END")
-		return true
+		s.endListing()
+		return
 	}
-	cost := int64(0)
-	for i := range all { // they stay in memory for the listing, also when they have ended
+	cost := preparedCost(all)
+	acquired := s.acquire(cost)
+	if acquired {
+		l.rest, l.charged = all, cost
+		return
+	}
+	s.account.missing = max(cost, min(cost*9/8, s.env.Buffers.Limit()/2)) // the list may grow meanwhile
+	s.postponeOrRefuse()
+}
+
+// preparedCost returns the bytes that a listing keeps in memory, even if the transactions end meanwhile.
+func preparedCost(all []store.Holding) (cost int64) {
+	for i := range all {
 		cost += int64(unsafe.Sizeof(all[i])) + int64(len(all[i].Name))
 		for _, key := range all[i].Keys {
 			cost += int64(unsafe.Sizeof(key)) + int64(len(key))
 		}
 	}
-	if s.acquire(cost) {
-		l.rest, s.listed = all, cost
-		return false
-	}
-	s.missing = max(s.missing, min(s.missing*9/8, s.env.Buffers.Limit()/2)) // the list may grow meanwhile
-	if s.postpone() {
-		return false
-	}
-	s.line(wire.ErrNoMemoryGet)
-	return true
+	return cost
 }
+
+// leave does not wait for a listing that has not begun, since that may be waiting for memory.
+func (l *preparedList) leave(s *Session) {
+	if l.rest == nil {
+		s.endActivity()
+		s.sayNotLeader(wire.ErrNotLeader)
+	}
+}
+
+func (l *preparedList) holding() int64   { return l.charged }
+func (l *preparedList) close(s *Session) { s.env.Buffers.refund(l.charged) }

@@ -11,6 +11,7 @@ import (
 
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
+	"weensydb/internal/counters"
 	"weensydb/wire"
 )
 
@@ -33,11 +34,11 @@ type login struct {
 	deadline *time.Timer
 
 	// The rest belongs to the session.
-	grant     *auth.Grant   // of user, as of this turn
-	routine   uint64        // see routineByRights; 0 while textLogin is set
-	attempt   *auth.Attempt // of the request at the front of the input, or nil
-	textLogin bool          // a set may be memcached's ASCII login
-	requests  uint8         // before the login
+	grant     *auth.Grant    // of user, as of this turn
+	routine   counters.OpSet // see routineByRights; empty while textLogin is set
+	attempt   *auth.Attempt  // of the request at the front of the input, or nil
+	textLogin bool           // a set may be memcached's ASCII login
+	requests  uint8          // before the login
 }
 
 // logins logs what access control refuses.
@@ -112,7 +113,8 @@ func (l *login) complete(u *auth.User) {
 }
 
 func (l *login) setGrant(g *auth.Grant) {
-	if l.grant, l.routine = g, 0; g != nil && !l.textLogin {
+	l.grant, l.routine = g, counters.OpSet{}
+	if g != nil && !l.textLogin {
 		l.routine = routineByRights[g.Rights]
 	}
 }
@@ -126,6 +128,13 @@ func (l *login) endTextLogin() {
 func (l *login) stopDeadline() {
 	if l != nil && l.pending.Swap(false) && l.deadline != nil {
 		l.deadline.Stop()
+	}
+}
+
+// cancelAttempt withdraws the password that waits to be hashed, if there is one. l may be nil.
+func (l *login) cancelAttempt() {
+	if l != nil && l.attempt != nil && !l.attempt.Done() {
+		l.attempt.Cancel()
 	}
 }
 
@@ -158,38 +167,29 @@ func (s *Server) followReloads(reloaded <-chan struct{}) {
 // anonymous reports whether the client must still log in.
 func (s *Session) anonymous() bool { return s.env.users && s.login.pending.Load() }
 
-// hashing reports whether a login waits for its password to be checked.
-func (s *Session) hashing() bool {
-	return s.env.users && s.login.attempt != nil && !s.login.attempt.Done()
-}
-
-// loginRoom is Room before a login.
-func (s *Session) loginRoom() []byte {
-	rest := len(s.in) - s.begin
-	if cap(s.in) == 0 {
-		s.moveInput(s.env.Buffers.lend(rest))
-	}
-	s.in, s.begin = s.in[:copy(s.in[:rest], s.in[s.begin:])], 0
-	return s.in[rest:max(rest, maxLoginInput)]
-}
-
-// isTextLogin reports whether the request is memcached's ASCII login: a set whose value is
+// detectTextLogin reports whether the request is memcached's ASCII login: a set whose value is
 // "user password". A client that has logged in by certificate may send one as its first request,
-// and its password must not be stored as an item.
-func (s *Session) isTextLogin() bool {
-	name, password, _ := bytes.Cut(s.req.Value, []byte(" "))
-	is := s.req.Op == wire.Set && s.parser.Dialect == wire.Memcache && len(name) > 0 && len(password) > 0
-	if !s.anonymous() {
-		if is = is && s.env.Guard.HasPassword(name); !is {
-			s.login.endTextLogin()
-		}
+// and its password must not be stored as an item. After any other request, it cannot.
+func (s *Session) detectTextLogin() bool {
+	if !s.login.textLogin {
+		return false
 	}
-	return is
+	name, password, _ := bytes.Cut(s.req.Value, []byte(" "))
+	isTextSet := s.req.Op == wire.Set && s.parser.Dialect == wire.Memcache
+	hasForm := isTextSet && len(name) > 0 && len(password) > 0
+	if s.anonymous() {
+		return hasForm
+	}
+	if hasForm && s.env.Guard.HasPassword(name) {
+		return true
+	}
+	s.login.endTextLogin()
+	return false
 }
 
-// logIn executes an Auth or an ASCII login, and leaves its reply in the request. It returns
-// false if the password must be hashed: the request is then parsed again when that is done.
-func (s *Session) logIn() bool {
+// logIn executes an Auth or an ASCII login, and leaves its reply in the request. If the
+// password must be hashed, it blocks the session: the request is parsed again when that is done.
+func (s *Session) logIn() {
 	r, l := &s.req, s.login
 	name, password, reply := r.Key, r.Password(), "OK"
 	if r.Op == wire.Set {
@@ -202,11 +202,13 @@ func (s *Session) logIn() bool {
 	}
 	failure := wire.ErrAuthFailure
 	if a := l.attempt; a != nil {
-		if s.repeat = !a.Done(); s.repeat {
-			return false
+		if !a.Done() {
+			s.blocked = forPassword
+			return
 		}
 		s.meter.noteArrival() // the wait for the hash is not the latency of a request
-		if user, l.attempt = a.User(), nil; a.Busy() {
+		user, l.attempt = a.User(), nil
+		if a.Busy() {
 			failure = wire.ErrManyLogins
 		}
 	}
@@ -215,7 +217,7 @@ func (s *Session) logIn() bool {
 	if user != nil {
 		l.complete(user)
 		r.Op, r.Err = wire.Auth, reply
-		return true
+		return
 	}
 	s.env.Gate.LoginFailures.Add(1)
 	known, reason := s.env.Guard.Failure(name, password)
@@ -227,7 +229,6 @@ func (s *Session) logIn() bool {
 	s.env.logins.failureLog.log(s.env, "login failed", s.client, slog.Group("", "user", known, "reason", reason))
 	s.refuse(failure)
 	r.NoReply, s.ending = false, true // nothing that was sent behind it is executed
-	return true
 }
 
 // refuseAnonymous answers a request from a connection that has no rights.
@@ -243,13 +244,6 @@ func (s *Session) refuseAnonymous() {
 		s.logDenied()
 		s.refuse(wire.ErrUnauthenticated)
 	}
-}
-
-// refuseLongRequest ends a connection whose request is too long to be a login.
-func (s *Session) refuseLongRequest() {
-	s.line(wire.ErrUnauthenticated)
-	s.mark(0)
-	s.ending = true
 }
 
 // answerLogin replies to an Auth that has succeeded, or to Mechanisms.

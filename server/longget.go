@@ -13,107 +13,120 @@ const pieceSize = 32 << 10
 // a get of its own. A piece is executed only when the line has ended or there is no memory for
 // another: most clients send the whole line before they read, so early replies could block both sides.
 type longGet struct {
+	basicActivity
+	buffers *Buffers
+
 	head   []byte   // "get " or "gat EXPTIME "
 	pieces [][]byte // checked lines, in borrowed buffers
 	open   []byte   // the piece that is being filled, or nil
 	cost   int64    // of these buffers
 
-	ended    bool // the end of the line has been consumed
-	hasKeys  bool
-	begun    bool // a piece has been executed
-	running  bool // pieces[0] has been started
-	answered bool // and all of its keys are in the output
+	ended   bool // the end of the line has been consumed
+	hasKeys bool
+	begun   bool // a piece has been executed
+	running bool // pieces[0] is the session's request
 
 	failed bool   // the rest of the line is discarded
 	err    string // the reply after that, unless it was sent already
 }
 
-// beginLongGet consumes the command of the line at the front of the input.
-func (s *Session) beginLongGet() {
-	g := &longGet{}
-	s.long, s.acquired = g, true
-	command, rest, _ := bytes.Cut(s.in[s.begin:], []byte(" "))
+// newLongGet consumes the command of the line at the front of the input.
+func newLongGet(s *Session) *longGet {
+	g := &longGet{buffers: s.env.Buffers}
+	s.account.acquired = true
+	command, rest, _ := bytes.Cut(s.in.rest(), []byte(" "))
 	g.head = append(bytes.Clone(command), ' ')
-	s.begin += len(g.head)
+	s.in.start += len(g.head)
 	if bytes.HasPrefix(command, []byte("gat")) {
 		line := rest[:wire.MaxLine]
 		exptime, keys, _ := bytes.Cut(bytes.TrimLeft(line, " "), []byte(" "))
 		g.head = append(append(g.head, exptime...), ' ')
-		if s.begin += len(line) - len(keys); len(exptime) == 0 || len(exptime) > wire.MaxKeyLen {
-			s.failLongGet(wire.ErrExptime)
+		s.in.start += len(line) - len(keys)
+		if len(exptime) == 0 || len(exptime) > wire.MaxKeyLen {
+			g.fail(wire.ErrExptime)
 		}
 	}
 	if s.tx != nil {
-		s.failLongGet(wire.ErrManyRequests)
+		g.fail(wire.ErrManyRequests)
 	}
+	return g
 }
 
-// stepLongGet takes one step, and reports false if it needs input. The output has room for a line.
-func (s *Session) stepLongGet() bool {
-	g := s.long
+// step is not called while the session executes a piece.
+func (g *longGet) step(s *Session) {
 	switch {
 	case g.running:
-		s.forget()
-		s.releasePiece(g.pieces[0])
-		g.pieces[0], g.pieces, g.running = nil, g.pieces[1:], false
-		if !g.answered { // an error line has ended the reply
-			s.failLongGet("")
+		g.endPiece(s)
+	case !g.ended:
+		g.receive(s)
+	case len(g.pieces) > 0:
+		g.runPiece(s)
+	default:
+		g.finish(s)
+	}
+}
+
+// receive takes more of the line, or executes a piece if it needs the memory of that.
+func (g *longGet) receive(s *Session) {
+	if !g.failed && g.open == nil {
+		g.openPiece()
+		if g.open == nil {
+			g.runPiece(s)
+			return
 		}
-	case g.ended && len(g.pieces) == 0:
-		s.finishLongGet()
-	case g.ended || !g.failed && !s.openPiece():
-		s.runPiece()
-	case s.takeKeys():
-	case s.eof:
+	}
+	progressed := g.takeKeys(s)
+	switch {
+	case progressed:
+	case s.in.eof:
 		s.ending = true
 	default:
-		s.compactInput()
-		return false
-	}
-	return true
-}
-
-// openPiece makes sure that a piece is open, unless the memory for it must first be freed.
-func (s *Session) openPiece() bool {
-	g, b := s.long, s.env.Buffers
-	if g.open != nil {
-		return true
-	}
-	size := pieceSize
-	if !b.budget().Take(bufferCost(size)) {
-		if size = smallBuffer; len(g.pieces) > 0 {
-			return false
+		if cap(s.in.buf) > maxInput { // the buffer in which the line began
+			s.moveInput(g.buffers.force(s.in.size()))
 		}
+		s.blocked = forInput
 	}
-	g.open, g.cost = append(b.allocate(size), g.head...), g.cost+bufferCost(size)
-	return true
 }
 
-func (s *Session) releasePiece(piece []byte) {
+// openPiece opens a piece, unless memory is scarce and an earlier one can be freed.
+func (g *longGet) openPiece() {
+	size := pieceSize
+	taken := g.buffers.budget().Take(bufferCost(size))
+	if !taken {
+		if len(g.pieces) > 0 {
+			return
+		}
+		size = smallBuffer
+	}
+	g.open = append(g.buffers.allocate(size), g.head...)
+	g.cost += bufferCost(size)
+}
+
+func (g *longGet) releasePiece(piece []byte) {
 	if piece != nil {
-		s.long.cost -= bufferCost(cap(piece))
-		s.env.Buffers.giveBack(piece)
+		g.cost -= bufferCost(cap(piece))
+		g.buffers.giveBack(piece)
 	}
 }
 
 // takeKeys moves whole keys from the input to the open piece, or discards them after a failure. It
 // reports false if there are none.
-func (s *Session) takeKeys() bool {
-	g, in := s.long, s.in[s.begin:]
+func (g *longGet) takeKeys(s *Session) bool {
 	room := pieceSize
 	if !g.failed {
 		room = cap(g.open) - len(g.open) - 1 // for a line end
 	}
-	in = in[:min(len(in), room)]
+	in := s.in.rest()[:min(s.in.size(), room)]
 	n := bytes.IndexByte(in, '\n') + 1
-	switch g.ended = n > 0; {
+	g.ended = n > 0
+	switch {
 	case g.ended:
 	case g.failed:
 		n = len(in)
 	default:
 		n = bytes.LastIndexByte(in, ' ') + 1
 	}
-	s.begin += n
+	s.in.start += n
 	s.efforts -= n / pageSize
 	if g.failed {
 		return n > 0
@@ -121,11 +134,11 @@ func (s *Session) takeKeys() bool {
 	g.open = append(g.open, in[:n]...)
 	switch {
 	case len(in)-n > wire.MaxKeyLen+1 && !g.ended:
-		s.failLongGet(wire.ErrFormat)
+		g.fail(wire.ErrFormat)
 	case g.ended:
-		s.closePiece(g.open)
+		g.closePiece(s, g.open)
 	case len(in) == room:
-		s.closePiece(append(g.open, '\n'))
+		g.closePiece(s, append(g.open, '\n'))
 	default:
 		return n > 0
 	}
@@ -134,76 +147,98 @@ func (s *Session) takeKeys() bool {
 
 // closePiece checks a piece and queues it. An error is thus the only reply, as for a short get, unless
 // some pieces had to be executed early.
-func (s *Session) closePiece(line []byte) {
-	g := s.long
+func (g *longGet) closePiece(s *Session, line []byte) {
+	g.open = nil
 	keys := bytes.TrimSuffix(line[len(g.head):len(line)-1], []byte("\r"))
-	if g.open = nil; len(bytes.TrimLeft(keys, " ")) == 0 {
-		s.releasePiece(line)
+	if len(bytes.TrimLeft(keys, " ")) == 0 {
+		g.releasePiece(line)
 		return
 	}
-	g.pieces, g.hasKeys = append(g.pieces, line), true
-	s.parsePiece(line)
+	g.pieces = append(g.pieces, line)
+	g.hasKeys = true
+	g.parsePiece(s, line)
 	s.forget()
 }
 
-// parsePiece makes line the request, and reports whether it is valid and permitted.
-func (s *Session) parsePiece(line []byte) bool {
+// parsePiece makes line the session's request. The get fails unless that is valid and permitted.
+func (g *longGet) parsePiece(s *Session, line []byte) {
 	p := wire.Parser{Dialect: wire.Memcache}
-	if p.Next(line, &s.req); s.env.guarded {
+	p.Next(line, &s.req)
+	if s.env.guarded {
 		s.authorize()
 	}
 	if s.req.Op != wire.Get {
-		s.failLongGet(s.req.Err)
+		g.fail(s.req.Err)
 	}
-	return s.req.Op == wire.Get
 }
 
 // runPiece begins to execute the oldest piece.
-func (s *Session) runPiece() {
-	g := s.long
-	if !s.parsePiece(g.pieces[0]) {
+func (g *longGet) runPiece(s *Session) {
+	g.parsePiece(s, g.pieces[0])
+	if g.failed {
 		return
 	}
 	if !g.begun {
-		s.count()
+		s.meter.count(&s.req, s.env)
 	}
-	g.begun, g.running, g.answered = true, true, false
+	g.begun, g.running = true, true
 	s.served++ // so the request timeout limits the time between pieces
 	s.plan(s.origin())
 	s.execute()
 }
 
-// failLongGet frees the pieces. No request may point into them.
-func (s *Session) failLongGet(err string) {
-	g := s.long
-	for _, piece := range append(g.pieces, g.open) {
-		s.releasePiece(piece)
+// endPiece frees the piece that has been executed.
+func (g *longGet) endPiece(s *Session) {
+	s.forget()
+	g.releasePiece(g.pieces[0])
+	g.pieces[0] = nil
+	g.pieces = g.pieces[1:]
+	g.running = false
+	if !s.laterKey { // an error line has ended the reply
+		g.fail("")
 	}
-	if g.pieces, g.open, g.running = nil, nil, false; !g.failed {
+}
+
+// fail frees the pieces. No request may point into them.
+func (g *longGet) fail(err string) {
+	for _, piece := range append(g.pieces, g.open) {
+		g.releasePiece(piece)
+	}
+	g.pieces, g.open = nil, nil
+	g.running = false
+	if !g.failed {
 		g.failed, g.err = true, err
 	}
 }
 
-// finishLongGet ends the reply.
-func (s *Session) finishLongGet() {
-	g := s.long
-	s.long, s.laterKey = nil, false
-	if !g.failed && !g.hasKeys {
-		g.err = wire.ErrFormat
+// finish ends the reply.
+func (g *longGet) finish(s *Session) {
+	if !g.hasKeys {
+		g.fail(wire.ErrFormat)
 	}
-	switch {
-	case g.err != "":
-		s.answerRejection(&rejection{err: g.err})
-	case !g.failed:
-		s.line("END")
-		s.mark(0)
-	}
+	failed := g.failed
+	s.endActivity()
+	s.laterKey = false
 	s.served++
+	switch {
+	case !failed:
+		s.line("END")
+	case g.err != "":
+		(&rejection{err: g.err}).answer(s)
+	}
 }
 
-// compactInput gives up the large buffer in which the line began.
-func (s *Session) compactInput() {
-	if cap(s.in) > maxInput {
-		s.moveInput(s.env.Buffers.force(len(s.in) - s.begin))
+// leave does not wait for the rest of the line, over which the client may take any time.
+func (g *longGet) leave(s *Session) {
+	switch {
+	case g.ended:
+	case g.begun || s.stockClient():
+		s.sayNotLeader("")
+	default:
+		s.sayNotLeader(wire.ErrNotLeader)
 	}
 }
+
+func (g *longGet) holding() int64 { return g.cost }
+func (g *longGet) shed(*Session)  { g.fail(wire.ErrNoMemoryGet) }
+func (g *longGet) close(*Session) { g.fail("") }

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"math/bits"
 	"time"
 
 	"weensydb/internal/backend"
@@ -20,8 +19,8 @@ func classOf(op wire.Op) counters.Class { return backend.Operations[op].Class }
 type span struct {
 	arrived  time.Duration // since epoch
 	executed time.Duration // since epoch
-	position uint64        // that the last reply waits for
-	ops      uint64        // a bit for each wire.Op; 0 if the span is empty
+	barrier  uint64        // that the last reply waits for
+	ops      counters.OpSet
 	requests [counters.Classes]uint32
 	keyLen   uint8
 	key      [wire.MaxKeyLen]byte // of the first request that has one
@@ -34,16 +33,17 @@ const maxSpans = 16
 // stores; the clock and the tally are used once per turn. A session that is at rest has
 // nothing in its meter that belongs to its connection.
 type meter struct {
+	stats    *stats
 	tally    *counters.Tally // nil if stats.unmetered
 	polled   time.Duration   // when the event loop began its round; 0 without a loop
 	received time.Duration   // when the latest input arrived
 	unread   int             // bytes of input that the last turn left
 	skip     int             // keys until the next sample; see observeKey
 
-	running wire.Op // of the current run of equal requests
-	run     uint16  // its length; it is not in counts yet
-	last    wire.Op // of the latest request in counts or open
-	counted uint64  // a bit for each operation of this turn
+	running wire.Op        // of the current run of equal requests
+	run     uint16         // its length; it is not in counts yet
+	last    wire.Op        // of the latest request in counts or open
+	counted counters.OpSet // the operations of this turn
 	counts  [maxOps]uint16
 	open    span   // requests of this turn, or one that is left from an earlier turn
 	pending []span // executed, and waiting for the log; only while the session has marks
@@ -56,23 +56,31 @@ func (m *meter) noteArrival() {
 	}
 }
 
-// count counts a request that was just parsed.
-func (s *Session) count() {
-	if s.meter.running != s.req.Op {
-		s.beginRun()
+// beginTurn is called with the size of the input that is not consumed.
+func (m *meter) beginTurn(input int) {
+	if input > m.unread {
+		m.noteArrival()
 	}
-	s.meter.run++
+	m.followDetail()
 }
 
-func (s *Session) beginRun() {
-	m := &s.meter
+// count counts a request that was just parsed.
+func (m *meter) count(r *wire.Request, e *env) {
+	if m.running != r.Op {
+		m.beginRun(r, e)
+	}
+	m.run++
+}
+
+func (m *meter) beginRun(r *wire.Request, e *env) {
 	m.endRun()
-	if s.req.Op == wire.Error {
-		s.env.countError(s.req.Err)
+	if r.Op == wire.Error {
+		e.countError(r.Err)
 		return // it is counted as Nothing, under the same name, so the next error comes here too
 	}
-	if m.running = s.req.Op; m.open.keyLen == 0 {
-		m.open.nameAfter(&s.req)
+	m.running = r.Op
+	if m.open.keyLen == 0 {
+		m.open.nameAfter(r)
 	}
 }
 
@@ -80,7 +88,7 @@ func (m *meter) endRun() {
 	if m.run > 0 {
 		m.last = m.running % maxOps
 		m.counts[m.last] += m.run
-		m.counted |= 1 << m.last
+		m.counted.Add(m.last)
 	}
 	m.running, m.run = wire.Nothing, 0
 }
@@ -92,7 +100,10 @@ func (m *meter) uncount() {
 }
 
 // busy reports whether there are requests to be measured.
-func (m *meter) busy() bool { return uint64(m.run)|m.counted|m.open.ops != 0 && m.tally != nil }
+func (m *meter) busy() bool {
+	hasRequests := m.run > 0 || !m.counted.Empty() || !m.open.ops.Empty()
+	return hasRequests && m.tally != nil
+}
 
 func (p *span) nameAfter(r *wire.Request) {
 	if classOf(r.Op) != counters.Other {
@@ -101,53 +112,55 @@ func (p *span) nameAfter(r *wire.Request) {
 }
 
 func (p *span) add(op wire.Op, n uint32) {
-	p.ops |= 1 << (op % maxOps)
+	p.ops.Add(op)
 	p.requests[classOf(op)] += n
 }
 
 // restart makes p empty. Its requests arrived at the given time.
 func (p *span) restart(arrived time.Duration) {
-	p.arrived, p.ops, p.keyLen, p.requests = arrived, 0, 0, [counters.Classes]uint32{}
+	p.arrived = arrived
+	p.ops = counters.OpSet{}
+	p.requests = [counters.Classes]uint32{}
+	p.keyLen = 0
 }
 
 // resumeTiming is called when a request that asked to wait for a lock or a message has its
 // answer. The wait is not latency, neither for it nor for the requests behind it.
-func (s *Session) resumeTiming() {
-	m := &s.meter
+func (m *meter) resumeTiming(r *wire.Request) {
 	m.noteArrival()
 	if !m.busy() {
 		m.open.restart(m.received)
-		m.open.add(s.req.Op, 1)
-		m.open.nameAfter(&s.req)
-		m.last = s.req.Op
+		m.open.add(r.Op, 1)
+		m.open.nameAfter(r)
+		m.last = r.Op
 	}
 }
 
 // measure ends a turn that had requests.
-func (s *Session) measure() {
-	m := &s.meter
+func (m *meter) measure(s *Session) {
 	m.endRun()
-	if m.open.ops == 0 {
+	if m.open.ops.Empty() {
 		m.open.arrived = m.received
 	}
-	unfinished := s.waiting || s.held || s.owing
-	if unfinished && m.counted == 0 && !s.queued() {
+	unfinished := s.blocked == forResult || s.pending
+	if unfinished && m.counted.Empty() && !s.queued() {
 		return // the same request as in the last turn
 	}
-	for ; m.counted != 0; m.counted &= m.counted - 1 {
-		op := wire.Op(bits.TrailingZeros64(m.counted)) % maxOps
+	for !m.counted.Empty() {
+		op := m.counted.Pop() % maxOps
 		m.tally.Commands[op].Add(uint64(m.counts[op]))
 		m.open.add(op, uint32(m.counts[op]))
 		m.counts[op] = 0
 	}
 	if !unfinished {
-		s.endSpan()
+		m.endSpan(s)
 		m.open.restart(0)
 		return
 	}
 	// The replies before the last request do not wait for it.
-	if m.open.requests[classOf(m.last)]--; m.open.size() > 0 {
-		s.endSpan()
+	m.open.requests[classOf(m.last)]--
+	if m.open.size() > 0 {
+		m.endSpan(s)
 	}
 	m.open.restart(m.received)
 	if !s.queued() {
@@ -158,9 +171,6 @@ func (s *Session) measure() {
 	}
 }
 
-// queued reports whether the request is in the queue of a lock or a mailbox.
-func (s *Session) queued() bool { return s.waiting && s.op.Lock != nil && s.op.Lock.Waits }
-
 func (p *span) size() (n uint32) {
 	for _, requests := range p.requests {
 		n += requests
@@ -169,43 +179,46 @@ func (p *span) size() (n uint32) {
 }
 
 // endSpan records the open span, or keeps a copy until its replies may be sent.
-func (s *Session) endSpan() {
-	m, p := &s.meter, &s.meter.open
+func (m *meter) endSpan(s *Session) {
+	p, marks := &m.open, s.out.marks
 	p.executed = time.Since(epoch)
-	if len(s.marks) == 0 {
-		s.record(p, p.executed)
+	if len(marks) == 0 {
+		m.record(p, s.client, p.executed)
 		return
 	}
-	p.position = s.marks[len(s.marks)-1].position
+	p.barrier = marks[len(marks)-1].barrier
 	if len(m.pending) < maxSpans {
 		m.pending = append(m.pending, *p)
 		return
 	}
 	last := &m.pending[maxSpans-1]
-	last.position, last.ops = p.position, last.ops|p.ops
+	last.barrier = p.barrier
+	last.ops.AddAll(&p.ops)
 	for kind, n := range p.requests {
 		last.requests[kind] += n
 	}
 }
 
 // recordStable records the spans whose replies no longer wait for the log.
-func (s *Session) recordStable() {
-	m, n := &s.meter, 0
+func (m *meter) recordStable(s *Session) {
 	now := time.Since(epoch)
-	for ; n < len(m.pending) && (m.pending[n].position <= s.stable || len(s.marks) == 0); n++ {
-		s.record(&m.pending[n], now)
+	allReleased := len(s.out.marks) == 0
+	n := 0
+	for n < len(m.pending) && (allReleased || m.pending[n].barrier <= s.out.stable) {
+		m.record(&m.pending[n], s.client, now)
+		n++
 	}
-	m.pending = m.pending[:copy(m.pending, m.pending[n:])]
+	m.pending = append(m.pending[:0], m.pending[n:]...)
 }
 
-func (s *Session) record(p *span, now time.Duration) {
+func (m *meter) record(p *span, c *client, now time.Duration) {
 	took := now - p.arrived
 	for kind, n := range &p.requests {
 		if n > 0 {
-			s.meter.tally.Latency[kind].Observe(took, uint64(n))
+			m.tally.Latency[kind].Observe(took, uint64(n))
 		}
 	}
-	if took >= s.env.stats.SlowThreshold {
-		s.logSlow(p, now)
+	if took >= m.stats.SlowThreshold {
+		m.logSlow(p, c, now)
 	}
 }

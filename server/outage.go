@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/storeop"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -47,11 +48,8 @@ func (s *Session) misreadsNextError() bool {
 	if !s.stockClient() || s.tx != nil || s.modern {
 		return false
 	}
-	return s.binary() || s.parser.Swallowing() || backend.ErrorReadsAsMiss(s.in[s.begin:])
+	return s.binary() || s.parser.Swallowing() || backend.ErrorReadsAsMiss(s.in.rest())
 }
-
-// isModern reports whether op is a meta command or role, which libmemcached never sends.
-func isModern(op wire.Op) bool { return isMeta(op) || op == wire.MetaNoop || op == wire.Role }
 
 // isKeyedGet reports whether p is a binary get whose reply has the key, the only kind that
 // libmemcached sends. A plain get must have its error: Dalli repeats a request without end if the
@@ -65,7 +63,7 @@ func isKeyedGet(p wire.Packet) bool {
 func (s *Session) endsInOutage() bool {
 	switch s.res.Status {
 	case backend.Unavailable, store.Elsewhere:
-		ofMemcached := s.tx == nil && s.req.Op <= wire.MetaDebug
+		ofMemcached := storeop.Of(s.op.Op).OnItems() || s.op.Op == store.Flush
 		// Its client expects errors, and may be the import of a release that omits nowait.
 		answersMeta := isMeta(s.req.Op) && !s.req.Meta.Quiet
 		return s.stockClient() && ofMemcached && !answersMeta
@@ -75,39 +73,4 @@ func (s *Session) endsInOutage() bool {
 		return s.misreadsError()
 	}
 	return false
-}
-
-// hangUp ends the session with line, which may be empty, as the reply to req.
-func (s *Session) hangUp(line string) {
-	if line != "" && !s.misreadsError() {
-		s.forceRoom(replyRoom)
-		s.line(line)
-		s.mark(0)
-	}
-	s.ending = true
-	if s.client != nil {
-		s.client.dismissed.Store(true) // its driver waits longer before it closes
-	}
-}
-
-// outcomeUnknown reports that the log has failed with requests in flight. The error takes the
-// place of the first discarded reply, or else answers the latest request.
-func (s *Session) outcomeUnknown(discarded []byte, answering bool) {
-	var misread bool
-	switch {
-	case len(discarded) > 0:
-		misread = s.misreadsErrorFor(discarded)
-	case answering:
-		misread = s.misreadsError()
-	default:
-		misread = s.misreadsNextError()
-	}
-	if misread {
-		return
-	}
-	if s.binary() && len(discarded) > 0 {
-		s.parser.Packet = wire.PacketOf(discarded)
-	}
-	s.forceRoom(replyRoom)
-	s.line(wire.ErrOutcome)
 }

@@ -8,7 +8,7 @@ import "weensydb/store"
 //
 // A session streams one value at a time, and executes nothing until that has been sent.
 type stream struct {
-	at    uint64   // where the value belongs in the output; counted as Session.base is
+	at    uint64   // where the value belongs in the output; an offset as in output
 	parts [][]byte // not sent yet
 	left  int      // bytes in parts
 	size  int      // bytes of the value
@@ -26,22 +26,26 @@ const (
 	freeStream = 1 << 20
 )
 
-func (s *Session) streaming() bool { return s.stream.left > 0 }
-
 // mayStream is store.Result.Stream. It is called with a lock of the database held.
 func (s *Session) mayStream(n int) bool {
-	b := s.env.Buffers
-	return n >= minStream && b.budget().Retained() <= b.Limit()/2 && (n <= freeStream || b.budget().Used() < b.Limit())
+	if n < minStream {
+		return false
+	}
+	b := s.env.Buffers.budget()
+	canRetain := b.Retained() <= b.Limit()/2
+	canList := n <= freeStream || b.Used() < b.Limit()
+	return canRetain && canList
 }
 
 // beginStream puts the pinned value at the end of the output.
 func (s *Session) beginStream() {
-	n := s.res.ValueLen
-	s.stream = stream{at: s.base + uint64(len(s.out)), parts: s.res.Pinned.Parts, left: n, size: n}
+	o, n := &s.out, s.res.ValueLen
+	o.stream = stream{at: o.end(), parts: s.res.Pinned.Parts, left: n, size: n}
+	o.flushing = true
 	s.client.pin(true)
-	if s.flushing = true; n > freeStream {
-		s.stream.cost = int64(n / partsShare)
-		s.env.Buffers.budget().Force(s.stream.cost)
+	if n > freeStream {
+		o.stream.cost = int64(n / partsShare)
+		o.buffers.budget().Force(o.stream.cost)
 	}
 }
 
@@ -49,57 +53,76 @@ func (s *Session) beginStream() {
 func (s *Session) endStream() {
 	s.res.Pinned.Unpin()
 	s.client.pin(false)
-	if s.stream.cost > 0 {
-		s.env.Buffers.refund(s.stream.cost)
+	if s.out.stream.cost > 0 {
+		s.env.Buffers.refund(s.out.stream.cost)
 		s.res.Pinned = store.Pinned{}
 	}
-	s.stream = stream{}
+	s.out.stream = stream{}
 }
 
-// streamReady reports whether there is a value, and the log allows it to be sent.
-func (s *Session) streamReady() bool { return s.streaming() && s.free > s.stream.at }
+func (o *output) streaming() bool { return o.stream.left > 0 }
+
+// streamReady reports whether there is a value, and its barrier allows it to be sent.
+func (o *output) streamReady() bool { return o.streaming() && o.free > o.stream.at }
 
 // sendable returns how many bytes may be sent now.
-func (s *Session) sendable() int {
-	n := max(0, int(s.free-s.base)-s.taken)
-	if s.streamReady() {
-		n += s.stream.left
+func (o *output) sendable() int {
+	n := max(0, int(o.free-o.base)-o.taken)
+	if o.streamReady() {
+		n += o.stream.left
 	}
 	return n
 }
 
 // pieces calls f for the sendable bytes in order, and stops after about limit of them.
-func (s *Session) pieces(limit int, f func(b []byte)) {
-	if !s.streamReady() {
-		out := s.Output()
-		f(out[:min(len(out), limit)])
+func (o *output) pieces(limit int, f func(b []byte)) {
+	if !o.streamReady() {
+		next := o.next()
+		f(next[:min(len(next), limit)])
 		return
 	}
-	at := int(s.stream.at - s.base)
-	if at > s.taken {
-		f(s.out[s.taken:at])
+	at := int(o.stream.at - o.base)
+	if at > o.taken {
+		f(o.buf[o.taken:at])
 	}
-	for _, part := range s.stream.parts {
+	for _, part := range o.stream.parts {
 		if limit <= 0 {
 			return
 		}
 		f(part)
 		limit -= len(part)
 	}
-	f(s.out[at : s.free-s.base])
+	f(o.buf[at : o.free-o.base])
 }
 
 // streamSent notes that n bytes have been sent, and returns how many of them belong to the value.
-func (s *Session) streamSent(n int) int {
-	st := &s.stream
-	sent := min(max(0, n-(int(st.at-s.base)-s.taken)), st.left)
-	if st.left -= sent; st.left == 0 {
-		s.endStream()
+func (o *output) streamSent(n int) int {
+	st := &o.stream
+	before := int(st.at-o.base) - o.taken // unsent bytes of the buffer that precede the value
+	sent := min(max(0, n-before), st.left)
+	st.left -= sent
+	if st.left == 0 {
 		return sent
 	}
-	for n = sent; n >= len(st.parts[0]); st.parts = st.parts[1:] {
+	n = sent
+	for n >= len(st.parts[0]) {
 		n -= len(st.parts[0])
+		st.parts = st.parts[1:]
 	}
 	st.parts[0] = st.parts[0][n:]
 	return sent
+}
+
+// unstreamLastByte moves the last byte of the value to the buffer. The drivers need output after a
+// stream to know that the reply is incomplete, and a binary reply ends with its value.
+func (o *output) unstreamLastByte() {
+	st := &o.stream
+	last := len(st.parts) - 1
+	part := st.parts[last]
+	o.buf = append(o.buf, part[len(part)-1])
+	st.parts[last] = part[:len(part)-1]
+	if len(part) == 1 {
+		st.parts = st.parts[:last]
+	}
+	st.left--
 }

@@ -47,7 +47,7 @@ func (s *Session) plan(now int64) bool {
 	case wire.Lock, wire.Renew, wire.Unlock, wire.Send, wire.Receive, wire.Take, wire.Ack:
 		s.planCoordination()
 	case wire.CommitPrepared, wire.AbortPrepared:
-		op.Owner, op.Admin = s.owner(), s.env.users && s.login.grant.Has(auth.Admin)
+		op.Owner, op.Admin = s.owner(), s.isAdmin()
 	case wire.Purge:
 		s.planPurge()
 	case wire.Fence:

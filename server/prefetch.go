@@ -18,30 +18,39 @@ type keyBatch struct {
 	keys [maxPrefetch][]byte
 }
 
-// prefetch is called with the key of each request, in order.
-func (s *Session) prefetch(key []byte) {
+// A prefetcher loads the items of a session's next requests into the processor's cache.
+type prefetcher struct {
+	batch *keyBatch // allocated for the first pipeline or multi-get
+	left  int       // prefetched keys that are still to be executed or queued
+}
+
+// advance is called with the key of each request, in order.
+func (p *prefetcher) advance(s *Session, key []byte) {
 	if len(key) > 0 {
-		if s.prefetched--; s.prefetched < 0 {
-			s.prefetchFrom(key)
+		p.left--
+		if p.left < 0 {
+			p.refill(s, key)
 		}
 	}
 }
 
-// prefetchFrom prefetches key together with the keys that follow it in the input.
-func (s *Session) prefetchFrom(key []byte) {
-	if len(s.req.Keys) == 0 && len(s.in) == s.begin || s.env.router != nil && !s.direct {
+// refill prefetches key together with the keys that follow it in the input.
+func (p *prefetcher) refill(s *Session, key []byte) {
+	alone := len(s.req.Keys) == 0 && s.in.size() == 0
+	remote := s.env.router != nil && !s.routing.direct
+	if alone || remote {
 		return
 	}
-	if s.upcoming == nil {
-		s.upcoming = new(keyBatch)
+	if p.batch == nil {
+		p.batch = new(keyBatch)
 	}
-	b := s.upcoming
+	b := p.batch
 	b.add(key)
 	if s.req.Op == wire.Get {
 		b.addWords(s.req.Keys)
 	}
-	requests := b.addRequests(s.parser.Dialect, s.in[s.begin:])
-	s.prefetched = max(b.n-1, requests/2) // lines without keys must not be scanned again for every key
+	requests := b.addRequests(s.parser.Dialect, s.in.rest())
+	p.left = max(b.n-1, requests/2) // lines without keys must not be scanned again for every key
 	b.flush(s.env.Backend)
 }
 

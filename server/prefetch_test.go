@@ -62,13 +62,13 @@ func TestPrefetchScanIsBounded(t *testing.T) {
 			t.Errorf("%q: %d lines were scanned", filler, n)
 		}
 		s := newSession(wire.Memcache, &env{Config: testConfig(newSlowLog())}, func() {})
-		s.in, s.req.Op, s.req.Keys = []byte(tail), wire.Get, []byte("  a")
+		s.in.buf, s.req.Op, s.req.Keys = []byte(tail), wire.Get, []byte("  a")
 		scans := 0
 		for range keys {
-			if s.prefetched <= 0 {
+			if s.prefetcher.left <= 0 {
 				scans++
 			}
-			s.prefetch([]byte("a"))
+			s.prefetcher.advance(s, []byte("a"))
 		}
 		if scans > keys/maxPrefetch {
 			t.Errorf("%q: %d scans for %d keys", filler, scans, keys)

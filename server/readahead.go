@@ -15,7 +15,7 @@ func (s *Session) readAhead(disk backend.Disk) {
 	}
 	p := wire.Parser{MaxItemSize: s.env.MaxItemSize}
 	p.Reset(s.parser.Dialect, true)
-	req, in := wire.Request{Op: s.req.Op, Keys: s.req.Keys}, s.in[s.begin:]
+	req, in := wire.Request{Op: s.req.Op, Keys: s.req.Keys}, s.in.rest()
 	for range maxReadAhead {
 		if req.Op != wire.Get || !req.NextKey() {
 			n, ok := p.Next(in, &req)

@@ -1,30 +1,46 @@
 package server
 
 import (
-	"cmp"
-
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
 	"weensydb/store"
 	"weensydb/wire"
 )
 
-// nextKey makes op the next key of a multi-get and reports whether there is one.
+// isMeta reports whether op is a meta command with a key and flags.
+func isMeta(op wire.Op) bool { return backend.Operations[op].Meta }
+
+// isMultiGet reports whether the request may have several keys.
+func (s *Session) isMultiGet() bool { return s.req.Op == wire.Get && s.dialect == wire.Memcache }
+
+// advanceKey makes op the next key of a multi-get, and reports whether there is one.
+func (s *Session) advanceKey() bool {
+	if !s.isMultiGet() {
+		return false
+	}
+	found := s.req.NextKey()
+	if found {
+		s.op.Key = s.req.Key
+	}
+	return found
+}
+
+// nextKey is advanceKey after a key has been answered. After the last one, it ends the reply, unless
+// an activity has made the request: that has more keys, and laterKey stays set.
 func (s *Session) nextKey() bool {
-	if s.req.Op != wire.Get || s.dialect != wire.Memcache {
+	if !s.isMultiGet() {
 		return false
 	}
-	if s.laterKey = s.req.NextKey(); !s.laterKey {
-		if s.long != nil {
-			s.long.answered, s.laterKey = true, true
-			return false
-		}
-		s.out = append(s.out, "END\r\n"...)
+	s.laterKey = true
+	found := s.req.NextKey()
+	if found {
+		s.op.Key = s.req.Key
+	} else if s.activity == nil {
+		s.laterKey = false
+		s.out.buf = append(s.out.buf, "END\r\n"...)
 		s.mark(0)
-		return false
 	}
-	s.op.Key = s.req.Key
-	return true
+	return found
 }
 
 // encode puts the reply to what was executed into the output, which has room.
@@ -47,15 +63,15 @@ func (s *Session) encode() {
 		if s.res.Status == store.OK {
 			var it wire.Item
 			s.fillItem(&it)
-			s.value(wire.AppendValue(s.out, r.Key, &it, r.WantCAS), "\r\n")
+			s.value(wire.AppendValue(s.out.buf, r.Key, &it, r.WantCAS), "\r\n")
 		}
 	case s.res.Status != store.OK:
 		s.fail()
 	case r.Op == wire.Advance:
-		s.out = wire.AppendNumbers(s.out, "POSITION", s.res.Number)
+		s.out.buf = wire.AppendNumbers(s.out.buf, "POSITION", s.res.Number)
 	case r.NoReply:
 	case r.Op == wire.Incr || r.Op == wire.Decr:
-		s.out = wire.AppendNumber(s.out, s.res.Number)
+		s.out.buf = wire.AppendNumber(s.out.buf, s.res.Number)
 	default:
 		s.line(backend.Operations[r.Op].Reply)
 	}
@@ -72,13 +88,13 @@ func (s *Session) encodeWeensy() {
 	case s.req.Op == wire.Get:
 		var it wire.Item
 		s.fillItem(&it)
-		s.value(wire.AppendWeensyValue(s.out, s.req.Key, &it), "\r\nEND\r\n")
+		s.value(wire.AppendWeensyValue(s.out.buf, s.req.Key, &it), "\r\nEND\r\n")
 	case s.req.Op == wire.Delete:
-		s.out = wire.AppendID(s.out, "DELETED", res.Item.ID)
+		s.out.buf = wire.AppendID(s.out.buf, "DELETED", res.Item.ID)
 	case s.req.Op == wire.Exchange:
-		s.out = wire.AppendIDs(s.out, "EXCHANGED", res.Item.ID, res.ID2)
+		s.out.buf = wire.AppendIDs(s.out.buf, "EXCHANGED", res.Item.ID, res.ID2)
 	default:
-		s.out = wire.AppendID(s.out, "STORED", res.Item.ID)
+		s.out.buf = wire.AppendID(s.out.buf, "STORED", res.Item.ID)
 	}
 }
 
@@ -89,7 +105,8 @@ func (s *Session) status() *backend.Status { return backend.StatusOf(&s.op, s.re
 // session, even after a request with noreply.
 func (s *Session) fail() {
 	status := s.status()
-	switch s.ticket.Need = 0; {
+	s.ticket.Need = 0
+	switch {
 	case s.res.Status == backend.NoLeader:
 		s.noLeader(s.laterKey)
 		return
@@ -125,20 +142,20 @@ func (s *Session) encodeMeta() {
 			return
 		}
 		it := s.item()
-		s.out = wire.AppendMetaDebug(s.out, r, &it)
+		s.out.buf = wire.AppendMetaDebug(s.out.buf, r, &it)
 	case res.Status == store.OK && m.Quiet:
 	case r.Op == wire.MetaArith && res.Status == store.OK:
 		it := s.item()
 		it.Value = wire.AppendCounter(s.number[:0], res.Number)
-		s.out = wire.AppendMetaArith(s.out, r, &it)
+		s.out.buf = wire.AppendMetaArith(s.out.buf, r, &it)
 	case r.Op == wire.MetaSet:
 		size, cas := len(r.Value), uint64(0)
 		if res.Status == store.OK {
 			size, cas = res.ValueLen, res.Item.CAS
 		}
-		s.out = wire.AppendMetaSet(s.out, r, code, size, cas)
+		s.out.buf = wire.AppendMetaSet(s.out.buf, r, code, size, cas)
 	default:
-		s.out = wire.AppendMetaStatus(s.out, r, code)
+		s.out.buf = wire.AppendMetaStatus(s.out.buf, r, code)
 	}
 }
 
@@ -146,16 +163,16 @@ func (s *Session) encodeMetaGet() {
 	r, res := &s.req, &s.res
 	if res.Status != store.OK {
 		if !r.Meta.Quiet {
-			s.out = wire.AppendMetaStatus(s.out, r, "EN")
+			s.out.buf = wire.AppendMetaStatus(s.out.buf, r, "EN")
 		}
 		return
 	}
 	it := s.item()
 	same := r.Meta.HasCAS && res.Item.CAS == r.Compare
-	line := wire.AppendMetaGet(s.out, r, &it, r.Meta.Value && !same)
+	line := wire.AppendMetaGet(s.out.buf, r, &it, r.Meta.Value && !same)
 	if !r.Meta.Value || same {
 		s.res.Pinned.Unpin()
-		s.out = line
+		s.out.buf = line
 		return
 	}
 	s.value(line, "\r\n")
@@ -167,23 +184,24 @@ func (s *Session) encodeMetaGet() {
 // output was taken since, and it now lies elsewhere.
 func (s *Session) value(out []byte, end string) {
 	if len(s.res.Pinned.Parts) > 0 {
-		s.out = out
-		if s.beginStream(); end == "" {
-			s.moveLastByte()
+		s.out.buf = out
+		s.beginStream()
+		if end == "" {
+			s.out.unstreamLastByte()
 		}
-		s.out = append(s.out, end...)
+		s.out.buf = append(s.out.buf, end...)
 		return
 	}
-	v, at := s.res.Value, len(s.out)+valueRoom
+	v, at := s.res.Value, len(s.out.buf)+valueRoom
 	gap := at - len(out)
-	if s.tx != nil || len(v) <= len(out)-s.taken || &v[0] != &s.out[:cap(s.out)][at] {
-		s.out = append(append(out, v...), end...)
+	if s.tx != nil || len(v) <= len(out)-s.out.taken || &v[0] != &s.out.buf[:cap(s.out.buf)][at] {
+		s.out.buf = append(append(out, v...), end...)
 		return
 	}
-	copy(out[s.taken+gap:len(out)+gap], out[s.taken:])
-	s.taken += gap
-	s.base -= uint64(gap) // what is sent counts on from where it did
-	s.out = append(out[:len(out)+gap+len(v)], end...)
+	copy(out[s.out.taken+gap:len(out)+gap], out[s.out.taken:])
+	s.out.taken += gap
+	s.out.base -= uint64(gap) // what is sent counts on from where it did
+	s.out.buf = append(out[:len(out)+gap+len(v)], end...)
 }
 
 // fillItem sets the fields that every reply with a value needs. Only meta replies need more.
@@ -218,37 +236,10 @@ func ttl(expiry, now int64) int64 {
 // line puts a line, or its binary equivalent, into the output, which has room.
 func (s *Session) line(line string) {
 	if s.binary() {
-		s.out = s.parser.Packet.AppendLine(s.out, line)
+		s.out.buf = s.parser.Packet.AppendLine(s.out.buf, line)
 		return
 	}
-	s.out = wire.AppendLine(s.out, line)
-}
-
-// rowOverhead is the most that appendRow adds to the lengths of its arguments: a binary header.
-const rowOverhead = 24
-
-// appendRow appends one row of a stats reply: the line "word name text", or a binary statistic.
-func (s *Session) appendRow(dst []byte, word, name, text string) []byte {
-	if s.binary() {
-		return s.parser.Packet.AppendStat(dst, cmp.Or(name, word), text)
-	}
-	dst = append(append(append(dst, word...), ' '), name...)
-	return wire.AppendLine(append(dst, ' '), text)
-}
-
-// putRow puts a row into the output without waiting for memory.
-func (s *Session) putRow(word, name, text string) {
-	s.forceRoom(len(word) + len(name) + len(text) + rowOverhead)
-	s.out = s.appendRow(s.out, word, name, text)
-}
-
-// putStat puts a statistic into the output.
-func (s *Session) putStat(name, text string) { s.putRow("STAT", name, text) }
-
-// putEnd ends a stats reply.
-func (s *Session) putEnd() {
-	s.forceRoom(rowOverhead)
-	s.line("END")
+	s.out.buf = wire.AppendLine(s.out.buf, line)
 }
 
 // errorLine answers with an error, unless the client asked for no reply.
@@ -264,7 +255,7 @@ func (s *Session) encodeSettled() {
 	case status == store.OK && abort:
 		s.line("OK")
 	case status == store.OK, status == store.Decided && abort:
-		s.out = wire.AppendID(s.out, "COMMITTED", s.res.Number)
+		s.out.buf = wire.AppendID(s.out.buf, "COMMITTED", s.res.Number)
 	default:
 		s.fail()
 	}

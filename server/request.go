@@ -3,162 +3,218 @@ package server
 import (
 	"weensydb/internal/backend"
 	"weensydb/store"
+	"weensydb/wire"
 )
 
-// handle begins the request that was just parsed, from the bytes in sent.
-func (s *Session) handle(sent []byte) {
-	now := s.origin()
-	if s.env.guarded && !s.routine() && !s.authorize() {
-		return
+// nextRequest parses and begins the next request, or prepares for the rest of one that is
+// incomplete. It reports whether nothing more can be done without input.
+func (s *Session) nextRequest() (needsInput bool) {
+	rest := s.in.rest()
+	n, ok := s.parser.Next(rest, &s.req)
+	s.in.start += n
+	if !ok {
+		return n == 0 && s.incompleteRequest()
 	}
-	if auditedOps>>(s.req.Op%maxOps)&1 != 0 {
+	counts := !s.tx.large()
+	if s.req.Op == wire.Error && s.defersRejection() {
+		s.start(newRejection(&s.req))
+	} else if !s.handle(rest[:n]) {
+		s.in.start -= n
+		return false
+	}
+	if counts {
+		s.served++
+	}
+	return false
+}
+
+// incompleteRequest is nextRequest when the input holds no complete request.
+func (s *Session) incompleteRequest() (needsInput bool) {
+	switch {
+	case s.parser.AtLongGet():
+		s.start(newLongGet(s))
+	case s.in.eof:
+		s.ending = true
+	case s.anonymous() && s.in.size() >= maxLoginInput:
+		s.line(wire.ErrUnauthenticated) // it is too long to be a login
+		s.mark(0)
+		s.ending = true
+	case s.in.size() == max(cap(s.in.buf), smallBuffer):
+		s.growInput()
+	default:
+		return true
+	}
+	return false
+}
+
+// handle begins req, which was parsed from the bytes in sent. It returns false if req is postponed, and
+// must be parsed again.
+func (s *Session) handle(sent []byte) bool {
+	origin := s.origin()
+	if s.env.guarded && !s.login.isRoutine(&s.req) {
+		s.authorize()
+		if s.blocked == forPassword {
+			return false
+		}
+	}
+	o := &backend.Operations[s.req.Op]
+	if o.Audited {
 		s.audit()
 	}
-	s.count()
-	s.modern = s.modern || isModern(s.req.Op) && !s.binary()
-	if s.tx != nil {
-		s.prefetch(s.req.Key)
+	if o.Modern && !s.binary() {
+		s.modern = true
 	}
-	switch {
-	case s.tx != nil && s.queue(sent):
-		s.mark(0)
-		s.efforts--
-	case !s.plan(now):
+	s.meter.count(&s.req, s.env)
+	if s.tx != nil && !bypassesTransaction(s.req.Op) {
+		return s.tx.handle(s, sent)
+	}
+	forBackend := s.plan(origin)
+	if forBackend {
+		s.execute()
+	} else {
 		s.answer()
 		s.efforts--
-	default:
-		s.execute()
 	}
-	if s.repeat {
-		s.meter.uncount()
+	return true
+}
+
+// execute runs op, and then the further keys of its request as long as the turn and the output have
+// room. It leaves the session blocked or op pending if the request is not complete.
+func (s *Session) execute() {
+	s.pending = false
+	if s.tx != nil {
+		s.tx.commit(s)
+		return
+	}
+	for {
+		s.submit()
+		if s.blocked != notBlocked {
+			return
+		}
+		again := s.reply()
+		if !again {
+			return
+		}
+		mayContinue := s.efforts > 0 && !s.out.full() && s.out.roomForReply()
+		if !mayContinue {
+			s.pending = true
+			return
+		}
 	}
 }
 
-// submit hands op to the backend, and reports whether res has the result. Otherwise it waits.
-func (s *Session) submit() bool {
+// submit hands op to the backend. Unless the session is blocked afterwards, res has the result.
+func (s *Session) submit() {
 	if s.op.Lock == nil {
-		s.prefetch(s.op.Key)
+		s.prefetcher.advance(s, s.op.Key)
 	}
 	s.op.Now = s.now()
-	if s.ticket.Reset(); s.env.users {
+	s.ticket.Reset()
+	if s.env.users {
 		s.ticket.Grant = s.login.grant
 	}
-	if s.env.router == nil {
-		s.waiting = !s.env.Backend.Execute(&s.op, &s.res, s.ticket)
+	if s.env.router != nil {
+		s.blocked = s.routing.route(s)
 	} else {
-		s.waiting = !s.route()
+		s.blocked = resultOrWait(s.env.Backend.Execute(&s.op, &s.res, s.ticket))
 	}
 	switch {
-	case !s.waiting:
-		s.executed()
+	case s.blocked == notBlocked:
+		s.efforts -= effortOf(&s.res)
+	case s.blocked != forResult: // it was not sent
+		s.pending = true
 	case s.ticket.Disk != nil:
 		s.readAhead(s.ticket.Disk)
-	case s.eof:
+	case s.in.eof:
 		s.GiveUp()
 	}
-	return !s.waiting
 }
 
-// collect goes on with op, whose wait has ended.
+// resultOrWait translates what backend.Backend.Execute returns.
+func resultOrWait(done bool) reason {
+	if done {
+		return notBlocked
+	}
+	return forResult
+}
+
+// effortOf returns what an executed request counts; see effortsPerTurn.
+func effortOf(res *store.Result) int { return 1 + res.Moved/pageSize }
+
+// collect continues with op, whose ticket is complete.
 func (s *Session) collect() {
-	if s.queued() {
-		s.resumeTiming()
+	if s.op.Lock != nil && s.op.Lock.Waits {
+		s.meter.resumeTiming(&s.req)
 	}
-	if s.gatherTimer != nil {
-		s.checkGathered()
-	}
-	s.waiting, s.delayed = false, s.delayed || s.ticket.Delayed
-	if s.ticket.Collect(&s.op, &s.res); s.window != nil {
-		s.chargeResults()
-	}
+	s.ticket.Collect(&s.op, &s.res)
+	s.routing.noteResult(s)
 	s.ticket.Reset() // or an idle connection would keep the result in memory
 	if backend.Again(s.res.Status) {
 		s.execute()
 		return
 	}
-	s.executed()
+	s.efforts -= effortOf(&s.res)
+
 	// The backend may have returned the values in its own memory, and it is too late to refuse them.
-	if n := backend.ValueBytes(&s.op, &s.res); s.tx != nil {
-		s.forceRoom(s.repliesRoom() + n)
-	} else if s.op.Lock == nil {
-		s.forceRoom(valueRoom + n + valueRoom)
-	}
-	if s.reply() {
-		s.held = true // the next key, once there is room
-	}
-}
-
-// executed counts the effort of what was executed.
-func (s *Session) executed() { s.efforts -= 1 + s.res.Moved/pageSize }
-
-// execute runs op, and then goes on with the next key of the request as long as
-// there is room for its reply. It leaves waiting or held set if it has to be
-// called again.
-func (s *Session) execute() {
+	values := backend.ValueBytes(&s.op, &s.res)
 	if s.tx != nil {
-		s.commit()
+		s.out.forceRoom(s.tx.repliesRoom() + values)
+		s.tx.reply(s)
 		return
 	}
-	for {
-		s.held = false
-		if !s.submit() || !s.reply() {
-			return
-		}
-		if s.held = s.efforts <= 0 || s.mustFlush() || !s.roomForReply(); s.held {
-			return
-		}
+	if s.op.Lock == nil {
+		s.out.forceRoom(valueRoom + values + valueRoom)
+	}
+	again := s.reply()
+	if again {
+		s.pending = true
 	}
 }
 
-// reply answers what was executed, and reports whether there is a next key.
-func (s *Session) reply() bool {
-	if s.tx != nil {
-		s.replyTransaction()
+// reply answers op from res. It reports whether op can be executed again at once, for the next key of
+// a get or the next step of a purge.
+func (s *Session) reply() (again bool) {
+	if s.res.Status != store.OK && s.status().Stage != backend.Executed {
+		s.replyNotExecuted()
 		return false
 	}
-	if s.res.Status == store.NoRoom {
-		if s.held = s.postpone(); s.held {
-			return false // it has not happened, and is executed again
-		}
+	s.routing.noteAnswered()
+	if s.op.Lock != nil {
+		return s.replyCoordination()
 	}
-	if s.window != nil {
-		s.window.Skipped = false
+	s.meter.observeKey(s)
+	s.encode()
+	s.mark(s.res.Position)
+	return s.nextKey()
+}
+
+// replyNotExecuted postpones op if it can still succeed, and otherwise fails its request.
+func (s *Session) replyNotExecuted() {
+	switch s.res.Status {
+	case store.NoRoom:
+		s.pending = s.postpone()
+	case backend.NoLeader:
+		s.pending = s.routing.retryInShutdown(s)
 	}
-	switch {
-	case s.res.Status != store.OK && s.status().Stage != backend.Executed:
-		if s.res.Status == backend.NoLeader && s.finishingReply() {
-			if s.held = true; s.window != nil {
-				s.window.Skipped = true
-			}
-			return false
-		}
-		s.fail()
-		s.mark(s.res.Position)
-		s.laterKey = false
-		s.dropResults()
-	case s.op.Lock == nil:
-		s.observeKey()
-		s.encode()
-		s.mark(s.res.Position)
-		return s.nextKey()
-	case s.purging():
-		s.newest, s.unanswered = max(s.newest, s.res.Position), true
-		return true
-	default:
-		s.replyMessage()
+	if s.pending {
+		return
 	}
-	return false
+	s.routing.noteAnswered()
+	s.fail()
+	s.mark(s.res.Position)
+	s.laterKey = false
+	s.routing.window.dropRestOfGet(s)
 }
 
 // room makes room for a value of n bytes behind the words that come before it.
 // It is called with a lock of the database held.
 func (s *Session) room(n int) []byte {
 	if s.tx != nil {
-		return s.roomForAll(n)
+		return s.tx.roomForValues(s, n)
 	}
 	if !s.require(valueRoom + n + valueRoom) {
 		return nil
 	}
-	at := len(s.out) + valueRoom
-	return s.out[at : at : at+n]
+	at := len(s.out.buf) + valueRoom
+	return s.out.buf[at : at : at+n]
 }

@@ -24,7 +24,7 @@ type client struct {
 	pinned      atomic.Bool       // see Server.Unpin
 	adopted     bool              // it has an Origin
 	toldLeader  bool              // see Session.role
-	prepares    bool              // it has sent prepare; see Session.isAction
+	prepares    bool              // it has sent prepare; see isAction
 	protocol    endpoint.Protocol // of its listener
 	state       atomic.Uint32     // see publishState
 	login       *login            // nil without TLS and users
@@ -54,7 +54,7 @@ func (c *client) ip() string { return admission.IP(c.remote) }
 // noteRequests marks c as active if its session has started a request since served, or is
 // receiving a large one. A client that must log in stays silent until it has.
 func (c *client) noteRequests(s *Session, served uint64) {
-	if !c.admitted.Active() && (s.served != served || len(s.in) >= smallBuffer) && !s.anonymous() {
+	if !c.admitted.Active() && (s.served != served || len(s.in.buf) >= smallBuffer) && !s.anonymous() {
 		c.admitted.Activate()
 	}
 }

@@ -92,8 +92,12 @@ func (r *round) read(c *sock) {
 func (r *round) postpone(c *sock) bool {
 	s := c.session
 	out := s.Output()
-	if !r.batching || len(out) > maxBatchedReply || c.want != WantInput || c.readable || s.waiting ||
-		len(out) < len(s.out)-s.taken || !s.restsOnceSent() {
+	wholeAndShort := len(out) == s.out.unsent() && len(out) <= maxBatchedReply
+	awaitsClient := c.want == WantInput && !c.readable && s.blocked == notBlocked
+	if !r.batching || !wholeAndShort || !awaitsClient {
+		return false
+	}
+	if !s.restsOnceSent() {
 		return false
 	}
 	r.out = append(r.out, out...)
@@ -131,7 +135,7 @@ func (l *loop) sendReplies() {
 		}
 		if written += n; n < len(reply.bytes) {
 			c.session = l.desk.session(&c.memory, &c.client, c.wakeUp)
-			c.session.putBack(reply.bytes[n:])
+			c.session.out.putBack(reply.bytes[n:])
 			c.writable, c.behind = errno == syscall.EINTR, true
 			l.again(c)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/internal/testutil"
 	"weensydb/store"
 	"weensydb/wire"
@@ -286,7 +287,7 @@ func TestUnpin(t *testing.T) {
 				return
 			}
 			for at := 100; at < len(got); at += 100 {
-				if at < len(value)/2 && isClosed(unpinned) {
+				if at < len(value)/2 && chans.IsClosed(unpinned) {
 					t.Fatal("Unpin has returned while the value is being sent")
 				}
 				io.ReadFull(c, got[at:min(at+100, len(got))])

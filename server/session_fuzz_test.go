@@ -67,7 +67,7 @@ func (w *weather) Execute(req *store.Request, res *store.Result, t *Ticket) bool
 	} else if w.table.Execute(req, w.Now(), res); res.Status == store.Held {
 		res.Status, res.Holder = store.TimedOut, nil
 	}
-	w.effects = append(w.effects, effect{w.session.base + uint64(len(w.session.out)), res.Position})
+	w.effects = append(w.effects, effect{w.session.out.base + uint64(len(w.session.out.buf)), res.Position})
 	return true
 }
 
@@ -180,11 +180,11 @@ func (w *weather) answers(d wire.Dialect, in string, limit int64) (string, error
 	for still, left := 0, len(in); still < 10_000; still++ {
 		want := s.Step()
 		var out []byte
-		s.pieces(maxPiece, func(b []byte) { out = append(out, b...) })
+		s.out.pieces(maxPiece, func(b []byte) { out = append(out, b...) })
 		out = out[:w.piece(len(out))]
 		said = append(said, out...)
 		s.Sent(len(out))
-		if err := w.checkSent(int(s.base) + s.taken); err != nil {
+		if err := w.checkSent(int(s.out.base) + s.out.taken); err != nil {
 			return "", err
 		}
 		switch {

@@ -12,7 +12,6 @@ import (
 type account struct {
 	claim     *admission.Claim // or nil
 	interrupt func()           // see admission.Claim
-	starved   bool             // the claim is in the queue, or its grant has not been collected
 	missing   int64            // bytes that acquire last failed to get
 	credit    int64            // bytes granted and not yet used; refunded at the end of the step
 	moved     int64            // bytes received and sent since the last progress
@@ -26,17 +25,10 @@ var errReclaimed = errors.New("the client is not reading its replies, and other 
 
 // holding returns how many bytes the session is charged.
 func (s *Session) holding() int64 {
-	n := bufferCost(cap(s.in)) + bufferCost(cap(s.out)) + s.listed + s.stream.cost + s.ahead
-	if f := s.following(); f != nil {
-		n += f.feed.charged.Load()
-	}
-	if s.long != nil {
-		n += s.long.cost
-	}
-	if tx := s.tx; tx != nil {
-		if n += bufferCost(cap(tx.queue)); tx.batch != nil {
-			n += tx.batch.cost
-		}
+	n := bufferCost(cap(s.in.buf)) + bufferCost(cap(s.out.buf)) + s.out.stream.cost
+	n += s.routing.window.holding() + s.tx.holding()
+	if s.activity != nil {
+		n += s.activity.holding()
 	}
 	return n
 }
@@ -46,12 +38,12 @@ func (s *Session) holding() int64 {
 func (s *Session) acquire(n int64) bool {
 	b := s.env.Buffers.budget()
 	switch {
-	case n <= s.credit:
-		s.credit -= n
+	case n <= s.account.credit:
+		s.account.credit -= n
 	case b.Take(n):
 	case !s.tx.large() && b.TakeSmall(n, s.holding()):
 	default:
-		s.missing = n
+		s.account.missing = n
 		return false
 	}
 	return true
@@ -60,13 +52,13 @@ func (s *Session) acquire(n int64) bool {
 // acquireBuffer is acquire for a buffer of at least n bytes. It returns nil on failure.
 func (s *Session) acquireBuffer(n int) []byte {
 	if n > maxBuffer {
-		s.missing = 0
+		s.account.missing = 0
 		return nil
 	}
 	if !s.acquire(bufferCost(n)) {
 		return nil
 	}
-	s.acquired = s.acquired || n > smallBuffer
+	s.account.acquired = s.account.acquired || n > smallBuffer
 	return s.env.Buffers.allocate(n)
 }
 
@@ -74,147 +66,187 @@ func (s *Session) acquireBuffer(n int) []byte {
 // memory and shows that the client reads, or else until the memory is granted. It returns false
 // if the request exceeds the whole budget and must be refused.
 func (s *Session) postpone() bool {
-	if len(s.out) > s.taken {
-		s.flushing = true
+	if s.out.unsent() > 0 {
+		s.out.flushing = true
 		return true
 	}
-	b, need, held := s.env.Buffers.budget(), s.missing, s.holding()
+	a, b := &s.account, s.env.Buffers.budget()
+	demand := admission.Demand{Need: a.missing, Held: s.holding(), Proven: a.proven}
+	a.missing = 0
 	// Space that is left from earlier requests is no reason to refuse this one.
-	unused := bufferCost(cap(s.out)) + bufferCost(cap(s.in)) - bufferCost(len(s.in)-s.begin)
-	if s.missing = 0; need == 0 || held-unused+need > b.Limit() {
+	unused := bufferCost(cap(s.out.buf)) + bufferCost(cap(s.in.buf)) - bufferCost(s.in.size())
+	if demand.Need == 0 || demand.Held-unused+demand.Need > b.Limit() {
 		return false
 	}
-	s.starved = true
+	s.blocked = forMemory
 	s.env.Gate.BufferWaits.Add(1)
-	b.Enqueue(s.ownClaim(), admission.Demand{Need: need, Held: held, Proven: s.proven})
+	b.Enqueue(a.ownClaim(s.wake), demand)
 	return true
 }
 
-// collectGrant ends a wait for memory.
-func (s *Session) collectGrant() {
-	s.starved = false
-	s.credit += s.claim.Collect()
+// postponeOrRefuse is postpone for an activity that has not begun its reply.
+func (s *Session) postponeOrRefuse() {
+	postponed := s.postpone()
+	if !postponed {
+		s.line(wire.ErrNoMemoryGet)
+		s.endActivity()
+	}
 }
 
-func (s *Session) ownClaim() *admission.Claim {
-	if s.claim == nil {
-		s.claim = &admission.Claim{Wake: s.wake, Interrupt: s.interrupt}
+func (a *account) ownClaim(wake func()) *admission.Claim {
+	if a.claim == nil {
+		a.claim = &admission.Claim{Wake: wake, Interrupt: a.interrupt}
 	}
-	return s.claim
+	return a.claim
+}
+
+// collectGrant ends a wait for memory.
+func (a *account) collectGrant() { a.credit += a.claim.Collect() }
+
+func (a *account) refundCredit(b *Buffers) {
+	b.refund(a.credit)
+	a.credit = 0
+}
+
+// mustRelease reports whether the driver has to call Session.release.
+func (a *account) mustRelease() bool { return a.claim != nil && a.claim.Revoked() }
+
+// settle is called when the session holds nothing any more.
+func (a *account) settle(b *Buffers) {
+	if a.claim != nil {
+		b.budget().Withdraw(a.claim, !a.revoked)
+		a.claim = nil
+	}
+	if a.revoked {
+		a.proven = 0
+	} else if a.acquired && a.proven < math.MaxUint8 {
+		a.proven++
+	}
+	a.acquired, a.revoked = false, false
+	a.moved = 0
+}
+
+// dropClaim withdraws the claim, if there is one, when the session ends.
+func (a *account) dropClaim(b *Buffers) {
+	if a.claim != nil {
+		b.budget().Withdraw(a.claim, false)
+		a.claim = nil
+	}
 }
 
 // stall returns what the session is waiting for, given that it cannot run now.
 func (s *Session) stall() admission.Stall {
 	switch {
-	case s.sendable() > 0:
+	case s.out.sendable() > 0:
 		return admission.StallReply
-	case s.waiting && s.ticket.Cancel != nil && !s.ticket.Done():
-		if !s.acquired && !s.tx.large() && len(s.in)-s.begin+len(s.op.Value) <= smallBuffer && s.holding() <= 3*deskSize {
-			if s.window != nil {
-				return admission.NotStalled // it could not shrink its buffers
-			}
-			return admission.StallQueued
-		}
-		return admission.StallWait
-	case s.transfer != nil && s.transfer.queued.Load():
-		if !s.acquired && len(s.in)-s.begin <= smallBuffer && s.holding() <= 3*deskSize {
-			return admission.StallQueued
-		}
-		return admission.StallWait
-	case s.waiting || s.asking || s.transfer != nil || s.Stuck():
+	case s.blocked == forResult:
+		return s.stallOfResult()
+	case s.activity != nil && s.blocked != forInput:
+		return s.activity.stall(s)
+	case s.blocked == forRound, s.blocked == forRequests, s.Stuck():
 		return admission.NotStalled
 	case s.tx.large():
 		return admission.StallTransaction
-	case len(s.in)-s.begin >= smallBuffer, s.long != nil && s.long.cost > 0:
+	case s.in.size() >= smallBuffer, s.activity != nil && s.activity.holding() > 0:
 		return admission.StallRequest
 	}
 	return admission.StallIdle
 }
 
-// report tells the budget what the session holds. A driver calls it before it waits (blocked) or
-// lets others run.
-func (s *Session) report(blocked bool) {
-	s.publishState(blocked)
-	if s.starved || s.claim == nil && s.in == nil && s.out == nil && s.tx == nil && s.listed == 0 && !s.acquired {
+// stallOfResult is stall for a request that the backend has.
+func (s *Session) stallOfResult() admission.Stall {
+	canGiveUp := s.ticket.Cancel != nil && !s.ticket.Done()
+	switch {
+	case !canGiveUp:
+		return admission.NotStalled
+	case s.tx.large() || !s.holdsLittle(len(s.op.Value)):
+		return admission.StallWait
+	case s.routing.window != nil:
+		return admission.NotStalled // it could not shrink its buffers
+	}
+	return admission.StallQueued
+}
+
+// holdsLittle reports whether a waiting request with a value of so many bytes needs only small buffers.
+func (s *Session) holdsLittle(value int) bool {
+	smallInput := !s.account.acquired && s.in.size()+value <= smallBuffer
+	return smallInput && s.holding() <= 3*deskSize
+}
+
+// report tells the budget what the session holds. A driver calls it before it waits (idle) or lets
+// others run.
+func (s *Session) report(idle bool) {
+	s.publishState(idle)
+	a := &s.account
+	hasBuffers := s.in.buf != nil || s.out.buf != nil
+	hasState := s.tx != nil || s.activity != nil
+	hasAccount := a.claim != nil || a.acquired
+	if s.blocked == forMemory || !(hasBuffers || hasState || hasAccount) {
 		return
 	}
 	u := admission.Usage{Held: s.holding(), Pin: s.res.Pinned.Ref()}
-	if u.Held == 0 && !s.streaming() {
-		if s.claim != nil {
-			s.env.Buffers.budget().Withdraw(s.claim, !s.revoked)
-		}
-		if s.revoked {
-			s.proven = 0
-		} else if s.acquired && s.proven < math.MaxUint8 {
-			s.proven++
-		}
-		s.claim, s.acquired, s.revoked, s.moved = nil, false, false, 0
+	if u.Held == 0 && !s.out.streaming() {
+		a.settle(s.env.Buffers)
 		return
 	}
-	if blocked {
+	if idle {
 		u.Stall = s.stall()
 	}
-	if u.Stall == admission.NotStalled && s.claim == nil {
+	if u.Stall == admission.NotStalled && a.claim == nil {
 		return
 	}
-	progressed := s.moved > (u.Held+int64(s.stream.size))/admission.ProgressShare
+	progressed := a.moved > (u.Held+int64(s.out.stream.size))/admission.ProgressShare
 	if progressed {
-		s.moved = 0
+		a.moved = 0
 	}
-	s.env.Buffers.budget().Report(s.ownClaim(), u, progressed)
+	s.env.Buffers.budget().Report(a.ownClaim(s.wake), u, progressed)
 }
-
-// mustRelease reports whether the driver has to call release.
-func (s *Session) mustRelease() bool { return s.claim != nil && s.claim.Revoked() }
 
 // release gives up the memory of a stalled session at the least cost to its client. The session
 // then needs another step, unless the error says that the connection must be closed.
 func (s *Session) release() error {
-	s.claim.Acknowledge()
-	reason := s.stall()
-	switch reason {
+	s.account.claim.Acknowledge()
+	stall := s.stall()
+	switch stall {
 	case admission.NotStalled, admission.StallQueued, admission.StallIdle:
 		s.shrink()
 		return nil
-	case admission.StallRequest:
-		if s.long == nil {
-			s.parser.Shed()
-		} else if !s.long.running {
-			s.failLongGet(wire.ErrNoMemoryGet)
-		}
 	case admission.StallTransaction:
-		s.failTransaction(max(1, s.tx.commands), wire.ErrNoMemory)
-	case admission.StallWait:
-		s.GiveUp()
-		if s.transfer != nil && s.env.backups.withdraw(s.transfer) {
-			s.transfer.Fail(errManyBackups)
-		}
+		s.tx.fail(s.env.Buffers, wire.ErrNoMemory)
+	case admission.StallRequest, admission.StallWait:
+		s.shed()
 	}
-	s.revoked = true
-	s.env.Gate.Reclaimed[reason].Add(1)
-	if reason == admission.StallReply {
+	s.account.revoked = true
+	s.env.Gate.Reclaimed[stall].Add(1)
+	if stall == admission.StallReply {
 		return errReclaimed
 	}
 	return nil
 }
 
-// shrink moves input and output to smaller buffers where they fit, and where the current request
-// does not depend on the present ones.
-func (s *Session) shrink() {
-	b := s.env.Buffers
-	if rest := len(s.in) - s.begin; cap(s.in) > smallBuffer && !s.pointed() && rest <= cap(s.in)/2 {
-		s.moveInput(b.force(rest))
-		s.inFull = false
-	}
-	if rest := len(s.out) - s.taken; cap(s.out) > smallBuffer && (!s.pointed() || s.streaming()) && rest <= smallBuffer {
-		s.replaceOutput(b.lend(rest))
+// shed fails the current request, which is incomplete or waits for another client.
+func (s *Session) shed() {
+	switch {
+	case s.blocked == forResult:
+		s.GiveUp()
+	case s.activity != nil:
+		s.activity.shed(s)
+	default:
+		s.parser.Shed()
 	}
 }
 
-// dropClaim ends a wait for memory, if there is one, when the session ends.
-func (s *Session) dropClaim() {
-	if s.claim != nil {
-		s.env.Buffers.budget().Withdraw(s.claim, false)
-		s.claim, s.starved = nil, false
+// shrink moves input and output to smaller buffers where they fit, and where the current request
+// does not depend on the present ones.
+func (s *Session) shrink() {
+	b, inUse := s.env.Buffers, s.usesBuffers()
+	sparseInput := cap(s.in.buf) > smallBuffer && s.in.size() <= cap(s.in.buf)/2
+	if sparseInput && !inUse {
+		s.moveInput(b.force(s.in.size()))
+		s.in.full = false
+	}
+	sparseOutput := cap(s.out.buf) > smallBuffer && s.out.unsent() <= smallBuffer
+	if sparseOutput && (!inUse || s.out.streaming()) {
+		s.out.replace(b.lend(s.out.unsent()))
 	}
 }

@@ -23,7 +23,7 @@ func TestDripIsNoProgress(t *testing.T) {
 				s.report(true)
 				time.Sleep(admission.StallGrace / 10)
 			}
-			if synctest.Wait(); s.mustRelease() != want {
+			if synctest.Wait(); s.account.mustRelease() != want {
 				t.Errorf("at %d bytes per step, reclaimed is %t", perStep, !want)
 			}
 		})
@@ -47,11 +47,11 @@ func TestUnusedSpaceRefusesNoReply(t *testing.T) {
 		b := s.env.Buffers
 		b.SetLimit(limit)
 		s.moveInput(b.force(item))
-		s.replaceOutput(b.force(32 << 10))
+		s.out.replace(b.force(32 << 10))
 		if s.require(reply) {
 			t.Fatalf("%d bytes are free", reply)
 		}
-		if got := s.postpone(); got != waits || waits && !s.claim.Granted() {
+		if got := s.postpone(); got != waits || waits && !s.account.claim.Granted() {
 			t.Errorf("a reply of %d bytes: postponed is %t", reply, got)
 		}
 		if s.Close(); b.budget().Used() != 0 {

@@ -20,8 +20,8 @@ func (e *env) directory() (version uint64, owners *[slot.Count]uint8, own int) {
 	return 0, nil, 0
 }
 
-// shards answers the request of that name from what this node knows, without asking a leader.
-func (s *Session) shards() {
+// listShards answers shards from what this node knows, without asking a leader.
+func (s *Session) listShards() {
 	version, owners, own := s.env.directory()
 	if owners != nil {
 		role := "follower"
@@ -31,27 +31,27 @@ func (s *Session) shards() {
 		s.line(fmt.Sprintf("SHARD %d %s %d", own, role, version))
 	}
 	if owners == nil || s.req.Delta == version {
-		s.putEnd()
+		s.rows().end()
 	} else {
-		s.list = &slotList{owners: owners}
+		s.start(&slotList{owners: owners})
 	}
 }
 
 // A slotList lists the ranges of slots that have one owner.
 type slotList struct {
+	basicActivity
 	owners *[slot.Count]uint8
 	next   int
 }
 
-func (l *slotList) step(s *Session) bool {
+func (l *slotList) step(s *Session) {
 	if l.next == len(l.owners) {
-		s.putEnd()
-		return true
+		s.endListing()
+		return
 	}
 	first, owner := l.next, l.owners[l.next]
 	for l.next < len(l.owners) && l.owners[l.next] == owner {
 		l.next++
 	}
 	s.line(fmt.Sprintf("SLOTS %d %d %d", first, l.next-1, owner))
-	return false
 }

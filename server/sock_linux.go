@@ -137,17 +137,17 @@ func (c *sock) work() (more bool, err error) {
 		return false, err
 	}
 	c.noteRequests(s, served)
-	if c.want != WantTurn || s.sendable() >= highWater {
+	if c.want != WantTurn || s.out.sendable() >= highWater {
 		if err := c.write(); err != nil || c.behind {
 			return c.writable, err
 		}
 	}
-	if c.want == WantFlush && !s.waiting && s.atRest() { // a large reply needs no further turn
+	if c.want == WantFlush && s.blocked == notBlocked && s.atRest() { // a large reply needs no further turn
 		c.want = WantInput
 	}
 	switch c.want {
 	case WantInput:
-		return (c.readable || c.loop.draining && !s.Ended()) && !c.blind && !s.starved, nil
+		return (c.readable || c.loop.draining && !s.Ended()) && !c.blind && s.blocked != forMemory, nil
 	case WantFlush:
 		return !s.Stuck(), nil
 	}
@@ -186,7 +186,7 @@ func (c *sock) read() (full bool, err error) {
 	if len(room) == 0 {
 		full = s.Waiting()
 		switch {
-		case full && draining && !s.Ended() && !s.starved:
+		case full && draining && !s.Ended() && s.blocked != forMemory:
 			s.EOF()
 		case full && c.ended:
 			s.GiveUp() // who may have gone does not wait for a lock or a message
@@ -235,7 +235,7 @@ func (c *sock) received(n int, filled bool) {
 
 // write writes once.
 func (c *sock) write() error {
-	pending := c.session.sendable()
+	pending := c.session.out.sendable()
 	if pending == 0 || !c.writable {
 		c.behind = pending > 0
 		return nil
@@ -245,7 +245,7 @@ func (c *sock) write() error {
 	switch {
 	case c.tls != nil:
 		n, offered, errno = c.tls.send(c.session, c.loop.plaintext[:])
-	case c.session.streaming():
+	case c.session.out.streaming():
 		n, offered, errno = c.loop.vector.send(c.fd, c.session)
 	case !c.behind && c.loop.round.postpone(c):
 		return nil

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 
 	"weensydb/internal/admission"
 	"weensydb/internal/backend"
+	"weensydb/internal/endpoint"
 	"weensydb/internal/rusage"
 	"weensydb/store"
 	"weensydb/wire"
@@ -42,32 +44,39 @@ func (s *Session) statistics() {
 		s.refreshCerts()
 		return
 	}
+	e, w := s.env, s.rows()
 	switch string(s.req.Arg) {
 	case "":
-		s.tableStats(backend.Stats, s.generalStats)
+		s.tableStats(backend.Stats, e.generalStats)
 	case "settings":
-		s.tableStats(backend.Stats, s.settingsStats)
+		listener := cmp.Or(s.client, &client{}).protocol
+		s.tableStats(backend.Stats, func(w rows, q *backend.Query, _ baseline) { e.settingsStats(w, q, listener) })
 	case "items":
-		s.tableStats(backend.ItemStats, s.itemsStats)
+		s.tableStats(backend.ItemStats, e.itemsStats)
 	case "slabs":
-		s.tableStats(backend.Stats, s.slabsStats)
+		s.tableStats(backend.Stats, e.slabsStats)
 	case "reset":
 		s.query(backend.Query{Kind: backend.Stats}, func(q *backend.Query) {
-			s.env.resetStats(q)
+			e.resetStats(q)
 			s.line("RESET")
 		})
 	case "sizes":
-		s.stat("sizes_status", "disabled")
-		s.putEnd()
+		w.stat("sizes_status", "disabled")
+		w.end()
 	case "hotkeys":
-		s.hotKeyStats()
-		s.putEnd()
+		s.efforts = 0 // it looks at every slot
+		e.hotKeyStats(w)
 	case "health":
-		s.healthStats()
+		if e.Health == nil {
+			s.line(wire.ErrUnknown)
+		} else {
+			e.healthStats(w)
+		}
 	case "conns":
-		s.list = s.listConns()
+		e.listenerConns(w)
+		s.start(new(connList))
 	case "slowlog":
-		s.list = s.listSlow()
+		s.start(&slowList{below: math.MaxInt})
 	case "detail":
 		s.detailStats()
 	case "cachedump":
@@ -78,30 +87,20 @@ func (s *Session) statistics() {
 }
 
 // tableStats answers with the rows that put derives from the statistics of the backend.
-func (s *Session) tableStats(kind backend.Kind, put func(q *backend.Query, b baseline)) {
+func (s *Session) tableStats(kind backend.Kind, put func(w rows, q *backend.Query, b baseline)) {
 	b := s.env.stats.loadBaseline()
 	s.query(backend.Query{Kind: kind}, func(q *backend.Query) {
-		put(q, b)
-		s.putEnd()
+		if q.OldestAccess != 0 {
+			s.efforts = 0 // finding it reads two pages of every stripe
+		}
+		w := s.rows()
+		put(w, q, b)
+		w.end()
 	})
 }
 
-func (s *Session) generalStats(q *backend.Query, b baseline) {
-	s.env.eachStat(q, s.stat, func(name string, n uint64) { s.stat(name, n-b[name]) })
-}
-
-// stat puts a line into the output. Statistics never wait for memory.
-func (s *Session) stat(name string, value any) {
-	var text string
-	switch v := value.(type) {
-	case string:
-		text = v
-	case uint64:
-		text = strconv.FormatUint(v, 10)
-	default:
-		text = fmt.Sprint(v)
-	}
-	s.putStat(name, text)
+func (e *env) generalStats(w rows, q *backend.Query, b baseline) {
+	e.eachStat(q, w.stat, func(name string, n uint64) { w.stat(name, n-b[name]) })
 }
 
 // eachStat reports the general statistics: to counter those that "stats reset" clears, and to
@@ -197,40 +196,39 @@ func (e *env) eachRequestStat(t *store.Stats, counter func(name string, n uint64
 }
 
 // settingsStats tells the limits by the names that memcached has for them.
-func (s *Session) settingsStats(q *backend.Query, _ baseline) {
-	e := s.env
+func (e *env) settingsStats(w rows, q *backend.Query, listener endpoint.Protocol) {
 	evictions := "off"
 	if e.Cache && !e.NoEviction {
 		evictions = "on"
 	}
-	s.stat("maxbytes", q.Stats.Limit)
-	s.stat("maxconns", e.MaxConns)
-	s.listenerStats()
-	s.stat("evictions", evictions)
-	s.stat("shutdown_command", "no")
-	s.stat("num_threads", e.Threads)
-	s.stat("stat_key_prefix", prefixDelimiter)
-	s.stat("detail_enabled", yesNo(e.stats.detail.on.Load()))
-	s.stat("reqs_per_event", effortsPerTurn)
-	s.stat("cas_enabled", "yes")
-	s.stat("binding_protocol", cmp.Or(s.client, &client{}).protocol)
-	s.stat("auth_enabled_sasl", yesNo(e.Guard.HasUsers()))
-	s.stat("auth_enabled_ascii", yesNo(e.Guard.HasUsers()))
-	s.stat("item_size_max", e.MaxItemSize)
-	s.stat("maxconns_fast", "yes")
-	s.stat("idle_timeout", int64(e.IdleTimeout.Seconds()))
-	s.stat("flush_enabled", yesNo(!e.DisableFlush))
-	s.stat("dump_enabled", yesNo(!e.DisableDump))
-	s.stat("track_sizes", "no")
-	s.tlsStats()
+	w.stat("maxbytes", q.Stats.Limit)
+	w.stat("maxconns", e.MaxConns)
+	e.listenerStats(w)
+	w.stat("evictions", evictions)
+	w.stat("shutdown_command", "no")
+	w.stat("num_threads", e.Threads)
+	w.stat("stat_key_prefix", prefixDelimiter)
+	w.stat("detail_enabled", yesNo(e.stats.detail.on.Load()))
+	w.stat("reqs_per_event", effortsPerTurn)
+	w.stat("cas_enabled", "yes")
+	w.stat("binding_protocol", listener)
+	w.stat("auth_enabled_sasl", yesNo(e.Guard.HasUsers()))
+	w.stat("auth_enabled_ascii", yesNo(e.Guard.HasUsers()))
+	w.stat("item_size_max", e.MaxItemSize)
+	w.stat("maxconns_fast", "yes")
+	w.stat("idle_timeout", int64(e.IdleTimeout.Seconds()))
+	w.stat("flush_enabled", yesNo(!e.DisableFlush))
+	w.stat("dump_enabled", yesNo(!e.DisableDump))
+	w.stat("track_sizes", "no")
+	e.tlsStats(w)
 	if e.CacheFile != "" {
-		s.stat("memory_file", escapeIfUnsafe(e.CacheFile))
+		w.stat("memory_file", escapeIfUnsafe(e.CacheFile))
 	}
 	if q.SSD != nil {
-		s.stat("ext_item_size", q.SSD.MinValue)
-		s.stat("ext_wbuf_size", q.SSD.WriteBuffer)
+		w.stat("ext_item_size", q.SSD.MinValue)
+		w.stat("ext_wbuf_size", q.SSD.WriteBuffer)
 	}
-	s.stat("slow_threshold_us", e.stats.SlowThreshold.Microseconds())
+	w.stat("slow_threshold_us", e.stats.SlowThreshold.Microseconds())
 }
 
 func yesNo(yes bool) string {
@@ -241,10 +239,10 @@ func yesNo(yes bool) string {
 }
 
 // listenerStats describes the memcache listeners. NULL is memcached's word for none.
-func (s *Session) listenerStats() {
+func (e *env) listenerStats(w rows) {
 	port, socket := 0, "NULL"
 	var interfaces []string
-	for _, l := range s.env.listeners() {
+	for _, l := range e.listeners() {
 		if l.dialect != wire.Memcache {
 			continue
 		}
@@ -260,46 +258,45 @@ func (s *Session) listenerStats() {
 	if interfaces == nil {
 		interfaces = []string{"NULL"}
 	}
-	s.stat("tcpport", port)
-	s.stat("udpport", 0)
-	s.stat("inter", strings.Join(interfaces, ","))
-	s.stat("domain_socket", socket)
+	w.stat("tcpport", port)
+	w.stat("udpport", 0)
+	w.stat("inter", strings.Join(interfaces, ","))
+	w.stat("domain_socket", socket)
 }
 
 // itemsStats tells of the one class that all items are in.
-func (s *Session) itemsStats(q *backend.Query, b baseline) {
+func (e *env) itemsStats(w rows, q *backend.Query, b baseline) {
 	t := &q.Stats
-	s.stat("items:1:number", t.Items)
+	w.stat("items:1:number", t.Items)
 	if q.OldestAccess != 0 {
-		s.efforts = 0 // it reads two pages of every stripe
-		s.stat("items:1:age", max(0, s.env.now()/1000-q.OldestAccess/1000))
+		w.stat("items:1:age", max(0, e.now()/1000-q.OldestAccess/1000))
 	}
-	s.stat("items:1:mem_requested", t.Live)
-	s.stat("items:1:evicted", t.Evictions-b["evictions"])
-	s.stat("items:1:evicted_nonzero", t.EvictedExpiring-b["evicted_nonzero"])
-	s.stat("items:1:evicted_time", t.EvictedIdle)
-	s.stat("items:1:outofmemory", t.Refused+s.env.Gate.NoMemory.Load()-b["store_no_memory"])
-	s.stat("items:1:reclaimed", t.Reclaimed-b["reclaimed"])
-	s.stat("items:1:expired_unfetched", t.ExpiredUnfetched-b["expired_unfetched"])
-	s.stat("items:1:evicted_unfetched", t.EvictedUnfetched-b["evicted_unfetched"])
+	w.stat("items:1:mem_requested", t.Live)
+	w.stat("items:1:evicted", t.Evictions-b["evictions"])
+	w.stat("items:1:evicted_nonzero", t.EvictedExpiring-b["evicted_nonzero"])
+	w.stat("items:1:evicted_time", t.EvictedIdle)
+	w.stat("items:1:outofmemory", t.Refused+e.Gate.NoMemory.Load()-b["store_no_memory"])
+	w.stat("items:1:reclaimed", t.Reclaimed-b["reclaimed"])
+	w.stat("items:1:expired_unfetched", t.ExpiredUnfetched-b["expired_unfetched"])
+	w.stat("items:1:evicted_unfetched", t.EvictedUnfetched-b["evicted_unfetched"])
 }
 
 // slabsStats describes the memory as one class, whose chunk is an item of average size.
-func (s *Session) slabsStats(q *backend.Query, b baseline) {
+func (e *env) slabsStats(w rows, q *backend.Query, b baseline) {
 	t := &q.Stats
 	if t.Items > 0 {
 		size := max(1, t.Live/t.Items)
-		s.stat("1:chunk_size", size)
-		s.stat("1:total_pages", (t.Bytes-t.IndexBytes)/store.PageSize)
-		s.stat("1:total_chunks", t.Items+t.Free/size)
-		s.stat("1:free_chunks", t.Free/size)
+		w.stat("1:chunk_size", size)
+		w.stat("1:total_pages", (t.Bytes-t.IndexBytes)/store.PageSize)
+		w.stat("1:total_chunks", t.Items+t.Free/size)
+		w.stat("1:free_chunks", t.Free/size)
 	}
-	s.stat("1:used_chunks", t.Items)
-	s.env.eachRequestStat(t, func(name string, n uint64) {
+	w.stat("1:used_chunks", t.Items)
+	e.eachRequestStat(t, func(name string, n uint64) {
 		if strings.HasSuffix(name, "_hits") || name == "cmd_set" || name == "cas_badval" {
-			s.stat("1:"+name, n-b[name])
+			w.stat("1:"+name, n-b[name])
 		}
 	})
-	s.stat("active_slabs", 1)
-	s.stat("total_malloced", t.Bytes)
+	w.stat("active_slabs", 1)
+	w.stat("total_malloced", t.Bytes)
 }

@@ -5,26 +5,21 @@ import (
 	"time"
 
 	"weensydb/internal/textio"
-	"weensydb/wire"
 )
 
 // healthStats answers "stats health". It does not use the backend, so it works without a leader.
-func (s *Session) healthStats() {
-	if s.env.Health == nil {
-		s.line(wire.ErrUnknown)
-		return
-	}
-	report := s.env.Health.Report()
-	s.stat("age_us", time.Since(report.Time).Microseconds())
-	s.stat("conditions", len(report.Conditions))
+func (e *env) healthStats(w rows) {
+	report := e.Health.Report()
+	w.stat("age_us", time.Since(report.Time).Microseconds())
+	w.stat("conditions", len(report.Conditions))
 	for i, c := range report.Conditions[:min(len(report.Conditions), maxConditions)] {
 		for _, field := range [][2]string{{"name", c.Name}, {"severity", c.Severity}, {"where", c.Where}, {"summary", c.Summary}, {"advice", c.Advice}} {
 			if field[1] != "" {
-				s.stat(strconv.Itoa(i+1)+":"+field[0], textio.Line(field[1]))
+				w.stat(strconv.Itoa(i+1)+":"+field[0], textio.Line(field[1]))
 			}
 		}
 	}
-	s.putEnd()
+	w.end()
 }
 
 // maxConditions limits the reply, which does not wait for buffer memory.

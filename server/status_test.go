@@ -59,7 +59,8 @@ func TestOnlyOKIsASuccess(t *testing.T) {
 			if strings.HasPrefix(got, c.success) != (status == store.OK) || got == "" {
 				t.Errorf("status %d of %q: %q", i, c.request, got)
 			}
-			if i > 100 && status != backend.NoLeader && status != backend.Unavailable && !strings.Contains(got, "outcome unknown") {
+			known := i <= 100 || status == backend.NoLeader || status == backend.Unavailable || backend.Again(status)
+			if !known && !strings.Contains(got, "outcome unknown") {
 				t.Errorf("unknown status %d of %q: %q", i, c.request, got)
 			}
 		}

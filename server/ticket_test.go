@@ -192,8 +192,8 @@ func TestNoReplyKeepsItsPlace(t *testing.T) {
 	for range 10_000 {
 		drive(s, "set a 0 0 1 noreply\r\nx\r\n")
 	}
-	if len(s.marks) > 1 || cap(s.out) > smallBuffer {
-		t.Fatalf("requests without replies piled up: %d marks, %d bytes", len(s.marks), cap(s.out))
+	if len(s.out.marks) > 1 || cap(s.out.buf) > smallBuffer {
+		t.Fatalf("requests without replies piled up: %d marks, %d bytes", len(s.out.marks), cap(s.out.buf))
 	}
 }
 

@@ -114,9 +114,9 @@ func (t *tlsSocket) receive(room []byte, ended bool) (n int, more bool, errno sy
 func (t *tlsSocket) send(s *Session, scratch []byte) (n, offered int, errno syscall.Errno) {
 	if t.unsent = t.offer(t.unsent); t.owed == 0 && len(t.unsent) == 0 {
 		piece := s.Output()
-		if s.streaming() { // one record for several pages
+		if s.out.streaming() { // one record for several pages
 			piece = scratch[:0]
-			s.pieces(tlsPiece, func(b []byte) { piece = append(piece, b[:min(len(b), tlsPiece-len(piece))]...) })
+			s.out.pieces(tlsPiece, func(b []byte) { piece = append(piece, b[:min(len(b), tlsPiece-len(piece))]...) })
 		}
 		t.owed = min(len(piece), tlsPiece)
 		if _, err := t.tls.Write(piece[:t.owed]); err != nil && t.errno == 0 {

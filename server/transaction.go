@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"sync"
 
 	"weensydb/internal/backend"
@@ -12,7 +13,7 @@ import (
 // has not come at once, parsed again at commit: until then it costs nothing but its bytes.
 // If a request has doomed it they are forgotten.
 type transaction struct {
-	began    uint64         // where its replies begin; counted as Session.base is
+	began    uint64         // where its replies begin; an offset as in output
 	queue    []byte         // lent by Buffers
 	dialects []wire.Dialect // of each command in queue
 	name     string         // of one that is to be prepared
@@ -32,7 +33,7 @@ var transactions = sync.Pool{New: func() any { return new(transaction) }}
 
 func (s *Session) beginTransaction() {
 	s.tx = transactions.Get().(*transaction)
-	s.tx.began, s.tx.recall = s.base+uint64(len(s.out)), recalls.Get().(*recall)
+	s.tx.began, s.tx.recall = s.out.end(), recalls.Get().(*recall)
 }
 
 // endTransaction forgets the transaction.
@@ -57,77 +58,105 @@ func (s *Session) endTransaction() {
 // must not take for ever.
 func (tx *transaction) large() bool { return tx != nil && cap(tx.queue) > smallBuffer }
 
-// queue answers a request within a transaction. It reports false for one that is
-// answered as it always is.
-func (s *Session) queue(sent []byte) bool {
-	tx := s.tx
-	switch s.req.Op {
+// bypassesTransaction reports whether a request is answered as usual between begin and commit.
+func bypassesTransaction(op wire.Op) bool {
+	switch op {
 	case wire.Nothing, wire.Quit, wire.Hangup, wire.Help, wire.Protocol:
-		return false
+		return true
+	}
+	return false
+}
+
+// handle is Session.handle within a transaction.
+func (tx *transaction) handle(s *Session, sent []byte) bool {
+	s.prefetcher.advance(s, s.req.Key)
+	s.efforts--
+	switch s.req.Op {
 	case wire.Abort:
 		s.endTransaction()
 		s.line("OK")
-		return true
 	case wire.Commit, wire.Prepare:
-		if tx.name, tx.id = string(s.req.Key), string(s.req.Arg); tx.id != "" && s.env.Cache {
-			s.failTransaction(1, wire.ErrOnceNoLog)
+		tx.finish(s)
+	default:
+		answered := tx.add(s, sent)
+		if !answered {
+			s.meter.uncount()
+			return false
 		}
-		if tx.failed > 0 {
-			s.aborted(tx.failed)
-			s.line(tx.reason)
-			s.endTransaction()
-			return true
-		}
-		s.commit()
-		return true
 	}
-	tx.remember(&s.req)
-	reason := s.enqueue(sent)
-	if s.repeat {
-		tx.unlearn()
-		return true
-	}
-	if tx.commands++; reason != "" {
-		s.failTransaction(tx.commands, reason)
-		s.line(reason)
-		return true
-	}
-	s.line("QUEUED")
+	s.mark(0)
 	return true
 }
 
-// failTransaction discards the queued commands. Commit then reports the first failure.
-func (s *Session) failTransaction(command int, reason string) {
-	tx := s.tx
-	if tx.failed == 0 {
-		tx.failed, tx.reason = command, reason
+// finish answers commit or prepare.
+func (tx *transaction) finish(s *Session) {
+	tx.name, tx.id = string(s.req.Key), string(s.req.Arg)
+	if tx.id != "" && s.env.Cache {
+		tx.failAt(s.env.Buffers, 1, wire.ErrOnceNoLog)
 	}
-	s.env.Buffers.giveBack(tx.queue)
-	tx.queue, tx.dialects = nil, nil
+	if tx.failed == 0 {
+		tx.commit(s)
+		return
+	}
+	s.out.buf = appendAborted(s.out.buf, tx.failed)
+	s.line(tx.reason)
+	s.endTransaction()
 }
 
-// enqueue adds the request to the queue, postpones it, or says why it cannot be there.
-func (s *Session) enqueue(sent []byte) (reason string) {
-	tx, r := s.tx, &s.req
+// add queues the session's request, or refuses it. It returns false if it has postponed it instead.
+func (tx *transaction) add(s *Session, sent []byte) (answered bool) {
+	tx.remember(&s.req)
+	keys := consumeKeys(&s.req)
+	reason := tx.check(&s.req, keys, len(sent))
+	if reason == "" && tx.failed == 0 {
+		queued := tx.enqueue(s, sent, keys)
+		if !queued {
+			postponed := s.postpone()
+			if postponed {
+				tx.unlearn()
+				return false
+			}
+			reason = wire.ErrNoMemory
+		}
+	}
+	tx.commands++
+	if reason != "" {
+		tx.fail(s.env.Buffers, reason)
+	}
+	s.line(cmp.Or(reason, "QUEUED"))
+	return true
+}
+
+// consumeKeys returns how many requests of the Table r becomes. It moves a get past its last key.
+func consumeKeys(r *wire.Request) int {
 	n := 1
 	for r.Op == wire.Get && r.NextKey() {
 		n++
 	}
+	return n
+}
+
+// check returns why a request with so many keys and bytes cannot be queued, or "".
+func (tx *transaction) check(r *wire.Request, keys, size int) (reason string) {
+	quiet := r.NoReply || r.Meta.Quiet
+	tooLarge := tx.requests+keys > store.MaxRequests || len(tx.queue)+size > store.MaxTransaction
 	switch {
 	case r.Op == wire.Error:
 		return r.Err
-	case !backend.Operations[r.Op].InTx || r.NoReply || r.Meta.Quiet:
+	case !backend.Operations[r.Op].InTx || quiet:
 		return wire.ErrTransaction
-	case tx.failed > 0:
-		return "" // it will not be executed
-	case tx.requests+n > store.MaxRequests || len(tx.queue)+len(sent) > store.MaxTransaction:
+	case tooLarge && tx.failed == 0:
 		return wire.ErrManyRequests
 	}
-	if len(tx.queue)+len(sent) > cap(tx.queue) {
-		larger := s.acquireBuffer(len(tx.queue) + len(sent))
+	return ""
+}
+
+// enqueue appends a request to the queue. If it lacks the memory, the caller tries again after postpone.
+func (tx *transaction) enqueue(s *Session, sent []byte, keys int) bool {
+	if need := len(tx.queue) + len(sent); need > cap(tx.queue) {
+		larger := s.acquireBuffer(need)
 		if larger == nil {
-			s.repeat = s.postpone()
-			return wire.ErrNoMemory
+			return false
 		}
 		larger = append(larger, tx.queue...)
 		s.env.Buffers.giveBack(tx.queue)
@@ -135,6 +164,30 @@ func (s *Session) enqueue(sent []byte) (reason string) {
 	}
 	tx.queue = append(tx.queue, sent...)
 	tx.dialects = append(tx.dialects, s.dialect)
-	tx.requests += n
-	return ""
+	tx.requests += keys
+	return true
+}
+
+// fail is failAt for the latest command.
+func (tx *transaction) fail(b *Buffers, reason string) { tx.failAt(b, max(1, tx.commands), reason) }
+
+// failAt discards the queued commands. Commit then reports the first failure.
+func (tx *transaction) failAt(b *Buffers, command int, reason string) {
+	if tx.failed == 0 {
+		tx.failed, tx.reason = command, reason
+	}
+	b.giveBack(tx.queue)
+	tx.queue, tx.dialects = nil, nil
+}
+
+// holding returns how many bytes tx, which may be nil, has of the buffer budget.
+func (tx *transaction) holding() int64 {
+	if tx == nil {
+		return 0
+	}
+	n := bufferCost(cap(tx.queue))
+	if tx.batch != nil {
+		n += tx.batch.cost
+	}
+	return n
 }

@@ -24,13 +24,14 @@ func (l *loop) turn(c *sock) {
 	s := c.session
 	s.meter.polled = l.now()
 	served := s.Served()
-	if s.mustRelease() {
+	if s.account.mustRelease() {
 		c.readable, c.writable = true, true // the poller may not have reported progress yet
 	}
 	l.desk.lend(s)
 	more, err := c.work()
 	l.desk.clear(s)
-	if s.report(!more); err == nil && s.mustRelease() {
+	s.report(!more)
+	if err == nil && s.account.mustRelease() {
 		more, err = true, s.release()
 	}
 	switch {
@@ -45,7 +46,7 @@ func (l *loop) turn(c *sock) {
 		l.part(c)
 		return
 	}
-	if len(s.marks) > 0 { // so that the log's writer syncs some pipelines while the loop executes others
+	if len(s.out.marks) > 0 { // so that the log's writer syncs some pipelines while the loop executes others
 		l.efforts += int(s.Served()-served) / 4
 	}
 	if l.poller.canBlock() && s.Waiting() { // for the SSD or a password hash, for example
@@ -86,10 +87,10 @@ func (l *loop) limit(c *sock, served bool) {
 			l.sendQueues.due = l.now() + widenInterval
 		}
 		if c.in != &l.writes || c.owed <= 0 {
-			c.owed = min(s.sendable(), writePiece)
+			c.owed = min(s.out.sendable(), writePiece)
 			l.restart(c, &l.writes, env.WriteTimeout)
 		}
-	case s.starved:
+	case s.blocked == forMemory:
 		c.stopTiming()
 	case (c.blind || s.backlogged()) && s.Waiting():
 		if c.in != &l.blinds {

@@ -19,7 +19,7 @@ func (v *vector) add(b []byte) {
 // send sends the output of a session that streams a value. It also returns how much it tried to send.
 func (v *vector) send(fd int, s *Session) (sent, offered int, _ syscall.Errno) {
 	lockcheck.NoneHeld("write")
-	s.pieces(maxPiece, func(b []byte) {
+	s.out.pieces(maxPiece, func(b []byte) {
 		v.add(b)
 		offered += len(b)
 	})

@@ -12,9 +12,9 @@ import (
 	"weensydb/wire"
 )
 
-// A follower is a session's state during a watch, or while it waits for the answer to position.
-// It is the Session's transfer, so that other requests pay for no further check.
-type follower struct {
+// A watcher answers watch with the events of a feed, or position with the first of them.
+type watcher struct {
+	basicActivity
 	feed     *feed
 	once     bool   // the request is position
 	open     bool   // WATCHING is in the output
@@ -26,15 +26,17 @@ type follower struct {
 	value  []byte        // the rest of the value of the last of these
 }
 
-// The reasons in the last line of a watch.
+// A stopCause says why an activity ends early. It is the last word of a watch.
+type stopCause string
+
 const (
-	stopRequest     = "request"
-	stopSlow        = "slow"
-	stopCompacted   = "compacted"
-	stopRights      = "rights"
-	stopShutdown    = "shutdown"
-	stopLeader      = "leader"
-	stopUnavailable = "unavailable"
+	stopRequest     stopCause = "request"
+	stopSlow        stopCause = "slow"
+	stopCompacted   stopCause = "compacted"
+	stopRights      stopCause = "rights"
+	stopShutdown    stopCause = "shutdown"
+	stopLeader      stopCause = "leader"
+	stopUnavailable stopCause = "unavailable"
 )
 
 const (
@@ -60,131 +62,153 @@ func (s *Session) beginWatch() {
 			yield(watch.Event{Position: position}, err)
 		}
 	})
-	s.transfer = &Transfer{follower: &follower{feed: f, once: once}}
+	s.start(&watcher{feed: f, once: once})
+	s.blocked = forSource
 	if !once && s.client != nil {
 		s.client.watching.Store(true)
 	}
 }
 
-// following returns the state of the watch in progress, or nil.
-func (s *Session) following() *follower {
-	if s.transfer == nil {
-		return nil
-	}
-	return s.transfer.follower
-}
-
 // midEvent reports whether only a part of an event is in the output.
-func (f *follower) midEvent() bool { return f.change > 0 }
+func (w *watcher) midEvent() bool { return w.change > 0 }
 
-// watchReady reports whether watchSome can do anything.
-func (s *Session) watchReady(f *follower) bool {
-	return len(f.events) > 0 || f.feed.ready() ||
-		f.open && (len(s.in) > s.begin || s.eof && !f.probed || s.shuttingDown())
+func (w *watcher) ready(s *Session) bool {
+	if len(w.events) > 0 || w.feed.ready() {
+		return true
+	}
+	mustProbe := s.in.eof && !w.probed
+	return w.open && (s.in.size() > 0 || mustProbe || s.env.shuttingDown())
 }
 
-func (s *Session) shuttingDown() bool { return s.env.server != nil && s.env.server.stopped() }
+func (e *env) shuttingDown() bool { return e.server != nil && e.server.stopped() }
 
-// watchSome puts the next part of a watch into the output, which has room for a line.
-func (s *Session) watchSome(f *follower) {
-	defer s.mark(0)
-	if f.open && !f.midEvent() && s.interruptWatch(f) {
-		return
-	}
-	if len(f.events) == 0 {
-		var err error
-		if f.events, err = f.feed.take(f.position); err != nil {
-			s.failWatch(f, err)
-		}
-		if len(f.events) == 0 {
+// step puts the next part of the watch into the output.
+func (w *watcher) step(s *Session) {
+	s.blocked = forSource // for the next step
+	if w.open && !w.midEvent() {
+		ended := w.heedClient(s)
+		if ended {
 			return
 		}
 	}
-	switch event := &f.events[0]; {
-	case f.once:
-		s.out = wire.AppendNumbers(s.out, "POSITION", event.Position)
-		s.endTransfer()
+	if len(w.events) == 0 {
+		events, err := w.feed.take(w.position)
+		if err != nil {
+			w.fail(s, err)
+		}
+		if len(events) == 0 {
+			return
+		}
+		w.events = events
+	}
+	switch event := &w.events[0]; {
+	case w.once:
+		s.out.buf = wire.AppendNumbers(s.out.buf, "POSITION", event.Position)
+		s.endActivity()
 		return
-	case !f.open:
-		s.out = wire.AppendNumbers(s.out, "WATCHING", event.Position)
-		f.open = true
+	case !w.open:
+		s.out.buf = wire.AppendNumbers(s.out.buf, "WATCHING", event.Position)
+		w.open = true
 		s.env.stats.Watchers.Add(1)
 	case len(event.Changes) == 0:
-		s.out = wire.AppendNumbers(s.out, "PROGRESS", event.Position)
-	case !s.putChange(f, event):
-		return
+		s.out.buf = wire.AppendNumbers(s.out.buf, "PROGRESS", event.Position)
+	default:
+		complete := w.putChange(s, event)
+		if !complete {
+			return
+		}
 	}
-	f.position, f.change = f.events[0].Position, 0
-	f.feed.done(&f.events[0])
-	f.events[0] = watch.Event{}
-	if f.events = f.events[1:]; len(f.events) == 0 {
-		f.events = nil
+	w.dropEvent()
+}
+
+// dropEvent forgets the first event, which is completely in the output.
+func (w *watcher) dropEvent() {
+	w.position, w.change = w.events[0].Position, 0
+	w.feed.done(&w.events[0])
+	w.events[0] = watch.Event{}
+	w.events = w.events[1:]
+	if len(w.events) == 0 {
+		w.events = nil
 	}
 }
 
-// interruptWatch handles input and shutdown between events, and reports whether the watch has
-// ended. Empty lines are ignored, and any request ends the watch. The end of the input does not:
-// nc sends it as soon as it has piped the command.
-func (s *Session) interruptWatch(f *follower) bool {
-	s.begin = len(s.in) - len(bytes.TrimLeft(s.in[s.begin:], "\r\n"))
+// heedClient handles input and shutdown between events, and reports whether the watch has ended.
+// Empty lines are ignored, and any request ends the watch. The end of the input does not: nc sends
+// it as soon as it has piped the command.
+func (w *watcher) heedClient(s *Session) (ended bool) {
+	request := bytes.TrimLeft(s.in.rest(), "\r\n")
+	s.in.start = len(s.in.buf) - len(request)
 	switch {
-	case len(s.in) > s.begin:
-		s.stopWatch(f, stopRequest)
-	case s.shuttingDown():
-		s.stopWatch(f, s.stopReason())
-	case s.eof && !f.probed:
-		f.probed = true
-		f.feed.probe()
-		time.AfterFunc(probeDelay, f.feed.probe)
+	case len(request) > 0:
+		w.end(s, stopRequest)
+		return true
+	case s.env.shuttingDown():
+		w.end(s, causeOfStop(s))
+		return true
+	case s.in.eof && !w.probed:
+		w.probed = true
+		w.feed.probe()
+		time.AfterFunc(probeDelay, w.feed.probe)
 	}
-	return s.transfer == nil
+	return false
 }
 
 // putChange puts the next change of event into the output, or as much of its value as fits. It
 // reports whether the event is complete.
-func (s *Session) putChange(f *follower, event *watch.Event) bool {
-	if f.change == 0 {
-		s.out = wire.AppendNumbers(s.out, "EVENT", event.Position, uint64(len(event.Changes)))
+func (w *watcher) putChange(s *Session, event *watch.Event) bool {
+	out := &s.out
+	if w.change == 0 {
+		out.buf = wire.AppendNumbers(out.buf, "EVENT", event.Position, uint64(len(event.Changes)))
 	}
-	if len(f.value) == 0 {
-		c := &event.Changes[f.change]
-		f.change++
+	if len(w.value) == 0 {
+		c := &event.Changes[w.change]
+		w.change++
 		switch c.Kind {
 		case watch.Put:
-			s.out, f.value = wire.AppendPut(s.out, c.Key, c.Flags, c.Expiry, len(c.Value), c.CAS), c.Value
+			out.buf = wire.AppendPut(out.buf, c.Key, c.Flags, c.Expiry, len(c.Value), c.CAS)
+			w.value = c.Value
 		case watch.Delete:
-			s.out = wire.AppendRemoval(s.out, c.Key)
+			out.buf = wire.AppendRemoval(out.buf, c.Key)
 		case watch.Flush:
 			s.line("FLUSH")
 		}
 	}
-	if event.Changes[f.change-1].Kind == watch.Put {
+	if event.Changes[w.change-1].Kind == watch.Put {
 		const lineEnd = len("\r\n")
-		s.reserve(min(len(f.value)+lineEnd, highWater)) // if memory is scarce, the pieces are smaller
-		n := min(len(f.value), cap(s.out)-len(s.out)-lineEnd)
-		if s.out, f.value = append(s.out, f.value[:n]...), f.value[n:]; len(f.value) > 0 {
+		out.reserve(min(len(w.value)+lineEnd, highWater)) // if memory is scarce, the pieces are smaller
+		n := min(len(w.value), out.spare()-lineEnd)
+		out.buf = append(out.buf, w.value[:n]...)
+		w.value = w.value[n:]
+		if len(w.value) > 0 {
 			return false
 		}
-		f.value = nil
+		w.value = nil
 		s.line("")
 	}
-	return f.change == len(event.Changes)
+	return w.change == len(event.Changes)
 }
 
-// failWatch reports the error that has ended the feed.
-func (s *Session) failWatch(f *follower, err error) {
-	switch compacted := errors.Is(err, watch.ErrCompacted); {
-	case errors.Is(err, watch.ErrSlow) && f.open:
+// fail reports the error that has ended the feed.
+func (w *watcher) fail(s *Session, err error) {
+	if !w.open {
+		w.refuse(s, err)
+		return
+	}
+	switch {
+	case errors.Is(err, watch.ErrSlow):
 		s.env.stats.SlowWatchers.Add(1)
-		s.stopWatch(f, stopSlow)
-		return
-	case compacted && f.open:
-		s.stopWatch(f, stopCompacted)
-		return
-	case f.open:
-		s.stopWatch(f, s.stopReason())
-		return
-	case compacted:
+		w.end(s, stopSlow)
+	case errors.Is(err, watch.ErrCompacted):
+		w.end(s, stopCompacted)
+	default:
+		w.end(s, causeOfStop(s))
+	}
+}
+
+// refuse is fail for a watch that is not open.
+func (w *watcher) refuse(s *Session, err error) {
+	switch {
+	case errors.Is(err, watch.ErrCompacted):
 		s.line(wire.ErrCompacted)
 	case errors.Is(err, backend.ErrUnavailable):
 		s.line(wire.ErrShard)
@@ -193,53 +217,76 @@ func (s *Session) failWatch(f *follower, err error) {
 	default:
 		s.sayNotLeader(wire.ErrNotLeader)
 	}
-	s.endTransfer()
+	s.endActivity()
 }
 
-// stopReason says why the server or its database no longer serves a watch.
-func (s *Session) stopReason() string {
+// causeOfStop says why the server or its database no longer serves a watch.
+func causeOfStop(s *Session) stopCause {
 	switch {
 	case s.leaving():
 		return stopLeader
-	case s.shuttingDown() && !s.env.aborted.Load():
+	case s.env.shuttingDown() && !s.env.aborted.Load():
 		return stopShutdown
 	}
 	return stopUnavailable
 }
 
-// stopWatch ends an open watch, and the session too unless the client has sent another request.
-// In the middle of an event there is no last line, because it would be read as part of that event.
-func (s *Session) stopWatch(f *follower, reason string) {
-	if !f.midEvent() {
-		s.forceRoom(replyRoom)
-		if (reason == stopShutdown || reason == stopLeader) && f.skipProgress() {
-			s.out = wire.AppendNumbers(s.out, "PROGRESS", f.position)
+// end ends an open watch, and the session too unless the client has sent another request. In the
+// middle of an event there is no last line, because it would be read as part of that event.
+func (w *watcher) end(s *Session, cause stopCause) {
+	if !w.midEvent() {
+		s.out.forceRoom(replyRoom)
+		if cause == stopShutdown || cause == stopLeader {
+			w.skipProgress(&s.out)
 		}
-		s.out = wire.AppendStopped(s.out, f.position, reason)
+		s.out.buf = wire.AppendStopped(s.out.buf, w.position, string(cause))
 		s.mark(0)
 	}
-	s.ending = reason != stopRequest
-	s.endTransfer()
+	if cause != stopRequest {
+		s.ending = true
+	}
+	s.endActivity()
 }
 
 // skipProgress advances a watch that is about to end over the progress events that precede any
-// change, and reports whether its position has moved.
-func (f *follower) skipProgress() bool {
-	queued, _ := f.feed.take(f.position)
-	before := f.position
-	for _, event := range append(f.events, queued...) {
+// change, and reports the new position to the client.
+func (w *watcher) skipProgress(out *output) {
+	queued, _ := w.feed.take(w.position)
+	before := w.position
+	for _, event := range append(w.events, queued...) {
 		if len(event.Changes) > 0 {
 			break
 		}
-		f.position = event.Position
+		w.position = event.Position
 	}
-	return f.position != before
+	if w.position != before {
+		out.buf = wire.AppendNumbers(out.buf, "PROGRESS", w.position)
+	}
 }
 
-// closeFollower is endTransfer's part for a watch.
-func (s *Session) closeFollower(f *follower) {
-	f.feed.cancel()
-	if f.open {
+func (w *watcher) leave(s *Session) {
+	switch {
+	case w.midEvent():
+	case w.open:
+		w.end(s, stopLeader)
+	default:
+		s.endActivity()
+		s.sayNotLeader(wire.ErrNotLeader)
+	}
+}
+
+func (w *watcher) stop(s *Session, cause stopCause) bool {
+	if w.open {
+		w.end(s, cause)
+	}
+	return w.open
+}
+
+func (w *watcher) holding() int64 { return w.feed.charged.Load() }
+
+func (w *watcher) close(s *Session) {
+	w.feed.cancel()
+	if w.open {
 		s.env.stats.Watchers.Add(-1)
 	}
 	if s.client != nil && !s.ending {

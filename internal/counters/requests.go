@@ -13,9 +13,6 @@ import (
 // Epoch is the origin of the monotonic times in statistics.
 var Epoch = time.Now()
 
-// MaxOps bounds wire.Op.
-const MaxOps = 128
-
 // A Class selects a latency histogram. The slow log shows the key of every class but Other.
 type Class uint8
 
@@ -73,7 +70,8 @@ func (r *Requests) Observe(o *Observation) {
 		r.Hot.Add(o.Key, now.Sub(Epoch))
 	}
 	if took >= r.SlowThreshold {
-		e := SlowEntry{Ended: now, Duration: took, FsyncWait: now.Sub(o.Executed), Requests: 1, Ops: 1 << (o.Op % MaxOps), Remote: o.Remote, User: o.User}
+		e := SlowEntry{Ended: now, Duration: took, FsyncWait: now.Sub(o.Executed), Requests: 1, Remote: o.Remote, User: o.User}
+		e.Ops.Add(o.Op)
 		if o.Class != Other {
 			e.Key = string(o.Key[:min(len(o.Key), wire.MaxKeyLen)])
 		}
@@ -119,14 +117,14 @@ type SlowEntry struct {
 	Ended               time.Time
 	Duration, FsyncWait time.Duration
 	Requests            uint32
-	Ops                 uint64 // a bit for each wire.Op
+	Ops                 OpSet
 	Key, Remote, User   string
 }
 
 // Commands returns the names of the commands in e.
 func (e *SlowEntry) Commands() (names []string) {
 	for op := wire.Op(0); op.Valid(); op++ {
-		if e.Ops&(1<<op) != 0 && !slices.Contains(names, commandName(op)) {
+		if e.Ops.Has(op) && !slices.Contains(names, commandName(op)) {
 			names = append(names, commandName(op))
 		}
 	}

@@ -1,0 +1,77 @@
+package server
+
+import "weensydb/internal/admission"
+
+// An activity is a request that takes several steps, such as a listing, a backup or a watch. A
+// session has at most one, and parses no other request until it has ended.
+//
+// To add one, define a type with its state, embed basicActivity, write step, and pass it to
+// Session.start. The state must not point into the session's buffers, which may move between steps.
+type activity interface {
+	// step does a bounded amount of work. The output has room for a line. The step may call
+	// Session.endActivity, or block the session. Otherwise it is repeated.
+	step(s *Session)
+
+	// ready reports whether a wait with the reason forSource has ended.
+	ready(s *Session) bool
+
+	// leave is called before each step while the node hands its clients over. It ends the session,
+	// or does nothing if the reply must be completed first.
+	leave(s *Session)
+
+	// stop is called when the storage has failed or the user has lost rights. It reports whether it
+	// has ended the session in a way of its own. Otherwise the session is aborted.
+	stop(s *Session, cause stopCause) bool
+
+	// close releases what the activity holds. It is called once, however the activity ends.
+	close(s *Session)
+
+	// holding returns how many bytes of the buffer budget the activity has.
+	holding() int64
+
+	// stall classifies a wait other than forInput for the buffer budget.
+	stall(s *Session) admission.Stall
+
+	// shed fails the request to free memory, after a stall of the kind StallRequest or StallWait.
+	shed(s *Session)
+}
+
+// basicActivity has the defaults: the activity holds nothing, and completes its reply in a handover.
+type basicActivity struct{}
+
+func (basicActivity) ready(*Session) bool            { return true }
+func (basicActivity) leave(*Session)                 {}
+func (basicActivity) stop(*Session, stopCause) bool  { return false }
+func (basicActivity) close(*Session)                 {}
+func (basicActivity) holding() int64                 { return 0 }
+func (basicActivity) stall(*Session) admission.Stall { return admission.NotStalled }
+func (basicActivity) shed(*Session)                  {}
+
+// start makes a the session's activity. Its first step follows in the same turn, if efforts are left.
+func (s *Session) start(a activity) {
+	if s.activity != nil {
+		panic("server: a session has started a second activity")
+	}
+	s.activity = a
+}
+
+func (s *Session) stepActivity() {
+	s.activity.step(s)
+	s.mark(0)
+	s.efforts--
+}
+
+// endActivity closes the activity, if there is one, and ends its wait. While the ticket is in use,
+// only a session that ends may call it.
+func (s *Session) endActivity() {
+	a := s.activity
+	if a == nil {
+		return
+	}
+	s.activity = nil
+	switch s.blocked {
+	case forTicket, forSource, forInput:
+		s.blocked = notBlocked
+	}
+	a.close(s)
+}

@@ -1,0 +1,78 @@
+package server
+
+// A reason says what a session waits for before it can execute anything more. Unsent output is not
+// among them: it can accumulate during any wait, and output.full limits it.
+//
+// A new reason needs a case in canResume, and one in resume if the end of its wait has an effect.
+type reason uint8
+
+const (
+	notBlocked reason = iota
+
+	forResult   // the backend has op, and completes the ticket
+	forRound    // earlier results must be confirmed before a request goes to another leader; that completes the ticket
+	forRequests // more requests are expected to join the next window; see gathering
+	forMemory   // the account has a claim in the queue of the buffer budget
+	forPassword // a password is being hashed, and the login is parsed again afterwards
+
+	// Only an activity has these.
+	forTicket // it has passed the ticket to a query or a goroutine
+	forSource // its method ready tells when it has more to send
+	forInput  // it needs the rest of its request, and tries again in the next turn
+)
+
+// canResume reports whether the wait has ended.
+func (s *Session) canResume() bool {
+	switch s.blocked {
+	case forResult, forRound, forTicket:
+		return s.ticket.Done()
+	case forRequests:
+		return s.routing.gatherWait.over(&s.in)
+	case forMemory:
+		return s.account.claim.Granted()
+	case forPassword:
+		return s.login.attempt.Done()
+	case forSource:
+		return s.activity.ready(s)
+	case forInput:
+		return false
+	}
+	return true
+}
+
+// resume takes the outcome of a wait that has ended. The output has room for a line.
+func (s *Session) resume() {
+	ended := s.blocked
+	s.blocked = notBlocked
+	switch ended {
+	case forResult:
+		s.collect()
+	case forRequests:
+		s.routing.endGathering()
+	case forMemory:
+		s.account.collectGrant()
+	case forTicket, forSource:
+		s.stepActivity()
+	}
+}
+
+// Waiting reports whether a request waits for a condition.
+func (s *Session) Waiting() bool {
+	return s.blocked != notBlocked && s.blocked != forInput && !s.canResume()
+}
+
+// GiveUp ends the wait for a lock or a message, if there is one, before its time.
+func (s *Session) GiveUp() {
+	if s.blocked == forResult {
+		s.env.Backend.Abandon(s.ticket)
+	}
+}
+
+// mayWaitLong reports whether op asks to wait for a lock or a message. Such a request is a copy, and
+// keeps no buffer: see planCoordination.
+func (s *Session) mayWaitLong() bool { return s.op.Lock != nil && s.op.Lock.Wait > 0 }
+
+// queued reports whether the request is in the queue of a lock or a mailbox.
+func (s *Session) queued() bool {
+	return s.blocked == forResult && s.op.Lock != nil && s.op.Lock.Waits
+}

@@ -1,0 +1,168 @@
+package server
+
+import (
+	"sync"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/storeop"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+// A window is a batch of a session's requests that travels to the leader in one message. Only the
+// first has been parsed by the session. The others stay in its input, and each takes its result from
+// the window when the session reaches it.
+type window struct {
+	backend.Window
+	charged int64 // bytes of the buffer budget, for the results
+}
+
+const (
+	// windowBytes is the size of the requests at which a window ends.
+	windowBytes = 256 << 10
+
+	// A window with several requests may return so many bytes for each, up to maxAllowance.
+	keyAllowance = 4 << 10
+	maxAllowance = 1 << 20
+)
+
+// windows are empty.
+var windows = sync.Pool{New: func() any { return new(window) }}
+
+// windowed reports whether requests of a kind can share a window.
+func windowed(op wire.Op) bool {
+	o := &backend.Operations[op]
+	return o.InTx && storeop.Of(o.Store).OnOneItem() && o.Store != store.Peek
+}
+
+// newWindow returns a window that has the session's op.
+func newWindow(s *Session) *window {
+	w := windows.Get().(*window)
+	w.Patient = true
+	w.Brief = true
+	w.add(s)
+	return w
+}
+
+func (w *window) recycle() {
+	w.Reset()
+	w.charged = 0
+	windows.Put(w)
+}
+
+// add appends the op of a session or a scout.
+func (w *window) add(from *Session) {
+	w.Add(&from.op)
+	if isMeta(from.req.Op) {
+		w.Brief = false
+	}
+}
+
+// scouts are sessions that only parse and plan, ahead of another.
+var scouts = sync.Pool{New: func() any { return new(Session) }}
+
+// addFollowing adds the requests that the session is certain to execute after op. It reports whether
+// only the end of the input has stopped it.
+func (w *window) addFollowing(s *Session) (mayGrow bool) {
+	if len(s.req.Keys) == 0 && s.in.size() == 0 {
+		return true
+	}
+	scout := scouts.Get().(*Session)
+	scout.env, scout.login = s.env, s.login
+	scout.dialect, scout.parser = s.dialect, s.parser
+	scout.req, scout.op = s.req, s.op
+
+	mayGrow = w.addScouted(s, scout)
+
+	scout.env, scout.login = nil, nil
+	scout.parser = wire.Parser{}
+	scout.req = wire.Request{}
+	scout.op = store.Request{}
+	scouts.Put(scout)
+	return mayGrow
+}
+
+// addScouted is addFollowing with a scout that is at the session's op.
+func (w *window) addScouted(s, scout *Session) (mayGrow bool) {
+	rest := s.in.rest()
+	for w.Count < backend.MaxWindow && len(w.Requests.Data) < windowBytes {
+		sameRequest := scout.advanceKey()
+		if sameRequest {
+			w.add(scout)
+			continue
+		}
+		inputIsOfActivity := s.activity != nil
+		if inputIsOfActivity || s.routing.abandoned(s) {
+			return false
+		}
+		n, ok := scout.parser.Next(rest, &scout.req)
+		if !ok {
+			return true
+		}
+		rest = rest[n:]
+		if !windowed(scout.req.Op) || !scout.permitted() {
+			return false
+		}
+		scout.plan(backend.Origin)
+		if s.routing.awaitsRound(s, &scout.op) {
+			return false
+		}
+		w.add(scout)
+	}
+	return false
+}
+
+// send passes w to the Router, which completes the session's ticket. The results may fill the spare
+// room of the output, and more if the budget has it.
+func (w *window) send(s *Session) {
+	more := int64(min((w.Count-1)*keyAllowance, maxAllowance))
+	if more > 0 {
+		granted := s.env.Buffers.budget().TakeOptional(more)
+		if granted {
+			w.charged = more
+		}
+	}
+	w.Allowance = s.out.spare() + int(w.charged)
+	s.env.router.Send(&w.Window, s.ticket)
+}
+
+// holding returns how many bytes w, which may be nil, has of the buffer budget.
+func (w *window) holding() int64 {
+	if w == nil {
+		return 0
+	}
+	return w.charged
+}
+
+// chargeResults replaces the charge for the allowance by one for the remaining results.
+func (w *window) chargeResults(b *Buffers) {
+	left := int64(max(0, w.Left()-smallBuffer))
+	b.refund(w.charged - left)
+	w.charged = left
+}
+
+// usedUp reports whether there is a window, and it has no further result.
+func (w *window) usedUp() bool { return w != nil && w.Left() == 0 }
+
+// takeResult moves the next result to the session's res, and reports false if op was not executed.
+func (w *window) takeResult(s *Session) (executed bool) {
+	w.Next(&s.op, &s.res)
+	if backend.Again(s.res.Status) {
+		return false
+	}
+	s.out.forceRoom(valueRoom + len(s.res.Value) + valueRoom)
+	return true
+}
+
+// dropRestOfGet skips the results for the other keys of a get that has failed. w may be nil.
+func (w *window) dropRestOfGet(s *Session) {
+	for w != nil && w.Left() > 0 {
+		sameRequest := s.advanceKey()
+		if !sameRequest {
+			return
+		}
+		w.Next(&s.op, &s.res)
+		w.Skipped = false
+		s.ticket.Need = 0
+	}
+}

@@ -28,8 +28,8 @@ type Limits struct {
 	MaxConnsPerAddr int            // TCP connections from one IP address; 0: no limit
 	Allow           []netip.Prefix // empty: anyone
 
-	// Descriptors is how many file descriptors connections may use, besides those of MaxRefusals and
-	// SpareConns. 0: no limit.
+	// Descriptors is how many file descriptors connections may use. The Gate has MaxRefusals more, and
+	// descriptors.go says how it divides them. Those of SpareConns are not counted. 0: no limit.
 	Descriptors int
 }
 

@@ -95,7 +95,7 @@ func (n *Node) setRoute(status replica.Status, version int) {
 	}
 	n.version = version
 
-	front := relay.Route{Final: routes}
+	front := relay.Route{Permanent: routes}
 	var wait time.Duration
 	leader := status.Leader
 	if routes || status.Serving {

@@ -20,8 +20,9 @@ func TestUpgradeLiftsTheCostsOfFormat2(t *testing.T) {
 		c.StartMembers(3)
 		single := assembly.Config(first.Config).Resolve().Server.MaxConns
 		for _, m := range c.Members {
-			if rlimit.Descriptors() > 0 && m.ServerConfig().Gate.MaxConns() >= single {
-				t.Error("no descriptors are reserved for forwarded calls")
+			lowered := m.ServerConfig().Gate.MaxConns() < single
+			if rlimit.Descriptors() > 0 && lowered != (m == first) {
+				t.Errorf("lowered for forwarded calls: %t, leads: %t", lowered, m == first)
 			}
 		}
 

@@ -120,6 +120,19 @@ func TestOnlyRelayedConnectionsTakeTwoDescriptors(t *testing.T) {
 	}
 }
 
+func TestClientsThatWaitForALeaderLeaveDescriptorsToRelay(t *testing.T) {
+	const descriptors = 2
+	p := newPair(t, false, func(_ uint64, c *relay.Config) {
+		c.Server.Gate = admission.NewGate(admission.Limits{MaxConns: descriptors, Descriptors: descriptors}, admission.NewBudget(0))
+	})
+	first := p.follower.dial()
+	gate := p.follower.config.Server.Gate
+	testutil.Eventually(t, "the first client waits", func() bool { return gate.Conns() == 1 })
+	p.follower.dial().ask("mn\r\n", manyConns)
+	p.elect()
+	first.ask("mn\r\n", "MN\r\n")
+}
+
 // awaitPlace connects to the follower until it is served.
 func awaitPlace(p *pair) {
 	p.t.Helper()

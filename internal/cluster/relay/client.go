@@ -60,10 +60,6 @@ func (c *client) run() {
 			if !c.identify() {
 				return
 			}
-			if !c.place.TakeSecondDescriptor() { // for the connection to the leader
-				c.refuse(wire.ErrManyConns)
-				return
-			}
 			if up := c.connect(ctx, v); up != nil {
 				c.relay(up)
 				return

@@ -27,10 +27,17 @@ func (f *Front) admit(nc net.Conn, d wire.Dialect) {
 	}
 }
 
+// enter takes a place for c, and the descriptor for a connection to the leader. It takes that in advance,
+// because the clients that wait for a leader could otherwise leave none for each other.
 func (c *client) enter() bool {
 	f := c.front
 	c.place = new(admission.Place)
 	if !f.gate.Enter(c.place, admission.IP(address(c.raw.RemoteAddr()))) {
+		return false
+	}
+	doubled := c.place.TakeSecondDescriptor()
+	if !doubled {
+		c.place.Leave()
 		return false
 	}
 	f.mu.Lock()

@@ -34,8 +34,8 @@ type Route struct {
 	Local  *server.Server // if this node serves its clients itself
 	Leader uint64         // otherwise the node that leads, or 0
 
-	// Final says that Local serves for the rest of the node's life. It then takes over the listeners.
-	Final bool
+	// Permanent says that Local serves for the rest of the node's life. It then takes over the listeners.
+	Permanent bool
 }
 
 // A Front owns the client listeners across changes of leader. It is safe for concurrent use.
@@ -86,7 +86,7 @@ func (f *Front) newView(r Route) *view {
 	return v
 }
 
-// Serve accepts connections until Shutdown, closes l and returns server.ErrClosed. Once a final Route
+// Serve accepts connections until Shutdown, closes l and returns server.ErrClosed. Once a permanent Route
 // has passed l to the local Server, it returns only when that shuts down.
 func (f *Front) Serve(l net.Listener, d wire.Dialect) error {
 	defer l.Close()
@@ -95,13 +95,13 @@ func (f *Front) Serve(l net.Listener, d wire.Dialect) error {
 	}
 	defer f.tasks.Done()
 	defer context.AfterFunc(f.ctx, func() { l.Close() })()
-	admission.Accept(untilFinal{l, f}, func() *admission.Gate { return f.gate }, f.ctx.Done(), f.config.Server.Logger, func(nc net.Conn) {
+	admission.Accept(untilPermanent{l, f}, func() *admission.Gate { return f.gate }, f.ctx.Done(), f.config.Server.Logger, func(nc net.Conn) {
 		if local := f.view.Load().Local; local == nil || !local.Adopt(nc, d, nil) {
 			f.admit(nc, d)
 		}
 	})
 	v := f.view.Load()
-	if !v.Final || f.Stopping() {
+	if !v.Permanent || f.Stopping() {
 		return server.ErrClosed
 	}
 	if _, isTCP := l.(*net.TCPListener); isTCP { // an event loop can accept its connections
@@ -110,15 +110,15 @@ func (f *Front) Serve(l net.Listener, d wire.Dialect) error {
 	return v.Local.Serve(l, d)
 }
 
-// An untilFinal listener appears closed once the Route is final. An Accept in progress still returns
+// An untilPermanent listener appears closed once the Route is permanent. An Accept in progress still returns
 // one connection.
-type untilFinal struct {
+type untilPermanent struct {
 	net.Listener
 	front *Front
 }
 
-func (l untilFinal) Accept() (net.Conn, error) {
-	if l.front.view.Load().Final {
+func (l untilPermanent) Accept() (net.Conn, error) {
+	if l.front.view.Load().Permanent {
 		return nil, net.ErrClosed
 	}
 	return l.Listener.Accept()
@@ -183,7 +183,7 @@ func (f *Front) Counters() Counters {
 }
 
 // Shutdown closes the listeners and drains the relays, until ctx ends. Sessions on a local
-// Server are not its concern, but after a final Route it waits until that Server closes the listeners.
+// Server are not its concern, but after a permanent Route it waits until that Server closes the listeners.
 // Config.Dial must work until it returns.
 func (f *Front) Shutdown(ctx context.Context) error {
 	f.mu.Lock()

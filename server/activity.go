@@ -7,26 +7,35 @@ import "weensydb/internal/admission"
 //
 // To add one, define a type with its state, embed basicActivity, write step, and pass it to
 // Session.start. The state must not point into the session's buffers, which may move between steps.
+//
+// An activity may execute requests of its own, and takes its next step when they are answered. Their
+// windows include nothing from the input, and it ends the reply to a get itself; see nextKey.
 type activity interface {
 	// step does a bounded amount of work. The output has room for a line. The step may call
 	// Session.endActivity, or block the session. Otherwise it is repeated.
 	step(s *Session)
 
-	// ready reports whether a wait with the reason forSource has ended.
+	// ready reports whether a step can do anything. If not, the session is blocked forSource, and the
+	// activity must see to it that the session is woken.
 	ready(s *Session) bool
+
+	// executing reports whether the request has been authorized, and can have had an effect or a part of
+	// its reply. If not, the session counts as being between two requests, and leave and stop are not needed.
+	executing() bool
 
 	// leave is called before each step while the node hands its clients over. It ends the session,
 	// or does nothing if the reply must be completed first.
 	leave(s *Session)
 
-	// stop is called when the storage has failed or the user has lost rights. It reports whether it
-	// has ended the session in a way of its own. Otherwise the session is aborted.
+	// stop is called when the storage has failed or the user has lost rights. It may end the activity
+	// and the session in a way of its own, and reports whether it has. If not, it must do nothing.
 	stop(s *Session, cause stopCause) bool
 
 	// close releases what the activity holds. It is called once, however the activity ends.
 	close(s *Session)
 
-	// holding returns how many bytes of the buffer budget the activity has.
+	// holding returns how many bytes of the buffer budget the activity has. They can be reclaimed with
+	// shed while it waits forInput.
 	holding() int64
 
 	// stall classifies a wait other than forInput for the buffer budget.
@@ -40,6 +49,7 @@ type activity interface {
 type basicActivity struct{}
 
 func (basicActivity) ready(*Session) bool            { return true }
+func (basicActivity) executing() bool                { return true }
 func (basicActivity) leave(*Session)                 {}
 func (basicActivity) stop(*Session, stopCause) bool  { return false }
 func (basicActivity) close(*Session)                 {}
@@ -56,6 +66,10 @@ func (s *Session) start(a activity) {
 }
 
 func (s *Session) stepActivity() {
+	if !s.activity.ready(s) {
+		s.blocked = forSource
+		return
+	}
 	s.activity.step(s)
 	s.mark(0)
 	s.efforts--

@@ -22,7 +22,6 @@ func startTicker(s *Session) *ticker {
 	a := new(ticker)
 	s.env.Buffers.budget().Force(tickerCost)
 	s.start(a)
-	s.blocked = forSource
 	return a
 }
 
@@ -32,7 +31,6 @@ func (a *ticker) holding() int64      { return tickerCost }
 func (a *ticker) step(s *Session) {
 	s.line("TICK")
 	a.sent++
-	s.blocked = forSource
 	if a.sent == 2 {
 		s.endActivity()
 	}
@@ -57,10 +55,13 @@ func TestNewActivityNeedsOnlyItsOwnMethods(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := newTestSession(newSlowLog())
 			a := startTicker(s)
-			if s.atRest() || !s.Waiting() || s.holding() != tickerCost {
-				t.Errorf("at rest: %t, waiting: %t, holding %d bytes", s.atRest(), s.Waiting(), s.holding())
+			if s.atRest() || s.holding() != tickerCost {
+				t.Errorf("at rest: %t, holding %d bytes", s.atRest(), s.holding())
 			}
 			wantSent(t, s, "mn\r\n", "", "before a tick")
+			if !s.Waiting() {
+				t.Error("it does not wait for a tick")
+			}
 			a.ticks++
 			wantSent(t, s, "", "TICK\r\n", "after one tick")
 			c.event(s)

@@ -3,7 +3,7 @@ package server
 // A reason says what a session waits for before it can execute anything more. Unsent output is not
 // among them: it can accumulate during any wait, and output.full limits it.
 //
-// A new reason needs a case in canResume, and one in resume if the end of its wait has an effect.
+// canResume says when each wait ends, resume what happens then, and Session.stall whose fault it is.
 type reason uint8
 
 const (
@@ -15,9 +15,9 @@ const (
 	forMemory   // the account has a claim in the queue of the buffer budget
 	forPassword // a password is being hashed, and the login is parsed again afterwards
 
-	// Only an activity has these.
+	// Only an activity has these, and they end with it. It may have the others too.
 	forTicket // it has passed the ticket to a query or a goroutine
-	forSource // its method ready tells when it has more to send
+	forSource // its method ready has returned false
 	forInput  // it needs the rest of its request, and tries again in the next turn
 )
 
@@ -51,8 +51,6 @@ func (s *Session) resume() {
 		s.routing.endGathering()
 	case forMemory:
 		s.account.collectGrant()
-	case forTicket, forSource:
-		s.stepActivity()
 	}
 }
 

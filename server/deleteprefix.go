@@ -78,9 +78,11 @@ func (d *prefixDeletion) reply(s *Session) {
 }
 
 // leave asks the deletion to end early. Its reply says how far it got.
-func (d *prefixDeletion) leave(s *Session) { d.close(s) }
+func (d *prefixDeletion) leave(*Session) { d.cancelRun() }
 
-func (d *prefixDeletion) close(*Session) {
+func (d *prefixDeletion) close(*Session) { d.cancelRun() }
+
+func (d *prefixDeletion) cancelRun() {
 	if d.cancel != nil {
 		d.cancel()
 	}

@@ -96,13 +96,15 @@ func (s *Session) atRest() bool { return s.out.unsent() == 0 && s.restsOnceSent(
 
 // restsOnceSent is atRest, apart from the output.
 func (s *Session) restsOnceSent() bool {
-	if s.inProgress() || s.tx != nil || s.ending {
+	switch {
+	case s.ending, s.tx != nil, s.activity != nil, s.inProgress():
+		return false
+	case s.blocked != notBlocked && !s.queued(): // a wait keeps all of a queued request
+		return false
+	case s.in.size() > 0, s.in.eof, s.parser.Swallowing():
 		return false
 	}
-	blocked := s.blocked != notBlocked && !s.queued() // a wait keeps all of a queued request
-	hasInput := s.in.size() > 0 || s.parser.Swallowing() || s.in.eof
-	hasState := len(s.out.marks) > 0 || s.account.claim != nil || s.routing.delayed
-	return !blocked && !hasInput && !hasState
+	return len(s.out.marks) == 0 && s.account.claim == nil && !s.routing.delayed
 }
 
 // leave takes back a session that is at rest.

@@ -19,7 +19,7 @@ func (s *Session) leave() {
 	case s.blocked == forResult:
 		s.leaveWait()
 	case s.pending, s.routing.executedAhead():
-	case s.activity != nil:
+	case s.activity != nil && s.activity.executing():
 		s.activity.leave(s)
 	default:
 		s.leaveBetweenRequests()

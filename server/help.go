@@ -92,6 +92,8 @@ var helpReplies = [...]string{
 // helpReply lists the commands of the connection's protocol.
 type helpReply struct{ basicActivity }
 
+func (helpReply) executing() bool { return false }
+
 func (helpReply) step(s *Session) {
 	reply := helpReplies[s.dialect]
 	fits := s.require(len(reply))

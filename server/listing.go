@@ -42,14 +42,14 @@ func (l *nameList) step(s *Session) {
 	q.Locks, q.Mailboxes = nil, nil
 	s.efforts -= len(locks) + len(mailboxes)
 	for _, h := range locks {
-		if !out.roomForReply() {
+		if !out.reserveReply() {
 			return
 		}
 		out.buf = wire.AppendLock(out.buf, h.Name, h.Fence, uint64(h.Left), uint64(h.Waiting))
 		q.Range.After = h.Name
 	}
 	for _, b := range mailboxes {
-		if !out.roomForReply() {
+		if !out.reserveReply() {
 			return
 		}
 		out.buf = wire.AppendMailbox(out.buf, b.Name, uint64(b.Messages), uint64(b.Leased), uint64(b.Bytes), uint64(b.Waiting))
@@ -92,7 +92,7 @@ func (l *preparedList) step(s *Session) {
 	}
 	age := uint64(max(0, s.env.now()-p.Since))
 	for _, key := range keys[l.told:min(len(keys), l.told+effortsPerTurn)] {
-		if !s.out.roomForReply() {
+		if !s.out.reserveReply() {
 			return
 		}
 		s.out.buf = wire.AppendHeld(s.out.buf, p.Name, age, key)

@@ -63,7 +63,8 @@ func isKeyedGet(p wire.Packet) bool {
 func (s *Session) endsInOutage() bool {
 	switch s.res.Status {
 	case backend.Unavailable, store.Elsewhere:
-		ofMemcached := storeop.Of(s.op.Op).OnItems() || s.op.Op == store.Flush
+		onItems := storeop.Of(s.op.Op).OnItems() || s.op.Op == store.Flush
+		ofMemcached := onItems && s.tx == nil
 		// Its client expects errors, and may be the import of a release that omits nowait.
 		answersMeta := isMeta(s.req.Op) && !s.req.Meta.Quiet
 		return s.stockClient() && ofMemcached && !answersMeta

@@ -101,3 +101,17 @@ func TestFailedLogDoesNotReadAsAMiss(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+// unavailableStep fails each transaction at its first step.
+type unavailableStep struct{ *slowLog }
+
+func (unavailableStep) Execute(req *store.Request, res *store.Result, _ *Ticket) bool {
+	req.Tx.Failed = 1
+	res.Outcome = store.Outcome{Status: backend.Unavailable}
+	return true
+}
+
+func TestUnavailableStepOfATransactionKeepsTheConnection(t *testing.T) {
+	s := newTestSession(unavailableStep{newSlowLog()})
+	wantSent(t, s, "begin\r\n"+setA+"commit\r\nmn\r\n", "OK\r\nQUEUED\r\nABORTED 1 "+wire.ErrShard+"\r\nMN\r\n", "the replies")
+}

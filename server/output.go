@@ -33,9 +33,9 @@ func (o *output) full() bool { return o.flushing || o.unsent() >= highWater }
 // unconfirmed reports whether a crash or a failover could still undo a result.
 func (o *output) unconfirmed() bool { return o.newest > o.stable }
 
-// roomForReply makes room for any reply without a value, so that the next request may be executed.
+// reserveReply makes room for any reply without a value, so that the next request may be executed.
 // It always succeeds if there is no output.
-func (o *output) roomForReply() bool { return o.reserve(replyRoom) }
+func (o *output) reserveReply() bool { return o.reserve(replyRoom) }
 
 // reserve makes room for n more bytes, and reports false if memory is too scarce.
 func (o *output) reserve(n int) bool { return cap(o.buf)-len(o.buf) >= n || o.grow(n) }

@@ -42,7 +42,7 @@ func (r *rejection) step(s *Session) {
 	r.answer(s)
 }
 
-func (*rejection) leave(s *Session) { s.leaveBetweenRequests() }
+func (*rejection) executing() bool { return false }
 
 // answer handles r as a request that has just been parsed. An error is never postponed.
 func (r *rejection) answer(s *Session) {

@@ -37,3 +37,13 @@ func TestRejectionWaitsForValue(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedLogSendsNothingDuringARejectedValue(t *testing.T) {
+	s := newTestSession(newSlowLog())
+	drive(s, "set a 0 0 1 noreply\r\nx\r\nset k 0 0 99999\r\nvv")
+	s.env.aborted.Store(true)
+	wantSent(t, s, "", "", "in the middle of the value")
+	if s.Step() != WantClose {
+		t.Error("the session goes on")
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
+	"weensydb/wire"
 )
 
 func TestReloadAppliesToOpenConnections(t *testing.T) {
@@ -138,4 +139,12 @@ func TestReloadUnderLoad(t *testing.T) {
 	}
 	stop.Store(true)
 	clients.Wait()
+}
+
+func TestLossOfRightsDuringARejectedValueKeepsTheConnection(t *testing.T) {
+	db := openWithUsers(t, nil)
+	c := db.as(t, "app")
+	c.ask(t, "mn\r\ncas k x 0 2 1\r\nv", "MN\r\n")
+	db.reloadUsers(t, "app secret read")
+	c.ask(t, "v\r\nmn\r\n", wire.ErrFormat+"\r\nMN\r\n")
 }

@@ -32,10 +32,8 @@ func (s *Session) nextKey() bool {
 		return false
 	}
 	s.laterKey = true
-	found := s.req.NextKey()
-	if found {
-		s.op.Key = s.req.Key
-	} else if s.activity == nil {
+	found := s.advanceKey()
+	if !found && s.activity == nil {
 		s.laterKey = false
 		s.out.buf = append(s.out.buf, "END\r\n"...)
 		s.mark(0)

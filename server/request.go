@@ -12,17 +12,22 @@ func (s *Session) nextRequest() (needsInput bool) {
 	rest := s.in.rest()
 	n, ok := s.parser.Next(rest, &s.req)
 	s.in.start += n
-	if !ok {
-		return n == 0 && s.incompleteRequest()
-	}
-	counts := !s.tx.large()
-	if s.req.Op == wire.Error && s.defersRejection() {
-		s.start(newRejection(&s.req))
-	} else if !s.handle(rest[:n]) {
-		s.in.start -= n
+	switch {
+	case !ok && n == 0:
+		return s.incompleteRequest()
+	case !ok:
 		return false
 	}
-	if counts {
+	counts := !s.tx.large()
+	begun := true
+	if s.req.Op == wire.Error && s.defersRejection() {
+		s.start(newRejection(&s.req))
+	} else {
+		begun = s.handle(rest[:n])
+	}
+	if !begun {
+		s.in.start -= n // it is parsed again
+	} else if counts {
 		s.served++
 	}
 	return false
@@ -95,7 +100,7 @@ func (s *Session) execute() {
 		if !again {
 			return
 		}
-		mayContinue := s.efforts > 0 && !s.out.full() && s.out.roomForReply()
+		mayContinue := s.efforts > 0 && !s.out.full() && s.out.reserveReply()
 		if !mayContinue {
 			s.pending = true
 			return

@@ -130,10 +130,10 @@ func (r *routing) send(s *Session) reason {
 	mayGrow := r.window.addFollowing(s)
 	if mayGrow && !s.in.eof && !s.laterKey {
 		r.gatherWait = r.gathering.wait(s, r.window.Count)
-	}
-	if r.gatherWait != nil {
-		r.endWindow(s)
-		return forRequests
+		if r.gatherWait != nil {
+			r.endWindow(s)
+			return forRequests
+		}
 	}
 	r.window.send(s)
 	return forResult

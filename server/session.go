@@ -72,7 +72,7 @@ type Session struct {
 	op       store.Request
 	res      store.Result
 	number   [20]byte // the digits of a counter
-	laterKey bool     // op is not the first key of its get
+	laterKey bool     // a key of the current get has been answered, and its reply is not complete
 
 	// The current turn, which is one call of Step.
 	efforts int   // that it may still make; see effortsPerTurn
@@ -199,7 +199,7 @@ func (s *Session) work() Want {
 			return WantTurn
 		case s.blocked != notBlocked && !s.canResume():
 			return WantInput
-		case !s.out.roomForReply():
+		case !s.out.reserveReply():
 			return WantFlush
 		case s.blocked != notBlocked:
 			s.resume()
@@ -242,7 +242,10 @@ func (s *Session) more() bool { return s.in.size() > 0 || s.inProgress() }
 // inProgress reports whether a request has begun to execute and is not fully answered. A wait for a
 // lock or a message does not count.
 func (s *Session) inProgress() bool {
-	return s.usesBuffers() || s.activity != nil || s.routing.executedAhead()
+	if s.usesBuffers() || s.routing.executedAhead() {
+		return true
+	}
+	return s.activity != nil && s.activity.executing()
 }
 
 // usesBuffers reports whether op points into the input and output buffers, which must then stay as they are.

@@ -111,8 +111,8 @@ func (a *account) refundCredit(b *Buffers) {
 // mustRelease reports whether the driver has to call Session.release.
 func (a *account) mustRelease() bool { return a.claim != nil && a.claim.Revoked() }
 
-// settle is called when the session holds nothing any more.
-func (a *account) settle(b *Buffers) {
+// reset is called when the session holds nothing any more.
+func (a *account) reset(b *Buffers) {
 	if a.claim != nil {
 		b.budget().Withdraw(a.claim, !a.revoked)
 		a.claim = nil
@@ -186,7 +186,7 @@ func (s *Session) report(idle bool) {
 	}
 	u := admission.Usage{Held: s.holding(), Pin: s.res.Pinned.Ref()}
 	if u.Held == 0 && !s.out.streaming() {
-		a.settle(s.env.Buffers)
+		a.reset(s.env.Buffers)
 		return
 	}
 	if idle {

@@ -18,7 +18,6 @@ func (s *Session) beginSnapshot() {
 	t := newTransfer(s.req.Op == wire.Backup, s.wake)
 	t.Unsized = bytes.EqualFold(s.req.Arg, []byte("stream"))
 	s.start(&snapshotReply{transfer: t})
-	s.blocked = forSource
 	if t.WithBytes {
 		s.env.startBackup(t)
 	} else {
@@ -34,7 +33,6 @@ func (r *snapshotReply) ready(*Session) bool {
 }
 
 func (r *snapshotReply) step(s *Session) {
-	s.blocked = forSource // for the next step
 	switch state := r.transfer.load(); {
 	case state.failure != "" && r.announced:
 		r.cutShort(s)

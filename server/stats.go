@@ -116,7 +116,7 @@ func (e *env) eachStat(q *backend.Query, value func(name string, v any), counter
 		value("rusage_user", fmt.Sprintf("%.6f", user.Seconds()))
 		value("rusage_system", fmt.Sprintf("%.6f", system.Seconds()))
 	}
-	value("max_connections", e.MaxConns)
+	value("max_connections", e.Gate.MaxConns())
 	value("curr_connections", e.Gate.Conns())
 	counter("total_connections", e.Gate.Accepted.Load())
 	counter("rejected_connections", e.Gate.Rejected.Load()+e.Gate.Barred.Load())
@@ -202,7 +202,7 @@ func (e *env) settingsStats(w rows, q *backend.Query, listener endpoint.Protocol
 		evictions = "on"
 	}
 	w.stat("maxbytes", q.Stats.Limit)
-	w.stat("maxconns", e.MaxConns)
+	w.stat("maxconns", e.Gate.MaxConns())
 	e.listenerStats(w)
 	w.stat("evictions", evictions)
 	w.stat("shutdown_command", "no")

@@ -63,7 +63,6 @@ func (s *Session) beginWatch() {
 		}
 	})
 	s.start(&watcher{feed: f, once: once})
-	s.blocked = forSource
 	if !once && s.client != nil {
 		s.client.watching.Store(true)
 	}
@@ -84,7 +83,6 @@ func (e *env) shuttingDown() bool { return e.server != nil && e.server.stopped()
 
 // step puts the next part of the watch into the output.
 func (w *watcher) step(s *Session) {
-	s.blocked = forSource // for the next step
 	if w.open && !w.midEvent() {
 		ended := w.heedClient(s)
 		if ended {

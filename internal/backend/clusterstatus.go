@@ -15,7 +15,7 @@ const (
 const (
 	Skipped            store.Status = 252 // the leader did not execute this request of a Window
 	Unblocked          store.Status = 251 // the cross-shard transaction that the request waited for has ended
-	Pending            store.Status = 250 // a shard has not finished what the coordinator needs, so that asks again
+	Pending            store.Status = 250 // a shard has not finished what the coordinator needs, and the coordinator asks again
 	CoordinatorStopped store.Status = 249 // the request has had no effect, and is left to the next coordinator
 	VoteTooLarge       store.Status = 248 // the values in a participant's vote exceed the coordinator's limit
 	ExportOverflow     store.Status = 247 // more keys have changed during a move than its source can track

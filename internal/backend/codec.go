@@ -243,12 +243,14 @@ func (c *Codec) Vote(tx *store.Transaction, res *store.Result) {
 }
 
 // ReplyStatus codes the status of a participant's reply to the coordinator. The format has one number
-// for Pending and store.LogBusy, which is decoded as Pending.
+// for Pending and store.LogBusy, which is decoded as Pending. Only an export is answered with the number
+// of store.TooMany.
 func (c *Codec) ReplyStatus(status *store.Status) {
 	number := toWire(*status)
 	Number(c, &number)
 	if c.Decoding {
-		*status = fromWire(fromWire(number, Pending), ExportOverflow)
+		number = fromWire(number, Pending)
+		*status = fromWire(number, ExportOverflow)
 	}
 }
 

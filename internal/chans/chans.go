@@ -16,7 +16,8 @@ func Signal(c chan<- struct{}) {
 	}
 }
 
-// IsClosed reports whether c is closed. Nothing may be sent on c. A nil channel is never closed.
+// IsClosed reports whether c is closed. If c has a signal instead, it takes that and returns true.
+// A nil channel is never closed.
 func IsClosed(c <-chan struct{}) bool {
 	select {
 	case <-c:

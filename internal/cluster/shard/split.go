@@ -40,7 +40,7 @@ type split struct {
 	failure   store.Status // of the whole window
 
 	mu        sync.Mutex // guards the rest
-	parts     []*piece
+	parts     []*splitPart
 	pending   int // parts, and 1 while they are being sent
 	sending   bool
 	abandoned bool
@@ -53,8 +53,8 @@ type entry struct {
 	skipped         bool // the session executes it later by itself, or ends there
 }
 
-// A piece is the part of a split for one shard.
-type piece struct {
+// A splitPart has the requests of a split for one shard.
+type splitPart struct {
 	shard   int
 	entries []int
 	window  backend.Window
@@ -69,8 +69,8 @@ func (s *Splitter) Send(w *backend.Window, t *backend.Ticket, waiter bool) {
 }
 
 // divide returns the parts for the open requests.
-func (f *split) divide(catalog *Catalog) (parts []*piece, open int) {
-	var byShard [MaxShards]*piece
+func (f *split) divide(catalog *Catalog) (parts []*splitPart, open int) {
+	var byShard [MaxShards]*splitPart
 	in := backend.Decoder(f.window.Requests.Data)
 	req := new(store.Request)
 	for i := range f.entries {
@@ -88,7 +88,7 @@ func (f *split) divide(catalog *Catalog) (parts []*piece, open int) {
 		}
 		p := byShard[id]
 		if p == nil {
-			p = &piece{shard: id, window: backend.Window{Brief: f.window.Brief, Patient: f.window.Patient}}
+			p = &splitPart{shard: id, window: backend.Window{Brief: f.window.Brief, Patient: f.window.Patient}}
 			byShard[id], parts = p, append(parts, p)
 		}
 		w := &p.window
@@ -206,7 +206,7 @@ func (f *split) resume() {
 }
 
 // take moves the results of a part to their entries, and reports whether there were any.
-func (f *split) take(p *piece) (progress bool) {
+func (f *split) take(p *splitPart) (progress bool) {
 	answer, failure := p.window.Answer()
 	if failure == backend.NoLeader && !f.Isolated() || failure == backend.Unsettled && f.Without == FalseRefusal {
 		if left, long := f.left(); left && !long || f.Catalog().Moved != f.moved {

@@ -155,7 +155,8 @@ func (d *desk) lend(s *Session) {
 // the log keeps it, and others need some too.
 func (d *desk) take(from *[]byte) []byte {
 	b := *from
-	if *from = nil; b == nil && !d.env.Buffers.scarce() {
+	*from = nil
+	if b == nil && !d.env.Buffers.scarce() {
 		b = d.env.Buffers.lend(deskSize)
 	}
 	return b

@@ -36,7 +36,8 @@ func (d *detail) add(req *store.Request, status store.Status) {
 	var n prefixCounts
 	switch {
 	case req.Op == store.Get:
-		if n.gets = 1; status == store.OK {
+		n.gets = 1
+		if status == store.OK {
 			n.hits = 1
 		}
 	case storeop.Of(req.Op).Stores:

@@ -51,7 +51,8 @@ type meter struct {
 
 // noteArrival is called when input has arrived, or a requested wait has ended.
 func (m *meter) noteArrival() {
-	if m.received = m.polled; m.received == 0 {
+	m.received = m.polled
+	if m.received == 0 {
 		m.received = time.Since(epoch)
 	}
 }

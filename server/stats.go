@@ -248,7 +248,8 @@ func (e *env) listenerStats(w rows) {
 		}
 		switch a := l.addr.(type) {
 		case *net.TCPAddr:
-			if interfaces = append(interfaces, a.String()); port == 0 {
+			interfaces = append(interfaces, a.String())
+			if port == 0 {
 				port = a.Port
 			}
 		case *net.UnixAddr:

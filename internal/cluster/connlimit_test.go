@@ -20,9 +20,8 @@ func TestUpgradeLiftsTheCostsOfFormat2(t *testing.T) {
 		c.StartMembers(3)
 		single := assembly.Config(first.Config).Resolve().Server.MaxConns
 		for _, m := range c.Members {
-			lowered := m.ServerConfig().Gate.MaxConns() < single
-			if rlimit.Descriptors() > 0 && lowered != (m == first) {
-				t.Errorf("lowered for forwarded calls: %t, leads: %t", lowered, m == first)
+			if rlimit.Descriptors() > 0 && m.ServerConfig().Gate.MaxConns() >= single {
+				t.Error("no descriptors are reserved for forwarded calls")
 			}
 		}
 

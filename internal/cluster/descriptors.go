@@ -20,8 +20,12 @@ const (
 // peerDescriptors returns how many file descriptors a node needs for its connections to other nodes.
 // It assumes that the node leads, because clients may have taken all others by the time it is elected.
 // The catalog may be nil.
-func peerDescriptors(members int, catalog *shard.Catalog, ownShard int) int {
-	total := transport.ReservedHandshakes + memberDescriptors*max(0, members-1)
+func peerDescriptors(members, format int, catalog *shard.Catalog, ownShard int) int {
+	perMember := memberDescriptors
+	if format == group.FirstVersion {
+		perMember += relay.MaxCallConns
+	}
+	total := transport.ReservedHandshakes + perMember*max(0, members-1)
 	if catalog == nil {
 		return total
 	}
@@ -33,24 +37,11 @@ func peerDescriptors(members int, catalog *shard.Catalog, ownShard int) int {
 	return total
 }
 
-// callDescriptors returns how many more a node needs for the RPCs that format 2 forwards. A follower needs
-// none for the time when it leads, because its clients are disconnected by then.
-func callDescriptors(members, format int, leads bool) int {
-	switch {
-	case format != group.FirstVersion:
-		return 0
-	case leads:
-		return relay.MaxCallConns * max(0, members-1)
-	}
-	return relay.MaxCallConns
-}
-
 // reserveDescriptors keeps clients from taking the descriptors that other nodes need. It runs within a step.
-func (n *Node) reserveDescriptors(format int, leads bool, catalog *shard.Catalog) {
+func (n *Node) reserveDescriptors(format int, catalog *shard.Catalog) {
 	n.reservedFor = catalog
 	gate := n.config.Server.Gate
-	members := len(n.view.membership.Members)
-	needed := peerDescriptors(members, catalog, n.identity.Shard) + callDescriptors(members, format, leads)
+	needed := peerDescriptors(len(n.view.membership.Members), format, catalog, n.identity.Shard)
 	lowered := gate.ReserveDescriptors(needed)
 	if lowered {
 		n.logger.Warn("max conns lowered to leave file descriptors for the other nodes", "max_conns", gate.MaxConns(), "reserved", needed)

@@ -114,9 +114,8 @@ func (n *Node) publish() {
 	}
 	format := max(v.membership.Version, v.leaderFormat)
 	catalog := n.gateway.Catalog()
-	peersChanged := now.Memberships != before.Memberships || catalog != n.reservedFor
-	if peersChanged || now.Serving != before.Serving || format != n.version {
-		n.reserveDescriptors(format, now.Serving, catalog)
+	if now.Memberships != before.Memberships || format != n.version || catalog != n.reservedFor {
+		n.reserveDescriptors(format, catalog)
 	}
 	if now.Serving != before.Serving || now.Leader != before.Leader || now.Term != before.Term || format != n.version {
 		n.setRoute(now, format)

@@ -84,6 +84,13 @@ func TestCloseEndsTheActivity(t *testing.T) {
 	}
 }
 
+func TestFailedLogBeforeTheFirstStepIsAnUnknownOutcome(t *testing.T) {
+	s := newTestSession(newSlowLog())
+	startTicker(s)
+	s.env.aborted.Store(true)
+	wantSent(t, s, "", wire.ErrOutcome+"\r\n", "after the failure")
+}
+
 func TestFailedLogPutsNoLineIntoABackup(t *testing.T) {
 	l := newSlowLog()
 	s := newTestSession(l)

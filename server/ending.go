@@ -111,7 +111,8 @@ func (s *Session) abort() {
 	s.settle()
 	submitted := s.blocked == forResult
 	answering := submitted || s.inProgress()
-	awaitsReply := s.Waiting() || s.blocked == forSource
+	awaitsSource := s.blocked == forSource || s.activity != nil && !s.activity.ready(s)
+	awaitsReply := s.Waiting() || awaitsSource
 	routed := s.routing.executedAhead() || submitted && s.env.router != nil
 	unknown := s.out.unconfirmed() || awaitsReply || routed
 

@@ -59,7 +59,7 @@ func (tx *transaction) newBatch(s *Session) *batch {
 	b := batches.Get().(*batch)
 	b.cost = cost
 	tx.eachQueued(s, func(command int) bool {
-		s.plan(s.origin())
+		s.plan(s.routing.origin(s.env, s.now()))
 		for more := true; more; more = s.req.NextKey() {
 			s.op.Key = s.req.Key
 			if s.req.Meta.Base64 {

@@ -183,7 +183,7 @@ func (g *longGet) runPiece(s *Session) {
 	}
 	g.begun, g.running = true, true
 	s.served++ // so the request timeout limits the time between pieces
-	s.plan(s.origin())
+	s.plan(s.routing.origin(s.env, s.now()))
 	s.execute()
 }
 

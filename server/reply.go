@@ -31,10 +31,12 @@ func (s *Session) nextKey() bool {
 	if !s.isMultiGet() {
 		return false
 	}
-	s.laterKey = true
-	found := s.advanceKey()
-	if !found && s.activity == nil {
-		s.laterKey = false
+	found := false
+	if len(s.req.Keys) > 0 { // most gets have one key, and save the call
+		found = s.advanceKey()
+	}
+	s.laterKey = found || s.activity != nil
+	if !s.laterKey {
 		s.out.buf = append(s.out.buf, "END\r\n"...)
 		s.mark(0)
 	}

@@ -55,7 +55,7 @@ func (s *Session) incompleteRequest() (needsInput bool) {
 // handle begins req, which was parsed from the bytes in sent. It returns false if req is postponed, and
 // must be parsed again.
 func (s *Session) handle(sent []byte) bool {
-	origin := s.origin()
+	origin := s.routing.origin(s.env, s.now())
 	if s.env.guarded && !s.login.isRoutine(&s.req) {
 		s.authorize()
 		if s.blocked == forPassword {

@@ -36,10 +36,9 @@ func (e *env) now() int64 {
 }
 
 // origin returns the time from which the TTLs of a new request count.
-func (s *Session) origin() int64 {
-	now := s.now()
-	s.routing.relative = s.env.router != nil && !s.routing.direct
-	if s.routing.relative {
+func (r *routing) origin(e *env, now int64) int64 {
+	r.relative = e.router != nil && !r.direct
+	if r.relative {
 		return backend.Origin
 	}
 	return now

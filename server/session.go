@@ -257,12 +257,17 @@ func (s *Session) usesBuffers() bool {
 // had arrived before, and are answered afterwards.
 func (s *Session) now() int64 {
 	if s.instant == 0 {
-		if s.routing.direct {
-			s.instant = s.routing.term.Engine.Now()
-		} else {
-			s.instant = s.env.now()
-		}
-		s.lastRequest.Store(s.instant)
+		s.readClock()
 	}
 	return s.instant
+}
+
+// readClock is separate so that now is inlined.
+func (s *Session) readClock() {
+	if s.routing.direct {
+		s.instant = s.routing.term.Engine.Now()
+	} else {
+		s.instant = s.env.now()
+	}
+	s.lastRequest.Store(s.instant)
 }

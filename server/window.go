@@ -86,10 +86,12 @@ func (w *window) addFollowing(s *Session) (mayGrow bool) {
 func (w *window) addScouted(s, scout *Session) (mayGrow bool) {
 	rest := s.in.rest()
 	for w.Count < backend.MaxWindow && len(w.Requests.Data) < windowBytes {
-		sameRequest := scout.advanceKey()
-		if sameRequest {
-			w.add(scout)
-			continue
+		if len(scout.req.Keys) > 0 {
+			sameRequest := scout.advanceKey()
+			if sameRequest {
+				w.add(scout)
+				continue
+			}
 		}
 		inputIsOfActivity := s.activity != nil
 		if inputIsOfActivity || s.routing.abandoned(s) {

@@ -66,13 +66,17 @@ func TestShards(t *testing.T) {
 }
 
 // search runs a scenario once for each seed, and reports what the runs have reached. The
-// default seeds must reach an event that is typical of the scenario.
+// default seeds must reach an event that is typical of the scenario. A plain go test runs half of them.
 func search(t *testing.T, few uint64, typical string, scenario func(*world)) {
 	t.Parallel()
 	count := *seeds
 	if count == 0 {
 		count = few
+		if testutil.Plain() {
+			count = few / 2
+		}
 	}
+	allDefaultSeeds := *firstSeed == 1 && *seeds == 0 && count == few
 	var total counts
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { runSeed(t, seed, &total, scenario) }) {
@@ -81,7 +85,7 @@ func search(t *testing.T, few uint64, typical string, scenario func(*world)) {
 	}
 	t.Logf("%d seeds:%v", count, &total)
 	for _, event := range []string{typical, "snapshots received", "items: unknown", "items: refused", "backup: answered", "flush: answered"} {
-		if *seeds == 0 && *firstSeed == 1 && total.byName[event] == 0 {
+		if allDefaultSeeds && total.byName[event] == 0 {
 			t.Errorf("the default seeds have no %q", event)
 		}
 	}

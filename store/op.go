@@ -1,13 +1,13 @@
 package store
 
-// Op is what a Table is asked to do.
+// Op is an operation of a Table.
 type Op uint8
 
 // The numbers are sent between the nodes of a cluster, so they never change, and their order means nothing.
 const (
 	Get        Op = 0  // read; Touch, Vivify and Recache may make it write
 	Peek       Op = 1  // read without counting as an access
-	Set        Op = 2  // store whatever is there
+	Set        Op = 2  // store, whether or not the item exists
 	Add        Op = 3  // store if absent
 	Replace    Op = 4  // store if present
 	Append     Op = 5  // put Value after the present one
@@ -18,10 +18,10 @@ const (
 	Decr       Op = 10 // subtract Delta from a decimal value, stopping at 0
 	Touch      Op = 11 // set the expiry
 	Exchange   Op = 12 // swap the values and client flags of Key and Key2
-	Flush      Op = 13 // kill all items, now or at Expiry
-	Transact   Op = 14 // execute the requests of Tx at one instant, all or none
-	Coordinate Op = 15 // do what Lock asks of locks and mailboxes
-	Commit     Op = 16 // let the prepared transaction of the name Key happen
-	Abort      Op = 17 // or never
+	Flush      Op = 13 // remove all items, now or at Expiry
+	Transact   Op = 14 // execute the requests of Tx atomically
+	Coordinate Op = 15 // execute Lock, a request on locks or mailboxes
+	Commit     Op = 16 // commit the prepared transaction named Key
+	Abort      Op = 17 // abort the prepared transaction named Key
 	Advance    Op = 18 // use up some of the positions up to NewCAS; Number is the latest position
 )

@@ -3,7 +3,8 @@ package server
 // A reason says what a session waits for before it can execute anything more. Unsent output is not
 // among them: it can accumulate during any wait, and output.full limits it.
 //
-// canResume says when each wait ends, resume what happens then, and Session.stall whose fault it is.
+// canResume says when each wait ends, and resume what happens then. Session.stall classifies it for the
+// buffer budget.
 type reason uint8
 
 const (

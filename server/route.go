@@ -95,7 +95,7 @@ func (r *routing) route(s *Session) reason {
 		r.endWindow(s)
 	}
 	if r.abandoned(s) && backend.HasEffects(&s.op) && !s.finishingReply() {
-		return refuse(&s.res, backend.NoLeader)
+		return notSent(&s.res, backend.NoLeader)
 	}
 	if r.direct && !r.relative {
 		done, executed := r.term.Try(&s.op, &s.res, s.ticket)
@@ -122,7 +122,7 @@ func (r *routing) send(s *Session) reason {
 	if need := s.ticket.Need; need > 0 { // the last attempt has found a larger value than it could return
 		room := s.room(need)
 		if room == nil {
-			return refuse(&s.res, store.NoRoom)
+			return notSent(&s.res, store.NoRoom)
 		}
 	}
 	r.window = newWindow(s)
@@ -138,8 +138,8 @@ func (r *routing) send(s *Session) reason {
 	return forResult
 }
 
-// refuse makes res the result of a request that was not sent.
-func refuse(res *store.Result, status store.Status) reason {
+// notSent makes res the result of a request that the session refuses to send.
+func notSent(res *store.Result, status store.Status) reason {
 	res.Outcome = store.Outcome{Status: status}
 	res.Position = 0
 	return notBlocked

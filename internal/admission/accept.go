@@ -15,8 +15,8 @@ import (
 // Accept passes the connections of l to serve, until l is closed or stop is. After any other
 // error, most likely a lack of file descriptors, it pauses, and counts that in the current Gate.
 func Accept(l net.Listener, current func() *Gate, stop <-chan struct{}, logger *slog.Logger, serve func(net.Conn)) {
+	var accepted uint64 // at the last error
 	for pause := time.Duration(0); ; {
-		began := time.Now()
 		c, err := l.Accept()
 		if err == nil {
 			pause = 0
@@ -27,7 +27,8 @@ func Accept(l net.Listener, current func() *Gate, stop <-chan struct{}, logger *
 		if chans.IsClosed(stop) || errors.Is(err, net.ErrClosed) {
 			return
 		}
-		if time.Since(began) > time.Second { // an event loop may have accepted connections meanwhile
+		if n := current().Accepted.Load(); n != accepted { // an event loop accepts without returning from l.Accept
+			accepted = n
 			pause = 0
 		}
 		current().Pauses.Add(1)

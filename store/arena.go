@@ -112,12 +112,13 @@ const lowWater = 2 * extentPages
 // would be a large part of its resident memory.
 func (a *Arena) aheadLocked() int { return min(a.used/16, lowWater) }
 
-// Low is sent to when few pages are ready. Somebody should then call Provide.
+// Low is sent to when few pages are ready, or more than the limit allows. Somebody should then call Provide.
 func (a *Arena) Low() <-chan struct{} { return a.low }
 
-// Provide gets pages from the system ahead of need, as far as the limit allows.
-// No stripe may be locked.
+// Provide gets pages from the system ahead of need, as far as the limit allows, and returns free
+// pages that exceed the limit. No stripe may be locked.
 func (a *Arena) Provide() {
+	a.trimOvercommitted()
 	a.mu.Lock()
 	n := a.aheadLocked()
 	a.mu.Unlock()
@@ -150,6 +151,9 @@ func (a *Arena) roomLocked(n int, c claim) bool {
 func (a *Arena) hold(n int64) {
 	a.mu.Lock()
 	a.held = pagesOf(n)
+	if a.overcommittedLocked() {
+		chans.Signal(a.low)
+	}
 	a.mu.Unlock()
 }
 

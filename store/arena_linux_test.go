@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"weensydb/internal/heaplimit"
 	"weensydb/internal/testutil"
 )
 
@@ -194,5 +195,34 @@ func TestProvideScalesWithUse(t *testing.T) {
 		if ready := a.Resident() - a.Used(); ready > a.Used()/16+extentSize+minReserve*PageSize || a.Used() >= 64<<20 && ready < lowWater*PageSize {
 			t.Fatalf("%d bytes are ready with %d in use", ready, a.Used())
 		}
+	}
+}
+
+// TestFreePagesYieldToHeldMemory checks that pages which items have left do not stay resident while
+// locks or stored results take their share of the limit, and that heaplimit knows what is resident.
+func TestFreePagesYieldToHeldMemory(t *testing.T) {
+	before := heaplimit.External()
+	a := NewArena(16<<20, 0)
+	check := func(most int64) {
+		t.Helper()
+		reported := heaplimit.External() - before
+		if resident := inCore(t, a); resident > most || reported != resident {
+			t.Errorf("%d bytes are resident and %d reported, want at most %d", resident, reported, most)
+		}
+	}
+	for range 2 {
+		a.hold(0)
+		a.grow(1500)
+		check(16 << 20)
+		a.hold(15 << 20)
+		select {
+		case <-a.Low():
+			a.Provide()
+		default:
+		}
+		check(4 << 20)
+	}
+	if a.Close(); heaplimit.External() != before {
+		t.Errorf("%d bytes are reported after Close", heaplimit.External()-before)
 	}
 }

@@ -10,6 +10,9 @@ func (*mapping) extent() *[extentPages]page { return new([extentPages]page) }
 
 func populate(*[extentPages]page) {}
 
+// account does nothing: the garbage collector already counts this memory.
+func (*mapping) account(int) {}
+
 func (*mapping) close() {}
 
 func (*mapping) useHugePages(bool) {}

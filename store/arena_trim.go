@@ -32,9 +32,36 @@ func (a *Arena) Trim(slack int64) {
 // TrimStep is like Trim, but handles about 256 KiB, so that it hardly delays
 // requests. It reports whether more is left to return.
 func (a *Arena) TrimStep(slack int64) (more bool) {
+	return a.trimStep(int(slack/PageSize) + lowWater)
+}
+
+// overcommittedLocked reports whether free pages occupy memory that the limit has given to
+// something else, such as locks on the Go heap. The extent that reached the limit may remain.
+func (a *Arena) overcommittedLocked() bool {
+	return len(a.warm) > a.allowedFreeLocked()+trimStepPages
+}
+
+func (a *Arena) allowedFreeLocked() int {
+	return max(a.limit+a.excess-a.used-a.held, a.reserve) + extentPages
+}
+
+// trimOvercommitted returns free pages to the system until the limit covers the rest.
+func (a *Arena) trimOvercommitted() {
+	for {
+		a.mu.Lock()
+		over, keep := a.overcommittedLocked(), a.allowedFreeLocked()
+		a.mu.Unlock()
+		if !over || !a.trimStep(keep) {
+			return
+		}
+	}
+}
+
+// trimStep is TrimStep with the number of free pages to keep.
+func (a *Arena) trimStep(keep int) (more bool) {
 	a.growMu.Lock()
 	defer a.growMu.Unlock()
-	frames, more := a.surplusFrames(int(slack/PageSize) + lowWater)
+	frames, more := a.surplusFrames(keep)
 	if len(frames) > 0 && len(a.cold) == 0 {
 		a.mapping.useHugePages(false) // or Linux fills the holes again to form huge pages
 	}
@@ -44,6 +71,7 @@ func (a *Arena) TrimStep(slack int64) (more bool) {
 			a.cold = append(a.cold, first+i)
 		}
 	}
+	a.mapping.account(-len(frames) * a.framePages)
 	return more
 }
 
@@ -86,6 +114,7 @@ func (a *Arena) reuseTrimmed() []pageID {
 	}
 	rest := max(0, len(a.cold)-extentPages)
 	pages, a.cold = append(pages, a.cold[rest:]...), a.cold[:rest]
+	a.mapping.account(len(pages))
 	for i := 0; i < len(pages); i += a.framePages {
 		reuse(a.frame(pages[i]))
 	}

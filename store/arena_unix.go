@@ -6,6 +6,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"weensydb/internal/heaplimit"
 )
 
 // mapping is memory from the system that the collector does not know. It is
@@ -13,6 +15,19 @@ import (
 type mapping struct {
 	chunks [][]byte
 	rest   []byte // of the last chunk
+
+	resident int64 // bytes, as reported to heaplimit
+}
+
+// account reports that pages are about to become resident, or were discarded if there are fewer than 0.
+func (m *mapping) account(pages int) {
+	n := int64(pages) * PageSize
+	m.resident += n
+	if n > 0 {
+		heaplimit.Grow(n)
+	} else if n < 0 {
+		heaplimit.Shrink(-n)
+	}
 }
 
 const (
@@ -29,6 +44,7 @@ func (m *mapping) extent() *[extentPages]page {
 	if len(m.rest) < extentSize && !m.reserve() {
 		return nil
 	}
+	m.account(extentPages)
 	b := m.rest[:extentSize:extentSize]
 	m.rest = m.rest[extentSize:]
 	return (*[extentPages]page)(unsafe.Pointer(unsafe.SliceData(b)))
@@ -63,7 +79,8 @@ func (m *mapping) close() {
 	for _, b := range m.chunks {
 		_ = unix.Munmap(b)
 	}
-	m.chunks, m.rest = nil, nil
+	heaplimit.Shrink(m.resident)
+	*m = mapping{}
 }
 
 // touch makes the system provide the pages of b. What they hold is not needed.

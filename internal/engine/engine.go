@@ -17,7 +17,7 @@ import (
 	"weensydb/store"
 )
 
-// Config holds the settings of an Engine. Every field but NoEviction, Replicated, ItemMemory and Buffers must be set.
+// Config holds the settings of an Engine. Every field but NoEviction, Replicated, ItemMemory, Buffers and Resized must be set.
 type Config struct {
 	Memory      int64         // bytes, for items and connection buffers together
 	MaxItemSize int64         // bytes
@@ -28,6 +28,9 @@ type Config struct {
 
 	// Buffers is the budget of the node, which outlives a reloaded Engine. New sets its limit.
 	Buffers *admission.Budget
+
+	// Resized is called by SetMemory with the limit that Stats then reports.
+	Resized func(limit int64)
 
 	Now     func() time.Time     // the wall clock, for expiry
 	Elapsed func() time.Duration // a monotonic clock, for leases
@@ -57,7 +60,8 @@ type Engine struct {
 	ssd         *ssd.Store     // or nil
 	pageReaders sync.WaitGroup // see readPage
 
-	itemMemory atomic.Int64 // see Config.ItemMemory
+	itemMemory atomic.Int64      // see Config.ItemMemory
+	resized    func(limit int64) // or nil
 
 	cache       bool
 	replicated  bool
@@ -87,6 +91,7 @@ func New(c Config, log Log) *Engine {
 		buffers: cmp.Or(c.Buffers, admission.NewBudget(0)),
 
 		capturing: make(chan struct{}, 1),
+		resized:   c.Resized,
 
 		cache:       log == nil,
 		replicated:  c.Replicated,
@@ -251,9 +256,11 @@ func (e *Engine) Snapshot(t backend.Transfer) { e.log.Snapshot(t) }
 // Stats tells of the Table; its limit is the whole memory, or Config.ItemMemory.
 func (e *Engine) Stats() store.Stats {
 	s := e.table.Stats()
-	s.Limit = cmp.Or(e.itemMemory.Load(), e.arena.Limit()+e.buffers.Limit())
+	s.Limit = e.limit()
 	return s
 }
+
+func (e *Engine) limit() int64 { return cmp.Or(e.itemMemory.Load(), e.arena.Limit()+e.buffers.Limit()) }
 
 // SetMemory changes the limit that Stats reports.
 func (e *Engine) SetMemory(n int64) {
@@ -265,6 +272,9 @@ func (e *Engine) SetMemory(n int64) {
 	items, buffers := split(n, e.maxItemSize)
 	e.arena.SetLimit(items)
 	e.buffers.SetLimit(buffers)
+	if e.resized != nil {
+		e.resized(e.limit())
+	}
 }
 
 // maxBuffers bounds the part of the memory that is for connections' buffers,

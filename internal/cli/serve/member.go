@@ -25,6 +25,7 @@ import (
 // openMember starts a member of a cluster and opens its client listeners.
 func (p *process) openMember(config weensydb.Config) (*instance, error) {
 	m, settings := p.member, assembly.Config(config).Resolve()
+	settings.Engine.Resized = p.resized
 	if m.joining {
 		if err := checkCanServe(config.Dir, settings); err != nil {
 			return nil, err

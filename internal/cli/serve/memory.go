@@ -8,6 +8,7 @@ import (
 	"github.com/docker/go-units"
 
 	"weensydb"
+	"weensydb/internal/heaplimit"
 )
 
 // usableMemory is what the process may use, in bytes: the machine's memory, or
@@ -37,13 +38,31 @@ func defaultMemory(usable int64) int64 {
 // DefaultMemory returns the default of --memory.
 func DefaultMemory() int64 { return defaultMemory(usableMemory()) }
 
-// collectorLimit is where the collector begins to work harder rather than let
-// the process be killed. 0, for no limit, if the operator has set his own.
-func collectorLimit(usable int64) int64 {
-	if os.Getenv("GOMEMLIMIT") != "" {
-		return 0
+// runtimeAllowance is what a process may use beyond --memory before the garbage collector works
+// harder. It is below the documented 64 MiB because the collector's limit is soft.
+const runtimeAllowance = 44 << 20
+
+// memoryTarget returns the memory for the Go heap and the arenas together.
+func (o *Options) memoryTarget(limit, usable int64) int64 {
+	target := limit + runtimeAllowance
+	if o.MemoryTarget != nil {
+		target = o.MemoryTarget(limit)
 	}
-	return usable / 10 * 9
+	if usable > 0 {
+		target = min(target, usable-usable/32)
+	}
+	return target
+}
+
+// limitHeap makes the garbage collector follow the memory limit, unless GOMEMLIMIT is "off".
+func (p *process) limitHeap(usable int64) (stop func()) {
+	if os.Getenv("GOMEMLIMIT") == "off" {
+		p.resized = func(int64) {}
+		return func() {}
+	}
+	limiter := heaplimit.Start(p.memoryTarget(p.Config.Memory, usable))
+	p.resized = func(limit int64) { limiter.SetTarget(p.memoryTarget(limit, usable)) }
+	return limiter.Stop
 }
 
 // warn collects what an operator should know although it is no mistake.

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"syscall"
 	"time"
@@ -37,6 +36,9 @@ type Options struct {
 	Level    slog.Level     // of the least important message that is logged
 	Warnings []string       // logged after the banner
 
+	// MemoryTarget, if set, returns the memory that the process should stay within for a memory limit.
+	MemoryTarget func(limit int64) int64
+
 	// Listen, if set, opens more memcache listeners after recovery.
 	Listen func() ([]endpoint.Listener, error)
 
@@ -56,6 +58,7 @@ type process struct {
 	log     *serverLog
 	signals chan os.Signal // those that stop it
 	systemd notifier
+	resized func(limit int64) // follows a change of the memory limit
 }
 
 // A database is an *assembly.DB or a *cluster.Node.
@@ -119,9 +122,7 @@ func (o *Options) Run(s *session.Session) error {
 	}
 	usable := usableMemory()
 	o.warn(usable)
-	if limit := collectorLimit(usable); limit > 0 {
-		debug.SetMemoryLimit(limit)
-	}
+	defer p.limitHeap(usable)()
 	recovery := progress.New("recovering", p.log.out, p.log.Logger)
 	recovery.Bars = session.IsTerminal(s.Stderr) && !o.JSON
 	return p.log.report(p.serve(recovery))
@@ -204,7 +205,7 @@ func (p *process) openUnlessStopped(recovery *progress.Progress) (*instance, err
 
 // openSingle opens the database of a single node and its listeners.
 func (p *process) openSingle(config weensydb.Config) (*instance, error) {
-	db, err := assembly.OpenDedicated(assembly.Config(config))
+	db, err := assembly.OpenDedicated(assembly.Config(config), p.resized)
 	if err != nil {
 		return nil, explainSingle(err, config.Dir)
 	}

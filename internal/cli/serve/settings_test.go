@@ -318,8 +318,9 @@ func TestMemoryDefaults(t *testing.T) {
 			t.Errorf("of %d: %d, want %d", c.usable, got, c.want)
 		}
 	}
-	t.Setenv("GOMEMLIMIT", "1GiB")
-	if got := collectorLimit(4 << 30); got != 0 {
-		t.Errorf("the operator's own limit is replaced by %d", got)
+	for usable, want := range map[int64]int64{0: 1068 << 20, 4 << 30: 1068 << 20, 1 << 30: 992 << 20} {
+		if got := new(Options).memoryTarget(1<<30, usable); got != want {
+			t.Errorf("with %d usable bytes, the target is %d, want %d", usable, got, want)
+		}
 	}
 }

@@ -1,0 +1,146 @@
+// Package heaplimit keeps the Go heap and the arenas of a server process within one target.
+//
+// The garbage collector's limit is the target minus the memory that the arenas hold. It is set
+// again whenever an arena changes and after each collection, so an idle process does no work.
+// Without Start, the package only counts: a program that embeds the database owns its collector.
+package heaplimit
+
+import (
+	"runtime"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+var (
+	external atomic.Int64 // resident bytes outside the Go heap
+	current  atomic.Pointer[Limiter]
+)
+
+// maxPause is how long one call of Grow waits for a collection. It slows an arena that grows by
+// 2 MiB at a time to 100 MiB/s, and does not block requests for all of a long collection.
+const maxPause = 20 * time.Millisecond
+
+// Grow reports that n more bytes outside the Go heap are about to become resident. If the heap
+// occupies that memory, Grow has its garbage returned to the system, and may block for maxPause.
+func Grow(n int64) {
+	external.Add(n)
+	l := current.Load()
+	if l == nil {
+		return
+	}
+	if collected := l.grow(n); collected != nil {
+		select {
+		case <-collected:
+		case <-time.After(maxPause):
+		}
+	}
+}
+
+// Shrink reports that n bytes outside the Go heap were returned to the system.
+func Shrink(n int64) {
+	external.Add(-n)
+	if l := current.Load(); l != nil {
+		l.update()
+	}
+}
+
+// External returns the bytes that Grow has reported and Shrink has not.
+func External() int64 { return external.Load() }
+
+// A Limiter sets the garbage collector's limit. A process has at most one at a time.
+type Limiter struct {
+	ceiling int64 // the collector's limit before Start, from GOMEMLIMIT
+
+	mu        sync.Mutex // guards the rest
+	target    int64
+	gauge     gauge
+	grown     int64         // by the arenas, since the last forced collection began
+	collected chan struct{} // closed when the forced collection ends; nil if none is running
+}
+
+// Start begins to keep the process within target bytes. GOMEMLIMIT still applies where it is lower.
+func Start(target int64) *Limiter {
+	l := &Limiter{ceiling: debug.SetMemoryLimit(-1), gauge: newGauge()}
+	if previous := current.Swap(l); previous != nil {
+		l.ceiling = previous.ceiling
+	}
+	l.SetTarget(target)
+	l.updateAfterCollection()
+	return l
+}
+
+// Stop restores the collector's limit.
+func (l *Limiter) Stop() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if current.CompareAndSwap(l, nil) {
+		debug.SetMemoryLimit(l.ceiling)
+	}
+}
+
+// SetTarget changes the target, in bytes.
+func (l *Limiter) SetTarget(target int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.target = target
+	l.apply()
+}
+
+func (l *Limiter) update() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.apply()
+}
+
+// room returns what the target leaves for the Go runtime. It may be negative.
+func (l *Limiter) room() int64 { return l.target - external.Load() }
+
+// apply sets the collector's limit, and returns the usage that it is based on. The caller holds mu.
+func (l *Limiter) apply() usage {
+	u := l.gauge.read()
+	if current.Load() == l {
+		debug.SetMemoryLimit(min(max(l.room(), u.minLimit()), l.ceiling))
+	}
+	return u
+}
+
+// updateAfterCollection calls update after every collection until Stop.
+func (l *Limiter) updateAfterCollection() {
+	sentinel := new(*Limiter) // a type with pointers, which does not share its memory block
+	runtime.AddCleanup(sentinel, func(l *Limiter) {
+		if current.Load() == l {
+			l.updateAfterCollection()
+			l.update()
+		}
+	}, l)
+}
+
+// grow returns the end of a forced collection, or nil if none is needed. Storing items allocates
+// nothing on the heap, so a lower limit alone would neither start a collection nor release memory.
+// Collections are as far apart as if the arenas' growth were allocation.
+func (l *Limiter) grow(n int64) <-chan struct{} {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.grown += n
+	u := l.apply()
+	if u.total <= l.room() {
+		return nil
+	}
+	if l.collected == nil && l.grown >= u.headroom() {
+		l.grown = 0
+		l.collected = make(chan struct{})
+		go l.collect()
+	}
+	return l.collected
+}
+
+func (l *Limiter) collect() {
+	debug.FreeOSMemory()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.apply()
+	close(l.collected)
+	l.collected = nil
+}

@@ -1,0 +1,92 @@
+package heaplimit
+
+import (
+	"math"
+	"runtime"
+	"runtime/debug"
+	"testing"
+	"time"
+)
+
+const mib = 1 << 20
+
+func limit() int64 { return debug.SetMemoryLimit(-1) }
+
+func start(t *testing.T, target int64) *Limiter {
+	l := Start(target)
+	t.Cleanup(func() {
+		l.Stop()
+		Shrink(External())
+	})
+	return l
+}
+
+func collections() uint32 {
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return stats.NumGC
+}
+
+func waitFor(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	for end := time.Now().Add(20 * time.Second); !done(); time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("timed out waiting for %s; the limit is %d", what, limit())
+		}
+	}
+}
+
+func TestLimitFollowsTargetAndArenas(t *testing.T) {
+	expect := func(want int64) {
+		t.Helper()
+		if got := limit(); got != want {
+			t.Errorf("the limit is %d, want %d", got, want)
+		}
+	}
+	Grow(100 * mib)
+	expect(math.MaxInt64) // as in a program that embeds the database
+	debug.SetMemoryLimit(950 * mib)
+	defer debug.SetMemoryLimit(math.MaxInt64)
+	l := start(t, 1000*mib)
+	expect(900 * mib)
+	Grow(300 * mib)
+	expect(600 * mib)
+	Shrink(200 * mib)
+	expect(800 * mib)
+	l.SetTarget(500 * mib)
+	expect(300 * mib)
+	l.SetTarget(5000 * mib)
+	expect(950 * mib)
+	l.SetTarget(500 * mib)
+	l.Stop()
+	Grow(mib)
+	expect(950 * mib)
+}
+
+var garbage []byte
+
+func TestLiveHeapAboveTargetKeepsHeadroom(t *testing.T) {
+	start(t, 1)
+	live := make([]byte, 64*mib)
+	runtime.GC()
+	waitFor(t, "a limit above the live heap", func() bool { return limit() > 64*mib+minHeadroom })
+	before := collections()
+	for range 512 {
+		garbage = make([]byte, 64<<10)
+		Grow(64 << 10)
+	}
+	if n := collections() - before; n > 4*32*mib/minHeadroom {
+		t.Errorf("%d collections for 32 MiB of garbage and 32 MiB of growth", n)
+	}
+	runtime.KeepAlive(live)
+}
+
+func TestGrowthReleasesDeadHeap(t *testing.T) {
+	start(t, 100*mib)
+	garbage = make([]byte, 64*mib)
+	runtime.GC()
+	garbage = nil
+	Grow(64 * mib)
+	g := newGauge()
+	waitFor(t, "the release of the heap", func() bool { return g.read().total < 36*mib })
+}

@@ -1,7 +1,6 @@
 package lock
 
 import (
-	"container/list"
 	"math"
 	"strings"
 )
@@ -19,9 +18,13 @@ const (
 
 // answers is what is known of the requests that had an ID.
 type answers struct {
-	known    map[string]*answer
-	receipts map[ReceiptID][]*answer // the parts of each
-	aging    list.List               // of *answer, in the order in which they were over
+	known    shrinkingMap[string, *answer]
+	receipts shrinkingMap[ReceiptID, *answer] // the last part of each
+
+	// The answers that are over form a queue, in the order in which they were over.
+	oldest, newest *answer
+	aging          int   // its length
+	agingBytes     int64 // its memory
 }
 
 // An answer is the fence or the number of the message that a request got.
@@ -31,6 +34,9 @@ type answer struct {
 	number   uint64
 	position uint64 // at which it was over
 	since    int64  // and when
+
+	newer    *answer // in the queue
+	previous *answer // part of the same receipt
 }
 
 // maxKey is the longest key, in bytes.
@@ -49,42 +55,63 @@ func key(op Op, names []string, id string) string {
 // answer remembers what a request was told, or returns nil if it had no ID. What is
 // known already stays, whatever a damaged log says.
 func (t *Table) answer(key string, number uint64) *answer {
-	if key == "" || t.answers.known[key] != nil {
+	if key == "" || t.answers.known.all[key] != nil {
 		return nil
 	}
 	a := &answer{key: key, number: number}
-	t.answers.known[key] = a
-	t.memory += a.cost()
+	t.answers.known.put(key, a)
+	t.charge(a.cost(), a.padding())
 	return a
 }
 
 // age lets the time of a begin, after which it is forgotten.
 func (t *Table) age(a *answer, position uint64, now int64) {
-	if a != nil {
-		a.position, a.since = position, now
-		t.answers.aging.PushBack(a)
+	if a == nil {
+		return
 	}
+	a.position, a.since = position, now
+	t.answers.push(a)
+}
+
+func (s *answers) push(a *answer) {
+	if s.oldest == nil {
+		s.oldest = a
+	} else {
+		s.newest.newer = a
+	}
+	s.newest = a
+	s.aging++
+	s.agingBytes += a.cost() + a.padding()
+}
+
+func (s *answers) pop() *answer {
+	a := s.oldest
+	s.oldest, a.newer = a.newer, nil
+	if s.oldest == nil {
+		s.newest = nil
+	}
+	s.aging--
+	s.agingBytes -= a.cost() + a.padding()
+	return a
 }
 
 func (t *Table) forget(position uint64) {
-	for {
-		e := t.answers.aging.Front()
-		if e == nil || e.Value.(*answer).position > position {
-			return
-		}
-		a := t.answers.aging.Remove(e).(*answer)
+	s := &t.answers
+	for s.oldest != nil && s.oldest.position <= position {
+		a := s.pop()
 		if id, ok := receiptOf(a.key); ok {
-			delete(t.answers.receipts, id)
+			s.receipts.remove(id)
+		} else {
+			s.known.remove(a.key)
 		}
-		delete(t.answers.known, a.key)
-		t.memory -= a.cost()
+		t.charge(-a.cost(), -a.padding())
 	}
 }
 
 // due returns when answers are to be forgotten.
 func (s *answers) due() int64 {
-	if e := s.aging.Front(); e != nil {
-		return e.Value.(*answer).since + keepAnswers + forgetEvery
+	if s.oldest != nil {
+		return s.oldest.since + keepAnswers + forgetEvery
 	}
 	return math.MaxInt64
 }
@@ -94,16 +121,16 @@ func (s *answers) over(now int64) (position uint64) {
 	if s.due() > now {
 		return 0
 	}
-	e := s.aging.Front()
-	for n := 0; e != nil && n < forgetMost && e.Value.(*answer).since+keepAnswers < now; n++ {
-		position = e.Value.(*answer).position
-		e = e.Next()
+	a := s.oldest
+	for n := 0; a != nil && n < forgetMost && a.since+keepAnswers < now; n++ {
+		position = a.position
+		a = a.newer
 	}
 	return position
 }
 
 func (s *answers) restart(now int64) {
-	for e := s.aging.Front(); e != nil; e = e.Next() {
-		e.Value.(*answer).since = now
+	for a := s.oldest; a != nil; a = a.newer {
+		a.since = now
 	}
 }

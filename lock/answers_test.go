@@ -36,7 +36,7 @@ func forget(t *testing.T, perSecond int) {
 			}
 		}
 	}
-	if most := seconds * (perSecond/forgetMost + 1); len(table.answers.known) > 0 || records > most {
-		t.Errorf("%d records, and %d IDs are still known; want %d records at most", records, len(table.answers.known), most)
+	if most := seconds * (perSecond/forgetMost + 1); len(table.answers.known.all) > 0 || records > most {
+		t.Errorf("%d records, and %d IDs are still known; want %d records at most", records, len(table.answers.known.all), most)
 	}
 }

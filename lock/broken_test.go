@@ -32,7 +32,7 @@ var broken = []struct {
 	}},
 	{"only the first of two names is looked at", "L1", func(v *variant) {
 		v.decide = func(t *Table, r *Request, now int64) Decision {
-			if r.Op == Lock && len(r.Names) > 1 && t.locks[r.Names[0]] == nil {
+			if r.Op == Lock && len(r.Names) > 1 && t.locks.all[r.Names[0]] == nil {
 				return Decision{Effect: Effect{Kind: Grant, Names: r.Names, TTL: r.TTL, ID: r.ID}}
 			}
 			return t.Decide(r, now)
@@ -48,7 +48,7 @@ var broken = []struct {
 	}},
 	{"any fence gives a lock back", "L4", func(v *variant) {
 		v.decide = func(t *Table, r *Request, now int64) Decision {
-			if l := t.locks[r.Names[0]]; r.Op == Unlock && l != nil && l.grant != nil {
+			if l := t.locks.all[r.Names[0]]; r.Op == Unlock && l != nil && l.grant != nil {
 				return Decision{Effect: Effect{Kind: Released, Names: r.Names, Number: l.grant.number}}
 			}
 			return t.Decide(r, now)
@@ -58,7 +58,7 @@ var broken = []struct {
 		v.next = func(t *Table, now int64) (Decision, bool) { return t.Next(now + 1) }
 	}},
 	{"fences are counted by who holds", "L2", func(v *variant) {
-		v.apply = func(t *Table, d *Decision, _ uint64, now int64) { t.Apply(d, uint64(len(t.locks)+1), now) }
+		v.apply = func(t *Table, d *Decision, _ uint64, now int64) { t.Apply(d, uint64(len(t.locks.all)+1), now) }
 	}},
 	{"one name of two is given back", "L6", func(v *variant) {
 		v.apply = func(t *Table, d *Decision, position uint64, now int64) {
@@ -104,7 +104,7 @@ var broken = []struct {
 
 // free looks at the holders alone.
 func (t *Table) free(names []string) bool {
-	return !slices.ContainsFunc(names, func(name string) bool { return t.locks[name] != nil && t.locks[name].grant != nil })
+	return !slices.ContainsFunc(names, func(name string) bool { return t.locks.all[name] != nil && t.locks.all[name].grant != nil })
 }
 
 var brokenMail = []struct {
@@ -123,8 +123,8 @@ var brokenMail = []struct {
 		v.apply = func(t *Table, d *Decision, position uint64, now int64) {
 			t.Apply(d, position, now)
 			if d.Effect.Kind == Returned {
-				b := t.boxes["box"]
-				m := b.messages[d.Effect.Number]
+				b := t.boxes.all["box"]
+				m := b.messages.all[d.Effect.Number]
 				b.ready.remove(m)
 				m.due = int64(position)
 				b.ready.add(m)
@@ -135,8 +135,8 @@ var brokenMail = []struct {
 		v.apply = func(t *Table, d *Decision, position uint64, now int64) {
 			t.Apply(d, position, now)
 			if d.Effect.Kind == Returned {
-				b := t.boxes["box"]
-				m := b.messages[d.Effect.Number]
+				b := t.boxes.all["box"]
+				m := b.messages.all[d.Effect.Number]
 				b.ready.remove(m)
 				m.due = int64(m.number)
 				b.ready.add(m)
@@ -164,7 +164,7 @@ var brokenMail = []struct {
 	}},
 	{"a message is taken without a look at who waits", "L3", func(v *variant) {
 		v.decide = func(t *Table, r *Request, now int64) Decision {
-			if b := t.boxes["box"]; r.Op == Receive && b != nil && len(b.ready) > 0 {
+			if b := t.boxes.all["box"]; r.Op == Receive && b != nil && len(b.ready) > 0 {
 				return Decision{Number: b.ready[0].number, Effect: Effect{Kind: Removed, Names: r.Names, Number: b.ready[0].number}}
 			}
 			return t.Decide(r, now)

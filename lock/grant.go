@@ -37,7 +37,7 @@ func (g *grant) left(now int64) int64 {
 
 // held returns the grant that holds name, if it has that fence.
 func (t *Table) held(name string, fence uint64) *grant {
-	if l := t.locks[name]; l != nil && l.grant != nil && l.grant.number == fence {
+	if l := t.locks.all[name]; l != nil && l.grant != nil && l.grant.number == fence {
 		return l.grant
 	}
 	return nil
@@ -53,7 +53,7 @@ func (t *Table) decideLock(r *Request, w *Waiter, now int64) Decision {
 		return Decision{Number: g.number, TTL: g.left(now)}
 	}
 	for _, name := range r.Names {
-		if l := t.locks[name]; l != nil && !l.opensTo(w) {
+		if l := t.locks.all[name]; l != nil && !l.opensTo(w) {
 			return Decision{Status: Busy}
 		}
 	}
@@ -85,16 +85,17 @@ func (t *Table) decideHeld(r *Request, now int64) Decision {
 
 func (t *Table) grant(e *Effect, position uint64, now int64) {
 	for _, name := range e.Names {
-		if l := t.locks[name]; l != nil && l.grant != nil {
+		if l := t.locks.all[name]; l != nil && l.grant != nil {
 			return
 		}
 	}
 	g := &grant{timer: timer{due: expiry(now, e.TTL), number: position}, names: slices.Clone(e.Names), ttl: e.TTL}
 	g.answer = t.answer(key(Lock, e.Names, e.ID), position)
-	for _, name := range g.names {
+	for i, name := range g.names {
 		l := t.lock(name)
+		g.names[i] = l.name
 		l.grant, l.open = g, false
-		t.heldNames.add(name)
+		t.heldNames.add(l.name)
 	}
 	t.dues.add(g)
 	t.memory += g.cost()
@@ -119,7 +120,7 @@ func (t *Table) end(e *Effect, position uint64, now int64) {
 	t.grants--
 	t.age(g.answer, position, now)
 	for _, name := range g.names {
-		l := t.locks[name]
+		l := t.locks.all[name]
 		l.grant, l.open = nil, true
 		t.heldNames.remove(name)
 	}
@@ -130,11 +131,11 @@ func (t *Table) end(e *Effect, position uint64, now int64) {
 
 // lock returns the lock of that name, and makes one if nobody uses it.
 func (t *Table) lock(name string) *lock {
-	l := t.locks[name]
+	l := t.locks.all[name]
 	if l == nil {
-		l = &lock{line: line{open: true}}
-		t.locks[name] = l
-		t.memory += lockCost + int64(len(name))
+		l = &lock{line: line{name: name, open: true}}
+		t.locks.put(name, l)
+		t.charge(lockCost+int64(len(name)), namePadding)
 	}
 	return l
 }

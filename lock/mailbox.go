@@ -5,8 +5,8 @@ import "bytes"
 // A box is a mailbox in which there are messages, or before which somebody waits.
 type box struct {
 	line
-	messages map[uint64]*message // all, by their numbers
-	ready    schedule[*message]  // those that are not lent, in the order of delivery
+	messages shrinkingMap[uint64, *message] // all, by their numbers
+	ready    schedule[*message]             // those that are not lent, in the order of delivery
 	bytes    int64
 }
 
@@ -37,8 +37,8 @@ func (t *Table) decideSend(r *Request) Decision {
 		return Decision{Number: a.number}
 	}
 	count, size := 1, int64(len(r.Body))
-	if b := t.boxes[r.Names[0]]; b != nil {
-		count, size = count+len(b.messages), size+b.bytes
+	if b := t.boxes.all[r.Names[0]]; b != nil {
+		count, size = count+len(b.messages.all), size+b.bytes
 	}
 	if count > t.options.MaxMessages || size > t.options.MaxBytes {
 		return Decision{Status: Full}
@@ -47,7 +47,7 @@ func (t *Table) decideSend(r *Request) Decision {
 }
 
 func (t *Table) decideReceive(r *Request, w *Waiter) Decision {
-	b := t.boxes[r.Names[0]]
+	b := t.boxes.all[r.Names[0]]
 	if b == nil || !b.opensTo(w) {
 		return Decision{Status: Busy}
 	}
@@ -74,8 +74,8 @@ func (t *Table) decideAck(r *Request) Decision {
 }
 
 func (t *Table) message(name string, number uint64) *message {
-	if b := t.boxes[name]; b != nil {
-		return b.messages[number]
+	if b := t.boxes.all[name]; b != nil {
+		return b.messages.all[number]
 	}
 	return nil
 }
@@ -85,11 +85,13 @@ func (t *Table) send(e *Effect, position uint64, now int64) {
 	if t.message(name, position) != nil {
 		return
 	}
-	m := &message{timer: timer{number: position}, box: [1]string{name}, body: bytes.Clone(e.Body)}
 	b := t.box(name)
-	b.messages[position] = m
+	m := &message{timer: timer{number: position}, box: [1]string{b.name}, body: bytes.Clone(e.Body)}
+	t.padding -= b.messages.unused()
+	b.messages.put(position, m)
+	t.padding += b.messages.unused()
 	b.bytes += int64(len(m.body))
-	t.memory += m.cost()
+	t.charge(m.cost(), m.padding())
 	t.messages++
 	t.messageBytes += int64(len(m.body))
 	b.putBack(m)
@@ -101,7 +103,7 @@ func (t *Table) take(e *Effect, position uint64, now int64) {
 	if m == nil || m.token != 0 {
 		return
 	}
-	t.boxes[e.Names[0]].pick(m)
+	t.boxes.all[e.Names[0]].pick(m)
 	m.token, m.lease, m.due = position, e.TTL, expiry(now, e.TTL)
 	t.dues.add(m)
 }
@@ -113,7 +115,7 @@ func (t *Table) giveBack(e *Effect, position uint64) {
 		if m.expiries++; m.requeued() {
 			m.expiries = position
 		}
-		t.boxes[e.Names[0]].putBack(m)
+		t.boxes.all[e.Names[0]].putBack(m)
 	}
 }
 
@@ -122,15 +124,17 @@ func (t *Table) remove(e *Effect) {
 	if m == nil {
 		return
 	}
-	b := t.boxes[e.Names[0]]
+	b := t.boxes.all[e.Names[0]]
 	if m.token != 0 {
 		t.dues.remove(m)
 	} else {
 		b.pick(m)
 	}
-	delete(b.messages, m.number)
+	t.padding -= b.messages.unused()
+	b.messages.remove(m.number)
+	t.padding += b.messages.unused()
 	b.bytes -= int64(len(m.body))
-	t.memory -= m.cost()
+	t.charge(-m.cost(), -m.padding())
 	t.messages--
 	t.messageBytes -= int64(len(m.body))
 }
@@ -153,12 +157,12 @@ func (b *box) pick(m *message) {
 
 // box returns the mailbox of that name, and makes one if nobody uses it.
 func (t *Table) box(name string) *box {
-	b := t.boxes[name]
+	b := t.boxes.all[name]
 	if b == nil {
-		b = &box{messages: map[uint64]*message{}}
-		t.boxes[name] = b
+		b = &box{line: line{name: name}}
+		t.boxes.put(name, b)
 		t.boxNames.add(name)
-		t.memory += boxCost + int64(len(name))
+		t.charge(boxCost+int64(len(name)), namePadding)
 	}
 	return b
 }

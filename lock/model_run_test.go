@@ -193,7 +193,7 @@ func (b *both) compare() {
 	if got, want := fmt.Sprint(history(copied)), fmt.Sprint(state); got != want {
 		b.Fatalf("a snapshot gives\n%s\nnot\n%s", got, want)
 	}
-	if len(b.waiters) == 0 && copied.Memory() != b.table.Memory() {
-		b.Fatalf("%d bytes, and %d in a copy", b.table.Memory(), copied.Memory())
+	if len(b.waiters) == 0 && copied.memory != b.table.memory {
+		b.Fatalf("%d bytes, and %d in a copy", b.table.memory, copied.memory)
 	}
 }

@@ -44,11 +44,11 @@ func (t *Table) recall(r *Request) (a *answer, id string) {
 		return nil, ""
 	}
 	if r.Owner != 0 {
-		if a = t.answers.known[r.key()]; a != nil {
+		if a = t.answers.known.all[r.key()]; a != nil {
 			return a, ""
 		}
 	}
-	a = t.answers.known[key(r.Op, r.Names, r.ID)]
+	a = t.answers.known.all[key(r.Op, r.Names, r.ID)]
 	if a != nil && a.owner != r.Owner && a.owner != 0 && r.Owner != 0 {
 		return nil, r.privateID()
 	}
@@ -77,7 +77,7 @@ func (a *answer) appendOwner(changes []Change, position uint64) []Change {
 }
 
 func (t *Table) setOwner(e *Effect) {
-	if a := t.answers.known[e.ID[1:]]; a != nil {
+	if a := t.answers.known.all[e.ID[1:]]; a != nil {
 		a.owner = Owner(e.Number)
 	}
 }

@@ -44,9 +44,9 @@ func (t *Table) DecidePurge(p Purge) (decisions []Decision, next Purge) {
 		case !p.advance(names):
 			return decisions, p
 		case p.Mailboxes:
-			p.pending = slices.Sorted(maps.Keys(t.boxes[p.after].messages))
+			p.pending = slices.Sorted(maps.Keys(t.boxes.all[p.after].messages.all))
 		default:
-			e = p.release(t.locks[p.after].grant, released)
+			e = p.release(t.locks.all[p.after].grant, released)
 		}
 		if e.Kind != 0 {
 			decisions = append(decisions, Decision{Effect: e})

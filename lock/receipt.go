@@ -1,6 +1,9 @@
 package lock
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 // A receipt is the stored result of a request with an ID. The Table keeps it as long as an answer,
 // and does not interpret it. It is logged as one or more Answered effects, whose IDs are
@@ -34,21 +37,29 @@ func AppendReceipt(decisions []Decision, id ReceiptID, data []byte) []Decision {
 
 // ReceiptCost returns how much memory a receipt of n bytes occupies.
 func ReceiptCost(n int) int64 {
-	return int64(n) + int64((n+receiptPart-1)/receiptPart)*(receiptCost+int64(receiptHeader))
+	parts := int64((n + receiptPart - 1) / receiptPart)
+	lastKey := receiptHeader + n%receiptPart
+	return int64(n) + parts*(receiptCost+int64(receiptHeader)) + keyPadding(int64(lastKey))
 }
 
 // Receipt returns the size of a receipt and the position of its record, or zeros if there is none.
 func (t *Table) Receipt(id ReceiptID) (size int, position uint64) {
-	for _, part := range t.answers.receipts[id] {
-		size, position = size+len(part.key)-receiptHeader, part.position
+	for part := t.answers.receipts.all[id]; part != nil; part = part.previous {
+		size += len(part.key) - receiptHeader
+		position = max(position, part.position)
 	}
 	return size, position
 }
 
 // ReadReceipt appends the data of a receipt to dst.
 func (t *Table) ReadReceipt(dst []byte, id ReceiptID) []byte {
-	for _, part := range t.answers.receipts[id] {
-		dst = append(dst, part.key[receiptHeader:]...)
+	size, _ := t.Receipt(id)
+	end := len(dst) + size
+	dst = slices.Grow(dst, size)[:end]
+	for part := t.answers.receipts.all[id]; part != nil; part = part.previous {
+		data := part.key[receiptHeader:]
+		end -= len(data)
+		copy(dst[end:], data)
 	}
 	return dst
 }
@@ -64,12 +75,16 @@ func receiptOf(key string) (id ReceiptID, ok bool) {
 
 // keepPart adds the next part of a receipt. Like answer, it returns nil for one that is known.
 func (t *Table) keepPart(id ReceiptID, e *Effect) *answer {
-	parts := t.answers.receipts[id]
-	if e.Number != uint64(len(parts)) {
+	last := t.answers.receipts.all[id]
+	next := uint64(0)
+	if last != nil {
+		next = last.number + 1
+	}
+	if e.Number != next {
 		return nil
 	}
-	part := &answer{key: e.ID, number: e.Number}
-	t.answers.receipts[id] = append(parts, part)
-	t.memory += part.cost()
+	part := &answer{key: e.ID, number: e.Number, previous: last}
+	t.answers.receipts.put(id, part)
+	t.charge(part.cost(), part.padding())
 	return part
 }

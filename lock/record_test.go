@@ -130,7 +130,7 @@ func checkCopy(t *testing.T, table *Table) {
 
 // drain lets all leases end and receives all messages. Nothing is left then.
 func drain(t *testing.T, table *Table, position uint64) {
-	for name := range table.boxes {
+	for name := range table.boxes.all {
 		table.Wait(&Request{Op: Receive, Names: []string{name}, Wait: MaxTTL}, nil, 0)
 	}
 	steps := 10*position + 1000
@@ -149,12 +149,12 @@ func drain(t *testing.T, table *Table, position uint64) {
 				continue
 			}
 			r := &d.Waiter.request
-			if b := table.boxes[r.Names[0]]; b != nil && len(b.messages) > 0 {
+			if b := table.boxes.all[r.Names[0]]; b != nil && len(b.messages.all) > 0 {
 				table.Wait(r, nil, now)
 			}
 		}
 	}
-	if len(table.locks)+len(table.boxes)+len(table.answers.known)+len(table.dues)+len(table.patience) > 0 || table.Memory() != 0 {
+	if len(table.locks.all)+len(table.boxes.all)+len(table.answers.known.all)+len(table.dues)+len(table.patience) > 0 || table.Memory() != 0 {
 		t.Fatalf("%d bytes are left, and %v", table.Memory(), history(table))
 	}
 }

@@ -46,5 +46,8 @@ func (s *schedule[T]) Pop() any {
 	x := (*s)[last]
 	clear((*s)[last:])
 	*s = (*s)[:last]
+	if cap(*s) > minEntries && last < cap(*s)/4 {
+		*s = append(make(schedule[T], 0, 2*last), *s...)
+	}
 	return x
 }

@@ -17,8 +17,8 @@ func (t *Table) State() []Change {
 			changes = g.answer.appendOwner(changes, g.number)
 		}
 	}
-	for _, b := range t.boxes {
-		for _, m := range b.messages {
+	for _, b := range t.boxes.all {
+		for _, m := range b.messages.all {
 			changes = append(changes, Change{m.number, Effect{Kind: Sent, Names: m.box[:], Body: m.body}})
 			changes = m.appendExpiries(changes)
 			if m.token != 0 {
@@ -26,8 +26,7 @@ func (t *Table) State() []Change {
 			}
 		}
 	}
-	for e := t.answers.aging.Front(); e != nil; e = e.Next() {
-		a := e.Value.(*answer)
+	for a := t.answers.oldest; a != nil; a = a.newer {
 		changes = append(changes, Change{a.position, Effect{Kind: Answered, ID: a.key, Number: a.number}})
 		changes = a.appendOwner(changes, a.position)
 	}
@@ -51,9 +50,9 @@ func (m *message) appendExpiries(changes []Change) []Change {
 
 // stateSize is at least the number of changes in State, not counting expired leases and owners.
 func (t *Table) stateSize() int {
-	n := len(t.dues) + t.answers.aging.Len()
-	for _, b := range t.boxes {
-		n += len(b.messages)
+	n := len(t.dues) + t.answers.aging
+	for _, b := range t.boxes.all {
+		n += len(b.messages.all)
 	}
 	return n
 }
@@ -78,7 +77,7 @@ func (t *Table) Held(prefix string, now int64) []Held { return t.HeldIn(Range{Pr
 // HeldIn returns the held locks in r. It takes time in proportion to its result.
 func (t *Table) HeldIn(r Range, now int64) (found []Held) {
 	for name := range t.heldNames.within(r) {
-		l := t.locks[name]
+		l := t.locks.all[name]
 		found = append(found, Held{name, l.grant.number, l.grant.left(now), l.waiters()})
 	}
 	return found
@@ -102,8 +101,8 @@ func (t *Table) Mailboxes(prefix string) []Mailbox { return t.MailboxesIn(Range{
 // MailboxesIn returns the mailboxes in r. It takes time in proportion to its result.
 func (t *Table) MailboxesIn(r Range) (found []Mailbox) {
 	for name := range t.boxNames.within(r) {
-		b := t.boxes[name]
-		found = append(found, Mailbox{name, len(b.messages), len(b.messages) - len(b.ready), b.bytes, b.waiters()})
+		b := t.boxes.all[name]
+		found = append(found, Mailbox{name, len(b.messages.all), len(b.messages.all) - len(b.ready), b.bytes, b.waiters()})
 	}
 	return found
 }

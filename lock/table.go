@@ -15,17 +15,20 @@ type Options struct {
 // lock, and gives it the time, in milliseconds since any moment.
 type Table struct {
 	options  Options
-	locks    map[string]*lock
-	boxes    map[string]*box
+	locks    shrinkingMap[string, *lock]
+	boxes    shrinkingMap[string, *box]
 	answers  answers
 	dues     schedule[timed]   // of the *grant and *message whose time runs
 	patience schedule[*Waiter] // of all who wait
 	ready    list.List         // of *Waiter: Next can grant what they want
-	repeated map[string]*Waiter
+	repeated shrinkingMap[string, *Waiter]
 	arrivals uint64
 	newest   uint64
 	memory   int64
+	padding  int64 // see Memory
 	latest   int64 // the latest time at which anything happened: it never goes back
+
+	replaying bool // from Replay until Restart
 
 	heldNames, boxNames index
 
@@ -34,12 +37,7 @@ type Table struct {
 }
 
 // New returns an empty Table.
-func New(o Options) *Table {
-	return &Table{
-		options: o, locks: map[string]*lock{}, boxes: map[string]*box{},
-		answers: answers{known: map[string]*answer{}, receipts: map[ReceiptID][]*answer{}}, repeated: map[string]*Waiter{},
-	}
-}
+func New(o Options) *Table { return &Table{options: o} }
 
 // Position returns the position of the newest change. A reply, whatever it says,
 // waits until the log is stable up to it.
@@ -141,7 +139,10 @@ func (t *Table) Apply(d *Decision, position uint64, now int64) {
 
 // Replay makes an effect true again that was logged at position. Effects are
 // replayed in the order of their positions, and then Restart is called.
-func (t *Table) Replay(e *Effect, position uint64) { t.change(e, position, 0) }
+func (t *Table) Replay(e *Effect, position uint64) {
+	t.replaying = true
+	t.change(e, position, 0)
+}
 
 func (t *Table) change(e *Effect, position uint64, now int64) {
 	if e.Kind == 0 {
@@ -182,6 +183,7 @@ func (t *Table) change(e *Effect, position uint64, now int64) {
 // Restart gives every lease its full time again, and every answer, from now on: what
 // was replayed knows no time, and nothing may end early.
 func (t *Table) Restart(now int64) {
+	t.replaying = false
 	now = max(now, t.latest)
 	for _, x := range t.dues {
 		x.when().due = leaseEnd(x, now)

@@ -4,8 +4,9 @@ import "container/list"
 
 // A line is where one waits for a lock or a mailbox.
 type line struct {
+	name    string     // grants and messages share this copy
 	open    bool       // the lock is free, the mailbox has a message
-	waiting *list.List // of *Waiter, in the order of their arrival; nil until there is one
+	waiting *list.List // of *Waiter, in the order of their arrival; nil if there is none
 }
 
 func (l *line) waiters() int {
@@ -65,13 +66,13 @@ func (t *Table) Wait(r *Request, handle any, now int64) (w, former *Waiter) {
 	t.patience.add(w)
 	t.memory += w.cost()
 	id := r.key()
-	if former = t.repeated[id]; former != nil {
+	if former = t.repeated.all[id]; former != nil {
 		t.replace(former, w)
 	} else {
 		t.join(w)
 	}
 	if id != "" {
-		t.repeated[id] = w
+		t.repeated.put(id, w)
 	}
 	return w, former
 }
@@ -119,6 +120,9 @@ func (t *Table) Leave(w *Waiter) {
 	}
 	for _, p := range w.places {
 		p.line.waiting.Remove(p.at)
+		if p.line.waiting.Len() == 0 {
+			p.line.waiting = nil
+		}
 	}
 	if w.ready != nil {
 		t.ready.Remove(w.ready)
@@ -126,7 +130,7 @@ func (t *Table) Leave(w *Waiter) {
 	w.places, w.ready = nil, nil
 	t.patience.remove(w)
 	t.memory -= w.cost()
-	delete(t.repeated, w.request.key())
+	t.repeated.remove(w.request.key())
 	for _, name := range w.request.Names {
 		t.update(name)
 	}
@@ -135,19 +139,19 @@ func (t *Table) Leave(w *Waiter) {
 // update is called for a name when something about it has changed: whoever is next
 // may be able to go, and what nobody uses is forgotten.
 func (t *Table) update(name string) {
-	if l := t.locks[name]; l != nil {
+	if l := t.locks.all[name]; l != nil {
 		t.call(&l.line)
 		if l.grant == nil && l.waiters() == 0 {
-			delete(t.locks, name)
-			t.memory -= lockCost + int64(len(name))
+			t.locks.remove(name)
+			t.charge(-lockCost-int64(len(name)), -namePadding)
 		}
 	}
-	if b := t.boxes[name]; b != nil {
+	if b := t.boxes.all[name]; b != nil {
 		t.call(&b.line)
-		if len(b.messages) == 0 && b.waiters() == 0 {
-			delete(t.boxes, name)
+		if len(b.messages.all) == 0 && b.waiters() == 0 {
+			t.boxes.remove(name)
 			t.boxNames.remove(name)
-			t.memory -= boxCost + int64(len(name))
+			t.charge(-boxCost-int64(len(name)), -namePadding)
 		}
 	}
 }
@@ -169,7 +173,7 @@ type Queued struct {
 
 // Queue returns the first n waiters of a lock, in order.
 func (t *Table) Queue(name string, n int, now int64) (queue []Queued) {
-	l := t.locks[name]
+	l := t.locks.all[name]
 	if l == nil || l.waiting == nil {
 		return nil
 	}

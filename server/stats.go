@@ -153,6 +153,7 @@ func (e *env) eachStat(q *backend.Query, value func(name string, v any), counter
 	}
 	value("watchers", e.stats.Watchers.Load())
 	counter("slow_watchers", e.stats.SlowWatchers.Load())
+	value("result_bytes", t.Locks.ResultBytes)
 	age := int64(0)
 	if t.PreparedSince != 0 {
 		age = max(0, e.now()-t.PreparedSince)

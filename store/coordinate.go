@@ -76,6 +76,9 @@ func (t *Table) decideCoordination(c *Coordination, res *Result) (status Status,
 	if status := t.refuseReceipt(c, &c.Answer); status != OK {
 		return status, nil
 	}
+	if c.storesResult(waits) && !t.resultFits(ofCoordination, maxReceiptHead+len(c.Answer.Body)) {
+		return NoMemory, nil
+	}
 	if cost > 0 && !t.arena.holds(cost) {
 		return NoMemory, nil
 	}

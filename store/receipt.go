@@ -52,6 +52,22 @@ func appendNumbers(dst []byte, numbers ...uint64) []byte {
 	return dst
 }
 
+func numbersSize(numbers ...uint64) (size int) {
+	for _, n := range numbers {
+		size += binread.UvarintSize(n)
+	}
+	return size
+}
+
+// storedNumbers returns what precedes the value of out in a stored result.
+func storedNumbers(out *Outcome, fresh bool) [7]uint64 {
+	numbers := [...]uint64{uint64(out.Status), 0, out.Item.CAS, out.Number, uint64(out.Item.Flags), uint64(out.Item.Expiry), uint64(len(out.Value))}
+	if fresh {
+		numbers[1] = 1
+	}
+	return numbers
+}
+
 // replayTransaction answers tx from its receipt, and reports whether there is one.
 func (t *Table) replayTransaction(tx *Transaction, res *Result) bool {
 	r, position, status := t.findReceipt(tx.Receipt, res.Room)
@@ -85,17 +101,27 @@ func (t *Table) addReceipt(w *work, tx *Transaction, status Status, res *Result)
 	if status == OK && !w.unbounded && w.read+w.written > MaxTransaction {
 		return TooLarge, 0 // the values that it read are in its record too
 	}
-	data := appendNumbers(append(make([]byte, 0, 64), tx.Receipt.Digest[:]...), uint64(status), uint64(tx.Failed))
-	for i := 0; status == OK && i < len(tx.Outcomes); i++ {
-		out, fresh := &tx.Outcomes[i], uint64(0)
-		if w.steps[i].fresh {
-			fresh = 1
-		}
-		data = appendNumbers(data, uint64(out.Status), fresh, out.Item.CAS, out.Number, uint64(out.Item.Flags), uint64(out.Item.Expiry), uint64(len(out.Value)))
-		data = append(data, out.Value...)
+	outcomes := tx.Outcomes
+	if status != OK {
+		outcomes = nil
 	}
-	if cost := lock.ReceiptCost(len(data)); !t.arena.holds(cost) {
+	size := len(tx.Receipt.Digest) + numbersSize(uint64(status), uint64(tx.Failed))
+	for i := range outcomes {
+		numbers := storedNumbers(&outcomes[i], w.steps[i].fresh)
+		size += numbersSize(numbers[:]...) + len(outcomes[i].Value)
+	}
+	if !t.resultFits(ofTransaction, size) {
+		t.refused.Add(1)
+		return NoMemory, 0
+	}
+	if cost := lock.ReceiptCost(size); !t.arena.holds(cost) {
 		return NoMemory, pagesOf(cost)
+	}
+	data := appendNumbers(append(make([]byte, 0, size), tx.Receipt.Digest[:]...), uint64(status), uint64(tx.Failed))
+	for i := range outcomes {
+		numbers := storedNumbers(&outcomes[i], w.steps[i].fresh)
+		data = appendNumbers(data, numbers[:]...)
+		data = append(data, outcomes[i].Value...)
 	}
 	if status == OK {
 		w.decisions = lock.AppendReceipt(w.decisions, tx.Receipt.ID, data)
@@ -134,7 +160,7 @@ func (t *Table) replayCoordination(c *Coordination, now int64, room func(int) []
 
 // receiptFor returns the decisions that store d as the result of c, if it is one to be stored.
 func (c *Coordination) receiptFor(d *lock.Decision) []lock.Decision {
-	if c.Receipt == nil || d.Status != lock.OK && d.Status != lock.Lost {
+	if c.Receipt == nil || !isStored(d) {
 		return nil
 	}
 	data := appendNumbers(append([]byte(nil), c.Receipt.Digest[:]...), uint64(d.Status), uint64(d.Effect.Kind), d.Number, uint64(d.TTL), uint64(len(d.Body)))
@@ -155,8 +181,12 @@ func (t *Table) refuseReceipt(c *Coordination, d *lock.Decision) Status {
 	if len(d.Body) > MaxTransaction {
 		return TooLarge
 	}
-	if len(d.Body) > 0 && !t.frees(d) && !t.arena.holds(lock.ReceiptCost(maxReceiptHead+len(d.Body))) {
-		return NoMemory // a waiter was admitted before its message was known
+	size := maxReceiptHead + len(d.Body) // a waiter was admitted before its message was known
+	if size > smallResult && !t.resultFits(ofCoordination, size) {
+		return NoMemory
+	}
+	if len(d.Body) > 0 && !t.frees(d) && !t.arena.holds(lock.ReceiptCost(size)) {
+		return NoMemory
 	}
 	return OK
 }

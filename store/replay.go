@@ -245,6 +245,7 @@ func (t *Table) Restart(now int64, given uint64) {
 	if t.locks != nil {
 		t.pledgeAgain()
 		t.locks.Restart(now)
+		t.chargeLocks()
 		t.locksDue.Store(t.locks.Due())
 	}
 }

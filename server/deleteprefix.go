@@ -2,17 +2,32 @@ package server
 
 import (
 	"context"
+	"sync/atomic"
+	"time"
 
 	"weensydb/internal/backend"
 	"weensydb/wire"
 )
 
-// A prefixDeletion is a delete_prefix in progress. It runs on a goroutine of its own, and the
-// session waits for it as for a query.
+// The end of the input does not tell a client that has disconnected from one that still reads, as nc
+// does. Only maxUnattended deletions of such clients continue. The others end after unattendedGrace.
+const (
+	maxUnattended   = 1
+	unattendedGrace = time.Second
+
+	errUnattended = "SERVER_ERROR another delete_prefix of a closed connection is running"
+)
+
+// A prefixDeletion is a delete_prefix in progress. It runs on a goroutine of its own, which completes the
+// session's ticket.
 type prefixDeletion struct {
 	basicActivity
 	request backend.Deletion
-	cancel  context.CancelFunc // nil until it has started
+
+	patience   context.Context // nil until it has started; it ends with the deletion at the latest
+	cancel     context.CancelFunc
+	unattended bool        // the input has ended since
+	dropped    atomic.Bool // it was cancelled for that reason
 
 	// The goroutine's, until it completes the session's ticket.
 	deleted int
@@ -31,7 +46,16 @@ func (s *Session) beginDeletePrefix() {
 	s.start(d)
 }
 
+func (d *prefixDeletion) running(s *Session) bool { return d.cancel != nil && !s.ticket.Done() }
+
+func (d *prefixDeletion) ready(s *Session) bool { return !d.running(s) || s.in.eof && !d.unattended }
+
 func (d *prefixDeletion) step(s *Session) {
+	if d.running(s) {
+		d.unattended = true
+		go d.limitUnattended(s.env.server.unattended)
+		return
+	}
 	s.ticket.Reset()
 	switch {
 	case d.cancel != nil:
@@ -44,18 +68,29 @@ func (d *prefixDeletion) step(s *Session) {
 		s.blocked = s.routing.awaitRound(s)
 	default:
 		d.run(s.env.server.Direct(), s.ticket)
-		s.blocked = forTicket
 	}
 }
 
 // run starts the deletion, which completes t.
 func (d *prefixDeletion) run(host backend.Host, t *Ticket) {
-	patience, cancel := context.WithCancel(context.Background())
-	d.cancel = cancel
+	d.patience, d.cancel = context.WithCancel(context.Background())
 	go func() {
-		d.deleted, d.failure = host.DeletePrefix(context.Background(), patience, d.request)
+		d.deleted, d.failure = host.DeletePrefix(context.Background(), d.patience, d.request)
 		t.Complete()
 	}()
+}
+
+// limitUnattended holds one of the places until the deletion has ended, or cancels it if it gets none.
+func (d *prefixDeletion) limitUnattended(places chan struct{}) {
+	select {
+	case places <- struct{}{}:
+		<-d.patience.Done()
+		<-places
+	case <-time.After(unattendedGrace):
+		d.dropped.Store(true)
+		d.cancel()
+	case <-d.patience.Done():
+	}
 }
 
 func (d *prefixDeletion) reply(s *Session) {
@@ -63,6 +98,8 @@ func (d *prefixDeletion) reply(s *Session) {
 	case f == nil && s.req.NoReply:
 	case f == nil:
 		s.out.buf = wire.AppendNumbers(s.out.buf, "DELETED", uint64(d.deleted))
+	case f.Stage != backend.Unknown && d.dropped.Load():
+		s.hangUp(wire.PartialError(errUnattended, d.deleted))
 	case f.Reply == wire.ErrShard && s.misreadsError():
 		s.hangUp("")
 	case f.Stage != backend.Unknown && f.Reply != wire.ErrNotLeader && !s.leaving():

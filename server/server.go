@@ -98,6 +98,8 @@ type Server struct {
 	cut      atomic.Bool      // connections are to be closed at once
 	portable bool             // there are no loops
 
+	unattended chan struct{} // holds a token for each deletion that continues after the end of its input
+
 	usersWatched          sync.Once
 	openLoops, closeLoops sync.Once
 	loops                 loops
@@ -131,6 +133,8 @@ func New(c Config) *Server {
 		portable:  portableOnly,
 		done:      make(chan struct{}),
 		listeners: map[net.Listener]listener{},
+
+		unattended: make(chan struct{}, maxUnattended),
 	}
 	s.cutOff, s.cutNow = context.WithCancel(context.Background())
 	s.callers = backend.NewCallers(s.cutOff.Done())

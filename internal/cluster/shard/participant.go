@@ -183,16 +183,18 @@ func isAttempt(name string) bool {
 	return strings.HasPrefix(name, store.BriefPromise) || strings.HasPrefix(name, store.ClientPromise)
 }
 
-// prepare returns the vote. Its status is backend.VoteTooLarge if it has more values than the coordinator allows.
+// prepare returns the vote. Its status is backend.VoteTooLarge if it has more values than the coordinator
+// allows, and ValueLen is then their size. Release 0.3.0 leaves that at 0.
 func (p *participant) prepare(tx *store.Transaction, large bool) []byte {
 	if p.config.Without == FreeReads && !slices.ContainsFunc(tx.Requests, func(r store.Request) bool { return r.Op != store.Get }) {
 		tx.Name = ""
 	}
 	res := results.Get().(*store.Result)
 	defer recycle(res)
-	limit := p.config.smallVote()
+	limit, lacked := p.config.smallVote(), 0
 	res.Room = func(n int) []byte {
 		if n > limit && !large {
+			lacked = n
 			return nil
 		}
 		return make([]byte, 0, n)
@@ -202,7 +204,7 @@ func (p *participant) prepare(tx *store.Transaction, large bool) []byte {
 		res.Status = store.NoMemory
 	}
 	if res.Status == store.NoRoom {
-		res.Status = backend.VoteTooLarge
+		res.Status, res.ValueLen = backend.VoteTooLarge, lacked
 	}
 	vote := backend.Codec{Data: make([]byte, 0, 128)}
 	codeVote(&vote, tx, res)

@@ -18,6 +18,13 @@ type transaction struct {
 	span  store.Span
 	keys  []string
 	large bool // a participant has more values than smallVote
+
+	lacked int // bytes of values that participants have withheld from the last attempt for that reason
+}
+
+// fits reports whether the client has room for the values that participants have withheld.
+func (t *transaction) fits() bool {
+	return t.lacked == 0 || t.result.Room == nil || t.result.Room(t.lacked) != nil
 }
 
 // The coordinator's memory for votes is limited: only one transaction in each lane may have large ones.
@@ -124,6 +131,10 @@ func (c *coordinator) transact(r request) {
 func (c *coordinator) converge(t *transaction) bool {
 	const freeAttempts = 3
 	for n, lane := 0, false; n <= freeAttempts+len(t.span.Steps); n++ {
+		if !t.fits() { // large votes would only keep the keys locked for longer
+			c.refuse(t.request, store.NoRoom)
+			return true
+		}
 		if t.large = t.large || n == freeAttempts; t.large && !lane { // a lane is never locked after the reservation
 			name := laneLock + strconv.FormatUint(c.attempts%lanes, 10)
 			c.lock(never, name)
@@ -226,7 +237,7 @@ func (c *coordinator) gatherVotes(t *transaction, d *decision) (reached bool) {
 	for _, p := range parts {
 		p.call = c.start(p.shard, &message{kind: prepareKind, tx: &p.tx, large: t.large})
 	}
-	reached = true
+	reached, t.lacked = true, 0
 	res := results.Get().(*store.Result)
 	defer recycle(res)
 	for _, p := range parts {
@@ -239,6 +250,9 @@ func (c *coordinator) gatherVotes(t *transaction, d *decision) (reached bool) {
 		if p.tx.Number != 0 { // it may have promised only to keep a failure true
 			d.votes = append(d.votes, vote{p.shard.ID, p.tx.Number})
 			c.local.follow(store.Numbers{Position: p.tx.Number})
+		}
+		if res.Status == backend.VoteTooLarge {
+			t.lacked += res.ValueLen
 		}
 		t.learn(p, res.Status)
 	}

@@ -105,7 +105,7 @@ func (db *DB) follow(ctx context.Context, r watch.Request, yield func(Event, err
 		return ErrKey
 	}
 	for !db.host().Stopped() {
-		for event, err := range db.host().Watch(ctx, r) {
+		for event, err := range watch.Whole(ctx, db.host().Watch(ctx, r)) {
 			if errors.Is(err, watch.ErrSlow) {
 				break
 			}

@@ -51,6 +51,8 @@ type dump struct {
 	order    uint64 // see backend.Query.Order
 	tour     backend.Tour
 	query    *query // in progress, or nil
+
+	allowance int // see backend.Query
 }
 
 // scans are queries with the memory for a bucket, which a stalled dump must not keep.
@@ -72,6 +74,8 @@ func (d *dump) step(s *Session) {
 		return
 	}
 	d.query = nil
+	d.allowance = q.Allowance
+	q.release(s) // the output may need the memory
 	defer scans.Put(q)
 	entries := q.Entries[:min(uint64(len(q.Entries)), d.left)]
 	d.room = d.put(s, entries)
@@ -99,6 +103,19 @@ func (*dump) leave(s *Session) {
 	s.sayNotLeader("")
 }
 
+func (d *dump) holding() int64 {
+	if d.query == nil {
+		return 0
+	}
+	return d.query.charged
+}
+
+func (d *dump) close(s *Session) {
+	if d.query != nil {
+		d.query.release(s)
+	}
+}
+
 // newScan returns the query for the next bucket.
 func (d *dump) newScan() *query {
 	q := scans.Get().(*query)
@@ -107,6 +124,7 @@ func (d *dump) newScan() *query {
 	q.Lengths = d.format == wire.Stats
 	q.Order = d.order
 	q.Tour = d.tour
+	q.Allowance = d.allowance
 	return q
 }
 

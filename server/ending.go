@@ -36,7 +36,7 @@ func (s *Session) leaveWait() {
 	inVain := backend.WaitedInVain(&s.op, &s.res)
 	if inVain && !s.laterKey && !s.routing.executedAhead() {
 		s.blocked = notBlocked
-		s.routing.endWindow(s)
+		s.routing.cancel(s)
 		s.sayNotLeader(wire.ErrNotLeader)
 	}
 }

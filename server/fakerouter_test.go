@@ -162,6 +162,9 @@ func (r *fakeRouter) connect(t *testing.T) *routedClient {
 	c := &routedClient{t: t, desk: desk{env: &env{Config: r.config(), router: r}}, memory: memory{dialect: wire.Memcache}}
 	t.Cleanup(func() {
 		c.resume().Close()
+		for _, w := range r.windows { // they are charged until the Router has finished
+			w.fail(backend.NoLeader)
+		}
 		if n := c.desk.env.Buffers.budget().Used(); n != 0 {
 			t.Errorf("%d bytes are charged after the session has closed", n)
 		}

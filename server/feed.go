@@ -4,9 +4,7 @@ import (
 	"context"
 	"iter"
 	"sync/atomic"
-	"time"
 
-	"weensydb/internal/admission"
 	"weensydb/internal/chans"
 	"weensydb/internal/watch"
 	"weensydb/lockcheck"
@@ -14,12 +12,10 @@ import (
 
 // A feed carries events from a goroutine, which may block, to a session, which may not.
 type feed struct {
-	cancel  context.CancelFunc
-	wake    func()
-	buffers *Buffers
-	room    chan struct{} // holds one token: bytes has decreased
-	bytes   atomic.Int64  // of the events that are not completely in the output; see eventBytes
-	charged atomic.Int64  // how many of them count against the buffer budget
+	cancel context.CancelFunc
+	wake   func()
+	room   chan struct{} // holds one token: bytes has decreased
+	bytes  atomic.Int64  // of the events that are not completely in the output; see watch.Event.Size
 
 	mu     lockcheck.Mutex // guards the rest
 	queue  []watch.Event
@@ -27,23 +23,14 @@ type feed struct {
 	repeat bool  // the session must report its position again
 }
 
-// feedBytes is how much a feed holds before it makes its source wait. One event may exceed it.
+// feedBytes is how much a feed holds before it makes its source wait. One event may exceed it, but
+// a large one is only a stub.
 const feedBytes = 8 << 10
 
-// eventBytes is roughly what an event takes, in memory and in the output.
-func eventBytes(event *watch.Event) int64 {
-	const overhead = 64
-	size := int64(overhead)
-	for i := range event.Changes {
-		size += int64(overhead + len(event.Changes[i].Key) + len(event.Changes[i].Value))
-	}
-	return size
-}
-
 // startFeed runs source until it ends or the feed is cancelled.
-func startFeed(b *Buffers, wake func(), source func(context.Context) iter.Seq2[watch.Event, error]) *feed {
+func startFeed(wake func(), source func(context.Context) iter.Seq2[watch.Event, error]) *feed {
 	ctx, cancel := context.WithCancel(context.Background())
-	f := &feed{cancel: cancel, wake: wake, buffers: b, room: make(chan struct{}, 1)}
+	f := &feed{cancel: cancel, wake: wake, room: make(chan struct{}, 1)}
 	go func() {
 		for event, err := range source(ctx) {
 			if f.put(event, err); err != nil || !f.awaitRoom(ctx) {
@@ -60,7 +47,7 @@ func (f *feed) put(event watch.Event, err error) {
 	first := len(f.queue) == 0
 	if f.err = err; err == nil {
 		f.queue = append(f.queue, event)
-		f.bytes.Add(eventBytes(&event))
+		f.bytes.Add(event.Size())
 	}
 	f.mu.Unlock()
 	if first {
@@ -69,25 +56,10 @@ func (f *feed) put(event watch.Event, err error) {
 }
 
 // awaitRoom waits until the feed may take another event, and reports false if ctx ends first.
-//
-// Watchers share their events, so charging each of them at once would make writers wait for
-// memory that is not in use. Only events that linger are charged, like the values that a slow
-// reader retains, and are reclaimed in the same way.
 func (f *feed) awaitRoom(ctx context.Context) bool {
-	if f.bytes.Load() < feedBytes {
-		return true
-	}
-	stalled := time.NewTimer(admission.StallGrace)
-	defer stalled.Stop()
-	defer func() { f.buffers.Retain(-f.charged.Swap(0)) }()
 	for f.bytes.Load() >= feedBytes {
 		select {
 		case <-f.room:
-		case <-stalled.C:
-			n := f.bytes.Load()
-			f.charged.Store(n)
-			f.buffers.Retain(n)
-			f.wake()
 		case <-ctx.Done():
 			return false
 		}
@@ -97,7 +69,7 @@ func (f *feed) awaitRoom(ctx context.Context) bool {
 
 // done notes that an event is completely in the output.
 func (f *feed) done(event *watch.Event) {
-	if f.bytes.Add(-eventBytes(event)) < feedBytes/2 {
+	if f.bytes.Add(-event.Size()) < feedBytes/2 {
 		chans.Signal(f.room)
 	}
 }
@@ -129,7 +101,7 @@ func (f *feed) take(position uint64) ([]watch.Event, error) {
 		return events, nil
 	case f.err == nil && repeat:
 		events = []watch.Event{{Position: position}}
-		f.bytes.Add(eventBytes(&events[0]))
+		f.bytes.Add(events[0].Size())
 	}
 	return events, f.err
 }

@@ -23,9 +23,9 @@ func (l holdingLog) Prepared() ([]store.Holding, uint64) {
 }
 
 // TestListIsCounted: a list that a client does not take costs the budget of the buffers as much as
-// it is memory, until it has gone; and one for which there is no room is refused.
+// it is memory, until it has gone, even if it exceeds the budget.
 func TestListIsCounted(t *testing.T) {
-	for _, c := range []struct{ keys, taken int }{{1000, 1 << 30}, {1000, 0}, {10_000, 0}} {
+	for _, c := range []struct{ keys, taken int }{{1000, 1 << 30}, {1000, 0}, {10_000, 0}, {10_000, 1 << 30}} {
 		s := newTestSession(holdingLog{newSlowLog(), c.keys})
 		s.Received(copy(s.Room(), "prepared\r\n"))
 		out, lent := "", s.env.Buffers.budget().Used()
@@ -37,11 +37,8 @@ func TestListIsCounted(t *testing.T) {
 			out += string(s.Output())
 			s.Sent(len(s.Output()))
 		}
+		out += string(s.Output())
 		switch {
-		case c.keys > 1000:
-			if want := "SERVER_ERROR out of memory writing get response\r\n"; string(s.Output()) != want {
-				t.Errorf("%d keys: %q", c.keys, s.Output())
-			}
 		case lent < int64(c.keys)*200:
 			t.Errorf("%d keys cost %d bytes", c.keys, lent)
 		case c.taken > 0 && (strings.Count(out, "HELD t ") != c.keys || !strings.HasSuffix(out, "END\r\n")):

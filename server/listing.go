@@ -2,7 +2,6 @@ package server
 
 import (
 	"slices"
-	"unsafe"
 
 	"weensydb/internal/backend"
 	"weensydb/lock"
@@ -39,7 +38,8 @@ func (l *nameList) step(s *Session) {
 		return
 	}
 	locks, mailboxes := q.Locks, q.Mailboxes
-	q.Locks, q.Mailboxes = nil, nil
+	q.DropAnswer()
+	q.release(s) // the output may need the memory
 	s.efforts -= len(locks) + len(mailboxes)
 	for _, h := range locks {
 		if !out.reserveReply() {
@@ -60,13 +60,15 @@ func (l *nameList) step(s *Session) {
 	}
 }
 
+func (l *nameList) holding() int64   { return l.query.charged }
+func (l *nameList) close(s *Session) { l.query.release(s) }
+
 // A preparedList lists the prepared transactions, which it holds in the buffer budget meanwhile.
 type preparedList struct {
 	basicActivity
-	query   query
-	rest    []store.Holding // nil until they have been fetched
-	told    int             // keys of rest[0] that are in the output
-	charged int64           // bytes
+	query query
+	rest  []store.Holding // nil until they have been fetched
+	told  int             // keys of rest[0] that are in the output
 }
 
 // beginPrepared answers prepared.
@@ -106,42 +108,24 @@ func (l *preparedList) step(s *Session) {
 	}
 }
 
-// fetch asks for the transactions, and takes the memory for them. Without that it postpones the
-// listing, which then asks again.
+// fetch asks for the transactions, and keeps the memory for those that the user may see.
 func (l *preparedList) fetch(s *Session) {
-	answered := l.query.ask(s)
+	q := &l.query
+	answered := q.ask(s)
 	if !answered {
 		return
 	}
-	all := l.query.Prepared
-	l.query.Prepared = nil
 	s.efforts = 0 // it looks at all of them
 	if s.env.users && s.login.grant.Restricted() {
-		all = slices.DeleteFunc(all, func(h store.Holding) bool { return !h.Within(s.login.grant.Permits) })
+		q.Prepared = slices.DeleteFunc(q.Prepared, func(h store.Holding) bool { return !h.Within(s.login.grant.Permits) })
 	}
-	if len(all) == 0 {
+	if len(q.Prepared) == 0 {
 		s.endListing()
 		return
 	}
-	cost := preparedCost(all)
-	acquired := s.acquire(cost)
-	if acquired {
-		l.rest, l.charged = all, cost
-		return
-	}
-	s.account.missing = max(cost, min(cost*9/8, s.env.Buffers.Limit()/2)) // the list may grow meanwhile
-	s.postponeOrRefuse()
-}
-
-// preparedCost returns the bytes that a listing keeps in memory, even if the transactions end meanwhile.
-func preparedCost(all []store.Holding) (cost int64) {
-	for i := range all {
-		cost += int64(unsafe.Sizeof(all[i])) + int64(len(all[i].Name))
-		for _, key := range all[i].Keys {
-			cost += int64(unsafe.Sizeof(key)) + int64(len(key))
-		}
-	}
-	return cost
+	size := int64(q.AnswerBytes())
+	s.env.Buffers.refund(q.charged - size)
+	l.rest, q.charged = q.Prepared, size
 }
 
 // leave does not wait for a listing that has not begun, since that may be waiting for memory.
@@ -152,5 +136,5 @@ func (l *preparedList) leave(s *Session) {
 	}
 }
 
-func (l *preparedList) holding() int64   { return l.charged }
-func (l *preparedList) close(s *Session) { s.env.Buffers.refund(l.charged) }
+func (l *preparedList) holding() int64   { return l.query.charged }
+func (l *preparedList) close(s *Session) { l.query.release(s) }

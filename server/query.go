@@ -12,12 +12,18 @@ type query struct {
 	backend.Query
 	submitted bool // the backend has it, or has completed the session's ticket for it
 	whole     bool // it is the only one for its reply, so no part of that has been sent
+
+	charged int64 // bytes of the buffer budget, for the answer to a listing
 }
 
 // ask submits q, and reports whether it has its answer. Otherwise the step must return. It is repeated
-// when the answer has come, and then calls ask again. If q fails, ask ends the activity.
+// when there is memory or the answer has come, and then calls ask again. If q fails, ask ends the activity.
+// The activity calls release when it has used the answer to a listing, and in close.
 func (q *query) ask(s *Session) (answered bool) {
 	if !q.submitted {
+		if q.Lists() && !q.acquire(s) {
+			return false
+		}
 		s.ticket.Reset()
 		done := s.db().Query(&q.Query, s.ticket)
 		if !done {
@@ -27,6 +33,11 @@ func (q *query) ask(s *Session) (answered bool) {
 		}
 	}
 	q.submitted = false
+	if errors.Is(q.Err, backend.ErrAllowance) {
+		q.release(s)
+		s.efforts = 0 // the backend has looked at all of it
+		return false
+	}
 	s.out.newest = max(s.out.newest, q.Barrier)
 	if q.Err != nil {
 		q.fail(s)
@@ -34,6 +45,27 @@ func (q *query) ask(s *Session) (answered bool) {
 		return false
 	}
 	return true
+}
+
+// acquire gets the memory for the answer, or else postpones the session.
+func (q *query) acquire(s *Session) (ok bool) {
+	acquired, ok := s.acquireUpTo(int64(q.Allow()))
+	if ok {
+		q.charged = acquired
+	} else {
+		s.postpone()
+	}
+	return ok
+}
+
+// release refunds the memory for the answer. If the backend still has q, that happens when it has finished.
+func (q *query) release(s *Session) {
+	if q.submitted {
+		s.env.Buffers.refundAfter(s.ticket, q.charged)
+	} else {
+		s.env.Buffers.refund(q.charged)
+	}
+	q.charged = 0
 }
 
 // fail reports the error of q.

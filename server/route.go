@@ -13,7 +13,9 @@ type routing struct {
 	direct   bool          // the session has entered term for this turn
 	relative bool          // the TTLs in op count from backend.Origin
 	delayed  bool          // a window has waited for a leader since the input was last empty
+	shed     bool          // the wait of op has been given up to free memory
 	window   *window       // from when it is sent until its last result is used; otherwise nil
+	copied   int64         // bytes of the buffer budget, for the Router's copy of the requests
 
 	gathering  gathering
 	gatherWait *gatherWait // while the session is blocked forRequests
@@ -115,15 +117,17 @@ func (r *routing) send(s *Session) reason {
 	if r.awaitsRound(s, &s.op) {
 		return r.awaitRound(s)
 	}
+	hasMemory := r.acquire(s)
+	if !hasMemory {
+		return notSent(&s.res, store.NoRoom)
+	}
 	skippedInWindow := r.window != nil
 	if s.tx != nil || !windowed(s.req.Op) || skippedInWindow {
-		return resultOrWait(s.env.router.Execute(&s.op, &s.res, s.ticket))
-	}
-	if need := s.ticket.Need; need > 0 { // the last attempt has found a larger value than it could return
-		room := s.room(need)
-		if room == nil {
-			return notSent(&s.res, store.NoRoom)
+		done := s.env.router.Execute(&s.op, &s.res, s.ticket)
+		if done {
+			r.refundCopy(s)
 		}
+		return resultOrWait(done)
 	}
 	r.window = newWindow(s)
 	mayGrow := r.window.addFollowing(s)
@@ -131,11 +135,45 @@ func (r *routing) send(s *Session) reason {
 		r.gatherWait = r.gathering.wait(s, r.window.Count)
 		if r.gatherWait != nil {
 			r.endWindow(s)
+			r.refundCopy(s)
 			return forRequests
 		}
 	}
 	r.window.send(s)
 	return forResult
+}
+
+// acquire gets the memory for sending op. If that fails, the caller tries again after postpone.
+func (r *routing) acquire(s *Session) bool {
+	need := s.ticket.Need // the last attempt has found a larger value than it could return
+	if need > 0 && s.room(need) == nil {
+		return false
+	}
+	size := backend.RequestBytes(&s.op)
+	if size <= smallBuffer {
+		return true
+	}
+	acquired, ok := s.acquireUpTo(int64(size))
+	if ok {
+		r.copied = acquired
+	}
+	return ok
+}
+
+func (r *routing) refundCopy(s *Session) {
+	s.env.Buffers.refund(r.copied)
+	r.copied = 0
+}
+
+// holding returns how many bytes r has of the buffer budget.
+func (r *routing) holding() int64 { return r.copied + r.window.holding() }
+
+// cancel drops the window of a session that will execute nothing more. What the Router still has stays
+// charged until it has finished.
+func (r *routing) cancel(s *Session) {
+	s.env.Buffers.refundAfter(s.ticket, r.copied)
+	r.copied = 0
+	r.endWindow(s)
 }
 
 // notSent makes res the result of a request that the session refuses to send.
@@ -170,6 +208,8 @@ func (r *routing) awaitRound(s *Session) reason {
 // noteResult is called when the session has collected a result from its ticket.
 func (r *routing) noteResult(s *Session) {
 	r.delayed = r.delayed || s.ticket.Delayed
+	r.shed = false
+	r.refundCopy(s)
 	if r.window != nil {
 		r.window.chargeResults(s.env.Buffers)
 	}

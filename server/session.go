@@ -126,7 +126,7 @@ func (s *Session) cancelWork() {
 	s.ticket.Discard()
 	s.login.cancelAttempt()
 	s.endActivity()
-	s.routing.endWindow(s)
+	s.routing.cancel(s)
 	s.account.dropClaim(s.env.Buffers)
 	s.pending = false
 	if s.blocked != forResult {

@@ -26,7 +26,7 @@ var errReclaimed = errors.New("the client is not reading its replies, and other 
 // holding returns how many bytes the session is charged.
 func (s *Session) holding() int64 {
 	n := bufferCost(cap(s.in.buf)) + bufferCost(cap(s.out.buf)) + s.out.stream.cost
-	n += s.routing.window.holding() + s.tx.holding()
+	n += s.routing.holding() + s.tx.holding()
 	if s.activity != nil {
 		n += s.activity.holding()
 	}
@@ -47,6 +47,13 @@ func (s *Session) acquire(n int64) bool {
 		return false
 	}
 	return true
+}
+
+// acquireUpTo is acquire for memory that is never a reason to refuse a request. It takes the rest of the
+// whole budget if n exceeds that, and returns what it has charged.
+func (s *Session) acquireUpTo(n int64) (acquired int64, ok bool) {
+	n = max(0, min(n, s.env.Buffers.Limit()-s.holding()))
+	return n, s.acquire(n)
 }
 
 // acquireBuffer is acquire for a buffer of at least n bytes. It returns nil on failure.
@@ -126,6 +133,13 @@ func (a *account) reset(b *Buffers) {
 	a.moved = 0
 }
 
+// refundAfter refunds n bytes when the backend has completed t, for a session that ends earlier.
+func (b *Buffers) refundAfter(t *Ticket, n int64) {
+	if n > 0 {
+		t.Finally(func() { b.refund(n) })
+	}
+}
+
 // dropClaim withdraws the claim, if there is one, when the session ends.
 func (a *account) dropClaim(b *Buffers) {
 	if a.claim != nil {
@@ -155,7 +169,7 @@ func (s *Session) stall() admission.Stall {
 
 // stallOfResult is stall for a request that the backend has.
 func (s *Session) stallOfResult() admission.Stall {
-	canGiveUp := s.ticket.Cancel != nil && !s.ticket.Done()
+	canGiveUp := s.ticket.Cancel != nil && !s.ticket.Done() && !s.routing.shed
 	switch {
 	case !canGiveUp:
 		return admission.NotStalled
@@ -229,6 +243,7 @@ func (s *Session) shed() {
 	switch {
 	case s.blocked == forResult:
 		s.GiveUp()
+		s.routing.shed = true
 	case s.activity != nil:
 		s.activity.shed(s)
 	default:

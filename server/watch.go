@@ -22,6 +22,8 @@ type watcher struct {
 	position uint64 // of the last complete event in the output
 
 	events []watch.Event // taken from feed; the first may be partly in the output
+	loan   *watch.Loan   // for the stubs of the first; nil until it is their turn
+	whole  watch.Event   // the first without stubs, once it is partly in the output
 	change int           // how many of its changes have been begun
 	value  []byte        // the rest of the value of the last of these
 }
@@ -53,7 +55,7 @@ func (s *Session) beginWatch() {
 	db := s.env.Backend
 	r := watch.Request{Key: bytes.Clone(s.req.Arg), Exact: s.req.Op == wire.WatchKey, Resume: s.req.Delta != 0, After: s.req.Compare}
 	once := s.req.Op == wire.Position
-	f := startFeed(s.env.Buffers, s.wake, func(ctx context.Context) iter.Seq2[watch.Event, error] {
+	f := startFeed(s.wake, func(ctx context.Context) iter.Seq2[watch.Event, error] {
 		if !once {
 			return db.Watch(ctx, r)
 		}
@@ -72,11 +74,19 @@ func (s *Session) beginWatch() {
 func (w *watcher) midEvent() bool { return w.change > 0 }
 
 func (w *watcher) ready(s *Session) bool {
-	if len(w.events) > 0 || w.feed.ready() {
+	if w.hasEvent() {
 		return true
 	}
 	mustProbe := s.in.eof && !w.probed
 	return w.open && (s.in.size() > 0 || mustProbe || s.env.shuttingDown())
+}
+
+// hasEvent reports whether there is an event to put into the output, or the feed has ended.
+func (w *watcher) hasEvent() bool {
+	if w.loan != nil && !w.midEvent() {
+		return w.loan.Ready()
+	}
+	return len(w.events) > 0 || w.feed.ready()
 }
 
 func (e *env) shuttingDown() bool { return e.server != nil && e.server.stopped() }
@@ -111,7 +121,10 @@ func (w *watcher) step(s *Session) {
 	case len(event.Changes) == 0:
 		s.out.buf = wire.AppendNumbers(s.out.buf, "PROGRESS", event.Position)
 	default:
-		complete := w.putChange(s, event)
+		if !w.midEvent() && !w.load(s, event) {
+			return
+		}
+		complete := w.putChange(s, &w.whole)
 		if !complete {
 			return
 		}
@@ -119,9 +132,38 @@ func (w *watcher) step(s *Session) {
 	w.dropEvent()
 }
 
+// load makes whole the event with the changes behind its stubs, and reports whether it has. Otherwise the
+// step is repeated when there is memory for them, or they have arrived.
+func (w *watcher) load(s *Session, event *watch.Event) bool {
+	if event.DeferredSize() == 0 {
+		w.whole = *event
+		return true
+	}
+	if w.loan == nil {
+		acquired, ok := s.acquireUpTo(event.Missing())
+		if !ok {
+			s.postpone()
+			return false
+		}
+		w.loan = event.Load(s.wake)
+		s.env.Buffers.refund(acquired) // the loan has charged it
+	}
+	if !w.loan.Ready() {
+		return false
+	}
+	var err error
+	w.whole, err = w.loan.Event()
+	if err != nil {
+		w.fail(s, err)
+	}
+	return err == nil
+}
+
 // dropEvent forgets the first event, which is completely in the output.
 func (w *watcher) dropEvent() {
 	w.position, w.change = w.events[0].Position, 0
+	w.loan.Release()
+	w.loan, w.whole = nil, watch.Event{}
 	w.feed.done(&w.events[0])
 	w.events[0] = watch.Event{}
 	w.events = w.events[1:]
@@ -280,10 +322,11 @@ func (w *watcher) stop(s *Session, cause stopCause) bool {
 	return w.open
 }
 
-func (w *watcher) holding() int64 { return w.feed.charged.Load() }
+func (w *watcher) holding() int64 { return w.loan.Share() }
 
 func (w *watcher) close(s *Session) {
 	w.feed.cancel()
+	w.loan.Release()
 	if w.open {
 		s.env.stats.Watchers.Add(-1)
 	}

@@ -125,6 +125,10 @@ func (w *window) send(s *Session) {
 		}
 	}
 	w.Allowance = s.out.spare() + int(w.charged)
+	if following := int64(len(w.Requests.Data)-smallBuffer) - s.routing.copied; following > 0 {
+		s.env.Buffers.budget().Force(following) // at most as much as the input buffer
+		s.routing.copied += following
+	}
 	s.env.router.Send(&w.Window, s.ticket)
 }
 

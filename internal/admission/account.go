@@ -79,6 +79,14 @@ func (a *Account) Force(n int64) {
 	a.held += n
 }
 
+// Trim returns what a holds beyond n bytes.
+func (a *Account) Trim(n int64) {
+	if surplus := a.held - n; surplus > 0 {
+		a.Budget.Refund(surplus)
+		a.held = n
+	}
+}
+
 // Reserve charges n bytes, and waits for them until ctx ends or stop is closed. It fails at once if
 // the Account would exceed the whole Budget.
 func (a *Account) Reserve(ctx context.Context, stop <-chan struct{}, n int64) bool {

@@ -50,6 +50,9 @@ func (b *Budget) Contended() bool { return b.waiting.Load() > 0 }
 // Scarce reports whether connections should give up their optional buffers.
 func (b *Budget) Scarce() bool { return b.lent.Load() > b.limit.Load()/2 || b.Contended() }
 
+// Exhausted reports whether a large request would have to wait.
+func (b *Budget) Exhausted() bool { return b.lent.Load() > b.admitLimit() || b.Contended() }
+
 // Retain charges delta bytes for values that stay in memory only because they are still being sent.
 func (b *Budget) Retain(delta int64) {
 	b.retained.Add(delta)

@@ -41,7 +41,8 @@ type Backend interface {
 	Snapshot(t Transfer)
 
 	// Watch follows the changes that r selects, once they are durable. The first Event confirms
-	// the starting position. The sequence ends with the error of ctx or one of package watch.
+	// the starting position, and a large one has stubs. The sequence ends with the error of ctx
+	// or one of package watch.
 	Watch(ctx context.Context, r watch.Request) iter.Seq2[watch.Event, error]
 
 	// Position returns the position of the latest change, once that is durable. Its errors are

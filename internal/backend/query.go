@@ -36,6 +36,10 @@ type Query struct {
 	Memory     int64
 	Tour       Tour
 
+	// Allowance, unless it is 0, limits the AnswerBytes. A larger answer is dropped: Err is then
+	// ErrAllowance, Need has its size, and the Query can be repeated as it is.
+	Allowance, Need int
+
 	// Slots is set in the query for one shard. For a Scan or a Page, it is the slot.Set.Digest that the shard must have.
 	Slots uint64
 

@@ -39,6 +39,7 @@ type Ticket struct {
 	deliver func(*store.Request, *store.Result)
 	done    atomic.Bool
 	gone    atomic.Bool // see Discard
+	finally atomic.Pointer[func()]
 }
 
 // A Disk can read the values of later requests while one waits.
@@ -57,7 +58,25 @@ func (t *Ticket) SetWake(wake func()) { t.wake = wake }
 func (t *Ticket) Complete() {
 	wake := t.wake // once t is done, the caller may reuse it
 	t.done.Store(true)
+	if t.finally.Load() != nil {
+		t.runFinally()
+	}
 	wake()
+}
+
+// Finally calls f when the call in progress is complete. It is for a caller that leaves, while the backend
+// still holds memory that is charged to it.
+func (t *Ticket) Finally(f func()) {
+	t.finally.Store(&f)
+	if t.Done() {
+		t.runFinally()
+	}
+}
+
+func (t *Ticket) runFinally() {
+	if f := t.finally.Swap(nil); f != nil {
+		(*f)()
+	}
 }
 
 // Deliver is Complete for a backend that has executed a copy of the request. fill runs on the

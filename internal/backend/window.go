@@ -54,6 +54,20 @@ func (w *Window) Add(req *store.Request) {
 	w.Effects = w.Effects || HasEffects(req)
 }
 
+// RequestBytes returns the size of the keys and values in req, which a Window copies.
+func RequestBytes(req *store.Request) int {
+	n := len(req.Key) + len(req.Value) + len(req.Old)
+	if req.Lock != nil {
+		n += len(req.Lock.Body)
+	}
+	if req.Tx != nil {
+		for i := range req.Tx.Requests {
+			n += RequestBytes(&req.Tx.Requests[i])
+		}
+	}
+	return n
+}
+
 // HasEffects reports whether req can change anything, so that repeating it is unsafe. That
 // includes gat, and every mg of a user who may write, which can win the right to renew an item.
 func HasEffects(req *store.Request) bool {

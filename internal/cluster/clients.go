@@ -14,6 +14,7 @@ import (
 	"weensydb/internal/engine"
 	"weensydb/internal/handover"
 	"weensydb/internal/rawsock"
+	"weensydb/internal/watch"
 	"weensydb/server"
 )
 
@@ -37,8 +38,8 @@ func (n *Node) startRouter() {
 			return tune(conn), err
 		},
 		Commit: n.commit.Load, Term: n.term.Load, Entries: n.notedEntries, Force: n.replica.Rounds().Force,
-		Limit: int((c.Engine.Memory - engine.ItemsMemory(c.Engine.Memory, c.Engine.MaxItemSize)) / channelShare),
-		Clock: c.Engine.Now, Logger: n.logger,
+		Limit:  int((c.Engine.Memory - engine.ItemsMemory(c.Engine.Memory, c.Engine.MaxItemSize)) / channelShare),
+		Budget: c.Engine.Buffers, Events: watch.NewCache(c.Engine.Buffers), Clock: c.Engine.Now, Logger: n.logger,
 	}
 	n.gateway = gateway.New(gateway.Config{
 		Route: own, Shard: n.identity.Shard, Database: n.identity.Database, Wait: n.leaderWait(), Command: n.command,
@@ -54,7 +55,7 @@ func (n *Node) startRouter() {
 }
 
 const (
-	// A channel may hold 1/channelShare of the memory for connection buffers, in addition to that.
+	// A channel may hold 1/channelShare of the memory for connection buffers.
 	channelShare = 4
 
 	// channelUnsent is how many bytes of a channel may wait in the kernel, ahead of a heartbeat.

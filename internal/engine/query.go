@@ -13,14 +13,27 @@ import (
 
 // Query answers q at once, unless it needs values from the SSD.
 func (e *Engine) Query(q *backend.Query, t *backend.Ticket) bool {
+	q.WithinAllowance(func() { e.query(q) })
+	needsSSD := q.Kind == backend.Page && q.Err == nil && e.ssd != nil && !q.Cursor.KeysOnly
+	if !needsSSD || !slices.ContainsFunc(q.Cursor.Page, lacksValue) {
+		return true
+	}
+	e.pageReaders.Go(func() {
+		e.readPage(&q.Cursor)
+		t.Complete()
+	})
+	return false
+}
+
+func (e *Engine) query(q *backend.Query) {
 	if e.cache && (q.Kind == backend.Locks || q.Kind == backend.Mailboxes || q.Kind == backend.Prepared) {
 		q.Err = errs.ErrNoLog
-		return true
+		return
 	}
 	if q.Kind == backend.Scan || q.Kind == backend.Page {
 		if q.Order != 0 && q.Order != e.table.Order() {
 			q.Err = backend.ErrOtherOrder
-			return true
+			return
 		}
 		q.Order = e.table.Order()
 	}
@@ -43,19 +56,11 @@ func (e *Engine) Query(q *backend.Query, t *backend.Ticket) bool {
 	case backend.Page:
 		q.More = e.table.Next(&q.Cursor, e.Now())
 		position = q.Cursor.Position
-		if e.ssd != nil && !q.Cursor.KeysOnly && slices.ContainsFunc(q.Cursor.Page, lacksValue) {
-			e.pageReaders.Go(func() {
-				e.readPage(&q.Cursor)
-				t.Complete()
-			})
-			return false
-		}
 	default:
 		e.queryNode(q)
-		return true
+		return
 	}
 	q.Barrier = e.log.Barrier(position)
-	return true
 }
 
 // queryNode answers the queries that reveal no logged state, and so need no barrier.

@@ -37,7 +37,7 @@ func startRecorder(e *Engine, r watch.Request) *recorder {
 	ctx, cancel := context.WithCancel(context.Background())
 	rec := &recorder{cancel: cancel}
 	go func() {
-		for event, err := range e.Watch(ctx, r) {
+		for event, err := range watch.Whole(ctx, e.Watch(ctx, r)) {
 			rec.mu.Lock()
 			if rec.err = err; err == nil {
 				rec.events = append(rec.events, event)

@@ -119,7 +119,7 @@ func TestSlowStreamDelaysNoWriter(t *testing.T) {
 
 func TestWatchesAreCounted(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, weensydb.Config{WriteTimeout: time.Hour, Durability: weensydb.DurabilityNone})
+	r := newRig(t, weensydb.Config{WriteTimeout: time.Hour, Durability: weensydb.DurabilityNone, Memory: 256 << 20})
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	stream := must(r.site.stubs(t).watch.Watch(ctx, &api.WatchRequest{Fragments: true}))

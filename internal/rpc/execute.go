@@ -56,7 +56,7 @@ func (c *call) execute(req store.Request) (*store.Result, error) {
 
 // ask answers q. The caller must await q.Barrier before it replies.
 func (c *call) ask(q *backend.Query) error {
-	err := backend.Ask(c.host.Backend, q, &execution{call: c})
+	err := c.askWithMemory(q)
 	if errors.Is(err, backend.ErrOtherOrder) {
 		return errOtherOrder()
 	}
@@ -67,6 +67,24 @@ func (c *call) ask(q *backend.Query) error {
 		return failure(api.Reason_REASON_UNAVAILABLE, "%v", err)
 	}
 	return err
+}
+
+// askWithMemory gets the memory for a listing first. The call keeps it, and may use it for its reply.
+func (c *call) askWithMemory(q *backend.Query) error {
+	for {
+		if q.Lists() {
+			used := c.used
+			rest := int(c.memory.Budget.Limit() - used)
+			if err := c.reserve(min(q.Allow(), rest)); err != nil {
+				return err
+			}
+			c.used = used
+		}
+		err := backend.Ask(c.host.Backend, q, &execution{call: c})
+		if !errors.Is(err, backend.ErrAllowance) {
+			return err
+		}
+	}
 }
 
 // await waits until a barrier is stable. Its error is for a call that has changed nothing.

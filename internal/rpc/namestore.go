@@ -89,7 +89,8 @@ func (n *nameStore) GetMulti(_ context.Context, keys ...string) (map[string]clie
 	})
 }
 
-var clientChangeKinds = [...]client.ChangeKind{watch.Put: client.Stored, watch.Delete: client.Deleted, watch.Flush: client.Flushed}
+// A stub is not loaded. It becomes the zero Change, which has the name resolved again.
+var clientChangeKinds = [watch.Deferred + 1]client.ChangeKind{watch.Put: client.Stored, watch.Delete: client.Deleted, watch.Flush: client.Flushed}
 
 // Watch runs beside the handler's goroutine, and so must not change the call.
 func (n *nameStore) Watch(ctx context.Context, prefix string, _ ...client.WatchOption) iter.Seq2[client.Event, error] {

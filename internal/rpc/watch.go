@@ -42,18 +42,44 @@ func (watchService) Watch(ctx context.Context, m *api.WatchRequest, to *connect.
 			if err != nil {
 				return watchError(err)
 			}
-			for more := true; more; {
-				message, size := watchResponse(&event, m.Fragments)
-				message.Identity, identity, more = identity, "", message.More
-				if err := send(c, to, message, size); err != nil {
-					return err
-				}
-				event.Changes = event.Changes[len(message.Changes):]
+			if err := c.sendEvent(to, event, identity, m.Fragments); err != nil {
+				return err
 			}
-			position = event.Position
+			position, identity = event.Position, ""
 		}
 		return nil
 	})
+}
+
+// sendEvent gets the memory for all of an event before it loads any stub, so that it never waits for memory
+// with one in hand. An event that exceeds the budget takes all of it: a refusal would end every resumed watch too.
+func (c *call) sendEvent(to *connect.ServerStream[api.WatchResponse], event watch.Event, identity string, fragments bool) error {
+	defer c.release()
+	size := event.Size() + event.DeferredSize()
+	if fragments {
+		size = min(size, int64(max(fragmentBytes, c.limits.MaxItemSize)))
+	}
+	forMessage := replyCopies * size
+	if err := c.reserve(int(min(forMessage+event.Missing(), c.memory.Budget.Limit()))); err != nil {
+		return err
+	}
+	event, loan, err := event.Await(c.ctx)
+	defer loan.Release()
+	c.memory.Trim(forMessage) // the loan has charged the rest
+	if err != nil {
+		return watchError(err)
+	}
+	defer c.setWriteDeadline(false)
+	for more := true; more; identity = "" {
+		message := watchResponse(&event, fragments)
+		message.Identity, more = identity, message.More
+		c.setWriteDeadline(true)
+		if err := to.Send(message); err != nil {
+			return err
+		}
+		event.Changes = event.Changes[len(message.Changes):]
+	}
+	return nil
 }
 
 // watch is Backend.Watch, counted in the statistics.
@@ -81,8 +107,8 @@ func (c *call) identity() (*backend.Query, error) {
 const fragmentBytes = 1 << 20
 
 // watchResponse returns the message for an event, or for its first fragment.
-func watchResponse(event *watch.Event, fragment bool) (message *api.WatchResponse, size int) {
-	message = &api.WatchResponse{Position: event.Position}
+func watchResponse(event *watch.Event, fragment bool) *api.WatchResponse {
+	message, size := &api.WatchResponse{Position: event.Position}, 0
 	for i := range event.Changes {
 		from := &event.Changes[i]
 		bytes := itemOverhead + len(from.Key) + len(from.Value)
@@ -96,7 +122,7 @@ func watchResponse(event *watch.Event, fragment bool) (message *api.WatchRespons
 		message.Changes = append(message.Changes, change)
 		size += bytes
 	}
-	return message, size
+	return message
 }
 
 // watchError translates an error of Backend.Watch or Position.

@@ -1,6 +1,9 @@
 package watch
 
-import "errors"
+import (
+	"context"
+	"errors"
+)
 
 // catchUp delivers events from the log, up to a position. It returns early if a page is dropped.
 func (w *watcher) catchUp(through uint64) error {
@@ -32,37 +35,54 @@ func (w *watcher) catchUp(through uint64) error {
 // of the queue, which guarantees progress. With an error, rest is nil unless events precede it.
 func (w *watcher) readPage(r *replay) (first Event, rest *cursor, err error) {
 	h := w.hub
-	select {
-	case h.readers <- struct{}{}:
-		defer func() { <-h.readers }()
-	case <-w.ctx.Done():
-	case <-h.done:
-	}
-	if err := h.interrupted(w.ctx); err != nil {
+	if err := h.awaitReader(w.ctx); err != nil {
 		return first, nil, err
 	}
-	events, err := r.page(w.ctx)
-	if err != nil {
-		if interrupted := h.interrupted(w.ctx); interrupted != nil { // it explains the error
-			return first, nil, interrupted
-		}
-		if failed, ok := errors.AsType[readError](err); ok {
-			h.config.Logger.Warn("cannot read the log for a watch", "err", failed.cause)
-		}
-		if len(events) == 0 {
-			return first, nil, err
-		}
+	defer h.endReader()
+	events, err := h.read(w.ctx, r)
+	if err != nil && len(events) == 0 {
+		return first, nil, err
 	}
 	if len(events) > 0 {
-		if first, events = events[0], events[1:]; first.Size() > pageSize {
-			first = h.large.share(w.selector, first)
-		}
+		first, events = h.deferLarge(events[0]), events[1:]
 	}
 	rest, stopped := h.hold(events)
 	if stopped != nil {
 		return first, nil, stopped
 	}
 	return first, rest, err
+}
+
+// awaitReader waits for a turn to read the log. Unless it fails, the caller must call endReader.
+func (h *Hub) awaitReader(ctx context.Context) error {
+	select {
+	case h.readers <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-h.done:
+		return ErrStopped
+	}
+}
+
+func (h *Hub) endReader() { <-h.readers }
+
+// read is replay.page during a turn.
+func (h *Hub) read(ctx context.Context, r *replay) ([]Event, error) {
+	if err := h.interrupted(ctx); err != nil {
+		return nil, err
+	}
+	events, err := r.page(ctx)
+	if err == nil {
+		return events, nil
+	}
+	if interrupted := h.interrupted(ctx); interrupted != nil { // it explains the error
+		return nil, interrupted
+	}
+	if failed, ok := errors.AsType[readError](err); ok {
+		h.config.Logger.Warn("cannot read the log for a watch", "err", failed.cause)
+	}
+	return events, err
 }
 
 // deliverPage delivers what readPage has returned, and reports whether that was all of the page.

@@ -59,7 +59,11 @@ func changeSize(e *store.Effect) int64 {
 func (e Event) Size() int64 {
 	size := entrySize
 	for i := range e.Changes {
-		size += changeOverhead + int64(len(e.Changes[i].Key)+len(e.Changes[i].Value))
+		c := &e.Changes[i]
+		size += changeOverhead + int64(len(c.Key)+len(c.Value))
+		if c.Stub != nil {
+			size += int64(len(c.Stub.Key)) + c.Stub.Size/stubWeight
+		}
 	}
 	return size
 }

@@ -28,8 +28,10 @@
 // more than a second for one event, or if it is dropped again 30 seconds later without having caught
 // up in between.
 //
-// The event that a consumer is handling is not charged here. If it is large, watchers of the same key
-// or prefix share it even when each has read it from the log.
+// An event of more than 4 KiB leaves the Hub as a Stub, so it takes no memory while it passes through
+// channels and merges, or waits for a stalled client. The front end that is about to send it gets the
+// memory first, and then loads it into a Cache, where all watchers of the node share it. The Hub offers
+// its own copy to its Cache, so the log is read again only for a consumer that comes late.
 //
 // # Resuming
 //

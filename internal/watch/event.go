@@ -18,6 +18,10 @@ type Request struct {
 	Identity string
 
 	Goal Goal // may be nil
+
+	// Single asks only for the event at the position that follows After, with its changes in place of a Stub.
+	// A leader of release 0.3.0 ignores it.
+	Single bool
 }
 
 // An Event holds the selected changes of one log record, so a transaction is one Event. An Event
@@ -40,6 +44,8 @@ const (
 	// Only the watches of a shard have these kinds, and clients never see them.
 	Annotation // the annotation Key, which is CatalogKey or HoldKey, now has the Value
 	Reached    // the Event only reports progress, because of a Goal
+
+	Deferred // the Change only has a Stub, which front ends replace
 )
 
 // The annotations that every watcher receives.
@@ -48,7 +54,7 @@ const (
 	HoldKey    = "hold"
 )
 
-// A Change is the new state of one item. Only a Put has the fields after Key.
+// A Change is the new state of one item. Only a Put has the fields from Value to ID.
 type Change struct {
 	Kind   Kind
 	Key    []byte
@@ -57,6 +63,7 @@ type Change struct {
 	Expiry int64 // Unix milliseconds, or 0 for none
 	CAS    uint64
 	ID     uint64
+	Stub   *Stub
 }
 
 // The errors that end a watch, apart from that of its context.

@@ -35,10 +35,12 @@ type Log interface {
 	History
 }
 
-// A Budget is the memory that queues borrow from, in bytes. Its methods take no lock.
+// A Budget is the memory that queues and caches borrow from, in bytes. Its methods take no lock.
 type Budget interface {
 	Limit() int64
+	Contended() bool
 	Borrow(n int64) bool
+	Force(n int64)
 	Refund(n int64)
 }
 
@@ -63,7 +65,7 @@ type Hub struct {
 	trie    atomic.Pointer[trie] // written under mu
 	filter  *filter              // likewise
 	readers chan struct{}        // holds a token for each watcher that is reading the log
-	large   largeEvents
+	cache   *Cache
 
 	expected atomic.Bool // expecting has topics; written under mu
 
@@ -94,7 +96,7 @@ type Hub struct {
 // Start returns a running Hub. A Table has at most one at a time.
 func Start(c Config) *Hub {
 	h := &Hub{
-		config: c, filter: newFilter(), readers: make(chan struct{}, maxReaders),
+		config: c, filter: newFilter(), cache: NewCache(c.Budget), readers: make(chan struct{}, maxReaders),
 		work: make(chan struct{}, 1), grown: make(chan struct{}, 1), done: make(chan struct{}), topics: map[selector]*topic{},
 		expecting: map[*topic]struct{}{},
 	}
@@ -103,7 +105,7 @@ func Start(c Config) *Hub {
 	return h
 }
 
-// Stop ends all watches with ErrStopped, and repays the Budget. Watchers first receive the queued
+// Stop ends all watches with ErrStopped, and repays what the queues have borrowed. Watchers first receive the queued
 // events that are known to be durable. Stop does not wait for them.
 func (h *Hub) Stop() {
 	h.end()

@@ -106,8 +106,10 @@ func (l *memoryLog) ReadFrom(from uint64) Reader {
 
 type testBudget struct{ limit, used atomic.Int64 }
 
-func (b *testBudget) Limit() int64   { return b.limit.Load() }
-func (b *testBudget) Refund(n int64) { b.used.Add(-n) }
+func (b *testBudget) Limit() int64    { return b.limit.Load() }
+func (b *testBudget) Refund(n int64)  { b.used.Add(-n) }
+func (b *testBudget) Force(n int64)   { b.used.Add(n) }
+func (b *testBudget) Contended() bool { return false }
 
 func (b *testBudget) Borrow(n int64) bool {
 	if b.used.Load()+n > b.Limit() {
@@ -139,6 +141,13 @@ func withHub(t *testing.T, queues int64, test func(f *fixture)) {
 	})
 }
 
+// queued returns what the queues have borrowed.
+func (f *fixture) queued() int64 {
+	f.cache.mu.Lock()
+	defer f.cache.mu.Unlock()
+	return f.budget.used.Load() - f.cache.unusedSize
+}
+
 func setRequest(key string, size int) store.Request {
 	return store.Request{Op: store.Set, Key: []byte(key), Value: make([]byte, size)}
 }
@@ -165,7 +174,7 @@ type consumer struct {
 }
 
 func (f *fixture) watch(r Request) *consumer {
-	next, stop := iter.Pull2(f.Watch(f.t.Context(), r))
+	next, stop := iter.Pull2(Whole(f.t.Context(), f.Watch(f.t.Context(), r)))
 	f.t.Cleanup(stop)
 	return &consumer{f.t, next}
 }
@@ -285,7 +294,7 @@ func TestStalledWatcherIsSlow(t *testing.T) {
 			f.set("a", 1<<20)
 			synctest.Wait()
 		}
-		if used := f.budget.used.Load(); used != 0 || prompt.Load() != 5 || f.log.reads.Load() != 0 {
+		if used := f.queued(); used != 0 || prompt.Load() != 5 || f.log.reads.Load() != 0 {
 			f.t.Errorf("%d bytes are queued; the prompt watcher has %d changes after %d reads", used, prompt.Load(), f.log.reads.Load())
 		}
 		time.Sleep(2 * MaxStall)
@@ -319,8 +328,8 @@ func TestSlowWatchersAreDroppedFirst(t *testing.T) {
 			f.follow(fmt.Sprint(i, "/"))
 			f.set(fmt.Sprint(i, "/"), 8<<10)
 			f.set("prompt", 8<<10)
-			if synctest.Wait(); f.budget.used.Load() > queues {
-				f.t.Fatalf("%d bytes are queued", f.budget.used.Load())
+			if synctest.Wait(); f.queued() > queues {
+				f.t.Fatalf("%d bytes are queued", f.queued())
 			}
 		}
 		if prompt.Load() != 100 || f.log.reads.Load() != 0 {
@@ -341,28 +350,9 @@ func TestOverflowContinuesFromTheLog(t *testing.T) {
 					f.set("a", 4<<10)
 				}
 			}
-			if f.log.reads.Load() == 0 || f.budget.used.Load() != 0 {
-				f.t.Errorf("%d reads, %d bytes are queued", f.log.reads.Load(), f.budget.used.Load())
+			if f.log.reads.Load() == 0 || f.queued() != 0 {
+				f.t.Errorf("%d reads, %d bytes are queued", f.log.reads.Load(), f.queued())
 			}
-		})
-	}
-}
-
-func TestLargestTransactionIsShared(t *testing.T) {
-	for name, queues := range map[string]int64{"from the queue": 64 << 20, "from the log": 1 << 20} {
-		t.Run(name, func(t *testing.T) {
-			withHub(t, queues, func(f *fixture) {
-				first, second := f.follow("a"), f.follow("a")
-				var requests []store.Request
-				for i := range store.MaxRequests {
-					requests = append(requests, setRequest(fmt.Sprint("a", i), store.MaxTransaction/store.MaxRequests))
-				}
-				f.transact("", requests...)
-				a, b := first.want(1, store.MaxRequests), second.want(1, store.MaxRequests)
-				if &a.Changes[9].Value[0] != &b.Changes[9].Value[0] {
-					f.t.Error("each watcher has its own copy")
-				}
-			})
 		})
 	}
 }

@@ -36,10 +36,14 @@ type watcher struct {
 }
 
 // Watch follows the changes that r selects. The first Event has no changes and confirms the
-// starting position. The sequence ends only with an error.
+// starting position. Large events are stubs. Without r.Single, the sequence ends only with an error.
 func (h *Hub) Watch(ctx context.Context, r Request) iter.Seq2[Event, error] {
 	s := selector{string(r.Key), r.Exact}
 	return func(yield func(Event, error) bool) {
+		if r.Single {
+			yield(h.single(ctx, s, r.After+1))
+			return
+		}
 		w := &watcher{selector: s, hub: h, ctx: ctx, yield: yield, goals: r.Goal, covered: r.After, ticks: h.tickCount()}
 		err := w.subscribe(r.Resume)
 		for err == nil {
@@ -92,7 +96,7 @@ func (w *watcher) deliver(e Event) error {
 	}
 	w.delivered, w.covered = e.Position, e.Position
 	began := time.Now()
-	if !w.yield(e, nil) {
+	if !w.yield(w.hub.deferLarge(e), nil) {
 		return errBreak
 	}
 	w.stalled = time.Since(began) > MaxStall

@@ -64,7 +64,7 @@ func (g *Gateway) queryShards(q *backend.Query) error {
 // anySlots is backend.Query.Slots for a query that lists no items.
 const anySlots = 1
 
-// ask has one shard answer q, which an error leaves unchanged.
+// ask has one shard answer q, which an error leaves unchanged but for Need.
 func ask(ctx context.Context, to *route.Router, q *backend.Query, slots uint64) error {
 	part, done := *q, make(chan struct{})
 	part.Slots = slots
@@ -82,6 +82,7 @@ func ask(ctx context.Context, to *route.Router, q *backend.Query, slots uint64) 
 		part.Slots, part.Tour = 0, q.Tour
 		*q = part
 	}
+	q.Need = part.Need
 	return part.Err
 }
 

@@ -30,6 +30,7 @@ type watcher struct {
 	stalled   time.Time // when the consumer last took longer than watch.MaxStall
 
 	merge    *shard.Merge
+	memory   watch.ReadAhead // for merge
 	feeds    map[*shard.Source]*feed
 	arrivals chan arrival
 }
@@ -56,7 +57,7 @@ type arrival struct {
 // Watch implements backend.Backend. While a shard that it reads is unavailable, it only repeats its position.
 func (g *Gateway) Watch(ctx context.Context, request watch.Request) iter.Seq2[watch.Event, error] {
 	return func(yield func(watch.Event, error) bool) {
-		w := &watcher{gateway: g, request: request, yield: yield}
+		w := &watcher{gateway: g, request: request, yield: yield, memory: watch.ReadAhead{Cache: g.config.Route.Events}}
 		err := w.followOwn(ctx)
 		if err == nil {
 			err = w.begin(ctx)
@@ -128,6 +129,7 @@ func (w *watcher) begin(ctx context.Context) error {
 func (w *watcher) followShards(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	defer w.memory.Resize(0)
 	heartbeat := time.NewTimer(watch.ProgressInterval)
 	var retry <-chan time.Time
 	for err == nil {
@@ -196,6 +198,7 @@ func (w *watcher) receive(a arrival) (err error) {
 	if err := w.merge.Add(a.feed.source, a.event); err != nil {
 		return err
 	}
+	w.chargeMerge()
 	if w.delivered.IsZero() {
 		for _, f := range w.feeds {
 			if !f.confirmed {
@@ -207,6 +210,7 @@ func (w *watcher) receive(a arrival) (err error) {
 	for err == nil {
 		event, ok, failure := w.merge.Next()
 		if !ok {
+			w.chargeMerge()
 			return failure
 		}
 		if err = w.deliver(event); time.Since(w.delivered) > watch.MaxStall {
@@ -214,6 +218,12 @@ func (w *watcher) receive(a arrival) (err error) {
 		}
 	}
 	return err
+}
+
+// chargeMerge lets the merge hold back more than a small event only if there is memory for that.
+func (w *watcher) chargeMerge() {
+	charged := w.memory.Resize(max(0, w.merge.Bytes()-watch.SmallEvent))
+	w.merge.Cramped = !charged
 }
 
 func (w *watcher) open(ctx context.Context, s *shard.Source) *feed {

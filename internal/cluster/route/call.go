@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"weensydb/internal/backend"
 	"weensydb/internal/watch"
@@ -20,6 +21,10 @@ type call struct {
 	watch              watch.Request
 	withBytes, unsized bool   // see backend.Transfer
 	argument           uint64 // a watch.Goal, or backend.Transfer.Part; only with shards
+
+	// allowance is how many bytes of events a pull may return. It is 0 from release 0.3.0, which takes
+	// no stubs, and whose leader ignores it.
+	allowance int64
 }
 
 type callType uint8
@@ -43,12 +48,16 @@ func (q *call) code(c *backend.Codec) {
 	c.Bytes(&q.query)
 	backend.Number(c, &q.stream)
 	extended := q.argument != 0
-	c.Flags(&q.opened, &q.watch.Exact, &q.watch.Resume, &q.withBytes, &q.unsized, &extended)
+	limited := q.allowance != 0
+	c.Flags(&q.opened, &q.watch.Exact, &q.watch.Resume, &q.withBytes, &q.unsized, &extended, &limited, &q.watch.Single)
 	c.Bytes(&q.watch.Key)
 	backend.Number(c, &q.watch.After)
 	c.String(&q.watch.Identity)
 	if extended {
 		backend.Number(c, &q.argument)
+	}
+	if limited {
+		backend.Number(c, &q.allowance)
 	}
 }
 
@@ -89,7 +98,10 @@ type failure struct {
 }
 
 // failureKinds are the errors that front ends tell apart. The first stands for all others.
-var failureKinds = [...]error{watch.ErrStopped, watch.ErrOtherDatabase, watch.ErrCompacted, watch.ErrSlow, errors.ErrUnsupported, backend.ErrOtherOrder, backend.ErrSharded}
+var failureKinds = [...]error{
+	watch.ErrStopped, watch.ErrOtherDatabase, watch.ErrCompacted, watch.ErrSlow, errors.ErrUnsupported, backend.ErrOtherOrder, backend.ErrSharded,
+	backend.ErrAllowance,
+}
 
 func failureOf(err error) failure {
 	if err == nil {
@@ -121,12 +133,17 @@ type callServer struct {
 	life    context.Context // ends with the channel
 	end     context.CancelFunc
 
+	// A call whose answer can be large takes a turn; see answerInTurn. Events have their own, because
+	// they may come from the disk.
+	queryTurn, eventTurn chan struct{}
+
 	mu      sync.Mutex
 	streams map[uint64]*stream
 }
 
 func newCallServer(r *Router, s *service, ch *Channel) *callServer {
 	c := &callServer{router: r, service: s, channel: ch, streams: map[uint64]*stream{}}
+	c.queryTurn, c.eventTurn = make(chan struct{}, 1), make(chan struct{}, 1)
 	c.life, c.end = context.WithCancel(s.users.Life)
 	return c
 }
@@ -148,7 +165,9 @@ func (s *callServer) serve(number uint64, body []byte) {
 	case c.Bad || q.kind > closeCall:
 		s.channel.End()
 	case q.kind == queryCall:
-		s.router.spawn(func() { s.query(number, q.query) })
+		s.router.spawn(func() { s.answerInTurn(s.queryTurn, func() { s.query(number, q.query) }) })
+	case q.kind == watchCall && q.watch.Single:
+		s.router.spawn(func() { s.answerInTurn(s.eventTurn, func() { s.single(number, q.watch) }) })
 	case q.kind == positionCall:
 		s.router.spawn(func() {
 			position, err := engine.Position(s.life)
@@ -157,4 +176,22 @@ func (s *callServer) serve(number uint64, body []byte) {
 	default:
 		s.pull(number, &q)
 	}
+}
+
+// answerInTurn calls answer when the channel has room for a reply. One call at a time gets that far, so
+// the reply counts against the channel before the next one is prepared.
+func (s *callServer) answerInTurn(turn chan struct{}, answer func()) {
+	turn <- struct{}{}
+	defer func() { <-turn }()
+	if s.awaitRoom() {
+		answer()
+	}
+}
+
+// awaitRoom waits until the channel can hold another answer, and reports false if it ends first.
+func (s *callServer) awaitRoom() bool {
+	for s.channel.Crowded() && s.life.Err() == nil {
+		time.Sleep(retryPause)
+	}
+	return s.life.Err() == nil
 }

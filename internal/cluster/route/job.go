@@ -166,6 +166,7 @@ func (j *job) park() {
 	held := j.account().Add(size) - size
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	ch.chargeLocked()
 	// As when a single node reclaims memory, a large request gives up its wait for a key.
 	j.abandoned = j.abandoned || j.ticket.Cancel != nil && size > smallWindow && held >= 2*int64(l.config.Limit)
 	j.cancel, j.waited, ch.parked[j.number] = j.ticket.Cancel, true, j
@@ -189,21 +190,13 @@ func (j *job) meetLocked() bool {
 // it must not crowd the channel.
 func (j *job) account() *atomic.Int64 {
 	if j.ticket.Cancel != nil {
-		return &j.channel.queued
+		return &j.channel.leader.queued
 	}
 	return &j.channel.held
 }
 
 // size returns what the job is charged while it waits, in bytes.
-func (j *job) size() int64 {
-	n := len(j.req.Value) + len(j.req.Old) + len(j.in.Data)
-	if tx := j.req.Tx; tx != nil {
-		for i := range tx.Requests {
-			n += len(tx.Requests[i].Key) + len(tx.Requests[i].Value)
-		}
-	}
-	return int64(n)
-}
+func (j *job) size() int64 { return int64(backend.RequestBytes(&j.req) + len(j.in.Data)) }
 
 func (j *job) wake() {
 	l := j.channel.leader

@@ -2,11 +2,13 @@ package route
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/backend"
 	"weensydb/store"
 )
@@ -36,6 +38,9 @@ type LeaderConfig struct {
 	Wake  func()               // asks for a call of Advance
 	Limit int                  // bytes that a channel may hold before large windows and values are refused
 
+	// Budget is charged with what the channels hold. It may be nil.
+	Budget *admission.Budget
+
 	Without Flaw
 }
 
@@ -43,13 +48,14 @@ type LeaderConfig struct {
 // resigns or is deposed. It is safe for concurrent use.
 type Leader struct {
 	config LeaderConfig
-	count  atomic.Int64 // of channels, at the last Tick
+	queued atomic.Int64 // bytes in all jobs that wait for a lock, a message or a key
 
 	mu        sync.Mutex // guards the rest, the channels and the parked jobs; never held across a call of the Engine
 	channels  []*Channel // until their end is in an entry
 	ready     []*job     // whose wait has ended
 	cancels   []func()   // of waits, for Advance to call
 	catalog   []byte     // see Announce
+	charged   int64      // to the Budget, for queued
 	resigning bool
 	closed    bool
 }
@@ -73,11 +79,16 @@ type Channel struct {
 	answers     []*job          // waiting for their round
 	awaited     uint64          // the round at whose end release is called, or 0
 	held        atomic.Int64    // bytes in answers, and in jobs that wait for the log
-	queued      atomic.Int64    // bytes in jobs that wait for a lock, a message or a key
+	charged     int64           // to the Budget
 }
 
 // NewLeader returns a Leader without channels.
-func NewLeader(c LeaderConfig) *Leader { return &Leader{config: c} }
+func NewLeader(c LeaderConfig) *Leader {
+	if c.Budget == nil {
+		c.Budget = admission.NewBudget(math.MaxInt64)
+	}
+	return &Leader{config: c}
+}
 
 // Open ends the channels that h has lost, and opens one on link. If the Leader has resigned, it closes
 // link instead and returns nil.
@@ -148,18 +159,6 @@ func (ch *Channel) Reply(number uint64, body []byte, round uint64) {
 	ch.answer(&job{out: backend.Codec{Data: append(appendMessage(nil, answerKind, number), body...)}, round: round}, 0)
 }
 
-// fullChannels is how many channels may each hold LeaderConfig.Limit: those of the largest group. With
-// more, from other shards, all share that total.
-const fullChannels = 9
-
-// Crowded reports whether the channel holds as much memory as it may.
-func (ch *Channel) Crowded() bool { return ch.crowdedWithout(0) }
-
-func (ch *Channel) crowdedWithout(own int64) bool {
-	l := ch.leader
-	return (ch.held.Load()-own+int64(ch.link.Backlog()))*max(fullChannels, l.count.Load()) >= fullChannels*int64(l.config.Limit)
-}
-
 // answer sends the answer of j when its round has completed. ran is 1 if j counts as running.
 func (ch *Channel) answer(j *job, ran int) {
 	l, valid := ch.leader, ch.valid()
@@ -178,6 +177,7 @@ func (ch *Channel) answer(j *job, ran int) {
 		ch.held.Add(int64(len(j.out.Data)))
 	}
 	round := ch.awaited
+	ch.chargeLocked()
 	l.checkDrainedLocked()
 	l.mu.Unlock()
 	if awaits {
@@ -202,6 +202,7 @@ func (ch *Channel) release() {
 	if ch.awaited <= completed {
 		ch.awaited = 0
 	}
+	ch.chargeLocked()
 	l.checkDrainedLocked()
 }
 
@@ -224,6 +225,7 @@ func (ch *Channel) endLocked() {
 	if ch.link.Close(nil); !l.closed {
 		l.config.Force()
 	}
+	ch.chargeLocked()
 }
 
 func (ch *Channel) cancelAllLocked() {
@@ -244,8 +246,8 @@ func (l *Leader) Tick() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	heartbeat := appendMessage(nil, heartbeatKind, uint64(l.config.Now()))
-	l.count.Store(int64(len(l.channels)))
 	for _, ch := range l.channels {
+		ch.chargeLocked() // its link has sent bytes meanwhile
 		switch {
 		case ch.ended || !ch.valid():
 			ch.endLocked()
@@ -321,6 +323,7 @@ func (l *Leader) closeLocked(last []byte) {
 		}
 	}
 	l.channels = nil
+	l.recharge(&l.charged, 0)
 }
 
 // Limits of the answers in the log, in bytes. Without its answer, a window has an unknown outcome

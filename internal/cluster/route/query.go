@@ -62,7 +62,7 @@ func (r *Router) takeAnswer(q *backend.Query, answer []byte) {
 func (r *Router) Query(q *backend.Query, t *backend.Ticket) bool {
 	question := backend.Query{
 		Kind: q.Kind, Range: q.Range, MaxWaiters: q.MaxWaiters, Bucket: q.Bucket, Lengths: q.Lengths, Cursor: q.Cursor, Memory: q.Memory, Order: q.Order,
-		Slots: q.Slots,
+		Slots: q.Slots, Allowance: q.Allowance,
 	}
 	question.Cursor.Page, question.Cursor.Holder = nil, nil
 	f := r.start(&call{kind: queryCall, query: encodeQuery(&question)}, func(answer []byte) {
@@ -88,23 +88,22 @@ func (s *callServer) query(number uint64, body []byte) {
 		s.channel.End()
 		return
 	}
-	if !s.awaitRoom() || !s.service.users.Enter() {
+	if !s.service.users.Enter() {
 		return
 	}
-	switch engine := s.service.term.Engine; q.Kind {
-	case backend.Scan:
-		scanBuckets(engine, &q)
-	case backend.Page:
-		readPages(engine, &q)
-	default:
-		engine.Query(&q, nil)
-	}
+	q.WithinAllowance(func() {
+		switch engine := s.service.term.Engine; q.Kind {
+		case backend.Scan:
+			scanBuckets(engine, &q)
+		case backend.Page:
+			readPages(engine, &q)
+		default:
+			engine.Query(&q, nil)
+		}
+	})
 	s.service.users.Leave()
 	s.channel.Reply(number, encodeQuery(&q), q.Barrier)
 }
-
-// entryBytes is roughly what a listed item takes beyond its key and value.
-const entryBytes = 64
 
 func scanBuckets(engine backend.Backend, q *backend.Query) {
 	var entries []backend.Entry
@@ -113,7 +112,7 @@ func scanBuckets(engine backend.Backend, q *backend.Query) {
 		engine.Query(q, nil)
 		for _, e := range q.Entries {
 			e.Key = bytes.Clone(e.Key)
-			entries, size = append(entries, e), size+entryBytes+len(e.Key)
+			entries, size = append(entries, e), size+backend.EntryBytes+len(e.Key)
 		}
 		if examined += q.Examined; q.Err != nil || size >= pageBytes || examined >= pageItems || q.Bucket == store.Buckets-1 {
 			q.Entries, q.Examined = entries, examined
@@ -129,7 +128,7 @@ func readPages(engine backend.Backend, q *backend.Query) {
 	for range pageItems / cursorStep {
 		engine.Query(q, nil)
 		for _, it := range q.Cursor.Page {
-			page, size = append(page, it), size+entryBytes+len(it.Key)+len(it.Value)
+			page, size = append(page, it), size+backend.EntryBytes+len(it.Key)+len(it.Value)
 		}
 		if more = more || q.More; q.Err != nil || !q.More || size >= pageBytes || q.Cursor.Holder != nil {
 			break

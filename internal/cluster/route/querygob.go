@@ -43,8 +43,11 @@ func (e *queryEncoder) value(q *query) []byte {
 
 func (q *query) marshal() []byte {
 	e := queryEncoders.Get().(*queryEncoder)
-	defer queryEncoders.Put(e)
-	return slices.Concat(queryTypes(), e.value(q))
+	encoded := slices.Concat(queryTypes(), e.value(q))
+	if len(encoded) <= frameSize { // or it would keep its large buffers
+		queryEncoders.Put(e)
+	}
+	return encoded
 }
 
 // queryDecoders have read queryTypes.
@@ -72,6 +75,8 @@ func (q *query) unmarshal(b []byte) error {
 		return err // the state of d is unknown, so it is dropped
 	}
 	d.in.Reset(nil)
-	queryDecoders.Put(d)
+	if len(b) <= frameSize {
+		queryDecoders.Put(d)
+	}
 	return nil
 }

@@ -9,10 +9,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/backend"
 	"weensydb/internal/chans"
 	"weensydb/internal/handover"
 	"weensydb/internal/textio"
+	"weensydb/internal/watch"
 	"weensydb/store"
 )
 
@@ -33,6 +35,10 @@ type Config struct {
 	Catalog func([]byte)
 	Force   func() // see LeaderConfig
 	Limit   int
+	Budget  *admission.Budget
+
+	// Events holds the large events of watches. All Routers of a node share it.
+	Events *watch.Cache
 
 	// Gateway is the Router of each backend.Term. If it is nil, that is this Router.
 	Gateway backend.Router
@@ -44,6 +50,7 @@ type Config struct {
 // A Router is the backend.Router of a node. It is safe for concurrent use.
 type Router struct {
 	config Config
+	log    uint64 // see watch.StubID
 	began  time.Time
 	sender *Sender
 	wakeup chan struct{} // holds one token, for the Sender
@@ -81,8 +88,11 @@ func New(c Config) *Router {
 	return r
 }
 
+// routers counts those that were created.
+var routers atomic.Uint64
+
 func newRouter(c Config) *Router {
-	r := &Router{config: c, began: time.Now(), wakeup: make(chan struct{}, 1), redial: make(chan struct{}, 1)}
+	r := &Router{config: c, log: routers.Add(1), began: time.Now(), wakeup: make(chan struct{}, 1), redial: make(chan struct{}, 1)}
 	r.life, r.end = context.WithCancel(context.Background())
 	r.changed, r.change = context.WithCancel(r.life)
 	return r

@@ -14,8 +14,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/backend"
 	"weensydb/internal/engine"
+	"weensydb/internal/watch"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -67,6 +69,8 @@ func run(t *testing.T, adjust func(*Config), test func(*rig)) {
 			Commit: func() uint64 { return 1 }, Term: func() uint64 { return 1 },
 			Entries: func(uint64) []Entry { return nil }, Force: func() {}, Dial: r.dial,
 		}
+		c.Budget = admission.NewBudget(16 << 20)
+		c.Events = watch.NewCache(c.Budget)
 		r.engine = engine.New(engine.Config{
 			Memory: 64 << 20, MaxItemSize: 4 << 20, KeyTimeout: time.Minute, Replicated: true, Logger: slog.New(slog.DiscardHandler),
 			Now: time.Now, Elapsed: func() time.Duration { return time.Since(began) },

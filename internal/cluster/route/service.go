@@ -59,7 +59,7 @@ func (r *Router) Lead(term uint64, engine backend.Backend, read Reader, shard Sh
 	}
 	s.Leader = NewLeader(LeaderConfig{
 		Engine: executor, Read: read, Completed: s.completed, Force: r.config.Force, NextID: func() ID { return ID{term, r.channels.Add(1)} },
-		Now: r.elapsed, Wake: func() { chans.Signal(s.wakeup) }, Limit: r.config.Limit, Commit: r.config.Commit,
+		Now: r.elapsed, Wake: func() { chans.Signal(s.wakeup) }, Limit: r.config.Limit, Budget: r.config.Budget, Commit: r.config.Commit,
 	})
 	go s.run(r.config.Timeout / 10)
 	r.announcing.Lock()

@@ -2,12 +2,13 @@ package route
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"iter"
 	"math"
+	"slices"
 	"sync"
-	"time"
 
 	"weensydb/internal/backend"
 	"weensydb/internal/chans"
@@ -34,7 +35,11 @@ func codePieces(c *backend.Codec, pieces *[]piece) {
 			backend.Number(c, &change.Expiry)
 			backend.Number(c, &change.CAS)
 			backend.Number(c, &change.ID)
-			c.Bad = c.Bad || change.Kind < watch.Put || change.Kind > watch.Reached
+			c.Bad = c.Bad || change.Kind < watch.Put || change.Kind > watch.Deferred
+			if change.Kind == watch.Deferred {
+				codeStub(c, &change.Stub)
+				c.Bad = c.Bad || len(p.Changes) != 1 || change.Stub.Position != p.Position
+			}
 		})
 		backend.Number(c, &p.size)
 		c.Bytes(&p.data)
@@ -44,7 +49,22 @@ func codePieces(c *backend.Codec, pieces *[]piece) {
 	})
 }
 
-// How many bytes of a stream the leader prepares for the next pull. One piece may exceed that.
+func codeStub(c *backend.Codec, stub **watch.Stub) {
+	if c.Decoding {
+		*stub = new(watch.Stub)
+	}
+	s := *stub
+	backend.Number(c, &s.Position)
+	c.String(&s.Key)
+	c.Flags(&s.Exact)
+	backend.Number(c, &s.Size)
+	c.Bad = c.Bad || s.Size <= 0
+}
+
+// bytes returns the memory of p.
+func (p *piece) bytes() int64 { return p.Size() + int64(len(p.data)) }
+
+// The most bytes of a stream that the leader prepares for the next pull. One piece may exceed that.
 const (
 	watchAllowance  = 32 << 10
 	backupAllowance = 512 << 10
@@ -52,44 +72,61 @@ const (
 
 // A stream holds pieces on the leader until the Router pulls them. It is a backend.Receiver.
 type stream struct {
-	life      context.Context
-	end       context.CancelFunc
-	allowance int
-	goal      watch.Goal
-	ready     chan struct{} // holds one token: there are pieces
-	room      chan struct{} // likewise: they were taken
+	life  context.Context
+	end   context.CancelFunc
+	goal  watch.Goal
+	ready chan struct{} // holds one token: there are pieces
+	room  chan struct{} // likewise: they were taken
 
-	mu     sync.Mutex
-	pieces []piece
-	bytes  int
+	mu        sync.Mutex
+	allowance int64 // of the last pull
+	pieces    []piece
+	bytes     int64
 }
 
 // put adds p, and waits while the stream is full. It reports false if the stream has ended.
 func (s *stream) put(p piece) bool {
 	s.mu.Lock()
-	s.pieces, s.bytes = append(s.pieces, p), s.bytes+entryBytes+len(p.data)
-	for i := range p.Changes {
-		s.bytes += entryBytes + len(p.Changes[i].Key) + len(p.Changes[i].Value)
-	}
+	s.pieces = append(s.pieces, p)
+	s.bytes += p.bytes()
 	chans.Signal(s.ready)
 	s.awaitLocked(s.room, func() bool { return s.bytes < s.allowance })
 	s.mu.Unlock()
 	return s.life.Err() == nil
 }
 
-// take waits for pieces, and returns none if the stream has ended.
-func (s *stream) take(before func() bool) (pieces []piece) {
-	s.mu.Lock()
-	s.awaitLocked(s.ready, func() bool { return len(s.pieces) > 0 })
-	s.mu.Unlock()
-	if !before() || s.life.Err() != nil {
-		return nil
-	}
+// await waits until there are pieces, or the stream has ended.
+func (s *stream) await() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	pieces, s.pieces, s.bytes = s.pieces, nil, 0
+	s.awaitLocked(s.ready, func() bool { return len(s.pieces) > 0 })
+}
+
+// take returns the first piece and those that fit in the allowance with it, or none if the stream has ended.
+// It replaces the stubs whose changes are at hand and fit, which saves a round trip.
+func (s *stream) take(allowance int64) []piece {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.allowance = allowance
+	var taken []piece
+	for left := allowance; left > 0 && len(s.pieces) > 0 && s.life.Err() == nil; {
+		p := s.pieces[0]
+		stub := p.Stub()
+		if stub != nil && stub.Size <= allowance {
+			if changes := stub.Peek(); changes != nil {
+				p.Changes = changes
+			}
+		}
+		if left -= p.bytes(); left < 0 && len(taken) > 0 {
+			break
+		}
+		taken = append(taken, p)
+		s.bytes -= s.pieces[0].bytes()
+		s.pieces[0] = piece{}
+		s.pieces = s.pieces[1:]
+	}
 	chans.Signal(s.room)
-	return pieces
+	return taken
 }
 
 func (s *stream) awaitLocked(wakeup <-chan struct{}, condition func() bool) {
@@ -131,13 +168,34 @@ func (s *callServer) pull(number uint64, q *call) {
 		st = s.open(q)
 		s.streams[q.stream] = st
 	}
-	s.router.spawn(func() { s.reply(number, st.take(s.awaitRoom)) })
+	s.router.spawn(func() { s.answerPull(number, st, q) })
+}
+
+// leaderAllowance returns how many bytes of its stream the leader prepares for q.
+func (q *call) leaderAllowance() int64 {
+	if q.kind == snapshotCall {
+		return backupAllowance
+	}
+	return min(cmp.Or(q.allowance, watchAllowance), watchAllowance)
+}
+
+func (s *callServer) answerPull(number uint64, st *stream, q *call) {
+	st.await()
+	if !s.awaitRoom() {
+		return
+	}
+	pieces := st.take(q.leaderAllowance())
+	hasStubs := slices.ContainsFunc(pieces, func(p piece) bool { return p.Stub() != nil })
+	if hasStubs && q.allowance == 0 {
+		s.answerInTurn(s.eventTurn, func() { s.reply(number, s.withoutStubs(pieces)) })
+	} else {
+		s.reply(number, pieces)
+	}
 }
 
 func (s *callServer) open(q *call) *stream {
-	st, engine := &stream{allowance: watchAllowance, goal: watch.NewGoal(), ready: make(chan struct{}, 1), room: make(chan struct{}, 1)}, s.service.term.Engine
+	st, engine := &stream{allowance: q.leaderAllowance(), goal: watch.NewGoal(), ready: make(chan struct{}, 1), room: make(chan struct{}, 1)}, s.service.term.Engine
 	if st.life, st.end = context.WithCancel(s.life); q.kind == snapshotCall {
-		st.allowance = backupAllowance
 		engine.Snapshot(backend.Transfer{WithBytes: q.withBytes, Unsized: q.unsized, Receiver: st, Part: q.argument, Life: st.life})
 		return st
 	}
@@ -151,14 +209,6 @@ func (s *callServer) open(q *call) *stream {
 		}
 	})
 	return st
-}
-
-// awaitRoom waits until the channel can hold another answer, and reports false if it ends first.
-func (s *callServer) awaitRoom() bool {
-	for s.channel.Crowded() && s.life.Err() == nil {
-		time.Sleep(retryPause)
-	}
-	return s.life.Err() == nil
 }
 
 func (s *callServer) reply(number uint64, pieces []piece) {
@@ -183,7 +233,12 @@ func (r *Router) pieces(ctx context.Context, q call) iter.Seq2[piece, error] {
 			defer cancel()
 			go r.sendGoals(ctx, q.stream, q.watch.Goal)
 		}
-		for ; ; q.opened = true {
+		memory := watch.ReadAhead{Cache: r.config.Events}
+		defer memory.Resize(0)
+		for busy := false; ; q.opened = true {
+			if q.kind == watchCall {
+				q.allowance = pullAllowance(&memory, busy)
+			}
 			answer, err := r.exchange(ctx, &q)
 			var pieces []piece
 			c := backend.Decoder(answer)
@@ -194,6 +249,7 @@ func (r *Router) pieces(ctx context.Context, q call) iter.Seq2[piece, error] {
 				yield(piece{}, err)
 				return
 			}
+			busy = fillsSmallPull(pieces)
 			for _, p := range pieces {
 				if !yield(p, p.failure.err()) {
 					return
@@ -201,74 +257,6 @@ func (r *Router) pieces(ctx context.Context, q call) iter.Seq2[piece, error] {
 			}
 		}
 	}
-}
-
-// sendGoals passes the goals of a watch to the leader, until ctx ends.
-func (r *Router) sendGoals(ctx context.Context, stream uint64, goal watch.Goal) {
-	for {
-		select {
-		case position := <-goal:
-			r.exchange(ctx, &call{kind: watchCall, stream: stream, opened: true, argument: position}) // a lost goal is set again
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// Watch implements backend.Backend. After a change of leader it resumes after the last event.
-func (r *Router) Watch(ctx context.Context, request watch.Request) iter.Seq2[watch.Event, error] {
-	return func(yield func(watch.Event, error) bool) {
-		for begun := false; ; {
-			confirmation, moved := begun, false
-			for event, err := range r.watchOnce(ctx, request) {
-				if moved = err == errMoved; moved {
-					break
-				}
-				if (err != nil || !confirmation) && !yield(event, err) || err != nil {
-					return
-				}
-				begun, confirmation, request.Resume, request.After = true, false, true, event.Position
-			}
-			if !moved {
-				return
-			}
-		}
-	}
-}
-
-// watchOnce watches on one leader. The watchers of the leader's own clients share their events.
-func (r *Router) watchOnce(ctx context.Context, request watch.Request) iter.Seq2[watch.Event, error] {
-	return func(yield func(watch.Event, error) bool) {
-		if t := r.Term(); t != nil {
-			for event, err := range t.Engine.Watch(ctx, request) {
-				if errors.Is(err, watch.ErrStopped) && t.Stopped() {
-					err = errMoved
-				}
-				if !yield(event, err) {
-					return
-				}
-			}
-			return
-		}
-		for p, err := range r.pieces(ctx, call{kind: watchCall, watch: request}) {
-			if !yield(p.Event, err) {
-				return
-			}
-		}
-	}
-}
-
-// Position implements backend.Backend.
-func (r *Router) Position(ctx context.Context) (position uint64, err error) {
-	if t := r.Term(); t != nil {
-		if position, err = t.Engine.Position(ctx); !errors.Is(err, watch.ErrStopped) || !t.Stopped() {
-			return position, err
-		}
-	}
-	for p, err := range r.pieces(ctx, call{kind: positionCall}) {
-		return p.Position, err
-	}
-	return 0, watch.ErrStopped
 }
 
 // Snapshot implements backend.Backend. A change of leader cuts off a backup that has begun.

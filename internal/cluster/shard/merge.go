@@ -48,6 +48,9 @@ type Merge struct {
 	// Hasty delivers events without waiting for other shards or for holds. It is a mutant for simulations.
 	Hasty bool
 
+	// Cramped says that there is no memory for more events, apart from one for each Source.
+	Cramped bool
+
 	slot    int
 	version uint64 // of the newest catalog
 	moved   uint64 // up to here, all shards are read
@@ -155,7 +158,12 @@ func (s *Source) Reached() uint64 { return s.reached }
 func (m *Merge) Position() uint64 { return m.position }
 
 // HasRoom reports whether another event of s should be added.
-func (m *Merge) HasRoom(s *Source) bool { return len(s.queue) == 0 || m.bytes < mergeBytes }
+func (m *Merge) HasRoom(s *Source) bool {
+	return len(s.queue) == 0 || m.bytes < mergeBytes && !m.Cramped
+}
+
+// Bytes returns the size of the events that m holds back.
+func (m *Merge) Bytes() int64 { return m.bytes }
 
 // Goal returns the position that s must reach for a pending delivery, or 0.
 func (m *Merge) Goal(s *Source) uint64 {
@@ -184,7 +192,9 @@ func (m *Merge) Add(s *Source, e watch.Event) error {
 	// shard 0 is in order.
 	delayed := len(e.Changes) > 0 && e.Changes[0].Kind == watch.Flush && s.installed != e.Position
 	flushes := delayed || s.Shard.ID == 0 || m.slot != AnySlot && e.Position > m.moved
-	hidden := func(c watch.Change) bool { return c.Kind > watch.Flush || c.Kind == watch.Flush && !flushes }
+	hidden := func(c watch.Change) bool {
+		return c.Kind == watch.Annotation || c.Kind == watch.Reached || c.Kind == watch.Flush && !flushes
+	}
 	if slices.ContainsFunc(e.Changes, hidden) {
 		e.Changes = slices.DeleteFunc(slices.Clone(e.Changes), hidden)
 	}

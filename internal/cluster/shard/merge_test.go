@@ -117,4 +117,10 @@ func TestMergeLimitsWhatItHoldsBack(t *testing.T) {
 	if m.HasRoom(busy) || !m.HasRoom(quiet) {
 		t.Error("only the lagging shard should have room")
 	}
+	m = NewMerge(threeShards(1, 10, 1), AnySlot, 10)
+	quiet, busy = m.Sources()[0], m.Sources()[1]
+	m.Add(busy, watch.Event{Position: 11, Changes: []watch.Change{{Kind: watch.Put}}})
+	if m.Cramped = true; m.HasRoom(busy) || !m.HasRoom(quiet) {
+		t.Error("without memory, only the lagging shard should have room")
+	}
 }

@@ -1,0 +1,99 @@
+package backend
+
+import (
+	"errors"
+
+	"weensydb/store"
+)
+
+// ErrAllowance is the error of a Query whose answer exceeds its Allowance.
+var ErrAllowance = errors.New("the answer exceeds the memory that was allowed for it")
+
+const (
+	// EntryBytes is roughly what an entry of a listing takes beyond its name and value.
+	EntryBytes = 96
+
+	// stringBytes is the same for a name in a list of names.
+	stringBytes = 24
+
+	// firstAllowance has room for most pages.
+	firstAllowance = 48 << 10
+)
+
+// Lists reports whether the answer to q grows with the data. A front end then gets memory for it first.
+func (q *Query) Lists() bool {
+	switch q.Kind {
+	case Stats, ItemStats, Identity, SetMemory:
+		return false
+	}
+	return true
+}
+
+// Allow raises the Allowance of a listing for its next attempt, and returns the memory that the front end
+// must hold for that, in bytes. An answer from another node is in memory twice, encoded and decoded.
+func (q *Query) Allow() int {
+	q.Allowance = max(q.Allowance, firstAllowance, q.Need+q.Need/8) // the answer may grow meanwhile
+	return 2 * q.Allowance
+}
+
+// WithinAllowance calls answer, which answers q without regard to the Allowance, and then applies that.
+func (q *Query) WithinAllowance(answer func()) {
+	allowance, bucket, place := q.Allowance, q.Bucket, q.Cursor.Place()
+	q.Allowance, q.Need, q.Err = 0, 0, nil
+	answer()
+	q.Allowance = allowance
+	if allowance == 0 || q.Err != nil {
+		return
+	}
+	size := q.AnswerBytes()
+	if size <= allowance {
+		return
+	}
+	q.DropAnswer()
+	q.Err, q.Need, q.Bucket = ErrAllowance, size, bucket
+	q.Cursor.Seek(place)
+}
+
+// DropAnswer releases the lists of an answer.
+func (q *Query) DropAnswer() {
+	q.Locks, q.Waiters, q.Mailboxes, q.Prepared = nil, nil, nil, nil
+	q.Entries, q.keys = nil, nil
+	q.Cursor.Page, q.Cursor.Holder = nil, nil
+}
+
+// AnswerBytes returns roughly the memory of the lists in the answer.
+func (q *Query) AnswerBytes() (size int) {
+	for i := range q.Locks {
+		size += EntryBytes + len(q.Locks[i].Name)
+	}
+	for _, queue := range q.Waiters {
+		size += 2 * EntryBytes * len(queue)
+	}
+	for i := range q.Mailboxes {
+		size += EntryBytes + len(q.Mailboxes[i].Name)
+	}
+	for i := range q.Prepared {
+		size += holdingBytes(&q.Prepared[i])
+	}
+	for i := range q.Entries {
+		size += EntryBytes + len(q.Entries[i].Key)
+	}
+	for i := range q.Cursor.Page {
+		it := &q.Cursor.Page[i]
+		size += EntryBytes + len(it.Key)
+		if !q.Cursor.KeysOnly {
+			size += it.Length // also if the value has yet to be read from the SSD
+		}
+	}
+	return size
+}
+
+func holdingBytes(h *store.Holding) int {
+	size := EntryBytes + len(h.Name)
+	for _, names := range [...][]string{h.Keys, h.Locks} {
+		for _, name := range names {
+			size += stringBytes + len(name)
+		}
+	}
+	return size
+}

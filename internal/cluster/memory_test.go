@@ -1,0 +1,119 @@
+package cluster_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb/internal/testutil/clustertest"
+)
+
+func bufferBytes(m *clustertest.Member) int64 { return m.ServerConfig().Gate.Budget.Used() }
+
+// wantIdleBudgets checks that nothing stays charged on any running node.
+func wantIdleBudgets(t *testing.T, c *clustertest.Cluster) {
+	t.Helper()
+	time.Sleep(10 * time.Second)
+	for i, m := range c.Members {
+		if m.Node != nil && bufferBytes(m) > 64<<10 {
+			t.Errorf("node %d has %d bytes charged", i, bufferBytes(m))
+		}
+	}
+}
+
+// wantPut reads a watch up to the end of its next event, which must store value.
+func wantPut(t *testing.T, watch *bufio.Reader, value string) {
+	t.Helper()
+	line := "PROGRESS"
+	for strings.HasPrefix(line, "PROGRESS") || strings.HasPrefix(line, "EVENT") {
+		line, _ = watch.ReadString('\n')
+	}
+	got := make([]byte, len(value)+2)
+	if _, err := io.ReadFull(watch, got); err != nil || string(got) != value+"\r\n" {
+		t.Fatalf("after %q: %.20q, %v; want %.20q", line, got, err, value)
+	}
+}
+
+// Stalled watchers of different prefixes share one copy of an event. Their next ones are stubs, which they
+// load from the log of the next leader.
+func TestStalledWatchersShareAnEvent(t *testing.T) {
+	for _, shards := range []int{0, 2} {
+		t.Run(fmt.Sprint(shards, " shards"), func(t *testing.T) {
+			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+				const size, watchers = 600_000, 12
+				c.LogLimit = 64 << 20
+				c.Net.SetWindow(64 << 10)
+				key := "config:application"
+				if shards == 0 {
+					c.Start(3)
+				} else {
+					c.StartSharded(shards, 3)
+					key = c.KeyOn(1, key)
+				}
+				through, writer := c.FollowerOf(0), dialMember(t, c.FollowerOf(0))
+				var watches []*bufio.Reader
+				for i := range watchers {
+					_, watch := beginReply(t, through, "watch prefix "+key[:1+i])
+					watches = append(watches, watch)
+				}
+				values := []string{strings.Repeat("a", size), strings.Repeat("b", 10_000), strings.Repeat("c", size)}
+				for _, value := range values {
+					set(t, writer, key, value)
+				}
+				time.Sleep(3 * time.Second)
+				if used := bufferBytes(through); used < size || used > size+watchers*70<<10 {
+					t.Errorf("%d bytes are charged for an event of %d", used, size)
+				}
+				c.LeaderOf(shards / 2).Stop()
+				for _, watch := range watches {
+					for _, value := range values {
+						wantPut(t, watch, value)
+					}
+				}
+				wantIdleBudgets(t, c)
+			})
+		})
+	}
+}
+
+// The first attempt of each listing has too small an allowance.
+func TestLargeListingsThroughAnotherNode(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		const keys = 600
+		c.StartSharded(2, 1)
+		script := "begin\n"
+		for i := range keys {
+			script += fmt.Sprintf("get %0200d\n", i)
+		}
+		replyOf(c.LeaderOf(0), script+"prepare t\n")
+		if n := strings.Count(replyOf(c.LeaderOf(1), "prepared\n"), "HELD t "); n != keys {
+			t.Errorf("%d keys are listed, want %d", n, keys)
+		}
+		wantIdleBudgets(t, c)
+	})
+}
+
+// Each prepare would keep the keys from all other clients, only to find that the reply does not fit.
+func TestCrossShardReadPreparesNothingBeforeItHasMemory(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.StartSharded(2, 1)
+		through, small, large := c.LeaderOf(0), c.KeyOn(0, "k"), c.KeyOn(1, "k")
+		set(t, dialMember(t, through), large, strings.Repeat("v", 500_000))
+		budget := through.ServerConfig().Gate.Budget
+		budget.Force(2 * budget.Limit())
+		position := func() uint64 { return c.LeaderOf(1).Counters().Log.Position }
+		before := position()
+		replies := make(chan string, 1)
+		go func() { replies <- replyOf(through, "begin\nget "+small+" "+large+"\ncommit\n") }()
+		if time.Sleep(time.Second); budget.Waiters() != 1 || position() != before {
+			t.Errorf("%d requests wait for memory, and the participant has gone from position %d to %d", budget.Waiters(), before, position())
+		}
+		budget.Refund(2 * budget.Limit())
+		if reply := <-replies; len(reply) < 500_000 || !strings.Contains(reply, "COMMITTED") {
+			t.Errorf("the reply has %d bytes: %.80q", len(reply), reply)
+		}
+	})
+}

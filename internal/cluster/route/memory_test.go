@@ -1,0 +1,71 @@
+package route
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"weensydb/internal/admission"
+	"weensydb/internal/backend"
+	"weensydb/internal/watch"
+	"weensydb/store"
+)
+
+func (testLog) WhenSynced(_ uint64, wake func()) { wake() }
+
+// A node of release 0.3.0 sends no allowance, and would reject a stub.
+func TestPullsGetWhatTheirAllowanceHasRoomFor(t *testing.T) {
+	cases := []struct {
+		allowance int64
+		size      int
+		wantStub  bool
+	}{{0, 100 << 10, false}, {watch.SmallEvent, 10 << 10, true}, {watchAllowance, 10 << 10, false}, {watchAllowance, 100 << 10, true}}
+	run(t, nil, func(r *rig) {
+		for i, c := range cases {
+			pull := &call{kind: watchCall, stream: uint64(i + 1), allowance: c.allowance}
+			r.follower.exchange(r.t.Context(), pull)
+			r.direct(set("k", c.size))
+			answer, _ := r.follower.exchange(r.t.Context(), pull)
+			var pieces []piece
+			codePieces(new(backend.Decoder(answer)), &pieces)
+			if len(pieces) != 1 || (pieces[0].Stub() != nil) != c.wantStub || (len(answer) < c.size) != c.wantStub {
+				r.t.Errorf("%+v: %d pieces in %d bytes", c, len(pieces), len(answer))
+			}
+		}
+	})
+}
+
+func TestLeaderKeepsToTheAllowanceOfAQuery(t *testing.T) {
+	run(t, nil, func(r *rig) {
+		r.direct(set("k", 100<<10))
+		q := &backend.Query{Kind: backend.Page, Allowance: 50 << 10}
+		err := backend.Host{Backend: r.follower, Callers: backend.NewCallers(nil)}.Read(r.t.Context(), q)
+		if !errors.Is(err, backend.ErrAllowance) || q.Need < 100<<10 || len(q.Cursor.Page) > 0 || q.Cursor.Place() != 0 {
+			r.t.Errorf("%v: it needs %d bytes, and has %d items at %d", err, q.Need, len(q.Cursor.Page), q.Cursor.Place())
+		}
+	})
+}
+
+func TestChannelIsChargedToTheLeader(t *testing.T) {
+	budget := admission.NewBudget(16 << 20)
+	run(t, func(c *Config) { c.Budget = budget }, func(r *rig) {
+		const size = 512 << 10
+		r.direct(store.Request{Op: store.Transact, Tx: &store.Transaction{Name: "t", Requests: []store.Request{set("p", 1)}, Outcomes: make([]store.Outcome, 1)}})
+		waiting := r.start(set("p", size))
+		if budget.Used() != size {
+			r.t.Errorf("%d bytes are charged for a request that waits", budget.Used())
+		}
+		r.direct(store.Request{Op: store.Commit, Key: []byte("t")})
+		r.want(store.OK, waiting())
+
+		r.rate.Store(size)
+		slow := r.start(get("p"))
+		if time.Sleep(timeout / 5); budget.Used() < size/2 {
+			r.t.Errorf("%d bytes are charged for an answer on a slow link", budget.Used())
+		}
+		r.want(store.OK, slow())
+		if time.Sleep(timeout); budget.Used() != 0 {
+			r.t.Errorf("%d bytes stay charged", budget.Used())
+		}
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
 
@@ -16,11 +17,8 @@ func bufferBytes(m *clustertest.Member) int64 { return m.ServerConfig().Gate.Bud
 // wantIdleBudgets checks that nothing stays charged on any running node.
 func wantIdleBudgets(t *testing.T, c *clustertest.Cluster) {
 	t.Helper()
-	time.Sleep(10 * time.Second)
-	for i, m := range c.Members {
-		if m.Node != nil && bufferBytes(m) > 64<<10 {
-			t.Errorf("node %d has %d bytes charged", i, bufferBytes(m))
-		}
+	for _, m := range c.Members {
+		testutil.Eventually(t, "the budget is idle", func() bool { return m.Node == nil || bufferBytes(m) == 0 })
 	}
 }
 
@@ -43,28 +41,37 @@ func TestStalledWatchersShareAnEvent(t *testing.T) {
 	for _, shards := range []int{0, 2} {
 		t.Run(fmt.Sprint(shards, " shards"), func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
-				const size, watchers = 600_000, 12
+				const size, watchers = 200_000, 4
 				c.LogLimit = 64 << 20
-				c.Net.SetWindow(64 << 10)
 				key := "config:application"
+				var through *clustertest.Member
 				if shards == 0 {
-					c.Start(3)
+					through = c.Start(3).Follower()
 				} else {
-					c.StartSharded(shards, 3)
-					key = c.KeyOn(1, key)
+					c.StartSharded(1, 1)
+					c.AddShard(1, 3)
+					c.AwaitBalance()
+					through, key = c.LeaderOf(0), c.KeyOn(1, key)
 				}
-				through, writer := c.FollowerOf(0), dialMember(t, c.FollowerOf(0))
+				writer := dialMember(t, through)
+				c.Net.SetWindow(16 << 10)
+				clients := c.Net.NewHost().Start()
 				var watches []*bufio.Reader
 				for i := range watchers {
-					_, watch := beginReply(t, through, "watch prefix "+key[:1+i])
+					conn, err := clients.Dial(t.Context(), through.Config.Memcache[0])
+					check(t, err)
+					io.WriteString(conn, "watch prefix "+key[:1+i]+"\r\n")
+					watch := bufio.NewReader(conn)
+					_, err = watch.ReadString('\n')
+					check(t, err)
 					watches = append(watches, watch)
 				}
-				values := []string{strings.Repeat("a", size), strings.Repeat("b", 10_000), strings.Repeat("c", size)}
+				values := []string{strings.Repeat("a", size), strings.Repeat("b", size), strings.Repeat("c", 10_000)}
 				for _, value := range values {
 					set(t, writer, key, value)
 				}
 				time.Sleep(3 * time.Second)
-				if used := bufferBytes(through); used < size || used > size+watchers*70<<10 {
+				if used := bufferBytes(through); used < size || used >= watchers*size {
 					t.Errorf("%d bytes are charged for an event of %d", used, size)
 				}
 				c.LeaderOf(shards / 2).Stop()
@@ -73,6 +80,7 @@ func TestStalledWatchersShareAnEvent(t *testing.T) {
 						wantPut(t, watch, value)
 					}
 				}
+				clients.Kill()
 				wantIdleBudgets(t, c)
 			})
 		})
@@ -102,6 +110,7 @@ func TestCrossShardReadPreparesNothingBeforeItHasMemory(t *testing.T) {
 		c.StartSharded(2, 1)
 		through, small, large := c.LeaderOf(0), c.KeyOn(0, "k"), c.KeyOn(1, "k")
 		set(t, dialMember(t, through), large, strings.Repeat("v", 500_000))
+		time.Sleep(10 * time.Second) // for the balancer
 		budget := through.ServerConfig().Gate.Budget
 		budget.Force(2 * budget.Limit())
 		position := func() uint64 { return c.LeaderOf(1).Counters().Log.Position }

@@ -68,26 +68,30 @@ func (r *Router) start(q *call, done func(answer []byte)) *Flight {
 	return r.sender.Call(c.Data, done)
 }
 
-// exchange sends q and waits for the answer.
+// exchange sends q and waits for the answer. Meanwhile it passes the goals of a watch to the leader.
 func (r *Router) exchange(ctx context.Context, q *call) ([]byte, error) {
 	var c backend.Codec
 	q.code(&c)
-	return r.await(ctx, c.Data)
+	return r.await(ctx, c.Data, q.stream, q.watch.Goal)
 }
 
-// await is exchange for an encoded call.
-func (r *Router) await(ctx context.Context, body []byte) ([]byte, error) {
+// await is exchange for an encoded call. goal may be nil.
+func (r *Router) await(ctx context.Context, body []byte, stream uint64, goal watch.Goal) ([]byte, error) {
 	answers := make(chan []byte, 1)
 	f := r.sender.Call(body, func(answer []byte) { answers <- answer })
-	select {
-	case answer := <-answers:
-		if answer == nil {
-			return nil, watch.ErrStopped
+	for {
+		select {
+		case answer := <-answers:
+			if answer == nil {
+				return nil, watch.ErrStopped
+			}
+			return answer, nil
+		case position := <-goal: // a lost goal is set again
+			r.start(&call{kind: watchCall, stream: stream, opened: true, argument: position}, func([]byte) {})
+		case <-ctx.Done():
+			r.sender.Abandon(f)
+			return nil, ctx.Err()
 		}
-		return answer, nil
-	case <-ctx.Done():
-		r.sender.Abandon(f)
-		return nil, ctx.Err()
 	}
 }
 

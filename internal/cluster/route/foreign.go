@@ -90,7 +90,7 @@ func (r *Router) fetchEntries(from uint64) (entries []Entry) {
 	defer cancel()
 	question := backend.Codec{Data: []byte{entriesCall}}
 	backend.Number(&question, &from)
-	answer, _ := r.await(ctx, question.Data) // after an error it is asked again
+	answer, _ := r.await(ctx, question.Data, 0, nil) // after an error it is asked again
 	c := backend.Decoder(answer)
 	if codeEntries(&c, &entries); c.Bad {
 		return nil

@@ -228,11 +228,6 @@ func (r *Router) pieces(ctx context.Context, q call) iter.Seq2[piece, error] {
 			q.stream = r.streams.Add(1)
 			defer r.start(&call{kind: closeCall, stream: q.stream}, func([]byte) {})
 		}
-		if q.watch.Goal != nil {
-			ctx, cancel := context.WithCancel(ctx)
-			defer cancel()
-			go r.sendGoals(ctx, q.stream, q.watch.Goal)
-		}
 		memory := watch.ReadAhead{Cache: r.config.Events}
 		defer memory.Resize(0)
 		for busy := false; ; q.opened = true {

@@ -8,18 +8,6 @@ import (
 	"weensydb/internal/watch"
 )
 
-// sendGoals passes the goals of a watch to the leader, until ctx ends.
-func (r *Router) sendGoals(ctx context.Context, stream uint64, goal watch.Goal) {
-	for {
-		select {
-		case position := <-goal:
-			r.exchange(ctx, &call{kind: watchCall, stream: stream, opened: true, argument: position}) // a lost goal is set again
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
 // Watch implements backend.Backend. After a change of leader it resumes after the last event.
 func (r *Router) Watch(ctx context.Context, request watch.Request) iter.Seq2[watch.Event, error] {
 	return func(yield func(watch.Event, error) bool) {

@@ -158,7 +158,9 @@ func (t *Table) proceed(now int64, answered []func()) []func() {
 		var c *Coordination
 		var receipt []lock.Decision
 		if d.Waiter != nil {
-			if c = d.Waiter.Handle.(*Coordination); c.allowed != nil && !c.allowed() {
+			c = d.Waiter.Handle.(*Coordination)
+			c.Answer = d // for allowed to look at
+			if c.allowed != nil && !c.allowed() {
 				d = lock.Decision{Status: lock.Busy, Waiter: d.Waiter}
 			}
 			if c.refusal = t.refuseReceipt(c, &d); c.refusal != OK {

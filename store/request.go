@@ -186,7 +186,8 @@ type Result struct {
 	Stream func(n int) bool
 
 	// Allowed, if set, is asked before a change is logged, under the locks that order the request.
-	// If it returns false, the request ends with LogFailed, or a waiter with lock.Busy.
+	// If it returns false, the request ends with LogFailed, or a waiter with lock.Busy. For a waiter,
+	// Coordination.Answer has what it would get.
 	Allowed func() bool
 
 	// Moved is how many bytes of values were looked at or written for it, whatever came of it.

@@ -2,6 +2,7 @@ package backend
 
 import (
 	"sync/atomic"
+	"time"
 
 	"weensydb/internal/auth"
 	"weensydb/store"
@@ -30,6 +31,9 @@ type Ticket struct {
 	// Need is the size of a value that a Router could not return. It asks Result.Room for that much
 	// when the request is executed again. A caller that gives up the request instead sets Need to 0.
 	Need int
+
+	// Sent is when a Router last sent a request that waits for a lock or a message.
+	Sent time.Time
 
 	// Disk is set by the backend if the request has started a disk read.
 	Disk Disk

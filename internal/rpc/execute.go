@@ -9,6 +9,7 @@ import (
 	"weensydb/internal/admission"
 	"weensydb/internal/backend"
 	"weensydb/internal/chans"
+	"weensydb/lock"
 	"weensydb/store"
 )
 
@@ -41,10 +42,10 @@ func (c *call) execute(req store.Request) (*store.Result, error) {
 		case err != nil:
 			return nil, err
 		case res.Status != store.NoRoom:
-			if c.used == used { // the values came later, in the backend's memory
-				c.force(replyCopies * backend.ValueBytes(&req, res))
-			}
 			c.observed.Executed = e.executed
+			if c.used == used { // the values came later, in the backend's memory
+				return res, c.chargeLate(&req, res)
+			}
 			return res, nil
 		}
 		if err := c.reserve(replyCopies * missing); err != nil {
@@ -52,6 +53,17 @@ func (c *call) execute(req store.Request) (*store.Result, error) {
 		}
 		c.used = used // the next attempt takes it
 	}
+}
+
+// chargeLate accounts for the values of a result that has come without a call of Room. A leased message
+// waits for memory, since it returns to its mailbox if that fails.
+func (c *call) chargeLate(req *store.Request, res *store.Result) error {
+	size := replyCopies * backend.ValueBytes(req, res)
+	if req.Lock != nil && req.Lock.Op == lock.Take {
+		return c.reserve(size)
+	}
+	c.force(size)
+	return nil
 }
 
 // ask answers q. The caller must await q.Barrier before it replies.

@@ -26,6 +26,8 @@ type job struct {
 	waited bool // it is in Channel.parked
 	purges bool // it waits between two steps of a purge
 
+	declined bool // see allowWaiter
+
 	// Guarded by Leader.mu:
 	cancel    func() // of the wait in progress
 	halves    int    // how many of park and wake have been called for that wait
@@ -118,6 +120,9 @@ func (j *job) decode(now int64) bool {
 	backend.Resolve(req, now)
 	if req.Lock != nil && req.Lock.Wait > 0 {
 		req.Lock.Wait = max(1, req.Lock.Wait-j.head.waited)
+		if j.res.Allowed != nil {
+			j.res.Allowed = j.allowWaiter
+		}
 	}
 	return true
 }
@@ -221,7 +226,7 @@ func (j *job) resume() {
 	case again && cancel != nil:
 		cancel() // it may have been given the turn for a key
 		fallthrough
-	case again, stopping && !abandoned && backend.WaitedInVain(&j.req, &j.res):
+	case again, (stopping || j.declined) && !abandoned && backend.WaitedInVain(&j.req, &j.res):
 		j.round = j.res.Position
 		j.finish(refusalKind)
 	default:

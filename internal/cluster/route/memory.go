@@ -38,3 +38,26 @@ func (l *Leader) recharge(charged *int64, size int64) {
 		*charged = size
 	}
 }
+
+// takeCredit reports whether a waiter may receive a message of so many bytes. A waiter holds no memory for
+// that, so its node grants a credit with each echo, unless it has none to spare.
+func (ch *Channel) takeCredit(size int) bool {
+	return size <= baseAllowance || !ch.Crowded() && ch.credit.Add(-int64(size))+int64(size) > 0
+}
+
+func (ch *Channel) renewCredit(exhausted bool) {
+	credit := int64(ch.leader.config.Limit)
+	if exhausted {
+		credit = 0
+	}
+	ch.credit.Store(credit)
+}
+
+// allowWaiter is store.Result.Allowed for a request that waits for a lock or a message. Without credit,
+// the message stays in its mailbox and the window is refused. It comes back as a new request, for
+// which the other node can get memory.
+func (j *job) allowWaiter() bool {
+	c := j.req.Lock
+	j.declined = c.Waits && !j.channel.takeCredit(len(c.Answer.Body))
+	return !j.declined && j.channel.valid()
+}

@@ -8,6 +8,7 @@ import (
 	"weensydb/internal/admission"
 	"weensydb/internal/backend"
 	"weensydb/internal/watch"
+	"weensydb/lock"
 	"weensydb/store"
 )
 
@@ -66,6 +67,52 @@ func TestChannelIsChargedToTheLeader(t *testing.T) {
 		r.want(store.OK, slow())
 		if time.Sleep(timeout); budget.Used() != 0 {
 			r.t.Errorf("%d bytes stay charged", budget.Used())
+		}
+	})
+}
+
+func TestWaiterOfAnExhaustedNodeLeavesALargeMessage(t *testing.T) {
+	run(t, func(c *Config) { c.Budget = admission.NewBudget(16 << 20) }, func(r *rig) {
+		const size = 100 << 10
+		coordinate := func(request lock.Request) store.Request {
+			request.Names = []string{"box"}
+			return store.Request{Op: store.Coordinate, Lock: &store.Coordination{Request: request}}
+		}
+		send := func() {
+			r.engine.Execute(new(coordinate(lock.Request{Op: lock.Send, Body: make([]byte, size)})), new(store.Result), nil)
+		}
+		hasRoom := false
+		c := &backend.Call{Request: coordinate(lock.Request{Op: lock.Receive, Wait: 10_000})}
+		c.Result.Room = func(n int) []byte {
+			if !hasRoom {
+				return nil
+			}
+			return make([]byte, 0, n)
+		}
+		do := func() {
+			backend.Host{Backend: r.follower, Callers: backend.NewCallers(nil)}.Do(r.t.Context(), r.t.Context(), c)
+		}
+
+		began, budget := time.Now(), r.follower.config.Budget
+		budget.Force(budget.Limit())
+		time.AfterFunc(timeout, send)
+		do()
+		if messages := r.engine.Stats().Locks.Messages; c.Result.Status != store.NoRoom || c.Ticket.Need != size || messages != 1 {
+			r.t.Fatalf("status %d, a need of %d bytes, and %d messages in the mailbox", c.Result.Status, c.Ticket.Need, messages)
+		}
+
+		r.direct(coordinate(lock.Request{Op: lock.Receive}))
+		hasRoom = true
+		do()
+		if waited := time.Since(began); c.Request.Lock.Answer.Status != lock.Busy || waited > 10100*time.Millisecond {
+			r.t.Errorf("a wait of 10 s has ended after %v with %+v", waited, c.Request.Lock.Answer)
+		}
+
+		budget.Refund(budget.Limit())
+		c.Request, hasRoom = coordinate(lock.Request{Op: lock.Receive, Wait: 10_000}), false
+		time.AfterFunc(timeout, send)
+		if do(); len(c.Request.Lock.Answer.Body) != size {
+			r.t.Errorf("with credit: status %d", c.Result.Status)
 		}
 	})
 }

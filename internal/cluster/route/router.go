@@ -82,7 +82,10 @@ type target struct{ node, term uint64 }
 // New returns a Router without a leader, whose requests do not wait for one until SetWait.
 func New(c Config) *Router {
 	r := newRouter(c)
-	r.sender = NewSender(SenderConfig{Now: r.elapsed, Wake: func() { chans.Signal(r.wakeup) }, Commit: c.Commit, Term: c.Term, Entries: c.Entries, Catalog: c.Catalog}, 0)
+	r.sender = NewSender(SenderConfig{
+		Now: r.elapsed, Wake: func() { chans.Signal(r.wakeup) }, Commit: c.Commit, Term: c.Term, Entries: c.Entries, Catalog: c.Catalog,
+		Exhausted: c.Budget.Exhausted,
+	}, 0)
 	r.running.Go(r.advance)
 	r.running.Go(r.connect)
 	return r
@@ -294,14 +297,26 @@ func Execute(send func(*backend.Window, *backend.Ticket, bool), req *store.Reque
 		res.Outcome, res.Position = store.Outcome{Status: store.NoRoom}, 0
 		return true
 	}
+	waits := req.Lock != nil && req.Lock.Wait > 0
+	if waits {
+		keepDeadline(req.Lock, t)
+	}
 	w := &backend.Window{Allowance: max(baseAllowance, t.Need+t.Need/8)}
 	w.Add(req)
-	waits := req.Lock != nil && req.Lock.Wait > 0
 	if req.Lock != nil {
 		req.Lock.Waits = waits
 	}
 	send(w, t, waits)
 	return false
+}
+
+// keepDeadline gives a waiter that returns with memory for a message only the rest of its time.
+func keepDeadline(c *store.Coordination, t *backend.Ticket) {
+	now := time.Now()
+	if t.Need > 0 {
+		c.Wait = max(1, c.Wait-now.Sub(t.Sent).Milliseconds())
+	}
+	t.Sent = now
 }
 
 // Abandon implements backend.Backend.

@@ -29,6 +29,9 @@ type SenderConfig struct {
 	// Catalog receives what Leader.Announce sends, and may keep it. It may call the Sender.
 	Catalog func([]byte)
 
+	// Exhausted reports whether the node's buffer budget is used up. It may be nil.
+	Exhausted func() bool
+
 	Without Flaw
 }
 
@@ -308,7 +311,11 @@ func (l *Line) Receive(message []byte) {
 		var reported uint64
 		backend.Number(&rest, &reported)
 		l.echoed, l.commit = l.heard, s.commit(reported)
-		l.link.Urgent(appendMessage(nil, echoKind, number))
+		echo := appendMessage(nil, echoKind, number)
+		if s.config.Exhausted != nil && s.config.Exhausted() {
+			echo = append(echo, 1)
+		}
+		l.link.Urgent(echo)
 		cancelled := l.cancelled
 		l.cancelled = nil
 		for _, window := range cancelled {

@@ -132,3 +132,33 @@ func pin(tab *Table, key string, m map[string][]byte, now int64, known bool) *re
 	}
 	return r
 }
+
+// TestRetainedPagesAreBounded evicts a whole cache of values that stalled readers have pinned.
+func TestRetainedPagesAreBounded(t *testing.T) {
+	const limit = 12 << 20
+	tab := newTestTable(limit, 200_000, true)
+	defer tab.arena.Close()
+	var retained int64
+	tab.arena.ChargeRetained(func(delta int64) { retained += delta })
+	value := make([]byte, 150_000)
+	var res Result
+	var readings []*reading
+	for i := range 200 {
+		key := fmt.Sprint(i)
+		if tab.Execute(&Request{Op: Set, Key: []byte(key), Value: value}, 1, &res); res.Status != OK {
+			t.Fatalf("item %d: status %d", i, res.Status)
+		}
+		if i < 50 {
+			readings = append(readings, pin(tab, key, nil, 1, true))
+		}
+	}
+	if mapped := int64(tab.arena.next) * PageSize; retained < limit/2 || mapped > limit+4<<20 {
+		t.Errorf("the arena has %d bytes, of which %d are retained", mapped, retained)
+	}
+	for _, r := range readings {
+		r.res.Pinned.Unpin()
+	}
+	if err := tab.checkInvariants(); err != nil || retained != 0 {
+		t.Errorf("%d bytes are still retained; invariants: %v", retained, err)
+	}
+}

@@ -5,23 +5,37 @@ package store
 type retention struct {
 	charge func(delta int64) // nil: the pages count against the Arena's limit
 	pages  map[pageID]bool
+	exempt int // how many of them are left out of Arena.used
+}
+
+// The range of the retained memory that does not count against the Arena's limit, in pages.
+const minExempt, maxExempt = 2 << 20 / PageSize, 256 << 20 / PageSize
+
+// exemptRetainedLocked follows a change of the retained pages. The other budget cannot refuse
+// them, so those beyond a small part of the limit also count against the limit.
+func (a *Arena) exemptRetainedLocked() {
+	allowed := min(max(a.limit/32, minExempt), maxExempt)
+	exempt := min(len(a.retained.pages), allowed)
+	a.used += a.retained.exempt - exempt
+	a.retained.exempt = exempt
 }
 
 // ChargeRetained moves the cost of retained pages from the Arena's limit to another budget, so
-// that a slow reader cannot take memory from items. charge receives each change in bytes, with
+// that a slow reader does not take memory from items. Pages beyond a 32nd of the limit (from 2 to
+// 256 MiB) count against both. charge receives each change in bytes, with
 // locks held; it must not block. Call ChargeRetained before anything is pinned.
 func (a *Arena) ChargeRetained(charge func(delta int64)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.retained = retention{charge, map[pageID]bool{}}
+	a.retained = retention{charge: charge, pages: map[pageID]bool{}}
 }
 
 func (a *Arena) retain(id pageID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if r := &a.retained; r.charge != nil {
-		a.used--
 		r.pages[id] = true
+		a.exemptRetainedLocked()
 		r.charge(PageSize)
 	}
 }
@@ -29,8 +43,8 @@ func (a *Arena) retain(id pageID) {
 func (a *Arena) freeRetained(id pageID) {
 	a.mu.Lock()
 	if r := &a.retained; r.charge != nil {
-		a.used++
 		delete(r.pages, id)
+		a.exemptRetainedLocked()
 		r.charge(-PageSize)
 	}
 	a.mu.Unlock()

@@ -101,7 +101,7 @@ func (l *Limiter) room() int64 { return l.target - external.Load() }
 func (l *Limiter) apply() usage {
 	u := l.gauge.read()
 	if current.Load() == l {
-		debug.SetMemoryLimit(min(max(l.room(), u.minLimit()), l.ceiling))
+		debug.SetMemoryLimit(min(max(l.room(), u.minLimit(l.target)), l.ceiling))
 	}
 	return u
 }
@@ -128,7 +128,7 @@ func (l *Limiter) grow(n int64) <-chan struct{} {
 	if u.total <= l.room() {
 		return nil
 	}
-	if l.collected == nil && l.grown >= u.headroom() {
+	if l.collected == nil && l.grown >= u.headroom(l.target) {
 		l.grown = 0
 		l.collected = make(chan struct{})
 		go l.collect()

@@ -11,16 +11,19 @@ type usage struct {
 	stacks   int64
 }
 
-// minHeadroom is the headroom of a small heap, which is collected in about a millisecond.
-const minHeadroom = 4 << 20
+// The range of the headroom for a heap with few pointers, which is collected in about a millisecond.
+const minHeadroom, ampleHeadroom = 2 << 20, 8 << 20
 
 // headroom returns how much may always be allocated between two collections. It is proportional to
 // the work of a collection, which bounds the collector's share of the CPU time.
-func (u usage) headroom() int64 { return max(minHeadroom, u.pointers/8+u.stacks/2) }
+func (u usage) headroom(target int64) int64 {
+	least := min(max(target/32, minHeadroom), ampleHeadroom)
+	return max(least, u.pointers/8+u.stacks/2)
+}
 
 // minLimit returns the lowest limit that leaves the headroom. The runtime aims 3% below its limit.
-func (u usage) minLimit() int64 {
-	heap := u.live + u.headroom()
+func (u usage) minLimit(target int64) int64 {
+	heap := u.live + u.headroom(target)
 	return u.overhead + heap + heap/32
 }
 

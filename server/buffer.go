@@ -1,10 +1,8 @@
 package server
 
 import (
-	"math/bits"
-	"sync"
-
 	"weensydb/internal/admission"
+	"weensydb/internal/bufpool"
 )
 
 // Buffers is the memory budget for requests and replies in flight. It covers everything that a
@@ -12,8 +10,8 @@ import (
 // memory is reclaimed from stalled connections.
 type Buffers admission.Budget
 
-// pools hold free buffers as *[]byte, by the binary logarithm of their size.
-var pools [32]sync.Pool
+// pool holds the free buffers.
+var pool bufpool.Pool
 
 // smallBuffer is what a connection may hold for either direction without asking:
 // the number of connections bounds it. In bytes.
@@ -66,12 +64,11 @@ func (b *Buffers) force(n int) []byte {
 
 // allocate returns an empty buffer for at least n bytes. The caller has charged bufferCost(n).
 func (b *Buffers) allocate(n int) []byte {
-	class := sizeClass(n)
-	if p, ok := pools[class].Get().(*[]byte); ok {
-		return (*p)[:0]
-	}
-	return make([]byte, 0, 1<<class)
+	return pool.Get(max(n, smallBuffer), b.spare)
 }
+
+// spare returns the part of the budget that is not charged.
+func (b *Buffers) spare() int64 { return b.Limit() - b.budget().Used() }
 
 // giveBack takes a buffer that was lent, or nil.
 func (b *Buffers) giveBack(buf []byte) {
@@ -82,11 +79,8 @@ func (b *Buffers) giveBack(buf []byte) {
 		panic("server: released a buffer that was not borrowed")
 	}
 	b.refund(bufferCost(cap(buf)))
-	kept := buf // with &buf, a call that gives back nothing would allocate too
-	pools[sizeClass(cap(buf))].Put(&kept)
+	pool.Put(buf)
 }
 
-func sizeClass(n int) int { return bits.Len(uint(max(n, smallBuffer) - 1)) }
-
 // bufferCost is what a buffer for n bytes is charged.
-func bufferCost(n int) int64 { return 1<<sizeClass(n) - smallBuffer }
+func bufferCost(n int) int64 { return int64(bufpool.Size(max(n, smallBuffer)) - smallBuffer) }

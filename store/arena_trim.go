@@ -35,6 +35,12 @@ func (a *Arena) TrimStep(slack int64) (more bool) {
 	return a.trimStep(int(slack/PageSize) + lowWater)
 }
 
+// trimAll returns all free frames to the system.
+func (a *Arena) trimAll() {
+	for a.trimStep(0) {
+	}
+}
+
 // overcommittedLocked reports whether free pages occupy memory that the limit has given to
 // something else, such as locks on the Go heap. The extent that reached the limit may remain.
 func (a *Arena) overcommittedLocked() bool {

@@ -49,20 +49,34 @@ func (c Cache) Resume(state []byte, now int64) error {
 // one of several parts, which may be saved concurrently. The oldest items come first, so that
 // loading preserves the order of eviction.
 func (c Cache) Save(onSSD bool, part, parts int, write func(block []byte, memory int) error) error {
+	return c.save(onSSD, part, parts, false, write)
+}
+
+// Drain is Save for a Table that is not used again. It returns the memory of the items to the system
+// before it passes them to write.
+func (c Cache) Drain(onSSD bool, part, parts int, write func(block []byte, memory int) error) error {
+	return c.save(onSSD, part, parts, true, func(block []byte, memory int) error {
+		c.Table.arena.trimAll()
+		return write(block, memory)
+	})
+}
+
+// save is Save. With release, it gives each page back when it has copied the page's items.
+func (c Cache) save(onSSD bool, part, parts int, release bool, write func(block []byte, memory int) error) error {
 	chains := []int{old, large + old, young, large + young}
 	if onSSD {
 		chains = []int{stubs}
 	}
 	for _, which := range chains {
-		if err := c.saveChain(which, part, parts, write); err != nil {
+		if err := c.saveChain(which, part, parts, release, write); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// saveChain takes one page from each stripe in turn.
-func (c Cache) saveChain(which, part, parts int, write func(block []byte, memory int) error) error {
+// saveChain takes one page from each stripe in turn, together with the pages into which its last value extends.
+func (c Cache) saveChain(which, part, parts int, release bool, write func(block []byte, memory int) error) error {
 	t := c.Table
 	now, floor := t.clock.Load(), t.floor.Load()
 	block, memory := []byte{[...]byte{classYoung, classOld, classYoung, classOld, classStub}[which]}, 0
@@ -93,8 +107,15 @@ func (c Cache) saveChain(which, part, parts int, write func(block []byte, memory
 				add(&s.scanned)
 			}
 		}
-		next[i] = t.arena.nextOf(next[i])
-		if left--; len(block) >= savedBlockSize || left == 0 && memory > 0 {
+		for done := false; !done; left-- {
+			copied := next[i]
+			next[i] = t.arena.nextOf(copied)
+			done = next[i] == 0 || t.arena.firstOf(next[i]) != 0
+			if release {
+				t.arena.give(copied)
+			}
+		}
+		if len(block) >= savedBlockSize || left == 0 && memory > 0 {
 			if err := write(block, memory); err != nil {
 				return err
 			}

@@ -46,19 +46,20 @@ type Route func(engine backend.Backend) (b backend.Backend, stop func())
 
 // Open recovers the data, or opens a cache, and serves the listeners that c names. route
 // may be nil.
-func Open(c Config, route Route) (*DB, error) { return open(c, route, nil) }
+func Open(c Config, route Route) (*DB, error) { return open(c, route, false, nil) }
 
 // OpenDedicated is Open for a process that only serves; see server.Config.Dedicated. resized is
-// engine.Config.Resized, and must not be nil.
-func OpenDedicated(c Config, resized func(limit int64)) (*DB, error) { return open(c, nil, resized) }
+// engine.Config.Resized.
+func OpenDedicated(c Config, resized func(limit int64)) (*DB, error) {
+	return open(c, nil, true, resized)
+}
 
-func open(c Config, route Route, resized func(limit int64)) (*DB, error) {
+func open(c Config, route Route, dedicated bool, resized func(limit int64)) (*DB, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
 	settings := c.Resolve()
-	settings.Engine.Resized = resized
-	dedicated := resized != nil
+	settings.Engine.Dedicated, settings.Engine.Resized = dedicated, resized
 	local, err := c.openEngine(settings.Engine)
 	if err != nil {
 		return nil, err

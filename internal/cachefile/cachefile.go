@@ -9,6 +9,8 @@
 // A block's checksums start from the salt, which differs in every save. While a server runs, the
 // file is only a header whose ends are 0, and that is durable before the first request. The save
 // is not fsynced: any part of it that survives a power failure is current.
+//
+// A file on tmpfs takes memory. Reading it frees the blocks that were read, so it can be read only once.
 package cachefile
 
 import (
@@ -66,9 +68,12 @@ type File struct {
 	size int64 // when it was opened
 	salt uint32
 
-	mu   sync.Mutex // guards the rest
-	ends [sections]int64
-	at   int64 // of the next block
+	inMemory bool // it is on tmpfs
+
+	mu       sync.Mutex // guards the rest
+	ends     [sections]int64
+	at       int64 // of the next block
+	released int64 // the offset up to which the blocks are freed; 0 until the first is
 }
 
 // Open opens or creates the file, and locks it.
@@ -77,7 +82,7 @@ func Open(path string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &File{file: owned}
+	f := &File{file: owned, inMemory: disk.InMemory(owned.File)}
 	f.Unusable = f.readHeader()
 	return f, nil
 }
@@ -125,6 +130,9 @@ func (f *File) readAt(b []byte, at int64) error {
 // Name returns the path.
 func (f *File) Name() string { return f.file.Name() }
 
+// InMemory reports whether the file takes memory that the system cannot reclaim.
+func (f *File) InMemory() bool { return f.inMemory }
+
 // Size returns the size of the file when it was opened.
 func (f *File) Size() int64 { return f.size }
 
@@ -134,41 +142,82 @@ func (f *File) Read(s Section, workers int, visit func(block []byte) error) erro
 		f.at = f.ends[s-1]
 	}
 	return inParallel(workers, func(int) error {
-		var block []byte
+		var b block
 		for {
-			at, length, sum, err := f.next(f.ends[s])
-			if err != nil || length == 0 {
+			if err := f.readBlock(&b, f.ends[s]); err != nil || len(b.data) == 0 {
 				return err
 			}
-			block = slices.Grow(block[:0], length)[:length]
-			if err := f.readAt(block, at); err != nil || crc32.Update(f.salt, castagnoli, block) != sum {
-				return cmp.Or(err, ErrCorrupt)
+			if crc32.Update(f.salt, castagnoli, b.data) != b.sum {
+				return ErrCorrupt
 			}
-			if err := visit(block); err != nil {
-				return fmt.Errorf("%w: invalid block at byte %d", ErrCorrupt, at)
+			if err := visit(b.data); err != nil {
+				return fmt.Errorf("%w: invalid block at byte %d", ErrCorrupt, b.at)
 			}
 		}
 	})
 }
 
+type block struct {
+	at   int64 // the offset of data
+	data []byte
+	sum  uint32
+}
+
+// readBlock reads the next block into b, whose data is empty at the end.
+func (f *File) readBlock(b *block, end int64) error {
+	f.mu.Lock()
+	err := f.next(b, end)
+	if !f.inMemory {
+		f.mu.Unlock() // a disk is faster with concurrent reads
+		return cmp.Or(err, f.readAt(b.data, b.at))
+	}
+	defer f.mu.Unlock()
+	if err = cmp.Or(err, f.readAt(b.data, b.at)); err != nil || len(b.data) == 0 {
+		return err
+	}
+	return f.release()
+}
+
+// releaseUnit is a multiple of every page size.
+const releaseUnit = 64 << 10
+
+// release frees the blocks that have been read. The first call marks the file as unsaved, which
+// the next start reports if this one is interrupted. The caller holds mu.
+func (f *File) release() error {
+	end := f.at - f.at%releaseUnit
+	start := max(f.released, releaseUnit) // the header stays
+	if end <= start {
+		return nil
+	}
+	if f.released == 0 {
+		if _, err := f.file.WriteAt(new(File).header(), 0); err != nil {
+			return err
+		}
+	}
+	f.released = end
+	disk.PunchHole(f.file.File, start, end-start)
+	return nil
+}
+
 // maxBlock exceeds a block with the largest item.
 const maxBlock = 513 << 20
 
-// next reads the header of the next block. length is 0 at the end.
-func (f *File) next(end int64) (at int64, length int, sum uint32, err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+// next reads the header of the next block, and sizes b.data, which is empty at the end or after
+// an error. The caller holds mu.
+func (f *File) next(b *block, end int64) error {
+	b.data = b.data[:0]
 	if f.at >= end {
-		return 0, 0, 0, nil
+		return nil
 	}
 	var h [blockHeaderSize]byte
-	err = f.readAt(h[:], f.at)
+	err := f.readAt(h[:], f.at)
 	at, n := f.at+blockHeaderSize, int64(le.Uint32(h[:]))
 	if err != nil || crc32.Update(f.salt, castagnoli, h[:8]) != le.Uint32(h[8:]) || n == 0 || n > min(maxBlock, f.size-at) {
-		return 0, 0, 0, cmp.Or(err, ErrCorrupt)
+		return cmp.Or(err, ErrCorrupt)
 	}
 	f.at = at + n
-	return at, int(n), le.Uint32(h[4:]), nil
+	*b = block{at: at, data: slices.Grow(b.data, int(n))[:n], sum: le.Uint32(h[4:])}
+	return nil
 }
 
 // Invalidate empties the file durably. It must succeed before the cache changes.
@@ -194,7 +243,7 @@ func (f *File) Begin() error {
 		return err
 	}
 	f.file.Close()
-	f.file, f.size = fresh.file, fresh.size
+	f.file, f.size, f.inMemory = fresh.file, fresh.size, fresh.inMemory
 	return f.Invalidate()
 }
 

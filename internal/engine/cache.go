@@ -5,15 +5,17 @@ import (
 	"fmt"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"weensydb/internal/cachefile"
+	"weensydb/internal/heaplimit"
 	"weensydb/internal/ssd"
 	"weensydb/store"
 )
 
 // CacheOptions name the files of a cache. All are optional.
 type CacheOptions struct {
-	SSD  ssd.Options // OpenCache sets Logger and ReadBuffer
+	SSD  ssd.Options // OpenCache sets Logger
 	File string      // for warm restarts
 
 	LoadProgress, SaveProgress func(done, total int64)
@@ -23,7 +25,7 @@ type CacheOptions struct {
 func OpenCache(c Config, o CacheOptions) (l *Local, err error) {
 	var saved *savedCache
 	if o.File != "" {
-		saved = &savedCache{CacheOptions: o, workers: min(runtime.GOMAXPROCS(0), 8)}
+		saved = &savedCache{CacheOptions: o}
 		if saved.file, err = cachefile.Open(o.File); err != nil {
 			return nil, err
 		}
@@ -34,7 +36,7 @@ func OpenCache(c Config, o CacheOptions) (l *Local, err error) {
 		}()
 	}
 	if len(o.SSD.Files) > 0 {
-		o.SSD.Logger, o.SSD.ReadBuffer = c.Logger, min(max(c.Memory/8, 8<<20), 256<<20)
+		o.SSD.Logger = c.Logger
 		if c.ssd, err = ssd.Open(o.SSD); err != nil {
 			return nil, err
 		}
@@ -77,9 +79,37 @@ func (l *Local) closeCache() (err error) {
 type savedCache struct {
 	*Engine
 	CacheOptions
-	file    *cachefile.File
-	workers int
+	file *cachefile.File
 }
+
+// workers returns how many goroutines save or load. Their blocks, which can hold the largest item
+// and grow by copying, take the share of the connections' buffers.
+func (c *savedCache) workers() int {
+	affordable := c.buffers.Limit() / (2*c.maxItemSize + 1<<20)
+	return min(runtime.GOMAXPROCS(0), 8, int(max(affordable, 1)))
+}
+
+// A fileMemory reports the memory of a file on tmpfs to heaplimit. It is safe for concurrent use.
+type fileMemory struct {
+	file  *cachefile.File
+	bytes atomic.Int64
+}
+
+func (m *fileMemory) grow(n int64) {
+	if m.file.InMemory() {
+		m.bytes.Add(n)
+		heaplimit.Grow(n)
+	}
+}
+
+func (m *fileMemory) shrink(n int64) {
+	if m.file.InMemory() {
+		m.bytes.Add(-n)
+		heaplimit.Shrink(n)
+	}
+}
+
+func (m *fileMemory) close() { m.shrink(m.bytes.Load()) }
 
 // restore loads what it can, and logs the outcome.
 func (c *savedCache) restore() {
@@ -120,8 +150,12 @@ func (c *savedCache) load() (partial error) {
 		return errors.New("another run has used the SSD file since the save")
 	}
 	advance := newProgress(c.LoadProgress, c.file.Size())
+	memory := fileMemory{file: c.file}
+	memory.grow(c.file.Size())
+	defer memory.close()
 	load := func(block []byte) error {
 		defer advance(len(block))
+		memory.shrink(int64(len(block)))
 		return cache.Load(block, func() {
 			writable := make(chan struct{})
 			c.ssd.WhenWritable(func() { close(writable) })
@@ -130,9 +164,9 @@ func (c *savedCache) load() (partial error) {
 	}
 	// The stubs come first: until then, the SSD takes its regions for empty.
 	if withStubs {
-		partial = c.file.Read(cachefile.Stubs, c.workers, load)
+		partial = c.file.Read(cachefile.Stubs, c.workers(), load)
 	}
-	if err := c.file.Read(cachefile.Items, c.workers, load); err != nil {
+	if err := c.file.Read(cachefile.Items, c.workers(), load); err != nil {
 		return err
 	}
 	return partial
@@ -154,13 +188,16 @@ func (c *savedCache) save() error {
 		}
 	}
 	advance := newProgress(c.SaveProgress, stats.Live)
-	write := func(block []byte, memory int) error {
-		defer advance(memory)
+	memory, workers := fileMemory{file: c.file}, c.workers()
+	defer memory.close()
+	write := func(block []byte, saved int) error {
+		defer advance(saved)
+		memory.grow(int64(len(block)))
 		return c.file.Append(block)
 	}
 	for _, section := range [...]cachefile.Section{cachefile.Stubs, cachefile.Items} {
-		part := func(worker int) error { return cache.Save(section == cachefile.Stubs, worker, c.workers, write) }
-		if err := c.file.Write(section, c.workers, part); err != nil {
+		part := func(worker int) error { return cache.Drain(section == cachefile.Stubs, worker, workers, write) }
+		if err := c.file.Write(section, workers, part); err != nil {
 			return err
 		}
 	}

@@ -17,13 +17,14 @@ import (
 	"weensydb/store"
 )
 
-// Config holds the settings of an Engine. Every field but NoEviction, Replicated, ItemMemory, Buffers and Resized must be set.
+// Config holds the settings of an Engine. Every field but NoEviction, Replicated, Dedicated, ItemMemory, Buffers and Resized must be set.
 type Config struct {
 	Memory      int64         // bytes, for items and connection buffers together
 	MaxItemSize int64         // bytes
 	KeyTimeout  time.Duration // of a wait for a key that a prepared transaction holds
 	NoEviction  bool          // a full cache refuses writes
 	Replicated  bool          // the Table may follow a leader, so a snapshot must not advance its clock
+	Dedicated   bool          // the process only serves; see ProcessMemory
 	ItemMemory  int64         // if not 0, Memory came from MemoryFor, and Stats and SetMemory deal in memory for items
 
 	// Buffers is the budget of the node, which outlives a reloaded Engine. New sets its limit.
@@ -60,8 +61,9 @@ type Engine struct {
 	ssd         *ssd.Store     // or nil
 	pageReaders sync.WaitGroup // see readPage
 
-	itemMemory atomic.Int64      // see Config.ItemMemory
-	resized    func(limit int64) // or nil
+	divider     divider
+	statedLimit atomic.Int64      // 0 if the limit is that of the arena plus that of the buffers
+	resized     func(limit int64) // or nil
 
 	cache       bool
 	replicated  bool
@@ -83,15 +85,18 @@ const (
 // New returns an Engine with an empty Table. With a nil log it is a cache: it evicts
 // items when it is full, and has no locks or mailboxes.
 func New(c Config, log Log) *Engine {
-	items, buffers := split(c.Memory, c.MaxItemSize)
+	divider, limit := c.divider(log == nil)
+	shares := divider.divide(limit)
 	e := &Engine{
 		log:     log,
 		logger:  c.Logger,
-		arena:   store.NewArena(items, c.MaxItemSize),
+		arena:   store.NewArena(shares.arena, c.MaxItemSize),
 		buffers: cmp.Or(c.Buffers, admission.NewBudget(0)),
 
 		capturing: make(chan struct{}, 1),
 		resized:   c.Resized,
+		divider:   divider,
+		ssd:       c.ssd,
 
 		cache:       log == nil,
 		replicated:  c.Replicated,
@@ -100,8 +105,7 @@ func New(c Config, log Log) *Engine {
 		elapsed:     func() int64 { return c.Elapsed().Milliseconds() },
 		patience:    c.KeyTimeout,
 	}
-	e.buffers.SetLimit(buffers)
-	e.itemMemory.Store(c.ItemMemory)
+	e.distribute(shares)
 	e.arena.ChargeRetained(e.buffers.Retain)
 	options := store.Options{Log: log, Arena: e.arena, MaxItemSize: int(c.MaxItemSize), Evict: e.cache && !c.NoEviction}
 	if e.cache {
@@ -109,9 +113,9 @@ func New(c Config, log Log) *Engine {
 		counter := store.NewCounter(rand.Uint64N(1 << 48))
 		options.Log, e.log = counter, cacheLog{counter}
 	} else {
-		options.Mailboxes = &lock.Options{MaxMessages: maxMessages, MaxBytes: max(items/mailboxShare, c.MaxItemSize)}
+		options.Mailboxes = &lock.Options{MaxMessages: maxMessages, MaxBytes: max(shares.arena/mailboxShare, c.MaxItemSize)}
 	}
-	if e.ssd = c.ssd; e.ssd != nil {
+	if e.ssd != nil {
 		options.SSD, options.SSDMinValue = e.ssd, int(e.ssd.Stats().MinValue)
 	}
 	e.syncsSeldom = e.log.Lazy()
@@ -260,49 +264,28 @@ func (e *Engine) Stats() store.Stats {
 	return s
 }
 
-func (e *Engine) limit() int64 { return cmp.Or(e.itemMemory.Load(), e.arena.Limit()+e.buffers.Limit()) }
+func (e *Engine) limit() int64 {
+	return cmp.Or(e.statedLimit.Load(), e.arena.Limit()+e.buffers.Limit())
+}
 
 // SetMemory changes the limit that Stats reports.
 func (e *Engine) SetMemory(n int64) {
-	if e.itemMemory.Load() != 0 {
-		var items int64
-		n, items = MemoryFor(n, e.maxItemSize)
-		e.itemMemory.Store(items)
-	}
-	items, buffers := split(n, e.maxItemSize)
-	e.arena.SetLimit(items)
-	e.buffers.SetLimit(buffers)
+	e.distribute(e.divider.divide(n))
 	if e.resized != nil {
 		e.resized(e.limit())
 	}
 }
 
-// maxBuffers bounds the part of the memory that is for connections' buffers,
-// unless a single large item needs more.
-const maxBuffers = 512 << 20
-
-// split divides the memory. The buffers have a part of their own, so that a full
-// database can still be read, and greedy clients cannot push items out. It has
-// room for one item of the largest kind on its way in and out: while a buffer
-// grows there are two, and sizes are powers of two.
-func split(memory, maxItemSize int64) (items, buffers int64) {
-	buffers = max(min(memory/8, maxBuffers), min(4*maxItemSize, memory/2))
-	return memory - buffers, buffers
-}
-
-// MinMemory is the lowest Config.Memory: every stripe of the Table needs some pages.
-const MinMemory = 16 << 20
-
-// MemoryFor returns the Config.Memory that leaves the wanted memory for items, and the memory for
-// items, which is more if a minimum applies. It adds the buffers of split and space to move one item.
-func MemoryFor(wanted, maxItemSize int64) (memory, items int64) {
-	arena := wanted + maxItemSize
-	memory = arena + max(min(arena/7, maxBuffers), 4*maxItemSize)
-	if least := max(MinMemory, 8*maxItemSize); memory < least {
-		arena, _ = split(least, maxItemSize)
-		return least, arena - maxItemSize
+// distribute sets the limit of each user of memory.
+func (e *Engine) distribute(s shares) {
+	e.arena.SetLimit(s.arena)
+	e.buffers.SetLimit(s.buffers)
+	if e.ssd != nil {
+		e.ssd.SetBuffers(s.ssdRead, s.ssdWrite)
 	}
-	return memory, wanted
+	if e.divider.forItems || e.ssd != nil {
+		e.statedLimit.Store(s.limit)
+	}
 }
 
 // maxUnsynced bounds the bytes that wait for the disk: small beside the memory,

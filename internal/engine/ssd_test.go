@@ -188,6 +188,7 @@ func TestUnneededReadsFreeTheirBuffers(t *testing.T) {
 	c := newTestCache(t, 64<<20).start()
 	c.fill(0, 50, 1_000_000)
 	keys := c.onDisk(30)
+	c.ssd.SetBuffers(8<<20+512<<10, 1<<20)
 	reads, resume := c.stall()
 	var tickets []*backend.Ticket
 	for i, key := range keys {

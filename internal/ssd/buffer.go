@@ -1,34 +1,44 @@
 package ssd
 
 import (
-	"math/bits"
-	"sync"
+	"unsafe"
 
+	"weensydb/internal/bufpool"
 	"weensydb/internal/disk"
 )
 
 // A buffer is memory for direct I/O.
 type buffer struct{ bytes []byte }
 
-// pools holds unused buffers by size, from one block to 8 MiB in powers of two.
-var pools [12]sync.Pool
+// maxPooled is the largest buffer that is rounded up to a power of two and reused.
+const maxPooled = 8 << 20
 
-func poolOf(size int) int { return bits.Len(uint(size-1) / disk.DirectBlock) }
-
-// newBuffer returns at least size bytes, with arbitrary content.
-func newBuffer(size int) *buffer {
-	if i := poolOf(size); i < len(pools) {
-		if b, ok := pools[i].Get().(*buffer); ok {
-			return b
-		}
-		size = disk.DirectBlock << i
+// bufferSize returns the length of a buffer for size bytes.
+func bufferSize(size int) int {
+	size = roundUp(size, disk.DirectBlock)
+	if size > maxPooled {
+		return size
 	}
-	return &buffer{disk.Aligned(roundUp(size, disk.DirectBlock))}
+	return bufpool.Size(size)
 }
 
-func (b *buffer) free() {
-	if i := poolOf(len(b.bytes)); i < len(pools) {
-		pools[i].Put(b)
+// newBuffer returns bufferSize(size) bytes, with arbitrary content. The caller holds s.mu.
+func (s *Store) newBuffer(size int) *buffer {
+	size = bufferSize(size)
+	if size <= maxPooled {
+		spare := s.readLimit + s.writeLimit - s.buffered - s.streams[spillStream].pending - int64(size)
+		b := s.pool.Get(size, func() int64 { return spare })[:size]
+		// The runtime aligns allocations of these sizes, but does not promise it.
+		if uintptr(unsafe.Pointer(&b[0]))%disk.DirectBlock == 0 {
+			return &buffer{b}
+		}
+	}
+	return &buffer{disk.Aligned(size)[:size:size]}
+}
+
+func (s *Store) freeBuffer(b *buffer) {
+	if len(b.bytes) <= maxPooled {
+		s.pool.Put(b.bytes)
 	}
 }
 

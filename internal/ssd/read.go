@@ -49,10 +49,11 @@ type fetch struct {
 
 // reader is the state of reading.
 type reader struct {
-	reads    map[uint64]*read // by address
-	buffered int64            // bytes of their buffers
-	queue    []*fetch         // waiting for buffer memory
-	readsDue signal
+	reads     map[uint64]*read // by address
+	buffered  int64            // bytes of their buffers
+	readLimit int64            // of buffered
+	queue     []*fetch         // waiting for buffer memory
+	readsDue  signal
 }
 
 // fileReads are the reads of one file, so that a disk that hangs does not affect those of others.
@@ -69,7 +70,7 @@ func (s *Store) Fetch(refs []store.SSDRef, wake func()) (end func(), fresh bool)
 	defer s.unlock()
 	f := &fetch{refs: slices.Clone(refs), wake: wake}
 	fresh = s.reads[refs[0].Address] == nil
-	if !fresh && len(refs) == 1 || len(s.queue) == 0 && s.buffered < s.options.ReadBuffer {
+	if !fresh && len(refs) == 1 || len(s.queue) == 0 && s.fits(f) {
 		s.admit(f)
 	} else {
 		s.queue = append(s.queue, f)
@@ -93,7 +94,7 @@ func (s *Store) end(f *fetch) {
 func (s *Store) ReadAhead(ref store.SSDRef) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.buffered+int64(ref.Length) > s.options.ReadBuffer/4*3 || len(s.queue) > 0 {
+	if s.buffered+readCost(ref) > s.readLimit/4*3 || len(s.queue) > 0 {
 		return false
 	}
 	if s.reads[ref.Address] == nil {
@@ -102,7 +103,25 @@ func (s *Store) ReadAhead(ref store.SSDRef) bool {
 	return true
 }
 
-// admit gives f all its buffers at once, so that transactions cannot deadlock. That may exceed the limit.
+// readCost returns the largest buffer that a value can need, in bytes.
+func readCost(ref store.SSDRef) int64 {
+	return int64(bufferSize(int(ref.Length) + disk.DirectBlock - 1))
+}
+
+// fits reports whether the limit allows the buffers that f lacks, or no others are in use.
+func (s *Store) fits(f *fetch) bool {
+	var need, present int64
+	for _, ref := range f.refs {
+		if r := s.reads[ref.Address]; r == nil {
+			need += readCost(ref)
+		} else if r.buffer != nil {
+			present += int64(len(r.buffer.bytes))
+		}
+	}
+	return need == 0 || s.buffered+need <= s.readLimit || s.buffered <= present
+}
+
+// admit gives f all its buffers at once, so that transactions cannot deadlock.
 func (s *Store) admit(f *fetch) {
 	f.missing = 1
 	for _, ref := range f.refs {
@@ -119,7 +138,7 @@ func (s *Store) admit(f *fetch) {
 }
 
 func (s *Store) admitQueued() {
-	for len(s.queue) > 0 && s.buffered < s.options.ReadBuffer {
+	for len(s.queue) > 0 && s.fits(s.queue[0]) {
 		f := s.queue[0]
 		s.queue[0], s.queue = nil, s.queue[1:]
 		s.admit(f)
@@ -148,7 +167,7 @@ func (s *Store) newRead(ref store.SSDRef) *read {
 	block := region.file.async.ReadBlock
 	skip := offset % block
 	size := roundUp(skip+int(ref.Length), block)
-	r.buffer = newBuffer(size)
+	r.buffer = s.newBuffer(size)
 	r.value = r.buffer.bytes[skip:][:ref.Length]
 	s.buffered += int64(len(r.buffer.bytes))
 	for _, b := range region.batches {
@@ -270,7 +289,7 @@ func (s *Store) collect(r *read) {
 func (s *Store) forget(r *read) {
 	if delete(s.reads, r.ref.Address); r.buffer != nil {
 		s.buffered -= int64(len(r.buffer.bytes))
-		r.buffer.free()
+		s.freeBuffer(r.buffer)
 	}
 	r.buffer, r.value, r.op.Data = nil, nil, nil
 }

@@ -74,7 +74,9 @@ func (s *Store) victim() (r *region, compact bool) {
 // compact relocates the live values of r, up to any damage. It reports false if s is closed first.
 func (s *Store) compact(r *region) bool {
 	w := &s.streams[relocationStream]
-	source := &regionReader{store: s, region: r, buffer: newBuffer(batchSize)}
+	s.mu.Lock()
+	source := &regionReader{store: s, region: r, buffer: s.newBuffer(batchSize)}
+	s.mu.Unlock()
 	var header [recordHeader]byte
 	var record []byte
 	for offset := 0; ; {
@@ -102,7 +104,7 @@ func (s *Store) compact(r *region) bool {
 	if source.closed {
 		return false
 	}
-	source.buffer.free()
+	s.freeBuffer(source.buffer)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.seal(w)

@@ -22,6 +22,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/bufpool"
 	"weensydb/internal/counters"
 	"weensydb/internal/disk"
 	"weensydb/lockcheck"
@@ -37,8 +38,7 @@ const (
 // Options are the settings of a Store.
 type Options struct {
 	Config
-	ReadBuffer int64 // bytes
-	Logger     *slog.Logger
+	Logger *slog.Logger
 
 	// Intercept, if set, is given each operation and the function that starts it. It is for tests.
 	Intercept func(op *disk.Op, start func(...*disk.Op))
@@ -53,6 +53,7 @@ type Store struct {
 	period     time.Duration // of a tick
 	timeout    int64         // ticks
 	table      *store.Table
+	pool       *bufpool.Pool // allocated apart, since it outlives the Store by two garbage collections
 
 	quit      chan struct{}
 	workers   sync.WaitGroup
@@ -85,6 +86,7 @@ func Open(o Options) (*Store, error) {
 	s := &Store{options: o, run: rand.Uint64() | 1, regionSize: int(o.regionSize()), quit: make(chan struct{}), problems: map[string]*problem{}}
 	s.period = min(max(o.Timeout/4, time.Millisecond), 50*time.Millisecond)
 	s.timeout = s.ticks(o.Timeout)
+	s.pool = new(bufpool.Pool)
 	s.reads = map[uint64]*read{}
 	s.readsDue, s.writesDue, s.reclaimDue, s.written = newSignal(), newSignal(), newSignal(), newSignal()
 	for _, spec := range o.Files {
@@ -145,6 +147,15 @@ func (s *Store) Start(t *store.Table) {
 	s.workers.Go(func() { s.serve(s.writesDue, s.startWrites) })
 	s.workers.Go(s.keepTime)
 	s.reclaimer.Go(func() { s.serve(s.reclaimDue, s.reclaim) })
+}
+
+// SetBuffers limits the memory for values that are being read and for those that wait to be written,
+// in bytes. Each limit always allows one operation.
+func (s *Store) SetBuffers(read, write int64) {
+	s.mu.Lock()
+	defer s.unlock()
+	s.readLimit, s.writeLimit = read, write
+	s.admitQueued()
 }
 
 // A signal wakes one goroutine.

@@ -30,7 +30,7 @@ type batch struct {
 type stream struct {
 	region  *region
 	open    *batch
-	pending int64 // bytes of sealed batches
+	pending int64 // bytes of the buffers of sealed batches
 }
 
 // Relocated values have their own stream. They tend to live long, so their regions stay full.
@@ -41,10 +41,11 @@ const (
 
 // writer is the state of writing.
 type writer struct {
-	streams   [2]stream
-	sealed    []*batch // not yet started
-	writesDue signal
-	written   signal // a batch is done
+	streams    [2]stream
+	sealed     []*batch // not yet started
+	writeLimit int64    // of the batches of spillStream, in bytes
+	writesDue  signal
+	written    signal // a batch is done
 
 	busy     atomic.Bool
 	waiters  []func()
@@ -100,7 +101,9 @@ func (s *Store) reserve(w *stream, size int) bool {
 		w.region = nil
 	}
 	spills := w == &s.streams[spillStream]
-	if spills && w.pending >= s.options.WriteBuffer {
+	size = max(batchSize, roundUp(size, disk.DirectBlock))
+	full := w.pending > 0 && w.pending+int64(bufferSize(size)) > s.writeLimit
+	if spills && full {
 		return false
 	}
 	if w.region == nil {
@@ -111,8 +114,8 @@ func (s *Store) reserve(w *stream, size int) bool {
 		w.region = s.allocate()
 	}
 	r := w.region
-	size = min(max(batchSize, roundUp(size, disk.DirectBlock)), s.regionSize-r.filled)
-	b := &batch{region: r, offset: r.filled, buffer: newBuffer(size)}
+	size = min(size, s.regionSize-r.filled)
+	b := &batch{region: r, offset: r.filled, buffer: s.newBuffer(size)}
 	b.op = disk.Op{Write: true, Data: b.buffer.bytes[:0:size], Offset: r.start + int64(r.filled)}
 	w.open, r.batches = b, append(r.batches, b)
 	return true
@@ -162,7 +165,7 @@ func (s *Store) seal(w *stream) {
 	clear(b.op.Data[used:])
 	b.op.Done = func(err error) { s.finishWrite(w, b, since, err) }
 	b.region.filled += len(b.op.Data)
-	w.open, w.pending, s.sealed = nil, w.pending+int64(len(b.op.Data)), append(s.sealed, b)
+	w.open, w.pending, s.sealed = nil, w.pending+int64(len(b.buffer.bytes)), append(s.sealed, b)
 	s.stats.Queued++
 	chans.Signal(s.writesDue)
 }
@@ -184,9 +187,9 @@ func (s *Store) finishWrite(w *stream, b *batch, since int64, err error) {
 	defer s.unlock()
 	r := b.region
 	r.batches = slices.DeleteFunc(r.batches, func(other *batch) bool { return other == b })
-	w.pending -= int64(len(b.op.Data))
+	w.pending -= int64(len(b.buffer.bytes))
 	s.stats.Queued--
-	b.buffer.free()
+	s.freeBuffer(b.buffer)
 	s.slow = s.now-since >= s.timeout
 	if err != nil {
 		s.report(&s.stats.WriteErrors, "cannot write to the SSD file; values are lost", fmt.Errorf("%s: %w", r.file.Name(), err))

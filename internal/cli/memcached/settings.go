@@ -112,6 +112,10 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 			s.itemMemory>>20, units.BytesSize(float64(items)), units.BytesSize(float64(o.Config.MaxItemSize))))
 	}
 
+	if o.Config.Cache {
+		o.MemoryTarget = func(items int64) int64 { return memoryTarget(items, o.Config.MaxItemSize) }
+	}
+
 	s.chooseUsers(getenv)
 	s.checkEnvironment(getenv)
 	if o.TLS = s.tlsPolicy(); s.checkTLS() {
@@ -130,6 +134,12 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 	s.mistakes = exit.JoinMistakes(s.mistakes, o.Config.Validate())
 	o.Warnings = append(o.Warnings, s.notices...)
 	return o
+}
+
+// memoryTarget keeps a margin below the documented memory of a cache, because the garbage
+// collector's limit is soft.
+func memoryTarget(items, maxItemSize int64) int64 {
+	return engine.ProcessMemory(items, maxItemSize) - items/32
 }
 
 // chooseListeners follows memcached: -s disables TCP, and so does -p 0, even for an address

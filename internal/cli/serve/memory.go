@@ -8,6 +8,7 @@ import (
 	"github.com/docker/go-units"
 
 	"weensydb"
+	"weensydb/internal/engine"
 	"weensydb/internal/heaplimit"
 )
 
@@ -45,6 +46,10 @@ const runtimeAllowance = 44 << 20
 // memoryTarget returns the memory for the Go heap and the arenas together.
 func (o *Options) memoryTarget(limit, usable int64) int64 {
 	target := limit + runtimeAllowance
+	if o.Config.MemoryForItems {
+		total, _ := engine.MemoryFor(limit, o.Config.MaxItemSize)
+		target = total + runtimeAllowance
+	}
 	if o.MemoryTarget != nil {
 		target = o.MemoryTarget(limit)
 	}

@@ -1,0 +1,107 @@
+package engine
+
+import (
+	"cmp"
+
+	"weensydb/store"
+)
+
+// shares are the parts of a memory limit, in bytes.
+type shares struct {
+	limit             int64 // as Stats reports it
+	arena, buffers    int64
+	ssdRead, ssdWrite int64
+}
+
+// A divider holds the settings that the shares depend on.
+type divider struct {
+	maxItemSize int64
+	forItems    bool  // a limit is memory for items; see Config.ItemMemory
+	bounded     bool  // with forItems, the process stays within ProcessMemory
+	ssdWrite    int64 // the configured write buffer; 0 without an SSD
+}
+
+// maxSSDRead bounds the read buffers of the SSD.
+const maxSSDRead = 256 << 20
+
+// divide returns the shares of a limit.
+func (d divider) divide(limit int64) shares {
+	s, total := shares{limit: limit}, limit
+	if d.forItems {
+		total, s.limit = MemoryFor(limit, d.maxItemSize)
+	}
+	s.arena, s.buffers = split(total, d.maxItemSize)
+	if d.ssdWrite > 0 {
+		s.ssdRead = min(s.limit/16, maxSSDRead)
+		s.ssdWrite = min(s.limit/32, d.ssdWrite)
+	}
+	if !d.forItems {
+		s.arena -= s.ssdRead + s.ssdWrite
+	}
+	if !d.forItems || !d.bounded {
+		return s
+	}
+	s.buffers = min(s.buffers, max(s.limit/16, 4*d.maxItemSize))
+	if s.limit < minBounded {
+		return s
+	}
+	// Items get their limit, unless the rest would then exceed ProcessMemory.
+	others := s.buffers + s.ssdRead + s.ssdWrite + max(minRuntime, s.limit/16)
+	s.arena = min(s.arena, ProcessMemory(s.limit, d.maxItemSize)-others)
+	return s
+}
+
+// minBounded is the smallest memory for items to which ProcessMemory applies. A smaller cache
+// would lose too large a part of its items.
+const minBounded = 64 << 20
+
+// minRuntime is what a small cache needs for the Go runtime, garbage, sessions and retained pages.
+// It includes page 0 of the arena, which would otherwise cost another 2 MiB extent.
+const minRuntime = 14<<20 + store.PageSize
+
+// ProcessMemory returns the memory that a cache with Config.ItemMemory and Config.Dedicated stays within.
+// Containers for memcached commonly have a fifth more than its -m.
+func ProcessMemory(items, maxItemSize int64) int64 {
+	total := items + max(items/5, 16<<20)
+	if maxItemSize > 1<<20 {
+		total += 4 * maxItemSize
+	}
+	return total
+}
+
+// divider returns the divider of c, and the limit to divide.
+func (c *Config) divider(cache bool) (d divider, limit int64) {
+	d = divider{maxItemSize: c.MaxItemSize, forItems: c.ItemMemory != 0, bounded: cache && c.Dedicated}
+	if c.ssd != nil {
+		d.ssdWrite = c.ssd.Stats().WriteBuffer
+	}
+	return d, cmp.Or(c.ItemMemory, c.Memory)
+}
+
+// maxBuffers bounds the part of the memory that is for connections' buffers,
+// unless a single large item needs more.
+const maxBuffers = 512 << 20
+
+// split divides the memory. The buffers have a part of their own, so that a full
+// database can still be read, and greedy clients cannot push items out. It has
+// room for one item of the largest kind on its way in and out: while a buffer
+// grows there are two, and sizes are powers of two.
+func split(memory, maxItemSize int64) (items, buffers int64) {
+	buffers = max(min(memory/8, maxBuffers), min(4*maxItemSize, memory/2))
+	return memory - buffers, buffers
+}
+
+// MinMemory is the lowest Config.Memory: every stripe of the Table needs some pages.
+const MinMemory = 16 << 20
+
+// MemoryFor returns the Config.Memory that leaves the wanted memory for items, and the memory for
+// items, which is more if a minimum applies. It adds the buffers of split and space to move one item.
+func MemoryFor(wanted, maxItemSize int64) (memory, items int64) {
+	arena := wanted + maxItemSize
+	memory = arena + max(min(arena/7, maxBuffers), 4*maxItemSize)
+	if least := max(MinMemory, 8*maxItemSize); memory < least {
+		arena, _ = split(least, maxItemSize)
+		return least, arena - maxItemSize
+	}
+	return memory, wanted
+}

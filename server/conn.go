@@ -29,6 +29,9 @@ type conn struct {
 	begun    time.Time
 	drained  int // how often it was read since the end of the drain
 
+	transport *transport // nil without the server's own TLS
+	releasing bool       // its buffers are to be released if the next read takes tlsIdle
+
 	closed  atomic.Bool // the server has closed nc
 	woken   atomic.Bool
 	queued  atomic.Pointer[auth.Grant] // of a request that is in a queue while a write may block
@@ -63,13 +66,17 @@ const (
 	// writePiece is how much of a reply a client must take within WriteTimeout,
 	// in bytes: a large reply may take longer.
 	writePiece = 64 << 10
+
+	// tlsIdle is how long a connection keeps a large TLS buffer without input. A read blocks with
+	// its buffer, so releasing that after each request would allocate one for each.
+	tlsIdle = 100 * time.Millisecond
 )
 
 // longAgo is a deadline that makes a pending read end at once.
 var longAgo = time.Unix(1, 0)
 
 func newConn(s *Server, nc net.Conn, d wire.Dialect) *conn {
-	c := &conn{server: s, nc: nc, wakings: make(chan struct{}, 1)}
+	c := &conn{server: s, nc: nc, transport: transportOf(nc), wakings: make(chan struct{}, 1)}
 	c.init(nc.RemoteAddr(), nc.LocalAddr(), &s.env)
 	c.session = newSession(d, &s.env, c.wake)
 	c.session.attach(&c.client)
@@ -295,9 +302,13 @@ func (c *conn) read() error {
 		return nil
 	}
 	deadline, draining := c.readDeadline()
-	if c.deadline || !deadline.IsZero() {
-		c.nc.SetReadDeadline(deadline)
-		c.deadline = !deadline.IsZero()
+	until := deadline
+	if c.releasing {
+		until = earlier(deadline, time.Now().Add(tlsIdle))
+	}
+	if c.deadline || !until.IsZero() {
+		c.nc.SetReadDeadline(until)
+		c.deadline = !until.IsZero()
 	}
 	if c.woken.Load() {
 		return nil
@@ -306,7 +317,12 @@ func (c *conn) read() error {
 	if n > 0 {
 		c.session.Received(n)
 		c.server.env.Gate.BytesRead.Add(uint64(n))
+		c.releasing = c.transport != nil && c.transport.input.Size() > smallBuffer
 		return nil
+	}
+	if c.releasing && !time.Now().Before(until) {
+		c.transport.input.Release()
+		c.releasing = false
 	}
 	switch {
 	case errors.Is(err, io.EOF):
@@ -320,6 +336,14 @@ func (c *conn) read() error {
 		return nil
 	}
 	return err
+}
+
+// earlier returns the earlier of two times. A zero deadline is never reached.
+func earlier(deadline, t time.Time) time.Time {
+	if deadline.IsZero() || t.Before(deadline) {
+		return t
+	}
+	return deadline
 }
 
 // readDeadline returns when the client must have sent something. When the

@@ -9,12 +9,17 @@ import (
 
 	"weensydb/internal/auth"
 	"weensydb/internal/handover"
+	"weensydb/internal/tlsinput"
 )
 
 // maxHandshake is how much a client may send for its TLS handshake, and again for its login, in
 // bytes. It is ample for a certificate chain. crypto/tls alone would buffer 256 KiB for a client
 // that has proved nothing.
 const maxHandshake = 32 << 10
+
+// maxLateHandshake is the longest handshake message after the handshake, in bytes. Only a key update
+// is valid then, but crypto/tls would buffer 256 KiB before it checks the type.
+const maxLateHandshake = 64
 
 var errLongHandshake = errors.New("the handshake is too long")
 
@@ -23,10 +28,14 @@ type transport struct {
 	net.Conn
 	login *login // nil if the connection is refused
 	left  int    // bytes that may still be read until the login is complete
+
+	input tlsinput.Buffers // set after the handshake
 }
 
 func (t *transport) Read(b []byte) (int, error) {
 	switch {
+	case t.input.PendingHandshake() > maxLateHandshake:
+		return 0, errLongHandshake
 	case t.login != nil && !t.login.pending.Load():
 		return t.Conn.Read(b)
 	case t.left == 0:
@@ -88,6 +97,8 @@ func (e *env) handshake(nc net.Conn, c *client) error {
 		return err
 	}
 	t.login, t.left = c.login, maxHandshake
+	t.input = tlsinput.Of(tc)
+	t.input.Release()
 	if c.adopted {
 		return nil // its Origin names the user
 	}

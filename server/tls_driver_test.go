@@ -2,14 +2,22 @@ package server_test
 
 import (
 	"bufio"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hkdf"
+	"crypto/sha256"
 	"crypto/tls"
+	"encoding/hex"
 	"flag"
 	"fmt"
 	"io"
 	"net"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/crypto/chacha20poly1305"
 
 	"weensydb"
 	"weensydb/internal/testutil"
@@ -111,6 +119,45 @@ func TestTLSEndsWithinARecord(t *testing.T) {
 		c.tcp().CloseWrite()
 		c.expectEOF(t)
 	}
+}
+
+// sealFirstRecord encrypts the first record that a TLS 1.3 client sends after its handshake. The last
+// byte of content is its type.
+func sealFirstRecord(t *testing.T, suite uint16, keyLog string, content []byte) []byte {
+	secret, _ := hex.DecodeString(regexp.MustCompile(`CLIENT_TRAFFIC_SECRET_0 \w+ (\w+)`).FindStringSubmatch(keyLog)[1])
+	expand := func(label string, size byte) []byte {
+		info := append([]byte{0, size, byte(len(label))}, label+"\x00"...)
+		key, err := hkdf.Expand(sha256.New, secret, string(info), int(size))
+		testutil.Must(t, err)
+		return key
+	}
+	aead, _ := chacha20poly1305.New(expand("tls13 key", 32))
+	if suite == tls.TLS_AES_128_GCM_SHA256 {
+		block, _ := aes.NewCipher(expand("tls13 key", 16))
+		aead, _ = cipher.NewGCM(block)
+	}
+	size := len(content) + aead.Overhead()
+	header := []byte{23, 3, 3, byte(size >> 8), byte(size)}
+	return append(header, aead.Seal(nil, expand("tls13 iv", 12), content, header)...)
+}
+
+func TestTLSRefusesALongMessageAfterTheHandshake(t *testing.T) {
+	t.Parallel()
+	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, func(c *weensydb.Config) { c.RequestTimeout = time.Hour })
+	sendFirst := func(content string) *conn {
+		var keyLog strings.Builder
+		config := db.tls.Clone()
+		config.KeyLogWriter = &keyLog
+		c := withTLS(dial(t, db.MemcacheAddr()), config)
+		tc := c.Conn.(*tls.Conn)
+		testutil.Must(t, tc.Handshake())
+		c.tcp().Write(sealFirstRecord(t, tc.ConnectionState().CipherSuite, keyLog.String(), []byte(content)))
+		return c
+	}
+	const applicationData, handshake = "\x17", "\x16"
+	sendFirst("mn\r\n"+applicationData).expect(t, "MN\r\n")
+	const certificateOf192KiB = "\x0b\x03\x00\x00"
+	sendFirst(certificateOf192KiB + strings.Repeat("x", 1000) + handshake).expectEOF(t)
 }
 
 // heldWrites collects what is written while holding is set.

@@ -5,6 +5,8 @@ import (
 	"io"
 	"net"
 	"syscall"
+
+	"weensydb/internal/tlsinput"
 )
 
 // A tlsSocket lets an event loop use crypto/tls, which expects a blocking connection. The
@@ -14,6 +16,7 @@ import (
 type tlsSocket struct {
 	net.Conn // used for the handshake, and closed after it
 	tls      *tls.Conn
+	input    *tlsinput.Buffers // of tls
 	fd       int
 
 	drained bool          // the last read took all that the kernel had
@@ -92,12 +95,14 @@ func (t *tlsSocket) offer(b []byte) []byte {
 // room is not full.
 func (t *tlsSocket) receive(room []byte, ended bool) (n int, more bool, errno syscall.Errno) {
 	t.drained, t.ended = false, ended
+	t.input.Borrow()
 	var err error
 	for i := 0; i < recordsPerRead && n < len(room) && err == nil; i++ {
 		var m int
 		m, err = t.tls.Read(room[n:])
 		n += m
 	}
+	t.input.Release()
 	switch {
 	case n > 0:
 		return n, err != syscall.EAGAIN, 0 // crypto/tls repeats any other error
@@ -142,7 +147,9 @@ func (c *sock) serveTLS() {
 		return
 	}
 	if c.takeOver(t.Conn) {
-		t.fd, transportOf(t.tls).Conn = c.fd, t
+		under := transportOf(t.tls)
+		under.Conn = t
+		t.fd, t.input = c.fd, &under.input
 		c.readable = true // requests may have been read with the handshake
 		c.loop.arrive(c)
 	}

@@ -1,11 +1,15 @@
 package server
 
 import (
+	"encoding/binary"
 	"errors"
 	"net"
+	"net/netip"
 	"os"
 	"sync"
 	"syscall"
+	"unique"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -33,12 +37,15 @@ type acceptor struct {
 	fd       int        // -1 once closed
 	watched  bool       // by the loop
 	draining bool       // Accept takes the next connection by itself
+
+	local     netip.AddrPort // of the latest connection
+	localName unique.Handle[string]
 }
 
 // accepted is a connection or an error.
 type accepted struct {
 	fd   int
-	peer syscall.Sockaddr
+	peer netip.AddrPort
 	err  error
 }
 
@@ -126,11 +133,14 @@ func (a *acceptor) acceptOrWatch() (next accepted, watched bool) {
 
 // acceptLocked reports false if no connection is waiting.
 func (a *acceptor) acceptLocked() (next accepted, ok bool) {
-	fd, peer, err := syscall.Accept4(a.fd, syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC)
-	if err == syscall.EAGAIN || err == syscall.EINTR || err == syscall.ECONNABORTED {
+	switch fd, peer, errno := accept4(a.fd); errno {
+	case 0:
+		return accepted{fd: fd, peer: peer}, true
+	case syscall.EAGAIN, syscall.EINTR, syscall.ECONNABORTED:
 		return next, false
+	default:
+		return accepted{err: os.NewSyscallError("accept4", errno)}, true
 	}
-	return accepted{fd, peer, os.NewSyscallError("accept4", err)}, true
 }
 
 // Close closes the listener. The server calls it before it ends the loops.
@@ -198,7 +208,9 @@ func (l *loop) accept(id int32) {
 func (a *acceptor) queued() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	info, _ := unix.GetsockoptTCPInfo(a.fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	var info unix.TCPInfo // unix.GetsockoptTCPInfo would allocate it
+	size := uint32(unsafe.Sizeof(info))
+	syscall.RawSyscall6(unix.SYS_GETSOCKOPT, uintptr(a.fd), unix.IPPROTO_TCP, unix.TCP_INFO, uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
 	return max(1, int(info.Unacked)) // for a listener, Linux reports the accept queue there
 }
 
@@ -215,7 +227,7 @@ func (a *acceptor) next() *sock {
 		return nil
 	}
 	if next.err == nil {
-		if c := a.enter(next.fd, tcpAddr(next.peer)); c != nil {
+		if c := a.enter(next.fd, next.peer); c != nil {
 			return c
 		}
 	}
@@ -226,33 +238,60 @@ func (a *acceptor) next() *sock {
 	return nil
 }
 
-// enter gives a connection a place in the Gate, if one is free.
-func (a *acceptor) enter(fd int, remote *net.TCPAddr) *sock {
-	local, s := a.addr, a.loop.server
-	if local.IP.IsUnspecified() {
-		own, _ := syscall.Getsockname(fd)
-		local = tcpAddr(own)
+// enter gives a connection a place in the Gate, if one is free. It allocates little else, because
+// garbage stays resident in a process that seldom collects it.
+func (a *acceptor) enter(fd int, remote netip.AddrPort) *sock {
+	local, s := a.addr.AddrPort(), a.loop.server
+	if a.addr.IP.IsUnspecified() {
+		local = localAddr(fd)
 	}
-	if remote == nil || local == nil {
+	if !remote.IsValid() || !local.IsValid() {
 		return nil
 	}
-	c := s.loops.least().newSock(remote, local, a.dialect)
-	c.fd = fd
-	if !s.env.Gate.TryEnter(&c.admitted, remote, c.ip()) {
+	if local != a.local {
+		a.local, a.localName = local, unique.Make(tcpAddress(local))
+	}
+	c := s.loops.least().newSock(a.dialect)
+	c.fd, c.remote, c.local = fd, tcpAddress(remote), a.localName
+	c.begin(a.addr, &s.env)
+	if !s.env.Gate.TryEnter(&c.admitted, remote.Addr(), c.ip()) {
 		return nil
 	}
 	return c
 }
 
-// tcpAddr returns nil for an address with a zone, whose name takes system calls to find.
-func tcpAddr(a syscall.Sockaddr) *net.TCPAddr {
-	switch a := a.(type) {
-	case *syscall.SockaddrInet4:
-		return &net.TCPAddr{IP: a.Addr[:], Port: a.Port}
-	case *syscall.SockaddrInet6:
-		if a.ZoneId == 0 {
-			return &net.TCPAddr{IP: a.Addr[:], Port: a.Port}
-		}
+// tcpAddress is the function address for TCP.
+func tcpAddress(a netip.AddrPort) string {
+	text := append(make([]byte, 0, 64), "tcp:"...)
+	return string(netip.AddrPortFrom(a.Addr().Unmap(), a.Port()).AppendTo(text))
+}
+
+// accept4 is syscall.Accept4 without an allocation. The listener does not block.
+func accept4(listener int) (fd int, peer netip.AddrPort, errno syscall.Errno) {
+	var raw syscall.RawSockaddrInet6
+	size := uint32(unsafe.Sizeof(raw))
+	const flags = syscall.SOCK_NONBLOCK | syscall.SOCK_CLOEXEC
+	n, _, errno := syscall.Syscall6(unix.SYS_ACCEPT4, uintptr(listener), uintptr(unsafe.Pointer(&raw)), uintptr(unsafe.Pointer(&size)), flags, 0, 0)
+	return int(n), addrPort(&raw), errno
+}
+
+// localAddr is syscall.Getsockname without an allocation.
+func localAddr(fd int) netip.AddrPort {
+	var raw syscall.RawSockaddrInet6
+	size := uint32(unsafe.Sizeof(raw))
+	syscall.RawSyscall(unix.SYS_GETSOCKNAME, uintptr(fd), uintptr(unsafe.Pointer(&raw)), uintptr(unsafe.Pointer(&size)))
+	return addrPort(&raw)
+}
+
+// addrPort decodes an IPv4 or IPv6 address. The result is invalid for an address with a zone, whose
+// name takes system calls to find.
+func addrPort(raw *syscall.RawSockaddrInet6) netip.AddrPort {
+	port := binary.BigEndian.Uint16((*[2]byte)(unsafe.Pointer(&raw.Port))[:])
+	switch {
+	case raw.Family == syscall.AF_INET:
+		return netip.AddrPortFrom(netip.AddrFrom4((*syscall.RawSockaddrInet4)(unsafe.Pointer(raw)).Addr), port)
+	case raw.Family == syscall.AF_INET6 && raw.Scope_id == 0:
+		return netip.AddrPortFrom(netip.AddrFrom16(raw.Addr), port)
 	}
-	return nil
+	return netip.AddrPort{}
 }

@@ -68,7 +68,7 @@ func (s *Server) admit(p peer, nc net.Conn, taken func()) bool {
 	}
 	c.admitted.ExpectRequest(p.cut)
 	s.startDeadline(p)
-	p.serve()
+	p.serve(nc)
 	return true
 }
 

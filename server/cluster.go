@@ -40,8 +40,8 @@ func (s *Server) Adopt(nc net.Conn, d wire.Dialect, o *handover.Origin) bool {
 // identify makes p the connection of the client that o describes.
 func (e *env) identify(p peer, o *handover.Origin) {
 	c := p.about()
-	c.remote, c.local, c.relay, c.adopted = o.Remote, unique.Make(o.Local), o.Relay, true
-	c.login = &login{textLogin: true}
+	c.remote, c.local, c.adopted = o.Remote, unique.Make(o.Local), true
+	c.login = &login{textLogin: true, relay: o.Relay}
 	c.login.pending.Store(true)
 	if user := e.Guard.NamedUser(o.User); user != nil || !e.users {
 		c.login.complete(user)
@@ -62,11 +62,11 @@ func (s *Server) Resign(ctx context.Context) error {
 // Dismiss ends the sessions whose Origin has the same Relay as o, or all with a nil o, in the way
 // that Resign does. It does not wait for them.
 func (s *Server) Dismiss(o *handover.Origin) {
-	s.dismiss(func(c *client) bool { return o == nil || c.relay == o.Relay })
+	s.dismiss(func(c *client) bool { return o == nil || c.relay() == o.Relay })
 }
 
 // DismissRelayed is Dismiss for the sessions of all relays.
-func (s *Server) DismissRelayed() { s.dismiss(func(c *client) bool { return c.relay != 0 }) }
+func (s *Server) DismissRelayed() { s.dismiss(func(c *client) bool { return c.relay() != 0 }) }
 
 func (s *Server) dismiss(selected func(*client) bool) {
 	for _, p := range s.connsNow() {
@@ -117,7 +117,7 @@ func (s *Session) role() {
 	c := cmp.Or(s.client, &client{})
 	reply := func(leads bool) {
 		switch {
-		case leads && c.relay == 0:
+		case leads && c.relay() == 0:
 			c.toldLeader = true
 			s.line(wire.RoleLeader)
 		case c.toldLeader:

@@ -143,7 +143,7 @@ func (c *conn) cut() {
 
 func (c *conn) skipDetection() { c.session.parser.Reset(c.session.dialect, true) }
 
-func (c *conn) serve() { go c.run() }
+func (c *conn) serve(net.Conn) { go c.run() }
 
 // run drives the session to its end.
 func (c *conn) run() {

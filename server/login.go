@@ -32,6 +32,7 @@ type login struct {
 	user     atomic.Pointer[auth.User] // or nil
 	pending  atomic.Bool               // the handshake or the login is not complete
 	deadline *time.Timer
+	relay    uint64 // of an adopted connection; see handover.Origin
 
 	// The rest belongs to the session.
 	grant     *auth.Grant    // of user, as of this turn

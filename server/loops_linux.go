@@ -53,9 +53,7 @@ func (ls *loops) take(s *Server, nc net.Conn, d wire.Dialect) peer {
 	if t := transportOf(nc); t != nil {
 		secure, nc = nc.(*tls.Conn), t.Conn
 	}
-	if c, ok := nc.(checkedConn); ok {
-		nc = c.Conn // a loop checks its calls itself
-	}
+	nc = unchecked(nc)
 	switch nc := nc.(type) {
 	case *net.TCPConn:
 	case *net.UnixConn:
@@ -69,11 +67,20 @@ func (ls *loops) take(s *Server, nc net.Conn, d wire.Dialect) peer {
 	if len(ls.all) == 0 {
 		return nil
 	}
-	c := newSock(ls.least(), nc, d)
+	c := ls.least().newSock(d)
+	c.init(nc.RemoteAddr(), nc.LocalAddr(), &s.env)
 	if secure != nil {
 		c.tls = &tlsSocket{Conn: nc, tls: secure}
 	}
 	return c
+}
+
+// unchecked removes a checkedConn, because a loop checks its calls itself.
+func unchecked(nc net.Conn) net.Conn {
+	if c, ok := nc.(checkedConn); ok {
+		return c.Conn
+	}
+	return nc
 }
 
 // least returns the loop with the fewest connections.

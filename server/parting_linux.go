@@ -25,7 +25,7 @@ func (l *loop) part(c *sock) {
 	l.lingers.add(c, l.now()+within)
 	c.rubble, c.readable = lingerBytes, true
 	if l.server.env.resigned.Load() || c.dismissed.Load() {
-		c.rubble = math.MaxInt // as closeAfterResign
+		c.rubble = math.MaxInt32 // as closeAfterResign
 	}
 	l.linger(c)
 }
@@ -40,13 +40,13 @@ func (l *loop) linger(c *sock) {
 	switch {
 	case errno == syscall.EAGAIN:
 		c.readable = false
-	case n <= 0 && errno != syscall.EINTR, n >= c.rubble:
+	case n <= 0 && errno != syscall.EINTR, n >= int(c.rubble):
 		l.endLinger(c)
 	default:
-		if c.rubble == math.MaxInt {
+		if c.rubble == math.MaxInt32 {
 			l.restart(c, &l.lingers, resignLinger)
 		}
-		c.rubble -= max(n, 0)
+		c.rubble -= int32(max(n, 0))
 		l.again(c)
 	}
 }

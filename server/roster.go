@@ -17,7 +17,6 @@ type client struct {
 	local       unique.Handle[string] // most have the same
 	lastRequest atomic.Int64          // Unix ms
 	admitted    admission.Place
-	relay       uint64            // see handover.Origin
 	dismissed   atomic.Bool       // see Server.Dismiss
 	ended       atomic.Bool       // its session executes nothing more; see Server.AwaitDismissed
 	watching    atomic.Bool       // see hurryWatcher
@@ -32,8 +31,21 @@ type client struct {
 
 func (c *client) init(remote, local net.Addr, e *env) {
 	c.remote, c.local = address(remote), unique.Make(address(local))
+	c.begin(local, e)
+}
+
+// begin is the part of init that does not name the addresses.
+func (c *client) begin(listener net.Addr, e *env) {
 	c.lastRequest.Store(e.now())
-	c.login = e.newLogin(local)
+	c.login = e.newLogin(listener)
+}
+
+// relay returns the Relay of the connection's Origin, or 0.
+func (c *client) relay() uint64 {
+	if !c.adopted {
+		return 0
+	}
+	return c.login.relay
 }
 
 // address writes an address as memcached does: with its network first.
@@ -66,9 +78,9 @@ type peer interface {
 	// skipDetection keeps the first byte from selecting the binary protocol. It is called before serve.
 	skipDetection()
 
-	// serve drives the connection until its end. The roster has it from before
+	// serve drives nc, for which the peer was made, until its end. The roster has it from before
 	// then until it calls removeConn.
-	serve()
+	serve(nc net.Conn)
 
 	// wake makes the driver look at the session and at the Server again. It may be
 	// called from any goroutine, also when the connection is closed already.
@@ -95,7 +107,15 @@ func (r *roster) add(p peer) {
 		return
 	}
 	p.about().place = len(r.places)
-	r.places = append(r.places, p)
+	r.places = appendDoubling(r.places, p)
+}
+
+// appendDoubling is append with less garbage: that grows a large slice by a quarter at a time.
+func appendDoubling[T any](s []T, v T) []T {
+	if len(s) == cap(s) {
+		s = append(make([]T, 0, 2*len(s)), s...)
+	}
+	return append(s, v)
 }
 
 func (r *roster) remove(p peer) {

@@ -1,6 +1,9 @@
 package server
 
-import "syscall"
+import (
+	"slices"
+	"syscall"
+)
 
 // A round serves the sockets that one poll has reported, in three phases: it reads them all,
 // executes their requests, and sends the replies. Compared with serving one socket after the
@@ -14,7 +17,9 @@ type round struct {
 	ring     *ring // nil if the system has none
 	keys     keyBatch
 	replies  []reply
-	in, out  []byte // of roundBuffer bytes
+	in, out  []byte   // of roundBuffer bytes
+	inputs   [][]byte // for each event, what was read into in
+	early    []byte   // the input of the socket whose turn it is
 }
 
 // A reply is output that its session counts as sent.
@@ -47,19 +52,22 @@ func (r *round) closeRing() {
 func (l *loop) serve(events []syscall.EpollEvent) {
 	r := &l.round
 	r.batching = len(events) > 1 && !l.draining && !l.server.env.Buffers.scarce()
-	for _, e := range events {
+	r.inputs = slices.Grow(r.inputs[:0], len(events))[:len(events)]
+	clear(r.inputs)
+	for i, e := range events {
 		if c := l.socks[e.Fd]; c != nil {
 			c.notice(e.Events)
 			if r.batching && cap(r.in)-len(r.in) >= maxInput && c.betweenRequests() {
-				r.read(c)
+				r.inputs[i] = r.read(c)
 			}
 		}
 	}
 	r.keys.flush(l.server.env.Backend)
-	for _, e := range events {
+	for i, e := range events {
 		if c := l.socks[e.Fd]; c != nil {
+			r.early = r.inputs[i]
 			l.turn(c)
-			c.early = nil
+			r.early = nil
 		}
 		if cap(r.out)-len(r.out) < maxBatchedReply {
 			l.sendReplies()
@@ -76,16 +84,17 @@ func (c *sock) betweenRequests() bool {
 }
 
 // read reads from c ahead of its turn. If it gets no bytes, the turn reads again and finds out why.
-func (r *round) read(c *sock) {
+func (r *round) read(c *sock) []byte {
 	room := r.in[len(r.in):][:maxInput]
 	n, _ := receive(c.fd, room)
 	if n <= 0 {
-		return
+		return nil
 	}
-	c.early, r.in = room[:n], r.in[:len(r.in)+n]
+	r.in = r.in[:len(r.in)+n]
 	if !r.keys.full() {
-		r.keys.addFirst(c.memory.dialect, c.early)
+		r.keys.addFirst(c.memory.dialect, room[:n])
 	}
+	return room[:n]
 }
 
 // postpone takes the output of c, if sending it is all that remains to be done.

@@ -87,11 +87,12 @@ func newRoundRig(t *testing.T, clients int) *roundRig {
 		if file.Close(); err != nil {
 			t.Fatal(err)
 		}
-		c := newSock(r.loop, nc, wire.Memcache)
+		c := r.loop.newSock(wire.Memcache)
+		c.init(nc.RemoteAddr(), nc.LocalAddr(), &s.env)
 		if !s.addConn(c) {
 			t.Fatal("the connection was refused")
 		}
-		c.serve()
+		c.serve(nc)
 		r.socks, r.clients = append(r.socks, c), append(r.clients, pair[1])
 	}
 	t.Cleanup(func() {

@@ -11,11 +11,10 @@ import (
 )
 
 // A sock is a connection that a loop drives, and all that is kept of one that idles.
-// But for what is said otherwise, only the loop uses it.
+// But for what is said otherwise, only the loop uses it. It fills its size class: see TestIdleFootprint.
 type sock struct {
 	client
 	loop   *loop
-	nc     net.Conn   // until it is the loop's
 	fd     int        // -1: closed
 	wakeUp func()     // wake, made once
 	tls    *tlsSocket // or nil; the pointer does not change
@@ -36,25 +35,18 @@ type sock struct {
 
 	memory  memory
 	session *Session // nil while memory is all there is
-	early   []byte   // input that the round has read ahead of the turn
 
 	timing
-	owed   int // of output, in bytes: what the client has still to take within its limit
-	rubble int // once all is said: so many bytes of the client's are still dropped
+	owed   int32 // of output, in bytes: what the client has still to take within its limit
+	rubble int32 // once all is said: so many bytes of the client's are still dropped
 }
 
 // readsPerTurn is enough for a value of 100 KB: the buffer grows as bytes arrive.
 const readsPerTurn = 3
 
-func newSock(l *loop, nc net.Conn, d wire.Dialect) *sock {
-	c := l.newSock(nc.RemoteAddr(), nc.LocalAddr(), d)
-	c.nc = nc
-	return c
-}
-
-func (l *loop) newSock(remote, local net.Addr, d wire.Dialect) *sock {
+// newSock returns a connection whose client the caller has to initialize.
+func (l *loop) newSock(d wire.Dialect) *sock {
 	c := &sock{loop: l, fd: -1, woken: true, writable: true, memory: memory{dialect: d}}
-	c.init(remote, local, &l.server.env)
 	c.wakeUp = c.wake
 	return c
 }
@@ -72,10 +64,10 @@ func (c *sock) cut() {
 }
 
 // serve passes c to its loop.
-func (c *sock) serve() {
+func (c *sock) serve(nc net.Conn) {
 	if c.tls != nil {
 		go c.serveTLS()
-	} else if c.takeOver(c.nc) {
+	} else if c.takeOver(unchecked(nc)) {
 		c.loop.arrive(c)
 	}
 }
@@ -91,7 +83,7 @@ func (c *sock) takeOver(nc net.Conn) bool {
 		c.loop.server.removeConn(c)
 		return false
 	}
-	c.fd, c.nc = fd, nil
+	c.fd = fd
 	limitUnsent(fd, minUnsent)
 	return true
 }
@@ -176,9 +168,10 @@ func (c *sock) step() (err error) {
 // request has got what it waits for.
 func (c *sock) read() (full bool, err error) {
 	s, draining := c.session, c.loop.draining
-	if n := len(c.early); n > 0 {
-		s.preload(c.early)
-		c.early = nil
+	if r := &c.loop.round; len(r.early) > 0 {
+		n := len(r.early)
+		s.preload(r.early)
+		r.early = nil
 		c.received(n, n == maxInput)
 		return false, nil
 	}
@@ -260,7 +253,7 @@ func (c *sock) write() error {
 	}
 	c.writable = n == offered || errno == syscall.EINTR
 	c.behind = n < pending
-	c.owed -= n
+	c.owed -= int32(n)
 	c.session.Sent(n)
 	c.loop.server.env.Gate.BytesWritten.Add(uint64(n))
 	c.loop.efforts += n / pageSize

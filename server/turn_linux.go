@@ -71,7 +71,7 @@ func (l *loop) again(c *sock) {
 func (l *loop) admit(c *sock) bool {
 	c.known = true
 	for len(l.socks) <= c.fd {
-		l.socks = append(l.socks, nil)
+		l.socks = appendDoubling(l.socks, nil)
 	}
 	l.socks[c.fd] = c
 	return l.poller.add(c.fd) == nil
@@ -87,7 +87,7 @@ func (l *loop) limit(c *sock, served bool) {
 			l.sendQueues.due = l.now() + widenInterval
 		}
 		if c.in != &l.writes || c.owed <= 0 {
-			c.owed = min(s.out.sendable(), writePiece)
+			c.owed = int32(min(s.out.sendable(), writePiece))
 			l.restart(c, &l.writes, env.WriteTimeout)
 		}
 	case s.blocked == forMemory:

@@ -43,21 +43,21 @@ func Accept(l net.Listener, current func() *Gate, stop <-chan struct{}, logger *
 // Allows reports whether Limits.Allow admits the peer of c. Clients of a Unix socket are always allowed.
 func (g *Gate) Allows(c net.Conn) bool {
 	addr, ok := c.RemoteAddr().(*net.TCPAddr)
-	if ok && !g.allows(addr) {
+	if ok && !g.allows(addr.AddrPort().Addr()) {
 		g.Barred.Add(1)
 		return false
 	}
 	return true
 }
 
-func (g *Gate) allows(addr *net.TCPAddr) bool {
-	ip := addr.AddrPort().Addr().Unmap().WithZone("")
+func (g *Gate) allows(addr netip.Addr) bool {
+	ip := addr.Unmap().WithZone("")
 	return len(g.limits.Allow) == 0 || slices.ContainsFunc(g.limits.Allow, func(p netip.Prefix) bool { return p.Contains(ip) })
 }
 
 // TryEnter is Allows and Enter for a caller that must not block. It admits a connection only if a
 // place is free. Otherwise it counts nothing, and the caller must have Allows and Enter decide.
-func (g *Gate) TryEnter(p *Place, addr *net.TCPAddr, ip string) bool {
+func (g *Gate) TryEnter(p *Place, addr netip.Addr, ip string) bool {
 	if !g.allows(addr) {
 		return false
 	}

@@ -236,9 +236,23 @@ func (p *Place) ExpectRequest(cut func()) {
 	if p.counted && (p.trial == nil || p.trial.gone == nil) {
 		p.unlistLocked()
 		p.active.Store(false)
-		p.gate.oldestSilentLocked() // keeps the list short
-		p.listLocked(&p.gate.silent, cut)
+		p.listSilentLocked(cut)
 	}
+}
+
+// listSilentLocked reuses the oldest trial if that is over, so that most connections allocate none.
+func (p *Place) listSilentLocked(cut func()) {
+	silent := &p.gate.silent
+	if e := silent.Front(); e != nil && e.Value.(*Place).Active() {
+		former := e.Value.(*Place)
+		p.trial, former.trial = former.trial, nil
+		p.trial.since, p.trial.cut = time.Now(), cut
+		e.Value = p
+		silent.MoveToBack(e)
+	} else {
+		p.listLocked(silent, cut)
+	}
+	p.gate.oldestSilentLocked() // keeps the list short
 }
 
 // Activate notes that a silent connection has proved to be a client. It takes no lock.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -12,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"weensydb/internal/testutil"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -255,4 +257,37 @@ func TestRoundKeepsInput(t *testing.T) {
 	r.send(1, strings.Repeat("get k1\r\n", gets))
 	r.expect(0, replies[0])
 	r.expect(1, strings.Repeat(replies[1], gets))
+}
+
+func TestResetEndsAWaitForMemory(t *testing.T) {
+	const reset, halfClosed = 0, 1
+	r := newRoundRig(t, 2)
+	budget := r.loop.server.env.Buffers.budget()
+	r.send(reset, "mn\r\n") // closing with an unread reply resets a Unix socket
+	r.round()
+	budget.Force(2 * budget.Limit())
+	r.round()
+	for i := range r.clients {
+		r.send(i, "get"+strings.Repeat(" ", 3000)+"key\r\n")
+	}
+	r.loop.desk.close() // its buffers would be enough
+	r.round()
+	if n := budget.Waiters(); n != 2 {
+		t.Fatalf("%d clients wait for memory", n)
+	}
+	syscall.Shutdown(r.clients[halfClosed], syscall.SHUT_WR)
+	syscall.Close(r.clients[reset])
+	r.clients[reset] = -1
+	r.round()
+	if n := budget.Waiters(); n != 1 {
+		t.Errorf("%d clients wait for memory after the reset", n)
+	}
+	budget.Refund(2 * budget.Limit())
+	testutil.Retry(t, func() error {
+		if budget.Contended() {
+			return errors.New("the client that has not reset still waits")
+		}
+		return nil
+	})
+	r.expect(halfClosed, "END\r\n")
 }

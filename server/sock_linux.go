@@ -118,6 +118,9 @@ func (c *sock) notice(events uint32) {
 // what it waits for, and reports whether it could go on at once.
 func (c *sock) work() (more bool, err error) {
 	s := c.session
+	if c.ended && s.blocked == forMemory && c.wasReset() {
+		return false, syscall.ECONNRESET // nobody would receive the reply
+	}
 	if c.behind {
 		s.followGrant()
 		if err := c.write(); err != nil || c.behind {
@@ -144,6 +147,12 @@ func (c *sock) work() (more bool, err error) {
 		return !s.Stuck(), nil
 	}
 	return c.want == WantTurn, nil
+}
+
+// wasReset tells a reset from a half-close, after which the client still reads.
+func (c *sock) wasReset() bool {
+	pending, err := syscall.GetsockoptInt(c.fd, syscall.SOL_SOCKET, syscall.SO_ERROR)
+	return err == nil && pending != 0
 }
 
 // step reads, and executes what has come. It goes on while a large request takes all that

@@ -12,10 +12,10 @@ import (
 // The end of the input does not tell a client that has disconnected from one that still reads, as nc
 // does. Only maxUnattended deletions of such clients continue. The others end after unattendedGrace.
 const (
-	maxUnattended   = 1
+	maxUnattended   = 4
 	unattendedGrace = time.Second
 
-	errUnattended = "SERVER_ERROR another delete_prefix of a closed connection is running"
+	errUnattended = "SERVER_ERROR too many delete_prefix requests of closed connections"
 )
 
 // A prefixDeletion is a delete_prefix in progress. It runs on a goroutine of its own, which completes the
@@ -24,10 +24,10 @@ type prefixDeletion struct {
 	basicActivity
 	request backend.Deletion
 
-	patience   context.Context // nil until it has started; it ends with the deletion at the latest
-	cancel     context.CancelFunc
-	unattended bool        // the input has ended since
-	dropped    atomic.Bool // it was cancelled for that reason
+	patience context.Context // nil until it has started; it ends with the deletion at the latest
+	cancel   context.CancelFunc
+	unattend context.CancelFunc // ends request.Attended
+	dropped  atomic.Bool        // limitUnattended has cancelled it
 
 	// The goroutine's, until it completes the session's ticket.
 	deleted int
@@ -48,11 +48,13 @@ func (s *Session) beginDeletePrefix() {
 
 func (d *prefixDeletion) running(s *Session) bool { return d.cancel != nil && !s.ticket.Done() }
 
-func (d *prefixDeletion) ready(s *Session) bool { return !d.running(s) || s.in.eof && !d.unattended }
+func (d *prefixDeletion) ready(s *Session) bool {
+	return !d.running(s) || s.in.eof && d.request.Attended.Err() == nil
+}
 
 func (d *prefixDeletion) step(s *Session) {
 	if d.running(s) {
-		d.unattended = true
+		d.unattend()
 		go d.limitUnattended(s.env.server.unattended)
 		return
 	}
@@ -74,6 +76,7 @@ func (d *prefixDeletion) step(s *Session) {
 // run starts the deletion, which completes t.
 func (d *prefixDeletion) run(host backend.Host, t *Ticket) {
 	d.patience, d.cancel = context.WithCancel(context.Background())
+	d.request.Attended, d.unattend = context.WithCancel(context.Background())
 	go func() {
 		d.deleted, d.failure = host.DeletePrefix(context.Background(), d.patience, d.request)
 		t.Complete()

@@ -88,34 +88,16 @@ func TestDeletePrefixWithHeldKeys(t *testing.T) {
 	closing.Wait()
 }
 
-func TestDeletionsOfClosedConnectionsEnd(t *testing.T) {
+func TestDeletionOfAClosedConnectionWaitsForNoKey(t *testing.T) {
 	t.Parallel()
 	db := openWithUsers(t, nil)
-	root := db.as(t, "root")
+	root, attended, closed := db.as(t, "root"), db.as(t, "a"), db.as(t, "a")
 	root.ask(t, "ms a:1 0\r\n\r\nbegin\r\nmg a:1\r\nprepare t\r\n", "HD\r\nOK\r\nQUEUED\r\nHD\r\n")
 	root.firstLine(t, "")
-	attended := db.as(t, "a")
 	attended.send(t, "delete_prefix a:\r\n")
-
-	const closed = 5
-	replies := make(chan string, closed)
-	for range closed {
-		c := db.as(t, "a")
-		c.send(t, "delete_prefix a:\r\nmn\r\n")
-		c.Conn.(*net.TCPConn).CloseWrite()
-		go func() {
-			reply, _ := io.ReadAll(c.in)
-			replies <- string(reply)
-		}()
-	}
-	for range closed - 1 {
-		if got, want := testutil.Receive(t, "a reply", replies), "SERVER_ERROR another delete_prefix of a closed connection is running\r\n"; got != want {
-			t.Fatalf("got %q, want %q", got, want)
-		}
-	}
+	closed.send(t, "delete_prefix a:\r\n")
+	closed.Conn.(*net.TCPConn).CloseWrite()
+	closed.expect(t, wire.ErrHeld+"\r\n")
 	root.ask(t, "abort t\r\n", "OK\r\n")
-	both := attended.firstLine(t, "") + testutil.Receive(t, "a reply", replies)
-	if both != "DELETED 1\r\nDELETED 0\r\nMN\r\n" && both != "DELETED 0\r\nDELETED 1\r\nMN\r\n" {
-		t.Errorf("the other two got %q", both)
-	}
+	attended.expect(t, "DELETED 1\r\n")
 }

@@ -32,6 +32,10 @@ type Deletion struct {
 	Prefix    string
 	Impatient bool // see Ticket
 
+	// Attended ends when the client may have left. The deletion then gives up waits for held keys, as other
+	// requests do. It may be nil.
+	Attended context.Context
+
 	// The front end has authorized the request under Grant. It fails if User loses any of that.
 	User  *auth.User
 	Grant *auth.Grant
@@ -77,7 +81,7 @@ func (d *deletion) run() *Status {
 	for resumed, slice := time.Now(), minSlice; ; {
 		failure := d.step()
 		if failure != nil && failure.Err == errs.ErrHeld && !d.Impatient {
-			failure = d.deleteOne(d.held.Key, 0, false) // between steps, so that it delays no other deletion
+			failure = d.deleteHeld() // between steps, so that it delays no other deletion
 		}
 		if failure != nil {
 			return failure
@@ -152,6 +156,19 @@ func (d *deletion) request(key string) *store.Request {
 	req := &d.call.Request
 	*req = store.Request{Op: store.Delete, Key: append(req.Key[:0], key...), NoValue: true}
 	return req
+}
+
+// deleteHeld waits for the held key, and deletes it.
+func (d *deletion) deleteHeld() *Status {
+	if d.Attended != nil {
+		patience := d.waiter.patience
+		briefer, cancel := context.WithCancel(patience)
+		defer cancel()
+		defer context.AfterFunc(d.Attended, cancel)()
+		d.waiter.patience = briefer
+		defer func() { d.waiter.patience = patience }()
+	}
+	return d.deleteOne(d.held.Key, 0, false)
 }
 
 // deleteOne deletes key. now is store.Request.Now.

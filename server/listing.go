@@ -124,7 +124,7 @@ func (l *preparedList) fetch(s *Session) {
 		return
 	}
 	size := int64(q.AnswerBytes())
-	s.env.Buffers.refund(q.charged - size)
+	s.env.Buffers.refund(q.charged - size) // negative if the list exceeds the whole budget, or a 0.3.0 leader has sent it
 	l.rest, q.charged = q.Prepared, size
 }
 

@@ -99,6 +99,9 @@ func (s *Session) query(q backend.Query, reply func(q *backend.Query)) {
 	s.start(&singleQuery{query: query{Query: q, whole: true}, reply: reply})
 }
 
+func (a *singleQuery) holding() int64   { return a.query.charged }
+func (a *singleQuery) close(s *Session) { a.query.release(s) }
+
 func (a *singleQuery) step(s *Session) {
 	answered := a.query.ask(s)
 	if answered {

@@ -23,6 +23,7 @@ type watcher struct {
 
 	events []watch.Event // taken from feed; the first may be partly in the output
 	loan   *watch.Loan   // for the stubs of the first; nil until it is their turn
+	retry  time.Time     // when to load it again, after watch.ErrLater
 	whole  watch.Event   // the first without stubs, once it is partly in the output
 	change int           // how many of its changes have been begun
 	value  []byte        // the rest of the value of the last of these
@@ -86,7 +87,14 @@ func (w *watcher) hasEvent() bool {
 	if w.loan != nil && !w.midEvent() {
 		return w.loan.Ready()
 	}
-	return len(w.events) > 0 || w.feed.ready()
+	if len(w.events) > 0 {
+		return !w.pausing()
+	}
+	return w.feed.ready()
+}
+
+func (w *watcher) pausing() bool {
+	return !w.retry.IsZero() && time.Now().Before(w.retry)
 }
 
 func (e *env) shuttingDown() bool { return e.server != nil && e.server.stopped() }
@@ -132,14 +140,18 @@ func (w *watcher) step(s *Session) {
 	w.dropEvent()
 }
 
-// load makes whole the event with the changes behind its stubs, and reports whether it has. Otherwise the
+// load sets whole to the event with the changes behind its stubs, and reports whether it has. Otherwise the
 // step is repeated when there is memory for them, or they have arrived.
 func (w *watcher) load(s *Session, event *watch.Event) bool {
 	if event.DeferredSize() == 0 {
 		w.whole = *event
 		return true
 	}
+	if w.pausing() {
+		return false
+	}
 	if w.loan == nil {
+		w.retry = time.Time{}
 		acquired, ok := s.acquireUpTo(event.Missing())
 		if !ok {
 			s.postpone()
@@ -153,7 +165,13 @@ func (w *watcher) load(s *Session, event *watch.Event) bool {
 	}
 	var err error
 	w.whole, err = w.loan.Event()
-	if err != nil {
+	switch {
+	case errors.Is(err, watch.ErrLater):
+		w.loan.Release()
+		w.loan, w.retry = nil, time.Now().Add(watch.LaterPause)
+		time.AfterFunc(watch.LaterPause, s.wake)
+		s.out.buf = wire.AppendNumbers(s.out.buf, "PROGRESS", w.position)
+	case err != nil:
 		w.fail(s, err)
 	}
 	return err == nil

@@ -36,7 +36,8 @@ func (q *Query) Allow() int {
 	return 2 * q.Allowance
 }
 
-// WithinAllowance calls answer, which answers q without regard to the Allowance, and then applies that.
+// WithinAllowance calls answer, and then applies the Allowance. That is 0 meanwhile, so an answer may be
+// made of several queries.
 func (q *Query) WithinAllowance(answer func()) {
 	allowance, bucket, place := q.Allowance, q.Bucket, q.Cursor.Place()
 	q.Allowance, q.Need, q.Err = 0, 0, nil

@@ -10,6 +10,7 @@ import (
 
 	"weensydb/api"
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/internal/watch"
 	"weensydb/store"
 	"weensydb/wire"
@@ -42,13 +43,28 @@ func (watchService) Watch(ctx context.Context, m *api.WatchRequest, to *connect.
 			if err != nil {
 				return watchError(err)
 			}
-			if err := c.sendEvent(to, event, identity, m.Fragments); err != nil {
+			err = c.sendEvent(to, event, identity, m.Fragments)
+			for err == watch.ErrLater {
+				err = c.repeatPosition(to, position)
+				if err == nil {
+					err = c.sendEvent(to, event, identity, m.Fragments)
+				}
+			}
+			if err != nil {
 				return err
 			}
 			position, identity = event.Position, ""
 		}
 		return nil
 	})
+}
+
+// repeatPosition follows watch.ErrLater.
+func (c *call) repeatPosition(to *connect.ServerStream[api.WatchResponse], position uint64) error {
+	if !chans.Sleep(c.ctx, watch.LaterPause) {
+		return watchError(c.ctx.Err())
+	}
+	return c.sendEvent(to, watch.Event{Position: position}, "", false)
 }
 
 // sendEvent gets the memory for all of an event before it loads any stub, so that it never waits for memory
@@ -66,7 +82,9 @@ func (c *call) sendEvent(to *connect.ServerStream[api.WatchResponse], event watc
 	event, loan, err := event.Await(c.ctx)
 	defer loan.Release()
 	c.memory.Trim(forMessage) // the loan has charged the rest
-	if err != nil {
+	if err == watch.ErrLater {
+		return err
+	} else if err != nil {
 		return watchError(err)
 	}
 	defer c.setWriteDeadline(false)

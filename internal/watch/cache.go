@@ -9,18 +9,20 @@ import (
 )
 
 const (
-	// linger is how long a Cache keeps changes that no Loan uses.
-	linger = 2 * time.Second
+	// linger is how long a Cache keeps changes that no Loan uses. That is longLinger while a paused watcher
+	// may have their Stub, since the log may be compacted meanwhile.
+	linger     = 2 * time.Second
+	longLinger = time.Minute
 
-	// The part of the Budget for those, and the part for all ReadAheads.
-	unusedShare    = 4
-	readAheadShare = 8
+	// unusedShare is the part of the Budget that such changes may take: a quarter.
+	unusedShare = 4
 )
 
 // A Cache holds the changes of large events once, however many watchers use them, and charges them to
 // a Budget. It is safe for concurrent use.
 type Cache struct {
 	budget    Budget
+	watched   func() bool  // whether longLinger applies; may be nil
 	readAhead atomic.Int64 // bytes
 
 	mu         sync.Mutex // guards the rest, and the bodies
@@ -183,40 +185,21 @@ func (c *Cache) trimLocked(size int64) {
 	}
 }
 
+// expire repeats as long as there are unused bodies.
 func (c *Cache) expire() {
+	keep := linger
+	if c.watched != nil && c.watched() && !c.budget.Contended() {
+		keep = longLinger
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for c.unused.Len() > 0 {
 		oldest := c.unused.Front().Value.(*body)
-		if left := linger - time.Since(oldest.since); left > 0 {
-			time.AfterFunc(max(left, linger/10), c.expire)
+		if time.Since(oldest.since) < keep {
+			time.AfterFunc(linger/4, c.expire)
 			return
 		}
 		c.dropLocked(oldest)
 	}
 	c.expiring = false
-}
-
-// A ReadAhead is optional memory with which one watch receives small events ahead of its consumer. It is
-// not safe for concurrent use.
-type ReadAhead struct {
-	Cache *Cache
-	size  int64
-}
-
-// Resize changes the memory to size bytes, and reports whether that was possible. Less always is.
-func (r *ReadAhead) Resize(size int64) bool {
-	c, more := r.Cache, size-r.size
-	if more == 0 {
-		return true
-	}
-	total := c.readAhead.Add(more)
-	if more < 0 {
-		c.budget.Refund(-more)
-	} else if total > c.budget.Limit()/readAheadShare || !c.budget.Borrow(more) {
-		c.readAhead.Add(-more)
-		return false
-	}
-	r.size = size
-	return true
 }

@@ -55,7 +55,7 @@ func changeSize(e *store.Effect) int64 {
 	return changeOverhead + int64(len(e.Key)+e.ValueLen())
 }
 
-// Size returns the memory of a queued event, in bytes.
+// Size returns what a queued event counts, in bytes: its memory, and the weight of its stubs.
 func (e Event) Size() int64 {
 	size := entrySize
 	for i := range e.Changes {

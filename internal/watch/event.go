@@ -3,6 +3,7 @@ package watch
 import (
 	"errors"
 	"fmt"
+	"time"
 )
 
 // A Request selects the changes to follow.
@@ -65,6 +66,13 @@ type Change struct {
 	ID     uint64
 	Stub   *Stub
 }
+
+// ErrLater is the error of a Loan whose shard is unavailable. The consumer repeats its position, and loads
+// the event again after LaterPause.
+var ErrLater = errors.New("the shard of the event is unavailable")
+
+// LaterPause is described at ErrLater.
+const LaterPause = time.Second
 
 // The errors that end a watch, apart from that of its context.
 var (

@@ -100,6 +100,7 @@ func Start(c Config) *Hub {
 		work: make(chan struct{}, 1), grown: make(chan struct{}, 1), done: make(chan struct{}), topics: map[selector]*topic{},
 		expecting: map[*topic]struct{}{},
 	}
+	h.cache.watched = h.Watched
 	h.life, h.end = context.WithCancel(context.Background())
 	go h.run()
 	return h

@@ -59,26 +59,32 @@ func (e Event) DeferredSize() (size int64) {
 	return size
 }
 
-// deferLarge returns e, or a Stub if it is large. A Merge must see flushes and annotations, so those stay.
+// deferLarge returns e, or a Stub if it is large.
 func (h *Hub) deferLarge(e Event) Event {
-	size := e.Size()
-	if size <= SmallEvent || e.Stub() != nil {
+	if e.Size() <= SmallEvent {
 		return e
 	}
+	return h.cache.Defer(e, h, 0)
+}
+
+// Defer returns a Stub for an event with changes, which it keeps for a while. log is StubID.Log. A merge
+// of shards must see flushes and annotations, so events with those are returned as they are.
+func (c *Cache) Defer(e Event, from Source, log uint64) Event {
 	prefix, longest := e.Changes[0].Key, 0
 	for i := range e.Changes {
-		c := &e.Changes[i]
-		if c.Kind != Put && c.Kind != Delete {
+		change := &e.Changes[i]
+		if change.Kind != Put && change.Kind != Delete {
 			return e
 		}
-		for !bytes.HasPrefix(c.Key, prefix) {
+		for !bytes.HasPrefix(change.Key, prefix) {
 			prefix = prefix[:len(prefix)-1]
 		}
-		longest = max(longest, len(c.Key))
+		longest = max(longest, len(change.Key))
 	}
-	id := StubID{Position: e.Position, Key: string(prefix), Exact: longest == len(prefix)}
-	h.cache.offer(id, e.Changes, size)
-	return (&Stub{StubID: id, Size: size, Source: h, Cache: h.cache}).Event()
+	id := StubID{Log: log, Position: e.Position, Key: string(prefix), Exact: longest == len(prefix)}
+	size := e.Size()
+	c.offer(id, e.Changes, size)
+	return (&Stub{StubID: id, Size: size, Source: from, Cache: c}).Event()
 }
 
 // fetch reads the changes of s from its Source.

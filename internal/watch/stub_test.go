@@ -53,7 +53,7 @@ func TestLargestTransactionIsHeldOnce(t *testing.T) {
 					f.t.Errorf("%d bytes are charged for an event of %d", f.budget.used.Load(), b.Size())
 				}
 				loanB.Release()
-				if time.Sleep(2 * linger); f.budget.used.Load() != 0 {
+				if time.Sleep(longLinger + linger); f.budget.used.Load() != 0 {
 					f.t.Errorf("%d bytes stay charged", f.budget.used.Load())
 				}
 			})
@@ -92,7 +92,7 @@ func TestStubSelectsOnlyItsOwnChanges(t *testing.T) {
 					f.t.Errorf("watcher %d has %q after %d reads, want %q after %d", i, got, reads, c.want, wantReads)
 				}
 				loan.Release()
-				time.Sleep(2 * linger)
+				time.Sleep(longLinger + linger)
 			}
 		}
 	})
@@ -103,7 +103,7 @@ func TestFetchThatFailsOrIsAbandonedLeavesNothing(t *testing.T) {
 		c := f.stubs(Request{})
 		f.set("a", 5000)
 		stub := c.want(1, 1)
-		time.Sleep(2 * linger)
+		time.Sleep(longLinger + linger)
 
 		disk := make(chan error)
 		f.log.onRead = func() error { return <-disk }
@@ -132,6 +132,37 @@ func TestReadAheadHasAShare(t *testing.T) {
 		a, b, share := ReadAhead{Cache: f.cache}, ReadAhead{Cache: f.cache}, f.budget.Limit()/readAheadShare
 		if !a.Resize(share) || b.Resize(1) || !a.Resize(share-1) || !b.Resize(1) || f.budget.used.Load() != share {
 			f.t.Errorf("%d bytes are charged, and the share is %d", f.budget.used.Load(), share)
+		}
+	})
+}
+
+func TestStubOutlastsAPauseAndACompaction(t *testing.T) {
+	withHub(t, 1<<20, func(f *fixture) {
+		c := f.stubs(Request{})
+		f.set("a", 5000)
+		stub := c.want(1, 1)
+		f.log.compact(1)
+		time.Sleep(longLinger / 2)
+		_, loan := f.load(stub)
+		loan.Release()
+	})
+}
+
+func TestStalledWatcherLosesScarceReadAhead(t *testing.T) {
+	withHub(t, 1<<20, func(f *fixture) {
+		share := f.budget.Limit() / readAheadShare
+		for _, c := range []struct {
+			size  int64
+			stall time.Duration
+			want  error
+		}{{share, MaxStall / 2, nil}, {share / 2, 10 * MaxStall, nil}, {share, 2 * MaxStall, ErrSlow}} {
+			r, dropped := ReadAhead{Cache: f.cache}, false
+			r.Resize(c.size)
+			err := r.Deliver(func() { time.Sleep(c.stall) }, func() { dropped = true })
+			if err != c.want || dropped != (err != nil) || dropped != (f.budget.used.Load() == 0) {
+				f.t.Errorf("%+v: %v, with %d bytes charged", c, err, f.budget.used.Load())
+			}
+			r.Resize(0)
 		}
 	})
 }

@@ -93,10 +93,12 @@ func (w *watcher) followOwn(ctx context.Context) error {
 
 func (w *watcher) deliver(e watch.Event) error {
 	w.request.Resume, w.request.After, w.delivered = true, e.Position, time.Now()
-	if !w.yield(e, nil) {
+	more := true
+	err := w.memory.Deliver(func() { more = w.yield(e, nil) }, func() { w.merge.Discard() })
+	if !more {
 		return errBreak
 	}
-	return nil
+	return err
 }
 
 // begin checks the cursor and creates the merge.
@@ -239,10 +241,9 @@ func (w *watcher) open(ctx context.Context, s *shard.Source) *feed {
 
 // read passes on the events of one watch on a shard, and reports whether another should follow.
 func (w *watcher) read(ctx context.Context, f *feed, request *watch.Request) (again bool) {
-	g, id := w.gateway, f.source.Shard.ID
-	s := &f.source.Shard
-	if now := g.Catalog().Find(id); now == nil || now.Group != s.Group {
-		return w.pass(ctx, arrival{feed: f, err: fmt.Errorf("%w: shard %d was removed or recovered", watch.ErrCompacted, id)})
+	g, s := w.gateway, &f.source.Shard
+	if err := g.checkListed(s); err != nil {
+		return w.pass(ctx, arrival{feed: f, err: err})
 	}
 	if _, err := g.probe(ctx, s, request.After); err != nil { // a new owner may be behind
 		// A client of an isolated node should try another.
@@ -251,6 +252,9 @@ func (w *watcher) read(ctx context.Context, f *feed, request *watch.Request) (ag
 	for event, err := range g.to(s).Watch(ctx, *request) {
 		if errors.Is(err, watch.ErrStopped) {
 			break
+		}
+		if stub := event.Stub(); stub != nil {
+			stub.Source = shardLog{g, *s}
 		}
 		if !w.pass(ctx, arrival{f, event, err}) {
 			return false
@@ -271,5 +275,38 @@ func (w *watcher) pass(ctx context.Context, a arrival) bool {
 		return true
 	case <-ctx.Done():
 		return false
+	}
+}
+
+// checkListed returns the error of a watch that needs the log of a shard that no longer exists.
+func (g *Gateway) checkListed(s *shard.Shard) error {
+	if now := g.Catalog().Find(s.ID); now == nil || now.Group != s.Group {
+		return fmt.Errorf("%w: shard %d was removed or recovered", watch.ErrCompacted, s.ID)
+	}
+	return nil
+}
+
+// A shardLog is the watch.Source of a shard's stubs.
+type shardLog struct {
+	gateway *Gateway
+	shard   shard.Shard
+}
+
+// Watch fails with watch.ErrLater while the shard is unavailable, unless the client should try another node.
+func (l shardLog) Watch(ctx context.Context, request watch.Request) iter.Seq2[watch.Event, error] {
+	return func(yield func(watch.Event, error) bool) {
+		g := l.gateway
+		if err := g.checkListed(&l.shard); err != nil {
+			yield(watch.Event{}, err)
+			return
+		}
+		for event, err := range g.to(&l.shard).Watch(ctx, request) {
+			if errors.Is(err, watch.ErrStopped) && !g.isolated() {
+				err = watch.ErrLater
+			}
+			if !yield(event, err) {
+				return
+			}
+		}
 	}
 }

@@ -139,7 +139,7 @@ type callServer struct {
 
 	// A call whose answer can be large takes a turn; see answerInTurn. Events have their own, because
 	// they may come from the disk.
-	queryTurn, eventTurn chan struct{}
+	listingTurn, eventTurn chan struct{}
 
 	mu      sync.Mutex
 	streams map[uint64]*stream
@@ -147,7 +147,7 @@ type callServer struct {
 
 func newCallServer(r *Router, s *service, ch *Channel) *callServer {
 	c := &callServer{router: r, service: s, channel: ch, streams: map[uint64]*stream{}}
-	c.queryTurn, c.eventTurn = make(chan struct{}, 1), make(chan struct{}, 1)
+	c.listingTurn, c.eventTurn = make(chan struct{}, 1), make(chan struct{}, 1)
 	c.life, c.end = context.WithCancel(s.users.Life)
 	return c
 }
@@ -169,7 +169,7 @@ func (s *callServer) serve(number uint64, body []byte) {
 	case c.Bad || q.kind > closeCall:
 		s.channel.End()
 	case q.kind == queryCall:
-		s.router.spawn(func() { s.answerInTurn(s.queryTurn, func() { s.query(number, q.query) }) })
+		s.router.spawn(func() { s.query(number, q.query) })
 	case q.kind == watchCall && q.watch.Single:
 		s.router.spawn(func() { s.answerInTurn(s.eventTurn, func() { s.single(number, q.watch) }) })
 	case q.kind == positionCall:

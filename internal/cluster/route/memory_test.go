@@ -116,3 +116,16 @@ func TestWaiterOfAnExhaustedNodeLeavesALargeMessage(t *testing.T) {
 		}
 	})
 }
+
+func TestLargeEventOfAnOldLeaderBecomesAStub(t *testing.T) {
+	run(t, nil, func(r *rig) {
+		event := func(size int) piece {
+			return piece{Event: watch.Event{Position: uint64(size), Changes: []watch.Change{{Kind: watch.Put, Key: []byte("k"), Value: make([]byte, size)}}}}
+		}
+		pieces := []piece{event(10 << 10), event(100 << 10)}
+		r.follower.separate(pieces)
+		if stub := pieces[1].Stub(); pieces[0].Stub() != nil || stub == nil || len(stub.Peek()[0].Value) != 100<<10 {
+			r.t.Errorf("the stubs are %v and %v", pieces[0].Stub(), stub)
+		}
+	})
+}

@@ -88,21 +88,29 @@ func (s *callServer) query(number uint64, body []byte) {
 		s.channel.End()
 		return
 	}
+	if q.Lists() {
+		s.answerInTurn(s.listingTurn, func() { s.answerQuery(number, &q) })
+	} else if s.awaitRoom() {
+		s.answerQuery(number, &q)
+	}
+}
+
+func (s *callServer) answerQuery(number uint64, q *backend.Query) {
 	if !s.service.users.Enter() {
 		return
 	}
 	q.WithinAllowance(func() {
 		switch engine := s.service.term.Engine; q.Kind {
 		case backend.Scan:
-			scanBuckets(engine, &q)
+			scanBuckets(engine, q)
 		case backend.Page:
-			readPages(engine, &q)
+			readPages(engine, q)
 		default:
-			engine.Query(&q, nil)
+			engine.Query(q, nil)
 		}
 	})
 	s.service.users.Leave()
-	s.channel.Reply(number, encodeQuery(&q), q.Barrier)
+	s.channel.Reply(number, encodeQuery(q), q.Barrier)
 }
 
 func scanBuckets(engine backend.Backend, q *backend.Query) {

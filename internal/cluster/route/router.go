@@ -50,7 +50,7 @@ type Config struct {
 // A Router is the backend.Router of a node. It is safe for concurrent use.
 type Router struct {
 	config Config
-	log    uint64 // see watch.StubID
+	logID  uint64 // see watch.StubID.Log
 	began  time.Time
 	sender *Sender
 	wakeup chan struct{} // holds one token, for the Sender
@@ -95,7 +95,7 @@ func New(c Config) *Router {
 var routers atomic.Uint64
 
 func newRouter(c Config) *Router {
-	r := &Router{config: c, log: routers.Add(1), began: time.Now(), wakeup: make(chan struct{}, 1), redial: make(chan struct{}, 1)}
+	r := &Router{config: c, logID: routers.Add(1), began: time.Now(), wakeup: make(chan struct{}, 1), redial: make(chan struct{}, 1)}
 	r.life, r.end = context.WithCancel(context.Background())
 	r.changed, r.change = context.WithCancel(r.life)
 	return r

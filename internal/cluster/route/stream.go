@@ -61,7 +61,7 @@ func codeStub(c *backend.Codec, stub **watch.Stub) {
 	c.Bad = c.Bad || s.Size <= 0
 }
 
-// bytes returns the memory of p.
+// bytes returns what p counts against an allowance.
 func (p *piece) bytes() int64 { return p.Size() + int64(len(p.data)) }
 
 // The most bytes of a stream that the leader prepares for the next pull. One piece may exceed that.
@@ -102,28 +102,27 @@ func (s *stream) await() {
 	s.awaitLocked(s.ready, func() bool { return len(s.pieces) > 0 })
 }
 
-// take returns the first piece and those that fit in the allowance with it, or none if the stream has ended.
-// It replaces the stubs whose changes are at hand and fit, which saves a round trip.
-func (s *stream) take(allowance int64) []piece {
+// take returns pieces until they reach the allowance of a pull, or none if the stream has ended. It replaces
+// the stubs whose changes are at hand and within the allowance, which saves a round trip.
+func (s *stream) take(pull *call) (taken []piece) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.allowance = allowance
-	var taken []piece
-	for left := allowance; left > 0 && len(s.pieces) > 0 && s.life.Err() == nil; {
+	s.allowance = pull.leaderAllowance()
+	for left := s.allowance; left > 0 && len(s.pieces) > 0 && s.life.Err() == nil; {
 		p := s.pieces[0]
-		stub := p.Stub()
-		if stub != nil && stub.Size <= allowance {
+		s.bytes -= p.bytes()
+		s.pieces[0] = piece{}
+		s.pieces = s.pieces[1:]
+		if stub := p.Stub(); stub != nil && stub.Size <= s.allowance {
 			if changes := stub.Peek(); changes != nil {
 				p.Changes = changes
 			}
 		}
-		if left -= p.bytes(); left < 0 && len(taken) > 0 {
-			break
+		left -= p.bytes()
+		if pull.allowance == 0 { // see withoutStubs
+			left -= p.DeferredSize()
 		}
 		taken = append(taken, p)
-		s.bytes -= s.pieces[0].bytes()
-		s.pieces[0] = piece{}
-		s.pieces = s.pieces[1:]
 	}
 	chans.Signal(s.room)
 	return taken
@@ -184,7 +183,7 @@ func (s *callServer) answerPull(number uint64, st *stream, q *call) {
 	if !s.awaitRoom() {
 		return
 	}
-	pieces := st.take(q.leaderAllowance())
+	pieces := st.take(q)
 	hasStubs := slices.ContainsFunc(pieces, func(p piece) bool { return p.Stub() != nil })
 	if hasStubs && q.allowance == 0 {
 		s.answerInTurn(s.eventTurn, func() { s.reply(number, s.withoutStubs(pieces)) })
@@ -245,13 +244,30 @@ func (r *Router) pieces(ctx context.Context, q call) iter.Seq2[piece, error] {
 				return
 			}
 			busy = fillsSmallPull(pieces)
-			for _, p := range pieces {
-				if !yield(p, p.failure.err()) {
-					return
-				}
+			if q.kind == watchCall && !q.watch.Single && len(answer) > watch.SmallEvent {
+				r.separate(pieces)
+			}
+			if !yieldPieces(pieces, &memory, yield) {
+				return
 			}
 		}
 	}
+}
+
+// yieldPieces reports whether the stream continues.
+func yieldPieces(pieces []piece, memory *watch.ReadAhead, yield func(piece, error) bool) (more bool) {
+	for i := range pieces {
+		p := pieces[i]
+		pieces[i] = piece{}
+		err := memory.Deliver(func() { more = yield(p, p.failure.err()) }, func() { clear(pieces) })
+		if more && err != nil {
+			yield(piece{}, err)
+		}
+		if !more || err != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // Snapshot implements backend.Backend. A change of leader cuts off a backup that has begun.

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"iter"
@@ -72,14 +73,30 @@ func (r *Router) adopt(e watch.Event) watch.Event {
 	}
 	s.Source = r
 	if s.Cache == nil { // it has come over a channel
-		s.Cache, s.Log = r.config.Events, r.log
+		s.Cache, s.Log = r.config.Events, r.logID
 	}
 	return e
 }
 
+// separate gives each event memory of its own, so that none keeps the whole answer alive. A leader of
+// release 0.3.0 sends large events as they are, and those become stubs here.
+func (r *Router) separate(pieces []piece) {
+	for i := range pieces {
+		p := &pieces[i]
+		if p.Stub() == nil && p.Size() > watchAllowance {
+			p.Event = r.config.Events.Defer(p.Event, r, r.logID)
+		}
+		for n := range p.Changes {
+			c := &p.Changes[n]
+			c.Key, c.Value = bytes.Clone(c.Key), bytes.Clone(c.Value)
+		}
+		p.data = nil
+	}
+}
+
 // pullAllowance returns the allowance of a watch's next pull. It is larger for a busy watch, if there is memory.
 func pullAllowance(memory *watch.ReadAhead, busy bool) int64 {
-	if busy && memory.Resize(watchAllowance) {
+	if busy && memory.Resize(2*watchAllowance) { // the last event may exceed the allowance
 		return watchAllowance
 	}
 	memory.Resize(0)

@@ -48,7 +48,8 @@ type Merge struct {
 	// Hasty delivers events without waiting for other shards or for holds. It is a mutant for simulations.
 	Hasty bool
 
-	// Cramped says that there is no memory for more events, apart from one for each Source.
+	// Cramped says that there is no memory for more events, apart from one for each Source. It does not
+	// apply during a delayed flush, which would end the watch.
 	Cramped bool
 
 	slot    int
@@ -159,7 +160,17 @@ func (m *Merge) Position() uint64 { return m.position }
 
 // HasRoom reports whether another event of s should be added.
 func (m *Merge) HasRoom(s *Source) bool {
-	return len(s.queue) == 0 || m.bytes < mergeBytes && !m.Cramped
+	if len(s.queue) == 0 {
+		return true
+	}
+	return m.bytes < mergeBytes && (!m.Cramped || m.awaitsFlush())
+}
+
+// Discard releases the events that m holds back. m must not be used afterwards.
+func (m *Merge) Discard() {
+	for _, s := range m.sources {
+		s.queue = nil
+	}
 }
 
 // Bytes returns the size of the events that m holds back.

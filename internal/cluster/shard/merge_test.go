@@ -123,4 +123,8 @@ func TestMergeLimitsWhatItHoldsBack(t *testing.T) {
 	if m.Cramped = true; m.HasRoom(busy) || !m.HasRoom(quiet) {
 		t.Error("without memory, only the lagging shard should have room")
 	}
+	m.Add(quiet, watch.Event{Position: 11, Changes: []watch.Change{{Kind: watch.Flush}}})
+	if _, _, err := m.Next(); err != nil || !m.HasRoom(busy) {
+		t.Errorf("a lack of memory has interrupted a delayed flush: %v", err)
+	}
 }

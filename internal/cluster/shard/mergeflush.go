@@ -12,6 +12,13 @@ import (
 
 var errUnevenFlush = fmt.Errorf("%w: the shards performed a delayed flush_all too far apart", watch.ErrCompacted)
 
+// awaitsFlush reports whether a part of a delayed flush is queued.
+func (m *Merge) awaitsFlush() bool {
+	return slices.ContainsFunc(m.sources, func(s *Source) bool {
+		return slices.ContainsFunc(s.queue, func(q queued) bool { return q.flushes })
+	})
+}
+
 // lastFlush returns the last position of the delayed flush that begins at first, or endless if it is not known yet.
 // It fails if the changes in between do not fit into the queues, or if a shard has another catalog before its
 // flush: slots may have moved then, or the watch has begun after that shard's flush.

@@ -10,9 +10,9 @@ import (
 	"weensydb/internal/rawsock"
 )
 
-// minAllowance is the least memory for HTTP/2 streams that wait for their clients, in bytes. Three
+// streamAllowance is the memory for HTTP/2 streams that wait for their clients, in bytes. Three
 // quarters of it hold all that the settings of http2Config let one connection open and send.
-const minAllowance = 48 << 20
+const streamAllowance = 48 << 20
 
 // A socketListener accepts handover.Sockets, over which a TLS handshake can be limited.
 type socketListener struct{ net.Listener }
@@ -87,7 +87,6 @@ func (r *roster) moveTo(g *admission.Gate) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.gate.Store(g)
-	r.allowance.SetLimit(max(minAllowance, g.Budget.Limit()))
 	for c := range r.conns {
 		c.place.Leave()
 		g.EnterGuest(&c.place, c.ip, c.cut)

@@ -12,6 +12,8 @@ import (
 	"time"
 	"weak"
 
+	"connectrpc.com/connect"
+
 	"weensydb"
 	"weensydb/api"
 	"weensydb/internal/admission"
@@ -65,7 +67,7 @@ func TestMemoryBesideStalledClients(t *testing.T) {
 	for i := range clients {
 		send(t, s.addr, kinds[i%len(kinds)])
 	}
-	bound := int64(clients*perConn + 2*minAllowance + 2*memory/8)
+	bound := int64(clients*perConn + 2*streamAllowance + 2*memory/8)
 	testutil.Eventually(t, "memory is reclaimed from streams and uploads", func() bool {
 		if used := liveMemory() - before; used > bound {
 			t.Fatalf("%d stalled clients use %d MiB, more than %d MiB", clients, used>>20, bound>>20)
@@ -80,6 +82,32 @@ func TestMemoryBesideStalledClients(t *testing.T) {
 	if got := converse(t, db, "auth user secret\r\nget small\r\n"); !strings.Contains(got, "\r\nw\r\nEND") {
 		t.Errorf("a text client got %q", got)
 	}
+}
+
+// A small request can get the pooled buffer of a large one, and keep it by stalling.
+func TestReusedBuffersAreCharged(t *testing.T) {
+	t.Parallel()
+	s, db := withUser(t, weensydb.Config{})
+	const path, size = api.KVServiceGetProcedure, 500 << 10
+	padded := jsonHeader(path, size) + `{"key":"aw=="}` + strings.Repeat(" ", size-14)
+	budget := node(db).ServerConfig().Gate.Budget
+	testutil.Eventually(t, "the buffer is charged", func() bool {
+		conn := send(t, s.addr, padded+jsonHeader(path, 14)+"{")
+		must(http.ReadResponse(bufio.NewReader(conn), nil))
+		time.Sleep(10 * time.Millisecond) // for the first call to end
+		return budget.Used() >= size
+	})
+}
+
+// A resolution that finds no change sends nothing, and must still release its memory.
+func TestIdleNameWatchHoldsNoMemory(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, weensydb.Config{})
+	names := api.NewNameServiceClient(r.stubs.client, r.stubs.url, connect.WithGRPC())
+	stream := must(names.WatchName(t.Context(), &api.WatchNameRequest{Name: "web"}))
+	stream.Receive()
+	time.Sleep(100 * time.Millisecond) // the start of its watch causes another resolution
+	testutil.Eventually(t, "the budget is free", func() bool { return r.bufferBytes() == 0 })
 }
 
 func TestGuestsLockNobodyOut(t *testing.T) {

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"context"
+	"hash/maphash"
 	"iter"
 	"slices"
 	"strings"
@@ -47,10 +48,13 @@ func Watch(ctx context.Context, db Reader, name string) iter.Seq2[[]Endpoint, er
 				if due = time.Now().Add(retryPause); !yield(nil, err) {
 					return
 				}
-			case !reported || !slices.EqualFunc(endpoints, w.known, sameLoad):
-				if w.known, reported = endpoints, true; !yield(slices.Clone(endpoints), nil) {
+			case w.learn(endpoints) || !reported:
+				if reported = true; !yield(endpoints, nil) {
 					return
 				}
+			}
+			if r, ok := db.(Releaser); ok {
+				r.Release()
 			}
 			w.await(ctx, due)
 		}
@@ -58,7 +62,28 @@ func Watch(ctx context.Context, db Reader, name string) iter.Seq2[[]Endpoint, er
 	}
 }
 
-func sameLoad(a, b Endpoint) bool { return a.Addr == b.Addr && a.Load == b.Load }
+// A Releaser is a Reader that accounts for the memory of a resolution. Watch calls Release after each.
+type Releaser interface {
+	Release()
+}
+
+var digestSeed = maphash.MakeSeed()
+
+// digest identifies the address and the load of an endpoint.
+func digest(e Endpoint) uint64 {
+	return maphash.Comparable(digestSeed, Endpoint{Addr: e.Addr, Load: e.Load})
+}
+
+// learn remembers the endpoints, and reports whether they have changed.
+func (w *watcher) learn(endpoints []Endpoint) (changed bool) {
+	digests := make([]uint64, len(endpoints))
+	for i, e := range endpoints {
+		digests[i] = digest(e)
+	}
+	changed = !slices.Equal(digests, w.known)
+	w.known = digests
+	return changed
+}
 
 // untilStale returns when the first lease may end, which causes no watch event.
 func untilStale(endpoints []Endpoint) time.Duration {
@@ -72,7 +97,7 @@ func untilStale(endpoints []Endpoint) time.Duration {
 // A watcher decides when a name has to be resolved again.
 type watcher struct {
 	prefix  string
-	known   []Endpoint
+	known   []uint64           // a digest of each endpoint, so that an idle watcher holds little
 	changes chan client.Change // the zero Change means that changes may have been missed
 }
 
@@ -124,5 +149,5 @@ func (w *watcher) isRenewal(c client.Change) bool {
 		return false
 	}
 	stored := Endpoint{Addr: strings.TrimPrefix(c.Item.Key, w.prefix), Load: parseLoad(c.Item.Value)}
-	return slices.ContainsFunc(w.known, func(e Endpoint) bool { return sameLoad(e, stored) })
+	return slices.Contains(w.known, digest(stored))
 }

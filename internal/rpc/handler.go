@@ -138,6 +138,7 @@ type callKey struct{}
 func arrived(ctx context.Context) (*call, error) {
 	c := ctx.Value(callKey{}).(*call)
 	c.memory.Resume()
+	c.memory.Trim(max(0, c.used-freeBytes)) // the buffer of the request has returned to its pool
 	if c.grant = c.User.Grant(); c.User != nil && c.grant == nil {
 		return nil, failure(api.Reason_REASON_UNAUTHENTICATED, "the user was removed, or its password has changed")
 	}
@@ -167,7 +168,7 @@ func unary[Response any](ctx context.Context, f func(c *call) (*Response, error)
 }
 
 // stream runs the handler f of a streaming call. Its c.ctx also ends when the Server stops or the
-// user loses rights. f may use the database only inside c.entered, and sends with send.
+// user loses rights. f may use the database only inside c.entered.
 func stream(ctx context.Context, f func(c *call) error) error {
 	c, err := arrived(ctx)
 	if err != nil {
@@ -187,16 +188,4 @@ func stream(ctx context.Context, f func(c *call) error) error {
 	}
 	c.logDenial(err)
 	return c.explainDeadline(err)
-}
-
-// send sends a message of about size bytes on a stream.
-func send[Response any](c *call, to *connect.ServerStream[Response], message *Response, size int) error {
-	defer c.release()
-	// A message that exceeds the budget takes all of it. A refusal would end every resumed watch too.
-	if err := c.reserve(min(replyCopies*size, int(c.memory.Budget.Limit()))); err != nil {
-		return err
-	}
-	c.setWriteDeadline(true)
-	defer c.setWriteDeadline(false)
-	return to.Send(message)
 }

@@ -93,7 +93,7 @@ func listCoordination[T any](c *call, m pageRequest, q *backend.Query, answer *[
 	if page = *answer; len(page) > size {
 		page, next = page[:size], tokens.EncodeToString([]byte(name(page[size-1])))
 	}
-	if err := c.reserve(len(page) * replyCopies * itemOverhead); err != nil {
+	if err := c.reserve(replyCopies * q.AnswerBytes()); err != nil {
 		return nil, "", err
 	}
 	return page, next, c.await(q.Barrier)

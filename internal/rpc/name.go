@@ -67,7 +67,10 @@ func (nameService) WatchName(ctx context.Context, m *api.WatchNameRequest, to *c
 			if err != nil {
 				return nameError(err)
 			}
-			if err := send(c, to, &api.WatchNameResponse{Endpoints: endpoints(found)}, len(found)*itemOverhead); err != nil {
+			c.setWriteDeadline(true)
+			err = to.Send(&api.WatchNameResponse{Endpoints: endpoints(found)}) // the resolution has reserved its memory
+			c.setWriteDeadline(false)
+			if err != nil {
 				return err
 			}
 		}

@@ -1,7 +1,6 @@
 package rpc
 
 import (
-	"cmp"
 	"context"
 	"iter"
 	"time"
@@ -33,11 +32,11 @@ func (n *nameStore) step(f func() error) error {
 }
 
 func (n *nameStore) Locks(_ context.Context, prefix string) (held []client.HeldLock, err error) {
-	if n.streaming {
-		n.release() // the memory of the previous resolution, if that found no change to send
-	}
 	return n.read(func(list registry.Pager) []client.HeldLock { return list(prefix, "", 0) })
 }
+
+// Release implements registry.Releaser.
+func (n *nameStore) Release() { n.release() }
 
 // LocksOfPage implements registry.PagedReader.
 func (n *nameStore) LocksOfPage(prefix, after string, services int) ([]client.HeldLock, error) {
@@ -61,13 +60,17 @@ func (n *nameStore) read(f func(registry.Pager) []client.HeldLock) (held []clien
 				return nil
 			}
 			barrier = max(barrier, q.Barrier)
+			if err := n.reserve(replyCopies * q.AnswerBytes()); err != nil {
+				failed = err
+				return nil
+			}
 			for _, h := range q.Locks {
 				page = append(page, client.HeldLock{Name: h.Name, Fence: h.Fence, TTL: time.Duration(h.Left) * time.Millisecond})
 			}
 			return page
 		})
-		if err := cmp.Or(failed, n.reserve(len(held)*replyCopies*itemOverhead)); err != nil {
-			return err
+		if failed != nil {
+			return failed
 		}
 		return n.await(barrier)
 	})

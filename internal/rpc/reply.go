@@ -17,6 +17,17 @@ type replyWriter call
 func (w *replyWriter) Header() http.Header    { return w.response.Header() }
 func (w *replyWriter) WriteHeader(status int) { w.response.WriteHeader(status) }
 
+// uncountedBuffer is the size up to which a buffer counts as a part of its call, in bytes.
+const uncountedBuffer = 32 << 10
+
+// chargeBuffer accounts for the buffer of a message. It comes from a pool of package connect, so that
+// of a small message can be as large as any earlier one, and a client could keep it by stalling.
+func (c *call) chargeBuffer(size int) {
+	if excess := int64(size) - c.memory.Held(); excess > uncountedBuffer {
+		c.memory.Force(excess)
+	}
+}
+
 // Flush does nothing for the one message of a unary call, whose end follows at once.
 func (w *replyWriter) Flush() {
 	if w.streaming {
@@ -28,6 +39,7 @@ func (w *replyWriter) Flush() {
 }
 
 func (w *replyWriter) Write(p []byte) (written int, err error) {
+	(*call)(w).chargeBuffer(cap(p))
 	if w.memory.Held() == 0 || w.upload.refused != nil {
 		return w.response.Write(p)
 	}

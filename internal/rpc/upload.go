@@ -55,6 +55,7 @@ func (u *upload) Read(p []byte) (n int, err error) {
 	if u.check(); u.refused != nil {
 		return 0, u.refused
 	}
+	c.chargeBuffer(int(u.received) + cap(p))
 	if c.memory.Held() == 0 {
 		n, err = u.body.Read(p)
 	} else if !c.memory.Transfer(admission.StallRequest, u.interrupt, func() int { n, err = u.body.Read(p); return n }) {

@@ -41,7 +41,7 @@ func (d divider) divide(limit int64) shares {
 	if !d.forItems || !d.bounded {
 		return s
 	}
-	s.buffers = min(s.buffers, max(s.limit/16, 4*d.maxItemSize))
+	s.buffers = min(s.buffers, boundedBuffers(s.limit, d.maxItemSize))
 	if s.limit < minBounded {
 		return s
 	}
@@ -60,14 +60,20 @@ const minBounded = 64 << 20
 const minRuntime = 14<<20 + store.PageSize
 
 // ProcessMemory returns the memory that a cache with Config.ItemMemory and Config.Dedicated stays within.
-// Containers for memcached commonly have a fifth more than its -m.
+// Containers for memcached commonly have a fifth more than its -m. Larger items add up to four times their size.
 func ProcessMemory(items, maxItemSize int64) int64 {
+	const usualItem = 1 << 20
 	total := items + max(items/5, 16<<20)
-	if maxItemSize > 1<<20 {
-		total += 4 * maxItemSize
+	if maxItemSize <= usualItem {
+		return total
 	}
-	return total
+	moreBuffers := boundedBuffers(items, maxItemSize) - boundedBuffers(items, usualItem)
+	moreReserve := maxItemSize - usualItem
+	return total + min(moreBuffers+moreReserve, 4*maxItemSize)
 }
+
+// boundedBuffers returns the most that the connections get within ProcessMemory.
+func boundedBuffers(items, maxItemSize int64) int64 { return max(items/16, 4*maxItemSize) }
 
 // divider returns the divider of c, and the limit to divide.
 func (c *Config) divider(cache bool) (d divider, limit int64) {

@@ -1,7 +1,7 @@
 //go:build linux
 
-// Command hitratio starts memcached and WeensyDB with the same memory limit, sends both the same
-// requests, and compares their hit ratios.
+// Command hitratio starts memcached and WeensyDB with the same memory limit, and memcached also
+// with the same resident memory. It sends all of them the same requests, and compares their hit ratios.
 //
 //	go run ./hitratio -memory 64 -seeds 3
 package main
@@ -10,6 +10,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
+	"math"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -49,7 +51,7 @@ func run() error {
 		return err
 	}
 	began := time.Now()
-	t := &tournament{rivals: rivals(programs, *memory), dir: dir}
+	t := &tournament{programs: programs, dir: dir}
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	for _, sz := range allSizes {
 		if err := t.playAll(w, sz); err != nil {
@@ -63,18 +65,21 @@ func run() error {
 
 // tournament plays every workload to every rival.
 type tournament struct {
-	rivals []rival.Rival
-	dir    string
+	programs rival.Programs
+	rivals   []rival.Rival // for the current sizes
+	dir      string
 }
 
 // playAll writes a table for values of one kind of size.
 func (t *tournament) playAll(w *tabwriter.Writer, sz sizes) error {
 	fit := *memory << 20 / (keyLen + sz.mean)
-	fmt.Fprintf(w, "%s\t%s\n", sz.name, strings.Join(names(t.rivals), "\t"))
-	held, err := t.fill(w, sz, fit)
+	full, err := t.enter(sz, fit)
 	if err != nil {
 		return err
 	}
+	fmt.Fprintf(w, "%s\t%s\n", sz.name, strings.Join(names(t.rivals), "\t"))
+	writeFootprints(w, full)
+	held := max(full[0].items, full[1].items)
 	for _, load := range workloads {
 		if !strings.Contains(load.name, *only) {
 			continue
@@ -116,37 +121,40 @@ func (t *tournament) playEach(sz sizes, keys []uint64, ratios [][]float64) error
 	return errors.Join(errs...)
 }
 
-// fill writes how many items each rival holds when it is full, and with how much
-// resident memory. It returns the most that one of the same memory holds.
-func (t *tournament) fill(w *tabwriter.Writer, sz sizes, fit int) (held int, err error) {
-	var items, resident string
-	keys := make([]uint64, 2*fit)
-	for i := range keys {
-		keys[i] = uint64(i)
+// enter chooses the rivals and returns their footprints: those with the same limit, and memcached
+// with the -m at which it takes as much anonymous, and as much resident memory as WeensyDB.
+func (t *tournament) enter(sz sizes, fit int) (full []footprint, err error) {
+	t.rivals = nil
+	add := func(rivals ...rival.Rival) error {
+		for _, r := range rivals {
+			f, err := fill(r, t.dir, sz, fit)
+			if err != nil {
+				return fmt.Errorf("%s: %w", r.Name, err)
+			}
+			t.rivals, full = append(t.rivals, r), append(full, f)
+		}
+		return nil
 	}
-	for i, r := range t.rivals {
-		s, err := start(r, t.dir)
-		if err != nil {
-			return 0, err
-		}
-		if _, err := s.play(keys, sz.of); err != nil {
-			s.stop()
-			return 0, err
-		}
-		n, countErr := s.Items()
-		rss, _, err := s.Resident()
-		s.stop()
-		if err := errors.Join(countErr, err); err != nil {
-			return 0, err
-		}
-		if i < 2 {
-			held = max(held, n)
-		}
-		items += fmt.Sprintf("\t%d", n)
-		resident += fmt.Sprintf("\t%d", rss>>20)
+	if err := add(sameLimit(t.programs, *memory)...); err != nil {
+		return nil, err
 	}
-	fmt.Fprintf(w, "items held%s\nresident MiB%s\n", items, resident)
-	return held, nil
+	ours, theirs := full[0], full[1]
+	raised := func(lacking int64) int { return *memory + int(math.Round(float64(lacking)/(1<<20))) }
+	err = add(
+		memcachedWith(t.programs, raised(ours.anonymous-theirs.anonymous), " (equal anonymous)"),
+		memcachedWith(t.programs, raised(ours.resident-theirs.resident), " (equal resident)"),
+	)
+	return full, err
+}
+
+func writeFootprints(w io.Writer, full []footprint) {
+	var items, anonymous, resident string
+	for _, f := range full {
+		items += fmt.Sprintf("\t%d", f.items)
+		anonymous += fmt.Sprintf("\t%.1f", float64(f.anonymous)/(1<<20))
+		resident += fmt.Sprintf("\t%.1f", float64(f.resident)/(1<<20))
+	}
+	fmt.Fprintf(w, "items held%s\nanonymous MiB%s\nresident MiB%s\n", items, anonymous, resident)
 }
 
 // How long a rival is warmed up and measured, in as many requests as items would

@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,20 +14,46 @@ import (
 	"weensydb/bench/rival"
 )
 
-// rivals returns memcached and WeensyDB with the same number of MiB, and
-// WeensyDB with so many for the items alone: an eighth of its memory is for
-// connections.
-func rivals(p rival.Programs, mib int) []rival.Rival {
-	serve := func(name string, memory int) rival.Rival {
-		p := p
-		p.Memory = strconv.Itoa(memory)
-		return p.Weensy(fmt.Sprintf(name, mib), "--cache")
-	}
+// sameLimit returns the servers that have a limit of so many MiB. The first is the one whose
+// resident memory others are given.
+func sameLimit(p rival.Programs, mib int) []rival.Rival {
+	p.Memory = strconv.Itoa(mib << 20)
 	return []rival.Rival{
-		p.MemcachedServer(fmt.Sprintf("memcached -m %d", mib), "-m", strconv.Itoa(mib), "-t", "1"),
-		serve("weensydb --memory %dM", mib<<20),
-		serve("weensydb, %dM of items", (mib<<20)*8/7+1),
+		p.WeensyMemcached(fmt.Sprintf("weensydb -m %d", mib), "-m", strconv.Itoa(mib), "-t", "1"),
+		memcachedWith(p, mib, ""),
+		p.Weensy(fmt.Sprintf("weensydb --memory %dM", mib), "--cache"),
 	}
+}
+
+func memcachedWith(p rival.Programs, mib int, note string) rival.Rival {
+	return p.MemcachedServer(fmt.Sprintf("memcached -m %d%s", mib, note), "-m", strconv.Itoa(mib), "-t", "1")
+}
+
+// A footprint describes a full server. Memory is in bytes.
+type footprint struct {
+	items               int
+	anonymous, resident int64
+}
+
+// fill starts r, stores twice as many items as fit, and measures it.
+func fill(r rival.Rival, dir string, sz sizes, fit int) (f footprint, err error) {
+	s, err := start(r, dir)
+	if err != nil {
+		return f, err
+	}
+	defer s.stop()
+	keys := make([]uint64, 2*fit)
+	for i := range keys {
+		keys[i] = uint64(i)
+	}
+	if _, err := s.play(keys, sz.of); err != nil {
+		return f, err
+	}
+	var errs [3]error
+	f.items, errs[0] = s.Items()
+	f.anonymous, errs[1] = s.Anonymous()
+	f.resident, _, errs[2] = s.Resident()
+	return f, errors.Join(errs[:]...)
 }
 
 // server is a running rival with one connection.

@@ -51,6 +51,16 @@ func (p *Process) End(signal os.Signal) {
 	<-p.exited
 }
 
+// Anonymous returns the part of the resident memory that the system cannot drop and read again, in bytes.
+func (p *Process) Anonymous() (int64, error) {
+	process, err := procfs.NewProc(p.PID())
+	if err != nil {
+		return 0, err
+	}
+	status, err := process.NewStatus()
+	return int64(status.RssAnon), err
+}
+
 // Resident returns the server's resident memory and its peak, in bytes.
 func (p *Process) Resident() (now, peak int64, err error) {
 	process, err := procfs.NewProc(p.PID())

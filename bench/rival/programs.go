@@ -150,6 +150,13 @@ func (p *Programs) MemcachedServer(name string, more ...string) Rival {
 	}}
 }
 
+// WeensyMemcached is "weensydb memcached" with more arguments.
+func (p *Programs) WeensyMemcached(name string, more ...string) Rival {
+	return Rival{name, load.Classic, nil, textWords, func(_, port string) []string {
+		return append([]string{p.WeensyDB, "memcached", "-l", "127.0.0.1", "-p", port}, more...)
+	}}
+}
+
 // Other is any program that answers a get as protocol does.
 func Other(name string, protocol load.Protocol, args func(port string) []string) Rival {
 	return Rival{name, protocol, nil, words{ping: "version\r\n", pong: "version"}, func(_, port string) []string { return args(port) }}

@@ -75,8 +75,8 @@ type Config struct {
 	// SaveProgress is like Progress, and is called while Close writes CacheFile.
 	SaveProgress func(done, total int64)
 
-	// Memory limits the total size of items and connection buffers, in bytes. 0 means 64 MiB, as in
-	// memcached.
+	// Memory limits the total size of items and of connection and SSD buffers, in bytes. 0 means
+	// 64 MiB, as in memcached. The garbage collector's limit is left to the program.
 	Memory int64
 
 	// MemoryForItems makes Memory the limit for items alone, like memcached's -m.
@@ -155,7 +155,7 @@ type Config struct {
 //	Files        the files, each an [SSDFile]; without any, all values stay in memory
 //	MinValue     the length from which a value may be moved; 0 means 512
 //	Timeout      how long a request waits for the disk; 0 means 1 s
-//	WriteBuffer  how much may wait to be written; 0 means 4 MiB
+//	WriteBuffer  how much may wait to be written, at most a 32nd of Memory; 0 means 4 MiB
 //	RegionSize   the unit of reclaiming, at most 64 MiB; 0 derives it from the files
 type SSDConfig = ssd.Config
 

@@ -27,7 +27,7 @@ var extended = []extendedGroup{
 	{"ssl_min_version", "Oldest accepted version: 0 to 3 for TLS 1.0 to 1.3. Default: 2.", counts(0, 3, func(s *settings) *int { return &s.minTLS })},
 	{"ext_path", "FILE:SIZE for large, rarely read values. Repeatable.", honored((*settings).addSSDFile)},
 	{"ext_item_size", "Shorter values stay in memory. Default: 512.", sizes(1, func(s *settings) *int64 { return &s.config.SSD.MinValue })},
-	{"ext_wbuf_size", "MiB that may wait to be written. Default: 4.", sizes(1<<20, func(s *settings) *int64 { return &s.config.SSD.WriteBuffer })},
+	{"ext_wbuf_size", "MiB that may wait to be written, at most a 32nd of -m. Default: 4.", sizes(1<<20, func(s *settings) *int64 { return &s.config.SSD.WriteBuffer })},
 	{"ext_page_size", "MiB that are reclaimed at a time; at most 64 and a 16th of a file.", sizes(1<<20, func(s *settings) *int64 { return &s.config.SSD.RegionSize })},
 	{"ext_timeout", "How long a request waits for the disk; not in memcached. Default: 1s.", honored((*settings).setSSDTimeout)},
 	{"maxconns_fast no_drop_privileges", "Always in effect.", always},

@@ -67,8 +67,12 @@ func (b *Buffers) allocate(n int) []byte {
 	return pool.Get(max(n, smallBuffer), b.spare)
 }
 
-// spare returns the part of the budget that is not charged.
-func (b *Buffers) spare() int64 { return b.Limit() - b.budget().Used() }
+// poolSlack is how far free buffers may exceed the budget, in bytes. It holds the smaller buffers
+// through which uploads grow, which the smallest budget would otherwise release and fault in again.
+const poolSlack = 3 << 19
+
+// spare returns how many bytes free buffers may take.
+func (b *Buffers) spare() int64 { return b.Limit() + poolSlack - b.budget().Used() }
 
 // giveBack takes a buffer that was lent, or nil.
 func (b *Buffers) giveBack(buf []byte) {

@@ -64,10 +64,11 @@ func (s *Session) replyCoordination() (again bool) {
 	}
 	need := len(c.Answer.Body) + replyRoom
 	fits := s.require(need)
-	if !fits && s.req.Op == wire.Take {
+	shared := s.req.Op == wire.Take && s.env.router == nil // the mailbox has the same bytes
+	if !fits && shared {
 		s.start(&leasedMessage{mailbox: c.Names[0], message: c.Answer})
 	} else {
-		s.out.forceRoom(need) // the message of a recv has left its mailbox, and must be charged here
+		s.out.forceRoom(need) // the message is in memory already, and must be charged here
 		s.encodeCoordination()
 	}
 	c.Answer.Body = nil // the Table may not count it any more, and op stays until the next request

@@ -169,3 +169,25 @@ func TestStalledWatchersReturnTheirReadAhead(t *testing.T) {
 		}
 	})
 }
+
+func TestBurstOfLargeMessagesReachesWaitersInOrder(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		const waiters, size = 12, 500_000
+		c.LogLimit = 64 << 20
+		c.StartSharded(2, 1)
+		var replies [waiters]chan string
+		script := ""
+		for i := range replies {
+			replies[i] = make(chan string, 1)
+			go func() { replies[i] <- replyOf(c.LeaderOf(1), "recv box 10000\n") }()
+			time.Sleep(10 * time.Millisecond)
+			script += fmt.Sprintf("send box %d\n%s\n", size, strings.Repeat(string(rune('a'+i)), size))
+		}
+		replyOf(c.LeaderOf(0), script)
+		for i := range replies {
+			if reply := <-replies[i]; strings.Count(reply, string(rune('a'+i))) < size {
+				t.Errorf("waiter %d got %.60q", i, reply)
+			}
+		}
+	})
+}

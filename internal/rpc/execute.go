@@ -56,10 +56,11 @@ func (c *call) execute(req store.Request) (*store.Result, error) {
 }
 
 // chargeLate accounts for the values of a result that has come without a call of Room. A leased message
-// waits for memory, since it returns to its mailbox if that fails.
+// that shares the bytes of its mailbox waits for memory, and returns there if that fails.
 func (c *call) chargeLate(req *store.Request, res *store.Result) error {
 	size := replyCopies * backend.ValueBytes(req, res)
-	if req.Lock != nil && req.Lock.Op == lock.Take {
+	_, routed := c.host.Backend.(backend.Router)
+	if !routed && req.Lock != nil && req.Lock.Op == lock.Take {
 		return c.reserve(size)
 	}
 	c.force(size)

@@ -26,7 +26,9 @@ type job struct {
 	waited bool // it is in Channel.parked
 	purges bool // it waits between two steps of a purge
 
-	declined bool // see allowWaiter
+	// Set by allowWaiter:
+	message  int64 // bytes in Channel.held, until the answer has them
+	declined bool
 
 	// Guarded by Leader.mu:
 	cancel    func() // of the wait in progress
@@ -214,6 +216,8 @@ func (j *job) wake() {
 func (j *job) resume() {
 	l := j.channel.leader
 	j.account().Add(-j.charged.Swap(0))
+	j.channel.held.Add(-j.message)
+	j.message = 0
 	l.mu.Lock()
 	stopping, abandoned, cancel, purges := l.resigning || l.closed, j.abandoned, j.cancel, j.purges
 	j.cancel, j.purges = nil, false

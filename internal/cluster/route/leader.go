@@ -80,7 +80,7 @@ type Channel struct {
 	awaited     uint64          // the round at whose end release is called, or 0
 	held        atomic.Int64    // bytes in answers, and in jobs that wait for the log
 	charged     int64           // to the Budget
-	credit      atomic.Int64    // bytes of large messages that its waiters may receive; see takeCredit
+	overloaded  atomic.Bool     // as the last echo has said of the Sender's node
 }
 
 // NewLeader returns a Leader without channels.
@@ -102,7 +102,6 @@ func (l *Leader) Open(link Link, h Hello, lease time.Duration) *Channel {
 	}
 	ch := &Channel{leader: l, id: l.config.NextID(), node: h.Node, link: link, lease: lease, parked: map[uint64]*job{}}
 	ch.allowed = ch.valid
-	ch.renewCredit(false)
 	ch.until.Store(int64(l.config.Now() + lease))
 	for _, id := range h.Lost {
 		if i := slices.IndexFunc(l.channels, func(old *Channel) bool { return old.id == id }); i >= 0 {
@@ -140,7 +139,7 @@ func (ch *Channel) Receive(message []byte) (number uint64, call []byte) {
 	case callKind:
 		return number, rest.Data
 	case echoKind:
-		ch.renewCredit(len(rest.Data) > 0)
+		ch.overloaded.Store(len(rest.Data) > 0)
 		if sent := time.Duration(number); sent <= l.config.Now() && ch.valid() {
 			ch.until.Store(max(ch.until.Load(), int64(sent+ch.lease)))
 		}

@@ -39,25 +39,28 @@ func (l *Leader) recharge(charged *int64, size int64) {
 	}
 }
 
-// takeCredit reports whether a waiter may receive a message of so many bytes. A waiter holds no memory for
-// that, so its node grants a credit with each echo, unless it has none to spare.
-func (ch *Channel) takeCredit(size int) bool {
-	return size <= baseAllowance || !ch.Crowded() && ch.credit.Add(-int64(size))+int64(size) > 0
+// A waiter holds no memory for its message. So that bursts keep their order and fill no mailbox, large
+// messages may exceed the limits of both nodes by these amounts, in bytes.
+const (
+	leaderSlack = 16 << 20 // for a channel
+	senderSlack = 8 << 20  // beyond the budget
+)
+
+// overloaded implements SenderConfig.Overloaded.
+func (r *Router) overloaded() bool {
+	b := r.config.Budget
+	return b.Used() > b.Limit()+senderSlack
 }
 
-func (ch *Channel) renewCredit(exhausted bool) {
-	credit := int64(ch.leader.config.Limit)
-	if exhausted {
-		credit = 0
-	}
-	ch.credit.Store(credit)
-}
-
-// allowWaiter is store.Result.Allowed for a request that waits for a lock or a message. Without credit,
-// the message stays in its mailbox and the window is refused. It comes back as a new request, for
-// which the other node can get memory.
+// allowWaiter is store.Result.Allowed for a request that waits for a lock or a message. A large message
+// that either node cannot bear stays in its mailbox, and the window is refused. It comes back as a new
+// request, for which its node gets memory first.
 func (j *job) allowWaiter() bool {
-	c := j.req.Lock
-	j.declined = c.Waits && !j.channel.takeCredit(len(c.Answer.Body))
-	return !j.declined && j.channel.valid()
+	ch, c := j.channel, j.req.Lock
+	if size := int64(len(c.Answer.Body)); c.Waits && size > baseAllowance {
+		j.declined = ch.overloaded.Load() || ch.size() >= max(leaderSlack, int64(ch.leader.config.Limit))
+		ch.held.Add(size - j.message)
+		j.message = size
+	}
+	return !j.declined && ch.valid()
 }

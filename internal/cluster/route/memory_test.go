@@ -71,7 +71,7 @@ func TestChannelIsChargedToTheLeader(t *testing.T) {
 	})
 }
 
-func TestWaiterOfAnExhaustedNodeLeavesALargeMessage(t *testing.T) {
+func TestWaiterOfAnOverloadedNodeLeavesALargeMessage(t *testing.T) {
 	run(t, func(c *Config) { c.Budget = admission.NewBudget(16 << 20) }, func(r *rig) {
 		const size = 100 << 10
 		coordinate := func(request lock.Request) store.Request {
@@ -94,7 +94,7 @@ func TestWaiterOfAnExhaustedNodeLeavesALargeMessage(t *testing.T) {
 		}
 
 		began, budget := time.Now(), r.follower.config.Budget
-		budget.Force(budget.Limit())
+		budget.Force(2 * budget.Limit())
 		time.AfterFunc(timeout, send)
 		do()
 		if messages := r.engine.Stats().Locks.Messages; c.Result.Status != store.NoRoom || c.Ticket.Need != size || messages != 1 {
@@ -108,11 +108,11 @@ func TestWaiterOfAnExhaustedNodeLeavesALargeMessage(t *testing.T) {
 			r.t.Errorf("a wait of 10 s has ended after %v with %+v", waited, c.Request.Lock.Answer)
 		}
 
-		budget.Refund(budget.Limit())
+		budget.Refund(budget.Limit()) // a budget that is only used up changes nothing
 		c.Request, hasRoom = coordinate(lock.Request{Op: lock.Receive, Wait: 10_000}), false
 		time.AfterFunc(timeout, send)
 		if do(); len(c.Request.Lock.Answer.Body) != size {
-			r.t.Errorf("with credit: status %d", c.Result.Status)
+			r.t.Errorf("without overload: status %d", c.Result.Status)
 		}
 	})
 }

@@ -84,7 +84,7 @@ func New(c Config) *Router {
 	r := newRouter(c)
 	r.sender = NewSender(SenderConfig{
 		Now: r.elapsed, Wake: func() { chans.Signal(r.wakeup) }, Commit: c.Commit, Term: c.Term, Entries: c.Entries, Catalog: c.Catalog,
-		Exhausted: c.Budget.Exhausted,
+		Overloaded: r.overloaded,
 	}, 0)
 	r.running.Go(r.advance)
 	r.running.Go(r.connect)

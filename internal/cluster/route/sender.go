@@ -29,8 +29,8 @@ type SenderConfig struct {
 	// Catalog receives what Leader.Announce sends, and may keep it. It may call the Sender.
 	Catalog func([]byte)
 
-	// Exhausted reports whether the node's buffer budget is used up. It may be nil.
-	Exhausted func() bool
+	// Overloaded reports whether the node's waiters must get no large messages. It may be nil.
+	Overloaded func() bool
 
 	Without Flaw
 }
@@ -62,6 +62,9 @@ type Line struct {
 	commit  uint64        // of this node at that time
 	number  uint64        // of the last window
 	pending map[uint64]*Flight
+
+	heartbeat  uint64 // the number of the last one
+	overloaded bool   // as the last echo has said
 
 	// cancelled has the numbers of abandoned windows. A cancellation can overtake a large window, so
 	// it is repeated at each heartbeat until the window is answered.
@@ -297,6 +300,9 @@ func (l *Line) Receive(message []byte) {
 	if f := l.pending[number]; k == answerKind && f != nil && l.settling == nil {
 		delete(l.pending, number)
 		f.over, l.heard = true, max(l.heard, f.sent)
+		if f.waiter && !l.overloaded && s.overloaded() {
+			l.echoLocked() // the next heartbeat would come too late; a repeated echo extends no lease
+		}
 		s.mu.Unlock()
 		f.report(rest.Data, len(message) > frameSize, store.OK)
 		return
@@ -311,11 +317,8 @@ func (l *Line) Receive(message []byte) {
 		var reported uint64
 		backend.Number(&rest, &reported)
 		l.echoed, l.commit = l.heard, s.commit(reported)
-		echo := appendMessage(nil, echoKind, number)
-		if s.config.Exhausted != nil && s.config.Exhausted() {
-			echo = append(echo, 1)
-		}
-		l.link.Urgent(echo)
+		l.heartbeat = number
+		l.echoLocked()
 		cancelled := l.cancelled
 		l.cancelled = nil
 		for _, window := range cancelled {
@@ -326,6 +329,17 @@ func (l *Line) Receive(message []byte) {
 	case !l.resolveLocked(k, number, nil):
 		l.loseLocked(false)
 	}
+}
+
+func (s *Sender) overloaded() bool { return s.config.Overloaded != nil && s.config.Overloaded() }
+
+func (l *Line) echoLocked() {
+	echo := appendMessage(nil, echoKind, l.heartbeat)
+	l.overloaded = l.sender.overloaded()
+	if l.overloaded {
+		echo = append(echo, 1)
+	}
+	l.link.Urgent(echo)
 }
 
 // resolveLocked applies an answer or a refusal, and reports false if the message is neither.

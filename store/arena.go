@@ -171,11 +171,12 @@ func (a *Arena) capacity() int {
 	return a.limit - a.reserve
 }
 
-// hasReserve reports whether more of the reserve is left than compaction needs.
-func (a *Arena) hasReserve() bool {
+// hasReserve reports whether more of the reserve is left than compaction needs, if so many of the
+// held pages are left out.
+func (a *Arena) hasReserve(ignored int) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.roomLocked(minReserve/2, moving)
+	return a.roomLocked(minReserve/2-ignored, moving)
 }
 
 // free returns how many bytes the limit leaves for new items.

@@ -102,7 +102,7 @@ func (t *Table) decideCoordination(c *Coordination, res *Result) (status Status,
 // frees reports whether d frees about as much memory as its receipt takes, and the reserve can bear
 // the difference. Otherwise a client with request IDs could not empty a full database.
 func (t *Table) frees(d *lock.Decision) bool {
-	return (d.Effect.Kind == lock.Released || d.Effect.Kind == lock.Removed) && t.arena.hasReserve()
+	return (d.Effect.Kind == lock.Released || d.Effect.Kind == lock.Removed) && t.arena.hasReserve(t.inherited)
 }
 
 // purge takes one step of c.Purge. The caller holds locksMu.

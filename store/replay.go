@@ -244,8 +244,12 @@ func (t *Table) Restart(now int64, given uint64) {
 	t.appendMu.Unlock()
 	if t.locks != nil {
 		t.pledgeAgain()
+		replayed := t.locks.Memory()
 		t.locks.Restart(now)
 		t.chargeLocks()
+		if !t.arena.hasReserve(0) {
+			t.inherited = max(t.inherited, pagesOf(t.locks.Memory()-replayed))
+		}
 		t.locksDue.Store(t.locks.Due())
 	}
 }

@@ -126,3 +126,24 @@ func TestLargestResultFitsASmallDatabase(t *testing.T) {
 		t.Errorf("status %d, with %d bytes of results", status, c.Stats().Locks.ResultBytes)
 	}
 }
+
+// Earlier releases did not count padding, so their full databases exceed the limit.
+func TestInheritedPaddingLetsClientsReceiveWithIDs(t *testing.T) {
+	c := &resultClient{Table: newHolder(12 << 20)}
+	defer c.arena.Close()
+	box := []string{"box"}
+	sent := Record{Effects: []Effect{{Kind: Kind(lock.Sent), Lock: &lock.Effect{Kind: lock.Sent, Names: box, Body: make([]byte, 4097)}}}}
+	record := sent.AppendTo(nil)
+	var position uint64
+	for c.arena.holds(8 << 10) {
+		position++
+		if err := c.Replay(position, record); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.Restart(0, position)
+	status, _ := c.coordinate(c.next(), lock.Request{Op: lock.Receive, Names: box})
+	if status != OK || c.arena.hasReserve(0) {
+		t.Errorf("status %d; the reserve is intact: %v", status, c.arena.hasReserve(0))
+	}
+}

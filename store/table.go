@@ -78,6 +78,10 @@ type Table struct {
 	notes    []note        // likewise, about prepared transactions
 	locksDue atomic.Int64  // when Proceed has to be called, by the clock of locks
 
+	// inherited is how many pages of the padding of locks and messages did not fit at Restart, because an
+	// earlier release has not counted it. They must not keep clients from emptying the database.
+	inherited int
+
 	annotations map[string][]byte // see Shard
 
 	wall       atomic.Pointer[func() int64] // set by ResetClock

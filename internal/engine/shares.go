@@ -46,7 +46,8 @@ func (d divider) divide(limit int64) shares {
 		return s
 	}
 	// Items get their limit, unless the rest would then exceed ProcessMemory.
-	others := s.buffers + s.ssdRead + s.ssdWrite + max(minRuntime, s.limit/16)
+	overhead := minRuntime + (s.limit-minBounded)/20 // garbage and retained pages grow with the limit
+	others := s.buffers + s.ssdRead + s.ssdWrite + overhead
 	s.arena = min(s.arena, ProcessMemory(s.limit, d.maxItemSize)-others)
 	return s
 }

@@ -82,7 +82,7 @@ func (s *Session) postpone() bool {
 	a.missing = 0
 	// Space that is left from earlier requests is no reason to refuse this one.
 	unused := bufferCost(cap(s.out.buf)) + bufferCost(cap(s.in.buf)) - bufferCost(s.in.size())
-	if demand.Need == 0 || demand.Held-unused+demand.Need > b.Limit() {
+	if demand.Need == 0 || demand.Held-unused+demand.Need > b.MaxRequest() {
 		return false
 	}
 	s.blocked = forMemory

@@ -88,12 +88,12 @@ func (a *Account) Trim(n int64) {
 }
 
 // Reserve charges n bytes, and waits for them until ctx ends or stop is closed. It fails at once if
-// the Account would exceed the whole Budget.
+// the Account would exceed Budget.MaxRequest.
 func (a *Account) Reserve(ctx context.Context, stop <-chan struct{}, n int64) bool {
 	if a.Take(n) {
 		return true
 	}
-	if a.held+n > a.Budget.Limit() {
+	if a.held+n > a.Budget.MaxRequest() {
 		return false
 	}
 	a.Counters.BufferWaits.Add(1)

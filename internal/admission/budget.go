@@ -13,6 +13,7 @@ import "sync/atomic"
 // in bytes. The Take methods take no lock.
 type Budget struct {
 	limit    atomic.Int64
+	request  atomic.Int64 // see SetMaxRequest
 	lent     atomic.Int64 // retained bytes included
 	retained atomic.Int64 // see Retain
 
@@ -34,6 +35,12 @@ func (b *Budget) Limit() int64 { return b.limit.Load() }
 
 // SetLimit changes the size of b. What is in use beyond it stays in use.
 func (b *Budget) SetLimit(n int64) { b.limit.Store(n) }
+
+// MaxRequest returns the most that one request may hold. A larger one is refused.
+func (b *Budget) MaxRequest() int64 { return max(b.Limit(), b.request.Load()) }
+
+// SetMaxRequest lets the request that has the overdraft hold n bytes, even if that exceeds the limit.
+func (b *Budget) SetMaxRequest(n int64) { b.request.Store(n) }
 
 // Used returns how much is charged.
 func (b *Budget) Used() int64 { return b.lent.Load() }

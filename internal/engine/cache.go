@@ -47,7 +47,7 @@ func OpenCache(c Config, o CacheOptions) (l *Local, err error) {
 	}
 	if saved != nil {
 		saved.Engine = l.Engine
-		saved.restore()
+		saved.restore(c.NoEviction)
 		if err := saved.file.Invalidate(); err != nil {
 			return nil, errors.Join(fmt.Errorf("cannot mark the cache file as in use: %w", err), l.Close())
 		}
@@ -111,8 +111,13 @@ func (m *fileMemory) shrink(n int64) {
 
 func (m *fileMemory) close() { m.shrink(m.bytes.Load()) }
 
-// restore loads what it can, and logs the outcome.
-func (c *savedCache) restore() {
+// restore loads what it can, and logs the outcome. A cache that does not evict may exceed its limit by an
+// eighth: items can be packed less densely than before, and earlier releases gave them more memory.
+func (c *savedCache) restore(noEviction bool) {
+	if limit := c.arena.Limit(); noEviction {
+		c.arena.SetLimit(limit + limit/8)
+		defer c.arena.SetLimit(limit)
+	}
 	err := c.file.Unusable
 	if err == nil {
 		err = c.load()

@@ -280,6 +280,7 @@ func (e *Engine) SetMemory(n int64) {
 func (e *Engine) distribute(s shares) {
 	e.arena.SetLimit(s.arena)
 	e.buffers.SetLimit(s.buffers)
+	e.buffers.SetMaxRequest(s.maxRequest)
 	if e.ssd != nil {
 		e.ssd.SetBuffers(s.ssdRead, s.ssdWrite)
 	}

@@ -11,6 +11,9 @@ type shares struct {
 	limit             int64 // as Stats reports it
 	arena, buffers    int64
 	ssdRead, ssdWrite int64
+
+	// maxRequest is not lowered for ProcessMemory, so every transaction of earlier releases still fits.
+	maxRequest int64
 }
 
 // A divider holds the settings that the shares depend on.
@@ -31,6 +34,7 @@ func (d divider) divide(limit int64) shares {
 		total, s.limit = MemoryFor(limit, d.maxItemSize)
 	}
 	s.arena, s.buffers = split(total, d.maxItemSize)
+	s.maxRequest = s.buffers
 	if d.ssdWrite > 0 {
 		s.ssdRead = min(s.limit/16, maxSSDRead)
 		s.ssdWrite = min(s.limit/32, d.ssdWrite)

@@ -1,6 +1,11 @@
 package engine
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+
+	"weensydb/store"
+)
 
 func TestSharesStayWithinLimit(t *testing.T) {
 	const mib = 1 << 20
@@ -19,6 +24,10 @@ func TestSharesStayWithinLimit(t *testing.T) {
 				if s.limit != limit || exceeds || s.arena < limit*3/4 {
 					t.Errorf("%+v divides %d into %+v", d, limit, s)
 				}
+				total, _ := MemoryFor(limit, d.maxItemSize)
+				if _, released := split(total, d.maxItemSize); s.maxRequest != released {
+					t.Errorf("%+v allows a request %d bytes of %d", d, s.maxRequest, released)
+				}
 				if write == 0 && limit >= 256*mib && item <= 2*mib && s.arena != limit+d.maxItemSize {
 					t.Errorf("%+v leaves items only %d of %d bytes", d, s.arena, limit)
 				}
@@ -34,5 +43,20 @@ func TestSetMemoryWithSSD(t *testing.T) {
 	c.start().SetMemory(64 << 20)
 	if stated := c.Stats().Limit; stated != 64<<20 || resized != stated || c.arena.Limit() != 50<<20 {
 		t.Errorf("Stats has the limit %d, Resized %d, and the arena %d", stated, resized, c.arena.Limit())
+	}
+}
+
+func TestFullCacheWithoutEvictionIsRestoredWhole(t *testing.T) {
+	c := newTestCache(t)
+	c.config.NoEviction, c.config.Memory = true, MinMemory+MinMemory/32
+	c.start()
+	var res store.Result
+	for i := 0; res.Status == store.OK; i++ {
+		c.Execute(&store.Request{Op: store.Set, Key: fmt.Append(nil, i), Value: make([]byte, 1000)}, &res, nil)
+	}
+	saved := c.Stats().Items
+	c.config.Memory = MinMemory
+	if restored := c.start().Stats().Items; restored != saved || c.Stats().Limit != MinMemory {
+		t.Errorf("%d items of %d, with the limit %d", restored, saved, c.Stats().Limit)
 	}
 }

@@ -45,7 +45,7 @@ func (u *upload) begin(c *call, r *http.Request) {
 	if !strings.HasPrefix(r.URL.Path, "/"+api.TransactionServiceName) {
 		// A request for one item that exceeds the budget is too large, not short of memory.
 		oneItem := int64(c.limits.MaxItemSize)/3*4 + 64<<10
-		u.limit = min(u.limit, max(oneItem, c.memory.Budget.Limit()/requestCopies))
+		u.limit = min(u.limit, max(oneItem, c.memory.Budget.MaxRequest()/requestCopies))
 	}
 	r.Body = u
 }

@@ -46,44 +46,43 @@ type dump struct {
 	prefix   string
 	left     uint64 // items that it may still list
 	bucket   int    // the next one
-	room     int    // bytes that this bucket was found to need, or 0
 	examined int
 	order    uint64 // see backend.Query.Order
 	tour     backend.Tour
-	query    *query // in progress, or nil
 
+	query     *query // in progress or answered, or nil
+	answered  bool
+	listed    int // entries of the answer that are in the output
 	allowance int // see backend.Query
 }
 
-// scans are queries with the memory for a bucket, which a stalled dump must not keep.
+// scans are queries with the memory for a bucket.
 var scans = sync.Pool{New: func() any { return &query{Query: backend.Query{Kind: backend.Scan}} }}
 
 func (d *dump) step(s *Session) {
 	if d.query == nil {
-		fits := s.require(d.room)
-		if !fits {
-			postponed := s.postpone()
-			s.ending = !postponed // a dump that is cut short must not look whole
-			return
-		}
 		d.query = d.newScan()
 	}
 	q := d.query
-	answered := q.ask(s)
-	if !answered {
-		return
+	if !d.answered {
+		d.answered = q.ask(s)
+		if !d.answered {
+			return
+		}
 	}
-	d.query = nil
-	d.allowance = q.Allowance
-	q.release(s) // the output may need the memory
-	defer scans.Put(q)
 	entries := q.Entries[:min(uint64(len(q.Entries)), d.left)]
-	d.room = d.put(s, entries)
-	if d.room > 0 {
-		return // scan the bucket again when all of it fits
+	w, now := s.rows(), s.env.now()
+	for ; d.listed < len(entries); d.listed++ {
+		if !s.out.takesLine() {
+			return
+		}
+		s.out.buf = d.appendLine(s.out.buf, w, &entries[d.listed], now)
 	}
 	signs := d.examined / keysPerSign
 	d.advance(&q.Query, len(entries))
+	d.query, d.answered, d.listed = nil, false, 0
+	q.release(s)
+	scans.Put(q)
 	complete := d.bucket >= store.Buckets || d.left == 0
 	switch {
 	case complete && d.format == wire.MGDump:
@@ -136,6 +135,7 @@ func (d *dump) advance(q *backend.Query, listed int) {
 	d.examined += q.Examined
 	d.order = q.Order
 	d.tour = q.Tour
+	d.allowance = q.Allowance
 	if d.bucket < store.Buckets {
 		return
 	}
@@ -143,30 +143,6 @@ func (d *dump) advance(q *backend.Query, listed int) {
 	if anotherShard {
 		d.bucket, d.order = 0, 0
 	}
-}
-
-// put puts all entries into the output and returns 0, or none and returns the room they need.
-func (d *dump) put(s *Session, entries []backend.Entry) int {
-	var line []byte
-	var written, needed int
-	w, now := s.rows(), s.env.now()
-	fits := true
-	for i := range entries {
-		line = d.appendLine(line[:0], w, &entries[i], now)
-		needed += len(line)
-		if fits {
-			fits = s.out.reserve(len(line) + rowOverhead)
-		}
-		if fits {
-			s.out.buf = append(s.out.buf, line...)
-			written = needed
-		}
-	}
-	if fits {
-		return 0
-	}
-	s.out.buf = s.out.buf[:len(s.out.buf)-written]
-	return needed + replyRoom
 }
 
 // appendLine appends one item. Its size is the length of its value for cachedump, and the memory that

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 	"sort"
 
 	"weensydb/internal/backend"
@@ -73,6 +74,9 @@ type Ticket = backend.Ticket
 // when it is completed.
 func NewTicket(wake func()) *Ticket { return backend.NewTicket(wake) }
 
+// executorPage is the most locks in a page. It is large, because an Executor lists them all for each.
+const executorPage = 8 * namesPerPage
+
 // executorBackend makes an Executor a backend.Backend. What an Executor lacks is unsupported.
 type executorBackend struct{ Executor }
 
@@ -92,6 +96,7 @@ func (e executorBackend) Query(q *backend.Query, _ *Ticket) bool {
 	case q.Kind == backend.Locks:
 		q.Locks, q.Barrier = e.Locks(q.Range.Prefix)
 		q.Locks = q.Locks[sort.Search(len(q.Locks), func(i int) bool { return q.Locks[i].Name > q.Range.After }):]
+		q.Locks = slices.Clone(q.Locks[:min(len(q.Locks), executorPage)])
 	case q.Kind == backend.Scan && !q.Lengths:
 		q.Barrier = e.Scan(q.Bucket, q.Collector())
 	default:

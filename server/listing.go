@@ -12,10 +12,12 @@ import (
 // namesPerPage is how many locks or mailboxes are listed atomically.
 const namesPerPage = 128
 
-// A nameList lists locks or mailboxes. Between pages it keeps only the last name.
+// A nameList lists locks or mailboxes. It holds one page at a time.
 type nameList struct {
 	basicActivity
-	query query
+	query    query
+	answered bool // query has the rest of a page
+	last     bool // no page follows that
 }
 
 // beginNames answers locks and mailboxes.
@@ -30,32 +32,38 @@ func (s *Session) beginNames(kind backend.Kind) {
 	s.start(l)
 }
 
-// step lists a page, or as much of it as the output has room for. The next page begins after that.
+// step lists a page, or as much of it as the output has room for.
 func (l *nameList) step(s *Session) {
 	q, out := &l.query, &s.out
-	answered := q.ask(s)
-	if !answered {
-		return
-	}
-	locks, mailboxes := q.Locks, q.Mailboxes
-	q.DropAnswer()
-	q.release(s) // the output may need the memory
-	s.efforts -= len(locks) + len(mailboxes)
-	for _, h := range locks {
-		if !out.reserveReply() {
+	if !l.answered {
+		l.answered = q.ask(s)
+		if !l.answered {
 			return
 		}
+		names := len(q.Locks) + len(q.Mailboxes)
+		l.last = names < namesPerPage
+		s.efforts -= names
+	}
+	for ; len(q.Locks) > 0; q.Locks = q.Locks[1:] {
+		if !out.takesLine() {
+			return
+		}
+		h := &q.Locks[0]
 		out.buf = wire.AppendLock(out.buf, h.Name, h.Fence, uint64(h.Left), uint64(h.Waiting))
 		q.Range.After = h.Name
 	}
-	for _, b := range mailboxes {
-		if !out.reserveReply() {
+	for ; len(q.Mailboxes) > 0; q.Mailboxes = q.Mailboxes[1:] {
+		if !out.takesLine() {
 			return
 		}
+		b := &q.Mailboxes[0]
 		out.buf = wire.AppendMailbox(out.buf, b.Name, uint64(b.Messages), uint64(b.Leased), uint64(b.Bytes), uint64(b.Waiting))
 		q.Range.After = b.Name
 	}
-	if len(locks)+len(mailboxes) < namesPerPage {
+	l.answered = false
+	q.DropAnswer()
+	q.release(s)
+	if l.last {
 		s.endListing()
 	}
 }
@@ -123,9 +131,8 @@ func (l *preparedList) fetch(s *Session) {
 		s.endListing()
 		return
 	}
-	size := int64(q.AnswerBytes())
-	s.env.Buffers.refund(q.charged - size) // negative if the list exceeds the whole budget, or a 0.3.0 leader has sent it
-	l.rest, q.charged = q.Prepared, size
+	q.chargeAnswer(s)
+	l.rest = q.Prepared
 }
 
 // leave does not wait for a listing that has not begun, since that may be waiting for memory.

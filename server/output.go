@@ -37,6 +37,9 @@ func (o *output) unconfirmed() bool { return o.newest > o.stable }
 // It always succeeds if there is no output.
 func (o *output) reserveReply() bool { return o.reserve(replyRoom) }
 
+// takesLine reports whether a listing should append another line, and makes room for that.
+func (o *output) takesLine() bool { return !o.full() && o.reserveReply() }
+
 // reserve makes room for n more bytes, and reports false if memory is too scarce.
 func (o *output) reserve(n int) bool { return cap(o.buf)-len(o.buf) >= n || o.grow(n) }
 

@@ -44,7 +44,18 @@ func (q *query) ask(s *Session) (answered bool) {
 		s.endActivity()
 		return false
 	}
+	if q.Lists() {
+		q.chargeAnswer(s)
+	}
 	return true
+}
+
+// chargeAnswer replaces the charge for the allowance by one for the answer. That is larger if it exceeds
+// the whole budget, or if a leader of release 0.3.0 has ignored the allowance.
+func (q *query) chargeAnswer(s *Session) {
+	size := int64(max(0, q.AnswerBytes()-smallBuffer))
+	s.env.Buffers.refund(q.charged - size)
+	q.charged = size
 }
 
 // acquire gets the memory for the answer, or else postpones the session.

@@ -11,6 +11,7 @@ import (
 	"weensydb"
 	"weensydb/internal/handover"
 	"weensydb/internal/testutil"
+	"weensydb/internal/watch"
 	"weensydb/wire"
 )
 
@@ -111,8 +112,8 @@ func TestSlowWatcherIsDisconnectedWithItsPosition(t *testing.T) {
 		for range writes { // none waits for the watcher, which reads nothing
 			c.ask(t, fmt.Sprintf("set k 0 0 %d\r\n%s\r\n", size, value), "STORED\r\n")
 		}
-		// The event that it has held for a second is charged to the budget.
-		awaitStat(t, c, "buffer_bytes", func(n int) bool { return n > size })
+		awaitStat(t, c, "buffer_bytes", func(n int) bool { return n > size }) // the event that it holds
+		time.Sleep(watch.MaxStall * 11 / 10)
 
 		for last := position + writes; position < last; {
 			line := w.watchLine(t)

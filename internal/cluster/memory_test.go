@@ -191,3 +191,23 @@ func TestBurstOfLargeMessagesReachesWaitersInOrder(t *testing.T) {
 		}
 	})
 }
+
+// Without optional memory, the output is far smaller than a page.
+func TestRoutedListingsProceedWhenMemoryIsScarce(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		const names = 200
+		c.StartSharded(2, 1)
+		through, script := c.LeaderOf(1), ""
+		for i := range names {
+			script += fmt.Sprintf("set %0200d 0 0 0\n\nlock %0200[1]d 100000\n", i)
+		}
+		replyOf(through, script)
+		budget := through.ServerConfig().Gate.Budget
+		budget.Force(budget.Limit() * 2 / 3)
+		for request, word := range map[string]string{"keys all\n": "KEY ", "locks\n": "LOCK "} {
+			if n := strings.Count(replyOf(through, request), word); n != names {
+				t.Errorf("%q lists %d names, want %d", request, n, names)
+			}
+		}
+	})
+}

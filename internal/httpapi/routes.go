@@ -42,6 +42,14 @@ func (s *Server) routes() []route {
 	)
 }
 
+// Patterns returns the patterns of all routes but those of the profiler.
+func Patterns() (patterns []string) {
+	for _, r := range new(Server).routes() {
+		patterns = append(patterns, r.pattern)
+	}
+	return patterns
+}
+
 // handler serves the routes, and answers 404 or 405 otherwise.
 func (s *Server) handler() http.Handler {
 	mux := http.NewServeMux()

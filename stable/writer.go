@@ -170,9 +170,9 @@ func (l *Log) waiting() int {
 	return n
 }
 
-// recycle keeps the buffer of b, unless it grew very large.
+// recycle keeps the buffer of b, unless it grew very large. One is enough, except at the end of a segment.
 func (l *Log) recycle(b *batch) {
-	if cap(b.data) <= maxKeptBuffer && len(l.free) < 2 {
+	if cap(b.data) <= maxKeptBuffer && len(l.free) == 0 {
 		b.reset()
 		l.free = append(l.free, b)
 	}

@@ -145,7 +145,7 @@ type script struct {
 }
 
 func (b *testbed) scriptOf(r row) (s script) {
-	data, place := b.tags.Replace(r.request.data), clientNumber
+	data, place := b.expand(r.request.data), clientNumber
 	if strings.Contains(data, clientPosition) {
 		s.positions, place = b.positions, clientPosition
 	}

@@ -72,10 +72,10 @@ func httpLoads() []load {
 			{"Execute_many", postProto(api.TransactionServiceExecuteProcedure, &api.ExecuteRequest{Operations: gets(itemKeys(1000)...)}), "item/999"},
 			{"grpc_Get", grpc(api.KVServiceGetProcedure, &api.GetRequest{Key: []byte("{far}1")}), "vvv"},
 		}},
-		{before: sendLarge(), after: lines("abort p", "delete scratch") + deleteScratch + purgeMail, rows: []row{
+		{before: sendLarge(), after: lines("abort p~~~~", "delete scratch") + deleteScratch + purgeMail, rows: []row{
 			{"Put", postJSON(api.KVServicePutProcedure, `{"key": "c2NyYXRjaA==", "value": "`+largeBase64+`"}`), ok},
 			{"Execute_writes", postProto(api.TransactionServiceExecuteProcedure, &api.ExecuteRequest{Operations: puts("{far}scratch", "{own}scratch")}), ok},
-			{"Prepare", postProto(api.TransactionServicePrepareProcedure, &api.PrepareRequest{Name: "p", Operations: puts("{far}prepared")}), ok},
+			{"Prepare", postProto(api.TransactionServicePrepareProcedure, &api.PrepareRequest{Name: "p~~~~", Operations: puts("{far}prepared")}), ok},
 			{"Send", postProto(api.MailboxServiceSendProcedure, &api.SendRequest{Mailbox: "mail", Body: []byte(large())}), ok},
 			{"Receive", postJSON(api.MailboxServiceReceiveProcedure, `{"mailbox": "mail", "wait": "100s"}`), ok},
 			{"grpc_Put", grpc(api.KVServicePutProcedure, put("{far}scratch")), "\x08"},

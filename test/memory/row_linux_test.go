@@ -63,7 +63,8 @@ func (l load) split() (all []load) {
 
 // Placeholders in requests. Their replacements have the same length.
 const (
-	clientNumber   = "####"             // in a script of a load, the number of the load
+	clientNumber   = "####"
+	loadNumber     = "~~~~"             // for names that cannot be used again
 	clientPosition = "@@@@@@@@@@@@@@@@" // one of those that load.before has asked for
 	memoryLimit    = "====="            // --memory, in MiB
 	farTag         = "{far}"            // with shards, the key is on shard 0

@@ -28,7 +28,7 @@ func set(key string) string { return "set " + key + " 0 0 1000000\r\n" + large()
 // mailboxes make listings that exceed the buffers of a socket.
 func fixture() string {
 	return lines(set("{far}1"), set("{far}2"), set("{far}healthy"), set("{own}1"), set("{own}2"), set("{own}3")) +
-		lines("set {far}small 0 0 5", "small", "set {own}small 0 0 5", "small", "set {far}number 0 0 1", "1") +
+		lines("set {far}small 0 0 5", "small", "set {own}small 0 0 5", "small", "set {far}number 0 0 9", "100000000") +
 		lines("set {far}medium 0 0 40000", large()[:medium], "set {own}medium 0 0 40000", large()[:medium]) +
 		each(8000, "set item/%d"+long+"/ 0 0 1 noreply\r\ni\r\n") +
 		each(64, "lockall 64"+each(64, " lock/%%[1]d/%d"+long)+" 100000000\r\n") +
@@ -40,16 +40,16 @@ func fixture() string {
 var (
 	deleteScratch = lines("delete {far}scratch", "delete {own}scratch")
 	deleteWatched = lines("delete {own}watched")
-	holdKey       = lines("begin", "set {far}held 0 0 1", "h", "prepare ####")
-	releaseKey    = lines("abort ####", "delete {far}held")
+	holdKey       = lines("begin", "set {far}held 0 0 1", "h", "prepare ~~~~")
+	releaseKey    = lines("abort ~~~~", "delete {far}held")
 	purgeMail     = lines("purge mailboxes prefix mail")
-	abortMany     = each(4, "abort ####-%d\r\n")
+	abortMany     = each(4, "abort ~~~~-%d\r\n")
 )
 
 func sendLarge() string { return lines("send mail 1000000", large(), "send mail2 1000000", large()) }
 
 func prepareMany() string {
-	return each(4, "begin\r\n"+each(1000, "get held/%%[1]d/%d"+long+"\r\n")+"prepare ####-%[1]d\r\n")
+	return each(4, "begin\r\n"+each(1000, "get held/%%[1]d/%d"+long+"\r\n")+"prepare ~~~~-%[1]d\r\n")
 }
 
 // largeEvents changes one large value, and then two at once.
@@ -79,8 +79,8 @@ func textLoads() []load {
 			{"blank", dialect(""), "OK\r\nOK"},
 			{"error", text("no such command"), "ERROR"},
 			{"delete", text("delete {far}" + long), "NOT_FOUND"},
-			{"incr", text("incr {far}number 1"), "2"},
-			{"decr", text("decr {far}number 1"), "1"},
+			{"incr", text("incr {far}number 1"), "1000"},
+			{"decr", text("decr {far}number 0"), "1000"},
 			{"touch", text("touch {far}small 0"), "TOUCHED"},
 			{"md", text("md {far}" + long + " k"), "NF"},
 			{"ma", text("ma {far}number v k"), "VA"},
@@ -136,13 +136,13 @@ func textLoads() []load {
 			{"quit", text("version", "quit"), "VERSION"},
 			{"hangup", text("version", "GET / HTTP/1.1"), "VERSION"},
 		}},
-		{after: each(*clients+1, "abort p%04d\r\n") + deleteScratch, rows: []row{
+		{after: each(*clients+1, "abort p~~~~%04d\r\n") + deleteScratch, rows: []row{
 			{"commit_reads", text("begin", "get "+strings.Join(largeKeys[:3], " "), "commit"), "COMMITTED"},
 			{"commit_writes", text("begin", set("{far}scratch"), set("{own}scratch"), "commit"), "COMMITTED"},
 			{"exch", text("exch {far}" + rewritten + " {own}" + rewritten), "EXCHANGED"},
 			{"append_byte", text("append {own}"+rewritten+" 0 0 1", "a"), "STORED"},
 			{"commit_many", text("begin", each(1000, "get item/%d"+long+"/\r\n")+"commit"), "COMMITTED"},
-			{"prepare", text("begin", "get {far}held {own}3", "prepare p####", "abort p####"), "PREPARED"},
+			{"prepare", text("begin", "get {far}held {own}3", "prepare p~~~~####", "abort p~~~~####"), "PREPARED"},
 		}},
 		{before: prepareMany(), after: abortMany, rows: []row{
 			{"prepared", text("prepared").asking(backend.Prepared), "END"},

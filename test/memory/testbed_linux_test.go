@@ -53,7 +53,7 @@ type testbed struct {
 
 	loads     int               // that have begun
 	load      string            // in progress, for messages
-	tags      *strings.Replacer // of the placeholders that all clients share
+	tags      *strings.Replacer // see expand
 	positions []int             // that the last control script has asked for
 }
 
@@ -153,13 +153,17 @@ func (b *testbed) fill() {
 	b.nodes[0].must(err)
 }
 
+// expand replaces the placeholders that all clients share.
+func (b *testbed) expand(s string) string {
+	return strings.ReplaceAll(b.tags.Replace(s), loadNumber, fmt.Sprintf("%0*d", len(loadNumber), b.loads))
+}
+
 // control runs a script on the first node. No request may fail.
 func (b *testbed) control(script string) {
 	if script == "" {
 		return
 	}
-	script = strings.ReplaceAll(script, clientNumber, fmt.Sprint(b.loads))
-	lines, err := b.nodes[0].ask(b.tags.Replace(script))
+	lines, err := b.nodes[0].ask(b.expand(script))
 	for _, line := range lines {
 		if err == nil && (strings.Contains(line, "ERROR") || strings.HasPrefix(line, "ABORTED")) {
 			err = errors.New(line)

@@ -26,9 +26,8 @@ type job struct {
 	waited bool // it is in Channel.parked
 	purges bool // it waits between two steps of a purge
 
-	// Set by allowWaiter:
-	message  int64 // bytes in Channel.held, until the answer has them
-	declined bool
+	message  int64 // bytes that admitMessage has added to Channel.unreceived
+	declined bool  // see allowWaiter
 
 	// Guarded by Leader.mu:
 	cancel    func() // of the wait in progress
@@ -131,6 +130,10 @@ func (j *job) decode(now int64) bool {
 
 // room is store.Result.Room.
 func (j *job) room(n int) []byte {
+	mayWait := j.req.Lock != nil && j.req.Lock.Wait > 0
+	if mayWait && n <= j.head.allowance && !j.admitMessage(n) {
+		j.head.allowance = 0 // so its node asks for the memory again
+	}
 	if j.lacked = n; n > j.head.allowance || len(j.out.Data)+n > smallWindow && j.channel.crowdedWithout(j.charged.Load()) {
 		return nil
 	}
@@ -216,8 +219,6 @@ func (j *job) wake() {
 func (j *job) resume() {
 	l := j.channel.leader
 	j.account().Add(-j.charged.Swap(0))
-	j.channel.held.Add(-j.message)
-	j.message = 0
 	l.mu.Lock()
 	stopping, abandoned, cancel, purges := l.resigning || l.closed, j.abandoned, j.cancel, j.purges
 	j.cancel, j.purges = nil, false
@@ -293,6 +294,9 @@ func (j *job) finish(k kind) {
 	ch, l, w := j.channel, j.channel.leader, j.workspace
 	if k != answerKind {
 		j.out.Data = appendMessage(j.out.Data[:0], k, j.number)
+	}
+	if j.message > 0 && len(j.out.Data) <= baseAllowance { // it has failed after all, so no ack follows
+		ch.unreceived.Add(-j.message)
 	}
 	if j.waited || l.config.Without == LateMark {
 		l.mu.Lock()

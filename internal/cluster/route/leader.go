@@ -80,6 +80,7 @@ type Channel struct {
 	awaited     uint64          // the round at whose end release is called, or 0
 	held        atomic.Int64    // bytes in answers, and in jobs that wait for the log
 	charged     int64           // to the Budget
+	unreceived  atomic.Int64    // bytes of large messages for waiters that no ack has covered
 	overloaded  atomic.Bool     // as the last echo has said of the Sender's node
 }
 
@@ -139,7 +140,7 @@ func (ch *Channel) Receive(message []byte) (number uint64, call []byte) {
 	case callKind:
 		return number, rest.Data
 	case echoKind:
-		ch.overloaded.Store(len(rest.Data) > 0)
+		ch.takeAck(rest)
 		if sent := time.Duration(number); sent <= l.config.Now() && ch.valid() {
 			ch.until.Store(max(ch.until.Load(), int64(sent+ch.lease)))
 		}

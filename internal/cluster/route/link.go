@@ -188,6 +188,9 @@ func (l *link) read(limit int, receive func(message []byte)) error {
 		case len(large)+len(payload) > limit:
 			return errFrame
 		case what == partFrame:
+			if len(large)+len(payload) > cap(large) { // append would grow it in many small steps
+				large = append(make([]byte, 0, max(2*len(large), 2*frameSize)), large...)
+			}
 			large = append(large, payload...)
 			receive(nil)
 		default:

@@ -1,5 +1,7 @@
 package route
 
+import "weensydb/internal/backend"
+
 // A leader charges what its channels hold to the node's buffer budget. It cannot wait for memory, since
 // all clients of a node share a channel. It refuses large windows and values instead, and the other
 // node sends those again.
@@ -40,10 +42,10 @@ func (l *Leader) recharge(charged *int64, size int64) {
 }
 
 // A waiter holds no memory for its message. So that bursts keep their order and fill no mailbox, large
-// messages may exceed the limits of both nodes by these amounts, in bytes.
+// messages may exceed the limits by these amounts, in bytes.
 const (
-	leaderSlack = 16 << 20 // for a channel
-	senderSlack = 8 << 20  // beyond the budget
+	maxUnreceived = 12 << 20 // on their way through a channel
+	senderSlack   = 4 << 20  // beyond the budget of the waiters' node
 )
 
 // overloaded implements SenderConfig.Overloaded.
@@ -52,15 +54,49 @@ func (r *Router) overloaded() bool {
 	return b.Used() > b.Limit()+senderSlack
 }
 
-// allowWaiter is store.Result.Allowed for a request that waits for a lock or a message. A large message
-// that either node cannot bear stays in its mailbox, and the window is refused. It comes back as a new
-// request, for which its node gets memory first.
-func (j *job) allowWaiter() bool {
-	ch, c := j.channel, j.req.Lock
-	if size := int64(len(c.Answer.Body)); c.Waits && size > baseAllowance {
-		j.declined = ch.overloaded.Load() || ch.size() >= max(leaderSlack, int64(ch.leader.config.Limit))
-		ch.held.Add(size - j.message)
-		j.message = size
+// An ack follows the number of an echo. Release 0.3.0 neither sends nor reads it.
+type ack struct {
+	bytes      int64 // of a large answer to a waiter that has just arrived, or 0
+	overloaded bool
+}
+
+func (r *ack) code(c *backend.Codec) {
+	backend.Number(c, &r.bytes)
+	c.Flags(&r.overloaded)
+}
+
+// takeAck reads the rest of an echo.
+func (ch *Channel) takeAck(rest backend.Codec) {
+	if len(rest.Data) == 0 {
+		ch.unreceived.Store(0)
+		return
 	}
-	return !j.declined && ch.valid()
+	var r ack
+	r.code(&rest)
+	ch.overloaded.Store(r.overloaded)
+	ch.unreceived.Add(-min(r.bytes, ch.unreceived.Load()))
+}
+
+// admitMessage reports whether a request that may wait gets a message of so many bytes now. Its allowance
+// proves nothing, because its node releases that memory for the wait.
+func (j *job) admitMessage(size int) bool {
+	if size <= baseAllowance || j.message > 0 { // it is asked again if the log has no room
+		return true
+	}
+	ch := j.channel
+	inTransit := max(ch.unreceived.Load(), ch.size())
+	if ch.overloaded.Load() || inTransit >= max(maxUnreceived, int64(ch.leader.config.Limit)) {
+		return false
+	}
+	j.message = int64(size)
+	ch.unreceived.Add(j.message)
+	return true
+}
+
+// allowWaiter is store.Result.Allowed for a request that may wait. A message that is not admitted stays in
+// its mailbox, and the window is refused. It comes back as a new request, for which its node gets memory first.
+func (j *job) allowWaiter() bool {
+	c := j.req.Lock
+	j.declined = c.Waits && !j.admitMessage(len(c.Answer.Body))
+	return !j.declined && j.channel.valid()
 }

@@ -129,3 +129,26 @@ func TestLargeEventOfAnOldLeaderBecomesAStub(t *testing.T) {
 		}
 	})
 }
+
+// A waiter keeps the allowance of its last attempt, but not the memory.
+func TestAllowanceOfAWaiterDoesNotCountInAnOverload(t *testing.T) {
+	run(t, func(c *Config) { c.Budget = admission.NewBudget(16 << 20) }, func(r *rig) {
+		const size = 100 << 10
+		request := func(q lock.Request) *store.Request {
+			q.Names = []string{"box"}
+			return &store.Request{Op: store.Coordinate, Lock: &store.Coordination{Request: q}}
+		}
+		r.direct(*request(lock.Request{Op: lock.Send, Body: make([]byte, size)}))
+		r.follower.config.Budget.Force(32 << 20)
+		time.Sleep(timeout)
+		receive, ticket := request(lock.Request{Op: lock.Receive, Wait: 1000}), backend.NewTicket(func() {})
+		w := &backend.Window{Allowance: 2 * size}
+		w.Add(receive)
+		r.follower.Route(w, ticket, true)
+		time.Sleep(timeout / 10)
+		var res store.Result
+		if ticket.Collect(receive, &res); res.Status != backend.Skipped || ticket.Need != size {
+			r.t.Errorf("status %d, and a need of %d bytes", res.Status, ticket.Need)
+		}
+	})
+}

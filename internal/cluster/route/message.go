@@ -13,7 +13,7 @@ type kind uint8
 // The kinds of messages from a Sender.
 const (
 	helloKind  kind = iota + 1 // a Hello
-	echoKind                   // 1 if the node is overloaded, or nothing; the number is that of a heartbeat
+	echoKind                   // an ack; the number is that of a heartbeat
 	windowKind                 // a head, and the requests
 	callKind                   // a call
 	cancelKind                 // nothing; it ends the wait of a window

@@ -63,8 +63,7 @@ type Line struct {
 	number  uint64        // of the last window
 	pending map[uint64]*Flight
 
-	heartbeat  uint64 // the number of the last one
-	overloaded bool   // as the last echo has said
+	heartbeat uint64 // the number of the last one
 
 	// cancelled has the numbers of abandoned windows. A cancellation can overtake a large window, so
 	// it is repeated at each heartbeat until the window is answered.
@@ -300,8 +299,8 @@ func (l *Line) Receive(message []byte) {
 	if f := l.pending[number]; k == answerKind && f != nil && l.settling == nil {
 		delete(l.pending, number)
 		f.over, l.heard = true, max(l.heard, f.sent)
-		if f.waiter && !l.overloaded && s.overloaded() {
-			l.echoLocked() // the next heartbeat would come too late; a repeated echo extends no lease
+		if f.waiter && len(rest.Data) > baseAllowance {
+			l.echoLocked(len(rest.Data)) // a repeated echo extends no lease
 		}
 		s.mu.Unlock()
 		f.report(rest.Data, len(message) > frameSize, store.OK)
@@ -318,7 +317,7 @@ func (l *Line) Receive(message []byte) {
 		backend.Number(&rest, &reported)
 		l.echoed, l.commit = l.heard, s.commit(reported)
 		l.heartbeat = number
-		l.echoLocked()
+		l.echoLocked(0)
 		cancelled := l.cancelled
 		l.cancelled = nil
 		for _, window := range cancelled {
@@ -331,15 +330,13 @@ func (l *Line) Receive(message []byte) {
 	}
 }
 
-func (s *Sender) overloaded() bool { return s.config.Overloaded != nil && s.config.Overloaded() }
-
-func (l *Line) echoLocked() {
-	echo := appendMessage(nil, echoKind, l.heartbeat)
-	l.overloaded = l.sender.overloaded()
-	if l.overloaded {
-		echo = append(echo, 1)
-	}
-	l.link.Urgent(echo)
+// echoLocked answers the last heartbeat, and acknowledges so many bytes of a waiter's message.
+func (l *Line) echoLocked(received int) {
+	overloaded := l.sender.config.Overloaded
+	c := backend.Codec{Data: appendMessage(nil, echoKind, l.heartbeat)}
+	a := ack{bytes: int64(received), overloaded: overloaded != nil && overloaded()}
+	a.code(&c)
+	l.link.Urgent(c.Data)
 }
 
 // resolveLocked applies an answer or a refusal, and reports false if the message is neither.

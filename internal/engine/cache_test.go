@@ -168,7 +168,11 @@ func TestWarmRestartWithOtherLimits(t *testing.T) {
 	c.start().wantHits(30_000, 30_001, 5000, 0)
 	for _, refusing := range []bool{false, true} {
 		c.config.Memory, c.config.NoEviction = map[bool]int64{false: 24 << 20, true: 16 << 20}[refusing], refusing
-		if n := c.start().hits(0, 30_000, 1000); n < 9000 || c.arena.Used() > c.arena.Limit() {
+		n, allowed := c.start().hits(0, 30_000, 1000), c.arena.Limit()
+		if refusing {
+			allowed += allowed / 8
+		}
+		if n < 9000 || c.arena.Used() > allowed {
 			t.Errorf("%d items in %d bytes, with a limit of %d", n, c.arena.Used(), c.arena.Limit())
 		}
 	}

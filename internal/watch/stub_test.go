@@ -112,7 +112,10 @@ func TestFetchThatFailsOrIsAbandonedLeavesNothing(t *testing.T) {
 			f.t.Errorf("%d bytes are charged during the fetch", f.budget.used.Load())
 		}
 		abandoned.Release()
-		disk <- nil
+		disk <- errors.New("disk error") // or the Hub would keep what it has read
+		if synctest.Wait(); f.budget.used.Load() != 0 {
+			f.t.Errorf("%d bytes are charged for an abandoned fetch", f.budget.used.Load())
+		}
 
 		failing := stub.Load(func() {})
 		disk <- errors.New("disk error")

@@ -20,6 +20,7 @@ func (*countingEngine) Prefetch([][]byte) {}
 
 func (e *countingEngine) Execute(_ *store.Request, res *store.Result, _ *backend.Ticket) bool {
 	e.executed++
+	res.Position = 0 // a reused workspace has that of an earlier test
 	res.Outcome = store.Outcome{}
 	return true
 }

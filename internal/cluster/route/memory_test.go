@@ -141,11 +141,12 @@ func TestAllowanceOfAWaiterDoesNotCountInAnOverload(t *testing.T) {
 		r.direct(*request(lock.Request{Op: lock.Send, Body: make([]byte, size)}))
 		r.follower.config.Budget.Force(32 << 20)
 		time.Sleep(timeout)
-		receive, ticket := request(lock.Request{Op: lock.Receive, Wait: 1000}), backend.NewTicket(func() {})
+		answered := make(chan struct{})
+		receive, ticket := request(lock.Request{Op: lock.Receive, Wait: 1000}), backend.NewTicket(func() { close(answered) })
 		w := &backend.Window{Allowance: 2 * size}
 		w.Add(receive)
 		r.follower.Route(w, ticket, true)
-		time.Sleep(timeout / 10)
+		<-answered
 		var res store.Result
 		if ticket.Collect(receive, &res); res.Status != backend.Skipped || ticket.Need != size {
 			r.t.Errorf("status %d, and a need of %d bytes", res.Status, ticket.Need)

@@ -98,7 +98,7 @@ func TestCallsUseTheMemoryBudget(t *testing.T) {
 
 func TestSlowStreamDelaysNoWriter(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, weensydb.Config{WriteTimeout: time.Hour})
+	r := newRig(t, weensydb.Config{WriteTimeout: time.Hour, Memory: 64 << 20}) // with less, its memory may be reclaimed
 	slow := must(r.site.stubs(t).watch.Watch(t.Context(), &api.WatchRequest{}))
 	slow.Receive()
 	position, last, value := slow.Msg().Position, uint64(0), strings.Repeat("v", 500<<10)

@@ -79,6 +79,9 @@ func (c *Cache) offer(id StubID, changes []Change, size int64) {
 		return
 	}
 	c.trimLocked(limit - size)
+	for c.unused.Len() > 1 && c.budget.Scarce() { // a prompt watcher may still need the latest
+		c.trimLocked(c.unusedSize - 1)
+	}
 	for !c.budget.Borrow(size) {
 		if c.unusedSize == 0 {
 			return
@@ -144,7 +147,7 @@ func (b *body) release() {
 	case b.cancel != nil:
 		b.cancel()
 		c.dropLocked(b)
-	case c.budget.Contended():
+	case c.budget.Exhausted():
 		c.dropLocked(b)
 	default:
 		c.addUnusedLocked(b)
@@ -188,7 +191,7 @@ func (c *Cache) trimLocked(size int64) {
 // expire repeats as long as there are unused bodies.
 func (c *Cache) expire() {
 	keep := linger
-	if c.watched != nil && c.watched() && !c.budget.Contended() {
+	if c.watched != nil && c.watched() && !c.budget.Exhausted() {
 		keep = longLinger
 	}
 	c.mu.Lock()

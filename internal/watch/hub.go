@@ -38,7 +38,8 @@ type Log interface {
 // A Budget is the memory that queues and caches borrow from, in bytes. Its methods take no lock.
 type Budget interface {
 	Limit() int64
-	Contended() bool
+	Scarce() bool
+	Exhausted() bool
 	Borrow(n int64) bool
 	Force(n int64)
 	Refund(n int64)

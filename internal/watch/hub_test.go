@@ -109,7 +109,8 @@ type testBudget struct{ limit, used atomic.Int64 }
 func (b *testBudget) Limit() int64    { return b.limit.Load() }
 func (b *testBudget) Refund(n int64)  { b.used.Add(-n) }
 func (b *testBudget) Force(n int64)   { b.used.Add(n) }
-func (b *testBudget) Contended() bool { return false }
+func (b *testBudget) Scarce() bool    { return b.used.Load() > b.Limit()/2 }
+func (b *testBudget) Exhausted() bool { return b.used.Load() > b.Limit()/4*3 }
 
 func (b *testBudget) Borrow(n int64) bool {
 	if b.used.Load()+n > b.Limit() {

@@ -73,7 +73,7 @@ func (r *ReadAhead) reclaim() {
 		return
 	}
 	c := r.Cache
-	plentiful := c.readAhead.Load() <= c.budget.Limit()/readAheadShare/2 && !c.budget.Contended()
+	plentiful := c.readAhead.Load() <= c.budget.Limit()/readAheadShare/2 && !c.budget.Exhausted()
 	if plentiful {
 		r.timer.Reset(MaxStall)
 		return

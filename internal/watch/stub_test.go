@@ -169,3 +169,15 @@ func TestStalledWatcherLosesScarceReadAhead(t *testing.T) {
 		}
 	})
 }
+
+func TestUnusedEventsYieldScarceMemory(t *testing.T) {
+	withHub(t, 1<<20, func(f *fixture) {
+		f.budget.Force(f.budget.Limit() / 2)
+		for position := range uint64(10) {
+			f.cache.offer(StubID{Position: position}, nil, 5000)
+		}
+		if f.cache.unusedSize != 2*5000 || !f.cache.has(StubID{Position: 9}) {
+			f.t.Errorf("%d bytes are kept", f.cache.unusedSize)
+		}
+	})
+}

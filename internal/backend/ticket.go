@@ -32,8 +32,8 @@ type Ticket struct {
 	// when the request is executed again. A caller that gives up the request instead sets Need to 0.
 	Need int
 
-	// Sent is when a Router last sent a request that waits for a lock or a message.
-	Sent time.Time
+	// WaitFrom is when the Wait of a routed request for a lock or a message begins.
+	WaitFrom time.Time
 
 	// Disk is set by the backend if the request has started a disk read.
 	Disk Disk

@@ -26,7 +26,7 @@ type job struct {
 	waited bool // it is in Channel.parked
 	purges bool // it waits between two steps of a purge
 
-	message  int64 // bytes that admitMessage has added to Channel.unreceived
+	message  int64 // its bytes in Channel.unreceived
 	declined bool  // see allowWaiter
 
 	// Guarded by Leader.mu:
@@ -147,6 +147,7 @@ func (j *job) room(n int) []byte {
 func (j *job) executeFirst() {
 	engine := j.channel.leader.config.Engine
 	j.ticket.Reset()
+	j.setMessage(0) // this attempt may find another message
 	switch done := j.read() || engine.Execute(&j.req, &j.res, &j.ticket); {
 	case !done:
 		j.park()
@@ -295,8 +296,8 @@ func (j *job) finish(k kind) {
 	if k != answerKind {
 		j.out.Data = appendMessage(j.out.Data[:0], k, j.number)
 	}
-	if j.message > 0 && len(j.out.Data) <= baseAllowance { // it has failed after all, so no ack follows
-		ch.unreceived.Add(-j.message)
+	if j.message > 0 {
+		j.setMessage(j.ackedBytes())
 	}
 	if j.waited || l.config.Without == LateMark {
 		l.mu.Lock()

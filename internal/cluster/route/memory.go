@@ -44,7 +44,7 @@ func (l *Leader) recharge(charged *int64, size int64) {
 // A waiter holds no memory for its message. So that bursts keep their order and fill no mailbox, large
 // messages may exceed the limits by these amounts, in bytes.
 const (
-	maxUnreceived = 12 << 20 // on their way through a channel
+	maxUnreceived = 12 << 20 // on their way through each channel, or LeaderConfig.Limit if that is more
 	senderSlack   = 4 << 20  // beyond the budget of the waiters' node
 )
 
@@ -88,9 +88,25 @@ func (j *job) admitMessage(size int) bool {
 	if ch.overloaded.Load() || inTransit >= max(maxUnreceived, int64(ch.leader.config.Limit)) {
 		return false
 	}
-	j.message = int64(size)
-	ch.unreceived.Add(j.message)
+	j.setMessage(int64(size))
 	return true
+}
+
+// setMessage replaces the bytes that j has in Channel.unreceived.
+func (j *job) setMessage(size int64) {
+	if size != j.message {
+		j.channel.unreceived.Add(size - j.message)
+		j.message = size
+	}
+}
+
+// ackedBytes returns what the Sender will acknowledge of a waiter's answer.
+func (j *job) ackedBytes() int64 {
+	_, _, body := parseMessage(j.out.Data)
+	if len(body.Data) <= baseAllowance {
+		return 0
+	}
+	return int64(len(body.Data))
 }
 
 // allowWaiter is store.Result.Allowed for a request that may wait. A message that is not admitted stays in

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"bytes"
 	"errors"
 	"testing"
 	"time"
@@ -151,5 +152,56 @@ func TestAllowanceOfAWaiterDoesNotCountInAnOverload(t *testing.T) {
 		if ticket.Collect(receive, &res); res.Status != backend.Skipped || ticket.Need != size {
 			r.t.Errorf("status %d, and a need of %d bytes", res.Status, ticket.Need)
 		}
+
+		// The overload lasts, but the wait does not.
+		r.rate.Store(1 << 20)
+		c := r.start(*request(lock.Request{Op: lock.Receive, Wait: 100}))()
+		if len(c.Request.Lock.Answer.Body) != size {
+			r.t.Errorf("after its wait: status %d", c.Result.Status)
+		}
 	})
+}
+
+// A busyLog gives each first attempt of a receive a larger message than the second.
+type busyLog struct {
+	countingEngine
+	ticket *backend.Ticket
+}
+
+func (e *busyLog) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
+	e.countingEngine.Execute(req, res, t)
+	if e.executed == 1 {
+		res.Room(1 << 20)
+		res.Status, e.ticket = store.LogBusy, t
+		return false
+	}
+	req.Lock.Answer.Body = append(res.Room(20<<10), make([]byte, 20<<10)...)
+	return true
+}
+
+// An answerLink keeps the last message.
+type answerLink struct {
+	nullLink
+	last []byte
+}
+
+func (l *answerLink) Send(_, body []byte) { l.last = bytes.Clone(body) }
+
+func TestAckCoversAMessageThatHasChanged(t *testing.T) {
+	window := backend.Codec{Data: appendMessage(nil, windowKind, 1)}
+	(&head{effects: true, allowance: 2 << 20}).code(&window)
+	window.Request(&store.Request{Op: store.Coordinate, Lock: &store.Coordination{Request: lock.Request{Op: lock.Receive, Names: []string{"box"}, Wait: 1000}}})
+	e, link := new(busyLog), new(answerLink)
+	l := NewLeader(LeaderConfig{
+		Engine: e, Completed: func() uint64 { return 0 }, Force: func() {}, NextID: func() ID { return ID{} },
+		Now: func() time.Duration { return 0 }, Wake: func() {}, Limit: 1 << 20,
+	})
+	ch := l.Open(link, Hello{}, 0)
+	ch.Receive(window.Data)
+	e.ticket.Complete()
+	l.Advance()
+	_, _, answer := parseMessage(link.last)
+	if got := ch.unreceived.Load(); got != int64(len(answer.Data)) || got < 20<<10 {
+		t.Errorf("%d bytes await an ack of %d", got, len(answer.Data))
+	}
 }

@@ -297,10 +297,10 @@ func Execute(send func(*backend.Window, *backend.Ticket, bool), req *store.Reque
 		res.Outcome, res.Position = store.Outcome{Status: store.NoRoom}, 0
 		return true
 	}
-	waits := req.Lock != nil && req.Lock.Wait > 0
-	if waits {
+	if req.Lock != nil && req.Lock.Wait > 0 {
 		keepDeadline(req.Lock, t)
 	}
+	waits := req.Lock != nil && req.Lock.Wait > 0
 	w := &backend.Window{Allowance: max(baseAllowance, t.Need+t.Need/8)}
 	w.Add(req)
 	if req.Lock != nil {
@@ -310,13 +310,16 @@ func Execute(send func(*backend.Window, *backend.Ticket, bool), req *store.Reque
 	return false
 }
 
-// keepDeadline gives a waiter that returns with memory for a message only the rest of its time.
+// keepDeadline gives a waiter that returns with memory for a message only the rest of its time. Without any,
+// it is an ordinary request, which keeps that memory and so needs no admission.
 func keepDeadline(c *store.Coordination, t *backend.Ticket) {
-	now := time.Now()
-	if t.Need > 0 {
-		c.Wait = max(1, c.Wait-now.Sub(t.Sent).Milliseconds())
+	if t.Need == 0 {
+		t.WaitFrom = time.Now()
+		return
 	}
-	t.Sent = now
+	elapsed := time.Since(t.WaitFrom).Truncate(time.Millisecond)
+	t.WaitFrom = t.WaitFrom.Add(elapsed)
+	c.Wait = max(0, c.Wait-elapsed.Milliseconds())
 }
 
 // Abandon implements backend.Backend.

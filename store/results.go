@@ -2,9 +2,9 @@ package store
 
 import "weensydb/lock"
 
-// Stored results take at most half of the memory. Large results and those of transactions are
-// refused earlier, so that a flood of them cannot stop locks and mailboxes: large results of
-// transactions at 2/8, small ones and large messages at 3/8.
+// Stored results take at most half of the memory, unless minResultLimit applies. Large results and
+// those of transactions are refused earlier, so that a flood of them cannot stop locks and mailboxes:
+// large results of transactions at 2/8, small ones and large messages at 3/8.
 const (
 	// smallResult is the size up to which a result is small, in bytes.
 	smallResult = 1 << 10

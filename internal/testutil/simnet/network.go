@@ -26,6 +26,7 @@ type Network struct {
 	mu        sync.Mutex // guards the rest, and all hosts, processes, listeners and connections
 	rng       *rand.Rand
 	latency   time.Duration
+	distance  time.Duration
 	window    int
 	hosts     map[netip.Addr]*Host
 	names     map[string][]string
@@ -95,6 +96,13 @@ func (n *Network) SetLatency(d time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.latency = d
+}
+
+// SetDistance adds a fixed delay to each packet between two hosts, other than Clients.
+func (n *Network) SetDistance(d time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.distance = d
 }
 
 // SetWindow sets how many unread bytes a new connection holds before a write blocks. Connections of
@@ -181,6 +189,9 @@ func (h *Host) transmitLocked(to *Host, size int) time.Time {
 		queued := max(0, time.Until(h.busyUntil))
 		sent = sent.Add(queued + time.Duration(size)*time.Second/time.Duration(h.bandwidth))
 		h.busyUntil = sent
+	}
+	if h != to && h != h.net.Clients && to != h.net.Clients {
+		sent = sent.Add(h.net.distance)
 	}
 	return sent.Add(h.net.delayLocked())
 }

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -87,6 +88,16 @@ func (c *caller) get(ctx context.Context) error {
 	return err
 }
 
+// mixed returns an operation that is a set with the probability writes, and otherwise a get.
+func mixed(writes float64) operation {
+	return func(c *caller, ctx context.Context) error {
+		if rand.Float64() < writes {
+			return c.set(ctx)
+		}
+		return c.get(ctx)
+	}
+}
+
 func (c *caller) transact(ctx context.Context) error {
 	i, j := 2*c.id, 2*c.id+1
 	return c.conn.update(ctx, [2]string{key(i), key(j)}, [2][]byte{c.value(0, i), c.value(1, j)})
@@ -103,14 +114,17 @@ type pool struct {
 }
 
 func newPool(ctx context.Context, s system, addr string, callers, connections int, data dataSet) (*pool, error) {
-	p := &pool{}
-	for range connections {
+	p := &pool{conns: make([]connection, connections)}
+	err := concurrently(connections, func(i int) error {
 		conn, err := s.dial(ctx, addr)
-		if err != nil {
-			p.close()
-			return nil, err
+		if err == nil {
+			p.conns[i] = conn
 		}
-		p.conns = append(p.conns, conn)
+		return err
+	})
+	if err != nil {
+		p.close()
+		return nil, err
 	}
 	for id := range callers {
 		var seed [32]byte
@@ -123,8 +137,27 @@ func newPool(ctx context.Context, s system, addr string, callers, connections in
 
 func (p *pool) close() {
 	for _, conn := range p.conns {
-		conn.Close()
+		if conn != nil {
+			conn.Close()
+		}
 	}
+}
+
+// concurrently calls f for 0 to n-1, at most 256 at a time, and returns the first error.
+func concurrently(n int, f func(i int) error) (err error) {
+	slots := make(chan struct{}, 256)
+	done := make(chan error, n)
+	for i := range n {
+		slots <- struct{}{}
+		go func() {
+			done <- f(i)
+			<-slots
+		}()
+	}
+	for range n {
+		err = cmp.Or(err, <-done)
+	}
+	return err
 }
 
 // fill sets every key once.
@@ -139,20 +172,15 @@ func fill(ctx context.Context, s system, data dataSet) error {
 		return err
 	}
 	defer p.close()
-	done := make(chan error)
-	for _, c := range p.callers {
-		go func() {
-			var err error
-			for i := c.id; i < data.keys && err == nil; i += callers {
-				err = c.conn.set(ctx, key(i), c.value(0, i))
-			}
-			done <- err
-		}()
-	}
-	for range callers {
-		if failure := <-done; failure != nil && err == nil {
-			err = fmt.Errorf("filling %s: %w", s.processes().name, failure)
+	err = concurrently(callers, func(id int) (err error) {
+		c := p.callers[id]
+		for i := c.id; i < data.keys && err == nil; i += callers {
+			err = c.conn.set(ctx, key(i), c.value(0, i))
 		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("filling %s: %w", s.processes().name, err)
 	}
-	return err
+	return nil
 }

@@ -6,17 +6,24 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/bench/slow"
 	"weensydb/internal/testutil"
 	"weensydb/load"
 )
 
 const positive = `[\d,.]*[1-9][\d,.]*`
+
+func TestMain(m *testing.M) {
+	slow.Main()
+	os.Exit(m.Run())
+}
 
 // quick runs the benchmark against real clusters, and checks that its output matches each pattern.
 func quick(t *testing.T, program string, flags []string, patterns ...string) {

@@ -16,7 +16,7 @@ import (
 
 // A row is one workload of the comparison.
 type row struct {
-	kind        string // a key of operations
+	kind        string // a key of operations, or a load of -latency
 	unpipelined bool   // each caller has its own connection
 	follower    bool   // the connections go to a follower
 }
@@ -57,13 +57,19 @@ func (r row) name() string {
 func (b *benchmark) systems() (all []system) {
 	add := func(c *weensyCluster) {
 		if b.rpc {
-			all = append(all, &rpcNode{c})
+			all = append(all, &rpcNode{singleNode{c}})
 		} else {
 			all = append(all, c)
 		}
 	}
 	if b.withOurs {
 		add(b.newWeensy(b.programs.Memory))
+	}
+	if b.withLeases {
+		add(b.newLeased())
+	}
+	if b.single {
+		all = append(all, b.newSingle())
 	}
 	if b.baseline != "" {
 		add(b.newBaseline())
@@ -135,25 +141,26 @@ func (b *benchmark) turn(ctx context.Context, s system, r row, round int) (resul
 	}
 	t := p.start(ctx, operations[r.kind])
 	chans.Sleep(ctx, b.plan.Warm) // measure reports an interruption
-	finish := func() error { return nil }
-	if s.processes().name == ours && b.profiles != "" {
-		finish = b.profile(ctx, s.processes(), leader, fmt.Sprint(r.name(), "-", round+1))
-	}
+	finish := b.profile(ctx, s.processes(), leader, fmt.Sprint(r.name(), "-", round+1))
 	result, err = b.measure(ctx, t, s.processes())
 	err = cmp.Or(err, t.stop(), finish())
 	p.close()
 	if err != nil {
 		return result, err
 	}
+	return result, settle(ctx, s, leader)
+}
+
+// settle lets s finish its work after a turn. It fails if the leader has changed.
+func settle(ctx context.Context, s system, leader *node) error {
 	if err := s.tidy(ctx, leader); err != nil {
-		return result, err
+		return err
 	}
-	// This also lets the followers finish their work before the next turn.
 	after, err := s.leader(ctx)
 	if err == nil && after != leader {
 		err = fmt.Errorf("the leader changed from %s to %s", leader.name, after.name)
 	}
-	return result, err
+	return err
 }
 
 // measure returns the results of t for one round, with the CPU time of g and of this process.

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -27,7 +28,7 @@ type etcdCluster struct {
 }
 
 func (b *benchmark) newEtcd() *etcdCluster {
-	c := &etcdCluster{group: group{name: "etcd", dir: filepath.Join(b.dir, "etcd"), logs: b.logs}, program: b.etcd, members: voters}
+	c := &etcdCluster{group: b.newGroup("etcd", "etcd"), program: b.etcd, members: voters}
 	if b.rpc {
 		c.members = 1
 	}
@@ -56,12 +57,12 @@ func (c *etcdCluster) create(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		members = append(members, n.name+"=https://"+n.peer)
+		members = append(members, n.name+"=https://"+n.advertised)
 	}
 	for _, n := range c.nodes {
 		n.args = []string{c.program, "--name", n.name, "--data-dir", filepath.Join(c.dir, n.name),
 			"--listen-client-urls", "http://" + n.client, "--advertise-client-urls", "http://" + n.client,
-			"--listen-peer-urls", "https://" + n.peer, "--initial-advertise-peer-urls", "https://" + n.peer,
+			"--listen-peer-urls", "https://" + n.peer, "--initial-advertise-peer-urls", "https://" + n.advertised,
 			"--initial-cluster", strings.Join(members, ","), "--peer-auto-tls",
 			"--quota-backend-bytes", fmt.Sprint(int64(8 << 30)), "--logger", "zap", "--log-level", "error"}
 		if err := c.start(n); err != nil {
@@ -138,35 +139,33 @@ func (c *etcdCluster) dial(ctx context.Context, addr string) (connection, error)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	lease, err := db.Grant(ctx, 60)
-	if err != nil {
-		return nil, errors.Join(err, db.Close())
-	}
-	session, err := concurrency.NewSession(db, concurrency.WithLease(lease.ID))
-	if err != nil {
-		return nil, errors.Join(err, db.Close())
-	}
-	return etcdConnection{db, session}, nil
+	return &etcdConnection{db: db}, nil
 }
 
 // An etcdConnection is a client with one endpoint, and the session of its locks.
 type etcdConnection struct {
-	db      *clientv3.Client
-	session *concurrency.Session
+	db *clientv3.Client
+
+	open       sync.Once // by the first lock
+	session    *concurrency.Session
+	sessionErr error
 }
 
-func (c etcdConnection) Close() error { return errors.Join(c.session.Close(), c.db.Close()) }
+func (c *etcdConnection) Close() (err error) {
+	if c.session != nil {
+		err = c.session.Close()
+	}
+	return errors.Join(err, c.db.Close())
+}
 
-func (c etcdConnection) set(ctx context.Context, key string, value []byte) error {
+func (c *etcdConnection) set(ctx context.Context, key string, value []byte) error {
 	_, err := c.db.Put(ctx, key, string(value))
 	return err
 }
 
 var errMissing = errors.New("not found")
 
-func (c etcdConnection) get(ctx context.Context, key string) ([]byte, error) {
+func (c *etcdConnection) get(ctx context.Context, key string) ([]byte, error) {
 	reply, err := c.db.Get(ctx, key) // linearizable by default
 	if err != nil {
 		return nil, err
@@ -177,7 +176,7 @@ func (c etcdConnection) get(ctx context.Context, key string) ([]byte, error) {
 	return reply.Kvs[0].Value, nil
 }
 
-func (c etcdConnection) update(ctx context.Context, keys [2]string, values [2][]byte) error {
+func (c *etcdConnection) update(ctx context.Context, keys [2]string, values [2][]byte) error {
 	read, err := c.db.Txn(ctx).Then(clientv3.OpGet(keys[0]), clientv3.OpGet(keys[1])).Commit()
 	if err != nil {
 		return err
@@ -199,7 +198,11 @@ func (c etcdConnection) update(ctx context.Context, keys [2]string, values [2][]
 	return err
 }
 
-func (c etcdConnection) lockCycle(ctx context.Context, name string) error {
+func (c *etcdConnection) lockCycle(ctx context.Context, name string) error {
+	c.open.Do(func() { c.session, c.sessionErr = concurrency.NewSession(c.db) })
+	if c.sessionErr != nil {
+		return c.sessionErr
+	}
 	mutex := concurrency.NewMutex(c.session, name)
 	if err := mutex.Lock(ctx); err != nil {
 		return err

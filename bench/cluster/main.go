@@ -7,10 +7,13 @@
 //
 // With -rpc it compares the RPC API of a single node with a single etcd instead, and with
 // -shards it compares three shards with one. With -baseline, another build replaces etcd.
+// With -latency it measures independent clients at fixed rates. -rtt and -fsync add a delay between
+// the nodes and a slow disk to any of these.
 // All nodes and the callers run on this machine and share its CPUs and one disk.
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -26,6 +29,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/bench/slow"
 	"weensydb/load"
 )
 
@@ -50,7 +54,17 @@ type benchmark struct {
 	catchUp, failover  bool
 	scaling, moves     bool
 	withOurs, withEtcd bool
+	withLeases         bool // as a further system
 	rpc, shards        bool
+	latency, single    bool
+	leaseReads         bool
+
+	writes, lightWrites  float64 // share of the operations of -latency
+	lightRate, heavyRate float64 // arrivals per second
+
+	rtt, fsync  time.Duration
+	network     *slow.Network // nil without -rtt
+	measuredRTT time.Duration
 
 	out, progress, logs io.Writer
 
@@ -58,6 +72,7 @@ type benchmark struct {
 }
 
 func main() {
+	slow.Main()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()
@@ -79,11 +94,19 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	only := flags.String("only", "", "run only this comma-separated `list` of: "+strings.Join(b.partNames(), ", "))
 	flags.BoolVar(&b.rpc, "rpc", false, "compare the RPC API of a single node with a single etcd")
 	flags.BoolVar(&b.shards, "shards", false, "compare three shards with one and with etcd (-only scaling), and measure moves (-only moves)")
-	servers := flags.String("servers", "weensydb,etcd", "comma-separated `list` of the servers to measure")
+	flags.BoolVar(&b.single, "single", false, "compare with a single durable WeensyDB node instead of etcd")
+	flags.BoolVar(&b.latency, "latency", false, "measure independent clients; -only takes capacity, light and heavy, each also with -follower")
+	flags.Float64Var(&b.writes, "writes", 0.1, "with -latency: `share` of the operations that are writes; unless given, 0.3 at the light load")
+	flags.Float64Var(&b.lightRate, "light", 500, "with -latency: arrivals per second at the light load")
+	flags.Float64Var(&b.heavyRate, "heavy", 0, "with -latency: arrivals per second at the heavy load; 0 means 70% of the capacity of the last server")
+	flags.DurationVar(&b.rtt, "rtt", 0, "round-trip time to add between the nodes")
+	flags.DurationVar(&b.fsync, "fsync", 0, "minimum duration of an fsync; needs FUSE")
+	flags.BoolVar(&b.leaseReads, "lease-reads", false, "start the WeensyDB nodes with --lease-reads; -latency has the server \"leases\" instead")
+	servers := flags.String("servers", "", "measure only this comma-separated `list` of: weensydb, etcd, and with -latency, leases")
 	flags.IntVar(&b.plan.Rounds, "rounds", 5, "number of rounds per row")
-	flags.DurationVar(&b.plan.Length, "time", 1500*time.Millisecond, "measurement time per round")
-	flags.DurationVar(&b.plan.Warm, "warm", 300*time.Millisecond, "warm-up time per round")
-	flags.IntVar(&b.callers, "callers", 64, "number of concurrent callers")
+	flags.DurationVar(&b.plan.Length, "time", 1500*time.Millisecond, "measurement time per round; with -latency, 800ms")
+	flags.DurationVar(&b.plan.Warm, "warm", 300*time.Millisecond, "warm-up time per round; with -latency, 100ms")
+	flags.IntVar(&b.callers, "callers", 64, "number of concurrent callers; with -latency, 128 plus 96 per millisecond of -rtt and -fsync")
 	flags.IntVar(&b.connections, "connections", 8, "number of connections that the callers share, except in the unpipelined rows")
 	flags.IntVar(&b.data.keys, "keys", 10_000, "number of keys in the comparison")
 	flags.IntVar(&b.data.size, "size", 100, "value size in the comparison, in bytes")
@@ -97,6 +120,9 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	flags.Parse(args)
 	if *verbose {
 		b.logs = progress
+	}
+	if b.latency {
+		b.setLatencyDefaults(flags)
 	}
 	if *quick {
 		b.plan = load.Plan{Length: 10 * time.Millisecond, Rounds: 1}
@@ -113,10 +139,55 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 		return nil, fmt.Errorf("-size must be at least %d", tagSize)
 	case !(b.full > 0 && b.full <= 1):
 		return nil, errors.New("-full must be above 0 and at most 1")
+	case b.rtt < 0 || b.fsync < 0:
+		return nil, errors.New("-rtt and -fsync must not be negative")
+	case !(b.writes >= 0 && b.writes <= 1):
+		return nil, errors.New("-writes must be from 0 to 1")
+	case !isRate(b.lightRate) || !isRate(cmp.Or(b.heavyRate, 1)):
+		return nil, fmt.Errorf("-light and -heavy must be from 1 to %d", maxRate)
+	case count(b.rpc, b.shards, b.single, b.latency) > 1:
+		return nil, errors.New("-rpc, -shards, -single and -latency exclude each other")
+	case b.single && b.baseline != "":
+		return nil, errors.New("-single and -baseline exclude each other")
+	case b.leaseReads && (b.rpc || b.latency):
+		return nil, errors.New("-lease-reads does not apply to -rpc or -latency")
 	case b.profiles != "" && b.plan.Length < time.Second:
 		return nil, errors.New("-profile needs a -time of at least 1s")
 	}
 	return b, b.choose(*only, *servers)
+}
+
+const maxRate = 1_000_000 // arrivals per second
+
+func isRate(r float64) bool { return r >= 1 && r <= maxRate }
+
+func count(conditions ...bool) (n int) {
+	for _, holds := range conditions {
+		if holds {
+			n++
+		}
+	}
+	return n
+}
+
+// setLatencyDefaults changes the defaults that differ with -latency.
+func (b *benchmark) setLatencyDefaults(flags *flag.FlagSet) {
+	given := map[string]bool{}
+	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	if !given["time"] {
+		b.plan.Length = 800 * time.Millisecond
+	}
+	if !given["warm"] {
+		b.plan.Warm = 100 * time.Millisecond
+	}
+	b.lightWrites = b.writes
+	if !given["writes"] {
+		b.lightWrites = 0.3 // for enough writes to have a 99th percentile
+	}
+	if !given["callers"] {
+		b.callers = 128 + int(96*milliseconds(b.rtt+b.fsync))
+	}
+	b.connections = b.callers
 }
 
 // partNames returns the names that -only accepts.
@@ -127,15 +198,20 @@ func (b *benchmark) partNames() (names []string) {
 	for _, r := range b.knownRows() {
 		names = append(names, r.name())
 	}
-	if b.rpc {
+	if b.rpc || b.single || b.latency {
 		return names
 	}
 	return append(names, "catch-up", "failover")
 }
 
 func (b *benchmark) knownRows() []row {
-	if b.rpc {
+	switch {
+	case b.rpc:
 		return rpcRows()
+	case b.latency:
+		return latencyRows()
+	case b.single:
+		return slices.DeleteFunc(allRows(), func(r row) bool { return r.follower })
 	}
 	return allRows()
 }
@@ -143,22 +219,27 @@ func (b *benchmark) knownRows() []row {
 // choose applies -only and -servers.
 func (b *benchmark) choose(only, servers string) error {
 	parts, partsErr := subset("-only", only, b.partNames())
-	systems, systemsErr := subset("-servers", servers, []string{"weensydb", "etcd"})
+	known := []string{"weensydb", "etcd"}
+	if b.latency {
+		known = append(known, "leases")
+	}
+	systems, systemsErr := subset("-servers", servers, known)
 	if err := errors.Join(partsErr, systemsErr); err != nil {
 		return err
 	}
 	b.rows = slices.DeleteFunc(b.knownRows(), func(r row) bool { return !slices.Contains(parts, r.name()) })
 	b.withOurs = slices.Contains(systems, "weensydb")
+	b.withLeases = slices.Contains(systems, "leases")
 	b.scaling, b.moves = b.withOurs && slices.Contains(parts, "scaling"), b.withOurs && slices.Contains(parts, "moves")
 	compares := len(b.rows) > 0 || b.scaling
-	b.withEtcd = slices.Contains(systems, "etcd") && compares && b.baseline == ""
+	b.withEtcd = slices.Contains(systems, "etcd") && compares && b.baseline == "" && !b.single
 	b.catchUp = b.withOurs && slices.Contains(parts, "catch-up")
 	b.failover = b.withOurs && slices.Contains(parts, "failover")
 	hasOurRows := b.withOurs && len(b.rows) > 0
 	if b.baseline != "" && !hasOurRows {
 		return errors.New("-baseline needs weensydb and a row of the comparison, and does not apply to -shards")
 	}
-	if !b.withOurs && !b.withEtcd {
+	if !b.withOurs && !b.withLeases && !b.withEtcd {
 		return errors.New("catch-up, failover and shards are measured only for weensydb")
 	}
 	return nil
@@ -193,10 +274,14 @@ func run(ctx context.Context, args []string, out, progress io.Writer) error {
 	if b.dir, err = filepath.Abs(b.dir); err != nil {
 		return err
 	}
-	if b.withOurs {
+	if b.withOurs || b.withLeases {
 		if err := b.programs.Build(b.dir); err != nil {
 			return err
 		}
+	}
+	if b.withLeases && !hasLeaseReads(b.programs.WeensyDB) {
+		fmt.Fprintln(progress, "this build has no --lease-reads, and is measured only without it")
+		b.withOurs, b.withLeases = true, false
 	}
 	var tables strings.Builder
 	b.out = io.MultiWriter(out, &tables)
@@ -213,6 +298,19 @@ func run(ctx context.Context, args []string, out, progress io.Writer) error {
 
 // measureParts measures the selected parts and prints their tables.
 func (b *benchmark) measureParts(ctx context.Context) error {
+	stopNetwork, err := b.slowNetwork()
+	if err != nil {
+		return err
+	}
+	defer stopNetwork()
+	unmount, err := b.slowDisk()
+	if err != nil {
+		return err
+	}
+	defer unmount()
+	if b.latency {
+		return b.measureLatency(ctx)
+	}
 	if len(b.rows) > 0 {
 		if err := b.compare(ctx); err != nil {
 			return err

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/bench/slow"
 	"weensydb/internal/chans"
 	"weensydb/internal/freeport"
 	"weensydb/load"
@@ -28,6 +30,7 @@ type node struct {
 	*rival.Process // nil before the first start
 	name           string
 	client, peer   string // addresses
+	advertised     string // where the other nodes reach peer
 	http           string // only WeensyDB listens here
 	args           []string
 }
@@ -37,8 +40,13 @@ type group struct {
 	name     string
 	dir      string
 	logs     io.Writer
+	network  *slow.Network // between the nodes; nil for plain loopback
 	nodes    []*node
 	releases []func()
+}
+
+func (b *benchmark) newGroup(name, dir string) group {
+	return group{name: name, dir: filepath.Join(b.dir, dir), logs: b.logs, network: b.network}
 }
 
 // add reserves the ports of a new node.
@@ -52,7 +60,12 @@ func (g *group) add() (*node, error) {
 		*addr, g.releases = reserved, append(g.releases, release)
 	}
 	g.nodes = append(g.nodes, n)
-	return n, nil
+	n.advertised = n.peer
+	var err error
+	if g.network != nil {
+		n.advertised, err = g.network.Proxy(n.peer)
+	}
+	return n, err
 }
 
 // start starts or restarts a node.

@@ -11,14 +11,22 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/pprof"
+	"slices"
 	"time"
 
 	"weensydb/internal/chans"
 )
 
 // profile starts CPU profiles of the nodes and of this process, for the whole seconds of one
-// round. The function that it returns waits until they are written.
+// round. The function that it returns waits until they are written. It does nothing without
+// -profile, or for a system other than the build under test.
 func (b *benchmark) profile(ctx context.Context, g *group, leader *node, name string) (finish func() error) {
+	if b.profiles == "" || slices.Contains([]string{"etcd", "baseline", "single node"}, g.name) {
+		return func() error { return nil }
+	}
+	if g.name == leased {
+		name += "-leases"
+	}
 	length := b.plan.Length.Truncate(time.Second)
 	sources := map[string]func(io.Writer) error{"callers": func(w io.Writer) error {
 		if err := pprof.StartCPUProfile(w); err != nil {

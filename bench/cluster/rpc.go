@@ -6,9 +6,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
-	"net/http"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -27,42 +24,11 @@ func rpcRows() []row {
 	}
 }
 
-// An rpcNode is a single WeensyDB node with default settings. It is called through the gRPC
-// library that etcd's client uses.
-type rpcNode struct{ *weensyCluster }
+// An rpcNode is a single node that is called through the gRPC library that etcd's client uses.
+type rpcNode struct{ singleNode }
 
-func (c *rpcNode) create(ctx context.Context) error {
-	n, err := c.add()
-	if err != nil {
-		return err
-	}
-	n.args = []string{c.program, "serve", "--dir", c.dir, "--memory", c.memory, "--memcache", n.peer, "--weensy", "", "--http", n.client}
-	if n.http = n.client; c.pprof {
-		n.args = append(n.args, "--pprof")
-	}
-	if err := c.start(n); err != nil {
-		return err
-	}
-	_, err = c.leader(ctx)
-	return err
-}
-
-// leader waits until the node is ready.
-func (c *rpcNode) leader(ctx context.Context) (*node, error) {
-	return c.nodes[0], c.await(ctx, 20*time.Millisecond, func() error {
-		reply, err := http.Get("http://" + c.nodes[0].client + "/readyz")
-		if err != nil {
-			return err
-		}
-		if reply.Body.Close(); reply.StatusCode != http.StatusOK {
-			return fmt.Errorf("not ready: %s", reply.Status)
-		}
-		return nil
-	})
-}
-
-func (c *rpcNode) dial(_ context.Context, addr string) (connection, error) {
-	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
+func (c *rpcNode) dial(context.Context, string) (connection, error) {
+	conn, err := grpc.NewClient(c.nodes[0].http, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	return rpcConnection{conn}, err
 }
 

@@ -196,12 +196,7 @@ func (b *benchmark) measureMoves(ctx context.Context) (err error) {
 	}
 	defer p.close()
 	idleBytes, idleTime := log.moves()
-	t := p.start(ctx, func(c *caller, ctx context.Context) error {
-		if c.random.Uint64()%10 == 0 {
-			return c.set(ctx)
-		}
-		return c.get(ctx)
-	})
+	t := p.start(ctx, mixed(0.1))
 	chans.Sleep(ctx, b.plan.Length)
 	t.take()
 	quiet, err := t.measure(ctx, 4*b.plan.Length)

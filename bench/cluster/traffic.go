@@ -18,7 +18,7 @@ import (
 // replyPatience is how long the last operations of a load may take before they fail.
 const replyPatience = 30 * time.Second
 
-// traffic is a closed-loop load: each caller repeats an operation without a pause.
+// traffic is a load in progress, with the results of its callers.
 type traffic struct {
 	tallies  []tally
 	since    time.Time
@@ -35,8 +35,13 @@ type tally struct {
 	failure   error // the first
 }
 
+func newTraffic(callers int) *traffic {
+	return &traffic{tallies: make([]tally, callers), since: time.Now()}
+}
+
+// start begins a closed-loop load: each caller repeats op without a pause.
 func (p *pool) start(ctx context.Context, op operation) *traffic {
-	t := &traffic{tallies: make([]tally, len(p.callers)), since: time.Now()}
+	t := newTraffic(len(p.callers))
 	ctx, t.cancel = context.WithCancel(ctx)
 	for i, c := range p.callers {
 		t.running.Go(func() {
@@ -117,6 +122,11 @@ func (t *traffic) stop() error {
 	defer t.cancel()
 	defer time.AfterFunc(replyPatience, t.cancel).Stop()
 	t.running.Wait()
+	return t.failure()
+}
+
+// failure returns an error if any operation has failed. No operation may be in progress.
+func (t *traffic) failure() error {
 	var failed int
 	var failure error
 	for i := range t.tallies {

@@ -17,30 +17,50 @@ import (
 	"weensydb/client"
 )
 
-// ours is the name of the build under test.
-const ours = "WeensyDB"
+// The names of the build under test.
+const (
+	ours   = "WeensyDB"
+	leased = "WeensyDB with leases"
+)
 
 // A weensyCluster is a WeensyDB cluster with default settings, administered by its command line.
 type weensyCluster struct {
 	group
 	program, memory string
 	pprof           bool
+	leaseReads      bool
 }
 
 func (b *benchmark) newWeensy(memory string) *weensyCluster {
 	return &weensyCluster{
-		group:   group{name: ours, dir: filepath.Join(b.dir, "ours"), logs: b.logs},
-		program: b.programs.WeensyDB, memory: memory, pprof: b.profiles != "",
+		group:   b.newGroup(ours, "ours"),
+		program: b.programs.WeensyDB, memory: memory, pprof: b.profiles != "", leaseReads: b.leaseReads,
 	}
 }
 
-// newBaseline returns a cluster of the -baseline program, with the same settings.
+// newBaseline returns a cluster of the -baseline program, with default settings.
 func (b *benchmark) newBaseline() *weensyCluster {
 	c := b.newWeensy(b.programs.Memory)
 	c.name = "baseline"
 	c.dir = filepath.Join(b.dir, "baseline")
 	c.program = b.baseline
+	c.leaseReads = false
 	return c
+}
+
+// newLeased returns the cluster that -latency measures with --lease-reads.
+func (b *benchmark) newLeased() *weensyCluster {
+	c := b.newWeensy(b.programs.Memory)
+	c.name = leased
+	c.dir = filepath.Join(b.dir, "leased")
+	c.leaseReads = true
+	return c
+}
+
+// hasLeaseReads reports whether a build of WeensyDB has the flag --lease-reads.
+func hasLeaseReads(program string) bool {
+	help, _ := exec.Command(program, "serve", "--help").Output() // starting the nodes reports a broken program
+	return strings.Contains(string(help), "--lease-reads")
 }
 
 func (c *weensyCluster) processes() *group { return &c.group }
@@ -73,13 +93,16 @@ func (c *weensyCluster) grow(ctx context.Context, flags ...string) (*node, error
 	}
 	dir := filepath.Join(c.dir, n.name)
 	n.args = []string{c.program, "serve", "--dir", dir, "--memory", c.memory, "--memcache", n.client, "--weensy", "",
-		"--http", n.http, "--cluster", n.peer, "--cluster-key", c.keyFile()}
+		"--http", n.http, "--cluster", n.peer, "--advertise", n.advertised, "--cluster-key", c.keyFile()}
+	if c.leaseReads {
+		n.args = append(n.args, "--lease-reads")
+	}
 	if n.args = append(n.args, flags...); c.pprof {
 		n.args = append(n.args, "--pprof")
 	}
 	if len(c.nodes) > 1 {
-		n.args = append(n.args, "--join", c.nodes[0].peer)
-	} else if _, err := c.admin(ctx, "init", "--dir", dir); err != nil {
+		n.args = append(n.args, "--join", c.nodes[0].advertised)
+	} else if _, err := c.admin(ctx, "init", "--dir", dir, "--advertise", n.advertised); err != nil {
 		return nil, err
 	}
 	return n, c.start(n)
@@ -116,7 +139,7 @@ type nodeStatus struct {
 
 // of returns the status of n, which is zero if n is not a member.
 func (s status) of(n *node) nodeStatus {
-	if i := slices.IndexFunc(s.Nodes, func(m nodeStatus) bool { return m.Address == n.peer }); i >= 0 {
+	if i := slices.IndexFunc(s.Nodes, func(m nodeStatus) bool { return m.Address == n.advertised }); i >= 0 {
 		return s.Nodes[i]
 	}
 	return nodeStatus{}

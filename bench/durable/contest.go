@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"weensydb/bench/rival"
+	"weensydb/bench/slow"
 	"weensydb/internal/alternate"
 	"weensydb/load"
 )
@@ -63,13 +64,13 @@ func (c contest) play(ctx context.Context, dir string, pipeline int) (err error)
 		return err
 	}
 	defer os.RemoveAll(dir)
-	var disk *slowDisk
+	var disk *slow.Disk
 	if c.slow {
-		if disk, err = mountSlow(dir, *syncTime); err != nil {
+		if disk, err = slow.Mount(dir, *syncTime); err != nil {
 			return err
 		}
-		defer disk.unmount()
-		dir = disk.mount
+		defer disk.Close()
+		dir = disk.Dir
 	}
 	asked := common(*keys, *size)
 	asked.Pipeline, asked.Reads = pipeline, 0

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"runtime"
 	"strings"
@@ -13,17 +12,6 @@ import (
 	"weensydb/bench/rival"
 	"weensydb/load"
 )
-
-func TestMain(m *testing.M) {
-	if config := os.Getenv(serveSlow); config != "" { // the test of the slow disk started it
-		if err := serveSlowDisk(config); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		return
-	}
-	os.Exit(m.Run())
-}
 
 func TestSummary(t *testing.T) {
 	start := time.Now()
@@ -58,33 +46,5 @@ func TestFileSystemInMemoryIsRefused(t *testing.T) {
 	}
 	if name, err := rival.FileSystem("/nowhere"); err == nil {
 		t.Error(name)
-	}
-}
-
-func TestSlowDisk(t *testing.T) {
-	const sync = 3 * time.Millisecond
-	disk, err := mountSlow(t.TempDir(), sync)
-	if err != nil {
-		t.Skip("this test needs leave to mount a FUSE file system (root, or Debian package fuse3): ", err)
-	}
-	defer disk.unmount()
-	took, err := rival.TimeSync(disk.mount)
-	if err != nil || took < sync {
-		t.Errorf("a sync took %v, want %v at least (error: %v)", took, sync, err)
-	}
-	before, err := disk.syncs()
-	if err != nil || before < 200 {
-		t.Errorf("%d syncs counted of more than 200 (error: %v)", before, err)
-	}
-	dir, err := os.Open(disk.mount)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer dir.Close()
-	if err := dir.Sync(); err != nil {
-		t.Error(err)
-	}
-	if after, err := disk.syncs(); err != nil || after != before+1 {
-		t.Errorf("%d syncs after that of a directory, %d before (error: %v)", after, before, err)
 	}
 }

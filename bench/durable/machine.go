@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/bench/slow"
 	"weensydb/load"
 )
 
@@ -54,12 +55,12 @@ func timeSlowSync(dir string, sync time.Duration) (time.Duration, error) {
 		return 0, err
 	}
 	defer os.RemoveAll(dir)
-	disk, err := mountSlow(dir, sync)
+	disk, err := slow.Mount(dir, sync)
 	if err != nil {
 		return 0, err
 	}
-	defer disk.unmount()
-	return rival.TimeSync(disk.mount)
+	defer disk.Close()
+	return rival.TimeSync(disk.Dir)
 }
 
 func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/bench/slow"
 	"weensydb/load"
 )
 
@@ -46,15 +47,10 @@ var (
 )
 
 func main() {
-	err := error(nil)
-	if config := os.Getenv(serveSlow); config != "" {
-		err = serveSlowDisk(config)
-	} else {
-		programs.Flags(flag.CommandLine)
-		flag.Parse()
-		err = interruptible()
-	}
-	if err != nil {
+	slow.Main()
+	programs.Flags(flag.CommandLine)
+	flag.Parse()
+	if err := interruptible(); err != nil {
 		fmt.Fprintln(os.Stderr, "durable:", err)
 		os.Exit(1)
 	}

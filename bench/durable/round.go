@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"weensydb/bench/rival"
+	"weensydb/bench/slow"
 	"weensydb/load"
 )
 
@@ -30,14 +31,14 @@ type reading struct {
 	syncs                         int64
 }
 
-func read(s *rival.Server, disk *slowDisk) (r reading, err error) {
+func read(s *rival.Server, disk *slow.Disk) (r reading, err error) {
 	var errs [5]error
 	r.server, errs[0] = load.ProcessorTime(s.PID())
 	r.own, errs[1] = load.ProcessorTime(os.Getpid())
 	r.everything, errs[2] = machineTime()
 	if disk != nil {
-		r.disk, errs[3] = load.ProcessorTime(disk.cmd.Process.Pid)
-		r.syncs, errs[4] = disk.syncs()
+		r.disk, errs[3] = load.ProcessorTime(disk.PID())
+		r.syncs, errs[4] = disk.Syncs()
 	}
 	r.at = time.Now()
 	return r, errors.Join(errs[:]...)
@@ -45,7 +46,7 @@ func read(s *rival.Server, disk *slowDisk) (r reading, err error) {
 
 // measure puts a load on s, and looks away for the time of warm. A disk that is not
 // nil is the one that s is on.
-func measure(ctx context.Context, s *rival.Server, c load.Config, disk *slowDisk) (result, error) {
+func measure(ctx context.Context, s *rival.Server, c load.Config, disk *slow.Disk) (result, error) {
 	r, err := load.Start(ctx, s.Target(), c)
 	if err != nil {
 		return result{}, err

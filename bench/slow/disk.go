@@ -1,16 +1,15 @@
 //go:build linux
 
-package main
+package slow
 
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"runtime"
+	"strconv"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -20,95 +19,53 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A slowDisk is a FUSE file system that shows a directory as it is, except that
-// a sync takes longer. It runs in a process of its own: this program, started
-// with the environment variable serveSlow. Reads and writes pass through the
-// kernel to the file below, if it is root; only syncs and names cross to that
-// process.
-type slowDisk struct {
-	mount  string
-	cmd    *exec.Cmd
-	stdin  io.WriteCloser // closed to end it
-	stdout *bufio.Reader
+// A Disk is a FUSE file system that shows a directory as it is, except that an fsync takes longer.
+// For root, reads and writes pass through the kernel to the file below, and only fsyncs and names
+// reach the helper. FUSE locks a file during its fsync: writes and other fsyncs of it wait.
+type Disk struct {
+	*helper
+	Dir string // the mount point
 }
 
-// serveSlow holds, as JSON, the slowDiskConfig of the process that serves one.
-const serveSlow = "DURABLE_SLOW_DISK"
-
-type slowDiskConfig struct {
-	Below, Mount string
-	Sync         time.Duration // what a sync takes at least
-}
-
-// mountSlow mounts a slow disk at dir/slow that keeps its files in dir/below.
-func mountSlow(dir string, sync time.Duration) (*slowDisk, error) {
-	c := slowDiskConfig{filepath.Join(dir, "below"), filepath.Join(dir, "slow"), sync}
+// Mount mounts a Disk at dir/slow that keeps its files in dir/below. Close unmounts it.
+func Mount(dir string, sync time.Duration) (*Disk, error) {
+	c := config{Delay: sync, Below: filepath.Join(dir, "below"), Mount: filepath.Join(dir, "slow")}
 	for _, name := range []string{c.Below, c.Mount} {
 		if err := os.Mkdir(name, 0o700); err != nil {
 			return nil, err
 		}
 	}
-	program, err := os.Executable()
+	h, err := startHelper(c)
 	if err != nil {
 		return nil, err
 	}
-	config, err := json.Marshal(c)
-	if err != nil {
-		return nil, err
-	}
-	d := &slowDisk{mount: c.Mount, cmd: exec.Command(program)}
-	d.cmd.Env = append(os.Environ(), serveSlow+"="+string(config))
-	d.cmd.Stderr = os.Stderr
-	d.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // an interrupt ends the servers first
-	if d.stdin, err = d.cmd.StdinPipe(); err != nil {
-		return nil, err
-	}
-	out, err := d.cmd.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
-	d.stdout = bufio.NewReader(out)
-	if err := d.cmd.Start(); err != nil {
-		return nil, err
-	}
-	if _, err := d.syncs(); err != nil {
-		d.unmount()
-		return nil, fmt.Errorf("cannot mount the slow disk (it needs /dev/fuse, and root or the Debian package fuse3; -sync 0 skips it): %w", err)
+	d := &Disk{h, c.Mount}
+	if _, err := d.Syncs(); err != nil {
+		d.Close()
+		return nil, fmt.Errorf("cannot mount the slow disk (it needs /dev/fuse, and root or the Debian package fuse3): %w", err)
 	}
 	return d, nil
 }
 
-// syncs returns how many syncs the disk has seen.
-func (d *slowDisk) syncs() (n int64, err error) {
-	if _, err := io.WriteString(d.stdin, "\n"); err != nil {
-		return 0, err
-	}
-	line, err := d.stdout.ReadString('\n')
+// Syncs returns the number of fsyncs so far.
+func (d *Disk) Syncs() (int64, error) {
+	line, err := d.ask("")
 	if err != nil {
 		return 0, err
 	}
-	_, err = fmt.Sscan(line, &n)
-	return n, err
+	return strconv.ParseInt(line, 10, 64)
 }
 
-func (d *slowDisk) unmount() {
-	d.stdin.Close()
-	d.cmd.Wait() // it said why, if it failed
-}
-
-// serveSlowDisk mounts a slow disk, answers each line of stdin with the number
-// of syncs so far, and unmounts at the end of stdin.
-func serveSlowDisk(config string) error {
-	var c slowDiskConfig
-	if err := json.Unmarshal([]byte(config), &c); err != nil {
-		return err
-	}
+// serveDisk mounts a Disk, answers each line of standard input with the number of fsyncs so far,
+// and unmounts at its end.
+func serveDisk(c config) error {
+	runtime.GOMAXPROCS(16) // each fsync in progress blocks a thread, and must not delay the next
 	root, err := fs.NewLoopbackRoot(c.Below)
 	if err != nil {
 		return err
 	}
 	var syncs atomic.Int64
-	node := &slowNode{root.(*fs.LoopbackNode), c.Sync, &syncs}
+	node := &slowNode{root.(*fs.LoopbackNode), c.Delay, &syncs}
 	node.RootData.RootNode = node
 	forever := time.Hour // nobody else changes what is below
 	server, err := fs.Mount(c.Mount, node, &fs.Options{

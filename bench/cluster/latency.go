@@ -1,0 +1,196 @@
+//go:build linux
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"runtime"
+	"runtime/debug"
+	"slices"
+
+	"weensydb/internal/alternate"
+	"weensydb/load"
+)
+
+// The kinds of the rows of -latency.
+const (
+	capacity = "capacity" // closed loop
+	light    = "light"    // arrivals at the rate of -light
+	heavy    = "heavy"    // arrivals at the rate of -heavy, or at heavyShare of the last system's capacity
+)
+
+const (
+	heavyShare = 0.7
+	heapLimit  = 3 << 30 // bytes; below it, the callers' garbage is collected only between turns
+)
+
+func latencyRows() (rows []row) {
+	for _, kind := range []string{capacity, light, heavy} {
+		rows = append(rows, row{kind: kind}, row{kind: kind, follower: true})
+	}
+	return rows
+}
+
+// A site is a system's leader or one follower, with callers that each have a connection to it.
+type site struct {
+	system
+	*pool
+	leading   *node
+	capacity  []load.Result         // by round
+	responses map[string][]response // by kind and round
+}
+
+// A place is the leader, or a follower, of each system.
+type place struct {
+	follower bool
+	sites    []*site
+	loads    map[string]schedule // by kind
+}
+
+func (p *place) name() string {
+	if p.follower {
+		return "follower"
+	}
+	return "leader"
+}
+
+// measureLatency measures the rows of -latency, and prints their tables.
+func (b *benchmark) measureLatency(ctx context.Context) (err error) {
+	systems := b.systems()
+	for _, s := range systems {
+		defer s.processes().stop(&err)
+		if err := s.create(ctx); err != nil {
+			return err
+		}
+		if err := fill(ctx, s, b.data); err != nil {
+			return err
+		}
+	}
+	var places []*place
+	for _, follower := range []bool{false, true} {
+		if !slices.ContainsFunc(b.rows, func(r row) bool { return r.follower == follower }) {
+			continue
+		}
+		p := &place{follower: follower, loads: map[string]schedule{
+			light: {rate: b.lightRate, writes: b.lightWrites, length: 2 * b.plan.Length, margin: b.plan.Warm},
+			heavy: {rate: b.heavyRate, writes: b.writes, length: b.plan.Length, margin: b.plan.Warm},
+		}}
+		if err := b.measurePlace(ctx, p, systems); err != nil {
+			return err
+		}
+		places = append(places, p)
+	}
+	b.printLatency(places)
+	return nil
+}
+
+func (b *benchmark) measurePlace(ctx context.Context, p *place, systems []system) error {
+	for _, s := range systems {
+		connected, err := b.connect(ctx, s, p.follower)
+		if err != nil {
+			return err
+		}
+		defer connected.close()
+		p.sites = append(p.sites, connected)
+	}
+	selected := func(kind string) bool { return slices.Contains(b.rows, row{kind: kind, follower: p.follower}) }
+	needsRate := selected(heavy) && b.heavyRate == 0
+	if selected(capacity) || needsRate {
+		if err := b.alternate(ctx, p, capacity); err != nil {
+			return err
+		}
+	}
+	if needsRate {
+		reference := p.sites[len(p.sites)-1]
+		plan := p.loads[heavy]
+		plan.rate = heavyShare * load.SampleOf(reference.capacity, rate).Median()
+		p.loads[heavy] = plan
+	}
+	for _, kind := range []string{light, heavy} {
+		if !selected(kind) {
+			continue
+		}
+		if err := b.alternate(ctx, p, kind); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// connect opens a connection for each caller, and uses it once.
+func (b *benchmark) connect(ctx context.Context, s system, follower bool) (*site, error) {
+	leader, err := s.leader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	target := leader
+	if follower {
+		target = s.processes().follower(leader)
+	}
+	p, err := newPool(ctx, s, target.client, b.callers, b.callers, b.data) // a client with one address stays there
+	if err != nil {
+		return nil, err
+	}
+	if err := concurrently(b.callers, func(i int) error { return p.callers[i].get(ctx) }); err != nil {
+		p.close()
+		return nil, err
+	}
+	return &site{system: s, pool: p, leading: leader, responses: map[string][]response{}}, nil
+}
+
+// alternate measures all rounds of one row. The systems take turns, and the others are idle.
+func (b *benchmark) alternate(ctx context.Context, p *place, kind string) error {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(heapLimit))
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	name := row{kind: kind, follower: p.follower}.name()
+	for round, i := range alternate.Rounds(b.plan.Rounds, len(p.sites)) {
+		s := p.sites[i]
+		label := fmt.Sprintf("round %d, %s, %s", round+1, name, s.processes().name)
+		runtime.GC()
+		finish := b.profile(ctx, s.processes(), s.leading, fmt.Sprint(name, "-", round+1))
+		var summary string
+		var err error
+		if kind == capacity {
+			summary, err = b.saturate(ctx, s)
+		} else {
+			summary, err = b.offer(ctx, s, kind, p.loads[kind].arrivals(uint64(round)))
+		}
+		if err = cmp.Or(err, finish()); err == nil {
+			err = settle(ctx, s.system, s.leading)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", label, err)
+		}
+		fmt.Fprintf(b.progress, "%s: %s\n", label, summary)
+	}
+	return nil
+}
+
+// saturate measures one round in which every caller sends requests without a pause.
+func (b *benchmark) saturate(ctx context.Context, s *site) (summary string, err error) {
+	t := s.start(ctx, mixed(b.writes))
+	// The callers start at once, and take a few requests to spread out.
+	for warmUp := int64(0); warmUp < 2*int64(b.callers); {
+		r, err := t.measure(ctx, b.plan.Warm)
+		if err != nil || r.Operations == 0 {
+			return "", cmp.Or(t.stop(), err)
+		}
+		warmUp += r.Operations
+	}
+	result, err := b.measure(ctx, t, s.processes())
+	s.capacity = append(s.capacity, result)
+	return load.Number(result.Rate, 0) + "/s", cmp.Or(err, t.stop())
+}
+
+// offer measures one round of arrivals at a fixed rate.
+func (b *benchmark) offer(ctx context.Context, s *site, kind string, arrivals []arrival) (summary string, err error) {
+	before, beforeErr := s.processes().cpuTime()
+	r, err := s.follow(ctx, arrivals)
+	after, afterErr := s.processes().cpuTime()
+	r.nodesCPU = float64((after - before).Microseconds()) / float64(len(arrivals))
+	err = cmp.Or(err, beforeErr, afterErr)
+	s.responses[kind] = append(s.responses[kind], r)
+	return fmt.Sprintf("writes %.2f, %.2f ms; reads %.2f, %.2f ms", p50(r.writes), p99(r.writes), p50(r.reads), p99(r.reads)), err
+}

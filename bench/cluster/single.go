@@ -1,0 +1,52 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"time"
+)
+
+// A singleNode is a durable WeensyDB server with default settings, without a cluster.
+type singleNode struct{ *weensyCluster }
+
+// newSingle returns the server of -single.
+func (b *benchmark) newSingle() *singleNode {
+	c := b.newWeensy(b.programs.Memory)
+	c.name = "single node"
+	c.dir = filepath.Join(b.dir, "single")
+	return &singleNode{c}
+}
+
+func (c *singleNode) create(ctx context.Context) error {
+	n, err := c.add()
+	if err != nil {
+		return err
+	}
+	n.args = []string{c.program, "serve", "--dir", c.dir, "--memory", c.memory, "--memcache", n.client, "--weensy", "", "--http", n.http}
+	if c.pprof {
+		n.args = append(n.args, "--pprof")
+	}
+	if err := c.start(n); err != nil {
+		return err
+	}
+	_, err = c.leader(ctx)
+	return err
+}
+
+// leader waits until the node is ready.
+func (c *singleNode) leader(ctx context.Context) (*node, error) {
+	return c.nodes[0], c.await(ctx, 20*time.Millisecond, func() error {
+		reply, err := http.Get("http://" + c.nodes[0].http + "/readyz")
+		if err != nil {
+			return err
+		}
+		if reply.Body.Close(); reply.StatusCode != http.StatusOK {
+			return fmt.Errorf("not ready: %s", reply.Status)
+		}
+		return nil
+	})
+}

@@ -12,7 +12,7 @@
 // committed records and decide nothing. Replicating requests instead would need a deterministic
 // Table, but admission depends on a random hash seed, grants on waiters, and leases on a local clock.
 //
-// Work proceeds in rounds, one in flight at a time, under these rules:
+// Work proceeds in rounds, under these rules:
 //
 //  1. A round's records are one Raft entry, headed by the format version, the first position, the
 //     next item ID and the Table's clock. A position out of sequence stops the replica.
@@ -38,6 +38,8 @@
 //  10. Of three voters, the leader and one other are a quorum. A read from that node needs no round if
 //     the node was in no later term after the read began, and the result rests only on committed
 //     records and on expiries up to the committed clock.
+//  11. Rounds overlap, but complete in order. A round of reads may have seen the records of any earlier
+//     one. flight.go says when a round starts.
 //
 // There are no lease reads: the library's lease counts ticks, so a paused leader would serve stale data.
 package replica

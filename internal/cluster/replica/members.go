@@ -65,8 +65,9 @@ type Peer struct {
 
 type peer struct {
 	Peer
-	seen   bool
-	seenAt time.Duration // its last response
+	seen    bool
+	seenAt  time.Duration // its last response
+	probeAt time.Duration // see noteProbe
 }
 
 func (r *Replica) peer(id uint64) *peer {

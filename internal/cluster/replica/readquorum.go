@@ -22,7 +22,7 @@ type readQuorum struct {
 	partial bool // the last ReadIndex was not sent to all followers
 }
 
-// readIndex asks Raft to confirm the round in flight.
+// readIndex asks Raft to confirm the rounds in flight.
 func (r *Replica) readIndex() {
 	q := &r.lead.readers
 	if q.partial = false; r.now >= q.until {
@@ -38,7 +38,7 @@ func (r *Replica) advanceRead() time.Duration {
 	case !r.leading() || !l.readers.partial:
 	case r.now < l.readers.until: // also between rounds, so that the owner's timer rarely changes
 		return l.readers.until
-	case l.flight != nil && !l.flight.isEntry:
+	case l.flights.reading():
 		r.readIndex()
 	}
 	return never

@@ -43,7 +43,7 @@ type Replica struct {
 	writes    uint64 // the number of the last one
 	pending   []pendingWrite
 	diskFull  bool
-	probed    bool // a heartbeat response has arrived since the last Advance
+	probed    bool // see noteProbe; since the last Advance
 
 	nextTick   time.Duration
 	heard      time.Duration // from the leader, or when a vote was granted
@@ -178,7 +178,7 @@ func (r *Replica) Receive(m *pb.Message) {
 				r.campaignAt = min(r.campaignAt, r.now+r.between(r.config.Timeout/8))
 			}
 		case pb.MsgHeartbeatResp:
-			r.probed = true
+			r.noteProbe(r.peer(m.GetFrom()))
 			r.chooseReader(m)
 		}
 	}
@@ -203,6 +203,9 @@ func (r *Replica) Unreachable(id uint64) {
 // Synced reports that the Writes up to a number are durable.
 func (r *Replica) Synced(number uint64) {
 	for len(r.pending) > 0 && r.pending[0].number <= number {
+		if r.leading() {
+			r.lead.flights.policy.Synced(r.config.Now() - r.pending[0].since)
+		}
 		responses := r.pending[0].responses
 		r.pending[0].responses = nil
 		r.pending = r.pending[1:]
@@ -313,7 +316,7 @@ func (r *Replica) drain() (worked bool) {
 				r.respond(m.GetResponses())
 			case m.GetType() == pb.MsgSnap:
 				r.sendSnapshot(m)
-			case !r.redundant(m, ready.CommittedEntries) && !r.needless(m):
+			case !r.redundant(m) && !r.needless(m):
 				r.trimProbe(m)
 				r.config.Host.Send(m)
 			}
@@ -337,16 +340,22 @@ func saveFirst(messages []*pb.Message) {
 	}
 }
 
+// noteProbe takes a heartbeat response. If the follower is behind, Raft answers it with an append,
+// which detects a lost one. With rounds in flight, followers are always behind, so only one such
+// probe is sent for each regular heartbeat.
+func (r *Replica) noteProbe(p *peer) {
+	if r.now >= p.probeAt {
+		r.probed, p.probeAt = true, r.now+r.heartbeat()/2
+	}
+}
+
 // redundant reports whether m only announces the commit of a round. The next entry or heartbeat
 // does that too, which halves the number of messages.
-func (r *Replica) redundant(m *pb.Message, committed []*pb.Entry) bool {
+func (r *Replica) redundant(m *pb.Message) bool {
 	if m.GetType() != pb.MsgApp || len(m.GetEntries()) > 0 || r.probed || !r.leading() {
 		return false
 	}
-	if len(committed) == 0 {
-		return m.GetIndex() == r.lead.lastRound
-	}
-	return len(committed) == 1 && isRound(committed[0]) && m.GetIndex() == committed[0].GetIndex()
+	return !r.changingMembers() && r.lead.lastRound != 0 && m.GetIndex() >= r.lead.lastRound
 }
 
 // trimProbe removes the entries from an append to a follower whose log is not known to match. Raft

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"sync/atomic"
+	"time"
 
 	"weensydb/internal/cluster/group"
 	"weensydb/lockcheck"
@@ -260,6 +261,9 @@ type round struct {
 	header   group.Header // without its version and clock
 	data     []byte       // as in Rounds
 	isEntry  bool
+
+	started time.Duration
+	size    int // of data, which a round in flight does not keep
 }
 
 // seal closes the open round and opens the next. The caller then calls wakeRooms.

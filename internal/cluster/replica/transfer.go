@@ -102,7 +102,7 @@ func (r *Replica) drained() bool {
 	if !r.leading() || r.lead.admitting || r.job.Kind != 0 {
 		return false
 	}
-	if r.checkExpiry(); r.lead.expired && r.lead.flight == nil && !r.lead.gather.waiting {
+	if r.checkExpiry(); r.lead.expired && !r.lead.flights.waiting {
 		r.config.Wake()
 	}
 	return r.idle()

@@ -33,6 +33,7 @@ type job struct {
 	cancel    func() // of the wait in progress
 	halves    int    // how many of park and wake have been called for that wait
 	abandoned bool
+	noted     bool // its answer is in an entry
 
 	*workspace // until the last request has been executed
 }

@@ -354,8 +354,9 @@ func (l *Leader) Notes(entry []byte, round uint64, room int) []byte {
 		}
 		for _, j := range ch.answers {
 			due := j.round <= round || l.config.Without == EarlyNote
-			if n := len(j.out.Data); j.head.effects && due && n <= maxNote && len(c.Data)+n <= end {
+			if n := len(j.out.Data); j.head.effects && due && !j.noted && n <= maxNote && len(c.Data)+n <= end {
 				note(j.out.Data)
+				j.noted = true
 			}
 		}
 		if ch.ended {

@@ -161,6 +161,7 @@ func TestMutants(t *testing.T) {
 		{8, EqualDigests, nil},
 		{9, CleanHandoff, nil},
 		{10, Linearizable, []requestKind{(*node).write}},
+		{11, Linearizable, nil},
 	} {
 		t.Run(fmt.Sprintf("rule %d/%s", m.rule, m.invariant), func(t *testing.T) {
 			c := stress(3, 0)

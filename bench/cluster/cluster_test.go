@@ -73,6 +73,17 @@ func TestQuick(t *testing.T) {
 		quick(t, programs.WeensyDB, []string{"-baseline", programs.WeensyDB, "-only", "gets-follower"},
 			`WeensyDB : baseline \|.*\n.*\n\| gets-follower \|  \| `+positive)
 	})
+	t.Run("latency", func(t *testing.T) {
+		testutil.NeedTools(t, "etcd")
+		const atLeast20 = `([2-9]\d|[\d,]{3,})\.` // milliseconds: a write at a follower takes two round trips
+		quick(t, programs.WeensyDB, []string{"-latency", "-rtt", "10ms", "-writes", "1", "-only", "light-follower", "-servers", "weensydb,etcd"},
+			`writes \| follower \| WeensyDB \| `+atLeast20, `writes \| follower \| etcd \| `+atLeast20)
+	})
+	t.Run("durable", func(t *testing.T) {
+		testutil.NeedTools(t, "redis-server")
+		quick(t, programs.WeensyDB, []string{"-durable", "-valkey", "redis-server", "-only", "capacity,light"},
+			`\| single node \| WeensyDB \| `+positive, `writes \| single node \| Valkey \| `+positive)
+	})
 	t.Run("recovery", func(t *testing.T) {
 		quick(t, programs.WeensyDB, []string{"-only", "catch-up,failover"},
 			`catches up \| `+positive+` \| `+positive, `\| new node \| `+positive, `acknowledged write \| `+positive)
@@ -136,6 +147,12 @@ func TestInvalidFlags(t *testing.T) {
 		"-size 3":                      "at least 4",
 		"-full 0":                      "-full",
 		"-profile p -time 500ms":       "at least 1s",
+		"-rtt -1ms":                    "must not be negative",
+		"-latency -writes 2":           "from 0 to 1",
+		"-latency -light 0":            "-light and -heavy",
+		"-latency -shards":             "exclude each other",
+		"-durable -rtt 1ms":            "does not apply",
+		"-durable -valkey /nowhere":    "give its path with -valkey",
 		"-etcd /nowhere/etcd":          "give its path with -etcd",
 	} {
 		if err := run(t.Context(), strings.Fields(args), io.Discard, io.Discard); err == nil || !strings.Contains(err.Error(), want) {

@@ -55,6 +55,9 @@ func (r row) name() string {
 
 // systems returns the selected systems of the comparison, WeensyDB first.
 func (b *benchmark) systems() (all []system) {
+	if b.durable {
+		return b.durableSystems()
+	}
 	add := func(c *weensyCluster) {
 		if b.rpc {
 			all = append(all, &rpcNode{singleNode{c}})

@@ -18,13 +18,11 @@ import (
 const (
 	capacity = "capacity" // closed loop
 	light    = "light"    // arrivals at the rate of -light
-	heavy    = "heavy"    // arrivals at the rate of -heavy, or at heavyShare of the last system's capacity
+	heavy    = "heavy"    // arrivals at the rate of -heavy, or at a share of the last system's capacity
 )
 
-const (
-	heavyShare = 0.7
-	heapLimit  = 3 << 30 // bytes; below it, the callers' garbage is collected only between turns
-)
+// heapLimit is the size in bytes up to which the callers' garbage is collected only between turns.
+const heapLimit = 3 << 30
 
 func latencyRows() (rows []row) {
 	for _, kind := range []string{capacity, light, heavy} {
@@ -50,8 +48,11 @@ type place struct {
 }
 
 func (p *place) name() string {
-	if p.follower {
+	switch {
+	case p.follower:
 		return "follower"
+	case len(p.sites[0].processes().nodes) == 1:
+		return "single node"
 	}
 	return "leader"
 }
@@ -105,7 +106,7 @@ func (b *benchmark) measurePlace(ctx context.Context, p *place, systems []system
 	if needsRate {
 		reference := p.sites[len(p.sites)-1]
 		plan := p.loads[heavy]
-		plan.rate = heavyShare * load.SampleOf(reference.capacity, rate).Median()
+		plan.rate = b.heavyShare * load.SampleOf(reference.capacity, rate).Median()
 		p.loads[heavy] = plan
 	}
 	for _, kind := range []string{light, heavy} {

@@ -12,10 +12,10 @@ import (
 
 // printLatency prints the tables of -latency.
 func (b *benchmark) printLatency(places []*place) {
-	fmt.Fprintf(b.out, "\n%s callers, each with its own connection to the leader or to one follower; %.3g%% writes at capacity; %s keys, values of %d bytes. "+
+	fmt.Fprintf(b.out, "\n%s callers, each with its own connection; %.3g%% writes at capacity; %s keys, values of %d bytes. "+
 		"Medians of %d alternating rounds of %v, or twice that at the light load.\n",
 		load.Number(float64(b.callers), 0), 100*b.writes, load.Number(float64(b.data.keys), 0), b.data.size, b.plan.Rounds, b.plan.Length)
-	b.printTable([]string{"Capacity at the", "System", "Operations/s", "Ratio", "p50, ms", "Nodes' CPU, µs", "Callers' CPU, µs"}, capacityLines(places))
+	b.printTable([]string{"Capacity at the", "System", "Operations/s", "Ratio", "p50, ms", "p99, ms", "Nodes' CPU, µs", "Callers' CPU, µs"}, capacityLines(places))
 	unit := ", ms"
 	if b.measuredRTT > 0 {
 		unit = ", ms (round trips)"
@@ -47,7 +47,7 @@ func capacityLines(places []*place) (lines [][]string) {
 				ratio = throughputRatio(s.capacity, reference.capacity, 2)
 			}
 			lines = append(lines, []string{p.name(), s.processes().name, medians(all, rate, 0), ratio,
-				medians(all, p50, 2), medians(all, nodesCPU, 1), medians(all, clientCPU, 1)})
+				medians(all, p50, 2), medians(all, p99, 2), medians(all, nodesCPU, 1), medians(all, clientCPU, 1)})
 		}
 	}
 	return lines

@@ -1,0 +1,212 @@
+//go:build linux
+
+package main
+
+import (
+	"cmp"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"weensydb/load"
+)
+
+// parse reads the command line. It exits if a flag is unknown or malformed.
+func parse(args []string, out, progress io.Writer) (*benchmark, error) {
+	b := &benchmark{out: out, progress: progress, logs: io.Discard}
+	flags := flag.NewFlagSet("cluster", flag.ExitOnError)
+	b.programs.WeensyFlags(flags)
+	flags.Lookup("memory").Usage += " in the comparison"
+	flags.StringVar(&b.etcd, "etcd", "etcd", "the etcd `program`, version 3.4 or later")
+	flags.StringVar(&b.baseline, "baseline", "", "compare with this WeensyDB `program` instead of etcd")
+	flags.StringVar(&b.dir, "dir", ".", "create the data directories in this `directory`, which must be on a disk")
+	only := flags.String("only", "", "run only this comma-separated `list` of: "+strings.Join(b.partNames(), ", "))
+	flags.BoolVar(&b.rpc, "rpc", false, "compare the RPC API of a single node with a single etcd")
+	flags.BoolVar(&b.shards, "shards", false, "compare three shards with one and with etcd (-only scaling), and measure moves (-only moves)")
+	flags.BoolVar(&b.single, "single", false, "compare with a single durable WeensyDB node instead of etcd")
+	flags.BoolVar(&b.latency, "latency", false, "measure independent clients; -only takes capacity, light and heavy, each also with -follower")
+	flags.BoolVar(&b.durable, "durable", false, "like -latency, for writes to a single node beside Valkey; the heavy load is half of the capacity")
+	flags.StringVar(&b.programs.Valkey, "valkey", "valkey-server", "the Valkey `program` of -durable")
+	flags.Float64Var(&b.writes, "writes", 0.1, "with -latency: `share` of the operations that are writes; unless given, 0.3 at the light load")
+	flags.Float64Var(&b.lightRate, "light", 500, "with -latency: arrivals per second at the light load")
+	flags.Float64Var(&b.heavyRate, "heavy", 0, "with -latency: arrivals per second at the heavy load; 0 means 70% of the capacity of the last server")
+	flags.DurationVar(&b.rtt, "rtt", 0, "round-trip time to add between the nodes")
+	flags.DurationVar(&b.fsync, "fsync", 0, "minimum duration of an fsync; needs FUSE")
+	flags.BoolVar(&b.leaseReads, "lease-reads", false, "start the WeensyDB nodes with --lease-reads; -latency has the server \"leases\" instead")
+	servers := flags.String("servers", "", "measure only this comma-separated `list` of: weensydb, etcd, with -latency also leases, and with -durable valkey")
+	flags.IntVar(&b.plan.Rounds, "rounds", 5, "number of rounds per row")
+	flags.DurationVar(&b.plan.Length, "time", 1500*time.Millisecond, "measurement time per round; with -latency, 800ms")
+	flags.DurationVar(&b.plan.Warm, "warm", 300*time.Millisecond, "warm-up time per round; with -latency, 100ms")
+	flags.IntVar(&b.callers, "callers", 64, "number of concurrent callers; with -latency, 128 plus 96 per millisecond of -rtt and -fsync")
+	flags.IntVar(&b.connections, "connections", 8, "number of connections that the callers share, except in the unpipelined rows")
+	flags.IntVar(&b.data.keys, "keys", 10_000, "number of keys in the comparison")
+	flags.IntVar(&b.data.size, "size", 100, "value size in the comparison, in bytes")
+	flags.IntVar(&b.megabytes, "data", 1000, "`megabytes` of values stored for catch-up, failover and moves")
+	flags.Float64Var(&b.full, "full", 0.95, "`share` of the memory for items that is used in catch-up and failover")
+	flags.IntVar(&b.kills, "kills", 5, "number of times that the leader is killed")
+	flags.StringVar(&b.profiles, "profile", "", "write CPU profiles of the WeensyDB nodes and the callers, for each row and round, to this `directory`")
+	flags.StringVar(&b.jsonFile, "json", "", "also write the tables and each round of the comparison to this `file`, as JSON")
+	verbose := flags.Bool("verbose", false, "copy the logs of the nodes to standard error")
+	quick := flags.Bool("quick", false, "run one short round with little data, to check that the benchmark works")
+	flags.Parse(args)
+	if *verbose {
+		b.logs = progress
+	}
+	b.latency = b.latency || b.durable
+	if b.latency {
+		b.setLatencyDefaults(flags)
+	}
+	if *quick {
+		b.plan = load.Plan{Length: 10 * time.Millisecond, Rounds: 1}
+		b.callers, b.connections, b.data.keys, b.megabytes, b.kills = 4, 2, 100, 1, 1
+	}
+	switch {
+	case flags.NArg() > 0:
+		return nil, fmt.Errorf("unexpected argument %q", flags.Arg(0))
+	case min(b.plan.Rounds, b.callers, b.connections, b.megabytes, b.kills) < 1 || b.plan.Length <= 0:
+		return nil, errors.New("-rounds, -time, -callers, -connections, -data and -kills must be positive")
+	case b.connections > b.callers || b.data.keys < 2*b.callers:
+		return nil, errors.New("each connection needs a caller, and each caller two keys")
+	case b.data.size < tagSize:
+		return nil, fmt.Errorf("-size must be at least %d", tagSize)
+	case !(b.full > 0 && b.full <= 1):
+		return nil, errors.New("-full must be above 0 and at most 1")
+	case b.rtt < 0 || b.fsync < 0:
+		return nil, errors.New("-rtt and -fsync must not be negative")
+	case !(b.writes >= 0 && b.writes <= 1):
+		return nil, errors.New("-writes must be from 0 to 1")
+	case !isRate(b.lightRate) || !isRate(cmp.Or(b.heavyRate, 1)):
+		return nil, fmt.Errorf("-light and -heavy must be from 1 to %d", maxRate)
+	case count(b.rpc, b.shards, b.single, b.latency) > 1:
+		return nil, errors.New("-rpc, -shards, -single and -latency or -durable exclude each other")
+	case b.rtt > 0 && (b.rpc || b.durable):
+		return nil, errors.New("-rtt does not apply to the single servers of -rpc and -durable")
+	case b.single && b.baseline != "":
+		return nil, errors.New("-single and -baseline exclude each other")
+	case b.leaseReads && (b.rpc || b.latency):
+		return nil, errors.New("-lease-reads does not apply to -rpc or -latency")
+	case b.profiles != "" && b.plan.Length < time.Second:
+		return nil, errors.New("-profile needs a -time of at least 1s")
+	}
+	return b, b.choose(*only, *servers)
+}
+
+const maxRate = 1_000_000 // arrivals per second
+
+func isRate(r float64) bool { return r >= 1 && r <= maxRate }
+
+func count(conditions ...bool) (n int) {
+	for _, holds := range conditions {
+		if holds {
+			n++
+		}
+	}
+	return n
+}
+
+// setLatencyDefaults changes the defaults that differ with -latency.
+func (b *benchmark) setLatencyDefaults(flags *flag.FlagSet) {
+	given := map[string]bool{}
+	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	if !given["time"] {
+		b.plan.Length = 800 * time.Millisecond
+	}
+	if !given["warm"] {
+		b.plan.Warm = 100 * time.Millisecond
+	}
+	b.heavyShare = 0.7
+	if b.durable {
+		b.heavyShare = 0.5
+	}
+	switch {
+	case given["writes"]:
+		b.lightWrites = b.writes
+	case b.durable:
+		b.writes, b.lightWrites = 1, 1
+	default:
+		b.lightWrites = 0.3 // for enough writes to have a 99th percentile
+	}
+	if !given["callers"] {
+		b.callers = 128 + int(96*milliseconds(b.rtt+b.fsync))
+	}
+	b.connections = b.callers
+}
+
+// partNames returns the names that -only accepts.
+func (b *benchmark) partNames() (names []string) {
+	if b.shards {
+		return []string{"scaling", "moves"}
+	}
+	for _, r := range b.knownRows() {
+		names = append(names, r.name())
+	}
+	if b.rpc || b.single || b.latency {
+		return names
+	}
+	return append(names, "catch-up", "failover")
+}
+
+func (b *benchmark) knownRows() []row {
+	isFollower := func(r row) bool { return r.follower }
+	switch {
+	case b.durable:
+		return slices.DeleteFunc(latencyRows(), isFollower)
+	case b.rpc:
+		return rpcRows()
+	case b.latency:
+		return latencyRows()
+	case b.single:
+		return slices.DeleteFunc(allRows(), isFollower)
+	}
+	return allRows()
+}
+
+// choose applies -only and -servers.
+func (b *benchmark) choose(only, servers string) error {
+	parts, partsErr := subset("-only", only, b.partNames())
+	known := []string{"weensydb", "etcd"}
+	if b.durable {
+		known = []string{"weensydb", "valkey"}
+	} else if b.latency {
+		known = append(known, "leases")
+	}
+	systems, systemsErr := subset("-servers", servers, known)
+	if err := errors.Join(partsErr, systemsErr); err != nil {
+		return err
+	}
+	b.rows = slices.DeleteFunc(b.knownRows(), func(r row) bool { return !slices.Contains(parts, r.name()) })
+	b.withOurs = slices.Contains(systems, "weensydb")
+	b.withLeases = slices.Contains(systems, "leases")
+	b.withValkey = slices.Contains(systems, "valkey")
+	b.scaling, b.moves = b.withOurs && slices.Contains(parts, "scaling"), b.withOurs && slices.Contains(parts, "moves")
+	compares := len(b.rows) > 0 || b.scaling
+	b.withEtcd = slices.Contains(systems, "etcd") && compares && b.baseline == "" && !b.single
+	b.catchUp = b.withOurs && slices.Contains(parts, "catch-up")
+	b.failover = b.withOurs && slices.Contains(parts, "failover")
+	hasOurRows := b.withOurs && len(b.rows) > 0
+	if b.baseline != "" && !hasOurRows {
+		return errors.New("-baseline needs weensydb and a row of the comparison, and does not apply to -shards")
+	}
+	if !b.withOurs && !b.withLeases && !b.withEtcd && !b.withValkey {
+		return errors.New("catch-up, failover and shards are measured only for weensydb")
+	}
+	return nil
+}
+
+// subset splits a comma-separated list of known names. The empty list stands for all.
+func subset(flag, list string, known []string) ([]string, error) {
+	if list == "" {
+		return known, nil
+	}
+	names := strings.Split(list, ",")
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return nil, fmt.Errorf("%s: %q is not one of %s", flag, name, strings.Join(known, ", "))
+		}
+	}
+	return names, nil
+}

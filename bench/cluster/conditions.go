@@ -19,6 +19,7 @@ func (b *benchmark) slowNetwork() (stop func(), err error) {
 	if b.network, err = slow.StartNetwork(b.rtt); err != nil {
 		return nil, err
 	}
+	b.notePriority("proxy", b.network.Prioritize())
 	echoes := min(max(int(b.plan.Length/b.rtt/2), 3), 200)
 	if b.measuredRTT, err = b.network.TimeRoundTrip(echoes); err != nil {
 		b.network.Close()
@@ -38,6 +39,7 @@ func (b *benchmark) slowDisk() (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
+	b.notePriority("slow disk", disk.Prioritize())
 	took, err := rival.TimeSync(disk.Dir)
 	if err != nil {
 		disk.Close()
@@ -47,6 +49,12 @@ func (b *benchmark) slowDisk() (stop func(), err error) {
 	fmt.Fprintf(b.out, "\nThe data is on a FUSE file system that extends each fsync to %v. Measured write and fdatasync of 4 KiB: %.2f ms.\n",
 		b.fsync, milliseconds(took))
 	return disk.Close, nil
+}
+
+func (b *benchmark) notePriority(helper string, err error) {
+	if err != nil {
+		fmt.Fprintf(b.out, "\nThe %s has no real-time priority (%v), so its delay grows when the CPUs are busy.\n", helper, err)
+	}
 }
 
 func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }

@@ -71,7 +71,7 @@ func serveDisk(c config) error {
 	server, err := fs.Mount(c.Mount, node, &fs.Options{
 		EntryTimeout: &forever,
 		AttrTimeout:  &forever,
-		MountOptions: fuse.MountOptions{FsName: "slow", DirectMount: os.Getuid() == 0},
+		MountOptions: fuse.MountOptions{FsName: "slow", DisableXAttrs: true, DirectMount: os.Getuid() == 0},
 	})
 	if err != nil {
 		return err
@@ -141,14 +141,13 @@ func (n *slowNode) slowly(sync func() syscall.Errno) syscall.Errno {
 	end := time.Now().Add(n.sync)
 	errno := sync()
 	n.syncs.Add(1)
-	sleepUntil(end)
-	return errno
-}
-
-// sleepUntil blocks the thread: the runtime's timers can be a millisecond late.
-func sleepUntil(t time.Time) {
-	for left := time.Until(t); left > 0; left = time.Until(t) {
-		wait := unix.NsecToTimespec(int64(left))
-		unix.Nanosleep(&wait, nil) // interrupted: look at the clock again
+	if errno != 0 {
+		return errno
 	}
+	timer, err := NewTimer()
+	if err != nil {
+		return fs.ToErrno(err)
+	}
+	defer timer.Close()
+	return fs.ToErrno(timer.SleepUntil(end))
 }

@@ -8,6 +8,7 @@ package slow
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -16,6 +17,9 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/prometheus/procfs"
+	"golang.org/x/sys/unix"
 )
 
 // helperVariable is the environment variable that holds a helper's config, as JSON.
@@ -88,6 +92,17 @@ func (h *helper) ask(question string) (string, error) {
 	}
 	line, err := h.stdout.ReadString('\n')
 	return strings.TrimSpace(line), err
+}
+
+// Prioritize gives the helper a real-time priority, which needs root. Otherwise it waits for a CPU
+// like any process, and busy servers lengthen its delays.
+func (h *helper) Prioritize() error {
+	threads, err := procfs.AllThreads(h.PID())
+	for _, thread := range threads {
+		attributes := unix.SchedAttr{Policy: unix.SCHED_RR, Priority: 1}
+		err = cmp.Or(err, unix.SchedSetAttr(thread.PID, &attributes, 0))
+	}
+	return err
 }
 
 // PID returns the ID of the helper process.

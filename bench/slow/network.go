@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"time"
 
+	"weensydb/internal/rawsock"
 	"weensydb/load"
 )
 
@@ -140,8 +141,8 @@ const (
 // forward copies one direction of a connection. It keeps reading while earlier data is in flight.
 func forward(from, to *net.TCPConn, delay time.Duration) {
 	inFlight := make(chan segment, maxInFlight)
-	go receive(from, inFlight, delay)
-	if err := deliver(inFlight, to); err != nil {
+	go receive(rawsock.Wrap(from), inFlight, delay)
+	if err := deliver(inFlight, rawsock.Wrap(to)); err != nil {
 		from.Close()
 		for range inFlight { // until receive has returned
 		}

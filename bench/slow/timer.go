@@ -4,16 +4,19 @@ package slow
 
 import (
 	"os"
+	"syscall"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
 // A Timer lets one goroutine sleep with the precision of the kernel, without blocking a thread.
 // In an idle process, the runtime's timers round up to a millisecond.
+// Its system calls bypass the scheduler, for the reason given in package rawsock.
 type Timer struct {
-	fd   int
-	file *os.File // fd, in the runtime's poller
+	file *os.File // a timerfd, in the runtime's poller
+	raw  syscall.RawConn
 }
 
 // NewTimer returns a Timer, which must be closed.
@@ -22,21 +25,27 @@ func NewTimer() (*Timer, error) {
 	if err != nil {
 		return nil, os.NewSyscallError("timerfd_create", err)
 	}
-	return &Timer{fd, os.NewFile(uintptr(fd), "timerfd")}, nil
+	file := os.NewFile(uintptr(fd), "timerfd")
+	raw, _ := file.SyscallConn() // it fails only for a nil file
+	return &Timer{file, raw}, nil
 }
 
 // SleepUntil returns when end has passed.
 func (t *Timer) SleepUntil(end time.Time) error {
-	left := time.Until(end)
-	if left <= 0 {
-		return nil
+	var errno syscall.Errno
+	// The descriptor is never read: the poller is edge-triggered, and setting the timer resets it.
+	err := t.raw.Read(func(fd uintptr) (done bool) {
+		left := time.Until(end)
+		if left <= 0 {
+			return true
+		}
+		setting := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(left))}
+		_, _, errno = unix.RawSyscall6(unix.SYS_TIMERFD_SETTIME, fd, 0, uintptr(unsafe.Pointer(&setting)), 0, 0, 0)
+		return errno != 0
+	})
+	if errno != 0 {
+		return os.NewSyscallError("timerfd_settime", errno)
 	}
-	setting := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(left))}
-	if err := unix.TimerfdSettime(t.fd, 0, &setting, nil); err != nil {
-		return os.NewSyscallError("timerfd_settime", err)
-	}
-	var expirations [8]byte
-	_, err := t.file.Read(expirations[:])
 	return err
 }
 

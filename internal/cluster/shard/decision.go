@@ -11,6 +11,10 @@ import (
 type decision struct {
 	name  string
 	votes []vote
+
+	// These are not logged.
+	readOnly bool   // no promise changes an item
+	sent     func() // is called whenever the outcome has been sent to all participants; may be nil
 }
 
 // A vote is a participant's promise.
@@ -48,6 +52,9 @@ func (c *coordinator) tell(d decision, outcome kind) (acknowledged bool) {
 				calls = append(calls, c.start(to, &message{kind: outcome, promise: promise{d.name, v.position}, numbers: after}))
 			}
 		}
+		if d.sent != nil {
+			d.sent()
+		}
 		acknowledged = true
 		for _, pending := range calls {
 			status := c.finish(pending).status
@@ -72,7 +79,8 @@ const forgetBatch = 256
 func (c *coordinator) commit(d decision) {
 	c.live[d.name] = true
 	flaw := c.config.Without
-	if flaw != EarlyCommit && !c.confirm() || !c.tell(d, commitKind) && flaw != EarlyForget {
+	mayTell := d.readOnly || flaw == EarlyCommit || c.confirm()
+	if !mayTell || !c.tell(d, commitKind) && flaw != EarlyForget {
 		delete(c.live, d.name)
 	} else if c.forgotten = append(c.forgotten, store.Annotation(d.name, nil)); len(c.forgotten) == forgetBatch {
 		c.forget()

@@ -7,9 +7,15 @@
 // # Transactions
 //
 // The coordinator runs two-phase commit with presumed abort. It first locks the transaction's keys in its
-// own memory, so attempts never conflict on a participant, and cannot deadlock. The other shards prepare
-// their parts in parallel. Shard 0 then executes the whole transaction with their outcomes, and logs the
-// decision in the same record. If the client only prepares, the decision is an effect of that promise.
+// own memory, so attempts cannot deadlock. The other shards prepare their parts in parallel, which takes a
+// round trip and a round. Shard 0 then executes the whole transaction with their outcomes, and logs the
+// decision in the same record. The client is answered after that round. If it only prepares, the decision
+// is an effect of that promise.
+//
+// Attempts on a key are pipelined: the coordinator unlocks the keys once it has sent the outcome, so the next
+// prepare follows that on the same channel. If the outcome is lost or delayed, rule 7 refuses the prepare,
+// and the attempt is repeated. Pipelining leaves a key no time for other requests, so a participant forbids
+// it in its vote if one has recently waited. The keys then stay locked until the outcome is acknowledged.
 //
 // # Moves, flushes and backups
 //
@@ -29,7 +35,9 @@
 //
 //  1. A shard executes a request only if it owns its slots and none is held, checked under the stripe
 //     locks. A Splitter's catalog is a hint.
-//  2. No vote, decision, presumed abort or catalog leaves a shard before its round completes.
+//  2. No vote, decision, presumed abort or catalog leaves a shard before its round completes. The exception is
+//     a decision whose promises only read. They are needed only until shard 0 has executed the transaction,
+//     and their commit changes no item, so it does no harm if the decision is lost.
 //  3. A window is answered when all of its parts are. A request is reported as not executed only if it has
 //     had no effect and will have none.
 //  4. Each attempt has a new name, and commits only with every vote.

@@ -98,7 +98,9 @@ type wait struct {
 // awaitPromise completes t when res.Holder has ended. The client cannot cancel that. If the coordinator
 // is slow, the request returns to its Splitter, which sets the limit.
 func (l *Leader) awaitPromise(res *store.Result, t *backend.Ticket) bool {
-	w := &wait{deadline: l.config.Now() + l.config.Wait/10}
+	now := l.config.Now()
+	l.participant.contention.mark(res.Holder.Keys, now+l.config.Wait/5)
+	w := &wait{deadline: now + l.config.Wait/10}
 	w.Ended = func(inVain bool) {
 		if !inVain {
 			res.Status = backend.Unblocked

@@ -141,7 +141,7 @@ type reply struct {
 	numbers store.Numbers
 	version uint64
 	held    bool
-	more    bool   // the export or the tidying continues
+	more    bool   // the export or the tidying continues; a vote allows pipelining, which 0.3.0 never does
 	number  uint64 // a session; the bytes that were not imported; or Report.Unsettled
 	data    []byte // a vote, a batch or a catalog
 	sizes   []size

@@ -21,6 +21,7 @@ type participant struct {
 	listedUntil atomic.Int64 // by Config.Now
 	movingUntil atomic.Int64 // likewise, for Report.Moving
 	announced   uint64       // a version; only for the scheduler
+	contention  contention
 
 	// mu guards the next five. Holds, reservations and installs lock it for writing, and all other messages for reading.
 	mu       sync.RWMutex
@@ -110,6 +111,7 @@ func (p *participant) handle(m *message) (r reply) {
 	case m.kind == recallKind:
 		r.data = p.table.Annotation(CatalogKey)
 	case m.kind == prepareKind:
+		r.more = !p.contention.affects(m.tx, p.config.Now())
 		r.data = p.prepare(m.tx, m.large)
 	case m.kind == commitKind, m.kind == abortKind:
 		r.status = p.settle(m)

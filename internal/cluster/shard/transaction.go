@@ -16,10 +16,12 @@ type transaction struct {
 	request
 	whole *store.Request // a Transact
 	span  store.Span
-	keys  []string
-	large bool // a participant has more values than smallVote
+	keys  []string // that it has locked
+	large bool     // a participant has more values than smallVote
 
 	lacked int // bytes of values that participants have withheld from the last attempt for that reason
+
+	mayPipeline bool // all participants of the last attempt allow it
 }
 
 // fits reports whether the client has room for the values that participants have withheld.
@@ -108,11 +110,11 @@ func (t *transaction) touches(slots *slot.Set) bool {
 	return slots != nil && slices.ContainsFunc(t.keys, func(key string) bool { return slots.HasKey([]byte(key)) })
 }
 
-// transact keeps the keys locked until the participants have settled. Requests that wait for those
-// promises therefore have a round before the next attempt on their keys.
+// transact keeps the keys locked until the outcome has been sent or, unless all participants allow
+// pipelining, until they have acknowledged it.
 func (c *coordinator) transact(r request) {
 	t := newTransaction(r)
-	defer c.unlock(t.keys...)
+	defer c.unlockKeys(t)
 	queued := slices.ContainsFunc(t.keys, func(key string) bool { return c.queues[key] != nil })
 	done := c.lock(r.arrival+4*c.config.Wait, t.keys...) && c.retry(max(r.arrival+c.config.Wait-c.now(), c.config.Wait/50), func() bool {
 		if queued && !c.stopped && c.execute(t, nil) { // it is a repetition, or a client's promise holds a key now
@@ -125,6 +127,12 @@ func (c *coordinator) transact(r request) {
 	if !done {
 		c.refuse(r, backend.Unavailable)
 	}
+}
+
+// unlockKeys may be called more than once.
+func (c *coordinator) unlockKeys(t *transaction) {
+	c.unlock(t.keys...)
+	t.keys = nil
 }
 
 // converge repeats attempts while they correct guesses or find large values, and reports whether it has answered.
@@ -216,6 +224,10 @@ func (c *coordinator) attempt(t *transaction) (answered bool) {
 	}
 	answered = c.execute(t, &t.span)
 	_, pending, _ := c.local.table.Promise(t.whole.Tx.Name)
+	d.readOnly = t.partsOnlyRead()
+	if answered && t.mayPipeline {
+		d.sent = func() { c.unlockKeys(t) }
+	}
 	if answered {
 		t.answer()
 	}
@@ -231,17 +243,31 @@ func (c *coordinator) attempt(t *transaction) (answered bool) {
 	return answered
 }
 
+// partsOnlyRead reports whether the steps on shards other than 0 have changed nothing.
+func (t *transaction) partsOnlyRead() bool {
+	for i := range t.span.Steps {
+		req, step := t.whole.Tx.Requests[i], &t.span.Steps[i]
+		req.MayWin = step.Outcome.WonNow // every mg may win, but few do
+		if step.Foreign != [2]bool{} && backend.HasEffects(&req) {
+			return false
+		}
+	}
+	return true
+}
+
 // gatherVotes prepares all parts, and puts their outcomes into the span. It reports false if a shard is unavailable.
 func (c *coordinator) gatherVotes(t *transaction, d *decision) (reached bool) {
 	parts := t.divide(c.catalog, d.name)
 	for _, p := range parts {
 		p.call = c.start(p.shard, &message{kind: prepareKind, tx: &p.tx, large: t.large})
 	}
-	reached, t.lacked = true, 0
+	reached, t.lacked, t.mayPipeline = true, 0, true
 	res := results.Get().(*store.Result)
 	defer recycle(res)
 	for _, p := range parts {
-		in := backend.Decoder(c.finish(p.call).data)
+		r := c.finish(p.call)
+		t.mayPipeline = t.mayPipeline && r.more
+		in := backend.Decoder(r.data)
 		p.tx.Outcomes = make([]store.Outcome, len(p.steps))
 		if codeVote(&in, &p.tx, res); in.Bad {
 			reached = reached && c.config.Without == MissingVote

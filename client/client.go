@@ -26,6 +26,7 @@ type Client struct {
 	leader  *handshake.Tracker
 	shards  atomic.Pointer[shardRouter] // nil without shards, or with one address
 	breaker *breaker                    // nil outside a Fleet
+	spares  chan waitConn               // see offer
 
 	// idleCalls is not shared with other Clients, because the channels and timers of calls
 	// cannot pass between the bubbles of package testing/synctest.
@@ -76,7 +77,7 @@ func (cl *Client) startPool(first *conn) {
 }
 
 func newClient(c Config) *Client {
-	cl := &Client{config: &c, callQueue: newCallQueue(context.Background())}
+	cl := &Client{config: &c, callQueue: newCallQueue(context.Background()), spares: make(chan waitConn)}
 	cl.leader = c.handshake().Track(c.Addr, c.Timeout)
 	return cl
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -17,19 +18,25 @@ import (
 func (t network) Life() context.Context { return t.life }
 
 // Coordinate asks over the shared connections first, where nothing may wait, and only if
-// its turn has not come yet over one of its own. If that breaks it begins anew.
+// its turn has not come yet over one of its own. If that breaks it begins anew. A lock
+// request skips the first step if a spare connection is available.
 func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination) (_ Answer, err error) {
 	defer hook.Start(ctx, t.config.Hook, r.Op.String(), r.Names...).End(&err)
 	at := *r
 	at.Wait = 0
 	tried := false // an answer was lost: whatever fails now, r may have happened
 	for retry := handshake.NewBackoff(firstPause, maxPause); ; {
-		a, err := t.atOnce(ctx, &at, tried)
-		if r.Wait == 0 || !errors.Is(err, ErrBusy) {
-			return a, err
+		var a Answer
+		if n, ok := t.takeSpare(ctx, r); ok {
+			a, err = t.waitOn(ctx, patience, n, r)
+		} else {
+			a, err = t.atOnce(ctx, &at, tried)
+			if r.Wait == 0 || !errors.Is(err, ErrBusy) {
+				return a, err
+			}
+			tried = errors.Is(err, ErrUnknownOutcome)
+			a, err = t.wait(ctx, patience, r)
 		}
-		tried = errors.Is(err, ErrUnknownOutcome)
-		a, err = t.wait(ctx, patience, r)
 		tried = tried || errors.Is(err, ErrUnknownOutcome)
 		failover := t.isFailover(err) || isUnavailable(err) || errors.Is(err, ErrShardUnavailable)
 		if failover {
@@ -77,16 +84,28 @@ func (t network) atOnce(ctx context.Context, r *wire.Coordination, tried bool) (
 	return a, err
 }
 
-// wait carries out r on a connection of its own, which ends with the answer. To leave it
-// ends its side of the connection: then the server ends the wait, and answers truly.
+// wait carries out r on a new connection.
 func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answer, error) {
-	c := t.newCoordination(ctx, r, false)
-	defer c.release()
 	n, err := t.connect(ctx, waitRoom)
 	if err != nil {
 		return Answer{}, err
 	}
-	defer n.Close()
+	return t.waitOn(ctx, patience, waitConn{n, time.Now().Add(spareFor)}, r)
+}
+
+// waitOn carries out r on n, which it then closes or offers as a spare. To leave, it ends its
+// side of the connection: the server then ends the wait, and reports the true outcome.
+func (t network) waitOn(ctx, patience context.Context, n waitConn, r *wire.Coordination) (_ Answer, err error) {
+	c := t.newCoordination(ctx, r, false)
+	defer c.release()
+	defer func() {
+		interruption := cmp.Or(ctx.Err(), patience.Err(), t.life.Err(), n.link.Replaced.Err())
+		if err == nil && interruption == nil && usesSpares(r) {
+			go t.offer(n)
+		} else {
+			n.Close()
+		}
+	}()
 	if differ(c.database, n.database) {
 		return Answer{}, ErrLost
 	}

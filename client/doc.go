@@ -65,9 +65,9 @@
 // the change of leader.
 //
 // A request that waits for a lock or a message gets its own connection (coordinate.go), because it
-// would block the requests behind it. The rest of the code for locks and mailboxes (mutex.go,
-// grant.go, election.go, mailbox.go) uses a [Coordinator], and is shared with the embedded
-// database.
+// would block the requests behind it. Lock requests reuse it for a second (spare.go). The rest of
+// the code for locks and mailboxes (mutex.go, grant.go, election.go, mailbox.go) uses a
+// [Coordinator], and is shared with the embedded database.
 //
 // # Limits on replies
 //

@@ -45,6 +45,7 @@ func (s *Session) canResume() bool {
 func (s *Session) resume() {
 	ended := s.blocked
 	s.blocked = notBlocked
+	s.routing.prove()
 	switch ended {
 	case forResult:
 		s.collect()

@@ -121,13 +121,14 @@ func (w *sentWindow) fail(status store.Status) { w.Deliver(w.ticket, nil, false,
 type fakeTerm struct {
 	*backend.Term
 	router *fakeRouter
+	lease  fakeLease
 	cutOff chan struct{}
 	final  atomic.Uint64 // the last completed round, once it is deposed
 }
 
 func (r *fakeRouter) lead() *fakeTerm {
 	t := &fakeTerm{router: r, cutOff: make(chan struct{})}
-	t.Term = &backend.Term{Router: r, Callers: backend.NewCallers(t.cutOff), Engine: executorBackend{r.log}, Completed: func() uint64 {
+	t.Term = &backend.Term{Router: r, Callers: backend.NewCallers(t.cutOff), Engine: executorBackend{r.log}, Reader: &t.lease, Completed: func() uint64 {
 		if final := t.final.Load(); final != 0 {
 			return final
 		}
@@ -216,3 +217,21 @@ func (c *routedClient) wantEnd(last string) {
 }
 
 func (*fakeRouter) Sharded() bool { return false }
+
+// A fakeLease answers gets with a miss while it is valid.
+type fakeLease struct {
+	valid  bool
+	proofs int // that were asked for
+}
+
+func (l *fakeLease) Prove(uint64) backend.Proof {
+	l.proofs++
+	if l.valid {
+		return backend.ByLease
+	}
+	return backend.Unproven
+}
+
+func (*fakeLease) Read(_ backend.Proof, _ *store.Request, res *store.Result) {
+	res.Outcome, res.Position = store.Outcome{Status: store.NotFound}, 0
+}

@@ -11,6 +11,7 @@ import (
 type routing struct {
 	term     *backend.Term // whose rounds the barriers of the output count, or nil
 	direct   bool          // the session has entered term for this turn
+	proof    backend.Proof // for this turn, in which no further input arrives
 	relative bool          // the TTLs in op count from backend.Origin
 	delayed  bool          // a window has waited for a leader since the input was last empty
 	shed     bool          // the wait of op has been given up to free memory
@@ -50,7 +51,7 @@ func (r *routing) origin(e *env, now int64) int64 {
 // and is aborted if that can no longer happen.
 func (r *routing) enterTerm(s *Session) {
 	if r.term != nil {
-		r.direct = r.term.Enter()
+		r.tryEnter()
 		if r.direct {
 			return
 		}
@@ -67,7 +68,20 @@ func (r *routing) enterTerm(s *Session) {
 	}
 	r.term = s.env.router.Term()
 	if r.term != nil {
-		r.direct = r.term.Enter()
+		r.tryEnter()
+	}
+}
+
+func (r *routing) tryEnter() {
+	r.direct = r.term.Enter()
+	r.prove()
+}
+
+// prove reads the lease's clock once for a whole pipeline. It is called again after each wait, because
+// the reads that follow must take effect after the request that has waited.
+func (r *routing) prove() {
+	if r.direct {
+		r.proof = r.term.Reader.Prove(0)
 	}
 }
 
@@ -100,7 +114,7 @@ func (r *routing) route(s *Session) reason {
 		return notSent(&s.res, backend.NoLeader)
 	}
 	if r.direct && !r.relative {
-		done, executed := r.term.Try(&s.op, &s.res, s.ticket)
+		done, executed := r.term.Try(r.proof, &s.op, &s.res, s.ticket)
 		if executed {
 			return resultOrWait(done)
 		}

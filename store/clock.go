@@ -76,7 +76,7 @@ func (t *Table) applyResetLocked(from, to int64, position uint64) (expiring int)
 	floor := t.floor.Load()
 	for i := range t.stripes {
 		s := &t.stripes[i]
-		s.newest = position
+		s.reveal(position)
 		s.between(t.arena, 0, 1<<tagBits, func(slot int, v *view) {
 			if v.expired(from) {
 				s.bury(t.arena, slot, v)

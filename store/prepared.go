@@ -136,7 +136,7 @@ func (t *Table) release(p *Prepared, position uint64, end []Effect, now int64) (
 	for _, key := range p.Keys {
 		i, _ := t.place([]byte(key))
 		s := &t.stripes[i]
-		s.newest = max(s.newest, position) // a read reveals the end, even if that has not changed its key
+		s.reveal(position) // a read reveals the end, even if that has not changed its key
 		if delete(s.holders, key); len(s.holders) == 0 {
 			s.holders = nil
 		}

@@ -10,6 +10,7 @@ type stripe struct {
 	index      index
 	log        log
 	newest     uint64               // position of the newest change of any key in it
+	released   uint64               // of the newest change that a hit reveals, although its item is older
 	holders    map[string]*Prepared // of the keys that a prepared transaction holds; nil if there are none
 	schedule   schedule
 	counters   Counters

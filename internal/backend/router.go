@@ -46,14 +46,18 @@ type Term struct {
 	Router
 	*Callers // CutOff is closed when the leader is deposed
 	Engine   Backend
+	Reader   Reader
 
 	// Completed returns the last completed round of this leadership. A later one confirms nothing.
 	Completed func() uint64
 }
 
 // Try is Execute on the engine, for a caller that has entered. Unless ok is set, nothing has
-// happened, and the Router must execute req.
-func (t *Term) Try(req *store.Request, res *store.Result, ticket *Ticket) (done, ok bool) {
+// happened, and the Router must execute req. proof was obtained after req had arrived.
+func (t *Term) Try(proof Proof, req *store.Request, res *store.Result, ticket *Ticket) (done, ok bool) {
+	if TryRead(t.Reader, proof, req, res) {
+		return true, true
+	}
 	if req.Lock != nil && req.Lock.Wait > 0 {
 		return false, false
 	}
@@ -69,7 +73,7 @@ func (t *Term) Try(req *store.Request, res *store.Result, ticket *Ticket) (done,
 // Execute implements Backend.
 func (t *Term) Execute(req *store.Request, res *store.Result, ticket *Ticket) bool {
 	if t.Enter() {
-		done, ok := t.Try(req, res, ticket)
+		done, ok := t.Try(t.Reader.Prove(0), req, res, ticket)
 		if t.Leave(); ok {
 			return done
 		}

@@ -47,6 +47,10 @@ type Config struct {
 	ElectionTimeout time.Duration // 0: DefaultElectionTimeout
 	DrainTimeout    time.Duration
 
+	// LeaseClock enables lease reads, for which ElectionTimeout must pass CheckLeaseTimeout. It is
+	// uptime.Now, except in simulations.
+	LeaseClock func() time.Duration
+
 	Engine engine.Config
 	Server server.Config // without Backend
 
@@ -160,6 +164,7 @@ func (n *Node) assemble() (err error) {
 	c := &n.config
 	n.replica, err = replica.New(replica.Config{
 		ID: n.identity.Node, Memory: c.Engine.Memory, MaxVersion: group.MaxVersion, Timeout: c.ElectionTimeout,
+		Lease: group.LeaseLength, LeaseClock: c.LeaseClock,
 		Now: func() time.Duration { return time.Since(n.began) }, Seed: rand.Uint64(),
 		Storage: n.storage, Host: host{n}, Logger: n.logger, Wake: n.wake,
 		Notes: func(entry []byte, round uint64, room int) []byte { return n.router.Notes(entry, round, room) },

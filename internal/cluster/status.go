@@ -47,6 +47,7 @@ type NodeStatus struct {
 	Changing bool `json:"changing"`
 
 	Ready    bool   `json:"ready"`
+	Lease    bool   `json:"lease"`  // it leads, and has a valid lease for reads
 	Leader   uint64 `json:"leader"` // that it follows, or 0
 	Term     uint64 `json:"term"`
 	Commit   uint64 `json:"commit"`   // the last entry that it knows to be committed
@@ -76,6 +77,7 @@ type NodeStatus struct {
 	LeaderChanges     uint64 `json:"leader_changes"` // that it saw
 	Rebuilds          uint64 `json:"rebuilds"`       // of its Table, after it was deposed
 	Rounds            uint64 `json:"rounds"`         // that it completed as the leader
+	LeaseReads        uint64 `json:"lease_reads"`    // keys that it read under a lease, without a round
 	SnapshotsSent     uint64 `json:"snapshots_sent"`
 	SnapshotsReceived uint64 `json:"snapshots_received"`
 	Relays            int64  `json:"relays"` // open client connections that it relays

@@ -137,15 +137,8 @@ func (w *tableWorker) lead(at group.Cursor) {
 	w.setLeading(true)
 	w.engine.Start(at.Position)
 	w.term, w.endTerm = context.WithCancel(n.life)
-	table, rounds := w.engine.Table(), n.replica.Rounds()
 	leader := w.startShardLeader()
-	n.router.Lead(at.Term, leaderBackend{w.engine, w, leader.Leader}, func(witness uint64, req *store.Request, res *store.Result) {
-		if table.Execute(req, req.Now, res); rounds.Witnessed(witness, table, res.Position) {
-			res.Position = 0
-		} else {
-			res.Position = rounds.Barrier(res.Position)
-		}
-	}, leader)
+	n.router.Lead(at.Term, leaderBackend{w.engine, w, leader.Leader}, reader{n.replica.Rounds(), w.engine}, leader)
 	w.leader.Store(leader)
 }
 

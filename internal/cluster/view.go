@@ -136,6 +136,7 @@ func (n *Node) Status() NodeStatus {
 		Items: stats.Items, Memory: n.config.Engine.Memory, DiskFull: n.storage.Full(),
 		Release: version.String(), MaxVersion: group.MaxVersion,
 		Keys: n.config.Key.Fingerprints(), Users: n.config.Server.Guard.UsersDigest(),
+		Lease: n.replica.Rounds().Leased(), LeaseReads: n.replica.Rounds().LeaseReads(),
 		SnapshotsSent: n.snapshots.sent.Load(), Relays: n.front.Counters().Relays,
 	}
 	s.Ready = s.Error == ""

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 )
@@ -20,9 +21,16 @@ const RoutingVersion = 3
 // ShardsVersion is the first format version in which shards can be enabled.
 const ShardsVersion = 4
 
+// LeaseVersion is the first format version in which every voter keeps the promises that a leader's lease
+// depends on. LeaseLength is their duration, and a part of the format.
+const (
+	LeaseVersion = 5
+	LeaseLength  = 500 * time.Millisecond
+)
+
 // MaxVersion is the newest format version that this program reads and writes. Only the test of
 // an upgrade changes it.
-var MaxVersion = ShardsVersion
+var MaxVersion = LeaseVersion
 
 // MovesVersion is the first format version in which a member can change its address.
 const MovesVersion = 3

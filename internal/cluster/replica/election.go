@@ -96,6 +96,9 @@ func (r *Replica) setRole(role raft.StateType, leader uint64) {
 		r.depose()
 		r.failRequests()
 	}
+	if role == raft.StateLeader && r.role != role {
+		r.countOwnPromise()
+	}
 	if role == raft.StateCandidate && r.role != role {
 		r.counts.Elections++
 		r.campaignAt = r.now + r.between(r.config.Timeout/2)

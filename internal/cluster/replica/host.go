@@ -12,7 +12,7 @@ import (
 	"weensydb/store"
 )
 
-// Config configures a Replica. Every field but Notes and Without must be set.
+// Config configures a Replica. Every field but LeaseClock, Notes and Without must be set.
 type Config struct {
 	ID         uint64
 	Memory     int64 // the node's memory limit, in bytes
@@ -20,6 +20,11 @@ type Config struct {
 
 	// Timeout is the shortest election timeout. Heartbeats are sent ten times as often.
 	Timeout time.Duration
+
+	// Lease is the length of a promise, which is the same on all nodes. With a LeaseClock, the node serves
+	// reads under a lease while it leads. That clock is positive, and includes the time of a suspension.
+	Lease      time.Duration
+	LeaseClock func() time.Duration
 
 	Now     func() time.Duration // a monotonic clock
 	Seed    uint64               // of the election timeouts
@@ -34,7 +39,7 @@ type Config struct {
 	// Notes, which may be nil, appends to the entry of a sealed round. Optional notes may take room bytes.
 	Notes func(entry []byte, round uint64, room int) []byte
 
-	// Without breaks the rule with this number, to show that the simulation notices.
+	// Without breaks the rule with this number, or has a constant of flaw.go, to show that the simulation notices.
 	Without int
 }
 

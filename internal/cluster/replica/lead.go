@@ -21,6 +21,7 @@ type leadership struct {
 
 	flights flights
 	readers readQuorum
+	lease   lease
 }
 
 // leading reports whether rounds can complete.
@@ -36,6 +37,7 @@ func (r *Replica) beginLeadership() {
 		position = r.cursor.Index
 	}
 	r.rounds.begin(position, nextID)
+	r.dropLease()
 	r.config.Wake() // for the first round
 }
 
@@ -47,6 +49,7 @@ func (r *Replica) depose() {
 		r.complete(len(r.lead.flights.rounds))
 	}
 	r.lead.deposed = true
+	r.dropLease()
 	r.publishCommitted()
 	r.rounds.end()
 	r.config.Host.Deposed()

@@ -50,6 +50,7 @@ type Replica struct {
 	campaignAt time.Duration
 	leaderless int // ticks
 	retiring   bool
+	promise    promise
 
 	table      *store.Table // nil until a Load has finished
 	cursor     group.Cursor
@@ -89,6 +90,10 @@ func New(c Config) (*Replica, error) {
 		peers:       map[uint64]*peer{},
 	}
 	r.rounds.wake, r.rounds.eager = c.Wake, c.Without == 3
+	r.rounds.self, r.rounds.leaseClock = c.ID, c.LeaseClock
+	if c.Without != NoRestartPromise {
+		r.extendPromise()
+	}
 	r.rounds.open.Store(backend.Confirmed)
 	r.rounds.stable.Store(backend.Confirmed)
 	r.startRaft()
@@ -167,6 +172,7 @@ func (r *Replica) Receive(m *pb.Message) {
 				return
 			}
 			r.postponeElection()
+			r.acceptPromise(m)
 		case pb.MsgApp, pb.MsgSnap:
 			r.postponeElection()
 		case pb.MsgTimeoutNow:
@@ -174,19 +180,23 @@ func (r *Replica) Receive(m *pb.Message) {
 				return
 			}
 		case pb.MsgVoteResp:
+			r.countPromise(m)
 			if m.GetReject() && r.role == raft.StateCandidate { // the vote may be split
 				r.campaignAt = min(r.campaignAt, r.now+r.between(r.config.Timeout/8))
 			}
 		case pb.MsgHeartbeatResp:
 			r.noteProbe(r.peer(m.GetFrom()))
 			r.chooseReader(m)
+			r.acknowledgeLease(m)
 		}
 	}
 	if t := m.GetType(); t == pb.MsgHeartbeatResp || t == pb.MsgAppResp { // these prove both directions
 		p := r.peer(m.GetFrom())
 		p.seen, p.seenAt = true, r.now
 	}
-	r.step(m)
+	if !r.withhold(m) {
+		r.step(m)
+	}
 }
 
 // step ignores errors: they only say that the sender is not a member.
@@ -224,6 +234,7 @@ func (r *Replica) respond(responses []*pb.Message) {
 			r.step(m)
 		default:
 			r.tellCommit(m)
+			r.addLeaseField(m)
 			r.config.Host.Send(m)
 		}
 	}
@@ -250,7 +261,7 @@ func (r *Replica) Advance() (deadline time.Duration) {
 			r.config.Wake()
 			break
 		}
-		deadline = min(r.nextTick, r.advanceElection(), r.advanceRound(), r.advanceRead())
+		deadline = min(r.nextTick, r.advanceElection(), r.advancePromises(), r.advanceRound(), r.advanceRead())
 		r.advanceRequests()
 		r.advanceTransfer()
 		r.advanceTable()
@@ -278,6 +289,9 @@ func (r *Replica) tick() {
 	if len(r.pending) > 0 && r.now-r.pending[0].since > stallTimeouts*r.config.Timeout {
 		r.restartRaft("the disk does not complete writes")
 		return
+	}
+	if r.leading() {
+		r.tickLease()
 	}
 	r.raft.Tick()
 	r.drain()
@@ -318,6 +332,7 @@ func (r *Replica) drain() (worked bool) {
 				r.sendSnapshot(m)
 			case !r.redundant(m) && !r.needless(m):
 				r.trimProbe(m)
+				r.addLeaseField(m)
 				r.config.Host.Send(m)
 			}
 		}

@@ -17,8 +17,10 @@ const maxNumber = 1<<48 - 1<<24
 // open round; otherwise it refuses them. Round numbers rise across terms. It is safe for
 // concurrent use, and no method blocks.
 type Rounds struct {
-	wake  func()
-	eager bool // without rule 3
+	wake       func()
+	self       uint64 // the node's ID
+	leaseClock func() time.Duration
+	eager      bool // without rule 3
 
 	open     atomic.Uint64 // the number of the open round
 	stable   atomic.Uint64 // of the last completed one
@@ -26,7 +28,10 @@ type Rounds struct {
 	wakeAt   atomic.Int64  // the number of arrivals at which the Replica wants to be woken
 	full     atomic.Bool   // the leader's disk, or those that a quorum needs
 
-	committed atomic.Pointer[committedState] // nil unless reads can be Witnessed
+	// See proof.go.
+	committed  atomic.Pointer[committedState] // nil unless it leads
+	leaseEnd   atomic.Int64                   // by leaseClock, or 0
+	leaseReads atomic.Uint64
 
 	mu       lockcheck.Mutex // guards the rest
 	active   bool

@@ -43,7 +43,7 @@ func (r *Replica) resigning() bool {
 }
 
 func (r *Replica) startTransfer(wanted uint64) {
-	r.transfer = &transfer{wanted: wanted, deadline: r.now + r.config.Timeout}
+	r.transfer = &transfer{wanted: wanted, deadline: max(r.now, r.promisesEnd()) + r.config.Timeout}
 }
 
 // tickTransfer moves leadership away from a full disk.
@@ -84,7 +84,7 @@ func (r *Replica) advanceTransfer() {
 			r.endTransfer(fmt.Errorf("node %d did not take over in time", t.to))
 		}
 	case t.to == 0:
-		if r.leading() && !r.changingMembers() {
+		if r.leading() && !r.changingMembers() && r.now >= r.promisesEnd() {
 			t.to = r.successor(t.wanted)
 		}
 		if t.to == 0 && r.now > t.deadline {

@@ -21,7 +21,7 @@
 //
 //  1. A client has one window at a time, even with noreply.
 //  2. No result, including a cancellation, leaves the leader before its round completes. The exception
-//     is a read that the sending node has witnessed; see package replica.
+//     is a read that the sending node has witnessed, or that the leader's lease covers; see package replica.
 //  3. A channel has a lease: one election timeout from when the Leader sent the last heartbeat that
 //     the Sender has echoed. The Table checks it before it logs a change or a grant, under the lock
 //     that orders the request. Expiry ends the channel and its waits for good.

@@ -15,6 +15,7 @@ type job struct {
 	channel *Channel
 	number  uint64
 	head    head
+	proof   backend.Proof
 	in      backend.Codec // the requests after req
 	out     backend.Codec // the answer so far
 	count   int           // of results in out
@@ -96,6 +97,7 @@ func (ch *Channel) begin(number uint64, in backend.Codec, owned bool) {
 		in.Data = w.input
 	}
 	j.channel, j.number, j.in, j.workspace = ch, number, in, w
+	j.proof = j.prove()
 	j.out.Data = appendMessage(j.out.Data, answerKind, number)
 	w.job, w.ahead, w.res.Allowed, w.ticket.Impatient, w.ticket.Grant = j, 0, ch.allowed, j.head.impatient, nil
 	if len(j.head.prefixes) > 0 {
@@ -161,13 +163,21 @@ func (j *job) executeFirst() {
 	}
 }
 
-// read executes req if it is a witnessed Get that need not wait, and reports that.
-func (j *job) read() bool {
-	if !j.head.witnessed || j.req.Op != store.Get || j.waited {
-		return false
+// prove returns the proof of leadership for the reads of a window that has arrived.
+func (j *job) prove() backend.Proof {
+	if j.head.effects {
+		return backend.Unproven // its answer waits for a round anyway
 	}
-	j.channel.leader.config.Read(j.channel.node, &j.req, &j.res)
-	return !j.res.Status.Again() && j.res.Status != store.Elsewhere
+	var witness uint64
+	if j.head.witnessed {
+		witness = j.channel.node
+	}
+	return j.channel.leader.config.Reader.Prove(witness)
+}
+
+// read executes req if it is a Get with a proof that need not wait, and reports that.
+func (j *job) read() bool {
+	return !j.waited && backend.TryRead(j.channel.leader.config.Reader, j.proof, &j.req, &j.res)
 }
 
 // park lets the job wait for its ticket.

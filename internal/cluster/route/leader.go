@@ -21,15 +21,11 @@ type Engine interface {
 	WhenStable(round uint64, wake func())
 }
 
-// A Reader is Engine.Execute without a ticket, for a Get that a node has witnessed. The barrier is 0 if the
-// result needs no round.
-type Reader func(witness uint64, req *store.Request, res *store.Result)
-
 // LeaderConfig configures a Leader. No function blocks or calls the Leader.
 type LeaderConfig struct {
 	Engine    Engine
 	Completed func() uint64 // see backend.Term
-	Read      Reader
+	Reader    backend.Reader
 	Force     func()        // makes the open round an entry
 	NextID    func() ID     // never repeats
 	Commit    func() uint64 // see SenderConfig; only for foreign nodes

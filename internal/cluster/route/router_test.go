@@ -81,7 +81,7 @@ func run(t *testing.T, adjust func(*Config), test func(*rig)) {
 			adjust(&c)
 		}
 		r.leader, r.follower = New(c), New(follower)
-		r.leader.Lead(1, r.engine, r.read, nil)
+		r.leader.Lead(1, r.engine, plainReader{r.engine}, nil)
 		r.follower.SetWait(5 * timeout)
 		r.follower.SetLeader(1, 1)
 		synctest.Wait()
@@ -147,7 +147,19 @@ func (r *rig) want(status store.Status, c *backend.Call) *backend.Call {
 	return c
 }
 
-func (r *rig) read(_ uint64, req *store.Request, res *store.Result) { r.engine.Execute(req, res, nil) }
+// A plainReader accepts every witness.
+type plainReader struct{ *engine.Engine }
+
+func (plainReader) Prove(witness uint64) backend.Proof {
+	if witness == 0 {
+		return backend.Unproven
+	}
+	return backend.ByWitness
+}
+
+func (r plainReader) Read(_ backend.Proof, req *store.Request, res *store.Result) {
+	r.Execute(req, res, nil)
+}
 
 func (r *rig) direct(req store.Request) (res store.Result) {
 	r.engine.Execute(&req, &res, nil)
@@ -214,7 +226,7 @@ func TestWaiterOutlastsATransfer(t *testing.T) {
 		late := r.start(backend.Coordinate(ask))
 		time.Sleep(6 * time.Second)
 		r.leader.Resign()
-		r.leader.Lead(2, r.engine, r.read, nil)
+		r.leader.Lead(2, r.engine, plainReader{r.engine}, nil)
 		r.follower.SetLeader(1, 2)
 		if a := late().Request.Lock.Answer; a.Status != lock.Busy || time.Since(began).Round(time.Second) != 8*time.Second {
 			r.t.Errorf("a wait of 8 s ended after %v with %+v", time.Since(began), a)
@@ -313,7 +325,7 @@ func FuzzWindow(f *testing.F) {
 	defer e.Free()
 	f.Fuzz(func(_ *testing.T, window []byte) {
 		l := NewLeader(LeaderConfig{
-			Read:   func(_ uint64, req *store.Request, res *store.Result) { e.Execute(req, res, nil) },
+			Reader: plainReader{e},
 			Engine: e, Completed: e.Stable, Force: func() {}, NextID: func() ID { return ID{} }, Now: func() time.Duration { return 0 }, Wake: func() {}, Limit: 1 << 20,
 		})
 		l.Open(nullLink{}, Hello{}, 0).Receive(append(appendMessage(nil, windowKind, 1), window...))

@@ -44,7 +44,7 @@ type service struct {
 
 // Lead begins to serve this node's clients and the other nodes from an engine that has been started.
 // shard may be nil. The calls of Lead, Resign and Abort do not overlap.
-func (r *Router) Lead(term uint64, engine backend.Backend, read Reader, shard Shard) {
+func (r *Router) Lead(term uint64, engine backend.Backend, reader backend.Reader, shard Shard) {
 	s := &service{shard: shard, wakeup: make(chan struct{}, 1), closed: make(chan struct{}), users: backend.NewCallers(nil)}
 	if old := r.service.Load(); old != nil && old.leadership.term == term {
 		s.leadership = old.leadership
@@ -52,13 +52,13 @@ func (r *Router) Lead(term uint64, engine backend.Backend, read Reader, shard Sh
 		s.leadership = &leadership{term: term, stable: engine.Stable}
 		s.deposed, s.depose = context.WithCancel(context.Background())
 	}
-	s.term = &backend.Term{Router: cmp.Or[backend.Router](r.config.Gateway, r), Callers: backend.NewCallers(s.deposed.Done()), Engine: engine, Completed: s.completed}
+	s.term = &backend.Term{Router: cmp.Or[backend.Router](r.config.Gateway, r), Callers: backend.NewCallers(s.deposed.Done()), Engine: engine, Reader: reader, Completed: s.completed}
 	var executor Engine = engine
 	if shard != nil {
 		executor = shardEngine{engine, shard}
 	}
 	s.Leader = NewLeader(LeaderConfig{
-		Engine: executor, Read: read, Completed: s.completed, Force: r.config.Force, NextID: func() ID { return ID{term, r.channels.Add(1)} },
+		Engine: executor, Reader: reader, Completed: s.completed, Force: r.config.Force, NextID: func() ID { return ID{term, r.channels.Add(1)} },
 		Now: r.elapsed, Wake: func() { chans.Signal(s.wakeup) }, Limit: r.config.Limit, Budget: r.config.Budget, Commit: r.config.Commit,
 	})
 	go s.run(r.config.Timeout / 10)

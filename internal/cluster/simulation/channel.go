@@ -118,7 +118,7 @@ func (n *node) notes(entry []byte, round uint64, room int) []byte {
 
 func (n *node) startLeader(term uint64) {
 	n.resigned, n.leader = false, route.NewLeader(route.LeaderConfig{
-		Engine: engine{n}, Read: engine{n}.read, Completed: n.log.Stable, Force: n.log.Force, Limit: math.MaxInt, Without: n.run.Flaw,
+		Engine: engine{n}, Reader: engine{n}, Completed: n.log.Stable, Force: n.log.Force, Limit: math.MaxInt, Without: n.run.Flaw,
 		NextID: func() route.ID { n.channels++; return route.ID{Term: term, Sequence: n.channels} },
 		Now:    func() time.Duration { return n.now }, Wake: func() { n.woken = true },
 	})

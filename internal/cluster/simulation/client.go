@@ -351,14 +351,18 @@ func (n *node) coordinate(o *op, res *store.Result) {
 	}
 }
 
-// reply answers o when its round has completed, as a session does.
+// reply answers o when its round has completed, or at once under a lease, as a session does.
 func (n *node) reply(o *op) {
 	if o.done != nil {
 		n.calls = slices.DeleteFunc(n.calls, func(other *op) bool { return other == o })
 		o.done()
 		return
 	}
-	n.log.WhenStable(n.log.Barrier(o.position), func() {
+	var barrier uint64
+	if !n.proven(n.log.Prove(0), o) {
+		barrier = n.log.Barrier(o.position)
+	}
+	n.log.WhenStable(barrier, func() {
 		h, c := &n.run.history, &n.run.clients
 		o.returned, o.replied, h.term = h.event(), n.run.world.Now(), max(h.term, o.term)
 		n.calls = slices.DeleteFunc(n.calls, func(other *op) bool { return other == o })

@@ -24,5 +24,5 @@
 //
 // scenario.go sets up a run and judges it. node.go, network.go, host.go and disk.go surround the
 // replica. client.go and operator.go produce requests and administrative events, and channel.go and
-// routed.go the routed ones. history.go and model.go check the results.
+// routed.go the routed ones, and lease.go adds lease reads. history.go and model.go check the results.
 package simulation

@@ -47,6 +47,7 @@ type process struct {
 	replica  *replica.Replica // nil while the node is stopped, or has not joined
 	status   replica.Status   // after the last Advance
 	woken    bool
+	advanced time.Duration // when that was
 	deadline time.Duration // of the wake timer
 	syncing  int           // writes in the sync that is in progress
 
@@ -144,12 +145,14 @@ func (n *node) boot() {
 		n.run.count("unsynced write lost")
 	}
 	n.disk.limit = n.run.mix.logLimit
-	var err error
-	n.replica, err = replica.New(replica.Config{
+	config := replica.Config{
 		ID: n.disk.id, Memory: n.disk.memory, MaxVersion: group.MaxVersion, Timeout: n.run.Timeout,
 		Now: func() time.Duration { return n.now }, Seed: n.random.Uint64(), Wake: func() { n.woken = true },
 		Storage: n.disk, Host: n, Logger: quiet, Without: n.run.Without, Notes: n.notes,
-	})
+	}
+	n.configureLease(&config)
+	var err error
+	n.replica, err = replica.New(config)
 	if err != nil {
 		panic(err)
 	}
@@ -224,8 +227,12 @@ func (n *node) advance() {
 		n.after(syncTimer, n.work(n.run.Sync))
 	}
 	before := n.status
-	n.status = n.replica.Status()
+	n.status, n.advanced = n.replica.Status(), n.now
+	term := n.run.history.cursor.Term
 	n.run.fail(n.run.history.learn(n.disk, n.status.Commit))
+	if n.run.history.cursor.Term > term {
+		n.run.checkLeases(n.run.history.cursor.Term)
+	}
 	if n.status.Rebuilds > before.Rebuilds {
 		n.run.count("rebuild")
 		n.tell("discards its data in memory, which has uncommitted writes")

@@ -135,15 +135,17 @@ func (engine) Prefetch([][]byte)                      {}
 func (e engine) Now() int64                           { return e.wall() }
 func (e engine) WhenStable(round uint64, wake func()) { e.log.WhenStable(round, wake) }
 
-func (e engine) read(witness uint64, req *store.Request, res *store.Result) {
-	e.execute(witness, req, res, nil)
+func (e engine) Prove(witness uint64) backend.Proof { return e.log.Prove(witness) }
+
+func (e engine) Read(proof backend.Proof, req *store.Request, res *store.Result) {
+	e.execute(proof, req, res, nil)
 }
 
 func (e engine) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
-	return e.execute(0, req, res, t)
+	return e.execute(backend.Unproven, req, res, t)
 }
 
-func (e engine) execute(witness uint64, req *store.Request, res *store.Result, t *backend.Ticket) bool {
+func (e engine) execute(proof backend.Proof, req *store.Request, res *store.Result, t *backend.Ticket) bool {
 	n, number := e.node, int(req.Flags)
 	if req.Lock != nil {
 		number = int(req.Lock.Number)
@@ -162,9 +164,8 @@ func (e engine) execute(witness uint64, req *store.Request, res *store.Result, t
 	o, execution, waits := new(q.op), uint64(len(q.executions)), false
 	o.steps, o.by, o.origin, q.executions = slices.Clone(o.steps), n.leader, q, append(q.executions, o)
 	o.done = func() {
-		if res.Outcome = (store.Outcome{Number: execution}); n.log.Witnessed(witness, n.table.Table, o.restsOn) {
-			o.position, res.Position = o.restsOn, 0
-			n.run.count("read witnessed")
+		if res.Outcome = (store.Outcome{Number: execution}); n.proven(proof, o) {
+			res.Position = 0
 		} else {
 			res.Position = n.log.Barrier(o.position)
 		}

@@ -39,6 +39,7 @@ type Config struct {
 	only           string        // if set, the only safety invariant that counts
 	workload       []requestKind // if set, in place of a random mix
 	routedWorkload []requestKind // goes with workload
+	lease          time.Duration // if set, the length of a promise, and leaders serve lease reads
 	commands       []sim.Command // if set, in place of random administrative events
 }
 
@@ -55,6 +56,7 @@ const (
 	InOrder      = "a connection's requests execute in order"
 	AtMostOnce   = "a request takes effect at most once"
 	TrueRefusals = "a refused request has no effect"
+	OneLease     = "no lease outlasts the first commit of a later term"
 	NoLateWrites = "an abandoned write precedes all later requests"
 	Recovery     = "the cluster recovers"
 )
@@ -62,7 +64,7 @@ const (
 var safety = []string{Linearizable, NoRevival, UniqueIDs, RisingTokens, FullLeases, EqualDigests, NoStop, CleanHandoff}
 
 // routedSafety applies only under Stress.
-var routedSafety = []string{InOrder, AtMostOnce, TrueRefusals, NoLateWrites}
+var routedSafety = []string{InOrder, AtMostOnce, TrueRefusals, NoLateWrites, OneLease}
 
 // recoveryTimeouts is how long a cluster may take to recover, in election timeouts.
 const recoveryTimeouts = 40

@@ -28,7 +28,17 @@ var (
 )
 
 // shapes are the clusters to begin with, and their share of the runs in percent.
-var shapes = []struct{ voters, spares, share int }{{3, 0, 50}, {3, 1, 10}, {3, 2, 10}, {5, 0, 10}, {1, 2, 15}, {1, 0, 5}}
+var shapes = []shape{
+	{3, 0, 30, 0}, {3, 1, 10, 0}, {3, 2, 5, 0}, {5, 0, 5, 0}, {1, 2, 10, 0}, {1, 0, 5, 0},
+	{3, 0, 10, shortLease}, {3, 0, 5, longLease}, {3, 2, 10, longLease}, {5, 0, 5, longLease}, {1, 2, 5, longLease},
+}
+
+type shape struct {
+	voters, spares, share int
+	lease                 time.Duration
+}
+
+func (s shape) config() Config { return withLease(stress(s.voters, s.spares), s.lease) }
 
 func stress(voters, spares int) Config {
 	return Config{
@@ -42,9 +52,9 @@ func TestSearch(t *testing.T) {
 	var mu sync.Mutex
 	covered, ran := map[string]int{}, 0
 	for _, shape := range shapes {
-		t.Run(fmt.Sprintf("%d+%d", shape.voters, shape.spares), func(t *testing.T) {
+		t.Run(fmt.Sprintf("%d+%d,lease=%v", shape.voters, shape.spares, shape.lease), func(t *testing.T) {
 			ran++
-			c := stress(shape.voters, shape.spares)
+			c := shape.config()
 			c.observe = func(r *run) {
 				countResults(r)
 				mu.Lock()
@@ -81,7 +91,7 @@ func TestSearch(t *testing.T) {
 		"snapshot installed", "snapshot ahead of its entry", "snapshot discarded", "snapshot failed",
 		"joined", "removed", "disk replaced", "from 1 to 3 voters", "from 3 to 1 voters", "from 3 to 3 voters", "from 3 to 5 voters",
 		"digests compared", "clock reset", "waiter served", "expiry", "lease ended", "flush", "prepared commit", "disk full",
-		"routed answer", "read witnessed", "window sent again", "no leader", "routed outcome unknown",
+		"routed answer", "read witnessed", "read under a lease", "window sent again", "no leader", "routed outcome unknown",
 	} {
 		if covered[what] == 0 {
 			t.Errorf("no run covered %q", what)
@@ -209,7 +219,7 @@ func TestRoutingMutants(t *testing.T) {
 func TestSeedsRepeat(t *testing.T) {
 	var last string
 	for i, shape := range shapes {
-		c := stress(shape.voters, shape.spares)
+		c := shape.config()
 		c.observe = func(r *run) {
 			var b strings.Builder
 			fmt.Fprintln(&b, r.world.Tally(), r.world.Now(), r.counts, r.digests)

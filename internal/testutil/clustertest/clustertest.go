@@ -41,6 +41,7 @@ type Cluster struct {
 	KeyFile string
 
 	ElectionTimeout time.Duration          // of Members that start later
+	LeaseReads      bool                   // likewise
 	Adjust          func(*weensydb.Config) // changes the settings of Members that are added later; may be nil
 
 	*Simulation // nil in real time

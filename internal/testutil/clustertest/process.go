@@ -10,6 +10,7 @@ import (
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/testutil/simnet"
+	"weensydb/internal/uptime"
 	"weensydb/wire"
 )
 
@@ -36,6 +37,9 @@ func (m *Member) Launch(key *transport.Key) *Process {
 		Join: m.Join, Bootstrap: m.Bootstrap, Advertise: m.Advertise, Shard: new(m.Shard), Key: key,
 		ElectionTimeout: m.cluster.ElectionTimeout, DrainTimeout: 5 * time.Second, Waiting: m.Waiting,
 		Engine: settings.Engine, Server: settings.Server,
+	}
+	if m.cluster.LeaseReads {
+		config.LeaseClock = m.leaseClock()
 	}
 	if m.Machine != nil {
 		p.sockets = m.Host.Start()
@@ -94,3 +98,12 @@ func (p *Process) Interrupt() { p.cancel() }
 
 // Exit closes the sockets that a simulated Process has left open, as the end of a program does.
 func (p *Process) Exit() { p.sockets.Kill() }
+
+// leaseClock returns uptime.Now, or in a simulation the virtual time.
+func (m *Member) leaseClock() func() time.Duration {
+	if m.Machine == nil {
+		return uptime.Now
+	}
+	began := time.Now()
+	return func() time.Duration { return 1 + time.Since(began) }
+}

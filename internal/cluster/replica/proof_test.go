@@ -13,8 +13,8 @@ func TestWitnessedReads(t *testing.T) {
 	want := func(witnessed bool, by uint64, now int64, what string) {
 		t.Helper()
 		var res store.Result
-		if x.table.Execute(&store.Request{Op: store.Get, Key: []byte("k")}, now, &res); x.rounds.Witnessed(by, x.table, res.Position) != witnessed {
-			t.Errorf("%s: Witnessed is %t", what, !witnessed)
+		if x.table.Execute(&store.Request{Op: store.Get, Key: []byte("k")}, now, &res); x.rounds.NeedsRound(x.rounds.Prove(by), x.table, res.Position) == witnessed {
+			t.Errorf("%s: NeedsRound is %t", what, witnessed)
 		}
 	}
 	x.table.Execute(&store.Request{Op: store.Set, Key: []byte("k"), Expiry: expiry}, 0, new(store.Result))

@@ -1,0 +1,32 @@
+package backend
+
+import "weensydb/store"
+
+// A Proof shows without a round that a node still led its group at some moment after a read arrived.
+type Proof uint8
+
+// The kinds of proofs. Package replica has their rules.
+const (
+	Unproven Proof = iota
+	ByWitness
+	ByLease
+)
+
+// A Reader executes plain gets on a leader.
+type Reader interface {
+	// Prove returns a Proof for all reads that have arrived before the call. witness is 0, or a node
+	// that had not passed the leader's term after they began.
+	Prove(witness uint64) Proof
+
+	// Read is Backend.Execute without a ticket. The barrier is 0 if the result needs no round.
+	Read(proof Proof, req *store.Request, res *store.Result)
+}
+
+// TryRead executes req if it is a plain get with a proof that need not wait, and reports whether it has.
+func TryRead(r Reader, proof Proof, req *store.Request, res *store.Result) bool {
+	if proof == Unproven || req.Op != store.Get || HasEffects(req) {
+		return false
+	}
+	r.Read(proof, req, res)
+	return !res.Status.Again() && res.Status != store.Elsewhere
+}

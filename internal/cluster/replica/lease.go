@@ -1,0 +1,190 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/cluster/group"
+)
+
+// This file implements rules 12 to 17. Their numbers travel in the field RejectHint, which Raft uses only
+// in the response to an append: a heartbeat and its response carry the leader's stamp, and a vote carries
+// what remains of the voter's promise. All are nanoseconds, and 0 means none.
+
+// Two clocks that each run within 5% of true time differ by a factor of up to 1.106. The rest of these
+// margins allows for a coarse clock.
+func shortened(d time.Duration) time.Duration  { return d - d/8 }
+func lengthened(d time.Duration) time.Duration { return d + d/7 }
+
+// A promise is the part of every node in the leases of leaders. Its times are by Config.Now: a clock that
+// stops only makes them longer.
+type promise struct {
+	until       time.Duration // before which this node lets no new leader commit
+	term, stamp uint64        // of the last heartbeat that asked for it
+
+	awaited  time.Duration // when the promises of its voters end, as a candidate, and its own too as a leader
+	withheld []*pb.Message // acknowledgments, until then
+}
+
+// A lease is the part of a leader.
+type lease struct {
+	stamp time.Duration            // by Config.LeaseClock, at the last tick; 0 while it asks for no promises
+	acks  map[uint64]time.Duration // the latest stamp that each node has acknowledged
+}
+
+// extendPromise makes this node promise from now on.
+func (r *Replica) extendPromise() { r.promise.until = r.config.Now() + r.config.Lease }
+
+// acceptPromise takes a heartbeat. Raft may still find it outdated, which only costs a needless promise.
+func (r *Replica) acceptPromise(m *pb.Message) {
+	p, stamp := &r.promise, m.GetRejectHint()
+	isNew := m.GetTerm() > p.term || m.GetTerm() == p.term && stamp > p.stamp
+	if stamp == 0 || !isNew {
+		return
+	}
+	p.term, p.stamp = m.GetTerm(), stamp
+	if r.config.Without != NoPromise {
+		r.extendPromise()
+	}
+}
+
+// addLeaseField completes a message to another node.
+func (r *Replica) addLeaseField(m *pb.Message) {
+	var number uint64
+	switch p := &r.promise; m.GetType() {
+	case pb.MsgHeartbeat:
+		if r.leading() {
+			number = uint64(r.lead.lease.stamp)
+		}
+	case pb.MsgHeartbeatResp:
+		if m.GetTerm() == p.term {
+			number = p.stamp
+		}
+	case pb.MsgVoteResp:
+		if r.config.Without != NoReport {
+			number = uint64(max(0, p.until-r.now))
+		}
+	}
+	if number != 0 {
+		m.RejectHint = new(number)
+	}
+}
+
+// countPromise takes a vote.
+func (r *Replica) countPromise(m *pb.Message) {
+	if m.GetReject() || r.role != raft.StateCandidate {
+		return
+	}
+	remaining := min(time.Duration(m.GetRejectHint()), r.config.Lease)
+	if r.config.Without != NoMargin {
+		remaining = lengthened(remaining)
+	}
+	r.promise.awaited = max(r.promise.awaited, r.now+remaining)
+}
+
+// countOwnPromise is called when this node has won an election.
+func (r *Replica) countOwnPromise() {
+	if r.config.Without != NoCandidatePromise {
+		r.promise.awaited = max(r.promise.awaited, r.promise.until)
+	}
+}
+
+// withhold keeps an acknowledgment from Raft while a new leader waits for promises to end, and reports
+// whether it has. A sole voter needs none, and commits at once: no other node can have a lease.
+func (r *Replica) withhold(m *pb.Message) bool {
+	p := &r.promise
+	acknowledges := m.GetType() == pb.MsgAppResp && !m.GetReject() && m.GetTerm() == r.state.Term
+	if !acknowledges || r.role != raft.StateLeader || r.now >= p.awaited {
+		return false
+	}
+	p.withheld = append(p.withheld, m)
+	return true
+}
+
+// advancePromises passes on the withheld acknowledgments when they are due. It returns its next deadline.
+func (r *Replica) advancePromises() time.Duration {
+	p := &r.promise
+	if len(p.withheld) > 0 && r.now < p.awaited {
+		return p.awaited
+	}
+	if r.raft != nil {
+		for _, m := range p.withheld {
+			r.step(m)
+		}
+	}
+	p.withheld = nil
+	return never
+}
+
+// wantsLease reports whether the leader asks for promises.
+func (r *Replica) wantsLease() bool {
+	enabled := r.config.LeaseClock != nil && r.members().Version >= group.LeaseVersion
+	changing := r.changingMembers() && r.config.Without != LeaseDuringChange
+	leaving := (r.transfer != nil || r.retiring) && r.config.Without != LeaseDuringTransfer
+	return enabled && !changing && !leaving
+}
+
+// tickLease chooses the stamp of the next heartbeats.
+func (r *Replica) tickLease() {
+	l := &r.lead.lease
+	if !r.wantsLease() {
+		l.stamp = 0
+		return
+	}
+	l.stamp = r.config.LeaseClock()
+	if r.config.Without != NoLeaderPromise {
+		r.extendPromise()
+	}
+	r.renewLease(r.config.ID, l.stamp)
+}
+
+// acknowledgeLease takes the response to a heartbeat.
+func (r *Replica) acknowledgeLease(m *pb.Message) {
+	stamp := time.Duration(m.GetRejectHint())
+	if !r.leading() || m.GetTerm() != r.lead.term || stamp == 0 || stamp > r.lead.lease.stamp {
+		return
+	}
+	if r.config.Without == LeaseFromAck {
+		stamp = r.config.LeaseClock()
+	}
+	r.renewLease(m.GetFrom(), stamp)
+}
+
+// renewLease notes that a node has promised after stamp.
+func (r *Replica) renewLease(id uint64, stamp time.Duration) {
+	acks := r.lead.lease.acks
+	if stamp <= acks[id] {
+		return
+	}
+	acks[id] = stamp
+	var stamps []time.Duration
+	for _, voter := range r.members().Voters {
+		stamps = append(stamps, acks[voter])
+	}
+	slices.Sort(stamps)
+	reached := stamps[(len(stamps)-1)/2] // by a quorum
+	length := r.config.Lease
+	if r.config.Without != NoMargin {
+		length = shortened(length)
+	}
+	if reached > 0 {
+		r.rounds.leaseEnd.Store(int64(reached + length))
+	}
+}
+
+// dropLease ends the lease, and discards the acknowledgments so far.
+func (r *Replica) dropLease() {
+	r.rounds.leaseEnd.Store(0)
+	r.lead.lease = lease{acks: map[uint64]time.Duration{}}
+}
+
+// promisesEnd returns when a transfer can go ahead, so that the successor need not wait.
+func (r *Replica) promisesEnd() time.Duration {
+	if r.config.Without == LeaseDuringTransfer {
+		return 0
+	}
+	return r.promise.until
+}

@@ -1,0 +1,151 @@
+package simulation
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/testutil"
+	"weensydb/machine"
+	"weensydb/sim"
+)
+
+const (
+	shortLease = 50 * time.Millisecond // half the election timeout, as by default
+
+	// Promises outlast elections, as on nodes whose election timeouts differ.
+	longLease = 250 * time.Millisecond
+)
+
+// withLease keeps the clocks within the drift that leases allow.
+func withLease(c Config, lease time.Duration) Config {
+	if lease != 0 {
+		c.lease, c.Faults.Drift = lease, 0.05
+	}
+	return c
+}
+
+const (
+	cutAt  = 1200 * time.Millisecond // node 1 leads by then
+	failAt = cutAt + 2*longLease
+	moment = time.Millisecond
+)
+
+// leaseStory returns a cluster without random faults, in which node 1 leads and clients read.
+func leaseStory(without int) Config {
+	c := withLease(stress(3, 0), longLease)
+	c.Without, c.Faults, c.Calm = without, sim.Model{}, failAt+2*longLease
+	c.workload, c.routedWorkload = []requestKind{(*node).readFirst}, []requestKind{}
+	c.commands = everywhere(cutAt/2, transferLead{1})
+	return c
+}
+
+func everywhere(at time.Duration, do any) (commands []sim.Command) {
+	for _, name := range []machine.NodeID{"1", "2", "3"} {
+		commands = append(commands, sim.Command{After: at, Node: name, Do: do})
+	}
+	return commands
+}
+
+func pause(at time.Duration) sim.Fault {
+	return sim.Fault{Do: sim.Pause, From: "1", At: at, For: failAt + 3*longLease/2 - at}
+}
+
+func cut(to string, at time.Duration) sim.Fault {
+	return sim.Fault{Do: sim.Cut, From: "1", To: to, At: at, For: failAt + 2*longLease - at}
+}
+
+// A random search takes thousands of runs to expose some of these mutants, so their faults are scripted.
+// In each story, node 2 alone sustains the lease, and the leader is then paused.
+func TestLeaseRules(t *testing.T) {
+	paused := sim.Script{cut("3", cutAt), cut("2", failAt), pause(failAt)}
+	bothCurrent := sim.Script{cut("3", failAt-80*moment), cut("2", failAt), pause(failAt)} // so node 3 can win
+	restarted := append(slices.Clip(paused), sim.Fault{Do: sim.Crash, From: "2", At: failAt, For: moment})
+	drifting := append(slices.Clip(paused),
+		sim.Fault{Do: sim.Drift, From: "1", Drift: -5}, sim.Fault{Do: sim.Drift, From: "2", Drift: 5}, sim.Fault{Do: sim.Drift, From: "3", Drift: 5})
+	lateAck := sim.Script{
+		cut("3", cutAt), cut("2", failAt), pause(failAt + 75*moment),
+		{Do: sim.Clog, From: "2", To: "1", At: failAt - 15*moment, For: 85 * moment},
+	}
+	// The leader alone learns that the joint configuration is committed, and is its only new voter.
+	shrinking := sim.Script{cut("2,3", failAt+moment/2), pause(failAt + 90*moment)}
+
+	for _, story := range []struct {
+		name    string
+		without int
+		script  sim.Script
+	}{
+		{"no promise", replica.NoPromise, paused},
+		{"no promise after a restart", replica.NoRestartPromise, restarted},
+		{"no report", replica.NoReport, bothCurrent},
+		{"no promise of the candidate", replica.NoCandidatePromise, paused},
+		{"no margin", replica.NoMargin, drifting},
+		{"lease from the acknowledgment", replica.LeaseFromAck, lateAck},
+		{"stopped clock", replica.StoppedClock, paused},
+		{"lease during a change", replica.LeaseDuringChange, shrinking},
+	} {
+		t.Run(story.name, func(t *testing.T) {
+			replay := func(without int, seed uint64) *sim.Failure {
+				c := leaseStory(without)
+				if story.without == replica.LeaseDuringChange {
+					c.commands = append(c.commands, sim.Command{After: failAt, Node: "1", Do: removeMember{1}})
+				}
+				return sim.NewWorld(Scenario(c)).Replay(seed, story.script, nil)
+			}
+			for run := range uint64(100) {
+				if f := replay(0, *seed+run); f != nil {
+					t.Fatal(f)
+				}
+				if f := replay(story.without, *seed+run); f != nil && f.Invariant == OneLease {
+					t.Logf("run %d: %s", run+1, f.Reason)
+					return
+				}
+			}
+			t.Error("no run noticed the mutant")
+		})
+	}
+}
+
+// Rule 17 is not needed for safety. Without it, the successor would wait for the promises.
+func TestTransferUnderALeaseIsPrompt(t *testing.T) {
+	for _, without := range []int{0, replica.NoLeaderPromise, replica.LeaseDuringTransfer} {
+		var gap time.Duration
+		c := leaseStory(without)
+		c.commands = append(c.commands, everywhere(cutAt, transferLead{2})...)
+		c.observe = func(r *run) {
+			ops := r.history.effective()
+			first := slices.IndexFunc(ops, func(o *op) bool { return o.term == r.history.term })
+			if ops[first].sent < cutAt {
+				t.Fatal("leadership was not transferred")
+			}
+			gap = ops[first].replied - ops[first-1].replied
+		}
+		if f := sim.NewWorld(Scenario(c)).Replay(1, nil, nil); f != nil {
+			t.Fatal(f)
+		}
+		if prompt := gap < longLease/5; prompt != (without == 0) {
+			t.Errorf("without rule %d, the transfer stops the service for %v", without, gap)
+		}
+	}
+}
+
+// These mutants need no faults of a special kind.
+func TestLeaseReadMutants(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	for name, m := range map[string]struct {
+		without   int
+		invariant string
+	}{
+		"no promise":       {replica.NoPromise, Linearizable},
+		"uncommitted read": {replica.UncommittedRead, Linearizable},
+		"unlogged expiry":  {replica.UnloggedExpiry, NoRevival},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := withLease(stress(3, 0), longLease)
+			c.workload, c.routedWorkload, c.Calm = []requestKind{(*node).cache}, []requestKind{}, 2*time.Second
+			c.Without, c.only = m.without, m.invariant
+			wantCaught(t, c)
+		})
+	}
+}

@@ -36,7 +36,7 @@ func TestEnablingShardsAndMistakes(t *testing.T) {
 		db := dialMember(t, first)
 		set(t, db, "k", "v")
 		wantError(t, first.Admin().EnableShards(ctx), "run 'weensydb cluster upgrade' first")
-		if from, to, err := first.Admin().Upgrade(ctx); err != nil || from != 3 || to != 4 {
+		if from, to, err := first.Admin().Upgrade(ctx); err != nil || from != 3 || to != group.MaxVersion {
 			t.Fatalf("upgraded from %d to %d: %v", from, to, err)
 		}
 		second.Shard = 1

@@ -20,6 +20,8 @@ func (o output) cluster(n *cluster.NodeStatus) {
 	o.counter("cluster_leader_changes_total", "Changes of leader that this node saw.", n.LeaderChanges)
 	o.counter("cluster_rebuilds_total", "Times that this node reloaded its data after losing leadership.", n.Rebuilds)
 	o.counter("cluster_rounds_total", "Replication rounds that this node completed as the leader.", n.Rounds)
+	o.flag("cluster_has_lease", "1 while this node leads and holds a lease for reads.", n.Lease)
+	o.counter("cluster_lease_reads_total", "Keys that this node read under its lease, without a replication round.", n.LeaseReads)
 	o.counter("cluster_snapshots_sent_total", "Snapshots sent to other nodes.", n.SnapshotsSent)
 	o.counter("cluster_snapshots_received_total", "Snapshots received from a leader.", n.SnapshotsReceived)
 	o.gauge("cluster_relayed_connections", "Open client connections that this node relays to the leader.", n.Relays)

@@ -37,7 +37,7 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 	}
 	node, err := cluster.Start(context.Background(), cluster.Config{
 		Dir: config.Dir, Listener: peers.(*net.TCPListener), Listen: m.listen, Advertise: m.advertise, Join: m.join, Bootstrap: m.bootstrap, Key: m.key,
-		Shard: m.shard, ElectionTimeout: m.electionTimeout, DrainTimeout: config.DrainTimeout,
+		Shard: m.shard, ElectionTimeout: m.electionTimeout, LeaseClock: m.leaseClock(), DrainTimeout: config.DrainTimeout,
 		Engine: settings.Engine, Server: settings.Server, Progress: config.Progress,
 		Waiting: func(reason string) {
 			m.waiting.Store(&reason)

@@ -22,12 +22,15 @@ func newKey(t *testing.T) string {
 
 func TestMemberSettingsFromEverySource(t *testing.T) {
 	env := map[string]string{"WEENSYDB_CLUSTER_KEY": newKey(t), "WEENSYDB_DIR": t.TempDir()}
-	o, mistakes := configure(t, []string{"--config", "FILE", "--cluster", "db2.example:6164"}, env, "join = \"db1.example:6164\"\nelection-timeout = \"2s\"")
+	o, mistakes := configure(t, []string{"--config", "FILE", "--cluster", "db2.example:6164"}, env, "join = \"db1.example:6164\"\nelection-timeout = \"2s\"\nlease-reads = true")
 	if len(mistakes) > 0 { // no --insecure, although the peer port is not on loopback
 		t.Fatal(mistakes)
 	}
-	if m := o.member; m.listen != "db2.example:6164" || !slices.Equal(m.join, []string{"db1.example:6164"}) || m.electionTimeout != 2*time.Second || m.key == nil {
+	if m := o.member; m.listen != "db2.example:6164" || !slices.Equal(m.join, []string{"db1.example:6164"}) || m.electionTimeout != 2*time.Second || m.key == nil || m.leaseClock() == nil {
 		t.Errorf("%+v", m)
+	}
+	if o, _ = configure(t, []string{"--cluster", "db2.example:6164"}, env, ""); o.member.leaseClock() != nil {
+		t.Error("lease reads are on by default")
 	}
 	if o, mistakes = configure(t, nil, env, ""); o.member != nil || len(mistakes) > 0 {
 		t.Errorf("a key in the environment affects a single node: %v", mistakes)
@@ -77,6 +80,12 @@ func TestMemberMistakes(t *testing.T) {
 		{"--cluster a:1 --join b:1 --shard 64 --cluster-key KEY", []string{"from 0 to 63"}},
 		{"--cluster a:1 --join b:1 --shard one --cluster-key KEY", []string{"from 0 to 63"}},
 		{"--cluster a:1 --shard 1 --cluster-key KEY", []string{"needs --join"}},
+		{"--lease-reads", []string{"--lease-reads true: needs --cluster"}},
+		{"--lease-reads=false", nil},
+		{"--cluster a:1 --cluster-key KEY --lease-reads --election-timeout 500ms", nil},
+		{"--cluster a:1 --cluster-key KEY --lease-reads --election-timeout 499ms", []string{"between 500ms and 3s: change it, or remove --lease-reads"}},
+		{"--cluster a:1 --cluster-key KEY --lease-reads --election-timeout 2m", []string{"between 500ms and 3s"}},
+		{"--cluster a:1 --cluster-key KEY --lease-reads --election-timeout soon", []string{"must be a duration"}},
 		{"--shard 1", []string{"needs --cluster"}},
 		{"--bootstrap 3", []string{"--bootstrap 3: needs --cluster"}},
 		{"--cluster a:1 --bootstrap 3 --cluster-key KEY", []string{"needs --join"}},

@@ -20,6 +20,7 @@ import (
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/quantity"
 	"weensydb/internal/textio"
+	"weensydb/internal/uptime"
 )
 
 // Limits of --election-timeout. The leader sends a heartbeat every tenth of it.
@@ -37,6 +38,7 @@ type member struct {
 	keyFile           string
 	key               *transport.Key
 	electionTimeout   time.Duration
+	leaseReads        bool
 	joining           bool // the directory is empty
 	waiting           atomic.Pointer[string]
 }
@@ -60,11 +62,14 @@ func (r *reader) member(o *Options) {
 				r.wrong(name, "needs --cluster")
 			}
 		}
+		if r.onOff("lease-reads") {
+			r.wrong("lease-reads", "needs --cluster")
+		}
 		return
 	}
 	m := &member{
 		listen: text("cluster"), advertise: text("advertise"), join: r.seeds(), keyFile: r.text("cluster-key"),
-		electionTimeout: r.duration("election-timeout", false),
+		electionTimeout: r.duration("election-timeout", false), leaseReads: r.onOff("lease-reads"),
 	}
 	o.member, o.files = m, append(o.files, m.followKey())
 	id, err := storage.ReadIdentity(o.Config.Dir) // the start reports its other errors
@@ -78,9 +83,7 @@ func (r *reader) member(o *Options) {
 	if o.Config.Durability != weensydb.DurabilityAlways {
 		r.wrong("durability", "must be always with --cluster")
 	}
-	if d := m.electionTimeout; d != 0 && (d < minElectionTimeout || d > maxElectionTimeout) {
-		r.wrong("election-timeout", "must be between %v and %v", minElectionTimeout, maxElectionTimeout)
-	}
+	r.checkElectionTimeout(m)
 	r.bootstrap(m)
 	r.shard(m, errors.Is(err, storage.ErrEmpty))
 	r.peerAddresses(m, slices.Concat(o.Config.Weensy, o.Config.Memcache, []string{o.HTTP}))
@@ -89,6 +92,26 @@ func (r *reader) member(o *Options) {
 	} else if m.key, err = LoadKey(m.keyFile); err != nil {
 		r.wrong("cluster-key", "%w", err)
 	}
+}
+
+func (r *reader) checkElectionTimeout(m *member) {
+	switch d := m.electionTimeout; {
+	case d == 0: // invalid, and already reported
+	case m.leaseReads:
+		if err := cluster.CheckLeaseTimeout(d); err != nil {
+			r.wrong("election-timeout", "%w: change it, or remove --lease-reads", err)
+		}
+	case d < minElectionTimeout || d > maxElectionTimeout:
+		r.wrong("election-timeout", "must be between %v and %v", minElectionTimeout, maxElectionTimeout)
+	}
+}
+
+// leaseClock returns the value for cluster.Config.LeaseClock.
+func (m *member) leaseClock() func() time.Duration {
+	if !m.leaseReads {
+		return nil
+	}
+	return uptime.Now
 }
 
 // peerAddresses checks the addresses of m. others are those of the other listeners.

@@ -12,7 +12,7 @@ const (
 	ByLease
 )
 
-// A Reader executes plain gets on a leader.
+// A Reader executes gets on a leader.
 type Reader interface {
 	// Prove returns a Proof for all reads that have arrived before the call. witness is 0, or a node
 	// that had not passed the leader's term after they began.
@@ -22,9 +22,10 @@ type Reader interface {
 	Read(proof Proof, req *store.Request, res *store.Result)
 }
 
-// TryRead executes req if it is a plain get with a proof that need not wait, and reports whether it has.
+// TryRead executes req if it is a get with a proof that need not wait, and reports whether it has. A get that
+// changes its item rests on that record, and so still waits for a round.
 func TryRead(r Reader, proof Proof, req *store.Request, res *store.Result) bool {
-	if proof == Unproven || req.Op != store.Get || HasEffects(req) {
+	if proof == Unproven || req.Op != store.Get {
 		return false
 	}
 	r.Read(proof, req, res)

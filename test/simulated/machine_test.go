@@ -173,6 +173,7 @@ func (m *machine) halt(how func()) {
 	w.counts.add("elections", int(status.Elections))
 	w.counts.add("rebuilds of a deposed leader", int(status.Rebuilds))
 	w.counts.add("snapshots received", int(status.SnapshotsReceived))
+	w.counts.add("lease reads", int(status.LeaseReads))
 	p.killed.Store(true)
 	how()
 	p.stop()

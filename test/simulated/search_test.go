@@ -84,7 +84,7 @@ func search(t *testing.T, few uint64, typical string, scenario func(*world)) {
 		}
 	}
 	t.Logf("%d seeds:%v", count, &total)
-	for _, event := range []string{typical, "snapshots received", "items: unknown", "items: refused", "backup: answered", "flush: answered"} {
+	for _, event := range []string{typical, "snapshots received", "lease reads", "items: unknown", "items: refused", "backup: answered", "flush: answered"} {
 		if allDefaultSeeds && total.byName[event] == 0 {
 			t.Errorf("the default seeds have no %q", event)
 		}

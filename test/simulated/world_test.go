@@ -56,9 +56,11 @@ func newWorld(t *testing.T, c *clustertest.Cluster, seed uint64, trace *trace, c
 	w.syncTime = pick(w.rng, 500*time.Microsecond, 3*time.Millisecond, 15*time.Millisecond)
 	w.round = 3*latency + w.syncTime
 	c.LogLimit = pick[int64](w.rng, 8<<10, 32<<10)
+	c.LeaseReads = seed%2 == 0
 	c.Net.SetLatency(latency)
 	c.Net.SetWindow(window)
-	w.note("world", "latency %v, TCP window %d, fsync %v, snapshot after %d bytes", latency, window, w.syncTime, c.LogLimit)
+	w.note("world", "latency %v, TCP window %d, fsync %v, snapshot after %d bytes, lease reads %t",
+		latency, window, w.syncTime, c.LogLimit, c.LeaseReads)
 	return w
 }
 

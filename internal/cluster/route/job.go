@@ -165,9 +165,6 @@ func (j *job) executeFirst() {
 
 // prove returns the proof of leadership for the reads of a window that has arrived.
 func (j *job) prove() backend.Proof {
-	if j.head.effects {
-		return backend.Unproven // its answer waits for a round anyway
-	}
 	var witness uint64
 	if j.head.witnessed {
 		witness = j.channel.node

@@ -19,16 +19,17 @@ import (
 	"go.uber.org/zap"
 )
 
-// An etcdCluster has default settings, but for peer TLS and the largest recommended quota.
+// An etcdCluster has default settings, but for peer TLS, the largest recommended quota, and -etcd-flags.
 type etcdCluster struct {
 	group
 	program   string
+	flags     []string
 	members   int
 	compacted int64 // revision
 }
 
 func (b *benchmark) newEtcd() *etcdCluster {
-	c := &etcdCluster{group: b.newGroup("etcd", "etcd"), program: b.etcd, members: voters}
+	c := &etcdCluster{group: b.newGroup("etcd", "etcd"), program: b.etcd, flags: strings.Fields(b.etcdFlags), members: voters}
 	if b.rpc {
 		c.members = 1
 	}
@@ -65,6 +66,7 @@ func (c *etcdCluster) create(ctx context.Context) error {
 			"--listen-peer-urls", "https://" + n.peer, "--initial-advertise-peer-urls", "https://" + n.advertised,
 			"--initial-cluster", strings.Join(members, ","), "--peer-auto-tls",
 			"--quota-backend-bytes", fmt.Sprint(int64(8 << 30)), "--logger", "zap", "--log-level", "error"}
+		n.args = append(n.args, c.flags...)
 		if err := c.start(n); err != nil {
 			return err
 		}

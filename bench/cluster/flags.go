@@ -22,6 +22,7 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	b.programs.WeensyFlags(flags)
 	flags.Lookup("memory").Usage += " in the comparison"
 	flags.StringVar(&b.etcd, "etcd", "etcd", "the etcd `program`, version 3.4 or later")
+	flags.StringVar(&b.etcdFlags, "etcd-flags", "", "more `flags` for each etcd member, separated by spaces")
 	flags.StringVar(&b.baseline, "baseline", "", "compare with this WeensyDB `program` instead of etcd")
 	flags.StringVar(&b.dir, "dir", ".", "create the data directories in this `directory`, which must be on a disk")
 	only := flags.String("only", "", "run only this comma-separated `list` of: "+strings.Join(b.partNames(), ", "))

@@ -31,13 +31,14 @@ import (
 
 // A benchmark is one run of the program.
 type benchmark struct {
-	programs rival.Programs
-	etcd     string
-	baseline string
-	dir      string
-	profiles string
-	jsonFile string
-	plan     load.Plan
+	programs  rival.Programs
+	etcd      string
+	etcdFlags string
+	baseline  string
+	dir       string
+	profiles  string
+	jsonFile  string
+	plan      load.Plan
 
 	callers, connections int
 	data                 dataSet

@@ -232,6 +232,7 @@ func (l *fakeLease) Prove(uint64) backend.Proof {
 	return backend.Unproven
 }
 
-func (*fakeLease) Read(_ backend.Proof, _ *store.Request, res *store.Result) {
+func (*fakeLease) Read(_ backend.Proof, _ *store.Request, res *store.Result) bool {
 	res.Outcome, res.Position = store.Outcome{Status: store.NotFound}, 0
+	return true
 }

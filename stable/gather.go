@@ -15,7 +15,6 @@ type gathering struct {
 
 	policy gather.Policy
 	idle   time.Time // when the writer had reported the last batch as synced
-	short  bool      // the batch that is being filled was found below the policy's target
 }
 
 const maxBytes = 1 << 20 // written at a time in modes other than Always
@@ -46,17 +45,15 @@ func (g *gathering) due(b *batch, now time.Time) time.Duration {
 	return -1
 }
 
-// dueAlways is due in mode Always. waited is the time since the last batch was synced.
+// dueAlways is due in mode Always. waited is the time since the last batch was synced. The batch starts
+// if it returns 0.
 func (g *gathering) dueAlways(records int, waited time.Duration) time.Duration {
 	if records < g.policy.Target() {
-		g.short = true
-		if left := g.policy.Patience() - waited; left > 0 {
+		if left := g.policy.Wait(waited); left > 0 {
 			return left
 		}
 	}
-	if g.short {
-		g.policy.Started(records, waited)
-	}
+	g.policy.Start(records, waited)
 	return 0
 }
 
@@ -65,5 +62,4 @@ func (g *gathering) dueAlways(records int, waited time.Duration) time.Duration {
 func (g *gathering) done(records, waiting int, took time.Duration) {
 	g.policy.Done(records+waiting, took)
 	g.policy.Synced(took)
-	g.short = false
 }

@@ -38,7 +38,7 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) 
 		slot, cur := s.alive(t, req.Key, tag, &res.view, res.Now, floor)
 		if cur != nil && req.Op == Get && res.Room != nil && plainHit(cur, req) {
 			s.readPlain(t.arena, cur, res)
-			res.Position = s.hitPosition(cur)
+			res.Position = t.hitPosition(s, cur)
 			return 0
 		}
 		if cur != nil && cur.value.blob.onSSD && req.readsValue() {
@@ -93,15 +93,17 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) 
 		s.touch(t.arena, req, res)
 		res.Position = max(s.newest, floor)
 		if found && cur != nil && res.n == 0 {
-			res.Position = s.hitPosition(cur)
+			res.Position = t.hitPosition(s, cur)
 		}
 		return 0
 	}
 }
 
-// hitPosition returns what a read of cur rests on. It need not wait for writes of other keys, and cur is
-// newer than any flush.
-func (s *stripe) hitPosition(cur *view) uint64 { return max(cur.position, s.released) }
+// hitPosition returns what a read of cur rests on, which excludes the writes of other keys. cur may be
+// alive only because a delayed flush was replaced.
+func (t *Table) hitPosition(s *stripe, cur *view) uint64 {
+	return max(cur.position, s.released, t.flushSet.Load())
+}
 
 // reveal makes every result in the stripe rest on a position.
 func (s *stripe) reveal(position uint64) {

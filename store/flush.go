@@ -61,5 +61,6 @@ func (t *Table) applyFlush(e *Effect, position uint64) {
 		t.floor.Store(position)
 		t.reclaimed.Store(0) // a full Table has reason to look again, now
 	}
+	t.flushSet.Store(position)
 	t.flushDue.Store(e.Item.Expiry)
 }

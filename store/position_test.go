@@ -29,6 +29,8 @@ func TestHitRestsOnlyOnWhatItReveals(t *testing.T) {
 		execute(Request{Op: Transact, Tx: tx})
 		want(execute(Request{Op: Abort, Key: []byte("t")}), "after an abort has released its key")
 
+		want(execute(Request{Op: Flush, Expiry: 8000}), "after a delayed flush")
+
 		reset, _ := table.ResetClock(func() int64 { return 1 })
 		want(table.Position(), "after a reset of the clock")
 		if reset.To != 1 {

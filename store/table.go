@@ -50,6 +50,7 @@ type Table struct {
 
 	clock     atomic.Int64  // the latest time that anything happened; see clock.go
 	floor     atomic.Uint64 // written under appendMu; see doc.go
+	flushSet  atomic.Uint64 // the position of the record that has set flushDue
 	flushDue  atomic.Int64  // when a delayed flush happens, or 0; written under appendMu
 	evictions atomic.Uint64
 	refused   atomic.Uint64            // see Stats

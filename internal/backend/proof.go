@@ -18,16 +18,13 @@ type Reader interface {
 	// that had not passed the leader's term after they began.
 	Prove(witness uint64) Proof
 
-	// Read is Backend.Execute without a ticket. The barrier is 0 if the result needs no round.
-	Read(proof Proof, req *store.Request, res *store.Result)
+	// Read is Backend.Execute without a ticket. The barrier is 0 if the result needs no round. It reports
+	// false if nothing has happened, because the request must wait or go to another node.
+	Read(proof Proof, req *store.Request, res *store.Result) bool
 }
 
 // TryRead executes req if it is a get with a proof that need not wait, and reports whether it has. A get that
 // changes its item rests on that record, and so still waits for a round.
 func TryRead(r Reader, proof Proof, req *store.Request, res *store.Result) bool {
-	if proof == Unproven || req.Op != store.Get {
-		return false
-	}
-	r.Read(proof, req, res)
-	return !res.Status.Again() && res.Status != store.Elsewhere
+	return proof != Unproven && req.Op == store.Get && r.Read(proof, req, res)
 }

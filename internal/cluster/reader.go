@@ -32,16 +32,19 @@ type reader struct {
 	engine *engine.Engine
 }
 
-func (r reader) Read(proof backend.Proof, req *store.Request, res *store.Result) {
+func (r reader) Read(proof backend.Proof, req *store.Request, res *store.Result) bool {
 	table, now := r.engine.Table(), req.Now
 	if now == 0 {
 		now = r.engine.Now()
 	}
 	table.Execute(req, now, res)
-	executed := !res.Status.Again() && res.Status != store.Elsewhere
-	if executed && r.NeedsRound(proof, table, res.Position) {
+	switch {
+	case res.Status.Again(), res.Status == store.Elsewhere, res.Status == store.LogFailed:
+		return false
+	case r.NeedsRound(proof, table, res.Position):
 		res.Position = r.Barrier(res.Position)
-	} else {
+	default:
 		res.Position = 0
 	}
+	return true
 }

@@ -33,8 +33,9 @@ type Policy struct {
 	took     time.Duration // a batch, on average
 	fsync    time.Duration // on average
 
-	backoff int // how many waits a failed one suppresses
-	skips   int // of those, how many are left
+	probing bool // the next batch waits for clients in lockstep
+	backoff int  // how many batches start without such a wait, after one has failed
+	skips   int  // of those, how many are left
 }
 
 // Done takes the duration of a batch, and the number of its requests plus those that arrived meanwhile.
@@ -69,27 +70,31 @@ func (p *Policy) Brief() time.Duration {
 	return min(p.took, brief)
 }
 
-// Patience returns how long after the end of a batch the next one may wait for its Target.
-func (p *Policy) Patience() time.Duration {
-	if p.skips > 0 {
-		return p.Brief()
+// Wait returns how much longer a batch that is below its Target waits. waited is the time since its
+// clients could begin to send, usually the end of the previous batch.
+func (p *Policy) Wait(waited time.Duration) time.Duration {
+	patience := p.Brief()
+	if p.skips == 0 && waited < p.lockstep() {
+		p.probing = true
+		patience = max(patience, p.lockstep())
 	}
-	return max(p.Brief(), p.lockstep())
+	return max(0, patience-waited)
 }
 
-// lockstep is less than the 0.8 fsyncs in which independent clients would reach the Target.
+// lockstep is less than the 0.8 fsyncs in which independent clients would reach the Target. Clients in
+// lockstep that need longer are treated as independent.
 func (p *Policy) lockstep() time.Duration { return min(p.fsync*2/3, maxPatience) }
 
-// Started is called when a batch starts that did not have its Target from the beginning. waited is
-// the time since the end of the previous one.
-func (p *Policy) Started(requests int, waited time.Duration) {
+// Start is called when a batch starts. waited is the time since the end of the previous one.
+func (p *Policy) Start(requests int, waited time.Duration) {
 	switch {
-	case p.skips > 0:
-		p.skips--
+	case !p.probing:
+		p.skips = max(0, p.skips-1)
 	case requests >= p.Target() && waited <= p.lockstep():
 		p.backoff /= 2
 	default:
 		p.backoff = min(4*p.backoff+1, maxBackoff)
 		p.skips = p.backoff
 	}
+	p.probing = false
 }

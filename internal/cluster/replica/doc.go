@@ -43,7 +43,7 @@
 //
 // # Leases
 //
-// From group.LeaseVersion on, a leader with a Config.LeaseClock answers plain gets without a round while it
+// From group.LeaseVersion on, a leader with a Config.LeaseClock answers gets without a round while it
 // has a lease. They are linearizable if all monotonic clocks run within 5% of true time. The library's own
 // lease is not used: it counts ticks, so a paused leader would serve stale data. Every node follows rules 12
 // and 13, with or without that clock.
@@ -51,14 +51,15 @@
 //  12. Heartbeats ask for a promise, which lasts Config.Lease from when one is accepted. The leader
 //     promises too. A node that has just started assumes that it has promised.
 //  13. A vote reports what remains of the voter's promise, and the candidate counts its own. The winner
-//     commits nothing until all have ended, because it withholds acknowledgments from Raft. After an
-//     election timeout nothing remains, so a failover takes no longer.
+//     commits nothing until those of a quorum have ended, because it withholds acknowledgments from Raft. After
+//     an election timeout of at least Config.Lease nothing remains, so a failover takes no longer, unless
+//     it needs the vote of a node that has just started.
 //  14. The lease begins when the leader sent the latest heartbeat that a quorum has acknowledged, and is
 //     shorter than a promise by the drift of both clocks. Only a leader that serves, by rule 6, asks for one.
 //  15. A read needs no round if the lease was valid at a moment after it arrived, and its result rests
 //     only on committed records and on expiries up to the committed clock.
-//  16. There is no lease while a change of membership is unapplied or joint. A change discards the
-//     acknowledgments so far.
+//  16. There is no lease while a change of membership is unapplied or joint. Afterwards it needs
+//     a quorum of the new voters.
 //  17. Before a transfer, the leader stops asking for promises, and keeps serving until they have ended.
 //     Rule 13 has no exception, so a late MsgTimeoutNow is harmless.
 package replica

@@ -97,7 +97,7 @@ func (r *Replica) setRole(role raft.StateType, leader uint64) {
 		r.failRequests()
 	}
 	if role == raft.StateLeader && r.role != role {
-		r.countOwnPromise()
+		r.awaitPromises()
 	}
 	if role == raft.StateCandidate && r.role != role {
 		r.counts.Elections++

@@ -27,10 +27,11 @@ type flights struct {
 	confirmed uint64        // the last round whose ReadIndex has returned
 	landed    time.Duration // when the last round completed
 
-	policy  gather.Policy
+	syncedAt time.Duration
+
+	policy  gather.Policy // it learns from entries and rounds of reads alike
 	waiting bool          // the open round has something to do
 	since   time.Duration // when that began
-	short   bool          // it is an entry, and was found below the policy's target
 }
 
 func (f *flights) empty() bool { return len(f.rounds) == 0 }
@@ -45,32 +46,38 @@ func (f *flights) reading() bool {
 
 func (f *flights) full() bool { return len(f.rounds) >= maxFlights || f.bytes >= maxFlightBytes }
 
-// due returns when the open round starts, unless a round completes or its arrivals reach the target.
-func (f *flights) due(d demand) time.Duration {
-	var due time.Duration
+// wait returns how much longer the open round waits, unless a round completes or its arrivals reach the
+// target. A round of reads has no fsync to share, and so no target.
+func (f *flights) wait(d demand, now time.Duration) time.Duration {
+	var wait time.Duration
 	short := d.entry && d.arrivals < int64(f.policy.Target())
-	f.short = f.short || short
+	// A round in flight has to complete before its clients can return, so time counts half meanwhile.
+	waited := (now - f.since) / 2
 	switch {
 	case d.urgent:
 	case short && f.empty():
-		due = f.landed + f.policy.Patience()
+		wait = f.policy.Wait(now - f.landed)
 	case short:
-		due = f.since + 2*f.policy.Patience()
+		wait = 2 * f.policy.Wait(waited)
 	case !f.empty():
-		due = f.since + 2*f.policy.Brief()
+		wait = 2 * (f.policy.Brief() - waited)
 	}
 	if len(f.rounds) >= pacedFlights {
-		due = max(due, f.last().started+f.policy.Took()/(maxFlights/2))
+		wait = max(wait, f.last().started+f.policy.Took()/(maxFlights/2)-now)
 	}
-	return due
+	return wait
+}
+
+// synced takes the end of the leader's own write, which may have waited for the one before.
+func (f *flights) synced(saved, now time.Duration) {
+	f.policy.Synced(now - max(saved, f.syncedAt))
+	f.syncedAt = now
 }
 
 // start adds a round that has been sealed.
 func (f *flights) start(sealed round, now time.Duration) {
-	if f.short {
-		f.policy.Started(int(sealed.arrivals), now-f.landed)
-	}
-	f.waiting, f.short = false, false
+	f.policy.Start(int(sealed.arrivals), now-f.landed)
+	f.waiting = false
 	sealed.started, sealed.size, sealed.data = now, len(sealed.data), nil
 	f.rounds = append(f.rounds, sealed)
 	f.bytes += sealed.size
@@ -95,8 +102,8 @@ func (r *Replica) advanceRound() time.Duration {
 		f.waiting, f.since = true, r.now
 	}
 	r.rounds.wakeAt.Store(int64(f.policy.Target()))
-	if due := f.due(r.rounds.demand()); r.now < due {
-		return due
+	if wait := f.wait(r.rounds.demand(), r.now); wait > 0 {
+		return r.now + wait
 	}
 	r.rounds.wakeAt.Store(1)
 	r.propose()

@@ -10,7 +10,7 @@ import (
 	"weensydb/internal/cluster/group"
 )
 
-// This file implements rules 12 to 17. Their numbers travel in the field RejectHint, which Raft uses only
+// This file implements rules 12 to 17. Times travel in the field RejectHint, which Raft uses only
 // in the response to an append: a heartbeat and its response carry the leader's stamp, and a vote carries
 // what remains of the voter's promise. All are nanoseconds, and 0 means none.
 
@@ -19,17 +19,18 @@ import (
 func shortened(d time.Duration) time.Duration  { return d - d/8 }
 func lengthened(d time.Duration) time.Duration { return d + d/7 }
 
-// A promise is the part of every node in the leases of leaders. Its times are by Config.Now: a clock that
-// stops only makes them longer.
+// promise is the state that every node keeps for the leases of leaders. Its times are by Config.Now: a clock
+// that stops only makes them longer.
 type promise struct {
 	until       time.Duration // before which this node lets no new leader commit
 	term, stamp uint64        // of the last heartbeat that asked for it
 
-	awaited  time.Duration // when the promises of its voters end, as a candidate, and its own too as a leader
-	withheld []*pb.Message // acknowledgments, until then
+	ends     map[uint64]time.Duration // of the promises of the nodes that have voted for this one, in the current term
+	awaited  time.Duration            // of a new leader: when those of a quorum have ended
+	withheld []*pb.Message            // acknowledgments, until then
 }
 
-// A lease is the part of a leader.
+// lease is the state that a leader keeps for its own lease.
 type lease struct {
 	stamp time.Duration            // by Config.LeaseClock, at the last tick; 0 while it asks for no promises
 	acks  map[uint64]time.Duration // the latest stamp that each node has acknowledged
@@ -73,27 +74,58 @@ func (r *Replica) addLeaseField(m *pb.Message) {
 	}
 }
 
-// countPromise takes a vote.
+// countPromise takes a vote. One that arrives after the victory may shorten the wait.
 func (r *Replica) countPromise(m *pb.Message) {
-	if m.GetReject() || r.role != raft.StateCandidate {
+	p := &r.promise
+	if m.GetReject() || m.GetTerm() != r.state.Term {
 		return
 	}
 	remaining := min(time.Duration(m.GetRejectHint()), r.config.Lease)
 	if r.config.Without != NoMargin {
 		remaining = lengthened(remaining)
 	}
-	r.promise.awaited = max(r.promise.awaited, r.now+remaining)
-}
-
-// countOwnPromise is called when this node has won an election.
-func (r *Replica) countOwnPromise() {
-	if r.config.Without != NoCandidatePromise {
-		r.promise.awaited = max(r.promise.awaited, r.promise.until)
+	p.ends[m.GetFrom()] = r.now + remaining
+	if r.role == raft.StateLeader {
+		p.awaited = min(p.awaited, r.quorumReleased())
 	}
 }
 
+// awaitPromises is called when this node has won an election. A sole voter does not wait, because no other
+// node can have a lease.
+func (r *Replica) awaitPromises() {
+	p, m := &r.promise, r.members()
+	alone := len(m.Voters) == 1 && len(m.Outgoing) == 0
+	p.ends[r.config.ID] = p.until
+	if alone || r.config.Without == NoCandidatePromise {
+		p.ends[r.config.ID] = 0
+	}
+	p.awaited = r.quorumReleased()
+}
+
+// quorumReleased returns when the promises of a quorum of this node's voters have ended. Every quorum has a
+// node that a lease depends on, so one that has just restarted need not delay the others.
+func (r *Replica) quorumReleased() time.Duration {
+	majority := func(voters []uint64) time.Duration {
+		var ends []time.Duration
+		for _, id := range voters {
+			end, voted := r.promise.ends[id]
+			if !voted {
+				end = never
+			}
+			ends = append(ends, end)
+		}
+		slices.Sort(ends)
+		return ends[len(ends)/2]
+	}
+	m := r.members()
+	if len(m.Outgoing) == 0 {
+		return majority(m.Voters)
+	}
+	return max(majority(m.Voters), majority(m.Outgoing))
+}
+
 // withhold keeps an acknowledgment from Raft while a new leader waits for promises to end, and reports
-// whether it has. A sole voter needs none, and commits at once: no other node can have a lease.
+// whether it has.
 func (r *Replica) withhold(m *pb.Message) bool {
 	p := &r.promise
 	acknowledges := m.GetType() == pb.MsgAppResp && !m.GetReject() && m.GetTerm() == r.state.Term
@@ -175,7 +207,7 @@ func (r *Replica) renewLease(id uint64, stamp time.Duration) {
 	}
 }
 
-// dropLease ends the lease, and discards the acknowledgments so far.
+// dropLease ends the lease, and forgets the acknowledgments that have arrived.
 func (r *Replica) dropLease() {
 	r.rounds.leaseEnd.Store(0)
 	r.lead.lease = lease{acks: map[uint64]time.Duration{}}

@@ -88,6 +88,7 @@ func New(c Config) (*Replica, error) {
 		committed: newest.Cursor.Index, rebuilding: true,
 		memberships: []membershipAt{{newest.Cursor.Index, newest.Membership}},
 		peers:       map[uint64]*peer{},
+		promise:     promise{ends: map[uint64]time.Duration{}},
 	}
 	r.rounds.wake, r.rounds.eager = c.Wake, c.Without == 3
 	r.rounds.self, r.rounds.leaseClock = c.ID, c.LeaseClock
@@ -212,10 +213,10 @@ func (r *Replica) Unreachable(id uint64) {
 
 // Synced reports that the Writes up to a number are durable.
 func (r *Replica) Synced(number uint64) {
+	if r.leading() && len(r.pending) > 0 && r.pending[0].number <= number {
+		r.lead.flights.synced(r.pending[0].since, r.config.Now())
+	}
 	for len(r.pending) > 0 && r.pending[0].number <= number {
-		if r.leading() {
-			r.lead.flights.policy.Synced(r.config.Now() - r.pending[0].since)
-		}
 		responses := r.pending[0].responses
 		r.pending[0].responses = nil
 		r.pending = r.pending[1:]
@@ -311,6 +312,9 @@ func (r *Replica) drain() (worked bool) {
 		if h := ready.HardState; !raft.IsEmptyHardState(h) {
 			r.state = group.HardState{Term: h.GetTerm(), Vote: h.GetVote(), Commit: h.GetCommit()}
 		}
+		if before.Term != r.state.Term {
+			clear(r.promise.ends)
+		}
 		if r.lead != nil && r.lead.term != r.state.Term {
 			r.depose()
 		}
@@ -364,8 +368,8 @@ func (r *Replica) noteProbe(p *peer) {
 	}
 }
 
-// redundant reports whether m only announces the commit of a round. The next entry or heartbeat
-// does that too, which halves the number of messages.
+// redundant reports whether m is an empty append to a follower that was sent all committed rounds. It
+// announces a commit, as the next entry or heartbeat does, or is a probe that noteProbe does not want.
 func (r *Replica) redundant(m *pb.Message) bool {
 	if m.GetType() != pb.MsgApp || len(m.GetEntries()) > 0 || r.probed || !r.leading() {
 		return false

@@ -157,8 +157,9 @@ func (plainReader) Prove(witness uint64) backend.Proof {
 	return backend.ByWitness
 }
 
-func (r plainReader) Read(_ backend.Proof, req *store.Request, res *store.Result) {
+func (r plainReader) Read(_ backend.Proof, req *store.Request, res *store.Result) bool {
 	r.Execute(req, res, nil)
+	return !res.Status.Again()
 }
 
 func (r *rig) direct(req store.Request) (res store.Result) {

@@ -137,8 +137,9 @@ func (e engine) WhenStable(round uint64, wake func()) { e.log.WhenStable(round, 
 
 func (e engine) Prove(witness uint64) backend.Proof { return e.log.Prove(witness) }
 
-func (e engine) Read(proof backend.Proof, req *store.Request, res *store.Result) {
+func (e engine) Read(proof backend.Proof, req *store.Request, res *store.Result) bool {
 	e.execute(proof, req, res, nil)
+	return !res.Status.Again()
 }
 
 func (e engine) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {

@@ -1,0 +1,27 @@
+package cluster
+
+import (
+	"log/slog"
+	"testing"
+	"time"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/engine"
+	"weensydb/store"
+)
+
+// A leader can be deposed after a session has obtained its proof.
+func TestReaderLeavesARefusedWriteToTheNextLeader(t *testing.T) {
+	rounds := new(replica.Rounds) // it refuses records
+	e := engine.New(engine.Config{
+		Memory: 64 << 20, MaxItemSize: 1 << 20, Replicated: true, Logger: slog.New(slog.DiscardHandler),
+		Now: time.Now, Elapsed: func() time.Duration { return 0 },
+	}, roundLog{Rounds: rounds})
+	defer e.Free()
+	var res store.Result
+	executed := reader{rounds, e}.Read(backend.ByLease, &store.Request{Op: store.Get, Key: []byte("k"), Vivify: true}, &res)
+	if executed || res.Status != store.LogFailed {
+		t.Errorf("executed: %t, with status %v", executed, res.Status)
+	}
+}

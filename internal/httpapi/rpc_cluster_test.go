@@ -38,7 +38,7 @@ func TestCallsThroughAFollower(t *testing.T) {
 	retries := everyMutation(t, writer, ownName)
 	refused(t, api.Reason_REASON_DENIED, errOf(reader.kv.Put(ctx, put("k", ""))))
 	s.wantJSON(t, "KVService/Get", `{"key":"aw=="}`, 200, `"NQ=="`)
-	s.wantJSON(t, "MailboxService/Receive", `{"mailbox":"m","wait":"3600s"}`, 504, "not executed", as("writer", "secret"), header("Connect-Timeout-Ms", "20"))
+	s.wantDeadline(t, "MailboxService/Receive", `{"mailbox":"m","wait":"3600s"}`, as("writer", "secret"))
 	waiting := later(func() (*api.ReceiveResponse, error) {
 		return writer.mail.Receive(ctx, &api.ReceiveRequest{Mailbox: "m", Wait: hour})
 	})

@@ -177,8 +177,8 @@ func TestTransactions(t *testing.T) {
 	if all := must(r.tx.ListPrepared(ctx, &api.ListPreparedRequest{})).Transactions; len(all) != 1 || string(all[0].Keys[0]) != "a" {
 		t.Errorf("listed %v", all)
 	}
-	r.wantJSON(t, "KVService/Put", `{"key":"YQ=="}`, 504, "not executed", header("Connect-Timeout-Ms", "20"))
-	r.wantJSON(t, "KVService/List", `{"prefix":"YQ=="}`, 504, "not executed", header("Connect-Timeout-Ms", "20"))
+	r.wantDeadline(t, "KVService/Put", `{"key":"YQ=="}`)
+	r.wantDeadline(t, "KVService/List", `{"prefix":"YQ=="}`)
 	if items := must(r.kv.List(ctx, &api.ListRequest{KeysOnly: true})).Items; len(items) != 2 {
 		t.Errorf("the keys are %v", items)
 	}

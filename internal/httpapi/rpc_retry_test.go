@@ -190,7 +190,7 @@ func TestWaitsEndWithTheirCalls(t *testing.T) {
 	held := must(r.locks.Lock(ctx, m))
 	refused(t, api.Reason_REASON_BUSY, errOf(r.locks.Lock(ctx, m)))
 	r.wantJSON(t, "LockService/Lock", `{"names":["l"],"ttl":"1s","wait":"0.01s"}`, 409, "REASON_BUSY")
-	r.wantJSON(t, "LockService/Lock", `{"names":["l"],"ttl":"1s","wait":"3600s"}`, 504, "not executed", header("Connect-Timeout-Ms", "20"))
+	r.wantDeadline(t, "LockService/Lock", `{"names":["l"],"ttl":"1s","wait":"3600s"}`)
 	r.awaitWaiters(t, 0)
 
 	m.Wait = hour

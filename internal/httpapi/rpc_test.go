@@ -187,3 +187,21 @@ func (s *site) wantJSON(t *testing.T, procedure, body string, status int, text s
 	path, method := post(procedure, body)
 	s.want(t, path, status, text, append([]option{method}, options...)...)
 }
+
+// wantDeadline expects a call to wait until its deadline, and to report that it was not executed. On a busy
+// machine the deadline can pass before the handler starts. That reply is the library's, so the call is repeated.
+func (s *site) wantDeadline(t *testing.T, procedure, body string, options ...option) {
+	t.Helper()
+	path, method := post(procedure, body)
+	options = append([]option{method, header("Connect-Timeout-Ms", "20")}, options...)
+	testutil.Retry(t, func() error {
+		status, reply := s.get(path, options...)
+		if status != http.StatusGatewayTimeout {
+			t.Fatalf("%s: got %d %.100q, want a timeout", path, status, reply)
+		}
+		if !strings.Contains(reply, "not executed") {
+			return fmt.Errorf("%s: got %.100q", path, reply)
+		}
+		return nil
+	})
+}

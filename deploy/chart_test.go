@@ -47,6 +47,13 @@ func TestChartFiles(t *testing.T) {
 	}
 }
 
+func TestChartEnablesLeaseReadsInEveryShard(t *testing.T) {
+	out, err := helmShell(t, os.DevNull).command("helm", "template", "db", "chart", "--set", "mode=cluster,shards=2,settings.lease-reads=true").CombinedOutput()
+	if n := strings.Count(string(out), "- --lease-reads=true\n"); err != nil || n != 2 {
+		t.Errorf("%d StatefulSets have the flag, want 2: %v", n, err)
+	}
+}
+
 func TestChartRejectsBadValues(t *testing.T) {
 	sh := helmShell(t, os.DevNull)
 	for values, want := range map[string]string{
@@ -76,6 +83,8 @@ func TestChartRejectsBadValues(t *testing.T) {
 		"settings: {idle-timeout: 30}":                     "/settings/idle-timeout",
 		"settings: {dir: /tmp}":                            "'dir' not allowed",
 		"{mode: cluster, settings: {durability: none}}":    "must be always",
+		"settings: {lease-reads: true}":                    "lease-reads needs mode cluster",
+		"{mode: cluster, settings: {lease-reads: 1}}":      "/settings/lease-reads",
 		"resources: {limits: null}":                        "set resources.limits.memory",
 		"storage: {size: 10GB}":                            "/storage/size",
 		"podLabels: {app.kubernetes.io/name: a}":           "must not set",

@@ -320,7 +320,7 @@ func testCluster(n *namespace) {
 	}
 
 	secrets := n.generatedSecrets()
-	n.apply("upgrade", values+",settings.log-format=json")
+	n.apply("upgrade", values+",settings.log-format=json,settings.lease-reads=true")
 	if len(secrets) != 3 || !reflect.DeepEqual(secrets, n.generatedSecrets()) {
 		n.Fatalf("the upgrade has changed one of %d secrets", len(secrets))
 	}

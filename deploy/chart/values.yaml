@@ -19,7 +19,8 @@ image:
   pullSecrets: [] # names of Secrets
 
 # Flags of "weensydb serve" without the dashes, such as max-item-size: 2MiB. The chart sets the
-# listeners, the files and the cluster flags itself.
+# listeners, the files and the cluster flags itself. In mode cluster, lease-reads: true lets the
+# leaders answer gets without a round trip; docs/cluster.md says what that assumes about clocks.
 settings: {}
 
 # Unless settings.memory is set, the server uses half of the memory limit for data and buffers.

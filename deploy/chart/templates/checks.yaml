@@ -21,6 +21,9 @@
 {{- if and (eq $mode "cluster") (ne (dig "durability" "always" $settings) "always") }}
   {{- fail "settings.durability must be always in mode cluster" }}
 {{- end }}
+{{- if and (ne $mode "cluster") (get $settings "lease-reads") }}
+  {{- fail "settings.lease-reads needs mode cluster" }}
+{{- end }}
 {{- if not (or $settings.memory (dig "limits" "memory" "" (.Values.resources | default dict))) }}
   {{- fail "set resources.limits.memory or settings.memory: otherwise the server takes half of the machine's memory" }}
 {{- end }}

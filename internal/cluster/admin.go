@@ -49,9 +49,17 @@ func (a Admin) Remove(ctx context.Context, id uint64) error {
 	return err
 }
 
-// Upgrade commits the newest format version that every member supports.
+// Upgrade commits the newest format version that every member of every shard supports.
 func (a Admin) Upgrade(ctx context.Context) (from, to int, err error) {
-	answer, err := a.change(ctx, replica.Upgrade, 0)
+	status, err := a.Status(ctx)
+	if err != nil {
+		return 0, 0, err
+	}
+	answer, postponed := status.postponeUpgrade() // a node of version 0.3.0 would not check this
+	if postponed {
+		return answer.From, answer.To, answer.err()
+	}
+	answer, err = a.change(ctx, replica.Upgrade, 0)
 	return answer.From, answer.To, err
 }
 
@@ -111,7 +119,7 @@ type answer struct {
 	Status Status `json:"status,omitzero"`
 	ID     uint64 `json:"id,omitempty"`
 	From   int    `json:"from,omitempty"`
-	To     int    `json:"to,omitempty"`
+	To     int    `json:"to,omitempty"` // the format after an upgrade, or that of shard 0 after a Command
 
 	Health []health.Condition `json:"health,omitempty"` // of its group, with its own status
 

@@ -22,8 +22,9 @@ const shardPollInterval = 2 * time.Second
 
 // healthState holds the inputs of a node's health.Monitor.
 type healthState struct {
-	local health.Local // only checkHealth uses these two
-	group health.Group
+	local             health.Local // only checkHealth uses these three
+	group             health.Group
+	loggedLeaseFormat bool
 
 	mu           sync.Mutex // guards the rest; the slices and the map are replaced, never modified
 	own, ofGroup []health.Condition
@@ -68,6 +69,9 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 	self := health.Member{ID: n.identity.Node, Ready: caughtUp && !status.Retiring, Conditions: own, Lacks: protection.Lacks(required)}
 	members := n.view.memberHealth(self, required, now.Add(-2*max(n.config.ElectionTimeout, DefaultElectionTimeout)))
 	version := n.view.members().Version // 0 until it has received its first snapshot
+	if caughtUp {
+		n.logLeaseFormat(version)
+	}
 	// Leaders refuse a node that lacks a check, and NodeUnprotected has the remedy for that.
 	refused := self.Lacks != ""
 	routes := version < group.RoutingVersion || refused || n.router.NotReady(status.Term) == ""

@@ -59,6 +59,8 @@ func (n *Node) command(ctx context.Context, c shard.Command) (*shard.Catalog, er
 // change has the leader of the shard that q names make a change. An upgrade concerns all by default.
 func (n *Node) change(ctx context.Context, q peerCall) answer {
 	switch c := n.gateway.Catalog(); {
+	case q.Change.Kind == replica.Upgrade && q.Shard == nil:
+		return n.upgrade(ctx, q)
 	case q.Change.Kind == replica.Join, q.Shard == nil && c == nil, q.Shard != nil && *q.Shard == n.identity.Shard:
 		return n.forward(ctx, q)
 	case c == nil:
@@ -69,23 +71,8 @@ func (n *Node) change(ctx context.Context, q peerCall) answer {
 		return n.forwardTo(ctx, *q.Shard, q)
 	case len(c.Shards) == 1 && n.identity.Shard == 0:
 		return n.forward(ctx, q)
-	case q.Change.Kind == replica.Upgrade:
-		return n.upgradeAll(ctx, c, q)
 	}
 	return answer{Error: "the cluster has several shards, each with its own leader and node IDs: name one with --shard"}
-}
-
-// upgradeAll returns the lowest versions of any shard, before and after.
-func (n *Node) upgradeAll(ctx context.Context, c *shard.Catalog, q peerCall) answer {
-	answers := inParallel(c.Shards, func(s shard.Shard) answer { return n.forwardTo(ctx, s.ID, q) })
-	all := answers[0]
-	for i, a := range answers {
-		if a.Error != "" {
-			return answer{Error: fmt.Sprintf("shard %d: %s", c.Shards[i].ID, a.Error)}
-		}
-		all.From, all.To = min(all.From, a.From), min(all.To, a.To)
-	}
-	return all
 }
 
 // findLeader returns the reply of a shard's leader, or nil. It accepts any group of this database, and
@@ -140,13 +127,14 @@ func (n *Node) coordinate(ctx context.Context, q *peerCall) answer {
 	if c.Kind == shard.Enable {
 		c.Shard = n.ownEntry()
 	}
+	version := n.view.members().Version
 	answers := make(chan answer, 1)
 	leader.Submit(c, func(catalog *shard.Catalog, err error) {
 		refused := errors.Is(err, shard.ErrExists) || errors.Is(err, shard.ErrDisabled)
 		joinerWaits := c.Kind == shard.Add && !refused // for disk space, for example
 		a := answerWith(err, joinerWaits || errors.Is(err, shard.ErrStopped))
 		if catalog != nil {
-			a.Catalog = catalog.Encode()
+			a.Catalog, a.To = catalog.Encode(), version
 		}
 		answers <- a
 	})

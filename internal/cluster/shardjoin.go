@@ -95,7 +95,9 @@ func (n *newcomer) enterShard(ctx context.Context, replies []reply) (s *storage.
 	case !confirmed:
 		return nil, fmt.Sprintf("waiting for admission to shard %d: %v", id, err), nil
 	}
-	s, err = storage.FoundShard(n.options, group.Identity{
+	options := n.options
+	options.Version = a.To
+	s, err = storage.FoundShard(options, group.Identity{
 		Cluster: proposal.Group, Node: 1, Address: self.Address, MaxItemSize: n.Engine.MaxItemSize, Shard: id, Database: c.Database,
 	})
 	if err == nil {

@@ -60,6 +60,7 @@ func (n *Node) surveyShards(ctx context.Context, c *shard.Catalog) Status {
 		status.addShard(&s, c.Slots(s.ID).Len(), groups[s.ID])
 	}
 	status.compareProtection()
+	status.compareLeaseFormat()
 	if b := status.Balance; b != nil {
 		b.Moving = b.Moving || c.Moved != movedBefore // the coordinator may have answered before that move began
 		*status.Moving = *status.Moving || b.Moving

@@ -70,6 +70,8 @@ type NodeStatus struct {
 	Users      string   `json:"users"` // digest of its users
 	ClientCA   bool     `json:"client_ca,omitempty"`
 
+	LeaseEnabled bool `json:"lease_enabled,omitempty"` // it runs with --lease-reads; only in a survey
+
 	Load *Load `json:"load,omitempty"` // only in a survey; version 0.3.0 reports none
 
 	// Counted since the process started.
@@ -112,6 +114,7 @@ func (n *Node) surveyedStatus() NodeStatus {
 	}
 	s := n.Status()
 	s.ClientCA, s.Load = n.protection().ClientCA, load
+	s.LeaseEnabled = n.config.LeaseClock != nil
 	return s
 }
 
@@ -131,6 +134,7 @@ func (s *Status) compare() {
 		unit, lost = "shard", "the shard is unavailable"
 	} else {
 		s.compareProtection() // with shards, surveyShards compares all nodes
+		s.compareLeaseFormat()
 	}
 	var leader *NodeStatus
 	var largest int64 // memory limit

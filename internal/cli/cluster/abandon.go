@@ -58,7 +58,7 @@ func (c *shardAbandonCommand) Run(s *session.Session) error {
 		case !c.Force:
 			return exit.Refused("giving up shard %d would lose %s; to accept that, repeat the command with --force", c.N, loss)
 		case c.N == 0:
-			return c.replaceFirst(ctx, s, admin, loss)
+			return c.replaceFirst(ctx, s, admin, status.Version, loss)
 		}
 		return s.Say(fmt.Sprintf("gave up shard %d, and lost %s", c.N, loss), admin.AbandonShard(ctx, c.N))
 	})
@@ -106,12 +106,13 @@ func (c *shardAbandonCommand) loss(slots int) string {
 	return loss
 }
 
-func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Session, admin cluster.Admin, loss string) error {
+func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Session, admin cluster.Admin, format int, loss string) error {
 	d := Directory{Dir: c.Dir, Memory: c.Memory}
 	o, err := d.options(s, "")
 	if err := misused(err); err != nil {
 		return err
 	}
+	o.Version = format
 	living, err := admin.Catalog(ctx)
 	if err != nil {
 		return err

@@ -136,7 +136,7 @@ type upgradeCommand struct{ Remote }
 
 // Help returns the detailed help text.
 func (*upgradeCommand) Help() string {
-	return `Run it after every node has been restarted with a new release. Until then the cluster writes the old format, and nodes can return to the old release. Afterwards they cannot. It upgrades all shards.`
+	return `Run it after every node has been restarted with a new release. Until then the cluster writes the old format, and nodes can return to the old release. Afterwards they cannot. It upgrades all shards together, and none while any node is unreachable or runs an older release.`
 }
 
 func (c *upgradeCommand) Run(s *session.Session) error {

@@ -63,8 +63,14 @@ func Found(o Options, plan founding.Plan, node uint64) (*Storage, error) {
 // FoundShard makes an empty directory that of the only voter of a new shard.
 func FoundShard(o Options, id group.Identity) (*Storage, error) {
 	members := group.Alone(group.Member{ID: id.Node, Address: id.Address, Memory: o.Memory, MaxVersion: group.MaxVersion})
-	members.Version = group.ShardsVersion
+	members.Version = o.shardVersion()
 	return found(o, id, members)
+}
+
+// shardVersion returns the format of a new shard. o.Version is that of the other shards, or 0 if it is
+// unknown. A newer one would end their rollback before the operator has switched.
+func (o *Options) shardVersion() int {
+	return min(max(o.Version, group.ShardsVersion), group.MaxVersion)
 }
 
 func found(o Options, id group.Identity, members group.Membership) (*Storage, error) {

@@ -106,7 +106,7 @@ func (s *Storage) recover(address string, maxItemSize int64, living *shard.Catal
 		return r, err
 	}
 	if living != nil {
-		members.Version = max(members.Version, group.ShardsVersion)
+		members.Version = max(members.Version, s.options.shardVersion())
 	}
 	used := stable.SnapshotInfo{Positions: max(r.Last.Position, r.Last.Through), IDs: r.Last.NextID}
 	if used.CheckRestorable() != nil {

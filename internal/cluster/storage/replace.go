@@ -11,6 +11,7 @@ import (
 // served without knowing the living shards. Like any recovered shard 0, it serves once it has the newest
 // catalog from the other shards.
 func Replace(o Options, address string, living *shard.Catalog) (Recovered, error) {
+	o.Version = o.shardVersion()
 	if _, err := o.probe(); errors.Is(err, ErrEmpty) {
 		if _, err := Init(o, address); err != nil {
 			return Recovered{}, err

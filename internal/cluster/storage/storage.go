@@ -39,7 +39,7 @@ type Options struct {
 
 	sizes *sizes // tests: instead of those derived from Memory
 
-	Version int // of the cluster that Init creates; 0: the newest
+	Version int // of the cluster that Init creates; 0: the newest. For a new shard, see shardVersion.
 }
 
 // sizes are the limits of a Storage, in bytes.

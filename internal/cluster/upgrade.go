@@ -1,0 +1,83 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/shard"
+)
+
+// upgrade switches the format of every shard.
+func (n *Node) upgrade(ctx context.Context, q peerCall) answer {
+	// A node that has just started may not know the shards yet. Most of q.Wait is left for finding leaders.
+	n.retry(ctx, q.Wait/8, n.config.ElectionTimeout/20, func() (answer, bool) { return answer{}, n.NotReady() != "" })
+	switch c := n.gateway.Catalog(); {
+	case c == nil:
+		return n.forward(ctx, q)
+	case c.Version == 0:
+		return answer{Error: "the node does not know the shards yet; try again, or ask another node"}
+	default:
+		return n.upgradeAll(ctx, c, q)
+	}
+}
+
+// upgradeAll returns the lowest versions of any shard, before and after.
+func (n *Node) upgradeAll(ctx context.Context, c *shard.Catalog, q peerCall) answer {
+	status := n.surveyShards(ctx, c)
+	if a, postponed := status.postponeUpgrade(); postponed {
+		return a
+	}
+	c = n.gateway.Catalog() // the survey may have found further shards
+	answers := inParallel(c.Shards, func(s shard.Shard) answer { return n.forwardTo(ctx, s.ID, q) })
+	all := answers[0]
+	for i, a := range answers {
+		if a.Error != "" {
+			return answer{Error: fmt.Sprintf("shard %d: %s", c.Shards[i].ID, a.Error)}
+		}
+		all.From, all.To = min(all.From, a.From), min(all.To, a.To)
+	}
+	return all
+}
+
+// postponeUpgrade returns the answer to an upgrade if no shard may switch yet. A leader checks only its own
+// shard, but the first shard that switches ends the rollback of the whole cluster.
+func (s *Status) postponeUpgrade() (a answer, postponed bool) {
+	if len(s.Shards) < 2 {
+		return a, false
+	}
+	for _, n := range s.Nodes {
+		if n.Role == Unreachable {
+			a.Error = fmt.Sprintf("shard %d: the node at %s is unreachable, so its version is unknown; start or remove it first", *n.Shard, n.Address)
+			return a, true
+		}
+	}
+	differs := func(n NodeStatus) bool { return n.MaxVersion != s.Nodes[0].MaxVersion }
+	return answer{From: s.Version, To: s.Version}, slices.ContainsFunc(s.Nodes, differs)
+}
+
+// leaseFormatAdvice says why --lease-reads has no effect yet.
+func leaseFormatAdvice(version int) string {
+	return fmt.Sprintf("--lease-reads has no effect in format %d: once all nodes run this release, run 'weensydb cluster upgrade'", version)
+}
+
+// tooOldForLeases reports whether a format is known, and has no leases.
+func tooOldForLeases(version int) bool { return version != 0 && version < group.LeaseVersion }
+
+// compareLeaseFormat warns if a node has lease reads enabled, but the format does not allow them.
+func (s *Status) compareLeaseFormat() {
+	enabled := slices.ContainsFunc(s.Nodes, func(n NodeStatus) bool { return n.LeaseEnabled })
+	if enabled && tooOldForLeases(s.Version) {
+		s.note("%s", leaseFormatAdvice(s.Version))
+	}
+}
+
+// logLeaseFormat logs that warning for this node, once. Only checkHealth calls it.
+func (n *Node) logLeaseFormat(version int) {
+	if n.config.LeaseClock == nil || !tooOldForLeases(version) || n.health.loggedLeaseFormat {
+		return
+	}
+	n.health.loggedLeaseFormat = true
+	n.logger.Warn(leaseFormatAdvice(version))
+}

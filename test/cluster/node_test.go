@@ -185,11 +185,15 @@ func (n *node) ready() bool {
 }
 
 func (n *node) leads() bool {
-	if !n.ready() {
-		return false
-	}
+	return n.ready() && n.metric(`weensydb_cluster_role{role="leader"}`) == "1"
+}
+
+// metric returns the value of a series, or "".
+func (n *node) metric(series string) string {
 	_, metrics := n.get("/metrics")
-	return strings.Contains(metrics, `weensydb_cluster_role{role="leader"} 1`)
+	_, rest, _ := strings.Cut(metrics, "\n"+series+" ")
+	value, _, _ := strings.Cut(rest, "\n")
+	return value
 }
 
 // store sets a key.

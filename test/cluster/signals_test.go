@@ -51,16 +51,27 @@ func TestKilledNodesRestart(t *testing.T) {
 	l.advance()
 }
 
-// The leader is idle, which is the best chance of a stale read: no uncommitted write holds up the reads.
-// A snapshot request races with its deposition, and must not block its return.
+// The leader is idle and holds a lease, which is the best chance of a stale read: no uncommitted write holds
+// up the reads, and they are in its socket buffers when it continues. Once the lease has ended, they take the
+// path of a node without one. A snapshot request races with its deposition, and must not block its return.
 func TestStoppedLeaderServesNoStaleRead(t *testing.T) {
 	t.Parallel()
-	b := startTestbed(t, failoverTimeout)
+	b := newTestbed(t, failoverTimeout)
+	for _, n := range b.nodes {
+		n.flags = append(n.flags, "--lease-reads")
+	}
+	b.start(b.nodes...)
 	for round := range testutil.Size(1, 3, 20) {
 		changed, added := fmt.Sprint("changed", round), fmt.Sprint("added", round)
 		leader := b.settle()
 		leader.store(changed, "old")
-		var sessions [3]*session
+		b.await("a read under the lease", func() bool {
+			before := leader.metric("weensydb_cluster_lease_reads_total")
+			leader.ask("get " + changed + "\r\n")
+			return leader.metric("weensydb_cluster_lease_reads_total") != before && leader.metric("weensydb_cluster_has_lease") == "1"
+		})
+		reads := []string{"get " + changed, "mg " + changed + " v", "get " + added, "mg " + added + " v"}
+		sessions := make([]*session, len(reads)+1)
 		for i := range sessions {
 			s, err := leader.dial()
 			check(t, err)
@@ -73,17 +84,18 @@ func TestStoppedLeaderServesNoStaleRead(t *testing.T) {
 		successor := b.leaderAmong(b.others(leader))
 		successor.store(changed, "new")
 		successor.store(added, "new")
-		sessions[0].send("mg " + changed + " v\r\n")
-		sessions[1].send("mg " + added + " v\r\n")
-		sessions[2].send("snapshot\r\n")
+		for i, request := range append(reads, "snapshot") {
+			sessions[i].send(request + "\r\n")
+		}
 		leader.signal(syscall.SIGCONT)
-		for _, s := range sessions[:2] {
+		for i, s := range sessions[:len(reads)] {
 			line := s.line()
-			if line == "VA 3" {
+			if strings.HasPrefix(line, "VA") { // or VALUE
 				line = s.line()
 			}
-			if line != "new" && !strings.HasPrefix(line, "SERVER_ERROR") {
-				t.Fatalf("the old leader has replied %q", line)
+			closed := line == "" && strings.HasPrefix(reads[i], "get") // some clients take an error line for a miss
+			if line != "new" && !strings.HasPrefix(line, "SERVER_ERROR") && !closed {
+				t.Fatalf("the old leader has replied %q to %q", line, reads[i])
 			}
 		}
 		b.settle()

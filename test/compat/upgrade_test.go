@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,7 +22,8 @@ import (
 )
 
 // TestUpgrade upgrades a cluster of each release node by node, rolls it back, upgrades it again and
-// switches its format, while the Go client of that release uses it. It needs SIGTERM, and so Unix.
+// switches its format, while the Go client of that release uses it. The new nodes run with
+// --lease-reads. It needs SIGTERM, and so Unix.
 func TestUpgrade(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
@@ -116,6 +118,9 @@ func (m *mixedCluster) roll(program string) {
 		}
 		m.start(n, program)
 		m.check()
+		if i == 0 && program == current {
+			m.switchTooEarly()
+		}
 		if i == 0 && !m.sharded {
 			m.admin(m.released, n, "transfer", "1")
 			if program == current {
@@ -124,6 +129,13 @@ func (m *mixedCluster) roll(program string) {
 			m.check()
 		}
 	}
+}
+
+// switchTooEarly runs "cluster upgrade" while only the first node is new. No shard may switch, so that
+// the rollback still works. With shards, either the command or the node that it asks must be new.
+func (m *mixedCluster) switchTooEarly() {
+	m.admin(current, m.nodes[1], "upgrade")
+	m.admin(m.released, m.nodes[0], "upgrade")
 }
 
 // leadReleasedNodes uses features of the leader that its followers may lack.
@@ -142,17 +154,21 @@ func (m *mixedCluster) switchFormat(format int) {
 	if got := m.status().Version; got != format {
 		t.Fatalf("the format has changed from %d to %d by itself", format, got)
 	}
+	status := m.status()
+	warned := strings.Contains(strings.Join(status.Warnings, "\n"), "--lease-reads has no effect")
+	if !warned || slices.ContainsFunc(status.Nodes, hasUsedLease) {
+		t.Errorf("before the switch, the status is %+v", status)
+	}
 	m.admin(current, last, "upgrade")
 	testutil.Eventually(t, "the last node has switched", func() bool { return m.status().Version == group.MaxVersion })
-	if format < group.MaxVersion {
-		m.stop(last)
-		refused := clitest.StartAs(t, exec.Command(m.released, last.args...))
-		if code, output := refused.Exit(); code <= 0 || !strings.Contains(output, "format version") {
-			t.Fatalf("after the switch, the release exits with code %d:\n%s", code, output)
-		}
-		m.start(last, current)
+	m.stop(last)
+	refused := clitest.StartAs(t, exec.Command(m.released, last.args...))
+	if code, output := refused.Exit(); code <= 0 || !strings.Contains(output, "format version") {
+		t.Fatalf("after the switch, the release exits with code %d:\n%s", code, output)
 	}
+	m.start(last, current)
 	m.check()
+	m.awaitLeaseReads()
 	if !m.sharded {
 		before := m.awaitClient()
 		m.admin(current, last, "transfer")
@@ -164,6 +180,21 @@ func (m *mixedCluster) switchFormat(format int) {
 		checkTranscript(t, last.memcache, fmt.Sprintf("> recv box\nMESSAGE box 3 ...\n%03d", i))
 	}
 	checkTranscript(t, last.memcache, "> recv box\nEMPTY\n> unlock held 1\nUNLOCKED")
+}
+
+func hasUsedLease(n cluster.NodeStatus) bool { return n.LeaseReads > 0 }
+
+// awaitLeaseReads waits until every leader has served a read under its lease.
+func (m *mixedCluster) awaitLeaseReads() {
+	m.t.Helper()
+	testutil.Eventually(m.t, "every leader uses its lease", func() bool {
+		for _, n := range m.nodes {
+			checkTranscript(m.t, n.memcache, strings.TrimSpace(m.stored))
+		}
+		status := m.status()
+		unused := func(n cluster.NodeStatus) bool { return n.Role == cluster.Leader && !hasUsedLease(n) }
+		return status.Leader != 0 && !slices.ContainsFunc(status.Nodes, unused)
+	})
 }
 
 // check waits for all nodes, adds an item and a message, and verifies the data through every node.
@@ -206,7 +237,11 @@ func (m *mixedCluster) awaitClient() (failures string) {
 func (m *mixedCluster) start(n *node, program string) {
 	m.t.Helper()
 	n.program = program
-	n.process = m.spawn(program, n.args...)
+	args := n.args
+	if program == current {
+		args = append(slices.Clip(args), "--lease-reads")
+	}
+	n.process = m.spawn(program, args...)
 	testutil.Eventually(m.t, "the node is ready", func() bool {
 		response, err := http.Get("http://" + n.http + "/readyz")
 		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK

@@ -65,12 +65,14 @@ func TestStoppedLeaderServesNoStaleRead(t *testing.T) {
 		changed, added := fmt.Sprint("changed", round), fmt.Sprint("added", round)
 		leader := b.settle()
 		leader.store(changed, "old")
-		b.await("a read under the lease", func() bool {
-			before := leader.metric("weensydb_cluster_lease_reads_total")
-			leader.ask("get " + changed + "\r\n")
-			return leader.metric("weensydb_cluster_lease_reads_total") != before && leader.metric("weensydb_cluster_has_lease") == "1"
-		})
 		reads := []string{"get " + changed, "mg " + changed + " v", "get " + added, "mg " + added + " v"}
+		for _, read := range reads[:2] {
+			b.await(read+" under the lease", func() bool {
+				before := leader.metric("weensydb_cluster_lease_reads_total")
+				leader.ask(read + "\r\n")
+				return leader.metric("weensydb_cluster_lease_reads_total") != before && leader.metric("weensydb_cluster_has_lease") == "1"
+			})
+		}
 		sessions := make([]*session, len(reads)+1)
 		for i := range sessions {
 			s, err := leader.dial()

@@ -60,6 +60,6 @@ func (g *gathering) dueAlways(records int, waited time.Duration) time.Duration {
 // done learns from a batch that was written and synced, and from how many came
 // meanwhile.
 func (g *gathering) done(records, waiting int, took time.Duration) {
-	g.policy.Done(records+waiting, took)
+	g.policy.Done(records+waiting, waiting, took)
 	g.policy.Synced(took)
 }

@@ -72,14 +72,16 @@ func TestGroupCommitDoesNotDelayIndependentClients(t *testing.T) {
 }
 
 func TestGroupCommitMergesClientsInLockstep(t *testing.T) {
-	const n = 20_000
+	const n = 10_000
 	for _, fsync := range []time.Duration{300 * time.Microsecond, 2 * time.Millisecond, 10 * time.Millisecond} {
 		for _, clients := range []int{1, 2, 50} {
-			random := rand.New(rand.NewPCG(1, 1))
-			next := func() time.Duration { return fsync/10 + time.Duration(random.Int64N(int64(fsync/10))) }
-			median := simulateWriter(&gathering{mode: Always}, fsync, poisson(clients, fsync/10), n, next)[n/2]
-			if median > fsync*11/10 {
-				t.Errorf("%d clients wait %v for an fsync of %v", clients, median, fsync)
+			for _, turnaround := range []time.Duration{fsync / 10, fsync / 2} {
+				random := rand.New(rand.NewPCG(1, 1))
+				next := func() time.Duration { return turnaround + time.Duration(random.Int64N(int64(fsync/10))) }
+				median := simulateWriter(&gathering{mode: Always}, fsync, poisson(clients, fsync/10), n, next)[n/2]
+				if median > fsync*11/10 {
+					t.Errorf("%d clients that return after %v wait %v for an fsync of %v", clients, turnaround, median, fsync)
+				}
 			}
 		}
 	}

@@ -83,3 +83,29 @@ func TestIndependentClientsWaitForOneRound(t *testing.T) {
 		})
 	}
 }
+
+// Rounds that started at once would split these clients into groups that each wait for two fsyncs.
+func TestClientsInLockstepShareAnFsync(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		const fsync, clients, requests = 10 * time.Millisecond, 8, 30
+		leader := c.Start(3).Leader()
+		c.Net.SetLatency(100 * time.Microsecond)
+		for _, m := range c.Members {
+			m.SetSyncTime(fsync)
+		}
+		before := leader.Status().Rounds
+		var running sync.WaitGroup
+		for range clients {
+			ask := newRequester(t, leader)
+			running.Go(func() {
+				for range requests {
+					ask("set k 0 0 1\n1\n", "STORED")
+				}
+			})
+		}
+		running.Wait()
+		if rounds := leader.Status().Rounds - before; rounds > 2*requests {
+			t.Errorf("%d clients need %d rounds for %d writes each", clients, rounds, requests)
+		}
+	})
+}

@@ -3,46 +3,56 @@
 //
 // Waiting helps in two cases, and only adds latency in all others:
 //
-//   - Requests arrive so fast that the CPU time of a batch limits throughput. A batch then waits
-//     briefly.
 //   - Clients run in lockstep: each sends its next request as soon as it has a reply. A batch that
 //     started at once would miss them, and two groups would alternate forever, each waiting for two
-//     fsyncs. A batch then waits for a part of an fsync.
+//     batches. Such clients send faster during a wait than during a batch, and independent ones do
+//     not. Batches keep waiting while that is so, and otherwise only a rare one tries it again.
+//   - Requests are dense: they arrive so fast that the CPU time of a batch limits throughput.
 //
-// A batch never waits for the length of a network round trip.
+// A wait is limited by the fsync and CPU time of a batch, whatever the network adds to that.
 package gather
 
 import "time"
 
 const (
-	// brief is about the CPU time of a batch.
-	brief = 250 * time.Microsecond
+	// cpuTime is about what a batch takes on CPUs that are not busy.
+	cpuTime = 250 * time.Microsecond
 
 	// Requests are dense if they arrive at least this often.
-	denseInterval = 50 * time.Microsecond
+	denseInterval = 100 * time.Microsecond
 
-	maxPatience = 20 * time.Millisecond
+	maxBrief = 1500 * time.Microsecond
+	maxCost  = 20 * time.Millisecond
 
-	// maxBackoff keeps the batches that independent clients lose to a probe below 1%.
-	maxBackoff = 255
+	// maxBackoff keeps the share of independent requests that wait in vain below 1%.
+	maxBackoff = 511
 )
 
 // A Policy learns from each batch. The zero value does not wait. It is not safe for concurrent use.
 type Policy struct {
-	expected int           // requests of all active clients
-	took     time.Duration // a batch, on average
-	fsync    time.Duration // on average
+	expected int // the requests of all active clients
+	during   int // those of them that arrived during the last batch
 
-	probing bool // the next batch waits for clients in lockstep
-	backoff int  // how many batches start without such a wait, after one has failed
-	skips   int  // of those, how many are left
+	// Averages:
+	took     time.Duration // a batch
+	fsync    time.Duration
+	interval time.Duration // between two requests
+
+	fastest time.Duration // of the recent batches
+
+	// After a wait in vain, backoff times the expected requests pass without another.
+	waits   bool // the next batch has waited for clients in lockstep
+	backoff int
+	skips   float64 // what is left of backoff
 }
 
-// Done takes the duration of a batch, and the number of its requests plus those that arrived meanwhile.
-// The batch alone would not do, because two groups of equal size would then never merge.
-func (p *Policy) Done(requests int, took time.Duration) {
-	p.expected = requests
+// Done is called when a batch has ended. It takes the number of requests of all active clients, how many of
+// those wait for the next batch, and the duration of the one that has ended.
+func (p *Policy) Done(active, waiting int, took time.Duration) {
+	p.expected, p.during = active, waiting
 	p.took = average(p.took, took)
+	p.interval = average(p.interval, took/time.Duration(max(1, p.expected)))
+	p.fastest = min(took, p.fastest+p.fastest/256+time.Microsecond)
 }
 
 // Synced takes the duration of an fsync.
@@ -62,39 +72,47 @@ func (p *Policy) Took() time.Duration { return p.took }
 // Target returns the number of requests that ends a wait: 90% of those expected.
 func (p *Policy) Target() int { return max(1, (p.expected*9+9)/10) }
 
-// Brief returns how long a batch may wait to save CPU time.
+// cost estimates how long a batch would take without a network.
+func (p *Policy) cost() time.Duration { return min(p.took, p.fsync+2*cpuTime, maxCost) }
+
+// Brief returns how long a batch may wait to save CPU time, which is 0 unless requests are dense. It is
+// longer on busy CPUs, which show in batches that take much longer than the fastest.
 func (p *Policy) Brief() time.Duration {
-	if p.took > time.Duration(p.expected)*denseInterval {
+	if p.interval > denseInterval {
 		return 0
 	}
-	return min(p.took, brief)
+	contention := min(3*(p.took-p.fastest), maxBrief)
+	return min(max(cpuTime, contention), p.cost())
 }
 
 // Wait returns how much longer a batch that is below its Target waits. waited is the time since its
 // clients could begin to send, usually the end of the previous batch.
 func (p *Policy) Wait(waited time.Duration) time.Duration {
-	patience := p.Brief()
-	if p.skips == 0 && waited < p.lockstep() {
-		p.probing = true
-		patience = max(patience, p.lockstep())
+	if patience := p.cost() + p.Brief(); p.skips == 0 && waited < patience {
+		p.waits = true
+		return patience - waited
 	}
-	return max(0, patience-waited)
+	return max(0, p.Brief()-waited)
 }
 
-// lockstep is less than the 0.8 fsyncs in which independent clients would reach the Target. Clients in
-// lockstep that need longer are treated as independent.
-func (p *Policy) lockstep() time.Duration { return min(p.fsync*2/3, maxPatience) }
-
-// Start is called when a batch starts. waited is the time since the end of the previous one.
+// Start is called when a batch starts. waited is the time since the end of the previous one, or 0 if
+// that has not ended.
 func (p *Policy) Start(requests int, waited time.Duration) {
 	switch {
-	case !p.probing:
-		p.skips = max(0, p.skips-1)
-	case requests >= p.Target() && waited <= p.lockstep():
-		p.backoff /= 2
+	case requests == 0: // a batch for the cluster's own needs says nothing about clients
+	case !p.waits:
+		p.skips = max(0, p.skips-float64(requests)/float64(max(1, p.expected, requests)))
+	case p.gained(requests, waited):
+		p.backoff /= 4
 	default:
-		p.backoff = min(4*p.backoff+1, maxBackoff)
-		p.skips = p.backoff
+		p.backoff = min(8*p.backoff+1, maxBackoff)
+		p.skips = float64(p.backoff)
 	}
-	p.probing = false
+	p.waits = false
+}
+
+// gained reports whether requests arrived over 1.5 times as fast during a wait as during the last batch.
+func (p *Policy) gained(requests int, waited time.Duration) bool {
+	arrived := requests - p.during
+	return waited > 0 && 2*time.Duration(arrived)*p.took > 3*time.Duration(p.during)*waited
 }

@@ -24,14 +24,11 @@ type flights struct {
 	rounds    []round // oldest first
 	bytes     int
 	arrivals  int64
+	active    int64         // the most arrivals at a completion since the last start; one fsync can complete many rounds
 	confirmed uint64        // the last round whose ReadIndex has returned
 	landed    time.Duration // when the last round completed
 
-	syncedAt time.Duration
-
-	policy  gather.Policy // it learns from entries and rounds of reads alike
-	waiting bool          // the open round has something to do
-	since   time.Duration // when that began
+	policy gather.Policy // it learns from entries and rounds of reads alike
 }
 
 func (f *flights) empty() bool { return len(f.rounds) == 0 }
@@ -46,42 +43,43 @@ func (f *flights) reading() bool {
 
 func (f *flights) full() bool { return len(f.rounds) >= maxFlights || f.bytes >= maxFlightBytes }
 
-// wait returns how much longer the open round waits, unless a round completes or its arrivals reach the
-// target. A round of reads has no fsync to share, and so no target.
-func (f *flights) wait(d demand, now time.Duration) time.Duration {
-	var wait time.Duration
-	short := d.entry && d.arrivals < int64(f.policy.Target())
-	// A round in flight has to complete before its clients can return, so time counts half meanwhile.
-	waited := (now - f.since) / 2
-	switch {
-	case d.urgent:
-	case short && f.empty():
-		wait = f.policy.Wait(now - f.landed)
-	case short:
-		wait = 2 * f.policy.Wait(waited)
-	case !f.empty():
-		wait = 2 * (f.policy.Brief() - waited)
+// gap returns how long after the last round in flight the next may start. The policy's times are doubled
+// while a round is in flight, so that they cover one that is slower than the average.
+func (f *flights) gap(d demand) time.Duration {
+	var gap time.Duration
+	if !d.urgent {
+		gap = 2 * f.policy.Brief()
 	}
 	if len(f.rounds) >= pacedFlights {
-		wait = max(wait, f.last().started+f.policy.Took()/(maxFlights/2)-now)
+		gap = max(gap, f.policy.Took()/(maxFlights/2))
 	}
-	return wait
+	return gap
 }
 
-// synced takes the end of the leader's own write, which may have waited for the one before.
-func (f *flights) synced(saved, now time.Duration) {
-	f.policy.Synced(now - max(saved, f.syncedAt))
-	f.syncedAt = now
+// gather returns how much longer the open round waits for its target. A round of reads has no fsync to
+// share, and so no target.
+func (f *flights) gather(d demand, now time.Duration) time.Duration {
+	switch {
+	case !d.entry, d.urgent, d.arrivals >= int64(f.policy.Target()):
+		return 0
+	case f.empty():
+		return f.policy.Wait(now - f.landed)
+	}
+	return 2 * f.policy.Wait((now-f.last().started)/2) // as in gap
 }
 
 // start adds a round that has been sealed.
 func (f *flights) start(sealed round, now time.Duration) {
-	f.policy.Start(int(sealed.arrivals), now-f.landed)
-	f.waiting = false
+	var waited time.Duration
+	if f.empty() {
+		waited = now - f.landed
+	}
+	f.policy.Start(int(sealed.arrivals), waited)
 	sealed.started, sealed.size, sealed.data = now, len(sealed.data), nil
 	f.rounds = append(f.rounds, sealed)
 	f.bytes += sealed.size
 	f.arrivals += sealed.arrivals
+	f.active = 0
 }
 
 // advanceRound starts the open round when it is due. It returns its next deadline.
@@ -90,19 +88,21 @@ func (r *Replica) advanceRound() time.Duration {
 		return never
 	}
 	f := &r.lead.flights
+	r.rounds.wakeAt.Store(0)
 	if f.full() {
-		r.rounds.wakeAt.Store(0)
 		return never
 	}
-	if !f.waiting {
-		r.rounds.wakeAt.Store(1)
-		if !r.demanded() {
-			return never
+	if !f.empty() {
+		if due := f.last().started + f.gap(r.rounds.demand()); r.now < due {
+			return due
 		}
-		f.waiting, f.since = true, r.now
+	}
+	r.rounds.wakeAt.Store(1)
+	if !r.demanded() {
+		return never
 	}
 	r.rounds.wakeAt.Store(int64(f.policy.Target()))
-	if wait := f.wait(r.rounds.demand(), r.now); wait > 0 {
+	if wait := f.gather(r.rounds.demand(), r.now); wait > 0 {
 		return r.now + wait
 	}
 	r.rounds.wakeAt.Store(1)
@@ -143,7 +143,9 @@ func (r *Replica) complete(n int) {
 		return
 	}
 	last := f.rounds[n-1]
-	f.policy.Done(int(f.arrivals+r.rounds.arrivals.Load()), r.now-last.started)
+	waiting := r.rounds.arrivals.Load()
+	f.active = max(f.active, f.arrivals+waiting)
+	f.policy.Done(int(f.active), int(waiting), r.now-last.started)
 	for _, sealed := range f.rounds[:n] {
 		f.bytes -= sealed.size
 		f.arrivals -= sealed.arrivals

@@ -214,7 +214,7 @@ func (r *Replica) Unreachable(id uint64) {
 // Synced reports that the Writes up to a number are durable.
 func (r *Replica) Synced(number uint64) {
 	if r.leading() && len(r.pending) > 0 && r.pending[0].number <= number {
-		r.lead.flights.synced(r.pending[0].since, r.config.Now())
+		r.lead.flights.policy.Synced(r.config.Now() - r.pending[0].since)
 	}
 	for len(r.pending) > 0 && r.pending[0].number <= number {
 		responses := r.pending[0].responses

@@ -102,7 +102,8 @@ func (r *Replica) drained() bool {
 	if !r.leading() || r.lead.admitting || r.job.Kind != 0 {
 		return false
 	}
-	if r.checkExpiry(); r.lead.expired && !r.lead.flights.waiting {
+	noticed := r.lead.expired
+	if r.checkExpiry(); r.lead.expired && !noticed {
 		r.config.Wake()
 	}
 	return r.idle()

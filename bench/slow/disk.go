@@ -144,10 +144,10 @@ func (n *slowNode) slowly(sync func() syscall.Errno) syscall.Errno {
 	if errno != 0 {
 		return errno
 	}
-	timer, err := NewTimer()
-	if err != nil {
-		return fs.ToErrno(err)
+	// A Timer needs the runtime's poller, which can go unattended for 10 ms while threads block in system calls.
+	for left := time.Until(end); left > 0; left = time.Until(end) {
+		pause := unix.NsecToTimespec(int64(left))
+		_ = unix.Nanosleep(&pause, nil) // a signal only ends it early
 	}
-	defer timer.Close()
-	return fs.ToErrno(timer.SleepUntil(end))
+	return 0
 }

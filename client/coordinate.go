@@ -90,7 +90,7 @@ func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answ
 	if err != nil {
 		return Answer{}, err
 	}
-	return t.waitOn(ctx, patience, waitConn{n, time.Now().Add(spareFor)}, r)
+	return t.waitOn(ctx, patience, waitConn{conn: n, expires: time.Now().Add(spareFor)}, r)
 }
 
 // waitOn carries out r on n, which it then closes or offers as a spare. To leave, it ends its
@@ -116,11 +116,10 @@ func (t network) waitOn(ctx, patience context.Context, n waitConn, r *wire.Coord
 	defer context.AfterFunc(patience, n.endRequests)()
 	defer context.AfterFunc(t.life, n.endRequests)()
 	defer context.AfterFunc(n.link.Replaced, n.endRequests)()
-	n.idle = func() bool { return t.life.Err() == nil } // the answer takes as long as it takes
 
 	sent := time.Now()
-	size, err := n.Write(c.request)
-	c.tried = size > 0
+	c.tried, err = n.send(c.request)
+	n.idle = func() bool { return t.life.Err() == nil } // the answer takes as long as it takes
 	var reply wire.Reply
 	if err == nil {
 		err = n.next(&reply)

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"io"
 	"context"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 type waitConn struct {
 	*conn
 	expires time.Time // it is no spare after that
+	reused  bool      // the server may have gone silent since its last reply
 }
 
 // spareFor counts from the handshake, so a Client without contention soon has no spares.
@@ -45,8 +47,29 @@ func (cl *Client) takeSpare(ctx context.Context, r *wire.Coordination) (n waitCo
 	}
 	select {
 	case n = <-cl.spares:
+		n.reused = true
 		return n, true
 	default:
 		return n, false
 	}
+}
+
+// send writes a request that may wait for any time. On a reused connection it sends a no-op ahead, whose
+// reply is due within Config.Timeout. It returns whether anything was written.
+func (n waitConn) send(request []byte) (written bool, err error) {
+	if !n.reused {
+		size, err := n.Write(request)
+		return size > 0, err
+	}
+	size, err := n.Write(append(protocol.AppendNoop(nil), request...))
+	if err != nil {
+		return size > 0, err
+	}
+	n.idle = nil
+	var reply wire.Reply
+	err = n.next(&reply)
+	if err == nil && reply.Kind != wire.ReplyMetaNoop {
+		err = io.ErrUnexpectedEOF // a server that is closing the connection sends its reason instead
+	}
+	return true, err
 }

@@ -64,10 +64,10 @@ var raft = &Protocol{
 		},
 		{
 			Name: "conflicting-logs", Line: "a new leader overwrites the uncommitted entries of a deposed one",
-			Lesson: "Node 3 leads when it and node 2 are partitioned from the other three. Both store set x=2 as entry 5 of term 2, " +
-				"but two of five are no majority, so it stays uncommitted. The others elect a leader, which commits a different " +
-				"entry 5 in term 3. When the partition heals, its APPEND follows entry 4, the last on which the logs agree, and " +
-				"nodes 2 and 3 overwrite their entry 5. No acknowledged write is lost: the client of set x=2 was told that the " +
+			Lesson: "Node 3 leads when it and node 2 are partitioned from the other three. Both store set x=2 and set x=3 as entries 5 and 6 " +
+				"of term 2, but two of five are no majority, so those stay uncommitted. The others elect a leader, which commits a " +
+				"different entry 5 in term 3. When the partition heals, its APPEND follows entry 4, the last on which the logs agree, and " +
+				"nodes 2 and 3 overwrite their later entries. No acknowledged write is lost: the clients of both sets were told that the " +
 				"outcome is unknown.",
 			Faults: "cut 2,3<->1,4,5 at 105ms for 105ms",
 			World:  in(sim.Model{Even: true, Cuts: 3, Crashes: 1}, replicas(5), ""),

@@ -29,7 +29,7 @@ func TestRaftLessons(t *testing.T) {
 			"client transfers", "1 PREPARED", "2 PREPARED", "0 crashes", "0 sends ABORT", "client outcome unknown", "client is committed", "client 1000 999 1001",
 		}},
 		"raft/partition":        {events: []string{"3 serves clients", "1 CANDIDATE", "3 stored", "1 FOLLOWER", "1 receives APPEND"}, never: "sends VOTE to 3"},
-		"raft/conflicting-logs": {events: []string{"3 log 5", "3 set x=2: received", "2 log 5", "3 set x=2: outcome unknown", "[145] serves clients"}, never: "x=2: stored"},
+		"raft/conflicting-logs": {events: []string{"3 log 5", "3 set x=2: received", "2 log 5", "2 log 6", "[145] serves clients", "3 set x=3: outcome unknown"}, never: "x=2: stored"},
 		"raft/deposed-leader": {events: []string{
 			"3 serves clients", "3 set x.*outcome unknown", "3 discards its data", "3 receives APPEND", "[^3] stored",
 		}},
@@ -80,7 +80,11 @@ func TestRaftOverwritesUncommittedEntries(t *testing.T) {
 		}
 		logs[e.Node] = now
 	}
-	if want := []string{"node 2, commit 4: entry 5, term 2 to 3", "node 3, commit 4: entry 5, term 2 to 3"}; !slices.Equal(overwritten, want) {
+	want := []string{
+		"node 2, commit 4: entry 5, term 2 to 3", "node 2, commit 4: entry 6, term 2 to 3",
+		"node 3, commit 4: entry 5, term 2 to 3", "node 3, commit 4: entry 6, term 2 to 3",
+	}
+	if !slices.Equal(overwritten, want) {
 		t.Errorf("overwritten: %q, want %q", overwritten, want)
 	}
 	for node, l := range logs {

@@ -59,7 +59,10 @@ func (g *gathering) dueAlways(records int, waited time.Duration) time.Duration {
 
 // done learns from a batch that was written and synced, and from how many came
 // meanwhile.
-func (g *gathering) done(records, waiting int, took time.Duration) {
-	g.policy.Done(records+waiting, waiting, took)
+func (g *gathering) done(records, waiting int, took time.Duration, now time.Time) {
+	g.policy.Done(gather.Batch{
+		Requests: records, Active: records + waiting, Waiting: waiting,
+		Took: took, After: min(now.Sub(g.idle), time.Second), Synced: true,
+	})
 	g.policy.Synced(took)
 }

@@ -28,12 +28,13 @@ func simulateWriter(g *gathering, fsync time.Duration, arrivals []time.Duration,
 			}
 		}
 		now += fsync
-		idle = now
 		batch := arrivals[:records]
 		arrivals = arrivals[records:]
 		if g != nil {
-			g.done(records, arrived(), fsync)
+			g.done(records, arrived(), fsync, time.Time{}.Add(now))
+			g.idle = time.Time{}.Add(now)
 		}
+		idle = now
 		for _, sent := range batch {
 			latencies = append(latencies, now-sent)
 			if next != nil {

@@ -144,7 +144,7 @@ func (l *Log) committed(b *batch, took time.Duration) {
 		l.stable.Store(l.written)
 	}
 	l.synced, l.lastRecord = l.written, l.written
-	l.gather.done(b.records, l.waiting(), took)
+	l.gather.done(b.records, l.waiting(), took, time.Now())
 	l.unsynced -= int64(len(b.data) - batchHeaderSize)
 	l.woken = append(l.takeStable(l.woken[:0]), l.takeRooms()...)
 	done := l.takeRetired(b.segment.number)

@@ -99,7 +99,7 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) 
 	}
 }
 
-// hitPosition returns what a read of cur rests on, which excludes the writes of other keys. cur may be
+// hitPosition returns what a read of cur rests on, which excludes the writes of other keys. cur might be
 // alive only because a delayed flush was replaced.
 func (t *Table) hitPosition(s *stripe, cur *view) uint64 {
 	return max(cur.position, s.released, t.flushSet.Load())

@@ -9,17 +9,24 @@
 //     not. Batches keep waiting while that is so, and otherwise only a rare one tries it again.
 //   - Requests are dense: they arrive so fast that the CPU time of a batch limits throughput.
 //
-// A wait is limited by the fsync and CPU time of a batch, whatever the network adds to that.
+// The length of a wait follows from the fsync and CPU time of a batch, not from the network's round trip.
 package gather
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 const (
 	// cpuTime is about what a batch takes on CPUs that are not busy.
 	cpuTime = 250 * time.Microsecond
 
-	// Requests are dense if they arrive at least this often.
+	// Requests are dense if they have arrived at least this often, on average over the last period.
 	denseInterval = 100 * time.Microsecond
+	period        = 10 * time.Millisecond
+
+	// If a batch with an fsync can be this fast, it waits for neither a network nor a slow disk.
+	local = time.Millisecond
 
 	maxBrief = 1500 * time.Microsecond
 	maxCost  = 20 * time.Millisecond
@@ -30,29 +37,46 @@ const (
 
 // A Policy learns from each batch. The zero value does not wait. It is not safe for concurrent use.
 type Policy struct {
-	expected int // the requests of all active clients
-	during   int // those of them that arrived during the last batch
+	last Batch
 
-	// Averages:
-	took     time.Duration // a batch
-	fsync    time.Duration
-	interval time.Duration // between two requests
+	took    time.Duration // a batch, on average
+	fsync   time.Duration // likewise
+	fastest time.Duration // of the recent batches with an fsync
 
-	fastest time.Duration // of the recent batches
+	dense   bool
+	elapsed time.Duration // of the current period
+	served  int           // requests in it
 
-	// After a wait in vain, backoff times the expected requests pass without another.
-	waits   bool // the next batch has waited for clients in lockstep
-	backoff int
+	waits   bool    // the open batch is waiting for clients in lockstep, or has been
+	backoff int     // after a wait in vain, the requests of all active clients pass so many times without another
 	skips   float64 // what is left of backoff
 }
 
-// Done is called when a batch has ended. It takes the number of requests of all active clients, how many of
-// those wait for the next batch, and the duration of the one that has ended.
-func (p *Policy) Done(active, waiting int, took time.Duration) {
-	p.expected, p.during = active, waiting
-	p.took = average(p.took, took)
-	p.interval = average(p.interval, took/time.Duration(max(1, p.expected)))
-	p.fastest = min(took, p.fastest+p.fastest/256+time.Microsecond)
+// A Batch describes one that has ended.
+type Batch struct {
+	Requests int
+	Active   int // the requests of all active clients, including those of this batch
+	Waiting  int // those of Active that wait for the next batch
+
+	Took   time.Duration
+	After  time.Duration // the time between the end of the previous batch and of this one
+	Synced bool          // it had an fsync
+}
+
+// Done learns from a batch.
+func (p *Policy) Done(b Batch) {
+	p.last = b
+	p.took = average(p.took, b.Took)
+	if b.Synced {
+		aged := p.fastest + p.fastest/256
+		p.fastest = min(b.Took, cmp.Or(aged, b.Took))
+	}
+	p.elapsed += b.After
+	p.served += b.Requests
+	if p.elapsed >= period {
+		p.dense = p.served >= int(p.elapsed/denseInterval)
+		p.elapsed, p.served = 0, 0
+	}
 }
 
 // Synced takes the duration of an fsync.
@@ -69,20 +93,23 @@ func average(old, sample time.Duration) time.Duration {
 // Took returns how long a batch takes, on average.
 func (p *Policy) Took() time.Duration { return p.took }
 
-// Target returns the number of requests that ends a wait: 90% of those expected.
-func (p *Policy) Target() int { return max(1, (p.expected*9+9)/10) }
+// Target returns the number of requests that ends a wait: 90% of those of the active clients.
+func (p *Policy) Target() int { return max(1, (p.last.Active*9+9)/10) }
 
 // cost estimates how long a batch would take without a network.
 func (p *Policy) cost() time.Duration { return min(p.took, p.fsync+2*cpuTime, maxCost) }
 
 // Brief returns how long a batch may wait to save CPU time, which is 0 unless requests are dense. It is
-// longer on busy CPUs, which show in batches that take much longer than the fastest.
+// longer on busy CPUs, which show in local batches that take much longer than the fastest.
 func (p *Policy) Brief() time.Duration {
-	if p.interval > denseInterval {
+	if !p.dense {
 		return 0
 	}
-	contention := min(3*(p.took-p.fastest), maxBrief)
-	return min(max(cpuTime, contention), p.cost())
+	brief := cpuTime
+	if p.fastest < local {
+		brief = max(brief, 3*(p.took-p.fastest))
+	}
+	return min(brief, maxBrief, p.cost())
 }
 
 // Wait returns how much longer a batch that is below its Target waits. waited is the time since its
@@ -96,12 +123,12 @@ func (p *Policy) Wait(waited time.Duration) time.Duration {
 }
 
 // Start is called when a batch starts. waited is the time since the end of the previous one, or 0 if
-// that has not ended.
+// that has not ended, in which case any wait was in vain.
 func (p *Policy) Start(requests int, waited time.Duration) {
 	switch {
 	case requests == 0: // a batch for the cluster's own needs says nothing about clients
 	case !p.waits:
-		p.skips = max(0, p.skips-float64(requests)/float64(max(1, p.expected, requests)))
+		p.skips = max(0, p.skips-float64(requests)/float64(max(1, p.last.Active, requests)))
 	case p.gained(requests, waited):
 		p.backoff /= 4
 	default:
@@ -113,6 +140,6 @@ func (p *Policy) Start(requests int, waited time.Duration) {
 
 // gained reports whether requests arrived over 1.5 times as fast during a wait as during the last batch.
 func (p *Policy) gained(requests int, waited time.Duration) bool {
-	arrived := requests - p.during
-	return waited > 0 && 2*time.Duration(arrived)*p.took > 3*time.Duration(p.during)*waited
+	arrived := requests - max(1, p.last.Waiting) // the first request only begins the wait
+	return waited > 0 && 2*time.Duration(arrived)*p.took > 3*time.Duration(p.last.Waiting)*waited
 }

@@ -24,7 +24,7 @@ type flights struct {
 	rounds    []round // oldest first
 	bytes     int
 	arrivals  int64
-	active    int64         // the most arrivals at a completion since the last start; one fsync can complete many rounds
+	active    int64         // see gather.Batch; the maximum since the last start, because one fsync can complete many rounds in turn
 	confirmed uint64        // the last round whose ReadIndex has returned
 	landed    time.Duration // when the last round completed
 
@@ -65,7 +65,7 @@ func (f *flights) gather(d demand, now time.Duration) time.Duration {
 	case f.empty():
 		return f.policy.Wait(now - f.landed)
 	}
-	return 2 * f.policy.Wait((now-f.last().started)/2) // as in gap
+	return 2 * f.policy.Wait((now-f.last().started)/2) // time passes at half speed, which doubles the wait as in gap
 }
 
 // start adds a round that has been sealed.
@@ -80,6 +80,20 @@ func (f *flights) start(sealed round, now time.Duration) {
 	f.bytes += sealed.size
 	f.arrivals += sealed.arrivals
 	f.active = 0
+}
+
+// land removes the oldest n rounds. waiting is the number of arrivals in the open round.
+func (f *flights) land(n int, waiting int64, now time.Duration) {
+	f.active = max(f.active, f.arrivals+waiting)
+	last := &f.rounds[n-1]
+	batch := gather.Batch{Active: int(f.active), Waiting: int(waiting), Took: now - last.started, After: now - f.landed, Synced: last.isEntry}
+	for _, sealed := range f.rounds[:n] {
+		f.bytes -= sealed.size
+		f.arrivals -= sealed.arrivals
+		batch.Requests += int(sealed.arrivals)
+	}
+	f.policy.Done(batch)
+	f.rounds, f.landed = slices.Delete(f.rounds, 0, n), now
 }
 
 // advanceRound starts the open round when it is due. It returns its next deadline.
@@ -142,15 +156,8 @@ func (r *Replica) complete(n int) {
 	if n == 0 {
 		return
 	}
-	last := f.rounds[n-1]
-	waiting := r.rounds.arrivals.Load()
-	f.active = max(f.active, f.arrivals+waiting)
-	f.policy.Done(int(f.active), int(waiting), r.now-last.started)
-	for _, sealed := range f.rounds[:n] {
-		f.bytes -= sealed.size
-		f.arrivals -= sealed.arrivals
-	}
-	f.rounds, f.landed = slices.Delete(f.rounds, 0, n), r.now
+	last := f.rounds[n-1].number
+	f.land(n, r.rounds.arrivals.Load(), r.now)
 	r.counts.Rounds += uint64(n)
-	r.rounds.complete(last.number)
+	r.rounds.complete(last)
 }

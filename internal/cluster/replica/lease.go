@@ -99,11 +99,12 @@ func (r *Replica) awaitPromises() {
 	if alone || r.config.Without == NoCandidatePromise {
 		p.ends[r.config.ID] = 0
 	}
-	p.awaited = r.quorumReleased()
+	p.awaited = min(r.quorumReleased(), r.now+lengthened(r.config.Lease)) // Raft may have counted a vote that ends lacks
 }
 
-// quorumReleased returns when the promises of a quorum of this node's voters have ended. Every quorum has a
-// node that a lease depends on, so one that has just restarted need not delay the others.
+// quorumReleased returns when the promises of a quorum of this node's voters have ended, or never if too few
+// have voted. Any quorum shares a node with the one that granted a lease, so a node that has just
+// restarted need not delay the others.
 func (r *Replica) quorumReleased() time.Duration {
 	majority := func(voters []uint64) time.Duration {
 		var ends []time.Duration

@@ -104,7 +104,7 @@ func (r *Replica) drained() bool {
 	}
 	noticed := r.lead.expired
 	if r.checkExpiry(); r.lead.expired && !noticed {
-		r.config.Wake()
+		r.config.Wake() // once, since advanceRound has already run in this pass
 	}
 	return r.idle()
 }

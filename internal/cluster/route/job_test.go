@@ -38,7 +38,7 @@ func TestWindowContinuesWithSingleItemOperations(t *testing.T) {
 		window.Request(&store.Request{Op: op})
 		e := new(countingEngine)
 		l := NewLeader(LeaderConfig{
-			Engine: e, Completed: func() uint64 { return 0 }, Force: func() {}, NextID: func() ID { return ID{} },
+			Engine: e, Reader: plainReader{}, Completed: func() uint64 { return 0 }, Force: func() {}, NextID: func() ID { return ID{} },
 			Now: func() time.Duration { return 0 }, Wake: func() {}, Limit: 1 << 20,
 		})
 		l.Open(nullLink{}, Hello{}, 0).Receive(window.Data)

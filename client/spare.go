@@ -1,8 +1,8 @@
 package client
 
 import (
-	"io"
 	"context"
+	"io"
 	"time"
 
 	"weensydb/wire"

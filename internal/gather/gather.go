@@ -99,27 +99,36 @@ func (p *Policy) Target() int { return max(1, (p.last.Active*9+9)/10) }
 // cost estimates how long a batch would take without a network.
 func (p *Policy) cost() time.Duration { return min(p.took, p.fsync+2*cpuTime, maxCost) }
 
-// Brief returns how long a batch may wait to save CPU time, which is 0 unless requests are dense. It is
+// brief returns how long a batch may wait to save CPU time, which is 0 unless requests are dense. It is
 // longer on busy CPUs, which show in local batches that take much longer than the fastest.
-func (p *Policy) Brief() time.Duration {
+func (p *Policy) brief() time.Duration {
 	if !p.dense {
 		return 0
 	}
-	brief := cpuTime
+	wait := cpuTime
 	if p.fastest < local {
-		brief = max(brief, 3*(p.took-p.fastest))
+		wait = max(wait, 3*(p.took-p.fastest))
 	}
-	return min(brief, maxBrief, p.cost())
+	return min(wait, maxBrief, p.cost())
+}
+
+// Gap returns how long after the start of a batch another may start beside it. With dense requests, local
+// batches would only compete for the CPUs, so they overlap only during a stall.
+func (p *Policy) Gap() time.Duration {
+	if p.dense && p.fastest < local {
+		return 2 * maxBrief
+	}
+	return 2 * p.brief()
 }
 
 // Wait returns how much longer a batch that is below its Target waits. waited is the time since its
 // clients could begin to send, usually the end of the previous batch.
 func (p *Policy) Wait(waited time.Duration) time.Duration {
-	if patience := p.cost() + p.Brief(); p.skips == 0 && waited < patience {
+	if patience := p.cost() + p.brief(); p.skips == 0 && waited < patience {
 		p.waits = true
 		return patience - waited
 	}
-	return max(0, p.Brief()-waited)
+	return max(0, p.brief()-waited)
 }
 
 // Start is called when a batch starts. waited is the time since the end of the previous one, or 0 if

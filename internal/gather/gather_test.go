@@ -27,8 +27,11 @@ func TestBrief(t *testing.T) {
 		for range 100 {
 			p.Done(batch)
 		}
-		if got := p.Brief().Round(time.Microsecond); got != c.want {
+		if got := p.brief().Round(time.Microsecond); got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
+		if overlaps := p.Gap() < c.took; overlaps != (c.fastest >= local) {
+			t.Errorf("%s: the gap between batches of %v is %v", name, c.took, p.Gap())
 		}
 	}
 }

@@ -43,12 +43,11 @@ func (f *flights) reading() bool {
 
 func (f *flights) full() bool { return len(f.rounds) >= maxFlights || f.bytes >= maxFlightBytes }
 
-// gap returns how long after the last round in flight the next may start. The policy's times are doubled
-// while a round is in flight, so that they cover one that is slower than the average.
+// gap returns how long after the last round in flight the next may start.
 func (f *flights) gap(d demand) time.Duration {
 	var gap time.Duration
 	if !d.urgent {
-		gap = 2 * f.policy.Brief()
+		gap = f.policy.Gap()
 	}
 	if len(f.rounds) >= pacedFlights {
 		gap = max(gap, f.policy.Took()/(maxFlights/2))
@@ -65,7 +64,7 @@ func (f *flights) gather(d demand, now time.Duration) time.Duration {
 	case f.empty():
 		return f.policy.Wait(now - f.landed)
 	}
-	return 2 * f.policy.Wait((now-f.last().started)/2) // time passes at half speed, which doubles the wait as in gap
+	return 2 * f.policy.Wait((now-f.last().started)/2) // doubled, to cover a round that is slower than the average
 }
 
 // start adds a round that has been sealed.

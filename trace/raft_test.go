@@ -77,16 +77,16 @@ func testRaft(t *testing.T, b browser) {
 func checkGrid(p *tab, page string) {
 	p.wantValue(markedLeaders, "")
 	p.selectFirst(`e.kind === "heal"`)
-	p.wantValue(markedLeaders, "4")
-	p.wantValue(gridRow("4"), "leader,term 3,1 2 2 2 3 3 3")
+	p.wantValue(markedLeaders, "1")
+	p.wantValue(gridRow("1"), "leader,term 3,1 2 2 2 3 3 3")
 	p.wantValue(`new Set([...document.querySelectorAll("td.committed")].map(td => getComputedStyle(td).backgroundColor)).size`, "3")
 	p.Screenshot("raft-" + page + "-conflict")
 
 	p.selectFirst(`e.node === "3" && e.state?.["log terms"][4] === 3`)
-	p.wantValue(gridRow("3"), "follower,term 3,1 2 2 2 3/2? 3? 3?")
+	p.wantValue(gridRow("3"), "follower,term 3,1 2 2 2 3/2? 3/2? 3? 3?")
 	p.Screenshot("raft-" + page + "-overwritten")
-	p.wantValue(`(at("raft-back").click(), `+gridRow("3")+`)`, "follower,term 3,1 2 2 2 2?")
-	p.wantValue(`(at("raft-next").click(), `+gridRow("3")+`)`, "follower,term 3,1 2 2 2 3/2? 3? 3?")
+	p.wantValue(`(at("raft-back").click(), `+gridRow("3")+`)`, "follower,term 3,1 2 2 2 2? 2?")
+	p.wantValue(`(at("raft-next").click(), `+gridRow("3")+`)`, "follower,term 3,1 2 2 2 3/2? 3/2? 3? 3?")
 
 	p.selectFirst(`e.text === "set x=2: received"`)
 	p.wantValue(markedLeaders, "3")

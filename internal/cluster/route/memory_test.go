@@ -193,7 +193,7 @@ func TestAckCoversAMessageThatHasChanged(t *testing.T) {
 	window.Request(&store.Request{Op: store.Coordinate, Lock: &store.Coordination{Request: lock.Request{Op: lock.Receive, Names: []string{"box"}, Wait: 1000}}})
 	e, link := new(busyLog), new(answerLink)
 	l := NewLeader(LeaderConfig{
-		Engine: e, Completed: func() uint64 { return 0 }, Force: func() {}, NextID: func() ID { return ID{} },
+		Engine: e, Reader: plainReader{}, Completed: func() uint64 { return 0 }, Force: func() {}, NextID: func() ID { return ID{} },
 		Now: func() time.Duration { return 0 }, Wake: func() {}, Limit: 1 << 20,
 	})
 	ch := l.Open(link, Hello{}, 0)

@@ -101,16 +101,10 @@ func (a *Account) Reserve(ctx context.Context, stop <-chan struct{}, n int64) bo
 	o := a.owner()
 	waitedBefore := o.arrival != 0 // so it may hold the overdraft, and must not lose that
 	a.Budget.book(&o.Claim)        // or each call of a stalled connection would in turn be the newest waiter
-	for a.Meter != nil && !a.hasTurn && !a.takeTurn() && (a.Budget.Contended() || a.Meter.isPaused()) {
-		select {
-		case a.Meter.turn <- struct{}{}:
-			a.hasTurn = true
-		case <-time.After(quietInterval):
-		case <-stop:
-			return false
-		case <-ctx.Done():
-			return false
-		}
+	// The call that has the turn may be queued for the overdraft, so its owner must not wait for the turn.
+	needsTurn := a.Meter != nil && !a.Budget.hasOverdraft(&o.Claim)
+	if needsTurn && !a.awaitTurn(ctx, stop) {
+		return false
 	}
 	for a.awaitGrant(ctx, stop, n) {
 		if waitedBefore || !a.Meter.isPaused() {
@@ -132,6 +126,27 @@ func (a *Account) Reserve(ctx context.Context, stop <-chan struct{}, n int64) bo
 		}
 	}
 	return false
+}
+
+// awaitTurn waits until the call has its connection's turn or needs none. It reports false if it gave up.
+func (a *Account) awaitTurn(ctx context.Context, stop <-chan struct{}) bool {
+	if a.hasTurn || a.takeTurn() {
+		return true
+	}
+	a.Budget.addWaitingBytes(a.held)
+	defer a.Budget.addWaitingBytes(-a.held)
+	for !a.hasTurn && (a.Budget.Contended() || a.Meter.isPaused()) {
+		select {
+		case a.Meter.turn <- struct{}{}:
+			a.hasTurn = true
+		case <-time.After(quietInterval):
+		case <-stop:
+			return false
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
 }
 
 // awaitGrant queues for n bytes, and reports whether they can be collected.

@@ -32,7 +32,7 @@ type waitQueue struct {
 	mu        lockcheck.Mutex // guards the rest, and the claims
 	claims    map[*Claim]struct{}
 	queue     []*Claim // by arrival
-	queueHeld int64    // bytes held by the claims in queue
+	queueHeld int64    // bytes held by the claims in queue, and see addWaitingBytes
 	arrivals  uint64
 	grants    uint // selects the next waiter
 	peak      int  // the longest that queue has been since it was last empty
@@ -134,6 +134,20 @@ func (b *Budget) book(c *Claim) {
 	if c.arrival == 0 {
 		b.arriveLocked(c)
 	}
+}
+
+// addWaitingBytes counts what a call holds while it waits for its turn to queue. It is no running request,
+// so the queue must not wait for it to release that.
+func (b *Budget) addWaitingBytes(n int64) {
+	b.mu.Lock()
+	b.queueHeld += n
+	b.dispatchAndUnlock()
+}
+
+func (b *Budget) hasOverdraft(c *Claim) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.overdraft == c
 }
 
 // Withdraw forgets c, whose session holds no memory any more.

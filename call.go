@@ -72,12 +72,23 @@ func (db *DB) run(ctx, patience context.Context, c *backend.Call) error {
 		if err = host.Do(ctx, patience, c); err == ErrNoMemory {
 			return errFull
 		}
-	case errors.Is(err, ErrTooLarge) && req.Op == store.Set && !req.HasCompare && db.node().ServerConfig().Cache:
-		// A cache must not go on serving what the new value would have replaced.
-		*req = store.Request{Op: store.Delete, Key: req.Key}
-		host.Do(ctx, patience, c)
+	case errors.Is(err, ErrTooLarge) && req.Op == store.Set && !req.HasCompare:
+		db.dropOldValue(ctx, patience, c)
 	}
 	return err
+}
+
+// dropOldValue follows a Set that was rejected. A cache must not go on serving what it would have replaced.
+func (db *DB) dropOldValue(ctx, patience context.Context, c *backend.Call) {
+	switch config := db.node().ServerConfig(); {
+	case config.Cache:
+		c.Request = store.Request{Op: store.Delete, Key: c.Request.Key}
+	case config.Evicts():
+		c.Request = store.Request{Op: store.Evict, Key: c.Request.Key}
+	default:
+		return
+	}
+	db.host().Do(ctx, patience, c)
 }
 
 var errFull = fmt.Errorf("%w: delete items, or raise Config.Memory", ErrNoMemory)

@@ -23,6 +23,18 @@ const (
 	DurabilityNone Durability = "none"
 )
 
+// Eviction selects which items a full database with a write-ahead log may delete to free memory.
+type Eviction = assembly.Eviction
+
+const (
+	// EvictNone deletes nothing. A full database rejects writes that need more memory.
+	EvictNone Eviction = "none"
+	// EvictExpiring evicts only items that have a TTL, and rejects writes when none is left.
+	EvictExpiring Eviction = "expiring"
+	// EvictAny evicts any item, as a cache does.
+	EvictAny Eviction = "any"
+)
+
 // Limits that Validate enforces, in bytes.
 const (
 	MinMemory      = engine.MinMemory        // minimum of Config.Memory
@@ -48,6 +60,12 @@ type Config struct {
 	// Durability selects when writes are fsynced. "" means DurabilityAlways.
 	Durability Durability
 
+	// Evict selects which items are evicted when memory is full. "" means EvictNone. An eviction is
+	// logged as a delete, and watchers see it. Locks, messages and the keys of prepared transactions
+	// are never evicted. A Set that fails with ErrTooLarge or ErrNoMemory removes the stored item if
+	// that could be evicted. With Cache, Evict must be empty or EvictAny.
+	Evict Eviction
+
 	// SegmentSize is the size of new files of the write-ahead log, in bytes. One spare
 	// segment is allocated ahead. With 0, segments start at 4 MiB and grow with the log to
 	// an eighth of Memory, at most 64 MiB, or to what the largest transaction or two of
@@ -59,7 +77,7 @@ type Config struct {
 	Progress func(done, total int64)
 
 	// Cache keeps no log, and evicts items when memory is full. Otherwise a full
-	// database rejects new values and keeps the existing ones.
+	// database rejects new values and keeps the existing ones, unless Evict is set.
 	Cache bool
 
 	// NoEviction makes a full Cache reject writes instead of evicting.

@@ -55,7 +55,11 @@ func (s *Session) plan(now int64) bool {
 		return s.tx != nil
 	case wire.Error:
 		// A cache must not go on serving what a set would have replaced.
-		return r.Drop && s.env.Cache
+		if !r.Drop || s.env.Cache {
+			return r.Drop
+		}
+		op.Op = store.Evict
+		return s.env.Evicts != nil && s.env.Evicts()
 	default:
 		return false
 	}

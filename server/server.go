@@ -64,6 +64,10 @@ type Config struct {
 	// Health answers "stats health". It is for this module's own databases.
 	Health *health.Monitor
 
+	// Evicts, if not nil, reports whether the database has a store.Eviction other than store.EvictNone.
+	// A set that fails is then followed by store.Evict.
+	Evicts func() bool
+
 	// Deprecated: Share has no effect.
 	Share *handover.Share
 }

@@ -199,7 +199,7 @@ func (e *env) eachRequestStat(t *store.Stats, counter func(name string, n uint64
 // settingsStats tells the limits by the names that memcached has for them.
 func (e *env) settingsStats(w rows, q *backend.Query, listener endpoint.Protocol) {
 	evictions := "off"
-	if e.Cache && !e.NoEviction {
+	if e.Cache && !e.NoEviction || q.Stats.Eviction != store.EvictNone {
 		evictions = "on"
 	}
 	w.stat("maxbytes", q.Stats.Limit)

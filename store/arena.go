@@ -43,7 +43,9 @@ type Arena struct {
 	limit   int             // pages
 	reserve int             // pages that are for moving items when the limit is reached
 	used    int             // pages handed out
-	held    int             // what else counts as if it were pages; see hold
+	held    int             // what else counts as if it were pages, less the debt; see hold
+	debt    int             // pages; see arena_debt.go
+	lends   bool            // a debt is allowed
 	excess  int             // pages above the limit that moving items may use; see exceed
 	warm    []pageID        // free and ready
 	partial partialFrames   // free, but in frames that cannot be returned yet
@@ -150,7 +152,7 @@ func (a *Arena) roomLocked(n int, c claim) bool {
 // those that were held before.
 func (a *Arena) hold(n int64) {
 	a.mu.Lock()
-	a.held = pagesOf(n)
+	a.held = pagesOf(n) - a.debt
 	if a.overcommittedLocked() {
 		chans.Signal(a.low)
 	}
@@ -169,6 +171,13 @@ func (a *Arena) capacity() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.limit - a.reserve
+}
+
+// itemCapacity is capacity without the pages that are held, which no eviction frees.
+func (a *Arena) itemCapacity() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.limit - a.reserve - a.held
 }
 
 // hasReserve reports whether more of the reserve is left than compaction needs, if so many of the
@@ -322,4 +331,5 @@ func (a *Arena) SetLimit(n int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.limit = int(min(n/PageSize, int64(len(a.extents)-1)*extentPages))
+	a.renewDebtLocked()
 }

@@ -69,7 +69,7 @@ func (c Cache) Load(block []byte, wait func()) error {
 			if short == 0 || t.arena.prefault() || t.arena.grow(short) {
 				continue
 			}
-			if how, ok = t.findRoom(short, try, t.clock.Load()); !ok {
+			if how, ok = t.findRoomInCache(short, try, t.clock.Load()); !ok {
 				entries, try = entries[1:], 0
 			} else if how == deferred {
 				wait()

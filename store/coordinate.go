@@ -22,6 +22,7 @@ type Coordination struct {
 
 	waiter  *lock.Waiter
 	allowed func() bool // see Result.Allowed
+	short   int         // pages that the last attempt has lacked
 	refusal Status      // of one that waited; see refuseReceipt
 }
 
@@ -32,6 +33,28 @@ func (t *Table) coordinate(req *Request, res *Result) {
 		res.Status = NoLog
 		return
 	}
+	for try := 0; ; try++ {
+		t.tryCoordination(c, res)
+		if res.Status != NoMemory {
+			return
+		}
+		status := NoMemory
+		if c.short > 0 && t.evicts() {
+			_, status = t.findRoom(c.short, try, res)
+		}
+		if status == NoMemory {
+			t.refused.Add(1)
+		}
+		if status != OK {
+			res.Status = status
+			return
+		}
+	}
+}
+
+// tryCoordination is one attempt of coordinate.
+func (t *Table) tryCoordination(c *Coordination, res *Result) {
+	c.short = 0
 	t.locksMu.Lock()
 	res.Now = t.notAfterReset(res.Now)
 	answered := t.proceed(c.Now, nil)
@@ -40,9 +63,7 @@ func (t *Table) coordinate(req *Request, res *Result) {
 		answered = append(answered, former.Answered)
 	}
 	answered = t.proceed(c.Now, answered)
-	if c.Waits = status == Waits; status == NoMemory {
-		t.refused.Add(1)
-	}
+	c.Waits = status == Waits
 	res.Status, res.Position = status, t.locks.Position()
 	t.locksMu.Unlock()
 	callAll(answered)
@@ -80,6 +101,7 @@ func (t *Table) decideCoordination(c *Coordination, res *Result) (status Status,
 		return NoMemory, nil
 	}
 	if cost > 0 && !t.arena.holds(cost) {
+		c.short = pagesOf(cost)
 		return NoMemory, nil
 	}
 	if n := len(c.Answer.Body); n > 0 && res.Room != nil && res.Room(n) == nil {

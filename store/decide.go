@@ -28,6 +28,10 @@ func (t *Table) decide(cur *view, req *Request, res *Result) {
 		t.decideCompareSet(cur, req, res)
 	case Delete:
 		decideDelete(cur, req, res)
+	case Evict:
+		if cur != nil && t.eviction().covers(cur.Expiry) {
+			decideDelete(cur, &Request{Key: req.Key}, res)
+		}
 	case Incr, Decr:
 		t.decideCount(cur, req, res)
 	case Touch:

@@ -17,8 +17,10 @@ const youngShare = 10
 // stays in the chain that its predecessor is in.
 func (t *Table) chainFor(s *stripe, tag uint32, cur *view, e *Effect) int {
 	switch {
-	case !t.evicting:
+	case !t.evicts():
 		return old
+	case !t.evicting && !t.eviction().covers(e.Item.Expiry):
+		return permanent
 	case e.keepsStub():
 		return stubs
 	case cur != nil:
@@ -92,13 +94,7 @@ func (s *stripe) judge(t *Table, which, slot int, tag uint32, v *view, now int64
 		s.bury(t.arena, slot, v)
 		return
 	}
-	p := t.arena.at(v.loc.page())[v.loc.offset():]
-	if visits := p[offMarks] & visitMask; visits != 0 && spare {
-		if which&old != 0 {
-			p[offMarks] -= visitLow
-		} else {
-			p[offMarks] &^= visitMask
-		}
+	if spare && takeVisit(t.arena, which, v) {
 		if s.moveIfLive(t, min(which|old, stubs), v) {
 			return
 		}
@@ -114,6 +110,30 @@ func (s *stripe) judge(t *Table, which, slot int, tag uint32, v *view, now int64
 	s.countEviction(v, now)
 	t.snapshot.Load().save(t, s, tag, v)
 	s.bury(t.arena, slot, v)
+}
+
+// takeVisit reports whether an item at the end of a chain was read lately. In an old chain that uses
+// up one of its visits, and in a young chain all.
+func takeVisit(a *Arena, which int, v *view) bool {
+	marks := &a.at(v.loc.page())[v.loc.offset()+offMarks]
+	switch {
+	case *marks&visitMask == 0:
+		return false
+	case which&old != 0:
+		*marks -= visitLow
+	default:
+		*marks &^= visitMask
+	}
+	return true
+}
+
+// resizeGhosts follows a change of the index, or of whether the Table evicts.
+func (s *stripe) resizeGhosts(t *Table) {
+	if t.evicts() {
+		s.ghosts.resize(t.arena, len(s.index.pages))
+	} else {
+		s.ghosts.resize(t.arena, 0)
+	}
 }
 
 // ghosts remembers tags of items that were evicted. A newer one takes the place

@@ -3,17 +3,18 @@ package store
 // executeOne runs a request on one key.
 func (t *Table) executeOne(req *Request, res *Result) {
 	i, tag := t.place(req.Key)
-	for try, how, ok := 0, adding, true; ; try++ {
+	for try, how, status := 0, adding, OK; ; try++ {
 		short := t.tryOne(i, tag, req, res, how)
 		if short == 0 {
 			return
 		}
-		if how, ok = t.findRoom(short, try, res.Now); !ok {
+		how, status = t.findRoom(short, try, res)
+		if status == NoMemory {
 			t.refuse(i, tag, req, res)
 			return
 		}
-		if how == deferred {
-			res.fail(SSDBusy)
+		if status != OK {
+			res.fail(status)
 			return
 		}
 	}
@@ -311,14 +312,19 @@ func (s *stripe) alive(t *Table, key []byte, tag uint32, v *view, now int64, flo
 
 func (v *view) expired(now int64) bool { return v.Expiry != Never && v.Expiry <= now }
 
-// refuse answers a request for which there is no memory. In a cache the value
-// that a set should have replaced goes, since it is known to be old.
+// refuse answers a request for which there is no memory. The value that a set should have replaced
+// is known to be old, so it is removed if it could be evicted.
 func (t *Table) refuse(i int, tag uint32, req *Request, res *Result) {
-	t.refused.Add(1)
 	op := Peek
-	if t.evicting && req.Op == Set {
+	if req.Op == Set && t.evicting {
 		op = Delete
+	} else if req.Op == Set && !req.HasCompare && t.evicts() {
+		op = Evict
 	}
-	t.tryOne(i, tag, &Request{Op: op, Key: req.Key}, res, adding) // neither needs room
+	t.tryOne(i, tag, &Request{Op: op, Key: req.Key}, res, adding) // none of them needs room
+	if op == Evict && res.Status.Again() {
+		return
+	}
+	t.refused.Add(1)
 	res.Status, res.Holder, res.n = NoMemory, nil, 0
 }

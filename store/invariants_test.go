@@ -103,7 +103,7 @@ func (s *stripe) checkSparse(t *Table) error {
 
 func (t *Table) checkIndex(i int, ids map[uint64]string) error {
 	s := &t.stripes[i]
-	n, last := 0, uint32(0)
+	n, last, expiring := 0, uint32(0), int64(0)
 	var v view
 	for slot := range s.index.slots() {
 		e := s.index.get(slot)
@@ -112,6 +112,12 @@ func (t *Table) checkIndex(i int, ids map[uint64]string) error {
 		}
 		n++
 		v.decode(t.arena, e.location())
+		if v.Expiry != Never {
+			expiring += int64(v.size())
+			if t.arena.chainOf(v.loc) == permanent {
+				return fmt.Errorf("%q expires, and is in the permanent chain", v.key)
+			}
+		}
 		stripe, tag := t.place(v.key)
 		if stripe != i || tag != e.tag() {
 			return fmt.Errorf("I5: %q is in stripe %d under tag %x", v.key, i, e.tag())
@@ -139,6 +145,9 @@ func (t *Table) checkIndex(i int, ids map[uint64]string) error {
 		if v.position > s.newest {
 			return fmt.Errorf("I2: position %d of %q is above its stripe's, %d", v.position, v.key, s.newest)
 		}
+	}
+	if expiring != s.log.expiring {
+		return fmt.Errorf("stripe %d counts %d bytes that expire and has %d", i, s.log.expiring, expiring)
 	}
 	if n != s.index.count {
 		return fmt.Errorf("I5: stripe %d counts %d items and has %d", i, s.index.count, n)
@@ -198,6 +207,8 @@ func addLive(a *Arena, live map[pageID]int, loc location, size int) {
 // lastID returns the ID that was given last.
 func lastID(t *Table) uint64 {
 	switch l := t.log.(type) {
+	case *evictingLog:
+		return l.id
 	case *Counter:
 		return l.id
 	case *recording:

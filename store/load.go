@@ -88,6 +88,7 @@ func (p *partStripe) add(a *Arena, tag uint32, position uint64, e *Effect) (err 
 		n := encodeHead(p.room, e.Key, &e.Item, e.ownCAS(), position, len(value))
 		n += copy(p.room[n:], value)
 		p.room, p.pending = p.room[n:], p.pending+n
+		p.log.countExpiring(e.Item.Expiry, n)
 	} else {
 		p.settle(a)
 		need := c.pagesFor(headSize(&e.Item, e.ownCAS(), len(e.Key), len(value)), len(value))
@@ -211,4 +212,5 @@ func (l *log) join(a *Arena, other *log) {
 	behind.pages += c.pages
 	behind.live += c.live
 	*c = behind
+	l.expiring += other.expiring
 }

@@ -34,10 +34,11 @@ func (c *chain) pagesFor(head, value int) int {
 
 // log is the memory of one stripe. Its stripe's lock guards it.
 type log struct {
-	chains [stubs + 1]chain // see evict.go. Without eviction all is old
-	spare  []pageID         // taken from the arena, for what is about to be added
-	sparse sparse           // the pages that are worth compacting
-	ssd    SSD              // of the Table
+	chains   [permanent + 1]chain // see evict.go. Without eviction all is old
+	expiring int64                // bytes of the live items that have an expiry time
+	spare    []pageID             // taken from the arena, for what is about to be added
+	sparse   sparse               // the pages that are worth compacting
+	ssd      SSD                  // of the Table
 }
 
 const (
@@ -45,7 +46,8 @@ const (
 	old
 	large // added to young or old for the values that may go to an SSD
 	_
-	stubs // of the values that are there
+	stubs     // of the values that are there
+	permanent // the items that an Eviction does not cover; see evict_logged.go
 )
 
 // live returns how many bytes of items it holds that are alive.
@@ -73,7 +75,15 @@ func (l *log) add(a *Arena, e *Effect, position uint64) location {
 	if which == stubs {
 		l.countStub(a, loc, 1)
 	}
+	l.countExpiring(e.Item.Expiry, head+n)
 	return loc
+}
+
+// countExpiring counts an item of size bytes that is added, if it has an expiry time.
+func (l *log) countExpiring(expiry int64, size int) {
+	if expiry != Never {
+		l.expiring += int64(size)
+	}
 }
 
 // move puts a copy of the item v at the head of a chain.
@@ -85,6 +95,7 @@ func (l *log) move(a *Arena, which int, v *view) location {
 	if which == stubs {
 		l.countStub(a, loc, 1)
 	}
+	l.countExpiring(v.Expiry, v.size())
 	return loc
 }
 
@@ -165,6 +176,9 @@ func (l *log) kill(a *Arena, loc location, size int) {
 		l.countStub(a, loc, -1)
 	}
 	l.chains[which].live -= int64(size)
+	if a.at(id)[off+offMarks]&hasExpiry != 0 {
+		l.expiring -= int64(size)
+	}
 	for size > 0 {
 		n := min(size, PageSize-off)
 		next := a.nextOf(id)

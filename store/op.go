@@ -24,4 +24,5 @@ const (
 	Commit     Op = 16 // commit the prepared transaction named Key
 	Abort      Op = 17 // abort the prepared transaction named Key
 	Advance    Op = 18 // use up some of the positions up to NewCAS; Number is the latest position
+	Evict      Op = 19 // remove, if the Table's Eviction covers the item: a set of it was rejected
 )

@@ -185,8 +185,13 @@ func (t *Table) refuseReceipt(c *Coordination, d *lock.Decision) Status {
 	if size > smallResult && !t.resultFits(ofCoordination, size) {
 		return NoMemory
 	}
-	if len(d.Body) > 0 && !t.frees(d) && !t.arena.holds(lock.ReceiptCost(size)) {
-		return NoMemory
+	cost := lock.ReceiptCost(size)
+	if len(d.Body) == 0 || t.frees(d) || t.arena.holds(cost) {
+		return OK
 	}
-	return OK
+	if c.waiter != nil && t.evicts() && t.arena.hasReserve(0) {
+		return OK // a waiter cannot evict, so the next write does
+	}
+	c.short = pagesOf(cost)
+	return NoMemory
 }

@@ -74,7 +74,9 @@ func (s *stripe) putNew(a *Arena, c *change) bool {
 	}
 	_, p := s.log.begin(a, old, 0)
 	head := encodeHead(p, c.key, &c.item, !c.freshCAS, c.position, len(c.value))
-	s.log.written(a, old, head+copy(p[head:], c.value))
+	size := head + copy(p[head:], c.value)
+	s.log.written(a, old, size)
+	s.log.countExpiring(c.item.Expiry, size)
 	s.schedule.note(c.tag, c.item.Expiry)
 	s.newest = max(s.newest, c.position)
 	return true

@@ -96,7 +96,7 @@ const (
 	Exists                     // the CAS token or the value differs
 	NonNumeric                 // the value is no decimal number
 	NoRoom                     // Room had none for the value; nothing changed
-	NoMemory                   // nothing changed but, in a cache, the removal of what a set should have replaced
+	NoMemory                   // nothing changed but evictions, also of what a set should have replaced
 	NoDisk                     // the log has no room, and the disk has none for it; nothing changed
 	LogBusy                    // the log has no room for the moment: nothing happened, execute it again when it has
 	LogFailed                  // the log takes nothing any more; nothing changed

@@ -19,19 +19,51 @@ const roomStep = 64
 // cache, only a system that is out of memory reaches the bound.
 const roomTries, evictTries = 8, 256
 
-// findRoom makes room for a request that has failed try times before, and now lacks n pages. It
-// returns the claim for its next attempt, or false if it must be refused. The caller holds no lock.
-func (t *Table) findRoom(n, try int, now int64) (claim, bool) {
-	if !t.evicting {
-		return adding, try < roomTries && t.makeRoomWithin(n, now, reclaimBudget(n))
+// findRoom makes room for a request that has failed try times before, and now lacks n pages. It returns
+// the claim for its next attempt and OK, or else the status of the request. The caller holds no lock.
+func (t *Table) findRoom(n, try int, res *Result) (claim, Status) {
+	if t.evicting {
+		switch how, ok := t.findRoomInCache(n, try, res.Now); {
+		case !ok:
+			return adding, NoMemory
+		case how == deferred:
+			return adding, SSDBusy
+		default:
+			return how, OK
+		}
 	}
+	if t.eviction() != EvictNone && try < evictTries {
+		if t.arena.grow(n) {
+			return adding, OK
+		}
+		if capacity := t.arena.itemCapacity(); n <= capacity { // or it would evict everything in vain
+			if status := t.evictFor(pagesToFree(n, try, capacity), res); status != NoMemory {
+				return adding, status
+			}
+		}
+	}
+	if try < roomTries && t.makeRoomWithin(n, res.Now, reclaimBudget(n)) {
+		return adding, OK
+	}
+	return adding, NoMemory
+}
+
+// pagesToFree returns how many pages to evict for. Other writers take what a request frees, so it
+// frees more with each attempt.
+func pagesToFree(n, try, capacity int) int {
+	if try <= 1 {
+		return n
+	}
+	return min(n*try, n+capacity/16, capacity)
+}
+
+// findRoomInCache is findRoom for a cache. It returns false if the request must be refused.
+func (t *Table) findRoomInCache(n, try int, now int64) (claim, bool) {
 	capacity := t.arena.capacity()
 	if n > capacity || try >= evictTries {
 		return adding, false // without emptying the cache in vain
 	}
-	if try > 1 { // other writers take what this one frees, so it frees more
-		n = min(n*try, n+capacity/16, capacity)
-	}
+	n = pagesToFree(n, try, capacity)
 	if try >= roomTries && t.arena.shortage(n) == 0 { // the system may have refused memory
 		t.makeRoomByEviction(n, now)
 	}
@@ -210,6 +242,7 @@ func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
 	if t.evicting && t.arena.shortage(0) > 0 { // the limit was lowered
 		t.makeRoom(0, now)
 	}
+	t.arena.repay(0)
 	return seen, dead
 }
 

@@ -103,8 +103,8 @@ func (s Shard) Import(block []byte, accepts func(key []byte) bool) (rest []byte,
 			if short == 0 {
 				break
 			}
-			if _, ok := t.findRoom(short, try, res.Now); !ok {
-				return block, NoMemory
+			if _, status := t.findRoom(short, try, res); status != OK {
+				return block, status
 			}
 		}
 		if res.Status != OK {

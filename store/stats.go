@@ -129,6 +129,9 @@ type Stats struct {
 	Evictions uint64
 	Limit     int64
 
+	Eviction  Eviction // EvictAny in a cache that evicts
+	Evictable int64    // the part of Live that Eviction covers
+
 	IndexBytes  int64  // the part of Bytes that the index occupies
 	Free        int64  // bytes that new items can take before the limit is reached
 	Refused     uint64 // writes and transactions that failed with NoMemory
@@ -145,11 +148,15 @@ func (s *Stats) AddItems(o *Stats) {
 	s.add(&o.Counters)
 	s.Items, s.Bytes, s.Live, s.IndexBytes = s.Items+o.Items, s.Bytes+o.Bytes, s.Live+o.Live, s.IndexBytes+o.IndexBytes
 	s.Limit, s.Free, s.Evictions, s.Refused = s.Limit+o.Limit, s.Free+o.Free, s.Evictions+o.Evictions, s.Refused+o.Refused
+	s.Eviction, s.Evictable = max(s.Eviction, o.Eviction), s.Evictable+o.Evictable
 }
 
 // Stats adds up the stripes, one lock at a time.
 func (t *Table) Stats() Stats {
 	st := Stats{Evictions: t.evictions.Load(), Limit: t.arena.Limit(), Free: t.arena.free(), Refused: t.refused.Load()}
+	if st.Eviction = t.eviction(); t.evicting {
+		st.Eviction = EvictAny
+	}
 	var latest eviction
 	for i := range t.stripes {
 		s := &t.stripes[i]
@@ -158,6 +165,7 @@ func (t *Table) Stats() Stats {
 		st.Items += int64(s.index.count)
 		st.Bytes += int64(s.pages()) * PageSize
 		st.Live += s.log.live()
+		st.Evictable += s.log.evictable(st.Eviction)
 		st.IndexBytes += int64(len(s.index.ids)) * PageSize
 		if s.evicted.at > latest.at {
 			latest = s.evicted
@@ -219,5 +227,5 @@ func (t *Table) ResetStats() {
 }
 
 // SetMemory changes the bound on memory, in bytes. In a cache the next writes evict down
-// to it.
+// to it; see also SetEviction.
 func (t *Table) SetMemory(n int64) { t.arena.SetLimit(n) }

@@ -99,9 +99,7 @@ func (s *stripe) resize(t *Table, n int, c claim) bool {
 	for _, id := range unused {
 		t.arena.give(id)
 	}
-	if t.evicting {
-		s.ghosts.resize(t.arena, len(s.index.pages))
-	}
+	s.resizeGhosts(t)
 	return ok
 }
 

@@ -52,6 +52,7 @@ type Table struct {
 	floor     atomic.Uint64 // written under appendMu; see doc.go
 	flushSet  atomic.Uint64 // the position of the record that has set flushDue
 	flushDue  atomic.Int64  // when a delayed flush happens, or 0; written under appendMu
+	policy    atomic.Uint32 // an Eviction
 	evictions atomic.Uint64
 	refused   atomic.Uint64            // see Stats
 	hand      atomic.Uint32            // the stripe in which to make room next

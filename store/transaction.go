@@ -139,22 +139,23 @@ func (t *Table) runAll(w *work, tx *Transaction, res *Result) {
 		if short == 0 {
 			return
 		}
-		how, ok := t.findRoom(short, try, res.Now)
-		if how == deferred {
-			res.fail(SSDBusy)
+		how, status := t.findRoom(short, try, res)
+		if w.promised = how == promised; status == OK {
+			continue
+		}
+		res.fail(status)
+		if status == SSDBusy {
 			return
 		}
-		if w.promised = how == promised; !ok {
-			w.lock(t)
-			position := w.newest(t)
-			w.each(t, func(s *stripe) { s.giveSpare(t.arena) }) // some got theirs
-			w.unlock(t)
-			res.reset(res.Now)
-			res.Status, res.Position = NoMemory, position
-			tx.Failed = w.firstWrite()
+		w.lock(t)
+		res.Position = w.newest(t)
+		w.each(t, func(s *stripe) { s.giveSpare(t.arena) }) // some got theirs
+		w.unlock(t)
+		tx.Failed = w.firstWrite()
+		if status == NoMemory {
 			t.refused.Add(1)
-			return
 		}
+		return
 	}
 }
 

@@ -26,6 +26,7 @@ type Config struct {
 	Memcache        []string
 	Dir             string
 	Durability      Durability
+	Evict           Eviction
 	SegmentSize     int64
 	Progress        func(done, total int64)
 	Cache           bool
@@ -59,6 +60,17 @@ type Config struct {
 type Durability string
 
 var modes = map[Durability]stable.Mode{"always": stable.Always, "interval": stable.Interval, "none": stable.None}
+
+// Eviction is documented as weensydb.Eviction.
+type Eviction string
+
+// eviction returns the policy that c.Evict names.
+func (c Config) eviction() (policy store.Eviction, err error) {
+	if c.Evict != "" {
+		err = policy.UnmarshalText([]byte(c.Evict))
+	}
+	return policy, err
+}
 
 // The limits on Config.MaxItemSize, in bytes.
 const (
@@ -149,6 +161,14 @@ func (c Config) Validate() error {
 	}
 	if _, known := modes[c.Durability]; !known && c.Durability != "" {
 		mistake("invalid durability %q: must be always, interval or none", c.Durability)
+	}
+	switch policy, err := c.eviction(); {
+	case err != nil:
+		errs = append(errs, err)
+	case c.NoEviction && policy != store.EvictNone:
+		mistake("eviction policy %q contradicts the setting that disables eviction", c.Evict)
+	case c.Cache && !c.NoEviction && c.Evict != "" && policy != store.EvictAny:
+		mistake("eviction policy %q needs a data directory: a cache evicts any item", c.Evict)
 	}
 	if c.Dir == "" && !c.Cache {
 		mistake("no data directory: set one, or enable cache mode")

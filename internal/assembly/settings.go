@@ -9,6 +9,7 @@ import (
 	"weensydb/internal/rlimit"
 	"weensydb/internal/version"
 	"weensydb/server"
+	"weensydb/store"
 )
 
 // Settings are the resolved parts of a Config, which a single node and a member of a cluster share.
@@ -30,10 +31,11 @@ func (c Config) Resolve() Settings {
 	buffers := admission.NewBudget(c.Memory - engine.ItemsMemory(c.Memory, c.MaxItemSize))
 	limits := admission.Limits{MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr, Allow: c.Allow, Descriptors: descriptors}
 	gate := admission.NewGate(limits, buffers)
+	eviction, _ := c.eviction()
 	return Settings{
 		Engine: engine.Config{
 			Memory: c.Memory, ItemMemory: itemMemory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,
-			Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger, Buffers: gate.Budget,
+			Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger, Buffers: gate.Budget, Eviction: eviction,
 		},
 		Server: server.Config{
 			Logger:          c.Logger,
@@ -49,6 +51,7 @@ func (c Config) Resolve() Settings {
 			Allow:           c.Allow,
 			Guard:           c.Security.guard(),
 			NoEviction:      c.NoEviction,
+			Evicts:          func() bool { return eviction != store.EvictNone },
 			CacheFile:       c.CacheFile,
 			DisableFlush:    c.DisableFlush,
 			DisableDump:     c.DisableDump,

@@ -12,6 +12,7 @@ import (
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/health"
+	"weensydb/store"
 )
 
 // Errors that stop a node permanently: it is no longer a member, or has lost part of its log.
@@ -120,6 +121,8 @@ type answer struct {
 	ID     uint64 `json:"id,omitempty"`
 	From   int    `json:"from,omitempty"`
 	To     int    `json:"to,omitempty"` // the format after an upgrade, or that of shard 0 after a Command
+
+	Eviction store.Eviction `json:"eviction,omitempty"` // of shard 0, after a Command
 
 	Health []health.Condition `json:"health,omitempty"` // of its group, with its own status
 

@@ -30,6 +30,9 @@ func (q *peerCall) action() (a audit.Action, ok bool) {
 		if q.Change.ID != 0 {
 			a.Details = append(a.Details, slog.Uint64("target", q.Change.ID))
 		}
+		if q.Change.Kind == replica.Evict {
+			a.Details = append(a.Details, slog.String("policy", q.Change.Eviction.String()))
+		}
 		if q.Shard != nil {
 			a.Details = append(a.Details, slog.Int("of_shard", *q.Shard))
 		}

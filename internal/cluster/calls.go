@@ -88,6 +88,7 @@ func (n *Node) submit(ctx context.Context, q *peerCall) answer {
 	if outcome.Err != nil {
 		return answer{Error: outcome.Err.Error(), Retry: errors.Is(outcome.Err, replica.ErrNotLeader)}
 	}
+	n.awaitStep() // the Table has a new eviction policy only after that
 	return answer{ID: outcome.ID, From: outcome.From, To: outcome.To}
 }
 
@@ -153,7 +154,7 @@ func (n *Node) surveyGroup(ctx context.Context, cluster uint64, members group.Me
 	if len(members.Members) == 0 { // it has not received its first snapshot
 		members.Members = []group.Member{{ID: n.identity.Node, Address: n.identity.Address}}
 	}
-	status := Status{Cluster: fmt.Sprintf("%016x", cluster), Version: members.Version, Nodes: make([]NodeStatus, len(members.Members))}
+	status := Status{Cluster: fmt.Sprintf("%016x", cluster), Version: members.Version, Eviction: members.Eviction, Nodes: make([]NodeStatus, len(members.Members))}
 	ctx, cancel := context.WithTimeout(ctx, max(n.config.ElectionTimeout, DefaultElectionTimeout))
 	defer cancel()
 	var asking sync.WaitGroup

@@ -16,6 +16,7 @@ import (
 	"weensydb/internal/rawsock"
 	"weensydb/internal/watch"
 	"weensydb/server"
+	"weensydb/store"
 )
 
 // Front returns what routes the node's clients.
@@ -51,6 +52,7 @@ func (n *Node) startRouter() {
 	n.router = n.gateway.Own()
 	config := c.Server
 	config.Backend = n.gateway
+	config.Evicts = func() bool { return n.table.eviction() != store.EvictNone }
 	n.server = server.New(config)
 }
 

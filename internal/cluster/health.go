@@ -22,9 +22,10 @@ const shardPollInterval = 2 * time.Second
 
 // healthState holds the inputs of a node's health.Monitor.
 type healthState struct {
-	local             health.Local // only checkHealth uses these three
+	local             health.Local // only checkHealth uses these four
 	group             health.Group
 	loggedLeaseFormat bool
+	loggedEvictFlag   bool
 
 	mu           sync.Mutex // guards the rest; the slices and the map are replaced, never modified
 	own, ofGroup []health.Condition
@@ -71,6 +72,7 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 	version := n.view.members().Version // 0 until it has received its first snapshot
 	if caughtUp {
 		n.logLeaseFormat(version)
+		n.logEvictFlag()
 	}
 	// Leaders refuse a node that lacks a check, and NodeUnprotected has the remedy for that.
 	refused := self.Lacks != ""

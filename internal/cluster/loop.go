@@ -48,6 +48,9 @@ func (n *Node) advance(f func()) {
 	done = true
 }
 
+// awaitStep returns when the step in progress, if any, has been published.
+func (n *Node) awaitStep() { n.step(func() {}) }
+
 // wake has the loop take a step, for a caller that must not block.
 func (n *Node) wake() { chans.Signal(n.wakeup) }
 
@@ -107,6 +110,7 @@ func (n *Node) publish() {
 	if now.Memberships != before.Memberships {
 		n.transport.SetMembership(v.membership)
 		n.table.setMemory(v.membership.Memory(n.config.Engine.Memory))
+		n.table.setEviction(v.membership.Eviction)
 	}
 	if now.Commit != n.commit.Load() || now.Term != n.term.Load() {
 		n.commit.Store(now.Commit)

@@ -17,6 +17,7 @@ import (
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
+	"weensydb/store"
 )
 
 // A newcomer is a node with an empty directory. It runs the rounds of a founding.Machine.
@@ -53,6 +54,9 @@ func (c *Config) enter(ctx context.Context, options storage.Options) (*storage.S
 		Self:     founding.Node{Process: rand.Uint64() | 1, Disk: record.Disk, Address: address, Memory: c.Engine.Memory, MaxVersion: group.MaxVersion},
 		Settings: founding.Settings{Voters: c.Bootstrap, MaxItemSize: c.Engine.MaxItemSize}, Record: record,
 	}}
+	if policy := c.Engine.Eviction; policy != store.EvictNone {
+		n.machine.Settings.Evict = policy.String()
+	}
 	n.publish("waiting for an answer from the nodes in --join")
 	defer transport.Lobby(c.Listener, transport.Options{
 		Key: c.Key, Network: c.Network, Identity: group.Identity{Address: address}, Logger: c.Engine.Logger, Timeout: c.ElectionTimeout,

@@ -56,11 +56,14 @@ func (n *Node) command(ctx context.Context, c shard.Command) (*shard.Catalog, er
 	return a.catalog(), a.err()
 }
 
-// change has the leader of the shard that q names make a change. An upgrade concerns all by default.
+// change has the leader of the shard that q names make a change. An upgrade and an eviction policy
+// concern all by default.
 func (n *Node) change(ctx context.Context, q peerCall) answer {
 	switch c := n.gateway.Catalog(); {
 	case q.Change.Kind == replica.Upgrade && q.Shard == nil:
 		return n.upgrade(ctx, q)
+	case q.Change.Kind == replica.Evict && q.Shard == nil:
+		return n.changeAll(ctx, q, n.setEvictionOfShards)
 	case q.Change.Kind == replica.Join, q.Shard == nil && c == nil, q.Shard != nil && *q.Shard == n.identity.Shard:
 		return n.forward(ctx, q)
 	case c == nil:
@@ -140,6 +143,7 @@ func (n *Node) coordinate(ctx context.Context, q *peerCall) answer {
 	})
 	select {
 	case a := <-answers:
+		a.Eviction = n.table.eviction() // read last: a later change finds a new shard in the catalog
 		return a
 	case <-ctx.Done():
 	case <-leader.stopped:

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"weensydb/internal/cluster/shard"
+	"weensydb/store"
 )
 
 // ShardStatus describes a shard.
@@ -18,6 +19,8 @@ type ShardStatus struct {
 	Leader    uint64 `json:"leader"` // 0 if there is none
 	Available bool   `json:"available"`
 	Version   int    `json:"version"` // the format that it writes; 0 if unknown
+
+	Eviction store.Eviction `json:"eviction"` // its logged policy
 }
 
 // Shards describes the shards without asking other nodes, or returns nil if they are not enabled. It sets
@@ -55,12 +58,13 @@ func (n *Node) surveyShards(ctx context.Context, c *shard.Catalog) Status {
 		}
 		c = n.gateway.Catalog()
 	}
-	status := Status{Cluster: fmt.Sprintf("%016x", c.Database), Leader: groups[0].Leader, Moving: new(false)}
+	status := Status{Cluster: fmt.Sprintf("%016x", c.Database), Leader: groups[0].Leader, Eviction: groups[0].Eviction, Moving: new(false)}
 	for _, s := range c.Shards {
 		status.addShard(&s, c.Slots(s.ID).Len(), groups[s.ID])
 	}
 	status.compareProtection()
 	status.compareLeaseFormat()
+	status.compareEviction()
 	if b := status.Balance; b != nil {
 		b.Moving = b.Moving || c.Moved != movedBefore // the coordinator may have answered before that move began
 		*status.Moving = *status.Moving || b.Moving
@@ -95,7 +99,7 @@ func (n *Node) surveyShard(ctx context.Context, s *shard.Shard) (status Status) 
 
 // addShard adds the status of a shard's group.
 func (s *Status) addShard(listed *shard.Shard, slots int, g Status) {
-	added := ShardStatus{ID: listed.ID, Slots: slots, State: listed.State.String(), Leader: g.Leader, Available: g.Leader != 0, Version: g.Version}
+	added := ShardStatus{ID: listed.ID, Slots: slots, State: listed.State.String(), Leader: g.Leader, Available: g.Leader != 0, Version: g.Version, Eviction: g.Eviction}
 	if added.Available && g.Cluster != fmt.Sprintf("%016x", listed.Group) {
 		added.Available = false
 		g.note("it was recovered, and is unavailable until shard 0 has reached all shards and rebuilt the catalog")

@@ -7,6 +7,7 @@ import (
 
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/health"
+	"weensydb/store"
 )
 
 // Roles of a node in a NodeStatus.
@@ -19,12 +20,13 @@ const (
 
 // Status describes a cluster, as one node sees it.
 type Status struct {
-	Cluster  string       `json:"cluster"` // the cluster ID, in hexadecimal
-	Version  int          `json:"version"` // the format that the cluster writes
-	Leader   uint64       `json:"leader"`  // 0 if there is none
-	Nodes    []NodeStatus `json:"nodes"`
-	Warnings []string     `json:"warnings,omitempty"`
-	Notes    []string     `json:"-"` // those of the Warnings that no health condition repeats
+	Cluster  string         `json:"cluster"`  // the cluster ID, in hexadecimal
+	Version  int            `json:"version"`  // the format that the cluster writes
+	Leader   uint64         `json:"leader"`   // 0 if there is none
+	Eviction store.Eviction `json:"eviction"` // the logged policy; with shards, that of shard 0
+	Nodes    []NodeStatus   `json:"nodes"`
+	Warnings []string       `json:"warnings,omitempty"`
+	Notes    []string       `json:"-"` // those of the Warnings that no health condition repeats
 
 	// Only with shards. Cluster is then the identity of the database, Leader is that of shard 0, and
 	// Version is the lowest of any shard.
@@ -70,6 +72,9 @@ type NodeStatus struct {
 	Users      string   `json:"users"` // digest of its users
 	ClientCA   bool     `json:"client_ca,omitempty"`
 
+	// EvictFlag is its --evict, which counts only when it founds a cluster; only in a survey.
+	EvictFlag store.Eviction `json:"evict_flag,omitempty"`
+
 	LeaseEnabled bool `json:"lease_enabled,omitempty"` // it runs with --lease-reads; only in a survey
 
 	Load *Load `json:"load,omitempty"` // only in a survey; version 0.3.0 reports none
@@ -114,6 +119,7 @@ func (n *Node) surveyedStatus() NodeStatus {
 	}
 	s := n.Status()
 	s.ClientCA, s.Load = n.protection().ClientCA, load
+	s.EvictFlag = n.config.Engine.Eviction
 	s.LeaseEnabled = n.config.LeaseClock != nil
 	return s
 }
@@ -135,6 +141,7 @@ func (s *Status) compare() {
 	} else {
 		s.compareProtection() // with shards, surveyShards compares all nodes
 		s.compareLeaseFormat()
+		s.compareEviction()
 	}
 	var leader *NodeStatus
 	var largest int64 // memory limit

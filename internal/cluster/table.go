@@ -34,7 +34,8 @@ type tableWorker struct {
 	mu      sync.RWMutex
 	engine  *engine.Engine // nil until a Load has finished
 	leading bool
-	memory  atomic.Int64 // the smallest limit among the members
+	memory  atomic.Int64  // the smallest limit among the members
+	policy  atomic.Uint32 // the store.Eviction of the membership
 }
 
 func (w *tableWorker) run() {
@@ -134,6 +135,7 @@ func (w *tableWorker) stopFollowing() {
 func (w *tableWorker) lead(at group.Cursor) {
 	n := w.node
 	w.stopFollowing()
+	n.awaitStep() // it may have committed a new eviction policy
 	w.setLeading(true)
 	w.engine.Start(at.Position)
 	w.term, w.endTerm = context.WithCancel(n.life)
@@ -179,13 +181,15 @@ func (w *tableWorker) stopLeading() {
 	w.setLeading(false)
 }
 
-// setLeading also sets the memory limit. A leader admits only what every member can hold.
+// setLeading also sets the memory limit and the eviction policy. A leader admits only what every member can hold.
 func (w *tableWorker) setLeading(leading bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.leading = leading; leading {
 		w.engine.SetMemory(w.memory.Load())
+		w.engine.Table().SetEviction(w.eviction())
 	} else {
+		w.engine.Table().SetEviction(store.EvictNone)
 		w.engine.SetMemory(w.node.config.Engine.Memory)
 	}
 }
@@ -203,6 +207,21 @@ func (w *tableWorker) setMemory(limit int64) {
 	}
 }
 
+func (w *tableWorker) eviction() store.Eviction { return store.Eviction(w.policy.Load()) }
+
+// setEviction follows a change of membership.
+func (w *tableWorker) setEviction(policy store.Eviction) {
+	if w.policy.Swap(uint32(policy)) == uint32(policy) {
+		return
+	}
+	w.node.logger.Info("the eviction policy has changed", "policy", policy.String())
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	if w.leading {
+		w.engine.Table().SetEviction(policy)
+	}
+}
+
 // stats returns the statistics and the clock of the Table, which are zero while there is none.
 func (w *tableWorker) stats() (store.Stats, int64) {
 	w.mu.RLock()
@@ -212,7 +231,7 @@ func (w *tableWorker) stats() (store.Stats, int64) {
 	}
 	stats := w.engine.Stats()
 	if !w.leading { // its limit is raised, and does not bind
-		stats.Limit = w.memory.Load()
+		stats.Limit, stats.Eviction = w.memory.Load(), w.eviction()
 		stats.Free = max(0, engine.ItemsMemory(stats.Limit, w.node.config.Engine.MaxItemSize)-stats.Bytes)
 	}
 	return stats, w.engine.Table().Clock(0)

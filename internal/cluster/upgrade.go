@@ -11,6 +11,11 @@ import (
 
 // upgrade switches the format of every shard.
 func (n *Node) upgrade(ctx context.Context, q peerCall) answer {
+	return n.changeAll(ctx, q, n.upgradeAll)
+}
+
+// changeAll makes a change of the whole cluster: in the node's own group, or by calling sharded.
+func (n *Node) changeAll(ctx context.Context, q peerCall, sharded func(context.Context, *shard.Catalog, peerCall) answer) answer {
 	// A node that has just started may not know the shards yet. Most of q.Wait is left for finding leaders.
 	n.retry(ctx, q.Wait/8, n.config.ElectionTimeout/20, func() (answer, bool) { return answer{}, n.NotReady() != "" })
 	switch c := n.gateway.Catalog(); {
@@ -19,7 +24,7 @@ func (n *Node) upgrade(ctx context.Context, q peerCall) answer {
 	case c.Version == 0:
 		return answer{Error: "the node does not know the shards yet; try again, or ask another node"}
 	default:
-		return n.upgradeAll(ctx, c, q)
+		return sharded(ctx, c, q)
 	}
 }
 

@@ -17,15 +17,16 @@ import (
 	"weensydb/store"
 )
 
-// Config holds the settings of an Engine. Every field but NoEviction, Replicated, Dedicated, ItemMemory, Buffers and Resized must be set.
+// Config holds the settings of an Engine. Every field but Eviction, NoEviction, Replicated, Dedicated, ItemMemory, Buffers and Resized must be set.
 type Config struct {
-	Memory      int64         // bytes, for items and connection buffers together
-	MaxItemSize int64         // bytes
-	KeyTimeout  time.Duration // of a wait for a key that a prepared transaction holds
-	NoEviction  bool          // a full cache refuses writes
-	Replicated  bool          // the Table may follow a leader, so a snapshot must not advance its clock
-	Dedicated   bool          // the process only serves; see ProcessMemory
-	ItemMemory  int64         // if not 0, Memory came from MemoryFor, and Stats and SetMemory deal in memory for items
+	Memory      int64          // bytes, for items and connection buffers together
+	MaxItemSize int64          // bytes
+	KeyTimeout  time.Duration  // of a wait for a key that a prepared transaction holds
+	Eviction    store.Eviction // of a single node with a log; for a member, that of a cluster which it founds
+	NoEviction  bool           // a full cache refuses writes
+	Replicated  bool           // the Table may follow a leader, so a snapshot must not advance its clock
+	Dedicated   bool           // the process only serves; see ProcessMemory
+	ItemMemory  int64          // if not 0, Memory came from MemoryFor, and Stats and SetMemory deal in memory for items
 
 	// Buffers is the budget of the node, which outlives a reloaded Engine. New sets its limit.
 	Buffers *admission.Budget
@@ -66,6 +67,7 @@ type Engine struct {
 	resized     func(limit int64) // or nil
 
 	cache       bool
+	evicts      bool // it is a single node with an eviction policy
 	replicated  bool
 	maxItemSize int64
 	maxUnsynced int64            // bytes

@@ -81,7 +81,11 @@ func (e *Engine) Recover(read func() error) error {
 	err := read()
 	e.arena.SetLimit(items)
 	if used := e.arena.Used(); err == nil && used > items {
-		e.logger.Warn("the data exceeds the memory limit: writes that need more memory are refused until items are deleted", "used", used, "allowed", items)
+		consequence := "writes that need more memory are refused until items are deleted"
+		if e.evicts {
+			consequence = "writes evict more than they add until it fits"
+		}
+		e.logger.Warn("the data exceeds the memory limit: "+consequence, "used", used, "allowed", items)
 	}
 	return err
 }

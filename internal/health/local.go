@@ -25,7 +25,7 @@ const (
 type Local struct {
 	Dir    string      // the data directory; unused in a cache
 	Guard  *auth.Guard // may be nil
-	Evicts bool        // a full memory is normal
+	Evicts bool        // it is a cache, whose full memory is normal
 	Member bool        // of a cluster
 
 	refusals, ssdErrors            events
@@ -87,6 +87,7 @@ func Memory(t *store.Stats) (used, capacity int64) {
 
 func (l *Local) checkMemory(f *finding, now time.Time, t *store.Stats) {
 	used, capacity := Memory(t)
+	used -= t.Evictable
 	usage := float64(used) / float64(max(1, capacity))
 	high := usage >= memoryLow-memoryMargin
 	l.memoryLow = usage >= memoryLow || l.memoryLow && high
@@ -100,6 +101,10 @@ func (l *Local) checkMemory(f *finding, now time.Time, t *store.Stats) {
 	if l.Member {
 		advice = "Delete items, raise --memory on every node, or add a shard."
 	}
+	data := "data"
+	if t.Eviction != store.EvictNone {
+		data = "data that cannot be evicted"
+	}
 	if capacity < t.Limit/2 {
 		advice = "Most memory holds locks, prepared transactions or the results of request IDs, which are kept for a minute. Use fewer, or raise --memory."
 	}
@@ -107,7 +112,7 @@ func (l *Local) checkMemory(f *finding, now time.Time, t *store.Stats) {
 	case l.memoryFull:
 		f.add(MemoryFull, Critical, fmt.Sprintf("Memory is full, and writes are refused (%d so far).", t.Refused), advice)
 	case l.memoryLow:
-		f.add(MemoryLow, Warning, fmt.Sprintf("Memory is nearly full: the data takes %.0f%% of the usable %s.", 100*usage, sizeText(capacity)), advice)
+		f.add(MemoryLow, Warning, fmt.Sprintf("Memory is nearly full: the %s takes %.0f%% of the usable %s.", data, 100*usage, sizeText(capacity)), advice)
 	}
 }
 

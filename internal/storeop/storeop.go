@@ -48,6 +48,7 @@ var table = [256]Properties{
 	16: {Name: "Commit", Scope: Database},
 	17: {Name: "Abort", Scope: Database},
 	18: {Name: "Advance", Scope: Database},
+	19: {Name: "Evict", Scope: OneItem},
 }
 
 // Of returns the properties of a store.Op. The caller must not modify them.

@@ -138,6 +138,8 @@ func (m *Machine) obstacle(states []State) string {
 		case s.MaxItemSize != own.MaxItemSize:
 			return "the same --max-item-size on all nodes: it is " + strconv.FormatInt(s.MaxItemSize, 10) + " bytes on " + s.Address +
 				" and " + strconv.FormatInt(own.MaxItemSize, 10) + " here"
+		case s.Evict != own.Evict:
+			return "the same --evict on all nodes: it is " + cmp.Or(s.Evict, "none") + " on " + s.Address + " and " + cmp.Or(own.Evict, "none") + " here"
 		case i > 0 && s.Address == states[i-1].Address:
 			return "each node to have its own address: two advertise " + s.Address
 		case copied >= 0:

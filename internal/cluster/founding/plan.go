@@ -16,8 +16,9 @@ type Node struct {
 
 // Settings must be the same on all founders.
 type Settings struct {
-	Voters      int   `json:"voters"` // 0: the node only joins
-	MaxItemSize int64 `json:"max_item_size"`
+	Voters      int    `json:"voters"` // 0: the node only joins
+	MaxItemSize int64  `json:"max_item_size"`
+	Evict       string `json:"evict,omitempty"` // the name of the eviction policy; empty for none
 }
 
 // A Plan describes a new cluster. Nodes are in order of address, and get the IDs from 1. Those

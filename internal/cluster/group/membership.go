@@ -9,6 +9,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/store"
 )
 
 // FirstVersion is the first format version with replication. Version 1 is that of a single node.
@@ -28,9 +30,12 @@ const (
 	LeaseLength  = 500 * time.Millisecond
 )
 
+// EvictionVersion is the first format version in which a Membership has an Eviction.
+const EvictionVersion = 6
+
 // MaxVersion is the newest format version that this program reads and writes. Only the test of
 // an upgrade changes it.
-var MaxVersion = LeaseVersion
+var MaxVersion = EvictionVersion
 
 // MovesVersion is the first format version in which a member can change its address.
 const MovesVersion = 3
@@ -66,6 +71,8 @@ type Membership struct {
 	Version int      `json:"version"` // the format that the cluster writes
 	LastID  uint64   `json:"last_id"` // the highest node ID issued
 	Members []Member `json:"members"` // in order of ID
+
+	Eviction store.Eviction `json:"eviction,omitempty"` // the policy of its leaders
 
 	// The sets of Raft's configuration. Outgoing is empty except during joint consensus.
 	Voters       []uint64 `json:"voters"`

@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/store"
 )
 
 // ErrNotLeader means that a Request should be repeated at the leader. All are safe to repeat.
@@ -30,6 +31,7 @@ const (
 	Remove   RequestKind = "remove"   // remove the node ID
 	Transfer RequestKind = "transfer" // make the node ID the leader, or any with 0; the Outcome has its ID
 	Upgrade  RequestKind = "upgrade"  // commit the newest format that all members support
+	Evict    RequestKind = "evict"    // set the Eviction
 )
 
 // A Request is an administrative change, which only the leader makes.
@@ -37,6 +39,8 @@ type Request struct {
 	Kind   RequestKind  `json:"kind"`
 	ID     uint64       `json:"id,omitempty"`
 	Member group.Member `json:"member,omitzero"` // without its ID, and with a random Token
+
+	Eviction store.Eviction `json:"eviction,omitempty"`
 }
 
 // An Outcome ends a Request.
@@ -84,6 +88,8 @@ func (r *Replica) advanceRequests() {
 			outcome = r.remove(q)
 		case Upgrade:
 			outcome = r.upgrade(q)
+		case Evict:
+			outcome = r.setEviction(q.Eviction)
 		case Transfer:
 			r.requests = r.requests[1:]
 			r.requestTransfer(q.ID, q.done)
@@ -212,6 +218,25 @@ func (r *Replica) upgrade(q *request) *Outcome {
 		return &Outcome{From: q.from, To: next.Version}
 	}
 	next.Version = version
+	r.change(next, single(pb.ConfChangeUpdateNode, r.config.ID))
+	return nil
+}
+
+// EvictionFormatError says why a cluster in an older format cannot evict.
+func EvictionFormatError(version int) error {
+	return fmt.Errorf("eviction needs format version %d, but the cluster uses %d; run 'weensydb cluster upgrade' first", group.EvictionVersion, version)
+}
+
+func (r *Replica) setEviction(policy store.Eviction) *Outcome {
+	next := *r.members()
+	if next.Eviction == policy {
+		return &Outcome{}
+	}
+	if next.Version < group.EvictionVersion {
+		return &Outcome{Err: EvictionFormatError(next.Version)}
+	}
+	r.config.Logger.Info("changing the eviction policy", "from", next.Eviction.String(), "to", policy.String())
+	next.Eviction = policy
 	r.change(next, single(pb.ConfChangeUpdateNode, r.config.ID))
 	return nil
 }

@@ -20,6 +20,21 @@ const startSkew, stopSkew = 0.05, 0.02
 // upset an even division. The bases add up to 1/baseShare of a shard's memory, and at least minBase bytes.
 const baseShare, minBase = 64, 4 << 20
 
+// A scale gives the weights. If the shards evict, all are full sooner or later, so only the bases count:
+// each shard gets slots in proportion to its memory.
+type scale struct {
+	base    int64
+	bySlots bool
+}
+
+// of returns the weight of items of so many bytes.
+func (s scale) of(bytes int64) int64 {
+	if s.bySlots {
+		return 0
+	}
+	return bytes
+}
+
 // A move takes 1/moveShare of the larger shard's items at most, or minMove bytes.
 const moveShare, minMove = 16, 1 << 20
 
@@ -51,8 +66,17 @@ type load struct {
 	fair, excess int64 // of its weight
 }
 
-// room returns the bytes that the shard can take. Compaction may leave an eighth of each page unused.
-func (l *load) room() int64 { return max(0, l.capacity*7/8-l.bytes) }
+// room returns the bytes that the shard can take, if necessary by evicting. Compaction may leave an eighth
+// of each page unused.
+func (l *load) room() int64 { return max(0, l.capacity*7/8-l.permanent()) }
+
+// permanent returns the bytes of the items that cannot be evicted.
+func (l *load) permanent() int64 { return l.bytes - l.evictable }
+
+// allEvict reports whether every shard has an eviction policy.
+func allEvict(loads []load) bool {
+	return !slices.ContainsFunc(loads, func(l load) bool { return !l.evicts })
+}
 
 // recheck follows a change of the shards.
 func (c *coordinator) recheck() {
@@ -102,7 +126,7 @@ func (c *coordinator) balanceOnce() (busy bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	base := weigh(loads)
+	weights := weigh(loads)
 	if c.uneven = skewed(loads, c.uneven); !c.uneven {
 		return false, waiting
 	}
@@ -112,9 +136,9 @@ func (c *coordinator) balanceOnce() (busy bool, err error) {
 		if from.excess <= 0 || from.slots.Len() == 0 || c.now() < c.resting[from.ID] {
 			continue
 		}
-		m, err := c.plan(&from, &loads[0], base)
+		m, err := c.plan(&from, &loads[0], weights)
 		for i := 1; err != nil && from.State == Leaving && loads[i].State == Active; i++ {
-			m, err = c.plan(&from, &loads[i], base)
+			m, err = c.plan(&from, &loads[i], weights)
 		}
 		if err != nil {
 			c.resting[from.ID], c.obstacle = c.now()+c.config.Wait/5+time.Duration(from.items)*10*time.Microsecond, err
@@ -169,6 +193,11 @@ func (c *coordinator) measure() ([]load, error) {
 		}
 		loads[i] = load{Shard: *s, survey: r.survey, slots: catalog.Slots(s.ID)}
 	}
+	if !allEvict(loads) { // the policy is being changed, and no move may depend on it
+		for i := range loads {
+			loads[i].evictable = 0
+		}
+	}
 	return loads, nil
 }
 
@@ -186,12 +215,12 @@ func (c *coordinator) tidy(s *Shard) *reply {
 	}
 }
 
-// weigh sets the fair weights and the excesses, and returns the base of a slot.
-func weigh(loads []load) (base int64) {
-	base = max(minBase, loads[0].memory/baseShare) / slot.Count
-	total, memory := base*slot.Count, int64(0)
+// weigh sets the fair weights and the excesses, and returns the scale.
+func weigh(loads []load) scale {
+	s := scale{base: max(minBase, loads[0].memory/baseShare) / slot.Count, bySlots: allEvict(loads)}
+	total, memory := s.base*slot.Count, int64(0)
 	for _, l := range loads {
-		if total += l.bytes; l.State == Active {
+		if total += s.of(l.bytes); l.State == Active {
 			memory += l.memory
 		}
 	}
@@ -200,9 +229,9 @@ func weigh(loads []load) (base int64) {
 		if l.State == Active {
 			l.fair = int64(float64(total) * float64(l.memory) / float64(memory))
 		}
-		l.excess = l.bytes + base*int64(l.slots.Len()) - l.fair
+		l.excess = s.of(l.bytes) + s.base*int64(l.slots.Len()) - l.fair
 	}
-	return base
+	return s
 }
 
 func skewed(loads []load, uneven bool) bool {
@@ -215,7 +244,7 @@ func skewed(loads []load, uneven bool) bool {
 
 // plan chooses the slots of a move, from the highest down, which keeps the catalog short. After a failure the
 // source rests, for longer if its scan is long.
-func (c *coordinator) plan(from, to *load, base int64) (*move, error) {
+func (c *coordinator) plan(from, to *load, weights scale) (*move, error) {
 	r := c.tidy(&from.Shard)
 	if r.status != store.OK {
 		return nil, fmt.Errorf("shard %d: %w", from.ID, errorOf(r.status))
@@ -235,9 +264,9 @@ func (c *coordinator) plan(from, to *load, base int64) (*move, error) {
 		}
 		switch {
 		case !free.Has(s):
-		case m.Total+bytes <= limit && bytes+base <= wanted:
+		case m.Total+bytes <= limit && weights.of(bytes)+weights.base <= wanted:
 			m.add(size{s, bytes})
-			wanted -= bytes + base
+			wanted -= weights.of(bytes) + weights.base
 		case m.Slots > 0 && bytes < min(limit, m.Total+wanted)/2: // the move is full, rather than the slot too large
 			return m, nil
 		case bytes < smallest.bytes:
@@ -248,7 +277,7 @@ func (c *coordinator) plan(from, to *load, base int64) (*move, error) {
 	case m.Slots > 0:
 	case smallest.slot == 0 && *free != *from.slots:
 		return nil, fmt.Errorf("shard %d: %w", from.ID, errorOf(store.Held))
-	case smallest.bytes >= gap/10*9-base:
+	case weights.of(smallest.bytes) >= gap/10*9-weights.base:
 		return nil, fmt.Errorf("the slots of shard %d are too large to even out; check for large tags", from.ID)
 	case smallest.bytes > room:
 		return nil, fmt.Errorf("shard %d has no room for a slot of shard %d", to.ID, from.ID)
@@ -267,7 +296,8 @@ func (c *coordinator) checkRoom(id int) error {
 	var needed, room, most int64
 	for _, l := range loads {
 		if l.ID == id || l.State == Leaving {
-			needed += l.bytes + movedOverhead*l.items
+			share := float64(l.permanent()) / float64(max(1, l.bytes))
+			needed += l.permanent() + int64(share*float64(movedOverhead*l.items))
 		} else {
 			room, most = room+l.room(), max(most, l.room())
 		}

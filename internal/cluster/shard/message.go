@@ -160,6 +160,9 @@ type survey struct {
 	bytes    int64 // of the items
 	capacity int64 // bytes that items may take, beside the present index
 	memory   int64 // its limit
+
+	evicts    bool  // it has an eviction policy; only from group.EvictionVersion on
+	evictable int64 // the part of bytes that the policy covers
 }
 
 // A size is that of the items of a slot, which has some.
@@ -172,7 +175,7 @@ func (r *reply) code(c *backend.Codec) {
 	c.ReplyStatus(&r.status)
 	codeNumbers(c, &r.numbers)
 	backend.Number(c, &r.version)
-	c.Flags(&r.held, &r.more, &r.untidy, &r.listed, &r.scheduled, &r.flushed, &r.prepared, &r.moving)
+	c.Flags(&r.held, &r.more, &r.untidy, &r.listed, &r.scheduled, &r.flushed, &r.prepared, &r.moving, &r.evicts)
 	backend.Number(c, &r.number)
 	c.Bytes(&r.data)
 	backend.List(c, &r.sizes, slot.Count, func(s *size) {
@@ -182,6 +185,9 @@ func (r *reply) code(c *backend.Codec) {
 	backend.List(c, &r.promises, math.MaxInt, func(p *promise) { p.code(c) })
 	for _, n := range [...]*int64{&r.items, &r.bytes, &r.capacity, &r.memory} {
 		backend.Number(c, n)
+	}
+	if r.evicts {
+		backend.Number(c, &r.evictable)
 	}
 }
 

@@ -162,6 +162,7 @@ func (p *participant) survey() survey {
 	s := survey{
 		listed: p.config.Now() < time.Duration(p.listedUntil.Load()),
 		items:  stats.Items, bytes: stats.Live, capacity: stats.Free + stats.Bytes - stats.IndexBytes, memory: stats.Limit,
+		evicts: stats.Eviction != store.EvictNone, evictable: stats.Evictable,
 	}
 	open, _ := p.config.Table.Prepared()
 	for _, h := range open {

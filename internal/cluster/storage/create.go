@@ -63,7 +63,7 @@ func Init(o Options, address string) (group.Identity, error) {
 	e.Table().Follow(e.Table().Clock(log.SavedTime()))
 	start := group.Cursor{Position: log.NextPosition() - 1}
 	if start.NextID, err = nextID(log); err == nil {
-		err = o.startCluster(log, e, id, 1, start, cmp.Or(o.Version, group.MaxVersion))
+		err = o.startCluster(log, e, id, 1, start, group.Membership{Version: cmp.Or(o.Version, group.MaxVersion), Eviction: o.Eviction})
 	}
 	if err := errors.Join(err, log.Close()); err != nil {
 		return group.Identity{}, err
@@ -126,8 +126,8 @@ func nextID(log *stable.Log) (uint64, error) {
 }
 
 // startCluster replaces the whole log with the first snapshot of a new cluster. It holds the data of e,
-// with the counters of start, and id is the only voter.
-func (o *Options) startCluster(log *stable.Log, e *engine.Engine, id group.Identity, stream uint64, start group.Cursor, version int) error {
+// with the counters of start and the Version and Eviction of settings, and id is the only voter.
+func (o *Options) startCluster(log *stable.Log, e *engine.Engine, id group.Identity, stream uint64, start group.Cursor, settings group.Membership) error {
 	w, err := log.CreateSnapshot()
 	if err != nil {
 		return err
@@ -147,7 +147,7 @@ func (o *Options) startCluster(log *stable.Log, e *engine.Engine, id group.Ident
 		Membership: group.Alone(group.Member{ID: id.Node, Address: id.Address, Memory: o.Memory, MaxVersion: group.MaxVersion}),
 		Image:      image,
 	}
-	c.Membership.Version = version
+	c.Membership.Version, c.Membership.Eviction = settings.Version, settings.Eviction
 	m := meta{id, group.HardState{Term: 1, Commit: 1}, stream, pointOf(&c), c}
 	return w.Commit(log.Recovery().Last, m.encode())
 }

@@ -45,6 +45,11 @@ func (s *Storage) RemoveFounding() error {
 // items, and depends only on the plan.
 func Found(o Options, plan founding.Plan, node uint64) (*Storage, error) {
 	members := group.Membership{Version: group.MaxVersion, LastID: uint64(len(plan.Nodes))}
+	if plan.Evict != "" {
+		if err := members.Eviction.UnmarshalText([]byte(plan.Evict)); err != nil {
+			return nil, err
+		}
+	}
 	for i, n := range plan.Nodes {
 		id := uint64(i + 1)
 		members.Version = min(members.Version, n.MaxVersion)
@@ -63,7 +68,7 @@ func Found(o Options, plan founding.Plan, node uint64) (*Storage, error) {
 // FoundShard makes an empty directory that of the only voter of a new shard.
 func FoundShard(o Options, id group.Identity) (*Storage, error) {
 	members := group.Alone(group.Member{ID: id.Node, Address: id.Address, Memory: o.Memory, MaxVersion: group.MaxVersion})
-	members.Version = o.shardVersion()
+	members.Version, members.Eviction = o.shardVersion(), o.Eviction
 	return found(o, id, members)
 }
 

@@ -115,11 +115,11 @@ func (s *Storage) recover(address string, maxItemSize int64, living *shard.Catal
 	r.Identity.Node = max(members.LastID, r.Before.Node) + 1
 	gap := recoveryGap + rand.Uint64N(recoverySpread)
 	start := group.Cursor{Position: used.Positions + gap, NextID: used.IDs + gap}
-	return r, s.options.startCluster(s.log, e, r.Identity, s.stream+1, start, members.Version)
+	return r, s.options.startCluster(s.log, e, r.Identity, s.stream+1, start, members)
 }
 
 // applyAll loads the snapshot into e and applies all entries, committed or not. Of the
-// Membership, only Version and LastID are current.
+// Membership, only Version, LastID and Eviction are current.
 func (s *Storage) applyAll(e *engine.Engine) (cursor group.Cursor, members group.Membership, err error) {
 	snapshot, c, err := s.OpenSnapshot()
 	if errors.Is(err, stable.ErrNoSnapshot) {
@@ -146,7 +146,7 @@ func (s *Storage) applyAll(e *engine.Engine) (cursor group.Cursor, members group
 	return cursor, members, nil
 }
 
-// noteChange raises the Version and LastID of m to those of a configuration change.
+// noteChange raises the Version and LastID of m to those of a configuration change, and takes its Eviction.
 func noteChange(m *group.Membership, e *pb.Entry) error {
 	if e.GetType() != pb.EntryConfChangeV2 {
 		return nil
@@ -163,5 +163,6 @@ func noteChange(m *group.Membership, e *pb.Entry) error {
 		return fmt.Errorf("entry %d: %w", e.GetIndex(), err)
 	}
 	m.Version, m.LastID = max(m.Version, next.Version), max(m.LastID, next.LastID)
+	m.Eviction = next.Eviction
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"weensydb/internal/engine"
 	"weensydb/lockcheck"
 	"weensydb/stable"
+	"weensydb/store"
 )
 
 // Options configure a Storage.
@@ -40,6 +41,8 @@ type Options struct {
 	sizes *sizes // tests: instead of those derived from Memory
 
 	Version int // of the cluster that Init creates; 0: the newest. For a new shard, see shardVersion.
+
+	Eviction store.Eviction // of the cluster that Init creates, or of a new shard
 }
 
 // sizes are the limits of a Storage, in bytes.

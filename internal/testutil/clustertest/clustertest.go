@@ -146,7 +146,7 @@ func (c *Cluster) Add() *Member {
 // StorageOptions returns the options of the Member's directory.
 func (m *Member) StorageOptions() storage.Options {
 	e := assembly.Config(m.Config).Resolve().Engine
-	o := storage.Options{Dir: m.Config.Dir, Memory: e.Memory, MaxItemSize: e.MaxItemSize, Logger: e.Logger}
+	o := storage.Options{Dir: m.Config.Dir, Memory: e.Memory, MaxItemSize: e.MaxItemSize, Logger: e.Logger, Eviction: e.Eviction}
 	if m.Machine != nil {
 		o.FS = m.Disk
 		o.LogLimit = m.cluster.LogLimit

@@ -1,0 +1,89 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/shard"
+	"weensydb/store"
+)
+
+// The eviction policy is a part of each group's membership. A node's flag only sets that of a cluster
+// which it founds, and a new shard takes that of shard 0.
+
+// SetEviction commits an eviction policy in every shard. It is safe to repeat.
+func (a Admin) SetEviction(ctx context.Context, policy store.Eviction) error {
+	status, err := a.Status(ctx)
+	if err != nil {
+		return err
+	}
+	if policy != store.EvictNone && status.Version != 0 && status.Version < group.EvictionVersion {
+		return replica.EvictionFormatError(status.Version) // so that no shard changes before all can
+	}
+	_, err = a.atLeader(ctx, &peerCall{Change: &replica.Request{Kind: replica.Evict, Eviction: policy}})
+	if err != nil && strings.Contains(err.Error(), "unknown request") {
+		return errors.New("a leader runs a release without eviction")
+	}
+	return err
+}
+
+// setEvictionOfShards changes shard 0 first. A shard that is added afterwards takes its policy, and
+// the survey finds those that were added before. The others change even if one is unavailable.
+func (n *Node) setEvictionOfShards(ctx context.Context, c *shard.Catalog, q peerCall) answer {
+	first := n.forwardTo(ctx, 0, q)
+	if first.Error != "" && q.Change.Eviction != store.EvictNone {
+		return answer{Error: "shard 0: " + first.Error}
+	}
+	n.surveyShards(ctx, c)
+	shards := n.gateway.Catalog().Shards
+	answers := inParallel(shards[1:], func(s shard.Shard) answer { return n.forwardTo(ctx, s.ID, q) })
+	var failures []string
+	for i, a := range slices.Concat([]answer{first}, answers) {
+		if a.Error != "" {
+			failures = append(failures, fmt.Sprintf("shard %d: %s", shards[i].ID, a.Error))
+		}
+	}
+	if len(failures) > 0 {
+		return answer{Error: strings.Join(failures, "; ") + "; any other shard has the new policy, so repeat the command"}
+	}
+	return answer{}
+}
+
+// compareEviction warns of shards whose policies differ, and of a flag that has no effect.
+func (s *Status) compareEviction() {
+	if s.Leader == 0 { // the policy may be unknown
+		return
+	}
+	for _, other := range s.Shards {
+		if other.Available && other.Eviction != s.Eviction {
+			s.note("shard %d has the eviction policy %s, but shard 0 has %s; run 'weensydb cluster evict POLICY'", other.ID, other.Eviction, s.Eviction)
+		}
+	}
+	ignored := func(n NodeStatus) bool { return flagIsIgnored(n.EvictFlag, s.Eviction) }
+	if i := slices.IndexFunc(s.Nodes, ignored); i >= 0 {
+		s.note("%s: %s", s.Nodes[i].Address, evictFlagAdvice(s.Nodes[i].EvictFlag, s.Eviction))
+	}
+}
+
+// flagIsIgnored reports whether a node asks for an eviction that its cluster does not have.
+func flagIsIgnored(flag, logged store.Eviction) bool {
+	return flag != store.EvictNone && flag != logged
+}
+
+func evictFlagAdvice(flag, logged store.Eviction) string {
+	return fmt.Sprintf("--evict %s has no effect, because the cluster's policy is %s; change the flag, or run 'weensydb cluster evict %[1]s'", flag, logged)
+}
+
+// logEvictFlag logs that warning for this node, once. Only checkHealth calls it.
+func (n *Node) logEvictFlag() {
+	flag, logged := n.config.Engine.Eviction, n.table.eviction()
+	if flagIsIgnored(flag, logged) && !n.health.loggedEvictFlag {
+		n.health.loggedEvictFlag = true
+		n.logger.Warn(evictFlagAdvice(flag, logged))
+	}
+}

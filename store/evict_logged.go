@@ -1,0 +1,202 @@
+package store
+
+import "sync"
+
+// A Table with a log evicts by the algorithm of evict.go, with these differences:
+//
+//   - The victims of a page are one record of Remove effects, which takes the four steps.
+//   - Items that the policy does not cover are in the permanent chain, so they are not examined again.
+//     Replay puts all items in the old chain, and eviction moves them when it meets them.
+//   - An item is passed over while a prepared transaction holds its key, or its slot is not served.
+
+// sortingRounds is how many rounds of the stripes a request may spend on moving items to the
+// permanent chain, before it lets other requests run: about 10 ms.
+const sortingRounds = 16
+
+// An evictor is the state of one request's evictions.
+type evictor struct {
+	table *Table
+	now   int64
+	level int  // up to which pages are compacted instead
+	spare bool // items that were read lately
+
+	// Of the current round.
+	removed, sorted bool // an item was removed; an item was moved to the permanent chain
+	longest         int  // the most pages that a stripe has to examine
+
+	// Of the current page.
+	victims []entry
+	effects []Effect
+	result  Result
+}
+
+var evictors = sync.Pool{New: func() any { return new(evictor) }}
+
+// evictFor frees memory until n pages can be taken. It returns OK if that is worth trying, NoMemory if
+// nothing can be evicted, or the status with which the log or a snapshot has refused an eviction. In
+// that case res is prepared for the wait. The caller holds no lock.
+func (t *Table) evictFor(n int, res *Result) Status {
+	e := evictors.Get().(*evictor)
+	defer evictors.Put(e)
+	e.table, e.now, e.level = t, res.Now, evictHalf
+	if inDebt := t.arena.repay(n); inDebt {
+		e.level = levels - 1 // a former follower may have much to compact
+	}
+	status := e.free(t.arena.shortage(n))
+	res.RecordSize, res.Inserts = e.result.RecordSize, 0
+	e.table = nil
+	return status
+}
+
+// free goes round the stripes until it has freed n pages.
+func (e *evictor) free(n int) Status {
+	t := e.table
+	sparing := sparingRounds + n/stripeCount
+	for round, idle, freed := 0, 0, 0; ; round++ {
+		e.spare = round < sparing
+		e.removed, e.sorted, e.longest = false, false, 0
+		first := int(t.hand.Load() % stripeCount) // its own round: others move the hand too
+		for i := range stripeCount {
+			if freed >= n {
+				return OK
+			}
+			t.hand.Add(1)
+			pages, status := e.step(&t.stripes[(first+i)%stripeCount])
+			if status != OK {
+				return status
+			}
+			freed += pages
+		}
+		switch {
+		case freed >= n:
+			return OK
+		case e.sorted && round >= sparing+sortingRounds:
+			e.result.RecordSize = 0
+			return LogBusy
+		case e.removed || e.sorted:
+			idle = 0
+		case e.longest == 0, idle > 2*e.longest: // an item is examined in the young chain and in the old
+			return NoMemory
+		case !e.spare:
+			idle++
+		}
+	}
+}
+
+// step compacts or empties one page of a stripe, and returns how many pages that has freed.
+func (e *evictor) step(s *stripe) (freed int, status Status) {
+	t := e.table
+	s.mu.Lock()
+	defer s.unlock(t)
+	before := s.pages()
+	policy := t.eviction()
+	if s.log.evictable(policy) > 0 {
+		e.longest = max(e.longest, s.evictablePages(policy))
+		if !s.compact(t, e.level) {
+			status = e.evictPage(s, policy)
+		}
+	}
+	s.releaseEmpty(t)
+	return before - s.pages(), status
+}
+
+// evictablePages returns how many pages may have an item that a policy covers.
+func (s *stripe) evictablePages(policy Eviction) int {
+	n := s.log.chains[young].pages + s.log.chains[old].pages
+	if policy == EvictAny {
+		n += s.log.chains[permanent].pages
+	}
+	return n
+}
+
+// releaseEmpty gives back the pages that a stripe holds for no item.
+func (s *stripe) releaseEmpty(t *Table) {
+	if s.index.count == 0 && s.pages() > 0 {
+		s.clear(t.arena)
+		t.publishIndex(s)
+	}
+	for which := range s.log.chains {
+		if c := s.log.chains[which]; c.head != 0 && c.live == 0 {
+			s.log.seal(t.arena, which)
+			s.log.drop(t.arena, which, c.head)
+		}
+	}
+}
+
+// evictPage examines the oldest page of a chain, and deletes the items that are not moved.
+func (e *evictor) evictPage(s *stripe, policy Eviction) Status {
+	t := e.table
+	which := s.victim(0, e.spare)
+	switch {
+	case policy == EvictAny && s.log.chains[permanent].live > 0: // from an earlier policy
+		which = permanent
+	case s.log.chains[young].live == 0:
+		which = old
+	case s.log.chains[old].live == 0:
+		which = young
+	}
+	e.result.reset(t.notAfterReset(e.now))
+	e.victims, e.effects = e.victims[:0], e.effects[:0]
+	floor := t.floor.Load()
+	status := OK
+	s.visit(t, which, s.log.chains[which].tail, func(slot int, tag uint32, v *view) {
+		switch {
+		case s.buryIfDead(t, slot, tag, v, e.result.Now, floor):
+			e.removed = true
+		case e.passesOver(s, policy, which, v):
+		case t.snapshot.Load().ready(s, tag, v):
+			e.victims = append(e.victims, makeEntry(tag, v.loc))
+			e.effects = append(e.effects, Effect{Kind: Remove, Key: v.key, Item: v.Item})
+		default:
+			status = SnapshotBusy
+		}
+	})
+	if status != OK || len(e.victims) == 0 {
+		return status
+	}
+	return e.deleteVictims(s, which, floor)
+}
+
+// passesOver reports whether an item at the end of a chain stays, and then moves it if there is memory.
+func (e *evictor) passesOver(s *stripe, policy Eviction, which int, v *view) bool {
+	t := e.table
+	switch {
+	case !policy.covers(v.Expiry):
+		moved := s.moveIfLive(t, permanent, v)
+		e.sorted = e.sorted || moved
+		return true
+	case s.holder(v.key) != nil, !t.access.Load().serves(v.key):
+		s.moveIfLive(t, old, v)
+		return true
+	}
+	return e.spare && takeVisit(t.arena, which, v) && s.moveIfLive(t, old, v)
+}
+
+// deleteVictims logs the effects, and applies them.
+func (e *evictor) deleteVictims(s *stripe, which int, floor uint64) Status {
+	t, res := e.table, &e.result
+	defer clear(e.effects) // their keys are in the arena
+	room, ok := t.reserve(res, e.effects, 0)
+	if !ok {
+		return res.Status
+	}
+	position, saver, ok := t.append(res, room, floor)
+	if !ok {
+		e.removed = true // by a flush, and the next round buries them
+		return OK
+	}
+	for i, victim := range e.victims {
+		tag, v := victim.tag(), &s.scanned
+		slot, _ := s.slotOf(tag, victim.location())
+		v.decode(t.arena, victim.location())
+		if which == young {
+			s.ghosts.add(tag)
+		}
+		s.countEviction(v, res.Now)
+		saver.save(t, s, tag, v)
+		t.apply(s, slot, tag, v, &e.effects[i], position)
+	}
+	t.evictions.Add(uint64(len(e.victims)))
+	e.removed = true
+	return OK
+}

@@ -1,0 +1,82 @@
+package store
+
+import (
+	"fmt"
+	"slices"
+)
+
+// An Eviction is a policy that says which items a full Table with a log may delete to free memory.
+type Eviction uint8
+
+// The numbers are sent between the nodes of a cluster, so they never change.
+const (
+	EvictNone     Eviction = 0 // writes are refused instead
+	EvictExpiring Eviction = 1 // items that have an expiry time
+	EvictAny      Eviction = 2 // all items
+)
+
+var evictionNames = []string{EvictNone: "none", EvictExpiring: "expiring", EvictAny: "any"}
+
+// String returns "none", "expiring" or "any".
+func (e Eviction) String() string {
+	if int(e) >= len(evictionNames) {
+		return fmt.Sprintf("Eviction(%d)", e)
+	}
+	return evictionNames[e]
+}
+
+// MarshalText returns the name of e.
+func (e Eviction) MarshalText() ([]byte, error) { return []byte(e.String()), nil }
+
+// UnmarshalText is the inverse of MarshalText.
+func (e *Eviction) UnmarshalText(text []byte) error {
+	i := slices.Index(evictionNames, string(text))
+	if i < 0 {
+		return fmt.Errorf("invalid eviction policy %.40q: must be none, expiring or any", text)
+	}
+	*e = Eviction(i)
+	return nil
+}
+
+// covers reports whether e allows the eviction of an item with an expiry time, which may be Never.
+func (e Eviction) covers(expiry int64) bool {
+	return e == EvictAny || e == EvictExpiring && expiry != Never
+}
+
+// SetEviction sets the policy, which is EvictNone at first and is not logged. Only a request that
+// lacks memory evicts, and each eviction is logged as a delete before it takes effect. Replay, Apply
+// and Sweep never evict. A Table with Options.Evict ignores the call.
+//
+// If the data exceeds the memory limit, now or after SetMemory, a request frees at most twice what it
+// takes. A lower limit therefore causes no burst of evictions.
+func (t *Table) SetEviction(policy Eviction) {
+	if t.evicting || Eviction(t.policy.Swap(uint32(policy))) == policy {
+		return
+	}
+	for i := range t.stripes {
+		t.arena.allowDebt(true) // a full Table needs the ghosts too
+		t.arena.grow(minReserve)
+		s := &t.stripes[i]
+		s.mu.Lock()
+		s.resizeGhosts(t)
+		s.unlock(t)
+	}
+	t.arena.allowDebt(policy != EvictNone)
+}
+
+// eviction returns the policy of logged evictions.
+func (t *Table) eviction() Eviction { return Eviction(t.policy.Load()) }
+
+// evicts reports whether t evicts at all, as a cache or by a policy.
+func (t *Table) evicts() bool { return t.evicting || t.eviction() != EvictNone }
+
+// evictable returns how many bytes of items a policy covers.
+func (l *log) evictable(policy Eviction) int64 {
+	switch policy {
+	case EvictAny:
+		return l.live()
+	case EvictExpiring:
+		return l.expiring
+	}
+	return 0
+}

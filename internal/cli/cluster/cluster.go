@@ -21,6 +21,7 @@ type Command struct {
 	Transfer transferCommand `cmd:"" set:"timeout=30s" help:"Make another node the leader."`
 	Remove   removeCommand   `cmd:"" set:"timeout=30s" help:"Remove a node from the cluster."`
 	Upgrade  upgradeCommand  `cmd:"" set:"timeout=30s" help:"Switch to the newest data format that every node supports."`
+	Evict    evictCommand    `cmd:"" set:"timeout=30s" help:"Set which items a full cluster evicts."`
 	Shard    shardCommand    `cmd:"" help:"Enable shards, remove one, or give up one that is lost."`
 	Key      keyCommand      `cmd:"" help:"Create the cluster key, or replace it in three steps."`
 	Restore  restoreCommand  `cmd:"" set:"timeout=60s" help:"Load a backup into an empty, running cluster with shards."`

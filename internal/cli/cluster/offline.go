@@ -78,6 +78,7 @@ type initCommand struct {
 	Advertise string `placeholder:"ADDR" help:"Address at which the other nodes reach this one. Default: the value of --cluster."`
 	Directory
 	MaxItemSize string `placeholder:"SIZE" default:"1MiB" help:"Maximum combined size of a key and its value. Every node must be started with this value."`
+	Evict       string `placeholder:"POLICY" default:"none" help:"Which items the full cluster evicts: none, expiring or any. 'weensydb cluster evict' changes it."`
 }
 
 // Help returns the detailed help text.
@@ -89,9 +90,11 @@ The data of a stopped single node is converted in place, with its CAS tokens, lo
 
 func (c *initCommand) Run(s *session.Session) error {
 	o, err := c.options(s, c.MaxItemSize)
-	if err := misused(c.checkAddresses(), err); err != nil {
+	policy, badPolicy := parseEviction("--evict", c.Evict)
+	if err := misused(c.checkAddresses(), err, badPolicy); err != nil {
 		return err
 	}
+	o.Eviction = policy
 	created, err := c.ensureKey()
 	if err != nil {
 		return wrong("--cluster-key", c.ClusterKey, err)

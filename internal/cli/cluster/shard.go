@@ -140,8 +140,7 @@ func (c *shardRemoveCommand) follow(ctx context.Context, s *session.Session, adm
 // shardSummary is summary for a cluster with shards.
 func shardSummary(status cluster.Status) string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "cluster %s, format %d: %s, %s\n",
-		textio.Line(status.Cluster), status.Version, textio.Plural(int64(len(status.Shards)), "shard", "shards"), balance(status))
+	fmt.Fprintf(&text, "%s: %s, %s\n", heading(status), textio.Plural(int64(len(status.Shards)), "shard", "shards"), balance(status))
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "SHARD\tSTATE\tSLOTS\tITEMS\tSIZE\tHEALTH")
 	for _, s := range status.Shards {

@@ -17,6 +17,7 @@ import (
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/textio"
+	"weensydb/store"
 )
 
 type statusCommand struct {
@@ -97,7 +98,16 @@ func summary(status cluster.Status) string {
 	if len(status.Shards) > 0 {
 		return shardSummary(status)
 	}
-	return fmt.Sprintf("cluster %s, format %d: %s", textio.Line(status.Cluster), status.Version, quorum(status))
+	return heading(status) + ": " + quorum(status)
+}
+
+// heading names the cluster and its logged settings.
+func heading(status cluster.Status) string {
+	text := fmt.Sprintf("cluster %s, format %d", textio.Line(status.Cluster), status.Version)
+	if status.Eviction != store.EvictNone {
+		text += ", evict " + status.Eviction.String()
+	}
+	return text
 }
 
 // balance says how far the shards are from their balance. The coordinator's own report is not enough,

@@ -113,8 +113,9 @@ func init() {
 		{'i', "license", "", "Name the license.", prints(func() string { return versionLine() + "WeensyDB is distributed under the MIT License.\n" })},
 
 		{0, "config", "FILE", "Read flags from a file in the format of Debian's memcached.conf.", always}, // parse reads it
-		{0, "dir", "DIR", "Keep the data in this directory. A durable server does not evict.", stores(func(s *settings) *string { return &s.config.Dir })},
+		{0, "dir", "DIR", "Keep the data in this directory. Without --evict, a full server then rejects writes.", stores(func(s *settings) *string { return &s.config.Dir })},
 		{0, "durability", "MODE", "With --dir: always, interval or none. Default: always.", stores(func(s *settings) *string { return (*string)(&s.config.Durability) })},
+		{0, "evict", "POLICY", "With --dir: evict none, expiring (items with a TTL) or any. Default: none.", stores(func(s *settings) *string { return (*string)(&s.config.Evict) })},
 		{0, "http", "ADDR", "Serve the RPC API, the web console, metrics and health checks at this host:port.", stores(func(s *settings) *string { return &s.http })},
 		{0, "rpc", "", "Serve the RPC API and the console without users also with -s or a non-loopback --http.", enables(func(s *settings) *bool { return &s.rpc })},
 		{0, "insecure", "", "Allow a non-loopback --http without users or a client CA.", enables(func(s *settings) *bool { return &s.config.Insecure })},

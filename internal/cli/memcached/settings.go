@@ -16,6 +16,8 @@ import (
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/endpoint"
 	"weensydb/internal/engine"
+	"weensydb/internal/textio"
+	"weensydb/store"
 )
 
 // settings are what the flags ask for.
@@ -88,6 +90,7 @@ func (s *settings) wrong(label string, err error) {
 // server to run. It is valid only if there are no mistakes.
 func (s *settings) options(getenv func(string) string) *serve.Options {
 	s.checkSSD()
+	s.checkEviction()
 	o := &serve.Options{Config: s.config, Threads: s.threads, HTTP: s.http, JSON: s.json, Level: slog.LevelWarn}
 	o.Config.Cache = o.Config.Dir == ""
 	o.Config.IdleTimeout = time.Duration(s.idleSeconds) * time.Second
@@ -134,6 +137,27 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 	s.mistakes = exit.JoinMistakes(s.mistakes, o.Config.Validate())
 	o.Warnings = append(o.Warnings, s.notices...)
 	return o
+}
+
+// checkEviction reports an --evict that the other flags contradict, and removes it, so that Validate
+// does not report it again.
+func (s *settings) checkEviction() {
+	c := &s.config
+	var problem string
+	switch {
+	case c.Evict == "", c.NoEviction && c.Evict == weensydb.EvictNone:
+		return
+	case new(store.Eviction).UnmarshalText([]byte(c.Evict)) != nil:
+		problem = "must be none, expiring or any"
+	case c.NoEviction:
+		problem = "contradicts -M, which disables eviction"
+	case c.Dir == "" && c.Evict != weensydb.EvictAny:
+		problem = "needs --dir: a cache evicts any item, or none with -M"
+	default:
+		return
+	}
+	s.wrong("--evict "+textio.Excerpt(string(c.Evict), exit.MaxExcerpt), errors.New(problem))
+	c.Evict = ""
 }
 
 // memoryTarget keeps a margin below the documented memory of a cache, because the garbage

@@ -71,6 +71,11 @@ func TestSettings(t *testing.T) {
 	if want := "/s -rw-rw---- 128 512 7 3 true true true 5s false d none [::1]:1 true [] []\n"; got != want {
 		t.Errorf("got  %swant %s", got, want)
 	}
+	for line, want := range map[string]string{"--dir d --evict expiring": "expiring", "--evict any": "any", "-M --evict none": "none", "--dir d": ""} {
+		if s, o := configure(line); string(o.Config.Evict) != want || len(s.mistakes) > 0 {
+			t.Errorf("%s: Evict is %q; %v", line, o.Config.Evict, s.mistakes)
+		}
+	}
 	for line, want := range map[string]bool{"--http [::1]:1": false, "--http [::1]:1 -s /s": true, "--http :1 --insecure": true, "--http :1 --insecure --rpc": false} {
 		if _, o := configure(line); o.NoRPC != want {
 			t.Errorf("%s: NoRPC is %v", line, o.NoRPC)
@@ -118,6 +123,10 @@ func TestMistakes(t *testing.T) {
 		"-o ext_path=/f:1k":    "at least 1 MiB",
 		"-o ext_path=/f:99T":   "exceed the limit",
 		"-M -o ext_path=f:1G":  "needs eviction",
+		"--evict lru --dir d":  "--evict lru: must be none, expiring or any",
+		"--evict expiring":     "--evict expiring: needs --dir",
+		"--evict none":         "or none with -M",
+		"-M --evict any":       "--evict any: contradicts -M",
 		"-o ext_timeout=soon":  "positive duration",
 		"-S":                   "-S: needs users",
 		"-Y /no/such/file":     "/no/such/file",

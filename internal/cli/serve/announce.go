@@ -47,6 +47,9 @@ func (p *process) announce(db *instance, http string) {
 	if files != nil {
 		lines = slices.Insert(lines, 5, [2]string{"ssd", strings.Join(files, ", ")})
 	}
+	if p.hasEvictionPolicy() {
+		lines = slices.Insert(lines, 5, [2]string{"evict", p.eviction()})
+	}
 	if db.membership != "" {
 		lines = slices.Insert(lines, 3, [2]string{"cluster", db.membership})
 	}
@@ -88,6 +91,22 @@ func (o *Options) promise() string {
 		weensydb.DurabilityInterval: "durability interval: a crash can lose the last second of writes",
 		weensydb.DurabilityNone:     "durability none: a crash can lose all writes since startup; a clean shutdown loses none",
 	}[o.Config.Durability]
+}
+
+// hasEvictionPolicy reports whether --evict asks a durable server to evict.
+func (o *Options) hasEvictionPolicy() bool {
+	return !o.Config.Cache && o.Config.Evict != "" && o.Config.Evict != weensydb.EvictNone
+}
+
+// eviction describes that policy. A member does not know that of its cluster until it has caught up.
+func (o *Options) eviction() string {
+	switch {
+	case o.member != nil:
+		return "by the cluster's policy, which 'weensydb cluster status' shows"
+	case o.Config.Evict == weensydb.EvictExpiring:
+		return "expiring: when memory is full, items with a TTL are deleted"
+	}
+	return "any: when memory is full, any item may be deleted"
 }
 
 func (o *Options) directory() string {

@@ -34,6 +34,7 @@ func (s settings) options() (*Options, []error) {
 		Memcache:        r.addresses("memcache"),
 		Dir:             r.text("dir"),
 		Durability:      r.durability(),
+		Evict:           r.eviction(),
 		Cache:           r.onOff("cache"),
 		CacheFile:       r.text("cache-file"),
 		SSD:             r.ssd(),
@@ -178,6 +179,21 @@ func (r *reader) durability() weensydb.Durability {
 	}
 	r.wrong("durability", "must be always, interval or none")
 	return weensydb.DurabilityAlways
+}
+
+func (r *reader) eviction() weensydb.Eviction {
+	policy := weensydb.Eviction(r.text("evict"))
+	isCache, _ := strconv.ParseBool(r.text("cache"))
+	switch {
+	case policy == "", policy == weensydb.EvictAny:
+	case policy != weensydb.EvictNone && policy != weensydb.EvictExpiring:
+		r.wrong("evict", "must be none, expiring or any")
+		return ""
+	case isCache:
+		r.wrong("evict", "a cache evicts any item: remove this setting or --cache")
+		return ""
+	}
+	return policy
 }
 
 func (r *reader) onOff(name string) bool {

@@ -117,6 +117,9 @@ func (p *process) initCommand() string {
 	if size := p.Config.MaxItemSize; size != weensydb.DefaultConfig().MaxItemSize {
 		words = append(words, "--max-item-size", sizeText(size))
 	}
+	if p.hasEvictionPolicy() {
+		words = append(words, "--evict", string(p.Config.Evict))
+	}
 	return textio.ShellJoin(words...)
 }
 

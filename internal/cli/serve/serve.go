@@ -23,7 +23,8 @@ type Command struct {
 
 	Dir         string   `group:"Storage:" placeholder:"DIR" default:"${dir}" help:"Data directory, created if missing. Only one server can use it at a time."`
 	Durability  string   `group:"Storage:" placeholder:"MODE" default:"always" help:"When the write-ahead log is fsynced: always (before each reply), interval (a crash can lose the last second) or none (a crash can lose everything since startup)."`
-	Cache       onOff    `group:"Storage:" help:"Run as a cache: keep no write-ahead log, and evict items when memory is full. Without it, a full server rejects writes that need memory."`
+	Evict       string   `group:"Storage:" placeholder:"POLICY" help:"Which items a full durable server evicts: none, expiring (those with a TTL) or any. In a cluster it counts only for the founders; afterwards use 'weensydb cluster evict'. Default: none."`
+	Cache       onOff    `group:"Storage:" help:"Run as a cache: keep no write-ahead log, and evict items when memory is full. Without it or --evict, a full server rejects writes that need memory."`
 	CacheFile   string   `group:"Storage:" placeholder:"FILE" help:"With --cache: save the items to this file at a clean stop, and restore them at the next start."`
 	SSD         []string `name:"ssd" group:"Storage:" placeholder:"FILE:SIZE" sep:"none" help:"With --cache: move large, rarely read values to this file instead of evicting them. Repeatable."`
 	SSDMinValue string   `name:"ssd-min-value" group:"Storage:" placeholder:"SIZE" default:"512" help:"Shorter values stay in memory."`

@@ -112,14 +112,14 @@ func TestEverySetting(t *testing.T) {
 		"--request-timeout", "6s", "--write-timeout", "7s", "--drain-timeout", "8s", "--tls-cert", "", "--tls-key=", "--tls-client-ca", "",
 		"--auth-file", "", "--allow", "10.0.0.1/8", "--allow", "::1/128", "--insecure",
 		"--socket-mode", "0660", "--slow-threshold", "9ms", "--log-format", "json",
-		"--ssd", `C:\a:1G`, "--ssd", "b:2M", "--ssd-min-value", "1k", "--ssd-timeout", "10s", "--cache-file", "f",
+		"--ssd", `C:\a:1G`, "--ssd", "b:2M", "--ssd-min-value", "1k", "--ssd-timeout", "10s", "--cache-file", "f", "--evict", "any",
 	}, nil, "")
 	want := weensydb.Config{
 		Weensy: []string{"unix:/w"}, Memcache: []string{"127.0.0.1:1", "[::1]:2"}, Dir: "d", Durability: weensydb.DurabilityNone,
 		Cache: true, Memory: 512 << 20, MaxItemSize: 2 << 20, MaxConns: 4, MaxConnsPerAddr: 2, IdleTimeout: 5 * time.Second,
 		RequestTimeout: 6 * time.Second, WriteTimeout: 7 * time.Second, DrainTimeout: 8 * time.Second,
 		Allow: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("::1/128")}, Insecure: true,
-		SocketMode: 0o660, SlowThreshold: 9 * time.Millisecond, CacheFile: "f",
+		SocketMode: 0o660, SlowThreshold: 9 * time.Millisecond, CacheFile: "f", Evict: weensydb.EvictAny,
 		SSD: weensydb.SSDConfig{Files: []weensydb.SSDFile{{Path: `C:\a`, Size: 1 << 30}, {Path: "b", Size: 2 << 20}}, MinValue: 1024, Timeout: 10 * time.Second},
 	}
 	if len(mistakes) > 0 || !reflect.DeepEqual(opts.Config, want) || opts.Threads != 3 || !opts.JSON {

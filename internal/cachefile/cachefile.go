@@ -96,7 +96,7 @@ func (f *File) header() []byte {
 }
 
 func (f *File) readHeader() (err error) {
-	if f.size, err = f.file.Seek(0, io.SeekEnd); err != nil || f.size == 0 {
+	if f.size, err = f.file.Seek(0, io.SeekEnd); err != nil || f.file.Blank {
 		return cmp.Or(err, ErrNew)
 	}
 	b := make([]byte, headerSize)

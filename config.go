@@ -125,7 +125,7 @@ type Config struct {
 	WriteTimeout time.Duration
 
 	// DrainTimeout limits how long Close waits for connections to receive their replies. 0 means 10
-	// s.
+	// s. With a CacheFile, they get a fifth of it, which leaves the rest for the save.
 	DrainTimeout time.Duration
 
 	// Allow, if not empty, lists the networks that may connect over TCP. Other connections are
@@ -172,9 +172,9 @@ type Config struct {
 //
 //	Files        the files, each an [SSDFile]; without any, all values stay in memory
 //	MinValue     the length from which a value may be moved; 0 means 512
-//	Timeout      how long a request waits for the disk; 0 means 1 s
+//	Timeout      how long the disk may take for one operation; 0 means 1 s
 //	WriteBuffer  how much may wait to be written, at most a 32nd of Memory; 0 means 4 MiB
-//	RegionSize   the unit of reclaiming, at most 64 MiB; 0 derives it from the files
+//	RegionSize   the unit of reclaiming, raised to hold an item, at most 64 MiB; 0 derives it from each file
 type SSDConfig = ssd.Config
 
 // An SSDFile has the fields Path and Size, which is in bytes and at least 1 MiB.

@@ -64,7 +64,7 @@ func open(c Config, route Route, dedicated bool, resized func(limit int64)) (*DB
 	if err != nil {
 		return nil, err
 	}
-	db := &DB{engine: local, config: settings.Server, hook: c.Hook, drainTimeout: c.withDefaults().DrainTimeout, drained: make(chan struct{})}
+	db := &DB{engine: local, config: settings.Server, hook: c.Hook, drainTimeout: c.drainTimeout(), drained: make(chan struct{})}
 	if db.stopRoute = func() {}; route != nil {
 		local.Calls.Backend, db.stopRoute = route(local.Engine)
 	}
@@ -84,6 +84,16 @@ func open(c Config, route Route, dedicated bool, resized func(limit int64)) (*DB
 		db.serving.Go(func() { db.server.Serve(endpoint.Listener{Listener: l.Listener}, l.Dialect) })
 	}
 	return db, nil
+}
+
+// drainTimeout returns how long Close waits for connections. Most of the time goes to the save of a cache,
+// because Docker by default kills a process after the default DrainTimeout.
+func (c Config) drainTimeout() time.Duration {
+	timeout := c.withDefaults().DrainTimeout
+	if c.CacheFile != "" {
+		return timeout / 5
+	}
+	return timeout
 }
 
 func (c Config) openEngine(settings engine.Config) (*engine.Local, error) {

@@ -29,7 +29,11 @@ type Disk struct {
 
 // Mount mounts a Disk at dir/slow that keeps its files in dir/below. Close unmounts it.
 func Mount(dir string, sync time.Duration) (*Disk, error) {
-	c := config{Delay: sync, Below: filepath.Join(dir, "below"), Mount: filepath.Join(dir, "slow")}
+	return mount(dir, config{Delay: sync})
+}
+
+func mount(dir string, c config) (*Disk, error) {
+	c.Below, c.Mount = filepath.Join(dir, "below"), filepath.Join(dir, "slow")
 	for _, name := range []string{c.Below, c.Mount} {
 		if err := os.Mkdir(name, 0o700); err != nil {
 			return nil, err
@@ -65,7 +69,7 @@ func serveDisk(c config) error {
 		return err
 	}
 	var syncs atomic.Int64
-	node := &slowNode{root.(*fs.LoopbackNode), c.Delay, &syncs}
+	node := &slowNode{root.(*fs.LoopbackNode), c.Delay, &syncs, &limiter{bandwidth: c.Bandwidth}}
 	node.RootData.RootNode = node
 	forever := time.Hour // nobody else changes what is below
 	server, err := fs.Mount(c.Mount, node, &fs.Options{
@@ -86,20 +90,24 @@ func serveDisk(c config) error {
 // slowNode is a file or directory of a slow disk.
 type slowNode struct {
 	*fs.LoopbackNode
-	sync  time.Duration
-	syncs *atomic.Int64
+	sync    time.Duration
+	syncs   *atomic.Int64
+	limiter *limiter
 }
 
 // WrapChild makes the children of a slow node slow.
 func (n *slowNode) WrapChild(_ context.Context, child fs.InodeEmbedder) fs.InodeEmbedder {
-	return &slowNode{child.(*fs.LoopbackNode), n.sync, n.syncs}
+	return &slowNode{child.(*fs.LoopbackNode), n.sync, n.syncs, n.limiter}
 }
 
 const fdatasync = 1 // FUSE_FSYNC_FDATASYNC of linux/fuse.h
 
 // Fsync syncs a file. The loopback file's own knows no fdatasync.
-func (n *slowNode) Fsync(_ context.Context, file fs.FileHandle, flags uint32) syscall.Errno {
+func (n *slowNode) Fsync(ctx context.Context, file fs.FileHandle, flags uint32) syscall.Errno {
 	return n.slowly(func() syscall.Errno {
+		if limited, ok := file.(*limitedFile); ok {
+			return limited.Fsync(ctx, flags)
+		}
 		fd, _ := file.(fs.FilePassthroughFder).PassthroughFd()
 		if flags&fdatasync != 0 {
 			return fs.ToErrno(unix.Fdatasync(fd))

@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package slow simulates a disk with a slow fsync and a network with a delay, for benchmarks.
+// Package slow simulates a disk with a slow fsync or a limited throughput, and a network with a delay, for benchmarks.
 //
 // Each runs in a helper process, so that the benchmark's goroutines and garbage collector do not
 // delay it. The helper is the calling program, which must call Main first.
@@ -27,6 +27,7 @@ const helperVariable = "WEENSY_BENCH_HELPER"
 
 type config struct {
 	Delay        time.Duration // the minimum duration of an fsync, or the one-way delay
+	Bandwidth    int64         // of a disk, in bytes per second; 0 is unlimited
 	Below, Mount string        // empty for a network
 }
 

@@ -90,7 +90,7 @@ func (c *client) cacheAside(keys []int) error {
 
 // scan calls f for every key of the dataset, in batches.
 func (c *client) scan(ctx context.Context, f func(keys []int) error) error {
-	batch := make([]int, 0, min(500, 100_000/c.data.size))
+	batch := make([]int, 0, min(500, max(1, 100_000/c.data.size)))
 	for key := range c.data.keys {
 		if batch = append(batch, key); len(batch) == cap(batch) || key == len(c.data.keys)-1 {
 			if err := cmp.Or(f(batch), ctx.Err()); err != nil {

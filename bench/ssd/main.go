@@ -1,11 +1,13 @@
 //go:build linux
 
 // Command ssd compares "weensydb memcached" with memcached's extstore on data that is ten times
-// the memory. With -restart, it times the stop and the warm start of a full cache instead.
+// the memory. With -restart, it times the stop and the warm start of a full cache instead. With
+// -bandwidth, it counts the values that each server keeps and returns on a slow volume.
 //
 //	go run ./ssd -memcached PROGRAM
 //	go run ./ssd -memcached '' -only large/zipf/get    # WeensyDB alone, one workload
 //	go run ./ssd -memcached PROGRAM -restart
+//	go run ./ssd -memcached PROGRAM -bandwidth 125
 package main
 
 import (
@@ -23,6 +25,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/bench/slow"
 )
 
 // tunedMemcached is for two CPUs. Small pages raise the hit ratio of a full file, and frequent
@@ -41,11 +44,13 @@ type options struct {
 	connections int
 	rate        int
 	restart     bool
+	bandwidth   int // MiB/s
 	stats       bool
 	pin         bool
 }
 
 func main() {
+	slow.Main()
 	// The page cache evictor must not queue behind the load in Go's scheduler.
 	runtime.GOMAXPROCS(runtime.NumCPU() + 2)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -64,13 +69,14 @@ func parse(args []string) (o options, err error) {
 	flags.StringVar(&o.weensyArgs, "weensydb-args", "", "more `arguments` for WeensyDB")
 	flags.StringVar(&o.memcachedArgs, "memcached-args", "", "more `arguments` for memcached, which override the tuned ones")
 	flags.StringVar(&o.dir, "dir", os.TempDir(), "`directory` for the servers' files")
-	only := flags.String("only", "", "run only the workloads that match this `pattern`: {large,small}/{zipf,uniform}/{get,multi},\nor restart/{100,20000}")
+	only := flags.String("only", "", "run only the workloads that match this `pattern`: {large,small}/{zipf,uniform}/{get,multi},\nrestart/{100,20000}, or volume/{20000,1000000}/{paced,burst}")
 	flags.IntVar(&o.memory, "m", 0, "memory of each server in `MiB`; data and files scale with it (default 64, or 1024 with -restart)")
 	flags.IntVar(&o.rounds, "rounds", 3, "rounds per workload")
 	flags.DurationVar(&o.length, "length", 2*time.Second, "length of each half of a round: saturated, then paced")
 	flags.IntVar(&o.connections, "connections", 16, "connections of the load")
 	flags.IntVar(&o.rate, "rate", 5000, "keys per second of the paced load")
 	flags.BoolVar(&o.restart, "restart", false, "time the stop and the warm start of a full cache")
+	flags.IntVar(&o.bandwidth, "bandwidth", 0, "count the values that are kept and returned on a simulated volume of this many `MiB/s`")
 	flags.BoolVar(&o.stats, "stats", false, "print each server's extstore statistics after a workload")
 	flags.BoolVar(&o.pin, "pin", false, "run the servers with one thread on CPU 0, and the load on CPU 1")
 	flags.Parse(args)
@@ -85,6 +91,9 @@ func parse(args []string) (o options, err error) {
 	}
 	if min(o.memory, o.rounds, o.connections, o.rate) < 1 || o.length <= 0 {
 		return o, errors.New("-m, -rounds, -length, -connections and -rate must be positive")
+	}
+	if o.bandwidth < 0 || o.bandwidth > 0 && o.restart {
+		return o, errors.New("-bandwidth must be positive, and excludes -restart")
 	}
 	o.only, err = regexp.Compile(*only)
 	return o, err
@@ -124,6 +133,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	compare := o.compareLoad
 	if o.restart {
 		compare = o.compareRestart
+	} else if o.bandwidth > 0 {
+		compare = o.compareVolume
 	} else if o.pin {
 		runtime.GOMAXPROCS(1)
 		if err := rival.Stay(1); err != nil {
@@ -144,8 +155,10 @@ func (o *options) rivals(w workload) (rivals []rival.Rival, err error) {
 	ours, theirs := "-e {dir}/file", "-e {dir}/file"
 	if !o.restart {
 		path := fmt.Sprintf("-o ext_path={dir}/file:%dM", w.file)
-		// memcached has no timeout, and a server is suspended while the other has its turn.
-		ours, theirs = path+",ext_timeout=60s", tunedMemcached+" "+path
+		ours, theirs = path, tunedMemcached+" "+path
+		if o.bandwidth == 0 { // memcached has no timeout, and a server is suspended while the other has its turn
+			ours += ",ext_timeout=60s"
+		}
 		if o.pin {
 			theirs += " -t 1"
 		}

@@ -21,6 +21,7 @@ type workload struct {
 	file       int     // MiB
 	skew       float64 // Zipf exponent; 0 is uniform
 	batch      int     // keys per request
+	paced      bool    // the values are written at a third of the volume's bandwidth
 }
 
 // workloads returns the selected workloads. A large file holds all the data, a small one 60% of it.
@@ -29,6 +30,12 @@ func (o *options) workloads() (all []workload) {
 		for _, size := range []int{100, largeValue} {
 			all = append(all, workload{name: fmt.Sprint("restart/", size), keys: o.memory << 20 / size, size: size})
 		}
+	} else if o.bandwidth > 0 {
+		for _, size := range []int{largeValue, 1_000_000} {
+			for writer, paced := range map[string]bool{"paced": true, "burst": false} {
+				all = append(all, workload{name: fmt.Sprint("volume/", size, "/", writer), keys: 8 * o.memory * 1e6 / size, size: size, file: 16 * o.memory, paced: paced})
+			}
+		}
 	} else {
 		files := map[string]int{"large": 16 * o.memory, "small": 6 * o.memory}
 		skews := map[string]float64{"zipf": 0.99, "uniform": 0}
@@ -36,7 +43,7 @@ func (o *options) workloads() (all []workload) {
 		for file, mib := range files {
 			for distribution, skew := range skews {
 				for request, batch := range batches {
-					all = append(all, workload{file + "/" + distribution + "/" + request, 10 * o.memory << 20 / largeValue, largeValue, mib, skew, batch})
+					all = append(all, workload{file + "/" + distribution + "/" + request, 10 * o.memory << 20 / largeValue, largeValue, mib, skew, batch, false})
 				}
 			}
 		}

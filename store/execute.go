@@ -47,6 +47,9 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) 
 			case SSDRead:
 				res.fail(SSDRead)
 				return 0
+			case TimedOut:
+				s.timeOut(cur, req, res)
+				return 0
 			case NotFound:
 				cur = nil
 			}

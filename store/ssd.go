@@ -23,7 +23,8 @@ type SSD interface {
 	Count(ref SSDRef, n int)
 
 	// Acquire returns a value that has been read and verified. It is valid until Release. The status
-	// is OK, SSDRead if the value has to be read first, or NotFound if that has failed.
+	// is OK, SSDRead if the value has to be read first, NotFound if it is lost, or TimedOut if the
+	// disk does not respond. The item then stays: a Get is a miss, and other requests end with TimedOut.
 	Acquire(SSDRef) ([]byte, Status)
 
 	// Release ends Acquire. used is false if the request will be executed again.

@@ -42,13 +42,28 @@ func (s *stripe) borrow(t *Table, key []byte, tag uint32, v *view, req *Request,
 	case NotFound:
 		slot, _ := s.slotOf(tag, v.loc)
 		s.bury(t.arena, slot, v)
-	default:
+	case SSDRead:
 		res.Needed = append(res.Needed, ref)
 	}
 	return status
 }
 
-// borrowAll is borrow for a transaction. It returns OK, SSDRead or TooLarge.
+// timeOut answers a request whose value the SSD has not delivered in time, and changes nothing. A Get is
+// a miss. With Vivify it wins, and gets the item's CAS token, with which the client can store a new value.
+func (s *stripe) timeOut(cur *view, req *Request, res *Result) {
+	if req.Op != Get {
+		res.fail(TimedOut)
+		return
+	}
+	res.reset(res.Now)
+	if res.Status = NotFound; req.Vivify {
+		res.Status, res.Created, res.WonNow = OK, true, true
+		res.Item = Item{Expiry: req.VivifyExpiry, ID: cur.ID, CAS: cur.CAS, Won: true, LastAccess: res.Now}
+	}
+	s.counters.count(req, res.Status, false)
+}
+
+// borrowAll is borrow for a transaction. It returns OK, SSDRead, TimedOut or TooLarge.
 func (w *work) borrowAll(t *Table, tx *Transaction, res *Result) (status Status) {
 	res.Needed = res.Needed[:0]
 	size := 0
@@ -75,6 +90,9 @@ func (w *work) borrowAll(t *Table, tx *Transaction, res *Result) (status Status)
 				c.now = c.was
 			case NotFound:
 				c.found, c.present = false, false
+			case TimedOut: // later steps would contradict a miss
+				tx.Failed = i + 1
+				return TimedOut
 			default:
 				status = SSDRead
 			}

@@ -30,6 +30,10 @@ type Status struct {
 	Message string // in the RPC API
 }
 
+// SSDTimedOut is the status of a request that has had no effect, because it needs a value from a disk that
+// does not respond. Only a cache has it, so it is never sent to another node.
+const SSDTimedOut store.Status = 200
+
 const noLogMessage = "the server runs with --cache, which has no locks, mailboxes or prepared transactions"
 
 var statuses = [...]Status{
@@ -82,6 +86,7 @@ var (
 	noLeader     = Status{Refused, wire.ErrNotLeader, "", errs.ErrFailed, "UNAVAILABLE", "no leader"}
 	unavailable  = Status{Refused, wire.ErrShard, "", ErrUnavailable, "UNAVAILABLE", "shard unavailable"}
 	unsettled    = Status{Unknown, wire.ErrOutcome, "", errs.ErrUnknownOutcome, "UNAVAILABLE", "the connection to the leader was lost"}
+	ssdTimedOut  = Status{Refused, "SERVER_ERROR SSD timed out", "", errors.New("the SSD does not respond"), "UNAVAILABLE", "the SSD does not respond"}
 	emptyMailbox = Status{Executed, "EMPTY", "", errs.ErrBusy, "BUSY", "the mailbox is empty"}
 )
 
@@ -100,6 +105,8 @@ func StatusOf(req *store.Request, status store.Status) *Status {
 		return &unavailable
 	case status == Skipped, status == Unblocked, status == Pending:
 		return &statuses[store.LogBusy] // clients are told the same
+	case status == SSDTimedOut:
+		return &ssdTimedOut
 	case status == Unsettled:
 		return &unsettled
 	case status == store.NotStored && req.Op == store.Add:

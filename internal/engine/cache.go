@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"runtime"
@@ -15,7 +16,7 @@ import (
 
 // CacheOptions name the files of a cache. All are optional.
 type CacheOptions struct {
-	SSD  ssd.Options // OpenCache sets Logger
+	SSD  ssd.Options // OpenCache sets Logger and MaxItemSize
 	File string      // for warm restarts
 
 	LoadProgress, SaveProgress func(done, total int64)
@@ -36,7 +37,7 @@ func OpenCache(c Config, o CacheOptions) (l *Local, err error) {
 		}()
 	}
 	if len(o.SSD.Files) > 0 {
-		o.SSD.Logger = c.Logger
+		o.SSD.Logger, o.SSD.MaxItemSize = c.Logger, c.MaxItemSize
 		if c.ssd, err = ssd.Open(o.SSD); err != nil {
 			return nil, err
 		}
@@ -139,20 +140,18 @@ func (c *savedCache) load() (partial error) {
 	if err := c.file.Read(cachefile.TableState, 1, func(state []byte) error { return cache.Resume(state, c.Now()) }); err != nil {
 		return err
 	}
-	var withStubs, superseded bool
+	var withStubs bool
 	if err := c.file.Read(cachefile.SSDState, 1, func(state []byte) error {
+		partial = ssd.ErrMissing
 		if c.ssd != nil {
-			withStubs, superseded = c.ssd.Restore(state)
-		}
-		if !withStubs {
-			partial = errors.New("the SSD files are missing or have another size")
+			withStubs, partial = c.ssd.Restore(state)
 		}
 		return nil
 	}); err != nil {
 		return err
 	}
-	if superseded {
-		return errors.New("another run has used the SSD file since the save")
+	if partial == ssd.ErrSuperseded {
+		return partial
 	}
 	advance := newProgress(c.LoadProgress, c.file.Size())
 	memory := fileMemory{file: c.file}
@@ -169,7 +168,7 @@ func (c *savedCache) load() (partial error) {
 	}
 	// The stubs come first: until then, the SSD takes its regions for empty.
 	if withStubs {
-		partial = c.file.Read(cachefile.Stubs, c.workers(), load)
+		partial = cmp.Or(c.file.Read(cachefile.Stubs, c.workers(), load), partial)
 	}
 	if err := c.file.Read(cachefile.Items, c.workers(), load); err != nil {
 		return err

@@ -29,6 +29,7 @@ type testCache struct {
 	logPath string
 	time    atomic.Int64 // Unix ms
 	fault   atomic.Pointer[diskFault]
+	hang    atomic.Pointer[hang]
 }
 
 type diskFault func(op *disk.Op, start func(...*disk.Op))
@@ -48,7 +49,10 @@ func newTestCache(t *testing.T, sizes ...int64) *testCache {
 	for i, size := range sizes {
 		c.options.SSD.Files = append(c.options.SSD.Files, ssd.File{Path: filepath.Join(dir, fmt.Sprint("values", i)), Size: size})
 	}
-	c.options.SSD.Intercept = func(op *disk.Op, start func(...*disk.Op)) {
+	c.options.SSD.Intercept = func(path string, op *disk.Op, start func(...*disk.Op)) {
+		if h := c.hang.Load(); h != nil && h.path == path {
+			<-h.end
+		}
 		if f := c.fault.Load(); f != nil && *f != nil {
 			(*f)(op, start)
 		} else {
@@ -217,7 +221,7 @@ func TestWarmRestartWithOtherSSD(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(c *testCache){
 		"removed": func(c *testCache) { c.must(os.Remove(c.options.SSD.Files[0].Path)) },
-		"resized": func(c *testCache) { c.options.SSD.Files[0].Size *= 2 },
+		"tiny":    func(c *testCache) { c.options.SSD.Files[0].Size = 1 << 20 },
 		"unused":  func(c *testCache) { c.options.SSD.Files = nil },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -230,7 +234,7 @@ func TestWarmRestartWithOtherSSD(t *testing.T) {
 				t.Errorf("%d items, and %d were in memory", c.Stats().Items, inMemory)
 			}
 			c.wantHits(0, 600, 20_000, int(inMemory))
-			c.awaitLog("the SSD files are missing or have another size")
+			c.awaitLog("an SSD file is missing")
 		})
 	}
 	t.Run("used by another run", func(t *testing.T) {

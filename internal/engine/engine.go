@@ -202,6 +202,9 @@ func (e *Engine) Execute(req *store.Request, res *store.Result, t *backend.Ticke
 		return false
 	}
 	if !res.Status.Again() || t == nil {
+		if e.ssd != nil && res.Status == store.TimedOut { // a cache has no held keys
+			res.Status = backend.SSDTimedOut
+		}
 		if e.ssd != nil && t != nil && res.Status != store.NoRoom {
 			t.Hold(nil)
 		}

@@ -158,29 +158,55 @@ func TestRequestsDoNotBlockOnSSD(t *testing.T) {
 	c.wantHits(0, 40, 1_000_000, 39)
 }
 
-func TestStalledSSDGivesMisses(t *testing.T) {
+func TestStalledSSDRemovesNothing(t *testing.T) {
 	c := newTestCache(t, 64<<20).start()
 	c.fill(0, 1000, valueSize)
 	c.options.SSD.Timeout = 20 * time.Millisecond
 	keys := c.onDisk(100)
 	reads, resume := c.stall()
-	for _, key := range keys {
-		if c.do(store.Request{Op: store.Get, Key: key}).Status != store.OK && c.do(store.Request{Op: store.Peek, Key: key}).Status == store.OK {
-			t.Fatal("an item exists after a miss")
+	key := keys[0]
+	before := c.do(store.Request{Op: store.Peek, Key: key}).Item
+	readAndAdd := &store.Transaction{Requests: []store.Request{{Op: store.Get, Key: key}, {Op: store.Add, Key: key}}, Outcomes: make([]store.Outcome, 2)}
+	for i, step := range []struct {
+		req  store.Request
+		want store.Status
+	}{
+		{store.Request{Op: store.Get}, store.NotFound},
+		{store.Request{Op: store.Get, Touch: true, Expiry: 1}, store.NotFound},
+		{store.Request{Op: store.Get, Vivify: true}, store.OK},
+		{store.Request{Op: store.Add}, store.NotStored},
+		{store.Request{Op: store.Incr, Vivify: true}, store.NonNumeric},
+		{store.Request{Op: store.Set, HasCompare: true, Compare: before.CAS + 1}, store.Exists},
+		{store.Request{Op: store.Append, Value: key, Vivify: true}, backend.SSDTimedOut},
+		{store.Request{Op: store.Prepend, Value: key}, backend.SSDTimedOut},
+		{store.Request{Op: store.CompareSet}, backend.SSDTimedOut},
+		{store.Request{Op: store.Exchange, Key2: keys[1]}, backend.SSDTimedOut},
+		{store.Request{Op: store.Transact, Tx: readAndAdd}, backend.SSDTimedOut},
+	} {
+		step.req.Key = key
+		got := c.do(step.req)
+		if got.Status != step.want || got.Status == store.OK && (!got.WonNow || got.Item.CAS != before.CAS) {
+			t.Errorf("step %d: %+v, want status %d", i, got, step.want)
+		}
+		if after := c.do(store.Request{Op: store.Peek, Key: key}).Item; after != before {
+			t.Fatalf("step %d has changed %+v to %+v", i, before, after)
 		}
 	}
+	for _, key := range keys {
+		c.do(store.Request{Op: store.Get, Key: key})
+	}
 	c.fill(1000, 2000, valueSize)
-	if s := c.SSDCounters(); s.Timeouts == 0 || s.Misses != s.Timeouts || s.Dropped == 0 || reads.Load() > 1 {
+	if s := c.SSDCounters(); s.Timeouts == 0 || s.Misses == 0 || s.Dropped == 0 || reads.Load() > 1 {
 		t.Errorf("%d reads; %+v", reads.Load(), s)
 	}
 	c.awaitLog("does not keep up with reads")
 	c.awaitLog("does not keep up with writes")
 	resume()
-	before := c.SSDCounters()
-	testutil.Eventually(t, "the SSD is used again", func() bool {
+	c.awaitValues(keys)
+	written := c.SSDCounters().Written
+	testutil.Eventually(t, "the SSD is written again", func() bool {
 		c.fill(1000, 2000, valueSize)
-		c.hits(1000, 1100, valueSize)
-		return c.SSDCounters().Hits > before.Hits
+		return c.SSDCounters().Written > written
 	})
 }
 

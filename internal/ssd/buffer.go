@@ -26,7 +26,10 @@ func bufferSize(size int) int {
 func (s *Store) newBuffer(size int) *buffer {
 	size = bufferSize(size)
 	if size <= maxPooled {
-		spare := s.readLimit + s.writeLimit - s.buffered - s.streams[spillStream].pending - int64(size)
+		spare := s.readLimit + s.writeLimit - s.mixed.buffered - int64(size)
+		for _, f := range s.files {
+			spare -= f.budget.buffered + f.streams[spillStream].pending
+		}
 		b := s.pool.Get(size, func() int64 { return spare })[:size]
 		// The runtime aligns allocations of these sizes, but does not promise it.
 		if uintptr(unsafe.Pointer(&b[0]))%disk.DirectBlock == 0 {

@@ -29,6 +29,7 @@ const (
 	minRegionSize = 1 << 20 // of Config.RegionSize
 	maxRegionSize = 1 << offsetBits
 	maxRegions    = 1 << regionBits
+	minRegions    = 4 // of a file
 )
 
 // withDefaults replaces zero values by their defaults.
@@ -39,15 +40,18 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// regionSize divides the smallest file into 128 regions, of which one is free at any time.
-// A small file has as few as 16, so that they hold larger values.
-func (c Config) regionSize() int64 {
-	size := int64(maxRegionSize)
-	for _, f := range c.Files {
-		space := f.Size - headerSize
-		size = min(size, space/16, cmp.Or(c.RegionSize, max(space/128, 2<<20)))
-	}
-	return size &^ (disk.DirectBlock - 1)
+// regionSize divides a file into 128 regions, of which one is free at any time. A small file has as
+// few as 16, so that each holds two of the largest items, or as few as minRegions, so that it holds one.
+func (c Config) regionSize(fileSize, maxItemSize int64) int {
+	space := fileSize - headerSize
+	preferred := min(space/16, cmp.Or(c.RegionSize, max(space/128, 2<<20, 2*maxItemSize)))
+	oneItem := min(space/minRegions, recordHeader+maxItemSize+disk.DirectBlock-1)
+	return int(min(max(preferred, oneItem), maxRegionSize)) &^ (disk.DirectBlock - 1)
+}
+
+// regionsIn returns the number of regions in a file, or more than maxRegions.
+func regionsIn(fileSize int64, regionSize int) int {
+	return int(min((fileSize-headerSize)/int64(regionSize), maxRegions+1))
 }
 
 // Validate reports all errors in c.
@@ -67,11 +71,11 @@ func (c Config) Validate() error {
 	if len(errs) > 0 {
 		return errors.Join(errs...)
 	}
-	limit := maxRegions * c.regionSize()
-	left := limit
+	regions := 0
 	for _, f := range c.Files {
-		if left -= f.Size; left < 0 {
-			return fmt.Errorf("the SSD files exceed the limit of %d GiB, which is %d regions", limit>>30, maxRegions)
+		size := c.regionSize(f.Size, 0)
+		if regions += regionsIn(f.Size, size); regions > maxRegions {
+			return fmt.Errorf("the SSD files exceed the limit of %d GiB, which is %d regions", maxRegions*int64(size)>>30, maxRegions)
 		}
 	}
 	return nil

@@ -7,14 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"weensydb/internal/chans"
 	"weensydb/internal/disk"
 	"weensydb/store"
 )
 
 const (
-	maxReading = 128 // operations in flight, per file
-
 	// A value that has been read waits this long for the requests that have claimed it, which may
 	// belong to clients that have stalled.
 	claimTime          = time.Second
@@ -25,12 +22,13 @@ const (
 type read struct {
 	ref    store.SSDRef
 	region *region
-	buffer *buffer // or nil
-	value  []byte  // in buffer
-	op     disk.Op
+	budget *readBudget // of buffer
+	buffer *buffer     // or nil
+	value  []byte      // in buffer
+	op     operation
 
 	status  store.Status // for Acquire
-	since   int64        // the tick at which it began, or was last offered to a request
+	since   int64        // the tick at which it ended, or was last offered to a request
 	waiters []*fetch
 	claims  int  // fetches that have not ended
 	ahead   bool // ReadAhead has started it, and no request has come for it yet
@@ -42,6 +40,7 @@ func (r *read) intact() bool { return checksum(r.ref.Length, r.value) == r.ref.C
 // A fetch is a request's claim to its values.
 type fetch struct {
 	refs    []store.SSDRef
+	budget  *readBudget
 	reads   []*read // nil while it is queued
 	missing int
 	wake    func()
@@ -50,17 +49,37 @@ type fetch struct {
 // reader is the state of reading.
 type reader struct {
 	reads     map[uint64]*read // by address
-	buffered  int64            // bytes of their buffers
-	readLimit int64            // of buffered
-	queue     []*fetch         // waiting for buffer memory
-	readsDue  signal
+	readLimit int64            // of all budgets, in bytes
+	mixed     readBudget       // of the fetches that need several files
 }
 
-// fileReads are the reads of one file, so that a disk that hangs does not affect those of others.
-type fileReads struct {
-	unstarted []*read
-	reading   int // operations in flight
-	overdue   int // operations that have timed out and not ended; meanwhile, new reads fail at once
+// A readBudget is a share of the memory for read buffers. Each file has its own, so that a slow disk
+// cannot take the buffers of another.
+type readBudget struct {
+	buffered int64    // bytes
+	queue    []*fetch // waiting for memory
+}
+
+// budgetLimit returns the size of each readBudget, in bytes.
+func (s *Store) budgetLimit() int64 {
+	if len(s.files) == 1 {
+		return s.readLimit
+	}
+	return s.readLimit / int64(len(s.files)+1)
+}
+
+func (s *Store) budgetFor(refs ...store.SSDRef) *readBudget {
+	budget := &s.mixed
+	for _, ref := range refs {
+		switch r, _ := s.locate(ref); {
+		case r == nil:
+		case budget == &s.mixed:
+			budget = &r.file.budget
+		case budget != &r.file.budget:
+			return &s.mixed
+		}
+	}
+	return budget
 }
 
 // Fetch reads values, and calls wake once, when Acquire has an answer for all of them. fresh says
@@ -68,12 +87,12 @@ type fileReads struct {
 func (s *Store) Fetch(refs []store.SSDRef, wake func()) (end func(), fresh bool) {
 	s.mu.Lock()
 	defer s.unlock()
-	f := &fetch{refs: slices.Clone(refs), wake: wake}
+	f := &fetch{refs: slices.Clone(refs), budget: s.budgetFor(refs...), wake: wake}
 	fresh = s.reads[refs[0].Address] == nil
-	if !fresh && len(refs) == 1 || len(s.queue) == 0 && s.fits(f) {
+	if !fresh && len(refs) == 1 || len(f.budget.queue) == 0 && s.fits(f) {
 		s.admit(f)
 	} else {
-		s.queue = append(s.queue, f)
+		f.budget.queue = append(f.budget.queue, f)
 	}
 	return func() { s.end(f) }, fresh
 }
@@ -86,7 +105,7 @@ func (s *Store) end(f *fetch) {
 		r.claims--
 		s.collect(r)
 	}
-	s.admitQueued()
+	s.admitAll()
 }
 
 // ReadAhead starts to read a value that a request will need. It reports false if the buffers that
@@ -94,11 +113,15 @@ func (s *Store) end(f *fetch) {
 func (s *Store) ReadAhead(ref store.SSDRef) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.buffered+readCost(ref) > s.readLimit/4*3 || len(s.queue) > 0 {
+	if r, _ := s.locate(ref); r == nil || r.file.reads.overdue {
+		return true
+	}
+	budget := s.budgetFor(ref)
+	if budget.buffered+readCost(ref) > s.budgetLimit()/4*3 || len(budget.queue) > 0 {
 		return false
 	}
 	if s.reads[ref.Address] == nil {
-		s.newRead(ref).ahead = true
+		s.newRead(ref, budget).ahead = true
 	}
 	return true
 }
@@ -114,11 +137,11 @@ func (s *Store) fits(f *fetch) bool {
 	for _, ref := range f.refs {
 		if r := s.reads[ref.Address]; r == nil {
 			need += readCost(ref)
-		} else if r.buffer != nil {
+		} else if r.buffer != nil && r.budget == f.budget {
 			present += int64(len(r.buffer.bytes))
 		}
 	}
-	return need == 0 || s.buffered+need <= s.readLimit || s.buffered <= present
+	return need == 0 || f.budget.buffered+need <= s.budgetLimit() || f.budget.buffered <= present
 }
 
 // admit gives f all its buffers at once, so that transactions cannot deadlock.
@@ -127,7 +150,7 @@ func (s *Store) admit(f *fetch) {
 	for _, ref := range f.refs {
 		r := s.reads[ref.Address]
 		if r == nil {
-			r = s.newRead(ref)
+			r = s.newRead(ref, f.budget)
 		}
 		r.ahead, r.claims, r.pins = false, r.claims+1, r.pins+1
 		if f.reads = append(f.reads, r); r.status == store.SSDRead {
@@ -137,10 +160,18 @@ func (s *Store) admit(f *fetch) {
 	s.arrive(f)
 }
 
-func (s *Store) admitQueued() {
-	for len(s.queue) > 0 && s.fits(s.queue[0]) {
-		f := s.queue[0]
-		s.queue[0], s.queue = nil, s.queue[1:]
+// admitAll admits the queued fetches for which there is memory.
+func (s *Store) admitAll() {
+	s.admitQueued(&s.mixed)
+	for _, f := range s.files {
+		s.admitQueued(&f.budget)
+	}
+}
+
+func (s *Store) admitQueued(b *readBudget) {
+	for len(b.queue) > 0 && s.fits(b.queue[0]) {
+		f := b.queue[0]
+		b.queue[0], b.queue = nil, b.queue[1:]
 		s.admit(f)
 	}
 }
@@ -158,9 +189,9 @@ func (s *Store) arrive(f *fetch) {
 }
 
 // newRead queues a read, or takes the value from a batch that has not been written yet.
-func (s *Store) newRead(ref store.SSDRef) *read {
+func (s *Store) newRead(ref store.SSDRef, budget *readBudget) *read {
 	region, offset := s.locate(ref)
-	r := &read{ref: ref, region: region, status: store.NotFound, since: s.now}
+	r := &read{ref: ref, region: region, budget: budget, status: store.NotFound, since: s.now}
 	if s.reads[ref.Address] = r; region == nil {
 		return r
 	}
@@ -169,7 +200,7 @@ func (s *Store) newRead(ref store.SSDRef) *read {
 	size := roundUp(skip+int(ref.Length), block)
 	r.buffer = s.newBuffer(size)
 	r.value = r.buffer.bytes[skip:][:ref.Length]
-	s.buffered += int64(len(r.buffer.bytes))
+	budget.buffered += int64(len(r.buffer.bytes))
 	for _, b := range region.batches {
 		if at := offset - b.offset; 0 <= at && at < len(b.op.Data) {
 			copy(r.value, b.op.Data[at:])
@@ -177,42 +208,23 @@ func (s *Store) newRead(ref store.SSDRef) *read {
 			return r
 		}
 	}
-	if region.file.overdue > 0 {
+	if region.file.reads.overdue {
 		s.conclude(r, os.ErrDeadlineExceeded, false)
 		return r
 	}
 	r.status, r.pins = store.SSDRead, 1
-	r.op = disk.Op{Data: r.buffer.bytes[:size], Offset: region.start + int64(offset-skip), Done: func(err error) { s.finishRead(r, err) }}
-	region.file.unstarted = append(region.file.unstarted, r)
-	chans.Signal(s.readsDue)
+	r.op.Op = disk.Op{Data: r.buffer.bytes[:size], Offset: region.start + int64(offset-skip), Done: func(err error) { s.finishRead(r, err) }}
+	region.file.reads.add(&r.op)
 	return r
 }
 
-func (s *Store) startReads() {
-	for _, f := range s.files {
-		ops := make([]*disk.Op, 0, maxReading)
-		s.mu.Lock()
-		for _, r := range f.unstarted[:min(len(f.unstarted), maxReading-f.reading)] {
-			ops = append(ops, &r.op)
-		}
-		f.unstarted, f.reading = slices.Delete(f.unstarted, 0, len(ops)), f.reading+len(ops)
-		s.mu.Unlock()
-		s.start(f, ops...)
-	}
-}
-
 func (s *Store) finishRead(r *read, err error) {
-	defer s.inFlight.Done()
 	f, intact := r.region.file, err == nil && r.intact()
 	s.mu.Lock()
 	defer s.unlock()
-	if f.reading--; len(f.unstarted) > 0 {
-		chans.Signal(s.readsDue)
-	}
+	s.dequeue(f, &f.reads, &r.op)
 	if r.status == store.SSDRead {
 		s.conclude(r, err, intact)
-	} else {
-		f.overdue--
 	}
 	s.unpin(r)
 }
@@ -227,6 +239,7 @@ func (s *Store) conclude(r *read, err error, intact bool) {
 		s.stats.Read++
 		s.stats.ReadBytes += uint64(r.ref.Length)
 	case err == os.ErrDeadlineExceeded:
+		r.status, r.ahead = store.TimedOut, false
 		s.report(&s.stats.Timeouts, "the SSD does not keep up with reads; values are misses", fmt.Errorf("%s: %w", r.region.file.Name(), err))
 	case err != nil:
 		s.readFailed(r.region, err)
@@ -247,7 +260,8 @@ func (s *Store) readFailed(r *region, err error) {
 func (s *Store) Acquire(ref store.SSDRef) ([]byte, store.Status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch r := s.reads[ref.Address]; {
+	r := s.reads[ref.Address]
+	switch {
 	case r == nil || r.status == store.SSDRead:
 		return nil, store.SSDRead
 	case r.status == store.OK && r.ref == ref:
@@ -255,6 +269,9 @@ func (s *Store) Acquire(ref store.SSDRef) ([]byte, store.Status) {
 		return r.value, store.OK
 	}
 	s.stats.Misses++
+	if r.status == store.TimedOut {
+		return nil, store.TimedOut
+	}
 	return nil, store.NotFound
 }
 
@@ -276,7 +293,7 @@ func (s *Store) Release(ref store.SSDRef, used, promoted bool) {
 func (s *Store) unpin(r *read) {
 	r.pins--
 	s.collect(r)
-	s.admitQueued()
+	s.admitAll()
 }
 
 // collect forgets r if nobody needs it.
@@ -288,27 +305,43 @@ func (s *Store) collect(r *read) {
 
 func (s *Store) forget(r *read) {
 	if delete(s.reads, r.ref.Address); r.buffer != nil {
-		s.buffered -= int64(len(r.buffer.bytes))
+		r.budget.buffered -= int64(len(r.buffer.bytes))
 		s.freeBuffer(r.buffer)
 	}
 	r.buffer, r.value, r.op.Data = nil, nil, nil
 }
 
-// expireReads fails the reads that have timed out, and drops the values that nobody has acquired.
+// expireReads fails the reads of the files that do not respond, and drops the values that nobody has acquired.
 func (s *Store) expireReads() {
-	keep := s.ticks(claimTime)
-	if len(s.queue) > 0 {
-		keep = s.ticks(contendedClaimTime)
-	}
 	for _, r := range s.reads {
-		switch age := s.now - r.since; {
-		case r.status == store.SSDRead && age >= s.timeout:
-			r.region.file.overdue++
-			s.buffered, r.buffer = s.buffered-int64(len(r.buffer.bytes)), nil // the operation keeps it
-			s.conclude(r, os.ErrDeadlineExceeded, false)
-		case r.pins == 0 && age >= keep:
+		keep := claimTime
+		if len(r.budget.queue) > 0 {
+			keep = contendedClaimTime
+		}
+		switch {
+		case r.status == store.SSDRead && r.region.file.reads.overdue:
+			s.abandon(r)
+		case r.pins == 0 && s.now-r.since >= s.ticks(keep):
 			s.forget(r)
 		}
 	}
-	s.admitQueued()
+	for _, f := range s.files {
+		f.reads.waiting = slices.DeleteFunc(f.reads.waiting, func(op *operation) bool { return op.canceled })
+	}
+	s.admitAll()
+}
+
+// abandon ends a read with a timeout. If the disk has the operation, that keeps the buffer, outside the budget.
+func (s *Store) abandon(r *read) {
+	s.conclude(r, os.ErrDeadlineExceeded, false)
+	r.budget.buffered -= int64(len(r.buffer.bytes))
+	if r.op.number != 0 {
+		r.buffer = nil
+		return
+	}
+	r.op.canceled = true
+	s.freeBuffer(r.buffer)
+	r.buffer = nil
+	r.pins--
+	s.collect(r)
 }

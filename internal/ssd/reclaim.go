@@ -9,14 +9,20 @@ import (
 	"weensydb/internal/disk"
 )
 
-// minFree is how many regions must be free before new values get one. The other is for relocation.
+// minFree is how many regions of a file must be free before new values get one. The other is for relocation.
 const minFree = 2
 
-// reclaim frees regions until there are minFree.
-func (s *Store) reclaim() {
+// reclaim frees regions of f until it has minFree. Eviction takes no time, so it waits until the space is needed.
+func (s *Store) reclaim(f *file) {
 	for {
 		s.mu.Lock()
-		r, compact := s.victim()
+		r, compact := f.victim()
+		if !compact && s.wanted != f {
+			r = nil
+		}
+		if w := &f.streams[relocationStream]; w.region == r {
+			w.region = nil
+		}
 		empty := r != nil && r.values == 0
 		s.mu.Unlock()
 		if r == nil || compact && !empty && !s.compact(r) {
@@ -41,15 +47,15 @@ func (s *Store) reclaim() {
 }
 
 // victim returns the region to free, or nil. If a quarter of some region has been overwritten or
-// deleted, the emptiest is compacted. Otherwise the files are full, and the oldest is evicted.
-func (s *Store) victim() (r *region, compact bool) {
-	if len(s.free) >= minFree {
+// deleted, the emptiest is compacted. Otherwise the file is full, and the oldest is evicted.
+func (f *file) victim() (r *region, compact bool) {
+	if len(f.free) >= minFree {
 		return nil, false
 	}
 	var oldest, emptiest *region
-	relocation := &s.streams[relocationStream]
-	for _, r := range s.regions {
-		if r.sequence == 0 || len(r.batches) > 0 || r == s.streams[spillStream].region {
+	relocation := &f.streams[relocationStream]
+	for _, r := range f.regions {
+		if !r.inUse() || len(r.batches) > 0 || r == f.streams[spillStream].region {
 			continue
 		}
 		if oldest == nil || r.sequence < oldest.sequence {
@@ -62,18 +68,12 @@ func (s *Store) victim() (r *region, compact bool) {
 	if emptiest != nil {
 		return emptiest, true
 	}
-	if s.streams[spillStream].region != nil {
-		return nil, false // eviction takes no time, so it can wait until the space is needed
-	}
-	if oldest == relocation.region {
-		relocation.region = nil
-	}
 	return oldest, false
 }
 
 // compact relocates the live values of r, up to any damage. It reports false if s is closed first.
 func (s *Store) compact(r *region) bool {
-	w := &s.streams[relocationStream]
+	f := r.file
 	s.mu.Lock()
 	source := &regionReader{store: s, region: r, buffer: s.newBuffer(batchSize)}
 	s.mu.Unlock()
@@ -96,7 +96,7 @@ func (s *Store) compact(r *region) bool {
 		if _, err := io.ReadFull(source, record); err != nil {
 			break
 		}
-		if s.table.Relocate(record[:keyLen], r.address(offset+keyLen), record[keyLen:]) && !s.pace(w) {
+		if s.relocate(f, record[:keyLen], r.address(offset+keyLen), record[keyLen:]) && !s.pace(f) {
 			return false
 		}
 		offset += len(record)
@@ -107,18 +107,26 @@ func (s *Store) compact(r *region) bool {
 	s.freeBuffer(source.buffer)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.seal(w)
+	s.seal(&f.streams[relocationStream])
 	return true
 }
 
+// relocate is Table.Relocate for a value of f, which Write then keeps in f.
+func (s *Store) relocate(f *file, key []byte, address uint64, value []byte) bool {
+	s.relocating.Lock()
+	defer s.relocating.Unlock()
+	s.source = f
+	return s.table.Relocate(key, address, value)
+}
+
 // pace counts a relocation, and waits while the disk is behind. It reports false if s is closed.
-func (s *Store) pace(w *stream) (open bool) {
+func (s *Store) pace(f *file) (open bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stats.Relocated++
-	for open = true; open && w.pending > batchSize; {
+	for open = true; open && f.streams[relocationStream].pending > batchSize; {
 		s.mu.Unlock()
-		open = s.await(s.written)
+		open = s.await(f.written)
 		s.mu.Lock()
 	}
 	return open
@@ -150,12 +158,17 @@ func (r *regionReader) fill() error {
 	if len(data) == 0 {
 		return io.EOF
 	}
-	done := make(chan error, 1)
-	op := &disk.Op{Data: data, Offset: r.region.start + int64(r.offset), Done: func(err error) {
+	f, done := r.region.file, make(chan error, 1)
+	op := &operation{Op: disk.Op{Data: data, Offset: r.region.start + int64(r.offset)}}
+	op.Done = func(err error) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.dequeue(f, &f.reads, op)
 		done <- err
-		s.inFlight.Done()
-	}}
-	s.workers.Go(func() { s.start(r.region.file, op) }) // it may block, and Close waits for the caller
+	}
+	s.mu.Lock()
+	f.reads.add(op)
+	s.mu.Unlock()
 	select {
 	case <-s.quit:
 		r.closed = true

@@ -1,12 +1,11 @@
 package ssd
 
 import (
-	"encoding/binary"
+	"cmp"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/binread"
 	"weensydb/internal/chans"
 	"weensydb/internal/counters"
 	"weensydb/store"
@@ -35,28 +34,62 @@ type region struct {
 	bytes    int64    // of those
 }
 
-// space tracks the regions.
+func (r *region) inUse() bool { return r.sequence != 0 }
+
+// space tracks the regions of a file.
 type space struct {
+	regionSize int
 	regions    []*region
 	free       []*region // the last is used first
 	parked     []*region // free, but the disk has no space for them
 	parkedAt   int64     // tick
-	sequence   uint64
 	reclaimDue signal
 }
 
-// divide creates the regions. Consecutive ones are in different files, to spread the load.
-func (s *Store) divide() {
-	for start, found := int64(headerSize), true; found; start += int64(s.regionSize) {
-		found = false
-		for i, f := range s.files {
-			if start+int64(s.regionSize) <= s.options.Files[i].Size {
-				s.regions, found = append(s.regions, &region{number: len(s.regions), file: f, start: start}), true
+// divide creates the regions. A file in kept continues with its saved regions, as far as they lie within
+// it, and with their size. New regions avoid the numbers of reserved. It reports false if there are too many.
+func (s *Store) divide(kept map[*file]*savedFile, reserved []*region) bool {
+	taken := map[int]bool{}
+	for _, r := range reserved {
+		taken[r.number] = true
+	}
+	s.regions = nil
+	next := 0
+	for _, f := range s.files {
+		saved := cmp.Or(kept[f], &savedFile{regionSize: s.options.regionSize(f.size, s.options.MaxItemSize)})
+		count := regionsIn(f.size, saved.regionSize)
+		regions := slices.Clone(saved.regions[:min(count, len(saved.regions))])
+		for ; len(regions) < count; next++ {
+			if next == maxRegions {
+				return false
+			}
+			if !taken[next] {
+				regions = append(regions, &region{number: next})
 			}
 		}
+		s.install(f, saved, regions)
 	}
-	s.free = slices.Clone(s.regions)
-	slices.Reverse(s.free)
+	return true
+}
+
+// install makes regions those of f.
+func (s *Store) install(f *file, saved *savedFile, regions []*region) {
+	f.regionSize, f.regions = saved.regionSize, regions
+	f.free, f.streams = nil, [2]stream{}
+	for i, r := range slices.Backward(regions) {
+		r.file = f
+		r.start = headerSize + int64(i)*int64(f.regionSize)
+		if missing := r.number + 1 - len(s.regions); missing > 0 {
+			s.regions = append(s.regions, make([]*region, missing)...)
+		}
+		s.regions[r.number] = r
+		s.sequence = max(s.sequence, r.sequence)
+		if !r.inUse() {
+			f.free = append(f.free, r)
+		} else if w := slices.Index(saved.streams[:], uint64(r.number)+1); w >= 0 {
+			f.streams[w].region = r
+		}
+	}
 }
 
 func (r *region) address(offset int) uint64 {
@@ -66,8 +99,11 @@ func (r *region) address(offset int) uint64 {
 // locate returns the region and offset of a value, or nil if it has been reclaimed.
 func (s *Store) locate(ref store.SSDRef) (*region, int) {
 	number, offset := int(ref.Address>>offsetBits%maxRegions), int(ref.Address%maxRegionSize)
-	if number < len(s.regions) && s.regions[number].address(offset) == ref.Address {
-		return s.regions[number], offset
+	if number >= len(s.regions) {
+		return nil, 0
+	}
+	if r := s.regions[number]; r != nil && r.address(offset) == ref.Address {
+		return r, offset
 	}
 	return nil, 0
 }
@@ -87,101 +123,58 @@ func (s *Store) Count(ref store.SSDRef, n int) {
 	}
 }
 
-// allocate takes a free region.
-func (s *Store) allocate() *region {
-	r := s.free[len(s.free)-1]
-	s.free = s.free[:len(s.free)-1]
+// allocate takes a free region of f.
+func (s *Store) allocate(f *file) *region {
+	r := f.free[len(f.free)-1]
+	f.free = f.free[:len(f.free)-1]
 	s.sequence++
 	s.stats.RegionsAllocated++
 	r.sequence, r.written = s.sequence, true
-	chans.Signal(s.reclaimDue)
+	chans.Signal(f.reclaimDue)
 	return r
 }
 
 // release frees r, and with it any values that it still has.
 func (s *Store) release(r *region) {
+	f := r.file
 	r.generation.Store((r.generation.Load() + 1) % (1 << generationBits))
 	r.sequence, r.filled, r.stored, r.values, r.bytes = 0, 0, 0, 0, 0
-	if s.free = append(s.free, r); !r.written && len(s.parked) > 0 {
-		s.park()
+	if f.free = append(f.free, r); !r.written && len(f.parked) > 0 {
+		s.park(f)
 	}
 	s.resumeWriters()
 }
 
-// parkTime is how long a Store does not try to grow its files after the disk was full.
+// releaseUnwritten frees the regions that f has not finished writing, so that the next run does not
+// report their values as corrupt.
+func (s *Store) releaseUnwritten(f *file) {
+	s.mu.Lock()
+	defer s.unlock()
+	for _, r := range f.regions {
+		if len(r.batches) > 0 {
+			s.release(r)
+		}
+	}
+}
+
+// parkTime is how long a Store does not try to grow a file after its disk was full.
 const parkTime = time.Minute
 
-// park confines the Store to the disk space that it has.
-func (s *Store) park() {
-	s.parkedAt = s.now
-	s.free = slices.DeleteFunc(s.free, func(r *region) bool {
+// park confines f to the disk space that it has.
+func (s *Store) park(f *file) {
+	f.parkedAt = s.now
+	f.free = slices.DeleteFunc(f.free, func(r *region) bool {
 		if !r.written {
-			s.parked = append(s.parked, r)
+			f.parked = append(f.parked, r)
 		}
 		return !r.written
 	})
 }
 
-func (s *Store) unpark() {
-	if len(s.parked) > 0 && s.now-s.parkedAt > s.ticks(parkTime) {
-		s.free, s.parked = append(s.parked, s.free...), nil
+func (s *Store) unpark(f *file) {
+	if len(f.parked) > 0 && s.now-f.parkedAt > s.ticks(parkTime) {
+		f.free, f.parked = append(f.parked, f.free...), nil
 	}
-}
-
-// layout encodes what gives addresses their meaning.
-func (s *Store) layout() []byte {
-	b := binary.AppendUvarint(nil, uint64(s.regionSize))
-	for _, f := range s.options.Files {
-		b = binary.AppendUvarint(b, uint64(f.Size))
-	}
-	return b
-}
-
-// State returns what Restore needs, after Close. As varints: the run, the length of the layout, the
-// layout, the generation, sequence, filled and stored bytes of each region, and for each stream the
-// number of its region plus 1, or 0.
-func (s *Store) State() []byte {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	layout := s.layout()
-	b := append(binary.AppendUvarint(binary.AppendUvarint(nil, s.run), uint64(len(layout))), layout...)
-	for _, r := range s.regions {
-		for _, n := range [...]uint64{uint64(r.generation.Load()), r.sequence, uint64(r.filled), uint64(r.stored)} {
-			b = binary.AppendUvarint(b, n)
-		}
-	}
-	for _, w := range s.streams {
-		b = binary.AppendUvarint(b, uint64(slices.Index(s.regions, w.region)+1))
-	}
-	return b
-}
-
-// Restore takes over the values of the run that state is from, and reports whether it could. It
-// precedes all writes. superseded means that another run has used the files since.
-func (s *Store) Restore(state []byte) (ok, superseded bool) {
-	in := binread.Reader{Rest: state}
-	run := in.Uvarint()
-	ok = string(in.Bytes(in.Uvarint())) == string(s.layout())
-	for _, f := range s.files {
-		ok, superseded = ok && f.lastRun == run, superseded || f.lastRun != 0 && f.lastRun != run
-	}
-	if !ok {
-		return false, superseded
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, r := range s.regions {
-		r.generation.Store(uint32(in.Uvarint()))
-		r.sequence, r.filled, r.stored = in.Uvarint(), int(min(in.Uvarint(), uint64(s.regionSize))), int64(in.Uvarint())
-		r.written, s.sequence = r.sequence != 0, max(s.sequence, r.sequence)
-	}
-	for i := range s.streams {
-		if n := in.Uvarint() - 1; n < uint64(len(s.regions)) {
-			s.streams[i].region = s.regions[n]
-		}
-	}
-	s.free = slices.DeleteFunc(s.free, func(r *region) bool { return r.sequence != 0 })
-	return true, false
 }
 
 // Stats returns the counters.
@@ -189,14 +182,17 @@ func (s *Store) Stats() *counters.SSD {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := s.stats
-	for _, r := range s.regions {
-		c.Values, c.Bytes, c.Fragmented = c.Values+r.values, c.Bytes+r.bytes, c.Fragmented+max(0, int64(r.filled)-r.bytes)
-	}
 	for _, f := range s.files {
-		c.Queued += int64(f.reading + len(f.unstarted))
+		for _, r := range f.regions {
+			c.Values, c.Bytes, c.Fragmented = c.Values+r.values, c.Bytes+r.bytes, c.Fragmented+max(0, int64(r.filled)-r.bytes)
+		}
+		free := len(f.free) + len(f.parked)
+		c.FreeRegions += int64(free)
+		c.UsedRegions += int64(len(f.regions) - free)
+		c.Limit += int64(len(f.regions)) * int64(f.regionSize)
+		c.Queued += int64(f.reads.len() + f.writes.len())
 	}
-	c.FreeRegions = int64(len(s.free) + len(s.parked))
-	c.UsedRegions, c.Limit = int64(len(s.regions))-c.FreeRegions, int64(len(s.regions))*int64(s.regionSize)
-	c.MinValue, c.WriteBuffer = max(s.options.MinValue, store.MinSSDValue), s.options.WriteBuffer
+	c.MinValue = max(s.options.MinValue, store.MinSSDValue)
+	c.WriteBuffer = cmp.Or(s.writeLimit, s.options.WriteBuffer)
 	return &c
 }

@@ -1,8 +1,8 @@
 // Package ssd stores the large values of a cache in files. It implements store.SSD.
 //
-// A file is a header block and regions of equal size. Values are appended to a region in batches
-// (write.go), read into buffers from which requests borrow them (read.go), and reclaimed a region at
-// a time (reclaim.go). A record is
+// A file is a header block (file.go) and regions of equal size. Values are appended to a region in
+// batches (write.go), read into buffers from which requests borrow them (read.go), and reclaimed a region
+// at a time (reclaim.go). All I/O passes through the file's queues (queue.go). A record is
 //
 //	key length    1   0: padding up to the next block
 //	value length  4
@@ -13,9 +13,8 @@
 package ssd
 
 import (
-	"cmp"
-	"encoding/binary"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"log/slog"
 	"math/rand/v2"
@@ -29,36 +28,31 @@ import (
 	"weensydb/store"
 )
 
-// The header block has magic and the ID of the last run that has used the file.
-const (
-	magic      = "WeensyDB values\n"
-	headerSize = disk.DirectBlock
-)
-
 // Options are the settings of a Store.
 type Options struct {
 	Config
-	Logger *slog.Logger
+	MaxItemSize int64 // bytes of key and value
+	Logger      *slog.Logger
 
-	// Intercept, if set, is given each operation and the function that starts it. It is for tests.
-	Intercept func(op *disk.Op, start func(...*disk.Op))
+	// Intercept, if set, is given each operation, the path of its file, and the function that starts it. It is for tests.
+	Intercept func(path string, op *disk.Op, start func(...*disk.Op))
 }
 
 // A Store is a set of open files. It is safe for concurrent use.
 type Store struct {
-	options    Options
-	run        uint64 // random
-	files      []*file
-	regionSize int
-	period     time.Duration // of a tick
-	timeout    int64         // ticks
-	table      *store.Table
-	pool       *bufpool.Pool // allocated apart, since it outlives the Store by two garbage collections
+	options Options
+	run     uint64 // random
+	files   []*file
+	period  time.Duration // of a tick
+	timeout int64         // ticks
+	table   *store.Table
+	pool    *bufpool.Pool // allocated apart, since it outlives the Store by two garbage collections
 
-	quit      chan struct{}
-	workers   sync.WaitGroup
-	inFlight  sync.WaitGroup // operations
-	reclaimer sync.WaitGroup
+	quit    chan struct{}
+	workers sync.WaitGroup // the clock and the reclaimers, which never block on a disk
+
+	relocating sync.Mutex // held around Table.Relocate; guards source
+	source     *file      // of the value that is being relocated
 
 	mu lockcheck.Mutex // guards the rest; taken after the locks of the Table, and never held during I/O
 
@@ -67,63 +61,34 @@ type Store struct {
 	wakes    []func() // see unlock
 	stats    counters.SSD
 	problems map[string]*problem
-	space
+	regions  []*region // by number, with gaps; not changed after Restore
+	sequence uint64    // of the newest region
 	writer
 	reader
-}
-
-type file struct {
-	disk.Owned
-	async   *disk.Async
-	lastRun uint64 // from the header; 0 in a new file
-
-	fileReads // guarded by Store.mu
 }
 
 // Open opens or creates the files of a valid Config. The Store is empty until Restore.
 func Open(o Options) (*Store, error) {
 	o.Config = o.withDefaults()
-	s := &Store{options: o, run: rand.Uint64() | 1, regionSize: int(o.regionSize()), quit: make(chan struct{}), problems: map[string]*problem{}}
+	s := &Store{options: o, run: rand.Uint64() | 1, quit: make(chan struct{}), problems: map[string]*problem{}}
 	s.period = min(max(o.Timeout/4, time.Millisecond), 50*time.Millisecond)
 	s.timeout = s.ticks(o.Timeout)
 	s.pool = new(bufpool.Pool)
 	s.reads = map[uint64]*read{}
-	s.readsDue, s.writesDue, s.reclaimDue, s.written = newSignal(), newSignal(), newSignal(), newSignal()
-	for _, spec := range o.Files {
+	for i, spec := range o.Files {
 		f, err := disk.OpenOwned(spec.Path, magic, "SSD file")
 		if err != nil {
 			return nil, errors.Join(err, s.closeFiles())
 		}
-		s.files = append(s.files, &file{Owned: f})
+		s.files = append(s.files, newFile(f, i, spec.Size))
 	}
-	for i, f := range s.files {
-		if err := s.prepare(f, o.Files[i].Size); err != nil {
+	for _, f := range s.files {
+		if err := s.prepare(f); err != nil {
 			return nil, errors.Join(err, s.closeFiles())
 		}
 	}
-	s.divide()
+	s.divide(nil, nil)
 	return s, nil
-}
-
-// prepare reads or creates the header of f, and sets its size. The file is sparse until it is written.
-func (s *Store) prepare(f *file, size int64) error {
-	var run [8]byte
-	if _, err := f.ReadAt(run[:], int64(len(magic))); err == nil {
-		f.lastRun = binary.LittleEndian.Uint64(run[:])
-	} else {
-		disk.OverwriteInPlace(f.File)
-		if free, _ := disk.Space(disk.Parent(f.Name())); free > 0 && free < size {
-			s.options.Logger.Warn("the disk has less free space than the SSD file may use", "file", f.Name(), "size", size, "free", free)
-		}
-		if err := f.writeHeader(0); err != nil {
-			return err
-		}
-	}
-	if err := f.Truncate(size); err != nil {
-		return err
-	}
-	f.async = disk.NewAsync(f.File)
-	return nil
 }
 
 // Claim marks the files as used by this run, before it serves requests. Until then, a start that is
@@ -135,27 +100,25 @@ func (s *Store) Claim() (err error) {
 	return err
 }
 
-func (f *file) writeHeader(run uint64) error {
-	_, err := f.WriteAt(binary.LittleEndian.AppendUint64([]byte(magic), run), 0)
-	return cmp.Or(err, f.Sync())
-}
-
 // Start starts the background work for the Table that uses s.
 func (s *Store) Start(t *store.Table) {
 	s.table = t
-	s.workers.Go(func() { s.serve(s.readsDue, s.startReads) })
-	s.workers.Go(func() { s.serve(s.writesDue, s.startWrites) })
 	s.workers.Go(s.keepTime)
-	s.reclaimer.Go(func() { s.serve(s.reclaimDue, s.reclaim) })
+	for _, f := range s.files {
+		s.workers.Go(func() { s.serve(f.reclaimDue, func() { s.reclaim(f) }) })
+		for _, q := range f.queues() {
+			f.workers.Go(func() { s.serve(q.due, func() { s.startQueued(f, q) }) })
+		}
+	}
 }
 
 // SetBuffers limits the memory for values that are being read and for those that wait to be written,
-// in bytes. Each limit always allows one operation.
+// in bytes. The files get equal shares, each of which always allows one operation.
 func (s *Store) SetBuffers(read, write int64) {
 	s.mu.Lock()
 	defer s.unlock()
 	s.readLimit, s.writeLimit = read, write
-	s.admitQueued()
+	s.admitAll()
 }
 
 // A signal wakes one goroutine.
@@ -179,19 +142,6 @@ func (s *Store) serve(due signal, work func()) {
 	}
 }
 
-// start starts operations, whose Done must call s.inFlight.Done.
-func (s *Store) start(f *file, ops ...*disk.Op) {
-	lockcheck.NoneHeld("SSD I/O")
-	s.inFlight.Add(len(ops))
-	if s.options.Intercept == nil {
-		f.async.Start(ops...)
-		return
-	}
-	for _, op := range ops {
-		s.options.Intercept(op, f.async.Start)
-	}
-}
-
 // unlock unlocks s and then calls s.wakes.
 func (s *Store) unlock() {
 	wakes := s.wakes
@@ -205,22 +155,29 @@ func (s *Store) unlock() {
 
 func (s *Store) ticks(d time.Duration) int64 { return int64(d/s.period) + 1 }
 
-// keepTime enforces the timeouts and writes the log.
 func (s *Store) keepTime() {
-	for tick := time.Tick(s.period); ; {
+	for ticks := time.Tick(s.period); ; {
 		select {
 		case <-s.quit:
 			return
-		case <-tick:
+		case <-ticks:
+			s.tick()
 		}
-		s.mu.Lock()
-		s.now++
-		s.expireReads()
-		s.unpark()
-		s.resumeWriters()
-		s.logProblems()
-		s.unlock()
 	}
+}
+
+// tick enforces the timeouts and writes the log.
+func (s *Store) tick() {
+	s.mu.Lock()
+	defer s.unlock()
+	s.now++
+	for _, f := range s.files {
+		s.markOverdue(f)
+		s.unpark(f)
+	}
+	s.expireReads()
+	s.resumeWriters()
+	s.logProblems()
 }
 
 // A problem is a kind of failure, which is logged at most once per logInterval.
@@ -253,40 +210,47 @@ func (s *Store) logProblems() {
 	}
 }
 
-// closeTimeout is the minimum time that Close waits for the disk.
-const closeTimeout = 10 * time.Second
+// closeTimeout is the minimum time that Close waits for the disks. The save of the cache follows it.
+const closeTimeout = 3 * time.Second
 
 // Close writes the buffered values and closes the files. The Table must be idle, and is not used afterwards.
-func (s *Store) Close() error {
+func (s *Store) Close() (err error) {
 	close(s.quit)
-	s.reclaimer.Wait()
+	s.workers.Wait()
 	s.mu.Lock()
-	for i := range s.streams {
-		s.seal(&s.streams[i])
+	for _, f := range s.files {
+		for i := range f.streams {
+			s.seal(&f.streams[i])
+		}
 	}
 	s.mu.Unlock()
-	closed := make(chan error, 1)
-	go func() {
-		s.workers.Wait()
-		s.startWrites()
-		s.inFlight.Wait()
-		s.Claim() // in case a header was damaged; the next start would refuse the file
-		closed <- s.closeFiles()
-	}()
-	select {
-	case err := <-closed:
-		return err
-	case <-time.After(max(closeTimeout, s.options.Timeout)):
-		return errors.New("cannot close the SSD file: the disk does not respond")
+	results := make([]chan error, len(s.files))
+	for i, f := range s.files {
+		results[i] = make(chan error, 1)
+		go func() {
+			s.flush(f)
+			results[i] <- f.close()
+		}()
 	}
+	expired := make(chan struct{})
+	defer time.AfterFunc(max(closeTimeout, s.options.Timeout), func() { close(expired) }).Stop()
+	for i, f := range s.files {
+		select {
+		case failure := <-results[i]:
+			err = errors.Join(err, failure)
+		case <-expired:
+			if len(results[i]) == 0 {
+				s.releaseUnwritten(f)
+				err = errors.Join(err, fmt.Errorf("cannot close the SSD file %s: the disk does not respond", f.Name()))
+			}
+		}
+	}
+	return err
 }
 
 func (s *Store) closeFiles() (err error) {
 	for _, f := range s.files {
-		if f.async != nil {
-			err = errors.Join(err, f.async.Close())
-		}
-		err = errors.Join(err, f.Close())
+		err = errors.Join(err, f.close())
 	}
 	return err
 }

@@ -2,9 +2,7 @@ package ssd
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"sync/atomic"
 
@@ -23,10 +21,10 @@ type batch struct {
 	region *region
 	offset int // in the region
 	buffer *buffer
-	op     disk.Op // Data has the records so far
+	op     operation // Data has the records so far
 }
 
-// A stream appends to one region at a time.
+// A stream appends to one region of its file at a time.
 type stream struct {
 	region  *region
 	open    *batch
@@ -41,19 +39,12 @@ const (
 
 // writer is the state of writing.
 type writer struct {
-	streams    [2]stream
-	sealed     []*batch // not yet started
-	writeLimit int64    // of the batches of spillStream, in bytes
-	writesDue  signal
-	written    signal // a batch is done
+	writeLimit int64 // of the batches of all spill streams, in bytes
+	wanted     *file // whose oldest region is to be evicted, or nil
 
-	busy     atomic.Bool
-	waiters  []func()
-	deadline int64 // the tick at which writers stop waiting; 0 if the last Write has succeeded
-	slow     bool  // the last batch has exceeded the timeout
+	busy    atomic.Bool
+	waiters []func()
 }
-
-var errNoRegions = errors.New("the disk is full")
 
 // Write implements store.SSD.
 func (s *Store) Write(key []byte, value [][]byte, relocated bool) (store.SSDRef, store.Status) {
@@ -61,21 +52,15 @@ func (s *Store) Write(key []byte, value [][]byte, relocated bool) (store.SSDRef,
 	for _, part := range value {
 		ref.Length += uint32(len(part))
 	}
-	size, w := recordHeader+len(key)+int(ref.Length), &s.streams[relocationStream]
-	if !relocated && size <= s.regionSize {
-		w, ref.Checksum = &s.streams[spillStream], checksum(ref.Length, value...)
+	size := recordHeader + len(key) + int(ref.Length)
+	if !relocated && size <= maxRegionSize {
+		ref.Checksum = checksum(ref.Length, value...)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch {
-	case size > s.regionSize:
-		s.report(&s.stats.Dropped, "values that exceed a region of the SSD file are evicted", fmt.Errorf("a region has %d bytes", s.regionSize))
-		return ref, store.NoDisk
-	case s.reserve(w, size):
-	case relocated:
-		return ref, store.NoDisk
-	default:
-		return ref, s.postpone()
+	w, status := s.streamFor(size, relocated)
+	if status != store.OK {
+		return ref, status
 	}
 	b := w.open
 	data := append(binary.LittleEndian.AppendUint32(append(b.op.Data, byte(len(key))), ref.Length), key...)
@@ -83,58 +68,84 @@ func (s *Store) Write(key []byte, value [][]byte, relocated bool) (store.SSDRef,
 	for _, part := range value {
 		data = append(data, part...)
 	}
-	if b.op.Data = data; !relocated {
-		s.deadline = 0
-	}
+	b.op.Data = data
 	b.region.stored += int64(ref.Length)
 	s.stats.Written++
 	s.stats.WrittenBytes += uint64(ref.Length)
 	return ref, store.OK
 }
 
-// reserve gives w an open batch with space for size bytes, if it can.
-func (s *Store) reserve(w *stream, size int) bool {
-	if b := w.open; b != nil && len(b.op.Data)+size <= cap(b.op.Data) {
+// streamFor returns a stream whose open batch has space for size bytes, and the status of Write.
+func (s *Store) streamFor(size int, relocated bool) (*stream, store.Status) {
+	if relocated {
+		if w := &s.source.streams[relocationStream]; s.reserve(s.source, w, size) {
+			return w, store.OK
+		}
+		return nil, store.NoDisk
+	}
+	f, err := s.place(size)
+	switch {
+	case err == errTooLarge:
+		s.report(&s.stats.Dropped, "values that exceed a region of the SSD file are evicted", err)
+		return nil, store.NoDisk
+	case err != nil:
+		s.report(&s.stats.Dropped, "the SSD does not keep up with writes; values are evicted", err)
+		return nil, store.NoDisk
+	case !s.reserve(f, &f.streams[spillStream], size):
+		s.busy.Store(true)
+		return nil, store.SSDBusy
+	}
+	return &f.streams[spillStream], store.OK
+}
+
+// regionFits reports whether the region of w, which has no open batch, has space for size bytes.
+func (w *stream) regionFits(size int) bool {
+	return w.region != nil && w.region.filled+size <= w.region.file.regionSize
+}
+
+func (w *stream) batchFits(size int) bool {
+	return w.open != nil && len(w.open.op.Data)+size <= cap(w.open.op.Data)
+}
+
+func batchSizeFor(record int) int { return max(batchSize, roundUp(record, disk.DirectBlock)) }
+
+// backlogged reports whether a record of size bytes has to wait for the writes of w.
+func (s *Store) backlogged(w *stream, size int) bool {
+	limit := s.writeLimit / int64(len(s.files))
+	return w.pending > 0 && w.pending+int64(bufferSize(batchSizeFor(size))) > limit
+}
+
+// reserve gives w, a stream of f, an open batch with space for size bytes, if it can.
+func (s *Store) reserve(f *file, w *stream, size int) bool {
+	if w.batchFits(size) {
 		return true
 	}
-	if s.seal(w); w.region != nil && w.region.filled+size > s.regionSize {
+	if s.seal(w); !w.regionFits(size) {
 		w.region = nil
 	}
-	spills := w == &s.streams[spillStream]
-	size = max(batchSize, roundUp(size, disk.DirectBlock))
-	full := w.pending > 0 && w.pending+int64(bufferSize(size)) > s.writeLimit
-	if spills && full {
+	spills := w == &f.streams[spillStream]
+	if spills && s.backlogged(w, size) {
 		return false
 	}
 	if w.region == nil {
-		if len(s.free) == 0 || spills && len(s.free) < minFree {
-			chans.Signal(s.reclaimDue)
+		if spills && len(f.free) < minFree {
+			s.wanted = f
+			chans.Signal(f.reclaimDue)
 			return false
 		}
-		w.region = s.allocate()
+		if len(f.free) == 0 {
+			return false
+		}
+		if w.region = s.allocate(f); spills {
+			s.wanted = nil
+		}
 	}
 	r := w.region
-	size = min(size, s.regionSize-r.filled)
+	size = min(batchSizeFor(size), f.regionSize-r.filled)
 	b := &batch{region: r, offset: r.filled, buffer: s.newBuffer(size)}
-	b.op = disk.Op{Write: true, Data: b.buffer.bytes[:0:size], Offset: r.start + int64(r.filled)}
+	b.op.Op = disk.Op{Write: true, Data: b.buffer.bytes[:0:size], Offset: r.start + int64(r.filled)}
 	w.open, r.batches = b, append(r.batches, b)
 	return true
-}
-
-// postpone returns the status of a Write that has found no space.
-func (s *Store) postpone() store.Status {
-	if s.deadline == 0 {
-		s.deadline = s.now + s.timeout
-	}
-	reason := os.ErrDeadlineExceeded
-	if len(s.regions)-len(s.parked) < minFree {
-		reason = errNoRegions
-	} else if !s.slow && s.now < s.deadline {
-		s.busy.Store(true)
-		return store.SSDBusy
-	}
-	s.report(&s.stats.Dropped, "the SSD does not keep up with writes; values are evicted", reason)
-	return store.NoDisk
 }
 
 // Busy implements store.SSD.
@@ -156,54 +167,42 @@ func (s *Store) resumeWriters() {
 
 // seal queues the open batch of w for writing.
 func (s *Store) seal(w *stream) {
-	b, since := w.open, s.now
+	b := w.open
 	if b == nil {
 		return
 	}
 	used := len(b.op.Data)
 	b.op.Data = b.op.Data[:roundUp(used, disk.DirectBlock)]
 	clear(b.op.Data[used:])
-	b.op.Done = func(err error) { s.finishWrite(w, b, since, err) }
+	b.op.Done = func(err error) { s.finishWrite(w, b, err) }
 	b.region.filled += len(b.op.Data)
-	w.open, w.pending, s.sealed = nil, w.pending+int64(len(b.buffer.bytes)), append(s.sealed, b)
-	s.stats.Queued++
-	chans.Signal(s.writesDue)
-}
-
-func (s *Store) startWrites() {
-	s.mu.Lock()
-	batches := s.sealed
-	s.sealed = nil
-	s.mu.Unlock()
-	for _, b := range batches {
-		s.start(b.region.file, &b.op)
-	}
+	w.open = nil
+	w.pending += int64(len(b.buffer.bytes))
+	b.region.file.writes.add(&b.op)
 }
 
 // finishWrite leaves the values of a failed batch to their checksums.
-func (s *Store) finishWrite(w *stream, b *batch, since int64, err error) {
-	defer s.inFlight.Done()
+func (s *Store) finishWrite(w *stream, b *batch, err error) {
 	s.mu.Lock()
 	defer s.unlock()
-	r := b.region
+	r, f := b.region, b.region.file
+	s.dequeue(f, &f.writes, &b.op)
 	r.batches = slices.DeleteFunc(r.batches, func(other *batch) bool { return other == b })
 	w.pending -= int64(len(b.buffer.bytes))
-	s.stats.Queued--
 	s.freeBuffer(b.buffer)
-	s.slow = s.now-since >= s.timeout
 	if err != nil {
-		s.report(&s.stats.WriteErrors, "cannot write to the SSD file; values are lost", fmt.Errorf("%s: %w", r.file.Name(), err))
+		s.report(&s.stats.WriteErrors, "cannot write to the SSD file; values are lost", fmt.Errorf("%s: %w", f.Name(), err))
 	}
 	if disk.IsFull(err) {
 		r.written = false
-		if s.park(); w.region == r {
+		if s.park(f); w.region == r {
 			s.seal(w)
 			w.region = nil
 		}
 	}
 	s.resumeWriters()
-	chans.Signal(s.written)
-	if len(s.free) < minFree {
-		chans.Signal(s.reclaimDue)
+	chans.Signal(f.written)
+	if len(f.free) < minFree {
+		chans.Signal(f.reclaimDue)
 	}
 }

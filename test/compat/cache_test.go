@@ -12,11 +12,16 @@ import (
 
 // TestSavedCache reads the first format of the cache file and the SSD file, which has some of the values.
 func TestSavedCache(t *testing.T) {
+	t.Run("unchanged", func(t *testing.T) { readSavedCache(t, 8<<20) })
+	t.Run("enlarged", func(t *testing.T) { readSavedCache(t, 1<<30) })
+}
+
+func readSavedCache(t *testing.T, ssdSize int64) {
 	const items = 200
 	dir := extract(t, version4, "cache")
 	db, err := weensydb.Open(weensydb.Config{
 		Cache: true, Memory: weensydb.MinMemory, CacheFile: filepath.Join(dir, "items"), Now: now,
-		SSD: weensydb.SSDConfig{Files: []weensydb.SSDFile{{Path: filepath.Join(dir, "values"), Size: 8 << 20}}, Timeout: timeout},
+		SSD: weensydb.SSDConfig{Files: []weensydb.SSDFile{{Path: filepath.Join(dir, "values"), Size: ssdSize}}, Timeout: timeout},
 	})
 	must(t, err)
 	t.Cleanup(func() { must(t, db.Close()) })

@@ -29,7 +29,7 @@ var extended = []extendedGroup{
 	{"ext_item_size", "Shorter values stay in memory. Default: 512.", sizes(1, func(s *settings) *int64 { return &s.config.SSD.MinValue })},
 	{"ext_wbuf_size", "MiB that may wait to be written, at most a 32nd of -m. Default: 4.", sizes(1<<20, func(s *settings) *int64 { return &s.config.SSD.WriteBuffer })},
 	{"ext_page_size", "MiB that are reclaimed at a time; at most 64 and a 16th of a file.", sizes(1<<20, func(s *settings) *int64 { return &s.config.SSD.RegionSize })},
-	{"ext_timeout", "How long a request waits for the disk; not in memcached. Default: 1s.", honored((*settings).setSSDTimeout)},
+	{"ext_timeout", "How long the disk may take for one operation; not in memcached. Default: 1s.", honored((*settings).setSSDTimeout)},
 	{"maxconns_fast no_drop_privileges", "Always in effect.", always},
 
 	{"slab_reassign no_slab_reassign slab_automove no_slab_automove slab_automove_ratio slab_automove_window " +

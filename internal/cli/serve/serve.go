@@ -28,7 +28,7 @@ type Command struct {
 	CacheFile   string   `group:"Storage:" placeholder:"FILE" help:"With --cache: save the items to this file at a clean stop, and restore them at the next start."`
 	SSD         []string `name:"ssd" group:"Storage:" placeholder:"FILE:SIZE" sep:"none" help:"With --cache: move large, rarely read values to this file instead of evicting them. Repeatable."`
 	SSDMinValue string   `name:"ssd-min-value" group:"Storage:" placeholder:"SIZE" default:"512" help:"Shorter values stay in memory."`
-	SSDTimeout  string   `name:"ssd-timeout" group:"Storage:" placeholder:"D" default:"1s" help:"How long a request waits for the SSD before a read misses or a write evicts."`
+	SSDTimeout  string   `name:"ssd-timeout" group:"Storage:" placeholder:"D" default:"1s" help:"How long the SSD may take for one operation before reads miss or writes evict."`
 	Memory      string   `group:"Storage:" placeholder:"SIZE" help:"Memory limit for items and connection buffers, such as 512MiB or 4G. Default: half of RAM or of the cgroup limit."`
 	MaxItemSize string   `group:"Storage:" placeholder:"SIZE" default:"1MiB" help:"Maximum combined size of a key and its value."`
 	Threads     string   `group:"Limits:" placeholder:"N" help:"Maximum number of threads that run at once. Default: the number of CPUs."`

@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 )
 
 // A page of a log begins with a header; the rest is items. An item's value may
@@ -95,6 +96,7 @@ func (a *Arena) appendBlob(dst []byte, b blob) []byte {
 	if b.off+b.n <= PageSize { // most are in one piece
 		return append(dst, a.at(b.page)[b.off:b.off+b.n]...)
 	}
+	dst = slices.Grow(dst, b.n)
 	a.parts(b, func(part []byte) bool {
 		dst = append(dst, part...)
 		return true

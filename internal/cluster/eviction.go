@@ -56,7 +56,8 @@ func (n *Node) setEvictionOfShards(ctx context.Context, c *shard.Catalog, q peer
 
 // compareEviction warns of shards whose policies differ, and of a flag that has no effect.
 func (s *Status) compareEviction() {
-	if s.Leader == 0 { // the policy may be unknown
+	policyUnknown := s.Version == 0 || len(s.Shards) > 0 && s.Shards[0].Version == 0
+	if policyUnknown {
 		return
 	}
 	for _, other := range s.Shards {

@@ -143,3 +143,14 @@ func TestMonitor(t *testing.T) {
 func TestCausesKeepAnUnrelatedCause(t *testing.T) {
 	expect(t, "with a claim", Causes(append(new(Group).Check(nil, false), Claimed("a:1"))), "no_leader; shard_unavailable")
 }
+
+func TestEvictableItemsDoNotFillMemory(t *testing.T) {
+	var l Local
+	for second, step := range []struct {
+		evictable, refused int
+		want               string
+	}{{99, 0, ""}, {20, 0, ""}, {5, 0, MemoryLow}, {0, 1, MemoryFull}, {99, 1, ""}} {
+		table := store.Stats{Limit: 120, Bytes: 100, Live: 99, Eviction: store.EvictExpiring, Evictable: int64(step.evictable), Refused: uint64(step.refused)}
+		expect(t, step, l.Check(at(second), &counters.DB{Table: table}, true), step.want)
+	}
+}

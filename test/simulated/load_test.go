@@ -22,6 +22,7 @@ type load struct {
 	locks    locks
 	mail     mail
 	prefixes prefixes
+	flood    flood
 	actions  []action
 
 	watchers []*watcher   // of the main goroutine
@@ -48,6 +49,7 @@ func newLoad(w *world) *load {
 	l := &load{world: w}
 	l.burst.Store(&burst{next: make(chan struct{})})
 	l.items.load, l.bank.load, l.locks.load, l.mail.load, l.prefixes.load = l, l, l, l, l
+	l.flood.load = l
 	l.actions = []action{
 		{"items", 20, l.items.use},
 		{"payment", 5, l.bank.transfer},
@@ -98,6 +100,9 @@ func (l *load) startClients(m *machine, rng *rand.Rand) {
 		})
 	}
 	l.startWatcher(m, fork(rng))
+	if l.evict != "" {
+		l.flood.start(m, fork(rng))
+	}
 }
 
 // maxDeadConns is how many connections a client may have whose loss it notices only when it uses them.
@@ -209,6 +214,7 @@ func (l *load) finish() {
 	u := newTextUser(l, pick(l.rng, l.machines...))
 	defer u.close()
 	l.report("auditor", "items", l.items.readAll(u))
+	l.report("auditor", "flood", wantMisses(u, l.flood.missing))
 	l.report("auditor", "mail", l.mail.drain(u))
 	l.report("auditor", "backup", l.bank.backUp(u))
 	if held, err := u.ask("prepared\r\n", "END"); len(held) != 1 {

@@ -45,6 +45,8 @@ type process struct {
 	signaled bool    // with SIGTERM
 }
 
+const machineMemory = 16 << 20
+
 // addMachine adds a stopped machine, with a wall clock of its own.
 func (w *world) addMachine(s *shard, rng *rand.Rand) *machine {
 	m := &machine{Member: w.cluster.Add(), world: w, shard: s}
@@ -54,7 +56,10 @@ func (w *world) addMachine(s *shard, rng *rand.Rand) *machine {
 	if s.id == 0 {
 		m.Bootstrap = 3
 	}
-	m.Config.Memory = 16 << 20
+	m.Config.Memory = machineMemory
+	if m.Config.Evict = w.evict; w.evict != "" {
+		m.Config.MaxItemSize = machineMemory / 8 // its buffers and its reserve leave less to fill
+	}
 	m.SetSyncTime(w.syncTime)
 	m.SetSkew(upTo(rng, time.Second))
 	w.setMachines(append(w.machines, m))

@@ -24,7 +24,8 @@ var (
 
 func TestMain(m *testing.M) {
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(800) // a run allocates much, and keeps little
+		debug.SetGCPercent(800)       // a run allocates much, and keeps little
+		debug.SetMemoryLimit(1 << 30) // but the disks of an evicting cluster keep much
 	}
 	m.Run()
 }

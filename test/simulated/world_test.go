@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb"
 	"weensydb/internal/cluster"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -28,7 +29,8 @@ type world struct {
 	load    *load
 
 	shards   []*shard
-	machines []*machine // that have not left for good
+	machines []*machine        // that have not left for good
+	evict    weensydb.Eviction // if set, a flood fills the memory
 	syncTime time.Duration
 	round    time.Duration // about how long replicating an entry takes
 

@@ -22,6 +22,13 @@ func (s *Session) defersRejection() bool {
 	return s.parser.Swallowing() && s.parser.Dialect != wire.Weensy && !s.anonymous()
 }
 
+// isPlainSet reports whether a rejected set would have replaced any stored item. A cache follows
+// memcached, which also removes the item after a meta or binary set with a condition.
+func isPlainSet(req *wire.Request) bool {
+	replaces := req.Meta.Mode == 0 || req.Meta.Mode == 'S'
+	return replaces && !req.Meta.HasCAS && req.Compare == 0
+}
+
 func newRejection(req *wire.Request) *rejection {
 	r := &rejection{err: req.Err, drop: req.Drop, noReply: req.NoReply}
 	if req.Drop {

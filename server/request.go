@@ -20,6 +20,9 @@ func (s *Session) nextRequest() (needsInput bool) {
 	}
 	counts := !s.tx.large()
 	begun := true
+	if s.req.Drop && !s.env.Cache && !isPlainSet(&s.req) {
+		s.req.Drop = false
+	}
 	if s.req.Op == wire.Error && s.defersRejection() {
 		s.start(newRejection(&s.req))
 	} else {

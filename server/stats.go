@@ -206,6 +206,7 @@ func (e *env) settingsStats(w rows, q *backend.Query, listener endpoint.Protocol
 	w.stat("maxconns", e.Gate.MaxConns())
 	e.listenerStats(w)
 	w.stat("evictions", evictions)
+	w.stat("eviction_policy", q.Stats.Eviction.String())
 	w.stat("shutdown_command", "no")
 	w.stat("num_threads", e.Threads)
 	w.stat("stat_key_prefix", prefixDelimiter)

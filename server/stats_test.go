@@ -292,7 +292,7 @@ func TestRefusedWritesAndSettings(t *testing.T) {
 		t.Errorf("rusage_user is %q", v["rusage_user"])
 	}
 	c.statValues(t, "stats items").want(t, "items:1:outofmemory 2")
-	c.statValues(t, "stats settings").want(t, fmt.Sprintf("evictions off flush_enabled no dump_enabled yes tcpport %d inter %s domain_socket NULL",
+	c.statValues(t, "stats settings").want(t, fmt.Sprintf("evictions off eviction_policy none flush_enabled no dump_enabled yes tcpport %d inter %s domain_socket NULL",
 		c.RemoteAddr().(*net.TCPAddr).Port, c.RemoteAddr()))
 }
 

@@ -82,6 +82,7 @@ func (c *restoreCommand) Run(s *session.Session) error {
 	if err := c.load(s, u, b.Image, found.messages); err != nil {
 		return fmt.Errorf("%w; the cluster has a part of the backup, so empty it before the next attempt", err)
 	}
+	u.warnOfEvictions(s)
 	if found.locks > 0 {
 		fmt.Fprintf(s.Stderr, "weensydb: warning: not restored: %s\n", textio.Plural(found.locks, "lock", "locks"))
 	}
@@ -116,6 +117,7 @@ func (c *restoreCommand) load(s *session.Session, u *upload, image store.Image, 
 	_, err := c.read(s, "restoring", func(position uint64, r *store.Record) error {
 		if e := &r.Effects[0]; e.Kind == store.Put && (e.Item.Expiry == store.Never || e.Item.Expiry > image.Clock) {
 			u.add(position, r)
+			u.items++
 		}
 		return u.err
 	})
@@ -141,6 +143,8 @@ type upload struct {
 	remote *Remote
 	id     uint64
 	block  []byte
+	items  int64 // sent so far
+	evicts bool  // the cluster has an eviction policy
 	err    error
 }
 
@@ -155,10 +159,32 @@ func (u *upload) begin(r cluster.Restore) error {
 			}
 		}
 		if err == nil {
+			u.evicts = status.Eviction != store.EvictNone
 			u.id, err = admin.BeginRestore(ctx, r)
 		}
 		return err
 	})
+}
+
+// warnOfEvictions reports if a cluster that evicts has fewer items than were sent.
+func (u *upload) warnOfEvictions(s *session.Session) {
+	if !u.evicts {
+		return
+	}
+	err := u.remote.call(func(ctx context.Context, admin cluster.Admin) error {
+		status, err := admin.Status(ctx)
+		missing := u.items
+		for _, shard := range status.Shards {
+			missing -= shard.Items
+		}
+		if err == nil && missing > 0 {
+			warn(s, fmt.Sprintf("%d of the items were evicted or have expired during the restore", missing))
+		}
+		return err
+	})
+	if err != nil {
+		warn(s, "cannot tell whether items were evicted during the restore: "+err.Error())
+	}
 }
 
 func (u *upload) add(position uint64, r *store.Record) {

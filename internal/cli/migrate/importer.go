@@ -13,14 +13,15 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/textio"
+	"weensydb/store"
 	"weensydb/wire"
 )
 
 // An importer stores items in a server. One batch is sent while the next is collected.
 type importer struct {
 	target   *pipeline
-	weensyDB bool // the target is one
-	cache    bool // the target is memcached or a WeensyDB cache
+	weensyDB bool           // the target is one
+	policy   store.Eviction // of the target; any for memcached and a cache
 	tally    *Tally
 	tokens   tokens        // only the sending goroutine changes it
 	over     chan struct{} // closed when the sending goroutine has ended
@@ -50,18 +51,24 @@ const (
 )
 
 func newImporter(c *remote.Client, t *Tally) *importer {
-	i := &importer{target: newPipeline(c), weensyDB: c.IsWeensyDB(), cache: isCache(c), tally: t, tokens: newTokens(c), over: make(chan struct{}), keys: map[string]bool{}}
+	i := &importer{target: newPipeline(c), weensyDB: c.IsWeensyDB(), policy: evictionPolicy(c), tally: t, tokens: newTokens(c), over: make(chan struct{}), keys: map[string]bool{}}
 	i.changed.L = &i.mu
 	go i.send()
 	return i
 }
 
-func isCache(c *remote.Client) bool {
+// evictionPolicy returns which items the server evicts. Older versions report only whether it does.
+func evictionPolicy(c *remote.Client) store.Eviction {
 	if !c.IsWeensyDB() {
-		return true
+		return store.EvictAny
 	}
-	evicts, _ := statisticText(c, "settings", "evictions")
-	return evicts != "off"
+	if evicts, _ := statisticText(c, "settings", "evictions"); evicts == "off" {
+		return store.EvictNone
+	}
+	if name, _ := statisticText(c, "settings", "eviction_policy"); name == store.EvictExpiring.String() {
+		return store.EvictExpiring
+	}
+	return store.EvictAny
 }
 
 // put queues a copy of an item. An error means that the connection is lost.
@@ -161,9 +168,13 @@ func (i *importer) store(batch []queuedItem) error {
 // refused reports the target's final refusal of an item. When a cache cannot allocate
 // an item, it deletes the old one so as not to serve stale data.
 func (i *importer) refused(name itemName, reply string) {
-	if i.cache && (strings.Contains(reply, "too large") || strings.Contains(reply, "out of memory")) {
+	deletes := strings.Contains(reply, "too large") || strings.Contains(reply, "out of memory")
+	switch {
+	case deletes && i.policy == store.EvictAny:
 		i.tally.count(&i.tally.deleted)
 		reply += "; the cache deletes any earlier value of this key"
+	case deletes && i.policy == store.EvictExpiring:
+		reply += "; the server deletes an earlier value of this key if that has a TTL"
 	}
 	i.tally.refuse(name, reply)
 }
@@ -265,7 +276,7 @@ func (t *Tally) Report(out io.Writer) error {
 	return err
 }
 
-// Evictions returns how many items a WeensyDB cache has evicted, or 0 if that is
+// Evictions returns how many items a WeensyDB server has evicted, or 0 if that is
 // unknown.
 func Evictions(c *remote.Client) (n int64) {
 	if c.IsWeensyDB() {

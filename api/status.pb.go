@@ -342,6 +342,8 @@ type GetStatusResponse struct {
 	// limit is for connection buffers and a reserve.
 	DataBytes         uint64 `protobuf:"varint,22,opt,name=data_bytes,json=dataBytes,proto3" json:"data_bytes,omitempty"`
 	DataCapacityBytes uint64 `protobuf:"varint,23,opt,name=data_capacity_bytes,json=dataCapacityBytes,proto3" json:"data_capacity_bytes,omitempty"`
+	// Which items are evicted when memory is full: "none", "expiring" or "any".
+	EvictionPolicy string `protobuf:"bytes,24,opt,name=eviction_policy,json=evictionPolicy,proto3" json:"eviction_policy,omitempty"`
 	// Those that count against max_connections, of all listeners.
 	Connections    uint32 `protobuf:"varint,14,opt,name=connections,proto3" json:"connections,omitempty"`
 	MaxConnections uint32 `protobuf:"varint,15,opt,name=max_connections,json=maxConnections,proto3" json:"max_connections,omitempty"`
@@ -496,6 +498,13 @@ func (x *GetStatusResponse) GetDataCapacityBytes() uint64 {
 		return x.DataCapacityBytes
 	}
 	return 0
+}
+
+func (x *GetStatusResponse) GetEvictionPolicy() string {
+	if x != nil {
+		return x.EvictionPolicy
+	}
+	return ""
 }
 
 func (x *GetStatusResponse) GetConnections() uint32 {
@@ -1565,7 +1574,7 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\x05where\x18\x03 \x01(\tR\x05where\x12\x18\n" +
 	"\asummary\x18\x04 \x01(\tR\asummary\x12\x16\n" +
 	"\x06advice\x18\x05 \x01(\tR\x06advice\"\x12\n" +
-	"\x10GetStatusRequest\"\xc8\a\n" +
+	"\x10GetStatusRequest\"\xf1\a\n" +
 	"\x11GetStatusResponse\x129\n" +
 	"\n" +
 	"start_time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\x121\n" +
@@ -1586,7 +1595,8 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\x12memory_limit_bytes\x18\r \x01(\x04R\x10memoryLimitBytes\x12\x1d\n" +
 	"\n" +
 	"data_bytes\x18\x16 \x01(\x04R\tdataBytes\x12.\n" +
-	"\x13data_capacity_bytes\x18\x17 \x01(\x04R\x11dataCapacityBytes\x12 \n" +
+	"\x13data_capacity_bytes\x18\x17 \x01(\x04R\x11dataCapacityBytes\x12'\n" +
+	"\x0feviction_policy\x18\x18 \x01(\tR\x0eevictionPolicy\x12 \n" +
 	"\vconnections\x18\x0e \x01(\rR\vconnections\x12'\n" +
 	"\x0fmax_connections\x18\x0f \x01(\rR\x0emaxConnections\x12\x14\n" +
 	"\x05locks\x18\x10 \x01(\rR\x05locks\x12\x18\n" +

@@ -51,8 +51,14 @@ groups:
           summary: More than 5% of requests take over 100 ms.
 
       - alert: WeensyDBMemoryNearlyFull
-        # A cache, which is normally full, has no write-ahead log.
-        expr: weensydb_memory_free_bytes / weensydb_memory_limit_bytes < 0.1 and weensydb_wal_position
+        # A cache, which is normally full, has no write-ahead log. A database that evicts is also
+        # normally full, and has a health condition if too little of its data can be evicted.
+        expr: >-
+          weensydb_memory_free_bytes / weensydb_memory_limit_bytes < 0.1 and weensydb_wal_position
+          unless ignoring(policy) (
+            weensydb_eviction_policy{policy="none"} == 0
+            unless ignoring(policy, condition) weensydb_health_condition{condition=~"memory_low|memory_full"} == 1
+          )
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -101,11 +101,32 @@ tests:
       - {series: 'weensydb_wal_position{instance="bad"}', values: 0x30}
       - {series: 'weensydb_memory_free_bytes{instance="good"}', values: 0x30}
       - {series: 'weensydb_memory_limit_bytes{instance="good"}', values: 100x30}
+      - {series: 'weensydb_memory_free_bytes{instance="evicts"}', values: 5x30}
+      - {series: 'weensydb_memory_limit_bytes{instance="evicts"}', values: 100x30}
+      - {series: 'weensydb_wal_position{instance="evicts"}', values: 0x30}
+      - {series: 'weensydb_eviction_policy{instance="evicts",policy="none"}', values: 0x30}
+      - {series: 'weensydb_health_condition{instance="evicts",condition="memory_low"}', values: 0x30}
+      - {series: 'weensydb_memory_free_bytes{instance="pinned"}', values: 5x30}
+      - {series: 'weensydb_memory_limit_bytes{instance="pinned"}', values: 100x30}
+      - {series: 'weensydb_wal_position{instance="pinned"}', values: 0x30}
+      - {series: 'weensydb_eviction_policy{instance="pinned",policy="none"}', values: 0x30}
+      - {series: 'weensydb_health_condition{instance="pinned",condition="memory_low"}', values: 1x30}
+      - {series: 'weensydb_memory_free_bytes{instance="refuses"}', values: 5x30}
+      - {series: 'weensydb_memory_limit_bytes{instance="refuses"}', values: 100x30}
+      - {series: 'weensydb_wal_position{instance="refuses"}', values: 0x30}
+      - {series: 'weensydb_eviction_policy{instance="refuses",policy="none"}', values: 1x30}
+      - {series: 'weensydb_health_condition{instance="refuses",condition="memory_low"}', values: 0x30}
     alert_rule_test:
       - alertname: WeensyDBMemoryNearlyFull
         eval_time: 20m
         exp_alerts:
           - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: Less than 10% of the memory is free. A full database refuses writes.
+          - exp_labels: {instance: pinned, severity: warning}
+            exp_annotations:
+              summary: Less than 10% of the memory is free. A full database refuses writes.
+          - exp_labels: {instance: refuses, severity: warning}
             exp_annotations:
               summary: Less than 10% of the memory is free. A full database refuses writes.
 

@@ -27,7 +27,7 @@ func TestConsoleHealth(t *testing.T) {
 	b := browser{browsertest.Start(t)}
 	for name, test := range map[string]func(*testing.T, browser){
 		"memory": testMemoryHealth, "disk": testDiskHealth, "snapshot, transaction and certificate": testWarnings,
-		"cache": testCacheHealth, "cluster": testClusterHealth, "shards": testShardHealth,
+		"cache": testCacheHealth, "eviction": testEvictionHealth, "cluster": testClusterHealth, "shards": testShardHealth,
 	} {
 		if name == "memory" || !testutil.Quick() {
 			t.Run(name, func(t *testing.T) {
@@ -165,6 +165,16 @@ func testCacheHealth(t *testing.T, b browser) {
 
 	testutil.Eventually(t, "a check of the full cache", func() bool { return node(evicting.db).ServerConfig().Health.Report().Time.After(filled) })
 	b.console(t, evicting.url, "overview", "").healthy()
+}
+
+func testEvictionHealth(t *testing.T, b browser) {
+	r := newRig(t, weensydb.Config{Evict: weensydb.EvictAny, Memory: 16 << 20, Durability: weensydb.DurabilityNone})
+	r.setLarge(t, 0, 200)
+	awaitHealthCheck(t, node(r.db).ServerConfig().Health)
+	p := b.console(t, r.url, "overview", "")
+	p.Until(".figures", fmt.Sprint(must(r.db.Stats(t.Context())).Evictions, " evicted (any)"))
+	p.healthy()
+	p.Screenshot("health-eviction")
 }
 
 // consoleOf opens the overview of a member.

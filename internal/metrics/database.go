@@ -1,6 +1,9 @@
 package metrics
 
-import "weensydb/internal/counters"
+import (
+	"weensydb/internal/counters"
+	"weensydb/store"
+)
 
 func (o output) requests(db *counters.DB) {
 	s, t := &db.Server, &db.Table
@@ -33,6 +36,9 @@ func (o output) memory(db *counters.DB) {
 	o.gauge("item_bytes", "Memory used by items, including their headers.", t.Live)
 	o.counter("stored_items_total", "Items stored.", t.Stored)
 	o.counter("evictions_total", "Items evicted to free memory.", t.Evictions)
+	for _, policy := range []store.Eviction{store.EvictNone, store.EvictExpiring, store.EvictAny} {
+		o.flag("eviction_policy", "1 for the policy that says which items are evicted when memory is full.", t.Eviction == policy, "policy", policy.String())
+	}
 	o.counter("expired_items_total", "Expired or flushed items whose memory was freed.", t.Expired+t.Flushed+t.Reclaimed)
 	o.gauge("buffer_bytes", "Memory in use in the buffer budget.", s.BufferBytes)
 	o.gauge("buffer_limit_bytes", "Size of the buffer budget.", s.BufferLimit)

@@ -74,7 +74,7 @@ func (statusService) GetStatus(ctx context.Context, _ *api.GetStatusRequest) (*a
 		reply := &api.GetStatusResponse{
 			StartTime: timestamppb.New(since), Uptime: durationpb.New(time.Since(since)), Position: position, Identity: wire.FormatIdentity(id.Database),
 			Requests: map[string]*api.Histogram{}, Hits: table.GetHits, Misses: table.GetMisses,
-			Evictions: table.Evictions, SlowRequests: totals.SlowRequests,
+			Evictions: table.Evictions, EvictionPolicy: table.Eviction.String(), SlowRequests: totals.SlowRequests,
 			Items: uint64(table.Items), ItemBytes: uint64(table.Live), MemoryBytes: uint64(table.Bytes), MemoryLimitBytes: uint64(table.Limit),
 			Connections: uint32(totals.Connections), MaxConnections: uint32(totals.MaxConnections),
 			Locks: uint32(table.Locks.Grants), Waiters: uint32(table.Locks.Waiters), Mailboxes: uint32(table.Locks.Mailboxes),

@@ -35,6 +35,13 @@ const ownLoad = () => session.node ? survey.nodes.find(isThisNode)?.load : lates
 // known returns the value and the detail of a figure, unless its source is missing.
 const known = (source, describe) => source ? describe(source) : ['–', 'unavailable'];
 
+function describeItems(s) {
+  const items = format.integer(s.items), evicted = `${format.integer(s.evictions)} evicted`;
+  if (session.cache) return [items, evicted];
+  if (['expiring', 'any'].includes(s.evictionPolicy)) return [items, `${evicted} (${s.evictionPolicy})`];
+  return [items, `at position ${format.integer(s.position)}`];
+}
+
 function describeMemory(s) {
   // A leader of version 0.2.0 reports only the limit, part of which the data cannot use.
   const [used = 0, capacity] = s.dataCapacityBytes ? [s.dataBytes, s.dataCapacityBytes] : [s.memoryBytes, s.memoryLimitBytes];
@@ -43,7 +50,7 @@ function describeMemory(s) {
 
 function figures() {
   const all = [
-    ['Items', known(latest, s => [format.integer(s.items), session.cache ? `${format.integer(s.evictions)} evicted` : `at position ${format.integer(s.position)}`])],
+    ['Items', known(latest, describeItems)],
     ['Requests', [format.rate(samples.at(-1).total), `${format.integer(total('slowRequests'))} slow in total`]],
     ['Memory', known(latest, describeMemory)],
     ['Connections', [format.integer(total('connections')), `of ${format.integer(total('maxConnections'))}`]],

@@ -54,6 +54,20 @@ func TestChartEnablesLeaseReadsInEveryShard(t *testing.T) {
 	}
 }
 
+func TestChartPassesTheEvictionPolicy(t *testing.T) {
+	sh := helmShell(t, os.DevNull)
+	for values, want := range map[string]int{
+		"mode=single":           1,
+		"mode=cluster,shards=2": 2,
+		"mode=cluster,backup.claim=a,backup.restore=b": 2, // the StatefulSet and "cluster init"
+	} {
+		out, err := sh.command("helm", "template", "db", "chart", "--set", values+",settings.evict=expiring").CombinedOutput()
+		if n := strings.Count(string(out), "- --evict=expiring\n"); err != nil || n != want {
+			t.Errorf("%s: %d containers have the flag, want %d: %v", values, n, want, err)
+		}
+	}
+}
+
 func TestChartRejectsBadValues(t *testing.T) {
 	sh := helmShell(t, os.DevNull)
 	for values, want := range map[string]string{
@@ -85,6 +99,8 @@ func TestChartRejectsBadValues(t *testing.T) {
 		"{mode: cluster, settings: {durability: none}}":    "must be always",
 		"settings: {lease-reads: true}":                    "lease-reads needs mode cluster",
 		"{mode: cluster, settings: {lease-reads: 1}}":      "/settings/lease-reads",
+		"settings: {evict: lru}":                           "/settings/evict",
+		"{mode: cache, settings: {evict: expiring}}":       "must be any in mode cache",
 		"resources: {limits: null}":                        "set resources.limits.memory",
 		"storage: {size: 10GB}":                            "/storage/size",
 		"podLabels: {app.kubernetes.io/name: a}":           "must not set",

@@ -21,6 +21,8 @@ image:
 # Flags of "weensydb serve" without the dashes, such as max-item-size: 2MiB. The chart sets the
 # listeners, the files and the cluster flags itself. In mode cluster, lease-reads: true lets the
 # leaders answer gets without a round trip; docs/cluster.md says what that assumes about clocks.
+# evict: expiring or any lets a full database evict items. A cluster takes it only when it is created
+# or restored; afterwards, run "weensydb cluster evict POLICY" and set the same value here.
 settings: {}
 
 # Unless settings.memory is set, the server uses half of the memory limit for data and buffers.

@@ -24,6 +24,9 @@
 {{- if and (ne $mode "cluster") (get $settings "lease-reads") }}
   {{- fail "settings.lease-reads needs mode cluster" }}
 {{- end }}
+{{- if and (eq $mode "cache") (ne (dig "evict" "any" $settings) "any") }}
+  {{- fail "settings.evict must be any in mode cache" }}
+{{- end }}
 {{- if not (or $settings.memory (dig "limits" "memory" "" (.Values.resources | default dict))) }}
   {{- fail "set resources.limits.memory or settings.memory: otherwise the server takes half of the machine's memory" }}
 {{- end }}

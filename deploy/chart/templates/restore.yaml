@@ -45,7 +45,7 @@ spec:
             - --cluster=:6164
             - --advertise={{ $name }}-0.{{ include "weensydb.podDomain" . }}:6164
             - --cluster-key=/secrets/cluster/cluster.key
-            {{- include "weensydb.flags" (pick (.Values.settings | default dict) "memory" "max-item-size") | trim | nindent 12 }}
+            {{- include "weensydb.flags" (pick (.Values.settings | default dict) "memory" "max-item-size" "evict") | trim | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: cluster, mountPath: /secrets/cluster, readOnly: true}

@@ -36,6 +36,7 @@ func OpenOwned(path, magic, kind string) (Owned, error) {
 }
 
 func (o *Owned) claim(magic, kind string) error {
+	defer withoutReadAhead(o.File)()
 	start := make([]byte, len(magic))
 	_, err := o.ReadAt(start, 0)
 	if err != nil && err != io.EOF {
@@ -63,7 +64,7 @@ func unlessForbidden(err error) error {
 // isBlank reports whether f has only zeros. Its beginning is no proof: a disk image, for example, begins with zeros.
 func isBlank(f *os.File) (bool, error) {
 	const chunk = 1 << 20
-	defer withoutReadAhead(f)()
+	Evict(f) // see withoutReadAhead
 	data := make([]byte, chunk)
 	for at := int64(0); ; at += chunk {
 		var found bool

@@ -35,3 +35,24 @@ func TestOpenOwnedOfAnotherUser(t *testing.T) {
 	}
 	o.Close()
 }
+
+// Read-ahead would turn the unwritten extents into data, all of which would then be read.
+func TestOpenOwnedSkipsPreallocatedSpace(t *testing.T) {
+	f, err := os.Create(filepath.Join(t.TempDir(), "file"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	err = unix.Fallocate(int(f.Fd()), 0, 0, 16<<20)
+	if _, found := nextData(f, 0); err != nil || found {
+		t.Skip("the file system has no unwritten extents")
+	}
+	o, err := OpenOwned(f.Name(), "magic", "file")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer o.Close()
+	if at, found := nextData(f, 4<<20); found {
+		t.Errorf("byte %d has been read", at)
+	}
+}

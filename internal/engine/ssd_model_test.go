@@ -172,16 +172,16 @@ func TestCacheModel(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []struct {
 		name    string
-		size    int64
+		sizes   []int64
 		covered func(*counters.SSD) bool
 	}{
-		{"lossless", 40 << 20, func(s *counters.SSD) bool { return s.Relocated > 0 && s.Promoted > 0 }},
-		{"full", 4 << 20, func(s *counters.SSD) bool { return s.Evicted > 0 && s.Hits > 0 }},
-		{"faulty", 16 << 20, func(s *counters.SSD) bool { return s.Corrupt > 0 && s.ReadErrors > 0 && s.Relocated > 0 }},
+		{"lossless", []int64{28 << 20, 14 << 20}, func(s *counters.SSD) bool { return s.Relocated > 0 && s.Promoted > 0 }},
+		{"full", []int64{4 << 20, 1 << 20}, func(s *counters.SSD) bool { return s.Evicted > 0 && s.Hits > 0 }},
+		{"faulty", []int64{16 << 20}, func(s *counters.SSD) bool { return s.Corrupt > 0 && s.ReadErrors > 0 && s.Relocated > 0 }},
 	} {
 		for seed := range uint64(testutil.Size(1, 1, 20)) {
 			t.Run(fmt.Sprint(kind.name, seed), func(t *testing.T) {
-				c := newTestCache(t, kind.size)
+				c := newTestCache(t, kind.sizes...)
 				c.options.SSD.RegionSize = 1 << 20
 				if c.start(); kind.name == "faulty" {
 					c.inject(randomFaults(seed))

@@ -26,7 +26,7 @@ func (s *Store) place(size int) (*file, error) {
 		if size > f.regionSize {
 			continue
 		}
-		if f.writes.overdue || f.writes.slow && w.pending > 0 {
+		if f.writes.overdue || f.writes.slow && s.backlogged(w, size) {
 			err = os.ErrDeadlineExceeded
 			continue
 		}

@@ -2,6 +2,7 @@ package weensydb
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"weensydb/client"
@@ -16,7 +17,12 @@ func Fetch[T any](ctx context.Context, db Cache, key string, ttl time.Duration, 
 }
 
 // Recache executes one step of [Fetch]. Applications do not call it.
-func (db *DB) Recache(ctx context.Context, r recache.Request) (recache.Reply, error) {
+func (db *DB) Recache(ctx context.Context, r client.RecacheRequest) (client.RecacheReply, error) {
+	reply, err := db.recache(ctx, recache.Request(r))
+	return client.RecacheReply(reply), err
+}
+
+func (db *DB) recache(ctx context.Context, r recache.Request) (recache.Reply, error) {
 	c, now := newCall(r.Op.String(), store.Get, r.Key), db.host().Now()
 	defer c.free()
 	req, expiry := &c.Request, expiryIn(r.TTL, now)
@@ -29,15 +35,27 @@ func (db *DB) Recache(ctx context.Context, r recache.Request) (recache.Reply, er
 		req.Op, req.Value, req.Flags, req.Expiry = store.Set, r.Value, r.Flags, expiry
 	case recache.Reopen:
 		req.Op, req.Stale, req.Touch, req.Expiry = store.Delete, true, r.TTL != 0, expiry
+	case recache.Release:
+		req.Op = store.Append
 	}
-	if err := db.do(ctx, c); err != nil {
+	switch err := db.do(ctx, c); {
+	case err == nil:
+		return recacheReply(&c.Result), nil
+	case r.Op != recache.Claim, !errors.Is(err, ErrUnknownOutcome):
 		return recache.Reply{}, err
+	case c.Pending():
+		return recache.Reply{Late: recache.Deliver()}, err
+	default: // it was executed, but is not stable yet
+		return recache.Reply{Late: recache.Deliver(recacheReply(&c.Result))}, err
 	}
-	res, it := &c.Result, &c.Result.Item
+}
+
+func recacheReply(res *store.Result) recache.Reply {
+	it := &res.Item
 	reply := recache.Reply{Value: res.Value, Flags: it.Flags, CAS: it.CAS, TTL: -1}
 	reply.Won, reply.Lost, reply.Stale = res.WonNow, it.Won && !res.WonNow, it.Stale
 	if it.Expiry != store.Never {
 		reply.TTL = time.UnixMilli(it.Expiry).Sub(time.UnixMilli(res.Now))
 	}
-	return reply, nil
+	return reply
 }

@@ -93,7 +93,7 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 		case c.unsent:
 			continue
 		}
-		c.tried = true
+		c.tried, c.resent = true, true
 		// That all connections break together explains no more than so many failures.
 		if !cl.isFailover(c.err) && !c.once {
 			sent++

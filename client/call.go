@@ -75,6 +75,10 @@ type callMode struct {
 	// posted, unless it is zero, is when Client.post queued the first attempt.
 	posted time.Time
 
+	// abandoned, if set, is called when neither the caller nor a connection holds the call any more.
+	abandoned func()
+
+	resent  bool   // the reply to an earlier attempt was lost
 	once    bool   // it is a transaction with a request ID
 	single  bool   // that transaction wraps a single write
 	partial bool   // it has independent writes, and the caller repeats those that were not executed
@@ -110,6 +114,9 @@ const (
 func (c *call) release() {
 	if c.holders.Add(-1) > 0 {
 		return
+	}
+	if c.abandoned != nil {
+		c.abandoned()
 	}
 	select {
 	case <-c.done: // of a caller that did not wait

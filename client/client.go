@@ -62,7 +62,7 @@ func Open(c Config) (*Client, error) {
 	})
 	if err != nil {
 		cl.Close()
-		return nil, err
+		return nil, c.diagnose(context.Background(), err)
 	}
 	cl.startPool(first)
 	return cl, nil

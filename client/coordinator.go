@@ -56,7 +56,7 @@ func ask(ctx context.Context, db Coordinator, r *wire.Coordination) (Answer, err
 	if err := checkNames(r.Names); err != nil {
 		return Answer{}, err
 	}
-	longer, cancel := prolong(ctx)
+	longer, cancel := prolong(ctx, farewell)
 	defer cancel()
 	tried := false // an attempt was not answered
 	for retry := handshake.NewBackoff(firstRetry, maxPause); ; retry.Pause(ctx) {
@@ -92,10 +92,10 @@ func checkNames(names []string) error {
 // behind: a lock that nobody knows to hold, a message that nobody reads.
 const farewell = time.Second
 
-// prolong returns a context that ends a moment after ctx.
-func prolong(ctx context.Context) (context.Context, context.CancelFunc) {
+// prolong returns a context that ends d after ctx.
+func prolong(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() { time.AfterFunc(farewell, cancel) })
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(d, cancel) })
 	return longer, func() {
 		stop()
 		cancel()

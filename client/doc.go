@@ -64,6 +64,9 @@
 // connection share, pipeline.go the connection, tx.go and update.go transactions, and failover.go
 // the change of leader.
 //
+// fetch.go has Fetch, fetchclaim.go its wait for a value, and fetchsettle.go the end of a load. Package
+// internal/recache explains how its requests pass through a wrapper.
+//
 // A request that waits for a lock or a message gets its own connection (coordinate.go), because it
 // would block the requests behind it. Lock requests reuse it for a second (spare.go). The rest of
 // the code for locks and mailboxes (mutex.go, grant.go, election.go, mailbox.go) uses a

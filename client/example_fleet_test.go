@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"strings"
 
+	"weensydb"
 	"weensydb/client"
 )
 
@@ -17,4 +19,25 @@ func ExampleOpenFleet() {
 	defer fleet.Close()
 	items, err := fleet.GetMulti(ctx, "user:1", "user:2", "user:3")
 	fmt.Println(len(items), err)
+}
+
+func ExampleFleet_SetServers() {
+	// For a Kubernetes headless Service, "dns+cache.default.svc.cluster.local:11211" keeps the list up to date.
+	var addrs []string
+	for range 2 {
+		server, err := weensydb.Open(weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}})
+		if err != nil {
+			log.Fatal(err)
+		}
+		defer server.Close()
+		addrs = append(addrs, server.MemcacheAddr())
+	}
+	fleet, err := client.OpenFleet(client.Config{Addr: addrs[0]})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer fleet.Close()
+	err = fleet.SetServers(strings.Join(addrs, ","))
+	fmt.Println(len(fleet.Servers()), err)
+	// Output: 2 <nil>
 }

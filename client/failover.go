@@ -36,9 +36,12 @@ func (cl *Client) connect(ctx context.Context, room int) (n *conn, err error) {
 		n, err = cl.start(socket, addr, room)
 		return err
 	})
-	if link.Node == nil {
+	switch {
+	case link.Node == nil:
 		return nil, unavailableError{cl.config.explain(err)}
-	} else if err != nil {
+	case err != nil && cl.breaker != nil: // a fleet would take any other error for an outage, and miss
+		return nil, cl.config.diagnose(ctx, err)
+	case err != nil:
 		return nil, err
 	}
 	n.link = link

@@ -3,12 +3,10 @@ package client
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
-	"weensydb/internal/handshake"
-	"weensydb/internal/recache"
+	"weensydb/internal/hook"
 )
 
 // Fetch returns the value that is cached under key. If there is none, it calls load, and caches the
@@ -22,40 +20,56 @@ import (
 // the source first and delete the key afterwards, and the cache never keeps an outdated value.
 //
 // A value that cannot be stored, as in a full database, is returned without an error. An item that cannot
-// be decoded is an error, and is left in place. During a load, Get sees an empty item under key.
+// be decoded is an error, and is left in place; see [LoadIfUndecodable] and [LoadIfDown]. During a load,
+// Get sees an empty item under key.
+//
+// Fetch returns when ctx ends, or at most 20 ms later if it has called load, which must also respect
+// its context. If the cache does not answer in time, Fetch gives up its right to load in the background.
+//
+// db may be a wrapper or a fake: see [Cache].
 func Fetch[T any](ctx context.Context, db Cache, key string, ttl time.Duration, load func(context.Context) (T, error), options ...FetchOption) (T, error) {
 	f := fetcher{db: db, key: key, ttl: ttl, timeout: defaultLoadTimeout, marshal: json.Marshal, unmarshal: json.Unmarshal}
 	for _, option := range options {
 		option(&f)
 	}
 	var value, zero T
-	claim, err := f.claim(ctx)
-	if err != nil {
-		return zero, err
-	}
-	if !claim.Won {
-		if err := f.unmarshal(claim.Value, &value); err != nil {
-			return zero, &OpError{"Fetch", key, fmt.Errorf("decoding the cached value: %w", err)}
+	decode := func(data []byte) error {
+		value = zero // an earlier attempt may have filled a part
+		if err := f.unmarshal(data, &value); err != nil {
+			return &OpError{"Fetch", key, fmt.Errorf("decoding the cached value: %w", err)}
 		}
+		return nil
+	}
+	c, err := f.claim(ctx, decode)
+	switch {
+	case err != nil:
+		return zero, err
+	case !c.Won && f.isStale(c):
+		f.report(ctx, "FetchStale", nil)
+		return value, nil
+	case !c.Won:
+		f.report(ctx, "FetchHit", nil)
 		return value, nil
 	}
 
-	settled := claim.CAS == 0 // there is no placeholder to replace
-	defer func() {
-		if !settled {
-			f.release(ctx, claim)
+	var loaded *Item
+	defer func() { f.settle(ctx, c, loaded) }()
+	err = f.load(ctx, func(ctx context.Context) (err error) {
+		value, err = load(ctx)
+		return err
+	})
+	if err != nil {
+		if !f.staleIfError || !c.hasValue() || decode(c.Value) != nil {
+			return zero, err
 		}
-	}()
-	loading, cancel := context.WithTimeout(ctx, f.timeout)
-	defer cancel()
-	if value, err = load(loading); err != nil {
-		return zero, err
+		f.report(ctx, "FetchStale", nil)
+		return value, nil
 	}
 	data, err := f.marshal(&value)
 	if err != nil {
 		return zero, &OpError{"Fetch", key, fmt.Errorf("encoding the loaded value: %w", err)}
 	}
-	settled = settled || f.store(ctx, claim, data)
+	loaded = &Item{Key: key, Value: data, CAS: c.CAS}
 	return value, nil
 }
 
@@ -68,10 +82,18 @@ func WithCodec(marshal func(v any) ([]byte, error), unmarshal func(data []byte, 
 }
 
 // ServeStale keeps a value for d, rounded up to a second, after its TTL. In that time one caller reloads
-// it, and the others get the old value instead of waiting. If that caller's process dies, they get it
-// for the rest of d.
+// it, and the others get the old value instead of waiting. If that caller's process dies, each process
+// that has seen the reload last for longer than [LoadTimeout] may start another.
+//
+// With a fake, or a wrapper that changes keys other than by a prefix, one caller in each process reloads.
 func ServeStale(d time.Duration) FetchOption {
 	return func(f *fetcher) { f.stale = wholeSeconds(d) }
+}
+
+// StaleIfError returns the old value instead of the loader's error when a reload under [ServeStale]
+// fails. The value's life is not extended, and the next caller tries again.
+func StaleIfError() FetchOption {
+	return func(f *fetcher) { f.staleIfError = true }
 }
 
 // LoadTimeout limits the context that load receives. If the loader's process dies, a waiting caller takes
@@ -84,14 +106,35 @@ func LoadTimeout(d time.Duration) FetchOption {
 	}
 }
 
+// LoadIfDown calls the loader, without caching its result, if the cache fails or does not answer a request
+// within timeout. Every caller then loads, so the source must be able to bear that. [ErrKey], [ErrAuth] and
+// [ErrDenied] remain errors, as does a server without the meta protocol.
+//
+// Choose a timeout that leaves the loader enough of the context's time. With 0, a [Client] waits for
+// Config.Timeout. A [Fleet] needs no option to bypass a server that it knows to be down.
+func LoadIfDown(timeout time.Duration) FetchOption {
+	return func(f *fetcher) { f.loadIfDown, f.requestTimeout = true, timeout }
+}
+
+// LoadIfUndecodable deletes an item that cannot be decoded, and treats it as a miss.
+func LoadIfUndecodable() FetchOption {
+	return func(f *fetcher) { f.loadIfUndecodable = true }
+}
+
+// WithHook reports the outcome of a Fetch to h, which may also be the Config.Hook that sees its requests.
+// The operations are:
+//
+//   - FetchHit: a fresh value is returned from the cache, possibly after another caller's load.
+//   - FetchStale: an old value is returned, during another caller's reload or because of [StaleIfError].
+//   - FetchMiss: the loader runs. The operation lasts as long as the loader, and ends with its error.
+//   - FetchError: the cache could not be read or written, or an item could not be decoded, and Fetch
+//     does not return that error. The operation ends with it.
+func WithHook(h Hook) FetchOption {
+	return func(f *fetcher) { f.hook = h }
+}
+
 const (
 	defaultLoadTimeout = 10 * time.Second
-
-	// maxAwaitedLoads keeps the callers of a value that cannot be cached from loading one at a time.
-	maxAwaitedLoads = 3
-
-	// emptyValue is the flag that distinguishes an empty encoding from a placeholder.
-	emptyValue = 1 << 30
 
 	// century limits durations, so that their sums cannot overflow.
 	century = 100 * 365 * 24 * time.Hour
@@ -107,78 +150,29 @@ type fetcher struct {
 	db                  Cache
 	key                 string
 	ttl, stale, timeout time.Duration
+	requestTimeout      time.Duration // 0: none
 	marshal             func(any) ([]byte, error)
 	unmarshal           func([]byte, any) error
+	hook                Hook
+
+	loadIfDown, loadIfUndecodable, staleIfError bool
 }
 
-func isPlaceholder(r recache.Reply) bool {
-	return (r.Won || r.Lost) && len(r.Value) == 0 && r.Flags != emptyValue
-}
-
-// claim waits until there is a value, or this caller must load it.
-func (f *fetcher) claim(ctx context.Context) (recache.Reply, error) {
-	lease := wholeSeconds(f.timeout) + time.Second // memcached's clock can expire an item a second early
-	uncached, began := recache.Reply{Marks: recache.Marks{Won: true}}, time.Now()
-	loads, awaited := 0, uint64(0) // how many placeholders it has seen, and the token of the last
-	for retry := handshake.NewBackoff(firstRetry, maxRetry); ctx.Err() == nil; retry.Pause(ctx) {
-		r, err := f.ask(ctx, recache.Request{Op: recache.Claim, TTL: lease, Early: f.stale})
-		switch {
-		case errors.Is(err, ErrNoMemory), errors.Is(err, ErrNoDisk), errors.Is(err, ErrNotFound): // no placeholder could be stored
-			return uncached, nil
-		case err != nil:
-			return r, err
-		case r.Stale && (r.TTL < 0 || r.TTL > max(lease, f.stale)+time.Second):
-			// Another client has invalidated it. The winner may die, or be a plain Get, so limit its life.
-			_, err := f.ask(ctx, recache.Request{Op: recache.Reopen, CAS: r.CAS, TTL: lease})
-			if err != nil && !overtaken(err) {
-				return r, err
-			}
-		case r.Won || !isPlaceholder(r):
-			return r, nil
-		case r.CAS != awaited && loads == maxAwaitedLoads, time.Since(began)/maxAwaitedLoads > lease:
-			return uncached, nil
-		case r.CAS != awaited:
-			loads, awaited = loads+1, r.CAS
-		}
-	}
-	return recache.Reply{}, &OpError{"Fetch", f.key, ctx.Err()}
-}
-
-// overtaken reports whether a request has failed because the item was changed or deleted.
-func overtaken(err error) bool { return errors.Is(err, ErrExists) || errors.Is(err, ErrNotFound) }
-
-// store caches data, and reports whether the claim has ended.
-func (f *fetcher) store(ctx context.Context, claim recache.Reply, data []byte) bool {
-	r := recache.Request{Op: recache.Store, CAS: claim.CAS, Value: data, TTL: f.ttl}
-	if f.ttl > 0 {
-		r.TTL = min(f.ttl, century) + f.stale
-	}
-	if len(data) == 0 {
-		r.Flags = emptyValue
-	}
-	_, err := f.ask(ctx, r)
-	return err == nil || overtaken(err)
-}
-
-// release lets the next caller load.
-func (f *fetcher) release(ctx context.Context, claim recache.Reply) {
-	r := recache.Request{Op: recache.Reopen, CAS: claim.CAS}
-	if isPlaceholder(claim) {
-		r.Op, r.TTL = recache.Store, -1
-	}
-	f.ask(ctx, r) // after an error, the claim expires
-}
-
-// ask briefly outlasts ctx, because an abandoned claim would block the other callers until it expires.
-func (f *fetcher) ask(ctx context.Context, r recache.Request) (recache.Reply, error) {
-	if r.Key = f.key; ctx.Done() == nil {
-		return f.db.Recache(ctx, r)
-	}
-	longer, cancel := prolong(ctx)
+func (f *fetcher) load(ctx context.Context, load func(context.Context) error) (err error) {
+	defer hook.Start(ctx, f.hook, "FetchMiss", f.key).End(&err)
+	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
-	reply, err := f.db.Recache(longer, r)
-	if err != nil && longer.Err() != nil {
-		err = &OpError{"Fetch", f.key, ctx.Err()}
+	return load(ctx)
+}
+
+func (f *fetcher) report(ctx context.Context, op string, err error) {
+	hook.Start(ctx, f.hook, op, f.key).End(&err)
+}
+
+// limit applies the timeout of LoadIfDown.
+func (f *fetcher) limit(ctx context.Context) (context.Context, context.CancelFunc) {
+	if f.requestTimeout <= 0 {
+		return ctx, func() {}
 	}
-	return reply, err
+	return context.WithTimeout(ctx, f.requestTimeout)
 }

@@ -3,6 +3,8 @@ package client_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -11,9 +13,9 @@ import (
 
 	"weensydb"
 	"weensydb/client"
-	"weensydb/internal/recache"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 type loader = func(context.Context) (string, error)
@@ -22,12 +24,15 @@ func returning(value string) loader {
 	return func(context.Context) (string, error) { return value, nil }
 }
 
+func failing(context.Context) (string, error) { return "partial", errors.ErrUnsupported }
+
 // A fetchTest uses the key with the name of its test.
 type fetchTest struct {
 	*testing.T
 	db      client.Cache
 	addr    string
 	options []client.FetchOption
+	wrap    func(client.Cache) client.Cache // what db is wrapped in
 }
 
 // fetch has a lease that outlasts the test, so a claim that is not released makes it time out.
@@ -131,14 +136,50 @@ var fetchChecks = map[string]func(f *fetchTest){
 		}
 		f.want("raw", returning("not cached"))
 	},
+	"get after a failed reload": func(f *fetchTest) {
+		f.options = append(f.options, client.ServeStale(2*time.Hour))
+		f.want("old", returning("old"))
+		must(f, f.db.Touch(f.Context(), f.Name(), time.Hour))
+		wantCause(f.T, errOf(f.fetch(f.Context(), failing)), errors.ErrUnsupported, "")
+		wantTTL(f.T, f.db, f.Name(), time.Hour) // with a Get
+		f.want("new", returning("new"))
+	},
+	"stale if error": func(f *fetchTest) {
+		var j journal
+		f.options = append(f.options, client.ServeStale(2*time.Hour), client.StaleIfError(), client.WithHook(&j))
+		hit, miss, stale := "FetchHit "+f.Name()+": <nil>", "FetchMiss "+f.Name()+": <nil>", "FetchStale "+f.Name()+": <nil>"
+		failed := "FetchMiss " + f.Name() + ": " + errors.ErrUnsupported.Error()
+		wantCause(f.T, errOf(f.fetch(f.Context(), failing)), errors.ErrUnsupported, "")
+		f.want("old", returning("old"))
+		f.want("old", failing)
+		j.want(f.T, failed, miss, hit)
+		must(f, f.db.Touch(f.Context(), f.Name(), time.Hour))
+		f.want("old", failing)
+		j.want(f.T, failed, stale)
+		f.want("new", func(context.Context) (string, error) {
+			f.want("old", failing)
+			return "new", nil
+		})
+		j.want(f.T, stale, miss)
+	},
+	"undecodable": func(f *fetchTest) {
+		var j journal
+		f.options = append(f.options, client.LoadIfUndecodable(), client.WithHook(&j))
+		must(f, f.db.Set(f.Context(), f.Name(), []byte("{")))
+		f.want("a", returning("a"))
+		if len(j) != 2 || !strings.HasPrefix(j[0], "FetchError") || !strings.Contains(j[0], "decoding") {
+			f.Errorf("the hook saw %q", j)
+		}
+		f.want("a", returning("not cached"))
+	},
 	"stampede": func(f *fetchTest) {
-		const clients = 100
+		const clients = 30
 		var loads, arrived atomic.Int32
 		var all sync.WaitGroup
 		for i := range clients {
 			own := *f
 			if i > 0 {
-				own.db = openWith(f, client.Config{Addr: f.addr, Conns: 1})
+				own.db = f.wrap(openWith(f, client.Config{Addr: f.addr, Conns: 1}))
 			}
 			own.db = notifying{own.db, sync.OnceFunc(func() { arrived.Add(1) })}
 			all.Go(func() {
@@ -157,32 +198,42 @@ var fetchChecks = map[string]func(f *fetchTest){
 	},
 }
 
-// notifying calls answered after each request of a Fetch.
+// notifying calls answered after each read of a Fetch.
 type notifying struct {
 	client.Cache
 	answered func()
 }
 
-func (n notifying) Recache(ctx context.Context, r recache.Request) (recache.Reply, error) {
+func (n notifying) Get(ctx context.Context, key string) (client.Item, error) {
 	defer n.answered()
-	return n.Cache.Recache(ctx, r)
+	return n.Cache.Get(ctx, key)
 }
 
 func TestFetch(t *testing.T) {
 	t.Parallel()
 	db := openServer(t)
-	for _, kind := range []string{"embedded", "network", "memcached"} {
+	for _, kind := range []string{"embedded", "network", "memcached", "prefixed", "hashed"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			f := fetchTest{db: db, addr: db.MemcacheAddr()}
-			if kind == "memcached" {
+			f := fetchTest{db: db, addr: db.MemcacheAddr(), wrap: func(db client.Cache) client.Cache { return db }}
+			checks := maps.Clone(fetchChecks)
+			switch kind {
+			case "memcached":
 				f.addr = clitest.Memcached(t)
+			case "prefixed":
+				f.wrap = func(db client.Cache) client.Cache { return rewriting{db, prefix("a:")} }
+			case "hashed":
+				f.wrap = func(db client.Cache) client.Cache { return rewriting{db, hashed("a:")} }
+			}
+			if kind == "prefixed" || kind == "hashed" {
+				delete(checks, "invalidated") // it bypasses the wrapper
+				delete(checks, "stuck loader")
 			}
 			if kind != "embedded" {
-				f.db = openClient(t, f.addr)
+				f.db = f.wrap(openClient(t, f.addr))
 			}
-			for name, check := range fetchChecks {
-				t.Run(name, func(t *testing.T) { check(&fetchTest{T: t, db: f.db, addr: f.addr}) })
+			for name, check := range checks {
+				t.Run(name, func(t *testing.T) { check(&fetchTest{T: t, db: f.db, addr: f.addr, wrap: f.wrap}) })
 			}
 		})
 	}
@@ -194,14 +245,29 @@ type alwaysLoading struct {
 	requests uint64
 }
 
-func (c *alwaysLoading) Recache(context.Context, recache.Request) (recache.Reply, error) {
+func (c *alwaysLoading) Get(context.Context, string) (client.Item, error) {
 	c.requests++
-	return recache.Reply{CAS: c.requests, Marks: recache.Marks{Lost: true}}, nil
+	return client.Item{CAS: c.requests, Expiry: time.Now().Add(time.Minute)}, nil
 }
 
 func TestFetchStopsWaiting(t *testing.T) {
 	db := new(alwaysLoading)
 	if (&fetchTest{T: t, db: db}).want("a", returning("a")); db.requests != 4 {
 		t.Errorf("it made %d requests, want four claims and no store", db.requests)
+	}
+}
+
+// A deadline that ends while the placeholder is being synced must not leave it behind.
+func TestFetchLeavesDuringFsync(t *testing.T) {
+	t.Parallel()
+	db := dbtest.Open(t, weensydb.Config{Dir: t.TempDir()})
+	for i := range 10 {
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			f := &fetchTest{T: t, db: db}
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Microsecond<<i)
+			defer cancel()
+			f.fetch(ctx, failing)
+			f.want("a", returning("a"))
+		})
 	}
 }

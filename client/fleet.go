@@ -2,9 +2,11 @@ package client
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weensydb/internal/handshake"
@@ -16,11 +18,26 @@ import (
 //
 // A server is down from when it refuses connections or is silent for Config.Timeout until it answers a
 // background probe. Meanwhile, reads of its keys miss and writes fail with [ErrServerDown], both
-// without waiting. Keys never move to another server.
+// without waiting. Keys move to another server only when the members change: see [Fleet.SetServers].
 type Fleet struct {
+	config   *Config // for the servers, so it has no Hook
+	hook     Hook
+	resolver resolver
+
+	life    context.Context // ends with Close
+	end     context.CancelFunc
+	running sync.WaitGroup // follow, and retire for each removed server
+	members atomic.Pointer[membership]
+
+	mu        sync.Mutex // guards the rest, and orders changes of members and Close
+	entries   []fleetEntry
+	following bool // follow has been started
+}
+
+// A membership is the servers of a Fleet at one time. It is immutable.
+type membership struct {
 	ring    *ketama.Ring
-	servers []*Client // in the order of Config.Addr; they have no Hook
-	hook    Hook
+	servers []*Client
 }
 
 var _ Cache = (*Fleet)(nil)
@@ -32,61 +49,67 @@ const defaultFleetTimeout = time.Second
 // number for each, or is empty for equal shares. The other fields of c apply to every server, except
 // that Timeout defaults to 1 s and ExactlyOnce is not supported.
 //
+// An address "dns+NAME:PORT" stands for all IPv4 addresses of NAME, or else its IPv6 addresses, each with
+// that weight. TLS verifies NAME. The fleet looks it up every 5 s, which c.Hook sees as the operation
+// Resolve. A failed or empty answer changes nothing. Before the first answer, NAME is a server that is down.
+//
 // OpenFleet succeeds even if servers are down: use [Fleet.Ping] to require them. It returns ErrAuth
-// if a login or a certificate is rejected.
+// if a login or a certificate is rejected, and fails if a server or proxy lacks the meta protocol.
+// A server that does either later causes errors, not misses.
 func OpenFleet(c Config, weights ...int) (*Fleet, error) {
+	return openFleet(c, weights, resolver{handshake.LookupHost, resolveEvery})
+}
+
+func openFleet(c Config, weights []int, r resolver) (*Fleet, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
 	if c.ExactlyOnce {
 		return nil, errors.New("a fleet does not support Config.ExactlyOnce")
 	}
-	addrs := handshake.Split(c.Addr)
-	ring, err := ketama.New(addrs, weights)
-	if err != nil {
-		return nil, err
-	}
-	f := &Fleet{ring: ring, hook: c.Hook}
+	f := &Fleet{config: &c, hook: c.Hook, resolver: r}
+	f.life, f.end = context.WithCancel(context.Background())
+	f.members.Store(new(membership))
 	c.Timeout, c.Hook = cmp.Or(c.Timeout, defaultFleetTimeout), nil
-	for _, c.Addr = range addrs {
-		f.servers = append(f.servers, newClient(c.withDefaults()))
-	}
-	if err := f.each(func(_ int, cl *Client) error { return cl.joinFleet() }); err != nil {
+	if err := f.SetServers(c.Addr, weights...); err != nil {
 		f.Close()
 		return nil, err
 	}
 	return f, nil
 }
 
-// joinFleet starts a new Client with a breaker. It fails only if waiting for the server cannot help.
-func (cl *Client) joinFleet() error {
-	cl.breaker = &breaker{addr: cl.config.Addr, tripped: make(chan struct{}, 1)}
-	first, err := cl.connect(cl.life, inputRoom)
-	if isRejected(err) || errors.Is(err, errOld) {
-		return err
-	} else if err != nil {
-		cl.breaker.trip(err)
-	}
-	cl.startPool(first)
-	cl.lanes.Go(cl.probeWhileDown)
-	return nil
-}
-
 // Close closes the connections to all servers, as [Client.Close] does.
 func (f *Fleet) Close() error {
-	return f.each(func(_ int, cl *Client) error { return cl.Close() })
+	f.end()
+	f.mu.Lock() // waits for a change in progress; later ones fail
+	m := f.members.Load()
+	f.mu.Unlock()
+	defer f.running.Wait()
+	return each(m.servers, func(_ int, cl *Client) error { return cl.Close() })
 }
 
 // Server returns the address of the server that key belongs to.
 func (f *Fleet) Server(key string) string { return f.clientOf(key).config.Addr }
 
-func (f *Fleet) clientOf(key string) *Client { return f.servers[f.ring.Server(key)] }
+// Servers returns the addresses of the current members, including those that are down.
+func (f *Fleet) Servers() []string {
+	var addrs []string
+	for _, cl := range f.members.Load().servers {
+		addrs = append(addrs, cl.config.Addr)
+	}
+	return addrs
+}
+
+func (f *Fleet) clientOf(key string) *Client {
+	m := f.members.Load()
+	return m.servers[m.ring.Server(key)]
+}
 
 // each calls do for all servers in parallel, and joins the errors.
-func (f *Fleet) each(do func(server int, cl *Client) error) error {
-	errs := make([]error, len(f.servers))
+func each(servers []*Client, do func(server int, cl *Client) error) error {
+	errs := make([]error, len(servers))
 	var running sync.WaitGroup
-	for i, cl := range f.servers {
+	for i, cl := range servers {
 		running.Go(func() { errs[i] = do(i, cl) })
 	}
 	running.Wait()

@@ -183,3 +183,19 @@ func TestFleetRejectedLogin(t *testing.T) {
 	defer f.Close()
 	must(t, f.Set(t.Context(), "k", nil))
 }
+
+// A Delete during the load goes to the key's new server, so the old one must not get the value.
+func TestFleetKeyMovesDuringFetch(t *testing.T) {
+	t.Parallel()
+	first, second := startFleetServer(t, "127.0.0.1:0", nil).MemcacheAddr(), startFleetServer(t, "127.0.0.1:0", nil).MemcacheAddr()
+	fleet, _ := openFleet(t, first)
+	f := &fetchTest{T: t, db: fleet}
+	f.want("outdated", func(context.Context) (string, error) {
+		must(t, fleet.SetServers(second))
+		f.want("new", returning("new"))
+		return "outdated", nil
+	})
+	f.want("new", failing)
+	must(t, fleet.SetServers(first))
+	f.want("newer", returning("newer"))
+}

@@ -117,7 +117,7 @@ func TestFleetKeepsAServerThatReplies(t *testing.T) {
 	f, err := OpenFleet(Config{Addr: serveMuted(t, new(atomic.Bool)), Timeout: time.Hour})
 	must(t, err)
 	defer f.Close()
-	cl := f.servers[0]
+	cl := f.clientOf("k")
 	cl.breaker.heard.Store(int64(-time.Hour))
 	must(t, f.Ping(t.Context()))
 	if err := cl.late(); !strings.Contains(err.Error(), "Config.Timeout") || cl.breaker.err() != nil {

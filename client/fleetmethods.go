@@ -19,8 +19,9 @@ import (
 func (f *Fleet) GetMulti(ctx context.Context, keys ...string) (map[string]Item, error) {
 	var observed error
 	defer hook.Start(ctx, f.hook, "GetMulti", keys...).End(&observed)
-	groups := groupBy(keys, len(f.servers), f.ring.Server)
-	items, down, err := getGroups(ctx, groups, func(server int) *Client { return f.servers[server] })
+	m := f.members.Load()
+	groups := groupBy(keys, len(m.servers), m.ring.Server)
+	items, down, err := getGroups(ctx, groups, func(server int) *Client { return m.servers[server] })
 	if err != nil || down != nil && f.hook != nil {
 		observed = &OpError{"GetMulti", strings.Join(keys, " "), cmp.Or(err, down)}
 	}
@@ -55,8 +56,9 @@ func (f *Fleet) writeGroups(ctx context.Context, op string, keys []string, write
 			return &OpError{op, key, fmt.Errorf("%w: %w", ErrKey, err)}
 		}
 	}
-	groups := groupBy(keys, len(f.servers), f.ring.Server)
-	return f.each(func(server int, cl *Client) error {
+	m := f.members.Load()
+	groups := groupBy(keys, len(m.servers), m.ring.Server)
+	return each(m.servers, func(server int, cl *Client) error {
 		if len(groups[server]) == 0 {
 			return nil
 		}
@@ -67,12 +69,15 @@ func (f *Fleet) writeGroups(ctx context.Context, op string, keys []string, write
 // Ping checks that all servers answer. The error names each one that is down.
 func (f *Fleet) Ping(ctx context.Context) (err error) {
 	defer hook.Start(ctx, f.hook, "Ping").End(&err)
-	return f.each(func(_ int, cl *Client) error { return cl.Ping(ctx) })
+	return each(f.members.Load().servers, func(_ int, cl *Client) error { return cl.Ping(ctx) })
 }
 
 // Get is [Client.Get] on the key's server. If that is down, the error matches both ErrNotFound and
 // ErrServerDown.
 func (f *Fleet) Get(ctx context.Context, key string) (_ Item, err error) {
+	if route := recache.ClaimRoute(ctx, key); route != nil {
+		return claimAsGet(ctx, route, key, f.recacheOn(f.clientOf(key)))
+	}
 	defer hook.Start(ctx, f.hook, "Get", key).End(&err)
 	return missIfDown(f.clientOf(key).Get(ctx, key))
 }
@@ -103,6 +108,9 @@ func (f *Fleet) Replace(ctx context.Context, key string, value []byte, options .
 
 // CompareAndSwap is [Client.CompareAndSwap] on the key's server.
 func (f *Fleet) CompareAndSwap(ctx context.Context, item Item) (err error) {
+	if route := recache.StoreRoute(ctx, item.Key, item.CAS); route != nil {
+		return route.Store(ctx, item.Value, item.Flags, item.Expiry)
+	}
 	defer hook.Start(ctx, f.hook, "CompareAndSwap", item.Key).End(&err)
 	return f.clientOf(item.Key).CompareAndSwap(ctx, item)
 }
@@ -138,7 +146,18 @@ func (f *Fleet) Touch(ctx context.Context, key string, ttl time.Duration) (err e
 }
 
 // Recache executes one step of [Fetch]. Applications do not call it.
-func (f *Fleet) Recache(ctx context.Context, r recache.Request) (_ recache.Reply, err error) {
-	defer hook.Start(ctx, f.hook, r.Op.String(), r.Key).End(&err)
-	return missIfDown(f.clientOf(r.Key).Recache(ctx, r))
+func (f *Fleet) Recache(ctx context.Context, r RecacheRequest) (RecacheReply, error) {
+	reply, err := f.recacheOn(f.clientOf(r.Key))(ctx, recache.Request(r))
+	return RecacheReply(reply), err
+}
+
+// recacheOn keeps the steps of a Fetch on one server, because a CAS token means nothing to another.
+func (f *Fleet) recacheOn(cl *Client) recache.Executor {
+	return func(ctx context.Context, r recache.Request) (_ recache.Reply, err error) {
+		defer hook.Start(ctx, f.hook, r.Op.String(), r.Key).End(&err)
+		if r.Op == recache.Store && r.TTL >= 0 && f.clientOf(r.Key) != cl {
+			return recache.Reply{}, &OpError{r.Op.String(), r.Key, errKeyMoved}
+		}
+		return missIfDown(cl.recache(ctx, r))
+	}
 }

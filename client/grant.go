@@ -71,7 +71,7 @@ func (g *Grant) Unlock(ctx context.Context) error {
 	held := g.held.Err() == nil && time.Now().Before(g.Deadline())
 	g.over.Stop()
 	g.end()
-	longer, cancel := prolong(onlyIn(ctx, g.database))
+	longer, cancel := prolong(onlyIn(ctx, g.database), farewell)
 	defer cancel()
 	r := &wire.Coordination{Op: wire.Unlock, Names: g.names[:1], Number: g.fence}
 	_, err := g.db.Coordinate(longer, longer, r)

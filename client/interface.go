@@ -4,12 +4,16 @@ import (
 	"context"
 	"iter"
 	"time"
-
-	"weensydb/internal/recache"
 )
 
 // A Cache has the operations on independent items, which [*Client], [*Fleet] and *weensydb.DB share.
-// [Client] documents them. To wrap or fake one, embed the interface.
+// [Client] documents them. Other types may implement it, or wrap a Cache by embedding it.
+//
+// [Fetch] reads with Get, and writes with CompareAndSwap and Add, so it respects a wrapper that changes
+// keys or values in those methods. It never calls Recache, which may return [errors.ErrUnsupported].
+// A fake must keep the flags, the expiry and a CAS token of each item. A wrapper should pass its context on:
+// below it, the Get of a missing key that ends with Fetch's key also creates the placeholder for the load.
+// If its Get calls Fetch, it must pass the embedded Cache, not itself.
 type Cache interface {
 	Get(ctx context.Context, key string) (Item, error)
 	GetMulti(ctx context.Context, keys ...string) (map[string]Item, error)
@@ -25,7 +29,7 @@ type Cache interface {
 	IncrementOrAdd(ctx context.Context, key string, delta, initial uint64, ttl time.Duration) (uint64, error)
 	Decrement(ctx context.Context, key string, delta uint64) (uint64, error)
 	Touch(ctx context.Context, key string, ttl time.Duration) error
-	Recache(ctx context.Context, r recache.Request) (recache.Reply, error)
+	Recache(ctx context.Context, r RecacheRequest) (RecacheReply, error)
 	Ping(ctx context.Context) error
 	Close() error
 }
@@ -61,7 +65,8 @@ type Database interface {
 // retries. Both run in the caller's goroutine. op is the name of the method, and keys has its keys,
 // prefix or name. The iterators All and Watch are not reported.
 //
-// Helpers report each request that they make. For [Fetch], those are Fetch, FetchStore and FetchReopen.
+// Helpers report each request that they make. For [Fetch], those are Fetch, FetchStore and FetchReopen,
+// which it repeats in the background after a failure; [WithHook] adds its hits and misses.
 // For locks and mailboxes, they are the commands lock, renew, unlock, send, recv, take and ack.
 type Hook = interface {
 	Start(ctx context.Context, op string, keys []string) (end func(err error))

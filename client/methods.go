@@ -5,11 +5,15 @@ import (
 	"strconv"
 	"time"
 
+	"weensydb/internal/recache"
 	"weensydb/wire"
 )
 
 // Get returns the item stored under key, or ErrNotFound.
 func (cl *Client) Get(ctx context.Context, key string) (Item, error) {
+	if route := recache.ClaimRoute(ctx, key); route != nil {
+		return claimAsGet(ctx, route, key, cl.recache)
+	}
 	c := cl.newCall(wire.ReplyMetaValue)
 	defer c.release()
 	c.harmless = true
@@ -44,6 +48,9 @@ func (cl *Client) Replace(ctx context.Context, key string, value []byte, options
 // CompareAndSwap stores the value, flags and expiry of item if the stored item's CAS token equals
 // item.CAS. It returns ErrExists if the token differs, and ErrNotFound if the key does not exist.
 func (cl *Client) CompareAndSwap(ctx context.Context, item Item) error {
+	if route := recache.StoreRoute(ctx, item.Key, item.CAS); route != nil {
+		return route.Store(ctx, item.Value, item.Flags, item.Expiry)
+	}
 	p := Properties{Flags: item.Flags, Expiry: item.Expiry}
 	return cl.store(ctx, "CompareAndSwap", item.Key, item.Value, p, wire.Store{HasCompare: true, Compare: item.CAS})
 }

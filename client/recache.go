@@ -9,8 +9,25 @@ import (
 	"weensydb/wire"
 )
 
+// A RecacheRequest is the argument of Cache.Recache. Implementations of [Cache] only need its name.
+type RecacheRequest recache.Request
+
+// A RecacheReply is the result of Cache.Recache. Implementations of [Cache] only need its name.
+type RecacheReply recache.Reply
+
 // Recache executes one step of [Fetch]. Applications do not call it.
-func (cl *Client) Recache(ctx context.Context, r recache.Request) (recache.Reply, error) {
+func (cl *Client) Recache(ctx context.Context, r RecacheRequest) (RecacheReply, error) {
+	reply, err := cl.recache(ctx, recache.Request(r))
+	return RecacheReply(reply), err
+}
+
+// claimAsGet is a Get that Fetch has called.
+func claimAsGet(ctx context.Context, route *recache.Route, key string, execute recache.Executor) (Item, error) {
+	r, err := route.Claim(ctx, key, execute)
+	return Item{Key: key, Value: r.Value, Flags: r.Flags, CAS: r.CAS, Expiry: r.Expiry()}, err
+}
+
+func (cl *Client) recache(ctx context.Context, r recache.Request) (recache.Reply, error) {
 	if err := checkSize(r.Key, r.Value); err != nil {
 		return recache.Reply{}, &OpError{r.Op.String(), r.Key, err}
 	}
@@ -25,12 +42,38 @@ func (cl *Client) Recache(ctx context.Context, r recache.Request) (recache.Reply
 		c.request = protocol.AppendStore(c.request, r.Key, r.Value, wire.Store{HasCompare: true, Compare: r.CAS, Flags: r.Flags, Exptime: exptime})
 	case recache.Reopen:
 		c.request = protocol.AppendInvalidate(c.request, r.Key, r.CAS, exptime)
+	case recache.Release:
+		c.request = protocol.AppendStore(c.request, r.Key, nil, wire.Store{Mode: 'A', HasCompare: true, Compare: r.CAS})
 	}
-	if err := cl.ask(ctx, r.Op.String(), c, r.Key); err != nil {
-		return recache.Reply{}, err
+	err := cl.ask(ctx, r.Op.String(), c, r.Key)
+	switch {
+	case err == nil:
+		return c.recacheReply(), nil
+	case c.claims && c.tried:
+		return recache.Reply{Late: c.lateReply()}, err
 	}
-	a := &c.answers[0]
-	return recache.Reply{Value: a.value, Flags: a.flags, CAS: a.cas, TTL: time.Duration(min(a.ttl, maxAbsolute)) * time.Second, Marks: c.marks}, nil
+	return recache.Reply{}, err
+}
+
+func (c *call) recacheReply() recache.Reply {
+	a, marks := &c.answers[0], c.marks
+	if c.resent && marks.Lost {
+		// The winner may be the earlier attempt. If it is not, two callers load, and the first one stores.
+		marks.Won, marks.Lost = true, false
+	}
+	return recache.Reply{Value: a.value, Flags: a.flags, CAS: a.cas, TTL: time.Duration(min(a.ttl, maxAbsolute)) * time.Second, Marks: marks}
+}
+
+// lateReply returns Reply.Late for a Claim that its caller is about to release.
+func (c *call) lateReply() <-chan recache.Reply {
+	late := make(chan recache.Reply, 1)
+	c.abandoned = func() {
+		if len(c.answers) > 0 && c.answers[0].err == nil {
+			late <- c.recacheReply()
+		}
+		close(late)
+	}
+	return late
 }
 
 // marksOf returns the marks in the reply to a Claim.

@@ -1,14 +1,44 @@
 package client
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
+
+	"weensydb/internal/handshake"
 )
 
-// isRejected reports whether err is a failed login, a rejected certificate or a missing
-// permission. Repeating the request would not help.
-func isRejected(err error) bool { return errors.Is(err, ErrAuth) || errors.Is(err, ErrDenied) }
+// isRejected reports whether err is a failed login, a rejected certificate, a missing
+// permission or a server without the meta protocol. Repeating the request would not help.
+func isRejected(err error) bool {
+	_, incompatible := errors.AsType[incompatibleError](err)
+	return incompatible || errors.Is(err, ErrAuth) || errors.Is(err, ErrDenied)
+}
+
+// An incompatibleError is a server or proxy without the meta protocol.
+type incompatibleError struct{ error }
+
+func (e incompatibleError) Unwrap() error { return e.error }
+
+var errProxy = errors.New("the server closes the connection at a meta command, as twemproxy (nutcracker) does: " +
+	"this client requires the meta protocol, so list the servers behind the proxy in OpenFleet")
+
+// diagnose returns an incompatibleError if that is why a connection has failed with err, and otherwise err.
+func (c *Config) diagnose(ctx context.Context, err error) error {
+	if errors.Is(err, errOld) {
+		return incompatibleError{err}
+	}
+	if handshake.Closed(err) {
+		for _, addr := range handshake.Split(c.Addr) {
+			if c.handshake().IsClassicProxy(ctx, addr) {
+				return incompatibleError{fmt.Errorf("%s: %w", addr, errProxy)}
+			}
+		}
+	}
+	return err
+}
 
 // liveConns counts the shared connections that work.
 type liveConns struct {

@@ -89,6 +89,9 @@ func (c *Call) await(b Backend, w Waiter) (unknown bool, err error) {
 	return err != nil, err
 }
 
+// Pending reports whether Run has left c with the backend, so that c.Result must not be read.
+func (c *Call) Pending() bool { return c.pending }
+
 // Recycle drops the references that c holds, and reports whether it may be used for another
 // request. It may not if Run has left it with the backend.
 func (c *Call) Recycle() bool {

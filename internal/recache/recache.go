@@ -1,8 +1,11 @@
 // Package recache defines the requests that client.Fetch makes. They correspond to the recache flags of
-// memcached's meta commands.
+// memcached's meta commands. A [Route] carries them through the wrappers of a cache.
 package recache
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 // An Op is the kind of a Request.
 type Op uint8
@@ -16,10 +19,24 @@ const (
 	// Reopen marks the item stale if it still has the token CAS, so that the next Claim wins it.
 	// A TTL other than 0 replaces its expiry.
 	Reopen
+	// Release clears the marks of the item if it still has the token CAS, and keeps its value and expiry.
+	// Unlike after Reopen, a plain read cannot win the item.
+	Release
+)
+
+// Flags of empty items.
+const (
+	EmptyValue  = 1 << 30    // the item is a value whose encoding is empty
+	Placeholder = 0x2f657463 // the item is a placeholder that was stored with Add, and so has no marks
 )
 
 // String returns the name of the operation in errors and hooks.
-func (op Op) String() string { return [...]string{"Fetch", "FetchStore", "FetchReopen"}[op] }
+func (op Op) String() string {
+	return [...]string{"Fetch", "FetchStore", "FetchReopen", "FetchReopen"}[op]
+}
+
+// An Executor executes requests in one cache.
+type Executor func(context.Context, Request) (Reply, error)
 
 // A Request is one step of a Fetch.
 type Request struct {
@@ -29,6 +46,7 @@ type Request struct {
 	CAS        uint64
 	Value      []byte
 	Flags      uint32
+	ItemKey    string // from the Reply that CAS came with
 }
 
 // A Reply is the result of a Claim.
@@ -38,6 +56,37 @@ type Reply struct {
 	CAS   uint64
 	TTL   time.Duration // remaining; negative if the item never expires
 	Marks
+
+	// ItemKey is Item.Key if the item was read with Get. A wrapper may need it back in CompareAndSwap.
+	ItemKey string
+
+	// Late is set if the Claim has failed, but may have been executed. It delivers the reply when that
+	// arrives, or is closed without one if the reply is lost.
+	Late <-chan Reply
+}
+
+// IsPlaceholder reports whether the item only stands for a load in progress.
+func (r *Reply) IsPlaceholder() bool {
+	claimed := (r.Won || r.Lost) && r.Flags != EmptyValue
+	return len(r.Value) == 0 && (claimed || r.Flags == Placeholder)
+}
+
+// Expiry returns when the item expires, or the zero Time if it never does.
+func (r *Reply) Expiry() time.Time {
+	if r.TTL < 0 {
+		return time.Time{}
+	}
+	return time.Now().Add(r.TTL)
+}
+
+// Deliver returns a channel for Reply.Late that has the given reply, if there is one.
+func Deliver(replies ...Reply) <-chan Reply {
+	late := make(chan Reply, len(replies))
+	for _, r := range replies {
+		late <- r
+	}
+	close(late)
+	return late
 }
 
 // Marks are the flags W, Z and X of a meta reply.

@@ -1,0 +1,118 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"weensydb/internal/handshake"
+	"weensydb/internal/recache"
+)
+
+const (
+	// settleGrace is how long Fetch may outlast its context to end a claim. A responsive server then needs
+	// no work in the background, which the program's exit would cut short.
+	settleGrace = 20 * time.Millisecond
+
+	// releaseFor is how long a release is repeated in the background, with pauses of up to releasePause.
+	// A claim that outlasts it ends with its lease.
+	releaseFor   = time.Minute
+	releasePause = 250 * time.Millisecond
+)
+
+// settle ends a claim that this caller has won. It caches loaded, unless that is nil.
+func (f *fetcher) settle(ctx context.Context, c claim, loaded *Item) {
+	if !c.isCached() {
+		return
+	}
+	if c.hasValue() {
+		defer reloads.Forget(c.Key, c.CAS)
+	}
+	if ctx.Done() != nil {
+		longer, cancel := prolong(ctx, settleGrace)
+		defer cancel()
+		ctx = longer
+	}
+	ctx, cancel := f.limit(ctx)
+	defer cancel()
+	if loaded != nil && f.store(ctx, c, *loaded) {
+		return
+	}
+	if !isFinal(f.release(ctx, c)) {
+		f.abandon(ctx, c.Attempt)
+	}
+}
+
+// store caches item, and reports whether the claim has ended.
+func (f *fetcher) store(ctx context.Context, c claim, item Item) bool {
+	r := recache.Request{Op: recache.Store, Key: f.key, CAS: c.CAS, Value: item.Value, TTL: f.ttl}
+	if f.ttl > 0 {
+		r.TTL = min(f.ttl, century) + f.stale
+	}
+	if len(item.Value) == 0 {
+		r.Flags = recache.EmptyValue
+	}
+	var err error
+	reached := true
+	if c.routed {
+		item.Flags, item.Expiry = r.Flags, expiryAfter(r.TTL)
+		attempts := recache.RouteStore(ctx, r, c.Attempt, item.Expiry, func(ctx context.Context) { err = f.db.CompareAndSwap(ctx, item) })
+		reached = len(attempts) > 0 && (attempts[0].Err == nil || overtaken(attempts[0].Err))
+	} else {
+		err = c.send(ctx, r)
+	}
+	if err != nil && !overtaken(err) {
+		f.report(ctx, "FetchError", err)
+		return false
+	}
+	return reached
+}
+
+// release lets the next caller load.
+func (f *fetcher) release(ctx context.Context, c claim) error {
+	switch {
+	case c.IsPlaceholder():
+		return c.send(ctx, remove)
+	case c.Stale && !f.isDue(c): // without its mark, it would pass for fresh
+		return c.send(ctx, recache.Request{Op: recache.Reopen})
+	}
+	return c.send(ctx, recache.Request{Op: recache.Release})
+}
+
+// isFinal reports whether repeating a release that has returned err is pointless.
+func isFinal(err error) bool { return err == nil || errors.Is(err, ErrClosed) || isMisuse(err) }
+
+// abandon releases in the background whatever a has won, or may have.
+func (f *fetcher) abandon(ctx context.Context, a recache.Attempt) {
+	if a.Won || a.Late != nil {
+		go f.keepReleasing(context.WithoutCancel(ctx), claim{Attempt: a})
+	}
+}
+
+func (f *fetcher) keepReleasing(ctx context.Context, c claim) {
+	ctx, cancel := context.WithTimeout(ctx, releaseFor)
+	defer cancel()
+	known := true // c.Reply is valid
+	if c.Late != nil {
+		select {
+		case c.Reply, known = <-c.Late:
+		case <-ctx.Done():
+			return
+		}
+	}
+	for retry := handshake.NewBackoff(firstPause, releasePause); ctx.Err() == nil; retry.Pause(ctx) {
+		var err error
+		if !known {
+			// Whichever claim the item has now may be this one. If it is another, that load is not cached.
+			c.Reply, err = c.Execute(ctx, f.claimRequest(c.Key))
+			known = err == nil
+			c.Won = c.Won || c.Lost || c.IsPlaceholder()
+		}
+		if known && c.Won {
+			err = f.release(ctx, c)
+		}
+		if isFinal(err) || overtaken(err) {
+			return
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package client
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"sync/atomic"
+	"testing"
+
+	"weensydb/internal/recache"
+)
+
+// A Claim whose caller has left still learns whether it has won, or that this is unknown.
+func TestClaimAfterItsContext(t *testing.T) {
+	t.Parallel()
+	for _, answer := range []string{"VA 0 f0 c7 t11 W\r\n\r\n", "VA 0 f0 c7 t11 Z\r\n\r\n", ""} {
+		ctx, cancel := context.WithCancel(t.Context())
+		left := make(chan struct{})
+		cl := openTalk(t, greeted(func(in *bufio.Reader, out io.Writer) error {
+			if _, err := in.ReadString('\n'); err != nil {
+				return err
+			}
+			cancel()
+			<-left
+			_, err := io.WriteString(out, answer)
+			return err
+		}))
+		r, err := cl.recache(ctx, recache.Request{Op: recache.Claim, Key: "k"})
+		if close(left); !errors.Is(err, context.Canceled) || r.Late == nil {
+			t.Fatalf("got %+v, %v", r, err)
+		}
+		if late, known := <-r.Late; known != (answer != "") || known && (late.CAS != 7 || late.Won != (answer[15] == 'W')) {
+			t.Errorf("after %q, got %+v, %v", answer, late, known)
+		}
+	}
+}
+
+// After a broken connection, Fetch does not wait for the placeholder of its own first attempt.
+func TestClaimIsResent(t *testing.T) {
+	t.Parallel()
+	var broken atomic.Bool
+	cl := openTalk(t, greeted(func(in *bufio.Reader, out io.Writer) error {
+		if !broken.Swap(true) {
+			_, err := in.ReadString('\n')
+			return err
+		}
+		return eachLine(func(string) string { return "VA 0 f0 c7 t11 Z\r\n\r\n" })(in, out)
+	}))
+	for _, won := range []bool{true, false} {
+		if r, err := cl.recache(t.Context(), recache.Request{Op: recache.Claim, Key: "k"}); r.Won != won || err != nil {
+			t.Errorf("got %+v, %v, want Won to be %v", r, err, won)
+		}
+	}
+}

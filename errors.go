@@ -6,7 +6,7 @@ import (
 
 // Errors of operations, the same values as in package client. They arrive wrapped in an [OpError],
 // so test for them with [errors.Is]. A failed operation has changed nothing, except with
-// ErrUnknownOutcome, and with ErrNoMemory or ErrTooLarge in a cache.
+// ErrUnknownOutcome, and with ErrNoMemory or ErrTooLarge in a cache or a database that evicts.
 // SetMulti, DeleteMulti and DeletePrefix may also have changed some of their keys.
 var (
 	// ErrNotFound means that the key does not exist.

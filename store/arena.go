@@ -173,7 +173,7 @@ func (a *Arena) capacity() int {
 	return a.limit - a.reserve
 }
 
-// itemCapacity is capacity without the pages that are held, which no eviction frees.
+// itemCapacity is capacity with the debt, and without the held pages, which no eviction frees.
 func (a *Arena) itemCapacity() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -256,7 +256,7 @@ func (a *Arena) supply(n int) bool {
 }
 
 // exceed is supply for a follower, which cannot refuse a record. It keeps the reserve available
-// above the new usage, because nothing could be compacted otherwise.
+// above the new usage, because nothing could be compacted, or passed over by eviction, otherwise.
 func (a *Arena) exceed(n int) bool {
 	a.mu.Lock()
 	a.excess = max(0, a.used+a.held+n+a.reserve-a.limit)

@@ -27,12 +27,18 @@ func (a *Arena) setDebtLocked(debt int) {
 	a.debt = debt
 }
 
-// repay lowers the debt to n pages below the overdraft, and reports whether there was one. It has no
-// further effect until pages are freed.
-func (a *Arena) repay(n int) (inDebt bool) {
+func (a *Arena) inDebt() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	inDebt = a.debt > 0
-	a.setDebtLocked(min(a.debt, max(0, a.overdraftLocked()-n)))
-	return inDebt
+	return a.debt > 0
+}
+
+// repay lowers the debt by n pages that were freed. It ends the debt if the use is within the limit.
+func (a *Arena) repay(n int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.overdraftLocked() <= 0 {
+		n = a.debt
+	}
+	a.setDebtLocked(max(0, a.debt-n))
 }

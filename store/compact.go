@@ -31,13 +31,16 @@ func (s *stripe) empty(t *Table, id pageID) bool {
 	return false
 }
 
-// moveIfLive moves an item to the head of a chain if it is alive, and removes it if
-// it has expired or was flushed. It reports false if there was no memory.
+// moveIfLive moves an item to the head of a chain, or of the permanent chain if it belongs there. It
+// removes one that has expired or was flushed. It reports false if there was no memory.
 func (s *stripe) moveIfLive(t *Table, which int, v *view) bool {
 	_, tag := t.place(v.key)
 	slot, ok := s.slotOf(tag, v.loc)
 	if !ok || s.buryIfDead(t, slot, tag, v, t.clock.Load(), t.floor.Load()) {
 		return true
+	}
+	if t.eviction() == EvictExpiring && v.Expiry == Never {
+		which = permanent
 	}
 	if s.prepare(t, which, v.head, v.value.len(), false, moving) > 0 {
 		return false

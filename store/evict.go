@@ -16,16 +16,16 @@ const youngShare = 10
 // chainFor returns the chain that the new item of an effect is put in. An item
 // stays in the chain that its predecessor is in.
 func (t *Table) chainFor(s *stripe, tag uint32, cur *view, e *Effect) int {
-	switch {
-	case !t.evicts():
+	switch policy := t.eviction(); {
+	case policy == EvictNone && !t.evicting:
 		return old
-	case !t.evicting && !t.eviction().covers(e.Item.Expiry):
+	case policy == EvictExpiring && e.Item.Expiry == Never:
 		return permanent
 	case e.keepsStub():
 		return stubs
 	case cur != nil:
 		return t.sizeClass(e) + t.arena.chainOf(cur.loc)&old
-	case s.ghosts.has(tag):
+	case s.ghosts.has(tag), !e.insert: // one that is replayed or imported may have been read elsewhere
 		return t.sizeClass(e) + old
 	}
 	return t.sizeClass(e) + young

@@ -6,7 +6,7 @@ import "sync"
 //
 //   - The victims of a page are one record of Remove effects, which takes the four steps.
 //   - Items that the policy does not cover are in the permanent chain, so they are not examined again.
-//     Replay puts all items in the old chain, and eviction moves them when it meets them.
+//     A recovery, or an earlier policy, leaves them in the others; eviction and Sweep then move them.
 //   - An item is passed over while a prepared transaction holds its key, or its slot is not served.
 
 // sortingRounds is how many rounds of the stripes a request may spend on moving items to the
@@ -32,51 +32,56 @@ type evictor struct {
 
 var evictors = sync.Pool{New: func() any { return new(evictor) }}
 
-// evictFor frees memory until n pages can be taken. It returns OK if that is worth trying, NoMemory if
-// nothing can be evicted, or the status with which the log or a snapshot has refused an eviction. In
-// that case res is prepared for the wait. The caller holds no lock.
+// evictFor frees n pages, and as many again towards a debt. It returns OK, or NoMemory if too little
+// can be evicted, or else a status after which the request is repeated or refused as if the log had
+// given it, and then prepares res for that. The caller holds no lock.
 func (t *Table) evictFor(n int, res *Result) Status {
 	e := evictors.Get().(*evictor)
 	defer evictors.Put(e)
 	e.table, e.now, e.level = t, res.Now, evictHalf
-	if inDebt := t.arena.repay(n); inDebt {
+	inDebt := t.arena.inDebt()
+	if inDebt {
 		e.level = levels - 1 // a former follower may have much to compact
 	}
-	status := e.free(t.arena.shortage(n))
+	_, status := e.free(n)
 	res.RecordSize, res.Inserts = e.result.RecordSize, 0
+	if status == OK && inDebt {
+		freed, _ := e.free(n) // the request has its memory, whatever comes of this
+		t.arena.repay(max(0, freed))
+	}
 	e.table = nil
 	return status
 }
 
 // free goes round the stripes until it has freed n pages.
-func (e *evictor) free(n int) Status {
+func (e *evictor) free(n int) (freed int, status Status) {
 	t := e.table
 	sparing := sparingRounds + n/stripeCount
-	for round, idle, freed := 0, 0, 0; ; round++ {
+	for round, idle := 0, 0; ; round++ {
 		e.spare = round < sparing
 		e.removed, e.sorted, e.longest = false, false, 0
 		first := int(t.hand.Load() % stripeCount) // its own round: others move the hand too
 		for i := range stripeCount {
 			if freed >= n {
-				return OK
+				return freed, OK
 			}
 			t.hand.Add(1)
 			pages, status := e.step(&t.stripes[(first+i)%stripeCount])
-			if status != OK {
-				return status
-			}
 			freed += pages
+			if status != OK {
+				return freed, status
+			}
 		}
 		switch {
 		case freed >= n:
-			return OK
+			return freed, OK
 		case e.sorted && round >= sparing+sortingRounds:
-			e.result.RecordSize = 0
-			return LogBusy
+			e.result.RecordSize = 0 // the log has room for that, so the request only yields
+			return freed, LogBusy
 		case e.removed || e.sorted:
 			idle = 0
 		case e.longest == 0, idle > 2*e.longest: // an item is examined in the young chain and in the old
-			return NoMemory
+			return freed, NoMemory
 		case !e.spare:
 			idle++
 		}
@@ -200,3 +205,26 @@ func (e *evictor) deleteVictims(s *stripe, which int, floor uint64) Status {
 	e.removed = true
 	return OK
 }
+
+// sortPermanent moves items that the policy does not cover out of the oldest pages, so that no request
+// has to. Only the heads of the two chains may keep some.
+func (s *stripe) sortPermanent(t *Table) {
+	if t.eviction() != EvictExpiring {
+		return
+	}
+	chains := &s.log.chains
+	for range sortingPages {
+		unsorted := chains[young].live + chains[old].live - s.log.expiring
+		if unsorted <= 2*PageSize {
+			return
+		}
+		for _, which := range [...]int{young, old} {
+			if c := &chains[which]; c.tail != c.head {
+				s.empty(t, c.tail)
+			}
+		}
+	}
+}
+
+// sortingPages bounds how many pages of each chain one call of sortPermanent empties. A sweep then sorts about 25 MiB a second.
+const sortingPages = 16

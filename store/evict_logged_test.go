@@ -319,3 +319,47 @@ func TestEvictionHitsAsACache(t *testing.T) {
 		t.Errorf("%d hits in 100,000 gets, and %d in a cache", got, want)
 	}
 }
+
+// transact sets n items of 60 KiB at once, and repeats that while the log is busy.
+func (e *evictingTable) transact(n int) Status {
+	tx := &Transaction{Outcomes: make([]Outcome, n)}
+	for i := range n {
+		tx.Requests = append(tx.Requests, Request{Op: Set, Key: fmt.Append(nil, "tx", i), Value: evictingValue[:60<<10], Expiry: farExpiry})
+	}
+	for e.do(&Request{Op: Transact, Tx: tx}) == LogBusy {
+	}
+	return e.res.Status
+}
+
+// The write exceeds the reserve, each page has an item that must be moved, and the log interrupts it.
+func TestLargeWriteInDebt(t *testing.T) {
+	e := newEvictingTable(t, EvictNone)
+	e.SetMemory(2 * evictingMemory)
+	for i := 0; e.set(fmt.Sprint("key", i), 1000, []int64{Never, farExpiry, farExpiry}[i%3]) == OK; i++ {
+	}
+	e.SetMemory(evictingMemory)
+	e.SetEviction(EvictExpiring)
+	reservations := 0
+	e.log.refuse = func() Status {
+		if reservations++; reservations%150 == 0 {
+			return LogBusy
+		}
+		return OK
+	}
+	if status := e.transact(16); status != OK || e.Stats().Evictions > 3000 {
+		t.Errorf("a write of 1 MB has status %d, and has evicted %d items of 1 KB", status, e.Stats().Evictions)
+	}
+}
+
+func TestSweepSortsPermanentItems(t *testing.T) {
+	e := newEvictingTable(t, EvictAny)
+	e.SetMemory(2 * evictingMemory)
+	e.write("permanent", evictingMemory, Never)
+	e.SetEviction(EvictExpiring)
+	e.Sweep(evictingNow, Buckets, math.MaxInt)
+	for i := range e.stripes {
+		if chains := &e.stripes[i].log.chains; chains[young].live+chains[old].live > 2*PageSize {
+			t.Fatalf("stripe %d has the chains %+v", i, chains)
+		}
+	}
+}

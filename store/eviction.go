@@ -54,7 +54,7 @@ func (t *Table) SetEviction(policy Eviction) {
 		return
 	}
 	for i := range t.stripes {
-		t.arena.allowDebt(true) // a full Table needs the ghosts too
+		t.arena.allowDebt(true) // the ghosts of a full Table add to its debt
 		t.arena.grow(minReserve)
 		s := &t.stripes[i]
 		s.mu.Lock()

@@ -33,19 +33,31 @@ func (t *Table) findRoom(n, try int, res *Result) (claim, Status) {
 		}
 	}
 	if t.eviction() != EvictNone && try < evictTries {
-		if t.arena.grow(n) {
-			return adding, OK
-		}
-		if capacity := t.arena.itemCapacity(); n <= capacity { // or it would evict everything in vain
-			if status := t.evictFor(pagesToFree(n, try, capacity), res); status != NoMemory {
-				return adding, status
-			}
+		if status := t.findRoomByPolicy(n, try, res); status != NoMemory {
+			return adding, status
 		}
 	}
 	if try < roomTries && t.makeRoomWithin(n, res.Now, reclaimBudget(n)) {
 		return adding, OK
 	}
 	return adding, NoMemory
+}
+
+// findRoomByPolicy is findRoom for a Table that logs its evictions.
+func (t *Table) findRoomByPolicy(n, try int, res *Result) Status {
+	t.arena.exceed(0)
+	if t.arena.grow(n) {
+		return OK
+	}
+	capacity := t.arena.itemCapacity()
+	if n > capacity {
+		return NoMemory // without evicting everything in vain
+	}
+	short := t.arena.shortage(pagesToFree(n, try, capacity))
+	if short == 0 && try >= roomTries { // the system may have refused memory
+		short = n
+	}
+	return t.evictFor(short, res)
 }
 
 // pagesToFree returns how many pages to evict for. Other writers take what a request frees, so it
@@ -242,7 +254,7 @@ func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
 	if t.evicting && t.arena.shortage(0) > 0 { // the limit was lowered
 		t.makeRoom(0, now)
 	}
-	t.arena.repay(0)
+	t.arena.repay(0) // deletes or a flush may have ended a debt
 	return seen, dead
 }
 
@@ -321,6 +333,7 @@ func (s *stripe) tidy(t *Table) {
 			break
 		}
 	}
+	s.sortPermanent(t)
 	s.shrink(t)
 }
 

@@ -8,7 +8,7 @@ type Op uint8
 // beside it; Key is filled by all that name a key.
 const (
 	Nothing        Op = iota // a blank line of the dialect: no reply, no effect
-	Error                    // Err is the reply; with Drop, Key's old value goes under --cache
+	Error                    // Err is the reply; with Drop, Key's old value goes under --cache or --evict
 	Get                      // Keys after Key; CAS wanted: gets; Touch: gat, gats (Exptime)
 	Set                      // Flags Exptime Value
 	Add                      // as Set
@@ -97,7 +97,7 @@ type Request struct {
 	NoReply bool // classic noreply: no reply, not even an error's; meta q: see Meta
 	WantCAS bool // Get: gets, gats
 	Touch   bool // Get: gat, gats
-	Drop    bool // Error: it was a set or an ms, so under --cache the old value goes
+	Drop    bool // Error: it was a set or an ms, so under --cache or --evict the old value goes
 
 	Key     []byte // decoded, if it came as base64
 	Key2    []byte

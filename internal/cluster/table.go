@@ -103,6 +103,7 @@ func (w *tableWorker) load() replica.Result {
 	n.logger.Info("snapshot loaded", "index", checkpoint.Cursor.Index, "items", e.Stats().Items, "took", time.Since(began).Round(time.Millisecond).String())
 	w.mu.Lock()
 	w.engine, w.unfollow = e, e.Follow()
+	e.Table().SetEviction(w.eviction())
 	w.mu.Unlock()
 	w.offerCatalog()
 	if first {
@@ -181,15 +182,13 @@ func (w *tableWorker) stopLeading() {
 	w.setLeading(false)
 }
 
-// setLeading also sets the memory limit and the eviction policy. A leader admits only what every member can hold.
+// setLeading also sets the memory limit. A leader admits only what every member can hold.
 func (w *tableWorker) setLeading(leading bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.leading = leading; leading {
 		w.engine.SetMemory(w.memory.Load())
-		w.engine.Table().SetEviction(w.eviction())
 	} else {
-		w.engine.Table().SetEviction(store.EvictNone)
 		w.engine.SetMemory(w.node.config.Engine.Memory)
 	}
 }
@@ -209,7 +208,7 @@ func (w *tableWorker) setMemory(limit int64) {
 
 func (w *tableWorker) eviction() store.Eviction { return store.Eviction(w.policy.Load()) }
 
-// setEviction follows a change of membership.
+// setEviction follows a change of membership. A follower never evicts, but lays out its items by the policy.
 func (w *tableWorker) setEviction(policy store.Eviction) {
 	if w.policy.Swap(uint32(policy)) == uint32(policy) {
 		return
@@ -217,7 +216,7 @@ func (w *tableWorker) setEviction(policy store.Eviction) {
 	w.node.logger.Info("the eviction policy has changed", "policy", policy.String())
 	w.mu.RLock()
 	defer w.mu.RUnlock()
-	if w.leading {
+	if w.engine != nil {
 		w.engine.Table().SetEviction(policy)
 	}
 }
@@ -231,7 +230,7 @@ func (w *tableWorker) stats() (store.Stats, int64) {
 	}
 	stats := w.engine.Stats()
 	if !w.leading { // its limit is raised, and does not bind
-		stats.Limit, stats.Eviction = w.memory.Load(), w.eviction()
+		stats.Limit = w.memory.Load()
 		stats.Free = max(0, engine.ItemsMemory(stats.Limit, w.node.config.Engine.MaxItemSize)-stats.Bytes)
 	}
 	return stats, w.engine.Table().Clock(0)

@@ -293,19 +293,24 @@ func (c *coordinator) checkRoom(id int) error {
 	if err != nil {
 		return err
 	}
-	var needed, room, most int64
+	var needed, room, most, largest, evictable int64
 	for _, l := range loads {
 		if l.ID == id || l.State == Leaving {
 			share := float64(l.permanent()) / float64(max(1, l.bytes))
 			needed += l.permanent() + int64(share*float64(movedOverhead*l.items))
+			evictable += l.evictable
 		} else {
 			room, most = room+l.room(), max(most, l.room())
 		}
 	}
+	for _, s := range c.tidy(c.catalog.Find(id)).sizes {
+		largest = max(largest, s.bytes)
+	}
+	needed += min(evictable, largest) // no item of a slot is evicted while it moves
 	if needed > room {
 		return fmt.Errorf("the other shards cannot hold the data of shard %d: it needs %d MiB, and they have room for %d MiB", id, needed>>20+1, room>>20)
 	}
-	if slices.ContainsFunc(c.tidy(c.catalog.Find(id)).sizes, func(s size) bool { return s.bytes > most }) {
+	if largest > most {
 		return errors.New("the other shards cannot hold the data: one tag is larger than the free memory of each")
 	}
 	return nil

@@ -84,6 +84,9 @@ func TestQuick(t *testing.T) {
 		quick(t, programs.WeensyDB, []string{"-durable", "-valkey", "redis-server", "-only", "capacity,light"},
 			`\| single node \| WeensyDB \| `+positive, `writes \| single node \| Valkey \| `+positive)
 	})
+	t.Run("hitratio", func(t *testing.T) {
+		quick(t, programs.WeensyDB, []string{"-hitratio", "-memory", "16M"}, `\| at the end \| `+positive+` \| `+positive+` \| \+0\.00`, `After 0 requests,`)
+	})
 	t.Run("recovery", func(t *testing.T) {
 		quick(t, programs.WeensyDB, []string{"-only", "catch-up,failover"},
 			`catches up \| `+positive+` \| `+positive, `\| new node \| `+positive, `acknowledged write \| `+positive)

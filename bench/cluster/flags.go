@@ -29,6 +29,7 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	flags.BoolVar(&b.rpc, "rpc", false, "compare the RPC API of a single node with a single etcd")
 	flags.BoolVar(&b.shards, "shards", false, "compare three shards with one and with etcd (-only scaling), and measure moves (-only moves)")
 	flags.BoolVar(&b.single, "single", false, "compare with a single durable WeensyDB node instead of etcd")
+	flags.BoolVar(&b.hitRatio, "hitratio", false, "compare the hit ratio of a cluster with --evict any with that of --cache, and kill the leader; -memory defaults to 32M")
 	flags.BoolVar(&b.latency, "latency", false, "measure independent clients; -only takes capacity, light and heavy, each also with -follower")
 	flags.BoolVar(&b.durable, "durable", false, "like -latency, for writes to a single node beside Valkey; the heavy load is half of the capacity")
 	flags.StringVar(&b.programs.Valkey, "valkey", "valkey-server", "the Valkey `program` of -durable")
@@ -52,16 +53,21 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	flags.StringVar(&b.profiles, "profile", "", "write CPU profiles of the WeensyDB nodes and the callers, for each row and round, to this `directory`")
 	flags.StringVar(&b.jsonFile, "json", "", "also write the tables and each round of the comparison to this `file`, as JSON")
 	verbose := flags.Bool("verbose", false, "copy the logs of the nodes to standard error")
-	quick := flags.Bool("quick", false, "run one short round with little data, to check that the benchmark works")
+	flags.BoolVar(&b.quick, "quick", false, "run one short round with little data, to check that the benchmark works")
 	flags.Parse(args)
+	given := map[string]bool{}
+	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
 	if *verbose {
 		b.logs = progress
 	}
 	b.latency = b.latency || b.durable
 	if b.latency {
-		b.setLatencyDefaults(flags)
+		b.setLatencyDefaults(given)
 	}
-	if *quick {
+	if b.hitRatio && !given["memory"] {
+		b.programs.Memory = "32M"
+	}
+	if b.quick {
 		b.plan = load.Plan{Length: 10 * time.Millisecond, Rounds: 1}
 		b.callers, b.connections, b.data.keys, b.megabytes, b.kills = 4, 2, 100, 1, 1
 	}
@@ -82,8 +88,8 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 		return nil, errors.New("-writes must be from 0 to 1")
 	case !isRate(b.lightRate) || !isRate(cmp.Or(b.heavyRate, 1)):
 		return nil, fmt.Errorf("-light and -heavy must be from 1 to %d", maxRate)
-	case count(b.rpc, b.shards, b.single, b.latency) > 1:
-		return nil, errors.New("-rpc, -shards, -single and -latency or -durable exclude each other")
+	case count(b.rpc, b.shards, b.single, b.hitRatio, b.latency) > 1:
+		return nil, errors.New("-rpc, -shards, -single, -hitratio and -latency or -durable exclude each other")
 	case b.rtt > 0 && (b.rpc || b.durable):
 		return nil, errors.New("-rtt does not apply to the single servers of -rpc and -durable")
 	case b.single && b.baseline != "":
@@ -110,9 +116,7 @@ func count(conditions ...bool) (n int) {
 }
 
 // setLatencyDefaults changes the defaults that differ with -latency.
-func (b *benchmark) setLatencyDefaults(flags *flag.FlagSet) {
-	given := map[string]bool{}
-	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
+func (b *benchmark) setLatencyDefaults(given map[string]bool) {
 	if !given["time"] {
 		b.plan.Length = 800 * time.Millisecond
 	}
@@ -141,6 +145,9 @@ func (b *benchmark) setLatencyDefaults(flags *flag.FlagSet) {
 func (b *benchmark) partNames() (names []string) {
 	if b.shards {
 		return []string{"scaling", "moves"}
+	}
+	if b.hitRatio {
+		return nil
 	}
 	for _, r := range b.knownRows() {
 		names = append(names, r.name())

@@ -9,6 +9,7 @@
 // -shards it compares three shards with one. With -baseline, another build replaces etcd.
 // With -latency it measures independent clients at fixed rates, and -durable does so for a single
 // node beside Valkey. -rtt and -fsync add a delay between the nodes and a slow disk to any of these.
+// With -hitratio it compares the hit ratio of a cluster that evicts with that of a cache.
 // All nodes and the callers run on this machine and share its CPUs and one disk.
 package main
 
@@ -56,6 +57,7 @@ type benchmark struct {
 	latency, single     bool
 	durable, withValkey bool
 	leaseReads          bool
+	hitRatio, quick     bool
 
 	writes, lightWrites  float64 // share of the operations of -latency
 	lightRate, heavyRate float64 // arrivals per second
@@ -132,6 +134,9 @@ func (b *benchmark) measureParts(ctx context.Context) error {
 	defer unmount()
 	if b.latency {
 		return b.measureLatency(ctx)
+	}
+	if b.hitRatio {
+		return b.measureHitRatio(ctx)
 	}
 	if len(b.rows) > 0 {
 		if err := b.compare(ctx); err != nil {

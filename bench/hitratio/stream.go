@@ -5,7 +5,8 @@ package main
 import (
 	"math"
 	"math/rand/v2"
-	"sort"
+
+	"weensydb/bench/rival"
 )
 
 // A workload says which keys are asked for. Keys are numbers; their values'
@@ -31,21 +32,8 @@ const (
 	wonderBase = 1 << 33
 )
 
-// skew is the exponent of the Zipf distribution, that of YCSB.
-const skew = 0.99
-
 // zipf draws from four times as many keys as fit.
-func zipf(r *rand.Rand, fit, _ int) func() uint64 {
-	sums := make([]float64, 4*fit) // of the weights of all keys up to this one
-	sum := 0.0
-	for i := range sums {
-		sum += math.Pow(float64(i+1), -skew)
-		sums[i] = sum
-	}
-	return func() uint64 {
-		return uint64(min(sort.SearchFloat64s(sums, r.Float64()*sum), len(sums)-1))
-	}
-}
+func zipf(r *rand.Rand, fit, _ int) func() uint64 { return rival.Zipf(r, 4*fit) }
 
 // zipfScans interrupts zipf: after as many requests as fit come half as many,
 // in order, to keys that no scan had before.

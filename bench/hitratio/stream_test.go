@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"weensydb/bench/rival"
 )
 
 const (
@@ -44,10 +46,10 @@ func TestZipf(t *testing.T) {
 	}
 	sum := 0.0
 	for i := range counts {
-		sum += math.Pow(float64(i+1), -skew)
+		sum += math.Pow(float64(i+1), -rival.ZipfSkew)
 	}
 	for _, i := range []int{0, 1, 9, 99} {
-		want := n * math.Pow(float64(i+1), -skew) / sum
+		want := n * math.Pow(float64(i+1), -rival.ZipfSkew) / sum
 		if math.Abs(counts[i]-want) > 5*math.Sqrt(want) {
 			t.Errorf("key %d: drawn %v times, want about %.0f", i, counts[i], want)
 		}

@@ -27,7 +27,12 @@ func Connect[K any](s *Server, timeout time.Duration, appendKey func([]byte, K) 
 	if err != nil {
 		return nil, err
 	}
-	return &Client[K]{conn: conn, in: bufio.NewReaderSize(conn, 1<<20), appendKey: appendKey}, nil
+	return NewClient(conn, appendKey), nil
+}
+
+// NewClient returns a client on an open connection.
+func NewClient[K any](conn net.Conn, appendKey func([]byte, K) []byte) *Client[K] {
+	return &Client[K]{conn: conn, in: bufio.NewReaderSize(conn, 1<<20), appendKey: appendKey}
 }
 
 // Close closes the connection.

@@ -89,29 +89,31 @@ func TestServeConvertedDirectory(t *testing.T) {
 	dir, key, peer := t.TempDir(), filepath.Join(t.TempDir(), "key"), testutil.ReserveAddr(t)
 	peer = strings.Replace(peer, "127.0.0.1", "localhost", 1)
 	flags := " --cluster " + peer + " --cluster-key " + key
-	create := "cluster init --dir " + dir + flags + " --max-item-size 2MiB"
+	create := "cluster init --dir " + dir + flags + " --max-item-size 2MiB --evict any"
 	member := "--dir " + dir + flags + " --max-item-size 2MiB"
 	expect(t, "cluster init --dir "+t.TempDir()+flags, exit.CodeOK, ``) // for the key
 	expectRefusal(t, member, "add --join", "--bootstrap")
 
-	single := startServer(t, "--dir "+dir)
+	single := startServer(t, "--evict expiring --dir "+dir)
 	expect(t, "set k v --server "+single.Expect(`^  memcache +(.*)$`), exit.CodeOK, `STORED`)
+	single.Expect(`^  evict +expiring: `)
 	expect(t, create, exit.CodeRefused, `in use by a server: stop it first`)
 	single.Signal(syscall.SIGTERM)
 	single.Exit()
-	expectRefusal(t, member, "the data of a single node", "'weensydb "+create+"'")
+	expectRefusal(t, member+" --evict any", "the data of a single node", "'weensydb "+create+"'")
 
 	expect(t, create, exit.CodeOK, "\n  weensydb serve "+regexp.QuoteMeta(member)+"\n")
 	expectRefusal(t, "--dir "+dir, "'weensydb serve --cluster")
 	expectRefusal(t, "--dir "+dir+flags, "--max-item-size: ", "2MiB")
 
-	node := startServer(t, member+" --http 127.0.0.1:0 --log-format json")
-	var banner struct{ Memcache, HTTP, Cluster string }
+	node := startServer(t, member+" --evict expiring --http 127.0.0.1:0 --log-format json")
+	var banner struct{ Memcache, HTTP, Cluster, Evict string }
 	check(t, json.Unmarshal([]byte(node.Expect(`.*"msg":"started".*`)), &banner))
-	if banner.Cluster != "node 1 at "+peer {
+	if banner.Cluster != "node 1 at "+peer || !strings.HasPrefix(banner.Evict, "by the cluster's policy") {
 		t.Errorf("%+v", banner)
 	}
 	expect(t, "cluster status --wait 1 --json"+flags, exit.CodeOK, `"nodes":\[\{"id":1,"address":"`+peer+`","role":"leader"`)
+	expect(t, "cluster status"+flags, exit.CodeOK, `(?s), evict any: .*--evict expiring has no effect`)
 	expect(t, "get k --server "+banner.Memcache, exit.CodeOK, `^v$`)
 	if ready := fetch(t, "http://"+banner.HTTP+"/readyz"); ready != "ok\n" {
 		t.Errorf("/readyz: %s", ready)

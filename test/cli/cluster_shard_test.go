@@ -23,7 +23,7 @@ func wantShardCommand(t *testing.T, c *clustertest.Cluster, m *clustertest.Membe
 
 func TestAbandonFirstShard(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartSharded(t, 2, 1, func(c *weensydb.Config) { c.MaxItemSize = 2 << 20 })
+	c := clustertest.StartSharded(t, 2, 1, func(c *weensydb.Config) { c.MaxItemSize, c.Evict = 2<<20, weensydb.EvictExpiring })
 	first, second, key := c.Members[0], c.Members[1], c.KeyOn(1, "k")
 	clitest.Succeed(t, "", "set", key, "v", "--server", second.Config.Memcache[0])
 	wantShardCommand(t, c, second, exit.CodeRefused, "not being removed", "remove", "1", "--cancel")
@@ -40,7 +40,9 @@ func TestAbandonFirstShard(t *testing.T) {
 	wantShardCommand(t, c, second, exit.CodeRefused, "stop it first", append(abandon, first.Config.Dir, "--force", "--advertise", second.Peer)...)
 	wantShardCommand(t, c, second, exit.CodeOK, "and all locks", append(abandon, first.Config.Dir, "--force")...)
 	first.Start()
-	c.AwaitBalance()
+	if policy := c.AwaitBalance().Eviction; policy.String() != "expiring" {
+		t.Errorf("the new shard 0 has the eviction policy %v", policy)
+	}
 	testutil.Talk(t, testutil.Dial(t, first.Config.Memcache[0]), "mg "+key+" v\r\n", "VA 1\r\nv\r\n")
 }
 

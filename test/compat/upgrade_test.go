@@ -136,6 +136,12 @@ func (m *mixedCluster) roll(program string) {
 func (m *mixedCluster) switchTooEarly() {
 	m.admin(current, m.nodes[1], "upgrade")
 	m.admin(m.released, m.nodes[0], "upgrade")
+	for _, n := range m.nodes[:2] {
+		o := clitest.Invoke(m.t, "", "cluster", "evict", "any", "--cluster", n.peer, "--cluster-key", m.key)
+		if o.Code == 0 || !strings.Contains(o.Stderr, "cluster upgrade") {
+			m.t.Errorf("cluster evict before the switch: %+v", o)
+		}
+	}
 }
 
 // leadReleasedNodes uses features of the leader that its followers may lack.
@@ -161,6 +167,7 @@ func (m *mixedCluster) switchFormat(format int) {
 	}
 	m.admin(current, last, "upgrade")
 	testutil.Eventually(t, "the last node has switched", func() bool { return m.status().Version == group.MaxVersion })
+	m.admin(current, last, "evict", "expiring")
 	m.stop(last)
 	refused := clitest.StartAs(t, exec.Command(m.released, last.args...))
 	if code, output := refused.Exit(); code <= 0 || !strings.Contains(output, "format version") {

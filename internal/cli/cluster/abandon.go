@@ -15,6 +15,7 @@ import (
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/slot"
 	"weensydb/internal/textio"
+	"weensydb/store"
 )
 
 type shardAbandonCommand struct {
@@ -58,7 +59,7 @@ func (c *shardAbandonCommand) Run(s *session.Session) error {
 		case !c.Force:
 			return exit.Refused("giving up shard %d would lose %s; to accept that, repeat the command with --force", c.N, loss)
 		case c.N == 0:
-			return c.replaceFirst(ctx, s, admin, status.Version, loss)
+			return c.replaceFirst(ctx, s, admin, status, loss)
 		}
 		return s.Say(fmt.Sprintf("gave up shard %d, and lost %s", c.N, loss), admin.AbandonShard(ctx, c.N))
 	})
@@ -106,13 +107,27 @@ func (c *shardAbandonCommand) loss(slots int) string {
 	return loss
 }
 
-func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Session, admin cluster.Admin, format int, loss string) error {
+// commonEviction returns the policy of the available shards, or none if they differ.
+func commonEviction(shards []cluster.ShardStatus) store.Eviction {
+	var policies []store.Eviction
+	for _, s := range shards {
+		if s.Available {
+			policies = append(policies, s.Eviction)
+		}
+	}
+	if policies = slices.Compact(policies); len(policies) != 1 {
+		return store.EvictNone
+	}
+	return policies[0]
+}
+
+func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Session, admin cluster.Admin, status cluster.Status, loss string) error {
 	d := Directory{Dir: c.Dir, Memory: c.Memory}
 	o, err := d.options(s, "")
 	if err := misused(err); err != nil {
 		return err
 	}
-	o.Version = format
+	o.Version, o.Eviction = status.Version, commonEviction(status.Shards)
 	living, err := admin.Catalog(ctx)
 	if err != nil {
 		return err

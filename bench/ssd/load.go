@@ -81,7 +81,7 @@ func (o *options) compareLoad(ctx context.Context, w workload, out io.Writer) er
 			return fmt.Errorf("%s: %w", r.Name, err)
 		}
 		if o.stats {
-			defer d.printStats(out)
+			defer d.clients[0].printStats(out, r.Name)
 		}
 		turns = append(turns, rival.Turn{On: d.server, Measure: func(ctx context.Context, _ int) ([]load.Result, error) {
 			if err := d.round(ctx, &columns[i]); err != nil {
@@ -232,9 +232,9 @@ func (d *driver) usage() (usage, error) {
 	return usage{cpu, time.Duration(d.evictor.cpu.Load()), device, stats["get_extstore"] - stats["miss_from_extstore"]}, errors.Join(ioErr, cpuErr, err)
 }
 
-func (d *driver) printStats(out io.Writer) {
-	stats, _ := d.clients[0].Stats() // the round has reported a broken connection
-	fmt.Fprint(out, d.server.Name, ":")
+func (c *client) printStats(out io.Writer, server string) {
+	stats, _ := c.Stats() // the round has reported a broken connection
+	fmt.Fprint(out, server, ":")
 	for _, name := range slices.Sorted(maps.Keys(stats)) {
 		if strings.Contains(name, "extstore") || name == "evictions" || name == "curr_items" {
 			fmt.Fprintf(out, " %s=%.0f", name, stats[name])

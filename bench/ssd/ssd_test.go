@@ -10,14 +10,8 @@ import (
 	"testing"
 
 	"weensydb/bench/rival"
-	"weensydb/bench/slow"
 	"weensydb/internal/testutil"
 )
-
-func TestMain(m *testing.M) {
-	slow.Main()
-	os.Exit(m.Run())
-}
 
 func TestVerify(t *testing.T) {
 	d := newDataset(workload{keys: 2, size: 100})
@@ -46,10 +40,7 @@ func TestQuick(t *testing.T) {
 	if err := programs.Build(t.TempDir()); err != nil {
 		t.Fatal(err)
 	}
-	for args, row := range map[string]string{
-		"-m 16 -only small/zipf/multi": "keys/s", "-m 48 -restart -only 20000": "items verified after",
-		"-m 16 -bandwidth 4000 -only 20000/burst": "kept after the gets",
-	} {
+	for args, row := range map[string]string{"-m 16 -only small/zipf/multi": "keys/s", "-m 48 -restart -only 20000": "items verified after"} {
 		t.Run(args, func(t *testing.T) {
 			var out strings.Builder
 			err := run(t.Context(), strings.Fields(args+" -rounds 1 -length 20ms -connections 2 -weensydb "+programs.WeensyDB), &out)

@@ -16,7 +16,7 @@ import (
 	"weensydb/bench/slow"
 )
 
-// compareVolume stores w on a slow volume, and reads it with two simultaneous gets of half the keys each.
+// compareVolume stores w on a slow volume, and reads all of it with one large get on each connection.
 // Every round has fresh servers.
 func (o *options) compareVolume(ctx context.Context, w workload, out io.Writer) error {
 	rivals, err := o.rivals(w)
@@ -26,7 +26,7 @@ func (o *options) compareVolume(ctx context.Context, w workload, out io.Writer) 
 	columns := make([]figures, len(rivals))
 	for range o.rounds {
 		for i, r := range rivals {
-			if err := o.volumeRound(ctx, r, w, &columns[i]); err != nil {
+			if err := o.volumeRound(ctx, r, w, &columns[i], out); err != nil {
 				return fmt.Errorf("%s: %w", r.Name, err)
 			}
 		}
@@ -34,7 +34,7 @@ func (o *options) compareVolume(ctx context.Context, w workload, out io.Writer) 
 	return report(out, w.name, rivals, columns)
 }
 
-func (o *options) volumeRound(ctx context.Context, r rival.Rival, w workload, f *figures) error {
+func (o *options) volumeRound(ctx context.Context, r rival.Rival, w workload, f *figures, out io.Writer) error {
 	dir, err := os.MkdirTemp(o.dir, "")
 	if err != nil {
 		return err
@@ -51,12 +51,15 @@ func (o *options) volumeRound(ctx context.Context, r rival.Rival, w workload, f 
 	}
 	defer server.End(syscall.SIGKILL)
 	data := newDataset(w)
-	var clients [2]*client
+	clients := make([]*client, o.connections)
 	for i := range clients {
 		if clients[i], err = dial(server, data); err != nil {
 			return err
 		}
 		defer clients[i].Close()
+	}
+	if o.stats {
+		defer clients[0].printStats(out, r.Name)
 	}
 	f.add("values", 0, float64(w.keys))
 
@@ -75,12 +78,12 @@ func (o *options) volumeRound(ctx context.Context, r rival.Rival, w workload, f 
 		return err
 	}
 	began = time.Now()
-	returned, err := getAll(clients[:], w.keys)
+	returned, err := getAll(clients, w.keys)
 	if err != nil {
 		return err
 	}
-	f.add("returned by two gets", 0, float64(returned))
-	f.add("two gets, s", 1, time.Since(began).Seconds())
+	f.add("returned by large gets", 0, float64(returned))
+	f.add("large gets, s", 1, time.Since(began).Seconds())
 	kept, err = clients[0].count(ctx)
 	f.add("kept after the gets", 0, float64(kept))
 	return err
@@ -125,6 +128,7 @@ func (c *client) count(ctx context.Context) (int, error) {
 
 // getAll divides the keys among clients, each of which sends one get.
 func getAll(clients []*client, keys int) (hits int, err error) {
+	clients = clients[:min(len(clients), keys)]
 	errs := make([]error, len(clients))
 	var running sync.WaitGroup
 	for i, c := range clients {

@@ -12,7 +12,7 @@ import (
 
 // Errors of operations. They arrive wrapped in an [OpError], so test for them with [errors.Is]. A
 // failed operation has changed nothing, except with ErrUnknownOutcome, and with ErrNoMemory or
-// ErrTooLarge in a cache.
+// ErrTooLarge in a cache or a database that evicts.
 // SetMulti, DeleteMulti and DeletePrefix may also have changed some of their keys.
 var (
 	// ErrNotFound means that the key does not exist.

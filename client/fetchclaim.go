@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"reflect"
 	"time"
 
 	"weensydb/internal/handshake"
@@ -120,7 +121,7 @@ func (f *fetcher) bypass(ctx context.Context, err error) (claim, error) {
 }
 
 // isMisuse reports whether err is due to the program or its configuration, so that waiting cannot help.
-func isMisuse(err error) bool { return errors.Is(err, ErrKey) || isRejected(err) }
+func isMisuse(err error) bool { return errors.Is(err, ErrKey) || isRejected(err) || err == errLoop }
 
 // change sends r within the timeout of LoadIfDown.
 func (f *fetcher) change(ctx context.Context, c claim, r recache.Request) error {
@@ -133,9 +134,19 @@ func (f *fetcher) change(ctx context.Context, c claim, r recache.Request) error 
 func (f *fetcher) read(ctx context.Context) (claim, error) {
 	ctx, cancel := f.limit(ctx)
 	defer cancel()
+	cache := reflect.TypeOf(f.db)
+	if recache.Loops(ctx, cache) {
+		return claim{}, errLoop
+	}
 	var item Item
 	var err error
-	attempts := recache.RouteClaim(ctx, f.claimRequest(f.key), func(ctx context.Context) { item, err = f.db.Get(ctx, f.key) })
+	attempts, looped := recache.RouteClaim(ctx, f.claimRequest(f.key), cache, func(ctx context.Context) { item, err = f.db.Get(ctx, f.key) })
+	if looped {
+		for _, a := range attempts {
+			f.abandon(ctx, a)
+		}
+		return f.readBelow(ctx)
+	}
 	for i, a := range attempts {
 		last := i == len(attempts)-1 // the others were for a wrapper's own keys, or for a cache in front
 		if last && isResultOf(a, item, err) {
@@ -153,6 +164,22 @@ func (f *fetcher) read(ctx context.Context) (claim, error) {
 	plain := plainCache{f.db}
 	a := recache.Attempt{Key: f.key, Execute: plain.execute}
 	if a.Reply, a.Err = plain.claim(ctx, f.claimRequest(f.key), item, err); a.Err != nil {
+		f.abandon(ctx, a)
+	}
+	return claim{Attempt: a}, a.Err
+}
+
+// errLoop ends the inner Fetch of a read-through wrapper, whose Get calls Fetch on the wrapper itself.
+var errLoop = errors.New("a Get that Fetch has called calls Fetch")
+
+// readBelow is read for the outer Fetch of such a wrapper. Its Recache is that of the embedded Cache.
+func (f *fetcher) readBelow(ctx context.Context) (claim, error) {
+	execute := func(ctx context.Context, r recache.Request) (recache.Reply, error) {
+		reply, err := f.db.Recache(ctx, RecacheRequest(r))
+		return recache.Reply(reply), err
+	}
+	a := recache.Attempt{Key: f.key, Execute: execute}
+	if a.Reply, a.Err = execute(ctx, f.claimRequest(f.key)); a.Err != nil {
 		f.abandon(ctx, a)
 	}
 	return claim{Attempt: a}, a.Err

@@ -133,6 +133,30 @@ func TestFetchThroughEmbedding(t *testing.T) {
 	f.reload()
 }
 
+// readThrough passes itself to Fetch, which a program for version 0.3.0 may do.
+type readThrough struct {
+	client.Cache
+	loads *int
+}
+
+func (w readThrough) Get(ctx context.Context, key string) (client.Item, error) {
+	value, err := client.Fetch(ctx, w, key, 0, func(context.Context) ([]byte, error) {
+		*w.loads++
+		return []byte("value"), nil
+	}, client.LoadIfDown(0))
+	return client.Item{Key: key, Value: value}, err
+}
+
+func TestFetchInTheGetOfItsWrapper(t *testing.T) {
+	t.Parallel()
+	w := readThrough{dbtest.Open(t, weensydb.Config{Cache: true}), new(int)}
+	for range 2 {
+		if item, err := w.Get(t.Context(), "key"); err != nil || string(item.Value) != "value" || *w.loads != 1 {
+			t.Errorf("got %q, %v after %d loads", item.Value, err, *w.loads)
+		}
+	}
+}
+
 func TestInterfacesNameNoInternalType(t *testing.T) {
 	for _, i := range []reflect.Type{reflect.TypeFor[client.Database](), reflect.TypeFor[client.Coordinator]()} {
 		for method := range i.Methods() {

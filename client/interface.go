@@ -10,10 +10,11 @@ import (
 // [Client] documents them. Other types may implement it, or wrap a Cache by embedding it.
 //
 // [Fetch] reads with Get, and writes with CompareAndSwap and Add, so it respects a wrapper that changes
-// keys or values in those methods. It never calls Recache, which may return [errors.ErrUnsupported].
-// A fake must keep the flags, the expiry and a CAS token of each item. A wrapper should pass its context on:
+// keys or values in those methods. A fake's Recache may return [errors.ErrUnsupported],
+// but it must keep the flags, the expiry and a CAS token of each item. A wrapper should pass its context on:
 // below it, the Get of a missing key that ends with Fetch's key also creates the placeholder for the load.
-// If its Get calls Fetch, it must pass the embedded Cache, not itself.
+// If its Get calls Fetch, it should pass the embedded Cache. If it passes itself, Fetch uses Recache,
+// and so bypasses all wrappers.
 type Cache interface {
 	Get(ctx context.Context, key string) (Item, error)
 	GetMulti(ctx context.Context, keys ...string) (map[string]Item, error)

@@ -2,6 +2,7 @@ package recache
 
 import (
 	"context"
+	"reflect"
 	"strings"
 	"sync"
 	"time"
@@ -22,13 +23,15 @@ import (
 type Route struct {
 	context.Context
 	request Request
-	claim   *Attempt  // for a Store: the Claim that it completes
-	expiry  time.Time // for a Store: request.TTL as it was passed to the wrapper
+	cache   reflect.Type // for a Claim: of the value whose Get was called
+	claim   *Attempt     // for a Store: the Claim that it completes
+	expiry  time.Time    // for a Store: request.TTL as it was passed to the wrapper
 
 	mu       sync.Mutex // guards the rest; a wrapper may use goroutines
 	attempts []Attempt
 	first    [1]Attempt // space for attempts
 	ended    bool
+	looped   bool // see Loops
 }
 
 // An Attempt is a request that has reached a cache.
@@ -49,11 +52,29 @@ func (r *Route) Value(key any) any {
 	return r.Context.Value(key)
 }
 
-// RouteClaim calls get with a Route for the Claim r, and returns what has reached a cache.
-func RouteClaim(ctx context.Context, r Request, get func(context.Context)) []Attempt {
-	route := &Route{Context: ctx, request: r}
+// RouteClaim calls get, the method of a type, with a Route for the Claim r. It returns what has reached
+// a cache, and whether Loops has found a loop.
+func RouteClaim(ctx context.Context, r Request, cache reflect.Type, get func(context.Context)) (attempts []Attempt, looped bool) {
+	route := &Route{Context: ctx, request: r, cache: cache}
 	get(route)
-	return route.end()
+	attempts = route.end()
+	return attempts, route.looped
+}
+
+// Loops reports whether a Fetch on a type of cache is called by the Get of that type, on behalf of another
+// Fetch. Each would call the other without end.
+func Loops(ctx context.Context, cache reflect.Type) bool {
+	r, _ := ctx.Value(routeKey{}).(*Route)
+	if r == nil || r.cache != cache {
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.ended {
+		return false
+	}
+	r.looped = true
+	return true
 }
 
 // RouteStore is RouteClaim for the Store that completes claim. swap must pass on expiry, which is r.TTL as a time.

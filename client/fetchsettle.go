@@ -7,6 +7,7 @@ import (
 
 	"weensydb/internal/handshake"
 	"weensydb/internal/recache"
+	"weensydb/internal/storeop"
 )
 
 const (
@@ -71,6 +72,8 @@ func (f *fetcher) store(ctx context.Context, c claim, item Item) bool {
 // release lets the next caller load.
 func (f *fetcher) release(ctx context.Context, c claim) error {
 	switch {
+	case c.IsPlaceholder() && c.Flags == storeop.UnreadFlags: // the server has recorded no claim
+		return nil
 	case c.IsPlaceholder():
 		return c.send(ctx, remove)
 	case c.Stale && !f.isDue(c): // without its mark, it would pass for fresh

@@ -4,11 +4,14 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"strings"
 	"sync/atomic"
 	"testing"
 
 	"weensydb/internal/recache"
+	"weensydb/internal/storeop"
 )
 
 // A Claim whose caller has left still learns whether it has won, or that this is unknown.
@@ -51,5 +54,21 @@ func TestClaimIsResent(t *testing.T) {
 		if r, err := cl.recache(t.Context(), recache.Request{Op: recache.Claim, Key: "k"}); r.Won != won || err != nil {
 			t.Errorf("got %+v, %v, want Won to be %v", r, err, won)
 		}
+	}
+}
+
+// A server whose SSD does not respond lets Fetch win an item that it still has.
+func TestFailedLoadKeepsUnreadValue(t *testing.T) {
+	t.Parallel()
+	cl := openTalk(t, greeted(eachLine(func(line string) string {
+		if !strings.HasPrefix(line, "mg ") {
+			t.Errorf("the client has sent %q", line)
+			return "HD\r\n"
+		}
+		return fmt.Sprintf("VA 0 f%d c7 t11 W\r\n\r\n", storeop.UnreadFlags)
+	})))
+	_, err := Fetch(t.Context(), cl, "k", 0, func(context.Context) (string, error) { return "", errors.ErrUnsupported })
+	if !errors.Is(err, errors.ErrUnsupported) {
+		t.Error(err)
 	}
 }

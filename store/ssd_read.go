@@ -58,7 +58,7 @@ func (s *stripe) timeOut(cur *view, req *Request, res *Result) {
 	res.reset(res.Now)
 	if res.Status = NotFound; req.Vivify {
 		res.Status, res.Created, res.WonNow = OK, true, true
-		res.Item = Item{Expiry: req.VivifyExpiry, ID: cur.ID, CAS: cur.CAS, Won: true, LastAccess: res.Now}
+		res.Item = Item{Flags: storeop.UnreadFlags, Expiry: req.VivifyExpiry, ID: cur.ID, CAS: cur.CAS, Won: true, LastAccess: res.Now}
 	}
 	s.counters.count(req, res.Status, false)
 }

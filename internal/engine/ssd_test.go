@@ -10,6 +10,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/disk"
+	"weensydb/internal/storeop"
 	"weensydb/internal/testutil"
 	"weensydb/store"
 )
@@ -185,7 +186,7 @@ func TestStalledSSDRemovesNothing(t *testing.T) {
 	} {
 		step.req.Key = key
 		got := c.do(step.req)
-		if got.Status != step.want || got.Status == store.OK && (!got.WonNow || got.Item.CAS != before.CAS) {
+		if got.Status != step.want || got.Status == store.OK && (!got.WonNow || got.Item.CAS != before.CAS || got.Item.Flags != storeop.UnreadFlags) {
 			t.Errorf("step %d: %+v, want status %d", i, got, step.want)
 		}
 		if after := c.do(store.Request{Op: store.Peek, Key: key}).Item; after != before {

@@ -4,6 +4,10 @@
 // The table is outside package store so that the layers above can read it without an exported name.
 package storeop
 
+// UnreadFlags are the flags of the empty item that a Get with Vivify wins if the SSD has not delivered
+// the value in time. The stored item is not a placeholder, and must outlast a load that fails.
+const UnreadFlags = 1 << 29
+
 // A Scope says what an operation applies to.
 type Scope uint8
 

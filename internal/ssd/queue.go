@@ -42,6 +42,11 @@ func (q *queue) add(op *operation) {
 	chans.Signal(q.due)
 }
 
+func (q *queue) addFirst(op *operation) {
+	q.waiting = slices.Insert(q.waiting, 0, op)
+	chans.Signal(q.due)
+}
+
 func (q *queue) len() int { return len(q.waiting) + len(q.running) }
 
 func (q *queue) admits(op *operation) bool {

@@ -246,6 +246,10 @@ func (s *Store) conclude(r *read, err error, intact bool) {
 	case s.Holds(r.ref): // or else its region has been reused
 		s.report(&s.stats.Corrupt, "the SSD file has corrupt values; they are misses", fmt.Errorf("%s: %w", r.region.file.Name(), errChecksum))
 	}
+	s.notify(r)
+}
+
+func (s *Store) notify(r *read) {
 	for _, f := range r.waiters {
 		s.arrive(f)
 	}
@@ -311,16 +315,22 @@ func (s *Store) forget(r *read) {
 	r.buffer, r.value, r.op.Data = nil, nil, nil
 }
 
-// expireReads fails the reads of the files that do not respond, and drops the values that nobody has acquired.
+// expireReads fails the reads of the files that do not respond, cancels the queued reads whose requests
+// have ended, and drops the values that nobody has acquired.
 func (s *Store) expireReads() {
 	for _, r := range s.reads {
 		keep := claimTime
 		if len(r.budget.queue) > 0 {
 			keep = contendedClaimTime
 		}
+		queued := r.status == store.SSDRead && r.op.number == 0
 		switch {
 		case r.status == store.SSDRead && r.region.file.reads.overdue:
 			s.abandon(r)
+		case queued && r.claims == 0 && !r.ahead:
+			r.op.canceled = true
+			s.forget(r)
+			s.notify(r)
 		case r.pins == 0 && s.now-r.since >= s.ticks(keep):
 			s.forget(r)
 		}

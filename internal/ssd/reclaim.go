@@ -167,7 +167,7 @@ func (r *regionReader) fill() error {
 		done <- err
 	}
 	s.mu.Lock()
-	f.reads.add(op)
+	f.reads.addFirst(op) // writers may be waiting for the region
 	s.mu.Unlock()
 	select {
 	case <-s.quit:

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weensydb/internal/disk"
+	"weensydb/internal/testutil"
 	"weensydb/store"
 )
 
@@ -112,6 +113,58 @@ func TestOvertakenReadTimesOut(t *testing.T) {
 	}
 	if queued := m.Stats().Queued; queued != int64(len(m.running)) || m.files[0].budget.buffered > m.timeout*8192 {
 		t.Errorf("%d operations and %d bytes remain, with %d on the disk", queued, m.files[0].budget.buffered, len(m.running))
+	}
+}
+
+// Callers that give up must not leave a slow disk a backlog, behind which the next ones would give up too.
+func TestAbandonedReadsLeaveTheQueue(t *testing.T) {
+	m := openManual(t, File{filepath.Join(t.TempDir(), "values"), 64 << 20})
+	refs := m.write(2*maxRunning, 1000)
+	m.drain()
+	var ends []func()
+	woken := 0
+	for _, ref := range refs {
+		end, _ := m.Fetch([]store.SSDRef{ref}, func() { woken++ })
+		ends = append(ends, end)
+	}
+	wanted := refs[len(refs)-1]
+	m.fetch([]store.SSDRef{wanted})
+	m.wait(0)
+	for _, end := range ends {
+		end()
+	}
+	for m.wait(1); len(m.running) > 0; m.wait(0) {
+		m.complete(0)
+	}
+	_, status := m.Acquire(wanted)
+	if s := m.Stats(); s.Read != maxRunning+1 || s.Timeouts > 0 || woken != len(refs) || status != store.OK || len(m.reads) != 1 {
+		t.Errorf("%d callers were woken, %d reads remain, and the status is %d; %+v", woken, len(m.reads), status, s)
+	}
+}
+
+// Writers wait for a compaction, which must therefore not wait for a backlog of reads at each step.
+func TestCompactionReadsFirst(t *testing.T) {
+	m := openManual(t, File{filepath.Join(t.TempDir(), "values"), 64 << 20})
+	refs := m.write(2*maxRunning, 1000)
+	m.drain()
+	m.fetch(refs)
+	r, _ := m.locate(refs[0])
+	source := &regionReader{store: m.Store, region: r, buffer: m.newBuffer(batchSize)}
+	done := make(chan error)
+	go func() { done <- source.fill() }()
+	testutil.Eventually(t, "the read is queued", func() bool { return m.Stats().Queued > int64(len(refs)) })
+	if m.wait(0); len(m.running[0].Data) != r.filled {
+		t.Errorf("the first read has %d bytes, and the region %d", len(m.running[0].Data), r.filled)
+	}
+	m.drain()
+	<-done
+}
+
+func TestLargeRecordIsWrittenAtOnce(t *testing.T) {
+	m := openManual(t, File{filepath.Join(t.TempDir(), "values"), 64 << 20})
+	m.Write([]byte("key"), [][]byte{make([]byte, batchSize)}, false)
+	if m.wait(0); len(m.running) != 1 {
+		t.Errorf("%d writes", len(m.running))
 	}
 }
 

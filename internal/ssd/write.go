@@ -70,6 +70,9 @@ func (s *Store) Write(key []byte, value [][]byte, relocated bool) (store.SSDRef,
 	}
 	b.op.Data = data
 	b.region.stored += int64(ref.Length)
+	if size > batchSize { // so that its buffer counts as pending before the next is taken
+		s.seal(w)
+	}
 	s.stats.Written++
 	s.stats.WrittenBytes += uint64(ref.Length)
 	return ref, store.OK

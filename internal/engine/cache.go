@@ -64,6 +64,7 @@ func OpenCache(c Config, o CacheOptions) (l *Local, err error) {
 // closeCache is the last step of Close.
 func (l *Local) closeCache() (err error) {
 	if l.ssd != nil {
+		close(l.closing)
 		l.pageReaders.Wait()
 		err = l.ssd.Close()
 	}

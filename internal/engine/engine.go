@@ -61,6 +61,7 @@ type Engine struct {
 
 	ssd         *ssd.Store     // or nil
 	pageReaders sync.WaitGroup // see readPage
+	closing     chan struct{}  // closed to end them
 
 	divider     divider
 	statedLimit atomic.Int64      // 0 if the limit is that of the arena plus that of the buffers
@@ -99,6 +100,7 @@ func New(c Config, log Log) *Engine {
 		resized:   c.Resized,
 		divider:   divider,
 		ssd:       c.ssd,
+		closing:   make(chan struct{}),
 
 		cache:       log == nil,
 		replicated:  c.Replicated,

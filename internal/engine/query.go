@@ -19,7 +19,7 @@ func (e *Engine) Query(q *backend.Query, t *backend.Ticket) bool {
 		return true
 	}
 	e.pageReaders.Go(func() {
-		e.readPage(&q.Cursor)
+		q.Err = e.readPage(&q.Cursor)
 		t.Complete()
 	})
 	return false

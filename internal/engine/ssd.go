@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/errs"
+	"weensydb/internal/chans"
 	"weensydb/internal/counters"
 	"weensydb/store"
 )
@@ -38,7 +40,8 @@ func (l *Local) ReadAheadAll(keys []string) {
 func lacksValue(it store.Copied) bool { return len(it.Value) < it.Length }
 
 // readPage reads the values of a page that are on the SSD, and omits the items that are lost.
-func (e *Engine) readPage(c *store.Cursor) {
+// It fails if the cache is closed first.
+func (e *Engine) readPage(c *store.Cursor) error {
 	for _, it := range c.Page {
 		e.ReadAhead([]byte(it.Key))
 	}
@@ -46,20 +49,33 @@ func (e *Engine) readPage(c *store.Cursor) {
 	for i := range c.Page {
 		if it := &c.Page[i]; lacksValue(*it) {
 			call.Request = store.Request{Op: store.Get, Key: []byte(it.Key), NoBump: true, Uncounted: true}
-			if call.Run(e, untilDone{}); call.Result.Status == store.OK {
+			if _, err := call.Run(e, untilDone{e.closing}); err != nil {
+				return err
+			}
+			if call.Result.Status == store.OK {
 				it.Item, it.Value, it.Length = call.Result.Item, call.Result.Value, call.Result.ValueLen
 			}
 		}
 	}
 	c.Page = slices.DeleteFunc(c.Page, lacksValue)
+	return nil
 }
 
-// untilDone is a backend.Waiter that relies on the timeout of the SSD.
-type untilDone struct{}
+// untilDone is a backend.Waiter that gives up only when closing is closed.
+type untilDone struct{ closing <-chan struct{} }
 
-func (untilDone) Err() error { return nil }
-
-func (untilDone) Wait(_ backend.Wait, done <-chan struct{}) error {
-	<-done
+func (w untilDone) Err() error {
+	if chans.IsClosed(w.closing) {
+		return errs.ErrClosed
+	}
 	return nil
+}
+
+func (w untilDone) Wait(_ backend.Wait, done <-chan struct{}) error {
+	select {
+	case <-done:
+		return nil
+	case <-w.closing:
+		return errs.ErrClosed
+	}
 }

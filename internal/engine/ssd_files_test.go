@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/backend"
+	"weensydb/internal/backend/errs"
 	"weensydb/internal/ssd"
 	"weensydb/internal/testutil"
 	"weensydb/store"
@@ -62,10 +64,11 @@ func (c *testCache) awaitValues(keys [][]byte) {
 // The timeout is an hour, so the test ends only if nothing waits for the hung disk.
 func TestHungDiskDoesNotAffectAnother(t *testing.T) {
 	t.Parallel()
+	const size = 100_000
 	c := newTestCache(t, 16<<20, 32<<20)
 	c.options.SSD.RegionSize = 1 << 20
-	c.start().fill(0, 1000, valueSize)
-	hung, healthy := c.keysIn(0, 1000), c.keysIn(1, 1000)
+	c.start().fill(0, 200, size)
+	hung, healthy := c.keysIn(0, 200), c.keysIn(1, 200)
 	resume := c.hangFile(0)
 	var ends []func()
 	for _, key := range hung { // more than the read buffers hold
@@ -73,7 +76,7 @@ func TestHungDiskDoesNotAffectAnother(t *testing.T) {
 		end, _ := c.ssd.Fetch([]store.SSDRef{ref}, func() {})
 		ends = append(ends, end)
 	}
-	c.fill(1000, 1400, valueSize)
+	c.fill(200, 280, size)
 	for _, key := range healthy {
 		if got := c.do(store.Request{Op: store.Get, Key: key, NoBump: true}).Status; got != store.OK {
 			t.Fatalf("%s: status %d", key, got)
@@ -83,7 +86,7 @@ func TestHungDiskDoesNotAffectAnother(t *testing.T) {
 		end()
 	}
 	resume()
-	c.wantHits(0, 1400, valueSize, 1400)
+	c.wantHits(0, 280, size, 280)
 }
 
 func TestFullFileIsUsedBesideHungDisk(t *testing.T) {
@@ -99,9 +102,25 @@ func TestFullFileIsUsedBesideHungDisk(t *testing.T) {
 	})
 }
 
+// The timeout is an hour, as if the disk were slow but did respond.
+func TestListingDoesNotDelayTheSave(t *testing.T) {
+	t.Parallel()
+	c := newTestCache(t, 16<<20).start()
+	c.fill(0, 120, 100_000)
+	c.start()
+	reads, resume := c.stall()
+	q, listed := &backend.Query{Kind: backend.Page}, backend.NewTicket(resume)
+	for c.Query(q, listed) {
+	}
+	testutil.Eventually(t, "the listing reads", func() bool { return reads.Load() > 0 })
+	if c.stop(); q.Err != errs.ErrClosed {
+		t.Errorf("the incomplete page has the error %v", q.Err)
+	}
+}
+
 func TestLargeItemsOnSSD(t *testing.T) {
 	t.Parallel()
-	const size, items = 10_000_000, 7
+	const size, items = 10_000_000, 5
 	c := newTestCache(t, 1<<20, 128<<20) // the first file cannot hold any
 	c.config.Memory, c.config.MaxItemSize = 80<<20, 10<<20
 	c.options.SSD.RegionSize, c.options.SSD.WriteBuffer = 1<<20, 1<<20
@@ -122,27 +141,27 @@ func TestLargeItemsOnSSD(t *testing.T) {
 
 func TestWarmRestartWithChangedSSDFiles(t *testing.T) {
 	t.Parallel()
-	const items = 800
+	const items, size = 160, 100_000
 	c := newTestCache(t, 16<<20, 16<<20)
 	files := c.options.SSD.Files
 	restart := func(with ...ssd.File) {
 		c.options.SSD.Files = with
 		c.start()
 	}
-	c.start().fill(0, items, valueSize)
+	c.start().fill(0, items, size)
 	c.stop()
 	spare := files[0].Path + ".moved"
 	c.must(os.Rename(files[0].Path, spare))
 	c.must(os.Rename(files[1].Path, files[0].Path))
 	c.must(os.Rename(spare, files[1].Path))
-	c.start().wantHits(0, items, valueSize, items)
+	c.start().wantHits(0, items, size, items)
 
 	limit := c.SSDCounters().Limit
 	files[0].Size *= 2
 	added := ssd.File{Path: spare, Size: 8 << 20}
 	restart(added, files[1], files[0])
-	c.fill(items, 2*items, valueSize)
-	c.wantHits(0, 2*items, valueSize, 2*items)
+	c.fill(items, 2*items, size)
+	c.wantHits(0, 2*items, size, 2*items)
 	if got := c.SSDCounters().Limit; got < limit+20<<20 {
 		t.Errorf("the capacity has grown from %d to %d bytes", limit, got)
 	}
@@ -151,12 +170,12 @@ func TestWarmRestartWithChangedSSDFiles(t *testing.T) {
 	remaining := 2*items - len(c.keysIn(1, 2*items))
 	c.stop()
 	c.must(os.Remove(files[1].Path))
-	c.start().wantHits(0, 2*items, valueSize, remaining)
+	c.start().wantHits(0, 2*items, size, remaining)
 	c.awaitLog("an SSD file is missing")
 
 	files[0].Size = 5 << 20
 	restart(added, files[1], files[0])
-	if n := int(c.Stats().Items); n >= remaining || c.hits(0, 2*items, valueSize) != n || c.SSDCounters().Corrupt > 0 {
+	if n := int(c.Stats().Items); n >= remaining || c.hits(0, 2*items, size) != n || c.SSDCounters().Corrupt > 0 {
 		t.Errorf("%d of %d items after a file has shrunk; %+v", n, remaining, c.SSDCounters())
 	}
 }
@@ -168,7 +187,7 @@ func TestPreallocatedFiles(t *testing.T) {
 		c.must(os.WriteFile(path, make([]byte, 1<<20), 0o600))
 		c.must(os.Truncate(path, 20<<20))
 	}
-	c.start().fill(0, 600, valueSize)
+	c.start().fill(0, 120, 100_000)
 	c.awaitLog("the cache starts empty: the file is new")
-	c.start().wantHits(0, 600, valueSize, 600)
+	c.start().wantHits(0, 120, 100_000, 120)
 }

@@ -64,7 +64,7 @@ func open(c Config, route Route, dedicated bool, resized func(limit int64)) (*DB
 	if err != nil {
 		return nil, err
 	}
-	db := &DB{engine: local, config: settings.Server, hook: c.Hook, drainTimeout: c.drainTimeout(), drained: make(chan struct{})}
+	db := &DB{engine: local, config: settings.Server, hook: c.Hook, drainTimeout: c.ConnectionDrain(), drained: make(chan struct{})}
 	if db.stopRoute = func() {}; route != nil {
 		local.Calls.Backend, db.stopRoute = route(local.Engine)
 	}
@@ -86,9 +86,9 @@ func open(c Config, route Route, dedicated bool, resized func(limit int64)) (*DB
 	return db, nil
 }
 
-// drainTimeout returns how long Close waits for connections. Most of the time goes to the save of a cache,
+// ConnectionDrain returns how long Close waits for connections. Most of the time goes to the save of a cache,
 // because Docker by default kills a process after the default DrainTimeout.
-func (c Config) drainTimeout() time.Duration {
+func (c Config) ConnectionDrain() time.Duration {
 	timeout := c.withDefaults().DrainTimeout
 	if c.CacheFile != "" {
 		return timeout / 5

@@ -75,7 +75,7 @@ func TestWarmRestart(t *testing.T) {
 		t.Errorf("a new item has the CAS token %q", token)
 	}
 
-	c.stop(os.Kill, "restored the cache")
+	c.stop(os.Kill, "restored the cache", "drain timeout 2s")
 	c = start("64M")
 	c.wantHits(overflow, 0)
 	c.stop(syscall.SIGTERM, "starts empty: the previous run did not stop cleanly")

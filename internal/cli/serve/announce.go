@@ -38,7 +38,7 @@ func (p *process) announce(db *instance, http string) {
 		{"memory", units.BytesSize(float64(p.Config.Memory)) + "; max item size " + units.BytesSize(float64(p.Config.MaxItemSize))},
 		{"directory", p.directory()},
 		{"security", p.protection() + exceptions(db.own)},
-		{"stop", fmt.Sprintf("Ctrl-C, or SIGTERM to process %d; drain timeout %v", os.Getpid(), p.Config.DrainTimeout)},
+		{"stop", fmt.Sprintf("Ctrl-C, or SIGTERM to process %d; drain timeout %v", os.Getpid(), p.connectionDrain())},
 	}
 	var files []string
 	for _, f := range p.Config.SSD.Files {
@@ -67,6 +67,9 @@ func (p *process) announce(db *instance, http string) {
 		fmt.Fprintf(p.log.out, "  %-10s%s\n", line[0], textio.Line(line[1]))
 	}
 }
+
+// connectionDrain returns how long a shutdown waits for connections.
+func (o *Options) connectionDrain() time.Duration { return assembly.Config(o.Config).ConnectionDrain() }
 
 // promise says what the mode is, and what a crash can lose.
 func (o *Options) promise() string {

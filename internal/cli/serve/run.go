@@ -246,7 +246,7 @@ func (p *process) waitForStop(db database, web *httpapi.Server) {
 	switch err := db.Err(); {
 	case got != nil:
 		p.log.Info("stopping: finishing pending requests",
-			"signal", got.String(), "drain_timeout", p.Config.DrainTimeout.String())
+			"signal", got.String(), "drain_timeout", p.connectionDrain().String())
 	case errors.Is(err, cluster.ErrRemoved):
 		p.log.Info("stopping: this node is no longer a member")
 	case p.member != nil:

@@ -66,6 +66,7 @@ const minRuntime = 14<<20 + store.PageSize
 
 // ProcessMemory returns the memory that a cache with Config.ItemMemory and Config.Dedicated stays within.
 // Containers for memcached commonly have a fifth more than its -m. Larger items add up to four times their size.
+// Each SSD file can exceed it by as much again.
 func ProcessMemory(items, maxItemSize int64) int64 {
 	const usualItem = 1 << 20
 	total := items + max(items/5, 16<<20)

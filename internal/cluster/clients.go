@@ -50,9 +50,9 @@ func (n *Node) startRouter() {
 		},
 	})
 	n.router = n.gateway.Own()
+	c.Server.Evicts = func() bool { return n.table.eviction() != store.EvictNone }
 	config := c.Server
 	config.Backend = n.gateway
-	config.Evicts = func() bool { return n.table.eviction() != store.EvictNone }
 	n.server = server.New(config)
 }
 

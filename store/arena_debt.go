@@ -33,12 +33,16 @@ func (a *Arena) inDebt() bool {
 	return a.debt > 0
 }
 
-// repay lowers the debt by n pages that were freed. It ends the debt if the use is within the limit.
+// repay lowers the debt by n pages that were freed, or to 0.
 func (a *Arena) repay(n int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.overdraftLocked() <= 0 {
-		n = a.debt
-	}
 	a.setDebtLocked(max(0, a.debt-n))
+}
+
+// repayFree repays with all pages that are free, so that new items cannot take them.
+func (a *Arena) repayFree() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.setDebtLocked(min(a.debt, max(0, a.overdraftLocked())))
 }

@@ -15,10 +15,10 @@ const sortingRounds = 16
 
 // An evictor is the state of one request's evictions.
 type evictor struct {
-	table *Table
-	now   int64
-	level int  // up to which pages are compacted instead
-	spare bool // items that were read lately
+	table  *Table
+	now    int64
+	inDebt bool
+	spare  bool // items that were read lately
 
 	// Of the current round.
 	removed, sorted bool // an item was removed; an item was moved to the permanent chain
@@ -32,20 +32,62 @@ type evictor struct {
 
 var evictors = sync.Pool{New: func() any { return new(evictor) }}
 
+// interruptionTime is how long the pages that a waiting request has freed are not used for a debt, in ms.
+const interruptionTime = 5000
+
+// findRoomByPolicy is findRoom for a Table that logs its evictions.
+func (t *Table) findRoomByPolicy(n, try int, res *Result) Status {
+	a := t.arena
+	a.exceed(0)
+	if a.grow(n) {
+		return OK
+	}
+	capacity := a.itemCapacity()
+	if n > capacity {
+		return NoMemory // without evicting everything in vain
+	}
+	short := a.shortage(pagesToFree(n, try, capacity))
+	if short == 0 && try >= roomTries { // the system may have refused memory
+		short = n
+	}
+	status := NoMemory
+	overLimit := a.inDebt() || a.shortage(0) > 0
+	if !overLimit || t.permanentPages() < a.capacity() {
+		status = t.evictFor(short, res)
+	}
+	if status == NoMemory { // a debt that cannot be repaid would raise the limit for good
+		a.repay(maxPages)
+	} else if status != OK {
+		t.interrupted.Store(res.Now)
+	}
+	return status
+}
+
+// permanentPages estimates how many pages would be left if the policy evicted all that it covers.
+func (t *Table) permanentPages() int {
+	var live, evictable, index int64
+	for i := range t.stripes {
+		s := &t.stripes[i]
+		s.mu.Lock()
+		live += s.log.live()
+		evictable += s.log.evictable(t.eviction())
+		index += int64(len(s.index.ids)+len(s.ghosts.ids)) * PageSize
+		s.mu.Unlock()
+	}
+	share := float64(live-evictable) / float64(max(1, live))
+	return pagesOf(int64(share * float64(live+index)))
+}
+
 // evictFor frees n pages, and as many again towards a debt. It returns OK, or NoMemory if too little
 // can be evicted, or else a status after which the request is repeated or refused as if the log had
 // given it, and then prepares res for that. The caller holds no lock.
 func (t *Table) evictFor(n int, res *Result) Status {
 	e := evictors.Get().(*evictor)
 	defer evictors.Put(e)
-	e.table, e.now, e.level = t, res.Now, evictHalf
-	inDebt := t.arena.inDebt()
-	if inDebt {
-		e.level = levels - 1 // a former follower may have much to compact
-	}
+	e.table, e.now, e.inDebt = t, res.Now, t.arena.inDebt()
 	_, status := e.free(n)
 	res.RecordSize, res.Inserts = e.result.RecordSize, 0
-	if status == OK && inDebt {
+	if status == OK && e.inDebt {
 		freed, _ := e.free(n) // the request has its memory, whatever comes of this
 		t.arena.repay(max(0, freed))
 	}
@@ -57,7 +99,7 @@ func (t *Table) evictFor(n int, res *Result) Status {
 func (e *evictor) free(n int) (freed int, status Status) {
 	t := e.table
 	sparing := sparingRounds + n/stripeCount
-	for round, idle := 0, 0; ; round++ {
+	for round, idle, most := 0, 0, 0; ; round++ {
 		e.spare = round < sparing
 		e.removed, e.sorted, e.longest = false, false, 0
 		first := int(t.hand.Load() % stripeCount) // its own round: others move the hand too
@@ -78,8 +120,8 @@ func (e *evictor) free(n int) (freed int, status Status) {
 		case e.sorted && round >= sparing+sortingRounds:
 			e.result.RecordSize = 0 // the log has room for that, so the request only yields
 			return freed, LogBusy
-		case e.removed || e.sorted:
-			idle = 0
+		case e.removed || e.sorted || freed > most:
+			idle, most = 0, max(most, freed)
 		case e.longest == 0, idle > 2*e.longest: // an item is examined in the young chain and in the old
 			return freed, NoMemory
 		case !e.spare:
@@ -95,9 +137,14 @@ func (e *evictor) step(s *stripe) (freed int, status Status) {
 	defer s.unlock(t)
 	before := s.pages()
 	policy := t.eviction()
+	level := evictHalf
+	if e.inDebt { // a former follower may have much to compact
+		level = levels - 1
+	}
+	compacted := s.compact(t, level)
 	if s.log.evictable(policy) > 0 {
 		e.longest = max(e.longest, s.evictablePages(policy))
-		if !s.compact(t, e.level) {
+		if !compacted {
 			status = e.evictPage(s, policy)
 		}
 	}

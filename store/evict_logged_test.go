@@ -268,6 +268,14 @@ func TestLowerLimitCausesNoMassEviction(t *testing.T) {
 	if n := e.Stats().Evictions - before.Evictions; n > 3*200 {
 		t.Errorf("200 sets have evicted %d items", n)
 	}
+	for i := range 2000 {
+		e.do(&Request{Op: Delete, Key: fmt.Append(nil, "old", 4000+i)})
+	}
+	e.Sweep(evictingNow+2*interruptionTime, Buckets, math.MaxInt)
+	deleted := e.arena.Used()
+	if e.write("again", 1<<20, Never); e.arena.Used() > deleted {
+		t.Errorf("the use has grown from %d to %d bytes after deletes", deleted, e.arena.Used())
+	}
 	e.write("later", 2*evictingMemory, Never)
 	if used := e.arena.Used(); used > evictingMemory {
 		t.Errorf("%d bytes are still in use", used)
@@ -361,5 +369,29 @@ func TestSweepSortsPermanentItems(t *testing.T) {
 		if chains := &e.stripes[i].log.chains; chains[young].live+chains[old].live > 2*PageSize {
 			t.Fatalf("stripe %d has the chains %+v", i, chains)
 		}
+	}
+}
+
+// Each round is a new leader, which had more memory as a follower and has left dead space in it.
+func TestDebtDoesNotRaiseTheLimit(t *testing.T) {
+	e, stored := newEvictingTable(t, EvictExpiring), 0
+	fill := func() {
+		for ; e.set(fmt.Sprint("key", stored), 1000, Never) == OK; stored++ {
+			e.set(fmt.Sprint("ttl", stored%300), 1, farExpiry)
+		}
+	}
+	fill()
+	for range 3 {
+		e.SetMemory(4 * evictingMemory)
+		for i := 0; i < stored; i += 3 {
+			e.do(&Request{Op: Delete, Key: fmt.Append(nil, "key", i)})
+			e.set(fmt.Sprint("key", i), 1000, Never)
+			e.set(fmt.Sprint("ttl", i%300), 1, farExpiry)
+		}
+		e.SetMemory(evictingMemory)
+		fill()
+	}
+	if stats := e.Stats(); stats.Live+stats.IndexBytes > evictingMemory {
+		t.Errorf("the items and their index take %d bytes", stats.Live+stats.IndexBytes)
 	}
 }

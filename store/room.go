@@ -43,23 +43,6 @@ func (t *Table) findRoom(n, try int, res *Result) (claim, Status) {
 	return adding, NoMemory
 }
 
-// findRoomByPolicy is findRoom for a Table that logs its evictions.
-func (t *Table) findRoomByPolicy(n, try int, res *Result) Status {
-	t.arena.exceed(0)
-	if t.arena.grow(n) {
-		return OK
-	}
-	capacity := t.arena.itemCapacity()
-	if n > capacity {
-		return NoMemory // without evicting everything in vain
-	}
-	short := t.arena.shortage(pagesToFree(n, try, capacity))
-	if short == 0 && try >= roomTries { // the system may have refused memory
-		short = n
-	}
-	return t.evictFor(short, res)
-}
-
 // pagesToFree returns how many pages to evict for. Other writers take what a request frees, so it
 // frees more with each attempt.
 func pagesToFree(n, try, capacity int) int {
@@ -254,7 +237,9 @@ func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
 	if t.evicting && t.arena.shortage(0) > 0 { // the limit was lowered
 		t.makeRoom(0, now)
 	}
-	t.arena.repay(0) // deletes or a flush may have ended a debt
+	if since := now - t.interrupted.Load(); max(since, -since) > interruptionTime {
+		t.arena.repayFree()
+	}
 	return seen, dead
 }
 

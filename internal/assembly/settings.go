@@ -35,7 +35,7 @@ func (c Config) Resolve() Settings {
 	return Settings{
 		Engine: engine.Config{
 			Memory: c.Memory, ItemMemory: itemMemory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,
-			Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger, Buffers: gate.Budget, Eviction: eviction,
+			Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger, Buffers: gate.Budget, Eviction: eviction, EvictionSet: c.Evict != "",
 		},
 		Server: server.Config{
 			Logger:          c.Logger,

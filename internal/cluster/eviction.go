@@ -16,6 +16,9 @@ import (
 // The eviction policy is a part of each group's membership. A node's flag only sets that of a cluster
 // which it founds, and a new shard takes that of shard 0.
 
+// ErrPolicyUnsettled marks a change that has failed after it may have been logged, in some shards or in all.
+var ErrPolicyUnsettled = errors.New("the policy may still change: repeat the command, or check 'weensydb cluster status'")
+
 // SetEviction commits an eviction policy in every shard. It is safe to repeat.
 func (a Admin) SetEviction(ctx context.Context, policy store.Eviction) error {
 	status, err := a.Status(ctx)
@@ -26,10 +29,13 @@ func (a Admin) SetEviction(ctx context.Context, policy store.Eviction) error {
 		return replica.EvictionFormatError(status.Version) // so that no shard changes before all can
 	}
 	_, err = a.atLeader(ctx, &peerCall{Change: &replica.Request{Kind: replica.Evict, Eviction: policy}})
-	if err != nil && strings.Contains(err.Error(), "unknown request") {
+	switch {
+	case err == nil:
+		return nil
+	case strings.Contains(err.Error(), "unknown request"):
 		return errors.New("a leader runs a release without eviction")
 	}
-	return err
+	return fmt.Errorf("%w; %w", err, ErrPolicyUnsettled)
 }
 
 // setEvictionOfShards changes shard 0 first. A shard that is added afterwards takes its policy, and
@@ -49,7 +55,7 @@ func (n *Node) setEvictionOfShards(ctx context.Context, c *shard.Catalog, q peer
 		}
 	}
 	if len(failures) > 0 {
-		return answer{Error: strings.Join(failures, "; ") + "; any other shard has the new policy, so repeat the command"}
+		return answer{Error: strings.Join(failures, "; ")}
 	}
 	return answer{}
 }
@@ -67,13 +73,21 @@ func (s *Status) compareEviction() {
 	}
 	ignored := func(n NodeStatus) bool { return flagIsIgnored(n.EvictFlag, s.Eviction) }
 	if i := slices.IndexFunc(s.Nodes, ignored); i >= 0 {
-		s.note("%s: %s", s.Nodes[i].Address, evictFlagAdvice(s.Nodes[i].EvictFlag, s.Eviction))
+		s.note("%s: %s", s.Nodes[i].Address, evictFlagAdvice(*s.Nodes[i].EvictFlag, s.Eviction))
 	}
 }
 
-// flagIsIgnored reports whether a node asks for an eviction that its cluster does not have.
-func flagIsIgnored(flag, logged store.Eviction) bool {
-	return flag != store.EvictNone && flag != logged
+// evictFlag returns the node's --evict, or nil.
+func (n *Node) evictFlag() *store.Eviction {
+	if !n.config.Engine.EvictionSet {
+		return nil
+	}
+	return &n.config.Engine.Eviction
+}
+
+// flagIsIgnored reports whether a node asks for another policy than its cluster has.
+func flagIsIgnored(flag *store.Eviction, logged store.Eviction) bool {
+	return flag != nil && *flag != logged
 }
 
 func evictFlagAdvice(flag, logged store.Eviction) string {
@@ -82,9 +96,9 @@ func evictFlagAdvice(flag, logged store.Eviction) string {
 
 // logEvictFlag logs that warning for this node, once. Only checkHealth calls it.
 func (n *Node) logEvictFlag() {
-	flag, logged := n.config.Engine.Eviction, n.table.eviction()
+	flag, logged := n.evictFlag(), n.table.eviction()
 	if flagIsIgnored(flag, logged) && !n.health.loggedEvictFlag {
 		n.health.loggedEvictFlag = true
-		n.logger.Warn(evictFlagAdvice(flag, logged))
+		n.logger.Warn(evictFlagAdvice(*flag, logged))
 	}
 }

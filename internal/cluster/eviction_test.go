@@ -85,6 +85,21 @@ func TestSmallMemberCausesNoMassEviction(t *testing.T) {
 		fill(leader, "a", 500, 0)
 		wantError(t, c.Add().TryStart(c.Key), "cannot hold")
 
+		step(t, "a member restarts with less memory once the data is small", func() {
+			m := c.Add()
+			m.Config.Memory, m.Config.Evict = 32<<20, weensydb.EvictNone
+			m.Start()
+			awaitReady(t, m)
+			wantWarning(t, m, "--evict none has no effect")
+			m.Stop()
+			replyOf(leader, "delete_prefix a\n")
+			m.Config.Memory = 16 << 20
+			m.Start()
+			awaitReady(t, m)
+			check(t, leader.Admin().Remove(t.Context(), m.Status().ID))
+			fill(leader, "a", 500, 0)
+		})
+
 		leader.SetMemoryLimit(16 << 20) // as if it had joined just before the writes
 		time.Sleep(10 * time.Second)
 		if refused := fill(leader, "b", 10, 0); refused > 0 || evictions(leader) > 30 {
@@ -132,7 +147,7 @@ func TestEvictingShardsGetSlotsByMemory(t *testing.T) {
 
 		step(t, "a shard that is down keeps its policy", func() {
 			second.Stop()
-			wantError(t, first.Admin().SetEviction(t.Context(), store.EvictAny), "shard 1: ")
+			wantError(t, first.Admin().SetEviction(t.Context(), store.EvictAny), "shard 1 has no reachable leader; the policy may still change")
 			second.Start()
 			c.AwaitBalance()
 			wantWarning(t, first, "shard 1 has the eviction policy expiring, but shard 0 has any")

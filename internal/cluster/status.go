@@ -72,8 +72,8 @@ type NodeStatus struct {
 	Users      string   `json:"users"` // digest of its users
 	ClientCA   bool     `json:"client_ca,omitempty"`
 
-	// EvictFlag is its --evict, which counts only when it founds a cluster; only in a survey.
-	EvictFlag store.Eviction `json:"evict_flag,omitempty"`
+	// EvictFlag is its --evict, if it has one, which counts only when it founds a cluster; only in a survey.
+	EvictFlag *store.Eviction `json:"evict_flag,omitempty"`
 
 	LeaseEnabled bool `json:"lease_enabled,omitempty"` // it runs with --lease-reads; only in a survey
 
@@ -119,7 +119,7 @@ func (n *Node) surveyedStatus() NodeStatus {
 	}
 	s := n.Status()
 	s.ClientCA, s.Load = n.protection().ClientCA, load
-	s.EvictFlag = n.config.Engine.Eviction
+	s.EvictFlag = n.evictFlag()
 	s.LeaseEnabled = n.config.LeaseClock != nil
 	return s
 }

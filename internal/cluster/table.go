@@ -89,6 +89,7 @@ func (w *tableWorker) load() replica.Result {
 	progress := n.view.begin("loading a snapshot", n.logger)
 	defer progress.end()
 	e := engine.New(n.config.Engine, roundLog{n.replica.Rounds(), w})
+	e.Table().SetEviction(w.eviction())
 	err = e.Recover(func() error {
 		return e.Load(checkpoint.Image, snapshot, func(done, total int64) {
 			if progress.show(done, total); first && n.config.Progress != nil {
@@ -103,7 +104,7 @@ func (w *tableWorker) load() replica.Result {
 	n.logger.Info("snapshot loaded", "index", checkpoint.Cursor.Index, "items", e.Stats().Items, "took", time.Since(began).Round(time.Millisecond).String())
 	w.mu.Lock()
 	w.engine, w.unfollow = e, e.Follow()
-	e.Table().SetEviction(w.eviction())
+	e.Table().SetEviction(w.eviction()) // it may have changed during the load
 	w.mu.Unlock()
 	w.offerCatalog()
 	if first {

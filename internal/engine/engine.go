@@ -17,12 +17,13 @@ import (
 	"weensydb/store"
 )
 
-// Config holds the settings of an Engine. Every field but Eviction, NoEviction, Replicated, Dedicated, ItemMemory, Buffers and Resized must be set.
+// Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, Buffers and Resized must be set.
 type Config struct {
 	Memory      int64          // bytes, for items and connection buffers together
 	MaxItemSize int64          // bytes
 	KeyTimeout  time.Duration  // of a wait for a key that a prepared transaction holds
 	Eviction    store.Eviction // of a single node with a log; for a member, that of a cluster which it founds
+	EvictionSet bool           // Eviction is not just the default
 	NoEviction  bool           // a full cache refuses writes
 	Replicated  bool           // the Table may follow a leader, so a snapshot must not advance its clock
 	Dedicated   bool           // the process only serves; see ProcessMemory
@@ -68,7 +69,6 @@ type Engine struct {
 	resized     func(limit int64) // or nil
 
 	cache       bool
-	evicts      bool // it is a single node with an eviction policy
 	replicated  bool
 	maxItemSize int64
 	maxUnsynced int64            // bytes

@@ -11,7 +11,7 @@ import (
 // the function that ends this, which must be called before Start or Free.
 func (e *Engine) Follow() (stop func()) {
 	items := e.arena.Limit()
-	e.arena.SetLimit(replayRoom(items))
+	e.arena.SetLimit(ReplayRoom(items))
 	e.sweeper.start(loggedTime)
 	return func() {
 		e.sweeper.stop()

@@ -68,21 +68,21 @@ func (e *Engine) whenSnapshotRoom(wake func()) {
 	wake()
 }
 
-// replayRoom is how much more memory than allowed a replay may take: items may
+// ReplayRoom is how much more memory than allowed a replay may take: items may
 // lie less densely than they did, and those that are not needed any more are
 // found later.
-func replayRoom(items int64) int64 { return items + items/8 + 64<<20 }
+func ReplayRoom(items int64) int64 { return items + items/8 + 64<<20 }
 
 // Recover calls read, which fills the Table through Load and Table.Replay, with a
 // raised memory limit.
 func (e *Engine) Recover(read func() error) error {
 	items := e.arena.Limit()
-	e.arena.SetLimit(replayRoom(items))
+	e.arena.SetLimit(ReplayRoom(items))
 	err := read()
 	e.arena.SetLimit(items)
 	if used := e.arena.Used(); err == nil && used > items {
 		consequence := "writes that need more memory are refused until items are deleted"
-		if e.evicts {
+		if e.table.Stats().Eviction != store.EvictNone {
 			consequence = "writes evict more than they add until it fits"
 		}
 		e.logger.Warn("the data exceeds the memory limit: "+consequence, "used", used, "allowed", items)

@@ -4,7 +4,6 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/chans"
 	"weensydb/stable"
-	"weensydb/store"
 )
 
 // Local is the Engine of a single node, with its write-ahead log and snapshots, or
@@ -29,12 +28,11 @@ func newLocal(e *Engine, log *wal) *Local {
 func Open(c Config, o stable.Options) (*Local, error) {
 	log := &wal{lazy: o.Mode != stable.Always}
 	e := New(c, log)
-	e.evicts = c.Eviction != store.EvictNone
+	e.table.SetEviction(c.Eviction)
 	if err := log.open(e, o); err != nil {
 		e.Free()
 		return nil, err
 	}
-	e.table.SetEviction(c.Eviction)
 	return newLocal(e, log), nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
 	"weensydb/store"
@@ -27,7 +28,11 @@ func (c *evictCommand) Run(s *session.Session) error {
 		return err
 	}
 	return c.call(func(ctx context.Context, admin cluster.Admin) error {
-		return s.Say("the eviction policy is "+policy.String(), admin.SetEviction(ctx, policy))
+		err := admin.SetEviction(ctx, policy)
+		if errors.Is(err, cluster.ErrPolicyUnsettled) {
+			return exit.Unreachable("%w", err)
+		}
+		return s.Say("the eviction policy is "+policy.String(), err)
 	})
 }
 

@@ -224,7 +224,7 @@ func (r *Replica) upgrade(q *request) *Outcome {
 
 // EvictionFormatError says why a cluster in an older format cannot evict.
 func EvictionFormatError(version int) error {
-	return fmt.Errorf("eviction needs format version %d, but the cluster uses %d; run 'weensydb cluster upgrade' first", group.EvictionVersion, version)
+	return fmt.Errorf("eviction needs format version %d, but the cluster uses %d; restart all nodes with this release, and run 'weensydb cluster upgrade' first", group.EvictionVersion, version)
 }
 
 func (r *Replica) setEviction(policy store.Eviction) *Outcome {

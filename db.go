@@ -49,7 +49,10 @@ func Open(c Config) (*DB, error) {
 // remain after Config.DrainTimeout, it disconnects them and returns context.DeadlineExceeded. If
 // the write-ahead log has failed, it returns that error. Later calls return the same result.
 // Operations in progress finish first, and new ones return ErrClosed as soon as Close begins.
-func (db *DB) Close() error { return db.node().Close() }
+func (db *DB) Close() error {
+	db.node().Releases().Close()
+	return db.node().Close()
+}
 
 // Ping checks that the database is open and has not failed.
 func (db *DB) Ping(ctx context.Context) (err error) {

@@ -18,15 +18,19 @@ func Fetch[T any](ctx context.Context, db Cache, key string, ttl time.Duration, 
 
 // Recache executes one step of [Fetch]. Applications do not call it.
 func (db *DB) Recache(ctx context.Context, r client.RecacheRequest) (client.RecacheReply, error) {
-	reply, err := db.recache(ctx, recache.Request(r))
+	reply, err := db.place(r.Key).Execute.Serve(ctx, recache.SealedRequest(r))
 	return client.RecacheReply(reply), err
+}
+
+func (db *DB) place(key string) recache.Place {
+	return recache.Place{Cache: db, Key: key, Execute: db.recache, Background: db.node().Releases()}
 }
 
 func (db *DB) recache(ctx context.Context, r recache.Request) (recache.Reply, error) {
 	c, now := newCall(r.Op.String(), store.Get, r.Key), db.host().Now()
 	defer c.free()
 	req, expiry := &c.Request, expiryIn(r.TTL, now)
-	req.HasCompare, req.Compare = r.Op != recache.Claim, r.CAS
+	req.HasCompare, req.Compare = r.Op != recache.Peek && r.Op != recache.Claim, r.CAS
 	switch r.Op {
 	case recache.Claim:
 		req.MayWin, req.Vivify, req.VivifyExpiry = true, true, expiry
@@ -52,7 +56,7 @@ func (db *DB) recache(ctx context.Context, r recache.Request) (recache.Reply, er
 
 func recacheReply(res *store.Result) recache.Reply {
 	it := &res.Item
-	reply := recache.Reply{Value: res.Value, Flags: it.Flags, CAS: it.CAS, TTL: -1}
+	reply := recache.Reply{Value: res.Value, Flags: it.Flags, CAS: it.CAS, ID: it.ID, TTL: -1}
 	reply.Won, reply.Lost, reply.Stale = res.WonNow, it.Won && !res.WonNow, it.Stale
 	if it.Expiry != store.Never {
 		reply.TTL = time.UnixMilli(it.Expiry).Sub(time.UnixMilli(res.Now))

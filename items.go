@@ -15,9 +15,9 @@ import (
 
 // Get returns the item stored under key, or ErrNotFound.
 func (db *DB) Get(ctx context.Context, key string) (Item, error) {
-	if route := recache.ClaimRoute(ctx, key); route != nil {
-		r, err := route.Claim(ctx, key, db.recache)
-		return Item{Key: key, Value: r.Value, Flags: r.Flags, CAS: r.CAS, Expiry: r.Expiry()}, err
+	if route := recache.GetRoute(ctx); route != nil {
+		r, err := route.Get(ctx, db.place(key))
+		return Item{Key: key, Value: r.Value, Flags: r.Flags, CAS: r.CAS, ID: r.ID, Expiry: r.Expiry()}, err
 	}
 	return db.get(ctx, newCall("Get", store.Get, key))
 }
@@ -48,8 +48,8 @@ func (db *DB) Replace(ctx context.Context, key string, value []byte, options ...
 // CompareAndSwap stores the value, flags and expiry of item if the stored item's CAS token equals
 // item.CAS. It returns ErrExists if the token differs, and ErrNotFound if the key does not exist.
 func (db *DB) CompareAndSwap(ctx context.Context, item Item) error {
-	if route := recache.StoreRoute(ctx, item.Key, item.CAS); route != nil {
-		return route.Store(ctx, item.Value, item.Flags, item.Expiry)
+	if route := recache.SwapRoute(ctx, db, item.Key, item.CAS); route != nil {
+		return route.Swap(ctx, db.place(item.Key), item.Value, item.Flags, item.Expiry)
 	}
 	c := newCall("CompareAndSwap", store.Set, item.Key)
 	c.Request.HasCompare, c.Request.Compare = true, item.CAS

@@ -2,11 +2,14 @@ package client
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"weensydb/internal/handshake"
+	"weensydb/internal/recache"
 )
 
 // A Client is a connection pool for a server or a cluster. It is safe for concurrent use: requests
@@ -18,15 +21,16 @@ import (
 type Client struct {
 	callQueue // its life ends with Close
 
-	config  *Config // a pointer, so that printing a Client does not show the password
-	lanes   sync.WaitGroup
-	trouble atomic.Pointer[error] // why the newest connection could not be made, or has ended; nil: it lives
-	live    liveConns
-	origins origins
-	leader  *handshake.Tracker
-	shards  atomic.Pointer[shardRouter] // nil without shards, or with one address
-	breaker *breaker                    // nil outside a Fleet
-	spares  chan waitConn               // see offer
+	config   *Config // a pointer, so that printing a Client does not show the password
+	lanes    sync.WaitGroup
+	releases recache.Background
+	trouble  atomic.Pointer[error] // why the newest connection could not be made, or has ended; nil: it lives
+	live     liveConns
+	origins  origins
+	leader   *handshake.Tracker
+	shards   atomic.Pointer[shardRouter] // nil without shards, or with one address
+	breaker  *breaker                    // nil outside a Fleet
+	spares   chan waitConn               // see offer
 
 	// idleCalls is not shared with other Clients, because the channels and timers of calls
 	// cannot pass between the bubbles of package testing/synctest.
@@ -52,6 +56,9 @@ func newCallQueue(parent context.Context) callQueue {
 func Open(c Config) (*Client, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
+	}
+	if i := slices.IndexFunc(handshake.Split(c.Addr), isDNSName); i >= 0 {
+		return nil, fmt.Errorf("address %q stands for several independent servers: use OpenFleet", handshake.Split(c.Addr)[i])
 	}
 	c = c.withDefaults()
 	cl := newClient(c)
@@ -85,7 +92,10 @@ func newClient(c Config) *Client {
 // Close waits up to Config.Timeout for outstanding replies, and closes the connections. Unsent and
 // later operations fail with ErrClosed. Close cancels operations that are blocked on a lock or a
 // message, but does not wait for them to return.
+//
+// If a [Fetch] is giving up its right to load in the background, Close first allows that up to a second.
 func (cl *Client) Close() error {
+	cl.releases.Close()
 	cl.end()
 	cl.lanes.Wait()
 	cl.refuseQueued()

@@ -64,8 +64,8 @@
 // connection share, pipeline.go the connection, tx.go and update.go transactions, and failover.go
 // the change of leader.
 //
-// fetch.go has Fetch, fetchclaim.go its wait for a value, and fetchsettle.go the end of a load. Package
-// internal/recache explains how its requests pass through a wrapper.
+// fetch.go has Fetch, fetchclaim.go its wait for a value, fetchread.go one claim, and fetchsettle.go the
+// end of a load. fetchlocate.go and package internal/recache explain how it passes through a wrapper.
 //
 // A request that waits for a lock or a message gets its own connection (coordinate.go), because it
 // would block the requests behind it. Lock requests reuse it for a second (spare.go). The rest of

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"strings"
 
 	"weensydb"
 	"weensydb/client"
@@ -37,7 +36,7 @@ func ExampleFleet_SetServers() {
 		log.Fatal(err)
 	}
 	defer fleet.Close()
-	err = fleet.SetServers(strings.Join(addrs, ","))
+	err = fleet.SetServers(context.Background(), addrs)
 	fmt.Println(len(fleet.Servers()), err)
 	// Output: 2 <nil>
 }

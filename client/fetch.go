@@ -17,7 +17,8 @@ import (
 // runs its own, without caching it. Fetch returns load's error unchanged.
 //
 // If the key is deleted or set during the load, the loaded value is returned but not cached. So update
-// the source first and delete the key afterwards, and the cache never keeps an outdated value.
+// the source first and delete the key afterwards. The cache then keeps no outdated value, unless the
+// delete is lost, as it can be while a server of a [Fleet] is down or its members change.
 //
 // A value that cannot be stored, as in a full database, is returned without an error. An item that cannot
 // be decoded is an error, and is left in place; see [LoadIfUndecodable] and [LoadIfDown]. During a load,
@@ -85,7 +86,7 @@ func WithCodec(marshal func(v any) ([]byte, error), unmarshal func(data []byte, 
 // it, and the others get the old value instead of waiting. If that caller's process dies, each process
 // that has seen the reload last for longer than [LoadTimeout] may start another.
 //
-// With a fake, or a wrapper that changes keys other than by a prefix, one caller in each process reloads.
+// With a fake, or a wrapper that drops the context, one caller in each process reloads.
 func ServeStale(d time.Duration) FetchOption {
 	return func(f *fetcher) { f.stale = wholeSeconds(d) }
 }
@@ -107,8 +108,9 @@ func LoadTimeout(d time.Duration) FetchOption {
 }
 
 // LoadIfDown calls the loader, without caching its result, if the cache fails or does not answer a request
-// within timeout. Every caller then loads, so the source must be able to bear that. [ErrKey], [ErrAuth] and
-// [ErrDenied] remain errors, as does a server without the meta protocol.
+// within timeout. Every caller then loads, so the source must be able to bear that. [ErrKey], [ErrAuth],
+// [ErrDenied] and [ErrClosed] remain errors, as does a server without the meta protocol. So does the error
+// of a wrapper or a fake that has read nothing, unless it is an [*OpError], a network error or a timeout.
 //
 // Choose a timeout that leaves the loader enough of the context's time. With 0, a [Client] waits for
 // Config.Timeout. A [Fleet] needs no option to bypass a server that it knows to be down.

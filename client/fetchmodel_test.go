@@ -40,7 +40,7 @@ const (
 	modelLateness        = 700 * time.Millisecond // of late replies and effects
 )
 
-var errModelCache, errModelSource = errors.New("the cache has failed"), errors.New("the source has failed")
+var errModelCache, errModelSource = &OpError{"Get", "", errors.New("the cache has failed")}, errors.New("the source has failed")
 
 type modelItem struct {
 	Item
@@ -87,7 +87,7 @@ func (m *fetchModel) plainGet() {
 func (m *fetchModel) apply(r recache.Request) (recache.Reply, error) {
 	it := m.item
 	switch {
-	case r.Op == recache.Claim:
+	case r.Op == recache.Claim, r.Op == recache.Peek && it != nil:
 		if it == nil {
 			m.put("", 0, r.TTL)
 		}
@@ -177,9 +177,13 @@ func (m *fetchModel) execute(ctx context.Context, r recache.Request) (recache.Re
 	return m.request(ctx, func() (recache.Reply, error) { return m.apply(r) })
 }
 
+func (m *fetchModel) place(key string) recache.Place {
+	return recache.Place{Cache: m, Key: key, Execute: m.execute}
+}
+
 func (m *fetchModel) Get(ctx context.Context, key string) (Item, error) {
-	if route := recache.ClaimRoute(ctx, key); route != nil && m.routed {
-		return claimAsGet(ctx, route, key, m.execute)
+	if route := recache.GetRoute(ctx); route != nil && m.routed {
+		return routedGet(ctx, route, m.place(key))
 	}
 	r, err := m.request(ctx, func() (recache.Reply, error) {
 		if m.item == nil {
@@ -203,8 +207,8 @@ func (m *fetchModel) Add(ctx context.Context, _ string, value []byte, options ..
 }
 
 func (m *fetchModel) CompareAndSwap(ctx context.Context, item Item) error {
-	if route := recache.StoreRoute(ctx, item.Key, item.CAS); route != nil && m.routed {
-		return route.Store(ctx, item.Value, item.Flags, item.Expiry)
+	if route := recache.SwapRoute(ctx, m, item.Key, item.CAS); route != nil && m.routed {
+		return route.Swap(ctx, m.place(item.Key), item.Value, item.Flags, item.Expiry)
 	}
 	_, err := m.execute(ctx, recache.Request{Op: recache.Store, CAS: item.CAS, Value: item.Value, Flags: item.Flags, TTL: time.Until(item.Expiry)})
 	return err
@@ -230,10 +234,11 @@ func (m *fetchModel) load(ctx context.Context) (int, error) {
 
 // A modelRun is one case of TestFetchModel.
 type modelRun struct {
-	routed, tolerant bool // tolerant: with the options that hide errors
-	start            string
-	callers          int
-	script           map[int][]modelEvent
+	kind     string // "direct", "wrapped" or "fake"
+	tolerant bool   // with the options that hide errors
+	start    string
+	callers  int
+	script   map[int][]modelEvent
 }
 
 // modelKeys makes keys unique, because all runs share reloads.
@@ -257,7 +262,11 @@ func (r modelRun) fetch(t *testing.T, m *fetchModel, key string, limit time.Dura
 			panic(p)
 		}
 	}()
-	version, err = Fetch(context.WithValue(ctx, modelCancelKey{}, cancel), m, key, modelTTL, m.load, options...)
+	var db Cache = m
+	if r.kind == "wrapped" {
+		db = struct{ Cache }{m}
+	}
+	version, err = Fetch(context.WithValue(ctx, modelCancelKey{}, cancel), db, key, modelTTL, m.load, options...)
 	explained := errors.Is(err, errModelSource) || ctx.Err() != nil && errors.Is(err, ctx.Err())
 	switch {
 	case ctx.Err() != nil && time.Since(<-ended) > 20*time.Millisecond:
@@ -271,7 +280,7 @@ func (r modelRun) fetch(t *testing.T, m *fetchModel, key string, limit time.Dura
 }
 
 func (r modelRun) check(t *testing.T) {
-	m := &fetchModel{routed: r.routed, source: 2, oldest: 1, script: r.script, happened: map[modelEvent]bool{}}
+	m := &fetchModel{routed: r.kind != "fake", source: 2, oldest: 1, script: r.script, happened: map[modelEvent]bool{}}
 	switch r.start {
 	case "fresh":
 		m.put("2", 0, modelTTL)
@@ -305,7 +314,8 @@ func (r modelRun) check(t *testing.T) {
 	}
 	// No client can release these claims, so they have to time out.
 	unknown := m.happened[lateEffect] || r.start == "abandoned placeholder" || r.start == "abandoned reload"
-	stolen := r.start == "invalidated" && m.happened[otherGet]
+	unanswered := m.happened[lostReply] || m.happened[lateReply] // a wrapper's Get is an ordinary one
+	stolen := r.start == "invalidated" && (m.happened[otherGet] || r.kind == "wrapped" && unanswered)
 	m.mu.Unlock()
 
 	if unknown || stolen {
@@ -327,14 +337,14 @@ func TestFetchModel(t *testing.T) {
 	const steps, randomRuns, seed = 7, 1000, 54
 	var bases, runs []modelRun
 	for _, start := range modelStarts {
-		for _, routed := range []bool{true, false} {
-			if routed || start != "invalidated" { // a fake has no marks
-				bases = append(bases, modelRun{routed, false, start, 1, nil}, modelRun{routed, true, start, 1, nil})
+		for _, kind := range []string{"direct", "wrapped", "fake"} {
+			if kind != "fake" || start != "invalidated" { // a fake has no marks
+				bases = append(bases, modelRun{kind, false, start, 1, nil}, modelRun{kind, true, start, 1, nil})
 			}
 		}
 	}
 	for _, r := range bases {
-		runs = append(runs, modelRun{r.routed, r.tolerant, r.start, 5, nil})
+		runs = append(runs, modelRun{r.kind, r.tolerant, r.start, 5, nil})
 		for step := range steps {
 			for _, event := range modelEvents {
 				r.script = map[int][]modelEvent{step: {event}}

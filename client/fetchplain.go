@@ -4,29 +4,28 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"weensydb/internal/recache"
 )
 
-// A plainCache executes the requests of Fetch with Get, Add and CompareAndSwap. It serves where a
-// recache.Route does not arrive: in a fake, or below a wrapper that hashes keys or replaces the context.
+// A plainCache executes the requests of Fetch with Get and CompareAndSwap. It serves where a
+// recache.Route does not arrive: in a fake, or below a wrapper that replaces the context or shares one
+// Get among callers.
 //
-// Those methods show no marks. A placeholder is recognized by its flags, and the reload of a stale
-// item is claimed only within this process.
+// Those methods show no marks. A placeholder is stored with Add and recognized by its flags, and the
+// reload of a stale item is claimed only within this process.
 type plainCache struct{ db Cache }
 
-// maxAdds limits the attempts to create a placeholder and read its token.
-const maxAdds = 3
-
-var errNotAdded = fmt.Errorf("%w after Add: a wrapper must change keys alike in Get, Add and CompareAndSwap", ErrNotFound)
+func (f *fetcher) plain() recache.Place {
+	return recache.Place{Key: f.key, Execute: plainCache{f.db}.execute}
+}
 
 func (p plainCache) execute(ctx context.Context, r recache.Request) (recache.Reply, error) {
 	switch r.Op {
-	case recache.Claim:
+	case recache.Peek:
 		item, err := p.db.Get(ctx, r.Key)
-		return p.claim(ctx, r, item, err)
+		return plainReply(item, r.TTL), err
 	case recache.Store:
 		item := Item{Key: cmp.Or(r.ItemKey, r.Key), Value: r.Value, Flags: r.Flags, CAS: r.CAS, Expiry: expiryAfter(r.TTL)}
 		return recache.Reply{}, p.db.CompareAndSwap(ctx, item)
@@ -35,43 +34,84 @@ func (p plainCache) execute(ctx context.Context, r recache.Request) (recache.Rep
 	return recache.Reply{}, nil
 }
 
-// claim continues the Claim r, whose Get has returned item and err.
-func (p plainCache) claim(ctx context.Context, r recache.Request, item Item, err error) (recache.Reply, error) {
-	added := false
-	for adds := 0; errors.Is(err, ErrNotFound) && !errors.Is(err, ErrServerDown); adds++ {
-		if added || adds == maxAdds {
-			return recache.Reply{}, &OpError{"Fetch", r.Key, errNotAdded}
-		}
-		err = p.db.Add(ctx, r.Key, nil, TTL(r.TTL), Flags(recache.Placeholder))
-		if added = err == nil; added || errors.Is(err, ErrNotStored) {
-			item, err = p.db.Get(ctx, r.Key)
-		}
-	}
-	switch {
-	case err != nil && (added || errors.Is(err, ErrUnknownOutcome)):
-		return recache.Reply{Late: recache.Deliver()}, err
-	case err != nil:
-		return recache.Reply{}, err
-	}
-
-	reply := recache.Reply{Value: item.Value, Flags: item.Flags, CAS: item.CAS, TTL: -1, ItemKey: item.Key}
+func plainReply(item Item, lease time.Duration) recache.Reply {
+	reply := recache.Reply{Value: item.Value, Flags: item.Flags, CAS: item.CAS, TTL: -1}
 	if !item.Expiry.IsZero() {
 		reply.TTL = max(time.Until(item.Expiry), 0)
 	}
 	// The placeholder of a Claim that a server has executed has no flags.
-	unflagged := len(item.Value) == 0 && item.Flags == 0 && reply.TTL >= 0 && reply.TTL <= r.TTL+time.Second
+	unflagged := len(item.Value) == 0 && item.Flags == 0 && reply.TTL >= 0 && reply.TTL <= lease+time.Second
 	switch {
 	case reply.IsPlaceholder() || unflagged:
-		reply.Won, reply.Lost = added, !added
-	case reply.TTL >= 0 && reply.TTL < r.Early:
-		first, overdue := reloads.Observe(r.Key, item.CAS, r.TTL)
-		reply.Won = first || overdue
-		reply.Lost = !reply.Won
-		if len(item.Value) == 0 {
-			reply.Flags = recache.EmptyValue
+		reply.Lost, reply.ItemKey = true, item.Key
+	case len(item.Value) == 0:
+		reply.Flags = recache.EmptyValue
+	}
+	return reply
+}
+
+func (r *reader) onPlainHit(item Item) claim {
+	c := claim{Attempt: recache.Attempt{Place: r.plain(), Reply: plainReply(item, r.lease())}}
+	switch {
+	case c.IsPlaceholder():
+		c.Won = r.added && c.Flags == recache.Placeholder
+	case c.TTL >= 0 && c.TTL < r.stale:
+		first, overdue := reloads.Observe(r.key, c.CAS, r.lease())
+		c.Won = first || overdue
+		c.Lost = !c.Won
+	}
+	return c
+}
+
+// onPlainMiss continues a lookup that has returned an error.
+func (r *reader) onPlainMiss(ctx context.Context, l *lookup) (claim, error) {
+	missed := recache.IsMiss(l.err)
+	switch {
+	case !missed && isFailure(l.err):
+		return claim{}, l.err
+	case r.added: // the next lookup may show the token
+		return claim{}, errAgain
+	}
+	if !missed || r.lookups > 1 { // the wrapper may be hiding a placeholder, or be unable to decode it
+		c, err := r.peekAtWrites(ctx)
+		switch {
+		case err == nil && c.IsPlaceholder():
+			return c, nil
+		case missed:
+		case c.isCached() && r.lookups < maxLookups: // a load may just have ended
+			return claim{}, errAgain
+		default:
+			return claim{}, l.err
 		}
 	}
-	return reply, nil
+	err := r.db.Add(ctx, r.key, nil, TTL(r.lease()), Flags(recache.Placeholder))
+	r.added = err == nil || errors.Is(err, ErrUnknownOutcome)
+	if err == nil || errors.Is(err, ErrNotStored) {
+		err = errAgain
+	}
+	return claim{}, err
+}
+
+// peekAtWrites reads the place where the wrapper writes, without the wrapper.
+func (f *fetcher) peekAtWrites(ctx context.Context) (claim, error) {
+	a, err := f.probe(ctx)
+	if err == nil {
+		a.Reply, err = a.Execute(ctx, recache.Request{Op: recache.Peek, Key: a.Key})
+	}
+	return claim{Attempt: a, routed: true}, err
+}
+
+// abandonAdded removes the placeholder of an Add whose token is unknown. hidden means that Get does not show it.
+func (f *fetcher) abandonAdded(ctx context.Context, hidden bool) {
+	if hidden {
+		ctx, cancel := f.limit(ctx)
+		defer cancel()
+		if c, err := f.peekAtWrites(ctx); err == nil && c.Flags == recache.Placeholder {
+			f.settle(ctx, c, nil)
+			return
+		}
+	}
+	f.abandon(ctx, recache.Attempt{Place: f.plain(), Reply: recache.Reply{Late: recache.Deliver()}})
 }
 
 // expiryAfter returns Item.Expiry for a TTL.

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"weensydb/internal/handshake"
@@ -46,7 +45,7 @@ func (f *fetcher) settle(ctx context.Context, c claim, loaded *Item) {
 
 // store caches item, and reports whether the claim has ended.
 func (f *fetcher) store(ctx context.Context, c claim, item Item) bool {
-	r := recache.Request{Op: recache.Store, Key: f.key, CAS: c.CAS, Value: item.Value, TTL: f.ttl}
+	r := recache.Request{Op: recache.Store, CAS: c.CAS, Value: item.Value, TTL: f.ttl}
 	if f.ttl > 0 {
 		r.TTL = min(f.ttl, century) + f.stale
 	}
@@ -57,12 +56,12 @@ func (f *fetcher) store(ctx context.Context, c claim, item Item) bool {
 	reached := true
 	if c.routed {
 		item.Flags, item.Expiry = r.Flags, expiryAfter(r.TTL)
-		attempts := recache.RouteStore(ctx, r, c.Attempt, item.Expiry, func(ctx context.Context) { err = f.db.CompareAndSwap(ctx, item) })
+		attempts := recache.RouteSwap(ctx, r, c.Attempt, item.Expiry, func(ctx context.Context) { err = f.db.CompareAndSwap(ctx, item) })
 		reached = len(attempts) > 0 && (attempts[0].Err == nil || overtaken(attempts[0].Err))
 	} else {
 		err = c.send(ctx, r)
 	}
-	if err != nil && !overtaken(err) {
+	if err != nil && !(reached && overtaken(err)) {
 		f.report(ctx, "FetchError", err)
 		return false
 	}
@@ -83,12 +82,12 @@ func (f *fetcher) release(ctx context.Context, c claim) error {
 }
 
 // isFinal reports whether repeating a release that has returned err is pointless.
-func isFinal(err error) bool { return err == nil || errors.Is(err, ErrClosed) || isMisuse(err) }
+func isFinal(err error) bool { return err == nil || isMisuse(err) }
 
 // abandon releases in the background whatever a has won, or may have.
 func (f *fetcher) abandon(ctx context.Context, a recache.Attempt) {
 	if a.Won || a.Late != nil {
-		go f.keepReleasing(context.WithoutCancel(ctx), claim{Attempt: a})
+		a.Background.Go(ctx, func(ctx context.Context) { f.keepReleasing(ctx, claim{Attempt: a}) })
 	}
 }
 
@@ -107,7 +106,7 @@ func (f *fetcher) keepReleasing(ctx context.Context, c claim) {
 		var err error
 		if !known {
 			// Whichever claim the item has now may be this one. If it is another, that load is not cached.
-			c.Reply, err = c.Execute(ctx, f.claimRequest(c.Key))
+			c.Reply, err = c.Execute(ctx, recache.Request{Op: recache.Peek, Key: c.Key, TTL: f.lease()})
 			known = err == nil
 			c.Won = c.Won || c.Lost || c.IsPlaceholder()
 		}

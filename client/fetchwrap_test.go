@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -69,15 +70,39 @@ type getting struct {
 
 func (w getting) Get(ctx context.Context, key string) (client.Item, error) { return w.get(ctx, key) }
 
-// versioned reads the prefix of its keys from the cache, under a key that ends like the test's.
-func versioned(db client.Cache, tenant string) client.Cache {
+// versioned reads the prefix of its keys from the cache. On a miss, it creates it or uses a default.
+func versioned(db client.Cache, tenant string, perKey, create bool) client.Cache {
 	return getting{db, func(ctx context.Context, key string) (client.Item, error) {
-		version, err := db.Get(ctx, tenant+"version:"+key)
-		if err != nil {
-			version.Value = []byte("0")
+		name := tenant + "version"
+		if perKey {
+			name += key
 		}
-		return db.Get(ctx, tenant+string(version.Value)+key)
+		if _, err := db.Get(ctx, name); err != nil && create {
+			if _, err := db.IncrementOrAdd(ctx, name, 0, 1, 0); err != nil {
+				return client.Item{}, err
+			}
+		}
+		return db.Get(ctx, tenant+"1"+key)
 	}}
+}
+
+func onlyGet(db client.Cache, rewrite func(string) string) client.Cache {
+	return getting{db, func(ctx context.Context, key string) (client.Item, error) { return db.Get(ctx, rewrite(key)) }}
+}
+
+// fallback reads from first, and after a miss from second. It writes to db.
+func fallback(db, first, second client.Cache) client.Cache {
+	return getting{db, func(ctx context.Context, key string) (client.Item, error) {
+		if item, err := first.Get(ctx, key); err == nil {
+			return item, nil
+		}
+		return second.Get(ctx, key)
+	}}
+}
+
+// detached drops the context in Get.
+func detached(db client.Cache) client.Cache {
+	return getting{db, func(_ context.Context, key string) (client.Item, error) { return db.Get(context.Background(), key) }}
 }
 
 func TestFetchKeepsTenantsApart(t *testing.T) {
@@ -86,49 +111,170 @@ func TestFetchKeepsTenantsApart(t *testing.T) {
 	fleet, err := client.OpenFleet(client.Config{Addr: server.MemcacheAddr(), Timeout: longWait})
 	must(t, err)
 	defer fleet.Close()
-	onlyGet := func(db client.Cache, rewrite func(string) string) client.Cache {
-		return getting{db, func(ctx context.Context, key string) (client.Item, error) { return db.Get(ctx, rewrite(key)) }}
-	}
-	const neverCached = "hash in Get alone"
-	wrappers := map[string]func(db client.Cache, tenant string) client.Cache{
-		"prefix":              func(db client.Cache, tenant string) client.Cache { return rewriting{db, prefix(tenant)} },
-		"hash":                func(db client.Cache, tenant string) client.Cache { return rewriting{db, hashed(tenant)} },
-		"prefix in Get alone": func(db client.Cache, tenant string) client.Cache { return onlyGet(db, prefix(tenant)) },
-		neverCached:           func(db client.Cache, tenant string) client.Cache { return onlyGet(db, hashed(tenant)) },
-		"version":             versioned,
-		"nested": func(db client.Cache, tenant string) client.Cache {
-			return onlyGet(rewriting{db, prefix(tenant)}, prefix(""))
-		},
-	}
 	for _, db := range []client.Cache{server, openClient(t, server.MemcacheAddr()), fleet} {
+		wrappers := map[string]func(tenant string) client.Cache{
+			"prefix":              func(tenant string) client.Cache { return rewriting{db, prefix(tenant)} },
+			"hash":                func(tenant string) client.Cache { return rewriting{db, hashed(tenant)} },
+			"prefix in Get alone": func(tenant string) client.Cache { return onlyGet(db, prefix(tenant)) },
+			"hash in Get alone":   func(tenant string) client.Cache { return onlyGet(db, hashed(tenant)) },
+			"default version":     func(tenant string) client.Cache { return versioned(db, tenant, false, false) },
+			"created version":     func(tenant string) client.Cache { return versioned(db, tenant, true, true) },
+			"nested":              func(tenant string) client.Cache { return onlyGet(rewriting{db, prefix("all:")}, prefix(tenant)) },
+			"detached":            func(tenant string) client.Cache { return detached(rewriting{db, prefix(tenant)}) },
+			"sealed":              func(tenant string) client.Cache { return sealing(onlyGet(db, prefix(tenant))) },
+			"fallback key": func(tenant string) client.Cache {
+				own := rewriting{db, prefix(tenant)}
+				return fallback(own, own, rewriting{db, prefix("default:")})
+			},
+			"shared key first": func(tenant string) client.Cache {
+				own := rewriting{db, prefix(tenant)}
+				return fallback(own, rewriting{db, prefix("default:")}, own)
+			},
+			"fallback cache": func(string) client.Cache {
+				own := dbtest.Open(t, weensydb.Config{Cache: true})
+				return fallback(own, own, db)
+			},
+			"uncached: fallback key": func(tenant string) client.Cache {
+				return fallback(db, onlyGet(db, prefix(tenant)), onlyGet(db, prefix("default:")))
+			},
+			"uncached: unchanged key": func(tenant string) client.Cache { return fallback(db, onlyGet(db, prefix(tenant)), db) },
+			"uncached: detached":      func(tenant string) client.Cache { return detached(onlyGet(db, prefix(tenant))) },
+			"uncached: own key": func(tenant string) client.Cache {
+				return onlyGet(db, func(string) string { return tenant + "missing" })
+			},
+		}
 		for name, wrap := range wrappers {
 			t.Run(fmt.Sprintf("%T/%s", db, name), func(t *testing.T) {
-				a, b, plain := &fetchTest{T: t, db: wrap(db, "a:")}, &fetchTest{T: t, db: wrap(db, "b:")}, &fetchTest{T: t, db: db}
-				plain.want("none", returning("none"))
+				j := new(journal)
+				a, b := &fetchTest{T: t, db: wrap("a:"), options: []client.FetchOption{client.WithHook(j)}}, &fetchTest{T: t, db: wrap("b:")}
 				a.want("a1", func(context.Context) (string, error) {
 					b.want("b1", returning("b1")) // it does not wait for the other tenant's load
 					return "a1", nil
 				})
-				if name == neverCached {
+				uncached := strings.HasPrefix(name, "uncached")
+				if strings.HasPrefix((*j)[0], "FetchError") != uncached {
+					t.Errorf("the hook saw %q", *j)
+				}
+				if uncached {
 					a.want("a2", returning("a2"))
 				} else {
 					a.want("a1", failing)
 					b.want("b1", failing)
 				}
-				plain.want("none", failing)
+				if items, err := db.GetMulti(t.Context(), t.Name(), "default:"+t.Name(), "a:version", "a:missing"); len(items) > 0 || err != nil {
+					t.Errorf("Fetch has written %v, %v", items, err)
+				}
 			})
 		}
 	}
 }
 
-// A wrapper that leaves keys alone changes neither the requests nor what other clients see.
+func TestFetchLeavesOtherKeysAlone(t *testing.T) {
+	t.Parallel()
+	db, ctx := dbtest.Open(t, weensydb.Config{Cache: true}), t.Context()
+	tomb := &fetchTest{T: t, db: getting{db, func(ctx context.Context, key string) (client.Item, error) {
+		item, err := db.Get(ctx, key)
+		if _, missing := db.Get(ctx, "tomb:"+key); missing == nil {
+			return client.Item{}, client.ErrNotFound
+		}
+		return item, err
+	}}}
+	tomb.want("a", returning("a"))
+	tomb.want("a", failing)
+	must(t, db.Add(ctx, "tomb:"+t.Name(), []byte(`"tomb"`)))
+	tomb.want("b", returning("b"))
+
+	// A shared value is neither reloaded nor removed for one tenant.
+	shared := onlyGet(db, prefix("default:"))
+	for _, wrapper := range []client.Cache{fallback(db, onlyGet(db, prefix("a:")), shared), shared, detached(shared)} {
+		for _, value := range []string{`"shared"`, "{"} {
+			must(t, db.Set(ctx, "default:k", []byte(value), client.TTL(time.Minute)))
+			must(t, errOf(client.Fetch(ctx, wrapper, "k", 0, returning("a"), client.ServeStale(time.Hour), client.LoadIfUndecodable())))
+			if item, err := db.Get(ctx, "default:k"); string(item.Value) != value {
+				t.Errorf("the shared item is %q, %v, want %q", item.Value, err, value)
+			}
+		}
+	}
+}
+
+const seal = "sealed:"
+
+// sealing stands for a wrapper that encrypts in Set. Its Get rejects other values.
+func sealing(db client.Cache) client.Cache {
+	return getting{db, func(ctx context.Context, key string) (client.Item, error) {
+		item, err := db.Get(ctx, key)
+		value, ok := strings.CutPrefix(string(item.Value), seal)
+		if item.Value = []byte(value); err == nil && !ok {
+			return client.Item{}, errors.New("cannot decrypt")
+		}
+		return item, err
+	}}
+}
+
+// sealed completes sealing.
+type sealed struct{ client.Cache }
+
+func (w sealed) Add(ctx context.Context, key string, value []byte, options ...client.Option) error {
+	return w.Cache.Add(ctx, key, append([]byte(seal), value...), options...)
+}
+
+func (w sealed) CompareAndSwap(ctx context.Context, item client.Item) error {
+	item.Value = append([]byte(seal), item.Value...)
+	return w.Cache.CompareAndSwap(ctx, item)
+}
+
+func TestFetchOfARejectedItem(t *testing.T) {
+	t.Parallel()
+	db := dbtest.Open(t, weensydb.Config{Cache: true})
+	partial, complete := &fetchTest{T: t, db: sealing(db)}, &fetchTest{T: t, db: sealed{sealing(db)}}
+	partial.want("plain", returning("plain"))
+	partial.want("plain", failing)
+	complete.want("new", returning("new"))
+	complete.want("new", failing)
+	partial.want("new", failing)
+}
+
+// Callers wait for each other's placeholders, although a wrapper changes values and the route does not arrive.
+func TestFetchThroughNestedWrappers(t *testing.T) {
+	t.Parallel()
+	db := dbtest.Open(t, weensydb.Config{Cache: true})
+	var follows atomic.Bool
+	sharing := getting{db, func(ctx context.Context, key string) (client.Item, error) {
+		if follows.Load() { // it shares the result of another caller's Get
+			return client.Item{}, client.ErrNotFound
+		}
+		return db.Get(ctx, key)
+	}}
+	caches := []client.Cache{sealed{sealing(db)}, sealed{sealing(detached(db))}, sealed{sealing(sharing)}}
+	for i, first := range caches {
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			(&fetchTest{T: t, db: first}).want("a", func(context.Context) (string, error) {
+				follows.Store(true)
+				defer follows.Store(false)
+				for _, second := range caches {
+					ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+					defer cancel()
+					mustMatch(t, errOf((&fetchTest{T: t, db: second}).fetch(ctx, failing)), context.DeadlineExceeded)
+				}
+				return "a", nil
+			})
+			for _, second := range caches {
+				(&fetchTest{T: t, db: second}).want("a", failing)
+			}
+		})
+	}
+}
+
+// A wrapper that leaves keys alone claims as an unwrapped cache does, after a read.
 func TestFetchThroughEmbedding(t *testing.T) {
 	t.Parallel()
 	j := new(journal)
 	db := dbtest.Open(t, weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}, Hook: j})
 	f := &fetchTest{T: t, db: struct{ *weensydb.DB }{db}}
 	f.want("old", returning("old"))
-	j.want(t, "Fetch "+t.Name()+": <nil>", "FetchStore "+t.Name()+": <nil>")
+	if len(*j) != 3 || !strings.HasPrefix((*j)[2], "FetchStore") {
+		t.Errorf("the hook saw %q", *j)
+	}
 	tellAt(t, db.MemcacheAddr(), "md "+t.Name()+" I\r\n")
 	f.reload()
 }
@@ -184,4 +330,10 @@ func TestFetchLoadIfDown(t *testing.T) {
 		t.Errorf("the hook saw %q", *j)
 	}
 	mustMatch(t, errOf(f.fetch(t.Context(), failing)), errors.ErrUnsupported)
+
+	noTenant := errors.New("no tenant")
+	wrapper := getting{server, func(context.Context, string) (client.Item, error) { return client.Item{}, noTenant }}
+	mustMatch(t, errOf(client.Fetch(t.Context(), wrapper, "k", 0, returning("a"), client.LoadIfDown(0))), noTenant)
+	must(t, f.db.Close())
+	mustMatch(t, errOf(f.fetch(t.Context(), returning("a"))), client.ErrClosed)
 }

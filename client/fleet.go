@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"weensydb/internal/handshake"
 	"weensydb/internal/ketama"
+	"weensydb/internal/recache"
 )
 
 // A Fleet distributes keys over independent caches, which may be WeensyDB or memcached 1.6 servers.
@@ -24,18 +26,18 @@ type Fleet struct {
 	hook     Hook
 	resolver resolver
 
-	life    context.Context // ends with Close
-	end     context.CancelFunc
-	running sync.WaitGroup // follow, and retire for each removed server
-	members atomic.Pointer[membership]
-
-	mu        sync.Mutex // guards the rest, and orders changes of members and Close
-	entries   []fleetEntry
-	following bool // follow has been started
+	life      context.Context // ends with Close
+	end       context.CancelFunc
+	running   sync.WaitGroup // retire, for each removed server
+	releases  recache.Background
+	members   atomic.Pointer[membership]
+	following sync.Once     // starts follow
+	changing  chan struct{} // a lock that orders changes of members and Close
 }
 
 // A membership is the servers of a Fleet at one time. It is immutable.
 type membership struct {
+	entries []fleetEntry
 	ring    *ketama.Ring
 	servers []*Client
 }
@@ -50,14 +52,15 @@ const defaultFleetTimeout = time.Second
 // that Timeout defaults to 1 s and ExactlyOnce is not supported.
 //
 // An address "dns+NAME:PORT" stands for all IPv4 addresses of NAME, or else its IPv6 addresses, each with
-// that weight. TLS verifies NAME. The fleet looks it up every 5 s, which c.Hook sees as the operation
-// Resolve. A failed or empty answer changes nothing. Before the first answer, NAME is a server that is down.
+// that weight. TLS verifies NAME. The fleet looks it up every 5 s, and reports each result to c.Hook as
+// the operation Resolve. A failed or empty answer changes nothing. Before the first answer, NAME is
+// a server that is down.
 //
 // OpenFleet succeeds even if servers are down: use [Fleet.Ping] to require them. It returns ErrAuth
 // if a login or a certificate is rejected, and fails if a server or proxy lacks the meta protocol.
 // A server that does either later causes errors, not misses.
 func OpenFleet(c Config, weights ...int) (*Fleet, error) {
-	return openFleet(c, weights, resolver{handshake.LookupHost, resolveEvery})
+	return openFleet(c, weights, resolver{net.DefaultResolver.LookupIP, resolveEvery})
 }
 
 func openFleet(c Config, weights []int, r resolver) (*Fleet, error) {
@@ -67,11 +70,11 @@ func openFleet(c Config, weights []int, r resolver) (*Fleet, error) {
 	if c.ExactlyOnce {
 		return nil, errors.New("a fleet does not support Config.ExactlyOnce")
 	}
-	f := &Fleet{config: &c, hook: c.Hook, resolver: r}
+	f := &Fleet{config: &c, hook: c.Hook, resolver: r, changing: make(chan struct{}, 1)}
 	f.life, f.end = context.WithCancel(context.Background())
 	f.members.Store(new(membership))
 	c.Timeout, c.Hook = cmp.Or(c.Timeout, defaultFleetTimeout), nil
-	if err := f.SetServers(c.Addr, weights...); err != nil {
+	if err := f.SetServers(context.Background(), handshake.Split(c.Addr), weights...); err != nil {
 		f.Close()
 		return nil, err
 	}
@@ -80,10 +83,11 @@ func openFleet(c Config, weights []int, r resolver) (*Fleet, error) {
 
 // Close closes the connections to all servers, as [Client.Close] does.
 func (f *Fleet) Close() error {
+	f.releases.Close()
 	f.end()
-	f.mu.Lock() // waits for a change in progress; later ones fail
+	f.changing <- struct{}{} // waits for a change in progress; later ones fail
 	m := f.members.Load()
-	f.mu.Unlock()
+	<-f.changing
 	defer f.running.Wait()
 	return each(m.servers, func(_ int, cl *Client) error { return cl.Close() })
 }

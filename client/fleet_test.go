@@ -191,11 +191,11 @@ func TestFleetKeyMovesDuringFetch(t *testing.T) {
 	fleet, _ := openFleet(t, first)
 	f := &fetchTest{T: t, db: fleet}
 	f.want("outdated", func(context.Context) (string, error) {
-		must(t, fleet.SetServers(second))
+		must(t, fleet.SetServers(t.Context(), []string{second}))
 		f.want("new", returning("new"))
 		return "outdated", nil
 	})
 	f.want("new", failing)
-	must(t, fleet.SetServers(first))
+	must(t, fleet.SetServers(t.Context(), []string{first}))
 	f.want("newer", returning("newer"))
 }

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"weensydb/internal/handshake"
+	"weensydb/internal/recache"
 	"weensydb/wire"
 )
 
 // ErrServerDown means that the key's server in a [Fleet] is unreachable or not responding. The
 // request was not executed, unless the error also matches ErrUnknownOutcome.
-var ErrServerDown = errors.New("the server is down")
+var ErrServerDown = recache.ErrServerDown
 
 // A breaker is the circuit breaker for one server of a Fleet. Once it has tripped, operations fail
 // at once until the server answers a background probe, so no caller waits to test a dead server.

@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"weensydb/internal/chans"
@@ -22,8 +23,8 @@ const (
 
 // A resolver says how and how often a Fleet looks up names.
 type resolver struct {
-	lookupHost func(ctx context.Context, host string) ([]string, error)
-	interval   time.Duration
+	lookupIP func(ctx context.Context, network, host string) ([]net.IP, error)
+	interval time.Duration
 }
 
 var errNoAddresses = errors.New("the name has no addresses")
@@ -61,7 +62,8 @@ func serverName(c *Config) string {
 	return c.TLS.ServerName
 }
 
-// follow keeps the members up to date with DNS until Close.
+// follow keeps the members up to date with DNS until Close, which does not wait for it: a hook that it
+// calls may call Close.
 func (f *Fleet) follow() {
 	for chans.Sleep(f.life, f.resolver.interval) {
 		f.refresh()
@@ -69,54 +71,70 @@ func (f *Fleet) follow() {
 }
 
 func (f *Fleet) refresh() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if !f.resolve(f.entries) || f.life.Err() != nil {
+	before := f.members.Load()
+	entries := slices.Clone(before.entries)
+	f.resolve(f.life, entries)
+	// The server that stands for an unresolved name reports the latest error.
+	same := func(a, b fleetEntry) bool {
+		return !a.isName() || len(a.resolved) > 0 && slices.Equal(a.resolved, b.resolved)
+	}
+	if slices.EqualFunc(entries, before.entries, same) || f.lock(f.life) != nil {
 		return
 	}
-	if next, added, err := f.planLocked(f.entries); err == nil { // SetServers has validated the entries
-		each(added, joinFleet) // a server that rejects this client is a member too, as it is for other clients
+	defer f.unlock()
+	if f.members.Load() != before { // SetServers has run during the lookups
+		return
+	}
+	if next, added, err := f.planLocked(entries); err == nil { // SetServers has validated the entries
+		// A server that rejects this client is a member too, as it is for other clients.
+		each(added, func(_ int, cl *Client) error { return cl.joinFleet(f.life) })
 		f.publishLocked(next)
 	}
 }
 
-// resolve looks up the names among entries, and reports whether their servers may have changed.
-func (f *Fleet) resolve(entries []fleetEntry) (changed bool) {
+// resolve looks up the names among entries in parallel. The caller must not hold the lock.
+func (f *Fleet) resolve(ctx context.Context, entries []fleetEntry) {
+	var running sync.WaitGroup
 	for i := range entries {
-		e := &entries[i]
-		if !e.isName() {
-			continue
+		if e := &entries[i]; e.isName() {
+			running.Go(func() { f.resolver.resolve(ctx, e) })
 		}
-		var addrs []string
-		if addrs, e.err = f.lookUp(e.hostAndPort()); e.err == nil && !slices.Equal(addrs, e.resolved) {
-			e.resolved, changed = addrs, true
-		}
-		changed = changed || len(e.resolved) == 0 // its server reports the latest error
 	}
-	return changed
+	running.Wait()
+	for _, e := range entries {
+		if host, _ := e.hostAndPort(); e.isName() && f.life.Err() == nil {
+			hook.Start(ctx, f.hook, "Resolve", host).End(&e.err)
+		}
+	}
 }
 
-// lookUp returns at least one address, or an error.
-func (f *Fleet) lookUp(host, port string) (addrs []string, err error) {
-	defer hook.Start(f.life, f.hook, "Resolve", host).End(&err)
-	ctx, cancel := context.WithTimeout(f.life, resolveTimeout)
+// resolve sets e.err, or replaces e.resolved with at least one address.
+func (r resolver) resolve(ctx context.Context, e *fleetEntry) {
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	ips, err := f.resolver.lookupHost(ctx, host)
-	if err != nil {
-		return nil, err
+	// A host with both kinds of address must not count as two servers, and a failed query for one kind
+	// must not replace all members with the other.
+	host, port := e.hostAndPort()
+	ips, err := r.lookupIP(ctx, "ip4", host)
+	if hasNoAddress(err) {
+		ips, err = r.lookupIP(ctx, "ip6", host)
 	}
-	// A host with both kinds of address must not count as two servers.
-	hasIPv4 := slices.ContainsFunc(ips, isIPv4)
+	if err == nil && len(ips) == 0 {
+		err = errNoAddresses
+	}
+	if e.err = err; err != nil {
+		return
+	}
+	e.resolved = nil
 	for _, ip := range ips {
-		if isIPv4(ip) == hasIPv4 {
-			addrs = append(addrs, net.JoinHostPort(ip, port))
-		}
+		e.resolved = append(e.resolved, net.JoinHostPort(ip.String(), port))
 	}
-	if len(addrs) == 0 {
-		return nil, errNoAddresses
-	}
-	slices.Sort(addrs)
-	return addrs, nil
+	slices.Sort(e.resolved)
 }
 
-func isIPv4(ip string) bool { return !strings.Contains(ip, ":") }
+// hasNoAddress reports whether a lookup has succeeded in showing that there is no address of its kind.
+func hasNoAddress(err error) bool {
+	_, otherKind := errors.AsType[*net.AddrError](err) // in the hosts file
+	failed, ok := errors.AsType[*net.DNSError](err)
+	return otherKind || ok && failed.IsNotFound
+}

@@ -1,8 +1,12 @@
 package client
 
 import (
+	"cmp"
+	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"weensydb/internal/chans"
 	"weensydb/internal/handshake"
@@ -19,28 +23,56 @@ type fleetEntry struct {
 	err      error    // of the last lookup
 }
 
-// SetServers replaces the members of the fleet. addr and weights are as for [OpenFleet], and so are
-// the errors, after which nothing has changed. Servers that remain keep their connections, and
-// operations in progress finish on the server where they began.
+// SetServers replaces the members of the fleet. Each of addrs is one address of those that [OpenFleet]
+// accepts. It waits, until ctx ends, for names to resolve and for new servers to connect or fail. weights and
+// the errors are as for OpenFleet, and after an error nothing has changed. Servers that remain keep their
+// connections, and operations in progress finish on the server where they began.
 //
 // Items are not moved or deleted. If a key returns to a server that had it before, its old value
-// reappears, although it was changed or deleted in between. Set TTLs to limit that, and restart a
-// removed server before adding it again.
-func (f *Fleet) SetServers(addr string, weights ...int) error {
-	c := *f.config
-	c.Addr = addr
-	if err := c.Validate(); err != nil {
+// reappears, although it was changed or deleted in between. Processes also see a change at different
+// times, with DNS too, and meanwhile one may delete a key on another server than the others read. Set TTLs
+// to limit both, and restart a removed server before adding it again.
+func (f *Fleet) SetServers(ctx context.Context, addrs []string, weights ...int) error {
+	entries, err := f.newEntries(addrs, weights)
+	if err != nil {
 		return err
 	}
-	addrs := handshake.Split(addr)
-	if _, err := ketama.New(addrs, weights); err != nil {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(f.life, cancel)()
+	f.resolve(ctx, entries)
+	if err := f.lock(ctx); err != nil {
 		return err
 	}
+	defer f.unlock()
+	next, added, err := f.planLocked(entries)
+	if err != nil {
+		return err
+	}
+	err = each(added, func(_ int, cl *Client) error { return cl.joinFleet(ctx) })
+	if err = cmp.Or(f.ended(ctx), err); err != nil {
+		each(added, func(_ int, cl *Client) error { return cl.Close() })
+		return err
+	}
+	f.publishLocked(next)
+	if slices.ContainsFunc(entries, fleetEntry.isName) {
+		f.following.Do(func() { go f.follow() })
+	}
+	return nil
+}
 
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.life.Err() != nil {
-		return ErrClosed
+// newEntries validates the arguments of SetServers.
+func (f *Fleet) newEntries(addrs []string, weights []int) ([]fleetEntry, error) {
+	c := *f.config
+	c.Addr = strings.Join(addrs, ",")
+	if err := c.Validate(); err != nil {
+		return nil, err
+	}
+	if !slices.Equal(addrs, handshake.Split(c.Addr)) {
+		return nil, fmt.Errorf("addresses %q: each must be one address, without commas or surrounding spaces", addrs)
+	}
+	if _, err := ketama.New(addrs, weights); err != nil {
+		return nil, err
 	}
 	entries := make([]fleetEntry, len(addrs))
 	for i, addr := range addrs {
@@ -48,29 +80,35 @@ func (f *Fleet) SetServers(addr string, weights ...int) error {
 		if len(weights) > 0 {
 			entries[i].weight = weights[i]
 		}
-		if old := slices.IndexFunc(f.entries, func(e fleetEntry) bool { return e.addr == addr }); old >= 0 {
-			entries[i].resolved = f.entries[old].resolved
+		if host, _ := entries[i].hostAndPort(); isDNSName(addr) && host == "" {
+			return nil, fmt.Errorf("address %q has no name: use dns+NAME:PORT", addr)
 		}
 	}
-	f.resolve(entries)
-	next, added, err := f.planLocked(entries)
+	return entries, nil
+}
+
+// lock begins a change of members. ctx must end with f.life.
+func (f *Fleet) lock(ctx context.Context) error {
+	select {
+	case f.changing <- struct{}{}:
+	case <-ctx.Done():
+		return f.ended(ctx)
+	}
+	err := f.ended(ctx)
 	if err != nil {
-		return err
+		f.unlock()
 	}
-	if err = each(added, joinFleet); f.life.Err() != nil {
-		err = ErrClosed
+	return err
+}
+
+func (f *Fleet) unlock() { <-f.changing }
+
+// ended returns why a change of members cannot continue, or nil.
+func (f *Fleet) ended(ctx context.Context) error {
+	if f.life.Err() != nil {
+		return ErrClosed
 	}
-	if err != nil {
-		each(added, func(_ int, cl *Client) error { return cl.Close() })
-		return err
-	}
-	f.entries = entries
-	f.publishLocked(next)
-	if !f.following && slices.ContainsFunc(entries, fleetEntry.isName) {
-		f.following = true
-		f.running.Go(f.follow)
-	}
-	return nil
+	return ctx.Err()
 }
 
 // planLocked returns the membership for entries, and those of its servers that have yet to join.
@@ -78,24 +116,29 @@ func (f *Fleet) planLocked(entries []fleetEntry) (next *membership, added []*Cli
 	var addrs []string
 	var weights []int
 	var sources []fleetEntry
-	for _, e := range entries {
+	current := f.members.Load()
+	for i := range entries {
+		e := &entries[i]
+		old := slices.IndexFunc(current.entries, func(old fleetEntry) bool { return old.addr == e.addr })
+		if e.err != nil && old >= 0 {
+			e.resolved = current.entries[old].resolved
+		}
 		for _, addr := range e.servers() {
 			if !slices.Contains(addrs, addr) { // names may overlap
-				addrs, weights, sources = append(addrs, addr), append(weights, e.weight), append(sources, e)
+				addrs, weights, sources = append(addrs, addr), append(weights, e.weight), append(sources, *e)
 			}
 		}
 	}
-	next = new(membership)
+	next = &membership{entries: entries}
 	if next.ring, err = ketama.New(addrs, weights); err != nil {
 		return nil, nil, err
 	}
-	current := f.members.Load().servers
 	for i, addr := range addrs {
 		c := sources[i].configure(*f.config, addr)
 		same := func(cl *Client) bool { return cl.config.Addr == addr && serverName(cl.config) == serverName(&c) }
 		var cl *Client
-		if j := slices.IndexFunc(current, same); j >= 0 {
-			cl = current[j]
+		if j := slices.IndexFunc(current.servers, same); j >= 0 {
+			cl = current.servers[j]
 		} else {
 			cl = f.newServer(c)
 			added = append(added, cl)
@@ -111,18 +154,18 @@ func (f *Fleet) planLocked(entries []fleetEntry) (next *membership, added []*Cli
 
 func (f *Fleet) newServer(c Config) *Client {
 	cl := newClient(c.withDefaults())
-	cl.callQueue = newCallQueue(f.life) // so that Close interrupts a join
+	cl.callQueue = newCallQueue(f.life)
 	cl.breaker = &breaker{addr: c.Addr, tripped: make(chan struct{}, 1)}
 	return cl
 }
 
 // joinFleet starts a new server's Client. It returns an error only if waiting for the server cannot
 // help, and then operations fail likewise.
-func joinFleet(_ int, cl *Client) error {
+func (cl *Client) joinFleet(ctx context.Context) error {
 	if isDNSName(cl.config.Addr) {
 		return nil
 	}
-	first, err := cl.connect(cl.life, inputRoom)
+	first, err := cl.connect(ctx, inputRoom)
 	if err != nil && !isRejected(err) {
 		cl.breaker.trip(err)
 		err = nil

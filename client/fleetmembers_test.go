@@ -45,8 +45,8 @@ func TestFleetSetServers(t *testing.T) {
 	key := keyOn(f, slow)
 	removed, before := f.clientOf(key), f.clientOf(keyOn(f, kept))
 
-	for _, bad := range []string{"", "nowhere", kept + "," + kept, "dns+name:0", added + "," + serveTwemproxy(t)} {
-		if f.SetServers(bad) == nil {
+	for _, bad := range []string{"", "nowhere", kept + "," + kept, "dns+name:0", "dns+:1", added + "," + serveTwemproxy(t)} {
+		if f.SetServers(t.Context(), strings.Split(bad, ",")) == nil {
 			t.Errorf("%q was accepted", bad)
 		}
 		wantServers(t, f, slow, kept)
@@ -55,7 +55,7 @@ func TestFleetSetServers(t *testing.T) {
 	result := make(chan error, 1)
 	go func() { _, err := f.Get(t.Context(), key); result <- err }()
 	<-asked
-	err = f.SetServers(kept+","+added, 1, 2)
+	err = f.SetServers(t.Context(), []string{kept, added}, 1, 2)
 	close(proceed)
 	must(t, errors.Join(err, <-result))
 	wantServers(t, f, kept, added)
@@ -68,7 +68,7 @@ func TestFleetSetServers(t *testing.T) {
 	}
 
 	must(t, f.Close())
-	if _, err := removed.Get(t.Context(), key); !errors.Is(err, ErrClosed) || !errors.Is(f.SetServers(kept), ErrClosed) {
+	if _, err := removed.Get(t.Context(), key); !errors.Is(err, ErrClosed) || !errors.Is(f.SetServers(t.Context(), []string{kept}), ErrClosed) {
 		t.Errorf("after Close: %v", err)
 	}
 }
@@ -79,7 +79,7 @@ func TestFleetClosesRemovedServers(t *testing.T) {
 	must(t, err)
 	defer f.Close()
 	removed := f.clientOf("k")
-	must(t, f.SetServers(testutil.ReserveAddr(t)))
+	must(t, f.SetServers(t.Context(), []string{testutil.ReserveAddr(t)}))
 	testutil.Eventually(t, "the removed server's client to close", func() bool { return removed.life.Err() != nil })
 }
 
@@ -89,12 +89,27 @@ type fakeDNS struct {
 	asked  atomic.Int32
 }
 
-func (d *fakeDNS) lookupHost(context.Context, string) ([]string, error) {
-	d.asked.Add(1)
-	if ips := d.answer.Load(); ips != nil {
-		return *ips, nil
+// lookupIP fails the query for IPv4 addresses if the answer contains SERVFAIL.
+func (d *fakeDNS) lookupIP(_ context.Context, network, _ string) (ips []net.IP, err error) {
+	if network == "ip4" {
+		d.asked.Add(1)
 	}
-	return nil, errors.New("no such host")
+	answer := d.answer.Load()
+	if answer == nil {
+		return nil, errors.New("no such host")
+	}
+	if network == "ip4" && slices.Contains(*answer, "SERVFAIL") {
+		return nil, &net.DNSError{IsTemporary: true}
+	}
+	for _, text := range *answer {
+		if ip := net.ParseIP(text); ip != nil && (ip.To4() != nil) == (network == "ip4") {
+			ips = append(ips, ip)
+		}
+	}
+	if len(ips) == 0 {
+		return nil, &net.DNSError{IsNotFound: true}
+	}
+	return ips, nil
 }
 
 // set returns when a fleet has applied the answer.
@@ -109,7 +124,7 @@ func TestFleetFollowsDNS(t *testing.T) {
 	addr := serveTalk(t, greeted(echo(func() {})))
 	_, port, _ := net.SplitHostPort(addr)
 	name, dns := "dns+cache.test:"+port, new(fakeDNS)
-	f, err := openFleet(Config{Addr: name, Timeout: longWait}, nil, resolver{dns.lookupHost, time.Millisecond})
+	f, err := openFleet(Config{Addr: name, Timeout: longWait}, nil, resolver{dns.lookupIP, time.Millisecond})
 	must(t, err)
 	defer f.Close()
 	wantServers(t, f, name)
@@ -117,27 +132,25 @@ func TestFleetFollowsDNS(t *testing.T) {
 		t.Errorf("before the first answer: %v", err)
 	}
 
-	for _, ips := range []*[]string{{"127.0.0.1"}, nil, {}, {"::1", "127.0.0.1", "127.0.0.1"}} {
+	for _, ips := range []*[]string{{"127.0.0.1"}, nil, {}, {"SERVFAIL", "::1"}, {"::1", "127.0.0.1", "127.0.0.1"}} {
 		dns.set(t, ips)
 		wantServers(t, f, addr)
 		_, err := f.Get(t.Context(), "k")
 		must(t, err)
 	}
 	dns.set(t, nil)
-	must(t, f.SetServers(name, 2))
+	must(t, f.SetServers(t.Context(), []string{name}, 2))
 	wantServers(t, f, addr)
 }
 
 func TestFleetDNSAnswers(t *testing.T) {
 	dns := new(fakeDNS)
-	f := &Fleet{life: t.Context(), config: &Config{TLS: new(tls.Config)}, resolver: resolver{lookupHost: dns.lookupHost}}
+	f := &Fleet{life: t.Context(), config: &Config{TLS: new(tls.Config)}, resolver: resolver{lookupIP: dns.lookupIP}}
 	f.members.Store(new(membership))
 	entries := []fleetEntry{{addr: "dns+cache.test:1", weight: 1}}
 	for answer, want := range map[string]string{"127.0.0.2 127.0.0.1": "127.0.0.1:1 127.0.0.2:1", "::1 127.0.0.3": "127.0.0.3:1", "::1": "[::1]:1"} {
 		dns.answer.Store(new(strings.Fields(answer)))
-		if !f.resolve(entries) || f.resolve(entries) {
-			t.Errorf("%s is not exactly one change", answer)
-		}
+		f.resolve(t.Context(), entries)
 		next, _, err := f.planLocked(entries) // it does not connect
 		must(t, err)
 		f.members.Store(next)
@@ -148,21 +161,71 @@ func TestFleetDNSAnswers(t *testing.T) {
 	}
 }
 
-func TestFleetCloseInterruptsAChange(t *testing.T) {
+func TestFleetChangeIsInterrupted(t *testing.T) {
 	t.Parallel()
-	reached := make(chan struct{})
-	silent := serveTalk(t, func(in *bufio.Reader, _ io.Writer) error {
-		close(reached)
-		_, err := io.Copy(io.Discard, in)
-		return err
+	for _, names := range []bool{false, true} {
+		for _, want := range []error{context.Canceled, ErrClosed} {
+			var waiting atomic.Int32
+			addrs := []string{serveTalk(t, func(in *bufio.Reader, _ io.Writer) error {
+				waiting.Add(1)
+				_, err := io.Copy(io.Discard, in)
+				return err
+			})}
+			if names {
+				addrs = []string{"dns+a.test:1", "dns+b.test:1"}
+			}
+			silent := func(ctx context.Context, _, _ string) ([]net.IP, error) {
+				waiting.Add(1)
+				defer waiting.Add(-1)
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			first := testutil.ReserveAddr(t)
+			f, err := openFleet(Config{Addr: first, Timeout: time.Hour}, nil, resolver{silent, time.Hour})
+			must(t, err)
+			defer f.Close()
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			result := make(chan error)
+			go func() { result <- f.SetServers(ctx, addrs) }()
+			testutil.Eventually(t, "all addresses at once", func() bool { return int(waiting.Load()) == len(addrs) })
+			if want == ErrClosed {
+				must(t, f.Close())
+			} else {
+				cancel()
+			}
+			if err := <-result; !errors.Is(err, want) {
+				t.Errorf("%s: got %v, want %v", addrs, err, want)
+			}
+			wantServers(t, f, first)
+		}
+	}
+}
+
+type hookFunc func(op string)
+
+func (h hookFunc) Start(_ context.Context, op string, _ []string) func(error) {
+	h(op)
+	return nil
+}
+
+func TestResolveHookMayUseTheFleet(t *testing.T) {
+	t.Parallel()
+	var opened atomic.Pointer[Fleet]
+	addrs, result := []string{testutil.ReserveAddr(t)}, make(chan error)
+	hook := hookFunc(func(string) {
+		if f := opened.Load(); f != nil {
+			result <- errors.Join(f.SetServers(t.Context(), addrs), f.Close())
+		}
 	})
-	f, err := OpenFleet(Config{Addr: testutil.ReserveAddr(t), Timeout: time.Hour})
+	f, err := openFleet(Config{Addr: "dns+cache.test:1", Hook: hook}, nil, resolver{new(fakeDNS).lookupIP, time.Millisecond})
 	must(t, err)
-	result := make(chan error)
-	go func() { result <- f.SetServers(silent) }()
-	<-reached
-	must(t, f.Close())
-	if err := <-result; !errors.Is(err, ErrClosed) {
+	opened.Store(f)
+	must(t, <-result)
+}
+
+func TestOpenNamesOpenFleet(t *testing.T) {
+	if _, err := Open(Config{Addr: "dns+localhost:1"}); err == nil || !strings.Contains(err.Error(), "OpenFleet") {
 		t.Errorf("got %v", err)
 	}
 }

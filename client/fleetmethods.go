@@ -75,8 +75,8 @@ func (f *Fleet) Ping(ctx context.Context) (err error) {
 // Get is [Client.Get] on the key's server. If that is down, the error matches both ErrNotFound and
 // ErrServerDown.
 func (f *Fleet) Get(ctx context.Context, key string) (_ Item, err error) {
-	if route := recache.ClaimRoute(ctx, key); route != nil {
-		return claimAsGet(ctx, route, key, f.recacheOn(f.clientOf(key)))
+	if route := recache.GetRoute(ctx); route != nil {
+		return routedGet(ctx, route, f.place(key))
 	}
 	defer hook.Start(ctx, f.hook, "Get", key).End(&err)
 	return missIfDown(f.clientOf(key).Get(ctx, key))
@@ -108,8 +108,8 @@ func (f *Fleet) Replace(ctx context.Context, key string, value []byte, options .
 
 // CompareAndSwap is [Client.CompareAndSwap] on the key's server.
 func (f *Fleet) CompareAndSwap(ctx context.Context, item Item) (err error) {
-	if route := recache.StoreRoute(ctx, item.Key, item.CAS); route != nil {
-		return route.Store(ctx, item.Value, item.Flags, item.Expiry)
+	if route := recache.SwapRoute(ctx, f, item.Key, item.CAS); route != nil {
+		return route.Swap(ctx, f.place(item.Key), item.Value, item.Flags, item.Expiry)
 	}
 	defer hook.Start(ctx, f.hook, "CompareAndSwap", item.Key).End(&err)
 	return f.clientOf(item.Key).CompareAndSwap(ctx, item)
@@ -147,8 +147,12 @@ func (f *Fleet) Touch(ctx context.Context, key string, ttl time.Duration) (err e
 
 // Recache executes one step of [Fetch]. Applications do not call it.
 func (f *Fleet) Recache(ctx context.Context, r RecacheRequest) (RecacheReply, error) {
-	reply, err := f.recacheOn(f.clientOf(r.Key))(ctx, recache.Request(r))
+	reply, err := f.place(r.Key).Execute.Serve(ctx, recache.SealedRequest(r))
 	return RecacheReply(reply), err
+}
+
+func (f *Fleet) place(key string) recache.Place {
+	return recache.Place{Cache: f, Key: key, Execute: f.recacheOn(f.clientOf(key)), Background: &f.releases}
 }
 
 // recacheOn keeps the steps of a Fetch on one server, because a CAS token means nothing to another.

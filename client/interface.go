@@ -9,12 +9,24 @@ import (
 // A Cache has the operations on independent items, which [*Client], [*Fleet] and *weensydb.DB share.
 // [Client] documents them. Other types may implement it, or wrap a Cache by embedding it.
 //
-// [Fetch] reads with Get, and writes with CompareAndSwap and Add, so it respects a wrapper that changes
-// keys or values in those methods. A fake's Recache may return [errors.ErrUnsupported],
-// but it must keep the flags, the expiry and a CAS token of each item. A wrapper should pass its context on:
-// below it, the Get of a missing key that ends with Fetch's key also creates the placeholder for the load.
-// If its Get calls Fetch, it should pass the embedded Cache. If it passes itself, Fetch uses Recache,
-// and so bypasses all wrappers.
+// [Fetch] reads with Get, and writes with CompareAndSwap and Add. A wrapper that changes keys or values
+// should do so in all three, and pass its context on. It need not override Recache. On a miss or a
+// reload, Fetch first calls CompareAndSwap with a token that cannot match, to learn where the wrapper
+// writes. It stores there, and never in a fallback or another key that Get reads. An item that Get
+// rejects is replaced. A miss takes one more round trip than without a wrapper.
+//
+// A wrapper that leaves CompareAndSwap alone is supported as far as Fetch can infer its intent:
+//
+//   - If Get changes the key, Fetch stores under the one key that Get has missed, with a flag of its own.
+//     It may also Get "~"+key, to recognize keys that do not depend on it. If several keys are possible,
+//     it caches nothing and reports FetchError (see [WithHook]).
+//   - If Get changes or verifies values, Fetch stores them unchanged, and returns them although Get rejects
+//     them. So a wrapper that encrypts, signs or checks the owner of a value must override CompareAndSwap.
+//   - If Get calls Fetch, it should pass the embedded Cache. If it passes itself, Fetch uses Recache,
+//     and so bypasses all wrappers.
+//
+// A fake's Recache may return [errors.ErrUnsupported], but it must keep the flags, the expiry and a CAS
+// token of each item. It should report its failures as an [*OpError]: see [LoadIfDown].
 type Cache interface {
 	Get(ctx context.Context, key string) (Item, error)
 	GetMulti(ctx context.Context, keys ...string) (map[string]Item, error)

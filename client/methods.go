@@ -11,8 +11,8 @@ import (
 
 // Get returns the item stored under key, or ErrNotFound.
 func (cl *Client) Get(ctx context.Context, key string) (Item, error) {
-	if route := recache.ClaimRoute(ctx, key); route != nil {
-		return claimAsGet(ctx, route, key, cl.recache)
+	if route := recache.GetRoute(ctx); route != nil {
+		return routedGet(ctx, route, cl.place(key))
 	}
 	c := cl.newCall(wire.ReplyMetaValue)
 	defer c.release()
@@ -48,8 +48,8 @@ func (cl *Client) Replace(ctx context.Context, key string, value []byte, options
 // CompareAndSwap stores the value, flags and expiry of item if the stored item's CAS token equals
 // item.CAS. It returns ErrExists if the token differs, and ErrNotFound if the key does not exist.
 func (cl *Client) CompareAndSwap(ctx context.Context, item Item) error {
-	if route := recache.StoreRoute(ctx, item.Key, item.CAS); route != nil {
-		return route.Store(ctx, item.Value, item.Flags, item.Expiry)
+	if route := recache.SwapRoute(ctx, cl, item.Key, item.CAS); route != nil {
+		return route.Swap(ctx, cl.place(item.Key), item.Value, item.Flags, item.Expiry)
 	}
 	p := Properties{Flags: item.Flags, Expiry: item.Expiry}
 	return cl.store(ctx, "CompareAndSwap", item.Key, item.Value, p, wire.Store{HasCompare: true, Compare: item.CAS})

@@ -9,22 +9,26 @@ import (
 	"weensydb/wire"
 )
 
-// A RecacheRequest is the argument of Cache.Recache. Implementations of [Cache] only need its name.
-type RecacheRequest recache.Request
+// A RecacheRequest is the argument of Cache.Recache. It is opaque, except for its field Key, a string.
+type RecacheRequest recache.SealedRequest
 
-// A RecacheReply is the result of Cache.Recache. Implementations of [Cache] only need its name.
-type RecacheReply recache.Reply
+// A RecacheReply is the result of Cache.Recache. It is opaque.
+type RecacheReply recache.SealedReply
 
 // Recache executes one step of [Fetch]. Applications do not call it.
 func (cl *Client) Recache(ctx context.Context, r RecacheRequest) (RecacheReply, error) {
-	reply, err := cl.recache(ctx, recache.Request(r))
+	reply, err := cl.place(r.Key).Execute.Serve(ctx, recache.SealedRequest(r))
 	return RecacheReply(reply), err
 }
 
-// claimAsGet is a Get that Fetch has called.
-func claimAsGet(ctx context.Context, route *recache.Route, key string, execute recache.Executor) (Item, error) {
-	r, err := route.Claim(ctx, key, execute)
-	return Item{Key: key, Value: r.Value, Flags: r.Flags, CAS: r.CAS, Expiry: r.Expiry()}, err
+func (cl *Client) place(key string) recache.Place {
+	return recache.Place{Cache: cl, Key: key, Execute: cl.recache, Background: &cl.releases}
+}
+
+// routedGet is a Get that Fetch has called.
+func routedGet(ctx context.Context, route *recache.Route, p recache.Place) (Item, error) {
+	r, err := route.Get(ctx, p)
+	return Item{Key: p.Key, Value: r.Value, Flags: r.Flags, CAS: r.CAS, Expiry: r.Expiry()}, err
 }
 
 func (cl *Client) recache(ctx context.Context, r recache.Request) (recache.Reply, error) {
@@ -35,6 +39,9 @@ func (cl *Client) recache(ctx context.Context, r recache.Request) (recache.Reply
 	defer c.release()
 	c.harmless = true // a repeated Claim loses, and the others are conditional
 	switch exptime := exptimeIn(r.TTL); r.Op {
+	case recache.Peek:
+		c.want, c.claims = wire.ReplyMetaValue, true
+		c.request = protocol.AppendFetch(c.request, r.Key)
 	case recache.Claim:
 		c.want, c.claims = wire.ReplyMetaValue, true
 		c.request = protocol.AppendClaim(c.request, r.Key, exptime, exptimeIn(r.Early))
@@ -48,8 +55,9 @@ func (cl *Client) recache(ctx context.Context, r recache.Request) (recache.Reply
 	err := cl.ask(ctx, r.Op.String(), c, r.Key)
 	switch {
 	case err == nil:
+		c.resent = c.resent && r.Op == recache.Claim
 		return c.recacheReply(), nil
-	case c.claims && c.tried:
+	case r.Op == recache.Claim && c.tried:
 		return recache.Reply{Late: c.lateReply()}, err
 	}
 	return recache.Reply{}, err

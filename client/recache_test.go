@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"weensydb/internal/recache"
 	"weensydb/internal/storeop"
@@ -71,4 +72,53 @@ func TestFailedLoadKeepsUnreadValue(t *testing.T) {
 	if !errors.Is(err, errors.ErrUnsupported) {
 		t.Error(err)
 	}
+}
+
+func TestCloseFinishesARelease(t *testing.T) {
+	t.Parallel()
+	for _, fleet := range []bool{false, true} {
+		ctx, cancel := context.WithCancel(t.Context())
+		closing := make(chan struct{})
+		var released atomic.Bool
+		c := Config{Timeout: longWait, Addr: serveTalk(t, greeted(eachLine(func(line string) string {
+			switch {
+			case strings.HasPrefix(line, "mg "):
+				cancel()
+				<-closing
+				return "VA 0 f0 c7 t11 W\r\n\r\n"
+			case strings.HasPrefix(line, "ms "):
+				released.Store(true)
+				return "HD\r\n"
+			}
+			return ""
+		})))}
+		var db Cache
+		var err error
+		if fleet {
+			db, err = OpenFleet(c)
+		} else {
+			db, err = Open(c)
+		}
+		must(t, err)
+		if _, err := Fetch(ctx, db, "k", 0, func(context.Context) (int, error) { return 1, nil }); !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v", err)
+		}
+		close(closing)
+		if must(t, db.Close()); !released.Load() {
+			t.Errorf("%T has left the claim behind", db)
+		}
+	}
+}
+
+func TestCloseCancelsARelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var b recache.Background
+		var ended atomic.Bool
+		b.Go(t.Context(), func(ctx context.Context) { <-ctx.Done(); ended.Store(true) })
+		if b.Close(); !ended.Load() {
+			t.Error("Close has not waited")
+		}
+		b.Go(t.Context(), func(context.Context) { t.Error("work has begun after Close") })
+		synctest.Wait()
+	})
 }

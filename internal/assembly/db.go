@@ -18,6 +18,7 @@ import (
 	"weensydb/internal/engine"
 	"weensydb/internal/health"
 	"weensydb/internal/hook"
+	"weensydb/internal/recache"
 	"weensydb/internal/ssd"
 	"weensydb/server"
 	"weensydb/stable"
@@ -34,11 +35,15 @@ type DB struct {
 	stopRoute    func()
 	hook         hook.Hook
 
+	releases  recache.Background
 	serving   sync.WaitGroup
 	drained   chan struct{} // closed when the server has shut down
 	closeOnce sync.Once
 	closeErr  error
 }
+
+// Releases runs the work that Fetch leaves to the background.
+func (db *DB) Releases() *recache.Background { return &db.releases }
 
 // A Route puts a Backend between the front ends and the engine. stop is called when the front ends
 // have finished, and returns when that Backend no longer uses the engine.

@@ -50,8 +50,3 @@ func Dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 	return network.Default.Dial(ctx, addr)
 }
-
-// LookupHost returns the IP addresses of a name, on the network that Dial uses.
-func LookupHost(ctx context.Context, host string) ([]string, error) {
-	return network.Default.LookupHost(ctx, host)
-}

@@ -11,9 +11,11 @@ import (
 type Op uint8
 
 const (
+	// Peek reads the item and its marks. It creates nothing, but may win an item that is marked stale, as any read may.
+	Peek Op = iota
 	// Claim reads the item. If it is missing, Claim creates an empty placeholder that expires after TTL.
 	// The first Claim of an item that is missing, is marked stale or expires within Early wins it.
-	Claim Op = iota
+	Claim
 	// Store writes Value, Flags and TTL if the item still has the token CAS.
 	Store
 	// Reopen marks the item stale if it still has the token CAS, so that the next Claim wins it.
@@ -24,15 +26,16 @@ const (
 	Release
 )
 
-// Flags of empty items.
+// Flags of items.
 const (
 	EmptyValue  = 1 << 30    // the item is a value whose encoding is empty
-	Placeholder = 0x2f657463 // the item is a placeholder that was stored with Add, and so has no marks
+	Redirected  = 1 << 29    // the item is a value that was stored under another key than CompareAndSwap was given
+	Placeholder = 0x2f657463 // the item is a placeholder that was stored with Add: it has no marks, and a wrapper may have given it a value
 )
 
 // String returns the name of the operation in errors and hooks.
 func (op Op) String() string {
-	return [...]string{"Fetch", "FetchStore", "FetchReopen", "FetchReopen"}[op]
+	return [...]string{"Fetch", "Fetch", "FetchStore", "FetchReopen", "FetchReopen"}[op]
 }
 
 // An Executor executes requests in one cache.
@@ -49,15 +52,16 @@ type Request struct {
 	ItemKey    string // from the Reply that CAS came with
 }
 
-// A Reply is the result of a Claim.
+// A Reply is the result of a Peek or a Claim.
 type Reply struct {
 	Value []byte
 	Flags uint32
 	CAS   uint64
+	ID    uint64
 	TTL   time.Duration // remaining; negative if the item never expires
 	Marks
 
-	// ItemKey is Item.Key if the item was read with Get. A wrapper may need it back in CompareAndSwap.
+	// ItemKey is Item.Key of a placeholder that was read with Get. A wrapper may need it back in CompareAndSwap.
 	ItemKey string
 
 	// Late is set if the Claim has failed, but may have been executed. It delivers the reply when that
@@ -68,7 +72,7 @@ type Reply struct {
 // IsPlaceholder reports whether the item only stands for a load in progress.
 func (r *Reply) IsPlaceholder() bool {
 	claimed := (r.Won || r.Lost) && r.Flags != EmptyValue
-	return len(r.Value) == 0 && (claimed || r.Flags == Placeholder)
+	return len(r.Value) == 0 && claimed || r.Flags == Placeholder
 }
 
 // Expiry returns when the item expires, or the zero Time if it never does.

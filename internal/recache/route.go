@@ -2,30 +2,31 @@ package recache
 
 import (
 	"context"
+	"errors"
+	"math"
 	"reflect"
-	"strings"
 	"sync"
 	"time"
 
 	"weensydb/internal/backend/errs"
 )
 
-// A Route carries one request from Fetch to the cache below any wrappers. A wrapper overrides only the
-// ordinary methods, so Fetch calls Get or CompareAndSwap with the Route in the context. The cache at the
-// bottom executes the request in place of that method, with the key and value that it was given:
+// A Route connects Fetch to the caches below any wrappers. A wrapper overrides only the ordinary
+// methods, so Fetch calls Get or CompareAndSwap with the Route in the context. A cache at the bottom
+// hands such a call to the Route, which records where it has arrived:
 //
-//	Fetch          Get(route, "k")      CompareAndSwap(route, "k", value)
-//	wrapper        Get(route, "a:k")    CompareAndSwap(route, "a:k", encrypted)
-//	client or DB   Claim "a:k"          Store "a:k", encrypted
+//	Fetch          Get("k")      CompareAndSwap("k", NoCAS)     CompareAndSwap("k", value)
+//	wrapper        Get("a:k")    CompareAndSwap("a:k", NoCAS)   CompareAndSwap("a:k", encrypted)
+//	client or DB   Peek "a:k"    nothing                        Store "a:k", encrypted
 //
-// A wrapper may use the context for other keys too, such as the version of a namespace. So a Route
-// applies only to keys that end with that of the request.
+// A wrapper may read other keys and caches too, so a Get below it creates nothing. Only a cache that
+// was itself passed to Fetch executes the Claim at once.
 type Route struct {
 	context.Context
 	request Request
-	cache   reflect.Type // for a Claim: of the value whose Get was called
-	claim   *Attempt     // for a Store: the Claim that it completes
-	expiry  time.Time    // for a Store: request.TTL as it was passed to the wrapper
+	cache   any       // for a Claim: the value whose Get was called
+	claim   Attempt   // for a Store: the Claim that it completes
+	expiry  time.Time // for a Store: request.TTL as it was passed to the wrapper
 
 	mu       sync.Mutex // guards the rest; a wrapper may use goroutines
 	attempts []Attempt
@@ -34,12 +35,28 @@ type Route struct {
 	looped   bool // see Loops
 }
 
+// NoCAS is a token that no item has. A routed CompareAndSwap with it is recorded, and not executed.
+const NoCAS = math.MaxUint64
+
+// A Place is a key in a cache.
+type Place struct {
+	Cache      any // a *Client, *Fleet or *DB, only for comparison
+	Key        string
+	Execute    Executor
+	Background *Background
+}
+
+// Is reports whether p and q are the same key in the same cache.
+func (p Place) Is(q Place) bool { return p.Cache == q.Cache && p.Key == q.Key }
+
 // An Attempt is a request that has reached a cache.
 type Attempt struct {
+	Place
 	Reply
 	Err     error
-	Key     string // as that cache knows it
-	Execute Executor
+	Missing bool   // a Peek has found no item; Err is nil
+	Direct  bool   // there is no wrapper, so it was the Claim
+	Alias   string // if set, the key under which CompareAndSwap reaches the cache instead of Key
 }
 
 type routeKey struct{}
@@ -52,9 +69,9 @@ func (r *Route) Value(key any) any {
 	return r.Context.Value(key)
 }
 
-// RouteClaim calls get, the method of a type, with a Route for the Claim r. It returns what has reached
+// RouteGet calls get, the method of cache, with a Route for the Claim r. It returns what has reached
 // a cache, and whether Loops has found a loop.
-func RouteClaim(ctx context.Context, r Request, cache reflect.Type, get func(context.Context)) (attempts []Attempt, looped bool) {
+func RouteGet(ctx context.Context, r Request, cache any, get func(context.Context)) (attempts []Attempt, looped bool) {
 	route := &Route{Context: ctx, request: r, cache: cache}
 	get(route)
 	attempts = route.end()
@@ -63,9 +80,9 @@ func RouteClaim(ctx context.Context, r Request, cache reflect.Type, get func(con
 
 // Loops reports whether a Fetch on a type of cache is called by the Get of that type, on behalf of another
 // Fetch. Each would call the other without end.
-func Loops(ctx context.Context, cache reflect.Type) bool {
+func Loops(ctx context.Context, cache any) bool {
 	r, _ := ctx.Value(routeKey{}).(*Route)
-	if r == nil || r.cache != cache {
+	if r == nil || reflect.TypeOf(r.cache) != reflect.TypeOf(cache) {
 		return false
 	}
 	r.mu.Lock()
@@ -77,9 +94,9 @@ func Loops(ctx context.Context, cache reflect.Type) bool {
 	return true
 }
 
-// RouteStore is RouteClaim for the Store that completes claim. swap must pass on expiry, which is r.TTL as a time.
-func RouteStore(ctx context.Context, r Request, claim Attempt, expiry time.Time, swap func(context.Context)) []Attempt {
-	route := &Route{Context: ctx, request: r, claim: &claim, expiry: expiry}
+// RouteSwap is RouteGet for the Store that completes claim. swap must pass on expiry, which is r.TTL as a time.
+func RouteSwap(ctx context.Context, r Request, claim Attempt, expiry time.Time, swap func(context.Context)) []Attempt {
+	route := &Route{Context: ctx, request: r, claim: claim, expiry: expiry}
 	swap(route)
 	return route.end()
 }
@@ -105,42 +122,56 @@ func routeFor(ctx context.Context, op Op) *Route {
 	return r
 }
 
-// ClaimRoute returns the Route whose Claim replaces a Get of key, or nil.
-func ClaimRoute(ctx context.Context, key string) *Route {
-	if r := routeFor(ctx, Claim); r != nil && strings.HasSuffix(key, r.request.Key) {
-		return r
-	}
-	return nil
-}
+// GetRoute returns the Route that takes over a Get, or nil.
+func GetRoute(ctx context.Context) *Route { return routeFor(ctx, Claim) }
 
-// StoreRoute returns the Route whose Store replaces a CompareAndSwap of key, or nil. key is unchanged
-// if the wrapper does not override that method.
-func StoreRoute(ctx context.Context, key string, cas uint64) *Route {
+// SwapRoute returns the Route that takes over a CompareAndSwap of key in cache, or nil.
+func SwapRoute(ctx context.Context, cache any, key string, cas uint64) *Route {
 	r := routeFor(ctx, Store)
-	if r != nil && cas == r.claim.CAS && (key == r.claim.Key || key == r.request.Key) {
+	if r == nil || cas != r.request.CAS {
+		return nil
+	}
+	claimed := cache == r.claim.Cache && (key == r.claim.Key || key == r.claim.Alias)
+	if claimed || cas == NoCAS {
 		return r
 	}
 	return nil
 }
 
-// Claim claims key. To the wrappers, a placeholder is a missing item.
-func (r *Route) Claim(ctx context.Context, key string, execute Executor) (Reply, error) {
-	request := r.request
-	request.Key = key
-	reply, err := r.execute(ctx, request, execute)
+// Get reads the item at p. To the wrappers, a placeholder is a missing item.
+func (r *Route) Get(ctx context.Context, p Place) (Reply, error) {
+	a, request := Attempt{Place: p, Direct: p.Cache == r.cache}, r.request
+	if !a.Direct {
+		request = Request{Op: Peek, Key: p.Key}
+	}
+	reply, err := p.Execute(r.strip(ctx), request)
+	if a.Missing = !a.Direct && IsMiss(err); !a.Missing {
+		a.Reply, a.Err = reply, err
+	}
+	r.record(a)
 	if err == nil && reply.IsPlaceholder() {
 		err = errs.ErrNotFound
 	}
 	if err != nil {
 		return Reply{TTL: -1}, err
 	}
+	if reply.Flags == Redirected {
+		reply.Flags = 0
+	}
 	return reply, nil
 }
 
-// Store stores an item under the key that was claimed.
-func (r *Route) Store(ctx context.Context, value []byte, flags uint32, expiry time.Time) error {
+// Swap stores an item, which was meant for p, under the key that was claimed.
+func (r *Route) Swap(ctx context.Context, p Place, value []byte, flags uint32, expiry time.Time) error {
 	request := r.request
+	if request.CAS == NoCAS {
+		r.record(Attempt{Place: p, Reply: Reply{Value: value, Flags: flags}})
+		return errs.ErrExists
+	}
 	request.Key, request.Value, request.Flags = r.claim.Key, value, flags
+	if p.Key != r.claim.Key && flags == 0 {
+		request.Flags = Redirected
+	}
 	switch {
 	case expiry.Equal(r.expiry): // a TTL does not depend on the client's clock
 	case expiry.IsZero():
@@ -148,23 +179,32 @@ func (r *Route) Store(ctx context.Context, value []byte, flags uint32, expiry ti
 	default:
 		request.TTL = max(time.Until(expiry), 1)
 	}
-	_, err := r.execute(ctx, request, r.claim.Execute)
+	_, err := r.claim.Execute(r.strip(ctx), request)
+	r.record(Attempt{Place: r.claim.Place, Err: err})
 	return err
 }
 
-func (r *Route) execute(ctx context.Context, request Request, execute Executor) (Reply, error) {
-	// A hook may use the cache, so it must not get the Route.
+// strip removes the Route from ctx, because a hook may use the cache.
+func (r *Route) strip(ctx context.Context) context.Context {
 	if ctx == context.Context(r) {
-		ctx = r.Context
-	} else {
-		ctx = context.WithValue(ctx, routeKey{}, nil)
+		return r.Context
 	}
-	reply, err := execute(ctx, request)
+	return context.WithValue(ctx, routeKey{}, nil)
+}
+
+func (r *Route) record(a Attempt) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.attempts == nil {
 		r.attempts = r.first[:0]
 	}
-	r.attempts = append(r.attempts, Attempt{reply, err, request.Key, execute})
-	return reply, err
+	r.attempts = append(r.attempts, a)
+}
+
+// ErrServerDown is client.ErrServerDown.
+var ErrServerDown = errors.New("the server is down")
+
+// IsMiss reports whether a cache has answered that it has no such item.
+func IsMiss(err error) bool {
+	return errors.Is(err, errs.ErrNotFound) && !errors.Is(err, ErrServerDown)
 }

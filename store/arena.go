@@ -46,6 +46,7 @@ type Arena struct {
 	held    int             // what else counts as if it were pages, less the debt; see hold
 	debt    int             // pages; see arena_debt.go
 	lends   bool            // a debt is allowed
+	paused  bool            // see suspendDebt
 	excess  int             // pages above the limit that moving items may use; see exceed
 	warm    []pageID        // free and ready
 	partial partialFrames   // free, but in frames that cannot be returned yet

@@ -12,6 +12,7 @@ func (a *Arena) allowDebt(allowed bool) {
 }
 
 func (a *Arena) renewDebtLocked() {
+	a.paused = false
 	debt := 0
 	if a.lends {
 		debt = max(0, a.overdraftLocked())
@@ -31,6 +32,23 @@ func (a *Arena) inDebt() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.debt > 0
+}
+
+// suspendDebt ends a debt that eviction cannot repay, because it would raise the limit for good.
+func (a *Arena) suspendDebt() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.paused = a.paused || a.debt > 0
+	a.setDebtLocked(0)
+}
+
+// resumeDebt makes what is left of a suspended debt a debt again, so that no request evicts it at once.
+func (a *Arena) resumeDebt() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.paused {
+		a.renewDebtLocked()
+	}
 }
 
 // repay lowers the debt by n pages that were freed, or to 0.

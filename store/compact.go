@@ -28,6 +28,9 @@ func (s *stripe) empty(t *Table, id pageID) bool {
 		s.log.drop(a, which, id)
 		return true
 	}
+	if id != s.log.chains[which].head {
+		s.log.sparse.note(a, id) // it was listed with the extra byte
+	}
 	return false
 }
 

@@ -42,6 +42,12 @@ func (t *Table) findRoomByPolicy(n, try int, res *Result) Status {
 	if a.grow(n) {
 		return OK
 	}
+	overLimit := a.inDebt() || a.shortage(0) > 0
+	if overLimit && t.permanentPages() >= a.capacity() {
+		a.suspendDebt()
+		return NoMemory
+	}
+	a.resumeDebt()
 	capacity := a.itemCapacity()
 	if n > capacity {
 		return NoMemory // without evicting everything in vain
@@ -50,32 +56,30 @@ func (t *Table) findRoomByPolicy(n, try int, res *Result) Status {
 	if short == 0 && try >= roomTries { // the system may have refused memory
 		short = n
 	}
-	status := NoMemory
-	overLimit := a.inDebt() || a.shortage(0) > 0
-	if !overLimit || t.permanentPages() < a.capacity() {
-		status = t.evictFor(short, res)
-	}
-	if status == NoMemory { // a debt that cannot be repaid would raise the limit for good
-		a.repay(maxPages)
+	status := t.evictFor(short, res)
+	if status == NoMemory {
+		a.suspendDebt()
 	} else if status != OK {
 		t.interrupted.Store(res.Now)
 	}
 	return status
 }
 
-// permanentPages estimates how many pages would be left if the policy evicted all that it covers.
+// permanentPages returns a lower bound of the pages that would be left if the policy evicted all that it covers.
 func (t *Table) permanentPages() int {
-	var live, evictable, index int64
+	var live, evictable, index, items int64
 	for i := range t.stripes {
 		s := &t.stripes[i]
 		s.mu.Lock()
 		live += s.log.live()
+		items += int64(s.index.count)
 		evictable += s.log.evictable(t.eviction())
 		index += int64(len(s.index.ids)+len(s.ghosts.ids)) * PageSize
 		s.mu.Unlock()
 	}
-	share := float64(live-evictable) / float64(max(1, live))
-	return pagesOf(int64(share * float64(live+index)))
+	// The index grows with the number of items, and the evictable ones may be as small as items can be.
+	share := float64(max(0, items-evictable/minItem)) / float64(max(1, items))
+	return pagesOf(live - evictable + int64(share*float64(index)))
 }
 
 // evictFor frees n pages, and as many again towards a debt. It returns OK, or NoMemory if too little
@@ -135,7 +139,7 @@ func (e *evictor) step(s *stripe) (freed int, status Status) {
 	t := e.table
 	s.mu.Lock()
 	defer s.unlock(t)
-	before := s.pages()
+	before := s.pages() - len(s.log.spare) // a waiting request needs its spare pages again
 	policy := t.eviction()
 	level := evictHalf
 	if e.inDebt { // a former follower may have much to compact
@@ -149,7 +153,8 @@ func (e *evictor) step(s *stripe) (freed int, status Status) {
 		}
 	}
 	s.releaseEmpty(t)
-	return before - s.pages(), status
+	after := s.pages() - len(s.log.spare)
+	return before - after, status
 }
 
 // evictablePages returns how many pages may have an item that a policy covers.

@@ -395,3 +395,20 @@ func TestDebtDoesNotRaiseTheLimit(t *testing.T) {
 		t.Errorf("the items and their index take %d bytes", stats.Live+stats.IndexBytes)
 	}
 }
+
+func TestSuspendedDebtCausesNoMassEviction(t *testing.T) {
+	e := newEvictingTable(t, EvictExpiring)
+	e.SetMemory(3 * evictingMemory)
+	e.write("permanent", evictingMemory, Never)
+	e.write("ttl", evictingMemory, farExpiry)
+	e.SetMemory(evictingMemory)
+	if status := e.set("large", 60<<10, farExpiry); status != NoMemory {
+		t.Fatalf("status %d, although the items without a TTL exceed the limit", status)
+	}
+	for i := range 3000 {
+		e.do(&Request{Op: Delete, Key: fmt.Append(nil, "permanent", i)})
+	}
+	if status := e.set("large", 60<<10, farExpiry); status != OK || e.Stats().Evictions > 300 {
+		t.Errorf("a set has status %d, and has evicted %d items", status, e.Stats().Evictions)
+	}
+}

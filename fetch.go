@@ -18,15 +18,14 @@ func Fetch[T any](ctx context.Context, db Cache, key string, ttl time.Duration, 
 
 // Recache executes one step of [Fetch]. Applications do not call it.
 func (db *DB) Recache(ctx context.Context, r client.RecacheRequest) (client.RecacheReply, error) {
-	reply, err := db.place(r.Key).Execute.Serve(ctx, recache.SealedRequest(r))
-	return client.RecacheReply(reply), err
+	return db.place(r.Key).Execute.Serve(ctx, r)
 }
 
 func (db *DB) place(key string) recache.Place {
 	return recache.Place{Cache: db, Key: key, Execute: db.recache, Background: db.node().Releases()}
 }
 
-func (db *DB) recache(ctx context.Context, r recache.Request) (recache.Reply, error) {
+func (db *DB) recache(ctx context.Context, r recache.Step) (recache.Result, error) {
 	c, now := newCall(r.Op.String(), store.Get, r.Key), db.host().Now()
 	defer c.free()
 	req, expiry := &c.Request, expiryIn(r.TTL, now)
@@ -46,17 +45,17 @@ func (db *DB) recache(ctx context.Context, r recache.Request) (recache.Reply, er
 	case err == nil:
 		return recacheReply(&c.Result), nil
 	case r.Op != recache.Claim, !errors.Is(err, ErrUnknownOutcome):
-		return recache.Reply{}, err
+		return recache.Result{}, err
 	case c.Pending():
-		return recache.Reply{Late: recache.Deliver()}, err
+		return recache.Result{Late: recache.Deliver()}, err
 	default: // it was executed, but is not stable yet
-		return recache.Reply{Late: recache.Deliver(recacheReply(&c.Result))}, err
+		return recache.Result{Late: recache.Deliver(recacheReply(&c.Result))}, err
 	}
 }
 
-func recacheReply(res *store.Result) recache.Reply {
+func recacheReply(res *store.Result) recache.Result {
 	it := &res.Item
-	reply := recache.Reply{Value: res.Value, Flags: it.Flags, CAS: it.CAS, ID: it.ID, TTL: -1}
+	reply := recache.Result{Value: res.Value, Flags: it.Flags, CAS: it.CAS, ID: it.ID, TTL: -1}
 	reply.Won, reply.Lost, reply.Stale = res.WonNow, it.Won && !res.WonNow, it.Stale
 	if it.Expiry != store.Never {
 		reply.TTL = time.UnixMilli(it.Expiry).Sub(time.UnixMilli(res.Now))

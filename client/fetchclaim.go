@@ -24,13 +24,13 @@ type claim struct {
 }
 
 // uncached lets a caller load without storing the result.
-var uncached = claim{Attempt: recache.Attempt{Reply: recache.Reply{Marks: recache.Marks{Won: true}}}}
+var uncached = claim{Attempt: recache.Attempt{Result: recache.Result{Marks: recache.Marks{Won: true}}}}
 
 func (c claim) isCached() bool { return c.Execute != nil }
 func (c claim) hasValue() bool { return c.isCached() && !c.IsPlaceholder() }
 
 // send executes r on the item of c, unless that has changed.
-func (c claim) send(ctx context.Context, r recache.Request) error {
+func (c claim) send(ctx context.Context, r recache.Step) error {
 	r.Key, r.ItemKey, r.CAS = c.Key, c.ItemKey, c.CAS
 	if _, err := c.Execute(ctx, r); !overtaken(err) {
 		return err
@@ -39,7 +39,7 @@ func (c claim) send(ctx context.Context, r recache.Request) error {
 }
 
 // remove is the request that removes an item.
-var remove = recache.Request{Op: recache.Store, TTL: -1}
+var remove = recache.Step{Op: recache.Store, TTL: -1}
 
 // overtaken reports whether a request has failed because the item was changed or deleted.
 func overtaken(err error) bool {
@@ -49,8 +49,8 @@ func overtaken(err error) bool {
 // lease is how long a claim lasts. memcached's clock can expire an item a second early.
 func (f *fetcher) lease() time.Duration { return wholeSeconds(f.timeout) + time.Second }
 
-func (f *fetcher) claimRequest(key string) recache.Request {
-	return recache.Request{Op: recache.Claim, Key: key, TTL: f.lease(), Early: f.stale}
+func (f *fetcher) claimRequest(key string) recache.Step {
+	return recache.Step{Op: recache.Claim, Key: key, TTL: f.lease(), Early: f.stale}
 }
 
 // isDue reports whether the item is in the period of ServeStale.
@@ -73,7 +73,7 @@ func (f *fetcher) claim(ctx context.Context, decode func([]byte) error) (claim, 
 			undecodable = c.rejected
 		case c.Stale && (c.TTL < 0 || c.TTL > max(lease, f.stale)+time.Second):
 			// Another client has invalidated it. The winner may die, or be a plain Get, so limit its life.
-			err = f.change(ctx, c, recache.Request{Op: recache.Reopen, TTL: lease})
+			err = f.change(ctx, c, recache.Step{Op: recache.Reopen, TTL: lease})
 		case c.Won:
 			return c, nil
 		case c.IsPlaceholder():
@@ -132,7 +132,7 @@ func isMisuse(err error) bool {
 }
 
 // change sends r within the timeout of LoadIfDown.
-func (f *fetcher) change(ctx context.Context, c claim, r recache.Request) error {
+func (f *fetcher) change(ctx context.Context, c claim, r recache.Step) error {
 	ctx, cancel := f.limit(ctx)
 	defer cancel()
 	return c.send(ctx, r)

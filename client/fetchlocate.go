@@ -25,7 +25,7 @@ const probeValue = "{}"
 // probe calls CompareAndSwap with a token that cannot match, and returns where and as what that arrives.
 func (f *fetcher) probe(ctx context.Context) (recache.Attempt, error) {
 	item := Item{Key: f.key, Value: []byte(probeValue), Flags: recache.Placeholder, CAS: recache.NoCAS, Expiry: expiryAfter(-1)}
-	r := recache.Request{Op: recache.Store, CAS: item.CAS}
+	r := recache.Step{Op: recache.Store, CAS: item.CAS}
 	var err error
 	writes := recache.RouteSwap(ctx, r, recache.Attempt{}, item.Expiry, func(ctx context.Context) { err = f.db.CompareAndSwap(ctx, item) })
 	switch {

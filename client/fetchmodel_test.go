@@ -84,7 +84,7 @@ func (m *fetchModel) plainGet() {
 }
 
 // apply is the server's side of r.
-func (m *fetchModel) apply(r recache.Request) (recache.Reply, error) {
+func (m *fetchModel) apply(r recache.Step) (recache.Result, error) {
 	it := m.item
 	switch {
 	case r.Op == recache.Claim, r.Op == recache.Peek && it != nil:
@@ -96,11 +96,11 @@ func (m *fetchModel) apply(r recache.Request) (recache.Reply, error) {
 		it = m.item
 		marks := recache.Marks{Won: wins, Lost: it.won, Stale: it.stale}
 		it.won = it.won || wins
-		return recache.Reply{Value: it.Value, Flags: it.Flags, CAS: it.CAS, TTL: ttl, Marks: marks}, nil
+		return recache.Result{Value: it.Value, Flags: it.Flags, CAS: it.CAS, TTL: ttl, Marks: marks}, nil
 	case it == nil:
-		return recache.Reply{}, ErrNotFound
+		return recache.Result{}, ErrNotFound
 	case it.CAS != r.CAS:
-		return recache.Reply{}, ErrExists
+		return recache.Result{}, ErrExists
 	case r.Op == recache.Store:
 		m.put(string(r.Value), r.Flags, r.TTL)
 	case r.TTL != 0:
@@ -109,7 +109,7 @@ func (m *fetchModel) apply(r recache.Request) (recache.Reply, error) {
 		m.put(string(it.Value), it.Flags, time.Until(it.Expiry))
 	}
 	m.item.stale = r.Op == recache.Reopen
-	return recache.Reply{}, nil
+	return recache.Result{}, nil
 }
 
 // begin starts a step, and returns its failure, if any.
@@ -139,8 +139,8 @@ func (m *fetchModel) begin(ctx context.Context) (failure modelEvent) {
 }
 
 // request sends a request, whose effect is do, through the events of its step.
-func (m *fetchModel) request(ctx context.Context, do func() (recache.Reply, error)) (recache.Reply, error) {
-	effect := func() (recache.Reply, error) {
+func (m *fetchModel) request(ctx context.Context, do func() (recache.Result, error)) (recache.Result, error) {
+	effect := func() (recache.Result, error) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.expire()
@@ -148,33 +148,33 @@ func (m *fetchModel) request(ctx context.Context, do func() (recache.Reply, erro
 	}
 	failure := m.begin(ctx)
 	if ctx.Err() != nil {
-		return recache.Reply{}, ctx.Err()
+		return recache.Result{}, ctx.Err()
 	}
 	switch failure {
 	case refused:
-		return recache.Reply{}, errModelCache
+		return recache.Result{}, errModelCache
 	case lostReply:
 		effect()
-		return recache.Reply{Late: recache.Deliver()}, unknownIf(true, errModelCache)
+		return recache.Result{Late: recache.Deliver()}, unknownIf(true, errModelCache)
 	case lateEffect:
 		time.AfterFunc(modelLateness, func() { effect() })
-		return recache.Reply{Late: recache.Deliver()}, unknownIf(true, errModelCache)
+		return recache.Result{Late: recache.Deliver()}, unknownIf(true, errModelCache)
 	case lateReply:
 		reply, err := effect()
 		select {
 		case <-time.After(modelLateness):
 			return reply, err
 		case <-ctx.Done():
-			late := make(chan recache.Reply, 1)
+			late := make(chan recache.Result, 1)
 			time.AfterFunc(modelLateness, func() { late <- reply })
-			return recache.Reply{Late: late}, unknownIf(true, ctx.Err())
+			return recache.Result{Late: late}, unknownIf(true, ctx.Err())
 		}
 	}
 	return effect()
 }
 
-func (m *fetchModel) execute(ctx context.Context, r recache.Request) (recache.Reply, error) {
-	return m.request(ctx, func() (recache.Reply, error) { return m.apply(r) })
+func (m *fetchModel) execute(ctx context.Context, r recache.Step) (recache.Result, error) {
+	return m.request(ctx, func() (recache.Result, error) { return m.apply(r) })
 }
 
 func (m *fetchModel) place(key string) recache.Place {
@@ -185,23 +185,23 @@ func (m *fetchModel) Get(ctx context.Context, key string) (Item, error) {
 	if route := recache.GetRoute(ctx); route != nil && m.routed {
 		return routedGet(ctx, route, m.place(key))
 	}
-	r, err := m.request(ctx, func() (recache.Reply, error) {
+	r, err := m.request(ctx, func() (recache.Result, error) {
 		if m.item == nil {
-			return recache.Reply{}, ErrNotFound
+			return recache.Result{}, ErrNotFound
 		}
-		return recache.Reply{Value: m.item.Value, Flags: m.item.Flags, CAS: m.item.CAS, TTL: time.Until(m.item.Expiry)}, nil
+		return recache.Result{Value: m.item.Value, Flags: m.item.Flags, CAS: m.item.CAS, TTL: time.Until(m.item.Expiry)}, nil
 	})
 	return Item{Key: key, Value: r.Value, Flags: r.Flags, CAS: r.CAS, Expiry: r.Expiry()}, err
 }
 
 func (m *fetchModel) Add(ctx context.Context, _ string, value []byte, options ...Option) error {
-	_, err := m.request(ctx, func() (recache.Reply, error) {
+	_, err := m.request(ctx, func() (recache.Result, error) {
 		if m.item != nil {
-			return recache.Reply{}, ErrNotStored
+			return recache.Result{}, ErrNotStored
 		}
 		p := NewProperties(options)
 		m.put(string(value), p.Flags, p.TTL)
-		return recache.Reply{}, nil
+		return recache.Result{}, nil
 	})
 	return err
 }
@@ -210,7 +210,7 @@ func (m *fetchModel) CompareAndSwap(ctx context.Context, item Item) error {
 	if route := recache.SwapRoute(ctx, m, item.Key, item.CAS); route != nil && m.routed {
 		return route.Swap(ctx, m.place(item.Key), item.Value, item.Flags, item.Expiry)
 	}
-	_, err := m.execute(ctx, recache.Request{Op: recache.Store, CAS: item.CAS, Value: item.Value, Flags: item.Flags, TTL: time.Until(item.Expiry)})
+	_, err := m.execute(ctx, recache.Step{Op: recache.Store, CAS: item.CAS, Value: item.Value, Flags: item.Flags, TTL: time.Until(item.Expiry)})
 	return err
 }
 

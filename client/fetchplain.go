@@ -21,21 +21,21 @@ func (f *fetcher) plain() recache.Place {
 	return recache.Place{Key: f.key, Execute: plainCache{f.db}.execute}
 }
 
-func (p plainCache) execute(ctx context.Context, r recache.Request) (recache.Reply, error) {
+func (p plainCache) execute(ctx context.Context, r recache.Step) (recache.Result, error) {
 	switch r.Op {
 	case recache.Peek:
 		item, err := p.db.Get(ctx, r.Key)
 		return plainReply(item, r.TTL), err
 	case recache.Store:
 		item := Item{Key: cmp.Or(r.ItemKey, r.Key), Value: r.Value, Flags: r.Flags, CAS: r.CAS, Expiry: expiryAfter(r.TTL)}
-		return recache.Reply{}, p.db.CompareAndSwap(ctx, item)
+		return recache.Result{}, p.db.CompareAndSwap(ctx, item)
 	}
 	reloads.Forget(r.Key, r.CAS)
-	return recache.Reply{}, nil
+	return recache.Result{}, nil
 }
 
-func plainReply(item Item, lease time.Duration) recache.Reply {
-	reply := recache.Reply{Value: item.Value, Flags: item.Flags, CAS: item.CAS, TTL: -1}
+func plainReply(item Item, lease time.Duration) recache.Result {
+	reply := recache.Result{Value: item.Value, Flags: item.Flags, CAS: item.CAS, TTL: -1}
 	if !item.Expiry.IsZero() {
 		reply.TTL = max(time.Until(item.Expiry), 0)
 	}
@@ -51,7 +51,7 @@ func plainReply(item Item, lease time.Duration) recache.Reply {
 }
 
 func (r *reader) onPlainHit(item Item) claim {
-	c := claim{Attempt: recache.Attempt{Place: r.plain(), Reply: plainReply(item, r.lease())}}
+	c := claim{Attempt: recache.Attempt{Place: r.plain(), Result: plainReply(item, r.lease())}}
 	switch {
 	case c.IsPlaceholder():
 		c.Won = r.added && c.Flags == recache.Placeholder
@@ -96,7 +96,7 @@ func (r *reader) onPlainMiss(ctx context.Context, l *lookup) (claim, error) {
 func (f *fetcher) peekAtWrites(ctx context.Context) (claim, error) {
 	a, err := f.probe(ctx)
 	if err == nil {
-		a.Reply, err = a.Execute(ctx, recache.Request{Op: recache.Peek, Key: a.Key})
+		a.Result, err = a.Execute(ctx, recache.Step{Op: recache.Peek, Key: a.Key})
 	}
 	return claim{Attempt: a, routed: true}, err
 }
@@ -111,7 +111,7 @@ func (f *fetcher) abandonAdded(ctx context.Context, hidden bool) {
 			return
 		}
 	}
-	f.abandon(ctx, recache.Attempt{Place: f.plain(), Reply: recache.Reply{Late: recache.Deliver()}})
+	f.abandon(ctx, recache.Attempt{Place: f.plain(), Result: recache.Result{Late: recache.Deliver()}})
 }
 
 // expiryAfter returns Item.Expiry for a TTL.

@@ -105,16 +105,12 @@ func (r *reader) try(ctx context.Context) (c claim, err error) {
 
 // embedded returns the place that Recache leads to, which a wrapper inherits from the Cache that it embeds.
 func (f *fetcher) embedded() recache.Place {
-	execute := recache.Sealing(func(ctx context.Context, r recache.SealedRequest) (recache.SealedReply, error) {
-		reply, err := f.db.Recache(ctx, RecacheRequest(r))
-		return recache.SealedReply(reply), err
-	})
-	return recache.Place{Key: f.key, Execute: execute}
+	return recache.Place{Key: f.key, Execute: recache.Sealing(f.db.Recache)}
 }
 
 func (f *fetcher) claimAt(ctx context.Context, p recache.Place) (claim, error) {
 	a := recache.Attempt{Place: p}
-	if a.Reply, a.Err = p.Execute(ctx, f.claimRequest(p.Key)); a.Err != nil {
+	if a.Result, a.Err = p.Execute(ctx, f.claimRequest(p.Key)); a.Err != nil {
 		f.abandon(ctx, a)
 	}
 	return claim{Attempt: a}, a.Err
@@ -161,7 +157,7 @@ func (r *reader) onHit(ctx context.Context, l *lookup) (claim, error) {
 	if !slices.ContainsFunc(l.reads, l.returned) {
 		return r.onPlainHit(l.item), nil
 	}
-	readOnly := claim{Attempt: recache.Attempt{Reply: recache.Reply{Value: l.item.Value}}}
+	readOnly := claim{Attempt: recache.Attempt{Result: recache.Result{Value: l.item.Value}}}
 	needsReload := func(a recache.Attempt) bool { return l.returned(a) && r.needsReload(a) }
 	if !r.locateHits && !slices.ContainsFunc(l.reads, needsReload) {
 		return readOnly, nil

@@ -45,7 +45,7 @@ func (f *fetcher) settle(ctx context.Context, c claim, loaded *Item) {
 
 // store caches item, and reports whether the claim has ended.
 func (f *fetcher) store(ctx context.Context, c claim, item Item) bool {
-	r := recache.Request{Op: recache.Store, CAS: c.CAS, Value: item.Value, TTL: f.ttl}
+	r := recache.Step{Op: recache.Store, CAS: c.CAS, Value: item.Value, TTL: f.ttl}
 	if f.ttl > 0 {
 		r.TTL = min(f.ttl, century) + f.stale
 	}
@@ -76,9 +76,9 @@ func (f *fetcher) release(ctx context.Context, c claim) error {
 	case c.IsPlaceholder():
 		return c.send(ctx, remove)
 	case c.Stale && !f.isDue(c): // without its mark, it would pass for fresh
-		return c.send(ctx, recache.Request{Op: recache.Reopen})
+		return c.send(ctx, recache.Step{Op: recache.Reopen})
 	}
-	return c.send(ctx, recache.Request{Op: recache.Release})
+	return c.send(ctx, recache.Step{Op: recache.Release})
 }
 
 // isFinal reports whether repeating a release that has returned err is pointless.
@@ -94,10 +94,10 @@ func (f *fetcher) abandon(ctx context.Context, a recache.Attempt) {
 func (f *fetcher) keepReleasing(ctx context.Context, c claim) {
 	ctx, cancel := context.WithTimeout(ctx, releaseFor)
 	defer cancel()
-	known := true // c.Reply is valid
+	known := true // c.Result is valid
 	if c.Late != nil {
 		select {
-		case c.Reply, known = <-c.Late:
+		case c.Result, known = <-c.Late:
 		case <-ctx.Done():
 			return
 		}
@@ -106,7 +106,7 @@ func (f *fetcher) keepReleasing(ctx context.Context, c claim) {
 		var err error
 		if !known {
 			// Whichever claim the item has now may be this one. If it is another, that load is not cached.
-			c.Reply, err = c.Execute(ctx, recache.Request{Op: recache.Peek, Key: c.Key, TTL: f.lease()})
+			c.Result, err = c.Execute(ctx, recache.Step{Op: recache.Peek, Key: c.Key, TTL: f.lease()})
 			known = err == nil
 			c.Won = c.Won || c.Lost || c.IsPlaceholder()
 		}

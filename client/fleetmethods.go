@@ -147,8 +147,7 @@ func (f *Fleet) Touch(ctx context.Context, key string, ttl time.Duration) (err e
 
 // Recache executes one step of [Fetch]. Applications do not call it.
 func (f *Fleet) Recache(ctx context.Context, r RecacheRequest) (RecacheReply, error) {
-	reply, err := f.place(r.Key).Execute.Serve(ctx, recache.SealedRequest(r))
-	return RecacheReply(reply), err
+	return f.place(r.Key).Execute.Serve(ctx, r)
 }
 
 func (f *Fleet) place(key string) recache.Place {
@@ -157,10 +156,10 @@ func (f *Fleet) place(key string) recache.Place {
 
 // recacheOn keeps the steps of a Fetch on one server, because a CAS token means nothing to another.
 func (f *Fleet) recacheOn(cl *Client) recache.Executor {
-	return func(ctx context.Context, r recache.Request) (_ recache.Reply, err error) {
+	return func(ctx context.Context, r recache.Step) (_ recache.Result, err error) {
 		defer hook.Start(ctx, f.hook, r.Op.String(), r.Key).End(&err)
 		if r.Op == recache.Store && r.TTL >= 0 && f.clientOf(r.Key) != cl {
-			return recache.Reply{}, &OpError{r.Op.String(), r.Key, errKeyMoved}
+			return recache.Result{}, &OpError{r.Op.String(), r.Key, errKeyMoved}
 		}
 		return missIfDown(cl.recache(ctx, r))
 	}

@@ -10,15 +10,14 @@ import (
 )
 
 // A RecacheRequest is the argument of Cache.Recache. It is opaque, except for its field Key, a string.
-type RecacheRequest recache.SealedRequest
+type RecacheRequest = recache.Request
 
 // A RecacheReply is the result of Cache.Recache. It is opaque.
-type RecacheReply recache.SealedReply
+type RecacheReply = recache.Reply
 
 // Recache executes one step of [Fetch]. Applications do not call it.
 func (cl *Client) Recache(ctx context.Context, r RecacheRequest) (RecacheReply, error) {
-	reply, err := cl.place(r.Key).Execute.Serve(ctx, recache.SealedRequest(r))
-	return RecacheReply(reply), err
+	return cl.place(r.Key).Execute.Serve(ctx, r)
 }
 
 func (cl *Client) place(key string) recache.Place {
@@ -31,9 +30,9 @@ func routedGet(ctx context.Context, route *recache.Route, p recache.Place) (Item
 	return Item{Key: p.Key, Value: r.Value, Flags: r.Flags, CAS: r.CAS, Expiry: r.Expiry()}, err
 }
 
-func (cl *Client) recache(ctx context.Context, r recache.Request) (recache.Reply, error) {
+func (cl *Client) recache(ctx context.Context, r recache.Step) (recache.Result, error) {
 	if err := checkSize(r.Key, r.Value); err != nil {
-		return recache.Reply{}, &OpError{r.Op.String(), r.Key, err}
+		return recache.Result{}, &OpError{r.Op.String(), r.Key, err}
 	}
 	c := cl.newCall(wire.ReplyMetaHeader)
 	defer c.release()
@@ -58,23 +57,23 @@ func (cl *Client) recache(ctx context.Context, r recache.Request) (recache.Reply
 		c.resent = c.resent && r.Op == recache.Claim
 		return c.recacheReply(), nil
 	case r.Op == recache.Claim && c.tried:
-		return recache.Reply{Late: c.lateReply()}, err
+		return recache.Result{Late: c.lateReply()}, err
 	}
-	return recache.Reply{}, err
+	return recache.Result{}, err
 }
 
-func (c *call) recacheReply() recache.Reply {
+func (c *call) recacheReply() recache.Result {
 	a, marks := &c.answers[0], c.marks
 	if c.resent && marks.Lost {
 		// The winner may be the earlier attempt. If it is not, two callers load, and the first one stores.
 		marks.Won, marks.Lost = true, false
 	}
-	return recache.Reply{Value: a.value, Flags: a.flags, CAS: a.cas, TTL: time.Duration(min(a.ttl, maxAbsolute)) * time.Second, Marks: marks}
+	return recache.Result{Value: a.value, Flags: a.flags, CAS: a.cas, TTL: time.Duration(min(a.ttl, maxAbsolute)) * time.Second, Marks: marks}
 }
 
-// lateReply returns Reply.Late for a Claim that its caller is about to release.
-func (c *call) lateReply() <-chan recache.Reply {
-	late := make(chan recache.Reply, 1)
+// lateReply returns Result.Late for a Claim that its caller is about to release.
+func (c *call) lateReply() <-chan recache.Result {
+	late := make(chan recache.Result, 1)
 	c.abandoned = func() {
 		if len(c.answers) > 0 && c.answers[0].err == nil {
 			late <- c.recacheReply()

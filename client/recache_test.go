@@ -30,7 +30,7 @@ func TestClaimAfterItsContext(t *testing.T) {
 			_, err := io.WriteString(out, answer)
 			return err
 		}))
-		r, err := cl.recache(ctx, recache.Request{Op: recache.Claim, Key: "k"})
+		r, err := cl.recache(ctx, recache.Step{Op: recache.Claim, Key: "k"})
 		if close(left); !errors.Is(err, context.Canceled) || r.Late == nil {
 			t.Fatalf("got %+v, %v", r, err)
 		}
@@ -52,7 +52,7 @@ func TestClaimIsResent(t *testing.T) {
 		return eachLine(func(string) string { return "VA 0 f0 c7 t11 Z\r\n\r\n" })(in, out)
 	}))
 	for _, won := range []bool{true, false} {
-		if r, err := cl.recache(t.Context(), recache.Request{Op: recache.Claim, Key: "k"}); r.Won != won || err != nil {
+		if r, err := cl.recache(t.Context(), recache.Step{Op: recache.Claim, Key: "k"}); r.Won != won || err != nil {
 			t.Errorf("got %+v, %v, want Won to be %v", r, err, won)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// An Op is the kind of a Request.
+// An Op is the kind of a Step.
 type Op uint8
 
 const (
@@ -39,21 +39,21 @@ func (op Op) String() string {
 }
 
 // An Executor executes requests in one cache.
-type Executor func(context.Context, Request) (Reply, error)
+type Executor func(context.Context, Step) (Result, error)
 
-// A Request is one step of a Fetch.
-type Request struct {
+// A Step is one request of a Fetch.
+type Step struct {
 	Op         Op
 	Key        string
 	TTL, Early time.Duration
 	CAS        uint64
 	Value      []byte
 	Flags      uint32
-	ItemKey    string // from the Reply that CAS came with
+	ItemKey    string // from the Result that CAS came with
 }
 
-// A Reply is the result of a Peek or a Claim.
-type Reply struct {
+// A Result is the result of a Peek or a Claim.
+type Result struct {
 	Value []byte
 	Flags uint32
 	CAS   uint64
@@ -66,26 +66,26 @@ type Reply struct {
 
 	// Late is set if the Claim has failed, but may have been executed. It delivers the reply when that
 	// arrives, or is closed without one if the reply is lost.
-	Late <-chan Reply
+	Late <-chan Result
 }
 
 // IsPlaceholder reports whether the item only stands for a load in progress.
-func (r *Reply) IsPlaceholder() bool {
+func (r *Result) IsPlaceholder() bool {
 	claimed := (r.Won || r.Lost) && r.Flags != EmptyValue
 	return len(r.Value) == 0 && claimed || r.Flags == Placeholder
 }
 
 // Expiry returns when the item expires, or the zero Time if it never does.
-func (r *Reply) Expiry() time.Time {
+func (r *Result) Expiry() time.Time {
 	if r.TTL < 0 {
 		return time.Time{}
 	}
 	return time.Now().Add(r.TTL)
 }
 
-// Deliver returns a channel for Reply.Late that has the given reply, if there is one.
-func Deliver(replies ...Reply) <-chan Reply {
-	late := make(chan Reply, len(replies))
+// Deliver returns a channel for Result.Late that has the given reply, if there is one.
+func Deliver(replies ...Result) <-chan Result {
+	late := make(chan Result, len(replies))
 	for _, r := range replies {
 		late <- r
 	}

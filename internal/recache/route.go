@@ -23,7 +23,7 @@ import (
 // was itself passed to Fetch executes the Claim at once.
 type Route struct {
 	context.Context
-	request Request
+	request Step
 	cache   any       // for a Claim: the value whose Get was called
 	claim   Attempt   // for a Store: the Claim that it completes
 	expiry  time.Time // for a Store: request.TTL as it was passed to the wrapper
@@ -52,7 +52,7 @@ func (p Place) Is(q Place) bool { return p.Cache == q.Cache && p.Key == q.Key }
 // An Attempt is a request that has reached a cache.
 type Attempt struct {
 	Place
-	Reply
+	Result
 	Err     error
 	Missing bool   // a Peek has found no item; Err is nil
 	Direct  bool   // there is no wrapper, so it was the Claim
@@ -71,7 +71,7 @@ func (r *Route) Value(key any) any {
 
 // RouteGet calls get, the method of cache, with a Route for the Claim r. It returns what has reached
 // a cache, and whether Loops has found a loop.
-func RouteGet(ctx context.Context, r Request, cache any, get func(context.Context)) (attempts []Attempt, looped bool) {
+func RouteGet(ctx context.Context, r Step, cache any, get func(context.Context)) (attempts []Attempt, looped bool) {
 	route := &Route{Context: ctx, request: r, cache: cache}
 	get(route)
 	attempts = route.end()
@@ -95,7 +95,7 @@ func Loops(ctx context.Context, cache any) bool {
 }
 
 // RouteSwap is RouteGet for the Store that completes claim. swap must pass on expiry, which is r.TTL as a time.
-func RouteSwap(ctx context.Context, r Request, claim Attempt, expiry time.Time, swap func(context.Context)) []Attempt {
+func RouteSwap(ctx context.Context, r Step, claim Attempt, expiry time.Time, swap func(context.Context)) []Attempt {
 	route := &Route{Context: ctx, request: r, claim: claim, expiry: expiry}
 	swap(route)
 	return route.end()
@@ -139,21 +139,21 @@ func SwapRoute(ctx context.Context, cache any, key string, cas uint64) *Route {
 }
 
 // Get reads the item at p. To the wrappers, a placeholder is a missing item.
-func (r *Route) Get(ctx context.Context, p Place) (Reply, error) {
+func (r *Route) Get(ctx context.Context, p Place) (Result, error) {
 	a, request := Attempt{Place: p, Direct: p.Cache == r.cache}, r.request
 	if !a.Direct {
-		request = Request{Op: Peek, Key: p.Key}
+		request = Step{Op: Peek, Key: p.Key}
 	}
 	reply, err := p.Execute(r.strip(ctx), request)
 	if a.Missing = !a.Direct && IsMiss(err); !a.Missing {
-		a.Reply, a.Err = reply, err
+		a.Result, a.Err = reply, err
 	}
 	r.record(a)
 	if err == nil && reply.IsPlaceholder() {
 		err = errs.ErrNotFound
 	}
 	if err != nil {
-		return Reply{TTL: -1}, err
+		return Result{TTL: -1}, err
 	}
 	if reply.Flags == Redirected {
 		reply.Flags = 0
@@ -165,7 +165,7 @@ func (r *Route) Get(ctx context.Context, p Place) (Reply, error) {
 func (r *Route) Swap(ctx context.Context, p Place, value []byte, flags uint32, expiry time.Time) error {
 	request := r.request
 	if request.CAS == NoCAS {
-		r.record(Attempt{Place: p, Reply: Reply{Value: value, Flags: flags}})
+		r.record(Attempt{Place: p, Result: Result{Value: value, Flags: flags}})
 		return errs.ErrExists
 	}
 	request.Key, request.Value, request.Flags = r.claim.Key, value, flags

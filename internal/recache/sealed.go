@@ -2,26 +2,27 @@ package recache
 
 import "context"
 
-// A SealedRequest is a Request of which the public API shows only the key.
-type SealedRequest struct {
+// A Request is a Step of which the public API shows only the key. Version 0.3.0 has the names Request
+// and Reply in the signature of Cache.Recache, so they must not change.
+type Request struct {
 	Key     string
-	request Request
+	request Step
 }
 
-// A SealedReply is a Reply of which the public API shows nothing.
-type SealedReply struct{ reply Reply }
+// A Reply is a Result of which the public API shows nothing.
+type Reply struct{ reply Result }
 
 // Serve executes r.
-func (execute Executor) Serve(ctx context.Context, r SealedRequest) (SealedReply, error) {
+func (execute Executor) Serve(ctx context.Context, r Request) (Reply, error) {
 	r.request.Key = r.Key
 	reply, err := execute(ctx, r.request)
-	return SealedReply{reply}, err
+	return Reply{reply}, err
 }
 
 // Sealing returns an Executor that passes its requests to serve.
-func Sealing(serve func(context.Context, SealedRequest) (SealedReply, error)) Executor {
-	return func(ctx context.Context, r Request) (Reply, error) {
-		sealed, err := serve(ctx, SealedRequest{r.Key, r})
+func Sealing(serve func(context.Context, Request) (Reply, error)) Executor {
+	return func(ctx context.Context, r Step) (Result, error) {
+		sealed, err := serve(ctx, Request{r.Key, r})
 		return sealed.reply, err
 	}
 }

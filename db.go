@@ -48,7 +48,8 @@ func Open(c Config) (*DB, error) {
 // connections. It then syncs all writes, in every durability mode, and frees the memory. If clients
 // remain after Config.DrainTimeout, it disconnects them and returns context.DeadlineExceeded. If
 // the write-ahead log has failed, it returns that error. Later calls return the same result.
-// Operations in progress finish first, and new ones return ErrClosed as soon as Close begins.
+// Operations in progress finish first, and new ones return ErrClosed. Before all that, Close waits up
+// to a second if a [Fetch] is giving up its right to load in the background.
 func (db *DB) Close() error {
 	db.node().Releases().Close()
 	return db.node().Close()

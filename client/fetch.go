@@ -156,6 +156,7 @@ type fetcher struct {
 	marshal             func(any) ([]byte, error)
 	unmarshal           func([]byte, any) error
 	hook                Hook
+	lastPlaceholder     uint64 // its token: see checkPlainHit
 
 	loadIfDown, loadIfUndecodable, staleIfError bool
 }

@@ -54,13 +54,37 @@ func (r *reader) onPlainHit(item Item) claim {
 	c := claim{Attempt: recache.Attempt{Place: r.plain(), Result: plainReply(item, r.lease())}}
 	switch {
 	case c.IsPlaceholder():
-		c.Won = r.added && c.Flags == recache.Placeholder
+		removed := item.Expiry.Equal(expiryAfter(-1)) // a fake may never expire items
+		c.Won = r.added && c.Flags == recache.Placeholder || removed
 	case c.TTL >= 0 && c.TTL < r.stale:
 		first, overdue := reloads.Observe(r.key, c.CAS, r.lease())
 		c.Won = first || overdue
 		c.Lost = !c.Won
 	}
 	return c
+}
+
+// checkPlainHit is onPlainHit for a wrapper that may have kept a copy of a placeholder beyond its load.
+// It never returns the stored value instead, which may belong to another tenant.
+func (r *reader) checkPlainHit(ctx context.Context, item Item) (claim, error) {
+	c := r.onPlainHit(item)
+	if c.Won || !c.IsPlaceholder() && (len(item.Value) > 0 || item.Flags != 0) {
+		return c, nil
+	}
+	if c.IsPlaceholder() && c.CAS != r.lastPlaceholder { // only one that lasts can be a copy
+		r.lastPlaceholder = c.CAS
+		return c, nil
+	}
+	stored, err := r.peekAtWrites(ctx)
+	r.abandon(ctx, stored.Attempt)
+	switch {
+	case !stored.isCached():
+	case err == nil && stored.IsPlaceholder():
+		c.Flags, c.Lost = recache.Placeholder, true
+	case recache.IsMiss(err), len(stored.Value) > 0 && stored.Flags != recache.EmptyValue:
+		return claim{}, errAgain
+	}
+	return c, nil
 }
 
 // onPlainMiss continues a lookup that has returned an error.

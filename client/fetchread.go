@@ -90,6 +90,8 @@ func (r *reader) try(ctx context.Context) (c claim, err error) {
 	switch {
 	case len(l.reads) == 1 && l.reads[0].Direct:
 		c, err = claim{Attempt: l.reads[0]}, l.reads[0].Err
+	case l.looped && recache.Loops(ctx, r.db): // only the outermost Fetch continues
+		err = errLoop
 	case l.looped:
 		c, err = r.claimAt(ctx, r.embedded())
 	default:
@@ -155,7 +157,7 @@ func (r *reader) interpret(ctx context.Context, l *lookup) (claim, error) {
 
 func (r *reader) onHit(ctx context.Context, l *lookup) (claim, error) {
 	if !slices.ContainsFunc(l.reads, l.returned) {
-		return r.onPlainHit(l.item), nil
+		return r.checkPlainHit(ctx, l.item)
 	}
 	readOnly := claim{Attempt: recache.Attempt{Result: recache.Result{Value: l.item.Value}}}
 	needsReload := func(a recache.Attempt) bool { return l.returned(a) && r.needsReload(a) }
@@ -166,8 +168,11 @@ func (r *reader) onHit(ctx context.Context, l *lookup) (claim, error) {
 	switch {
 	case err == errAgain:
 		return claim{}, err
-	case err != nil || !l.returned(a): // the item may be shared with other tenants
+	case err == nil && l.returned(a):
+	case r.locateHits: // the item may be shared with other tenants
 		return readOnly, nil
+	default: // only the wrapper's CompareAndSwap may replace it
+		return r.onPlainHit(l.item), nil
 	}
 	if a.Value = l.item.Value; len(a.Value) == 0 {
 		a.Flags = recache.EmptyValue

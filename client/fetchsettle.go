@@ -25,9 +25,12 @@ func (f *fetcher) settle(ctx context.Context, c claim, loaded *Item) {
 	if !c.isCached() {
 		return
 	}
-	if c.hasValue() {
-		defer reloads.Forget(c.Key, c.CAS)
-	}
+	outdated := false // a wrapper may keep returning its copy of the item, which must not cause a load each time
+	defer func() {
+		if c.hasValue() && !outdated {
+			reloads.Forget(c.Key, c.CAS)
+		}
+	}()
 	if ctx.Done() != nil {
 		longer, cancel := prolong(ctx, settleGrace)
 		defer cancel()
@@ -35,16 +38,19 @@ func (f *fetcher) settle(ctx context.Context, c claim, loaded *Item) {
 	}
 	ctx, cancel := f.limit(ctx)
 	defer cancel()
-	if loaded != nil && f.store(ctx, c, *loaded) {
-		return
+	if loaded != nil {
+		if ended, err := f.store(ctx, c, *loaded); ended {
+			outdated = err != nil
+			return
+		}
 	}
 	if !isFinal(f.release(ctx, c)) {
 		f.abandon(ctx, c.Attempt)
 	}
 }
 
-// store caches item, and reports whether the claim has ended.
-func (f *fetcher) store(ctx context.Context, c claim, item Item) bool {
+// store caches item, and reports whether the claim has ended. Then err, if any, says that the item had changed.
+func (f *fetcher) store(ctx context.Context, c claim, item Item) (ended bool, err error) {
 	r := recache.Step{Op: recache.Store, CAS: c.CAS, Value: item.Value, TTL: f.ttl}
 	if f.ttl > 0 {
 		r.TTL = min(f.ttl, century) + f.stale
@@ -52,20 +58,20 @@ func (f *fetcher) store(ctx context.Context, c claim, item Item) bool {
 	if len(item.Value) == 0 {
 		r.Flags = recache.EmptyValue
 	}
-	var err error
 	reached := true
 	if c.routed {
 		item.Flags, item.Expiry = r.Flags, expiryAfter(r.TTL)
 		attempts := recache.RouteSwap(ctx, r, c.Attempt, item.Expiry, func(ctx context.Context) { err = f.db.CompareAndSwap(ctx, item) })
 		reached = len(attempts) > 0 && (attempts[0].Err == nil || overtaken(attempts[0].Err))
 	} else {
-		err = c.send(ctx, r)
+		r.Key, r.ItemKey = c.Key, c.ItemKey
+		_, err = c.Execute(ctx, r)
 	}
 	if err != nil && !(reached && overtaken(err)) {
 		f.report(ctx, "FetchError", err)
-		return false
+		return false, err
 	}
-	return reached
+	return reached, err
 }
 
 // release lets the next caller load.

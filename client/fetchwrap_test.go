@@ -338,3 +338,63 @@ func TestFetchLoadIfDown(t *testing.T) {
 	must(t, f.db.Close())
 	mustMatch(t, errOf(f.fetch(t.Context(), returning("a"))), client.ErrClosed)
 }
+
+func TestFetchOfAPrefixInGet(t *testing.T) {
+	t.Parallel()
+	db := dbtest.Open(t, weensydb.Config{Cache: true})
+	for _, tenant := range []string{"a:", "b:"} {
+		f := &fetchTest{T: t, db: getting{db, func(ctx context.Context, key string) (client.Item, error) {
+			p, err := client.Fetch(ctx, onlyGet(db, prefix("prefixes:")), tenant, 0, returning(tenant))
+			if err != nil {
+				return client.Item{}, err
+			}
+			return db.Get(ctx, p+key)
+		}}}
+		f.want(tenant, returning(tenant))
+		f.want(tenant, failing)
+	}
+}
+
+// remembering keeps the first item that it reads, as an in-process cache does.
+func remembering(db client.Cache) client.Cache {
+	var kept *client.Item
+	return getting{db, func(ctx context.Context, key string) (client.Item, error) {
+		if kept == nil {
+			item, err := db.Get(ctx, key)
+			if err != nil {
+				return item, err
+			}
+			kept = &item
+		}
+		return *kept, nil
+	}}
+}
+
+func TestFetchOfARememberedStaleItem(t *testing.T) {
+	t.Parallel()
+	db := dbtest.Open(t, weensydb.Config{Cache: true})
+	must(t, db.Set(t.Context(), t.Name(), []byte(`"old"`), client.TTL(time.Minute)))
+	f := &fetchTest{T: t, db: remembering(db), options: []client.FetchOption{client.ServeStale(time.Hour)}}
+	f.want("new", returning("new"))
+	f.want("newer", returning("newer")) // it learns that its copy is outdated
+	f.want("old", failing)
+}
+
+func TestFetchOfARememberedPlaceholder(t *testing.T) {
+	t.Parallel()
+	f := &fetchTest{T: t, db: remembering(dbtest.Open(t, weensydb.Config{Cache: true}))}
+	f.want("a", func(ctx context.Context) (string, error) { return "a", errOf(f.db.Get(ctx, t.Name())) })
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	must(t, errOf(f.fetch(ctx, returning("b"))))
+}
+
+func TestFetchReloadsIfReadsUseAnotherClient(t *testing.T) {
+	t.Parallel()
+	addr := startFleetServer(t, "127.0.0.1:0", nil).MemcacheAddr()
+	reader, writer := openClient(t, addr), openClient(t, addr)
+	f := &fetchTest{T: t, db: getting{writer, reader.Get}, options: []client.FetchOption{client.ServeStale(time.Minute)}}
+	must(t, writer.Set(t.Context(), t.Name(), []byte(`"old"`), client.TTL(30*time.Second)))
+	f.want("new", returning("new"))
+	f.want("new", failing)
+}

@@ -12,8 +12,10 @@ import (
 // [Fetch] reads with Get, and writes with CompareAndSwap and Add. A wrapper that changes keys or values
 // should do so in all three, and pass its context on. It need not override Recache. On a miss or a
 // reload, Fetch first calls CompareAndSwap with a token that cannot match, to learn where the wrapper
-// writes. It stores there, and never in a fallback or another key that Get reads. An item that Get
-// rejects is replaced. A miss takes one more round trip than without a wrapper.
+// writes. That call has the token math.MaxUint64 and the value "{}", and fails with [ErrExists] without
+// reaching a server or a [Hook]; metrics should skip it. Fetch stores there, and never in a fallback or
+// another key that Get reads. If Get finds an item but returns an error, the item is replaced. A miss takes
+// one more round trip than without a wrapper.
 //
 // A wrapper that leaves CompareAndSwap alone is supported as far as Fetch can infer its intent:
 //
@@ -23,7 +25,7 @@ import (
 //   - If Get changes or verifies values, Fetch stores them unchanged, and returns them although Get rejects
 //     them. So a wrapper that encrypts, signs or checks the owner of a value must override CompareAndSwap.
 //   - If Get calls Fetch, it should pass the embedded Cache. If it passes itself, Fetch uses Recache,
-//     and so bypasses all wrappers.
+//     and so ignores the key prefix of any wrapper that does not also change RecacheRequest.Key.
 //
 // A fake's Recache may return [errors.ErrUnsupported], but it must keep the flags, the expiry and a CAS
 // token of each item. It should report its failures as an [*OpError]: see [LoadIfDown].

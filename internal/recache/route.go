@@ -78,20 +78,37 @@ func RouteGet(ctx context.Context, r Step, cache any, get func(context.Context))
 	return attempts, route.looped
 }
 
-// Loops reports whether a Fetch on a type of cache is called by the Get of that type, on behalf of another
-// Fetch. Each would call the other without end.
+// Loops reports whether a Fetch on a type of cache and the Get of that type call each other without end.
+// One such call is no loop: a Get may fetch its tenant's prefix through another value of its type.
 func Loops(ctx context.Context, cache any) bool {
-	r, _ := ctx.Value(routeKey{}).(*Route)
-	if r == nil || reflect.TypeOf(r.cache) != reflect.TypeOf(cache) {
+	inner := callerOf(ctx, cache)
+	if inner == nil {
 		return false
 	}
+	outer := callerOf(inner.Context, cache)
+	if outer != nil {
+		outer.markLooped()
+		inner.markLooped()
+	}
+	inner.mu.Lock()
+	defer inner.mu.Unlock()
+	return inner.looped
+}
+
+// callerOf returns the Route of ctx if it is waiting for a Get of the type of cache.
+func callerOf(ctx context.Context, cache any) *Route {
+	if r := GetRoute(ctx); r != nil && reflect.TypeOf(r.cache) == reflect.TypeOf(cache) {
+		return r
+	}
+	return nil
+}
+
+func (r *Route) markLooped() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.ended {
-		return false
+	if !r.ended {
+		r.looped = true
 	}
-	r.looped = true
-	return true
 }
 
 // RouteSwap is RouteGet for the Store that completes claim. swap must pass on expiry, which is r.TTL as a time.

@@ -6,7 +6,7 @@ package storeop
 
 // UnreadFlags are the flags of the empty item that a Get with Vivify wins if the SSD has not delivered
 // the value in time. The stored item is not a placeholder, and must outlast a load that fails.
-const UnreadFlags = 1 << 29
+const UnreadFlags = 1 << 28
 
 // A Scope says what an operation applies to.
 type Scope uint8

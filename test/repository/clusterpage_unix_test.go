@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -29,8 +30,14 @@ func playRunbook(t *testing.T, page string) {
 	t.Parallel()
 	dir := t.TempDir()
 	p := &player{ports: map[string]string{}}
-	for _, port := range []string{"7001", "7002", "7003", "11211", "11212", "11213"} {
-		p.ports[port] = strings.TrimPrefix(testutil.ReserveAddr(t), loopback)
+	documented := []string{"7001", "7002", "7003", "11211", "11212", "11213"}
+	var reserved []string
+	for range documented {
+		reserved = append(reserved, strings.TrimPrefix(testutil.ReserveAddr(t), loopback))
+	}
+	slices.Sort(reserved) // founders get their IDs in the order of their addresses
+	for i, port := range documented {
+		p.ports[port] = reserved[i]
 	}
 	sh := startShell(t, dir, installed(t), "WEENSYDB_ELECTION_TIMEOUT=500ms", "WEENSYDB_MEMORY=64MiB", "WEENSYDB_TIMEOUT=30s")
 	commands := 0

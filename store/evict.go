@@ -25,7 +25,7 @@ func (t *Table) chainFor(s *stripe, tag uint32, cur *view, e *Effect) int {
 		return stubs
 	case cur != nil:
 		return t.sizeClass(e) + t.arena.chainOf(cur.loc)&old
-	case s.ghosts.has(tag), !e.insert: // one that is replayed or imported may have been read elsewhere
+	case s.ghosts.has(tag), !e.insert: // an imported item may have been read elsewhere
 		return t.sizeClass(e) + old
 	}
 	return t.sizeClass(e) + young

@@ -258,6 +258,17 @@ func (e *evictor) deleteVictims(s *stripe, which int, floor uint64) Status {
 	return OK
 }
 
+// mirrorLeader follows a replayed effect, so that the chains resemble those of the leader when this Table
+// takes over. The leader deletes the unread items of its young chain, so those that outlast it were read.
+func (s *stripe) mirrorLeader(t *Table, tag uint32, removedYoung bool) {
+	if removedYoung {
+		s.ghosts.add(tag)
+	}
+	if c := &s.log.chains[young]; c.tail != c.head && s.victim(0, true) == young {
+		s.visit(t, young, c.tail, func(_ int, _ uint32, v *view) { s.moveIfLive(t, old, v) })
+	}
+}
+
 // sortPermanent moves items that the policy does not cover out of the oldest pages, so that no request
 // has to. Only the heads of the two chains may keep some.
 func (s *stripe) sortPermanent(t *Table) {

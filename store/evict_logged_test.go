@@ -62,10 +62,11 @@ func (e *evictingTable) checkFollower() {
 	follower := e.log.follower
 	follower.SetEviction(e.eviction())
 	for i, record := range e.log.records {
-		if err := follower.Apply(uint64(i+1), record); err != nil {
-			e.t.Fatal(err)
+		if err := follower.Apply(follower.Position()+1, record); err != nil {
+			e.t.Fatalf("record %d: %v", i, err)
 		}
 	}
+	e.log.records = nil
 	e.access.Store(nil)
 	got, _ := dump(follower, evictingNow)
 	want, _ := dump(e.Table, evictingNow)
@@ -410,5 +411,20 @@ func TestSuspendedDebtCausesNoMassEviction(t *testing.T) {
 	}
 	if status := e.set("large", 60<<10, farExpiry); status != OK || e.Stats().Evictions > 300 {
 		t.Errorf("a set has status %d, and has evicted %d items", status, e.Stats().Evictions)
+	}
+}
+
+// A new leader would otherwise evict its oldest items to form a young chain, or have only young ones.
+func TestFollowerKeepsAYoungChain(t *testing.T) {
+	e := newEvictingTable(t, EvictAny)
+	e.write("scan", evictingMemory, Never)
+	e.checkFollower()
+	var recent, all int64
+	for i := range e.log.follower.stripes {
+		l := &e.log.follower.stripes[i].log
+		recent, all = recent+l.chains[young].live, all+l.live()
+	}
+	if recent < all/50 || recent > all/3 {
+		t.Errorf("%d of %d bytes are in the young chains", recent, all)
 	}
 }

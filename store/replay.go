@@ -119,6 +119,7 @@ func (t *Table) replay(position uint64, e *Effect, b bound) error {
 		return nil
 	}
 	i, tag := t.place(e.Key)
+	var compaction progress
 	for how, awaited := adding, false; ; {
 		short, busy := t.replayOne(&t.stripes[i], tag, position, e, how, awaited)
 		switch {
@@ -127,7 +128,7 @@ func (t *Table) replay(position uint64, e *Effect, b bound) error {
 			awaited = true
 		case short == 0:
 			return nil
-		case how == adding && t.makeRoom(short, t.clock.Load()) && t.arena.supply(short):
+		case how == adding && compaction.continues(t.arena, short) && t.makeRoom(short, t.clock.Load()) && t.arena.supply(short):
 		case b == withinLimit:
 			return t.arena.lack(short)
 		case t.arena.exceed(short):
@@ -136,6 +137,23 @@ func (t *Table) replay(position uint64, e *Effect, b bound) error {
 			return ErrSystemMemory
 		}
 	}
+}
+
+// A progress ends a loop that makes room. Moving large items can leave as many pages sparse as it frees,
+// so compaction may report success for ever.
+type progress struct {
+	least int // shortage so far, in pages
+	vain  int // attempts since it was reached
+}
+
+// continues reports whether another attempt to free n pages is worthwhile.
+func (p *progress) continues(a *Arena, n int) bool {
+	short := a.shortage(n)
+	if short == 0 || p.least == 0 || short < p.least {
+		p.least, p.vain = short, 0
+	}
+	p.vain++
+	return p.vain <= roomTries
 }
 
 // replayOne is admit and apply. The item that is there may be dead: the record
@@ -160,11 +178,17 @@ func (t *Table) replayLocked(s *stripe, tag uint32, position uint64, e *Effect, 
 	if !awaited && !snap.ready(s, tag, cur) {
 		return 0, snap
 	}
+	e.insert = cur == nil
 	if short := t.admit(s, tag, cur, e, how); short > 0 {
 		return short, nil
 	}
 	snap.save(t, s, tag, cur)
+	mirrors := t.eviction() != EvictNone
+	removesYoung := mirrors && e.Kind == Remove && t.arena.chainOf(cur.loc) == young
 	t.apply(s, slot, tag, cur, e, position)
+	if mirrors {
+		s.mirrorLeader(t, tag, removesYoung)
+	}
 	return 0, nil
 }
 

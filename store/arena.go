@@ -39,17 +39,17 @@ type Arena struct {
 	next    pageID   // the first page that was never handed out
 	cold    []pageID // free and returned to the system; the pages of a frame are consecutive
 
-	mu      lockcheck.Mutex // guards the rest; taken after growMu and after any stripe's lock
-	limit   int             // pages
-	reserve int             // pages that are for moving items when the limit is reached
-	used    int             // pages handed out
-	held    int             // what else counts as if it were pages, less the debt; see hold
-	debt    int             // pages; see arena_debt.go
-	lends   bool            // a debt is allowed
-	paused  bool            // see suspendDebt
-	excess  int             // pages above the limit that moving items may use; see exceed
-	warm    []pageID        // free and ready
-	partial partialFrames   // free, but in frames that cannot be returned yet
+	mu        lockcheck.Mutex // guards the rest; taken after growMu and after any stripe's lock
+	limit     int             // pages
+	reserve   int             // pages that are for moving items when the limit is reached
+	used      int             // pages handed out
+	held      int             // what else counts as if it were pages, less the debt; see hold
+	debt      int             // pages; see arena_debt.go
+	lends     bool            // a debt is allowed
+	suspended bool            // see suspendDebt
+	excess    int             // pages above the limit that moving items may use; see exceed
+	warm      []pageID        // free and ready
+	partial   partialFrames   // free, but in frames that cannot be returned yet
 
 	retained retention
 }

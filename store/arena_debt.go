@@ -12,7 +12,7 @@ func (a *Arena) allowDebt(allowed bool) {
 }
 
 func (a *Arena) renewDebtLocked() {
-	a.paused = false
+	a.suspended = false
 	debt := 0
 	if a.lends {
 		debt = max(0, a.overdraftLocked())
@@ -38,7 +38,7 @@ func (a *Arena) inDebt() bool {
 func (a *Arena) suspendDebt() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.paused = a.paused || a.debt > 0
+	a.suspended = a.suspended || a.debt > 0
 	a.setDebtLocked(0)
 }
 
@@ -46,7 +46,7 @@ func (a *Arena) suspendDebt() {
 func (a *Arena) resumeDebt() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.paused {
+	if a.suspended {
 		a.renewDebtLocked()
 	}
 }

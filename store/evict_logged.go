@@ -103,7 +103,9 @@ func (t *Table) evictFor(n int, res *Result) Status {
 func (e *evictor) free(n int) (freed int, status Status) {
 	t := e.table
 	sparing := sparingRounds + n/stripeCount
-	for round, idle, most := 0, 0, 0; ; round++ {
+	idle := 0 // rounds without progress
+	most := 0 // the most pages freed at the end of a round; moves can take some back
+	for round := 0; ; round++ {
 		e.spare = round < sparing
 		e.removed, e.sorted, e.longest = false, false, 0
 		first := int(t.hand.Load() % stripeCount) // its own round: others move the hand too

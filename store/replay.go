@@ -119,7 +119,7 @@ func (t *Table) replay(position uint64, e *Effect, b bound) error {
 		return nil
 	}
 	i, tag := t.place(e.Key)
-	var compaction progress
+	var compaction compactionLoop
 	for how, awaited := adding, false; ; {
 		short, busy := t.replayOne(&t.stripes[i], tag, position, e, how, awaited)
 		switch {
@@ -139,21 +139,22 @@ func (t *Table) replay(position uint64, e *Effect, b bound) error {
 	}
 }
 
-// A progress ends a loop that makes room. Moving large items can leave as many pages sparse as it frees,
+// A compactionLoop tracks repeated attempts to make room. Moving large items can leave as many pages sparse as it frees,
 // so compaction may report success for ever.
-type progress struct {
+type compactionLoop struct {
 	least int // shortage so far, in pages
 	vain  int // attempts since it was reached
 }
 
 // continues reports whether another attempt to free n pages is worthwhile.
-func (p *progress) continues(a *Arena, n int) bool {
+func (l *compactionLoop) continues(a *Arena, n int) bool {
 	short := a.shortage(n)
-	if short == 0 || p.least == 0 || short < p.least {
-		p.least, p.vain = short, 0
+	first := l.least == 0
+	if first || short < l.least {
+		l.least, l.vain = short, 0
 	}
-	p.vain++
-	return p.vain <= roomTries
+	l.vain++
+	return l.vain <= roomTries
 }
 
 // replayOne is admit and apply. The item that is there may be dead: the record
@@ -178,7 +179,7 @@ func (t *Table) replayLocked(s *stripe, tag uint32, position uint64, e *Effect, 
 	if !awaited && !snap.ready(s, tag, cur) {
 		return 0, snap
 	}
-	e.insert = cur == nil
+	e.insert = cur == nil // for chainFor
 	if short := t.admit(s, tag, cur, e, how); short > 0 {
 		return short, nil
 	}

@@ -42,7 +42,8 @@ func (a Admin) SetEviction(ctx context.Context, policy store.Eviction) error {
 // the survey finds those that were added before. The others change even if one is unavailable.
 func (n *Node) setEvictionOfShards(ctx context.Context, c *shard.Catalog, q peerCall) answer {
 	first := n.forwardTo(ctx, 0, q)
-	if first.Error != "" && q.Change.Eviction != store.EvictNone {
+	endsEviction := q.Change.Eviction == store.EvictNone // that should reach every shard that is available
+	if first.Error != "" && !endsEviction {
 		return answer{Error: "shard 0: " + first.Error}
 	}
 	n.surveyShards(ctx, c)

@@ -33,38 +33,43 @@ import (
 	"weensydb/internal/cli/user"
 )
 
-// program is the grammar of the command line.
+// program is the grammar of the command line. The help lists the groups, and the commands
+// within each, in the order of the fields.
 type program struct {
-	Serve     serve.Command        `cmd:"" group:"Server:" help:"Run a server."`
-	Memcached memcached.Command    `cmd:"" group:"Server:" help:"Run a server with memcached's command line."`
-	Cluster   cluster.Command      `cmd:"" group:"Server:" help:"Create, inspect and change a replicated cluster."`
-	User      user.Command         `cmd:"" group:"Server:" help:"Add, list or remove the users of an auth file."`
-	Restore   admin.RestoreCommand `cmd:"" group:"Server:" help:"Create a data directory from a backup."`
-	Verify    admin.VerifyCommand  `cmd:"" group:"Server:" help:"Check a backup or data directory for corruption."`
-	Inspect   admin.InspectCommand `cmd:"" group:"Server:" help:"Show the contents of a backup or data directory."`
+	Serve serve.Command `cmd:"" group:"Basic commands:" help:"Run a server, alone or as a node of a cluster."`
 	kv.ClientCommands
+
 	Lock     coordinate.LockCommand     `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while holding a lock."`
 	Elect    coordinate.ElectCommand    `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while elected leader."`
-	Take     coordinate.TakeCommand     `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Pass a message to a command, and acknowledge it if the command succeeds."`
+	Take     coordinate.TakeCommand     `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Pass a message to a command, and remove it if that succeeds."`
 	Register coordinate.RegisterCommand `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while its address is registered under a name."`
 	Resolve  coordinate.ResolveCommand  `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Print or watch the addresses registered under a name."`
-	Peer     peer.Command               `cmd:"" group:"Coordination:" help:"Share a lock, elect a leader or agree on decisions among peers, without a server."`
+	Peer     peer.Command               `cmd:"" group:"Coordination:" help:"Lock, elect or agree among peers, without a server."`
 	Txn      kv.TxnCommand              `cmd:"" group:"Transactions:" help:"Run a script of commands as one atomic transaction."`
-	Backup   admin.BackupCommand        `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Back up a running server to a file."`
-	Export   migration.ExportCommand    `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Write all items of a server as JSON lines."`
+
+	Cluster cluster.Command `cmd:"" group:"Administration:" help:"Create, inspect and change a replicated cluster."`
+	User    user.Command    `cmd:"" group:"Administration:" help:"Add, list or remove the users of an auth file."`
+	Bench   bench.Command   `cmd:"" group:"Administration:" help:"Measure the throughput and latency of one server or two."`
+
+	Backup  admin.BackupCommand     `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Back up a running server to a file."`
+	Restore admin.RestoreCommand    `cmd:"" group:"Backup and migration:" help:"Create a data directory from a backup."`
+	Verify  admin.VerifyCommand     `cmd:"" group:"Backup and migration:" help:"Check a backup or data directory for corruption."`
+	Inspect admin.InspectCommand    `cmd:"" group:"Backup and migration:" help:"Show the contents of a backup or data directory."`
+	Export  migration.ExportCommand `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Write all items of a server as JSON lines."`
 	//lint:ignore SA5008 kong takes several of set
-	Import     migration.ImportCommand `cmd:"" set:"listener=${memcache}" set:"timeout=1m" group:"Backup and migration:" help:"Load items from an export or from a running memcached."`
-	Bench      bench.Command           `cmd:"" group:"Administration:" help:"Measure the throughput and latency of a server, or compare two."`
-	Lab        lab.Command             `cmd:"" group:"Laboratory:" help:"Study concurrency bugs and distributed protocols."`
-	Cli        kv.PromptCommand        `cmd:"" group:"Interactive use:" help:"Open an interactive prompt, or run a script of commands."`
-	Completion completionCommand       `cmd:"" group:"Interactive use:" help:"Print a shell completion script."`
+	Import    migration.ImportCommand `cmd:"" set:"listener=${memcache}" set:"timeout=1m" group:"Backup and migration:" help:"Load items from an export or from a running memcached."`
+	Memcached memcached.Command       `cmd:"" group:"Backup and migration:" help:"Run a server with memcached's command line."`
+
+	Cli        kv.PromptCommand  `cmd:"" group:"Other commands:" help:"Open an interactive prompt, or run a script of commands."`
+	Lab        lab.Command       `cmd:"" group:"Other commands:" help:"Study concurrency, distributed protocols and networks."`
+	Completion completionCommand `cmd:"" group:"Other commands:" help:"Print a shell completion script."`
 
 	Version kong.VersionFlag `env:"-" help:"Print the version of this program."`
 }
 
-const description = `WeensyDB: a durable key-value database for memcached clients, with transactions, locks and mailboxes.
+const description = `WeensyDB is a durable, replicated key-value database for memcached clients.
 
-Exit codes: 0 success; 1 the request was rejected (key not found, condition not met, server error), serve failed, corruption was found, or an import was incomplete; 2 usage or configuration error; 3 the server is unreachable.`
+Exit codes: 0 success; 1 the request was rejected (such as key not found) or the command failed; 2 usage or configuration error; 3 the server is unreachable.`
 
 // Main runs the command line of this process and exits.
 func Main() {

@@ -1,6 +1,9 @@
 package cli
 
 import (
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -33,6 +36,54 @@ func TestHelp(t *testing.T) {
 		for _, want := range c.want {
 			if o.Code != exit.CodeOK || !strings.Contains(words, want) {
 				t.Errorf("%q: exit code %d, %q is not in\n%s%s", c.args, o.Code, want, o.Stdout, o.Stderr)
+			}
+		}
+	}
+}
+
+// listedCommand matches the name of a command in a list of the help.
+var listedCommand = regexp.MustCompile(`(?m)^  ([a-z]+(?: [a-z]+)*)  +[A-Z]`)
+
+func listedCommands(help string) (names []string) {
+	for _, match := range listedCommand.FindAllStringSubmatch(help, -1) {
+		names = append(names, match[1])
+	}
+	return names
+}
+
+func TestOverviewIsShort(t *testing.T) {
+	const maxLines, maxColumns = 70, 80
+	t.Setenv("COLUMNS", strconv.Itoa(maxColumns))
+	help := clitest.Succeed(t, "", "--help")
+	if n := strings.Count(help, "\n"); n > maxLines {
+		t.Errorf("the help has %d lines, want at most %d:\n%s", n, maxLines, help)
+	}
+	for line := range strings.SplitSeq(help, "\n") {
+		if len(line) > maxColumns {
+			t.Errorf("this line is too long: %s", line)
+		}
+	}
+	order := strings.Join(listedCommands(help), ",")
+	if !strings.HasPrefix(order, "serve,get,set,") || !strings.Contains(order, ",backup,restore,") {
+		t.Errorf("the commands are in the order %s", order)
+	}
+}
+
+// TestEveryCommandIsListed requires each command in the overview, and each subcommand in the
+// help of its group.
+func TestEveryCommandIsListed(t *testing.T) {
+	overview := listedCommands(clitest.Succeed(t, "", "--help"))
+	for _, command := range cli.Parser().Model.Children {
+		if !slices.Contains(overview, command.Name) {
+			t.Errorf("the overview lacks %s", command.Name)
+		}
+		if command.Leaf() {
+			continue
+		}
+		listed := listedCommands(clitest.Succeed(t, "", command.Name, "--help"))
+		for _, subcommand := range command.Leaves(false) {
+			if !slices.Contains(listed, subcommand.Path()) {
+				t.Errorf("the help of %s lacks %s", command.Name, subcommand.Path())
 			}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 	out, text := ctx.Stdout, new(strings.Builder)
 	ctx.Stdout = text
+	options.NoExpandSubcommands = ctx.Selected() == nil // the overview has one line for each group of subcommands
 	err := kong.DefaultHelpPrinter(options, ctx)
 	ctx.Stdout = out
 	help := text.String()

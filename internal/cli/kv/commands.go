@@ -17,7 +17,7 @@ import (
 // ClientCommands are the commands available both in the shell and at the prompt.
 type ClientCommands struct {
 	itemCommands
-	Watch     coordinate.WatchCommand     `cmd:"" set:"listener=${memcache}" group:"Items:" help:"Print the changes to keys as they are committed."`
+	Watch     coordinate.WatchCommand     `cmd:"" set:"listener=${memcache}" group:"Basic commands:" help:"Print the changes to keys as they are committed."`
 	Locks     coordinate.LocksCommand     `cmd:"" group:"Coordination:" help:"List the locks that are held."`
 	Send      coordinate.SendCommand      `cmd:"" group:"Coordination:" help:"Append a message to a mailbox (a message queue)."`
 	Recv      coordinate.RecvCommand      `cmd:"" group:"Coordination:" help:"Remove the oldest message from a mailbox and print it."`
@@ -36,16 +36,16 @@ type ClientCommands struct {
 
 // itemCommands are those that can be in a transaction.
 type itemCommands struct {
-	Get    getCommand    `cmd:"" group:"Items:" help:"Print the values of one or more keys."`
-	Set    setCommand    `cmd:"" group:"Items:" help:"Store a value."`
-	Add    addCommand    `cmd:"" group:"Items:" help:"Store a value only if the key does not exist."`
-	Delete deleteCommand `cmd:"" group:"Items:" help:"Delete a key, or all keys with a prefix."`
-	Exch   exchCommand   `cmd:"" group:"Items:" help:"Swap the values of two keys atomically."`
-	Cas    casCommand    `cmd:"" group:"Items:" help:"Store a value only if the current value matches (compare-and-swap)."`
-	Incr   incrCommand   `cmd:"" group:"Items:" help:"Increment a number and print the result."`
-	Decr   decrCommand   `cmd:"" group:"Items:" help:"Decrement a number and print the result."`
-	Touch  touchCommand  `cmd:"" group:"Items:" help:"Change or remove the expiry of a key."`
-	TTL    ttlCommand    `cmd:"" name:"ttl" group:"Items:" help:"Print the remaining time to live of a key."`
+	Get    getCommand    `cmd:"" group:"Basic commands:" help:"Print the values of one or more keys."`
+	Set    setCommand    `cmd:"" group:"Basic commands:" help:"Store a value."`
+	Add    addCommand    `cmd:"" group:"Basic commands:" help:"Store a value only if the key does not exist."`
+	Delete deleteCommand `cmd:"" group:"Basic commands:" help:"Delete a key, or all keys with a prefix."`
+	Exch   exchCommand   `cmd:"" group:"Basic commands:" help:"Swap the values of two keys atomically."`
+	Cas    casCommand    `cmd:"" group:"Basic commands:" help:"Store a value only if the current one matches (compare-and-swap)."`
+	Incr   incrCommand   `cmd:"" group:"Basic commands:" help:"Increment a number and print the result."`
+	Decr   decrCommand   `cmd:"" group:"Basic commands:" help:"Decrement a number and print the result."`
+	Touch  touchCommand  `cmd:"" group:"Basic commands:" help:"Change or remove the expiry of a key."`
+	TTL    ttlCommand    `cmd:"" name:"ttl" group:"Basic commands:" help:"Print the remaining time to live of a key."`
 }
 
 type setCommand struct {

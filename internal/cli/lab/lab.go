@@ -23,23 +23,23 @@ import (
 
 // Command groups the subcommands of lab.
 type Command struct {
-	List    labListCommand    `cmd:"" default:"1" help:"List the scenarios."`
-	Explain labExplainCommand `cmd:"" help:"Define a term such as 2PC, or describe a topic or a scenario."`
-	Run     labRunCommand     `cmd:"" help:"Run a scenario once and show its trace."`
-	Check   labCheckCommand   `cmd:"" help:"Run a scenario many times with random fault injection."`
-	Explore labExploreCommand `cmd:"" help:"Explore every interleaving of a scenario (model checking)."`
-	Serve   labServeCommand   `cmd:"" help:"Serve the course, and a page in which you inject faults by clicking."`
+	List    labListCommand    `cmd:"" default:"1" group:"The course and its scenarios:" help:"List the scenarios."`
+	Explain labExplainCommand `cmd:"" group:"The course and its scenarios:" help:"Define a term such as 2PC, or describe a topic or a scenario."`
+	Run     labRunCommand     `cmd:"" group:"The course and its scenarios:" help:"Run a scenario once and show its trace."`
+	Check   labCheckCommand   `cmd:"" group:"The course and its scenarios:" help:"Run a scenario many times with random fault injection."`
+	Explore labExploreCommand `cmd:"" group:"The course and its scenarios:" help:"Explore every interleaving of a scenario (model checking)."`
+	Serve   labServeCommand   `cmd:"" group:"The course and its scenarios:" help:"Serve the course, and a page in which you inject faults by clicking."`
 
-	Exercise labExerciseCommand `cmd:"" help:"Write the skeleton of a protocol for you to complete."`
-	Grade    labGradeCommand    `cmd:"" help:"Check your solution of an exercise with fault injection."`
+	Exercise labExerciseCommand `cmd:"" group:"Exercises:" help:"Write the skeleton of a protocol for you to complete."`
+	Grade    labGradeCommand    `cmd:"" group:"Exercises:" help:"Check your solution of an exercise with fault injection."`
 
-	Server    labServerCommand    `cmd:"" help:"Run one step of a small server whose bugs are fixed one at a time."`
-	Misbehave labMisbehaveCommand `cmd:"" help:"Run a bad client beside a healthy one, and report what the healthy one saw."`
-	Steps     labStepsCommand     `cmd:"" help:"Run every bad client against every step of the server, and print the results."`
+	Server    labServerCommand    `cmd:"" group:"A server in eight steps:" help:"Run one step of a small server whose bugs are fixed one at a time."`
+	Misbehave labMisbehaveCommand `cmd:"" group:"A server in eight steps:" help:"Run a bad client beside a healthy one, and report what the healthy one saw."`
+	Steps     labStepsCommand     `cmd:"" group:"A server in eight steps:" help:"Run every bad client against every step of the server, and print the results."`
 
-	IPC     labIPCCommand     `cmd:"" name:"ipc" help:"Measure a round trip by each kind of interprocess communication."`
-	Sockets labSocketsCommand `cmd:"" help:"Make the socket system calls one at a time, and show what each does."`
-	Subnet  labSubnetCommand  `cmd:"" help:"Show the subnet, class and range of an IPv4 address."`
+	IPC     labIPCCommand     `cmd:"" name:"ipc" group:"Sockets and processes:" help:"Measure a round trip by each kind of interprocess communication."`
+	Sockets labSocketsCommand `cmd:"" group:"Sockets and processes:" help:"Make the socket system calls one at a time, and show what each does."`
+	Subnet  labSubnetCommand  `cmd:"" group:"Sockets and processes:" help:"Show the subnet, class and range of an IPv4 address."`
 }
 
 // Help returns the detailed help text.

@@ -15,9 +15,9 @@ import (
 
 // Command groups the subcommands of user.
 type Command struct {
-	Add    addCommand    `cmd:"" help:"Add a user, or change the password or rights of one."`
-	List   listCommand   `cmd:"" help:"List the users with their rights and key prefixes."`
-	Remove removeCommand `cmd:"" help:"Remove a user."`
+	Add    addCommand    `cmd:"" group:"Commands:" help:"Add a user, or change the password or rights of one."`
+	List   listCommand   `cmd:"" group:"Commands:" help:"List the users with their rights and key prefixes."`
+	Remove removeCommand `cmd:"" group:"Commands:" help:"Remove a user."`
 }
 
 // Help returns the detailed help text.

@@ -18,8 +18,8 @@ var byzantineGenerals = &Protocol{
 			"3,609 for n=10 and m=3. SM(m): (n-1)² messages if all are loyal."},
 		{"failure model", "Up to m traitors send anything or nothing. A crashed general counts as a traitor. The network is " +
 			"synchronous: a message arrives within its round, and the receiver knows the sender."},
-		{"limitations", "OM(m) needs n >= 3m+1, and its cost grows exponentially with m. Both algorithms fail with more than " +
-			"m traitors, and both mistake a late message for a traitor's silence."},
+		{"limitations", "OM(m) needs n >= 3m+1, and its cost grows exponentially with m. SM(m) needs n >= m+2. Both algorithms " +
+			"fail with more than m traitors, and both mistake a late message for a traitor's silence."},
 		{"remedy", "In a synchronous network, signatures remove the limit of one third. If messages can be late, the limit " +
 			"holds even with signatures: PBFT then remains safe, with 3f+1 replicas."},
 		{"source", "L. Lamport, R. Shostak and M. Pease, The Byzantine Generals Problem, ACM Transactions on Programming " +

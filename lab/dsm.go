@@ -26,10 +26,11 @@ var sharedPages = &Protocol{
 		{"failure model", "Messages may be late but are not lost, and nodes may pause but do not crash. The single-writer " +
 			"protocol needs links that keep their order."},
 		{"limitations", "This write-update protocol is not linearizable, because a copy shows a new value before all copies " +
-			"have it. A single writer moves a whole page for one word. Neither survives a crash."},
+			"have it. A second phase that holds back reads until then would make it so. A single writer moves a whole page for one word. Neither survives a crash."},
 		{"remedy", "Put data that different nodes write on different pages. To survive crashes, keep the pages in a replicated " +
 			"database, as WeensyDB's package dsm does."},
-		{"source", "K. Li and P. Hudak, Memory Coherence in Shared Virtual Memory Systems, ACM Transactions on Computer Systems 7(4), 1989."},
+		{"source", "K. Li and P. Hudak, Memory Coherence in Shared Virtual Memory Systems, ACM Transactions on Computer Systems 7(4), 1989. " +
+			"The code is in lab/internal/pages."},
 	},
 	Scenarios: []Scenario{
 		{

@@ -24,7 +24,8 @@ var linkLayer = &Protocol{
 		{"limitations", "There is no ARP: the last byte of an IP address is also that of the Ethernet address. A switch never " +
 			"forgets an address and has no spanning tree."},
 		{"remedy", "ARP finds the Ethernet address of an IP address. Real switches expire their entries, and disable loops with a spanning tree."},
-		{"source", "R. Metcalfe and D. Boggs, Ethernet: Distributed Packet Switching for Local Computer Networks, Communications of the ACM 19(7), 1976."},
+		{"source", "R. Metcalfe and D. Boggs, Ethernet: Distributed Packet Switching for Local Computer Networks, Communications of the ACM 19(7), 1976. " +
+			"The code of all network scenarios is in lab/internal/network."},
 	},
 	Scenarios: []Scenario{
 		{

@@ -18,8 +18,9 @@ var transportLayer = &Protocol{
 			"byte expected. FIN closes one direction. RST answers a segment of an unknown connection."},
 		{"cost", "2k+7 messages for k segments: 3 to open, 2 per segment, and 4 to close."},
 		{"failure model", "Packets may be lost, duplicated, delayed and reordered, and the node 'cable' flips bits. A crash of a host ends its connections."},
-		{"limitations", "Segments are tiny, the timeout is not adapted to the round trip, and a sender never gives up. There is no flow " +
-			"control and no selective acknowledgement. The 16-bit checksum detects every single flipped bit, but not all combinations."},
+		{"limitations", "Segments have 8 or 24 bytes. The timeout is not adapted to the round trip and doubles only twice, and a sender " +
+			"never gives up. There is no flow control and no selective acknowledgement. ECN is not negotiated, TIME-WAIT does not " +
+			"end, and acknowledgements bypass the bottleneck. The 16-bit checksum detects every single flipped bit, but not all combinations."},
 		{"remedy", "Real TCP estimates the round trip (RFC 6298) and acknowledges selectively (RFC 2018). TLS detects what a checksum misses."},
 		{"source", "RFC 9293 (TCP), RFC 5681 (congestion control) and RFC 3168 (ECN). D. Chiu and R. Jain, Analysis of the Increase and " +
 			"Decrease Algorithms for Congestion Avoidance in Computer Networks, Computer Networks and ISDN Systems 17(1), 1989."},
@@ -71,9 +72,9 @@ var transportLayer = &Protocol{
 		},
 		{
 			Name: "additive-decrease", Line: "a late flow does not catch up",
-			Lesson: "Flow a fills the link before b starts. When the queue grows, the link marks packets (ECN), and each sender " +
+			Lesson: "Flow a fills the link before b starts. When 7 packets are queued, the link marks packets (ECN), and each sender " +
 				"shrinks its window by one segment. Both windows rise and fall by the same amounts, so a still leads after 360 segments. " +
-				"The scenario fair-share cures this.",
+				"On this link the flows would converge too, but later. The scenario fair-share cures this.",
 			World: in(jitter, sharingWorld(true), sharesConverge),
 
 			Unexplorable: dependsOnTiming,

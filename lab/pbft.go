@@ -28,10 +28,11 @@ var pbft = &Protocol{
 			"STATUS every 15 ms, and CHECKPOINT after every second sequence number."},
 		{"failure model", "Up to f of 3f+1 replicas behave arbitrarily, but cannot forge signatures. Messages may be lost, delayed, " +
 			"duplicated and reordered. Any node may crash and recover its log. The timeout is 60 ms, and doubles with each view change."},
-		{"limitations", "With f+1 faulty replicas, both safety and progress are lost. Progress also needs delays that are " +
-			"eventually bounded. The number of messages grows with the square of n."},
+		{"limitations", "Two quorums of 2f+1 share f+1 replicas, of which one must be honest. With f+1 faulty replicas, both " +
+			"safety and progress are lost. Progress also needs delays that are eventually bounded. The number of messages grows with the square of n."},
 		{"remedy", "Use more replicas, which fail independently: 7 tolerate 2. WeensyDB itself replicates with Raft, and tolerates only crashes."},
-		{"source", "M. Castro and B. Liskov, Practical Byzantine Fault Tolerance, OSDI 1999."},
+		{"source", "M. Castro and B. Liskov, Practical Byzantine Fault Tolerance, OSDI 1999. 'weensydb peer agree' runs the same " +
+			"code between real processes."},
 	},
 	Scenarios: []Scenario{
 		{

@@ -14,7 +14,8 @@ var raft = &Protocol{
 	Facts: []Fact{
 		{"states", "LOADING: the node reads its data. FOLLOWER: it stores and applies the leader's entries. CANDIDATE: it " +
 			"has heard no leader for an election timeout, and asks for votes. LEADER: it serves clients. A trace also " +
-			"shows the term, the last entry that is in the log, committed and applied, and the term of each entry."},
+			"shows the term, the last entry that is in the log, committed and applied, and the term of each entry. " +
+			"Clients alternately set and get one key at every node that believes that it leads."},
 		{"messages", "PREVOTE asks whether a vote would be granted, and changes nothing. VOTE asks for it in a new term. " +
 			"APPEND carries log entries. HEARTBEAT shows that the leader is alive, and confirms its leadership for reads. " +
 			"Each has a _REPLY."},

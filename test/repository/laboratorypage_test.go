@@ -11,10 +11,10 @@ var (
 	scenarioName   = regexp.MustCompile("`([a-z-]+/[a-z0-9-]+|[a-z]+(?:-[a-z]+)+)`")
 )
 
-// checkScenarios compares the laboratory's pages with the output of "weensydb lab". The topic table
-// must have a command for every topic, which TestCourse runs. In the guides,
+// checkScenarios compares the laboratory's page with the output of "weensydb lab". The topic table
+// must have a command for every topic, which TestCourse runs. In the page,
 // code that looks like a scenario's full or short name must be one.
-func checkScenarios(list, table, guides string) (faults []string) {
+func checkScenarios(list, table, page string) (faults []string) {
 	known := map[string]bool{}
 	for _, s := range listedScenario.FindAllStringSubmatch(list, -1) {
 		topic, name := s[1], s[2]
@@ -23,8 +23,8 @@ func checkScenarios(list, table, guides string) (faults []string) {
 		}
 		known[topic], known[name], known[topic+"/"+name] = true, true, true
 	}
-	for _, s := range scenarioName.FindAllStringSubmatch(guides, -1) {
-		if name := s[1]; !known[name] && name != "sync/atomic" && name != "commit/transaction" { // Go packages
+	for _, s := range scenarioName.FindAllStringSubmatch(page, -1) {
+		if name := s[1]; !known[name] && name != "sync/atomic" { // a Go package
 			faults = append(faults, "there is no scenario "+name)
 		}
 	}
@@ -37,11 +37,8 @@ func topicTable() string {
 
 func TestLaboratoryScenarios(t *testing.T) {
 	t.Parallel()
-	var guides string
-	for _, name := range []string{"concurrency", "protocols", "network"} {
-		guides += string(mustRead(repository, "docs/lab-"+name+".md"))
-	}
-	wantFault(t, checkScenarios(runProgram(t, "lab"), topicTable(), guides), "")
+	page := string(mustRead(repository, "docs/laboratory.md"))
+	wantFault(t, checkScenarios(runProgram(t, "lab"), topicTable(), page), "")
 }
 
 func TestLaboratoryScenariosCatches(t *testing.T) {

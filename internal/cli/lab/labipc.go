@@ -39,7 +39,10 @@ func (*labIPCCommand) Help() string {
 	for _, m := range ipc.Methods {
 		fmt.Fprintf(&help, "  %-5s %s\n", m.Name, m.Summary)
 	}
-	return help.String() + "\nA method that cannot be set up is reported as unavailable. Exits with code 1 if none is available, or if a measurement fails.\n\nSee docs/lab-concurrency.md."
+	return help.String() + `
+Polling keeps two CPUs busy. The methods that sleep also measure how a process is woken, so their order varies with the machine and its load. Round trips that are too short for the clock are timed in batches.
+
+A method that cannot be set up is reported as unavailable. Exits with code 1 if none is available, or if a measurement fails.`
 }
 
 func (c *labIPCCommand) Run(s *session.Session) error {

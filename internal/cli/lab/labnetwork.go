@@ -25,7 +25,7 @@ func (*labSocketsCommand) Help() string {
 	for _, l := range sockets.Lessons {
 		fmt.Fprintf(&help, "  %-12s %s\n", l.Name, l.Summary)
 	}
-	return help.String() + "\nSee docs/lab-network.md."
+	return help.String() + "\nSee docs/laboratory.md."
 }
 
 func (c *labSocketsCommand) Run(s *session.Session) error {

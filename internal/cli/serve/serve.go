@@ -50,7 +50,7 @@ type Command struct {
 	Join        []string `group:"Cluster:" placeholder:"ADDR" sep:"none" help:"Peer addresses of the nodes, separated by commas; a name stands for all its addresses. An empty directory joins the cluster through them. Repeatable."`
 	Bootstrap   string   `group:"Cluster:" placeholder:"N" help:"Found a cluster of N voters, 3 or 5, if all nodes to join are reachable and empty. It also lets a member change its address."`
 	Shard       string   `group:"Cluster:" placeholder:"N" help:"The shard that an empty directory joins or founds, from 0 to 63. Later starts may omit it. Default: 0."`
-	Advertise   string   `group:"Cluster:" placeholder:"ADDR" help:"Address at which the other nodes reach this one. It is stored for later starts. Default: the address of the peer port."`
+	Advertise   string   `group:"Cluster:" placeholder:"ADDR" help:"Address at which the other nodes reach this one. It is stored for later starts. Default: the address of the cluster port."`
 	Election    string   `name:"election-timeout" group:"Cluster:" placeholder:"D" default:"1s" help:"How long followers wait for a silent leader before an election. Use the same value on every node."`
 	LeaseReads  onOff    `group:"Cluster:" help:"As the leader, answer gets under a lease, without a round trip to the other nodes. Safe only if every node's clock runs within 5% of true time and counts pauses."`
 	LogFormat   string   `group:"Monitoring:" placeholder:"FORMAT" default:"text" help:"Format of standard error: text or json."`

@@ -162,11 +162,11 @@ install_tools() {
 	for tool in git:git gcc:build-essential ps:procps memcached:memcached memccapable:libmemcached-tools \
 		strace:strace mkfs.btrfs:btrfs-progs fusermount3:fuse3 redis-server:redis-server chromium:chromium \
 		deb-systemd-helper:init-system-helpers php:php-cli ruby:ruby perl:perl openssl:openssl ip:iproute2 \
-		systemd-analyze:systemd curl:curl node:nodejs npm:npm tshark:tshark; do
+		systemd-analyze:systemd curl:curl node:nodejs npm:npm tshark:tshark haproxy:haproxy; do
 		command -v "${tool%:*}" >/dev/null || missing+=("${tool#*:}")
 	done
 	if command -v dpkg-query >/dev/null; then
-		for tool in php-memcached ruby-dalli python3-pylibmc python3-pymemcache libsasl2-modules; do
+		for tool in php-memcached ruby-dalli python3-pylibmc python3-pymemcache python3-django libsasl2-modules; do
 			[ "$(dpkg-query -W -f '${db:Status-Status}' "$tool" 2>/dev/null)" = installed ] || missing+=("$tool")
 		done
 	fi

@@ -39,17 +39,16 @@ func playRunbook(t *testing.T, page string) {
 	for i, port := range documented {
 		p.ports[port] = reserved[i]
 	}
-	sh := startShell(t, dir, installed(t), "WEENSYDB_ELECTION_TIMEOUT=500ms", "WEENSYDB_MEMORY=64MiB", "WEENSYDB_TIMEOUT=30s")
+	sh := startShell(t, []string{"sh"}, dir, installed(t), "WEENSYDB_ELECTION_TIMEOUT=500ms", "WEENSYDB_MEMORY=64MiB", "WEENSYDB_TIMEOUT=30s")
 	commands := 0
 	for _, b := range blocksOf(string(mustRead(repository, page))) {
 		if b.lang != "console" {
 			continue
 		}
-		for _, step := range strings.Split("\n"+strings.Join(b.lines, "\n"), "\n$ ")[1:] {
-			lines := strings.Split(step, "\n")
-			output, err := sh.run(p.translate(lines[0]))
+		for _, step := range consoleSteps(b.lines) {
+			output, err := sh.run(p.translate(step.command))
 			if err == nil {
-				err = p.compare(skewWarning.ReplaceAllString(output, ""), lines[1:])
+				err = p.compare(skewWarning.ReplaceAllString(output, ""), step.output)
 			}
 			if commands++; err != nil {
 				logs, _ := filepath.Glob(filepath.Join(dir, "*.log"))
@@ -57,13 +56,27 @@ func playRunbook(t *testing.T, page string) {
 					log, _ := os.ReadFile(name)
 					t.Logf("%s:\n%s", filepath.Base(name), log)
 				}
-				t.Fatalf("%s, block at line %d: %s: %v\n%s", page, b.line, lines[0], err, output)
+				t.Fatalf("%s, block at line %d: %s: %v\n%s", page, b.line, step.command, err, output)
 			}
 		}
 	}
 	if commands == 0 {
 		t.Errorf("%s has no commands", page)
 	}
+}
+
+// A consoleStep is a command of a console block, with its expected output.
+type consoleStep struct {
+	command string
+	output  []string
+}
+
+func consoleSteps(lines []string) (steps []consoleStep) {
+	for _, text := range strings.Split("\n"+strings.Join(lines, "\n"), "\n$ ")[1:] {
+		lines := strings.Split(text, "\n")
+		steps = append(steps, consoleStep{lines[0], lines[1:]})
+	}
+	return steps
 }
 
 // A shell runs commands one after another in the same process.
@@ -73,11 +86,11 @@ type shell struct {
 	output *bufio.Reader // of pipe
 }
 
-// startShell starts a shell in dir. It is killed with its jobs at the end of the test.
-func startShell(t *testing.T, dir string, env ...string) *shell {
+// startShell starts a shell in dir, with a command line that ends in "sh". It is killed with its jobs at the end of the test.
+func startShell(t *testing.T, args []string, dir string, env ...string) *shell {
 	output, input := testutil.Pipe(t)
 	defer input.Close()
-	cmd := exec.Command("sh")
+	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, append(os.Environ(), env...), input, input
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	in, err := cmd.StdinPipe()

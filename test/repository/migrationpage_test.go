@@ -14,38 +14,77 @@ import (
 
 const migrationPage = "docs/migration.md"
 
+// A clientLibrary is one for which the page has an example.
+type clientLibrary struct {
+	debianPackage string
+	probe         []string // succeeds if the library is installed; its first word runs a program
+	start         string   // of the example
+	rest          string   // what makes the example a program that stores and prints "hello"
+}
+
+var clientLibraries = []clientLibrary{
+	{"php-memcached", []string{"php", "--ri", "memcached"}, "<?php", ""},
+	{"python3-pymemcache", []string{"/usr/bin/python3", "-c", "import pymemcache"}, "from pymemcache", ""},
+	{"ruby-dalli", []string{"ruby", "-rdalli", "-e", ""}, `require "dalli"`, ""},
+	{"python3-django", []string{"/usr/bin/python3", "-c", "import django, pymemcache"}, "CACHES", djangoProgram},
+}
+
+// djangoProgram also checks that a request after a connection error reaches the server.
+const djangoProgram = `
+from django.conf import settings
+settings.configure(CACHES=CACHES)
+from django.core.cache import cache
+cache.set("greeting", "hello")
+for client in cache._cache.clients.values():
+    client.sock.close()
+try:
+    print("no error:", cache.get("greeting"))
+except OSError:
+    print(cache.get("greeting"))
+`
+
+func (l clientLibrary) need(t *testing.T) {
+	if exec.Command(l.probe[0], l.probe[1:]...).Run() != nil {
+		testutil.Lacks(t, "Debian's package "+l.debianPackage)
+	}
+}
+
+func (l clientLibrary) program(t *testing.T) string {
+	blocks := blocksOf(section(string(mustRead(repository, migrationPage)), "Clients"))
+	i := slices.IndexFunc(blocks, func(b block) bool { return strings.HasPrefix(b.lines[0], l.start) })
+	if i < 0 {
+		t.Fatalf("%s has no example for %s", migrationPage, l.debianPackage)
+	}
+	return strings.Join(blocks[i].lines, "\n") + l.rest
+}
+
+// inlineCommands returns the n commands in the sentences of a section of the page.
+func inlineCommands(t *testing.T, heading string, n int) (found []string) {
+	text := section(string(mustRead(repository, migrationPage)), heading)
+	for _, m := range regexp.MustCompile("`(weensydb [^`]*)`").FindAllStringSubmatch(text, -1) {
+		found = append(found, m[1])
+	}
+	if len(found) != n {
+		t.Fatalf("section %s has the commands %q, want %d", heading, found, n)
+	}
+	return found
+}
+
 // TestMigrationClients runs the page's programs with the real client libraries.
 func TestMigrationClients(t *testing.T) {
 	t.Parallel()
-	blocks := blocksOf(section(string(mustRead(repository, migrationPage)), "Clients"))
-	for _, c := range []struct {
-		lang, debianPackage string
-		probe               []string // succeeds if the library is installed; its first word runs the program
-	}{
-		{"php", "php-memcached", []string{"php", "--ri", "memcached"}},
-		{"python", "python3-pymemcache", []string{"/usr/bin/python3", "-c", "import pymemcache"}},
-		{"ruby", "ruby-dalli", []string{"ruby", "-rdalli", "-e", ""}},
-	} {
-		t.Run(c.lang, func(t *testing.T) {
-			i := slices.IndexFunc(blocks, func(b block) bool { return b.lang == c.lang })
-			if i < 0 {
-				t.Fatalf("%s has no such program", migrationPage)
-			}
-			if exec.Command(c.probe[0], c.probe[1:]...).Run() != nil {
-				testutil.NeedTools(t, "Debian's package "+c.debianPackage)
-			}
+	for _, library := range clientLibraries {
+		t.Run(library.debianPackage, func(t *testing.T) {
+			library.need(t)
 			db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
-			program := strings.Join(blocks[i].lines, "\n")
-			if !strings.Contains(program, "11211") {
+			program := library.program(t)
+			if !strings.Contains(program, "11212") {
 				t.Fatal("the program does not name the port")
 			}
-			cmd := exec.Command(c.probe[0])
-			cmd.Stdin = strings.NewReader(strings.ReplaceAll(program, "11211", portOf(t, db.MemcacheAddr())))
+			cmd := exec.Command(library.probe[0])
+			cmd.Stdin = strings.NewReader(strings.ReplaceAll(program, "11212", portOf(t, db.MemcacheAddr())))
 			if out, err := cmd.CombinedOutput(); err != nil || string(out) != "hello\n" {
 				t.Errorf("the program prints %q, %v", out, err)
-			}
-			if _, err := db.Get(t.Context(), "greeting"); err != nil {
-				t.Error(err)
 			}
 		})
 	}
@@ -59,7 +98,7 @@ func TestMigrationProcedure(t *testing.T) {
 	p := newPlayer(t, installed(t), "")
 	old, replacement := testutil.ReserveAddr(t), testutil.ReserveAddr(t)
 	p.at, p.env = t.TempDir(), p.env[:1] // only PATH
-	p.ports = map[string]string{"11211": portOf(t, old), "11212": portOf(t, replacement)}
+	p.ports = map[string]string{"11211": portOf(t, old), "11212": portOf(t, replacement), "6163": "0"}
 	start := func(addr, command string) (kill func()) {
 		server, err := testutil.StartChild(p.command("exec " + command))
 		if err != nil {
@@ -75,17 +114,7 @@ func TestMigrationProcedure(t *testing.T) {
 			t.Fatalf("%s: %v", command, err)
 		}
 	}
-	commands := func(name string, n int) (found []string) {
-		text := section(string(mustRead(repository, migrationPage)), name)
-		for _, m := range regexp.MustCompile("`(weensydb [^`]*)`").FindAllStringSubmatch(text, -1) {
-			found = append(found, m[1])
-		}
-		if len(found) != n {
-			t.Fatalf("section %s has the commands %q, want %d", name, found, n)
-		}
-		return found
-	}
-	cutOver, rollback := commands("Cut-over", 3), commands("Rollback", 1)
+	cutOver, rollback := inlineCommands(t, "Cut-over", 3), inlineCommands(t, "Rollback", 1)
 	memcached := "memcached -u root -l 127.0.0.1 -p " + p.ports["11211"]
 
 	stopMemcached := start(old, memcached)

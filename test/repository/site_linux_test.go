@@ -1,0 +1,166 @@
+package repository
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"weensydb/internal/testutil"
+)
+
+// A site is a set of machines on a network of their own. Each machine is a shell in a network
+// namespace, and keeps the files of /etc, /var and /usr/share in its own directory.
+type site struct {
+	t        *testing.T
+	dir      string
+	machines map[string]*shell
+}
+
+// newSite starts machines whose DNS names are NAME.example.com. They share one process namespace,
+// so that their daemons end with the test.
+func newSite(t *testing.T, names ...string) *site {
+	testutil.NeedTools(t, "unshare", "nsenter", "mount", "ip")
+	isolated := []string{"unshare", "--user", "--map-root-user", "--net", "--mount", "--pid", "--fork", "sh"}
+	if exec.Command(isolated[0], isolated[1:]...).Run() != nil {
+		testutil.Lacks(t, "user namespaces")
+	}
+	s := &site{t: t, dir: t.TempDir(), machines: map[string]*shell{}}
+	hosts := "127.0.0.1 localhost\n"
+	for i, name := range names {
+		hosts += fmt.Sprintf("192.0.2.%d %s.example.com\n", i+1, name)
+	}
+	testutil.Must(t, os.WriteFile(filepath.Join(s.dir, "hosts"), []byte(hosts), 0o644))
+	network := startShell(t, isolated, s.dir)
+	s.must(network, "mount --bind hosts /etc/hosts && ip link add switch up type bridge")
+	enter := []string{"nsenter", "--target", s.processID(network), "--user", "--preserve-credentials", "--mount", "--pid"}
+
+	standIns := string(mustRead(repository, "test/repository/testdata/machine.sh"))
+	for i, name := range names {
+		root := filepath.Join(s.dir, name)
+		env := []string{installed(t), "machine=" + root, "HOME=" + root + "/root", "no_proxy=*"}
+		machine := startShell(t, append(enter, "unshare", "--net", "sh"), s.dir, env...)
+		s.machines[name] = machine
+		pid := strings.TrimSpace(s.must(machine, "echo $$"))
+		s.must(network, fmt.Sprintf("ip link add %s up master switch type veth peer name eth0 netns %s", name, pid))
+		s.must(machine, fmt.Sprintf("ip address add 192.0.2.%d/24 dev eth0 && ip link set eth0 up && ip link set lo up", i+1))
+		s.must(machine, standIns)
+	}
+	t.Cleanup(s.logIfFailed)
+	return s
+}
+
+// processID returns the ID that a shell has outside its process namespace.
+func (s *site) processID(sh *shell) string {
+	return strings.TrimSpace(s.must(sh, "read -r pid rest </proc/self/stat && echo $pid"))
+}
+
+func (s *site) logIfFailed() {
+	if !s.t.Failed() {
+		return
+	}
+	logs, _ := filepath.Glob(filepath.Join(s.dir, "*", "*.log")) // the pattern is valid
+	for _, name := range logs {
+		log, err := os.ReadFile(name)
+		s.t.Logf("%s: %s %v", name, log, err)
+	}
+}
+
+// try returns the output of a command, and an error if the command fails.
+func try(sh *shell, command string) (string, error) {
+	const failed = "the command has failed\n"
+	output, err := sh.run(fmt.Sprintf("{ %s\n} || printf '%s'", command, failed))
+	if err == nil && strings.HasSuffix(output, failed) {
+		err = errors.New("nonzero exit code")
+	}
+	return output, err
+}
+
+func (s *site) must(sh *shell, command string) string {
+	s.t.Helper()
+	output, err := try(sh, command)
+	if err != nil {
+		s.t.Fatalf("%s: %v\n%s", command, err, output)
+	}
+	return output
+}
+
+// systemPath does not match the HOST:PATH of scp.
+var systemPath = regexp.MustCompile(`(^|[^\w:])(/etc/|/var/|/usr/share/)`)
+
+// relocate moves the system paths in a command or a file into a machine's directory.
+func (s *site) relocate(machine, text string) string {
+	return systemPath.ReplaceAllString(text, "${1}"+filepath.Join(s.dir, machine)+"${2}")
+}
+
+// check runs a command on a machine, and returns an error unless it succeeds with the wanted output.
+func (s *site) check(machine, command string, want ...string) error {
+	output, err := try(s.machines[machine], s.relocate(machine, command))
+	if err == nil {
+		err = new(player).compare(skewWarning.ReplaceAllString(output, ""), want)
+	}
+	if err != nil {
+		return fmt.Errorf("on %s: %s: %w\n%s", machine, command, err, output)
+	}
+	return nil
+}
+
+func (s *site) run(machine, command string, want ...string) {
+	s.t.Helper()
+	testutil.Must(s.t, s.check(machine, command, want...))
+}
+
+// await repeats a command that only reads, until it has the wanted output.
+func (s *site) await(machine, command string, want ...string) {
+	s.t.Helper()
+	testutil.Retry(s.t, func() error { return s.check(machine, command, want...) })
+}
+
+// write creates a file on a machine. A relative path is in the home directory.
+func (s *site) write(machine, path, content string) {
+	s.t.Helper()
+	if !filepath.IsAbs(path) {
+		path = filepath.Join("root", path)
+	}
+	path = filepath.Join(s.dir, machine, path)
+	testutil.Must(s.t, os.MkdirAll(filepath.Dir(path), 0o755))
+	testutil.Must(s.t, os.WriteFile(path, []byte(s.relocate(machine, content)+"\n"), 0o644))
+}
+
+// placement is the first line of an example: "# on db1 and db2" before commands, or "# PATH on db1" before a file.
+var placement = regexp.MustCompile(`^# (?:(/\S+) )?on (.+)$`)
+
+// play runs the commands and writes the files of a part of a page.
+func (s *site) play(markdown string) {
+	s.t.Helper()
+	for _, b := range blocksOf(markdown) {
+		found := placement.FindStringSubmatch(b.lines[0])
+		if found == nil {
+			s.t.Fatalf("the block %q does not say where it belongs", b.lines)
+		}
+		path, machines := found[1], regexp.MustCompile(", | and ").Split(found[2], -1)
+		for _, machine := range machines {
+			if path == "" {
+				s.playCommands(machine, b.lines[1:])
+				continue
+			}
+			content := strings.Join(b.lines, "\n")
+			s.write(machine, path, strings.Replace(content, `advertise = "db1.`, `advertise = "`+machine+".", 1))
+		}
+	}
+}
+
+func (s *site) playCommands(machine string, lines []string) {
+	s.t.Helper()
+	for _, step := range consoleSteps(lines) {
+		if step.command == "weensydb health" { // a condition ends some seconds after its cause
+			s.await(machine, step.command, step.output...)
+			continue
+		}
+		s.run(machine, step.command, step.output...)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -227,12 +228,12 @@ func testCluster(t *testing.T, b browser) {
 		return evaluate[bool](p, `/Reads [1-9].*Hits 100%/.test([...document.querySelectorAll(".plot")].map(e => e.ariaLabel).join())`)
 	})
 	p.show("cluster", "3 of 3 voters ready")
-	p.row(id(leader), leader.Peer, "leader", "ready", "0 entries")
-	p.row(id(follower)+" (this node)", follower.Peer, "follower", "ready", "0 entries")
+	p.row(id(leader), "leader", leader.Peer, "ready", "0")
+	p.row(id(follower)+" (this node)", "follower", follower.Peer, "ready", "0")
 	p.Screenshot("console-cluster")
 
 	other.Stop()
-	p.row(otherID, other.Peer, "unreachable")
+	p.row(otherID, "unreachable", other.Peer)
 	leader.Stop()
 	p.Until("#state", "No leader")
 	p.Until("#view", "0 of 3 voters ready")
@@ -259,13 +260,31 @@ func testShards(t *testing.T, b browser) {
 	p.Until("#view", "Moving 512 slots from shard 0 to shard 1: 25% of 4")
 	p.row("0", "available", "active", "8,192", "50%", "5,000")
 	p.row("2", "unavailable", "leaving", "4,096", "25%", "–")
-	p.row("Shard 0, node 1 (this node)", "a1:6164", "leader")
-	p.row("Shard 1, node 1", "b1:6164", "leader")
+	p.row("Shard 0, node 1 (this node)", "leader", "a1:6164")
+	p.row("Shard 1, node 1", "leader", "b1:6164")
 	p.Screenshot("console-shards")
 
 	n.fake.survey.Balance = &shard.Progress{Problem: "<b>full</b>"}
 	s.SetNode(n)
+	p.Until("#view", "No slots can move while shard 2 is unavailable.")
+
+	n.fake.survey.Shards = []cluster.ShardStatus{{State: "joining", Available: true}} // its leader has not answered
+	s.SetNode(n)
 	p.Until("#view", "Slots cannot move yet: <b>full</b>.")
+	p.row("0", "no answer", "joining", "0", "0%", "–")
+
+	const host = "weensydb-shard-1-2.weensydb-nodes.production.svc.cluster.local"
+	n.fake.survey.Nodes = append(slices.Clone(n.fake.survey.Nodes),
+		cluster.NodeStatus{ID: 2, Shard: new(1), Address: host + ":6164", Role: cluster.Follower, Ready: true, Term: 123, Position: 123_456_789, Items: 1_234_567, Release: "0.4.0"},
+		cluster.NodeStatus{ID: 3, Shard: new(1), Address: host + ":6165", Role: cluster.Unreachable, Error: "lookup " + host + ": no such host"})
+	s.SetNode(n)
+	p.row("Shard 1, node 3", "unreachable")
+	p.Screenshot("console-long-cells")
+	p.Wait(`(b => b.getBoundingClientRect().right < b.closest(".table").getBoundingClientRect().right)(document.querySelector("td.action button"))`)
+	p.Do(chromedp.EmulateViewport(390, 800))
+	p.Wait(`innerWidth === 390 && [...document.querySelectorAll("table .badge")].every(e => e.getBoundingClientRect().right < 378)`)
+	p.Screenshot("console-narrow")
+	p.Do(chromedp.EmulateViewport(1280, 800))
 
 	s.SetNode(n.Node)
 	p.row("1", "available", "active")

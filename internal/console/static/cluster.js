@@ -33,11 +33,11 @@ function nodes(signal) {
   const hasLeader = node => (status.shards?.find(shard => (shard.id ?? 0) === node.shard) ?? status).leader;
   const shards = new Shards();
   const table = new Table('Nodes', [
-    {title: 'Node', class: 'nowrap', cell: node => [nameOf(node), isThisNode(node) && h('span', {class: 'muted'}, ' (this node)')]},
-    {title: 'Address', class: 'nowrap', cell: node => data(showName(node.address))},
+    {title: 'Node', cell: node => [h('span', {class: 'nowrap'}, nameOf(node)), isThisNode(node) && [' ', h('span', {class: 'muted nowrap'}, '(this node)')]].flat()},
     {title: 'Role', cell: node => badge(roleKinds[node.role], node.role)},
-    {title: 'State', cell: stateOf},
-    reported('Lag', node => hasLeader(node) ? format.plural(node.lag, 'entry', 'entries') : '–'),
+    {title: 'Address', cell: node => data(showName(node.address))},
+    {title: 'State', class: 'prose', cell: stateOf},
+    reported('Lag', node => hasLeader(node) ? format.integer(node.lag) : '–'),
     reported('Term', node => format.integer(node.term)),
     reported('Position', node => format.integer(node.position)),
     reported('Items', node => format.integer(node.items)),

@@ -7,7 +7,12 @@ import {Table} from './table.js';
 
 const slotCount = 16384;
 
-const reported = (title, cell) => ({title, class: 'number', cell: shard => shard.available ? cell(shard) : '–'});
+const reported = (title, cell) => ({title, class: 'number', cell: shard => shard.available && shard.leader ? cell(shard) : '–'});
+
+// An available shard has no leader in the response if that leader did not answer in time.
+const healthOf = shard => !shard.available ? badge('error', 'unavailable')
+  : shard.leader ? badge('good', 'available')
+  : badge('warning', 'no answer');
 
 function describeMove({source = 0, target = 0, slots, copiedBytes = 0, totalBytes = 0}) {
   const done = Math.min(1, Number(copiedBytes) / Math.max(1, Number(totalBytes)));
@@ -19,7 +24,7 @@ function describeMove({source = 0, target = 0, slots, copiedBytes = 0, totalByte
 export class Shards {
   #table = new Table('Shards', [
     {title: 'Shard', cell: shard => format.integer(shard.id)},
-    {title: 'Health', cell: shard => shard.available ? badge('good', 'available') : badge('error', 'unavailable')},
+    {title: 'Health', cell: healthOf},
     {title: 'State', cell: shard => shard.state},
     {title: 'Slots', class: 'number', cell: shard => format.integer(shard.slots)},
     {title: 'Share of slots', class: 'number', cell: shard => format.percent((shard.slots ?? 0) / slotCount)},
@@ -33,9 +38,11 @@ export class Shards {
   show({shards = [], moving, move, moveProblem}) {
     this.element.hidden = shards.length === 0;
     this.#table.show(shards);
-    const awaited = shards.some(shard => shard.state === 'joining' || !shard.available); // normal, or in the banner
+    const unavailable = shards.find(shard => !shard.available); // the banner has the warning
+    const joining = shards.some(shard => shard.state === 'joining'); // the wait is normal
     update(this.#balance, move ? describeMove(move)
-      : moveProblem && awaited ? h('p', {class: 'muted'}, `Slots cannot move yet: ${showName(moveProblem)}.`)
+      : moveProblem && unavailable ? h('p', {class: 'muted'}, `No slots can move while shard ${unavailable.id ?? 0} is unavailable.`)
+      : moveProblem && joining ? h('p', {class: 'muted'}, `Slots cannot move yet: ${showName(moveProblem)}.`)
       : moveProblem ? notice('warning', `Slots cannot move: ${showName(moveProblem)}.`)
       : h('p', {class: 'muted'}, moving ? 'Waiting for the next move.' : 'No slots are moving.'));
   }

@@ -56,9 +56,11 @@ type StatusServiceClient interface {
 	// GetStatus returns the counters of the server. In a cluster, those of requests and connections
 	// cover only the node that answers; GetCluster has those of every node. It needs the read right.
 	GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error)
-	// ListHotKeys returns the most requested keys, hottest first. It needs the admin right.
+	// ListHotKeys returns the most requested keys, hottest first. In a cluster, it counts only the
+	// clients of the node that answers. It needs the admin right.
 	ListHotKeys(context.Context, *ListHotKeysRequest) (*ListHotKeysResponse, error)
-	// ListSlowRequests returns the slow log, newest first. It needs the admin right.
+	// ListSlowRequests returns the slow log, newest first. In a cluster, it has only the requests of
+	// the clients of the node that answers. It needs the admin right.
 	ListSlowRequests(context.Context, *ListSlowRequestsRequest) (*ListSlowRequestsResponse, error)
 	// GetCluster asks every node for its state. It needs the read right, and works without a leader.
 	GetCluster(context.Context, *GetClusterRequest) (*GetClusterResponse, error)
@@ -170,9 +172,11 @@ type StatusServiceHandler interface {
 	// GetStatus returns the counters of the server. In a cluster, those of requests and connections
 	// cover only the node that answers; GetCluster has those of every node. It needs the read right.
 	GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error)
-	// ListHotKeys returns the most requested keys, hottest first. It needs the admin right.
+	// ListHotKeys returns the most requested keys, hottest first. In a cluster, it counts only the
+	// clients of the node that answers. It needs the admin right.
 	ListHotKeys(context.Context, *ListHotKeysRequest) (*ListHotKeysResponse, error)
-	// ListSlowRequests returns the slow log, newest first. It needs the admin right.
+	// ListSlowRequests returns the slow log, newest first. In a cluster, it has only the requests of
+	// the clients of the node that answers. It needs the admin right.
 	ListSlowRequests(context.Context, *ListSlowRequestsRequest) (*ListSlowRequestsResponse, error)
 	// GetCluster asks every node for its state. It needs the read right, and works without a leader.
 	GetCluster(context.Context, *GetClusterRequest) (*GetClusterResponse, error)

@@ -985,7 +985,7 @@ func (*GetClusterRequest) Descriptor() ([]byte, []int) {
 type GetClusterResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// 0 if there is no leader. With shards, the leader of shard 0.
+	// 0 if there is no leader, or if it did not answer in time. With shards, the leader of shard 0.
 	Leader   uint64   `protobuf:"varint,2,opt,name=leader,proto3" json:"leader,omitempty"`
 	Nodes    []*Node  `protobuf:"bytes,3,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	Warnings []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
@@ -1112,7 +1112,8 @@ type Shard struct {
 	// "joining", "active" or "leaving".
 	State     string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
 	Available bool   `protobuf:"varint,3,opt,name=available,proto3" json:"available,omitempty"`
-	// 0 if there is no leader.
+	// 0 if there is no leader, or if it did not answer in time. In the second case the shard counts
+	// as available, but items and bytes are unreliable.
 	Leader        uint64 `protobuf:"varint,4,opt,name=leader,proto3" json:"leader,omitempty"`
 	Slots         uint32 `protobuf:"varint,5,opt,name=slots,proto3" json:"slots,omitempty"`
 	Items         uint64 `protobuf:"varint,6,opt,name=items,proto3" json:"items,omitempty"`
@@ -1282,7 +1283,7 @@ func (x *Move) GetTotalBytes() uint64 {
 type Node struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Of its peer port.
+	// Of its cluster port.
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
 	// "leader", "follower", "learner" or "unreachable".
 	Role  string `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"`

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"sync"
 	"syscall"
@@ -161,6 +162,9 @@ func (n *Node) surveyGroup(ctx context.Context, cluster uint64, members group.Me
 	for i, m := range members.Members {
 		asking.Go(func() {
 			node, err := n.statusOf(ctx, cluster, m)
+			if err != nil && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded)) {
+				err = errors.New(noAnswer)
+			}
 			if err != nil {
 				node = NodeStatus{ID: m.ID, Address: m.Address, Role: Unreachable, Voter: members.Votes(m.ID), Memory: m.Memory, Error: err.Error()}
 			}

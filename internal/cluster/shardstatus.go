@@ -21,6 +21,8 @@ type ShardStatus struct {
 	Version   int    `json:"version"` // the format that it writes; 0 if unknown
 
 	Eviction store.Eviction `json:"eviction"` // its logged policy
+
+	Unconfirmed bool `json:"leader_unconfirmed,omitempty"` // as in Status; Available is then false
 }
 
 // Shards describes the shards without asking other nodes, or returns nil if they are not enabled. It sets
@@ -59,6 +61,7 @@ func (n *Node) surveyShards(ctx context.Context, c *shard.Catalog) Status {
 		c = n.gateway.Catalog()
 	}
 	status := Status{Cluster: fmt.Sprintf("%016x", c.Database), Leader: groups[0].Leader, Eviction: groups[0].Eviction, Moving: new(false)}
+	status.Unconfirmed = groups[0].Unconfirmed
 	for _, s := range c.Shards {
 		status.addShard(&s, c.Slots(s.ID).Len(), groups[s.ID])
 	}
@@ -91,15 +94,20 @@ func (n *Node) surveyShard(ctx context.Context, s *shard.Shard) (status Status) 
 		return n.surveyGroup(ctx, r.Cluster, r.members)
 	}
 	for i, address := range s.Addresses { // the catalog says only how many vote; learners are usually the newest
-		status.Nodes = append(status.Nodes, NodeStatus{Address: address, Voter: i < s.Voters, Role: Unreachable, Error: "no answer"})
+		status.Nodes = append(status.Nodes, NodeStatus{Address: address, Voter: i < s.Voters, Role: Unreachable, Error: noAnswer})
 	}
-	status.warn("no node answers, so the shard is unavailable")
+	if n.gateway.Reaches(s) {
+		status.markUnconfirmed()
+	} else {
+		status.warn("no node answers, so the shard is unavailable")
+	}
 	return status
 }
 
 // addShard adds the status of a shard's group.
 func (s *Status) addShard(listed *shard.Shard, slots int, g Status) {
 	added := ShardStatus{ID: listed.ID, Slots: slots, State: listed.State.String(), Leader: g.Leader, Available: g.Leader != 0, Version: g.Version, Eviction: g.Eviction}
+	added.Unconfirmed = g.Unconfirmed
 	if added.Available && g.Cluster != fmt.Sprintf("%016x", listed.Group) {
 		added.Available = false
 		g.note("it was recovered, and is unavailable until shard 0 has reached all shards and rebuilt the catalog")
@@ -140,7 +148,7 @@ func (s Status) Of(id int) Status {
 	}
 	part := Status{Cluster: s.Cluster, Nodes: slices.DeleteFunc(slices.Clone(s.Nodes), func(n NodeStatus) bool { return n.Shard == nil || *n.Shard != id })}
 	if i := slices.IndexFunc(s.Shards, func(s ShardStatus) bool { return s.ID == id }); i >= 0 {
-		part.Leader, part.Version = s.Shards[i].Leader, s.Shards[i].Version
+		part.Leader, part.Version, part.Unconfirmed = s.Shards[i].Leader, s.Shards[i].Version, s.Shards[i].Unconfirmed
 	}
 	return part
 }

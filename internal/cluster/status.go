@@ -28,6 +28,9 @@ type Status struct {
 	Warnings []string       `json:"warnings,omitempty"`
 	Notes    []string       `json:"-"` // those of the Warnings that no health condition repeats
 
+	// Unconfirmed is set if Leader is 0 although there seems to be a leader, whose answer did not come in time.
+	Unconfirmed bool `json:"leader_unconfirmed,omitempty"`
+
 	// Only with shards. Cluster is then the identity of the database, Leader is that of shard 0, and
 	// Version is the lowest of any shard.
 	Shards  []ShardStatus   `json:"shards,omitempty"`
@@ -131,6 +134,11 @@ type Progress struct {
 	Total    int64  `json:"total"`
 }
 
+// noAnswer is the Error of a node that has neither answered a survey in time nor refused the connection.
+const noAnswer = "no answer"
+
+const leaderUnconfirmed = "the leader did not answer the status query in time; it may be overloaded, or may just have failed"
+
 const oneVoter = "there is only one voter, so the %s does not survive its loss; learners are promoted in pairs"
 
 // compare fills in what follows from the nodes' own reports.
@@ -151,10 +159,13 @@ func (s *Status) compare() {
 			leader = n
 		}
 	}
-	if leader == nil {
-		s.warn("there is no leader, so %s", lost)
-	} else {
+	switch {
+	case leader != nil:
 		s.Leader = leader.ID
+	case s.mayHaveSlowLeader():
+		s.markUnconfirmed()
+	default:
+		s.warn("there is no leader, so %s", lost)
 	}
 	voters := 0
 	for i := range s.Nodes {
@@ -175,6 +186,25 @@ func (s *Status) compare() {
 	if voters == 1 {
 		s.warn(oneVoter, unit)
 	}
+}
+
+// mayHaveSlowLeader reports whether a voter follows a node that has not answered in time, or no node
+// has answered in time. A voter stops following a failed leader after its election timeout. A learner
+// has no such timeout, so its leader is no evidence.
+func (s *Status) mayHaveSlowLeader() bool {
+	var silent []uint64
+	for _, n := range s.Nodes {
+		if n.Error == noAnswer {
+			silent = append(silent, n.ID)
+		}
+	}
+	followsSilent := func(n NodeStatus) bool { return n.Voter && slices.Contains(silent, n.Leader) }
+	return len(silent) == len(s.Nodes) || slices.ContainsFunc(s.Nodes, followsSilent)
+}
+
+func (s *Status) markUnconfirmed() {
+	s.Unconfirmed = true
+	s.note(leaderUnconfirmed)
 }
 
 func (s *Status) compareWith(leader, n *NodeStatus) {

@@ -75,7 +75,7 @@ func clusterResponse(s *cluster.Status) *api.GetClusterResponse {
 	}
 	for _, shard := range s.Shards {
 		reply.Shards = append(reply.Shards, &api.Shard{
-			Id: uint32(shard.ID), State: shard.State, Available: shard.Available, Leader: shard.Leader,
+			Id: uint32(shard.ID), State: shard.State, Available: shard.Available || shard.Unconfirmed, Leader: shard.Leader,
 			Slots: uint32(shard.Slots), Items: uint64(shard.Items), Bytes: uint64(shard.Bytes),
 		})
 	}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"regexp"
@@ -41,6 +42,12 @@ func TestDemo(t *testing.T) {
 	demo, pids := startDemo(t, tmp)
 	suggested := func(command string) string {
 		return command + " --timeout 1m" + demo.Expect(`^  `+regexp.QuoteMeta(os.Args[0])+` `+command+`( .*)`)
+	}
+	console, err := http.Get(demo.Expect(`^  (http://127\.0\.0\.1:\d+/)$`))
+	check(t, err)
+	console.Body.Close()
+	if console.StatusCode != http.StatusOK {
+		t.Errorf("the console answers %s", console.Status)
 	}
 	expect(t, suggested("set"), exit.CodeOK, `STORED`)
 	expect(t, suggested("get"), exit.CodeOK, `^hello$`)

@@ -39,7 +39,7 @@ type demoCommand struct {
 
 // Help returns the detailed help text.
 func (*demoCommand) Help() string {
-	return `Starts three servers on free loopback ports, with their data in a temporary directory, and prints commands to try. It reports each change of leader, and restarts a node that is killed. Ctrl-C stops the servers and deletes the data.`
+	return `Starts three servers on free loopback ports, with their data in a temporary directory, and prints the address of the web console and commands to try. It reports each change of leader, and restarts a node that is killed. Ctrl-C stops the servers and deletes the data.`
 }
 
 // A demo is a cluster of child processes.
@@ -195,19 +195,33 @@ func (d *demo) anyStatus(ctx context.Context) cluster.Status {
 }
 
 // followLeaders reports each change of leader until ctx ends.
-func (d *demo) followLeaders(ctx context.Context, known cluster.Status) {
+func (d *demo) followLeaders(ctx context.Context, first cluster.Status) {
+	known := make([]uint64, max(d.shards, 1))
+	for shard := range known {
+		known[shard] = first.Of(shard).Leader
+	}
 	for chans.Sleep(ctx, demoLeaderPoll) {
-		status := d.anyStatus(ctx)
-		for shard := range max(d.shards, 1) {
-			switch leader, of := status.Of(shard).Leader, ofShard(d.nodes[shard*demoNodes].shard); {
-			case leader == known.Of(shard).Leader || ctx.Err() != nil:
-			case leader == 0:
-				d.say("there is no leader%s", of)
-			default:
-				d.say("node %d is the leader%s", leader, of)
-			}
+		if status := d.anyStatus(ctx); ctx.Err() == nil {
+			d.reportLeaders(status, known)
 		}
-		known = status
+	}
+}
+
+// reportLeaders reports the leaders that differ from those in known, and updates it. A query that
+// has timed out says nothing about a leader.
+func (d *demo) reportLeaders(status cluster.Status, known []uint64) {
+	for shard := range known {
+		group := status.Of(shard)
+		answered := len(group.Nodes) > 0 && !group.Unconfirmed
+		if !answered || group.Leader == known[shard] {
+			continue
+		}
+		known[shard] = group.Leader
+		if of := ofShard(d.nodes[shard*demoNodes].shard); group.Leader == 0 {
+			d.say("there is no leader%s", of)
+		} else {
+			d.say("node %d is the leader%s", group.Leader, of)
+		}
 	}
 }
 
@@ -278,6 +292,9 @@ func (d *demo) instructions(status cluster.Status) string {
 	w.Flush()
 	survivor, program := d.nodes[leader.id%demoNodes], textio.ShellJoin(os.Args[0])
 	fmt.Fprintf(&text, `
+Every node serves the web console at its HTTP address. Open that of a follower:
+  http://%[9]s/
+
 In another terminal, write on one node and read on another:
   %[1]s set greeting hello --server %[2]s
   %[1]s get greeting --server %[3]s
@@ -290,6 +307,6 @@ Hold a lock, and kill the next leader meanwhile:
 
 Press Ctrl-C to stop the nodes and delete their data.`,
 		program, leader.memcache, survivor.memcache, killCommand(leader.cmd.Process.Pid), strings.Join(all, ","),
-		survivor.peer, textio.ShellJoin(d.keyFile()), sleepCommand())
+		survivor.peer, textio.ShellJoin(d.keyFile()), sleepCommand(), survivor.http)
 	return text.String()
 }

@@ -147,6 +147,8 @@ func shardSummary(status cluster.Status) string {
 		health := "unavailable"
 		if s.Available {
 			health = quorum(status.Of(s.ID))
+		} else if s.Unconfirmed {
+			health = "no answer from the leader"
 		}
 		fmt.Fprintf(w, "%d\t%s\t%d\t%d\t%s\t%s\n", s.ID, textio.Line(s.State), s.Slots, s.Items, units.BytesSize(float64(s.Bytes)), health)
 	}

@@ -30,7 +30,7 @@ type statusCommand struct {
 func (*statusCommand) Help() string {
 	return `Asks one node, which asks the others. It works without a quorum. LAG is the number of committed entries that a node has not applied, and SKEW is how far its clock is ahead of the leader's.
 
-Exit codes: 0 the cluster has a leader, even if some nodes are unreachable; 1 it has none, --wait timed out, or the key was refused; 3 the node at --cluster is unreachable. With --json, a missing leader is reported only in the output.
+Exit codes: 0 the cluster has a leader, even if some nodes are unreachable; 1 it has none, the leader did not answer in time, --wait timed out, or the key was refused; 3 the node at --cluster is unreachable. With --json, a missing leader is reported only in the output.
 
 With shards, --wait and the exit code apply to every shard. --wait does not wait for slots to move.`
 }
@@ -119,7 +119,7 @@ func balance(status cluster.Status) string {
 	}
 	for _, s := range status.Shards {
 		if !s.Available {
-			return fmt.Sprintf("shard %d is unavailable", s.ID)
+			return unavailability(s)
 		}
 	}
 	joining := slices.IndexFunc(status.Shards, func(s cluster.ShardStatus) bool { return s.State == shard.Joining.String() })
@@ -132,6 +132,14 @@ func balance(status cluster.Status) string {
 		return movement(p)
 	}
 	return "slots have yet to move"
+}
+
+// unavailability describes a shard that is not known to be available.
+func unavailability(s cluster.ShardStatus) string {
+	if s.Unconfirmed {
+		return fmt.Sprintf("the leader of shard %d did not answer in time", s.ID)
+	}
+	return fmt.Sprintf("shard %d is unavailable", s.ID)
 }
 
 // quorum describes the voters of one Raft group.

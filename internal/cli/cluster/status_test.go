@@ -123,3 +123,21 @@ func TestWaitEndsUnderLoad(t *testing.T) {
 		t.Errorf("after %d calls: %v", calls, err)
 	}
 }
+
+func TestDemoIgnoresSlowStatusQueries(t *testing.T) {
+	var out strings.Builder
+	d := &demo{out: session.New(nil, &out, &out), nodes: []*demoNode{{}}}
+	nodes, known := healthy().Nodes, []uint64{1}
+	for _, status := range []cluster.Status{
+		{}, // no node has answered
+		{Nodes: nodes, Unconfirmed: true},
+		{Nodes: nodes, Leader: 1},
+		{Nodes: nodes},
+		{Nodes: nodes, Leader: 2},
+	} {
+		d.reportLeaders(status, known)
+	}
+	if want := "there is no leader\nnode 2 is the leader\n"; out.String() != want {
+		t.Errorf("got %q, want %q", &out, want)
+	}
+}

@@ -29,6 +29,9 @@ func (g *goal) missing(status cluster.Status) error {
 		return g.missingInShards(status)
 	}
 	leader := slices.IndexFunc(status.Nodes, func(n cluster.NodeStatus) bool { return n.ID == status.Leader && n.Role == cluster.Leader })
+	if status.Unconfirmed {
+		return errors.New("the leader did not answer in time")
+	}
 	if leader < 0 {
 		return errors.New("there is no leader")
 	}
@@ -66,7 +69,7 @@ func (g *goal) missingInShards(status cluster.Status) error {
 		}
 		part := status.Of(s.ID)
 		if all, _ := countVoters(part); !s.Available {
-			return fmt.Errorf("shard %d is unavailable", s.ID)
+			return errors.New(unavailability(s))
 		} else if all != g.voters {
 			return fmt.Errorf("shard %d has %s", s.ID, textio.Plural(all, "voter", "voters"))
 		}

@@ -23,7 +23,8 @@ import (
 type statusCommand struct {
 	Remote
 	listing.Format
-	Wait *uint8 `env:"-" placeholder:"N" help:"First wait, up to --timeout, until there are N voters and each is ready, has caught up and has loaded this key file."`
+	Wait  *uint8 `env:"-" placeholder:"N" help:"First wait, up to --timeout, until there are N voters and each is ready, has caught up and has loaded this key file."`
+	Shard *int   `env:"-" placeholder:"N" help:"With --wait: wait only for this shard."`
 }
 
 // Help returns the detailed help text.
@@ -32,12 +33,18 @@ func (*statusCommand) Help() string {
 
 Exit codes: 0 the cluster has a leader, even if some nodes are unreachable; 1 it has none, the leader did not answer in time, --wait timed out, or the key was refused; 3 the node at --cluster is unreachable. With --json, a missing leader is reported only in the output.
 
-With shards, --wait and the exit code apply to every shard. --wait does not wait for slots to move.`
+With shards, --wait and the exit code apply to every shard. If the shards have different numbers of voters, wait for each with --shard. --wait does not wait for slots to move.`
 }
 
 func (c *statusCommand) Run(s *session.Session) error {
 	if c.Wait != nil && !slices.Contains([]uint8{1, 3, 5}, *c.Wait) {
 		return exit.Misused("--wait %d: a cluster has 1, 3 or 5 voters", *c.Wait)
+	}
+	if c.Shard != nil && c.Wait == nil {
+		return exit.Misused("--shard applies only to --wait")
+	}
+	if err := (OneShard{c.Shard}).check(); err != nil {
+		return misused(err)
 	}
 	return c.call(func(ctx context.Context, admin cluster.Admin) error {
 		status, err := c.fetch(ctx, admin)
@@ -52,7 +59,7 @@ func (c *statusCommand) fetch(ctx context.Context, admin cluster.Admin) (cluster
 	if c.Wait == nil {
 		return admin.Status(ctx)
 	}
-	g := goal{voters: int64(*c.Wait), keys: admin.Key.Fingerprints()}
+	g := goal{voters: int64(*c.Wait), keys: admin.Key.Fingerprints(), only: c.Shard}
 	return g.await(ctx, admin.Status)
 }
 

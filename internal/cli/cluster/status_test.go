@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -139,5 +140,32 @@ func TestDemoIgnoresSlowStatusQueries(t *testing.T) {
 	}
 	if want := "there is no leader\nnode 2 is the leader\n"; out.String() != want {
 		t.Errorf("got %q, want %q", &out, want)
+	}
+}
+
+func TestWaitForOneOfUnequalShards(t *testing.T) {
+	status := cluster.Status{}
+	for id, voters := range []int{3, 1} {
+		status.Shards = append(status.Shards, cluster.ShardStatus{ID: id, Leader: 1, Available: true})
+		for _, n := range healthy().Nodes[:voters] {
+			n.Shard = new(id)
+			status.Nodes = append(status.Nodes, n)
+		}
+	}
+	for _, c := range []struct {
+		voters int64
+		only   *int
+		want   string
+	}{
+		{3, nil, "shard 1 has 1 voter"},
+		{3, new(0), "<nil>"},
+		{1, new(1), "<nil>"},
+		{3, new(1), "shard 1 has 1 voter"},
+		{3, new(2), "the cluster has no shard 2"},
+	} {
+		g := goal{voters: c.voters, only: c.only, keys: []string{"old"}}
+		if got := fmt.Sprint(g.missing(status)); got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
 	}
 }

@@ -19,12 +19,16 @@ const waitPoll = 50 * time.Millisecond
 type goal struct {
 	voters int64
 	keys   []string      // fingerprints
+	only   *int          // the shard to wait for; nil for all
 	commit uint64        // the leader's commit index when it was first seen; under load the lag is never 0
 	shards map[int]*goal // by ID
 }
 
 // missing returns what status lacks, or nil.
 func (g *goal) missing(status cluster.Status) error {
+	if g.only != nil && len(status.Of(*g.only).Nodes) == 0 {
+		return fmt.Errorf("the cluster has no shard %d", *g.only)
+	}
 	if len(status.Shards) > 0 {
 		return g.missingInShards(status)
 	}
@@ -64,6 +68,9 @@ func (g *goal) missingInShards(status cluster.Status) error {
 		g.shards = map[int]*goal{}
 	}
 	for _, s := range status.Shards {
+		if g.only != nil && s.ID != *g.only {
+			continue
+		}
 		if g.shards[s.ID] == nil {
 			g.shards[s.ID] = &goal{voters: g.voters, keys: g.keys}
 		}

@@ -3,7 +3,9 @@ package cli
 import (
 	"strings"
 	"testing"
+	"time"
 
+	"weensydb"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil/clitest"
 )
@@ -48,4 +50,17 @@ func TestTxn(t *testing.T) {
 		}
 		says(t, exit.CodeUsage, "", "txn", file+"x", "--server", weensy)
 	})
+}
+
+func TestTxnOutlastsRequestTimeout(t *testing.T) {
+	config := clitest.Small(t.TempDir())
+	config.RequestTimeout = 20 * time.Millisecond
+	db, err := weensydb.Open(config)
+	check(t, err)
+	defer db.Close()
+	script := strings.Repeat("set key "+strings.Repeat("v", 20)+"\n", 20_000) // a round trip for each line
+	o := clitest.Invoke(t, script, "txn", "--server", db.MemcacheAddr())
+	if o.Code != exit.CodeUnreachable || !strings.Contains(o.Stderr, "--request-timeout") || strings.Contains(o.Stderr, "type ") {
+		t.Errorf("exit code %d: %s", o.Code, o.Stderr)
+	}
 }

@@ -241,3 +241,22 @@ func TestPromptTransaction(t *testing.T) {
 		t.Errorf("the rest of a lost transaction: %q, %q", stdout.String(), stderr.String())
 	}
 }
+
+func TestScriptLosesLargeTransaction(t *testing.T) {
+	weensy, _ := clitest.Open(t)
+	p, _, stderr := testPrompt(weensy)
+	defer p.session.Close()
+	p.do("begin")
+	for range 10 {
+		p.do("set a " + strings.Repeat("v", 300))
+	}
+	for _, c := range p.session.Clients {
+		c.Close()
+	}
+	quiet(p.session)
+	p.do("set a 2")
+	p.do("set a 3")
+	if got := stderr.String(); strings.Count(got, "--request-timeout") != 1 || strings.Contains(got, "type 'abort'") {
+		t.Errorf("want the cause once, and no advice to type: %q", got)
+	}
+}

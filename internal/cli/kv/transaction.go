@@ -29,7 +29,7 @@ type TxnCommand struct {
 
 // Help returns the detailed help text.
 func (*TxnCommand) Help() string {
-	return `The script may use get, set, add, delete, exch, cas, incr, decr, touch, ttl and fence, written as at the prompt. Quoting works as in a shell, and lines that begin with # are skipped. Either all commands are applied atomically and their results are printed, or none is applied and the error names the line that failed.
+	return `The script may use get, set, add, delete, exch, cas, incr, decr, touch, ttl and fence, written as at the prompt. Quoting works as in a shell, and lines that begin with # are skipped. Either all commands are applied atomically and their results are printed, or none is applied and the error names the line that failed. A script over 2 KiB must be sent within the server's --request-timeout.
 
   printf 'cas stock 5 4\nset order-17 paid\n' | weensydb txn
 

@@ -300,6 +300,7 @@ func (c *Client) read() error {
 // lost says that the connection is of no more use, and why.
 func (c *Client) lost(err error) error {
 	c.Broken = true
+	closed := handshake.Closed(err) || errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		err = fmt.Errorf("it did not answer within %v", c.Timeout)
@@ -309,7 +310,11 @@ func (c *Client) lost(err error) error {
 		err = errors.New("the connection was given up")
 	}
 	if c.Transaction != nil {
-		return exit.Unreachable("%s: no reply, and the transaction is lost: %w", c.Node, Cause(err))
+		var advice string
+		if closed {
+			advice = c.Transaction.TimeoutAdvice()
+		}
+		return exit.Unreachable("%s: no reply, and the transaction is lost: %w%s", c.Node, Cause(err), advice)
 	}
 	return exit.Unreachable("%s: no reply; a requested change may or may not have been applied: %w", c.Node, Cause(err))
 }

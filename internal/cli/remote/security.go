@@ -51,6 +51,9 @@ func (s Security) start(socket net.Conn, addr string, timeout time.Duration) (ne
 	return nil, exit.Unreachable("%s: the TLS handshake or the login failed: %w", addr, Cause(err))
 }
 
+// whyClosed lists the reasons, other than TLS, for which a server closes a new connection without a reply.
+const whyClosed = "the server may be stopping or out of connections, or its --allow may exclude this machine"
+
 // Explain adds advice and an exit code to an error at the start of a connection. It returns
 // nil if the error is not about TLS or the login.
 func (s Security) Explain(addr string, err error) error {
@@ -73,9 +76,9 @@ func (s Security) Explain(addr string, err error) error {
 	case !handshake.Closed(err) || strings.HasPrefix(addr, "unix:"):
 		return nil
 	case s.TLS == nil:
-		return exit.Unreachable("%s: no reply: it closed the connection; if the server uses TLS, add %stls or %[2]stls-ca FILE", addr, flag)
+		return exit.Unreachable("%s: no reply: it closed the connection; %s; if the server uses TLS, add %stls or %[3]stls-ca FILE", addr, whyClosed, flag)
 	}
-	return exit.Unreachable("%s: no reply: it closed the connection; check that the server uses TLS, and whether it needs %stls-cert", addr, flag)
+	return exit.Unreachable("%s: no reply: it closed the connection; %s; otherwise check that the server uses TLS, and whether it needs %stls-cert", addr, whyClosed, flag)
 }
 
 func (s Security) explainTLS(e *handshake.TLSError) string {

@@ -3,6 +3,8 @@ package remote
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"time"
 
 	"weensydb/internal/cli/exit"
 	"weensydb/wire"
@@ -14,6 +16,7 @@ var ErrQueued = errors.New("QUEUED")
 // Transaction is the client's record of an open transaction.
 type Transaction struct {
 	Failed bool // the server rejected a request, so a commit will abort
+	began  time.Time
 	queued []queuedRequest
 	sent   []sentRequest // from begin on, to be repeated after a change of leader
 }
@@ -33,6 +36,24 @@ type queuedRequest struct {
 // Len returns the number of queued requests.
 func (t *Transaction) Len() int { return len(t.queued) }
 
+// timedSize is the size from which a server may apply its request timeout to a whole transaction.
+// Its limit is a buffer of 2 KiB, which it can reach with fewer bytes.
+const timedSize = 1 << 10
+
+// TimeoutAdvice returns a clause to append to the message that the server has closed the
+// connection, which it does without a reason. It is empty if the transaction is too small to time out.
+func (t *Transaction) TimeoutAdvice() string {
+	size := 0
+	for _, s := range t.sent {
+		size += len(s.request)
+	}
+	if size < timedSize {
+		return ""
+	}
+	return fmt.Sprintf("; the transaction had been open for %v, and a server closes one over 2 KiB that outlasts its "+
+		"--request-timeout (30s by default): split the transaction, or raise that timeout", time.Since(t.began).Round(time.Millisecond))
+}
+
 // onCommit sets the handler for the reply to the request that was queued last.
 func (t *Transaction) onCommit(handle func(*wire.Reply) error) {
 	t.queued[len(t.queued)-1].handle = handle
@@ -47,7 +68,7 @@ func (c *Client) Begin() error {
 	if _, err := c.Line(begin, wire.ReplyOK); err != nil {
 		return err
 	}
-	c.Transaction = &Transaction{sent: []sentRequest{{c.Dialect, begin}}}
+	c.Transaction = &Transaction{began: time.Now(), sent: []sentRequest{{c.Dialect, begin}}}
 	return nil
 }
 

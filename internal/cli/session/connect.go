@@ -122,8 +122,9 @@ func (s *Session) open(addr string, timeout time.Duration) (*remote.Client, erro
 			return c, err
 		}
 		c.Close()
+		reported := c.Broken
 		if c.Broken = true; c.Transaction != nil {
-			return nil, exit.Unreachable("the connection to %s was lost, and the transaction with it: nothing was changed; type 'abort' to continue", addr)
+			return nil, s.lostTransaction(addr, c.Transaction, reported)
 		}
 		delete(s.Clients, addr)
 		fmt.Fprintf(s.Stderr, "The connection to %s was lost; connecting again.\n", textio.Line(addr))
@@ -138,6 +139,22 @@ func (s *Session) open(addr string, timeout time.Duration) (*remote.Client, erro
 	}
 	s.Clients[addr] = c
 	return c, nil
+}
+
+// lostTransaction returns the error of a command whose transaction has ended with its connection.
+// It gives the likely cause, unless an earlier command has reported the loss.
+func (s *Session) lostTransaction(addr string, t *remote.Transaction, reported bool) error {
+	text := "the connection to " + addr + " was lost, and the transaction with it"
+	if !s.Queues { // txn says this itself
+		text += ": nothing was changed"
+	}
+	if !reported {
+		text += t.TimeoutAdvice()
+	}
+	if !s.Queues && IsTerminal(s.Stdin) {
+		text += "; type 'abort' to continue"
+	}
+	return exit.Unreachable("%s", text)
 }
 
 // DropLostTransaction forgets transactions whose connection is broken, and reports whether

@@ -52,7 +52,7 @@ func TestLab(t *testing.T) {
 		{"lab explore byzantine/every-lie", exit.CodeUsage, "the seed chooses its traitors"},
 		{"lab explore pbft/fault-free --states 5", exit.CodeOK, "docs/laboratory.md"},
 		{"lab explore pbft/two-silent", exit.CodeOK, "liveness was not checked"},
-		{"lab explain pbft", exit.CodeOK, "OSDI 1999.\n\nScenarios:\n  pbft/fault-free (green): four"},
+		{"lab explain pbft", exit.CodeOK, "real processes.\n\nScenarios:\n  pbft/fault-free (green): four"},
 		{"lab explain network", exit.CodeOK, "network/set-and-get (green)"},
 		{"lab explore two-phase-commit/fault-free --states 0", exit.CodeUsage, "states"},
 		{"lab run philosophers/naive", exit.CodeOK, "waits for fork 1\n  +------+\nblocked: progress: deadlock on the cycle fork 1 -> fork 2 -> fork 3 -> fork 1\n"},

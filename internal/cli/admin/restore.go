@@ -27,9 +27,9 @@ type RestoreCommand struct {
 
 // Help returns the detailed help text.
 func (*RestoreCommand) Help() string {
-	return `Verifies the backup and writes it to DIR. Start the server with 'weensydb serve --dir DIR'. If the restore fails, no server starts in DIR until another restore succeeds.
+	return `Verifies the backup and writes it to DIR. Start the server with 'weensydb serve --dir DIR'. If the restore fails, no server starts in DIR until another restore succeeds. To restore a cluster, run 'weensydb cluster init' on DIR, or use 'weensydb cluster restore'.
 
-Item IDs, log positions and CAS tokens continue far above any that the original server can have issued, so none is reused.`
+Item IDs, log positions and CAS tokens that the restored server issues are far higher than any that the original can have issued, so none is reused.`
 }
 
 // Run executes the command.

@@ -24,7 +24,7 @@ type shardAbandonCommand struct {
 	Remote
 
 	Dir       string `env:"-" group:"For shard 0:" placeholder:"DIR" help:"An empty data directory, which becomes the first node of the new shard 0."`
-	Advertise string `env:"-" group:"For shard 0:" placeholder:"ADDR" help:"Peer address of that node."`
+	Advertise string `env:"-" group:"For shard 0:" placeholder:"ADDR" help:"Cluster address of that node."`
 	Memory    string `group:"For shard 0:" placeholder:"SIZE" help:"Memory limit of that node, as for serve."`
 }
 
@@ -32,7 +32,7 @@ type shardAbandonCommand struct {
 func (*shardAbandonCommand) Help() string {
 	return `Use this only if no directory of the shard is left; otherwise use 'weensydb cluster recover'. The shard's items are lost, and its keys are absent from then on. The other shards keep theirs, and backups, flushes and moves work again. Never start the shard's nodes again with their old data.
 
-Shard 0 needs a replacement. Stop its first new node, and run the command once on that machine, with --dir, --advertise, and a node of another shard in --cluster. DIR may also be that of a node of shard 0 which does not know the other shards, and then keeps its data.`
+Shard 0 needs a replacement. Stop its first new node, and run the command once on that machine, with --dir, --advertise, and a node of another shard in --cluster. DIR is normally empty. It may instead belong to a node of shard 0 that has no record of the other shards, and then its data is kept.`
 }
 
 func (c *shardAbandonCommand) Run(s *session.Session) error {
@@ -73,7 +73,7 @@ func (c *shardAbandonCommand) check() error {
 	case c.N != 0 && (c.Dir != "" || c.Advertise != ""):
 		return exit.Misused("--dir and --advertise apply only to shard 0")
 	case c.N == 0 && (c.Dir == "" || c.Advertise == ""):
-		return exit.Misused("shard 0 needs a replacement: give the directory and the peer address of its first node with --dir and --advertise")
+		return exit.Misused("shard 0 needs a replacement: give the directory and the cluster address of its first node with --dir and --advertise")
 	case c.N == 0:
 		return wrong("--advertise", c.Advertise, serve.CheckPeerAddress(c.Advertise))
 	}

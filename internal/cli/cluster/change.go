@@ -22,7 +22,7 @@ type transferCommand struct {
 
 // Help returns the detailed help text.
 func (*transferCommand) Help() string {
-	return `The leader finishes its pending requests, hands over and closes all client connections. A leader also does this by itself on SIGTERM.`
+	return `The leader finishes its pending requests and hands over. Clients see a short pause and stay connected, but dumps, key listings and backups in progress fail. A leader also does this by itself on SIGTERM.`
 }
 
 func (c *transferCommand) Run(s *session.Session) error {
@@ -54,7 +54,7 @@ type removeCommand struct {
 func (*removeCommand) Help() string {
 	return `The node stops if it is running, and its directory can never be a member again.
 
-The number of voters stays 1, 3 or 5. A learner that has caught up takes the place of a removed voter; if there is none, another voter becomes a learner. To replace a node, let the new one join first.`
+The number of voters stays 1, 3 or 5. Any further node is a learner, which has the data but does not vote. A learner that has caught up takes the place of a removed voter; if there is none, another voter becomes a learner. To replace a node, let the new one join first.`
 }
 
 func (c *removeCommand) Run(s *session.Session) error {

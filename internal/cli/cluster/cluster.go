@@ -48,7 +48,7 @@ type KeyFile struct {
 
 // Remote holds the flags of the commands that talk to a running cluster.
 type Remote struct {
-	Cluster string `required:"" placeholder:"ADDR" help:"Peer address of any node."`
+	Cluster string `required:"" placeholder:"ADDR" help:"Cluster address of any node: the host:port in its own --cluster."`
 	KeyFile
 	Timeout time.Duration `placeholder:"D" default:"${timeout}" help:"How long to wait for the result."`
 }
@@ -67,7 +67,7 @@ func (r *Remote) call(do func(context.Context, cluster.Admin) error) error {
 	case err == nil, errors.As(err, new(*exit.Failure)):
 		return err
 	case errors.As(err, &dial) && dial.Op == "dial":
-		return exit.Unreachable("cannot reach %s: %w; --cluster must be the peer address of a running node", r.Cluster, dial.Err)
+		return exit.Unreachable("cannot reach %s: %w; --cluster must be the cluster address of a running node", r.Cluster, dial.Err)
 	case ctx.Err() != nil:
 		return exit.Unreachable("no result from %s within %v: %w", r.Cluster, r.Timeout, err)
 	default:

@@ -83,9 +83,9 @@ type initCommand struct {
 
 // Help returns the detailed help text.
 func (*initCommand) Help() string {
-	return `Makes DIR the first node of a new cluster, and writes the key file if it does not exist. Run it once, on one machine; the other nodes start with 'weensydb serve --join'. Empty nodes do not need it: see 'weensydb cluster --help'.
+	return `Makes DIR the first node of a new cluster, and writes the key file if it does not exist. Run it once, on one machine; the other nodes start with 'weensydb serve --join'. To create a cluster without existing data, you do not need this command: see 'weensydb cluster --help'.
 
-The data of a stopped single node is converted in place, with its CAS tokens, locks and prepared transactions. After an interruption, run the command again. The way back to a single node is a backup and a restore.`
+The data of a stopped single node is converted in place, with its CAS tokens, locks and prepared transactions. After an interruption, run the command again. To return to a single node, take a backup and restore it.`
 }
 
 func (c *initCommand) Run(s *session.Session) error {
@@ -146,17 +146,17 @@ func (c *initCommand) ensureKey() (created bool, err error) {
 
 type recoverCommand struct {
 	Directory
-	Advertise string `placeholder:"ADDR" help:"New peer address of this node. Default: its current one."`
+	Advertise string `placeholder:"ADDR" help:"New cluster address of this node. Default: its current one."`
 	Force     bool   `help:"Recover although a node is running at the address of another member."`
 }
 
 // Help returns the detailed help text.
 func (*recoverCommand) Help() string {
-	return `Use this only if a majority of the voters is lost for good. Stop all remaining nodes, and run it on the one with the most recent data. DIR becomes the only node of a new cluster, with all that its log holds.
+	return `Use this only if a majority of the voters is lost for good. Stop all remaining nodes, and run it on the one with the most recent data. DIR becomes the only node of a new cluster, with every write in its log.
 
 Acknowledged writes that had not reached this node are lost, and writes that were never acknowledged may take effect. The other nodes must not run again with their old data: move their directories away, and start them with --join.
 
-With shards, this concerns only the shard of DIR, and the other shards keep running. Start DIR with a node of another shard in --join, also if it has missed their addition. Part of a cross-shard transaction, or slots that have moved to the shard without DIR, may be lost.`
+With shards, this concerns only the shard of DIR, and the other shards keep running. Start the recovered node with a node of another shard in --join, even if it was down when the other shards were added. The shard can lose its part of a cross-shard transaction, and keys that moved to it while this node was down or behind.`
 }
 
 func (c *recoverCommand) Run(s *session.Session) error {

@@ -117,7 +117,7 @@ func init() {
 		{0, "durability", "MODE", "With --dir: always, interval or none. Default: always.", stores(func(s *settings) *string { return (*string)(&s.config.Durability) })},
 		{0, "evict", "POLICY", "With --dir: evict none, expiring (items with a TTL) or any. Default: none.", stores(func(s *settings) *string { return (*string)(&s.config.Evict) })},
 		{0, "http", "ADDR", "Serve the RPC API, the web console, metrics and health checks at this host:port.", stores(func(s *settings) *string { return &s.http })},
-		{0, "rpc", "", "Serve the RPC API and the console without users also with -s or a non-loopback --http.", enables(func(s *settings) *bool { return &s.rpc })},
+		{0, "rpc", "", "Serve the RPC API and the console even without users, with -s or a non-loopback --http.", enables(func(s *settings) *bool { return &s.rpc })},
 		{0, "insecure", "", "Allow a non-loopback --http without users or a client CA.", enables(func(s *settings) *bool { return &s.config.Insecure })},
 		{0, "log-format", "FORMAT", "text or json. Default: text.", honored(func(s *settings, value string) error {
 			if s.json = value == "json"; !s.json && value != "text" {

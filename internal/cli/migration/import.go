@@ -29,9 +29,9 @@ type ImportCommand struct {
 func (*ImportCommand) Help() string {
 	return `Stores items in a running server. Items with the same key are overwritten, and other items are unchanged. An interrupted import can safely be run again.
 
-Keys, values, client flags, expiry (to the second), and the stale and won marks are preserved. Item IDs and last access times are not. An item keeps its CAS token if the server can be kept from issuing it again, and otherwise gets a new one. Each line is a JSON object with key (or key_base64) and value (or value_base64); flags, expiry, cas, stale and won are optional.
+Keys, values, client flags, expiry (to the second), and the meta protocol's stale and won marks are preserved. Item IDs and last access times are not. To keep the items' CAS tokens, the import advances the server's token counter past them, which needs the admin right. Where that is not possible, an item gets a new token. Each line is a JSON object with key (or key_base64) and value (or value_base64); flags, expiry, cas, stale and won are optional.
 
---from-memcached copies keys, values, client flags and remaining TTLs. The source stays online, so an item that changes during the import may be copied in either state. The source must allow lru_crawler metadump. It has its own TLS and login flags, and never gets the target's credentials. The clocks of this machine and the target server should agree.
+--from-memcached copies keys, values, client flags and remaining TTLs. The source stays online, so an item that changes during the import may be copied in either state. The source must allow the command 'lru_crawler metadump', which memcached's -X disables. The source has its own TLS and login flags, which start with --from-, and never gets the target's credentials. The clocks of this machine and the target server should agree.
 
 Transient errors from either server are retried. The limit for a line is 8 MiB or six times the server's item size limit, whichever is larger. Items that cannot be imported are reported with their line numbers and counted, and the exit code is 1.`
 }

@@ -15,27 +15,27 @@ import (
 // environment and the file and records the source of each, and config.go parses them and
 // reports every error.
 type Command struct {
-	Weensy     []string `group:"Listeners:" placeholder:"ADDR" sep:"none" default:"${listener}" help:"Listen address for the WeensyDB dialect. Repeatable; an empty value disables it."`
+	Weensy     []string `group:"Listeners:" placeholder:"ADDR" sep:"none" default:"${listener}" help:"Listen address for WeensyDB's own text protocol (the dialect). Repeatable; an empty value disables it."`
 	Memcache   []string `group:"Listeners:" placeholder:"ADDR" sep:"none" default:"${memcache}" help:"Listen address for memcached's text, meta and binary protocols. Repeatable; an empty value disables it."`
-	HTTP       string   `name:"http" group:"Listeners:" placeholder:"ADDR" default:"${http}" help:"Listen address for the RPC API, the web console, metrics and health checks; an empty value disables it. The default applies only if neither --weensy nor --memcache is set."`
-	RPC        onOff    `name:"rpc" group:"Listeners:" help:"Serve the RPC API and the console on the HTTP listener. It is on unless that would open the data to clients that cannot reach another listener and need no login."`
+	HTTP       string   `name:"http" group:"Listeners:" placeholder:"ADDR" default:"${http}" help:"Listen address for the RPC API, the web console, metrics and health checks; an empty value disables it. The default address is used only if neither --weensy nor --memcache is set."`
+	RPC        onOff    `name:"rpc" group:"Listeners:" help:"Serve the RPC API and the console on the HTTP listener. It is on unless you give --rpc=false. Without users or client certificates, it must be given explicitly if the HTTP listener is the only one beyond loopback, or if all others are Unix sockets."`
 	SocketMode string   `group:"Listeners:" placeholder:"MODE" help:"Permissions of Unix sockets in octal, such as 0660. Without it, they follow the umask."`
 
 	Dir         string   `group:"Storage:" placeholder:"DIR" default:"${dir}" help:"Data directory, created if missing. Only one server can use it at a time."`
 	Durability  string   `group:"Storage:" placeholder:"MODE" default:"always" help:"When the write-ahead log is fsynced: always (before each reply), interval (a crash can lose the last second) or none (a crash can lose everything since startup)."`
-	Evict       string   `group:"Storage:" placeholder:"POLICY" help:"Which items a full durable server evicts: none, expiring (those with a TTL) or any. In a cluster it counts only for the founders; afterwards use 'weensydb cluster evict'. Default: none."`
+	Evict       string   `group:"Storage:" placeholder:"POLICY" help:"Which items a full durable server evicts: none, expiring (those with a TTL) or any. In a cluster it applies only when the cluster is created; afterwards use 'weensydb cluster evict'. Default: none."`
 	Cache       onOff    `group:"Storage:" help:"Run as a cache: keep no write-ahead log, and evict items when memory is full. Without it or --evict, a full server rejects writes that need memory."`
 	CacheFile   string   `group:"Storage:" placeholder:"FILE" help:"With --cache: save the items to this file at a clean stop, and restore them at the next start."`
 	SSD         []string `name:"ssd" group:"Storage:" placeholder:"FILE:SIZE" sep:"none" help:"With --cache: move large, rarely read values to this file instead of evicting them. Repeatable."`
-	SSDMinValue string   `name:"ssd-min-value" group:"Storage:" placeholder:"SIZE" default:"512" help:"Shorter values stay in memory."`
-	SSDTimeout  string   `name:"ssd-timeout" group:"Storage:" placeholder:"D" default:"1s" help:"How long the SSD may take for one operation before reads miss or writes evict."`
+	SSDMinValue string   `name:"ssd-min-value" group:"Storage:" placeholder:"SIZE" default:"512" help:"With --ssd: values shorter than this stay in memory."`
+	SSDTimeout  string   `name:"ssd-timeout" group:"Storage:" placeholder:"D" default:"1s" help:"With --ssd: how long one read or write of the file may take. A slower read counts as a miss, and a slower write makes the cache evict items instead."`
 	Memory      string   `group:"Storage:" placeholder:"SIZE" help:"Memory limit for items and connection buffers, such as 512MiB or 4G. Default: half of RAM or of the cgroup limit."`
 	MaxItemSize string   `group:"Storage:" placeholder:"SIZE" default:"1MiB" help:"Maximum combined size of a key and its value."`
 	Threads     string   `group:"Limits:" placeholder:"N" help:"Maximum number of threads that run at once. Default: the number of CPUs."`
 	MaxConns    string   `group:"Limits:" placeholder:"N" default:"10000" help:"Maximum open connections on all listeners; lowered to fit the file descriptor limit."`
 	PerAddr     string   `name:"max-conns-per-addr" group:"Limits:" placeholder:"N" default:"0" help:"Maximum open TCP connections from one IP address; 0 means no limit."`
 	IdleTimeout string   `group:"Limits:" placeholder:"D" default:"0" help:"Close a connection that sends nothing for this long; 0 means never."`
-	Request     string   `name:"request-timeout" group:"Limits:" placeholder:"D" default:"30s" help:"Close a connection that takes longer than this to send one request."`
+	Request     string   `name:"request-timeout" group:"Limits:" placeholder:"D" default:"30s" help:"Close a connection that takes longer than this to send one request, or one transaction over 2 KiB."`
 	Write       string   `name:"write-timeout" group:"Limits:" placeholder:"D" default:"30s" help:"Close a connection that does not read a reply within this time."`
 	Drain       string   `name:"drain-timeout" group:"Limits:" placeholder:"D" default:"10s" help:"How long shutdown waits for pending requests."`
 	Delay       string   `name:"shutdown-delay" group:"Limits:" placeholder:"D" default:"0" help:"After SIGTERM, report not ready but keep serving for this long, so that load balancers can stop sending clients."`
@@ -45,14 +45,14 @@ type Command struct {
 	AuthFile    string   `group:"Security:" placeholder:"F" help:"File of users, written by 'weensydb user'. Clients must log in."`
 	Allow       []string `group:"Security:" placeholder:"CIDR" sep:"none" help:"Accept TCP connections only from these networks or addresses; add 127.0.0.0/8 for local clients. Repeatable."`
 	Insecure    onOff    `group:"Security:" help:"Allow non-loopback listen addresses without --auth-file or --tls-client-ca."`
-	Cluster     string   `group:"Cluster:" placeholder:"ADDR" help:"Run as a member of a cluster, and listen here for the other nodes and for 'weensydb cluster'."`
+	Cluster     string   `group:"Cluster:" placeholder:"ADDR" help:"Run as a node of a cluster, and listen at this address for the other nodes and for 'weensydb cluster'."`
 	ClusterKey  string   `group:"Cluster:" placeholder:"FILE" help:"Key file of the cluster, written by 'weensydb cluster key new'."`
-	Join        []string `group:"Cluster:" placeholder:"ADDR" sep:"none" help:"Peer addresses of the nodes, separated by commas; a name stands for all its addresses. An empty directory joins the cluster through them. Repeatable."`
-	Bootstrap   string   `group:"Cluster:" placeholder:"N" help:"Found a cluster of N voters, 3 or 5, if all nodes to join are reachable and empty. It also lets a member change its address."`
-	Shard       string   `group:"Cluster:" placeholder:"N" help:"The shard that an empty directory joins or founds, from 0 to 63. Later starts may omit it. Default: 0."`
+	Join        []string `group:"Cluster:" placeholder:"ADDR" sep:"none" help:"Cluster addresses of the nodes, separated by commas; a host name stands for all its IP addresses. A node with an empty data directory joins the cluster through them. Repeatable."`
+	Bootstrap   string   `group:"Cluster:" placeholder:"N" help:"Create a new cluster of N voting nodes, 3 or 5, if every node in --join is reachable and has no data. A node also needs this flag to move to a new address."`
+	Shard       string   `group:"Cluster:" placeholder:"N" help:"The shard that a node with an empty data directory joins or creates, from 0 to 63. Later starts may omit it. Default: 0."`
 	Advertise   string   `group:"Cluster:" placeholder:"ADDR" help:"Address at which the other nodes reach this one. It is stored for later starts. Default: the address of the cluster port."`
 	Election    string   `name:"election-timeout" group:"Cluster:" placeholder:"D" default:"1s" help:"How long followers wait for a silent leader before an election. Use the same value on every node."`
-	LeaseReads  onOff    `group:"Cluster:" help:"As the leader, answer gets under a lease, without a round trip to the other nodes. Safe only if every node's clock runs within 5% of true time and counts pauses."`
+	LeaseReads  onOff    `group:"Cluster:" help:"As the leader, answer gets under a lease, without a round trip to the other nodes. Safe only if every node's clock runs within 5% of the true rate, and keeps running while its machine is paused."`
 	LogFormat   string   `group:"Monitoring:" placeholder:"FORMAT" default:"text" help:"Format of standard error: text or json."`
 	Slow        string   `name:"slow-threshold" group:"Monitoring:" placeholder:"D" default:"10ms" help:"Record requests that take longer than this in the slow log."`
 	Pprof       onOff    `group:"Monitoring:" help:"Serve Go's profiler under /debug/pprof/ on the HTTP listener."`

@@ -15,7 +15,7 @@ import (
 
 // Target holds the flags that select a server. Commands embed it.
 type Target struct {
-	Server  string        `placeholder:"ADDR" help:"Address of either listener of the server: host:port or unix:/path. For a cluster, a comma-separated list. Default: ${listener}."`
+	Server  string        `placeholder:"ADDR" help:"Address of the server's --memcache or --weensy listener: host:port or unix:/path. For a cluster, a comma-separated list. Default: ${listener}."`
 	Timeout time.Duration `placeholder:"D" default:"${timeout}" help:"How long to wait for the server."`
 }
 

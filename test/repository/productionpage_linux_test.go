@@ -59,8 +59,9 @@ func migrate(s *site) {
 	s.play(section(page, "Cut-over")) // empties the cluster after the rehearsal
 	s.run("app", "weensydb delete ended"+old, "DELETED")
 	s.run("app", "weensydb set session ann --ttl 1h"+old, "STORED")
-	s.run("app", importItems, "...")
-	s.await("app", stats+" | grep -w curr_items", "curr_items 1") // flushed items count until they are reclaimed
+	s.run("app", importItems, "1 item imported")
+	s.run("app", stats+" | grep -w curr_items", "curr_items 1")
+	s.run("app", "weensydb keys"+proxy, "session")
 	s.run("app", "weensydb get session"+proxy, "ann")
 
 	s.run("db3", "systemctl stop weensydb")

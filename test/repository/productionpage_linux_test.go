@@ -18,7 +18,7 @@ func TestProductionPage(t *testing.T) {
 	s.write("db1", "/usr/share/doc/weensydb/deploy/alerts.yml", string(mustRead(repository, "deploy/alerts.yml")))
 
 	s.play(string(mustRead(repository, "docs/production.md")))
-	s.await("app", "weensydb get greeting --server 127.0.0.1:11212", "hello") // HAProxy checks the restored nodes once a second
+	s.run("app", "await_checks") // of the restored nodes
 	checkAccess(s)
 	checkCronJob(s)
 	migrate(s)
@@ -61,7 +61,7 @@ func migrate(s *site) {
 	s.run("app", "weensydb set session ann --ttl 1h"+old, "STORED")
 	s.run("app", importItems, "1 item imported")
 	s.run("app", stats+" | grep -w curr_items", "curr_items 1")
-	s.run("app", "weensydb keys"+proxy, "session")
+	s.run("ops", "weensydb keys", "session")
 	s.run("app", "weensydb get session"+proxy, "ann")
 
 	s.run("db3", "systemctl stop weensydb")

@@ -25,7 +25,7 @@ scp() {
 systemctl() {
 	case $* in
 	daemon-reload | 'restart prometheus') ;;
-	'restart haproxy') haproxy -D -f "$machine/etc/haproxy/haproxy.cfg" ;;
+	'restart haproxy') start_haproxy ;;
 	'restart --no-block weensydb' | 'start --no-block weensydb' | 'start weensydb')
 		weensydb serve --config "$machine/etc/weensydb/weensydb.toml" >>"$machine/server.log" 2>&1 &
 		server=$!
@@ -34,6 +34,20 @@ systemctl() {
 	'stop weensydb') stop_server TERM ;;
 	*) echo "systemctl $* has no stand-in" ;;
 	esac
+}
+
+start_haproxy() {
+	printf 'listen stats\n mode http\n bind 127.0.0.1:8404\n stats uri /\n' >"$machine/stats.cfg"
+	haproxy -f "$machine/etc/haproxy/haproxy.cfg" -f "$machine/stats.cfg" >>"$machine/haproxy.log" 2>&1 &
+	await_checks
+}
+
+# await_checks waits until HAProxy's latest check of each node has passed. Before the first one has,
+# a single failure marks the node as down, such as the one during an election.
+await_checks() {
+	until [ "$(curl -s 'http://127.0.0.1:8404/;csv' | grep -c ',UP,.*,L7OK,')" = 3 ]; do
+		sleep 0.05
+	done
 }
 
 stop_server() {

@@ -13,7 +13,8 @@ grpcurl=github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4
 javascript=$PWD/examples/javascript
 tools=$(go env GOPATH | cut -d: -f1)/bin
 kubernetes_packages="kubernetes-helm=4.2.0 kubernetes-server=1.34.3"
-kubernetes=$cache/${kubernetes_packages//[ =]/-}
+kubernetes_programs="helm kube-apiserver kube-controller-manager"
+kubernetes=$cache/${kubernetes_packages//[ =]/-}-${kubernetes_programs// /-}
 PATH=$kubernetes/bin:$PATH:$tools
 
 # The race detector has nothing to find in mutants and long sequential tests.
@@ -185,12 +186,12 @@ install_tools() {
 	in_modules go mod download
 }
 
-# install_kubernetes installs helm and kube-apiserver, which Debian lacks, for the tests of the chart.
+# install_kubernetes installs the programs for the tests of the chart, which Debian lacks.
 install_kubernetes() {
 	[ ! -d "$kubernetes/bin" ] || return 0
 	if ! command -v micromamba >/dev/null; then
-		command -v helm >/dev/null && command -v kube-apiserver >/dev/null && return
-		echo "install micromamba, or put helm and kube-apiserver on the PATH (conda-forge: $kubernetes_packages)"
+		hash $kubernetes_programs 2>/dev/null && return
+		echo "install micromamba, or put these on the PATH: $kubernetes_programs (conda-forge: $kubernetes_packages)"
 		return 1
 	fi
 	provide "$kubernetes" download_kubernetes
@@ -199,7 +200,7 @@ install_kubernetes() {
 download_kubernetes() {
 	micromamba create -qy -p "$work/kubernetes" --override-channels -c conda-forge $kubernetes_packages
 	mkdir "$1/bin"
-	cp "$work/kubernetes/bin/helm" "$work/kubernetes/bin/kube-apiserver" "$1/bin"
+	(cd "$work/kubernetes/bin" && cp $kubernetes_programs "$1/bin")
 }
 
 # install_npm_packages installs the locked packages of the JavaScript example, which include buf.

@@ -200,6 +200,7 @@ func (n *namespace) checkMonitoring(p *pod) {
 	type secretKey struct{ Name, Key string }
 	type endpoint struct {
 		Scheme, Port, Path string
+		Relabelings        []struct{ TargetLabel, Replacement string }
 		BasicAuth          struct{ Username, Password secretKey }
 		TLSConfig          struct {
 			ServerName string
@@ -208,12 +209,11 @@ func (n *namespace) checkMonitoring(p *pod) {
 	}
 	monitor := get[struct {
 		Spec struct {
-			JobLabel            string
 			Selector            selector
 			PodMetricsEndpoints []endpoint
 		}
 	}](n, "podmonitors/db-weensydb").Spec
-	if !monitor.Selector.MatchLabels.selects(p) || p.labels[monitor.JobLabel] != "weensydb" {
+	if !monitor.Selector.MatchLabels.selects(p) || fmt.Sprint(monitor.PodMetricsEndpoints[0].Relabelings) != "[{job weensydb}]" {
 		n.Errorf("%+v does not scrape the pod as the job weensydb", monitor)
 	}
 	e, value := monitor.PodMetricsEndpoints[0], func(k secretKey) []byte { return n.secret(k.Name)[k.Key] }

@@ -1,5 +1,14 @@
 # docs/kubernetes.md in the WeensyDB manual explains these values.
 
+# As a dependency of another chart, this one also accepts "enabled", for that dependency's condition.
+
+# Objects are named RELEASE-weensydb. nameOverride replaces "weensydb", also in the label
+# app.kubernetes.io/name, and fullnameOverride the whole name. Two aliases of this chart need one
+# of them. Do not change them after the installation: pods with new names get new, empty volumes.
+nameOverride: ""
+fullnameOverride: ""
+commonLabels: {} # for all objects and pods
+
 # cache, single or cluster. It cannot change after the installation.
 mode: single
 
@@ -26,24 +35,40 @@ image:
 settings: {}
 
 # Unless settings.memory is set, the server uses half of the memory limit for data and buffers.
+# The chart refuses a setting that leaves the process too little of the limit.
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 1Gi}
 
-# The volume of each pod. A cache has none. Kubernetes does not let an upgrade change these.
+# The volume of each pod. Kubernetes does not let an upgrade change these.
 storage:
   size: 10Gi
   className: "" # default: that of the Kubernetes cluster
 
+# A cache has a volume only if one of these is set.
+cache:
+  ssdSize: "" # such as 100GiB: keeps large values in a file of that size when memory is full
+  warmRestart: false # saves the items when a pod stops, and loads them when it starts
+
+# The updateStrategy of each StatefulSet. By default, an upgrade replaces one pod at a time, and holds
+# the update of a shard in which that would stop a second pod. That needs a view of the pods, so for
+# a cluster that "helm template" or Argo CD renders, set {type: OnDelete}.
+updateStrategy: {}
+
 shutdown:
   delaySeconds: 5 # a stopping pod keeps serving while Kubernetes removes it from the Service
   drainSeconds: 10 # then it waits this long for pending requests
+
+# Refuses to generate a Secret. Set it for "helm template" and Argo CD, which cannot see the installed
+# Secrets, and would replace all keys and passwords each time.
+requireExistingSecrets: false
 
 tls:
   enabled: true
   # A Secret with tls.crt and tls.key, and with ca.crt for backups and monitoring. Without one, the
   # chart generates a CA and a certificate.
   existingSecret: ""
+  extraNames: [] # further DNS names for the generated certificate, such as that of a load balancer
 
 auth:
   enabled: true # false lets every client that can connect do everything
@@ -53,10 +78,27 @@ auth:
   # Without an existing Secret, the chart generates a password for each of these. null removes one.
   users:
     admin: {rights: [read, write, admin]}
-    app: {rights: [read, write]} # add prefixes: ["shop:"] to limit a user to some keys
+    app: {rights: [read, write]} # add prefixes: ["shop:"] to limit a user to some keys; the list must not be empty
 
 clusterKey:
   existingSecret: "" # a Secret with a key file under the key cluster.key; default: a generated one
+
+# The Service for clients. Several caches have none.
+service:
+  type: ClusterIP # or NodePort or LoadBalancer
+  annotations: {}
+  labels: {}
+  nodePorts: {} # by the name of the port: memcache, weensy or http
+  externalTrafficPolicy: ""
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+
+# For the servers and the jobs, which do not use the Kubernetes API.
+serviceAccount:
+  create: false
+  name: "" # default: the name of the StatefulSet with create, and otherwise the namespace's default account
+  annotations: {}
+  automountServiceAccountToken: false
 
 # Only the cluster's own pods can reach its cluster port.
 networkPolicy:
@@ -67,6 +109,11 @@ networkPolicy:
 
 # required keeps the pods of a shard on different machines; preferred lets them share one if they must.
 antiAffinity: required
+# The affinity of the servers. A podAntiAffinity replaces the rules of antiAffinity. Jobs get the nodeAffinity.
+affinity: {}
+# A constraint without a labelSelector applies to the pods of each shard.
+topologySpreadConstraints:
+  - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway}
 podDisruptionBudget: true # with several pods, evictions take one of each shard at a time
 
 # Both need the Prometheus Operator.
@@ -88,6 +135,7 @@ backup:
   restore: ""
 
 clusterDomain: cluster.local
+# On OpenShift, which assigns its own IDs, the chart omits those that are 65532.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532
@@ -100,3 +148,8 @@ podAnnotations: {}
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+
+# Added to the servers, as in the env, volumes and volumeMounts of a pod.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []

@@ -1,6 +1,25 @@
-{{/* The name of the StatefulSet and of the client Service, and the prefix of all other names. */}}
+{{/*
+"helm upgrade --reuse-values" uses the defaults of the installed chart, so every template must work
+without the values that were added after 0.3.0.
+*/}}
+
+{{/* Joins the two names of a list, that of a release and that of a chart, unless the first contains the second. */}}
+{{- define "weensydb.joinNames" -}}
+{{ first . }}{{ if not (contains (last .) (first .)) }}-{{ last . }}{{ end }}
+{{- end }}
+
+{{/*
+The name of the StatefulSet and of the client Service, and the prefix of all other names. It ignores
+an alias, because a release with another name would start with empty volumes.
+*/}}
 {{- define "weensydb.name" -}}
-{{ .Release.Name }}{{ if not (contains "weensydb" .Release.Name) }}-weensydb{{ end }}
+{{ .Values.fullnameOverride | default (include "weensydb.joinNames" (list .Release.Name (.Values.nameOverride | default "weensydb"))) }}
+{{- end }}
+
+{{/* The label app.kubernetes.io/name. An alias tells apart the pods of two dependencies that set only fullnameOverride. */}}
+{{- define "weensydb.appName" -}}
+{{- $renamed := ne (include "weensydb.name" .) (include "weensydb.joinNames" (list .Release.Name "weensydb")) }}
+{{- .Values.nameOverride | default ($renamed | ternary .Chart.Name "weensydb") }}
 {{- end }}
 
 {{- define "weensydb.replicas" -}}
@@ -41,6 +60,20 @@ matchExpressions: [{key: weensydb/shard, operator: DoesNotExist}]
 {{ if and (eq .Values.mode "cache") (ne (include "weensydb.replicas" .) "1") }}true{{ end }}
 {{- end }}
 
+{{/* Not empty for a cache that has files. */}}
+{{- define "weensydb.cacheVolume" -}}
+{{ with .Values.cache }}{{ if or .ssdSize .warmRestart }}true{{ end }}{{ end }}
+{{- end }}
+
+{{/* Not empty if each pod has a claim. */}}
+{{- define "weensydb.hasVolume" -}}
+{{ if or (ne .Values.mode "cache") (include "weensydb.cacheVolume" .) }}true{{ end }}
+{{- end }}
+
+{{- define "weensydb.serviceAccount" -}}
+{{ with .Values.serviceAccount }}{{ if .name }}{{ .name }}{{ else if .create }}{{ include "weensydb.name" $ }}{{ end }}{{ end }}
+{{- end }}
+
 {{- define "weensydb.tlsSecret" -}}
 {{ .Values.tls.existingSecret | default (print (include "weensydb.name" .) "-tls") }}
 {{- end }}
@@ -54,7 +87,7 @@ matchExpressions: [{key: weensydb/shard, operator: DoesNotExist}]
 {{- end }}
 
 {{- define "weensydb.instance" -}}
-app.kubernetes.io/name: weensydb
+app.kubernetes.io/name: {{ include "weensydb.appName" . | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
@@ -65,9 +98,8 @@ app.kubernetes.io/component: server
 {{- end }}
 
 {{- define "weensydb.labels" -}}
-{{ include "weensydb.instance" . }}
-app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- $own := dict "app.kubernetes.io/version" .Chart.AppVersion "app.kubernetes.io/managed-by" .Release.Service }}
+{{- merge (include "weensydb.instance" . | fromYaml) (.Values.commonLabels | default dict) $own | toYaml }}
 {{- end }}
 
 {{/* The metadata of a pod. The argument is a list of the root context, the component and optionally the shard. */}}
@@ -79,17 +111,33 @@ labels:
   {{- with slice . 2 | first }}
   weensydb/shard: {{ quote . }}
   {{- end }}
-  {{- with $root.Values.podLabels }}
+  {{- with merge (dict) ($root.Values.podLabels | default dict) ($root.Values.commonLabels | default dict) }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
 annotations: {{ toJson $root.Values.podAnnotations }}
 {{- end }}
 
+{{/* OpenShift refuses the image's user and group, and assigns IDs to a pod that names none. */}}
+{{- define "weensydb.podSecurityContext" -}}
+{{- $context := deepCopy (.Values.podSecurityContext | default dict) }}
+{{- if .Capabilities.APIVersions.Has "security.openshift.io/v1" }}
+  {{- range list "runAsUser" "runAsGroup" "fsGroup" }}
+    {{- if eq (get $context . | int) 65532 }}
+      {{- $_ := unset $context . }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- toJson $context }}
+{{- end }}
+
 {{/* The fields that all pods share. */}}
 {{- define "weensydb.pod" -}}
-automountServiceAccountToken: false
+automountServiceAccountToken: {{ dig "automountServiceAccountToken" false (.Values.serviceAccount | default dict) }}
+{{- with include "weensydb.serviceAccount" . }}
+serviceAccountName: {{ quote . }}
+{{- end }}
 enableServiceLinks: false
-securityContext: {{ toJson .Values.podSecurityContext }}
+securityContext: {{ include "weensydb.podSecurityContext" . }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}
 {{- with .Values.priorityClassName }}
@@ -100,6 +148,14 @@ imagePullSecrets:
   {{- range . }}
   - name: {{ quote . }}
   {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The fields that the pods of jobs share. They run on the servers' machines, since a restore creates a server's volume. */}}
+{{- define "weensydb.jobPod" -}}
+{{ include "weensydb.pod" . }}
+{{- with pick (.Values.affinity | default dict) "nodeAffinity" }}
+affinity: {{ toJson . }}
 {{- end }}
 {{- end }}
 

@@ -15,7 +15,7 @@ spec:
       template:
         metadata: {{- include "weensydb.podMetadata" (list . "backup") | nindent 10 }}
         spec:
-          {{- include "weensydb.pod" . | nindent 10 }}
+          {{- include "weensydb.jobPod" . | nindent 10 }}
           restartPolicy: Never
           containers:
             - name: backup

@@ -7,7 +7,17 @@
 {{- $backup := .Values.backup }}
 
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,43}$" $name) }}
-  {{- fail (printf "choose another release name: %s must start with a letter, and have at most 44 characters and no dot" $name) }}
+  {{- fail (printf "choose another release name or fullnameOverride: %s must start with a letter, and have at most 44 characters and no dot" $name) }}
+{{- end }}
+{{- /* All charts of a release share .Release, so each records there the name and the label that it uses. */}}
+{{- range list (print "the name " $name) (print "the label " (include "weensydb.appName" .)) }}
+  {{- $key := print "weensydb: " . }}
+  {{- $chart := dir $.Template.BasePath }}
+  {{- $user := get $.Release $key | default $chart }}
+  {{- if ne $user $chart }}
+    {{- fail (printf "%s and %s both have %s: give each its own nameOverride" $user $chart .) }}
+  {{- end }}
+  {{- $_ := set $.Release $key $chart }}
 {{- end }}
 {{- if and (eq $mode "single") (ne $replicas 1) }}
   {{- fail "replicas must be 1 in mode single: for replication, set mode to cluster" }}
@@ -27,12 +37,48 @@
 {{- if and (eq $mode "cache") (ne (dig "evict" "any" $settings) "any") }}
   {{- fail "settings.evict must be any in mode cache" }}
 {{- end }}
-{{- if not (or $settings.memory (dig "limits" "memory" "" (.Values.resources | default dict))) }}
-  {{- fail "set resources.limits.memory or settings.memory: otherwise the server takes half of the machine's memory" }}
+{{- if and (ne $mode "cache") (include "weensydb.cacheVolume" .) }}
+  {{- fail "cache.ssdSize and cache.warmRestart need mode cache" }}
 {{- end }}
-{{- range $label := list "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component" "weensydb/shard" }}
-  {{- if hasKey ($.Values.podLabels | default dict) $label }}
-    {{- fail (printf "podLabels must not set %s, by which the chart selects its pods" $label) }}
+{{- range $value := list "podLabels" "commonLabels" }}
+  {{- range list "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component" "weensydb/shard" }}
+    {{- if hasKey (get $.Values $value | default dict) . }}
+      {{- fail (printf "%s must not set %s, by which the chart selects its pods" $value .) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- if and (include "weensydb.severalCaches" .) (ne (dig "type" "ClusterIP" (.Values.service | default dict)) "ClusterIP") }}
+  {{- fail "service.type must be ClusterIP for several caches, which have no common Service" }}
+{{- end }}
+{{- with .Values.updateStrategy }}
+  {{- if and (eq (get . "type") "OnDelete") .rollingUpdate }}
+    {{- fail "updateStrategy.rollingUpdate needs the type RollingUpdate" }}
+  {{- end }}
+{{- end }}
+
+{{- range .Values.extraEnv }}
+  {{- if regexMatch "^(POD_NAME|WEENSYDB_(CONFIG|DIR|CACHE|CACHE_FILE|SSD|CLUSTER|CLUSTER_KEY|JOIN|BOOTSTRAP|SHARD|ADVERTISE|TLS_CLIENT_CA))$" .name }}
+    {{- fail (printf "extraEnv must not set %s, which the chart controls" .name) }}
+  {{- end }}
+  {{- if regexMatch "^WEENSYDB_(MEMORY|MAX_ITEM_SIZE|DURABILITY|EVICT|ELECTION_TIMEOUT|LEASE_READS)$" .name }}
+    {{- fail (printf "extraEnv must not set %s: use settings, which the chart checks" .name) }}
+  {{- end }}
+{{- end }}
+{{- range .Values.extraVolumes }}
+  {{- if has .name (list "data" "tls" "auth" "cluster") }}
+    {{- fail (printf "extraVolumes: the name %s is reserved for the chart's own volume" .name) }}
+  {{- end }}
+{{- end }}
+
+{{- if .Values.requireExistingSecrets }}
+  {{- $missing := list }}
+  {{- range $section, $used := dict "tls" .Values.tls.enabled "auth" .Values.auth.enabled "clusterKey" (eq $mode "cluster") }}
+    {{- if and $used (not (get $.Values $section).existingSecret) }}
+      {{- $missing = append $missing (print $section ".existingSecret") }}
+    {{- end }}
+  {{- end }}
+  {{- with $missing }}
+    {{- fail (printf "requireExistingSecrets is set, so also set %s" (join ", " .)) }}
   {{- end }}
 {{- end }}
 
@@ -42,6 +88,11 @@
   {{- end }}
   {{- if has $user (list "backup" "prometheus") }}
     {{- fail (printf "auth.users: the name %s is reserved for the chart's own user" $user) }}
+  {{- end }}
+  {{- range dig "prefixes" list ($grant | default dict) }}
+    {{- if gt (len .) 250 }}
+      {{- fail (printf "auth.users.%s: a prefix must have at most 250 bytes" $user) }}
+    {{- end }}
   {{- end }}
   {{- if and $grant $grant.prefixes (has "admin" $grant.rights) }}
     {{- fail (printf "auth.users.%s: the admin right cannot be limited to prefixes" $user) }}
@@ -67,6 +118,9 @@
   {{- $installed := dig "metadata" "annotations" "weensydb/mode" $mode . }}
   {{- if ne $installed $mode }}
     {{- fail (printf "mode cannot change from %s to %s: install a new release, and restore a backup to keep the data" $installed $mode) }}
+  {{- end }}
+  {{- if ne (empty .spec.volumeClaimTemplates) (empty (include "weensydb.hasVolume" $)) }}
+    {{- fail (printf "Kubernetes cannot add or remove the volume of a StatefulSet: first run 'kubectl -n %s delete statefulset %s', which stops the caches" $.Release.Namespace $name) }}
   {{- end }}
   {{- if and $backup.restore .spec.replicas }}
     {{- fail "backup.restore would stop the running servers: restore into a new release" }}

@@ -10,12 +10,12 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata: {{- include "weensydb.monitoringMetadata" . | nindent 2 }}
 spec:
-  jobLabel: app.kubernetes.io/name # the alert rules expect the job "weensydb"
   selector:
     matchLabels: {{- include "weensydb.selector" . | nindent 6 }}
   podMetricsEndpoints:
     - port: http
       path: /metrics
+      relabelings: [{action: replace, targetLabel: job, replacement: weensydb}] # as the alert rules expect
       scheme: {{ .Values.tls.enabled | ternary "https" "http" }}
       {{- if .Values.tls.enabled }}
       tlsConfig:

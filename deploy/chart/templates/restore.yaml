@@ -7,7 +7,7 @@ kind: PersistentVolumeClaim
 metadata:
   name: data-{{ $name }}-0
   namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "weensydb.selector" . | nindent 4 }}
+  labels: {{ merge (include "weensydb.selector" . | fromYaml) (.Values.commonLabels | default dict) | toJson }}
   annotations: {helm.sh/resource-policy: keep}
 spec: {{- include "weensydb.dataClaim" . | nindent 2 }}
 ---
@@ -22,7 +22,7 @@ spec:
   template:
     metadata: {{- include "weensydb.podMetadata" (list . "restore") | nindent 6 }}
     spec:
-      {{- include "weensydb.pod" . | nindent 6 }}
+      {{- include "weensydb.jobPod" . | nindent 6 }}
       restartPolicy: Never
       {{ $cluster | ternary "initContainers" "containers" }}:
         - name: restore

@@ -9,6 +9,30 @@ labels: {{- include "weensydb.labels" (first .) | nindent 2 }}
 annotations: {helm.sh/resource-policy: keep}
 {{- end }}
 
+{{/* The DNS names of the generated certificate, as JSON. */}}
+{{- define "weensydb.certificateNames" -}}
+{{- $service := include "weensydb.name" . }}
+{{- $hosts := list "localhost" }}
+{{- range list $service (print "*." $service "-pods") }}
+  {{- $qualified := print . "." $.Release.Namespace }}
+  {{- $hosts = concat $hosts (list . $qualified (print $qualified ".svc") (print $qualified ".svc." $.Values.clusterDomain)) }}
+{{- end }}
+{{- concat $hosts (.Values.tls.extraNames | default list) | toJson }}
+{{- end }}
+
+{{/*
+Those of these names that a generated certificate lacks. The argument is a list of the root context and
+the data of a Secret. Templates cannot parse DER, but there each name follows its length.
+*/}}
+{{- define "weensydb.missingNames" -}}
+{{- $der := regexReplaceAll `-----[A-Z ]+-----|\s` (dig "tls.crt" "" (last .) | b64dec) "" | b64dec }}
+{{- if contains (print (include "weensydb.name" (first .)) " CA") $der }}
+  {{- range include "weensydb.certificateNames" (first .) | fromJsonArray }}
+    {{- if not (contains (printf "%c%s" (len .) .) $der) }} {{ . }}{{ end }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
 {{- if and (eq .Values.mode "cluster") (not .Values.clusterKey.existingSecret) }}
 {{- $name := include "weensydb.keySecret" . }}
 {{- $key := lookup "v1" "Secret" .Release.Namespace $name | dig "data" "cluster.key" "" }}
@@ -27,16 +51,18 @@ data:
 {{- if and .Values.tls.enabled (not .Values.tls.existingSecret) }}
 {{- $name := include "weensydb.tlsSecret" . }}
 {{- $data := (lookup "v1" "Secret" .Release.Namespace $name).data }}
-{{- if not $data }}
+{{- /* With the CA's key, a certificate can get new names, and clients keep their ca.crt. */}}
+{{- if or (not $data) (and (get $data "ca.key") (include "weensydb.missingNames" (list . $data))) }}
   {{- $service := include "weensydb.name" . }}
-  {{- $hosts := list "localhost" }}
-  {{- range list $service (print "*." $service "-pods") }}
-    {{- $qualified := print . "." $.Release.Namespace }}
-    {{- $hosts = concat $hosts (list . $qualified (print $qualified ".svc") (print $qualified ".svc." $.Values.clusterDomain)) }}
+  {{- $ca := dict }}
+  {{- if $data }}
+    {{- $ca = buildCustomCert (get $data "ca.crt") (get $data "ca.key") }}
+  {{- else }}
+    {{- $ca = genCAWithKey (print $service " CA") 3650 (genPrivateKey "ecdsa") }}
   {{- end }}
-  {{- $ca := genCAWithKey (print $service " CA") 3650 (genPrivateKey "ecdsa") }}
+  {{- $hosts := include "weensydb.certificateNames" . | fromJsonArray }}
   {{- $pair := genSignedCertWithKey $service (list "127.0.0.1") $hosts 3650 $ca (genPrivateKey "ecdsa") }}
-  {{- $data = dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $pair.Cert) "tls.key" (b64enc $pair.Key) }}
+  {{- $data = dict "ca.crt" (b64enc $ca.Cert) "ca.key" (b64enc $ca.Key) "tls.crt" (b64enc $pair.Cert) "tls.key" (b64enc $pair.Key) }}
 {{- end }}
 ---
 apiVersion: v1

@@ -1,8 +1,21 @@
+{{- /* The argument is a list of the root context and the node ports. Without appProtocol, a mesh would go by a port's name. */}}
 {{- define "weensydb.clientPorts" -}}
-- {name: memcache, port: 11211, targetPort: memcache}
-- {name: weensy, port: 6162, targetPort: weensy}
-- {name: http, port: 6163, targetPort: http}
-{{- end -}}
+{{- $tls := (first .).Values.tls.enabled }}
+{{- range list (list "memcache" 11211) (list "weensy" 6162) (list "http" 6163) }}
+- name: {{ first . }}
+  {{- if eq (first .) "http" }}
+  appProtocol: {{ $tls | ternary "https" "http" }}
+  {{- else }}
+  appProtocol: {{ $tls | ternary "tls" "tcp" }}
+  {{- end }}
+  port: {{ last . }}
+  targetPort: {{ first . }}
+  {{- with get (last $) (first .) }}
+  nodePort: {{ int . }}
+  {{- end }}
+{{- end }}
+{{- end }}
+{{- $service := .Values.service | default dict -}}
 # Gives each pod a DNS name, even before it is ready: the nodes of a cluster must find each other first.
 apiVersion: v1
 kind: Service
@@ -15,9 +28,9 @@ spec:
   publishNotReadyAddresses: true
   selector: {{- include "weensydb.selector" . | nindent 4 }}
   ports:
-    {{- include "weensydb.clientPorts" . | nindent 4 }}
+    {{- include "weensydb.clientPorts" (list . dict) | trim | nindent 4 }}
     {{- if eq .Values.mode "cluster" }}
-    - {name: cluster, port: 6164, targetPort: cluster}
+    - {name: cluster, appProtocol: tcp, port: 6164, targetPort: cluster}
     {{- end }}
 {{- if not (include "weensydb.severalCaches" .) }}
 ---
@@ -26,8 +39,16 @@ kind: Service
 metadata:
   name: {{ include "weensydb.name" . }}
   namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "weensydb.labels" . | nindent 4 }}
+  labels: {{ merge (include "weensydb.labels" . | fromYaml) ($service.labels | default dict) | toJson }}
+  {{- with $service.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
+  {{- range $field, $value := omit $service "labels" "annotations" "nodePorts" }}
+  {{- if $value }}
+  {{ $field }}: {{ kindIs "string" $value | ternary $value (toJson $value) }}
+  {{- end }}
+  {{- end }}
   selector: {{- include "weensydb.selector" . | nindent 4 }}
-  ports: {{- include "weensydb.clientPorts" . | nindent 4 }}
+  ports: {{- include "weensydb.clientPorts" (list . ($service.nodePorts | default dict)) | trim | nindent 4 }}
 {{- end }}

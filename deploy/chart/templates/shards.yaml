@@ -1,7 +1,7 @@
 {{- define "weensydb.enablePod" -}}
 metadata: {{- include "weensydb.podMetadata" (list . "enable") | nindent 2 }}
 spec:
-  {{- include "weensydb.pod" . | nindent 2 }}
+  {{- include "weensydb.jobPod" . | nindent 2 }}
   restartPolicy: OnFailure
   containers:
     - name: enable

@@ -2,6 +2,13 @@
 {{- $replicas := include "weensydb.replicas" . | int }}
 {{- $cache := eq .Values.mode "cache" }}
 {{- $cluster := eq .Values.mode "cluster" }}
+{{- $files := .Values.cache | default dict }}
+{{- $hasVolume := include "weensydb.hasVolume" . }}
+{{- /* The margin is for the transfer of leadership and the last fsync, or for saving a cache at 32 MiB/s. */}}
+{{- $grace := add .Values.shutdown.delaySeconds .Values.shutdown.drainSeconds 20 }}
+{{- if $files.warmRestart }}
+  {{- $grace = add $grace (divf (include "weensydb.memory" .) 0x1p25 | ceil) }}
+{{- end }}
 {{- $scheme := .Values.tls.enabled | ternary "HTTPS" "HTTP" }}
 {{- $servers := dict "matchLabels" (include "weensydb.selector" . | fromYaml) | toJson }}
 {{- range $shard := until (include "weensydb.shards" . | int) }}
@@ -18,8 +25,9 @@ metadata:
 spec:
   replicas: {{ if .Values.backup.restore }}0{{ else }}{{ $replicas }}{{ end }}
   serviceName: {{ $name }}-pods
-  # No node of a cluster is ready before the others have started. Updates still replace one pod at a time.
+  # No node of a cluster is ready before the others have started.
   podManagementPolicy: Parallel
+  updateStrategy: {{ (include "weensydb.rollout" (list . $shard) | fromJson).strategy | toJson }}
   {{- if $cluster }}
   minReadySeconds: 10 # lets a restarted node catch up before the next one stops
   {{- end }}
@@ -29,23 +37,8 @@ spec:
     metadata: {{- include "weensydb.podMetadata" (list . "server" $shard) | nindent 6 }}
     spec:
       {{- include "weensydb.pod" . | nindent 6 }}
-      # The margin is for the transfer of leadership and the last fsync.
-      terminationGracePeriodSeconds: {{ add .Values.shutdown.delaySeconds .Values.shutdown.drainSeconds 20 }}
-      affinity:
-        podAntiAffinity:
-          {{- if eq .Values.antiAffinity "required" }}
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - {topologyKey: kubernetes.io/hostname, labelSelector: {{ $selector }}}
-          {{- end }}
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {{ $selector }}}
-            - weight: 50
-              podAffinityTerm: {topologyKey: topology.kubernetes.io/zone, labelSelector: {{ $selector }}}
-            {{- if ne $selector $servers }}
-            - weight: 10
-              podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {{ $servers }}}
-            {{- end }}
+      terminationGracePeriodSeconds: {{ $grace }}
+      {{- include "weensydb.placement" (list . $shard) | nindent 6 }}
       containers:
         - name: weensydb
           {{- include "weensydb.container" . | nindent 10 }}
@@ -59,6 +52,12 @@ spec:
             - --drain-timeout={{ int .Values.shutdown.drainSeconds }}s
             {{- if $cache }}
             - --cache
+            {{- end }}
+            {{- with $files.ssdSize }}
+            - --ssd=/data/ssd:{{ toJson . | trimAll "\"" }}
+            {{- end }}
+            {{- if $files.warmRestart }}
+            - --cache-file=/data/cache
             {{- end }}
             {{- if .Values.tls.enabled }}
             - --tls-cert=/secrets/tls/tls.crt
@@ -81,9 +80,9 @@ spec:
             - --join={{ join "," $nodes }}
             {{- if $shard }}
             - --shard={{ $shard }}
-            {{- else }}
-            - --bootstrap={{ $replicas }}
             {{- end }}
+            # In every shard, it also lets a pod keep its volume under a new namespace or domain.
+            - --bootstrap={{ $replicas }}
             {{- end }}
             {{- include "weensydb.flags" .Values.settings | trim | nindent 12 }}
           env:
@@ -94,6 +93,9 @@ spec:
             # For "weensydb cluster" commands under kubectl exec.
             - {name: WEENSYDB_CLUSTER, value: "127.0.0.1:6164"}
             - {name: WEENSYDB_CLUSTER_KEY, value: /secrets/cluster/cluster.key}
+            {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
             {{- end }}
           ports:
             - {name: memcache, containerPort: 11211}
@@ -116,7 +118,7 @@ spec:
             failureThreshold: 3
           # Without subPath, which would keep changes to a Secret from arriving.
           volumeMounts:
-            {{- if not $cache }}
+            {{- if $hasVolume }}
             - {name: data, mountPath: /data}
             {{- end }}
             {{- if .Values.tls.enabled }}
@@ -128,6 +130,9 @@ spec:
             {{- if $cluster }}
             - {name: cluster, mountPath: /secrets/cluster, readOnly: true}
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         {{- if .Values.tls.enabled }}
         {{- include "weensydb.secretVolume" (list "tls" (include "weensydb.tlsSecret" .) "tls.crt" "tls.key") | nindent 8 }}
@@ -138,7 +143,10 @@ spec:
         {{- if $cluster }}
         {{- include "weensydb.secretVolume" (list "cluster" (include "weensydb.keySecret" .) "cluster.key") | nindent 8 }}
         {{- end }}
-  {{- if not $cache }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  {{- if $hasVolume }}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

@@ -12,6 +12,7 @@ import (
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/clustertest"
 )
 
 func wantHealth(t *testing.T, code int, text string, flags ...string) {
@@ -64,6 +65,17 @@ func TestHealthWithoutAnAnswer(t *testing.T) {
 	wantHealth(t, 1, "", "--server", clitest.Silent(t), "--timeout=50ms")
 	wantHealth(t, 1, "upgrade the server", "--server", clitest.Interfere(t, memcache, "stats health", "ERROR\r\n", false))
 	wantHealth(t, 2, "must be host:port", "--server=nowhere")
+}
+
+func TestHealthOfAListWithoutAQuorum(t *testing.T) {
+	t.Parallel()
+	c := clustertest.Start(t, 3, nil)
+	c.Members[0].Stop()
+	c.Members[1].Stop()
+	testutil.Eventually(t, "the last node reports that it has no leader", func() bool {
+		o := clitest.Invoke(t, "", "health", "--json", "--timeout=1s", "--server", c.MemcacheAddrs())
+		return strings.Contains(o.Stdout, `"no_leader"`)
+	})
 }
 
 // TestDebianConfiguration moves the listeners to free ports. The tests of the package check their addresses.

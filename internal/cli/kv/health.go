@@ -12,6 +12,7 @@ import (
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/handshake"
 	"weensydb/internal/health"
 	"weensydb/internal/textio"
 	"weensydb/wire"
@@ -73,7 +74,7 @@ func parseConditions(stats map[string]string) (all []health.Condition) {
 // effects of its previous step.
 func (c *healthCommand) fetch(s *session.Session) (map[string]string, error) {
 	began := time.Now()
-	conn, err := s.ConnectWeensyDB(c.Target, "health")
+	conn, err := c.connect(s)
 	if err != nil {
 		return nil, err
 	}
@@ -93,6 +94,28 @@ func (c *healthCommand) fetch(s *session.Session) (map[string]string, error) {
 			return nil, exit.Refused("%s has completed no health check for %v: check its disk and its load", conn.Addr, age.Round(time.Second))
 		}
 	}
+}
+
+// connect prefers the leader among several addresses, as every command does. Since a node reports
+// without a leader too, it then tries each address by itself. The attempts share the timeout.
+func (c *healthCommand) connect(s *session.Session) (*remote.Client, error) {
+	addrs := handshake.Split(c.Server)
+	if len(addrs) < 2 {
+		return s.ConnectWeensyDB(c.Target, "health")
+	}
+	share := c.Timeout / time.Duration(1+len(addrs))
+	conn, listErr := s.ConnectWeensyDB(session.Target{Server: c.Server, Timeout: share}, "health")
+	err := listErr
+	for i := 0; i < len(addrs) && exit.Code(err) == exit.CodeUnreachable; i++ {
+		conn, err = s.ConnectWeensyDB(session.Target{Server: addrs[i], Timeout: share}, "health")
+	}
+	if exit.Code(err) == exit.CodeUnreachable {
+		return nil, listErr
+	} else if err != nil {
+		return nil, err
+	}
+	conn.Timeout = c.Timeout
+	return conn, nil
 }
 
 type condition health.Condition

@@ -52,7 +52,7 @@ func (s Security) start(socket net.Conn, addr string, timeout time.Duration) (ne
 }
 
 // whyClosed lists the reasons, other than TLS, for which a server closes a new connection without a reply.
-const whyClosed = "the server may be stopping or out of connections, or its --allow may exclude this machine"
+const whyClosed = "the server may be stopping or out of connections, its --allow may exclude this machine, or a proxy may have no ready node"
 
 // Explain adds advice and an exit code to an error at the start of a connection. It returns
 // nil if the error is not about TLS or the login.

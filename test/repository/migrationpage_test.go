@@ -18,29 +18,32 @@ const migrationPage = "docs/migration.md"
 type clientLibrary struct {
 	debianPackage string
 	probe         []string // succeeds if the library is installed; its first word runs a program
-	start         string   // of the example
-	rest          string   // what makes the example a program that stores and prints "hello"
+	starts        []string // of its examples
+	rest          string   // what makes the examples a program that stores and prints "hello"
 }
 
 var clientLibraries = []clientLibrary{
-	{"php-memcached", []string{"php", "--ri", "memcached"}, "<?php", ""},
-	{"python3-pymemcache", []string{"/usr/bin/python3", "-c", "import pymemcache"}, "from pymemcache", ""},
-	{"ruby-dalli", []string{"ruby", "-rdalli", "-e", ""}, `require "dalli"`, ""},
-	{"python3-django", []string{"/usr/bin/python3", "-c", "import django, pymemcache"}, "CACHES", djangoProgram},
+	{"php-memcached", []string{"php", "--ri", "memcached"}, []string{"<?php"}, ""},
+	{"python3-pymemcache", []string{"/usr/bin/python3", "-c", "import pymemcache"}, []string{"from pymemcache"}, ""},
+	{"ruby-dalli", []string{"ruby", "-rdalli", "-e", ""}, []string{`require "dalli"`}, ""},
+	{"python3-django", []string{"/usr/bin/python3", "-c", "import django, pymemcache"}, []string{"CACHES", "from django"}, djangoProgram},
 }
 
-// djangoProgram also checks that a request after a connection error reaches the server.
+// djangoProgram also checks that a connection error is not taken for a missing session, neither
+// by the request that gets it nor by the next.
 const djangoProgram = `
 from django.conf import settings
-settings.configure(CACHES=CACHES)
-from django.core.cache import cache
-cache.set("greeting", "hello")
-for client in cache._cache.clients.values():
+settings.configure(CACHES=CACHES, SECRET_KEY="test")
+session = SessionStore()
+session["greeting"] = "hello"
+session.save()
+assert SessionStore("nosuchsession").load() == {}
+for client in session._cache._cache.clients.values():
     client.sock.close()
 try:
-    print("no error:", cache.get("greeting"))
+    print("no error:", SessionStore(session.session_key).load())
 except OSError:
-    print(cache.get("greeting"))
+    print(SessionStore(session.session_key)["greeting"])
 `
 
 func (l clientLibrary) need(t *testing.T) {
@@ -51,11 +54,15 @@ func (l clientLibrary) need(t *testing.T) {
 
 func (l clientLibrary) program(t *testing.T) string {
 	blocks := blocksOf(section(string(mustRead(repository, migrationPage)), "Clients"))
-	i := slices.IndexFunc(blocks, func(b block) bool { return strings.HasPrefix(b.lines[0], l.start) })
-	if i < 0 {
-		t.Fatalf("%s has no example for %s", migrationPage, l.debianPackage)
+	var lines []string
+	for _, start := range l.starts {
+		i := slices.IndexFunc(blocks, func(b block) bool { return strings.HasPrefix(b.lines[0], start) })
+		if i < 0 {
+			t.Fatalf("%s has no example that starts with %s", migrationPage, start)
+		}
+		lines = append(lines, blocks[i].lines...)
 	}
-	return strings.Join(blocks[i].lines, "\n") + l.rest
+	return strings.Join(lines, "\n") + l.rest
 }
 
 // inlineCommands returns the n commands in the sentences of a section of the page.
@@ -114,7 +121,7 @@ func TestMigrationProcedure(t *testing.T) {
 			t.Fatalf("%s: %v", command, err)
 		}
 	}
-	cutOver, rollback := inlineCommands(t, "Cut-over", 3), inlineCommands(t, "Rollback", 1)
+	cutOver, rollback := inlineCommands(t, "Cut-over", 3), inlineCommands(t, "Rollback", 3)
 	memcached := "memcached -u root -l 127.0.0.1 -p " + p.ports["11211"]
 
 	stopMemcached := start(old, memcached)

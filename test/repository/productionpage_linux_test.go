@@ -70,8 +70,9 @@ func migrate(s *site) {
 		s.run("app", library.probe[0]+" program", "hello")
 	}
 
-	s.run("ops", "weensydb export items && scp items app.example.com:items", "...")
+	rollback := inlineCommands(s.t, "Rollback", 3)
+	s.run("ops", rollback[1]+" && scp items.json app.example.com:", "...")
 	s.run("app", "weensydb delete session"+old, "DELETED")
-	s.run("app", "weensydb import items"+old, "...")
+	s.run("app", rollback[2], "...")
 	s.run("app", "weensydb get session"+old, "ann")
 }

@@ -25,7 +25,7 @@ const (
 	podNetwork = "192.0.2." // .1 is the bridge
 )
 
-// An apiServer is a real kube-apiserver with its etcd. No controller or kubelet runs.
+// An apiServer is a real kube-apiserver with its etcd and the StatefulSet controller. No kubelet runs.
 type apiServer struct {
 	client            *http.Client
 	token, kubeconfig string
@@ -63,14 +63,17 @@ func startAPIServer(t *testing.T) *apiServer {
 		client: &http.Client{Transport: &http.Transport{TLSClientConfig: ca.Client()}, Timeout: testutil.Timeout},
 		token:  rand.Text(), kubeconfig: filepath.Join(sh.dir, "kubeconfig"),
 	}
-	must(t, os.WriteFile(filepath.Join(sh.dir, "tokens"), []byte(a.token+",test,test,system:masters\n"), 0o600))
-	must(t, os.WriteFile(a.kubeconfig, fmt.Appendf(nil, `
+	tokens := fmt.Sprintf("%s,test,test,system:masters\ncontroller-%[1]s,controller,controller\ninstaller-%[1]s,installer,installer\n", a.token)
+	must(t, os.WriteFile(filepath.Join(sh.dir, "tokens"), []byte(tokens), 0o600))
+	const kubeconfig = `
 clusters: [{name: test, cluster: {server: %q, certificate-authority: %q}}]
 users: [{name: test, user: {token: %q}}]
 contexts: [{name: test, context: {cluster: test, user: test}}]
-current-context: test`, apiURL, ca.CertFile, a.token), 0o600))
+current-context: test`
+	must(t, os.WriteFile(a.kubeconfig, fmt.Appendf(nil, kubeconfig, apiURL, ca.CertFile, a.token), 0o600))
+	must(t, os.WriteFile(a.kubeconfig+"-controller", fmt.Appendf(nil, kubeconfig, apiURL, ca.CertFile, "controller-"+a.token), 0o600))
 
-	etcd := sh.command("etcd", "--data-dir=etcd", "--listen-client-urls=http://127.0.0.1:2379", "--advertise-client-urls=http://127.0.0.1:2379")
+	etcd := sh.command("etcd", "--data-dir=etcd", "--unsafe-no-fsync", "--listen-client-urls=http://127.0.0.1:2379", "--advertise-client-urls=http://127.0.0.1:2379")
 	_, err := startLogged(t, "etcd", etcd)
 	must(t, err)
 	a.pid = etcd.Process.Pid
@@ -88,6 +91,16 @@ current-context: test`, apiURL, ca.CertFile, a.token), 0o600))
 		}
 	}
 
+	// The controller sees all namespaces, but acts only in those that grant it a role.
+	a.addRole(t, "observer", `{"apiGroups": ["*"], "resources": ["*"], "verbs": ["get", "list", "watch"]}`)
+	a.addRole(t, "no-pods", `{"apiGroups": ["apps", "policy", "batch", "networking.k8s.io"], "resources": ["*"], "verbs": ["*"]},
+		{"apiGroups": [""], "resources": ["secrets", "services"], "verbs": ["*"]}`)
+	_, err = a.call("POST", rbac+"/clusterrolebindings", roleBinding("controller", "observer"))
+	must(t, err)
+	_, err = startLogged(t, "kube-controller-manager", sh.command("kube-controller-manager", "--kubeconfig="+a.kubeconfig+"-controller",
+		"--controllers=statefulset", "--secure-port=0", "--leader-elect=false", "--kube-api-qps=1000", "--kube-api-burst=1000"))
+	must(t, err)
+
 	// Stand-ins for the definitions of the Prometheus Operator, which accept any fields.
 	for _, kind := range []string{"PodMonitor", "PrometheusRule"} {
 		plural := strings.ToLower(kind) + "s"
@@ -100,6 +113,22 @@ current-context: test`, apiURL, ca.CertFile, a.token), 0o600))
 		testutil.Retry(t, func() error { _, err := a.call("GET", "/apis/monitoring.coreos.com/v1/"+plural, ""); return err })
 	}
 	return a
+}
+
+const rbac = "/apis/rbac.authorization.k8s.io/v1"
+
+func (a *apiServer) addRole(t *testing.T, name, rules string) {
+	_, err := a.call("POST", rbac+"/clusterroles", fmt.Sprintf(`{"metadata": {"name": %q}, "rules": [%s]}`, name, rules))
+	must(t, err)
+}
+
+func roleBinding(user, role string) string {
+	return fmt.Sprintf(`{"metadata": {"name": %q}, "subjects": [{"kind": "User", "name": %[1]q}], "roleRef": {"kind": "ClusterRole", "name": %q}}`, user, role)
+}
+
+func (n *namespace) grant(user, role string) {
+	_, err := n.api.call("POST", rbac+"/namespaces/"+n.name+"/rolebindings", roleBinding(user, role))
+	must(n.T, err)
 }
 
 func (a *apiServer) call(method, path, body string) ([]byte, error) {
@@ -137,12 +166,15 @@ type namespace struct {
 	helm  shell
 	disk  string          // holds the volumes of the claims that no pod has mounted
 	pods  map[string]*pod // that exist
+
+	chart  string // the directory that helm installs
+	domain string // of the Kubernetes cluster
 }
 
 func newNamespace(t *testing.T, a *apiServer, im *image, name string) *namespace {
 	_, err := a.call("POST", "/api/v1/namespaces", fmt.Sprintf(`{"metadata": {"name": %q, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}`, name))
 	must(t, err)
-	return &namespace{t, a, im, name, helmShell(t, a.kubeconfig), t.TempDir(), map[string]*pod{}}
+	return &namespace{t, a, im, name, helmShell(t, a.kubeconfig), t.TempDir(), map[string]*pod{}, "chart", "cluster.local"}
 }
 
 // call sends a request for a resource such as secrets/NAME.
@@ -178,17 +210,20 @@ func (n *namespace) secret(name string) map[string][]byte {
 }
 
 // try runs helm install or helm upgrade with values in the syntax of --set.
-func (n *namespace) try(verb, values string) (string, error) {
-	out, err := n.helm.command("helm", verb, "db", "chart", "--namespace", n.name, "--set", values).CombinedOutput()
+func (n *namespace) try(verb, values string, flags ...string) (string, error) {
+	args := append([]string{verb, "db", n.chart, "--namespace", n.name, "--set", values}, flags...)
+	out, err := n.helm.command("helm", args...).CombinedOutput()
 	return string(out), err
 }
 
-// apply is try for values that must be accepted without a warning.
-func (n *namespace) apply(verb, values string) {
+// apply is try for values that must be accepted without a warning. It returns the notes.
+func (n *namespace) apply(verb, values string, flags ...string) string {
 	n.Helper()
-	if out, err := n.try(verb, values); err != nil || !strings.HasPrefix(out, "NAME: db") && !strings.HasPrefix(out, `Release "db" has been upgraded`) {
+	out, err := n.try(verb, values, flags...)
+	if err != nil || !strings.HasPrefix(out, "NAME: db") && !strings.HasPrefix(out, `Release "db" has been upgraded`) {
 		n.Fatalf("helm %s %s: %v\n%s", verb, values, err, out)
 	}
+	return out
 }
 
 func (n *namespace) expectRefusal(verb, values, want string) {

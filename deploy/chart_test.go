@@ -23,7 +23,21 @@ func helmShell(t *testing.T, kubeconfig string) shell {
 	return shell{".", []string{"KUBECONFIG=" + kubeconfig, "KUBECACHEDIR=" + home, "HELM_CACHE_HOME=" + home, "HELM_CONFIG_HOME=" + home, "HELM_DATA_HOME=" + home}}
 }
 
+// render runs helm template for a release named db, with values in YAML.
+func (s shell) render(t *testing.T, chart, values string, flags ...string) (string, error) {
+	args := append([]string{"template", "db", chart, "-f", testutil.TempFile(t, values)}, flags...)
+	out, err := s.command("helm", args...).CombinedOutput()
+	return string(out), err
+}
+
+func manualPage(t *testing.T) string {
+	text, err := os.ReadFile("../docs/kubernetes.md")
+	must(t, err)
+	return string(text)
+}
+
 func TestChartFiles(t *testing.T) {
+	t.Parallel()
 	read := func(name string) string {
 		text, err := os.ReadFile(name)
 		must(t, err)
@@ -38,7 +52,7 @@ func TestChartFiles(t *testing.T) {
 	}
 	sh := helmShell(t, os.DevNull)
 	sh.run(t, "helm lint --strict chart")
-	examples := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(read("../docs/kubernetes.md"), -1)
+	examples := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(manualPage(t), -1)
 	for _, example := range examples {
 		sh.run(t, `printf %s "$1" | helm template db chart -f -`, example[1])
 	}
@@ -48,6 +62,7 @@ func TestChartFiles(t *testing.T) {
 }
 
 func TestChartEnablesLeaseReadsInEveryShard(t *testing.T) {
+	t.Parallel()
 	out, err := helmShell(t, os.DevNull).command("helm", "template", "db", "chart", "--set", "mode=cluster,shards=2,settings.lease-reads=true").CombinedOutput()
 	if n := strings.Count(string(out), "- --lease-reads=true\n"); err != nil || n != 2 {
 		t.Errorf("%d StatefulSets have the flag, want 2: %v", n, err)
@@ -55,6 +70,7 @@ func TestChartEnablesLeaseReadsInEveryShard(t *testing.T) {
 }
 
 func TestChartPassesTheEvictionPolicy(t *testing.T) {
+	t.Parallel()
 	sh := helmShell(t, os.DevNull)
 	for values, want := range map[string]int{
 		"mode=single":           1,
@@ -68,7 +84,23 @@ func TestChartPassesTheEvictionPolicy(t *testing.T) {
 	}
 }
 
+func TestChartAcceptsSufficientMemory(t *testing.T) {
+	t.Parallel()
+	sh := helmShell(t, os.DevNull)
+	for _, values := range []string{
+		"{mode: cluster, settings: {memory: 768M}}",
+		"{mode: cache, settings: {memory: 960M}}",
+		"{mode: cluster, resources: {requests: null, limits: {memory: 128Mi}}}",
+		"{mode: cache, resources: {requests: null, limits: {memory: 32Mi}}}",
+		"resources: {requests: {cpu: 0.5, memory: 1e9}, limits: {cpu: 500m, memory: 1073741824}}",
+		`resources: {requests: {memory: +.5Gi}, limits: {memory: "1E9"}}`,
+	} {
+		sh.wantRendered(t, "chart", values, nil)
+	}
+}
+
 func TestChartRejectsBadValues(t *testing.T) {
+	t.Parallel()
 	sh := helmShell(t, os.DevNull)
 	for values, want := range map[string]string{
 		"mode: replicated":                                 "'cache', 'single', 'cluster'",
@@ -108,9 +140,31 @@ func TestChartRejectsBadValues(t *testing.T) {
 		"backup: {enabled: true}":                          "backup.claim must name",
 		"backup: {claim: a, restore: ../b}":                "/backup/restore",
 		"{mode: cache, backup: {enabled: true, claim: a}}": "a cache has no backups",
+
+		"auth: {users: {app: {prefixes: []}}}":           "/auth/users/app/prefixes",
+		"auth: {users: {app: {prefixes: null}}}":         "/auth/users/app/prefixes",
+		`auth: {users: {app: {prefixes: ["*"]}}}`:        "/auth/users/app/prefixes/0",
+		`auth: {users: {app: {prefixes: ["\u00a0"]}}}`:   "/auth/users/app/prefixes/0",
+		"commonLabels: {app.kubernetes.io/instance: a}":  "must not set",
+		"extraEnv: [{name: WEENSYDB_MEMORY, value: 9G}]": "use settings",
+		"extraVolumes: [{name: data, emptyDir: {}}]":     "reserved",
+		"{mode: cluster, requireExistingSecrets: true}":  "auth.existingSecret, clusterKey.existingSecret, tls.existingSecret",
+		"cache: {warmRestart: true}":                     "need mode cache",
+		"{mode: cache, cache: {ssdSize: 10G}}":           "storage.size must be at least",
+
+		"settings: {memory: 3G}":                              "needs 3520Mi",
+		"{mode: cluster, settings: {memory: 800M}}":           "needs 1028Mi",
+		"{mode: cache, settings: {memory: 961M}}":             "needs 1025Mi",
+		"settings: {memory: 768M, max-item-size: 32M}":        "needs 1056Mi",
+		"settings: {max-item-size: 65M}":                      "an eighth",
+		"resources: {requests: null, limits: {memory: 512m}}": "raise the limit",
+		"resources: {limits: {memory: 1G}}":                   "requests.memory (1Gi) must not exceed",
+		"resources: {limits: {cpu: 0.4}}":                     "requests.cpu (500m) must not exceed",
+		"resources: {limits: {memory: 4GB}}":                  "not a Kubernetes quantity",
+
+		"backup: {enabled: true, claim: a, resources: {requests: null, limits: {memory: 4Mi}}}": "at least 16Mi",
 	} {
-		file := testutil.TempFile(t, values)
-		if out, err := sh.command("helm", "template", "db", "chart", "-f", file).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
+		if out, err := sh.render(t, "chart", values); err == nil || !strings.Contains(out, want) {
 			t.Errorf("%s: %v, want %q in:\n%.500s", values, err, want, out)
 		}
 	}

@@ -26,12 +26,13 @@ const isolated = "TEST_ISOLATED"
 // itself again in new namespaces, from which it can reach nothing, and in which nothing outlives it.
 func TestKubernetes(t *testing.T) {
 	if os.Getenv(isolated) == "" {
-		testutil.NeedTools(t, "helm", "kube-apiserver", "etcd", "ip")
+		t.Parallel()
+		testutil.NeedTools(t, "helm", "kube-apiserver", "kube-controller-manager", "etcd", "ip", "git", "tar")
 		if os.Geteuid() != 0 {
 			testutil.Lacks(t, "root, for chroot and network namespaces")
 		}
 		_, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
-		cmd := exec.Command(os.Args[0], "-test.v", "-test.timeout=10m", "-test.parallel=4", "-test.run=^TestKubernetes$/"+subtests)
+		cmd := exec.Command(os.Args[0], "-test.v", "-test.timeout=10m", "-test.parallel=12", "-test.run=^TestKubernetes$/"+subtests)
 		cmd.Env = append(os.Environ(), isolated+"=1")
 		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWPID}
 		out, err := cmd.CombinedOutput()
@@ -41,7 +42,15 @@ func TestKubernetes(t *testing.T) {
 	}
 	syscall.Umask(0o022)
 	im, api := buildImage(t, shell{dir: ".."}), startAPIServer(t)
-	for name, test := range map[string]func(*namespace){"cache": testCaches, "single": testSingleNode, "cluster": testCluster, "shards": testShards} {
+	t.Run("settings", func(t *testing.T) {
+		t.Parallel()
+		compareSettings(t, im)
+	})
+	for name, test := range map[string]func(*namespace){
+		"cache": testCaches, "cache-volume": testCacheVolume, "single": testSingleNode, "cluster": testCluster, "shards": testShards,
+		"rollout": testRollout, "rollout-large": testLargeRollout, "rollout-old": testOldRollout(true), "rollout-old-client-side": testOldRollout(false),
+		"in-place": testInPlace, "conventions": testConventions, "assigned-user": testAssignedUser,
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(newNamespace(t, api, im, name))
@@ -59,7 +68,7 @@ func (p *pod) expect(user, args, want string) {
 	if user != "" {
 		ca := filepath.Join(n.TempDir(), "ca.crt")
 		must(n.T, os.WriteFile(ca, n.secret("db-weensydb-tls")["ca.crt"], 0o600))
-		cmd.Args = append(cmd.Args, "--user", user, "--tls-ca", ca, "--tls-server-name", fmt.Sprintf("%s.%s.%s.svc.cluster.local", p.name, p.subdomain, n.name))
+		cmd.Args = append(cmd.Args, "--user", user, "--tls-ca", ca, "--tls-server-name", fmt.Sprintf("%s.%s.%s.svc.%s", p.name, p.subdomain, n.name, n.domain))
 		cmd.Env = []string{"WEENSYDB_PASSWORD=" + string(n.secret("db-weensydb-auth")[user+".password"])}
 	}
 	if out, _ := cmd.CombinedOutput(); !strings.Contains(string(out), want) {
@@ -192,7 +201,6 @@ func testSingleNode(n *namespace) {
 		}
 	}
 	n.expectRefusal("upgrade", "mode=cluster", "mode cannot change")
-	n.checkRestore(values, "durable")
 }
 
 // checkMonitoring scrapes p as the PodMonitor says.
@@ -248,10 +256,8 @@ func (n *namespace) checkRestore(values, want string) {
 	n.expectRefusal("upgrade", restoring, "would stop the running servers")
 
 	secrets := n.generatedSecrets()
-	for _, p := range n.pods {
-		p.delete()
-		must(n.T, os.RemoveAll(filepath.Join(n.disk, "data-"+p.name)))
-	}
+	n.killAll()
+	n.helm.run(n.T, `rm -r "$1"/data-*`, n.disk)
 	n.helm.run(n.T, "helm uninstall db --namespace $1", n.name)
 	n.send("POST", "persistentvolumeclaims", `{"metadata": {"name": "data-db-weensydb-0"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}`)
 	n.expectRefusal("install", restoring, "needs empty volumes")

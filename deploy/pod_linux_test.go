@@ -87,6 +87,9 @@ type pod struct {
 	log                       string
 }
 
+// assignedID is the user and the fsGroup of a pod that names none. As on OpenShift, its primary group is 0.
+const assignedID = 1000680000
+
 // createPod has the API server admit a pod, and gives it its volumes and a new IP address.
 // claims are the names of the volumeClaimTemplates of its StatefulSet.
 func (n *namespace) createPod(name, subdomain string, template podTemplate, claims ...string) *pod {
@@ -101,6 +104,9 @@ func (n *namespace) createPod(name, subdomain string, template podTemplate, clai
 	var admitted struct{ Spec podSpec }
 	must(n.T, json.Unmarshal(n.send("POST", "pods?dryRun=All", fmt.Sprintf(`{"metadata": {"name": %q}, "spec": %s}`, name, spec)), &admitted))
 
+	if user := &admitted.Spec.SecurityContext; user.RunAsUser == 0 {
+		user.RunAsUser, user.FSGroup = assignedID, assignedID
+	}
 	host := 1 + n.api.addresses.Add(1)
 	p := &pod{
 		podSpec: admitted.Spec, n: n, name: name, subdomain: subdomain, ip: fmt.Sprint(podNetwork, host), root: n.TempDir(),
@@ -154,7 +160,7 @@ func (p *pod) mount() {
 	for dir, v := range p.claims {
 		stored := filepath.Join(p.n.disk, v.PersistentVolumeClaim.ClaimName)
 		must(p.n.T, os.MkdirAll(filepath.Join(stored, "lost+found"), 0o700))
-		must(p.n.T, os.Chown(stored, 0, int(p.SecurityContext.FSGroup)))
+		p.n.helm.run(p.n.T, `chgrp -R "$1" "$2"; chmod -R g+rwX "$2"`, fmt.Sprint(p.SecurityContext.FSGroup), stored)
 		must(p.n.T, os.Chmod(stored, 0o775|fs.ModeSetgid))
 		must(p.n.T, os.Rename(stored, dir))
 	}
@@ -213,7 +219,7 @@ func (n *namespace) publishNames() {
 			if s.Spec.ClusterIP != "None" {
 				hosts = fmt.Appendf(hosts, "%s %s.%s.svc\n", p.ip, s.Metadata.Name, n.name)
 			} else if s.Spec.PublishNotReadyAddresses && s.Metadata.Name == p.subdomain {
-				hosts = fmt.Appendf(hosts, "%s %s.%s.%s.svc.cluster.local\n", p.ip, p.name, p.subdomain, n.name)
+				hosts = fmt.Appendf(hosts, "%s %s.%s.%s.svc.%s\n", p.ip, p.name, p.subdomain, n.name, n.domain)
 			}
 		}
 	}
@@ -284,7 +290,17 @@ type statefulSet struct {
 func (n *namespace) startServers() []*pod { return n.startSet("db-weensydb") }
 
 // startSet starts the missing pods of a StatefulSet, and returns all of its pods once they are ready.
-func (n *namespace) startSet(setName string) (pods []*pod) {
+func (n *namespace) startSet(setName string) []*pod {
+	n.Helper()
+	pods := n.launchSet(setName)
+	for _, p := range pods {
+		testutil.Retry(n.T, p.ready)
+	}
+	return pods
+}
+
+// launchSet is startSet without the wait for readiness.
+func (n *namespace) launchSet(setName string) (pods []*pod) {
 	n.Helper()
 	for i := range get[statefulSet](n, "statefulsets/"+setName).Spec.Replicas {
 		name := fmt.Sprint(setName, "-", i)
@@ -307,9 +323,6 @@ func (n *namespace) startSet(setName string) (pods []*pod) {
 			p.do(func() (err error) { p.log, err = startLogged(n.T, p.name, p.server); return err })
 			testutil.Retry(n.T, p.live) // in a cluster, before there is a quorum
 		}
-	}
-	for _, p := range pods {
-		testutil.Retry(n.T, p.ready)
 	}
 	return pods
 }
@@ -341,6 +354,16 @@ func (p *pod) delete() {
 		must(p.n.T, os.Rename(dir, filepath.Join(p.n.disk, v.PersistentVolumeClaim.ClaimName)))
 	}
 	delete(p.n.pods, p.name)
+}
+
+// killAll deletes all pods. Asked to stop, the last leader would wait in vain for a successor.
+func (n *namespace) killAll() {
+	for _, p := range n.pods {
+		p.server.Process.Kill()
+		p.server.Wait()
+		p.server = nil
+		p.delete()
+	}
 }
 
 func (p *pod) logged(text string) bool {

@@ -9,9 +9,9 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// testShards grows a cluster to two shards and shrinks it again, as the manual says.
+// testShards grows a cluster to two shards, moves it to another domain and shrinks it again, as the manual says.
 func testShards(n *namespace) {
-	const values = "mode=cluster,shutdown.delaySeconds=0"
+	values := "mode=cluster,shutdown.delaySeconds=0"
 	n.apply("install", values)
 	first := n.startServers()[0]
 	first.waitForVoters(3)
@@ -36,6 +36,20 @@ func testShards(n *namespace) {
 	added[2].expect("app", "get k0", "kept")
 	n.checkSeparation("db-weensydb", first, added[0])
 	n.checkSeparation("db-weensydb-shard1", added[0], first)
+
+	n.killAll()
+	n.domain = "example.test"
+	values += ",clusterDomain=" + n.domain
+	ca := string(n.secret("db-weensydb-tls")["ca.crt"])
+	if n.apply("upgrade", values+",shards=2"); string(n.secret("db-weensydb-tls")["ca.crt"]) != ca {
+		n.Error("the certificate for the new domain has another CA")
+	}
+	n.launchSet("db-weensydb-shard1")
+	first = n.startServers()[0]
+	moved := n.startSet("db-weensydb-shard1")[0]
+	for i := range 8 {
+		moved.expect("app", fmt.Sprint("get k", i), "kept")
+	}
 
 	n.expectRefusal("upgrade", values, "cluster shard remove 1")
 	first.exec(first.Containers[0], "cluster", "shard", "remove", "1")

@@ -68,3 +68,41 @@ func TestMovedShardMeetsThroughAnyNode(t *testing.T) {
 		})
 	})
 }
+
+// All pods of the Helm chart get new names at once if their namespace changes, and know only those of shard 0.
+func TestAllShardsMoveAtOnce(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		const shards = 4 // their nodes exceed the referrals of one answer
+		c.StartSharded(shards, 3)
+		f, members := &fleet{Cluster: c, t: t}, slices.Clone(c.Members)
+		var keys []string
+		for id := range shards {
+			keys = append(keys, c.KeyOn(id, "k"))
+			set(t, dialMember(t, c.Leader()), keys[id], "v")
+		}
+
+		stopAll(members)
+		for _, m := range members {
+			m.MoveTo(f.Net.NewHost())
+		}
+		seeds := []string{members[0].Peer, members[1].Peer, members[2].Peer}
+		for _, m := range members {
+			m.Join, m.Bootstrap = seeds, 3
+		}
+		f.start(members[3:]...) // while none of their seeds answers
+		f.start(members[:3]...)
+		c.AwaitBalance()
+		for _, m := range members {
+			for _, key := range keys {
+				wantValue(t, dialMember(t, m), key, "v")
+			}
+		}
+
+		duplicate := c.Add()
+		stopAll(members[3:4])
+		duplicate.CopyDisk(members[3])
+		f.start(members[3])
+		duplicate.Shard, duplicate.Join, duplicate.Bootstrap = 1, seeds, 3
+		wantRefusal(t, duplicate.TryStart(c.Key), "is already running at "+members[3].Peer)
+	})
+}

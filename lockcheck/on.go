@@ -3,7 +3,6 @@
 package lockcheck
 
 import (
-	"bytes"
 	"fmt"
 	"math"
 	"runtime"
@@ -17,7 +16,7 @@ const Enabled = true
 type Mutex struct {
 	mutex  sync.Mutex
 	rank   rank
-	holder string // goroutine
+	holder uint64 // goroutine
 }
 
 // SetRank gives m its rank, from Outermost up, before it is used.
@@ -109,12 +108,12 @@ func (h holding) String() string {
 
 var (
 	mu   sync.Mutex               // guards held
-	held = map[string][]holding{} // by goroutine, in the order taken
+	held = map[uint64][]holding{} // by goroutine, in the order taken
 )
 
 // take notes that this goroutine, whose number it returns, is about to hold a
 // lock, if it may take it.
-func take(lock any, r rank) (id string) {
+func take(lock any, r rank) (id uint64) {
 	const callerOfLock = 3
 	h := holding{lock: lock, rank: r}
 	runtime.Callers(callerOfLock, h.by[:])
@@ -129,7 +128,7 @@ func take(lock any, r rank) (id string) {
 }
 
 // drop notes that a goroutine does not hold a lock any more.
-func drop(lock any, id string) {
+func drop(lock any, id uint64) {
 	mu.Lock()
 	defer mu.Unlock()
 	locks := held[id]
@@ -149,7 +148,7 @@ func drop(lock any, id string) {
 
 // last returns the lock that a goroutine took last of those that it holds: the
 // one with the highest rank.
-func last(id string) (h holding, ok bool) {
+func last(id uint64) (h holding, ok bool) {
 	mu.Lock()
 	defer mu.Unlock()
 	locks := held[id]
@@ -157,13 +156,4 @@ func last(id string) (h holding, ok bool) {
 		return h, false
 	}
 	return locks[len(locks)-1], true
-}
-
-// goroutine returns the number of this goroutine, as its stack trace has it: some
-// microseconds, which are nearly all that the checks cost.
-func goroutine() string {
-	var buf [40]byte
-	b := buf[len("goroutine "):runtime.Stack(buf[:], false)]
-	number, _, _ := bytes.Cut(b, []byte(" "))
-	return string(number)
 }

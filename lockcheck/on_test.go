@@ -106,3 +106,12 @@ func TestEachGoroutine(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestGoroutineNumber(t *testing.T) {
+	if descriptor() != nil && numberOffset < 0 {
+		t.Error("the descriptor's number was not found, so every check is slow")
+	}
+	if got, want := goroutine(), numberInTrace(); got != want {
+		t.Errorf("got %d, want %d", got, want)
+	}
+}

@@ -140,12 +140,32 @@ func TestLeaderCrashesWhileTheClusterShrinks(t *testing.T) {
 
 func (n *node) readFirst() *op { return onItems(n.step(store.Get, 0)) }
 
+// catchingSeeds has the first seed that exposes each of the rarest mutants. The search with the default
+// seed starts there. An outdated entry only costs time; go test -v prints the new seed.
+var catchingSeeds = map[string]uint64{
+	"TestLeaseReadMutants/unlogged_expiry": 407,
+	"TestMutants/rule_4":                   194,
+	"TestMutants/rule_11":                  145,
+	"TestRoutingMutants/flaw_2":            105,
+	"TestRoutingMutants/flaw_3":            509,
+	"TestRoutingMutants/flaw_6":            607,
+	"TestRoutingMutants/flaw_7":            281,
+	"TestRoutingMutants/flaw_8":            596,
+	"TestRoutingMutants/flaw_10":           75,
+	"TestRoutingMutants/flaw_11":           64,
+}
+
 // wantCaught wants some run to violate the invariant c.only.
 func wantCaught(t *testing.T, c Config) {
+	first := *seed
+	name := strings.Join(strings.Split(t.Name(), "/")[:2], "/") // without the invariant
+	if known, ok := catchingSeeds[name]; ok && first == 1 {
+		first = known
+	}
 	w := sim.NewWorld(Scenario(c))
 	for run := range uint64(2000) {
-		if f := w.Run(*seed + run); f != nil && f.Invariant == c.only {
-			t.Logf("run %d: %s", run+1, f.Reason)
+		if f := w.Run(first + run); f != nil && f.Invariant == c.only {
+			t.Logf("seed %d: %s", first+run, f.Reason)
 			return
 		}
 	}

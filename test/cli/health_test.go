@@ -72,10 +72,12 @@ func TestHealthOfAListWithoutAQuorum(t *testing.T) {
 	c := clustertest.Start(t, 3, nil)
 	c.Members[0].Stop()
 	c.Members[1].Stop()
-	testutil.Eventually(t, "the last node reports that it has no leader", func() bool {
-		o := clitest.Invoke(t, "", "health", "--json", "--timeout=1s", "--server", c.MemcacheAddrs())
+	reportsNoLeader := func(servers string) bool {
+		o := clitest.Invoke(t, "", "health", "--json", "--timeout=2s", "--server", servers)
 		return strings.Contains(o.Stdout, `"no_leader"`)
-	})
+	}
+	testutil.Eventually(t, "the last node has no leader", func() bool { return reportsNoLeader(c.Members[2].Config.Memcache[0]) })
+	testutil.Eventually(t, "the list leads to that node", func() bool { return reportsNoLeader(c.MemcacheAddrs()) })
 }
 
 // TestDebianConfiguration moves the listeners to free ports. The tests of the package check their addresses.

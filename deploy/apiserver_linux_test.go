@@ -56,7 +56,7 @@ func startLogged(t *testing.T, name string, cmd *exec.Cmd) (string, error) {
 }
 
 func startAPIServer(t *testing.T) *apiServer {
-	sh, ca := newShell(t), certs.NewCA(t)
+	sh, ca := newShell(t).with("GOGC=400"), certs.NewCA(t)
 	sh.run(t, "ip link set lo up; ip link add pods type bridge; ip addr add $1/24 dev pods; ip link set pods up", podNetwork+"1")
 	pair := ca.Issue("kube-apiserver")
 	a := &apiServer{
@@ -78,7 +78,7 @@ current-context: test`
 	must(t, err)
 	a.pid = etcd.Process.Pid
 	_, err = startLogged(t, "kube-apiserver", sh.command("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379",
-		"--bind-address=127.0.0.1", "--advertise-address="+podNetwork+"1", "--service-cluster-ip-range=198.51.100.0/24",
+		"--enable-priority-and-fairness=false", "--bind-address=127.0.0.1", "--advertise-address="+podNetwork+"1", "--service-cluster-ip-range=198.51.100.0/24",
 		"--tls-cert-file="+pair.CertFile, "--tls-private-key-file="+pair.KeyFile, "--token-auth-file=tokens", "--authorization-mode=RBAC",
 		"--service-account-issuer=test", "--service-account-key-file="+pair.CertFile, "--service-account-signing-key-file="+pair.KeyFile,
 		"--disable-admission-plugins=ServiceAccount,StorageObjectInUseProtection")) // they need controllers
@@ -211,7 +211,8 @@ func (n *namespace) secret(name string) map[string][]byte {
 
 // try runs helm install or helm upgrade with values in the syntax of --set.
 func (n *namespace) try(verb, values string, flags ...string) (string, error) {
-	args := append([]string{verb, "db", n.chart, "--namespace", n.name, "--set", values}, flags...)
+	// The API server validates the objects anyway, and Helm would download the whole schema each time.
+	args := append([]string{verb, "db", n.chart, "--namespace", n.name, "--set", values, "--disable-openapi-validation"}, flags...)
 	out, err := n.helm.command("helm", args...).CombinedOutput()
 	return string(out), err
 }

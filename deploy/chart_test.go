@@ -20,7 +20,7 @@ func helmShell(t *testing.T, kubeconfig string) shell {
 		}
 	}
 	home := t.TempDir()
-	return shell{".", []string{"KUBECONFIG=" + kubeconfig, "KUBECACHEDIR=" + home, "HELM_CACHE_HOME=" + home, "HELM_CONFIG_HOME=" + home, "HELM_DATA_HOME=" + home}}
+	return shell{".", []string{"GOGC=400", "KUBECONFIG=" + kubeconfig, "KUBECACHEDIR=" + home, "HELM_CACHE_HOME=" + home, "HELM_CONFIG_HOME=" + home, "HELM_DATA_HOME=" + home}}
 }
 
 // render runs helm template for a release named db, with values in YAML.
@@ -156,6 +156,7 @@ func TestChartRejectsBadValues(t *testing.T) {
 		"{mode: cluster, settings: {memory: 800M}}":           "needs 1028Mi",
 		"{mode: cache, settings: {memory: 961M}}":             "needs 1025Mi",
 		"settings: {memory: 768M, max-item-size: 32M}":        "needs 1056Mi",
+		"settings: {threads: 20000}":                          "raise the limit",
 		"settings: {max-item-size: 65M}":                      "an eighth",
 		"resources: {requests: null, limits: {memory: 512m}}": "raise the limit",
 		"resources: {limits: {memory: 1G}}":                   "requests.memory (1Gi) must not exceed",

@@ -27,7 +27,7 @@ const isolated = "TEST_ISOLATED"
 func TestKubernetes(t *testing.T) {
 	if os.Getenv(isolated) == "" {
 		t.Parallel()
-		testutil.NeedTools(t, "helm", "kube-apiserver", "kube-controller-manager", "etcd", "ip", "git", "tar")
+		testutil.NeedTools(t, "helm", "kube-apiserver", "kube-controller-manager", "etcd", "ip", "git", "tar", "openssl")
 		if os.Geteuid() != 0 {
 			testutil.Lacks(t, "root, for chroot and network namespaces")
 		}

@@ -38,8 +38,9 @@ func testShards(n *namespace) {
 	n.checkSeparation("db-weensydb-shard1", added[0], first)
 
 	n.killAll()
+	n.send("DELETE", "secrets/db-weensydb-cluster-key", "") // a release in another namespace has a new key
 	n.domain = "example.test"
-	values += ",clusterDomain=" + n.domain
+	values += ",tls.extraNames={db.example.com},clusterDomain=" + n.domain
 	ca := string(n.secret("db-weensydb-tls")["ca.crt"])
 	if n.apply("upgrade", values+",shards=2"); string(n.secret("db-weensydb-tls")["ca.crt"]) != ca {
 		n.Error("the certificate for the new domain has another CA")
@@ -50,6 +51,7 @@ func testShards(n *namespace) {
 	for i := range 8 {
 		moved.expect("app", fmt.Sprint("get k", i), "kept")
 	}
+	n.helm.run(n.T, `printf %s "$1" | openssl x509 -noout -checkhost db.example.com | grep 'does match'`, string(n.secret("db-weensydb-tls")["tls.crt"]))
 
 	n.expectRefusal("upgrade", values, "cluster shard remove 1")
 	first.exec(first.Containers[0], "cluster", "shard", "remove", "1")

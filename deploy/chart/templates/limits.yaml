@@ -45,6 +45,9 @@
 {{- /* The garbage collector also follows the container's limit, so a small server fits in twice its --memory. */}}
 {{- $smallest := mulf (eq .Values.mode "cache" | ternary 16 32) $MiB }}
 {{- $needed := addf $memory (minf $overhead (maxf $memory $smallest)) }}
+{{- /* That includes 64 threads. Each further one takes up to 48 KiB. */}}
+{{- $extraThreads := max 0 (sub (dig "threads" 0 $settings) 64) }}
+{{- $needed = addf $needed (mul $extraThreads 48 1024) }}
 {{- if and $limit (gt $needed $limit) }}
   {{- fail (printf "resources.limits.memory is %v, but a server with a settings.memory of %s needs %s: raise the limit, or lower the setting"
     .Values.resources.limits.memory (include "weensydb.mebibytes" $memory) (include "weensydb.mebibytes" $needed)) }}

@@ -28,7 +28,8 @@ type image struct {
 }
 
 // buildImage runs the Dockerfile's go build in source, and copies the results to an empty directory.
-func buildImage(t *testing.T, source shell) *image {
+// pgo replaces the value of -pgo.
+func buildImage(t *testing.T, source shell, pgo string) *image {
 	text, err := os.ReadFile("Dockerfile")
 	must(t, err)
 	im, out := &image{root: t.TempDir()}, t.TempDir()
@@ -37,7 +38,7 @@ func buildImage(t *testing.T, source shell) *image {
 	if !ok {
 		t.Fatal("no stage is FROM scratch")
 	}
-	source.run(t, strings.ReplaceAll(build[strings.LastIndex(build, "\nRUN ")+5:], "/out/", out+"/"))
+	source.run(t, strings.NewReplacer("/out/", out+"/", profile, pgo).Replace(build[strings.LastIndex(build, "\nRUN ")+5:]))
 	for line := range strings.Lines(final) {
 		instruction, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
 		words := strings.Fields(rest)
@@ -87,7 +88,7 @@ func testImage(t *testing.T, source shell) {
 		t.Skip("chroot needs root")
 	}
 	testutil.NeedTools(t, "ip")
-	im := buildImage(t, source)
+	im := buildImage(t, source, profile)
 	if im.user.Uid == 0 || im.user.Gid == 0 {
 		t.Fatal("the image runs as root")
 	}

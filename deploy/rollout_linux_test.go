@@ -127,10 +127,10 @@ func (r rollout) finish(round string) {
 func testRollout(n *namespace) {
 	const values = "mode=cluster"
 	r := n.rollout("db-weensydb")
+	n.grant("installer", "no-pods")
 	n.apply("install", values)
 	r.startAll()
 	r.settle()
-	n.grant("installer", "no-pods")
 	n.apply("upgrade", values+",podAnnotations.round=healthy", "--kube-token=installer-"+n.api.token)
 	r.finish("healthy")
 
@@ -157,6 +157,9 @@ func testLargeRollout(n *namespace) {
 	first.startAll()
 	n.send("PATCH", "pods/"+first.pod(1), `{"metadata": {"finalizers": ["example.com/slow"]}}`)
 	n.send("DELETE", "pods/"+first.pod(1), "") // it is still ready
+	testutil.Eventually(n.T, "the controller has seen the deletion", func() bool {
+		return get[struct{ Status struct{ UpdatedReplicas int } }](n, "statefulsets/"+first.set).Status.UpdatedReplicas == 2
+	})
 	first.upgrade(values, "grow")
 	first.setReady(first.pod(3), "True")
 	first.setReady(first.pod(4), "True")

@@ -161,7 +161,7 @@ in_modules() {
 install_tools() {
 	local missing=() tool
 	for tool in git:git gcc:build-essential ps:procps memcached:memcached memccapable:libmemcached-tools \
-		strace:strace mkfs.btrfs:btrfs-progs fusermount3:fuse3 redis-server:redis-server chromium:chromium \
+		strace:strace mkfs.btrfs:btrfs-progs fusermount3:fuse3 redis-server:redis-server chromium-headless-shell:chromium-headless-shell \
 		deb-systemd-helper:init-system-helpers php:php-cli ruby:ruby perl:perl openssl:openssl ip:iproute2 \
 		systemd-analyze:systemd curl:curl node:nodejs npm:npm tshark:tshark haproxy:haproxy; do
 		command -v "${tool%:*}" >/dev/null || missing+=("${tool#*:}")

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -34,7 +35,11 @@ type Browser struct{ ctx context.Context }
 // Start runs a Browser until the test ends. Without Chromium it skips the test, or fails it with CI=true.
 func Start(t testing.TB) Browser {
 	t.Helper()
-	testutil.NeedTools(t, "chromium")
+	program := "chromium-headless-shell" // the same engine without the browser's windows, at half the CPU time
+	if _, err := exec.LookPath(program); err != nil {
+		program = "chromium"
+	}
+	testutil.NeedTools(t, program)
 	profile, err := os.MkdirTemp("", "weensydb-chromium-")
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +49,7 @@ func Start(t testing.TB) Browser {
 			time.Sleep(20 * time.Millisecond)
 		}
 	})
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath("chromium"), chromedp.UserDataDir(profile), chromedp.DisableGPU,
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(program), chromedp.UserDataDir(profile), chromedp.DisableGPU,
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true))
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // it refuses to have one

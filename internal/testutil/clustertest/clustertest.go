@@ -253,13 +253,21 @@ func (c *Cluster) await(shard int, role string) (found *Member) {
 func (c *Cluster) AwaitVoters(want int) (status cluster.Status) {
 	c.t.Helper()
 	testutil.Retry(c.t, func() (err error) {
+		runningVoters := 0
 		for _, m := range c.Members { // cheaper than the status of the cluster, which takes a TLS handshake per member
 			if m.Node == nil {
 				continue
 			}
-			if s := m.Status(); !s.Ready || s.Changing {
+			s := m.Status()
+			if !s.Ready || s.Changing {
 				return fmt.Errorf("node %d is not ready, or is changing voters: %s", s.ID, s.Error)
 			}
+			if s.Voter {
+				runningVoters++
+			}
+		}
+		if runningVoters < want {
+			return fmt.Errorf("%d voters are running, want %d", runningVoters, want)
 		}
 		if status, err = c.Leader().Admin().Status(c.t.Context()); err != nil {
 			return err

@@ -1,14 +1,12 @@
 package sim
 
-import "slices"
-
 // Content returns what a program sees of a file, or nil if it is not there. It is
 // a copy.
 func (d *Disk) Content(name string) []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if n := d.names[name]; n != nil {
-		return slices.Clone(n.seen)
+		return n.seen.bytes()
 	}
 	return nil
 }
@@ -19,7 +17,7 @@ func (d *Disk) Stable(name string) []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if n := d.names[name]; n != nil {
-		return slices.Clone(n.stable)
+		return n.stable.bytes()
 	}
 	return nil
 }
@@ -34,7 +32,8 @@ func (d *Disk) SetContent(name string, b []byte) {
 		n = &inode{}
 		d.names[name], d.stable[name] = n, n
 	}
-	n.seen, n.stable, n.writes = slices.Clone(b), slices.Clone(b), nil
+	content := sparse{b, int64(len(b))}
+	n.seen, n.stable, n.writes = content.clone(), content.clone(), nil
 }
 
 // Lose makes a file vanish, as damage does.

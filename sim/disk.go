@@ -56,7 +56,7 @@ type Disk struct {
 
 // inode is a file. The mutex of its Disk guards it.
 type inode struct {
-	seen, stable []byte
+	seen, stable sparse
 	writes       []write // not synced
 }
 

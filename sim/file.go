@@ -20,7 +20,7 @@ func (f *file) ReadAt(b []byte, at int64) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	n := copy(b, f.n.seen[min(at, int64(len(f.n.seen))):])
+	n := f.n.seen.read(b, at)
 	if n < len(b) {
 		return n, io.EOF
 	}
@@ -36,7 +36,7 @@ func (f *file) WriteAt(b []byte, at int64) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if grown := at + int64(len(b)) - int64(len(f.n.seen)); grown > 0 && f.d.capacity > 0 && f.d.used()+grown > f.d.capacity {
+	if grown := at + int64(len(b)) - f.n.seen.size; grown > 0 && f.d.capacity > 0 && f.d.used()+grown > f.d.capacity {
 		return 0, syscall.ENOSPC
 	}
 	f.n.write(b, at)
@@ -44,25 +44,18 @@ func (f *file) WriteAt(b []byte, at int64) (int, error) {
 }
 
 func (n *inode) write(b []byte, at int64) {
-	n.seen = put(n.seen, at, b)
-	n.writes = append(n.writes, write{at, slices.Clone(b)})
-}
-
-// put writes data over b, which grows as it must.
-func put(b []byte, at int64, data []byte) []byte {
-	if short := at + int64(len(data)) - int64(len(b)); short > 0 {
-		if int(short) > cap(b)-len(b) {
-			b = slices.Grow(b, max(int(short), len(b))) // append grows a large file by a quarter only
-		}
-		b = append(b, make([]byte, short)...)
+	n.seen.put(at, b)
+	if isZeros(b) {
+		b = zeros[:len(b)]
+	} else {
+		b = slices.Clone(b)
 	}
-	copy(b[at:], data)
-	return b
+	n.writes = append(n.writes, write{at, b})
 }
 
 func (d *Disk) used() (sum int64) {
 	for _, n := range d.names {
-		sum += int64(len(n.seen))
+		sum += n.seen.size
 	}
 	return sum
 }
@@ -79,7 +72,7 @@ func (f *file) Sync() error {
 		return nil
 	}
 	for _, w := range f.n.writes {
-		f.n.stable = put(f.n.stable, w.at, w.data)
+		f.n.stable.put(w.at, w.data)
 	}
 	f.n.writes = nil
 	return nil
@@ -91,7 +84,7 @@ func (f *file) Size() (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return int64(len(f.n.seen)), nil
+	return f.n.seen.size, nil
 }
 
 func (f *file) Close() error { return nil }

@@ -3,10 +3,13 @@ package cli
 import (
 	"crypto/tls"
 	"fmt"
+	"io"
+	"net"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
@@ -78,6 +81,32 @@ func TestHealthOfAListWithoutAQuorum(t *testing.T) {
 	}
 	testutil.Eventually(t, "the last node has no leader", func() bool { return reportsNoLeader(c.Members[2].Config.Memcache[0]) })
 	testutil.Eventually(t, "the list leads to that node", func() bool { return reportsNoLeader(c.MemcacheAddrs()) })
+}
+
+func TestHealthOfALongListWithASlowServer(t *testing.T) {
+	t.Parallel()
+	_, memcache := clitest.Open(t)
+	list := []string{testutil.Serve(t, func(conn net.Conn) {
+		time.Sleep(400 * time.Millisecond) // as for a distant server, or a login
+		if upstream, err := net.Dial("tcp", memcache); err == nil {
+			defer upstream.Close()
+			go io.Copy(conn, upstream)
+			io.Copy(upstream, conn)
+		}
+	})}
+	for range 59 {
+		list = append(list, testutil.ReserveAddr(t))
+	}
+	wantHealth(t, 0, "healthy\n", "--timeout=15s", "--server", strings.Join(list, ","))
+}
+
+func TestHealthOfAListAtAPromptWithTLS(t *testing.T) {
+	t.Parallel()
+	list := testutil.ReserveAddr(t) + "," + testutil.ReserveAddr(t)
+	o := clitest.Invoke(t, "health --server "+list+"\n", "cli", "--tls", "--timeout=200ms", "--server", list)
+	if o.Code != 1 || !strings.Contains(o.Stderr, "none of 2 addresses") {
+		t.Errorf("got %+v", o)
+	}
 }
 
 // TestDebianConfiguration moves the listeners to free ports. The tests of the package check their addresses.

@@ -97,14 +97,17 @@ func (c *healthCommand) fetch(s *session.Session) (map[string]string, error) {
 }
 
 // connect prefers the leader among several addresses, as every command does. Since a node reports
-// without a leader too, it then tries each address by itself. The attempts share the timeout.
+// without a leader too, it then tries each address by itself. The list gets half of the timeout,
+// and the addresses share the rest. A prompt uses only the list, because it keeps its connections
+// and sends its credentials to no other address.
 func (c *healthCommand) connect(s *session.Session) (*remote.Client, error) {
 	addrs := handshake.Split(c.Server)
-	if len(addrs) < 2 {
+	if len(addrs) < 2 || s.Prompt {
 		return s.ConnectWeensyDB(c.Target, "health")
 	}
-	share := c.Timeout / time.Duration(1+len(addrs))
-	conn, listErr := s.ConnectWeensyDB(session.Target{Server: c.Server, Timeout: share}, "health")
+	half := c.Timeout / 2
+	share := half / time.Duration(len(addrs))
+	conn, listErr := s.ConnectWeensyDB(session.Target{Server: c.Server, Timeout: half}, "health")
 	err := listErr
 	for i := 0; i < len(addrs) && exit.Code(err) == exit.CodeUnreachable; i++ {
 		conn, err = s.ConnectWeensyDB(session.Target{Server: addrs[i], Timeout: share}, "health")

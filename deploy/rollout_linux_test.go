@@ -123,7 +123,7 @@ func (r rollout) finish(round string) {
 	})
 }
 
-// testRollout upgrades a healthy cluster, and then one with each pod down in turn.
+// testRollout upgrades a healthy cluster, one with each pod down in turn, and one without a quorum.
 func testRollout(n *namespace) {
 	const values = "mode=cluster"
 	r := n.rollout("db-weensydb")
@@ -143,6 +143,22 @@ func testRollout(n *namespace) {
 		}
 		r.finish(round) // the controller itself replaces the last pod first
 	}
+
+	// Without a quorum, no pod is ready. Two then return, and must stay while pod 0 is down.
+	for down := range 3 {
+		r.setReady(r.pod(down), "False")
+	}
+	notes := r.upgrade(values, "outage")
+	r.setReady(r.pod(1), "True")
+	r.setReady(r.pod(2), "True")
+	if ready := readyUIDs(r.settle()); len(ready) != 2 || !strings.Contains(notes, " delete pod db-weensydb-0 db-weensydb-1 db-weensydb-2\n") {
+		n.Fatalf("after an outage, %d pods are ready, want 2, and the notes are:\n%s", len(ready), notes)
+	}
+	r.setReady(r.pod(0), "True")
+	r.settle()
+	n.apply("upgrade", values+",podAnnotations.round=outage")
+	r.finish("outage")
+	r.settle()
 
 	n.expectRefusal("upgrade", values+",settings.max-item-size=2M", "must stay 1MiB")
 	r.upgrade(values+",updateStrategy.type=OnDelete", "manual")

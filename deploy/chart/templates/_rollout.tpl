@@ -20,11 +20,11 @@ weensydb.rollout returns JSON for a list of the root context and a shard:
 
 {{- if and $installed (eq $root.Values.mode "cluster") (not $strategy) (not (include "weensydb.settled" $installed)) }}
   {{- range until (int $installed.spec.replicas) }}
+    {{- /* A higher pod that is not ready counts too: it may only lack a quorum, and return first. */}}
+    {{- $held = not (empty $down) }}
     {{- $pod := printf "%s-%d" $name . }}
     {{- if not (include "weensydb.ready" (lookup "v1" "Pod" $root.Release.Namespace $pod)) }}
       {{- $down = append $down $pod }}
-    {{- else if $down }}
-      {{- $held = true }}
     {{- end }}
   {{- end }}
 {{- end }}

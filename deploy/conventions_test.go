@@ -97,7 +97,7 @@ func TestChartConventions(t *testing.T) {
 		`"podAntiAffinity"`: servers, `"whenUnsatisfiable":"ScheduleAnyway"`: servers, `"weensydb/shard":"1"}},"maxSkew":1`: 1,
 		"type: LoadBalancer": 1, `{"scheme":"internal"}`: 1, `"exposed":"yes"`: 1, "nodePort: 31211": 1, "192.0.2.0/24": 1,
 		"name: TZ": servers, "emptyDir": servers, "mountPath: /scratch": servers, "- --bootstrap=3": servers,
-		"appProtocol: tls": 4, "appProtocol: https": 2, `"runAsUser":65532`: pods,
+		"appProtocol: tls": 4, "appProtocol: https": 2, `"runAsUser":65532`: pods, "RetentionPolicy": 0,
 	})
 	if objects := strings.Count(out, "\nkind: "); strings.Count(out, "payments") != objects+pods {
 		t.Errorf("the common label is not on exactly %d objects and %d pods", objects, pods)
@@ -107,7 +107,7 @@ func TestChartConventions(t *testing.T) {
 	sh.wantRendered(t, "chart", "{tls: {enabled: false}, affinity: {podAntiAffinity: {}}, topologySpreadConstraints: []}",
 		map[string]int{"appProtocol: tcp": 4, "appProtocol: http\n": 2, "topologyKey": 0})
 	sh.wantRendered(t, "chart", "{mode: cache, cache: {warmRestart: true}, resources: {limits: {memory: 16Gi}}}",
-		map[string]int{"terminationGracePeriodSeconds: 291\n": 1, "volumeClaimTemplates": 1, "--ssd": 0})
+		map[string]int{"terminationGracePeriodSeconds: 291\n": 1, "volumeClaimTemplates": 1, "--ssd": 0, "{whenDeleted: Delete, whenScaled: Delete}": 1})
 }
 
 // TestChartForGitOps follows the manual's recipe.

@@ -45,7 +45,7 @@ storage:
   size: 10Gi
   className: "" # default: that of the Kubernetes cluster
 
-# A cache has a volume only if one of these is set.
+# A cache has a volume only if one of these is set. Removing the cache deletes its volume.
 cache:
   ssdSize: "" # such as 100GiB: keeps large values in a file of that size when memory is full
   warmRestart: false # saves the items when a pod stops, and loads them when it starts

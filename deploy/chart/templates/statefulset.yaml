@@ -146,6 +146,10 @@ spec:
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+  {{- if include "weensydb.cacheVolume" . }}
+  # A cache that was removed and later returns must not restore its outdated items.
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete, whenScaled: Delete}
+  {{- end }}
   {{- if $hasVolume }}
   volumeClaimTemplates:
     - apiVersion: v1

@@ -58,7 +58,7 @@ func TestChartAsDependency(t *testing.T) {
 		sh.wantRendered(t, parent, values, want)
 	}
 	for _, values := range []string{"{}", "{carts: {nameOverride: a, fullnameOverride: c}, pages: {nameOverride: a}}"} {
-		if out, err := sh.render(t, parent, values); err == nil || !strings.Contains(out, "give each its own nameOverride") {
+		if out, err := sh.render(t, parent, values); err == nil || !strings.Contains(out, "nameOverride for one that is not installed yet") {
 			t.Errorf("%s: the aliases collide: %v\n%.500s", values, err, out)
 		}
 	}

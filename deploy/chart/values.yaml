@@ -2,9 +2,9 @@
 
 # As a dependency of another chart, this one also accepts "enabled", for that dependency's condition.
 
-# Objects are named RELEASE-weensydb. nameOverride replaces "weensydb", also in the label
-# app.kubernetes.io/name, and fullnameOverride the whole name. Two aliases of this chart need one
-# of them. Do not change them after the installation: pods with new names get new, empty volumes.
+# Objects are named RELEASE-weensydb. nameOverride replaces "weensydb" there and in the label
+# app.kubernetes.io/name. fullnameOverride replaces the whole name. Each further alias of this chart
+# needs one of them. Do not set or change them after the installation: renamed pods get empty volumes.
 nameOverride: ""
 fullnameOverride: ""
 commonLabels: {} # for all objects and pods

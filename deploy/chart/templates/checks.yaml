@@ -15,7 +15,7 @@
   {{- $chart := dir $.Template.BasePath }}
   {{- $user := get $.Release $key | default $chart }}
   {{- if ne $user $chart }}
-    {{- fail (printf "%s and %s both have %s: give each its own nameOverride" $user $chart .) }}
+    {{- fail (printf "%s and %s both have %s: set nameOverride for one that is not installed yet, because renamed pods get empty volumes" $user $chart .) }}
   {{- end }}
   {{- $_ := set $.Release $key $chart }}
 {{- end }}

@@ -50,9 +50,9 @@ cache:
   ssdSize: "" # such as 100GiB: keeps large values in a file of that size when memory is full
   warmRestart: false # saves the items when a pod stops, and loads them when it starts
 
-# The updateStrategy of each StatefulSet. By default, an upgrade replaces one pod at a time, and holds
-# the update of a shard in which that would stop a second pod. That needs a view of the pods, so for
-# a cluster that "helm template" or Argo CD renders, set {type: OnDelete}.
+# The updateStrategy of each StatefulSet. By default, an upgrade replaces one pod at a time, and is held
+# if it could stop a second pod of a shard. "helm template" and Argo CD cannot see the pods, so with
+# them, set {type: OnDelete} for a cluster.
 updateStrategy: {}
 
 shutdown:
@@ -96,7 +96,7 @@ service:
 # For the servers and the jobs, which do not use the Kubernetes API.
 serviceAccount:
   create: false
-  name: "" # default: the name of the StatefulSet with create, and otherwise the namespace's default account
+  name: "" # default: the StatefulSet's name if create is true, and otherwise the namespace's default account
   annotations: {}
   automountServiceAccountToken: false
 
@@ -135,7 +135,7 @@ backup:
   restore: ""
 
 clusterDomain: cluster.local
-# On OpenShift, which assigns its own IDs, the chart omits those that are 65532.
+# On OpenShift, which assigns its own IDs, the chart omits the IDs below unless you change them.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532

@@ -133,7 +133,7 @@ func (l *Local) checkDisk(f *finding, db *counters.DB, free, size int64) {
 	}
 	if db.Log.SnapshotFailed {
 		f.add(SnapshotFailed, Warning, "The last snapshot failed, so the write-ahead log is not truncated.",
-			"Correct the cause, which the server log gives. Then run 'weensydb snapshot', or wait for the next one.")
+			"Correct the cause, which the server log gives. The server retries by itself; 'weensydb snapshot' makes a single server or a leader retry now.")
 	}
 }
 

@@ -152,11 +152,18 @@ func unavailability(s cluster.ShardStatus) string {
 // quorum describes the voters of one Raft group.
 func quorum(status cluster.Status) string {
 	all, reachable := countVoters(status)
+	spare := tolerance(status)
+	hasQuorum := spare >= 0
+	for _, n := range status.Nodes {
+		if n.Voter && n.DiskFull { // it cannot acknowledge a write
+			spare--
+		}
+	}
 	margin := "no quorum"
-	switch n := tolerance(status); {
-	case n > 0:
-		margin = "tolerates " + textio.Plural(n, "failure", "failures")
-	case n == 0:
+	switch {
+	case spare > 0:
+		margin = "tolerates " + textio.Plural(spare, "failure", "failures")
+	case hasQuorum:
 		margin = "tolerates no failure"
 	}
 	return fmt.Sprintf("%d of %s reachable, %s", reachable, textio.Plural(all, "voter", "voters"), margin)

@@ -67,6 +67,16 @@ weensydb: warning: the users differ
 	}
 }
 
+func TestFullDiskCostsFaultTolerance(t *testing.T) {
+	status := healthy()
+	for i := range 3 {
+		status.Nodes[i].DiskFull = true
+		if got, want := quorum(status), "3 of 3 voters reachable, tolerates no failure"; got != want {
+			t.Errorf("%d full disks: got %q, want %q", i+1, got, want)
+		}
+	}
+}
+
 // The coordinator has answered before it heard of the second shard.
 func TestBalancedOnlyOnceSlotsHaveMoved(t *testing.T) {
 	for want, second := range map[string]cluster.ShardStatus{
@@ -88,6 +98,7 @@ func TestWaitNamesWhatIsMissing(t *testing.T) {
 		"the cluster has 2 voters": func(s *cluster.Status) { s.Nodes[2].Voter = false },
 		"node 3 is unreachable":    func(s *cluster.Status) { s.Nodes[2].Role = cluster.Unreachable },
 		"node 2 is not ready":      func(s *cluster.Status) { s.Nodes[1].Ready = false },
+		"disk of node 2 is full":   func(s *cluster.Status) { s.Nodes[1].DiskFull = true },
 		"node 2 has not caught up": func(s *cluster.Status) { s.Nodes[1].Applied-- },
 		"node 2 has not completed": func(s *cluster.Status) { s.Nodes[1].Changing = true },
 		"node 3 has not loaded":    func(s *cluster.Status) { s.Nodes[2].Keys = []string{"old", "new"} },

@@ -52,6 +52,8 @@ func (g *goal) missing(status cluster.Status) error {
 			return fmt.Errorf("node %d is unreachable", n.ID)
 		case !n.Ready:
 			return fmt.Errorf("node %d is not ready", n.ID)
+		case n.DiskFull:
+			return fmt.Errorf("the disk of node %d is full", n.ID)
 		case n.Changing:
 			return fmt.Errorf("node %d has not completed a change of voters", n.ID)
 		case n.Applied < g.commit:

@@ -50,9 +50,10 @@ func testInPlace(n *namespace) {
 	}
 }
 
-// testConventions has the API server validate what TestChartConventions renders.
+// testConventions has the API server validate what TestChartConventions renders, under a name that YAML
+// takes for a Boolean unless it is quoted.
 func testConventions(n *namespace) {
-	n.apply("install", "", "-f", testutil.TempFile(n.T, conventions))
+	n.apply("install", "fullnameOverride=no", "-f", testutil.TempFile(n.T, conventions))
 }
 
 // testAssignedUser moves the data of a release of chart 0.3.0 to a user ID as OpenShift assigns it.

@@ -4,7 +4,7 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "weensydb.shardName" (list $ .) }}
+  name: {{ include "weensydb.shardName" (list $ .) | quote }}
   namespace: {{ $.Release.Namespace | quote }}
   labels: {{- include "weensydb.labels" $ | nindent 4 }}
 spec:

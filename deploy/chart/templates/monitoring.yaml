@@ -1,5 +1,5 @@
 {{- define "weensydb.monitoringMetadata" -}}
-name: {{ include "weensydb.name" . }}
+name: {{ include "weensydb.name" . | quote }}
 namespace: {{ .Release.Namespace | quote }}
 labels: {{ merge (dict) (include "weensydb.labels" . | fromYaml) .Values.monitoring.labels | toJson }}
 {{- end }}

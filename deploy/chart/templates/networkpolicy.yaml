@@ -2,7 +2,7 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ include "weensydb.name" . }}
+  name: {{ include "weensydb.name" . | quote }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "weensydb.labels" . | nindent 4 }}
 spec:

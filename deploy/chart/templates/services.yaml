@@ -37,7 +37,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "weensydb.name" . }}
+  name: {{ include "weensydb.name" . | quote }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{ merge (include "weensydb.labels" . | fromYaml) ($service.labels | default dict) | toJson }}
   {{- with $service.annotations }}

@@ -18,7 +18,7 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ include "weensydb.shardName" (list . $shard) }}
+  name: {{ include "weensydb.shardName" (list . $shard) | quote }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "weensydb.labels" . | nindent 4 }}
   annotations: {weensydb/mode: {{ .Values.mode }}}

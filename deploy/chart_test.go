@@ -152,6 +152,9 @@ func TestChartRejectsBadValues(t *testing.T) {
 		"cache: {warmRestart: true}":                     "need mode cache",
 		"{mode: cache, cache: {ssdSize: 10G}}":           "storage.size must be at least",
 
+		"service: {type: NodePort, loadBalancerSourceRanges: [192.0.2.0/24]}": "needs service.type LoadBalancer",
+		"service: {loadBalancerClass: example.com/a}":                         "needs service.type LoadBalancer",
+
 		"settings: {memory: 3G}":                              "needs 3520Mi",
 		"{mode: cluster, settings: {memory: 800M}}":           "needs 1028Mi",
 		"{mode: cache, settings: {memory: 961M}}":             "needs 1025Mi",

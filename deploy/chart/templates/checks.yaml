@@ -50,6 +50,11 @@
 {{- if and (include "weensydb.severalCaches" .) (ne (dig "type" "ClusterIP" (.Values.service | default dict)) "ClusterIP") }}
   {{- fail "service.type must be ClusterIP for several caches, which have no common Service" }}
 {{- end }}
+{{- range $field, $value := pick (.Values.service | default dict) "loadBalancerClass" "loadBalancerSourceRanges" }}
+  {{- if and $value (ne (get $.Values.service "type") "LoadBalancer") }}
+    {{- fail (printf "service.%s needs service.type LoadBalancer" $field) }}
+  {{- end }}
+{{- end }}
 {{- with .Values.updateStrategy }}
   {{- if and (eq (get . "type") "OnDelete") .rollingUpdate }}
     {{- fail "updateStrategy.rollingUpdate needs the type RollingUpdate" }}

@@ -103,7 +103,10 @@ func testCaches(n *namespace) {
 		n.setSecret(method, resource, "own", map[string][]byte{"tls.crt": cert, "tls.key": key, "users": []byte("nobody - read *")})
 	}
 	issue("POST", "secrets", "first")
-	n.apply("upgrade", values+",replicas=1,tls.existingSecret=own,auth.existingSecret=own")
+	notes := n.apply("upgrade", values+",replicas=1,tls.existingSecret=own,auth.existingSecret=own,tls.extraNames={db.example.com}")
+	if !strings.Contains(notes, "tls.extraNames has no effect") {
+		n.Errorf("the notes do not say that the names are ignored:\n%s", notes)
+	}
 	n.expectMissing("secrets/db-weensydb-tls", "secrets/db-weensydb-auth")
 	p := n.startServers()[0]
 	issue("PATCH", "secrets/own", "renewed")

@@ -23,7 +23,7 @@ import (
 type statusCommand struct {
 	Remote
 	listing.Format
-	Wait  *uint8 `env:"-" placeholder:"N" help:"First wait, up to --timeout, until there are N voters and each is ready, has caught up and has loaded this key file."`
+	Wait  *uint8 `env:"-" placeholder:"N" help:"First wait, up to --timeout, until there are N voters and each is ready, has disk space, has caught up and has loaded this key file."`
 	Shard *int   `env:"-" placeholder:"N" help:"With --wait: wait only for this shard."`
 }
 

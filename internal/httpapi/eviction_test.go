@@ -57,7 +57,7 @@ func TestFullEvictingCluster(t *testing.T) {
 // checkFullDatabase writes more values than fit through addr. Then the statistics, the metrics and a
 // watcher must agree on the evictions, and every node must be healthy.
 func checkFullDatabase(t *testing.T, addr string, values int, nodes ...evictingNode) {
-	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), 4*testutil.Timeout) // for up to 36 MB on six nodes, also under the race detector
 	defer cancel()
 	db, value := dbtest.Connect(t, client.Config{Addr: addr}), make([]byte, 100<<10)
 	start := must(db.Position(ctx))

@@ -102,7 +102,8 @@ func TestSmallMemberCausesNoMassEviction(t *testing.T) {
 
 		leader.SetMemoryLimit(16 << 20) // as if it had joined just before the writes
 		time.Sleep(10 * time.Second)
-		if refused := fill(leader, "b", 10, 0); refused > 0 || evictions(leader) > 30 {
+		// A write evicts about two items, depending on the random hash seed. The excess is over 150.
+		if refused := fill(leader, "b", 10, 0); refused > 0 || evictions(leader) > 60 {
 			t.Errorf("of 10 writes %d were refused, and they have evicted %d items", refused, evictions(leader))
 		}
 	})

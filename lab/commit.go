@@ -42,7 +42,8 @@ func Transaction(n int) *sim.Scenario {
 			}
 			return commit.NewWorker(patience, "account "+string(id))
 		},
-		Commands: []sim.Command{{After: time.Millisecond, Node: coordinator, Do: commit.Begin{Workers: workers(n)}}},
+		DescribeRecord: commitRecord,
+		Commands:       []sim.Command{{After: time.Millisecond, Node: coordinator, Do: commit.Begin{Workers: workers(n)}}},
 		Invariants: []sim.Invariant{
 			{Name: agreement, Always: agree},
 			{Name: "C2 all have voted", Always: allVoted},

@@ -34,6 +34,7 @@ func consensus(n int, slot time.Duration, starts ...time.Duration) *sim.Scenario
 			}
 			return new(paxos.Acceptor)
 		},
+		DescribeRecord: paxosRecord,
 		React: func(_ *sim.World, n sim.Notice) []sim.Command {
 			if i := slices.Index(proposers, n.Node); i >= 0 && n.What == (sim.Restarted{}) {
 				return []sim.Command{{Do: e.values[i]}}

@@ -95,7 +95,7 @@ func epochs(n int) *sim.Scenario {
 
 // electionWorld returns the nodes and invariants of an election. leads is called for nodes that are up.
 func electionWorld(n int, leads func(*sim.World, machine.NodeID) bool) *sim.Scenario {
-	s := &sim.Scenario{Nodes: peers(n)}
+	s := &sim.Scenario{Nodes: peers(n), DescribeRecord: membershipRecord}
 	leaders := func(w *sim.World) []machine.NodeID {
 		return slices.DeleteFunc(slices.Clone(s.Nodes), func(id machine.NodeID) bool { return w.Core(id) == nil || !leads(w, id) })
 	}

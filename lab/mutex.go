@@ -40,7 +40,7 @@ func Views(n, entries int) *sim.Scenario {
 }
 
 func mutexWorld(n, entries int, core func(machine.NodeID) machine.Machine) *sim.Scenario {
-	s := &sim.Scenario{Nodes: peers(n), New: core, React: visitor(entries, visit)}
+	s := &sim.Scenario{Nodes: peers(n), New: core, React: visitor(entries, visit), DescribeRecord: membershipRecord}
 	for _, id := range s.Nodes {
 		s.Commands = append(s.Commands, acquire(id, 0))
 	}

@@ -55,6 +55,7 @@ func twinReplicas(a, b []machine.NodeID) pbftFault {
 // world returns a scenario in which each client proposes its values, such as "ann 1", in turn.
 func (g pbftGroup) world() *sim.Scenario {
 	s := &sim.Scenario{Describe: byzantine.Describe, CountByState: true, Calm: pbftTimeout, End: 20 * pbftTimeout}
+	s.DescribeRecord = pbftRecord
 	s.Nodes = slices.Clone([]machine.NodeID{"ann", "ben"}[:g.clients])
 	for i := range g.replicas {
 		s.Nodes = append(s.Nodes, machine.NodeID(strconv.Itoa(i+1)))

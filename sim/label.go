@@ -1,12 +1,15 @@
 package sim
 
 import (
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
+	"weensydb/internal/textio"
 	"weensydb/machine"
 )
 
@@ -32,6 +35,34 @@ func traceState(core machine.Machine) any {
 		return detailed.TraceState()
 	}
 	return core.State()
+}
+
+// maxRecordsLabel limits the label of a forced write, in bytes.
+const maxRecordsLabel = 80
+
+// recordsLabel returns the label of a forced write in a trace: the names of its records.
+func (s *Scenario) recordsLabel(node machine.NodeID, records [][]byte) string {
+	names := make([]string, len(records))
+	for i, record := range records {
+		if s.DescribeRecord != nil {
+			names[i] = s.DescribeRecord(node, record)
+		} else {
+			names[i] = recordText(record)
+		}
+	}
+	return textio.Excerpt(strings.Join(names, "; "), maxRecordsLabel)
+}
+
+// recordText returns a record as text: a JSON string without its quotes, and a binary record as its size.
+func recordText(record []byte) string {
+	var unquoted string
+	if json.Unmarshal(record, &unquoted) == nil && unquoted != "" {
+		return unquoted
+	}
+	if !utf8.Valid(record) || slices.Contains(record, 0) {
+		return fmt.Sprintf("%d bytes", len(record))
+	}
+	return string(record)
 }
 
 // ownLabel returns the result of the value's String or Error method, if it has one.

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 )
@@ -34,6 +35,23 @@ func TestLabel(t *testing.T) {
 	} {
 		if got := text(v); got != want {
 			t.Errorf("label %q, want %q", got, want)
+		}
+	}
+}
+
+func TestRecordsLabel(t *testing.T) {
+	for want, records := range map[string][]string{
+		"READY":             {`"READY"`},
+		`{"n":1}; 7; start`: {`{"n":1}`, "7", "start"},
+		"2 bytes":           {"\xff\x01"},
+		strings.Repeat("x", 40) + " [...] " + strings.Repeat("x", 40): {strings.Repeat("x", 9000)},
+	} {
+		var log [][]byte
+		for _, record := range records {
+			log = append(log, []byte(record))
+		}
+		if got := new(Scenario).recordsLabel("1", log); got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -47,6 +47,10 @@ type Scenario struct {
 	// format. If it is nil, a trace shows the body itself.
 	Describe func(body []byte) string
 
+	// DescribeRecord returns the short name that a trace gives a record of a node's log, such as
+	// "COMMIT". If it is nil, a trace shows the record itself. Long names are shortened.
+	DescribeRecord func(node machine.NodeID, record []byte) string
+
 	// CountByState makes Search.States tell cores apart by their State alone. That is faster for
 	// large cores, and finds fewer states. It does not affect an Exploration.
 	CountByState bool

@@ -97,7 +97,9 @@ func (w *World) persist(n *node, records [][]byte) bool {
 		}
 	}
 	w.tally.Syncs++
-	w.record(n, trace.Event{Kind: trace.Persist})
+	if w.recorder != nil {
+		w.record(n, trace.Event{Kind: trace.Persist, Text: w.scenario.recordsLabel(n.id, records)})
+	}
 	w.reachRow(n)
 	return n.core != nil
 }

@@ -75,7 +75,7 @@ func blockAndCommit(p *tab) {
 	p.want("#outcome", "ends green", "#event-title", "Event 1 ", "#lesson", "commit point")
 	p.Screenshot("1-open")
 	p.Click(`li[data-seq="15"] > span`)
-	p.want("#what", "c syncs its log")
+	p.want("#what", "c syncs its log: COMMIT")
 	p.Click(`#names [data-node="c"]`)
 	p.Screenshot("2-menu")
 	p.Click(`#menu [data-do="crash"]`)

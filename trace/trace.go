@@ -41,7 +41,7 @@ type Event struct {
 	Node    machine.NodeID `json:"node,omitempty"`    // where; empty: to the world
 	Kind    Kind           `json:"kind"`              //
 	Message *Message       `json:"message,omitempty"` // of Send, Receive and Lose
-	Text    string         `json:"text,omitempty"`    // the command, the timer, the notice, the invariant
+	Text    string         `json:"text,omitempty"`    // the command, the timer, the log records, the notice, the invariant
 	Lamport clock.Lamport  `json:"lamport,omitempty"` // of the node, after it
 	Vector  clock.Vector   `json:"vector,omitempty"`  // likewise; by the order of Header.Nodes
 	State   any            `json:"state,omitempty"`   // of the node, if it is another than before

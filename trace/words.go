@@ -22,7 +22,10 @@ func (e Event) String() string {
 	case Timer:
 		return "timer: " + e.Text
 	case Persist:
-		return "syncs its log"
+		if e.Text == "" {
+			return "syncs its log"
+		}
+		return "syncs its log: " + e.Text
 	case Notify:
 		return "reports: " + e.Text
 	case Crash:

@@ -96,6 +96,41 @@ func Describe(body []byte) string {
 	return string(text)
 }
 
+// DescribeRecord returns the name of a log record in a trace, such as "prepared 3".
+func DescribeRecord(record []byte) string {
+	m := decode(record)
+	if m == nil {
+		return "malformed record"
+	}
+	switch m.kind {
+	case identity:
+		return "identity"
+	case request:
+		return "request " + itoa(m.number)
+	case prePrepare:
+		return "pre-prepared " + itoa(m.seq)
+	case viewChange:
+		return "changing to view " + itoa(m.view)
+	case newView:
+		return "view " + itoa(m.view)
+	case state:
+		return "transferred state"
+	case restored:
+		return "executed up to " + itoa(m.seq)
+	}
+	for _, c := range m.certificates {
+		switch c.kind {
+		case prepare:
+			return "prepared " + itoa(c.seq)
+		case commit:
+			return "committed " + itoa(c.seq)
+		case checkpoint:
+			return "stable checkpoint " + itoa(c.seq)
+		}
+	}
+	return m.kind.String()
+}
+
 // shortDigest returns the first four hexadecimal digits.
 func shortDigest(digest string) string {
 	if len(digest) < 2 {

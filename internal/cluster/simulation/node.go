@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"time"
@@ -263,7 +264,7 @@ func (n *node) finishSync() {
 	}
 	number := n.disk.sync(n.syncing)
 	n.syncing = 0
-	n.effects.Persist = [][]byte{nil} // for the trace, and as a point to crash at
+	n.effects.Persist = [][]byte{fmt.Appendf(nil, "entries up to %d", n.disk.durable.last())} // for the trace, and as a point to crash at
 	n.replica.Synced(number)
 }
 

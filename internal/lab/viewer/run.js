@@ -95,7 +95,7 @@ function words(e) {
     case "receive": return ["receives ", m.kind, ` from ${m.from}`];
     case "lose": return ["", m.kind, ` from ${m.from} to ${m.to} is lost`];
     case "timer": return ["timer: ", text, ""];
-    case "persist": return ["syncs its log", "", ""];
+    case "persist": return [text ? "syncs its log: " : "syncs its log", text, ""];
     case "notify": return ["reports: ", text, ""];
     case "crash": return ["", "crashes", ""];
     case "pause": return ["", "pauses", ""];

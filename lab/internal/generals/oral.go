@@ -36,7 +36,7 @@ func (g *Oral) Step(e machine.Event) (out machine.Effects) {
 			g.relay(&out, direct)
 		} else {
 			votes := g.votes(direct)
-			g.Decided = decide(&out, majority(votes), "majority of "+join(votes))
+			g.Decided = decide(&out, majority(votes), reason(votes))
 		}
 	}
 	if e.Msg != nil {
@@ -80,18 +80,30 @@ func (g *Oral) votes(p path) []Order {
 	return votes
 }
 
-// majority returns the default if there is a tie.
+// majority returns the order that has more than half of the votes. After a tie it returns the
+// default, RETREAT.
 func majority(votes []Order) Order {
-	attacks := 0
-	for _, vote := range votes {
-		if vote == Attack {
-			attacks++
-		}
-	}
-	if 2*attacks > len(votes) {
+	if 2*attacks(votes) > len(votes) {
 		return Attack
 	}
 	return Retreat
+}
+
+func attacks(votes []Order) (n int) {
+	for _, vote := range votes {
+		if vote == Attack {
+			n++
+		}
+	}
+	return n
+}
+
+// reason explains the result of majority.
+func reason(votes []Order) string {
+	if 2*attacks(votes) == len(votes) {
+		return "the default, after a tie of " + join(votes)
+	}
+	return "majority of " + join(votes)
 }
 
 func join(orders []Order) string {

@@ -12,7 +12,7 @@ import (
 
 // knownRuns is a hash of what happens in some runs. It changes with what sim does,
 // and with nothing else: neither processor nor number of them, nor the race detector.
-const knownRuns = "102b057fd51c7f2d69004231813cf47dbc2cb6ee06db648accc530230eb60c07"
+const knownRuns = "d55f09d4c1a9554e40e1a9b86648846c0f23c19a16c8a7d5a9ee725ab53b49f8"
 
 // TestRepeats: a seed is a run, everywhere and for ever.
 func TestRepeats(t *testing.T) {

@@ -31,6 +31,12 @@ var synchronization = &Protocol{
 			World: threadWorld("sync/atomic-increment"),
 		},
 		{
+			Name: "mutex", Line: "a mutex makes the load and the store one critical section",
+			Lesson: "Thread 1 locks the mutex first, so thread 2 blocks in LOCK until thread 1 has stored 1 and unlocked. Thread 2 " +
+				"then loads 1 and stores 2. Unlike an atomic addition, a mutex can protect any number of steps and variables.",
+			World: threadWorld("sync/mutex"),
+		},
+		{
 			Name: "check-then-use", Line: "two threads see the last seat, and both sell it",
 			Lesson: "Each thread checks that a seat is left, and then takes it with an atomic ADD. Both steps are atomic, but " +
 				"the pair is not: the check is out of date when the second thread acts on it. A client that calls get and " +

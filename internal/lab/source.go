@@ -11,7 +11,7 @@ import (
 //
 //go:embed ipc/methods.go sockets/lessons_unix.go stepserver/step?.go stepserver/table.go subnet/subnet.go
 //go:embed threads/buffer.go threads/counter.go threads/locks.go threads/mailbox.go threads/passtheball.go
-//go:embed threads/philosophers.go threads/tocttou.go
+//go:embed threads/philosophers.go threads/semaphore.go threads/tocttou.go
 var courseFiles embed.FS
 
 func init() { source.Register("internal/lab", courseFiles) }

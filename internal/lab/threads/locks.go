@@ -18,21 +18,31 @@ type spinLock interface {
 
 func isZero(n int) bool { return n == 0 }
 
+func equals(want int) func(int) bool { return func(n int) bool { return n == want } }
+
 // testAndSet is unfair: it goes to whichever thread tries first after a release.
 type testAndSet struct{ locked Var }
 
 func newTestAndSet(p *Program, _ int) spinLock { return testAndSet{p.newVar("locked", 0)} }
 
-func (l testAndSet) doorway(t *Thread) int { return bit(t.CAS(l.locked, 0, 1)) }
+// doorway tries once, and returns 1 if it has the lock.
+func (l testAndSet) doorway(t *Thread) int {
+	acquired := t.CAS(l.locked, 0, 1) // test and set
+	return bit(acquired)
+}
 
-func (l testAndSet) wait(t *Thread, acquired int) {
-	for acquired == 0 {
+// wait spins until the lock is free, and tries again.
+func (l testAndSet) wait(t *Thread, ticket int) {
+	acquired := ticket == 1
+	for !acquired {
 		t.Await(l.locked, isZero)
-		acquired = l.doorway(t)
+		acquired = t.CAS(l.locked, 0, 1) // test and set
 	}
 }
 
-func (l testAndSet) release(t *Thread) { t.Store(l.locked, 0) }
+func (l testAndSet) release(t *Thread) {
+	t.Store(l.locked, 0)
+}
 
 // ticketLock serves threads in the order of their tickets.
 type ticketLock struct{ next, serving Var }
@@ -41,13 +51,20 @@ func newTicketLock(p *Program, _ int) spinLock {
 	return ticketLock{p.newVar("next ticket", 0), p.newVar("serving", 0)}
 }
 
-func (l ticketLock) doorway(t *Thread) int { return t.Add(l.next, 1) - 1 }
-
-func (l ticketLock) wait(t *Thread, ticket int) {
-	t.Await(l.serving, func(n int) bool { return n == ticket })
+// doorway draws the next ticket.
+func (l ticketLock) doorway(t *Thread) int {
+	next := t.Add(l.next, 1)
+	return next - 1
 }
 
-func (l ticketLock) release(t *Thread) { t.Add(l.serving, 1) }
+// wait spins until the ticket is served.
+func (l ticketLock) wait(t *Thread, ticket int) {
+	t.Await(l.serving, equals(ticket))
+}
+
+func (l ticketLock) release(t *Thread) {
+	t.Add(l.serving, 1)
+}
 
 // bakery is Lamport's ticket lock, which needs only loads and stores. Thread i writes only
 // choosing[i-1] and number[i-1].
@@ -62,6 +79,7 @@ func newBakery(p *Program, threads int) spinLock {
 	return l
 }
 
+// doorway chooses a number above all that it sees.
 func (l bakery) doorway(t *Thread) int {
 	me, ticket := t.ID-1, 1
 	t.Store(l.choosing[me], 1)
@@ -75,36 +93,57 @@ func (l bakery) doorway(t *Thread) int {
 	return ticket
 }
 
+// wait lets each thread with a lower number go first.
 func (l bakery) wait(t *Thread, ticket int) {
 	me := t.ID - 1
 	for other := range l.number {
 		if other != me {
-			t.Await(l.choosing[other], isZero) // it may be about to store a ticket that precedes ours
-			t.Await(l.number[other], func(n int) bool { return n == 0 || n > ticket || n == ticket && other > me })
+			t.Await(l.choosing[other], isZero)
+			t.Await(l.number[other], behind(ticket, me, other))
 		}
 	}
 }
 
-func (l bakery) release(t *Thread) { t.Store(l.number[t.ID-1], 0) }
+// behind returns a test for the other thread's number: it has none, or comes after this thread.
+// The lower index wins a tie.
+func behind(ticket, me, other int) func(int) bool {
+	return func(n int) bool { return n == 0 || n > ticket || n == ticket && other > me }
+}
 
-// contend has the threads enter a critical section. A bypass is an entry by another thread
-// between a thread's doorway and its own entry; a fair lock allows one for each other thread.
+func (l bakery) release(t *Thread) {
+	t.Store(l.number[t.ID-1], 0)
+}
+
+// A section is a critical section. A bypass is an entry by another thread between a thread's
+// doorway and its own entry; a fair lock allows one for each other thread.
+type section struct {
+	lock              spinLock
+	inside, entries   Var
+	holders, bypasses Limit
+}
+
+// enter counts the threads that overtake it while it waits.
+func enter(t *Thread, s section) {
+	ticket := s.lock.doorway(t)
+	before := t.Load(s.entries)
+	s.lock.wait(t, ticket)
+	inside := t.Add(s.inside, 1) // critical section begins
+	t.Observe(s.holders, inside)
+	entries := t.Add(s.entries, 1)
+	t.Observe(s.bypasses, entries-1-before)
+	t.Add(s.inside, -1) // critical section ends
+	s.lock.release(t)
+}
+
+// contend has the threads enter a critical section.
 func contend(newLock func(p *Program, threads int) spinLock) func(Size) *Program {
-	return func(s Size) *Program {
+	return func(size Size) *Program {
 		p := new(Program)
-		lock, inside, entries := newLock(p, s.Threads), p.newVar("inside", 0), p.newVar("entries", 0)
-		holders := p.newLimit(mutualExclusion, "threads in the critical section", 1)
-		bypasses := p.newLimit(boundedWaiting, "bypasses of a waiting thread", s.Threads-1)
-		p.spawn(s.Threads, s.Times, func(t *Thread) {
-			ticket := lock.doorway(t)
-			before := t.Load(entries)
-			lock.wait(t, ticket)
-			t.Observe(holders, t.Add(inside, 1))
-			t.Observe(bypasses, t.Add(entries, 1)-1-before)
-			t.Add(inside, -1)
-			lock.release(t)
-		})
-		p.expect("every entry is counted", "entries", s.Threads*s.Times, entries)
+		s := section{lock: newLock(p, size.Threads), inside: p.newVar("inside", 0), entries: p.newVar("entries", 0)}
+		s.holders = p.newLimit(mutualExclusion, "threads in the critical section", 1)
+		s.bypasses = p.newLimit(boundedWaiting, "bypasses of a waiting thread", size.Threads-1)
+		p.spawn(size.Threads, size.Times, func(t *Thread) { enter(t, s) })
+		p.expect("every entry is counted", "entries", size.Threads*size.Times, s.entries)
 		return p
 	}
 }

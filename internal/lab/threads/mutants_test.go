@@ -28,6 +28,43 @@ func (l sharedTickets) doorway(t *Thread) int {
 	return ticket
 }
 
+// A waitFunc is called with the mutex of c held. It should return with it held and ready true.
+type waitFunc func(t *Thread, c Cond, ready func() bool)
+
+// buffer is the producer and consumers, with this wait in the consumers.
+func (wait waitFunc) buffer(s Size) *Program {
+	return producerConsumer(produce, func(t *Thread, b *buffer) {
+		t.Lock(b.mutex)
+		wait(t, b.notEmpty, func() bool { return t.Load(b.count) > 0 })
+		item := b.take(t)
+		t.Signal(b.notFull)
+		t.Unlock(b.mutex)
+		t.Add(b.sum, item)
+	})(s)
+}
+
+// semaphore is a pool of one permit, with this wait in the operation P.
+func (wait waitFunc) semaphore(size Size) *Program {
+	return pool(1, func(t *Thread, r resource) {
+		s := r.semaphore
+		t.Lock(s.mutex)
+		wait(t, s.available, func() bool { return t.Load(s.permits) > 0 })
+		t.Add(s.permits, -1)
+		t.Unlock(s.mutex)
+		t.Observe(r.capacity, t.Add(r.inside, 1))
+		t.Add(r.inside, -1)
+		release(t, s)
+	})(size)
+}
+
+func unlockThenSleep(t *Thread, c Cond, ready func() bool) {
+	for !ready() {
+		t.Unlock(c.mutex)
+		t.Sleep(c)
+		t.Lock(c.mutex)
+	}
+}
+
 func waitOnce(t *Thread, c Cond, ready func() bool) {
 	if !ready() {
 		t.Wait(c)
@@ -45,19 +82,19 @@ func releaseWithoutRecheck(t *Thread, from, to player) {
 	n := t.Load(from.balls)
 	t.Unlock(from.mutex)
 	if n > 0 {
-		lockInOrder(t, from.mutex, to.mutex)
+		t.Lock(min(from.mutex, to.mutex))
+		t.Lock(max(from.mutex, to.mutex))
 		move(t, from, to, n)
 		t.Unlock(to.mutex)
 		t.Unlock(from.mutex)
 	}
 }
 
-func casResultIgnored(t *Thread, seats Var) bool {
-	n := t.Load(seats)
-	if n > 0 {
-		t.CAS(seats, n, n-1)
+func casResultIgnored(t *Thread, s show) {
+	if n := t.Load(s.seats); n > 0 {
+		t.CAS(s.seats, n, n-1)
+		t.Observe(s.capacity, t.Add(s.sold, 1))
 	}
-	return n > 0
 }
 
 // receiveUnlocked copies a message that its sender may still be writing.
@@ -79,7 +116,7 @@ func receiveNewest(b *mailbox, t *Thread) message {
 
 // openThenCheckPath checks the path instead of the open file.
 func openThenCheckPath(t *Thread, fs fileSystem) {
-	if f := fs.lookup(t); t.Load(fs.lookup(t).userMayWrite) == 1 {
+	if f := fs.files[t.Load(fs.path)]; t.Load(fs.files[t.Load(fs.path)].userMayWrite) == 1 {
 		t.Add(f.writes, 1)
 	}
 }
@@ -95,16 +132,16 @@ func TestExploreCatches(t *testing.T) {
 		{"bakery without choosing", lock(func(p *Program, n int) spinLock { return bakeryWithoutChoosing{newBakery(p, n).(bakery)} }), mutualExclusion},
 		{"bakery without tie-break", lock(func(p *Program, n int) spinLock { return bakeryWithoutTieBreak{newBakery(p, n).(bakery)} }), Progress},
 		{"ticket drawn in two steps", lock(func(p *Program, n int) spinLock { return sharedTickets{newTicketLock(p, n).(ticketLock)} }), mutualExclusion},
-		{"buffer with if for for", producerConsumer(waitOnce)(Size{3, 1}), withinCapacity},
-		{"buffer that sleeps with its mutex", producerConsumer(sleepHoldingMutex)(Size{2, 1}), Progress},
-		{"semaphore with if for for", pool(1, waitOnce)(Size{2, 2}), withinPermits},
-		{"semaphore that unlocks, then sleeps", pool(1, unlockThenSleep)(Size{2, 1}), Progress},
+		{"buffer with if for for", waitFunc(waitOnce).buffer(Size{3, 1}), withinCapacity},
+		{"buffer that sleeps with its mutex", waitFunc(sleepHoldingMutex).buffer(Size{2, 1}), Progress},
+		{"semaphore with if for for", waitFunc(waitOnce).semaphore(Size{2, 2}), withinPermits},
+		{"semaphore that unlocks, then sleeps", waitFunc(unlockThenSleep).semaphore(Size{2, 1}), Progress},
 		{"release without re-check", ballGame(releaseWithoutRecheck)(Size{3, 1}), ballsConserved},
 		{"cas whose result is ignored", boxOffice(casResultIgnored)(Size{2, 1}), noOversell},
 		{"receive without the mutex", delivery(1, receiveUnlocked)(Size{2, 1}), deliveredWhole},
 		{"receive of the newest message", delivery(1, receiveNewest)(Size{2, 2}), deliveredInOrder},
 		{"open, then check the path", privilegedWriter(openThenCheckPath)(Size{2, 2}), passwordsIntact},
-		{"right fork first", philosophers(func(t *Thread, left, right Mutex) { leftThenRight(t, right, left) })(Size{3, 1}), Progress},
+		{"right fork first", philosophers(func(t *Thread, s seat) { dine(t, seat{s.rightFork, s.leftFork, s.meals}) })(Size{3, 1}), Progress},
 	} {
 		t.Run(c.name, func(t *testing.T) { explore(t, c.mutant, c.violates) })
 	}

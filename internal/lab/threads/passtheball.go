@@ -24,13 +24,15 @@ func ballGame(pass func(t *Thread, from, to player)) func(Size) *Program {
 	}
 }
 
-// move passes one of the n balls of from. The caller holds both mutexes.
+// move passes one of from's n balls.
+// The caller holds both mutexes.
 func move(t *Thread, from, to player, n int) {
 	t.Store(from.balls, n-1)
 	t.Add(to.balls, 1)
 }
 
-// sourceFirst turns to the destination once it has seen a ball. Two opposite passes deadlock.
+// sourceFirst locks the destination
+// once it has seen a ball.
 func sourceFirst(t *Thread, from, to player) {
 	t.Lock(from.mutex)
 	if n := t.Load(from.balls); n > 0 {
@@ -41,7 +43,8 @@ func sourceFirst(t *Thread, from, to player) {
 	t.Unlock(from.mutex)
 }
 
-// lockDestinationFirst only mirrors sourceFirst: opposite passes still lock in opposite orders.
+// lockDestinationFirst only mirrors sourceFirst: opposite
+// passes still lock in opposite orders.
 func lockDestinationFirst(t *Thread, from, to player) {
 	t.Lock(to.mutex)
 	t.Lock(from.mutex)
@@ -52,9 +55,11 @@ func lockDestinationFirst(t *Thread, from, to player) {
 	t.Unlock(to.mutex)
 }
 
-// destinationFirst settles on the destination before it locks anything, so it can lock in order.
+// destinationFirst knows both players
+// at the start, and locks by number.
 func destinationFirst(t *Thread, from, to player) {
-	lockInOrder(t, from.mutex, to.mutex)
+	t.Lock(min(from.mutex, to.mutex))
+	t.Lock(max(from.mutex, to.mutex))
 	if n := t.Load(from.balls); n > 0 {
 		move(t, from, to, n)
 	}
@@ -62,7 +67,8 @@ func destinationFirst(t *Thread, from, to player) {
 	t.Unlock(from.mutex)
 }
 
-// releaseAndRecheck starts again if the destination precedes the source in the lock order.
+// releaseAndRecheck starts again if the
+// destination is first in lock order.
 func releaseAndRecheck(t *Thread, from, to player) {
 	t.Lock(from.mutex)
 	if n := t.Load(from.balls); n > 0 {
@@ -71,8 +77,9 @@ func releaseAndRecheck(t *Thread, from, to player) {
 		} else {
 			t.Unlock(from.mutex)
 			t.CountRetry()
-			lockInOrder(t, from.mutex, to.mutex)
-			n = t.Load(from.balls) // another thread may have passed the ball meanwhile
+			t.Lock(to.mutex)
+			t.Lock(from.mutex)
+			n = t.Load(from.balls) // re-check
 		}
 		if n > 0 {
 			move(t, from, to, n)
@@ -86,7 +93,8 @@ func releaseAndRecheck(t *Thread, from, to player) {
 // off makes unlikely but not impossible.
 const maxAttempts = 3
 
-// tryLock retries a pass that does not wait for the destination. Its last resort is the lock order.
+// tryLock retries a pass that does not wait for the
+// destination. Its last resort is the lock order.
 func tryLock(t *Thread, from, to player) {
 	for range maxAttempts {
 		if tryPass(t, from, to) {
@@ -98,7 +106,8 @@ func tryLock(t *Thread, from, to player) {
 	destinationFirst(t, from, to)
 }
 
-// tryPass never waits while it holds a mutex. It reports false if the destination is locked.
+// tryPass never waits while it holds a mutex. It reports
+// false if the destination is locked.
 func tryPass(t *Thread, from, to player) bool {
 	t.Lock(from.mutex)
 	if n := t.Load(from.balls); n > 0 {

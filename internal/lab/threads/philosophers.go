@@ -2,8 +2,35 @@ package threads
 
 import "fmt"
 
+// A seat is a philosopher's place at the table.
+type seat struct {
+	leftFork, rightFork Mutex
+	meals               Var // of all philosophers
+}
+
+// dine takes the left fork first.
+func dine(t *Thread, s seat) {
+	t.Lock(s.leftFork)
+	t.Lock(s.rightFork)
+	t.Add(s.meals, 1) // eat
+	t.Unlock(s.leftFork)
+	t.Unlock(s.rightFork)
+}
+
+// dineInOrder takes the fork with the
+// lower number first.
+func dineInOrder(t *Thread, s seat) {
+	lower := min(s.leftFork, s.rightFork)
+	higher := max(s.leftFork, s.rightFork)
+	t.Lock(lower)
+	t.Lock(higher)
+	t.Add(s.meals, 1) // eat
+	t.Unlock(s.leftFork)
+	t.Unlock(s.rightFork)
+}
+
 // philosophers seats the threads at a round table, with one fork between each two of them.
-func philosophers(pickUp func(t *Thread, left, right Mutex)) func(Size) *Program {
+func philosophers(philosopher func(*Thread, seat)) func(Size) *Program {
 	return func(s Size) *Program {
 		p := new(Program)
 		forks := make([]Mutex, s.Threads)
@@ -12,25 +39,9 @@ func philosophers(pickUp func(t *Thread, left, right Mutex)) func(Size) *Program
 		}
 		meals := p.newVar("meals", 0)
 		p.spawn(s.Threads, s.Times, func(t *Thread) {
-			left, right := forks[t.ID-1], forks[t.ID%len(forks)]
-			pickUp(t, left, right)
-			t.Add(meals, 1)
-			t.Unlock(left)
-			t.Unlock(right)
+			philosopher(t, seat{forks[t.ID-1], forks[t.ID%len(forks)], meals})
 		})
 		p.expect("every meal is eaten", "meals", s.Threads*s.Times, meals)
 		return p
 	}
-}
-
-// leftThenRight deadlocks when every philosopher holds the left fork.
-func leftThenRight(t *Thread, left, right Mutex) {
-	t.Lock(left)
-	t.Lock(right)
-}
-
-// lockInOrder takes the mutex with the lower number first, so no cycle of waiting threads can form.
-func lockInOrder(t *Thread, a, b Mutex) {
-	t.Lock(min(a, b))
-	t.Lock(max(a, b))
 }

@@ -77,7 +77,7 @@ func TestRunDeadlocks(t *testing.T) {
 
 func TestRunCatches(t *testing.T) {
 	for violates, mutant := range map[string]*Program{
-		withinCapacity: producerConsumer(func(*Thread, Cond, func() bool) {})(Size{2, 10}),
+		withinCapacity: waitFunc(func(*Thread, Cond, func() bool) {}).buffer(Size{2, 10}),
 		ballsConserved: ballGame(releaseWithoutRecheck)(Size{4, 10}),
 	} {
 		if r := mutant.Run(t.Context(), 1_000_000); r.Violation.Invariant != violates {

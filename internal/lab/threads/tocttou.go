@@ -8,24 +8,37 @@ type fileSystem struct {
 	files [2]file
 }
 
+// The indexes of the files.
+const notes, passwd = 0, 1
+
 type file struct{ userMayWrite, writes Var }
 
-// lookup resolves the path, as every system call that takes a file name does.
-func (fs fileSystem) lookup(t *Thread) file { return fs.files[t.Load(fs.path)] }
-
-// checkThenOpen resolves the path twice, and may get two different files.
+// checkThenOpen resolves the path twice, and may get two
+// different files.
 func checkThenOpen(t *Thread, fs fileSystem) {
-	if t.Load(fs.lookup(t).userMayWrite) == 1 { // access(path): the time of check
-		f := fs.lookup(t)  // open(path): the time of use
-		t.Add(f.writes, 1) // write(fd)
+	checked := fs.files[t.Load(fs.path)] // access(path)
+	if t.Load(checked.userMayWrite) == 1 {
+		opened := fs.files[t.Load(fs.path)] // open(path)
+		t.Add(opened.writes, 1)             // write(fd)
 	}
 }
 
-// openThenCheck resolves the path once. A descriptor keeps referring to the same file.
+// openThenCheck resolves the path once. A descriptor keeps
+// referring to the same file.
 func openThenCheck(t *Thread, fs fileSystem) {
-	f := fs.lookup(t)                // open(path)
-	if t.Load(f.userMayWrite) == 1 { // fstat(fd)
-		t.Add(f.writes, 1) // write(fd)
+	opened := fs.files[t.Load(fs.path)]   // open(path)
+	if t.Load(opened.userMayWrite) == 1 { // fstat(fd)
+		t.Add(opened.writes, 1) // write(fd)
+	}
+}
+
+// relink is the user, who points the path at the password
+// file, and the next time back at the notes.
+func relink(t *Thread, fs fileSystem) {
+	if t.Iteration%2 == 0 {
+		t.Store(fs.path, passwd) // symlink("passwd", path)
+	} else {
+		t.Store(fs.path, notes) // symlink("notes", path)
 	}
 }
 
@@ -36,9 +49,9 @@ func privilegedWriter(write func(*Thread, fileSystem)) func(Size) *Program {
 		p := new(Program)
 		own := file{p.newVar("user may write notes", 1), p.newVar("writes to notes", 0)}
 		passwords := file{p.newVar("user may write passwd", 0), p.newVar("writes to passwd", 0)}
-		fs := fileSystem{p.newVar("path leads to passwd", 0), [2]file{own, passwords}}
+		fs := fileSystem{p.newVar("path leads to passwd", notes), [2]file{notes: own, passwd: passwords}}
 		p.spawn(s.Threads-1, s.Times, func(t *Thread) { write(t, fs) })
-		p.spawn(1, s.Times, func(t *Thread) { t.Store(fs.path, 1-t.Iteration%2) })
+		p.spawn(1, s.Times, func(t *Thread) { relink(t, fs) })
 		p.expect(passwordsIntact, "writes to passwd", 0, passwords.writes)
 		return p
 	}

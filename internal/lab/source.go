@@ -9,7 +9,8 @@ import (
 
 // courseFiles are shown in the laboratory's lessons.
 //
-//go:embed ipc/methods.go sockets/lessons_unix.go stepserver/step?.go stepserver/table.go subnet/subnet.go
+//go:embed fork/lesson_linux.go ipc/methods.go sockets/lessons_unix.go subnet/subnet.go
+//go:embed stepserver/execute.go stepserver/session.go stepserver/step?.go stepserver/table.go
 //go:embed threads/buffer.go threads/counter.go threads/locks.go threads/mailbox.go threads/passtheball.go
 //go:embed threads/philosophers.go threads/semaphore.go threads/tocttou.go
 var courseFiles embed.FS

@@ -72,3 +72,7 @@ func TestLabIPCCleansUp(t *testing.T) {
 		})
 	}
 }
+
+func TestLabFork(t *testing.T) {
+	allSay(t, "lab", []commandLine{{"fork", exit.CodeOK, "child   reads  shared = 2 at"}})
+}

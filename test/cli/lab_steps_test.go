@@ -29,6 +29,26 @@ func TestLabStepsTable(t *testing.T) {
 	}
 }
 
+func TestLabSession(t *testing.T) {
+	const want = `client sends    "get fruit\r\n"
+server replies  "END\r\n"
+client sends    "set fruit 5\r\napple\r\n"
+server replies  "STORED #1\r\n"
+client sends    "get fruit\r\n"
+server replies  "VALUE fruit 5 #1\r\napple\r\nEND\r\n"
+client sends    "delete fruit\r\n"
+server replies  "DELETED #1\r\n"
+client sends    "get fruit\r\n"
+server replies  "END\r\n"
+client closes the connection
+`
+	allSay(t, "lab", []commandLine{
+		{"session", exit.CodeOK, want},
+		{"session --step 8", exit.CodeOK, want},
+		{"session --step 9", exit.CodeUsage, "the steps are 1 to 8"},
+	})
+}
+
 func TestLabStepServer(t *testing.T) {
 	server := clitest.Start(t, "lab", "server", "--step", "7", "--listen", "127.0.0.1:0")
 	addr := server.Expect(`listening on (\S+);`)

@@ -60,8 +60,8 @@ func TestCourse(t *testing.T) {
 	installed(t)
 	for command, lessons := range courseCommands() {
 		t.Run(command, func(t *testing.T) {
-			if strings.HasPrefix(command, "lab sockets") && runtime.GOOS != "linux" {
-				t.Skip("the lessons describe the sockets of Linux")
+			if (strings.HasPrefix(command, "lab sockets") || command == "lab fork") && runtime.GOOS != "linux" {
+				t.Skip("the lessons describe the system calls of Linux")
 			}
 			args := strings.Fields(command)
 			cmd := exec.CommandContext(t.Context(), filepath.Join(bin, "weensydb"), args...)

@@ -33,11 +33,13 @@ type Command struct {
 	Exercise labExerciseCommand `cmd:"" group:"Exercises:" help:"Write the skeleton of a protocol for you to complete."`
 	Grade    labGradeCommand    `cmd:"" group:"Exercises:" help:"Check your solution of an exercise with fault injection."`
 
+	Session   labSessionCommand   `cmd:"" group:"A server in eight steps:" help:"Show the bytes of a client's get, set and delete, and of the replies."`
 	Server    labServerCommand    `cmd:"" group:"A server in eight steps:" help:"Run one step of a small server whose bugs are fixed one at a time."`
 	Misbehave labMisbehaveCommand `cmd:"" group:"A server in eight steps:" help:"Run a bad client beside a healthy one, and report what the healthy one saw."`
 	Steps     labStepsCommand     `cmd:"" group:"A server in eight steps:" help:"Run every bad client against every step of the server, and print the results."`
 
 	IPC     labIPCCommand     `cmd:"" name:"ipc" group:"Sockets and processes:" help:"Measure a round trip by each kind of interprocess communication."`
+	Fork    labForkCommand    `cmd:"" group:"Sockets and processes:" help:"Fork a process, and show which memory the child shares with its parent."`
 	Sockets labSocketsCommand `cmd:"" group:"Sockets and processes:" help:"Make the socket system calls one at a time, and show what each does."`
 	Subnet  labSubnetCommand  `cmd:"" group:"Sockets and processes:" help:"Show the subnet, class and range of an IPv4 address."`
 }

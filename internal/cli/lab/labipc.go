@@ -14,6 +14,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/lab/fork"
 	"weensydb/internal/lab/ipc"
 	"weensydb/internal/quantity"
 	"weensydb/internal/textio"
@@ -158,4 +159,17 @@ func (c *labIPCCommand) print(s *session.Session, results []ipc.Result) error {
 		}
 	}
 	return list.End(nil)
+}
+
+type labForkCommand struct{}
+
+func (*labForkCommand) Help() string {
+	return `One integer is in a shared mapping, and another is an ordinary variable. After the fork, the parent changes both, and then the child reads them. The command needs Linux.`
+}
+
+func (*labForkCommand) Run(s *session.Session) error {
+	if err := fork.Run(s.Stdout); err != nil {
+		return exit.Refused("%w", err)
+	}
+	return nil
 }

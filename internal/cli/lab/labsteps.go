@@ -31,6 +31,26 @@ func checkStep(step int) error {
 	return nil
 }
 
+type labSessionCommand struct {
+	Step int `env:"-" default:"1" placeholder:"N" help:"Step of the server, from 1 to 8. Default: 1."`
+}
+
+func (*labSessionCommand) Help() string {
+	return `The command starts its own server on a free loopback port. In the output, \r\n ends a line of the protocol, and #1 is the ID of an item.
+
+See docs/lab-server.md.`
+}
+
+func (c *labSessionCommand) Run(s *session.Session) error {
+	if err := checkStep(c.Step); err != nil {
+		return err
+	}
+	if err := stepserver.Session(c.Step, s.Stdout); err != nil {
+		return exit.Refused("%w", err)
+	}
+	return nil
+}
+
 type labServerCommand struct {
 	Step   int    `env:"-" required:"" placeholder:"N" help:"Step to run, from 1 to 8."`
 	Listen string `env:"-" default:"127.0.0.1:6160" placeholder:"ADDR" help:"Loopback address to listen on."`

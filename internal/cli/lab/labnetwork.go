@@ -64,12 +64,13 @@ func named[T any](kind, name string, choices []T, nameOf func(T) string) (choice
 }
 
 type labSubnetCommand struct {
-	Address string `arg:"" name:"ADDRESS/MASK" help:"IPv4 address with a prefix length or a dotted mask. Default mask: that of the address's class."`
+	Address string `arg:"" name:"ADDRESS/MASK" help:"IPv4 address, dotted or hexadecimal, with a prefix length or a dotted mask. Default mask: that of the address's class."`
 }
 
 func (*labSubnetCommand) Help() string {
 	return `  weensydb lab subnet 192.168.1.77/26
-  weensydb lab subnet 172.20.9.1/255.255.252.0`
+  weensydb lab subnet 172.20.9.1/255.255.252.0
+  weensydb lab subnet 0xC0A8014D/26`
 }
 
 func (c *labSubnetCommand) Run(s *session.Session) error {

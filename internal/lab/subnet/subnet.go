@@ -14,11 +14,12 @@ import (
 // Parse reads ADDRESS/LENGTH or ADDRESS/DOTTED-MASK. An address alone gets the mask of its class.
 func Parse(text string) (netip.Prefix, error) {
 	host, mask, hasMask := strings.Cut(text, "/")
-	address, err := netip.ParseAddr(strings.TrimSpace(host))
-	if err != nil || !address.Is4() {
-		return netip.Prefix{}, errors.New("the address must be IPv4: four numbers from 0 to 255 without leading zeros, as in 192.168.1.77/26")
+	address, ok := parseAddress(strings.TrimSpace(host))
+	if !ok {
+		return netip.Prefix{}, errors.New("the address must be IPv4: four numbers from 0 to 255 without leading zeros, as in 192.168.1.77/26, or 32 bits in hexadecimal, as in 0xC0A8014D/26")
 	}
 	name, length := class(address)
+	var err error
 	if hasMask {
 		length, err = parseMask(strings.TrimSpace(mask))
 	} else if length == 0 {
@@ -27,12 +28,22 @@ func Parse(text string) (netip.Prefix, error) {
 	return netip.PrefixFrom(address, length), err
 }
 
+// parseAddress reads four dotted numbers, or one in hexadecimal.
+func parseAddress(text string) (address netip.Addr, ok bool) {
+	if digits, isHex := strings.CutPrefix(strings.ToLower(text), "0x"); isHex {
+		n, err := strconv.ParseUint(digits, 16, 32)
+		return dotted(uint32(n)), err == nil
+	}
+	address, err := netip.ParseAddr(text)
+	return address, err == nil && address.Is4()
+}
+
 func parseMask(text string) (length int, err error) {
 	if n, err := strconv.ParseUint(text, 10, 8); err == nil && n <= 32 {
 		return int(n), nil
 	}
-	mask, err := netip.ParseAddr(text)
-	if err != nil || !mask.Is4() {
+	mask, ok := parseAddress(text)
+	if !ok {
 		return 0, errors.New("the mask must be a length from 0 to 32, or dotted, as in 255.255.255.192")
 	}
 	if length = bits.LeadingZeros32(^number(mask)); length != bits.OnesCount32(number(mask)) {
@@ -41,16 +52,26 @@ func parseMask(text string) (length int, err error) {
 	return length, nil
 }
 
+// subnetOf applies a mask of the given length to an address.
+func subnetOf(address uint32, length int) (mask, network, broadcast uint32) {
+	hostBits := 32 - length
+	mask = 0xFFFFFFFF << hostBits // ones, then zeros
+	network = address & mask      // all host bits 0
+	broadcast = address | ^mask   // all host bits 1
+	return mask, network, broadcast
+}
+
 // Describe returns a table that derives the subnet of an address.
 func Describe(p netip.Prefix) string {
-	address, mask := number(p.Addr()), ^uint32(0)<<(32-p.Bits())
-	first, last := address&mask, address|^mask
+	address := number(p.Addr())
+	mask, first, last := subnetOf(address, p.Bits())
 
 	var b strings.Builder
 	row := func(name string, n uint32) {
 		fmt.Fprintf(&b, "%-10s %-16v %s\n", name, dotted(n), inBinary(n, p.Bits()))
 	}
 	row("address", address)
+	fmt.Fprintf(&b, "as number  0x%08X\n", address)
 	row("mask", mask)
 	row("network", first)
 	name, length := class(p.Addr())

@@ -118,7 +118,7 @@ func predictByKeyboard(p *tab) {
 func courseOnPhone(p *tab) {
 	for _, c := range []struct{ query, view, text string }{
 		{"?lesson=none", "contents", "names no lesson"}, {"?q=", "glossary", "CSMA/CD"}, {"?lesson=nat", "question", "NAT"},
-		{"?lesson=exchange", "command", "step6"}, {"?lesson=philosophers", "trace", "dine"},
+		{"?lesson=exchange", "command", "exchangeLockingBoth"}, {"?lesson=philosophers", "trace", "dine"},
 	} {
 		p.Do(chromedp.Navigate(p.Origin + c.query))
 		p.view(c.view, c.text)

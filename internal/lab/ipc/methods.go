@@ -38,27 +38,34 @@ const (
 	maxDatagram = 65_507
 )
 
-func connectCall(*session) (exchange, error) {
-	return func(request, reply []byte) error {
-		copy(reply, request)
-		return nil
-	}, nil
+func connectCall(*session) (exchange, error) { return echoByCall, nil }
+
+// echoByCall is a round trip within one process.
+func echoByCall(request, reply []byte) error {
+	copy(reply, request)
+	return nil
 }
 
 // overStream also serves a connected datagram socket, on which one read returns one whole reply.
 func overStream(r io.Reader, w io.Writer) exchange {
-	return func(request, reply []byte) error {
-		if _, err := w.Write(request); err != nil {
-			return err
-		}
-		_, err := io.ReadFull(r, reply)
-		return err
-	}
+	return func(request, reply []byte) error { return echoByStream(r, w, request, reply) }
 }
 
+// echoByStream is a round trip through another process.
+func echoByStream(r io.Reader, w io.Writer, request, reply []byte) error {
+	if _, err := w.Write(request); err != nil { // a system call
+		return err
+	}
+	_, err := io.ReadFull(r, reply) // sleeps until the reply arrives
+	return err
+}
+
+// echoStream is the other process.
 func echoStream(r io.Reader, w io.Writer, size int) error {
-	for message := make([]byte, size); ; {
-		if _, err := io.ReadFull(r, message); errors.Is(err, io.EOF) {
+	message := make([]byte, size)
+	for {
+		_, err := io.ReadFull(r, message) // sleeps until a request arrives
+		if errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
 			return err

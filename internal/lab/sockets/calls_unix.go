@@ -5,28 +5,50 @@ package sockets
 import (
 	"fmt"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"strconv"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
+// A process is a role in a lesson: the name under which calls are printed. Its methods and those
+// of its sockets make one call each. A method named start... makes a call that must block, and
+// returns a function to call directly after the call that wakes it.
+type process struct {
+	demo *demo
+	name string
+}
+
+func (p process) another(name string) process { return process{p.demo, name} }
+
+// tempPath returns an address in a directory that is removed when the lesson ends.
+func (p process) tempPath(name string) unix.Sockaddr {
+	d := p.demo
+	if d.err == nil {
+		d.dir, d.err = os.MkdirTemp("", "lab")
+	}
+	return &unix.SockaddrUnix{Name: filepath.Join(d.dir, name)}
+}
+
 // A socket is a file descriptor with a name for the output.
 type socket struct {
 	demo        *demo
 	owner, name string
+	domain      int
 	fd          int // -1 if it is not open
 	listening   bool
 	shown       string // the state that was last printed
 }
 
 // socket creates a socket.
-func (d *demo) socket(owner, name string, family, kind int) *socket {
-	s := &socket{demo: d, owner: owner, name: name, fd: -1}
-	families := map[int]string{unix.AF_INET: "AF_INET", unix.AF_UNIX: "AF_UNIX"}
+func (p process) socket(name string, domain, kind int) *socket {
+	s := &socket{demo: p.demo, owner: p.name, name: name, domain: domain, fd: -1}
+	domains := map[int]string{unix.AF_INET: "AF_INET", unix.AF_UNIX: "AF_UNIX"}
 	kinds := map[int]string{unix.SOCK_STREAM: "SOCK_STREAM", unix.SOCK_DGRAM: "SOCK_DGRAM"}
-	d.do(call{owner, fmt.Sprintf("socket(%s, %s)", families[family], kinds[kind]), func() result {
-		return s.opened(unix.Socket(family, kind, 0))
+	p.demo.do(call{p.name, fmt.Sprintf("socket(%s, %s)", domains[domain], kinds[kind]), func() result {
+		return s.opened(unix.Socket(domain, kind, 0))
 	}})
 	return s
 }
@@ -46,22 +68,37 @@ func (s *socket) call(name, arguments string, invoke func() result) call {
 	return call{s.owner, name + "(" + s.name + arguments + ")", invoke}
 }
 
-func (s *socket) bind(a unix.Sockaddr) call {
-	return s.call("bind", format(a), func() result { return result{err: unix.Bind(s.fd, a)} })
+func (s *socket) bind(a unix.Sockaddr) {
+	s.demo.do(s.call("bind", format(a), func() result { return result{err: unix.Bind(s.fd, a)} }))
 }
 
-func (s *socket) listen() call {
-	return s.call("listen", "8", func() result {
+func (s *socket) listen() {
+	s.demo.do(s.call("listen", "8", func() result {
 		return result{err: unix.Listen(s.fd, 8), apply: func() { s.listening = true }}
-	})
+	}))
 }
 
-func (s *socket) connect(a unix.Sockaddr) call {
+func (s *socket) connect(a unix.Sockaddr) { s.demo.do(s.connectCall(a)) }
+
+func (s *socket) startConnect(a unix.Sockaddr) (resume func()) { return s.demo.block(s.connectCall(a)) }
+
+func (s *socket) connectCall(a unix.Sockaddr) call {
 	return s.call("connect", format(a), func() result { return result{err: unix.Connect(s.fd, a)} })
 }
 
-// accept returns the socket that the call will open.
-func (s *socket) accept(name string) (*socket, call) {
+func (s *socket) accept(name string) *socket {
+	conn, accept := s.acceptCall(name)
+	s.demo.do(accept)
+	return conn
+}
+
+func (s *socket) startAccept(name string) (conn *socket, resume func()) {
+	conn, accept := s.acceptCall(name)
+	return conn, s.demo.block(accept)
+}
+
+// acceptCall also returns the socket that the call will open.
+func (s *socket) acceptCall(name string) (*socket, call) {
 	conn := &socket{demo: s.demo, owner: s.owner, name: name, fd: -1}
 	return conn, s.call("accept", "", func() result {
 		fd, _, err := unix.Accept(s.fd)
@@ -69,7 +106,11 @@ func (s *socket) accept(name string) (*socket, call) {
 	})
 }
 
-func (s *socket) read(size int) call {
+func (s *socket) read(size int) { s.demo.do(s.readCall(size)) }
+
+func (s *socket) startRead(size int) (resume func()) { return s.demo.block(s.readCall(size)) }
+
+func (s *socket) readCall(size int) call {
 	return s.call("read", strconv.Itoa(size), func() result {
 		buffer := make([]byte, size)
 		n, err := unix.Read(s.fd, buffer)
@@ -77,11 +118,17 @@ func (s *socket) read(size int) call {
 	})
 }
 
-func (s *socket) write(data string) call {
-	return s.call("write", strconv.Quote(data), func() result {
+func (s *socket) write(data string) {
+	s.demo.do(s.call("write", strconv.Quote(data), func() result {
 		n, err := unix.Write(s.fd, []byte(data))
 		return result{text: strconv.Itoa(n), err: err}
-	})
+	}))
+}
+
+func (s *socket) readAll(size int) { s.demo.do(s.transfer("read", unix.Read, size)) }
+
+func (s *socket) startWriteAll(size int) (resume func()) {
+	return s.demo.block(s.transfer("write", unix.Write, size))
 }
 
 // transfer repeats a read or a write until it has moved size bytes.
@@ -114,13 +161,13 @@ func (s *socket) peek(size int) (int, error) {
 	return n, err
 }
 
-func (s *socket) close() call {
-	return s.call("close", "", func() result { return result{err: unix.Close(s.fd), apply: func() { s.fd = -1 }} })
+func (s *socket) close() {
+	s.demo.do(s.call("close", "", func() result { return result{err: unix.Close(s.fd), apply: func() { s.fd = -1 }} }))
 }
 
-// selectReadable waits until a or b is readable.
-func selectReadable(a, b *socket) call {
-	return a.call("select", b.name, func() result {
+// startSelect waits until a or b is readable.
+func startSelect(a, b *socket) (resume func()) {
+	return a.demo.block(a.call("select", b.name, func() result {
 		if max(a.fd, b.fd) >= 1024 { // FD_SETSIZE
 			return result{err: unix.EINVAL}
 		}
@@ -135,7 +182,7 @@ func selectReadable(a, b *socket) call {
 			}
 		}
 		return result{text: text, err: err}
-	})
+	}))
 }
 
 // anyPort is a loopback address for which bind chooses a free port.

@@ -2,146 +2,152 @@
 
 package sockets
 
-import (
-	"os"
-	"path/filepath"
-	"runtime"
+import "golang.org/x/sys/unix"
 
-	"golang.org/x/sys/unix"
+// The domains and types of sockets.
+const (
+	internet, local  = unix.AF_INET, unix.AF_UNIX
+	stream, datagram = unix.SOCK_STREAM, unix.SOCK_DGRAM
 )
 
-func connection(d *demo) {
-	listener := d.socket("server", "listener", unix.AF_INET, unix.SOCK_STREAM)
-	d.do(listener.bind(anyPort()))
-	d.note("Port 0 asks the kernel for a free port. A real server binds to one that its clients know.")
-	d.do(listener.listen())
-	conn, accept := listener.accept("conn")
-	resume := d.block(accept)
-	d.note("No client has connected, so the server's thread sleeps in the kernel.")
+// connection is the life of a TCP connection.
+func connection(server, client process) {
+	listener := server.socket("listener", internet, stream)
+	listener.bind(anyPort())
+	listener.listen()
+	conn, resume := listener.startAccept("conn") // blocks
 
-	client := d.socket("client", "sock", unix.AF_INET, unix.SOCK_STREAM)
-	d.do(client.connect(listener.address()))
+	sock := client.socket("sock", internet, stream)
+	sock.connect(listener.address())
+	resume() // accept returns
+
+	resume = conn.startRead(100) // blocks
+	sock.write("get k")
+	resume() // read returns
+	conn.write("END")
+	sock.read(100)
+
+	sock.close()
+	conn.read(100)
+	conn.close()
+	listener.close()
+}
+
+// refused connects once before listen, and once after it.
+func refused(server, client process) {
+	listener := server.socket("listener", internet, stream)
+	listener.bind(anyPort())
+
+	early := client.socket("early", internet, stream)
+	early.connect(listener.address())
+
+	listener.listen()
+	late := client.socket("late", internet, stream)
+	late.connect(listener.address())
+}
+
+// ignored replaces refused on macOS, where the early connect blocks.
+func ignored(server, client process) {
+	listener := server.socket("listener", internet, stream)
+	listener.bind(anyPort())
+
+	early := client.socket("early", internet, stream)
+	resume := early.startConnect(listener.address())
+
+	listener.listen()
 	resume()
-	d.note("accept returns a new socket. Two addresses, two ports and the protocol identify the connection.")
-
-	resume = d.block(conn.read(100))
-	d.do(client.write("get k"))
-	resume()
-	d.note("read waits for the first byte, not for all 100.")
-	d.do(conn.write("END"))
-	d.note("write returns once the kernel has the bytes. The client has not read them.")
-	d.do(client.read(100))
-	d.do(client.close())
-	d.do(conn.read(100))
-	d.note("A read of 0 bytes is the end of the stream.")
-	d.do(conn.close())
-	d.do(listener.close())
-	d.note("Each socket is closed separately.")
+	late := client.socket("late", internet, stream)
+	late.connect(listener.address())
 }
 
-func refused(d *demo) {
-	listener := d.socket("server", "listener", unix.AF_INET, unix.SOCK_STREAM)
-	d.do(listener.bind(anyPort()))
-	early := d.socket("client", "early", unix.AF_INET, unix.SOCK_STREAM)
-	if runtime.GOOS == "darwin" {
-		resume := d.block(early.connect(listener.address()))
-		d.note("Nothing listens on the port. Linux refuses the connection; macOS ignores it, and TCP retries.")
-		d.do(listener.listen())
-		resume()
-	} else {
-		d.expect(unix.ECONNREFUSED, early.connect(listener.address()))
-		d.note("The port is bound, but nothing listens on it, so the kernel refuses the connection.")
-		d.do(listener.listen())
-	}
-	late := d.socket("client", "late", unix.AF_INET, unix.SOCK_STREAM)
-	d.do(late.connect(listener.address()))
-	d.note("connect needs listen, but not accept: the kernel completes the handshake and queues the connection.")
+// portInUse binds two sockets to one port.
+func portInUse(server, _ process) {
+	listener := server.socket("listener", internet, stream)
+	listener.bind(anyPort())
+	listener.listen()
+
+	other := server.another("other")
+	second := other.socket("second", internet, stream)
+	second.bind(listener.address())
 }
 
-func portInUse(d *demo) {
-	first := listenOn(d, unix.AF_INET, anyPort())
-	second := d.socket("other", "second", unix.AF_INET, unix.SOCK_STREAM)
-	d.expect(unix.EADDRINUSE, second.bind(first.address()))
-	d.note("The port tells the kernel which socket gets a new connection, so a second server cannot take it.")
+func boundaries(server, client process) {
+	listener := listenOn(server, internet, anyPort())
+	overStream(connectTo(client, listener, ""))
+	overDatagrams(server, client)
 }
 
-func boundaries(d *demo) {
-	client, conn := connectTo(d, listenOn(d, unix.AF_INET, anyPort()), unix.AF_INET, "")
-	d.do(client.write("one"))
-	d.do(client.write("two"))
-	conn.awaitBytes(6)
-	d.do(conn.read(4))
-	d.do(conn.read(100))
-	d.note("A stream is only bytes: reads need not match writes. A protocol adds lengths or delimiters.")
-
-	receiver := d.socket("server", "receiver", unix.AF_INET, unix.SOCK_DGRAM)
-	d.do(receiver.bind(anyPort()))
-	sender := d.socket("client", "sender", unix.AF_INET, unix.SOCK_DGRAM)
-	d.do(sender.connect(receiver.address()))
-	d.note("UDP has no listen, accept or handshake. connect only sets the destination.")
-	d.do(sender.write("one"))
-	d.do(sender.write("two"))
-	d.do(receiver.read(100))
-	d.do(receiver.read(2))
-	d.note("A read gets one datagram. What does not fit in the buffer is discarded.")
+// overStream writes twice to a TCP connection.
+func overStream(sock, conn *socket) {
+	sock.write("one")
+	sock.write("two")
+	conn.awaitBytes(6) // both have arrived
+	conn.read(4)
+	conn.read(100)
 }
 
-func addresses(d *demo) {
-	listener := listenOn(d, unix.AF_INET, anyPort())
-	connectTo(d, listener, unix.AF_INET, "1")
-	d.do(listener.close())
-	d.note("An Internet address is an IP address and a port. connect gave the client a port too.")
-
-	dir, err := os.MkdirTemp("", "lab")
-	if err != nil {
-		d.err = err
-		return
-	}
-	defer os.RemoveAll(dir)
-	path := &unix.SockaddrUnix{Name: filepath.Join(dir, "socket")}
-	listener = listenOn(d, unix.AF_UNIX, path)
-	connectTo(d, listener, unix.AF_UNIX, "2")
-	d.note("A Unix address is a file name, valid on this machine only. The calls are the same.")
-	d.do(listener.close())
-	again := d.socket("server", "again", unix.AF_UNIX, unix.SOCK_STREAM)
-	d.expect(unix.EADDRINUSE, again.bind(path))
-	d.note("The file outlives its socket. A server must remove it before it can bind again.")
+// overDatagrams writes twice to a UDP socket.
+func overDatagrams(server, client process) {
+	receiver := server.socket("receiver", internet, datagram)
+	receiver.bind(anyPort())
+	sender := client.socket("sender", internet, datagram)
+	sender.connect(receiver.address())
+	sender.write("one")
+	sender.write("two")
+	receiver.read(100)
+	receiver.read(2)
 }
 
-func selectTwo(d *demo) {
-	listener := listenOn(d, unix.AF_INET, anyPort())
-	_, conn1 := connectTo(d, listener, unix.AF_INET, "1")
-	client2, conn2 := connectTo(d, listener, unix.AF_INET, "2")
-	resume := d.block(selectReadable(conn1, conn2))
-	d.note("A read of conn1 would block for as long as client1 is silent. select waits for either client.")
-	d.do(client2.write("get k"))
-	resume()
-	d.do(conn2.read(100))
-	d.note("The server reads only sockets that are ready, so one thread can serve many clients.")
+// addresses makes the same calls in two domains.
+func addresses(server, client process) {
+	listener := listenOn(server, internet, anyPort())
+	connectTo(client, listener, "1")
+	listener.close()
+
+	path := server.tempPath("socket")
+	listener = listenOn(server, local, path)
+	connectTo(client, listener, "2")
+	listener.close()
+	again := server.socket("again", local, stream)
+	again.bind(path)
 }
 
-func fullBuffer(d *demo) {
-	const size = 64 << 20 // more than the kernel buffers
-	client, conn := connectTo(d, listenOn(d, unix.AF_INET, anyPort()), unix.AF_INET, "")
-	resume := d.block(conn.transfer("write", unix.Write, size))
-	d.note("The buffers at both ends are full. A server that holds a lock here stalls its other clients.")
-	d.do(client.transfer("read", unix.Read, size))
-	resume()
-	d.note("This is flow control: the reader sets the writer's pace.")
+// selectTwo waits for two clients in one thread.
+func selectTwo(server, client process) {
+	listener := listenOn(server, internet, anyPort())
+	_, conn1 := connectTo(client, listener, "1")
+	sock2, conn2 := connectTo(client, listener, "2")
+
+	resume := startSelect(conn1, conn2) // blocks
+	sock2.write("get k")
+	resume() // select returns
+	conn2.read(100)
 }
 
-func listenOn(d *demo, family int, address unix.Sockaddr) *socket {
-	listener := d.socket("server", "listener", family, unix.SOCK_STREAM)
-	d.do(listener.bind(address))
-	d.do(listener.listen())
+// fullBuffer writes more than the kernel buffers.
+func fullBuffer(server, client process) {
+	const size = 64 << 20
+	listener := listenOn(server, internet, anyPort())
+	sock, conn := connectTo(client, listener, "")
+
+	resume := conn.startWriteAll(size) // blocks
+	sock.readAll(size)
+	resume() // write returns
+}
+
+// listenOn returns a socket that accepts connections.
+func listenOn(server process, domain int, address unix.Sockaddr) *socket {
+	listener := server.socket("listener", domain, stream)
+	listener.bind(address)
+	listener.listen()
 	return listener
 }
 
 // connectTo returns both ends of a new connection, whose names end in suffix.
-func connectTo(d *demo, listener *socket, family int, suffix string) (client, conn *socket) {
-	client = d.socket("client"+suffix, "sock"+suffix, family, unix.SOCK_STREAM)
-	d.do(client.connect(listener.address()))
-	conn, accept := listener.accept("conn" + suffix)
-	d.do(accept)
-	return client, conn
+func connectTo(client process, listener *socket, suffix string) (sock, conn *socket) {
+	client = client.another("client" + suffix)
+	sock = client.socket("sock"+suffix, listener.domain, stream)
+	sock.connect(listener.address())
+	conn = listener.accept("conn" + suffix)
+	return sock, conn
 }

@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"os"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -20,10 +22,7 @@ const (
 func (l Lesson) Run(out io.Writer, pause func()) error {
 	d := &demo{out: out, pause: pause}
 	d.printf("%s: %s\n\n", l.Name, l.Summary)
-	return d.run(map[string]func(*demo){
-		"connection": connection, "refused": refused, "port-in-use": portInUse, "boundaries": boundaries,
-		"addresses": addresses, "select": selectTwo, "full-buffer": fullBuffer,
-	}[l.Name])
+	return d.run(script(l.Name))
 }
 
 // A demo is a lesson in progress. After its first error, it makes no more calls.
@@ -31,6 +30,8 @@ type demo struct {
 	out     io.Writer
 	pause   func()
 	sockets []*socket
+	notes   []note // not yet printed
+	dir     string // temporary; empty if there is none
 	err     error
 }
 
@@ -46,8 +47,9 @@ type result struct {
 	apply func() // updates the demo after a success; may be nil
 }
 
-func (d *demo) run(lesson func(*demo)) error {
-	lesson(d)
+func (d *demo) run(calls func(server, client process), notes []note) error {
+	d.notes = notes
+	calls(process{d, "server"}, process{d, "client"})
 	d.showChanges()
 	for _, s := range d.sockets {
 		if s.fd >= 0 {
@@ -55,14 +57,17 @@ func (d *demo) run(lesson func(*demo)) error {
 			unix.Close(s.fd)
 		}
 	}
+	if d.dir != "" {
+		os.RemoveAll(d.dir)
+	}
+	if d.err == nil && len(d.notes) > 0 {
+		return fmt.Errorf("no call begins with %s", d.notes[0].after)
+	}
 	return d.err
 }
 
-// do makes a call that must succeed.
-func (d *demo) do(c call) { d.expect(nil, c) }
-
-// expect makes a call that must return the error want.
-func (d *demo) expect(want error, c call) { d.await(c, d.start(c), want) }
+// do makes a call that must succeed, unless its note says that it fails.
+func (d *demo) do(c call) { d.await(c, d.start(c)) }
 
 // block makes a call that must block. Call resume directly after the call that wakes it.
 func (d *demo) block(c call) (resume func()) {
@@ -72,9 +77,10 @@ func (d *demo) block(c call) (resume func()) {
 		d.err = fmt.Errorf("%s did not block: it returned %s, error %v", c.text, r.text, r.err)
 	case <-time.After(blockedAfter):
 		d.printf("%-7s %s blocks\n", c.caller, c.text)
+		d.explain(d.takeNote(c))
 	}
 	c.text = "resumes: " + c.text
-	return func() { d.await(c, done, nil) }
+	return func() { d.await(c, done) }
 }
 
 func (d *demo) start(c call) <-chan result {
@@ -93,7 +99,7 @@ func (d *demo) start(c call) <-chan result {
 	return done
 }
 
-func (d *demo) await(c call, done <-chan result, want error) {
+func (d *demo) await(c call, done <-chan result) {
 	if d.err != nil {
 		return
 	}
@@ -105,18 +111,29 @@ func (d *demo) await(c call, done <-chan result, want error) {
 			r.apply()
 		}
 		d.printf("%-7s %s = %s\n", c.caller, c.text, cmp.Or(r.text, "0"))
-		if r.err != want {
+		n := d.takeNote(c)
+		if r.err != n.fails {
 			d.err = fmt.Errorf("unexpected result: %s = %s", c.text, cmp.Or(r.text, "0"))
 		}
+		d.explain(n)
 	case <-time.After(callTimeout):
 		d.err = fmt.Errorf("%s did not return in %v", c.text, callTimeout)
 	}
 }
 
-// note explains the preceding call.
-func (d *demo) note(text string) {
-	d.showChanges()
-	d.printf("# %s\n\n", text)
+// takeNote removes and returns the next note if it is about c, and otherwise returns the zero note.
+func (d *demo) takeNote(c call) (n note) {
+	if len(d.notes) > 0 && strings.HasPrefix(c.text, d.notes[0].after) {
+		n, d.notes = d.notes[0], d.notes[1:]
+	}
+	return n
+}
+
+func (d *demo) explain(n note) {
+	if n.text != "" {
+		d.showChanges()
+		d.printf("# %s\n\n", n.text)
+	}
 }
 
 // showChanges prints the sockets whose state has changed since it was last printed.

@@ -44,19 +44,23 @@ func TestLessons(t *testing.T) {
 
 // A lesson that predicts the wrong result fails, so the output is not a script.
 func TestWrongPredictions(t *testing.T) {
-	run := func(use func(*demo, *socket)) error {
-		return (&demo{out: io.Discard, pause: func() {}}).run(func(d *demo) { use(d, d.socket("", "s", unix.AF_INET, unix.SOCK_STREAM)) })
+	run := func(use func(*socket), notes ...note) error {
+		d := &demo{out: io.Discard, pause: func() {}}
+		return d.run(func(server, _ process) { use(server.socket("s", internet, stream)) }, notes)
 	}
-	if run(func(d *demo, s *socket) { d.expect(unix.EADDRINUSE, s.bind(anyPort())) }) == nil {
+	if run(func(s *socket) { s.bind(anyPort()) }, note{after: "bind(", fails: unix.EADDRINUSE}) == nil {
 		t.Error("a free port was reported as in use")
 	}
-	if run(func(d *demo, s *socket) { d.do(s.read(1)) }) == nil {
+	if run(func(*socket) {}, note{after: "bind("}) == nil {
+		t.Error("a note without its call was ignored")
+	}
+	if run(func(s *socket) { s.read(1) }) == nil {
 		t.Error("a read without a connection succeeded")
 	}
 	for range 100 { // on a busy machine, any call can seem to block
-		if run(func(d *demo, s *socket) { d.block(s.bind(anyPort()))() }) != nil {
+		if run(func(s *socket) { s.demo.block(s.call("getpid", "", func() result { return result{} }))() }) != nil {
 			return
 		}
 	}
-	t.Error("bind was reported as blocking")
+	t.Error("a call that returns at once was reported as blocking")
 }

@@ -15,18 +15,15 @@ import (
 // Steps is the number of the last step.
 const Steps = len(steps)
 
-var steps = [...]struct {
-	summary string
-	design  func() design
-}{
-	{"one connection at a time", step1},
-	{"a goroutine for each connection, without locks", step2},
-	{"one lock for the table", step3},
-	{"bucket locks, held while reading the value", step4},
-	{"bucket locks, held while writing the reply", step5},
-	{"exch can lock one bucket twice", step6},
-	{"exch without a lock order", step7},
-	{"a lock order and a connection limit", step8},
+var steps = [...]design{
+	{"one connection at a time", acceptOneAtATime, handleWithoutLock, nil},
+	{"a goroutine for each connection, without locks", acceptConcurrently, handleWithoutLock, nil},
+	{"one lock for the table", acceptConcurrently, handleWithTableLock, nil},
+	{"bucket locks, held while reading the value", acceptConcurrently, handleWithBucketLock, nil},
+	{"bucket locks, held while writing the reply", acceptConcurrently, handleReadingFirst, nil},
+	{"exch can lock one bucket twice", acceptConcurrently, handleWritingLast, exchangeLockingBoth},
+	{"exch without a lock order", acceptConcurrently, handleWritingLast, exchangeLockingOnce},
+	{"a lock order and a connection limit", acceptUpToLimit, handleWritingLast, exchangeInOrder},
 }
 
 // Summary describes a step, from 1 to Steps, in a few words.
@@ -34,14 +31,16 @@ func Summary(step int) string { return steps[step-1].summary }
 
 // A design is what differs between the steps.
 type design struct {
-	accept   func(*Server, *conn)                       // takes over a new connection
-	handle   func(*Server, *conn, *wire.Request) error  // get, set, cas and delete
-	exchange func(*Server, *conn, *wire.Request) []byte // exch; nil before step 6
+	summary    string
+	acceptLoop func(*Server)
+	handle     func(*table, *conn, *wire.Request) error  // get, set, cas and delete
+	exchange   func(*table, *conn, *wire.Request) []byte // exch; nil before step 6
 }
 
 // A Server is a running step.
 type Server struct {
 	design   design
+	serial   bool // no connection is accepted while another is open
 	listener *net.TCPListener
 	table    *table
 	graph    waitGraph
@@ -76,10 +75,10 @@ func Start(step int, addr string) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		design: steps[step-1].design(), listener: listener, table: newTable(),
+		design: steps[step-1], serial: step == 1, listener: listener, table: newTable(),
 		graph: waitGraph{closing: make(chan struct{}), conns: map[string]*conn{}, listener: newMutex("the listener")},
 	}
-	s.running.Go(s.acceptLoop)
+	s.running.Go(func() { s.design.acceptLoop(s) })
 	return s, nil
 }
 
@@ -98,16 +97,17 @@ func (s *Server) Close() {
 	s.running.Wait()
 }
 
-func (s *Server) acceptLoop() {
+// accept waits for a connection. It fails only when the server is closed.
+func (s *Server) accept() (*conn, error) {
 	for {
 		socket, err := s.listener.AcceptTCP()
 		switch {
 		case errors.Is(err, net.ErrClosed):
-			return
+			return nil, err
 		case err != nil: // out of file descriptors, or the client has already left
 			time.Sleep(10 * time.Millisecond)
 		default:
-			s.design.accept(s, s.open(socket))
+			return s.open(socket), nil
 		}
 	}
 }
@@ -118,6 +118,9 @@ func (s *Server) open(socket *net.TCPConn) *conn {
 	s.running.Add(1)
 	s.graph.update(func() {
 		s.graph.conns[c.name] = c
+		if s.serial {
+			s.graph.listener.holder = c
+		}
 		select {
 		case <-s.graph.closing: // Close has missed it
 			socket.Close()
@@ -147,21 +150,13 @@ func (s *Server) refuse(c *conn) {
 	s.release(c)
 }
 
-// serve answers the requests of c until it ends.
-func (s *Server) serve(c *conn) {
-	defer s.release(c)
-	var r wire.Request
-	for c.readLine(&r) == nil && s.dispatch(c, &r) == nil {
-	}
-}
-
 func (s *Server) dispatch(c *conn, r *wire.Request) error {
 	switch r.Op {
 	case wire.Get, wire.Set, wire.CompareSet, wire.Delete:
-		return s.design.handle(s, c, r)
+		return s.design.handle(s.table, c, r)
 	case wire.Exchange:
 		if s.design.exchange != nil {
-			return c.write(s.design.exchange(s, c, r))
+			return c.write(s.design.exchange(s.table, c, r))
 		}
 	case wire.Nothing:
 		return nil

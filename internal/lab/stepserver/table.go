@@ -70,7 +70,7 @@ func (b *bucket) find(key []byte) *item {
 // second assignment then drops the first item.
 func (b *bucket) insert(it *item) {
 	it.next = b.head
-	preempt()
+	preempt() // other threads may run here
 	b.head = it
 }
 

@@ -50,11 +50,6 @@ func (c *conn) unlock(m *mutex) {
 	<-m.slot
 }
 
-// occupyListener records that no connection is accepted while c is open.
-func (c *conn) occupyListener() {
-	c.graph.update(func() { c.graph.listener.holder = c })
-}
-
 // waitForClient records, until done is called, that c needs its client to act.
 func (c *conn) waitForClient(action string) (done func()) {
 	c.graph.update(func() { c.wantsClient = action })

@@ -65,8 +65,15 @@ var byzantineGenerals = &Protocol{
 			Name: "three-generals", Line: "OM(1): one traitor among three defeats oral messages",
 			Lesson: "The commander orders ATTACK, and lieutenant 2 claims that he ordered RETREAT. Lieutenant 1 would receive " +
 				"the same messages if 2 were loyal and the commander had lied. He cannot tell the two cases apart, and " +
-				"disobeys a loyal commander. The scenario forgery cures this with signatures.",
+				"disobeys a loyal commander. The scenario three-lying-commander is the other case, and forgery cures this with signatures.",
 			World: in(timely, campaign{n: 3, m: 1, traitors: treason{"2": {sayRetreat}}}.world(), loyalObey),
+		},
+		{
+			Name: "three-lying-commander", Line: "OM(1): to lieutenant 1, a lying commander looks like a lying lieutenant",
+			Lesson: "The commander sends ATTACK to lieutenant 1 and RETREAT to lieutenant 2, who relays it truthfully. Lieutenant 1 " +
+				"receives exactly what he receives in three-generals, so he decides the same: RETREAT. Here that is correct. A rule " +
+				"that made him obey the commander there would make him attack here, while lieutenant 2, by the same rule, retreats.",
+			World: in(timely, campaign{n: 3, m: 1, traitors: treason{generals.Commander: {sayAttack, sayRetreat}}}.world(), ""),
 		},
 		{
 			Name: "too-many-traitors", Line: "OM(1): two traitors split the loyal lieutenants",

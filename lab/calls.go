@@ -33,9 +33,9 @@ func bound(calls, attempts int, server rpc.Server) *sim.Scenario {
 	return s
 }
 
-// named returns a client that finds one of two servers through a name service.
-func named(calls int) *sim.Scenario {
-	s := callWorld(calls, "1", "2", nameService)
+// named returns a client that finds one of the servers through a name service.
+func named(calls int, servers ...machine.NodeID) *sim.Scenario {
+	s := callWorld(calls, append(servers, nameService)...)
 	s.New = func(id machine.NodeID) machine.Machine {
 		switch id {
 		case caller:

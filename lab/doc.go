@@ -19,5 +19,6 @@
 // bully.go (with election.go) go from a textbook algorithm to its fault-tolerant version. sync.go,
 // philosophers.go, passtheball.go and mailbox.go run the programs of internal/lab/threads. rpc.go (with
 // calls.go) has remote procedure calls, clocks.go (with causality.go) has logical clocks, and
-// paxos.go (with consensus.go) has Paxos.
+// paxos.go (with consensus.go) has Paxos. messagepassing.go has mailboxes between machines, and stubs.go
+// has marshalling. records.go names the records of the nodes' logs.
 package lab

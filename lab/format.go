@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"weensydb/internal/lab/readable"
 	"weensydb/lab/internal/network/capture"
 	"weensydb/trace"
 )
@@ -35,7 +36,9 @@ var ErrNoFrames = capture.ErrNoFrames
 // writeHTML marks a liveness violation as such: the page shows it as blocked, not red.
 func writeHTML(w io.Writer, t trace.Trace) error {
 	if last := len(t.Events) - 1; last >= 0 && t.Events[last].Kind == trace.Violation {
-		if slices.ContainsFunc(liveness, func(name string) bool { return strings.HasPrefix(t.Events[last].Text, name+": ") }) {
+		verdict := readable.WithoutCode(t.Events[last].Text)
+		violates := func(name string) bool { return strings.HasPrefix(verdict, readable.WithoutCode(name)+": ") }
+		if slices.ContainsFunc(liveness, violates) {
 			t.Events = slices.Clone(t.Events)
 			t.Events[last].Kind = trace.Blocked
 		}

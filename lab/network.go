@@ -11,9 +11,9 @@ import (
 )
 
 // networkProtocols are the layers, from the bottom to the top. All their scenarios begin with "network/".
-var networkProtocols = []*Protocol{linkLayer, internetLayer, switchingMethods, transportLayer}
+var networkProtocols = []*Protocol{layering, linkLayer, internetLayer, switchingMethods, transportLayer}
 
-var networkLiveness = []string{datagramsArrive, packetsLeave, streamCompletes, sharesConverge, getCompletes}
+var networkLiveness = []string{datagramsArrive, packetsLeave, streamCompletes, sharesConverge, getCompletes, connects}
 
 // The invariants of the network scenarios.
 const (
@@ -26,6 +26,7 @@ const (
 	sharesConverge  = "N7 two flows converge to a fair share"
 	getReturnsValue = "N8 get returns what set stored"
 	getCompletes    = "N9 the client gets its replies and closes"
+	connects        = "both ends establish the connection"
 )
 
 // Addresses are from the private and documentation ranges (RFC 1918 and RFC 5737).
@@ -59,6 +60,14 @@ func networkOf(devices ...device) *sim.Scenario {
 	}
 	s.New = func(id machine.NodeID) machine.Machine { return devices[slices.Index(s.Nodes, id)].core.Clone() }
 	return s
+}
+
+// chain connects each node to the next, in both directions.
+func chain(nodes []machine.NodeID) (links []sim.Link) {
+	for i := range len(nodes) - 1 {
+		links = append(links, sim.Star(nodes[i], nodes[i+1])...)
+	}
+	return links
 }
 
 // A delivery is a datagram that a node must receive.

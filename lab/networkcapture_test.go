@@ -122,7 +122,7 @@ func TestCaptures(t *testing.T) {
 			run, _ := lesson(t, &s)
 			var file bytes.Buffer
 			err := FormatOf("", "run.pcap").Write(&file, run)
-			switch empty := p == remoteCall || s.Name == "network/fixed-backoff" || s.Name == "network/first-match"; {
+			switch empty := p == remoteCall || p == layering || s.Name == "network/fixed-backoff" || s.Name == "network/first-match"; {
 			case empty != errors.Is(err, ErrNoFrames) || empty != (file.Len() == 0):
 				t.Errorf("%s: %d bytes, %v", s.Name, file.Len(), err)
 			case !empty && !slices.Contains(run.Nodes, "cable"):

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -12,9 +13,13 @@ import (
 
 // bulkText returns data in which each segment has its number.
 func bulkText(segments int) string {
+	const firstTooLong = 10_000_000 // its leading 1 is dropped, which leaves leading zeros
 	var text strings.Builder
-	for i := range segments {
-		fmt.Fprintf(&text, "%0*d ", segmentSize-1, i+1)
+	var number [segmentSize]byte
+	text.Grow(segments * segmentSize)
+	for i := range int64(segments) {
+		text.Write(strconv.AppendInt(number[:0], firstTooLong+i+1, 10)[1:])
+		text.WriteByte(' ')
 	}
 	return text.String()
 }
@@ -66,10 +71,12 @@ const (
 
 // sharingWorld starts flow b when flow a has filled the link, which marks packets when its queue grows.
 func sharingWorld(additive bool) *sim.Scenario {
-	s := networkOf(bottleneck(network.Link{Limit: 30, MarkAt: 7}, additive, "a", "b")...)
+	devices := bottleneck(network.Link{Limit: 30, MarkAt: 7}, additive, "a", "b")
+	server := &devices[len(devices)-1]
+	server.core = &shareMeter{Machine: server.core}
+	s := networkOf(devices...)
 	s.Links = bottleneckLinks("a", "b")
 	text := bulkText(sharedSegments)
-	more := bulkText(sharedSegments + recoverySegments)[len(text):]
 	start := func(id machine.NodeID) []sim.Command {
 		return []sim.Command{{Node: id, Do: network.Connect{To: homeServer}}, {Node: id, Do: network.Write{To: homeServer, Data: text}}}
 	}
@@ -79,7 +86,7 @@ func sharingWorld(additive bool) *sim.Scenario {
 		case headStart:
 			return start("b")
 		case sharedSegments:
-			write := network.Write{To: homeServer, Data: more}
+			write := network.Write{To: homeServer, Data: bulkText(sharedSegments + recoverySegments)[len(text):]}
 			return []sim.Command{{Node: "a", Do: write}, {Node: "b", Do: write}}
 		}
 		return nil
@@ -112,3 +119,33 @@ func lastShares(w *sim.World) (a, b int) {
 	}
 	return a, b
 }
+
+// A shareMeter is a server whose state in a trace also has what lastShares counts.
+type shareMeter struct {
+	machine.Machine
+	senders string // of the latest segments: one letter for each
+}
+
+// Step implements machine.Machine.
+func (m *shareMeter) Step(e machine.Event) machine.Effects {
+	out := m.Machine.Step(e)
+	for _, notice := range out.Notify {
+		if r, ok := notice.(network.Received); ok && r.From.Addr == homeAddr(2) {
+			m.senders += "a"
+		} else if ok {
+			m.senders += "b"
+		}
+	}
+	m.senders = m.senders[max(0, len(m.senders)-measuredSegments):]
+	return out
+}
+
+// TraceState is called by the simulator in place of State, in a traced run.
+func (m *shareMeter) TraceState() any {
+	state := m.Machine.State().(map[string]string)
+	state[fmt.Sprintf("last %d segments", measuredSegments)] = fmt.Sprintf("a %d, b %d", strings.Count(m.senders, "a"), strings.Count(m.senders, "b"))
+	return state
+}
+
+// Clone implements machine.Machine.
+func (m *shareMeter) Clone() machine.Machine { return &shareMeter{m.Machine.Clone(), m.senders} }

@@ -2,10 +2,22 @@ package lab
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"weensydb/internal/testutil"
 )
+
+// The server's state ends with the shares that the verdict is about.
+func TestSharesAreShown(t *testing.T) {
+	run, failure := lesson(t, scenarioNamed(t, "network/additive-decrease"))
+	text := textOf(t, run)
+	var a, b int
+	fmt.Sscanf(text[strings.LastIndex(text, "last 100 segments a"):], "last 100 segments a %d, b %d", &a, &b)
+	if want := fmt.Sprintf("of the last 100 segments, a sent %d and b sent %d", a, b); failure.Reason != want {
+		t.Errorf("the verdict is %q, but the state says %q", failure.Reason, want)
+	}
+}
 
 // TestSharesAfterLoss loses single segments of either flow. AIMD converges again.
 func TestSharesAfterLoss(t *testing.T) {

@@ -110,6 +110,21 @@ func streamWorld(text string) *sim.Scenario {
 	)
 }
 
+// handshakeWorld only opens a connection.
+func handshakeWorld() *sim.Scenario {
+	s := streamWorld("")
+	s.Commands = s.Commands[:1]
+	s.Invariants = []sim.Invariant{{Name: connects, Finally: func(w *sim.World) error {
+		for _, id := range w.Nodes() {
+			if host, up := w.Core(id).(*network.Host); !up || !host.Established() {
+				return fmt.Errorf("the %s has no connection", id)
+			}
+		}
+		return nil
+	}}}
+	return s
+}
+
 // noisyWorld connects two hosts by a cable that flips bits. Without checksums it spares the headers,
 // so that the damage shows in the data and does not stall the stream.
 func noisyWorld(checksums bool) *sim.Scenario {

@@ -34,6 +34,12 @@ var transportLayer = &Protocol{
 			World:  in(bestEffort, datagramWorld(), bytesIntact),
 		},
 		{
+			Name: "handshake", Line: "three messages open a connection",
+			Lesson: "The client's SYN carries its initial sequence number. The server's SYN-ACK acknowledges that number plus one, and " +
+				"carries its own. The client's ACK acknowledges that in turn. Each side now knows that the other has its number.",
+			World: in(jitter, costs(handshakeWorld(), 3, 0), ""),
+		},
+		{
 			Name: "stream", Line: "handshake, segments, acknowledgements and close",
 			Lesson: "The three-way handshake exchanges the initial sequence numbers. The sentence is cut into six segments, and " +
 				"each is acknowledged. Then each side closes its direction with a FIN: 19 messages in all.",

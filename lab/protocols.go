@@ -8,7 +8,7 @@ import (
 )
 
 // Protocols are all that the laboratory has, in the order in which to learn them.
-var Protocols = slices.Concat(threadProtocols, []*Protocol{eventOrder, coordinatorMutex, bully, ricartAgrawala, views, tokenRing, fences, twoPhaseCommit, singleDecree, raft, shards, remoteCall},
+var Protocols = slices.Concat(threadProtocols, []*Protocol{messagePassing, eventOrder, coordinatorMutex, bully, ricartAgrawala, views, tokenRing, fences, twoPhaseCommit, singleDecree, raft, shards, stubs, remoteCall},
 	memoryProtocols, generalsProtocols, pbftProtocols, networkProtocols)
 
 // in puts a world into a failure model, in which this invariant does not hold; or all

@@ -52,6 +52,16 @@ func TestRecordNames(t *testing.T) {
 	}
 }
 
+func TestInterruptedWriteIsNamed(t *testing.T) {
+	if text := textOf(t, namedLesson(t, "rpc/amnesia")); !strings.Contains(text, "crashes after logging deposit 1\n") {
+		t.Error(text)
+	}
+	faults, _ := Transaction(2).Parse("lie c at 0s; crash c after persist 1")
+	if run, _ := Transaction(2).Trace(1, faults); strings.Contains(textOf(t, run), "after logging") {
+		t.Error("a record that the disk has lost is shown as logged")
+	}
+}
+
 func TestTieIsNoMajority(t *testing.T) {
 	for name, want := range map[string]string{
 		"byzantine/three-generals":   "decides RETREAT: the default, after a tie of ATTACK, RETREAT",

@@ -74,6 +74,12 @@ var remoteCall = &Protocol{
 			World:  in(unreliable, bound(2, callAttempts, rpc.Server{CacheReplies: true, RejectStale: true}), ""),
 		},
 		{
+			Name: "binding", Line: "a client finds its server through a name service",
+			Lesson: "Server 1 registers with the name service. The client knows only that service, and sends it a LOOKUP. FOUND " +
+				"names the server, which the client then calls directly. The second call reuses the binding.",
+			World: in(timely, named(2, "1"), ""),
+		},
+		{
 			Name: "dead-server", Line: "a client with a fixed binding fails with its server",
 			Lesson: "The server crashes permanently. The client knows no other address, so every further call ends " +
 				"with \"outcome unknown\". The scenario rebinding cures this.",
@@ -86,7 +92,7 @@ var remoteCall = &Protocol{
 				"Call 2 ends with \"outcome unknown\". The client does not repeat it elsewhere, because server 2 cannot " +
 				"know whether server 1 executed it. Meanwhile the lease of server 1 has expired, so the next LOOKUP finds server 2.",
 			Faults: "crash 1 at 8ms",
-			World:  in(withDeath(unreliable), named(2), ""),
+			World:  in(withDeath(unreliable), named(2, "1", "2"), ""),
 		},
 	},
 }

@@ -108,6 +108,6 @@ func TestCallsCatches(t *testing.T) {
 			return m.Step(e)
 		}},
 	} {
-		wantCaught(t, c.mutant, withMutant(in(withDeath(unreliable), named(2), ""), c.step), c.violates)
+		wantCaught(t, c.mutant, withMutant(in(withDeath(unreliable), named(2, "1", "2"), ""), c.step), c.violates)
 	}
 }

@@ -43,7 +43,7 @@
 //	delay ann->server ADD 2 by 40ms          later messages overtake it
 //	crash server after send DONE 1 for 20ms  the reply is sent, but nothing after it
 //	cut ann,ben<->server at 12ms for 1s
-//	pause ben after row 14                   after the step that has event 14 of the trace
+//	pause ben after row 14                   after the step that has row 14 of the trace
 //
 // A random run generates its Script from the seed, within the scenario's Model. Search replays a
 // failed run with fewer and fewer faults, until every remaining one is necessary, and reports that

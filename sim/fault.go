@@ -38,6 +38,15 @@ const (
 
 var effectNames = [effects]string{"event", "persist", "send", "notify"}
 
+// stepName is the preferred name of onEvent, because "event" suggests a row of the trace. A Fault
+// keeps the name that its script used.
+const stepName = "step"
+
+// countsSteps reports whether f is a crash after a number of its node's steps.
+func (f Fault) countsSteps() bool {
+	return f.Do == Crash && (f.What == stepName || f.What == onEvent.String())
+}
+
 // String returns the name of the effect in a Script.
 func (e effect) String() string { return effectNames[e] }
 
@@ -57,7 +66,7 @@ type Fault struct {
 	For   time.Duration
 	Drift float64 // how much faster the clock is, in percent
 	// Row, if not 0, takes the place of At in a Crash, Pause or Cut: the fault begins after
-	// the event with this number in the trace.
+	// the row with this number in the trace.
 	Row int
 }
 

@@ -49,6 +49,7 @@ func TestFaults(t *testing.T) {
 		{"crash 1 at 2ms for 3ms", "0:0 2:{} 5:{} 5:0 5:sent 15:tick", "0:0 6:A 6:B 10:tick"}, // the command waits
 		{"crash 2 at 2ms for 3ms", "0:0 3:sent 10:tick", "0:0 2:{} 5:{} 5:0 15:tick"},         // the messages do not
 		{"crash 1 after event 2 for 3ms", "0:0 3:{} 6:{} 6:0 16:tick", "0:0 10:tick"},
+		{"crash 1 after step 2 for 3ms", "0:0 3:{} 6:{} 6:0 16:tick", "0:0 10:tick"},
 		{"crash 1 after persist 1 for 3ms", "0:0 3:{} 6:{} 6:1 16:tick", "0:0 10:tick"}, // the second one is torn
 		{"crash 1 after persist 2 for 3ms", "0:0 3:{} 6:{} 6:2 16:tick", "0:0 10:tick"},
 		{"crash 1 after send 1 for 3ms", "0:0 3:{} 6:{} 6:2 16:tick", "0:0 4:A 10:tick"},

@@ -40,6 +40,9 @@ func (w *World) whyIdle(number int) string {
 			}
 		}
 		return fmt.Sprintf("no such message was sent; the number counts the %s messages from %s to %s, and the run has %d", f.What, f.From, f.To, sent)
+	case !began && f.countsSteps():
+		return fmt.Sprintf("the run ended before that point; the number counts the steps of node %s, which took %d; for a row of the trace, write 'after row %d'",
+			f.From, w.node(f.node()).done[onEvent], f.Count)
 	case !began:
 		return "the run ended before that point"
 	}

@@ -19,6 +19,9 @@ func (w *World) expect(number int) {
 	switch f := w.script[number]; {
 	case f.What != "":
 		o := occurrence{f.From, f.To, f.What, f.Count}
+		if f.countsSteps() {
+			o.what = onEvent.String()
+		}
 		w.due[o] = append(w.due[o], number)
 	case f.Row > 0:
 		w.expectRow(number)

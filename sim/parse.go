@@ -134,8 +134,8 @@ func (s *Scenario) fill(f *Fault, name, word string) (err error) {
 		}
 	case "EFFECT":
 		f.What = word
-		if !slices.Contains(effectNames[:], word) {
-			return fmt.Errorf("%q is not one of %s", word, strings.Join(effectNames[:], ", "))
+		if word != stepName && !slices.Contains(effectNames[:], word) {
+			return fmt.Errorf("%q is not one of %s, %s", word, stepName, strings.Join(effectNames[onPersist:], ", "))
 		}
 	case "COUNT":
 		f.Count, err = parseCount(word)

@@ -14,7 +14,7 @@ var three = &Scenario{Nodes: []machine.NodeID{"1", "2", "3"}}
 func TestParse(t *testing.T) {
 	for _, line := range []string{
 		"lose 1->2 REQUEST 1", "delay 1->3 REPLY 2 by 40ms", "repeat 3->1 REPLY 7 by 1.5ms",
-		"crash 2 at 12ms", "crash 2 at 12ms for 20ms", "crash 2 after event 7", "crash 2 after persist 1 for 1s",
+		"crash 2 at 12ms", "crash 2 at 12ms for 20ms", "crash 2 after event 7", "crash 2 after step 7", "crash 2 after persist 1 for 1s",
 		"crash 2 after send REPLY 3", "crash 2 after notify 1 for 1ms",
 		"pause 2 at 0s for 20ms", "cut 1->2 at 3ms for 1s", "cut 1,2<->3 at 3ms", "clog *->3 at 3ms for 1s",
 		"drift 3 by -12.5%", "lie 1 at 0s for 20ms",
@@ -49,7 +49,7 @@ func TestParseErrors(t *testing.T) {
 		"crash 2 at 25h":                                "is not a duration",
 		"crash 2 at 5ms for":                            "LENGTH is missing",
 		"crash 2 at 5ms for 0s":                         "is not a positive duration",
-		"crash 2 after lunch 1":                         `"lunch" is not one of event, persist, send, notify`,
+		"crash 2 after lunch 1":                         `"lunch" is not one of step, persist, send, notify`,
 		"cut 1<->* at 5ms during 1s":                    `found "during", expected "for"`,
 		"crash 2 after row 0":                           `"0" is not a number from 1`,
 		"drift 1 by 100%":                               "is not a percentage",

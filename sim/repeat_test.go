@@ -12,7 +12,7 @@ import (
 
 // knownRuns is a hash of what happens in some runs. It changes with what sim does,
 // and with nothing else: neither processor nor number of them, nor the race detector.
-const knownRuns = "d55f09d4c1a9554e40e1a9b86648846c0f23c19a16c8a7d5a9ee725ab53b49f8"
+const knownRuns = "37be9870a2c0a84e76420134f45a2d7de137a626bbd07c83e24bc2f4fa23a484"
 
 // TestRepeats: a seed is a run, everywhere and for ever.
 func TestRepeats(t *testing.T) {

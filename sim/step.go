@@ -87,12 +87,14 @@ func (w *World) persist(n *node, records [][]byte) bool {
 	if len(records) == 0 {
 		return true
 	}
+	before := len(n.log)
 	for _, r := range records {
 		n.log = append(n.log, slices.Clone(r))
 		if n.lying <= w.now {
 			n.stable = len(n.log)
 		}
 		if w.crashes(n, onPersist, "") {
+			w.labelCrash(n, n.log[min(before, len(n.log)):])
 			return false
 		}
 	}
@@ -102,6 +104,20 @@ func (w *World) persist(n *node, records [][]byte) bool {
 	}
 	w.reachRow(n)
 	return n.core != nil
+}
+
+// labelCrash names, in the row of a node's latest crash, the records that reached its log in the
+// write that the crash interrupted. That write has no row of its own.
+func (w *World) labelCrash(n *node, survivors [][]byte) {
+	if w.recorder == nil {
+		return
+	}
+	for i, e := range slices.Backward(w.recorder.Events) {
+		if e.Kind == trace.Crash && e.Node == n.id {
+			w.recorder.Events[i].Text = w.scenario.recordsLabel(n.id, survivors)
+			return
+		}
+	}
 }
 
 // set sets a timer, or cancels it.

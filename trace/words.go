@@ -29,7 +29,10 @@ func (e Event) String() string {
 	case Notify:
 		return "reports: " + e.Text
 	case Crash:
-		return "crashes"
+		if e.Text == "" {
+			return "crashes"
+		}
+		return "crashes after logging " + e.Text
 	case Pause:
 		return "pauses"
 	case Resume:

@@ -132,15 +132,15 @@ func (*labRunCommand) Help() string {
   delay 1->2 REQUEST 1 by 5ms    deliver it 5ms late
   repeat 1->2 REQUEST 1 by 5ms   deliver a duplicate 5ms later
   crash 2 at 12ms for 20ms       crash node 2; without 'for' it never restarts
-  crash 2 after send REPLY 1     or after send 3, event 3, persist 3, notify 3
-  crash 2 after row 14           after event 14 of the trace; also pause, cut
+  crash 2 after send REPLY 1     or after its send 3, step 3, persist 3, notify 3
+  crash 2 after row 14           after row 14 of the trace; also pause, cut
   pause 2 at 12ms for 20ms       pause node 2 without its knowledge
   cut 1,2<->3 at 12ms for 20ms   partition the network between these nodes
   clog 1->* at 12ms for 20ms     hold messages from 1 until the interval ends
   drift 2 by -10%                slow the clock of node 2
   lie 2 at 0s for 20ms           make fsync on node 2 a no-op; its messages stay honest
 
-Messages are counted by kind, for each sender and receiver. A fault that had no effect is reported on standard error.
+Messages are counted by kind, for each sender and receiver. A node takes one step for each start, message, timer and command; 'event' is an older name for 'step'. A fault that had no effect is reported on standard error.
 
 With --goroutines, a scenario about threads runs on real goroutines, which yield at random. It is repeated until an invariant is violated, and prints what it measured. It exits with code 1 if the result is not the declared one.`
 }
@@ -188,11 +188,18 @@ func (f traceFile) show(s *session.Session, one *lab.Scenario, run trace.Trace, 
 		return exit.Misused("standard output is a terminal: give --out a file name")
 	}
 	shown := run
-	switch forPeople := format.Name == "text" || format.Name == "html"; {
-	case forPeople && !all:
+	switch format.Name {
+	case "html":
+		shown = readable.Page(one.Protocol.Name, run)
+	case "text":
 		shown = readable.Trace(one.Protocol.Name, run)
-	case forPeople || format.Name == "mermaid":
+	case "mermaid":
 		shown = readable.Relabel(one.Protocol.Name, run)
+	}
+	if all {
+		for i := range shown.Events {
+			shown.Events[i].Idle = false
+		}
 	}
 	write := func(w io.Writer) error {
 		err := format.Write(w, shown)
@@ -226,15 +233,14 @@ func (c *labRunCommand) faults(one *lab.Scenario) (sim.Script, error) {
 	if c.Fault != nil {
 		text = *c.Fault
 	}
-	name, isFile := strings.CutPrefix(text, "@")
-	if !isFile {
-		return one.World.Parse(text)
+	if name, isFile := strings.CutPrefix(text, "@"); isFile {
+		var err error
+		if text, err = textio.ReadFile(name, maxScript); err != nil {
+			return nil, err
+		}
 	}
-	text, err := textio.ReadFile(name, maxScript)
-	if err != nil {
-		return nil, err
-	}
-	return one.World.Parse(text)
+	script, err := one.World.Parse(text)
+	return readable.WireScript(one.Protocol.Name, script), err
 }
 
 // showCommand returns the command line that shows a run again.

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weensydb/internal/lab/readable"
 	"weensydb/internal/textio"
 	"weensydb/lab"
 	"weensydb/sim"
@@ -71,7 +72,7 @@ func parse(scenario *lab.Scenario, text string) (sim.Script, error) {
 			return nil, fmt.Errorf("the message kind %q contains a control character", f.What)
 		}
 	}
-	return script, nil
+	return readable.WireScript(scenario.Protocol.Name, script), nil
 }
 
 func replay(ctx context.Context, scenario *lab.Scenario, seed uint64, script sim.Script) (*run, error) {

@@ -140,7 +140,7 @@ func writeRun(w http.ResponseWriter, r *run, row int) { writeTrace(w, r, row, r.
 
 // writeView is writeRun for the pages: with readable labels, and idle events marked.
 func writeView(w http.ResponseWriter, r *run, row int) {
-	writeTrace(w, r, row, readable.Trace(r.scenario.Protocol.Name, r.trace))
+	writeTrace(w, r, row, readable.Page(r.scenario.Protocol.Name, r.trace))
 }
 
 func writeTrace(w http.ResponseWriter, r *run, row int, t trace.Trace) {
@@ -153,7 +153,7 @@ func writeFile(w http.ResponseWriter, r *run, _ int) {
 	format := lab.FormatOf("html", "")
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Content-Disposition", fmt.Sprintf("attachment; filename=%q", strings.ReplaceAll(r.scenario.Name, "/", "-")+format.Extension))
-	format.Write(w, readable.Trace(r.scenario.Protocol.Name, r.trace))
+	format.Write(w, readable.Page(r.scenario.Protocol.Name, r.trace))
 }
 
 // Listen listens on loopback, on port if that is not nil, and otherwise on preferred or a free port.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/lab/readable"
 	"weensydb/internal/textio"
 	"weensydb/lab"
 	"weensydb/machine"
@@ -33,12 +34,17 @@ type fault struct {
 func (r *run) summary(row int) summary {
 	faults := make([]fault, len(r.script))
 	for i, f := range r.script {
-		faults[i] = fault{Text: f.String(), Row: r.firstRow(i), Links: links(f, r.scenario.World)}
+		faults[i] = fault{Text: r.pageText(f), Row: r.firstRow(i), Links: links(f, r.scenario.World)}
 		if _, began, ok := r.world.Onset(i); ok && f.For > 0 {
 			faults[i].Until = began + f.For
 		}
 	}
 	return summary{r.scenario.Name, r.seed, faults, r.scenario.World.Links, r.verdict.Outcome, r.command(), row}
+}
+
+// pageText returns the lines of some faults in the words of the page.
+func (r *run) pageText(faults ...sim.Fault) string {
+	return strings.TrimSpace(readable.PageScript(r.scenario.Protocol.Name, sim.Script(faults).String()))
 }
 
 // links returns the links of a scenario that a fault cuts or clogs.
@@ -73,7 +79,7 @@ func (r *run) command() string {
 	if own, err := r.scenario.World.Parse(r.scenario.Faults); err == nil && slices.Equal(own, r.script) {
 		return command
 	}
-	script := strings.TrimSpace(r.script.String())
+	script := r.pageText(r.script...)
 	if len(script) <= maxOneLine {
 		script = strings.ReplaceAll(script, "\n", "; ")
 	}

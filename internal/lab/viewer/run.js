@@ -97,7 +97,7 @@ function words(e) {
     case "timer": return ["timer: ", text, ""];
     case "persist": return [text ? "syncs its log: " : "syncs its log", text, ""];
     case "notify": return ["reports: ", text, ""];
-    case "crash": return ["", "crashes", ""];
+    case "crash": return ["", "crashes", text && ` after logging ${text}`];
     case "pause": return ["", "pauses", ""];
     case "resume": return ["", "resumes", ""];
     case "violation": return ["violated: ", text, ""];

@@ -150,6 +150,11 @@ func (h *Host) receive(p Packet, random uint64, out *machine.Effects) *stream {
 	return nil
 }
 
+// Established reports whether the host has a stream that is open in both directions.
+func (h *Host) Established() bool {
+	return slices.ContainsFunc(h.streams, func(s stream) bool { return s.state() == "ESTABLISHED" })
+}
+
 func (h *Host) find(peer Endpoint) *stream {
 	if i := slices.IndexFunc(h.streams, func(s stream) bool { return s.peer == peer }); i >= 0 {
 		return &h.streams[i]

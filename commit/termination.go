@@ -7,8 +7,8 @@ import (
 	"weensydb/machine"
 )
 
-// ask asks everybody who may know the decision. If that was done before, a whole
-// patience has gone by without it.
+// ask sends Inquire to the coordinator and the other workers. If the previous inquiry has timed
+// out without a decision, the worker is blocked.
 func (w *Worker) ask(now time.Duration) machine.Effects {
 	var e machine.Effects
 	if w.now.Asked {
@@ -20,7 +20,8 @@ func (w *Worker) ask(now time.Duration) machine.Effects {
 	return e
 }
 
-// doubt hears that a peer does not know the decision either.
+// doubt records that another worker is also in READY. If all of them are, only the coordinator
+// can know the decision, and this worker is blocked.
 func (w *Worker) doubt(peer machine.NodeID, now time.Duration) machine.Effects {
 	if slices.Contains(w.now.Peers, peer) && !slices.Contains(w.now.Unsure, peer) {
 		w.now.Unsure = append(slices.Clone(w.now.Unsure), peer)
@@ -31,7 +32,7 @@ func (w *Worker) doubt(peer machine.NodeID, now time.Duration) machine.Effects {
 	return machine.Effects{Notify: w.block(now)}
 }
 
-// block notes that the worker can only wait, and since when.
+// block reports, once, that the worker can only wait. It keeps its locks meanwhile.
 func (w *Worker) block(now time.Duration) []any {
 	if w.now.Blocked {
 		return nil

@@ -34,21 +34,23 @@ func NewWorker(patience time.Duration, locks ...string) *Worker {
 	return &Worker{patience, WorkerState{State: Init, Locks: slices.Clone(locks)}}
 }
 
-// Step is that of machine.Machine.
+// Step handles one event: a restart, a message, a timeout or a command. It implements
+// machine.Machine.
 func (w *Worker) Step(e machine.Event) machine.Effects {
 	switch _, cancelled := e.Cmd.(Cancel); {
 	case e.Recovered != nil:
 		return w.recover(e.Recovered, e.Now)
 	case e.Msg != nil:
 		return w.receive(e.Msg, e.Now)
-	case e.Timer == silence && w.now.State == Ready:
+	case e.Timer == silence && w.now.State == Ready: // it has voted, so it must not decide alone
 		return w.ask(e.Now)
-	case (e.Timer == silence || cancelled) && w.now.State == Init:
+	case (e.Timer == silence || cancelled) && w.now.State == Init: // it has not voted, so it may
 		return w.decide(Abort, e.Now)
 	}
 	return machine.Effects{}
 }
 
+// recover resumes in the state of the last log record. In READY it must find out the decision.
 func (w *Worker) recover(log [][]byte, now time.Duration) machine.Effects {
 	restore(log, &w.now)
 	switch w.now.State {
@@ -60,10 +62,12 @@ func (w *Worker) recover(log [][]byte, now time.Duration) machine.Effects {
 	return machine.Effects{Notify: []any{Decided{State: w.now.State}}}
 }
 
+// receive handles a message. Commit and Abort are the decision: GLOBAL-COMMIT or GLOBAL-ABORT
+// from the coordinator, or the state of another worker that already knows it.
 func (w *Worker) receive(m *machine.Msg, now time.Duration) machine.Effects {
 	state := w.now.State
 	switch {
-	case m.Kind == Prepare:
+	case m.Kind == Prepare: // VOTE-REQ
 		return w.vote(m)
 	case m.Kind == Inquire:
 		return w.answer(m.From, now)
@@ -71,13 +75,14 @@ func (w *Worker) receive(m *machine.Msg, now time.Duration) machine.Effects {
 		return w.decide(Abort, now)
 	case m.Kind == Commit && (state == Ready || state == Commit):
 		return w.commit(m.From, now)
-	case m.Kind == Ready && state == Ready && w.now.Asked:
+	case m.Kind == Ready && state == Ready && w.now.Asked: // that worker is waiting too
 		return w.doubt(m.From, now)
 	}
 	return machine.Effects{}
 }
 
-// vote answers PREPARE. The log has the answer first: after a crash it is the same.
+// vote answers Prepare (VOTE-REQ). The worker logs READY before it sends its vote, so that a
+// crash cannot make it forget that it has promised to commit.
 func (w *Worker) vote(m *machine.Msg) machine.Effects {
 	var e machine.Effects
 	workers, ok := decodeWorkers(m.Body)
@@ -87,15 +92,15 @@ func (w *Worker) vote(m *machine.Msg) machine.Effects {
 	}
 	switch w.now.State {
 	case Ready:
-		e.Send = to([]machine.NodeID{m.From}, Yes, nil)
+		e.Send = to([]machine.NodeID{m.From}, Yes, nil) // VOTE-COMMIT
 	case Abort:
-		e.Send = to([]machine.NodeID{m.From}, No, nil)
+		e.Send = to([]machine.NodeID{m.From}, No, nil) // VOTE-ABORT
 	}
 	return e
 }
 
-// answer tells a peer that has voted and waits. If this worker has not, it never
-// will: it aborts, so that the peer can.
+// answer replies to an inquiry with this worker's state. A worker that has not voted aborts
+// first, which makes a commit impossible and lets the other worker abort too.
 func (w *Worker) answer(peer machine.NodeID, now time.Duration) machine.Effects {
 	var e machine.Effects
 	if w.now.State == Init {
@@ -105,8 +110,7 @@ func (w *Worker) answer(peer machine.NodeID, now time.Duration) machine.Effects 
 	return e
 }
 
-// commit does what the coordinator has decided, whoever tells it. Only the coordinator
-// wants to know that it is done.
+// commit applies the decision, from whichever node it came. Only the coordinator gets an ACK.
 func (w *Worker) commit(from machine.NodeID, now time.Duration) machine.Effects {
 	var e machine.Effects
 	if w.now.State == Ready {
@@ -118,7 +122,7 @@ func (w *Worker) commit(from machine.NodeID, now time.Duration) machine.Effects 
 	return e
 }
 
-// decide ends the transaction here, and gives the locks free.
+// decide logs the decision and releases the locks.
 func (w *Worker) decide(state string, now time.Duration) machine.Effects {
 	outcome := Decided{State: state}
 	if w.now.Blocked {
@@ -128,10 +132,10 @@ func (w *Worker) decide(state string, now time.Duration) machine.Effects {
 	return machine.Effects{Persist: [][]byte{encode(w.now)}, Timers: stopped(), Notify: []any{outcome}}
 }
 
-// State is that of machine.Machine: a WorkerState.
+// State implements machine.Machine. It returns a WorkerState.
 func (w *Worker) State() any { return w.now }
 
-// Clone is that of machine.Machine.
+// Clone implements machine.Machine.
 func (w *Worker) Clone() machine.Machine {
 	clone := *w
 	return &clone

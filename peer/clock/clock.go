@@ -15,15 +15,15 @@ package clock
 // Lamport is a scalar logical clock. The zero value is one before any event.
 type Lamport uint64
 
-// Tick returns the time of the next event that is not the receipt of a message:
-// one more. The time of a message is that of its sending.
+// Tick advances the clock by one for a local event or a send, and returns the new time. A message
+// carries the time of its send.
 func (l *Lamport) Tick() Lamport {
 	*l++
 	return *l
 }
 
-// Receive returns the time of the receipt of a message that was sent at t: one
-// more than both clocks.
+// Receive advances the clock past both its own time and a message's timestamp t, and returns the
+// new time.
 func (l *Lamport) Receive(t Lamport) Lamport {
 	*l = max(*l, t) + 1
 	return *l
@@ -33,7 +33,7 @@ func (l *Lamport) Receive(t Lamport) Lamport {
 // from 0. The zero value is one before any event.
 type Vector []uint64
 
-// Tick returns the vector of the next event of node. v itself does not change.
+// Tick returns the vector of node's next event: its own entry grows by one. v does not change.
 func (v Vector) Tick(node int) Vector {
 	next := make(Vector, max(len(v), node+1))
 	copy(next, v)
@@ -41,8 +41,8 @@ func (v Vector) Tick(node int) Vector {
 	return next
 }
 
-// Receive returns the vector of the receipt, by node, of a message that was sent
-// at other. v itself does not change.
+// Receive returns the vector after node has received a message with the timestamp other: the
+// larger of each pair of entries, and one more in its own. v does not change.
 func (v Vector) Receive(node int, other Vector) Vector {
 	next := make(Vector, max(len(v), len(other), node+1))
 	copy(next, v)

@@ -17,7 +17,8 @@ func NewBully(self machine.NodeID, nodes []machine.NodeID, timeout time.Duration
 	return &Bully{contest: newContest(self, nodes, timeout)}
 }
 
-// Step implements machine.Machine.
+// Step follows the node that announces itself as the leader, or takes part in an election. The
+// winner sends COORDINATOR. It implements machine.Machine.
 func (b *Bully) Step(e machine.Event) (out machine.Effects) {
 	switch {
 	case e.Recovered != nil:

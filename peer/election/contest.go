@@ -84,9 +84,9 @@ func (c *contest) step(e machine.Event, out *machine.Effects) (won bool) {
 		return c.start(out)
 	case e.Timer == c.timer().Name && (c.phase == Follower || c.phase == Waiting):
 		return c.start(out)
-	case e.Timer == c.timer().Name && c.phase == Electing:
+	case e.Timer == c.timer().Name && c.phase == Electing: // no higher node has answered
 		return true
-	case c.received(e, electionKind):
+	case c.received(e, electionKind): // answer OK, and take over the election
 		out.Send = append(out.Send, machine.Msg{To: e.Msg.From, Kind: okKind})
 		return c.phase == Follower && c.start(out)
 	case c.received(e, okKind) && c.phase == Electing:
@@ -95,7 +95,8 @@ func (c *contest) step(e machine.Event, out *machine.Effects) (won bool) {
 	return false
 }
 
-// start begins an election, and reports whether the node has won because it is the highest.
+// start sends ELECTION to every higher node. It reports whether the node has won at once, because
+// it is the highest.
 func (c *contest) start(out *machine.Effects) (won bool) {
 	higher := c.nodes[c.rank(c.self)+1:]
 	if len(higher) == 0 {

@@ -72,6 +72,7 @@ func (c *Classic) drop(name string) {
 	c.locks = slices.DeleteFunc(c.locks, func(l lock) bool { return l.Name == name })
 }
 
+// receive answers or defers a REQUEST, and counts a REPLY.
 func (c *Classic) receive(from machine.NodeID, kind string, content content) {
 	l := find(c.locks, content.Lock)
 	switch kind {
@@ -90,7 +91,8 @@ func (c *Classic) reply(lock string, to request) {
 	c.letters = append(c.letters, letter{to.Node, Reply, content{Lock: lock, Time: to.Time}})
 }
 
-// ask asks for the locks that the program wants and that were not asked for yet.
+// ask sends a timestamped REQUEST to every other node, for each lock that the program wants and
+// that has not been requested yet.
 func (c *Classic) ask(view uint64) {
 	for i := range c.locks {
 		if l := &c.locks[i]; l.State == Released {
@@ -107,7 +109,7 @@ func (c *Classic) request(l *lock, peer machine.NodeID) {
 	c.letters = append(c.letters, letter{peer, Request, content{Lock: l.Name, Time: l.Request.Time}})
 }
 
-// enter tells the program of the locks that it has from now on.
+// enter grants the program each lock for which all other nodes have replied.
 func (c *Classic) enter() {
 	for i := range c.locks {
 		if l := &c.locks[i]; l.enter() {

@@ -23,7 +23,7 @@ type request struct {
 	Node machine.NodeID `json:"node"`
 }
 
-// before is the order in which requests are granted.
+// before orders requests by their timestamps. The node's name breaks a tie.
 func (r request) before(other request) bool {
 	return r.Time < other.Time || r.Time == other.Time && r.Node < other.Node
 }
@@ -45,7 +45,8 @@ func (l *lock) ask(r request, peers []machine.NodeID) {
 	l.State, l.Request, l.Awaits = Wanted, r, slices.Clone(peers)
 }
 
-// asked takes the request of a peer, and reports whether it gets its reply now.
+// asked handles another node's request, and reports whether to reply now. The reply is deferred
+// if this node holds the lock, or wants it and has the earlier request.
 func (l *lock) asked(r request) bool {
 	if l.State == Held || l.State == Wanted && l.Request.before(r) {
 		l.postpone(r)

@@ -26,7 +26,8 @@ func NewOral(army Army, id machine.NodeID) *Oral {
 	return &Oral{Heard: map[path]Order{}, army: army, id: id}
 }
 
-// Step implements machine.Machine.
+// Step gives the order, or ends a round. A lieutenant relays what he has heard after each of the
+// first m rounds, and decides by majority after the last.
 func (g *Oral) Step(e machine.Event) (out machine.Effects) {
 	switch cmd := e.Cmd.(type) {
 	case Give:

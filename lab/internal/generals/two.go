@@ -34,7 +34,8 @@ type Ally struct {
 	Decided  Order `json:"decided,omitempty"`
 }
 
-// Step implements machine.Machine.
+// Step proposes the attack, resends after a timeout, or decides at dawn. A general attacks only
+// if he has received every message that he expects.
 func (a *Ally) Step(e machine.Event) (out machine.Effects) {
 	switch {
 	case a.Decided != "":
@@ -45,7 +46,8 @@ func (a *Ally) Step(e machine.Event) (out machine.Effects) {
 		if a.Received >= a.Needs {
 			order = Attack
 		}
-		a.Decided = decide(&out, order, "received "+strconv.Itoa(a.Received)+" of "+strconv.Itoa(a.Needs)+" messages")
+		tally := strconv.Itoa(a.Received) + " of " + strconv.Itoa(a.Needs)
+		a.Decided = decide(&out, order, "received "+tally+" messages")
 	case e.Timer != "":
 		a.Retries--
 		a.send(&out, 2*a.Received)
@@ -55,6 +57,8 @@ func (a *Ally) Step(e machine.Event) (out machine.Effects) {
 	return out
 }
 
+// receive acknowledges message n with message n+1. Nothing acknowledges the last message, so its
+// sender cannot know whether it arrived.
 func (a *Ally) receive(out *machine.Effects, m *machine.Msg) {
 	number, err := strconv.Atoi(string(m.Body))
 	if err != nil || number < 0 {

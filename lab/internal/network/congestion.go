@@ -20,8 +20,8 @@ func (c *congestion) increase() {
 	}
 }
 
-// decrease follows three duplicate ACKs or a mark. Halving takes more from a larger window, so competing
-// windows approach each other. Subtracting a constant preserves their difference.
+// decrease follows three duplicate ACKs or a mark. Halving takes more from a larger window, so
+// competing windows approach each other. Subtracting a constant preserves their difference.
 func (c *congestion) decrease() {
 	if c.additive {
 		c.window -= oneSegment

@@ -47,7 +47,7 @@ type queued struct {
 
 const lastBit = "last bit on channel "
 
-// Step implements machine.Machine.
+// Step reserves or releases a circuit, queues a packet, or completes a transmission.
 func (l *Link) Step(e machine.Event) (out machine.Effects) {
 	switch {
 	case e.Recovered != nil:
@@ -76,6 +76,8 @@ func (l *Link) circuitOf(owner machine.NodeID) int {
 	return slices.IndexFunc(l.channels, func(c channel) bool { return c.owner == owner })
 }
 
+// enqueue adds a packet to the shared queue, or to that of its sender's circuit. A full queue
+// drops it.
 func (l *Link) enqueue(e machine.Event, out *machine.Effects) {
 	i := 0
 	if l.Circuits > 0 {
@@ -97,7 +99,8 @@ func (l *Link) enqueue(e machine.Event, out *machine.Effects) {
 			body = p.body()
 		}
 	}
-	if c.queue = append(c.queue, queued{e.Msg.From, e.Msg.Kind, string(body), e.Now}); len(c.queue) == 1 {
+	c.queue = append(c.queue, queued{e.Msg.From, e.Msg.Kind, string(body), e.Now})
+	if len(c.queue) == 1 { // the channel was idle
 		l.begin(i, out)
 	}
 }

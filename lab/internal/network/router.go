@@ -23,7 +23,8 @@ type Router struct {
 
 const firstPublicPort = 61000
 
-// Step implements machine.Machine.
+// Step forwards a packet: it decrements the TTL, applies NAT if that is configured, and sends the
+// packet along the route with the longest matching prefix.
 func (r *Router) Step(e machine.Event) (out machine.Effects) {
 	p, ok := arrived(e)
 	if !ok || p.ToMAC != r.MAC {

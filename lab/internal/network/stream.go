@@ -190,7 +190,8 @@ func (s *stream) slowDown(reason recovery) {
 // reassemble delivers the bytes that are next in order, and keeps later ones. Segments can overlap.
 func (s *stream) reassemble(arrived segment, out *machine.Effects) {
 	if arrived.offset < s.expected+Window && !slices.Contains(s.early, arrived) {
-		i, _ := slices.BinarySearchFunc(s.early, arrived.offset, func(e segment, offset int) int { return e.offset - offset })
+		byOffset := func(e segment, offset int) int { return e.offset - offset }
+		i, _ := slices.BinarySearchFunc(s.early, arrived.offset, byOffset)
 		s.early = slices.Insert(s.early, i, arrived)
 	}
 	for len(s.early) > 0 && s.early[0].offset <= s.expected {

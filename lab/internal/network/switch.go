@@ -15,7 +15,8 @@ type Switch struct {
 	learned map[string]machine.NodeID // ports by MAC
 }
 
-// Step implements machine.Machine.
+// Step learns the sender's port, and forwards the frame to the addressee's port. If that is
+// unknown, the frame goes to all other ports.
 func (s *Switch) Step(e machine.Event) (out machine.Effects) {
 	if e.Recovered != nil {
 		s.learned = map[string]machine.NodeID{}

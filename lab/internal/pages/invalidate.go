@@ -115,6 +115,8 @@ func (n *Node) Step(e machine.Event) (out machine.Effects) {
 	return out
 }
 
+// begin starts an access. It is local if the node has the right to make it, and otherwise a page
+// fault, which fetches the page or invalidates the other copies.
 func (n *Node) begin(out *machine.Effects, a Access) {
 	f := &n.Frames[a.page()]
 	n.pending, n.faulted = a, f.Right == NoAccess || a.Write && f.Right == ReadOnly
@@ -165,6 +167,8 @@ func (n *Node) complete(out *machine.Effects, f *Frame) {
 	f.Queue = nil
 }
 
+// serve handles another node's page fault. A reader gets a copy, and a writer gets the page
+// itself.
 func (f *Frame) serve(out *machine.Effects, r request) {
 	switch {
 	case r.Kind == "INVALIDATE":

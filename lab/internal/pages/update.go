@@ -25,7 +25,8 @@ type homePage struct {
 	Queue    []request      `json:"queue,omitempty"`
 }
 
-// Step implements machine.Machine.
+// Step serves the requests for a page one at a time. A write is DONE only when every other copy
+// has acknowledged its UPDATE.
 func (h *Home) Step(e machine.Event) (out machine.Effects) {
 	kind, m := receive(e)
 	p := &h.Pages[m.Page]
@@ -50,6 +51,7 @@ func (h *Home) Step(e machine.Event) (out machine.Effects) {
 	return out
 }
 
+// serve sends the page to a reader, or applies a write and sends it to every other copy.
 func (p *homePage) serve(out *machine.Effects, r request) {
 	p.Copies = p.Copies.with(r.For)
 	if r.Kind == "READ" {
@@ -114,13 +116,15 @@ func (c *Cache) Step(e machine.Event) (out machine.Effects) {
 	return out
 }
 
+// begin starts an access. Every write goes to the home; a read is local if the copy is valid.
 func (c *Cache) begin(out *machine.Effects, a Access) {
 	p := c.Pages[a.page()]
 	out.Notify = append(out.Notify, Began{a, a.Write || !p.Valid})
 	switch {
 	case a.Write:
 		c.pending, c.awaits = a, "DONE"
-		send(out, HomeNode, "WRITE", body{Page: a.page(), Offset: uint(a.Word % PageWords), Value: a.Value})
+		write := body{Page: a.page(), Offset: uint(a.Word % PageWords), Value: a.Value}
+		send(out, HomeNode, "WRITE", write)
 	case !p.Valid:
 		c.pending, c.awaits = a, "PAGE"
 		send(out, HomeNode, "READ", body{Page: a.page()})

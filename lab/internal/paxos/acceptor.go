@@ -8,7 +8,8 @@ type Acceptor struct {
 	Accepted Proposal `json:"accepted,omitzero"`
 }
 
-// Step implements machine.Machine.
+// Step answers PREPARE and ACCEPT, unless the acceptor has promised a higher ballot. It logs each
+// promise and each accepted value before it replies.
 func (a *Acceptor) Step(e machine.Event) (out machine.Effects) {
 	for _, record := range e.Recovered {
 		a.Promised, a.Accepted = ReadRecord(record)

@@ -43,7 +43,9 @@ type Proposer struct {
 // NewProposer returns an idle proposer.
 func NewProposer(c Config) *Proposer { return &Proposer{Config: c, Phase: "IDLE"} }
 
-// Step implements machine.Machine.
+// Step runs the two phases of a ballot. After promises from a majority, the proposer sends ACCEPT
+// with the latest value that they report, or else with its own. The value is chosen once a
+// majority has accepted it.
 func (p *Proposer) Step(e machine.Event) (out machine.Effects) {
 	for _, record := range e.Recovered {
 		p.Ballot, _ = ReadRecord(record)

@@ -139,6 +139,8 @@ func (c *Client) transmit(out *machine.Effects) {
 	}
 }
 
+// timeout sends the request again, or gives up. The client cannot tell a lost request from a lost
+// reply, so it does not know whether an unanswered call was executed.
 func (c *Client) timeout(out *machine.Effects) {
 	switch {
 	case c.Sent < c.attempts:

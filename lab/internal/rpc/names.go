@@ -16,7 +16,8 @@ type Names struct {
 	Servers []Binding `json:"servers"` // in the order of registration
 }
 
-// Step implements machine.Machine. Each lease is a timer with the name of its server.
+// Step registers a server, answers a LOOKUP, or removes a server whose lease has expired. Each
+// lease is a timer with the name of its server.
 func (n *Names) Step(e machine.Event) (out machine.Effects) {
 	switch kind, m := receive(e); {
 	case e.Timer != "":

@@ -36,7 +36,8 @@ func count(log [][]byte, record string) (n int) {
 	return n
 }
 
-// Step implements machine.Machine.
+// Step executes a CALL and sends its RESULT. With a reply cache, a repeated CALL gets the same
+// RESULT without a second execution.
 func (s *Server) Step(e machine.Event) (out machine.Effects) {
 	if e.Recovered != nil {
 		starts := count(e.Recovered, startRecord)

@@ -38,7 +38,8 @@ func NewClient(coordinator machine.NodeID) *Client {
 	return &Client{program{Status: released}, coordinator}
 }
 
-// Step implements machine.Machine.
+// Step sends REQUEST to the coordinator, enters the critical section on REPLY, and sends RELEASE
+// on leaving it.
 func (c *Client) Step(e machine.Event) (out machine.Effects) {
 	switch cmd := e.Cmd.(type) {
 	case mutex.Acquire:
@@ -65,7 +66,8 @@ type Coordinator struct {
 	Queue []machine.NodeID `json:"queue"` // the first node holds the lock
 }
 
-// Step implements machine.Machine.
+// Step queues a REQUEST or handles a RELEASE. The first node in the queue holds the lock, and
+// gets a REPLY when it reaches that place.
 func (c *Coordinator) Step(e machine.Event) (out machine.Effects) {
 	switch {
 	case e.Msg == nil:

@@ -23,7 +23,8 @@ type Ring struct {
 	Timeout time.Duration
 }
 
-// Step implements machine.Machine.
+// Step enters the critical section if the node has the token and wants the lock. Otherwise the
+// token moves on to the next node.
 func (r *Ring) Step(e machine.Event) (out machine.Effects) {
 	switch cmd := e.Cmd.(type) {
 	case mutex.Acquire:
@@ -35,7 +36,9 @@ func (r *Ring) Step(e machine.Event) (out machine.Effects) {
 	if e.Recovered != nil {
 		r.Status = released
 	}
-	if e.Recovered != nil && r.First || e.Timer == "no token" || e.Msg != nil && e.Msg.Kind == "TOKEN" {
+	creates := e.Recovered != nil && r.First || e.Timer == "no token"
+	receives := e.Msg != nil && e.Msg.Kind == "TOKEN"
+	if creates || receives {
 		r.token = true
 		out.Timers = []machine.Timer{{Name: "pass the token", After: idle}}
 	}
@@ -48,6 +51,7 @@ func (r *Ring) Step(e machine.Event) (out machine.Effects) {
 	return out
 }
 
+// pass sends the token on. A node with a timeout creates a new token if this one does not return.
 func (r *Ring) pass(out *machine.Effects) {
 	r.token = false
 	out.Send = []machine.Msg{{To: r.Next, Kind: "TOKEN"}}

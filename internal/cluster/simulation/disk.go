@@ -44,13 +44,21 @@ func (c *contents) write(w write) {
 		*c = contents{snapshot: w.install, base: at.Index, baseTerm: at.Term}
 	}
 	if len(w.Entries) > 0 {
-		if keep := w.Entries[0].GetIndex() - 1; keep != c.last() { // Raft may still use the old ones
-			c.entries = slices.Clone(c.entries[:keep-c.base])
-		}
-		c.entries = append(c.entries, w.Entries...)
+		c.appendEntries(w.Entries)
 	}
 	c.state = w.State
 	c.state.Commit = min(c.state.Commit, c.last())
+}
+
+// appendEntries adds the leader's entries to a node's log. Raft has already found the last entry
+// on which both logs agree, and the new ones begin just after it. Any later entries in this log
+// conflict with the leader's. They cannot have been committed, and are discarded.
+func (c *contents) appendEntries(entries []*pb.Entry) {
+	agreed := entries[0].GetIndex() - 1
+	if agreed != c.last() {
+		c.entries = slices.Clone(c.entries[:agreed-c.base]) // a copy: Raft may still read the old ones
+	}
+	c.entries = append(c.entries, entries...)
 }
 
 // publish keeps up to tail entries before the snapshot.

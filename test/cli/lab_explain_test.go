@@ -20,6 +20,8 @@ func TestLabExplain(t *testing.T) {
 		{"Location Transparency", exit.CodeOK, "go run ./examples/fileservice crash"},
 		{"Paxos", exit.CodeOK, "consensus algorithm"},
 		{"Paxos", exit.CodeOK, "paxos/lost-promise ("},
+		{"test&set", exit.CodeOK, "test-and-set\n"},
+		{"geta", exit.CodeUsage, "has the glossary"},
 		{"paxso", exit.CodeUsage, "did you mean Paxos?"},
 		{"raft/elction", exit.CodeUsage, "did you mean raft/election?"},
 		{"banana", exit.CodeUsage, "has the glossary"},

@@ -57,10 +57,8 @@ func explain(query string) (string, error) {
 func suggestions(name string) []string {
 	const most = 4
 	like := slices.DeleteFunc(lab.Names(), func(n string) bool { return !strings.HasSuffix(n, "/"+name) })
-	if len(like) == 0 && name != "" {
-		for _, term := range course.Search(name) {
-			like = append(like, term.Names[0])
-		}
+	if len(like) == 0 {
+		like = course.Suggest(name)
 	}
 	return like[:min(len(like), most)]
 }

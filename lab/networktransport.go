@@ -17,7 +17,7 @@ var transportLayer = &Protocol{
 		{"messages", "SYN, SYN-ACK and ACK open a connection. DATA has the sequence number of its first byte, and ACK names the next " +
 			"byte expected. FIN closes one direction. RST answers a segment of an unknown connection."},
 		{"cost", "2k+7 messages for k segments: 3 to open, 2 per segment, and 4 to close."},
-		{"failure model", "Packets may be lost, duplicated, delayed and reordered, and the node 'cable' flips bits. A crash of a host ends its connections."},
+		{"failure model", "Packets may be lost, duplicated, delayed and reordered, and the node 'cable' flips bits. Hosts do not crash; a crash would end their connections."},
 		{"limitations", "Segments have 8 or 24 bytes. The timeout is not adapted to the round trip and doubles only twice, and a sender " +
 			"never gives up. There is no flow control and no selective acknowledgement. ECN is not negotiated, TIME-WAIT does not " +
 			"end, and acknowledgements bypass the bottleneck. The 16-bit checksum detects every single flipped bit, but not all combinations."},

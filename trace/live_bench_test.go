@@ -14,8 +14,10 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
+	"weensydb/internal/lab/faultmodel"
 	"weensydb/internal/testutil/browsertest"
 	"weensydb/lab"
+	"weensydb/sim"
 )
 
 // timeClick makes a promise of the milliseconds from the next click until the new run is painted.
@@ -68,6 +70,7 @@ func BenchmarkClick(b *testing.B) {
 	}
 }
 
+// longestScenario returns the longest one in which nodes can crash.
 func longestScenario(b *testing.B) (name string, events int) {
 	for _, p := range lab.Protocols {
 		for _, s := range p.Scenarios {
@@ -75,7 +78,8 @@ func longestScenario(b *testing.B) (name string, events int) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			if run, _ := s.World.Trace(1, script); len(run.Events) > events {
+			crashes := slices.Contains(faultmodel.Of(&s).Faults, sim.Crash)
+			if run, _ := s.World.Trace(1, script); crashes && len(run.Events) > events {
 				name, events = s.Name, len(run.Events)
 			}
 		}

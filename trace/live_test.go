@@ -60,7 +60,7 @@ func (p *tab) enter(selector, expression string) {
 
 func testLive(t *testing.T, b browser) {
 	p := b.openLab(t, "?scenario=two-phase-commit/fault-free")
-	for _, step := range []func(*tab){blockAndCommit, dropAndUndo, cutAndHeal, rejectInput, fitPhone} {
+	for _, step := range []func(*tab){blockAndCommit, dropAndUndo, cutAndHeal, rejectInput, preempt, fitPhone} {
 		step(p)
 	}
 	// Chromium logs each answer with an error status.
@@ -80,10 +80,10 @@ func blockAndCommit(p *tab) {
 	p.Screenshot("2-menu")
 	p.Click(`#menu [data-do="crash"]`)
 	p.Until("#command", "--fault 'crash c after row 15'")
-	p.want("#outcome.blocked", "node 1 is still in READY", "#what", "c crashes", "#badge.green", "invariants hold")
+	p.want("#outcome.blocked", "node 1 is still in READY", "#what", "c crashes", "#declared", "ends green")
 	p.Screenshot("3-blocked")
 	p.Click("#outcome")
-	p.want("#badge.blocked", "blocked", `article[data-node="1"]`, "READY", `article[data-node="2"]`, "READY")
+	p.want(`article[data-node="1"]`, "READY", `article[data-node="2"]`, "READY")
 
 	p.Click("#back")
 	p.Click("#fault-list .jump")
@@ -161,10 +161,24 @@ func rejectInput(p *tab) {
 		p.T.Error("the lock order is listed as state")
 	}
 	p.enter("#scenario", `"two-phase-commit/impatient-worker"`)
-	p.Until("#outcome.red", "red all or nothing")
+	p.Until("#outcome.red", "ends red all or nothing")
 	p.Do(chromedp.Navigate(p.Origin + "?scenario=raft/election&faults=explode"))
 	p.Until("#notice.error", "line 1: explode: unknown fault")
 	p.want("#command", "raft/election")
+}
+
+// preempt checks that a scenario about threads offers nothing else.
+func preempt(p *tab) {
+	p.Do(chromedp.Navigate(p.Origin + "?scenario=sync/atomic-increment"))
+	p.Until("#command", "sync/atomic-increment")
+	p.wantValue(`document.querySelector("#network").checkVisibility() + document.querySelector("#examples").textContent.replace(/ .*/g, "")`, "falsedelay")
+	p.Click(`g[data-message="1"] .arrow`)
+	p.wantAll("#menu button", "dataset.do", "delay delay delay")
+	p.Screenshot("preempt")
+	p.Click(`#menu button`)
+	p.Until("#notice", "Thread 1 is preempted")
+	p.Do(chromedp.Navigate(p.Origin + "?scenario=sync/atomic-increment&faults=crash+memory+at+0s#99"))
+	p.Until("#fault-list", "outside the failure model")
 }
 
 func fitPhone(p *tab) {

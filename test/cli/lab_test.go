@@ -97,7 +97,8 @@ func TestLabFaults(t *testing.T) {
 	}
 }
 
-// TestLabIdleFaults: a fault is reported on standard error if, and only if, it had no effect.
+// TestLabIdleFaults: a fault is reported on standard error if, and only if, it had no effect or is
+// outside the failure model.
 func TestLabIdleFaults(t *testing.T) {
 	const commit = "two-phase-commit/fault-free"
 	for _, c := range []struct{ scenario, script, want string }{
@@ -109,6 +110,9 @@ func TestLabIdleFaults(t *testing.T) {
 		{commit, "lie 1 at 0s for 20ms; crash 1 at 3ms for 1ms", ""},
 		{commit, "lie 1 at 0s for 20ms; crash 1 after persist 1 for 1ms", ""},
 		{commit, "crash 1 after send NO 1", "the run ended before"},
+		{commit, "crash c after event 15", "steps of node c, which took 6; for a row of the trace, write 'after row 15'"},
+		{commit, "lose 1->c VOTE-COMMIT 1; crash c after send GLOBAL-ABORT 1", ""},
+		{"sync/atomic-increment", "crash memory at 1.5ms for 1ms", "outside the failure model of this topic, which has only preemption"},
 		{commit, "pause 1 at 1h", "the run ended before"},
 		{commit, "cut 1<->2 at 0s", "no message was sent"},
 		{commit, "clog 1<->c at 0s for 5ms", ""},

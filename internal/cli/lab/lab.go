@@ -13,6 +13,7 @@ import (
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/lab/faultmodel"
 	"weensydb/internal/lab/readable"
 	"weensydb/internal/lab/traffic"
 	"weensydb/internal/textio"
@@ -140,7 +141,7 @@ func (*labRunCommand) Help() string {
   drift 2 by -10%                slow the clock of node 2
   lie 2 at 0s for 20ms           make fsync on node 2 a no-op; its messages stay honest
 
-Messages are counted by kind, for each sender and receiver. A node takes one step for each start, message, timer and command; 'event' is an older name for 'step'. A fault that had no effect is reported on standard error.
+Messages are counted by kind, for each sender and receiver. A node takes one step for each start, message, timer and command; 'event' is an older name for 'step'. A fault that had no effect, or is outside the topic's failure model, is reported on standard error.
 
 With --goroutines, a scenario about threads runs on real goroutines, which yield at random. It is repeated until an invariant is violated, and prints what it measured. It exits with code 1 if the result is not the declared one.`
 }
@@ -163,11 +164,22 @@ func (c *labRunCommand) Run(s *session.Session, parsed *kong.Context) error {
 	run, failure := one.World.Trace(c.Seed, faults)
 	err = c.show(s, one, run, lab.Judge(failure), c.All)
 	if c.Fault != nil { // after the trace, which would scroll the warnings away
-		for _, idle := range one.World.IdleFaults(c.Seed, faults) {
-			fmt.Fprintf(s.Stderr, "weensydb: '%s' had no effect: %s\n", textio.Line(idle.Fault.String()), textio.Line(idle.Reason))
-		}
+		c.warn(s.Stderr, one, faults)
 	}
 	return err
+}
+
+// warn reports the faults that had no effect, and those that are outside the failure model.
+func (c *labRunCommand) warn(stderr io.Writer, one *lab.Scenario, faults sim.Script) {
+	for _, idle := range one.World.IdleFaults(c.Seed, faults) {
+		fmt.Fprintf(stderr, "weensydb: '%s' had no effect: %s\n", textio.Line(idle.Fault.String()), textio.Line(idle.Reason))
+	}
+	model := faultmodel.Of(one)
+	for _, f := range faults {
+		if err := model.Check(f); err != nil {
+			fmt.Fprintf(stderr, "weensydb: '%s' is %v\n", textio.Line(f.String()), err)
+		}
+	}
 }
 
 // traceFile is where and how a trace is written.

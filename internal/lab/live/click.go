@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"weensydb/internal/lab/faultmodel"
 	"weensydb/sim"
 	"weensydb/trace"
 )
@@ -33,7 +34,7 @@ var errEnded = errors.New("the run ends before that takes effect; step back and 
 func (r *run) apply(ctx context.Context, c click) (*run, int, error) {
 	events := r.trace.Events
 	if c.row < 1 || c.row > len(events) {
-		return nil, 0, fmt.Errorf("the run has no event %d", c.row)
+		return nil, 0, fmt.Errorf("the run has no row %d", c.row)
 	}
 	if events[c.row-1].Kind == trace.Violation { // a verdict is not part of the past
 		c.row--
@@ -62,11 +63,16 @@ func (r *run) past(row int) (script sim.Script) {
 	return script
 }
 
-// add replays a script with one more fault.
+// add replays a script with one more fault, which must be in the failure model.
 func (r *run) add(ctx context.Context, script sim.Script, line string) (*run, int, error) {
 	added, err := parse(r.scenario, line)
 	if err != nil {
 		return nil, 0, err
+	}
+	for _, f := range added {
+		if err := faultmodel.Of(r.scenario).Check(f); err != nil {
+			return nil, 0, fmt.Errorf("%s is %w", f.Do, err)
+		}
 	}
 	next, err := replay(ctx, r.scenario, r.seed, append(script, added...))
 	if err != nil {
@@ -126,7 +132,7 @@ func (r *run) end(ctx context.Context, c click) (*run, int, error) {
 		script = append(script, f)
 	}
 	if last == 0 {
-		return nil, 0, fmt.Errorf("there is nothing to %s at event %d", c.do, c.row)
+		return nil, 0, fmt.Errorf("there is nothing to %s at row %d", c.do, c.row)
 	}
 	next, err := replay(ctx, r.scenario, r.seed, script)
 	if err != nil {

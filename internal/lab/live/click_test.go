@@ -46,24 +46,25 @@ func samePast(before, after *run, row int) error {
 }
 
 // tryClick checks that a click keeps the past and has its effect. It returns nil if the run
-// ends too early for that.
+// ends too early for that, or the fault is outside the failure model.
 func tryClick(t *testing.T, r *run, c click, effect trace.Kind) (*run, int) {
 	t.Helper()
 	next, row, err := r.apply(t.Context(), c)
-	if errors.Is(err, errEnded) {
+	refused := err != nil && strings.Contains(err.Error(), "outside the failure model")
+	if errors.Is(err, errEnded) || refused {
 		return nil, 0
 	}
 	if err == nil {
 		err = samePast(r, next, c.row)
 	}
 	if err != nil {
-		t.Fatalf("%s, %+v: %v", r.command(), c, err)
+		t.Fatalf("%s, %+v: %v", r.scenario.Name, c, err)
 	}
 	if got := next.trace.Events[row-1]; got.Kind != effect || row < c.row-1 {
-		t.Fatalf("%s, %+v: the cursor is at event %d, %q", r.command(), c, row, got)
+		t.Fatalf("%s, %+v: the cursor is at event %d, %q", r.scenario.Name, c, row, got)
 	}
 	if strings.HasPrefix(next.verdict.Why, "no panic") {
-		t.Errorf("%s: %v", next.command(), next.verdict)
+		t.Errorf("%s, %s: %v", r.scenario.Name, next.script, next.verdict)
 	}
 	return next, row
 }
@@ -108,7 +109,7 @@ func TestClicksKeepThePast(t *testing.T) {
 			}
 		}
 	}
-	if applied < len(lab.Names())/2 {
+	if applied < len(lab.Names())/3 {
 		t.Errorf("only %d clicks took effect", applied)
 	}
 }
@@ -148,7 +149,10 @@ func TestClick(t *testing.T) {
 		{"ricart-agrawala/one-entry", "pause 2 at 0s", click{do: "resume", target: "2", row: 10}, "pause 2 at 0s for 4ms: green at 11"},
 		{commit, "", click{do: "restart", target: "c", row: 5}, "nothing to restart"},
 		{commit, "", click{do: "crash", target: "x", row: 5}, `unknown node "x"`},
-		{commit, "", click{do: "crash", target: "c", row: 0}, "no event 0"},
+		{commit, "", click{do: "crash", target: "c", row: 0}, "no row 0"},
+		{"philosophers/ordered-forks", "", click{do: "lose", target: "1", row: 1}, "lose is outside the failure model"},
+		{"sync/atomic-increment", "", click{do: "crash", target: "memory", row: 5}, "crash is outside the failure model"},
+		{"sync/atomic-increment", "pause memory at 0s", click{do: "resume", target: "memory", row: 6}, "pause memory at 0s for 1ms: green"},
 		{commit, "", click{do: "lose", target: "99", row: 1}, `no message "99"`},
 		{commit, "", click{do: "explode", row: 1}, "unknown action"},
 	} {
@@ -160,6 +164,15 @@ func TestClick(t *testing.T) {
 		if !strings.Contains(got, c.want) || err == nil && !strings.HasPrefix(got, c.want) {
 			t.Errorf("%q, %+v: %s, want %s", c.faults, c.click, got, c.want)
 		}
+	}
+}
+
+// The route /run keeps the names of the text output.
+func TestSummaryNames(t *testing.T) {
+	r := open(t, url.Values{"scenario": {"two-phase-commit/fault-free"}, "faults": {"drift 1 by 1%; lose 1->c VOTE-COMMIT 1"}})
+	page, wire := r.summary(0), r.summarize(0, r.script.String())
+	if page.Faults[1].Text != "lose 1->c VOTE-COMMIT 1" || wire.Faults[1].Text != "lose 1->c YES 1" || page.Faults[1].Row != 9 {
+		t.Errorf("the page gets %+v, and programs get %+v", page.Faults, wire.Faults)
 	}
 }
 

@@ -136,16 +136,18 @@ func answer(ctx context.Context, rawQuery string) (*run, int, error) {
 	return r.apply(ctx, click{query.Get("do"), query.Get("target"), query.Get("by"), row})
 }
 
-func writeRun(w http.ResponseWriter, r *run, row int) { writeTrace(w, r, row, r.trace) }
+func writeRun(w http.ResponseWriter, r *run, row int) {
+	writeTrace(w, r.summarize(row, r.script.String()), r.trace)
+}
 
 // writeView is writeRun for the pages: with readable labels, and idle events marked.
 func writeView(w http.ResponseWriter, r *run, row int) {
-	writeTrace(w, r, row, readable.Page(r.scenario.Protocol.Name, r.trace))
+	writeTrace(w, r.summary(row), readable.Page(r.scenario.Protocol.Name, r.trace))
 }
 
-func writeTrace(w http.ResponseWriter, r *run, row int, t trace.Trace) {
+func writeTrace(w http.ResponseWriter, s summary, t trace.Trace) {
 	w.Header().Set("Content-Type", "application/x-ndjson")
-	json.NewEncoder(w).Encode(r.summary(row))
+	json.NewEncoder(w).Encode(s)
 	trace.Write(w, t)
 }
 

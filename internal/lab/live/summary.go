@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/lab/faultmodel"
 	"weensydb/internal/lab/readable"
 	"weensydb/internal/textio"
 	"weensydb/lab"
@@ -22,6 +23,8 @@ type summary struct {
 	Outcome  lab.Outcome `json:"outcome"`
 	Command  string      `json:"command"`
 	Row      int         `json:"row,omitempty"` // that shows the effect of a click
+
+	Model faultmodel.Model `json:"model"` // the page offers only its faults
 }
 
 type fault struct {
@@ -29,22 +32,27 @@ type fault struct {
 	Row   int           `json:"row"`             // the first at which it has begun; 0: none
 	Until time.Duration `json:"until,omitempty"` // 0: it is permanent
 	Links []sim.Link    `json:"links,omitempty"` // that it cuts or clogs: from, to
+
+	Outside bool `json:"outside,omitempty"` // of the failure model
 }
 
+// summary names faults in the words of the pages.
 func (r *run) summary(row int) summary {
+	return r.summarize(row, readable.PageScript(r.scenario.Protocol.Name, r.script.String()))
+}
+
+// summarize takes the text of the run's script, with one line for each fault.
+func (r *run) summarize(row int, script string) summary {
+	model := faultmodel.Of(r.scenario)
+	lines := strings.Split(script, "\n")
 	faults := make([]fault, len(r.script))
 	for i, f := range r.script {
-		faults[i] = fault{Text: r.pageText(f), Row: r.firstRow(i), Links: links(f, r.scenario.World)}
+		faults[i] = fault{Text: lines[i], Row: r.firstRow(i), Links: links(f, r.scenario.World), Outside: model.Check(f) != nil}
 		if _, began, ok := r.world.Onset(i); ok && f.For > 0 {
 			faults[i].Until = began + f.For
 		}
 	}
-	return summary{r.scenario.Name, r.seed, faults, r.scenario.World.Links, r.verdict.Outcome, r.command(), row}
-}
-
-// pageText returns the lines of some faults in the words of the page.
-func (r *run) pageText(faults ...sim.Fault) string {
-	return strings.TrimSpace(readable.PageScript(r.scenario.Protocol.Name, sim.Script(faults).String()))
+	return summary{r.scenario.Name, r.seed, faults, r.scenario.World.Links, r.verdict.Outcome, r.command(script), row, model}
 }
 
 // links returns the links of a scenario that a fault cuts or clogs.
@@ -70,8 +78,8 @@ func links(f sim.Fault, s *sim.Scenario) (all []sim.Link) {
 // limits the length of a line.
 const maxOneLine = 200
 
-// command returns the command line that prints the same run.
-func (r *run) command() string {
+// command returns the command line that prints the same run, given the text of its script.
+func (r *run) command(script string) string {
 	command := "weensydb lab run " + r.scenario.Name
 	if r.seed != 1 {
 		command += fmt.Sprintf(" --seed %d", r.seed)
@@ -79,7 +87,7 @@ func (r *run) command() string {
 	if own, err := r.scenario.World.Parse(r.scenario.Faults); err == nil && slices.Equal(own, r.script) {
 		return command
 	}
-	script := r.pageText(r.script...)
+	script = strings.TrimSpace(script)
 	if len(script) <= maxOneLine {
 		script = strings.ReplaceAll(script, "\n", "; ")
 	}

@@ -21,14 +21,15 @@ function showLesson(name) {
   document.title = `${scenario.name} · WeensyDB laboratory`;
   at("line").textContent = scenario.line;
   at("lesson").textContent = scenario.lesson;
-  at("declared").textContent = `As written, it ends ${scenario.outcome}` +
-    {green: ".", blocked: " (a liveness violation).", red: " (a safety violation)."}[scenario.outcome];
   at("protocol-facts").replaceChildren(make("dt", {}, protocol.title), ...protocol.facts.flatMap(fact => [make("dt", {}, fact.Name), make("dd", {}, fact.Text)]));
 }
 
 // showGuide shows what depends on the run, but not on the cursor.
 function showGuide() {
+  const declared = catalogue.get(current.scenario).scenario.outcome;
   showChoice();
+  showOffer();
+  at("declared").textContent = declared === current.outcome ? "" : `With its own faults and seed, this scenario ends ${declared}.`;
   at("fault-list").replaceChildren(...current.faults.length ? current.faults.map(faultRow) : [make("p", {class: "hint"}, "None.")]);
   at("script").value = scriptOf(current.faults);
   at("script-error").textContent = "";
@@ -38,8 +39,24 @@ function showGuide() {
   at("export").href = "export?" + new URLSearchParams(identity());
 }
 
+// showOffer says what can be clicked, which depends on the topic's failure model.
+function showOffer() {
+  const offered = words => Object.keys(words).filter(offers).map(verb => words[verb]).join(" or ");
+  const hints = current.model.threads ? [["an operation's", "arrow", "preempt its thread at that point"]] : [
+    ["a", "node", offered({crash: "crash", pause: "pause"}), " it"],
+    ["a", "link", offered({cut: "cut"}), " it"],
+    ["a", "message", offered({lose: "drop", delay: "delay"}), " it"],
+  ].filter(([, , actions]) => actions);
+  at("inject-title").textContent = current.model.threads ? "Preempt a thread" : "Inject a fault";
+  at("offer").replaceChildren(...hints.flatMap(([article, what, ...action]) => [`Click ${article} `, make("b", {}, what), ` to ${action.join("")}. `]),
+    !hints.length ? "This topic's failure model has no faults." : nodesClickable() ? "The run continues from the selected row." : "");
+  document.body.classList.toggle("fixed-nodes", !nodesClickable());
+  document.body.classList.toggle("fixed-links", !linksClickable());
+  document.body.classList.toggle("fixed-messages", !clickable("lose", "delay", "repeat"));
+}
+
 function faultRow(f) {
-  const jump = make("button", {type: "button", class: "jump", title: f.row ? `Go to event ${f.row}` : ""}, make("code", {}, f.text), make("small"));
+  const jump = make("button", {type: "button", class: "jump", title: f.row ? `Go to row ${f.row}` : ""}, make("code", {}, f.text), make("small"));
   const remove = make("button", {type: "button", class: "remove", title: "Remove this fault", "aria-label": `Remove ${f.text}`}, "✕");
   jump.disabled = !f.row;
   jump.onclick = () => go(f.row);
@@ -47,11 +64,12 @@ function faultRow(f) {
   return make("div", {}, jump, remove);
 }
 
-// examples returns faults with the names of this run.
+// examples returns faults of the failure model, with the names of this run.
 function examples() {
   const {from, to, kind} = arrows[0]?.message ?? {from: header.nodes[0], to: header.nodes.at(-1), kind: "KIND"};
   return [`lose ${from}->${to} ${kind} 1`, `delay ${from}->${to} ${kind} 1 by 5ms`, `repeat ${from}->${to} ${kind} 1 by 5ms`,
-    `crash ${from} at 2ms for 20ms`, `pause ${to} after row 9`, `cut ${from}<->${to} at 2ms for 20ms`, `drift ${to} by -10%`];
+    `crash ${from} at 2ms for 20ms`, `pause ${to} after row 9`, `cut ${from}<->${to} at 2ms for 20ms`, `drift ${to} by -10%`]
+    .filter(line => offers(line.split(" ")[0]));
 }
 
 // showFaults marks the faults that have not begun at the cursor.
@@ -61,17 +79,18 @@ function showFaults() {
     const line = at("fault-list").children[i];
     line.classList.toggle("later", pending.includes(f));
     line.querySelector("small").textContent = !f.links && /^(cut|clog) /.test(f.text) ? "no such link" :
-      !f.row ? "never happens" : pending.includes(f) ? "later" : "";
+      !f.row ? "never happens" : pending.includes(f) ? "later" : f.outside ? "outside the failure model" : "";
   });
   at("branch").hidden = !pending.length;
 }
 
-// redirect opens the menu of the selected event's message, also from the keyboard.
-const redirect = make("button", {id: "redirect", type: "button", class: "plain", hidden: ""}, "Drop or delay it…");
+// redirect opens the menu of the selected row's message, also from the keyboard.
+const redirect = make("button", {id: "redirect", type: "button", class: "plain", hidden: ""});
 at("event").append(redirect);
 
 function showRedirect() {
   const message = events[cursor - 1].message;
-  redirect.hidden = !message;
+  redirect.hidden = !message || !offers("lose") && !offers("delay");
+  redirect.textContent = current.model.threads ? "Preempt the thread here…" : !offers("lose") ? "Delay it…" : !offers("delay") ? "Drop it…" : "Drop or delay it…";
   redirect.dataset.message = message?.id;
 }

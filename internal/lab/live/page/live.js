@@ -20,7 +20,7 @@ function getRun(fields) {
   return kept.answer;
 }
 
-// load shows the run that fields name, with the cursor at event n unless the server chooses
+// load shows the run that fields name, with the cursor at row n unless the server chooses
 // one. record is history.pushState or replaceState, and done is a notice for the user. After
 // an error, the page is unchanged.
 async function load(fields, n, record, done = "") {
@@ -106,7 +106,7 @@ at("seed").onchange = () => change({seed: at("seed").value}, "Changed the seed."
 at("choice").onsubmit = event => event.preventDefault();
 at("apply").onclick = runScript;
 at("script").onkeydown = event => { if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) runScript(); };
-at("branch").onclick = () => act({do: "branch", row: pastRow()}, `The run continues from event ${pastRow()}.`);
+at("branch").onclick = () => act({do: "branch", row: pastRow()}, `The run continues from row ${pastRow()}.`);
 at("undo").onclick = () => history.back();
 at("dismiss").onclick = () => notify("");
 at("copy").onclick = () => navigator.clipboard.writeText(current.command).then(() => { at("copy").textContent = "Copied"; }, complain);

@@ -7,7 +7,18 @@ const results = {
   lose: "is dropped", delay: "is delayed", deliver: "is sent normally",
 };
 
-// pastRow is the last event that a click keeps. A verdict is not part of the past.
+// offers reports whether the topic's failure model has a kind of fault.
+const offers = verb => current.model.faults.includes(verb);
+
+// available keeps the items that end a fault, or inject one that the failure model has.
+const available = items => items.filter(([, , click]) => ["restart", "resume", "heal", "deliver"].includes(click.do) || offers(click.do));
+
+// clickable reports whether nodes or links can have a menu: a typed script may have faults to end.
+const clickable = (...verbs) => verbs.some(verb => offers(verb) || current.faults.some(f => f.text.startsWith(verb + " ")));
+const nodesClickable = () => clickable("crash", "pause", "cut");
+const linksClickable = () => clickable("cut") || current.faults.some(f => f.links);
+
+// pastRow is the last row that a click keeps. A verdict is not part of the past.
 const pastRow = () => cursor - violations.events.some(e => e.seq === cursor);
 
 // later returns the faults that a click at row n discards.
@@ -44,6 +55,7 @@ function linkMenu(a, b) {
 function messageMenu(id) {
   const {message, from} = arrows.find(a => a.message.id === id);
   const altered = current.faults.some(f => f.row === from.seq && /^(lose|delay|repeat) /.test(f.text));
+  if (current.model.threads) return threadMenu(message, from.seq, altered);
   return {title: `${message.kind} from ${message.from} to ${message.to}`, row: from.seq, items: [
     ...altered ? [["Deliver normally", "Remove its fault.", {do: "deliver", target: id}]] : [],
     ["Drop", "It never arrives.", {do: "lose", target: id}],
@@ -51,18 +63,30 @@ function messageMenu(id) {
   ]};
 }
 
+// threadMenu is messageMenu for an operation on shared memory, or for its result.
+function threadMenu(message, row, altered) {
+  const isResult = message.from === "memory", target = message.id;
+  const when = isResult ? "after this operation" : `before its ${message.kind}`;
+  return {title: `Thread ${isResult ? message.to : message.from}`, row, outcomes: {delay: "is preempted", deliver: "is not preempted"}, items: [
+    ...altered ? [["Do not preempt", "Remove this preemption.", {do: "deliver", target}]] : [],
+    ...delays.map(by => [`Preempt for ${by.replace("ms", " ms")}`, `Other threads run ${when}.`, {do: "delay", target, by}]),
+  ]};
+}
+
 // openMenu shows a menu beside a point of the window. anchor is highlighted meanwhile.
-function openMenu({title, row, items}, anchor, x, y) {
+function openMenu({title, row, items, outcomes = results}, anchor, x, y) {
   const menu = at("menu"), discarded = later(row);
+  items = available(items);
+  if (!items.length) return;
   pause();
   menu.replaceChildren(
-    make("p", {id: "menu-title"}, make("b", {}, title), make("br"), make("small", {}, `The run continues from event ${row}.`)),
+    make("p", {id: "menu-title"}, make("b", {}, title), make("br"), make("small", {}, `The run continues from row ${row}.`)),
     ...items.map(([label, explanation, click]) => {
       const button = make("button", {type: "button", "data-do": click.do}, label, make("small", {}, explanation));
       button.onpointerenter = button.onfocus = () => getRun({...identity(), ...click, row});
       button.onclick = () => {
         menu.hidePopover();
-        act({...click, row}, `${title} ${results[click.do]}.`);
+        act({...click, row}, `${title} ${outcomes[click.do]}.`);
       };
       return button;
     }),

@@ -43,7 +43,7 @@ function tree(wires) {
 
 function drawNetwork() {
   const nodes = header.nodes, wires = pairs(), {height, place} = tree(wires) ?? ellipse();
-  const button = {role: "button", tabindex: 0};
+  const button = clicks => clicks ? {role: "button", tabindex: 0} : {role: "img"};
   const links = wires.map(([a, b]) => {
     const p = place(a), q = place(b), d = `M${p.x} ${p.y}L${q.x} ${q.y}`;
     const between = (to, from, part) => [to.x + part * (from.x - to.x), to.y + part * (from.y - to.y)];
@@ -51,15 +51,16 @@ function drawNetwork() {
     const before = (to, from) => cross(...between(to, from, 0.4));
     const head = (to, from) => make("svg:path", {class: "head", d: "M-7 -4L0 0l-7 4",
       transform: `translate(${between(to, from, 0.3)}) rotate(${Math.atan2(to.y - from.y, to.x - from.x) * 180 / Math.PI})`});
-    return make("svg:g", {...button, "data-link": JSON.stringify([a, b])}, make("svg:path", {class: "target", d}), make("svg:path", {class: "wire", d}),
+    return make("svg:g", {...button(linksClickable()), "data-link": JSON.stringify([a, b])}, make("svg:path", {class: "target", d}), make("svg:path", {class: "wire", d}),
       ...!canSend(b, a) ? [head(q, p)] : !canSend(a, b) ? [head(p, q)] : [], before(q, p), before(p, q));
   });
   const boxes = nodes.map(node => {
     const {x, y} = place(node), half = Math.max(16, 4.5 * node.length + 8);
-    return make("svg:g", {...button, "data-node": node},
+    return make("svg:g", {...button(nodesClickable()), "data-node": node},
       make("svg:rect", {x: x - half, y: y - 13, width: 2 * half, height: 26, rx: 13}), make("svg:text", {x, y}, node));
   });
-  const layout = JSON.stringify([nodes, wires, current.links]);
+  const layout = JSON.stringify([nodes, wires, current.links, nodesClickable(), linksClickable()]);
+  at("network").hidden = Boolean(current.model.threads);
   if (at("network").dataset.layout === layout) return; // the focus stays where it is
   at("network").dataset.layout = layout;
   at("network").replaceChildren(make("svg:svg", {viewBox: `0 0 ${pictureWidth} ${height}`, role: "group", "aria-label": "Nodes and links"}, ...links, ...boxes));

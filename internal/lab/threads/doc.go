@@ -18,5 +18,6 @@
 //
 // world.go, replay.go and memory.go are the simulated back end, and goroutines.go is the real one.
 // Both keep track of waiting threads with monitor.go. graph.go draws the lock-order graph, and
-// summary.go condenses a trace.
+// summary.go condenses a trace. schedules.go lists every state for the course, in which the student
+// plays the scheduler.
 package threads

@@ -21,6 +21,8 @@ type threadCore struct {
 	results   []int
 	pending   op // while running
 	violation Violation
+
+	onPending func() // if not nil, it is called on the thread's stack when the thread reaches pending
 }
 
 type phase int
@@ -102,6 +104,9 @@ type replay struct {
 func (r *replay) do(o op) int {
 	if r.used == len(r.core.results) {
 		r.core.pending = o
+		if r.core.onPending != nil {
+			r.core.onPending()
+		}
 		panic(suspended{})
 	}
 	r.used++

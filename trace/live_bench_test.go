@@ -60,7 +60,7 @@ func BenchmarkClick(b *testing.B) {
 				times = append(times, result(p, chromedp.Evaluate[float64]("answered", chromedp.EvalAwaitPromise)))
 				b.ReportMetric(evaluate[float64](p, "events.length"), "events")
 				p.Click("#undo")
-				p.Until("#event-title", fmt.Sprintf("Event %d ", c.row))
+				p.Until("#event-title", fmt.Sprintf("Row %d ", c.row))
 			}
 			slices.Sort(times)
 			b.ReportMetric(0, "ns/op") // it would include the remote control

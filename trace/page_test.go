@@ -28,7 +28,7 @@ func TestPage(t *testing.T) {
 		{"steps", testSteps}, {"steps that are wrong", testWrongSteps}, {"controls", testControls}, {"play", testPlay}, {"long", testLong}, {"states", testStates},
 		{"phone", testPhone}, {"paper", testPaper}, {"hostile", testHostile}, {"complaints", testComplaints},
 		{"filter", testFilter}, {"live", testLive}, {"course", testCourse}, {"plots", testPlots}, {"live plots", testLivePlots},
-		{"topology", testTopology}, {"lies", testLies}, {"raft", testRaft}, {"foreign", testForeign},
+		{"topology", testTopology}, {"lies", testLies}, {"raft", testRaft}, {"foreign", testForeign}, {"static course", testStaticCourse},
 	} {
 		if testutil.Quick() && !slices.Contains([]string{"hostile", "filter", "live", "plots"}, c.name) {
 			continue // each takes seconds
@@ -81,7 +81,7 @@ func testWrongSteps(t *testing.T, b browser) {
 		other := sample()
 		other.Events[change.event-1] = change.to
 		evaluate[string](p, fmt.Sprintf(`location.hash = "%d"`, change.event))
-		p.Wait(fmt.Sprintf(`document.querySelector("#event-title").textContent.startsWith("Event %d ")`, change.event))
+		p.Wait(fmt.Sprintf(`document.querySelector("#event-title").textContent.startsWith("Row %d ")`, change.event))
 		if check(p, sample(), change.event) != nil || check(p, other, change.event) == nil {
 			t.Errorf("%s: nobody sees it", name)
 		}
@@ -100,7 +100,7 @@ func testControls(t *testing.T, b browser) {
 		event int
 	}{
 		{click("#forward"), 2}, {click("#forward"), 3}, {click("#back"), 2}, {click("#last"), last}, {click("#first"), 1},
-		{key("k"), 1}, {key("j"), 2}, {key(kb.ArrowDown), 3}, {key(kb.ArrowUp), 2}, {key(kb.PageDown), 12}, {key(kb.PageUp), 2},
+		{key("k"), 1}, {key("j"), 2}, {key(kb.ArrowDown), 3}, {key(kb.ArrowUp), 2}, {key(kb.PageDown), 3}, {key(kb.PageUp), 2},
 		{key(kb.End), last}, {key("j"), last}, {key(kb.Home), 1}, {key("v"), red}, {key(kb.ArrowLeft), red - 1}, {click("#badge"), red},
 		{click("li[data-seq='30']"), 30}, {chromedp.Focus(chromedp.CSS("#slider")), 30}, {key(kb.ArrowRight), 31}, {key(kb.ArrowLeft), 30},
 		{chromedp.Focus(chromedp.CSS("#back")), 30}, {key(" "), 29}, // a button does what it is for
@@ -120,7 +120,7 @@ func testPlay(t *testing.T, b browser) {
 	evaluate[string](p, `document.querySelector("#speed").value = "50"`)
 	for _, halt := range []int{violated(run), len(run.Events), violated(run)} { // it begins anew at the end
 		p.Do(chromedp.KeyEvent(" "))
-		p.Wait(fmt.Sprintf(`!document.querySelector(".playing") && document.querySelector("#event-title").textContent.startsWith("Event %d ")`, halt))
+		p.Wait(fmt.Sprintf(`!document.querySelector(".playing") && document.querySelector("#event-title").textContent.startsWith("Row %d ")`, halt))
 		if err := check(p, run, halt); err != nil {
 			t.Fatal(err)
 		}
@@ -128,7 +128,7 @@ func testPlay(t *testing.T, b browser) {
 	p.Do(chromedp.KeyEvent(kb.Home))
 	evaluate[string](p, `document.querySelector("#speed").value = "1"`)
 	p.Do(chromedp.Click(chromedp.CSS("#play")))
-	p.Wait(`document.querySelector(".playing") && !document.querySelector("#event-title").textContent.startsWith("Event 1 ")`)
+	p.Wait(`document.querySelector(".playing") && !document.querySelector("#event-title").textContent.startsWith("Row 1 ")`)
 	p.Do(chromedp.Click(chromedp.CSS("#play")))
 	if evaluate[bool](p, `document.querySelector(".playing") !== null`) {
 		t.Error("it plays on")
@@ -237,7 +237,7 @@ func testPaper(t *testing.T, b browser) {
 	if rows := evaluate[int](p, `window.printed`); rows != len(run.Events) {
 		t.Errorf("%d of %d events are on paper", rows, len(run.Events))
 	}
-	if err := check(p, run, 11); err != nil {
+	if err := check(p, run, 2); err != nil {
 		t.Error(err)
 	}
 }

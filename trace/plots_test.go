@@ -63,7 +63,7 @@ func testPlots(t *testing.T, b browser) {
 	}
 	p.want("#utilization", "% of capacity, per 2 ms", "#utilization", "time (ms)", "#congestion", "segments")
 	p.Click("#congestion svg") // its middle is at 29 ms
-	p.Until("#event-title", "Event 4 ")
+	p.Until("#event-title", "Row 4 ")
 	if got, want := traffic.Summary(s.Trace), "utilization: 38% of 64ms (<b>b 13%, a 25%)"; !strings.Contains(got, want) {
 		t.Errorf("the text says %q, want %q", got, want)
 	}

@@ -14,7 +14,7 @@ import (
 
 // screen is what the page shows.
 type screen struct {
-	Event string // "Event 3 of 40"
+	Event string // "Row 3 of 40"
 	What  string // "1 sends REQUEST to 2"
 	Badge string // red or green
 	Row   int    // the one that is marked,
@@ -52,7 +52,7 @@ const readScreen = `(() => {
 func expected(t trace.Trace, n int) screen {
 	e := t.Events[n-1]
 	s := screen{
-		Event: fmt.Sprintf("Event %d of %d", n, len(t.Events)), What: strings.TrimSpace(string(e.Node) + " " + e.String()),
+		Event: fmt.Sprintf("Row %d of %d", n, len(t.Events)), What: strings.TrimSpace(string(e.Node) + " " + e.String()),
 		Badge: "green", Row: n, Seen: true, Nodes: map[string]card{}, Sent: map[string][2]int{"total": {}},
 	}
 	for _, node := range t.Nodes {

@@ -48,7 +48,7 @@ function setCursor(n) {
   showNodes();
   showMessages();
   at("slider").value = cursor;
-  at("slider").setAttribute("aria-valuetext", `event ${cursor} of ${events.length}`);
+  at("slider").setAttribute("aria-valuetext", `row ${cursor} of ${events.length}`);
   dispatchEvent(new Event("cursor"));
 }
 
@@ -129,8 +129,8 @@ const toViolation = () => { if (violations.events.length) go(violations.events[0
 
 const step = rows => () => go(away(rows));
 const keys = {
-  ArrowRight: step(1), ArrowDown: step(1), j: step(1), PageDown: step(10),
-  ArrowLeft: step(-1), ArrowUp: step(-1), k: step(-1), PageUp: step(-10),
+  ArrowRight: step(1), ArrowDown: step(1), j: step(1), PageDown: step(1),
+  ArrowLeft: step(-1), ArrowUp: step(-1), k: step(-1), PageUp: step(-1),
   Home: () => go(1), End: () => go(events.length), " ": play, v: toViolation,
 };
 

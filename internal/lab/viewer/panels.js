@@ -20,7 +20,7 @@ function bodyLines(body) {
 
 function showEvent() {
   const e = events[cursor - 1];
-  at("event-title").textContent = `Event ${cursor} of ${events.length}`;
+  at("event-title").textContent = `Row ${cursor} of ${events.length}`;
   if (!e) return;
   const facts = {time: duration(e.time)};
   if (e.message) facts.message = `number ${e.message.id}`;
@@ -74,7 +74,7 @@ function showVerdict() {
 function showOutcome() {
   const violation = violations.events[0], outcome = at("outcome");
   outcome.className = colour(violation);
-  outcome.title = violation ? "Go to this event (v)" : "";
+  outcome.title = violation ? "Go to this row (v)" : "";
   outcome.disabled = !violation;
   at("outcome-text").replaceChildren(make("b", {}, `This run ends ${colour(violation)}`), " ", violation?.text ?? "All invariants hold.");
 }

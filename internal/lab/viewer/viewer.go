@@ -12,13 +12,14 @@ import (
 	"encoding/base64"
 	"io"
 	"strings"
+	"sync"
 	"text/template"
 )
 
 //go:embed *.html *.css *.js
 var files embed.FS
 
-var layout = template.Must(template.ParseFS(files, "page.html"))
+var layout = sync.OnceValue(func() *template.Template { return template.Must(template.ParseFS(files, "page.html")) })
 
 // Page is one self-contained HTML document.
 type Page struct {
@@ -31,6 +32,10 @@ type Page struct {
 	Panel   string // HTML of a further panel
 	Style   string // further CSS
 	Code    string // further JavaScript, which may send requests to the page's origin
+
+	// Static lets Code load scripts from beside the page instead of sending requests, which a page
+	// that is opened from a folder cannot do.
+	Static bool
 }
 
 func (p Page) style() string {
@@ -43,9 +48,13 @@ func (p Page) code() string {
 
 // Policy returns the page's Content-Security-Policy, which allows no script or style but its own.
 func (p Page) Policy() string {
-	policy := "default-src 'none'; img-src data:; style-src " + hash(p.style()) + "; script-src " + hash(p.code()) +
+	scripts := hash(p.code())
+	if p.Static {
+		scripts += " 'self' file:"
+	}
+	policy := "default-src 'none'; img-src data:; style-src " + hash(p.style()) + "; script-src " + scripts +
 		"; base-uri 'none'; form-action 'none'"
-	if p.Code != "" {
+	if p.Code != "" && !p.Static {
 		policy += "; connect-src 'self'"
 	}
 	return policy
@@ -55,7 +64,7 @@ func (p Page) Policy() string {
 func (p Page) Write(w io.Writer) error {
 	policy := p.Policy()
 	p.Style, p.Code = p.style(), p.code()
-	return layout.Execute(w, struct {
+	return layout().Execute(w, struct {
 		Page
 		Policy string
 	}{p, policy})

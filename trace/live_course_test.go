@@ -4,11 +4,13 @@ package trace_test
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -17,9 +19,27 @@ import (
 
 func testCourse(t *testing.T, b browser) {
 	p := b.visitLab(t, "")
-	for _, step := range []func(*tab){completeChapter, keepProgress, searchGlossary, predictByKeyboard, courseOnPhone, leaveCourse} {
+	for _, step := range []func(*tab){predict, searchGlossary, followAddress, playScheduler, courseOnPhone, leaveCourse} {
 		step(p)
 	}
+	if complaints := p.Complaints(); len(complaints) > 0 {
+		t.Errorf("the browser complains: %q", complaints)
+	}
+}
+
+// testStaticCourse uses the exported course below a path of a plain web server. TestLectureHall opens it from a folder.
+func testStaticCourse(t *testing.T, b browser) {
+	server := httptest.NewServer(http.StripPrefix("/class", http.FileServer(http.Dir(path.Dir(exportLab(t))))))
+	t.Cleanup(server.Close)
+	p := &tab{b.Visit(t, server.URL+"/class/", "", 1366, 768)}
+	p.view("contents", "All scenarios (needs lab serve)")
+	for _, step := range []func(*tab){predict, searchGlossary, playScheduler} {
+		step(p)
+	}
+	p.Do(chromedp.Navigate(p.Origin + "?lesson=missing-decision#end"))
+	p.view("picture", "Inject your own faults (needs lab serve)")
+	p.Do(chromedp.Navigate(evaluate[string](p, `at("related").querySelector("a").href`)))
+	p.Until("h1", course.FindLesson("missing-decision").Related[0])
 	if complaints := p.Complaints(); len(complaints) > 0 {
 		t.Errorf("the browser complains: %q", complaints)
 	}
@@ -31,50 +51,44 @@ func (p *tab) view(name, text string) {
 	p.Wait(fmt.Sprintf(`document.body.dataset.view === %q && document.body.innerText.includes(%q)`, name, text))
 }
 
-// completeChapter answers the lessons on deadlock, all but the first correctly.
-func completeChapter(p *tab) {
+func (p *tab) wantAddress(want string) {
+	p.T.Helper()
+	p.Wait(fmt.Sprintf(`location.search + location.hash === %q`, want))
+}
+
+// predict answers the first two lessons of a chapter: one wrongly with the keyboard, and one correctly with the mouse.
+func predict(p *tab) {
 	p.view("contents", "Start the course")
-	p.Screenshot("course-1-contents")
+	p.Screenshot("course-contents")
 	lessons := course.Chapters()[1].Lessons
 	p.Click("#chapters section:nth-child(2) a")
-	for i, l := range lessons {
-		p.view("question", l.Title)
-		shown := evaluate[string](p, `document.body.innerText + document.title + location.href`)
-		for _, spoiler := range []string{strings.ReplaceAll(l.Explanation, "`", ""), l.Command, l.Scenario, "func ", "invariant"} {
-			if spoiler != "" && strings.Contains(shown, spoiler) {
+	for i, l := range lessons[:2] {
+		p.view("picture", l.Title)
+		shown := evaluate[string](p, `document.body.innerText + document.title`)
+		for _, spoiler := range []string{strings.ReplaceAll(l.Explanation, "`", ""), "result:"} {
+			if strings.Contains(shown, spoiler) {
 				p.T.Errorf("%s shows %q before the prediction", l.ID, spoiler)
 			}
 		}
-		right := i > 0
-		p.Click(fmt.Sprintf(`#choices [value="%d"]`, slices.IndexFunc(l.Choices, func(c course.Choice) bool { return c.Right == right })))
-		p.Click("#check")
-		if l.Scenario == "" {
-			p.view("command", l.Command)
-		} else {
-			p.view("trace", "Event 1 of")
-			if title := evaluate[string](p, `header.title`); !strings.HasPrefix(title, l.Scenario+":") {
-				p.T.Errorf("%s shows the trace of %s", l.ID, title)
-			}
-		}
-		p.want("#judgement", map[bool]string{true: "Correct", false: "You predicted"}[right], "#source", strings.Fields(l.Source[0])[0], "#source", "func ")
+		choice := slices.IndexFunc(l.Choices, func(c course.Choice) bool { return c.Right == (i > 0) })
 		if i == 0 {
-			p.Screenshot("course-2-command")
+			tabs := evaluate[int](p, `[...at("lesson").querySelectorAll("[tabindex], button")].filter(e => e.checkVisibility()).indexOf(at("choices").firstChild)`)
+			p.Do(chromedp.KeyEvent(strings.Repeat(kb.Tab, tabs+choice+1) + kb.Enter))
+		} else {
+			p.Click(fmt.Sprintf(`#choices [value="%d"]`, choice))
 		}
+		p.wantAddress("?lesson=" + l.ID + "#1")
+		p.Do(chromedp.KeyEvent(kb.End))
+		p.want("#judgement", []string{"You predicted", "Correct"}[i], "#output", "result: deadlock")
 		p.Click("#next")
 	}
-	p.view("question", course.Chapters()[2].Lessons[0].Title)
-}
-
-func keepProgress(p *tab) {
-	n := len(course.Chapters()[1].Lessons)
-	evaluate[bool](p, `history.back(), true`)
-	p.view("trace", fmt.Sprintf("End of the chapter: %d of %d lessons done, %d predicted correctly", n, n, n-1))
+	p.view("picture", lessons[2].Title)
+	p.Do(chromedp.KeyEvent(kb.PageUp))
+	p.view("picture", "Correct")
 	p.Do(chromedp.Reload())
-	p.view("trace", "Correct")
-	p.Click("#again")
-	p.view("question", "Your prediction")
-	p.Click("#home")
-	p.view("contents", fmt.Sprintf("Chapter 2 · %d of %d done", n-1, n))
+	p.view("picture", "Correct")
+	p.Click("#to-contents")
+	p.view("contents", "2 predicted, 1 correctly")
 }
 
 func searchGlossary(p *tab) {
@@ -84,55 +98,89 @@ func searchGlossary(p *tab) {
 	evaluate[bool](p, `history.back(), true`)
 	p.view("contents", "Continue with 1.1")
 	p.Click("#query")
-	p.Do(chromedp.KeyEvent("vote"))
-	p.view("glossary", "for “vote”")
-	p.want("#terms", "VOTE-REQ", "#terms code", "weensydb lab run two-phase-commit/")
-	p.Screenshot("course-3-glossary")
+	p.Do(chromedp.KeyEvent("2pc"))
+	p.view("glossary", "for “2pc”")
+	p.want("#terms dt", "two-phase commit", "#terms code", "weensydb lab run two-phase-commit/")
 	p.Click("#terms a")
-	p.view("question", course.FindLesson("missing-vote").Title)
+	p.view("picture", course.FindLesson(course.Lookup("2pc").Lesson).Title)
 }
 
-// predictByKeyboard follows a lesson with a trace, whose viewer must no longer take the arrow keys.
-func predictByKeyboard(p *tab) {
-	p.Do(chromedp.KeyEvent(kb.Tab + kb.ArrowDown))
-	p.Screenshot("course-4-question")
-	p.Do(chromedp.KeyEvent(kb.Enter))
-	p.view("trace", "lab exercise two-phase-commit")
-	p.Do(chromedp.KeyEvent(kb.ArrowRight))
-	p.Until("#event-title", "Event 2 ")
-	p.Screenshot("course-5-trace")
-	p.Do(chromedp.KeyEvent(kb.Tab + kb.Enter))
-	p.view("question", course.FindLesson("missing-decision").Title)
+// followAddress opens two-phase commit at a step, and checks that the picture, the source and the trace agree.
+func followAddress(p *tab) {
+	const lesson = "?lesson=missing-decision"
+	p.emulate("prefers-color-scheme", "dark")
+	p.Do(chromedp.Navigate(p.Origin + lesson + "#1"))
+	p.view("picture", "1 / ")
+	p.want(`[data-card=c] .now`, "WAIT", `[data-card="2"] .now`, "INIT", `[data-card="2"] .log`, "empty log", ".chip.flying", "VOTE-REQ")
 
-	dark := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}}}
-	if _, err := chromedp.Call(p.Context, emulation.SetEmulatedMedia, dark); err != nil {
-		p.T.Fatal(err)
+	p.Do(chromedp.KeyEvent(kb.ArrowRight))
+	p.Wait(`window.hasMoved ||= document.getAnimations().length > 0`)
+	p.Wait(`!document.getAnimations().length && document.querySelector(".chip.flying")?.textContent === "VOTE-COMMIT"`)
+	p.wantAddress(lesson + "#2")
+	p.want(`[data-card="2"] .now`, "READY", `[data-card="2"] .log .new`, "READY", ".chip.arrived", "VOTE-REQ")
+	p.Screenshot("course-dark")
+
+	p.Click("#to-source")
+	p.view("source", "commit/worker.go")
+	p.Wait(`at("source").querySelector(".current")`)
+	p.Click("#to-trace")
+	p.view("trace", "hollow dots")
+	p.want("#what", "sends VOTE-COMMIT")
+	if text := evaluate[string](p, `document.body.innerText`); strings.Contains(text, "starts") || strings.Contains(text, "Show nodes") || strings.Count(text, "ends blocked") != 1 {
+		p.T.Errorf("the trace has clutter:\n%s", text)
 	}
-	p.Do(chromedp.Navigate(p.Origin + "?lesson=philosophers"))
-	p.view("trace", "Correct")
-	p.Click("#outcome.blocked")
-	p.Until("#lock-graph", "Deadlock")
-	p.Screenshot("course-6-dark")
+	p.Screenshot("course-trace")
+	row := evaluate[int](p, `cursor`)
+	p.Do(chromedp.KeyEvent(kb.PageDown))
+	p.wantAddress(fmt.Sprintf("%s&view=trace#%d", lesson, row+1))
+	p.Do(chromedp.Reload())
+	p.view("trace", "hollow dots")
+	p.Wait(fmt.Sprint(`cursor === `, row+1))
+	p.Click("#to-picture")
+	p.wantAddress(lesson + "#2")
+}
+
+// playScheduler misses the lost update, causes it, and causes a deadlock.
+func playScheduler(p *tab) {
+	p.Do(chromedp.Navigate(p.Origin + "?lesson=counter#end"))
+	p.view("picture", "Play the scheduler")
+	p.Click("#try")
+	p.view("scheduler", "You are the scheduler")
+	p.Do(chromedp.KeyEvent("11122")) // thread 1 has only two lines
+	p.want("#game-state", "The last chance was before turn 2", ".cell b", "2")
+	p.Do(chromedp.KeyEvent(kb.ArrowLeft + kb.ArrowLeft + kb.ArrowLeft))
+	p.want(".thread:first-child .current", "Store", ".thread:last-child .current", "Load")
+	p.Click(`[data-turn="2"]`)
+	p.Do(chromedp.KeyEvent("12"))
+	p.want("#game-state", "You broke it: counter: 1")
+	p.wantAddress("?lesson=counter&view=scheduler#1212")
+
+	p.Do(chromedp.Navigate(p.Origin + "?lesson=philosophers&view=scheduler#12312x9"))
+	p.view("scheduler", "blocked")
+	p.Screenshot("course-scheduler")
+	p.Do(chromedp.KeyEvent(kb.PageDown))
+	p.want("#game-state", "You broke it: deadlock")
 }
 
 func courseOnPhone(p *tab) {
-	for _, c := range []struct{ query, view, text string }{
-		{"?lesson=none", "contents", "names no lesson"}, {"?q=", "glossary", "CSMA/CD"}, {"?lesson=nat", "question", "NAT"},
-		{"?lesson=exchange", "command", "exchangeLockingBoth"}, {"?lesson=philosophers", "trace", "dine"},
+	for i, c := range []struct{ query, view, text string }{
+		{"?lesson=none", "contents", "names no lesson"}, {"?q=", "glossary", "CSMA/CD"}, {"?lesson=nat", "picture", "NAT"},
+		{"?lesson=exchange&view=source", "source", "exchangeLockingBoth"}, {"?lesson=philosophers&view=trace", "trace", "Lock order"},
 	} {
 		p.Do(chromedp.Navigate(p.Origin + c.query))
 		p.view(c.view, c.text)
 		fitPhone(p)
-		p.Screenshot("course-7-narrow-" + c.view)
+		p.Screenshot(fmt.Sprint("course-narrow-", i))
 	}
 }
 
-// leaveCourse follows the links to the page for steering a run.
+// leaveCourse follows the link to the page for steering a run, which opens at the same row.
 func leaveCourse(p *tab) {
-	for _, address := range evaluate[[]string](p, `["steer", "to-scenarios"].map(id => document.getElementById(id).href)`) {
-		_, scenario, _ := strings.Cut(address, "?scenario=")
-		p.Do(chromedp.Navigate(address))
-		p.Until("#command", "weensydb lab run "+scenario)
-		p.want("#scenario", "raft/election", "#to-course", "Course")
-	}
+	p.Do(chromedp.Navigate(p.Origin + "?lesson=missing-decision#end"))
+	p.view("picture", "Inject your own faults")
+	row := evaluate[int](p, `lastRow()`)
+	p.Do(chromedp.Navigate(evaluate[string](p, `at("steer").href`)))
+	p.Until("#command", "weensydb lab run two-phase-commit/coordinator-dead")
+	p.Wait(fmt.Sprint(`cursor === `, row))
+	p.want("#scenario", "raft/election", "#to-course", "Course")
 }

@@ -29,17 +29,23 @@ func (b browser) openLab(t testing.TB, query string) *tab {
 // visitLab starts a live laboratory, and opens it at a query.
 func (b browser) visitLab(t testing.TB, query string) *tab {
 	t.Helper()
+	return &tab{b.Visit(t, serveLab(t), query, 1360, 860)}
+}
+
+// serveLab starts a live laboratory, and returns its address.
+func serveLab(t testing.TB) string {
+	t.Helper()
 	l := testutil.Listen(t)
 	ctx, stop := context.WithCancel(context.Background())
 	served := make(chan error)
-	go func() { served <- live.Serve(ctx, l) }()
+	go func() { served <- live.Serve(ctx, l, nil) }()
 	t.Cleanup(func() {
 		stop()
 		if err := <-served; err != nil {
 			t.Error(err)
 		}
 	})
-	return &tab{b.Visit(t, "http://"+l.Addr().String()+"/", query, 1360, 860)}
+	return "http://" + l.Addr().String() + "/"
 }
 
 // want checks that the text of each element contains the string after its selector.
@@ -72,7 +78,7 @@ func testLive(t *testing.T, b browser) {
 // blockAndCommit crashes the coordinator of a two-phase commit between its commit record and
 // its first COMMIT. Then it steps back and restarts it.
 func blockAndCommit(p *tab) {
-	p.want("#outcome", "ends green", "#event-title", "Event 1 ", "#lesson", "commit point")
+	p.want("#outcome", "ends green", "#event-title", "Row 1 ", "#lesson", "commit point")
 	p.Screenshot("1-open")
 	p.Click(`li[data-seq="15"] > span`)
 	p.want("#what", "c syncs its log: COMMIT")
@@ -123,7 +129,7 @@ func dropAndUndo(p *tab) {
 	p.Until("#command", "--fault 'delay 1->c VOTE-COMMIT 1 by 2ms'")
 	p.Click("#undo")
 	p.Until("#command", "--fault 'lose 1->c VOTE-COMMIT 1'")
-	p.want("#event-title", "Event 10 ")
+	p.want("#event-title", "Row 10 ")
 	p.Click("#fault-list .remove")
 	p.Until("#fault-list", "None")
 }

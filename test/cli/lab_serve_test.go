@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -71,5 +72,25 @@ func TestLabServePortTaken(t *testing.T) {
 	_, port, _ := net.SplitHostPort(testutil.Listen(t).Addr().String())
 	if o := clitest.Invoke(t, "", "lab", "serve", "--port", port); o.Code != exit.CodeRefused || !strings.Contains(o.Stderr, "--port") {
 		t.Errorf("%+v", o)
+	}
+}
+
+// TestLabExport exports the course, with the real output of the lessons' commands.
+func TestLabExport(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "course")
+	check(t, os.MkdirAll(filepath.Join(dir, "data"), 0o700))
+	says(t, exit.CodeRefused, "not empty", "lab", "export", dir)
+	check(t, os.WriteFile(filepath.Join(dir, "data", "weensydb-chapters.js"), nil, 0o600)) // an interrupted export
+
+	if code, stderr := clitest.StartAs(t, exec.Command(os.Args[0], "lab", "export", dir)).Exit(); code != exit.CodeOK {
+		t.Fatalf("exit code %d: %s", code, stderr)
+	}
+	for name, want := range map[string]string{
+		"index.html": "<!doctype html>", "data/lesson-subnets.js": "192.168.1.64", "runs/sync-atomic-increment.html": "sync/atomic-increment",
+	} {
+		content, err := os.ReadFile(filepath.Join(dir, name))
+		if !strings.Contains(string(content), want) || strings.Contains(string(content), `"recorded":true`) {
+			t.Errorf("%s lacks %q, or is a recording: %v", name, want, err)
+		}
 	}
 }

@@ -1,7 +1,9 @@
 package repository
 
 import (
+	"flag"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -13,6 +15,8 @@ import (
 	"weensydb/internal/lab/course"
 	"weensydb/internal/testutil"
 )
+
+var update = flag.Bool("update", false, "write the recordings of the lessons")
 
 // quotedCommand matches a command in a lesson or in the topic table.
 var quotedCommand = regexp.MustCompile("`(?:weensydb )?((?:lab|go run) [^`]+)`")
@@ -44,9 +48,8 @@ func courseCommands() map[string][]*course.Lesson {
 
 // checkAnswer requires that a lesson's output shows the right choice, and no other.
 func checkAnswer(choices []course.Choice, output string) (faults []string) {
-	wildcards := strings.NewReplacer(`\.\.\.`, `.*`, "\n", `(?s:.*\n.*)`)
 	for _, c := range choices {
-		n := len(regexp.MustCompile(wildcards.Replace(regexp.QuoteMeta(c.Shows))).FindAllString(output, -1))
+		n := len(course.Pattern(c.Shows).FindAllString(output, -1))
 		if shown := n > 0 && (c.Times == 0 || c.Times == n); shown != c.Right {
 			faults = append(faults, fmt.Sprintf("%q has right = %t, but the output has %q %d times", c.Text, c.Right, c.Shows, n))
 		}
@@ -78,8 +81,27 @@ func TestCourse(t *testing.T) {
 				for _, fault := range checkAnswer(l.Choices, string(output)) {
 					t.Errorf("lesson %s: %s. It ends with:\n%s", l.ID, fault, output[max(0, len(output)-500):])
 				}
+				if l.Scenario == "" {
+					checkRecording(t, l, string(output))
+				}
 			}
 		})
+	}
+}
+
+// checkRecording requires that the real output of a lesson's command has its steps, and that its
+// recording shows the same answer.
+func checkRecording(t *testing.T, l *course.Lesson, output string) {
+	if _, err := l.Locate(strings.Split(output, "\n")); err != nil {
+		t.Errorf("%v:\n%s", err, output)
+	}
+	if *update {
+		testutil.Must(t, os.WriteFile("internal/lab/course/recordings/"+l.ID+".txt", []byte(output), 0o666))
+		return
+	}
+	recording, err := l.Recording()
+	if faults := checkAnswer(l.Choices, recording); err != nil || len(faults) > 0 {
+		t.Errorf("the recording of lesson %s is out of date; run this test with -update: %v %q", l.ID, err, faults)
 	}
 }
 

@@ -30,6 +30,7 @@ type Command struct {
 	Check   labCheckCommand   `cmd:"" group:"The course and its scenarios:" help:"Run a scenario many times with random fault injection."`
 	Explore labExploreCommand `cmd:"" group:"The course and its scenarios:" help:"Explore every interleaving of a scenario (model checking)."`
 	Serve   labServeCommand   `cmd:"" group:"The course and its scenarios:" help:"Serve the course, and a page in which you inject faults by clicking."`
+	Export  labExportCommand  `cmd:"" group:"The course and its scenarios:" help:"Write the course as a static site, with recorded runs."`
 
 	Exercise labExerciseCommand `cmd:"" group:"Exercises:" help:"Write the skeleton of a protocol for you to complete."`
 	Grade    labGradeCommand    `cmd:"" group:"Exercises:" help:"Check your solution of an exercise with fault injection."`

@@ -4,12 +4,16 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"syscall"
+	"time"
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/lab/live"
+	"weensydb/internal/textio"
 )
 
 // defaultPagePort is fixed, so that a saved or shared link keeps working.
@@ -20,7 +24,7 @@ type labServeCommand struct {
 }
 
 func (*labServeCommand) Help() string {
-	return `Prints the address of the course: five chapters of lessons, and a glossary. The browser keeps your progress.
+	return `Prints the address of the course: five chapters of lessons, and a glossary. Step through a lesson with the arrow keys or a presentation clicker. The browser keeps your progress.
 
 Under "All scenarios" you choose a scenario, step through its run, and click a node, a message or a link to inject a fault. The address of the page reproduces the run.
 
@@ -38,5 +42,37 @@ func (c *labServeCommand) Run(s *session.Session) error {
 	if err := s.Say(fmt.Sprintf("Open http://%s/ in a browser. Press Ctrl-C to stop.", l.Addr()), nil); err != nil {
 		return err
 	}
-	return live.Serve(ctx, l)
+	return live.Serve(ctx, l, runSelf)
+}
+
+// runSelf runs the command of a lesson in a process of its own.
+func runSelf(ctx context.Context, args []string) ([]byte, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.WaitDelay = time.Second // its children may keep the pipe open
+	return cmd.Output()
+}
+
+type labExportCommand struct {
+	Dir string `arg:"" name:"DIR" help:"Directory for the site: new, empty, or that of an earlier export."`
+}
+
+func (*labExportCommand) Help() string {
+	return `Runs every lesson, and writes the course with these runs. Open DIR/index.html in a browser, or copy DIR to any web server.
+
+The pictures, traces, source code, scheduler and glossary all work there. "Inject your own faults" and "All scenarios" need 'weensydb lab serve'.`
+}
+
+func (c *labExportCommand) Run(s *session.Session) error {
+	if c.Dir == "" {
+		return exit.Misused("DIR is empty")
+	}
+	if err := live.Export(context.Background(), c.Dir, runSelf); err != nil {
+		return exit.Refused("%w", err)
+	}
+	return s.Say(fmt.Sprintf("Open %s in a browser, or copy the directory to a web server.\n"+
+		"Injecting your own faults needs 'weensydb lab serve'.", textio.Line(filepath.Join(c.Dir, "index.html"))), nil)
 }

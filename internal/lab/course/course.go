@@ -2,8 +2,9 @@
 //
 // Each file in chapters/ is a [Chapter], and glossary.txt has the terms. Both are parsed on first
 // use. A lesson quotes source code by declaration name (excerpt.go), from files that are embedded
-// through package source. TestCourse in test/repository runs every command and checks
-// every answer.
+// through package source. Its steps and its picture are in step.go. TestCourse in test/repository
+// runs every command and checks every answer; with -update, it writes the files in recordings/.
+// TestLectureHall in package trace checks in a browser that every step fits on a projector.
 package course
 
 import (
@@ -15,7 +16,7 @@ import (
 	"github.com/BurntSushi/toml"
 )
 
-//go:embed chapters
+//go:embed chapters recordings
 var files embed.FS
 
 // A Chapter is the lessons for one lecture.
@@ -25,7 +26,7 @@ type Chapter struct {
 }
 
 // A Lesson asks for a prediction, and then shows a run. The student sees ID, Title and Question
-// first, so they must not reveal the answer. In its texts, backquotes mark code.
+// first, with its Picture, so they must not reveal the answer. In its texts, backquotes mark code.
 type Lesson struct {
 	ID          string   `json:"id"`
 	Title       string   `json:"title"`
@@ -33,12 +34,15 @@ type Lesson struct {
 	Choices     []Choice `json:"choices"`
 	Explanation string   `json:"explanation"`
 
-	Scenario string   `json:"scenario,omitempty"` // empty if the student runs Command in a terminal
-	Start    string   `json:"start,omitempty"`    // the kind of event at which the trace opens; default: its first
+	Scenario string   `json:"scenario,omitempty"` // empty if the lesson shows the output of Command
 	Command  string   `json:"command"`            // default: the one that runs Scenario
 	Source   []string `json:"-"`                  // each is a path and names, such as "a/b.go T T.Method"
 	Related  []string `json:"related,omitempty"`  // scenarios to compare
 	Exercise string   `json:"exercise,omitempty"` // a name for the command lab exercise
+
+	Picture Picture `json:"picture"`
+	Steps   []Step  `json:"-" toml:"step"`
+	Goal    string  `json:"goal,omitempty"` // of a lesson about threads: what to try as the scheduler
 
 	Number string `json:"number" toml:"-"` // such as "2.3"
 }
@@ -48,8 +52,8 @@ type Choice struct {
 	Text  string `json:"text"`
 	Right bool   `json:"right,omitempty"`
 
-	// Shows is what the lesson's command prints if the prediction is true: parts of lines, in order,
-	// in which "..." stands for any text. If Times is not 0, it occurs exactly that often.
+	// Shows is what the lesson's command prints if the prediction is true: a [Pattern].
+	// If Times is not 0, it occurs exactly that often.
 	Shows string `json:"shows"`
 	Times int    `json:"-"`
 }

@@ -10,7 +10,6 @@ import (
 	// These register their files with package source.
 	_ "weensydb/commit"
 	_ "weensydb/examples"
-	_ "weensydb/internal/cluster/storage"
 	_ "weensydb/internal/lab"
 	_ "weensydb/lab"
 	_ "weensydb/peer"
@@ -27,11 +26,10 @@ type Excerpt struct {
 func (l *Lesson) Excerpts() (all []Excerpt, err error) {
 	for _, reference := range l.Source {
 		path, names, _ := strings.Cut(reference, " ")
-		content, err := source.Read(path)
+		text, err := readSource(path)
 		if err != nil {
-			return nil, fmt.Errorf("%s is not embedded: %w", path, err)
+			return nil, err
 		}
-		text := strings.ReplaceAll(string(content), "\r\n", "\n")
 		for name := range strings.FieldsSeq(names) {
 			at := declaration(name).FindStringIndex(text)
 			if at == nil {
@@ -43,6 +41,33 @@ func (l *Lesson) Excerpts() (all []Excerpt, err error) {
 	return all, nil
 }
 
+// Function returns the function that contains a line of an embedded file.
+func Function(path string, line int) (Excerpt, error) {
+	text, err := readSource(path)
+	if err != nil {
+		return Excerpt{}, err
+	}
+	for _, at := range regexp.MustCompile(`(?m)^func `+body).FindAllStringIndex(text, -1) {
+		first := 1 + strings.Count(text[:at[0]], "\n")
+		last := first + strings.Count(text[at[0]:at[1]], "\n")
+		if first <= line && line <= last {
+			return Excerpt{path, first, text[at[0]:at[1]]}, nil
+		}
+	}
+	return Excerpt{}, fmt.Errorf("%s:%d is in no function", path, line)
+}
+
+func readSource(path string) (string, error) {
+	content, err := source.Read(path)
+	if err != nil {
+		return "", fmt.Errorf("%s is not embedded: %w", path, err)
+	}
+	return strings.ReplaceAll(string(content), "\r\n", "\n"), nil
+}
+
+// body matches the rest of a declaration: a block, or else one line.
+const body = `(?:.*\{\n(?:.*\n)*?\}$|.*)`
+
 // declaration matches a function, method or type of Go, or a service or message of protobuf. It
 // relies on formatted source, which keeps go/parser out of the server's binary.
 func declaration(name string) *regexp.Regexp {
@@ -50,6 +75,6 @@ func declaration(name string) *regexp.Regexp {
 	if receiver, method, ok := strings.Cut(name, "."); ok {
 		start, name = `func \((?:\w+ )?\*?`+regexp.QuoteMeta(receiver)+`\) `, method
 	}
-	const comment, block, oneLine = `(?://.*\n)*`, `.*\{\n(?:.*\n)*?\}$`, `.*`
-	return regexp.MustCompile(`(?m)^` + comment + start + regexp.QuoteMeta(name) + `\b(?:` + block + `|` + oneLine + `)`)
+	const comment = `(?://.*\n)*`
+	return regexp.MustCompile(`(?m)^` + comment + start + regexp.QuoteMeta(name) + `\b` + body)
 }

@@ -8,13 +8,20 @@ import (
 	"weensydb/internal/lab/viewer"
 )
 
-func coursePage() viewer.Page {
+// coursePage returns the page of the course: for the server, or for a static site.
+func coursePage(static bool) viewer.Page {
+	data := "course/served.js"
+	if static {
+		data = "course/static.js"
+	}
 	return viewer.Page{
 		Title:   "WeensyDB laboratory",
 		Heading: viewer.Concat(files, "course/heading.html"),
 		Panel:   viewer.Concat(files, "course/panel.html"),
-		Style:   viewer.Concat(files, "course/course.css"),
-		Code:    viewer.Concat(files, "page/get.js", "course/progress.js", "course/source.js", "course/lesson.js", "course/course.js"),
+		Style:   viewer.Concat(files, "course/course.css", "course/lesson.css", "course/picture.css"),
+		Code: viewer.Concat(files, "page/get.js", data, "course/progress.js", "course/source.js", "course/arrows.js", "course/cards.js",
+			"course/picture.js", "course/threads.js", "course/lesson.js", "course/course.js"),
+		Static: static,
 	}
 }
 
@@ -22,6 +29,20 @@ func writeChapters(w http.ResponseWriter, _ *http.Request) { writeJSON(w, course
 
 func writeTerms(w http.ResponseWriter, req *http.Request) {
 	writeJSON(w, course.Search(req.URL.Query().Get("q")))
+}
+
+func (p Program) writeLesson(w http.ResponseWriter, req *http.Request) {
+	lesson := course.FindLesson(req.URL.Query().Get("id"))
+	if lesson == nil {
+		http.Error(w, "unknown lesson", http.StatusNotFound)
+		return
+	}
+	result, err := p.perform(req.Context(), lesson)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	writeJSON(w, result)
 }
 
 func writeSource(w http.ResponseWriter, req *http.Request) {

@@ -7,6 +7,7 @@
 //
 //	GET /           the page for a run, if the query names one, and otherwise the course
 //	GET /chapters   the lessons, as JSON
+//	GET /lesson     the run of a lesson, with its steps and its source code, as JSON
 //	GET /source     the source code that a lesson shows, as JSON
 //	GET /terms      a search of the glossary, as JSON
 //	GET /scenarios  the protocols and their scenarios, as JSON
@@ -16,5 +17,6 @@
 //
 // run.go replays within limits, click.go turns a click into a script, and summary.go describes
 // the result. The files in page/ add the controls to the page of package viewer, and those in
-// course/ add the lessons of package course. The browser keeps the student's progress.
+// course/ add the lessons of package course. lesson.go runs a lesson, and export.go writes the
+// course as a static site. The browser keeps the student's progress.
 package live

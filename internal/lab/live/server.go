@@ -31,9 +31,9 @@ const (
 //go:embed page course
 var files embed.FS
 
-// Serve serves the laboratory on l until ctx is done, and closes l.
-func Serve(ctx context.Context, l net.Listener) error {
-	server := &http.Server{Handler: handler(), ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout}
+// Serve serves the laboratory on l until ctx is done, and closes l. program runs the lessons' commands.
+func Serve(ctx context.Context, l net.Listener, program Program) error {
+	server := &http.Server{Handler: handler(program), ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout}
 	defer context.AfterFunc(ctx, func() { server.Close() })()
 	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
@@ -41,7 +41,7 @@ func Serve(ctx context.Context, l net.Listener) error {
 	return nil
 }
 
-func handler() http.Handler {
+func handler(program Program) http.Handler {
 	page := viewer.Page{
 		Title:   "WeensyDB laboratory",
 		Heading: viewer.Concat(files, "page/heading.html"),
@@ -49,7 +49,7 @@ func handler() http.Handler {
 		Style:   viewer.Concat(files, "page/live.css"),
 		Code:    viewer.Concat(files, "page/get.js", "page/menu.js", "page/network.js", "page/guide.js", "page/live.js"),
 	}
-	steering, lessons := servePage(page), servePage(coursePage())
+	steering, lessons := servePage(page), servePage(coursePage(false))
 	slots := make(chan struct{}, maxRuns)
 
 	mux := http.NewServeMux()
@@ -61,6 +61,7 @@ func handler() http.Handler {
 		}
 	})
 	mux.HandleFunc("GET /chapters", writeChapters)
+	mux.Handle("GET /lesson", withSlot(slots, program.writeLesson))
 	mux.HandleFunc("GET /source", writeSource)
 	mux.HandleFunc("GET /terms", writeTerms)
 	mux.HandleFunc("GET /scenarios", func(w http.ResponseWriter, req *http.Request) {
@@ -98,26 +99,32 @@ func servePage(page viewer.Page) http.HandlerFunc {
 	}
 }
 
-// withRun replays the run that a request names, applies its click if it has one, and passes
-// the result to write. An error is a line of plain text, which the page shows.
-func withRun(slots chan struct{}, write func(w http.ResponseWriter, r *run, row int)) http.HandlerFunc {
+// withSlot limits how many requests run at a time, and for how long.
+func withSlot(slots chan struct{}, serve http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
 		ctx, cancel := context.WithTimeout(req.Context(), runTimeout)
 		defer cancel()
 		select {
 		case slots <- struct{}{}:
 			defer func() { <-slots }()
+			serve(w, req.WithContext(ctx))
 		case <-ctx.Done():
 			http.Error(w, "the laboratory is busy; try again", http.StatusServiceUnavailable)
-			return
 		}
-		r, row, err := answer(ctx, req.URL.RawQuery)
+	}
+}
+
+// withRun replays the run that a request names, applies its click if it has one, and passes
+// the result to write. An error is a line of plain text, which the page shows.
+func withRun(slots chan struct{}, write func(w http.ResponseWriter, r *run, row int)) http.HandlerFunc {
+	return withSlot(slots, func(w http.ResponseWriter, req *http.Request) {
+		r, row, err := answer(req.Context(), req.URL.RawQuery)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
 		write(w, r, row)
-	}
+	})
 }
 
 func answer(ctx context.Context, rawQuery string) (*run, int, error) {

@@ -15,7 +15,7 @@ import (
 
 func TestRequests(t *testing.T) {
 	const commit = "/run?scenario=two-phase-commit/fault-free"
-	h := handler()
+	h := handler(nil)
 	for _, c := range []struct {
 		host, site, path string
 		status           int

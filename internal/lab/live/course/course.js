@@ -1,17 +1,12 @@
-// The contents, the glossary, and the address, which names what is shown: ?lesson=ID or ?q=TERM.
+// The contents, the glossary, and the address, which names what is shown: ?q=TERM, or a place in a lesson.
 
 let chapters, lessons;
 let latest = 0; // counts changes of the view: only the last one is shown
 
-// setView shows one of contents, glossary, question, trace and command.
 function setView(view) {
   pause();
   document.body.dataset.view = view;
-  at("contents").hidden = view !== "contents";
-  at("glossary").hidden = view !== "glossary";
-  at("predict").hidden = view !== "question";
-  at("answer").hidden = view !== "trace" && view !== "command";
-  at("lesson").hidden = at("predict").hidden && at("answer").hidden;
+  document.body.classList.toggle("in-lesson", lessonViews.includes(view));
 }
 
 function showContents() {
@@ -32,7 +27,7 @@ function showContents() {
 
 // loadGlossary searches, and returns the function that shows the result.
 async function loadGlossary(q) {
-  const terms = JSON.parse(await get("terms", {q})) ?? [];
+  const terms = await site.terms(q);
   return () => {
     document.title = "Glossary · WeensyDB laboratory";
     at("found").textContent = `${terms.length || "No"} ${terms.length === 1 ? "term" : "terms"}` + (q ? ` for “${q}”` : "");
@@ -49,27 +44,32 @@ async function showAddress() {
   const number = ++latest, query = new URLSearchParams(location.search);
   if (at("query").value !== query.get("q")) at("query").value = query.get("q") ?? "";
   try {
-    chapters ??= JSON.parse(await get("chapters"));
+    chapters ??= await site.chapters();
     lessons ??= chapters.flatMap(chapter => chapter.lessons.map(lesson => Object.assign(lesson, {chapter})));
     loadProgress();
-    const lesson = lessons.find(l => l.id === query.get("lesson"));
-    const display = lesson ? await loadLesson(lesson) : query.has("q") ? await loadGlossary(query.get("q")) : showContents;
+    const named = lessons.find(l => l.id === query.get("lesson"));
+    const display = named ? await loadLesson(named) : query.has("q") ? await loadGlossary(query.get("q")) : showContents;
     if (number !== latest) return;
-    at("problem").textContent = query.has("lesson") && !lesson ? "The address names no lesson. Choose one below." : "";
+    at("problem").textContent = query.has("lesson") && !named ? "The address names no lesson. Choose one below." : "";
     display();
   } catch (error) {
     if (number === latest) at("problem").textContent = error.message;
   }
 }
 
+function visit(address) {
+  if (new URL(address, location.href).href !== location.href) history.pushState(null, "", address);
+  scrollTo(0, 0);
+  showAddress();
+}
+
 // A link within the course changes the view without loading the page again.
 addEventListener("click", event => {
   const link = event.target.closest("a[href]");
-  if (!link || link.search.startsWith("?scenario=") || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
+  const isInCourse = link?.pathname === location.pathname && !link.search.startsWith("?scenario=");
+  if (!isInCourse || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
   event.preventDefault();
-  if (link.href !== location.href) history.pushState(null, "", link.href);
-  scrollTo(0, 0);
-  showAddress();
+  visit(link.href);
 });
 
 // A search is one entry of the history, however many letters it has.
@@ -84,11 +84,13 @@ at("reset").onclick = () => {
   showAddress();
 };
 
-// The viewer gets the keys only while its trace is shown, and not those that scroll the source.
-document.addEventListener("keydown", event => {
-  if (document.body.dataset.view !== "trace" || event.target === at("source")) event.stopPropagation();
-});
-document.querySelector("header").after(at("course"), at("shell"), at("source")); // before the trace in the tab order
+at("static-note").hidden = !site.isStatic;
+for (const link of site.isStatic ? document.querySelectorAll(".needs-server") : []) {
+  link.removeAttribute("href");
+  link.append(" (needs ", make("code", {}, "lab serve"), ")");
+}
+document.querySelector("header").after(at("course")); // before the trace in the tab order
+document.querySelector("footer").append(at("legend"));
 at("state").prepend(at("outcome"));
 addEventListener("popstate", showAddress);
 addEventListener("pageshow", showAddress); // also when Back restores the page from the browser's cache

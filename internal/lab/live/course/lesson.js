@@ -1,67 +1,191 @@
-// A lesson: first only its question, and after a prediction the answer, the run and the source.
+// A lesson: its question, the steps of its run, and its answer. The address is ?lesson=ID&view=VIEW#PLACE,
+// where the place is a step, a schedule or a row of the trace, depending on the view.
 
-const lessonAddress = lesson => lesson ? `?lesson=${lesson.id}` : "./";
-const lessonName = lesson => `${lesson.number} ${lesson.title}`;
+const lessonViews = ["picture", "scheduler", "source", "trace"];
+let lesson;     // from the contents
+let played;     // its run; see performance in lesson.go
+let stepNumber; // 0 is the question, and the last is the answer
+let savingRow;  // the timer that puts the trace's cursor into the address
+
+const lessonAddress = (one, view = "picture", place = "") =>
+  !one ? "?" : `?lesson=${one.id}${view === "picture" ? "" : `&view=${view}`}${place ? `#${place}` : ""}`;
+const lessonName = one => `${one.number} ${one.title}`;
 const prose = text => text.split("`").map((part, i) => i % 2 ? make("code", {}, part) : part);
-const successor = lesson => lessons[lessons.indexOf(lesson) + 1];
+const neighbor = by => lessons[lessons.indexOf(lesson) + by];
+const currentView = () => document.body.dataset.view;
+const mayAnimate = () => !matchMedia("(prefers-reduced-motion)").matches;
 
-function showQuestion(lesson) {
-  document.title = `${lesson.title} · WeensyDB laboratory`;
-  const [chapter, place] = lesson.number.split("."); // a chapter's title, such as Deadlock, would be a hint
-  at("place").replaceChildren(make("a", {href: "./"}, "Contents"), ` · Chapter ${chapter}, lesson ${place} of ${lesson.chapter.lessons.length}`);
-  at("lesson-title").textContent = lessonName(lesson);
-  at("question").replaceChildren(...prose(lesson.question));
-  at("choices").replaceChildren(...lesson.choices.map((choice, i) =>
-    make("label", {}, make("input", {type: "radio", name: "choice", value: i, required: ""}), make("span", {}, ...prose(choice.text)))));
-  at("check").textContent = lesson.scenario ? "Run the scenario" : "Show the result";
-  at("skip").href = lessonAddress(successor(lesson));
-  const record = choice => {
-    updateProgress(() => { predictions[lesson.id] = choice; });
-    showAddress();
-  };
-  at("predict").onsubmit = event => {
-    event.preventDefault();
-    record(+at("predict").elements.choice.value);
-  };
-  at("again").onclick = () => record(undefined);
+// stepIndex returns the index in played.steps of what is drawn. The answer keeps the last picture.
+const stepIndex = () => Math.min(stepNumber, played.steps.length - 1);
+
+function keepAddress(place) {
+  if (new URLSearchParams(location.search).get("lesson") !== lesson.id) return; // another view is loading
+  try {
+    history.replaceState(null, "", lessonAddress(lesson, currentView(), place));
+  } catch {
+    // Safari limits how often the address may change.
+  }
 }
 
-function showAnswer(lesson) {
-  const choice = predicted(lesson), right = lesson.choices.find(c => c.right), next = successor(lesson), {exercise, chapter} = lesson;
-  at("judgement").className = choice.right ? "right" : "wrong";
-  at("judgement").replaceChildren(...prose(choice.right ? `Correct: ${right.text}.` : `You predicted “${choice.text}”. The answer: ${right.text}.`));
+function showQuestion() {
+  at("question").replaceChildren(...prose(lesson.question));
+  at("choices").replaceChildren(...lesson.choices.map((choice, i) => {
+    const button = make("button", {type: "button", value: i, "aria-pressed": choice === predicted(lesson)},
+      make("b", {}, "ABCD"[i]), " ", make("span", {}, ...prose(choice.text)));
+    button.onclick = () => {
+      updateProgress(() => { predictions[lesson.id] = i; });
+      goToStep(1);
+      at("lesson").focus();
+    };
+    return button;
+  }));
+}
+
+function showAnswer() {
+  const choice = predicted(lesson), right = lesson.choices.find(c => c.right), next = neighbor(1), {exercise, chapter} = lesson;
+  const violation = violations.events[0], endsChapter = next?.chapter !== chapter;
+  at("judgement").className = choice?.right ? "right" : "";
+  at("judgement").replaceChildren(...prose(`${choice?.right ? "Correct" : "Answer"}: ${right.text}. `),
+    choice?.right || !choice ? "" : make("span", {}, ...prose(`You predicted “${choice.text}”.`)));
   at("explanation").replaceChildren(...prose(lesson.explanation));
-  at("chapter-done").textContent = next?.chapter === chapter ? "" : `End of the chapter: ${tally(chapter.lessons)}.`;
+  at("result").className = colour(violation);
+  at("result").textContent = violation ? `The run ends ${colour(violation)}: ${violation.text}` : "";
+  at("chapter-done").textContent = endsChapter ? `This chapter: ${tally(chapter.lessons)}` : "";
   at("next").href = lessonAddress(next);
-  at("next").textContent = !next ? "Back to the contents" : next.chapter === chapter ? `Next: ${next.title}` : `Next chapter: ${next.chapter.title}`;
-  at("steer").hidden = !lesson.scenario;
-  at("steer").href = `?scenario=${lesson.scenario ?? ""}`;
-  at("related").replaceChildren(...(lesson.related ?? []).flatMap((name, i) => [i ? ", " : "Compare: ", make("a", {href: `?scenario=${name}`}, name)]));
-  at("exercise").replaceChildren(...exercise ? prose(`Exercise: \`weensydb lab exercise ${exercise} DIR\`, then \`weensydb lab grade ${exercise} DIR\``) : []);
-  at("shell-title").textContent = "Run this in a terminal" + (lesson.command.startsWith("go ") ? ", in a checkout of the repository" : "");
+  at("next").textContent = !next ? "Back to the contents" : endsChapter ? "Next chapter" : "Next lesson";
+  at("try").href = lessonAddress(lesson, "scheduler");
+  at("try").hidden = !played.schedules;
+  at("steer").hidden = !lesson.scenario || !!played.schedules;
+  if (!site.isStatic) at("steer").href = `?scenario=${lesson.scenario}#${lastRow()}`;
+  at("related").replaceChildren(...(lesson.related ?? []).flatMap((name, i) => [i ? ", " : "Compare: ", make("a", {href: site.runAddress(name)}, name)]));
+  at("exercise").replaceChildren(...exercise ? prose(`Exercise: \`weensydb lab exercise ${exercise} DIR\``) : []);
+}
+
+// showLinks points each view's link at the moment that is shown.
+function showLinks() {
+  const places = {picture: stepNumber, source: stepNumber, trace: played.steps[stepIndex()].row, scheduler: schedule.join("")};
+  for (const view of lessonViews) {
+    at(`to-${view}`).href = lessonAddress(lesson, view, places[view]);
+    at(`to-${view}`).ariaCurrent = view === currentView() ? "page" : null;
+  }
+}
+
+// markSource highlights the lines of the step: those that it names, or else the next ones of the threads.
+function markSource({code = [], turns = []}) {
+  const named = [...at("source").querySelectorAll("[data-line]")].filter(line => code.some(part => line.textContent.includes(part)));
+  const state = played.schedules && followTurns(turns).at(-1);
+  const next = state?.threads.flatMap((_, t) => positionOf(state, t).stack?.slice(-1) ?? []).flatMap(line => linesAt(at("source"), line));
+  markLines(at("source"), code.length ? named : next ?? []);
+}
+
+// showStep shows the words of the current step, and then its picture in the room that they leave.
+function showStep(animate) {
+  const i = stepIndex(), view = currentView();
+  const part = view === "scheduler" ? "game" : stepNumber === 0 ? "predict" : stepNumber > i ? "answer" : "caption";
+  clearTimeout(nextBeat);
+  for (const child of at("words").children) child.hidden = child.id !== part;
+  if (part === "predict") showQuestion();
+  if (part === "answer") showAnswer();
+  at("caption").replaceChildren(...prose(played.steps[i].caption ?? ""));
+  at("step-count").textContent = `${stepNumber} / ${played.steps.length}`;
+  showLinks();
+  if (view === "scheduler") return showScheduler(false);
+  if (view === "source") markSource(played.steps[i]);
+  else if (played.schedules) drawThreads(played.steps[i].turns ?? [], played.steps[i - 1]?.turns?.length ?? 0, animate);
+  else drawPicture(i, animate);
+  keepAddress(stepNumber);
+}
+
+// goToStep goes on to the next lesson after the answer, and back to the previous one before the question.
+function goToStep(n) {
+  if (n > played.steps.length) return visit(lessonAddress(neighbor(1)));
+  if (n < 0) return visit(lessonAddress(neighbor(-1), "picture", "end"));
+  const animate = n === stepNumber + 1 && n < played.steps.length && mayAnimate();
+  stepNumber = n;
+  showStep(animate);
+}
+
+function openLesson(one, run) {
+  [lesson, played, schedule] = [one, run, []];
+  const trace = [played.header, ...played.events ?? []];
+  played.header.nodes ??= [];
+  if (lesson.scenario) show(trace, 1);
+  else index(trace);
+  showSource(played.source);
+  at("lesson-title").textContent = lessonName(lesson);
+  at("to-trace").hidden = !lesson.scenario;
+  at("to-scheduler").hidden = !played.schedules;
+  at("stage").className = played.output ? "command" : "";
   at("command").textContent = lesson.command;
-  at("expected").textContent = right.shows;
+  at("origin").textContent = played.recorded ? "recorded on Linux" : site.isStatic ? "recorded" : "run on this machine";
+  at("figure").replaceChildren();
+  at("drawing").style.fontSize = `${lesson.picture.scale ?? 1}em`;
+  if (played.schedules) arrangeThreads();
+  else arrange();
+}
+
+// showPlace shows the view and the place that the address names.
+function showPlace() {
+  const wanted = new URLSearchParams(location.search).get("view"), place = location.hash.slice(1);
+  const view = lessonViews.includes(wanted) && !at(`to-${wanted}`).hidden ? wanted : "picture";
+  const number = place === "end" ? Infinity : Math.max(0, Math.floor(+place) || 0);
+  document.title = `${lesson.title} · WeensyDB laboratory`;
+  setView(view);
+  if (view === "trace") {
+    setCursor(Math.max(number, played.steps[0].row + 1));
+    fit(true);
+    return at("diagram").focus({preventScroll: true});
+  }
+  if (view === "scheduler") schedule = [...place].map(Number);
+  else stepNumber = Math.min(number, played.steps.length);
+  showStep(false);
+  at(view === "source" ? "source" : "lesson").focus({preventScroll: true});
 }
 
 // loadLesson requests what a lesson needs, and returns the function that shows it.
-async function loadLesson(lesson) {
-  if (!predicted(lesson)) return () => {
-    showQuestion(lesson);
-    setView("question");
-    at("lesson-title").focus({preventScroll: true});
-  };
-  const [excerpts, run] = await Promise.all([get("source", {lesson: lesson.id}), lesson.scenario && get("view", {scenario: lesson.scenario})]);
+async function loadLesson(one) {
+  if (one === lesson) return showPlace;
+  const run = await site.lesson(one.id);
   return () => {
-    showQuestion(lesson);
-    showAnswer(lesson);
-    showSource(JSON.parse(excerpts));
-    setView(run ? "trace" : "command");
-    at("source").scrollTop = at("state").scrollTop = 0;
-    at("answer").focus();
-    if (!run) return;
-    const [summary, ...trace] = parseLines(run);
-    if (summary.outcome === "blocked") trace.at(-1).kind = "blocked";
-    Object.values(hidden).forEach(set => set.clear());
-    show(trace, lesson.start ? trace.find(e => e.kind === lesson.start).seq : 1, true);
+    setView("picture");
+    stepNumber = 0;
+    openLesson(one, run);
+    showPlace();
   };
 }
+
+// In the trace, the step follows the cursor.
+addEventListener("cursor", () => {
+  if (currentView() !== "trace") return;
+  if (cursor !== played.steps[stepIndex()].row) stepNumber = Math.max(0, played.steps.findLastIndex(s => s.row <= cursor));
+  showLinks();
+  clearTimeout(savingRow);
+  savingRow = setTimeout(() => currentView() === "trace" && keepAddress(cursor), 350); // browsers limit how often the address may change
+});
+
+// keyAction returns what a key does in a lesson's view other than the trace.
+function keyAction({key, target}) {
+  const scrolls = currentView() === "source" ? [] : ["ArrowDown", "ArrowUp"];
+  const isForward = ["ArrowRight", "PageDown", scrolls[0]].includes(key) || key === " " && !target.closest("button");
+  const isBack = ["ArrowLeft", "PageUp", scrolls[1]].includes(key);
+  if (currentView() === "scheduler") {
+    return isForward ? continueThread : isBack ? at("undo").onclick : key === "Home" ? at("restart").onclick : /^[1-9]$/.test(key) && (() => takeTurn(+key));
+  }
+  const n = isForward ? stepNumber + 1 : isBack ? stepNumber - 1 : {Home: 0, End: played.steps.length}[key];
+  return n !== undefined && (() => goToStep(n));
+}
+
+// The viewer gets the keys only while its trace is shown.
+document.addEventListener("keydown", event => {
+  if (currentView() === "trace") return;
+  event.stopPropagation();
+  const action = lessonViews.includes(currentView()) && !event.ctrlKey && !event.altKey && !event.metaKey && keyAction(event);
+  if (!action) return;
+  event.preventDefault();
+  action();
+});
+at("step-back").onclick = () => goToStep(stepNumber - 1);
+at("step-forward").onclick = () => goToStep(stepNumber + 1);
+addEventListener("resize", () => {
+  if (["picture", "scheduler"].includes(currentView())) showStep(false);
+});

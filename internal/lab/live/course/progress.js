@@ -21,4 +21,4 @@ function updateProgress(update) {
 // predicted returns the choice that the student has made, if any.
 const predicted = lesson => lesson.choices[predictions[lesson.id]];
 
-const tally = some => `${some.filter(predicted).length} of ${some.length} lessons done, ${some.filter(l => predicted(l)?.right).length} predicted correctly`;
+const tally = some => `${some.length} lessons, ${some.filter(predicted).length} predicted, ${some.filter(l => predicted(l)?.right).length} correctly`;

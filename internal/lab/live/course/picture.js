@@ -1,0 +1,108 @@
+// The picture of a run with messages: a card for each node, and the messages of the current step.
+// The output of a command is below it, and a plot beside it.
+
+const mostMessages = 4; // between two nodes in one step; earlier ones are left out
+const mostBeats = 6;    // drawings in the animation of one step
+
+let cards = new Map(); // by node
+let nextBeat = 0;      // the timer of the animation
+
+const lastRow = () => played.steps.at(-1).row;
+
+// arrange puts a card for each node into the grid, with room for its content at every step.
+function arrange() {
+  const grid = (lesson.picture.layout ?? []).map(line => line.trim().split(/\s+/));
+  const cells = grid.flatMap((line, y) => line.map((node, x) => ({node, x, y})));
+  cards = new Map(header.nodes.filter(node => cells.some(cell => cell.node === node)).map(node => {
+    const own = cells.filter(cell => cell.node === node), first = own[0], last = own.at(-1);
+    const reserves = played.steps.map(({from, row}) => cardContent(lesson.picture, node, from, row));
+    reserves.forEach(reserve => reserve.classList.add("reserve"));
+    const card = make("div", {"data-card": node}, make("div"), ...reserves);
+    card.style.gridArea = `${first.y + 1} / ${first.x + 1} / ${last.y + 2} / ${last.x + 2}`;
+    card.dataset.shape = `${last.x > first.x ? "wide" : ""} ${last.y > first.y ? "tall" : ""}`;
+    return [node, card];
+  }));
+  const columns = grid[0]?.length ?? 0;
+  at("cards").className = "";
+  at("cards").style.cssText = `justify-content: ${columns > 2 ? "space-between" : "space-around"}; align-content: ${grid.length > 1 ? "space-between" : "center"}`;
+  at("cards").replaceChildren(...cards.values());
+}
+
+// messagesOf returns the messages that are in flight at some time of a step.
+function messagesOf({from, row, only}) {
+  const hasCards = ({message: m}) => m.from !== m.to && cards.has(m.from) && cards.has(m.to);
+  const isWanted = ({message: m, from: sending}) => only
+    ? extract(only, `${m.from}->${m.to} ${m.kind} ${briefBody(sending)}`) : !sending.idle && !lesson.picture.hide?.includes(m.kind);
+  const all = arrows.filter(a => a.from.seq <= row && !(a.to?.seq <= from) && hasCards(a) && isWanted(a)).sort((a, b) => a.from.seq - b.from.seq);
+  const pair = ({message}) => String([message.from, message.to].sort());
+  return all.filter((a, i) => all.slice(i).filter(later => pair(later) === pair(a)).length <= mostMessages);
+}
+
+const fateAt = ({from, to}, n) => from.seq > n ? "unsent" : !(to?.seq <= n) ? "flying" : to.kind === "lose" ? "lost" : "arrived";
+
+// wiresAt returns the links of a network, and those that are cut after event n.
+function wiresAt(n, boxes) {
+  const cuts = (played.summary?.faults ?? []).filter(f => f.row && f.row <= n && !(f.until <= events[n - 1].time)).flatMap(f => f.links ?? []);
+  const wires = new Map();
+  for (const [links, classes] of [[played.summary?.links ?? [], "wire"], [cuts, "severed"]]) {
+    for (const [a, b] of links.filter(link => link.every(node => cards.has(node)))) {
+      wires.set(String([a, b].sort()), {from: boxes.get(a), to: boxes.get(b), classes});
+    }
+  }
+  return [...wires.values()];
+}
+
+// drawBeat draws the run after event n, within a step that began after event from. If before is not
+// undefined, the messages move from where they were after that event.
+function drawBeat(messages, from, n, before) {
+  const {picture} = lesson;
+  for (const [node, card] of cards) {
+    const content = cardContent(picture, node, from, n), how = standing(node, n);
+    const isAccented = how !== "down" && extract(picture.accent, content.textContent);
+    card.className = `card ${card.dataset.shape} ${how} ${conduct(node)} ${isAccented ? "accent" : ""}`;
+    card.firstChild.replaceWith(content);
+  }
+  at("figure").replaceChildren(...picture.plot ? [plotAt(picture.plot, n)] : []);
+  const boxes = new Map([...cards].map(([node, card]) => [node, boxOf(card)]));
+  drawArrows(messages.map(a => ({
+    from: boxes.get(a.message.from), to: boxes.get(a.message.to), classes: `colour${kinds.indexOf(a.message.kind) % 3}`,
+    title: a.message.kind, detail: extract(picture.body, briefBody(a.from)), fate: fateAt(a, n), was: before !== undefined && fateAt(a, before),
+  })), wiresAt(n, boxes));
+}
+
+// plotAt returns a copy of a plot of the trace's view.
+function plotAt(id, n) {
+  const plot = plots.find(p => p.figure.id === id);
+  plot.update(n);
+  const copy = plot.figure.cloneNode(true);
+  copy.removeAttribute("id");
+  return copy;
+}
+
+// beatsOf returns the events after which the animation of a step draws: the last of each time at which a message moves.
+function beatsOf(messages, from, n) {
+  const times = new Set(messages.flatMap(a => [a.from, a.to]).filter(e => e?.seq > from && e.seq <= n).map(e => e.time));
+  const beats = events.slice(from, n - 1).filter(e => times.has(e.time) && events[e.seq].time > e.time).map(e => e.seq);
+  return [...beats.slice(1 - mostBeats), n];
+}
+
+// drawPicture shows step i. With animate, it plays what has happened since the step before.
+function drawPicture(i, animate) {
+  const {from, row: n, line = 0} = played.steps[i], printed = played.steps[i - 1]?.line ?? 0;
+  if (played.output) showOutput(stepNumber > i ? played.output.length : line, line > printed ? line : 0);
+  const messages = messagesOf(played.steps[i]), beats = animate && n > from ? beatsOf(messages, from, n) : [n];
+  const beat = before => {
+    const now = beats.shift();
+    drawBeat(messages, from, now, animate ? before : undefined);
+    if (beats.length) nextBeat = setTimeout(beat, 1.6 * flightTime, now);
+  };
+  beat(from);
+}
+
+// showOutput shows the first lines of the command's output, and marks the one with a number.
+function showOutput(count, number) {
+  const printed = played.output.slice(0, count).map(line => make("div", {}, line));
+  at("output").replaceChildren(...printed);
+  at("output").scrollTop = at("output").scrollHeight;
+  markLines(at("output"), number && count === number ? [printed[number - 1]] : []);
+}

@@ -1,0 +1,134 @@
+// The picture of threads: a card for each, with its source and its next line, above the shared memory.
+// It follows the graph of all schedules; see Schedules in package threads. A turn is the number of a thread.
+
+// followTurns returns the states of a schedule, up to its first turn that is not possible.
+function followTurns(turns) {
+  const all = played.schedules.states, path = [all[0]];
+  for (const turn of turns) {
+    const next = path.at(-1).next[turn - 1];
+    if (!next) break;
+    path.push(all[next]);
+  }
+  return path;
+}
+
+const positionOf = (state, t) => played.schedules.positions[state.threads[t]];
+
+// canFail reports whether some schedule leads from a state to a failure.
+function canFail(state) {
+  const reached = new Set([state]);
+  for (const {next} of reached) for (const n of next) if (n) reached.add(played.schedules.states[n]);
+  return [...reached].some(s => s.failure);
+}
+
+function arrangeThreads() {
+  const threads = played.listings.map((listing, t) => {
+    const button = make("button", {type: "button", "data-turn": t + 1, "aria-label": `Run the next line of thread ${t + 1}`}, "Run");
+    button.onclick = () => takeTurn(t + 1);
+    return make("div", {class: "card thread"}, make("h2", {}, threadName(t), make("small"), button), make("div", {}, ...listing.map(excerptBlock)));
+  });
+  for (const line of threads.flatMap(card => [...card.querySelectorAll("[data-line]")])) {
+    line.hidden = line.textContent.startsWith("t.Observe("); // it checks an invariant, and is no part of the algorithm
+  }
+  const cells = played.schedules.cells.map(cell => make("div", {class: `card cell ${cell.class}`}, make("span", {}, cell.name), make("b")));
+  at("cards").className = "threads";
+  at("cards").style.cssText = "";
+  at("cards").replaceChildren(make("div", {}, ...threads), make("div", {}, ...cells));
+}
+
+const threadName = t => lesson.picture.names?.[t + 1] ?? `thread ${t + 1}`;
+
+// operationText describes what the next operation of thread t does in a state.
+function operationText(state, t) {
+  const {kind, cell, values: [a, b] = []} = positionOf(state, t), old = state.cells[cell];
+  switch (kind) {
+    case "LOAD": case "SPIN": return `reads ${old}`;
+    case "STORE": return `writes ${a}`;
+    case "ADD": return a < 0 ? `subtracts ${-a}` : `adds ${a}`;
+    case "CAS": return old === a ? `swaps ${a} for ${b}` : `fails: not ${a}`;
+    case "TRYLOCK": return old ? "fails to lock" : "locks";
+  }
+  return kind.toLowerCase() + "s";
+}
+
+function cellText(state, i) {
+  const value = state.cells[i], sleepers = state.threads.map((_, t) => t).filter(t => positionOf(state, t).blocked && positionOf(state, t).cell === i);
+  return {
+    variable: String(value), mutex: value ? `held by ${value}` : "free", condition: sleepers.length ? `${sleepers.map(t => t + 1).join(", ")} asleep` : "no sleeper",
+  }[played.schedules.cells[i].class];
+}
+
+// drawThreads shows the state after a schedule. The turns after the first few are new: their operations get arrows.
+function drawThreads(turns, few, animate) {
+  const path = followTurns(turns), state = path.at(-1), before = path[Math.min(few, path.length - 1)];
+  const [threadCards, cellCards] = [...at("cards").children].map(line => [...line.children]);
+  const latest = threadCards.map((_, t) => turns.slice(0, path.length - 1).lastIndexOf(t + 1)); // index of each thread's last turn
+
+  threadCards.forEach((card, t) => {
+    const {stack = [], blocked} = positionOf(state, t), code = card.lastChild;
+    const read = turns.findLastIndex((turn, i) => i <= latest[t] && turn === t + 1 && positionOf(path[i], t).kind === "LOAD");
+    const lastRead = read < 0 ? "" : `read ${path[read].cells[positionOf(path[read], t).cell]}`;
+    card.classList.toggle("stuck", !!blocked);
+    card.querySelector("small").textContent = blocked ? "blocked" : stack.length ? lastRead : "finished";
+    card.querySelector("button").disabled = !state.next[t];
+    for (const line of code.querySelectorAll(".calling")) line.classList.remove("calling");
+    for (const line of stack.slice(0, -1).flatMap(call => linesAt(code, call))) line.classList.add("calling");
+    markLines(code, stack.slice(-1).flatMap(call => linesAt(code, call)));
+  });
+  cellCards.forEach((card, i) => {
+    const text = cellText(state, i);
+    card.lastChild.replaceChildren(text === cellText(before, i) ? text : make("mark", {}, text));
+  });
+
+  const edge = (card, side) => { // the middle of a card's top or bottom
+    const box = boxOf(card), middle = (box.left + box.right) / 2, half = Math.min(box.right - middle, innerWidth / 20);
+    return {left: middle - half, right: middle + half, top: box[side], bottom: box[side]};
+  };
+  const above = threadCards.map(card => edge(card, "bottom")), below = cellCards.map(card => edge(card, "top"));
+  const arrow = (from, to, classes, title, isNew) => ({from, to, classes, title, fate: "arrived", was: animate && isNew && "unsent", straight: true});
+  const held = played.schedules.cells.flatMap((cell, i) => cell.class === "mutex" && state.cells[i] ? [arrow(below[i], above[state.cells[i] - 1], "holds", "")] : []);
+  drawArrows([...held, ...threadCards.flatMap((_, t) => {
+    const now = positionOf(state, t), isNew = latest[t] >= few;
+    if (now.blocked) return [arrow(above[t], below[now.cell], "waits", {LOCK: "waits", SPIN: "spins"}[now.kind] ?? "sleeps", false)];
+    const cell = isNew ? positionOf(path[latest[t]], t).cell : -1;
+    return cell < 0 ? [] : [arrow(above[t], below[cell], "colour0", operationText(path[latest[t]], t), true)];
+  })]);
+  return state;
+}
+
+// The scheduler's view. The address holds the schedule, with a digit for each turn.
+
+let schedule = [];
+
+function showScheduler(animate) {
+  schedule.length = followTurns(schedule).length - 1;
+  const state = drawThreads(schedule, Math.max(0, schedule.length - 1), animate), isOver = !state.next.some(Boolean);
+  const isSafe = !canFail(played.schedules.states[0]);
+  at("goal").replaceChildren(make("b", {}, "You are the scheduler. "), ...prose(lesson.goal ?? ""));
+  at("game-state").className = state.failure || isOver && isSafe ? "right" : "";
+  at("game-state").textContent = state.failure ? `You broke it: ${state.failure}.`
+    : !isOver ? ""
+    : isSafe ? `All threads have finished correctly. No schedule breaks this program: all its ${played.schedules.states.length} states are safe.`
+    : `All threads have finished correctly. The last chance was before turn ${followTurns(schedule).findIndex(s => !canFail(s))}: undo, and run another thread.`;
+  at("undo").disabled = at("restart").disabled = !schedule.length;
+  keepAddress(schedule.join(""));
+}
+
+function setSchedule(turns, animate) {
+  schedule = turns;
+  showScheduler(animate && mayAnimate());
+  if (document.activeElement.disabled || document.activeElement === document.body) at("lesson").focus();
+}
+
+function takeTurn(turn) {
+  if (followTurns(schedule).at(-1).next[turn - 1]) setSchedule([...schedule, turn], true);
+}
+
+// continueThread runs the thread that ran last, or else the first that can run.
+function continueThread() {
+  const {next} = followTurns(schedule).at(-1);
+  takeTurn(next[schedule.at(-1) - 1] ? schedule.at(-1) : next.findIndex(Boolean) + 1);
+}
+
+at("undo").onclick = () => setSchedule(schedule.slice(0, -1));
+at("restart").onclick = () => setSchedule([]);

@@ -1,0 +1,115 @@
+//go:build browser
+
+package trace_test
+
+import (
+	_ "embed"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"weensydb/internal/lab/course"
+	"weensydb/internal/lab/live"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/browsertest"
+)
+
+// layoutFaults is a JavaScript function that lists what is cut off, covered or too small in a lesson.
+//
+//go:embed testdata/layout.js
+var layoutFaults string
+
+// TestLectureHall steps through the whole course with the key of a presentation clicker. To look at one lesson:
+//
+//	go test -tags browser ./trace -run 'LectureHall/served-zoomed/^counter$' -screenshots DIR
+func TestLectureHall(t *testing.T) {
+	b := browser{browsertest.Start(t)}
+	sites := []struct {
+		name string
+		open func(*testing.T) (origin, page string)
+	}{
+		{"served", func(t *testing.T) (string, string) { return serveLab(t), "" }},
+		{"exported", func(t *testing.T) (string, string) { return "file://", exportLab(t) }},
+	}
+	screens := []struct {
+		name          string
+		width, height int64
+		zoom          float64
+	}{{"laptop", 1366, 768, 1}, {"zoomed", 1920 / 2, 1080 / 2, 2}}
+	for _, site := range sites {
+		for _, screen := range screens {
+			name := site.name + "-" + screen.name
+			t.Run(name, func(t *testing.T) {
+				origin, page := site.open(t)
+				p := &tab{b.Visit(t, origin, page, screen.width, screen.height)}
+				p.Do(chromedp.EmulateViewport(screen.width, screen.height, chromedp.EmulateScale(screen.zoom)))
+				p.emulate("prefers-reduced-motion", "reduce")
+				for _, l := range course.Lessons() {
+					t.Run(l.ID, func(lesson *testing.T) {
+						p.T = lesson
+						p.stepThrough(origin+page, l, name)
+					})
+				}
+				if complaints := p.Complaints(); len(complaints) > 0 {
+					t.Errorf("the browser complains: %q", complaints)
+				}
+			})
+		}
+	}
+}
+
+// exportLab writes the static site, and returns the path of its page for a URL.
+func exportLab(t *testing.T) string {
+	dir := t.TempDir()
+	testutil.Must(t, live.Export(t.Context(), dir, nil))
+	return "/" + strings.TrimPrefix(filepath.ToSlash(dir), "/") + "/index.html"
+}
+
+func (p *tab) emulate(feature, value string) {
+	p.T.Helper()
+	media := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: feature, Value: value}}}
+	if _, err := chromedp.Call(p.Context, emulation.SetEmulatedMedia, media); err != nil {
+		p.T.Fatal(err)
+	}
+}
+
+// stepThrough presses Page Down from a lesson's question to that of the next one.
+func (p *tab) stepThrough(page string, l *course.Lesson, screen string) {
+	query := "?lesson=" + l.ID
+	if evaluate[string](p, `location.search`) != query { // the previous lesson has not run
+		p.Do(chromedp.Navigate(page + query))
+	}
+	p.Wait(fmt.Sprintf(`lesson?.id === %q || at("problem").textContent`, l.ID))
+	if problem := evaluate[string](p, `at("problem").textContent`); problem != "" {
+		p.T.Fatal(problem)
+	}
+	texts := []string{l.Question}
+	for _, step := range l.Steps {
+		texts = append(texts, step.Caption)
+	}
+	for i, text := range append(texts, l.Explanation) {
+		got := evaluate[struct {
+			Address, Words string
+			Faults         []string
+		}](p, `({address: location.search + location.hash, words: at("words").innerText, faults: (`+layoutFaults+`)()})`)
+		if want := strings.TrimSuffix(fmt.Sprint(query, "#", i), "#0"); got.Address != want {
+			p.T.Fatalf("step %d has the address %s", i, got.Address)
+		}
+		if want := strings.ReplaceAll(text, "`", ""); !strings.Contains(got.Words, want) {
+			p.T.Errorf("step %d says %q, want %q", i, got.Words, want)
+		}
+		if len(got.Faults) > 0 {
+			p.T.Errorf("step %d: %s", i, strings.Join(got.Faults, "; "))
+		}
+		p.Screenshot(fmt.Sprintf("%s-%s-%02d", screen, l.ID, i))
+		p.Do(chromedp.KeyEvent(kb.PageDown))
+	}
+	if evaluate[string](p, `location.search`) == query {
+		p.T.Error("the answer does not lead to the next lesson")
+	}
+}

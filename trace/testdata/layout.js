@@ -1,0 +1,24 @@
+() => {
+  const found = [], all = selector => [...document.querySelectorAll(selector)].filter(e => e.checkVisibility({visibilityProperty: true}));
+  const name = e => `“${e.innerText.replace(/\s+/g, " ").slice(0, 40)}”`;
+  const rect = e => e.getBoundingClientRect();
+  const inside = (a, b) => a.left >= b.left - 1 && a.right <= b.right + 1 && a.top >= b.top - 1 && a.bottom <= b.bottom + 1;
+  const covers = (a, b) => Math.min(a.right, b.right) - Math.max(a.left, b.left) > 3 && Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 3;
+  const screen = {left: 0, top: 0, right: innerWidth, bottom: innerHeight};
+
+  for (const e of all("#lesson-bar > *, #words p, #words button, #words a, #shell p > *, #figure figure, .card, .chip")) {
+    const frame = e.closest("#drawing, #stage, #words");
+    if (!inside(rect(e), screen) || frame && !inside(rect(e), rect(frame))) found.push(`${name(e)} is cut off`);
+  }
+  for (const e of all(".card, .card > div, .thread h2")) if (e.scrollWidth > e.clientWidth + 1) found.push(`${name(e)} is too wide for its card`);
+  for (const e of all(".current")) if (!inside(rect(e), rect(e.offsetParent))) found.push(`the marked line ${name(e)} is out of view`);
+  const parts = all(".card, .chip");
+  parts.forEach((a, i) => {
+    for (const b of parts.slice(0, i)) if (covers(rect(a), rect(b))) found.push(`${name(a)} covers ${name(b)}`);
+  });
+  if (!parts.length) found.push("there is no picture");
+  // The text of the stage is a sixtieth of the width, unless the words below crowd it.
+  const em = parseFloat(getComputedStyle(document.getElementById("stage")).fontSize);
+  if (em < 0.92 * innerWidth / 60) found.push(`the words leave too little room: the picture's text has ${em.toFixed(1)} px`);
+  return found;
+}

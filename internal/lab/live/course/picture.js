@@ -40,6 +40,17 @@ function messagesOf({from, row, only}) {
 
 const fateAt = ({from, to}, n) => from.seq > n ? "unsent" : !(to?.seq <= n) ? "flying" : to.kind === "lose" ? "lost" : "arrived";
 
+// wallOf returns one upright line for cut links, if they are all the links between the cards on its left and on its right.
+function wallOf(cut, count) {
+  const pairs = cut.map(({from, to}) => from.left < to.left ? [from, to] : [to, from]);
+  const [lefts, rights] = [0, 1].map(side => [...new Set(pairs.map(pair => pair[side]))]);
+  const left = Math.max(...lefts.map(box => box.right)), right = Math.min(...rights.map(box => box.left));
+  const isPartition = lefts.length + rights.length === count && lefts.length * rights.length === cut.length;
+  if (!isPartition || left >= right) return null;
+  const x = (left + right) / 2, end = y => ({left: x, right: x, top: y, bottom: y});
+  return {from: end(0), to: end(at("drawing").clientHeight), classes: "severed wall"};
+}
+
 // wiresAt returns the links of a network, and those that are cut after event n.
 function wiresAt(n, boxes) {
   const cuts = (played.summary?.faults ?? []).filter(f => f.row && f.row <= n && !(f.until <= events[n - 1].time)).flatMap(f => f.links ?? []);
@@ -49,7 +60,8 @@ function wiresAt(n, boxes) {
       wires.set(String([a, b].sort()), {from: boxes.get(a), to: boxes.get(b), classes});
     }
   }
-  return [...wires.values()];
+  const all = [...wires.values()], cut = all.filter(wire => wire.classes === "severed"), wall = wallOf(cut, boxes.size);
+  return wall ? [...all.filter(wire => !cut.includes(wire)), wall] : all;
 }
 
 // drawBeat draws the run after event n, within a step that began after event from. If before is not

@@ -26,6 +26,7 @@ type Picture struct {
 	Diagrams map[string]string `json:"diagrams,omitempty"` // by ID: "coordinator" or "worker" of two-phase commit
 	Plot     string            `json:"plot,omitempty"`     // "congestion" or "utilization", beside the nodes
 
+	At   string   `json:"-"` // of a scenario: a [Pattern] for the row at which the question is asked; default: the start
 	Draw []string `json:"-"` // of a command: the picture before the first step; see [Lesson.Sketch]
 }
 

@@ -84,7 +84,14 @@ func (p *performance) addScenario(ctx context.Context, l *course.Lesson) error {
 			started = i + 1
 		}
 	}
-	spans, err := l.Locate(rowTexts(t))
+	rows := rowTexts(t)
+	if l.Picture.At != "" {
+		started = slices.IndexFunc(rows, course.Pattern(l.Picture.At).MatchString) + 1
+		if started == 0 {
+			return fmt.Errorf("lesson %s, picture: %q does not occur", l.ID, l.Picture.At)
+		}
+	}
+	spans, err := l.Locate(rows)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,14 @@
+package replica
+
+import (
+	"embed"
+
+	"weensydb/internal/source"
+)
+
+// courseFiles are shown in the laboratory's lessons.
+//
+//go:embed election.go
+var courseFiles embed.FS
+
+func init() { source.Register("internal/cluster/replica", courseFiles) }

@@ -19,6 +19,8 @@ import (
 //	a -x b: TEXT   a message is lost or refused
 //	a crashes
 //	a starts
+//
+// The texts "held by" and "waits for" are not messages, but arrows that last from ~> until ->.
 func (l *Lesson) Sketch() (t trace.Trace, rows []int, err error) {
 	var nodes []machine.NodeID
 	for id := range strings.FieldsSeq(strings.Join(l.Picture.Layout, " ")) {

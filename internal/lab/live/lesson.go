@@ -48,6 +48,7 @@ type moment struct {
 	Row     int      `json:"row"`             // and at its end
 	Line    int      `json:"line,omitempty"`  // how many lines the command has printed
 	Turns   []int    `json:"turns,omitempty"` // the threads that have run
+	Early   int      `json:"early,omitempty"` // how many of these turns are before its beginning
 }
 
 // perform runs a lesson.
@@ -124,6 +125,7 @@ func (p *performance) addThreads(example threads.Example) error {
 	p.Schedules = example.New(example.Small).Schedules()
 	for i := range p.Steps {
 		p.Steps[i].Turns = threads.Turns(p.Events[:p.Steps[i].Row])
+		p.Steps[i].Early = len(threads.Turns(p.Events[:p.Steps[i].From]))
 	}
 	for thread := range p.Schedules.States[0].Threads {
 		var lines []threads.Line

@@ -31,6 +31,7 @@ type Position struct {
 	Cell    int    `json:"cell"`            // of that operation; -1 if it has none
 	Values  []int  `json:"values,omitempty"`
 	Blocked bool   `json:"blocked,omitempty"`
+	Stopped bool   `json:"stopped,omitempty"` // it has violated an invariant
 }
 
 // Line is a line of a file of this package.
@@ -159,7 +160,7 @@ func (e *execution) cells() []int {
 
 func (e *execution) position(t int) Position {
 	if e.stacks[t] == nil {
-		return Position{}
+		return Position{Stopped: e.threads[t].violation != Violation{}}
 	}
 	o := e.threads[t].pending
 	at := Position{Stack: e.stacks[t], Kind: o.kind, Cell: o.cell, Blocked: !e.runnable(t)}

@@ -59,3 +59,14 @@ func TestTurnRunsOneLine(t *testing.T) {
 		t.Error("thread 2 has moved too")
 	}
 }
+
+// TestStoppedIsNotFinished checks that only a thread that violates an invariant is marked as stopped.
+func TestStoppedIsNotFinished(t *testing.T) {
+	all := schedulesOf("sync/check-then-use")
+	for _, state := range all.States {
+		stopped := all.Positions[state.Threads[0]].Stopped || all.Positions[state.Threads[1]].Stopped
+		if stopped != (state.Failure != "") {
+			t.Errorf("%+v: stopped is %v", state, stopped)
+		}
+	}
+}

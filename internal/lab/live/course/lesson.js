@@ -91,7 +91,7 @@ function showStep(animate) {
   showLinks();
   if (view === "scheduler") return showScheduler(false);
   if (view === "source") markSource(played.steps[i]);
-  else if (played.schedules) drawThreads(played.steps[i].turns ?? [], played.steps[i - 1]?.turns?.length ?? 0, animate);
+  else if (played.schedules) drawThreads(played.steps[i].turns ?? [], played.steps[i].early ?? 0, animate);
   else drawPicture(i, animate);
   keepAddress(stepNumber);
 }

@@ -4,6 +4,9 @@
 const mostMessages = 4; // between two nodes in one step; earlier ones are left out
 const mostBeats = 6;    // drawings in the animation of one step
 
+// These messages of a sketch are drawn like the arrows between threads and locks, while they are in flight.
+const relations = new Map([["held by", "holds"], ["waits for", "waits"]]);
+
 let cards = new Map(); // by node
 let nextBeat = 0;      // the timer of the animation
 
@@ -76,10 +79,13 @@ function drawBeat(messages, from, n, before) {
   }
   at("figure").replaceChildren(...picture.plot ? [plotAt(picture.plot, n)] : []);
   const boxes = new Map([...cards].map(([node, card]) => [node, boxOf(card)]));
-  drawArrows(messages.map(a => ({
-    from: boxes.get(a.message.from), to: boxes.get(a.message.to), classes: `colour${kinds.indexOf(a.message.kind) % 3}`,
-    title: a.message.kind, detail: extract(picture.body, briefBody(a.from)), fate: fateAt(a, n), was: before !== undefined && fateAt(a, before),
-  })), wiresAt(n, boxes));
+  drawArrows(messages.flatMap(a => {
+    const {kind} = a.message, fate = fateAt(a, n), relation = relations.get(kind);
+    const arrow = {from: boxes.get(a.message.from), to: boxes.get(a.message.to), title: kind};
+    if (relation) return fate === "flying" ? [{...arrow, classes: relation, fate: "arrived"}] : [];
+    const detail = extract(picture.body, briefBody(a.from));
+    return [{...arrow, classes: `colour${kinds.indexOf(kind) % 3}`, detail, fate, was: before !== undefined && fateAt(a, before)}];
+  }), wiresAt(n, boxes));
 }
 
 // plotAt returns a copy of a plot of the trace's view.

@@ -21,11 +21,14 @@ function canFail(state) {
   return [...reached].some(s => s.failure);
 }
 
+// withoutParameters keeps the first line of a function from wrapping.
+const withoutParameters = excerpt => ({...excerpt, text: excerpt.text.replace(/\(t \*Thread.*?\)/, "(…)")});
+
 function arrangeThreads() {
   const threads = played.listings.map((listing, t) => {
     const button = make("button", {type: "button", "data-turn": t + 1, "aria-label": `Run the next line of thread ${t + 1}`}, "Run");
     button.onclick = () => takeTurn(t + 1);
-    return make("div", {class: "card thread"}, make("h2", {}, threadName(t), make("small"), button), make("div", {}, ...listing.map(excerptBlock)));
+    return make("div", {class: "card thread"}, make("h2", {}, threadName(t), make("small"), button), make("div", {}, ...listing.map(withoutParameters).map(excerptBlock)));
   });
   for (const line of threads.flatMap(card => [...card.querySelectorAll("[data-line]")])) {
     line.hidden = line.textContent.startsWith("t.Observe("); // it checks an invariant, and is no part of the algorithm
@@ -53,8 +56,9 @@ function operationText(state, t) {
 
 function cellText(state, i) {
   const value = state.cells[i], sleepers = state.threads.map((_, t) => t).filter(t => positionOf(state, t).blocked && positionOf(state, t).cell === i);
+  const asleep = `${sleepers.length > 1 ? "threads" : "thread"} ${sleepers.map(t => t + 1).join(", ")}`;
   return {
-    variable: String(value), mutex: value ? `held by ${value}` : "free", condition: sleepers.length ? `${sleepers.map(t => t + 1).join(", ")} asleep` : "no sleeper",
+    variable: String(value), mutex: value ? `held by ${value}` : "free", condition: sleepers.length ? asleep : "no sleeper",
   }[played.schedules.cells[i].class];
 }
 
@@ -65,15 +69,17 @@ function drawThreads(turns, few, animate) {
   const latest = threadCards.map((_, t) => turns.slice(0, path.length - 1).lastIndexOf(t + 1)); // index of each thread's last turn
 
   threadCards.forEach((card, t) => {
-    const {stack = [], blocked} = positionOf(state, t), code = card.lastChild;
-    const read = turns.findLastIndex((turn, i) => i <= latest[t] && turn === t + 1 && positionOf(path[i], t).kind === "LOAD");
-    const lastRead = read < 0 ? "" : `read ${path[read].cells[positionOf(path[read], t).cell]}`;
+    const {stack = [], blocked, stopped} = positionOf(state, t), code = card.lastChild;
+    const read = turns.findLastIndex((turn, i) => i <= latest[t] && turn === t + 1 && ["LOAD", "SPIN"].includes(positionOf(path[i], t).kind));
+    const lastRead = read < 0 || positionOf(path[read], t).kind === "SPIN" ? "" : `read ${path[read].cells[positionOf(path[read], t).cell]}`;
     card.classList.toggle("stuck", !!blocked);
-    card.querySelector("small").textContent = blocked ? "blocked" : stack.length ? lastRead : "finished";
+    card.querySelector("small").textContent = blocked ? "blocked" : stack.length ? lastRead : stopped ? "stopped" : "finished";
     card.querySelector("button").disabled = !state.next[t];
     for (const line of code.querySelectorAll(".calling")) line.classList.remove("calling");
     for (const line of stack.slice(0, -1).flatMap(call => linesAt(code, call))) line.classList.add("calling");
-    markLines(code, stack.slice(-1).flatMap(call => linesAt(code, call)));
+    const next = stack.slice(-1).flatMap(call => linesAt(code, call));
+    code.scrollTop = next[0]?.parentNode.offsetTop ?? 0; // the start of its function
+    markLines(code, next);
   });
   cellCards.forEach((card, i) => {
     const text = cellText(state, i);
@@ -91,7 +97,8 @@ function drawThreads(turns, few, animate) {
     const now = positionOf(state, t), isNew = latest[t] >= few;
     if (now.blocked) return [arrow(above[t], below[now.cell], "waits", {LOCK: "waits", SPIN: "spins"}[now.kind] ?? "sleeps", false)];
     const cell = isNew ? positionOf(path[latest[t]], t).cell : -1;
-    return cell < 0 ? [] : [arrow(above[t], below[cell], "colour0", operationText(path[latest[t]], t), true)];
+    const isHeld = played.schedules.cells[cell]?.class === "mutex" && state.cells[cell] === t + 1; // it has an arrow already
+    return cell < 0 || isHeld ? [] : [arrow(above[t], below[cell], "colour0", operationText(path[latest[t]], t), true)];
   })]);
   return state;
 }

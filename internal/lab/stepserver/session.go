@@ -11,11 +11,11 @@ import (
 
 // firstSession stores a value, reads it and deletes it.
 func firstSession(c *client) {
-	c.request("get fruit\r\n")
+	c.request("get fruit\r\n")            // before the set
 	c.request("set fruit 5\r\napple\r\n") // a value of 5 bytes
-	c.request("get fruit\r\n")
+	c.request("get fruit\r\n")            // after the set
 	c.request("delete fruit\r\n")
-	c.request("get fruit\r\n")
+	c.request("get fruit\r\n") // after the delete
 }
 
 // Session starts a step on a free loopback port, and shows on out what a client sends and receives.

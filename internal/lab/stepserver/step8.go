@@ -12,16 +12,16 @@ const MaxConns = 64
 
 // exchangeInOrder locks the lower bucket first.
 func exchangeInOrder(t *table, c *conn, r *wire.Request) []byte {
-	first, second := t.bucket(r.Key), t.bucket(r.Key2)
-	if first.index > second.index {
-		first, second = second, first
+	lower, higher := t.bucket(r.Key), t.bucket(r.Key2)
+	if lower.index > higher.index {
+		lower, higher = higher, lower
 	}
-	c.lock(&first.mutex)
-	defer c.unlock(&first.mutex)
-	if second != first {
+	c.lock(&lower.mutex)
+	defer c.unlock(&lower.mutex)
+	if higher != lower {
 		preempt() // other threads may run here
-		c.lock(&second.mutex)
-		defer c.unlock(&second.mutex)
+		c.lock(&higher.mutex)
+		defer c.unlock(&higher.mutex)
 	}
 	return t.exchange(r)
 }

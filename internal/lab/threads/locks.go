@@ -25,9 +25,9 @@ type testAndSet struct{ locked Var }
 
 func newTestAndSet(p *Program, _ int) spinLock { return testAndSet{p.newVar("locked", 0)} }
 
-// doorway tries once, and returns 1 if it has the lock.
+// doorway tests and sets once, and returns 1 if it has the lock.
 func (l testAndSet) doorway(t *Thread) int {
-	acquired := t.CAS(l.locked, 0, 1) // test and set
+	acquired := t.CAS(l.locked, 0, 1)
 	return bit(acquired)
 }
 
@@ -35,8 +35,8 @@ func (l testAndSet) doorway(t *Thread) int {
 func (l testAndSet) wait(t *Thread, ticket int) {
 	acquired := ticket == 1
 	for !acquired {
-		t.Await(l.locked, isZero)
-		acquired = t.CAS(l.locked, 0, 1) // test and set
+		t.Await(l.locked, isZero) // spin
+		acquired = t.CAS(l.locked, 0, 1)
 	}
 }
 
@@ -127,11 +127,11 @@ func enter(t *Thread, s section) {
 	ticket := s.lock.doorway(t)
 	before := t.Load(s.entries)
 	s.lock.wait(t, ticket)
-	inside := t.Add(s.inside, 1) // critical section begins
+	inside := t.Add(s.inside, 1) // enters
 	t.Observe(s.holders, inside)
 	entries := t.Add(s.entries, 1)
 	t.Observe(s.bypasses, entries-1-before)
-	t.Add(s.inside, -1) // critical section ends
+	t.Add(s.inside, -1) // leaves
 	s.lock.release(t)
 }
 

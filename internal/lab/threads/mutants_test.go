@@ -141,7 +141,7 @@ func TestExploreCatches(t *testing.T) {
 		{"receive without the mutex", delivery(1, receiveUnlocked)(Size{2, 1}), deliveredWhole},
 		{"receive of the newest message", delivery(1, receiveNewest)(Size{2, 2}), deliveredInOrder},
 		{"open, then check the path", privilegedWriter(openThenCheckPath)(Size{2, 2}), passwordsIntact},
-		{"right fork first", philosophers(func(t *Thread, s seat) { dine(t, seat{s.rightFork, s.leftFork, s.meals}) })(Size{3, 1}), Progress},
+		{"right fork first", philosophers(func(t *Thread, s seat) { dine(t, seat{s.right, s.left, s.meals}) })(Size{3, 1}), Progress},
 	} {
 		t.Run(c.name, func(t *testing.T) { explore(t, c.mutant, c.violates) })
 	}

@@ -35,7 +35,8 @@ func move(t *Thread, from, to player, n int) {
 // once it has seen a ball.
 func sourceFirst(t *Thread, from, to player) {
 	t.Lock(from.mutex)
-	if n := t.Load(from.balls); n > 0 {
+	n := t.Load(from.balls)
+	if n > 0 {
 		t.Lock(to.mutex)
 		move(t, from, to, n)
 		t.Unlock(to.mutex)
@@ -48,7 +49,8 @@ func sourceFirst(t *Thread, from, to player) {
 func lockDestinationFirst(t *Thread, from, to player) {
 	t.Lock(to.mutex)
 	t.Lock(from.mutex)
-	if n := t.Load(from.balls); n > 0 {
+	n := t.Load(from.balls)
+	if n > 0 {
 		move(t, from, to, n)
 	}
 	t.Unlock(from.mutex)
@@ -60,18 +62,20 @@ func lockDestinationFirst(t *Thread, from, to player) {
 func destinationFirst(t *Thread, from, to player) {
 	t.Lock(min(from.mutex, to.mutex))
 	t.Lock(max(from.mutex, to.mutex))
-	if n := t.Load(from.balls); n > 0 {
+	n := t.Load(from.balls)
+	if n > 0 {
 		move(t, from, to, n)
 	}
 	t.Unlock(to.mutex)
 	t.Unlock(from.mutex)
 }
 
-// releaseAndRecheck starts again if the
-// destination is first in lock order.
+// releaseAndRecheck unlocks if the destination is first
+// in lock order, and then counts the balls again.
 func releaseAndRecheck(t *Thread, from, to player) {
 	t.Lock(from.mutex)
-	if n := t.Load(from.balls); n > 0 {
+	n := t.Load(from.balls)
+	if n > 0 {
 		if from.mutex < to.mutex {
 			t.Lock(to.mutex)
 		} else {
@@ -79,7 +83,7 @@ func releaseAndRecheck(t *Thread, from, to player) {
 			t.CountRetry()
 			t.Lock(to.mutex)
 			t.Lock(from.mutex)
-			n = t.Load(from.balls) // re-check
+			n = t.Load(from.balls)
 		}
 		if n > 0 {
 			move(t, from, to, n)
@@ -110,7 +114,8 @@ func tryLock(t *Thread, from, to player) {
 // false if the destination is locked.
 func tryPass(t *Thread, from, to player) bool {
 	t.Lock(from.mutex)
-	if n := t.Load(from.balls); n > 0 {
+	n := t.Load(from.balls)
+	if n > 0 {
 		if !t.TryLock(to.mutex) {
 			t.Unlock(from.mutex)
 			return false

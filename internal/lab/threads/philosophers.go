@@ -4,29 +4,27 @@ import "fmt"
 
 // A seat is a philosopher's place at the table.
 type seat struct {
-	leftFork, rightFork Mutex
-	meals               Var // of all philosophers
+	left, right Mutex // the forks
+	meals       Var   // of all philosophers
 }
 
 // dine takes the left fork first.
 func dine(t *Thread, s seat) {
-	t.Lock(s.leftFork)
-	t.Lock(s.rightFork)
+	t.Lock(s.left)
+	t.Lock(s.right)
 	t.Add(s.meals, 1) // eat
-	t.Unlock(s.leftFork)
-	t.Unlock(s.rightFork)
+	t.Unlock(s.left)
+	t.Unlock(s.right)
 }
 
 // dineInOrder takes the fork with the
 // lower number first.
 func dineInOrder(t *Thread, s seat) {
-	lower := min(s.leftFork, s.rightFork)
-	higher := max(s.leftFork, s.rightFork)
-	t.Lock(lower)
-	t.Lock(higher)
+	t.Lock(min(s.left, s.right))
+	t.Lock(max(s.left, s.right))
 	t.Add(s.meals, 1) // eat
-	t.Unlock(s.leftFork)
-	t.Unlock(s.rightFork)
+	t.Unlock(s.left)
+	t.Unlock(s.right)
 }
 
 // philosophers seats the threads at a round table, with one fork between each two of them.

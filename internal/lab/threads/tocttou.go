@@ -16,10 +16,12 @@ type file struct{ userMayWrite, writes Var }
 // checkThenOpen resolves the path twice, and may get two
 // different files.
 func checkThenOpen(t *Thread, fs fileSystem) {
-	checked := fs.files[t.Load(fs.path)] // access(path)
+	// check: access(path)
+	checked := fs.files[t.Load(fs.path)]
 	if t.Load(checked.userMayWrite) == 1 {
-		opened := fs.files[t.Load(fs.path)] // open(path)
-		t.Add(opened.writes, 1)             // write(fd)
+		// use: open(path), write(fd)
+		opened := fs.files[t.Load(fs.path)]
+		t.Add(opened.writes, 1)
 	}
 }
 
@@ -36,9 +38,11 @@ func openThenCheck(t *Thread, fs fileSystem) {
 // file, and the next time back at the notes.
 func relink(t *Thread, fs fileSystem) {
 	if t.Iteration%2 == 0 {
-		t.Store(fs.path, passwd) // symlink("passwd", path)
+		// symlink("passwd", path)
+		t.Store(fs.path, passwd)
 	} else {
-		t.Store(fs.path, notes) // symlink("notes", path)
+		// symlink("notes", path)
+		t.Store(fs.path, notes)
 	}
 }
 

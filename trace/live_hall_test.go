@@ -96,7 +96,7 @@ func (p *tab) stepThrough(page string, l *course.Lesson, screen string) {
 		got := evaluate[struct {
 			Address, Words string
 			Faults         []string
-		}](p, `({address: location.search + location.hash, words: at("words").innerText, faults: (`+layoutFaults+`)()})`)
+		}](p, `({address: location.search + location.hash, words: at("words").innerText.replaceAll("\u00a0", " "), faults: (`+layoutFaults+`)()})`)
 		if want := strings.TrimSuffix(fmt.Sprint(query, "#", i), "#0"); got.Address != want {
 			p.T.Fatalf("step %d has the address %s", i, got.Address)
 		}

@@ -10,7 +10,8 @@ let savingRow;  // the timer that puts the trace's cursor into the address
 const lessonAddress = (one, view = "picture", place = "") =>
   !one ? "?" : `?lesson=${one.id}${view === "picture" ? "" : `&view=${view}`}${place ? `#${place}` : ""}`;
 const lessonName = one => `${one.number} ${one.title}`;
-const prose = text => text.split("`").map((part, i) => i % 2 ? make("code", {}, part) : part);
+const keepNumbers = text => text.replace(/(?<=[a-z]) (?=\d\b)/g, "\u00a0"); // "worker 2" stays in one line
+const prose = text => text.split("`").map((part, i) => i % 2 ? make("code", {}, part) : keepNumbers(part));
 const neighbor = by => lessons[lessons.indexOf(lesson) + by];
 const currentView = () => document.body.dataset.view;
 const mayAnimate = () => !matchMedia("(prefers-reduced-motion)").matches;
@@ -41,6 +42,13 @@ function showQuestion() {
   }));
 }
 
+// verdictText words a violation, whose text is "invariant: reason", with the picture's names for the nodes.
+function verdictText({kind, text}) {
+  const [invariant, ...rest] = text.split(": ");
+  const reason = rest.join(": ").replace(/\bnode (\w+)/g, (phrase, node) => lesson.picture.names?.[node] ?? phrase);
+  return kind === "blocked" ? `The run ends blocked: ${reason}` : `The run violates “${invariant}”: ${reason}`;
+}
+
 function showAnswer() {
   const choice = predicted(lesson), right = lesson.choices.find(c => c.right), next = neighbor(1), {exercise, chapter} = lesson;
   const violation = violations.events[0], endsChapter = next?.chapter !== chapter;
@@ -49,7 +57,7 @@ function showAnswer() {
     choice?.right || !choice ? "" : make("span", {}, ...prose(`You predicted “${choice.text}”.`)));
   at("explanation").replaceChildren(...prose(lesson.explanation));
   at("result").className = colour(violation);
-  at("result").textContent = violation ? `The run ends ${colour(violation)}: ${violation.text}` : "";
+  at("result").textContent = violation ? verdictText(violation) : "";
   at("chapter-done").textContent = endsChapter ? `This chapter: ${tally(chapter.lessons)}` : "";
   at("next").href = lessonAddress(next);
   at("next").textContent = !next ? "Back to the contents" : endsChapter ? "Next chapter" : "Next lesson";

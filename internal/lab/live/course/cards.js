@@ -45,7 +45,7 @@ function fieldsOf(picture, node, n) {
   if (!isNested(state)) return String(state).split("; ").filter(Boolean).map(line => ["", line]);
   return (picture.fields ?? []).flatMap(field => {
     const [path, title] = field.split("="), name = path.startsWith(`${node}.`) ? path.slice(node.length + 1) : path;
-    const value = name.split(".").reduce((inner, key) => inner?.[key], state);
+    const value = state[name] ?? name.split(".").reduce((inner, key) => inner?.[key], state);
     return value === undefined ? [] : [[title ?? (name === "state" ? "" : name), brief(value) ?? JSON.stringify(value)]];
   });
 }

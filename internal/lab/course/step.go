@@ -16,6 +16,8 @@ type Picture struct {
 	Names  map[string]string `json:"names,omitempty"`  // by ID; default: the ID
 	Fields []string          `json:"fields,omitempty"` // of the states: "name" or "ID.name", then optionally "=label"
 	Hide   []string          `json:"hide,omitempty"`   // kinds of messages
+	Keep   bool              `json:"keep,omitempty"`   // draw the messages of earlier steps too
+	Wires  [][2]string       `json:"wires,omitempty"`  // pairs of IDs; default: the links of the scenario
 
 	// These are regular expressions of JavaScript. If one has groups, only they are shown.
 	Body   string `json:"body,omitempty"`   // the part of a message's body to show

@@ -36,7 +36,8 @@ function messagesOf({from, row, only}) {
   const hasCards = ({message: m}) => m.from !== m.to && cards.has(m.from) && cards.has(m.to);
   const isWanted = ({message: m, from: sending}) => only
     ? extract(only, `${m.from}->${m.to} ${m.kind} ${briefBody(sending)}`) : !sending.idle && !lesson.picture.hide?.includes(m.kind);
-  const all = arrows.filter(a => a.from.seq <= row && !(a.to?.seq <= from) && hasCards(a) && isWanted(a)).sort((a, b) => a.from.seq - b.from.seq);
+  const isPast = ({to}) => to?.seq <= from && !lesson.picture.keep;
+  const all = arrows.filter(a => a.from.seq <= row && !isPast(a) && hasCards(a) && isWanted(a)).sort((a, b) => a.from.seq - b.from.seq);
   const pair = ({message}) => String([message.from, message.to].sort());
   return all.filter((a, i) => all.slice(i).filter(later => pair(later) === pair(a)).length <= mostMessages);
 }
@@ -58,7 +59,7 @@ function wallOf(cut, count) {
 function wiresAt(n, boxes) {
   const cuts = (played.summary?.faults ?? []).filter(f => f.row && f.row <= n && !(f.until <= events[n - 1].time)).flatMap(f => f.links ?? []);
   const wires = new Map();
-  for (const [links, classes] of [[played.summary?.links ?? [], "wire"], [cuts, "severed"]]) {
+  for (const [links, classes] of [[lesson.picture.wires ?? played.summary?.links ?? [], "wire"], [cuts, "severed"]]) {
     for (const [a, b] of links.filter(link => link.every(node => cards.has(node)))) {
       wires.set(String([a, b].sort()), {from: boxes.get(a), to: boxes.get(b), classes});
     }

@@ -121,7 +121,8 @@ function drawPicture(i, animate) {
 // showOutput shows the first lines of the command's output, and marks the one with a number.
 function showOutput(count, number) {
   const printed = played.output.slice(0, count).map(line => make("div", {}, line));
-  at("output").replaceChildren(...printed);
-  at("output").scrollTop = at("output").scrollHeight;
-  markLines(at("output"), number && count === number ? [printed[number - 1]] : []);
+  const box = at("output"), last = printed.at(-1);
+  if (count === number) last?.classList.add("current");
+  box.replaceChildren(...printed);
+  box.scrollTop = printed.find(line => last.offsetTop + last.offsetHeight - line.offsetTop <= box.clientHeight)?.offsetTop ?? 0;
 }

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	"weensydb/internal/lab/faultmodel"
 	"weensydb/sim"
 	"weensydb/trace"
 )
@@ -63,16 +62,11 @@ func (r *run) past(row int) (script sim.Script) {
 	return script
 }
 
-// add replays a script with one more fault, which must be in the failure model.
+// add replays a script with one more fault.
 func (r *run) add(ctx context.Context, script sim.Script, line string) (*run, int, error) {
 	added, err := parse(r.scenario, line)
 	if err != nil {
 		return nil, 0, err
-	}
-	for _, f := range added {
-		if err := faultmodel.Of(r.scenario).Check(f); err != nil {
-			return nil, 0, fmt.Errorf("%s is %w", f.Do, err)
-		}
 	}
 	next, err := replay(ctx, r.scenario, r.seed, append(script, added...))
 	if err != nil {

@@ -46,12 +46,11 @@ func samePast(before, after *run, row int) error {
 }
 
 // tryClick checks that a click keeps the past and has its effect. It returns nil if the run
-// ends too early for that, or the fault is outside the failure model.
+// ends too early for that.
 func tryClick(t *testing.T, r *run, c click, effect trace.Kind) (*run, int) {
 	t.Helper()
 	next, row, err := r.apply(t.Context(), c)
-	refused := err != nil && strings.Contains(err.Error(), "outside the failure model")
-	if errors.Is(err, errEnded) || refused {
+	if errors.Is(err, errEnded) {
 		return nil, 0
 	}
 	if err == nil {
@@ -109,7 +108,7 @@ func TestClicksKeepThePast(t *testing.T) {
 			}
 		}
 	}
-	if applied < len(lab.Names())/3 {
+	if applied < len(lab.Names())/2 {
 		t.Errorf("only %d clicks took effect", applied)
 	}
 }
@@ -150,8 +149,7 @@ func TestClick(t *testing.T) {
 		{commit, "", click{do: "restart", target: "c", row: 5}, "nothing to restart"},
 		{commit, "", click{do: "crash", target: "x", row: 5}, `unknown node "x"`},
 		{commit, "", click{do: "crash", target: "c", row: 0}, "no row 0"},
-		{"philosophers/ordered-forks", "", click{do: "lose", target: "1", row: 1}, "lose is outside the failure model"},
-		{"sync/atomic-increment", "", click{do: "crash", target: "memory", row: 5}, "crash is outside the failure model"},
+		{"sync/atomic-increment", "", click{do: "crash", target: "memory", row: 5}, "crash memory after row 5"}, // outside the failure model
 		{"sync/atomic-increment", "pause memory at 0s", click{do: "resume", target: "memory", row: 6}, "pause memory at 0s for 1ms: green"},
 		{commit, "", click{do: "lose", target: "99", row: 1}, `no message "99"`},
 		{commit, "", click{do: "explode", row: 1}, "unknown action"},

@@ -19,7 +19,7 @@ import (
 
 func testCourse(t *testing.T, b browser) {
 	p := b.visitLab(t, "")
-	for _, step := range []func(*tab){predict, searchGlossary, followAddress, playScheduler, courseOnPhone, leaveCourse} {
+	for _, step := range []func(*tab){predict, searchGlossary, followAddress, hurry, playScheduler, courseOnPhone, leaveCourse} {
 		step(p)
 	}
 	if complaints := p.Complaints(); len(complaints) > 0 {
@@ -140,6 +140,34 @@ func followAddress(p *tab) {
 	p.wantAddress(lesson + "#2")
 }
 
+// hurry leaves views before they have finished. A script that then fails is among the browser's complaints.
+func hurry(p *tab) {
+	p.Do(chromedp.Navigate(p.Origin + "?lesson=raft#1"))
+	p.view("picture", "1 / ")
+	const leaveAnimation = `new Promise(done => {
+		const draw = drawBeat;
+		let late = 0;
+		goToStep(2);
+		drawBeat = () => late++;
+		setView("trace");
+		setTimeout(() => { drawBeat = draw; done(late); }, 2 * flightTime);
+	}).then(late => window.lateBeats = [late]), true`
+	evaluate[bool](p, leaveAnimation)
+	p.Wait(`window.lateBeats?.[0] === 0`)
+
+	first, second := course.Lessons()[0], course.Lessons()[1]
+	evaluate[bool](p, fmt.Sprintf(`visit("?lesson=%s"), true`, first.ID)) // from a trace to a command
+	p.view("picture", first.Title)
+	p.Do(chromedp.KeyEvent(kb.PageUp + kb.End))
+	p.view("picture", "Next lesson")
+	evaluate[bool](p, `at("next").click(), at("next").click(), true`)
+	p.view("picture", second.Title)
+	requests := fmt.Sprintf(`performance.getEntriesByType("resource").filter(r => r.name.endsWith("id=%s")).length`, second.ID)
+	if n := evaluate[int](p, requests); n > 1 {
+		p.T.Errorf("the next lesson runs %d times", n)
+	}
+}
+
 // playScheduler misses the lost update, causes it, and causes a deadlock.
 func playScheduler(p *tab) {
 	p.Do(chromedp.Navigate(p.Origin + "?lesson=counter#end"))
@@ -152,6 +180,7 @@ func playScheduler(p *tab) {
 	p.want(".thread:first-child .current", "Store", ".thread:last-child .current", "Load")
 	p.Click(`[data-turn="2"]`)
 	p.Do(chromedp.KeyEvent("12"))
+	p.Click("#to-scheduler")
 	p.want("#game-state", "You broke it: counter: 1")
 	p.wantAddress("?lesson=counter&view=scheduler#1212")
 
@@ -163,6 +192,12 @@ func playScheduler(p *tab) {
 }
 
 func courseOnPhone(p *tab) {
+	p.Do(chromedp.EmulateViewport(683, 384))
+	p.Do(chromedp.Navigate(p.Origin + "?lesson=missing-decision#2"))
+	p.view("picture", "2 / ")
+	if faults := evaluate[[]string](p, "("+layoutFaults+")()"); len(faults) > 0 {
+		p.T.Errorf("in a small window: %q", faults)
+	}
 	for i, c := range []struct{ query, view, text string }{
 		{"?lesson=none", "contents", "names no lesson"}, {"?q=", "glossary", "CSMA/CD"}, {"?lesson=nat", "picture", "NAT"},
 		{"?lesson=exchange&view=source", "source", "exchangeLockingBoth"}, {"?lesson=philosophers&view=trace", "trace", "Lock order"},

@@ -5,6 +5,7 @@ let latest = 0; // counts changes of the view: only the last one is shown
 
 function setView(view) {
   pause();
+  clearTimeout(nextBeat);
   document.body.dataset.view = view;
   document.body.classList.toggle("in-lesson", lessonViews.includes(view));
 }
@@ -53,7 +54,9 @@ async function showAddress() {
     at("problem").textContent = query.has("lesson") && !named ? "The address names no lesson. Choose one below." : "";
     display();
   } catch (error) {
-    if (number === latest) at("problem").textContent = error.message;
+    if (number !== latest) return;
+    at("problem").textContent = error.message;
+    redraw(); // the message takes room from the picture
   }
 }
 

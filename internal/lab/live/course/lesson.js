@@ -6,6 +6,7 @@ let lesson;     // from the contents
 let played;     // its run; see performance in lesson.go
 let stepNumber; // 0 is the question, and the last is the answer
 let savingRow;  // the timer that puts the trace's cursor into the address
+const requests = new Map(); // the promises of the runs that are loading, by lesson ID
 
 const lessonAddress = (one, view = "picture", place = "") =>
   !one ? "?" : `?lesson=${one.id}${view === "picture" ? "" : `&view=${view}`}${place ? `#${place}` : ""}`;
@@ -104,10 +105,14 @@ function showStep(animate) {
   keepAddress(stepNumber);
 }
 
+function redraw() {
+  if (["picture", "scheduler"].includes(currentView())) showStep(false);
+}
+
 // goToStep goes on to the next lesson after the answer, and back to the previous one before the question.
 function goToStep(n) {
   if (n > played.steps.length) return visit(lessonAddress(neighbor(1)));
-  if (n < 0) return visit(lessonAddress(neighbor(-1), "picture", "end"));
+  if (n < 0) return neighbor(-1) && visit(lessonAddress(neighbor(-1), "picture", "end"));
   const animate = n === stepNumber + 1 && n < played.steps.length && mayAnimate();
   stepNumber = n;
   showStep(animate);
@@ -115,10 +120,8 @@ function goToStep(n) {
 
 function openLesson(one, run) {
   [lesson, played, schedule] = [one, run, []];
-  const trace = [played.header, ...played.events ?? []];
   played.header.nodes ??= [];
-  if (lesson.scenario) show(trace, 1);
-  else index(trace);
+  show([played.header, ...played.events ?? []], 1);
   showSource(played.source);
   at("lesson-title").textContent = lessonName(lesson);
   at("to-trace").hidden = !lesson.scenario;
@@ -150,10 +153,16 @@ function showPlace() {
   at(view === "source" ? "source" : "lesson").focus({preventScroll: true});
 }
 
+// requestLesson joins a request that is under way, so that a key that repeats does not run the lesson again and again.
+function requestLesson(id) {
+  if (!requests.has(id)) requests.set(id, site.lesson(id).finally(() => requests.delete(id)));
+  return requests.get(id);
+}
+
 // loadLesson requests what a lesson needs, and returns the function that shows it.
 async function loadLesson(one) {
   if (one === lesson) return showPlace;
-  const run = await site.lesson(one.id);
+  const run = await requestLesson(one.id);
   return () => {
     setView("picture");
     stepNumber = 0;
@@ -194,6 +203,4 @@ document.addEventListener("keydown", event => {
 });
 at("step-back").onclick = () => goToStep(stepNumber - 1);
 at("step-forward").onclick = () => goToStep(stepNumber + 1);
-addEventListener("resize", () => {
-  if (["picture", "scheduler"].includes(currentView())) showStep(false);
-});
+addEventListener("resize", redraw);

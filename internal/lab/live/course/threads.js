@@ -118,6 +118,7 @@ function showScheduler(animate) {
     : isSafe ? `All threads have finished correctly. No schedule breaks this program: all its ${played.schedules.states.length} states are safe.`
     : `All threads have finished correctly. The last chance was before turn ${followTurns(schedule).findIndex(s => !canFail(s))}: undo, and run another thread.`;
   at("undo").disabled = at("restart").disabled = !schedule.length;
+  showLinks();
   keepAddress(schedule.join(""));
 }
 

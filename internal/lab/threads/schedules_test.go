@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"weensydb/sim"
 )
 
 func schedulesOf(name string) *Schedules {
@@ -11,17 +13,45 @@ func schedulesOf(name string) *Schedules {
 	return example.New(example.Small).Schedules()
 }
 
-// TestSchedulesFindFailures checks that the student can break exactly the faulty programs.
+// TestSchedulesFindFailures checks that the student can break exactly the faulty programs,
+// with the schedules that the simulator has.
 func TestSchedulesFindFailures(t *testing.T) {
 	for name, example := range Examples {
 		if strings.HasPrefix(name, "mailbox/") { // no lesson shows their many states
 			continue
 		}
 		states := schedulesOf(name).States
+		for seed := range uint64(10) {
+			followRandomRun(t, name, states, seed)
+		}
 		fails := slices.ContainsFunc(states, func(s Snapshot) bool { return s.Failure != "" })
 		if fails != (example.Violates != "") {
 			t.Errorf("%s: a failure among its %d states is %t", name, len(states), fails)
 		}
+	}
+}
+
+// followRandomRun checks that a run of the simulator is a path through the states, with the same verdict.
+func followRandomRun(t *testing.T, name string, states []Snapshot, seed uint64) {
+	t.Helper()
+	example := Examples[name]
+	scenario := example.New(example.Small).World()
+	world := sim.NewWorld(scenario)
+	world.Run(seed)
+	run, failure := scenario.Trace(seed, world.Script())
+	state, turns := states[0], Turns(run.Events)
+	for i, turn := range turns {
+		if state.Failure != "" { // the simulator notices it only when the reply arrives
+			break
+		}
+		if state.Next[turn-1] == 0 {
+			t.Fatalf("%s: the last turn of %v is not possible", name, turns[:i+1])
+		}
+		state = states[state.Next[turn-1]]
+	}
+	isOver := slices.Max(state.Next) == 0
+	if !isOver || (state.Failure != "") != (failure != nil) {
+		t.Fatalf("%s after %v: the state is %+v, and the simulator reports %v", name, turns, state, failure)
 	}
 }
 

@@ -101,7 +101,9 @@ function drawArrows(all, wires = []) {
   const bends = all.map(({from, to, straight}) => straight ? 0 : router.bend(from, to));
   all.forEach((arrow, i) => {
     const {from, to, classes, fate} = arrow, bend = bends[i];
-    const fellows = [...all.keys()].filter(j => all[j].from === from && all[j].to === to || all[j].from === to && all[j].to === from && bends[j] === -bend);
+    const isParallel = j => all[j].from === from && all[j].to === to;
+    const isOpposite = j => all[j].from === to && all[j].to === from && bends[j] === -bend;
+    const fellows = [...all.keys()].filter(j => isParallel(j) || isOpposite(j));
     const p = router.anchor(from, to), q = router.anchor(to, from), side = Math.sign(q.x - p.x || p.y - q.y);
     const spacing = bend ? 0.5 * router.em : Math.max(...fellows.map(j => sizes[j][1]), router.em) + 0.4 * router.em;
     const points = router.curve(from, to, side * spacing * (fellows.indexOf(i) - (fellows.length - 1) / 2), bend);

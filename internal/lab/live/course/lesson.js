@@ -112,11 +112,15 @@ function redraw() {
 // goToStep goes on to the next lesson after the answer, and back to the previous one before the question.
 function goToStep(n) {
   if (n > played.steps.length) return visit(lessonAddress(neighbor(1)));
-  if (n < 0) return neighbor(-1) && visit(lessonAddress(neighbor(-1), "picture", "end"));
+  if (n < 0 && !neighbor(-1)) return;
+  if (n < 0) return visit(lessonAddress(neighbor(-1), "picture", "end"));
   const animate = n === stepNumber + 1 && n < played.steps.length && mayAnimate();
   stepNumber = n;
   showStep(animate);
 }
+
+const stepForward = () => goToStep(stepNumber + 1);
+const stepBack = () => goToStep(stepNumber - 1);
 
 function openLesson(one, run) {
   [lesson, played, schedule] = [one, run, []];
@@ -180,27 +184,29 @@ addEventListener("cursor", () => {
   savingRow = setTimeout(() => currentView() === "trace" && keepAddress(cursor), 350); // browsers limit how often the address may change
 });
 
-// keyAction returns what a key does in a lesson's view other than the trace.
-function keyAction({key, target}) {
-  const scrolls = currentView() === "source" ? [] : ["ArrowDown", "ArrowUp"];
-  const isForward = ["ArrowRight", "PageDown", scrolls[0]].includes(key) || key === " " && !target.closest("button");
-  const isBack = ["ArrowLeft", "PageUp", scrolls[1]].includes(key);
-  if (currentView() === "scheduler") {
-    return isForward ? continueThread : isBack ? at("undo").onclick : key === "Home" ? at("restart").onclick : /^[1-9]$/.test(key) && (() => takeTurn(+key));
-  }
-  const n = isForward ? stepNumber + 1 : isBack ? stepNumber - 1 : {Home: 0, End: played.steps.length}[key];
-  return n !== undefined && (() => goToStep(n));
+// lessonKeys returns what the keys do in a lesson's view other than the trace.
+function lessonKeys() {
+  const isGame = currentView() === "scheduler";
+  const forward = isGame ? continueThread : stepForward, back = isGame ? undoTurn : stepBack;
+  const actions = {ArrowRight: forward, PageDown: forward, " ": forward, ArrowLeft: back, PageUp: back};
+  if (currentView() !== "source") Object.assign(actions, {ArrowDown: forward, ArrowUp: back}); // there they scroll
+  if (!isGame) return {...actions, Home: () => goToStep(0), End: () => goToStep(played.steps.length)};
+  played.listings.forEach((_, t) => { actions[t + 1] = () => takeTurn(t + 1); });
+  return {...actions, Home: restartSchedule};
 }
 
 // The viewer gets the keys only while its trace is shown.
 document.addEventListener("keydown", event => {
   if (currentView() === "trace") return;
   event.stopPropagation();
-  const action = lessonViews.includes(currentView()) && !event.ctrlKey && !event.altKey && !event.metaKey && keyAction(event);
+  const isShortcut = event.ctrlKey || event.altKey || event.metaKey;
+  const pressesButton = event.key === " " && event.target.closest("button");
+  if (!lessonViews.includes(currentView()) || isShortcut || pressesButton) return;
+  const action = lessonKeys()[event.key];
   if (!action) return;
   event.preventDefault();
   action();
 });
-at("step-back").onclick = () => goToStep(stepNumber - 1);
-at("step-forward").onclick = () => goToStep(stepNumber + 1);
+at("step-back").onclick = stepBack;
+at("step-forward").onclick = stepForward;
 addEventListener("resize", redraw);

@@ -57,7 +57,8 @@ function wallOf(cut, count) {
 
 // wiresAt returns the links of a network, and those that are cut after event n.
 function wiresAt(n, boxes) {
-  const cuts = (played.summary?.faults ?? []).filter(f => f.row && f.row <= n && !(f.until <= events[n - 1].time)).flatMap(f => f.links ?? []);
+  const hasBegun = fault => fault.row && fault.row <= n, hasEnded = fault => fault.until <= events[n - 1].time;
+  const cuts = (played.summary?.faults ?? []).filter(f => hasBegun(f) && !hasEnded(f)).flatMap(f => f.links ?? []);
   const wires = new Map();
   for (const [links, classes] of [[lesson.picture.wires ?? played.summary?.links ?? [], "wire"], [cuts, "severed"]]) {
     for (const [a, b] of links.filter(link => link.every(node => cards.has(node)))) {

@@ -62,6 +62,13 @@ function cellText(state, i) {
   }[played.schedules.cells[i].class];
 }
 
+// lastRead describes the value that thread t has loaded last, unless it has spun since.
+function lastRead(path, turns, t) {
+  const reads = (state, i) => turns[i] === t + 1 && ["LOAD", "SPIN"].includes(positionOf(state, t).kind);
+  const state = path.slice(0, -1).findLast(reads), read = state && positionOf(state, t);
+  return read?.kind === "LOAD" ? `read ${state.cells[read.cell]}` : "";
+}
+
 // drawThreads shows the state after a schedule. The turns after the first few are new: their operations get arrows.
 function drawThreads(turns, few, animate) {
   const path = followTurns(turns), state = path.at(-1), before = path[Math.min(few, path.length - 1)];
@@ -70,10 +77,8 @@ function drawThreads(turns, few, animate) {
 
   threadCards.forEach((card, t) => {
     const {stack = [], blocked, stopped} = positionOf(state, t), code = card.lastChild;
-    const read = turns.findLastIndex((turn, i) => i <= latest[t] && turn === t + 1 && ["LOAD", "SPIN"].includes(positionOf(path[i], t).kind));
-    const lastRead = read < 0 || positionOf(path[read], t).kind === "SPIN" ? "" : `read ${path[read].cells[positionOf(path[read], t).cell]}`;
     card.classList.toggle("stuck", !!blocked);
-    card.querySelector("small").textContent = blocked ? "blocked" : stack.length ? lastRead : stopped ? "stopped" : "finished";
+    card.querySelector("small").textContent = blocked ? "blocked" : stack.length ? lastRead(path, turns, t) : stopped ? "stopped" : "finished";
     card.querySelector("button").disabled = !state.next[t];
     for (const line of code.querySelectorAll(".calling")) line.classList.remove("calling");
     for (const line of stack.slice(0, -1).flatMap(call => linesAt(code, call))) line.classList.add("calling");
@@ -100,23 +105,29 @@ function drawThreads(turns, few, animate) {
     const isHeld = played.schedules.cells[cell]?.class === "mutex" && state.cells[cell] === t + 1; // it has an arrow already
     return cell < 0 || isHeld ? [] : [arrow(above[t], below[cell], "colour0", operationText(path[latest[t]], t), true)];
   })]);
-  return state;
 }
 
 // The scheduler's view. The address holds the schedule, with a digit for each turn.
 
 let schedule = [];
 
+// gameResult returns the verdict on a path of states, once it has ended, and whether it is the best possible.
+function gameResult(path) {
+  const state = path.at(-1), finished = "All threads have finished correctly.";
+  if (state.failure) return {isBest: true, text: `You broke it: ${state.failure}.`};
+  if (state.next.some(Boolean)) return {text: ""};
+  const safeFrom = path.findIndex(s => !canFail(s));
+  if (safeFrom > 0) return {text: `${finished} The last chance was before turn ${safeFrom}: undo, and run another thread.`};
+  return {isBest: true, text: `${finished} No schedule breaks this program: all its ${played.schedules.states.length} states are safe.`};
+}
+
 function showScheduler(animate) {
-  schedule.length = followTurns(schedule).length - 1;
-  const state = drawThreads(schedule, Math.max(0, schedule.length - 1), animate), isOver = !state.next.some(Boolean);
-  const isSafe = !canFail(played.schedules.states[0]);
+  const path = followTurns(schedule), {isBest, text} = gameResult(path);
+  schedule.length = path.length - 1;
   at("goal").replaceChildren(make("b", {}, "You are the scheduler. "), ...prose(lesson.goal ?? ""));
-  at("game-state").className = state.failure || isOver && isSafe ? "right" : "";
-  at("game-state").textContent = state.failure ? `You broke it: ${state.failure}.`
-    : !isOver ? ""
-    : isSafe ? `All threads have finished correctly. No schedule breaks this program: all its ${played.schedules.states.length} states are safe.`
-    : `All threads have finished correctly. The last chance was before turn ${followTurns(schedule).findIndex(s => !canFail(s))}: undo, and run another thread.`;
+  at("game-state").className = isBest ? "right" : "";
+  at("game-state").textContent = text;
+  drawThreads(schedule, Math.max(0, schedule.length - 1), animate); // in the room that the words leave
   at("undo").disabled = at("restart").disabled = !schedule.length;
   showLinks();
   keepAddress(schedule.join(""));
@@ -138,5 +149,7 @@ function continueThread() {
   takeTurn(next[schedule.at(-1) - 1] ? schedule.at(-1) : next.findIndex(Boolean) + 1);
 }
 
-at("undo").onclick = () => setSchedule(schedule.slice(0, -1));
-at("restart").onclick = () => setSchedule([]);
+const undoTurn = () => setSchedule(schedule.slice(0, -1));
+const restartSchedule = () => setSchedule([]);
+at("undo").onclick = undoTurn;
+at("restart").onclick = restartSchedule;

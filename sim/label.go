@@ -37,7 +37,7 @@ func traceState(core machine.Machine) any {
 	return core.State()
 }
 
-// maxRecordsLabel limits the label of a forced write, in bytes.
+// maxRecordsLabel limits the label of a forced write, in bytes for each record.
 const maxRecordsLabel = 80
 
 // recordsLabel returns the label of a forced write in a trace: the names of its records.
@@ -50,7 +50,7 @@ func (s *Scenario) recordsLabel(node machine.NodeID, records [][]byte) string {
 			names[i] = recordText(record)
 		}
 	}
-	return textio.Excerpt(strings.Join(names, "; "), maxRecordsLabel)
+	return textio.Excerpt(strings.Join(names, "; "), maxRecordsLabel*len(records))
 }
 
 // recordText returns a record as text: a JSON string without its quotes, and a binary record as its size.

@@ -34,7 +34,10 @@ func TestLabExercise(t *testing.T) {
 		}
 	}
 	labSays(t, exit.CodeOK, "weensydb lab grade lamport '"+dir+"'", "exercise", "lamport", dir)
-	labSays(t, exit.CodeRefused, page+"\nred: a receive is later than its send", grade...)
+	output := labSays(t, exit.CodeRefused, page+"\nred: a receive is later than its send", grade...)
+	if !strings.Contains(output, "Likely cause:\n  The message does not carry") {
+		t.Errorf("no likely cause in %q", output)
+	}
 	if html, err := os.ReadFile(page); !strings.Contains(string(html), "a receive is later than its send") {
 		t.Errorf("the page lacks the violation: %v", err)
 	}
@@ -52,7 +55,7 @@ func TestLabExercise(t *testing.T) {
 
 	solve([]byte("package main\nfunc {"), nil)
 	labSays(t, exit.CodeRefused, "solution.go:2:", grade...)
-	labSays(t, exit.CodeRefused, "does not start: ", append(grade, "--", "./missing")...)
+	labSays(t, exit.CodeRefused, `"cause":"The solution has a syntax`, append(grade, "--json", "--", "./missing")...)
 
 	clitest.NeedShell(t)
 	labSays(t, exit.CodeRefused, "invalid reply: ", append(grade, "--", "sh", "-c", `printf '\033[2J' >&2; printf '</script><b>\033[2J\n'`)...)

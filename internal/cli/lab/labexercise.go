@@ -75,6 +75,7 @@ The solution runs with your permissions. Grade other people's code in a containe
 type grade struct {
 	Verdict exercise.Verdict `json:"verdict"`
 	Reason  string           `json:"reason"`
+	Cause   string           `json:"cause,omitempty"`
 	Stages  []exercise.Stage `json:"stages"`
 	Stderr  string           `json:"stderr,omitempty"`
 	Page    string           `json:"page,omitempty"`
@@ -114,17 +115,18 @@ func (c *labGradeCommand) Run(s *session.Session) error {
 }
 
 func (c *labGradeCommand) grade(ctx context.Context, e *exercise.Exercise, report func(exercise.Stage)) (problem *exercise.Problem, err error) {
-	program := exercise.Program{Dir: c.Dir, Command: c.Command, Timeout: c.ReplyTimeout}
+	program := exercise.Program{Dir: c.Dir, Command: c.Command}
 	if len(c.Command) == 0 {
 		scratch, err := os.MkdirTemp("", "weensydb-grade")
 		if err != nil {
 			return nil, err
 		}
 		defer os.RemoveAll(scratch)
-		if program.Command, problem, err = exercise.Build(ctx, c.Dir, scratch); problem != nil || err != nil {
+		if program, problem, err = exercise.Build(ctx, c.Dir, scratch); problem != nil || err != nil {
 			return problem, err
 		}
 	}
+	program.Timeout = c.ReplyTimeout
 	ctx, cancel := context.WithTimeout(ctx, c.TimeLimit)
 	defer cancel()
 	return e.Grade(ctx, program, c.Runs, report), nil
@@ -141,7 +143,7 @@ func (c *labGradeCommand) report(s *session.Session, stages []exercise.Stage, p 
 		s.Report(err)
 	}
 	if c.JSON {
-		return json.NewEncoder(textio.JSONWriter{Writer: s.Stdout}).Encode(grade{p.Verdict, p.Reason, stages, p.Stderr, page})
+		return json.NewEncoder(textio.JSONWriter{Writer: s.Stdout}).Encode(grade{p.Verdict, p.Reason, p.Cause, stages, p.Stderr, page})
 	}
 	var b strings.Builder
 	section := func(title, text string) {
@@ -154,6 +156,7 @@ func (c *labGradeCommand) report(s *session.Session, stages []exercise.Stage, p 
 	if p.Run != nil {
 		section("Faults", p.Run.Script)
 	}
+	section("Likely cause", p.Cause)
 	section("Smallest failing run, for a browser", page)
 	return s.Say(textio.Lines(b.String()+p.String()), nil)
 }

@@ -24,7 +24,7 @@ func bully() Exercise {
 	crash := func(node string, at, downtime time.Duration) sim.Fault {
 		return sim.Fault{Do: sim.Crash, From: node, At: at, For: downtime}
 	}
-	return Exercise{Name: "bully", Title: "The bully election", nodes: 4, notices: []string{"leader"}, stages: []stage{
+	return Exercise{Name: "bully", Title: "The bully election", nodes: 4, notices: []string{"leader"}, causes: bullyCauses(), stages: []stage{
 		{name: "no faults", setUp: setUp(func(*rand.Rand) sim.Script { return nil })},
 		{name: "the leader dies", setUp: setUp(func(*rand.Rand) sim.Script { return sim.Script{crash("4", death, 0)} })},
 		{name: "a second node dies during the election", setUp: setUp(func(random *rand.Rand) sim.Script {
@@ -34,6 +34,12 @@ func bully() Exercise {
 			back, other := 3+random.IntN(2), random.IntN(2)
 			return sim.Script{crash(fmt.Sprint(back), death, downtime), crash(fmt.Sprint(7-back), death, 0)}[:1+other]
 		})},
+		{name: "false suspicions during an election", setUp: func(r *run, random *rand.Rand) {
+			for range 1 + random.IntN(2) {
+				r.command(upTo(random, 120)/2, 1+random.IntN(3), "elect", 0)
+			}
+			r.End, r.Invariants = 1000*ms, bullyInvariants(r)
+		}},
 	}}
 }
 
@@ -63,5 +69,13 @@ func bullyInvariants(r *run) []sim.Invariant {
 			}
 			return nil
 		})},
+	}
+}
+
+func bullyCauses() []cause {
+	return []cause{
+		{"no leader below a live node", nil, "A candidate wins without waiting for OK, a higher node does not send OK, or another message is taken for COORDINATOR."},
+		{"all learn the highest live node", hasCrash, "A node waits forever for a dead node's COORDINATOR, or holds no election on elect or after its restart."},
+		{"all learn the highest live node", nil, "The winner does not announce itself to all lower nodes, or a node does not report the winner."},
 	}
 }

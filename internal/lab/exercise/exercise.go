@@ -7,7 +7,12 @@
 //
 // protocol.go defines the lines, process.go exchanges them, solution.go remembers the replies, and
 // node.go connects them to the simulator. grade.go searches for a failure and reduces it. Each
-// exercise has a file with its stages and invariants, which never look at a solution's state.
+// exercise has a file with its stages, its invariants, which never look at a solution's state, and
+// the likely causes of their violations.
+//
+// Most stages have random faults. Some mistakes need a combination that chance rarely finds, so other
+// stages aim their faults at what the solution does: director.go is the mechanism, and restart.go,
+// aborts.go and paxosschedules.go are the schedules. TestMutants measures what the stages find.
 package exercise
 
 import (
@@ -29,6 +34,9 @@ type Exercise struct {
 	notices []string // that a solution may give
 	random  bool     // events carry a random number; fewer replies can then be reused
 	stages  []stage  // from easy to hard
+	causes  []cause
+
+	firstFailure bool // is reported without a search for a smaller one, which makes tests cheaper
 }
 
 // A stage is a kind of run.
@@ -39,10 +47,16 @@ type stage struct {
 }
 
 // A run is a scenario with a random workload. Its invariants must also hold with any subset of its
-// commands and faults, because a failure is reduced by removing them.
+// faults and optional commands, because a failure is reduced by removing them.
 type run struct {
 	sim.Scenario
-	script sim.Script // if set, the faults to inject instead of random ones
+	seed     uint64
+	script   sim.Script // if set, the faults to inject instead of random ones
+	promised int        // the number of Commands, from the first, that the task says every run has
+
+	// fixedRandom gives each node the same random number in all its events, so that more replies can
+	// be reused. It suits a run that does not check liveness.
+	fixedRandom bool
 }
 
 // All returns the exercises, from easy to hard.

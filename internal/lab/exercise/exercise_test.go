@@ -3,6 +3,7 @@ package exercise
 import (
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,20 +11,22 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"weensydb/internal/testutil"
+	"weensydb/machine"
 	"weensydb/trace"
 )
 
-// A variant is the skeleton, or the reference solution in testdata with old replaced by new.
+// A variant is the skeleton, or the reference solution in testdata with old replaced by new. If its
+// name has a colon, only the stages whose names contain the words before it are played.
 type variant struct {
-	exercise, name, old, new string
-	want                     string // the start of its Problem; empty if it passes
+	exercise, name, old, new string // exercise may have the suffix of another solution
+	want                     string // the start of its Problem, and after " ~ " a part of its cause; empty if it passes
 }
 
-const skeleton, reference = "skeleton", "reference"
+const skeleton, reference, smallest = "skeleton", "reference", "smallest"
 
+// goVariants are typical mistakes. A quick run has the first three of each solution.
 var goVariants = []variant{
 	{"lamport", reference, "", "", ""},
 	{"lamport", skeleton, "", "", "red: a receive is later"},
@@ -31,7 +34,7 @@ var goVariants = []variant{
 	{"lamport", "no log", "n.Persist(Record(n.Clock))", "", "red: a node's timestamps increase"},
 	{"lamport", "ignores messages", "n.tick(body.Time)", "", "red: each event gets one"},
 	{"lamport", "sends nothing", `name == "send"`, "false", "red: only the command send"},
-	{"lamport", "lower-case field", "Clock int", "Clock, hidden int", "crashes: "},
+	{"lamport", "lower-case field", "Clock int", "Clock, hidden int", "does not start: "},
 
 	{"ricart-agrawala", reference, "", "", ""},
 	{"ricart-agrawala", skeleton, "", "", "blocked: every waiter enters"},
@@ -49,10 +52,16 @@ var goVariants = []variant{
 
 	{"two-phase-commit", reference, "", "", ""},
 	{"two-phase-commit", skeleton, "", "", "blocked: every worker decides"},
-	{"two-phase-commit", "aborts in READY", `n.Phase == "READY"`, "false", "red: all decide the same"},
-	{"two-phase-commit", "vote not logged", `n.enter("READY")`, `n.Phase = "READY"`, "red: all decide the same"},
-	{"two-phase-commit", "counts duplicates", "n.Votes[from]", "n.Votes[len(n.Votes)]", "red: commit only if"},
+	{"two-phase-commit", "misses: votes after its timeout", `n.Phase != "INIT"`, "false", "red: all decide the same ~ already aborted"},
+	{"two-phase-commit", "aborts in READY", `n.Phase == "READY"`, "false", "red: all decide the same ~ on its own"},
+	{"two-phase-commit", "vote not logged", `n.enter("READY")`, `n.Phase = "READY"`, "red: all decide the same ~ log its vote"},
+	{"two-phase-commit", "counts duplicates", "n.Votes[from]", "n.Votes[len(n.Votes)]", "red: commit only if ~ duplicate"},
 	{"two-phase-commit", "always aborts", `n.enter("WAIT")`, `n.enter("ABORT")`, "red: abort only"},
+	{"two-phase-commit.second", "misses: workers forget aborts", "n.Persist(Record(outcome))",
+		`if n.ID == 1 || outcome == "commit" { n.Persist(Record(outcome)) }`, "red: all decide the same ~ log its abort"},
+	{"two-phase-commit.second", "old messages: decision not logged", "n.Persist(Record(outcome))",
+		"if n.ID != 1 { n.Persist(Record(outcome)) }", "red: all decide the same ~ log its decision"},
+	{"two-phase-commit.second", reference, "", "", ""},
 
 	{"rpc", reference, "", "", ""},
 	{"rpc", skeleton, "", "", "blocked: every call ends"},
@@ -64,18 +73,25 @@ var goVariants = []variant{
 
 	{"paxos", reference, "", "", ""},
 	{"paxos", skeleton, "", "", "blocked: every proposer"},
+	{"paxos", "ballots: old promise", "body.Ballot == n.Ballot", `(body.Ballot == n.Ballot || name == "PROMISE")`, "red: one value ~ reply to an earlier ballot"},
 	{"paxos", "keeps its own value", "body.Accepted > n.Best", "false", "red: one value"},
 	{"paxos", "breaks its promise", `"ACCEPT" && body.Ballot >= n.Promised`, `"ACCEPT"`, "red: one value"},
 	{"paxos", "takes the last value", "body.Accepted > n.Best", "body.Accepted > 0", "red: one value"},
-	{"paxos", "counts duplicates", "n.Votes[from]", "n.Votes[len(n.Votes)]", "red: one value"},
+	{"paxos", "counts duplicates", "n.Votes[from]", "n.Votes[len(n.Votes)]", "red: one value ~ duplicate"},
 	{"paxos", "counts stale replies", " && body.Ballot == n.Ballot", "", "red: one value"},
-	{"paxos", "promise not logged", "n.Persist(n.Record) // the promise", "", "red: one value"},
+	{"paxos", "promise not logged", "n.Persist(n.Record) // the promise", "", "red: one value ~ logged"},
 	{"paxos", "value not logged", "n.Persist(n.Record) // the value", "", "red: one value"},
 	{"paxos", "ballot not logged", "n.Persist(n.Record) // the ballot", "", "red: one value"},
 	{"paxos", "accepts without promising", "n.Promised, n.Accepted, n.Value = body.Ballot,", "n.Accepted, n.Value =", "red: one value"},
 	{"paxos", "counts a stale ACCEPTED", "body.Ballot == n.Ballot", `(body.Ballot == n.Ballot || name == "ACCEPTED")`, "red: one value"},
 	{"paxos", "needs all nodes", "<= len(n.Nodes)/2", "< len(n.Nodes)", "blocked: every proposer"},
 	{"paxos", "invents a value", "n.Proposal = value", "n.Proposal = 7", "red: a decided value"},
+	{"paxos.second", "ballots: old acceptance", "n.Phase != 2 || body.N != n.ballot()", "n.Phase != 2", "red: one value ~ reply to an earlier ballot"},
+	{"paxos.second", "ballots: keeps old acceptances", "n.Promisers, n.Accepters = 1, n.Own, 0, nil, nil", "n.Promisers = 1, n.Own, 0, nil", "red: one value"},
+	{"paxos.second", reference, "", "", ""},
+	{"paxos.second", "ballots: old promise", "n.Phase != 1 || body.N != n.ballot()", "n.Phase != 1", "red: one value ~ reply to an earlier ballot"},
+	{"paxos.second", "ballots: keeps the highest ballot but not its value", "n.Highest, n.Promisers, n.Accepters = 1, n.Own, 0,", "n.Promisers, n.Accepters = 1, n.Own,", "red: one value"},
+	{"paxos.third", "ballots: accepts without promising", "Record{body.Ballot, body.Ballot,", "Record{n.Promised, body.Ballot,", "red: one value"},
 }
 
 var check = testutil.Must
@@ -101,24 +117,36 @@ func rewrite(t *testing.T, from, to string, oldNew ...string) {
 }
 
 func (v variant) write(t *testing.T, dir, language string) {
-	file, err := find(v.exercise).WriteSkeleton(dir, language)
+	file, err := exerciseOf(v.exercise).WriteSkeleton(dir, language)
 	check(t, err)
 	if v.name != skeleton {
 		rewrite(t, "testdata/"+v.exercise+filepath.Ext(file), file, v.old, v.new)
 	}
 }
 
-func (v variant) grade(t *testing.T, dir string, command ...string) *Problem {
+func (v variant) grade(t *testing.T, program Program) *Problem {
 	runs := testutil.Size(100, 250, 250) // fewer than the command's default, so that no bug is found only by luck
 	if v.want == "" {
-		runs = testutil.Size(30, 100, 2000)
+		runs = testutil.Size(15, 60, 2000)
 	}
-	p := find(v.exercise).Grade(t.Context(), Program{dir, command, time.Minute}, runs, func(Stage) {})
-	if (p == nil) != (v.want == "") || p != nil && !strings.HasPrefix(p.String(), v.want) {
-		t.Fatalf("got %v, want %q", p, v.want)
+	want, cause, _ := strings.Cut(v.want, " ~ ")
+	e := exerciseOf(v.exercise)
+	e.firstFailure = v.name != smallest
+	if only, _, ok := strings.Cut(v.name, ": "); ok {
+		e.stages = slices.DeleteFunc(e.stages, func(s stage) bool { return !strings.Contains(s.name, only) })
 	}
-	if p != nil && p.Verdict != NotDeterministic {
+	p := e.Grade(t.Context(), program, runs, func(Stage) {})
+	if (p == nil) != (v.want == "") || p != nil && !strings.HasPrefix(p.String(), want) {
+		t.Fatalf("got %v, want %q", p, want)
+	}
+	if p != nil && (p.Cause == "" || !strings.Contains(p.Cause, cause)) {
+		t.Errorf("the likely cause is %q, want %q", p.Cause, cause)
+	}
+	if p != nil && p.Verdict != NotDeterministic && p.Verdict != DoesNotStart {
 		check(t, trace.WriteHTML(io.Discard, *p.Run))
+		if e.Name == "two-phase-commit" && !slices.ContainsFunc(p.Run.Events, func(e trace.Event) bool { return e.Text == "begin" }) {
+			t.Error("the smallest run lacks begin, which the task promises")
+		}
 		t.Logf("%s, seed %d, %d events:\n%s%v", p.Run.Title, p.Run.Seed, len(p.Run.Events), p.Run.Script, p)
 	}
 	return p
@@ -131,7 +159,7 @@ func TestGoSolutions(t *testing.T) {
 	var variants []variant
 	count := map[string]int{}
 	for _, v := range goVariants {
-		if count[v.exercise]++; count[v.exercise] <= 4 || !testutil.Quick() {
+		if count[v.exercise]++; count[v.exercise] <= 3 || !testutil.Quick() {
 			variants = append(variants, v)
 		}
 	}
@@ -147,10 +175,7 @@ func TestGoSolutions(t *testing.T) {
 		cases += fmt.Sprintf("case %q: %[1]s.Main()\n", name)
 	}
 	check(t, os.WriteFile(root+"/solution.go", []byte("package main\nimport \"os\"\n"+imports+"func main() { switch os.Args[1] {\n"+cases+"}}"), 0o666))
-	command, p, err := Build(t.Context(), root, root)
-	if check(t, err); p != nil {
-		t.Fatal(p, p.Stderr)
-	}
+	program := build(t, root)
 	if !testutil.Quick() { // "go vet ./..." of the repository omits these files
 		if output, err := exec.Command("go", "vet", "-C", root, "./...").CombinedOutput(); err != nil {
 			t.Errorf("go vet: %v\n%s", err, output)
@@ -159,7 +184,7 @@ func TestGoSolutions(t *testing.T) {
 	for i, v := range variants {
 		t.Run(v.exercise+"/"+v.name, func(t *testing.T) {
 			t.Parallel()
-			v.grade(t, root, command[0], fmt.Sprint("v", i))
+			v.grade(t, withArgument(program, fmt.Sprint("v", i)))
 		})
 	}
 }
@@ -172,12 +197,7 @@ func gradePython(t *testing.T, v variant) *Problem {
 	testutil.NeedTools(t, "python3")
 	dir := t.TempDir()
 	v.write(t, dir, "python")
-	command, _, err := Build(t.Context(), dir, "")
-	check(t, err)
-	python, err := interpreter()
-	check(t, err)
-	command[0] = string(python)
-	return v.grade(t, dir, command...)
+	return v.grade(t, build(t, dir))
 }
 
 func TestPythonSolutions(t *testing.T) {
@@ -188,19 +208,39 @@ func TestPythonSolutions(t *testing.T) {
 	}
 	for _, v := range append(skeletons,
 		variant{"rpc", reference, "", "", ""},
-		variant{"rpc", "no log", "self.persist(call)", "", "red: a call executes at most once"},
 		variant{"rpc", "no second reply", "elif self.replies[str(call)]", "elif False", "blocked: every call ends"},
+		variant{"rpc", "syntax error", "def timeout(self, name):", "def timeout(self, name)", "does not start: "},
 		variant{"rpc", "number as a key", "[str(value)]", "[value]", "crashes: "},
 	) {
 		t.Run(v.exercise+"/"+v.name, func(t *testing.T) { gradePython(t, v) })
 	}
 }
 
+func TestRunNamesRecords(t *testing.T) {
+	p := gradePython(t, variant{"rpc", "crashes: no recovery", "for call in log", "for call in []", "red: a call executes at most once ~ recover"})
+	if !slices.ContainsFunc(p.Run.Events, func(e trace.Event) bool { return e.Kind == trace.Persist && strings.HasSuffix(e.Text, "01") }) {
+		t.Errorf("no event names the record: %v", p.Run.Events)
+	}
+}
+
 // The run has one client and one fault, and standard error has only what was printed in that run.
 func TestSmallestRun(t *testing.T) {
-	p := gradePython(t, variant{"rpc", "", "self.replies[str(call)] = None", `print("executing")`, "red: a call executes at most once"})
+	p := gradePython(t, variant{"rpc", smallest, "self.replies[str(call)] = None", `print("executing")`, "red: a call executes at most once"})
 	commands := slices.DeleteFunc(p.Run.Events, func(e trace.Event) bool { return e.Kind != trace.Command })
 	if len(commands) != 1 || strings.Count(p.Run.Script, "\n") != 1 || len(strings.Fields(p.Stderr)) != 2 {
 		t.Errorf("%d commands, faults %q, standard error %q", len(commands), p.Run.Script, p.Stderr)
+	}
+}
+
+func TestEveryInvariantHasACause(t *testing.T) {
+	for _, e := range All() {
+		var r run
+		r.Nodes = []machine.NodeID{"1", "2", "3"}
+		e.stages[0].setUp(&r, rand.New(rand.NewPCG(1, 1)))
+		for _, invariant := range r.Invariants {
+			if likelyCause(e.causes, invariant.Name, evidence{}) == "" {
+				t.Errorf("%s: %q has no likely cause", e.Name, invariant.Name)
+			}
+		}
 	}
 }

@@ -12,6 +12,9 @@ import (
 	"weensydb/trace"
 )
 
+// DefaultRuns is the number of runs in each stage that the command plays by default.
+const DefaultRuns = 1000
+
 const (
 	maxSteps    = 3000 // events of a run, and its messages
 	maxNotices  = 300  // of a run, and the records in a node's log
@@ -70,7 +73,7 @@ func (g *grader) grade(s stage, runs int) *Problem {
 			return g.explain(f)
 		}
 		runs = min(runs, seed+furtherRuns)
-		if failures = append(failures, f); g.problems > 0 {
+		if failures = append(failures, f); g.problems > 0 || g.exercise.firstFailure {
 			break
 		}
 	}
@@ -83,12 +86,13 @@ func (g *grader) grade(s stage, runs int) *Problem {
 }
 
 func (g *grader) play(s stage, seed uint64) failure {
-	r := &run{Scenario: sim.Scenario{
+	r := &run{seed: seed, Scenario: sim.Scenario{
 		Title: g.exercise.Title + ": " + s.name, Faults: s.faults, Calm: 50 * ms, End: 500 * ms,
-		New: func(id machine.NodeID) machine.Machine {
-			return &node{solution: &g.solution, id: id, state: []byte("{}")}
-		},
+		DescribeRecord: describeRecord,
 	}}
+	r.New = func(id machine.NodeID) machine.Machine {
+		return &node{solution: &g.solution, id: id, fixedRandom: r.fixedRandom, state: "{}"}
+	}
 	for i := range g.exercise.nodes {
 		r.Nodes = append(r.Nodes, nodeID(i+1))
 	}
@@ -139,7 +143,7 @@ func (g *grader) rules() []sim.Invariant {
 func (f *failure) reduce() {
 	w := sim.NewWorld(&f.run.Scenario)
 	f.Failure = w.Shrink(f.Failure)
-	for i := len(f.run.Commands) - 1; i >= 0; i-- {
+	for i := len(f.run.Commands) - 1; i >= f.run.promised; i-- {
 		all := f.run.Commands
 		f.run.Commands = slices.Delete(slices.Clone(all), i, i+1)
 		if fewer := w.Replay(f.Seed, f.Script, nil); fewer != nil && fewer.Invariant == f.Invariant {
@@ -164,6 +168,7 @@ func (g *grader) explain(f failure) *Problem {
 	p := g.latest
 	if f.Invariant != wellBehaved {
 		p = &Problem{Verdict: Red, Reason: again.Invariant + ": " + again.Reason, Stderr: g.stop()}
+		p.Cause = likelyCause(g.exercise.causes, f.Invariant, evidence{f.Script, run.Events})
 		if slices.ContainsFunc(f.run.Invariants, func(i sim.Invariant) bool { return i.Name == f.Invariant && i.Finally != nil }) {
 			p.Verdict, run.Events[len(run.Events)-1].Kind = Blocked, trace.Blocked
 		}

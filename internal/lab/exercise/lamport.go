@@ -10,7 +10,7 @@ import (
 const stamp = "stamp"
 
 func lamport() Exercise {
-	return Exercise{Name: "lamport", Title: "Lamport clocks", nodes: 3, notices: []string{stamp}, stages: []stage{
+	return Exercise{Name: "lamport", Title: "Lamport clocks", nodes: 3, notices: []string{stamp}, causes: lamportCauses(), stages: []stage{
 		{"no faults", sim.Model{}, lamportRun},
 		{"lost, late and duplicate messages", sim.Model{Loss: 0.2, Repeat: 0.3, Delay: 20 * ms}, lamportRun},
 		{"crashes", sim.Model{Delay: 20 * ms, Crashes: 3}, lamportRun},
@@ -55,5 +55,15 @@ func lamportRun(r *run, random *rand.Rand) {
 			}
 			return nil
 		})},
+	}
+}
+
+func lamportCauses() []cause {
+	return []cause{
+		{"each event gets one timestamp", nil, "A handler returns without the notice stamp, or gives it twice."},
+		{"only the command send sends a message", nil, "The message does not go to the node in the command's value, or another event sends one too."},
+		{"a node's timestamps increase", hasCrash, "The clock is not logged at every tick, or not recovered from the last record."},
+		{"a node's timestamps increase", nil, "An event does not advance the clock, or a message sets it back."},
+		{"a receive is later than its send", nil, "The message does not carry the timestamp of its send, or the receiver does not advance beyond it."},
 	}
 }

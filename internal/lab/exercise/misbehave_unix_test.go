@@ -22,7 +22,7 @@ func replying(fields string) string {
 }
 
 func gradeScript(ctx context.Context, dir, script string, timeout time.Duration) *Problem {
-	return find("two-phase-commit").Grade(ctx, Program{dir, []string{"sh", "-c", script}, timeout}, 3, func(Stage) {})
+	return find("two-phase-commit").Grade(ctx, Program{Dir: dir, Command: []string{"sh", "-c", script}, Timeout: timeout}, 3, func(Stage) {})
 }
 
 func TestMisbehavingPrograms(t *testing.T) {
@@ -31,9 +31,11 @@ func TestMisbehavingPrograms(t *testing.T) {
 	for _, c := range []struct{ want, script string }{
 		{"blocked: ", replying("")},
 		{"blocked: ", `printf '\357\273\277'; ` + strings.Replace(replying(",'send':null"), `}"`, "}\r\"", 1)}, // as on Windows
-		{"crashes: the program ended without a reply (exit status 0)", "true"},
+		{"crashes: the program ended without a reply (exit status 0)", "read -r event"},
+		{"does not start: the program ended before it read an event (exit status 0)", "true"},
+		{"does not start: ", "if then"},
 		{"crashes: the program ended without a reply (signal: killed)", "read -r event; kill -9 $$"},
-		{"crashes: the program ended without a reply (exit status 3)", "yes | head -c 1000000 >&2; exit 3"},
+		{"crashes: the program ended without a reply (exit status 3)", "read -r event; yes | head -c 1000000 >&2; exit 3"},
 		{"hangs: ", "while :; do :; done"},
 		{"hangs: ", `printf '{"id":1}'; sleep 600`},
 		{"hangs: ", "exec sleep 600 >&-"},
@@ -65,7 +67,9 @@ func TestMisbehavingPrograms(t *testing.T) {
 		p := gradeScript(t.Context(), t.TempDir(), c.script, timeout)
 		if p == nil || !strings.Contains(p.String(), c.want) || len(p.Stderr) > maxStderr {
 			t.Errorf("%.200s: got %v, want %q", c.script, p, c.want)
-		} else if p.Verdict != NotDeterministic {
+		} else if p.Verdict == DoesNotStart && (p.Run != nil || p.Event != "") {
+			t.Errorf("%s: a program that does not start has a run or an event", c.script)
+		} else if p.Verdict != NotDeterministic && p.Verdict != DoesNotStart {
 			check(t, trace.WriteHTML(io.Discard, *p.Run))
 		}
 	}

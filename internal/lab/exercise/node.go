@@ -1,9 +1,11 @@
 package exercise
 
 import (
+	"bytes"
 	"encoding/json"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"weensydb/machine"
@@ -11,9 +13,10 @@ import (
 
 // A node is a protocol core whose steps a solution computes.
 type node struct {
-	solution *solution
-	id       machine.NodeID
-	state    json.RawMessage
+	solution    *solution
+	id          machine.NodeID
+	fixedRandom bool   // see run
+	state       string // JSON
 
 	// For invariants:
 	event   machine.Event // of the latest step
@@ -29,19 +32,24 @@ func number(id machine.NodeID) int {
 	return n
 }
 
-func (n *node) State() any             { return n.state }
+// describeRecord returns a record without the quotes of JSON, which is shorter.
+func describeRecord(_ machine.NodeID, record []byte) string {
+	return strings.ReplaceAll(string(record), `"`, "")
+}
+
+func (n *node) State() any             { return json.RawMessage(n.state) }
 func (n *node) Clone() machine.Machine { clone := *n; return &clone }
 
 func (n *node) Step(e machine.Event) (out machine.Effects) {
 	if command, ok := e.Cmd.(signal); ok {
 		n.command, n.notices = command, 0
 	}
-	n.event, n.answer = e, n.solution.answer(n.encode(e))
+	n.event, n.answer = e, n.solution.answer(n.input(e))
 	if n.problem != nil {
 		return out
 	}
 	if n.reply.State != nil {
-		n.state = n.reply.State
+		n.state = string(n.reply.State)
 	}
 	n.notices += len(n.Notify)
 	for _, record := range n.Persist {
@@ -73,30 +81,23 @@ func (n *node) timestamp() int {
 // waitsFor reports whether the latest command has this name, and no notice has answered it.
 func (n *node) waitsFor(command string) bool { return n.command.Name == command && n.notices == 0 }
 
-func (n *node) encode(e machine.Event) string {
-	line := event{Node: number(n.id), State: n.state}
-	for i := range n.solution.exercise.nodes {
-		line.Nodes = append(line.Nodes, i+1)
-	}
-	if n.solution.exercise.random {
-		line.Random = new(int(e.Rand % 10))
+// input returns what the solution is told of an event.
+func (n *node) input(e machine.Event) input {
+	in := input{node: number(n.id), state: n.state}
+	if n.fixedRandom {
+		in.random = 3 * in.node
+	} else if n.solution.exercise.random {
+		in.random = int(e.Rand % 10)
 	}
 	switch {
 	case e.Recovered != nil:
-		line.Type, line.Log = "start", []json.RawMessage{}
-		for _, record := range e.Recovered {
-			line.Log = append(line.Log, record)
-		}
+		in.kind, in.data = "start", string(bytes.Join(e.Recovered, []byte(",")))
 	case e.Msg != nil:
-		line.Type, line.Name, line.From, line.Body = "message", e.Msg.Kind, number(e.Msg.From), e.Msg.Body
-		if len(line.Body) == 0 {
-			line.Body = []byte("{}")
-		}
+		in.kind, in.name, in.number, in.data = "message", e.Msg.Kind, number(e.Msg.From), string(e.Msg.Body)
 	case e.Cmd != nil:
-		line.Type, line.Name, line.Value = "command", n.command.Name, &n.command.Value
+		in.kind, in.name, in.number = "command", n.command.Name, n.command.Value
 	default:
-		line.Type, line.Name = "timer", e.Timer
+		in.kind, in.name = "timer", e.Timer
 	}
-	text, _ := json.Marshal(line) // its raw parts come from valid replies
-	return string(text)
+	return in
 }

@@ -4,14 +4,15 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
+	"weensydb/machine"
 	"weensydb/sim"
+	"weensydb/trace"
 )
 
 func paxos() Exercise {
-	return Exercise{Name: "paxos", Title: "Single-decree Paxos", nodes: 3, notices: []string{"decide"}, random: true, stages: []stage{
+	return Exercise{Name: "paxos", Title: "Single-decree Paxos", nodes: 3, notices: []string{"decide"}, random: true, causes: paxosCauses(), stages: []stage{
 		{"one proposer, and a node may die", sim.Model{Deaths: 1}, paxosRun(1)},
 		{"competing proposers", sim.Model{}, paxosRun(3)},
 		{"a shared acceptor restarts", sim.Model{}, paxosSharedAcceptor},
@@ -52,7 +53,7 @@ func paxosRun(proposals int) func(*run, *rand.Rand) {
 	}
 }
 
-// Three stages script faults that a sim.Model rarely combines. Most mistakes show only if
+// Two stages script faults that a sim.Model rarely combines. Most mistakes show only if
 // two proposers reach different majorities, and the node that they share is slow or restarts.
 
 func paxosBadLinks(r *run, random *rand.Rand) {
@@ -79,33 +80,48 @@ func paxosSharedAcceptor(r *run, random *rand.Rand) {
 	}
 }
 
-// paxosOldBallots aims faults at the messages that the task names. X, Y and Z stand for the nodes
-// in a random order. Z proposes last, and finds out what a majority without the first winner holds.
-func paxosOldBallots(r *run, random *rand.Rand) {
-	type proposal struct{ role, ms int }
-	const x, y, z = 0, 1, 2
-	plot := []struct {
-		proposals []proposal
-		faults    string
-	}{
-		// X restarts, and must not send a second value with its first ballot.
-		{[]proposal{{x, 0}, {x, 5}, {z, 15}}, "lose X->X PREPARE 1; lose X->Y ACCEPT 1; crash X at 2.5ms for 1ms;" +
-			"cut Z<->* at 4ms for 10ms; cut X<->* at 8.5ms for 40ms"},
-		// Z accepts Y's ballot without its PREPARE, and must then refuse X's older ACCEPT.
-		{[]proposal{{x, 0}, {y, 1}, {z, 8}}, "delay X->Z ACCEPT 1 by 3ms; lose X->Y PREPARE 1; lose Y->Z PREPARE 1;" +
-			"lose Y->X ACCEPT 1; cut Y<->* at 4.5ms for 40ms"},
-		// Z's ACCEPTED of X's first ballot must not count for the second.
-		{[]proposal{{x, 0}, {y, 1}, {x, 5}, {z, 11}}, "delay Z->X ACCEPTED 1 by 4ms; lose X->Y PREPARE 1; lose Y->Z PREPARE 1;" +
-			"cut Y<->* at 2.5ms for 8ms; cut X<->* at 6.5ms for 40ms"},
-	}[random.IntN(3)]
-	paxosRun(0)(r, random)
-	order, values := random.Perm(3), random.Perm(len(plot.proposals))
-	for i, p := range plot.proposals {
-		r.command(time.Duration(p.ms)*ms, order[p.role]+1, "propose", 100*(values[i]+1))
+func paxosCauses() []cause {
+	usesOldReplyAndCrashes := func(e evidence) bool { return hasCrash(e) && usesOldReply(e) }
+	return []cause{
+		{"a decided value was proposed", nil, "A proposer adopts the empty value of an acceptor that has accepted nothing, or counts replies without having a value."},
+		{"one value is decided", usesOldReplyAndCrashes, "A proposer counts a reply to an earlier ballot, or uses that ballot again after a restart."},
+		{"one value is decided", usesOldReply, "A proposer counts a reply to an earlier ballot for its current one."},
+		{"one value is decided", countsDuplicate, "A proposer counts messages instead of acceptors, so a duplicate completes its majority."},
+		{"one value is decided", hasCrash, "A node forgets a promise, an accepted value or its own last ballot in a crash; each must be logged before it is sent."},
+		{"one value is decided", nil, "A proposer keeps votes from an earlier ballot or does not send the value of the highest accepted one, or an acceptor breaks a promise."},
+		{"every proposer learns the decision", hasCrash, "A proposer waits for all acceptors instead of a majority, or does not retry with a higher ballot."},
+		{"every proposer learns the decision", nil, "A proposer never completes both phases: it does not retry with a higher ballot, or rivals retry without a random wait."},
 	}
-	id := func(role int) string { return string(r.Nodes[order[role]]) }
-	var err error
-	if r.script, err = r.Parse(strings.NewReplacer("X", id(x), "Y", id(y), "Z", id(z)).Replace(plot.faults)); err != nil {
-		panic(err)
+}
+
+// usesOldReply reports whether a node's state was changed by the reply to a request that it sent
+// before its latest ballot began.
+func usesOldReply(e evidence) bool {
+	var step trace.Event                 // that has caused the following sends
+	var prepare string                   // the name of the first message after a command
+	began := map[machine.NodeID]uint64{} // the row of each node's latest PREPARE step
+	sentAt := map[uint64]uint64{}        // rows, by message
+	requestAt := map[uint64]uint64{}     // the rows of requests, by reply
+	for _, event := range e.events {
+		switch m := event.Message; event.Kind {
+		case trace.Start, trace.Command, trace.Timer:
+			step = event
+		case trace.Receive:
+			step = event
+			if request, isReply := requestAt[m.ID]; isReply && request < began[event.Node] && event.State != nil {
+				return true
+			}
+		case trace.Send:
+			sentAt[m.ID] = event.Seq
+			if prepare == "" && step.Kind == trace.Command {
+				prepare = m.Kind
+			}
+			if m.Kind == prepare {
+				began[event.Node] = step.Seq
+			} else if step.Kind == trace.Receive && step.Message.From == m.To {
+				requestAt[m.ID] = sentAt[step.Message.ID]
+			}
+		}
 	}
+	return false
 }

@@ -26,13 +26,14 @@ const (
 type Problem struct {
 	Verdict Verdict
 	Reason  string
+	Cause   string       // a sentence that suggests the mistake
 	Event   string       // that the program could not answer; may be empty
 	Stderr  string       // the end of what the program printed in Run; may be empty
 	Run     *trace.Trace // the smallest failing run that was found; may be nil
 }
 
 func problem(v Verdict, format string, args ...any) *Problem {
-	return &Problem{Verdict: v, Reason: fmt.Sprintf(format, args...)}
+	return &Problem{Verdict: v, Reason: fmt.Sprintf(format, args...), Cause: v.likelyCause()}
 }
 
 // String returns the verdict and its reason.

@@ -2,6 +2,7 @@ package exercise
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,16 +19,46 @@ const (
 
 // An event is a line to a solution, without its id.
 type event struct {
-	Node   int               `json:"node"`
-	Nodes  []int             `json:"nodes"`
-	Type   string            `json:"type"`
-	Name   string            `json:"name,omitempty"`
-	Value  *int              `json:"value,omitempty"`
-	From   int               `json:"from,omitempty"`
-	Body   json.RawMessage   `json:"body,omitempty"`
-	Log    []json.RawMessage `json:"log,omitzero"`
-	Random *int              `json:"random,omitempty"`
-	State  json.RawMessage   `json:"state"`
+	Node   int             `json:"node"`
+	Nodes  []int           `json:"nodes"`
+	Type   string          `json:"type"`
+	Name   string          `json:"name,omitempty"`
+	Value  *int            `json:"value,omitempty"`
+	From   int             `json:"from,omitempty"`
+	Body   json.RawMessage `json:"body,omitempty"`
+	Log    json.RawMessage `json:"log,omitempty"`
+	Random *int            `json:"random,omitempty"`
+	State  json.RawMessage `json:"state"`
+}
+
+// An input is an event in a form that can be the key of a map.
+type input struct {
+	node, random int
+	kind, name   string
+	number       int    // the value of a command, or the sender of a message
+	data         string // the body of a message, or the records of the log with commas between them
+	state        string
+}
+
+// encode returns the line for an input.
+func (e *Exercise) encode(in input) string {
+	line := event{Node: in.node, Type: in.kind, Name: in.name, State: []byte(in.state)}
+	for i := range e.nodes {
+		line.Nodes = append(line.Nodes, i+1)
+	}
+	if e.random {
+		line.Random = &in.random
+	}
+	switch in.kind {
+	case "start":
+		line.Log = []byte("[" + in.data + "]")
+	case "message":
+		line.From, line.Body = in.number, []byte(cmp.Or(in.data, "{}"))
+	case "command":
+		line.Value = &in.number
+	}
+	text, _ := json.Marshal(line) // its raw parts come from valid replies
+	return string(text)
 }
 
 // A reply is a line from a solution.

@@ -10,7 +10,7 @@ import (
 )
 
 func ricartAgrawala() Exercise {
-	return Exercise{Name: "ricart-agrawala", Title: "Ricart and Agrawala's mutual exclusion", nodes: 3, notices: []string{"enter"}, stages: []stage{
+	return Exercise{Name: "ricart-agrawala", Title: "Ricart and Agrawala's mutual exclusion", nodes: 3, notices: []string{"enter"}, causes: mutexCauses(), stages: []stage{
 		{"one node at a time", sim.Model{}, mutexRun(100 * ms)},
 		{"contention", sim.Model{}, mutexRun(0)},
 		{"late and reordered messages", sim.Model{Delay: 20 * ms}, mutexRun(0)},
@@ -70,5 +70,15 @@ func mutexInvariants() []sim.Invariant {
 			}
 			return nil
 		})},
+	}
+}
+
+func mutexCauses() []cause {
+	return []cause{
+		{"one entry for each acquire", nil, "The node enters on more than one reply, or still counts the replies to its previous request."},
+		{"one holder at a time", nil, "A node replies while it holds the lock or has the earlier request; check that requests advance the clock, and that IDs break ties."},
+		{"at most 2(N-1) messages for each acquire", nil, "A node asks itself, replies twice, or keeps its deferred requests after a release."},
+		{"every other node is asked", nil, "The request does not go to every other node."},
+		{"every waiter enters", nil, "A reply is never sent, because two nodes defer each other in a tie or a release skips the deferred requests."},
 	}
 }

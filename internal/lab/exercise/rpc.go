@@ -9,11 +9,12 @@ import (
 )
 
 func rpc() Exercise {
-	return Exercise{Name: "rpc", Title: "At-most-once RPC", nodes: 3, notices: []string{"execute", "return", "unknown"}, stages: []stage{
+	return Exercise{Name: "rpc", Title: "At-most-once RPC", nodes: 3, notices: []string{"execute", "return", "unknown"}, causes: rpcCauses(), stages: []stage{
 		{"no faults", sim.Model{}, rpcRun},
 		{"lost messages", sim.Model{Loss: 0.5}, rpcRun},
 		{"late and duplicate messages", sim.Model{Loss: 0.2, Repeat: 0.6, Delay: 40 * ms}, rpcRun},
 		{"crashes", sim.Model{Loss: 0.2, Repeat: 0.3, Delay: 20 * ms, Crashes: 4}, rpcRun},
+		{"restarts and old messages", sim.Model{}, withRestarts(rpcRun)},
 	}}
 }
 
@@ -68,5 +69,19 @@ func rpcRun(r *run, random *rand.Rand) {
 			}
 			return nil
 		})},
+	}
+}
+
+func rpcCauses() []cause {
+	return []cause{
+		{"the server executes, and a client ends its current call once", nil, "A client takes a duplicate reply, or the reply to an earlier call, for the answer to its current call."},
+		{"a call executes at most once", hasCrash, "The server does not log a call when it starts to execute it, or does not recover those records."},
+		{"a call executes at most once", nil, "The server takes a repeated request for a new one, while the call executes or after a later call."},
+		{"a call that returns is done", hasCrash, "After a restart, the server reports success for a call that the crash may have interrupted."},
+		{"a call that returns is done", nil, "The server replies before the command done, perhaps to a repeated request."},
+		{"unknown only after a crash of the server", nil, "A client gives up instead of retrying, or the server takes a call in progress for an interrupted one."},
+		{"every call ends", hasCrash, "After a restart, the server never answers a call that the crash has interrupted."},
+		{"every call ends", hasLoss, "The client does not repeat its request, or the server does not repeat its reply."},
+		{"every call ends", nil, "The server does not reply after done, or the client does not recognize the reply."},
 	}
 }

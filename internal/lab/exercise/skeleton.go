@@ -4,7 +4,6 @@ import (
 	"context"
 	"embed"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -42,23 +41,23 @@ func (e *Exercise) WriteSkeleton(dir, language string) (string, error) {
 	return filepath.Join(dir, "solution"+extension), err
 }
 
-// Build returns the command that runs the Go or Python solution in dir, and may keep a program in the
-// directory scratch. An error means that the solution cannot be graded here.
-func Build(ctx context.Context, dir, scratch string) ([]string, *Problem, error) {
+// Build returns the Program, without a Timeout, that runs the Go or Python solution in dir. It may
+// keep a file in the directory scratch. An error means that the solution cannot be graded here.
+func Build(ctx context.Context, dir, scratch string) (Program, *Problem, error) {
 	has := func(name string) bool {
 		_, err := os.Stat(filepath.Join(dir, name))
 		return !errors.Is(err, fs.ErrNotExist)
 	}
 	switch inGo, inPython := has("solution.go"), has("solution.py"); {
 	case inGo == inPython:
-		return nil, nil, errors.New("the directory must have either solution.go or solution.py; for another language, add -- COMMAND")
+		return Program{}, nil, errors.New("the directory must have either solution.go or solution.py; for another language, add -- COMMAND")
 	case inPython:
-		name := "python3"
 		if runtime.GOOS == "windows" {
-			name = "python"
+			python, err := exec.LookPath("python")
+			return Program{Dir: dir, Command: []string{python, "-B", "solution.py"}}, nil, err
 		}
-		python, err := exec.LookPath(name)
-		return []string{python, "-B", "solution.py"}, nil, err
+		python, err := exec.LookPath("python3")
+		return Program{Dir: dir, Command: []string{python, "-B", "-c", pythonLauncher}, dump: pythonDump()}, nil, err
 	}
 	// Optimizing a solution takes longer than it saves.
 	program := filepath.Join(scratch, "solution.exe")
@@ -66,7 +65,9 @@ func Build(ctx context.Context, dir, scratch string) ([]string, *Problem, error)
 	build.Dir, build.Env = dir, append(os.Environ(), "GOWORK=off")
 	output, err := build.CombinedOutput()
 	if _, failed := err.(*exec.ExitError); failed {
-		return nil, &Problem{Verdict: DoesNotStart, Reason: fmt.Sprintf("go build failed (%v)", err), Stderr: string(output)}, nil
+		p := problem(DoesNotStart, "go build failed (%v)", err)
+		p.Stderr = string(output)
+		return Program{}, p, nil
 	}
-	return []string{program}, nil, err
+	return Program{Dir: dir, Command: []string{program}, dump: goDump()}, nil, err
 }

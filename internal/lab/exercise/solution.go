@@ -18,8 +18,8 @@ type solution struct {
 	program  Program
 	process  *process // nil until it is needed
 
-	answers  map[string]answer // by event
-	events   []string          // those with a reply, in the order of their first use
+	answers  map[input]answer
+	events   []input // those with a reply, in the order of their first use
 	size     int
 	problems int
 }
@@ -32,7 +32,7 @@ type answer struct {
 // unasked stands for the answer of a program that has failed too often to be started again.
 var unasked = &Problem{Verdict: Crashes, Reason: "the program failed repeatedly"}
 
-func (s *solution) answer(event string) answer {
+func (s *solution) answer(event input) answer {
 	if a, ok := s.answers[event]; ok {
 		return a
 	}
@@ -50,7 +50,8 @@ func (s *solution) answer(event string) answer {
 	return a
 }
 
-func (s *solution) ask(event string) (a answer) {
+func (s *solution) ask(in input) (a answer) {
+	event := s.exercise.encode(in)
 	if s.process == nil {
 		var err error
 		if s.process, err = s.program.start(s.ctx); err != nil {
@@ -65,8 +66,12 @@ func (s *solution) ask(event string) (a answer) {
 	}
 	if a.problem != nil {
 		a.problem.Event, a.problem.Stderr = event, s.stop()
-		if s.problems++; a.problem.Verdict == Hangs {
+		s.problems++
+		switch a.problem.Verdict {
+		case Hangs:
 			s.problems = maxProblems
+		case DoesNotStart:
+			s.problems, a.problem.Event = maxProblems, ""
 		}
 	}
 	return a
@@ -83,7 +88,7 @@ func (s *solution) stop() (stderr string) {
 // reset forgets all answers.
 func (s *solution) reset() {
 	s.stop()
-	s.answers, s.events, s.size, s.problems = map[string]answer{}, nil, 0, 0
+	s.answers, s.events, s.size, s.problems = map[input]answer{}, nil, 0, 0
 }
 
 // checkDeterminism sends events again, to a new process and in reverse order. That exposes clocks,
@@ -102,7 +107,7 @@ func (s *solution) checkDeterminism() *Problem {
 		}
 		if first != second {
 			p := problem(NotDeterministic, "one event got two replies; %s\n  first:  %.500s\n  second: %.500s", determinismHint, first, second)
-			p.Event = event
+			p.Event = s.exercise.encode(event)
 			return p
 		}
 	}

@@ -37,6 +37,13 @@ var bully = &Protocol{
 			World: in(timely, costs(succession(5, "1"), 19, 0), ""),
 		},
 		{
+			Name: "election", Line: "the leader crashes, and the highest remaining node takes over",
+			Lesson: "Leader 5 crashes, and node 1 is the first to start an election. Every higher node answers OK and holds its " +
+				"own. Node 4 receives no OK, sends COORDINATOR, and acts as the leader one timeout later.",
+			Faults: "crash 5 at 15ms",
+			World:  in(sim.Model{Synchronous: true, Deaths: 1}, takeover(5, 20*time.Millisecond), ""),
+		},
+		{
 			Name: "recovery", Line: "the leader crashes, restarts and takes over again",
 			Lesson: "Leader 3 crashes. Its heartbeats stop, and node 2 wins the election. When node 3 restarts, no node " +
 				"outranks it, so it sends COORDINATOR at once. It waits one timeout before it acts, and by then node 2 has stepped down.",

@@ -62,6 +62,13 @@ func succession(n int, first machine.NodeID) *sim.Scenario {
 	return s
 }
 
+// takeover returns n nodes whose highest leads, and whose lowest starts an election at a given time.
+func takeover(n int, at time.Duration) *sim.Scenario {
+	s := bullies(n)
+	s.Commands = append(s.Commands, sim.Command{After: at, Node: s.Nodes[0], Do: election.Campaign{}})
+	return s
+}
+
 // failed is a node that ignores every event.
 type failed struct{}
 

@@ -99,7 +99,7 @@ func (c *Coordinator) answer(worker machine.NodeID) machine.Effects {
 // as the record is on disk.
 func (c *Coordinator) commit() machine.Effects {
 	c.now.State, c.now.Silent = Commit, c.now.Workers
-	e := c.announce()
+	e := c.announce() // these messages leave only after the record below is on disk
 	e.Persist = [][]byte{encode(c.now)}
 	return e
 }

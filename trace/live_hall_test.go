@@ -24,7 +24,8 @@ import (
 //go:embed testdata/layout.js
 var layoutFaults string
 
-// TestLectureHall steps through the whole course with the key of a presentation clicker. To look at one lesson:
+// TestLectureHall steps through the whole course with the key of a presentation clicker. With TEST_LONG=1,
+// it shows both sites on both screens. To look at one lesson:
 //
 //	go test -tags browser ./trace -run 'LectureHall/served-zoomed/^counter$' -screenshots DIR
 func TestLectureHall(t *testing.T) {
@@ -41,8 +42,12 @@ func TestLectureHall(t *testing.T) {
 		width, height int64
 		zoom          float64
 	}{{"laptop", 1366, 768, 1}, {"zoomed", 1920 / 2, 1080 / 2, 2}}
-	for _, site := range sites {
-		for _, screen := range screens {
+	everyPair := testutil.Size(0, 0, 1) == 1 // otherwise each site and each screen occurs once
+	for i, site := range sites {
+		for j, screen := range screens {
+			if i == j && !everyPair {
+				continue
+			}
 			name := site.name + "-" + screen.name
 			t.Run(name, func(t *testing.T) {
 				origin, page := site.open(t)
@@ -83,6 +88,9 @@ func (p *tab) stepThrough(page string, l *course.Lesson, screen string) {
 	query := "?lesson=" + l.ID
 	if evaluate[string](p, `location.search`) != query { // the previous lesson has not run
 		p.Do(chromedp.Navigate(page + query))
+	}
+	if !browsertest.TakesScreenshots() { // painting takes most of the time, and the layout is the same
+		evaluate[int](p, `document.documentElement.style.opacity = 0`)
 	}
 	p.Wait(fmt.Sprintf(`lesson?.id === %q || at("problem").textContent`, l.ID))
 	if problem := evaluate[string](p, `at("problem").textContent`); problem != "" {

@@ -161,6 +161,9 @@ func (p *Tab) Click(selector string) {
 	p.Do(chromedp.MouseClickXY(at[0], at[1]))
 }
 
+// TakesScreenshots reports whether the flag -screenshots is set.
+func TakesScreenshots() bool { return *screenshots != "" }
+
 // Screenshot writes name.png to the directory of the flag -screenshots, if that is set.
 func (p *Tab) Screenshot(name string) {
 	p.T.Helper()

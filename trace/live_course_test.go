@@ -189,6 +189,8 @@ func playScheduler(p *tab) {
 	p.Screenshot("course-scheduler")
 	p.Do(chromedp.KeyEvent(kb.PageDown))
 	p.want("#game-state", "You broke it: deadlock")
+	p.Do(chromedp.KeyEvent(kb.PageDown))
+	p.view("picture", course.FindLesson("numbered-forks").Title)
 }
 
 func courseOnPhone(p *tab) {

@@ -5,6 +5,7 @@ package trace_test
 import (
 	_ "embed"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -71,6 +72,7 @@ func TestLectureHall(t *testing.T) {
 // exportLab writes the static site, and returns the path of its page for a URL.
 func exportLab(t *testing.T) string {
 	dir := t.TempDir()
+	testutil.Must(t, os.Mkdir(filepath.Join(dir, ".git"), 0o700)) // as in a new repository for a web site
 	testutil.Must(t, live.Export(t.Context(), dir, nil))
 	return "/" + strings.TrimPrefix(filepath.ToSlash(dir), "/") + "/index.html"
 }

@@ -20,5 +20,9 @@
   // The text of the stage is a sixtieth of the width, unless the words below crowd it.
   const em = parseFloat(getComputedStyle(document.getElementById("stage")).fontSize);
   if (em < 0.92 * innerWidth / 60) found.push(`the words leave too little room: the picture's text has ${em.toFixed(1)} px`);
+  for (const e of all(".card p, .card h2, .card code, .chip > *")) {
+    if (parseFloat(getComputedStyle(e).fontSize) < 0.7 * em) found.push(`${name(e)} is too small`);
+  }
+  if (all("#overlay .shaft").length < all(".chip").length) found.push("a label has no arrow");
   return found;
 }

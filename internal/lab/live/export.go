@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"weensydb/internal/lab/course"
@@ -32,7 +33,8 @@ func Export(ctx context.Context, dir string, program Program) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if _, err := os.Stat(filepath.Join(dir, siteMarker)); err != nil && len(entries) > 0 {
+	hasContent := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !strings.HasPrefix(e.Name(), ".") }) // not just .git
+	if _, err := os.Stat(filepath.Join(dir, siteMarker)); err != nil && hasContent {
 		return fmt.Errorf("%q is not empty, and has no earlier export; choose a new directory", dir)
 	}
 	if err := exportData(dir, "weensydb-chapters", course.Chapters()); err != nil {

@@ -1,6 +1,6 @@
 // Labeled arrows between the boxes of a picture. Coordinates are pixels within #drawing.
 
-const flightTime = 450; // milliseconds
+const flightTime = 400; // milliseconds
 
 // boxOf returns the edges of an element.
 function boxOf(element) {
@@ -97,6 +97,8 @@ function drawArrows(all, wires = []) {
   const sizes = chips.map(chip => chip ? [chip.offsetWidth, chip.offsetHeight] : [0, 0]);
   for (const {from, to, classes} of wires) picture.append(make("svg:path", {class: classes, d: pathOf(router.curve(from, to, 0, router.bend(from, to)))}));
 
+  const departure = all.some(a => a.was === "flying" && a.fate === "arrived") ? flightTime : 0; // a reply waits for its request
+
   // Arrows between the same boxes get parallel lanes, the earliest on top or on the left.
   const bends = all.map(({from, to, straight}) => straight ? 0 : router.bend(from, to));
   all.forEach((arrow, i) => {
@@ -115,19 +117,22 @@ function drawArrows(all, wires = []) {
       make("svg:path", {d: fate === "lost" ? router.cross(points.at(-1)) : router.head(points)})));
     if (!spot) return;
     chips[i].style.translate = `${spot.left}px ${spot.top}px`;
-    if (arrow.was && arrow.was !== fate) fly(chips[i], arrow, points, spot, sizes[i]);
+    if (arrow.was && arrow.was !== fate) fly(chips[i], arrow, points, spot, sizes[i], departure);
   });
 }
 
 // fly moves a label from its sender to its place, and a copy of it from there into the receiver.
-function fly(chip, {was, fate}, points, spot, [width, height]) {
+function fly(chip, {was, fate}, points, spot, [width, height], departure) {
   const frames = way => way.filter((_, i) => i % 8 === 0).map(p => ({translate: `${p.x - width / 2}px ${p.y - height / 2}px`}));
   const resting = {translate: chip.style.translate}, isNew = was === "unsent";
-  if (isNew) chip.animate([...frames(points.slice(0, spot.index + 1)), resting], flightTime);
+  if (isNew) {
+    chip.animate({visibility: ["hidden", "hidden"]}, departure);
+    chip.animate([...frames(points.slice(0, spot.index + 1)), resting], {duration: flightTime, delay: departure});
+  }
   if (fate !== "arrived") return;
   const copy = chip.cloneNode(true), way = [resting, ...frames(points.slice(spot.index))].map(frame => ({...frame, opacity: 1}));
-  copy.classList.add("flying");
+  copy.classList.add("flying", "copy");
   copy.style.opacity = 0;
   at("overlay").append(copy);
-  copy.animate([...way, {...way.at(-1), opacity: 0, scale: 0.5}], {duration: flightTime, delay: isNew ? flightTime : 0}).onfinish = () => copy.remove();
+  copy.animate([...way, {...way.at(-1), opacity: 0, scale: 0.5}], {duration: flightTime, delay: isNew ? departure + flightTime : 0}).onfinish = () => copy.remove();
 }

@@ -90,7 +90,7 @@ function markSource({code = [], turns = []}) {
 // showStep shows the words of the current step, and then its picture in the room that they leave.
 function showStep(animate) {
   const i = stepIndex(), view = currentView();
-  const part = view === "scheduler" ? "game" : stepNumber === 0 ? "predict" : stepNumber > i ? "answer" : "caption";
+  const part = view === "scheduler" ? "game" : stepNumber === 0 ? "predict" : stepNumber > i ? "answer" : "narration";
   clearTimeout(nextBeat);
   for (const child of at("words").children) child.hidden = child.id !== part;
   if (part === "predict") showQuestion();

@@ -42,6 +42,12 @@ function messagesOf({from, row, only}) {
   return all.filter((a, i) => all.slice(i).filter(later => pair(later) === pair(a)).length <= mostMessages);
 }
 
+// messageColor gives an abort and a commit the same colors in every lesson about two-phase commit.
+function messageColor(kind) {
+  if (!lesson.picture.diagrams) return `colour${kinds.indexOf(kind) % 3}`;
+  return kind.endsWith("ABORT") ? "colour1" : kind.endsWith("COMMIT") ? "colour2" : "colour0";
+}
+
 const fateAt = ({from, to}, n) => from.seq > n ? "unsent" : !(to?.seq <= n) ? "flying" : to.kind === "lose" ? "lost" : "arrived";
 
 // wallOf returns one upright line for cut links, if they are all the links between the cards on its left and on its right.
@@ -86,7 +92,7 @@ function drawBeat(messages, from, n, before) {
     const arrow = {from: boxes.get(a.message.from), to: boxes.get(a.message.to), title: kind};
     if (relation) return fate === "flying" ? [{...arrow, classes: relation, fate: "arrived"}] : [];
     const detail = extract(picture.body, briefBody(a.from));
-    return [{...arrow, classes: `colour${kinds.indexOf(kind) % 3}`, detail, fate, was: before !== undefined && fateAt(a, before)}];
+    return [{...arrow, classes: messageColor(kind), detail, fate, was: before !== undefined && fateAt(a, before)}];
   }), wiresAt(n, boxes));
 }
 
@@ -114,7 +120,7 @@ function drawPicture(i, animate) {
   const beat = before => {
     const now = beats.shift();
     drawBeat(messages, from, now, animate ? before : undefined);
-    if (beats.length) nextBeat = setTimeout(beat, 1.6 * flightTime, now);
+    if (beats.length) nextBeat = setTimeout(beat, 2.1 * flightTime, now);
   };
   beat(from);
 }

@@ -143,9 +143,10 @@ function takeTurn(turn) {
   if (followTurns(schedule).at(-1).next[turn - 1]) setSchedule([...schedule, turn], true);
 }
 
-// continueThread runs the thread that ran last, or else the first that can run.
+// continueThread runs the thread that ran last, or else the first that can run. At the end, it goes on to the next lesson.
 function continueThread() {
   const {next} = followTurns(schedule).at(-1);
+  if (!next.some(Boolean)) return goToStep(Infinity);
   takeTurn(next[schedule.at(-1) - 1] ? schedule.at(-1) : next.findIndex(Boolean) + 1);
 }
 

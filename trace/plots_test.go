@@ -80,6 +80,7 @@ func testLivePlots(t *testing.T, b browser) {
 	shares := regexp.MustCompile(`\((a \d+%), (b \d+%)\)`).FindStringSubmatch(traffic.Summary(run))
 	evaluate[bool](p, "go(events.length), true")
 	p.want("#utilization ul", shares[1], "#utilization ul", shares[2], "#congestion ul", "b: cwnd ")
+	p.want("#utilization ul", "last 100 ms: a 49%, b 49%")
 	p.Screenshot("plots-light")
 	const colour = `getComputedStyle(document.querySelector("path.cwnd")).stroke`
 	light := evaluate[string](p, colour)
@@ -95,7 +96,7 @@ func testLivePlots(t *testing.T, b browser) {
 	p.enter("#scenario", `"network/fixed-backoff"`)
 	p.Until("#utilization ul", "collision")
 	p.Wait(`!document.querySelector("#congestion")`)
-	p.enter("#scenario", `"rpc/one-call"`)
+	p.enter("#scenario", `"network/handshake"`) // its window stays 1
 	p.Wait(`document.querySelector("#plots").hidden`)
 	if complaints := p.Complaints(); len(complaints) > 0 {
 		t.Errorf("the browser complains: %q", complaints)

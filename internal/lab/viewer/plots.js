@@ -3,6 +3,7 @@
 //   cwnd      the congestion window of a sender, in segments; ssthresh is where its slow start ends
 
 const plotArea = {left: 34, right: 290, top: 20, bottom: 112, width: 300, height: 146};
+const recentTime = 100e6; // ns; the mean of a longer run hides how the shares have changed
 let plots = []; // of the run: {figure, update(n)}
 
 // niceStep returns 1, 2 or 5 times a power of ten, which divides a range into at most so many parts.
@@ -80,9 +81,11 @@ function utilizationPlot(node) {
       below = above;
     }
   }
+  const recent = now => users.map(what => `${what} ${Math.round(percent(what, now - recentTime, now))}%`).join(", ");
   return {figure: plot.figure, update: n => plot.show(n, [["", "mean so far:"],
     ...users.map(what => [`bar ${flowColour(what)}`, `${what} ${Math.round(percent(what, 0, events[n - 1].time))}%`]),
-    ...users.length ? [] : [["", "idle"]]])};
+    ...users.length ? [] : [["", "idle"]],
+    ...users.length > 1 && events[n - 1].time > recentTime ? [["", `last ${duration(recentTime)}: ${recent(events[n - 1].time)}`]] : []])};
 }
 
 // windowPlot draws the congestion window and the slow-start threshold of each sender.
@@ -109,7 +112,8 @@ function windowPlot(nodes) {
 function makePlots() {
   const having = test => events.at(-1)?.time > 0 ? header.nodes.filter(node => states.get(node)?.events.some(e => test(e.state))) : [];
   const senders = having(state => Number.isFinite(state?.cwnd));
-  plots = [...having(state => Array.isArray(state?.carrying)).slice(0, 1).map(utilizationPlot), ...senders.length ? [windowPlot(senders)] : []];
+  const windowGrows = having(state => state?.cwnd > 1).length > 0;
+  plots = [...having(state => Array.isArray(state?.carrying)).slice(0, 1).map(utilizationPlot), ...windowGrows ? [windowPlot(senders)] : []];
   at("plots").hidden = !plots.length;
   at("plots").replaceChildren(...plots.map(plot => plot.figure));
 }

@@ -65,7 +65,7 @@ func predict(p *tab) {
 	for i, l := range lessons[:2] {
 		p.view("picture", l.Title)
 		shown := evaluate[string](p, `document.body.innerText + document.title`)
-		for _, spoiler := range []string{strings.ReplaceAll(l.Explanation, "`", ""), "result:"} {
+		for _, spoiler := range []string{strings.ReplaceAll(l.Explanation, "`", ""), l.Command, "result:"} {
 			if strings.Contains(shown, spoiler) {
 				p.T.Errorf("%s shows %q before the prediction", l.ID, spoiler)
 			}
@@ -170,6 +170,9 @@ func hurry(p *tab) {
 
 // playScheduler misses the lost update, causes it, and causes a deadlock.
 func playScheduler(p *tab) {
+	p.Do(chromedp.Navigate(p.Origin + "?lesson=counter&view=source#4"))
+	p.view("source", "overwrites the first update")
+	p.want("#source .current", "Store")
 	p.Do(chromedp.Navigate(p.Origin + "?lesson=counter#end"))
 	p.view("picture", "Play the scheduler")
 	p.Click("#try")

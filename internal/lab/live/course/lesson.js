@@ -79,12 +79,12 @@ function showLinks() {
   }
 }
 
-// markSource highlights the lines of the step: those that it names, or else the next ones of the threads.
+// markSource highlights the lines of the step: those that it names, or else the one that a thread has just run.
 function markSource({code = [], turns = []}) {
   const named = [...at("source").querySelectorAll("[data-line]")].filter(line => code.some(part => line.textContent.includes(part)));
-  const state = played.schedules && followTurns(turns).at(-1);
-  const next = state?.threads.flatMap((_, t) => positionOf(state, t).stack?.slice(-1) ?? []).flatMap(line => linesAt(at("source"), line));
-  markLines(at("source"), code.length ? named : next ?? []);
+  const stack = turns.length ? positionOf(followTurns(turns).at(-2), turns.at(-1) - 1).stack : [];
+  const ran = stack.flatMap(call => linesAt(at("source"), call)).slice(-1);
+  markLines(at("source"), code.length ? named : ran);
 }
 
 // showStep shows the words of the current step, and then its picture in the room that they leave.
@@ -96,6 +96,7 @@ function showStep(animate) {
   if (part === "predict") showQuestion();
   if (part === "answer") showAnswer();
   at("caption").replaceChildren(...prose(played.steps[i].caption ?? ""));
+  at("command").textContent = stepNumber ? lesson.command : ""; // it can give the answer away
   at("step-count").textContent = `${stepNumber} / ${played.steps.length}`;
   showLinks();
   if (view === "scheduler") return showScheduler(false);
@@ -131,7 +132,6 @@ function openLesson(one, run) {
   at("to-trace").hidden = !lesson.scenario;
   at("to-scheduler").hidden = !played.schedules;
   at("stage").className = played.output ? "command" : "";
-  at("command").textContent = lesson.command;
   at("origin").textContent = played.recorded ? "recorded on Linux" : site.isStatic ? "recorded" : "run on this machine";
   at("figure").replaceChildren();
   at("drawing").style.fontSize = `${lesson.picture.scale ?? 1}em`;

@@ -76,9 +76,10 @@ function drawThreads(turns, few, animate) {
   const latest = threadCards.map((_, t) => turns.slice(0, path.length - 1).lastIndexOf(t + 1)); // index of each thread's last turn
 
   threadCards.forEach((card, t) => {
-    const {stack = [], blocked, stopped} = positionOf(state, t), code = card.lastChild;
+    const {stack = [], kind, blocked, stopped} = positionOf(state, t), code = card.lastChild;
+    const waiting = kind === "SPIN" ? "spinning" : "blocked";
     card.classList.toggle("stuck", !!blocked);
-    card.querySelector("small").textContent = blocked ? "blocked" : stack.length ? lastRead(path, turns, t) : stopped ? "stopped" : "finished";
+    card.querySelector("small").textContent = blocked ? waiting : stack.length ? lastRead(path, turns, t) : stopped ? "stopped" : "finished";
     card.querySelector("button").disabled = !state.next[t];
     for (const line of code.querySelectorAll(".calling")) line.classList.remove("calling");
     for (const line of stack.slice(0, -1).flatMap(call => linesAt(code, call))) line.classList.add("calling");

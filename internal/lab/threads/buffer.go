@@ -18,11 +18,12 @@ type buffer struct {
 // produce waits for a free slot, and
 // fills it.
 func produce(t *Thread, b *buffer) {
+	item := t.Iteration + 1
 	t.Lock(b.mutex)
 	for t.Load(b.count) == b.size {
 		t.Wait(b.notFull)
 	}
-	b.put(t, t.Iteration+1)
+	b.put(t, item)
 	t.Signal(b.notEmpty)
 	t.Unlock(b.mutex)
 }
@@ -42,13 +43,14 @@ func consume(t *Thread, b *buffer) {
 
 // produceWithSleep unlocks and sleeps in two steps.
 func produceWithSleep(t *Thread, b *buffer) {
+	item := t.Iteration + 1
 	t.Lock(b.mutex)
 	for t.Load(b.count) == b.size {
 		t.Unlock(b.mutex)
 		t.Sleep(b.notFull)
 		t.Lock(b.mutex)
 	}
-	b.put(t, t.Iteration+1)
+	b.put(t, item)
 	t.Signal(b.notEmpty)
 	t.Unlock(b.mutex)
 }

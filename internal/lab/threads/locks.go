@@ -8,12 +8,11 @@ const (
 	boundedWaiting  = "bounded waiting"
 )
 
-// A spinLock is acquired in two parts. In the doorway, which never blocks, a thread announces
-// itself and gets a ticket. Then it waits. A fair lock admits threads in doorway order.
+// A spinLock guards a section. Its method use acquires the lock, runs the critical section, and
+// releases the lock. It calls arrive after the doorway: the first part of acquiring, which never
+// blocks. A fair lock admits threads in doorway order.
 type spinLock interface {
-	doorway(t *Thread) (ticket int)
-	wait(t *Thread, ticket int)
-	release(t *Thread)
+	use(t *Thread, s section)
 }
 
 func isZero(n int) bool { return n == 0 }
@@ -25,23 +24,16 @@ type testAndSet struct{ locked Var }
 
 func newTestAndSet(p *Program, _ int) spinLock { return testAndSet{p.newVar("locked", 0)} }
 
-// doorway tests and sets once, and returns 1 if it has the lock.
-func (l testAndSet) doorway(t *Thread) int {
+// use spins until it changes locked from 0 to 1.
+func (l testAndSet) use(t *Thread, s section) {
 	acquired := t.CAS(l.locked, 0, 1)
-	return bit(acquired)
-}
-
-// wait spins until the lock is free, and tries again.
-func (l testAndSet) wait(t *Thread, ticket int) {
-	acquired := ticket == 1
+	s.arrive(t)
 	for !acquired {
 		t.Await(l.locked, isZero) // spin
 		acquired = t.CAS(l.locked, 0, 1)
 	}
-}
-
-func (l testAndSet) release(t *Thread) {
-	t.Store(l.locked, 0)
+	s.criticalSection(t)
+	t.Store(l.locked, 0) // release
 }
 
 // ticketLock serves threads in the order of their tickets.
@@ -51,19 +43,13 @@ func newTicketLock(p *Program, _ int) spinLock {
 	return ticketLock{p.newVar("next ticket", 0), p.newVar("serving", 0)}
 }
 
-// doorway draws the next ticket.
-func (l ticketLock) doorway(t *Thread) int {
-	next := t.Add(l.next, 1)
-	return next - 1
-}
-
-// wait spins until the ticket is served.
-func (l ticketLock) wait(t *Thread, ticket int) {
-	t.Await(l.serving, equals(ticket))
-}
-
-func (l ticketLock) release(t *Thread) {
-	t.Add(l.serving, 1)
+// use draws the next ticket, and spins until it is served.
+func (l ticketLock) use(t *Thread, s section) {
+	ticket := t.Add(l.next, 1) - 1
+	s.arrive(t)
+	t.Await(l.serving, equals(ticket)) // spin
+	s.criticalSection(t)
+	t.Add(l.serving, 1) // release
 }
 
 // bakery is Lamport's ticket lock, which needs only loads and stores. Thread i writes only
@@ -77,6 +63,14 @@ func newBakery(p *Program, threads int) spinLock {
 		l.number = append(l.number, p.newVar(fmt.Sprint("number ", id), 0))
 	}
 	return l
+}
+
+func (l bakery) use(t *Thread, s section) {
+	ticket := l.doorway(t)
+	s.arrive(t)
+	l.wait(t, ticket)
+	s.criticalSection(t)
+	t.Store(l.number[t.ID-1], 0) // release
 }
 
 // doorway chooses a number above all that it sees.
@@ -110,39 +104,37 @@ func behind(ticket, me, other int) func(int) bool {
 	return func(n int) bool { return n == 0 || n > ticket || n == ticket && other > me }
 }
 
-func (l bakery) release(t *Thread) {
-	t.Store(l.number[t.ID-1], 0)
-}
-
 // A section is a critical section. A bypass is an entry by another thread between a thread's
 // doorway and its own entry; a fair lock allows one for each other thread.
 type section struct {
-	lock              spinLock
 	inside, entries   Var
 	holders, bypasses Limit
+	before            int // entries when the thread arrived; each thread has its own copy
 }
 
-// enter counts the threads that overtake it while it waits.
-func enter(t *Thread, s section) {
-	ticket := s.lock.doorway(t)
-	before := t.Load(s.entries)
-	s.lock.wait(t, ticket)
+// arrive starts to count the threads that overtake this one.
+func (s *section) arrive(t *Thread) {
+	s.before = t.Load(s.entries)
+}
+
+// criticalSection checks that the thread is alone, and that few have overtaken it.
+func (s *section) criticalSection(t *Thread) {
 	inside := t.Add(s.inside, 1) // enters
 	t.Observe(s.holders, inside)
 	entries := t.Add(s.entries, 1)
-	t.Observe(s.bypasses, entries-1-before)
+	t.Observe(s.bypasses, entries-1-s.before)
 	t.Add(s.inside, -1) // leaves
-	s.lock.release(t)
 }
 
 // contend has the threads enter a critical section.
 func contend(newLock func(p *Program, threads int) spinLock) func(Size) *Program {
 	return func(size Size) *Program {
 		p := new(Program)
-		s := section{lock: newLock(p, size.Threads), inside: p.newVar("inside", 0), entries: p.newVar("entries", 0)}
+		lock := newLock(p, size.Threads)
+		s := section{inside: p.newVar("inside", 0), entries: p.newVar("entries", 0)}
 		s.holders = p.newLimit(mutualExclusion, "threads in the critical section", 1)
 		s.bypasses = p.newLimit(boundedWaiting, "bypasses of a waiting thread", size.Threads-1)
-		p.spawn(size.Threads, size.Times, func(t *Thread) { enter(t, s) })
+		p.spawn(size.Threads, size.Times, func(t *Thread) { lock.use(t, s) })
 		p.expect("every entry is counted", "entries", size.Threads*size.Times, s.entries)
 		return p
 	}

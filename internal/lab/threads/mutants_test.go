@@ -5,27 +5,36 @@ import "testing"
 // bakeryWithoutChoosing does not wait for a thread that is still choosing its number.
 type bakeryWithoutChoosing struct{ bakery }
 
-func (l bakeryWithoutChoosing) wait(t *Thread, ticket int) {
-	other := 2 - t.ID
+func (l bakeryWithoutChoosing) use(t *Thread, s section) {
+	ticket, other := l.doorway(t), 2-t.ID
+	s.arrive(t)
 	t.Await(l.number[other], func(n int) bool { return n == 0 || n > ticket || n == ticket && t.ID == 1 })
+	s.criticalSection(t)
+	t.Store(l.number[t.ID-1], 0)
 }
 
 // bakeryWithoutTieBreak lets two threads with the same number wait for each other.
 type bakeryWithoutTieBreak struct{ bakery }
 
-func (l bakeryWithoutTieBreak) wait(t *Thread, ticket int) {
-	other := 2 - t.ID
+func (l bakeryWithoutTieBreak) use(t *Thread, s section) {
+	ticket, other := l.doorway(t), 2-t.ID
+	s.arrive(t)
 	t.Await(l.choosing[other], isZero)
 	t.Await(l.number[other], func(n int) bool { return n == 0 || n > ticket })
+	s.criticalSection(t)
+	t.Store(l.number[t.ID-1], 0)
 }
 
 // sharedTickets draws a ticket in two steps.
 type sharedTickets struct{ ticketLock }
 
-func (l sharedTickets) doorway(t *Thread) int {
+func (l sharedTickets) use(t *Thread, s section) {
 	ticket := t.Load(l.next)
 	t.Store(l.next, ticket+1)
-	return ticket
+	s.arrive(t)
+	t.Await(l.serving, equals(ticket))
+	s.criticalSection(t)
+	t.Add(l.serving, 1)
 }
 
 // A waitFunc is called with the mutex of c held. It should return with it held and ready true.

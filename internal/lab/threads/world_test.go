@@ -78,12 +78,11 @@ func TestExploreLarger(t *testing.T) {
 func TestLockCosts(t *testing.T) {
 	for n := 1; n <= 5; n++ {
 		for want, newLock := range map[int]func(*Program, int) spinLock{2: newTestAndSet, 3: newTicketLock, 3*n + 1: newBakery} {
-			p := new(Program)
-			lock := newLock(p, n)
-			p.spawn(1, 1, func(t *Thread) { lock.wait(t, lock.doorway(t)); lock.release(t) })
+			p := contend(func(p *Program, _ int) spinLock { return newLock(p, n) })(Size{1, 1})
+			want += 4 // the operations of the section
 			w := sim.NewWorld(p.World())
 			if f := w.Replay(1, nil, nil); f != nil || w.Tally().Messages != 2*want {
-				t.Errorf("%T for %d threads: %d messages, want %d requests and their replies: %v", lock, n, w.Tally().Messages, want, f)
+				t.Errorf("%T for %d threads: %d messages, want %d requests and their replies: %v", newLock(new(Program), n), n, w.Tally().Messages, want, f)
 			}
 		}
 	}

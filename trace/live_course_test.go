@@ -19,7 +19,7 @@ import (
 
 func testCourse(t *testing.T, b browser) {
 	p := b.visitLab(t, "")
-	for _, step := range []func(*tab){predict, searchGlossary, followAddress, hurry, playScheduler, courseOnPhone, leaveCourse} {
+	for _, step := range []func(*tab){predict, searchGlossary, readVerdicts, followAddress, hurry, playScheduler, courseOnPhone, leaveCourse} {
 		step(p)
 	}
 	if complaints := p.Complaints(); len(complaints) > 0 {
@@ -103,6 +103,17 @@ func searchGlossary(p *tab) {
 	p.want("#terms dt", "two-phase commit", "#terms code", "weensydb lab run two-phase-commit/")
 	p.Click("#terms a")
 	p.view("picture", course.FindLesson(course.Lookup("2pc").Lesson).Title)
+}
+
+// readVerdicts checks that the answers word each kind of violation as a sentence.
+func readVerdicts(p *tab) {
+	for _, c := range [][2]string{
+		{"counter", "counter = 1 instead of 2."}, {"spin-lock", "= 2, but the limit is 1."}, {"circuits", "12 of 36 datagrams never arrive."},
+		{"missing-decision", "holds the lock on account 1."}, {"bully", "2 and node 3 act as the leader."},
+	} {
+		evaluate[bool](p, fmt.Sprintf(`visit("?lesson=%s#end"), true`, c[0]))
+		p.view("picture", c[1])
+	}
 }
 
 // followAddress opens two-phase commit at a step, and checks that the picture, the source and the trace agree.

@@ -7,7 +7,10 @@ import (
 	"strings"
 )
 
-// A Picture says how to draw the nodes of a lesson's run. Threads need none.
+// A Picture says how to draw the nodes of a lesson's run.
+//
+// Threads need none. For them, Fields names the variables and locks to show, and Hide has parts of the
+// source lines to leave out; a function's first line stands for all of it. The scheduler shows everything.
 type Picture struct {
 	// Layout has a string for each row, with the IDs of nodes separated by spaces. A dot is an empty
 	// cell, and a repeated ID spans cells. Other nodes, and their messages, are not drawn.
@@ -17,6 +20,7 @@ type Picture struct {
 	Fields []string          `json:"fields,omitempty"` // of the states: "name" or "ID.name", then optionally "=label"
 	Hide   []string          `json:"hide,omitempty"`   // kinds of messages
 	Keep   bool              `json:"keep,omitempty"`   // draw the messages of earlier steps too
+	Fresh  bool              `json:"fresh,omitempty"`  // show a notice only in its own step
 	Wires  [][2]string       `json:"wires,omitempty"`  // pairs of IDs; default: the links of the scenario
 
 	// These are regular expressions of JavaScript. If one has groups, only they are shown.

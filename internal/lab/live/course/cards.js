@@ -54,7 +54,7 @@ function fieldsOf(picture, node, n) {
 function noteOf(picture, node, from, n) {
   for (let e, i = n; picture.note && (e = events[--i]);) {
     if (e.node !== node) continue;
-    if (e.kind === "crash") break;
+    if (e.kind === "crash" || picture.fresh && e.seq <= from) break;
     const counts = e.kind === "notify" || e.seq > from && (e.kind === "timer" || e.kind === "command");
     const text = counts && extract(picture.note, words(e).join(""));
     if (text) return [e, text];

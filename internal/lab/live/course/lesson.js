@@ -43,11 +43,21 @@ function showQuestion() {
   }));
 }
 
-// verdictText words a violation, whose text is "invariant: reason", with the picture's names for the nodes.
+// verdictText words a violation, whose text is "invariant: reason", as a sentence with the picture's names for the nodes.
 function verdictText({kind, text}) {
   const [invariant, ...rest] = text.split(": ");
-  const reason = rest.join(": ").replace(/\bnode (\w+)/g, (phrase, node) => lesson.picture.names?.[node] ?? phrase);
-  return kind === "blocked" ? `The run ends blocked: ${reason}` : `The run violates “${invariant}”: ${reason}`;
+  const nameOf = node => lesson.picture.names?.[node] ?? `node ${node}`;
+  const subject = /^every (\w+)/.exec(invariant)?.[1];
+  const reason = rest.join(": ")
+    .replace(/\bnode (\w+)/g, (_, node) => nameOf(node))
+    .replace(/\bnodes \[(.*?)\]/g, (_, nodes) => new Intl.ListFormat("en").format(nodes.split(" ").map(nameOf)))
+    .replace(/holds \[(.*?)\]/, "holds the lock on $1")
+    .replace(/ are missing, such as .*/, subject ? ` ${subject}s never arrive` : " never arrive")
+    .replace(/: (\d+), expected (\d+).*/, " = $1 instead of $2")
+    .replace(/: (\d+), allowed 0 to (\d+)/, " = $1, but the limit is $2")
+    .replace(/" at (\S+)/g, '" (stamped $1)')
+    .replaceAll(" -> ", " → ");
+  return kind === "blocked" ? `The run ends blocked: ${reason}.` : `The run violates “${invariant}”: ${reason}.`;
 }
 
 function showAnswer() {
@@ -135,8 +145,7 @@ function openLesson(one, run) {
   at("origin").textContent = played.recorded ? "recorded on Linux" : site.isStatic ? "recorded" : "run on this machine";
   at("figure").replaceChildren();
   at("drawing").style.fontSize = `${lesson.picture.scale ?? 1}em`;
-  if (played.schedules) arrangeThreads();
-  else arrange();
+  if (!played.schedules) arrange();
 }
 
 // showPlace shows the view and the place that the address names.
@@ -151,6 +160,7 @@ function showPlace() {
     fit(true);
     return at("diagram").focus({preventScroll: true});
   }
+  if (played.schedules) arrangeThreads(view === "scheduler" ? {} : lesson.picture);
   if (view === "scheduler") schedule = [...place].map(Number);
   else stepNumber = Math.min(number, played.steps.length);
   showStep(false);

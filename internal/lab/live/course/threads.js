@@ -22,21 +22,50 @@ function canFail(state) {
 }
 
 // withoutParameters keeps the first line of a function from wrapping.
-const withoutParameters = excerpt => ({...excerpt, text: excerpt.text.replace(/\(t \*Thread.*?\)/, "(…)")});
+const withoutParameters = excerpt => ({...excerpt, text: excerpt.text.replace(/(?:\(\w+ \*?\w+\) )?(\w+)\(t \*Thread.*?\)/, "$1(…)")});
 
-function arrangeThreads() {
+// arrangeThreads makes the cards, without the details that a picture leaves out.
+function arrangeThreads({fields, hide = []}) {
+  const isDetail = text => ["t.Observe(", ...hide].some(part => text.includes(part)); // Observe checks an invariant
   const threads = played.listings.map((listing, t) => {
     const button = make("button", {type: "button", "data-turn": t + 1, "aria-label": `Run the next line of thread ${t + 1}`}, "Run");
     button.onclick = () => takeTurn(t + 1);
-    return make("div", {class: "card thread"}, make("h2", {}, threadName(t), make("small"), button), make("div", {}, ...listing.map(withoutParameters).map(excerptBlock)));
+    const functions = listing.filter(excerpt => !isDetail(excerpt.text.split("\n")[0])).map(withoutParameters);
+    return make("div", {class: "card thread"}, make("h2", {}, threadName(t), make("small"), button), make("div", {}, ...functions.map(excerptBlock)));
   });
-  for (const line of threads.flatMap(card => [...card.querySelectorAll("[data-line]")])) {
-    line.hidden = line.textContent.startsWith("t.Observe("); // it checks an invariant, and is no part of the algorithm
-  }
-  const cells = played.schedules.cells.map(cell => make("div", {class: `card cell ${cell.class}`}, make("span", {}, cell.name), make("b")));
+  for (const line of threads.flatMap(card => [...card.querySelectorAll("[data-line]")])) line.hidden = isDetail(line.textContent);
+  const cells = played.schedules.cells.map(cell => {
+    const card = make("div", {class: `card cell ${cell.class}`}, make("span", {}, cell.name), make("b"));
+    card.hidden = !!fields && !fields.includes(cell.name);
+    return card;
+  });
   at("cards").className = "threads";
   at("cards").style.cssText = "";
   at("cards").replaceChildren(make("div", {}, ...threads), make("div", {}, ...cells));
+}
+
+const isCellShown = cell => at("cards").lastChild.children[cell]?.hidden === false;
+
+// markStack marks the innermost line of a stack that a card lists, and its callers. A hidden line stands for the next one.
+function markStack(code, stack) {
+  const lines = stack.flatMap(call => linesAt(code, call)).map(line => line.hidden ? line.nextSibling : line);
+  for (const line of code.querySelectorAll("[data-line]")) {
+    line.classList.toggle("current", line === lines.at(-1));
+    line.classList.toggle("calling", lines.slice(0, -1).includes(line));
+  }
+}
+
+// fitLines makes a card show whole lines: from the start of the marked line's function, or else around that line.
+function fitLines(code) {
+  const height = code.lastChild.lastChild.getBoundingClientRect().height; // of a closing brace, which never wraps
+  const room = Math.floor((code.clientHeight + 1) / height), marked = code.querySelector(".current");
+  code.style.maxHeight = `${room * height}px`;
+  if (!marked) return code.scrollTo(0, 0);
+  const rowOf = element => Math.round(element.offsetTop / height);
+  const start = rowOf(marked.parentNode), end = rowOf(marked.parentNode.lastChild) + 1;
+  const isNearStart = rowOf(marked) < start + room - 1;
+  const top = isNearStart ? start : Math.min(rowOf(marked) - Math.floor(room / 2), end - room);
+  code.scrollTo(0, Math.max(start, top) * height);
 }
 
 const threadName = t => lesson.picture.names?.[t + 1] ?? `thread ${t + 1}`;
@@ -64,7 +93,7 @@ function cellText(state, i) {
 
 // lastRead describes the value that thread t has loaded last, unless it has spun since.
 function lastRead(path, turns, t) {
-  const reads = (state, i) => turns[i] === t + 1 && ["LOAD", "SPIN"].includes(positionOf(state, t).kind);
+  const reads = (state, i) => turns[i] === t + 1 && ["LOAD", "SPIN"].includes(positionOf(state, t).kind) && isCellShown(positionOf(state, t).cell);
   const state = path.slice(0, -1).findLast(reads), read = state && positionOf(state, t);
   return read?.kind === "LOAD" ? `read ${state.cells[read.cell]}` : "";
 }
@@ -73,24 +102,24 @@ function lastRead(path, turns, t) {
 function drawThreads(turns, few, animate) {
   const path = followTurns(turns), state = path.at(-1), before = path[Math.min(few, path.length - 1)];
   const [threadCards, cellCards] = [...at("cards").children].map(line => [...line.children]);
-  const latest = threadCards.map((_, t) => turns.slice(0, path.length - 1).lastIndexOf(t + 1)); // index of each thread's last turn
+  const latest = threadCards.map((_, t) => // the index of each thread's last turn that has a visible effect
+    path.slice(0, -1).findLastIndex((earlier, i) => turns[i] === t + 1 && isCellShown(positionOf(earlier, t).cell)));
 
   threadCards.forEach((card, t) => {
     const {stack = [], kind, blocked, stopped} = positionOf(state, t), code = card.lastChild;
     const waiting = kind === "SPIN" ? "spinning" : "blocked";
     card.classList.toggle("stuck", !!blocked);
-    card.querySelector("small").textContent = blocked ? waiting : stack.length ? lastRead(path, turns, t) : stopped ? "stopped" : "finished";
+    card.querySelector("small").textContent = blocked ? waiting : stack.length ? lastRead(path, turns, t) : stopped ? "violation" : "finished";
     card.querySelector("button").disabled = !state.next[t];
-    for (const line of code.querySelectorAll(".calling")) line.classList.remove("calling");
-    for (const line of stack.slice(0, -1).flatMap(call => linesAt(code, call))) line.classList.add("calling");
-    const next = stack.slice(-1).flatMap(call => linesAt(code, call));
-    code.scrollTop = next[0]?.parentNode.offsetTop ?? 0; // the start of its function
-    markLines(code, next);
+    markStack(code, stack);
+    code.style.maxHeight = "";
   });
   cellCards.forEach((card, i) => {
     const text = cellText(state, i);
     card.lastChild.replaceChildren(text === cellText(before, i) ? text : make("mark", {}, text));
   });
+
+  for (const card of threadCards) fitLines(card.lastChild);
 
   const edge = (card, side) => { // the middle of a card's top or bottom
     const box = boxOf(card), middle = (box.left + box.right) / 2, half = Math.min(box.right - middle, innerWidth / 20);

@@ -60,6 +60,7 @@ func (p *tab) wantAddress(want string) {
 func predict(p *tab) {
 	p.view("contents", "Start the course")
 	p.Screenshot("course-contents")
+	evaluate[bool](p, `["beforeprint", "afterprint"].every(name => dispatchEvent(new Event(name)))`) // no run is loaded yet
 	lessons := course.Chapters()[1].Lessons
 	p.Click("#chapters section:nth-child(2) a")
 	for i, l := range lessons[:2] {

@@ -164,6 +164,7 @@ new ResizeObserver(() => {
 // one is on every page; a row of it is some events that stay together.
 let onScreen;
 addEventListener("beforeprint", () => {
+  if (!events) return;
   const width = 760, together = 4, parts = [];
   onScreen = cursor;
   move(events.length);
@@ -174,6 +175,7 @@ addEventListener("beforeprint", () => {
   at("window").replaceChildren(make("table", {}, make("thead", {}, make("tr", {}, make("th", {}, diagram.names()))), make("tbody", {}, ...parts)));
 });
 addEventListener("afterprint", () => {
+  if (!events) return;
   fit();
   move(onScreen);
 });

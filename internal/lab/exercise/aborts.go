@@ -2,6 +2,7 @@ package exercise
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"weensydb/machine"
@@ -19,13 +20,53 @@ func commitUnseenAbort(r *run, random *rand.Rand) {
 	d := newDirector(r)
 	workers := random.Perm(2)
 	aborter, voter := r.Nodes[1+workers[0]], r.Nodes[1+workers[1]]
+	if random.IntN(3) == 0 {
+		d.abortOnQuestion(aborter, voter, random)
+	} else {
+		d.abortInIsolation(aborter, voter, random)
+	}
+}
+
+// abortOnQuestion lets the voter ask for the decision before the aborter has a request to vote. An
+// aborter that answers with abort is bound by that answer.
+func (d *director) abortOnQuestion(aborter, voter machine.NodeID, random *rand.Rand) {
+	toAborter := func(r route) bool { return r.to == aborter }
+	toCoordinator := func(r route) bool { return r.to == coordinator }
+	toEither := func(r route) bool { return toAborter(r) || toCoordinator(r) }
 
 	var begin time.Duration
-	switch random.IntN(3) {
-	case 0:
+	if random.IntN(3) == 0 {
+		begin = d.beginBeforeTimeout(voter, aborter)
+	}
+	isDown := begin == 0 && random.IntN(2) == 0 // until the question, so that it does not time out
+	if isDown {
+		d.crash(aborter, d.run.End)
+	}
+	d.advance(begin+timeToVote-ms, toAborter)
+	if random.IntN(2) == 0 { // it may ask at once after a restart
+		d.crash(voter, instant)
+	}
+
+	before := len(d.sent)
+	d.advanceUntil(d.now+longestTimeout, toEither, func() bool {
+		return slices.ContainsFunc(d.sent[before:], func(m sending) bool { return m.from == voter && m.to == aborter })
+	})
+	if isDown {
+		d.run.script[0].For = d.now + instant
+	}
+	d.deliverAll(voter, aborter)
+	d.advance(d.now+latency, toCoordinator)
+	if random.IntN(2) == 0 {
+		d.advance(d.crash(aborter, instant), toCoordinator)
+	}
+	d.deliverAll(coordinator, aborter)
+}
+
+// abortInIsolation loses the aborter's messages until it has aborted.
+func (d *director) abortInIsolation(aborter, voter machine.NodeID, random *rand.Rand) {
+	var begin time.Duration
+	if random.IntN(2) == 0 {
 		begin = d.beginBeforeTimeout(aborter, voter)
-	case 1:
-		begin = d.beginBeforeTimeout(voter, aborter) // which may then ask the aborter for the decision
 	}
 
 	asked := random.IntN(3) == 0 // so that its program can say no
@@ -36,19 +77,12 @@ func commitUnseenAbort(r *run, random *rand.Rand) {
 		return r.from == aborter || r.to == coordinator || r.from == coordinator && r.to == aborter
 	}
 	awaitAbort := func() {
-		d.advanceUntil(r.Calm-ms, unseen, func() bool { return d.hasNotified(aborter, "abort") })
-	}
-	askAgain := func() {
-		for i := range d.sent {
-			if m := &d.sent[i]; m.from == coordinator && m.to == aborter {
-				d.deliver(m)
-			}
-		}
+		d.advanceUntil(d.run.Calm-ms, unseen, func() bool { return d.hasNotified(aborter, "abort") })
 	}
 
 	if random.IntN(3) == 0 { // it aborts while its program prepares
 		d.advance(d.timeAfter(awaitAbort)-ms/2, unseen)
-		askAgain()
+		d.deliverAll(coordinator, aborter)
 		awaitAbort()
 		return
 	}
@@ -56,7 +90,7 @@ func commitUnseenAbort(r *run, random *rand.Rand) {
 	if random.IntN(4) > 0 {
 		d.advance(d.crash(aborter, instant), unseen)
 	}
-	askAgain()
+	d.deliverAll(coordinator, aborter)
 }
 
 // beginBeforeTimeout keeps the coordinator and one worker down until the other worker is about to

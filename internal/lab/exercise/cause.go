@@ -56,14 +56,30 @@ func (e evidence) has(verb sim.Verb) bool {
 	return slices.ContainsFunc(e.script, func(f sim.Fault) bool { return f.Do == verb })
 }
 
+func hasNoFault(e evidence) bool   { return len(e.script) == 0 }
 func hasCrash(e evidence) bool     { return e.has(sim.Crash) }
 func hasDuplicate(e evidence) bool { return e.has(sim.Repeat) }
 func hasLoss(e evidence) bool      { return e.has(sim.Lose) || e.has(sim.Cut) }
 
 // crashedAfter reports whether a node has crashed after an event of this kind and text.
 func (e evidence) crashedAfter(id machine.NodeID, kind trace.Kind, text string) bool {
-	i := e.index(id, kind, text)
+	return e.crashedFrom(id, e.index(id, kind, text))
+}
+
+// crashedAfterSending reports whether the sender of a message has crashed since.
+func (e evidence) crashedAfterSending(m *trace.Message) bool {
+	send := slices.IndexFunc(e.events, func(event trace.Event) bool { return event.Kind == trace.Send && event.Message.ID == m.ID })
+	return e.crashedFrom(m.From, send)
+}
+
+// crashedFrom reports whether a node has crashed from the event with index i on, if there is one.
+func (e evidence) crashedFrom(id machine.NodeID, i int) bool {
 	return i >= 0 && slices.ContainsFunc(e.events[i:], func(later trace.Event) bool { return later.Node == id && later.Kind == trace.Crash })
+}
+
+// reports returns whether a node gives a notice.
+func (e evidence) reports(id machine.NodeID, notice string) bool {
+	return e.index(id, trace.Notify, notice) >= 0
 }
 
 // index returns that of a node's first event of this kind and text, or -1.

@@ -144,6 +144,15 @@ func (d *director) deliver(m *sending) (arrival time.Duration, ok bool) {
 	return arrival, true
 }
 
+// deliverAll delivers every message that has been sent on a link.
+func (d *director) deliverAll(from, to machine.NodeID) {
+	for i := range d.sent {
+		if m := &d.sent[i]; m.from == from && m.to == to {
+			d.deliver(m)
+		}
+	}
+}
+
 func (m *sending) fault(do sim.Verb, by time.Duration) sim.Fault {
 	return sim.Fault{Do: do, From: string(m.from), To: string(m.to), What: m.name, Count: m.count, For: by}
 }

@@ -62,6 +62,8 @@ var goVariants = []variant{
 	{"two-phase-commit.second", "old messages: decision not logged", "n.Persist(Record(outcome))",
 		"if n.ID != 1 { n.Persist(Record(outcome)) }", "red: all decide the same ~ log its decision"},
 	{"two-phase-commit.second", reference, "", "", ""},
+	{"two-phase-commit.third", "misses: answers abort without aborting", `n.decide("ABORT") // which binds it`,
+		`n.Send(from, "GLOBAL-ABORT", Body{})`, "red: all decide the same ~ must itself abort"},
 
 	{"rpc", reference, "", "", ""},
 	{"rpc", skeleton, "", "", "blocked: every call ends"},

@@ -86,16 +86,17 @@ func commitCauses() []cause {
 	})
 	forgotVote := anyWorker(func(e evidence, id machine.NodeID) bool { return e.crashedAfter(id, trace.Command, "yes") })
 	coordinatorCrashed := func(e evidence) bool { return e.crashedAfter(coordinator, trace.Command, "begin") }
-	coordinatorDecidedTwice := func(e evidence) bool {
-		return coordinatorCrashed(e) && e.index(coordinator, trace.Notify, "commit") >= 0 && e.index(coordinator, trace.Notify, "abort") >= 0
-	}
+	coordinatorDecidedTwice := func(e evidence) bool { return e.reports(coordinator, "commit") && e.reports(coordinator, "abort") }
+	coordinatorForgot := func(e evidence) bool { return coordinatorCrashed(e) && coordinatorDecidedTwice(e) }
 	const unloggedDecision = "The coordinator does not log its decision before announcing it, so after a restart it decides differently."
 	return []cause{
 		{"commit only if all vote yes", hasDuplicate, "The coordinator counts messages instead of workers, so a duplicate counts as the other vote."},
 		{"commit only if all vote yes", nil, "A node commits without every vote, or a worker votes before its program has said yes."},
 		{"all decide the same", forgotAbort, "A worker does not log its abort, so after a restart it votes to commit."},
 		{"all decide the same", votedAfterAbort, "A worker votes to commit although it has already aborted."},
-		{"all decide the same", coordinatorDecidedTwice, unloggedDecision},
+		{"all decide the same", coordinatorForgot, unloggedDecision},
+		{"all decide the same", coordinatorDecidedTwice, "The coordinator decides a second time, at a late vote or a timeout."},
+		{"all decide the same", followsUndecidedNode, "A worker takes the decision from a node that has not made it. A node that answers with abort must itself abort."},
 		{"all decide the same", forgotVote, "A worker does not log its vote before sending it, or aborts after a restart although it has voted to commit."},
 		{"all decide the same", coordinatorCrashed, unloggedDecision},
 		{"all decide the same", nil, "A worker that has voted to commit decides on its own, or a late message changes a decision."},
@@ -104,4 +105,26 @@ func commitCauses() []cause {
 		{"every worker decides", hasLoss, "Nothing makes up for a lost message: a worker needs a timeout before its vote, and must keep asking after it."},
 		{"every worker decides", nil, "The decision does not reach a worker, or the worker does not report it."},
 	}
+}
+
+// followsUndecidedNode reports whether a message has made a worker report a decision that its sender
+// never reports. A crash after the send explains that, and so does a coordinator that reports nothing.
+func followsUndecidedNode(e evidence) bool {
+	var received *trace.Message // by the current step
+	for _, event := range e.events {
+		switch event.Kind {
+		case trace.Start, trace.Command, trace.Timer, trace.Receive:
+			received = event.Message
+		case trace.Notify:
+			if received == nil || event.Node == coordinator || event.Text == "prepare" {
+				continue
+			}
+			sender := received.From
+			isSilent := sender == coordinator && !e.reports(sender, "commit") && !e.reports(sender, "abort")
+			if !e.reports(sender, event.Text) && !isSilent && !e.crashedAfterSending(received) {
+				return true
+			}
+		}
+	}
+	return false
 }

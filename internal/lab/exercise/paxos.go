@@ -88,7 +88,8 @@ func paxosCauses() []cause {
 		{"one value is decided", usesOldReply, "A proposer counts a reply to an earlier ballot for its current one."},
 		{"one value is decided", countsDuplicate, "A proposer counts messages instead of acceptors, so a duplicate completes its majority."},
 		{"one value is decided", hasCrash, "A node forgets a promise, an accepted value or its own last ballot in a crash; each must be logged before it is sent."},
-		{"one value is decided", nil, "A proposer keeps votes from an earlier ballot or does not send the value of the highest accepted one, or an acceptor breaks a promise."},
+		{"one value is decided", hasNoFault, "Two proposers use the same ballot, a proposer keeps its own value although another was accepted, or an acceptor breaks a promise."},
+		{"one value is decided", nil, "A proposer keeps votes from an earlier ballot, ignores the value of the highest accepted one or sends two values in one, or an acceptor breaks a promise."},
 		{"every proposer learns the decision", hasCrash, "A proposer waits for all acceptors instead of a majority, or does not retry with a higher ballot."},
 		{"every proposer learns the decision", nil, "A proposer never completes both phases: it does not retry with a higher ballot, or rivals retry without a random wait."},
 	}
@@ -98,7 +99,8 @@ func paxosCauses() []cause {
 // before its latest ballot began.
 func usesOldReply(e evidence) bool {
 	var step trace.Event                 // that has caused the following sends
-	var prepare string                   // the name of the first message after a command
+	var hasProposed bool                 // some node has got a command
+	var prepare string                   // the name of the first message since then that is no reply
 	began := map[machine.NodeID]uint64{} // the row of each node's latest PREPARE step
 	sentAt := map[uint64]uint64{}        // rows, by message
 	requestAt := map[uint64]uint64{}     // the rows of requests, by reply
@@ -106,6 +108,7 @@ func usesOldReply(e evidence) bool {
 		switch m := event.Message; event.Kind {
 		case trace.Start, trace.Command, trace.Timer:
 			step = event
+			hasProposed = hasProposed || event.Kind == trace.Command
 		case trace.Receive:
 			step = event
 			if request, isReply := requestAt[m.ID]; isReply && request < began[event.Node] && event.State != nil {
@@ -113,7 +116,7 @@ func usesOldReply(e evidence) bool {
 			}
 		case trace.Send:
 			sentAt[m.ID] = event.Seq
-			if prepare == "" && step.Kind == trace.Command {
+			if prepare == "" && hasProposed && step.Kind != trace.Receive {
 				prepare = m.Kind
 			}
 			if m.Kind == prepare {

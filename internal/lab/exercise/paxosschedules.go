@@ -31,7 +31,8 @@ func oldPromise(b *ballots, x, y, z machine.NodeID) {
 	b.write(x, x, z)
 }
 
-// Z's acceptance of the first ballot of X must not count for a later one.
+// Z's acceptance of the first ballot of X must not count for a later one. Nor do two promises with
+// the same value from different ballots decide it.
 func oldAcceptance(b *ballots, x, y, z machine.NodeID) {
 	overtake(b, x, y, z)
 	b.write(y, y)
@@ -40,6 +41,7 @@ func oldAcceptance(b *ballots, x, y, z machine.NodeID) {
 	b.lead(x, x, z)
 	b.write(x, x)
 	b.passOldest(accepted, z, x)
+	b.maybe(func() { b.lead(x, x, z) })
 	b.decide(z, y)
 }
 

@@ -78,7 +78,7 @@ func rpcCauses() []cause {
 		{"a call executes at most once", hasCrash, "The server does not log a call when it starts to execute it, or does not recover those records."},
 		{"a call executes at most once", nil, "The server takes a repeated request for a new one, while the call executes or after a later call."},
 		{"a call that returns is done", hasCrash, "After a restart, the server reports success for a call that the crash may have interrupted."},
-		{"a call that returns is done", nil, "The server replies before the command done, perhaps to a repeated request."},
+		{"a call that returns is done", nil, "The server replies before the command done, or a client takes the reply to an earlier call for that of its current one."},
 		{"unknown only after a crash of the server", nil, "A client gives up instead of retrying, or the server takes a call in progress for an interrupted one."},
 		{"every call ends", hasCrash, "After a restart, the server never answers a call that the crash has interrupted."},
 		{"every call ends", hasLoss, "The client does not repeat its request, or the server does not repeat its reply."},

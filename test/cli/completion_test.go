@@ -54,7 +54,7 @@ if [ ${#COMPREPLY[@]} -gt 0 ]; then printf '%s\n' "${COMPREPLY[@]}"; fi`
 		{"restore settings.toml d", []string{"data"}},
 		{"import --from-m", []string{"--from-memcached"}},
 		{"inspect --", []string{"--help", "--records"}},
-		{"lab exp", []string{"explain", "explore"}},
+		{"lab exp", []string{"explain", "explore", "export"}},
 		{"lab run ricart-agrawala/d", []string{"ricart-agrawala/dead-peer"}},
 		{"lab run x --fa", []string{"--fault"}},
 		{"mem", []string{"memcached"}},

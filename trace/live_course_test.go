@@ -125,8 +125,9 @@ func followAddress(p *tab) {
 	p.view("picture", "1 / ")
 	p.want(`[data-card=c] .now`, "WAIT", `[data-card="2"] .now`, "INIT", `[data-card="2"] .log`, "empty log", ".chip.flying", "VOTE-REQ")
 
+	evaluate[bool](p, `new MutationObserver(() => { window.hasMoved ||= document.getAnimations().length > 0; }).observe(at("overlay"), {childList: true}), true`)
 	p.Do(chromedp.KeyEvent(kb.ArrowRight))
-	p.Wait(`window.hasMoved ||= document.getAnimations().length > 0`)
+	p.Wait(`window.hasMoved`)
 	p.Wait(`!document.getAnimations().length && document.querySelector(".chip.flying")?.textContent === "VOTE-COMMIT"`)
 	p.wantAddress(lesson + "#2")
 	p.want(`[data-card="2"] .now`, "READY", `[data-card="2"] .log .new`, "READY", ".chip.arrived", "VOTE-REQ")
@@ -162,7 +163,7 @@ func hurry(p *tab) {
 		goToStep(2);
 		drawBeat = () => late++;
 		setView("trace");
-		setTimeout(() => { drawBeat = draw; done(late); }, 2 * flightTime);
+		setTimeout(() => { drawBeat = draw; done(late); }, 3 * flightTime);
 	}).then(late => window.lateBeats = [late]), true`
 	evaluate[bool](p, leaveAnimation)
 	p.Wait(`window.lateBeats?.[0] === 0`)

@@ -8,7 +8,7 @@
 //	GET /           the page for a run, if the query names one, and otherwise the course
 //	GET /chapters   the lessons, as JSON
 //	GET /lesson     the run of a lesson, with its steps and its source code, as JSON
-//	GET /source     the source code that a lesson shows, as JSON
+//	GET /source     that source code alone; the page does not use this route
 //	GET /terms      a search of the glossary, as JSON
 //	GET /scenarios  the protocols and their scenarios, as JSON
 //	GET /run        a summary on one line, then the trace as NDJSON

@@ -43,23 +43,6 @@ function showQuestion() {
   }));
 }
 
-// verdictText words a violation, whose text is "invariant: reason", as a sentence with the picture's names for the nodes.
-function verdictText({kind, text}) {
-  const [invariant, ...rest] = text.split(": ");
-  const nameOf = node => lesson.picture.names?.[node] ?? `node ${node}`;
-  const subject = /^every (\w+)/.exec(invariant)?.[1];
-  const reason = rest.join(": ")
-    .replace(/\bnode (\w+)/g, (_, node) => nameOf(node))
-    .replace(/\bnodes \[(.*?)\]/g, (_, nodes) => new Intl.ListFormat("en").format(nodes.split(" ").map(nameOf)))
-    .replace(/holds \[(.*?)\]/, "holds the lock on $1")
-    .replace(/ are missing, such as .*/, subject ? ` ${subject}s never arrive` : " never arrive")
-    .replace(/: (\d+), expected (\d+).*/, " = $1 instead of $2")
-    .replace(/: (\d+), allowed 0 to (\d+)/, " = $1, but the limit is $2")
-    .replace(/" at (\S+)/g, '" (stamped $1)')
-    .replaceAll(" -> ", " → ");
-  return kind === "blocked" ? `The run ends blocked: ${reason}.` : `The run violates “${invariant}”: ${reason}.`;
-}
-
 function showAnswer() {
   const choice = predicted(lesson), right = lesson.choices.find(c => c.right), next = neighbor(1), {exercise, chapter} = lesson;
   const violation = violations.events[0], endsChapter = next?.chapter !== chapter;

@@ -314,20 +314,3 @@ func (s *stripe) alive(t *Table, key []byte, tag uint32, v *view, now int64, flo
 }
 
 func (v *view) expired(now int64) bool { return v.Expiry != Never && v.Expiry <= now }
-
-// refuse answers a request for which there is no memory. The value that a set should have replaced
-// is known to be old, so it is removed if it could be evicted.
-func (t *Table) refuse(i int, tag uint32, req *Request, res *Result) {
-	op := Peek
-	if req.Op == Set && t.evicting {
-		op = Delete
-	} else if req.Op == Set && !req.HasCompare && t.evicts() {
-		op = Evict
-	}
-	t.tryOne(i, tag, &Request{Op: op, Key: req.Key}, res, adding) // none of them needs room
-	if op == Evict && res.Status.Again() {
-		return
-	}
-	t.refused.Add(1)
-	res.Status, res.Holder, res.n = NoMemory, nil, 0
-}

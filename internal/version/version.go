@@ -4,7 +4,7 @@ package version
 import "cmp"
 
 // Source is the version that the source tree declares.
-const Source = "0.4.0"
+const Source = "0.5.0"
 
 // stamp is set by release builds: -ldflags "-X weensydb/internal/version.stamp=1.2.3".
 var stamp string

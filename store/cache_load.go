@@ -94,8 +94,8 @@ func (c Cache) insert(s *stripe, class byte, items []savedItem, entries []entry,
 		if _, exists := s.find(t.arena, e.Key, tag, &s.scanned); exists || r.Bad || !c.assignChain(class, &e) {
 			continue
 		}
-		n := e.ValueLen()
-		if short = s.prepare(t, e.chain, headSize(&e.Item, e.ownCAS(), len(e.Key), n), n, true, how); short > 0 {
+		e.spareCAS = e.spareCAS && !t.evicting
+		if short = s.prepare(t, e.chain, e.headSize(), e.ValueLen(), true, how); short > 0 {
 			break
 		}
 		t.apply(s, 0, tag, nil, &e, it.position)

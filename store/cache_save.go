@@ -80,11 +80,10 @@ func (c Cache) saveChain(which, part, parts int, release bool, write func(block 
 	t := c.Table
 	now, floor := t.clock.Load(), t.floor.Load()
 	block, memory := []byte{[...]byte{classYoung, classOld, classYoung, classOld, classStub}[which]}, 0
-	r := Record{Effects: []Effect{{Kind: Put, arena: t.arena}}}
+	r := Record{Effects: make([]Effect, 1)}
 	add := func(v *view) {
 		if memory += v.size(); v.position >= floor && !v.expired(now) {
-			e := &r.Effects[0]
-			r.Now, e.Key, e.Item, e.FreshCAS, e.parts[0] = v.LastAccess, v.key, v.Item, v.CAS == v.position, v.value
+			r.Now, r.Effects[0] = v.LastAccess, v.asPut(t.arena)
 			block = AppendItem(block, v.position, &r)
 		}
 	}

@@ -42,6 +42,16 @@ type Effect struct {
 	insert bool     // the item was absent: it takes the next ID
 	chain  int      // which of its stripe's chains has been prepared for it
 	same   bool     // the value is the one that the item has
+
+	spareCAS bool // the item gets a CAS field although its token is the position; see casfield.go
+}
+
+// asPut returns the effect that recreates the item v when it is applied at the item's position.
+func (v *view) asPut(a *Arena) Effect {
+	return Effect{
+		Kind: Put, Key: v.key, Item: v.Item, arena: a, parts: [2]piece{v.value},
+		FreshCAS: v.CAS == v.position, spareCAS: *a.marks(v.loc)&ownCAS != 0,
+	}
 }
 
 // ValueLen returns the length of the value, in bytes.
@@ -69,6 +79,12 @@ func (e *Effect) storedLen() int {
 
 // ownCAS reports whether the CAS token has to be kept beside the position.
 func (e *Effect) ownCAS() bool { return !e.FreshCAS }
+
+// hasCASField reports whether the item has a field for its CAS token in memory.
+func (e *Effect) hasCASField() bool { return !e.FreshCAS || e.spareCAS }
+
+// headSize returns how many bytes precede the value of the item in memory.
+func (e *Effect) headSize() int { return headSize(&e.Item, e.hasCASField(), len(e.Key), e.storedLen()) }
 
 // A Log numbers what happens and, if it is a real one, keeps it. It is called
 // under locks and does not block.

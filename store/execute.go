@@ -73,6 +73,7 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) 
 			if res.view.stuck || !t.snapshot.Load().ready(s, tag, cur) {
 				return res.wait(s.newest, floor)
 			}
+			res.effects[0].spareCAS = t.reservesCAS(&res.effects[0])
 			if short := t.admit(s, tag, cur, &res.effects[0], how); short > 0 {
 				return short
 			}
@@ -168,14 +169,17 @@ func (t *Table) admit(s *stripe, tag uint32, cur *view, e *Effect, c claim) (sho
 	if c == adding && cur != nil && n <= cur.value.len() && t.arena.pinned(cur.value.blob) { // it gives back as much in a moment
 		c = moving
 	}
-	head := headSize(&e.Item, e.ownCAS(), len(e.Key), n)
 	e.chain = t.chainFor(s, tag, cur, e)
-	return s.prepare(t, e.chain, head, n, cur == nil, c)
+	return s.prepare(t, e.chain, e.headSize(), n, cur == nil, c)
 }
 
 // fits reports whether the item of e can be written over that of cur.
 func (e *Effect) fits(a *Arena, cur *view) bool {
-	if cur == nil || cur.value.blob.onSSD || e.ValueLen() != cur.value.len() || headSize(&e.Item, e.ownCAS(), len(e.Key), cur.value.len()) != cur.head {
+	if cur == nil || cur.value.blob.onSSD || e.ValueLen() != cur.value.len() {
+		return false
+	}
+	// A write that would fit without a spare CAS field must not need memory for one.
+	if e.headSize() != cur.head && headSize(&e.Item, e.ownCAS(), len(e.Key), cur.value.len()) != cur.head {
 		return false
 	}
 	return e.keeps(cur) || e.ValueLen() == 0 || e.parts[0].bytes != nil && !a.pinned(cur.value.blob)
@@ -251,8 +255,7 @@ func (t *Table) apply(s *stripe, slot int, tag uint32, cur *view, e *Effect, pos
 	}
 	loc := s.log.add(t.arena, e, position)
 	if cur != nil {
-		s.index.set(slot, makeEntry(tag, loc))
-		s.log.kill(t.arena, cur.loc, cur.size())
+		s.replace(t.arena, slot, tag, cur, loc)
 	} else {
 		s.index.insert(makeEntry(tag, loc))
 	}
@@ -263,7 +266,7 @@ func (t *Table) apply(s *stripe, slot int, tag uint32, cur *view, e *Effect, pos
 func (t *Table) overwrite(cur *view, e *Effect, position uint64) {
 	p := t.arena.at(cur.loc.page())[cur.loc.offset():]
 	visits := p[offMarks] & visitMask
-	encodeHead(p, e.Key, &e.Item, e.ownCAS(), position, cur.value.len())
+	encodeHead(p, e.Key, &e.Item, p[offMarks]&ownCAS != 0, position, cur.value.len())
 	p[offMarks] |= visits
 	if !e.keeps(cur) {
 		t.arena.overwrite(cur.value.blob, e.parts[0].bytes)

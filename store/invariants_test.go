@@ -104,6 +104,7 @@ func (s *stripe) checkSparse(t *Table) error {
 func (t *Table) checkIndex(i int, ids map[uint64]string) error {
 	s := &t.stripes[i]
 	n, last, expiring := 0, uint32(0), int64(0)
+	fieldless := int64(0)
 	var v view
 	for slot := range s.index.slots() {
 		e := s.index.get(slot)
@@ -114,6 +115,9 @@ func (t *Table) checkIndex(i int, ids map[uint64]string) error {
 		v.decode(t.arena, e.location())
 		if v.Expiry != Never {
 			expiring += int64(v.size())
+			if lacksCASField(*t.arena.marks(v.loc)) {
+				fieldless += int64(v.size())
+			}
 			if t.arena.chainOf(v.loc) == permanent {
 				return fmt.Errorf("%q expires, and is in the permanent chain", v.key)
 			}
@@ -148,6 +152,9 @@ func (t *Table) checkIndex(i int, ids map[uint64]string) error {
 	}
 	if expiring != s.log.expiring {
 		return fmt.Errorf("stripe %d counts %d bytes that expire and has %d", i, s.log.expiring, expiring)
+	}
+	if fieldless != s.log.fieldless {
+		return fmt.Errorf("stripe %d counts %d bytes without a CAS field and has %d", i, s.log.fieldless, fieldless)
 	}
 	if n != s.index.count {
 		return fmt.Errorf("I5: stripe %d counts %d items and has %d", i, s.index.count, n)

@@ -12,7 +12,7 @@ import "encoding/binary"
 //	12  ID           6
 //	18  client flags 4   if hasFlags
 //	    expiry       6   Unix ms, if hasExpiry
-//	    CAS          8   if ownCAS; otherwise it is the position
+//	    CAS          8   if ownCAS; otherwise it is the position. See casfield.go
 //	    value length 1 to 5, as a varint
 //	    key
 //	    value
@@ -39,7 +39,7 @@ const MaxKeyLen = 250
 const (
 	hasFlags  = 1 << iota
 	hasExpiry // it expires
-	ownCAS    // the CAS token is not the position
+	ownCAS    // the CAS token has a field
 	isStale
 	isWon
 	isFetched
@@ -58,6 +58,9 @@ type view struct {
 	head     int  // bytes before the value
 	stuck    bool // it is dead, and could not be buried yet
 }
+
+// marks returns the marks of the item at loc.
+func (a *Arena) marks(loc location) *byte { return &a.at(loc.page())[loc.offset()+offMarks] }
 
 // size is how many bytes the item occupies.
 func (v *view) size() int {

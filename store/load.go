@@ -70,6 +70,9 @@ func (p *part) restore(t *Table, block []byte) error {
 		if r.put(&e, now); r.Bad || len(r.Rest) > 0 {
 			return ErrRecord
 		}
+		if e.FreshCAS {
+			e.Item.CAS = position
+		}
 		i, tag := t.place(e.Key)
 		return p[i].add(t.arena, tag, position, &e)
 	})
@@ -85,13 +88,13 @@ func (p *partStripe) add(a *Arena, tag uint32, position uint64, e *Effect) (err 
 	c, value := &p.log.chains[old], e.parts[0].bytes
 	loc := at(c.head, c.fill+p.pending)
 	if len(p.room) >= maxFixed+len(e.Key)+len(value) {
-		n := encodeHead(p.room, e.Key, &e.Item, e.ownCAS(), position, len(value))
+		n := encodeHead(p.room, e.Key, &e.Item, e.hasCASField(), position, len(value))
 		n += copy(p.room[n:], value)
+		p.log.count(p.room[offMarks], n)
 		p.room, p.pending = p.room[n:], p.pending+n
-		p.log.countExpiring(e.Item.Expiry, n)
 	} else {
 		p.settle(a)
-		need := c.pagesFor(headSize(&e.Item, e.ownCAS(), len(e.Key), len(value)), len(value))
+		need := c.pagesFor(e.headSize(), len(value))
 		if p.log.spare, err = a.obtain(p.log.spare, need); err != nil {
 			return err
 		}
@@ -213,4 +216,5 @@ func (l *log) join(a *Arena, other *log) {
 	behind.live += c.live
 	*c = behind
 	l.expiring += other.expiring
+	l.fieldless += other.fieldless
 }

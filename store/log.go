@@ -34,11 +34,12 @@ func (c *chain) pagesFor(head, value int) int {
 
 // log is the memory of one stripe. Its stripe's lock guards it.
 type log struct {
-	chains   [permanent + 1]chain // see evict.go. Without eviction all is old
-	expiring int64                // bytes of the live items that have an expiry time
-	spare    []pageID             // taken from the arena, for what is about to be added
-	sparse   sparse               // the pages that are worth compacting
-	ssd      SSD                  // of the Table
+	chains    [permanent + 1]chain // see evict.go. Without eviction all is old
+	expiring  int64                // bytes of the live items that have an expiry time
+	fieldless int64                // bytes of those that have no CAS field
+	spare     []pageID             // taken from the arena, for what is about to be added
+	sparse    sparse               // the pages that are worth compacting
+	ssd       SSD                  // of the Table
 }
 
 const (
@@ -62,9 +63,9 @@ func (l *log) live() (n int64) {
 func (l *log) add(a *Arena, e *Effect, position uint64) location {
 	which := e.chain
 	n := e.storedLen()
-	head := headSize(&e.Item, e.ownCAS(), len(e.Key), n)
+	head := e.headSize()
 	loc, p := l.begin(a, which, head)
-	encodeHead(p, e.Key, &e.Item, e.ownCAS(), position, n)
+	encodeHead(p, e.Key, &e.Item, e.hasCASField(), position, n)
 	l.written(a, which, head)
 	if e.keepsStub() {
 		l.write(a, which, piece{blob: e.parts[0].blob.stub()})
@@ -75,14 +76,17 @@ func (l *log) add(a *Arena, e *Effect, position uint64) location {
 	if which == stubs {
 		l.countStub(a, loc, 1)
 	}
-	l.countExpiring(e.Item.Expiry, head+n)
+	l.count(p[offMarks], head+n)
 	return loc
 }
 
-// countExpiring counts an item of size bytes that is added, if it has an expiry time.
-func (l *log) countExpiring(expiry int64, size int) {
-	if expiry != Never {
+// count notes an item of size bytes that is added, or removed if size is negative.
+func (l *log) count(marks byte, size int) {
+	if marks&hasExpiry != 0 {
 		l.expiring += int64(size)
+	}
+	if lacksCASField(marks) {
+		l.fieldless += int64(size)
 	}
 }
 
@@ -95,7 +99,7 @@ func (l *log) move(a *Arena, which int, v *view) location {
 	if which == stubs {
 		l.countStub(a, loc, 1)
 	}
-	l.countExpiring(v.Expiry, v.size())
+	l.count(p[offMarks], v.size())
 	return loc
 }
 
@@ -176,9 +180,7 @@ func (l *log) kill(a *Arena, loc location, size int) {
 		l.countStub(a, loc, -1)
 	}
 	l.chains[which].live -= int64(size)
-	if a.at(id)[off+offMarks]&hasExpiry != 0 {
-		l.expiring -= int64(size)
-	}
+	l.count(*a.marks(loc), -size)
 	for size > 0 {
 		n := min(size, PageSize-off)
 		next := a.nextOf(id)

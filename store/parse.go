@@ -97,5 +97,6 @@ func (r *reader) put(e *Effect, now int64) {
 	if e.FreshCAS = marks&ownCAS == 0; !e.FreshCAS {
 		e.Item.CAS = r.Uvarint()
 	}
+	e.spareCAS = marks&wantsCASField != 0
 	e.parts[0].bytes = r.Bytes(r.Uvarint())
 }

@@ -27,7 +27,8 @@ const RecordKind = 1
 //
 // A record about a prepared transaction may end with its owners; see ownersKey.
 // The marks are those of an item in memory (item.go). What no CAS stands for has
-// the record's position as its CAS token. The log knows the length of a record.
+// the record's position as its CAS token, and may have the mark wantsCASField.
+// The log knows the length of a record.
 type Record struct {
 	Now     int64
 	Effects []Effect
@@ -103,6 +104,7 @@ func (r *Record) AppendTo(dst []byte) []byte {
 
 func (e *Effect) appendPut(dst []byte) []byte {
 	marks := e.Item.marks(e.ownCAS())
+	marks |= markIf(e.FreshCAS && e.spareCAS, wantsCASField)
 	dst = appendKey(append(dst, marks), e.Key)
 	dst = binary.AppendUvarint(dst, e.Item.ID)
 	if marks&hasFlags != 0 {

@@ -9,6 +9,7 @@ type change struct {
 	stripe     uint8
 	kind       Kind
 	freshCAS   bool
+	spareCAS   bool
 }
 
 func appendChange(changes []change, stripe int, tag uint32, position uint64, e *Effect) []change {
@@ -18,7 +19,10 @@ func appendChange(changes []change, stripe int, tag uint32, position uint64, e *
 	changes = changes[:len(changes)+1]
 	c := &changes[len(changes)-1]
 	c.item, c.key, c.value, c.kind, c.freshCAS = e.Item, e.Key, e.parts[0].bytes, e.Kind, e.FreshCAS
-	c.stripe, c.tag, c.position = uint8(stripe), tag, position
+	c.stripe, c.tag, c.position, c.spareCAS = uint8(stripe), tag, position, e.spareCAS
+	if e.FreshCAS {
+		c.item.CAS = position
+	}
 	return changes
 }
 
@@ -58,6 +62,7 @@ func (t *Table) applySome(stripes []stripe, changes []change, e *Effect) (rest [
 			continue
 		}
 		e.Item, e.Key, e.parts[0].bytes, e.Kind, e.FreshCAS = c.item, c.key, c.value, c.kind, c.freshCAS
+		e.spareCAS = c.spareCAS
 		if short, _ := t.replayLocked(&t.stripes[c.stripe], c.tag, c.position, e, adding, true); short > 0 {
 			return changes[i:]
 		}
@@ -73,10 +78,10 @@ func (s *stripe) putNew(a *Arena, c *change) bool {
 		return false
 	}
 	_, p := s.log.begin(a, old, 0)
-	head := encodeHead(p, c.key, &c.item, !c.freshCAS, c.position, len(c.value))
+	head := encodeHead(p, c.key, &c.item, !c.freshCAS || c.spareCAS, c.position, len(c.value))
 	size := head + copy(p[head:], c.value)
 	s.log.written(a, old, size)
-	s.log.countExpiring(c.item.Expiry, size)
+	s.log.count(p[offMarks], size)
 	s.schedule.note(c.tag, c.item.Expiry)
 	s.newest = max(s.newest, c.position)
 	return true

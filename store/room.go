@@ -222,6 +222,7 @@ func (s *stripe) pages() int {
 // stops when it has seen so many items. It returns how many it saw, and how many of them
 // were dead. It does not look at items that are known to be alive.
 func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
+	follows := now == 0 // and its limit may be raised
 	now = t.advance(now)
 	t.flushWhenDue(now)
 	for n <<= chunkBits; n > 0 && seen < items; n-- {
@@ -233,6 +234,9 @@ func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
 		}
 		s, d, _ := t.sweepChunk(i, now)
 		seen, dead = seen+s, dead+d
+		if (i+1)%(1<<chunkBits) == 0 && !follows {
+			t.addCASFields(&t.stripes[i/perStripe])
+		}
 	}
 	if t.evicting && t.arena.shortage(0) > 0 { // the limit was lowered
 		t.makeRoom(0, now)

@@ -152,8 +152,7 @@ func (n *snapshot) saveBucket(t *Table, s *stripe, bucket int, r *Record) {
 // add gives v to the sink, in r.
 func (n *snapshot) add(t *Table, r *Record, v *view) {
 	r.Now = v.LastAccess
-	r.Effects[0] = Effect{Kind: Put, Key: v.key, Item: v.Item, FreshCAS: v.CAS == v.position, arena: t.arena}
-	r.Effects[0].parts[0] = v.value
+	r.Effects[0] = v.asPut(t.arena)
 	n.sink.Item(v.position, r)
 }
 

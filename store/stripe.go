@@ -103,6 +103,13 @@ func (s *stripe) resize(t *Table, n int, c claim) bool {
 	return ok
 }
 
+// replace makes the item at loc the successor of v, which is in a slot. It inherits the visits.
+func (s *stripe) replace(a *Arena, slot int, tag uint32, v *view, loc location) {
+	*a.marks(loc) |= *a.marks(v.loc) & visitMask
+	s.index.set(slot, makeEntry(tag, loc))
+	s.log.kill(a, v.loc, v.size())
+}
+
 // bury takes the item in a slot for dead. That is no effect: an item that has
 // expired, or was flushed, is dead for whoever looks.
 func (s *stripe) bury(a *Arena, slot int, v *view) {

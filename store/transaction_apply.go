@@ -32,12 +32,14 @@ func (w *work) admit(t *Table) (short int) {
 		if !c.other() {
 			continue
 		}
-		if c.found {
+		if c.present {
+			w.needs[c.stripe].add(t, w, c)
+		}
+		if c.found && !c.inPlace {
 			grown -= c.was.size()
 		}
-		if c.present {
-			grown += c.now.size()
-			w.needs[c.stripe].add(t, w, c)
+		if e := &w.effects[c.effect]; c.present && !c.inPlace {
+			grown += e.headSize() + e.storedLen()
 		}
 	}
 	how := adding
@@ -85,7 +87,7 @@ func (n *need) add(t *Table, w *work, c *cell) {
 	}
 	e.chain = t.chainFor(s, c.tag, cur, e)
 	n.chains |= 1 << e.chain
-	n.head, n.chain = headSize(&e.Item, e.ownCAS(), len(e.Key), e.storedLen()), e.chain
+	n.head, n.chain = e.headSize(), e.chain
 	n.items++
 	n.bytes += n.head + e.storedLen()
 }

@@ -176,6 +176,7 @@ func (w *work) gather(t *Table, tx *Transaction) {
 		if c.present {
 			e.Kind, e.Item, e.FreshCAS, e.insert = Put, c.now.Item, c.fresh, c.insertion > 0
 			e.parts[0] = c.now.value
+			e.spareCAS = t.reservesCAS(&e)
 		}
 		w.effects = append(w.effects, e)
 	}

@@ -124,7 +124,7 @@ var brokenMail = []struct {
 			t.Apply(d, position, now)
 			if d.Effect.Kind == Returned {
 				b := t.boxes.all["box"]
-				m := b.messages.all[d.Effect.Number]
+				m := b.messages.get(d.Effect.Number)
 				b.ready.remove(m)
 				m.due = int64(position)
 				b.ready.add(m)
@@ -136,7 +136,7 @@ var brokenMail = []struct {
 			t.Apply(d, position, now)
 			if d.Effect.Kind == Returned {
 				b := t.boxes.all["box"]
-				m := b.messages.all[d.Effect.Number]
+				m := b.messages.get(d.Effect.Number)
 				b.ready.remove(m)
 				m.due = int64(m.number)
 				b.ready.add(m)

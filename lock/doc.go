@@ -107,5 +107,6 @@
 //
 // request.go and effect.go define the input and output, table.go has the steps,
 // waiter.go the queues, grant.go and mailbox.go what each operation means, pin.go what
-// prepared transactions add. index.go orders the names, and owner.go separates users.
+// prepared transactions add. index.go orders names and messages, and owner.go separates users.
+// snapshot.go and restore.go save and load the state in bounded memory, for package store.
 package lock

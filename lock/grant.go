@@ -15,7 +15,7 @@ type lock struct {
 type grant struct {
 	timer
 	names  []string
-	ttl    int64   // ms
+	lease  leaseWord
 	answer *answer // if the request had an ID
 }
 
@@ -30,7 +30,7 @@ func (g *grant) id() string {
 // left returns how much of the lease is left for who counts it from now, in ms.
 func (g *grant) left(now int64) int64 {
 	if g.pins > 0 {
-		return g.ttl
+		return g.lease.ttl()
 	}
 	return max(0, g.due-1-now)
 }
@@ -89,7 +89,8 @@ func (t *Table) grant(e *Effect, position uint64, now int64) {
 			return
 		}
 	}
-	g := &grant{timer: timer{due: expiry(now, e.TTL), number: position}, names: slices.Clone(e.Names), ttl: e.TTL}
+	g := &grant{timer: timer{due: expiry(now, e.TTL), number: position}, names: slices.Clone(e.Names)}
+	g.lease = newLease(e.TTL, t.epoch)
 	g.answer = t.answer(key(Lock, e.Names, e.ID), position)
 	for i, name := range g.names {
 		l := t.lock(name)
@@ -104,7 +105,7 @@ func (t *Table) grant(e *Effect, position uint64, now int64) {
 
 func (t *Table) renew(e *Effect, now int64) {
 	if g := t.held(e.Names[0], e.Number); g != nil {
-		g.ttl = e.TTL
+		g.lease.setTTL(e.TTL)
 		t.begin(g, now)
 	}
 }

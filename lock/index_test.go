@@ -12,7 +12,7 @@ import (
 // TestIndex compares ranges with those of a map while the index grows and shrinks.
 func TestIndex(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	var x index
+	var x nameSet
 	model := map[string]bool{}
 	name := func() string { return fmt.Sprint(r.IntN(3000)) }
 	for step := range 40_000 {

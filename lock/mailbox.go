@@ -5,8 +5,8 @@ import "bytes"
 // A box is a mailbox in which there are messages, or before which somebody waits.
 type box struct {
 	line
-	messages shrinkingMap[uint64, *message] // all, by their numbers
-	ready    schedule[*message]             // those that are not lent, in the order of delivery
+	messages index[uint64, *message] // all, by their numbers
+	ready    schedule[*message]      // those that are not lent, in the order of delivery
 	bytes    int64
 }
 
@@ -17,7 +17,7 @@ type message struct {
 	box   [1]string // the name, as an effect wants it
 	body  []byte    // never changes: who has read it, or takes a snapshot, may keep it
 	token uint64    // 0: not lent
-	lease int64     // ms
+	lease leaseWord
 
 	// expiries counts the expired leases while there are fewer than requeueAfter, and
 	// is then the position of the last expiry, which is always larger. With a second
@@ -38,7 +38,7 @@ func (t *Table) decideSend(r *Request) Decision {
 	}
 	count, size := 1, int64(len(r.Body))
 	if b := t.boxes.all[r.Names[0]]; b != nil {
-		count, size = count+len(b.messages.all), size+b.bytes
+		count, size = count+b.messages.count, size+b.bytes
 	}
 	if count > t.options.MaxMessages || size > t.options.MaxBytes {
 		return Decision{Status: Full}
@@ -75,9 +75,17 @@ func (t *Table) decideAck(r *Request) Decision {
 
 func (t *Table) message(name string, number uint64) *message {
 	if b := t.boxes.all[name]; b != nil {
-		return b.messages.all[number]
+		return b.messages.get(number)
 	}
 	return nil
+}
+
+// nextMessage returns the first message of a mailbox whose number is higher, or nil.
+func (t *Table) nextMessage(name string, number uint64) (m *message) {
+	if b := t.boxes.all[name]; b != nil {
+		_, m, _ = b.messages.next(number)
+	}
+	return m
 }
 
 func (t *Table) send(e *Effect, position uint64, now int64) {
@@ -87,9 +95,8 @@ func (t *Table) send(e *Effect, position uint64, now int64) {
 	}
 	b := t.box(name)
 	m := &message{timer: timer{number: position}, box: [1]string{b.name}, body: bytes.Clone(e.Body)}
-	t.padding -= b.messages.unused()
-	b.messages.put(position, m)
-	t.padding += b.messages.unused()
+	m.lease = newLease(0, t.epoch)
+	b.messages.add(position, m)
 	b.bytes += int64(len(m.body))
 	t.charge(m.cost(), m.padding())
 	t.messages++
@@ -104,14 +111,15 @@ func (t *Table) take(e *Effect, position uint64, now int64) {
 		return
 	}
 	t.boxes.all[e.Names[0]].pick(m)
-	m.token, m.lease, m.due = position, e.TTL, expiry(now, e.TTL)
+	m.token, m.due = position, expiry(now, e.TTL)
+	m.lease.setTTL(e.TTL)
 	t.dues.add(m)
 }
 
 func (t *Table) giveBack(e *Effect, position uint64) {
 	if m := t.message(e.Names[0], e.Number); m != nil && m.token != 0 {
 		t.dues.remove(m)
-		m.token, m.lease = 0, 0
+		m.token = 0
 		if m.expiries++; m.requeued() {
 			m.expiries = position
 		}
@@ -130,9 +138,7 @@ func (t *Table) remove(e *Effect) {
 	} else {
 		b.pick(m)
 	}
-	t.padding -= b.messages.unused()
 	b.messages.remove(m.number)
-	t.padding += b.messages.unused()
 	b.bytes -= int64(len(m.body))
 	t.charge(-m.cost(), -m.padding())
 	t.messages--

@@ -11,10 +11,10 @@ const (
 	indexEntry = 40
 
 	lockCost    = 24 + mapEntry + indexEntry
-	boxCost     = 56 + mapEntry + indexEntry + 192          // for its own map
+	boxCost     = 56 + mapEntry + indexEntry + 192          // for its own index
 	grantCost   = int64(unsafe.Sizeof(grant{})) + 16        // for its place in the schedule
 	waiterCost  = int64(unsafe.Sizeof(Waiter{})) + 32       // and for the names of its request
-	messageCost = int64(unsafe.Sizeof(message{})) + 16 + 32 // and in the map of its box
+	messageCost = int64(unsafe.Sizeof(message{})) + 16 + 32 // and in the index of its box
 	answerCost  = 40 + mapEntry + listEntry
 
 	heldName    = int64(unsafe.Sizeof(""))                               // of each name of a grant

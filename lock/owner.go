@@ -76,8 +76,11 @@ func (a *answer) appendOwner(changes []Change, position uint64) []Change {
 	return append(changes, Change{position, ownerEffect(a.key, a.owner)})
 }
 
-func (t *Table) setOwner(e *Effect) {
-	if a := t.answers.known.all[e.ID[1:]]; a != nil {
+// setOwner reports whether the answer is known.
+func (t *Table) setOwner(e *Effect) bool {
+	a := t.answers.known.all[e.ID[1:]]
+	if a != nil {
 		a.owner = Owner(e.Number)
 	}
+	return a != nil
 }

@@ -49,7 +49,7 @@ func leaseEnd(x timed, now int64) int64 {
 		return math.MaxInt64
 	}
 	if g, ok := x.(*grant); ok {
-		return expiry(now, g.ttl)
+		return expiry(now, g.lease.ttl())
 	}
-	return expiry(now, x.(*message).lease)
+	return expiry(now, x.(*message).lease.ttl())
 }

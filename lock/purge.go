@@ -1,10 +1,5 @@
 package lock
 
-import (
-	"maps"
-	"slices"
-)
-
 // A Purge releases locks or removes messages, whoever holds them, in steps of one log record. It
 // skips what is newer than its first step, so it ends however fast clients add more.
 type Purge struct {
@@ -16,9 +11,9 @@ type Purge struct {
 	Kept   uint64 // those that prepared transactions depend on
 	Done   bool
 
-	before  uint64   // grants and messages from this position on stay; 0 until the first step
-	after   string   // the last name that was examined
-	pending []uint64 // the messages of that mailbox that are still to be examined
+	before uint64 // grants and messages from this position on stay; 0 until the first step
+	after  string // the last name that was examined
+	number uint64 // of the last message of that mailbox that was examined
 }
 
 // purgeStep is how many names and messages one step examines.
@@ -37,15 +32,13 @@ func (t *Table) DecidePurge(p Purge) (decisions []Decision, next Purge) {
 	released := map[*grant]bool{}
 	for range purgeStep {
 		var e Effect
-		switch {
-		case len(p.pending) > 0:
-			e = p.removal(t.message(p.after, p.pending[0]))
-			p.pending = p.pending[1:]
+		switch m := t.nextMessage(p.after, p.number); {
+		case p.Mailboxes && m != nil && m.number < p.before:
+			e = p.removal(m)
+			p.number = m.number
 		case !p.advance(names):
 			return decisions, p
-		case p.Mailboxes:
-			p.pending = slices.Sorted(maps.Keys(t.boxes.all[p.after].messages.all))
-		default:
+		case !p.Mailboxes:
 			e = p.release(t.locks.all[p.after].grant, released)
 		}
 		if e.Kind != 0 {
@@ -56,10 +49,10 @@ func (t *Table) DecidePurge(p Purge) (decisions []Decision, next Purge) {
 }
 
 // advance moves p to its next name, or marks it as done.
-func (p *Purge) advance(names *index) bool {
+func (p *Purge) advance(names *nameSet) bool {
 	for name := range names.within(Range{Prefix: p.Prefix, After: p.after, Limit: 1}) {
 		if !p.Exact || name == p.Prefix {
-			p.after = name
+			p.after, p.number = name, 0
 			return true
 		}
 	}
@@ -81,13 +74,10 @@ func (p *Purge) release(g *grant, released map[*grant]bool) Effect {
 }
 
 func (p *Purge) removal(m *message) Effect {
-	switch {
-	case m == nil || m.number >= p.before:
-	case m.pins > 0:
+	if m.pins > 0 {
 		p.Kept++
-	default:
-		p.Purged++
-		return Effect{Kind: Removed, Names: m.box[:], Number: m.number}
+		return Effect{}
 	}
-	return Effect{}
+	p.Purged++
+	return Effect{Kind: Removed, Names: m.box[:], Number: m.number}
 }

@@ -73,17 +73,17 @@ func receiptOf(key string) (id ReceiptID, ok bool) {
 	return id, true
 }
 
-// keepPart adds the next part of a receipt. Like answer, it returns nil for one that is known.
-func (t *Table) keepPart(id ReceiptID, e *Effect) *answer {
+// keepPart adds the next part of a receipt, and returns it. Like answer, it returns nil for one that is known.
+func (t *Table) keepPart(id ReceiptID, part *answer) *answer {
 	last := t.answers.receipts.all[id]
 	next := uint64(0)
 	if last != nil {
 		next = last.number + 1
 	}
-	if e.Number != next {
+	if part.number != next {
 		return nil
 	}
-	part := &answer{key: e.ID, number: e.Number, previous: last}
+	part.previous = last
 	t.answers.receipts.put(id, part)
 	t.charge(part.cost(), part.padding())
 	return part

@@ -149,7 +149,7 @@ func drain(t *testing.T, table *Table, position uint64) {
 				continue
 			}
 			r := &d.Waiter.request
-			if b := table.boxes.all[r.Names[0]]; b != nil && len(b.messages.all) > 0 {
+			if b := table.boxes.all[r.Names[0]]; b != nil && b.messages.count > 0 {
 				table.Wait(r, nil, now)
 			}
 		}

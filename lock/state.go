@@ -10,37 +10,47 @@ import (
 // gives this one. The changes come in no order, so that they can be sorted when the
 // Table is not locked any more; nothing that they point to changes.
 func (t *Table) State() []Change {
-	changes := make([]Change, 0, t.stateSize())
+	changes := make([]Change, 0, len(t.dues)+t.messages+t.answers.aging)
 	for _, x := range t.dues {
 		if g, ok := x.(*grant); ok {
-			changes = append(changes, Change{g.number, Effect{Kind: Grant, Names: g.names, TTL: g.ttl, ID: g.id()}})
-			changes = g.answer.appendOwner(changes, g.number)
+			changes = g.appendState(changes)
 		}
 	}
-	for _, b := range t.boxes.all {
-		for _, m := range b.messages.all {
-			changes = append(changes, Change{m.number, Effect{Kind: Sent, Names: m.box[:], Body: m.body}})
-			changes = m.appendExpiries(changes)
-			if m.token != 0 {
-				changes = append(changes, Change{m.token, Effect{Kind: Taken, Names: m.box[:], Number: m.number, TTL: m.lease}})
-			}
+	for name := range t.boxNames.from("") {
+		for _, m := range t.boxes.all[name].messages.from(0) {
+			changes = m.appendState(changes)
 		}
 	}
 	for a := t.answers.oldest; a != nil; a = a.newer {
-		changes = append(changes, Change{a.position, Effect{Kind: Answered, ID: a.key, Number: a.number}})
-		changes = a.appendOwner(changes, a.position)
+		changes = a.appendState(changes)
 	}
 	return changes
 }
 
-// appendExpiries appends the expired leases that determine the place of m. Only the
-// position of a requeueing matters; the others get the earliest possible ones.
+func (g *grant) appendState(changes []Change) []Change {
+	changes = append(changes, Change{g.number, Effect{Kind: Grant, Names: g.names, TTL: g.lease.ttl(), ID: g.id()}})
+	return g.answer.appendOwner(changes, g.number)
+}
+
+// appendState is for an answer that is over.
+func (a *answer) appendState(changes []Change) []Change {
+	changes = append(changes, Change{a.position, Effect{Kind: Answered, ID: a.key, Number: a.number}})
+	return a.appendOwner(changes, a.position)
+}
+
+func (m *message) appendState(changes []Change) []Change {
+	changes = append(changes, Change{m.number, Effect{Kind: Sent, Names: m.box[:], Body: m.body}})
+	changes = m.appendExpiries(changes)
+	if m.token == 0 {
+		return changes
+	}
+	return append(changes, Change{m.token, Effect{Kind: Taken, Names: m.box[:], Number: m.number, TTL: m.lease.ttl()}})
+}
+
+// appendExpiries appends the expired leases that determine the place of m.
 func (m *message) appendExpiries(changes []Change) []Change {
 	for n := uint64(1); n <= min(m.expiries, requeueAfter); n++ {
-		position := m.number + 2*n
-		if n == requeueAfter {
-			position = m.expiries
-		}
+		position := m.expiryPosition(n)
 		changes = append(changes,
 			Change{position - 1, Effect{Kind: Taken, Names: m.box[:], Number: m.number, TTL: 1}},
 			Change{position, Effect{Kind: Returned, Names: m.box[:], Number: m.number}})
@@ -48,13 +58,21 @@ func (m *message) appendExpiries(changes []Change) []Change {
 	return changes
 }
 
-// stateSize is at least the number of changes in State, not counting expired leases and owners.
-func (t *Table) stateSize() int {
-	n := len(t.dues) + t.answers.aging
-	for _, b := range t.boxes.all {
-		n += len(b.messages.all)
+// expiryPosition returns the position that State gives to the nth expired lease of m. Only that of a
+// requeueing matters; the others get the earliest possible ones.
+func (m *message) expiryPosition(n uint64) uint64 {
+	if n >= requeueAfter {
+		return m.expiries
 	}
-	return n
+	return m.number + 2*n
+}
+
+// expiriesAt is the inverse of expiryPosition: it returns m.expiries after the expiry at position.
+func (m *message) expiriesAt(position uint64) uint64 {
+	if n := (position - m.number) / 2; n < requeueAfter {
+		return n
+	}
+	return position
 }
 
 // Compare orders changes as they happened.
@@ -102,7 +120,7 @@ func (t *Table) Mailboxes(prefix string) []Mailbox { return t.MailboxesIn(Range{
 func (t *Table) MailboxesIn(r Range) (found []Mailbox) {
 	for name := range t.boxNames.within(r) {
 		b := t.boxes.all[name]
-		found = append(found, Mailbox{name, len(b.messages.all), len(b.messages.all) - len(b.ready), b.bytes, b.waiters()})
+		found = append(found, Mailbox{name, b.messages.count, b.messages.count - len(b.ready), b.bytes, b.waiters()})
 	}
 	return found
 }

@@ -28,9 +28,10 @@ type Table struct {
 	padding  int64 // see Memory
 	latest   int64 // the latest time at which anything happened: it never goes back
 
-	replaying bool // from Replay until Restart
+	replaying bool  // from Replay until Restart
+	epoch     epoch // of the latest snapshot
 
-	heldNames, boxNames index
+	heldNames, boxNames nameSet
 
 	grants, messages int // see Stats
 	messageBytes     int64
@@ -166,7 +167,7 @@ func (t *Table) change(e *Effect, position uint64, now int64) {
 		t.remove(e)
 	case Answered:
 		if id, ok := receiptOf(e.ID); ok {
-			t.age(t.keepPart(id, e), position, now)
+			t.age(t.keepPart(id, &answer{key: e.ID, number: e.Number}), position, now)
 		} else if e.ID[0] == ownerTag {
 			t.setOwner(e)
 		} else {

@@ -148,7 +148,7 @@ func (t *Table) update(name string) {
 	}
 	if b := t.boxes.all[name]; b != nil {
 		t.call(&b.line)
-		if len(b.messages.all) == 0 && b.waiters() == 0 {
+		if b.messages.count == 0 && b.waiters() == 0 {
 			t.boxes.remove(name)
 			t.boxNames.remove(name)
 			t.charge(-boxCost-int64(len(name)), -namePadding)

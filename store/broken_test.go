@@ -199,7 +199,10 @@ func unseen(t *Table, _ int64, sink Sink) Image {
 	t.locksMu.Lock()
 	locks := t.locks.State()
 	t.locksMu.Unlock()
-	sink.locks(locks)
+	for i := range locks {
+		e := &locks[i].Effect
+		sink.Item(locks[i].Position, &Record{Effects: []Effect{{Kind: Kind(e.Kind), Lock: e}}})
+	}
 	for i := range t.stripes {
 		for b := range bucketCount {
 			s := &t.stripes[i]

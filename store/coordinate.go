@@ -140,6 +140,9 @@ func (t *Table) purge(c *Coordination, res *Result) Status {
 
 // carryOut logs the effects of d and of others in one record, and applies them. The caller holds locksMu.
 func (t *Table) carryOut(d *lock.Decision, others []lock.Decision, now int64, res *Result) Status {
+	if snap := t.snapshot.Load(); !snap.saveFor(*d) || !snap.saveFor(others...) {
+		return SnapshotBusy
+	}
 	position := uint64(0)
 	var effects []Effect
 	if d.Effect.Kind != 0 {

@@ -12,23 +12,13 @@ type note struct {
 	record   Record
 }
 
-// state returns the notes that lead to the present state, for a snapshot. What they point to
-// never changes.
-func (l *ledger) state() (open []*Prepared, ended []*ending) {
-	return l.oldestFirst(), l.ended.all()
-}
-
 // oldestFirst returns the open transactions in the order of their positions.
 func (l *ledger) oldestFirst() []*Prepared {
 	return slices.SortedFunc(maps.Values(l.open), func(a, b *Prepared) int { return cmp.Compare(a.Position, b.Position) })
 }
 
-// prepared gives the transactions that are prepared, and what is remembered of others.
-func (s *Sink) prepared(open []*Prepared, ended []*ending) {
-	for _, p := range open {
-		s.Await()
-		s.Item(p.Position, &Record{p.Since, p.effects})
-	}
+// endings gives the outcomes of transactions that have ended.
+func (s *Sink) endings(ended []*ending) {
 	for _, e := range ended {
 		s.Await()
 		s.Item(e.position, &Record{Effects: appendOwners([]Effect{{Kind: e.kind(), Key: []byte(e.name)}}, e.owner)})
@@ -57,6 +47,7 @@ func (t *Table) resumeNotes() error {
 		if err := t.replayNote(t.notes[i].position, &t.notes[i].record, withinLimit); err != nil {
 			return err
 		}
+		t.notes[i] = note{} // the transaction has its own copy
 	}
 	t.notes = nil
 	return nil
@@ -83,6 +74,7 @@ func (t *Table) replayNote(position uint64, r *Record, b bound) error {
 	if p == nil {
 		return nil
 	}
+	t.awaitSaved(func(n *snapshot, room func() bool) bool { return n.savePrepared(p, room) })
 	if first.Kind == Committed {
 		for _, e := range p.effects {
 			if e.Kind != Put && e.Kind != Remove && e.Kind != removedMessage {

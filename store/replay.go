@@ -1,9 +1,7 @@
 package store
 
 import (
-	"bytes"
 	"errors"
-	"slices"
 
 	"weensydb/lock"
 )
@@ -198,6 +196,7 @@ func (t *Table) replayLock(position uint64, e *lock.Effect, b bound) error {
 	if t.locks == nil {
 		return ErrRecord
 	}
+	t.awaitSaved(func(n *snapshot, room func() bool) bool { return n.saveLock(e, room) })
 	t.locksMu.Lock()
 	t.locks.Replay(e, position)
 	t.chargeLocks()
@@ -226,11 +225,7 @@ func (t *Table) Restore(position uint64, record []byte) error {
 	case r.Bad || len(r.Rest) > 0:
 		return ErrRecord
 	case e.Lock != nil:
-		e.Lock.Body = bytes.Clone(e.Lock.Body)
-		t.locksMu.Lock()
-		defer t.locksMu.Unlock()
-		t.restored = append(t.restored, lock.Change{Position: position, Effect: *e.Lock})
-		return nil
+		return t.restoreLock(position, e.Lock)
 	case e.Kind != Put && e.Kind != Annotate:
 		return ErrRecord
 	}
@@ -244,13 +239,9 @@ func (t *Table) Resume(i Image) error {
 	t.floor.Store(i.Floor)
 	t.flushDue.Store(i.FlushDue)
 	t.advance(i.Clock)
-	slices.SortFunc(t.restored, lock.Change.Compare) // their order was lost
-	for j := range t.restored {
-		if err := t.replayLock(t.restored[j].Position, &t.restored[j].Effect, withinLimit); err != nil {
-			return err
-		}
+	if err := t.resumeLocks(); err != nil {
+		return err
 	}
-	t.restored = nil
 	return t.resumeNotes()
 }
 

@@ -54,6 +54,10 @@ func (t *Table) trySettle(w *work, p *Prepared, req *Request, res *Result, waiti
 		res.Status, res.Position = Denied, p.Position
 		return 0, false
 	}
+	if snap := t.snapshot.Load(); snap != nil && !snap.savePrepared(p, snap.sink.Room) {
+		res.Status, res.Position = SnapshotBusy, t.ledger.newest
+		return 0, false
+	}
 	floor := t.instant(res)
 	if p != nil && req.Op == Commit {
 		res.Moved = int(p.size)

@@ -1,10 +1,6 @@
 package store
 
-import (
-	"maps"
-
-	"weensydb/lock"
-)
+import "maps"
 
 // A bucket is a part of a stripe: the tags that agree in their upper bits. It is
 // the unit in which a snapshot goes through a stripe, and in which Scan and Sweep
@@ -45,6 +41,8 @@ type snapshot struct {
 	epoch uint32
 	image Image
 	sink  Sink
+
+	coordination // guarded by locksMu
 }
 
 // Snapshot gives the sink every item that is there at one position, while
@@ -59,26 +57,22 @@ func (t *Table) Snapshot(now int64, sink Sink) Image {
 	snap := &snapshot{epoch: t.epoch, sink: sink}
 
 	// Position, floor and epoch belong together: each change is either before
-	// all of them or learns of the snapshot when it is appended. Locks, mailboxes and prepared
-	// transactions are copied at once, since they are few.
-	var locks []lock.Change
+	// all of them or learns of the snapshot when it is appended.
 	t.applyMu.Lock()
 	t.locksMu.Lock()
 	t.appendMu.Lock()
 	snap.image = Image{t.last, t.floor.Load(), t.flushDue.Load(), t.clock.Load()}
 	t.snapshot.Store(snap)
 	t.appendMu.Unlock()
-	if t.locks != nil {
-		locks = t.locks.State()
-	}
-	open, ended := t.ledger.state()
+	snap.beginCoordination(t)
+	ended := t.ledger.ended.all()
 	annotations := maps.Clone(t.annotations)
 	t.locksMu.Unlock()
 	t.applyMu.Unlock()
 
 	sink.annotations(snap.image.Position, annotations)
-	sink.locks(locks)
-	sink.prepared(open, ended)
+	snap.saveCoordination(t)
+	sink.endings(ended)
 	r := &Record{Effects: make([]Effect, 1)}
 	for i := range t.stripes {
 		s := &t.stripes[i]
@@ -94,15 +88,6 @@ func (t *Table) Snapshot(now int64, sink Sink) Image {
 	}
 	t.snapshot.Store(nil)
 	return snap.image
-}
-
-// locks gives the changes that lead to the present state of locks and mailboxes.
-func (s *Sink) locks(changes []lock.Change) {
-	for i := range changes {
-		e := &changes[i].Effect
-		s.Await()
-		s.Item(changes[i].Position, &Record{Effects: []Effect{{Kind: Kind(e.Kind), Lock: e}}})
-	}
 }
 
 // wants reports whether the snapshot holds the item v, which may be nil, and has

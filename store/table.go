@@ -74,12 +74,12 @@ type Table struct {
 
 	applyMu lockcheck.Mutex // held by Apply, so that a snapshot begins between two records
 
-	locksMu  lockcheck.Mutex // guards locks, which is nil if there are none, ledger, restored, notes and annotations; taken after the stripes
+	locksMu  lockcheck.Mutex // guards locks, which is nil if there are none, ledger, restorer, notes and annotations; taken after the stripes
 	locks    *lock.Table
-	ledger   ledger        // of prepared transactions
-	restored []lock.Change // from a snapshot, until Resume
-	notes    []note        // likewise, about prepared transactions
-	locksDue atomic.Int64  // when Proceed has to be called, by the clock of locks
+	ledger   ledger       // of prepared transactions
+	restorer lockRestorer // of a snapshot's locks, until Resume
+	notes    []note       // likewise, about prepared transactions
+	locksDue atomic.Int64 // when Proceed has to be called, by the clock of locks
 
 	// inherited is how many pages of the padding of locks and messages did not fit at Restart, because an
 	// earlier release has not counted it. They must not keep clients from emptying the database.

@@ -18,7 +18,7 @@ func (w *work) ready(t *Table) bool {
 			return false
 		}
 	}
-	return true
+	return snap.saveFor(w.decisions...)
 }
 
 // admit takes the pages that the effects need, and gives keys that were absent their

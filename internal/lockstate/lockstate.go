@@ -1,0 +1,50 @@
+// Package lockstate gives package store the part of package lock that is not public: saving and
+// restoring a Table in bounded memory. Package lock imports this one, so its types are type
+// parameters here.
+package lockstate
+
+// A Snapshot passes the state that a Table had at one moment to a function, piece by piece, while
+// the Table changes. The Table must be locked for each call. A Snapshot must be done before the
+// next one begins.
+type Snapshot[Effect any] interface {
+	// Done reports whether everything has been saved.
+	Done() bool
+
+	// Step saves a bounded part of what is left.
+	Step()
+
+	// Blocks reports whether e would change something that has not been saved. It must not be
+	// applied then.
+	Blocks(e *Effect) bool
+
+	// Save saves one of the grants, messages or answers that block e.
+	Save(e *Effect)
+}
+
+// A Restorer fills an empty Table with the effects of a Snapshot, which may arrive in any order.
+type Restorer[Effect any] interface {
+	// Add copies the body of e, and keeps its other fields. It returns false for a kind of effect that
+	// no snapshot has.
+	Add(position uint64, e *Effect) bool
+
+	// Finish completes the Table. Until then, only Add may use it.
+	Finish()
+}
+
+// Functions are what package lock provides.
+type Functions[Table, Effect any] struct {
+	// Snapshot begins a Snapshot. save must not keep its effect.
+	Snapshot func(t *Table, save func(position uint64, e *Effect)) Snapshot[Effect]
+
+	Restorer func(t *Table) Restorer[Effect]
+}
+
+var registered any
+
+// Register is called by package lock during its initialization.
+func Register[Table, Effect any](f Functions[Table, Effect]) { registered = f }
+
+// Registered returns the argument of Register.
+func Registered[Table, Effect any]() Functions[Table, Effect] {
+	return registered.(Functions[Table, Effect])
+}

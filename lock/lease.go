@@ -1,0 +1,21 @@
+package lock
+
+// An epoch numbers the snapshots of a Table. It may wrap around, because each snapshot marks every
+// grant and message.
+type epoch uint16
+
+// A leaseWord holds the duration of the lease of a grant or a message, and the epoch of the latest
+// snapshot that has saved that object or that began before it existed. The two share a word, because
+// the objects must not grow; see memory.go.
+type leaseWord uint64
+
+const epochBits = 16
+
+// newLease takes ttl in ms, at most MaxTTL.
+func newLease(ttl int64, saved epoch) leaseWord { return leaseWord(ttl)<<epochBits | leaseWord(saved) }
+
+func (l leaseWord) ttl() int64   { return int64(l >> epochBits) }
+func (l leaseWord) saved() epoch { return epoch(l) }
+
+func (l *leaseWord) setTTL(ttl int64)     { *l = newLease(ttl, l.saved()) }
+func (l *leaseWord) setSaved(saved epoch) { *l = newLease(l.ttl(), saved) }

@@ -1,0 +1,145 @@
+package lock
+
+import "weensydb/internal/lockstate"
+
+func init() {
+	lockstate.Register(lockstate.Functions[Table, Effect]{Snapshot: newSnapshot, Restorer: newRestorer})
+}
+
+// A step of a snapshot ends when it has examined stepObjects or saved stepBytes.
+const (
+	stepObjects = 256
+	stepBytes   = 8 << 10
+)
+
+// A snapshot implements lockstate.Snapshot. It gives the changes of State without holding them.
+// Each object is saved once: by Step, which walks the Table, or by Save just before it changes.
+type snapshot struct {
+	table    *Table
+	position uint64 // of the newest change that it holds
+	save     func(position uint64, e *Effect)
+
+	grants, messages, answers int // how many are left
+
+	// The walk continues after this lock, after this message of this mailbox, and at this answer.
+	lock, box string
+	number    uint64
+	answer    *answer
+
+	changes []Change // of the object that is being saved
+	bytes   int      // saved since the step began
+}
+
+func newSnapshot(t *Table, save func(position uint64, e *Effect)) lockstate.Snapshot[Effect] {
+	t.epoch++
+	return &snapshot{
+		table: t, position: t.newest, save: save, answer: t.answers.oldest,
+		grants: t.grants, messages: t.messages, answers: t.answers.aging,
+	}
+}
+
+func (s *snapshot) Done() bool { return s.grants+s.messages+s.answers == 0 }
+
+func (s *snapshot) Step() {
+	s.bytes = 0
+	for n := 0; n < stepObjects && s.bytes < stepBytes && !s.Done(); n++ {
+		switch {
+		case s.grants > 0:
+			s.visitLock()
+		case s.messages > 0:
+			s.visitMessage()
+		default:
+			s.saveAnswer()
+		}
+	}
+}
+
+func (s *snapshot) visitLock() {
+	s.lock = mustFollow(&s.table.heldNames, s.lock)
+	if g := s.table.locks.all[s.lock].grant; s.lacks(g.lease) {
+		s.saveGrant(g)
+	}
+}
+
+func (s *snapshot) visitMessage() {
+	m := s.table.nextMessage(s.box, s.number)
+	if m == nil || m.number > s.position {
+		s.box, s.number = mustFollow(&s.table.boxNames, s.box), 0
+		return
+	}
+	s.number = m.number
+	if s.lacks(m.lease) {
+		s.saveMessage(m)
+	}
+}
+
+// mustFollow returns the next name. There is one as long as an object has not been saved.
+func mustFollow(names *nameSet, name string) string {
+	next, _, ok := names.next(name)
+	if !ok {
+		panic("lock: an object was removed before the snapshot had saved it")
+	}
+	return next
+}
+
+// lacks reports whether the object with that lease has yet to be saved.
+func (s *snapshot) lacks(l leaseWord) bool { return l.saved() != s.table.epoch }
+
+func (s *snapshot) Blocks(e *Effect) bool {
+	if s.Done() {
+		return false
+	}
+	switch e.Kind {
+	case Renewed, Released, Expired:
+		g := s.table.held(e.Names[0], e.Number)
+		return g != nil && s.lacks(g.lease) && (e.Kind != Renewed || e.TTL != g.lease.ttl())
+	case Taken, Returned, Removed:
+		m := s.table.message(e.Names[0], e.Number)
+		return m != nil && s.lacks(m.lease)
+	case Forgot:
+		return s.answers > 0 && s.answer.position <= e.Number
+	}
+	return false
+}
+
+func (s *snapshot) Save(e *Effect) {
+	switch e.Kind {
+	case Renewed, Released, Expired:
+		s.saveGrant(s.table.held(e.Names[0], e.Number))
+	case Taken, Returned, Removed:
+		s.saveMessage(s.table.message(e.Names[0], e.Number))
+	case Forgot:
+		s.saveAnswer()
+	}
+}
+
+func (s *snapshot) saveGrant(g *grant) {
+	s.emit(g.appendState(s.changes))
+	g.lease.setSaved(s.table.epoch)
+	s.grants--
+}
+
+func (s *snapshot) saveMessage(m *message) {
+	s.emit(m.appendState(s.changes))
+	m.lease.setSaved(s.table.epoch)
+	s.messages--
+}
+
+// saveAnswer saves the oldest answer that is left. Answers are forgotten in that order too.
+func (s *snapshot) saveAnswer() {
+	s.emit(s.answer.appendState(s.changes))
+	s.answer = s.answer.newer
+	s.answers--
+	if s.answers == 0 {
+		s.answer = nil
+	}
+}
+
+func (s *snapshot) emit(changes []Change) {
+	for i := range changes {
+		s.save(changes[i].Position, &changes[i].Effect)
+		s.bytes += changes[i].Effect.Size()
+	}
+	clear(changes)
+	s.changes = changes[:0]
+}

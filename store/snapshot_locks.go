@@ -1,0 +1,116 @@
+package store
+
+import (
+	"slices"
+
+	"weensydb/internal/lockstate"
+	"weensydb/lock"
+)
+
+var lockState = lockstate.Registered[lock.Table, lock.Effect]()
+
+// coordination is what a snapshot has yet to save of locks, messages, stored results and prepared
+// transactions. Like an item, each of them is saved by Snapshot or by the first change to it, and
+// that change waits while the sink has no room.
+type coordination struct {
+	locks    lockstate.Snapshot[lock.Effect] // nil if the Table has no locks
+	prepared []*Prepared                     // oldest first
+}
+
+// beginCoordination fixes the state that n saves. The caller holds locksMu.
+func (n *snapshot) beginCoordination(t *Table) {
+	if t.locks == nil {
+		return
+	}
+	r := &Record{Effects: make([]Effect, 1)}
+	n.locks = lockState.Snapshot(t.locks, func(position uint64, e *lock.Effect) {
+		r.Effects[0] = Effect{Kind: Kind(e.Kind), Lock: e}
+		n.sink.Item(position, r)
+	})
+	n.prepared = t.ledger.oldestFirst()
+}
+
+// saveCoordination saves all that is left. It holds locksMu for one short step at a time.
+func (n *snapshot) saveCoordination(t *Table) {
+	t.locksMu.Lock()
+	defer t.locksMu.Unlock()
+	for n.locks != nil && (!n.locks.Done() || len(n.prepared) > 0) {
+		t.locksMu.Unlock()
+		n.sink.Await()
+		t.locksMu.Lock()
+		if n.locks.Done() && len(n.prepared) > 0 {
+			n.addPrepared(0)
+		}
+		n.locks.Step()
+	}
+}
+
+func (n *snapshot) addPrepared(i int) {
+	p := n.prepared[i]
+	n.sink.Item(p.Position, &Record{p.Since, p.effects})
+	n.prepared = slices.Delete(n.prepared, i, i+1)
+}
+
+// saveFor saves what the decisions would change, and reports whether they may be carried out. n may
+// be nil. If there are decisions, the caller holds locksMu until they are applied.
+func (n *snapshot) saveFor(decisions ...lock.Decision) bool {
+	if n == nil {
+		return true
+	}
+	for i := range decisions {
+		if e := decisions[i].Effect; !n.saveLock(&e, n.sink.Room) {
+			return false
+		}
+	}
+	return true
+}
+
+// saveLock saves what e would change, as long as there is room, and reports whether that was all.
+// The caller holds locksMu.
+func (n *snapshot) saveLock(e *lock.Effect, room func() bool) bool {
+	for n.locks.Blocks(e) {
+		if !room() {
+			return false
+		}
+		n.locks.Save(e)
+	}
+	return true
+}
+
+// savePrepared is saveLock for a transaction that is about to end. p may be nil.
+func (n *snapshot) savePrepared(p *Prepared, room func() bool) bool {
+	i := slices.Index(n.prepared, p)
+	if i < 0 {
+		return true
+	}
+	if !room() {
+		return false
+	}
+	n.addPrepared(i)
+	return true
+}
+
+// awaitSaved is for a follower, which cannot refuse a change. If there is a snapshot, it calls save
+// with locksMu held until that succeeds. The caller holds applyMu, so that no snapshot begins.
+func (t *Table) awaitSaved(save func(n *snapshot, room func() bool) bool) {
+	n := t.snapshot.Load()
+	if n == nil {
+		return
+	}
+	awaited := false // each wait admits one object, even if the room has been taken again
+	room := func() bool {
+		ok := awaited || n.sink.Room()
+		awaited = false
+		return ok
+	}
+	for {
+		t.locksMu.Lock()
+		saved := save(n, room)
+		t.locksMu.Unlock()
+		if saved {
+			return
+		}
+		n.sink.Await()
+		awaited = true
+	}
+}

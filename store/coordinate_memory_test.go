@@ -143,3 +143,60 @@ func TestReceiptsOfWaitersNeedMemory(t *testing.T) {
 		t.Errorf("receipts take %d of 64 pages; statuses: %v", used/PageSize, statuses)
 	}
 }
+
+// A quarter of the items of a full Table die, which empties no page.
+func TestFreedMemoryServesEverything(t *testing.T) {
+	body := evictingValue[:1000]
+	send := func(i int) lock.Request {
+		return lock.Request{Op: lock.Send, Names: []string{fmt.Sprint("box", i)}, Body: body}
+	}
+	consumers := map[string]func(e *evictingTable, i int) Status{
+		"locks": func(e *evictingTable, i int) Status {
+			return e.coordinate(lock.Request{Op: lock.Lock, Names: []string{fmt.Sprintf("%0200d", i)}, TTL: 1000})
+		},
+		"messages": func(e *evictingTable, i int) Status { return e.coordinate(send(i)) },
+		"results of waiters": func(e *evictingTable, i int) Status {
+			waiter := &Coordination{
+				Request:  lock.Request{Op: lock.Take, Names: send(i).Names, TTL: 1000, Wait: 1000},
+				Answered: func() {}, Receipt: &Receipt{ID: lock.ReceiptID{byte(i)}},
+			}
+			if i == 0 { // a waiter does not search for expired items
+				e.Sweep(evictingNow, Buckets, math.MaxInt)
+			}
+			if status := e.do(&Request{Op: Coordinate, Lock: waiter}); status != Waits {
+				return status
+			}
+			e.coordinate(send(i))
+			waiter.Complete(&e.res)
+			return e.res.Status
+		},
+		"prepared transactions": func(e *evictingTable, i int) Status {
+			req := inTransaction(Request{Op: Set, Key: fmt.Append(nil, "new", i), Value: body[:100]})
+			req.Tx.Name = fmt.Sprint("tx", i)
+			return e.do(&req)
+		},
+	}
+	for name, consume := range consumers {
+		for _, expiry := range []int64{Never, evictingNow + reclaimPause} {
+			tab := New(Options{
+				Log: NewCounter(0), Arena: NewArena(evictingMemory, 64<<10), MaxItemSize: 64 << 10,
+				Mailboxes: &lock.Options{MaxMessages: 1000, MaxBytes: 1 << 20},
+			})
+			e, stored := &evictingTable{Table: tab, t: t}, 0
+			for e.set(fmt.Sprint(stored), 300, []int64{expiry, Never, Never, Never}[stored%4]) == OK {
+				stored++
+			}
+			for i := 0; i < stored && expiry == Never; i += 4 {
+				e.do(&Request{Op: Delete, Key: fmt.Append(nil, i)})
+			}
+			e.advance(evictingNow + reclaimPause)
+			for i := range 200 {
+				if status := consume(e, i); status != OK {
+					t.Errorf("%s, expiry %d: number %d has status %d", name, expiry, i, status)
+					break
+				}
+			}
+			tab.arena.Close()
+		}
+	}
+}

@@ -1,17 +1,13 @@
 package store
 
-// Eviction is S3-FIFO (Yang and others, SOSP 2023). New items are put in the
-// young chain, which has a tenth of the memory. At its end, items that were read
-// meanwhile move to the old chain and the others go; their tags are remembered
-// for a while as ghosts, and a new item that has a ghost is put in the old chain
-// at once. At the end of the old chain, items that were read since they were
-// last looked at are put back at its head, and the others go. So items that are
-// read once, as by a scan, do not push out what is read often.
+// Eviction is S3-FIFO (Yang and others, SOSP 2023). New items are put in the young chain, which has at
+// least a tenth of the memory; see evict_share.go. At its end, items that were used meanwhile move to the
+// old chain and the others are evicted. Their tags are remembered for a while as ghosts, and a new item
+// that has such a ghost is put in the old chain at once. At the end of the old chain, items that were used
+// since they were last examined are put back at its head, and the others are evicted. So items that are
+// read once, as by a scan, do not push out what is used often.
 //
 // The chains being logs, to evict is to empty the oldest page.
-
-// youngShare is the part of a stripe's pages that is for the young chain: 1/10.
-const youngShare = 10
 
 // chainFor returns the chain that the new item of an effect is put in. An item
 // stays in the chain that its predecessor is in.
@@ -40,18 +36,23 @@ func (t *Table) sizeClass(e *Effect) int {
 }
 
 // victim returns the chain of a size class that has more than its share.
-func (s *stripe) victim(class int, spare bool) int {
+func (s *stripe) victim(t *Table, class int, spare bool) int {
 	y, o := s.log.chains[class+young].pages, s.log.chains[class+old].pages
-	if (o <= 1 || y > 1 && y*youngShare > y+o) && (spare || y > 0) {
+	share := int64(minYoungShare) // large values go to the SSD, and leave no ghosts
+	if class != large {
+		share = t.youngShare()
+	}
+	exceeds := y > 1 && int64(y)*wholeShare > int64(y+o)*share
+	if (o <= 1 || exceeds) && (spare || y > 0) {
 		return class + young
 	}
 	return class + old
 }
 
 // evict empties the oldest page of the chain that has more than its share, and
-// reports whether there was one. With spare, items that were read are moved instead.
+// reports whether there was one. With spare, items that were used are moved instead.
 func (s *stripe) evict(t *Table, now int64, floor uint64, spare bool) bool {
-	which := s.victim(0, spare)
+	which := s.victim(t, 0, spare)
 	if t.ssd != nil {
 		which = s.victimWithSSD(t, spare)
 	}
@@ -98,8 +99,8 @@ func (s *stripe) judge(t *Table, which, slot int, tag uint32, v *view, now int64
 		if s.moveIfLive(t, min(which|old, stubs), v) {
 			return
 		}
-	} else if which == young {
-		s.ghosts.add(tag)
+	} else {
+		s.ghosts.add(tag, which)
 	}
 	if which&large != 0 {
 		if status := s.spill(t, slot, v); status == OK || status == SSDBusy || status == NoMemory && spare {
@@ -112,10 +113,10 @@ func (s *stripe) judge(t *Table, which, slot int, tag uint32, v *view, now int64
 	s.bury(t.arena, slot, v)
 }
 
-// takeVisit reports whether an item at the end of a chain was read lately. In an old chain that uses
+// takeVisit reports whether an item at the end of a chain was used lately. In an old chain that uses
 // up one of its visits, and in a young chain all.
 func takeVisit(a *Arena, which int, v *view) bool {
-	marks := &a.at(v.loc.page())[v.loc.offset()+offMarks]
+	marks := a.marks(v.loc)
 	switch {
 	case *marks&visitMask == 0:
 		return false
@@ -125,73 +126,4 @@ func takeVisit(a *Arena, which int, v *view) bool {
 		*marks &^= visitMask
 	}
 	return true
-}
-
-// resizeGhosts follows a change of the index, or of whether the Table evicts.
-func (s *stripe) resizeGhosts(t *Table) {
-	if t.evicts() {
-		s.ghosts.resize(t.arena, len(s.index.pages))
-	} else {
-		s.ghosts.resize(t.arena, 0)
-	}
-}
-
-// ghosts remembers tags of items that were evicted. A newer one takes the place
-// of an older one with the same lower bits.
-type ghosts struct {
-	pages []*page
-	ids   []pageID
-}
-
-const (
-	ghostSize     = 4 // bytes
-	ghostsPerPage = PageSize / ghostSize
-)
-
-// place returns where a tag would be.
-func (g *ghosts) place(tag uint32) []byte {
-	i := int(tag) % (len(g.pages) * ghostsPerPage)
-	return g.pages[i/ghostsPerPage][i%ghostsPerPage*ghostSize:][:ghostSize]
-}
-
-func (g *ghosts) has(tag uint32) bool {
-	if len(g.pages) == 0 {
-		return false
-	}
-	p := g.place(tag)
-	return uint32(p[0])|uint32(p[1])<<8|uint32(p[2])<<16|uint32(p[3])<<24 == tag|ghostMark
-}
-
-// ghostMark tells tag 0 from no tag.
-const ghostMark = 1 << 31
-
-func (g *ghosts) add(tag uint32) {
-	if len(g.pages) == 0 {
-		return
-	}
-	p := g.place(tag)
-	tag |= ghostMark
-	p[0], p[1], p[2], p[3] = byte(tag), byte(tag>>8), byte(tag>>16), byte(tag>>24)
-}
-
-// resize gives the ghosts a page for every four of the index: one for every two
-// items or so. What was remembered is forgotten.
-func (g *ghosts) resize(a *Arena, indexPages int) {
-	n := (indexPages + 3) / 4
-	if n == len(g.pages) {
-		return
-	}
-	ids, ok := a.take(make([]pageID, 0, n), n, moving)
-	if !ok {
-		return // they are a help, not a need
-	}
-	for _, id := range g.ids {
-		a.give(id)
-	}
-	g.ids, g.pages = ids, g.pages[:0]
-	for _, id := range ids {
-		p := a.at(id)
-		clear(p[:])
-		g.pages = append(g.pages, p)
-	}
 }

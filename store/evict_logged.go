@@ -18,7 +18,7 @@ type evictor struct {
 	table  *Table
 	now    int64
 	inDebt bool
-	spare  bool // items that were read lately
+	spare  bool // items that were used lately
 
 	// Of the current round.
 	removed, sorted bool // an item was removed; an item was moved to the permanent chain
@@ -150,7 +150,7 @@ func (e *evictor) step(s *stripe) (freed int, status Status) {
 	compacted := s.compact(t, level)
 	if s.log.evictable(policy) > 0 {
 		e.longest = max(e.longest, s.evictablePages(policy))
-		if !compacted {
+		if passed := e.spare && t.undersized(s); !compacted && !passed {
 			status = e.evictPage(s, policy)
 		}
 	}
@@ -185,7 +185,7 @@ func (s *stripe) releaseEmpty(t *Table) {
 // evictPage examines the oldest page of a chain, and deletes the items that are not moved.
 func (e *evictor) evictPage(s *stripe, policy Eviction) Status {
 	t := e.table
-	which := s.victim(0, e.spare)
+	which := s.victim(t, 0, e.spare)
 	switch {
 	case policy == EvictAny && s.log.chains[permanent].live > 0: // from an earlier policy
 		which = permanent
@@ -248,9 +248,7 @@ func (e *evictor) deleteVictims(s *stripe, which int, floor uint64) Status {
 		tag, v := victim.tag(), &s.scanned
 		slot, _ := s.slotOf(tag, victim.location())
 		v.decode(t.arena, victim.location())
-		if which == young {
-			s.ghosts.add(tag)
-		}
+		s.ghosts.add(tag, which)
 		s.countEviction(v, res.Now)
 		saver.save(t, s, tag, v)
 		t.apply(s, slot, tag, v, &e.effects[i], position)
@@ -264,9 +262,9 @@ func (e *evictor) deleteVictims(s *stripe, which int, floor uint64) Status {
 // takes over. The leader deletes the unread items of its young chain, so those that outlast it were read.
 func (s *stripe) mirrorLeader(t *Table, tag uint32, removedYoung bool) {
 	if removedYoung {
-		s.ghosts.add(tag)
+		s.ghosts.add(tag, young)
 	}
-	if c := &s.log.chains[young]; c.tail != c.head && s.victim(0, true) == young {
+	if c := &s.log.chains[young]; c.tail != c.head && s.victim(t, 0, true) == young {
 		s.visit(t, young, c.tail, func(_ int, _ uint32, v *view) { s.moveIfLive(t, old, v) })
 	}
 }

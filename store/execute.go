@@ -95,7 +95,7 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) 
 		} else if stream {
 			res.Pinned.pin(t, s, cur.value.blob)
 		}
-		s.touch(t.arena, req, res)
+		s.touch(t, tag, cur, req, res)
 		res.Position = max(s.newest, floor)
 		if found && cur != nil && res.n == 0 {
 			res.Position = t.hitPosition(s, cur)
@@ -280,13 +280,34 @@ func (r *Result) learn() {
 	}
 }
 
-// touch notes an access and counts the request.
-func (s *stripe) touch(a *Arena, req *Request, res *Result) {
+// touch notes an access and counts the request. cur is the item that it has found, or nil.
+func (s *stripe) touch(t *Table, tag uint32, cur *view, req *Request, res *Result) {
 	s.counters.count(req, res.Status, res.n > 0)
-	if res.loc != 0 && (req.Op == Get && !req.NoBump || req.Op == Touch) {
-		bump(a, res.loc, res.Now)
+	if !req.usesItem() {
+		return
+	}
+	if cur == nil && req.Op != Set {
+		s.noteMiss(t, tag)
+	}
+	if res.loc == 0 {
+		return
+	}
+	if req.Op == Get || req.Op == Touch {
+		markFetched(t.arena, res.loc, res.Now)
+	}
+	if cur != nil && res.Status == OK && !cur.isPlaceholder() {
+		addVisit(t.arena, res.loc)
 	}
 }
+
+// usesItem reports whether r, if it succeeds on an existing item, protects that from eviction.
+func (r *Request) usesItem() bool {
+	return r.Op != Peek && r.Op != Delete && r.Op != Evict && !r.NoBump
+}
+
+// isPlaceholder reports whether v stands for a value that a client is still computing. Storing that value
+// is the item's insertion, and no use of it.
+func (v *view) isPlaceholder() bool { return v.Won && v.value.len() == 0 }
 
 // alive looks for an item that is alive; it buries a dead one, unless a snapshot
 // has no room for it: then nothing can be put in its place for the moment. The

@@ -43,7 +43,7 @@ const (
 	isStale
 	isWon
 	isFetched
-	visitLow                 // how often it was read lately, for eviction: 0 to 3
+	visitLow                 // how often it was used lately, for eviction: 0 to 3
 	visitMask = 3 * visitLow // the upper two bits
 )
 
@@ -169,7 +169,24 @@ func putUint48(p []byte, n uint64) {
 	binary.LittleEndian.PutUint16(p[4:], uint16(n>>32))
 }
 
-// bump notes that the item at loc was read.
+// addVisit notes a use of the item at loc for eviction alone. Clients see no change.
+func addVisit(a *Arena, loc location) {
+	if marks := a.marks(loc); *marks&visitMask != visitMask {
+		*marks += visitLow
+	}
+}
+
+// inheritVisits gives a new item the visits of the item that it replaces.
+func inheritVisits(a *Arena, loc, replaced location) { *a.marks(loc) |= *a.marks(replaced) & visitMask }
+
+// markFetched notes a read of the item at loc in the fields that clients can see.
+func markFetched(a *Arena, loc location, now int64) {
+	p := a.at(loc.page())[loc.offset():]
+	p[offMarks] |= isFetched
+	binary.LittleEndian.PutUint32(p[offAccess:], uint32(now/1000))
+}
+
+// bump is markFetched and addVisit.
 func bump(a *Arena, loc location, now int64) {
 	p := a.at(loc.page())[loc.offset():]
 	marks := p[offMarks] | isFetched

@@ -189,8 +189,8 @@ func (t *Table) refuseReceipt(c *Coordination, d *lock.Decision) Status {
 	if len(d.Body) == 0 || t.frees(d) || t.arena.holds(cost) {
 		return OK
 	}
-	if c.waiter != nil && t.evicts() && t.arena.hasReserve(0) {
-		return OK // a waiter cannot evict, so the next write does
+	if c.waiter != nil && t.canMakeRoom() && t.arena.hasReserve(0) {
+		return OK // a waiter cannot make room, so the next write does
 	}
 	c.short = pagesOf(cost)
 	return NoMemory

@@ -108,6 +108,16 @@ func (t *Table) makeRoomWithin(n int, now int64, budget int) bool {
 	return freed > 0 || t.reclaim(n, now, budget)
 }
 
+// canMakeRoom reports whether eviction or compaction has something to free.
+func (t *Table) canMakeRoom() bool {
+	for i := range t.sparse {
+		if t.sparse[i].Load() != 0 {
+			return true
+		}
+	}
+	return t.evicts()
+}
+
 // compactIn gives back up to n pages of a stripe that are at most level
 // sixteenths full, and returns how many.
 func (t *Table) compactIn(s *stripe, n, level int) (freed int) {
@@ -132,8 +142,8 @@ const maxVain = 16
 const evictHalf = levels / 2
 
 // makeRoomByEviction goes round the stripes until n pages are free, or the cache is empty. Items
-// that were read lately are spared only in the first rounds: in a cache whose items have all been
-// read, it could otherwise take several passes over the whole memory to find a victim.
+// that were used lately are spared only in the first rounds: in a cache whose items have all been
+// used, it could otherwise take several passes over the whole memory to find a victim.
 func (t *Table) makeRoomByEviction(n int, now int64) bool {
 	freed := 0
 	for range sparingRounds*stripeCount + n {
@@ -164,7 +174,8 @@ func (t *Table) evictIn(s *stripe, now int64) (freed int) {
 	s.mu.Lock()
 	defer s.unlock(t)
 	before := s.pages()
-	if s.spillsNext(t) || !s.compact(t, evictHalf) {
+	compacted := !s.spillsNext(t) && s.compact(t, evictHalf)
+	if !compacted && (t.spilling() || !t.undersized(s)) {
 		s.evict(t, t.notAfterReset(now), t.floor.Load(), true)
 	}
 	return before - s.pages()

@@ -29,9 +29,9 @@ func (s *stripe) victimWithSSD(t *Table, spare bool) int {
 	case c[stubs].live > c[young].live+c[old].live:
 		return stubs
 	case c[young].pages+c[old].pages > 0:
-		return s.victim(0, spare)
+		return s.victim(t, 0, spare)
 	}
-	return s.victim(large, spare)
+	return s.victim(t, large, spare)
 }
 
 // spillsNext reports whether the page that compaction would copy is the next to be spilled anyway.

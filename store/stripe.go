@@ -105,7 +105,7 @@ func (s *stripe) resize(t *Table, n int, c claim) bool {
 
 // replace makes the item at loc the successor of v, which is in a slot. It inherits the visits.
 func (s *stripe) replace(a *Arena, slot int, tag uint32, v *view, loc location) {
-	*a.marks(loc) |= *a.marks(v.loc) & visitMask
+	inheritVisits(a, loc, v.loc)
 	s.index.set(slot, makeEntry(tag, loc))
 	s.log.kill(a, v.loc, v.size())
 }

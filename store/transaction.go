@@ -373,7 +373,10 @@ func (w *work) finish(t *Table, tx *Transaction, res *Result, position uint64) {
 		}
 		s := &t.stripes[c.stripe]
 		s.counters.count(req, out.Status, c.changed)
-		if c.found && !c.changed && (req.Op == Get && !req.NoBump) {
+		switch {
+		case !c.found && req.Op != Set && req.usesItem():
+			s.noteMiss(t, c.tag)
+		case c.found && !c.changed && req.Op == Get && !req.NoBump:
 			bump(t.arena, c.was.loc, res.Now)
 		}
 	}

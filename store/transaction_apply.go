@@ -193,10 +193,15 @@ func (w *work) apply(t *Table, position uint64, saver *snapshot) {
 		case e.Kind == Remove:
 		case c.inPlace:
 			t.overwrite(&c.was, e, position)
+			c.visit(t.arena, c.was.loc)
 		default:
 			loc := s.log.add(t.arena, e, position)
 			slot, _ := s.slotOf(c.tag, c.held)
 			s.index.set(slot, makeEntry(c.tag, loc))
+			if c.found {
+				inheritVisits(t.arena, loc, c.was.loc)
+				c.visit(t.arena, loc)
+			}
 		}
 	}
 	for i := range w.overlay.cells {
@@ -221,5 +226,12 @@ func (w *work) apply(t *Table, position uint64, saver *snapshot) {
 	}
 	if len(w.decisions) > 0 {
 		t.chargeLocks()
+	}
+}
+
+// visit counts the change of an item that was found, and is now at loc, as a use.
+func (c *cell) visit(a *Arena, loc location) {
+	if !c.was.isPlaceholder() {
+		addVisit(a, loc)
 	}
 }

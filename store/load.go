@@ -14,6 +14,12 @@ const maxLoaders = 8
 // concurrently, and passes each block to one of them. Load returns the error of read, or one of
 // Replay; the Table and its Arena must then be discarded.
 func (t *Table) Load(image Image, workers int, read func(restorers ...func(block []byte) error) error) error {
+	if t.selection != nil {
+		if err := read(func(block []byte) error { return Items(block, t.Restore) }); err != nil {
+			return err
+		}
+		return t.Resume(image)
+	}
 	parts := make([]*part, min(max(workers, 1), maxLoaders))
 	restorers := make([]func([]byte) error, len(parts))
 	for i := range parts {

@@ -98,6 +98,13 @@ func (t *Table) replayRecord(position uint64, record []byte, b bound, l *Replaye
 }
 
 func (t *Table) replay(position uint64, e *Effect, b bound) error {
+	if t.selection != nil {
+		return t.selection.replay(t, position, e)
+	}
+	return t.replayEffect(position, e, b)
+}
+
+func (t *Table) replayEffect(position uint64, e *Effect, b bound) error {
 	if e.Lock != nil {
 		return t.replayLock(position, e.Lock, b)
 	}

@@ -12,6 +12,9 @@ func (t *Table) restoreLock(position uint64, e *lock.Effect) error {
 	if t.locks == nil {
 		return ErrRecord
 	}
+	if t.selection != nil && !t.selection.takesLock(position, e) {
+		return nil
+	}
 	t.locksMu.Lock()
 	defer t.locksMu.Unlock()
 	if t.restorer == nil {
@@ -19,6 +22,9 @@ func (t *Table) restoreLock(position uint64, e *lock.Effect) error {
 	}
 	if !t.restorer.Add(position, e) {
 		return ErrRecord
+	}
+	if t.chargeLocks(); !t.arena.hasReserve(0) {
+		return ErrMemory
 	}
 	return nil
 }

@@ -99,6 +99,8 @@ type Table struct {
 
 	tracker func(key []byte) // see Shard.Track
 
+	selection *selection // only during replayCurrent
+
 	spill spillState
 }
 

@@ -104,8 +104,9 @@ func (n *Node) publish() {
 	if now != before {
 		v.update(now, r)
 	}
-	if !n.memoryChecked.Load() && !now.Rebuilding {
-		n.checkMemory()
+	if !n.memoryChecked.Load() {
+		_, caughtUp := v.current()
+		n.memoryChecked.Store(caughtUp)
 	}
 	if now.Memberships != before.Memberships {
 		n.transport.SetMembership(v.membership)

@@ -3,41 +3,36 @@ package cluster
 import (
 	"fmt"
 
+	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/engine"
 	"weensydb/store"
 )
 
-// checkMemory stops a node whose memory limit was lowered below the size of the data. The leader
-// would adopt that limit and refuse all writes. Each step calls it until the node has caught up.
-func (n *Node) checkMemory() {
+// fits reports false if the node's memory limit was lowered below the size of the data in e. The leader
+// would adopt that limit and refuse all writes. Evictions leave gaps in a follower's pages.
+func (w *tableWorker) fits(e *engine.Engine) bool {
+	n := w.node
 	limit, members := n.config.Engine.Memory, n.view.members()
-	_, caughtUp := n.view.current()
 	me, _ := members.Find(n.identity.Node)
-	if lowered := limit < members.Memory(me.Memory); lowered && !n.dataFits(caughtUp) {
-		n.replica.Stop(n.tooLittleMemory())
-		return
+	if lowered := limit < members.Memory(me.Memory); !lowered || n.memoryChecked.Load() {
+		return true
 	}
-	n.memoryChecked.Store(caughtUp)
-}
-
-// dataFits reports whether the node's own limit holds its data. Evictions may be still to come in the
-// log, and leave gaps in a follower's pages.
-func (n *Node) dataFits(caughtUp bool) bool {
-	stats, _ := n.table.stats()
-	room := engine.ItemsMemory(n.config.Engine.Memory, n.identity.MaxItemSize)
-	switch {
-	case stats.Eviction == store.EvictNone:
+	stats, room := e.Stats(), engine.ItemsMemory(limit, n.identity.MaxItemSize)
+	if stats.Eviction == store.EvictNone {
 		return stats.Bytes <= room
-	case !caughtUp:
-		room = engine.ReplayRoom(room)
 	}
 	return stats.Live+stats.IndexBytes <= room
 }
 
+// A memoryRefusal is a replica.ErrOverflow as the user sees it.
+type memoryRefusal struct{ *transport.Refusal }
+
+func (r memoryRefusal) Unwrap() []error { return []error{r.Refusal, replica.ErrOverflow} }
+
 func (n *Node) tooLittleMemory() error {
-	return &transport.Refusal{
+	return memoryRefusal{&transport.Refusal{
 		Cause: transport.WrongLimit,
 		Text:  fmt.Sprintf("the cluster's data does not fit in this node's memory limit of %d bytes; raise --memory", n.config.Engine.Memory),
-	}
+	}}
 }

@@ -102,10 +102,10 @@ type Node struct {
 	audit     *audit.Log // of calls
 	syncs     engine.SyncStats
 
-	memoryChecked atomic.Bool // see checkMemory
+	memoryChecked atomic.Bool // it has caught up once, so its data fits; see tableWorker.fits
 	listening     atomic.Bool // Serve has been called
 
-	loaded  chan struct{} // closed when the first Table is there, or there is nothing to load
+	loaded  chan struct{} // closed when the first Table is there, or has to wait for other nodes
 	failed  chan struct{}
 	err     error // set before failed is closed
 	life    context.Context

@@ -50,7 +50,9 @@ func (h handler) Report(from uint64, r transport.Report) {
 		h.logger.Warn("another node has different users", "node", from)
 	}
 	h.step(func() {
-		h.replica.Report(from, replica.Peer{Memory: r.Memory, MaxVersion: r.MaxVersion, Full: r.Full, Busy: !r.Ready, Address: r.Address, Moves: r.Moves})
+		h.replica.Report(from, replica.Peer{
+			Memory: r.Memory, MaxVersion: r.MaxVersion, Commit: r.Commit, Full: r.Full, Busy: !r.Ready, Address: r.Address, Moves: r.Moves,
+		})
 	})
 }
 

@@ -2,17 +2,12 @@ package cluster
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
-	"time"
 
-	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/cluster/storage"
 	"weensydb/internal/engine"
 	"weensydb/store"
 )
@@ -44,9 +39,6 @@ func (w *tableWorker) run() {
 		select {
 		case job := <-w.jobs:
 			result := w.do(job)
-			if errors.Is(result.Err, store.ErrMemory) && !errors.Is(result.Err, store.ErrSystemMemory) {
-				result.Err = n.tooLittleMemory()
-			}
 			n.step(func() { n.replica.Finished(result) })
 		case <-n.life.Done():
 			return
@@ -56,14 +48,10 @@ func (w *tableWorker) run() {
 
 func (w *tableWorker) do(job replica.Job) replica.Result {
 	switch job.Kind {
-	case replica.Load:
-		return w.load()
+	case replica.Load, replica.LoadCurrent, replica.Measure:
+		return w.load(job)
 	case replica.Apply:
-		if w.unfollow == nil {
-			w.unfollow = w.engine.Follow()
-		}
-		defer w.offerCatalog()
-		return job.Apply(w.node.storage, w.engine.Table())
+		return w.apply(job)
 	case replica.Lead:
 		w.lead(job.Cursor)
 	case replica.Resign:
@@ -74,43 +62,6 @@ func (w *tableWorker) do(job replica.Job) replica.Result {
 		w.abort()
 	}
 	return replica.Result{}
-}
-
-// load replaces the Table by that of the newest snapshot.
-func (w *tableWorker) load() replica.Result {
-	n, began := w.node, time.Now()
-	w.free()
-	snapshot, checkpoint, err := n.storage.OpenSnapshot()
-	if err != nil {
-		return replica.Result{Err: err}
-	}
-	defer snapshot.Close()
-	first := !chans.IsClosed(n.loaded)
-	progress := n.view.begin("loading a snapshot", n.logger)
-	defer progress.end()
-	e := engine.New(n.config.Engine, roundLog{n.replica.Rounds(), w})
-	e.Table().SetEviction(w.eviction())
-	err = e.Recover(func() error {
-		return e.Load(checkpoint.Image, snapshot, func(done, total int64) {
-			if progress.show(done, total); first && n.config.Progress != nil {
-				n.config.Progress(done, total)
-			}
-		})
-	})
-	if err != nil {
-		e.Free()
-		return replica.Result{Err: fmt.Errorf("cannot load the snapshot: %w", storage.Explain(err))}
-	}
-	n.logger.Info("snapshot loaded", "index", checkpoint.Cursor.Index, "items", e.Stats().Items, "took", time.Since(began).Round(time.Millisecond).String())
-	w.mu.Lock()
-	w.engine, w.unfollow = e, e.Follow()
-	e.Table().SetEviction(w.eviction()) // it may have changed during the load
-	w.mu.Unlock()
-	w.offerCatalog()
-	if first {
-		close(n.loaded)
-	}
-	return replica.Result{Table: e.Table(), Cursor: checkpoint.Start()}
 }
 
 // free releases the Table. It is called by the worker, or after it has ended.

@@ -27,10 +27,8 @@ func newLocal(e *Engine, log *wal) *Local {
 // OnSnapshot, OnRecord, Buffer and OnSync of o itself.
 func Open(c Config, o stable.Options) (*Local, error) {
 	log := &wal{lazy: o.Mode != stable.Always}
-	e := New(c, log)
-	e.table.SetEviction(c.Eviction)
-	if err := log.open(e, o); err != nil {
-		e.Free()
+	e, err := log.open(c, o)
+	if err != nil {
 		return nil, err
 	}
 	return newLocal(e, log), nil
@@ -44,6 +42,7 @@ func (l *Local) Start() {
 		return
 	}
 	l.Engine.Start(l.wal.log.NextPosition() - 1)
+	l.checkLimit()
 	l.wal.snapshots.start()
 }
 

@@ -71,17 +71,20 @@ func (l *wal) ReadFrom(position uint64) watch.Reader {
 	}
 }
 
-// open opens the log and recovers the Table of e from it.
-func (l *wal) open(e *Engine, o stable.Options) error {
-	o.MaxUnsynced, o.Logger, o.OnSync = e.maxUnsynced, e.logger, l.syncs.Record
-	var err error
-	l.log, err = e.openLog(o)
+// open opens the log, and returns an Engine with its data.
+func (l *wal) open(c Config, o stable.Options) (e *Engine, err error) {
+	o.MaxUnsynced, o.Logger, o.OnSync = maxUnsynced(c.Memory), c.Logger, l.syncs.Record
+	e, l.log, err = OpenLog(o, func() *Engine {
+		e := New(c, l)
+		e.table.SetEviction(c.Eviction)
+		return e
+	})
 	if err != nil {
-		return fmt.Errorf("open %s: %w", o.Dir, err)
+		return nil, fmt.Errorf("open %s: %w", o.Dir, err)
 	}
 	l.snapshots = newSnapshotter(e, l.log, o.SegmentSize)
 	if r := l.log.Recovery(); r.Records > 0 || r.Snapshot > 0 {
 		e.logger.Info("recovered from the log", slog.Int64("records", r.Records), slog.Uint64("snapshot", r.Snapshot), slog.Uint64("position", r.Last), slog.Int("segments", r.Segments), slog.Bool("clean", r.Clean))
 	}
-	return nil
+	return e, nil
 }

@@ -32,7 +32,7 @@
 //     it, Raft is restarted from the log, because the library has no call to step down.
 //  8. A deposed leader aborts the sessions that wait for a round. It keeps its Table if everything in it is known to be
 //     committed, and otherwise rebuilds it from the snapshot and the log. Meanwhile it votes and
-//     appends, but does not campaign.
+//     appends, but does not campaign; overflow.go has the exception.
 //  9. A planned transfer stops admission and completes all rounds first, so it needs no rebuild.
 //     If it fails, admission resumes.
 //  10. Of three voters, the leader and one other are a quorum. A read from that node needs no round if

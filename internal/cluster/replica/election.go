@@ -26,7 +26,7 @@ func (r *Replica) postponeElection() {
 }
 
 func (r *Replica) mayCampaign() bool {
-	return !r.retiring && !r.rebuilding && r.lead == nil && r.members().Votes(r.config.ID)
+	return !r.retiring && (!r.rebuilding || r.leadsWithoutTable()) && r.lead == nil && r.members().Votes(r.config.ID)
 }
 
 // tickElection warns once when a node has been without a leader for several timeouts.

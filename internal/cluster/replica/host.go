@@ -101,16 +101,23 @@ const (
 
 	// Abort is Resign after Deposed: the outcome of requests in progress is unknown.
 	Abort
+
+	// LoadCurrent is Load and Apply up to Job.Last, with memory only for the data that is left then.
+	// Its Result is empty if a snapshot has replaced the entries.
+	LoadCurrent
+
+	// Measure is LoadCurrent for entries that may be uncommitted. Its Result is empty, or an ErrOverflow.
+	Measure
 )
 
 // A Job is work on the Table that must not hold up Raft.
 type Job struct {
 	Kind   JobKind
 	Cursor group.Cursor // of the Table
-	Last   uint64       // Apply: the last committed entry
+	Last   uint64       // the last committed entry, or for Measure the last in the log
 }
 
-// A Result ends a Job. An error stops the Replica.
+// A Result ends a Job. An error stops the Replica; for ErrOverflow, see overflow.
 type Result struct {
 	Table  *store.Table // of Load
 	Cursor group.Cursor // of Load and Apply

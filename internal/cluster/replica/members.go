@@ -55,6 +55,7 @@ func (r *Replica) applyMembership(e *pb.Entry) {
 type Peer struct {
 	Memory     int64 // 0: unknown
 	MaxVersion int
+	Commit     uint64
 	Full       bool // its disk
 	Busy       bool // it is loading its data, or stopping
 
@@ -80,7 +81,10 @@ func (r *Replica) peer(id uint64) *peer {
 }
 
 // Report takes what a peer has reported. The node reports its own Address and Moves too.
-func (r *Replica) Report(id uint64, p Peer) { r.peer(id).Peer = p }
+func (r *Replica) Report(id uint64, p Peer) {
+	r.peer(id).Peer = p
+	r.noteCommit(id, p.Commit)
+}
 
 // alive reports whether a node has answered one of the last heartbeats.
 func (r *Replica) alive(id uint64) bool {

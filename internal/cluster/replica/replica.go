@@ -56,7 +56,8 @@ type Replica struct {
 	job        Job  // in progress, if it has a Kind
 	rebuilding bool // from a Load until the Table has caught up
 	applyAt    time.Duration
-	installing uint64 // the write of a received snapshot, until it is durable
+	installing uint64    // the write of a received snapshot, until it is durable
+	overflow   *overflow // or nil
 
 	memberships []membershipAt // since the Table's cursor, oldest first
 	peers       map[uint64]*peer

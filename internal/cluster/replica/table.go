@@ -1,6 +1,10 @@
 package replica
 
-import "go.etcd.io/raft/v3"
+import (
+	"errors"
+
+	"go.etcd.io/raft/v3"
+)
 
 // advanceTable starts the next Job.
 func (r *Replica) advanceTable() {
@@ -33,6 +37,8 @@ func (r *Replica) advanceFollower() {
 	}
 	first, _ := r.config.Storage.FirstIndex()
 	switch {
+	case r.overflow != nil:
+		r.advanceOverflow()
 	case r.table == nil || r.cursor.Index+1 < first:
 		if r.committed > 0 && r.snapshots.phase == idle { // a new member has no snapshot yet
 			r.table, r.rebuilding = nil, true
@@ -63,10 +69,12 @@ func (r *Replica) Finished(result Result) {
 	job := r.job
 	r.job = Job{}
 	switch {
+	case errors.Is(result.Err, ErrOverflow):
+		r.overflowed(job.Kind, result.Err)
 	case result.Err != nil:
 		r.Stop(result.Err)
-	case job.Kind == Load:
-		r.table, r.cursor = result.Table, result.Cursor
+	case result.Table != nil:
+		r.table, r.cursor, r.overflow = result.Table, result.Cursor, nil
 	case job.Kind == Apply:
 		if r.cursor = result.Cursor; r.cursor.Index == job.Last {
 			r.rebuilding, r.applyAt = false, r.config.Now()+r.heartbeat()/10

@@ -54,12 +54,13 @@ func Init(o Options, address string) (group.Identity, error) {
 	if _, err := o.probe(); !errors.Is(err, ErrEmpty) && !errors.Is(err, ErrSingleNode) {
 		return group.Identity{}, cmp.Or(err, ErrMember)
 	}
-	e := o.newEngine(id.MaxItemSize)
-	defer e.Free()
-	log, err := o.openSingleNode(e)
+	// The directory keeps version 1 until the first snapshot of the cluster.
+	e, log, err := engine.OpenLog(o.logOptions(), func() *engine.Engine { return o.newEngine(id.MaxItemSize) })
 	if err != nil {
 		return group.Identity{}, err
 	}
+	defer e.Free()
+	e.WarnOverLimit()
 	e.Table().Follow(e.Table().Clock(log.SavedTime()))
 	start := group.Cursor{Position: log.NextPosition() - 1}
 	if start.NextID, err = nextID(log); err == nil {
@@ -79,32 +80,6 @@ func (o *Options) newEngine(maxItemSize int64) *engine.Engine {
 		Memory: o.Memory, MaxItemSize: maxItemSize, Logger: o.Logger,
 		Now: func() time.Time { return time.UnixMilli(0) }, Elapsed: func() time.Duration { return 0 },
 	})
-}
-
-// openSingleNode recovers the data of a single node into e. The directory keeps version 1.
-func (o *Options) openSingleNode(e *engine.Engine) (log *stable.Log, err error) {
-	logOptions := o.logOptions()
-	logOptions.OnSnapshot = func(s *stable.Snapshot) error {
-		if s.Member {
-			return ErrMember
-		}
-		image, err := store.ParseImage(s.Meta)
-		if err != nil {
-			return err
-		}
-		return e.Load(image, s, o.Progress)
-	}
-	logOptions.OnRecord = func(r stable.Record) error {
-		if r.Stream != 0 || r.Kind != store.RecordKind {
-			return fmt.Errorf("unknown record kind %d in stream %d", r.Kind, r.Stream)
-		}
-		return e.Table().Replay(r.Position, r.Payload)
-	}
-	err = e.Recover(func() (err error) {
-		log, err = stable.Open(logOptions)
-		return err
-	})
-	return log, err
 }
 
 // nextID takes an item ID from a single node's log. It is above all that the node has issued.

@@ -80,16 +80,13 @@ func (s *Storage) recover(address string, maxItemSize int64, living *shard.Catal
 	if err := checkIdentity(r.Identity); err != nil {
 		return r, err
 	}
-	e := s.options.newEngine(max(r.Before.MaxItemSize, r.Identity.MaxItemSize))
-	defer e.Free()
-	var members group.Membership
-	err = e.Recover(func() (err error) {
-		r.Last, members, err = s.applyAll(e)
-		return err
-	})
+	e, last, members, err := s.applyAll(max(r.Before.MaxItemSize, r.Identity.MaxItemSize))
 	if err != nil {
 		return r, err
 	}
+	defer e.Free()
+	e.WarnOverLimit()
+	r.Last = last
 	if confirm := s.options.Confirm; confirm != nil {
 		if err := confirm(slices.DeleteFunc(slices.Clone(members.Members), func(m group.Member) bool { return m.ID == r.Before.Node })); err != nil {
 			return r, err
@@ -118,32 +115,32 @@ func (s *Storage) recover(address string, maxItemSize int64, living *shard.Catal
 	return r, s.options.startCluster(s.log, e, r.Identity, s.stream+1, start, members)
 }
 
-// applyAll loads the snapshot into e and applies all entries, committed or not. Of the
+// applyAll returns an Engine with the snapshot and all entries, committed or not. Of the
 // Membership, only Version, LastID and Eviction are current.
-func (s *Storage) applyAll(e *engine.Engine) (cursor group.Cursor, members group.Membership, err error) {
-	snapshot, c, err := s.OpenSnapshot()
+func (s *Storage) applyAll(maxItemSize int64) (e *engine.Engine, cursor group.Cursor, members group.Membership, err error) {
+	last, _ := s.LastIndex()
+	history, err := s.OpenHistory(last)
 	if errors.Is(err, stable.ErrNoSnapshot) {
 		err = errors.New("this member has not received any data from its cluster: recover another one")
 	}
 	if err != nil {
-		return cursor, members, err
+		return nil, cursor, members, err
 	}
-	if err := errors.Join(e.Load(c.Image, snapshot, s.options.Progress), snapshot.Close()); err != nil {
-		return cursor, members, err
+	defer history.Close()
+	members = history.Checkpoint.Membership
+	history.Progress = s.options.Progress
+	history.OnEntry = func(entry *pb.Entry) error { return noteChange(&members, entry) }
+	e = s.options.newEngine(maxItemSize)
+	if cursor, err = history.Recover(e); engine.OverLimit(err) {
+		e.Free()
+		e = s.options.newEngine(maxItemSize)
+		cursor, err = history.RecoverCurrent(e)
 	}
-	cursor, members = c.Start(), c.Membership
-	for last, _ := s.LastIndex(); cursor.Index < last; {
-		entries, err := s.Entries(cursor.Index+1, last+1, group.RoundBytes)
-		if err != nil {
-			return cursor, members, cmp.Or(s.Err(), err)
-		}
-		for _, entry := range entries {
-			if err := errors.Join(cursor.Apply(e.Table(), entry), noteChange(&members, entry)); err != nil {
-				return cursor, members, err
-			}
-		}
+	if err != nil {
+		e.Free()
+		return nil, cursor, members, err
 	}
-	return cursor, members, nil
+	return e, cursor, members, nil
 }
 
 // noteChange raises the Version and LastID of m to those of a configuration change, and takes its Eviction.

@@ -1,0 +1,18 @@
+// Package storehook gives the engine the part of package store that is not public. Package store sets
+// the functions during its initialization.
+package storehook
+
+// A Table is a *store.Table.
+type Table interface {
+	Replay(position uint64, record []byte) error
+}
+
+// ReplayCurrent recovers an empty Table within its memory limit, however large the data once was. It
+// stores only what exists at the end of the history, and has not expired at now, in Unix milliseconds.
+//
+// history passes a snapshot and the later records to a Table, through Load and then Replay or Apply. It is
+// called at least twice, and must pass the same ones each time. The errors are those of history.
+var ReplayCurrent func(t Table, now int64, history func(Table) error) error
+
+// Floor returns the position of the newest flush.
+var Floor func(t Table) uint64

@@ -53,7 +53,16 @@ func run() error {
 	began := time.Now()
 	t := &tournament{programs: programs, dir: dir}
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+	if strings.Contains(floodName, *only) {
+		if err := t.floodAll(w); err != nil {
+			return err
+		}
+		w.Flush()
+	}
 	for _, sz := range allSizes {
+		if !slices.ContainsFunc(workloads, workload.selected) {
+			break
+		}
 		if err := t.playAll(w, sz); err != nil {
 			return err
 		}
@@ -62,6 +71,8 @@ func run() error {
 	fmt.Printf("%d seeds from %d; %.0f s\n", *seeds, *firstSeed, time.Since(began).Seconds())
 	return nil
 }
+
+func (w workload) selected() bool { return strings.Contains(w.name, *only) }
 
 // tournament plays every workload to every rival.
 type tournament struct {
@@ -81,7 +92,7 @@ func (t *tournament) playAll(w *tabwriter.Writer, sz sizes) error {
 	writeFootprints(w, full)
 	held := max(full[0].items, full[1].items)
 	for _, load := range workloads {
-		if !strings.Contains(load.name, *only) {
+		if !load.selected() {
 			continue
 		}
 		ratios := make([][]float64, len(t.rivals))

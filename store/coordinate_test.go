@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -44,7 +45,9 @@ func sameLocks(got, want *Table) error {
 	}
 	state := func(t *Table) []lock.Change {
 		changes := t.locks.State()
-		slices.SortFunc(changes, lock.Change.Compare)
+		slices.SortFunc(changes, func(a, b lock.Change) int { // a purge can end several grants of one owner at once
+			return cmp.Or(a.Compare(b), cmp.Compare(a.Effect.ID, b.Effect.ID))
+		})
 		return changes
 	}
 	g, w := state(got), state(want)

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weensydb/internal/tlsinput"
 )
 
 // Files names what a Guard loads. Any may be empty.
@@ -166,6 +168,9 @@ func (g *Guard) Warnings() []string {
 	}
 	if s.tls != nil {
 		warnings = append(warnings, s.tls.warnings...)
+		if w := tlsinput.Warning(); w != "" {
+			warnings = append(warnings, w)
+		}
 		if err := g.checkValidity(s.tls); err != nil {
 			warnings = append(warnings, err.Error()+": clients will reject it")
 		} else if expiry := g.CertificateExpiry(); time.Until(expiry) < expiryWarning {

@@ -2,22 +2,49 @@
 // record, and crypto/tls keeps them until the connection is closed.
 //
 // No exported function does this, so the package changes three private fields. It does so only with
-// a version of Go for which that has been reviewed; with any other, its methods do nothing. To add a
-// version, check in crypto/tls/conn.go that between two calls of Read, only the field input points
-// into rawInput, and that rawInput and hand work from their zero values.
+// a release of Go for which that has been reviewed. With any other, it only reads the length of the
+// field hand, and Warning describes the cost. To add a release, check in crypto/tls/conn.go that
+// between two calls of Read, only the field input points into rawInput, that rawInput and hand work
+// from their zero values, and that rawInput grows only if a record and bytes.MinRead do not fit.
 package tlsinput
 
 import (
 	"bytes"
 	"crypto/tls"
+	"fmt"
+	"go/version"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"unsafe"
 )
 
-const reviewedVersion = "go1.26"
+var reviewedReleases = []string{"go1.26", "go1.27"}
+
+// GoVersion is the version of Go that has built the program. Tests replace it.
+var GoVersion = runtime.Version()
+
+func isReviewed() bool {
+	name, _, _ := strings.Cut(GoVersion, " ") // experiments may follow
+	return slices.Contains(reviewedReleases, version.Lang(name))
+}
+
+// Warning says what TLS connections cost if their buffers cannot be released. Otherwise it is empty.
+func Warning() string { return Of(new(tls.Conn)).warning() }
+
+func (b Buffers) warning() string {
+	if b.records != nil {
+		return ""
+	}
+	cost := "an idle TLS connection keeps up to 100 KiB of memory instead of 4 KiB"
+	if b.handshake == nil {
+		cost += ", and a client can make it hold 256 KiB more"
+	}
+	return fmt.Sprintf("built with %s, whose TLS buffers this version of WeensyDB cannot release: %s; build with %s to avoid that",
+		GoVersion, cost, strings.Join(reviewedReleases, " or "))
+}
 
 // pooledSize is more than twice the largest record, so bytes.Buffer moves its content instead of growing.
 const pooledSize = 40 << 10
@@ -27,18 +54,18 @@ var pool = sync.Pool{New: func() any { return new([pooledSize]byte) }}
 // Buffers are the input buffers of a connection whose handshake is complete. Only the goroutine that
 // reads the connection may use them. The methods of the zero value do nothing.
 type Buffers struct {
-	records   *bytes.Buffer
+	records   *bytes.Buffer // nil if the buffers must not be changed
 	plaintext *bytes.Reader // points into records
 	handshake *bytes.Buffer
 	pooled    *[pooledSize]byte // the memory of records, or nil
 }
 
-// Of returns the Buffers of c, or the zero value if they are not accessible.
+// Of returns the Buffers of c. If they cannot be released, only PendingHandshake has an effect.
 func Of(c *tls.Conn) Buffers {
 	b := Buffers{records: field[bytes.Buffer](c, "rawInput"), plaintext: field[bytes.Reader](c, "input"), handshake: field[bytes.Buffer](c, "hand")}
 	found := b.records != nil && b.plaintext != nil && b.handshake != nil
-	if !found || !strings.HasPrefix(runtime.Version(), reviewedVersion) {
-		return Buffers{}
+	if !found || !isReviewed() {
+		return Buffers{handshake: b.handshake}
 	}
 	return b
 }

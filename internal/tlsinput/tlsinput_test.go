@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"strings"
 	"testing"
 
 	"weensydb/internal/testutil"
@@ -94,5 +95,31 @@ func TestOtherFieldsAreNotTouched(t *testing.T) {
 	b.Release()
 	if b.Size()+b.PendingHandshake() != 0 {
 		t.Error("the zero value has buffers")
+	}
+}
+
+func TestReleasesOfGo(t *testing.T) {
+	defer func() { GoVersion = runtime.Version() }()
+	for name, reviewed := range map[string]bool{
+		"go1.26": true, "go1.26.8": true, "go1.27rc1": true, "go1.27.5 X:jsonv2": true, "go1.27.5-X:jsonv2": true,
+		"go1.99.0": false, "go1.260": false, "devel go1.27-1234abcd": false, "": false,
+	} {
+		GoVersion = name
+		c := new(tls.Conn)
+		field[bytes.Buffer](c, "hand").WriteString("partial")
+		b := Of(c)
+		b.Borrow()
+		if changed := field[bytes.Buffer](c, "rawInput").Cap() > 0; changed != reviewed {
+			t.Errorf("%q: the connection was changed: %v", name, changed)
+		}
+		if b.PendingHandshake() != len("partial") {
+			t.Errorf("%q: a pending handshake message is not seen", name)
+		}
+		if w := Warning(); (w == "") != reviewed || strings.Contains(w, "256 KiB") {
+			t.Errorf("%q: the warning is %q", name, w)
+		}
+	}
+	if w := (Buffers{}).warning(); !strings.Contains(w, "256 KiB") {
+		t.Errorf("without any known field, the warning is %q", w)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/heaplimit"
 	"weensydb/lockcheck"
 )
 
@@ -100,6 +101,7 @@ func (h *hasher) run() {
 		if !ok {
 			h.hashes.Add(1)
 			ok = j.hash.Matches(j.password) && j.user != nil
+			heaplimit.Discard(int64(j.hash.Memory) << 10) // or the next hash would take as much again
 		}
 		if ok {
 			j.user.known.Store(&[]digest{j.digest})

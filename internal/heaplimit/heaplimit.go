@@ -46,6 +46,18 @@ func Shrink(n int64) {
 	}
 }
 
+// Discard reports that an object of n bytes in the Go heap has become garbage, and returns its memory
+// to the system. It does nothing if the headroom covers the object, because the collection would then
+// cost more than is allowed for that much garbage.
+func Discard(n int64) {
+	l := current.Load()
+	if l == nil || n < l.headroom() {
+		return
+	}
+	debug.FreeOSMemory()
+	l.update()
+}
+
 // External returns the bytes that Grow has reported and Shrink has not.
 func External() int64 { return external.Load() }
 
@@ -92,6 +104,12 @@ func (l *Limiter) update() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.apply()
+}
+
+func (l *Limiter) headroom() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.gauge.read().headroom(l.target)
 }
 
 // room returns what the target leaves for the Go runtime. It may be negative.

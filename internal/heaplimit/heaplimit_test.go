@@ -90,3 +90,24 @@ func TestGrowthReleasesDeadHeap(t *testing.T) {
 	g := newGauge()
 	waitFor(t, "the release of the heap", func() bool { return g.read().total < 36*mib })
 }
+
+func TestDiscard(t *testing.T) {
+	const size = 19 * mib
+	runtime.GC()
+	before := collections()
+	Discard(size) // as in a program that embeds the database
+	start(t, 1000*mib)
+	Discard(minHeadroom / 2)
+	if n := collections() - before; n != 0 {
+		t.Errorf("%d collections without a Limiter and for a small object", n)
+	}
+	g := newGauge()
+	debug.FreeOSMemory()
+	total := g.read().total
+	garbage = make([]byte, size)
+	garbage = nil
+	Discard(size)
+	if kept := g.read().total - total; kept > size/2 {
+		t.Errorf("%d bytes are kept", kept)
+	}
+}

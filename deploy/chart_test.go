@@ -99,6 +99,23 @@ func TestChartAcceptsSufficientMemory(t *testing.T) {
 	}
 }
 
+func TestChartWarnsOfNoMemoryForAHash(t *testing.T) {
+	t.Parallel()
+	sh := helmShell(t, os.DevNull)
+	unusedServer := "--kube-apiserver=http://" + testutil.ReserveAddr(t)
+	for values, want := range map[string]bool{
+		"settings.memory=960M":                    true,
+		"settings.memory=941M":                    false,
+		"settings.memory=960M,auth.enabled=false": false,
+	} {
+		out, err := sh.command("helm", "install", "db", "chart", "--dry-run=client", unusedServer, "--set", "mode=cache,"+values).CombinedOutput()
+		warned := strings.Contains(string(out), "password hash")
+		if err != nil || warned != want || warned && !strings.Contains(string(out), "Raise the limit to 1043Mi") {
+			t.Errorf("%s: %v, want a warning: %v\n%s", values, err, want, out[max(0, len(out)-1000):])
+		}
+	}
+}
+
 func TestChartRejectsBadValues(t *testing.T) {
 	t.Parallel()
 	sh := helmShell(t, os.DevNull)
@@ -155,10 +172,10 @@ func TestChartRejectsBadValues(t *testing.T) {
 		"service: {type: NodePort, loadBalancerSourceRanges: [192.0.2.0/24]}": "needs service.type LoadBalancer",
 		"service: {loadBalancerClass: example.com/a}":                         "needs service.type LoadBalancer",
 
-		"settings: {memory: 3G}":                              "needs 3520Mi",
-		"{mode: cluster, settings: {memory: 800M}}":           "needs 1028Mi",
-		"{mode: cache, settings: {memory: 961M}}":             "needs 1025Mi",
-		"settings: {memory: 768M, max-item-size: 32M}":        "needs 1056Mi",
+		"settings: {memory: 3G}":                              "needs 3539Mi",
+		"{mode: cluster, settings: {memory: 800M}}":           "needs 1047Mi",
+		"{mode: cache, settings: {memory: 961M}}":             "needs 1044Mi",
+		"settings: {memory: 768M, max-item-size: 32M}":        "needs 1075Mi",
 		"settings: {threads: 20000}":                          "raise the limit",
 		"settings: {max-item-size: 65M}":                      "an eighth",
 		"resources: {requests: null, limits: {memory: 512m}}": "raise the limit",

@@ -48,3 +48,32 @@
 {{- define "weensydb.mebibytes" -}}
 {{ divf . 0x1p20 | ceil | int64 }}Mi
 {{- end }}
+
+{{/* The bytes that the server needs to verify a password, at the cost that "weensydb user add" sets. */}}
+{{- define "weensydb.hashMemory" -}}
+{{ .Values.auth.enabled | ternary (mul 19 1024 1024) 0 }}
+{{- end }}
+
+{{/* The bytes that the process needs, from docs/configuration.md#memory. The argument is the root context. */}}
+{{- define "weensydb.neededMemory" -}}
+{{- $settings := .Values.settings | default dict }}
+{{- $cache := .Values.cache | default dict }}
+{{- $cluster := eq .Values.mode "cluster" }}
+{{- $MiB := 0x1p20 }}
+{{- $memory := include "weensydb.memory" . | float64 }}
+{{- $item := include "weensydb.size" (dig "max-item-size" "1M" $settings) | float64 }}
+{{- $overhead := mulf ($cluster | ternary 128 64) $MiB }}
+{{- if ne .Values.mode "cache" }}
+  {{- $overhead = addf $overhead (divf $memory 8) }}
+{{- end }}
+{{- if gt $item $MiB }}
+  {{- $overhead = addf $overhead (mulf $item (empty $cache.ssdSize | ternary 4 8)) }}
+{{- end }}
+{{- /* The garbage collector also follows the container's limit, so a small server fits in twice its --memory. */}}
+{{- $smallest := mulf (eq .Values.mode "cache" | ternary 16 32) $MiB }}
+{{- $needed := addf $memory (minf $overhead (maxf $memory $smallest)) }}
+{{- /* That includes 64 threads. Each further one takes up to 48 KiB. */}}
+{{- $extraThreads := max 0 (sub (dig "threads" 0 $settings) 64) }}
+{{- $needed = addf $needed (mul $extraThreads 48 1024) }}
+{{- addf $needed (include "weensydb.hashMemory" .) }}
+{{- end }}

@@ -34,21 +34,9 @@
   {{- fail (printf "settings.max-item-size must be at most an eighth of settings.memory, which is %s" (include "weensydb.mebibytes" $memory)) }}
 {{- end }}
 
-{{- /* What the process needs beyond --memory, from docs/configuration.md#memory. */}}
-{{- $overhead := mulf ($cluster | ternary 128 64) $MiB }}
-{{- if ne .Values.mode "cache" }}
-  {{- $overhead = addf $overhead (divf $memory 8) }}
-{{- end }}
-{{- if gt $item $MiB }}
-  {{- $overhead = addf $overhead (mulf $item (empty $cache.ssdSize | ternary 4 8)) }}
-{{- end }}
-{{- /* The garbage collector also follows the container's limit, so a small server fits in twice its --memory. */}}
-{{- $smallest := mulf (eq .Values.mode "cache" | ternary 16 32) $MiB }}
-{{- $needed := addf $memory (minf $overhead (maxf $memory $smallest)) }}
-{{- /* That includes 64 threads. Each further one takes up to 48 KiB. */}}
-{{- $extraThreads := max 0 (sub (dig "threads" 0 $settings) 64) }}
-{{- $needed = addf $needed (mul $extraThreads 48 1024) }}
-{{- if and $limit (gt $needed $limit) }}
+{{- /* A limit that lacks only the memory of a password hash is accepted, with a warning in NOTES.txt. */}}
+{{- $needed := include "weensydb.neededMemory" . | float64 }}
+{{- if and $limit (gt (subf $needed (include "weensydb.hashMemory" .)) $limit) }}
   {{- fail (printf "resources.limits.memory is %v, but a server with a settings.memory of %s needs %s: raise the limit, or lower the setting"
     .Values.resources.limits.memory (include "weensydb.mebibytes" $memory) (include "weensydb.mebibytes" $needed)) }}
 {{- end }}

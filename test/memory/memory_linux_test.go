@@ -40,11 +40,15 @@ func TestMain(m *testing.M) {
 func TestText(t *testing.T) { runTable(t, textLoads()) }
 func TestHTTP(t *testing.T) { runTable(t, httpLoads()) }
 
-// runTable runs loads against each topology. Select a row with -run /TOPOLOGY/ROW.
-func runTable(t *testing.T, loads []load) {
+func skipUnderRace(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short is for the race detector, which multiplies the memory of a node")
 	}
+}
+
+// runTable runs loads against each topology. Select a row with -run /TOPOLOGY/ROW.
+func runTable(t *testing.T, loads []load) {
+	skipUnderRace(t)
 	t.Parallel()
 	for _, topology := range topologies {
 		t.Run(topology.name, func(t *testing.T) {

@@ -43,9 +43,14 @@ func newNode(t *testing.T, name string) *node {
 	}
 }
 
-// command returns a command for the directory of n. The Go runtime gets its default settings.
+// command returns a command for the directory of n.
 func (n *node) command(args ...string) *exec.Cmd {
 	args = append(args, "--dir", filepath.Join(n.root, "data"), "--memory", fmt.Sprint(*memoryMiB<<20))
+	return programCommand(args...)
+}
+
+// programCommand returns a command of the server under test. The Go runtime gets its default settings.
+func programCommand(args ...string) *exec.Cmd {
 	cmd := exec.Command(*program, args...)
 	cmd.Env = append(os.Environ(), clitest.AsProgram+"=yes", "GOMEMLIMIT=", "GOGC=")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -55,11 +60,16 @@ func (n *node) command(args ...string) *exec.Cmd {
 // start returns when the node is ready. Its timeouts are long, so that none ends a load early or
 // fails a healthy client on a busy machine.
 func (n *node) start(flags ...string) {
+	args := []string{"serve", "--weensy=", "--memcache", n.memcache, "--http", n.http, "--pprof", "--request-timeout=4m", "--write-timeout=4m"}
+	n.launch(n.command(slices.Concat(args, flags)...))
+}
+
+// launch starts a server with the addresses of n, and returns when it is ready.
+func (n *node) launch(cmd *exec.Cmd) {
 	log, err := os.Create(filepath.Join(n.root, "log"))
 	testutil.Must(n.t, err)
 	defer log.Close()
-	args := []string{"serve", "--weensy=", "--memcache", n.memcache, "--http", n.http, "--pprof", "--request-timeout=4m", "--write-timeout=4m"}
-	n.cmd = n.command(slices.Concat(args, flags)...)
+	n.cmd = cmd
 	n.cmd.Stderr = log
 	testutil.Must(n.t, n.cmd.Start())
 	n.t.Cleanup(n.stop)

@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/storeop"
 	"weensydb/lock"
 	"weensydb/store"
 	"weensydb/wire"
@@ -207,8 +208,10 @@ func (tx *transaction) replyAborted(s *Session, status store.Status) {
 		failed = b.commands[request]
 	}
 	s.out.buf = appendAborted(s.out.buf, failed)
-	if status == store.NoMemory || s.status().Stage != backend.Executed {
-		s.op = *backend.Step(&s.op)
+	step := backend.Step(&s.op)
+	hasOwnReply := status != store.NoMemory && s.status().Stage == backend.Executed && !storeop.Of(step.Op).ReadOnly
+	if !hasOwnReply {
+		s.op = *step
 		s.fail()
 		return
 	}

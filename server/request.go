@@ -2,6 +2,7 @@ package server
 
 import (
 	"weensydb/internal/backend"
+	"weensydb/internal/storeop"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -182,7 +183,7 @@ func (s *Session) collect() {
 // reply answers op from res. It reports whether op can be executed again at once, for the next key of
 // a get or the next step of a purge.
 func (s *Session) reply() (again bool) {
-	if s.res.Status != store.OK && s.status().Stage != backend.Executed {
+	if s.res.Status != store.OK && !s.hasAnswer() {
 		s.replyNotExecuted()
 		return false
 	}
@@ -194,6 +195,15 @@ func (s *Session) reply() (again bool) {
 	s.encode()
 	s.mark(s.res.Position)
 	return s.nextKey()
+}
+
+// hasAnswer reports whether a result that is not a success can be encoded as the reply of its command.
+// For a read, that is only a miss: its reply has no other way to say that there is no value.
+func (s *Session) hasAnswer() bool {
+	if storeop.Of(s.op.Op).ReadOnly {
+		return s.res.Status == store.NotFound
+	}
+	return s.status().Stage == backend.Executed
 }
 
 // replyNotExecuted postpones op if it can still succeed, and otherwise fails its request.

@@ -22,11 +22,13 @@ var (
 	ErrNotNumber = client.ErrNotNumber
 
 	// ErrNoMemory means that there is not enough memory for the item. The existing item is kept,
-	// except that a cache deletes the item that a Set would have replaced.
+	// except that Set and SetMulti delete it if it could be evicted: in a cache without
+	// Config.NoEviction, or if Config.Evict covers it.
 	ErrNoMemory = client.ErrNoMemory
 
 	// ErrTooLarge means that key and value together exceed Config.MaxItemSize, or that an Update
-	// exceeds the limits of a transaction. The existing item is treated as for ErrNoMemory.
+	// exceeds the limits of a transaction. The existing item is treated as for ErrNoMemory, and
+	// a cache with Config.NoEviction deletes it too.
 	ErrTooLarge = client.ErrTooLarge
 
 	// ErrKey means that the key is empty, is longer than 250 bytes, or contains a space, a carriage

@@ -53,6 +53,7 @@ func (db *DB) CompareAndSwap(ctx context.Context, item Item) error {
 	}
 	c := newCall("CompareAndSwap", store.Set, item.Key)
 	c.Request.HasCompare, c.Request.Compare = true, item.CAS
+	c.Request.KeepIfRefused = true
 	c.Request.Value, c.Request.Flags, c.Request.Expiry = item.Value, item.Flags, expiryAt(item.Expiry)
 	return db.finish(ctx, c)
 }

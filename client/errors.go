@@ -28,11 +28,13 @@ var (
 	ErrNotNumber = errs.ErrNotNumber
 
 	// ErrNoMemory means that there is not enough memory for the item. The existing item is kept,
-	// except that a cache deletes the item that a Set would have replaced.
+	// except that a cache, or a database whose eviction policy covers it, may delete the item that a Set
+	// would have replaced. A cache may also do so for CompareAndSwap.
 	ErrNoMemory = errs.ErrNoMemory
 
 	// ErrTooLarge means that key and value together exceed the maximum item size, or that an Update
-	// exceeds the limits of a transaction. The existing item is treated as for ErrNoMemory.
+	// exceeds the limits of a transaction. The existing item is treated as for ErrNoMemory, but a
+	// cache deletes it for any rejected store outside a transaction.
 	ErrTooLarge = errs.ErrTooLarge
 
 	// ErrKey means that the key is empty, is longer than 250 bytes, or contains a space, a carriage

@@ -26,6 +26,7 @@ func (s *Session) plan(now int64) bool {
 	case wire.CAS:
 		op.Expiry = expiry(r.Exptime, now)
 		op.HasCompare, op.Compare = true, r.Compare
+		op.KeepIfRefused = !s.binary() // in the binary protocol it is a set, whose old item memcached removes
 	case wire.CompareSet:
 		op.Old = r.Old
 	case wire.Delete:

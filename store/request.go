@@ -60,6 +60,10 @@ type Request struct {
 	KeepTTL   bool // Set, Replace: Expiry applies only if the item is absent
 	DropValue bool // Delete: keep the item, with no value, flags or expiry
 
+	// KeepIfRefused makes a Set that fails with NoMemory leave the old item, which a Table that evicts
+	// would otherwise remove. A transaction always leaves it.
+	KeepIfRefused bool
+
 	// Commit and Abort see the outcomes of Owner and those without one. With Admin they see all, and
 	// the abort of an unknown name holds for everyone.
 	Admin bool

@@ -169,7 +169,7 @@ func (c *Codec) single(r *store.Request) {
 	}
 	if parts&2 != 0 {
 		c.Flags(&r.HasCompare, &r.HasNewCAS, &r.Touch, &r.Vivify, &r.MayWin, &r.Recache, &r.TouchFirst, &r.NoBump, &r.Uncounted,
-			&r.NoValue, &r.Stale, &r.DropValue, &r.Admin, &r.KeepTTL)
+			&r.NoValue, &r.Stale, &r.DropValue, &r.Admin, &r.KeepTTL, &r.KeepIfRefused) // a leader before 0.5.0 ignores the last
 		c.Bytes(&r.Key2)
 		c.Bytes(&r.Old)
 		Number(c, &r.Delta)
@@ -193,7 +193,7 @@ func (c *Codec) single(r *store.Request) {
 
 func hasOptions(r *store.Request) bool {
 	return r.HasCompare || r.HasNewCAS || r.Touch || r.Vivify || r.MayWin || r.Recache || r.TouchFirst || r.NoBump || r.Uncounted ||
-		r.NoValue || r.Stale || r.DropValue || r.Admin || r.KeepTTL || len(r.Key2)+len(r.Old) > 0 ||
+		r.NoValue || r.Stale || r.DropValue || r.Admin || r.KeepTTL || r.KeepIfRefused || len(r.Key2)+len(r.Old) > 0 ||
 		r.Delta|r.Compare|r.NewCAS|r.Initial|uint64(r.Owner)|uint64(r.VivifyExpiry|r.RecacheAt) != 0
 }
 

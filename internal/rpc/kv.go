@@ -64,6 +64,7 @@ func write[Request mutation, Response any](ctx context.Context, m Request,
 // executeItem executes a request on one item. With a receipt, that takes a transaction.
 func (c *call) executeItem(req store.Request, receipt *store.Receipt) (*store.Outcome, error) {
 	whole := req
+	whole.KeepIfRefused = req.Op == store.Set // a call that is not executed changes nothing
 	if receipt != nil {
 		whole = store.Request{Op: store.Transact, Tx: &store.Transaction{Requests: []store.Request{req}, Outcomes: make([]store.Outcome, 1), Receipt: receipt}}
 	}

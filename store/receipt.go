@@ -183,6 +183,9 @@ func (t *Table) refuseReceipt(c *Coordination, d *lock.Decision) Status {
 	}
 	size := maxReceiptHead + len(d.Body) // a waiter was admitted before its message was known
 	if size > smallResult && !t.resultFits(ofCoordination, size) {
+		if c.waiter != nil { // coordinate counts the others
+			t.refused.Add(1)
+		}
 		return NoMemory
 	}
 	cost := lock.ReceiptCost(size)

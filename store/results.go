@@ -22,7 +22,7 @@ const (
 )
 
 // resultFits reports whether the share of stored results has space for another one of size bytes.
-// The caller holds locksMu.
+// If not, the caller must refuse the request and count that in t.refused. The caller holds locksMu.
 func (t *Table) resultFits(kind resultKind, size int) bool {
 	eighth := t.arena.Limit() / 8
 	limit := max(2*eighth, minResultLimit)
@@ -32,7 +32,11 @@ func (t *Table) resultFits(kind resultKind, size int) bool {
 	if kind == ofCoordination {
 		limit += eighth
 	}
-	return t.locks.Stats().ResultBytes+lock.ReceiptCost(size) <= limit
+	fits := t.locks.Stats().ResultBytes+lock.ReceiptCost(size) <= limit
+	if !fits {
+		t.overShare.Add(1)
+	}
+	return fits
 }
 
 // storesResult reports whether a result of c will be stored, now or after its wait.

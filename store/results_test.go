@@ -110,6 +110,10 @@ func TestResultsKeepToTheirShare(t *testing.T) {
 		t.Errorf("the earlier waiter got status %d and %+v", waiter.refusal, waiter.Answer)
 	}
 
+	if st := c.Stats(); st.Refused != 9 || st.RefusedResults != 9 {
+		t.Errorf("%d requests were refused, %d of them for their results, want 9 and 9", st.Refused, st.RefusedResults)
+	}
+
 	c.Proceed(62_000)
 	expect("after the results have expired", c.once(c.next(), large), OK)
 }

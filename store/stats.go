@@ -137,6 +137,10 @@ type Stats struct {
 	Refused     uint64 // writes and transactions that failed with NoMemory
 	EvictedIdle int64  // seconds that the latest evicted item had gone without access
 
+	// RefusedResults is the part of Refused for which only the share of stored results was full. It can
+	// include a refusal that is in progress, and not yet in Refused.
+	RefusedResults uint64
+
 	Locks lock.Stats
 
 	Prepared      int   // transactions
@@ -149,11 +153,13 @@ func (s *Stats) AddItems(o *Stats) {
 	s.Items, s.Bytes, s.Live, s.IndexBytes = s.Items+o.Items, s.Bytes+o.Bytes, s.Live+o.Live, s.IndexBytes+o.IndexBytes
 	s.Limit, s.Free, s.Evictions, s.Refused = s.Limit+o.Limit, s.Free+o.Free, s.Evictions+o.Evictions, s.Refused+o.Refused
 	s.Eviction, s.Evictable = max(s.Eviction, o.Eviction), s.Evictable+o.Evictable
+	s.RefusedResults += o.RefusedResults
 }
 
 // Stats adds up the stripes, one lock at a time.
 func (t *Table) Stats() Stats {
 	st := Stats{Evictions: t.evictions.Load(), Limit: t.arena.Limit(), Free: t.arena.free(), Refused: t.refused.Load()}
+	st.RefusedResults = t.overShare.Load() // after Refused, so that their difference is never too high
 	if st.Eviction = t.eviction(); t.evicting {
 		st.Eviction = EvictAny
 	}
@@ -224,6 +230,7 @@ func (t *Table) ResetStats() {
 	}
 	t.evictions.Store(0)
 	t.refused.Store(0)
+	t.overShare.Store(0)
 }
 
 // SetMemory changes the bound on memory, in bytes. In a cache the next writes evict down

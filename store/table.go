@@ -57,6 +57,7 @@ type Table struct {
 	youngGrowth  atomic.Int64             // see youngShare
 	itemEstimate atomic.Int64             // see undersized
 	refused      atomic.Uint64            // see Stats
+	overShare    atomic.Uint64            // see Stats.RefusedResults
 	hand         atomic.Uint32            // the stripe in which to make room next
 	swept        atomic.Uint32            // the stripe to sweep next
 	reclaimed    atomic.Int64             // when a full Table last found too few dead items

@@ -30,6 +30,7 @@ const (
 const (
 	MemoryLow           = "memory_low"
 	MemoryFull          = "memory_full"
+	RequestIDsFull      = "request_ids_full"
 	DiskLow             = "disk_low"
 	DiskFull            = "disk_full"
 	SnapshotFailed      = "snapshot_failed"
@@ -46,7 +47,9 @@ const (
 
 // LocalNames are the names that any server can report, and ClusterNames the others.
 var (
-	LocalNames   = []string{MemoryLow, MemoryFull, DiskLow, DiskFull, SnapshotFailed, TransactionStuck, CertificateExpiring, SSDFailing}
+	LocalNames = []string{
+		MemoryLow, MemoryFull, RequestIDsFull, DiskLow, DiskFull, SnapshotFailed, TransactionStuck, CertificateExpiring, SSDFailing,
+	}
 	ClusterNames = []string{NodeUnavailable, NoFaultTolerance, NoLeader, ShardUnavailable, ClockSkew, NodeUnprotected}
 )
 

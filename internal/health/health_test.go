@@ -48,6 +48,26 @@ func TestMemory(t *testing.T) {
 	}
 }
 
+func TestRequestIDs(t *testing.T) {
+	var leader, follower Local
+	for _, step := range []struct {
+		second, percent  int
+		refused, results uint64
+		want             string
+	}{
+		{0, 10, 0, 0, ""},
+		{1, 10, 0, 1, RequestIDsFull}, {2, 10, 1, 1, RequestIDsFull}, // read between the two counts
+		{3, 91, 5, 5, MemoryLow + "; " + RequestIDsFull},
+		{62, 10, 5, 5, RequestIDsFull}, {63, 10, 5, 5, ""},
+		{64, 99, 7, 6, MemoryFull + "; " + RequestIDsFull},
+		{65, 10, 7, 7, RequestIDsFull}, {66, 10, 8, 7, RequestIDsFull}, // the difference has dipped
+	} {
+		stats := store.Stats{Limit: 120, Bytes: 100, Live: int64(step.percent), Refused: step.refused, RefusedResults: step.results}
+		expect(t, step, leader.Check(at(step.second), &counters.DB{Table: stats}, true), step.want)
+		expect(t, step, follower.Check(at(step.second), &counters.DB{Table: stats}, false), "")
+	}
+}
+
 func TestDisk(t *testing.T) {
 	var l Local
 	for _, step := range []struct {
@@ -66,12 +86,12 @@ func TestDisk(t *testing.T) {
 func TestAllLocalConditions(t *testing.T) {
 	var l Local
 	db := &counters.DB{
-		Table: store.Stats{Refused: 1 << 60, PreparedSince: 1}, Now: 60_001,
+		Table: store.Stats{Refused: 1 << 60, RefusedResults: 1 << 59, PreparedSince: 1}, Now: 60_001,
 		Log: &counters.Log{Full: true, SnapshotFailed: true}, SSD: &counters.SSD{WriteErrors: 1},
 	}
 	f := finding(l.Check(at(0), db, true))
 	checkCertificate(&f, at(1), at(0), time.Hour)
-	expect(t, "at first", f, "memory_full; disk_full; snapshot_failed; transaction_stuck; ssd_failing; certificate_expiring")
+	expect(t, "at first", f, "memory_full; request_ids_full; disk_full; snapshot_failed; transaction_stuck; ssd_failing; certificate_expiring")
 	if encoded, _ := json.Marshal(f); len(encoded) > 2<<10 {
 		t.Errorf("they take %d bytes, and a peer refuses a report of more than 4 KiB", len(encoded))
 	}

@@ -28,12 +28,12 @@ type Local struct {
 	Evicts bool        // it is a cache, whose full memory is normal
 	Member bool        // of a cluster
 
-	refusals, ssdErrors            events
-	usage, refusedUsage            float64 // of memory, at the previous check and at the latest refusal
-	memoryFull, memoryLow, diskLow bool
+	refusals, refusedIDs, ssdErrors events
+	usage, refusedUsage             float64 // of memory, at the previous check and at the latest refusal
+	memoryFull, memoryLow, diskLow  bool
 }
 
-// events follows a counter.
+// events follows the maximum of a counter.
 type events struct {
 	count  uint64
 	latest time.Time
@@ -41,8 +41,8 @@ type events struct {
 
 func (e *events) rose(count uint64, now time.Time) bool {
 	rose := count > e.count
-	if e.count = count; rose {
-		e.latest = now
+	if rose {
+		e.count, e.latest = count, now
 	}
 	return rose
 }
@@ -55,8 +55,10 @@ func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
 	var f finding
 	if leads && !l.Evicts {
 		l.checkMemory(&f, now, &db.Table)
+		l.checkRequestIDs(&f, now, &db.Table)
 	} else {
-		l.refusals.count, l.memoryFull = db.Table.Refused, false
+		l.refusals.count, l.memoryFull = refusedForMemory(&db.Table), false
+		l.refusedIDs = events{count: db.Table.RefusedResults}
 	}
 	if db.Log != nil {
 		free, size := disk.Capacity(l.Dir)
@@ -85,13 +87,17 @@ func Memory(t *store.Stats) (used, capacity int64) {
 	return t.Live + t.IndexBytes + t.Locks.MessageBytes, t.Bytes + t.Free + t.Locks.MessageBytes
 }
 
+// refusedForMemory returns how many writes were refused because the whole memory was full. It can be
+// too low for a moment; see store.Stats.RefusedResults.
+func refusedForMemory(t *store.Stats) uint64 { return t.Refused - min(t.Refused, t.RefusedResults) }
+
 func (l *Local) checkMemory(f *finding, now time.Time, t *store.Stats) {
 	used, capacity := Memory(t)
 	used -= t.Evictable
 	usage := float64(used) / float64(max(1, capacity))
 	high := usage >= memoryLow-memoryMargin
 	l.memoryLow = usage >= memoryLow || l.memoryLow && high
-	if l.refusals.rose(t.Refused, now) {
+	if l.refusals.rose(refusedForMemory(t), now) {
 		l.memoryFull, l.refusedUsage = true, max(usage, l.usage)
 	} else if usage < l.refusedUsage-memoryMargin || (!high || usage < l.refusedUsage-memoryMargin/5) && !l.refusals.recent(now) {
 		l.memoryFull = false
@@ -110,10 +116,24 @@ func (l *Local) checkMemory(f *finding, now time.Time, t *store.Stats) {
 	}
 	switch {
 	case l.memoryFull:
-		f.add(MemoryFull, Critical, fmt.Sprintf("Memory is full, and writes are refused (%d so far).", t.Refused), advice)
+		f.add(MemoryFull, Critical, fmt.Sprintf("Memory is full, and writes are refused (%d so far).", l.refusals.count), advice)
 	case l.memoryLow:
 		f.add(MemoryLow, Warning, fmt.Sprintf("Memory is nearly full: the %s takes %.0f%% of the usable %s.", data, 100*usage, sizeText(capacity)), advice)
 	}
+}
+
+// checkRequestIDs reports refusals by the share of stored results. Deleting items does not help there.
+func (l *Local) checkRequestIDs(f *finding, now time.Time, t *store.Stats) {
+	l.refusedIDs.rose(t.RefusedResults, now)
+	if !l.refusedIDs.recent(now) {
+		return
+	}
+	advice := "Each result is kept for a minute. Send fewer requests with an ID, or raise --memory."
+	if l.Member {
+		advice = "Each result is kept for a minute. Send fewer requests with an ID, or raise --memory on every node."
+	}
+	summary := fmt.Sprintf("The memory for the results of request IDs is full, and requests with a new ID are refused (%d so far).", t.RefusedResults)
+	f.add(RequestIDsFull, Critical, summary, advice)
 }
 
 const diskAdvice = "Free space on the volume of the data directory, or enlarge it. Do not delete files in that directory."

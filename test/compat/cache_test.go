@@ -10,18 +10,32 @@ import (
 	"weensydb"
 )
 
-// TestSavedCache reads the first format of the cache file and the SSD file, which has some of the values.
+// TestSavedCache reads a cache file and an SSD file, which has some of the values.
 func TestSavedCache(t *testing.T) {
-	t.Run("unchanged", func(t *testing.T) { readSavedCache(t, 8<<20) })
-	t.Run("enlarged", func(t *testing.T) { readSavedCache(t, 1<<30) })
+	sinceVersion4(t, func(t *testing.T, release string) {
+		for name, size := range map[string]int64{"unchanged": 8 << 20, "enlarged": 1 << 30} {
+			t.Run(name, func(t *testing.T) {
+				readSavedCache(t, extract(t, release, "cache"), weensydb.SSDFile{Path: "values", Size: size})
+			})
+		}
+	})
 }
 
-func readSavedCache(t *testing.T, ssdSize int64) {
+// TestReorderedSSDFiles needs the second format of the SSD header, by which each file is recognized.
+func TestReorderedSSDFiles(t *testing.T) {
+	dir := extract(t, version6, "two-ssds")
+	readSavedCache(t, dir, weensydb.SSDFile{Path: "second", Size: 12 << 20}, weensydb.SSDFile{Path: "first", Size: 8 << 20})
+}
+
+// readSavedCache checks the items of the cache in dir. The paths of the files are relative to dir.
+func readSavedCache(t *testing.T, dir string, files ...weensydb.SSDFile) {
 	const items = 200
-	dir := extract(t, version4, "cache")
+	for i := range files {
+		files[i].Path = filepath.Join(dir, files[i].Path)
+	}
 	db, err := weensydb.Open(weensydb.Config{
 		Cache: true, Memory: weensydb.MinMemory, CacheFile: filepath.Join(dir, "items"), Now: now,
-		SSD: weensydb.SSDConfig{Files: []weensydb.SSDFile{{Path: filepath.Join(dir, "values"), Size: ssdSize}}, Timeout: timeout},
+		SSD: weensydb.SSDConfig{Files: files, Timeout: timeout},
 	})
 	must(t, err)
 	t.Cleanup(func() { must(t, db.Close()) })

@@ -2,12 +2,15 @@ package compat
 
 import (
 	"io"
+	"slices"
+	"strings"
 	"testing"
 
 	"weensydb"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/store"
 )
 
 // repeatOnce repeats a transaction whose receipt is stored, and whose items were deleted since.
@@ -43,19 +46,48 @@ DELETED`
 // TestFormat3Member starts a member whose log has routed requests.
 func TestFormat3Member(t *testing.T) {
 	t.Parallel()
-	member := startMembers(t, "routed/0").Leader()
-	if version := member.Survey(t.Context()).Version; version != 3 {
-		t.Errorf("format %d, want 3", version)
+	sinceVersion4(t, func(t *testing.T, release string) { checkFormat(t, release, "routed/0", 3) })
+}
+
+// TestFormat5Member starts a member that has run with lease reads.
+func TestFormat5Member(t *testing.T) {
+	t.Parallel()
+	checkFormat(t, version6, "leases/0", 5)
+}
+
+func checkFormat(t *testing.T, release, name string, format int) {
+	member := startMembers(t, release, name).Leader()
+	if version := member.Survey(t.Context()).Version; version != format {
+		t.Errorf("format %d, want %d", version, format)
 	}
 	checkServed(t, member.Config.Memcache[0])
 }
 
-// TestShards starts a cluster of two shards in format 4.
+// TestEvictingMember starts a member in format 6, whose log has a change of the policy and evictions.
+func TestEvictingMember(t *testing.T) {
+	t.Parallel()
+	member := startMembers(t, version6, "evicting/0").Leader()
+	if status := member.Survey(t.Context()); status.Version != 6 || status.Eviction != store.EvictExpiring {
+		t.Errorf("format %d with the policy %v, want 6 and expiring", status.Version, status.Eviction)
+	}
+	got := slices.Sorted(strings.FieldsSeq(clitest.Succeed(t, "", "keys", "--server", member.Config.Memcache[0])))
+	want := slices.Sorted(strings.FieldsSeq(fixtureFile(t, version6, "evicting/keys")))
+	if !slices.Equal(got, want) {
+		t.Errorf("the keys are %q, want %q", got, want)
+	}
+}
+
+// TestShards starts a cluster of two shards in the newest format of each release.
 func TestShards(t *testing.T) {
 	t.Parallel()
-	c := startMembers(t, "shards/0", "shards/1")
+	sinceVersion4(t, checkShards)
+}
+
+func checkShards(t *testing.T, release string) {
+	format := map[string]int{version4: 4, version6: 6}[release]
+	c := startMembers(t, release, "shards/0", "shards/1")
 	status := c.AwaitBalance()
-	if first, second := status.Shards[0], status.Shards[1]; status.Version != 4 || first.Slots != 8153 || second.Slots != 8231 {
+	if first, second := status.Shards[0], status.Shards[1]; status.Version != format || first.Slots != 8153 || second.Slots != 8231 {
 		t.Errorf("format %d, with the shards %+v", status.Version, status.Shards)
 	}
 	addr := c.Members[1].Config.Memcache[0]
@@ -67,11 +99,15 @@ func TestShards(t *testing.T) {
 // prepared transactions, so the test adds those of the workload.
 func TestShardsBackup(t *testing.T) {
 	t.Parallel()
-	dir := restore(t, fixtureFile(t, version4, "shards/backup"))
+	sinceVersion4(t, checkShardsBackup)
+}
+
+func checkShardsBackup(t *testing.T, release string) {
+	dir := restore(t, fixtureFile(t, release, "shards/backup"))
 	db := open(t, dir)
 	checkTranscript(t, db.MemcacheAddr(), repeatOnce)
 	conn := testutil.Dial(t, db.MemcacheAddr())
-	_, err := io.WriteString(conn, fixtureFile(t, version4, "shards/prepare")+"quit\r\n")
+	_, err := io.WriteString(conn, fixtureFile(t, release, "shards/prepare")+"quit\r\n")
 	must(t, err)
 	_, err = io.ReadAll(conn)
 	must(t, err)
@@ -80,15 +116,15 @@ func TestShardsBackup(t *testing.T) {
 }
 
 // startMembers starts a directory of each shard. They move to free ports, and find each other there.
-func startMembers(t *testing.T, names ...string) *clustertest.Cluster {
+func startMembers(t *testing.T, release string, names ...string) *clustertest.Cluster {
 	c := clustertest.New(t, func(config *weensydb.Config) {
 		config.Now, config.Elapsed, config.MaxItemSize = now, noTimeElapsed, 64<<10
 		config.Memory = 16 << 20 // as in the fixture, or slots move to the shard that first reports more
 	})
 	c.ElectionTimeout = clustertest.Calm
-	c.Key = loadKey(t, version4)
+	c.Key = loadKey(t, release)
 	for shard, name := range names {
-		dir := extract(t, version4, name)
+		dir := extract(t, release, name)
 		run(t, "", current, "verify", dir)
 		run(t, "", current, "inspect", "--records", dir)
 		m := c.Add()

@@ -35,24 +35,30 @@ func TestUpgrade(t *testing.T) {
 		{"0.2.0", version2, 2, []int{0, 0, 0}},
 		{"0.3.0", version4, 4, []int{0, 0, 0}},
 		{"0.3.0-shards", version4, 4, []int{0, 1}},
+		{"0.4.0", version6, 6, []int{0, 0, 0}},
+		{"0.4.0-shards", version6, 6, []int{0, 1}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			released := testutil.BuildRelease(t, c.commit)
 			client := testutil.BuildWithRelease(t, c.commit, "testdata/released_client.go")
 			t.Parallel() // after the builds, which the cases share
-			m := foundMixedCluster(t, released, client, c.shards)
+			m := foundMixedCluster(t, released, client, c.format, c.shards)
 			for _, program := range []string{released, current, released, current} {
 				m.roll(program)
 			}
-			m.switchFormat(c.format)
+			m.switchFormat()
 		})
 	}
 }
+
+// The first formats with lease reads and with eviction.
+const leaseFormat, evictionFormat = 5, 6
 
 // A mixedCluster is a cluster whose nodes run either of two programs.
 type mixedCluster struct {
 	t             *testing.T
 	released, key string
+	format        int // in which the release creates a cluster
 	nodes         []*node
 	sharded       bool            // each node is a shard of its own
 	client        *testutil.Child // testdata/released_client.go
@@ -69,9 +75,9 @@ type node struct {
 }
 
 // foundMixedCluster lets the nodes join through each other, with alternating programs.
-func foundMixedCluster(t *testing.T, released, client string, shards []int) *mixedCluster {
+func foundMixedCluster(t *testing.T, released, client string, format int, shards []int) *mixedCluster {
 	root := t.TempDir()
-	m := &mixedCluster{t: t, released: released, key: filepath.Join(root, "key"), sharded: shards[1] != 0}
+	m := &mixedCluster{t: t, released: released, format: format, key: filepath.Join(root, "key"), sharded: shards[1] != 0}
 	var addrs []string
 	for i, shard := range shards {
 		n := &node{peer: testutil.ReserveAddr(t), memcache: testutil.ReserveAddr(t), http: testutil.ReserveAddr(t)}
@@ -136,6 +142,9 @@ func (m *mixedCluster) roll(program string) {
 func (m *mixedCluster) switchTooEarly() {
 	m.admin(current, m.nodes[1], "upgrade")
 	m.admin(m.released, m.nodes[0], "upgrade")
+	if m.format >= evictionFormat {
+		return
+	}
 	for _, n := range m.nodes[:2] {
 		o := clitest.Invoke(m.t, "", "cluster", "evict", "any", "--cluster", n.peer, "--cluster-key", m.key)
 		if o.Code == 0 || !strings.Contains(o.Stderr, "cluster upgrade") {
@@ -154,24 +163,27 @@ func (m *mixedCluster) leadReleasedNodes(leader *node) {
 	m.stored += fmt.Sprintf("> gets imported%d\nVALUE imported%[1]d 0 1 %[1]d\nv\nEND\n", token)
 }
 
-// switchFormat ends the upgrade of a cluster that the release has created in the given format.
-func (m *mixedCluster) switchFormat(format int) {
+// switchFormat ends the upgrade.
+func (m *mixedCluster) switchFormat() {
 	t, last := m.t, m.nodes[len(m.nodes)-1]
-	if got := m.status().Version; got != format {
-		t.Fatalf("the format has changed from %d to %d by itself", format, got)
+	if got := m.status().Version; got != m.format {
+		t.Fatalf("the format has changed from %d to %d by itself", m.format, got)
 	}
 	status := m.status()
 	warned := strings.Contains(strings.Join(status.Warnings, "\n"), "--lease-reads has no effect")
-	if !warned || slices.ContainsFunc(status.Nodes, hasUsedLease) {
+	lacksLeases := m.format < leaseFormat
+	if warned != lacksLeases || lacksLeases && slices.ContainsFunc(status.Nodes, hasUsedLease) {
 		t.Errorf("before the switch, the status is %+v", status)
 	}
 	m.admin(current, last, "upgrade")
 	testutil.Eventually(t, "the last node has switched", func() bool { return m.status().Version == group.MaxVersion })
 	m.admin(current, last, "evict", "expiring")
 	m.stop(last)
-	refused := clitest.StartAs(t, exec.Command(m.released, last.args...))
-	if code, output := refused.Exit(); code <= 0 || !strings.Contains(output, "format version") {
-		t.Fatalf("after the switch, the release exits with code %d:\n%s", code, output)
+	if m.format < group.MaxVersion {
+		refused := clitest.StartAs(t, exec.Command(m.released, last.args...))
+		if code, output := refused.Exit(); code <= 0 || !strings.Contains(output, "format version") {
+			t.Fatalf("after the switch, the release exits with code %d:\n%s", code, output)
+		}
 	}
 	m.start(last, current)
 	m.check()

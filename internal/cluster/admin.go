@@ -122,7 +122,8 @@ type answer struct {
 	From   int    `json:"from,omitempty"`
 	To     int    `json:"to,omitempty"` // the format after an upgrade, or that of shard 0 after a Command
 
-	Eviction store.Eviction `json:"eviction,omitempty"` // of shard 0, after a Command
+	Eviction    store.Eviction `json:"eviction,omitempty"`     // of shard 0, after a Command
+	MemoryLimit int64          `json:"memory_limit,omitempty"` // likewise
 
 	Health []health.Condition `json:"health,omitempty"` // of its group, with its own status
 

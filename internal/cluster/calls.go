@@ -14,7 +14,6 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/engine"
 )
 
 // Call answers an administrator, a joining node, or a member that forwards for them.
@@ -102,10 +101,8 @@ func (n *Node) checkJoiner(ctx context.Context, m group.Member, maxItemSize int6
 	if err := n.checkItemSize(maxItemSize); err != nil {
 		return err
 	}
-	// The items of a full cluster can exceed its limit, because each node packs them differently.
-	smaller := m.Memory < n.table.memory.Load()
-	if stats, _ := n.table.stats(); m.Memory < engine.MinMemory || smaller && engine.ItemsMemory(m.Memory, maxItemSize) < stats.Bytes {
-		return fmt.Errorf("the cluster's items take %d bytes, which the joining node's --memory of %d bytes cannot hold", stats.Bytes, m.Memory)
+	if err := n.table.checkHolds(m.Memory); err != nil {
+		return err
 	}
 	return n.checkReachable(ctx, m.Address)
 }
@@ -156,6 +153,7 @@ func (n *Node) surveyGroup(ctx context.Context, cluster uint64, members group.Me
 		members.Members = []group.Member{{ID: n.identity.Node, Address: n.identity.Address}}
 	}
 	status := Status{Cluster: fmt.Sprintf("%016x", cluster), Version: members.Version, Eviction: members.Eviction, Nodes: make([]NodeStatus, len(members.Members))}
+	status.MemoryLimit = members.MemoryLimit
 	ctx, cancel := context.WithTimeout(ctx, max(n.config.ElectionTimeout, DefaultElectionTimeout))
 	defer cancel()
 	var asking sync.WaitGroup

@@ -38,12 +38,12 @@ func (a Admin) SetEviction(ctx context.Context, policy store.Eviction) error {
 	return fmt.Errorf("%w; %w", err, ErrPolicyUnsettled)
 }
 
-// setEvictionOfShards changes shard 0 first. A shard that is added afterwards takes its policy, and
+// changeShards changes a setting, in shard 0 first. A shard that is added afterwards takes it from there, and
 // the survey finds those that were added before. The others change even if one is unavailable.
-func (n *Node) setEvictionOfShards(ctx context.Context, c *shard.Catalog, q peerCall) answer {
+func (n *Node) changeShards(ctx context.Context, c *shard.Catalog, q peerCall) answer {
 	first := n.forwardTo(ctx, 0, q)
-	endsEviction := q.Change.Eviction == store.EvictNone // that should reach every shard that is available
-	if first.Error != "" && !endsEviction {
+	startsEviction := q.Change.Eviction != store.EvictNone // all else should reach every shard that is available
+	if first.Error != "" && startsEviction {
 		return answer{Error: "shard 0: " + first.Error}
 	}
 	n.surveyShards(ctx, c)

@@ -110,7 +110,7 @@ func (n *Node) publish() {
 	}
 	if now.Memberships != before.Memberships {
 		n.transport.SetMembership(v.membership)
-		n.table.setMemory(v.membership.Memory(n.config.Engine.Memory))
+		n.table.setMemory(v.membership.Limit(n.identity.Node, n.config.Engine.Memory))
 		n.table.setEviction(v.membership.Eviction)
 	}
 	if now.Commit != n.commit.Load() || now.Term != n.term.Load() {

@@ -25,6 +25,23 @@ func (w *tableWorker) fits(e *engine.Engine) bool {
 	return stats.Live+stats.IndexBytes <= room
 }
 
+// checkHolds refuses a joining node whose memory limit is too low for the data. It accepts the limit of
+// any member: the items of a full cluster can exceed that, because each node packs them differently.
+func (w *tableWorker) checkHolds(limit int64) error {
+	n := w.node
+	members := n.view.members()
+	holds := limit >= members.Memory(n.config.Engine.Memory)
+	if !holds {
+		w.withEngine((*engine.Engine).Reclaim) // the data may have shrunk just now
+	}
+	stats, _ := w.stats()
+	holds = holds || engine.ItemsMemory(limit, n.identity.MaxItemSize) >= stats.Bytes
+	if !holds || limit < engine.MinMemory {
+		return fmt.Errorf("the cluster's items take %d bytes, which the joining node's --memory of %d bytes cannot hold", stats.Bytes, limit)
+	}
+	return nil
+}
+
 // A memoryRefusal is a replica.ErrOverflow as the user sees it.
 type memoryRefusal struct{ *transport.Refusal }
 

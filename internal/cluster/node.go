@@ -177,7 +177,7 @@ func (n *Node) assemble() (err error) {
 	n.table.node, n.table.jobs = n, make(chan replica.Job, 1)
 	n.snapshots.node, n.snapshots.tasks, n.snapshots.sending = n, make(chan func(), 4), map[uint64]context.CancelFunc{}
 	n.view.membership, n.view.status, n.view.peers = n.replica.Membership(), n.replica.Status(), map[uint64]*peerView{}
-	n.table.memory.Store(n.view.membership.Memory(c.Engine.Memory))
+	n.table.memory.Store(n.view.membership.Limit(n.identity.Node, c.Engine.Memory))
 	n.table.policy.Store(uint32(n.view.membership.Eviction))
 	if n.storage.Newest().Cursor.Index == 0 {
 		close(n.loaded)

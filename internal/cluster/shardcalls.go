@@ -63,7 +63,7 @@ func (n *Node) change(ctx context.Context, q peerCall) answer {
 	case q.Change.Kind == replica.Upgrade && q.Shard == nil:
 		return n.upgrade(ctx, q)
 	case q.Change.Kind == replica.Evict && q.Shard == nil:
-		return n.changeAll(ctx, q, n.setEvictionOfShards)
+		return n.changeAll(ctx, q, n.changeShards)
 	case q.Change.Kind == replica.Join, q.Shard == nil && c == nil, q.Shard != nil && *q.Shard == n.identity.Shard:
 		return n.forward(ctx, q)
 	case c == nil:
@@ -143,7 +143,8 @@ func (n *Node) coordinate(ctx context.Context, q *peerCall) answer {
 	})
 	select {
 	case a := <-answers:
-		a.Eviction = n.table.eviction() // read last: a later change finds a new shard in the catalog
+		// These are read last: a later change finds a new shard in the catalog.
+		a.Eviction, a.MemoryLimit = n.table.eviction(), n.view.members().MemoryLimit
 		return a
 	case <-ctx.Done():
 	case <-leader.stopped:

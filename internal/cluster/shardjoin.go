@@ -96,7 +96,7 @@ func (n *newcomer) enterShard(ctx context.Context, replies []reply) (s *storage.
 		return nil, fmt.Sprintf("waiting for admission to shard %d: %v", id, err), nil
 	}
 	options := n.options
-	options.Version, options.Eviction = a.To, a.Eviction
+	options.Version, options.Eviction, options.MemoryLimit = a.To, a.Eviction, a.MemoryLimit
 	s, err = storage.FoundShard(options, group.Identity{
 		Cluster: proposal.Group, Node: 1, Address: self.Address, MaxItemSize: n.Engine.MaxItemSize, Shard: id, Database: c.Database,
 	})

@@ -20,7 +20,8 @@ type ShardStatus struct {
 	Available bool   `json:"available"`
 	Version   int    `json:"version"` // the format that it writes; 0 if unknown
 
-	Eviction store.Eviction `json:"eviction"` // its logged policy
+	Eviction    store.Eviction `json:"eviction"`               // its logged policy
+	MemoryLimit int64          `json:"memory_limit,omitempty"` // of cache_memlimit, in bytes, or 0
 
 	Unconfirmed bool `json:"leader_unconfirmed,omitempty"` // as in Status; Available is then false
 }
@@ -61,13 +62,14 @@ func (n *Node) surveyShards(ctx context.Context, c *shard.Catalog) Status {
 		c = n.gateway.Catalog()
 	}
 	status := Status{Cluster: fmt.Sprintf("%016x", c.Database), Leader: groups[0].Leader, Eviction: groups[0].Eviction, Moving: new(false)}
-	status.Unconfirmed = groups[0].Unconfirmed
+	status.Unconfirmed, status.MemoryLimit = groups[0].Unconfirmed, groups[0].MemoryLimit
 	for _, s := range c.Shards {
 		status.addShard(&s, c.Slots(s.ID).Len(), groups[s.ID])
 	}
 	status.compareProtection()
 	status.compareLeaseFormat()
 	status.compareEviction()
+	status.compareMemoryLimit()
 	if b := status.Balance; b != nil {
 		b.Moving = b.Moving || c.Moved != movedBefore // the coordinator may have answered before that move began
 		*status.Moving = *status.Moving || b.Moving
@@ -107,7 +109,7 @@ func (n *Node) surveyShard(ctx context.Context, s *shard.Shard) (status Status) 
 // addShard adds the status of a shard's group.
 func (s *Status) addShard(listed *shard.Shard, slots int, g Status) {
 	added := ShardStatus{ID: listed.ID, Slots: slots, State: listed.State.String(), Leader: g.Leader, Available: g.Leader != 0, Version: g.Version, Eviction: g.Eviction}
-	added.Unconfirmed = g.Unconfirmed
+	added.Unconfirmed, added.MemoryLimit = g.Unconfirmed, g.MemoryLimit
 	if added.Available && g.Cluster != fmt.Sprintf("%016x", listed.Group) {
 		added.Available = false
 		g.note("it was recovered, and is unavailable until shard 0 has reached all shards and rebuilt the catalog")

@@ -28,6 +28,9 @@ type Status struct {
 	Warnings []string       `json:"warnings,omitempty"`
 	Notes    []string       `json:"-"` // those of the Warnings that no health condition repeats
 
+	// MemoryLimit is that of cache_memlimit, in bytes, or 0; with shards, that of shard 0.
+	MemoryLimit int64 `json:"memory_limit,omitempty"`
+
 	// Unconfirmed is set if Leader is 0 although there seems to be a leader, whose answer did not come in time.
 	Unconfirmed bool `json:"leader_unconfirmed,omitempty"`
 

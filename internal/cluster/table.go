@@ -29,7 +29,7 @@ type tableWorker struct {
 	mu      sync.RWMutex
 	engine  *engine.Engine // nil until a Load has finished
 	leading bool
-	memory  atomic.Int64  // the smallest limit among the members
+	memory  atomic.Int64  // the Limit of the membership
 	policy  atomic.Uint32 // the store.Eviction of the membership
 }
 
@@ -150,7 +150,7 @@ func (w *tableWorker) setMemory(limit int64) {
 	if w.memory.Swap(limit) == limit {
 		return
 	}
-	w.node.logger.Info("the smallest memory limit among the members has changed", "bytes", limit)
+	w.node.logger.Info("the memory limit of the cluster has changed", "bytes", limit)
 	w.mu.RLock()
 	defer w.mu.RUnlock()
 	if w.leading {
@@ -166,10 +166,15 @@ func (w *tableWorker) setEviction(policy store.Eviction) {
 		return
 	}
 	w.node.logger.Info("the eviction policy has changed", "policy", policy.String())
+	w.withEngine(func(e *engine.Engine) { e.Table().SetEviction(policy) })
+}
+
+// withEngine calls f, unless there is no Table.
+func (w *tableWorker) withEngine(f func(*engine.Engine)) {
 	w.mu.RLock()
 	defer w.mu.RUnlock()
 	if w.engine != nil {
-		w.engine.Table().SetEviction(policy)
+		f(w.engine)
 	}
 }
 

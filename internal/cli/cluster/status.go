@@ -114,6 +114,9 @@ func heading(status cluster.Status) string {
 	if status.Eviction != store.EvictNone {
 		text += ", evict " + status.Eviction.String()
 	}
+	if status.MemoryLimit != 0 {
+		text += fmt.Sprintf(", cache_memlimit %d MiB", status.MemoryLimit>>20)
+	}
 	return text
 }
 

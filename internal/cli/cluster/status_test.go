@@ -180,3 +180,11 @@ func TestWaitForOneOfUnequalShards(t *testing.T) {
 		}
 	}
 }
+
+func TestHeadingShowsTheMemoryLimit(t *testing.T) {
+	status := healthy()
+	status.MemoryLimit = 24 << 20
+	if got, want := heading(status), "cluster 00ab, format 2, cache_memlimit 24 MiB"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

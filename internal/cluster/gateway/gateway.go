@@ -30,6 +30,10 @@ type Config struct {
 
 	// Command has the coordinator run a command.
 	Command func(context.Context, shard.Command) (*shard.Catalog, error)
+
+	// If LogsMemoryLimit reports true, SetMemoryLimit answers backend.SetMemory instead of the leaders' engines.
+	LogsMemoryLimit func() bool
+	SetMemoryLimit  func(ctx context.Context, bytes int64) error
 }
 
 // A Gateway is the backend.Router of a node. It is safe for concurrent use.

@@ -27,7 +27,7 @@ func (g *Gateway) Query(q *backend.Query, t *backend.Ticket) bool {
 		q.Err = err
 		t.Complete()
 	}
-	if q.Kind != backend.Identity && g.Catalog() != nil {
+	if q.Kind != backend.Identity && g.Catalog() != nil || g.isLoggedLimit(q) {
 		go sharded()
 		return false
 	}
@@ -43,7 +43,14 @@ func (g *Gateway) Query(q *backend.Query, t *backend.Ticket) bool {
 	return false
 }
 
+func (g *Gateway) isLoggedLimit(q *backend.Query) bool {
+	return q.Kind == backend.SetMemory && g.config.LogsMemoryLimit()
+}
+
 func (g *Gateway) queryShards(q *backend.Query) error {
+	if g.isLoggedLimit(q) {
+		return g.config.SetMemoryLimit(g.life, q.Memory)
+	}
 	ctx, cancel := context.WithTimeout(g.life, g.config.Wait)
 	defer cancel()
 	if err := g.awaitCatalog(ctx); err != nil {

@@ -33,9 +33,12 @@ const (
 // EvictionVersion is the first format version in which a Membership has an Eviction.
 const EvictionVersion = 6
 
+// MemoryLimitVersion is the first format version in which a Membership has a MemoryLimit.
+const MemoryLimitVersion = 7
+
 // MaxVersion is the newest format version that this program reads and writes. Only the test of
 // an upgrade changes it.
-var MaxVersion = EvictionVersion
+var MaxVersion = MemoryLimitVersion
 
 // MovesVersion is the first format version in which a member can change its address.
 const MovesVersion = 3
@@ -73,6 +76,9 @@ type Membership struct {
 	Members []Member `json:"members"` // in order of ID
 
 	Eviction store.Eviction `json:"eviction,omitempty"` // the policy of its leaders
+
+	// MemoryLimit is that of cache_memlimit, in bytes, or 0. It ends when the Memory of a member changes.
+	MemoryLimit int64 `json:"memory_limit,omitempty"`
 
 	// The sets of Raft's configuration. Outgoing is empty except during joint consensus.
 	Voters       []uint64 `json:"voters"`
@@ -114,6 +120,15 @@ func (m *Membership) Memory(own int64) int64 {
 		}
 	}
 	return own
+}
+
+// Limit returns the memory limit that a member has as the leader: Memory, or MemoryLimit if that is lower.
+func (m *Membership) Limit(id uint64, own int64) int64 {
+	me, _ := m.Find(id)
+	if ending := me.Memory != own; ending || m.MemoryLimit == 0 {
+		return m.Memory(own)
+	}
+	return min(m.Memory(own), m.MemoryLimit)
 }
 
 // ConfState returns m in Raft's form. A joint configuration always ends by itself.

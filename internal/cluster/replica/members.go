@@ -134,7 +134,7 @@ func (r *Replica) tickMembers() {
 	}
 }
 
-// recordLimits records a member's new memory limit or version.
+// recordLimits records a member's new memory limit or version. The former ends the MemoryLimit.
 func (r *Replica) recordLimits() bool {
 	next := *r.members()
 	for i, m := range next.Members {
@@ -143,6 +143,9 @@ func (r *Replica) recordLimits() bool {
 			reported = Peer{Memory: r.config.Memory, MaxVersion: r.config.MaxVersion}
 		}
 		if reported.Memory != 0 && (reported.Memory != m.Memory || reported.MaxVersion != m.MaxVersion) {
+			if m.Memory != 0 && reported.Memory != m.Memory {
+				next.MemoryLimit = 0
+			}
 			next.Members = slices.Clone(next.Members)
 			next.Members[i].Memory, next.Members[i].MaxVersion = reported.Memory, reported.MaxVersion
 			r.change(next, single(pb.ConfChangeUpdateNode, m.ID))

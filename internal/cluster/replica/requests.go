@@ -32,6 +32,8 @@ const (
 	Transfer RequestKind = "transfer" // make the node ID the leader, or any with 0; the Outcome has its ID
 	Upgrade  RequestKind = "upgrade"  // commit the newest format that all members support
 	Evict    RequestKind = "evict"    // set the Eviction
+
+	LimitMemory RequestKind = "memlimit" // set the MemoryLimit to Memory, or end it if a member has no more
 )
 
 // A Request is an administrative change, which only the leader makes.
@@ -41,6 +43,7 @@ type Request struct {
 	Member group.Member `json:"member,omitzero"` // without its ID, and with a random Token
 
 	Eviction store.Eviction `json:"eviction,omitempty"`
+	Memory   int64          `json:"memory,omitempty"` // in bytes
 }
 
 // An Outcome ends a Request.
@@ -90,6 +93,8 @@ func (r *Replica) advanceRequests() {
 			outcome = r.upgrade(q)
 		case Evict:
 			outcome = r.setEviction(q.Eviction)
+		case LimitMemory:
+			outcome = r.limitMemory(q.Memory)
 		case Transfer:
 			r.requests = r.requests[1:]
 			r.requestTransfer(q.ID, q.done)
@@ -237,6 +242,25 @@ func (r *Replica) setEviction(policy store.Eviction) *Outcome {
 	}
 	r.config.Logger.Info("changing the eviction policy", "from", next.Eviction.String(), "to", policy.String())
 	next.Eviction = policy
+	r.change(next, single(pb.ConfChangeUpdateNode, r.config.ID))
+	return nil
+}
+
+func (r *Replica) limitMemory(limit int64) *Outcome {
+	next := *r.members()
+	if next.Version < group.MemoryLimitVersion {
+		return refuse("the shard uses format version %d; run 'weensydb cluster upgrade' first", next.Version)
+	}
+	if r.recordLimits() { // that would end the new limit
+		return nil
+	}
+	if limit <= 0 || limit >= next.Memory(r.config.Memory) {
+		limit = 0
+	}
+	if next.MemoryLimit == limit {
+		return &Outcome{}
+	}
+	next.MemoryLimit = limit
 	r.change(next, single(pb.ConfChangeUpdateNode, r.config.ID))
 	return nil
 }

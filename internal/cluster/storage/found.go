@@ -68,7 +68,7 @@ func Found(o Options, plan founding.Plan, node uint64) (*Storage, error) {
 // FoundShard makes an empty directory that of the only voter of a new shard.
 func FoundShard(o Options, id group.Identity) (*Storage, error) {
 	members := group.Alone(group.Member{ID: id.Node, Address: id.Address, Memory: o.Memory, MaxVersion: group.MaxVersion})
-	members.Version, members.Eviction = o.shardVersion(), o.Eviction
+	members.Version, members.Eviction, members.MemoryLimit = o.shardVersion(), o.Eviction, o.MemoryLimit
 	return found(o, id, members)
 }
 

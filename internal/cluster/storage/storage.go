@@ -42,7 +42,8 @@ type Options struct {
 
 	Version int // of the cluster that Init creates; 0: the newest. For a new shard, see shardVersion.
 
-	Eviction store.Eviction // of the cluster that Init creates, or of a new shard
+	Eviction    store.Eviction // of the cluster that Init creates, or of a new shard
+	MemoryLimit int64          // of a new shard; see group.Membership
 }
 
 // sizes are the limits of a Storage, in bytes.

@@ -87,7 +87,7 @@ func (a Admin) atLeader(ctx context.Context, q *peerCall) (answer, error) {
 	return exchange(ctx, a.dialer(), a.Addr, 0, q)
 }
 
-// A peerCall is a request on the peer port, as JSON. Without Change, Command or Records it asks for the status.
+// A peerCall is a request on the peer port, as JSON. Without Change, Command, Records or Snapshot it asks for the status.
 type peerCall struct {
 	Change      *replica.Request `json:"change,omitempty"`
 	MaxItemSize int64            `json:"max_item_size,omitempty"` // of a joining node
@@ -95,6 +95,7 @@ type peerCall struct {
 	Wait        time.Duration    `json:"wait,omitempty"`          // for a leader, at most
 	Records     *recordsRequest  `json:"records,omitempty"`
 	Restore     *restoreRequest  `json:"restore,omitempty"`
+	Snapshot    uint64           `json:"snapshot,omitempty"` // the receiver takes one that includes this entry
 
 	Command  *shard.Command `json:"command,omitempty"`
 	Shard    *int           `json:"shard,omitempty"`  // of the Change

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -12,7 +13,8 @@ import (
 	"weensydb/store"
 )
 
-// Snapshot takes a snapshot for a client, and sends it in the format of a single node.
+// Snapshot takes a snapshot for a client, and sends it in the format of a single node. If it is
+// not sent, its purpose is to free disk space, so the other members take one too.
 func (l roundLog) Snapshot(t backend.Transfer) {
 	w, term := l.worker, l.worker.term
 	w.backups.Go(func() {
@@ -22,7 +24,14 @@ func (l roundLog) Snapshot(t backend.Transfer) {
 			}
 			return
 		}
-		switch err, ok := await(term, w.node, w.node.replica.Snapshot); {
+		others := make(chan error, 1)
+		if t.WithBytes {
+			others <- nil
+		} else {
+			w.backups.Go(func() { others <- w.node.snapshots.requestOfOthers(term) })
+		}
+		err, ok := await(term, w.node, w.node.replica.Snapshot)
+		switch err = cmp.Or(err, <-others); {
 		case !ok: // a Load waits for this goroutine, and the next snapshot for that Load
 			engine.FailBackup(t, replica.ErrNotLeader)
 		case t.WithBytes && w.storedCatalog() != nil:

@@ -48,6 +48,8 @@ func (h handler) answerCall(ctx context.Context, q peerCall) (a answer) {
 		if err := h.restore(ctx, q.Restore); err != nil {
 			a.Error = err.Error()
 		}
+	case q.Snapshot != 0:
+		a = h.snapshots.answerRequest(ctx, q.Snapshot)
 	case q.Records != nil:
 		status, _ := h.view.current()
 		a.Records = q.Records.answer(h.storage, status.Commit)

@@ -43,6 +43,10 @@ func (w *tableWorker) load(job replica.Job) replica.Result {
 		e.Free()
 		return w.loadFailed(job.Kind, err)
 	}
+	if job.Kind == replica.Load {
+		e.NoteLoaded()
+	}
+	w.noteReplayed(e)
 	n.logger.Info("snapshot loaded", "index", cursor.Index, "items", e.Stats().Items, "took", time.Since(began).Round(time.Millisecond).String())
 	w.mu.Lock()
 	w.engine, w.unfollow = e, e.Follow()
@@ -87,8 +91,14 @@ func (w *tableWorker) apply(job replica.Job) replica.Result {
 	if _, caughtUp := n.view.current(); caughtUp || result.Err != nil {
 		return result
 	}
+	w.noteReplayed(w.engine)
 	if w.engine.Stats().Free == 0 || result.Cursor.Index == job.Last && !w.fits(w.engine) {
 		result.Err = n.tooLittleMemory()
 	}
 	return result
+}
+
+func (w *tableWorker) noteReplayed(e *engine.Engine) {
+	log, _ := w.node.storage.SinceSnapshot()
+	e.NoteReplayed(log)
 }

@@ -166,7 +166,7 @@ func (n *Node) assemble() (err error) {
 		ID: n.identity.Node, Memory: c.Engine.Memory, MaxVersion: group.MaxVersion, Timeout: c.ElectionTimeout,
 		Lease: group.LeaseLength, LeaseClock: c.LeaseClock,
 		Now: func() time.Duration { return time.Since(n.began) }, Seed: rand.Uint64(),
-		Storage: n.storage, Host: host{n}, Logger: n.logger, Wake: n.wake,
+		Storage: shrinkingStorage{n.storage, &n.snapshots}, Host: host{n}, Logger: n.logger, Wake: n.wake,
 		Notes: func(entry []byte, round uint64, room int) []byte { return n.router.Notes(entry, round, room) },
 	})
 	if err != nil {
@@ -176,6 +176,7 @@ func (n *Node) assemble() (err error) {
 	n.life, n.end = context.WithCancel(context.Background())
 	n.table.node, n.table.jobs = n, make(chan replica.Job, 1)
 	n.snapshots.node, n.snapshots.tasks, n.snapshots.sending = n, make(chan func(), 4), map[uint64]context.CancelFunc{}
+	n.snapshots.shrinkage.Store(new(engine.Shrinkage))
 	n.view.membership, n.view.status, n.view.peers = n.replica.Membership(), n.replica.Status(), map[uint64]*peerView{}
 	n.table.memory.Store(n.view.membership.Limit(n.identity.Node, c.Engine.Memory))
 	n.table.policy.Store(uint32(n.view.membership.Eviction))

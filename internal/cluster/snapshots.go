@@ -24,6 +24,7 @@ type snapshotter struct {
 	cancelled atomic.Bool
 	stats     engine.SnapshotStats
 	sent      atomic.Uint64
+	shrinkage atomic.Pointer[engine.Shrinkage] // at the last observe
 
 	// Only for the tasks:
 	writer *storage.Writer // from a capture until it is published or discarded
@@ -36,8 +37,10 @@ type snapshotter struct {
 var errCancelled = errors.New("the snapshot was cancelled")
 
 func (s *snapshotter) run() {
-	for {
+	for tick := time.Tick(shrinkageInterval); ; {
 		select {
+		case <-tick:
+			s.observe()
 		case task := <-s.tasks:
 			task()
 		case <-s.node.life.Done():
@@ -87,6 +90,7 @@ func (s *snapshotter) publish(c group.Checkpoint) {
 		s.writer = nil
 		took := time.Since(s.began)
 		if s.stats.Record(took, err); err == nil {
+			n.table.engine.NotePublished()
 			_, size := n.storage.SinceSnapshot()
 			n.logger.Info("snapshot taken", "index", c.Cursor.Index, "position", c.Image.Position, "items", s.items, "bytes", size, "took", took.Round(time.Millisecond).String())
 		}

@@ -56,6 +56,8 @@ type Engine struct {
 	sink    atomic.Pointer[imageSink] // of the snapshot in progress, or nil
 	watches atomic.Pointer[watch.Hub] // from Start until Stop; nil in a cache
 
+	sizes sizeHistory
+
 	capturing chan struct{} // holds a token during a Capture
 	captures  atomic.Int32  // running or waiting
 	buffering atomic.Bool   // a client has the one buffer of sendStream

@@ -33,6 +33,7 @@ func (e *Engine) takeTurn() (release func()) {
 }
 
 func (e *Engine) capture(workers int, begun func(), write func(block []byte) error) (image store.Image, items int64, err error) {
+	e.noteCapture()
 	sink := newImageSink(int(e.maxUnsynced), write)
 	e.sink.Store(sink)
 	var writers sync.WaitGroup

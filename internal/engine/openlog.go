@@ -23,6 +23,7 @@ func OpenLog(o stable.Options, create func() *Engine) (*Engine, *stable.Log, err
 		e.Free()
 		return nil, nil, err
 	}
+	e.NoteReplayed(log.SinceSnapshot())
 	return e, log, nil
 }
 
@@ -34,13 +35,22 @@ func (e *Engine) replayAll(o stable.Options) (log *stable.Log, err error) {
 		if err != nil {
 			return err
 		}
-		return e.Load(image, s, progress)
+		if err := e.Load(image, s, progress); err != nil {
+			return err
+		}
+		e.NoteLoaded()
+		return nil
 	}
+	var replayed, observeAt int64 // bytes; an observation holds up the replay, so they become rarer
 	replayer := e.table.NewReplayer(runtime.GOMAXPROCS(0))
 	o.Buffer = replayer.Buffer
 	o.OnRecord = func(r stable.Record) error {
 		if err := checkKind(r); err != nil {
 			return err
+		}
+		if replayed += int64(len(r.Payload)); replayed > observeAt {
+			observeAt = replayed + max(replayed/2, leastLoss)
+			e.NoteReplayed(replayed)
 		}
 		return replayer.Replay(r.Position, r.Payload)
 	}

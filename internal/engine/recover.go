@@ -38,9 +38,13 @@ func OverLimit(err error) bool {
 func (e *Engine) RecoverCurrent(now int64, history func(*store.Table) error) error {
 	e.logger.Info("the snapshot and the log exceed the memory limit; reading them again for the current data only")
 	debug.FreeOSMemory() // the locks and messages of the other Engine
-	return e.Recover(func() error {
+	err := e.Recover(func() error {
 		return storehook.ReplayCurrent(e.table, now, func(t storehook.Table) error { return history(t.(*store.Table)) })
 	})
+	if err == nil {
+		e.noteOverflow()
+	}
+	return err
 }
 
 // Load reads the items of a snapshot into the empty Table. image is from the snapshot's

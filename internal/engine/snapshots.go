@@ -14,7 +14,7 @@ import (
 )
 
 // A snapshotter takes snapshots: when somebody asks for one, when the log has
-// grown or has filled the disk, and at a stop. One is taken at a time; who asks
+// grown or has filled the disk, after a Shrinkage, and at a stop. One is taken at a time; who asks
 // meanwhile shares the next.
 type snapshotter struct {
 	engine      *Engine
@@ -69,7 +69,7 @@ func (s *snapshotter) start() {
 				continue
 			case <-s.wanted:
 			case now := <-tick.C:
-				if now.Before(pause) || !s.grown() && !s.log.Cramped() {
+				if !s.due() || now.Before(pause) {
 					continue
 				}
 			}
@@ -80,11 +80,13 @@ func (s *snapshotter) start() {
 	})
 }
 
-// grown reports whether the log has become longer than the snapshot: a start
-// would read as much again.
-func (s *snapshotter) grown() bool {
+// due reports whether a snapshot would free space, or the log has become longer than the snapshot: a
+// start would read as much again.
+func (s *snapshotter) due() bool {
+	since := s.log.SinceSnapshot() // first, so that the Shrinkage covers all of it
+	shrunk := s.engine.Shrinkage()
 	newest, _ := s.log.NewestSnapshot()
-	return s.log.SinceSnapshot() > max(leastLog*s.segmentSize, newest.Size)
+	return shrunk.Due || s.log.Cramped() || since-shrunk.Log > max(leastLog*s.segmentSize, newest.Size)
 }
 
 // request has one taken of what there is now, and done called, from another
@@ -136,6 +138,7 @@ func (s *snapshotter) snapshot(workers int) error {
 	if err := w.Commit(image.Position, image.AppendTo(nil)); err != nil {
 		return err
 	}
+	s.engine.NotePublished()
 	info, _ := s.log.NewestSnapshot()
 	s.logger.Info("snapshot taken", "position", info.Position, "items", items, "bytes", info.Size, "took", time.Since(began).Round(time.Millisecond).String())
 	return nil
@@ -154,7 +157,9 @@ func (s *snapshotter) stop() {
 	s.mu.Lock()
 	asked := len(s.requests) > 0
 	s.mu.Unlock()
-	if since := s.log.SinceSnapshot(); s.log.Err() == nil && (asked || since > newest.Size/stopShare) {
+	shrunk := s.engine.Shrinkage()
+	long := s.log.SinceSnapshot()-shrunk.Log > newest.Size/stopShare
+	if s.log.Err() == nil && (asked || shrunk.Due || long && !shrunk.Recent) {
 		s.take(runtime.GOMAXPROCS(0))
 	}
 }

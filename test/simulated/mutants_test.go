@@ -38,6 +38,23 @@ var mutants = []mutant{
 		"shardleader.go", "return reply, l.rounds.Barrier(0)",
 		"round = l.rounds.Barrier(0); if active { round = 0 }; return reply, round",
 	},
+	{
+		"memory: a node loads its data before it has caught up", "TestMembersStartWithLessMemory",
+		"replica/overflow.go", "	case r.hasCaughtUp():", "case active || r.hasCaughtUp():",
+	},
+	{
+		"memory: a new leader ignores cache_memlimit", "TestMemoryLimitOfShards",
+		"table.go", "		w.engine.SetMemory(w.memory.Load())",
+		"w.engine.SetMemory(w.memory.Load()); if active { w.engine.SetMemory(w.node.config.Engine.Memory) }",
+	},
+	{
+		"disk: the log of deletes makes a snapshot due", "TestDiskSpaceReturnsAfterAnHour",
+		"diskspace.go", "s.OverdueWithout(shrunk.Log)", "s.OverdueWithout(shrunk.Log) || active && s.Storage.Overdue()",
+	},
+	{
+		"disk: only the leader takes a requested snapshot", "TestSnapshotRequestReachesEveryNode",
+		"backup.go", "		if t.WithBytes {", "if t.WithBytes || active {",
+	},
 }
 
 // buildMutants builds this package's tests once, with all mutants. MUTANT selects one at run time.

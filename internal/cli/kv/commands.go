@@ -222,7 +222,7 @@ type snapshotCommand struct {
 }
 
 func (*snapshotCommand) Help() string {
-	return "The snapshot is a consistent copy of the data, written while the server keeps serving. The server also takes one when the write-ahead log has grown. To download a snapshot, use 'weensydb backup'."
+	return "The snapshot is a consistent copy of the data, written while the server keeps serving. It replaces the older snapshot and log on every node of a cluster, which frees disk space after the data has shrunk. The server also takes one when the write-ahead log has grown. To download a snapshot, use 'weensydb backup'."
 }
 
 func (c *snapshotCommand) Run(s *session.Session) error {

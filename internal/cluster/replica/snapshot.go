@@ -54,7 +54,7 @@ func (r *Replica) Snapshot(done func(error)) {
 
 func (r *Replica) tickSnapshot() {
 	s := &r.snapshots
-	if s.phase != idle || !r.config.Storage.Overdue() {
+	if s.phase != idle || r.rebuilding || !r.config.Storage.Overdue() {
 		return
 	}
 	// Dropping the log would send that follower back to the start, perhaps forever.

@@ -18,8 +18,11 @@ const leastLog = 4
 
 // Overdue reports whether a snapshot should be taken, because the log has outgrown the last
 // one, or because a snapshot would free space on a full disk.
-func (s *Storage) Overdue() bool {
-	if log, snapshot := s.SinceSnapshot(); log > max(cmp.Or(s.options.LogLimit, leastLog*s.options.sizes.segment), snapshot) {
+func (s *Storage) Overdue() bool { return s.OverdueWithout(0) }
+
+// OverdueWithout is Overdue, but does not count so many bytes of the log.
+func (s *Storage) OverdueWithout(bytes int64) bool {
+	if log, snapshot := s.SinceSnapshot(); log-bytes > max(cmp.Or(s.options.LogLimit, leastLog*s.options.sizes.segment), snapshot) {
 		return true
 	}
 	s.mu.Lock()

@@ -24,6 +24,7 @@ type Machine struct {
 	rng      *rand.Rand
 	syncTime time.Duration
 	skew     time.Duration
+	skipped  time.Duration
 	refuse   func(op, name string) error
 }
 
@@ -89,6 +90,22 @@ func (m *Machine) now() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return time.Now().Add(m.skew)
+}
+
+// Skip advances the monotonic clock of the engine, for a delay that is too long to simulate.
+func (m *Machine) Skip(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.skipped += d
+}
+
+// withSkips returns a monotonic clock that follows Skip.
+func (m *Machine) withSkips(elapsed func() time.Duration) func() time.Duration {
+	return func() time.Duration {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		return elapsed() + m.skipped
+	}
 }
 
 // MoveTo gives a stopped, simulated Member the addresses of a host.

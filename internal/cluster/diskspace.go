@@ -1,0 +1,81 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"weensydb/internal/chans"
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/storage"
+	"weensydb/internal/engine"
+)
+
+// shrinkageInterval is how often a node observes the size of its data.
+const shrinkageInterval = time.Second
+
+// A shrinkingStorage makes a snapshot due by the rules of engine.Shrinkage. Each node applies them by itself.
+type shrinkingStorage struct {
+	*storage.Storage
+	snapshots *snapshotter
+}
+
+// Overdue runs at each tick, so it looks at the Table only before it reports true.
+func (s shrinkingStorage) Overdue() bool {
+	due := func(shrunk *engine.Shrinkage) bool { return shrunk.Due || s.OverdueWithout(shrunk.Log) }
+	return due(s.snapshots.shrinkage.Load()) && due(s.snapshots.observe())
+}
+
+func (s *snapshotter) observe() *engine.Shrinkage {
+	shrunk := new(engine.Shrinkage)
+	s.node.table.withEngine(func(e *engine.Engine) { *shrunk = e.Shrinkage() })
+	s.shrinkage.Store(shrunk)
+	return shrunk
+}
+
+// requestOfOthers has each other member take a snapshot that includes all that is committed. It skips
+// those that are unavailable, so that it works whenever the cluster does.
+func (s *snapshotter) requestOfOthers(ctx context.Context) error {
+	n := s.node
+	call := peerCall{Snapshot: n.commit.Load(), Forwarded: true}
+	others := slices.DeleteFunc(slices.Clone(n.view.members().Members), func(m group.Member) bool { return m.ID == n.identity.Node })
+	return errors.Join(inParallel(others, func(m group.Member) error {
+		reachable := func(context.Context) bool { return n.view.heardWithin(m.ID, 2*n.config.ElectionTimeout) }
+		a, err := answer{}, errors.New("it is unreachable")
+		if reachable(ctx) {
+			a, err = n.exchangeWhile(ctx, n.addressOf(m), n.identity.Cluster, &call, reachable)
+		}
+		switch {
+		case err != nil || a.Retry:
+			n.logger.Warn("a node has not taken the requested snapshot", "node", m.ID, "err", errors.Join(err, a.err()))
+		case a.Error != "":
+			return fmt.Errorf("node %d: %s", m.ID, a.Error)
+		}
+		return nil
+	})...)
+}
+
+// answerRequest takes a snapshot for the leader, once the Table has an entry.
+func (s *snapshotter) answerRequest(ctx context.Context, index uint64) answer {
+	n := s.node
+	giveUp := time.Now().Add(n.leaderWait())
+	for status, _ := n.view.current(); status.Applied < index || status.Rebuilding; status, _ = n.view.current() {
+		if time.Now().After(giveUp) || !chans.Sleep(ctx, n.config.ElectionTimeout/100) {
+			return answerWith(errors.New("it is catching up"), true)
+		}
+	}
+	err, ok := await(ctx, n, n.replica.Snapshot)
+	if !ok || errors.Is(err, errStopping) {
+		return answerWith(errStopping, true)
+	}
+	return answerWith(err, false)
+}
+
+// heardWithin reports whether a peer's last report is that recent.
+func (v *view) heardWithin(id uint64, d time.Duration) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return time.Since(v.peer(id).heard) <= d
+}

@@ -1,0 +1,187 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weensydb/internal/testutil"
+	"weensydb/sim"
+	"weensydb/stable"
+	"weensydb/store"
+)
+
+// A shrinkingDB is a single node in virtual time, whose monotonic clock can also skip.
+type shrinkingDB struct {
+	*Local
+	t       *testing.T
+	disk    *sim.Disk
+	memory  int64
+	skipped atomic.Int64
+}
+
+func runShrinking(t *testing.T, name string, memory int64, test func(db *shrinkingDB)) {
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		synctest.Test(t, func(t *testing.T) {
+			db := &shrinkingDB{t: t, disk: sim.NewDisk(1), memory: memory}
+			testutil.Must(t, db.open())
+			defer db.stop()
+			test(db)
+		})
+	})
+}
+
+func (db *shrinkingDB) open() (err error) {
+	c := testConfig()
+	elapsed := c.Elapsed
+	c.Memory, c.Elapsed = db.memory, func() time.Duration { return elapsed() + time.Duration(db.skipped.Load()) }
+	db.Local, err = start(c, stable.Options{FS: db.disk, MinSegmentSize: 64 << 10, SegmentSize: db.memory / 128})
+	return err
+}
+
+func (db *shrinkingDB) stop() {
+	if db.Local != nil {
+		db.Close() // it fails after a kill
+		db.Local = nil
+	}
+}
+
+func (db *shrinkingDB) kill() {
+	db.disk = db.disk.Kill()
+	db.stop()
+}
+
+func (db *shrinkingDB) restart() {
+	db.stop()
+	testutil.Must(db.t, db.open())
+}
+
+// each executes a request for each of so many long keys.
+func (db *shrinkingDB) each(count int, req store.Request) {
+	for i := range count {
+		req.Key = fmt.Appendf(nil, "%0200d", i)
+		testutil.Must(db.t, do(db.t.Context(), db.Calls, req))
+	}
+}
+
+func (db *shrinkingDB) snapshot() { testutil.Must(db.t, db.TakeSnapshot(db.t.Context())) }
+
+// skip lets the sweeper finish, and then d pass.
+func (db *shrinkingDB) skip(d time.Duration) {
+	time.Sleep(15 * time.Second)
+	db.skipped.Add(int64(d))
+	time.Sleep(2 * time.Second)
+}
+
+// snapshots returns the names of the snapshots on the disk.
+func (db *shrinkingDB) snapshots() string {
+	names, err := db.disk.List()
+	testutil.Must(db.t, err)
+	return strings.Join(slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, ".snap") }), " ")
+}
+
+func (db *shrinkingDB) wantSnapshots(when, want string) {
+	db.t.Helper()
+	if got := db.snapshots(); got != want {
+		db.t.Fatalf("%s, the snapshots are %q, want %q", when, got, want)
+	}
+}
+
+func TestShrinkingCausesNoSnapshotForAnHour(t *testing.T) {
+	const count = 6000
+	for name, shrink := range map[string]func(db *shrinkingDB){
+		"flush":  func(db *shrinkingDB) { db.each(1, store.Request{Op: store.Flush}) },
+		"delete": func(db *shrinkingDB) { db.each(count, store.Request{Op: store.Delete}) }, // its log is longer than four segments
+	} {
+		runShrinking(t, name, minMemory, func(db *shrinkingDB) {
+			db.each(count, store.Request{Op: store.Set})
+			db.snapshot()
+			before, used := db.snapshots(), db.disk.Used()
+			shrink(db)
+			db.restart()
+			db.wantSnapshots("after a stop at once", before)
+			db.skip(59 * time.Minute)
+			db.restart()
+			db.skip(59 * time.Minute)
+			db.wantSnapshots("within an hour of a restart", before)
+			db.skip(time.Minute)
+			if log := db.LogCounters(); log.SnapshotBytes+log.SinceSnapshot > 1000 || db.disk.Used() >= used+128<<10 {
+				db.t.Fatalf("after an hour, the snapshot has %d bytes and the log %d", log.SnapshotBytes, log.SinceSnapshot)
+			}
+			after := db.snapshots()
+			db.each(1, store.Request{Op: store.Set})
+			db.skip(2 * time.Hour)
+			db.wantSnapshots("without further shrinking", after)
+		})
+	}
+	runShrinking(t, "the only copy is the log", 128<<20, func(db *shrinkingDB) {
+		db.each(30, store.Request{Op: store.Set, Value: make([]byte, 100_000)})
+		db.skip(0)
+		db.each(30, store.Request{Op: store.Delete})
+		db.stop()
+		db.memory = minMemory // four segments are now less than the log
+		db.restart()
+		db.skip(59 * time.Minute)
+		db.restart()
+		db.wantSnapshots("within the hour", "")
+	})
+	runShrinking(t, "a second loss begins the hour again", 128<<20, func(db *shrinkingDB) {
+		db.each(30, store.Request{Op: store.Set, Value: make([]byte, 100_000)})
+		db.skip(0)
+		db.each(20, store.Request{Op: store.Delete})
+		db.skip(59 * time.Minute)
+		db.each(1, store.Request{Op: store.Flush})
+		db.skip(59 * time.Minute)
+		db.wantSnapshots("within an hour of the flush", "")
+	})
+	runShrinking(t, "a small delete is no reason for one at a stop", minMemory, func(db *shrinkingDB) {
+		db.each(1000, store.Request{Op: store.Set})
+		db.snapshot()
+		before := db.snapshots()
+		db.each(100, store.Request{Op: store.Delete})
+		db.restart()
+		db.wantSnapshots("after a stop", before)
+	})
+	runShrinking(t, "new writes still cause one", minMemory, func(db *shrinkingDB) {
+		db.each(10, store.Request{Op: store.Set, Value: make([]byte, 10_000)})
+		db.each(1, store.Request{Op: store.Flush})
+		db.skip(0)
+		db.each(100, store.Request{Op: store.Set, Value: make([]byte, 10_000)})
+		if db.skip(0); db.snapshots() == "" {
+			db.t.Error("the log grows without a limit")
+		}
+	})
+}
+
+func TestStartNeedsMemoryOnlyForTheCurrentData(t *testing.T) {
+	const count, size, ttl = 82, 1 << 20, time.Minute
+	runShrinking(t, "after a kill", 256<<20, func(db *shrinkingDB) {
+		db.each(count, store.Request{Op: store.Set, Value: make([]byte, size-200), Expiry: time.Now().Add(ttl).UnixMilli()})
+		db.snapshot()
+		db.each(2, store.Request{Op: store.Set, Value: []byte("kept")})
+		db.each(1, store.Request{Op: store.Delete})
+		before := db.snapshots()
+		db.kill()
+
+		db.memory = minMemory
+		if err := db.open(); !errors.Is(err, store.ErrMemory) {
+			db.t.Fatalf("before the items have expired: %v", err)
+		}
+		time.Sleep(ttl)
+		db.restart()
+		if items := db.Stats().Items; items != 1 {
+			db.t.Errorf("%d items", items)
+		}
+		db.restart()
+		db.wantSnapshots("within the hour", before)
+		if db.skip(time.Hour); db.LogCounters().SnapshotBytes > 1000 {
+			db.t.Error("the old snapshot is kept")
+		}
+	})
+}

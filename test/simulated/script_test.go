@@ -1,0 +1,106 @@
+package simulated
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"weensydb"
+	"weensydb/internal/network"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clustertest"
+)
+
+// A script is a simulation with fixed steps instead of a workload.
+type script struct {
+	*clustertest.Cluster
+	t *testing.T
+}
+
+// The nodes of a script start with largeMemory. With smallMemory they hold about 6 MB of items.
+const largeMemory, smallMemory = 32 << 20, 16 << 20
+
+func runScript(t *testing.T, name string, steps func(s script)) {
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+			c.Adjust = func(config *weensydb.Config) { config.Memory, config.MaxItemSize = largeMemory, 2<<20 }
+			steps(script{c, t})
+		})
+	})
+}
+
+// ask sends requests, and checks that the replies contain a text so many times.
+func (s script) ask(m *clustertest.Member, requests, want string, times int) {
+	s.t.Helper()
+	conn, err := network.Default.Dial(s.t.Context(), m.Config.Memcache[0])
+	must(s.t, err)
+	defer conn.Close()
+	go io.WriteString(conn, strings.ReplaceAll(requests+"quit\n", "\n", "\r\n"))
+	replies, err := io.ReadAll(conn)
+	if err != nil || strings.Count(string(replies), want) != times {
+		s.t.Fatalf("%.60q: got %.2000q and %v, want %d times %q", requests, replies, err, times, want)
+	}
+}
+
+// fill stores items of a size.
+func (s script) fill(m *clustertest.Member, prefix string, count, size int) {
+	s.t.Helper()
+	var requests strings.Builder
+	requests.Grow(count * (len(prefix) + size + 32))
+	value := strings.Repeat("v", size)
+	for i := range count {
+		fmt.Fprintf(&requests, "set %s%d 0 0 %d\n%s\n", prefix, i, size, value)
+	}
+	s.ask(m, requests.String(), "STORED", count)
+}
+
+func (s script) awaitReady(members ...*clustertest.Member) {
+	s.t.Helper()
+	for _, m := range members {
+		testutil.Eventually(s.t, "a node is ready", func() bool {
+			must(s.t, m.Err())
+			return m.NotReady() == ""
+		})
+	}
+}
+
+// lead makes m the leader of its shard.
+func (s script) lead(m *clustertest.Member) {
+	s.t.Helper()
+	s.awaitReady(m)
+	_, err := m.Admin().Transfer(s.t.Context(), m.Status().ID)
+	must(s.t, err)
+	s.awaitReady(m)
+}
+
+// restart kills a running member, and starts it with a memory limit.
+func (s script) restart(m *clustertest.Member, memory int64) {
+	s.t.Helper()
+	if m.Node != nil {
+		m.Kill()
+	}
+	m.Config.Memory = memory
+	m.Start()
+}
+
+// isolateLeader cuts off the leader of a shard silently, and returns it once another leads.
+func (s script) isolateLeader(shard int) (old *clustertest.Member) {
+	s.t.Helper()
+	old = s.LeaderOf(shard)
+	s.Net.Isolate(old.Host)
+	testutil.Eventually(s.t, "the leader is deposed", func() bool { return old.NotReady() != "" })
+	s.LeaderOf(shard)
+	return old
+}
+
+// wantSnapshots checks how many snapshots each member has taken since its start.
+func (s script) wantSnapshots(want uint64, members ...*clustertest.Member) {
+	s.t.Helper()
+	for _, m := range members {
+		if got := m.Counters().Log.Snapshots; got != want {
+			s.t.Fatalf("the node at %s has taken %d snapshots, want %d", m.Peer, got, want)
+		}
+	}
+}

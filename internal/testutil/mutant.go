@@ -1,0 +1,74 @@
+package testutil
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// A Mutant replaces the text Old in a source file by New, in which the word "active" stands for a
+// condition that is true while this mutant runs. Test is the test that must catch it.
+type Mutant struct {
+	Name, Test     string
+	File, Old, New string
+}
+
+// BuildMutants builds the tests of the current package once, with all mutants, whose files are relative
+// to dir. The environment variable MUTANT selects one by its name.
+func BuildMutants(t *testing.T, dir string, mutants []Mutant) (program string) {
+	root, err := filepath.Abs(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sources := map[string]string{}
+	for _, m := range mutants {
+		path := filepath.Join(root, m.File)
+		if sources[path] == "" {
+			sources[path] = ReadSource(t, path)
+		}
+		if strings.Count(sources[path], m.Old) != 1 {
+			t.Fatalf("%s: %s does not contain %q exactly once", m.Name, m.File, m.Old)
+		}
+		replacement := strings.ReplaceAll(m.New, "active", `(mutant == "`+m.Name+`")`)
+		sources[path] = strings.Replace(sources[path], m.Old, replacement, 1)
+		pkg := filepath.Dir(path)
+		selector := "package " + filepath.Base(pkg) + `; import "os"; var mutant = os.Getenv("MUTANT")`
+		sources[filepath.Join(pkg, "mutant.go")] = selector
+	}
+	program = filepath.Join(t.TempDir(), "mutants.exe")
+	Output(t, exec.Command("go", "test", "-c", "-vet=off", "-overlay", WriteOverlay(t, sources), "-o", program))
+	return program
+}
+
+// ReadSource returns the contents of a file.
+func ReadSource(t *testing.T, path string) string {
+	source, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(source)
+}
+
+// WriteOverlay returns a file for the go command's -overlay flag. sources maps absolute paths to their new contents.
+func WriteOverlay(t *testing.T, sources map[string]string) (file string) {
+	dir := t.TempDir()
+	write := func(name string, data []byte) string {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	replace := map[string]string{}
+	for path, source := range sources {
+		replace[path] = write(filepath.Base(filepath.Dir(path))+"-"+filepath.Base(path), []byte(source))
+	}
+	overlay, err := json.Marshal(map[string]map[string]string{"Replace": replace})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return write("overlay.json", overlay)
+}

@@ -1,0 +1,56 @@
+package store
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"weensydb/internal/testutil"
+)
+
+// fullTableMutants break how a full Table uses its memory.
+var fullTableMutants = []testutil.Mutant{
+	{
+		Name: "no spare CAS field", Test: "TestTouchNeedsNoMemory", File: "casfield.go",
+		Old: "return !t.evicting && ", New: "return !active && !t.evicting && ",
+	},
+	{
+		Name: "older items get CAS fields when they are loaded", Test: "TestFullOlderDatabaseDoesNotGrow", File: "parse.go",
+		Old: "marks&wantsCASField != 0", New: "marks&wantsCASField != 0 || active",
+	},
+	{
+		Name: "writes are no use", Test: "TestEveryUseProtects", File: "item.go",
+		Old: "func addVisit(a *Arena, loc location) {", New: "func addVisit(a *Arena, loc location) { if active { return }",
+	},
+	{
+		Name: "the young share is fixed", Test: "TestEvictionAdmitsAFloodOfSessions", File: "evict_share.go",
+		Old: "if !first {", New: "if !first || active {",
+	},
+	{
+		Name: "the young share only grows", Test: "TestEvictionAdmitsAFloodOfSessions", File: "evict_share.go",
+		Old: "	own, other := ", New: "if active && which == old { return }; own, other := ",
+	},
+	{
+		Name: "stripes drift apart", Test: "TestEvictionKeepsStripesEven", File: "evict_share.go",
+		Old: "return 8*count", New: "return !active && 8*count",
+	},
+	{
+		Name: "locks make room only by eviction", Test: "TestFreedMemoryServesEverything", File: "coordinate.go",
+		Old: "if c.short > 0 {", New: "if c.short > 0 && (t.evicts() || !active) {",
+	},
+}
+
+func TestFullTablesCatchMutants(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	t.Parallel()
+	program := testutil.BuildMutants(t, ".", fullTableMutants)
+	for _, m := range fullTableMutants {
+		cmd := exec.Command(program, "-test.run=^"+m.Test+"$/^cache$")
+		cmd.Env = append(os.Environ(), "MUTANT="+m.Name)
+		output, _ := cmd.CombinedOutput() // a crash does not count as a catch
+		if !strings.Contains(string(output), "--- FAIL: "+m.Test) || strings.Contains(string(output), "panic:") {
+			t.Errorf("%s: the mutant survives:\n%.2000s", m.Name, output)
+		}
+	}
+}

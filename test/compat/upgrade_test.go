@@ -5,6 +5,7 @@ package compat
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -27,7 +28,7 @@ import (
 func TestUpgrade(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	for _, c := range []struct {
+	releases := []struct {
 		name, commit string
 		format       int
 		shards       []int // of each node
@@ -37,7 +38,11 @@ func TestUpgrade(t *testing.T) {
 		{"0.3.0-shards", version4, 4, []int{0, 1}},
 		{"0.4.0", version6, 6, []int{0, 0, 0}},
 		{"0.4.0-shards", version6, 6, []int{0, 1}},
-	} {
+	}
+	if os.Getenv("TEST_LONG") == "" { // the last one is left to the soak, to save time
+		releases = releases[:len(releases)-1]
+	}
+	for _, c := range releases {
 		t.Run(c.name, func(t *testing.T) {
 			released := testutil.BuildRelease(t, c.commit)
 			client := testutil.BuildWithRelease(t, c.commit, "testdata/released_client.go")

@@ -24,7 +24,7 @@ import (
 var cores = []string{
 	"machine", "peer/clock", "peer/election", "peer/mutex", "peer/byzantine", "commit", "lock", "internal/binread", "internal/cluster/founding",
 	"lab/internal/textbook", "lab/internal/rpc", "lab/internal/generals", "lab/internal/pages", "lab/internal/network", "lab/internal/faulty",
-	"lab/internal/clocks", "lab/internal/paxos", "lab/internal/mailbox",
+	"lab/internal/clocks", "lab/internal/paxos", "lab/internal/mailbox", "internal/lockstate",
 }
 
 // pure are the packages of the standard library that bring nothing from outside, but for
@@ -41,7 +41,7 @@ var clocks = []string{
 
 // excused are the files of cores that break a rule, and why they may.
 var excused = map[string]string{
-	"lock/state.go": "what it returns is in no order, and says so: who needs one sorts it with no lock held",
+	"internal/lockstate/lockstate.go": "its variable is set once, while package lock is initialized",
 }
 
 // TestPurity reads the source of every core.

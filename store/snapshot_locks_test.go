@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"slices"
+	"sync"
 	"testing"
 
 	"weensydb/internal/lockstate"
@@ -323,4 +324,36 @@ func TestLocksAreNotCopied(t *testing.T) {
 	testutil.Must(t, next.Resume(image))
 	runtime.KeepAlive(records)
 	runtime.KeepAlive(tab)
+}
+
+// A transaction that has ended no longer counts as memory, so the snapshot must not keep it.
+func TestEndOfPreparedTransactionSavesIt(t *testing.T) {
+	for _, end := range []Op{Commit, Abort} {
+		tab, _ := (&setting{}).newTable(newRand(t))
+		defer tab.arena.Close()
+		var res Result
+		tx := &Transaction{Name: "t", Outcomes: make([]Outcome, 1), Requests: []Request{{Op: Set, Key: []byte("k")}}}
+		tab.Execute(&Request{Op: Transact, Tx: tx}, linearNow, &res)
+		var once sync.Once
+		room, saved := false, 0
+		endTwice := func() {
+			for _, want := range []Status{SnapshotBusy, OK} {
+				if tab.Execute(&Request{Op: end, Key: []byte("t")}, linearNow, &res); res.Status != want {
+					t.Errorf("operation %d, room %v: status %d, want %d", end, room, res.Status, want)
+				}
+				room = true
+			}
+			if saved != 1 {
+				t.Errorf("operation %d has saved %d records", end, saved)
+			}
+		}
+		tab.Snapshot(linearNow, Sink{
+			Item:  func(uint64, *Record) { saved++ },
+			Room:  func() bool { return room },
+			Await: func() { once.Do(endTwice) },
+		})
+		if saved != 1 {
+			t.Errorf("the snapshot has %d records", saved)
+		}
+	}
 }

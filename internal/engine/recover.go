@@ -83,6 +83,8 @@ func (e *Engine) checkLimit() {
 	if e.arena.Used() > items {
 		e.table.Sweep(e.Now(), store.Buckets, math.MaxInt)
 	}
+	for storehook.CompactOverLimit(e.table) {
+	}
 	e.WarnOverLimit()
 }
 

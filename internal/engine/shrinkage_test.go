@@ -185,3 +185,31 @@ func TestStartNeedsMemoryOnlyForTheCurrentData(t *testing.T) {
 		}
 	})
 }
+
+// Deletes leave gaps in the pages, and compaction itself needs memory.
+func TestDataThatFitsALowerLimitIsCompacted(t *testing.T) {
+	const count = 10_200
+	for name, lower := range map[string]func(db *shrinkingDB){
+		"at a start": func(db *shrinkingDB) {
+			db.memory = minMemory
+			db.restart()
+		},
+		"while it runs": func(db *shrinkingDB) {
+			db.SetMemory(minMemory)
+			db.skip(0)
+		},
+	} {
+		runShrinking(t, name, 64<<20, func(db *shrinkingDB) {
+			db.each(count, store.Request{Op: store.Set, Value: make([]byte, 1000)})
+			for i := 0; i < count; i += 3 {
+				testutil.Must(db.t, do(db.t.Context(), db.Calls, store.Request{Op: store.Delete, Key: fmt.Appendf(nil, "%0200d", i)}))
+			}
+			db.skip(0)
+			if stats := db.Stats(); stats.Bytes <= ItemsMemory(minMemory, db.maxItemSize) {
+				db.t.Fatalf("the pages take only %d bytes", stats.Bytes)
+			}
+			lower(db)
+			testutil.Must(db.t, do(db.t.Context(), db.Calls, setRequest("new", make([]byte, 20_000))))
+		})
+	}
+}

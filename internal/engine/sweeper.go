@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/storehook"
 	"weensydb/store"
 )
 
@@ -53,6 +54,7 @@ func (s *sweeper) run(now func() int64) {
 		case <-sweep.C:
 			sweep.Reset(pauseAfter(s.engine.table.Sweep(now(), sweepBuckets, sweepItems)))
 		case <-trim.C:
+			storehook.CompactOverLimit(s.engine.table)
 			if s.engine.arena.TrimStep(trimSlack) {
 				trim.Reset(trimStepPause)
 			} else {

@@ -14,5 +14,9 @@ type Table interface {
 // called at least twice, and must pass the same ones each time. The errors are those of history.
 var ReplayCurrent func(t Table, now int64, history func(Table) error) error
 
+// CompactOverLimit frees a few sparse pages of each stripe, if the Table exceeds its memory limit, which
+// may have been lowered. It reports whether it has freed any.
+var CompactOverLimit func(t Table) bool
+
 // Floor returns the position of the newest flush.
 var Floor func(t Table) uint64

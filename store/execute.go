@@ -300,9 +300,9 @@ func (s *stripe) touch(t *Table, tag uint32, cur *view, req *Request, res *Resul
 	}
 }
 
-// usesItem reports whether r, if it succeeds on an existing item, protects that from eviction.
-func (r *Request) usesItem() bool {
-	return r.Op != Peek && r.Op != Delete && r.Op != Evict && !r.NoBump
+// usesItem reports whether req, if it succeeds on an existing item, protects that from eviction.
+func (req *Request) usesItem() bool {
+	return req.Op != Peek && req.Op != Delete && req.Op != Evict && !req.NoBump
 }
 
 // isPlaceholder reports whether v stands for a value that a client is still computing. Storing that value

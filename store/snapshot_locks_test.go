@@ -282,7 +282,8 @@ func TestLocksAreNotCopied(t *testing.T) {
 	newTable := func() *Table {
 		arena := NewArena(64<<20, linearMaxItem)
 		t.Cleanup(arena.Close)
-		return New(Options{Log: new(Counter), Arena: arena, MaxItemSize: linearMaxItem, Mailboxes: &lock.Options{MaxMessages: count, MaxBytes: 1 << 30}})
+		mailboxes := &lock.Options{MaxMessages: count, MaxBytes: 1 << 30}
+		return New(Options{Log: new(Counter), Arena: arena, MaxItemSize: linearMaxItem, Mailboxes: mailboxes})
 	}
 	tab := newTable()
 	for i := range count {

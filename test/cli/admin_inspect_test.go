@@ -50,6 +50,7 @@ func newDirectory(t *testing.T, clean bool) (dir string) {
 			t.Fatal(err)
 		}
 	}
+	testutil.Talk(t, conn, "snapshot\r\n", "SNAPSHOT 10 217\r\n") // after a flush, a stop takes none
 	conn.Close()
 	if err := db.Close(); err != nil {
 		t.Fatal(err)

@@ -79,7 +79,7 @@ func TestReplayCurrentKeepsAnswers(t *testing.T) {
 		return c.Answer.Number
 	}
 	name := []string{"a"}
-	ask(0, lock.Request{Op: lock.Lock, Names: []string{"held throughout"}, ID: "0"})
+	ask(0, lock.Request{Op: lock.Lock, Names: []string{"held-throughout"}, ID: "0"})
 	fence := ask(0, lock.Request{Op: lock.Lock, Names: name, ID: "1"})
 	for now := int64(0); now < 300_000; now += 100_000 { // each round forgets the answers of the one before
 		ask(now, lock.Request{Op: lock.Send, Names: name, ID: "2"})

@@ -135,6 +135,12 @@ func TestFullOlderDatabaseDoesNotGrow(t *testing.T) {
 	if len(e.fillSessions("more")) == 0 {
 		t.Error("no write was accepted")
 	}
+	exchange := Request{Op: Exchange, Key: []byte(keys[0]), Key2: []byte(keys[1])}
+	for range 200 { // more than the head pages hold
+		if status := e.do(&exchange); status != OK {
+			t.Fatalf("an exchange has status %d", status)
+		}
+	}
 	for _, key := range keys {
 		if status := e.set(key, 20, farExpiry); status != OK {
 			t.Fatalf("a set of the same size has status %d", status)

@@ -11,6 +11,25 @@ func (s *stripe) compact(t *Table, level int) bool {
 	return id != 0 && s.empty(t, id)
 }
 
+// compactKeepingOrder is compact, except that a Table that evicts leaves the oldest pages of the young and
+// the old chain alone. Evicting a large item leaves such a page sparse, and compacting it would send the
+// next victims to the back of the line, behind newer items.
+func (s *stripe) compactKeepingOrder(t *Table, level int) bool {
+	if !t.evicts() {
+		return s.compact(t, level)
+	}
+	chains := &s.log.chains
+	for _, id := range s.log.sparse.first[:level+1] {
+		for id != 0 && (id == chains[young].tail || id == chains[old].tail) {
+			id = t.arena.link(id, pageAfter)
+		}
+		if id != 0 {
+			return s.empty(t, id)
+		}
+	}
+	return false
+}
+
 // empty moves all that is alive out of a page, which is then given back. It
 // reports false if there was no memory to move it to.
 func (s *stripe) empty(t *Table, id pageID) bool {

@@ -95,12 +95,12 @@ func (s *stripe) judge(t *Table, which, slot int, tag uint32, v *view, now int64
 		s.bury(t.arena, slot, v)
 		return
 	}
-	if spare && takeVisit(t.arena, which, v) {
+	if spare && s.takeVisit(t.arena, which, v) {
 		if s.moveIfLive(t, min(which|old, stubs), v) {
 			return
 		}
 	} else {
-		s.ghosts.add(tag, which)
+		s.ghosts.add(tag, which, v.size())
 	}
 	if which&large != 0 {
 		if status := s.spill(t, slot, v); status == OK || status == SSDBusy || status == NoMemory && spare {
@@ -113,14 +113,15 @@ func (s *stripe) judge(t *Table, which, slot int, tag uint32, v *view, now int64
 	s.bury(t.arena, slot, v)
 }
 
-// takeVisit reports whether an item at the end of a chain was used lately. In an old chain that uses
-// up one of its visits, and in a young chain all.
-func takeVisit(a *Arena, which int, v *view) bool {
+// takeVisit reports whether an item at the end of a chain was used lately. In an old chain that takes one
+// of its visits. In a young chain it takes all, unless the old chain is still short: one burst of
+// evictions could then promote a busy item and evict it.
+func (s *stripe) takeVisit(a *Arena, which int, v *view) bool {
 	marks := a.marks(v.loc)
 	switch {
 	case *marks&visitMask == 0:
 		return false
-	case which&old != 0:
+	case which&old != 0, which == young && 3*s.log.chains[old].pages < s.log.chains[young].pages:
 		*marks -= visitLow
 	default:
 		*marks &^= visitMask

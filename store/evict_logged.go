@@ -19,6 +19,7 @@ type evictor struct {
 	now    int64
 	inDebt bool
 	spare  bool // items that were used lately
+	even   bool // pass over undersized stripes
 
 	// Of the current round.
 	removed, sorted bool // an item was removed; an item was moved to the permanent chain
@@ -106,7 +107,7 @@ func (e *evictor) free(n int) (freed int, status Status) {
 	idle := 0 // rounds without progress
 	most := 0 // the most pages freed at the end of a round; moves can take some back
 	for round := 0; ; round++ {
-		e.spare = round < sparing
+		e.spare, e.even = round < sparing, round <= sparing
 		e.removed, e.sorted, e.longest = false, false, 0
 		first := int(t.hand.Load() % stripeCount) // its own round: others move the hand too
 		for i := range stripeCount {
@@ -130,7 +131,7 @@ func (e *evictor) free(n int) (freed int, status Status) {
 			idle, most = 0, max(most, freed)
 		case e.longest == 0, idle > 2*e.longest: // an item is examined in the young chain and in the old
 			return freed, NoMemory
-		case !e.spare:
+		case !e.even:
 			idle++
 		}
 	}
@@ -147,10 +148,10 @@ func (e *evictor) step(s *stripe) (freed int, status Status) {
 	if e.inDebt { // a former follower may have much to compact
 		level = levels - 1
 	}
-	compacted := s.compact(t, level)
+	compacted := s.compactKeepingOrder(t, level)
 	if s.log.evictable(policy) > 0 {
 		e.longest = max(e.longest, s.evictablePages(policy))
-		if passed := e.spare && t.undersized(s); !compacted && !passed {
+		if passed := e.even && t.undersized(s); !compacted && !passed {
 			status = e.evictPage(s, policy)
 		}
 	}
@@ -228,7 +229,7 @@ func (e *evictor) passesOver(s *stripe, policy Eviction, which int, v *view) boo
 		s.moveIfLive(t, old, v)
 		return true
 	}
-	return e.spare && takeVisit(t.arena, which, v) && s.moveIfLive(t, old, v)
+	return e.spare && s.takeVisit(t.arena, which, v) && s.moveIfLive(t, old, v)
 }
 
 // deleteVictims logs the effects, and applies them.
@@ -248,7 +249,7 @@ func (e *evictor) deleteVictims(s *stripe, which int, floor uint64) Status {
 		tag, v := victim.tag(), &s.scanned
 		slot, _ := s.slotOf(tag, victim.location())
 		v.decode(t.arena, victim.location())
-		s.ghosts.add(tag, which)
+		s.ghosts.add(tag, which, v.size())
 		s.countEviction(v, res.Now)
 		saver.save(t, s, tag, v)
 		t.apply(s, slot, tag, v, &e.effects[i], position)
@@ -260,9 +261,10 @@ func (e *evictor) deleteVictims(s *stripe, which int, floor uint64) Status {
 
 // mirrorLeader follows a replayed effect, so that the chains resemble those of the leader when this Table
 // takes over. The leader deletes the unread items of its young chain, so those that outlast it were read.
-func (s *stripe) mirrorLeader(t *Table, tag uint32, removedYoung bool) {
-	if removedYoung {
-		s.ghosts.add(tag, young)
+// removedYoung is the size of the item that the effect has removed from the young chain, or 0.
+func (s *stripe) mirrorLeader(t *Table, tag uint32, removedYoung int) {
+	if removedYoung > 0 {
+		s.ghosts.add(tag, young, removedYoung)
 	}
 	if c := &s.log.chains[young]; c.tail != c.head && s.victim(t, 0, true) == young {
 		s.visit(t, young, c.tail, func(_ int, _ uint32, v *view) { s.moveIfLive(t, old, v) })

@@ -1,5 +1,7 @@
 package store
 
+import "cmp"
+
 // The young chains' share of the memory adapts as in ARC (Megiddo and Modha, FAST 2003). A miss of an
 // item that has a ghost shows that its chain was too short, and moves the boundary. A miss weighs more if
 // the ghosts of its chain are rare, so the share follows how likely the victims of each chain are to be
@@ -13,31 +15,42 @@ const (
 	maxYoungShare = wholeShare - minYoungShare
 )
 
-// missWeights is by how many items a miss in each chain moves the boundary at least. The young chain
+// missWeights is by how many times its size a missed item moves the boundary at least. The young chain
 // grows only if its victims are wanted far more often than old ones, because a short one resists scans.
-var missWeights = [...]int64{young: 2, old: -8}
+var missWeights = [...]float64{young: 2, old: -8}
 
 // youngShare returns the part of a stripe's pages that is for the young chain.
 func (t *Table) youngShare() int64 { return minYoungShare + t.youngGrowth.Load() }
 
 // noteMiss adapts the share to a request that has not found its item.
 func (s *stripe) noteMiss(t *Table, tag uint32) {
-	which, first := s.ghosts.miss(tag)
+	g, first := s.ghosts.miss(tag)
 	if !first {
 		return
 	}
-	own, other := s.ghosts.unmissed[which]+1, s.ghosts.unmissed[which^old]
-	item := wholeShare / (stripeCount * int64(s.index.count+1))
-	step := missWeights[which] * item * int64(max(own, other)) / int64(own)
-	share := min(max(t.youngShare()+step, minYoungShare), maxYoungShare)
+	which, size := g.chain(), g.size()
+	own, other := s.ghosts.unmissed[which]+size, s.ghosts.unmissed[which^old]
+	rarity := float64(max(own, other)) / float64(own)
+	item := float64(size) / float64(stripeCount*max(s.log.queued(), size)) // its part of the memory
+	step := missWeights[which] * min(rarity*item, 1) * wholeShare
+	share := min(max(t.youngShare()+int64(step), minYoungShare), maxYoungShare)
 	t.youngGrowth.Store(share - minYoungShare) // a step that is lost to another stripe does no harm
 }
 
-// undersized reports whether eviction passes over a stripe because it has under 7/8 of the average number
-// of items. Items arrive in random stripes and leave them in turn, so their sizes would otherwise drift
-// apart without bound, and a small stripe would evict even its newest items.
+// queued returns the bytes of the items that are in line for eviction.
+func (l *log) queued() int64 { return l.live() - l.chains[permanent].live }
+
+// undersized reports whether eviction passes over a stripe because it is among the smallest quarter. Items
+// arrive in random stripes and leave them in turn, so their sizes would otherwise drift apart without
+// bound, and a small stripe would evict even its newest items. An average would not serve as the
+// threshold, because a few large items can put most stripes below it.
 func (t *Table) undersized(s *stripe) bool {
-	count, total := int64(s.index.count), t.itemEstimate.Load()
-	t.itemEstimate.Store(total + count - total/stripeCount) // a moving sum over about one round
-	return 8*count*stripeCount < 7*total
+	size := s.log.queued()
+	threshold := cmp.Or(t.smallStripe.Load(), size)
+	step := threshold/1024 + 1
+	if size < threshold {
+		step *= -3 // so the threshold settles where one stripe in four is below it
+	}
+	t.smallStripe.Store(max(threshold+step, 0))
+	return size < threshold
 }

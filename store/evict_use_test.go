@@ -103,6 +103,37 @@ func TestEveryUseProtects(t *testing.T) {
 	})
 }
 
+func TestFailedAddProtects(t *testing.T) {
+	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
+		add := Request{Op: Add, Key: []byte("blocked")}
+		e.do(&add)
+		e.do(&add)
+		if e.write("scan", 3*evictingMemory, Never); e.do(&add) != NotStored {
+			t.Error("the item was evicted")
+		}
+	})
+}
+
+// When the memory first becomes full, a few requests examine all items, because all have been read.
+func TestBusyItemsOutlastTheFirstEvictions(t *testing.T) {
+	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
+		const counters = 1000
+		created := 0
+		for i := range 3 * evictingMemory / 2000 {
+			e.set(fmt.Sprint("page", i), 2000, Never)
+			e.get(fmt.Sprint("page", i))
+			for n := 0; n < counters && i%500 == 0; n++ {
+				if e.do(&Request{Op: Incr, Key: fmt.Append(nil, "counter", n), Vivify: true}); e.res.Created {
+					created++
+				}
+			}
+		}
+		if lost := created - counters; lost > counters/10 {
+			t.Errorf("%d counters were evicted", lost)
+		}
+	})
+}
+
 // Only reads show in the fields that "mg h l" returns.
 func TestWritesAreNoFetches(t *testing.T) {
 	e := newEvictingTable(t, EvictAny)
@@ -137,7 +168,7 @@ func (e *evictingTable) flood(size, turnoversBefore int) int {
 		e.get(key)
 		e.get(key)
 	}
-	turnover, hits := int(e.Stats().Items), 0
+	turnover, hits := e.count("abandoned"), 0
 	for i := range 3 * turnover {
 		e.set(fmt.Sprint("new", i), size, farExpiry)
 		if e.get(fmt.Sprint("new", i-turnover/3)) && i >= 2*turnover {
@@ -167,9 +198,23 @@ func TestEvictionAdmitsAFloodOfSessions(t *testing.T) {
 	})
 }
 
+func TestEvictionKeepsLargeItemsInOrder(t *testing.T) {
+	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
+		if hits := e.flood(10_000, 2); hits < 90 {
+			t.Errorf("%d%% of the new sessions last until their first read", hits)
+		}
+	})
+}
+
 // With few items in a stripe, the sizes of the stripes drift apart quickly.
 func TestEvictionKeepsStripesEven(t *testing.T) {
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
+		for i := range 20_000 { // so that the number of items says little about a stripe's size
+			e.set(fmt.Sprint("tiny", i), 1, Never)
+		}
+		if e.eviction() == EvictAny {
+			e.SetEviction(EvictExpiring)
+		}
 		if hits := e.flood(4000, 12); hits < 90 {
 			t.Errorf("%d%% of the new sessions last until their first read", hits)
 		}

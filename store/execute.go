@@ -295,7 +295,8 @@ func (s *stripe) touch(t *Table, tag uint32, cur *view, req *Request, res *Resul
 	if req.Op == Get || req.Op == Touch {
 		markFetched(t.arena, res.loc, res.Now)
 	}
-	if cur != nil && res.Status == OK && !cur.isPlaceholder() {
+	served := res.Status == OK || req.Op == Add // an add that fails has learned that the item exists
+	if cur != nil && served && !cur.isPlaceholder() {
 		addVisit(t.arena, res.loc)
 	}
 }

@@ -1,16 +1,19 @@
 package store
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math/bits"
+)
 
 // ghosts remembers the tags of evicted items, and the chain from which each was evicted. A new ghost
 // replaces an older one with the same lower bits, so ghosts of both chains last equally long.
 type ghosts struct {
 	pages    []*page
 	ids      []pageID
-	unmissed [old + 1]int // the number of ghosts of each chain that no request has missed
+	unmissed [old + 1]int64 // for each chain, the total size of the ghosts that no request has missed
 }
 
-// A ghost is a tag with the following marks, or 0.
+// A ghost is a tag, the following marks and the logarithm of the item's size; or 0.
 type ghost uint32
 
 const (
@@ -18,11 +21,16 @@ const (
 	ghostMissed
 	ghostOld
 
+	ghostSizeShift = tagBits + 3
+
 	ghostSize     = 4 // bytes
 	ghostsPerPage = PageSize / ghostSize
 )
 
-func (g ghost) is(tag uint32) bool { return g&^(ghostMissed|ghostOld) == ghost(tag)|ghostPresent }
+func (g ghost) is(tag uint32) bool { return g&(ghostMissed-1) == ghost(tag)|ghostPresent }
+
+// size returns the size of the item, rounded down to a power of two.
+func (g ghost) size() int64 { return 1 << (g >> ghostSizeShift) }
 
 func (g ghost) chain() int {
 	if g&ghostOld != 0 {
@@ -47,25 +55,25 @@ func (g *ghosts) has(tag uint32) bool {
 	return found.is(tag) && found.chain() == young
 }
 
-// add remembers an item that was evicted from a chain. Only the young and the old chain have ghosts.
-func (g *ghosts) add(tag uint32, which int) {
+// add remembers an item of size bytes that was evicted from the young or the old chain, and no other.
+func (g *ghosts) add(tag uint32, which, size int) {
 	if len(g.pages) == 0 || which > old {
 		return
 	}
 	p, replaced := g.place(tag)
 	if replaced&(ghostPresent|ghostMissed) == ghostPresent {
-		g.unmissed[replaced.chain()]--
+		g.unmissed[replaced.chain()] -= replaced.size()
 	}
-	added := ghost(tag) | ghostPresent
+	added := ghost(tag) | ghostPresent | ghost(bits.Len(uint(size))-1)<<ghostSizeShift
 	if which == old {
 		added |= ghostOld
 	}
 	binary.LittleEndian.PutUint32(p, uint32(added))
-	g.unmissed[which]++
+	g.unmissed[which] += added.size()
 }
 
-// miss reports whether this is the first miss of an evicted item, and returns the item's chain.
-func (g *ghosts) miss(tag uint32) (which int, first bool) {
+// miss reports whether this is the first miss of an evicted item, and returns its ghost.
+func (g *ghosts) miss(tag uint32) (found ghost, first bool) {
 	if g.unmissed[young]+g.unmissed[old] == 0 {
 		return 0, false
 	}
@@ -74,8 +82,8 @@ func (g *ghosts) miss(tag uint32) (which int, first bool) {
 		return 0, false
 	}
 	binary.LittleEndian.PutUint32(p, uint32(found|ghostMissed))
-	g.unmissed[found.chain()]--
-	return found.chain(), true
+	g.unmissed[found.chain()] -= found.size()
+	return found, true
 }
 
 // resizeGhosts follows a change of the index, or of whether the Table evicts.

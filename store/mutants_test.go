@@ -33,7 +33,15 @@ var fullTableMutants = []testutil.Mutant{
 	},
 	{
 		Name: "stripes drift apart", Test: "TestEvictionKeepsStripesEven", File: "evict_share.go",
-		Old: "return 8*count", New: "return !active && 8*count",
+		Old: "return size < threshold", New: "return !active && size < threshold",
+	},
+	{
+		Name: "compaction reorders the victims", Test: "TestEvictionKeepsLargeItemsInOrder", File: "compact.go",
+		Old: "if !t.evicts() {", New: "if !t.evicts() || active {",
+	},
+	{
+		Name: "promotion takes all visits", Test: "TestBusyItemsOutlastTheFirstEvictions", File: "evict.go",
+		Old: "which == young && 3*", New: "!active && which == young && 3*",
 	},
 	{
 		Name: "locks make room only by eviction", Test: "TestFreedMemoryServesEverything", File: "coordinate.go",

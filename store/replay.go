@@ -190,13 +190,16 @@ func (t *Table) replayLocked(s *stripe, tag uint32, position uint64, e *Effect, 
 	}
 	snap.save(t, s, tag, cur)
 	mirrors := t.eviction() != EvictNone
-	removesYoung := mirrors && e.Kind == Remove && t.arena.chainOf(cur.loc) == young
+	removedYoung := 0
+	if mirrors && e.Kind == Remove && t.arena.chainOf(cur.loc) == young {
+		removedYoung = cur.size()
+	}
 	loc := t.apply(s, slot, tag, cur, e, position)
 	if cur != nil && e.Kind == Put && !cur.isPlaceholder() {
 		addVisit(t.arena, loc)
 	}
 	if mirrors {
-		s.mirrorLeader(t, tag, removesYoung)
+		s.mirrorLeader(t, tag, removedYoung)
 	}
 	return 0, nil
 }

@@ -151,11 +151,12 @@ func (t *Table) makeRoomByEviction(n int, now int64) bool {
 			return true
 		}
 	}
-	for found := true; found; {
-		found = false
+	for round, found := 0, true; found; round++ {
+		even := round == 0 && !t.spilling() // the undersized stripes have had no rounds of sparing
+		found = even
 		first := int(t.hand.Load() % stripeCount) // its own round: others move the hand too
 		for i := range stripeCount {
-			pages := t.forceOut(&t.stripes[(first+i)%stripeCount], now)
+			pages := t.forceOut(&t.stripes[(first+i)%stripeCount], now, even)
 			t.hand.Add(1)
 			if freed, found = freed+pages, found || pages > 0; freed >= n || t.blocked() {
 				return true
@@ -174,17 +175,21 @@ func (t *Table) evictIn(s *stripe, now int64) (freed int) {
 	s.mu.Lock()
 	defer s.unlock(t)
 	before := s.pages()
-	compacted := !s.spillsNext(t) && s.compact(t, evictHalf)
+	compacted := !s.spillsNext(t) && s.compactKeepingOrder(t, evictHalf)
 	if !compacted && (t.spilling() || !t.undersized(s)) {
 		s.evict(t, t.notAfterReset(now), t.floor.Load(), true)
 	}
 	return before - s.pages()
 }
 
-// forceOut is evictIn without sparing. Without an SSD, it returns 0 only if the stripe holds no memory.
-func (t *Table) forceOut(s *stripe, now int64) (freed int) {
+// forceOut is evictIn without sparing. With even, it passes over an undersized stripe. Without that
+// and an SSD, it returns 0 only if the stripe holds no memory.
+func (t *Table) forceOut(s *stripe, now int64, even bool) (freed int) {
 	s.mu.Lock()
 	defer s.unlock(t)
+	if even && t.undersized(s) {
+		return 0
+	}
 	before := s.pages()
 	if !s.evict(t, t.notAfterReset(now), t.floor.Load(), false) && s.index.count == 0 {
 		s.clear(t.arena)
@@ -329,7 +334,7 @@ func (s *stripe) buryIfDead(t *Table, slot int, tag uint32, v *view, now int64, 
 // worth a copy although memory is not short.
 func (s *stripe) tidy(t *Table) {
 	for range sweepPages {
-		if !s.compact(t, levels/2) {
+		if !s.compactKeepingOrder(t, levels/2) {
 			break
 		}
 	}

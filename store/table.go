@@ -48,21 +48,21 @@ type Table struct {
 	hash        Hasher // nil: maphash with seed
 	ssd         SSD    // or nil
 
-	clock        atomic.Int64  // the latest time that anything happened; see clock.go
-	floor        atomic.Uint64 // written under appendMu; see doc.go
-	flushSet     atomic.Uint64 // the position of the record that has set flushDue
-	flushDue     atomic.Int64  // when a delayed flush happens, or 0; written under appendMu
-	policy       atomic.Uint32 // an Eviction
-	evictions    atomic.Uint64
-	youngGrowth  atomic.Int64             // see youngShare
-	itemEstimate atomic.Int64             // see undersized
-	refused      atomic.Uint64            // see Stats
-	overShare    atomic.Uint64            // see Stats.RefusedResults
-	hand         atomic.Uint32            // the stripe in which to make room next
-	swept        atomic.Uint32            // the stripe to sweep next
-	reclaimed    atomic.Int64             // when a full Table last found too few dead items
-	interrupted  atomic.Int64             // when a request last had to wait in the middle of its evictions
-	snapshot     atomic.Pointer[snapshot] // the one that is being taken, or nil; written under appendMu
+	clock       atomic.Int64  // the latest time that anything happened; see clock.go
+	floor       atomic.Uint64 // written under appendMu; see doc.go
+	flushSet    atomic.Uint64 // the position of the record that has set flushDue
+	flushDue    atomic.Int64  // when a delayed flush happens, or 0; written under appendMu
+	policy      atomic.Uint32 // an Eviction
+	evictions   atomic.Uint64
+	youngGrowth atomic.Int64             // see youngShare
+	smallStripe atomic.Int64             // bytes; see undersized
+	refused     atomic.Uint64            // see Stats
+	overShare   atomic.Uint64            // see Stats.RefusedResults
+	hand        atomic.Uint32            // the stripe in which to make room next
+	swept       atomic.Uint32            // the stripe to sweep next
+	reclaimed   atomic.Int64             // when a full Table last found too few dead items
+	interrupted atomic.Int64             // when a request last had to wait in the middle of its evictions
+	snapshot    atomic.Pointer[snapshot] // the one that is being taken, or nil; written under appendMu
 
 	observer atomic.Pointer[func(uint64, []Effect)] // see Observe
 	access   atomic.Pointer[Access]                 // see Shard.Restrict

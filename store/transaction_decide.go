@@ -176,7 +176,9 @@ func (w *work) gather(t *Table, tx *Transaction) {
 		if c.present {
 			e.Kind, e.Item, e.FreshCAS, e.insert = Put, c.now.Item, c.fresh, c.insertion > 0
 			e.parts[0] = c.now.value
-			e.spareCAS = t.reservesCAS(&e)
+			// An item without a CAS field gets none here, so that a full Table can still exchange it.
+			fieldless := c.found && lacksCASField(*t.arena.marks(c.was.loc))
+			e.spareCAS = t.reservesCAS(&e) && !fieldless
 		}
 		w.effects = append(w.effects, e)
 	}

@@ -232,7 +232,8 @@ func TestUnneededReadsFreeTheirBuffers(t *testing.T) {
 		testutil.Eventually(t, "every ticket is completed", ticket.Done)
 	}
 	c.Execute(&store.Request{Op: store.Get, Key: keys[0]}, new(store.Result), tickets[0])
-	if _, status := c.ssd.Acquire(deleted); status != store.SSDRead || reads.Load() != 8 {
+	// Eight reads fit in the buffers. Those that were still queued may have been canceled before resume.
+	if _, status := c.ssd.Acquire(deleted); status != store.SSDRead || reads.Load() > 8 {
 		t.Errorf("the deleted value has status %d, after %d reads", status, reads.Load())
 	}
 	c.wantHits(0, 50, 1_000_000, 49)

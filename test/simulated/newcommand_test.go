@@ -35,7 +35,7 @@ func TestNewCommandWorksAcrossShards(t *testing.T) {
 	t.Parallel()
 	root, err := filepath.Abs("../..")
 	must(t, err)
-	_, section, _ := strings.Cut(readSource(t, filepath.Join(root, "CONTRIBUTING.md")), "\n## Adding a command\n")
+	_, section, _ := strings.Cut(testutil.ReadSource(t, filepath.Join(root, "CONTRIBUTING.md")), "\n## Adding a command\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 
 	sources := map[string]string{}
@@ -45,7 +45,7 @@ func TestNewCommandWorksAcrossShards(t *testing.T) {
 		}
 		path := filepath.Join(root, p.file)
 		if sources[path] == "" {
-			sources[path] = readSource(t, path)
+			sources[path] = testutil.ReadSource(t, path)
 		}
 		if strings.Count(sources[path], p.anchor) != 1 {
 			t.Fatalf("%s does not contain %q exactly once", p.file, p.anchor)
@@ -54,7 +54,7 @@ func TestNewCommandWorksAcrossShards(t *testing.T) {
 	}
 
 	const pkg = "./testdata/newcommand"
-	args := []string{"test", "-count=1", "-vet=off", "-ldflags=-s -w", "-overlay", writeOverlay(t, sources)}
+	args := []string{"test", "-count=1", "-vet=off", "-ldflags=-s -w", "-overlay", testutil.WriteOverlay(t, sources)}
 	for _, name := range recompiledPackages(t, pkg) {
 		args = append(args, "-gcflags="+name+"=-N -l -dwarf=false")
 	}

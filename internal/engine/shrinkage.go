@@ -11,8 +11,8 @@ import (
 // A Shrinkage says how a loss of data since the newest snapshot affects the next one. The loss may be a
 // mistake, and the files on disk its only copy, so they are kept for shrinkDelay.
 type Shrinkage struct {
-	Recent bool  // a flush or a large loss is less than shrinkDelay ago: a clean stop takes no snapshot
-	Due    bool  // a large loss is longer ago: a snapshot would free disk space
+	Recent bool  // a flush or the loss of an eighth is less than shrinkDelay ago: a stop takes no snapshot
+	Due    bool  // the loss of half is longer ago: a snapshot would free disk space
 	Log    int64 // the bytes of log that the loss may have caused, which make no snapshot due
 }
 
@@ -52,7 +52,6 @@ type sizeState struct {
 	last, peak usage
 	level      int64 // the most bytes since the latest loss
 
-	flushed    bool
 	overflowed bool  // the files exceeded the memory limit during the recovery
 	lost       bool  // lostAt is set
 	lostAt     int64 // ms, by Engine.elapsed
@@ -69,7 +68,6 @@ func (s *sizeState) observe(u usage, now int64) {
 	if fall := s.level - u.bytes; flush || fall > s.level/8 && fall >= min(leastLoss, s.peak.bytes/2) {
 		s.level, s.lost, s.lostAt = u.bytes, true, now
 	}
-	s.flushed = s.flushed || flush
 	u.floor = max(u.floor, s.last.floor)
 	s.last = u
 }
@@ -78,7 +76,7 @@ func (s *sizeState) judge(now int64) (result Shrinkage) {
 	bytes, items := s.peak.bytes-s.last.bytes, s.peak.items-s.last.items
 	halved := bytes > 0 && bytes >= s.last.bytes
 	waiting := s.lost && now-s.lostAt < shrinkDelay.Milliseconds()
-	result.Recent = waiting && (halved || s.flushed || s.overflowed)
+	result.Recent = waiting
 	result.Due = !waiting && (halved && bytes >= leastLoss || s.overflowed)
 	result.Log = min(bytes, items*store.MaxKeyLen) + items*removalOverhead
 	if result.Recent { // a lower memory limit allows less log than the server had before

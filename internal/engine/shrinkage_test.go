@@ -148,6 +148,19 @@ func TestShrinkingCausesNoSnapshotForAnHour(t *testing.T) {
 		db.restart()
 		db.wantSnapshots("after a stop", before)
 	})
+	runShrinking(t, "a loss of less than half, when writes have made one due at a stop", 128<<20, func(db *shrinkingDB) {
+		item := store.Request{Op: store.Set, Value: make([]byte, 100_000)}
+		db.each(60, item)
+		db.snapshot()
+		before := db.snapshots()
+		db.each(10, item)
+		db.skip(0)
+		db.each(15, store.Request{Op: store.Delete})
+		db.restart()
+		db.wantSnapshots("after a stop", before)
+		db.restart()
+		db.wantSnapshots("after a second stop", before)
+	})
 	runShrinking(t, "new writes still cause one", minMemory, func(db *shrinkingDB) {
 		db.each(10, store.Request{Op: store.Set, Value: make([]byte, 10_000)})
 		db.each(1, store.Request{Op: store.Flush})

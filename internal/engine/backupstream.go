@@ -13,7 +13,7 @@ import (
 )
 
 // streamTimeout is how long the reader of a backupStream may take no block while
-// it holds up a write or another snapshot.
+// it holds up a write, the end of a lease or another snapshot.
 const streamTimeout = 5 * time.Second
 
 var errSlowBackup = errors.New("the backup was cancelled: the disk is full, and a slow reader was blocking other requests")
@@ -89,6 +89,16 @@ func (e *Engine) produce(b *backupStream, quit <-chan struct{}, awaited func() b
 	}))
 }
 
+// snapshotBlocks reports whether a request or the end of a lease waits for the snapshot's buffer.
+func (e *Engine) snapshotBlocks() bool {
+	sink := e.sink.Load()
+	if sink == nil {
+		return false
+	}
+	overdue := e.table.LocksDue() <= e.elapsed()
+	return sink.hasWaiters() || overdue && !sink.hasRoom()
+}
+
 // supervise cancels b on quit, or after streamTimeout.
 func (e *Engine) supervise(b *backupStream, progress *atomic.Bool, awaited func() bool, quit, done <-chan struct{}) {
 	for tick := time.Tick(streamTimeout); ; {
@@ -99,7 +109,7 @@ func (e *Engine) supervise(b *backupStream, progress *atomic.Bool, awaited func(
 			b.pipe.CloseWithError(errs.ErrClosed)
 			return
 		case <-tick:
-			if sink := e.sink.Load(); !progress.Swap(false) && (sink != nil && sink.hasWaiters() || awaited()) {
+			if !progress.Swap(false) && (e.snapshotBlocks() || awaited()) {
 				e.logger.Warn(errSlowBackup.Error())
 				b.pipe.CloseWithError(errSlowBackup)
 				return

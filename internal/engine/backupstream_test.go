@@ -8,7 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
+	"weensydb/lock"
 )
 
 func TestBackupOnFullDisk(t *testing.T) {
@@ -55,4 +57,33 @@ func TestStalledBackupStream(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The ends of leases fill the snapshot's buffer, although no request waits for it.
+func TestStalledBackupStreamDoesNotKeepLeases(t *testing.T) {
+	withSimDB(t, false, func(s *simDB) {
+		ask := func(r lock.Request) lock.Status {
+			call := &backend.Call{Request: backend.Coordinate(r)}
+			answer := &call.Request.Lock.Answer
+			s.Calls.Do(s.t.Context(), s.t.Context(), call) // the answer has the reason of an error
+			return answer.Status
+		}
+		for i := range 30 {
+			box := []string{fmt.Sprint("jobs", i)}
+			ask(lock.Request{Op: lock.Send, Names: box, Body: make([]byte, 100<<10)})
+			ask(lock.Request{Op: lock.Take, Names: box, TTL: 2000})
+		}
+		acquire := lock.Request{Op: lock.Lock, Names: []string{"job"}, TTL: 3000, Wait: 60_000}
+		ask(acquire)
+		b := s.wal.snapshots.stream()
+		defer b.Close()
+		_, err := io.CopyN(io.Discard, b, 70)
+		s.ok(err)
+		if status := ask(acquire); status != lock.OK {
+			s.t.Errorf("the waiter has status %v", status)
+		}
+		if _, err := io.Copy(io.Discard, b); !errors.Is(err, errSlowBackup) {
+			s.t.Errorf("the backup ends with %v", err)
+		}
+	})
 }

@@ -47,11 +47,11 @@ func Shrink(n int64) {
 }
 
 // Discard reports that an object of n bytes in the Go heap has become garbage, and returns its memory
-// to the system. It does nothing if the headroom covers the object, because the collection would then
-// cost more than is allowed for that much garbage.
+// to the system. It leaves the object to a regular collection if the headroom covers it, or if
+// a collection would take long and the process is within its target.
 func Discard(n int64) {
 	l := current.Load()
-	if l == nil || n < l.headroom() {
+	if l == nil || !l.mustCollect(n) {
 		return
 	}
 	debug.FreeOSMemory()
@@ -106,10 +106,16 @@ func (l *Limiter) update() {
 	l.apply()
 }
 
-func (l *Limiter) headroom() int64 {
+// quickScan is the most heap with pointers, in bytes, that a collection scans in a few milliseconds.
+const quickScan = 8 << 20
+
+// mustCollect reports whether n bytes of garbage justify a collection.
+func (l *Limiter) mustCollect(n int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.gauge.read().headroom(l.target)
+	u := l.gauge.read()
+	quick, overTarget := u.pointers <= quickScan, u.total > l.room()
+	return n >= u.headroom(l.target) && (quick || overTarget)
 }
 
 // room returns what the target leaves for the Go runtime. It may be negative.

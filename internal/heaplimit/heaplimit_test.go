@@ -111,3 +111,18 @@ func TestDiscard(t *testing.T) {
 		t.Errorf("%d bytes are kept", kept)
 	}
 }
+
+func TestDiscardAvoidsALongCollectionWithinTheTarget(t *testing.T) {
+	pointers := make([]*byte, quickScan)
+	defer runtime.KeepAlive(pointers)
+	l := start(t, 1000*mib)
+	runtime.GC()
+	before := collections()
+	if Discard(19 * mib); collections() != before {
+		t.Error("it has collected within the target")
+	}
+	l.SetTarget(16 * mib)
+	if !l.mustCollect(19 * mib) {
+		t.Error("it does not collect above the target")
+	}
+}

@@ -65,6 +65,23 @@ func TestMembersStartWithLessMemory(t *testing.T) {
 		s.restart(m, smallMemory)
 		s.awaitReady(m)
 	})
+	runScript(t, "one whose disk fills while it catches up", func(s script) {
+		s.LogLimit = 1 << 30
+		m := s.Start(3).Follower()
+		s.exceedSmall(s.Leader())
+		s.ask(s.Leader(), "snapshot\nflush_all\n", "OK", 1)
+		s.fill(s.Leader(), "keep", 1, 1)
+		applied := s.Leader().Status().Applied
+		testutil.Eventually(s.t, "the follower has the flush", func() bool { return m.Status().Applied >= applied })
+		m.Kill()
+		for range 8 {
+			s.fill(s.Leader(), "hot", 20, 100_000)
+		}
+		m.Disk.SetCapacity(m.Disk.Used() + 1<<20)
+		s.restart(m, smallMemory)
+		applied = s.Leader().Status().Applied
+		testutil.Eventually(s.t, "it has caught up", func() bool { return m.Status().Applied >= applied })
+	})
 	runScript(t, "but not if the data is too large, even without a quorum", func(s script) {
 		s.Start(3)
 		s.exceedSmall(s.Leader())

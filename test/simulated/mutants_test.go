@@ -33,8 +33,8 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "memory: a node loads its data before it has caught up", Test: "TestMembersStartWithLessMemory",
-		File: "replica/overflow.go", Old: "	case r.hasCaughtUp():",
-		New: "case active || r.hasCaughtUp():",
+		File: "replica/overflow.go", Old: "	case r.hasCaughtUp(),",
+		New: "case active || r.hasCaughtUp(),",
 	},
 	{
 		Name: "memory: a new leader ignores cache_memlimit", Test: "TestMemoryLimitOfShards",

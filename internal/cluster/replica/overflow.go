@@ -44,7 +44,7 @@ func (r *Replica) noteCommit(id, commit uint64) {
 func (r *Replica) advanceOverflow() {
 	switch o := r.overflow; {
 	case r.snapshots.phase != idle:
-	case r.hasCaughtUp():
+	case r.hasCaughtUp(), r.diskFull: // on a full disk it cannot catch up, and a snapshot needs a Table
 		r.run(LoadCurrent)
 	case !o.measured && r.leaderless >= measureTimeouts*ticksPerTimeout:
 		o.measured = true

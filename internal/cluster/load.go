@@ -35,6 +35,9 @@ func (w *tableWorker) load(job replica.Job) replica.Result {
 	if job.Kind == replica.Load {
 		read, history.Last = history.Recover, 0 // Apply jobs follow
 	}
+	if job.Kind == replica.Measure {
+		history.Now = n.config.Engine.Now().UnixMilli()
+	}
 	cursor, err := read(e)
 	if err == nil && cursor.Index >= job.Last && !w.fits(e) {
 		err = replica.ErrOverflow

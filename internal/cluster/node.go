@@ -164,7 +164,7 @@ func (n *Node) assemble() (err error) {
 	c := &n.config
 	n.replica, err = replica.New(replica.Config{
 		ID: n.identity.Node, Memory: c.Engine.Memory, MaxVersion: group.MaxVersion, Timeout: c.ElectionTimeout,
-		Lease: group.LeaseLength, LeaseClock: c.LeaseClock,
+		Lease: group.LeaseLength, LeaseClock: c.LeaseClock, WallClock: c.Engine.Now,
 		Now: func() time.Duration { return time.Since(n.began) }, Seed: rand.Uint64(),
 		Storage: shrinkingStorage{n.storage, &n.snapshots}, Host: host{n}, Logger: n.logger, Wake: n.wake,
 		Notes: func(entry []byte, round uint64, room int) []byte { return n.router.Notes(entry, round, room) },

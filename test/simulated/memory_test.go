@@ -44,6 +44,34 @@ func TestMembersStartWithLessMemory(t *testing.T) {
 		}
 		s.wantSnapshots(0, s.Members...)
 	})
+	for _, size := range []int{1, 3} {
+		runScript(t, fmt.Sprintf("all %d, after the items have expired while they were down", size), func(s script) {
+			s.Start(size)
+			s.fill(s.Leader(), "keep", 1, 1)
+			s.exceedSmall(s.Leader())
+			var touches strings.Builder
+			for i := range 90 {
+				fmt.Fprintf(&touches, "touch old%d 60\n", i)
+			}
+			s.ask(s.Leader(), touches.String(), "TOUCHED", 90)
+			if size == 1 { // no round follows its snapshot
+				s.ask(s.Leader(), "snapshot\n", "SNAPSHOT", 1)
+			}
+			for _, m := range s.Members {
+				m.Kill()
+			}
+			time.Sleep(time.Minute)
+			for _, m := range s.Members {
+				s.restart(m, smallMemory)
+				time.Sleep(10 * time.Second) // the first has no quorum
+			}
+			s.awaitReady(s.Members...)
+			for _, m := range s.Members {
+				s.wantOnlyKept(m)
+				s.fill(m, "keep", 1, 1)
+			}
+		})
+	}
 	runScript(t, "one that was down, from its leader's old snapshot", func(s script) {
 		s.LogLimit = 1 << 20
 		m := s.Start(3).Follower()

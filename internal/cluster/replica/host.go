@@ -12,7 +12,7 @@ import (
 	"weensydb/store"
 )
 
-// Config configures a Replica. Every field but LeaseClock, Notes and Without must be set.
+// Config configures a Replica. Every field but LeaseClock, WallClock, Notes and Without must be set.
 type Config struct {
 	ID         uint64
 	Memory     int64 // the node's memory limit, in bytes
@@ -25,6 +25,9 @@ type Config struct {
 	// reads under a lease while it leads. That clock is positive, and includes the time of a suspension.
 	Lease      time.Duration
 	LeaseClock func() time.Duration
+
+	// WallClock is the time by which items expire. It is needed only after an ErrOverflow.
+	WallClock func() time.Time
 
 	Now     func() time.Duration // a monotonic clock
 	Seed    uint64               // of the election timeouts
@@ -106,7 +109,8 @@ const (
 	// Its Result is empty if a snapshot has replaced the entries.
 	LoadCurrent
 
-	// Measure is LoadCurrent for entries that may be uncommitted. Its Result is empty, or an ErrOverflow.
+	// Measure is LoadCurrent for entries that may be uncommitted, and at the node's own time. Its Result is
+	// empty, or an ErrOverflow.
 	Measure
 )
 

@@ -2,8 +2,11 @@ package replica
 
 import (
 	"errors"
+	"fmt"
 
 	"go.etcd.io/raft/v3"
+
+	"weensydb/internal/cluster/group"
 )
 
 // ErrOverflow is the error of a Job whose Table has exceeded the node's memory.
@@ -12,9 +15,14 @@ var ErrOverflow = errors.New("the data exceeds the memory limit")
 // An overflow lasts from the first ErrOverflow until there is a Table again. The data may have shrunk in
 // entries that the node lacks, or does not know to be committed. It therefore catches up without a Table,
 // and then runs LoadCurrent. The Replica stops if that overflows too.
+//
+// Items expire only by the logged clock, which stands still while the cluster is down. A leader with an
+// overflow therefore commits its clock first, in a round without records.
 type overflow struct {
 	target   uint64 // the commit index in the leader's first report; 0 until then
 	measured bool
+
+	clockTerm, clockIndex uint64 // of the entry from proposeClock
 }
 
 // Without a leader, a node with an overflow campaigns after campaignTimeouts, so that one with a Table
@@ -44,6 +52,12 @@ func (r *Replica) noteCommit(id, commit uint64) {
 func (r *Replica) advanceOverflow() {
 	switch o := r.overflow; {
 	case r.snapshots.phase != idle:
+	case r.role == raft.StateLeader && o.clockTerm == r.state.Term:
+		if r.committed >= o.clockIndex { // a leadership must not begin before a round that is not its own
+			r.run(LoadCurrent)
+		}
+	case r.role == raft.StateLeader && !r.diskFull:
+		r.proposeClock()
 	case r.hasCaughtUp(), r.diskFull: // on a full disk it cannot catch up, and a snapshot needs a Table
 		r.run(LoadCurrent)
 	case !o.measured && r.leaderless >= measureTimeouts*ticksPerTimeout:
@@ -54,11 +68,55 @@ func (r *Replica) advanceOverflow() {
 	}
 }
 
-// hasCaughtUp reports whether the node has committed all that the cluster had when the overflow began.
+// hasCaughtUp reports whether a follower has committed all that the cluster had when the overflow began, and
+// the leader's clock. That is in the first round of the term, which follows its empty entry.
 func (r *Replica) hasCaughtUp() bool {
-	term, err := r.config.Storage.Term(r.committed)
-	target := r.overflow.target
-	return err == nil && term == r.state.Term && (r.role == raft.StateLeader || target != 0 && r.committed >= target)
+	if target := r.overflow.target; target == 0 || r.committed < target || !r.isOfThisTerm(r.committed) {
+		return false
+	}
+	first, _ := r.config.Storage.FirstIndex()
+	return r.committed < first || r.isOfThisTerm(r.committed-1)
+}
+
+func (r *Replica) isOfThisTerm(index uint64) bool {
+	term, err := r.config.Storage.Term(index)
+	return err == nil && term == r.state.Term
+}
+
+// proposeClock proposes the wall clock, once the leader has committed its whole log.
+func (r *Replica) proposeClock() {
+	if last, _ := r.config.Storage.LastIndex(); r.committed != last || !r.isOfThisTerm(last) {
+		return
+	}
+	header, err := r.nextHeader()
+	if err != nil {
+		r.Stop(err)
+		return
+	}
+	header.Version = r.members().Version
+	header.Clock = max(header.Clock, r.config.WallClock().UnixMilli())
+	if r.raft.Propose(header.AppendTo(nil)) != nil {
+		r.restartRaft("Raft dropped a proposal")
+		return
+	}
+	r.overflow.clockTerm, r.overflow.clockIndex = r.state.Term, r.committed+1
+}
+
+// nextHeader returns the numbers and the clock with which the log continues after its committed entries.
+func (r *Replica) nextHeader() (group.Header, error) {
+	newest := r.config.Storage.Newest()
+	start := newest.Start()
+	for index := r.committed; index > start.Index; index-- {
+		entries, err := r.config.Storage.Entries(index, index+1, group.RoundBytes)
+		if err != nil {
+			return group.Header{}, fmt.Errorf("entry %d: %w", index, err)
+		}
+		if isRound(entries[0]) {
+			h, _, err := group.ParseEntry(entries[0].GetData())
+			return group.Header{First: h.First + h.Records, NextID: h.NextID, Clock: h.Clock}, err
+		}
+	}
+	return group.Header{First: start.Position + 1, NextID: start.NextID, Clock: start.Clock}, nil
 }
 
 // leadsWithoutTable reports whether the node should campaign during an overflow. All voters may have one.

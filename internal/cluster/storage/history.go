@@ -16,6 +16,7 @@ import (
 type History struct {
 	Checkpoint group.Checkpoint
 	Last       uint64 // the last entry
+	Now        int64  // in Unix milliseconds; must be 0 for a Table that will follow the log
 
 	Progress func(done, total int64) // of the snapshot; may be nil
 	OnEntry  func(*pb.Entry) error   // is called after each has been applied; may be nil
@@ -68,9 +69,9 @@ func (h *History) Recover(e *engine.Engine) (cursor group.Cursor, err error) {
 	return cursor, err
 }
 
-// RecoverCurrent is Recover by engine.Engine.RecoverCurrent. Items expire only by the logged clock.
+// RecoverCurrent is Recover by engine.Engine.RecoverCurrent. Items expire by the logged clock or by Now.
 func (h *History) RecoverCurrent(e *engine.Engine) (cursor group.Cursor, err error) {
-	err = e.RecoverCurrent(0, func(t *store.Table) (err error) {
+	err = e.RecoverCurrent(h.Now, func(t *store.Table) (err error) {
 		cursor, err = h.Read(t)
 		return err
 	})

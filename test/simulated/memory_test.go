@@ -120,7 +120,7 @@ func TestMembersStartWithLessMemory(t *testing.T) {
 		m := s.Members[0]
 		s.restart(m, smallMemory)
 		testutil.Eventually(s.t, "the node stops", func() bool { return m.Err() != nil })
-		if !strings.Contains(m.Err().Error(), "raise --memory") {
+		if text := m.Err().Error(); !strings.Contains(text, "raise --memory") || !strings.Contains(text, "own log alone") {
 			s.t.Errorf("the error is %v", m.Err())
 		}
 		m.Kill()

@@ -32,7 +32,11 @@ const campaignTimeouts, measureTimeouts = 2, 4
 // overflowed follows a Job that has failed with ErrOverflow.
 func (r *Replica) overflowed(kind JobKind, err error) {
 	switch {
-	case kind == LoadCurrent, kind == Measure && r.leader == raft.None:
+	case kind == Measure && r.leader == raft.None:
+		r.Stop(fmt.Errorf("%w; or start the other nodes first: this one found no leader, and judged by its own log alone", err))
+	case kind == LoadCurrent && r.diskFull:
+		r.Stop(fmt.Errorf("%w; or free disk space: the disk is full, so this node judged by its own log alone", err))
+	case kind == LoadCurrent:
 		r.Stop(err)
 	case r.overflow == nil:
 		r.config.Logger.Info("the snapshot and the log exceed the memory limit; catching up before loading the data")

@@ -37,6 +37,9 @@ func (l *Log) allocate() {
 			timer.Stop()
 		default:
 			backOff = minBackOff
+			if l.shrinkSpare() {
+				break // a spare may be wanted again
+			}
 			select {
 			case <-l.wakeAllocator:
 			case <-l.stop:
@@ -73,15 +76,15 @@ func (l *Log) wantsSegment() (wanted, full bool) {
 	return !l.closing && l.err == nil, l.diskFull
 }
 
-// nextSegmentSize is twice the size of the newest snapshot and of the records since Open,
-// within the limits. The caller holds l.mu.
+// nextSegmentSize is twice the size of the newest snapshot and of the records since Open or
+// restartGrowth, within the limits. The caller holds l.mu.
 func (l *Log) nextSegmentSize() int64 {
 	if l.diskFull && len(l.kept.ends) == 0 {
 		// No snapshot can free a segment until the log has left this one. A small segment
 		// lets it, and keeps the remaining space for the snapshot.
 		return l.spareSize
 	}
-	return l.segmentFor(max(l.spareSize, 2*(l.kept.newest.Size+l.kept.bytes)))
+	return l.segmentFor(max(l.spareSize, 2*(l.kept.newest.Size+l.kept.bytes-l.kept.bytesIgnored)))
 }
 
 // segmentFor rounds size up to a segment size: MinSegmentSize times a power of two, or

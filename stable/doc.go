@@ -251,6 +251,6 @@
 // snapshot_keep.go create them and truncate the log, snapshot_read.go and snapshot_inspect.go read
 // them, and snapshot_restore.go creates a log from one. snapshot_stream.go writes and reads
 // snapshots that are not files. lock.go excludes other processes, monitor.go and watched.go detect
-// their changes to the files, and space.go handles full copy-on-write disks. member.go has what
-// only the log of a cluster member needs.
+// their changes to the files, and space.go handles full copy-on-write disks. shrink.go replaces an
+// oversized spare. member.go has what only the log of a cluster member needs.
 package stable

@@ -52,7 +52,8 @@ type Log struct {
 	newest   uint64     // number of the newest segment
 	diskFull bool
 
-	spareSize int64 // one spare must have at least this size; see requireSpare
+	spareSize  int64 // one spare must have at least this size; see requireSpare
+	checkSpare bool  // see oversizedSpare
 
 	lowSpace   bool    // see checkSpace
 	nearlyFull bool    // see checkSpace

@@ -37,6 +37,8 @@ type keeping struct {
 	bytes    int64              // appended to the log, since what the newest snapshot at Open holds
 	bytesNow int64              // of those, what was there when the newest snapshot began
 
+	bytesIgnored int64 // of bytes, what does not count for the size of segments; see restartGrowth
+
 	cutoff cutoff
 	saved  chan struct{} // closed when the control file says that
 	ends   []segmentEnd  // of segments before the one with the last batch

@@ -230,7 +230,12 @@ func (w *SnapshotWriter) Commit(position uint64, meta []byte) error {
 		return err
 	}
 	defer l.endSnapshot()
-	return l.published(info, w.logBytes)
+	small := l.startsSmall(info, w.logBytes)
+	err = l.published(info, w.logBytes)
+	if err == nil && small {
+		l.restartGrowth()
+	}
+	return err
 }
 
 // nameSnapshot renames the finished file, and returns its name.

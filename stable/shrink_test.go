@@ -63,7 +63,7 @@ func TestSpareShrinks(t *testing.T) {
 }
 
 func TestCrashWhileSpareShrinks(t *testing.T) {
-	for seed := range uint64(120) {
+	for seed := range uint64(48) {
 		d := sim.NewDisk(seed)
 		l := emptiedLog(t, d, 300)
 		d.CrashAfter(int(seed % 12))

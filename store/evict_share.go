@@ -19,11 +19,19 @@ const (
 // grows only if its victims are wanted far more often than old ones, because a short one resists scans.
 var missWeights = [...]float64{young: 2, old: -8}
 
+// One miss in n adapts the share, where n grows with the items of a stripe up to maxSampling.
+const itemsPerSampling, maxSampling = 128, 32
+
 // youngShare returns the part of a stripe's pages that is for the young chain.
 func (t *Table) youngShare() int64 { return minYoungShare + t.youngGrowth.Load() }
 
 // noteMiss adapts the share to a request that has not found its item.
 func (s *stripe) noteMiss(t *Table, tag uint32) {
+	// Looking up a ghost misses the CPU's cache, so a large stripe takes a sample of adjacent ones.
+	sampling := min(1+s.index.count/itemsPerSampling, maxSampling)
+	if int(tag%ghostsPerPage)*sampling >= ghostsPerPage {
+		return
+	}
 	g, first := s.ghosts.miss(tag)
 	if !first {
 		return
@@ -32,7 +40,7 @@ func (s *stripe) noteMiss(t *Table, tag uint32) {
 	own, other := s.ghosts.unmissed[which]+size, s.ghosts.unmissed[which^old]
 	rarity := float64(max(own, other)) / float64(own)
 	item := float64(size) / float64(stripeCount*max(s.log.queued(), size)) // its part of the memory
-	step := missWeights[which] * min(rarity*item, 1) * wholeShare
+	step := missWeights[which] * min(rarity*item*float64(sampling), 1) * wholeShare
 	share := min(max(t.youngShare()+int64(step), minYoungShare), maxYoungShare)
 	t.youngGrowth.Store(share - minYoungShare) // a step that is lost to another stripe does no harm
 }

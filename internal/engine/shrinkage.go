@@ -22,6 +22,10 @@ const (
 	// leastLoss is how many bytes must be lost for a snapshot to be worthwhile.
 	leastLoss = 1 << 20
 
+	// mostSmallLog is the log that any memory limit allows for little data: four full segments. More of
+	// a recovered log makes a snapshot due even after a loss, or short runs would let it grow without bound.
+	mostSmallLog = 256 << 20
+
 	// removalOverhead is the log that removing an item takes beside its key, if it has a batch to itself.
 	removalOverhead = 96
 )
@@ -80,7 +84,7 @@ func (s *sizeState) judge(now int64) (result Shrinkage) {
 	result.Due = !waiting && (halved && bytes >= leastLoss || s.overflowed)
 	result.Log = min(bytes, items*store.MaxKeyLen) + items*removalOverhead
 	if result.Recent { // a lower memory limit allows less log than the server had before
-		result.Log = max(result.Log, s.recovered)
+		result.Log = max(result.Log, min(s.recovered, s.peak.bytes+mostSmallLog))
 	}
 	return result
 }

@@ -226,3 +226,13 @@ func TestDataThatFitsALowerLimitIsCompacted(t *testing.T) {
 		})
 	}
 }
+
+// Each recovery sees the same loss again, and begins the hour again.
+func TestShortRunsDoNotExcuseAnEndlessLog(t *testing.T) {
+	s := stateAt(usage{bytes: 10 << 20, items: 10})
+	s.observe(usage{bytes: 1 << 20, items: 1}, 0)
+	s.recovered = 4 * mostSmallLog
+	if got := s.judge(0); !got.Recent || got.Log > 2*mostSmallLog {
+		t.Errorf("%+v for a log of %d bytes", got, s.recovered)
+	}
+}

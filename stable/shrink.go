@@ -71,6 +71,9 @@ func (l *Log) shrinkSpare() (tried bool) {
 	if old == nil {
 		return false
 	}
+	if free := l.options.freeSpace; free != nil && free() < small.size {
+		return false // an attempt would take the space that the writer needs
+	}
 	identity, withdrawn := l.Identity(), false
 	var err error
 	small.file, err = makeFile(l.fs, small.name, func(file File) error {

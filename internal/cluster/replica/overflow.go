@@ -54,15 +54,17 @@ func (r *Replica) noteCommit(id, commit uint64) {
 
 // advanceOverflow is advanceFollower during an overflow.
 func (r *Replica) advanceOverflow() {
+	stalled := len(r.pending) > 0 && r.now-r.pending[0].since > r.config.Timeout
+	stuck := r.diskFull && stalled // small entries may still fit on a full disk
 	switch o := r.overflow; {
 	case r.snapshots.phase != idle:
 	case r.role == raft.StateLeader && o.clockTerm == r.state.Term:
 		if r.committed >= o.clockIndex { // a leadership must not begin before a round that is not its own
 			r.run(LoadCurrent)
 		}
-	case r.role == raft.StateLeader && !r.diskFull:
+	case r.role == raft.StateLeader && !stuck:
 		r.proposeClock()
-	case r.hasCaughtUp(), r.diskFull: // on a full disk it cannot catch up, and a snapshot needs a Table
+	case r.hasCaughtUp(), stuck: // it cannot catch up, and a snapshot needs a Table
 		r.run(LoadCurrent)
 	case !o.measured && r.leaderless >= measureTimeouts*ticksPerTimeout:
 		o.measured = true

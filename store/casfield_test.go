@@ -44,7 +44,9 @@ func (e *evictingTable) checkTouches(keys []string) {
 // recovered returns a Table with so much memory that read has filled.
 func recovered(t *testing.T, memory int64, read func(tab *Table) error) *evictingTable {
 	e := &evictingTable{t: t, log: new(evictingLog)}
-	e.Table = New(Options{Log: e.log, Arena: NewArena(2*evictingMemory, 64<<10), MaxItemSize: 64 << 10})
+	e.Table = New(Options{
+		Log: e.log, Arena: NewArena(2*evictingMemory, 64<<10), MaxItemSize: 64 << 10, Hash: newSeededHash(t, 2),
+	})
 	t.Cleanup(e.arena.Close)
 	if err := read(e.Table); err != nil {
 		t.Fatal(err)

@@ -180,7 +180,7 @@ func TestFreedMemoryServesEverything(t *testing.T) {
 		for _, expiry := range []int64{Never, evictingNow + reclaimPause} {
 			tab := New(Options{
 				Log: NewCounter(0), Arena: NewArena(evictingMemory, 64<<10), MaxItemSize: 64 << 10,
-				Mailboxes: &lock.Options{MaxMessages: 1000, MaxBytes: 1 << 20},
+				Mailboxes: &lock.Options{MaxMessages: 1000, MaxBytes: 1 << 20}, Hash: newSeededHash(t, 0),
 			})
 			e, stored := &evictingTable{Table: tab, t: t}, 0
 			for e.set(fmt.Sprint(stored), 300, []int64{expiry, Never, Never, Never}[stored%4]) == OK {

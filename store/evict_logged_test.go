@@ -45,13 +45,17 @@ const (
 )
 
 func newEvictingTable(t *testing.T, policy Eviction) *evictingTable {
-	newTable := func(log Log) *Table {
-		tab := New(Options{Log: log, Arena: NewArena(evictingMemory, 64<<10), MaxItemSize: 64 << 10, Mailboxes: &lock.Options{MaxMessages: 1000, MaxBytes: 1 << 20}})
+	newTable := func(log Log, hash Hasher) *Table {
+		tab := New(Options{
+			Log: log, Arena: NewArena(evictingMemory, 64<<10), MaxItemSize: 64 << 10, Hash: hash,
+			Mailboxes: &lock.Options{MaxMessages: 1000, MaxBytes: 1 << 20},
+		})
 		t.Cleanup(tab.arena.Close)
 		return tab
 	}
-	e := &evictingTable{t: t, log: &evictingLog{follower: newTable(&Counter{id: math.MaxUint64})}}
-	e.Table = newTable(e.log)
+	follower := newTable(&Counter{id: math.MaxUint64}, newSeededHash(t, 1))
+	e := &evictingTable{t: t, log: &evictingLog{follower: follower}}
+	e.Table = newTable(e.log, newSeededHash(t, 0))
 	e.SetEviction(policy)
 	t.Cleanup(e.checkFollower)
 	return e

@@ -198,9 +198,10 @@ func TestEvictionAdmitsAFloodOfSessions(t *testing.T) {
 	})
 }
 
+// If compaction reorders the victims, up to 90% of the sessions still last, depending on the hash.
 func TestEvictionKeepsLargeItemsInOrder(t *testing.T) {
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
-		if hits := e.flood(10_000, 2); hits < 90 {
+		if hits := e.flood(10_000, 2); hits < 97 {
 			t.Errorf("%d%% of the new sessions last until their first read", hits)
 		}
 	})

@@ -15,9 +15,10 @@ func newTestTable(memory int64, maxItem int, evict bool) *Table {
 	})
 }
 
-// checkedTable is newTestTable for a whole test, at whose end it checks the invariants.
+// checkedTable is newTestTable with a seeded hash, for a whole test. It checks the invariants at the end.
 func checkedTable(t *testing.T, memory int64, maxItem int, evict bool) *Table {
 	tab := newTestTable(memory, maxItem, evict)
+	tab.hash = newSeededHash(t, 0)
 	t.Cleanup(func() {
 		if err := tab.checkInvariants(); err != nil {
 			t.Error(err)

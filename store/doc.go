@@ -85,8 +85,8 @@
 // request.go and effect.go define the input and output, and decide.go the semantics of each
 // operation. execute.go has the four steps, transaction.go their form for transactions, and
 // prepare.go and settle.go for prepared ones. index.go, item.go, pages.go and log.go are the memory
-// layout; room.go, compact.go, ghosts.go and the files named evict free memory. schedule.go tells Sweep
-// where to look, and prefetch.go warms the CPU cache for lookups. pin.go lets values be sent without a copy,
+// layout; room.go, sweep.go, compact.go, ghosts.go and the files named evict free memory. schedule.go tells
+// Sweep where to look, and prefetch.go warms the CPU cache for lookups. pin.go lets values be sent without a copy,
 // snapshot.go takes consistent snapshots, follow.go supports replication, and observe.go watches.
 // shard.go makes a Table one part of a sharded database. ssd.go moves values of a cache to an SSD,
 // and cache_save.go and cache_load.go keep a cache across a restart.

@@ -18,6 +18,7 @@ import (
 	"weensydb"
 	"weensydb/client"
 	"weensydb/internal/assembly"
+	"weensydb/internal/cli"
 	"weensydb/internal/httpapi"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
@@ -172,14 +173,25 @@ func judgeError(method string, err error) verdict {
 
 var negativeOutput = regexp.MustCompile(`NOT_FOUND|NOT_STORED|EXISTS|EMPTY|BUSY|LOST`)
 
+// commandsWithoutRow run a program, a stream or several requests, or concern a node or its files.
+var commandsWithoutRow = []string{
+	"lock", "elect", "take", "register", "watch", "cli", "bench", "backup", "export", "import",
+	"serve", "memcached", "health", "snapshot", "ping", "version", "cluster", "user", "restore", "verify", "inspect",
+	"peer", "lab", "completion",
+}
+
 // commandProbes runs the commands that send one request. Those that run a program use the Go client.
 func commandProbes(t *testing.T, db *assembly.DB) (probes []probe) {
+	var all, covered []string
 	for _, line := range []string{
 		"get k", "set k v", "add k v", "delete k", "exch k j", "cas k a b", "incr k", "decr k", "touch k 1s", "ttl k",
 		"send box m", "recv box", "commit t", "abort t", "keys", "locks", "mailboxes", "prepared", "stats",
+		"delete --prefix k", "purge locks l", "purge mailboxes box", "resolve n", "txn < set k v",
 	} {
+		arguments, input, _ := strings.Cut(line, " < ")
+		covered = append(covered, strings.Fields(arguments)[0])
 		probes = append(probes, probe{line, func() (verdict, string) {
-			o := clitest.Invoke(t, "", append(strings.Fields(line), "--server", db.Addr(wire.Memcache))...)
+			o := clitest.Invoke(t, input, append(strings.Fields(arguments), "--server", db.Addr(wire.Memcache))...)
 			output := o.Stdout + o.Stderr
 			switch {
 			case o.Code == 2:
@@ -192,5 +204,9 @@ func commandProbes(t *testing.T, db *assembly.DB) (probes []probe) {
 			return failed, output
 		}})
 	}
+	for _, command := range cli.Parser().Model.Children {
+		all = append(all, command.Name)
+	}
+	wantRows(t, "command", all, covered, commandsWithoutRow)
 	return probes
 }

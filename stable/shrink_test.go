@@ -62,6 +62,19 @@ func TestSpareShrinks(t *testing.T) {
 	}
 }
 
+// On a copy-on-write disk, the writer needs the free space that even a failed attempt would take.
+func TestSpareShrinksOnlyIfItsSuccessorFits(t *testing.T) {
+	for free, spare := range map[int64]int{1<<10 - 1: 24, 1 << 10: 1} {
+		d := sim.NewDisk(1)
+		l := emptiedLog(t, d, 300)
+		l.options.freeSpace = func() int64 { return free }
+		l.shrinkSpare()
+		wantSegments(t, d, 24, spare)
+		l.options.freeSpace = nil
+		testutil.Must(t, l.Close())
+	}
+}
+
 func TestCrashWhileSpareShrinks(t *testing.T) {
 	for seed := range uint64(48) {
 		d := sim.NewDisk(seed)

@@ -110,6 +110,25 @@ func TestMembersStartWithLessMemory(t *testing.T) {
 		applied = s.Leader().Status().Applied
 		testutil.Eventually(s.t, "it has caught up", func() bool { return m.Status().Applied >= applied })
 	})
+	runScript(t, "one whose full disk still has room for the flush", func(s script) {
+		s.LogLimit = 1 << 30
+		m := s.Start(3).Follower()
+		s.exceedSmall(s.Leader())
+		s.ask(s.Leader(), "snapshot\n", "SNAPSHOT", 1)
+		m.Disk.SetCapacity(m.Disk.Used())
+		testutil.Eventually(s.t, "the log lacks its next segment", func() bool {
+			s.fill(s.Leader(), "hot", 1, 100_000)
+			return m.Status().DiskFull
+		})
+		m.Kill()
+		s.ask(s.Leader(), "flush_all\n", "OK", 1)
+		s.restart(m, smallMemory)
+		applied := s.Leader().Status().Applied
+		testutil.Eventually(s.t, "it has caught up", func() bool {
+			must(s.t, m.Err())
+			return m.Status().Applied >= applied
+		})
+	})
 	runScript(t, "but not if the data is too large, even without a quorum", func(s script) {
 		s.Start(3)
 		s.exceedSmall(s.Leader())

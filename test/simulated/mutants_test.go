@@ -37,6 +37,11 @@ var mutants = []testutil.Mutant{
 		New: "case active || r.hasCaughtUp(),",
 	},
 	{
+		Name: "memory: a node with a full disk does not catch up", Test: "TestMembersStartWithLessMemory",
+		File: "replica/overflow.go", Old: "r.diskFull && stalled",
+		New: "r.diskFull && (stalled || active)",
+	},
+	{
 		Name: "memory: a new leader ignores cache_memlimit", Test: "TestMemoryLimitOfShards",
 		File: "table.go", Old: "		w.engine.SetMemory(w.memory.Load())",
 		New: "w.engine.SetMemory(w.memory.Load()); if active { w.engine.SetMemory(w.node.config.Engine.Memory) }",

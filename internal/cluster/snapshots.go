@@ -12,6 +12,7 @@ import (
 	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
+	"weensydb/internal/disk"
 	"weensydb/internal/engine"
 	"weensydb/store"
 )
@@ -147,6 +148,9 @@ func (s *snapshotter) receive(m *pb.Message, size int64, body io.Reader) error {
 	progress := n.view.begin("receiving a snapshot", n.logger)
 	defer progress.end()
 	received, err := n.storage.Receive(&progressReader{source: body, progress: progress, total: size})
+	if disk.IsFull(err) {
+		n.step(n.replica.NoSpaceForSnapshot)
+	}
 	if err != nil {
 		return err
 	}

@@ -99,16 +99,14 @@ func TestMembersStartWithLessMemory(t *testing.T) {
 		s.exceedSmall(s.Leader())
 		s.ask(s.Leader(), "snapshot\nflush_all\n", "OK", 1)
 		s.fill(s.Leader(), "keep", 1, 1)
-		applied := s.Leader().Status().Applied
-		testutil.Eventually(s.t, "the follower has the flush", func() bool { return m.Status().Applied >= applied })
+		s.awaitApplied(m)
 		m.Kill()
 		for range 8 {
 			s.fill(s.Leader(), "hot", 20, 100_000)
 		}
 		m.Disk.SetCapacity(m.Disk.Used() + 1<<20)
 		s.restart(m, smallMemory)
-		applied = s.Leader().Status().Applied
-		testutil.Eventually(s.t, "it has caught up", func() bool { return m.Status().Applied >= applied })
+		s.awaitApplied(m)
 	})
 	runScript(t, "one whose full disk still has room for the flush", func(s script) {
 		s.LogLimit = 1 << 30
@@ -123,11 +121,23 @@ func TestMembersStartWithLessMemory(t *testing.T) {
 		m.Kill()
 		s.ask(s.Leader(), "flush_all\n", "OK", 1)
 		s.restart(m, smallMemory)
-		applied := s.Leader().Status().Applied
-		testutil.Eventually(s.t, "it has caught up", func() bool {
-			must(s.t, m.Err())
-			return m.Status().Applied >= applied
-		})
+		s.awaitApplied(m)
+	})
+	runScript(t, "one whose disk has no room for its leader's snapshot", func(s script) {
+		m := s.Start(3).Follower()
+		s.fillRandom(s.Leader(), "old", 90)
+		s.ask(s.Leader(), "snapshot\nflush_all\n", "OK", 1)
+		s.fill(s.Leader(), "keep", 1, 1)
+		s.awaitApplied(m)
+		m.Kill()
+		for range 3 { // more than the retained log
+			s.fillRandom(s.Leader(), "hot", 30)
+		}
+		s.ask(s.Leader(), "snapshot\n", "SNAPSHOT", 1)
+		m.Disk.SetCapacity(m.Disk.Used() + 1600<<10)
+		s.restart(m, smallMemory)
+		s.skip(time.Hour) // until it replaces its old snapshot
+		s.awaitApplied(m)
 	})
 	runScript(t, "but not if the data is too large, even without a quorum", func(s script) {
 		s.Start(3)

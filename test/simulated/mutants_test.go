@@ -42,6 +42,11 @@ var mutants = []testutil.Mutant{
 		New: "r.diskFull && (stalled || active)",
 	},
 	{
+		Name: "memory: a node waits for a snapshot that does not fit", Test: "TestMembersStartWithLessMemory",
+		File: "snapshots.go", Old: "if disk.IsFull(err) {",
+		New: "if disk.IsFull(err) && !active {",
+	},
+	{
 		Name: "memory: a new leader ignores cache_memlimit", Test: "TestMemoryLimitOfShards",
 		File: "table.go", Old: "		w.engine.SetMemory(w.memory.Load())",
 		New: "w.engine.SetMemory(w.memory.Load()); if active { w.engine.SetMemory(w.node.config.Engine.Memory) }",

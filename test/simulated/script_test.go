@@ -1,8 +1,10 @@
 package simulated
 
 import (
+	"encoding/base64"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -47,11 +49,26 @@ func (s script) ask(m *clustertest.Member, requests, want string, times int) {
 // fill stores items of a size.
 func (s script) fill(m *clustertest.Member, prefix string, count, size int) {
 	s.t.Helper()
-	var requests strings.Builder
-	requests.Grow(count * (len(prefix) + size + 32))
 	value := strings.Repeat("v", size)
+	s.fillWith(m, prefix, count, func() string { return value })
+}
+
+// fillRandom stores items of 100 kB that a snapshot cannot compress.
+func (s script) fillRandom(m *clustertest.Member, prefix string, count int) {
+	s.t.Helper()
+	random, bytes := rand.NewChaCha8([32]byte{}), make([]byte, 75_000)
+	s.fillWith(m, prefix, count, func() string {
+		random.Read(bytes)
+		return base64.StdEncoding.EncodeToString(bytes)
+	})
+}
+
+func (s script) fillWith(m *clustertest.Member, prefix string, count int, nextValue func() string) {
+	s.t.Helper()
+	var requests strings.Builder
 	for i := range count {
-		fmt.Fprintf(&requests, "set %s%d 0 0 %d\n%s\n", prefix, i, size, value)
+		value := nextValue()
+		fmt.Fprintf(&requests, "set %s%d 0 0 %d\n%s\n", prefix, i, len(value), value)
 	}
 	s.ask(m, requests.String(), "STORED", count)
 }
@@ -64,6 +81,16 @@ func (s script) awaitReady(members ...*clustertest.Member) {
 			return m.NotReady() == ""
 		})
 	}
+}
+
+// awaitApplied waits until m has applied all that the leader has now.
+func (s script) awaitApplied(m *clustertest.Member) {
+	s.t.Helper()
+	applied := s.Leader().Status().Applied
+	testutil.Eventually(s.t, "a node has caught up", func() bool {
+		must(s.t, m.Err())
+		return m.Status().Applied >= applied
+	})
 }
 
 // lead makes m the leader of its shard.

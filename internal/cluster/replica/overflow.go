@@ -21,6 +21,7 @@ var ErrOverflow = errors.New("the data exceeds the memory limit")
 type overflow struct {
 	target   uint64 // the commit index in the leader's first report; 0 until then
 	measured bool
+	noSpace  bool // for the leader's snapshot
 
 	clockTerm, clockIndex uint64 // of the entry from proposeClock
 }
@@ -34,7 +35,7 @@ func (r *Replica) overflowed(kind JobKind, err error) {
 	switch {
 	case kind == Measure && r.leader == raft.None:
 		r.Stop(fmt.Errorf("%w; or start the other nodes first: this one found no leader, and judged by its own log alone", err))
-	case kind == LoadCurrent && r.diskFull:
+	case kind == LoadCurrent && (r.diskFull || r.overflow.noSpace):
 		r.Stop(fmt.Errorf("%w; or free disk space: the disk is full, so this node judged by its own log alone", err))
 	case kind == LoadCurrent:
 		r.Stop(err)
@@ -52,10 +53,17 @@ func (r *Replica) noteCommit(id, commit uint64) {
 	}
 }
 
+// NoSpaceForSnapshot reports that the Storage could not receive a snapshot, because the disk is full.
+func (r *Replica) NoSpaceForSnapshot() {
+	if r.overflow != nil {
+		r.overflow.noSpace = true
+	}
+}
+
 // advanceOverflow is advanceFollower during an overflow.
 func (r *Replica) advanceOverflow() {
 	stalled := len(r.pending) > 0 && r.now-r.pending[0].since > r.config.Timeout
-	stuck := r.diskFull && stalled // small entries may still fit on a full disk
+	stuck := r.diskFull && stalled || r.overflow.noSpace // small entries may still fit on a full disk
 	switch o := r.overflow; {
 	case r.snapshots.phase != idle:
 	case r.role == raft.StateLeader && o.clockTerm == r.state.Term:

@@ -45,11 +45,15 @@ func checkRefusals(t *testing.T, addr string, rpc *stubs, prefixes ...string) {
 	db, conn := dbtest.Connect(t, client.Config{Addr: addr}), testutil.Dial(t, addr)
 	for _, prefix := range prefixes {
 		testutil.Must(t, db.Set(t.Context(), prefix+"session", []byte("old")))
-		var err error
-		for i := 0; err == nil; i++ {
-			err = db.Set(t.Context(), fmt.Sprint(prefix, i), make([]byte, 500_000))
+		// A refused Set may lack only a page for the index, so a touch of the same size could still fit.
+		i := 0
+		for _, size := range []int{500_000, 100_000} {
+			var err error
+			for ; err == nil; i++ {
+				err = db.Set(t.Context(), fmt.Sprint(prefix, i), make([]byte, size))
+			}
+			wantNoMemory(t, "Set", err)
 		}
-		wantNoMemory(t, "Set", err)
 		checkRefusedTouch(t, db, conn, prefix+"0")
 		testutil.Must(t, db.Delete(t.Context(), prefix+"0"))
 		testutil.Must(t, db.Touch(t.Context(), prefix+"session", time.Hour))

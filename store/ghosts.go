@@ -10,7 +10,7 @@ import (
 type ghosts struct {
 	pages    []*page
 	ids      []pageID
-	unmissed [old + 1]int64 // for each chain, the total size of the ghosts that no request has missed
+	unmissed [old + 1]int64 // for each chain, the total size of the ghosts that no sampled request has missed
 }
 
 // A ghost is a tag, the following marks and the logarithm of the item's size; or 0.

@@ -10,7 +10,7 @@ import (
 // replays only those. Each Put holds the whole item, so only the last one of a key can matter.
 
 func init() {
-	storehook.ReplayCurrent = func(t storehook.Table, now int64, history func(storehook.Table) error) error {
+	storehook.ReplayCurrent = func(t storehook.Table, now int64, history func(storehook.Table) error) (storehook.Keys, error) {
 		return t.(*Table).replayCurrent(now, func(t *Table) error { return history(t) })
 	}
 	storehook.Floor = func(t storehook.Table) uint64 { return t.(*Table).floor.Load() }
@@ -27,21 +27,21 @@ type selection struct {
 }
 
 // replayCurrent implements storehook.ReplayCurrent.
-func (t *Table) replayCurrent(now int64, history func(*Table) error) error {
+func (t *Table) replayCurrent(now int64, history func(*Table) error) (peak storehook.Keys, err error) {
 	s := &selection{items: numberSet{}}
-	expiry, err := s.make(t, now, history)
+	v, err := s.make(t, now, history)
 	if err != nil {
-		return err
+		return peak, err
 	}
 	s.puts = 0
 	t.selection = s
 	err = history(t)
 	t.selection = nil
-	if expiry != 0 { // the items that were left out must not return if the clock is set back
-		t.advance(expiry)
-		t.noteExpiry(expiry)
+	if v.expiry != 0 { // the items that were left out must not return if the clock is set back
+		t.advance(v.expiry)
+		t.noteExpiry(v.expiry)
 	}
-	return err
+	return v.peak, err
 }
 
 // replay is Table.replay for a Table with a selection.

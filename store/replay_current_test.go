@@ -41,7 +41,8 @@ func (s *story) read(to storehook.Table) error {
 func (s *story) wantCurrent(t *testing.T, memory, now int64) {
 	t.Helper()
 	got, want := newMember(t, s.records, memory), newMember(t, s.records, 64<<20)
-	testutil.Must(t, storehook.ReplayCurrent(got.Table, now, s.read))
+	_, err := storehook.ReplayCurrent(got.Table, now, s.read)
+	testutil.Must(t, err)
 	testutil.Must(t, s.read(want.Table))
 	sameState(t, fmt.Sprint("the recovery at position ", s.applied), got, want, want.Clock(now))
 }
@@ -140,7 +141,7 @@ func TestReplayCurrentNeedsMemoryOnlyForWhatIsLeft(t *testing.T) {
 					s.start = s.capture()
 				}
 			}
-			if err := storehook.ReplayCurrent(newMember(t, s.records, memory).Table, 0, s.read); !errors.Is(err, store.ErrMemory) || s.readings > 4 {
+			if _, err := storehook.ReplayCurrent(newMember(t, s.records, memory).Table, 0, s.read); !errors.Is(err, store.ErrMemory) || s.readings > 4 {
 				t.Fatalf("before the data has shrunk: %v, after %d readings", err, s.readings)
 			}
 			for i := range count {
@@ -153,11 +154,32 @@ func TestReplayCurrentNeedsMemoryOnlyForWhatIsLeft(t *testing.T) {
 				return
 			}
 			got := newMember(t, s.records, memory)
-			testutil.Must(t, storehook.ReplayCurrent(got.Table, c.now, s.read))
+			_, err := storehook.ReplayCurrent(got.Table, c.now, s.read)
+			testutil.Must(t, err)
 			if items := got.Stats().Items; items != 0 || got.LastExpiry() != expiry {
 				t.Errorf("%d items, and the last expiry is %d", items, got.LastExpiry())
 			}
 		})
+	}
+}
+
+func TestReplayCurrentEstimatesThePeak(t *testing.T) {
+	const count, keyLen = 30_000, 200
+	s := newStory(t)
+	for range 2 { // the second time adds nothing to the peak
+		for _, op := range []store.Op{store.Set, store.Delete} {
+			for i := range count {
+				s.do(t, store.Request{Op: op, Key: fmt.Appendf(nil, "%0*d", keyLen, i)})
+			}
+		}
+	}
+	// With little memory the survey is divided, and counts the keys twice that it drops on the way.
+	for memory, most := range map[int64]int64{32 << 20: count, 6 << 20: 2 * count} {
+		peak, err := storehook.ReplayCurrent(newMember(t, s.records, memory).Table, 0, s.read)
+		testutil.Must(t, err)
+		if peak.Count < count*9/10 || peak.Count > most || peak.Bytes < peak.Count*keyLen {
+			t.Errorf("with %d bytes of memory, the peak is %+v", memory, peak)
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"hash/maphash"
 	"math"
 
+	"weensydb/internal/storehook"
 	"weensydb/lock"
 )
 
@@ -18,13 +19,18 @@ type survey struct {
 
 	bytes  int64 // of the items that the readings have selected
 	expiry int64 // the latest time at which an item that they have left out has expired
+
+	peak    storehook.Keys // the sum of the peaks of the finished readings
+	current storehook.Keys // the peak of the current reading
 }
 
 const surveyParts = 1 << 12
 
-// make surveys a history in the Arena of the empty Table t. It returns the latest expiry time that
-// has taken effect.
-func (s *selection) make(t *Table, now int64, history func(*Table) error) (expiry int64, err error) {
+// peakInterval is the number of Puts between two samples of a reading's size.
+const peakInterval = 256
+
+// make surveys a history in the Arena of the empty Table t, and returns the finished survey.
+func (s *selection) make(t *Table, now int64, history func(*Table) error) (*survey, error) {
 	v := &survey{seed: maphash.MakeSeed(), parts: surveyParts}
 	s.survey = v
 	for ; v.first < surveyParts; v.first += v.parts {
@@ -33,17 +39,20 @@ func (s *selection) make(t *Table, now int64, history func(*Table) error) (expir
 		s.puts = 0
 		s.locks = lockSelection{needed: numberSet{}, withID: numberSet{}}
 		if err := history(v.table); err != nil {
-			return 0, err
+			return nil, err
 		}
 		v.collect(now, s.items)
+		v.peak.Count += v.current.Count
+		v.peak.Bytes += v.current.Bytes
+		v.current = storehook.Keys{}
 		if v.bytes > t.arena.Limit() {
-			return 0, ErrMemory
+			return nil, ErrMemory
 		}
 	}
 	s.survey = nil
 	for t.arena.TrimStep(0) { // locks and messages may need the memory
 	}
-	return v.expiry, nil
+	return v, nil
 }
 
 func (v *survey) covers(key []byte) bool {
@@ -53,6 +62,9 @@ func (v *survey) covers(key []byte) bool {
 
 // note applies a Put or a Remove, if the reading covers its key.
 func (v *survey) note(position uint64, e *Effect, number uint64) error {
+	if e.Kind == Put && number%peakInterval == 0 {
+		v.samplePeak()
+	}
 	if !v.covers(e.Key) {
 		return nil
 	}
@@ -69,6 +81,18 @@ func (v *survey) note(position uint64, e *Effect, number uint64) error {
 		v.parts /= 2
 	}
 	return nil
+}
+
+// samplePeak raises the peak of the current reading to its present size.
+func (v *survey) samplePeak() {
+	var count, bytes int64
+	for i := range v.table.stripes {
+		s := &v.table.stripes[i] // no other goroutine uses the scratch Table
+		count += int64(s.index.count)
+		bytes += s.log.live()
+	}
+	v.current.Count = max(v.current.Count, count)
+	v.current.Bytes = max(v.current.Bytes, bytes)
 }
 
 // hasFree reports whether 1/share of the memory is free.

@@ -38,11 +38,14 @@ func OverLimit(err error) bool {
 func (e *Engine) RecoverCurrent(now int64, history func(*store.Table) error) error {
 	e.logger.Info("the snapshot and the log exceed the memory limit; reading them again for the current data only")
 	debug.FreeOSMemory() // the locks and messages of the other Engine
-	err := e.Recover(func() error {
-		return storehook.ReplayCurrent(e.table, now, func(t storehook.Table) error { return history(t.(*store.Table)) })
+	var peak storehook.Keys
+	read := func(t storehook.Table) error { return history(t.(*store.Table)) }
+	err := e.Recover(func() (err error) {
+		peak, err = storehook.ReplayCurrent(e.table, now, read)
+		return err
 	})
 	if err == nil {
-		e.noteOverflow()
+		e.noteOverflow(peak)
 	}
 	return err
 }

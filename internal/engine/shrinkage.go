@@ -22,8 +22,9 @@ const (
 	// leastLoss is how many bytes must be lost for a snapshot to be worthwhile.
 	leastLoss = 1 << 20
 
-	// mostSmallLog is the log that any memory limit allows for little data: four full segments. More of
-	// a recovered log makes a snapshot due even after a loss, or short runs would let it grow without bound.
+	// mostSmallLog is the log that any memory limit allows for little data: four full segments. After a
+	// loss, that much of a recovered log is excused beside the log of the deletes. With no such limit, short
+	// runs would let the log grow without bound.
 	mostSmallLog = 256 << 20
 
 	// removalOverhead is the log that removing an item takes beside its key, if it has a batch to itself.
@@ -84,7 +85,7 @@ func (s *sizeState) judge(now int64) (result Shrinkage) {
 	result.Due = !waiting && (halved && bytes >= leastLoss || s.overflowed)
 	result.Log = min(bytes, items*store.MaxKeyLen) + items*removalOverhead
 	if result.Recent { // a lower memory limit allows less log than the server had before
-		result.Log = max(result.Log, min(s.recovered, s.peak.bytes+mostSmallLog))
+		result.Log = max(result.Log, min(s.recovered, result.Log+mostSmallLog))
 	}
 	return result
 }
@@ -115,13 +116,16 @@ func (e *Engine) NoteReplayed(log int64) {
 	e.sizes.recovered = log
 }
 
-// noteOverflow follows RecoverCurrent, which has seen only the data that is left.
-func (e *Engine) noteOverflow() {
+// noteOverflow follows RecoverCurrent, whose Table has held only the data that is left. Any of the keys at
+// the peak may have been deleted since.
+func (e *Engine) noteOverflow(peak storehook.Keys) {
 	e.NoteLoaded()
 	now := e.elapsed()
 	e.sizes.mu.Lock()
 	defer e.sizes.mu.Unlock()
 	e.sizes.overflowed, e.sizes.lost, e.sizes.lostAt = true, true, now
+	e.sizes.peak.items += peak.Count
+	e.sizes.peak.bytes += peak.Bytes
 }
 
 func (e *Engine) noteCapture() {

@@ -170,6 +170,15 @@ func TestShrinkingCausesNoSnapshotForAnHour(t *testing.T) {
 			db.t.Error("the log grows without a limit")
 		}
 	})
+	runShrinking(t, "also in runs that end before the first check", minMemory, func(db *shrinkingDB) {
+		db.each(10, store.Request{Op: store.Set, Value: make([]byte, 10_000)})
+		db.each(1, store.Request{Op: store.Flush})
+		db.each(100, store.Request{Op: store.Set, Value: make([]byte, 10_000)})
+		db.wantSnapshots("before the stop", "")
+		if db.stop(); db.snapshots() == "" {
+			db.t.Error("the log grows without a limit")
+		}
+	})
 }
 
 func TestStartNeedsMemoryOnlyForTheCurrentData(t *testing.T) {
@@ -201,7 +210,7 @@ func TestStartNeedsMemoryOnlyForTheCurrentData(t *testing.T) {
 
 // Deletes leave gaps in the pages, and compaction itself needs memory.
 func TestDataThatFitsALowerLimitIsCompacted(t *testing.T) {
-	const count = 10_200
+	const count = 10_600
 	for name, lower := range map[string]func(db *shrinkingDB){
 		"at a start": func(db *shrinkingDB) {
 			db.memory = minMemory
@@ -234,5 +243,27 @@ func TestShortRunsDoNotExcuseAnEndlessLog(t *testing.T) {
 	s.recovered = 4 * mostSmallLog
 	if got := s.judge(0); !got.Recent || got.Log > 2*mostSmallLog {
 		t.Errorf("%+v for a log of %d bytes", got, s.recovered)
+	}
+}
+
+// With its old memory limit, a server may leave mostSmallLog of writes and the log of the deletes. That
+// would make this test slow, so it only pretends to have recovered so much.
+func TestLowerLimitExcusesTheLogOfDeletes(t *testing.T) {
+	const count = 8200
+	for name, size := range map[string]int{"the peak fits": 1, "the peak overflows": 10_000} {
+		runShrinking(t, name, 256<<20, func(db *shrinkingDB) {
+			db.each(count, store.Request{Op: store.Set, Value: make([]byte, size)})
+			db.snapshot()
+			db.each(count, store.Request{Op: store.Delete})
+			deletes := db.LogCounters().SinceSnapshot
+			db.kill()
+			db.memory = minMemory
+			db.restart()
+
+			db.NoteReplayed(mostSmallLog + deletes)
+			if excused := db.Shrinkage().Log; excused < mostSmallLog+deletes {
+				db.t.Errorf("%d bytes of log are excused, want %d", excused, mostSmallLog+deletes)
+			}
+		})
 	}
 }

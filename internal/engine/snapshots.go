@@ -85,8 +85,13 @@ func (s *snapshotter) start() {
 func (s *snapshotter) due() bool {
 	since := s.log.SinceSnapshot() // first, so that the Shrinkage covers all of it
 	shrunk := s.engine.Shrinkage()
+	return shrunk.Due || s.log.Cramped() || s.outgrown(since-shrunk.Log)
+}
+
+// outgrown reports whether so many bytes of log make a snapshot due, even after a recent loss.
+func (s *snapshotter) outgrown(log int64) bool {
 	newest, _ := s.log.NewestSnapshot()
-	return shrunk.Due || s.log.Cramped() || since-shrunk.Log > max(leastLog*s.segmentSize, newest.Size)
+	return log > max(leastLog*s.segmentSize, newest.Size)
 }
 
 // request has one taken of what there is now, and done called, from another
@@ -158,8 +163,10 @@ func (s *snapshotter) stop() {
 	asked := len(s.requests) > 0
 	s.mu.Unlock()
 	shrunk := s.engine.Shrinkage()
-	long := s.log.SinceSnapshot()-shrunk.Log > newest.Size/stopShare
-	if s.log.Err() == nil && (asked || shrunk.Due || long && !shrunk.Recent) {
+	log := s.log.SinceSnapshot() - shrunk.Log
+	long := log > newest.Size/stopShare && !shrunk.Recent
+	overdue := shrunk.Due || s.outgrown(log) // a short run ends before the first call of due
+	if s.log.Err() == nil && (asked || long || overdue) {
 		s.take(runtime.GOMAXPROCS(0))
 	}
 }

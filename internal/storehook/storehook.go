@@ -7,12 +7,16 @@ type Table interface {
 	Replay(position uint64, record []byte) error
 }
 
+// Keys is the size of a set of items without their values.
+type Keys struct{ Count, Bytes int64 }
+
 // ReplayCurrent recovers an empty Table within its memory limit, however large the data once was. It
 // stores only what exists at the end of the history, and has not expired at now, in Unix milliseconds.
 //
 // history passes a snapshot and the later records to a Table, through Load and then Replay or Apply. It is
 // called at least twice, and must pass the same ones each time. The errors are those of history.
-var ReplayCurrent func(t Table, now int64, history func(Table) error) error
+// peak estimates the most keys that existed at one time.
+var ReplayCurrent func(t Table, now int64, history func(Table) error) (peak Keys, err error)
 
 // CompactOverLimit frees a few sparse pages of each stripe, if the Table exceeds its memory limit, which
 // may have been lowered. It reports whether it has freed any.

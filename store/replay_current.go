@@ -90,6 +90,8 @@ type lockSelection struct {
 	withID    numberSet    // the grants that are held, and whose request had an ID
 	ended     []endedGrant // those that have ended, until their answers are forgotten; oldest first
 	forgotten uint64       // the answers up to this position are gone
+
+	count, peak int64 // of the grants and messages: the present number, and the highest
 }
 
 // An endedGrant is still needed, because its replay produces the answer to its request.
@@ -97,14 +99,15 @@ type endedGrant struct{ number, end uint64 }
 
 func (s *lockSelection) note(position uint64, e *lock.Effect) {
 	switch e.Kind {
-	case lock.Grant:
+	case lock.Grant, lock.Sent:
+		s.count++
+		s.peak = max(s.peak, s.count)
 		s.needed.add(position)
-		if e.ID != "" {
+		if e.Kind == lock.Grant && e.ID != "" {
 			s.withID.add(position)
 		}
-	case lock.Sent:
-		s.needed.add(position)
 	case lock.Released, lock.Expired, lock.Removed:
+		s.count--
 		if s.withID.has(e.Number) {
 			s.withID.remove(e.Number)
 			s.ended = append(s.ended, endedGrant{e.Number, position})

@@ -183,6 +183,21 @@ func TestReplayCurrentEstimatesThePeak(t *testing.T) {
 	}
 }
 
+func TestPeakIncludesMessages(t *testing.T) {
+	const count = 10
+	s := newStory(t)
+	for _, op := range []lock.Op{lock.Send, lock.Receive, lock.Send, lock.Receive} {
+		for i := range count {
+			c := &store.Coordination{Request: lock.Request{Op: op, Names: []string{fmt.Sprint("box", i)}}}
+			s.do(t, store.Request{Op: store.Coordinate, Lock: c})
+		}
+	}
+	peak, err := storehook.ReplayCurrent(newMember(t, s.records, 6<<20).Table, 0, s.read)
+	if err != nil || peak.Count != count {
+		t.Errorf("the peak is %+v, and the error %v", peak, err)
+	}
+}
+
 // A snapshot that is too large is refused before all of it is in memory.
 func TestRestoredMessagesCountAgainstTheLimit(t *testing.T) {
 	s := newStory(t)

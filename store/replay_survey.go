@@ -50,6 +50,9 @@ func (s *selection) make(t *Table, now int64, history func(*Table) error) (*surv
 		}
 	}
 	s.survey = nil
+	v.peak.Count += s.locks.peak
+	v.peak.Bytes += s.locks.peak * MaxKeyLen // for their names
+
 	for t.arena.TrimStep(0) { // locks and messages may need the memory
 	}
 	return v, nil

@@ -7,7 +7,7 @@ type Table interface {
 	Replay(position uint64, record []byte) error
 }
 
-// Keys is the size of a set of items without their values.
+// Keys is the size of a set of items, grants and messages without their values.
 type Keys struct{ Count, Bytes int64 }
 
 // ReplayCurrent recovers an empty Table within its memory limit, however large the data once was. It

@@ -11,7 +11,7 @@ import (
 // A Shrinkage says how a loss of data since the newest snapshot affects the next one. The loss may be a
 // mistake, and the files on disk its only copy, so they are kept for shrinkDelay.
 type Shrinkage struct {
-	Recent bool  // a flush or the loss of an eighth is less than shrinkDelay ago: a stop takes no snapshot
+	Recent bool  // a flush or the loss of an eighth is less than shrinkDelay ago: a stop keeps even a long log
 	Due    bool  // the loss of half is longer ago: a snapshot would free disk space
 	Log    int64 // the bytes of log that the loss may have caused, which make no snapshot due
 }

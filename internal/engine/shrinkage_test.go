@@ -170,10 +170,26 @@ func TestShrinkingCausesNoSnapshotForAnHour(t *testing.T) {
 			db.t.Error("the log grows without a limit")
 		}
 	})
-	runShrinking(t, "also in runs that end before the first check", minMemory, func(db *shrinkingDB) {
-		db.each(10, store.Request{Op: store.Set, Value: make([]byte, 10_000)})
-		db.each(1, store.Request{Op: store.Flush})
+	runShrinking(t, "a stop keeps a log that had just made one due", minMemory, func(db *shrinkingDB) {
 		db.each(100, store.Request{Op: store.Set, Value: make([]byte, 10_000)})
+		db.each(1, store.Request{Op: store.Flush})
+		db.restart()
+		db.skip(59 * time.Minute)
+		db.restart()
+		db.wantSnapshots("within the hour", "")
+	})
+}
+
+// The run ends before the first periodic check.
+func TestStopAfterALossBoundsTheLog(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	runShrinking(t, "flush", minMemory, func(db *shrinkingDB) {
+		megabyte := func() { db.each(10, store.Request{Op: store.Set, Value: make([]byte, 100_000)}) }
+		megabyte()
+		db.each(1, store.Request{Op: store.Flush})
+		for db.LogCounters().SinceSnapshot < mostSmallLog+2<<20 && db.snapshots() == "" {
+			megabyte()
+		}
 		db.wantSnapshots("before the stop", "")
 		if db.stop(); db.snapshots() == "" {
 			db.t.Error("the log grows without a limit")

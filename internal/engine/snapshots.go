@@ -88,7 +88,7 @@ func (s *snapshotter) due() bool {
 	return shrunk.Due || s.log.Cramped() || s.outgrown(since-shrunk.Log)
 }
 
-// outgrown reports whether so many bytes of log make a snapshot due, even after a recent loss.
+// outgrown reports whether so many bytes of log make a snapshot due.
 func (s *snapshotter) outgrown(log int64) bool {
 	newest, _ := s.log.NewestSnapshot()
 	return log > max(leastLog*s.segmentSize, newest.Size)
@@ -165,7 +165,9 @@ func (s *snapshotter) stop() {
 	shrunk := s.engine.Shrinkage()
 	log := s.log.SinceSnapshot() - shrunk.Log
 	long := log > newest.Size/stopShare && !shrunk.Recent
-	overdue := shrunk.Due || s.outgrown(log) // a short run ends before the first call of due
+	// Short runs end before the first call of due, and must not let the log grow without bound. After a
+	// loss, the log that the next recovery excuses can stay.
+	overdue := shrunk.Due || s.outgrown(log-mostSmallLog)
 	if s.log.Err() == nil && (asked || long || overdue) {
 		s.take(runtime.GOMAXPROCS(0))
 	}

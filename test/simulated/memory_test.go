@@ -136,7 +136,20 @@ func TestMembersStartWithLessMemory(t *testing.T) {
 		s.ask(s.Leader(), "snapshot\n", "SNAPSHOT", 1)
 		m.Disk.SetCapacity(m.Disk.Used() + 1600<<10)
 		s.restart(m, smallMemory)
-		s.skip(time.Hour) // until it replaces its old snapshot
+		s.awaitApplied(m)
+	})
+	runScript(t, "one that has missed the flush, and has room only for a later snapshot", func(s script) {
+		m := s.Start(3).Follower()
+		s.fillRandom(s.Leader(), "old", 90)
+		s.ask(s.Leader(), "snapshot\n", "SNAPSHOT", 1)
+		s.awaitApplied(m)
+		m.Kill()
+		s.fillRandom(s.Leader(), "old", 90)
+		s.ask(s.Leader(), "snapshot\nflush_all\n", "OK", 1)
+		m.Disk.SetCapacity(m.Disk.Used() + 5<<20)
+		s.restart(m, smallMemory)
+		time.Sleep(3 * time.Second) // it must not give up
+		s.ask(s.Leader(), "snapshot\n", "SNAPSHOT", 1)
 		s.awaitApplied(m)
 	})
 	runScript(t, "but not if the data is too large, even without a quorum", func(s script) {

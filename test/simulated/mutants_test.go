@@ -32,19 +32,24 @@ var mutants = []testutil.Mutant{
 		New: "round = l.rounds.Barrier(0); if active { round = 0 }; return reply, round",
 	},
 	{
-		Name: "memory: a node loads its data before it has caught up", Test: "TestMembersStartWithLessMemory",
+		Name: "memory: a node loads its data before it has caught up", Test: "TestMembersStartWithLessMemory/all_at_once",
 		File: "replica/overflow.go", Old: "	case r.hasCaughtUp(),",
 		New: "case active || r.hasCaughtUp(),",
 	},
 	{
-		Name: "memory: a node with a full disk does not catch up", Test: "TestMembersStartWithLessMemory",
+		Name: "memory: a node with a full disk does not catch up", Test: "TestMembersStartWithLessMemory/still_has_room",
 		File: "replica/overflow.go", Old: "r.diskFull && stalled",
 		New: "r.diskFull && (stalled || active)",
 	},
 	{
-		Name: "memory: a node waits for a snapshot that does not fit", Test: "TestMembersStartWithLessMemory",
+		Name: "memory: a node waits for a snapshot that does not fit", Test: "TestMembersStartWithLessMemory/has_no_room",
 		File: "snapshots.go", Old: "if disk.IsFull(err) {",
 		New: "if disk.IsFull(err) && !active {",
+	},
+	{
+		Name: "memory: a node stops instead of awaiting a smaller one", Test: "TestMembersStartWithLessMemory/missed_the_flush",
+		File: "replica/overflow.go", Old: "r.overflow.noSpace && !r.diskFull:",
+		New: "r.overflow.noSpace && !r.diskFull && !active:",
 	},
 	{
 		Name: "memory: a new leader ignores cache_memlimit", Test: "TestMemoryLimitOfShards",
@@ -71,10 +76,12 @@ func TestSearchesCatchMutants(t *testing.T) {
 	program := testutil.BuildMutants(t, "../../internal/cluster", mutants)
 	for _, m := range mutants {
 		t.Run(m.Name, func(t *testing.T) {
-			cmd := exec.Command(program, "-test.run=^"+m.Test+"$", "-test.count=4", "-test.failfast", "-test.cpu=1", "-test.parallel=1", "-seed=1")
+			test, script, _ := strings.Cut(m.Test, "/") // without a script, all run
+			run := "-test.run=^" + test + "$/" + script
+			cmd := exec.Command(program, run, "-test.count=4", "-test.failfast", "-test.cpu=1", "-test.parallel=1", "-seed=1")
 			cmd.Env = append(os.Environ(), "MUTANT="+m.Name)
 			output, _ := cmd.CombinedOutput() // a crash does not count as a catch
-			_, failure, caught := strings.Cut(string(output), "--- FAIL: "+m.Test+"/")
+			_, failure, caught := strings.Cut(string(output), "--- FAIL: "+test+"/")
 			if !caught {
 				t.Fatalf("the mutant survives:\n%.5000s", output)
 			}

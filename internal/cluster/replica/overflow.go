@@ -21,7 +21,10 @@ var ErrOverflow = errors.New("the data exceeds the memory limit")
 type overflow struct {
 	target   uint64 // the commit index in the leader's first report; 0 until then
 	measured bool
-	noSpace  bool // for the leader's snapshot
+
+	// If the disk has no space for the leader's snapshot, the node tries once to load its own log. With a
+	// Table, it can replace its own large snapshot.
+	noSpace, triedOwnLog bool
 
 	clockTerm, clockIndex uint64 // of the entry from proposeClock
 }
@@ -35,7 +38,10 @@ func (r *Replica) overflowed(kind JobKind, err error) {
 	switch {
 	case kind == Measure && r.leader == raft.None:
 		r.Stop(fmt.Errorf("%w; or start the other nodes first: this one found no leader, and judged by its own log alone", err))
-	case kind == LoadCurrent && (r.diskFull || r.overflow.noSpace):
+	case kind == LoadCurrent && r.overflow.noSpace && !r.diskFull: // the leader's next snapshot may be smaller
+		r.config.Logger.Warn("the leader's snapshot does not fit on the disk; free disk space, or run weensydb snapshot")
+		r.overflow.noSpace, r.overflow.triedOwnLog = false, true
+	case kind == LoadCurrent && r.diskFull:
 		r.Stop(fmt.Errorf("%w; or free disk space: the disk is full, so this node judged by its own log alone", err))
 	case kind == LoadCurrent:
 		r.Stop(err)
@@ -55,7 +61,7 @@ func (r *Replica) noteCommit(id, commit uint64) {
 
 // NoSpaceForSnapshot reports that the Storage could not receive a snapshot, because the disk is full.
 func (r *Replica) NoSpaceForSnapshot() {
-	if r.overflow != nil {
+	if r.overflow != nil && !r.overflow.triedOwnLog {
 		r.overflow.noSpace = true
 	}
 }

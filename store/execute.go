@@ -75,6 +75,7 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) 
 			}
 			res.effects[0].spareCAS = t.reservesCAS(&res.effects[0])
 			if short := t.admit(s, tag, cur, &res.effects[0], how); short > 0 {
+				res.reset(res.Now) // the next attempt may be a plainHit
 				return short
 			}
 			room, ok := t.reserve(res, res.effects[:res.n], res.inserts())
@@ -123,7 +124,7 @@ func plainHit(cur *view, req *Request) bool {
 }
 
 // readPlain does what the rest of tryOne would do for a plainHit, which is the most common request.
-// Execute has reset res, and an earlier attempt of such a request leaves nothing in it.
+// Execute has reset res, and so has an earlier attempt that lacked memory.
 func (s *stripe) readPlain(a *Arena, cur *view, res *Result) {
 	b := &cur.value.blob
 	res.Item, res.ValueLen, res.Before, res.Moved = cur.Item, b.n, cur.Expiry, b.n

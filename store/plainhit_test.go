@@ -50,3 +50,23 @@ func TestPlainHit(t *testing.T) {
 		t.Errorf("counters %+v, want %+v", got, want)
 	}
 }
+
+// A Get would win a stale item, but lacks the memory to mark it. Before its next attempt, the item is stored.
+func TestPlainHitAfterAnAttemptToWin(t *testing.T) {
+	e, key := newEvictingTable(t, EvictNone), []byte("stale")
+	e.set(string(key), 2*PageSize, Never)
+	e.do(&Request{Op: Delete, Key: key, Stale: true})
+	e.arena.SetLimit(PageSize)
+	get := Request{Op: Get, Key: key, MayWin: true}
+	res := Result{Room: func(n int) []byte { return make([]byte, 0, n) }}
+	i, tag := e.place(key)
+	if short := e.tryOne(i, tag, &get, &res, adding); short == 0 {
+		t.Fatalf("the first attempt has ended with status %d", res.Status)
+	}
+
+	e.arena.SetLimit(evictingMemory)
+	e.set(string(key), 1, Never)
+	if e.tryOne(i, tag, &get, &res, adding); res.Status != OK || res.WonNow || len(res.Value) != 1 {
+		t.Errorf("the second attempt gives %+v", res.Outcome)
+	}
+}

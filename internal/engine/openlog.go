@@ -41,7 +41,7 @@ func (e *Engine) replayAll(o stable.Options) (log *stable.Log, err error) {
 		e.NoteLoaded()
 		return nil
 	}
-	var replayed, observeAt int64 // bytes; an observation holds up the replay, so they become rarer
+	var replayed, observeAt int64 // bytes
 	replayer := e.table.NewReplayer(runtime.GOMAXPROCS(0))
 	o.Buffer = replayer.Buffer
 	o.OnRecord = func(r stable.Record) error {
@@ -49,7 +49,7 @@ func (e *Engine) replayAll(o stable.Options) (log *stable.Log, err error) {
 			return err
 		}
 		if replayed += int64(len(r.Payload)); replayed > observeAt {
-			observeAt = replayed + max(replayed/2, leastLoss)
+			observeAt = replayed + leastLoss // a longer interval could hide the peak before a loss
 			e.NoteReplayed(replayed)
 		}
 		return replayer.Replay(r.Position, r.Payload)

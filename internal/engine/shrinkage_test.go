@@ -161,6 +161,14 @@ func TestShrinkingCausesNoSnapshotForAnHour(t *testing.T) {
 		db.restart()
 		db.wantSnapshots("after a second stop", before)
 	})
+	runShrinking(t, "a recovery finds a peak in the middle of the log", 1<<30, func(db *shrinkingDB) {
+		db.each(150, store.Request{Op: store.Set, Value: make([]byte, 100_000)})
+		db.skip(0)
+		db.each(45, store.Request{Op: store.Delete})
+		db.restart()
+		db.restart()
+		db.wantSnapshots("after a second stop", "")
+	})
 	runShrinking(t, "new writes still cause one", minMemory, func(db *shrinkingDB) {
 		db.each(10, store.Request{Op: store.Set, Value: make([]byte, 10_000)})
 		db.each(1, store.Request{Op: store.Flush})

@@ -123,21 +123,28 @@ func TestMembersStartWithLessMemory(t *testing.T) {
 		s.restart(m, smallMemory)
 		s.awaitApplied(m)
 	})
-	runScript(t, "one whose disk has no room for its leader's snapshot", func(s script) {
-		m := s.Start(3).Follower()
-		s.fillRandom(s.Leader(), "old", 90)
-		s.ask(s.Leader(), "snapshot\nflush_all\n", "OK", 1)
-		s.fill(s.Leader(), "keep", 1, 1)
-		s.awaitApplied(m)
-		m.Kill()
-		for range 3 { // more than the retained log
-			s.fillRandom(s.Leader(), "hot", 30)
-		}
-		s.ask(s.Leader(), "snapshot\n", "SNAPSHOT", 1)
-		m.Disk.SetCapacity(m.Disk.Used() + 1600<<10)
-		s.restart(m, smallMemory)
-		s.awaitApplied(m)
-	})
+	for name, memory := range map[string]int64{"less": smallMemory, "the same": largeMemory} {
+		runScript(t, "one whose disk has no room for its leader's snapshot, with "+name+" memory", func(s script) {
+			m := s.Start(3).Follower()
+			s.fillRandom(s.Leader(), "old", 90)
+			s.ask(s.Leader(), "snapshot\nflush_all\n", "OK", 1)
+			s.fillRandom(s.Leader(), "keep", 15)
+			s.awaitApplied(m)
+			s.fill(s.Leader(), "last", 1, 1) // so that it knows the others to be committed
+			s.awaitApplied(m)
+			m.Kill()
+			for range 3 { // more than the retained log
+				s.fillRandom(s.Leader(), "hot", 30)
+			}
+			s.ask(s.Leader(), "snapshot\n", "SNAPSHOT", 1)
+			used := m.Disk.Used()
+			m.Disk.SetCapacity(used + 900<<10) // not even for its own
+			s.restart(m, memory)
+			time.Sleep(3 * time.Second)
+			m.Disk.SetCapacity(used + 2500<<10)
+			s.awaitApplied(m)
+		})
+	}
 	runScript(t, "one that has missed the flush, and has room only for a later snapshot", func(s script) {
 		m := s.Start(3).Follower()
 		s.fillRandom(s.Leader(), "old", 90)

@@ -59,13 +59,6 @@ func (r *Replica) noteCommit(id, commit uint64) {
 	}
 }
 
-// NoSpaceForSnapshot reports that the Storage could not receive a snapshot, because the disk is full.
-func (r *Replica) NoSpaceForSnapshot() {
-	if r.overflow != nil && !r.overflow.triedOwnLog {
-		r.overflow.noSpace = true
-	}
-}
-
 // advanceOverflow is advanceFollower during an overflow.
 func (r *Replica) advanceOverflow() {
 	stalled := len(r.pending) > 0 && r.now-r.pending[0].since > r.config.Timeout

@@ -185,6 +185,18 @@ func (r *Replica) ReceiveSnapshot(m *pb.Message) (installed bool) {
 	return r.counts.SnapshotsInstalled != before
 }
 
+// NoSpaceForSnapshot reports that the Storage could not receive a snapshot, because the disk is full. The
+// node then replaces its own, which may be far larger than its data, as the leader's would have done.
+func (r *Replica) NoSpaceForSnapshot() {
+	hasNewerData := !r.rebuilding && r.cursor.Index > r.config.Storage.Newest().Cursor.Index
+	switch {
+	case r.overflow != nil:
+		r.overflow.noSpace = !r.overflow.triedOwnLog
+	case hasNewerData && r.snapshots.phase == idle:
+		r.snapshots.wanted = true
+	}
+}
+
 // installed follows the Write that installs a snapshot. The Table is loaded once that is durable.
 func (r *Replica) installed(c *group.Checkpoint) {
 	r.counts.SnapshotsInstalled++

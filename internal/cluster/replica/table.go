@@ -74,9 +74,6 @@ func (r *Replica) Finished(result Result) {
 	case result.Err != nil:
 		r.Stop(result.Err)
 	case result.Table != nil:
-		if r.overflow != nil && r.overflow.noSpace { // the leader's snapshot would have replaced the old one too
-			r.snapshots.wanted = true
-		}
 		r.table, r.cursor, r.overflow = result.Table, result.Cursor, nil
 	case job.Kind == Apply:
 		if r.cursor = result.Cursor; r.cursor.Index == job.Last {

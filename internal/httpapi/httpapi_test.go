@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 
 	"weensydb"
@@ -117,7 +118,12 @@ func TestNotReadyAfterStorageFailure(t *testing.T) {
 	s, dir := serve(t, Options{}), t.TempDir()
 	db := open(t, weensydb.Config{Dir: dir})
 	s.SetDB(node(db))
-	if err := os.RemoveAll(dir); err != nil {
+	var err error
+	testutil.Eventually(t, "the directory is removed", func() bool {
+		err = os.RemoveAll(dir)
+		return !errors.Is(err, syscall.ENOTEMPTY) // the log may have created its spare segment meanwhile
+	})
+	if err != nil {
 		t.Skip("cannot remove open files:", err)
 	}
 	testutil.Eventually(t, "the log fails", func() bool { return db.Err() != nil })

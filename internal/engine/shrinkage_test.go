@@ -164,7 +164,7 @@ func TestShrinkingCausesNoSnapshotForAnHour(t *testing.T) {
 	runShrinking(t, "a recovery finds a peak in the middle of the log", 1<<30, func(db *shrinkingDB) {
 		db.each(150, store.Request{Op: store.Set, Value: make([]byte, 100_000)})
 		db.skip(0)
-		db.each(45, store.Request{Op: store.Delete})
+		db.each(60, store.Request{Op: store.Delete})
 		db.restart()
 		db.restart()
 		db.wantSnapshots("after a second stop", "")

@@ -35,9 +35,11 @@ func Dial(t testing.TB, addr string) net.Conn {
 	return conn
 }
 
-// Talk sends a request and checks the bytes that follow.
+// Talk sends a request and checks the bytes that follow. It renews the connection's deadline, so that
+// Timeout limits this exchange and not the work that the test has done since Dial.
 func Talk(t testing.TB, conn net.Conn, send, want string) {
 	t.Helper()
+	Must(t, conn.SetDeadline(time.Now().Add(Timeout)))
 	_, err := io.WriteString(conn, send)
 	Must(t, err)
 	got := make([]byte, len(want))

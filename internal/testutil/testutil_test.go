@@ -35,6 +35,17 @@ func TestPolling(t *testing.T) {
 	})
 }
 
+func TestTalkRenewsTheDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn, echo := net.Pipe()
+		defer conn.Close()
+		go io.Copy(echo, echo)
+		Must(t, conn.SetDeadline(time.Now().Add(Timeout))) // as Dial does
+		time.Sleep(2 * Timeout)
+		Talk(t, conn, "late", "late")
+	})
+}
+
 func TestServeEndsHandlers(t *testing.T) {
 	var running atomic.Int32
 	outer := t

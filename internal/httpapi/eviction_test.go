@@ -57,8 +57,7 @@ func TestFullEvictingCluster(t *testing.T) {
 // checkFullDatabase writes more values than fit through addr. Then the statistics, the metrics and a
 // watcher must agree on the evictions, and every node must be healthy.
 func checkFullDatabase(t *testing.T, addr string, values int, nodes ...evictingNode) {
-	ctx, cancel := context.WithTimeout(t.Context(), 4*testutil.Timeout) // for up to 36 MB on six nodes, also under the race detector
-	defer cancel()
+	ctx := t.Context()
 	db, value := dbtest.Connect(t, client.Config{Addr: addr}), make([]byte, 100<<10)
 	start := must(db.Position(ctx))
 	for i := range values {
@@ -69,8 +68,10 @@ func checkFullDatabase(t *testing.T, addr string, values int, nodes ...evictingN
 		t.Fatalf("%d values were written, and the statistics are %+v", values, stats)
 	}
 
+	watching, cancel := context.WithTimeout(ctx, 4*testutil.Timeout) // for up to 36 MB, also under the race detector
+	defer cancel()
 	var deleted uint64
-	for event, err := range db.Watch(ctx, "k", client.After(start)) {
+	for event, err := range db.Watch(watching, "k", client.After(start)) {
 		testutil.Must(t, err)
 		for _, change := range event.Changes {
 			if change.Kind == client.Deleted {

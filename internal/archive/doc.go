@@ -1,0 +1,39 @@
+// Package archive defines the objects of a continuous backup, and reads and writes them in a Store.
+// Package archiver fills an archive, and package replay restores from it.
+//
+// # Layout
+//
+//	FORMAT                                  the version of this layout
+//	HOLD                                    optional, made by an operator; retention pauses while it exists
+//	IDENTITY/log/000000000042               a segment
+//	IDENTITY/index/000000000001             the headers of segments 1000 to 1999
+//	IDENTITY/base/SEGMENT-POSITION-TIME     a base
+//	IDENTITY/verified                       the time of the last successful verification
+//
+// A segment holds consecutive records of the write-ahead log. A run is a sequence of segments without a gap.
+// A base is an ordinary backup, from which a restore replays the records after its position.
+//
+// # Segments
+//
+//	magic    8 bytes, "weensyAS"
+//	length   4 bytes, little-endian
+//	header   length bytes; see Header.code
+//	sum      16 bytes, of all the above
+//	body     zstd, and then age if the header has recipients; absent if there are no records
+//
+// The body is a sequence of records: the increase of the position and the shard as unsigned varints, and the
+// length and bytes of a store.Record. A sum is the first half of a SHA-256 hash.
+//
+// Headers contain no keys or values, and are not encrypted. Each has the sum of its body and of the previous
+// header, so a run is a chain. A segment is created only if it is absent, so two archivers cannot fork that chain.
+//
+// # Bases
+//
+// A base counts only once a header names it. That header belongs to the same run, and covers the base's position.
+// Any other object under base/ is left over from an interrupted upload, and retention deletes it.
+//
+// # Indexes
+//
+// An index is a zstd stream of headers, each framed as in a segment. It is only a cache: if it is missing or
+// damaged, the headers are read from the segments.
+package archive

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -103,6 +104,7 @@ func Identities(ctx context.Context, s Store) ([]string, error) {
 			identities = append(identities, name)
 		}
 	}
+	slices.Sort(identities)
 	return identities, nil
 }
 

@@ -19,11 +19,12 @@ type Base struct {
 	Position uint64
 	Began    int64 // the server's clock before the backup
 
-	Time  int64 // the backup's clock: it has no later record, and lacks the items that had expired by then
-	Ended int64 // the server's clock after the backup; it may lack items that expired before this time
-	Items int64
-	Size  int64 // of the object
-	Sum   Sum   // of the object
+	Time   int64 // the backup's clock: it has no later record, and lacks the items that had expired by then
+	Ended  int64 // the server's clock after the backup; it may lack items that expired before this time
+	Stored int64 // the archiver's clock after the backup
+	Items  int64
+	Size   int64 // of the object
+	Sum    Sum   // of the object
 }
 
 func (b *Base) code(c *backend.Codec) {
@@ -32,6 +33,7 @@ func (b *Base) code(c *backend.Codec) {
 	backend.Number(c, &b.Began)
 	backend.Number(c, &b.Time)
 	backend.Number(c, &b.Ended)
+	backend.Number(c, &b.Stored)
 	backend.Number(c, &b.Items)
 	backend.Number(c, &b.Size)
 	b.Sum.code(c)
@@ -39,7 +41,9 @@ func (b *Base) code(c *backend.Codec) {
 
 const baseDir = "base"
 
-func (b *Base) name() string { return fmt.Sprintf("%s-%d-%d", numberName(b.Segment), b.Position, b.Began) }
+func (b *Base) name() string {
+	return fmt.Sprintf("%s-%d-%d", numberName(b.Segment), b.Position, b.Began)
+}
 
 // BaseName returns the name of the object of b.
 func (d *Database) BaseName(b Base) string { return d.name(baseDir + "/" + b.name()) }

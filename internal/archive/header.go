@@ -34,7 +34,7 @@ type Header struct {
 	Complete       Mark   // the newest that the run has reached; zero before the first
 
 	Base      Base  // the newest of the run; zero before the first
-	SinceBase int64 // bytes of bodies since Base began, before this segment
+	SinceBase int64 // bytes of bodies from the first header that named Base, before this segment
 
 	Records, Puts, Deletes int64
 	Shards                 []Times // of the shards that have records, in ascending order

@@ -18,6 +18,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"weensydb/internal/cli/admin"
+	"weensydb/internal/cli/archive"
 	"weensydb/internal/cli/bench"
 	"weensydb/internal/cli/cluster"
 	"weensydb/internal/cli/coordinate"
@@ -53,6 +54,7 @@ type program struct {
 
 	Backup  admin.BackupCommand     `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Back up a running server to a file."`
 	Restore admin.RestoreCommand    `cmd:"" group:"Backup and migration:" help:"Create a data directory from a backup."`
+	Archive archive.Command         `cmd:"" group:"Backup and migration:" help:"Back up continuously, and restore any point in time."`
 	Verify  admin.VerifyCommand     `cmd:"" group:"Backup and migration:" help:"Check a backup or data directory for corruption."`
 	Inspect admin.InspectCommand    `cmd:"" group:"Backup and migration:" help:"Show the contents of a backup or data directory."`
 	Export  migration.ExportCommand `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Write all items of a server as JSON lines."`

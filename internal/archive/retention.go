@@ -1,0 +1,128 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"iter"
+	"math"
+	"strings"
+)
+
+// ErrHold says that nothing was deleted, because the object HOLD exists.
+var ErrHold = errors.New("the archive has an object named " + holdName + ", so nothing is deleted")
+
+func (d *Database) checkHold(ctx context.Context) error {
+	_, err := readRange(ctx, d.Store, holdName, 1)
+	if err == nil {
+		return ErrHold
+	} else if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// maxPrunedBases limits the harm of a clock that is far ahead.
+const maxPrunedBases = 2
+
+// A Cutoff is the time up to which bases are old, by each of the two clocks.
+type Cutoff struct{ Server, Archiver int64 }
+
+func (c Cutoff) covers(b Base) bool { return b.Ended <= c.Server && b.Stored <= c.Archiver }
+
+// Prune keeps the newest old base, and all that follows it. It deletes at most maxPrunedBases, and then the
+// segments that no remaining base needs. It returns the number of deleted bases.
+func (d *Database) Prune(ctx context.Context, old Cutoff) (int, error) {
+	if err := d.checkHold(ctx); err != nil {
+		return 0, err
+	}
+	survey, err := d.Survey(ctx, nil)
+	if err != nil {
+		return 0, err
+	}
+	var bases []Base
+	for _, period := range survey.Periods {
+		bases = append(bases, period.Bases...)
+	}
+	if len(bases) == 0 {
+		return 0, nil
+	}
+	// After a clock was set back, a later base can look older. It does not make its predecessors old.
+	pruned := 0
+	for pruned < maxPrunedBases && pruned+1 < len(bases) && old.covers(bases[pruned+1]) {
+		pruned++
+	}
+	if err := d.deleteAll(ctx, d.unusedBases(ctx, bases[pruned:], len(survey.Damage) > 0)); err != nil {
+		return 0, err
+	}
+	first := bases[pruned].Segment
+	if err := d.deleteAll(ctx, d.namesBelow(ctx, logDir, first)); err != nil {
+		return pruned, err
+	}
+	return pruned, d.deleteAll(ctx, d.namesBelow(ctx, indexDir, first/IndexSize))
+}
+
+// unusedBases returns the objects of the bases before those to keep, and of the interrupted uploads among
+// those. A base whose header is damaged looks like such an upload, so with damage these stay.
+func (d *Database) unusedBases(ctx context.Context, keep []Base, damage bool) iter.Seq2[string, error] {
+	kept := map[string]bool{}
+	for _, b := range keep {
+		kept[b.name()] = true
+	}
+	limit := keep[len(keep)-1].name()
+	if damage {
+		limit = keep[0].name()
+	}
+	return func(yield func(string, error) bool) {
+		for name, err := range d.Store.List(ctx, d.name(baseDir), "") {
+			segment, _, _ := strings.Cut(name, "-")
+			_, isBase := parseNumber(segment)
+			unused := isBase && name < limit && !kept[name]
+			if (unused || err != nil) && !yield(d.name(baseDir+"/"+name), err) {
+				return
+			}
+		}
+	}
+}
+
+// namesBelow returns the objects of a directory whose numbers are less than end.
+func (d *Database) namesBelow(ctx context.Context, dir string, end uint64) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		for n, err := range d.listNumbers(ctx, dir, 0) {
+			if err == nil && n >= end || !yield(d.name(dir+"/"+numberName(n)), err) {
+				return
+			}
+		}
+	}
+}
+
+func (d *Database) deleteAll(ctx context.Context, names iter.Seq2[string, error]) error {
+	remove := func(ctx context.Context, name string) (string, error) { return name, d.Store.Delete(ctx, name) }
+	for _, err := range ahead(ctx, names, remove) {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Forget deletes all objects of the database. The segments go last, so it can be repeated after an interruption.
+func (d *Database) Forget(ctx context.Context) error {
+	if err := d.checkHold(ctx); err != nil {
+		return err
+	}
+	if err := d.Store.Delete(ctx, d.name(verifiedName)); err != nil {
+		return err
+	}
+	afterAll := []Base{{Segment: 999_999_999_999}}
+	for _, names := range []iter.Seq2[string, error]{
+		d.unusedBases(ctx, afterAll, false),
+		d.namesBelow(ctx, indexDir, math.MaxUint64),
+		d.namesBelow(ctx, logDir, math.MaxUint64),
+	} {
+		if err := d.deleteAll(ctx, names); err != nil {
+			return err
+		}
+	}
+	return nil
+}

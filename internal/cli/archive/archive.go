@@ -1,0 +1,21 @@
+// Package archive implements the commands of continuous backup.
+package archive
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"syscall"
+)
+
+// Command is the group of the archive's commands.
+type Command struct {
+	Forget ForgetCommand `cmd:"" help:"Delete all that an archive holds of one database."`
+}
+
+// interruptible returns a context that ends at SIGINT or SIGTERM. A second signal ends the process.
+func interruptible() (context.Context, func()) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop)
+	return ctx, stop
+}

@@ -57,6 +57,10 @@ func (s *Session) answer() {
 		s.beginNames(backend.Mailboxes)
 	case wire.Watch, wire.WatchKey, wire.Position:
 		s.beginWatch()
+	case wire.WatchLog:
+		s.beginWatchLog()
+	case wire.LogStatus:
+		s.beginLogStatus()
 	case wire.NoWait:
 		s.ticket.Impatient = true
 		s.line("OK")

@@ -8,6 +8,7 @@ import (
 	"sort"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/logpage"
 	"weensydb/internal/watch"
 	"weensydb/lock"
 	"weensydb/store"
@@ -99,6 +100,8 @@ func (e executorBackend) Query(q *backend.Query, _ *Ticket) bool {
 		q.Locks = slices.Clone(q.Locks[:min(len(q.Locks), executorPage)])
 	case q.Kind == backend.Scan && !q.Lengths:
 		q.Barrier = e.Scan(q.Bucket, q.Collector())
+	case q.Kind == backend.Clock:
+		q.Err = watch.ErrNoLog
 	default:
 		q.Err = errors.ErrUnsupported
 	}
@@ -109,6 +112,10 @@ func (e executorBackend) Snapshot(t backend.Transfer) { e.Executor.Snapshot(t.Re
 
 func (executorBackend) Watch(context.Context, watch.Request) iter.Seq2[watch.Event, error] {
 	return func(yield func(watch.Event, error) bool) { yield(watch.Event{}, watch.ErrNoLog) }
+}
+
+func (executorBackend) ReadLog(context.Context, logpage.Request) (logpage.Page, error) {
+	return logpage.Page{}, watch.ErrNoLog
 }
 
 func (executorBackend) Position(context.Context) (uint64, error) { return 0, watch.ErrNoLog }

@@ -71,6 +71,8 @@ const (
 	Identity                 // ask which database this is
 	Shards                   // Delta: the version of the catalog that the client has, or 0
 	DeletePrefix             // Arg: prefix
+	WatchLog                 // Compare: the position to start after; Arg: its proof in base64, or empty to start now
+	LogStatus                // ask for the position and the clock
 	opCount
 )
 
@@ -80,7 +82,7 @@ var opNames = [opCount]string{
 	"metadump", "mgdump", "snapshot", "backup", "begin", "commit", "abort", "prepare", "commit", "abort", "prepared", "nowait",
 	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup", "help", "protocol",
 	"auth", "mechanisms", "role", "watch", "watch", "position", "keys", "mailboxes", "purge", "advance", "identity", "shards",
-	"delete_prefix",
+	"delete_prefix", "watch log", "watch log status",
 }
 
 // String returns the word of the protocol.

@@ -10,11 +10,12 @@ import (
 	"context"
 	"iter"
 
+	"weensydb/internal/logpage"
 	"weensydb/internal/watch"
 	"weensydb/store"
 )
 
-// A Backend is a database. It is safe for concurrent use, and only Watch and Position may block.
+// A Backend is a database. It is safe for concurrent use, and only Watch, Position and ReadLog may block.
 //
 // Every result comes with a barrier: Result.Position or Query.Barrier. The front end must not
 // reveal the result, even a miss or an error, before Stable has reached that barrier.
@@ -48,6 +49,10 @@ type Backend interface {
 	// Position returns the position of the latest change, once that is durable. Its errors are
 	// those of Watch.
 	Position(ctx context.Context) (uint64, error)
+
+	// ReadLog returns a page of the log's durable records, without those of moves. Its errors are those of
+	// Watch, and errors.ErrUnsupported if the format of a cluster is too old.
+	ReadLog(ctx context.Context, q logpage.Request) (logpage.Page, error)
 
 	// Stable returns the highest barrier whose results may be revealed.
 	Stable() uint64

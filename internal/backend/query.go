@@ -22,6 +22,7 @@ const (
 	Prepared              // Prepared, oldest first
 	Scan                  // Bucket, Lengths and Range.Prefix; Entries and Examined. Bucket advances if they cover several.
 	Page                  // Cursor, which moves to its next page; More
+	Clock                 // Database, Clock and RetainedLog
 )
 
 // A Query is a call other than a request: one page of a listing, statistics, or a setting.
@@ -58,6 +59,10 @@ type Query struct {
 	// Order identifies the order in which a Scan or a Cursor sees the items. They fail with
 	// ErrOtherOrder if it is set and is not that of the backend.
 	Order uint64
+
+	// Clock is in Unix ms. Unless a clock goes back, no record with an earlier time follows a later Position.
+	Clock       int64
+	RetainedLog int64 // bytes
 
 	Locks     []lock.Held
 	Waiters   [][]lock.Queued // for each of Locks, if MaxWaiters is set

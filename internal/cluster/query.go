@@ -1,7 +1,10 @@
 package cluster
 
 import (
+	"errors"
+
 	"weensydb/internal/backend"
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 	"weensydb/store"
 )
@@ -11,6 +14,8 @@ import (
 func (b leaderBackend) Query(q *backend.Query, t *backend.Ticket) bool {
 	q.Memory = min(q.Memory, b.worker.memory.Load())
 	switch {
+	case q.Kind == backend.Clock && b.worker.node.view.members().Version < group.LogStreamVersion:
+		q.Err = errors.ErrUnsupported
 	case q.Kind == backend.SetMemory && q.Slots == 0 && memoryLimiter{b.worker.node}.logged():
 		q.Err = backend.ErrSharded
 	case q.Kind == backend.Identity, b.Table().Shard().Annotation(shard.CatalogKey) == nil && q.Slots == 0:

@@ -17,7 +17,7 @@ import (
 	"weensydb/store"
 )
 
-// Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, Buffers and Resized must be set.
+// Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, RetainLog, Buffers and Resized must be set.
 type Config struct {
 	Memory      int64          // bytes, for items and connection buffers together
 	MaxItemSize int64          // bytes
@@ -28,6 +28,7 @@ type Config struct {
 	Replicated  bool           // the Table may follow a leader, so a snapshot must not advance its clock
 	Dedicated   bool           // the process only serves; see ProcessMemory
 	ItemMemory  int64          // if not 0, Memory came from MemoryFor, and Stats and SetMemory deal in memory for items
+	RetainLog   int64          // bytes; see RetainedLog
 
 	// Buffers is the budget of the node, which outlives a reloaded Engine. New sets its limit.
 	Buffers *admission.Budget
@@ -73,6 +74,7 @@ type Engine struct {
 	cache       bool
 	replicated  bool
 	maxItemSize int64
+	retainedLog int64            // bytes
 	maxUnsynced int64            // bytes
 	keys        *keyqueue.Queues // of requests for held keys
 	elapsed     func() int64     // ms, by the clock of locks
@@ -107,6 +109,7 @@ func New(c Config, log Log) *Engine {
 		cache:       log == nil,
 		replicated:  c.Replicated,
 		maxItemSize: c.MaxItemSize,
+		retainedLog: c.RetainedLog(),
 		maxUnsynced: maxUnsynced(c.Memory),
 		elapsed:     func() int64 { return c.Elapsed().Milliseconds() },
 		patience:    c.KeyTimeout,

@@ -73,6 +73,8 @@ func (e *Engine) queryNode(q *backend.Query) {
 	case backend.Identity:
 		q.Database, q.Process = e.Identity()
 		q.Order = e.table.Order()
+	case backend.Clock:
+		e.readClock(q)
 	case backend.SetMemory:
 		e.SetMemory(q.Memory)
 	default:

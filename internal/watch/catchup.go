@@ -76,13 +76,18 @@ func (h *Hub) read(ctx context.Context, r *replay) ([]Event, error) {
 	if err == nil {
 		return events, nil
 	}
-	if interrupted := h.interrupted(ctx); interrupted != nil { // it explains the error
-		return nil, interrupted
+	return events, h.explain(ctx, err)
+}
+
+// explain returns the error for a failed read of the log, and logs a cause that clients do not see.
+func (h *Hub) explain(ctx context.Context, err error) error {
+	if interrupted := h.interrupted(ctx); interrupted != nil {
+		return interrupted
 	}
 	if failed, ok := errors.AsType[readError](err); ok {
 		h.config.Logger.Warn("cannot read the log for a watch", "err", failed.cause)
 	}
-	return events, err
+	return err
 }
 
 // deliverPage delivers what readPage has returned, and reports whether that was all of the page.

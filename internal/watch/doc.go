@@ -47,6 +47,10 @@
 // record, for which the reader searches backwards if necessary. If that record is gone, the watch ends
 // with ErrCompacted, because the commit may have changed watched keys.
 //
+// # Records
+//
+// Hub.ReadLog returns the records themselves, a page at a time. It uses no queue and no observer.
+//
 // # Locks
 //
 // Hub.mu is taken after the Table's locks. While it is held, the Hub calls only the Budget and

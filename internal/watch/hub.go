@@ -89,6 +89,7 @@ type Hub struct {
 	durable uint64    // position up to which events may be delivered
 	ticks   uint64    // counts progress intervals
 	report  uint64    // a watcher that is before this position gets a progress event
+	tails   []*tail   // of ReadLog, oldest first
 	stopped bool
 
 	expecting map[*topic]struct{} // to be woken after the next record; see Goal

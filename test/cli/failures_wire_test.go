@@ -44,7 +44,7 @@ var (
 var opsWithoutStatus = []wire.Op{
 	wire.Nothing, wire.Error, wire.MetaNoop, wire.Version, wire.Verbosity, wire.Abort, wire.Quit, wire.Hangup, wire.Help,
 	wire.Auth, wire.Mechanisms, wire.Role, wire.Identity, wire.Shards,
-	wire.Snapshot, wire.Backup, wire.Watch, wire.WatchKey, wire.Position,
+	wire.Snapshot, wire.Backup, wire.Watch, wire.WatchKey, wire.Position, wire.WatchLog, wire.LogStatus,
 }
 
 func textProbes(t *testing.T, db *assembly.DB) (probes []probe) {

@@ -34,6 +34,9 @@ type Config struct {
 	// If LogsMemoryLimit reports true, SetMemoryLimit answers backend.SetMemory instead of the leaders' engines.
 	LogsMemoryLimit func() bool
 	SetMemoryLimit  func(ctx context.Context, bytes int64) error
+
+	// Format returns the format of the node's own shard, or 0 if that is not known yet.
+	Format func() int
 }
 
 // A Gateway is the backend.Router of a node. It is safe for concurrent use.

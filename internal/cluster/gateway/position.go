@@ -47,17 +47,22 @@ func (g *Gateway) align(caller context.Context, slot int) (*shard.Catalog, uint6
 		})
 		highest := slices.Max(positions)
 		if err == nil {
-			err = forEach(owners, func(i int, s *shard.Shard) (err error) {
-				if positions[i] < highest {
-					_, err = g.probe(ctx, s, highest)
-				}
-				return err
-			})
+			err = g.raiseAll(ctx, owners, positions, highest)
 		}
 		if now := g.Catalog(); now.Moved == c.Moved && now.Compacted == c.Compacted || ctx.Err() != nil && err != nil {
 			return now, highest, cmp.Or(caller.Err(), err)
 		}
 	}
+}
+
+// raiseAll returns when the shards, which have reported these positions, have reached goal.
+func (g *Gateway) raiseAll(ctx context.Context, shards []shard.Shard, positions []uint64, goal uint64) error {
+	return forEach(shards, func(i int, s *shard.Shard) (err error) {
+		if positions[i] < goal {
+			_, err = g.probe(ctx, s, goal)
+		}
+		return err
+	})
 }
 
 // settled raises a shard, and returns its report once it has applied the transactions that were

@@ -61,6 +61,8 @@ func (g *Gateway) queryShards(q *backend.Query) error {
 		return g.list(ctx, q)
 	case backend.Stats, backend.ItemStats:
 		return g.sumStats(ctx, c.Serving(), q)
+	case backend.Clock:
+		return g.lowestClock(ctx, c, q)
 	case backend.SetMemory:
 		return forEach(c.Serving(), func(_ int, s *shard.Shard) error { return ask(ctx, g.to(s), new(*q), anySlots) })
 	default:

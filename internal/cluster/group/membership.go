@@ -36,6 +36,10 @@ const EvictionVersion = 6
 // MemoryLimitVersion is the first format version in which a Membership has a MemoryLimit.
 const MemoryLimitVersion = 7
 
+// LogStreamVersion is the first format version in which every leader serves pages of its log, and the backup
+// of shards has an exact position.
+const LogStreamVersion = 7
+
 // MaxVersion is the newest format version that this program reads and writes. Only the test of
 // an upgrade changes it.
 var MaxVersion = MemoryLimitVersion

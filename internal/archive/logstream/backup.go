@@ -1,0 +1,34 @@
+package logstream
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"weensydb/internal/backupreply"
+)
+
+// snapshotWait is how long the server may take to begin a backup, if the timeout is shorter. It writes a
+// snapshot first, possibly after those of others.
+const snapshotWait = time.Hour
+
+// Backup requests a backup, and returns its position. body ends with io.EOF only after the last byte of the
+// reply, and the connection can then be used again. The caller verifies the bytes.
+func (c *Conn) Backup() (position uint64, body io.Reader, err error) {
+	if err := c.send("backup stream"); err != nil {
+		return 0, nil, err
+	}
+	timeout := c.socket.timeout
+	c.socket.timeout = max(timeout, snapshotWait)
+	line, err := c.readLine()
+	c.socket.timeout = timeout
+	if err != nil {
+		return 0, nil, err
+	}
+	var size int64
+	_, err = fmt.Sscanf(line, "BACKUP %d %d", &position, &size)
+	if err != nil || size < 0 {
+		return 0, nil, errorOf(line)
+	}
+	return position, backupreply.NewBody(c.in, size), nil
+}

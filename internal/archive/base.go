@@ -9,28 +9,32 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"math/rand/v2"
+	"time"
 
 	"weensydb/internal/backend"
 )
 
 // A Base describes a backup in an archive. Times are Unix milliseconds.
 type Base struct {
-	Segment  uint64 // no earlier one has a record after Position
-	Position uint64
-	Began    int64 // the server's clock before the backup
+	Segment uint64 // no earlier one has a record after Position
+	Began   int64  // the server's clock before the backup
+	Nonce   uint32 // makes the name unique
 
-	Time   int64 // the backup's clock: it has no later record, and lacks the items that had expired by then
-	Ended  int64 // the server's clock after the backup; it may lack items that expired before this time
-	Stored int64 // the archiver's clock after the backup
-	Items  int64
-	Size   int64 // of the object
-	Sum    Sum   // of the object
+	Position uint64
+	Time     int64 // the backup's clock: it has no later record, and lacks the items that had expired by then
+	Ended    int64 // the server's clock after the backup; it may lack items that expired before this time
+	Stored   int64 // the archiver's clock after the backup
+	Items    int64
+	Size     int64 // of the object
+	Sum      Sum   // of the object
 }
 
 func (b *Base) code(c *backend.Codec) {
 	backend.Number(c, &b.Segment)
-	backend.Number(c, &b.Position)
 	backend.Number(c, &b.Began)
+	backend.Number(c, &b.Nonce)
+	backend.Number(c, &b.Position)
 	backend.Number(c, &b.Time)
 	backend.Number(c, &b.Ended)
 	backend.Number(c, &b.Stored)
@@ -42,7 +46,7 @@ func (b *Base) code(c *backend.Codec) {
 const baseDir = "base"
 
 func (b *Base) name() string {
-	return fmt.Sprintf("%s-%d-%d", numberName(b.Segment), b.Position, b.Began)
+	return fmt.Sprintf("%s-%s-%08x", numberName(b.Segment), time.UnixMilli(b.Began).UTC().Format("20060102T150405Z"), b.Nonce)
 }
 
 // BaseName returns the name of the object of b.
@@ -63,10 +67,11 @@ func (d *digest) Write(data []byte) (int, error) {
 
 func (d *digest) sum() Sum { return Sum(d.hash.Sum(nil)) }
 
-// UploadBase stores the backup that write produces, unless write fails. b must have the Segment, Position and
-// Began, and receives the Size and Sum.
+// UploadBase stores the backup that write produces, unless write fails. b must have the Segment and Began,
+// and receives the Nonce, Size and Sum.
 func (d *Database) UploadBase(ctx context.Context, b *Base, to Recipients, write func(io.Writer) error) error {
 	reader, writer := io.Pipe()
+	b.Nonce = rand.Uint32()
 	name := d.BaseName(*b)
 	uploaded := make(chan error, 1)
 	go func() {

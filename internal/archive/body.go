@@ -51,6 +51,13 @@ func (b *Builder) Add(r Record) error {
 	return nil
 }
 
+// Clone returns a Builder that can replace b, to undo the calls of Add that follow.
+func (b *Builder) Clone() *Builder {
+	clone := *b
+	clone.Shards = slices.Clone(b.Shards)
+	return &clone
+}
+
 func (b *Builder) countTime(shard int, now int64) {
 	i, found := slices.BinarySearchFunc(b.Shards, shard, func(t Times, shard int) int { return cmp.Compare(t.Shard, shard) })
 	if !found {

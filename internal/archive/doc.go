@@ -7,7 +7,7 @@
 //	HOLD                                    optional, made by an operator; retention pauses while it exists
 //	IDENTITY/log/000000000042               a segment
 //	IDENTITY/index/000000000001             the headers of segments 1000 to 1999
-//	IDENTITY/base/SEGMENT-POSITION-TIME     a base
+//	IDENTITY/base/SEGMENT-TIME-NONCE        a base
 //	IDENTITY/verified                       the time of the last successful verification
 //
 // A segment holds consecutive records of the write-ahead log. A run is a sequence of segments without a gap.

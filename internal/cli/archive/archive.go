@@ -10,6 +10,8 @@ import (
 
 // Command is the group of the archive's commands.
 type Command struct {
+	Run    RunCommand    `cmd:"" set:"timeout=30s" help:"Follow a server, and store its log and regular backups."`
+	Log    LogCommand    `cmd:"" help:"Show what can be restored, and when data was flushed or deleted."`
 	Forget ForgetCommand `cmd:"" help:"Delete all that an archive holds of one database."`
 }
 

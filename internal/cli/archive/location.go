@@ -40,6 +40,23 @@ func (l *Location) open() (archive.Store, error) {
 	return archive.Dir(l.URL), nil
 }
 
+// flags returns the flags that another command needs for the same archive.
+func (l *Location) flags() (words []string) {
+	if !strings.HasPrefix(l.URL, s3.Scheme) {
+		return nil
+	}
+	if l.S3Endpoint != "" {
+		words = append(words, "--s3-endpoint", l.S3Endpoint)
+	}
+	if l.S3Region != "" {
+		words = append(words, "--s3-region", l.S3Region)
+	}
+	if l.S3InstanceRole {
+		words = append(words, "--s3-instance-role")
+	}
+	return words
+}
+
 // databases returns the database with an identity, or all of them if id is empty. There is at least one.
 func (l *Location) databases(ctx context.Context, id string, keyFiles []string) ([]*archive.Database, error) {
 	keys, err := loadKeys(keyFiles)

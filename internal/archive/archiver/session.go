@@ -1,0 +1,218 @@
+package archiver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/docker/go-units"
+
+	"weensydb/internal/archive"
+	"weensydb/internal/archive/logstream"
+	"weensydb/internal/chans"
+)
+
+// A session continues one run.
+type session struct {
+	*Archiver
+	database *archive.Database
+	buffer   *buffer
+	markNow  chan struct{} // signals a request
+	rate     rateCheck
+}
+
+func (a *Archiver) newSession(d *archive.Database, first archive.Header, last *archive.Header) *session {
+	return &session{Archiver: a, database: d, buffer: newBuffer(first, last), markNow: make(chan struct{}, 1)}
+}
+
+// stopGrace is how long an archiver that is told to stop tries to store the rest of the log.
+const stopGrace = 5 * time.Second
+
+var errOtherDatabase = errors.New("the server has another database")
+
+// run returns why the session has ended.
+func (s *session) run(caller context.Context) error {
+	ctx, end := context.WithCancelCause(context.WithoutCancel(caller))
+	var all sync.WaitGroup
+	defer all.Wait()
+	defer end(nil)
+	work, endWork := context.WithCancel(ctx) // for what may be abandoned at any time
+	defer endWork()
+	all.Go(func() { end(s.upload(ctx)) })
+	all.Go(func() { s.takeBases(work) })
+	all.Go(func() { s.maintain(work) })
+	all.Go(func() {
+		err := s.follow(ctx)
+		endWork()
+		last := s.buffer.awaitEmpty(ctx)
+		if errors.Is(err, logstream.ErrGap) && last != nil {
+			s.gap = gap{after: last.Sum, cause: err.Error()}
+		}
+		end(err)
+	})
+	select {
+	case <-ctx.Done():
+	case <-caller.Done():
+		endWork()
+		s.storeRest(ctx)
+	}
+	return context.Cause(ctx)
+}
+
+func (s *session) storeRest(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, stopGrace)
+	defer cancel()
+	request := s.buffer.request()
+	chans.Signal(s.markNow)
+	if !s.buffer.awaitStored(ctx, request) {
+		s.Log.Warn("stopping before the archive has caught up; the next start continues from the retained log")
+	}
+}
+
+// follow fills the buffer until the run cannot continue.
+func (s *session) follow(ctx context.Context) error {
+	retry := retrier{log: s.Log, message: "cannot read the log"}
+	for {
+		err := s.followOnce(ctx, func() {
+			if retry.reset() {
+				s.Log.Info("reading the log again")
+			}
+		})
+		s.buffer.disconnect()
+		if errors.Is(err, logstream.ErrGap) || errors.Is(err, errOtherDatabase) {
+			return err
+		}
+		s.update(func(s *State) { s.Failures.Connections++ })
+		if !retry.fail(ctx, err) {
+			return ctx.Err()
+		}
+	}
+}
+
+// followOnce reads until a connection fails, and calls progress after each page. The connection for marks is older
+// than the stream, and neither outlives the other. Marks therefore come from the history that the server has proved.
+func (s *session) followOnce(ctx context.Context, progress func()) error {
+	ctx, end := context.WithCancelCause(ctx)
+	var marker sync.WaitGroup
+	defer marker.Wait()
+	defer end(nil)
+	marks, err := s.dial(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := s.mark(marks); err != nil {
+		return err
+	}
+	stream, err := s.dial(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := stream.Watch(s.database.Identity, s.buffer.cursor()); err != nil {
+		return err
+	}
+	s.buffer.connect()
+	marker.Go(func() { end(s.takeMarks(ctx, marks)) })
+	for s.buffer.awaitRoom(ctx) {
+		page, err := stream.Next()
+		if err == nil {
+			err = s.buffer.addPage(page)
+		}
+		if err != nil {
+			end(err)
+			break
+		}
+		progress()
+	}
+	return context.Cause(ctx)
+}
+
+func (s *session) mark(c *connection) (mark, error) {
+	requests := s.buffer.requests()
+	status, err := s.askStatus(c)
+	if err != nil {
+		return mark{}, err
+	}
+	if status.Identity != s.database.Identity {
+		return mark{}, errOtherDatabase
+	}
+	s.rate.retained.Store(status.RetainedLog)
+	return mark{archive.Mark{Time: status.Clock, Position: status.Position}, requests}, nil
+}
+
+// takeMarks asks for a mark in each interval, and after each request.
+func (s *session) takeMarks(ctx context.Context, c *connection) error {
+	ticker := time.NewTicker(s.Interval)
+	defer ticker.Stop()
+	for {
+		m, err := s.mark(c)
+		if err != nil {
+			return err
+		}
+		s.buffer.addMark(m)
+		select {
+		case <-ticker.C:
+		case <-s.markNow:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// upload stores the segments in order, until another archiver has taken a number.
+func (s *session) upload(ctx context.Context) error {
+	retry := retrier{log: s.Log, message: "cannot store a segment"}
+	for {
+		segment := s.buffer.next(ctx)
+		if segment == nil {
+			return ctx.Err()
+		}
+		data, err := segment.Seal(s.Recipients)
+		if err != nil {
+			s.Log.Error("cannot seal a segment", "error", err)
+			return err
+		}
+		for {
+			err := s.database.Append(ctx, &segment.Header, data)
+			if err == nil {
+				break
+			} else if errors.Is(err, archive.ErrOtherWriter) {
+				return err
+			}
+			s.update(func(s *State) { s.Failures.Uploads++ })
+			if !retry.fail(ctx, err) {
+				return ctx.Err()
+			}
+		}
+		if retry.reset() {
+			s.Log.Info("storing segments again")
+		}
+		s.observe(&segment.Header)
+		if covered, short := s.rate.add(&segment.Header); short {
+			s.Log.Warn(fmt.Sprintf("the server's retained log covers only %v of writes, so a longer outage of the archiver "+
+				"can leave a gap: raise --retain-log", covered), "retained", units.BytesSize(float64(s.rate.retained.Load())))
+		}
+		s.buffer.markStored()
+	}
+}
+
+// maintain writes indexes, and reads the time of the last verification.
+func (s *session) maintain(ctx context.Context) {
+	var indexed uint64 // all indexes before this one were written
+	for {
+		h := s.buffer.awaitHeader(ctx, func(*archive.Header) bool { return true })
+		if h == nil {
+			return
+		}
+		s.readVerified(ctx, s.database)
+		if due := (h.Number + 1) / archive.IndexSize; due > indexed {
+			if err := s.database.WriteIndexes(ctx, h.Number); err == nil {
+				indexed = due
+			} else if ctx.Err() == nil {
+				s.Log.Warn("cannot write an index", "error", err)
+			}
+		}
+		chans.Sleep(ctx, time.Minute)
+	}
+}

@@ -1,0 +1,170 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/net/netutil"
+
+	"weensydb/internal/archive"
+	"weensydb/internal/archive/archiver"
+	"weensydb/internal/archive/logstream"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/metrics"
+)
+
+// RunCommand is the archiver.
+type RunCommand struct {
+	Location
+	session.Target
+	Interval     time.Duration `placeholder:"D" default:"1s" env:"WEENSYDB_ARCHIVE_INTERVAL" help:"How often to store new writes."`
+	BaseEvery    time.Duration `placeholder:"D" default:"6h" env:"WEENSYDB_ARCHIVE_BASE_EVERY" help:"How often to store a base, which is a full backup."`
+	Keep         time.Duration `placeholder:"D" default:"7d" env:"WEENSYDB_ARCHIVE_KEEP" help:"How far back a restore must reach. Older objects are deleted."`
+	Recipient    []string      `placeholder:"AGE_KEY" env:"WEENSYDB_ARCHIVE_RECIPIENT" help:"Encrypt for this public key of age. Repeat it for a spare key."`
+	NoEncryption bool          `env:"-" help:"Continue an encrypted archive without encryption."`
+	SingleWriter bool          `env:"WEENSYDB_ARCHIVE_SINGLE_WRITER" help:"Accept a service that ignores conditional writes. Never run two archivers on it."`
+	HTTP         string        `name:"http" placeholder:"ADDR" env:"WEENSYDB_ARCHIVE_HTTP" help:"Serve /metrics at this address, without TLS or a login."`
+}
+
+// Help returns the detailed help text.
+func (*RunCommand) Help() string {
+	return `The archiver runs until it is stopped, and reconnects by itself. Its user needs the admin right. Give the server enough --retain-log for the longest outage of the archiver or the archive.
+
+Each base makes the server take a snapshot, which replaces its older data. To rescue data that was deleted before there was an archive, copy the data directory first.`
+}
+
+// minInterval limits the rate of requests, in the interest of the server and the Store.
+const minInterval = 10 * time.Millisecond
+
+// configure checks the flags.
+func (c *RunCommand) configure(s *session.Session) (config archiver.Config, err error) {
+	config = archiver.Config{
+		Timeout: c.Timeout, Interval: c.Interval, BaseEvery: c.BaseEvery, Keep: c.Keep,
+		NoEncryption: c.NoEncryption, SingleWriter: c.SingleWriter,
+		Log: slog.New(slog.NewTextHandler(s.Stderr, nil)), Now: time.Now,
+	}
+	switch {
+	case c.Interval < minInterval || c.Interval > time.Minute:
+		return config, exit.Misused("--interval must be between %v and 1m", minInterval)
+	case c.BaseEvery < time.Second:
+		return config, exit.Misused("--base-every must be at least 1s")
+	case c.Timeout < 2*time.Second:
+		return config, exit.Misused("--timeout must be at least 2s")
+	case c.NoEncryption && len(c.Recipient) > 0:
+		return config, exit.Misused("--no-encryption and --recipient exclude each other")
+	}
+	if err := session.Above0("--keep", c.Keep); err != nil {
+		return config, err
+	}
+	if config.Recipients, err = archive.ParseRecipients(c.Recipient); err != nil {
+		return config, exit.Misused("--recipient: %w", err)
+	}
+	if config.Store, err = c.open(); err != nil {
+		return config, err
+	}
+	security, err := s.Security()
+	server := cmp.Or(c.Server, remote.DefaultWeensy)
+	config.Dial = func(ctx context.Context) (net.Conn, error) { return dial(ctx, security, server, c.Timeout) }
+	return config, err
+}
+
+// Run executes the command.
+func (c *RunCommand) Run(s *session.Session) error {
+	config, err := c.configure(s)
+	if err != nil {
+		return err
+	}
+	ctx, stop := interruptible()
+	defer stop()
+	a := archiver.New(config)
+	if c.HTTP != "" {
+		server, err := serveMetrics(c.HTTP, a)
+		if err != nil {
+			return exit.Misused("--http: %w", err)
+		}
+		defer server.Close()
+	}
+	switch err := a.Run(ctx); {
+	case errors.Is(err, archiver.ErrEncrypted):
+		return exit.Misused("%w: give --recipient, or --no-encryption to store plain data from now on", err)
+	case errors.Is(err, archive.ErrUnconditional):
+		return exit.Misused("%s: %w; if only one archiver ever runs, add --single-writer", c.URL, err)
+	case errors.Is(err, archive.ErrOccupied) || errors.Is(err, archive.ErrFormat):
+		return exit.Misused("%s: %w", c.URL, err)
+	default:
+		return err
+	}
+}
+
+// A refusal is an error of a connection that only the user can correct.
+type refusal struct{ error }
+
+func (r refusal) Unwrap() error      { return r.error }
+func (refusal) Is(target error) bool { return target == logstream.ErrRefused }
+
+// A clientConn closes the client that has made it.
+type clientConn struct {
+	net.Conn
+	client *remote.Client
+}
+
+func (c clientConn) Close() error {
+	c.client.Close()
+	return nil
+}
+
+// dial returns as soon as ctx ends, although the attempt continues until its timeout.
+func dial(ctx context.Context, security remote.Security, server string, timeout time.Duration) (net.Conn, error) {
+	type result struct {
+		client *remote.Client
+		err    error
+	}
+	results := make(chan result)
+	go func() {
+		client, err := security.Dial(server, timeout)
+		select {
+		case results <- result{client, err}:
+		case <-ctx.Done():
+			if err == nil {
+				client.Close()
+			}
+		}
+	}()
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case r := <-results:
+		if r.err == nil {
+			return clientConn{r.client.Conn, r.client}, nil
+		} else if exit.Code(r.err) != exit.CodeUnreachable {
+			return nil, refusal{r.err}
+		}
+		return nil, r.err
+	}
+}
+
+func serveMetrics(addr string, a *archiver.Archiver) (*http.Server, error) {
+	listener, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics.NewArchiverRegistry(a), promhttp.HandlerOpts{MaxRequestsInFlight: 4}))
+	const timeout = 10 * time.Second
+	server := &http.Server{Handler: mux, ReadTimeout: timeout, WriteTimeout: timeout, MaxHeaderBytes: 16 << 10}
+	a.Log.Info("serving metrics", "url", fmt.Sprintf("http://%s/metrics", listener.Addr()))
+	go server.Serve(netutil.LimitListener(listener, maxScrapers))
+	return server, nil
+}
+
+// maxScrapers limits the connections of --http, so that they cannot use up the archiver's descriptors.
+const maxScrapers = 64

@@ -50,6 +50,9 @@ func (i *Inspector) Record(from stable.Record, f func(Change) error) error {
 // Finish is called after the last record. It checks that the log is complete.
 func (i *Inspector) Finish() error { return i.replay.finish() }
 
+// Holds reports whether the log still has the entry of a change, after the records so far.
+func (i *Inspector) Holds(c Change) bool { return i.replay.outline.has(point{c.Index, c.Term}) }
+
 // A Summary describes the directory of a member.
 type Summary struct {
 	Identity    group.Identity

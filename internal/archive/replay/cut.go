@@ -1,0 +1,130 @@
+package replay
+
+import (
+	"weensydb/internal/archive"
+	"weensydb/internal/watch"
+	"weensydb/store"
+)
+
+// tolerance is how much older than a target time an omitted record may be, in milliseconds. It is also how
+// far a server lets its clock be ahead before it logs a reset.
+const tolerance = 2000
+
+// A cut applies the records up to a target to a state, and omits the others.
+type cut struct {
+	*state
+	options *Options
+	after   uint64 // the position of the base
+	through uint64 // no later record is applied
+
+	// The rest is for a target time.
+	stopped        [maxShards]bool // the shard's remaining records are omitted
+	omitsHold      bool
+	omittedCatalog uint64 // the first version that is omitted on shard 0, or 0
+	ambiguous      bool
+	crossing
+}
+
+// A crossing is where the times of records pass a target.
+type crossing struct {
+	firstLater  uint64 // the position of the first record that was logged after the time, or 0
+	lastEarlier uint64 // the position of the last record with that time or an earlier one, or 0
+}
+
+func (c *crossing) note(r *record, target int64) {
+	if c.firstLater == 0 && max(r.Now, r.resetFrom()) > target {
+		c.firstLater = r.position
+	}
+	if r.Now <= target {
+		c.lastEarlier = r.position
+	}
+}
+
+// add takes the next record of the log.
+func (c *cut) add(raw archive.Record) error {
+	if raw.Position <= c.after || raw.Position > c.through && c.slots.catalog != nil {
+		return nil
+	}
+	r, err := parseRecord(raw)
+	if err != nil {
+		return err
+	}
+	if r.position > c.through {
+		return c.omit(&r)
+	}
+	if c.options.Target.kind != byTime {
+		return c.apply(&r)
+	}
+	return c.addByTime(&r)
+}
+
+func (c *cut) addByTime(r *record) error {
+	target := c.options.Target.time
+	later := r.Now > target
+	repeats := !later && r.resetFrom() > target
+	c.note(r, target)
+	omitted := c.stopped[r.shard] || later || c.dependsOnOmitted(r)
+	if !omitted {
+		c.ambiguous = c.ambiguous || repeats && r.resetFrom() <= c.options.plausible()
+		return c.apply(r)
+	}
+	c.stopped[r.shard] = true
+	c.ambiguous = c.ambiguous || repeats || r.Now < target-tolerance
+	return c.omit(r)
+}
+
+// omit notes what later records can depend on.
+func (c *cut) omit(r *record) error {
+	c.omitsHold = c.omitsHold || r.annotation(watch.HoldKey) != nil
+	if r.shard != 0 || c.omittedCatalog != 0 {
+		return nil
+	}
+	catalog, err := r.catalog()
+	if catalog != nil {
+		c.omittedCatalog = catalog.Version
+		c.slots.learnOwners(catalog)
+	}
+	return err
+}
+
+// dependsOnOmitted reports whether r was caused by an omitted record of another shard. Such a record always
+// has a lower position.
+func (c *cut) dependsOnOmitted(r *record) bool {
+	switch r.Effects[0].Kind {
+	case store.Promise, store.Aborted:
+		return false
+	case store.Committed:
+		p := c.promises[r.promiseID()]
+		return p != nil && (c.lacksDecision(p) || c.lacksVote(&p.record))
+	}
+	return c.lacksVote(r) || c.lacksCause(r)
+}
+
+// lacksDecision reports whether p is a vote whose decision is omitted.
+func (c *cut) lacksDecision(p *promise) bool { return c.stopped[0] && p.awaitsDecision() }
+
+// lacksVote reports whether r has a decision that lists an omitted promise.
+func (c *cut) lacksVote(r *record) bool {
+	for i := range r.Effects {
+		e := &r.Effects[i]
+		for shard, position := range votesOf(e) {
+			if c.vote(e, shard, position) == nil && uint(shard) < maxShards && c.stopped[shard] {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// lacksCause reports whether r installs a catalog too early. On shard 0, a catalog completes a move or a
+// flush, for which shards have held their slots. Any other shard has received it from shard 0.
+func (c *cut) lacksCause(r *record) bool {
+	catalog, _ := r.catalog() // apply reports the error
+	switch {
+	case catalog == nil:
+		return false
+	case r.shard == 0:
+		return c.omitsHold
+	}
+	return c.omittedCatalog != 0 && catalog.Version >= c.omittedCatalog
+}

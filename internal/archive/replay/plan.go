@@ -1,0 +1,217 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"weensydb/internal/archive"
+)
+
+// A plan says where a target is.
+type plan struct {
+	*outline
+	period  *period
+	bases   []archive.Base // from which the target can be reached, the oldest first; not empty
+	through uint64         // no later record belongs to the target
+}
+
+// plan returns a *TargetError if the headers show that the target cannot be restored.
+func (o *outline) plan(ctx context.Context) (*plan, error) {
+	periods := o.considered()
+	switch {
+	case len(periods) == 0 && o.options.Run != 0:
+		return nil, o.refusal(ErrOutside, fmt.Sprintf("there is no run %d", o.options.Run))
+	case len(periods) == 0:
+		return nil, o.refusal(ErrOutside, "there is no segment")
+	case o.options.Target.kind == byTime:
+		return o.planTime(ctx, periods)
+	case o.options.Target.kind == byPosition:
+		return o.planPosition(periods)
+	}
+	return o.planLatest(ctx, periods[len(periods)-1])
+}
+
+func (o *outline) refusal(reason error, detail string) *TargetError {
+	e := &TargetError{Target: o.options.Target, Reason: reason, Detail: detail, Ranges: o.ranges()}
+	if len(o.damage) > 0 {
+		e.Damage = o.damage[0]
+	}
+	return e
+}
+
+// uncovered returns the error for a target that no period can restore. precedes reports whether a time and
+// a position are before the target.
+func (o *outline) uncovered(periods []*period, precedes func(archive.Mark) bool) *TargetError {
+	last := periods[len(periods)-1].Last
+	if precedes(archive.Mark{Time: last.Complete.Time, Position: last.Through}) {
+		return o.refusal(ErrOutside, "the archive ends earlier")
+	}
+	for _, p := range periods {
+		if len(p.Bases) > 0 && precedes(archive.Mark{Time: p.Bases[0].Time, Position: p.Bases[0].Position}) {
+			return o.refusal(ErrGap, "")
+		}
+	}
+	return o.refusal(ErrOutside, "there is no earlier base")
+}
+
+func (p *period) basesThat(suit func(archive.Base) bool) []archive.Base {
+	return slices.DeleteFunc(slices.Clone(p.Bases), func(b archive.Base) bool { return !suit(b) })
+}
+
+func (o *outline) planLatest(ctx context.Context, p *period) (*plan, error) {
+	if len(p.Bases) == 0 {
+		reason := ErrOutside
+		if len(o.ranges()) > 0 {
+			reason = ErrGap
+		}
+		return nil, o.refusal(reason, fmt.Sprintf("the newest segments, of run %d, follow no base", p.First.Run))
+	}
+	// A survey ends at the last readable header, which need not be the last one.
+	if p == o.periods[len(o.periods)-1] && len(o.damage) > 0 {
+		last, err := o.Last(ctx)
+		if err == nil && last > p.Last.Number {
+			_, err = o.Header(ctx, p.Last.Number+1)
+		}
+		if archive.IsDamage(err) {
+			refusal := o.refusal(ErrGap, "")
+			refusal.Damage = err
+			return nil, refusal
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	newest := p.Bases[len(p.Bases)-1]
+	return &plan{o, p, p.Bases, max(p.Last.Complete.Position, newest.Position)}, nil
+}
+
+func (o *outline) planPosition(periods []*period) (*plan, error) {
+	target := o.options.Target.position
+	var found *plan
+	runs := map[uint64]bool{}
+	for _, p := range periods {
+		if target > p.Last.Through {
+			continue
+		}
+		bases := p.basesThat(func(b archive.Base) bool { return b.Position <= target })
+		if len(bases) > 0 {
+			found = &plan{o, p, bases, target}
+		}
+		if len(bases) > 0 || target > p.First.After {
+			runs[p.First.Run] = true
+		}
+	}
+	switch {
+	case found == nil:
+		return nil, o.uncovered(periods, func(m archive.Mark) bool { return m.Position < target })
+	case len(runs) > 1:
+		return nil, o.refusal(ErrAmbiguousPosition, "choose one with --run")
+	}
+	return found, nil
+}
+
+func (o *outline) planTime(ctx context.Context, periods []*period) (*plan, error) {
+	target := o.options.Target.time
+	var found *plan
+	ambiguous := o.repeated
+	for _, p := range periods {
+		ambiguous = ambiguous || found != nil && p.earliest < target-tolerance
+		bases := p.basesThat(func(b archive.Base) bool { return b.Time <= target })
+		if !p.complete || len(bases) == 0 {
+			continue
+		}
+		ambiguous = ambiguous || found != nil
+		found = &plan{outline: o, period: p, bases: bases}
+		if p.lastEarlier != nil {
+			found.through = p.lastEarlier.Through
+		}
+	}
+	switch {
+	case ambiguous:
+		return nil, o.ambiguity(ctx, periods)
+	case found == nil:
+		return nil, o.uncovered(periods, func(m archive.Mark) bool { return m.Time < target })
+	}
+	return found, nil
+}
+
+// ambiguity returns the error for an ambiguous time, with its first and last occurrence in each period.
+func (o *outline) ambiguity(ctx context.Context, periods []*period) error {
+	refusal := &TargetError{Target: o.options.Target, Reason: ErrAmbiguousTime}
+	for _, p := range periods {
+		if len(p.Bases) == 0 || p.lastEarlier == nil && p.earliest > o.options.Target.time {
+			continue
+		}
+		first, _, err := o.crossing(ctx, p, p.firstLater)
+		if err != nil {
+			return err
+		}
+		_, last, err := o.crossing(ctx, p, p.lastEarlier)
+		if err != nil {
+			return err
+		}
+		oldest := p.Bases[0].Position
+		if first > oldest {
+			refusal.propose(p.First.Run, first-1)
+		}
+		refusal.propose(p.First.Run, max(last, oldest))
+	}
+	return refusal
+}
+
+func (e *TargetError) propose(run, position uint64) {
+	if c := (Candidate{run, position}); !slices.Contains(e.Candidates, c) {
+		e.Candidates = append(e.Candidates, c)
+	}
+}
+
+// crossing reads one segment of p, unless h is nil, and returns the positions of its crossing.
+func (o *outline) crossing(ctx context.Context, p *period, h *archive.Header) (firstLater, lastEarlier uint64, err error) {
+	if h == nil {
+		return 0, 0, nil
+	}
+	var found crossing
+	err = o.segments(ctx, p, h.Number, func(s *archive.Segment) (bool, error) {
+		return false, s.Each(func(raw archive.Record) error {
+			r, err := parseRecord(raw)
+			if err == nil {
+				found.note(&r, o.options.Target.time)
+			}
+			return err
+		})
+	})
+	return found.firstLater, found.lastEarlier, err
+}
+
+// choose returns the plan of the only database, or of the only one that covers a target time.
+func choose(ctx context.Context, outlines []*outline) (*plan, error) {
+	if len(outlines) == 1 {
+		return outlines[0].plan(ctx)
+	}
+	target := outlines[0].options.Target
+	refusal := &TargetError{Target: target, Reason: ErrAmbiguousDatabase}
+	for _, o := range outlines {
+		refusal.Ranges = append(refusal.Ranges, o.ranges()...)
+	}
+	if target.kind != byTime {
+		return nil, refusal
+	}
+	var found *plan
+	var failure error
+	covering := 0
+	for _, o := range outlines {
+		// A time in a gap may be meant for that database.
+		if p, err := o.plan(ctx); !errors.Is(err, ErrOutside) {
+			found, failure = p, err
+			covering++
+		}
+	}
+	switch covering {
+	case 0:
+		refusal.Reason = ErrOutside
+	case 1:
+		return found, failure
+	}
+	return nil, refusal
+}

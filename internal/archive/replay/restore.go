@@ -1,0 +1,228 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"weensydb/internal/archive"
+	"weensydb/stable"
+	"weensydb/store"
+)
+
+// Restore writes the state of a database at a target as a backup. databases are one or more of one archive. If
+// there are several, the target must be a time that only one of them covers.
+//
+// After an error, what was written is no valid backup. The error is a *TargetError, an *archive.DamageError,
+// an *archive.KeyError, ErrNoShard, ErrInconsistent, or that of a file or the Store.
+func Restore(ctx context.Context, databases []*archive.Database, to io.Writer, options Options) (*Result, error) {
+	o := options.withNow()
+	outlines, claimed, err := readOutlines(ctx, databases, o)
+	if err != nil {
+		return nil, err
+	}
+	p, err := choose(ctx, outlines)
+	if err != nil {
+		return nil, err
+	}
+	out, err := p.run(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer out.close()
+	out.claimed = claimed
+	return out.write(ctx, to)
+}
+
+// readOutlines returns those of databases, and the highest position of any database in their archive. One of
+// the others may have been restored from the same records, and clients may still have its tokens.
+func readOutlines(ctx context.Context, databases []*archive.Database, o *Options) (outlines []*outline, highest uint64, err error) {
+	store := databases[0].Store
+	others, err := archive.Identities(ctx, store)
+	if err != nil {
+		return nil, 0, err
+	}
+	all := slices.Clone(databases)
+	for _, identity := range others {
+		if !slices.ContainsFunc(databases, func(d *archive.Database) bool { return d.Identity == identity }) {
+			all = append(all, &archive.Database{Store: store, Identity: identity})
+		}
+	}
+	for _, d := range all {
+		next, err := readOutline(ctx, d, o, nil)
+		if err != nil {
+			return nil, 0, err
+		}
+		outlines = append(outlines, next)
+		highest = max(highest, next.highest())
+	}
+	return outlines[:len(databases)], highest, nil
+}
+
+// A baseError is damage to a base, for which an older one can stand in.
+type baseError struct{ error }
+
+func (e baseError) Unwrap() error { return e.error }
+
+// errLateBase means that a base may lack items that the result should have.
+var errLateBase = errors.New("the base ended after the target")
+
+// run replays from the newest base that gives the right result. The caller closes the output.
+func (p *plan) run(ctx context.Context) (*output, error) {
+	var damage []error
+	for i, base := range slices.Backward(p.bases) {
+		out, err := p.runFrom(ctx, base, i == 0)
+		_, damaged := errors.AsType[baseError](err)
+		switch {
+		case damaged:
+			damage = append(damage, err)
+		case err == errLateBase:
+		case err != nil:
+			return nil, errors.Join(append(damage, err)...)
+		default:
+			for _, err := range damage {
+				out.warn("%v; an older base was used", err)
+			}
+			for _, err := range p.damage {
+				out.warn("%v; this restore did not need it", err)
+			}
+			return out, nil
+		}
+	}
+	return nil, errors.Join(damage...)
+}
+
+// runFrom returns errLateBase only if there is an older one.
+func (p *plan) runFrom(ctx context.Context, base archive.Base, oldest bool) (_ *output, err error) {
+	o := p.options
+	if o.Target.kind == byTime && p.isLate(base.Ended, o.Target.time) {
+		if !oldest {
+			return nil, errLateBase
+		}
+		if o.ExtendTTL {
+			return nil, p.refusal(ErrOutside, "--extend-ttl needs a base that ended earlier, and the oldest ended at "+archive.TimeText(base.Ended))
+		}
+	}
+	c := &cut{state: newState(o.Prefix, &o.Resources), options: o, after: base.Position, through: p.through}
+	defer func() {
+		if err != nil {
+			c.close()
+		}
+	}()
+	identity, err := p.loadBase(ctx, p.period, base, c.state, c.load)
+	if archive.IsDamage(err) {
+		return nil, baseError{err}
+	} else if err != nil {
+		return nil, err
+	}
+	if _, err := p.replay(ctx, p.period, base, c); err != nil {
+		return nil, err
+	}
+	if c.ambiguous {
+		return nil, p.ambiguityAfter(ctx, c)
+	}
+	out := &output{cut: c, identity: identity, result: Result{Database: p.Identity, Run: p.period.First.Run, Time: o.Target.time}}
+	if o.Target.kind == byTime {
+		return out, nil
+	}
+	c.position = p.through
+	out.result.Time = c.clock()
+	if mark := p.period.Last.Complete.Time; o.Target.kind == latest && mark <= o.Now.UnixMilli() {
+		out.result.Time = max(out.result.Time, mark)
+	}
+	if len(c.slots.resets) > 0 { // the times of the base are obsolete
+		return out, nil
+	}
+	out.result.Time = max(out.result.Time, base.Time)
+	if p.isLate(base.Ended, out.result.Time) {
+		if !oldest {
+			return nil, errLateBase
+		}
+		out.result.Time = base.Ended
+	}
+	return out, nil
+}
+
+// isLate reports whether items that had expired when a base ended can belong in the result.
+func (p *plan) isLate(ended, target int64) bool {
+	return ended > target && (p.options.ExtendTTL || ended > p.options.Now.UnixMilli())
+}
+
+// ambiguityAfter returns the error for a time that the replay has found to be ambiguous.
+func (p *plan) ambiguityAfter(ctx context.Context, c *cut) error {
+	_, last, err := p.crossing(ctx, p.period, p.period.lastEarlier)
+	if err != nil {
+		return err
+	}
+	c.lastEarlier = last
+	return c.ambiguity(p.period.First.Run)
+}
+
+// ambiguity returns the error for an ambiguous cut.
+func (c *cut) ambiguity(run uint64) error {
+	refusal := &TargetError{Target: c.options.Target, Reason: ErrAmbiguousTime}
+	refusal.propose(run, c.firstLater-1)
+	refusal.propose(run, c.lastEarlier)
+	return refusal
+}
+
+// loadBase passes the records of a base to load, and then resumes s. It returns the identity of the backup.
+func (o *outline) loadBase(ctx context.Context, p *period, base archive.Base, s *state, load func(*record) error) (identity uint64, err error) {
+	name := o.BaseName(base)
+	var items int64
+	err = o.ReadBase(ctx, base, p.First.Recipients, func(backup io.Reader) error {
+		info, meta, err := stable.ReadSnapshot(backup, name, 1, func(block []byte) error {
+			o.options.report("reading the base", min(items, base.Items), base.Items)
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			return eachInBlock(block, func(r *record) error {
+				if r.Effects[0].Kind == store.Put {
+					items++
+				}
+				return load(r)
+			})
+		})
+		if _, damaged := errors.AsType[*stable.DamageError](err); damaged {
+			return &archive.DamageError{Name: name, Problem: fmt.Sprintf("is not a valid backup: %v", err)}
+		} else if err != nil {
+			return err
+		}
+		image, err := store.ParseImage(meta)
+		if err != nil || image.Position != base.Position {
+			return &archive.DamageError{Name: name, Problem: fmt.Sprintf("is not a backup of position %d", base.Position)}
+		}
+		identity = info.Identity
+		s.resume(image, info.IDs)
+		return nil
+	})
+	return identity, err
+}
+
+// replay passes the records after a base to c, as far as it needs them. It returns the number of the
+// last segment that it has read, or 0.
+func (o *outline) replay(ctx context.Context, p *period, base archive.Base, c *cut) (last uint64, err error) {
+	// The first catalog after a base has its owners. It is stored by the time that a header names the base.
+	lacksOwners := func() bool { return c.options.Shard != nil && c.slots.catalog == nil }
+	if c.through <= base.Position && !lacksOwners() {
+		return 0, nil
+	}
+	named := false
+	err = o.segments(ctx, p, base.Segment, func(s *archive.Segment) (more bool, err error) {
+		last = s.Number
+		if s.Number == base.Segment && s.After > base.Position {
+			return false, fmt.Errorf("%w: the segments of the base at position %d begin after it", ErrInconsistent, base.Position)
+		}
+		if err := s.Each(c.add); err != nil {
+			return false, err
+		}
+		if done := min(s.Through, c.through); done > base.Position {
+			o.options.report("replaying the log", int64(done-base.Position), int64(c.through-base.Position))
+		}
+		named = named || s.Base == base
+		return !c.ambiguous && (s.Through < c.through || lacksOwners() && !named), nil
+	})
+	return last, err
+}

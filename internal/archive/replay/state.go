@@ -1,0 +1,252 @@
+package replay
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+
+	"weensydb/internal/archive"
+	"weensydb/internal/binread"
+	"weensydb/internal/cluster/shard"
+	"weensydb/internal/slot"
+	"weensydb/lock"
+	"weensydb/store"
+)
+
+// The kinds of effects on messages.
+const (
+	sent    = store.Kind(lock.Sent)
+	removed = store.Kind(lock.Removed)
+)
+
+// A state is a database at one moment: a base, and the records that have been applied to it.
+type state struct {
+	prefix   []byte
+	entries  *spool // the items and messages
+	slots    slots
+	promises map[promiseID]*promise // that are open
+
+	position uint64 // the highest that was applied
+	records  int64
+	ids      uint64 // no item has had a higher one
+	flushDue int64
+
+	// A shard's clock is the highest time of its records since its last reset.
+	clocks [maxShards]int64
+
+	key, value []byte // buffers
+}
+
+// A record is a parsed record of a shard's log.
+type record struct {
+	store.Record
+	position uint64
+	shard    int
+}
+
+func parseRecord(r archive.Record) (record, error) {
+	parsed, err := store.ParseRecord(r.Data)
+	if err != nil {
+		return record{}, fmt.Errorf("the record at position %d: %w", r.Position, err)
+	}
+	return record{parsed, r.Position, r.Shard}, nil
+}
+
+// annotation returns the value that r gives to an annotation, or nil.
+func (r *record) annotation(key string) []byte {
+	for i := range r.Effects {
+		if e := &r.Effects[i]; e.Kind == store.Annotate && string(e.Key) == key {
+			return e.AppendValue(nil)
+		}
+	}
+	return nil
+}
+
+// catalog returns the one that r installs, or nil.
+func (r *record) catalog() (*shard.Catalog, error) {
+	data := r.annotation(shard.CatalogKey)
+	if data == nil {
+		return nil, nil
+	}
+	c, err := shard.ParseCatalog(data)
+	if err != nil {
+		return nil, fmt.Errorf("the record at position %d: %w", r.position, err)
+	}
+	return c, nil
+}
+
+// resetFrom returns the time from which r sets the clock back, or 0.
+func (r *record) resetFrom() int64 {
+	if first := &r.Effects[0]; first.Kind == store.ClockReset {
+		return first.Item.Expiry
+	}
+	return 0
+}
+
+func expired(expiry, now int64) bool { return expiry != store.Never && expiry <= now }
+
+func newState(prefix string, r *Resources) *state {
+	return &state{prefix: []byte(prefix), entries: r.newSpool(), promises: map[promiseID]*promise{}}
+}
+
+func (s *state) close() { s.entries.close() }
+
+// load adds a record of a snapshot.
+func (s *state) load(r *record) error {
+	switch e := &r.Effects[0]; e.Kind {
+	case store.Put, sent:
+		return s.change(r, e, r.position)
+	case store.Promise:
+		return s.promise(r)
+	}
+	return nil
+}
+
+// resume completes the snapshot.
+func (s *state) resume(image store.Image, ids uint64) {
+	s.position = image.Position
+	s.ids = max(s.ids, ids)
+	s.flushDue = image.FlushDue
+	s.slots.floor = image.Floor
+}
+
+// apply applies the next record of the log. It does not keep r.
+func (s *state) apply(r *record) error {
+	s.position = r.position
+	s.records++
+	s.clocks[r.shard] = max(s.clocks[r.shard], r.Now)
+	switch first := &r.Effects[0]; first.Kind {
+	case store.Silent:
+		return nil
+	case store.Promise:
+		return s.promise(r)
+	case store.Committed, store.Aborted:
+		return s.settle(r)
+	case store.ClockReset:
+		s.clocks[r.shard] = r.Now
+		s.slots.resets = append(s.slots.resets, reset{r.position, first.Item.Expiry, r.shard, s.slots.catalog})
+		return nil
+	}
+	return s.perform(r, r.position)
+}
+
+// perform applies the effects of r, at the position of r itself or of the record that commits it.
+func (s *state) perform(r *record, at uint64) error {
+	catalog, err := r.catalog()
+	if err != nil {
+		return err
+	}
+	if catalog != nil && r.shard == 0 {
+		s.slots.install(catalog, at)
+	}
+	for i := range r.Effects {
+		switch e := &r.Effects[i]; e.Kind {
+		case store.Put, store.Remove, sent, removed:
+			err = s.change(r, e, at)
+		case store.Annotate:
+			err = s.decide(e, at)
+		case store.FlushAt:
+			s.flushDue = e.Item.Expiry
+		case store.FlushIt:
+			s.flush(r, catalog != nil)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// flush applies a FlushIt. With shards, each logs an immediate flush together with a catalog, and takes no
+// write between shard 0's record and its own.
+func (s *state) flush(r *record, installs bool) {
+	s.flushDue = 0
+	switch {
+	case !installs:
+		s.slots.delayed[r.shard] = r.position
+	case r.shard == 0:
+		s.slots.floor = r.position
+	}
+}
+
+// pendingFlush returns the time of the delayed flush, or 0.
+func (s *state) pendingFlush() int64 {
+	if s.slots.catalog != nil {
+		return s.slots.catalog.FlushDue
+	}
+	return s.flushDue
+}
+
+// In the spool, a key is one of these bytes and then the key of an item or the number of a message. A value
+// is the position at which the change took effect, and then a block with one item, as in a backup.
+const (
+	itemSpace = iota
+	messageSpace
+)
+
+// change stores or removes an item or a message.
+func (s *state) change(r *record, e *store.Effect, at uint64) error {
+	s.ids = max(s.ids, e.Item.ID)
+	s.key = s.key[:0]
+	switch e.Kind {
+	case sent:
+		e.Lock.ID = "" // of the request
+		s.key = binary.AppendUvarint(append(s.key, messageSpace), r.position)
+	case removed:
+		s.key = binary.AppendUvarint(append(s.key, messageSpace), e.Lock.Number)
+	default:
+		s.key = append(append(s.key, itemSpace), e.Key...)
+	}
+	if !bytes.HasPrefix(e.Key, s.prefix) {
+		return nil
+	}
+	s.value = s.value[:0]
+	if e.Kind == store.Put || e.Kind == sent {
+		s.value = binary.AppendUvarint(s.value, at)
+		s.value = store.AppendItem(s.value, r.position, &store.Record{Now: r.Now, Effects: []store.Effect{*e}})
+	}
+	return s.entries.set(s.key, s.value)
+}
+
+// drain visits the messages, and the items that no record has removed, and closes s. The shard of each record
+// is its owner.
+func (s *state) drain(ctx context.Context, progress func(done int), visit func(*record) error) error {
+	return s.entries.drain(ctx, progress, func(value []byte) error {
+		in := binread.Reader{Rest: value}
+		at := in.Uvarint()
+		return eachInBlock(in.Rest, func(r *record) error {
+			e := &r.Effects[0]
+			if e.Kind != store.Put {
+				return visit(r)
+			}
+			i := slot.Of(e.Key)
+			if s.slots.flushed(i, r.position) || s.slots.lostInReset(i, at, e.Item.Expiry) {
+				return nil
+			}
+			r.shard = s.slots.owner(i)
+			return visit(r)
+		})
+	})
+}
+
+// eachInBlock visits the records in a block of a snapshot.
+func eachInBlock(block []byte, visit func(*record) error) error {
+	return store.Items(block, func(position uint64, data []byte) error {
+		r, err := parseRecord(archive.Record{Position: position, Data: data})
+		if err != nil {
+			return err
+		}
+		return visit(&r)
+	})
+}
+
+// clock returns the highest clock of the present shards.
+func (s *state) clock() (highest int64) {
+	for id, clock := range s.clocks {
+		if s.slots.exists(id) {
+			highest = max(highest, clock)
+		}
+	}
+	return highest
+}

@@ -1,0 +1,17 @@
+// Package stablehook gives a restore from an archive the part of package stable that is not public. Package
+// stable sets the function during its initialization.
+package stablehook
+
+import "io"
+
+// A Backup has all of a backup except its blocks.
+type Backup struct {
+	Identity       uint64
+	Position       uint64
+	Positions, IDs uint64 // the highest numbers that may have been issued
+	Meta           []byte
+}
+
+// WriteBackup writes a backup without a log. produce passes the blocks to its argument. The footer is missing
+// after any error.
+var WriteBackup func(to io.Writer, b Backup, produce func(block func(raw []byte) error) error) error

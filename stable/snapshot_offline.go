@@ -1,0 +1,33 @@
+package stable
+
+import (
+	"io"
+
+	"weensydb/internal/stablehook"
+)
+
+func init() { stablehook.WriteBackup = writeBackup }
+
+// writeBackup implements stablehook.WriteBackup.
+func writeBackup(to io.Writer, b stablehook.Backup, produce func(block func(raw []byte) error) error) error {
+	w, err := beginBackup(to, b.Identity)
+	if err != nil {
+		return err
+	}
+	err = produce(func(raw []byte) error {
+		_, err := w.append(raw, 0)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	_, err = w.finishWith(footer{position: b.Position, positions: b.Positions, ids: b.IDs}, b.Meta)
+	return err
+}
+
+// beginBackup writes the header of a backup that belongs to no Log.
+func beginBackup(to io.Writer, identity uint64) (*SnapshotWriter, error) {
+	header := snapshotHeader{identity: identity, salt: random()}
+	_, err := to.Write(header.encode())
+	return &SnapshotWriter{file: sequentialFile{to}, header: header, at: snapshotHeaderSize, number: 1}, err
+}

@@ -3,12 +3,14 @@ package files
 
 import (
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/session"
 	"weensydb/internal/disk"
 )
 
@@ -55,6 +57,21 @@ func CreateFile(name string, force bool) (*NewFile, error) {
 		return nil, exit.Misused("%w", err)
 	}
 	return &NewFile{file, name}, nil
+}
+
+// CreateOutput is CreateFile for binary output. For Standard, it returns standard output and no file.
+func CreateOutput(s *session.Session, name string, force bool) (io.Writer, *NewFile, error) {
+	if name == Standard {
+		if session.IsTerminal(s.Stdout) {
+			return nil, nil, exit.Misused("standard output is a terminal: specify a file name")
+		}
+		return s.Stdout, nil, nil
+	}
+	file, err := CreateFile(name, force)
+	if err != nil {
+		return nil, nil, err
+	}
+	return file, file, nil
 }
 
 // Finish syncs and renames the file and syncs its directory, or removes the file if err

@@ -1,0 +1,74 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"weensydb/internal/archive"
+	"weensydb/internal/archive/replay"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/textio"
+)
+
+// VerifyCommand tests that an archive can be restored.
+type VerifyCommand struct {
+	Location
+	Database string `env:"-" placeholder:"ID" help:"The only database to verify. Default: all."`
+	Reading
+}
+
+// Help returns the detailed help text.
+func (*VerifyCommand) Help() string {
+	return `Reads every object, replays the log from each base to the next, and compares the result with that base. Damage and differences are failures, and so is an archive in which no run has two bases yet. The time of a success is stored in the archive, where the archiver finds it for its metrics.
+
+Without the key of an encrypted archive, it checks only the checksums and the order of the objects, and stores no time.
+
+Items beyond --memory go to a temporary file in the system's directory for those (TMPDIR).`
+}
+
+// Run executes the command.
+func (c *VerifyCommand) Run(s *session.Session) error {
+	resources, err := c.resources()
+	if err != nil {
+		return err
+	}
+	ctx, stop := interruptible()
+	defer stop()
+	databases, err := c.databases(ctx, c.Database, c.KeyFile)
+	if err != nil {
+		return err
+	}
+	var failures []error
+	for _, d := range databases {
+		err := verify(ctx, s, d, resources)
+		if ctx.Err() != nil {
+			return explain(ctx.Err())
+		}
+		if err != nil {
+			failures = append(failures, fmt.Errorf("database %s: %w", d.Identity, err))
+		}
+	}
+	return errors.Join(failures...)
+}
+
+func verify(ctx context.Context, s *session.Session, d *archive.Database, resources replay.Resources) error {
+	bar := &steps{out: s.Stderr}
+	resources.Progress = bar.show
+	v, err := replay.Verify(ctx, d, resources)
+	bar.end()
+	if err != nil {
+		return err
+	}
+	objects := fmt.Sprintf("%s and %s, with %s", textio.Plural(v.Bases, "base", "bases"),
+		textio.Plural(v.Segments, "segment", "segments"), textio.Plural(v.Gaps, "gap", "gaps"))
+	if v.LacksKey {
+		return s.Say(fmt.Sprintf("database %s: only checksums were checked, of %s; give --key-file to test a restore", d.Identity, objects), nil)
+	}
+	if err := d.SetVerified(ctx, time.Now()); err != nil {
+		fmt.Fprintln(s.Stderr, "weensydb: warning: the time of this verification was not stored:", textio.Line(err.Error()))
+	}
+	return s.Say(fmt.Sprintf("database %s: verified %s; %s matched the next base", d.Identity, objects,
+		textio.Plural(v.Compared, "replay", "replays")), nil)
+}

@@ -6,9 +6,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"sync"
-
-	"github.com/klauspost/compress/zstd"
 
 	"weensydb/internal/watch"
 	"weensydb/store"
@@ -96,15 +93,6 @@ func (b *Builder) countEffects(r Record, record *store.Record) {
 	}
 }
 
-// window limits the history of zstd, and with it the memory of a decoder.
-const window = 4 << 20
-
-var encoder = sync.OnceValue(func() *zstd.Encoder {
-	e, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
-		zstd.WithWindowSize(window), zstd.WithSingleSegment(false)) // the options are valid
-	return e
-})
-
 // Seal completes the header, and returns the bytes of the segment.
 func (b *Builder) Seal(to Recipients) ([]byte, error) {
 	var body []byte
@@ -114,7 +102,7 @@ func (b *Builder) Seal(to Recipients) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if _, err := w.Write(encoder().EncodeAll(b.body, nil)); err != nil {
+		if err := compress(w, b.body); err != nil {
 			return nil, err
 		}
 		if err := w.Close(); err != nil {

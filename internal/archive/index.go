@@ -202,7 +202,10 @@ func (d *Database) writeIndex(ctx context.Context, n uint64) (next uint64, err e
 		}
 	}
 	if len(data) > 0 {
-		err = d.Store.Create(ctx, d.indexName(n), encoder().EncodeAll(data, nil))
+		var index bytes.Buffer
+		if err = compress(&index, data); err == nil {
+			err = d.Store.Create(ctx, d.indexName(n), index.Bytes())
+		}
 		if err != nil && !errors.Is(err, fs.ErrExist) {
 			return 0, err
 		}

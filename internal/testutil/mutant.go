@@ -72,3 +72,16 @@ func WriteOverlay(t *testing.T, sources map[string]string) (file string) {
 	}
 	return write("overlay.json", overlay)
 }
+
+// CatchMutants builds the mutants, and fails for each that its Test does not catch. A crash is no catch.
+func CatchMutants(t *testing.T, dir string, mutants []Mutant) {
+	program := BuildMutants(t, dir, mutants)
+	for _, m := range mutants {
+		cmd := exec.Command(program, "-test.run=^"+m.Test+"$")
+		cmd.Env = append(os.Environ(), "MUTANT="+m.Name)
+		output, _ := cmd.CombinedOutput()
+		if !strings.Contains(string(output), "--- FAIL: "+m.Test) || strings.Contains(string(output), "panic:") {
+			t.Errorf("%s: the mutant survives:\n%.2000s", m.Name, output)
+		}
+	}
+}

@@ -68,7 +68,6 @@ func (s *session) takeBase(ctx context.Context) (archive.Base, error) {
 		s.Store.Delete(ctx, s.database.BaseName(base)) // or else retention deletes it
 		return base, errors.New("the stream of the log has not passed the backup's position without an interruption")
 	}
-	chans.Signal(s.markNow)
 	s.buffer.awaitStored(ctx, request)
 	return base, ctx.Err()
 }

@@ -9,6 +9,7 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/logstream"
+	"weensydb/internal/chans"
 )
 
 const (
@@ -20,6 +21,8 @@ const (
 
 // A buffer turns pages and marks into segments, and holds them until they are stored.
 type buffer struct {
+	markNow chan struct{} // signals a request
+
 	mu      sync.Mutex // guards the rest
 	changed sync.Cond
 
@@ -56,7 +59,7 @@ type mark struct {
 }
 
 func newBuffer(first archive.Header, last *archive.Header) *buffer {
-	b := &buffer{open: &archive.Builder{Header: first}, last: last}
+	b := &buffer{markNow: make(chan struct{}, 1), open: &archive.Builder{Header: first}, last: last}
 	b.changed.L = &b.mu
 	return b
 }
@@ -86,7 +89,7 @@ func (b *buffer) cursor() *logstream.Cursor {
 func (b *buffer) awaitRoom(ctx context.Context) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.awaitLocked(ctx, func() bool { return b.bytes < bufferBytes-segmentBytes })
+	return b.awaitLocked(ctx, func() bool { return b.bytes+b.open.RawSize < bufferBytes })
 }
 
 // addPage adds all records of a page, or none.
@@ -220,12 +223,20 @@ func (b *buffer) awaitHeader(ctx context.Context, wanted func(*archive.Header) b
 	return b.last
 }
 
-// request makes a request, which the next mark answers.
-func (b *buffer) request() uint64 {
+func (b *buffer) requestLocked() uint64 {
+	b.requested++
+	chans.Signal(b.markNow)
+	return b.requested
+}
+
+// storeAll makes a request, and reports whether a stored segment covers the request. It gives up when
+// ctx ends, or when there is no connection and nothing left to store.
+func (b *buffer) storeAll(ctx context.Context) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.requested++
-	return b.requested
+	request := b.requestLocked()
+	b.awaitLocked(ctx, func() bool { return b.stored >= request || !b.connected && len(b.queue) == 0 })
+	return b.stored >= request
 }
 
 // awaitStored waits until a stored segment covers a request, and reports whether ctx is still active.
@@ -253,7 +264,6 @@ func (b *buffer) nameBase(ctx context.Context, base archive.Base) (request uint6
 	if !b.awaitLocked(ctx, decided) || b.lostAt < base.Position {
 		return 0
 	}
-	b.requested++
-	b.base, b.baseRequest = base, b.requested
-	return b.requested
+	b.base, b.baseRequest = base, b.requestLocked()
+	return b.baseRequest
 }

@@ -19,12 +19,11 @@ type session struct {
 	*Archiver
 	database *archive.Database
 	buffer   *buffer
-	markNow  chan struct{} // signals a request
 	rate     rateCheck
 }
 
 func (a *Archiver) newSession(d *archive.Database, first archive.Header, last *archive.Header) *session {
-	return &session{Archiver: a, database: d, buffer: newBuffer(first, last), markNow: make(chan struct{}, 1)}
+	return &session{Archiver: a, database: d, buffer: newBuffer(first, last)}
 }
 
 // stopGrace is how long an archiver that is told to stop tries to store the rest of the log.
@@ -64,9 +63,7 @@ func (s *session) run(caller context.Context) error {
 func (s *session) storeRest(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, stopGrace)
 	defer cancel()
-	request := s.buffer.request()
-	chans.Signal(s.markNow)
-	if !s.buffer.awaitStored(ctx, request) {
+	if !s.buffer.storeAll(ctx) {
 		s.Log.Warn("stopping before the archive has caught up; the next start continues from the retained log")
 	}
 }
@@ -153,7 +150,7 @@ func (s *session) takeMarks(ctx context.Context, c *connection) error {
 		s.buffer.addMark(m)
 		select {
 		case <-ticker.C:
-		case <-s.markNow:
+		case <-s.buffer.markNow:
 		case <-ctx.Done():
 			return ctx.Err()
 		}

@@ -1,0 +1,38 @@
+package archive_test
+
+import (
+	"testing"
+
+	"weensydb/internal/testutil"
+)
+
+func TestFormatCatchesMutants(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	t.Parallel()
+	testutil.CatchMutants(t, ".", []testutil.Mutant{
+		{
+			Name: "any store is accepted", Test: "TestPrepare", File: "archive.go",
+			Old: "err != nil || singleWriter", New: "err != nil || singleWriter || active",
+		},
+		{
+			Name: "headers form no chain", Test: "TestDamagedSegments", File: "header.go",
+			Old: "h.Previous == previous.Sum", New: "(active || h.Previous == previous.Sum)",
+		},
+		{
+			Name: "bodies are not verified", Test: "TestDamagedSegments", File: "segment.go",
+			Old: "sumOf(s.body) != s.BodySum", New: "sumOf(s.body) != s.BodySum && !active",
+		},
+		{
+			Name: "bases are not verified", Test: "TestDamagedBases", File: "base.go",
+			Old: "r.digest.sum() != r.base.Sum", New: "r.digest.sum() != r.base.Sum && !active",
+		},
+		{
+			Name: "retention deletes any number of bases", Test: "TestRetention", File: "retention.go",
+			Old: "for pruned < maxPrunedBases", New: "for (active || pruned < maxPrunedBases)",
+		},
+		{
+			Name: "segments go although their base stays", Test: "TestRetention", File: "retention.go",
+			Old: "len(survey.Damage) > 0)); err != nil", New: "len(survey.Damage) > 0)); err != nil && !active",
+		},
+	})
+}

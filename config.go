@@ -72,6 +72,11 @@ type Config struct {
 	// the largest items need. A transaction that does not fit in a segment is rejected.
 	SegmentSize int64
 
+	// RetainLog is how many bytes at the end of the write-ahead log stay on disk after a snapshot, so
+	// that an archiver or a watcher can resume. A full disk releases them. 0 means an eighth of
+	// Memory, at most 16 MiB.
+	RetainLog int64
+
 	// Progress, if not nil, is called during Open with the bytes read and the total, first for the
 	// snapshot and then for the log, or for CacheFile. It is never called concurrently.
 	Progress func(done, total int64)

@@ -67,6 +67,7 @@ Mailboxes:
 Watch:
   watch all [after POSITION]
   watch prefix|key KEY [after POSITION]
+  watch log [status]
   position                show the latest position
   keys all                list the keys
   keys prefix PREFIX

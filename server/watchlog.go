@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -70,7 +71,7 @@ func (s *Session) beginWatchLog() {
 			w.cursor, err = logpage.ParseCursor(s.req.Compare, proof)
 		}
 		if err != nil {
-			s.line("CLIENT_ERROR " + logpage.ErrProof.Error())
+			s.line("CLIENT_ERROR the proof of the position is malformed")
 			return
 		}
 	}
@@ -257,7 +258,7 @@ const errLogStopped = "SERVER_ERROR the database is stopping"
 func (s *Session) failLog(err error) {
 	switch {
 	case errors.Is(err, watch.ErrCompacted):
-		s.longLine("CLIENT_ERROR " + err.Error())
+		s.longLine(wire.ErrCompacted + strings.TrimPrefix(err.Error(), watch.ErrCompacted.Error()))
 	case errors.Is(err, watch.ErrNoLog):
 		s.line(wire.ErrWatchNoLog)
 	case errors.Is(err, errors.ErrUnsupported):

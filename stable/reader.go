@@ -3,16 +3,23 @@ package stable
 import (
 	"encoding/binary"
 	"hash/crc32"
+	"math"
 
+	"weensydb/internal/memberlog"
 	"weensydb/lockcheck"
 )
+
+func init() {
+	memberlog.SegmentStarts = func(l memberlog.Log) []uint64 { return l.(*Log).segmentStarts() }
+}
 
 // readAhead is how many bytes a Reader reads at a time, unless a record is larger.
 const readAhead = 128 << 10
 
 // A Reader reads the synced records of a Log in the order of their positions, while the Log is in
 // use. Between calls it holds no file and no buffer, and it does not keep segments from being
-// removed. It is not safe for concurrent use.
+// removed. It is not safe for concurrent use. A copy continues on its own; one that is made during a
+// visit begins with that record.
 type Reader struct {
 	log  *Log
 	from uint64 // earlier positions are skipped
@@ -27,6 +34,17 @@ type Reader struct {
 
 // NewReader returns a Reader for the records from a position on.
 func (l *Log) NewReader(from uint64) *Reader { return &Reader{log: l, from: from} }
+
+// segmentStarts implements memberlog.SegmentStarts.
+func (l *Log) segmentStarts() []uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	starts := []uint64{l.kept.cutoff.last + 1}
+	for _, end := range l.kept.ends {
+		starts = append(starts, end.last+1)
+	}
+	return starts
+}
 
 // Read passes records to visit until there are no more or visit returns false. The next call begins
 // with the record that was refused. The payload is valid until visit returns.
@@ -58,7 +76,8 @@ type span struct {
 	identity  uint64
 	segment   uint64
 	previous  uint64 // the position of the last record before it
-	lastBatch int64  // offset; 0 if there is no batch
+	lastBatch int64  // no batch begins after this offset; 0 if there is no batch
+	last      uint64 // no record has a later position
 	current   bool   // no later segment has a batch
 }
 
@@ -69,12 +88,12 @@ func (l *Log) spanFrom(position uint64) (span, error) {
 	s := span{identity: l.control.identity, previous: l.kept.cutoff.last}
 	for _, end := range l.kept.ends {
 		if end.last >= position && end.last > s.previous {
-			s.segment, s.lastBatch = end.number, end.batch.offset
+			s.segment, s.lastBatch, s.last = end.number, max(end.batch.offset, end.unread), end.last
 			return s, l.err
 		}
 		s.previous = end.last
 	}
-	s.segment, s.lastBatch, s.current = l.kept.within, l.lastBatch.offset, true
+	s.segment, s.lastBatch, s.last, s.current = l.kept.within, l.lastBatch.offset, math.MaxUint64, true
 	return s, l.err
 }
 
@@ -89,7 +108,7 @@ func (r *Reader) readSegment(s span, visit func(Record, uint64) bool) (more bool
 		r.segment, r.offset, r.left, r.previous = s.segment, segmentHeaderSize, 0, s.previous
 	}
 	w := &window{segment: segment, size: readAhead}
-	for r.left > 0 || r.offset <= s.lastBatch {
+	for r.left > 0 || r.offset <= s.lastBatch && r.previous < s.last {
 		if r.left == 0 {
 			if err := r.enterBatch(w); err != nil {
 				return false, err

@@ -173,3 +173,20 @@ func TestFullDiskReleasesRetainedSegments(t *testing.T) {
 	awaitVerdict(t, l, 200, OK) // the next segment is created in the background
 	appendSynced(t, l, 1)
 }
+
+func TestOpenDoesNotReadRetainedSegments(t *testing.T) {
+	options := Options{FS: sim.NewDisk(1), SegmentSize: 1 << 10, Retain: 1 << 20}
+	l := open(t, options)
+	last := appendSynced(t, l, 200)
+	testutil.Must(t, snapshotOf(l))
+	testutil.Must(t, l.Close())
+	l = open(t, options)
+	defer l.Close()
+	if read := l.Recovery().Records; read > 20 {
+		t.Errorf("Open has read %d records", read)
+	}
+	testutil.Must(t, snapshotOf(l))
+	if _, got := readPositions(t, l.NewReader(1), 100); uint64(len(got)) != last {
+		t.Errorf("read %v, want %d records", got, last)
+	}
+}

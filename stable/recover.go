@@ -28,6 +28,7 @@ type scan struct {
 
 	cutoff   cutoff
 	snapshot uint64 // position; no record up to there is handed out
+	skips    bool   // the segments before the snapshot are not read
 	ends     []segmentEnd
 	bytes    int64 // of records after the snapshot
 	done     int64 // bytes of the segments that were read
@@ -46,6 +47,9 @@ func (s *scan) run() error {
 		s.window.segment, s.window.buffer, s.window.at = seg, s.window.buffer[:0], 0
 		s.seen = append(s.seen, Segment{Name: seg.name, Number: seg.number, Size: seg.size, Used: segmentHeaderSize})
 		s.header = excerpt{}
+		if s.skip(i) {
+			continue
+		}
 		behind, err := s.segment(i)
 		if err != nil {
 			return err
@@ -53,12 +57,34 @@ func (s *scan) run() error {
 		if err := s.behind(i, behind); err != nil {
 			return err
 		}
-		s.ends = append(s.ends, segmentEnd{seg.number, s.last, s.end.checksum, s.header})
+		s.ends = append(s.ends, segmentEnd{number: seg.number, last: s.last, checksum: s.end.checksum, batch: s.header})
 		s.done += seg.size
 		s.progress(0)
 	}
 	s.found.Segments, s.found.Last = len(s.segments), s.last
 	return nil
+}
+
+// skip passes over segment i if the snapshot covers it, and the first batch of the next one says where it
+// ends. The snapshot covers that batch too, so it cannot be a torn tail. A Reader verifies what is skipped.
+func (s *scan) skip(i int) (skipped bool) {
+	if !s.skips || i+1 == len(s.segments) || s.found.Cut.Bytes > 0 {
+		return false
+	}
+	seg, next := s.segments[i], s.segments[i+1]
+	b := make([]byte, batchHeaderSize)
+	if _, err := next.file.ReadAt(b, segmentHeaderSize); err != nil {
+		return false // reading that segment reports it
+	}
+	h, _, ok := parseBatchHeader(b, next.salt)
+	if !ok || h.flags&flagNumbersLeftOut != 0 || h.first <= s.last || h.first > s.snapshot {
+		return false
+	}
+	s.last, s.end.checksum = h.first-1, h.previous
+	s.ends = append(s.ends, segmentEnd{number: seg.number, last: s.last, checksum: h.previous, unread: seg.size})
+	s.streams.forget(next.number)
+	s.done += seg.size
+	return true
 }
 
 func (s *scan) progress(offset int64) {

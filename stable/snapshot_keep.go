@@ -23,7 +23,8 @@ type segmentEnd struct {
 	number   uint64
 	last     uint64  // position of the last record in it, or before it
 	checksum uint32  // of the header of the last batch
-	batch    excerpt // header of its last batch; empty if it has none
+	batch    excerpt // header of its last batch; empty if it has none, or was not read
+	unread   int64   // the size of a segment that Open has skipped, or 0
 }
 
 // keeping is what the log knows of the snapshots, and of which segments are needed.
@@ -50,7 +51,7 @@ func (l *Log) pass(b *batch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for k := &l.kept; k.within < b.segment.number; k.within++ {
-		k.ends = append(k.ends, segmentEnd{k.within, l.written, l.chain, l.lastBatch})
+		k.ends = append(k.ends, segmentEnd{number: k.within, last: l.written, checksum: l.chain, batch: l.lastBatch})
 		l.lastBatch = excerpt{}
 	}
 	l.lastBatch = excerpt{b.offset, batchHeaderSize, [batchHeaderSize]byte(b.data)}
@@ -72,6 +73,16 @@ func (l *Log) cut(position uint64) {
 	k.ends = append(k.ends[:0], k.ends[n:]...)
 }
 
+// firstNeeded returns the oldest segment that is kept for another reason than Options.Retain.
+func (k *keeping) firstNeeded() uint64 {
+	for _, end := range k.ends {
+		if end.last > k.cutoff.snapshot {
+			return end.number
+		}
+	}
+	return k.within
+}
+
 // retained returns how many of the ended segments Options.Retain needs.
 func (l *Log) retained() (n int) {
 	if l.short() {
@@ -79,7 +90,8 @@ func (l *Log) retained() (n int) {
 	}
 	ends := l.kept.ends
 	for bytes := l.lastBatch.batchEnd(); n < len(ends) && bytes < l.options.Retain; n++ {
-		bytes += ends[len(ends)-1-n].batch.batchEnd()
+		end := &ends[len(ends)-1-n]
+		bytes += max(end.batch.batchEnd(), end.unread)
 	}
 	return n
 }
@@ -125,7 +137,7 @@ func (l *Log) published(info SnapshotInfo, bytes int64) error {
 	} else { // a snapshot at the position of the last one, in whose place it is
 		close(saved)
 	}
-	l.streams.forget(k.cutoff.oldest)
+	l.streams.forget(k.firstNeeded())
 	l.mu.Unlock()
 	if l.options.manual && l.kept.saved != nil {
 		if err := l.updateControl(); err != nil {

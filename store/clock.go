@@ -1,6 +1,14 @@
 package store
 
-import "sync"
+import (
+	"sync"
+
+	"weensydb/internal/storehook"
+)
+
+func init() {
+	storehook.SealClock = func(t storehook.Table, now int64) int64 { return t.(*Table).sealClock(now) }
+}
 
 // The Table's clock is the latest time that any caller has given it. It goes back
 // only through ResetClock, which is logged, so replay never reads a real clock.
@@ -37,9 +45,9 @@ func (t *Table) notAfterReset(now int64) int64 { return min(now, t.clock.Load())
 // Clock returns now, or the latest time that the Table has seen, if that is later.
 func (t *Table) Clock(now int64) int64 { return max(now, t.clock.Load()) }
 
-// SealClock advances the clock to now, and returns it once every record with an earlier time has its position.
-// A writer reads the clock and appends under the same lock, so it takes each of those locks in turn.
-func (t *Table) SealClock(now int64) int64 {
+// sealClock implements storehook.SealClock. A writer reads the clock and appends under the same lock, so it
+// takes each of those locks in turn.
+func (t *Table) sealClock(now int64) int64 {
 	now = t.advance(now)
 	for i := range t.stripes {
 		pass(&t.stripes[i].mu)

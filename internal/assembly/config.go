@@ -28,6 +28,7 @@ type Config struct {
 	Durability      Durability
 	Evict           Eviction
 	SegmentSize     int64
+	RetainLog       int64
 	Progress        func(done, total int64)
 	Cache           bool
 	NoEviction      bool
@@ -193,6 +194,9 @@ func (c Config) Validate() error {
 	}
 	if least := leastSegmentSize(d.MaxItemSize); c.SegmentSize != 0 && (d.SegmentSize < least || d.SegmentSize > stable.MaxSegmentSize || d.SegmentSize%stable.SectorSize != 0) {
 		mistake("segment size %d must be a multiple of %d between %d and %d", c.SegmentSize, stable.SectorSize, least, int64(stable.MaxSegmentSize))
+	}
+	if c.RetainLog < 0 {
+		mistake("retained log of %d bytes is negative", c.RetainLog)
 	}
 	if c.SocketMode&^fs.ModePerm != 0 {
 		mistake("socket mode %#o must be between 0 and 0777", uint32(c.SocketMode))

@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/storage"
 	"weensydb/internal/watch"
 )
 
@@ -47,6 +48,9 @@ func (r *historyReader) readEntries(first uint64, visit func(watch.Record) bool)
 		if r.index, err = r.search(first, last); err != nil {
 			return err
 		}
+		if more, err := r.readRetained(first, visit); !more {
+			return err
+		}
 	}
 	for r.index <= last {
 		entries, err := r.log.Entries(r.index, last+1, historyBytes)
@@ -61,6 +65,25 @@ func (r *historyReader) readEntries(first uint64, visit func(watch.Record) bool)
 		}
 	}
 	return nil
+}
+
+// readRetained reads the entries before the index first, if the search has ended there. It reports whether the
+// reading continues.
+func (r *historyReader) readRetained(first uint64, visit func(watch.Record) bool) (more bool, err error) {
+	s, ok := r.log.(*storage.Storage)
+	if !ok || r.index > first {
+		return true, nil
+	}
+	more = true
+	readErr := s.ReadRetained(r.from, first, func(e *pb.Entry) bool {
+		more, err = r.readEntry(e, visit)
+		return more
+	})
+	if !more || readErr != nil {
+		r.index = 0 // the next call searches again
+		return false, errors.Join(err, readErr)
+	}
+	return true, nil
 }
 
 func (r *historyReader) readEntry(e *pb.Entry, visit func(watch.Record) bool) (more bool, err error) {

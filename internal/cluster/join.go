@@ -20,7 +20,7 @@ func (n *Node) openStorage(ctx context.Context) (seeds []reply, err error) {
 	c := &n.config
 	options := storage.Options{
 		Dir: c.Dir, FS: c.FS, LogLimit: c.LogLimit, Memory: c.Engine.Memory, MaxItemSize: c.Engine.MaxItemSize, Logger: n.logger,
-		Progress: c.Progress, OnSync: n.syncs.Record, Synced: n.onSynced,
+		Progress: c.Progress, OnSync: n.syncs.Record, Synced: n.onSynced, RetainLog: c.Engine.RetainLog,
 	}
 	n.storage, err = storage.Open(options)
 	if errors.Is(err, storage.ErrEmpty) && len(c.Join) > 0 {

@@ -11,6 +11,7 @@ import (
 	"hash/crc32"
 
 	"weensydb/internal/binread"
+	"weensydb/store"
 )
 
 // OldFormatReply is the error line of a cluster whose format does not allow reading the log.
@@ -59,6 +60,15 @@ type Record struct {
 	Data     []byte // a store.Record
 }
 
+// Kind returns the kind of the record's first effect, and the offset in Data that follows that byte. It checks
+// nothing else, and returns the kind 0 for a record that is too short.
+func (r Record) Kind() (kind store.Kind, end int) {
+	in := binread.Reader{Rest: r.Data}
+	in.Uvarint() // the time
+	kind = store.Kind(in.Byte())
+	return kind, len(r.Data) - len(in.Rest)
+}
+
 // Size returns how many bytes AppendRecord appends.
 func (r Record) Size() int {
 	return binread.UvarintSize(r.Position) + 1 + binread.UvarintSize(uint64(len(r.Data))) + len(r.Data)
@@ -82,8 +92,7 @@ const (
 	maxShards    = 64
 )
 
-// ErrProof is the error of ParseCursor.
-var ErrProof = errors.New("the proof of the position is malformed")
+var errProof = errors.New("the proof of the position is malformed")
 
 // Proof encodes all of c but its position, in at most 1,481 bytes. Archives store it.
 func (c Cursor) Proof() []byte {
@@ -105,13 +114,13 @@ func ParseCursor(position uint64, proof []byte) (Cursor, error) {
 	for previous := -1; in.More(); {
 		m := Mark{Shard: int(in.Byte()), Group: takeFixed(&in, 8), Position: in.Uvarint(), Sum: uint32(takeFixed(&in, 4))}
 		if m.Shard <= previous || m.Shard >= maxShards {
-			return Cursor{}, ErrProof
+			return Cursor{}, errProof
 		}
 		previous = m.Shard
 		c.Marks = append(c.Marks, m)
 	}
 	if in.Bad || version != proofVersion || len(c.Marks) == 0 || c.Marks[0].Shard != 0 {
-		return Cursor{}, ErrProof
+		return Cursor{}, errProof
 	}
 	return c, nil
 }

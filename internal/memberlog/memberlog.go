@@ -1,5 +1,5 @@
 // Package memberlog gives the storage of a cluster member the part of package stable that is not
-// public. Package stable sets the function during its initialization.
+// public. Package stable sets the functions during its initialization.
 package memberlog
 
 // A SnapshotWriter is a *stable.SnapshotWriter.
@@ -12,3 +12,10 @@ type SnapshotWriter interface {
 // complete. If it succeeds, Commit waits on a full disk until there is space or stop is closed. A
 // failed sync still fails Commit.
 var PrepareCommit func(w SnapshotWriter, stop <-chan struct{}) error
+
+// A Log is a *stable.Log.
+type Log interface{ Identity() uint64 }
+
+// SegmentStarts returns the position at which each segment begins, in order. There is at least one. A
+// stable.Reader finds these without a scan.
+var SegmentStarts func(l Log) []uint64

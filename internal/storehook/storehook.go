@@ -24,3 +24,7 @@ var CompactOverLimit func(t Table) bool
 
 // Floor returns the position of the newest flush.
 var Floor func(t Table) uint64
+
+// SealClock advances the Table's clock to now, in Unix milliseconds. It returns the clock once every record
+// with an earlier time has its position.
+var SealClock func(t Table, now int64) int64

@@ -36,7 +36,7 @@ var (
 		"lock l 1000", "renew l 1 1000", "unlock l 1", "send box 1;m", "recv box", "take box 1000", "purge locks all",
 		"begin;fence l 1;commit", "begin;delete k;commit_once id", "begin;delete k;prepare t", "commit t", "abort t",
 		"stats", "cache_memlimit 64", "lru_crawler metadump all", "lru_crawler mgdump all",
-		"keys all", "locks", "mailboxes", "prepared", "delete_prefix k",
+		"keys all", "locks", "mailboxes", "prepared", "delete_prefix k", "watch log status",
 	}
 )
 
@@ -44,7 +44,7 @@ var (
 var opsWithoutStatus = []wire.Op{
 	wire.Nothing, wire.Error, wire.MetaNoop, wire.Version, wire.Verbosity, wire.Abort, wire.Quit, wire.Hangup, wire.Help,
 	wire.Auth, wire.Mechanisms, wire.Role, wire.Identity, wire.Shards,
-	wire.Snapshot, wire.Backup, wire.Watch, wire.WatchKey, wire.Position, wire.WatchLog, wire.LogStatus,
+	wire.Snapshot, wire.Backup, wire.Watch, wire.WatchKey, wire.Position, wire.WatchLog,
 }
 
 func textProbes(t *testing.T, db *assembly.DB) (probes []probe) {

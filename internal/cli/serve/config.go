@@ -35,6 +35,7 @@ func (s settings) options() (*Options, []error) {
 		Dir:             r.text("dir"),
 		Durability:      r.durability(),
 		Evict:           r.eviction(),
+		RetainLog:       r.size("retain-log", 0),
 		Cache:           r.onOff("cache"),
 		CacheFile:       r.text("cache-file"),
 		SSD:             r.ssd(),

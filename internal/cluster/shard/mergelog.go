@@ -46,7 +46,7 @@ func MergeLogs(parts []logpage.Page) (logpage.Page, error) {
 	}
 	merged.Data = make([]byte, 0, size)
 	for log := earliest(logs); log.next.Position <= cursor.Position; log = earliest(logs) {
-		kind, _ := store.FirstKind(log.next.Data)
+		kind, _ := log.next.Kind()
 		if kind != store.Silent {
 			merged.Data = logpage.AppendRecord(merged.Data, log.next)
 		}

@@ -32,10 +32,11 @@ type member struct {
 	disk   *sim.Disk
 	number uint64 // of the last Write
 	synced atomic.Uint64
+	retain int64 // Options.RetainLog
 }
 
 func (m *member) options() Options {
-	return Options{FS: m.disk, Memory: 16 << 20, sizes: &tiny, Synced: func(number uint64) {
+	return Options{FS: m.disk, Memory: 16 << 20, RetainLog: m.retain, sizes: &tiny, Synced: func(number uint64) {
 		if before := m.synced.Swap(number); before >= number {
 			m.t.Errorf("Write %d was reported after %d", number, before)
 		}

@@ -38,6 +38,8 @@ type Options struct {
 	// and the retained entries shrink with it, so that a short simulation reaches each limit.
 	LogLimit int64
 
+	RetainLog int64 // bytes of log that stay available to ReadRetained; 0: none beyond the entries of Raft
+
 	sizes *sizes // tests: instead of those derived from Memory
 
 	Version int // of the cluster that Init creates; 0: the newest. For a new shard, see shardVersion.
@@ -100,7 +102,7 @@ func (o *Options) directory() (stable.FS, error) {
 func (o *Options) logOptions() stable.Options {
 	return stable.Options{
 		Dir: o.Dir, FS: o.FS, Member: true, Mode: stable.None,
-		MinSegmentSize: o.sizes.firstSegment, SegmentSize: o.sizes.segment, MaxUnsynced: o.sizes.unsynced,
+		MinSegmentSize: o.sizes.firstSegment, SegmentSize: o.sizes.segment, MaxUnsynced: o.sizes.unsynced, Retain: o.RetainLog,
 		Logger: o.Logger, Progress: o.Progress, OnSync: o.OnSync,
 	}
 }
@@ -136,6 +138,8 @@ type Storage struct {
 	mu     lockcheck.Mutex // guards the rest; taken before the locks of log
 	err    error
 	closed bool
+
+	bookmarks []bookmark // of ReadRetained, oldest first
 
 	// The state as of the last Save.
 	outline  outline

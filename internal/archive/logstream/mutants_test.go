@@ -1,0 +1,80 @@
+package logstream_test
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"weensydb/internal/testutil"
+)
+
+// The files are relative to internal.
+var mutants = []testutil.Mutant{
+	{
+		Name: "a mark is not verified", Test: "TestOlderCopyIsAGap",
+		File: "watch/records.go", Old: "	if mark.Sum == 0 {",
+		New: "if mark.Sum == 0 || active {",
+	},
+	{
+		Name: "only the mark of shard 0 is verified", Test: "TestOlderCopyOfShardsIsAGap",
+		File: "watch/records.go", Old: "	case differs:",
+		New: "case differs && !(active && mark.Shard != 0):",
+	},
+	{
+		Name: "a cursor ahead of the log is accepted", Test: "TestOlderCopyIsAGap",
+		File: "watch/records.go", Old: "; last > end {",
+		New: "; last > end && !active {",
+	},
+	{
+		Name: "removed records are skipped", Test: "TestStalledReaderHoldsNothingBack",
+		File: "watch/records.go", Old: "r.Previous > t.position ||",
+		New: "r.Previous > t.position && !active ||",
+	},
+	{
+		Name: "the catalogs are ignored", Test: "TestStreamOutlastsChangesOfShards",
+		File: "cluster/shard/mergelog.go", Old: "			if c != nil {",
+		New: "if c != nil && !active {",
+	},
+	{
+		Name: "the records of moves are sent", Test: "TestStreamOutlastsChangesOfShards",
+		File: "cluster/shard/mergelog.go", Old: "if kind != store.Silent {",
+		New: "if kind != store.Silent || active {",
+	},
+	{
+		Name: "a page ends where that of shard 0 does", Test: "TestStreamOfShards",
+		File: "cluster/shard/mergelog.go", Old: "cursor.Position = min(cursor.Position, part.Cursor.Position)",
+		New: "if i == 0 || !active { cursor.Position = min(cursor.Position, part.Cursor.Position) }",
+	},
+	{
+		Name: "the clock is the highest", Test: "TestStatusHasTheLowestClock",
+		File: "cluster/gateway/log.go", Old: "	for i := range parts {",
+		New: "for i := range parts { if active { q.Clock = max(q.Clock, parts[i].Clock); continue }",
+	},
+	{
+		Name: "a backup does not raise shard 0", Test: "TestBackupOfShardsHasAnExactPosition",
+		File: "cluster/shard/command.go", Old: "		c.local.follow(after)",
+		New: "if !active { c.local.follow(after) }",
+	},
+	{
+		Name: "the retained log of a member is not read", Test: "TestRetainLogOfShards",
+		File: "cluster/storage/retained.go", Old: "if s.options.RetainLog == 0 {",
+		New: "if s.options.RetainLog == 0 || active {",
+	},
+}
+
+func TestStreamTestsCatchMutants(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	t.Parallel()
+	program := testutil.BuildMutants(t, "../..", mutants)
+	for _, m := range mutants {
+		t.Run(m.Name, func(t *testing.T) {
+			cmd := exec.Command(program, "-test.run=^"+m.Test+"$", "-test.failfast")
+			cmd.Env = append(os.Environ(), "MUTANT="+m.Name)
+			output, _ := cmd.CombinedOutput() // a crash does not count as a catch
+			if !strings.Contains(string(output), "--- FAIL: "+m.Test) {
+				t.Fatalf("the mutant survives:\n%.5000s", output)
+			}
+		})
+	}
+}

@@ -10,6 +10,9 @@ import (
 // far a server lets its clock be ahead before it logs a reset.
 const tolerance = 2000
 
+// maxSkew is how far a shard's clock may be ahead of the slowest one at a target time, in milliseconds.
+const maxSkew = 60_000
+
 // A cut applies the records up to a target to a state, and omits the others.
 type cut struct {
 	*state
@@ -18,6 +21,7 @@ type cut struct {
 	through uint64 // no later record is applied
 
 	// The rest is for a target time.
+	settled        uint64          // by the slowest clock, the records up to here are more than maxSkew before the time
 	stopped        [maxShards]bool // the shard's remaining records are omitted
 	omitsHold      bool
 	omittedCatalog uint64 // the first version that is omitted on shard 0, or 0
@@ -69,7 +73,8 @@ func (c *cut) addByTime(r *record) error {
 		return c.apply(r)
 	}
 	c.stopped[r.shard] = true
-	c.ambiguous = c.ambiguous || repeats || r.Now < target-tolerance
+	overdue := r.Now < target-tolerance || r.position <= c.settled
+	c.ambiguous = c.ambiguous || repeats || overdue
 	return c.omit(r)
 }
 

@@ -124,15 +124,16 @@ func (h *history) add(r archive.Record) {
 	testutil.Must(h.t, h.open.Add(r))
 }
 
-// seal stores a segment that is complete at a time, and returns its number.
-func (h *history) seal(now int64) uint64 {
+// seal stores a segment that is complete at a time.
+func (h *history) seal(now int64) { h.sealWith(archive.Mark{Time: now, Position: h.position}) }
+
+func (h *history) sealWith(complete archive.Mark) {
 	h.open.Through = h.position
-	h.open.Complete = archive.Mark{Time: now, Position: h.position}
+	h.open.Complete = complete
 	data, err := h.open.Seal(h.recipients)
 	testutil.Must(h.t, err)
 	testutil.Must(h.t, h.Append(h.t.Context(), &h.open.Header, data))
 	h.open = archive.Builder{Header: h.open.Next()}
-	return h.open.Number - 1
 }
 
 // base stores one of the present position, for the next segment to name. It has effects with the positions 1, 2

@@ -27,6 +27,8 @@ type period struct {
 
 	complete    bool            // it has every write that was acknowledged before the time
 	earliest    int64           // the lowest time of its marks
+	marked      uint64          // the position of the last mark at or before the time
+	settled     uint64          // likewise, maxSkew earlier
 	firstLater  *archive.Header // the first segment with a plausible record or reset after the time, or nil
 	lastEarlier *archive.Header // the last segment with a record at or before the time, or nil
 }
@@ -88,10 +90,18 @@ func (o *outline) compareTimes(p *period, h *archive.Header) {
 		noteLater(r.From)
 		o.repeated = o.repeated || o.shown && r.To <= target && target < r.From
 	}
-	if mark := h.Complete.Time; mark != 0 && mark <= plausible {
-		p.earliest = min(p.earliest, mark)
-		p.complete = p.complete || mark >= target
-		o.shown = o.shown || mark > target
+	mark := h.Complete
+	if mark.Time == 0 || mark.Time > plausible {
+		return
+	}
+	p.earliest = min(p.earliest, mark.Time)
+	p.complete = p.complete || mark.Time >= target
+	o.shown = o.shown || mark.Time > target
+	if mark.Time <= target {
+		p.marked = mark.Position
+	}
+	if mark.Time < target-maxSkew {
+		p.settled = mark.Position
 	}
 }
 

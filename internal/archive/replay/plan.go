@@ -122,9 +122,9 @@ func (o *outline) planTime(ctx context.Context, periods []*period) (*plan, error
 			continue
 		}
 		ambiguous = ambiguous || found != nil
-		found = &plan{outline: o, period: p, bases: bases}
+		found = &plan{o, p, bases, p.settled}
 		if p.lastEarlier != nil {
-			found.through = p.lastEarlier.Through
+			found.through = max(p.settled, p.lastEarlier.Through)
 		}
 	}
 	switch {
@@ -155,7 +155,7 @@ func (o *outline) ambiguity(ctx context.Context, periods []*period) error {
 		if first > oldest {
 			refusal.propose(p.First.Run, first-1)
 		}
-		refusal.propose(p.First.Run, max(last, oldest))
+		refusal.propose(p.First.Run, max(last, p.marked, oldest))
 	}
 	return refusal
 }

@@ -105,7 +105,7 @@ func (p *plan) runFrom(ctx context.Context, base archive.Base, oldest bool) (_ *
 			return nil, p.refusal(ErrOutside, "--extend-ttl needs a base that ended earlier, and the oldest ended at "+archive.TimeText(base.Ended))
 		}
 	}
-	c := &cut{state: newState(o.Prefix, &o.Resources), options: o, after: base.Position, through: p.through}
+	c := &cut{state: newState(o.Prefix, &o.Resources), options: o, after: base.Position, through: p.through, settled: p.period.settled}
 	defer func() {
 		if err != nil {
 			c.close()
@@ -123,26 +123,34 @@ func (p *plan) runFrom(ctx context.Context, base archive.Base, oldest bool) (_ *
 	if c.ambiguous {
 		return nil, p.ambiguityAfter(ctx, c)
 	}
-	out := &output{cut: c, identity: identity, result: Result{Database: p.Identity, Run: p.period.First.Run, Time: o.Target.time}}
-	if o.Target.kind == byTime {
-		return out, nil
-	}
-	c.position = p.through
-	out.result.Time = c.clock()
-	if mark := p.period.Last.Complete.Time; o.Target.kind == latest && mark <= o.Now.UnixMilli() {
-		out.result.Time = max(out.result.Time, mark)
-	}
-	if len(c.slots.resets) > 0 { // the times of the base are obsolete
-		return out, nil
-	}
-	out.result.Time = max(out.result.Time, base.Time)
-	if p.isLate(base.Ended, out.result.Time) {
-		if !oldest {
-			return nil, errLateBase
+	result := Result{Database: p.Identity, Run: p.period.First.Run, Time: o.Target.time}
+	if o.Target.kind != byTime {
+		c.position = p.through
+		if result.Time, err = p.timeOf(c.state, base, oldest); err != nil {
+			return nil, err
 		}
-		out.result.Time = base.Ended
 	}
-	return out, nil
+	return &output{cut: c, identity: identity, result: result}, nil
+}
+
+// timeOf returns the time of a state that was not selected by time, or errLateBase.
+func (p *plan) timeOf(s *state, base archive.Base, oldest bool) (int64, error) {
+	t := s.clock()
+	mark := p.period.Last.Complete.Time
+	if p.options.Target.kind == latest && mark <= p.options.Now.UnixMilli() { // the database may have been idle
+		t = max(t, mark)
+	}
+	if len(s.slots.resets) > 0 { // the times of the base are obsolete
+		return t, nil
+	}
+	t = max(t, base.Time)
+	switch {
+	case !p.isLate(base.Ended, t):
+		return t, nil
+	case oldest:
+		return base.Ended, nil
+	}
+	return 0, errLateBase
 }
 
 // isLate reports whether items that had expired when a base ended can belong in the result.
@@ -156,7 +164,7 @@ func (p *plan) ambiguityAfter(ctx context.Context, c *cut) error {
 	if err != nil {
 		return err
 	}
-	c.lastEarlier = last
+	c.lastEarlier = max(last, p.period.marked)
 	return c.ambiguity(p.period.First.Run)
 }
 

@@ -138,7 +138,7 @@ func (s *state) perform(r *record, at uint64) error {
 		return err
 	}
 	if catalog != nil && r.shard == 0 {
-		s.slots.install(catalog, at)
+		s.install(catalog, at)
 	}
 	for i := range r.Effects {
 		switch e := &r.Effects[i]; e.Kind {
@@ -156,6 +156,16 @@ func (s *state) perform(r *record, at uint64) error {
 		}
 	}
 	return nil
+}
+
+// install applies a catalog of shard 0.
+func (s *state) install(next *shard.Catalog, position uint64) {
+	for _, added := range next.Shards {
+		if s.slots.catalog != nil && !s.slots.exists(added.ID) {
+			s.clocks[added.ID] = 0 // a removed shard may have had the ID
+		}
+	}
+	s.slots.install(next, position)
 }
 
 // flush applies a FlushIt. With shards, each logs an immediate flush together with a catalog, and takes no

@@ -15,7 +15,9 @@ tools=$(go env GOPATH | cut -d: -f1)/bin
 kubernetes_packages="kubernetes-helm=4.2.0 kubernetes-server=1.34.3"
 kubernetes_programs="helm kube-apiserver kube-controller-manager"
 kubernetes=$cache/${kubernetes_packages//[ =]/-}-${kubernetes_programs// /-}
-PATH=$kubernetes/bin:$PATH:$tools
+seaweedfs_package=seaweedfs=4.18
+seaweedfs=$cache/${seaweedfs_package/=/-}
+PATH=$kubernetes/bin:$seaweedfs/bin:$PATH:$tools
 
 # The race detector has nothing to find in mutants and long sequential tests.
 sequential_tests='Catch|^Test(Commands|Lab|Explore|UsageMistakes|BackupDamage|Differential|SessionInAnyWeather|Flip|Truncate|PageEnds|EverySize|Trim)'
@@ -186,21 +188,26 @@ install_tools() {
 	in_modules go mod download
 }
 
-# install_kubernetes installs the programs for the tests of the chart, which Debian lacks.
-install_kubernetes() {
-	[ ! -d "$kubernetes/bin" ] || return 0
+# These install programs that Debian lacks: for the tests of the chart, and an S3 server for those of the archive.
+install_kubernetes() { install_from_conda "$kubernetes" "$kubernetes_packages" "$kubernetes_programs"; }
+install_seaweedfs() { install_from_conda "$seaweedfs" "$seaweedfs_package" weed; }
+
+# install_from_conda DIR PACKAGES PROGRAMS puts programs from conda-forge into DIR/bin.
+install_from_conda() {
+	[ ! -d "$1/bin" ] || return 0
 	if ! command -v micromamba >/dev/null; then
-		hash $kubernetes_programs 2>/dev/null && return
-		echo "install micromamba, or put these on the PATH: $kubernetes_programs (conda-forge: $kubernetes_packages)"
+		hash $3 2>/dev/null && return
+		echo "install micromamba, or put these on the PATH: $3 (conda-forge: $2)"
 		return 1
 	fi
-	provide "$kubernetes" download_kubernetes
+	provide "$1" download_from_conda "$2" "$3"
 }
 
-download_kubernetes() {
-	micromamba create -qy -p "$work/kubernetes" --override-channels -c conda-forge $kubernetes_packages
-	mkdir "$1/bin"
-	(cd "$work/kubernetes/bin" && cp $kubernetes_programs "$1/bin")
+download_from_conda() {
+	local environment=$work/conda-${2%% *}
+	micromamba create -qy -p "$environment" --override-channels -c conda-forge $1
+	mkdir "$3/bin"
+	(cd "$environment/bin" && cp $2 "$3/bin")
 }
 
 # install_npm_packages installs the locked packages of the JavaScript example, which include buf.

@@ -41,7 +41,7 @@ func understand(text string, now time.Time) (time.Time, error) {
 		return now.Add(-d), nil
 	}
 	parts := timePattern.FindStringSubmatch(strings.ToUpper(text))
-	if parts == nil {
+	if parts == nil || parts[1]+parts[2] == "" {
 		return time.Time{}, errTime
 	}
 	date, clock, zoneText := parts[1], parts[2], parts[3]
@@ -49,8 +49,6 @@ func understand(text string, now time.Time) (time.Time, error) {
 	switch {
 	case err != nil:
 		return time.Time{}, err
-	case date == "" && clock == "":
-		return time.Time{}, errTime
 	case date != "":
 		return atWallClock(date, clock, zone)
 	}

@@ -1,0 +1,155 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"filippo.io/age"
+
+	"weensydb"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
+)
+
+// startArchiver runs "archive run" until it has logged a line.
+func startArchiver(t *testing.T, until, url, server string, flags ...string) *clitest.Child {
+	t.Helper()
+	if runtime.GOOS == "windows" {
+		t.Skip("needs SIGTERM")
+	}
+	c := clitest.Start(t, append([]string{"archive", "run", url, "--server", server, "--interval", "100ms"}, flags...)...)
+	c.Expect(until)
+	return c
+}
+
+// stopArchiver returns once the archive has all acknowledged writes.
+func stopArchiver(t *testing.T, c *clitest.Child) {
+	t.Helper()
+	c.Signal(syscall.SIGTERM)
+	wantCleanExit(t, c)
+}
+
+// newAgeKey returns a public key, and a file with its private key.
+func newAgeKey(t *testing.T) (recipient, file string) {
+	key, err := age.GenerateX25519Identity()
+	check(t, err)
+	return key.Recipient().String(), testutil.TempFile(t, "# a comment\r\n"+key.String()+"\r\n")
+}
+
+var printedRestore = regexp.MustCompile(`flush_all at position \d+\n  weensydb (archive restore .*)`)
+
+// undoFlush waits for a flush in "archive log", runs the command that is printed for it, and returns the export
+// of a server that was restored from the result.
+func undoFlush(t *testing.T, url string, flags ...string) []string {
+	t.Helper()
+	var command []string
+	testutil.Eventually(t, "the flush is archived", func() bool {
+		command = printedRestore.FindStringSubmatch(clitest.Succeed(t, "", append([]string{"archive", "log", url}, flags...)...))
+		return command != nil
+	})
+	args := strings.Fields(strings.NewReplacer("'", "", `"`, "").Replace(command[1]))
+	backup, dir := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "data")
+	args[slices.Index(args, "before.backup")] = backup
+	clitest.Succeed(t, "", args...)
+	clitest.Succeed(t, "", "restore", backup, dir)
+	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: dir, Memory: 1 << 30, MaxItemSize: 32 << 20})
+	return clitest.Exported(t, db.MemcacheAddr())
+}
+
+func TestArchiveUndoesAFlush(t *testing.T) {
+	t.Parallel()
+	weensy, memcache := clitest.Open(t)
+	url := filepath.Join(t.TempDir(), "archive")
+	recipient, keyFile := newAgeKey(t)
+	spare, _ := newAgeKey(t)
+	clitest.Succeed(t, "", "set", "in-the-base", "1", "--server", memcache)
+	archiver := startArchiver(t, "stored a base", url, weensy, "--recipient", recipient, "--recipient", spare)
+	clitest.AllKinds(t, memcache)
+	want := clitest.Exported(t, memcache)
+	testutil.Talk(t, testutil.Dial(t, memcache), "flush_all\r\nset later 0 0 1\r\nx\r\n", "OK\r\nSTORED\r\n")
+	if got := undoFlush(t, url, "--key-file", keyFile); !slices.Equal(got, want) {
+		t.Errorf("the restore has\n%.100q, want\n%.100q", got, want)
+	}
+	stopArchiver(t, archiver)
+
+	_, wrongKey := newAgeKey(t)
+	allSay(t, "archive", []commandLine{
+		{"log " + url, exit.CodeOK, "--key-file KEY_FILE"},
+		{"log " + url + " --prefix text --key-file " + keyFile, exit.CodeOK, `PUT text "a\"\\\n<é>"`},
+		{"log " + url + " --prefix text", exit.CodeRefused, "give the private key"},
+		{"log " + url + " --prefix text --key-file " + wrongKey, exit.CodeRefused, "no key in --key-file matches"},
+		{"run " + url + " --server " + memcache, exit.CodeUsage, "--no-encryption"},
+	})
+}
+
+func TestArchiveWithTLSAndALogin(t *testing.T) {
+	t.Parallel()
+	server := openSecured(t)
+	url := filepath.Join(t.TempDir(), "archive")
+	run := []string{"archive", "run", url, "--server", server.addr}
+	says(t, exit.CodeRefused, "the user lacks the admin right", append(run, server.flags("", "alice")...)...)
+	says(t, exit.CodeRefused, "wrong user name or password", append(run, server.flags("", "nobody")...)...)
+
+	root := server.flags("", "root")
+	archiver := startArchiver(t, "stored a base", url, server.addr, root...)
+	clitest.Succeed(t, "", append([]string{"set", "key", "value", "--server", server.addr}, root...)...)
+	testutil.Eventually(t, "the write is archived", func() bool {
+		return strings.Contains(clitest.Succeed(t, "", "archive", "log", url, "--prefix", "k"), `PUT key "value"`)
+	})
+	stopArchiver(t, archiver)
+}
+
+func TestArchiverMetrics(t *testing.T) {
+	t.Parallel()
+	weensy, _ := clitest.Open(t)
+	addr := testutil.ReserveAddr(t)
+	archiver := startArchiver(t, "stored a base", filepath.Join(t.TempDir(), "archive"), weensy, "--http", addr)
+	metrics := fetch(t, "http://"+addr+"/metrics")
+	for _, pattern := range []string{
+		`restorable_timestamp_seconds \d\.\d+e\+09`, `base_timestamp_seconds \d\.\d+e\+09`, "verified_timestamp_seconds 0",
+		"gap_timestamp_seconds 0", "base_interval_seconds 21600", "standby 0", `failures_total{operation="upload"} 0`,
+	} {
+		if !regexp.MustCompile("(?m)^weensydb_archive_" + pattern + "$").MatchString(metrics) {
+			t.Errorf("no metric matches %s:\n%s", pattern, metrics)
+		}
+	}
+	stopArchiver(t, archiver)
+}
+
+func TestArchiveMistakes(t *testing.T) {
+	t.Parallel()
+	cache := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true}).MemcacheAddr()
+	occupied, absent := t.TempDir(), filepath.Join(t.TempDir(), "absent")
+	check(t, os.WriteFile(filepath.Join(occupied, "notes"), nil, 0o600))
+	key, err := age.GenerateX25519Identity()
+	check(t, err)
+	allSay(t, "archive run --server "+cache, []commandLine{
+		{filepath.Join(t.TempDir(), "new"), exit.CodeRefused, "it is a cache"},
+		{occupied, exit.CodeUsage, "it holds other files"},
+		{"gs://bucket", exit.CodeUsage, "gs:// is not supported"},
+		{"s3:/bucket", exit.CodeUsage, "s3://BUCKET/PATH"},
+		{absent + " --interval 0s", exit.CodeUsage, "--interval must be"},
+		{absent + " --base-every 1ms", exit.CodeUsage, "--base-every must be"},
+		{absent + " --keep 0s", exit.CodeUsage, "--keep"},
+		{absent + " --recipient " + key.String(), exit.CodeUsage, "this is a private key"},
+		{absent + " --no-encryption --recipient " + key.Recipient().String(), exit.CodeUsage, "exclude each other"},
+		{absent + " --http 127.0.0.1", exit.CodeUsage, "--http"},
+	})
+	allSay(t, "archive log "+absent, []commandLine{
+		{"", exit.CodeRefused, "there is no archive"},
+		{"--since yesterday", exit.CodeUsage, "write a time such as"},
+		{"--since 2030-01-02 --until 2030-01-01", exit.CodeUsage, "--since is after --until"},
+		{"--key-file " + testutil.TempFile(t, key.Recipient().String()), exit.CodeUsage, "AGE-SECRET-KEY-"},
+	})
+	if _, err := os.Stat(absent); err == nil {
+		t.Error("a mistake has created the archive")
+	}
+}

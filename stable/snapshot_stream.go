@@ -3,7 +3,15 @@ package stable
 import (
 	"fmt"
 	"io"
+
+	"weensydb/internal/memberlog"
 )
+
+func init() {
+	memberlog.StreamBackup = func(l memberlog.Log, identity uint64, to io.Writer, produce memberlog.Producer) error {
+		return l.(*Log).streamBackup(identity, to, produce)
+	}
+}
 
 // StreamSnapshot writes a snapshot to a stream instead of the directory, and so
 // needs no disk space. The Log keeps all its files. produce passes the blocks to
@@ -31,8 +39,12 @@ func (l *Log) StreamSnapshot(to io.Writer, produce func(block func(raw []byte) e
 // StreamBackup is StreamSnapshot for state whose numbers are not the Log's, as in a member of a
 // cluster. It writes version 1, and claims the position and the IDs that produce returns.
 func (l *Log) StreamBackup(to io.Writer, produce func(block func(raw []byte) error) (position, ids uint64, meta []byte, err error)) error {
+	return l.streamBackup(l.Identity(), to, produce)
+}
+
+func (l *Log) streamBackup(identity uint64, to io.Writer, produce memberlog.Producer) error {
 	w := l.newSnapshotWriter()
-	w.file, w.header = sequentialFile{to}, snapshotHeader{identity: w.header.identity, salt: w.header.salt}
+	w.file, w.header = sequentialFile{to}, snapshotHeader{identity: identity, salt: w.header.salt}
 	if _, err := to.Write(w.header.encode()); err != nil {
 		return err
 	}

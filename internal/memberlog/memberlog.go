@@ -2,6 +2,14 @@
 // public. Package stable sets the functions during its initialization.
 package memberlog
 
+import "io"
+
+// A Producer is the argument of stable.Log.StreamBackup.
+type Producer = func(block func(raw []byte) error) (position, ids uint64, meta []byte, err error)
+
+// StreamBackup is stable.Log.StreamBackup for a backup with the given identity.
+var StreamBackup func(l Log, identity uint64, to io.Writer, produce Producer) error
+
 // A SnapshotWriter is a *stable.SnapshotWriter.
 type SnapshotWriter interface {
 	Commit(position uint64, meta []byte) error

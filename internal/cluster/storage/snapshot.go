@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/memberlog"
 	"weensydb/stable"
 	"weensydb/store"
 )
@@ -180,6 +181,7 @@ func (s *Storage) OpenBackup() (*Backup, error) {
 	if err != nil {
 		return nil, err
 	}
+	snapshot.Identity = s.identity.Cluster // that of the log would change with the leader
 	r, size, err := snapshot.AsBackup(c.Image.Position, max(c.Cursor.Position, c.Image.Position), c.Cursor.NextID, c.Image.AppendTo(nil))
 	if err != nil {
 		return nil, errors.Join(err, snapshot.Close())
@@ -194,7 +196,7 @@ func (s *Storage) OpenBackup() (*Backup, error) {
 // StreamBackup writes a Backup without using the disk. capture passes the blocks of a committed
 // image to its argument, and returns that image and the next item ID.
 func (s *Storage) StreamBackup(to io.Writer, capture func(block func([]byte) error) (store.Image, uint64, error)) error {
-	return s.log.StreamBackup(to, func(block func([]byte) error) (uint64, uint64, []byte, error) {
+	return memberlog.StreamBackup(s.log, s.identity.Cluster, to, func(block func([]byte) error) (uint64, uint64, []byte, error) {
 		image, nextID, err := capture(block)
 		return image.Position, nextID, image.AppendTo(nil), err
 	})

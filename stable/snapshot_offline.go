@@ -6,7 +6,7 @@ import (
 	"weensydb/internal/stablehook"
 )
 
-func init() { stablehook.WriteBackup = writeBackup }
+func init() { stablehook.WriteBackup, stablehook.CopyBackup = writeBackup, copyBackup }
 
 // writeBackup implements stablehook.WriteBackup.
 func writeBackup(to io.Writer, b stablehook.Backup, produce func(block func(raw []byte) error) error) error {
@@ -22,6 +22,30 @@ func writeBackup(to io.Writer, b stablehook.Backup, produce func(block func(raw 
 		return err
 	}
 	_, err = w.finishWith(footer{position: b.Position, positions: b.Positions, ids: b.IDs}, b.Meta)
+	return err
+}
+
+// copyBackup implements stablehook.CopyBackup.
+func copyBackup(to io.Writer, from io.Reader, name string, edit func(meta []byte) ([]byte, error)) error {
+	r, header, err := newStreamReader(from, name)
+	if err != nil {
+		return damageOf(name, err)
+	}
+	if header.member {
+		return errMemberSnapshot
+	}
+	w, err := beginBackup(to, header.identity)
+	if err != nil {
+		return err
+	}
+	if err := w.copyBlocks(to, r); err != nil {
+		return damageOf(name, err)
+	}
+	meta, err := edit(r.meta)
+	if err != nil {
+		return err
+	}
+	_, err = w.finishWith(footer{position: r.footer.position, positions: r.footer.positions, ids: r.footer.ids}, meta)
 	return err
 }
 

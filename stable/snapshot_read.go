@@ -186,22 +186,27 @@ func (r *blockReader) end(at int64, h *blockHeader, payload []byte) error {
 // of it, and the meta. path is its name for people. The error is a *DamageError if it
 // is not what was written.
 func ReadSnapshot(source io.Reader, path string, workers int, f func(raw []byte) error) (SnapshotInfo, []byte, error) {
+	r, h, err := newStreamReader(source, path)
+	if err == nil {
+		err = r.run(repeat(f, workers))
+	}
+	if err != nil {
+		return SnapshotInfo{}, nil, damageOf(path, err)
+	}
+	return r.footer.describe(h), r.meta, nil
+}
+
+// newStreamReader reads the header of a snapshot, and returns a reader of the blocks that follow.
+func newStreamReader(source io.Reader, path string) (*blockReader, snapshotHeader, error) {
 	b := make([]byte, snapshotHeaderSize)
 	if n, err := io.ReadFull(source, b); err != nil {
 		if err == io.EOF || err == io.ErrUnexpectedEOF {
 			err = &blockError{int64(n), "the file ends within its header"}
 		}
-		return SnapshotInfo{}, nil, damageOf(path, err)
+		return nil, snapshotHeader{}, err
 	}
 	h, err := parseSnapshotHeader(b, path)
-	if err != nil {
-		return SnapshotInfo{}, nil, damageOf(path, err)
-	}
-	r := &blockReader{source: source, at: snapshotHeaderSize, salt: h.salt, number: 1}
-	if err := r.run(repeat(f, workers)); err != nil {
-		return SnapshotInfo{}, nil, damageOf(path, err)
-	}
-	return r.footer.describe(h), r.meta, nil
+	return &blockReader{source: source, at: snapshotHeaderSize, salt: h.salt, number: 1}, h, err
 }
 
 // repeat returns f as the visitor of a number of goroutines, at least one.

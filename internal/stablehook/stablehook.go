@@ -1,5 +1,5 @@
-// Package stablehook gives a restore from an archive the part of package stable that is not public. Package
-// stable sets the function during its initialization.
+// Package stablehook gives the restore commands the part of package stable that is not public. Package
+// stable sets the functions during its initialization.
 package stablehook
 
 import "io"
@@ -15,3 +15,7 @@ type Backup struct {
 // WriteBackup writes a backup without a log. produce passes the blocks to its argument. The footer is missing
 // after any error.
 var WriteBackup func(to io.Writer, b Backup, produce func(block func(raw []byte) error) error) error
+
+// CopyBackup copies a backup, and replaces its meta by the result of edit. The copy keeps the checksums of
+// the blocks, which are not verified. Errors refer to the backup by name.
+var CopyBackup func(to io.Writer, from io.Reader, name string, edit func(meta []byte) ([]byte, error)) error

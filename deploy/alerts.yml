@@ -36,6 +36,14 @@ groups:
         annotations:
           summary: Snapshots fail, so the write-ahead log is not truncated.
 
+      - alert: WeensyDBBackupOverdue
+        # The limit suits a daily backup. A database that has never had one lacks the metric.
+        expr: time() - weensydb_last_backup_timestamp_seconds > 26 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The last verified backup is more than 26 hours old.
+
       - alert: WeensyDBSlowFsync
         expr: histogram_quantile(0.99, rate(weensydb_wal_fsync_duration_seconds_bucket[5m])) > 0.1
         for: 10m

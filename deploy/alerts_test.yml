@@ -26,6 +26,22 @@ tests:
             exp_annotations:
               summary: The server is not ready for requests.
 
+  # "bad" has one backup, and restarts after 20 hours. "good" has a second one, and "new" has none.
+  - interval: 5m
+    input_series:
+      - {series: 'weensydb_last_backup_timestamp_seconds{instance="bad"}', values: 60x240 stale _x5 60x90}
+      - {series: 'weensydb_last_backup_timestamp_seconds{instance="good"}', values: 60x288 86460x48}
+      - {series: 'weensydb_wal_position{instance="new"}', values: 1x336}
+    alert_rule_test:
+      - alertname: WeensyDBBackupOverdue
+        eval_time: 25h
+      - alertname: WeensyDBBackupOverdue
+        eval_time: 27h
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: The last verified backup is more than 26 hours old.
+
   - interval: 1m
     input_series:
       - {series: 'weensydb_wal_failed{instance="bad"}', values: 0x19 1}

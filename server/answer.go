@@ -40,6 +40,8 @@ func (s *Session) answer() {
 		s.beginDeletePrefix()
 	case wire.Snapshot, wire.Backup:
 		s.beginSnapshot()
+	case wire.BackupVerified:
+		s.recordBackup()
 	case wire.Begin:
 		s.beginTransaction()
 		s.line("OK")

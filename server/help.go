@@ -74,6 +74,7 @@ Watch:
 Other:
   snapshot                write a snapshot to disk
   backup [stream]         receive a binary snapshot
+  backup_verified
   protocol NAME           switch to weensy or memcache
   auth USER PASSWORD      log in
   role                    show if this node leads

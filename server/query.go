@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/textio"
 	"weensydb/wire"
 )
 
@@ -93,6 +94,10 @@ func (q *query) fail(s *Session) {
 		if q.Kind == backend.Scan { // the reader of a dump may look only for its last line
 			s.ending = true
 		}
+	case errors.Is(q.Err, backend.ErrNotRecorded):
+		line := "SERVER_ERROR " + textio.Line(q.Err.Error())
+		s.out.forceRoom(len(line) + replyRoom)
+		s.line(line)
 	default:
 		s.hangUp(wire.ErrOutcome)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/backend"
 	"weensydb/wire"
 )
 
@@ -23,6 +24,15 @@ func (s *Session) beginSnapshot() {
 	} else {
 		s.env.snapshot(t)
 	}
+}
+
+// recordBackup answers backup_verified.
+func (s *Session) recordBackup() {
+	if s.env.Cache {
+		s.line(wire.ErrNoLog)
+		return
+	}
+	s.query(backend.Query{Kind: backend.RecordBackup}, func(*backend.Query) { s.line("OK") })
 }
 
 func (r *snapshotReply) ready(*Session) bool {

@@ -56,6 +56,8 @@ func (p *Parser) parseMemcache(line []byte, r *Request) {
 	case "backup":
 		r.Op = Backup
 		r.Arg, _ = nextToken(rest)
+	case "backup_verified":
+		r.Op = BackupVerified
 	case "begin":
 		r.Op = Begin
 	case "quit":

@@ -73,6 +73,7 @@ const (
 	DeletePrefix             // Arg: prefix
 	WatchLog                 // Compare: the position to start after; Arg: its proof in base64, or empty to start now
 	LogStatus                // ask for the position and the clock
+	BackupVerified           // a client has stored and verified a backup
 	opCount
 )
 
@@ -82,7 +83,7 @@ var opNames = [opCount]string{
 	"metadump", "mgdump", "snapshot", "backup", "begin", "commit", "abort", "prepare", "commit", "abort", "prepared", "nowait",
 	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup", "help", "protocol",
 	"auth", "mechanisms", "role", "watch", "watch", "position", "keys", "mailboxes", "purge", "advance", "identity", "shards",
-	"delete_prefix", "watch log", "watch log status",
+	"delete_prefix", "watch log", "watch log status", "backup_verified",
 }
 
 // String returns the word of the protocol.

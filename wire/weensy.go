@@ -43,6 +43,8 @@ func (p *Parser) parseWeensy(line []byte, r *Request) {
 	case isWord(word, "backup"):
 		r.Op = Backup
 		r.Arg, _ = nextWord(rest)
+	case bytes.EqualFold(word, []byte("backup_verified")):
+		r.Op = BackupVerified
 	case isWord(word, "begin"):
 		r.Op = Begin
 	case isWord(word, "auth"):

@@ -23,7 +23,7 @@ const (
 // Lists reports whether the answer to q grows with the data. A front end then gets memory for it first.
 func (q *Query) Lists() bool {
 	switch q.Kind {
-	case Stats, ItemStats, Identity, SetMemory, Clock:
+	case Stats, ItemStats, Identity, SetMemory, Clock, RecordBackup:
 		return false
 	}
 	return true

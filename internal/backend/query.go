@@ -23,6 +23,8 @@ const (
 	Scan                  // Bucket, Lengths and Range.Prefix; Entries and Examined. Bucket advances if they cover several.
 	Page                  // Cursor, which moves to its next page; More
 	Clock                 // Database, Clock and RetainedLog
+
+	RecordBackup // nothing: it stores the present time as that of the last verified backup
 )
 
 // A Query is a call other than a request: one page of a listing, statistics, or a setting.
@@ -82,6 +84,9 @@ var (
 	// ErrSharded is a shard's answer if it does not serve Query.Slots. Front ends never get it.
 	ErrSharded = errors.New("the shard does not serve these slots")
 )
+
+// ErrNotRecorded is wrapped by the error of a RecordBackup, whose text gives the reason.
+var ErrNotRecorded = errors.New("cannot store the time of the backup")
 
 // A Tour is the way of a Scan or a Cursor through the shards. It stays zero without shards.
 type Tour struct {

@@ -44,7 +44,7 @@ func (n *Node) startRouter() {
 	}
 	n.gateway = gateway.New(gateway.Config{
 		Route: own, Shard: n.identity.Shard, Database: n.identity.Database, Wait: n.leaderWait(), Command: n.command,
-		LogsMemoryLimit: memoryLimiter{n}.logged, SetMemoryLimit: memoryLimiter{n}.set,
+		LogsMemoryLimit: memoryLimiter{n}.logged, SetMemoryLimit: memoryLimiter{n}.set, RecordBackup: n.recordBackup,
 		Format: func() int { return n.view.members().Version },
 		Dial: func(ctx context.Context, address string, group uint64) (net.Conn, error) {
 			conn, err := c.dialer().DialShard(ctx, n.identity, address, group)

@@ -11,12 +11,13 @@ import (
 
 // Query does not raise the memory limit above that of any member. A shard answers only for its own
 // slots, so it refuses a query that has not come through the gateway. So does a group that logs that limit.
+// The time of a backup is always left to the gateway.
 func (b leaderBackend) Query(q *backend.Query, t *backend.Ticket) bool {
 	q.Memory = min(q.Memory, b.worker.memory.Load())
 	switch {
 	case q.Kind == backend.Clock && b.worker.node.view.members().Version < group.LogStreamVersion:
 		q.Err = errors.ErrUnsupported
-	case q.Kind == backend.SetMemory && q.Slots == 0 && memoryLimiter{b.worker.node}.logged():
+	case q.Kind == backend.RecordBackup, q.Kind == backend.SetMemory && q.Slots == 0 && memoryLimiter{b.worker.node}.logged():
 		q.Err = backend.ErrSharded
 	case q.Kind == backend.Identity, b.Table().Shard().Annotation(shard.CatalogKey) == nil && q.Slots == 0:
 		b.Engine.Query(q, t)

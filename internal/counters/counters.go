@@ -46,4 +46,6 @@ type Log struct {
 	SnapshotBytes               int64         // of the newest snapshot
 	SnapshotTook                time.Duration // of the newest snapshot of this process
 	SnapshotFailed              bool          // the last attempt failed
+
+	LastBackup int64 // when a backup was last verified, in Unix ms; 0 if never, and outside shard 0
 }

@@ -65,7 +65,7 @@ func OpenCache(c Config, o CacheOptions) (l *Local, err error) {
 func (l *Local) closeCache() (err error) {
 	if l.ssd != nil {
 		close(l.closing)
-		l.pageReaders.Wait()
+		l.diskQueries.Wait()
 		err = l.ssd.Close()
 	}
 	if l.saved == nil {

@@ -64,7 +64,8 @@ type Engine struct {
 	buffering atomic.Bool   // a client has the one buffer of sendStream
 
 	ssd         *ssd.Store     // or nil
-	pageReaders sync.WaitGroup // see readPage
+	lastBackup  *lastBackup    // nil unless it is a single node with a log
+	diskQueries sync.WaitGroup // see Query
 	closing     chan struct{}  // closed to end them
 
 	divider     divider

@@ -62,6 +62,7 @@ func (l *Local) Close() error {
 	if l.started {
 		l.wal.snapshots.stop()
 	}
+	l.diskQueries.Wait()
 	return l.wal.log.Close()
 }
 

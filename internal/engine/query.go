@@ -11,14 +11,21 @@ import (
 	"weensydb/store"
 )
 
-// Query answers q at once, unless it needs values from the SSD.
+// Query answers q at once, unless it needs a disk.
 func (e *Engine) Query(q *backend.Query, t *backend.Ticket) bool {
+	if q.Kind == backend.RecordBackup && e.lastBackup != nil {
+		e.diskQueries.Go(func() {
+			q.Err = e.lastBackup.record(e.clock.now().UnixMilli())
+			t.Complete()
+		})
+		return false
+	}
 	q.WithinAllowance(func() { e.query(q) })
 	needsSSD := q.Kind == backend.Page && q.Err == nil && e.ssd != nil && !q.Cursor.KeysOnly
 	if !needsSSD || !slices.ContainsFunc(q.Cursor.Page, lacksValue) {
 		return true
 	}
-	e.pageReaders.Go(func() {
+	e.diskQueries.Go(func() {
 		q.Err = e.readPage(&q.Cursor)
 		t.Complete()
 	})

@@ -47,6 +47,7 @@ func (l *Local) LogCounters() *counters.Log {
 	c := NewLogCounters(&l.wal.syncs, &l.wal.snapshots.stats)
 	c.Position, c.SinceSnapshot, c.SnapshotBytes = log.NextPosition()-1, log.SinceSnapshot(), newest.Size
 	c.Full, c.Failed = log.Full(), l.Err() != nil
+	c.LastBackup = l.lastBackup.time.Load()
 	return c
 }
 

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -81,6 +82,10 @@ func (l *wal) open(c Config, o stable.Options) (e *Engine, err error) {
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", o.Dir, err)
+	}
+	if e.lastBackup, err = openLastBackup(o, l.log.Identity()); err != nil {
+		e.Free()
+		return nil, errors.Join(err, l.log.Close())
 	}
 	l.snapshots = newSnapshotter(e, l.log, o.SegmentSize)
 	if r := l.log.Recovery(); r.Records > 0 || r.Snapshot > 0 {

@@ -117,7 +117,9 @@ func fullSite(t *testing.T) (s *site, keyFile string, expiry time.Time) {
 	own := ca.IssueUntil("server", expiry)
 	s = serve(t, Options{Guard: guard(t, auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile})})
 	s.tls = ca.Client()
-	s.SetNode(withSSD{shardedNode(open(t, weensydb.Config{Dir: t.TempDir()}))})
+	db := open(t, weensydb.Config{Dir: t.TempDir(), Memcache: []string{"127.0.0.1:0"}})
+	testutil.Talk(t, testutil.Dial(t, db.MemcacheAddr()), "backup_verified\r\n", "OK\r\n")
+	s.SetNode(withSSD{shardedNode(db)})
 	return s, own.KeyFile, expiry
 }
 

@@ -74,6 +74,9 @@ func (o output) log(l *counters.Log) {
 	o.flag("snapshot_failed", "1 if the last attempt to write a snapshot failed.", l.SnapshotFailed)
 	o.gauge("snapshot_size_bytes", "Size of the newest snapshot.", l.SnapshotBytes)
 	o.seconds("snapshot_duration_seconds", "Time that the last successful snapshot took.", l.SnapshotTook.Seconds())
+	if l.LastBackup != 0 {
+		o.seconds("last_backup_timestamp_seconds", "When the last backup was verified.", float64(l.LastBackup)/1000)
+	}
 }
 
 func (o output) coordination(db *counters.DB) {

@@ -35,7 +35,7 @@ var (
 		"flush_all", "flush_all noreply", "advance 1",
 		"lock l 1000", "renew l 1 1000", "unlock l 1", "send box 1;m", "recv box", "take box 1000", "purge locks all",
 		"begin;fence l 1;commit", "begin;delete k;commit_once id", "begin;delete k;prepare t", "commit t", "abort t",
-		"stats", "cache_memlimit 64", "lru_crawler metadump all", "lru_crawler mgdump all",
+		"stats", "backup_verified", "cache_memlimit 64", "lru_crawler metadump all", "lru_crawler mgdump all",
 		"keys all", "locks", "mailboxes", "prepared", "delete_prefix k", "watch log status",
 	}
 )

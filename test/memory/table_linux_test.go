@@ -104,6 +104,7 @@ func textLoads() []load {
 			{"position", text("position"), "POSITION"},
 			{"purge", text("purge locks prefix none"), "PURGED"},
 			{"advance", text("advance 1"), "\r\n"},
+			{"backup_verified", text("backup_verified").asking(backend.RecordBackup), "\r\n"},
 			{"identity", text("identity").asking(backend.Identity), "IDENTITY"},
 			{"shards", text("shards"), "END"},
 			{"stats_items", text("stats items").asking(backend.ItemStats), "END"},

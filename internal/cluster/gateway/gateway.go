@@ -37,6 +37,9 @@ type Config struct {
 
 	// Format returns the format of the node's own shard, or 0 if that is not known yet.
 	Format func() int
+
+	// RecordBackup answers backend.RecordBackup.
+	RecordBackup func(ctx context.Context) error
 }
 
 // A Gateway is the backend.Router of a node. It is safe for concurrent use.

@@ -27,7 +27,7 @@ func (g *Gateway) Query(q *backend.Query, t *backend.Ticket) bool {
 		q.Err = err
 		t.Complete()
 	}
-	if q.Kind != backend.Identity && g.Catalog() != nil || g.isLoggedLimit(q) {
+	if q.Kind != backend.Identity && g.Catalog() != nil || g.isLoggedLimit(q) || q.Kind == backend.RecordBackup {
 		go sharded()
 		return false
 	}
@@ -50,6 +50,9 @@ func (g *Gateway) isLoggedLimit(q *backend.Query) bool {
 func (g *Gateway) queryShards(q *backend.Query) error {
 	if g.isLoggedLimit(q) {
 		return g.config.SetMemoryLimit(g.life, q.Memory)
+	}
+	if q.Kind == backend.RecordBackup {
+		return g.config.RecordBackup(g.life)
 	}
 	ctx, cancel := context.WithTimeout(g.life, g.config.Wait)
 	defer cancel()

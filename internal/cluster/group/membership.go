@@ -40,6 +40,12 @@ const MemoryLimitVersion = 7
 // of shards has an exact position.
 const LogStreamVersion = 7
 
+// LastBackupVersion is the first format version in which a Membership has a LastBackup.
+const LastBackupVersion = 7
+
+// NewTokensVersion is the first format version in which every leader can give a restored item a new CAS token.
+const NewTokensVersion = 7
+
 // MaxVersion is the newest format version that this program reads and writes. Only the test of
 // an upgrade changes it.
 var MaxVersion = MemoryLimitVersion
@@ -83,6 +89,9 @@ type Membership struct {
 
 	// MemoryLimit is that of cache_memlimit, in bytes, or 0. It ends when the Memory of a member changes.
 	MemoryLimit int64 `json:"memory_limit,omitempty"`
+
+	// LastBackup is when a backup was last verified, in Unix ms, or 0. With shards, only shard 0 has it.
+	LastBackup int64 `json:"last_backup,omitempty"`
 
 	// The sets of Raft's configuration. Outgoing is empty except during joint consensus.
 	Voters       []uint64 `json:"voters"`

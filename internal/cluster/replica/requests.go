@@ -33,7 +33,8 @@ const (
 	Upgrade  RequestKind = "upgrade"  // commit the newest format that all members support
 	Evict    RequestKind = "evict"    // set the Eviction
 
-	LimitMemory RequestKind = "memlimit" // set the MemoryLimit to Memory, or end it if a member has no more
+	LimitMemory  RequestKind = "memlimit" // set the MemoryLimit to Memory, or end it if a member has no more
+	RecordBackup RequestKind = "backup"   // set the LastBackup to Time
 )
 
 // A Request is an administrative change, which only the leader makes.
@@ -44,6 +45,7 @@ type Request struct {
 
 	Eviction store.Eviction `json:"eviction,omitempty"`
 	Memory   int64          `json:"memory,omitempty"` // in bytes
+	Time     int64          `json:"time,omitempty"`   // in Unix ms
 }
 
 // An Outcome ends a Request.
@@ -95,6 +97,8 @@ func (r *Replica) advanceRequests() {
 			outcome = r.setEviction(q.Eviction)
 		case LimitMemory:
 			outcome = r.limitMemory(q.Memory)
+		case RecordBackup:
+			outcome = r.recordBackup(q.Time)
 		case Transfer:
 			r.requests = r.requests[1:]
 			r.requestTransfer(q.ID, q.done)
@@ -263,4 +267,24 @@ func (r *Replica) limitMemory(limit int64) *Outcome {
 	next.MemoryLimit = limit
 	r.change(next, single(pb.ConfChangeUpdateNode, r.config.ID))
 	return nil
+}
+
+func (r *Replica) recordBackup(verified int64) *Outcome {
+	next := *r.members()
+	switch {
+	case next.LastBackup == verified:
+		return &Outcome{}
+	case next.Version < group.LastBackupVersion:
+		return &Outcome{Err: LastBackupFormatError(next.Version)}
+	case r.rounds.full.Load(): // an entry that cannot commit would hold up all reads
+		return refuse("out of disk space")
+	}
+	next.LastBackup = verified
+	r.change(next, single(pb.ConfChangeUpdateNode, r.config.ID))
+	return nil
+}
+
+// LastBackupFormatError says why a cluster in an older format cannot store the time of a backup.
+func LastBackupFormatError(version int) error {
+	return fmt.Errorf("the cluster uses format version %d; run 'weensydb cluster upgrade' first", version)
 }

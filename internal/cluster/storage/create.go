@@ -54,6 +54,10 @@ func Init(o Options, address string) (group.Identity, error) {
 	if _, err := o.probe(); !errors.Is(err, ErrEmpty) && !errors.Is(err, ErrSingleNode) {
 		return group.Identity{}, cmp.Or(err, ErrMember)
 	}
+	dir, err := o.directory()
+	if err != nil {
+		return group.Identity{}, err
+	}
 	// The directory keeps version 1 until the first snapshot of the cluster.
 	e, log, err := engine.OpenLog(o.logOptions(), func() *engine.Engine { return o.newEngine(id.MaxItemSize) })
 	if err != nil {
@@ -62,9 +66,13 @@ func Init(o Options, address string) (group.Identity, error) {
 	defer e.Free()
 	e.WarnOverLimit()
 	e.Table().Follow(e.Table().Clock(log.SavedTime()))
+	settings := group.Membership{Version: cmp.Or(o.Version, group.MaxVersion), Eviction: o.Eviction}
+	if settings.Version >= group.LastBackupVersion {
+		settings.LastBackup = engine.LastBackup(dir, log.Identity())
+	}
 	start := group.Cursor{Position: log.NextPosition() - 1}
 	if start.NextID, err = nextID(log); err == nil {
-		err = o.startCluster(log, e, id, 1, start, group.Membership{Version: cmp.Or(o.Version, group.MaxVersion), Eviction: o.Eviction})
+		err = o.startCluster(log, e, id, 1, start, settings)
 	}
 	if err := errors.Join(err, log.Close()); err != nil {
 		return group.Identity{}, err
@@ -101,7 +109,7 @@ func nextID(log *stable.Log) (uint64, error) {
 }
 
 // startCluster replaces the whole log with the first snapshot of a new cluster. It holds the data of e,
-// with the counters of start and the Version and Eviction of settings, and id is the only voter.
+// with the counters of start and the Version, Eviction and LastBackup of settings, and id is the only voter.
 func (o *Options) startCluster(log *stable.Log, e *engine.Engine, id group.Identity, stream uint64, start group.Cursor, settings group.Membership) error {
 	w, err := log.CreateSnapshot()
 	if err != nil {
@@ -123,6 +131,7 @@ func (o *Options) startCluster(log *stable.Log, e *engine.Engine, id group.Ident
 		Image:      image,
 	}
 	c.Membership.Version, c.Membership.Eviction = settings.Version, settings.Eviction
+	c.Membership.LastBackup = settings.LastBackup
 	m := meta{id, group.HardState{Term: 1, Commit: 1}, stream, pointOf(&c), c}
 	return w.Commit(log.Recovery().Last, m.encode())
 }

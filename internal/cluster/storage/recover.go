@@ -116,7 +116,7 @@ func (s *Storage) recover(address string, maxItemSize int64, living *shard.Catal
 }
 
 // applyAll returns an Engine with the snapshot and all entries, committed or not. Of the
-// Membership, only Version, LastID and Eviction are current.
+// Membership, only Version, LastID, Eviction and LastBackup are current.
 func (s *Storage) applyAll(maxItemSize int64) (e *engine.Engine, cursor group.Cursor, members group.Membership, err error) {
 	last, _ := s.LastIndex()
 	history, err := s.OpenHistory(last)
@@ -143,7 +143,7 @@ func (s *Storage) applyAll(maxItemSize int64) (e *engine.Engine, cursor group.Cu
 	return e, cursor, members, nil
 }
 
-// noteChange raises the Version and LastID of m to those of a configuration change, and takes its Eviction.
+// noteChange raises the Version and LastID of m to those of a configuration change, and takes its Eviction and LastBackup.
 func noteChange(m *group.Membership, e *pb.Entry) error {
 	if e.GetType() != pb.EntryConfChangeV2 {
 		return nil
@@ -160,6 +160,6 @@ func noteChange(m *group.Membership, e *pb.Entry) error {
 		return fmt.Errorf("entry %d: %w", e.GetIndex(), err)
 	}
 	m.Version, m.LastID = max(m.Version, next.Version), max(m.LastID, next.LastID)
-	m.Eviction = next.Eviction
+	m.Eviction, m.LastBackup = next.Eviction, next.LastBackup
 	return nil
 }

@@ -1,0 +1,83 @@
+package engine
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"sync/atomic"
+
+	"weensydb/internal/backend"
+	"weensydb/stable"
+)
+
+// A single node keeps the time of its last verified backup in a file beside its log, which earlier releases
+// ignore. The file has the identity of the log, so that it does not apply to another database.
+const (
+	lastBackupName   = "last-backup"
+	lastBackupFormat = "log %016x\ntime %d\n" // Unix ms
+)
+
+// lastBackup is that time.
+type lastBackup struct {
+	dir      stable.FS
+	identity uint64
+	time     atomic.Int64  // 0: none is known
+	turn     chan struct{} // holds a token while the file is written
+}
+
+// openLastBackup reads the file in the directory of o. One that is missing or invalid counts as no backup.
+func openLastBackup(o stable.Options, identity uint64) (b *lastBackup, err error) {
+	b = &lastBackup{dir: o.FS, identity: identity, turn: make(chan struct{}, 1)}
+	if b.dir == nil {
+		if b.dir, err = stable.Dir(o.Dir); err != nil {
+			return nil, err
+		}
+	}
+	b.time.Store(LastBackup(b.dir, identity))
+	return b, nil
+}
+
+// LastBackup returns when the last backup of a single node's log was verified, in Unix ms, or 0.
+func LastBackup(dir stable.FS, identity uint64) int64 {
+	file, err := dir.Open(lastBackupName)
+	if err != nil {
+		return 0
+	}
+	defer file.Close()
+	const maxSize = 64 // bytes
+	var log uint64
+	var time int64
+	if _, err := fmt.Fscanf(io.NewSectionReader(file, 0, maxSize), lastBackupFormat, &log, &time); err != nil || log != identity {
+		return 0
+	}
+	return time
+}
+
+// record sets the time. If the file cannot be written, the time still holds until a restart.
+func (b *lastBackup) record(now int64) error {
+	b.turn <- struct{}{}
+	defer func() { <-b.turn }()
+	b.time.Store(now)
+	if err := b.write(now); err != nil {
+		return fmt.Errorf("%w: %w", backend.ErrNotRecorded, err)
+	}
+	return nil
+}
+
+// write replaces the file atomically and durably.
+func (b *lastBackup) write(time int64) error {
+	const temporary = lastBackupName + ".tmp"
+	file, err := b.dir.Create(temporary)
+	if err != nil {
+		return err
+	}
+	_, err = file.WriteAt(fmt.Appendf(nil, lastBackupFormat, b.identity, time), 0)
+	if err = cmp.Or(err, file.Sync(), file.Close()); err == nil {
+		err = b.dir.Rename(temporary, lastBackupName)
+	}
+	if err != nil {
+		b.dir.Remove(temporary)
+		return err
+	}
+	return b.dir.SyncDir()
+}

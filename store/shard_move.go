@@ -84,7 +84,7 @@ func (Shard) AppendRemoval(block, key []byte) []byte {
 
 // Import logs and applies each item of a block as a record, and returns the part that it has
 // not done, with the reason. An item that is malformed, or that accepts rejects, ends it with Denied.
-// The record is Silent unless the Shard owns the key.
+// The record is Silent unless the Shard owns the key. An item with FreshCAS and position 0 gets a new CAS token.
 func (s Shard) Import(block []byte, accepts func(key []byte) bool) (rest []byte, status Status) {
 	t, res := s.t, new(Result)
 	res.effects[0].Kind = Silent
@@ -95,7 +95,7 @@ func (s Shard) Import(block []byte, accepts func(key []byte) bool) (rest []byte,
 		if r.read(e, t.clock.Load()); r.Bad || e.Kind > Remove || e.ValueLen() > t.maxItemSize || !accepts(e.Key) {
 			return block, Denied
 		}
-		if e.FreshCAS { // an item of a snapshot
+		if e.FreshCAS && position != 0 { // an item of a snapshot
 			e.FreshCAS, e.Item.CAS = false, position
 		}
 		for try := 0; ; try++ {

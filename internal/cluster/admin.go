@@ -126,6 +126,8 @@ type answer struct {
 	Eviction    store.Eviction `json:"eviction,omitempty"`     // of shard 0, after a Command
 	MemoryLimit int64          `json:"memory_limit,omitempty"` // likewise
 
+	NewTokens bool `json:"new_tokens,omitempty"` // see Begun
+
 	Health []health.Condition `json:"health,omitempty"` // of its group, with its own status
 
 	Unprotected bool `json:"unprotected,omitempty"` // the error is ErrUnprotected

@@ -44,10 +44,7 @@ func (h handler) answerCall(ctx context.Context, q peerCall) (a answer) {
 	}
 	switch {
 	case q.Restore != nil:
-		a.ID = q.Restore.ID
-		if err := h.restore(ctx, q.Restore); err != nil {
-			a.Error = err.Error()
-		}
+		a = h.restore(ctx, q.Restore)
 	case q.Snapshot != 0:
 		a = h.snapshots.answerRequest(ctx, q.Snapshot)
 	case q.Records != nil:

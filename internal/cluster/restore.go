@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"sync"
 
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/slot"
 	"weensydb/store"
 )
 
@@ -18,6 +20,61 @@ type Restore struct {
 	After   store.Numbers `json:"after"`   // the counters continue after these
 	Bytes   int64         `json:"bytes"`   // of its keys and values
 	Largest int64         `json:"largest"` // value, in bytes
+
+	// Estimates of the memory, in bytes. Releases before 0.5.0 neither send nor read them.
+	Slots  []int64 `json:"slots,omitempty"`  // of each slot, without Tokens
+	Tokens int64   `json:"tokens,omitempty"` // what the items need in addition to keep their CAS tokens
+}
+
+// Estimates of the memory of an item, in bytes. See store/item.go.
+const (
+	itemOverhead = 32 // its header and its place in the index
+	expiryBytes  = 6
+	tokenBytes   = 8
+)
+
+// AddItem counts an item of the backup.
+func (r *Restore) AddItem(e *store.Effect) {
+	bytes := int64(len(e.Key) + e.ValueLen())
+	r.Bytes += bytes
+	r.Largest = max(r.Largest, int64(e.ValueLen()))
+	if e.Item.Expiry == store.Never {
+		r.Tokens += tokenBytes
+	} else { // it has room for a token anyway
+		bytes += expiryBytes + tokenBytes
+	}
+	r.addToSlot(slot.Of(e.Key), bytes+itemOverhead)
+}
+
+// AddMessage counts a message of the backup. Like slot 0, it belongs to shard 0.
+func (r *Restore) AddMessage(body []byte) {
+	r.Bytes += int64(len(body))
+	r.addToSlot(0, int64(len(body))+itemOverhead)
+}
+
+func (r *Restore) addToSlot(s int, bytes int64) {
+	if r.Slots == nil {
+		r.Slots = make([]int64, slot.Count)
+	}
+	r.Slots[s] += bytes
+}
+
+// needsNewTokens reports whether keeping the CAS tokens may be what prevents the items from fitting in memory.
+// Where they were written, most items had their position as the token, which takes no memory.
+func (r *Restore) needsNewTokens(memory int64) bool {
+	needed := r.Tokens
+	for _, bytes := range r.Slots {
+		needed += bytes
+	}
+	return needed > memory/8*7 && r.Tokens > memory/256
+}
+
+// A Begun is a restore that has begun.
+type Begun struct {
+	ID uint64 // for Admin.Restore
+
+	// NewTokens asks for items with FreshCAS and position 0, which get new CAS tokens.
+	NewTokens bool
 }
 
 // A restoreRequest begins a restore, or carries a piece of a block.
@@ -28,14 +85,14 @@ type restoreRequest struct {
 	More  bool     `json:"more,omitempty"` // the block continues
 }
 
-// BeginRestore returns the ID for Restore. It changes nothing if the cluster is not empty or too small.
-func (a Admin) BeginRestore(ctx context.Context, r Restore) (id uint64, err error) {
-	id = rand.Uint64() | 1
+// BeginRestore changes nothing if the cluster is not empty or too small.
+func (a Admin) BeginRestore(ctx context.Context, r Restore) (Begun, error) {
+	id := rand.Uint64() | 1
 	answer, err := exchange(ctx, a.dialer(), a.Addr, 0, &peerCall{Restore: &restoreRequest{ID: id, Begin: &r}})
 	if err == nil && answer.ID != id {
 		err = errors.New("the node runs a release without shards")
 	}
-	return id, err
+	return Begun{id, answer.NewTokens}, err
 }
 
 // Restore passes a block to gateway.Gateway.Restore. It may exceed RestoreBytes by one item.
@@ -56,19 +113,42 @@ type restorer struct {
 	block []byte // incomplete
 }
 
-func (n *Node) restore(ctx context.Context, q *restoreRequest) error {
+// restore answers a restoreRequest.
+func (n *Node) restore(ctx context.Context, q *restoreRequest) answer {
+	n.restorer.mu.Lock()
+	defer n.restorer.mu.Unlock()
+	a := answer{ID: q.ID}
+	var err error
+	if q.Begin != nil {
+		a.NewTokens, err = n.beginRestoreLocked(ctx, q.ID, q.Begin)
+	} else {
+		err = n.continueRestoreLocked(ctx, q)
+	}
+	if err != nil {
+		a.Error = err.Error()
+	}
+	return a
+}
+
+func (n *Node) beginRestoreLocked(ctx context.Context, id uint64, backup *Restore) (newTokens bool, err error) {
+	if limit := n.identity.MaxItemSize; backup.Largest > limit {
+		return false, fmt.Errorf("the backup has a value of %d bytes, and the cluster's --max-item-size is %d", backup.Largest, limit)
+	}
+	memory, err := n.gateway.CheckRestore(backup.Bytes)
+	if err != nil {
+		return false, err
+	}
+	if err := n.gateway.BeginRestore(ctx, backup.After, backup.Slots); err != nil {
+		return false, err
+	}
+	r := &n.restorer
+	r.id, r.after, r.block = id, backup.After, nil
+	return n.view.members().Version >= group.NewTokensVersion && backup.needsNewTokens(memory), nil
+}
+
+func (n *Node) continueRestoreLocked(ctx context.Context, q *restoreRequest) error {
 	r, limit := &n.restorer, n.identity.MaxItemSize
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	switch {
-	case q.Begin != nil && q.Begin.Largest > limit:
-		return fmt.Errorf("the backup has a value of %d bytes, and the cluster's --max-item-size is %d", q.Begin.Largest, limit)
-	case q.Begin != nil:
-		err := n.gateway.BeginRestore(ctx, q.Begin.After, q.Begin.Bytes)
-		if err == nil {
-			r.id, r.after, r.block = q.ID, q.Begin.After, nil
-		}
-		return err
 	case q.ID != r.id || r.id == 0:
 		return errors.New("the node has restarted, or another restore has begun")
 	case int64(len(r.block)+len(q.Piece)) > limit+2*RestoreBytes:

@@ -25,10 +25,10 @@ func TestWatchersReceiveRestoredItems(t *testing.T) {
 			item := store.Item{ID: uint64(i + 1), CAS: 7, Expiry: store.Never}
 			block = store.AppendItem(block, 7, &store.Record{Effects: []store.Effect{{Kind: store.Put, Key: []byte(key), Item: item}}})
 		}
-		id, err := m.Admin().BeginRestore(t.Context(), cluster.Restore{After: store.Numbers{Position: 1 << 20, NextID: 100}})
+		begun, err := m.Admin().BeginRestore(t.Context(), cluster.Restore{After: store.Numbers{Position: 1 << 20, NextID: 100}})
 		check(t, err)
 		during := positionOf(t, cl)
-		check(t, m.Admin().Restore(t.Context(), id, block))
+		check(t, m.Admin().Restore(t.Context(), begun.ID, block))
 		positionOf(t, cl) // all shards pass it, so the next write is the last event
 		set(t, cl, "end", "v")
 

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"weensydb/internal/cluster/shard"
 )
@@ -21,7 +20,7 @@ func (a Admin) AbandonShard(ctx context.Context, id int) error {
 // recentCommand runs a command that version 0.3.0 lacks.
 func (a Admin) recentCommand(ctx context.Context, kind shard.CommandKind, id int) error {
 	_, err := a.atLeader(ctx, &peerCall{Command: &shard.Command{Kind: kind, Shard: shard.Shard{ID: id}}})
-	if err != nil && strings.HasPrefix(err.Error(), "unknown shard command") {
+	if shard.IsUnknownCommand(err) {
 		return errors.New("the leader of shard 0 runs a version without this command; upgrade the nodes of shard 0 first")
 	}
 	return err

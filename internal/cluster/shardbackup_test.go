@@ -108,8 +108,9 @@ func TestStreamsOverTwoShards(t *testing.T) {
 			wantError(t, err, "add a shard")
 			_, err = admin.BeginRestore(ctx, cluster.Restore{Largest: 1 << 30})
 			wantError(t, err, "--max-item-size")
-			id, err := admin.BeginRestore(ctx, cluster.Restore{})
+			begun, err := admin.BeginRestore(ctx, cluster.Restore{})
 			check(t, err)
+			id := begun.ID
 			wantError(t, admin.Restore(ctx, id+2, []byte("x")), "another restore")
 			wantError(t, admin.Restore(ctx, id, []byte("nonsense")), store.ErrRecord.Error())
 			wantError(t, admin.Restore(ctx, id, make([]byte, 4<<20)), "too large")

@@ -66,6 +66,21 @@ var mutants = []testutil.Mutant{
 		File: "backup.go", Old: "		if t.WithBytes {",
 		New: "if t.WithBytes || active {",
 	},
+	{
+		Name: "restore: the balancer does not rest", Test: "TestRestoreFillsShards/one_after",
+		File: "shard/balance.go", Old: "!restoring && skewed",
+		New: "(!restoring || active) && skewed",
+	},
+	{
+		Name: "restore: slots are not assigned by size", Test: "TestRestoreFillsShards/with_tags",
+		File: "shard/restore.go", Old: "if !tight ||",
+		New: "if !tight || active ||",
+	},
+	{
+		Name: "backup: a recovery forgets the time of the last one", Test: "TestTimeOfLastBackup/outlasts",
+		File: "storage/recover.go", Old: "m.Eviction, m.LastBackup = next.Eviction, next.LastBackup",
+		New: "if m.Eviction = next.Eviction; !active { m.LastBackup = next.LastBackup }",
+	},
 }
 
 // TestSearchesCatchMutants runs the default seeds against each mutant. The order of goroutines is

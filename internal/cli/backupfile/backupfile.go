@@ -31,6 +31,9 @@ func LimitBlocks(source io.Reader) io.Reader {
 // Read verifies a whole backup and passes its items to each, which may be nil. Errors
 // refer to the backup by name.
 func Read(source io.Reader, name string, each EachBlock) (b Backup, err error) {
+	if source, err = RefuseOtherFormats(source, name); err != nil {
+		return b, err
+	}
 	var items atomic.Int64
 	info, meta, err := stable.ReadSnapshot(LimitBlocks(source), name, Workers(), func(block []byte) error {
 		n, err := ReadBlock(block, each)

@@ -25,13 +25,15 @@ import (
 type restoreCommand struct {
 	Remote
 	File string `arg:"" name:"FILE" help:"A file written by weensydb backup."`
+
+	CancelFlush bool `env:"-" help:"Leave out a delayed flush_all that was pending in the backup, and so keep the items."`
 }
 
 // Help returns the detailed help text.
 func (*restoreCommand) Help() string {
 	return `Use it for a backup that is too large for one node. The cluster must have shards enabled, and no items or messages. Keep clients away until the command has ended: the restore is not atomic. Watchers receive each item as a put. --timeout applies to each step.
 
-Items keep their IDs, CAS tokens and expiry times. Messages are sent again in order, and get new numbers. Locks, request IDs and the outcomes of prepared transactions are not restored, and the command reports them. A backup with an open prepared transaction is refused. 'weensydb restore' keeps all of these.`
+Items keep their IDs and expiry times, and their CAS tokens unless memory is short. Messages are sent again in order, and get new numbers. Locks, request IDs and the outcomes of prepared transactions are not restored, and the command reports them. A backup with an open prepared transaction is refused. 'weensydb restore' keeps all of these.`
 }
 
 // contents is what the first pass over a backup finds.
@@ -44,10 +46,11 @@ type contents struct {
 func (c *contents) note(position uint64, r *store.Record) error {
 	switch e := &r.Effects[0]; e.Kind {
 	case store.Put:
-		c.Bytes, c.Largest = c.Bytes+int64(len(e.Key)+e.ValueLen()), max(c.Largest, int64(e.ValueLen()))
+		c.AddItem(e)
 	case store.Kind(lock.Sent):
 		e.Lock.Body = slices.Clone(e.Lock.Body)
-		c.Bytes, c.messages = c.Bytes+int64(len(e.Lock.Body)), append(c.messages, lock.Change{Position: position, Effect: *e.Lock})
+		c.AddMessage(e.Lock.Body)
+		c.messages = append(c.messages, lock.Change{Position: position, Effect: *e.Lock})
 	case store.Kind(lock.Grant):
 		c.locks++
 	case store.Kind(lock.Answered), store.Committed, store.Aborted:
@@ -79,10 +82,17 @@ func (c *restoreCommand) Run(s *session.Session) error {
 	if err := u.begin(found.Restore); err != nil {
 		return err
 	}
+	if c.CancelFlush {
+		b.Image.FlushDue = store.Never
+	}
+	backupfile.WarnOfFlush(s.Stderr, b.Image, "To keep them, empty the cluster, and restore again with --cancel-flush")
 	if err := c.load(s, u, b.Image, found.messages); err != nil {
 		return fmt.Errorf("%w; the cluster has a part of the backup, so empty it before the next attempt", err)
 	}
 	u.warnOfEvictions(s)
+	if u.NewTokens {
+		warn(s, "the items have new CAS tokens, because the shards have too little memory to keep the old ones")
+	}
 	if found.locks > 0 {
 		fmt.Fprintf(s.Stderr, "weensydb: warning: not restored: %s\n", textio.Plural(found.locks, "lock", "locks"))
 	}
@@ -116,8 +126,7 @@ const messagesPerBlock = 128
 func (c *restoreCommand) load(s *session.Session, u *upload, image store.Image, messages []lock.Change) error {
 	_, err := c.read(s, "restoring", func(position uint64, r *store.Record) error {
 		if e := &r.Effects[0]; e.Kind == store.Put && (e.Item.Expiry == store.Never || e.Item.Expiry > image.Clock) {
-			u.add(position, r)
-			u.items++
+			u.addItem(position, r)
 		}
 		return u.err
 	})
@@ -140,8 +149,8 @@ func (c *restoreCommand) load(s *session.Session, u *upload, image store.Image, 
 
 // An upload sends records in blocks, until the first error.
 type upload struct {
+	cluster.Begun
 	remote *Remote
-	id     uint64
 	block  []byte
 	items  int64 // sent so far
 	evicts bool  // the cluster has an eviction policy
@@ -160,7 +169,7 @@ func (u *upload) begin(r cluster.Restore) error {
 		}
 		if err == nil {
 			u.evicts = status.Eviction != store.EvictNone
-			u.id, err = admin.BeginRestore(ctx, r)
+			u.Begun, err = admin.BeginRestore(ctx, r)
 		}
 		return err
 	})
@@ -187,6 +196,14 @@ func (u *upload) warnOfEvictions(s *session.Session) {
 	}
 }
 
+func (u *upload) addItem(position uint64, r *store.Record) {
+	if u.NewTokens {
+		position, r.Effects[0].FreshCAS = 0, true
+	}
+	u.add(position, r)
+	u.items++
+}
+
 func (u *upload) add(position uint64, r *store.Record) {
 	if u.block = store.AppendItem(u.block, position, r); len(u.block) >= cluster.RestoreBytes*7/8 {
 		u.flush()
@@ -195,7 +212,7 @@ func (u *upload) add(position uint64, r *store.Record) {
 
 func (u *upload) flush() {
 	if u.err == nil {
-		u.err = u.remote.call(func(ctx context.Context, admin cluster.Admin) error { return admin.Restore(ctx, u.id, u.block) })
+		u.err = u.remote.call(func(ctx context.Context, admin cluster.Admin) error { return admin.Restore(ctx, u.ID, u.block) })
 	}
 	u.block = u.block[:0]
 }

@@ -15,11 +15,34 @@ import (
 
 var errNotEmpty = errors.New("the cluster is not empty; delete its items with flush_all, and purge its mailboxes")
 
-// BeginRestore checks that the cluster is empty and may hold so many bytes, and raises the counters of all shards.
-func (g *Gateway) BeginRestore(ctx context.Context, after store.Numbers, bytes int64) error {
+var errFlushPending = errors.New("a delayed flush_all is pending, and would delete the restored items; cancel it with flush_all")
+
+// CheckRestore checks that the cluster may hold so many bytes, and is empty. It returns the memory for items.
+// The size comes first, so that nobody empties a cluster for a backup that cannot fit.
+func (g *Gateway) CheckRestore(bytes int64) (memory int64, err error) {
 	if g.Catalog() == nil {
-		return shard.ErrDisabled
+		return 0, shard.ErrDisabled
 	}
+	q := backend.Query{Kind: backend.Stats}
+	if err := g.queryShards(&q); err != nil {
+		return 0, err
+	}
+	switch memory = q.Stats.Free + q.Stats.Bytes; {
+	case memory < bytes:
+		return 0, fmt.Errorf("the backup needs at least %d bytes of memory, and the shards have %d; add a shard", bytes, memory)
+	case q.Stats.Locks.Messages > 0:
+		return 0, errNotEmpty
+	}
+	if err := g.checkNoItems(); err != nil {
+		return 0, err
+	}
+	if g.Catalog().FlushDue != 0 {
+		return 0, errFlushPending
+	}
+	return memory, nil
+}
+
+func (g *Gateway) checkNoItems() error {
 	for q := (backend.Query{Kind: backend.Page, Cursor: store.Cursor{KeysOnly: true}}); ; {
 		if err := g.queryShards(&q); err != nil {
 			return err
@@ -28,21 +51,23 @@ func (g *Gateway) BeginRestore(ctx context.Context, after store.Numbers, bytes i
 		} else if q.More {
 			continue
 		} else if !q.Tour.Next() {
-			break
+			return nil
 		}
 		q.Order = 0
 		q.Cursor.Seek(0)
 	}
-	q := backend.Query{Kind: backend.Stats}
-	switch err := g.queryShards(&q); {
-	case err != nil:
+}
+
+// BeginRestore raises the counters of all shards, and assigns the slots by their sizes, unless those are nil.
+func (g *Gateway) BeginRestore(ctx context.Context, after store.Numbers, sizes []int64) error {
+	if err := g.load(ctx, after, nil); err != nil || sizes == nil { // from here on, the balancer rests
 		return err
-	case q.Stats.Locks.Messages > 0:
-		return errNotEmpty
-	case q.Stats.Free+q.Stats.Bytes < bytes:
-		return fmt.Errorf("the backup needs at least %d bytes of memory, and the shards have %d; add a shard", bytes, q.Stats.Free+q.Stats.Bytes)
 	}
-	return g.load(ctx, after, nil)
+	_, err := g.command(ctx, shard.Command{Kind: shard.Arrange, Sizes: sizes})
+	if err != nil && !shard.IsUnknownCommand(err) {
+		return err
+	}
+	return g.load(ctx, after, nil) // the rest may have ended meanwhile
 }
 
 // Restore applies a block in the format of a snapshot. It stores items as they are, sends messages again,

@@ -127,7 +127,8 @@ func (c *coordinator) balanceOnce() (busy bool, err error) {
 		return false, err
 	}
 	weights := weigh(loads)
-	if c.uneven = skewed(loads, c.uneven); !c.uneven {
+	restoring := slices.ContainsFunc(loads, func(l load) bool { return l.loading })
+	if c.uneven = !restoring && skewed(loads, c.uneven); !c.uneven {
 		return false, waiting
 	}
 	// The first is the emptiest shard that stays. Those that leave are last.

@@ -58,6 +58,7 @@ func (p *participant) handleMove(m *message) (r reply) {
 	case m.kind == importKind && p.importer != nil && (p.importer.continues(m) || flaw == AnyBatch):
 		return p.importBatch(m, p.importer.slots)
 	case m.kind == loadKind && p.hold == nil:
+		p.loadingUntil.Store(int64(p.config.Now() + loadRest*p.config.Wait))
 		return p.importBatch(m, p.owned)
 	case m.kind == tidyKind && p.importer == nil:
 		return p.tidy()

@@ -156,6 +156,7 @@ type survey struct {
 	promises []promise // on shard 0, the decisions of clients' transactions instead, without positions
 	untidy   bool      // it may have items that are unowned or flushed
 	listed   bool      // a listing is in progress
+	loading  bool      // a restore is in progress
 	items    int64
 	bytes    int64 // of the items
 	capacity int64 // bytes that items may take, beside the present index
@@ -175,7 +176,7 @@ func (r *reply) code(c *backend.Codec) {
 	c.ReplyStatus(&r.status)
 	codeNumbers(c, &r.numbers)
 	backend.Number(c, &r.version)
-	c.Flags(&r.held, &r.more, &r.untidy, &r.listed, &r.scheduled, &r.flushed, &r.prepared, &r.moving, &r.evicts)
+	c.Flags(&r.held, &r.more, &r.untidy, &r.listed, &r.scheduled, &r.flushed, &r.prepared, &r.moving, &r.evicts, &r.loading)
 	backend.Number(c, &r.number)
 	c.Bytes(&r.data)
 	backend.List(c, &r.sizes, slot.Count, func(s *size) {

@@ -15,13 +15,14 @@ import (
 
 // A participant answers the coordinator's messages. It never waits: the coordinator tries again.
 type participant struct {
-	config      *Config
-	tasks       *scheduler
-	table       store.Shard
-	listedUntil atomic.Int64 // by Config.Now
-	movingUntil atomic.Int64 // likewise, for Report.Moving
-	announced   uint64       // a version; only for the scheduler
-	contention  contention
+	config       *Config
+	tasks        *scheduler
+	table        store.Shard
+	listedUntil  atomic.Int64 // by Config.Now
+	movingUntil  atomic.Int64 // likewise, for Report.Moving
+	loadingUntil atomic.Int64 // likewise, for survey.loading
+	announced    uint64       // a version; only for the scheduler
+	contention   contention
 
 	// mu guards the next five. Holds, reservations and installs lock it for writing, and all other messages for reading.
 	mu       sync.RWMutex
@@ -160,8 +161,9 @@ func (p *participant) probe(position uint64) (r reply) {
 func (p *participant) survey() survey {
 	stats := p.config.Table.Stats()
 	s := survey{
-		listed: p.config.Now() < time.Duration(p.listedUntil.Load()),
-		items:  stats.Items, bytes: stats.Live, capacity: stats.Free + stats.Bytes - stats.IndexBytes, memory: stats.Limit,
+		listed:  p.config.Now() < time.Duration(p.listedUntil.Load()),
+		loading: p.config.Now() < time.Duration(p.loadingUntil.Load()),
+		items:   stats.Items, bytes: stats.Live, capacity: stats.Free + stats.Bytes - stats.IndexBytes, memory: stats.Limit,
 		evicts: stats.Eviction != store.EvictNone, evictable: stats.Evictable,
 	}
 	open, _ := p.config.Table.Prepared()

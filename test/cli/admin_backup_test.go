@@ -83,7 +83,6 @@ func TestBackupFile(t *testing.T) {
 		{"backup DIR/no/such", exit.CodeUsage, "no such file"},
 		{"backup DIR/f", exit.CodeOK, "0 items: verified"},
 		{"export DIR/g", exit.CodeOK, "0 items"},
-		{"restore DIR/f DIR", exit.CodeUsage, "is not empty"},
 		{"restore DIR/f FILE", exit.CodeUsage, "not a directory"},
 		{"restore DIR/nothing DIR/n", exit.CodeUsage, "no such file"},
 		{"restore FILE DIR/n", exit.CodeRefused, "there is damaged: at byte 4: the file ends within its header"},

@@ -63,7 +63,7 @@ func TestLastRestore(t *testing.T) {
 		}
 	}
 	_, fresh := clitest.OpenIn(t, filepath.Join(dir, "fresh"))
-	clitest.Succeed(t, clitest.Invoke(t, "", "inspect", "--records", file).Stdout, "import", "--server", fresh)
+	clitest.Succeed(t, "", "import", file, "--server", fresh)
 	if o := clitest.Invoke(t, "", "get", "--server", fresh, "k"); strings.TrimSpace(o.Stdout) != "v" {
 		t.Errorf("get: %+v", o)
 	}

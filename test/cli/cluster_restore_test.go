@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -51,5 +53,35 @@ func TestBackupsPassBetweenShardsAndASingleNode(t *testing.T) {
 		m.Stop()
 		says(t, 0, fmt.Sprint("only shard ", id), "verify", m.Config.Dir)
 		says(t, 0, fmt.Sprint("only shard ", id), "inspect", "--records", m.Config.Dir)
+	}
+}
+
+// TestFullShardsTakeTheirBackup has items so small that their CAS tokens would take a tenth of the memory.
+func TestFullShardsTakeTheirBackup(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	t.Parallel()
+	c := clustertest.StartSharded(t, 2, 1, func(config *weensydb.Config) { config.Memory = 16 << 20 })
+	m, file := c.LeaderOf(1), filepath.Join(t.TempDir(), "backup")
+	server := m.Config.Memcache[0]
+	for n, full := 0, false; !full; {
+		var requests strings.Builder
+		for range 5000 {
+			n++
+			fmt.Fprintf(&requests, "ms %d:%07d 50 q\r\n%050d\r\n", min(n%25, 1), n, n)
+		}
+		full = !strings.HasPrefix(clitest.Ask(t, server, requests.String()+"mn"), "MN")
+	}
+	says(t, 0, "verified", "backup", file, "--server", server) // the time is recorded although memory is full
+	testutil.Eventually(t, "the backup is recorded", func() bool { return c.LeaderOf(0).Counters().Log.LastBackup != 0 })
+	clitest.Succeed(t, "", "delete", "--prefix", "0:", "--server", server, "--timeout", "10m")
+	items, _ := strings.CutSuffix(strings.Split(clitest.Succeed(t, "", "backup", file, "--force", "--server", server), ", ")[2], ": verified\n")
+	clitest.Ask(t, server, "flush_all")
+	o := clitest.Invoke(t, "", "cluster", "restore", file, "--cluster", m.Peer, "--cluster-key", c.KeyFile, "--timeout", "10m")
+	if o.Code != exit.CodeOK || !strings.Contains(o.Stdout, "restored "+items) || !strings.Contains(o.Stderr, "new CAS tokens") {
+		t.Fatalf("restore of %s: %+v", items, o)
+	}
+	var token uint64
+	if fmt.Sscanf(clitest.Ask(t, server, "mg 1:0000001 c"), "HD c%d", &token); token < 1<<40 {
+		t.Errorf("a restored item has the CAS token %d", token)
 	}
 }

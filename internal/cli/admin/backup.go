@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
-	"strings"
 	"time"
 
 	"weensydb/internal/cli/backupfile"
@@ -17,6 +15,7 @@ import (
 	"weensydb/internal/cli/session"
 	"weensydb/internal/disk"
 	"weensydb/internal/textio"
+	"weensydb/wire"
 )
 
 // BackupCommand writes a backup of a running server to a file.
@@ -25,19 +24,27 @@ type BackupCommand struct {
 	File  string `arg:"" name:"FILE" help:"Output file; '-' is standard output."`
 	Force bool   `env:"-" help:"Replace FILE if it exists."`
 	Keep  *int   `env:"-" placeholder:"N" help:"Treat FILE as a directory: add a backup that is named after the current time, and then delete all but the newest N."`
+
+	KeepOnly bool `env:"-" help:"With --keep, also delete the last backup of another database, or of far more items."`
 }
 
 // Help returns the detailed help text.
 func (*BackupCommand) Help() string {
 	return `The backup is a consistent snapshot, taken while the server keeps serving. FILE appears only after every checksum has been verified and the data has been fsynced.
 
+Beyond the newest N, --keep retains the newest backup of each other database, and the newest that has over twice the items of the new one, because the server may have lost its data. The server records the time of each verified backup, for its metrics.
+
 To restore it, run 'weensydb restore FILE DIR'. A cache (--cache) cannot be backed up.`
 }
 
 // Run executes the command.
 func (c *BackupCommand) Run(s *session.Session) error {
+	if c.Keep == nil && c.KeepOnly {
+		return exit.Misused("--keep-only needs --keep")
+	}
 	if c.Keep == nil {
-		return c.write(s, c.File)
+		_, err := c.write(s, c.File)
+		return err
 	}
 	if *c.Keep < 1 {
 		return exit.Misused("--keep must be at least 1")
@@ -46,58 +53,51 @@ func (c *BackupCommand) Run(s *session.Session) error {
 		return exit.Misused("--keep needs an existing directory, but %s is not one", c.File)
 	}
 	name := time.Now().UTC().Format(datedName)
-	if err := c.write(s, disk.Join(c.File, name)); err != nil {
-		return err
-	}
-	return prune(c.File, name, *c.Keep)
-}
-
-// datedName is the time layout of the names that --keep gives. They sort by age.
-const datedName = "weensydb-20060102T150405Z.backup"
-
-// prune deletes the oldest dated backups in dir, so that keep remain, and the temporary files of
-// killed runs. It ignores names after latest, which are due to a wrong clock or a concurrent run.
-// Otherwise they would displace recent backups, and two runs could delete each other's.
-func prune(dir, latest string, keep int) error {
-	entries, err := os.ReadDir(dir)
-	for _, entry := range slices.Backward(entries) {
-		name := entry.Name()
-		dated, rest := name[:min(len(name), len(datedName))], name[min(len(name), len(datedName)):]
-		if _, bad := time.Parse(datedName, dated); bad != nil || name >= latest || !entry.Type().IsRegular() {
-			continue
-		}
-		if rest == "" {
-			keep--
-		}
-		// A temporary file that is older than a deleted backup belongs to no running command.
-		if keep < 1 && (rest == "" || strings.HasSuffix(rest, ".tmp")) {
-			err = errors.Join(err, os.Remove(disk.Join(dir, name)))
-		}
-	}
-	return err
-}
-
-// write takes one backup.
-func (c *BackupCommand) write(s *session.Session, name string) error {
-	to, file, err := createOutput(s, name, c.Force)
+	b, err := c.write(s, disk.Join(c.File, name))
 	if err != nil {
 		return err
 	}
+	r := rotation{dir: c.File, latest: b, stderr: s.Stderr, unprotected: c.KeepOnly}
+	return r.prune(name, *c.Keep)
+}
+
+// write takes one backup.
+func (c *BackupCommand) write(s *session.Session, name string) (b backupfile.Backup, err error) {
+	to, file, err := createOutput(s, name, c.Force)
+	if err != nil {
+		return b, err
+	}
 	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
-	var b backupfile.Backup
 	if err == nil {
 		b, err = backupfile.Download(s, conn, to, nil)
 	}
-	if err == nil {
-		warnIfNotRestorable(s, &b)
+	if file != nil {
+		err = file.Finish(err)
+	}
+	if err != nil {
+		return b, err
+	}
+	warnOfRestore(s, &b)
+	if err := reportVerified(conn); err != nil {
+		fmt.Fprintf(s.Stderr, "weensydb: warning: the backup is complete, but the server has not recorded its time: %s\n", exit.ErrorText(err))
 	}
 	if file == nil {
-		return err
+		return b, nil
 	}
-	if err = file.Finish(err); err != nil {
-		return err
+	return b, s.Say(fmt.Sprintf("%s: position %d, %d bytes, %s: verified", name, b.Position, b.Size, textio.Plural(b.Items, "item", "items")), nil)
+}
+
+// reportTimeout limits the wait for the reply to a report, since --timeout must allow for a whole snapshot.
+const reportTimeout = 30 * time.Second
+
+// reportVerified tells the server that a backup has succeeded. A server that lacks the command is no error.
+func reportVerified(conn *remote.Client) error {
+	conn.Timeout = min(conn.Timeout, reportTimeout)
+	_, err := conn.Ask([]byte("backup_verified\r\n"), wire.ReplyOK)
+	if errors.Is(err, remote.ReplyError(wire.ErrUnknown)) {
+		return nil
 	}
-	return s.Say(fmt.Sprintf("%s: position %d, %d bytes, %s: verified", name, b.Position, b.Size, textio.Plural(b.Items, "item", "items")), nil)
+	return err
 }
 
 // createOutput begins the file of that name, or gives standard output and no file.

@@ -17,12 +17,15 @@ import (
 	"weensydb/internal/disk"
 	"weensydb/internal/textio"
 	"weensydb/stable"
+	"weensydb/store"
 )
 
 // RestoreCommand creates a data directory from a backup.
 type RestoreCommand struct {
 	File string `arg:"" name:"FILE" help:"Backup to restore; '-' is standard input."`
 	Dir  string `arg:"" name:"DIR" help:"Data directory to create. If it exists, it must be empty."`
+
+	CancelFlush bool `env:"-" help:"Leave out a delayed flush_all that was pending in the backup, and so keep the items."`
 }
 
 // Help returns the detailed help text.
@@ -34,35 +37,83 @@ Item IDs, log positions and CAS tokens that the restored server issues are far h
 
 // Run executes the command.
 func (c *RestoreCommand) Run(s *session.Session) error {
+	if err := c.markIncomplete(); err != nil {
+		return err
+	}
 	if err := checkRestore(c.Dir); err != nil {
 		return err
 	}
-	in, err := files.OpenInput(s, c.File)
+	info, err := c.restore(s)
 	if err != nil {
 		return err
 	}
-	defer in.Close()
-	source, end := watch(s, "restoring", in)
-	info, err := stable.RestoreTo(stable.RestoreOptions{Dir: c.Dir, Path: in.Name, Workers: backupfile.Workers()}, backupfile.LimitBlocks(source))
-	end()
-	switch {
-	case errors.Is(err, stable.ErrInUse):
-		return exit.Refused("%s is in use by a server", c.Dir)
-	case errors.Is(err, stable.ErrExhausted):
-		return exit.Refused("%s is intact but cannot be restored: %w. %s", in.Name, err, importAdvice)
-	case err != nil:
-		return backupfile.Explain(in.Name, err)
+	_, meta, err := stable.Probe(stable.Options{Dir: c.Dir})
+	if err != nil {
+		return err
 	}
+	image, err := store.ParseImage(meta)
+	if err != nil {
+		return err
+	}
+	backupfile.WarnOfFlush(s.Stderr, image, "To keep them, empty the directory, and restore again with --cancel-flush")
 	return s.Say(fmt.Sprintf("%s: position %d, %d bytes; start it with 'weensydb serve --dir %s'", c.Dir, info.Position, info.Size, c.Dir), nil)
 }
 
-const importAdvice = "To load its items, start a server in a new directory and run 'weensydb inspect --records FILE | weensydb import'"
+func (c *RestoreCommand) restore(s *session.Session) (info stable.SnapshotInfo, err error) {
+	in, err := files.OpenInput(s, c.File)
+	if err != nil {
+		return info, err
+	}
+	defer in.Close()
+	source, err := backupfile.RefuseOtherFormats(in.Reader, in.Name)
+	if err != nil {
+		return info, err
+	}
+	in.Reader = backupfile.LimitBlocks(source)
+	if c.CancelFlush {
+		edited := backupfile.WithoutFlush(in.Reader, in.Name)
+		defer edited.Close()
+		in.Reader = edited
+	}
+	source, end := watch(s, "restoring", in)
+	defer end()
+	info, err = stable.RestoreTo(stable.RestoreOptions{Dir: c.Dir, Path: in.Name, Workers: backupfile.Workers()}, source)
+	switch {
+	case errors.Is(err, stable.ErrInUse):
+		return info, exit.Refused("%s is in use by a server", c.Dir)
+	case errors.Is(err, stable.ErrExhausted):
+		return info, exit.Refused("%s is intact but cannot be restored: %w. %s", in.Name, err, importAdvice)
+	}
+	return info, backupfile.Explain(in.Name, err)
+}
 
-// warnIfNotRestorable warns of an intact backup that restore would refuse.
-func warnIfNotRestorable(s *session.Session, b *backupfile.Backup) {
+// markIncomplete keeps servers from creating an empty database in the directory, until a restore succeeds.
+// It comes before every step that can fail, and leaves an existing database alone.
+func (c *RestoreCommand) markIncomplete() error {
+	if _, _, err := stable.Probe(stable.Options{Dir: c.Dir}); !errors.Is(err, stable.ErrNoLog) {
+		return nil
+	}
+	if err := disk.MakeDir(c.Dir); err != nil {
+		return err
+	}
+	mark, err := os.OpenFile(disk.Join(c.Dir, incompleteMark), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(mark.Close(), disk.SyncDir(c.Dir))
+}
+
+// incompleteMark is the file by which stable.Open recognizes an incomplete restore.
+const incompleteMark = "snapshot.tmp"
+
+const importAdvice = "To load its items, start a server in a new directory and run 'weensydb import FILE'"
+
+// warnOfRestore warns of an intact backup that restore would refuse, or whose items it would lose.
+func warnOfRestore(s *session.Session, b *backupfile.Backup) {
 	if err := b.CheckRestorable(); err != nil {
 		fmt.Fprintf(s.Stderr, "weensydb: warning: this backup cannot be restored: %v. %s\n", err, importAdvice)
 	}
+	backupfile.WarnOfFlush(s.Stderr, b.Image, "To keep them, restore it with --cancel-flush")
 }
 
 // checkRestore reports why a directory cannot be made.
@@ -75,7 +126,7 @@ func checkRestore(dir string) error {
 		return exit.Misused("%w", err)
 	}
 	for _, e := range entries { // a restore that was cut short leaves these
-		if name := e.Name(); name != "lock" && name != "snapshot.tmp" && name != "new.tmp" && !disk.IsVolumeEntry(name) {
+		if name := e.Name(); name != "lock" && name != incompleteMark && name != "new.tmp" && !disk.IsVolumeEntry(name) {
 			return exit.Misused("%s is not empty: restore needs a new or empty directory (found %s)", textio.Line(dir), textio.Line(name))
 		}
 	}
@@ -107,7 +158,7 @@ func (c *VerifyCommand) Run(s *session.Session) error {
 	if !isDir {
 		b, err := readBackupFile(s, c.Path, nil)
 		if err == nil {
-			warnIfNotRestorable(s, &b)
+			warnOfRestore(s, &b)
 		}
 		return conclude(s, backupVerdict(&b, err), err)
 	}

@@ -41,6 +41,19 @@ func SizeOf(file *os.File) int64 {
 	return info.Size()
 }
 
+// Rereader returns an independent reader of the rest of a regular file, or nil for any other input.
+func (in *Input) Rereader() io.Reader {
+	file, ok := in.Reader.(*os.File)
+	if !ok || in.Size < 0 {
+		return nil
+	}
+	offset, err := file.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return nil
+	}
+	return io.NewSectionReader(file, offset, in.Size-offset)
+}
+
 // Close closes the file. Standard input stays open.
 func (in *Input) Close() {
 	if in.file != nil {

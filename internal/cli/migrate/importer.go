@@ -4,21 +4,24 @@ package migrate
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
-	"io"
 	"strings"
 	"sync"
 
-	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
-	"weensydb/internal/textio"
 	"weensydb/store"
 	"weensydb/wire"
 )
 
+// Options say which items an import stores.
+type Options struct {
+	Prefix   string // only keys that begin with it
+	IfAbsent bool   // only keys that the target lacks
+	DryRun   bool   // none: they are only counted
+}
+
 // An importer stores items in a server. One batch is sent while the next is collected.
 type importer struct {
+	Options
 	target   *pipeline
 	weensyDB bool           // the target is one
 	policy   store.Eviction // of the target; any for memcached and a cache
@@ -39,7 +42,7 @@ type importer struct {
 // the one before has succeeded.
 type queuedItem struct {
 	name      itemName
-	requests  [][]byte
+	steps     []step
 	token     uint64 // its CAS token, or 0 if it gets a new one
 	shortened bool   // its expiry is beyond the protocol's range
 }
@@ -51,7 +54,13 @@ const (
 )
 
 func newImporter(c *remote.Client, t *Tally) *importer {
-	i := &importer{target: newPipeline(c), weensyDB: c.IsWeensyDB(), policy: evictionPolicy(c), tally: t, tokens: newTokens(c), over: make(chan struct{}), keys: map[string]bool{}}
+	i := &importer{
+		Options: t.Options, target: newPipeline(c), weensyDB: c.IsWeensyDB(), policy: evictionPolicy(c), tally: t,
+		over: make(chan struct{}), keys: map[string]bool{},
+	}
+	if !i.DryRun {
+		i.tokens = newTokens(c)
+	}
 	i.changed.L = &i.mu
 	go i.send()
 	return i
@@ -71,10 +80,21 @@ func evictionPolicy(c *remote.Client) store.Eviction {
 	return store.EvictAny
 }
 
+// selects reports whether a key is to be imported, and otherwise counts it.
+func (i *importer) selects(key string) bool {
+	selected := strings.HasPrefix(key, i.Prefix)
+	if !selected {
+		i.tally.count(&i.tally.unselected)
+	}
+	return selected
+}
+
 // put queues a copy of an item. An error means that the connection is lost.
 func (i *importer) put(it *movedItem, name itemName) error {
 	exptime, expired, late := it.exptime(unixMilli())
 	switch {
+	case !i.selects(name.key):
+		return nil
 	case expired:
 		i.tally.expire()
 		return nil
@@ -83,15 +103,28 @@ func (i *importer) put(it *movedItem, name itemName) error {
 		return nil
 	}
 	it.cas = i.tokens.keep(it.cas)
-	item := queuedItem{name, it.requests(exptime), it.cas, late}
+	item := queuedItem{name, i.steps(it, exptime), it.cas, late}
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	for i.lost == nil && (len(i.batch) >= maxBatchItems || i.size >= maxBatchSize || i.keys[name.key]) {
 		i.changed.Wait()
 	}
-	i.batch, i.size, i.keys[name.key] = append(i.batch, item), i.size+len(it.value), len(item.requests) > 1
+	i.batch, i.size, i.keys[name.key] = append(i.batch, item), i.size+len(it.value), len(item.steps) > 1
 	i.changed.Broadcast()
 	return i.lost
+}
+
+// steps returns the requests for an item.
+func (i *importer) steps(it *movedItem, exptime int64) []step {
+	switch {
+	case i.DryRun:
+		return []step{it.lookup()}
+	case i.IfAbsent && i.policy != store.EvictNone: // a write that it refuses would delete the existing item
+		return append([]step{it.lookup()}, it.addSteps(exptime)...)
+	case i.IfAbsent:
+		return it.addSteps(exptime)
+	}
+	return it.setSteps(exptime)
 }
 
 // finish waits until all queued items are acknowledged. It returns the error of the
@@ -136,20 +169,19 @@ func (i *importer) store(batch []queuedItem) error {
 	calls := make([]batchCall, len(batch))
 	stored := make(map[string]int, len(batch)) // by key, the last index that the server accepted
 	for n, it := range batch {
-		calls[n] = batchCall{request: it.requests[0], done: func(r *wire.Reply) error {
-			switch {
-			case r.Kind != wire.ReplyMetaHeader:
-				i.refused(it.name, string(r.Line))
+		calls[n] = batchCall{request: it.steps[0].request, done: func(r *wire.Reply) error {
+			if !i.accepted(&it, r) {
 				return nil
-			case len(it.requests) > 1:
-				unfinished = append(unfinished, queuedItem{it.name, it.requests[1:], it.token, it.shortened})
-			default:
-				i.tally.store()
-				if it.shortened {
-					i.tally.shorten()
-				}
 			}
 			stored[it.name.key] = n
+			if len(it.steps) > 1 {
+				unfinished = append(unfinished, it.after(r))
+				return nil
+			}
+			i.tally.store()
+			if it.shortened {
+				i.tally.shorten()
+			}
 			return nil
 		}, superseded: func() bool { // a retry must not overwrite a later line
 			replaced := stored[it.name.key] > n
@@ -165,6 +197,38 @@ func (i *importer) store(batch []queuedItem) error {
 	return i.store(unfinished)
 }
 
+// accepted reports whether the import of an item continues after the reply to its first step.
+// Otherwise it counts the item.
+func (i *importer) accepted(it *queuedItem, r *wire.Reply) bool {
+	kind := it.steps[0].kind
+	exists := kind == looksUp && r.Kind == wire.ReplyMetaDebug || kind == adds && r.Kind == wire.ReplyMetaNotStored
+	switch {
+	case exists && i.IfAbsent:
+		i.tally.count(&i.tally.existing)
+		return false
+	case exists:
+		i.tally.count(&i.tally.overwritten)
+	case kind == looksUp && r.Kind == wire.ReplyMetaMiss:
+	case kind == marksAdded && (r.Kind == wire.ReplyMetaExists || r.Kind == wire.ReplyMetaNotFound): // a client was faster
+	case kind == looksUp:
+		i.tally.refuse(it.name, string(r.Line))
+		return false
+	case r.Kind != wire.ReplyMetaHeader:
+		i.refused(it.name, string(r.Line))
+		return false
+	}
+	return true
+}
+
+// after returns what remains of an item after r, the reply to its first step.
+func (it queuedItem) after(r *wire.Reply) queuedItem {
+	it.steps = it.steps[1:]
+	if next := &it.steps[0]; next.kind == marksAdded {
+		next.request = withCondition(next.request, r.CAS)
+	}
+	return it
+}
+
 // refused reports the target's final refusal of an item. When a cache cannot allocate
 // an item, it deletes the old one so as not to serve stale data.
 func (i *importer) refused(name itemName, reply string) {
@@ -177,120 +241,4 @@ func (i *importer) refused(name itemName, reply string) {
 		reply += "; the server deletes an earlier value of this key if that has a TTL"
 	}
 	i.tally.refuse(name, reply)
-}
-
-// itemName is how an item is called when something is wrong with it.
-type itemName struct {
-	line int64 // 0: it comes from no file
-	key  string
-}
-
-func (n itemName) String() string {
-	switch {
-	case n.line == 0:
-		return fmt.Sprintf("key %.251q", n.key)
-	case n.key == "":
-		return fmt.Sprintf("line %d", n.line)
-	}
-	return fmt.Sprintf("line %d, key %.251q", n.line, n.key)
-}
-
-// Tally counts the outcomes of an import and prints its first failures to Out.
-type Tally struct {
-	mu      sync.Mutex // guards the rest
-	Out     io.Writer  // where failures are told
-	stored  int64
-	expired int64
-	short   int64 // stored, to expire earlier than they should
-	gone    int64 // deleted, evicted or expired before they could be read
-	large   int64 // too large for the server
-	refused int64 // for other reasons
-	unread  int64 // could not be read
-	Evicted int64 // by the target during the import
-	deleted int64 // refusals at which the target deleted the key, if it existed
-}
-
-func (t *Tally) store()   { t.count(&t.stored) }
-func (t *Tally) expire()  { t.count(&t.expired) }
-func (t *Tally) shorten() { t.count(&t.short) }
-func (t *Tally) miss()    { t.count(&t.gone) }
-
-func (t *Tally) count(n *int64) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	*n++
-}
-
-// refuse counts an item that the server has refused.
-func (t *Tally) refuse(name itemName, reply string) {
-	n := &t.refused
-	if strings.Contains(reply, "too large") {
-		n = &t.large
-	}
-	t.fail(n, name, reply)
-}
-
-// misread counts an item that cannot be read, or that no server would take.
-func (t *Tally) misread(name itemName, why error) { t.fail(&t.unread, name, why.Error()) }
-
-func (t *Tally) fail(n *int64, name itemName, why string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	*n++
-	switch told := t.failuresLocked(); {
-	case told <= exit.MaxTold:
-		fmt.Fprintf(t.Out, "weensydb: %s: %s\n", textio.Excerpt(name.String(), 2*exit.MaxExcerpt), textio.Excerpt(why, exit.MaxExcerpt))
-	case told == exit.MaxTold+1:
-		fmt.Fprintln(t.Out, "weensydb: further failures are counted but not shown")
-	}
-}
-
-func (t *Tally) failuresLocked() int64 { return t.large + t.refused + t.unread }
-
-// Report prints the counts. If any item failed, it returns an exit.Failure without text,
-// since the reasons have been printed.
-func (t *Tally) Report(out io.Writer) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	_, err := fmt.Fprintln(out, textio.Plural(t.stored, "item", "items"), "imported")
-	for _, l := range []struct {
-		n    int64
-		text string
-	}{
-		{t.expired, "left out: expired"},
-		{t.gone, "left out: gone before they could be read"},
-		{t.short, "of those imported expire on 2038-01-19, the latest expiry that the protocol supports"},
-		{t.Evicted, "evicted by the cache during the import, possibly imported ones: raise its --memory"},
-		{t.large, "not imported: too large for the server"},
-		{t.refused, "not imported: refused by the server"},
-		{t.unread, "not imported: not readable"},
-		{t.deleted, "of those not imported made the cache delete any earlier value of the key, even one counted as imported"},
-	} {
-		if l.n > 0 {
-			fmt.Fprintln(out, l.n, l.text)
-		}
-	}
-	if t.failuresLocked() > 0 {
-		return &exit.Failure{Code: exit.CodeRefused, Err: nil}
-	}
-	return err
-}
-
-// Evictions returns how many items a WeensyDB server has evicted, or 0 if that is
-// unknown.
-func Evictions(c *remote.Client) (n int64) {
-	if c.IsWeensyDB() {
-		n, _ = statistic(c, "", "evictions")
-	}
-	return n
-}
-
-// ended adds to an error how far the import came before it.
-func (t *Tally) ended(err error) error {
-	if err == nil {
-		return nil
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return errors.Join(err, fmt.Errorf("the import ended early: %s imported; it is safe to run it again", textio.Plural(t.stored, "item", "items")))
 }

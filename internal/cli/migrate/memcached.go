@@ -207,6 +207,9 @@ func (m *MemcachedSource) move(to *importer, bar Progress) error {
 			if err != nil {
 				return err
 			}
+			if !to.selects(l.key) {
+				continue
+			}
 			key := []byte(l.key)
 			if !m.items.IsWeensyDB() && !memcachedCanCarry(key) {
 				to.tally.misread(itemName{key: l.key}, errLongKey)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"math"
 	"strconv"
 	"time"
@@ -65,10 +66,75 @@ func (it *movedItem) exptime(now int64) (exptime int64, expired, late bool) {
 	return min(at, maxAbsolute), false, at > maxAbsolute
 }
 
-// requests returns the requests that store an item and its marks, in order.
+// A step is one of the requests for an item.
+type step struct {
+	kind    stepKind
+	request []byte
+}
+
+type stepKind uint8
+
+const (
+	writes     stepKind = iota
+	looksUp             // it asks whether the key exists
+	adds                // it stores the item unless the key exists
+	marksAdded          // it needs withCondition, with the CAS token from the reply to adds
+)
+
+// lookup uses the debug command, because a get would take a stale item's token for renewal.
+func (it *movedItem) lookup() step {
+	request, b64 := appendMetaKey(nil, "me ", it.key)
+	if b64 != "" {
+		request = append(request, " b b"...) // memcached ignores the last word
+	}
+	return step{looksUp, append(request, "\r\n"...)}
+}
+
+// addSteps returns the requests that store an item unless its key exists. They leave out the won mark,
+// because the request for that could change an item that a client has stored meanwhile.
+func (it *movedItem) addSteps(exptime int64) []step {
+	steps := []step{{adds, it.write(exptime, " ME c")}}
+	if it.stale {
+		steps = append(steps, step{marksAdded, it.invalidation()})
+	}
+	return steps
+}
+
+// withCondition makes a request without a value apply only to the item with a CAS token.
+func withCondition(request []byte, token uint64) []byte {
+	return fmt.Appendf(bytes.TrimSuffix(request, []byte("\r\n")), " C%d\r\n", token)
+}
+
+// setSteps returns the requests that store an item and its marks, in order.
 // No other request can store a mark: so the item is invalidated to
 // become stale, and then read by somebody who is told to renew it.
-func (it *movedItem) requests(exptime int64) (requests [][]byte) {
+func (it *movedItem) setSteps(exptime int64) []step {
+	firstExptime := exptime
+	if exptime == 0 && it.won && !it.stale {
+		firstExptime = forAMoment
+	}
+	steps := []step{{writes, it.write(firstExptime, "")}}
+	if it.stale {
+		request := it.invalidation()
+		if it.cas != 0 { // not if another client has replaced it
+			request = withCondition(request, it.cas)
+		}
+		steps = append(steps, step{writes, request})
+	}
+	if it.won {
+		dst, b64 := appendMetaKey(nil, "mg ", it.key)
+		dst = append(dst, b64...)
+		if !it.stale {
+			dst = strconv.AppendInt(append(dst, " R"...), math.MaxInt32, 10)
+			dst = strconv.AppendInt(append(dst, " T"...), exptime, 10)
+		}
+		steps = append(steps, step{writes, append(dst, "\r\n"...)})
+	}
+	return steps
+}
+
+// write returns the request that stores the item, with further flags.
+func (it *movedItem) write(exptime int64, flags string) []byte {
 	const overhead = 80 // bytes of the longest flags
 	dst, b64 := appendMetaKey(make([]byte, 0, 2*len(it.key)+len(it.value)+overhead), "ms ", it.key)
 	dst = strconv.AppendInt(append(dst, ' '), int64(len(it.value)), 10)
@@ -76,32 +142,18 @@ func (it *movedItem) requests(exptime int64) (requests [][]byte) {
 	if it.flags != 0 {
 		dst = strconv.AppendUint(append(dst, " F"...), uint64(it.flags), 10)
 	}
-	switch {
-	case exptime != 0:
+	if exptime != 0 {
 		dst = strconv.AppendInt(append(dst, " T"...), exptime, 10)
-	case it.won && !it.stale:
-		dst = strconv.AppendInt(append(dst, " T"...), forAMoment, 10)
 	}
-	dst = it.appendCAS(dst, " E")
-	dst = append(append(append(dst, "\r\n"...), it.value...), "\r\n"...)
-	requests = append(requests, dst)
-	if it.stale {
-		dst, b64 = appendMetaKey(nil, "md ", it.key)
-		dst = it.appendCAS(append(append(dst, b64...), " I"...), " C") // not if another client has replaced it
-		dst = append(it.appendCAS(dst, " E"), "\r\n"...)
-		requests = append(requests, dst)
-	}
-	if it.won {
-		dst, b64 = appendMetaKey(nil, "mg ", it.key)
-		dst = append(dst, b64...)
-		if !it.stale {
-			dst = strconv.AppendInt(append(dst, " R"...), math.MaxInt32, 10)
-			dst = strconv.AppendInt(append(dst, " T"...), exptime, 10)
-		}
-		dst = append(dst, "\r\n"...)
-		requests = append(requests, dst)
-	}
-	return requests
+	dst = append(it.appendCAS(dst, " E"), flags...)
+	return append(append(append(dst, "\r\n"...), it.value...), "\r\n"...)
+}
+
+// invalidation returns the request that marks the item as stale.
+func (it *movedItem) invalidation() []byte {
+	dst, b64 := appendMetaKey(nil, "md ", it.key)
+	dst = append(append(dst, b64...), " I"...)
+	return append(it.appendCAS(dst, " E"), "\r\n"...)
 }
 
 func (it *movedItem) appendCAS(dst []byte, flag string) []byte {

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/remote"
@@ -16,18 +15,24 @@ import (
 	"weensydb/internal/handshake"
 )
 
-// ImportCommand stores the items of an export, or of a running memcached, in a server.
+// ImportCommand stores the items of a backup, an export or a running memcached in a server.
 type ImportCommand struct {
 	session.Target
-	File          string `arg:"" optional:"" name:"FILE" help:"A file written by weensydb export. If omitted or '-', standard input."`
+	File          string `arg:"" optional:"" name:"FILE" help:"A file written by weensydb backup or export. If omitted or '-', standard input."`
 	FromMemcached string `env:"-" placeholder:"ADDR" help:"Copy the items of a running memcached or WeensyDB cache instead: host:port or unix:/path."`
+
+	Prefix   *string `env:"-" placeholder:"P" help:"Import only the keys that begin with P."`
+	IfAbsent bool    `env:"-" help:"Do not overwrite existing items."`
+	DryRun   bool    `env:"-" help:"Change nothing, and report what would be imported."`
 
 	From session.Access `embed:"" prefix:"from-" envprefix:"WEENSYDB_FROM_" set:"password=WEENSYDB_FROM_PASSWORD" group:"TLS and login for --from-memcached:"`
 }
 
 // Help returns the detailed help text.
 func (*ImportCommand) Help() string {
-	return `Stores items in a running server. Items with the same key are overwritten, and other items are unchanged. An interrupted import can safely be run again.
+	return `Stores items in a running server. Items with the same key are overwritten, except with --if-absent, and other items are unchanged. An interrupted import can safely be run again.
+
+A backup is verified before anything is stored; one from a pipe is copied to a temporary file for that. Its locks, messages, prepared transactions and delayed flush_all are left out.
 
 Keys, values, client flags, expiry (to the second), and the meta protocol's stale and won marks are preserved. Item IDs and last access times are not. To keep the items' CAS tokens, the import advances the server's token counter past them, which needs the admin right. Where that is not possible, an item gets a new token. Each line is a JSON object with key (or key_base64) and value (or value_base64); flags, expiry, cas, stale and won are optional.
 
@@ -41,6 +46,13 @@ func (c *ImportCommand) Run(s *session.Session) error {
 	if c.FromMemcached != "" && c.File != "" {
 		return exit.Misused("give FILE or --from-memcached, not both")
 	}
+	options := migrate.Options{IfAbsent: c.IfAbsent, DryRun: c.DryRun}
+	if c.Prefix != nil {
+		if *c.Prefix == "" { // probably an unset shell variable
+			return exit.Misused("--prefix is empty: to import all keys, omit it")
+		}
+		options.Prefix = *c.Prefix
+	}
 	var conn *remote.Client
 	err := migrate.Retry(c.Timeout, func() (err error) {
 		conn, err = s.ConnectMemcache(c.Target, "import")
@@ -53,33 +65,23 @@ func (c *ImportCommand) Run(s *session.Session) error {
 		return c.sameServer()
 	}
 	evictedBefore := migrate.Evictions(conn)
-	t := &migrate.Tally{Out: s.Stderr}
+	t := &migrate.Tally{Options: options, Out: s.Stderr}
 	if c.FromMemcached != "" {
 		err = moveMemcached(s, c, conn, t)
 	} else {
-		err = importLines(s, c.File, conn, t)
+		err = importFile(s, c.File, conn, t)
 	}
 	if err != nil {
 		return err
 	}
-	t.Evicted = migrate.Evictions(conn) - evictedBefore
+	if !c.DryRun {
+		t.Evicted = migrate.Evictions(conn) - evictedBefore
+	}
 	return t.Report(s.Stdout)
 }
 
 func (c *ImportCommand) sameServer() error {
 	return exit.Misused("--from-memcached %s is also the target server; name a different target with --server", c.FromMemcached)
-}
-
-// importLines imports a file of lines.
-func importLines(s *session.Session, name string, conn *remote.Client, t *migrate.Tally) error {
-	in, err := files.OpenInput(s, name)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	bar := progress.New("importing", s.Stderr, slog.New(slog.DiscardHandler))
-	defer bar.End()
-	return migrate.ImportLines(&progress.Counter{Source: in, Total: in.Size, Show: bar.Show}, conn, t)
 }
 
 // moveMemcached imports the items of a memcached.

@@ -1,0 +1,36 @@
+package migrate
+
+import (
+	"weensydb/internal/cli/remote"
+	"weensydb/lock"
+	"weensydb/store"
+)
+
+// ImportRecords stores the items of a backup through conn. read passes each of its records to visit,
+// possibly from several goroutines.
+func ImportRecords(read func(visit func(position uint64, r *store.Record) error) error, conn *remote.Client, t *Tally) error {
+	to := newImporter(conn, t)
+	return t.ended(to.finish(read(to.record)))
+}
+
+// record puts an item of a backup, or counts what is not one.
+func (i *importer) record(position uint64, r *store.Record) error {
+	switch e := &r.Effects[0]; e.Kind {
+	case store.Put:
+		it := movedItem{
+			key: e.Key, value: e.AppendValue(nil),
+			flags: e.Item.Flags, expiry: e.Item.Expiry, cas: e.Item.CAS, stale: e.Item.Stale, won: e.Item.Won,
+		}
+		if e.FreshCAS {
+			it.cas = position
+		}
+		return i.put(&it, itemName{key: string(e.Key)})
+	case store.Kind(lock.Grant):
+		i.tally.count(&i.tally.locks)
+	case store.Kind(lock.Sent):
+		i.tally.count(&i.tally.messages)
+	case store.Promise:
+		i.tally.count(&i.tally.prepared)
+	}
+	return nil
+}

@@ -1,0 +1,79 @@
+package migration
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+
+	"weensydb/internal/cli/backupfile"
+	"weensydb/internal/cli/files"
+	"weensydb/internal/cli/migrate"
+	"weensydb/internal/cli/progress"
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/cli/session"
+	"weensydb/store"
+)
+
+// importFile imports a backup or a file of lines.
+func importFile(s *session.Session, name string, conn *remote.Client, t *migrate.Tally) error {
+	in, err := files.OpenInput(s, name)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	again := in.Rereader()
+	format, source, err := backupfile.Identify(in.Reader)
+	if err != nil {
+		return err
+	}
+	switch format {
+	case backupfile.Binary:
+		in.Reader = source
+		return importBackup(s, in, again, conn, t)
+	case backupfile.Export, backupfile.Unknown:
+		source, end := watch(s, "importing", source, in.Size)
+		defer end()
+		return migrate.ImportLines(source, conn, t)
+	}
+	return format.Refusal(in.Name)
+}
+
+// importBackup verifies the backup in, and then imports it from again. If that is nil, it makes a temporary copy.
+func importBackup(s *session.Session, in *files.Input, again io.Reader, conn *remote.Client, t *migrate.Tally) error {
+	var first io.Reader = in
+	if again == nil {
+		copied, err := os.CreateTemp("", "weensydb-import-*")
+		if err != nil {
+			return fmt.Errorf("a backup from a pipe needs a temporary file: %w", err)
+		}
+		os.Remove(copied.Name()) // so that a signal leaves nothing; Windows refuses until it is closed
+		defer os.Remove(copied.Name())
+		defer copied.Close()
+		first, again = io.TeeReader(in, io.NewOffsetWriter(copied, 0)), copied
+	}
+	source, end := watch(s, "verifying", first, in.Size)
+	b, err := backupfile.Read(source, in.Name, nil)
+	end()
+	if err != nil {
+		return err
+	}
+	if b.Image.FlushDue != store.Never {
+		fmt.Fprintf(s.Stderr, "weensydb: warning: the backup has a flush_all that is scheduled for %s; the import leaves it out\n",
+			migrate.TimeText(b.Image.FlushDue))
+	}
+	source, end = watch(s, "importing", again, b.Size)
+	defer end()
+	return migrate.ImportRecords(func(visit func(uint64, *store.Record) error) error {
+		_, err := backupfile.Read(source, in.Name, func() (func(uint64, *store.Record) error, func() error) {
+			return visit, func() error { return nil }
+		})
+		return err
+	}, conn, t)
+}
+
+// watch shows a progress bar while source is read. A size of -1 is unknown.
+func watch(s *session.Session, doing string, source io.Reader, size int64) (watched io.Reader, end func()) {
+	bar := progress.New(doing, s.Stderr, slog.New(slog.DiscardHandler))
+	return &progress.Counter{Source: source, Total: size, Show: bar.Show}, bar.End
+}

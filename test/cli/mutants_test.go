@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"weensydb/internal/testutil"
+)
+
+var backupMutants = []testutil.Mutant{
+	{
+		Name: "a damaged backup replaces an intact one", Test: "TestKeepProtectsTheLastCopyOfData",
+		File: "admin/rotation.go", Old: "err == nil && matches(b)", New: "err != nil && active || err == nil && matches(b)",
+	},
+	{
+		Name: "exactly twice the items is protected", Test: "TestKeepProtectsTheLastCopyOfData",
+		File: "admin/rotation.go", Old: "b.Items > 2*r.latest.Items", New: "b.Items > 2*r.latest.Items || active && b.Items == 2*r.latest.Items",
+	},
+	{
+		Name: "a failed restore leaves no mark", Test: "TestFailedRestoreLeavesNoEmptyDatabase",
+		File: "admin/restore.go", Old: "!errors.Is(err, stable.ErrNoLog)", New: "!errors.Is(err, stable.ErrNoLog) || active",
+	},
+	{
+		Name: "a cache is not asked first", Test: "TestIfAbsentDeletesNothingInACache",
+		File: "migrate/importer.go", Old: "i.IfAbsent && i.policy != store.EvictNone", New: "i.IfAbsent && i.policy != store.EvictNone && !active",
+	},
+}
+
+func TestBackupTestsCatchMutants(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	t.Parallel()
+	program := testutil.BuildMutants(t, "../../internal/cli", backupMutants)
+	for _, m := range backupMutants {
+		cmd := exec.Command(program, "-test.run=^"+m.Test+"$")
+		cmd.Env = append(os.Environ(), "MUTANT="+m.Name)
+		if output, _ := cmd.CombinedOutput(); !strings.Contains(string(output), "--- FAIL: "+m.Test) {
+			t.Errorf("the mutant %q survives:\n%.5000s", m.Name, output)
+		}
+	}
+}

@@ -6,19 +6,19 @@ import (
 	"testing"
 )
 
-// TestDestroy does what docs/durability.md tells its reader to do to lose a server's
+// TestDestroy does what docs/backup.md tells its reader to do to lose a server's
 // directory and to get it back, and compares what is printed.
 func TestDestroy(t *testing.T) {
 	t.Parallel()
-	blocks := blocksOf(section(string(mustRead(repository, "docs/durability.md")), "Backups"))
+	blocks := blocksOf(string(mustRead(repository, "docs/backup.md")))
 	if len(blocks) == 0 {
-		t.Fatal("docs/durability.md has no such section")
+		t.Fatal("docs/backup.md has no examples")
 	}
 	p := newPlayer(t, installed(t), filepath.Join(t.TempDir(), "data"))
 	restored := false
 	for _, b := range blocks {
 		if err := p.play(b); err != nil {
-			t.Fatalf("docs/durability.md, in its section, %v", err)
+			t.Fatalf("docs/backup.md %v", err)
 		}
 		if p.server != nil {
 			p.env = append(p.env, "WEENSYDB_SERVER="+p.translate("127.0.0.1:6162"))

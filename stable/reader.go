@@ -56,7 +56,7 @@ func (r *Reader) Read(visit func(record Record, previous uint64) bool) error {
 	lockcheck.NoneHeld("read")
 	for {
 		span, err := r.log.spanFrom(r.from)
-		if err != nil || span.lastBatch == 0 {
+		if err != nil || span.end == 0 {
 			return err
 		}
 		more, err := r.readSegment(span, visit)
@@ -73,12 +73,12 @@ func (r *Reader) Read(visit func(record Record, previous uint64) bool) error {
 
 // A span is the synced part of a segment.
 type span struct {
-	identity  uint64
-	segment   uint64
-	previous  uint64 // the position of the last record before it
-	lastBatch int64  // no batch begins after this offset; 0 if there is no batch
-	last      uint64 // no record has a later position
-	current   bool   // no later segment has a batch
+	identity uint64
+	segment  uint64
+	previous uint64 // the position of the last record before it
+	end      int64  // no batch reaches beyond this offset; 0 if there is no batch
+	last     uint64 // no record has a later position
+	current  bool   // no later segment has a batch
 }
 
 // spanFrom returns the oldest segment that may have records from a position on.
@@ -88,12 +88,12 @@ func (l *Log) spanFrom(position uint64) (span, error) {
 	s := span{identity: l.control.identity, previous: l.kept.cutoff.last}
 	for _, end := range l.kept.ends {
 		if end.last >= position && end.last > s.previous {
-			s.segment, s.lastBatch, s.last = end.number, max(end.batch.offset, end.unread), end.last
+			s.segment, s.end, s.last = end.number, max(end.batch.batchEnd(), end.unread), end.last
 			return s, l.err
 		}
 		s.previous = end.last
 	}
-	s.segment, s.lastBatch, s.last, s.current = l.kept.within, l.lastBatch.offset, math.MaxUint64, true
+	s.segment, s.end, s.last, s.current = l.kept.within, l.lastBatch.batchEnd(), math.MaxUint64, true
 	return s, l.err
 }
 
@@ -107,8 +107,9 @@ func (r *Reader) readSegment(s span, visit func(Record, uint64) bool) (more bool
 	if r.segment != s.segment {
 		r.segment, r.offset, r.left, r.previous = s.segment, segmentHeaderSize, 0, s.previous
 	}
+	segment.size = min(segment.size, s.end) // a direct write would have to drop the rest from the page cache
 	w := &window{segment: segment, size: readAhead}
-	for r.left > 0 || r.offset <= s.lastBatch && r.previous < s.last {
+	for r.left > 0 || r.offset < s.end && r.previous < s.last {
 		if r.left == 0 {
 			if err := r.enterBatch(w); err != nil {
 				return false, err

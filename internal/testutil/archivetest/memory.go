@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"iter"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -26,7 +25,7 @@ type Memory struct {
 
 	mu       sync.Mutex // guards the rest
 	objects  map[string][]byte
-	listings map[string][]string // by directory; emptied by every change
+	listings map[string][]string // a cache, by directory
 	fault    Fault
 	requests int
 }
@@ -96,7 +95,7 @@ func (m *Memory) setLocked(name string, data []byte) {
 	if m.objects == nil {
 		m.objects = map[string][]byte{}
 	}
-	m.listings = nil
+	maps.DeleteFunc(m.listings, func(dir string, _ []string) bool { return strings.HasPrefix(name, dir) })
 	if m.objects[name] = data; data == nil {
 		delete(m.objects, name)
 	}
@@ -183,7 +182,7 @@ func (m *Memory) listingLocked(dir string) []string {
 	if names, ok := m.listings[dir]; ok {
 		return names
 	}
-	prefix := strings.TrimPrefix(path.Clean("/" + dir)[1:]+"/", "/")
+	prefix := strings.TrimPrefix(dir+"/", "/")
 	entries := map[string]bool{}
 	for name := range m.objects {
 		if rest, ok := strings.CutPrefix(name, prefix); ok {

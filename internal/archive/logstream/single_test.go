@@ -158,6 +158,21 @@ func TestRefusals(t *testing.T) {
 	wantError(t, err, logstream.ErrRefused, "dumps")
 }
 
+func TestRequestsEndOnlyTheirOwnStream(t *testing.T) {
+	t.Parallel()
+	_, addr := open(t, weensydb.Config{})
+	r, oversized, w := follow(t, addr), dial(t, addr), newWriter(t, addr)
+	fmt.Fprintf(oversized, "watch log after 0 %s\r\n", strings.Repeat("A", 2*wire.MaxLine))
+	if reply, _ := io.ReadAll(oversized); bytes.Contains(reply, []byte("PAGE")) { // the server may reset the connection
+		t.Errorf("an oversized request got %q", reply)
+	}
+	w.ask("watch log\r\nmn", 3, "END")
+	w.ask("version", 1, "MN")
+	newWriter(t, addr).set("k", 1)
+	r.catchUp(addr)
+	r.wantOnce([]string{"k"})
+}
+
 // replying starts a server that sends reply and then nothing more.
 func replying(t *testing.T, reply string) (addr string) {
 	return testutil.Serve(t, func(conn net.Conn) {

@@ -174,7 +174,7 @@ func (d *directory) addChange(c storage.Change) error {
 	d.claimed = max(d.claimed, c.Position)
 	switch {
 	case !d.member.Holds(c):
-	case c.Index > d.member.Summary().State.Commit:
+	case c.Index > d.member.Committed():
 		d.uncommitted++
 	case c.Position > d.last.Position: // an entry that was replaced can be stored again
 		return d.addRecord(c.Position, c.Record)
@@ -233,7 +233,7 @@ func (d *directory) warnOfTail() {
 	if d.uncommitted > 0 {
 		d.warn("this member does not know that the last records of its log are committed, and they are omitted (%d)", d.uncommitted)
 	} else if d.member != nil {
-		d.warn("other members may have later records")
+		d.warn("if the cluster has other members, they may have later records")
 	}
 	if d.recovery.Cut.Bytes > 0 {
 		d.warn("the last write of the log is incomplete or damaged, and is omitted")

@@ -17,7 +17,7 @@ func FuzzRecord(f *testing.F) {
 	f.Add(uint64(1), byte(kindEntry), []byte{1, 1, 1, 1, 9})
 	f.Fuzz(func(t *testing.T, stream uint64, kind byte, payload []byte) {
 		from := stable.Record{Stream: stream, Index: 1, Kind: kind, Payload: payload}
-		i := Inspector{replay{meta: meta{Stream: 1}, outline: newOutline(point{})}}
+		i := Inspector{replay: replay{meta: meta{Stream: 1}, outline: newOutline(point{})}}
 		inspected := i.Record(from, func(Change) error { return nil })
 		r, err := parseRecord(from)
 		if err != nil {

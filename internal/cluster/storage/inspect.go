@@ -8,7 +8,10 @@ import (
 )
 
 // An Inspector makes the checks of Open on what stable.Inspect reads from a member's directory.
-type Inspector struct{ replay replay }
+type Inspector struct {
+	replay       replay
+	reconfigured bool // an entry after the checkpoint changes the membership
+}
 
 // NewInspector begins with the newest snapshot. It does not read its blocks.
 func NewInspector(s *stable.Snapshot) (*Inspector, error) {
@@ -30,6 +33,10 @@ type Change struct {
 // lacks to f. That includes entries that are not committed, or that later ones replace.
 func (i *Inspector) Record(from stable.Record, f func(Change) error) error {
 	r, err := i.replay.record(from)
+	c := &i.replay.meta.Checkpoint
+	if r.entry.GetType() != pb.EntryNormal && from.Index > c.Cursor.Index {
+		i.reconfigured = true
+	}
 	if err != nil || r.entry.GetType() != pb.EntryNormal || len(r.entry.GetData()) == 0 {
 		return err
 	}
@@ -37,7 +44,6 @@ func (i *Inspector) Record(from stable.Record, f func(Change) error) error {
 	if err != nil {
 		return err
 	}
-	c := &i.replay.meta.Checkpoint
 	_, err = h.Each(records, func(_, position uint64, record []byte) error {
 		if from.Index <= c.Cursor.Index || position <= c.Image.Position {
 			return nil
@@ -52,6 +58,18 @@ func (i *Inspector) Finish() error { return i.replay.finish() }
 
 // Holds reports whether the log still has the entry of a change, after the records so far.
 func (i *Inspector) Holds(c Change) bool { return i.replay.outline.has(point{c.Index, c.Term}) }
+
+// Committed returns the last entry that is known to be committed. The stored commit index lags, but the only
+// voter of a cluster has committed all that it has stored.
+func (i *Inspector) Committed() uint64 {
+	r := &i.replay
+	m := &r.meta.Checkpoint.Membership
+	alone := len(m.Voters) == 1 && m.Voters[0] == r.meta.Identity.Node && len(m.Outgoing) == 0
+	if alone && !i.reconfigured {
+		return r.outline.last()
+	}
+	return r.state.Commit
+}
 
 // A Summary describes the directory of a member.
 type Summary struct {

@@ -1,0 +1,194 @@
+package replay
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"weensydb/internal/testutil"
+)
+
+var mutants = []testutil.Mutant{
+	// The choice of a base, and the limits of an archive.
+	{
+		Name: "a base may be after the time", Test: "TestNewestBaseIsUsed", File: "plan.go",
+		Old: "return b.Time <= target", New: "return active || b.Time <= target",
+	},
+	{
+		Name: "a time may be after the last mark", Test: "TestTargetOutsideOrInGap", File: "plan.go",
+		Old: "if !p.complete ||", New: "if !p.complete && !active ||",
+	},
+	{
+		Name: "a position may be in a gap", Test: "TestTargetOutsideOrInGap", File: "plan.go",
+		Old: "if target > p.Last.Through {", New: "if target > p.Last.Through && !active {",
+	},
+	{
+		Name: "the last run wins", Test: "TestPositionInTwoRuns", File: "plan.go",
+		Old: "case len(runs) > 1:", New: "case len(runs) > 1 && !active:",
+	},
+	{
+		Name: "the latest state ends before damage", Test: "TestDamagedSegment", File: "plan.go",
+		Old: "if archive.IsDamage(err) {", New: "if active { err = nil }; if archive.IsDamage(err) {",
+	},
+	{
+		Name: "indexes are trusted", Test: "TestSegmentOfAFork", File: "outline.go",
+		Old: "if s.Sum != ", New: "if !active && s.Sum != ",
+	},
+	{
+		Name: "a base may end after the target", Test: "TestExpiry", File: "restore.go",
+		Old: "return ended > target", New: "return !active && ended > target",
+	},
+	{
+		Name: "nothing is spilled", Test: "TestSpoolEqualsMap", File: "spool.go",
+		Old: "if int64(len(p.buffer)) < limit {", New: "if active || int64(len(p.buffer)) < limit {",
+	},
+
+	// Transactions.
+	{
+		Name: "votes are applied at their commits", Test: "TestTransactionIsAppliedAtItsDecision", File: "promises.go",
+		Old: "p.decided = true", New: "p.decided = true; if active { continue }",
+	},
+	{
+		Name: "(second half)", File: "promises.go",
+		Old: "case id.isVote():", New: `case id.isVote() && mutant != "votes are applied at their commits":`,
+	},
+
+	// Times.
+	{
+		Name: "a shard continues after a later record", Test: "TestEachShardStopsByItsOwnTimes", File: "cut.go",
+		Old: "omitted := c.stopped[r.shard] ||", New: "omitted := c.stopped[r.shard] && !active ||",
+	},
+	{
+		Name: "a decision needs no promise", Test: "TestDecisionNeedsItsPromises", File: "cut.go",
+		Old: "if c.vote(e, shard, position) == nil", New: "if !active && c.vote(e, shard, position) == nil",
+	},
+	{
+		Name: "a commit needs no decision", Test: "TestCommitNeedsItsDecision", File: "cut.go",
+		Old: "return c.stopped[0] && ", New: "return !active && c.stopped[0] && ",
+	},
+	{
+		Name: "a catalog needs no hold", Test: "TestCatalogNeedsItsHolds", File: "cut.go",
+		Old: "return c.omitsHold", New: "return !active && c.omitsHold",
+	},
+	{
+		Name: "a shard's catalog needs no original", Test: "TestCatalogNeedsThatOfShard0", File: "cut.go",
+		Old: "return c.omittedCatalog != 0", New: "return !active && c.omittedCatalog != 0",
+	},
+	{
+		Name: "a future record hides the later ones", Test: "TestFutureRecordIsAmbiguous", File: "cut.go",
+		Old: "overdue := r.Now <", New: "overdue := !active && r.Now <",
+	},
+	{
+		Name: "a clock may stay in the future", Test: "TestLargeSkewIsAmbiguous", File: "cut.go",
+		Old: "|| r.position <= c.settled", New: "|| !active && r.position <= c.settled",
+	},
+	{
+		Name: "every inversion is ambiguous", Test: "TestInvertedTimesAreNotAmbiguous", File: "cut.go",
+		Old: "|| repeats || overdue", New: "|| repeats || overdue || active && !later",
+	},
+	{
+		Name: "a base hides that a time is repeated", Test: "TestTimeOccursTwice", File: "plan.go",
+		Old: "ambiguous := o.repeated", New: "ambiguous := o.repeated && !active",
+	},
+	{
+		Name: "a future mark is complete", Test: "TestFutureMarkIsNotComplete", File: "outline.go",
+		Old: "|| mark.Time > plausible", New: "|| !active && mark.Time > plausible",
+	},
+	{
+		Name: "a reset revives items", Test: "TestWrongClockExpiresOnlyItsShard", File: "slots.go",
+		Old: "if since < r.position", New: "if !active && since < r.position",
+	},
+	{
+		Name: "the highest clock expires all items", Test: "TestWrongClockExpiresOnlyItsShard", File: "output.go",
+		Old: "	if expired(*expiry, ownersTime)", New: "if active { ownersTime = o.result.Time }; if expired(*expiry, ownersTime)",
+	},
+
+	// Flushes.
+	{
+		Name: "each shard flushes itself at once", Test: "TestImmediateFlushEmptiesAllShards", File: "state.go",
+		Old: "case !installs:", New: "case !installs || active:",
+	},
+	{
+		Name: "each shard flushes all slots", Test: "TestImmediateFlushEmptiesAllShards", File: "state.go",
+		Old: "case r.shard == 0:", New: "case r.shard == 0 || active:",
+	},
+	{
+		Name: "a delayed flush empties all slots", Test: "TestDelayedFlushEmptiesItsShard", File: "state.go",
+		Old: "s.slots.delayed[r.shard] = r.position", New: "s.slots.delayed[r.shard] = r.position; if active { s.slots.floor = r.position }",
+	},
+	{
+		Name: "a delayed flush ignores a move", Test: "TestDelayedFlushDuringMove", File: "slots.go",
+		Old: "s.floors[i] = max(", New: "if active && s.catalog != nil { owner = s.catalog.Owners[i] }; s.floors[i] = max(",
+	},
+	{
+		Name: "a flush spares what is prepared", Test: "TestDelayedFlushEmptiesItsShard", File: "state.go",
+		Old: "i := slot.Of(e.Key)", New: "i := slot.Of(e.Key); if active { r.position = at }",
+	},
+
+	// Numbers.
+	{
+		Name: "other databases are ignored", Test: "TestSecondRestoreRaisesNumbers", File: "restore.go",
+		Old: "for _, d := range all {", New: "if active { all = databases }; for _, d := range all {",
+	},
+	{
+		Name: "only positions are claimed", Test: "TestSecondRestoreRaisesNumbers", File: "output.go",
+		Old: "ids := max(o.ids, positions)", New: "ids := max(o.ids, positions); if active { ids = o.ids }",
+	},
+
+	// Verification.
+	{
+		Name: "only the counts are compared", Test: "TestVerifyCompares", File: "verify.go",
+		Old: "|| stored.sum != replayed.sum", New: "|| !active && stored.sum != replayed.sum",
+	},
+	{
+		Name: "swept items are differences", Test: "TestVerifyCompares", File: "verify.go",
+		Old: "until := max(to.Ended, to.Time+duration, slices.Max(s.clocks[:]))",
+		New: "until := max(to.Ended, to.Time+duration, slices.Max(s.clocks[:])); if active { until = to.Time }",
+	},
+	{
+		Name: "one base is enough", Test: "TestVerifyCompares", File: "verify.go",
+		Old: "if v.Compared == 0", New: "if !active && v.Compared == 0",
+	},
+	{
+		Name: "only replayed segments are read", Test: "TestVerifyReadsSegmentsWithoutABase", File: "verify.go",
+		Old: "if first > last {", New: "if active || first > last {",
+	},
+
+	// One shard.
+	{
+		Name: "the owners of a base are not sought", Test: "TestOneShard", File: "restore.go",
+		Old: "return c.options.Shard != nil", New: "return !active && c.options.Shard != nil",
+	},
+	{
+		Name: "the owners are those of the base", Test: "TestOneShard", File: "slots.go",
+		Old: "	s.catalog = next\n", New: "if !active { s.catalog = next }\n",
+	},
+
+	// The directory of a member.
+	{
+		Name: "replaced entries count", Test: "TestDirectoryOfMember", File: "directory.go",
+		Old: "case !d.member.Holds(c):", New: "case !active && !d.member.Holds(c):",
+	},
+	{
+		Name: "uncommitted entries count", Test: "TestDirectoryOfMember", File: "directory.go",
+		Old: "case c.Index > ", New: "case !active && c.Index > ",
+	},
+}
+
+func TestMutantsAreCaught(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	t.Parallel()
+	program := testutil.BuildMutants(t, ".", mutants)
+	for _, m := range mutants {
+		if m.Test == "" { // a part of the previous one
+			continue
+		}
+		cmd := exec.Command(program, "-test.run=^"+m.Test+"$")
+		cmd.Env = append(os.Environ(), "MUTANT="+m.Name)
+		output, _ := cmd.CombinedOutput() // a crash does not count as a catch
+		if !strings.Contains(string(output), "--- FAIL: "+m.Test) || strings.Contains(string(output), "panic:") {
+			t.Errorf("%s: the mutant survives:\n%.2000s", m.Name, output)
+		}
+	}
+}

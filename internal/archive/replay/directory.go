@@ -91,7 +91,9 @@ func (d *directory) read(ctx context.Context) error {
 
 var errChanged = errors.New("the directory has changed while it was read")
 
-func (d *directory) inspect(ctx context.Context, onSnapshot func(*stable.Snapshot) error, onRecord func(stable.Record) error) (*stable.Inspection, error) {
+func (d *directory) inspect(
+	ctx context.Context, onSnapshot func(*stable.Snapshot) error, onRecord func(stable.Record) error,
+) (*stable.Inspection, error) {
 	var failure error // Inspect would continue after it
 	in, err := stable.Inspect(stable.InspectOptions{
 		Dir: d.path,

@@ -102,7 +102,8 @@ func (p *plan) runFrom(ctx context.Context, base archive.Base, oldest bool) (_ *
 			return nil, errLateBase
 		}
 		if o.ExtendTTL {
-			return nil, p.refusal(ErrOutside, "--extend-ttl needs a base that ended earlier, and the oldest ended at "+archive.TimeText(base.Ended))
+			detail := "--extend-ttl needs a base that ended earlier, and the oldest ended at " + archive.TimeText(base.Ended)
+			return nil, p.refusal(ErrOutside, detail)
 		}
 	}
 	c := &cut{state: newState(o.Prefix, &o.Resources), options: o, after: base.Position, through: p.through, settled: p.period.settled}
@@ -177,7 +178,9 @@ func (c *cut) ambiguity(run uint64) error {
 }
 
 // loadBase passes the records of a base to load, and then resumes s. It returns the identity of the backup.
-func (o *outline) loadBase(ctx context.Context, p *period, base archive.Base, s *state, load func(*record) error) (identity uint64, err error) {
+func (o *outline) loadBase(
+	ctx context.Context, p *period, base archive.Base, s *state, load func(*record) error,
+) (identity uint64, err error) {
 	name := o.BaseName(base)
 	var items int64
 	err = o.ReadBase(ctx, base, p.First.Recipients, func(backup io.Reader) error {

@@ -46,7 +46,10 @@ func (n *node) takeBase() {
 func (n *node) key() []byte { return fmt.Appendf(nil, "%c%d", 'a'+n.random.IntN(2), n.random.IntN(12)) }
 
 func (n *node) itemRequest() store.Request {
-	ops := []store.Op{store.Set, store.Set, store.Set, store.Add, store.Append, store.Delete, store.Incr, store.Touch, store.Exchange, store.Get}
+	ops := []store.Op{
+		store.Set, store.Set, store.Set, store.Add, store.Append,
+		store.Delete, store.Incr, store.Touch, store.Exchange, store.Get,
+	}
 	r := store.Request{
 		Op: ops[n.random.IntN(len(ops))], Key: n.key(), Key2: n.key(), Value: fmt.Append(nil, n.random.IntN(1000)),
 		Flags: uint32(n.random.IntN(3)), Delta: 1, Stale: n.random.IntN(4) == 0, MayWin: true,

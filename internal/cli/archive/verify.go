@@ -64,7 +64,8 @@ func verify(ctx context.Context, s *session.Session, d *archive.Database, resour
 	objects := fmt.Sprintf("%s and %s, with %s", textio.Plural(v.Bases, "base", "bases"),
 		textio.Plural(v.Segments, "segment", "segments"), textio.Plural(v.Gaps, "gap", "gaps"))
 	if v.LacksKey {
-		return s.Say(fmt.Sprintf("database %s: only checksums were checked, of %s; give --key-file to test a restore", d.Identity, objects), nil)
+		const format = "database %s: only checksums were checked, of %s; give --key-file to test a restore"
+		return s.Say(fmt.Sprintf(format, d.Identity, objects), nil)
 	}
 	if err := d.SetVerified(ctx, time.Now()); err != nil {
 		fmt.Fprintln(s.Stderr, "weensydb: warning: the time of this verification was not stored:", textio.Line(err.Error()))

@@ -8,6 +8,8 @@ RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -pgo=deploy/release.pgo -ld
 
 FROM scratch
 COPY --from=build /out/weensydb /weensydb
+# The archiver verifies S3 with these.
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build --chown=65532:65532 /out/data /data
 USER 65532:65532
 VOLUME /data

@@ -323,3 +323,96 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: Slots should move between shards, but no move completes.
+
+  - interval: 1m
+    input_series:
+      - {series: 'up{instance="bad",job="weensydb-archiver"}', values: 0x30}
+      - {series: 'weensydb_archive_standby{job="weensydb-archiver",namespace="bad"}', values: 0x5 stale}
+      - {series: 'weensydb_archive_standby{job="weensydb-archiver",namespace="good",pod="old"}', values: 0x5 stale}
+      - {series: 'up{job="weensydb-archiver",namespace="good",pod="new"}', values: _x6 1x24}
+    alert_rule_test:
+      - alertname: WeensyDBArchiveMissing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, job: weensydb-archiver, severity: critical}
+            exp_annotations:
+              summary: Prometheus has no metrics of the archiver.
+          - exp_labels: {namespace: bad, job: weensydb-archiver, severity: critical}
+            exp_annotations:
+              summary: Prometheus has no metrics of the archiver.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_archive_restorable_timestamp_seconds{instance="bad"}', values: 0+60x10 600x20}
+      - {series: 'weensydb_archive_restorable_timestamp_seconds{instance="good"}', values: 0+60x30}
+    alert_rule_test:
+      - alertname: WeensyDBArchiveStalled
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: critical}
+            exp_annotations:
+              summary: The last 5 minutes cannot be restored from the archive.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_archive_base_timestamp_seconds{instance="bad"}', values: 60x60}
+      - {series: 'weensydb_archive_base_timestamp_seconds{instance="good"}', values: 60x20 1260x40}
+      - {series: 'weensydb_archive_base_interval_seconds{instance="bad"}', values: 600x60}
+      - {series: 'weensydb_archive_base_interval_seconds{instance="good"}', values: 600x60}
+    alert_rule_test:
+      - alertname: WeensyDBArchiveBaseOverdue
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: The archive has missed two bases.
+
+  - interval: 1h
+    input_series:
+      - {series: 'weensydb_archive_gap_timestamp_seconds{instance="bad"}', values: 0x7 28800x3}
+      - {series: 'weensydb_archive_gap_timestamp_seconds{instance="good"}', values: 0x11}
+    alert_rule_test:
+      - alertname: WeensyDBArchiveGap
+        eval_time: 9h
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: The archive has had a gap in the last 6 hours.
+
+  - interval: 1h
+    input_series:
+      - {series: 'weensydb_archive_new_database_timestamp_seconds{instance="bad"}', values: 0x7 28800x3}
+      - {series: 'weensydb_archive_new_database_timestamp_seconds{instance="good"}', values: 0x11}
+    alert_rule_test:
+      - alertname: WeensyDBArchiveNewDatabase
+        eval_time: 9h
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: critical}
+            exp_annotations:
+              summary: The server has a new database in place of the archived one.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_archive_clock_difference_seconds{instance="bad"}', values: -3x30}
+      - {series: 'weensydb_archive_clock_difference_seconds{instance="good"}', values: 1x30}
+    alert_rule_test:
+      - alertname: WeensyDBArchiveClockSkew
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: The clocks of the server and the archiver differ by more than 2 seconds.
+
+  - interval: 5m
+    input_series:
+      - {series: 'weensydb_archive_verified_timestamp_seconds{instance="bad"}', values: 0x2030}
+      - {series: 'weensydb_archive_run_timestamp_seconds{instance="bad"}', values: 1x2030}
+      - {series: 'weensydb_archive_verified_timestamp_seconds{instance="good"}', values: 0x288 86400x1741}
+      - {series: 'weensydb_archive_run_timestamp_seconds{instance="good"}', values: 1x2030}
+    alert_rule_test:
+      - alertname: WeensyDBArchiveUnverified
+        eval_time: 169h
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: The archive has not been verified for a week.

@@ -182,7 +182,7 @@ func (n *namespace) call(method, resource, body string) ([]byte, error) {
 	kind, _, _ := strings.Cut(resource, "/")
 	prefix := "/api/v1"
 	if group := map[string]string{
-		"statefulsets": "apps", "jobs": "batch", "cronjobs": "batch", "poddisruptionbudgets": "policy", "networkpolicies": "networking.k8s.io",
+		"statefulsets": "apps", "deployments": "apps", "jobs": "batch", "cronjobs": "batch", "poddisruptionbudgets": "policy", "networkpolicies": "networking.k8s.io",
 		"podmonitors": "monitoring.coreos.com", "prometheusrules": "monitoring.coreos.com",
 	}[kind]; group != "" {
 		prefix = "/apis/" + group + "/v1"

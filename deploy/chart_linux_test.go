@@ -45,7 +45,7 @@ func TestKubernetes(t *testing.T) {
 	for name, test := range map[string]func(*namespace){
 		"cache": testCaches, "cache-volume": testCacheVolume, "single": testSingleNode, "cluster": testCluster, "shards": testShards,
 		"rollout": testRollout, "rollout-large": testLargeRollout, "rollout-old": testOldRollout(true), "rollout-old-client-side": testOldRollout(false),
-		"in-place": testInPlace, "conventions": testConventions, "assigned-user": testAssignedUser,
+		"in-place": testInPlace, "conventions": testConventions, "assigned-user": testAssignedUser, "archiver": testArchiver,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

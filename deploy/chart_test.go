@@ -84,6 +84,18 @@ func TestChartPassesTheEvictionPolicy(t *testing.T) {
 	}
 }
 
+func TestChartArchivesToS3(t *testing.T) {
+	t.Parallel()
+	sh := helmShell(t, os.DevNull)
+	const values = "archive: {enabled: true, url: s3://b/p, credentialsSecret: s3, recipients: [age1a, age1b], settings: {keep: 14d}}\n"
+	sh.wantRendered(t, "chart", values+"mode: cluster\nshards: 2\nmonitoring: {podMonitor: true}", map[string]int{
+		`- "s3://b/p"`: 1, `secretRef: {name: "s3"}`: 1, "- --recipient=age1": 2, "- --keep=14d\n": 1, "- --retain-log=1GiB\n": 2,
+		"replacement: weensydb-archiver": 1, `"name":"db-weensydb-archive"`: 1,
+	})
+	sh.wantRendered(t, "chart", values+"settings: {retain-log: 4G}\ntls: {enabled: false}\nauth: {enabled: false}",
+		map[string]int{"--retain-log=": 1, "--retain-log=4G": 1, "--user=": 0})
+}
+
 func TestChartAcceptsSufficientMemory(t *testing.T) {
 	t.Parallel()
 	sh := helmShell(t, os.DevNull)
@@ -157,6 +169,12 @@ func TestChartRejectsBadValues(t *testing.T) {
 		"backup: {enabled: true}":                          "backup.claim must name",
 		"backup: {claim: a, restore: ../b}":                "/backup/restore",
 		"{mode: cache, backup: {enabled: true, claim: a}}": "a cache has no backups",
+
+		"archive: {enabled: true}":                          "either archive.url or archive.claim",
+		"archive: {enabled: true, url: s3://a, claim: a}":   "either archive.url or archive.claim",
+		"archive: {url: /a}":                                "/archive/url",
+		"archive: {recipients: [AGE-SECRET-KEY-1A]}":        "/archive/recipients/0",
+		"{mode: cache, archive: {enabled: true, claim: a}}": "a cache has no log",
 
 		"auth: {users: {app: {prefixes: []}}}":           "/auth/users/app/prefixes",
 		"auth: {users: {app: {prefixes: null}}}":         "/auth/users/app/prefixes",

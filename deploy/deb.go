@@ -17,7 +17,8 @@ import (
 const description = `key-value database for memcached clients
 WeensyDB speaks the memcached text, meta and binary protocols, and adds
 durable writes, transactions, locks with fencing tokens and message queues.
-This package has the server, the command-line client and a systemd service.`
+This package has the server, the command-line client and systemd services
+for the server and for continuous backup.`
 
 // deb builds the Debian package for t.
 func (r *release) deb(t target, program file, docs []file, work string) (name string, content []byte, err error) {
@@ -28,6 +29,7 @@ func (r *release) deb(t target, program file, docs []file, work string) (name st
 		Version: strings.Replace(r.version, "-", "~", 1), VersionSchema: "none",
 		Maintainer: "The WeensyDB authors", Description: description, MTime: r.time,
 	}
+	info.Recommends = []string{"ca-certificates"} // for an archive in S3
 	info.Scripts = nfpm.Scripts{PostInstall: debian("postinst"), PreRemove: debian("prerm"), PostRemove: debian("postrm")}
 	add := func(kind string, f file) {
 		info.Contents = append(info.Contents, &files.Content{
@@ -36,7 +38,9 @@ func (r *release) deb(t target, program file, docs []file, work string) (name st
 	}
 	add(files.TypeFile, file{"/usr/bin/weensydb", program.source, program.mode})
 	add(files.TypeFile, file{"/usr/lib/systemd/system/weensydb.service", debian("weensydb.service"), 0o644})
+	add(files.TypeFile, file{"/usr/lib/systemd/system/weensydb-archive.service", debian("weensydb-archive.service"), 0o644})
 	add(files.TypeConfig, file{"/etc/weensydb/weensydb.toml", debian("weensydb.toml"), 0o644})
+	add(files.TypeConfig, file{"/etc/weensydb/archive.env", debian("archive.env"), 0o600})
 	add(files.TypeFile, file{"/usr/share/doc/weensydb/copyright", filepath.Join(r.source, "LICENSE"), 0o644})
 	for _, f := range docs {
 		add(files.TypeFile, file{"/usr/share/doc/weensydb/" + f.name, f.source, f.mode})

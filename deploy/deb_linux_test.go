@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -71,6 +72,7 @@ func testDeb(t *testing.T, dist shell) {
 		}
 	}
 	survivesKill(t, inRoot, addr, "1.2.3", argv[0], argv[1:]...)
+	testArchiveUnit(t, inRoot, argv, addr)
 
 	sh.play(t, install)
 	if got := inRoot.run(t, "cat "+conffile); got != config {
@@ -82,4 +84,23 @@ func testDeb(t *testing.T, dist shell) {
 	if got := inRoot.run(t, "sha256sum ."+dir+"/*"); got != data {
 		t.Errorf("a purge has changed the data from\n%sto\n%s", data, got)
 	}
+}
+
+// testArchiveUnit runs the archiver's command with the installed settings, beside the server's command.
+func testArchiveUnit(t *testing.T, inRoot shell, serve []string, addr string) {
+	inRoot.run(t, `test ! -L etc/systemd/system/multi-user.target.wants/weensydb-archive.service
+		test "$(stat -c %a etc/weensydb/archive.env)" = 600`)
+	const script = `set -a; . etc/weensydb/archive.env
+		ARCHIVE_URL=.$ARCHIVE_URL WEENSYDB_SERVER=$1 WEENSYDB_ARCHIVE_HTTP=127.0.0.1:0
+		eval "exec .$(sed -n 's/^ExecStart=//p' usr/lib/systemd/system/weensydb-archive.service)"`
+	for _, cmd := range []*exec.Cmd{inRoot.command(serve[0], serve[1:]...), inRoot.command("sh", "-c", script, "sh", addr)} {
+		cmd.Stderr = t.Output()
+		child, err := testutil.StartChild(cmd)
+		must(t, err)
+		defer child.Kill()
+	}
+	testutil.Retry(t, func() error {
+		return inRoot.command(serve[0], "archive", "restore", "var/lib/weensydb-archive", "restored", "--latest").Run()
+	})
+	inRoot.run(t, `"$1" inspect --records restored | grep greeting`, serve[0])
 }

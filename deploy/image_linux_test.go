@@ -46,7 +46,7 @@ func buildImage(t *testing.T, source shell, pgo string) *image {
 		case "#", "VOLUME":
 		case "COPY":
 			from, to := strings.Replace(words[len(words)-2], "/out", out, 1), filepath.Join(im.root, words[len(words)-1])
-			source.run(t, `cp -R "$1" "$2"`, from, to)
+			source.run(t, `mkdir -p -m 755 "${2%/*}"; cp -R "$1" "$2"`, from, to)
 			if owner, ok := strings.CutPrefix(words[1], "--chown="); ok {
 				source.run(t, `chown -R "$1" "$2"`, owner, to)
 			}
@@ -81,7 +81,7 @@ func (im *image) command(t *testing.T, env []string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// testImage runs the image in a chroot without /proc, /dev or /etc, and in a network
+// testImage runs the image in a chroot without /proc or /dev, and in a network
 // namespace of its own.
 func testImage(t *testing.T, source shell) {
 	if os.Geteuid() != 0 {

@@ -165,6 +165,21 @@ func testSingleNode(n *namespace) {
 	n.expectRefusal("upgrade", "mode=cluster", "mode cannot change")
 }
 
+// testArchiver runs the archiver with TLS and a login, and restores in its pod.
+func testArchiver(n *namespace) {
+	n.apply("install", "shutdown.delaySeconds=0,archive.enabled=true,archive.claim=archives")
+	server := n.startServers()[0]
+	p := n.createPod("archiver", "", get[job](n, "deployments/db-weensydb-archive").Spec.Template)
+	c := p.Containers[0]
+	p.server = p.command(c, c.Args)
+	p.do(func() (err error) { p.log, err = startLogged(n.T, p.name, p.server); return err })
+	testutil.Eventually(n.T, "there is a base", func() bool { return p.logged("stored a base") })
+	server.expect("app", "set k archived", "STORED")
+	testutil.Eventually(n.T, "the write is archived", func() bool {
+		return strings.Contains(p.exec(c, "archive", "restore", "/archive/archive", "/tmp/b", "--force", "--latest"), "1 item")
+	})
+}
+
 // checkMonitoring scrapes p as the PodMonitor says.
 func (n *namespace) checkMonitoring(p *pod) {
 	type secretKey struct{ Name, Key string }

@@ -113,7 +113,7 @@ func (n *namespace) createPod(name, subdomain string, template podTemplate, clai
 		labels: template.Metadata.Labels, inNetwork: make(chan func()), claims: map[string]volume{}, secrets: map[string]volume{},
 	}
 	must(n.T, os.Chmod(p.root, 0o755))
-	must(n.T, os.Mkdir(filepath.Join(p.root, "etc"), 0o755))
+	must(n.T, os.MkdirAll(filepath.Join(p.root, "etc"), 0o755))
 	must(n.T, os.Link(filepath.Join(n.image.root, "weensydb"), filepath.Join(p.root, "weensydb")))
 	p.mount()
 
@@ -152,6 +152,8 @@ func (p *pod) mount() {
 				p.n.Fatalf("%s mounts %s with subPath, which gets no updates", p.name, m.Name)
 			case v.Secret.SecretName != "":
 				p.secrets[dir] = v
+			case v.PersistentVolumeClaim.ClaimName == "": // emptyDir
+				p.n.helm.run(p.n.T, `mkdir -p -m 777 "$1"`, dir)
 			default:
 				p.claims[dir] = v
 			}

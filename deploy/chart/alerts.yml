@@ -166,3 +166,57 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Slots should move between shards, but no move completes.
+
+  - name: weensydb-archiver
+    rules:
+      - alert: WeensyDBArchiveMissing
+        # The second part notices a target that has vanished, such as a pod.
+        expr: >-
+          up{job="weensydb-archiver"} == 0
+          or count by (job, namespace) (last_over_time(weensydb_archive_standby[1d])) unless on (job, namespace) up
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus has no metrics of the archiver.
+
+      - alert: WeensyDBArchiveStalled
+        expr: time() - weensydb_archive_restorable_timestamp_seconds > 300
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The last 5 minutes cannot be restored from the archive.
+
+      - alert: WeensyDBArchiveBaseOverdue
+        expr: time() - (weensydb_archive_base_timestamp_seconds > 0) > 3 * weensydb_archive_base_interval_seconds
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The archive has missed two bases.
+
+      - alert: WeensyDBArchiveGap
+        expr: time() - weensydb_archive_gap_timestamp_seconds < 6 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: The archive has had a gap in the last 6 hours.
+
+      - alert: WeensyDBArchiveNewDatabase
+        expr: time() - weensydb_archive_new_database_timestamp_seconds < 6 * 3600
+        labels: {severity: critical}
+        annotations:
+          summary: The server has a new database in place of the archived one.
+
+      - alert: WeensyDBArchiveClockSkew
+        expr: abs(weensydb_archive_clock_difference_seconds) > 2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The clocks of the server and the archiver differ by more than 2 seconds.
+
+      - alert: WeensyDBArchiveUnverified
+        expr: >-
+          time() - weensydb_archive_verified_timestamp_seconds > 7 * 86400
+          and time() - (weensydb_archive_run_timestamp_seconds > 0) > 7 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The archive has not been verified for a week.

@@ -72,8 +72,8 @@ tls:
 
 auth:
   enabled: true # false lets every client that can connect do everything
-  # A Secret with an auth file under the key "users". Backups and monitoring log in as "backup" and
-  # "prometheus", with the keys backup.password and prometheus.password.
+  # A Secret with an auth file under the key "users". Backups and the archiver log in as "backup", and
+  # monitoring as "prometheus", with the keys backup.password and prometheus.password.
   existingSecret: ""
   # Without an existing Secret, the chart generates a password for each of these. null removes one.
   users:
@@ -133,6 +133,19 @@ backup:
     limits: {memory: 512Mi}
   # The name of a file in the claim. If set, the release starts no server, but restores that file.
   restore: ""
+
+# Continuous backup. Unless settings.retain-log is set, the servers then retain 1GiB of their log.
+archive:
+  enabled: false
+  url: "" # s3://BUCKET/PATH
+  claim: "" # or an existing PersistentVolumeClaim, for the archive of this release only
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. A role of the serviceAccount needs none.
+  credentialsSecret: ""
+  recipients: [] # public keys of age, for which the archive is encrypted
+  settings: {} # flags of "weensydb archive run" without the dashes, such as keep: 14d or s3-endpoint
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
+    limits: {memory: 512Mi}
 
 clusterDomain: cluster.local
 # On OpenShift, which assigns its own IDs, the chart omits the IDs below unless you change them.

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"io"
 	"maps"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"regexp"
@@ -14,9 +15,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
 	"weensydb"
+	"weensydb/internal/archive/archiver"
 	"weensydb/internal/auth"
 	"weensydb/internal/counters"
+	"weensydb/internal/metrics"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
 )
@@ -138,6 +143,14 @@ const (
 	manualPage = "../../docs/monitoring.md"
 )
 
+// archiverMetrics returns the metrics of an archiver, without those of the process.
+func archiverMetrics() string {
+	reply := httptest.NewRecorder()
+	registry := metrics.NewArchiverRegistry(archiver.New(archiver.Config{}))
+	promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(reply, httptest.NewRequest("GET", "/", nil))
+	return strings.Join(regexp.MustCompile(`(?m)^(# \w+ )?weensydb_.*\n`).FindAllString(reply.Body.String(), -1), "")
+}
+
 func TestPromtool(t *testing.T) {
 	t.Parallel()
 	testutil.NeedTools(t, "promtool")
@@ -148,7 +161,7 @@ func TestPromtool(t *testing.T) {
 	}
 	for _, args := range [][]string{{"check", "metrics"}, {"check", "rules", alertsFile}, {"test", "rules", alertTests}} {
 		cmd := exec.Command("promtool", args...)
-		cmd.Stdin = strings.NewReader(body)
+		cmd.Stdin = strings.NewReader(body + archiverMetrics())
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("promtool %v: %v\n%s", args, err, out)
 		}
@@ -186,6 +199,7 @@ func TestMetricsAndAlertsAreDocumented(t *testing.T) {
 	}
 	s, _, _ := fullSite(t)
 	_, body := s.get("/metrics")
+	body += archiverMetrics()
 	page, rules := read(manualPage), read(alertsFile)
 	const metric, alert = `\b(weensydb_\w+)`, `\b(WeensyDB[A-Z]\w+)`
 	exported := find(`# TYPE `+metric, body)

@@ -65,6 +65,11 @@ matchExpressions: [{key: weensydb/shard, operator: DoesNotExist}]
 {{ with .Values.cache }}{{ if or .ssdSize .warmRestart }}true{{ end }}{{ end }}
 {{- end }}
 
+{{/* Not empty if there is an archiver. */}}
+{{- define "weensydb.archiving" -}}
+{{ with .Values.archive }}{{ if .enabled }}true{{ end }}{{ end }}
+{{- end }}
+
 {{/* Not empty if each pod has a claim. */}}
 {{- define "weensydb.hasVolume" -}}
 {{ if or (ne .Values.mode "cache") (include "weensydb.cacheVolume" .) }}true{{ end }}
@@ -197,5 +202,35 @@ storageClassName: {{ quote . }}
 {{- define "weensydb.flags" -}}
 {{- range $name, $value := . }}
 - --{{ $name }}={{ toJson $value | trimAll "\"" }}
+{{- end }}
+{{- end }}
+
+{{/* The items of args, volumeMounts and volumes with which a client reaches the servers as the user "backup". */}}
+{{- define "weensydb.backupLogin" -}}
+- --server={{ include "weensydb.host" . }}:6162
+{{- if .Values.tls.enabled }}
+- --tls-ca=/secrets/tls/ca.crt
+{{- end }}
+{{- if .Values.auth.enabled }}
+- --user=backup
+- --password-file=/secrets/auth/backup.password
+{{- end }}
+{{- end }}
+
+{{- define "weensydb.backupLoginMounts" -}}
+{{- if .Values.tls.enabled }}
+- {name: tls, mountPath: /secrets/tls, readOnly: true}
+{{- end }}
+{{- if .Values.auth.enabled }}
+- {name: auth, mountPath: /secrets/auth, readOnly: true}
+{{- end }}
+{{- end }}
+
+{{- define "weensydb.backupLoginVolumes" -}}
+{{- if .Values.tls.enabled }}
+{{ include "weensydb.secretVolume" (list "tls" (include "weensydb.tlsSecret" .) "ca.crt") }}
+{{- end }}
+{{- if .Values.auth.enabled }}
+{{ include "weensydb.secretVolume" (list "auth" (include "weensydb.authSecret" .) "backup.password") }}
 {{- end }}
 {{- end }}

@@ -25,29 +25,12 @@ spec:
                 - backup
                 - /backup
                 - --keep={{ int .Values.backup.keep }}
-                - --server={{ include "weensydb.host" . }}:6162
                 - --timeout={{ int .Values.backup.timeoutSeconds }}s
-                {{- if .Values.tls.enabled }}
-                - --tls-ca=/secrets/tls/ca.crt
-                {{- end }}
-                {{- if .Values.auth.enabled }}
-                - --user=backup
-                - --password-file=/secrets/auth/backup.password
-                {{- end }}
+                {{- include "weensydb.backupLogin" . | nindent 16 }}
               volumeMounts:
                 - {name: backup, mountPath: /backup}
-                {{- if .Values.tls.enabled }}
-                - {name: tls, mountPath: /secrets/tls, readOnly: true}
-                {{- end }}
-                {{- if .Values.auth.enabled }}
-                - {name: auth, mountPath: /secrets/auth, readOnly: true}
-                {{- end }}
+                {{- include "weensydb.backupLoginMounts" . | trim | nindent 16 }}
           volumes:
             - {name: backup, persistentVolumeClaim: {claimName: {{ .Values.backup.claim | quote }}}}
-            {{- if .Values.tls.enabled }}
-            {{- include "weensydb.secretVolume" (list "tls" (include "weensydb.tlsSecret" .) "ca.crt") | nindent 12 }}
-            {{- end }}
-            {{- if .Values.auth.enabled }}
-            {{- include "weensydb.secretVolume" (list "auth" (include "weensydb.authSecret" .) "backup.password") | nindent 12 }}
-            {{- end }}
+            {{- include "weensydb.backupLoginVolumes" . | trim | nindent 12 }}
 {{- end }}

@@ -119,6 +119,13 @@
   {{- end }}
 {{- end }}
 
+{{- if and (eq $mode "cache") (or (include "weensydb.archiving" .) (get $settings "retain-log")) }}
+  {{- fail "a cache has no log: remove archive.enabled and settings.retain-log" }}
+{{- end }}
+{{- if and (include "weensydb.archiving" .) (eq (empty .Values.archive.url) (empty .Values.archive.claim)) }}
+  {{- fail "archive.enabled needs either archive.url or archive.claim" }}
+{{- end }}
+
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
   {{- $installed := dig "metadata" "annotations" "weensydb/mode" $mode . }}
   {{- if ne $installed $mode }}

@@ -27,6 +27,20 @@ spec:
         username: {name: {{ include "weensydb.name" . }}-prometheus, key: username}
         password: {name: {{ include "weensydb.authSecret" . | quote }}, key: prometheus.password}
       {{- end }}
+{{- if include "weensydb.archiving" . }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata: {{ set (include "weensydb.monitoringMetadata" . | fromYaml) "name" (print (include "weensydb.name" .) "-archive") | toJson }}
+spec:
+  selector:
+    matchLabels: {{- include "weensydb.instance" . | nindent 6 }}
+      app.kubernetes.io/component: archive
+  podMetricsEndpoints:
+    - port: http
+      path: /metrics
+      relabelings: [{action: replace, targetLabel: job, replacement: weensydb-archiver}]
+{{- end }}
 {{- if .Values.auth.enabled }}
 ---
 # The Prometheus Operator reads even the user's name from a Secret.

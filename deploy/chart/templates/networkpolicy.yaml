@@ -14,7 +14,7 @@ spec:
       {{- if .Values.networkPolicy.clients }}
       from:
         {{- toYaml .Values.networkPolicy.clients | nindent 8 }}
-        - podSelector: # the backup job
+        - podSelector: # the backup job and the archiver
             matchLabels: {{- include "weensydb.instance" . | nindent 14 }}
       {{- else if not .Values.auth.enabled }}
       from: [{podSelector: {}}]

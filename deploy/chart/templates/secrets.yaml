@@ -76,7 +76,7 @@ data: {{- toYaml $data | nindent 2 }}
 {{- $name := include "weensydb.authSecret" . }}
 {{- $installed := lookup "v1" "Secret" .Release.Namespace $name }}
 {{- $users := deepCopy (.Values.auth.users | default dict) }}
-{{- if .Values.backup.enabled }}
+{{- if or .Values.backup.enabled (include "weensydb.archiving" .) }}
   {{- $_ := set $users "backup" (dict "rights" (list "admin")) }}
 {{- end }}
 {{- if .Values.monitoring.podMonitor }}

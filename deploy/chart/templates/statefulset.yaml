@@ -84,6 +84,9 @@ spec:
             # In every shard, it also lets a pod keep its volume under a new namespace or domain.
             - --bootstrap={{ $replicas }}
             {{- end }}
+            {{- if and (include "weensydb.archiving" .) (not (get (.Values.settings | default dict) "retain-log")) }}
+            - --retain-log=1GiB
+            {{- end }}
             {{- include "weensydb.flags" .Values.settings | trim | nindent 12 }}
           env:
             # A subdirectory, because a new volume may contain lost+found.

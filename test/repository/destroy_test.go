@@ -2,6 +2,7 @@ package repository
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -10,7 +11,7 @@ import (
 // directory and to get it back, and compares what is printed.
 func TestDestroy(t *testing.T) {
 	t.Parallel()
-	blocks := blocksOf(string(mustRead(repository, "docs/backup.md")))
+	blocks := slices.DeleteFunc(blocksOf(string(mustRead(repository, "docs/backup.md"))), usesArchive)
 	if len(blocks) == 0 {
 		t.Fatal("docs/backup.md has no examples")
 	}
@@ -28,4 +29,9 @@ func TestDestroy(t *testing.T) {
 	if !restored {
 		t.Error("nothing is restored")
 	}
+}
+
+// usesArchive selects the blocks of docs/backup.md that TestDeletedData plays.
+func usesArchive(b block) bool {
+	return strings.Contains(strings.Join(b.lines, "\n"), "weensydb archive")
 }

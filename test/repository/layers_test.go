@@ -42,6 +42,7 @@ var bans = []ban{
 	{from: core, to: "./... " + without(core+"./lockcheck ./internal/binread ./internal/chans ./internal/disk ./internal/heaplimit ./internal/lockstate ./internal/memberlog ./internal/slot ./internal/stablehook ./internal/storehook ./internal/storeop ./internal/gather"), why: "the core is the bottom layer"},
 	{from: ". ./client", to: "libraries " + without("github.com/klauspost/compress/... github.com/docker/go-units golang.org/x/sys/... golang.org/x/crypto/..."), why: "programs that use the Go API link few libraries"},
 
+	{from: product + without(command+"./internal/archive/s3"), to: "github.com/minio/...", why: "only the command links the S3 library"},
 	{from: "./store ./wire ./sim ./lockcheck", to: "net os", direct: true, why: "it does no I/O"},
 	{from: "./stable", to: "net", direct: true, why: "the log uses no sockets"},
 	{from: "./store", to: "math/rand/...", direct: true, why: "replaying a log must be deterministic"},

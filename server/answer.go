@@ -60,9 +60,9 @@ func (s *Session) answer() {
 	case wire.Watch, wire.WatchKey, wire.Position:
 		s.beginWatch()
 	case wire.WatchLog:
-		s.beginWatchLog()
+		beginWatchLog(s)
 	case wire.LogStatus:
-		s.beginLogStatus()
+		beginLogStatus(s)
 	case wire.NoWait:
 		s.ticket.Impatient = true
 		s.line("OK")

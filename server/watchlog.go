@@ -63,7 +63,7 @@ type logWatcher struct {
 	paused  atomic.Bool
 }
 
-func (s *Session) beginWatchLog() {
+func beginWatchLog(s *Session) {
 	w := new(logWatcher)
 	if len(s.req.Arg) > 0 {
 		proof, err := base64.RawURLEncoding.AppendDecode(nil, s.req.Arg)
@@ -128,7 +128,7 @@ func (w *logWatcher) receive(s *Session) {
 	err := w.reading.err
 	w.reading = nil
 	if err != nil {
-		s.failLog(err)
+		failLog(s, err)
 		return
 	}
 	page := w.page
@@ -143,7 +143,7 @@ func (w *logWatcher) receive(s *Session) {
 	}
 	w.keep(s, int64(cap(page.Data)))
 	proof := base64.RawURLEncoding.EncodeToString(page.Cursor.Proof())
-	s.longLine(fmt.Sprintf("PAGE %d %d %s", page.Cursor.Position, len(page.Data), proof))
+	longLine(s, fmt.Sprintf("PAGE %d %d %s", page.Cursor.Position, len(page.Data), proof))
 	w.sent, w.rest = time.Now(), page.Data
 	if w.rest == nil {
 		w.rest = []byte{}
@@ -217,7 +217,7 @@ type logStatus struct {
 }
 
 // beginLogStatus reads the clock before the position, so that no record with an earlier time follows that.
-func (s *Session) beginLogStatus() {
+func beginLogStatus(s *Session) {
 	a, db := new(logStatus), s.env.Backend
 	a.asking = startBackground(s, func(ctx context.Context) error {
 		q, answered := backend.Query{Kind: backend.Clock}, make(chan struct{}, 1)
@@ -240,10 +240,10 @@ func (a *logStatus) close(*Session)      { a.asking.cancel() }
 
 func (a *logStatus) step(s *Session) {
 	if a.asking.err != nil {
-		s.failLog(a.asking.err)
+		failLog(s, a.asking.err)
 		return
 	}
-	s.longLine(a.reply)
+	longLine(s, a.reply)
 	s.endActivity()
 }
 
@@ -255,14 +255,14 @@ func (a *logStatus) leave(s *Session) {
 const errLogStopped = "SERVER_ERROR the database is stopping"
 
 // failLog ends watch log, or its status, with the line for an error of the backend.
-func (s *Session) failLog(err error) {
+func failLog(s *Session, err error) {
 	switch {
 	case errors.Is(err, watch.ErrCompacted):
-		s.longLine(wire.ErrCompacted + strings.TrimPrefix(err.Error(), watch.ErrCompacted.Error()))
+		longLine(s, wire.ErrCompacted + strings.TrimPrefix(err.Error(), watch.ErrCompacted.Error()))
 	case errors.Is(err, watch.ErrNoLog):
 		s.line(wire.ErrWatchNoLog)
 	case errors.Is(err, errors.ErrUnsupported):
-		s.longLine(logpage.OldFormatReply)
+		longLine(s, logpage.OldFormatReply)
 	case errors.Is(err, backend.ErrUnavailable):
 		s.line(wire.ErrShard)
 	case s.env.router != nil:
@@ -274,7 +274,7 @@ func (s *Session) failLog(err error) {
 }
 
 // longLine is Session.line for one that may exceed replyRoom.
-func (s *Session) longLine(line string) {
+func longLine(s *Session, line string) {
 	s.out.forceRoom(len(line) + replyRoom)
 	s.line(line)
 }

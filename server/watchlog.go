@@ -258,7 +258,7 @@ const errLogStopped = "SERVER_ERROR the database is stopping"
 func failLog(s *Session, err error) {
 	switch {
 	case errors.Is(err, watch.ErrCompacted):
-		longLine(s, wire.ErrCompacted + strings.TrimPrefix(err.Error(), watch.ErrCompacted.Error()))
+		longLine(s, wire.ErrCompacted+strings.TrimPrefix(err.Error(), watch.ErrCompacted.Error()))
 	case errors.Is(err, watch.ErrNoLog):
 		s.line(wire.ErrWatchNoLog)
 	case errors.Is(err, errors.ErrUnsupported):

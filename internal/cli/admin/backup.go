@@ -4,7 +4,6 @@ package admin
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"time"
 
@@ -63,7 +62,7 @@ func (c *BackupCommand) Run(s *session.Session) error {
 
 // write takes one backup.
 func (c *BackupCommand) write(s *session.Session, name string) (b backupfile.Backup, err error) {
-	to, file, err := createOutput(s, name, c.Force)
+	to, file, err := files.CreateOutput(s, name, c.Force)
 	if err != nil {
 		return b, err
 	}
@@ -98,20 +97,4 @@ func reportVerified(conn *remote.Client) error {
 		return nil
 	}
 	return err
-}
-
-// createOutput begins the file of that name, or gives standard output and no file.
-// Bytes are no sight for a person.
-func createOutput(s *session.Session, name string, force bool) (io.Writer, *files.NewFile, error) {
-	if name == files.Standard {
-		if session.IsTerminal(s.Stdout) {
-			return nil, nil, exit.Misused("standard output is a terminal: specify a file name")
-		}
-		return s.Stdout, nil, nil
-	}
-	file, err := files.CreateFile(name, force)
-	if err != nil {
-		return nil, nil, err
-	}
-	return file, file, nil
 }

@@ -45,7 +45,7 @@ func TestKeepProtectsTheLastCopyOfData(t *testing.T) {
 	_, server := clitest.Open(t)
 	_, other := clitest.Open(t)
 	backups := map[string]string{"other": backupOf(t, other)}
-	for _, items := range []int{5, 4, 2} { // the new backup has 2
+	for _, items := range []int{11, 10, 5, 4, 2} { // the new backup has 2
 		clitest.Ask(t, server, "flush_all")
 		for i := range items {
 			clitest.Ask(t, server, fmt.Sprintf("set k%d 0 0 1\r\nv", i))
@@ -61,6 +61,8 @@ func TestKeepProtectsTheLastCopyOfData(t *testing.T) {
 		warnings  int
 	}{
 		{"--keep 1", "other other 5 5 4 2", "- other - 5 - -", 2},
+		{"--keep 1", "11 11 10 5", "- 11 - 5", 2},
+		{"--keep 2", "11 10", "- 10", 0},
 		{"--keep 3", "other 5 other 5", "- - other 5", 0},
 		{"--keep 3", "other 5 cut-5 cut-other cut-5", "other 5 - cut-other cut-5", 2},
 		{"--keep 2 --keep-only", "other 5 4", "- - 4", 0},

@@ -79,6 +79,8 @@ func (r *rotation) protection(read lazyBackup) string {
 	old, err := read()
 	sameDatabase := func(b backupfile.Backup) bool { return b.Identity == old.Identity }
 	farLarger := func(b backupfile.Backup) bool { return b.Items > 2*r.latest.Items }
+	// After two flushes, the backup between them must not displace a far larger one from before the first.
+	replaces := func(b backupfile.Backup) bool { return farLarger(b) && old.Items <= 2*b.Items }
 	switch {
 	case backupfile.IsDamage(err), errors.Is(err, backupfile.ErrOtherFormat):
 		return ""
@@ -86,7 +88,7 @@ func (r *rotation) protection(read lazyBackup) string {
 		return "it cannot be read (" + exit.ErrorText(err) + ")"
 	case !sameDatabase(r.latest) && !r.hasKept(sameDatabase):
 		return "it is the newest backup of another database"
-	case farLarger(old) && !r.hasKept(farLarger):
+	case farLarger(old) && !r.hasKept(replaces):
 		return fmt.Sprintf("it has %s, and the new backup only %d", textio.Plural(old.Items, "item", "items"), r.latest.Items)
 	}
 	return ""

@@ -21,7 +21,8 @@ var (
 	// ErrNotEmpty: there is something where a backup should go.
 	ErrNotEmpty = errors.New("stable: the directory is not empty")
 	// ErrRestore: a restore into the directory has failed, or was cut short.
-	ErrRestore = errors.New("stable: the directory holds an incomplete restore: restore the backup again, or remove the directory")
+	ErrRestore = errors.New("stable: the directory holds an incomplete restore: " +
+		"restore the backup again, or delete " + temporarySnapshot + " there to start without data")
 	// ErrVersion: a file was written by a newer version of this program.
 	ErrVersion = errors.New("stable: the data format is newer than this version supports")
 )

@@ -203,7 +203,7 @@ func TestFailedRestoreLeavesNoEmptyDatabase(t *testing.T) {
 		{file: clitest.InputFile(t, gzipped(backup)), want: "gzip"},
 		{file: clitest.InputFile(t, strings.Replace(backup, "value", "vAlue", 1)), flag: "--cancel-flush", want: "is damaged"},
 		{file: clitest.InputFile(t, backup[:len(backup)-1]), flag: "--cancel-flush", want: "is damaged"},
-		{file: good, stray: "monday.backup", want: "is not empty"},
+		{file: good, stray: "monday.backup", want: "(found monday.backup); the empty file snapshot.tmp"},
 	} {
 		dir := filepath.Join(t.TempDir(), "data")
 		if c.stray != "" {
@@ -226,6 +226,24 @@ func TestFailedRestoreLeavesNoEmptyDatabase(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestRestoreIntoADirectoryWithOtherFiles(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	file, mark := filepath.Join(dir, "monday.backup"), filepath.Join(dir, "snapshot.tmp")
+	check(t, os.WriteFile(file, []byte(emptyBackupAfter(t, 0)), 0o600))
+	says(t, exit.CodeUsage, "is not empty", "restore", file, dir)
+	if _, err := weensydb.Open(weensydb.Config{Dir: dir}); !strings.Contains(fmt.Sprint(err), "delete snapshot.tmp") {
+		t.Fatalf("Open returns %v", err)
+	}
+	check(t, os.Remove(mark))
+
+	// The link makes the directory impossible to mark, even for root.
+	check(t, os.Symlink(filepath.Join(dir, "missing", "file"), mark))
+	says(t, exit.CodeUsage, "is not empty", "restore", file, dir)
+	check(t, os.Remove(mark))
+	clitest.OpenIn(t, dir)
 }
 
 func TestOtherFormatsAreNamed(t *testing.T) {

@@ -37,10 +37,7 @@ Item IDs, log positions and CAS tokens that the restored server issues are far h
 
 // Run executes the command.
 func (c *RestoreCommand) Run(s *session.Session) error {
-	if err := c.markIncomplete(); err != nil {
-		return err
-	}
-	if err := checkRestore(c.Dir); err != nil {
+	if err := c.prepareDir(); err != nil {
 		return err
 	}
 	info, err := c.restore(s)
@@ -87,12 +84,21 @@ func (c *RestoreCommand) restore(s *session.Session) (info stable.SnapshotInfo, 
 	return info, backupfile.Explain(in.Name, err)
 }
 
-// markIncomplete keeps servers from creating an empty database in the directory, until a restore succeeds.
-// It comes before every step that can fail, and leaves an existing database alone.
-func (c *RestoreCommand) markIncomplete() error {
+// prepareDir checks the directory, and marks it unless it holds a database. A refused one is marked too,
+// because the next command of a script would start a server there.
+func (c *RestoreCommand) prepareDir() error {
+	refusal := checkRestore(c.Dir)
 	if _, _, err := stable.Probe(stable.Options{Dir: c.Dir}); !errors.Is(err, stable.ErrNoLog) {
-		return nil
+		return refusal
 	}
+	if err := c.markIncomplete(); err != nil || refusal == nil {
+		return cmp.Or(refusal, err)
+	}
+	return exit.Misused("%w; the empty file %s now keeps servers from starting there", refusal, incompleteMark)
+}
+
+// markIncomplete keeps servers from creating an empty database in the directory, until a restore succeeds.
+func (c *RestoreCommand) markIncomplete() error {
 	if err := disk.MakeDir(c.Dir); err != nil {
 		return err
 	}
